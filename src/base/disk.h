@@ -44,6 +44,13 @@ struct disk {
 	 * a later call succeeds: do not try again.
 	 */
 	must_use enum err (*sync)(struct disk *disk, int fd);
+	/*
+	 * For the file of a process that has died: syncs it and drops it from
+	 * the page cache, so that what is read from now on is durable. A sync
+	 * alone is not enough: Linux goes on showing what an earlier one has
+	 * failed to write, and never tries again.
+	 */
+	must_use enum err (*evict)(struct disk *disk, int fd);
 	must_use enum err (*size)(struct disk *disk, int fd, uint64_t *size_r);
 	/*
 	 * Allocates blocks and sets the size; the new octets read as zero. A

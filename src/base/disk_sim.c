@@ -310,6 +310,16 @@ static enum err sim_sync(struct disk *disk, int fd)
 	return err;
 }
 
+static enum err sim_evict(struct disk *disk, int fd)
+{
+	struct disk_sim *sim = sim_of(disk);
+	enum err err = sim_sync(disk, fd);
+
+	if (err == ERR_NONE && !disk_sim_is_cut(sim))
+		sim_data_evict(&file_find(sim, fd)->node->data);
+	return err;
+}
+
 static enum err sim_size(struct disk *disk, int fd, uint64_t *size_r)
 {
 	struct disk_sim *sim = sim_of(disk);
@@ -470,6 +480,7 @@ static const struct disk table = {
 	.read = sim_read,
 	.write = sim_write,
 	.sync = sim_sync,
+	.evict = sim_evict,
 	.size = sim_size,
 	.allocate = sim_allocate,
 	.truncate = sim_truncate,

@@ -15,7 +15,8 @@
  *     the rename of a directory.
  *
  * A sync that fails loses like Linux does: what it should have written is taken
- * for written, and a sync that succeeds later does not make it durable.
+ * for written, and a sync that succeeds later does not make it durable. It can
+ * be read until `evict`, which counts as a sync.
  *
  * Paths are divided by '/', with or without one in front; "." is the root,
  * which always exists; ".." panics. For one thread at a time. Nothing depends

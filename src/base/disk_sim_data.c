@@ -292,6 +292,15 @@ void sim_data_sync_failed(struct sim_data *data)
 	}
 }
 
+void sim_data_evict(struct sim_data *data)
+{
+	LIST_FOREACH_SAFE (&data->dirty, it) {
+		struct sector *sector = LIST_ENTRY(it, struct sector, dirty);
+
+		sector_forget(sector, sector->count);
+	}
+}
+
 /* Returns the step up to which changes of the size survive. */
 static uint64_t size_crash(struct sim_data *data, const struct sim_fate *fate)
 {

@@ -60,6 +60,9 @@ void sim_data_sync(struct sim_data *data);
 /* What was to be synced counts as synced, but is not durable. */
 void sim_data_sync_failed(struct sim_data *data);
 
+/* Behind a sync: what failed ones have lost is not seen any more. */
+void sim_data_evict(struct sim_data *data);
+
 /* Afterwards what processes see is what is durable. */
 void sim_data_crash(struct sim_data *data, const struct sim_fate *fate);
 

@@ -174,6 +174,17 @@ static enum err disk_file_sync(unused_arg struct disk *disk, int fd)
 	return ERR_NONE;
 }
 
+static enum err disk_file_evict(struct disk *disk, int fd)
+{
+	enum err err = disk_file_sync(disk, fd); /* dirty pages would stay */
+	int rc;
+
+	if (err != ERR_NONE)
+		return err;
+	rc = posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	return rc == 0 ? ERR_NONE : disk_failed_fd(fd, "evict", rc);
+}
+
 static enum err disk_file_size(unused_arg struct disk *disk, int fd,
 			       uint64_t *size_r)
 {
@@ -336,6 +347,7 @@ struct disk *io_disk(void)
 		.read = disk_file_read,
 		.write = disk_file_write,
 		.sync = disk_file_sync,
+		.evict = disk_file_evict,
 		.size = disk_file_size,
 		.allocate = disk_file_allocate,
 		.truncate = disk_file_truncate,

@@ -142,7 +142,7 @@ enum err wal_open(const struct wal_options *options, struct wal **wal_r,
 		buf_printf(why, "%s: cannot make the log's directory: %s",
 			   wal->place.path, err_text(err));
 	else
-		err = wal_scan(wal, why);
+		err = wal_scan(wal, options->clean, why);
 	if (err != ERR_NONE) {
 		wal_close(&wal);
 		return err;

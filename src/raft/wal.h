@@ -59,6 +59,8 @@ struct wal_options {
 	uint64_t keep_bytes;   /* released files kept; 0 = WAL_KEEP_BYTES */
 	uint64_t min_free;     /* octets; 0 = WAL_MIN_FREE */
 
+	bool clean; /* its last process stopped it: all of it is durable */
+
 	wal_fail *fail; /* NULL: log the text and _exit(1) */
 	void *fail_arg;
 };

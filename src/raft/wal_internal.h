@@ -119,8 +119,8 @@ void wal_die(struct wal *wal, const char *what, uint64_t start, enum err err);
 
 /* ---- wal_scan.c ---- */
 
-/* Fills the groups and files of an existing log. */
-must_use enum err wal_scan(struct wal *wal, struct buf *why);
+/* Fills the groups and files of an existing log; `clean` as in wal_options. */
+must_use enum err wal_scan(struct wal *wal, bool clean, struct buf *why);
 
 /* ---- wal_copy.c: slow groups leave the oldest file ---- */
 

@@ -194,6 +194,24 @@ static enum err take_files(struct scan *scan, const struct names *names)
 	return ERR_NONE;
 }
 
+/*
+ * A process that died between a write and its sync, or of that sync, has left
+ * octets that only the page cache has. Nobody may build on those.
+ */
+static enum err evict_files(struct wal *wal)
+{
+	struct disk *disk = wal->place.disk;
+	enum err err = ERR_NONE;
+
+	LIST_FOREACH (&wal->segments, it) {
+		err = disk->evict(disk,
+				  LIST_ENTRY(it, struct wal_segment, link)->fd);
+		if (err != ERR_NONE)
+			break;
+	}
+	return err;
+}
+
 /* ---- what they say ---- */
 
 static uint64_t segment_end(const struct wal_segment *segment)
@@ -418,31 +436,13 @@ static enum err judge_end(struct scan *scan, bool *any_r)
 /* The torn tail is cleared, so that it can be written again. */
 static enum err clear_tail(struct scan *scan)
 {
+	const struct wal_place *place = &scan->wal->place;
 	const struct wal_segment *last = scan->segment;
+	enum err err = wal_file_zero(
+		place, last->fd, scan->at - last->head.start, last->head.size);
 
 	PROBE("wal: a torn tail was cleared");
-	return wal_file_zero(&scan->wal->place, last->fd,
-			     scan->at - last->head.start, last->head.size);
-}
-
-/*
- * What was read may have been in the page cache only: a process that died
- * between write and sync. It must be durable before anybody builds on it.
- */
-static enum err sync_all(struct wal *wal)
-{
-	struct disk *disk = wal->place.disk;
-	enum err err = ERR_NONE;
-
-	if (MUTANT("M56"))
-		return ERR_NONE;
-	LIST_FOREACH (&wal->segments, it) {
-		err = disk->sync(disk,
-				 LIST_ENTRY(it, struct wal_segment, link)->fd);
-		if (err != ERR_NONE)
-			break;
-	}
-	return err;
+	return err == ERR_NONE ? place->disk->sync(place->disk, last->fd) : err;
 }
 
 static enum err check_groups(struct scan *scan)
@@ -479,8 +479,6 @@ static enum err scan_run(struct scan *scan)
 		err = clear_tail(scan);
 	if (err == ERR_NONE)
 		err = drop_unreached(scan, scan->segment);
-	if (err == ERR_NONE)
-		err = sync_all(wal);
 	if (err != ERR_NONE)
 		return err;
 	wal->current = scan->segment;
@@ -511,7 +509,7 @@ static enum err scan_make(struct wal *wal)
 	return ERR_NONE;
 }
 
-enum err wal_scan(struct wal *wal, struct buf *why)
+enum err wal_scan(struct wal *wal, bool clean, struct buf *why)
 {
 	struct scan scan = { .wal = wal, .why = why };
 	struct names names = { 0 };
@@ -523,6 +521,8 @@ enum err wal_scan(struct wal *wal, struct buf *why)
 		err = scan_make(wal);
 	} else if (err == ERR_NONE) {
 		err = take_files(&scan, &names);
+		if (err == ERR_NONE && !clean && !MUTANT("M56"))
+			err = evict_files(wal);
 		if (err == ERR_NONE)
 			err = scan_run(&scan);
 	}

@@ -8,9 +8,8 @@
  *
  * A failure of either call ends the process (R5): after a failed fdatasync
  * nobody knows what the disk has, and a second one would say "fine". The next
- * process would read the batch from the page cache and believe it; so the
- * dying one overwrites what it has just failed to make durable. Nobody was
- * told of it.
+ * process drops the batch from the page cache (wal_scan.c). To the kernel that
+ * is only advice, so the dying one also overwrites it. Nobody was told of it.
  */
 #include "raft/wal_internal.h"
 

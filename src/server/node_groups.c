@@ -408,6 +408,7 @@ static enum err wal_begin(struct node *node, struct buf *why)
 			node->settings->wal_segment / WAL_BLOCK * WAL_BLOCK,
 		.keep_bytes = node->settings->wal_keep,
 		.min_free = node->settings->space_min,
+		.clean = node->clean,
 	};
 	struct buf path = { 0 };
 	enum err err;

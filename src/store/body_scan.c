@@ -3,9 +3,9 @@
  *
  * The happy path: each file that is not closed in the index is walked from
  * where the index ends; records go to the index; the file is cut behind its
- * last record, made durable and closed, since a later process never appends to
- * it. Only then may anything be said of its bodies: after the death of a
- * process the kernel may show octets that the disk has never seen.
+ * last record and closed, since a later process never appends to it. It is read
+ * from the disk: after the death of a process the page cache may show octets
+ * that the disk has never seen.
  *
  * Failures: a file without any record is an upload that never ended, and goes.
  * A row whose file is missing means that the index is not of these segments:
@@ -164,10 +164,12 @@ static enum err segment_trim(struct scan *scan, int fd,
 			     const struct body_walk *walk)
 {
 	struct disk *disk = scan->store->disk;
+	enum err err;
 
 	if (walk->end >= walk->size)
 		return ERR_NONE;
-	return disk->truncate(disk, fd, walk->end);
+	err = disk->truncate(disk, fd, walk->end);
+	return err == ERR_NONE && !MUTANT("M57") ? disk->sync(disk, fd) : err;
 }
 
 static enum err segment_read(struct scan *scan, int fd, uint64_t segment,
@@ -211,9 +213,10 @@ static enum err segment_scan(struct scan *scan, uint64_t segment, uint64_t from)
 	buf_fini(&path);
 	if (err != ERR_NONE)
 		return err;
-	err = segment_read(scan, fd, segment, from);
-	if (err == ERR_NONE && !MUTANT("M57"))
-		err = disk->sync(disk, fd);
+	if (!MUTANT("M57"))
+		err = disk->evict(disk, fd);
+	if (err == ERR_NONE)
+		err = segment_read(scan, fd, segment, from);
 	disk->close(disk, fd);
 	scan->scanned = true;
 	if (err == ERR_NONE && scan->records == 0 && from == 0)

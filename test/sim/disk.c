@@ -529,6 +529,26 @@ int disk_call_fdatasync(int fd)
 	return disk_call_fsync(fd);
 }
 
+int disk_call_fadvise(int fd, off_t at, off_t len,
+		      int advice) __asm__("posix_fadvise");
+int disk_call_fadvise64(int fd, off_t at, off_t len,
+			int advice) __asm__("posix_fadvise64");
+
+int disk_call_fadvise(int fd, off_t at, off_t len, int advice)
+{
+	const struct machine *machine = machine_of_fd(fd);
+
+	MUST(at == 0 && len == 0 && advice == POSIX_FADV_DONTNEED);
+	if (machine && !machine->safe && fds[fd].file)
+		data_evict(fds[fd].file);
+	return 0;
+}
+
+int disk_call_fadvise64(int fd, off_t at, off_t len, int advice)
+{
+	return disk_call_fadvise(fd, at, len, advice);
+}
+
 /* ---- names ---- */
 
 int disk_call_mkdir(const char *path, mode_t mode) __asm__("mkdir");

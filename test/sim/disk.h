@@ -112,6 +112,7 @@ void data_shrink(struct disk_file *file, uint64_t size);
 void data_synced(struct disk_file *file, uint64_t at_us);  /* not before */
 void data_settle(struct disk_file *file, uint64_t now_us); /* what is durable */
 void data_unsynced(struct disk_file *file);                /* it has failed */
+void data_evict(struct disk_file *file); /* what has failed is not seen */
 void data_lose(struct list *files, enum disk_loss loss);
 
 int names_open(struct disk_names *names, const char *path, int flags,

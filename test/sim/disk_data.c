@@ -178,6 +178,20 @@ static void put_back(const struct disk_file *file, const struct record *record,
 	     (long)(end - at));
 }
 
+void data_evict(struct disk_file *file)
+{
+	uint64_t size = size_of(file);
+
+	data_settle(file, sim_now_us());
+	while (newest(file) && newest(file)->doomed) {
+		struct record *record = newest(file);
+
+		put_back(file, record, record->at, record->at + record->len);
+		forget(record);
+	}
+	MUST(syscall(SYS_ftruncate, file->fd, size) == 0);
+}
+
 /* All of a record, and the file ends where it did. */
 static void undo(struct disk_file *file, struct record *record)
 {

@@ -184,6 +184,22 @@ Test(wal, ends_the_process_at_any_failed_sync_of_the_directory)
 	each_call_fails(DISK_SIM_SYNC_DIR, ERR_IO, 6);
 }
 
+Test(wal, builds_on_no_batch_that_only_the_page_cache_has)
+{
+	struct wal_bench *bench = bench_new(23);
+
+	bench_drain(bench);
+	disk_sim_fail(bench->disk, DISK_SIM_SYNC, 1, 1, ERR_IO);
+	disk_sim_kill_at(bench->disk, 3); /* behind the write and its sync */
+	bench_term(bench, 0, 1);
+	bench_drain(bench);
+	expect_right(bench_crash(bench, DISK_SIM_KILL));
+	bench_term(bench, 1, 1);
+	bench_drain(bench);
+	expect_right(bench_crash(bench, DISK_SIM_DROP));
+	bench_free(bench);
+}
+
 Test(wal, tells_the_failure_once_and_where)
 {
 	struct wal_bench *bench = bench_new(22);

@@ -199,10 +199,23 @@ static enum err host_free_space(struct disk *disk unused_arg, const char *path,
 void host_disk_init(struct host_disk *host)
 {
 	*host = (struct host_disk){
-		.disk = { host_open, host_close, host_read, host_write,
-			  host_sync, host_size, host_allocate, host_truncate,
-			  host_rename, host_unlink, host_mkdir, host_sync_dir,
-			  host_list, host_free_space },
+		.disk = {
+			.open = host_open,
+			.close = host_close,
+			.read = host_read,
+			.write = host_write,
+			.sync = host_sync,
+			.evict = host_sync,
+			.size = host_size,
+			.allocate = host_allocate,
+			.truncate = host_truncate,
+			.rename = host_rename,
+			.unlink = host_unlink,
+			.mkdir = host_mkdir,
+			.sync_dir = host_sync_dir,
+			.list = host_list,
+			.free_space = host_free_space,
+		},
 	};
 }
 

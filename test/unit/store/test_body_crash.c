@@ -98,6 +98,45 @@ Test(body_crash, what_is_there_after_a_kill_is_not_lost_with_the_power)
 	cr_expect_geq(said, 2);
 }
 
+/*
+ * The sync of an upload fails, and its process dies at the n-th change. The
+ * sender comes again when the next one runs; then the power goes.
+ */
+static void expect_second_try_kept(uint64_t n, size_t len)
+{
+	struct body_hold hold = body_hold_of(1);
+	struct buf octets = body_octets(1, len);
+	struct body_world world;
+
+	body_world_init(&world);
+	cr_assert_eq(body_world_open(&world, false), ERR_NONE);
+	cr_assert_eq(body_world_put(&world, SLICE_LIT("first"), &hold).err,
+		     ERR_NONE);
+	disk_sim_fail(world.sim, DISK_SIM_SYNC, 1, 1, ERR_IO);
+	disk_sim_kill_at(world.sim, n);
+	(void)body_world_put(&world, buf_slice(&octets), &hold);
+	body_world_crash(&world, NULL, DISK_SIM_KILL);
+	cr_assert_eq(body_world_open(&world, false), ERR_NONE);
+	hold = body_hold_of(2);
+	cr_assert_eq(body_world_put(&world, buf_slice(&octets), &hold).err,
+		     ERR_NONE);
+	body_world_crash(&world, NULL, DISK_SIM_DROP);
+	cr_assert_eq(body_world_open(&world, false), ERR_NONE);
+	cr_expect(body_world_is(&world, buf_slice(&octets)),
+		  "change %u, %zu octets", (unsigned)n, len);
+	body_world_fini(&world);
+	buf_fini(&octets);
+}
+
+Test(body_crash, a_body_that_only_the_page_cache_has_is_stored_again)
+{
+	log_set_sink(quiet, NULL);
+	for (uint64_t n = 1; n < 20; n++) {
+		expect_second_try_kept(n, 5000);
+		expect_second_try_kept(n, 200000); /* a segment of its own */
+	}
+}
+
 #ifdef ENABLE_FAULTS
 
 #define MUTANT_RUNS 60
