@@ -23,6 +23,7 @@
 
 #define CRASH_NAME_MAX 64 /* octets; longer than any name of a point */
 #define CRASH_STATUS 86   /* what the harness expects of such a death */
+#define KNOB_SLOTS 251    /* a prime, far above the names of TUNED */
 #define PROBE_SLOTS 4096  /* a power of 2 */
 #define PROBE_MAX 3072    /* probes: the table must keep holes */
 
@@ -34,6 +35,15 @@ static atomic_uint_fast64_t allocs_left;
 static _Atomic(const char *) mutant;
 
 static _Atomic(const char *) tune; /* name=number,... or NULL */
+static atomic_uint tune_version;
+
+/* What `tune` said, by the address of a name: some are asked for each frame. */
+static _Thread_local struct knob {
+	const char *name;
+	unsigned version;
+	bool tuned;
+	uint64_t value;
+} knobs[KNOB_SLOTS];
 
 static _Atomic(const struct fault_driver *) driver;
 
@@ -178,30 +188,46 @@ void fault_set_mutant(const char *name)
 	atomic_store(&mutant, name);
 }
 
-uint64_t fault_tuned(const char *name, uint64_t value)
+/* The last word on `name` counts. False: there is none. */
+static bool tune_find(const char *text, const char *name, uint64_t *value_r)
 {
-	const char *text;
-	struct slice rest, one;
+	struct slice rest = slice_str(text);
+	bool found = false;
 
-	environment();
-	text = atomic_load(&tune);
-	if (text == NULL || strstr(text, name) == NULL)
-		return value;
-	rest = slice_str(text);
 	while (rest.len > 0) {
-		one = slice_cut(&rest, ',');
+		struct slice one = slice_cut(&rest, ',');
+
 		if (!slice_eq(slice_cut(&one, '='), slice_str(name)))
 			continue;
-		if (!slice_to_u64(one, UINT64_MAX, &value))
+		if (!slice_to_u64(one, UINT64_MAX, value_r))
 			PANIC("MURDER_TUNE: %s is no number", name);
+		found = true;
 	}
-	return value;
+	return found;
+}
+
+uint64_t fault_tuned(const char *name, uint64_t value)
+{
+	struct knob *knob = &knobs[(uintptr_t)name % KNOB_SLOTS];
+	unsigned version = atomic_load(&tune_version);
+	const char *text;
+
+	if (knob->name != name || knob->version != version) {
+		environment();
+		text = atomic_load(&tune);
+		knob->name = name;
+		knob->version = version;
+		knob->tuned =
+			text != NULL && tune_find(text, name, &knob->value);
+	}
+	return knob->tuned ? knob->value : value;
 }
 
 void fault_set_tune(const char *text)
 {
 	environment();
 	atomic_store(&tune, text);
+	atomic_fetch_add(&tune_version, 1);
 }
 
 /* Its slot, or the free one where it would stand. */
