@@ -46,7 +46,7 @@ unsigned crowd_outcomes(const struct crowd *crowd, enum outcome outcome);
 
 /*
  * Reads all mailboxes on one node, bodies included, and judges all messages;
- * a node that does not answer within `ms` is a violation. Gives a digest of
+ * a node that needs more than `ms` a mailbox is a violation. Gives a digest of
  * what was read, which is the same on all nodes.
  */
 uint64_t read_all(struct world *world, struct ledger *ledger, unsigned node,

@@ -83,14 +83,16 @@ static void take_facts(struct client *client, const char *line)
 
 static void take_untagged(struct client *client, const char *line)
 {
-	if (line[0] == '*' && strstr(line, " FETCH (")) {
+	if (strstr(line, " FETCH (")) {
 		take_fetch(client, line);
 		return;
 	}
 	take_facts(client, line);
 	(void)sscanf(line, "* OK [COPYUID %*u %*u %u", &client->copied_uid);
-	if (!client->reading)
-		return;
+}
+
+static void take_literal(struct client *client, const char *line)
+{
 	if (strncmp(line, "Subject: ", 9) == 0)
 		take_subject(client, line);
 	else if (line[0] == 'm')
@@ -137,8 +139,10 @@ static void take_line(struct talk *talk, struct slice in)
 		greeted(client);
 	else if (client->answered && strncmp(line, tag, (size_t)len) == 0)
 		take_tagged(client, line + len);
-	else
+	else if (line[0] == '*')
 		take_untagged(client, line);
+	else if (client->reading)
+		take_literal(client, line);
 }
 
 static void closed(struct talk *talk)

@@ -67,6 +67,7 @@ static struct {
 	struct disk_file *file;  /* NULL: they are not noted */
 	const struct sim_process *process;
 } fds[FDS_MAX];
+static int fds_end; /* none of them was ever as high */
 
 /* LMDB copies an environment with the help of a thread. */
 static _Thread_local bool is_simulated;
@@ -178,7 +179,7 @@ bool disk_rot(unsigned host, const char *folder, bool ends)
 
 void disk_process_died(const struct sim_process *process)
 {
-	for (int fd = 0; fd < FDS_MAX; fd++)
+	for (int fd = 0; fd < fds_end; fd++)
 		if (fds[fd].machine && fds[fd].process == process) {
 			fds[fd].machine = NULL;
 			(void)syscall(SYS_close, fd);
@@ -281,6 +282,8 @@ void disk_pass(const char *point)
 static void track(struct machine *machine, int fd, const char *path, int flags)
 {
 	MUST(fd < FDS_MAX);
+	if (fd >= fds_end)
+		fds_end = fd + 1;
 	fds[fd].machine = machine;
 	fds[fd].process = sim_here();
 	fds[fd].file = NULL;

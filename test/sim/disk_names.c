@@ -146,7 +146,7 @@ int names_open(struct disk_names *names, const char *path, int flags,
 	struct name_op *op = NULL;
 	struct stat st;
 
-	if ((flags & O_CREAT) && lstat(path, &st) != 0)
+	if ((flags & O_CREAT) && !names->safe && lstat(path, &st) != 0)
 		op = note(names, OP_CREATE, path);
 	return ended(names, op,
 		     syscall(SYS_openat, AT_FDCWD, path, flags, mode));

@@ -114,7 +114,6 @@ static bool group_is_settled(const json_t *status, const json_t *group,
 	size_t members = json_array_size(json_object_get(status, "members"));
 	int64_t leader = number(group, "leader");
 	const json_t *replica;
-	size_t voters = 0;
 	size_t i;
 
 	if (leader == 0 || !node_is_heard(status, leader)) {
@@ -133,17 +132,11 @@ static bool group_is_settled(const json_t *status, const json_t *group,
 	{
 		const char *fault = fault_of_replica(replica);
 
-		voters += strcmp(word(replica, "is"), "voter") == 0;
 		if (!fault)
 			continue;
 		buf_printf(why, "group %" PRId64 " on n%" PRId64 ": %s; ",
 			   number(group, "group"), number(replica, "node"),
 			   fault);
-		return false;
-	}
-	if (members >= REPLICAS && voters < REPLICAS) {
-		buf_printf(why, "group %" PRId64 " has %zu voters; ",
-			   number(group, "group"), voters);
 		return false;
 	}
 	return true;
@@ -189,16 +182,13 @@ static bool hears_all(const struct world *world, const json_t *status)
 
 static bool node_is_settled(struct world *world, unsigned node, struct buf *why)
 {
-	/* It may yet end because of what its disk did. */
-	bool ill = disk_was_ill(node, sim_now_us());
 	json_t *status = ask(world, node, "status", "");
 	const char *fault = !status                   ? "gives no status"
 			    : has_open_claims(status) ? "has open claims"
 			    : lacks_links(status)     ? "lacks links"
 			    : !hears_all(world, status)
 				    ? "does not hear everybody"
-			    : ill ? "was ill"
-				  : NULL;
+				    : NULL;
 
 	json_decref(status);
 	if (fault)
@@ -223,9 +213,20 @@ static bool groups_are_settled(struct world *world, struct buf *why)
 	return settled && i > 0;
 }
 
+/* A node may yet end because of what its disk did. */
+static bool disks_are_settled(const struct world *world, struct buf *why)
+{
+	for (unsigned i = 1; i <= world->count; i++)
+		if (disk_was_ill(i, sim_now_us())) {
+			buf_printf(why, "n%u was ill; ", i);
+			return false;
+		}
+	return true;
+}
+
 bool world_is_settled(struct world *world, struct buf *why)
 {
-	if (!groups_are_settled(world, why))
+	if (!disks_are_settled(world, why) || !groups_are_settled(world, why))
 		return false;
 	for (unsigned i = 1; i <= world->count; i++)
 		if (!node_is_settled(world, i, why))

@@ -27,11 +27,13 @@ static size_t input(struct io_stream *stream, struct slice in)
 {
 	struct talk_stream *own = io_stream_owner(stream);
 
-	for (size_t i = 0; i < in.len && own->talk; i++) {
-		if (in.data[i] == '\n')
+	for (struct slice rest = in; rest.len > 0 && own->talk;) {
+		size_t left = rest.len;
+		struct slice piece = slice_cut(&rest, '\n');
+
+		buf_add_slice(&own->line, piece);
+		if (piece.len < left)
 			take_line(own);
-		else
-			buf_add_octet(&own->line, in.data[i]);
 	}
 	return in.len;
 }

@@ -18,7 +18,10 @@ struct visitor {
 	struct world *world;
 	bool over; /* the answer has come */
 	bool ok;
-	bool is_absent; /* it was NO, because there is no such mailbox */
+
+	/* Of one who reads: then `over` and `ok` are said of all mailboxes. */
+	struct reading *readings; /* by box */
+	unsigned box;             /* where he is */
 };
 
 static void answered(struct client *client, bool ok, const char *text)
@@ -27,7 +30,6 @@ static void answered(struct client *client, bool ok, const char *text)
 
 	visitor->over = true;
 	visitor->ok = ok;
-	visitor->is_absent = strstr(text, "[NONEXISTENT]") != NULL;
 	if (!ok)
 		trace("visitor: u%u on n%u: command %u: %s", client->user,
 		      client->node, client->tag, text);
@@ -55,8 +57,8 @@ static bool say(struct visitor *visitor, uint64_t ms, const char *command)
 	return hear(visitor, ms);
 }
 
-static bool begin(struct visitor *visitor, struct world *world, unsigned user,
-		  unsigned node, uint64_t ms)
+static void begin(struct visitor *visitor, struct world *world, unsigned user,
+		  unsigned node, client_answered *then)
 {
 	*visitor = (struct visitor){
 		.world = world,
@@ -64,8 +66,7 @@ static bool begin(struct visitor *visitor, struct world *world, unsigned user,
 		.client.user = user,
 		.client.node = node,
 	};
-	imap_begin(&visitor->client, answered);
-	return hear(visitor, ms);
+	imap_begin(&visitor->client, then);
 }
 
 /* ---- the beginning ---- */
@@ -81,7 +82,8 @@ static void make_user(struct world *world, unsigned user)
 	mem_free(world_ask(world, 1, "user.add", args));
 	(void)snprintf(rights, sizeof(rights), "SETACL Box u%u lrswipkxte",
 		       (user + CLIENT_USERS - 1) % CLIENT_USERS);
-	if (!begin(&visitor, world, user, 1, FOUND_MS) ||
+	begin(&visitor, world, user, 1, answered);
+	if (!hear(&visitor, FOUND_MS) ||
 	    !say(&visitor, FOUND_MS, "CREATE Box") ||
 	    !say(&visitor, FOUND_MS, rights))
 		fail("user u%u cannot be made", user);
@@ -96,54 +98,105 @@ void crowd_found(struct world *world)
 
 /* ---- the end ---- */
 
-/* False: not now. A mailbox that is not there, and need not be, is empty. */
-static bool read_box(struct visitor *visitor, struct reading *reading,
-		     uint64_t ms)
-{
-	enum box_state state = reading->ledger->boxes[reading->box].state;
-	char name[CLIENT_TEXT_MAX];
-	char command[ARGS_MAX];
-
-	memset(reading->seen, 0, sizeof(reading->seen));
-	reading->last_uid = 0;
-	reading->digest = 0;
-	reading->began_us = sim_now_us();
-	visitor->client.looked_us = sim_now_us();
-	visitor->client.ledger = reading->ledger;
-	visitor->client.selected = reading->box;
-	client_box_name(&visitor->client, reading->box, name);
-	(void)snprintf(command, sizeof(command), "SELECT %.64s", name);
-	if (!say(visitor, ms, command) || visitor->client.is_stale)
-		return visitor->over && visitor->is_absent &&
-		       state != BOX_PRESENT;
-	if (state == BOX_ABSENT)
-		fail("%s: %s was deleted, and is there", reading->where, name);
-	imap_selected(&visitor->client);
-	visitor->over = false;
-	imap_read(&visitor->client, reading, true, answered);
-	if (!hear(visitor, ms))
-		return false;
-	reading_end(reading);
-	return true;
-}
-
 static unsigned user_of(unsigned box)
 {
 	return box < CLIENT_BOXES ? box / 2
 				  : (box - CLIENT_BOXES) / 2 % CLIENT_USERS;
 }
 
-/* All mailboxes of a user. */
-static bool read_user(struct world *world, unsigned user, unsigned node,
-		      struct reading *readings, uint64_t ms)
+/* Not a name that nobody has ever tried to give a mailbox. */
+static bool is_to_read(const struct client *client, unsigned box)
 {
-	struct visitor visitor;
-	bool ok = begin(&visitor, world, user, node, ms);
+	const struct ledger_box *known = &client->ledger->boxes[box];
 
-	for (unsigned box = 0; box < LEDGER_BOXES && ok; box++)
-		if (user_of(box) == user)
-			ok = read_box(&visitor, &readings[box], ms);
-	talk_end(&visitor.client.talk);
+	return user_of(box) == client->user &&
+	       (known->state != BOX_ABSENT || known->stirred_us > 0);
+}
+
+static void select_from(struct visitor *visitor, unsigned box);
+
+static void fetched(struct client *client, bool ok, const char *text)
+{
+	struct visitor *visitor = container_of(client, struct visitor, client);
+
+	if (!ok) {
+		answered(client, false, text);
+		return;
+	}
+	reading_end(&visitor->readings[visitor->box]);
+	select_from(visitor, visitor->box + 1);
+}
+
+/* A mailbox that is not there, and need not be, is empty. */
+static void selected(struct client *client, bool ok, const char *text)
+{
+	struct visitor *visitor = container_of(client, struct visitor, client);
+	struct reading *reading = &visitor->readings[visitor->box];
+	enum box_state state = client->ledger->boxes[visitor->box].state;
+
+	if (strstr(text, "[NONEXISTENT]") && state != BOX_PRESENT) {
+		select_from(visitor, visitor->box + 1);
+		return;
+	}
+	if (!ok || client->is_stale) {
+		answered(client, false, text);
+		return;
+	}
+	if (state == BOX_ABSENT)
+		fail("%s: box %u was deleted, and is there", reading->where,
+		     visitor->box);
+	imap_selected(client);
+	imap_read(client, reading, true, fetched);
+}
+
+static void select_from(struct visitor *visitor, unsigned box)
+{
+	struct client *client = &visitor->client;
+	char name[CLIENT_TEXT_MAX];
+	struct reading *reading;
+
+	while (box < LEDGER_BOXES && !is_to_read(client, box))
+		box++;
+	if (box == LEDGER_BOXES) {
+		answered(client, true, "");
+		return;
+	}
+	visitor->box = box;
+	reading = &visitor->readings[box];
+	memset(reading->seen, 0, sizeof(reading->seen));
+	reading->last_uid = 0;
+	reading->digest = 0;
+	reading->began_us = sim_now_us();
+	client->looked_us = sim_now_us();
+	client->selected = reading->box;
+	client_box_name(client, reading->box, name);
+	imap_say(client, selected, "SELECT %s", name);
+}
+
+static void logged_in(struct client *client, bool ok, const char *text)
+{
+	if (ok)
+		select_from(container_of(client, struct visitor, client), 0);
+	else
+		answered(client, false, text);
+}
+
+/* All users read their mailboxes, at the same time. False: not now. */
+static bool read_users(struct world *world, unsigned node,
+		       struct reading *readings, uint64_t ms)
+{
+	struct visitor visitors[CLIENT_USERS];
+	bool ok = true;
+
+	for (unsigned user = 0; user < CLIENT_USERS; user++) {
+		begin(&visitors[user], world, user, node, logged_in);
+		visitors[user].readings = readings;
+		visitors[user].client.ledger = readings->ledger;
+	}
+	for (unsigned user = 0; user < CLIENT_USERS; user++) {
+		ok &= hear(&visitors[user], ms * LEDGER_BOXES / CLIENT_USERS);
+		talk_end(&visitors[user].client.talk);
+	}
 	return ok;
 }
 
@@ -161,12 +214,11 @@ uint64_t read_all(struct world *world, struct ledger *ledger, unsigned node,
 		readings[box].box = (uint8_t)box;
 		readings[box].where = where;
 	}
-	for (unsigned user = 0; user < CLIENT_USERS; user++)
-		while (!read_user(world, user, node, readings, ms)) {
-			if (sim_now_us() > end_us)
-				fail("n%u does not let u%u read", node, user);
-			sim_pass(AGAIN_MS * SIM_MS);
-		}
+	while (!read_users(world, node, readings, ms)) {
+		if (sim_now_us() > end_us)
+			fail("n%u does not let its users read", node);
+		sim_pass(AGAIN_MS * SIM_MS);
+	}
 	ledger_settle(ledger, readings, LEDGER_BOXES);
 	for (unsigned box = 0; box < LEDGER_BOXES; box++)
 		digest = digest * 31 + readings[box].digest;

@@ -385,6 +385,7 @@ void world_order(struct world *world, const char *cmd, unsigned about,
 	       (!world->nodes[asked].is_up || asked == about))
 		asked++;
 	orders++;
+	world->nodes[about].ordered = true;
 	order = mem_zalloc(1, sizeof(*order));
 	talk_begin(&order->talk, world->client_loop,
 		   world->nodes[asked].settings.admin_socket, &order_ops);
@@ -419,6 +420,8 @@ void world_restore(struct world *world)
 
 	(void)world_await(world, ASK_MS, are_obeyed, NULL);
 	for (unsigned i = 1; i <= world->count; i++) {
+		if (!world->nodes[i].ordered)
+			continue;
 		(void)snprintf(args, sizeof(args), "\"name\":\"n%u\"", i);
 		insist(world, "undrain", args);
 		insist(world, "promote", args);

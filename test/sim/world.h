@@ -31,6 +31,7 @@ struct world_node {
 	bool wanted;        /* it shall: one that is stopping starts again */
 	bool rotten;        /* its disk is damaged: it may refuse to start */
 	bool removed;       /* it does not start again, and says why */
+	bool ordered;       /* world_order was about it */
 	enum world_end how; /* it dies, at a change of its files */
 	int64_t wall_ms;    /* how far its machine's clock is wrong */
 	struct sim_event start;
