@@ -15,6 +15,7 @@
 #include "base/panic.h"
 
 #define PIECE 65536 /* octets copied at once */
+#define LINE 32     /* octets that are used or not, as one */
 #define BITS_MAX 16 /* of a file that rots */
 
 typedef void each_name(const char *from, const char *to);
@@ -95,28 +96,41 @@ void folder_copy(const char *from, const char *to)
 	each(from, to, copy_one);
 }
 
-/* The place of one that is not 0: files are full of room. `len`: there is none.
+/*
+ * Files are full of room. What is used is told by lines, not by octets: keys
+ * and salts are others in each template, and so are the zeroes among them.
  */
+static bool is_used(const uint8_t *octets, size_t line)
+{
+	static const uint8_t room[LINE];
+
+	return memcmp(octets + line * LINE, room, LINE) != 0;
+}
+
+/* The place of one that is used. `len`: there is none. */
 static size_t find_octet(const uint8_t *octets, size_t len, uint64_t chance)
 {
 	size_t count = 0;
-	size_t at = 0;
+	size_t line = 0;
 
-	for (size_t i = 0; i < len; i++)
-		count += octets[i] != 0;
+	for (size_t i = 0; i < len / LINE; i++)
+		count += is_used(octets, i);
 	if (count == 0)
 		return len;
-	for (count = chance % count; octets[at] == 0 || count > 0; at++)
-		count -= octets[at] != 0;
-	return at;
+	for (count = chance / LINE % count; !is_used(octets, line) || count > 0;
+	     line++)
+		count -= is_used(octets, line);
+	return line * LINE + chance % LINE;
 }
 
 /* Where the octets that were written end. */
 static size_t end_of(const uint8_t *octets, size_t len)
 {
-	while (len > 0 && octets[len - 1] == 0)
-		len--;
-	return len;
+	size_t lines = len / LINE;
+
+	while (lines > 0 && !is_used(octets, lines - 1))
+		lines--;
+	return lines * LINE;
 }
 
 /* `half`: of what was written, the first one only. */
