@@ -273,6 +273,7 @@ void run_seed(uint64_t seed, const char *dir, struct slice script,
 	odd_begin(seed);
 	(void)world_await(world, storm_ms, is_done, crowd);
 	nemesis_end(nemesis);
+	steward_look_again();
 	odd_end();
 	fault_set_tune(buf_cstr(&tune));
 	crowd_go_on(crowd, 0);

@@ -244,6 +244,12 @@ void steward_begin(struct world *world, unsigned node, enum steward_way way)
 		go_on(STEP_AWAY, 0);
 }
 
+void steward_look_again(void)
+{
+	if (steward.world && steward.step == STEP_DONE && steward.node->rotten)
+		go_on(STEP_TRY, 0);
+}
+
 bool steward_has_begun(void)
 {
 	return steward.world != NULL;

@@ -32,4 +32,10 @@ bool steward_has_begun(void);
 /* There is none, or it is a member again; for world_await. */
 bool steward_is_done(struct world *world, void *arg);
 
+/*
+ * When faults are over. A start may read a file of the log that the one before
+ * did not need (raft/wal_space.c, drop_kept), and meet the damage only then.
+ */
+void steward_look_again(void);
+
 #endif
