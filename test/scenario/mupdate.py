@@ -79,11 +79,11 @@ def make_ca(folder):
         subprocess.run(["openssl", *words], cwd=folder, check=True,
                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
-    for name in ("ca", "cyrus"):
-        openssl("req", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=" + name,
-                "-keyout", name + ".key", "-out", name + ".csr")
-    openssl("x509", "-req", "-in", "ca.csr", "-signkey", "ca.key", "-out",
-            "ca.pem")
+    request = ("req", "-newkey", "rsa:2048", "-nodes")
+    openssl(*request, "-x509", "-subj", "/CN=ca", "-keyout", "ca.key",
+            "-out", "ca.pem")
+    openssl(*request, "-subj", "/CN=cyrus", "-keyout", "cyrus.key",
+            "-out", "cyrus.csr")
     openssl("x509", "-req", "-in", "cyrus.csr", "-CA", "ca.pem", "-CAkey",
             "ca.key", "-CAcreateserial", "-out", "cyrus.pem")
     return [os.path.join(folder, name)
