@@ -153,7 +153,8 @@ static void start(void *arg)
 	loop_on_end(own->main, main_ended, own);
 	io_loop_start(own->main);
 	/* All that it has begun goes on when this is over. */
-	own->process->paused_us = sim_now_us();
+	own->started_us = sim_now_us();
+	own->process->paused_us = own->started_us;
 	own->has_started = true;
 }
 

@@ -26,14 +26,15 @@ struct world_node {
 	struct sim_process *process; /* of the last start */
 	struct node *node;
 	struct io_loop *main;
-	bool is_up;         /* the process lives */
-	bool has_started;   /* and has found all that it needs */
-	bool wanted;        /* it shall: one that is stopping starts again */
-	bool rotten;        /* its disk is damaged: it may refuse to start */
-	bool removed;       /* it does not start again, and says why */
-	bool ordered;       /* world_order was about it */
-	enum world_end how; /* it dies, at a change of its files */
-	int64_t wall_ms;    /* how far its machine's clock is wrong */
+	bool is_up;          /* the process lives */
+	bool has_started;    /* and has found all that it needs */
+	bool wanted;         /* it shall: one that is stopping starts again */
+	bool rotten;         /* its disk is damaged: it may refuse to start */
+	bool removed;        /* it does not start again, and says why */
+	bool ordered;        /* world_order was about it */
+	enum world_end how;  /* it dies, at a change of its files */
+	uint64_t started_us; /* when its last start is over */
+	int64_t wall_ms;     /* how far its machine's clock is wrong */
 	struct sim_event start;
 	struct sim_event stop;
 	struct sim_process *stopping; /* it was asked to */
