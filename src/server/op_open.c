@@ -17,7 +17,7 @@
 struct open_op {
 	struct imap_op op;
 	struct imap_found found;
-	bool old_rights; /* somebody else's mailbox, by an old list */
+	bool old_name; /* by now it may be another mailbox's */
 };
 
 static struct imap_ask_open *open_ask(struct imap_op *op)
@@ -39,7 +39,7 @@ static void open_end(struct open_op *op, enum err err)
 		ask->mailbox_id_text =
 			imap_mailbox_id_text(ask->ask.arena, op->found.id);
 		ask->uidvalidity = op->found.uidvalidity;
-		ask->degraded |= op->old_rights;
+		ask->degraded |= op->old_name;
 	}
 	imap_op_end(&op->op, err);
 }
@@ -131,8 +131,9 @@ static void open_find(struct imap_op *base)
 		return;
 	if (!err && !(op->found.rights & RIGHT_READ))
 		err = ERR_DENIED;
-	op->old_rights = imap_rights_are_old(base, &op->found);
-	if (!err && op->old_rights && !node->settings->stale_sharing)
+	op->old_name = base->stale;
+	if (!err && imap_rights_are_old(base, &op->found) &&
+	    !node->settings->stale_sharing)
 		err = ERR_UNAVAILABLE;
 	if (err) {
 		imap_op_end(base, err);

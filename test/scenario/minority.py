@@ -152,6 +152,29 @@ def the_last_node_serves_readers_and_heals():
             node.verify()
 
 
+def voters_of_directory(node):
+    return [replica["node"] for replica in
+            node.ctl("status")["cluster_groups"][0]["replicas"]
+            if replica["is"] == "voter"]
+
+
+@test
+def a_name_that_may_be_old_is_opened_read_only():
+    """The mail has a majority, and the directory has none."""
+    with cluster.Cluster(3) as nodes:
+        given(nodes)
+        for name in ("n2", "n3"):
+            nodes[0].ctl("demote", name)
+        end = time.monotonic() + 60
+        while any(voters_of_directory(node) != [1] for node in nodes):
+            assert time.monotonic() < end, "others still vote"
+            time.sleep(0.2)
+        talk = Talk(nodes[2], "john")
+        nodes[0].kill()
+        assert "* OK [ALERT]" in talk("SELECT INBOX", "OK [READ-ONLY]")
+        reads(talk, 5)
+
+
 @test
 def rights_that_were_known_last_will_do_if_the_operator_says_so():
     with cluster.Cluster(3, settings="stale_sharing = true;") as nodes:
