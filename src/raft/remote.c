@@ -7,7 +7,8 @@
  *
  * Failures: one that does not lead names the leader, as far as it knows; if
  * nobody answers, the next replica is asked. All that is not answered is then
- * sent again, under the same op ids.
+ * sent again, under the same op ids. An answer that comes late counts all the
+ * same: a leader that is far away, or busy, may never be in time.
  *
  * A command that was sent may be in a log, and nobody knows before the group
  * has a majority. So it is not sent to somebody who may not have one: he is
@@ -47,6 +48,7 @@ struct remote {
 	size_t replica_count;
 	size_t next;       /* to be tried */
 	uint64_t target;   /* taken for the leader; 0: there are no replicas */
+	bool is_new;       /* the target has not been asked yet */
 	uint64_t term;     /* of the last hint */
 	bool was_hinted;   /* since the last tick */
 	uint64_t moved_ms; /* the target has said something, or is new */
@@ -122,11 +124,19 @@ static void give_up(struct remote *remote)
 
 /* ---- sending ---- */
 
+/* A read waits that the target does not know of. */
+static bool has_read(const struct remote *remote)
+{
+	return reader_wants(&remote->reader) ||
+	       (remote->is_new && reader_waits(&remote->reader));
+}
+
 static void send_ask(struct remote *remote)
 {
 	struct frame_note note = { 0 };
 	struct buf frame = { 0 };
 
+	remote->is_new = false;
 	note.seq = reader_ask(&remote->reader, now_ms(remote));
 	frame_put_note(&frame, FRAME_READ_ASK, &note);
 	outbox_send(&remote->outbox, remote->target, &frame);
@@ -147,7 +157,7 @@ static void kick_run(struct task *task)
 	must_ask = has_next(remote) && !is_led(remote) && !remote->probed;
 	if (must_ask)
 		probe(remote);
-	if (must_ask || reader_wants(&remote->reader))
+	if (must_ask || has_read(remote))
 		send_ask(remote);
 	if (carries(remote) && is_led(remote))
 		forward_commands(&remote->proposer, &remote->outbox,
@@ -159,7 +169,7 @@ static void kick(struct remote *remote)
 {
 	if (remote->kick_posted || remote->target == 0 || remote->stopping)
 		return;
-	if (!has_next(remote) && !reader_wants(&remote->reader))
+	if (!has_next(remote) && !has_read(remote))
 		return;
 	remote->kick_posted = true;
 	task_post(remote->options.log_loop, &remote->kick_task, kick_run);
@@ -173,7 +183,7 @@ static void set_target(struct remote *remote, uint64_t target)
 	remote->led_ms = 0;
 	remote->probed = false;
 	remote->moved_ms = now_ms(remote);
-	reader_again(&remote->reader);
+	remote->is_new = true;
 	if (carries(remote))
 		proposer_repeat(&remote->proposer);
 	kick(remote);
@@ -282,6 +292,20 @@ static void receive_note(struct remote *remote, enum frame_kind kind,
 		receive_index(remote, &note);
 }
 
+static void note_sender(struct remote *remote, uint64_t from,
+			enum frame_kind kind)
+{
+	bool leads = kind == FRAME_READ_INDEX || kind == FRAME_ANSWER;
+
+	if (from != remote->target && leads && !is_led(remote))
+		set_target(remote, from);
+	if (from != remote->target || kind == FRAME_LEADER)
+		return;
+	remote->moved_ms = now_ms(remote);
+	if (leads)
+		note_led(remote);
+}
+
 void remote_receive(struct remote *remote, uint64_t from, struct slice frame)
 {
 	struct slice fields;
@@ -296,11 +320,7 @@ void remote_receive(struct remote *remote, uint64_t from, struct slice frame)
 				   from, err);
 		return;
 	}
-	if (from == remote->target && kind != FRAME_LEADER)
-		remote->moved_ms = now_ms(remote);
-	if (from == remote->target &&
-	    (kind == FRAME_READ_INDEX || kind == FRAME_ANSWER))
-		note_led(remote);
+	note_sender(remote, from, kind);
 	switch (kind) {
 	case FRAME_ANSWER:
 		receive_answers(remote, fields);

@@ -542,6 +542,24 @@ Test(cluster, a_node_without_a_replica_is_not_refused_for_what_is_over)
 	}
 }
 
+/* Each answer comes when it has given up on who says it. */
+Test(cluster, a_node_without_a_replica_finds_a_leader_that_is_far_away)
+{
+	for (unsigned ms = 80; ms <= 130; ms += 10) {
+		struct rc *rc = cluster_of(ms, 4, 3);
+		uint64_t version;
+		uint64_t number;
+
+		rc_isolate(rc, follower_of(rc));
+		rc->delay_min_ms = ms;
+		rc->delay_max_ms = ms;
+		rc_run(rc, 4000);
+		cr_expect_eq(write_at(rc, 3, &number), ERR_NONE, "%u ms", ms);
+		cr_expect_eq(read_at(rc, 3, &version), ERR_NONE, "%u ms", ms);
+		rc_free(rc);
+	}
+}
+
 /* True: a wall clock that is set ends a command before its time. */
 static bool wall_clock_matters(void)
 {
