@@ -211,7 +211,7 @@ static void revoke(const struct fault *fault, struct world *world)
 		node->process->wall_ms = 0;
 		return;
 	case FAULT_PAUSE:
-		node->process->paused_us = node->started_us;
+		sim_resume(node->process, node->started_us);
 		return;
 	case FAULT_DRAIN:
 	case FAULT_DEMOTE:

@@ -136,6 +136,7 @@ void sim_set_in(struct sim_process *process, struct sim_event *event,
 	sim_cancel(event);
 	event->run = run;
 	event->process = process;
+	event->is_put_off = false;
 	event->at_us = sim_now_us() + delay_us;
 	event->order = random_u64(sim_random(SIM_ORDER));
 	if (sim.count == sim.cap) {
@@ -234,7 +235,21 @@ static bool is_put_off(struct sim_event *event)
 	if (!process || process->paused_us <= sim.now_us)
 		return false;
 	sim_set_in(process, event, process->paused_us - sim.now_us, event->run);
+	event->is_put_off = true;
 	return true;
+}
+
+void sim_resume(struct sim_process *process, uint64_t at_us)
+{
+	process->paused_us = at_us;
+	for (size_t pos = 1; pos <= sim.count; pos++) {
+		struct sim_event *event = sim.heap[pos - 1];
+
+		if (event->process == process && event->is_put_off) {
+			event->at_us = sim.now_us;
+			rise(event, pos);
+		}
+	}
 }
 
 static void run(struct sim_event *event)

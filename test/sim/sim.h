@@ -33,7 +33,8 @@ struct sim_event {
 	struct sim_process *process; /* NULL: the world */
 	uint64_t at_us;
 	uint64_t order;
-	size_t pos; /* 1-based place in the queue; 0: not set */
+	size_t pos;      /* 1-based place in the queue; 0: not set */
+	bool is_put_off; /* until its process goes on */
 };
 
 /* What dies together: a murderd, or the clients. Freed by nobody. */
@@ -122,5 +123,8 @@ void sim_note(uint64_t number);
 
 uint64_t sim_hash(void);
 uint64_t sim_events(void);
+
+/* A process that stands still goes on now, or at `at_us` if that is later. */
+void sim_resume(struct sim_process *process, uint64_t at_us);
 
 #endif
