@@ -45,6 +45,10 @@ type Cluster struct {
 	Nodes   []*Node
 	Switch  *wire.Switch
 	Clients *wire.Namespace
+
+	// Until then several nemeses may leave it no moment in which it is whole.
+	BrokenUntil time.Time
+
 	options Options
 	closed  sync.Once
 }

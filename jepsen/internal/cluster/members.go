@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// memberTimeout is how long a node may take to come or go, whatever else is
-// broken meanwhile: replicas are brought to others before.
+// memberTimeout is how long a node may take to come or go: replicas are
+// brought to others before.
 const memberTimeout = 3 * time.Minute
 
 // Members are the nodes that are in the cluster, come in or go out.
@@ -136,7 +136,7 @@ func (c *Cluster) askOther(ctx context.Context, n *Node, words ...string) (out [
 
 // Join starts a spare node and makes it a member.
 func (c *Cluster) Join(ctx context.Context, n *Node) error {
-	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	ctx, cancel := c.patience(ctx, memberTimeout)
 	defer cancel()
 	if err := n.Start(ctx); err != nil {
 		return err
@@ -161,7 +161,7 @@ func (c *Cluster) Replace(ctx context.Context, n, heir *Node) error {
 // leave waits until others have what the node has: they are brought up by copies,
 // and only who was there before can tell the log of that time.
 func (c *Cluster) leave(ctx context.Context, n *Node, words ...string) error {
-	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	ctx, cancel := c.patience(ctx, memberTimeout)
 	defer cancel()
 	if err := c.awaitCopies(ctx); err != nil {
 		return err
@@ -187,7 +187,7 @@ func (c *Cluster) leave(ctx context.Context, n *Node, words ...string) error {
 // Lose kills a node whose disk is lost, and has the others do without it. Before,
 // each of them must have what it shall have: two disks may not be lost at once.
 func (c *Cluster) Lose(ctx context.Context, n *Node) error {
-	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	ctx, cancel := c.patience(ctx, memberTimeout)
 	defer cancel()
 	if err := c.awaitCopies(ctx); err != nil {
 		return err

@@ -160,6 +160,14 @@ func (g *Spread) lacks(nodes int) string {
 // what they shall be. Whoever was away, or is new, has everything to fetch.
 const WholeTimeout = 120 * time.Second
 
+// patience ends so long after now, or after c.BrokenUntil.
+func (c *Cluster) patience(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	if left := time.Until(c.BrokenUntil); left > 0 {
+		d += left
+	}
+	return context.WithTimeout(ctx, d)
+}
+
 // AwaitWhole waits until every node says that every group has a leader and its
 // replicas, level and with all bodies, and that no MOVE is left open: whose
 // messages may be in both mailboxes.
@@ -198,7 +206,7 @@ func (c *Cluster) awaitIdle(ctx context.Context) error {
 
 // await waits until `lacks` finds nothing in what any node says.
 func (c *Cluster) await(ctx context.Context, lacks func(*Status) string) error {
-	ctx, cancel := context.WithTimeout(ctx, WholeTimeout)
+	ctx, cancel := c.patience(ctx, WholeTimeout)
 	defer cancel()
 	for {
 		why := c.ask(ctx, lacks)

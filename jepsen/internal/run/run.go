@@ -173,6 +173,9 @@ func (s *state) drive(ctx context.Context) error {
 
 // underFaults has clients work until the time is over and no fault is left.
 func (s *state) underFaults(ctx context.Context) {
+	if len(s.faults.nemeses) > 1 {
+		s.cluster.BrokenUntil = time.Now().Add(s.o.Time)
+	}
 	load, stop := context.WithCancel(ctx)
 	go func() {
 		defer stop()
