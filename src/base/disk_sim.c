@@ -314,9 +314,10 @@ static enum err sim_evict(struct disk *disk, int fd)
 {
 	struct disk_sim *sim = sim_of(disk);
 	enum err err = sim_sync(disk, fd);
+	struct sim_file *file = file_find(sim, fd);
 
-	if (err == ERR_NONE && !disk_sim_is_cut(sim))
-		sim_data_evict(&file_find(sim, fd)->node->data);
+	if (file != NULL && err == ERR_NONE && !disk_sim_is_cut(sim))
+		sim_data_evict(&file->node->data);
 	return err;
 }
 
