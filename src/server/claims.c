@@ -16,11 +16,12 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/directory.h"
 #include "raft/slots.h"
 #include "server/claim_run.h"
 #include "server/id_set.h"
 #include "server/node.h"
-#include "server/reports.h"
+#include "server/node_peers.h"
 
 #define CLAIMS_FIRST_MS 500       /* after the start, or a first failure */
 #define CLAIMS_AGAIN_MS 10000     /* between rounds */
@@ -320,21 +321,13 @@ static void call_own(struct task *task)
 	mem_free(call);
 }
 
-static void call_run(struct task *task)
-{
-	static const uint8_t payload[] = { TOLD_CLAIM };
-	struct call *call = container_of(task, struct call, task);
-
-	peers_tell(call->node->peers, 0, slice_of(payload, sizeof(payload)));
-	task_post(io_loop_executor(call->node->main), task, call_own);
-}
-
 void claims_call(struct node *node)
 {
 	struct call *call = mem_zalloc(1, sizeof(*call));
 
 	call->node = node;
-	task_post(io_loop_executor(node->log), &call->task, call_run);
+	node_peers_tell(node, 0, TOLD_CLAIM, SLICE_NONE);
+	task_post(io_loop_executor(node->main), &call->task, call_own);
 }
 
 /* ---- life ---- */

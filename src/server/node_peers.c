@@ -66,9 +66,46 @@ static void strange_frame(struct node *node, uint32_t group, uint64_t from,
 struct told {
 	struct task task;
 	struct node *node;
-	uint32_t from;
-	struct buf octets;
+	uint32_t peer;     /* who tells it, or is told */
+	struct buf octets; /* the first is the kind */
 };
+
+static void tell_on_log(struct task *task)
+{
+	struct told *told = container_of(task, struct told, task);
+
+	peers_tell(told->node->peers, told->peer, buf_slice(&told->octets));
+	buf_fini(&told->octets);
+	mem_free(told);
+}
+
+void node_peers_tell(struct node *node, uint32_t to, enum told_kind kind,
+		     struct slice octets)
+{
+	struct told *told = mem_zalloc(1, sizeof(*told));
+
+	told->node = node;
+	told->peer = to;
+	buf_add_octet(&told->octets, (uint8_t)kind);
+	buf_add_slice(&told->octets, octets);
+	task_post(io_loop_executor(node->log), &told->task, tell_on_log);
+}
+
+static void hear(struct node *node, uint32_t from, enum told_kind kind,
+		 struct slice octets)
+{
+	switch (kind) {
+	case TOLD_REPORT:
+		reports_take(node->reports, from, octets);
+		return;
+	case TOLD_ORDER:
+		manager_order(node->manager, from, octets);
+		return;
+	case TOLD_CLAIM:
+		claims_called(node->claims, from);
+		return;
+	}
+}
 
 static void told_on_main(struct task *task)
 {
@@ -76,15 +113,8 @@ static void told_on_main(struct task *task)
 	struct node *node = told->node;
 	struct slice octets = buf_slice(&told->octets);
 
-	if (node->stop || octets.len == 0 || !node->reports)
-		goto end;
-	if (octets.data[0] == TOLD_REPORT)
-		reports_take(node->reports, told->from, slice_from(octets, 1));
-	else if (octets.data[0] == TOLD_ORDER)
-		manager_order(node->manager, told->from, slice_from(octets, 1));
-	else if (octets.data[0] == TOLD_CLAIM)
-		claims_called(node->claims, told->from);
-end:
+	if (!node->stop && node->reports && octets.len > 0)
+		hear(node, told->peer, octets.data[0], slice_from(octets, 1));
 	buf_fini(&told->octets);
 	mem_free(told);
 }
@@ -95,7 +125,7 @@ static void hook_told(void *arg, uint32_t from, struct slice payload)
 	struct told *told = mem_zalloc(1, sizeof(*told));
 
 	told->node = node;
-	told->from = from;
+	told->peer = from;
 	buf_add_slice(&told->octets, payload);
 	task_post(io_loop_executor(node->main), &told->task, told_on_main);
 }
@@ -129,7 +159,7 @@ static void removed_on_main(struct task *task)
 {
 	struct told *told = container_of(task, struct told, task);
 
-	LOG_INFO("node %u says that this node was removed", told->from);
+	LOG_INFO("node %u says that this node was removed", told->peer);
 	is_removed(told->node);
 	mem_free(told);
 }
@@ -140,7 +170,7 @@ static void hook_removed(void *arg, uint32_t from)
 	struct told *told = mem_zalloc(1, sizeof(*told));
 
 	told->node = node;
-	told->from = from;
+	told->peer = from;
 	task_post(io_loop_executor(node->main), &told->task, removed_on_main);
 }
 

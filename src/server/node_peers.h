@@ -34,6 +34,21 @@ bool node_peers_are_awaited(const struct node *node);
 /* On the main loop: the start count, or the whole identity, is another. */
 void node_peers_raised(struct node *node);
 
+/* What one node tells another, outside of all groups. */
+enum told_kind {
+	TOLD_REPORT = 1, /* cluster/report.h */
+	TOLD_ORDER = 2,  /* cluster/order.h */
+	TOLD_CLAIM = 3,  /* claims.h; nothing follows */
+};
+
+/*
+ * To node `to`, or to all others (0); `octets` are copied, and are fewer than
+ * PEER_NODE_MAX. Lost where there is no link, and passed over by a release that
+ * does not know the kind. Any thread.
+ */
+void node_peers_tell(struct node *node, uint32_t to, enum told_kind kind,
+		     struct slice octets);
+
 /* Rows of members have changed. Any thread. */
 void node_peers_wake(struct node *node);
 

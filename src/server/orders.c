@@ -13,6 +13,7 @@
 #include "raft/replica_member.h"
 #include "raft/slots.h"
 #include "server/node.h"
+#include "server/node_peers.h"
 #include "server/reports.h"
 
 /* Carried out at a time: one of each group that a node may lead. */
@@ -159,41 +160,18 @@ void orders_take(struct orders *orders, const struct order *order)
 		change(run, order);
 }
 
-struct sending {
-	struct task task;
-	struct node *node;
-	uint32_t to;
-	struct buf octets;
-};
-
-static void send_run(struct task *task)
-{
-	struct sending *sending = container_of(task, struct sending, task);
-
-	peers_tell(sending->node->peers, sending->to,
-		   buf_slice(&sending->octets));
-	buf_fini(&sending->octets);
-	mem_free(sending);
-}
-
 void orders_send(struct orders *orders, uint32_t node,
 		 const struct order *order)
 {
-	struct sending *sending = mem_zalloc(1, sizeof(*sending));
-	enum err err;
+	struct buf octets = { 0 };
+	enum err err = order_encode(order, &octets);
 
-	sending->node = orders->node;
-	sending->to = node;
-	buf_add_octet(&sending->octets, TOLD_ORDER);
-	err = order_encode(order, &sending->octets);
-	if (err) {
+	if (err)
 		LOG_ERROR("an order cannot be written: %s", err_text(err));
-		buf_fini(&sending->octets);
-		mem_free(sending);
-		return;
-	}
-	task_post(io_loop_executor(orders->node->log), &sending->task,
-		  send_run);
+	else
+		node_peers_tell(orders->node, node, TOLD_ORDER,
+				buf_slice(&octets));
+	buf_fini(&octets);
 }
 
 bool orders_are_busy(const struct orders *orders)

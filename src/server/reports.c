@@ -9,7 +9,6 @@
  * Failures: none that matter. What is lost comes again half a second later,
  * and what is old is not believed.
  */
-#include "server/own_row.h"
 #include "server/reports.h"
 
 #include <string.h>
@@ -23,6 +22,8 @@
 #include "raft/scrub.h"
 #include "raft/slots.h"
 #include "server/node.h"
+#include "server/node_peers.h"
+#include "server/own_row.h"
 
 /* A leader that said nothing for so long is not known to lead. */
 #define LEADER_BELIEVED_MS 3000
@@ -230,37 +231,20 @@ static void add_group(const struct node_group *group, struct report *report,
 	add_configuration(replica, out, arena);
 }
 
-struct telling {
-	struct task task;
-	struct node *node;
-	struct buf octets;
-};
-
-static void tell_run(struct task *task)
-{
-	struct telling *telling = container_of(task, struct telling, task);
-
-	peers_tell(telling->node->peers, 0, buf_slice(&telling->octets));
-	buf_fini(&telling->octets);
-	mem_free(telling);
-}
-
 static void send(struct reports *reports, const struct report *report)
 {
-	struct node *node = reports->node;
+	struct buf octets = { 0 };
 	size_t first = 0;
 
 	do {
-		struct telling *telling = mem_zalloc(1, sizeof(*telling));
-		size_t count;
+		size_t count = report_encode(report, first, &octets);
 
-		telling->node = node;
-		buf_add_octet(&telling->octets, TOLD_REPORT);
-		count = report_encode(report, first, &telling->octets);
+		node_peers_tell(reports->node, 0, TOLD_REPORT,
+				buf_slice(&octets));
+		buf_clear(&octets);
 		first += count ? count : report->group_count;
-		task_post(io_loop_executor(node->log), &telling->task,
-			  tell_run);
 	} while (first < report->group_count);
+	buf_fini(&octets);
 }
 
 void reports_now(struct reports *reports)

@@ -19,13 +19,6 @@ struct reports;
 
 #define REPORTS_MS 500 /* between two reports of a node */
 
-/* What a message of peers_tell is about: its first octet. */
-enum told_kind {
-	TOLD_REPORT = 1, /* cluster/report.h */
-	TOLD_ORDER = 2,  /* cluster/order.h */
-	TOLD_CLAIM = 3,  /* claims.h; nothing follows */
-};
-
 /* On the main loop, as all that follows. */
 struct reports *reports_new(struct node *node);
 void reports_stop(struct reports *reports);
