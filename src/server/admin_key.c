@@ -3,9 +3,10 @@
  * go on.
  *
  * MAKE (worker): the next pair of files -> ADD: its hash, beside the old one in
- * the member's row -> WAIT until every member knows that row -> TAKE (worker):
- * the files are the node's, and links that come later use them -> DROP: the old
- * hash goes, and with it, at the other ends, the links that were made with it
+ * the member's row -> WAIT until every member has it on disk (roster.h) -> TAKE
+ * (worker): the files are the node's, and links that come later use them ->
+ * DROP: the old hash goes, and with it, at the other ends, the links that were
+ * made with it
  *
  * Each step looks whether it was done already, so a call that was cut off is
  * made good by the next one. Failures: who is away would not believe the new
@@ -18,7 +19,7 @@
 #include "cluster/directory_command.h"
 #include "server/admin_call.h"
 #include "server/node_peers.h"
-#include "server/reports.h"
+#include "server/roster.h"
 
 #define KEY_LOOK_MS 100
 #define KEY_WAIT_MS 10000 /* for members that live and are a little behind */
@@ -32,7 +33,6 @@ struct key_state {
 	/* WAIT */
 	struct timer look;
 	uint64_t until_ms;
-	uint64_t index; /* of the log, where the row got the new hash */
 };
 
 static void state_fini(struct admin_call *call)
@@ -120,36 +120,35 @@ static void take(struct admin_call *call)
 
 /* ---- WAIT ---- */
 
-static bool knows_row(const struct key_state *state,
-		      const struct directory_replica *replica)
+/*
+ * That it has applied the row is not enough: after a loss of power its copy of
+ * the directory is an older one, and this node may be the leader that alone can
+ * bring it up to date.
+ */
+static bool needs_key(const struct key_state *state,
+		      const struct directory_member *member)
 {
 	const struct node *node = state->call->node;
-	struct report_group report;
 
-	return replica->node == node->identity.node ||
-	       (reports_find(node->reports, 0, replica->raft_id, &report) &&
-		report.applied_index >= state->index);
+	return member->node != node->identity.node &&
+	       member->state != DIRECTORY_MEMBER_REMOVED &&
+	       member->key_hash.len > 0 &&
+	       !roster_poll_key(node->roster, member->node, &state->next);
 }
 
-/* The first who does not know the row yet, by name; false: all do. */
+/* Asks all; the first who does not have it yet, by name. False: all have. */
 static bool find_ignorant(struct key_state *state, struct store_txn *txn,
 			  struct buf *name)
 {
-	struct directory_group *row = mem_zalloc(1, sizeof(*row));
 	struct directory_member member;
-	bool found = false;
+	struct directory_walk walk;
 
-	(void)directory_group_find(txn, 0, row);
-	for (unsigned i = 0; !found && i < row->replica_count; i++) {
-		found = !knows_row(state, &row->replicas[i]) &&
-			directory_member_find(txn, row->replicas[i].node,
-					      &member) &&
-			member.state != DIRECTORY_MEMBER_REMOVED;
-		if (found)
+	directory_member_walk(&walk, txn);
+	while (directory_member_next(&walk, &member))
+		if (needs_key(state, &member) && name->len == 0)
 			buf_add_slice(name, member.name);
-	}
-	mem_free(row);
-	return found;
+	directory_walk_end(&walk);
+	return name->len > 0;
 }
 
 static uint64_t now_ms(const struct admin_call *call)
@@ -167,7 +166,7 @@ static void wait_on(struct admin_call *call, struct slice name)
 		return;
 	}
 	buf_printf(&state->why,
-		   "%.*s is away and does not know the new key yet: both keys "
+		   "%.*s is away, or cannot write the new key down: both keys "
 		   "are good until you call this again",
 		   SLICE_FMT(name));
 	fail(call, ERR_UNAVAILABLE);
@@ -180,12 +179,16 @@ static void look(struct timer *timer)
 	struct buf name = { 0 };
 	struct store_txn *txn;
 	bool ignorant;
+	enum err err;
 
 	if (!admin_read(call, 0, &txn))
 		return;
 	ignorant = find_ignorant(state, txn, &name);
+	err = store_txn_error(txn);
 	store_end(&txn);
-	if (ignorant)
+	if (err)
+		fail(call, err);
+	else if (ignorant)
 		wait_on(call, buf_slice(&name));
 	else
 		admin_on_pool(call, take, taken);
@@ -196,7 +199,6 @@ static void added(struct admin_call *call)
 {
 	struct key_state *state = call->state;
 
-	state->index = replica_applied(node_directory(call->node));
 	state->until_ms = now_ms(call) + KEY_WAIT_MS;
 	look(&state->look);
 }

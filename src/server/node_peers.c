@@ -104,6 +104,12 @@ static void hear(struct node *node, uint32_t from, enum told_kind kind,
 	case TOLD_CLAIM:
 		claims_called(node->claims, from);
 		return;
+	case TOLD_KEY_ASKED:
+		roster_key_asked(node->roster, from, octets);
+		return;
+	case TOLD_KEY_KNOWN:
+		roster_key_known(node->roster, from, octets);
+		return;
 	}
 }
 

@@ -36,9 +36,11 @@ void node_peers_raised(struct node *node);
 
 /* What one node tells another, outside of all groups. */
 enum told_kind {
-	TOLD_REPORT = 1, /* cluster/report.h */
-	TOLD_ORDER = 2,  /* cluster/order.h */
-	TOLD_CLAIM = 3,  /* claims.h; nothing follows */
+	TOLD_REPORT = 1,    /* cluster/report.h */
+	TOLD_ORDER = 2,     /* cluster/order.h */
+	TOLD_CLAIM = 3,     /* claims.h; nothing follows */
+	TOLD_KEY_ASKED = 4, /* roster.h; the hash of a key follows */
+	TOLD_KEY_KNOWN = 5, /* the answer, likewise */
 };
 
 /*

@@ -8,12 +8,14 @@
  * or while it is brought up, it may know fewer members than the file.
  *
  * Failures: without a read index it is tried again soon; a file that cannot be
- * written stays as it was until the next change.
+ * written stays as it was until the next change, or until a node asks for its
+ * new key.
  */
 #include "server/roster.h"
 
 #include <string.h>
 
+#include "base/arena.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory.h"
@@ -34,11 +36,18 @@ struct roster {
 	bool busy;
 	bool again; /* rows have changed meanwhile */
 	bool stopped;
+	struct buf durable; /* the file; empty until the first look has ended */
 
 	/* the look under way */
 	struct read_index read;
 	struct task task;
-	enum err err;
+	struct buf octets;
+	enum err err; /* until its end, that of the look before */
+
+	/* a new key of this node, and the others whose files have it */
+	struct sha256 key;
+	uint32_t knowers[PEERS_MAX];
+	unsigned knower_count;
 };
 
 /* ---- the file ---- */
@@ -122,9 +131,14 @@ static void written(struct task *task)
 {
 	struct roster *roster = container_of(task, struct roster, task);
 
-	if (roster->err)
+	if (roster->err) {
 		LOG_ERROR("%s/" ROSTER_FILE " stays as it was: %s",
 			  roster->node->settings->data, err_text(roster->err));
+	} else {
+		buf_clear(&roster->durable);
+		buf_add_slice(&roster->durable, buf_slice(&roster->octets));
+	}
+	buf_fini(&roster->octets);
 	look_end(roster);
 }
 
@@ -142,20 +156,28 @@ static enum err encode_own(const struct node *node, struct buf *out)
 	return err;
 }
 
-/* A file that cannot be read is none. */
+static bool file_says(const struct node *node, struct slice octets)
+{
+	struct buf file = { 0 };
+	bool says = roster_read(node, &file) == ERR_NONE &&
+		    slice_eq(buf_slice(&file), octets);
+
+	buf_fini(&file);
+	return says;
+}
+
+/* What a write that failed has left may look right, and not be durable. */
 static void write_run(struct task *task)
 {
 	struct roster *roster = container_of(task, struct roster, task);
 	const struct node *node = roster->node;
-	struct buf new = { 0 };
-	struct buf old = { 0 };
+	bool doubted = roster->err != ERR_NONE;
+	struct slice octets;
 
-	roster->err = encode_own(node, &new);
-	if (!roster->err && (roster_read(node, &old) ||
-			     !slice_eq(buf_slice(&old), buf_slice(&new))))
-		roster->err = roster_write(node, buf_slice(&new));
-	buf_fini(&new);
-	buf_fini(&old);
+	roster->err = encode_own(node, &roster->octets);
+	octets = buf_slice(&roster->octets);
+	if (!roster->err && (doubted || !file_says(node, octets)))
+		roster->err = roster_write(node, octets);
 	task_post(io_loop_executor(node->main), task, written);
 }
 
@@ -199,6 +221,69 @@ void roster_look(struct roster *roster)
 		look(roster);
 }
 
+/* ---- new keys ---- */
+
+static struct slice key_slice(const struct sha256 *key)
+{
+	return slice_of(key->octets, SHA256_SIZE);
+}
+
+static bool is_knower(const struct roster *roster, uint32_t peer)
+{
+	for (unsigned i = 0; i < roster->knower_count; i++)
+		if (roster->knowers[i] == peer)
+			return true;
+	return false;
+}
+
+bool roster_poll_key(struct roster *roster, uint32_t peer,
+		     const struct sha256 *key)
+{
+	if (!slice_eq(key_slice(key), key_slice(&roster->key))) {
+		roster->key = *key;
+		roster->knower_count = 0;
+	}
+	if (is_knower(roster, peer))
+		return true;
+	node_peers_tell(roster->node, peer, TOLD_KEY_ASKED, key_slice(key));
+	return false;
+}
+
+static bool has_key(const struct welcome *welcome, uint32_t node,
+		    struct slice key)
+{
+	for (size_t i = 0; i < welcome->member_count; i++) {
+		const struct welcome_member *member = &welcome->members[i];
+
+		for (size_t k = 0; k < member->key_count; k++)
+			if (member->node == node &&
+			    slice_eq(key_slice(&member->keys[k]), key))
+				return true;
+	}
+	return false;
+}
+
+void roster_key_asked(struct roster *roster, uint32_t from, struct slice key)
+{
+	struct arena arena = { 0 };
+	struct welcome file;
+	enum err err =
+		welcome_decode(buf_slice(&roster->durable), &arena, &file);
+
+	if (!err && has_key(&file, from, key))
+		node_peers_tell(roster->node, from, TOLD_KEY_KNOWN, key);
+	else
+		roster_look(roster);
+	arena_fini(&arena);
+}
+
+void roster_key_known(struct roster *roster, uint32_t from, struct slice key)
+{
+	if (slice_eq(key, key_slice(&roster->key)) &&
+	    !is_knower(roster, from) && roster->knower_count < PEERS_MAX)
+		roster->knowers[roster->knower_count++] = from;
+}
+
 /* ---- life ---- */
 
 static void retry(struct timer *timer)
@@ -228,6 +313,7 @@ bool roster_is_busy(const struct roster *roster)
 
 void roster_free(struct roster **rosterp)
 {
+	buf_fini(&(*rosterp)->durable);
 	mem_free(*rosterp);
 	*rosterp = NULL;
 }

@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/digest.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "store/env.h"
@@ -30,6 +31,18 @@ struct roster *roster_new(struct node *node);
  * something else. One look at a time; what changes meanwhile leads to another.
  */
 void roster_look(struct roster *roster);
+
+/*
+ * Has `peer` said that its file has `key` as one of this node's? Then it takes
+ * links with that key, whatever happens to it. If not, it is asked: look again
+ * later. What was said of another key is forgotten.
+ */
+bool roster_poll_key(struct roster *roster, uint32_t peer,
+		     const struct sha256 *key);
+
+/* That question has come from node `from`, or its answer; `key` is borrowed. */
+void roster_key_asked(struct roster *roster, uint32_t from, struct slice key);
+void roster_key_known(struct roster *roster, uint32_t from, struct slice key);
 
 /* No new look begins; one that is under way comes to its end. */
 void roster_stop(struct roster *roster);

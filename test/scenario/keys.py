@@ -68,6 +68,22 @@ def who_is_away_is_waited_for():
 
 
 @test
+def who_cannot_write_the_key_down_is_waited_for():
+    """After a loss of power it would know the old key only."""
+    with cluster.Cluster(2) as nodes:
+        before = key(nodes[0])
+        in_the_way = os.path.join(nodes[1].data, "welcome.tmp")
+        os.mkdir(in_the_way)
+        status, answer = nodes[0].try_ctl("key", "rotate")
+        assert status == 1 and "n2 is away, or cannot" in answer["text"], answer
+        assert key(nodes[0]) == before
+        os.rmdir(in_the_way)
+        nodes[0].ctl("key", "rotate")
+        assert key(nodes[0]) != before
+        await_links(nodes)
+
+
+@test
 def a_change_that_was_cut_in_half_is_ended():
     with cluster.Cluster(2) as nodes:
         node = nodes[1]
