@@ -173,6 +173,7 @@ struct node {
 	struct join_op *join;    /* `join` is (node_join.c) */
 	struct recover *recover; /* `recover` is (recover.c) */
 	bool stop_asked;         /* as soon as these have ended */
+	bool join_failed;        /* halfway: only a new start goes on */
 	bool start_failed;       /* it ends; nothing else may be asked of it */
 	struct node_stop *stop;  /* NULL: not stopping */
 	bool stopped;            /* regularly: what is kept may be whole */

@@ -7,7 +7,7 @@
  *
  * Before WRITE nothing has changed here: join may be tried again, with the
  * same token. Behind it the node is a member, whatever happens: one that dies
- * goes on at its next start.
+ * goes on at its next start, and one that fails asks for that start.
  */
 #include <string.h>
 
@@ -26,6 +26,9 @@
 #include "server/roster.h"
 
 #define JOIN_LOOK_MS 50 /* has the directory come? */
+
+static const char half_joined[] = "this node has joined by half: mend what has "
+				  "failed, and start murderd again";
 
 struct join_op {
 	struct node *node;
@@ -66,6 +69,14 @@ static void finish(struct join_op *op, enum err err)
 		node_stop(node);
 }
 
+/* Behind WRITE there is no way back. */
+static void fail_halfway(struct join_op *op, enum err err)
+{
+	op->node->join_failed = true;
+	buf_printf(&op->why, "; %s", half_joined);
+	finish(op, err);
+}
+
 /* ---- WAIT ---- */
 
 /* Is this node's own row here? Then so is all that was before it. */
@@ -95,10 +106,13 @@ static void look(struct timer *timer)
 	}
 	if (!node->stop_asked)
 		err = node_listen_clients(node, &op->why);
-	if (!err)
-		LOG_INFO("joined as node %u (%s)", node->identity.node,
-			 node->identity.name);
-	finish(op, err);
+	if (err) {
+		fail_halfway(op, err);
+		return;
+	}
+	LOG_INFO("joined as node %u (%s)", node->identity.node,
+		 node->identity.name);
+	finish(op, ERR_NONE);
 }
 
 /* ---- WRITE ---- */
@@ -109,7 +123,7 @@ static void opened(struct task *task)
 	struct node *node = op->node;
 
 	if (op->err) {
-		finish(op, op->err);
+		fail_halfway(op, op->err);
 		return;
 	}
 	node->serving = true;
@@ -119,7 +133,7 @@ static void opened(struct task *task)
 	node_groups_start(node);
 	op->err = node_listen_nodes(node, &op->why);
 	if (op->err)
-		finish(op, op->err);
+		fail_halfway(op, op->err);
 	else
 		timer_set(io_loop_timers(node->main), &op->look, JOIN_LOOK_MS);
 }
@@ -247,6 +261,10 @@ static enum err check(struct join_op *op, struct slice token)
 	if (node->init || node->join) {
 		buf_add_str(&op->why, "init or join is under way");
 		return ERR_INUSE;
+	}
+	if (node->join_failed) {
+		buf_add_str(&op->why, half_joined);
+		return ERR_UNAVAILABLE;
 	}
 	if (node->identity.node) {
 		buf_add_str(&op->why, "this node is a member already");

@@ -131,6 +131,25 @@ def a_join_that_cannot_be_written_down_is_tried_again():
 
 
 @test
+def a_join_that_fails_halfway_says_how_it_goes_on():
+    with cluster.Cluster(1) as nodes:
+        node = nodes.new_node()
+        token = nodes[0].ctl("token", "create", node.name)["token"]
+        node.start(init=False)
+        in_the_way = os.path.join(node.data, "wal")
+        os.mknod(in_the_way)
+        for _ in range(2):
+            status, answer = node.try_ctl("join", token)
+            assert status == 1, answer
+            assert "start murderd again" in answer["text"], answer
+        os.unlink(in_the_way)
+        node.stop()
+        node.start(init=False)
+        node.await_port(node.imap_port)
+        nodes.settle()
+
+
+@test
 def a_burnt_node_is_replaced():
     with cluster.Cluster(3, "mail_groups = 1;") as nodes:
         nodes.user("john")

@@ -64,6 +64,7 @@ static void go_on(enum step step, uint64_t ms)
 static void take_answer(const json_t *answer)
 {
 	const char *error = json_string_value(json_object_get(answer, "error"));
+	const char *text = json_string_value(json_object_get(answer, "text"));
 	const json_t *result = json_object_get(answer, "result");
 	bool ok = json_is_true(json_object_get(answer, "ok"));
 
@@ -84,11 +85,7 @@ static void take_answer(const json_t *answer)
 		steward.step = STEP_DONE;
 		trace("steward: n%u is a member again", steward.node->number);
 	} else {
-		/*
-		 * A disk that is full when the node writes down what it is now
-		 * leaves it between the two until it starts again.
-		 */
-		if (error && strcmp(error, "FULL") == 0) {
+		if (text && strstr(text, "start murderd again")) {
 			world_kill(steward.world, steward.node->number,
 				   WORLD_KILLED, 0);
 			world_start(steward.world, steward.node->number);
