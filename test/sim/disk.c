@@ -23,11 +23,13 @@
 #include "base/panic.h"
 #include "fail.h"
 #include "folder.h"
+#include "rot.h"
 #include "net.h"
 
 #define FDS_MAX 65536
 #define CALL_US 5       /* a write into the page cache */
 #define SYNC_US 100     /* an fsync of a good disk, if nobody says more */
+#define BACKLOG_MS 2000 /* for what has waited behind a slow fsync */
 #define NOTICE_MS 10000 /* until nodes know that a disk is well again */
 #define BLOCK 4096
 #define BLOCKS (1 << 20) /* of a disk */
@@ -42,8 +44,9 @@ struct machine {
 	uint64_t usual_us; /* of an fsync */
 	uint64_t sync_us;  /* likewise, while it is slow */
 	uint64_t slow_until_us;
-	uint64_t dies_in;  /* changes; 0: never */
-	uint64_t fails_in; /* changes, counted down to 1; 0: never */
+	uint64_t slow_ends_us; /* the last fsync that began before then */
+	uint64_t dies_in;      /* changes; 0: never */
+	uint64_t fails_in;     /* changes, counted down to 1; 0: never */
 	uint64_t fails_until_us;
 	uint64_t sync_fails_in; /* fsyncs; 0: never */
 	uint64_t sync_until_us;
@@ -145,6 +148,13 @@ bool disk_was_ill(unsigned host, uint64_t since_us)
 	return until_us > 0 && since_us < until_us + NOTICE_MS * SIM_MS;
 }
 
+bool disk_lags(unsigned host)
+{
+	uint64_t ends_us = machines[host].slow_ends_us;
+
+	return ends_us > 0 && sim_now_us() < ends_us + BACKLOG_MS * SIM_MS;
+}
+
 void disk_die_at(unsigned host, uint64_t nth)
 {
 	machines[host].dies_in = nth;
@@ -210,10 +220,16 @@ static bool is_full(const struct machine *machine)
 	return sim_now_us() < machine->full_until_us;
 }
 
-static uint64_t sync_us(const struct machine *machine)
+/* An fsync begins, and takes so long. */
+static uint64_t sync_begin(struct machine *machine)
 {
-	return sim_now_us() < machine->slow_until_us ? machine->sync_us
-						     : machine->usual_us;
+	uint64_t ends_us = sim_now_us() + machine->sync_us;
+
+	if (sim_now_us() >= machine->slow_until_us)
+		return machine->usual_us;
+	if (ends_us > machine->slow_ends_us)
+		machine->slow_ends_us = ends_us;
+	return machine->sync_us;
 }
 
 /* What an event does behind a sync it does when that has returned. */
@@ -501,7 +517,7 @@ int disk_call_fsync(int fd)
 
 	if (!machine)
 		return (int)syscall(SYS_fsync, fd);
-	if (!change(machine, sync_us(machine)))
+	if (!change(machine, sync_begin(machine)))
 		return -1;
 	if (machine->safe)
 		return 0;

@@ -55,6 +55,12 @@ void disk_heal(unsigned host);
  */
 bool disk_was_ill(unsigned host, uint64_t since_us);
 
+/*
+ * An fsync that began while it was slow has not returned, or only just: healing
+ * does not cut it short.
+ */
+bool disk_lags(unsigned host);
+
 /* From now on it loses nothing with its power, and need not note changes. */
 void disk_set_safe(unsigned host);
 

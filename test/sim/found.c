@@ -213,11 +213,12 @@ static bool groups_are_settled(struct world *world, struct buf *why)
 	return settled && i > 0;
 }
 
-/* A node may yet end because of what its disk did. */
+/* A node may yet end because of what its disk did, or carry out old commands.
+ */
 static bool disks_are_settled(const struct world *world, struct buf *why)
 {
 	for (unsigned i = 1; i <= world->count; i++)
-		if (disk_was_ill(i, sim_now_us())) {
+		if (disk_was_ill(i, sim_now_us()) || disk_lags(i)) {
 			buf_printf(why, "n%u was ill; ", i);
 			return false;
 		}
