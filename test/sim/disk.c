@@ -178,13 +178,13 @@ void disk_wipe(unsigned host)
 	disk_begin(host, root); /* forgets what was noted, this name too */
 }
 
-bool disk_rot(unsigned host, const char *folder, bool ends)
+bool disk_rot(unsigned host, const char *folder, bool is_log)
 {
 	char path[PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/%s", machines[host].root,
 		       folder);
-	return folder_rot(path, ends, random_u64(sim_random(SIM_DISK)));
+	return rot_folder(path, is_log, random_u64(sim_random(SIM_DISK)));
 }
 
 void disk_process_died(const struct sim_process *process)

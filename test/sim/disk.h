@@ -77,10 +77,10 @@ void disk_wipe(unsigned host);
 
 /*
  * Some bits of a file in `folder`, which is below the root, are others now; the
- * processes are dead. `ends`: as folder_rot has it. False: there is nothing
+ * processes are dead. `is_log`: as rot_folder has it. False: there is nothing
  * that is old enough.
  */
-bool disk_rot(unsigned host, const char *folder, bool ends);
+bool disk_rot(unsigned host, const char *folder, bool is_log);
 
 /* Its files are closed. */
 void disk_process_died(const struct sim_process *process);

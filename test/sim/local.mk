@@ -51,6 +51,7 @@ test_sim_murdersim_SOURCES = \
 	test/sim/odd.c test/sim/odd.h \
 	test/sim/posts.c test/sim/posts.h \
 	test/sim/probes.c test/sim/probes.h \
+	test/sim/rot.c test/sim/rot.h \
 	test/sim/run.c test/sim/run.h \
 	test/sim/shrink.c test/sim/shrink.h \
 	test/sim/sim.c test/sim/sim.h \

@@ -173,10 +173,6 @@ static void damage(void)
 	const char *folder = is_log ? "wal" : "bodies";
 
 	world_kill(steward.world, steward.node->number, WORLD_KILLED, 0);
-	/*
-	 * The newest file is ready for later. The log ends in the one before
-	 * it: at the end damage looks like a write that had none.
-	 */
 	steward.node->rotten = disk_rot(steward.node->number, folder, is_log);
 	trace("steward: %s of n%u are %s", folder, steward.node->number,
 	      steward.node->rotten ? "damaged" : "as they were");
