@@ -41,9 +41,10 @@ def subjects(client, mailbox="INBOX"):
 
 def await_that(condition, why="the frontend does not follow"):
     end = time.monotonic() + FOLLOW_S
-    while not condition():
+    while not (found := condition()):
         assert time.monotonic() < end, why
         time.sleep(0.1)
+    return found
 
 
 def records(master, user):

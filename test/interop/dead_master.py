@@ -69,10 +69,8 @@ def all_works_when_the_master_of_the_frontend_was_killed():
 @test
 def all_works_when_the_leader_was_killed():
     given("u3", "u4")
-    end = time.monotonic() + 30  # the test before may have left an election
-    while not (leader := site.nodes.leader(0)):
-        assert time.monotonic() < end, "nobody leads"
-        time.sleep(0.1)
+    # The test before may have left an election.
+    leader = await_that(lambda: site.nodes.leader(0), "nobody leads")
     leader.kill()
     work("u3", "u4", 2)
     leader.start(init=False)
