@@ -159,6 +159,11 @@ static void changes_answered(struct mupdate_session *session)
 	const struct mupdate_ask_changes *answer = &session->ask.changes;
 	struct session_stream *stream = &session->stream;
 
+	if (answer->ask.err == ERR_STALE) {
+		master_bye(session, stream->tag,
+			   "too far behind: ask for the whole list again");
+		return;
+	}
 	if (answer->ask.err) {
 		master_bye(session, stream->tag, err_text(answer->ask.err));
 		return;
