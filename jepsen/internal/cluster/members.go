@@ -181,6 +181,7 @@ func (c *Cluster) leave(ctx context.Context, n *Node, words ...string) error {
 	if err := n.awaitEnd(); err != nil {
 		return err
 	}
+	c.archiveRunning(ctx) // what came while it left has one witness less now
 	return n.wipe()
 }
 
@@ -224,7 +225,22 @@ func (c *Cluster) Promote(ctx context.Context, n *Node) error {
 // archive keeps what only this node may be able to tell of the log: others may
 // have been brought up by a copy.
 func (n *Node) archive(ctx context.Context) error {
-	return n.DumpLog(ctx, filepath.Join(n.Dir, fmt.Sprintf("log-%d.jsonl", n.Starts())))
+	path := filepath.Join(n.Dir, fmt.Sprintf("log-%d.jsonl", time.Now().UnixMicro()))
+	err := n.DumpLog(ctx, path)
+	if err != nil {
+		os.Remove(path)
+	}
+	return err
+}
+
+// archiveRunning does so for all members that can. Other nemeses may strike at any
+// of them; if too little was told in the end, the verdict says so.
+func (c *Cluster) archiveRunning(ctx context.Context) {
+	for _, n := range c.Members() {
+		if n.Running() && !n.Paused() {
+			_ = n.archive(ctx)
+		}
+	}
 }
 
 // wipe makes a spare of a node.
