@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 )
 
@@ -166,7 +165,7 @@ func (c *Cluster) leave(ctx context.Context, n *Node, words ...string) error {
 	if err := c.awaitCopies(ctx); err != nil {
 		return err
 	}
-	if err := n.archive(ctx); err != nil {
+	if _, err := n.archive(ctx); err != nil {
 		return err
 	}
 	err := persist(ctx, func() error {
@@ -193,7 +192,7 @@ func (c *Cluster) Lose(ctx context.Context, n *Node) error {
 	if err := c.awaitCopies(ctx); err != nil {
 		return err
 	}
-	if err := n.archive(ctx); err != nil {
+	if _, err := n.archive(ctx); err != nil {
 		return err
 	}
 	n.Kill()
@@ -220,27 +219,6 @@ func (c *Cluster) Demote(ctx context.Context, n *Node) error {
 func (c *Cluster) Promote(ctx context.Context, n *Node) error {
 	_, err := c.askOther(ctx, n, "promote", n.Name)
 	return err
-}
-
-// archive keeps what only this node may be able to tell of the log: others may
-// have been brought up by a copy.
-func (n *Node) archive(ctx context.Context) error {
-	path := filepath.Join(n.Dir, fmt.Sprintf("log-%d.jsonl", time.Now().UnixMicro()))
-	err := n.DumpLog(ctx, path)
-	if err != nil {
-		os.Remove(path)
-	}
-	return err
-}
-
-// archiveRunning does so for all members that can. Other nemeses may strike at any
-// of them; if too little was told in the end, the verdict says so.
-func (c *Cluster) archiveRunning(ctx context.Context) {
-	for _, n := range c.Members() {
-		if n.Running() && !n.Paused() {
-			_ = n.archive(ctx)
-		}
-	}
 }
 
 // wipe makes a spare of a node.

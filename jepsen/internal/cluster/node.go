@@ -71,7 +71,7 @@ func (n *Node) Data() string { return filepath.Join(n.Dir, "data") }
 func (n *Node) LogPath() string { return filepath.Join(n.Dir, "log") }
 
 // OldLogs are files with logs as the node told them before the run's end: at its
-// beginning, and before its disk was lost.
+// beginning, and on the way (archive.go).
 func (n *Node) OldLogs() []string {
 	paths, _ := filepath.Glob(filepath.Join(n.Dir, "log-*.jsonl"))
 	before, _ := filepath.Glob(filepath.Join(n.options.Origin, n.Name, "log-*.jsonl"))

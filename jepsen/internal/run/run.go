@@ -176,6 +176,9 @@ func (s *state) underFaults(ctx context.Context) {
 	if len(s.faults.nemeses) > 1 {
 		s.cluster.BrokenUntil = time.Now().Add(s.o.Time)
 	}
+	if s.o.needs("member") {
+		defer s.cluster.KeepArchiving(ctx)()
+	}
 	load, stop := context.WithCancel(ctx)
 	go func() {
 		defer stop()
