@@ -47,9 +47,10 @@ unsigned crowd_outcomes(const struct crowd *crowd, enum outcome outcome);
 /*
  * Reads all mailboxes on one node, bodies included, and judges all messages;
  * a node that needs more than `ms` a mailbox is a violation. Gives a digest of
- * what was read, which is the same on all nodes.
+ * what was read, which is the same on all nodes. What is wrong only if nothing
+ * has changed meanwhile is added to `wrong`.
  */
 uint64_t read_all(struct world *world, struct ledger *ledger, unsigned node,
-		  uint64_t ms);
+		  uint64_t ms, struct buf *wrong);
 
 #endif

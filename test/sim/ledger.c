@@ -264,7 +264,7 @@ void reading_end(struct reading *reading)
 }
 
 void ledger_settle(struct ledger *ledger, const struct reading *readings,
-		   unsigned count)
+		   unsigned count, struct buf *wrong)
 {
 	for (unsigned i = 0; i < ledger->count; i++) {
 		const struct message *message = &ledger->messages[i];
@@ -273,11 +273,12 @@ void ledger_settle(struct ledger *ledger, const struct reading *readings,
 		for (unsigned k = 0; k < count; k++)
 			found += readings[k].seen[i];
 		if (found > 1)
-			fail("%s: message %u is in %u mailboxes",
-			     readings[0].where, i, found);
+			buf_printf(wrong, "%s: message %u is in %u mailboxes; ",
+				   readings[0].where, i, found);
 		if (found == 0 && message->is.box != BOX_NONE &&
 		    !message->astray &&
 		    !(message->unsure && message->maybe.box == BOX_NONE))
-			fail("%s: message %u is lost", readings[0].where, i);
+			buf_printf(wrong, "%s: message %u is lost; ",
+				   readings[0].where, i);
 	}
 }

@@ -18,6 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 
 #define LEDGER_MAX 4096 /* messages of a run */
@@ -135,9 +136,9 @@ void reading_end(struct reading *reading);
 
 /*
  * When all is quiet: each message was found in exactly one of the mailboxes,
- * or rightly in none.
+ * or rightly in none. What is not so is added to `wrong`.
  */
 void ledger_settle(struct ledger *ledger, const struct reading *readings,
-		   unsigned count);
+		   unsigned count, struct buf *wrong);
 
 #endif

@@ -218,16 +218,48 @@ static void prove_life_without_one(struct world *world, struct crowd *crowd)
 	world_settle(world, CALM_MS);
 }
 
-static void judge(struct world *world, struct ledger *ledger)
+/* On each node in turn; gives the digest of the first. */
+static uint64_t read_round(struct world *world, struct ledger *ledger,
+			   struct buf *wrong)
 {
-	uint64_t digest;
+	uint64_t digest = read_all(world, ledger, 1, READ_MS, wrong);
 
+	for (unsigned i = 2; i <= world->count && wrong->len == 0; i++)
+		if (read_all(world, ledger, i, READ_MS, wrong) != digest)
+			buf_printf(wrong, "n%u has other mail than n1", i);
+	return digest;
+}
+
+/*
+ * An operation whose end nobody knows may take effect at any time, even in the
+ * middle of a round. Each of them excuses one round, if the first node shows
+ * other mail in the next one.
+ */
+static void judge_mail(struct world *world, struct ledger *ledger,
+		       unsigned unknown)
+{
+	struct buf wrong = { 0 };
+	uint64_t digest = read_round(world, ledger, &wrong);
+
+	for (; wrong.len > 0; unknown--) {
+		struct buf next = { 0 };
+		uint64_t before = digest;
+
+		trace("once more: %s", buf_cstr(&wrong));
+		world_settle(world, CALM_MS);
+		digest = read_round(world, ledger, &next);
+		if (unknown == 0 || digest == before)
+			fail("%s", buf_cstr(&wrong));
+		buf_fini(&wrong);
+		wrong = next;
+	}
+}
+
+static void judge(struct world *world, struct ledger *ledger,
+		  const struct crowd *crowd)
+{
 	judge_states(world);
-	digest = read_all(world, ledger, 1, READ_MS);
-
-	for (unsigned i = 2; i <= world->count; i++)
-		if (read_all(world, ledger, i, READ_MS) != digest)
-			fail("n%u has other mail than n1", i);
+	judge_mail(world, ledger, crowd_outcomes(crowd, OUTCOME_UNKNOWN));
 	world_settle(world, CALM_MS); /* the last bodies are on their way */
 	world_verify(world);          /* who reads a damaged body mends it */
 }
@@ -288,7 +320,7 @@ void run_seed(uint64_t seed, const char *dir, struct slice script,
 	if (sim_percent(SIM_FAULT, LESS_PERCENT))
 		prove_life_without_one(world, crowd);
 	prove_life(world, crowd);
-	judge(world, ledger);
+	judge(world, ledger, crowd);
 	result_r->hash = sim_hash();
 	result_r->events = sim_events();
 	result_r->time_us = sim_now_us();

@@ -201,7 +201,7 @@ static bool read_users(struct world *world, unsigned node,
 }
 
 uint64_t read_all(struct world *world, struct ledger *ledger, unsigned node,
-		  uint64_t ms)
+		  uint64_t ms, struct buf *wrong)
 {
 	struct reading *readings = mem_zalloc(LEDGER_BOXES, sizeof(*readings));
 	uint64_t end_us = sim_now_us() + ms * SIM_MS;
@@ -219,7 +219,7 @@ uint64_t read_all(struct world *world, struct ledger *ledger, unsigned node,
 			fail("n%u does not let its users read", node);
 		sim_pass(AGAIN_MS * SIM_MS);
 	}
-	ledger_settle(ledger, readings, LEDGER_BOXES);
+	ledger_settle(ledger, readings, LEDGER_BOXES, wrong);
 	for (unsigned box = 0; box < LEDGER_BOXES; box++)
 		digest = digest * 31 + readings[box].digest;
 	mem_free(readings);
