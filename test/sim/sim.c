@@ -285,7 +285,9 @@ void sim_pass(uint64_t us)
 
 	while (sim.count > 0 && sim.heap[0]->at_us <= until_us)
 		(void)sim_step();
-	sim.now_us = until_us;
+	/* A start that fails runs events itself, maybe later ones. */
+	if (sim.now_us < until_us)
+		sim.now_us = until_us;
 }
 
 void sim_begin(uint64_t seed)
