@@ -46,6 +46,22 @@ def await_states(nodes, group, want, after=0):
         time.sleep(0.2)
 
 
+def await_anew(node, group, times):
+    """It was parked so often, and another replica has taken its place: the
+    others do not call the group settled by the reports of the old one."""
+    parked = "group %d: parked: the state is not that of the other" % group
+    anew = "group %d: a replica of it lives here now" % group
+    end = time.monotonic() + 60
+    while True:
+        with open(node.log, errors="replace") as log:
+            lives = log.read().split(parked)
+        if len(lives) > times and anew in lives[times]:
+            return
+        if time.monotonic() > end:
+            node.fail("it was not parked and made anew %d times" % times)
+        time.sleep(0.1)
+
+
 def filled(nodes):
     """Gives the group of his mail."""
     group = nodes[0].ctl("user", "add", "john",
@@ -75,8 +91,7 @@ def a_damaged_row_that_is_only_read_is_mended():
         damage(node, "g%d" % mail, b"keyword7")
         imap = node.imap("john")
         imap.select("INBOX")  # be it refused
-        node.await_log("group %d: parked: the state is not that of the "
-                       "other replicas" % mail)
+        await_anew(node, mail, 1)
         nodes.settle()
         expect_mail(node)
         node.verify()
@@ -116,18 +131,6 @@ def what_a_minority_has_goes():
         follower.verify()
 
 
-def await_parked(node, group, times):
-    text = "group %d: parked: the state is not that of the other" % group
-    end = time.monotonic() + 60
-    while True:
-        with open(node.log, errors="replace") as log:
-            if log.read().count(text) >= times:
-                return
-        if time.monotonic() > end:
-            node.fail("it was not parked %d times" % times)
-        time.sleep(0.1)
-
-
 @test
 def what_is_wrong_each_time_stays():
     with cluster.Cluster(3, "mail_groups = 1;", env=FAST) as nodes:
@@ -137,7 +140,7 @@ def what_is_wrong_each_time_stays():
         for times in (1, 2):
             damage(ill, "g%d" % mail, b"keyword7")
             nodes[0].ctl("scrub", str(mail))
-            await_parked(ill, mail, times)
+            await_anew(ill, mail, times)
             nodes.settle()
         damage(ill, "g%d" % mail, b"keyword7")
         nodes[0].ctl("scrub", str(mail))
@@ -148,7 +151,7 @@ def what_is_wrong_each_time_stays():
         # a new life tries again
         ill.stop()
         ill.start()
-        await_parked(ill, mail, 3)
+        await_anew(ill, mail, 3)
         await_states(nodes, mail, ["good"] * 3)
 
 
