@@ -55,6 +55,8 @@ def given(name, other):
     site.new_user(other, BE2)
     for mailbox in ("tmp", "work", "shared"):
         ok(user.create("INBOX." + mailbox))
+    # The test before may have killed the master that the frontend followed.
+    await_that(lambda: "INBOX.shared" in listed(user))
 
 
 @test
