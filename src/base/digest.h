@@ -36,6 +36,12 @@ void sha256_free(struct sha256_state **statep);
 void sha256(struct slice data, struct sha256 *hash_r);
 void hmac_sha256(struct slice key, struct slice data, struct sha256 *mac_r);
 
+/* Its octets, borrowed. */
+static inline struct slice sha256_slice(const struct sha256 *hash)
+{
+	return slice_of(hash->octets, SHA256_SIZE);
+}
+
 static inline bool sha256_eq(const struct sha256 *a, const struct sha256 *b)
 {
 	return memcmp(a->octets, b->octets, SHA256_SIZE) == 0;

@@ -24,16 +24,11 @@ struct missing_row {
 	uint64_t last;  /* and the newest one: a state before it says nothing */
 };
 
-static struct slice hash_slice(const struct sha256 *hash)
-{
-	return slice_of(hash->octets, SHA256_SIZE);
-}
-
 static void key_by_hash(struct store_key *key, const struct sha256 *hash)
 {
 	store_key_init(key);
 	store_key_u8(key, BY_HASH);
-	store_key_raw(key, hash_slice(hash));
+	store_key_raw(key, sha256_slice(hash));
 }
 
 static void key_by_index(struct store_key *key, const struct missing_body *body)
@@ -41,7 +36,7 @@ static void key_by_index(struct store_key *key, const struct missing_body *body)
 	store_key_init(key);
 	store_key_u8(key, BY_INDEX);
 	store_key_u64(key, body->index);
-	store_key_raw(key, hash_slice(&body->hash));
+	store_key_raw(key, sha256_slice(&body->hash));
 }
 
 /* ---- rows ---- */
@@ -215,7 +210,7 @@ uint64_t missing_lowest(struct store_txn *txn)
 
 void missing_lost_body(const struct missing_lost_command *lost, struct buf *out)
 {
-	pack_bytes(out, hash_slice(&lost->hash));
+	pack_bytes(out, sha256_slice(&lost->hash));
 	pack_u64(out, lost->index);
 }
 

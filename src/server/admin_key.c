@@ -52,11 +52,6 @@ static void fail(struct admin_call *call, enum err err)
 		   state->why.len ? buf_cstr(&state->why) : err_text(err));
 }
 
-static struct slice hash_slice(const struct sha256 *hash)
-{
-	return slice_of(hash->octets, SHA256_SIZE);
-}
-
 /* ---- the row ---- */
 
 /* Its two keys become these; `next` may be empty. */
@@ -92,7 +87,7 @@ static void drop(struct admin_call *call)
 {
 	const struct key_state *state = call->state;
 
-	set_keys(call, hash_slice(&state->next), SLICE_NONE, dropped);
+	set_keys(call, sha256_slice(&state->next), SLICE_NONE, dropped);
 }
 
 /* ---- TAKE ---- */
@@ -212,8 +207,8 @@ static void made(struct admin_call *call)
 	if (state->err)
 		fail(call, state->err);
 	else
-		set_keys(call, hash_slice(&call->node->key_hash),
-			 hash_slice(&state->next), added);
+		set_keys(call, sha256_slice(&call->node->key_hash),
+			 sha256_slice(&state->next), added);
 }
 
 static void make(struct admin_call *call)
@@ -234,7 +229,7 @@ static bool is_taken(struct admin_call *call, struct store_txn *txn)
 
 	return directory_member_find(txn, call->node->identity.node, &member) &&
 	       slice_eq(member.next_key_hash,
-			hash_slice(&call->node->key_hash));
+			sha256_slice(&call->node->key_hash));
 }
 
 static void begin(struct admin_call *call)

@@ -1,6 +1,6 @@
 /*
- * A set of ids of mailboxes, a bit each: ids are given out in order, so a
- * million of them take little more than 100 KiB.
+ * A set of ids of mailboxes or nodes, a bit each: ids are given out in order,
+ * so a million of them take little more than 100 KiB.
  */
 #ifndef SERVER_ID_SET_H
 #define SERVER_ID_SET_H

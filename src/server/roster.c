@@ -21,6 +21,7 @@
 #include "cluster/directory.h"
 #include "cluster/welcome.h"
 #include "io/disk.h"
+#include "server/id_set.h"
 #include "server/node.h"
 #include "server/node_peers.h"
 #include "server/small_file.h"
@@ -46,8 +47,7 @@ struct roster {
 
 	/* a new key of this node, and the others whose files have it */
 	struct sha256 key;
-	uint32_t knowers[PEERS_MAX];
-	unsigned knower_count;
+	struct id_set knowers;
 };
 
 /* ---- the file ---- */
@@ -223,29 +223,16 @@ void roster_look(struct roster *roster)
 
 /* ---- new keys ---- */
 
-static struct slice key_slice(const struct sha256 *key)
-{
-	return slice_of(key->octets, SHA256_SIZE);
-}
-
-static bool is_knower(const struct roster *roster, uint32_t peer)
-{
-	for (unsigned i = 0; i < roster->knower_count; i++)
-		if (roster->knowers[i] == peer)
-			return true;
-	return false;
-}
-
 bool roster_poll_key(struct roster *roster, uint32_t peer,
 		     const struct sha256 *key)
 {
-	if (!slice_eq(key_slice(key), key_slice(&roster->key))) {
+	if (!sha256_eq(key, &roster->key)) {
 		roster->key = *key;
-		roster->knower_count = 0;
+		id_set_fini(&roster->knowers);
 	}
-	if (is_knower(roster, peer))
+	if (id_set_has(&roster->knowers, peer))
 		return true;
-	node_peers_tell(roster->node, peer, TOLD_KEY_ASKED, key_slice(key));
+	node_peers_tell(roster->node, peer, TOLD_KEY_ASKED, sha256_slice(key));
 	return false;
 }
 
@@ -257,7 +244,7 @@ static bool has_key(const struct welcome *welcome, uint32_t node,
 
 		for (size_t k = 0; k < member->key_count; k++)
 			if (member->node == node &&
-			    slice_eq(key_slice(&member->keys[k]), key))
+			    slice_eq(sha256_slice(&member->keys[k]), key))
 				return true;
 	}
 	return false;
@@ -279,9 +266,8 @@ void roster_key_asked(struct roster *roster, uint32_t from, struct slice key)
 
 void roster_key_known(struct roster *roster, uint32_t from, struct slice key)
 {
-	if (slice_eq(key, key_slice(&roster->key)) &&
-	    !is_knower(roster, from) && roster->knower_count < PEERS_MAX)
-		roster->knowers[roster->knower_count++] = from;
+	if (slice_eq(key, sha256_slice(&roster->key)))
+		id_set_add(&roster->knowers, from);
 }
 
 /* ---- life ---- */
@@ -314,6 +300,7 @@ bool roster_is_busy(const struct roster *roster)
 void roster_free(struct roster **rosterp)
 {
 	buf_fini(&(*rosterp)->durable);
+	id_set_fini(&(*rosterp)->knowers);
 	mem_free(*rosterp);
 	*rosterp = NULL;
 }
