@@ -49,7 +49,8 @@ def await_states(nodes, group, want, after=0):
 def await_anew(node, group, times):
     """It was parked so often, and another replica has taken its place: the
     others do not call the group settled by the reports of the old one."""
-    parked = "group %d: parked: the state is not that of the other" % group
+    parked = ("group %d: parked: the state is not that of the other replicas"
+              % group)
     anew = "group %d: a replica of it lives here now" % group
     end = time.monotonic() + 60
     while True:
