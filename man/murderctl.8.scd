@@ -411,10 +411,10 @@ whose it is: give it to *mupdate import --server*.
 
 *key rotate*
 	Give this node another key for its links to the others, without a
-	restart. Both keys are good until every member knows the new one; if one
-	is away for longer than ten seconds, the command fails with its name and
-	is to be repeated when it is back. Tokens that this node has made before
-	are void afterwards.
+	restart. Both keys are good until every member has the new one on its
+	disk; if one is away, or cannot write it, for longer than ten seconds,
+	the command fails with its name and is to be repeated when that is
+	mended. Tokens that this node has made before are void afterwards.
 
 ## When the majority is lost
 
