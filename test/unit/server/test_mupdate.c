@@ -559,8 +559,11 @@ Test(mupdate, a_list_is_of_one_moment)
 	rig_free(&rig);
 }
 
-/* `count` lists that nobody reads on, and one that has to wait for an end. */
-static void wait_behind(unsigned count, bool changing, unsigned moments)
+/*
+ * `count` lists that nobody reads on, and one that has to wait for an end. They
+ * need a moment for each index that they are at: the manager writes, too.
+ */
+static void wait_behind(unsigned count, bool changing)
 {
 	struct rig *rig = given();
 	struct asker *john = asker_new(rig, RIG_JOHN);
@@ -568,6 +571,8 @@ static void wait_behind(unsigned count, bool changing, unsigned moments)
 	const struct mupdate_filter all = { .server_count = 0 };
 	struct mupdate_ask_list ask = { .filter = &all };
 	struct asker *others[MOMENT_READERS_MAX];
+	unsigned moments = 0;
+	uint64_t index = 0;
 
 	given_names(john, 50);
 	for (unsigned i = 0; i < count; i++) {
@@ -575,6 +580,8 @@ static void wait_behind(unsigned count, bool changing, unsigned moments)
 
 		others[i] = asker_new(rig, RIG_JANE);
 		list_begin(others[i], &first);
+		moments += first.index != index;
+		index = first.index;
 		if (changing)
 			cr_assert_eq(say(john, MUPDATE_ACTIVATE, "user.x",
 					 i % 2 ? "be1!a" : "be1!b"),
@@ -596,12 +603,12 @@ static void wait_behind(unsigned count, bool changing, unsigned moments)
 
 Test(mupdate, a_list_waits_for_a_moment)
 {
-	wait_behind(MOMENTS_MAX, true, MOMENTS_MAX);
+	wait_behind(MOMENTS_MAX, true);
 }
 
 Test(mupdate, lists_share_a_moment_but_not_too_many)
 {
-	wait_behind(MOMENT_READERS_MAX, false, 1);
+	wait_behind(MOMENT_READERS_MAX, false);
 }
 
 /* A damaged state is not read any more, but by whom has begun. */
