@@ -99,7 +99,7 @@ static struct replica_want want_of(const struct raft_message *message)
 
 /*
  * The newest message is kept, whatever is under way: its leader waits for an
- * answer to this one and sends none for a minute. So it is while a marker is
+ * answer to this one before it sends entries. So it is while a marker is
  * being written, raft's own or one that it installs: raft would lose the
  * message then, or itself (ARCHITECTURE.md). Only who has other things to do
  * first than to reach a marker lets it go: it comes again.

@@ -21,9 +21,9 @@
 /*
  * A leader sends a peer nothing but heartbeats until its snapshot is answered.
  * Ours are markers of 64 octets, and a follower keeps the newest (imports): so
- * what was lost may soon be sent again.
+ * if one is lost, or its answer, it comes again while readers there still wait.
  */
-#define INSTALL_SNAPSHOT_MS 10000
+#define INSTALL_SNAPSHOT_MS (REPLICA_READ_MS / 3)
 
 static struct replica *replica_of(struct raft_fsm *fsm)
 {

@@ -244,6 +244,30 @@ Test(growth, R3_who_is_brought_up_takes_no_part_in_elections)
 	fault_set_tune(NULL);
 }
 
+/* Its leader sends no entries until it hears of the marker. */
+Test(growth, a_marker_whose_answer_is_lost_comes_again_before_readers_give_up)
+{
+	struct mc mc;
+	unsigned leader;
+	struct replica *replica = leave_one_behind(&mc, 15, &leader);
+	unsigned node = (leader + 1) % 3;
+	uint64_t marker = marker_of(&mc, leader);
+
+	rc_cut(mc.rc, node, leader, true);
+	mc_write(&mc, 1);
+	mc_run(&mc, 300);
+	cr_assert_eq(marker_of(&mc, node), marker);
+	rc_heal(mc.rc);
+	mc_write(&mc, 1);
+	mc_run(&mc, REPLICA_READ_MS / 2);
+	cr_expect_not(replica->importing);
+	cr_expect_eq(replica_applied(replica),
+		     replica_applied(mc_member(&mc, leader)->replica));
+	expect_right(&mc);
+	mc_fini(&mc);
+	fault_set_tune(NULL);
+}
+
 /* All entries that one replica lacks, from the log of another. */
 static void bring_entries(struct replica *from, struct replica *to)
 {
