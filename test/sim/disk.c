@@ -23,8 +23,8 @@
 #include "base/panic.h"
 #include "fail.h"
 #include "folder.h"
-#include "rot.h"
 #include "net.h"
+#include "rot.h"
 
 #define FDS_MAX 65536
 #define CALL_US 5       /* a write into the page cache */

@@ -11,6 +11,7 @@
 #include "disk.h"
 #include "fail.h"
 #include "judge.h"
+#include "net.h"
 #include "world.h"
 
 #define ARGS_MAX 512
@@ -213,8 +214,7 @@ static bool groups_are_settled(struct world *world, struct buf *why)
 	return settled && i > 0;
 }
 
-/* A node may yet end because of what its disk did, or carry out old commands.
- */
+/* A node may yet end for what its disk did, or carry out old commands. */
 static bool disks_are_settled(const struct world *world, struct buf *why)
 {
 	for (unsigned i = 1; i <= world->count; i++)
@@ -232,6 +232,10 @@ bool world_is_settled(struct world *world, struct buf *why)
 	for (unsigned i = 1; i <= world->count; i++)
 		if (!node_is_settled(world, i, why))
 			return false;
+	if (net_holds_back()) {
+		buf_add_str(why, "a connection has not got over its cut");
+		return false;
+	}
 	return true;
 }
 

@@ -134,6 +134,19 @@ static void arrive(struct sim_event *event)
 		wire_free(end->wire);
 }
 
+bool net_holds_back(void)
+{
+	LIST_FOREACH (&net.wires, it) {
+		const struct wire_end *ends =
+			LIST_ENTRY(it, struct wire, link)->ends;
+
+		if (ends[0].stream && ends[1].stream &&
+		    (ends[0].retries > 0 || ends[1].retries > 0))
+			return true;
+	}
+	return false;
+}
+
 static void send_packet(struct wire_end *end, struct packet *packet)
 {
 	unsigned from = host_of(wire_other(end));

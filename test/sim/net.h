@@ -34,6 +34,9 @@ void net_cut(unsigned from, unsigned to, bool cut);
 bool net_is_cut(unsigned from, unsigned to);
 void net_set_delay(unsigned from, unsigned to, uint64_t delay_us);
 
+/* A connection in use waits for its kernel's next try: its cut lasts on. */
+bool net_holds_back(void);
+
 /* ---- machines ---- */
 
 /*
