@@ -1,9 +1,12 @@
 package workload
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/emersion/go-imap/v2"
@@ -22,11 +25,32 @@ import (
 type goIMAPClient struct {
 	*session // for LMTP and for making mailboxes
 	lib      *imapclient.Client
-	conn     cluster.Conn
+	conn     *overheard
 	on       *cluster.Node
 	number   int
 	user     string
 	selected string
+}
+
+// overheard is a connection on which we listen for what the library keeps to
+// itself: that a mailbox is read-only, which says that it may be out of date.
+type overheard struct {
+	net.Conn
+	tail []byte      // of what was read: the code may come in pieces
+	old  atomic.Bool // it was said
+}
+
+func (o *overheard) Read(p []byte) (int, error) {
+	const code = " OK [READ-ONLY]"
+	n, err := o.Conn.Read(p)
+	o.tail = append(o.tail, p[:n]...)
+	if bytes.Contains(o.tail, []byte(code)) {
+		o.old.Store(true)
+	}
+	if len(o.tail) > len(code) {
+		o.tail = o.tail[len(o.tail)-len(code):]
+	}
+	return n, err
 }
 
 func newGoIMAPClient(e *Env, draws *gen.Stream) Client {
@@ -66,8 +90,8 @@ func (c *goIMAPClient) open(user string) error {
 	if err != nil {
 		return err
 	}
-	c.conn, c.user, c.selected = conn, user, ""
-	c.lib = imapclient.New(conn, nil)
+	c.conn, c.user, c.selected = &overheard{Conn: conn}, user, ""
+	c.lib = imapclient.New(c.conn, nil)
 	err = c.within(client.WriteTimeout, func() error {
 		return c.lib.Login(user, cluster.Password).Wait()
 	})
@@ -142,6 +166,9 @@ func worseOf(said, seen error) error {
 func (c *goIMAPClient) readByLibrary(key, mailbox string) Result {
 	out := &check.ReadOut{Rows: []check.Row{}}
 	err := c.within(3*client.ReadTimeout, func() error { return c.collect(mailbox, out) })
+	if err == nil && c.conn.old.Load() {
+		err = errOld
+	}
 	if err != nil {
 		c.drop()
 		return c.ended(history.Fail, nil, err.Error())
