@@ -256,10 +256,15 @@ def reads(place):
                       "at one", alone)
 
 
-def latencies(place, node, mode, number):
-    """Medians of a sole connection, in ms; `number` is the user's."""
-    return [place.load(node.imap_port, mode, "--users", "1", "--first-user",
-                       number)["p50_us"] / 1000 for _ in range(place.rounds)]
+# A disk has slow seconds: by short turns they fall to both sides alike.
+TURNS, TURN_S = 4, 0.5  # of each side in a round; seconds
+
+
+def latency_ms(place, node, mode, user):
+    """The median of a sole connection in one turn."""
+    run = place.tools.load(node.imap_port, mode, "--users", "1", "--first-user",
+                           user[len("user"):], "--seconds", str(TURN_S))
+    return run["p50_us"] / 1000
 
 
 def followers(place):
@@ -268,13 +273,13 @@ def followers(place):
     group, user = next(iter(place.groups.items()))
     leader = nodes.leader(group)
     follower = next(node for node in nodes.nodes if node is not leader)
-    number = user[len("user"):]
     at_leader = {}
     for mode in ("append", "store"):
-        at_leader[mode] = latencies(place, leader, mode, number)
-        place.row("%s through a follower, p50" % mode, "ms",
-                  latencies(place, follower, mode, number), "leader",
-                  at_leader[mode], less=True, goal=">= 0.67")
+        at_leader[mode], at_follower = zip(*(
+            [latency_ms(place, node, mode, user) for node in (leader, follower)]
+            for _ in range(place.rounds * TURNS)))
+        place.row("%s through a follower, p50" % mode, "ms", at_follower,
+                  "leader", at_leader[mode], less=True, goal=">= 0.67")
     place.row("append 4 KiB at the leader, p50", "ms", at_leader["append"],
               "STORE", at_leader["store"], less=True)
 
