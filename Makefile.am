@@ -20,7 +20,7 @@ ACLOCAL_AMFLAGS = -I m4
 EXTRA_DIST = LICENSE README.md ARCHITECTURE.md .clang-format src/LAYERS \
 	autogen.sh quickstart packages tools/install \
 	test/check.py test/skips test/tidy test/tidy_selftest \
-	test/MUTANTS.md \
+	test/MUTANTS.md test/mutants \
 	test/model share/sample
 
 # The name is a target too, so it cannot stand in the list.

@@ -8,6 +8,7 @@
 #     make growing ROUNDS=20  all nodes of a cluster are changed, under load
 #     make crash              every crash point, kill, failure of the disk
 #     make guards             broken builds of these must be found out
+#     make patched-mutants    so must the mutants that are patches; root
 #     make large              a mailbox of 4 GiB; in a build for releases
 #     make names              a million mailboxes out of Cyrus's list, in each of
 #                             its forms; likewise
@@ -55,8 +56,8 @@ RESULTS = $(abs_top_srcdir)/test/RESULTS.md
 SCENARIO = MURDER_BUILD=$(abs_builddir) $(top_srcdir)/test/scenario
 slow_programs = murderd murderctl $(SHIM)
 
-.PHONY: kill power moves to-and-fro growing crash guards large names \
-	migration distro rules lives models
+.PHONY: kill power moves to-and-fro growing crash guards patched-mutants \
+	large names migration distro rules lives models
 kill: $(slow_programs)
 	$(SCENARIO)/kill.py $(ROUNDS) --results $(RESULTS)
 power: $(slow_programs)
@@ -72,6 +73,8 @@ crash: $(slow_programs)
 guards: $(slow_programs)
 	MURDER_BUILD=$(abs_builddir) $(top_srcdir)/test/slow/guards.py \
 		--results $(RESULTS)
+patched-mutants:
+	$(top_srcdir)/test/mutants/run
 large: murderd murderctl
 	MURDER_BUILD=$(abs_builddir) $(top_srcdir)/test/slow/large.py \
 		--results $(RESULTS)
