@@ -48,6 +48,11 @@ func startCyrus(e *Env) (*cyrus, error) {
 	cmd := exec.Command(filepath.Join(e.Root, "jepsen/cyrus.py"), masters...)
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
+	return talkTo(cmd, func() error { return e.Cluster.Clients.Do(cmd.Start) })
+}
+
+// talkTo starts the command and waits for its first answer, or for its end.
+func talkTo(cmd *exec.Cmd, start func() error) (*cyrus, error) {
 	in, questions, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -57,9 +62,10 @@ func startCyrus(e *Env) (*cyrus, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer out.Close()
 	cmd.Stdin, cmd.Stdout = in, out
-	if err := e.Cluster.Clients.Do(cmd.Start); err != nil {
+	err = start()
+	out.Close() // or the pipe has a writer when the command has ended
+	if err != nil {
 		return nil, err
 	}
 	go cmd.Wait()
