@@ -71,6 +71,7 @@ src_server_libserver_a_SOURCES = \
 	src/server/export.c \
 	src/server/export_copy.c \
 	src/server/export.h \
+	src/server/export_copy.h \
 	src/server/id_set.h \
 	src/server/heard.c \
 	src/server/heard.h \
@@ -85,6 +86,7 @@ src_server_libserver_a_SOURCES = \
 	src/server/import.c \
 	src/server/import_copy.c \
 	src/server/import.h \
+	src/server/import_impl.h \
 	src/server/import_wire.h \
 	src/server/intake.c \
 	src/server/intake.h \
