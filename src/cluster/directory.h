@@ -167,9 +167,10 @@ bool directory_is_subscribed(struct store_txn *txn, uint64_t user_id,
  * What this program can; the cluster's own level follows (FEATURE_RAISE). At
  * level 2 names of foreign servers and grants may be written, at level 4
  * mailboxes may go into quarantine, users may be without any, states are
- * scrubbed, and the change table says what was deleted.
+ * scrubbed, and the change table says what was deleted. Each later format has a
+ * DIRECTORY_LEVEL_ constant of its own.
  */
-#define DIRECTORY_FEATURE_LEVEL 4
+#define DIRECTORY_FEATURE_LEVEL 5
 #define DIRECTORY_LEVEL_SCRUB 4
 #define DIRECTORY_LEVEL_GONE 4
 

@@ -59,6 +59,8 @@ enum directory_command_kind {
 /* The cluster's feature level from which on this kind may be proposed. */
 static inline uint32_t directory_command_level(uint16_t kind)
 {
+	if (kind > DIRECTORY_LOGIN_ADD)
+		return 5;
 	if (kind >= DIRECTORY_QUARANTINE) /* at 3 it could not be HIDDEN */
 		return 4;
 	return kind >= DIRECTORY_FOREIGN_PUT ? 2 : 1;

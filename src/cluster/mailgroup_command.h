@@ -42,6 +42,15 @@ enum mailgroup_command_kind {
 
 #define MAILGROUP_COMMAND_VERSION 1
 
+/*
+ * The cluster's feature level from which this kind may be proposed. 0: every
+ * release knows it, so it does not depend on the directory being readable.
+ */
+static inline uint32_t mailgroup_command_level(uint16_t kind)
+{
+	return kind > MAILGROUP_APPEND_STAGE ? 5 : 0;
+}
+
 /* Messages, or UIDs, of one command. */
 #define MAILGROUP_ROWS_MAX COMMAND_ROWS_MAX
 #define MAILGROUP_TARGETS_MAX 256 /* recipients of one delivery in a group */

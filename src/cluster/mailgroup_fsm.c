@@ -135,10 +135,17 @@ static bool frees_space(uint16_t kind)
 	       kind == MAILGROUP_PURGE || kind == MAILGROUP_CLAIM_END;
 }
 
-static enum err check(struct replica_fsm *fsm, const struct command *command,
+static enum err check(struct replica_fsm *replica,
+		      const struct command *command,
 		      struct command_holders *holders_r)
 {
-	(void)fsm;
+	struct mailgroup_fsm *fsm =
+		container_of(replica, struct mailgroup_fsm, fsm);
+	uint32_t level = fsm->cluster_level ? fsm->cluster_level(fsm->arg) : 0;
+
+	/* A replica of an older release would be parked by it. */
+	if (mailgroup_command_level(command->kind) > level)
+		return ERR_VERSION;
 	/* A claim's turn is of nothing but its append (and CANCEL). */
 	if (command_op_is_claim(&command->op) !=
 	    (command->kind == MAILGROUP_APPEND_CLAIMED))

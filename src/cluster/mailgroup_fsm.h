@@ -19,6 +19,12 @@ typedef void mailgroup_publish(void *arg, const uint64_t *mailboxes,
 struct mailgroup_fsm {
 	struct replica_fsm fsm;
 
+	/*
+	 * Returns the cluster's feature level; called with `arg` on the log
+	 * loop. A leader refuses commands above it. NULL counts as level 0.
+	 */
+	uint32_t (*cluster_level)(void *arg);
+
 	/* own */
 	mailgroup_publish *publish; /* may be NULL */
 	void *arg;

@@ -270,6 +270,13 @@ static void hook_replaced(void *arg, struct replica *replica)
 		directory_published(arg, &many, 1, replica_applied(replica));
 }
 
+static uint32_t cluster_level(void *arg)
+{
+	const struct node_group *group = arg;
+
+	return node_feature_level(group->node);
+}
+
 /* ---- opening ---- */
 
 static struct replica_fsm *fsm_init(struct node_group *group)
@@ -280,6 +287,7 @@ static struct replica_fsm *fsm_init(struct node_group *group)
 		return &group->fsm.directory.fsm;
 	}
 	mailgroup_fsm_init(&group->fsm.mail, mail_published, group);
+	group->fsm.mail.cluster_level = cluster_level;
 	return &group->fsm.mail.fsm;
 }
 
