@@ -209,6 +209,15 @@ if that is no terminal; it is never an argument.
 Names are as the log shows them: components joined by dots, _user.jane_ for the
 INBOX of jane, _user.jane.Sent_ below it, _shared.news_ for a shared mailbox.
 
+Every *mailbox* command also takes *--user* _user_. Names are then written as
+that user's clients show them, in UTF-8, and lists show only that user's
+mailboxes:
+
+	murderctl mailbox create --user first.last@example.org Lists/Debian
+
+Without *--user*, a name that is a user's is refused, unless a shared mailbox of
+that name exists.
+
 *mailbox list* [_prefix_]
 	The mailboxes whose names begin with _prefix_, also those in quarantine.
 

@@ -64,7 +64,9 @@ void ctl_print_mailboxes(const json_t *result)
 
 	json_array_foreach(mailboxes, index, mailbox)
 	{
-		printf("%-40s  ", ctl_text(mailbox, "name"));
+		const char *folder = ctl_text(mailbox, "folder");
+
+		printf("%-40s  ", *folder ? folder : ctl_text(mailbox, "name"));
 		if (ctl_number(mailbox, "group"))
 			printf("group %" PRIu64 " ",
 			       ctl_number(mailbox, "group"));

@@ -223,8 +223,9 @@ static void usage(FILE *to)
 	      "  recover [--yes]\n"
 	      "  recover bodies [--yes]\n"
 	      "\nMASTER is HOST, HOST:PORT or mupdate://USER@HOST:PORT/.\n"
-	      "Names of mailboxes are internal ones: user.john.Sent, "
-	      "shared.news.\n",
+	      "With --user NAME, mailboxes are named as that user's clients "
+	      "show them:\nINBOX, Lists/Debian. Without it they have internal "
+	      "names: user.john.Sent,\nshared.news.\n",
 	      to);
 }
 
@@ -255,6 +256,18 @@ static bool add_arg(json_t *args, const char *name, const char *text)
 	return true;
 }
 
+/* With --user the name is a folder's (server/admin_folder.h). */
+static bool add_user(json_t *args, const char *user)
+{
+	json_t *name = json_object_get(args, "name");
+
+	if (name) {
+		json_object_set(args, "folder", name);
+		json_object_del(args, "name");
+	}
+	return add_arg(args, "user", user);
+}
+
 static bool add_args(json_t *args, const struct options *options,
 		     const struct command *command, int argc, char **argv)
 {
@@ -265,6 +278,9 @@ static bool add_args(json_t *args, const struct options *options,
 		if (options->words[i] &&
 		    !add_arg(args, word_names[i], options->words[i]))
 			return false;
+	if (options->user && command->noun &&
+	    strcmp(command->noun, "mailbox") == 0)
+		return add_user(args, options->user);
 	return true;
 }
 

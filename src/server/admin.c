@@ -21,6 +21,7 @@
 #include "cluster/directory_command.h"
 #include "io/stream.h"
 #include "server/admin_call.h"
+#include "server/admin_folder.h"
 
 #define ADMIN_VERSION 1
 
@@ -387,6 +388,19 @@ void admin_set_raw(struct admin_call *call, admin_raw *raw)
 		io_stream_resume(call->link->stream);
 }
 
+struct admin_call *admin_find_call(const struct admin_call *call,
+				   admin_match *match)
+{
+	LIST_FOREACH (&call->link->admin->links, it) {
+		struct admin_call *other =
+			LIST_ENTRY(it, struct admin_link, link)->call;
+
+		if (other && other != call && match(call, other))
+			return other;
+	}
+	return NULL;
+}
+
 void admin_resume(struct admin_call *call)
 {
 	if (call->link->stream)
@@ -420,7 +434,11 @@ static void run(struct admin_link *link, const char *name, json_t *args)
 		call->args = args ? json_incref(args) : json_object();
 		proposal_init(&call->proposal, home(call), call);
 		link->call = call;
-		commands[i].run(call);
+		call->what = commands[i].name;
+		if (admin_folder_is_used(name))
+			admin_folder_resolve(call, commands[i].run);
+		else
+			commands[i].run(call);
 		return;
 	}
 	send_failure(link, ERR_NOTFOUND, SLICE_LIT("unknown command"));

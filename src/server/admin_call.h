@@ -190,6 +190,13 @@ void admin_resume(struct admin_call *call);
 /* The peer is gone: a call that waits for its octets ends itself. */
 bool admin_is_gone(const struct admin_call *call);
 
+typedef bool admin_match(const struct admin_call *call,
+			 const struct admin_call *other);
+
+/* Another call in progress on this node that matches; NULL if there is none. */
+struct admin_call *admin_find_call(const struct admin_call *call,
+				   admin_match *match);
+
 /* ---- the commands ---- */
 
 admin_step admin_init;

@@ -6,6 +6,7 @@
 #include "base/unicode.h"
 #include "cluster/directory_command.h"
 #include "server/admin_call.h"
+#include "server/admin_folder.h"
 
 #define KEEP_MS (7ull * 24 * 3600 * 1000) /* for an undelete */
 
@@ -300,13 +301,25 @@ static json_t *mailbox_json(const struct directory_mailbox *mailbox)
 static void list(struct admin_call *call, struct store_txn *txn, json_t *items)
 {
 	struct slice prefix = admin_text_or_none(call, "prefix");
+	struct slice user = admin_text_or_none(call, "user");
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
+	struct buf inbox = { 0 };
 
+	if (user.len) {
+		names_add_inbox(user, &inbox);
+		prefix = buf_slice(&inbox);
+	}
 	directory_mailbox_walk(&walk, txn, prefix, SLICE_NONE);
-	while (directory_mailbox_next(&walk, &mailbox))
-		json_array_append_new(items, mailbox_json(&mailbox));
+	while (directory_mailbox_next(&walk, &mailbox)) {
+		json_t *item = mailbox_json(&mailbox);
+
+		if (admin_folder_describe(call, mailbox.name, item))
+			json_array_append(items, item);
+		json_decref(item);
+	}
 	directory_walk_end(&walk);
+	buf_fini(&inbox);
 }
 
 void admin_mailbox_list(struct admin_call *call)

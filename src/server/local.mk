@@ -9,6 +9,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/admin_call.h \
 	src/server/admin_cluster.c \
 	src/server/admin_dump.c \
+	src/server/admin_folder.c \
+	src/server/admin_folder.h \
 	src/server/admin_group.c \
 	src/server/admin_handover.c \
 	src/server/admin_hunt.c \
