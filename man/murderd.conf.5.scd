@@ -101,6 +101,11 @@ is off; if none has one, IMAP listens on "\*:143" and "\*:993", LMTP on
 	What stands between user and folder in an address, one of *+-=#*.
 	Default: "+".
 
+*lmtp.duplicate_window*
+	How long after a delivery the same message is taken for a retry and not
+	stored again; see DELIVERY in *murderd*(8). "0s" (store every message)
+	to "7d". Default: "7d".
+
 # NAMES
 
 *namespace.altnamespace*

@@ -79,6 +79,8 @@ static const struct config_row schema[] = {
 	{ "stale_sharing", CONFIG_BOOL, AT(stale_sharing), NULL, NULL },
 	{ "lmtp.detail_separator", CONFIG_OCTET, AT(detail_separator), "+-=#",
 	  NULL },
+	{ "lmtp.duplicate_window", CONFIG_DURATION, AT(duplicate_window_ms),
+	  "0s", "7d" },
 	{ "master.address", CONFIG_TEXT, AT(master_address), NULL, NULL },
 	{ "master.user", CONFIG_TEXT, AT(master_user), NULL, NULL },
 	{ "master.password_file", CONFIG_PATH, AT(master_password_file), NULL,

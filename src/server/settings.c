@@ -49,6 +49,8 @@ void settings_init(struct settings *settings)
 		.altnamespace = true,
 		.separator = '/',
 		.detail_separator = '+',
+		/* MTAs retry for five days (RFC 5321 section 4.5.4.1) */
+		.duplicate_window_ms = 7 * 24 * 60 * MINUTE_MS,
 		.master_interval_ms = 60 * MINUTE_MS,
 		.master_imap_port = PROOF_PORT,
 		/* address space only: nothing is allocated */

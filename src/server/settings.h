@@ -51,6 +51,9 @@ struct settings {
 				* opened by the rights that were known last */
 	char detail_separator; /* LMTP user+detail; 0: none */
 
+	/* How long LMTP recognises a retried message; 0: not at all. */
+	uint64_t duplicate_window_ms;
+
 	/*
 	 * The master of the murder in which this cluster is a backend, "host"
 	 * or "host:port"; NULL: it is in none, or nobody looks by himself.
