@@ -3,7 +3,8 @@
  *
  * A line is a verb, then what the verb's row of the table reads. Paths may
  * carry a source route (skipped, RFC 5321 appendix C) and a quoted local part;
- * octets above 127 are taken as UTF-8 (RFC 6531) and checked as such.
+ * a recipient must be UTF-8 (RFC 6531). A sender is only recorded, so it may
+ * have any 8-bit bytes: refusing it would bounce mail that the MTA accepted.
  */
 #include "lmtp/command.h"
 
@@ -83,7 +84,7 @@ static bool read_local(struct slice *in, uint8_t *out, size_t *len_r)
 		return false;
 	*in = slice_from(*in, at);
 	*len_r = len;
-	return len > 0;
+	return quoted || len > 0;
 }
 
 static bool is_domain_octet(uint8_t c)
@@ -127,10 +128,12 @@ static enum err read_path(struct slice *in, struct arena *arena,
 		return ERR_NONE;
 	}
 	skip_route(in);
+	path->written = *in;
 	if (!read_local(in, text, &local_len) ||
 	    !read_domain(in, text + local_len + 1, &domain_len) ||
 	    in->len == 0 || in->data[0] != '>')
 		return ERR_SYNTAX;
+	path->written.len -= in->len;
 	*in = slice_from(*in, 1);
 	if (local_len > LOCAL_MAX || domain_len > DOMAIN_MAX)
 		return ERR_LIMIT;
@@ -139,7 +142,7 @@ static enum err read_path(struct slice *in, struct arena *arena,
 	text[local_len] = '@';
 	path->address =
 		slice_of(text, local_len + (domain_len ? domain_len + 1 : 0));
-	return utf8_valid(path->address) ? ERR_NONE : ERR_SYNTAX;
+	return ERR_NONE;
 }
 
 static enum err read_parameter(struct slice parameter,
@@ -199,7 +202,9 @@ static enum err read_rcpt(struct slice rest, struct arena *arena,
 		return err;
 	if (command->has_size || command->smtputf8 || command->eight_bit)
 		return ERR_INVALID;
-	return command->path.local.len ? ERR_NONE : ERR_SYNTAX;
+	if (!command->path.local.len || !utf8_valid(command->path.address))
+		return ERR_SYNTAX;
+	return ERR_NONE;
 }
 
 /* "BDAT" SP chunk-size [ SP "LAST" ] (RFC 3030 section 2) */

@@ -33,7 +33,8 @@ enum lmtp_verb {
 struct lmtp_path {
 	struct slice address; /* local@domain; empty for the null path */
 	struct slice local;
-	struct slice domain; /* may be empty: "postmaster", local users */
+	struct slice domain;  /* may be empty: "postmaster", local users */
+	struct slice written; /* as sent, with its quotes; without a route */
 };
 
 struct lmtp_command {

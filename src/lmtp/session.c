@@ -17,6 +17,8 @@
 #include "base/panic.h"
 #include "lmtp/command.h"
 #include "lmtp/data.h"
+#include "lmtp/identity.h"
+#include "mail/strip.h"
 
 /* Recipients of one message that the port is asked for: most are refused. */
 #define LMTP_ASKED_MAX (2 * LMTP_RECIPIENTS_MAX)
@@ -42,13 +44,16 @@ struct lmtp_recipient {
 struct lmtp_transaction {
 	bool open; /* MAIL was accepted */
 	struct slice mail_from;
+	struct slice return_path;  /* the sender as it was written */
+	struct slice delivered_to; /* the first accepted recipient, likewise */
 	struct lmtp_recipient *recipients;
 	size_t count;
 	size_t asked; /* recipients, also those that were refused */
 	struct lmtp_upload *upload;
-	bool begun;      /* DATA or the first BDAT was seen */
-	enum err refuse; /* why the message will be refused */
-	uint64_t size;   /* octets of data so far */
+	bool begun;                  /* DATA or the first BDAT was seen */
+	enum err refuse;             /* why the message will be refused */
+	struct mail_strip line_ends; /* counts the bytes of data so far */
+	struct lmtp_identity identity;
 };
 
 struct lmtp_session {
@@ -57,7 +62,8 @@ struct lmtp_session {
 	char *peer;
 	bool tls;
 	bool can_starttls;
-	bool greeted; /* LHLO was accepted */
+	bool greeted;      /* LHLO was accepted */
+	bool mail_refused; /* the last transaction, before its data */
 	enum lmtp_state state;
 	enum lmtp_state after_upload; /* where to go on when there is room */
 	unsigned bad;
@@ -67,6 +73,7 @@ struct lmtp_session {
 	struct buf helo;
 	struct buf out;
 	struct buf chunk;
+	struct buf text; /* a piece of the message, with CRLF line ends */
 	struct arena line_arena; /* of one line */
 	struct arena arena;      /* of the transaction */
 	struct lmtp_transaction mail;
@@ -98,8 +105,46 @@ static void bad(struct lmtp_session *session, const char *text)
 	session->state = LMTP_STATE_CLOSED;
 }
 
+/* A refusal that is no fault of the client's protocol: logged, not counted. */
+static void refuse(struct lmtp_session *session, const char *command,
+		   struct slice sender, struct slice recipient,
+		   const char *text)
+{
+	struct lmtp_refusal refusal = { command, sender, recipient, text };
+
+	reply(session, text);
+	if (session->port->refused)
+		session->port->refused(session->port, &refusal);
+}
+
+static void refuse_mail(struct lmtp_session *session, struct slice sender,
+			const char *text)
+{
+	session->mail_refused = true;
+	refuse(session, "MAIL", sender, SLICE_NONE, text);
+}
+
+static void refuse_rcpt(struct lmtp_session *session, struct slice recipient,
+			const char *text)
+{
+	refuse(session, "RCPT", session->mail.mail_from, recipient, text);
+}
+
+/*
+ * A client that pipelines has sent its RCPTs and DATA before it can know that
+ * MAIL was refused (RFC 2920 section 3.1).
+ */
+static void reply_mail_first(struct lmtp_session *session)
+{
+	if (session->mail_refused)
+		reply(session, "503 5.5.1 MAIL first");
+	else
+		bad(session, "503 5.5.1 MAIL first");
+}
+
 static void transaction_reset(struct lmtp_session *session)
 {
+	lmtp_identity_fini(&session->mail.identity);
 	if (session->mail.upload)
 		session->port->upload_abort(session->port,
 					    session->mail.upload);
@@ -148,23 +193,45 @@ static const char *refusal_text(enum err err)
 	}
 }
 
+/* The reply after the data for the n-th accepted recipient. */
+static void reply_recipient(struct lmtp_session *session, size_t n,
+			    enum err err)
+{
+	const char *id = session->port->connection_id;
+
+	if (err) {
+		refuse(session, "DATA", session->mail.mail_from,
+		       session->mail.recipients[n].address, refusal_text(err));
+		return;
+	}
+	session->bad = 0;
+	buf_printf(&session->out, "250 2.1.5 delivered%s%s\r\n",
+		   id ? " id=" : "", id ? id : "");
+}
+
 static void reply_all(struct lmtp_session *session, enum err err)
 {
 	for (size_t i = 0; i < session->mail.count; i++)
-		reply(session, refusal_text(err));
+		reply_recipient(session, i, err);
 }
 
-/* Return-Path and Received: all that delivery adds to a message. */
+/*
+ * All that delivery adds to a message. The recipients share one body, so with
+ * several of them a Delivered-To would disclose blind copies.
+ */
 static bool add_trace(struct lmtp_session *session)
 {
 	struct slice date = session->port->date(session->port, &session->arena);
 
 	buf_clear(&session->chunk);
+	buf_printf(&session->chunk, "Return-Path: <%.*s>\r\n",
+		   SLICE_FMT(session->mail.return_path));
+	if (session->mail.count == 1)
+		buf_printf(&session->chunk, "Delivered-To: %.*s\r\n",
+			   SLICE_FMT(session->mail.delivered_to));
 	buf_printf(&session->chunk,
-		   "Return-Path: <%.*s>\r\n"
 		   "Received: from %.*s (%s)\r\n"
 		   "\tby %s (Murder) with %s;\r\n\t%.*s\r\n",
-		   SLICE_FMT(session->mail.mail_from),
 		   SLICE_FMT(buf_slice(&session->helo)), session->peer,
 		   session->config->hostname, session->tls ? "LMTPS" : "LMTP",
 		   SLICE_FMT(date));
@@ -183,6 +250,7 @@ static void ask_room(struct lmtp_session *session)
 static void message_begin(struct lmtp_session *session)
 {
 	session->mail.begun = true;
+	lmtp_identity_init(&session->mail.identity);
 	session->mail.refuse = session->port->upload_begin(
 		session->port, session->mail.recipients[0].target,
 		&session->mail.upload);
@@ -197,9 +265,14 @@ static void message_add(struct lmtp_session *session, struct slice octets)
 {
 	struct lmtp_transaction *mail = &session->mail;
 
-	mail->size += octets.len;
-	if (!mail->refuse && mail->size > session->config->message_max)
-		mail->refuse = ERR_TOO_BIG;
+	if (!mail->refuse) {
+		buf_clear(&session->text);
+		mail_strip_feed(&mail->line_ends, octets, &session->text);
+		octets = buf_slice(&session->text);
+		lmtp_identity_feed(&mail->identity, octets);
+		if (mail->line_ends.octets > session->config->message_max)
+			mail->refuse = ERR_TOO_BIG;
+	}
 	if (mail->refuse && mail->upload) {
 		session->port->upload_abort(session->port, mail->upload);
 		mail->upload = NULL;
@@ -230,6 +303,8 @@ static void deliver(struct lmtp_session *session)
 
 	deliver->upload = mail->upload;
 	deliver->mail_from = mail->mail_from;
+	deliver->unique = lmtp_identity_get(&mail->identity, &session->arena,
+					    &deliver->message_id);
 	deliver->count = mail->count;
 	deliver->deliveries = arena_zalloc(&session->arena, mail->count,
 					   sizeof(*deliver->deliveries));
@@ -269,9 +344,13 @@ static void do_mail(struct lmtp_session *session,
 		bad(session, "503 5.5.1 nested MAIL");
 	} else if (command->has_size &&
 		   command->size > session->config->message_max) {
-		reply(session, "552 5.3.4 message is too large");
+		refuse_mail(session, command->path.address,
+			    refusal_text(ERR_TOO_BIG));
 	} else {
+		session->mail_refused = false;
 		session->mail.open = true;
+		session->mail.return_path =
+			arena_slice(&session->arena, command->path.written);
 		session->mail.mail_from =
 			arena_slice(&session->arena, command->path.address);
 		session->mail.recipients =
@@ -307,15 +386,19 @@ static void do_rcpt(struct lmtp_session *session,
 	struct lmtp_ask_recipient *recipient = &session->ask.recipient;
 
 	if (!session->mail.open || session->mail.begun) {
-		bad(session, "503 5.5.1 MAIL first");
+		reply_mail_first(session);
 		return;
 	}
 	if (session->mail.count == LMTP_RECIPIENTS_MAX ||
 	    session->mail.asked == LMTP_ASKED_MAX) {
-		reply(session, "452 4.5.3 too many recipients");
+		refuse_rcpt(session, command->path.address,
+			    "452 4.5.3 too many recipients");
 		return;
 	}
 	session->mail.asked++;
+	if (session->mail.count == 0)
+		session->mail.delivered_to =
+			arena_slice(&session->arena, command->path.written);
 	recipient->address =
 		arena_slice(&session->arena, command->path.address);
 	recipient->target = NULL;
@@ -327,7 +410,7 @@ static void do_rcpt(struct lmtp_session *session,
 static bool may_begin(struct lmtp_session *session)
 {
 	if (!session->mail.open)
-		bad(session, "503 5.5.1 MAIL first");
+		reply_mail_first(session);
 	else if (session->mail.count == 0)
 		reply(session, "503 5.5.1 no valid recipients");
 	else
@@ -423,6 +506,28 @@ static void do_command(struct lmtp_session *session,
 	}
 }
 
+/*
+ * An address comes from a stranger, by way of the client. A malformed one must
+ * not cost the connection, and with it the other recipients.
+ */
+static void do_malformed(struct lmtp_session *session, enum lmtp_verb verb,
+			 enum err err)
+{
+	const char *text = "501 5.5.4 syntax error";
+
+	if (err == ERR_INVALID)
+		text = "555 5.5.4 unknown parameter";
+	else if (err == ERR_LIMIT)
+		text = "501 5.1.3 address is too long";
+	if (verb == LMTP_MAIL && session->greeted && !session->mail.open)
+		refuse_mail(session, SLICE_NONE, text);
+	else if (verb == LMTP_RCPT &&
+		 (session->mail.open || session->mail_refused))
+		refuse_rcpt(session, SLICE_NONE, text);
+	else
+		bad(session, text);
+}
+
 static void do_line(struct lmtp_session *session)
 {
 	struct lmtp_command command;
@@ -430,6 +535,7 @@ static void do_line(struct lmtp_session *session)
 
 	if (session->line_too_long) {
 		session->line_too_long = false;
+		session->mail_refused |= !session->mail.open; /* may be MAIL */
 		bad(session, "500 5.5.6 line is too long");
 		return;
 	}
@@ -438,12 +544,8 @@ static void do_line(struct lmtp_session *session)
 				&command);
 	if (command.verb == LMTP_UNKNOWN)
 		bad(session, "500 5.5.1 unknown command");
-	else if (err == ERR_INVALID)
-		bad(session, "555 5.5.4 unknown parameter");
-	else if (err == ERR_LIMIT)
-		bad(session, "501 5.1.3 address is too long");
 	else if (err)
-		bad(session, "501 5.5.4 syntax error");
+		do_malformed(session, command.verb, err);
 	else
 		do_command(session, &command);
 }
@@ -495,12 +597,20 @@ static void chunk_end(struct lmtp_session *session)
 {
 	session->state = LMTP_STATE_COMMAND;
 	if (session->mail.refuse == ERR_CLIENTBUG) {
+		/* More chunks may be in the pipeline (RFC 3030 section 2). */
+		bool excused = session->mail.open || session->mail_refused;
+
 		transaction_reset(session);
-		bad(session, "503 5.5.1 no valid recipients");
+		session->mail_refused = excused;
+		if (excused)
+			reply(session, "503 5.5.1 no valid recipients");
+		else
+			bad(session, "503 5.5.1 no valid recipients");
 	} else if (session->chunk_last) {
 		message_end(session);
 	} else if (session->mail.refuse) {
-		reply(session, refusal_text(session->mail.refuse));
+		refuse(session, "DATA", session->mail.mail_from, SLICE_NONE,
+		       refusal_text(session->mail.refuse));
 	} else {
 		reply(session, "250 2.0.0 chunk taken");
 	}
@@ -508,13 +618,13 @@ static void chunk_end(struct lmtp_session *session)
 
 static void feed_chunk(struct lmtp_session *session, struct slice *in)
 {
-	size_t len = in->len < session->chunk_left
-			     ? in->len
-			     : (size_t)session->chunk_left;
+	size_t len = session->chunk_left < LMTP_CHUNK
+			     ? (size_t)session->chunk_left
+			     : LMTP_CHUNK;
 	struct slice piece = slice_first(*in, len);
 
-	*in = slice_from(*in, len);
-	session->chunk_left -= len;
+	*in = slice_from(*in, piece.len);
+	session->chunk_left -= piece.len;
 	message_add(session, piece);
 	if (session->chunk_left == 0 && !session->asking)
 		chunk_end(session);
@@ -556,7 +666,8 @@ static void answer_recipient(struct lmtp_session *session)
 
 	session->state = LMTP_STATE_COMMAND;
 	if (recipient->ask.err) {
-		reply(session, refusal_text(recipient->ask.err));
+		refuse_rcpt(session, recipient->address,
+			    refusal_text(recipient->ask.err));
 		return;
 	}
 	mail->recipients[mail->count++] = (struct lmtp_recipient){
@@ -598,7 +709,7 @@ static void answer_deliver(struct lmtp_session *session)
 		enum err err = ended->ask.err ? ended->ask.err
 					      : ended->deliveries[i].err;
 
-		reply(session, err ? refusal_text(err) : "250 2.1.5 delivered");
+		reply_recipient(session, i, err);
 	}
 	transaction_reset(session);
 	session->state = LMTP_STATE_COMMAND;
@@ -658,6 +769,7 @@ void lmtp_session_free(struct lmtp_session **sessionp)
 	buf_fini(&session->helo);
 	buf_fini(&session->out);
 	buf_fini(&session->chunk);
+	buf_fini(&session->text);
 	mem_free(session->peer);
 	mem_free(session);
 }

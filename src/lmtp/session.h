@@ -22,7 +22,7 @@
 
 #define LMTP_RECIPIENTS_MAX 1000 /* of one message; RFC 5321 wants >= 100 */
 #define LMTP_LINE_MAX 2048       /* octets; RFC 5321 4.5.3.1 with SMTPUTF8 */
-#define LMTP_BAD_MAX 10          /* bad commands before the close */
+#define LMTP_BAD_MAX 10          /* bad commands since the last delivery */
 
 /* With this many octets of replies the session waits until some were sent. */
 #define LMTP_OUTPUT_HIGH (64 * 1024)
@@ -80,9 +80,19 @@ struct lmtp_delivery {
 struct lmtp_ask_deliver {
 	struct lmtp_ask ask;
 	struct lmtp_upload *upload;
-	struct slice mail_from; /* reverse path without <>, may be empty */
+	struct slice mail_from;  /* reverse path without <>, may be empty */
+	struct slice message_id; /* may be empty */
+	bool unique; /* the same bytes again are a retry (lmtp/identity.h) */
 	struct lmtp_delivery *deliveries;
 	size_t count;
+};
+
+/* A sender, a recipient or a message was refused. All is borrowed. */
+struct lmtp_refusal {
+	const char *command;    /* "MAIL", "RCPT" or "DATA" */
+	struct slice sender;    /* empty: the null sender, or not known */
+	struct slice recipient; /* empty for MAIL, or if it is malformed */
+	const char *reply;      /* "550 5.1.1 no such user here" */
 };
 
 struct lmtp_port {
@@ -91,8 +101,8 @@ struct lmtp_port {
 
 	/*
 	 * A message begins, for at least the recipient `first_target`; its
-	 * trace header (Return-Path, Received) is the first data that the
-	 * session gives. ERR_FULL, ERR_BUSY: 452.
+	 * trace header (Return-Path, Delivered-To, Received) is the first data
+	 * that the session gives. ERR_FULL, ERR_BUSY: 452.
 	 */
 	must_use enum err (*upload_begin)(struct lmtp_port *port,
 					  void *first_target,
@@ -110,6 +120,13 @@ struct lmtp_port {
 
 	/* "Tue, 24 Nov 2026 18:00:00 +0000" for Received; in `arena`. */
 	struct slice (*date)(struct lmtp_port *port, struct arena *arena);
+
+	/* For the log; may be NULL. */
+	void (*refused)(struct lmtp_port *port,
+			const struct lmtp_refusal *refusal);
+
+	/* The connection's id in the log, for the 250; may be NULL. */
+	const char *connection_id;
 };
 
 struct lmtp_session;

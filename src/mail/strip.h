@@ -1,8 +1,8 @@
 /*
  * Line ends of mail from files: each LF that no CR precedes becomes CRLF.
  *
- * Stored messages are as IMAP shows them, so this runs where mail comes from
- * elsewhere than SMTP, LMTP or APPEND.
+ * Stored messages are as IMAP shows them, so this runs wherever mail comes in:
+ * import, LMTP, and APPEND unless it is binary.
  */
 #ifndef MAIL_STRIP_H
 #define MAIL_STRIP_H

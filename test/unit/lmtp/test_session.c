@@ -24,6 +24,8 @@ struct talk {
 	enum err begin_err;   /* of upload_begin */
 	enum err deliver_err; /* of the whole delivery */
 	struct buf delivered; /* "john:<octets>" of each delivery */
+	struct buf identity;  /* of the last one: "unique <Message-ID>" */
+	struct buf refusals;  /* "RCPT sender recipient 550|" of each */
 };
 
 static struct talk *talk_of(struct lmtp_port *port)
@@ -87,6 +89,14 @@ static struct slice port_date(struct lmtp_port *port unused_arg,
 	return SLICE_LIT("Tue, 24 Nov 2026 18:00:00 +0000");
 }
 
+static void port_refused(struct lmtp_port *port,
+			 const struct lmtp_refusal *refusal)
+{
+	buf_printf(&talk_of(port)->refusals, "%s %.*s %.*s %.3s|",
+		   refusal->command, SLICE_FMT(refusal->sender),
+		   SLICE_FMT(refusal->recipient), refusal->reply);
+}
+
 static const struct lmtp_config config = {
 	.hostname = "be1.example.org",
 	.message_max = 10000,
@@ -106,6 +116,7 @@ static struct talk *talk_new(void)
 		.upload_abort = port_upload_abort,
 		.starttls = port_starttls,
 		.date = port_date,
+		.refused = port_refused,
 	};
 	t->room = 1000000;
 	t->session = lmtp_session_new(&config, &t->port, false, true,
@@ -121,6 +132,8 @@ static void talk_free(struct talk *t)
 	buf_fini(&t->upload.trace);
 	buf_fini(&t->upload.data);
 	buf_fini(&t->delivered);
+	buf_fini(&t->identity);
+	buf_fini(&t->refusals);
 	mem_free(t);
 }
 
@@ -148,6 +161,9 @@ static void answer_deliver(struct talk *t, struct lmtp_ask *ask)
 
 	t->uploading = false;
 	ask->err = t->deliver_err;
+	buf_clear(&t->identity);
+	buf_add_str(&t->identity, deliver->unique ? "unique " : "");
+	buf_add_slice(&t->identity, deliver->message_id);
 	for (size_t i = 0; i < deliver->count && !ask->err; i++) {
 		const char *target = deliver->deliveries[i].target;
 
@@ -269,6 +285,7 @@ Test(lmtp_session, the_trace_header_is_told_apart_from_the_data)
 	say(t, MESSAGE ".\r\n");
 	cr_expect_str_eq(buf_cstr(&t->upload.trace),
 			 "Return-Path: <a@example.org>\r\n"
+			 "Delivered-To: john\r\n"
 			 "Received: from mx.example.org (192.0.2.1:4711)\r\n"
 			 "\tby be1.example.org (Murder) with LMTP;\r\n"
 			 "\tTue, 24 Nov 2026 18:00:00 +0000\r\n");
@@ -504,4 +521,136 @@ Test(lmtp_session, commands_in_the_wrong_place_or_form)
 		expect(t, cases[i].reply);
 		talk_free(t);
 	}
+}
+
+Test(lmtp_session, return_path_has_the_sender_as_it_was_written)
+{
+	static const char *const senders[] = {
+		"\"\"@x",           "\"john doe\"@example.org",
+		"\"a\\\"b>c\"@x",   "m\xfcller@example.org",
+		"a@b\xe4r.example", "",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(senders); i++) {
+		struct talk *t = greeted();
+		struct buf text = { 0 };
+
+		buf_printf(&text, "MAIL FROM:<%s>\r\n", senders[i]);
+		say(t, buf_cstr(&text));
+		expect(t, "250 2.1.0 sender ok\r\n");
+		say(t,
+		    "RCPT TO:<no>\r\nRCPT TO:<@r:\"john+a b\"@x>\r\nDATA\r\n");
+		say(t, MESSAGE ".\r\n");
+		buf_clear(&text);
+		buf_printf(&text,
+			   "Return-Path: <%s>\r\n"
+			   "Delivered-To: \"john+a b\"@x\r\n",
+			   senders[i]);
+		cr_expect(slice_has_prefix(buf_slice(&t->upload.trace),
+					   buf_slice(&text)),
+			  "%s", buf_cstr(&t->upload.trace));
+		buf_fini(&text);
+		talk_free(t);
+	}
+}
+
+Test(lmtp_session, recipients_do_not_learn_of_each_other)
+{
+	struct talk *t = greeted();
+
+	say(t, "MAIL FROM:<>\r\nRCPT TO:<john>\r\nRCPT TO:<jane>\r\nDATA\r\n");
+	say(t, MESSAGE ".\r\n");
+	cr_expect_null(strstr(buf_cstr(&t->upload.trace), "john"));
+	cr_expect_null(strstr(buf_cstr(&t->upload.trace), "jane"));
+	talk_free(t);
+}
+
+Test(lmtp_session, a_message_is_unique_by_its_own_header_only)
+{
+	static const struct {
+		const char *text;
+		const char *identity;
+	} cases[] = {
+		{ MESSAGE, "" },
+		{ "Subject: x\r\n\r\nMessage-ID: <1@x>\r\n", "" },
+		{ "X-Message-ID: <1@x>\r\nReceived-SPF: pass\r\n\r\n", "" },
+		{ "Subject: x\r\n Received: y\r\n\r\n", "" },
+		{ "Message-ID: \r\n\r\n", "" },
+		{ "A: b\r\nmessage-id:\r\n <1@x>\r\nMessage-ID: <2@x>\r\n\r\n",
+		  "unique <1@x>" },
+		{ "Received: from a\r\n\r\n", "unique " },
+	};
+
+	for (size_t i = 0; i < 2 * ARRAY_LEN(cases); i++) {
+		struct talk *t = greeted();
+
+		say(t, "MAIL FROM:<>\r\nRCPT TO:<john>\r\nDATA\r\n");
+		say_in_steps(t, cases[i / 2].text, i % 2 ? 1 : 1000);
+		say(t, ".\r\n");
+		cr_expect_str_eq(buf_cstr(&t->identity), cases[i / 2].identity,
+				 "%s", cases[i / 2].text);
+		talk_free(t);
+	}
+}
+
+Test(lmtp_session, bare_line_feeds_become_crlf)
+{
+	struct talk *t = greeted();
+
+	say(t, "MAIL FROM:<>\r\nRCPT TO:<john>\r\nDATA\r\na\n.\nb\r\n.\r\n");
+	say(t, "MAIL FROM:<>\r\nRCPT TO:<jane>\r\n"
+	       "BDAT 4\r\na\nb\rBDAT 2 LAST\r\n\n\n");
+	cr_expect_str_eq(buf_cstr(&t->delivered),
+			 "john/:a\r\n.\r\nb\r\n|jane/:a\r\nb\r\n\r\n|");
+	talk_free(t);
+}
+
+Test(lmtp_session, what_follows_a_refused_sender_is_not_counted_as_bad)
+{
+	static const char *const refused[] = {
+		"MAIL FROM:<> SIZE=10001\r\n",
+		"MAIL FROM:<a b@x>\r\n",
+		"MAIL FROM:<a@x> FOO=1\r\n",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(refused); i++) {
+		struct talk *t = greeted();
+
+		for (int n = 0; n < 2 * LMTP_BAD_MAX; n++)
+			say(t, refused[i]);
+		for (int n = 0; n < 2 * LMTP_BAD_MAX; n++)
+			say(t, "RCPT TO:<john>\r\nDATA\r\nBDAT 1\r\nx");
+		skip(t);
+		say(t, "MAIL FROM:<>\r\n");
+		expect(t, "250 2.1.0 sender ok\r\n");
+		talk_free(t);
+	}
+}
+
+Test(lmtp_session, malformed_recipients_do_not_fail_the_others)
+{
+	struct talk *t = greeted();
+
+	t->port.connection_id = "c7";
+	say(t, "MAIL FROM:<>\r\n");
+	for (int n = 0; n < 2 * LMTP_BAD_MAX; n++)
+		say(t, "RCPT TO:<m\xfcller@x>\r\n");
+	say(t, "RCPT TO:<john>\r\nDATA\r\n");
+	skip(t);
+	say(t, MESSAGE ".\r\n");
+	expect(t, "250 2.1.5 delivered id=c7\r\n");
+	talk_free(t);
+}
+
+Test(lmtp_session, refusals_are_reported_to_the_port)
+{
+	struct talk *t = greeted();
+
+	say(t, "MAIL FROM:<a@x> SIZE=10001\r\nMAIL FROM:<b@x>\r\n"
+	       "RCPT TO:<nobody>\r\nRCPT TO:<full>\r\nRCPT TO:<john>\r\n"
+	       "DATA\r\n" MESSAGE ".\r\n");
+	cr_expect_str_eq(buf_cstr(&t->refusals), "MAIL a@x  552|"
+						 "RCPT b@x nobody 550|"
+						 "DATA b@x full 452|");
+	talk_free(t);
 }
