@@ -97,21 +97,17 @@ static enum err append(struct slice body, struct arena *arena, struct buf *out)
 	return ERR_NONE;
 }
 
-static enum err deliver(struct slice body, struct arena *arena, struct buf *out)
+static void put_deliver(struct buf *out,
+			const struct mailgroup_deliver *command)
 {
-	struct mailgroup_deliver command;
-	enum err err = mailgroup_deliver_decode(body, arena, &command);
-
-	if (err)
-		return err;
 	json_array_begin(out, "messages");
 	json_object_begin(out, NULL);
-	put_body(out, &command.hash, command.size);
+	put_body(out, &command->hash, command->size);
 	json_object_end(out);
 	json_array_end(out);
 	json_array_begin(out, "deliveries");
-	for (size_t i = 0; i < command.count; i++) {
-		const struct mailgroup_delivery *to = &command.deliveries[i];
+	for (size_t i = 0; i < command->count; i++) {
+		const struct mailgroup_delivery *to = &command->deliveries[i];
 
 		json_object_begin(out, NULL);
 		json_number(out, "mailbox", to->target.mailbox);
@@ -119,6 +115,28 @@ static enum err deliver(struct slice body, struct arena *arena, struct buf *out)
 		json_object_end(out);
 	}
 	json_array_end(out);
+}
+
+static enum err deliver(struct slice body, struct arena *arena, struct buf *out)
+{
+	struct mailgroup_deliver command;
+	enum err err = mailgroup_deliver_decode(body, arena, &command);
+
+	if (!err)
+		put_deliver(out, &command);
+	return err;
+}
+
+static enum err deliver_window(struct slice body, struct arena *arena,
+			       struct buf *out)
+{
+	struct mailgroup_deliver_window command;
+	enum err err = mailgroup_deliver_window_decode(body, arena, &command);
+
+	if (err)
+		return err;
+	put_deliver(out, &command.deliver);
+	json_number(out, "window_ms", command.window_ms);
 	return ERR_NONE;
 }
 
@@ -575,6 +593,7 @@ static const struct {
 	{ DIRECTORY_FOREIGN_LOAD, foreign_load },
 	{ MAILGROUP_APPEND, append },
 	{ MAILGROUP_DELIVER, deliver },
+	{ MAILGROUP_DELIVER_WINDOW, deliver_window },
 	{ MAILGROUP_STORE, store },
 	{ MAILGROUP_EXPUNGE, expunge },
 	{ MAILGROUP_COPY, copy },

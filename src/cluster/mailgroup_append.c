@@ -219,6 +219,36 @@ static bool is_known(struct mailgroup_apply *a, const struct sha256 *key,
 }
 
 /*
+ * The test of DELIVER_WINDOW. It does not use the group's time, which falls
+ * behind while no mail comes. A message that the user has deleted, or is about
+ * to, is stored again: a duplicate is better than a loss.
+ */
+static bool is_stored(struct mailgroup_apply *a, const struct sha256 *key,
+		      uint64_t window_ms, uint32_t *uid_r)
+{
+	uint64_t now_ms = a->command->proposed_at_ms;
+	struct mailgroup_delivered_row row;
+	struct mailgroup_sealed sealed;
+	struct mailgroup_state state;
+	struct mailgroup_fixed fixed;
+	uint64_t age_ms;
+
+	if (!mailgroup_delivered_get(a->txn, key, &row) ||
+	    mailgroup_sealed_get(a->txn, row.mailbox, &sealed) ||
+	    !mailgroup_state_get(a->txn, row.mailbox, row.uid, &state) ||
+	    (state.flags & MAILGROUP_DELETED) != 0 ||
+	    !mailgroup_fixed_get(a->txn, row.mailbox, row.uid, &fixed))
+		return false;
+	/* The first proposer's clock may be ahead of this one's. */
+	age_ms = now_ms > fixed.saved_ms ? now_ms - fixed.saved_ms
+					 : fixed.saved_ms - now_ms;
+	if (age_ms >= window_ms)
+		return false;
+	*uid_r = row.uid;
+	return true;
+}
+
+/*
  * Old enough that nobody asks, or so many that the first clock of the group
  * must have been ahead of its time, which then stands.
  */
@@ -328,10 +358,6 @@ deliver_one(struct mailgroup_apply *a, const struct mailgroup_deliver *command,
 	struct mailgroup_keyword_bits keywords;
 	struct mailgroup_box box;
 
-	if (is_known(a, &delivery->key, now_ms, &answer.uid)) {
-		answer.duplicate = true;
-		return answer;
-	}
 	answer.err = deliver_look(a, command, delivery, &box, &keywords);
 	if (answer.err != ERR_NONE)
 		return answer;
@@ -340,22 +366,50 @@ deliver_one(struct mailgroup_apply *a, const struct mailgroup_deliver *command,
 	return answer;
 }
 
+/* `window_ms` is NULL for a DELIVER. */
+static void deliver_all(struct mailgroup_apply *a,
+			const struct mailgroup_deliver *command,
+			const uint64_t *window_ms)
+{
+	struct mailgroup_deliver_result result;
+	uint64_t now_ms = advance_time(a);
+
+	result.count = command->count;
+	for (size_t i = 0; i < command->count; i++) {
+		const struct mailgroup_delivery *to = &command->deliveries[i];
+		struct mailgroup_delivered first = { .err = ERR_NONE };
+
+		first.duplicate =
+			window_ms
+				? is_stored(a, &to->key, *window_ms, &first.uid)
+				: is_known(a, &to->key, now_ms, &first.uid);
+		result.deliveries[i] =
+			first.duplicate ? first
+					: deliver_one(a, command, to, now_ms);
+	}
+	mailgroup_deliver_result_encode(&result, &a->result->payload);
+}
+
 void mailgroup_apply_deliver(struct mailgroup_apply *a)
 {
 	struct mailgroup_deliver command;
-	struct mailgroup_deliver_result result;
-	uint64_t now_ms;
 	enum err err =
 		mailgroup_deliver_decode(a->command->body, a->arena, &command);
 
-	if (err != ERR_NONE) {
+	if (err != ERR_NONE)
 		mailgroup_refuse(a, err);
-		return;
-	}
-	now_ms = advance_time(a);
-	result.count = command.count;
-	for (size_t i = 0; i < command.count; i++)
-		result.deliveries[i] = deliver_one(
-			a, &command, &command.deliveries[i], now_ms);
-	mailgroup_deliver_result_encode(&result, &a->result->payload);
+	else
+		deliver_all(a, &command, NULL);
+}
+
+void mailgroup_apply_deliver_window(struct mailgroup_apply *a)
+{
+	struct mailgroup_deliver_window command;
+	enum err err = mailgroup_deliver_window_decode(a->command->body,
+						       a->arena, &command);
+
+	if (err != ERR_NONE)
+		mailgroup_refuse(a, err);
+	else
+		deliver_all(a, &command.deliver, &command.window_ms);
 }

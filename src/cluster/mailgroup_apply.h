@@ -33,6 +33,7 @@ struct mailgroup_apply {
 /* One a kind of command: decodes a->command, acts, sets the result. */
 void mailgroup_apply_append(struct mailgroup_apply *a);
 void mailgroup_apply_deliver(struct mailgroup_apply *a);
+void mailgroup_apply_deliver_window(struct mailgroup_apply *a);
 void mailgroup_apply_store(struct mailgroup_apply *a);
 void mailgroup_apply_expunge(struct mailgroup_apply *a);
 void mailgroup_apply_copy(struct mailgroup_apply *a);

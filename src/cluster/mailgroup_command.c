@@ -197,6 +197,13 @@ static void deliver_fields(struct codec *codec,
 		command->deliveries = deliveries;
 }
 
+static void deliver_window_fields(struct codec *codec,
+				  struct mailgroup_deliver_window *command)
+{
+	codec_var(codec, &command->window_ms, MAILGROUP_DELIVERED_MS);
+	deliver_fields(codec, &command->deliver);
+}
+
 static void store_fields(struct codec *codec, struct mailgroup_store *command)
 {
 	unsigned mode = command->mode;
@@ -372,6 +379,7 @@ static void append_stage_fields(struct codec *codec,
 
 COMMAND_DEFINE(append)
 COMMAND_DEFINE(deliver)
+COMMAND_DEFINE(deliver_window)
 COMMAND_DEFINE(store)
 COMMAND_DEFINE(expunge)
 COMMAND_DEFINE(copy)
@@ -446,6 +454,17 @@ CHECK_DEFINE_UIDS(claim)
 CHECK_DEFINE(claim_end)
 CHECK_DEFINE_BODIES(append_stage)
 
+static enum err deliver_window_check(struct slice body, struct arena *arena,
+				     struct command_holders *holders_r)
+{
+	struct mailgroup_deliver_window command;
+	enum err err = mailgroup_deliver_window_decode(body, arena, &command);
+
+	if (err == ERR_NONE)
+		give_holders(&command.deliver.holders, holders_r);
+	return err;
+}
+
 static const struct {
 	const char *name;
 	enum err (*check)(struct slice body, struct arena *arena,
@@ -466,6 +485,7 @@ static const struct {
 	{ "APPEND_CLAIMED", append_check },
 	{ "CLAIM_END", claim_end_check },
 	{ "APPEND_STAGE", append_stage_check },
+	{ "DELIVER_WINDOW", deliver_window_check },
 };
 
 _Static_assert(ARRAY_LEN(kinds) == MAILGROUP_COMMAND_END - MAILGROUP_APPEND,
@@ -533,6 +553,18 @@ static enum err deliver_bodies(struct slice body, struct arena *arena,
 	return err;
 }
 
+static enum err
+deliver_window_bodies(struct slice body, struct arena *arena,
+		      void (*each)(void *arg, const struct sha256 *), void *arg)
+{
+	struct mailgroup_deliver_window command;
+	enum err err = mailgroup_deliver_window_decode(body, arena, &command);
+
+	if (err == ERR_NONE)
+		each(arg, &command.deliver.hash);
+	return err;
+}
+
 enum err mailgroup_command_bodies(uint16_t kind, struct slice body,
 				  void (*each)(void *arg,
 					       const struct sha256 *),
@@ -547,6 +579,8 @@ enum err mailgroup_command_bodies(uint16_t kind, struct slice body,
 		err = append_stage_bodies(body, &arena, each, arg);
 	else if (kind == MAILGROUP_DELIVER)
 		err = deliver_bodies(body, &arena, each, arg);
+	else if (kind == MAILGROUP_DELIVER_WINDOW)
+		err = deliver_window_bodies(body, &arena, each, arg);
 	arena_fini(&arena);
 	return err;
 }

@@ -37,6 +37,7 @@ enum mailgroup_command_kind {
 	MAILGROUP_APPEND_CLAIMED,
 	MAILGROUP_CLAIM_END,
 	MAILGROUP_APPEND_STAGE,
+	MAILGROUP_DELIVER_WINDOW,
 	MAILGROUP_COMMAND_END,
 };
 
@@ -155,6 +156,17 @@ struct mailgroup_deliver {
 	struct slice structure;
 	const struct mailgroup_delivery *deliveries;
 	size_t count;
+};
+
+/*
+ * DELIVER_WINDOW replaces DELIVER from feature level 5. A known key counts as a
+ * duplicate only if the first copy is still in its mailbox, without \Deleted,
+ * and was saved less than `window_ms` ago by the proposers' clocks. The result
+ * is that of DELIVER.
+ */
+struct mailgroup_deliver_window {
+	uint64_t window_ms; /* at most MAILGROUP_DELIVERED_MS */
+	struct mailgroup_deliver deliver;
 };
 
 struct mailgroup_delivered {
@@ -408,6 +420,7 @@ struct mailgroup_reroot {
 /* Encoder and decoder of each command above. */
 MAILGROUP_CODEC(append);
 MAILGROUP_CODEC(deliver);
+MAILGROUP_CODEC(deliver_window);
 MAILGROUP_CODEC(store);
 MAILGROUP_CODEC(expunge);
 MAILGROUP_CODEC(copy);

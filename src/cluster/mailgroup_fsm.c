@@ -73,7 +73,7 @@ static void (*const parts[])(struct mailgroup_apply *a) = {
 	mailgroup_apply_seal,         mailgroup_apply_purge,
 	mailgroup_apply_reroot,       mailgroup_apply_claim,
 	mailgroup_apply_append,       mailgroup_apply_claim_end,
-	mailgroup_apply_append_stage,
+	mailgroup_apply_append_stage, mailgroup_apply_deliver_window,
 };
 
 _Static_assert(ARRAY_LEN(parts) == MAILGROUP_COMMAND_END - MAILGROUP_APPEND,

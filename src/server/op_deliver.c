@@ -10,7 +10,9 @@
  *
  * `delivered` in the group's state makes a retry harmless: its key is
  * SHA-256(owner, MAIL FROM, octets as received), so the trace header that
- * differs each time does not count [S14].
+ * differs each time does not count. A message that must not be taken for a
+ * retry gets a key of its own, which still makes one copy of a recipient who is
+ * named twice.
  *
  * An unknown outcome of one group's command ends the ask as unknown: the
  * session closes without replies, and the retry finds what was done.
@@ -47,7 +49,8 @@ struct deliver {
 	bool reserving;
 	bool reserved;
 	enum err reserve_err;
-	uint32_t first_group; /* to which the body went while it came */
+	struct op_id first_op; /* of the first slot: no other message has it */
+	uint32_t first_group;  /* to which the body went while it came */
 	struct courier_targets targets; /* of that group */
 	struct offer offer;
 
@@ -140,6 +143,7 @@ static void first_reserved(struct proposal *proposal)
 		return;
 	}
 	if (deliver->reserved) {
+		deliver->first_op = deliver->proposal.op;
 		hold = upload_hold_of(deliver->group, &deliver->proposal.op);
 		upload_set_hold(deliver->upload, &hold);
 	}
@@ -292,6 +296,13 @@ static void group_answered(struct offer *offer)
 	next_group(deliver);
 }
 
+/* Would the same bytes, sent before, mean that this is a retry? */
+static bool may_be_retry(const struct deliver *deliver)
+{
+	return deliver->ask->unique &&
+	       node_of(deliver)->settings->duplicate_window_ms > 0;
+}
+
 /* SHA-256(owner, MAIL FROM, octets as received); lengths keep them apart. */
 static void key_of(const struct deliver *deliver,
 		   const struct deliver_target *target, struct sha256 *key_r)
@@ -302,6 +313,12 @@ static void key_of(const struct deliver *deliver,
 	pack_bytes(&text, target->user);
 	pack_bytes(&text, deliver->ask->mail_from);
 	buf_add(&text, deliver->received_hash.octets, SHA256_SIZE);
+	if (!may_be_retry(deliver)) {
+		pack_u64(&text, deliver->first_group);
+		pack_u64(&text, deliver->first_op.proposer);
+		pack_u64(&text, deliver->first_op.slot);
+		pack_u64(&text, deliver->first_op.turn);
+	}
 	sha256(buf_slice(&text), key_r);
 	buf_fini(&text);
 }
@@ -332,6 +349,23 @@ static size_t fill_deliveries(const struct deliver *deliver,
 	return count;
 }
 
+static enum err encode_kind(const struct deliver *deliver,
+			    const struct mailgroup_deliver *command,
+			    struct buf *out)
+{
+	struct mailgroup_deliver_window windowed = {
+		.window_ms = MAILGROUP_DELIVERED_MS,
+		.deliver = *command,
+	};
+
+	if (deliver->offer.kind == MAILGROUP_DELIVER)
+		return mailgroup_deliver_encode(command, out);
+	if (may_be_retry(deliver))
+		windowed.window_ms =
+			node_of(deliver)->settings->duplicate_window_ms;
+	return mailgroup_deliver_window_encode(&windowed, out);
+}
+
 static enum err encode(struct offer *offer, struct buf *out)
 {
 	struct deliver *deliver = offer->owner;
@@ -350,11 +384,11 @@ static enum err encode(struct offer *offer, struct buf *out)
 
 	command.deliveries = deliveries;
 	command.count = fill_deliveries(deliver, deliveries);
-	err = mailgroup_deliver_encode(&command, out);
+	err = encode_kind(deliver, &command, out);
 	if (err != ERR_LIMIT)
 		return err;
 	command.structure = SLICE_NONE; /* made when asked for */
-	return mailgroup_deliver_encode(&command, out);
+	return encode_kind(deliver, &command, out);
 }
 
 static void hash_at(const struct offer *offer, size_t n unused_arg,
@@ -369,6 +403,8 @@ static void hash_at(const struct offer *offer, size_t n unused_arg,
 static void group_offer(struct deliver *deliver, bool first)
 {
 	struct server_loop *loop = deliver->link->loop;
+	bool windowed = node_feature_level(loop->node) >=
+			mailgroup_command_level(MAILGROUP_DELIVER_WINDOW);
 
 	deliver->offer = (struct offer){
 		.courier = loop->node->courier,
@@ -380,7 +416,7 @@ static void group_offer(struct deliver *deliver, bool first)
 		.group = deliver->group,
 		.source = deliver->first_group,
 		.count = 1,
-		.kind = MAILGROUP_DELIVER,
+		.kind = windowed ? MAILGROUP_DELIVER_WINDOW : MAILGROUP_DELIVER,
 		.version = MAILGROUP_COMMAND_VERSION,
 		.hash_at = hash_at,
 		.encode = encode,

@@ -78,6 +78,7 @@ DIRECTORY(quarantine)
 
 MAILGROUP(append, (void)0)
 MAILGROUP(deliver, (void)0)
+MAILGROUP(deliver_window, (void)0)
 MAILGROUP(store, uidset_fini(&command.uids))
 MAILGROUP(expunge, uidset_fini(&command.uids))
 MAILGROUP(copy, uidset_fini(&command.uids))
@@ -150,7 +151,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fuzz_mailgroup_append_stage,  fuzz_directory_foreign_put,
 		fuzz_directory_foreign_drop,  fuzz_directory_grant_put,
 		fuzz_directory_grant_drop,    fuzz_directory_foreign_load,
-		fuzz_directory_quarantine,
+		fuzz_directory_quarantine,    fuzz_mailgroup_deliver_window,
 	};
 
 	if (size > 0)

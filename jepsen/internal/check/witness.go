@@ -257,7 +257,8 @@ func (w *Witness) bodies() map[string][]*Command {
 	found := map[string][]*Command{}
 	for _, log := range w.Log {
 		for _, c := range log {
-			if !c.Effective || (c.Kind != "APPEND" && c.Kind != "DELIVER") {
+			delivers := c.Kind == "DELIVER" || c.Kind == "DELIVER_WINDOW"
+			if !c.Effective || (c.Kind != "APPEND" && !delivers) {
 				continue
 			}
 			for _, m := range c.Messages {
