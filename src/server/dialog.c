@@ -52,6 +52,7 @@ static void send_output(struct dialog *dialog)
 	struct buf *out = dialog->core->output(dialog->session);
 
 	while (out->len && !dialog->above && !dialog->full) {
+		dialog->head.client.bytes_out += out->len;
 		io_stream_write_buf(dialog->head.stream, out);
 		if (io_stream_queued(dialog->head.stream) < IO_STREAM_HIGH) {
 			tell_sent(dialog);
@@ -114,8 +115,10 @@ void dialog_answer(struct dialog *dialog, void *ask)
 /* All that was said until now, whatever the mark says. */
 static void send_rest(struct dialog *dialog)
 {
-	io_stream_write_buf(dialog->head.stream,
-			    dialog->core->output(dialog->session));
+	struct buf *out = dialog->core->output(dialog->session);
+
+	dialog->head.client.bytes_out += out->len;
+	io_stream_write_buf(dialog->head.stream, out);
 }
 
 void dialog_starttls(struct dialog *dialog, struct io_tls *tls)
@@ -180,6 +183,7 @@ static size_t stream_input(struct io_stream *stream, struct slice in)
 	size_t taken =
 		dialog->core->feed(dialog->session, dialog_now_ms(dialog), in);
 
+	dialog->head.client.bytes_in += taken;
 	dialog_settle(dialog);
 	if (dialog->closing || (taken == in.len && may_read(dialog)))
 		return taken;
@@ -209,11 +213,12 @@ static void stream_below(struct io_stream *stream)
 	dialog_settle(dialog);
 }
 
-static void stream_closed(struct io_stream *stream, enum err err unused_arg)
+static void stream_closed(struct io_stream *stream, enum err err)
 {
 	struct dialog *dialog = io_stream_owner(stream);
 
 	dialog->head.stream = NULL;
+	dialog->head.client.closed = err;
 	if (!dialog->session) {
 		dialog_free(dialog);
 		return;
@@ -266,6 +271,8 @@ void dialog_accept(struct dialog *dialog, const struct dialog_core *core,
 	dialog->head.shutdown = link_shutdown;
 	dialog->head.is_busy = link_is_busy;
 	server_link_enter(&dialog->head, loop);
+	client_init(&dialog->head.client, loop, core->protocol,
+		    io_accepted_peer(accepted));
 	dialog->head.stream =
 		io_stream_accept(loop->io, accepted, tls, &stream_ops, dialog);
 	io_stream_set_stall(dialog->head.stream,

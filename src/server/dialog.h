@@ -26,6 +26,7 @@ struct dialog;
 
 /* The functions of a session, as its header has them. */
 struct dialog_core {
+	const char *protocol; /* for the log: "imap" */
 	/*
 	 * Connected: makes dialog->session. Or TLS is up after STARTTLS: tells
 	 * it.

@@ -193,6 +193,7 @@ static void core_ended(struct dialog *dialog)
 }
 
 static const struct dialog_core core = {
+	.protocol = "imap",
 	.up = core_up,
 	.feed = core_feed,
 	.wants_input = core_wants_input,

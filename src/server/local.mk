@@ -53,6 +53,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/channel_seat.h \
 	src/server/channel_wire.c \
 	src/server/channel_wire.h \
+	src/server/client.c \
+	src/server/client.h \
 	src/server/copies.c \
 	src/server/copies.h \
 	src/server/courier.c \

@@ -36,6 +36,7 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 
 	buf_printf(&name, "session-%u", number);
 	loop->node = node;
+	loop->number = number;
 	loop->io = io_loop_new(buf_cstr(&name));
 	loop->executor = io_loop_executor(loop->io);
 	loop->remember =

@@ -16,6 +16,7 @@
 #include "base/tree.h"
 #include "imap/view.h"
 #include "io/loop.h"
+#include "server/client.h"
 #include "server/moment.h"
 
 struct io_stream;
@@ -29,6 +30,9 @@ struct server_loop {
 	struct executor *executor; /* of io */
 	struct list links;         /* struct server_link: all connections */
 	unsigned link_count;
+	unsigned number;   /* among the loops of the node */
+	uint64_t accepted; /* connections so far, for their ids */
+	struct client_refusals refusals;
 	struct tree mailboxes; /* struct watched_mailbox by id */
 	unsigned watched;      /* how many; appliers look at it (atomic) */
 	struct {
@@ -52,6 +56,7 @@ struct server_link {
 	struct list link; /* in loop->links */
 	struct server_loop *loop;
 	struct io_stream *stream; /* NULL: closed */
+	struct client client;     /* zeroed for a channel's serving end */
 	/* The server stops: say so and close as soon as may be. */
 	void (*shutdown)(struct server_link *link);
 	/* A command waits for its answer, which the client ought to hear. */

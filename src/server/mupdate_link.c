@@ -88,6 +88,7 @@ static void core_ended(struct dialog *dialog)
 }
 
 static const struct dialog_core core = {
+	.protocol = "mupdate",
 	.up = core_up,
 	.feed = core_feed,
 	.wants_input = core_wants_input,

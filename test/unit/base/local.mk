@@ -16,6 +16,7 @@ test_unit_base_unit_base_SOURCES = \
 	test/unit/base/test_list.c \
 	test/unit/base/test_literal.c \
 	test/unit/base/test_log.c \
+	test/unit/base/test_log_event.c \
 	test/unit/base/test_mem.c \
 	test/unit/base/test_pack.c \
 	test/unit/base/test_panic.c \

@@ -1,0 +1,63 @@
+/*
+ * A client connection as the log shows it: its id, address and counters.
+ *
+ * Every line about a client starts with the same fields, before any text that
+ * the client has chosen; the fail2ban filter relies on that order:
+ *
+ *   event=NAME conn=ID proto=imap ip=192.0.2.7 port=50312 ...
+ *
+ * A client of a Unix socket has `ip=unix pid=N uid=N`. Everything here is for
+ * the thread of the connection's loop.
+ */
+#ifndef SERVER_CLIENT_H
+#define SERVER_CLIENT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/log_event.h"
+#include "io/addr.h"
+
+struct node;
+struct server_loop;
+
+/* "NODE-START-SERIAL": unique in the cluster, also across restarts. */
+#define CLIENT_ID_MAX sizeof("4294967295-4294967295-ffffffffffffffff")
+
+struct client {
+	char id[CLIENT_ID_MAX];
+	const char *protocol; /* static; NULL: the link is not a client's */
+	struct io_addr addr;  /* stays after the connection has closed */
+	uint64_t since_ms;    /* monotonic: when it connected */
+	uint64_t bytes_in;    /* before TLS and compression */
+	uint64_t bytes_out;
+	enum err closed; /* why the stream closed */
+};
+
+/* How many `refused` lines a loop has logged lately. */
+struct client_refusals {
+	uint64_t since_ms;
+	unsigned logged;
+	uint64_t left_out;
+};
+
+/* A connection has arrived at `loop`: gives it the next id. */
+void client_init(struct client *client, struct server_loop *loop,
+		 const char *protocol, const struct io_addr *addr);
+
+/* Starts a line about the client; add fields, then call log_event_write. */
+void client_event(const struct client *client, const char *name,
+		  struct log_event *event_r);
+
+/* A client can cause refusals at no cost, so they must not fill the disk. */
+#define CLIENT_REFUSALS_MAX 100 /* lines of one loop in a second */
+
+/*
+ * Writes a line that was begun with client_event(client, "refused", ...) and
+ * has a `reason` field. Lines above the limit are counted; the next line that
+ * is written has their number as `left_out`.
+ */
+void client_log_refusal(struct server_loop *loop, struct log_event *event);
+
+#endif
