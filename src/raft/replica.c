@@ -433,7 +433,9 @@ enum err replica_open(const struct replica_options *options,
 	if (err == ERR_NONE && replica_is_fit(replica))
 		err = applier_reopen(&replica->applier);
 	replica->importing = meta.import_pending != 0;
-	if (err == ERR_IO || err == ERR_FULL) {
+	/* Lack of address space says nothing against the state. */
+	if (err == ERR_IO || err == ERR_FULL ||
+	    (err == ERR_LIMIT && replica->env == NULL)) {
 		replica_close(&replica);
 		return err;
 	}

@@ -12,6 +12,7 @@
 #include "server/node_groups.h"
 
 #include <string.h>
+#include <sys/resource.h>
 
 #include "base/clock.h"
 #include "base/fault.h"
@@ -428,6 +429,27 @@ static enum err wal_begin(struct node *node, struct buf *why)
 	return err;
 }
 
+/* The index maps 64 GiB; under a lower limit it follows store.map_size. */
+#define ADDRESS_SPACE_TIGHT ((rlim_t)128 << 30)
+
+static uint64_t index_map_size(const struct node *node)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_AS, &limit) == 0 &&
+	    limit.rlim_cur < ADDRESS_SPACE_TIGHT)
+		return node->settings->map_size;
+	return 0;
+}
+
+/* For an error of opening a store. */
+static const char *open_err_text(enum err err)
+{
+	return err == ERR_LIMIT
+		       ? "no address space is left; lower store.map_size"
+		       : err_text(err);
+}
+
 static enum err bodies_begin(struct node *node, struct buf *why)
 {
 	struct body_options options = {
@@ -437,6 +459,7 @@ static enum err bodies_begin(struct node *node, struct buf *why)
 		.max_readers = max_readers(node),
 		.clean = node->clean,
 		.segment_size = TUNED(body_segment, 0),
+		.index_map_size = index_map_size(node),
 		.min_free = node->settings->space_min,
 	};
 	struct buf path = { 0 };
@@ -446,7 +469,7 @@ static enum err bodies_begin(struct node *node, struct buf *why)
 	options.path = buf_cstr(&path);
 	err = body_store_open(&options, &node->bodies);
 	if (err)
-		buf_printf(why, "%s: %s", buf_cstr(&path), err_text(err));
+		buf_printf(why, "%s: %s", buf_cstr(&path), open_err_text(err));
 	buf_fini(&path);
 	return err;
 }
@@ -482,7 +505,8 @@ static enum err groups_begin(struct node *node, struct buf *why)
 
 		if (err) {
 			buf_printf(why, "group %u: %s",
-				   identity->replicas[i].group, err_text(err));
+				   identity->replicas[i].group,
+				   open_err_text(err));
 			return err;
 		}
 	}

@@ -169,6 +169,15 @@ static enum err env_map(struct store_env *env,
 	MUST(mdb_env_set_maxdbs(env->mdb, options->table_count) == 0);
 	MUST(mdb_env_set_assert(env->mdb, env_assert) == 0);
 	rc = mdb_env_open(env->mdb, env->path, MDB_NOTLS | MDB_NOSYNC, 0600);
+	/* No PANIC: three deaths here would pass for a damaged state. */
+	if (rc == ENOMEM) {
+		LOG_ERROR("store: %s: no address space for a map of %llu MiB; "
+			  "lower store.map_size, or raise the limit on virtual "
+			  "memory (ulimit -v, LimitAS=)",
+			  env->path,
+			  (unsigned long long)options->map_size >> 20);
+		return ERR_LIMIT;
+	}
 	if (rc == 0)
 		rc = mdb_reader_check(env->mdb, &dead);
 	if (rc == 0)

@@ -64,7 +64,8 @@ must_use enum err store_env_make_directory(struct disk *disk, const char *path);
  * durable checkpoint comes back first (store/checkpoint.h). Blocks for some
  * fsyncs. At its return a durable checkpoint of the state is pinned.
  *
- * ERR_CORRUPT: the files are damaged: park the group; ERR_IO, ERR_FULL.
+ * ERR_CORRUPT: the files are damaged: park the group; ERR_LIMIT: no address
+ * space for the map; ERR_IO, ERR_FULL.
  */
 must_use enum err store_env_open(const struct store_env_options *options,
 				 struct store_env **env_r);
