@@ -14,6 +14,9 @@ murderctl - set up and administer a node of a Murder
 root and the owner of the daemon may use. The daemon carries the commands out; only
 a look at another master (*mupdate* _master_) needs none.
 
+If the daemon does not listen yet, *murderctl* waits for it: 10 seconds for *init*
+and *join*, 1 second for other commands.
+
 # OPTIONS
 
 *--config* _file_

@@ -38,7 +38,11 @@ connection is accepted.
 	The data directory; wins over the setting *data*.
 
 *--check*
-	Only read the configuration.
+	Check the configuration and exit, with status 1 if this user could not
+	start the daemon with it. Besides the syntax it tries the data
+	directory, certificate and key, the master's password file and every
+	listen address. Addresses that are in use pass while a *murderd* runs on
+	the data directory.
 
 *--help*
 	Print a short help.

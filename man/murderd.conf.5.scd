@@ -6,10 +6,20 @@ murderd.conf - settings of murderd
 
 # DESCRIPTION
 
-The file is in the syntax of libconfig: _name = value;_, groups in braces, lists
-in parentheses or brackets, texts in quotes, comments after _#_ or _//_. In this
-page _tls.key_ is the setting _key_ in the group _tls_. Every setting has a
-default, so the file may be empty.
+A setting is _name = value;_. Groups are in braces, lists in brackets, and
+comments follow _#_ or _//_. A setting of a group may be written in it or with
+its full name, but only once:
+
+```
+tls = { key = "/etc/ssl/private/mail.key"; };
+tls.certificate = "/etc/ssl/mail.pem";
+```
+
+A value needs quotes only if it has spaces, brackets or one of _# = , ;_ or does
+not begin with an ASCII character. Switches are *true* or *false*, *yes* or
+*no*, *on* or *off*. A file named by _@include "file"_ must follow libconfig's
+strict syntax: groups in braces, texts in quotes. Every setting has a default, so
+the file may be empty.
 
 Sizes are texts with a unit of *K*, *M*, *G* or *T* (powers of 1024), like
 "64M"; without a unit they are octets. Durations have one of *ms*, *s*, *m*,

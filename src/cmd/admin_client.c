@@ -16,6 +16,7 @@
 #include "base/panic.h"
 
 #define READ_CHUNK 65536
+#define RETRY_MS 20
 
 enum err admin_client_open(struct admin_client *client, const char *path)
 {
@@ -32,6 +33,21 @@ enum err admin_client_open(struct admin_client *client, const char *path)
 		    sizeof(address)) == 0)
 		return ERR_NONE;
 	return errno == EACCES ? ERR_DENIED : ERR_UNAVAILABLE;
+}
+
+enum err admin_client_await(struct admin_client *client, const char *path,
+			    unsigned wait_ms)
+{
+	enum err err = admin_client_open(client, path);
+
+	for (unsigned waited_ms = 0;
+	     err == ERR_UNAVAILABLE && waited_ms < wait_ms;
+	     waited_ms += RETRY_MS) {
+		admin_client_close(client);
+		(void)poll(NULL, 0, RETRY_MS);
+		err = admin_client_open(client, path);
+	}
+	return err;
 }
 
 void admin_client_close(struct admin_client *client)

@@ -21,6 +21,11 @@ struct admin_client {
 /* ERR_UNAVAILABLE: nobody listens; ERR_DENIED: not root or the owner. */
 must_use enum err admin_client_open(struct admin_client *client,
 				    const char *path);
+
+/* The same, but waits up to `wait_ms` for a daemon to listen there. */
+must_use enum err admin_client_await(struct admin_client *client,
+				     const char *path, unsigned wait_ms);
+
 void admin_client_close(struct admin_client *client);
 
 /* Sends {"v":1,"cmd":..,"args":..}; `args` is taken over, may be NULL. */

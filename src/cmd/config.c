@@ -12,21 +12,26 @@
 #include <errno.h>
 #include <libconfig.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/slice.h"
 #include "base/units.h"
+#include "cmd/config_text.h"
 
-#define CONFIG_DEPTH_MAX 4 /* groups in groups; the schema needs 2 */
+#define CONFIG_DEPTH_MAX 4         /* groups in groups; the schema needs 2 */
+#define CONFIG_FILE_MAX (1u << 20) /* bytes */
+#define CONFIG_SHOWN_MAX 100u      /* bytes of a line in a message */
 
 struct config_reader {
 	const char *path;
 	struct settings *settings;
 	struct buf *problems;
+	const config_setting_t *
+		*found; /* by row of the schema; NULL: not set */
 };
 
 enum config_type {
@@ -180,6 +185,11 @@ static void read_unit(const struct config_reader *reader,
 	enum err err = ERR_SYNTAX;
 	uint64_t read = 0;
 
+	if (size && config_setting_type(at) == CONFIG_TYPE_INT &&
+	    config_setting_get_int(at) >= 0) {
+		read = (uint64_t)config_setting_get_int(at);
+		err = ERR_NONE;
+	}
 	if (text)
 		err = size ? units_size(slice_str(text), &read)
 			   : units_duration(slice_str(text), &read);
@@ -272,17 +282,35 @@ static void read_level(const struct config_reader *reader,
 static void read_bool(const struct config_reader *reader,
 		      const config_setting_t *at, bool *value)
 {
-	if (config_setting_type(at) != CONFIG_TYPE_BOOL)
-		problem(reader, at, "needs true or false");
-	else
+	static const char *const words[] = { "false", "true", "no",
+					     "yes",   "off",  "on" };
+	const char *text = config_setting_get_string(at);
+
+	if (config_setting_type(at) == CONFIG_TYPE_BOOL) {
 		*value = config_setting_get_bool(at) != 0;
+		return;
+	}
+	for (size_t i = 0; text && i < ARRAY_LEN(words); i++) {
+		if (slice_eq_nocase(slice_str(text), slice_str(words[i]))) {
+			*value = i % 2 == 1;
+			return;
+		}
+	}
+	problem(reader, at, "needs true or false");
 }
 
 static void read_row(const struct config_reader *reader,
 		     const struct config_row *row, const config_setting_t *at)
 {
 	void *to = (char *)reader->settings + row->offset;
+	const config_setting_t **found = &reader->found[row - schema];
 
+	if (*found) {
+		problem(reader, at, "%s is already set in line %u", row->key,
+			(unsigned)config_setting_source_line(*found));
+		return;
+	}
+	*found = at;
 	switch (row->type) {
 	case CONFIG_TEXT:
 	case CONFIG_PATH:
@@ -346,6 +374,9 @@ static void walk(const struct config_reader *reader,
 		buf_clear(&key);
 		buf_printf(&key, "%s%s%s", prefix, prefix[0] ? "." : "",
 			   config_setting_name(at));
+		for (size_t k = 0; k < key.len; k++)
+			if (key.data[k] == CONFIG_TEXT_DOT)
+				key.data[k] = '.';
 		row = row_find(buf_cstr(&key));
 		if (row)
 			read_row(reader, row, at);
@@ -360,53 +391,104 @@ static void walk(const struct config_reader *reader,
 	buf_fini(&key);
 }
 
-struct config_checker {
-	const struct config_reader *reader;
-	const config_t *file;
-};
-
 /* Of a setting that the file does not have, the other one's line is told. */
 static void on_fault(void *arg, const char *key, const char *text)
 {
-	const struct config_checker *checker = arg;
-	const config_setting_t *at = config_lookup(checker->file, key);
+	const struct config_reader *reader = arg;
+	const struct config_row *row = row_find(key);
 
-	if (at)
-		problem(checker->reader, at, "%s %s", key, text);
+	if (row && reader->found[row - schema])
+		problem(reader, reader->found[row - schema], "%s %s", key,
+			text);
 }
 
-/* libconfig reports a file that it cannot open without saying why. */
-static enum err readable(const char *path, struct buf *problems)
+static enum err read_text_file(const char *path, struct buf *text,
+			       struct buf *problems)
 {
-	struct stat st;
+	FILE *file = fopen(path, "re");
+	int errnum = file ? 0 : errno;
+	const char *why = NULL;
 
-	if (stat(path, &st) == 0)
-		return ERR_NONE;
-	buf_printf(problems, "%s: %s\n", path, strerror(errno));
-	return errno == ENOENT ? ERR_NOTFOUND : ERR_IO;
+	if (file) {
+		text->len = fread(buf_reserve(text, CONFIG_FILE_MAX + 1), 1,
+				  CONFIG_FILE_MAX + 1, file);
+		errnum = ferror(file) ? errno : 0;
+		(void)fclose(file);
+	}
+	if (errnum) {
+		buf_printf(problems, "%s: %s\n", path, strerror(errnum));
+		return errnum == ENOENT ? ERR_NOTFOUND : ERR_IO;
+	}
+	if (text->len > CONFIG_FILE_MAX)
+		why = "larger than 1 MiB: this is not a configuration file";
+	else if (slice_find(buf_slice(text), '\0') < text->len)
+		why = "has NUL bytes, as UTF-16 has: save it as UTF-8";
+	if (why)
+		buf_printf(problems, "%s: %s\n", path, why);
+	return why ? ERR_INVALID : ERR_NONE;
+}
+
+/* libconfig says little more than "syntax error": add the line and a cause. */
+static void syntax_problem(const struct config_reader *reader,
+			   const config_t *file, struct slice text,
+			   const struct config_hint *hint)
+{
+	const char *included = config_error_file(file);
+	const char *cause = config_error_text(file);
+	unsigned line = (unsigned)config_error_line(file);
+	struct slice shown;
+
+	if (included) {
+		buf_printf(
+			reader->problems,
+			"%s:%u: %s; an included file needs libconfig's strict "
+			"syntax: name = \"value\";\n",
+			included, line, cause);
+		return;
+	}
+	if (hint->line > 0 && hint->line <= line) {
+		line = hint->line;
+		cause = hint->text;
+	} else if (strcmp(cause, "syntax error") == 0) {
+		cause = "expected name = \"value\"; or name = { ... };";
+	}
+	buf_printf(reader->problems, "%s:%u: %s, at: ", reader->path, line,
+		   cause);
+	shown = config_text_line(text, line);
+	for (size_t i = 0; i < shown.len && i < CONFIG_SHOWN_MAX; i++)
+		buf_add_octet(reader->problems,
+			      shown.data[i] < ' ' ? ' ' : shown.data[i]);
+	buf_add_octet(reader->problems, '\n');
+}
+
+static void read_settings(struct config_reader *reader, struct slice text)
+{
+	struct buf rewritten = { 0 };
+	struct config_hint hint;
+	config_t file;
+
+	config_text_rewrite(text, &rewritten, &hint);
+	config_init(&file);
+	if (config_read_string(&file, buf_cstr(&rewritten))) {
+		walk(reader, config_root_setting(&file), "", 0);
+		settings_check(reader->settings, on_fault, reader);
+	} else {
+		syntax_problem(reader, &file, text, &hint);
+	}
+	config_destroy(&file);
+	buf_fini(&rewritten);
 }
 
 enum err config_file_read(const char *path, struct settings *settings,
 			  struct buf *problems)
 {
-	struct config_reader reader = { path, settings, problems };
-	enum err err = readable(path, problems);
-	config_t file;
+	const config_setting_t *found[ARRAY_LEN(schema)] = { 0 };
+	struct config_reader reader = { path, settings, problems, found };
+	struct buf text = { 0 };
+	enum err err = read_text_file(path, &text, problems);
 
-	if (err)
-		return err;
-	config_init(&file);
-	if (config_read_file(&file, path)) {
-		struct config_checker checker = { &reader, &file };
-
-		walk(&reader, config_root_setting(&file), "", 0);
-		settings_check(settings, on_fault, &checker);
-	} else {
-		const char *name = config_error_file(&file);
-
-		buf_printf(problems, "%s:%d: %s\n", name ? name : path,
-			   config_error_line(&file), config_error_text(&file));
-	}
-	config_destroy(&file);
-	return problems->len ? ERR_INVALID : ERR_NONE;
+	if (!err)
+		read_settings(&reader, buf_slice(&text));
+	buf_fini(&text);
+	return !err && problems->len ? ERR_INVALID : err;
 }

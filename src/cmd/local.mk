@@ -5,6 +5,10 @@ noinst_LIBRARIES += $(LIB_CMD)
 src_cmd_libcmd_a_SOURCES = \
 	src/cmd/admin_client.c src/cmd/admin_client.h \
 	src/cmd/config.c src/cmd/config.h \
+	src/cmd/config_probe.c \
+	src/cmd/config_probe.h \
+	src/cmd/config_text.c \
+	src/cmd/config_text.h \
 	src/cmd/ctl.h \
 	src/cmd/ctl_call.c \
 	src/cmd/ctl_cluster.c \
@@ -21,6 +25,8 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_recover.c \
 	src/cmd/ctl_remove.c \
 	src/cmd/ctl_status.c \
+	src/cmd/ctl_suggest.c \
+	src/cmd/ctl_suggest.h \
 	src/cmd/ctl_visit.c \
 	src/cmd/ctl_walk.c src/cmd/ctl_walk.h
 

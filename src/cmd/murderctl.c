@@ -12,10 +12,16 @@
 
 #include "base/digest.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "cmd/config.h"
 #include "cmd/ctl.h"
+#include "cmd/ctl_suggest.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
+
+/* For a daemon that is starting; scripts run init and join right after it. */
+#define WAIT_MS 1000
+#define WAIT_FIRST_MS 10000
 
 /* The request is called like the words: "user.add". */
 struct command {
@@ -229,6 +235,43 @@ static void usage(FILE *to)
 	      to);
 }
 
+static void usage_text(struct buf *text)
+{
+	char *data = NULL;
+	size_t len = 0;
+	FILE *to = open_memstream(&data, &len);
+
+	MUST(to);
+	usage(to);
+	MUST(fclose(to) == 0);
+	buf_add(text, data, len);
+	free(data); /* tidy: allow free: the C library's memory */
+}
+
+static bool is_command(int argc, char **argv)
+{
+	struct buf help = { 0 };
+	bool known;
+
+	usage_text(&help);
+	known = ctl_is_command(buf_slice(&help), argc, argv);
+	buf_fini(&help);
+	return known;
+}
+
+static enum ctl_status misused(int argc, char **argv)
+{
+	struct buf help = { 0 };
+	struct buf text = { 0 };
+
+	usage_text(&help);
+	ctl_suggest(buf_slice(&help), argc, argv, &text);
+	fprintf(stderr, "murderctl: %s", buf_cstr(&text));
+	buf_fini(&help);
+	buf_fini(&text);
+	return CTL_USAGE;
+}
+
 /* ---- commands ---- */
 
 static bool add_password(json_t *args)
@@ -408,8 +451,7 @@ static enum ctl_status run(struct ctl *ctl, const struct options *options,
 	command = find(argc, argv, &used);
 	if (command)
 		return run_row(ctl, options, command, argc - used, argv + used);
-	usage(stderr);
-	return CTL_USAGE;
+	return misused(argc, argv);
 }
 
 /* ---- options ---- */
@@ -597,7 +639,10 @@ static enum ctl_status connect_and_run(const struct options *options,
 	struct ctl ctl = { .socket = socket,
 			   .json = options->json,
 			   .terminal = isatty(STDERR_FILENO) };
-	enum err err = admin_client_open(&ctl.client, socket);
+	bool first =
+		strcmp(argv[0], "init") == 0 || strcmp(argv[0], "join") == 0;
+	enum err err = admin_client_await(&ctl.client, socket,
+					  first ? WAIT_FIRST_MS : WAIT_MS);
 	enum ctl_status status;
 
 	if (err) {
@@ -658,6 +703,8 @@ int main(int argc, char **argv)
 		return status;
 	if (ctl_is_visit(argc - optind, argv + optind))
 		return (int)visit(&options, argc - optind, argv + optind);
+	if (!is_command(argc - optind, argv + optind))
+		return (int)misused(argc - optind, argv + optind);
 	settings_init(&settings);
 	if (!load(&options, &settings))
 		status = CTL_NOT_DONE;

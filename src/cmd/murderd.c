@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cmd/config.h"
+#include "cmd/config_probe.h"
 #include "io/loop.h"
 #include "io/process.h"
 #include "server/node.h"
@@ -22,7 +23,7 @@
 struct options {
 	const char *config; /* NULL: the default, which may be absent */
 	const char *data;
-	bool check; /* only read the configuration */
+	bool check; /* only check the configuration */
 };
 
 static void usage(FILE *to)
@@ -116,6 +117,31 @@ static bool load(const struct options *options, struct settings *settings)
 	return err == ERR_NONE;
 }
 
+struct check {
+	const char *path;
+	int status;
+};
+
+static void on_check_fault(void *arg, const char *key, const char *text)
+{
+	struct check *check = arg;
+
+	fprintf(stderr, "%s: %s: %s\n", check->path, key, text);
+	check->status = EXIT_FAILURE;
+}
+
+static int run_check(const struct options *options,
+		     const struct settings *settings)
+{
+	struct check check = {
+		options->config ? options->config : DEFAULT_CONFIG,
+		EXIT_SUCCESS,
+	};
+
+	config_probe(settings, on_check_fault, &check);
+	return check.status;
+}
+
 static void on_signal(void *arg, int signum)
 {
 	LOG_INFO("%s", signum == SIGINT ? "interrupted" : "asked to stop");
@@ -175,7 +201,8 @@ int main(int argc, char **argv)
 	if (!load(&options, &settings))
 		status = EXIT_FAILURE;
 	else
-		status = options.check ? EXIT_SUCCESS : serve(&settings);
+		status = options.check ? run_check(&options, &settings)
+				       : serve(&settings);
 	settings_fini(&settings);
 	return status;
 }

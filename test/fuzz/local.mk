@@ -24,6 +24,13 @@ test_fuzz_fuzz_uidset_unpack_SOURCES = test/fuzz/fuzz_uidset_unpack.c
 test_fuzz_fuzz_uidset_unpack_LDADD = $(BASE_STACK)
 test_fuzz_fuzz_uidset_unpack_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+# the configuration file
+
+fuzz_programs += test/fuzz/fuzz_config_text
+test_fuzz_fuzz_config_text_SOURCES = test/fuzz/fuzz_config_text.c
+test_fuzz_fuzz_config_text_LDADD = $(LIB_CMD) $(BASE_STACK)
+test_fuzz_fuzz_config_text_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # store and raft
 
 fuzz_programs += test/fuzz/fuzz_checkpoint

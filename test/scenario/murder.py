@@ -208,7 +208,8 @@ login = { %s };
                 env=dict(self.env, **(env or {})))
         end = time.monotonic() + START_S
         while True:
-            status, answer = self.try_ctl("status")
+            status, answer = (self.try_ctl("status") if self.has_socket()
+                              else (1, {}))
             if status == 0 and (not init or answer["initialised"]):
                 break
             if status == 0 and self.try_ctl("init", self.name)[0] == 0:
@@ -220,6 +221,11 @@ login = { %s };
                 self.fail("murderd hangs at its start")
             time.sleep(0.02)
         return not init or self.await_port(self.imap_port)
+
+    def has_socket(self):
+        """murderctl would wait for it, also for a daemon that has died."""
+        with socket.socket(socket.AF_UNIX) as sock:
+            return sock.connect_ex(os.path.join(self.data, "admin.sock")) == 0
 
     def await_port(self, port):
         """False if murderd ends before it listens."""

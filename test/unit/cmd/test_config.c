@@ -212,3 +212,68 @@ Test(config, a_prefix_equal_to_the_default_of_the_other_is_told)
 			"2: namespace.others is the same as "
 			"namespace.shared\n");
 }
+
+Test(config, a_file_as_people_write_it_is_read)
+{
+	struct file file;
+
+	file_read(&file,
+		  "\xef\xbb\xbf# saved on Windows\r\n"
+		  "data = /srv/mail\r\n"
+		  "tls.certificate = \"/c.pem\"; // as in the manual\r\n"
+		  "tls { key: '/k \"1\".pem' }\r\n"
+		  "message_max = 100M;\r\n"
+		  "store.map_size = 5000000000; store.space_min = 2097152\r\n"
+		  "login = { plain_without_tls = yes; timeout = 90s/* c */ };\n"
+		  "namespace.altnamespace = Off\n"
+		  "listen.imap = [ *:143, \"[::1]:143\", ];\n"
+		  "master = { address = mupdate://m:1/ user = u\n"
+		  "  password_file = /p }\n"
+		  "threads.workers = 0x10// no end of line");
+	cr_assert_eq(file.err, ERR_NONE, "%s", buf_cstr(&file.problems));
+	cr_assert_str_eq(file.settings.data, "/srv/mail");
+	cr_assert_str_eq(file.settings.tls_certificate, "/c.pem");
+	cr_assert_str_eq(file.settings.tls_key, "/k \"1\".pem");
+	cr_assert_eq(file.settings.message_max, 100u << 20);
+	cr_assert_eq(file.settings.map_size, 5000000000);
+	cr_assert_eq(file.settings.space_min, 2097152);
+	cr_assert(file.settings.plain_without_tls);
+	cr_assert_eq(file.settings.login_timeout_ms, 90000);
+	cr_assert_not(file.settings.altnamespace);
+	cr_assert_eq(file.settings.imap.count, 2);
+	cr_assert_str_eq(file.settings.imap.addresses[0], "*:143");
+	cr_assert_str_eq(file.settings.master_address, "mupdate://m:1/");
+	cr_assert_eq(file.settings.workers, 16);
+	file_done(&file);
+}
+
+Test(config, a_syntax_error_names_its_cause_and_shows_the_line)
+{
+	expect_problems("data = \"/d;\nhostname = \"h\";\n",
+			"1: the closing quote is missing, at: data = \"/d;\n");
+	expect_problems("\ntls = {\n key = \"/k\";\n",
+			"2: this bracket is not closed, at: tls = {\n");
+	expect_problems("data = \"/d\";\n};\n",
+			"2: this bracket closes nothing, at: };\n");
+	expect_problems("data =\nhostname = \"h\";\n",
+			"1: the value is missing, at: data =\n");
+	expect_problems("hostname mail\n",
+			"1: \"=\" is missing after the name, "
+			"at: hostname mail\n");
+	expect_problems("hostname = “h”;\n", "1: typographic quotes: write "
+					     "\"...\", at: hostname = “h”;\n");
+	expect_problems("[tls]\n", "1: expected name = \"value\"; or name = "
+				   "{ ... };, at: [tls]\n");
+}
+
+Test(config, a_setting_is_set_once_and_not_cut_to_32_bits)
+{
+	expect_problems("tls.key = \"/a\";\ntls = { key = \"/b\"; };\n",
+			"2: tls.key is already set in line 1\n");
+	expect_problems("mail_groups = 4294967300;\n",
+			"1: needs a number from 1 to 1023\n");
+	expect_problems(
+		"\nlisten.cluster = \"unix:/m\";\n",
+		"2: listen.cluster needs \"host:port\": nodes meet over "
+		"TCP\n");
+}

@@ -1,0 +1,220 @@
+/*
+ * Certificates and listeners are opened with the code that the daemon uses, so
+ * the check and the start agree.
+ */
+#include "cmd/config_probe.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "cmd/admin_client.h"
+#include "io/listener.h"
+#include "io/tls.h"
+
+struct probe {
+	const struct settings *settings;
+	settings_fault *fault;
+	void *arg;
+	struct buf why;
+	bool running; /* a murderd answers on the admin socket */
+	struct io_loop *loop;
+	struct buf places;    /* struct io_place, of the addresses so far */
+	struct buf listeners; /* struct io_listener *, open */
+};
+
+static void report(struct probe *probe, const char *key)
+{
+	probe->fault(probe->arg, key, buf_cstr(&probe->why));
+	buf_clear(&probe->why);
+}
+
+static bool probe_file(struct probe *probe, const char *key, const char *path)
+{
+	if (!path || access(path, R_OK) == 0)
+		return true;
+	buf_printf(&probe->why, "cannot read %s: %s", path, strerror(errno));
+	report(probe, key);
+	return false;
+}
+
+/* murderd creates the directory, but not its parent. */
+static void probe_data(struct probe *probe)
+{
+	const char *data = probe->settings->data;
+	struct slice parent = slice_str(data);
+	struct buf path = { 0 };
+	bool exists = access(data, F_OK) == 0 || errno != ENOENT;
+
+	while (slice_cut_end(&parent, '/'))
+		continue;
+	while (!exists && parent.len > 0 && parent.data[parent.len - 1] != '/')
+		parent.len--;
+	buf_add_slice(&path, parent);
+	buf_add_str(&path, "/.");
+	if (access(buf_cstr(&path), W_OK | X_OK) != 0) {
+		buf_printf(&probe->why, "cannot %s %s: %s",
+			   exists ? "write to" : "create", data,
+			   strerror(errno));
+		report(probe, "data");
+	}
+	buf_fini(&path);
+}
+
+/* `path` is `name` in the data directory, or with "" anything in it. */
+static bool is_in_data(const struct probe *probe, const char *path,
+		       const char *name)
+{
+	size_t len = strlen(probe->settings->data);
+
+	return strncmp(path, probe->settings->data, len) == 0 &&
+	       path[len] == '/' &&
+	       (name[0] == '\0' || strcmp(path + len + 1, name) == 0);
+}
+
+static void probe_tls(struct probe *probe)
+{
+	const struct settings *settings = probe->settings;
+	const char *ca = settings->tls_client_ca;
+	struct io_tls_pair pair = { settings->tls_certificate,
+				    settings->tls_key };
+	struct io_tls_server_config config = {
+		.pairs = &pair,
+		.count = 1,
+		.ask = ca ? IO_TLS_ASK_CERT : IO_TLS_ASK_NOTHING,
+		.client_ca = ca,
+	};
+	bool readable = probe_file(probe, "tls.client_ca", ca);
+	struct io_tls *tls;
+
+	/* The first start makes this pair. */
+	if (is_in_data(probe, settings->tls_certificate, "tls/cert.pem") &&
+	    access(settings->tls_certificate, F_OK) != 0)
+		return;
+	readable &=
+		probe_file(probe, "tls.certificate", settings->tls_certificate);
+	readable &= probe_file(probe, "tls.key", settings->tls_key);
+	if (!readable)
+		return;
+	if (io_tls_server_new(&config, &probe->why, &tls))
+		report(probe, "tls");
+	else
+		io_tls_unref(&tls);
+}
+
+static bool overlap(const struct io_place *a, const struct io_place *b)
+{
+	if (a->local || b->local)
+		return strcmp(a->host, b->host) == 0;
+	return a->port != 0 && a->port == b->port &&
+	       (!a->host[0] || !b->host[0] || strcmp(a->host, b->host) == 0);
+}
+
+/* Remembers the place; false: an earlier address has taken it. */
+static bool is_new(struct probe *probe, const struct io_place *place)
+{
+	struct io_place other;
+
+	for (size_t at = 0; at < probe->places.len; at += sizeof(other)) {
+		memcpy(&other, probe->places.data + at, sizeof(other));
+		if (overlap(place, &other))
+			return false;
+	}
+	buf_add(&probe->places, place, sizeof(*place));
+	return true;
+}
+
+static void drop(void *arg unused_arg, struct io_loop *loop unused_arg,
+		 struct io_accepted *accepted)
+{
+	io_accepted_drop(accepted);
+}
+
+static void probe_address(struct probe *probe, const char *key,
+			  const char *address)
+{
+	struct io_listener_config config = { .fd = -1, .accept = drop };
+	struct slice text = slice_str(address);
+	struct io_listener *listener;
+	enum err err;
+
+	if (slice_has_prefix(text, SLICE_LIT("unix:")))
+		text = slice_from(text, strlen("unix:"));
+	if (io_place_parse(text, &config.place)) {
+		buf_printf(&probe->why,
+			   "\"%s\" is not \"host:port\", \"[IPv6]:port\" or a "
+			   "path of at most %d bytes",
+			   address, IO_PATH_MAX);
+		report(probe, key);
+		return;
+	}
+	if (!is_new(probe, &config.place)) {
+		buf_printf(&probe->why, "\"%s\" overlaps with another listener",
+			   address);
+		report(probe, key);
+		return;
+	}
+	err = io_listener_open(probe->loop, &probe->loop, 1, &config,
+			       &probe->why, &listener);
+	if (!err) {
+		io_listener_close(listener);
+		buf_add(&probe->listeners, &listener,
+			sizeof(struct io_listener *));
+	} else if ((err == ERR_INUSE && probe->running) ||
+		   (is_in_data(probe, config.place.host, "") &&
+		    access(probe->settings->data, F_OK) != 0)) {
+		buf_clear(&probe->why);
+	} else {
+		report(probe, key);
+	}
+}
+
+static void probe_service(struct probe *probe, const char *key,
+			  const struct settings_listen *listen)
+{
+	for (unsigned i = 0; i < listen->count; i++)
+		probe_address(probe, key, listen->addresses[i]);
+}
+
+static void probe_listeners(struct probe *probe)
+{
+	const struct settings *settings = probe->settings;
+	const size_t size = sizeof(struct io_listener *);
+	struct admin_client client;
+	struct io_listener *listener;
+
+	probe->running = !admin_client_open(&client, settings->admin_socket);
+	admin_client_close(&client);
+	probe->loop = io_loop_new("check");
+	probe_address(probe, "admin_socket", settings->admin_socket);
+	probe_service(probe, "listen.imap", &settings->imap);
+	probe_service(probe, "listen.imaps", &settings->imaps);
+	probe_service(probe, "listen.lmtp", &settings->lmtp);
+	probe_service(probe, "listen.mupdate", &settings->mupdate);
+	probe_service(probe, "listen.cluster", &settings->cluster);
+	io_loop_stop(probe->loop);
+	io_loop_run(probe->loop);
+	for (size_t at = 0; at < probe->listeners.len; at += size) {
+		memcpy(&listener, probe->listeners.data + at, size);
+		io_listener_free(&listener);
+	}
+	io_loop_free(&probe->loop);
+}
+
+void config_probe(const struct settings *settings, settings_fault *fault,
+		  void *arg)
+{
+	struct probe probe = { .settings = settings,
+			       .fault = fault,
+			       .arg = arg };
+
+	probe_data(&probe);
+	probe_tls(&probe);
+	probe_file(&probe, "master.password_file",
+		   settings->master_password_file);
+	probe_listeners(&probe);
+	buf_fini(&probe.why);
+	buf_fini(&probe.places);
+	buf_fini(&probe.listeners);
+}

@@ -1,0 +1,158 @@
+#!/usr/bin/env python3
+"""The first hour: --check, a command right after the start, typing errors."""
+
+import os
+import socket
+import subprocess
+import tempfile
+import time
+
+import murder
+
+test = murder.Tests()
+
+MURDERD = os.path.join(murder.BUILD, "murderd")
+MURDERCTL = os.path.join(murder.BUILD, "murderctl")
+
+
+def run(*words):
+    return subprocess.run(words, stdin=subprocess.DEVNULL, text=True,
+                          capture_output=True, timeout=60)
+
+
+def check(folder, text):
+    """The exit status of --check and its lines, without the file's name."""
+    path = os.path.join(folder, "murderd.conf")
+    if "data" not in text:
+        text += '\ndata = "%s/data";' % folder
+    if "listen" not in text:
+        text += '\nlisten.imap = "127.0.0.1:0";'
+    with open(path, "w") as out:
+        out.write(text)
+    done = run(MURDERD, "--config", path, "--check")
+    return done.returncode, done.stderr.replace(path + ": ", "").splitlines()
+
+
+def refused(folder, text, *wanted):
+    status, lines = check(folder, text)
+    assert status == 1 and len(lines) == len(wanted), (text, status, lines)
+    for line, start in zip(lines, wanted, strict=True):
+        assert line.startswith(start), (line, start)
+
+
+def make_pair(folder, name):
+    subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+         "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=localhost",
+         "-keyout", name + ".key", "-out", name + ".pem"],
+        cwd=folder, check=True, capture_output=True)
+
+
+@test
+def check_tries_certificates_and_files():
+    with tempfile.TemporaryDirectory() as folder:
+        pair = ('tls.certificate = "%s/%%s";\ntls.key = "%s/%%s";'
+                % (folder, folder))
+        refused(folder, pair % ("a.pem", "a.key"),
+                "tls.certificate: cannot read", "tls.key: cannot read")
+        make_pair(folder, "a")
+        make_pair(folder, "b")
+        assert check(folder, pair % ("a.pem", "a.key")) == (0, [])
+        refused(folder, pair % ("a.pem", "b.key"), "tls: ")
+        refused(folder, pair % ("a.key", "a.pem"), "tls: ")
+        refused(folder, 'tls.client_ca = "/no/ca.pem";', "tls.client_ca: ")
+        refused(folder, 'master.password_file = "/no/file";',
+                "master.password_file: cannot read /no/file")
+        refused(folder, 'data = "/no/such/place";\n'
+                'admin_socket = "%s/s";' % folder, "data: cannot create")
+        assert not os.path.exists(os.path.join(folder, "data"))
+
+
+@test
+def check_tries_addresses():
+    with tempfile.TemporaryDirectory() as folder:
+        port = murder.free_port()
+        # an address for documentation (RFC 5737): only bind() sees it
+        refused(folder, 'listen.imap = "192.0.2.1:%d";' % port,
+                "listen.imap: cannot listen on 192.0.2.1")
+        refused(folder, 'listen.imap = "[::1:%d";' % port,
+                'listen.imap: "[::1')
+        refused(folder, 'listen.lmtp = "unix:/no/such/lmtp";',
+                "listen.lmtp: cannot listen on /no/such/lmtp")
+        refused(folder, 'listen.lmtp = "unix:/%s";' % ("x" * 200),
+                'listen.lmtp: "unix:/xx')
+        one = 'listen.imap = "127.0.0.1:%d";' % port
+        refused(folder, one + 'listen.lmtp = "*:%d";' % port,
+                'listen.lmtp: "*:%d" overlaps' % port)
+        with socket.create_server(("127.0.0.1", port)):
+            refused(folder, one, "listen.imap: cannot listen on")
+        assert check(folder, one) == (0, [])
+
+
+@test
+def check_passes_beside_the_running_daemon():
+    with murder.Node() as node:
+        done = run(MURDERD, "--config", node.config, "--check")
+        assert (done.returncode, done.stderr) == (0, ""), done
+        assert node.ctl("status")["initialised"]
+
+
+@test
+def a_file_that_is_no_configuration_is_named():
+    with tempfile.TemporaryDirectory() as folder:
+        path = os.path.join(folder, "murderd.conf")
+        with open(path, "w", encoding="utf-16") as out:
+            out.write('hostname = "mail";\n')
+        done = run(MURDERD, "--config", path, "--check")
+        assert done.returncode == 1 and "UTF-16" in done.stderr, done
+        done = run(MURDERD, "--config", folder, "--check")
+        assert done.returncode == 1 and "Is a directory" in done.stderr, done
+
+
+@test
+def init_waits_for_a_daemon_that_is_starting():
+    node = murder.Node(init=False)
+    init = subprocess.Popen([MURDERCTL, "--config", node.config, "init", "n1"])
+    time.sleep(0.5)  # it has found no socket by now
+    with node:
+        assert init.wait(60) == 0
+        node.user("jane")
+
+
+@test
+def an_unknown_command_gets_the_nearest():
+    for words, wanted, unwanted in (
+            ("stauts", 'command "stauts"; did you mean:\n  murderctl status',
+             "stop"),
+            ("user ad jane", '"user ad"; did you mean:\n  murderctl user add',
+             "user list"),
+            ("user delete jane", "murderctl user remove", "user add"),
+            ("add user jane", "murderctl user add", "user list"),
+            ("mailboxes", "murderctl mailbox list", "user add"),
+            ("frobnicate", 'unknown command "frobnicate"', "did you mean")):
+        done = run(MURDERCTL, "--socket", "/no/socket", *words.split())
+        assert done.returncode == 2, done
+        assert wanted in done.stderr and unwanted not in done.stderr, done
+
+
+@test
+def lack_of_address_space_names_the_setting_and_damages_nothing():
+    with murder.Node(settings='store = { map_size = "1G"; }; '
+                     "mail_groups = 9;") as node:
+        node.user("jane")
+        node.stop()
+        with open(node.config) as file:
+            text = file.read()
+        large = os.path.join(node.folder, "large.conf")
+        with open(large, "w") as out:
+            out.write(text.replace('"1G"', '"16T"'))
+        for _ in range(4):  # three deaths would have parked a group
+            done = run(MURDERD, "--config", large)
+            assert done.returncode == 1, done
+            assert "store.map_size" in done.stderr.splitlines()[-1], done
+        node.start()
+        assert not any(group["parked"]
+                       for group in node.ctl("status")["groups"])
+
+
+test.run()
