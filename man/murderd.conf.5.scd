@@ -170,6 +170,53 @@ vote there. *murderctl status* tells what came of it.
 *master.imap_port*
 	Where other backends take IMAP. Default: 143.
 
+# LIMITS
+
+Each node counts its own clients. A client above a limit gets *BYE
+[UNAVAILABLE]* over IMAP, *BYE* over MUPDATE and *421* over LMTP.
+
+*limits.connections*
+	IMAP and MUPDATE connections. The node lowers this to what its limit of
+	open files allows, after a reserve for storage, other nodes and
+	*murderctl*(8); it raises the soft limit to the hard one and logs the
+	result. At the limit, a new connection replaces one that has not logged
+	in, from the address that has most of those. It is refused only if all
+	have logged in. LMTP has up to 256 connections of its own and may use
+	free ones; when none is left, the least recently active LMTP connection
+	is closed. Default: 100000.
+
+*limits.connections_per_address*
+	Connections from one IPv4 address or one IPv6 /64; LMTP is counted
+	separately, Unix sockets are not counted. At the limit, a new connection
+	replaces one from that address that has gone 2 seconds without logging
+	in, or is refused. Default: 20000.
+
+*limits.connections_per_user*
+	IMAP connections of one user. Beyond the first 16, a user also never
+	gets more connections than remain free for others. Default: 2000.
+
+*limits.uploads*
+	Messages that are being received by APPEND or LMTP. At the limit, a new
+	upload replaces one that has been stalled for 2 seconds, or one of the
+	user who has most; that client is disconnected. All LMTP clients count
+	as one user. At most 896, as each upload takes one of the 1024 proposal
+	slots of a mail group. Default: 768.
+
+*limits.uploads_per_user*
+	APPENDs of one user that are being received. At the limit, a new one
+	replaces one of that user that has been stalled for 2 seconds, or gets
+	*NO [LIMIT]*. Deliveries to the user do not count. Default: 256.
+
+*limits.upload_timeout*
+	A client that sends nothing for this long in the middle of a message is
+	disconnected. Default: "1m".
+
+*limits.trusted_networks*
+	Networks like "192.0.2.0/24" or "2001:db8::/32", or single addresses.
+	Their connections are exempt from *limits.connections_per_address* and
+	*limits.connections_per_user*, and are the last to be replaced. Use it
+	for webmail hosts and proxies. Default: none.
+
 # RESOURCES
 
 *threads.sessions*

@@ -20,6 +20,7 @@
 #include "base/panic.h"
 #include "base/slice.h"
 #include "base/units.h"
+#include "io/network.h"
 #include "cmd/config_text.h"
 
 #define CONFIG_DEPTH_MAX 4         /* groups in groups; the schema needs 2 */
@@ -43,6 +44,7 @@ enum config_type {
 	CONFIG_DURATION, /* "30s" -> uint64_t ms */
 	CONFIG_LISTEN,   /* "host:port" or a list of them */
 	CONFIG_OCTET,    /* one character of `from` */
+	CONFIG_NETWORKS, /* "192.0.2.0/24" or a list of them */
 	CONFIG_LEVEL,
 };
 
@@ -95,6 +97,19 @@ static const struct config_row schema[] = {
 	  "365d" },
 	{ "master.imap_port", CONFIG_COUNT, AT(master_imap_port), "1",
 	  "65535" },
+	{ "limits.connections", CONFIG_COUNT, AT(limits.connections), "1",
+	  "10000000" },
+	{ "limits.connections_per_address", CONFIG_COUNT,
+	  AT(limits.connections_per_address), "1", "10000000" },
+	{ "limits.connections_per_user", CONFIG_COUNT,
+	  AT(limits.connections_per_user), "1", "10000000" },
+	{ "limits.uploads", CONFIG_COUNT, AT(limits.uploads), "1", "896" },
+	{ "limits.uploads_per_user", CONFIG_COUNT, AT(limits.uploads_per_user),
+	  "1", "896" },
+	{ "limits.upload_timeout", CONFIG_DURATION,
+	  AT(limits.upload_timeout_ms), "1s", "1d" },
+	{ "limits.trusted_networks", CONFIG_NETWORKS, AT(limits.trusted), NULL,
+	  NULL },
 	{ "threads.sessions", CONFIG_COUNT, AT(session_loops), "0", "256" },
 	{ "threads.workers", CONFIG_COUNT, AT(workers), "0", "256" },
 	{ "store.map_size", CONFIG_SIZE, AT(map_size), "16M", "16T" },
@@ -246,6 +261,41 @@ static void read_listen(const struct config_reader *reader,
 			     listen);
 }
 
+static void read_network(const struct config_reader *reader,
+			 const config_setting_t *at,
+			 struct settings_networks *networks)
+{
+	const char *text = config_setting_get_string(at);
+	struct io_network network;
+	enum err err =
+		text ? io_network_parse(slice_str(text), &network) : ERR_SYNTAX;
+
+	if (err == ERR_INVALID) {
+		problem(reader, at,
+			"network \"%s\" has address bits set after its prefix",
+			text);
+	} else if (err) {
+		problem(reader, at,
+			"needs a network like \"192.0.2.0/24\" or "
+			"\"2001:db8::/32\" in quotes");
+	} else {
+		networks->at = mem_realloc(
+			networks->at, (networks->count + 1) * sizeof(network));
+		networks->at[networks->count++] = network;
+	}
+}
+
+static void read_networks(const struct config_reader *reader,
+			  const config_setting_t *at,
+			  struct settings_networks *networks)
+{
+	if (!config_setting_is_aggregate(at))
+		read_network(reader, at, networks);
+	for (int i = 0; i < config_setting_length(at); i++)
+		read_network(reader, config_setting_get_elem(at, (unsigned)i),
+			     networks);
+}
+
 static void read_octet(const struct config_reader *reader,
 		       const config_setting_t *at, const char *choice,
 		       char *octet)
@@ -328,6 +378,9 @@ static void read_row(const struct config_reader *reader,
 		break;
 	case CONFIG_LISTEN:
 		read_listen(reader, at, to);
+		break;
+	case CONFIG_NETWORKS:
+		read_networks(reader, at, to);
 		break;
 	case CONFIG_OCTET:
 		read_octet(reader, at, row->from, to);

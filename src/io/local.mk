@@ -14,6 +14,8 @@ src_io_libio_a_SOURCES = \
 	src/io/outq.c src/io/outq.h \
 	src/io/pool.c src/io/pool.h \
 	src/io/process.c src/io/process.h \
+	src/io/network.c \
+	src/io/network.h \
 	src/io/sockaddr.h \
 	src/io/stream.c src/io/stream.h src/io/stream_uv.h \
 	src/io/stream_connect.c \

@@ -15,6 +15,7 @@
 #include "cluster/directory.h"
 #include "cluster/namespace.h"
 #include "io/addr.h"
+#include "io/network.h"
 #include "server/master_link.h"
 #include "server/peers.h"
 #include "server/proof.h"
@@ -53,6 +54,17 @@ void settings_init(struct settings *settings)
 		.duplicate_window_ms = 7 * 24 * 60 * MINUTE_MS,
 		.master_interval_ms = 60 * MINUTE_MS,
 		.master_imap_port = PROOF_PORT,
+		.limits = {
+			.connections = 100000,
+			/* a webmail host has one for each active user */
+			.connections_per_address = 20000,
+			/* a mailbox that a whole company has open */
+			.connections_per_user = 2000,
+			/* each takes one of a group's 1024 proposal slots */
+			.uploads = 768,
+			.uploads_per_user = 256,
+			.upload_timeout_ms = MINUTE_MS,
+		},
 		/* address space only: nothing is allocated */
 		.map_size = 64 * GIB,
 		.wal_segment = 16 * MIB,
@@ -84,6 +96,7 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->lmtp);
 	listen_fini(&settings->mupdate);
 	listen_fini(&settings->cluster);
+	mem_free(settings->limits.trusted.at);
 	mem_free(settings->data);
 	mem_free(settings->admin_socket);
 	mem_free(settings->hostname);
@@ -137,6 +150,17 @@ void settings_complete(struct settings *settings)
 		     "tls/cert.pem");
 	default_path(&settings->tls_key, settings->data, "tls/key.pem");
 	default_cluster_address(settings);
+}
+
+bool settings_trusts(const struct settings *settings,
+		     const struct io_addr *addr)
+{
+	const struct settings_networks *trusted = &settings->limits.trusted;
+
+	for (unsigned i = 0; i < trusted->count; i++)
+		if (io_network_contains(&trusted->at[i], addr))
+			return true;
+	return false;
 }
 
 /* ---- checks ---- */

@@ -16,6 +16,26 @@ struct settings_listen {
 	unsigned count;
 };
 
+struct io_addr;
+struct io_network;
+
+/* IP networks (io/network.h). */
+struct settings_networks {
+	struct io_network *at; /* owned */
+	unsigned count;
+};
+
+/* What clients may take of one node. */
+struct settings_limits {
+	unsigned connections; /* IMAP and MUPDATE; fewer if descriptors are */
+	unsigned connections_per_address;
+	unsigned connections_per_user;
+	unsigned uploads; /* messages that are being received */
+	unsigned uploads_per_user;
+	uint64_t upload_timeout_ms; /* without a byte of the message */
+	struct settings_networks trusted;
+};
+
 struct settings {
 	/* all strings are owned; settings_fini frees them */
 	char *data;            /* directory of this node's data */
@@ -65,6 +85,8 @@ struct settings {
 	uint64_t master_interval_ms; /* from one look to the next; 0: never */
 	unsigned master_imap_port;   /* of the murder's other backends */
 
+	struct settings_limits limits;
+
 	unsigned session_loops; /* 0: one per core */
 	unsigned workers;       /* 0: one per core, at least 2 */
 	uint64_t map_size;      /* octets of address space of one group */
@@ -93,6 +115,10 @@ typedef void settings_fault(void *arg, const char *key, const char *text);
  */
 void settings_check(const struct settings *settings, settings_fault *fault,
 		    void *arg);
+
+/* The address is in limits.trusted_networks; a Unix socket is not. */
+bool settings_trusts(const struct settings *settings,
+		     const struct io_addr *addr);
 
 /* Fills what depends on other settings (paths below data); call once. */
 void settings_complete(struct settings *settings);

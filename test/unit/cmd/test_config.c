@@ -5,6 +5,7 @@
 #include "../cluster/scratch.h"
 #include "base/mem.h"
 #include "cmd/config.h"
+#include "io/addr.h"
 
 /* One file, what was read from it, and what it was told. */
 struct file {
@@ -97,6 +98,25 @@ Test(config, values_of_every_type_are_read)
 	cr_assert_eq(file.settings.separator, '.');
 	cr_assert_eq(file.settings.workers, 3);
 	file_done(&file);
+}
+
+Test(config, only_listed_networks_are_trusted)
+{
+	struct io_addr addr = { .kind = IO_ADDR_IPV4, .ip = { 127, 0, 0, 1 } };
+	struct file file;
+
+	file_read(&file, "");
+	cr_assert_not(settings_trusts(&file.settings, &addr));
+	file_done(&file);
+	file_read(&file, "limits = { trusted_networks = "
+			 "[ \"::1\", \"127.0.0.0/8\" ]; };");
+	cr_assert(settings_trusts(&file.settings, &addr));
+	addr.ip[0] = 128;
+	cr_assert_not(settings_trusts(&file.settings, &addr));
+	file_done(&file);
+	expect_problems("limits = {\ntrusted_networks = \"10.0.0.1/8\"; };",
+			"2: network \"10.0.0.1/8\" has address bits set after "
+			"its prefix\n");
 }
 
 Test(config, a_file_that_is_not_there_says_so)
