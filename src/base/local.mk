@@ -7,6 +7,8 @@ src_base_libbase_a_SOURCES = \
 	src/base/attr.h \
 	src/base/log_event.c \
 	src/base/log_event.h \
+	src/base/fair.c \
+	src/base/fair.h \
 	src/base/base64.c src/base/base64.h \
 	src/base/bucket.c src/base/bucket.h \
 	src/base/buf.c src/base/buf.h \

@@ -1,8 +1,9 @@
 /*
- * Worker threads on one queue, under one mutex: a task here costs microseconds
- * at least (a system call, a hash), a lock some tens of nanoseconds.
+ * Worker threads on three queues, under one mutex: a task here costs
+ * microseconds at least (a system call, a hash), a lock some tens of
+ * nanoseconds.
  *
- * Happy path: post, signal, a worker takes the oldest task and runs it.
+ * Happy path: post, signal, a worker picks a task (pool_pick) and runs it.
  * Stopping: workers go on until the queue is empty; a task that posts again
  * does so from a worker, which looks at the queue before it ends.
  */
@@ -12,6 +13,7 @@
 #include <stdio.h>
 
 #include "base/attr.h"
+#include "base/fair.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/sys.h"
@@ -25,17 +27,27 @@ struct io_pool {
 	pthread_mutex_t lock;
 	pthread_cond_t more;
 	struct list queue; /* and all below: under `lock` */
-	unsigned waiting;  /* tasks in it */
+	struct list logins;
+	struct fair_queue bulk;
+	unsigned waiting;      /* tasks in all three */
+	unsigned running;      /* tasks */
+	unsigned running_bulk; /* of them */
+	bool logins_next;      /* if both `queue` and `logins` have tasks */
 	bool stopping;
 	pthread_t thread[IO_POOL_THREADS_MAX];
 };
 
-static void pool_push(struct io_pool *pool, struct task *task)
+static void pool_added(struct io_pool *pool)
 {
 	MUST(pool->waiting < IO_POOL_QUEUE_MAX);
-	list_append(&pool->queue, &task->link);
 	pool->waiting++;
 	MUST(pthread_cond_signal(&pool->more) == 0);
+}
+
+static void pool_push(struct io_pool *pool, struct task *task)
+{
+	list_append(&pool->queue, &task->link);
+	pool_added(pool);
 }
 
 static void pool_post(struct executor *executor, struct task *task)
@@ -61,28 +73,81 @@ enum err io_pool_offer(struct io_pool *pool, struct task *task, task_run *run)
 	return err;
 }
 
-/* Waits for a task; NULL: the pool stops and there is none. */
-static struct task *pool_take(struct io_pool *pool)
+void io_pool_post_login(struct io_pool *pool, struct task *task, task_run *run)
 {
-	struct list *link;
-
+	task->run = run;
 	MUST(pthread_mutex_lock(&pool->lock) == 0);
-	while (list_empty(&pool->queue) && !pool->stopping)
-		MUST(pthread_cond_wait(&pool->more, &pool->lock) == 0);
-	link = list_take(&pool->queue);
-	if (link)
-		pool->waiting--;
+	list_append(&pool->logins, &task->link);
+	pool_added(pool);
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+}
+
+void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
+		       task_run *run)
+{
+	task->run = run;
+	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	fair_queue_add(&pool->bulk, user, task);
+	pool_added(pool);
+	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+}
+
+/* The node's work and logins, in turn; NULL if neither waits. */
+static struct task *pool_pick_urgent(struct io_pool *pool)
+{
+	bool login = !list_empty(&pool->logins) &&
+		     (pool->logins_next || list_empty(&pool->queue));
+	struct list *link = list_take(login ? &pool->logins : &pool->queue);
+
+	pool->logins_next = !login;
 	return link ? LIST_ENTRY(link, struct task, link) : NULL;
 }
 
+/* The task for a free thread; NULL if there is none that it may run. */
+static struct task *pool_pick(struct io_pool *pool, bool *bulk_r)
+{
+	bool last = pool->threads > 1 && pool->running == pool->threads - 1;
+	bool no_bulk = fair_queue_empty(&pool->bulk) ||
+		       (last && pool->running_bulk == pool->running);
+	bool bulk_first = !no_bulk && last && pool->running_bulk == 0;
+	struct task *task = bulk_first ? NULL : pool_pick_urgent(pool);
+
+	*bulk_r = !task && !no_bulk;
+	return *bulk_r ? fair_queue_take(&pool->bulk) : task;
+}
+
+/*
+ * A thread may sleep or end while bulk work waits, but only while others run
+ * bulk work: they pick again when they are done.
+ */
 static void *pool_main(void *arg)
 {
 	struct io_pool *pool = arg;
-	struct task *task;
 
-	while ((task = pool_take(pool)))
+	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	for (;;) {
+		bool bulk;
+		struct task *task = pool_pick(pool, &bulk);
+
+		if (!task && pool->stopping)
+			break;
+		if (!task) {
+			MUST(pthread_cond_wait(&pool->more, &pool->lock) == 0);
+			continue;
+		}
+		pool->waiting--;
+		pool->running++;
+		pool->running_bulk += bulk;
+		/* What was held back may have become another thread's turn. */
+		if (pool->waiting > 0)
+			MUST(pthread_cond_signal(&pool->more) == 0);
+		MUST(pthread_mutex_unlock(&pool->lock) == 0);
 		task->run(task);
+		MUST(pthread_mutex_lock(&pool->lock) == 0);
+		pool->running--;
+		pool->running_bulk -= bulk;
+	}
+	MUST(pthread_mutex_unlock(&pool->lock) == 0);
 	return NULL;
 }
 
@@ -100,6 +165,8 @@ struct io_pool *io_pool_new(const char *name, unsigned threads,
 	MUST(pthread_mutex_init(&pool->lock, NULL) == 0);
 	MUST(pthread_cond_init(&pool->more, NULL) == 0);
 	list_init(&pool->queue);
+	list_init(&pool->logins);
+	fair_queue_init(&pool->bulk);
 	for (unsigned i = 0; i < threads; i++) {
 		(void)snprintf(thread_name, sizeof(thread_name),
 			       threads == 1 ? "%s" : "%s-%u", name, i);
@@ -120,7 +187,7 @@ void io_pool_free(struct io_pool **poolp)
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
 	for (unsigned i = 0; i < pool->threads; i++)
 		sys_thread_join(pool->thread[i]);
-	MUST(list_empty(&pool->queue));
+	MUST(pool->waiting == 0);
 	MUST(pthread_cond_destroy(&pool->more) == 0);
 	MUST(pthread_mutex_destroy(&pool->lock) == 0);
 	mem_free(pool);

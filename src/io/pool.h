@@ -5,9 +5,17 @@
  * long, so that a flood becomes ERR_BUSY instead of memory. The executor is for
  * the next step of work already admitted, which must not be refused; it has no
  * order between tasks.
+ *
+ * Those are for the node's own work. What clients cause waits apart: logins
+ * take turns with the node's work, and both go ahead of bulk work, which is
+ * shared evenly between users. With two threads or more, neither side takes the
+ * last thread from the other: bulk work cannot stall the node, and a flood of
+ * logins cannot stall bulk work.
  */
 #ifndef IO_POOL_H
 #define IO_POOL_H
+
+#include <stdint.h>
 
 #include "base/err.h"
 #include "base/task.h"
@@ -40,6 +48,16 @@ must_use enum err io_pool_offer(struct io_pool *pool, struct task *task,
 
 /* Valid as long as the pool. */
 struct executor *io_pool_executor(struct io_pool *pool);
+
+/* A password check. From any thread; never refused. */
+void io_pool_post_login(struct io_pool *pool, struct task *task, task_run *run);
+
+/*
+ * One step of a user's command, a few milliseconds long: a running task is not
+ * interrupted. From any thread; never refused.
+ */
+void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
+		       task_run *run);
 
 /* Tasks that wait; for status. From any thread. */
 unsigned io_pool_waiting(struct io_pool *pool);

@@ -239,10 +239,14 @@ static void work(struct task *task)
 
 void imap_op_on_pool(struct imap_op *op, imap_op_step *run, imap_op_step *next)
 {
+	struct io_pool *pool = op->link->loop->node->pool;
+
 	op->work = run;
 	op->next = next;
-	task_post(io_pool_executor(op->link->loop->node->pool), &op->task,
-		  work);
+	if (op->ask->kind == IMAP_ASK_PASSWORD)
+		io_pool_post_login(pool, &op->task, work);
+	else
+		io_pool_post_bulk(pool, op->link->user.id, &op->task, work);
 }
 
 static void waited(struct timer *timer)

@@ -289,6 +289,7 @@ static void make_threads(struct node *node)
 
 	if (workers < 2)
 		workers = 2;
+	workers++; /* the one that bulk work leaves free (io/pool.h) */
 	if (workers > IO_POOL_THREADS_MAX)
 		workers = IO_POOL_THREADS_MAX;
 	if (loops > NODE_LOOPS_MAX)

@@ -192,6 +192,18 @@ enum err io_pool_offer(struct io_pool *pool, struct task *task, task_run *run)
 	return ERR_NONE;
 }
 
+/* Tasks take no time that would make their order matter: one queue will do. */
+void io_pool_post_login(struct io_pool *pool, struct task *task, task_run *run)
+{
+	task_post(&pool->crew->executor, task, run);
+}
+
+void io_pool_post_bulk(struct io_pool *pool, unused_arg uint64_t user,
+		       struct task *task, task_run *run)
+{
+	task_post(&pool->crew->executor, task, run);
+}
+
 struct executor *io_pool_executor(struct io_pool *pool)
 {
 	return &pool->crew->executor;

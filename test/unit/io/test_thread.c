@@ -183,3 +183,58 @@ Test(pool, workers_have_names_and_no_signals)
 	cr_assert(strncmp(look.name, "work-", 5) == 0);
 	cr_assert(sigismember(&look.blocked, SIGTERM) == 1);
 }
+
+Test(pool, users_take_turns_after_logins_and_the_work_of_the_node)
+{
+	static const unsigned order[] = { 3, 5, 7, 4, 6, 0, 2, 1 };
+	struct io_pool *pool = io_pool_new("work", 1, 0);
+	struct gate gate;
+	struct job jobs[8];
+	atomic_uint count = 0;
+
+	gate_init(&gate);
+	jobs_init(jobs, 8, &count);
+	task_post(io_pool_executor(pool), &gate.task, gate_run);
+	gate_await(&gate);
+	for (unsigned i = 0; i < 5; i++)
+		io_pool_post_bulk(pool, i < 3 ? 7 : 8, &jobs[i].task, job_run);
+	io_pool_post_login(pool, &jobs[5].task, job_run);
+	io_pool_post_login(pool, &jobs[6].task, job_run);
+	task_post(io_pool_executor(pool), &jobs[7].task, job_run);
+	gate_open(&gate);
+	io_pool_free(&pool);
+	for (unsigned i = 0; i < 8; i++)
+		cr_expect_eq(jobs[i].seen, order[i], "job %u", i);
+}
+
+/* Three tasks of one side block; a task of the other side runs all the same. */
+static void expect_a_thread_is_left(bool bulk_floods)
+{
+	struct io_pool *pool = io_pool_new("work", 2, 0);
+	struct gate gates[4];
+
+	for (unsigned i = 0; i < 4; i++)
+		gate_init(&gates[i]);
+	for (unsigned i = 0; i < 4; i++)
+		if ((i < 3) == bulk_floods)
+			io_pool_post_bulk(pool, i, &gates[i].task, gate_run);
+		else
+			io_pool_post_login(pool, &gates[i].task, gate_run);
+	gate_await(&gates[0]);
+	if (!bulk_floods) /* logins may have had both while nothing waited */
+		gate_open(&gates[1]);
+	gate_await(&gates[3]);
+	for (unsigned i = 0; i < 4; i++)
+		gate_open(&gates[i]);
+	io_pool_free(&pool);
+}
+
+Test(pool, bulk_work_leaves_a_thread_for_logins, .timeout = 60)
+{
+	expect_a_thread_is_left(true);
+}
+
+Test(pool, logins_leave_a_thread_for_bulk_work, .timeout = 60)
+{
+	expect_a_thread_is_left(false);
+}

@@ -1,0 +1,82 @@
+/*
+ * Round robin between owners. An owner exists while it has a waiting task, and
+ * goes to the end of the line each time it is served.
+ */
+#include "base/fair.h"
+
+#include "base/mem.h"
+#include "base/panic.h"
+
+struct fair_owner {
+	struct tree_node node;
+	struct list turn;
+	struct list tasks; /* never empty */
+	uint64_t id;
+};
+
+/* The node is the first member of its owner. */
+static uint64_t id_of(const struct tree_node *node)
+{
+	return ((const struct fair_owner *)(const void *)node)->id;
+}
+
+static int owner_seek(const void *key, const struct tree_node *node)
+{
+	uint64_t id = *(const uint64_t *)key;
+	uint64_t other = id_of(node);
+
+	return (id > other) - (id < other);
+}
+
+static int owner_order(const struct tree_node *a, const struct tree_node *b)
+{
+	uint64_t id = id_of(a);
+
+	return owner_seek(&id, b);
+}
+
+void fair_queue_init(struct fair_queue *queue)
+{
+	tree_init(&queue->owners, owner_order);
+	list_init(&queue->turns);
+}
+
+static struct fair_owner *owner_get(struct fair_queue *queue, uint64_t id)
+{
+	struct tree_node *node = tree_find(&queue->owners, &id, owner_seek);
+	struct fair_owner *owner;
+
+	if (node)
+		return TREE_ENTRY(node, struct fair_owner, node);
+	owner = mem_zalloc(1, sizeof(*owner));
+	owner->id = id;
+	list_init(&owner->tasks);
+	list_append(&queue->turns, &owner->turn);
+	MUST(tree_insert(&queue->owners, &owner->node) == NULL);
+	return owner;
+}
+
+void fair_queue_add(struct fair_queue *queue, uint64_t owner, struct task *task)
+{
+	list_append(&owner_get(queue, owner)->tasks, &task->link);
+}
+
+struct task *fair_queue_take(struct fair_queue *queue)
+{
+	struct list *turn = list_take(&queue->turns);
+	struct fair_owner *owner;
+	struct list *link;
+
+	if (!turn)
+		return NULL;
+	owner = LIST_ENTRY(turn, struct fair_owner, turn);
+	link = list_take(&owner->tasks);
+	MUST(link);
+	if (list_empty(&owner->tasks)) {
+		tree_remove(&queue->owners, &owner->node);
+		mem_free(owner);
+	} else {
+		list_append(&queue->turns, &owner->turn);
+	}
+	return LIST_ENTRY(link, struct task, link);
+}
