@@ -284,8 +284,6 @@ static bool parse_header(struct search_parse *parse, struct search_node *node)
 	    !imap_scan_astring(parse->scan, &field) || !parse_text(parse, node))
 		return false;
 	node->text.field = field;
-	if (search_in_envelope(field))
-		node->grade = SEARCH_GRADE_STRUCTURE;
 	return true;
 }
 

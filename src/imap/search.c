@@ -1,14 +1,18 @@
 /*
  * Search programs: what they need, and what their symbols mean.
  *
- * Binding walks the tree once, before the first match: sets become UIDs of the
- * view, keyword names become bits. A sequence number beyond the view is the
- * only thing that can be wrong.
+ * Binding walks the tree once, before the first match: sets become UIDs. A
+ * range stays one range whatever gaps the view has in it, so a bound program is
+ * no larger than its text.
  */
 #include "imap/search.h"
 
+#include "base/mem.h"
 #include "base/panic.h"
 #include "imap/search_program.h"
+
+/* Sets that narrow the candidates; each costs a pass over them. */
+#define NARROW_SETS_MAX 8
 
 /* ---- what keys need ---- */
 
@@ -32,51 +36,102 @@ uint32_t search_wants_of(enum search_key key)
 	return 0;
 }
 
-/* Clients search for these two to join threads. */
-bool search_in_envelope(struct slice field)
-{
-	return slice_eq_nocase(field, SLICE_LIT("Message-ID")) ||
-	       slice_eq_nocase(field, SLICE_LIT("In-Reply-To"));
-}
-
 /* ---- binding ---- */
 
-static enum err bind_set(struct search_node *node, struct arena *arena,
-			 const struct imap_search_bind *bind)
+struct binder {
+	const struct imap_search_bind *bind;
+	struct arena *arena;
+	uint32_t count;   /* messages of the view */
+	uint32_t *before; /* by range of the view: messages before it */
+	size_t ranges;    /* bound so far */
+};
+
+/* The UID of a sequence number from 1 to binder->count. */
+static uint32_t uid_of(struct binder *binder, uint32_t seq)
+{
+	const struct uidset *view = binder->bind->view;
+	size_t low = 0;
+	size_t high = view->count;
+
+	if (!binder->before) {
+		binder->before = mem_zalloc(high, sizeof(*binder->before));
+		for (size_t i = 1; i < high; i++)
+			binder->before[i] = binder->before[i - 1] + 1 +
+					    (view->ranges[i - 1].last -
+					     view->ranges[i - 1].first);
+	}
+	while (high - low > 1) {
+		size_t middle = low + (high - low) / 2;
+
+		if (binder->before[middle] < seq)
+			low = middle;
+		else
+			high = middle;
+	}
+	return view->ranges[low].first + (seq - 1 - binder->before[low]);
+}
+
+static void add_seqs(struct binder *binder, const struct imap_seqset *set,
+		     struct uidset *uids)
+{
+	struct uidset seqs = { 0 };
+
+	imap_seqset_numbers(set, binder->count, &seqs);
+	if (binder->count < UINT32_MAX)
+		uidset_remove(&seqs, binder->count + 1, UINT32_MAX);
+	for (size_t i = 0; i < seqs.count; i++)
+		uidset_add(uids, uid_of(binder, seqs.ranges[i].first),
+			   uid_of(binder, seqs.ranges[i].last));
+	uidset_fini(&seqs);
+}
+
+static void add_set(struct binder *binder, const struct search_node *node,
+		    struct uidset *uids)
+{
+	const struct imap_seqset *set = &node->set.written;
+	const struct uidset *view = binder->bind->view;
+
+	if (view->count == 0)
+		return;
+	if (set->saved) {
+		if (binder->bind->saved)
+			uidset_copy(uids, binder->bind->saved);
+	} else if (node->key == SEARCH_UIDS) {
+		imap_seqset_numbers(set, view->ranges[view->count - 1].last,
+				    uids);
+	} else {
+		add_seqs(binder, set, uids);
+	}
+}
+
+static enum err bind_set(struct binder *binder, struct search_node *node)
 {
 	struct uidset uids = { 0 };
-	enum err err = ERR_NONE;
+	size_t size;
+	void *ranges;
 
-	if (node->key == SEARCH_UIDS)
-		imap_seqset_resolve_uids(&node->set.written, bind->view,
-					 bind->saved, &uids);
-	else
-		err = imap_seqset_resolve_seqs(&node->set.written, bind->view,
-					       bind->saved, &uids);
-	if (err == ERR_NONE) {
-		size_t size = uids.count * sizeof(*uids.ranges);
-		void *ranges = arena_alloc(arena, size);
-
-		if (size > 0)
-			memcpy(ranges, uids.ranges, size);
-		node->set.uids = (struct uidset){
-			.ranges = (struct uid_range *)ranges,
-			.count = uids.count,
-		};
-	}
+	add_set(binder, node, &uids);
+	size = uids.count * sizeof(*uids.ranges);
+	ranges = arena_alloc(binder->arena, size);
+	if (size > 0)
+		memcpy(ranges, uids.ranges, size);
+	node->set.uids = (struct uidset){
+		.ranges = (struct uid_range *)ranges,
+		.count = uids.count,
+	};
+	binder->ranges += uids.count;
 	uidset_fini(&uids);
-	return err;
+	return binder->ranges > IMAP_SEARCH_RANGES_MAX ? ERR_LIMIT : ERR_NONE;
 }
 
 /* Depth: SEARCH_DEPTH_MAX. */
-static enum err bind_node(struct search_node *node, struct arena *arena,
-			  const struct imap_search_bind *bind)
+static enum err bind_node(struct binder *binder, struct search_node *node)
 {
 	if (node->key == SEARCH_UIDS || node->key == SEARCH_SEQS)
-		return bind_set(node, arena, bind);
+		return bind_set(binder, node);
 	for (struct search_node *child = node->child; child != NULL;
 	     child = child->next) {
-		enum err err = bind_node(child, arena, bind);
+		enum err err = bind_node(binder, child);
 
 		if (err != ERR_NONE)
 			return err;
@@ -87,8 +142,14 @@ static enum err bind_node(struct search_node *node, struct arena *arena,
 enum err imap_search_bind(struct imap_search *search, struct arena *arena,
 			  const struct imap_search_bind *bind)
 {
-	enum err err = bind_node(search->root, arena, bind);
+	struct binder binder = {
+		.bind = bind,
+		.arena = arena,
+		.count = (uint32_t)uidset_size(bind->view),
+	};
+	enum err err = bind_node(&binder, search->root);
 
+	mem_free(binder.before);
 	search->bound = err == ERR_NONE;
 	search->now_s = bind->now_s;
 	return err;
@@ -114,9 +175,11 @@ bool imap_search_has_saved(const struct imap_search *search)
 	return search->has_saved;
 }
 
-static void narrow(const struct search_node *node, struct uidset *candidates)
+static void narrow(const struct search_node *node, unsigned *sets,
+		   struct uidset *candidates)
 {
-	if (node->key == SEARCH_UIDS || node->key == SEARCH_SEQS)
+	if ((node->key == SEARCH_UIDS || node->key == SEARCH_SEQS) &&
+	    ++*sets <= NARROW_SETS_MAX)
 		uidset_intersect(candidates, &node->set.uids);
 	if (node->key == SEARCH_FALSE)
 		uidset_clear(candidates);
@@ -126,13 +189,14 @@ void imap_search_narrow(const struct imap_search *search,
 			struct uidset *candidates)
 {
 	const struct search_node *root = search->root;
+	unsigned sets = 0;
 
 	MUST(search->bound);
 	if (root->key != SEARCH_AND) {
-		narrow(root, candidates);
+		narrow(root, &sets, candidates);
 		return;
 	}
 	for (const struct search_node *node = root->child; node != NULL;
 	     node = node->next)
-		narrow(node, candidates);
+		narrow(node, &sets, candidates);
 }

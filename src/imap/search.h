@@ -27,6 +27,12 @@
 /* Keys of one program; a line of 64 KiB cannot hold many more. */
 #define IMAP_SEARCH_KEYS_MAX 4096
 
+/*
+ * Ranges in all sets of a bound program: 8 MiB. A command cannot spell out so
+ * many; only repeating a large "$" gets there.
+ */
+#define IMAP_SEARCH_RANGES_MAX (1024 * 1024)
+
 struct imap_search;
 
 /* What the symbols of a program mean at the moment of the command. */
@@ -39,7 +45,8 @@ struct imap_search_bind {
 /*
  * Gives the symbols their meaning; what it allocates lives in `arena`. Must be
  * done before the first match, and may be done again with another binding.
- * ERR_SYNTAX (a tagged BAD): a sequence number above the count of messages.
+ * Numbers that name no message match nothing. A bound set is exact only for
+ * UIDs of the view. ERR_LIMIT: above IMAP_SEARCH_RANGES_MAX.
  */
 must_use enum err imap_search_bind(struct imap_search *search,
 				   struct arena *arena,
@@ -76,7 +83,8 @@ struct imap_search_reader {
 				  size_t len, struct buf *out);
 	/*
 	 * The structure of a row that has none cached; borrowed until the next
-	 * call.
+	 * call. Empty: the reader has paused, and is called again when the
+	 * match continues.
 	 */
 	must_use enum err (*structure)(struct imap_search_reader *reader,
 				       const struct imap_row *row,
@@ -98,7 +106,30 @@ void imap_search_run_free(struct imap_search_run **runp);
 void imap_search_run_keywords(struct imap_search_run *run,
 			      const struct slice *names, size_t count);
 
-/* Does the row's message match? Errors are the reader's. */
+/*
+ * Begins to match the row's message and abandons the one before. The row is
+ * borrowed until the result, and the run's keywords must not change.
+ */
+void imap_search_begin(struct imap_search_run *run, const struct imap_row *row);
+
+enum imap_search_result {
+	IMAP_SEARCH_MISS,
+	IMAP_SEARCH_HIT,
+	IMAP_SEARCH_PAUSED, /* call imap_search_continue again */
+};
+
+/* Asked between the short steps of a match; true pauses it. */
+typedef bool imap_search_pause(void *arg);
+
+/*
+ * Goes on until the message is decided or `pause` says so; each call makes
+ * progress. `pause` may be NULL. Errors are the reader's, and end the match.
+ */
+must_use enum err imap_search_continue(struct imap_search_run *run,
+				       imap_search_pause *pause, void *arg,
+				       enum imap_search_result *result_r);
+
+/* Begins and continues until the result: does the row's message match? */
 must_use enum err imap_search_match(struct imap_search_run *run,
 				    const struct imap_row *row, bool *match_r);
 

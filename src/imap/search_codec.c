@@ -243,8 +243,6 @@ static bool decode_text(struct decode *decode, struct search_node *node)
 static bool decode_header(struct decode *decode, struct search_node *node)
 {
 	node->text.field = unpack_bytes(&decode->in, CODEC_TEXT_MAX);
-	if (search_in_envelope(node->text.field))
-		node->grade = SEARCH_GRADE_STRUCTURE;
 	return decode_text(decode, node);
 }
 

@@ -6,6 +6,10 @@
  * reads no body of a seen message, wherever the keys stand. Headers and
  * structures are kept for the message at hand.
  *
+ * A match can pause inside a text key. The verdicts of finished text keys are
+ * kept, so evaluating the tree again leads straight back to that key, whose
+ * search goes on where it stood.
+ *
  * An error of the reader ends the match of this message; the run is good for
  * the next one.
  */
@@ -20,11 +24,13 @@
 #include "mail/text.h"
 
 #define NO_BIT UINT32_MAX /* no message has that keyword */
+#define NO_DAY INT32_MIN  /* the message has no usable Date field */
 
 enum verdict {
+	VERDICT_UNKNOWN, /* a dearer grade must be looked at, or it has paused
+			  */
 	VERDICT_NO,
 	VERDICT_YES,
-	VERDICT_UNKNOWN, /* a dearer grade must be looked at */
 };
 
 struct imap_search_run {
@@ -40,7 +46,18 @@ struct imap_search_run {
 	const struct mime_part *root; /* NULL: not decoded yet */
 	struct buf header;
 	bool has_header;
+	bool has_sent_day;
+	int32_t sent_day;  /* or NO_DAY */
+	uint8_t *verdicts; /* by index of a needle: enum verdict */
+	const struct search_node *searching; /* the key that `text` is at */
+	unsigned grade;                      /* being evaluated */
 	enum err err;
+
+	/* of the call of imap_search_continue */
+	imap_search_pause *pause;
+	void *pause_arg;
+	bool stepped;
+	bool paused;
 };
 
 static bool has_needle(const struct search_node *node)
@@ -71,6 +88,7 @@ struct imap_search_run *imap_search_run_new(const struct imap_search *search,
 		search->needles, sizeof(struct mail_needle *));
 	run->keywords = (uint32_t *)mem_zalloc(search->keywords,
 					       sizeof(*run->keywords));
+	run->verdicts = (uint8_t *)mem_zalloc(search->needles, 1);
 	compile(run, search->root);
 	imap_search_run_keywords(run, NULL, 0);
 	return run;
@@ -87,6 +105,7 @@ void imap_search_run_free(struct imap_search_run **runp)
 		mail_needle_free(&run->needles[i]);
 	mem_free(run->needles);
 	mem_free(run->keywords);
+	mem_free(run->verdicts);
 	mail_text_fini(&run->text);
 	arena_fini(&run->arena);
 	buf_fini(&run->header);
@@ -142,14 +161,17 @@ static enum err load_structure(struct imap_search_run *run)
 	    mail_structure_decode(octets, &run->arena, &run->root) == ERR_NONE)
 		return ERR_NONE;
 	run->root = NULL;
+	arena_clear(&run->arena);
 	err = run->reader->structure(run->reader, run->row, &octets);
 	if (err != ERR_NONE)
 		return err;
-	octets = arena_slice(&run->arena, octets);
+	run->paused = octets.len == 0;
+	if (run->paused)
+		return ERR_NONE;
 	return mail_structure_decode(octets, &run->arena, &run->root);
 }
 
-/* NULL: the match has failed. */
+/* NULL: the match has failed or paused. */
 static const struct mime_part *structure(struct imap_search_run *run)
 {
 	if (run->root == NULL && run->err == ERR_NONE)
@@ -159,14 +181,9 @@ static const struct mime_part *structure(struct imap_search_run *run)
 
 static enum err load_header(struct imap_search_run *run)
 {
-	const struct mime_part *root = structure(run);
-	uint64_t offset;
-	uint64_t end;
+	uint64_t offset = run->root->header_begin;
+	uint64_t end = run->root->body_begin;
 
-	if (root == NULL)
-		return run->err;
-	offset = root->header_begin;
-	end = root->body_begin;
 	if (end - offset > MIME_HEADER_MAX)
 		end = offset + MIME_HEADER_MAX;
 	buf_clear(&run->header);
@@ -266,143 +283,112 @@ static bool match_row(const struct imap_search_run *run,
 
 /* ---- keys of the structure ---- */
 
-static bool match_sent(const struct search_node *node, struct slice value)
+static enum verdict verdict_of(bool match)
 {
-	struct mail_date date;
-	int32_t day;
+	return match ? VERDICT_YES : VERDICT_NO;
+}
 
-	if (value.data == NULL || mail_date_parse(value, &date) != ERR_NONE)
+static int32_t sent_day(struct imap_search_run *run)
+{
+	struct slice value = run->root->envelope->date;
+	struct mail_date date;
+
+	if (run->has_sent_day)
+		return run->sent_day;
+	run->has_sent_day = true;
+	run->sent_day = NO_DAY;
+	if (value.data != NULL && mail_date_parse(value, &date) == ERR_NONE)
+		run->sent_day = mail_date_day(date);
+	return run->sent_day;
+}
+
+static bool match_sent(const struct search_node *node, int32_t day)
+{
+	if (day == NO_DAY)
 		return false;
-	day = mail_date_day(date);
 	if (node->key == SEARCH_SENTBEFORE)
 		return day < node->day;
 	return node->key == SEARCH_SENTON ? day == node->day : day >= node->day;
 }
 
-/* The empty string is in each value that exists. */
-static bool match_value(struct imap_search_run *run,
-			const struct search_node *node, struct slice value)
+/* ---- keys with a text ---- */
+
+static const struct mail_address *addresses_of(const struct mail_envelope *env,
+					       enum search_key key)
 {
-	if (value.data == NULL)
-		return false;
-	return node->text.needle.len == 0 ||
-	       mail_text_search_value(&run->text, value,
-				      run->needles[node->text.index]);
+	if (key == SEARCH_FROM)
+		return env->from;
+	if (key == SEARCH_TO)
+		return env->to;
+	if (key == SEARCH_CC)
+		return env->cc;
+	MUST(key == SEARCH_BCC);
+	return env->bcc;
 }
 
-static bool match_addresses(struct imap_search_run *run,
-			    const struct search_node *node,
-			    const struct mail_address *list)
-{
-	if (list == NULL)
-		return false;
-	return node->text.needle.len == 0 ||
-	       mail_text_search_addresses(&run->text, list,
-					  run->needles[node->text.index]);
-}
-
-static bool match_envelope(struct imap_search_run *run,
-			   const struct search_node *node,
-			   const struct mail_envelope *env)
-{
-	switch (node->key) {
-	case SEARCH_SUBJECT:
-		return match_value(run, node, env->subject);
-	case SEARCH_FROM:
-		return match_addresses(run, node, env->from);
-	case SEARCH_TO:
-		return match_addresses(run, node, env->to);
-	case SEARCH_CC:
-		return match_addresses(run, node, env->cc);
-	case SEARCH_BCC:
-		return match_addresses(run, node, env->bcc);
-	case SEARCH_HEADER: /* grammar_search.c, parse_header */
-		return match_value(run, node,
-				   slice_eq_nocase(node->text.field,
-						   SLICE_LIT("Message-ID"))
-					   ? env->message_id
-					   : env->in_reply_to);
-	case SEARCH_SENTBEFORE:
-	case SEARCH_SENTON:
-	case SEARCH_SENTSINCE:
-		return match_sent(node, env->date);
-	case SEARCH_TRUE:
-	case SEARCH_FALSE:
-	case SEARCH_AND:
-	case SEARCH_OR:
-	case SEARCH_NOT:
-	case SEARCH_FLAG:
-	case SEARCH_KEYWORD:
-	case SEARCH_SEQS:
-	case SEARCH_UIDS:
-	case SEARCH_MODSEQ:
-	case SEARCH_LARGER:
-	case SEARCH_SMALLER:
-	case SEARCH_BEFORE:
-	case SEARCH_ON:
-	case SEARCH_SINCE:
-	case SEARCH_OLDER:
-	case SEARCH_YOUNGER:
-	case SEARCH_EMAILID:
-	case SEARCH_BODY:
-	case SEARCH_TEXT:
-		break;
-	}
-	PANIC("key %d is not of an envelope", (int)node->key);
-}
-
-/* ---- keys of the octets ---- */
-
-static bool match_header(struct imap_search_run *run,
-			 const struct search_node *node)
-{
-	if (!run->has_header)
-		run->err = load_header(run);
-	if (run->err != ERR_NONE)
-		return false;
-	return mail_text_search_header(&run->text, buf_slice(&run->header),
-				       node->text.field,
-				       run->needles[node->text.index]);
-}
-
-static bool match_body(struct imap_search_run *run,
+/* The empty string is in each value that exists, and in no other. */
+static void begin_text(struct imap_search_run *run,
 		       const struct search_node *node)
 {
 	const struct mail_needle *needle = run->needles[node->text.index];
-	const struct mime_part *root = structure(run);
-	bool hit = false;
+	const struct mail_envelope *env = run->root->envelope;
+	struct mail_text *text = &run->text;
 
-	if (root == NULL)
-		return false;
+	run->searching = node;
 	if (node->key == SEARCH_BODY)
-		run->err = mail_text_search_body(&run->text, root, read_octets,
-						 run, needle, &hit);
+		mail_text_begin_body(text, run->root, needle);
+	else if (node->key == SEARCH_TEXT)
+		mail_text_begin_all(text, run->root, needle);
+	else if (node->key == SEARCH_HEADER)
+		mail_text_begin_header(text, buf_slice(&run->header),
+				       node->text.field, needle);
+	else if (node->key == SEARCH_SUBJECT)
+		mail_text_begin_value(text, env->subject, needle);
 	else
-		run->err = mail_text_search_all(&run->text, root, read_octets,
-						run, needle, &hit);
-	return hit;
+		mail_text_begin_addresses(text, addresses_of(env, node->key),
+					  needle);
+}
+
+static enum verdict match_text(struct imap_search_run *run,
+			       const struct search_node *node)
+{
+	enum mail_text_result result = MAIL_TEXT_MORE;
+
+	if (node->key == SEARCH_SUBJECT && !run->root->envelope->subject.data)
+		return VERDICT_NO;
+	if (node->key == SEARCH_HEADER && !run->has_header)
+		run->err = load_header(run);
+	if (run->err == ERR_NONE && run->searching != node)
+		begin_text(run, node);
+	while (run->err == ERR_NONE && result == MAIL_TEXT_MORE) {
+		run->paused = run->stepped && run->pause &&
+			      run->pause(run->pause_arg);
+		if (run->paused)
+			return VERDICT_UNKNOWN;
+		run->stepped = true;
+		run->err =
+			mail_text_step(&run->text, read_octets, run, &result);
+	}
+	return run->err ? VERDICT_UNKNOWN : verdict_of(result == MAIL_TEXT_HIT);
 }
 
 /* ---- the tree ---- */
 
-static bool match_leaf(struct imap_search_run *run,
-		       const struct search_node *node)
+static enum verdict match_leaf(struct imap_search_run *run,
+			       const struct search_node *node)
 {
-	const struct mime_part *root;
+	uint8_t *known;
 
-	switch (node->grade) {
-	case SEARCH_GRADE_ROW:
-		return match_row(run, node);
-	case SEARCH_GRADE_STRUCTURE:
-		root = structure(run);
-		return root != NULL &&
-		       match_envelope(run, node, root->envelope);
-	case SEARCH_GRADE_HEADER:
-		return match_header(run, node);
-	case SEARCH_GRADE_BODY:
-		return match_body(run, node);
-	}
-	PANIC("grade %d of a search key", (int)node->grade);
+	if (node->grade == SEARCH_GRADE_ROW)
+		return verdict_of(match_row(run, node));
+	if (structure(run) == NULL)
+		return VERDICT_UNKNOWN;
+	if (!has_needle(node))
+		return verdict_of(match_sent(node, sent_day(run)));
+	known = &run->verdicts[node->text.index];
+	if (*known == VERDICT_UNKNOWN)
+		*known = (uint8_t)match_text(run, node);
+	return (enum verdict)known[0];
 }
 
 static enum verdict eval(struct imap_search_run *run,
@@ -443,46 +429,63 @@ static enum verdict eval(struct imap_search_run *run,
 			 const struct search_node *node,
 			 enum search_grade grade)
 {
-	bool match;
-
 	if (node->key == SEARCH_AND)
 		return eval_operands(run, node, grade, VERDICT_NO);
 	if (node->key == SEARCH_OR)
 		return eval_operands(run, node, grade, VERDICT_YES);
 	if (node->key == SEARCH_NOT)
 		return eval_not(run, node, grade);
-	if (node->grade > grade || run->err != ERR_NONE)
+	if (node->grade > grade || run->err != ERR_NONE || run->paused)
 		return VERDICT_UNKNOWN;
-	match = match_leaf(run, node);
-	if (run->err != ERR_NONE)
-		return VERDICT_UNKNOWN;
-	return match ? VERDICT_YES : VERDICT_NO;
+	return match_leaf(run, node);
 }
 
-static void begin(struct imap_search_run *run, const struct imap_row *row)
+void imap_search_begin(struct imap_search_run *run, const struct imap_row *row)
 {
 	arena_clear(&run->arena);
+	memset(run->verdicts, VERDICT_UNKNOWN, run->search->needles);
 	run->row = row;
 	run->root = NULL;
 	run->has_header = false;
+	run->has_sent_day = false;
+	run->searching = NULL;
+	run->grade = 0;
 	run->err = ERR_NONE;
+}
+
+enum err imap_search_continue(struct imap_search_run *run,
+			      imap_search_pause *pause, void *arg,
+			      enum imap_search_result *result_r)
+{
+	const struct search_node *root = run->search->root;
+	enum verdict verdict;
+
+	run->pause = pause;
+	run->pause_arg = arg;
+	run->stepped = false;
+	run->paused = false;
+	for (;; run->grade++) {
+		MUST(run->grade <= root->grade);
+		verdict = eval(run, root, (enum search_grade)run->grade);
+		if (verdict != VERDICT_UNKNOWN || run->err || run->paused)
+			break;
+	}
+	*result_r = verdict == VERDICT_YES ? IMAP_SEARCH_HIT : IMAP_SEARCH_MISS;
+	if (run->paused)
+		*result_r = IMAP_SEARCH_PAUSED;
+	return run->err;
 }
 
 enum err imap_search_match(struct imap_search_run *run,
 			   const struct imap_row *row, bool *match_r)
 {
-	const struct search_node *root = run->search->root;
-	enum verdict verdict = VERDICT_UNKNOWN;
+	enum imap_search_result result;
+	enum err err;
 
-	begin(run, row);
-	for (unsigned grade = 0; grade <= root->grade; grade++) {
-		verdict = eval(run, root, (enum search_grade)grade);
-		if (verdict != VERDICT_UNKNOWN || run->err != ERR_NONE)
-			break;
-	}
-	*match_r = verdict == VERDICT_YES;
-	if (verdict != VERDICT_UNKNOWN)
-		return ERR_NONE;
-	MUST(run->err != ERR_NONE);
-	return run->err;
+	imap_search_begin(run, row);
+	do
+		err = imap_search_continue(run, NULL, NULL, &result);
+	while (result == IMAP_SEARCH_PAUSED);
+	*match_r = result == IMAP_SEARCH_HIT;
+	return err;
 }

@@ -137,7 +137,9 @@ void session_run_search(struct imap_session *session)
 		return;
 	}
 	if (bind(session)) {
-		session_bad(session, "no such message");
+		forget_saved(session);
+		session_no(session, IMAP_CODE_LIMIT,
+			   "the sets of this search have too many ranges");
 		return;
 	}
 	if (imap_search_has_modseq(program))

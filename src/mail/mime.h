@@ -45,9 +45,10 @@
 
 /*
  * Octets of arena that one message may take: real ones need some 2 KiB. Above
- * it headers are no longer looked at and all further parts are opaque.
+ * it headers are no longer looked at and all further parts are opaque. A
+ * command holds the parts and their encoded form at once, within 32 MiB.
  */
-#define MIME_MEMORY_MAX (16 * 1024 * 1024)
+#define MIME_MEMORY_MAX (8 * 1024 * 1024)
 
 /* A longer boundary is not usable. RFC 2046 allows 70. */
 #define MIME_BOUNDARY_MAX 998

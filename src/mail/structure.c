@@ -31,8 +31,8 @@
 /* Offsets stay far from where sums could wrap. */
 #define STRUCTURE_OFFSET_MAX (UINT64_C(1) << 60)
 
-/* Octets of arena that a view may take: more than any parsed message does. */
-#define STRUCTURE_MEMORY_MAX (2 * MIME_MEMORY_MAX)
+/* Octets of arena that a view may take: more than any release's parser does. */
+#define STRUCTURE_MEMORY_MAX (32 * 1024 * 1024)
 
 /* Bits of a part: the kind, then presence. */
 enum structure_part_bit {

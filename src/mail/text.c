@@ -13,16 +13,9 @@
 #include "mail/param.h"
 #include "mail/word.h"
 
-struct text_search {
-	struct mail_text *text;
-	mail_text_read *read;
-	void *arg;
-	const struct mail_needle *needle;
-	bool hit;
-};
-
 void mail_text_fini(struct mail_text *text)
 {
+	mail_charsets_put(&text->charsets, &text->at.converter);
 	mail_charsets_fini(&text->charsets);
 	mail_matcher_fini(&text->matcher);
 	mail_decoder_fini(&text->decoder);
@@ -31,13 +24,24 @@ void mail_text_fini(struct mail_text *text)
 	buf_fini(&text->utf8);
 }
 
-/* A whole text. */
-static bool text_match(struct mail_text *text, struct slice utf8,
-		       const struct mail_needle *needle)
+/* ---- values ---- */
+
+static void text_set_value(struct mail_text *text, struct slice utf8)
 {
-	mail_matcher_init(&text->matcher, needle);
-	return mail_matcher_feed(&text->matcher, utf8) ||
-	       mail_matcher_finish(&text->matcher);
+	mail_matcher_init(&text->matcher, text->at.needle);
+	text->at.in_value = true;
+	text->at.value = utf8;
+}
+
+/* In pieces, too: folding is slow and can make a text many times longer. */
+static bool text_step_value(struct mail_text *text)
+{
+	struct slice piece = slice_first(text->at.value, MAIL_TEXT_READ);
+
+	text->at.value = slice_from(text->at.value, piece.len);
+	text->at.in_value = text->at.value.len > 0;
+	return mail_matcher_feed(&text->matcher, piece) ||
+	       (!text->at.in_value && mail_matcher_finish(&text->matcher));
 }
 
 /* ---- headers ---- */
@@ -54,73 +58,73 @@ static bool text_has_words(struct slice value)
 	return false;
 }
 
-bool mail_text_search_value(struct mail_text *text, struct slice value,
-			    const struct mail_needle *needle)
+static void text_decode_value(struct mail_text *text, struct slice value)
 {
-	if (slice_find(value, '\n') == value.len && !text_has_words(value))
-		return text_match(text, value, needle);
-	buf_clear(&text->utf8);
-	mail_word_decode(value, &text->charsets, &text->utf8);
-	return text_match(text, buf_slice(&text->utf8), needle);
-}
-
-bool mail_text_search_header(struct mail_text *text, struct slice header,
-			     struct slice name,
-			     const struct mail_needle *needle)
-{
-	struct mail_header_field field;
-
-	while (mail_header_next(&header, &field))
-		if (slice_eq_nocase(field.name, name) &&
-		    mail_text_search_value(text, field.value, needle))
-			return true;
-	return false;
-}
-
-bool mail_text_search_addresses(struct mail_text *text,
-				const struct mail_address *list,
-				const struct mail_needle *needle)
-{
-	for (const struct mail_address *a = list; a; a = a->next) {
-		struct buf *line = &text->utf8;
-
-		buf_clear(line);
-		mail_word_decode(a->name, &text->charsets, line);
-		if (a->host.data)
-			buf_add_str(line, line->len > 0 ? " <" : "<");
-		buf_add_slice(line, a->mailbox);
-		if (a->host.data) {
-			buf_add_octet(line, '@');
-			buf_add_slice(line, a->host);
-			buf_add_octet(line, '>');
-		}
-		if (text_match(text, buf_slice(line), needle))
-			return true;
-	}
-	return false;
-}
-
-/* Fields as "Name: value", one after the other. */
-static bool text_search_fields(struct text_search *s, struct slice header)
-{
-	struct mail_text *text = s->text;
-	struct mail_header_field field;
-
-	while (mail_header_next(&header, &field)) {
+	if (slice_find(value, '\n') < value.len || text_has_words(value)) {
 		buf_clear(&text->utf8);
-		buf_add_slice(&text->utf8, field.name);
-		buf_add_str(&text->utf8, ": ");
-		mail_word_decode(field.value, &text->charsets, &text->utf8);
-		if (text_match(text, buf_slice(&text->utf8), s->needle))
-			return true;
+		mail_word_decode(value, &text->charsets, &text->utf8);
+		value = buf_slice(&text->utf8);
 	}
-	return false;
+	text_set_value(text, value);
 }
 
-static enum err text_search_part_header(struct text_search *s,
-					const struct mime_part *part)
+static void text_step_address(struct mail_text *text)
 {
-	struct buf *header = &s->text->read;
+	const struct mail_address *a = text->at.address;
+	struct buf *line = &text->utf8;
+
+	if (!a) {
+		text->at.stage = MAIL_TEXT_END;
+		return;
+	}
+	text->at.address = a->next;
+	buf_clear(line);
+	mail_word_decode(a->name, &text->charsets, line);
+	if (a->host.data)
+		buf_add_str(line, line->len > 0 ? " <" : "<");
+	buf_add_slice(line, a->mailbox);
+	if (a->host.data) {
+		buf_add_octet(line, '@');
+		buf_add_slice(line, a->host);
+		buf_add_octet(line, '>');
+	}
+	text_set_value(text, buf_slice(line));
+}
+
+/* The next field that has the wanted name. */
+static void text_step_named_field(struct mail_text *text)
+{
+	struct mail_header_field field;
+
+	while (mail_header_next(&text->at.header, &field))
+		if (slice_eq_nocase(field.name, text->at.name)) {
+			text_decode_value(text, field.value);
+			return;
+		}
+	text->at.stage = MAIL_TEXT_END;
+}
+
+/* The next field of a part, as "Name: value". */
+static void text_step_field(struct mail_text *text)
+{
+	struct mail_header_field field;
+
+	if (!mail_header_next(&text->at.header, &field)) {
+		text->at.stage = MAIL_TEXT_PART;
+		return;
+	}
+	buf_clear(&text->utf8);
+	buf_add_slice(&text->utf8, field.name);
+	buf_add_str(&text->utf8, ": ");
+	mail_word_decode(field.value, &text->charsets, &text->utf8);
+	text_set_value(text, buf_slice(&text->utf8));
+}
+
+static enum err text_step_header(struct mail_text *text, mail_text_read *read,
+				 void *arg)
+{
+	const struct mime_part *part = text->at.part;
+	struct buf *header = &text->read;
 	uint64_t offset = part->header_begin;
 	uint64_t left = part->body_begin - part->header_begin;
 
@@ -129,14 +133,15 @@ static enum err text_search_part_header(struct text_search *s,
 	buf_clear(header);
 	while (left > 0) {
 		size_t len = left < MAIL_TEXT_READ ? left : MAIL_TEXT_READ;
-		enum err err = s->read(s->arg, offset, len, header);
+		enum err err = read(arg, offset, len, header);
 
 		if (err)
 			return err;
 		offset += len;
 		left -= len;
 	}
-	s->hit = text_search_fields(s, buf_slice(header));
+	text->at.header = buf_slice(header);
+	text->at.stage = MAIL_TEXT_FIELDS;
 	return ERR_NONE;
 }
 
@@ -200,44 +205,6 @@ static bool text_finish(struct mail_text *text, struct mail_converter *conv)
 	       mail_matcher_finish(&text->matcher);
 }
 
-static enum err text_search_octets(struct text_search *s,
-				   const struct mime_part *part,
-				   struct mail_converter *conv)
-{
-	struct mail_text *text = s->text;
-	uint64_t offset = part->body_begin;
-
-	while (offset < part->body_end && !s->hit) {
-		uint64_t left = part->body_end - offset;
-		size_t len = left < MAIL_TEXT_READ ? left : MAIL_TEXT_READ;
-		enum err err;
-
-		buf_clear(&text->read);
-		err = s->read(s->arg, offset, len, &text->read);
-		if (err)
-			return err;
-		s->hit = text_feed(text, conv, buf_slice(&text->read));
-		offset += len;
-	}
-	if (!s->hit)
-		s->hit = text_finish(text, conv);
-	return ERR_NONE;
-}
-
-static enum err text_search_part_body(struct text_search *s,
-				      const struct mime_part *part)
-{
-	struct mail_text *text = s->text;
-	struct mail_converter *conv = text_converter(text, part);
-	enum err err;
-
-	mail_matcher_init(&text->matcher, s->needle);
-	mail_decoder_init(&text->decoder, mail_encoding_of(part->encoding));
-	err = text_search_octets(s, part, conv);
-	mail_charsets_put(&text->charsets, &conv);
-	return err;
-}
-
 /* ---- messages ---- */
 
 /* The part behind this one in reading order. */
@@ -255,53 +222,145 @@ static bool text_is_embedded(const struct mime_part *part)
 	return part->parent && part->parent->kind == MIME_MESSAGE;
 }
 
-static enum err text_search(struct text_search *s, const struct mime_part *root,
-			    bool all_headers)
+/* Goes on with `part`; NULL is the end of the message. */
+static void text_enter(struct mail_text *text, const struct mime_part *part)
+{
+	text->at.part = part;
+	if (!part)
+		text->at.stage = MAIL_TEXT_END;
+	else if (text->at.all_headers || text_is_embedded(part))
+		text->at.stage = MAIL_TEXT_HEADER;
+	else
+		text->at.stage = MAIL_TEXT_PART;
+}
+
+static void text_step_part(struct mail_text *text)
+{
+	const struct mime_part *part = text->at.part;
+
+	if (!text_is_searched(part)) {
+		text_enter(text, text_next(part));
+		return;
+	}
+	text->at.converter = text_converter(text, part);
+	text->at.offset = part->body_begin;
+	text->at.stage = MAIL_TEXT_BODY;
+	mail_matcher_init(&text->matcher, text->at.needle);
+	mail_decoder_init(&text->decoder, mail_encoding_of(part->encoding));
+}
+
+static enum err text_step_body(struct mail_text *text, mail_text_read *read,
+			       void *arg, bool *hit_r)
+{
+	struct mail_text_cursor *at = &text->at;
+	uint64_t left = at->part->body_end - at->offset;
+	size_t len = left < MAIL_TEXT_READ ? left : MAIL_TEXT_READ;
+	enum err err;
+
+	if (len == 0) {
+		*hit_r = text_finish(text, at->converter);
+		mail_charsets_put(&text->charsets, &at->converter);
+		text_enter(text, text_next(at->part));
+		return ERR_NONE;
+	}
+	buf_clear(&text->read);
+	err = read(arg, at->offset, len, &text->read);
+	if (err)
+		return err;
+	at->offset += len;
+	*hit_r = text_feed(text, at->converter, buf_slice(&text->read));
+	return ERR_NONE;
+}
+
+/* ---- a search ---- */
+
+static void text_begin(struct mail_text *text, enum mail_text_stage stage,
+		       const struct mail_needle *needle)
+{
+	mail_charsets_put(&text->charsets, &text->at.converter);
+	text->at =
+		(struct mail_text_cursor){ .stage = stage, .needle = needle };
+}
+
+void mail_text_begin_body(struct mail_text *text, const struct mime_part *root,
+			  const struct mail_needle *needle)
+{
+	text_begin(text, MAIL_TEXT_END, needle);
+	text_enter(text, root);
+}
+
+void mail_text_begin_all(struct mail_text *text, const struct mime_part *root,
+			 const struct mail_needle *needle)
+{
+	text_begin(text, MAIL_TEXT_END, needle);
+	text->at.all_headers = true;
+	text_enter(text, root);
+}
+
+void mail_text_begin_header(struct mail_text *text, struct slice header,
+			    struct slice name, const struct mail_needle *needle)
+{
+	text_begin(text, MAIL_TEXT_FIELDS, needle);
+	text->at.header = header;
+	text->at.name = name;
+}
+
+void mail_text_begin_value(struct mail_text *text, struct slice value,
+			   const struct mail_needle *needle)
+{
+	text_begin(text, MAIL_TEXT_END, needle);
+	text_decode_value(text, value);
+}
+
+void mail_text_begin_addresses(struct mail_text *text,
+			       const struct mail_address *list,
+			       const struct mail_needle *needle)
+{
+	text_begin(text, MAIL_TEXT_ADDRESSES, needle);
+	text->at.address = list;
+}
+
+static enum err text_step_stage(struct mail_text *text, mail_text_read *read,
+				void *arg, bool *hit_r)
+{
+	switch (text->at.stage) {
+	case MAIL_TEXT_END:
+		break;
+	case MAIL_TEXT_ADDRESSES:
+		text_step_address(text);
+		break;
+	case MAIL_TEXT_FIELDS:
+		if (text->at.part)
+			text_step_field(text);
+		else
+			text_step_named_field(text);
+		break;
+	case MAIL_TEXT_HEADER:
+		return text_step_header(text, read, arg);
+	case MAIL_TEXT_PART:
+		text_step_part(text);
+		break;
+	case MAIL_TEXT_BODY:
+		return text_step_body(text, read, arg, hit_r);
+	}
+	return ERR_NONE;
+}
+
+enum err mail_text_step(struct mail_text *text, mail_text_read *read, void *arg,
+			enum mail_text_result *result_r)
 {
 	enum err err = ERR_NONE;
+	bool hit = false;
 
-	for (const struct mime_part *part = root; part && !s->hit && !err;
-	     part = text_next(part)) {
-		if (all_headers || text_is_embedded(part))
-			err = text_search_part_header(s, part);
-		if (!err && !s->hit && text_is_searched(part))
-			err = text_search_part_body(s, part);
-	}
-	return err;
-}
-
-enum err mail_text_search_body(struct mail_text *text,
-			       const struct mime_part *root,
-			       mail_text_read *read, void *arg,
-			       const struct mail_needle *needle, bool *hit_r)
-{
-	struct text_search s = {
-		.text = text,
-		.read = read,
-		.arg = arg,
-		.needle = needle,
-		.hit = false,
-	};
-	enum err err = text_search(&s, root, false);
-
-	*hit_r = s.hit;
-	return err;
-}
-
-enum err mail_text_search_all(struct mail_text *text,
-			      const struct mime_part *root,
-			      mail_text_read *read, void *arg,
-			      const struct mail_needle *needle, bool *hit_r)
-{
-	struct text_search s = {
-		.text = text,
-		.read = read,
-		.arg = arg,
-		.needle = needle,
-		.hit = false,
-	};
-	enum err err = text_search(&s, root, true);
-
-	*hit_r = s.hit;
+	if (!text->at.in_value)
+		err = text_step_stage(text, read, arg, &hit);
+	if (text->at.in_value)
+		hit = text_step_value(text);
+	if (hit)
+		*result_r = MAIL_TEXT_HIT;
+	else if (err || (text->at.stage == MAIL_TEXT_END && !text->at.in_value))
+		*result_r = MAIL_TEXT_MISS;
+	else
+		*result_r = MAIL_TEXT_MORE;
 	return err;
 }

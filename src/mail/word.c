@@ -22,6 +22,7 @@ struct word_run {
 	struct slice charset;
 	struct slice whole; /* all its words, with the blanks between */
 	struct buf octets;  /* decoded, not converted */
+	unsigned changes;   /* of the charset, so far */
 };
 
 /* Cuts up to the next '?' off; false if there is none. */
@@ -121,6 +122,7 @@ static void word_run_add(struct word_run *run, struct slice before,
 		word_run_end(run, out);
 		if (!follows)
 			buf_add_slice(out, before);
+		run->changes += !slice_eq_nocase(run->charset, word->charset);
 		run->charset = word->charset;
 		run->whole = word->whole;
 	} else {
@@ -150,17 +152,25 @@ static void word_decode_line(struct slice in, struct mail_charsets *charsets,
 {
 	struct word_run run = { .charsets = charsets };
 	size_t at = 0;
+	size_t end = 0; /* the next "?=": no word ends before it */
 
-	while ((at = word_find(in, at)) < in.len) {
+	while ((at = word_find(in, at)) < in.len &&
+	       run.changes < MAIL_WORD_CHARSETS_MAX) {
 		struct word word;
 
-		if (!word_parse(slice_from(in, at), &word)) {
+		if (end <= at)
+			end = at + word_find_end(slice_from(in, at));
+		if (end == in.len)
+			break;
+		if (end - at > MAIL_WORD_MAX ||
+		    !word_parse(slice_from(in, at), &word)) {
 			at++;
 			continue;
 		}
 		word_run_add(&run, slice_first(in, at), &word, out);
 		in = slice_from(in, at + word.whole.len);
 		at = 0;
+		end = 0;
 	}
 	word_run_end(&run, out);
 	buf_add_slice(out, in);

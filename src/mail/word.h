@@ -16,6 +16,12 @@
 #define MAIL_WORD_MAX 2000
 
 /*
+ * Changes of charset in one value; words after them are text. Each change may
+ * load a converter from disk, and real values have two or three.
+ */
+#define MAIL_WORD_CHARSETS_MAX 64
+
+/*
  * Appends `value` (folded or not) as UTF-8 on one line. Blanks between two
  * encoded words go; neighbours of one charset are decoded as one run, for
  * mailers split characters. Words of an unknown charset or with a broken

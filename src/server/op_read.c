@@ -8,6 +8,7 @@
 #include "server/op_read.h"
 
 #include "base/mem.h"
+#include "io/clock.h"
 #include "mail/mime.h"
 #include "mail/structure.h"
 #include "server/imap_op.h"
@@ -165,33 +166,45 @@ struct structure_op {
 	struct imap_op op;
 	struct courier_fetch fetch;
 	bool fetched; /* or tried */
+	struct structure_maker maker;
+	bool made;
 	enum err err;
 };
 
-enum err structure_of_body(struct body_store *bodies, const struct sha256 *hash,
-			   struct buf *out)
+void structure_maker_reset(struct structure_maker *maker)
 {
-	struct arena arena = { 0 };
-	struct mime_parser *parser = mime_parser_new(&arena);
+	if (maker->parser)
+		mime_parser_free(&maker->parser);
+	arena_fini(&maker->arena);
+	maker->offset = 0;
+}
+
+enum err structure_maker_run(struct structure_maker *maker,
+			     struct body_store *bodies,
+			     const struct sha256 *hash, uint64_t end_ms,
+			     struct buf *out)
+{
 	uint8_t *chunk = mem_alloc(STRUCTURE_CHUNK);
-	uint64_t offset = 0;
 	size_t got = 0;
 	enum err err;
 
+	if (!maker->parser)
+		maker->parser = mime_parser_new(&maker->arena);
 	do {
-		err = body_read(bodies, hash, offset, chunk, STRUCTURE_CHUNK,
-				&got);
+		err = body_read(bodies, hash, maker->offset, chunk,
+				STRUCTURE_CHUNK, &got);
 		if (err)
 			break;
-		mime_parser_feed(parser, slice_of(chunk, got));
-		offset += got;
-	} while (got == STRUCTURE_CHUNK);
-	if (!err)
-		err = mail_structure_encode(mime_parser_finish(parser),
-					    MAIL_STRUCTURE_MAX, out);
+		mime_parser_feed(maker->parser, slice_of(chunk, got));
+		maker->offset += got;
+	} while (got == STRUCTURE_CHUNK && clock_mono_ms(io_clock()) < end_ms);
 	mem_free(chunk);
-	mime_parser_free(&parser);
-	arena_fini(&arena);
+	if (!err && got == STRUCTURE_CHUNK)
+		return ERR_NONE;
+	if (!err)
+		err = mail_structure_encode(mime_parser_finish(maker->parser),
+					    MAIL_STRUCTURE_MAX, out);
+	structure_maker_reset(maker);
 	return err;
 }
 
@@ -200,11 +213,14 @@ static void structure_work(struct imap_op *base)
 	struct structure_op *op = (struct structure_op *)base;
 	struct imap_ask_structure *ask =
 		container_of(base->ask, struct imap_ask_structure, ask);
+	uint64_t end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
 	struct buf octets = { 0 };
 
-	op->err = structure_of_body(base->link->loop->node->bodies, &ask->body,
-				    &octets);
-	if (!op->err)
+	op->err =
+		structure_maker_run(&op->maker, base->link->loop->node->bodies,
+				    &ask->body, end_ms, &octets);
+	op->made = octets.len > 0;
+	if (op->made)
 		ask->structure =
 			arena_slice(ask->ask.arena, buf_slice(&octets));
 	buf_fini(&octets);
@@ -228,6 +244,13 @@ static void structure_done(struct imap_op *base)
 	struct imap_ask_structure *ask =
 		container_of(base->ask, struct imap_ask_structure, ask);
 
+	if (!op->err && !op->made) {
+		if (imap_link_is_deserted(base->link))
+			imap_op_end(base, ERR_UNAVAILABLE);
+		else
+			imap_op_on_pool(base, structure_work, structure_done);
+		return;
+	}
 	if (op->fetched || !courier_can_fetch(op->err)) {
 		imap_op_end(base, op->err);
 		return;
@@ -243,8 +266,15 @@ static void structure_done(struct imap_op *base)
 		      structure_fetched);
 }
 
+static void structure_fini(struct imap_op *base)
+{
+	structure_maker_reset(&((struct structure_op *)base)->maker);
+}
+
 void op_structure_begin(struct imap_link *link, struct imap_ask *ask)
 {
-	imap_op_on_pool(imap_op_new(link, ask, sizeof(struct structure_op)),
-			structure_work, structure_done);
+	struct structure_op *op = imap_op_new(link, ask, sizeof(*op));
+
+	op->op.fini = structure_fini;
+	imap_op_on_pool(&op->op, structure_work, structure_done);
 }

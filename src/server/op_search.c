@@ -2,8 +2,10 @@
  * SEARCH over candidates, in slices on workers.
  *
  * Each slice is one task with a transaction of its own of at most SLICE_ROWS
- * rows or SLICE_MS; between two slices other work has its turn. A body that is
- * not here ends a slice, is fetched, and its row is judged again.
+ * rows or WORKER_SLICE_MS; between two slices other work has its turn, and the
+ * search ends if its client has left. A slice can end inside a message: the
+ * next one finishes that from a copy of its row. A body that is not here ends a
+ * slice, is fetched, and its row is judged again.
  */
 #include "base/mem.h"
 #include "imap/search.h"
@@ -14,14 +16,17 @@
 #include "server/op_read.h"
 
 #define SLICE_ROWS 2048
-#define SLICE_MS 50 /* a transaction pins what is freed meanwhile */
 
 struct search_op {
 	struct imap_op op;
 	struct replica *replica;
 	struct imap_search_run *run;
 	struct imap_search_reader reader;
-	struct arena arena;   /* of one row */
+	struct arena arena;  /* of one row */
+	struct imap_row row; /* being judged */
+	bool paused;         /* inside it */
+	uint64_t end_ms;     /* of the slice */
+	struct structure_maker maker;
 	struct buf structure; /* made from a body */
 	uint32_t from;        /* UID to go on from; 0: the end */
 	enum err err;
@@ -61,9 +66,9 @@ static enum err make_structure(struct imap_search_reader *reader,
 	struct search_op *op = container_of(reader, struct search_op, reader);
 	enum err err;
 
-	buf_clear(&op->structure);
-	err = structure_of_body(op->op.link->loop->node->bodies, &row->body,
-				&op->structure);
+	buf_fini(&op->structure);
+	err = structure_maker_run(&op->maker, op->op.link->loop->node->bodies,
+				  &row->body, op->end_ms, &op->structure);
 	*structure_r = buf_slice(&op->structure);
 	return err;
 }
@@ -86,29 +91,42 @@ static bool is_worth_fetching(const struct search_op *op,
 	       !(op->tried && sha256_eq(&op->fetch.hash, &row->body));
 }
 
-/* One row; a body that cannot be read does not match and is no failure. */
-static void judge(struct search_op *op, const struct mailgroup_row *from)
+static bool is_slice_over(void *arg)
 {
-	struct imap_row row;
-	bool match = false;
-	enum err err;
+	const struct search_op *op = arg;
 
-	mailbox_row_copy(from, &op->arena, &row);
-	err = imap_search_match(op->run, &row, &match);
+	return clock_mono_ms(io_clock()) >= op->end_ms;
+}
+
+/*
+ * Goes on with op->row; false: the slice ends here. A body that cannot be read
+ * does not match and is no failure.
+ */
+static bool judge(struct search_op *op)
+{
+	const struct imap_row *row = &op->row;
+	enum imap_search_result result;
+	enum err err =
+		imap_search_continue(op->run, is_slice_over, op, &result);
+
+	op->paused = result == IMAP_SEARCH_PAUSED;
+	if (op->paused)
+		return false;
 	if (err == ERR_IO)
 		op->err = err;
-	op->missing = is_worth_fetching(op, &row, err);
+	op->missing = is_worth_fetching(op, row, err);
 	if (op->missing)
-		op->fetch.hash = row.body;
-	if (!err && match)
-		add_match(search_ask(&op->op), &row);
+		op->fetch.hash = row->body;
+	if (!err && result == IMAP_SEARCH_HIT)
+		add_match(search_ask(&op->op), row);
+	op->from = op->missing ? row->uid : row->uid + 1;
 	arena_clear(&op->arena);
+	return !op->err && !op->missing && !is_slice_over(op);
 }
 
 /* Rows first..last, until the slice is used up: false. */
 static bool search_range(struct search_op *op, struct store_txn *txn,
-			 uint32_t first, uint32_t last, unsigned *left,
-			 uint64_t end_ms)
+			 uint32_t first, uint32_t last, unsigned *left)
 {
 	struct imap_ask_search *ask = search_ask(&op->op);
 	unsigned parts = MAILGROUP_STATE | (imap_search_wants(ask->program)
@@ -121,10 +139,9 @@ static bool search_range(struct search_op *op, struct store_txn *txn,
 	mailgroup_walk_begin(&walk, txn, ask->view->mailbox_id,
 			     op->op.link->user.id, first, last, parts);
 	while (more && mailgroup_walk_next(&walk, &row)) {
-		judge(op, &row);
-		op->from = op->missing ? row.uid : row.uid + 1;
-		more = --*left > 0 && !op->err && !op->missing &&
-		       ((*left & 15) || clock_mono_ms(io_clock()) < end_ms);
+		mailbox_row_copy(&row, &op->arena, &op->row);
+		imap_search_begin(op->run, &op->row);
+		more = judge(op) && --*left > 0;
 	}
 	mailgroup_walk_end(&walk);
 	return more;
@@ -142,7 +159,6 @@ static void name_keywords(struct search_op *op, struct store_txn *txn)
 static void search_slice_rows(struct search_op *op, struct store_txn *txn)
 {
 	const struct uidset *uids = search_ask(&op->op)->uids;
-	uint64_t end_ms = clock_mono_ms(io_clock()) + SLICE_MS;
 	unsigned left = SLICE_ROWS;
 
 	for (size_t i = 0; i < uids->count; i++) {
@@ -153,7 +169,7 @@ static void search_slice_rows(struct search_op *op, struct store_txn *txn)
 		if (!search_range(op, txn,
 				  range->first > op->from ? range->first
 							  : op->from,
-				  range->last, &left, end_ms))
+				  range->last, &left))
 			return;
 	}
 	op->from = 0;
@@ -162,9 +178,16 @@ static void search_slice_rows(struct search_op *op, struct store_txn *txn)
 static void search_slice(struct imap_op *base)
 {
 	struct search_op *op = (struct search_op *)base;
-	struct store_env *env = imap_op_env(base, op->replica);
+	struct store_env *env;
 	struct store_txn *txn;
 
+	if (!op->run)
+		op->run = imap_search_run_new(search_ask(base)->program,
+					      &op->reader);
+	op->end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
+	if (op->paused && (!judge(op) || op->from == 0))
+		return;
+	env = imap_op_env(base, op->replica);
 	op->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
 	if (op->err)
 		return;
@@ -218,6 +241,7 @@ static void search_fini(struct imap_op *base)
 
 	imap_search_run_free(&op->run);
 	arena_fini(&op->arena);
+	structure_maker_reset(&op->maker);
 	buf_fini(&op->structure);
 }
 
@@ -236,8 +260,6 @@ void op_search_begin(struct imap_link *link, struct imap_ask *ask)
 	op->replica = node_replica(link->loop->node, link->mailbox_group);
 	op->reader.read = read_body;
 	op->reader.structure = make_structure;
-	op->run =
-		imap_search_run_new(search_ask(&op->op)->program, &op->reader);
 	imap_op_choose_selected(&op->op, search_ask(&op->op)->view->mailbox_id,
 				search_start);
 }

@@ -57,6 +57,17 @@ static enum err read_memory(void *arg, uint64_t offset, size_t len,
 	return ERR_NONE;
 }
 
+static bool finish(struct mail_text *state, struct slice text)
+{
+	enum mail_text_result result;
+
+	do
+		MUST(mail_text_step(state, read_memory, &text, &result) ==
+		     ERR_NONE);
+	while (result == MAIL_TEXT_MORE);
+	return result == MAIL_TEXT_HIT;
+}
+
 static void search_message(const struct mail_needle *needle, struct slice text)
 {
 	struct arena arena = { 0 };
@@ -65,13 +76,15 @@ static void search_message(const struct mail_needle *needle, struct slice text)
 	bool in_body;
 	bool in_all;
 
-	MUST(mail_text_search_body(&state, root, read_memory, &text, needle,
-				   &in_body) == ERR_NONE);
-	MUST(mail_text_search_all(&state, root, read_memory, &text, needle,
-				  &in_all) == ERR_NONE);
+	mail_text_begin_body(&state, root, needle);
+	in_body = finish(&state, text);
+	mail_text_begin_all(&state, root, needle);
+	in_all = finish(&state, text);
 	MUST(in_all || !in_body);
-	mail_text_search_header(&state, text, SLICE_LIT("a"), needle);
-	mail_text_search_addresses(&state, root->envelope->to, needle);
+	mail_text_begin_header(&state, text, SLICE_LIT("a"), needle);
+	finish(&state, text);
+	mail_text_begin_addresses(&state, root->envelope->to, needle);
+	finish(&state, text);
 	mail_text_fini(&state);
 	arena_fini(&arena);
 }

@@ -29,6 +29,7 @@ static const struct {
 	  "To: mooch@owatagu.siam.edu.example\r\n"
 	  "Message-Id: <B27397-0100000@Blurdybloop.example>\r\n"
 	  "X-Spam: no\r\n"
+	  "Message-Id: <second@gateway.example>\r\n"
 	  "\r\n"
 	  "Hello Joe, do you think we can meet at 3:30 tomorrow?\r\n",
 	  " 8-Feb-1994 06:00:00 +0000", 10, IMAP_FLAG_SEEN, 0, 5 },
@@ -38,6 +39,7 @@ static const struct {
 	  "Cc: a@x, Bea <b@x>\r\n"
 	  "Bcc: hidden@x\r\n"
 	  "In-Reply-To: <B27397-0100000@Blurdybloop.example>\r\n"
+	  "In-Reply-To: <second@gateway.example>\r\n"
 	  "X-Spam:\r\n"
 	  "Content-Type: text/plain; charset=utf-8\r\n"
 	  "Content-Transfer-Encoding: base64\r\n"
@@ -207,6 +209,27 @@ static enum err bind(struct box *box, struct imap_search *search)
 	return imap_search_bind(search, &box->arena, &values);
 }
 
+static bool pause_always(void *arg)
+{
+	++*(unsigned *)arg;
+	return true;
+}
+
+/* Matches with a pause at every chance, and counts them. */
+static bool match_pausing(struct imap_search_run *worker,
+			  const struct imap_row *row, unsigned *pauses)
+{
+	enum imap_search_result result;
+
+	imap_search_begin(worker, row);
+	do
+		cr_assert_eq(imap_search_continue(worker, pause_always, pauses,
+						  &result),
+			     ERR_NONE);
+	while (result == IMAP_SEARCH_PAUSED);
+	return result == IMAP_SEARCH_HIT;
+}
+
 /* Matches all rows; the UIDs that match, as text. */
 static void run(struct box *box, const struct imap_search *search,
 		struct buf *out)
@@ -218,6 +241,7 @@ static void run(struct box *box, const struct imap_search *search,
 	struct imap_search_run *worker =
 		imap_search_run_new(search, &box->reader);
 	struct uidset found = { 0 };
+	unsigned pauses = 0;
 
 	imap_search_run_keywords(worker, keywords, ARRAY_LEN(keywords));
 	for (size_t i = 0; i < COUNT; i++) {
@@ -227,6 +251,7 @@ static void run(struct box *box, const struct imap_search *search,
 		if (box->uncached)
 			row.structure = SLICE_NONE;
 		cr_assert_eq(imap_search_match(worker, &row, &match), ERR_NONE);
+		cr_assert_eq(match_pausing(worker, &row, &pauses), match);
 		if (match)
 			uidset_add(&found, row.uid, row.uid);
 	}
@@ -280,7 +305,7 @@ static const struct {
 	{ "UID $ SEEN", "20" },
 	{ "MODSEQ 7", "21,30" },
 	{ "MODSEQ \"/flags/\\\\draft\" all 8", "30" },
-	{ "LARGER 100 SMALLER 300", "10,30" },
+	{ "LARGER 100 SMALLER 340", "10,30" },
 	{ "SMALLER 30", "21" },
 	/* dates disregard time and zone: the day as it was written */
 	{ "BEFORE 9-Feb-1994", "10" },
@@ -317,6 +342,8 @@ static const struct {
 	{ "HEADER Message-ID B27397", "10" },
 	{ "HEADER message-id \"\"", "10" },
 	{ "HEADER In-Reply-To B27397", "20" },
+	{ "HEADER Message-ID second@gateway", "10" },
+	{ "HEADER In-Reply-To second@gateway", "20" },
 	/* header */
 	{ "HEADER X-Spam \"\"", "10,20" },
 	{ "HEADER X-SPAM NO", "10" },
@@ -442,7 +469,7 @@ static const struct {
 	/* decided by the rows, wherever the keys stand */
 	{ "(OR SEEN BODY x) (OR UNSEEN (FLAGGED BODY y)) UID 10", 0 },
 	{ "(OR ANSWERED BODY x) (OR DRAFT (ANSWERED BODY y))", 0 },
-	{ "HEADER Message-ID x", 0 },
+	{ "HEADER Message-ID x UID 10", 1 },
 };
 
 /* Counts the messages of which something was read. */
@@ -544,17 +571,70 @@ Test(search, narrows_the_candidates_to_its_sets)
 	box_free(&box);
 }
 
-/* ---- errors ---- */
-
-Test(search, refuses_sequence_numbers_beyond_the_view)
+Test(search, numbers_beyond_the_view_match_nothing)
 {
 	struct box *box = box_new();
 
-	cr_assert_eq(bind(box, parse(box, "5")), ERR_SYNTAX);
-	cr_assert_eq(bind(box, parse(box, "NOT (SEEN 2:9)")), ERR_SYNTAX);
-	cr_assert_eq(bind(box, parse(box, "UID 5:99")), ERR_NONE);
+	expect(box, "5", "");
+	expect(box, "1:100", "10,20:21,30");
+	expect(box, "2,4:4294967295", "20,30");
+	expect(box, "100:*", "30");
+	expect(box, "NOT (SEEN 2:9)", "10,21,30");
 	box_free(&box);
 }
+
+/* ---- bounds ---- */
+
+Test(search, pauses_inside_a_message_and_repeats_nothing)
+{
+	struct box *box = box_new();
+	struct imap_search *search =
+		parse(box, "NOT BODY q1 NOT TEXT q2 NOT HEADER X-Spam q3");
+	struct imap_search_run *worker;
+	unsigned pauses = 0;
+	size_t reads;
+	bool match;
+
+	cr_assert_eq(bind(box, search), ERR_NONE);
+	worker = imap_search_run_new(search, &box->reader);
+	cr_assert_eq(imap_search_match(worker, &box->rows[0], &match),
+		     ERR_NONE);
+	reads = box->reads;
+	cr_assert(match_pausing(worker, &box->rows[0], &pauses));
+	cr_assert_gt(pauses, 10);
+	cr_assert_eq(box->reads, 2 * reads);
+	imap_search_run_free(&worker);
+	box_free(&box);
+}
+
+/* Binds `key` 1,000 times to a view of 20,000 ranges, which is "$", too. */
+static enum err bind_many(struct box *box, const char *key)
+{
+	struct buf keys = { 0 };
+	enum err err;
+
+	for (uint32_t uid = 101; uid < 40100; uid += 2)
+		uidset_add(&box->view, uid, uid);
+	uidset_copy(&box->saved, &box->view);
+	for (unsigned i = 0; i < 1000; i++)
+		buf_printf(&keys, "%s%s", i ? " " : "", key);
+	err = bind(box, parse(box, buf_cstr(&keys)));
+	buf_fini(&keys);
+	return err;
+}
+
+Test(search, sets_do_not_grow_with_the_gaps_of_the_view)
+{
+	struct box *box = box_new();
+
+	cr_assert_eq(bind_many(box, "1:* UID 1:*"), ERR_NONE);
+	cr_assert_lt(arena_used(&box->arena), 1024 * 1024);
+	cr_assert_eq(bind_many(box, "$"), ERR_LIMIT);
+	cr_assert_lt(arena_used(&box->arena), 10 * 1024 * 1024);
+	box_free(&box);
+}
+
+/* ---- errors ---- */
 
 Test(search, gives_the_errors_of_its_reader_unless_it_knows_without)
 {

@@ -130,7 +130,11 @@ Test(session_fetch, an_empty_mailbox)
 	"S: * SEARCH\n"
 	"S: d OK SEARCH completed\n"
 	"C: e SEARCH 1:*\n"
-	"S: e BAD no such message\n");
+	"S: * SEARCH\n"
+	"S: e OK SEARCH completed\n"
+	"C: f UID SEARCH 1:*\n"
+	"S: * SEARCH\n"
+	"S: f OK UID SEARCH completed\n");
 }
 
 /* ---- structures ---- */

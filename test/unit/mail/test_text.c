@@ -6,6 +6,7 @@
 #include <criterion/criterion.h>
 
 #include "base/attr.h"
+#include "mail/word.h"
 #include "message.h"
 
 /* Reads from memory, counts, and fails when told to. */
@@ -28,10 +29,23 @@ static enum err reader_read(void *arg, uint64_t offset, size_t len,
 	return ERR_NONE;
 }
 
-typedef enum err search_function(struct mail_text *text,
-				 const struct mime_part *root,
-				 mail_text_read *read, void *arg,
-				 const struct mail_needle *needle, bool *hit_r);
+/* Steps the search that was begun until it is decided. */
+static enum err finish(struct mail_text *text, struct reader *reader,
+		       bool *hit_r)
+{
+	enum mail_text_result result;
+	enum err err;
+
+	do
+		err = mail_text_step(text, reader_read, reader, &result);
+	while (result == MAIL_TEXT_MORE);
+	*hit_r = result == MAIL_TEXT_HIT;
+	return err;
+}
+
+typedef void search_function(struct mail_text *text,
+			     const struct mime_part *root,
+			     const struct mail_needle *needle);
 
 static bool search(search_function *function, struct slice message,
 		   const char *key)
@@ -42,9 +56,8 @@ static bool search(search_function *function, struct slice message,
 	struct mail_needle *needle = mail_needle_new(slice_str(key));
 	bool hit = false;
 
-	cr_assert_eq(function(&text, mime_parse(message, &arena), reader_read,
-			      &reader, needle, &hit),
-		     ERR_NONE);
+	function(&text, mime_parse(message, &arena), needle);
+	cr_assert_eq(finish(&text, &reader, &hit), ERR_NONE);
 	mail_needle_free(&needle);
 	mail_text_fini(&text);
 	arena_fini(&arena);
@@ -53,12 +66,12 @@ static bool search(search_function *function, struct slice message,
 
 static bool body(const char *message, const char *key)
 {
-	return search(mail_text_search_body, slice_str(message), key);
+	return search(mail_text_begin_body, slice_str(message), key);
 }
 
 static bool all(const char *message, const char *key)
 {
-	return search(mail_text_search_all, slice_str(message), key);
+	return search(mail_text_begin_all, slice_str(message), key);
 }
 
 Test(text, body_means_the_body_and_all_the_header_too)
@@ -172,9 +185,9 @@ Test(text, bodies_are_read_in_pieces)
 		buf_add_str(&message, "needle");
 		while (message.len < 3 * MAIL_TEXT_READ)
 			buf_add_octet(&message, 'y');
-		cr_assert(search(mail_text_search_body, buf_slice(&message),
+		cr_assert(search(mail_text_begin_body, buf_slice(&message),
 				 "xneedley"));
-		cr_assert(!search(mail_text_search_body, buf_slice(&message),
+		cr_assert(!search(mail_text_begin_body, buf_slice(&message),
 				  "xneedlex"));
 	}
 	buf_fini(&message);
@@ -193,10 +206,8 @@ Test(text, a_hit_ends_the_reading)
 	while (message.len < 10 * MAIL_TEXT_READ)
 		buf_add_octet(&message, 'x');
 	reader.text = buf_slice(&message);
-	cr_assert_eq(mail_text_search_body(&text,
-					   mime_parse(reader.text, &arena),
-					   reader_read, &reader, needle, &hit),
-		     ERR_NONE);
+	mail_text_begin_body(&text, mime_parse(reader.text, &arena), needle);
+	cr_assert_eq(finish(&text, &reader, &hit), ERR_NONE);
 	cr_assert(hit);
 	cr_assert_eq(reader.reads, 1);
 	buf_fini(&message);
@@ -216,16 +227,14 @@ Test(text, a_failed_read_is_the_result)
 	unsigned reads;
 	bool hit;
 
-	cr_assert_eq(mail_text_search_all(&text, root, reader_read, &reader,
-					  needle, &hit),
-		     ERR_NONE);
+	mail_text_begin_all(&text, root, needle);
+	cr_assert_eq(finish(&text, &reader, &hit), ERR_NONE);
 	reads = reader.reads;
 	cr_assert_gt(reads, 3);
 	for (unsigned n = 1; n <= reads; n++) {
 		reader = (struct reader){ .text = message, .fail_at = n };
-		cr_assert_eq(mail_text_search_all(&text, root, reader_read,
-						  &reader, needle, &hit),
-			     ERR_IO);
+		mail_text_begin_all(&text, root, needle);
+		cr_assert_eq(finish(&text, &reader, &hit), ERR_IO);
 		cr_assert(!hit);
 		cr_assert_eq(reader.reads, n);
 	}
@@ -238,12 +247,14 @@ static bool header(const char *name, const char *key)
 {
 	struct mail_text text = { .read = { 0 } };
 	struct mail_needle *needle = mail_needle_new(slice_str(key));
-	bool hit = mail_text_search_header(
+	bool hit;
+
+	mail_text_begin_header(
 		&text,
 		SLICE_LIT("To: a@h\r\nSubject: one\r\n two\r\n"
 			  "Subject: =?utf-8?Q?t=C3=A9l?=\r\nX:\r\n\r\n"),
 		slice_str(name), needle);
-
+	cr_assert_eq(finish(&text, NULL, &hit), ERR_NONE);
 	mail_needle_free(&needle);
 	mail_text_fini(&text);
 	return hit;
@@ -282,11 +293,39 @@ Test(text, addresses_are_searched_as_they_are_written)
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct mail_needle *needle =
 			mail_needle_new(slice_str(cases[i].key));
+		bool hit;
 
-		cr_assert_eq(mail_text_search_addresses(&text, list, needle),
-			     cases[i].hit, "%s", cases[i].key);
+		mail_text_begin_addresses(&text, list, needle);
+		cr_assert_eq(finish(&text, NULL, &hit), ERR_NONE);
+		cr_assert_eq(hit, cases[i].hit, "%s", cases[i].key);
 		mail_needle_free(&needle);
 	}
 	mail_text_fini(&text);
 	arena_fini(&arena);
+}
+
+/* Each change of charset may load a converter: their number is bounded. */
+Test(text, words_after_too_many_charsets_are_text)
+{
+	struct buf message = { 0 };
+
+	buf_add_str(&message, "Subject: =?utf-8?Q?first=21?=");
+	for (unsigned i = 0; i < MAIL_WORD_CHARSETS_MAX; i++)
+		buf_printf(&message, " =?iso-8859-%u?Q?x?=", 1 + i % 9);
+	buf_add_str(&message, " =?utf-8?Q?last=21?=\r\n\r\n");
+	cr_assert(all(buf_cstr(&message), "first!xxx"));
+	cr_assert(all(buf_cstr(&message), "last=21"));
+	buf_fini(&message);
+}
+
+Test(text, a_long_field_is_matched_across_its_pieces)
+{
+	struct buf message = { 0 };
+
+	buf_add_str(&message, "Subject: ");
+	while (message.len < MAIL_TEXT_READ - 4)
+		buf_add_octet(&message, 'x');
+	buf_add_str(&message, "caf\xc3\xa9s\r\n\r\n");
+	cr_assert(all(buf_cstr(&message), "xCAF\xc3\x89S"));
+	buf_fini(&message);
 }
