@@ -5,10 +5,14 @@ noinst_LIBRARIES += $(LIB_BASE)
 src_base_libbase_a_SOURCES = \
 	src/base/arena.c src/base/arena.h \
 	src/base/attr.h \
+	src/base/letter_case.c \
+	src/base/letter_case.h \
 	src/base/log_event.c \
 	src/base/log_event.h \
 	src/base/fair.c \
 	src/base/fair.h \
+	src/base/printable.c \
+	src/base/printable.h \
 	src/base/base64.c src/base/base64.h \
 	src/base/bucket.c src/base/bucket.h \
 	src/base/buf.c src/base/buf.h \

@@ -40,6 +40,23 @@ bool utf8_valid(struct slice s)
 	return ascii_only(s) || valid_prefix(s) == s.len;
 }
 
+size_t utf8_decode(struct slice s, uint32_t *c_r)
+{
+	ucs4_t c = 0;
+	int len = s.len > 0 ? u8_mbtoucr(&c, s.data, s.len) : 0;
+
+	*c_r = c;
+	return len > 0 ? (size_t)len : 0;
+}
+
+void utf8_add(uint32_t c, struct buf *out)
+{
+	int len = u8_uctomb(buf_reserve(out, 4), c, 4);
+
+	MUST(len > 0);
+	out->len += (size_t)len;
+}
+
 /* `s` is well-formed, so only a lack of memory can make this fail. */
 static void add_normalized(uninorm_t form, struct slice s, struct buf *out)
 {
@@ -52,7 +69,7 @@ static void add_normalized(uninorm_t form, struct slice s, struct buf *out)
 	free(text); /* tidy: allow free: libunistring's result */
 }
 
-enum err unicode_nfc(struct slice s, struct buf *out)
+static enum err normalize(uninorm_t form, struct slice s, struct buf *out)
 {
 	if (ascii_only(s)) {
 		buf_add_slice(out, s);
@@ -60,8 +77,18 @@ enum err unicode_nfc(struct slice s, struct buf *out)
 	}
 	if (!utf8_valid(s))
 		return ERR_SYNTAX;
-	add_normalized(UNINORM_NFC, s, out);
+	add_normalized(form, s, out);
 	return ERR_NONE;
+}
+
+enum err unicode_nfc(struct slice s, struct buf *out)
+{
+	return normalize(UNINORM_NFC, s, out);
+}
+
+enum err unicode_nfkc(struct slice s, struct buf *out)
+{
+	return normalize(UNINORM_NFKC, s, out);
 }
 
 static void casemap_ascii(struct slice s, struct buf *out)

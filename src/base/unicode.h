@@ -16,11 +16,20 @@
 /* Well-formed (RFC 3629): no surrogates, no overlong forms. NUL is allowed. */
 bool utf8_valid(struct slice s);
 
+/* The length of the first character of `s`; 0: none, or not well-formed. */
+size_t utf8_decode(struct slice s, uint32_t *c_r);
+
+/* Appends the character `c`, which is a Unicode scalar value. */
+void utf8_add(uint32_t c, struct buf *out);
+
 /* No octet above 127. */
 bool ascii_only(struct slice s);
 
 /* Appends the NFC form. ERR_SYNTAX: not UTF-8. */
 must_use enum err unicode_nfc(struct slice s, struct buf *out);
+
+/* The same for NFKC. */
+must_use enum err unicode_nfkc(struct slice s, struct buf *out);
 
 /*
  * Appends the i;unicode-casemap form (RFC 5051): titlecase of each code point,

@@ -32,6 +32,8 @@ static enum err create_look(struct directory_apply *a, struct creation *c)
 	struct directory_mailbox other;
 	enum err err;
 
+	if (names_level(c->command.name) > a->counters.feature_level)
+		return ERR_INVALID;
 	if (directory_mailbox_find(a->txn, c->command.name, &other))
 		return ERR_EXISTS;
 	err = directory_place_find(a, c->command.name, &c->place);

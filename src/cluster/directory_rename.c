@@ -335,6 +335,9 @@ void directory_apply_rename(struct directory_apply *a)
 	bool inbox = names_is_personal(r.command.from) &&
 		     names_is_root(r.command.from);
 
+	if (err == ERR_NONE &&
+	    names_level(r.command.to) > a->counters.feature_level)
+		err = ERR_INVALID;
 	if (err == ERR_NONE)
 		err = inbox ? inbox_look(a, &r) : tree_look(a, &r);
 	if (err != ERR_NONE)

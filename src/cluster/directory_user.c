@@ -8,6 +8,7 @@
  */
 #include "base/mem.h"
 #include "cluster/directory_apply.h"
+#include "cluster/user_lookup.h"
 
 /* ---- the lists of others ---- */
 
@@ -122,6 +123,9 @@ static enum err user_add_look(struct directory_apply *a,
 	    (wants_inbox(a) &&
 	     (directory_mailbox_find(a->txn, inbox, &mailbox) ||
 	      directory_has_children(a->txn, inbox))))
+		return ERR_EXISTS;
+	if (a->counters.feature_level >= DIRECTORY_LEVEL_USER_CASE &&
+	    directory_user_has_twin(a->txn, command->name))
 		return ERR_EXISTS;
 	if (!directory_uidvalidity_left(a, 1))
 		return ERR_LIMIT;

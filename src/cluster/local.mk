@@ -5,8 +5,18 @@ noinst_LIBRARIES += $(LIB_CLUSTER)
 src_cluster_libcluster_a_SOURCES = \
 	src/cluster/codec.c src/cluster/codec.h \
 	src/cluster/describe.c src/cluster/describe.h \
+	src/cluster/acl_lookup.c \
+	src/cluster/acl_lookup.h \
 	src/cluster/directory.h \
 	src/cluster/directory_apply.h \
+	src/cluster/name_rules.c \
+	src/cluster/name_rules.h \
+	src/cluster/names_verify.c \
+	src/cluster/names_verify.h \
+	src/cluster/spelling.c \
+	src/cluster/spelling.h \
+	src/cluster/user_lookup.c \
+	src/cluster/user_lookup.h \
 	src/cluster/directory_command.c src/cluster/directory_command.h \
 	src/cluster/directory_foreign.c \
 	src/cluster/directory_fsm.c src/cluster/directory_fsm.h \

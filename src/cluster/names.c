@@ -7,6 +7,7 @@
  */
 #include "cluster/names.h"
 
+#include "base/printable.h"
 #include "base/unicode.h"
 
 #define PERSONAL "user"
@@ -79,9 +80,8 @@ bool names_add_owner(struct slice name, struct buf *out)
 	return true;
 }
 
-/* `john.doe@example.org` in two; the domain is empty without an '@'. */
-static void user_split(struct slice user, struct slice *local_r,
-		       struct slice *domain_r)
+void names_split_user(struct slice user, struct slice *local_r,
+		      struct slice *domain_r)
 {
 	size_t at = user.len;
 
@@ -96,7 +96,7 @@ void names_add_inbox(struct slice user, struct buf *out)
 	struct slice local;
 	struct slice domain;
 
-	user_split(user, &local, &domain);
+	names_split_user(user, &local, &domain);
 	if (domain.len > 0) {
 		buf_add_slice(out, domain);
 		buf_add_octet(out, '!');
@@ -114,7 +114,7 @@ bool names_is_owner(struct slice name, struct slice user)
 
 	if (!names_is_personal(name))
 		return false;
-	user_split(user, &local, &domain);
+	names_split_user(user, &local, &domain);
 	owner = owner_component(name);
 	if (owner.len != local.len || !slice_eq(domain, names_domain(name)))
 		return false;
@@ -180,18 +180,19 @@ bool names_is_inbox_shadow(struct slice name)
 
 /* ---- checks ---- */
 
-/* U+0000 to U+001F, U+007F to U+009F: no names (RFC 5198 section 2). */
-static bool has_control(struct slice s)
+/*
+ * From the first of U+0000 to U+001F and U+007F to U+009F on, which no name has
+ * (RFC 5198 section 2), or from the first byte that is not UTF-8.
+ */
+static struct slice from_control(struct slice s)
 {
-	for (size_t i = 0; i < s.len; i++) {
-		uint8_t octet = s.data[i];
+	uint32_t c;
+	size_t len;
 
-		if (octet < 0x20 || octet == 0x7f)
-			return true;
-		if (octet == 0xc2 && i + 1 < s.len && s.data[i + 1] < 0xa0)
-			return true;
-	}
-	return false;
+	while ((len = utf8_decode(s, &c)) > 0 && c >= 0x20 &&
+	       (c < 0x7f || c > 0x9f))
+		s = slice_from(s, len);
+	return s;
 }
 
 /* None of `octets` is in `s`. */
@@ -216,15 +217,6 @@ static bool components_are_good(struct slice s)
 	return true;
 }
 
-static bool domain_is_good(struct slice name)
-{
-	struct slice domain = names_domain(name);
-
-	if (slice_find(name, '!') == name.len)
-		return true;
-	return components_are_good(domain) && has_none(domain, "/%*@^");
-}
-
 /* Neither can be told from a client's own INBOX. */
 static bool inbox_is_good(struct slice name)
 {
@@ -238,25 +230,86 @@ static bool inbox_is_good(struct slice name)
 	       !names_is_inbox_shadow(name);
 }
 
-static bool owner_is_good(struct slice name)
+/* Does `part` of a name have one of `octets`? Then `why` says which. */
+static bool has_forbidden(struct slice part, const char *octets,
+			  const char *where, struct buf *why)
 {
-	if (names_is_personal(name))
-		return has_none(owner_component(name), "@");
-	return !slice_eq(names_local(names_root(name)), SLICE_LIT(PERSONAL));
+	for (; *octets != '\0'; octets++) {
+		if (slice_find(part, (uint8_t)*octets) == part.len)
+			continue;
+		buf_printf(why, "contains '%c'%s", *octets, where);
+		return true;
+	}
+	return false;
+}
+
+static bool has_bad_character(struct slice name, struct buf *why)
+{
+	struct slice local = names_local(name);
+	struct slice control = from_control(name);
+
+	if (control.len > 0) {
+		buf_add_str(why, "contains ");
+		return printable_add_fault(control, why);
+	}
+	return has_forbidden(local, "/", "", why) ||
+	       has_forbidden(local, "!", ", which is written %21", why) ||
+	       has_forbidden(names_domain(name), "/%*@^", " in its domain",
+			     why) ||
+	       (names_is_personal(name) &&
+		has_forbidden(owner_component(name), "@%*", " in its user name",
+			      why));
+}
+
+static const char *shape_fault(struct slice name)
+{
+	struct slice local = names_local(name);
+	bool has_domain = local.len < name.len;
+
+	if (has_domain && local.len == 0)
+		return "ends with '!', which is written %21";
+	if (local.len == 0)
+		return "is empty";
+	if (has_domain && !components_are_good(names_domain(name)))
+		return "has an empty part in its domain";
+	if (!components_are_good(local))
+		return "has an empty part between separators";
+	if (slice_eq(names_local(names_root(name)), SLICE_LIT(PERSONAL)))
+		return "\"user\" is reserved for users' mailboxes";
+	return inbox_is_good(name) ? NULL : "cannot be told from INBOX";
+}
+
+enum err names_explain(struct slice name, struct buf *why)
+{
+	const char *fault;
+
+	if (name.len > NAMES_MAILBOX_MAX) {
+		buf_printf(why,
+			   "is too long: %zu bytes as stored, with its "
+			   "owner's name; the limit is %d",
+			   name.len, NAMES_MAILBOX_MAX);
+		return ERR_LIMIT;
+	}
+	if (has_bad_character(name, why))
+		return ERR_INVALID;
+	fault = shape_fault(name);
+	if (fault)
+		buf_add_str(why, fault);
+	return fault ? ERR_INVALID : ERR_NONE;
 }
 
 enum err names_check(struct slice name)
 {
-	struct slice local = names_local(name);
+	struct buf why = { 0 };
+	enum err err = names_explain(name, &why);
 
-	if (name.len > NAMES_MAILBOX_MAX)
-		return ERR_LIMIT;
-	if (!utf8_valid(name) || has_control(name) ||
-	    !has_none(local, "/%*!") || !domain_is_good(name) ||
-	    !components_are_good(local) || !owner_is_good(name) ||
-	    !inbox_is_good(name))
-		return ERR_INVALID;
-	return ERR_NONE;
+	buf_fini(&why);
+	return err;
+}
+
+uint32_t names_level(struct slice name)
+{
+	return has_none(name, "%*") ? 0 : NAMES_LEVEL_PUNCTUATION;
 }
 
 enum err names_check_foreign(struct slice name)
@@ -276,7 +329,7 @@ enum err names_check_user(struct slice user)
 
 	if (user.len > NAMES_USER_MAX)
 		return ERR_LIMIT;
-	user_split(user, &local, &domain);
+	names_split_user(user, &local, &domain);
 	if (local.len == 0 || local.data[0] == '-' || !has_none(user, "^!") ||
 	    (domain.len == 0 && local.len < user.len))
 		return ERR_INVALID;

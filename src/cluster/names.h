@@ -7,7 +7,8 @@
  *   local  = component *( "." component )
  *
  * UTF-8 in NFC (made by the proposer). A '.' inside a component stands as '^',
- * as in Cyrus. What clients see of it is namespace.h.
+ * as in Cyrus; a client's '!' and '^' are stored as "%21" and "%5E". What
+ * clients see of it is namespace.h.
  *
  * A *root* is the unit of placement: the INBOX of a user (`user.john`) or a
  * top-level shared folder (`shared`). All below it lives in one mail group.
@@ -18,6 +19,7 @@
 #define CLUSTER_NAMES_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -30,14 +32,27 @@
 
 /*
  * A name that may be created: within the limit, well-formed UTF-8, without
- * control characters and without '/', '%', '*', '!' (but the domain's), no
- * component empty, not bare `user`, and neither a root nor a child of an INBOX
- * that is called INBOX in any case (clients could not tell it from theirs).
+ * control characters and without '/' or '!' (but the domain's), no '%' or '*'
+ * in the domain or owner, no component empty, not bare `user`, and neither a
+ * root nor a child of an INBOX that is called INBOX in any case (clients could
+ * not tell it from theirs).
  *
  * ERR_LIMIT: too long; ERR_INVALID: the rest. Foreign names are not checked by
  * this (other servers have other rules) but by names_check_foreign.
  */
 must_use enum err names_check(struct slice name);
+
+/*
+ * The same, and appends the reason for a refusal to `why`, to follow "the
+ * name": "contains '/'".
+ */
+must_use enum err names_explain(struct slice name, struct buf *why);
+
+/* The feature level from which names may contain '%' and '*'. */
+#define NAMES_LEVEL_PUNCTUATION 5
+
+/* The lowest feature level at which a mailbox may be given this name. */
+uint32_t names_level(struct slice name);
 
 /* Within the limit, not empty, no 0 octet: all that the tables need. */
 must_use enum err names_check_foreign(struct slice name);
@@ -48,6 +63,10 @@ must_use enum err names_check_foreign(struct slice name);
  * before negative rights in access lists (RFC 4314 section 2).
  */
 must_use enum err names_check_user(struct slice user);
+
+/* `john.doe@example.org` in two; the domain is empty without an '@'. */
+void names_split_user(struct slice user, struct slice *local_r,
+		      struct slice *domain_r);
 
 /* Appends the INBOX of a user: `example.org!user.john^doe`. */
 void names_add_inbox(struct slice user, struct buf *out);

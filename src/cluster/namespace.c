@@ -8,6 +8,7 @@
  */
 #include "cluster/namespace.h"
 
+#include "base/letter_case.h"
 #include "base/unicode.h"
 #include "cluster/names.h"
 
@@ -57,42 +58,82 @@ static bool clashes(const struct namespace_view *ns, struct slice rest,
 	       slice_eq(first, ns->clash);
 }
 
+/* ---- escapes ---- */
+
+#define ESCAPE_LEN 3 /* "%21" */
+
+/* The character that the two digits at the start of `code` stand for, or 0. */
+static uint8_t escaped_by(const struct namespace_view *ns, struct slice code)
+{
+	if (slice_has_prefix(code, SLICE_LIT("21")))
+		return '!';
+	if (ns->separator == '/' && slice_has_prefix(code, SLICE_LIT("5E")))
+		return '^';
+	return 0;
+}
+
+/*
+ * The character that the escape at the start of `text` stands for, or 0. "%25"
+ * is an escape only where it quotes another: "%2521" is the text "%21". So
+ * every stored name has exactly one client name.
+ */
+static uint8_t escape_at(const struct namespace_view *ns, struct slice text)
+{
+	struct slice code;
+
+	if (text.len == 0 || text.data[0] != '%')
+		return 0;
+	code = slice_from(text, 1);
+	if (!slice_has_prefix(code, SLICE_LIT("25")))
+		return escaped_by(ns, code);
+	while (slice_has_prefix(code, SLICE_LIT("25")))
+		code = slice_from(code, 2);
+	return escaped_by(ns, code) != 0 ? '%' : 0;
+}
+
 /* ---- from the client ---- */
 
-/* Octets that no client name has with this separator, and empty components. */
-static bool client_is_good(const struct namespace_view *ns, struct slice client)
+/* Why no client name looks like this, whatever its namespace; else NULL. */
+static const char *client_fault(const struct namespace_view *ns,
+				struct slice client)
 {
 	uint8_t sep = (uint8_t)ns->separator;
-	uint8_t stranger = sep == '/' ? '^' : '/';
 
-	if (slice_find(client, stranger) < client.len ||
-	    slice_find(client, '!') < client.len)
-		return false;
+	if (client.len == 0)
+		return "is empty";
+	if (sep != '/' && slice_find(client, '/') < client.len)
+		return "contains '/'; the separator is '.'";
 	for (size_t i = 0; i <= client.len; i++)
 		if ((i == client.len || client.data[i] == sep) &&
 		    (i == 0 || client.data[i - 1] == sep))
-			return false;
-	return true;
+			return sep == '/' ? "has an empty part next to a '/'"
+					  : "has an empty part next to a '.'";
+	return NULL;
 }
 
 static void add_internal(const struct namespace_view *ns, struct slice rest,
 			 struct buf *out)
 {
+	bool slash = ns->separator == '/';
+
 	for (size_t i = 0; i < rest.len; i++) {
 		uint8_t octet = rest.data[i];
 
-		if (ns->separator == '/' && octet == '/')
-			octet = '.';
-		else if (ns->separator == '/' && octet == '.')
-			octet = '^';
-		buf_add_octet(out, octet);
+		if (slash && octet == '/')
+			buf_add_octet(out, '.');
+		else if (slash && octet == '.')
+			buf_add_octet(out, '^');
+		else if (octet == '!' || (slash && octet == '^') ||
+			 escape_at(ns, slice_from(rest, i)) != 0)
+			buf_printf(out, "%%%02X", octet);
+		else
+			buf_add_octet(out, octet);
 	}
 }
 
-static void add_domain(const struct namespace_view *ns, struct slice domain,
-		       struct buf *out)
+static void add_domain(struct slice domain, struct buf *out)
 {
-	if (domain.len == 0 || slice_eq(domain, ns->default_domain))
+	if (domain.len == 0)
 		return;
 	buf_add_slice(out, domain);
 	buf_add_octet(out, '!');
@@ -109,15 +150,14 @@ static void add_own(const struct namespace_view *ns, struct slice rest,
 }
 
 /* The domain as clients write it: with separator '.', '^' for its dots. */
-static void add_client_domain(const struct namespace_view *ns,
-			      struct slice domain, struct buf *out)
+static void add_client_domain(struct slice domain, struct buf *out)
 {
 	struct buf dotted = { 0 };
 
 	for (size_t i = 0; i < domain.len; i++)
 		buf_add_octet(&dotted,
 			      domain.data[i] == '^' ? '.' : domain.data[i]);
-	add_domain(ns, buf_slice(&dotted), out);
+	add_domain(buf_slice(&dotted), out);
 	buf_fini(&dotted);
 }
 
@@ -131,12 +171,15 @@ static enum err add_others(const struct namespace_view *ns, struct slice client,
 
 	if (user.len == 0)
 		return ERR_NOTFOUND;
+	if (slice_find(domain, '!') < domain.len ||
+	    (ns->separator == '/' && slice_find(domain, '^') < domain.len))
+		return ERR_INVALID;
 	if (domain.len > 0)
-		add_client_domain(ns, domain, out);
+		add_client_domain(domain, out);
 	else if (slice_find(user, '@') < user.len)
 		return ERR_INVALID;
 	else
-		add_domain(ns, user_domain(ns->user), out);
+		add_domain(user_domain(ns->user), out);
 	if (domain.len > 0)
 		user = slice_first(user, user.len - domain.len - 1);
 	if (user.len == 0)
@@ -160,7 +203,7 @@ static enum err add_shared(const struct namespace_view *ns, struct slice rest,
 		return ERR_NOTFOUND;
 	if (slice_eq(first, PERSONAL) || is_inbox(first))
 		return ERR_INVALID;
-	add_domain(ns, domain, out);
+	add_domain(domain, out);
 	add_internal(ns, rest, out);
 	return ERR_NONE;
 }
@@ -232,8 +275,7 @@ static enum err from_admin(const struct namespace_view *ns, struct slice client,
 	if (client.len == 0 || (domain.len == 0 && client.len < rest.len &&
 				slice_find(client, '@') == client.len))
 		return ERR_INVALID;
-	if (!client_is_good(ns, client) ||
-	    slice_find(domain, '/') < domain.len ||
+	if (client_fault(ns, client) || slice_find(domain, '/') < domain.len ||
 	    slice_find(domain, '^') < domain.len ||
 	    slice_find(domain, '!') < domain.len)
 		return ERR_INVALID;
@@ -243,7 +285,7 @@ static enum err from_admin(const struct namespace_view *ns, struct slice client,
 		return add_shared(ns, client, domain, out);
 	if (rest.len == 0)
 		return ERR_NOTFOUND;
-	add_domain(ns, domain, out);
+	add_domain(domain, out);
 	add_internal(ns, client, out);
 	return ERR_NONE;
 }
@@ -255,7 +297,7 @@ static enum err to_internal(const struct namespace_view *ns,
 		client.len--;
 	if (ns->admin)
 		return from_admin(ns, client, out);
-	if (!client_is_good(ns, client))
+	if (client_fault(ns, client))
 		return ERR_INVALID;
 	if (ns->alternate)
 		return from_alternate(ns, client, out);
@@ -273,6 +315,31 @@ enum err namespace_to_internal(const struct namespace_view *ns,
 	return err;
 }
 
+void namespace_explain(const struct namespace_view *ns, struct slice client,
+		       struct buf *why)
+{
+	const char *fault;
+	struct slice head;
+
+	if (client.len > 1)
+		(void)slice_cut_end(&client, (uint8_t)ns->separator);
+	fault = client_fault(ns, client);
+	head = slice_cut(&client, (uint8_t)ns->separator);
+	if (fault)
+		buf_add_str(why, fault);
+	else if (slice_eq(head, ns->clash))
+		buf_printf(
+			why,
+			"begins with \"%.*s\", which is reserved for folders "
+			"named like a namespace",
+			SLICE_FMT(head));
+	else if (ns->alternate && slice_eq(head, ns->shared))
+		buf_add_str(why, "of a shared folder cannot begin with "
+				 "\"user\" or INBOX");
+	else
+		buf_add_str(why, "has a malformed user name or domain");
+}
+
 /* ---- to the client ---- */
 
 static void add_client(const struct namespace_view *ns, struct slice rest,
@@ -280,11 +347,16 @@ static void add_client(const struct namespace_view *ns, struct slice rest,
 {
 	for (size_t i = 0; i < rest.len; i++) {
 		uint8_t octet = rest.data[i];
+		uint8_t escaped = escape_at(ns, slice_from(rest, i));
 
-		if (ns->separator == '/' && octet == '.')
+		if (escaped != 0) {
+			octet = escaped;
+			i += ESCAPE_LEN - 1;
+		} else if (ns->separator == '/' && octet == '.') {
 			octet = '/';
-		else if (ns->separator == '/' && octet == '^')
+		} else if (ns->separator == '/' && octet == '^') {
 			octet = '.';
+		}
 		buf_add_octet(out, octet);
 	}
 }
@@ -360,11 +432,18 @@ static bool is_shared(struct slice name)
 	       !slice_eq(root, PERSONAL);
 }
 
+static struct slice domain_or_default(const struct namespace_view *ns,
+				      struct slice domain)
+{
+	return domain.len > 0 ? domain : ns->default_domain;
+}
+
 static bool show_shared(const struct namespace_view *ns, struct slice name,
 			struct buf *out)
 {
 	if (!is_shared(name) ||
-	    !slice_eq(names_domain(name), user_domain(ns->user)))
+	    !letter_case_eq(domain_or_default(ns, names_domain(name)),
+			    domain_or_default(ns, user_domain(ns->user))))
 		return false;
 	add_joined(ns, ns->alternate ? ns->shared : SLICE_NONE,
 		   names_local(name), out);
@@ -394,9 +473,6 @@ bool namespace_to_client(const struct namespace_view *ns, struct slice name,
 	if (slice_find(name, '/') < name.len ||
 	    slice_find(local, '!') < local.len)
 		return false;
-	if (ns->default_domain.len > 0 &&
-	    slice_eq(names_domain(name), ns->default_domain))
-		return false; /* its users are known without it */
 	if (ns->admin)
 		return show_admin(ns, name, out);
 	if (names_is_owner(name, ns->user))
@@ -486,11 +562,10 @@ const char *namespace_prefix_fault(char separator, struct slice prefix)
 		return "is not UTF-8";
 	if (!is_composed(prefix))
 		return "is not in Unicode's composed form (NFC)";
-	/*
-	 * '!' ends a domain. With '/' a client's '.' is '^' inside, so it has
-	 * no '^' itself.
-	 */
+	/* Wildcards would match in LIST, and the others are stored escaped. */
 	if (!is_component(prefix) || slice_find(prefix, '!') < prefix.len ||
+	    slice_find(prefix, '%') < prefix.len ||
+	    slice_find(prefix, '*') < prefix.len ||
 	    (separator == '/' && slice_find(prefix, '^') < prefix.len))
 		return "cannot be the name of a mailbox";
 	return NULL;

@@ -15,11 +15,16 @@
  * or not at all where there is none. An admin sees
  * `user/john/Sent@example.org`, as in Cyrus.
  *
- * With separator '/' a client's '.' is '^' inside and its '^' is refused; with
+ * With separator '/' a client's '.' is '^' inside and its '^' is "%5E"; with
  * separator '.' the '^' stands for itself on both sides and '/' is refused.
+ * '!' is "%21" inside, because Cyrus takes it for the end of a domain. Text
+ * that looks like one of these escapes gets "%25" for its '%'; any other '%',
+ * and
+ * '*', are stored as they are.
  *
- * Both directions are pure. What goes in, and comes out, comes back the same;
- * the own name below "Other Users" and the default domain spelled out are
+ * Both directions are pure. What goes in, and comes out, comes back the same,
+ * except for the spelling of owner and domain (case, default domain), which
+ * directory_mailbox_resolve finds. The own name below "Other Users" is
  * understood, too, but never shown.
  */
 #ifndef CLUSTER_NAMESPACE_H
@@ -60,6 +65,13 @@ const char *namespace_prefix_fault(char separator, struct slice prefix);
  */
 must_use enum err namespace_to_internal(const struct namespace_view *ns,
 					struct slice client, struct buf *out);
+
+/*
+ * After ERR_INVALID: appends the reason to `why`, to follow "the name":
+ * "contains '/'".
+ */
+void namespace_explain(const struct namespace_view *ns, struct slice client,
+		       struct buf *why);
 
 /* Appends what the client sees; false: the name is not in its view. */
 bool namespace_to_client(const struct namespace_view *ns, struct slice name,

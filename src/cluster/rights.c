@@ -7,6 +7,7 @@
  */
 #include "cluster/rights.h"
 
+#include "base/attr.h"
 #include "cluster/names.h"
 
 #define LETTERS "lrswipkxtena" /* bit n is letter n */
@@ -151,9 +152,27 @@ enum err acl_set(struct slice acl, const struct acl_entry *entry,
 	return ERR_LIMIT;
 }
 
-static bool matches(struct slice identifier, const struct identity *who,
-		    bool owner)
+struct slice acl_word(struct slice identifier)
 {
+	static const char *const words[] = { "anyone", "anonymous", "owner" };
+
+	for (size_t i = 0; i < ARRAY_LEN(words); i++)
+		if (slice_eq_nocase(identifier, slice_str(words[i])))
+			return slice_str(words[i]);
+	return SLICE_NONE;
+}
+
+bool acl_is_word(struct slice identifier)
+{
+	return identifier.len > 0 && slice_eq(identifier, acl_word(identifier));
+}
+
+static bool matches(struct slice identifier, struct slice name,
+		    const struct identity *who, bool owner)
+{
+	/* Also if an earlier release let the owner be called "anyone". */
+	if (acl_is_word(identifier) && names_is_owner(name, identifier))
+		return owner;
 	if (slice_eq(identifier, SLICE_LIT("anyone")))
 		return true;
 	if (slice_eq(identifier, SLICE_LIT("owner")))
@@ -177,7 +196,7 @@ uint32_t acl_rights(struct slice acl, struct slice name,
 	struct acl_entry entry;
 
 	while (acl_next(&acl, &entry)) {
-		if (!matches(entry.identifier, who, owner))
+		if (!matches(entry.identifier, name, who, owner))
 			continue;
 		if (entry.negative)
 			denied |= entry.rights;

@@ -87,6 +87,12 @@ must_use enum err acl_set(struct slice acl, const struct acl_entry *entry,
 /* Appends one entry: lists of one's own making. */
 void acl_add_entry(const struct acl_entry *entry, struct buf *out);
 
+/* "anyone", "anonymous" or "owner" for that word in any case; else empty. */
+struct slice acl_word(struct slice identifier);
+
+/* Is it one of those words, in lower case? */
+bool acl_is_word(struct slice identifier);
+
 /* Who asks: an empty user is one who logged in as anonymous. */
 struct identity {
 	struct slice user;
@@ -100,7 +106,8 @@ struct identity {
  * The rights of `who` in the mailbox `name` with list `acl`: all positive
  * entries that match together, less all negative ones (RFC 4314 section 2).
  * "anyone" matches all, "anonymous" an empty user, "owner" the owner, who also
- * has RIGHTS_OWNER_ALWAYS.
+ * has RIGHTS_OWNER_ALWAYS. In the mailboxes of a user who is called like one of
+ * these words, the word matches only that user.
  */
 uint32_t acl_rights(struct slice acl, struct slice name,
 		    const struct identity *who);

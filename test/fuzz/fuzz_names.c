@@ -8,7 +8,10 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/letter_case.h"
 #include "base/panic.h"
+#include "base/printable.h"
+#include "cluster/name_rules.h"
 #include "cluster/names.h"
 #include "cluster/namespace.h"
 #include "cluster/rights.h"
@@ -29,7 +32,18 @@ static struct namespace_view view_of(uint8_t octet)
 	return ns;
 }
 
-/* A good name that is shown is understood as itself. */
+static struct slice domain_of(const struct namespace_view *ns,
+			      struct slice name)
+{
+	struct slice domain = names_domain(name);
+
+	return domain.len > 0 ? domain : ns->default_domain;
+}
+
+/*
+ * A good name that is shown is understood as itself, but for its domain, whose
+ * spelling only the directory knows.
+ */
 static void name_comes_back(const struct namespace_view *ns, struct slice name)
 {
 	struct buf client = { 0 };
@@ -39,7 +53,10 @@ static void name_comes_back(const struct namespace_view *ns, struct slice name)
 	    namespace_to_client(ns, name, &client)) {
 		MUST(namespace_to_internal(ns, buf_slice(&client), &back) ==
 		     ERR_NONE);
-		MUST(slice_eq(buf_slice(&back), name));
+		MUST(slice_eq(names_local(buf_slice(&back)),
+			      names_local(name)));
+		MUST(letter_case_eq(domain_of(ns, buf_slice(&back)),
+				    domain_of(ns, name)));
 	}
 	buf_fini(&client);
 	buf_fini(&back);
@@ -70,6 +87,23 @@ static void list_changes(struct slice acl)
 	buf_fini(&out);
 }
 
+/* What the rules let in, the commands take; a refusal has a printable reason.
+ */
+static void rules_are_stricter(struct slice name)
+{
+	struct buf text = { 0 };
+
+	if (name_rules_user(name, &text) == ERR_NONE)
+		MUST(names_check_user(name) == ERR_NONE);
+	else
+		MUST(text.len > 0);
+	if (name_rules_identifier(name, &text) == ERR_NONE)
+		MUST(acl_check_identifier(name) == ERR_NONE);
+	printable_add(name, &text);
+	MUST(printable_span(buf_slice(&text)) == text.len);
+	buf_fini(&text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct namespace_view ns;
@@ -89,5 +123,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		buf_fini(&inbox);
 	}
 	list_changes(name);
+	rules_are_stricter(name);
 	return 0;
 }

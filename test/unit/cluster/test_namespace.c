@@ -71,6 +71,16 @@ static void hidden(const struct namespace_view *ns, const char *name)
 	buf_fini(&out);
 }
 
+static void shown_as(const struct namespace_view *ns, const char *name,
+		     const char *client)
+{
+	struct buf out = { 0 };
+
+	cr_assert(namespace_to_client(ns, slice_str(name), &out), "%s", name);
+	cr_assert_str_eq(buf_cstr(&out), client);
+	buf_fini(&out);
+}
+
 static void prefix_is(const struct namespace_view *ns, enum namespace_kind kind,
 		      const char *want)
 {
@@ -168,7 +178,7 @@ Test(namespace, a_user_of_a_domain_sees_it_without)
 		{ "Sent", "example.org!user.john.Sent" },
 		{ "Other Users/jane", "example.org!user.jane" },
 		{ "Other Users/x@d.org", "d.org!user.x" },
-		{ "Other Users/x@default.org", "user.x" },
+		{ "Other Users/x@default.org", "default.org!user.x" },
 		{ "Shared Folders/news", "example.org!news" },
 	};
 	struct namespace_view ns = view("john@example.org");
@@ -179,7 +189,8 @@ Test(namespace, a_user_of_a_domain_sees_it_without)
 		   "example.org!user.jane");
 	hidden(&ns, "news");
 	hidden(&ns, "d.org!news");
-	hidden(&ns, "default.org!user.x");
+	shown_as(&ns, "user.x", "Other Users/x@default.org");
+	shown_as(&ns, "Example.ORG!news", "Shared Folders/news");
 	ns.default_domain = SLICE_NONE;
 	hidden(&ns, "user.x");
 }
@@ -196,8 +207,55 @@ Test(namespace, a_user_of_the_default_domain)
 
 	ns.default_domain = SLICE_LIT("default.org");
 	both_ways(&ns, pairs, ARRAY_LEN(pairs));
-	understood(&ns, "Other Users/jane@default.org", "user.jane");
+	shown_as(&ns, "default.org!news", "Shared Folders/news");
 	hidden(&ns, "d.org!news");
+}
+
+Test(namespace, a_user_who_was_added_with_the_default_domain)
+{
+	static const struct pair pairs[] = {
+		{ "INBOX", "default.org!user.john" },
+		{ "Sent", "default.org!user.john.Sent" },
+		{ "Other Users/jane", "default.org!user.jane" },
+		{ "Shared Folders/news", "default.org!news" },
+	};
+	struct namespace_view ns = view("john@default.org");
+
+	ns.default_domain = SLICE_LIT("default.org");
+	both_ways(&ns, pairs, ARRAY_LEN(pairs));
+	shown_as(&ns, "news", "Shared Folders/news");
+}
+
+Test(namespace, punctuation_is_escaped_only_where_it_means_something)
+{
+	static const struct pair any[] = {
+		{ "Yahoo!", "user.john.Yahoo%21" },
+		{ "*Important", "user.john.*Important" },
+		{ "100%", "user.john.100%" },
+		{ "%!", "user.john.%%21" },
+		{ "50%25", "user.john.50%25" },
+		{ "a%21", "user.john.a%2521" },
+		{ "a%2521", "user.john.a%252521" },
+	};
+	static const struct pair slash[] = {
+		{ "x^2", "user.john.x%5E2" },
+		{ "x.2", "user.john.x^2" },
+		{ "x%5E2", "user.john.x%255E2" },
+		{ "x%5e2", "user.john.x%5e2" },
+		{ "Shared Folders/a!b", "a%21b" },
+		{ "Other Users/jane/!", "user.jane.%21" },
+	};
+	static const struct pair dot[] = {
+		{ "x^2", "user.john.x^2" },
+		{ "x%5E2", "user.john.x%5E2" },
+	};
+	struct namespace_view ns = view("john");
+
+	both_ways(&ns, any, ARRAY_LEN(any));
+	both_ways(&ns, slash, ARRAY_LEN(slash));
+	ns.separator = '.';
+	both_ways(&ns, any, ARRAY_LEN(any));
+	both_ways(&ns, dot, ARRAY_LEN(dot));
 }
 
 Test(namespace, the_administrators_view)
@@ -230,8 +288,8 @@ Test(namespace, what_no_client_can_mean)
 	refused(&ns, "/", ERR_INVALID);
 	refused(&ns, "/x", ERR_INVALID);
 	refused(&ns, "a//b", ERR_INVALID);
-	refused(&ns, "a^b", ERR_INVALID);
-	refused(&ns, "a!b", ERR_INVALID);
+	refused(&ns, "Other Users/x@a!b", ERR_INVALID);
+	refused(&ns, "Other Users/x@a^b", ERR_INVALID);
 	refused(&ns, "Other Users", ERR_NOTFOUND);
 	refused(&ns, "Other Users/", ERR_NOTFOUND);
 	refused(&ns, "Shared Folders", ERR_NOTFOUND);
@@ -288,7 +346,9 @@ static size_t draw(struct random *random, char *name, size_t max)
 		"jane",    "john",  "user",        "Alt Folders",
 		"x@d.org", "d.org", "/",           "/",
 		".",       "^",     "@",           "!",
-		"a",       "news",  "default.org",
+		"a",       "news",  "default.org", "%",
+		"%25",     "%21",   "25",          "5E",
+		"*",
 	};
 	size_t len = 0;
 	uint64_t count = random_range(random, 0, 6);
@@ -314,8 +374,6 @@ static struct namespace_view draw_view(struct random *random)
 	ns.alternate = random_range(random, 0, 1) == 0;
 	ns.separator = random_range(random, 0, 1) == 0 ? '/' : '.';
 	ns.admin = random_range(random, 0, 4) == 0;
-	if (random_range(random, 0, 1) == 0)
-		ns.default_domain = SLICE_LIT("default.org");
 	return ns;
 }
 

@@ -1,0 +1,57 @@
+/*
+ * Text from users, made safe for terminals and logs. Nothing here can fail.
+ */
+#include "base/printable.h"
+
+#include <inttypes.h>
+
+#include "base/unicode.h"
+
+static bool is_control(uint32_t c)
+{
+	return c < 0x20 || (c >= 0x7f && c <= 0x9f) || c == 0x061c ||
+	       c == 0x200e || c == 0x200f || (c >= 0x2028 && c <= 0x202e) ||
+	       (c >= 0x2066 && c <= 0x2069);
+}
+
+size_t printable_span(struct slice text)
+{
+	size_t at = 0;
+
+	while (at < text.len) {
+		uint32_t c;
+		size_t len = utf8_decode(slice_from(text, at), &c);
+
+		if (len == 0 || is_control(c))
+			break;
+		at += len;
+	}
+	return at;
+}
+
+void printable_add(struct slice text, struct buf *out)
+{
+	while (text.len > 0) {
+		size_t len = printable_span(text);
+
+		buf_add_slice(out, slice_first(text, len));
+		if (len < text.len)
+			buf_printf(out, "\\x%02x", text.data[len++]);
+		text = slice_from(text, len);
+	}
+}
+
+bool printable_add_fault(struct slice text, struct buf *out)
+{
+	struct slice rest = slice_from(text, printable_span(text));
+	uint32_t c;
+
+	if (rest.len == 0)
+		return false;
+	if (utf8_decode(rest, &c) > 0)
+		buf_printf(out, "the control character U+%04" PRIX32, c);
+	else
+		buf_printf(out, "the byte 0x%02X, which is not UTF-8",
+			   rest.data[0]);
+	return true;
+}
