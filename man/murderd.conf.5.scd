@@ -109,7 +109,17 @@ is off; if none has one, IMAP listens on "\*:143" and "\*:993", LMTP on
 
 *lmtp.detail_separator*
 	What stands between user and folder in an address, one of *+-=#*.
-	Default: "+".
+	The whole local part is tried as a user first, then the longest name that
+	ends before a separator. The rest names one of that user's folders as
+	clients see it: _john+Lists/Debian_, _john+v1.2_. Without such a folder
+	the message goes to INBOX. Default: "+".
+
+*lmtp.domains*
+	The domains in which users without a domain in their names get mail,
+	besides *default_domain*: ["example.org", "example.net"]. For other
+	domains they are unknown (550). A user such as _jane@example.com_ always
+	gets the mail for that address. Default: no list, and user _john_ gets
+	the mail for _john@_ any domain.
 
 *lmtp.duplicate_window*
 	How long after a delivery the same message is taken for a retry and not
@@ -117,6 +127,15 @@ is off; if none has one, IMAP listens on "\*:143" and "\*:993", LMTP on
 	to "7d". Default: "7d".
 
 # NAMES
+
+User names, domains and identifiers in access lists are case-insensitive; folder
+names other than INBOX are not. See *murderctl*(8) for the rules.
+
+*default_domain*
+	The domain of users whose names have none. With "example.org", _john_ and
+	_john@example.org_ are the same user in logins, addresses, access lists
+	and commands, whichever form was added. Set it alike on all nodes.
+	Default: none.
 
 *namespace.altnamespace*
 	Whether personal mailboxes stand beside INBOX and not below it.
@@ -172,8 +191,8 @@ vote there. *murderctl status* tells what came of it.
 
 # LIMITS
 
-Each node counts its own clients. A client above a limit gets *BYE
-[UNAVAILABLE]* over IMAP, *BYE* over MUPDATE and *421* over LMTP.
+Each node counts its own clients. A client above a limit gets
+*BYE [UNAVAILABLE]* over IMAP, *BYE* over MUPDATE and *421* over LMTP.
 
 *limits.connections*
 	IMAP and MUPDATE connections. The node lowers this to what its limit of

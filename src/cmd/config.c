@@ -45,6 +45,7 @@ enum config_type {
 	CONFIG_LISTEN,   /* "host:port" or a list of them */
 	CONFIG_OCTET,    /* one character of `from` */
 	CONFIG_NETWORKS, /* "192.0.2.0/24" or a list of them */
+	CONFIG_DOMAINS,  /* "example.org" or a list of them */
 	CONFIG_LEVEL,
 };
 
@@ -83,9 +84,11 @@ static const struct config_row schema[] = {
 	{ "namespace.separator", CONFIG_OCTET, AT(separator), "/.", NULL },
 	{ "namespace.others", CONFIG_TEXT, AT(others_prefix), NULL, NULL },
 	{ "namespace.shared", CONFIG_TEXT, AT(shared_prefix), NULL, NULL },
+	{ "default_domain", CONFIG_TEXT, AT(default_domain), NULL, NULL },
 	{ "stale_sharing", CONFIG_BOOL, AT(stale_sharing), NULL, NULL },
 	{ "lmtp.detail_separator", CONFIG_OCTET, AT(detail_separator), "+-=#",
 	  NULL },
+	{ "lmtp.domains", CONFIG_DOMAINS, AT(lmtp_domains), NULL, NULL },
 	{ "lmtp.duplicate_window", CONFIG_DURATION, AT(duplicate_window_ms),
 	  "0s", "7d" },
 	{ "master.address", CONFIG_TEXT, AT(master_address), NULL, NULL },
@@ -296,6 +299,33 @@ static void read_networks(const struct config_reader *reader,
 			     networks);
 }
 
+static void read_domain(const struct config_reader *reader,
+			const config_setting_t *at,
+			struct settings_domains *domains)
+{
+	const char *text = config_setting_get_string(at);
+
+	if (!text) {
+		problem(reader, at,
+			"needs a domain like \"example.org\" in quotes");
+		return;
+	}
+	domains->at = mem_realloc(domains->at,
+				  (domains->count + 1) * sizeof(*domains->at));
+	domains->at[domains->count++] = mem_dup(text, strlen(text));
+}
+
+static void read_domains(const struct config_reader *reader,
+			 const config_setting_t *at,
+			 struct settings_domains *domains)
+{
+	if (!config_setting_is_aggregate(at))
+		read_domain(reader, at, domains);
+	for (int i = 0; i < config_setting_length(at); i++)
+		read_domain(reader, config_setting_get_elem(at, (unsigned)i),
+			    domains);
+}
+
 static void read_octet(const struct config_reader *reader,
 		       const config_setting_t *at, const char *choice,
 		       char *octet)
@@ -381,6 +411,9 @@ static void read_row(const struct config_reader *reader,
 		break;
 	case CONFIG_NETWORKS:
 		read_networks(reader, at, to);
+		break;
+	case CONFIG_DOMAINS:
+		read_domains(reader, at, to);
 		break;
 	case CONFIG_OCTET:
 		read_octet(reader, at, row->from, to);

@@ -199,6 +199,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/retire.h \
 	src/server/roster.c \
 	src/server/roster.h \
+	src/server/user_names.c \
+	src/server/user_names.h \
 	src/server/scrubber.c src/server/scrubber.h \
 	src/server/settings.c \
 	src/server/settings.h \

@@ -7,11 +7,14 @@
  * has his INBOX in quarantine gets his mail when it is back: the sender keeps
  * it.
  */
+#include "base/letter_case.h"
 #include "base/mem.h"
-#include "base/unicode.h"
 #include "cluster/directory.h"
+#include "cluster/user_lookup.h"
+#include "imap/utf7.h"
 #include "server/node.h"
 #include "server/op_deliver.h"
+#include "server/user_names.h"
 
 struct recipient_op {
 	struct lmtp_link *link;
@@ -30,56 +33,151 @@ static void recipient_answer(struct task *task)
 	lmtp_link_answer(link, ask);
 }
 
-/* The whole address, else its local part: `john@example.org`, `john`. */
-static bool find_user(struct store_txn *txn, struct slice address,
-		      struct directory_user *user_r)
-{
-	struct slice domain = address;
-	struct slice local = slice_cut(&domain, '@');
+/* ---- the user ---- */
 
-	return directory_user_find(txn, address, user_r) ||
-	       directory_user_find(txn, local, user_r);
+/* Do users without a domain get mail for this one? */
+static bool is_accepted(const struct settings *settings, struct slice domain)
+{
+	const struct settings_domains *domains = &settings->lmtp_domains;
+
+	for (unsigned i = 0; i < domains->count; i++)
+		if (letter_case_eq(domain, slice_str(domains->at[i])))
+			return true;
+	return domains->count == 0;
 }
 
-/* INBOX, or the folder that the detail names if there is one. */
-static bool find_mailbox(struct store_txn *txn, struct slice user,
-			 struct slice detail,
+/* `john@example.org`, else `john`. The domain is empty for <Postmaster>. */
+static bool find_in_domain(const struct settings *settings,
+			   struct store_txn *txn, struct slice local,
+			   struct slice domain, struct directory_user *user_r)
+{
+	struct buf name = { 0 };
+	bool found;
+
+	/* A quoted "john@example.org"@example.net is not john@example.org. */
+	if (slice_find(local, '@') < local.len)
+		return false;
+	buf_add_slice(&name, local);
+	if (domain.len > 0) {
+		buf_add_octet(&name, '@');
+		buf_add_slice(&name, domain);
+	}
+	found = user_names_resolve(settings, txn, buf_slice(&name), user_r) ||
+		(domain.len > 0 && is_accepted(settings, domain) &&
+		 directory_user_resolve(txn, local, SLICE_NONE, user_r));
+	buf_fini(&name);
+	return found;
+}
+
+/*
+ * A user's name may contain the detail separator, so the longest name wins: the
+ * whole local part, then what precedes each separator from the right.
+ */
+static bool find_user(const struct settings *settings, struct store_txn *txn,
+		      struct slice address, struct directory_user *user_r,
+		      struct slice *detail_r)
+{
+	uint8_t separator = (uint8_t)settings->detail_separator;
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(address, &local, &domain);
+	for (size_t len = slice_first(local, NAMES_USER_MAX).len; len > 0;
+	     len--) {
+		bool whole = len == local.len;
+
+		if (!whole && local.data[len] != separator)
+			continue;
+		*detail_r = whole ? SLICE_NONE : slice_from(local, len + 1);
+		if (find_in_domain(settings, txn, slice_first(local, len),
+				   domain, user_r))
+			return true;
+	}
+	return false;
+}
+
+/* ---- the folder ---- */
+
+/* One of the user's own folders; a sender cannot reach any other. */
+static bool find_folder(const struct namespace_view *view,
+			struct store_txn *txn, const char *prefix,
+			struct slice detail,
+			struct directory_mailbox *mailbox_r)
+{
+	struct buf folder = { 0 };
+	struct buf name = { 0 };
+	struct buf why = { 0 };
+	bool found;
+
+	if (*prefix)
+		buf_printf(&folder, "%s%c", prefix, view->separator);
+	buf_add_slice(&folder, detail);
+	found = !user_names_folder(view, txn, buf_slice(&folder), &name,
+				   &why) &&
+		names_is_owner(buf_slice(&name), view->user) &&
+		directory_mailbox_find(txn, buf_slice(&name), mailbox_r) &&
+		directory_is_served(mailbox_r);
+	buf_fini(&folder);
+	buf_fini(&name);
+	buf_fini(&why);
+	return found;
+}
+
+/* As clients see it; else below INBOX, for clients that show folders there. */
+static bool find_shown(const struct settings *settings, struct store_txn *txn,
+		       struct slice user, struct slice detail,
+		       struct directory_mailbox *mailbox_r)
+{
+	struct namespace_view view;
+
+	user_names_view(settings, user, &view);
+	if (find_folder(&view, txn, "", detail, mailbox_r))
+		return true;
+	view.alternate = false;
+	if (find_folder(&view, txn, "INBOX", detail, mailbox_r))
+		return true;
+	/* Addresses in the stored form, `+Lists.Debian`, are in use too. */
+	view.separator = '.';
+	return find_folder(&view, txn, "INBOX", detail, mailbox_r);
+}
+
+/* The folder that the detail names, in UTF-8 or modified UTF-7; else INBOX. */
+static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
+			 struct slice user, struct slice detail,
 			 struct directory_mailbox *mailbox_r)
 {
 	struct buf name = { 0 };
-	size_t inbox_len;
-	bool found = false;
+	bool found = detail.len > 0 &&
+		     find_shown(settings, txn, user, detail, mailbox_r);
 
-	names_add_inbox(user, &name);
-	inbox_len = name.len;
-	if (detail.len) {
-		buf_add_octet(&name, '.');
-		if (unicode_nfc(detail, &name) == ERR_NONE &&
-		    names_check(buf_slice(&name)) == ERR_NONE)
-			found = directory_mailbox_find(txn, buf_slice(&name),
-						       mailbox_r) &&
-				directory_is_served(mailbox_r);
+	if (!found && slice_find(detail, '&') < detail.len &&
+	    imap_utf7_decode(detail, &name) == ERR_NONE)
+		found = find_shown(settings, txn, user, buf_slice(&name),
+				   mailbox_r);
+	if (!found) {
+		buf_clear(&name);
+		names_add_inbox(user, &name);
+		found = directory_mailbox_find(txn, buf_slice(&name),
+					       mailbox_r);
 	}
-	if (!found)
-		found = directory_mailbox_find(
-			txn, slice_first(buf_slice(&name), inbox_len),
-			mailbox_r);
 	buf_fini(&name);
 	return found;
 }
 
 static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 {
+	const struct settings *settings = op->link->loop->node->settings;
 	struct lmtp_ask_recipient *ask = op->ask;
 	struct directory_mailbox mailbox;
 	struct directory_user user;
 	struct deliver_target *target;
+	struct slice detail;
 
-	if (!find_user(txn, ask->user, &user))
+	if (!find_user(settings, txn, ask->address, &user, &detail))
 		return ERR_NOTFOUND;
 	if (!user.enabled)
 		return ERR_DISABLED;
-	if (!find_mailbox(txn, user.name, ask->detail, &mailbox))
+	if (!find_mailbox(settings, txn, user.name, detail, &mailbox))
 		return ERR_NOTFOUND;
 	if (!directory_is_served(&mailbox))
 		return ERR_UNAVAILABLE;

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory.h"
+#include "cluster/name_rules.h"
 #include "cluster/namespace.h"
 #include "io/addr.h"
 #include "io/network.h"
@@ -97,6 +98,10 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->mupdate);
 	listen_fini(&settings->cluster);
 	mem_free(settings->limits.trusted.at);
+	for (unsigned i = 0; i < settings->lmtp_domains.count; i++)
+		mem_free(settings->lmtp_domains.at[i]);
+	mem_free(settings->lmtp_domains.at);
+	mem_free(settings->default_domain);
 	mem_free(settings->data);
 	mem_free(settings->admin_socket);
 	mem_free(settings->hostname);
@@ -179,6 +184,29 @@ static void check_prefix(const struct settings *settings, const char *key,
 	buf_fini(&text);
 }
 
+static void check_domain(const char *key, const char *domain,
+			 settings_fault *fault, void *arg)
+{
+	struct buf text = { 0 };
+
+	buf_printf(&text, "\"%s\" is not a domain: it ", domain);
+	if (name_rules_domain(slice_str(domain), &text))
+		fault(arg, key, buf_cstr(&text));
+	buf_fini(&text);
+}
+
+static void check_domains(const struct settings *settings,
+			  settings_fault *fault, void *arg)
+{
+	const struct settings_domains *domains = &settings->lmtp_domains;
+
+	if (settings->default_domain)
+		check_domain("default_domain", settings->default_domain, fault,
+			     arg);
+	for (unsigned i = 0; i < domains->count; i++)
+		check_domain("lmtp.domains", domains->at[i], fault, arg);
+}
+
 /* Other nodes come over the network and find this one by a name and a port. */
 static void check_cluster(const struct settings *settings,
 			  settings_fault *fault, void *arg)
@@ -226,6 +254,7 @@ void settings_check(const struct settings *settings, settings_fault *fault,
 
 	check_cluster(settings, fault, arg);
 	check_master(settings, fault, arg);
+	check_domains(settings, fault, arg);
 	check_prefix(settings, others, settings->others_prefix, fault, arg);
 	check_prefix(settings, shared, settings->shared_prefix, fault, arg);
 	/* People take names that differ only in case for one. */

@@ -25,6 +25,12 @@ struct settings_networks {
 	unsigned count;
 };
 
+/* Domain names, as they were written. */
+struct settings_domains {
+	char **at; /* owned, and each of them */
+	unsigned count;
+};
+
 /* What clients may take of one node. */
 struct settings_limits {
 	unsigned connections; /* IMAP and MUPDATE; fewer if descriptors are */
@@ -70,6 +76,11 @@ struct settings {
 	bool stale_sharing;    /* without a majority, others' mailboxes are
 				* opened by the rights that were known last */
 	char detail_separator; /* LMTP user+detail; 0: none */
+
+	/* The domain of users whose names have none; NULL: none. */
+	char *default_domain;
+	/* Where those users get mail, besides it; none: in every domain. */
+	struct settings_domains lmtp_domains;
 
 	/* How long LMTP recognises a retried message; 0: not at all. */
 	uint64_t duplicate_window_ms;
