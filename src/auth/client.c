@@ -22,6 +22,40 @@ static void set(struct auth_client *client, Gsasl_property property,
 	MUST(gsasl_property_set(client->session, property, value) == GSASL_OK);
 }
 
+/*
+ * gsasl would derive this itself, but refuses a password with a character newer
+ * than Unicode 3.2 (keys.c).
+ */
+static int give_salted_password(Gsasl *gsasl unused_arg, Gsasl_session *session,
+				Gsasl_property property)
+{
+	const char *password = gsasl_property_fast(session, GSASL_PASSWORD);
+	const char *salt64 = gsasl_property_fast(session, GSASL_SCRAM_SALT);
+	const char *count = gsasl_property_fast(session, GSASL_SCRAM_ITER);
+	int rc = GSASL_NO_CALLBACK;
+	struct buf salt = { 0 };
+	struct buf hex = { 0 };
+	struct sha256 salted;
+	uint64_t iterations;
+
+	if (property != GSASL_SCRAM_SALTED_PASSWORD || !password || !salt64 ||
+	    !count ||
+	    !slice_to_u64(slice_str(count), UINT32_MAX, &iterations) ||
+	    iterations == 0)
+		return rc;
+	if (!base64_decode(slice_str(salt64), &salt) &&
+	    !auth_password_salted(slice_str(password), buf_slice(&salt),
+				  (uint32_t)iterations, &salted)) {
+		for (size_t i = 0; i < SHA256_SIZE; i++)
+			buf_printf(&hex, "%02x", salted.octets[i]);
+		rc = gsasl_property_set(session, property, buf_cstr(&hex));
+	}
+	secret_wipe(&salted, sizeof(salted));
+	secret_fini(&hex);
+	buf_fini(&salt);
+	return rc;
+}
+
 enum auth_mechanism auth_client_choose(unsigned offered, bool bound, bool plain)
 {
 	if (offered & AUTH_SCRAM_SHA_256_PLUS && bound)
@@ -40,6 +74,7 @@ struct auth_client *auth_client_new(enum auth_mechanism mechanism,
 	struct buf binding = { 0 };
 
 	MUST(gsasl_init(&client->gsasl) == GSASL_OK);
+	gsasl_callback_set(client->gsasl, give_salted_password);
 	MUST(gsasl_client_start(client->gsasl, auth_mechanism_name(mechanism),
 				&client->session) == GSASL_OK);
 	set(client, GSASL_AUTHID, user);

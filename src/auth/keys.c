@@ -16,6 +16,15 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/unicode.h"
+
+/*
+ * "Unassigned" is every character newer than Unicode 3.2: the rupee sign, most
+ * emoji. gsasl's flag does the opposite of what its name says. Passwords may
+ * have them. User names may not, as gsasl's SCRAM refuses such a name.
+ */
+#define PREP_TAKE_UNASSIGNED ((Gsasl_saslprep_flags)0)
+#define PREP_REFUSE_UNASSIGNED GSASL_ALLOW_UNASSIGNED
 
 /* SASLprep into `out` (empty before), with a 0 octet behind. */
 static enum err prepare(struct slice text, Gsasl_saslprep_flags flags,
@@ -57,12 +66,47 @@ static void derive(struct auth_keys *keys, struct slice prepared)
 	secret_wipe(&client_key, sizeof(client_key));
 }
 
-static enum err prepare_password(struct slice password,
-				 Gsasl_saslprep_flags flags, struct buf *out)
+static enum err prepare_password(struct slice password, struct buf *out)
 {
 	if (password.len == 0 || password.len > AUTH_PASSWORD_MAX)
 		return ERR_INVALID;
-	return prepare(password, flags, out);
+	return prepare(password, PREP_TAKE_UNASSIGNED, out);
+}
+
+const char *auth_password_fault(struct slice password)
+{
+	struct buf prepared = { 0 };
+	enum err err;
+
+	if (password.len == 0)
+		return "is empty";
+	if (password.len > AUTH_PASSWORD_MAX)
+		return "is longer than 1024 bytes";
+	if (!utf8_valid(password))
+		return "is not UTF-8";
+	for (size_t i = 0; i < password.len; i++)
+		if (password.data[i] < ' ' || password.data[i] == 0x7f)
+			return "contains a control character";
+	err = prepare_password(password, &prepared);
+	secret_fini(&prepared);
+	return err ? "is refused by SASLprep (RFC 4013): it has a control or "
+		     "private-use character or only invisible ones, or it has "
+		     "right-to-left letters together with left-to-right ones "
+		     "or "
+		     "does not begin and end with one"
+		   : NULL;
+}
+
+enum err auth_password_salted(struct slice password, struct slice salt,
+			      uint32_t iterations, struct sha256 *salted_r)
+{
+	struct buf prepared = { 0 };
+	enum err err = prepare_password(password, &prepared);
+
+	if (!err)
+		pbkdf2_sha256(buf_slice(&prepared), salt, iterations, salted_r);
+	secret_fini(&prepared);
+	return err;
 }
 
 enum err auth_keys_make(struct auth_keys *keys_r, struct slice password,
@@ -72,7 +116,7 @@ enum err auth_keys_make(struct auth_keys *keys_r, struct slice password,
 	enum err err;
 
 	*keys_r = (struct auth_keys){ 0 };
-	err = prepare_password(password, (Gsasl_saslprep_flags)0, &prepared);
+	err = prepare_password(password, &prepared);
 	if (!err) {
 		keys_r->iterations =
 			(uint32_t)TUNED(iterations, AUTH_ITERATIONS);
@@ -92,8 +136,7 @@ enum err auth_keys_check(const struct auth_keys *keys, struct slice password)
 
 	MUST(keys->iterations > 0);
 	MUST(keys->salt_len <= AUTH_SALT_MAX);
-	if (prepare_password(password, GSASL_ALLOW_UNASSIGNED, &prepared) ==
-	    ERR_NONE) {
+	if (prepare_password(password, &prepared) == ERR_NONE) {
 		derive(&made, buf_slice(&prepared));
 		if (secret_eq(slice_of(made.stored_key.octets, SHA256_SIZE),
 			      slice_of(keys->stored_key.octets, SHA256_SIZE)))
@@ -125,5 +168,5 @@ enum err auth_user_prepare(struct slice user, struct buf *out)
 {
 	if (user.len == 0 || user.len > AUTH_USER_MAX)
 		return ERR_INVALID;
-	return prepare(user, GSASL_ALLOW_UNASSIGNED, out);
+	return prepare(user, PREP_REFUSE_UNASSIGNED, out);
 }

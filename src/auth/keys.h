@@ -36,6 +36,15 @@ struct auth_keys {
 must_use enum err auth_keys_make(struct auth_keys *keys_r,
 				 struct slice password, struct random *random);
 
+/* Why auth_keys_make refuses it, to follow "the password"; NULL: it does not.
+ */
+const char *auth_password_fault(struct slice password);
+
+/* SaltedPassword, for a client; iterations > 0. ERR_INVALID as above. */
+must_use enum err auth_password_salted(struct slice password, struct slice salt,
+				       uint32_t iterations,
+				       struct sha256 *salted_r);
+
 /* ERR_NONE: it is the password of these keys; else ERR_AUTH. Costs as much. */
 must_use enum err auth_keys_check(const struct auth_keys *keys,
 				  struct slice password);

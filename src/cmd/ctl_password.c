@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/digest.h"
+#include "base/unicode.h"
 #include "cmd/ctl.h"
 
 static bool no_password(const char *why)
@@ -20,17 +21,31 @@ static bool no_password(const char *why)
 	return false;
 }
 
+/* Never takes a part of the line: that would be another password. */
 static bool read_line(char *line)
 {
-	size_t len;
+	size_t len = 0;
+	int c;
 
-	if (!fgets(line, CTL_PASSWORD_SIZE, stdin))
+	while ((c = getchar()) != EOF && c != '\n') {
+		if (len == CTL_PASSWORD_SIZE - 1)
+			return no_password(
+				"the password is too long: the limit "
+				"is 1024 bytes");
+		line[len++] = (char)c;
+	}
+	if (c == EOF && len == 0)
 		return no_password("no password was given");
-	len = strcspn(line, "\r\n");
-	/* The beginning alone of a longer one would be another password. */
-	if (line[len] == '\0' && !feof(stdin))
-		return no_password("the password is too long");
+	if (len > 0 && line[len - 1] == '\r')
+		len--;
 	line[len] = '\0';
+	if (strlen(line) < len)
+		return no_password("the password contains a NUL byte; if it is "
+				   "UTF-16, convert it to UTF-8");
+	if (!utf8_valid(slice_of(line, len)))
+		return no_password(
+			"the password is not UTF-8; if it is Latin-1, "
+			"convert it with `iconv -f latin1 -t utf-8`");
 	return len > 0 || no_password("the password is empty");
 }
 

@@ -114,7 +114,8 @@ static void add(struct admin_call *call)
 	enum err err = state->err;
 
 	if (err) {
-		admin_fail(call, err, "this password cannot be used");
+		admin_fail(call, err, "the password %s",
+			   auth_password_fault(state->password));
 		return;
 	}
 	command.keys = keys_of(state);
@@ -145,7 +146,8 @@ static void set(struct admin_call *call)
 	enum err err = state->err;
 
 	if (err) {
-		admin_fail(call, err, "this password cannot be used");
+		admin_fail(call, err, "the password %s",
+			   auth_password_fault(state->password));
 		return;
 	}
 	command.keys = keys_of(state);

@@ -61,6 +61,18 @@ static enum auth_next talk(struct login *login)
 	return next;
 }
 
+Test(auth_client, scram_takes_a_password_with_an_emoji)
+{
+	static const char password[] = "pencil\xf0\x9f\x98\x80";
+	struct login login;
+
+	login_init(&login, AUTH_SCRAM_SHA_256_PLUS, password);
+	login.keys = scram_keys_of(password);
+	cr_assert_eq(talk(&login), AUTH_NEXT_LOGIN);
+	cr_assert(auth_client_complete(login.client));
+	login_fini(&login);
+}
+
 Test(auth_client, every_mechanism_logs_in)
 {
 	static const enum auth_mechanism all[] = {

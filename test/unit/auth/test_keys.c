@@ -121,6 +121,41 @@ Test(auth_keys, passwords_are_prepared)
 	cr_expect_eq(check(&keys, "ix"), ERR_AUTH);
 }
 
+Test(auth_keys, characters_newer_than_unicode_3_2_can_log_in)
+{
+	static const char *const passwords[] = {
+		"100\xe2\x82\xb9",                              /* rupee sign */
+		"\xf0\x9f\x98\x80",                             /* emoji */
+		"\xf0\x9f\x91\xa8\xe2\x80\x8d\xf0\x9f\x92\xbb", /* joined */
+		"GRO\xe1\xba\x9e", /* capital sharp s */
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(passwords); i++) {
+		struct auth_keys keys = scram_keys_of(passwords[i]);
+
+		cr_expect_null(auth_password_fault(slice_str(passwords[i])));
+		cr_expect_eq(check(&keys, passwords[i]), ERR_NONE);
+		cr_expect_eq(check(&keys, "100\xe2\x82\xba"), ERR_AUTH);
+	}
+}
+
+Test(auth_keys, a_refused_password_has_its_reason)
+{
+	static const char *const cases[][2] = {
+		{ "", "empty" },
+		{ "gr\xfcn", "not UTF-8" },
+		{ "a\tb", "contains a control" },
+		{ "\xd7\x90z", "right-to-left" },
+		{ "\xc2\xad", "invisible" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const char *fault = auth_password_fault(slice_str(cases[i][0]));
+
+		cr_expect(fault && strstr(fault, cases[i][1]), "%zu", i);
+	}
+}
+
 Test(auth_keys, passwords_that_cannot_be)
 {
 	char longest[AUTH_PASSWORD_MAX + 1];
