@@ -20,6 +20,7 @@
 #include "base/unicode.h"
 #include "cluster/directory_command.h"
 #include "io/stream.h"
+#include "server/admin_audit.h"
 #include "server/admin_call.h"
 #include "server/admin_folder.h"
 
@@ -29,6 +30,7 @@ struct admin {
 	struct node *node;
 	struct io_listener *listener;
 	struct list links;
+	uint64_t accepted;
 	bool stopped;
 };
 
@@ -38,6 +40,8 @@ struct admin_link {
 	struct io_stream *stream; /* NULL: gone */
 	struct buf line;
 	struct admin_call *call; /* under way; NULL: none */
+	const char *command;     /* of the call; static */
+	struct client client;
 	admin_raw *raw;
 	bool refused; /* a request failed: nothing more is read */
 };
@@ -139,6 +143,8 @@ static void call_free(struct admin_call *call)
 
 void admin_ok(struct admin_call *call, json_t *result)
 {
+	admin_audit(&call->link->client, call->link->command, call->args,
+		    ERR_NONE);
 	send_line(call->link,
 		  json_pack("{s:i, s:b, s:o}", "v", ADMIN_VERSION, "ok", 1,
 			    "result", result ? result : json_object()));
@@ -166,6 +172,7 @@ void admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
 	va_start(args, fmt);
 	buf_vprintf(&text, fmt, args);
 	va_end(args);
+	admin_audit(&call->link->client, call->link->command, call->args, err);
 	send_failure(call->link, err, buf_slice(&text));
 	buf_fini(&text);
 	call_free(call);
@@ -434,6 +441,7 @@ static void run(struct admin_link *link, const char *name, json_t *args)
 		call->args = args ? json_incref(args) : json_object();
 		proposal_init(&call->proposal, home(call), call);
 		link->call = call;
+		link->command = commands[i].name;
 		call->what = commands[i].name;
 		if (admin_folder_is_used(name))
 			admin_folder_resolve(call, commands[i].run);
@@ -543,6 +551,8 @@ static void accept_admin(void *arg, struct io_loop *loop,
 	}
 	link = mem_zalloc(1, sizeof(*link));
 	link->admin = admin;
+	admin_audit_init(&link->client, admin->node, ++admin->accepted,
+			 io_accepted_peer(accepted));
 	list_append(&admin->links, &link->link);
 	link->stream =
 		io_stream_accept(loop, accepted, NULL, &stream_ops, link);
