@@ -7,4 +7,5 @@ src_auth_libauth_a_SOURCES = \
 	src/auth/exchange.c src/auth/exchange.h \
 	src/auth/keys.c src/auth/keys.h \
 	src/auth/remember.c src/auth/remember.h \
-	src/auth/server.c src/auth/server.h
+	src/auth/server.c src/auth/server.h \
+	src/auth/throttle.c src/auth/throttle.h

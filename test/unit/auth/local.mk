@@ -5,5 +5,6 @@ test_unit_auth_unit_auth_SOURCES = \
 	test/unit/auth/test_exchange.c \
 	test/unit/auth/test_keys.c \
 	test/unit/auth/test_remember.c \
+	test/unit/auth/test_throttle.c \
 	test/unit/auth/test_server.c
 test_unit_auth_unit_auth_LDADD = $(AUTH_STACK) $(CRITERION_LIBS)

@@ -1,0 +1,78 @@
+/*
+ * Limits how fast passwords can be guessed.
+ *
+ * Failed logins are counted three ways. Each count drains over time.
+ *
+ *   user at an address   above `per_user`, that user's attempts from that
+ *                        address take turns, one every THROTTLE_USER_MS
+ *   address              above `per_address`, attempts from that address take
+ *                        turns, one every THROTTLE_ADDRESS_MS, except for users
+ *                        that have logged in from there lately
+ *   user                 above THROTTLE_ATTACK_FACTOR * `per_user`, a failure
+ *                        at an address new to the user takes THROTTLE_ATTACK_MS
+ *                        to drain
+ *
+ * The last count never delays an attempt by itself, so failures at one address
+ * cannot lock a user out at another. Memory is fixed: when a table is full, the
+ * counts that are closest to zero are dropped.
+ *
+ * Pure, and for one thread at a time.
+ */
+#ifndef AUTH_THROTTLE_H
+#define AUTH_THROTTLE_H
+
+#include <stdint.h>
+
+#include "base/slice.h"
+
+#define THROTTLE_USER_MS 5000
+#define THROTTLE_ADDRESS_MS 2000
+#define THROTTLE_ATTACK_MS 60000
+#define THROTTLE_ATTACK_FACTOR 3
+
+/* Mail clients wait at least this long for the reply to a login. */
+#define THROTTLE_WAIT_MAX_MS 15000
+#define THROTTLE_REFUSED UINT64_MAX
+
+/* How long a successful login makes its address known for its user. */
+#define THROTTLE_KNOWN_MS (7ull * 24 * 3600 * 1000)
+
+/* Failures that cause no wait; 0: no limit. */
+struct throttle_config {
+	unsigned per_user;
+	unsigned per_address;
+};
+
+struct throttle_attempt {
+	struct slice address; /* any bytes; empty: trusted, never waits */
+	struct slice user;    /* need not exist; ASCII case is ignored */
+};
+
+struct throttle;
+
+/* `secret` keys the hash of the tables, so that clients cannot aim at a slot.
+ */
+struct throttle *throttle_new(const struct throttle_config *config,
+			      struct slice secret);
+void throttle_free(struct throttle **throttlep);
+
+/*
+ * How long the attempt must wait before its result may be revealed; 0: not at
+ * all. A wait reserves a turn: do not ask again after it. THROTTLE_REFUSED: no
+ * turn is free within THROTTLE_WAIT_MAX_MS.
+ */
+uint64_t throttle_wait_ms(struct throttle *throttle, uint64_t now_ms,
+			  const struct throttle_attempt *attempt);
+
+/*
+ * Counts a failure. Returns how much longer its reply should be delayed, which
+ * is all that slows down guesses from a trusted address.
+ */
+uint64_t throttle_failed(struct throttle *throttle, uint64_t now_ms,
+			 const struct throttle_attempt *attempt);
+
+/* Makes the address known for the user. No count is reset. */
+void throttle_succeeded(struct throttle *throttle, uint64_t now_ms,
+			const struct throttle_attempt *attempt);
+
+#endif
