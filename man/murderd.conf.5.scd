@@ -103,6 +103,27 @@ is off; if none has one, IMAP listens on "\*:143" and "\*:993", LMTP on
 	How long a verified password need not be hashed again; what is kept of
 	it is worth nothing outside the process. "0s" to "1h". Default: "10m".
 
+*login.failures_per_connection*
+	Failed logins after which a connection is closed; 0 is no limit.
+	Default: 4.
+
+*login.failures_per_user*
+	Failed logins for one user from one address after which further attempts
+	are slowed down; 0 is no limit. See LOGINS in *murderd*(8). Default: 10.
+
+*login.failures_per_address*
+	The same for failed logins from one address for any users. Default: 30.
+
+*login.stale_max*
+	A node that cannot reach a majority of the directory's voters does not
+	learn of *user passwd* and *user remove*. It keeps accepting the old
+	passwords and the removed users, so that mail stays readable during an
+	outage. After this long without a majority it closes the connections of
+	all users and refuses logins with UNAVAILABLE, until it reaches a majority
+	again. With a limit, a node that starts without a majority refuses logins
+	at once. An election takes a few seconds, so choose "30s" or more. At most
+	"30d". Default: "0s", which is no limit.
+
 *idle_timeout*
 	How long a client may be silent. Default: "30m", the least that
 	RFC 9051 allows.
@@ -233,7 +254,8 @@ Each node counts its own clients. A client above a limit gets
 *limits.trusted_networks*
 	Networks like "192.0.2.0/24" or "2001:db8::/32", or single addresses.
 	Their connections are exempt from *limits.connections_per_address* and
-	*limits.connections_per_user*, and are the last to be replaced. Use it
+	*limits.connections_per_user*, and are the last to be replaced. Their
+	logins are not held back after failed ones (LOGINS in *murderd*(8)). Use it
 	for webmail hosts and proxies. Default: none.
 
 # RESOURCES

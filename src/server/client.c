@@ -47,6 +47,12 @@ void client_event(const struct client *client, const char *name,
 	log_event_number(event_r, "port", client->addr.port);
 }
 
+void client_set_bye(struct client *client, const char *why)
+{
+	if (!client->bye[0])
+		(void)snprintf(client->bye, sizeof(client->bye), "%s", why);
+}
+
 void client_log_refusal(struct server_loop *loop, struct log_event *event)
 {
 	struct client_refusals *refusals = &loop->refusals;

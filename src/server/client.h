@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/log_event.h"
 #include "io/addr.h"
@@ -25,6 +26,8 @@ struct server_loop;
 /* "NODE-START-SERIAL": unique in the cluster, also across restarts. */
 #define CLIENT_ID_MAX sizeof("4294967295-4294967295-ffffffffffffffff")
 
+#define CLIENT_BYE_MAX 56
+
 struct client {
 	char id[CLIENT_ID_MAX];
 	const char *protocol; /* static; NULL: the link is not a client's */
@@ -32,7 +35,14 @@ struct client {
 	uint64_t since_ms;    /* monotonic: when it connected */
 	uint64_t bytes_in;    /* before TLS and compression */
 	uint64_t bytes_out;
-	enum err closed; /* why the stream closed */
+	uint64_t commands;
+	enum err closed;          /* why the stream closed */
+	char bye[CLIENT_BYE_MAX]; /* why the session ended; may be empty */
+
+	/* client_login.h */
+	uint64_t user_id; /* 0: not logged in */
+	uint32_t key_version;
+	struct buf user;
 };
 
 /* How many `refused` lines a loop has logged lately. */
@@ -49,6 +59,9 @@ void client_init(struct client *client, struct server_loop *loop,
 /* Starts a line about the client; add fields, then call log_event_write. */
 void client_event(const struct client *client, const char *name,
 		  struct log_event *event_r);
+
+/* Keeps the first reason for the end of the connection, for the log. */
+void client_set_bye(struct client *client, const char *why);
 
 /* A client can cause refusals at no cost, so they must not fill the disk. */
 #define CLIENT_REFUSALS_MAX 100 /* lines of one loop in a second */

@@ -112,6 +112,17 @@ void dialog_answer(struct dialog *dialog, void *ask)
 	dialog_settle(dialog);
 }
 
+void dialog_end(struct dialog *dialog, const char *why)
+{
+	if (!dialog->session || !dialog->head.stream)
+		return;
+	dialog->core->end(dialog->session, dialog_now_ms(dialog), why);
+	/* A client that is behind with its reading does not get the rest. */
+	if (dialog->above || dialog->full)
+		io_stream_abort(dialog->head.stream, ERR_DENIED);
+	dialog_settle(dialog);
+}
+
 /* All that was said until now, whatever the mark says. */
 static void send_rest(struct dialog *dialog)
 {

@@ -41,6 +41,8 @@ struct dialog_core {
 	bool (*closing)(const void *session);
 	bool (*busy)(const void *session);
 	void (*shutdown)(void *session, uint64_t now_ms, const char *why);
+	/* BYE now, also within a command. NULL: the protocol has no logins. */
+	void (*end)(void *session, uint64_t now_ms, const char *why);
 	void (*free)(void *session);
 	/*
 	 * The connection is closed, the session is freed: the link leaves its
@@ -129,6 +131,12 @@ void dialog_answer(struct dialog *dialog, void *ask);
  * it may not be known before the group has a majority again.
  */
 void dialog_expects(struct dialog *dialog);
+
+/*
+ * The login is no longer valid: says BYE and closes, also within a command. The
+ * link may be gone after it.
+ */
+void dialog_end(struct dialog *dialog, const char *why);
 
 /* The session has said that TLS begins: all before that goes out in clear. */
 void dialog_starttls(struct dialog *dialog, struct io_tls *tls);

@@ -33,6 +33,7 @@ struct server_loop {
 	unsigned number;   /* among the loops of the node */
 	uint64_t accepted; /* connections so far, for their ids */
 	struct client_refusals refusals;
+	atomic_uint logins; /* connections with a user; the applier reads it */
 	struct tree mailboxes; /* struct watched_mailbox by id */
 	unsigned watched;      /* how many; appliers look at it (atomic) */
 	struct {

@@ -48,6 +48,10 @@ void settings_init(struct settings *settings)
 		.idle_timeout_ms = 30 * MINUTE_MS,
 		.login_delay_ms = 2000,
 		.login_remember_ms = 10 * MINUTE_MS,
+		/* some clients try one password with three mechanisms */
+		.login_failures_per_connection = 4,
+		.login_failures_per_user = 10,
+		.login_failures_per_address = 30,
 		.altnamespace = true,
 		.separator = '/',
 		.detail_separator = '+',

@@ -68,6 +68,11 @@ struct settings {
 	uint64_t idle_timeout_ms;
 	uint64_t login_delay_ms;    /* after a wrong password */
 	uint64_t login_remember_ms; /* a verified password; 0: not at all */
+	/* failed logins; 0: no limit */
+	unsigned login_failures_per_connection; /* then it is closed */
+	unsigned login_failures_per_user;       /* auth/throttle.h */
+	unsigned login_failures_per_address;
+	uint64_t login_stale_max_ms; /* without a majority; 0: no limit */
 
 	bool altnamespace;     /* personal folders beside INBOX, not below */
 	char separator;        /* '/' or '.' */
