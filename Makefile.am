@@ -17,15 +17,23 @@
 # file looks the same under any build and none can forget it.
 
 ACLOCAL_AMFLAGS = -I m4
-EXTRA_DIST = LICENSE README.md ARCHITECTURE.md .clang-format src/LAYERS \
-	autogen.sh quickstart packages tools/install \
-	test/check.py test/skips test/tidy test/tidy_selftest \
-	test/MUTANTS.md test/mutants \
-	test/model share/sample
+# The tarball has all that git tracks; test/dist compares the two.
+EXTRA_DIST = LICENSE README.md ARCHITECTURE.md .clang-format .clang-tidy \
+	src/LAYERS autogen.sh quickstart packages tools/install bench etc \
+	test/check.py test/dist test/lint test/skips test/tidy \
+	test/tidy_selftest test/tsan.supp test/upgrade test/MUTANTS.md \
+	test/corpus test/fuzz test/interop test/model test/mutants \
+	test/scenario share/sample
 
-# The name is a target too, so it cannot stand in the list.
+dist_doc_DATA = etc/murderd.conf
+
+# "check" is a target too, so it cannot stand in the list. The folders above are
+# copied whole, with what builds and tests have left in them.
 dist-hook:
 	cp $(srcdir)/check $(distdir)/check
+	chmod -R u+w $(distdir)
+	find $(distdir) \( -name node_modules -o -name __pycache__ -o -name .deps \
+		-o -name .dirstamp -o -name '*.o' \) -prune -exec rm -rf {} +
 
 noinst_LIBRARIES =
 noinst_PROGRAMS =

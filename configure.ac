@@ -5,7 +5,7 @@ AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])
 AC_CONFIG_HEADERS([config.h])
 AM_INIT_AUTOMAKE([1.16 foreign subdir-objects nostdinc no-dist-gzip dist-xz
-	-Wall -Wno-portability])
+	tar-ustar -Wall -Wno-portability])
 AM_SILENT_RULES([yes])
 m4_pattern_forbid([^MURDER_])
 

@@ -40,11 +40,12 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILDS = os.path.join(ROOT, "build-check")
 LOGS = os.path.join(BUILDS, "log")
 
-TOTAL_S = 38 * 60  # CI ends after 40 minutes; this says why before it does
+TOTAL_S = 80 * 60  # CI ends after 90 minutes; this says why before it does
 BUILD_S = 15 * 60
 PROGRAM_S = 5 * 60  # a unit test program, a runner that reports in TAP
 SCENARIO_S = 4 * 60
 JEPSEN_S = 10 * 60  # it is built first, and runs for five minutes
+UPGRADE_S = 10 * 60  # it builds the old release first
 FUZZ_S = 10  # a target
 # What is made after "all" is tests, which take longer to compile than to run.
 TESTS_CFLAGS = "CFLAGS=-g -O0"
@@ -373,6 +374,18 @@ class Check:
         self.script("tidy_selftest", ["test/tidy_selftest"])
         self.script("sample", ["share/sample/document", "--check"])
 
+    def stage_lint(self):
+        """clang-tidy, flake8 and shellcheck over the newer files"""
+        if self.configure("clang", os.path.join(BUILDS, "clang")):
+            self.script("lint", ["test/lint", os.path.join(BUILDS, "clang")],
+                        BUILD_S)
+
+    def stage_dist(self):
+        """the tarball: complete, builds, installs, serves mail"""
+        if self.configure("gcc", os.path.join(BUILDS, "gcc")):
+            self.script("dist", ["test/dist", os.path.join(BUILDS, "gcc")],
+                        BUILD_S)
+
     # Tests in C
 
     def stage_unit(self):
@@ -498,6 +511,10 @@ class Check:
         """clients and servers of other makes"""
         self.hook("interop", "test/interop/run")
 
+    def stage_upgrade(self):
+        """from the oldest supported release: data, commands, settings"""
+        self.hook("upgrade", "test/upgrade", UPGRADE_S)
+
     def stage_model(self):
         """the models of the protocols, and whether they can fall"""
         self.script("model", ["test/model/run"])
@@ -589,7 +606,7 @@ def read(path):
 
 STAGES = [name[len("stage_"):] for name in vars(Check)
           if name.startswith("stage_")]
-NOT_QUICK = {"clang", "tsan", "fuzz", "jepsen"}
+NOT_QUICK = {"clang", "lint", "dist", "tsan", "fuzz", "upgrade", "jepsen"}
 
 
 def run_stages(names, check):
