@@ -137,13 +137,36 @@ static void listener_hand_over(struct io_listener *listener, int fd)
 	task_post(&loop->executor, &accepted->task, accepted_arrive);
 }
 
+/*
+ * NAT devices drop a connection after as little as four minutes of silence, and
+ * the kernel's default is to probe after two hours. A peer that has gone is
+ * noticed after 13 minutes, which a short loss of signal does not reach.
+ */
+#define KEEPALIVE_IDLE_S 180
+#define KEEPALIVE_INTERVAL_S 60
+#define KEEPALIVE_PROBES 10
+
+/* The connection also works if the system refuses one. */
+static void set_option(int fd, int level, int name, int value)
+{
+	(void)setsockopt(fd, level, name, &value, sizeof(value));
+}
+
+static void set_tcp_options(int fd)
+{
+	set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+	set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_IDLE_S);
+	set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
+	set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
+	set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+}
+
 static void listener_take(struct io_listener *listener, int fd)
 {
 	const struct io_listener_config *config = &listener->config;
-	int on = 1;
 
 	if (!config->place.local)
-		(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+		set_tcp_options(fd);
 	if (atomic_fetch_add(&listener->connections, 1) < config->limit) {
 		listener_hand_over(listener, fd);
 		return;
