@@ -71,6 +71,21 @@ static void port_starttls(struct lmtp_port *port)
 	dialog_starttls(dialog, dialog->head.loop->node->tls);
 }
 
+static void port_refused(struct lmtp_port *port,
+			 const struct lmtp_refusal *refusal)
+{
+	struct lmtp_link *link = container_of(port, struct lmtp_link, port);
+	struct log_event event;
+
+	client_event(&link->dialog.head.client, "refused", &event);
+	log_event_str(&event, "command", refusal->command);
+	log_event_str(&event, "reason", refusal->reply);
+	if (refusal->recipient.len)
+		log_event_text(&event, "recipient", refusal->recipient);
+	log_event_text(&event, "sender", refusal->sender);
+	client_log_refusal(link->loop, &event);
+}
+
 static const struct lmtp_port port_table = {
 	.ask = deliver_ask,
 	.upload_begin = deliver_upload_begin,
@@ -78,6 +93,7 @@ static const struct lmtp_port port_table = {
 	.upload_abort = deliver_upload_abort,
 	.starttls = port_starttls,
 	.date = deliver_date,
+	.refused = port_refused,
 };
 
 void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted)
@@ -90,6 +106,7 @@ void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted)
 	}
 	link = mem_zalloc(1, sizeof(*link));
 	link->port = port_table;
+	link->port.connection_id = link->dialog.head.client.id;
 	link->loop = loop;
 	dialog_accept(&link->dialog, &core, loop, accepted, NULL);
 }

@@ -72,6 +72,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/courier_targets.c \
 	src/server/courier_wire.c \
 	src/server/courier_wire.h \
+	src/server/deliver_log.c \
+	src/server/deliver_log.h \
 	src/server/dialog.c \
 	src/server/dialog.h \
 	src/server/export.c \

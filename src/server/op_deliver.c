@@ -26,6 +26,7 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "cluster/mailgroup_command.h"
+#include "server/deliver_log.h"
 #include "server/node.h"
 #include "server/offer.h"
 #include "server/upload.h"
@@ -241,6 +242,8 @@ static void end(struct deliver *deliver, enum err err)
 	struct lmtp_link *link = deliver->link;
 	struct lmtp_ask *ask = &deliver->ask->ask;
 
+	if (err)
+		deliver_log_unknown(link, deliver->ask, err);
 	ask->err = err;
 	abandon(deliver);
 	lmtp_link_answer(link, ask);
@@ -285,7 +288,11 @@ static void group_answered(struct offer *offer)
 		if (n == result.count)
 			break;
 		deliver->done[i] = true;
-		err = result.deliveries[n++].err;
+		err = result.deliveries[n].err;
+		if (!err)
+			deliver_log(deliver->link, deliver->ask, i,
+				    &result.deliveries[n], deliver->body.size);
+		n++;
 		/*
 		 * The folder went after RCPT had found it. Not 550: the sender
 		 * tries again, and then it is INBOX.
