@@ -106,9 +106,10 @@ struct imap_mailbox {
 	bool valid;
 };
 
-/* Flags of STORE and APPEND. "\Recent" is accepted and dropped. */
+/* Flags of STORE and APPEND. */
 struct imap_flag_list {
-	uint32_t flags;               /* enum imap_flag */
+	bool recent;    /* \Recent was named: APPEND drops it, STORE is BAD */
+	uint32_t flags; /* enum imap_flag */
 	const struct slice *keywords; /* as written */
 	size_t keyword_count;
 };

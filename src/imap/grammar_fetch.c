@@ -327,7 +327,11 @@ bool imap_grammar_store(struct imap_scan *scan, struct imap_command *command)
 		return false;
 	if (!store_op(scan, store) || !imap_scan_sp(scan))
 		return false;
-	return imap_scan_peek(scan) == '('
-		       ? imap_scan_flag_list(scan, &store->flags)
-		       : imap_scan_bare_flags(scan, &store->flags);
+	if (imap_scan_peek(scan) == '('
+		    ? !imap_scan_flag_list(scan, &store->flags)
+		    : !imap_scan_bare_flags(scan, &store->flags))
+		return false;
+	/* RFC 3501 section 2.3.2 */
+	return !store->flags.recent ||
+	       imap_scan_fail(scan, "\\Recent cannot be changed");
 }

@@ -58,8 +58,8 @@ typedef void imap_list_tell(void *arg, const struct imap_list_entry *entry,
  * exists; with SUBSCRIBED or LSUB it is subscribed; with SPECIAL-USE it has
  * one), or if some name below it satisfies the selection without matching a
  * pattern, and the command is one that tells so: RECURSIVEMATCH (CHILDINFO),
- * LSUB (\Noselect), plain LIST of a name that does not exist (\NonExistent
- * \HasChildren). RFC 5258 sections 3.3 and 3.5.
+ * LSUB with a final "%" (\Noselect), plain LIST of a name that does not exist
+ * (\NonExistent \HasChildren). RFC 5258 sections 3.3 and 3.5.
  */
 struct imap_list_walk;
 
@@ -74,6 +74,12 @@ void imap_list_walk_free(struct imap_list_walk **walkp);
  * common beginning of all patterns. Borrowed until free.
  */
 struct slice imap_list_walk_prefix(const struct imap_list_walk *walk);
+
+/*
+ * True if only the name that equals the prefix can be listed, and all that
+ * matters of the names below it is whether one exists (for imap_ask_list).
+ */
+bool imap_list_walk_is_exact(const struct imap_list_walk *walk);
 
 /*
  * The next name; strictly above the one before in the order of octets. The

@@ -142,13 +142,38 @@ static bool is_recursive(const struct imap_list_walk *walk)
 	return (walk->list->select & IMAP_LIST_RECURSIVEMATCH) != 0;
 }
 
+static bool has_wildcard(struct slice text)
+{
+	return slice_find(text, '*') < text.len ||
+	       slice_find(text, '%') < text.len;
+}
+
+bool imap_list_walk_is_exact(const struct imap_list_walk *walk)
+{
+	const struct imap_list *list = walk->list;
+
+	return list->pattern_count == 1 && walk->pattern_count == 1 &&
+	       !has_wildcard(list->reference.name) &&
+	       !has_wildcard(list->patterns[0].name) && !is_recursive(walk);
+}
+
+/* LSUB lists levels only for a final "%" (RFC 3501 sections 6.3.8, 6.3.9). */
+static bool lsub_lists_levels(const struct imap_list_walk *walk)
+{
+	struct slice pattern = walk->list->patterns[0].name;
+
+	return slice_cut_end(&pattern, '%');
+}
+
 /* Told only because of names below it: RFC 5258 section 3.5 and example 11. */
 static bool is_told_as_parent(const struct imap_list_walk *walk,
 			      const struct waiting *name)
 {
 	if (!name->below_hidden)
 		return false;
-	if (walk->lsub || is_recursive(walk))
+	if (walk->lsub)
+		return lsub_lists_levels(walk);
+	if (is_recursive(walk))
 		return true;
 	return !name->entry.exists &&
 	       (walk->list->select &

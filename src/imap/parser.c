@@ -33,7 +33,14 @@ struct parser_limits {
 	size_t command;
 };
 
+/* Which command it is shows later: see is_too_long. */
 static const struct parser_limits limits_nonauth = {
+	IMAP_NONAUTH_ID_MAX,
+	IMAP_NONAUTH_MAX,
+	IMAP_NONAUTH_ID_MAX,
+};
+/* SASL responses and DONE. */
+static const struct parser_limits limits_raw = {
 	IMAP_NONAUTH_MAX,
 	IMAP_NONAUTH_MAX,
 	IMAP_NONAUTH_MAX,
@@ -122,6 +129,7 @@ void imap_parser_want_line(struct imap_parser *parser)
 	begin(parser);
 	MUST(parser->state == PARSER_LINE);
 	parser->state = PARSER_RAW;
+	parser->limits = &limits_raw;
 }
 
 /* ---- the end of a command ---- */
@@ -221,6 +229,23 @@ static bool read_head(struct imap_parser *parser, struct slice *text,
 	return ok;
 }
 
+/* Of all lines and literals of the command whose head was read. */
+static size_t command_max(const struct imap_parser *parser)
+{
+	if (!parser->mode.authenticated && parser->command->kind != IMAP_ID)
+		return IMAP_NONAUTH_MAX;
+	return parser->limits->command;
+}
+
+/* Limits that depend on the kind of command; `len` bytes of it have come. */
+static bool is_too_long(const struct imap_parser *parser, size_t len)
+{
+	if (parser->command->kind == IMAP_APPEND &&
+	    len - parser->line_at > IMAP_APPEND_LINE_MAX)
+		return true;
+	return len > command_max(parser);
+}
+
 /* An argument will follow as a literal: is that right so far? */
 static enum imap_feed announce_argument(struct imap_parser *parser,
 					const struct literal *marker)
@@ -237,7 +262,7 @@ static enum imap_feed announce_argument(struct imap_parser *parser,
 				      "Literal too long");
 	if (parser->literals == IMAP_LITERALS_MAX)
 		return refuse_line(parser, marker, "Too many literals");
-	if (parser->text.len + 2 + marker->size > limits->command)
+	if (parser->text.len + 2 + marker->size > command_max(parser))
 		return refuse_literal(parser, marker, IMAP_CODE_TOOBIG,
 				      "Command too long");
 	parser->literals++;
@@ -307,11 +332,14 @@ static enum imap_feed read_text(struct imap_parser *parser, struct slice text,
 {
 	struct imap_scan scan;
 	const char *error;
+	size_t len = text.len;
 
 	if (parser->command != NULL)
 		text = slice_from(text, parser->args_at);
 	else if (!read_head(parser, &text, &error))
 		return refuse_line(parser, marker, error);
+	if (is_too_long(parser, len))
+		return refuse_line(parser, marker, "Line too long");
 	if (parser->command->kind == IMAP_APPEND)
 		return read_append(parser, text, marker);
 	if (marker != NULL)

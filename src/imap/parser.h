@@ -30,18 +30,29 @@
 #include "imap/command.h"
 #include "imap/writer.h"
 
-/* Octets of one line; RFC 7162 section 4 wants 8,192 at least. */
-#define IMAP_LINE_MAX (64 * 1024)
-
-/* Of one argument literal: no stored value is longer than a command, 128 KiB.
+/*
+ * Bytes of one line: a set of 1 MiB and the command around it. Webmail sends
+ * all UIDs that a search has found in one command.
  */
+#define IMAP_LINE_MAX ((1024 + 64) * 1024)
+
+/* Of one line of an APPEND, which has no set but many lines. */
+#define IMAP_APPEND_LINE_MAX (64 * 1024)
+
+/* Of one string in any form: no stored value is longer than 128 KiB. */
 #define IMAP_LITERAL_MAX (128 * 1024)
 
 /* Of all lines and argument literals of one command. */
-#define IMAP_COMMAND_MAX (256 * 1024)
+#define IMAP_COMMAND_MAX (IMAP_LINE_MAX + IMAP_LITERAL_MAX)
 
-/* The same three before authentication: LOGIN, ID and SASL are short. */
+/* The same three before authentication: LOGIN and SASL are short. */
 #define IMAP_NONAUTH_MAX (16 * 1024)
+
+/*
+ * Of an ID before authentication: 30 pairs of 30 and 1,024 bytes (RFC 2971
+ * section 3.3), each byte with a backslash.
+ */
+#define IMAP_NONAUTH_ID_MAX (64 * 1024)
 
 /* Argument literals of one command: SEARCH with many strings in UTF-8. */
 #define IMAP_LITERALS_MAX 128
@@ -158,7 +169,7 @@ const struct imap_bad *imap_parser_bad(const struct imap_parser *parser);
 
 /*
  * After DONE or LINE, instead of start: the next feed that has a whole line
- * gives it as LINE, without CRLF. Longer than the line limit, or with a NUL:
+ * gives it as LINE, without CRLF. Longer than IMAP_NONAUTH_MAX, or with a NUL:
  * BAD, with an empty tag.
  */
 void imap_parser_want_line(struct imap_parser *parser);

@@ -12,8 +12,8 @@
  *   - A session has at most one ask outstanding. The answer comes later, never
  *     inside the call, exactly once, also when the session is closing.
  *   - Names are UTF-8 as the client sees them (namespace applied, NFC not yet);
- *     the port maps them to internal names. A mailbox for which the user has
- *     no lookup right is ERR_NOTFOUND.
+ *     the port maps them to internal names. A user who lacks the right
+ *     that is needed, and the lookup right too, gets ERR_NOTFOUND.
  *   - Rights of names are checked by the port; rights within the selected
  *     mailbox by the session (struct imap_ask_open, rights).
  *   - Outcome UNKNOWN (base/err.h) of an ask that writes: the session closes
@@ -131,6 +131,8 @@ struct imap_ask_list {
 	struct slice prefix;
 	struct slice after;   /* last name seen; empty: from the start */
 	bool subscribed_only; /* only subscribed names, existing or not */
+	/* Enough: the name `prefix` itself, and one mailbox below it. */
+	bool exact;
 	/* answer */
 	struct imap_list_entry *entries;
 	size_t count;
@@ -220,7 +222,8 @@ struct imap_ask_open {
 	uint32_t rights;       /* the user's */
 	bool degraded;         /* no majority: an old copy, not to be changed */
 	uint32_t first_unseen; /* UID, 0 = none */
-	struct slice *keywords; /* names; bit n of a row is keywords[n] */
+	/* Bit n of a row is keywords[n]; an empty name is a free number. */
+	struct slice *keywords;
 	size_t keyword_count;
 };
 
@@ -395,7 +398,7 @@ struct imap_ask_copy {
 	struct slice target;
 	bool move;
 	/* answer: n-th source UID became n-th target UID */
-	uint32_t uidvalidity;
+	uint32_t uidvalidity; /* 0: the user may not read the target */
 	struct uidset source; /* uidset_fini both */
 	struct uidset copies;
 };
@@ -429,8 +432,8 @@ struct imap_ask_append {
 	const struct imap_append_message *messages;
 	size_t count;
 	/* answer */
-	uint32_t uidvalidity;
-	struct uidset uids; /* uidset_fini */
+	uint32_t uidvalidity; /* 0: the user may not read the mailbox */
+	struct uidset uids;   /* uidset_fini */
 };
 
 /* ---- the port ---- */

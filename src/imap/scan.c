@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/unicode.h"
+#include "imap/parser.h"
 #include "imap/utf7.h"
 #include "mail/date.h"
 
@@ -96,6 +97,8 @@ bool imap_scan_run(struct imap_scan *scan, enum imap_octet octet_class,
 	while (scan->pos < scan->end && imap_octet_is(*scan->pos, octet_class))
 		scan->pos++;
 	*run_r = slice_of(begin, (size_t)(scan->pos - begin));
+	if (run_r->len > IMAP_LITERAL_MAX)
+		return imap_scan_fail(scan, "Argument too long");
 	return run_r->len > 0 || imap_scan_fail(scan, error);
 }
 
@@ -149,11 +152,22 @@ bool imap_scan_try_word(struct imap_scan *scan, const char *word)
 
 /* ---- strings ---- */
 
+/* Bytes from `begin` to the closing quote, or to the end without one. */
+static size_t quoted_len(const struct imap_scan *scan, const uint8_t *begin)
+{
+	size_t most = (size_t)(scan->end - begin);
+	size_t len = 0;
+
+	while (len < most && begin[len] != '"')
+		len += begin[len] == '\\' ? 2 : 1;
+	return len < most ? len : most;
+}
+
 /* From the first backslash on: copied without the backslashes. */
 static bool scan_escaped(struct imap_scan *scan, const uint8_t *begin,
 			 struct slice *string_r)
 {
-	size_t most = (size_t)(scan->end - begin);
+	size_t most = quoted_len(scan, begin);
 	uint8_t *copy = (uint8_t *)arena_alloc(scan->arena, most);
 	size_t len = (size_t)(scan->pos - begin);
 
@@ -188,6 +202,8 @@ static bool scan_quoted(struct imap_scan *scan, struct slice *string_r)
 		return false;
 	if (!imap_scan_octet(scan, '"', "Quoted string without end"))
 		return false;
+	if (string_r->len > IMAP_LITERAL_MAX)
+		return imap_scan_fail(scan, "Argument too long");
 	/* RFC 6855 section 3: anything but UTF-8 in quotes is a BAD. */
 	return utf8_valid(*string_r) ||
 	       imap_scan_fail(scan, "Quoted string is not UTF-8");
@@ -377,9 +393,9 @@ void *imap_scan_add(struct imap_scan *scan, struct imap_vec *vec, size_t size,
 }
 
 /*
- * "\Recent" may come back from clients that copy what FETCH told them; it
- * cannot be set, so it is dropped. Other unknown system flags are refused, for
- * they could not be kept.
+ * "\Recent" comes from clients that copy a message from another server; it
+ * cannot be set, so it is only noted. Other unknown system flags are refused,
+ * for they could not be kept.
  */
 static bool scan_system_flag(struct imap_scan *scan,
 			     struct imap_flag_list *list)
@@ -394,6 +410,7 @@ static bool scan_system_flag(struct imap_scan *scan,
 	flag = imap_flag_find(name);
 	if (flag == 0 && !slice_eq_nocase(name, SLICE_LIT("\\Recent")))
 		return imap_scan_fail(scan, "Unknown system flag");
+	list->recent |= flag == 0;
 	list->flags |= flag;
 	return true;
 }

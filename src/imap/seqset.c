@@ -8,6 +8,9 @@
  */
 #include "imap/seqset.h"
 
+#include <stdlib.h>
+
+#include "base/mem.h"
 #include "base/panic.h"
 
 /* A number from 1 to 2^32-1 without leading zeroes, or "*". */
@@ -127,16 +130,31 @@ static struct uid_range concrete(struct imap_seq_range range, uint32_t star)
 	return a <= b ? (struct uid_range){ a, b } : (struct uid_range){ b, a };
 }
 
+static int by_first(const void *a, const void *b)
+{
+	const struct uid_range *left = a;
+	const struct uid_range *right = b;
+
+	return (left->first > right->first) - (left->first < right->first);
+}
+
+/* Sorted first: adding ranges in falling order takes quadratic time. */
 void imap_seqset_numbers(const struct imap_seqset *set, uint32_t star,
 			 struct uidset *out)
 {
+	struct uid_range *ranges;
+
 	MUST(!set->saved);
 	MUST(star > 0);
-	for (size_t i = 0; i < set->count; i++) {
-		struct uid_range range = concrete(set->ranges[i], star);
-
-		uidset_add(out, range.first, range.last);
-	}
+	if (set->count == 0)
+		return;
+	ranges = mem_zalloc(set->count, sizeof(*ranges));
+	for (size_t i = 0; i < set->count; i++)
+		ranges[i] = concrete(set->ranges[i], star);
+	qsort(ranges, set->count, sizeof(*ranges), by_first);
+	for (size_t i = 0; i < set->count; i++)
+		uidset_add(out, ranges[i].first, ranges[i].last);
+	mem_free(ranges);
 }
 
 /* `saved` without what has left the view. */
@@ -207,12 +225,11 @@ enum err imap_seqset_resolve_seqs(const struct imap_seqset *set,
 		struct uid_range range =
 			concrete(set->ranges[i], (uint32_t)count);
 
-		if (range.first == 0 || range.last > count) {
-			uidset_fini(&seqs);
+		if (range.first == 0 || range.last > count)
 			return ERR_SYNTAX;
-		}
-		uidset_add(&seqs, range.first, range.last);
 	}
+	if (count > 0)
+		imap_seqset_numbers(set, (uint32_t)count, &seqs);
 	for (size_t i = 0; i < seqs.count; i++)
 		add_positions(view, &cursor, seqs.ranges[i], uids);
 	uidset_fini(&seqs);

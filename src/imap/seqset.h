@@ -15,11 +15,8 @@
 #include "base/slice.h"
 #include "base/uidset.h"
 
-/*
- * Ranges of one set. A sorted set without overlaps that fits one line of
- * 64 KiB has fewer than 12,000; more is padding.
- */
-#define IMAP_SEQSET_MAX 16384
+/* Ranges of one set: as many as fit in 1 MiB, at two bytes each. */
+#define IMAP_SEQSET_MAX (512 * 1024)
 
 #define IMAP_SEQ_STAR 0 /* "*": numbers are never 0 */
 

@@ -44,6 +44,7 @@ struct imap_config {
 	uint64_t append_limit;     /* octets of one message */
 	uint32_t login_timeout_ms; /* before authentication */
 	uint32_t idle_timeout_ms;  /* after it; >= 30 min (RFC 9051 5.4) */
+	uint32_t idle_notify_ms;   /* between untagged OKs in IDLE; 0: none */
 	uint32_t login_delay_ms;   /* before the answer to a wrong password */
 	bool plain_without_tls; /* LOGINDISABLED is not shown (tests, bench) */
 	bool compress;          /* later */

@@ -11,9 +11,11 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "imap/session_internal.h"
+#include "mail/strip.h"
 
 struct session_append {
-	struct imap_upload *upload; /* on its way; NULL: none */
+	struct imap_upload *upload;  /* on its way; NULL: none */
+	struct mail_strip line_ends; /* of that message */
 	struct imap_append_message *messages;
 	size_t count;
 	size_t cap;
@@ -109,6 +111,7 @@ static void begin(struct imap_session *session, bool certain)
 	if (!session->append)
 		session->append = mem_zalloc(1, sizeof(*session->append));
 	session->append->upload = upload;
+	session->append->line_ends = (struct mail_strip){ 0 };
 	imap_parser_accept(session->parser);
 	if (literal->sync)
 		imap_write_continue(&session->out, SLICE_LIT("OK"));
@@ -161,11 +164,23 @@ static void ask_upload(struct imap_session *session, bool finish,
 	session_ask(session, resume);
 }
 
+/* A bare LF becomes CRLF, except in binary content (RFC 3516 section 4.4). */
 void session_append_body(struct imap_session *session, struct slice octets)
 {
+	const struct imap_append_item *item =
+		imap_parser_command(session->parser)->append.last;
 	struct session_append *append = session->append;
+	struct buf text = { 0 };
+	bool has_room;
 
-	if (!session->port->upload_add(session->port, append->upload, octets))
+	if (item->form != IMAP_APPEND_LITERAL8) {
+		mail_strip_feed(&append->line_ends, octets, &text);
+		octets = buf_slice(&text);
+	}
+	has_room = session->port->upload_add(session->port, append->upload,
+					     octets);
+	buf_fini(&text);
+	if (!has_room)
 		ask_upload(session, false, room);
 }
 
@@ -228,8 +243,10 @@ static void appended(struct imap_session *session)
 	} else if (answer->ask.err) {
 		session_err(session, answer->ask.err, true);
 	} else {
-		imap_code_appenduid(session_end_begin(session, IMAP_OK),
-				    answer->uidvalidity, &uids);
+		struct buf *line = session_end_begin(session, IMAP_OK);
+
+		if (answer->uidvalidity)
+			imap_code_appenduid(line, answer->uidvalidity, &uids);
 		session_end_text(session, "APPEND completed");
 	}
 	uidset_fini(&uids);

@@ -99,6 +99,7 @@ struct imap_session {
 	uint64_t now_ms;
 	uint64_t deadline_ms;
 	uint64_t login_deadline_ms; /* whatever is said before login */
+	uint64_t idle_notify_at_ms; /* IDLE: the next untagged OK */
 
 	bool condstore; /* enabled, by whatever means (RFC 7162 section 3.1) */
 	bool qresync;
@@ -299,7 +300,10 @@ void session_run_idle(struct imap_session *session);
 void session_idle_line(struct imap_session *session, struct slice line);
 void session_idle_changed(struct imap_session *session);
 
-/* The next deadline of a session that may idle; IDLE looks for a majority. */
+/*
+ * The next deadline of a session that may idle. IDLE looks for a majority, and
+ * keeps the connection alive.
+ */
 uint64_t session_idle_tick(struct imap_session *session);
 
 /*

@@ -89,6 +89,15 @@ static uint32_t permanent_flags(const struct session_mailbox *mailbox)
 	return flags;
 }
 
+/* A number without a name can be given to a new keyword (imap/port.h). */
+static bool has_room_for_keyword(const struct session_mailbox *mailbox)
+{
+	for (size_t i = 0; i < mailbox->keyword_count; i++)
+		if (mailbox->keywords[i].len == 0)
+			return true;
+	return mailbox->keyword_count < IMAP_KEYWORDS_MAX;
+}
+
 void session_write_flags(struct imap_session *session)
 {
 	const struct session_mailbox *mailbox = &session->mailbox;
@@ -98,9 +107,10 @@ void session_write_flags(struct imap_session *session)
 	imap_write_flags_line(&session->out, FLAGS_ALL, mailbox->keywords,
 			      mailbox->keyword_count);
 	imap_begin_untagged(&session->out, IMAP_OK);
-	imap_code_permanentflags(
-		&session->out, permanent_flags(mailbox), mailbox->keywords,
-		may_write ? mailbox->keyword_count : 0, may_write);
+	imap_code_permanentflags(&session->out, permanent_flags(mailbox),
+				 mailbox->keywords,
+				 may_write ? mailbox->keyword_count : 0,
+				 may_write && has_room_for_keyword(mailbox));
 	imap_end_text(&session->out, "flags that can be kept");
 }
 

@@ -69,19 +69,27 @@ static void set_echo(struct imap_session *session)
 	session->promises = session->echo.count > 0;
 }
 
+/*
+ * Messages that another connection has expunged are no failure: the others were
+ * changed, and clients show a NO to their user (RFC 2180 section 4.2.1). Only
+ * a client that has set a condition and waits for each message's flags is told
+ * NO (RFC 7162 section 3.1.3).
+ */
 static void end_store(struct imap_session *session)
 {
 	const struct imap_ask_store *answer = &session->ask.store;
 	bool missed = answer->expunged.count > 0 && !session->command->uid;
+	const struct imap_store *args = &session->command->store;
+	bool failed = missed && args->has_unchangedsince && !args->silent;
 	struct buf *line =
-		session_end_begin(session, missed ? IMAP_NO : IMAP_OK);
+		session_end_begin(session, failed ? IMAP_NO : IMAP_OK);
 
 	set_echo(session);
 	if (answer->modified.count)
 		add_modified(session, &answer->modified, line);
 	else if (missed)
 		imap_code(line, IMAP_CODE_EXPUNGEISSUED);
-	session_end_text(session, missed ? "some messages are gone"
+	session_end_text(session, failed ? "some messages are gone"
 					 : session_completed(session));
 }
 
@@ -201,6 +209,11 @@ void session_run_expunge(struct imap_session *session)
 
 /* ---- COPY, MOVE ---- */
 
+static bool has_copyuid(const struct imap_ask_copy *answer)
+{
+	return answer->copies.count && answer->uidvalidity;
+}
+
 /* RFC 6851 section 4.3: COPYUID of MOVE comes before its expunges. */
 static void end_copy(struct imap_session *session)
 {
@@ -209,13 +222,14 @@ static void end_copy(struct imap_session *session)
 	struct buf *line = session_end_begin(session, IMAP_OK);
 
 	session->promises = answer->copies.count && move;
-	if (session->promises) {
+	if (session->promises) /* RFC 6851 section 4.4 */
+		session_end_modseq(session);
+	if (has_copyuid(answer) && move) {
 		imap_begin_untagged(&session->out, IMAP_OK);
 		imap_code_copyuid(&session->out, answer->uidvalidity,
 				  &answer->source, &answer->copies);
 		imap_end_text(&session->out, "moved");
-		session_end_modseq(session); /* RFC 6851 section 4.4 */
-	} else if (answer->copies.count) {
+	} else if (has_copyuid(answer)) {
 		imap_code_copyuid(line, answer->uidvalidity, &answer->source,
 				  &answer->copies);
 	}
@@ -227,7 +241,7 @@ static void copy_failed(struct imap_session *session, enum err err)
 	const struct imap_ask_copy *answer = &session->ask.copy;
 
 	/* A MOVE in chunks may have done its first ones. */
-	if (answer->copies.count && session->command->kind == IMAP_MOVE &&
+	if (has_copyuid(answer) && session->command->kind == IMAP_MOVE &&
 	    err_outcome(err) == OUTCOME_NOT_DONE) {
 		imap_begin_untagged(&session->out, IMAP_OK);
 		imap_code_copyuid(&session->out, answer->uidvalidity,

@@ -112,7 +112,6 @@ static void tell_changed_row(struct imap_session *session,
 	bool own = is_own(&session->own, row->modseq);
 	bool quiet;
 
-	uidset_remove(&session->echo, row->uid, row->uid);
 	if (!uidset_has(&session->mailbox.view->uids, row->uid))
 		return;
 	/* FETCH has shown what \Seen made of it, with its MODSEQ. */
@@ -127,9 +126,16 @@ static void tell_changed(struct imap_session *session, uint64_t view_modseq)
 {
 	const struct imap_ask_sync *sync = &session->sync;
 	bool alone = was_alone(&session->own, view_modseq);
+	struct uidset changed = { 0 };
 
-	for (size_t i = 0; i < sync->changed_count; i++)
-		tell_changed_row(session, &sync->changed[i], alone);
+	for (size_t i = 0; i < sync->changed_count; i++) {
+		const struct imap_row *row = &sync->changed[i];
+
+		tell_changed_row(session, row, alone);
+		uidset_add(&changed, row->uid, row->uid);
+	}
+	uidset_remove_set(&session->echo, &changed);
+	uidset_fini(&changed);
 }
 
 /* ---- the new view ---- */
@@ -426,14 +432,14 @@ bool session_look_again(struct imap_session *session)
 
 /* ---- NOOP, CHECK ---- */
 
+/*
+ * NOOP has no NO (RFC 9051 section 6.1.2). What cannot be read is reported
+ * later; a deleted mailbox ends the session after the OK.
+ */
 static void noop_synced(struct imap_session *session)
 {
-	enum err err = synced(session);
-
-	if (err && err != ERR_UNAVAILABLE)
-		session_err(session, err, false);
-	else
-		session_ok(session);
+	(void)synced(session);
+	session_ok(session);
 }
 
 void session_run_noop(struct imap_session *session)
@@ -466,13 +472,37 @@ void session_idle_changed(struct imap_session *session)
 		ask_sync(session, false, idle_synced);
 }
 
+/*
+ * NAT devices and proxies drop a connection that is silent, and a proxy does
+ * not count TCP keepalives. Returns when the next line is due.
+ */
+static uint64_t idle_notify(struct imap_session *session)
+{
+	uint32_t interval_ms = session->config->idle_notify_ms;
+
+	if (interval_ms == 0)
+		return UINT64_MAX;
+	if (session->now_ms >= session->idle_notify_at_ms) {
+		if (session->out.len == 0) /* else the client is not reading */
+			imap_write_untagged(&session->out, IMAP_OK,
+					    IMAP_CODE_NONE, "still here");
+		session->idle_notify_at_ms = session->now_ms + interval_ms;
+	}
+	return session->idle_notify_at_ms;
+}
+
 uint64_t session_idle_tick(struct imap_session *session)
 {
 	const struct session_mailbox *mailbox = &session->mailbox;
 	uint64_t deadline = session->deadline_ms;
+	uint64_t notify_ms;
 
-	if (session->phase != PHASE_IDLE || !mailbox->degraded ||
-	    session->stopped_by_output)
+	if (session->phase != PHASE_IDLE || session->stopped_by_output)
+		return deadline;
+	notify_ms = idle_notify(session);
+	if (notify_ms < deadline)
+		deadline = notify_ms;
+	if (!mailbox->degraded)
 		return deadline;
 	if (session->now_ms >= mailbox->look_ms)
 		ask_sync(session, true, idle_synced);
@@ -485,6 +515,8 @@ void session_run_idle(struct imap_session *session)
 {
 	imap_write_continue(&session->out, SLICE_LIT("idling"));
 	session->phase = PHASE_IDLE;
+	session->idle_notify_at_ms =
+		session->now_ms + session->config->idle_notify_ms;
 	imap_parser_want_line(session->parser);
 	if (session->mailbox.open)
 		ask_sync(session, true, idle_synced);

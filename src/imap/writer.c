@@ -157,6 +157,8 @@ static void write_flags(struct buf *out, uint32_t flags,
 	buf_add_octet(out, '(');
 	write_system_flags(out, flags, &first);
 	for (size_t i = 0; i < count; i++) {
+		if (keywords[i].len == 0)
+			continue;
 		begin_item(out, &first);
 		buf_add_slice(out, keywords[i]);
 	}
@@ -183,7 +185,7 @@ void imap_write_row_flags(struct buf *out, uint32_t flags,
 	buf_add_octet(out, '(');
 	write_system_flags(out, flags, &first);
 	for (size_t i = 0; i < count; i++) {
-		if ((bits[i / 64] >> (i % 64) & 1) == 0)
+		if ((bits[i / 64] >> (i % 64) & 1) == 0 || keywords[i].len == 0)
 			continue;
 		begin_item(out, &first);
 		buf_add_slice(out, keywords[i]);

@@ -102,6 +102,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/intents.h \
 	src/server/keeper.c \
 	src/server/keeper.h \
+	src/server/list_scope.c \
+	src/server/list_scope.h \
 	src/server/lmtp_link.c \
 	src/server/lmtp_link.h \
 	src/server/loop.c \

@@ -4,6 +4,10 @@
 #include "server/mailbox_view.h"
 
 #include "server/imap_op.h"
+#include "server/node.h"
+
+/* An older frontend would write an empty name into FLAGS. */
+#define LEVEL_FREE_KEYWORDS 5
 
 struct imap_view *mailbox_view_get(struct server_loop *loop,
 				   struct store_txn *txn, uint64_t mailbox,
@@ -26,17 +30,24 @@ struct imap_view *mailbox_view_get(struct server_loop *loop,
 	return view;
 }
 
-void mailbox_keywords_copy(struct store_txn *txn, uint64_t mailbox,
-			   struct arena *arena, struct slice **names_r,
-			   size_t *count_r)
+void mailbox_keywords_copy(const struct node *node, struct store_txn *txn,
+			   uint64_t mailbox, struct arena *arena,
+			   struct slice **names_r, size_t *count_r)
 {
 	struct mailgroup_keywords keywords;
+	bool shows_free;
 
 	mailgroup_keywords_get(txn, mailbox, &keywords);
+	shows_free = keywords.count == MAILGROUP_KEYWORDS_MAX &&
+		     node_feature_level(node) >= LEVEL_FREE_KEYWORDS;
 	*count_r = keywords.count;
 	*names_r = arena_zalloc(arena, keywords.count + 1, sizeof(**names_r));
-	for (unsigned i = 0; i < keywords.count; i++)
-		(*names_r)[i] = arena_slice(arena, keywords.names[i]);
+	for (unsigned i = 0; i < keywords.count; i++) {
+		bool is_free = shows_free && keywords.messages[i] == 0;
+
+		(*names_r)[i] = arena_slice(arena, is_free ? SLICE_NONE
+							   : keywords.names[i]);
+	}
 }
 
 void mailbox_row_copy(const struct mailgroup_row *from, struct arena *arena,

@@ -18,10 +18,13 @@ struct imap_view *mailbox_view_get(struct server_loop *loop,
 				   struct store_txn *txn, uint64_t mailbox,
 				   const struct mailgroup_status *status);
 
-/* Names in the arena; an unused number has an empty name. */
-void mailbox_keywords_copy(struct store_txn *txn, uint64_t mailbox,
-			   struct arena *arena, struct slice **names_r,
-			   size_t *count_r);
+/*
+ * Names in the arena; an unused number has an empty name. Once all numbers are
+ * taken, so has one that no message uses: a new keyword can have it.
+ */
+void mailbox_keywords_copy(const struct node *node, struct store_txn *txn,
+			   uint64_t mailbox, struct arena *arena,
+			   struct slice **names_r, size_t *count_r);
 
 /* The row as IMAP wants it; the structure is copied into the arena. */
 void mailbox_row_copy(const struct mailgroup_row *from, struct arena *arena,

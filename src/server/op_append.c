@@ -303,7 +303,8 @@ static void append_answered(struct offer *offer)
 			buf_slice(&offer->proposal->result), &result));
 	imap_link_wrote(op->op.link, op->found.group, offer->proposal->index);
 	if (!err) {
-		ask->uidvalidity = op->found.uidvalidity;
+		if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
+			ask->uidvalidity = op->found.uidvalidity;
 		uidset_add(&ask->uids, result.first_uid,
 			   result.first_uid + result.count - 1);
 	}

@@ -243,7 +243,8 @@ static void copy_go(struct copy_op *op)
 	struct imap_ask_copy *ask = copy_ask(op);
 	struct imap_link *link = op->op.link;
 
-	ask->uidvalidity = op->found.uidvalidity;
+	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
+		ask->uidvalidity = op->found.uidvalidity;
 	op->proposer = node_proposer(link->loop->node, op->found.group);
 	if (op->found.group != link->mailbox_group && ask->move)
 		move_across(op);

@@ -12,6 +12,7 @@
  * one tree there is three name spaces here), so the names are collected, each
  * with what LIST needs, and sorted as the client sees them. The link keeps them
  * until the last slice was given: all slices of a LIST are of one moment.
+ * Only the part of the directory that can have the pattern's prefix is read.
  */
 #include "server/op_list.h"
 
@@ -20,7 +21,9 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cluster/user_lookup.h"
 #include "server/imap_op.h"
+#include "server/list_scope.h"
 #include "server/node.h"
 
 struct listed {
@@ -44,6 +47,9 @@ struct list_names {
 struct list_op {
 	struct imap_op op;
 	struct list_names *list; /* being collected */
+	struct buf prefix;       /* of the client's names that are collected */
+	struct list_scope scope; /* where those are */
+	bool exact;
 	struct buf scratch;
 	enum err err;
 };
@@ -69,7 +75,9 @@ static struct listed *add(struct list_op *op, struct slice internal)
 	struct listed *listed;
 
 	buf_clear(&op->scratch);
-	if (!namespace_to_client(&op->op.link->user.ns, internal, &op->scratch))
+	if (!namespace_to_client(&op->op.link->user.ns, internal,
+				 &op->scratch) ||
+	    !slice_has_prefix(buf_slice(&op->scratch), buf_slice(&op->prefix)))
 		return NULL;
 	if (list->count == list->cap) {
 		list->cap = list->cap ? 2 * list->cap : 64;
@@ -100,25 +108,59 @@ static void add_mailbox(struct list_op *op,
 	listed->special_use = mailbox->special_use;
 }
 
-/* INBOX and all below it. */
-static void collect_own(struct list_op *op, struct store_txn *txn)
+/* For an exact name, one visible mailbox below it is enough. */
+static bool wants_more(const struct list_op *op)
+{
+	return !op->exact || op->list->count == 0;
+}
+
+static void collect_name(struct list_op *op, struct store_txn *txn,
+			 struct slice internal)
+{
+	struct directory_mailbox mailbox;
+
+	if (directory_mailbox_find(txn, internal, &mailbox))
+		add_mailbox(op, &mailbox);
+}
+
+/* The owner or domain of another tree may be stored in another spelling. */
+static void resolve(struct list_op *op, struct store_txn *txn,
+		    struct buf *internal)
+{
+	const struct namespace_view *ns = &op->op.link->user.ns;
+	struct slice typed = buf_slice(internal);
+	struct buf stored = { 0 };
+	struct slice root;
+
+	if (typed.len == 0 || names_is_owner(typed, ns->user))
+		return;
+	root = names_root(typed);
+	buf_add_slice(&stored, root);
+	directory_mailbox_resolve(txn, ns->default_domain, &stored);
+	buf_add_slice(&stored, slice_from(typed, root.len));
+	buf_clear(internal);
+	if (stored.len <= NAMES_MAILBOX_MAX)
+		buf_add_slice(internal, buf_slice(&stored));
+	buf_fini(&stored);
+}
+
+/* INBOX, and the part of one tree that is in the scope. */
+static void collect_tree(struct list_op *op, struct store_txn *txn)
 {
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
 	struct buf inbox = { 0 };
-	size_t inbox_len;
 
 	names_add_inbox(buf_slice(&op->op.link->user.name), &inbox);
-	inbox_len = inbox.len;
-	if (directory_mailbox_find(txn, buf_slice(&inbox), &mailbox))
-		add_mailbox(op, &mailbox);
-	buf_add_octet(&inbox, '.');
-	directory_mailbox_walk(&walk, txn, buf_slice(&inbox), SLICE_NONE);
-	while (directory_mailbox_next(&walk, &mailbox))
-		if (mailbox.name.len > inbox_len)
-			add_mailbox(op, &mailbox);
-	directory_walk_end(&walk);
+	collect_name(op, txn, buf_slice(&inbox));
 	buf_fini(&inbox);
+	if (op->scope.internal.len == 0)
+		return;
+	directory_mailbox_walk(&walk, txn, buf_slice(&op->scope.internal),
+			       SLICE_NONE);
+	while (wants_more(op) && directory_mailbox_next(&walk, &mailbox))
+		add_mailbox(op, &mailbox);
+	directory_walk_end(&walk);
 }
 
 /* What others share with the user. */
@@ -128,28 +170,66 @@ static void collect_shared(struct list_op *op, struct store_txn *txn)
 	struct directory_shared_walk walk;
 	struct directory_mailbox mailbox;
 
+	if (!op->scope.shared)
+		return;
 	directory_shared_walk(&walk, txn, &op->op.link->user.identity, 0);
-	while (directory_shared_next(&walk, &mailbox))
+	while (wants_more(op) && directory_shared_next(&walk, &mailbox))
 		if (!names_is_owner(mailbox.name, user))
 			add_mailbox(op, &mailbox);
 	directory_shared_walk_end(&walk);
 }
 
 /* Subscribed names are marked by a second entry, merged after the sort. */
+static void add_subscribed(struct list_op *op, struct slice internal)
+{
+	struct listed *listed = add(op, internal);
+
+	if (listed)
+		listed->subscribed = true;
+}
+
+static void collect_subscription(struct list_op *op, struct store_txn *txn,
+				 struct slice internal)
+{
+	if (directory_is_subscribed(txn, op->op.link->user.id, internal))
+		add_subscribed(op, internal);
+}
+
 static void collect_subscribed(struct list_op *op, struct store_txn *txn)
 {
+	struct slice start =
+		op->scope.shared ? SLICE_NONE : buf_slice(&op->scope.internal);
 	struct directory_walk walk;
-	struct listed *listed;
+	struct buf inbox = { 0 };
 	struct slice name;
 
-	directory_subscription_walk(&walk, txn, op->op.link->user.id,
-				    SLICE_NONE);
-	while (directory_subscription_next(&walk, &name)) {
-		listed = add(op, name);
-		if (listed)
-			listed->subscribed = true;
-	}
+	names_add_inbox(buf_slice(&op->op.link->user.name), &inbox);
+	collect_subscription(op, txn, buf_slice(&inbox));
+	buf_fini(&inbox);
+	if (!op->scope.shared && start.len == 0)
+		return;
+	collect_subscription(op, txn, start); /* the walk begins after it */
+	directory_subscription_walk(&walk, txn, op->op.link->user.id, start);
+	while (directory_subscription_next(&walk, &name) &&
+	       slice_has_prefix(name, start))
+		add_subscribed(op, name);
 	directory_walk_end(&walk);
+}
+
+/* The exact name itself, after what is below it. */
+static void collect_exact(struct list_op *op, struct store_txn *txn)
+{
+	struct buf internal = { 0 };
+
+	op->prefix.len--; /* the separator */
+	if (!namespace_to_internal(&op->op.link->user.ns,
+				   buf_slice(&op->prefix), &internal) &&
+	    !names_check_foreign(buf_slice(&internal))) {
+		resolve(op, txn, &internal);
+		collect_name(op, txn, buf_slice(&internal));
+		collect_subscription(op, txn, buf_slice(&internal));
+	}
+	buf_fini(&internal);
 }
 
 static int by_name(const void *a, const void *b)
@@ -217,16 +297,20 @@ static void collect(struct imap_op *base)
 	op->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
 	if (op->err)
 		return;
-	collect_own(op, txn);
+	resolve(op, txn, &op->scope.internal);
+	collect_tree(op, txn);
 	if (MUTANT("M33")) { /* and those of another moment */
 		store_end(&txn);
 		op->err = store_read_begin(env, &txn);
 		if (op->err)
 			return;
-		collect_own(op, txn);
+		collect_tree(op, txn);
 	}
 	collect_shared(op, txn);
-	collect_subscribed(op, txn);
+	if (op->exact)
+		collect_exact(op, txn);
+	else
+		collect_subscribed(op, txn);
 	op->err = store_txn_error(txn);
 	store_end(&txn);
 	if (list->count)
@@ -265,8 +349,11 @@ static void give_slice(struct imap_op *base)
 {
 	struct imap_ask_list *ask = list_ask(base);
 	struct list_names *list = base->link->list;
+	size_t left = list->count - list->next;
 
-	ask->entries = arena_zalloc(ask->ask.arena, IMAP_LIST_CHUNK,
+	ask->entries = arena_zalloc(ask->ask.arena,
+				    left < IMAP_LIST_CHUNK ? left + 1
+							   : IMAP_LIST_CHUNK,
 				    sizeof(*ask->entries));
 	for (; list->next < list->count; list->next++) {
 		const struct listed *listed = &list->names[list->next];
@@ -304,11 +391,22 @@ static void list_fini(struct imap_op *base)
 
 	if (op->list)
 		list_names_free(&op->list);
+	list_scope_fini(&op->scope);
+	buf_fini(&op->prefix);
 	buf_fini(&op->scratch);
 }
 
 static void list_start(struct imap_op *base)
 {
+	struct list_op *op = (struct list_op *)base;
+	const struct imap_ask_list *ask = list_ask(base);
+	const struct namespace_view *ns = &base->link->user.ns;
+
+	op->exact = ask->exact;
+	buf_add_slice(&op->prefix, ask->prefix);
+	if (op->exact)
+		buf_add_octet(&op->prefix, (uint8_t)ns->separator);
+	list_scope_init(&op->scope, ns, buf_slice(&op->prefix));
 	imap_op_on_pool(base, collect, collected);
 }
 

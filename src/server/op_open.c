@@ -66,7 +66,8 @@ static enum err take_picture(struct open_op *op, struct store_txn *txn)
 	ask->view = mailbox_view_get(link->loop, txn, op->found.id, &status);
 	ask->first_unseen =
 		mailgroup_first_unseen(txn, op->found.id, link->user.id);
-	mailbox_keywords_copy(txn, op->found.id, ask->ask.arena, &ask->keywords,
+	mailbox_keywords_copy(link->loop->node, txn, op->found.id,
+			      ask->ask.arena, &ask->keywords,
 			      &ask->keyword_count);
 	if (store_txn_error(txn))
 		return ERR_UNAVAILABLE;

@@ -96,14 +96,16 @@ static void fill(struct rows_op *op, struct store_txn *txn)
  * A number of a keyword means nothing beyond this transaction: the session may
  * not know the name yet.
  */
-static void fill_keywords(struct imap_ask_rows *ask, struct store_txn *txn)
+static void fill_keywords(struct rows_op *op, struct store_txn *txn)
 {
+	struct imap_ask_rows *ask = rows_ask(&op->op);
 	uint64_t used = 0;
 
 	for (size_t i = 0; i < ask->count; i++)
 		used |= ask->rows[i].keywords[0] | ask->rows[i].keywords[1];
 	if (used)
-		mailbox_keywords_copy(txn, ask->mailbox_id, ask->ask.arena,
+		mailbox_keywords_copy(op->op.link->loop->node, txn,
+				      ask->mailbox_id, ask->ask.arena,
 				      &ask->keywords, &ask->keyword_count);
 }
 
@@ -117,7 +119,7 @@ static void rows_work(struct imap_op *base)
 	if (op->err)
 		return;
 	fill(op, txn);
-	fill_keywords(rows_ask(base), txn);
+	fill_keywords(op, txn);
 	op->err = store_txn_error(txn);
 	store_end(&txn);
 }

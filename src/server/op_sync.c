@@ -71,7 +71,8 @@ static void sync_rows(struct imap_op *base)
 	if (op->err)
 		return;
 	/* Numbers of keywords are good for one transaction only. */
-	mailbox_keywords_copy(txn, ask->view->mailbox_id, ask->ask.arena,
+	mailbox_keywords_copy(base->link->loop->node, txn,
+			      ask->view->mailbox_id, ask->ask.arena,
 			      &ask->keywords, &ask->keyword_count);
 	sync_fill(op, txn);
 	op->err = store_txn_error(txn);
@@ -118,8 +119,8 @@ static void sync_picture(struct imap_op *base)
 	if (!store_txn_error(txn) && !status.sealed) {
 		ask->now = mailbox_view_get(link->loop, txn, mailbox, &status);
 		if (ask->now->modseq != ask->view->modseq) {
-			mailbox_keywords_copy(txn, mailbox, ask->ask.arena,
-					      &ask->keywords,
+			mailbox_keywords_copy(link->loop->node, txn, mailbox,
+					      ask->ask.arena, &ask->keywords,
 					      &ask->keyword_count);
 			sync_changed(op, txn);
 		}

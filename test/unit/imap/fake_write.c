@@ -146,7 +146,8 @@ enum err fake_copy(struct fake_port *port, struct imap_ask_copy *ask)
 		return ERR_NOTFOUND;
 	if (!(fake_rights(target, port->user) & IMAP_RIGHT_INSERT))
 		return ERR_DENIED;
-	ask->uidvalidity = target->uidvalidity;
+	if (fake_rights(target, port->user) & IMAP_RIGHT_READ)
+		ask->uidvalidity = target->uidvalidity;
 	copy_all(port, ask, source, target);
 	if (ask->move)
 		expunge_moved(ask, source);
@@ -193,7 +194,8 @@ enum err fake_append(struct fake_port *port, struct imap_ask_append *ask)
 		return ERR_NOTFOUND;
 	if (!(fake_rights(mailbox, port->user) & IMAP_RIGHT_INSERT))
 		return ERR_DENIED;
-	ask->uidvalidity = mailbox->uidvalidity;
+	if (fake_rights(mailbox, port->user) & IMAP_RIGHT_READ)
+		ask->uidvalidity = mailbox->uidvalidity;
 	modseq = mailbox->modseq + 1;
 	for (size_t i = 0; i < ask->count; i++)
 		append_one(port, ask, &ask->messages[i], mailbox, modseq);

@@ -451,6 +451,9 @@ Test(lsub, shows_parents_as_noselect)
 	       "* LSUB () \"/\" news\n");
 	expect(tree, "A1 LSUB \"comp/\" \"%\"\r\n",
 	       "* LSUB () \"/\" comp/mail\n");
+	expect(tree, "A1 LSUB \"\" a\r\n", "");
+	expect(tree, "A1 LSUB \"\" *b\r\n", "");
+	expect(tree, "A1 LSUB \"\" a/%\r\n", "* LSUB (\\Noselect) \"/\" a/b\n");
 }
 
 /* Octets below '/' come between a name and the names below it. */

@@ -138,14 +138,14 @@ Test(parser, takes_a_line_of_the_greatest_length)
 {
 	struct buf input = { 0 };
 	struct buf wanted = { 0 };
-	size_t fill = IMAP_LINE_MAX - strlen("a SELECT ");
+	size_t fill = IMAP_LINE_MAX - strlen("a COPY 1 \"x\"");
 
-	buf_add_str(&input, "a SELECT ");
-	add_many(&input, "x", fill);
-	buf_add_str(&input, "\nb NOOP\r\n");
-	buf_add_str(&wanted, "DONE a SELECT \"");
-	add_many(&wanted, "x", fill);
-	buf_add_str(&wanted, "\"\nDONE b NOOP\n");
+	buf_add_str(&input, "a COPY 1");
+	add_many(&input, ",777", fill / 4);
+	add_many(&input, "7", fill % 4);
+	buf_add_str(&input, " \"x\"\n");
+	buf_printf(&wanted, "DONE %sDONE b NOOP\n", buf_cstr(&input));
+	buf_add_str(&input, "b NOOP\r\n");
 	for (size_t i = 3; i < ARRAY_LEN(pieces); i++) {
 		struct buf seen = { 0 };
 
@@ -297,10 +297,11 @@ Test(parser, takes_long_literals_at_once_with_literal_plus)
 	struct buf input = { 0 };
 	struct buf seen = { 0 };
 
-	buf_printf(&input, "a LOGIN {%d+}\r\n", IMAP_LITERAL_MAX);
-	add_many(&input, "x", IMAP_LITERAL_MAX);
-	buf_printf(&input, " {%d+}\r\n", IMAP_LITERAL_MAX);
-	add_many(&input, "x", IMAP_LITERAL_MAX);
+	buf_add_str(&input, "a SEARCH");
+	while (input.len < IMAP_COMMAND_MAX) {
+		buf_printf(&input, " TEXT {%d+}\r\n", IMAP_LITERAL_MAX);
+		add_many(&input, "x", IMAP_LITERAL_MAX);
+	}
 	buf_add_str(&input, "\r\nb NOOP\r\n");
 	transcript_run(&plus, buf_slice(&input), 999, &seen);
 	cr_assert_str_eq(buf_cstr(&seen),

@@ -337,7 +337,7 @@ Test(session_auth, a_mailbox_is_deleted_under_the_session)
 	"2C: B1 DELETE Sent\n"
 	"2S: B1 OK DELETE completed\n"
 	"C: A1 NOOP\n"
-	"S: A1 NO [NONEXISTENT] mailbox was deleted\n"
+	"S: A1 OK NOOP completed\n"
 	"S: * BYE [NONEXISTENT] the selected mailbox was deleted\n"
 	"# closed\n");
 }

@@ -229,8 +229,9 @@ Test(session_selected, store)
 	"S: * 1 FETCH (UID 1 FLAGS ())\n"
 	"S: A010 OK STORE completed\n"
 	"C: A011 STORE 1 +FLAGS (\\Recent \\Flagged)\n"
-	"S: * 1 FETCH (UID 1 FLAGS (\\Flagged))\n"
-	"S: A011 OK STORE completed\n");
+	"S: A011 BAD \\Recent cannot be changed\n"
+	"C: A012 UID STORE 1 -FLAGS.SILENT \\recent\n"
+	"S: A012 BAD \\Recent cannot be changed\n");
 }
 
 Test(session_selected, store_tells_flags_that_were_so_already)
@@ -279,7 +280,9 @@ Test(session_selected, store_of_what_is_gone)
 	"C: A1 STORE 1:3 +FLAGS (\\Flagged)\n"
 	"S: * 1 FETCH (UID 1 FLAGS (\\Flagged))\n"
 	"S: * 3 FETCH (UID 3 FLAGS (\\Flagged))\n"
-	"S: A1 NO [EXPUNGEISSUED] some messages are gone\n"
+	"S: A1 OK [EXPUNGEISSUED] STORE completed\n"
+	"C: A1 STORE 1:3 +FLAGS.SILENT (\\Flagged)\n"
+	"S: A1 OK [EXPUNGEISSUED] STORE completed\n"
 	"C: A2 UID STORE 1:3 +FLAGS (\\Seen)\n"
 	"S: * 2 EXPUNGE\n"
 	"S: * 1 FETCH (UID 1 FLAGS (\\Flagged \\Seen))\n"
@@ -602,7 +605,7 @@ Test(session_selected, a_refusal_is_told)
 	"S: A3 NO [INUSE] in use by another operation\n"
 	"# fail SYNC DENIED\n"
 	"C: A4 NOOP\n"
-	"S: A4 NO [NOPERM] permission denied\n"
+	"S: A4 OK NOOP completed\n"
 	"C: A5 NOOP\n"
 	"S: A5 OK NOOP completed\n");
 }

@@ -158,11 +158,17 @@ Test(session_bad, http_is_not_imap)
 Test(session_bad, a_line_that_is_too_long)
 {
 	scene_play_once(scene_given_john,
-	"C: A1 SELECT <70000*x>\n"
+	"C: A0 SELECT <140000*x>\n"
+	"S: A0 BAD Argument too long\n"
+	"C: A0 SELECT \"<140000*x>\"\n"
+	"S: A0 BAD Argument too long\n"
+	"C: A0 APPEND INBOX (<70000*x>) {1}\n"
+	"S: A0 BAD Line too long\n"
+	"C: A1 SELECT <1200000*x>\n"
 	"S: A1 BAD Line too long\n"
 	"C: A2 NOOP\n"
 	"S: A2 OK NOOP completed\n"
-	"P: <70000*x>\n"
+	"P: <1200000*x>\n"
 	"C: A3 NOOP\n"
 	"S: * BAD Line too long\n"
 	"S: A3 OK NOOP completed\n");

@@ -17,6 +17,7 @@ test_unit_server_unit_server_SOURCES = \
 	test/unit/server/test_heard.c \
 	test/unit/server/test_identity.c \
 	test/unit/server/test_leaving.c \
+	test/unit/server/test_list_scope.c \
 	test/unit/server/test_loop.c \
 	test/unit/server/test_maildir_name.c \
 	test/unit/server/test_many.c \

@@ -1,0 +1,359 @@
+#!/usr/bin/env python3
+"""Corners of IMAP and LMTP, at a mail node and at a node without mail."""
+
+import os
+import re
+import socket
+import time
+
+import cluster
+import murder
+from murder import message
+
+test = murder.Tests()
+
+ALARM = b"Subject: disk is full\r\n\r\nagain\r\n"
+
+
+class Client:
+    """Sends bytes as they are: imaplib changes line ends."""
+
+    def __init__(self, node, user=None):
+        self.sock = socket.create_connection(("127.0.0.1", node.imap_port), 60)
+        self.file = self.sock.makefile("rb")
+        self.file.readline()
+        if user:
+            self.ok('LOGIN %s "%s"' % (user, murder.PASSWORD % user))
+
+    def answer(self):
+        """The untagged responses, and the tagged line without its tag."""
+        untagged = b""
+        while True:
+            line = self.file.readline()
+            assert line, untagged
+            if line.startswith(b"t "):
+                return untagged, line[2:].decode().strip()
+            untagged += line
+            literal = re.search(rb"\{(\d+)\}\r\n$", line)
+            if literal:
+                untagged += self.file.read(int(literal[1]))
+
+    def ask(self, command):
+        if isinstance(command, str):
+            command = command.encode()
+        self.sock.sendall(b"t " + command + b"\r\n")
+        return self.answer()
+
+    def end(self, command):
+        return self.ask(command)[1]
+
+    def ok(self, command):
+        untagged, end = self.ask(command)
+        assert end.startswith("OK"), (command[:100], end)
+        return untagged
+
+    def append(self, mailbox, text=ALARM, before="", after=""):
+        head = "APPEND %s %s{%d+}\r\n" % (mailbox, before, len(text))
+        return self.end(head.encode() + text + after.encode())
+
+    def count(self, mailbox="INBOX"):
+        status = self.ok("STATUS %s (MESSAGES)" % mailbox)
+        return int(re.search(rb"MESSAGES (\d+)", status)[1])
+
+    def empty(self):
+        self.ok("SELECT INBOX")
+        self.ok(r"STORE 1:* +FLAGS.SILENT (\Deleted)")
+        self.ok("CLOSE")
+
+
+def deliver(node, recipients, text, sender="a@example.org"):
+    """Returns the text of the last 250."""
+    with node.lmtp() as lmtp:
+        answers = lmtp.deliver(sender, recipients, text)
+    assert {code for code, _ in answers.values()} == {250}, answers
+    return answers[recipients[-1]][1]
+
+
+def await_event(node, *fields):
+    """A line of the log that has all of these."""
+    node.await_log(" ".join(fields[:2]))
+    with open(node.log, errors="replace") as log:
+        lines = log.readlines()
+    assert any(all(field in line for field in fields) for line in lines), (
+        fields, lines[-10:])
+
+
+# Each of these runs once at each kind of node, with a new user.
+
+
+def only_a_retry_is_suppressed(node, user):
+    imap = Client(node, user)
+    for count, text in enumerate((message(1), b"Received: by x\r\n" + ALARM)):
+        deliver(node, [user], text)
+        deliver(node, [user], text)
+        assert imap.count() == count + 1
+    imap.empty()
+    deliver(node, [user], message(1))
+    assert imap.count() == 1
+    deliver(node, [user], ALARM)
+    deliver(node, [user, user + "+none"], ALARM)
+    assert imap.count() == 3
+
+
+def deliveries_and_refusals_are_logged(node, user):
+    Client(node, user).ok("CREATE Lists")
+    address = user + "+Lists@example.org"
+    for event in ("delivery", "duplicate"):
+        reply = deliver(node, [address], message(2), '""@x')
+        await_event(node, "event=" + event, "conn=" + reply.split("id=")[1],
+                    "ip=127.0.0.1", "recipient=" + address, "mailbox=Lists",
+                    "uid=1", "message_id=<2@example.org>")
+    with node.lmtp() as lmtp:
+        lmtp.deliver("a@example.org", ["no" + user], ALARM)
+    node.await_log("recipient=no" + user)
+    imap = Client(node, user)
+    imap.ok("SELECT Lists")
+    assert ('Return-Path: <""@x>\r\nDelivered-To: %s\r\n' % address
+            ).encode() in imap.ok("FETCH 1 BODY[]")
+
+
+def append_makes_crlf_unless_it_is_binary(node, user):
+    imap = Client(node, user)
+    text = b"Subject: a\n\nb\r\nc\n"
+    crlf = b"Subject: a\r\n\r\nb\r\nc\r\n"
+    imap.ok("ENABLE UTF8=ACCEPT")
+    imap.ok("SELECT INBOX")
+    for before, after, stored in (("", "", crlf), ("~", "", text),
+                                  ("UTF8 (~", ")", crlf)):
+        assert imap.append("INBOX", text, before, after).startswith("OK")
+        got = imap.ok("FETCH * (RFC822.SIZE BODY.PEEK[])")
+        assert b"RFC822.SIZE %d " % len(stored) in got, got
+        assert b"{%d}\r\n%s" % (len(stored), stored) in got, got
+
+
+def store_and_noop_bear_what_others_do(node, user):
+    imap, other = Client(node, user), Client(node, user)
+    imap.ok("CREATE box")
+    for _ in range(2):
+        imap.append("box")
+    imap.ok("SELECT box")
+    other.ok("SELECT box")
+    other.ok(r"STORE 1 +FLAGS (\Deleted)")
+    other.ok("CLOSE")
+    imap.ok(r"STORE 1:2 +FLAGS.SILENT (\Seen)")
+    assert b"\\Flagged \\Seen" in imap.ok(r"STORE 1:2 +FLAGS (\Flagged)")
+    assert imap.end(r"STORE 2 +FLAGS (\Recent)").startswith("BAD")
+    other.ok("DELETE box")
+    imap.ok("NOOP")
+
+
+def sets_of_a_megabyte_are_taken(node, user):
+    imap = Client(node, user)
+    for _ in range(3):
+        imap.append("INBOX")
+    imap.ok("CREATE box")
+    imap.ok("ENABLE QRESYNC")
+    selected = imap.ok("SELECT INBOX")
+    validity = int(re.search(rb"UIDVALIDITY (\d+)", selected)[1])
+    uids = ",".join(map(str, range(315001, 0, -2)))
+    assert len(uids) > 1000000
+    imap.ok(r"UID STORE %s +FLAGS.SILENT (\Deleted)" % uids)
+    assert b"* SEARCH 1 3\r\n" in imap.ok("UID SEARCH UID " + uids)
+    assert imap.ok("UID FETCH %s FLAGS" % uids).count(b"\\Deleted") == 2
+    imap.ok("UID COPY %s box" % uids)
+    assert imap.count("box") == 2
+    assert b"VANISHED 1,3" in imap.ok("UID EXPUNGE " + uids)
+    assert b"VANISHED (EARLIER) 1,3" in imap.ok(
+        "SELECT INBOX (QRESYNC (%d 1 %s))" % (validity, uids))
+
+
+def the_longest_id_is_taken_before_login(node, _user):
+    imap = Client(node)
+    field, value = '\\"' * 30, '\\"' * 1024
+    imap.ok("ID (%s)" % " ".join(['"%s" "%s"' % (field, value)] * 30))
+    pair = "{30+}\r\n%s {1024+}\r\n%s" % ("f" * 30, "v" * 1024)
+    imap.ok("ID (%s)" % " ".join([pair] * 30))
+
+
+def new_keywords_are_offered_while_there_is_room(node, user):
+    imap = Client(node, user)
+    imap.append("INBOX")
+    imap.ok("SELECT INBOX")
+    words = " ".join("k%d" % i for i in range(127))
+    assert b"\\*" in imap.ok("STORE 1 +FLAGS (%s)" % words)
+    full = imap.ok("STORE 1 +FLAGS (last)")
+    assert b"PERMANENTFLAGS" in full and b"\\*" not in full, full
+    assert b"\\*" not in imap.ok("SELECT INBOX")
+    assert imap.end("STORE 1 +FLAGS (more)").startswith("NO [LIMIT]")
+    freed = imap.ok("STORE 1 -FLAGS (k7)")
+    assert b"\\*" in freed and b"  " not in freed, freed
+    assert b"more" in imap.ok("STORE 1 +FLAGS (more)")
+
+
+def uids_are_not_told_without_the_right_to_read(node, user):
+    node.user(user + "2")
+    owner, guest = Client(node, user + "2"), Client(node, user)
+    box = '"Other Users/%s2/INBOX/in"' % user
+    owner.ok("CREATE INBOX/in")
+    guest.ok("SELECT INBOX")
+    for rights in ("li", "lri"):
+        owner.ok("SETACL INBOX/in %s %s" % (user, rights))
+        guest.append("INBOX")
+        for said in (guest.append(box), guest.ask("COPY 1 " + box),
+                     guest.ask("MOVE 1 " + box)):
+            assert "completed" in repr(said), said
+            assert ("UID " in repr(said)) == ("r" in rights), said
+    assert owner.count("INBOX/in") == 6
+
+
+AT_BOTH = (only_a_retry_is_suppressed, deliveries_and_refusals_are_logged,
+           append_makes_crlf_unless_it_is_binary,
+           store_and_noop_bear_what_others_do, sets_of_a_megabyte_are_taken,
+           the_longest_id_is_taken_before_login,
+           new_keywords_are_offered_while_there_is_room,
+           uids_are_not_told_without_the_right_to_read)
+
+
+class MailNodeAndFrontend(cluster.Cluster):
+    def __init__(self):
+        super().__init__(2)
+
+    def join(self, node):
+        token = self[0].ctl("token", "create", "--roles", "master,frontend",
+                            node.name)["token"]
+        node.start(init=False)
+        node.ctl("join", token)
+        node.await_port(node.imap_port)
+
+    def unsettled(self):
+        for group in self.status()["cluster_groups"]:
+            if not group["leader"]:
+                return "group %d has no leader" % group["group"]
+        return None
+
+
+@test
+def a_mail_node_and_a_frontend_answer_alike():
+    with MailNodeAndFrontend() as nodes:
+        for number, check in enumerate(AT_BOTH):
+            for node in nodes:
+                user = "u%d%s" % (number, node.name)
+                node.user(user)
+                check(node, user)
+        nodes[0].verify()
+
+
+@test
+def the_window_for_retries_runs_on_real_time():
+    settings = 'lmtp = { duplicate_window = "%s"; };'
+    for window, pause in (("0s", 0), ("1s", 1.1)):
+        with murder.Node(settings=settings % window) as node:
+            node.user("john")
+            deliver(node, ["john"], message(1))
+            time.sleep(pause)
+            deliver(node, ["john"], message(1))
+            assert Client(node, "john").count() == 2
+
+
+def a_cluster_with_older_nodes_gets_the_command_they_know():
+    with murder.Node(env={"MURDER_TUNE": "feature_level=4"}) as node:
+        node.user("john")
+        for text in (message(1), message(1), ALARM, ALARM):
+            deliver(node, ["john"], text)
+        assert Client(node, "john").count() == 3
+
+
+def listed(imap, command):
+    """Lines by the name that they end in."""
+    lines = imap.ok(command).decode().splitlines()
+    return {line.split('"/" ')[1].strip('"'): line for line in lines}
+
+
+def compare_with_listing_all(imap):
+    extended = 'LIST "" "%s" RETURN (CHILDREN SUBSCRIBED)'
+    for form in ('LIST "" "%s"', 'LSUB "" "%s"', extended):
+        everything = listed(imap, form % "*")
+        prefixes = {name[:end] for name in everything
+                    for end in range(1, len(name) + 1)}
+        for prefix in prefixes:
+            assert listed(imap, form % (prefix + "*")) == {
+                name: line for name, line in everything.items()
+                if name.startswith(prefix)}, form % prefix
+        for name, line in everything.items():
+            assert listed(imap, form % name) == {name: line}, form % name
+
+
+@test
+def a_prefix_lists_what_listing_all_does():
+    for alternate, own, others in (("true", "", "Other Users"),
+                                   ("false", "INBOX/", "user")):
+        settings = "namespace = { altnamespace = %s; };" % alternate
+        with murder.Node(settings=settings) as node:
+            node.user("john")
+            node.user("jane")
+            john, jane = Client(node, "john"), Client(node, "jane")
+            for name in ("INBOX/x/y", own + "a.b/c", own + "a-b", own + "Oth",
+                         own + "s/t", own + "gone/u"):
+                john.ok("CREATE " + name)
+                john.ok("SUBSCRIBE " + name)
+            john.ok("SUBSCRIBE INBOX")
+            john.ok("DELETE %sgone/u" % own)
+            jane.ok("CREATE %sp/q/r" % own)
+            for name in ("INBOX", own + "p/q", own + "p/q/r"):
+                jane.ok("SETACL %s john lr" % name)
+            john.ok('SUBSCRIBE "%s/jane/p/q"' % others)
+            compare_with_listing_all(john)
+            assert not listed(john, 'LSUB "" %ss' % own)
+            parent = listed(john, 'LIST "" "%s/jane/p"' % others)
+            assert "\\HasChildren" in repr(parent), parent
+
+
+def fastest(imap, command):
+    """Seconds; the best of many runs does not depend on the machine's load."""
+    times = []
+    for _ in range(30):
+        start = time.perf_counter()
+        imap.ok(command)
+        times.append(time.perf_counter() - start)
+    return min(times)
+
+
+@test
+def listing_one_name_does_not_read_all_names():
+    with murder.Node() as node:
+        node.user("john")
+        john = Client(node, "john")
+        for i in range(100):  # each makes the names above it, too
+            john.ok("CREATE INBOX/%d%s" % (i, "/a" * 15))
+        john.ok("CREATE Sent")
+        all_names = fastest(john, 'LIST "" *none')
+        for pattern in ("INBOX", "Sent", "S*", "INBOX/7/%"):
+            assert fastest(john, 'LIST "" ' + pattern) < all_names / 3, pattern
+
+
+def keepalive_s(local_port, remote_port):
+    """Until the first probe; None while no keepalive timer runs."""
+    with open("/proc/net/tcp") as table:
+        for row in map(str.split, table):
+            if (row[1].endswith(":%04X" % local_port)
+                    and row[2].endswith(":%04X" % remote_port)
+                    and row[5].startswith("02:")):
+                return int(row[5][3:], 16) / os.sysconf("SC_CLK_TCK")
+    return None
+
+
+@test
+def connections_have_tcp_keepalive():
+    with murder.Node() as node:
+        imap = Client(node)
+        ports = node.imap_port, imap.sock.getsockname()[1]
+        end = time.monotonic() + 10
+        while (seconds := keepalive_s(*ports)) is None:
+            assert time.monotonic() < end, "no keepalive timer"
+            time.sleep(0.05)  # it shows once all is acknowledged
+        assert seconds < 240
+
+
+if murder.has_faults():
+    test(a_cluster_with_older_nodes_gets_the_command_they_know)
+test.run()
