@@ -74,6 +74,39 @@ connection is accepted.
 Lack of memory, failing disks and broken invariants end the process by
 *SIGABRT* after a log line that begins with PANIC. It is safe to start it again.
 
+# DELIVERY
+
+LMTP adds *Return-Path* and *Received* to each message, and *Delivered-To* if it
+has one recipient. Several recipients share one stored copy, where that field
+would disclose blind copies; to have it always, let the MTA send one recipient
+at a time (Postfix: *lmtp_destination_recipient_limit = 1*).
+
+An MTA that misses the 250 sends the message again. The node answers 250 without
+storing it again if all of these hold:
+
+- The message has a Message-ID or Received field of its own.
+- Its bytes, its envelope sender and the mailbox are the same as before.
+- The first copy is still in that mailbox and is not marked \\Deleted.
+- The first copy is younger than *lmtp.duplicate_window*.
+
+The last two are checked once all nodes of the cluster are at feature level 5.
+
+Each recipient gets one log line. Its *conn* is the *id* in the 250 reply.
+
+*event=delivery*
+	Stored; with *recipient*, *user*, *mailbox*, *uid*, *size*, *message_id*
+	and *sender*.
+
+*event=duplicate*
+	Not stored again; *uid* is that of the first copy.
+
+*event=refused*
+	With the *command* (MAIL, RCPT or DATA) and the reply as *reason*.
+
+*event=delivery_unknown*
+	The outcome is not known, so the connection is closed without a reply
+	and the MTA retries. One line for the whole message.
+
 # UPGRADING
 
 Stop, upgrade and start one node after the other; the others serve meanwhile.
@@ -104,6 +137,14 @@ LIST-EXTENDED (5258), LIST-STATUS (5819), LITERAL+ and LITERAL- (7888), MOVE
 (6851), MULTIAPPEND (3502), NAMESPACE (2342), OBJECTID (8474), SASL-IR (4959),
 SEARCHRES (5182), STATUS=SIZE (8438), UIDPLUS (4315), UNSELECT (3691),
 UTF8=ACCEPT (6855), WITHIN (5032).
+
+The flag \\Recent, which IMAP4rev2 has dropped, is not supported: no message has
+it, RECENT is always 0, and SEARCH RECENT and NEW find nothing. STORE of it is
+BAD; APPEND ignores it.
+
+APPEND and LMTP store a bare LF as CRLF; a binary literal (RFC 3516) is stored
+as it is. After login a command line may have 1 MiB, and one string in it
+128 KiB. The messages of a mailbox can have 128 different keywords at a time.
 
 LMTP (RFC 2033) with PIPELINING (2920), SIZE (1870), 8BITMIME (6152), SMTPUTF8
 (6531), ENHANCEDSTATUSCODES (2034), CHUNKING (3030), STARTTLS (3207).
