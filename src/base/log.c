@@ -20,6 +20,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/printable.h"
+
 #define LOG_TEXT_MAX 2048 /* octets of text before escaping */
 #define LOG_LINE_MAX 4096 /* octets with time and LF: PIPE_BUF, one piece */
 #define CUT_MARK "..."    /* ends what was too long */
@@ -84,19 +86,12 @@ static void line_start(struct log_line *line, enum log_level level)
 	line->len = (size_t)len;
 }
 
-/* ASCII control characters, and U+0080 to U+009F, which terminals obey too. */
-static bool is_control(const uint8_t *octet)
-{
-	if (octet[0] == 0xc2)
-		return octet[1] >= 0x80 && octet[1] <= 0x9f;
-	return octet[0] < 0x20 || octet[0] == 0x7f;
-}
-
-/* `text` ends with a 0 octet, so looking one octet ahead is safe. */
 static void line_add(struct log_line *line, const char *text)
 {
 	static const char hex[] = "0123456789abcdef";
 	const size_t end = LOG_LINE_MAX - sizeof("\\xff" CUT_MARK "\n");
+	struct slice all = slice_str(text);
+	size_t plain = 0; /* bytes from here on that need no escape */
 
 	for (const uint8_t *in = (const uint8_t *)text; *in != 0; in++) {
 		char *out = line->octets + line->len;
@@ -106,7 +101,11 @@ static void line_add(struct log_line *line, const char *text)
 			line->len += sizeof(CUT_MARK) - 1;
 			return;
 		}
-		if (!is_control(in)) {
+		if (plain == 0)
+			plain = printable_span(
+				slice_from(all, (size_t)(in - all.data)));
+		if (plain > 0) {
+			plain--;
 			*out = (char)*in;
 			line->len++;
 			continue;

@@ -41,6 +41,22 @@ void printable_add(struct slice text, struct buf *out)
 	}
 }
 
+void printable_add_json(struct slice json, struct buf *out)
+{
+	while (json.len > 0) {
+		size_t len = printable_span(json);
+		uint32_t c;
+
+		buf_add_slice(out, slice_first(json, len));
+		json = slice_from(json, len);
+		if (json.len == 0)
+			return;
+		len = utf8_decode(json, &c);
+		buf_printf(out, "\\u%04" PRIx32, len > 0 ? c : json.data[0]);
+		json = slice_from(json, len > 0 ? len : 1);
+	}
+}
+
 bool printable_add_fault(struct slice text, struct buf *out)
 {
 	struct slice rest = slice_from(text, printable_span(text));

@@ -19,6 +19,9 @@ size_t printable_span(struct slice text);
 /* Appends `text`, with each byte that is not printable written as \xNN. */
 void printable_add(struct slice text, struct buf *out);
 
+/* Appends JSON text of one line, with \uNNNN for what is not printable. */
+void printable_add_json(struct slice json, struct buf *out);
+
 /*
  * Appends what keeps `text` from being printable, to follow "contains": "the
  * control character U+202E". Returns false, and appends nothing, if it is.

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cmd/ctl.h"
+#include "cmd/ctl_printable.h"
 
 #define ANSWER_MAX 16
 
@@ -28,24 +29,33 @@ uint64_t ctl_number(const json_t *object, const char *key)
 
 void ctl_print_json(const json_t *object)
 {
-	json_dumpf(object, stdout, JSON_COMPACT);
-	printf("\n");
+	(void)ctl_printable_json(object, stdout);
 }
 
 /* ---- calls ---- */
 
 void ctl_print_failure(const struct ctl *ctl, const json_t *answer)
 {
-	if (ctl->json)
+	if (ctl->json) {
 		ctl_print_json(answer);
-	else
-		fprintf(stderr, "murderctl: %s\n", ctl_text(answer, "text"));
+		return;
+	}
+	fputs("murderctl: ", stderr);
+	ctl_printable_put(slice_str(ctl_text(answer, "text")), stderr);
+	fputc('\n', stderr);
 }
 
 enum err ctl_reconnect(struct ctl *ctl)
 {
 	admin_client_close(&ctl->client);
 	return admin_client_open(&ctl->client, ctl->socket);
+}
+
+static void end_bar(const char *what)
+{
+	ctl_printable_put(slice_str(what), stderr);
+	fputs("\033[K", stderr);
+	fflush(stderr);
 }
 
 void ctl_draw_progress(const struct ctl *ctl, uint64_t done, uint64_t all,
@@ -57,8 +67,8 @@ void ctl_draw_progress(const struct ctl *ctl, uint64_t done, uint64_t all,
 	if (!ctl->terminal)
 		return;
 	if (all == 0) {
-		fprintf(stderr, "\r%s\033[K", what);
-		fflush(stderr);
+		fputc('\r', stderr);
+		end_bar(what);
 		return;
 	}
 	if (percent > 100)
@@ -66,8 +76,8 @@ void ctl_draw_progress(const struct ctl *ctl, uint64_t done, uint64_t all,
 	for (unsigned i = 0; i < sizeof(bar) - 1; i++)
 		bar[i] = i * 100 / (sizeof(bar) - 1) < percent ? '#' : '.';
 	bar[sizeof(bar) - 1] = '\0';
-	fprintf(stderr, "\r[%s] %3u %%  %s\033[K", bar, percent, what);
-	fflush(stderr);
+	fprintf(stderr, "\r[%s] %3u %%  ", bar, percent);
+	end_bar(what);
 }
 
 void ctl_end_progress(const struct ctl *ctl)
@@ -108,7 +118,8 @@ static bool ask(const struct ctl *ctl, const char *question)
 	char answer[ANSWER_MAX] = "";
 
 	ctl_end_progress(ctl);
-	fprintf(stderr, "%s? [y/N] ", question);
+	ctl_printable_put(slice_str(question), stderr);
+	fputs("? [y/N] ", stderr);
 	if (!fgets(answer, sizeof(answer), stdin))
 		return false;
 	answer[strcspn(answer, "\r\n")] = '\0';
@@ -176,7 +187,8 @@ enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 	if (json_array_size(told) > 0) /* also of what failed: it was done */
 		json_object_set(result ? result : answer, "told", told);
 	if (json_is_true(json_object_get(answer, "ok")))
-		*result_r = json_incref(result);
+		*result_r = ctl->json ? json_incref(result)
+				      : ctl_printable_copy(result);
 	else
 		ctl_print_failure(ctl, answer);
 	json_decref(answer);

@@ -8,10 +8,11 @@
 #include <stdio.h>
 
 #include "cmd/ctl.h"
+#include "cmd/ctl_printable.h"
 
 static bool print_line(json_t *line)
 {
-	return json_dumpf(line, stdout, JSON_COMPACT) == 0 && putchar('\n') > 0;
+	return ctl_printable_json(line, stdout);
 }
 
 static bool print_piece(json_t *piece)

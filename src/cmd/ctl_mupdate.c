@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "cmd/ctl.h"
+#include "cmd/ctl_printable.h"
 
 #define PIECE_OCTETS (64 * 1024)
 
@@ -82,7 +83,13 @@ static void print_lines(const char *what, uint64_t count, const json_t *lines)
 		return;
 	fprintf(stderr, "%llu %s:\n", (unsigned long long)count, what);
 	json_array_foreach(lines, index, line)
-		fprintf(stderr, "  %s\n", json_string_value(line));
+	{
+		fputs("  ", stderr);
+		ctl_printable_put(slice_of(json_string_value(line),
+					   json_string_length(line)),
+				  stderr);
+		fputc('\n', stderr);
+	}
 	if (count > json_array_size(lines))
 		fprintf(stderr, "  ...\n");
 }

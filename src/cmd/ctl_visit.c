@@ -9,6 +9,7 @@
 
 #include "base/digest.h"
 #include "cmd/ctl.h"
+#include "cmd/ctl_printable.h"
 #include "io/process.h"
 #include "server/visit.h"
 
@@ -26,7 +27,8 @@ static bool show(struct visit *visit unused_arg, struct slice text)
 
 static void note(struct visit *visit unused_arg, struct slice line)
 {
-	fprintf(stderr, "%.*s\n", SLICE_FMT(line));
+	ctl_printable_put(line, stderr);
+	fputc('\n', stderr);
 }
 
 static void ended(struct visit *visit, enum err err, const char *why)
@@ -36,8 +38,8 @@ static void ended(struct visit *visit, enum err err, const char *why)
 
 	if (err) {
 		visit_name(visit, &name);
-		fprintf(stderr, "murderctl: %s: %s\n", buf_cstr(&name),
-			*why ? why : err_text(err));
+		fprintf(stderr, "murderctl: %s: ", buf_cstr(&name));
+		note(visit, slice_str(*why ? why : err_text(err)));
 		buf_fini(&name);
 		guest->status = CTL_NOT_DONE;
 	}

@@ -21,6 +21,8 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_mupdate.c \
 	src/cmd/ctl_password.c \
 	src/cmd/ctl_print.c \
+	src/cmd/ctl_printable.c \
+	src/cmd/ctl_printable.h \
 	src/cmd/ctl_reconcile.c \
 	src/cmd/ctl_recover.c \
 	src/cmd/ctl_remove.c \

@@ -4,6 +4,8 @@
  */
 #include "server/admin_tell.h"
 
+#include "base/printable.h"
+
 void admin_tell_fini(struct admin_tell *tell)
 {
 	buf_fini(&tell->text);
@@ -29,7 +31,7 @@ void admin_tell_now(struct admin_tell *tell)
 
 void admin_tell_line(struct admin_tell *tell, struct slice line)
 {
-	buf_add_slice(&tell->text, line);
+	printable_add(line, &tell->text);
 	buf_add_octet(&tell->text, '\n');
 	/* Who pauses then goes on when he says "more": so he must have some. */
 	if (admin_tell_is_full(tell))

@@ -11,6 +11,7 @@
 
 #include "base/json.h"
 #include "base/panic.h"
+#include "base/printable.h"
 #include "mupdate/command.h"
 #include "server/mupdate_op.h"
 
@@ -73,16 +74,19 @@ static void write_text(const struct mupdate_record *record, struct slice name,
 		[MUPDATE_ACTIVE] = "",
 	};
 	struct slice acl = record->acl;
+	struct buf line = { 0 };
 
-	buf_printf(out, "%-40.*s  %.*s%s", SLICE_FMT(name),
+	buf_printf(&line, "%-40.*s  %.*s%s", SLICE_FMT(name),
 		   SLICE_FMT(record->location), states[record->state]);
 	while (acl.len > 0) {
 		struct slice identifier = slice_cut(&acl, '\t');
 		struct slice rights = slice_cut(&acl, '\t');
 
-		buf_printf(out, "  %.*s %.*s", SLICE_FMT(identifier),
+		buf_printf(&line, "  %.*s %.*s", SLICE_FMT(identifier),
 			   SLICE_FMT(rights));
 	}
+	printable_add(buf_slice(&line), out);
+	buf_fini(&line);
 }
 
 static void write_json(const struct mupdate_record *record, struct slice name,
@@ -103,7 +107,7 @@ static void write_json(const struct mupdate_record *record, struct slice name,
 	if (record->state == MUPDATE_ACTIVE)
 		json_text(&object, "acl", record->acl);
 	json_object_end(&object);
-	buf_add_slice(out, buf_slice(&object));
+	printable_add_json(buf_slice(&object), out);
 	buf_fini(&object);
 }
 
