@@ -74,6 +74,18 @@ bool letter_case_eq(struct slice a, struct slice b)
 	return a.len == b.len;
 }
 
+void letter_case_fold(struct slice text, struct buf *out)
+{
+	while (text.len > 0) {
+		uint32_t c = take(&text);
+
+		if (c >= STRAY_BYTE)
+			buf_add_octet(out, (uint8_t)(c - STRAY_BYTE));
+		else
+			utf8_add(fold(c), out);
+	}
+}
+
 bool letter_case_is_lower(struct slice text)
 {
 	while (text.len > 0) {

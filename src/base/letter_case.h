@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "base/slice.h"
 
 /* Lower, upper and title case, and one more form such as the final sigma. */
@@ -21,6 +22,9 @@ unsigned letter_cases(uint32_t c, uint32_t cases_r[LETTER_CASES_MAX]);
 
 /* Equal but for case. Bytes that are not UTF-8 equal only themselves. */
 bool letter_case_eq(struct slice a, struct slice b);
+
+/* Appends the one form that all such equal texts share. */
+void letter_case_fold(struct slice text, struct buf *out);
 
 /* No character of `text` has a lower-case form other than itself. */
 bool letter_case_is_lower(struct slice text);

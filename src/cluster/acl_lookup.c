@@ -124,6 +124,21 @@ size_t acl_other_spellings(struct store_txn *txn, struct slice user,
 	return c.count;
 }
 
+void acl_add_forgotten(struct store_txn *txn, struct slice user,
+		       struct slice default_domain, struct buf *out)
+{
+	struct slice spellings[IDENTITY_GROUPS_MAX + 1] = { user };
+	struct arena arena = { 0 };
+	size_t count = 1 + acl_other_spellings(txn, user, default_domain,
+					       &arena, spellings + 1);
+
+	for (size_t i = acl_is_word(user) ? 1 : 0; i < count; i++) {
+		buf_add_slice(out, spellings[i]);
+		buf_add_octet(out, 0);
+	}
+	arena_fini(&arena);
+}
+
 /* ---- changes ---- */
 
 /* The entry's identifier that is `typed`, or is shown so; else empty. */

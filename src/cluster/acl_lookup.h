@@ -36,6 +36,14 @@ size_t acl_other_spellings(struct store_txn *txn, struct slice user,
 			   struct slice default_domain, struct arena *arena,
 			   struct slice spellings_r[IDENTITY_GROUPS_MAX]);
 
+/*
+ * Appends the identifiers that go with the removed user `user`, each ended by a
+ * 0 byte: its name and the spellings like it. Never a word of rights.h, whose
+ * entries are not that user's.
+ */
+void acl_add_forgotten(struct store_txn *txn, struct slice user,
+		       struct slice default_domain, struct buf *out);
+
 /* The SET_ACL commands of one change, to be proposed in this order. */
 struct acl_edit {
 	struct directory_set_acl *commands; /* in the arena */

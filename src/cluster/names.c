@@ -275,7 +275,7 @@ static const char *shape_fault(struct slice name)
 	if (!components_are_good(local))
 		return "has an empty part between separators";
 	if (slice_eq(names_local(names_root(name)), SLICE_LIT(PERSONAL)))
-		return "\"user\" is reserved for users' mailboxes";
+		return "is reserved for the mailboxes of users";
 	return inbox_is_good(name) ? NULL : "cannot be told from INBOX";
 }
 

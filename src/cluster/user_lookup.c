@@ -38,6 +38,12 @@ bool user_names_are_alike(struct slice a, struct slice b,
 			      without_default(b, default_domain));
 }
 
+void user_name_add_key(struct slice name, struct slice default_domain,
+		       struct buf *out)
+{
+	letter_case_fold(without_default(name, default_domain), out);
+}
+
 bool user_name_add_other_form(struct slice name, struct slice default_domain,
 			      struct buf *out)
 {
@@ -92,7 +98,8 @@ static void consider(void *arg, struct slice spelling)
 		rank += 2;
 	if (slice_eq(local, local_part(choice->typed)))
 		rank += 4;
-	if (!find_stored(choice->txn, spelling, &user))
+	if (slice_eq(spelling, choice->typed) ||
+	    !find_stored(choice->txn, spelling, &user))
 		return;
 	if (choice->best.id == 0 || rank > choice->rank ||
 	    (rank == choice->rank && user.id < choice->best.id)) {
@@ -101,22 +108,27 @@ static void consider(void *arg, struct slice spelling)
 	}
 }
 
-static bool find_in_any_case(struct store_txn *txn, struct slice name,
-			     struct directory_user *user_r)
+bool directory_user_find_twin(struct store_txn *txn, struct slice stored,
+			      struct directory_user *twin_r)
 {
-	struct choice choice = { .txn = txn, .typed = name };
+	struct choice choice = { .txn = txn, .typed = stored };
 	struct spelling_search search = {
 		.table = DIRECTORY_TABLE_USER,
-		.name = name,
+		.name = stored,
 		.found = consider,
 		.arg = &choice,
 	};
 
-	if (find_stored(txn, name, user_r))
-		return true;
 	(void)spelling_search(txn, &search);
-	*user_r = choice.best;
+	*twin_r = choice.best;
 	return choice.best.id != 0;
+}
+
+static bool find_in_any_case(struct store_txn *txn, struct slice name,
+			     struct directory_user *user_r)
+{
+	return find_stored(txn, name, user_r) ||
+	       directory_user_find_twin(txn, name, user_r);
 }
 
 bool directory_user_resolve(struct store_txn *txn, struct slice typed,

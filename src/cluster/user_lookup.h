@@ -29,12 +29,20 @@ bool directory_user_resolve(struct store_txn *txn, struct slice typed,
 			    struct slice default_domain,
 			    struct directory_user *user_r);
 
+/* A user other than `stored` whose name differs from it only in case. */
+bool directory_user_find_twin(struct store_txn *txn, struct slice stored,
+			      struct directory_user *twin_r);
+
 /* Does a user exist whose name equals `name` but for the case of ASCII? */
 bool directory_user_has_twin(struct store_txn *txn, struct slice name);
 
 /* Do the names differ only in case or by the default domain? Pure. */
 bool user_names_are_alike(struct slice a, struct slice b,
 			  struct slice default_domain);
+
+/* Appends the one form that all names alike share, stored or not. Pure. */
+void user_name_add_key(struct slice name, struct slice default_domain,
+		       struct buf *out);
 
 /* Appends the name with the default domain added or removed; false: neither. */
 bool user_name_add_other_form(struct slice name, struct slice default_domain,

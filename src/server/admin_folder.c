@@ -7,60 +7,46 @@
 
 #include <string.h>
 
-#include "base/unicode.h"
 #include "cluster/directory.h"
 #include "cluster/namespace.h"
+#include "cluster/user_lookup.h"
+#include "server/user_names.h"
 
 /* The view that the user's IMAP sessions have. */
 static struct namespace_view view_of(const struct admin_call *call,
 				     struct slice user)
 {
-	const struct settings *settings = call->node->settings;
 	struct namespace_view view;
 
-	namespace_init(&view, user);
-	view.separator = settings->separator;
-	view.alternate = settings->altnamespace;
-	view.others = slice_str(settings->others_prefix);
-	view.shared = slice_str(settings->shared_prefix);
+	user_names_view(call->node->settings, user, &view);
 	return view;
-}
-
-static bool find_user(struct store_txn *txn, struct slice name,
-		      struct directory_user *user_r)
-{
-	return directory_user_find(txn, name, user_r);
 }
 
 /* ---- with --user ---- */
 
 /* Sets the argument `to` to the internal name of the argument `from`. */
-static enum err translate(struct admin_call *call, const char *from,
-			  const char *to, struct buf *why)
+static enum err translate(struct admin_call *call, struct store_txn *txn,
+			  const char *from, const char *to, struct buf *why)
 {
 	struct slice user = admin_text_or_none(call, "user");
 	struct slice folder = admin_text_or_none(call, from);
 	struct namespace_view view = view_of(call, user);
-	struct buf composed = { 0 };
+	struct buf reason = { 0 };
 	struct buf name = { 0 };
 	enum err err;
 
 	if (!folder.len)
 		return ERR_NONE;
-	err = unicode_nfc(folder, &composed);
-	if (!err)
-		err = namespace_to_internal(&view, buf_slice(&composed), &name);
+	err = user_names_folder(&view, txn, folder, &name, &reason);
 	if (err)
-		buf_printf(why,
-			   "\"%.*s\" is not a folder name; write it as clients "
-			   "show it, with '%c' between its levels",
-			   SLICE_FMT(folder), view.separator);
+		buf_printf(why, "the folder name \"%.*s\" %s",
+			   SLICE_FMT(folder), buf_cstr(&reason));
 	else
 		json_object_set_new(call->args, to,
 				    admin_string(buf_slice(&name)));
-	buf_fini(&composed);
+	buf_fini(&reason);
 	buf_fini(&name);
-	return err ? ERR_INVALID : ERR_NONE;
+	return err == ERR_NOTFOUND ? ERR_INVALID : err;
 }
 
 static enum err translate_all(struct admin_call *call, struct store_txn *txn,
@@ -70,14 +56,15 @@ static enum err translate_all(struct admin_call *call, struct store_txn *txn,
 	struct directory_user user;
 	enum err err;
 
-	if (!name.len || !find_user(txn, name, &user)) {
+	if (!name.len ||
+	    !user_names_resolve(call->node->settings, txn, name, &user)) {
 		buf_printf(why, "no user \"%.*s\"", SLICE_FMT(name));
 		return ERR_NOTFOUND;
 	}
 	json_object_set_new(call->args, "user", admin_string(user.name));
-	err = translate(call, "folder", "name", why);
+	err = translate(call, txn, "folder", "name", why);
 	json_object_del(call->args, "folder");
-	return err ? err : translate(call, "to", "to", why);
+	return err ? err : translate(call, txn, "to", "to", why);
 }
 
 /* ---- without it ---- */
@@ -97,22 +84,41 @@ static bool is_in_use(struct store_txn *txn, struct slice name, bool fills)
 }
 
 /* "jane", "jane@example.org", "jane.Sent" or "jane/Sent". */
-static bool names_a_user(struct store_txn *txn, struct slice name,
-			 struct directory_user *user_r)
+static bool names_a_user(const struct settings *settings, struct store_txn *txn,
+			 struct slice name, struct directory_user *user_r)
 {
 	struct slice head = slice_first(name, slice_find(name, '/'));
 
 	for (size_t len = head.len; len > 0; len--)
 		if ((len == head.len || head.data[len] == '.') &&
-		    find_user(txn, slice_first(head, len), user_r))
+		    user_names_resolve(settings, txn, slice_first(head, len),
+				       user_r))
 			return true;
 	return false;
+}
+
+/* Gives the argument the stored spelling of its owner or domain. */
+static struct slice respell(struct admin_call *call, struct store_txn *txn,
+			    const char *argument)
+{
+	struct slice typed = admin_text_or_none(call, argument);
+	struct buf name = { 0 };
+
+	if (!typed.len)
+		return typed;
+	buf_add_slice(&name, typed);
+	directory_mailbox_resolve(
+		txn, user_names_default_domain(call->node->settings), &name);
+	json_object_set_new(call->args, argument,
+			    admin_string(buf_slice(&name)));
+	buf_fini(&name);
+	return admin_text_or_none(call, argument);
 }
 
 static enum err check_internal(struct admin_call *call, struct store_txn *txn,
 			       const char *argument, struct buf *why)
 {
-	struct slice name = admin_text_or_none(call, argument);
+	struct slice name = respell(call, txn, argument);
 	bool fills = strncmp(call->what, "import", strlen("import")) == 0;
 	struct directory_user user;
 	struct slice root;
@@ -120,7 +126,7 @@ static enum err check_internal(struct admin_call *call, struct store_txn *txn,
 	if (!name.len || name.len > NAMES_MAILBOX_MAX ||
 	    names_is_personal(name) || is_in_use(txn, name, fills))
 		return ERR_NONE;
-	if (names_a_user(txn, name, &user)) {
+	if (names_a_user(call->node->settings, txn, name, &user)) {
 		buf_printf(why,
 			   "\"%.*s\" names a user, not a mailbox; use --user "
 			   "%.*s",

@@ -3,10 +3,14 @@
  * names (`user.john.Sent`, `shared.news`).
  */
 #include "base/mem.h"
+#include "base/printable.h"
 #include "base/unicode.h"
+#include "cluster/acl_lookup.h"
 #include "cluster/directory_command.h"
+#include "cluster/name_rules.h"
 #include "server/admin_call.h"
 #include "server/admin_folder.h"
+#include "server/user_names.h"
 
 #define KEEP_MS (7ull * 24 * 3600 * 1000) /* for an undelete */
 
@@ -25,21 +29,36 @@ static void free_name(struct admin_call *call)
 }
 
 /* The argument in NFC, checked; false: the call has failed. */
-static bool take_name(struct admin_call *call, const char *argument,
-		      struct buf *out)
+static bool take_checked(struct admin_call *call, const char *argument,
+			 bool is_new, struct buf *out)
 {
+	struct store_txn *txn = NULL;
+	struct buf why = { 0 };
 	struct slice text;
 	enum err err;
 
-	if (!admin_text(call, argument, &text))
+	if (!admin_text(call, argument, &text) ||
+	    (is_new && !admin_read(call, 0, &txn)))
 		return false;
-	err = unicode_nfc(text, out);
-	if (!err)
-		err = names_check(buf_slice(out));
+	if (unicode_nfc(text, out))
+		buf_add_slice(out, text);
+	if (is_new) {
+		err = name_rules_mailbox(txn, buf_slice(out), &why);
+		store_end(&txn);
+	} else {
+		err = names_explain(buf_slice(out), &why);
+	}
 	if (err)
-		admin_fail(call, err, "\"%.*s\" is no mailbox name",
-			   SLICE_FMT(text));
+		admin_fail(call, err, "\"%.*s\" is no mailbox name: it %s",
+			   SLICE_FMT(text), buf_cstr(&why));
+	buf_fini(&why);
 	return err == ERR_NONE;
+}
+
+static bool take_name(struct admin_call *call, const char *argument,
+		      struct buf *out)
+{
+	return take_checked(call, argument, false, out);
 }
 
 static void fail_absent(struct admin_call *call)
@@ -87,7 +106,7 @@ void admin_mailbox_create(struct admin_call *call)
 	struct buf *name = name_new(call);
 	enum err err;
 
-	if (!take_name(call, "name", name))
+	if (!take_checked(call, "name", true, name))
 		return;
 	command.name = buf_slice(name);
 	if (names_is_personal(command.name))
@@ -135,7 +154,7 @@ void admin_mailbox_rename(struct admin_call *call)
 	if (!take_name(call, "name", names))
 		return;
 	from_len = names->len;
-	if (!take_name(call, "to", &to)) {
+	if (!take_checked(call, "to", true, &to)) {
 		buf_fini(&to);
 		return;
 	}
@@ -159,8 +178,12 @@ static json_t *acl_json(struct slice acl)
 		struct buf key = { 0 };
 		struct buf text = { 0 };
 
-		buf_printf(&key, "%s%.*s", entry.negative ? "-" : "",
-			   SLICE_FMT(entry.identifier));
+		if (entry.negative)
+			buf_add_octet(&key, '-');
+		if (utf8_valid(entry.identifier))
+			buf_add_slice(&key, entry.identifier);
+		else
+			printable_add(entry.identifier, &key);
 		rights_add_text(entry.rights, &text);
 		json_object_set_new(entries, buf_cstr(&key),
 				    json_string(buf_cstr(&text)));
@@ -178,10 +201,6 @@ static bool take_entry(struct admin_call *call, struct acl_entry *entry_r)
 
 	entry_r->negative = slice_has_prefix(identifier, SLICE_LIT("-"));
 	entry_r->identifier = slice_from(identifier, entry_r->negative);
-	if (acl_check_identifier(entry_r->identifier)) {
-		admin_fail(call, ERR_INVALID, "not an identifier");
-		return false;
-	}
 	if (rights_of_text(rights, &entry_r->rights))
 		return true;
 	admin_fail(call, ERR_INVALID, "unknown right in \"%.*s\"",
@@ -189,46 +208,79 @@ static bool take_entry(struct admin_call *call, struct acl_entry *entry_r)
 	return false;
 }
 
+struct acl_state {
+	struct buf name; /* first: call->state is read as the name */
+	struct arena arena;
+	struct directory_set_acl typed;
+	struct acl_edit edit;
+	size_t proposed;
+};
+
+static void acl_fini(struct admin_call *call)
+{
+	struct acl_state *state = call->state;
+
+	buf_fini(&state->name);
+	arena_fini(&state->arena);
+	mem_free(state);
+}
+
+static void acl_propose(struct admin_call *call)
+{
+	struct acl_state *state = call->state;
+	enum err err = directory_set_acl_encode(
+		&state->edit.commands[state->proposed++], admin_body(call));
+
+	admin_propose(call, 0, DIRECTORY_SET_ACL, err, "mailbox acl",
+		      state->proposed < state->edit.count ? acl_propose : done);
+}
+
 static void acl_found(struct admin_call *call)
 {
-	struct directory_set_acl command = { .change = ACL_REPLACE };
+	struct acl_state *state = call->state;
+	bool changes = admin_text_or_none(call, "identifier").len > 0;
 	struct directory_mailbox mailbox;
-	struct buf *name = call->state;
+	struct buf why = { 0 };
 	json_t *acl = NULL;
 	struct store_txn *txn;
+	enum err err = ERR_NONE;
 	bool found;
-	enum err err;
 
-	if (!admin_read(call, 0, &txn))
+	if ((changes && !take_entry(call, &state->typed.entry)) ||
+	    !admin_read(call, 0, &txn))
 		return;
-	found = directory_mailbox_find(txn, buf_slice(name), &mailbox);
-	if (found) {
-		command.id = mailbox.id;
+	found = directory_mailbox_find(txn, buf_slice(&state->name), &mailbox);
+	if (found && !changes) {
 		acl = acl_json(mailbox.acl);
+	} else if (found) {
+		state->typed.id = mailbox.id;
+		err = acl_edit_plan(
+			txn, mailbox.acl, &state->typed,
+			user_names_default_domain(call->node->settings),
+			&state->arena, &state->edit, &why);
 	}
 	store_end(&txn);
-	if (!found) {
+	if (!found)
 		fail_absent(call);
-		return;
-	}
-	if (!admin_text_or_none(call, "identifier").len) {
+	else if (!changes)
 		admin_ok(call, json_pack("{s:o}", "acl", acl));
-		return;
-	}
-	json_decref(acl);
-	if (mailbox.group == 0) {
+	else if (mailbox.group == 0)
 		fail_foreign(call);
-		return;
-	}
-	if (!take_entry(call, &command.entry))
-		return;
-	err = directory_set_acl_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_SET_ACL, err, "mailbox acl", done);
+	else if (err)
+		admin_fail(call, ERR_INVALID, "%s", buf_cstr(&why));
+	else
+		acl_propose(call);
+	buf_fini(&why);
 }
 
 void admin_mailbox_acl(struct admin_call *call)
 {
-	if (take_name(call, "name", name_new(call)))
+	struct acl_state *state = mem_zalloc(1, sizeof(*state));
+
+	state->typed.change = ACL_REPLACE;
+	call->state = state;
+	call->fini = acl_fini;
+	if (take_name(call, "name", &state->name))
 		admin_read_index(call, 0, acl_found);
 }
 

@@ -3,6 +3,7 @@
  */
 #include "cluster/directory_command.h"
 #include "server/admin_call.h"
+#include "server/admin_user_name.h"
 
 static void done(struct admin_call *call)
 {
@@ -20,7 +21,7 @@ static void allowed(struct admin_call *call)
 			   : NULL);
 }
 
-void admin_mupdate_allow(struct admin_call *call)
+static void allow(struct admin_call *call)
 {
 	struct directory_grant_put command = {
 		.grant = {
@@ -32,24 +33,34 @@ void admin_mupdate_allow(struct admin_call *call)
 	};
 	enum err err;
 
-	if (!admin_all_know(call, DIRECTORY_GRANT_PUT) ||
-	    !admin_text(call, "name", &command.grant.user))
+	if (!admin_text(call, "name", &command.grant.user))
 		return;
 	err = directory_grant_put_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_GRANT_PUT, err, "mupdate allow",
 		      allowed);
 }
 
-void admin_mupdate_deny(struct admin_call *call)
+void admin_mupdate_allow(struct admin_call *call)
+{
+	if (admin_all_know(call, DIRECTORY_GRANT_PUT))
+		admin_user_name_find(call, allow);
+}
+
+static void deny(struct admin_call *call)
 {
 	struct directory_grant_drop command;
 	enum err err;
 
-	if (!admin_all_know(call, DIRECTORY_GRANT_DROP) ||
-	    !admin_text(call, "name", &command.user))
+	if (!admin_text(call, "name", &command.user))
 		return;
 	err = directory_grant_drop_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_GRANT_DROP, err, "mupdate deny", done);
+}
+
+void admin_mupdate_deny(struct admin_call *call)
+{
+	if (admin_all_know(call, DIRECTORY_GRANT_DROP))
+		admin_user_name_find(call, deny);
 }
 
 static void list(struct admin_call *call unused_arg, struct store_txn *txn,

@@ -4,14 +4,17 @@
 #include "base/base64.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/printable.h"
 #include "cluster/directory.h"
 #include "cluster/mailgroup.h"
+#include "cluster/names_verify.h"
 #include "server/admin.h"
 #include "server/admin_call.h"
 #include "server/claims.h"
 #include "server/reconciler.h"
 #include "server/repair.h"
 #include "server/upkeep.h"
+#include "server/user_names.h"
 
 /* ---- init, stop ---- */
 
@@ -274,12 +277,16 @@ static void verify_fini(struct admin_call *call)
 static void add_finding(struct verify_state *state, uint32_t group,
 			const char *text)
 {
+	struct buf shown = { 0 };
+
 	state->findings++;
-	if (json_array_size(state->told) < FINDINGS_TOLD)
-		json_array_append_new(state->told,
-				      json_pack("{s:I, s:s}", "group",
-						(json_int_t)group, "text",
-						text));
+	if (json_array_size(state->told) == FINDINGS_TOLD)
+		return;
+	printable_add(slice_str(text), &shown);
+	json_array_append_new(state->told, json_pack("{s:I, s:s}", "group",
+						     (json_int_t)group, "text",
+						     buf_cstr(&shown)));
+	buf_fini(&shown);
 }
 
 static void finding(void *arg, const char *text)
@@ -315,6 +322,9 @@ static void verify_rows(struct admin_call *call, struct store_txn *txn)
 
 	if (node_group(call->node, state->group)->number == 0) {
 		directory_verify(txn, finding, call);
+		names_verify(txn,
+			     user_names_default_domain(call->node->settings),
+			     finding, call);
 		return;
 	}
 	mailgroup_verify(txn, finding, call);

@@ -8,23 +8,21 @@
 #include "base/mem.h"
 #include "cluster/directory_command.h"
 #include "server/admin_call.h"
+#include "server/admin_user_name.h"
 
 /* Deleted users' mail is kept so long for an undelete. */
 #define KEEP_MS (7ull * 24 * 3600 * 1000)
 
 struct user_state {
 	struct auth_keys keys;
-	struct slice name;
 	struct slice password;
 	enum err err;
-	struct buf prepared;
 };
 
 static void user_fini(struct admin_call *call)
 {
 	struct user_state *state = call->state;
 
-	buf_fini(&state->prepared);
 	/* It lies in the request, which nobody reads any more. */
 	secret_wipe((void *)(uintptr_t)state->password.data,
 		    state->password.len);
@@ -40,35 +38,14 @@ static void make_keys(struct admin_call *call)
 				    call->node->random);
 }
 
-#define BAD_NAME                                                         \
-	"no user can have this name: it has at most 200 octets, and no " \
-	"/ % * ! ^ or control characters"
-
-/* Why nobody can be called so; NULL: somebody can. */
-static const char *name_fault(struct slice name)
-{
-	if (slice_has_prefix(name, SLICE_LIT("-")))
-		return "no user's name can begin with '-': in access lists "
-		       "that means rights that are taken away";
-	return names_check_user(name) ? BAD_NAME : NULL;
-}
-
-/* Name and password of the request; false: the call has failed. */
+/* The password of the request; false: the call has failed. */
 static bool user_begin(struct admin_call *call)
 {
 	struct user_state *state = mem_zalloc(1, sizeof(*state));
-	const char *fault = BAD_NAME;
 
 	call->state = state;
 	call->fini = user_fini;
-	if (!admin_text(call, "name", &state->name) ||
-	    !admin_text(call, "password", &state->password))
-		return false;
-	if (!auth_user_prepare(state->name, &state->prepared))
-		fault = name_fault(buf_slice(&state->prepared));
-	if (fault)
-		admin_fail(call, ERR_INVALID, "%s", fault);
-	return !fault;
+	return admin_text(call, "password", &state->password);
 }
 
 static struct directory_keys keys_of(const struct user_state *state)
@@ -108,7 +85,7 @@ static void add(struct admin_call *call)
 {
 	struct user_state *state = call->state;
 	struct directory_user_add command = {
-		.name = buf_slice(&state->prepared),
+		.name = admin_text_or_none(call, "name"),
 		.enabled = true,
 	};
 	enum err err = state->err;
@@ -123,10 +100,15 @@ static void add(struct admin_call *call)
 	admin_propose(call, 0, kind_of_add(call), err, "user add", added);
 }
 
+static void add_named(struct admin_call *call)
+{
+	admin_on_pool(call, make_keys, add);
+}
+
 void admin_user_add(struct admin_call *call)
 {
 	if (admin_all_know(call, kind_of_add(call)) && user_begin(call))
-		admin_on_pool(call, make_keys, add);
+		admin_user_name_new(call, add_named);
 }
 
 /* ---- passwd ---- */
@@ -140,7 +122,7 @@ static void set(struct admin_call *call)
 {
 	struct user_state *state = call->state;
 	struct directory_user_set command = {
-		.name = buf_slice(&state->prepared),
+		.name = admin_text_or_none(call, "name"),
 		.fields = DIRECTORY_USER_KEYS,
 	};
 	enum err err = state->err;
@@ -155,10 +137,15 @@ static void set(struct admin_call *call)
 	admin_propose(call, 0, DIRECTORY_USER_SET, err, "user passwd", done);
 }
 
+static void set_named(struct admin_call *call)
+{
+	admin_on_pool(call, make_keys, set);
+}
+
 void admin_user_passwd(struct admin_call *call)
 {
 	if (user_begin(call))
-		admin_on_pool(call, make_keys, set);
+		admin_user_name_find(call, set_named);
 }
 
 /* ---- remove ---- */
@@ -175,7 +162,7 @@ static void removed(struct admin_call *call)
 					 (json_int_t)result.mailboxes));
 }
 
-void admin_user_remove(struct admin_call *call)
+static void remove_named(struct admin_call *call)
 {
 	struct directory_user_remove command = { .keep_ms = KEEP_MS };
 	enum err err;
@@ -185,6 +172,11 @@ void admin_user_remove(struct admin_call *call)
 	err = directory_user_remove_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_USER_REMOVE, err, "user remove",
 		      removed);
+}
+
+void admin_user_remove(struct admin_call *call)
+{
+	admin_user_name_find(call, remove_named);
 }
 
 /* ---- list ---- */

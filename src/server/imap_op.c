@@ -6,11 +6,11 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "base/unicode.h"
 #include "proxy/routes.h"
 #include "server/channel_near.h"
 #include "server/imap_copy.h"
 #include "server/node.h"
+#include "server/user_names.h"
 
 static imap_op_begin *const begins[] = {
 	[IMAP_ASK_USER_KEYS] = op_user_keys_begin,
@@ -354,24 +354,19 @@ bool imap_op_read_end(struct imap_op *op, struct store_txn **txnp)
 /* ---- names ---- */
 
 /* The internal name, in the arena. */
-static enum err internal_name(struct imap_link *link, struct slice client,
-			      struct arena *arena, struct slice *name_r)
+static enum err internal_name(struct imap_link *link, struct store_txn *txn,
+			      struct slice client, struct arena *arena,
+			      struct slice *name_r)
 {
-	struct buf normal = { 0 };
 	struct buf name = { 0 };
-	enum err err = unicode_nfc(client, &normal);
+	struct buf why = { 0 };
+	enum err err =
+		user_names_folder(&link->user.ns, txn, client, &name, &why);
 
-	if (err)
-		err = ERR_INVALID;
-	else
-		err = namespace_to_internal(&link->user.ns, buf_slice(&normal),
-					    &name);
-	if (!err)
-		err = names_check(buf_slice(&name));
 	if (!err)
 		*name_r = arena_slice(arena, buf_slice(&name));
-	buf_fini(&normal);
 	buf_fini(&name);
+	buf_fini(&why);
 	return err;
 }
 
@@ -383,7 +378,7 @@ enum err imap_find_new(struct imap_link *link, struct store_txn *txn,
 	enum err err;
 
 	*found_r = (struct imap_found){ 0 };
-	err = internal_name(link, client_name, arena, &found_r->name);
+	err = internal_name(link, txn, client_name, arena, &found_r->name);
 	if (err)
 		return err;
 	if (!directory_mailbox_find(txn, found_r->name, &mailbox) ||
@@ -398,7 +393,8 @@ enum err imap_find_new(struct imap_link *link, struct store_txn *txn,
 		found_r->uidvalidity += node_start_count(link->loop->node);
 	found_r->special_use = mailbox.special_use;
 	found_r->acl = arena_slice(arena, mailbox.acl);
-	found_r->rights = directory_rights(&mailbox, &link->user.identity);
+	found_r->rights = user_names_rights(link->loop->node->settings, txn,
+					    &mailbox, &link->user.identity);
 	if (!(found_r->rights & RIGHT_LOOKUP))
 		return ERR_NOTFOUND;
 	return ERR_NONE;
@@ -443,7 +439,9 @@ uint32_t imap_parent_rights(struct imap_link *link, struct store_txn *txn,
 
 	while (names_parent(name, &name))
 		if (directory_mailbox_find(txn, name, &mailbox))
-			return directory_rights(&mailbox, &link->user.identity);
+			return user_names_rights(link->loop->node->settings,
+						 txn, &mailbox,
+						 &link->user.identity);
 	return 0;
 }
 

@@ -14,10 +14,12 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/acl_lookup.h"
 #include "cluster/directory_command.h"
 #include "cluster/mailgroup_command.h"
 #include "raft/slots.h"
 #include "server/node.h"
+#include "server/user_names.h"
 
 #define INTENTS_RETRY_MS 5000 /* the next round, after a refusal */
 #define INTENTS_LOOK_MS 60000 /* for those whose time has not come yet */
@@ -43,8 +45,8 @@ struct intents {
 	/* the step under way */
 	struct directory_intent intent; /* without its slices */
 	struct buf ids;
-	struct buf name;
-	size_t next; /* octet in `ids` */
+	struct buf identifiers; /* FORGET: those left, each ended by a 0 */
+	size_t next;            /* octet in `ids` */
 	struct proposal proposal;
 	struct read_index read;
 };
@@ -271,21 +273,29 @@ static void forgotten(struct proposal *proposal)
 	if (!err)
 		err = directory_user_forget_result(buf_slice(&proposal->result),
 						   &result);
-	if (err)
+	if (err) {
 		stand_back(intents);
-	else if (result.more)
-		forget(intents);
-	else
-		step_done(intents, 0, true);
+		return;
+	}
+	if (!result.more)
+		buf_drop(&intents->identifiers,
+			 slice_find(buf_slice(&intents->identifiers), 0) + 1);
+	forget(intents);
 }
 
+/* USER_FORGET leaves an identifier that is the exact name of another user. */
 static void forget(struct intents *intents)
 {
-	struct directory_user_forget command = {
-		.identifier = buf_slice(&intents->name),
-	};
-	enum err err = directory_user_forget_encode(&command, body_of(intents));
+	struct slice rest = buf_slice(&intents->identifiers);
+	struct directory_user_forget command = { 0 };
+	enum err err;
 
+	if (rest.len == 0) {
+		step_done(intents, 0, true);
+		return;
+	}
+	command.identifier = slice_cut(&rest, 0);
+	err = directory_user_forget_encode(&command, body_of(intents));
 	propose(intents, 0, DIRECTORY_USER_FORGET, err, forgotten);
 }
 
@@ -354,10 +364,14 @@ static bool find_due(struct intents *intents, struct store_txn *txn)
 		intents->intent = intent;
 		buf_clear(&intents->ids);
 		buf_add_slice(&intents->ids, intent.ids);
-		buf_clear(&intents->name);
-		buf_add_slice(&intents->name, intent.name);
 		intents->next = 0;
+		buf_clear(&intents->identifiers);
 	}
+	if (found && intent.kind == DIRECTORY_INTENT_FORGET)
+		acl_add_forgotten(
+			txn, intent.name,
+			user_names_default_domain(intents->node->settings),
+			&intents->identifiers);
 	directory_walk_end(&walk);
 	return found;
 }
@@ -450,6 +464,6 @@ void intents_free(struct intents **intentsp)
 	intents_stop(intents);
 	proposal_fini(&intents->proposal);
 	buf_fini(&intents->ids);
-	buf_fini(&intents->name);
+	buf_fini(&intents->identifiers);
 	mem_free(intents);
 }

@@ -36,6 +36,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/admin_tell.c \
 	src/server/admin_tell.h \
 	src/server/admin_user.c \
+	src/server/admin_user_name.c \
+	src/server/admin_user_name.h \
 	src/server/admin_wait.c \
 	src/server/admit.c \
 	src/server/admit.h \

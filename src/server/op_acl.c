@@ -7,16 +7,71 @@
  * the mailbox does not exist. Whoever has only some other right may know that
  * it exists (RFC 4314 section 6) but we say NOTFOUND then as well.
  */
+#include "cluster/acl_lookup.h"
 #include "server/imap_op.h"
 #include "server/node.h"
+#include "server/user_names.h"
 
 struct acl_op {
 	struct imap_op op;
 	struct imap_found found;
-	struct slice name; /* as the client gave it */
-	uint32_t need;     /* right without which the op is refused */
+	struct slice name;       /* as the client gave it */
+	struct slice identifier; /* LISTRIGHTS: as it is stored */
+	struct acl_edit edit;
+	size_t proposed; /* commands of `edit` */
+	uint32_t need;   /* right without which the op is refused */
 	imap_op_step *found_step;
 };
+
+static struct slice default_domain(const struct acl_op *op)
+{
+	return user_names_default_domain(op->op.link->loop->node->settings);
+}
+
+static enum err set_plan(struct acl_op *op, struct store_txn *txn)
+{
+	const struct imap_ask_set_acl *ask =
+		container_of(op->op.ask, struct imap_ask_set_acl, ask);
+	bool negative = slice_has_prefix(ask->identifier, SLICE_LIT("-"));
+	struct directory_set_acl typed = {
+		.id = op->found.id,
+		.entry = {
+			.identifier = slice_from(ask->identifier, negative),
+			.negative = negative,
+			.rights = imap_rights_to(ask->rights),
+		},
+		.change = ask->change == IMAP_ACL_ADD	 ? ACL_ADD :
+			  ask->change == IMAP_ACL_REMOVE ? ACL_REMOVE :
+							   ACL_REPLACE,
+	};
+	struct buf why = { 0 };
+	enum err err;
+
+	if (ask->change == IMAP_ACL_DELETE)
+		typed.entry.rights = 0;
+	err = acl_edit_plan(txn, op->found.acl, &typed, default_domain(op),
+			    ask->ask.arena, &op->edit, &why);
+	buf_fini(&why);
+	return err;
+}
+
+/* Finds what the identifier of the command means. */
+static enum err find_identifier(struct acl_op *op, struct store_txn *txn)
+{
+	struct imap_ask *ask = op->op.ask;
+	struct slice typed;
+
+	if (ask->kind == IMAP_ASK_SET_ACL)
+		return set_plan(op, txn);
+	if (ask->kind != IMAP_ASK_RIGHTS)
+		return ERR_NONE;
+	typed = container_of(ask, struct imap_ask_rights, ask)->identifier;
+	if (typed.len)
+		op->identifier = arena_slice(
+			ask->arena,
+			acl_identifier_resolve(txn, typed, default_domain(op)));
+	return ERR_NONE;
+}
 
 static void acl_find(struct imap_op *base)
 {
@@ -28,10 +83,12 @@ static void acl_find(struct imap_op *base)
 		return;
 	err = imap_find(base->link, txn, op->name, base->ask->arena,
 			&op->found);
-	if (!imap_op_read_end(base, &txn))
-		return;
 	if (!err && (op->found.rights & op->need) != op->need)
 		err = ERR_DENIED;
+	if (!err)
+		err = find_identifier(op, txn);
+	if (!imap_op_read_end(base, &txn))
+		return;
 	if (err)
 		imap_op_end(base, err);
 	else
@@ -90,34 +147,27 @@ void op_get_acl_begin(struct imap_link *link, struct imap_ask *ask)
 
 /* ---- SETACL, DELETEACL ---- */
 
+static void set_propose(struct imap_op *base);
+
 static void set_answered(struct imap_op *base)
 {
-	imap_op_end(base, base->proposal.err);
+	struct acl_op *op = (struct acl_op *)base;
+	enum err err = base->proposal.err;
+
+	if (!err && op->proposed < op->edit.count)
+		set_propose(base);
+	else if (err && op->proposed > 1) /* partly done: NO would be untrue */
+		imap_op_end(base, ERR_TIMEOUT);
+	else
+		imap_op_end(base, err);
 }
 
 static void set_propose(struct imap_op *base)
 {
 	struct acl_op *op = (struct acl_op *)base;
-	const struct imap_ask_set_acl *ask =
-		container_of(base->ask, struct imap_ask_set_acl, ask);
-	bool negative = slice_has_prefix(ask->identifier, SLICE_LIT("-"));
-	struct directory_set_acl command = {
-		.id = op->found.id,
-		.entry = {
-			.identifier = slice_from(ask->identifier, negative),
-			.negative = negative,
-			.rights = imap_rights_to(ask->rights),
-		},
-		.change = ask->change == IMAP_ACL_ADD	 ? ACL_ADD :
-			  ask->change == IMAP_ACL_REMOVE ? ACL_REMOVE :
-							   ACL_REPLACE,
-	};
-	enum err err = acl_check_identifier(command.entry.identifier);
+	enum err err = directory_set_acl_encode(
+		&op->edit.commands[op->proposed++], imap_op_body(base));
 
-	if (ask->change == IMAP_ACL_DELETE)
-		command.entry.rights = 0;
-	if (!err)
-		err = directory_set_acl_encode(&command, imap_op_body(base));
 	if (err)
 		imap_op_end(base, err);
 	else
@@ -142,7 +192,9 @@ static void rights_answer(struct imap_op *base)
 
 	ask->rights = imap_rights_of(op->found.rights);
 	if (ask->identifier.len) {
-		bool owner = names_is_owner(op->found.name, ask->identifier);
+		bool owner = names_is_owner(op->found.name, op->identifier) ||
+			     (slice_eq(op->identifier, SLICE_LIT("owner")) &&
+			      names_is_personal(op->found.name));
 
 		ask->rights = imap_rights_of(owner ? RIGHTS_OWNER_ALWAYS : 0u);
 		ask->optional = imap_rights_of(RIGHTS_ALL) & ~ask->rights;

@@ -16,10 +16,24 @@
 #include "base/panic.h"
 #include "server/imap_op.h"
 #include "server/node.h"
+#include "server/user_names.h"
 
-static struct slice fake_secret(struct imap_op *op)
+static const struct settings *settings_of(const struct imap_op *op)
 {
-	return slice_of(op->link->loop->node->fake_secret, SHA256_SIZE);
+	return op->link->loop->node->settings;
+}
+
+/* The same for all spellings of the name, as the keys of a real user are. */
+static void fake_keys(const struct imap_op *op, struct slice name,
+		      struct auth_keys *keys_r)
+{
+	struct slice secret =
+		slice_of(op->link->loop->node->fake_secret, SHA256_SIZE);
+	struct buf key = { 0 };
+
+	user_names_add_key(settings_of(op), name, &key);
+	auth_keys_fake(keys_r, secret, buf_slice(&key));
+	buf_fini(&key);
 }
 
 /* Copies stored keys; false if the user has none or they are damaged. */
@@ -81,7 +95,7 @@ static void keys_look(struct imap_op *op)
 
 	if (!imap_op_read(op, directory, &txn))
 		return;
-	found = directory_user_find(txn, ask->user, &user) &&
+	found = user_names_resolve(settings_of(op), txn, ask->user, &user) &&
 		copy_keys(&user.keys, &keys);
 	if (!imap_op_read_end(op, &txn))
 		return;
@@ -91,7 +105,7 @@ static void keys_look(struct imap_op *op)
 		return;
 	}
 	if (!found)
-		auth_keys_fake(&keys, fake_secret(op), ask->user);
+		fake_keys(op, ask->user, &keys);
 	keys_answer(keys_op, &keys);
 }
 
@@ -107,6 +121,8 @@ struct password_op {
 	bool fresh; /* the copy holds what was acknowledged before */
 	bool known; /* there is such a user, with keys */
 	bool enabled;
+	bool as_self; /* the authorization id is absent, or means this user */
+	struct slice name; /* the stored spelling; in the arena */
 	uint32_t key_version;
 	uint64_t id;
 	uint32_t group;
@@ -128,16 +144,12 @@ static void admit(struct password_op *op)
 	struct imap_user *user = &link->user;
 
 	buf_clear(&user->name);
-	buf_add_slice(&user->name, ask->authcid);
+	buf_add_slice(&user->name, op->name);
 	user->id = op->id;
 	user->group = op->group;
 	user->key_version = op->key_version;
 	user->identity = (struct identity){ .user = buf_slice(&user->name) };
-	namespace_init(&user->ns, buf_slice(&user->name));
-	user->ns.separator = settings->separator;
-	user->ns.alternate = settings->altnamespace;
-	user->ns.others = slice_str(settings->others_prefix);
-	user->ns.shared = slice_str(settings->shared_prefix);
+	user_names_view(settings, buf_slice(&user->name), &user->ns);
 	ask->user = buf_slice(&user->name);
 }
 
@@ -162,14 +174,12 @@ static void refuse(struct password_op *op, enum err err)
 
 static void accept(struct password_op *op)
 {
-	const struct imap_ask_password *ask = password_ask(op);
-
 	if (!op->enabled) {
 		refuse(op, ERR_DISABLED);
 		return;
 	}
 	/* Nobody acts for others yet: there are no proxy rights. */
-	if (ask->authzid.len && !slice_eq(ask->authzid, ask->authcid)) {
+	if (!op->as_self) {
 		imap_op_end(&op->op, ERR_DENIED);
 		return;
 	}
@@ -197,22 +207,29 @@ static void password_checked(struct imap_op *base)
 		return;
 	}
 	remember_add(loop->remember, clock_mono_ms(io_loop_clock(loop->io)),
-		     ask->authcid, op->key_version, ask->password);
+		     op->name, op->key_version, ask->password);
 	accept(op);
 }
 
 /* What the directory says of the user; false: the op has ended. */
 static bool password_load(struct password_op *op)
 {
+	const struct settings *settings = settings_of(&op->op);
 	struct imap_ask_password *ask = password_ask(op);
 	struct directory_user user;
+	struct directory_user as;
 	struct store_txn *txn;
 
 	if (!imap_op_read(&op->op, node_directory(op->op.link->loop->node),
 			  &txn))
 		return false;
-	op->known = directory_user_find(txn, ask->authcid, &user);
+	op->known = user_names_resolve(settings, txn, ask->authcid, &user);
 	if (op->known) {
+		op->name = arena_slice(ask->ask.arena, user.name);
+		op->as_self =
+			!ask->authzid.len ||
+			(user_names_resolve(settings, txn, ask->authzid, &as) &&
+			 as.id == user.id);
 		op->id = user.id;
 		op->group = user.group;
 		op->enabled = user.enabled;
@@ -233,7 +250,7 @@ static void password_look(struct imap_op *base)
 	if (op->known &&
 	    (ask->proved ||
 	     remember_has(loop->remember,
-			  clock_mono_ms(io_loop_clock(loop->io)), ask->authcid,
+			  clock_mono_ms(io_loop_clock(loop->io)), op->name,
 			  op->key_version, ask->password))) {
 		accept(op);
 		return;
@@ -243,7 +260,7 @@ static void password_look(struct imap_op *base)
 		return;
 	}
 	if (!op->known)
-		auth_keys_fake(&op->keys, fake_secret(base), ask->authcid);
+		fake_keys(base, ask->authcid, &op->keys);
 	imap_op_on_pool(base, password_check, password_checked);
 }
 

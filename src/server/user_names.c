@@ -22,6 +22,12 @@ bool user_names_resolve(const struct settings *settings, struct store_txn *txn,
 		txn, typed, user_names_default_domain(settings), user_r);
 }
 
+void user_names_add_key(const struct settings *settings, struct slice typed,
+			struct buf *out)
+{
+	user_name_add_key(typed, user_names_default_domain(settings), out);
+}
+
 void user_names_view(const struct settings *settings, struct slice user,
 		     struct namespace_view *view_r)
 {

@@ -21,6 +21,13 @@ struct slice user_names_default_domain(const struct settings *settings);
 bool user_names_resolve(const struct settings *settings, struct store_txn *txn,
 			struct slice typed, struct directory_user *user_r);
 
+/*
+ * Appends a key that all spellings of a name share, whether or not the user
+ * exists: for counting by user, and for what must not reveal who exists.
+ */
+void user_names_add_key(const struct settings *settings, struct slice typed,
+			struct buf *out);
+
 /* The view that the sessions of `user` have. Borrows `user` and the settings.
  */
 void user_names_view(const struct settings *settings, struct slice user,
