@@ -370,6 +370,11 @@ static enum err internal_name(struct imap_link *link, struct store_txn *txn,
 	return err;
 }
 
+/* With any of these a user may ask MYRIGHTS (RFC 4314 section 4). */
+#define RIGHTS_TO_KNOW                                             \
+	(RIGHT_LOOKUP | RIGHT_READ | RIGHT_INSERT | RIGHT_CREATE | \
+	 RIGHT_DELETE_MAILBOX | RIGHT_ADMIN)
+
 enum err imap_find_new(struct imap_link *link, struct store_txn *txn,
 		       struct slice client_name, struct arena *arena,
 		       struct imap_found *found_r)
@@ -395,9 +400,14 @@ enum err imap_find_new(struct imap_link *link, struct store_txn *txn,
 	found_r->acl = arena_slice(arena, mailbox.acl);
 	found_r->rights = user_names_rights(link->loop->node->settings, txn,
 					    &mailbox, &link->user.identity);
-	if (!(found_r->rights & RIGHT_LOOKUP))
-		return ERR_NOTFOUND;
-	return ERR_NONE;
+	return found_r->rights & RIGHTS_TO_KNOW ? ERR_NONE : ERR_NOTFOUND;
+}
+
+enum err imap_found_needs(const struct imap_found *found, uint32_t rights)
+{
+	if ((found->rights & rights) == rights)
+		return ERR_NONE;
+	return found->rights & RIGHT_LOOKUP ? ERR_DENIED : ERR_NOTFOUND;
 }
 
 enum err imap_find(struct imap_link *link, struct store_txn *txn,

@@ -150,6 +150,14 @@ must_use enum err imap_find_new(struct imap_link *link, struct store_txn *txn,
 				struct imap_found *found_r);
 
 /*
+ * ERR_NONE if the user has all of `rights` (enum right) in a mailbox that was
+ * found. Otherwise ERR_DENIED, or ERR_NOTFOUND for a user who may not list it
+ * (RFC 4314 section 6).
+ */
+must_use enum err imap_found_needs(const struct imap_found *found,
+				   uint32_t rights);
+
+/*
  * Has the user his rights there from a list that may have been changed since
  * (op->stale)? Owners have theirs from nobody; for others the setting
  * `stale_sharing` decides.

@@ -3,9 +3,8 @@
  *
  * DIRECTORY (read index) -> FIND and rights -> (COMMAND) -> done
  *
- * Without "a" a mailbox's list can be neither read nor changed; without "l"
- * the mailbox does not exist. Whoever has only some other right may know that
- * it exists (RFC 4314 section 6) but we say NOTFOUND then as well.
+ * Without "a" a mailbox's list can be neither read nor changed. A user who
+ * also lacks "l" is told that the mailbox does not exist (RFC 4314 section 6).
  */
 #include "cluster/acl_lookup.h"
 #include "server/imap_op.h"
@@ -83,8 +82,8 @@ static void acl_find(struct imap_op *base)
 		return;
 	err = imap_find(base->link, txn, op->name, base->ask->arena,
 			&op->found);
-	if (!err && (op->found.rights & op->need) != op->need)
-		err = ERR_DENIED;
+	if (!err)
+		err = imap_found_needs(&op->found, op->need);
 	if (!err)
 		err = find_identifier(op, txn);
 	if (!imap_op_read_end(base, &txn))

@@ -135,8 +135,8 @@ static enum err look(struct imap_link *link, struct slice name,
 	if (!env || store_read_begin(env, &txn))
 		return ERR_UNAVAILABLE;
 	err = imap_find_new(link, txn, name, &arena, found_r);
-	if (!err && !(found_r->rights & RIGHT_INSERT))
-		err = ERR_DENIED;
+	if (!err)
+		err = imap_found_needs(found_r, RIGHT_INSERT);
 	if (store_txn_error(txn))
 		err = ERR_UNAVAILABLE;
 	store_end(&txn);
@@ -446,8 +446,8 @@ static void append_find(struct imap_op *base)
 				&op->quota_messages);
 	if (!imap_op_read_end(base, &txn))
 		return;
-	if (!err && !(op->found.rights & RIGHT_INSERT))
-		err = ERR_DENIED;
+	if (!err)
+		err = imap_found_needs(&op->found, RIGHT_INSERT);
 	if (!err && op->found.group != append->group)
 		err = ERR_BUSY;
 	if (err) {

@@ -272,8 +272,8 @@ static void copy_find(struct imap_op *base)
 				&op->quota_messages);
 	if (!imap_op_read_end(base, &txn))
 		return;
-	if (!err && !(op->found.rights & RIGHT_INSERT))
-		err = ERR_DENIED;
+	if (!err)
+		err = imap_found_needs(&op->found, RIGHT_INSERT);
 	if (err)
 		imap_op_end(base, err);
 	else

@@ -167,8 +167,8 @@ static void delete_encode(struct imap_op *base)
 	else if (!err && names_is_root(op->found.name) &&
 		 names_is_personal(op->found.name))
 		err = ERR_CANNOT; /* INBOX (RFC 9051 section 6.3.5) */
-	else if (!err && !(op->found.rights & RIGHT_DELETE_MAILBOX))
-		err = ERR_DENIED;
+	else if (!err)
+		err = imap_found_needs(&op->found, RIGHT_DELETE_MAILBOX);
 	if (!imap_op_read_end(base, &txn))
 		return;
 	command.name = op->found.name;
@@ -210,8 +210,8 @@ static enum err rename_check(struct names_op *op, struct store_txn *txn)
 				      RIGHT_DELETE_MAILBOX
 			      ? ERR_NONE
 			      : ERR_DENIED;
-	else if (!err && !(op->found.rights & RIGHT_DELETE_MAILBOX))
-		err = ERR_DENIED;
+	else if (!err)
+		err = imap_found_needs(&op->found, RIGHT_DELETE_MAILBOX);
 	if (err)
 		return err;
 	err = imap_find_new(link, txn, ask->to, ask->ask.arena, &op->target);
@@ -268,6 +268,8 @@ static void subscribe_encode(struct imap_op *base)
 	err = imap_find(base->link, txn, ask->name, ask->ask.arena, &op->found);
 	if (!imap_op_read_end(base, &txn))
 		return;
+	if (!err)
+		err = imap_found_needs(&op->found, RIGHT_LOOKUP);
 	/* A name that is gone may be unsubscribed. */
 	if (err == ERR_NOTFOUND && !ask->subscribe && op->found.name.len)
 		err = ERR_NONE;

@@ -130,8 +130,8 @@ static void open_find(struct imap_op *base)
 			&op->found);
 	if (!imap_op_read_end(base, &txn))
 		return;
-	if (!err && !(op->found.rights & RIGHT_READ))
-		err = ERR_DENIED;
+	if (!err)
+		err = imap_found_needs(&op->found, RIGHT_READ);
 	op->old_name = base->stale;
 	if (!err && imap_rights_are_old(base, &op->found) &&
 	    !node->settings->stale_sharing)

@@ -66,8 +66,8 @@ static void status_find(struct imap_op *base)
 	if (!imap_op_read_end(base, &txn))
 		return;
 	/* RFC 4314 section 4: STATUS needs "r". */
-	if (!err && !(op->found.rights & RIGHT_READ))
-		err = ERR_DENIED;
+	if (!err)
+		err = imap_found_needs(&op->found, RIGHT_READ);
 	if (!err && imap_rights_are_old(base, &op->found) &&
 	    !node->settings->stale_sharing)
 		err = ERR_UNAVAILABLE;

@@ -196,7 +196,7 @@ def uids_are_not_told_without_the_right_to_read(node, user):
     box = '"Other Users/%s2/INBOX/in"' % user
     owner.ok("CREATE INBOX/in")
     guest.ok("SELECT INBOX")
-    for rights in ("li", "lri"):
+    for rights in ("i", "ri"):
         owner.ok("SETACL INBOX/in %s %s" % (user, rights))
         guest.append("INBOX")
         for said in (guest.append(box), guest.ask("COPY 1 " + box),
@@ -206,12 +206,37 @@ def uids_are_not_told_without_the_right_to_read(node, user):
     assert owner.count("INBOX/in") == 6
 
 
+def each_command_needs_only_its_own_right(node, user):
+    node.user(user + "2")
+    owner, guest = Client(node, user + "2"), Client(node, user)
+    box = '"Other Users/%s2/box"' % user
+    commands = (
+        ("r", "SELECT %s"), ("r", "EXAMINE %s"), ("r", "STATUS %s (UNSEEN)"),
+        ("i", "APPEND %s {1+}\r\nx"), ("i", "COPY 1 %s"), ("l", "SUBSCRIBE %s"),
+        ("a", "GETACL %s"), ("a", "LISTRIGHTS %s anyone"),
+        ("a", "DELETEACL %s anyone"), ("lrikxa", "MYRIGHTS %s"),
+        ("lrikxaw", "UNSUBSCRIBE %s"), ("x", "DELETE %s"))
+    owner.ok("CREATE box")
+    guest.append("INBOX")
+    for right in "lrikawx":
+        guest.ok("SELECT INBOX")
+        owner.ok("SETACL box %s %s" % (user, right))
+        assert bool(guest.ok('LIST "" ' + box)) == (right == "l")
+        for enough, command in commands:
+            guest.ok("SELECT INBOX")
+            end = guest.end(command % box)
+            assert end.startswith("OK") == (right in enough), (right, command)
+            if right not in enough + "l":  # as if it did not exist
+                assert end == guest.end(command % box.replace("box", "none"))
+
+
 AT_BOTH = (only_a_retry_is_suppressed, deliveries_and_refusals_are_logged,
            append_makes_crlf_unless_it_is_binary,
            store_and_noop_bear_what_others_do, sets_of_a_megabyte_are_taken,
            the_longest_id_is_taken_before_login,
            new_keywords_are_offered_while_there_is_room,
-           uids_are_not_told_without_the_right_to_read)
+           uids_are_not_told_without_the_right_to_read,
+           each_command_needs_only_its_own_right)
 
 
 class MailNodeAndFrontend(cluster.Cluster):
