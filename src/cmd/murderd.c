@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "cmd/config.h"
 #include "cmd/config_probe.h"
+#include "io/disk.h"
 #include "io/loop.h"
 #include "io/process.h"
 #include "server/node.h"
@@ -178,6 +179,7 @@ static int serve(const struct settings *settings)
 		LOG_ERROR("cannot start: %s",
 			  why.len ? buf_cstr(&why) : err_text(err));
 	} else {
+		io_disk_wait_for_descriptors();
 		io_loop_run(loop);
 		node_fini(node);
 	}

@@ -11,12 +11,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/attr.h"
@@ -28,6 +30,38 @@
 #define DISK_PIECES_MAX 64 /* pieces of one pwritev; more take more calls */
 #define DISK_PATH_MAX 512  /* octets of a path in a log line */
 
+#define DISK_WAIT_NS (10 * 1000 * 1000) /* between tries for a descriptor */
+#define DISK_WAIT_LOG 6000              /* tries between log lines: a minute */
+
+/* tidy: allow globals: the limit of descriptors is the process's, too */
+static atomic_bool waits_for_descriptors;
+
+static bool lacks_descriptor(int errnum)
+{
+	return errnum == EMFILE || errnum == ENFILE;
+}
+
+/* open(2); -1 with errno. */
+static int disk_open_fd(struct disk *disk, const char *path, int flags)
+{
+	const struct timespec pause = { .tv_nsec = DISK_WAIT_NS };
+
+	for (unsigned tries = 0;; tries++) {
+		int fd = open(path, flags | O_CLOEXEC, 0600);
+
+		if (fd >= 0 || !lacks_descriptor(errno) ||
+		    disk == io_disk_nowait() ||
+		    !atomic_load(&waits_for_descriptors))
+			return fd;
+		if (tries % DISK_WAIT_LOG == 0)
+			LOG_ERROR("%s: cannot open: %s; waiting for a free "
+				  "descriptor",
+				  path, sys_text(errno));
+		/* tidy: allow nanosleep: no event tells of a free descriptor */
+		(void)nanosleep(&pause, NULL);
+	}
+}
+
 /* Logs what failed with `errnum` and gives our word for it. */
 static enum err disk_failed(const char *path, const char *what, int errnum)
 {
@@ -37,6 +71,15 @@ static enum err disk_failed(const char *path, const char *what, int errnum)
 		return err;
 	LOG_ERROR("%s: cannot %s: %s", path, what, sys_text(errnum));
 	return err == ERR_FULL ? ERR_FULL : ERR_IO;
+}
+
+static enum err disk_open_failed(struct disk *disk, const char *path,
+				 const char *what, int errnum)
+{
+	enum err err = disk_failed(path, what, errnum);
+
+	return disk == io_disk_nowait() && lacks_descriptor(errnum) ? ERR_BUSY
+								    : err;
 }
 
 static enum err disk_failed_fd(int fd, const char *what, int errnum)
@@ -68,13 +111,13 @@ static int disk_open_flags(enum disk_open how)
 	PANIC("disk_open %d", (int)how);
 }
 
-static enum err disk_file_open(unused_arg struct disk *disk, const char *path,
+static enum err disk_file_open(struct disk *disk, const char *path,
 			       enum disk_open how, int *fd_r)
 {
-	int fd = open(path, disk_open_flags(how) | O_CLOEXEC, 0600);
+	int fd = disk_open_fd(disk, path, disk_open_flags(how));
 
 	if (fd < 0)
-		return disk_failed(path, "open", errno);
+		return disk_open_failed(disk, path, "open", errno);
 	*fd_r = fd;
 	return ERR_NONE;
 }
@@ -244,14 +287,13 @@ static enum err disk_path_mkdir(unused_arg struct disk *disk, const char *path)
 	return ERR_NONE;
 }
 
-static enum err disk_path_sync_dir(unused_arg struct disk *disk,
-				   const char *path)
+static enum err disk_path_sync_dir(struct disk *disk, const char *path)
 {
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int fd = disk_open_fd(disk, path, O_RDONLY | O_DIRECTORY);
 	enum err err = ERR_NONE;
 
 	if (fd < 0)
-		return disk_failed(path, "open directory", errno);
+		return disk_open_failed(disk, path, "open directory", errno);
 	if (fsync(fd) < 0)
 		err = disk_failed(path, "sync directory", errno);
 	(void)close(fd);
@@ -338,26 +380,35 @@ static enum err disk_path_free_space(unused_arg struct disk *disk,
 	return ERR_NONE;
 }
 
+#define DISK_TABLE                                                          \
+	{                                                                   \
+		.open = disk_file_open, .close = disk_file_close,           \
+		.read = disk_file_read, .write = disk_file_write,           \
+		.sync = disk_file_sync, .evict = disk_file_evict,           \
+		.size = disk_file_size, .allocate = disk_file_allocate,     \
+		.truncate = disk_file_truncate, .rename = disk_path_rename, \
+		.unlink = disk_path_unlink, .mkdir = disk_path_mkdir,       \
+		.sync_dir = disk_path_sync_dir, .list = disk_path_list,     \
+		.free_space = disk_path_free_space,                         \
+	}
+
 struct disk *io_disk(void)
 {
 	/* tidy: allow globals: never written to, only called */
-	static struct disk disk = {
-		.open = disk_file_open,
-		.close = disk_file_close,
-		.read = disk_file_read,
-		.write = disk_file_write,
-		.sync = disk_file_sync,
-		.evict = disk_file_evict,
-		.size = disk_file_size,
-		.allocate = disk_file_allocate,
-		.truncate = disk_file_truncate,
-		.rename = disk_path_rename,
-		.unlink = disk_path_unlink,
-		.mkdir = disk_path_mkdir,
-		.sync_dir = disk_path_sync_dir,
-		.list = disk_path_list,
-		.free_space = disk_path_free_space,
-	};
+	static struct disk disk = DISK_TABLE;
 
 	return &disk;
+}
+
+struct disk *io_disk_nowait(void)
+{
+	/* tidy: allow globals: never written to, only called */
+	static struct disk disk = DISK_TABLE;
+
+	return &disk;
+}
+
+void io_disk_wait_for_descriptors(void)
+{
+	atomic_store(&waits_for_descriptors, true);
 }

@@ -31,3 +31,11 @@ uint64_t io_process_raise_files(void)
 		 (unsigned long long)before, sys_text(errno));
 	return before;
 }
+
+uint64_t io_process_files(void)
+{
+	struct rlimit limit;
+
+	MUST(getrlimit(RLIMIT_NOFILE, &limit) == 0);
+	return limit.rlim_cur;
+}

@@ -15,4 +15,7 @@ void io_process_init(void);
 /* Raises RLIMIT_NOFILE to the hard limit; returns what is now allowed. */
 uint64_t io_process_raise_files(void);
 
+/* The soft RLIMIT_NOFILE as it is now. */
+uint64_t io_process_files(void);
+
 #endif
