@@ -101,6 +101,7 @@ struct courier *courier_new(const struct courier_config *config)
 	list_init(&courier->spreads);
 	list_init(&courier->waiting);
 	list_init(&courier->gives);
+	list_init(&courier->receives);
 	tree_init(&courier->fetches, courier_fetch_order);
 	timer_init(&courier->tick, tick);
 	if (bulk) {

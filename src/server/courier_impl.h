@@ -24,7 +24,8 @@
 
 /*
  * Bodies that peers may be sending to this node at a time; each holds up to
- * 2 BODY_CHUNK and a window of its stream.
+ * 2 BODY_CHUNK and a window of its stream. One more takes the place of the one
+ * that has been stalled longest, however many frontends send them.
  */
 #define COURIER_RECEIVE_MAX 2048
 
@@ -54,7 +55,8 @@ struct courier {
 	struct tree fetches; /* struct fetch_run by hash */
 	struct list waiting; /* runs that wait for one of FETCHES_MAX */
 	unsigned fetching;
-	struct list gives; /* struct give_run */
+	struct list gives;    /* struct give_run */
+	struct list receives; /* incomplete ones, longest without input first */
 	unsigned receiving;
 	unsigned lending;
 	unsigned bringing;

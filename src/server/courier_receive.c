@@ -15,6 +15,7 @@
 
 struct receive {
 	struct courier *courier;
+	struct list link; /* in courier->receives until it is ending */
 	struct peer_stream *stream; /* NULL: it is gone */
 	struct body_write write;
 	uint64_t octets;
@@ -85,6 +86,7 @@ static void give_up(struct receive *receive)
 {
 	MUST(!receive->ending);
 	receive->ending = true;
+	list_remove(&receive->link);
 	body_write_abort(&receive->write, aborted);
 }
 
@@ -110,6 +112,8 @@ static size_t stream_octets(struct peer_stream *stream, struct slice in)
 		took += piece.len;
 	}
 	receive->octets += took;
+	list_remove(&receive->link);
+	list_append(&receive->courier->receives, &receive->link);
 	return took;
 }
 
@@ -126,6 +130,7 @@ static void stream_finished(struct peer_stream *stream)
 	struct receive *receive = peer_stream_owner(stream);
 
 	receive->ending = true;
+	list_remove(&receive->link);
 	body_write_finish(&receive->write, written);
 }
 
@@ -147,6 +152,22 @@ static const struct peer_stream_ops receive_ops = {
 	.closed = stream_closed,
 };
 
+/* Dropped ones count until a worker has removed their file, which is soon. */
+static bool make_room(struct courier *courier)
+{
+	struct receive *stalled;
+
+	if (courier->receiving < COURIER_RECEIVE_MAX)
+		return true;
+	if (courier->receiving >= 2 * COURIER_RECEIVE_MAX ||
+	    list_empty(&courier->receives))
+		return false;
+	stalled = LIST_ENTRY(courier->receives.next, struct receive, link);
+	refuse(stalled, ERR_BUSY);
+	give_up(stalled);
+	return true;
+}
+
 void courier_accept_body(void *arg, struct peer_stream *stream,
 			 struct slice octets)
 {
@@ -155,19 +176,22 @@ void courier_accept_body(void *arg, struct peer_stream *stream,
 	enum err err = courier_body_head_decode(octets, &head);
 	struct receive *receive;
 
-	if (!err && courier->receiving >= COURIER_RECEIVE_MAX)
-		err = ERR_BUSY;
 	if (err) {
 		peer_stream_close(stream, err, err_text(err));
 		return;
 	}
 	if (!courier_lets_in(courier, stream, head.to, &head.hold))
 		return;
+	if (!make_room(courier)) {
+		peer_stream_close(stream, ERR_BUSY, err_text(ERR_BUSY));
+		return;
+	}
 	courier_begin(courier);
 	courier->receiving++;
 	receive = mem_zalloc(1, sizeof(*receive));
 	receive->courier = courier;
 	receive->stream = stream;
+	list_append(&courier->receives, &receive->link);
 	receive->write.home = courier->config.loop;
 	receive->write.owner = receive;
 	receive->write.hold = head.hold;
