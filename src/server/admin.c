@@ -26,6 +26,9 @@
 
 #define ADMIN_VERSION 1
 
+/* Connections above the limit that are arriving, or being sent away. */
+#define ADMIN_IN_TRANSIT 48
+
 struct admin {
 	struct node *node;
 	struct io_listener *listener;
@@ -44,6 +47,7 @@ struct admin_link {
 	struct client client;
 	admin_raw *raw;
 	bool refused; /* a request failed: nothing more is read */
+	bool used;    /* it has sent a request */
 };
 
 static const struct {
@@ -461,6 +465,7 @@ static void take_line(struct admin_link *link)
 	const char *name = json_string_value(json_object_get(request, "cmd"));
 	json_int_t version = json_integer_value(json_object_get(request, "v"));
 
+	link->used = true;
 	/* It may have held a password. */
 	secret_wipe(link->line.data, link->line.len);
 	buf_clear(&link->line);
@@ -539,6 +544,38 @@ static const struct io_stream_ops stream_ops = {
 	.closed = stream_closed,
 };
 
+static void send_away(struct admin_link *link)
+{
+	send_failure(link, ERR_BUSY,
+		     SLICE_LIT("too many connections to the admin socket"));
+	io_stream_close(link->stream);
+}
+
+/* Above the limit the oldest silent one goes: the newest, if all are at work.
+ */
+static void enforce_limit(struct admin *admin)
+{
+	struct admin_link *silent = NULL;
+	unsigned count = 0;
+
+	LIST_FOREACH (&admin->links, it) {
+		struct admin_link *link =
+			LIST_ENTRY(it, struct admin_link, link);
+
+		if (!link->stream || link->refused)
+			continue;
+		count++;
+		if (!silent && !link->used)
+			silent = link;
+	}
+	if (count <= ADMIN_CONNECTIONS_MAX || !silent)
+		return;
+	send_away(silent);
+	/* A silent client would not close its end either. */
+	if (&silent->link != admin->links.prev)
+		io_stream_abort(silent->stream, ERR_BUSY);
+}
+
 static void accept_admin(void *arg, struct io_loop *loop,
 			 struct io_accepted *accepted)
 {
@@ -556,6 +593,7 @@ static void accept_admin(void *arg, struct io_loop *loop,
 	list_append(&admin->links, &link->link);
 	link->stream =
 		io_stream_accept(loop, accepted, NULL, &stream_ops, link);
+	enforce_limit(admin);
 }
 
 /* ---- life ---- */
@@ -565,7 +603,7 @@ enum err admin_open(struct node *node, struct buf *why)
 	struct io_listener_config config = {
 		.fd = -1,
 		.mode = 0600,
-		.limit = ADMIN_CONNECTIONS_MAX,
+		.limit = ADMIN_CONNECTIONS_MAX + ADMIN_IN_TRANSIT,
 		.accept = accept_admin,
 	};
 	struct admin *admin = mem_zalloc(1, sizeof(*admin));
