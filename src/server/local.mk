@@ -39,6 +39,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/admin_user_name.c \
 	src/server/admin_user_name.h \
 	src/server/admin_wait.c \
+	src/server/admission.c \
+	src/server/admission.h \
 	src/server/admit.c \
 	src/server/admit.h \
 	src/server/claim_run.c \
@@ -207,6 +209,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/retire.h \
 	src/server/roster.c \
 	src/server/roster.h \
+	src/server/upload_shares.c \
+	src/server/upload_shares.h \
 	src/server/user_names.c \
 	src/server/user_names.h \
 	src/server/scrubber.c src/server/scrubber.h \
