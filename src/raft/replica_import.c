@@ -143,6 +143,15 @@ bool replica_import_wanted(struct replica *replica, struct replica_want *want_r)
 	return import->state == IMPORT_ASKED || import->state == IMPORT_ENTRIES;
 }
 
+bool replica_import_needs_copy(struct replica *replica)
+{
+	struct replica_want want;
+
+	if (!replica_import_wanted(replica, &want))
+		return false;
+	return replica->import.renews || want.next <= want.index;
+}
+
 /* ---- entries ---- */
 
 /* ERR_CORRUPT: it is not what stands at this index of this group (R9). */

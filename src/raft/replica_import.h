@@ -47,6 +47,13 @@ bool replica_import_wanted(struct replica *replica,
 			   struct replica_want *want_r);
 
 /*
+ * After a peer has sent all the entries it has: is a copy of its state still
+ * needed? False once the entries reach the marker, even if some of them are
+ * still being applied.
+ */
+bool replica_import_needs_copy(struct replica *replica);
+
+/*
  * Entries of the group, in order and committed: a piece (import_piece.h). What
  * the state has already is skipped.
  *

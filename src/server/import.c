@@ -128,10 +128,9 @@ static void asked(struct task *task)
 static void ask_run(struct task *task)
 {
 	struct import_run *run = container_of(task, struct import_run, task);
-	struct replica_want want;
 
-	run->err = replica_import_wanted(run->replica, &want) ? ERR_BUSY
-							      : ERR_NONE;
+	run->err =
+		replica_import_needs_copy(run->replica) ? ERR_BUSY : ERR_NONE;
 	task_post(import_bulk(run), task, asked);
 }
 

@@ -286,6 +286,24 @@ static void bring_entries(struct replica *from, struct replica *to)
 	buf_fini(&piece);
 }
 
+Test(growth, entries_that_are_still_being_applied_need_no_copy)
+{
+	struct mc mc;
+	struct replica_want want;
+	unsigned leader;
+	struct replica *replica = leave_one_behind(&mc, 16, &leader);
+
+	cr_assert(replica_import_needs_copy(replica));
+	bring_entries(mc_member(&mc, leader)->replica, replica);
+	cr_assert(replica_import_wanted(replica, &want));
+	cr_assert_lt(replica_applied(replica), want.index);
+	cr_assert_not(replica_import_needs_copy(replica));
+	rc_run(mc.rc, 1000);
+	expect_right(&mc);
+	mc_fini(&mc);
+	fault_set_tune(NULL);
+}
+
 /* Nobody could bring it anything newer, as long as nothing is written. */
 Test(growth, who_has_all_is_brought_up_though_his_helper_has_gone)
 {
