@@ -350,6 +350,42 @@ static bool frees_space(uint16_t kind)
 	       kind == DIRECTORY_MEMBER_SET || kind == DIRECTORY_GROUP_PUT;
 }
 
+static bool creates_trash(struct slice body)
+{
+	struct directory_create command;
+
+	if (directory_create_decode(body, &command) != ERR_NONE ||
+	    !names_is_personal(command.name))
+		return false;
+	return (command.special_use & DIRECTORY_USE_TRASH) != 0 ||
+	       slice_eq(slice_from(command.name, names_root(command.name).len),
+			SLICE_LIT(".Trash"));
+}
+
+static bool revokes_rights(struct slice body)
+{
+	struct directory_set_acl command;
+
+	return directory_set_acl_decode(body, &command) == ERR_NONE &&
+	       (command.change == ACL_REMOVE || command.entry.rights == 0);
+}
+
+/*
+ * What users need to delete mail (a Trash, and moving a folder into it), and
+ * what operators need to lock a user out, to add a node and to upgrade.
+ */
+static bool keeps_size(uint16_t kind, struct slice body)
+{
+	if (kind == DIRECTORY_CREATE)
+		return creates_trash(body);
+	if (kind == DIRECTORY_SET_ACL)
+		return revokes_rights(body);
+	return kind == DIRECTORY_RENAME || kind == DIRECTORY_SUBSCRIBE ||
+	       kind == DIRECTORY_USER_SET || kind == DIRECTORY_GRANT_DROP ||
+	       kind == DIRECTORY_QUARANTINE || kind == DIRECTORY_TOKEN_PUT ||
+	       kind == DIRECTORY_JOIN || kind == DIRECTORY_FEATURE_RAISE;
+}
+
 /*
  * What some member's program does not know must not come into the log. No
  * command of the directory brings bodies.
@@ -382,6 +418,7 @@ void directory_fsm_init(struct directory_fsm *fsm, directory_publish *publish,
 			.committed = committed,
 			.forget = forget,
 			.frees_space = frees_space,
+			.keeps_size = keeps_size,
 		},
 		.publish = publish,
 		.arg = arg,

@@ -17,6 +17,8 @@ src_cluster_libcluster_a_SOURCES = \
 	src/cluster/spelling.h \
 	src/cluster/user_lookup.c \
 	src/cluster/user_lookup.h \
+	src/cluster/trouble.c \
+	src/cluster/trouble.h \
 	src/cluster/directory_command.c src/cluster/directory_command.h \
 	src/cluster/directory_foreign.c \
 	src/cluster/directory_fsm.c src/cluster/directory_fsm.h \

@@ -135,6 +135,25 @@ static bool frees_space(uint16_t kind)
 	       kind == MAILGROUP_PURGE || kind == MAILGROUP_CLAIM_END;
 }
 
+static bool is_move(struct slice body)
+{
+	struct mailgroup_copy command;
+	struct arena arena = { 0 };
+	bool move = mailgroup_copy_decode(body, &arena, &command) == ERR_NONE &&
+		    command.move;
+
+	uidset_fini(&command.uids);
+	arena_fini(&arena);
+	return move;
+}
+
+/* Most clients delete a message by moving it to Trash. */
+static bool keeps_size(uint16_t kind, struct slice body)
+{
+	return kind == MAILGROUP_REROOT ||
+	       (kind == MAILGROUP_COPY && is_move(body));
+}
+
 static enum err check(struct replica_fsm *replica,
 		      const struct command *command,
 		      struct command_holders *holders_r)
@@ -207,6 +226,7 @@ void mailgroup_fsm_init(struct mailgroup_fsm *fsm, mailgroup_publish *publish,
 			.committed = committed,
 			.forget = forget,
 			.frees_space = frees_space,
+			.keeps_size = keeps_size,
 			.bodies = bodies,
 			.named = named,
 		},

@@ -122,6 +122,13 @@ void overview_add_unreconciled(struct overview_health *health)
 		health->state = OVERVIEW_TROUBLE;
 }
 
+void overview_add_trouble(struct overview_health *health, const char *summary)
+{
+	health->trouble = summary;
+	if (health->state < OVERVIEW_TROUBLE)
+		health->state = OVERVIEW_TROUBLE;
+}
+
 const char *overview_state_name(enum overview_state state)
 {
 	switch (state) {
@@ -170,6 +177,10 @@ static void say_state(const struct plan_cluster *cluster,
 		buf_add_str(out, "all is served, changes are under way");
 		return;
 	case OVERVIEW_TROUBLE:
+		if (health->trouble) {
+			buf_printf(out, "trouble: %s", health->trouble);
+			return;
+		}
 		buf_add_str(out, "all is served, but ");
 		say_trouble(cluster, out);
 		return;

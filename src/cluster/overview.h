@@ -35,14 +35,15 @@ enum overview_state {
 	OVERVIEW_WELL,     /* as it shall be, or as well as it can */
 	OVERVIEW_CHANGING, /* the managers are at work */
 	OVERVIEW_TROUBLE,  /* a node is silent, a replica parked or wrong, or
-			    * _add_unreconciled */
+			    * _add_unreconciled, _add_trouble */
 	OVERVIEW_STOPPED,  /* a group has no leader, or no majority */
 };
 
 struct overview_health {
 	enum overview_state state;
-	unsigned may_fail; /* nodes, whichever: all is served still */
-	unsigned stopped;  /* groups */
+	unsigned may_fail;   /* nodes, whichever: all is served still */
+	unsigned stopped;    /* groups */
+	const char *trouble; /* of overview_add_trouble; NULL: none */
 };
 
 struct overview_health overview_health_of(const struct plan_cluster *cluster,
@@ -53,6 +54,9 @@ struct overview_health overview_health_of(const struct plan_cluster *cluster,
  * is trouble, too.
  */
 void overview_add_unreconciled(struct overview_health *health);
+
+/* A node refuses ordinary work. `summary` is borrowed for the verdict. */
+void overview_add_trouble(struct overview_health *health, const char *summary);
 
 /* "well", for JSON. */
 const char *overview_state_name(enum overview_state state);

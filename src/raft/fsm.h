@@ -90,6 +90,12 @@ struct replica_fsm {
 	bool (*frees_space)(uint16_t kind);
 
 	/*
+	 * ... and these commands, which leave the state about as large as it
+	 * is. `body` has not been checked yet. May be NULL: there are none.
+	 */
+	bool (*keeps_size)(uint16_t kind, struct slice body);
+
+	/*
 	 * The bodies that a command brings into the group, as octets that
 	 * `check` or apply has found right name them (F4). On the applier.
 	 * Both may be NULL: the machine names no bodies.

@@ -301,7 +301,8 @@ enum err proposer_may(struct proposer *proposer,
 
 	if (!is_open(proposer))
 		return ERR_UNAVAILABLE;
-	err = proposer->port->may_submit(proposer->carrier, proposal->kind);
+	err = proposer->port->may_submit(proposer->carrier, proposal->kind,
+					 buf_slice(&proposal->body));
 	if (err != ERR_NONE)
 		return err;
 	if (proposer->pending_octets + proposal_octets(proposal) >

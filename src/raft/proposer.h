@@ -156,8 +156,8 @@ void proposer_propose_as(struct proposer *proposer, struct proposal *proposal,
 
 /* What the carrier does for it. */
 struct proposer_port {
-	/* ERR_NONE: a command of this kind may be submitted now. */
-	enum err (*may_submit)(void *arg, uint16_t kind);
+	/* ERR_NONE: this command may be submitted now. */
+	enum err (*may_submit)(void *arg, uint16_t kind, struct slice body);
 
 	/* proposer_next has something: fetch it from a later turn. */
 	void (*waiting)(void *arg);

@@ -407,10 +407,11 @@ void remote_read_index(struct remote *remote, struct read_index *read,
 
 /* ---- the proposer's port ---- */
 
-static enum err port_may_submit(void *arg, uint16_t kind)
+static enum err port_may_submit(void *arg, uint16_t kind, struct slice body)
 {
 	(void)arg;
 	(void)kind;
+	(void)body;
 	return ERR_NONE; /* the leader knows */
 }
 

@@ -499,7 +499,8 @@ must_use enum err replica_leader_check(const struct replica *replica,
 
 /* Below the limits of disk and map only what frees space goes (R13, F9). */
 bool replica_is_full(const struct replica *replica);
-bool replica_is_full_for(const struct replica *replica, uint16_t kind);
+bool replica_is_full_for(const struct replica *replica, uint16_t kind,
+			 struct slice body);
 
 /* ---- replica_yield.c ---- */
 

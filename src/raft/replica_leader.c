@@ -36,13 +36,16 @@ bool replica_is_full(const struct replica *replica)
 	       atomic_load(&replica->applier.is_full);
 }
 
-bool replica_is_full_for(const struct replica *replica, uint16_t kind)
+bool replica_is_full_for(const struct replica *replica, uint16_t kind,
+			 struct slice body)
 {
 	const struct replica_fsm *fsm = replica->options.fsm;
 
 	if (!replica_is_full(replica))
 		return false;
 	if (kind < COMMAND_FSM_FIRST)
+		return false;
+	if (fsm->keeps_size != NULL && fsm->keeps_size(kind, body))
 		return false;
 	return fsm->frees_space == NULL || !fsm->frees_space(kind);
 }

@@ -291,7 +291,7 @@ static enum err take_command(struct replica *replica, uint64_t from,
 {
 	if (!may_speak_for(from, &command->op))
 		return ERR_DENIED;
-	if (replica_is_full_for(replica, command->kind))
+	if (replica_is_full_for(replica, command->kind, command->body))
 		return ERR_FULL;
 	return foreign_add(&replica->foreign, from, command);
 }
@@ -441,7 +441,7 @@ void replica_propose_tick(struct replica *replica)
 
 /* ---- the proposer's port ---- */
 
-static enum err port_may_submit(void *arg, uint16_t kind)
+static enum err port_may_submit(void *arg, uint16_t kind, struct slice body)
 {
 	struct replica *replica = arg;
 
@@ -450,7 +450,7 @@ static enum err port_may_submit(void *arg, uint16_t kind)
 	/* Who leads decides: he may have room. */
 	if (replica_follows(replica))
 		return ERR_NONE;
-	return replica_is_full_for(replica, kind) ? ERR_FULL : ERR_NONE;
+	return replica_is_full_for(replica, kind, body) ? ERR_FULL : ERR_NONE;
 }
 
 static void port_waiting(void *arg)

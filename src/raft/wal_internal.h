@@ -30,6 +30,7 @@
 /* How often free space is looked at, and a full disk tried again. */
 #define WAL_SPACE_MS 10000
 #define WAL_RETRY_MS 1000
+#define WAL_FULL_MS 200 /* while it is below the limit */
 
 struct wal_segment {
 	struct list link;

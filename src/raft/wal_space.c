@@ -134,8 +134,9 @@ static void file_done(struct task *task)
 		wal_space_missing(wal);
 	if (!wal->stopping && !wal->file_busy)
 		timer_set(wal->timers, &wal->space,
-			  retry ? WAL_RETRY_MS
-				: TUNED(wal_space_ms, WAL_SPACE_MS));
+			  retry       ? WAL_RETRY_MS
+			  : wal->full ? WAL_FULL_MS
+				      : TUNED(wal_space_ms, WAL_SPACE_MS));
 	wal_maybe_stopped(wal);
 }
 

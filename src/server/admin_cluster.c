@@ -12,6 +12,7 @@
 #include "cluster/overview.h"
 #include "cluster/sameness.h"
 #include "server/admin_call.h"
+#include "server/admin_troubles.h"
 #include "server/reports.h"
 
 struct cluster_state {
@@ -261,7 +262,8 @@ static json_t *plan_json(const struct plan *plan)
 
 /* For people: overview.h. */
 static json_t *page_json(const struct admin_view *view,
-			 const struct overview_health *health)
+			 const struct overview_health *health,
+			 const json_t *troubles)
 {
 	struct buf page = { 0 };
 	struct buf notes = { 0 };
@@ -269,6 +271,9 @@ static json_t *page_json(const struct admin_view *view,
 
 	overview_verdict(&view->cluster, health, &page);
 	buf_add_octet(&page, '\n');
+	admin_troubles_print(troubles, &page);
+	if (json_array_size(troubles) > 0)
+		buf_add_octet(&page, '\n');
 	overview_nodes(&view->cluster, &page);
 	buf_add_octet(&page, '\n');
 	overview_groups(&view->cluster, &view->plan, &page);
@@ -300,7 +305,14 @@ static void add_health(const struct admin_call *call,
 	const struct admin_view *view = &state->view;
 	struct overview_health health =
 		overview_health_of(&view->cluster, &view->plan);
+	json_t *troubles = admin_troubles_json(call->node, &view->cluster);
+	struct buf summary = { 0 };
 
+	json_object_set_new(state->result, "troubles", troubles);
+	if (json_array_size(troubles) > 0) {
+		admin_troubles_summary(troubles, &summary);
+		overview_add_trouble(&health, buf_cstr(&summary));
+	}
 	if (is_unreconciled(call->node,
 			    json_object_get(state->result, "reconcile")))
 		overview_add_unreconciled(&health);
@@ -310,7 +322,8 @@ static void add_health(const struct admin_call *call,
 				      "may_fail", (json_int_t)health.may_fail));
 	if (json_is_true(json_object_get(call->args, "page")))
 		json_object_set_new(state->result, "page",
-				    page_json(view, &health));
+				    page_json(view, &health, troubles));
+	buf_fini(&summary);
 }
 
 static void looked(struct admin_call *call)

@@ -35,6 +35,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/admin_status.c \
 	src/server/admin_tell.c \
 	src/server/admin_tell.h \
+	src/server/admin_troubles.c \
+	src/server/admin_troubles.h \
 	src/server/admin_user.c \
 	src/server/admin_user_name.c \
 	src/server/admin_user_name.h \
@@ -213,6 +215,10 @@ src_server_libserver_a_SOURCES = \
 	src/server/upload_shares.h \
 	src/server/user_names.c \
 	src/server/user_names.h \
+	src/server/trouble_checks.c \
+	src/server/trouble_checks.h \
+	src/server/troubles.c \
+	src/server/troubles.h \
 	src/server/scrubber.c src/server/scrubber.h \
 	src/server/settings.c \
 	src/server/settings.h \

@@ -41,6 +41,7 @@
 #include "server/retire.h"
 #include "server/roster.h"
 #include "server/scrubber.h"
+#include "server/troubles.h"
 #include "server/upkeep.h"
 
 #define SOFTWARE "Murder"
@@ -123,6 +124,7 @@ void node_work_begin(struct node *node)
 	node->exports = exports_new(node);
 	node->reconciler = reconciler_new(node);
 	node->scrubber = scrubber_new(node);
+	node->troubles = troubles_new(node);
 	remotes_wake(node->remotes);
 	replicas_wake(node->replicas);
 	node->loops_back = TUNED(channels, 0) != 0;
@@ -147,6 +149,7 @@ static void node_work_stop(struct node *node)
 	manager_stop(node->manager);
 	reconciler_stop(node->reconciler);
 	scrubber_stop(node->scrubber);
+	troubles_stop(node->troubles);
 }
 
 static bool node_works(const struct node *node)
@@ -164,6 +167,7 @@ static bool node_works(const struct node *node)
 		manager_is_busy(node->manager) ||
 		reconciler_is_busy(node->reconciler) ||
 		scrubber_is_busy(node->scrubber) ||
+		troubles_is_busy(node->troubles) ||
 		keeper_is_busy(node->keeper));
 }
 
@@ -182,6 +186,7 @@ static void node_work_free(struct node *node)
 	manager_free(&node->manager);
 	reconciler_free(&node->reconciler);
 	scrubber_free(&node->scrubber);
+	troubles_free(&node->troubles);
 	imports_free(&node->imports);
 	exports_free(&node->exports);
 	reports_free(&node->reports);

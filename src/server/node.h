@@ -162,6 +162,8 @@ struct node {
 	struct upkeep *upkeep;     /* sweeps and checkpoints of bodies */
 	struct repair *repair;     /* bodies that are missing or damaged */
 	struct scrubber *scrubber; /* replicas that are not like the others */
+	struct troubles *troubles; /* why nodes refuse work, for status */
+	struct log_end *log_end;   /* how far the log was durable */
 	struct task repair_task;   /* wakes it */
 	atomic_bool repair_woken;
 	struct copies *copies;         /* abandoned ones are dropped */

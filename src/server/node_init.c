@@ -20,6 +20,7 @@
 #include "server/node_peers.h"
 #include "server/node_serve.h"
 #include "server/own_row.h"
+#include "server/troubles.h"
 
 #define FIRST_NODE 1u
 
@@ -153,6 +154,8 @@ static void ready_written(struct keeper_write *write)
 
 	if (!err && !node->stop_asked)
 		err = node_listen(node, &op->why);
+	if (err && !write->err)
+		troubles_cannot_listen(node->troubles, buf_cstr(&op->why));
 	if (!err)
 		LOG_INFO("initialised: node %u (%s), %u mail groups",
 			 node->identity.node, node->identity.name,

@@ -24,6 +24,7 @@
 #include "server/node_serve.h"
 #include "server/own_row.h"
 #include "server/roster.h"
+#include "server/troubles.h"
 
 #define JOIN_LOOK_MS 50 /* has the directory come? */
 
@@ -77,6 +78,12 @@ static void fail_halfway(struct join_op *op, enum err err)
 	finish(op, err);
 }
 
+static void fail_listening(struct join_op *op, enum err err)
+{
+	troubles_cannot_listen(op->node->troubles, buf_cstr(&op->why));
+	fail_halfway(op, err);
+}
+
 /* ---- WAIT ---- */
 
 /* Is this node's own row here? Then so is all that was before it. */
@@ -107,7 +114,7 @@ static void look(struct timer *timer)
 	if (!node->stop_asked)
 		err = node_listen_clients(node, &op->why);
 	if (err) {
-		fail_halfway(op, err);
+		fail_listening(op, err);
 		return;
 	}
 	LOG_INFO("joined as node %u (%s)", node->identity.node,
@@ -133,7 +140,7 @@ static void opened(struct task *task)
 	node_groups_start(node);
 	op->err = node_listen_nodes(node, &op->why);
 	if (op->err)
-		fail_halfway(op, op->err);
+		fail_listening(op, op->err);
 	else
 		timer_set(io_loop_timers(node->main), &op->look, JOIN_LOOK_MS);
 }

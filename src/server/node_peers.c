@@ -27,6 +27,8 @@
 #include "server/remotes.h"
 #include "server/reports.h"
 #include "server/roster.h"
+#include "server/troubles.h"
+#include "server/upkeep.h"
 
 #define SOFTWARE "Murder " PACKAGE_VERSION
 
@@ -109,6 +111,12 @@ static void hear(struct node *node, uint32_t from, enum told_kind kind,
 		return;
 	case TOLD_KEY_KNOWN:
 		roster_key_known(node->roster, from, octets);
+		return;
+	case TOLD_TROUBLES:
+		troubles_take(node->troubles, from, octets);
+		return;
+	case TOLD_SWEEP:
+		upkeep_sweep_soon(node->upkeep);
 		return;
 	}
 }

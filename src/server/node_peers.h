@@ -41,6 +41,8 @@ enum told_kind {
 	TOLD_CLAIM = 3,     /* claims.h; nothing follows */
 	TOLD_KEY_ASKED = 4, /* roster.h; the hash of a key follows */
 	TOLD_KEY_KNOWN = 5, /* the answer, likewise */
+	TOLD_TROUBLES = 16, /* cluster/trouble.h */
+	TOLD_SWEEP = 17,    /* mailboxes were purged; nothing follows */
 };
 
 /*

@@ -260,6 +260,13 @@ struct proposer *remotes_proposer(struct remotes *remotes, uint32_t group)
 	return found ? remote_proposer(found->remote) : NULL;
 }
 
+struct proposer *remotes_proposer_at(struct remotes *remotes, unsigned n)
+{
+	if (n >= atomic_load(&remotes->count))
+		return NULL;
+	return remote_proposer(atomic_load(&remotes->groups[n])->remote);
+}
+
 void remotes_receive(struct remotes *remotes, uint32_t group, uint64_t from,
 		     uint64_t to, struct slice frame)
 {

@@ -47,6 +47,9 @@ void remotes_free(struct remotes **remotesp);
 /* Any thread; valid until the node ends. NULL: the group is not known here. */
 struct proposer *remotes_proposer(struct remotes *remotes, uint32_t group);
 
+/* Any thread: the n-th of all proposers; NULL after the last. */
+struct proposer *remotes_proposer_at(struct remotes *remotes, unsigned n);
+
 /* On the log loop: a frame for this node as one without a replica. */
 void remotes_receive(struct remotes *remotes, uint32_t group, uint64_t from,
 		     uint64_t to, struct slice frame);

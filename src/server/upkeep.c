@@ -56,6 +56,13 @@ struct upkeep {
 	void *done_arg;
 	uint64_t sweep_at_ms;  /* the next one */
 	uint64_t missed_at_ms; /* or then, if bodies are found nowhere */
+
+	upkeep_done *next_done; /* of a sweep that waits for an automatic one */
+	void *next_arg;
+
+	uint64_t began_ms;      /* of the last sweep */
+	uint64_t swept_changes; /* count_changes() then; 0 if it failed */
+	uint64_t reclaim_at_ms; /* on a full disk, not before */
 };
 
 static void again(struct upkeep *upkeep)
@@ -181,6 +188,38 @@ static bool is_named(void *arg, const struct sha256 *hash)
 	return marks_has(upkeep->marks, hash);
 }
 
+/* Grows with each command that a mail group applies here. Never 0. */
+static uint64_t count_changes(const struct node *node)
+{
+	uint64_t count = 1;
+
+	for (unsigned i = 1; i < node->group_count; i++)
+		count += replica_applied(node_group(node, i)->replica);
+	return count;
+}
+
+/* Sweeps on a full disk take at most half of the time. */
+static void reclaim_pause(struct upkeep *upkeep, enum err err)
+{
+	uint64_t now = clock_mono_ms(io_loop_clock(upkeep->node->main));
+
+	upkeep->reclaim_at_ms = now + (now - upkeep->began_ms);
+	if (!err)
+		return;
+	upkeep->swept_changes = 0;
+	upkeep->reclaim_at_ms = now + UPKEEP_MS;
+}
+
+static void sweep_next(struct upkeep *upkeep)
+{
+	const struct upkeep_result refused = { .err = ERR_UNAVAILABLE };
+	upkeep_done *done = upkeep->next_done;
+
+	upkeep->next_done = NULL;
+	if (done && upkeep_sweep(upkeep, done, upkeep->next_arg))
+		done(upkeep->next_arg, &refused);
+}
+
 static void sweep_end(struct upkeep *upkeep, enum err err)
 {
 	struct upkeep_result result = {
@@ -200,8 +239,11 @@ static void sweep_end(struct upkeep *upkeep, enum err err)
 		LOG_INFO("sweep: %llu bodies dropped, %llu octets given back",
 			 (unsigned long long)result.bodies,
 			 (unsigned long long)result.octets);
+	reclaim_pause(upkeep, err);
 	if (done)
 		done(upkeep->done_arg, &result);
+	else
+		sweep_next(upkeep);
 }
 
 static void swept(struct body_sweep *sweep)
@@ -249,6 +291,8 @@ static void sweep_begin(struct upkeep *upkeep)
 	uint64_t now = clock_mono_ms(io_loop_clock(node->main));
 
 	wait_end(upkeep);
+	upkeep->began_ms = now;
+	upkeep->swept_changes = count_changes(node);
 	upkeep->sweep_at_ms = now + TUNED(sweep_ms, UPKEEP_SWEEP_MS);
 	upkeep->missed_at_ms = now + TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
 	upkeep->marks = marks_new(node);
@@ -278,8 +322,15 @@ static bool some_is_parked(const struct node *node)
 
 enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done, void *arg)
 {
-	if (upkeep->marks || upkeep->waiting || upkeep->stopped)
+	if (upkeep->stopped)
 		return ERR_BUSY;
+	if (upkeep->marks || upkeep->waiting) {
+		if (!done || upkeep->done || upkeep->next_done)
+			return ERR_BUSY;
+		upkeep->next_done = done;
+		upkeep->next_arg = arg;
+		return ERR_NONE;
+	}
 	if (some_is_parked(upkeep->node))
 		return ERR_UNAVAILABLE;
 	upkeep->sweep = (struct body_sweep){ 0 };
@@ -290,6 +341,20 @@ enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done, void *arg)
 		  TUNED(sweep_wait_ms, UPKEEP_WAIT_MS));
 	next_group(upkeep);
 	return ERR_NONE;
+}
+
+void upkeep_sweep_soon(struct upkeep *upkeep)
+{
+	upkeep->sweep_at_ms = 0;
+}
+
+void upkeep_reclaim(struct upkeep *upkeep)
+{
+	uint64_t now = clock_mono_ms(io_loop_clock(upkeep->node->main));
+
+	if (now >= upkeep->reclaim_at_ms &&
+	    count_changes(upkeep->node) != upkeep->swept_changes)
+		(void)!upkeep_sweep(upkeep, NULL, NULL);
 }
 
 void upkeep_groups_changed(struct upkeep *upkeep)

@@ -2,8 +2,9 @@
  * Upkeep of the bodies: checkpoints of their index, and the sweep.
  *
  * A sweep drops what no hold and no row of any local group names. It runs an
- * hour after the start, then once a day, and when `murderctl sweep` asks; never
- * before every local group has caught up (architecture.md 4, F3).
+ * hour after the start, then once a day, when `murderctl sweep` asks, and on a
+ * full disk whenever mail may have been expunged; never before every local
+ * group has caught up (architecture.md 4, F3).
  */
 #ifndef SERVER_UPKEEP_H
 #define SERVER_UPKEEP_H
@@ -30,12 +31,22 @@ struct upkeep *upkeep_new(struct node *node);
 
 /*
  * Sweeps as soon as all groups have caught up, for which it waits up to half a
- * minute; `done` runs later, on the main loop.
- * ERR_BUSY: a sweep is under way, ERR_UNAVAILABLE: a group is parked; `done`
- * will not run.
+ * minute; `done` runs later, on the main loop. If an automatic sweep is under
+ * way, this one follows it.
+ * ERR_BUSY: another caller's sweep is under way, ERR_UNAVAILABLE: a group is
+ * parked; `done` will not run.
  */
 must_use enum err upkeep_sweep(struct upkeep *upkeep, upkeep_done *done,
 			       void *arg);
+
+/* Makes the next automatic sweep due now. On the main loop. */
+void upkeep_sweep_soon(struct upkeep *upkeep);
+
+/*
+ * The disk is full: sweeps if a mail group has changed since the last time.
+ * To be called regularly while that lasts, on the main loop.
+ */
+void upkeep_reclaim(struct upkeep *upkeep);
 
 /*
  * A replica is about to be published, or has left: nothing is dropped before

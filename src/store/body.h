@@ -240,7 +240,11 @@ struct body_sweep;
 
 typedef void body_sweep_done(struct body_sweep *sweep);
 
-/* Drops what nobody needs and gives the room of thin segments back. */
+/*
+ * Drops what nobody needs and gives the room of thin segments back. When disk
+ * space is short it also compacts segments that are mostly in use, and the one
+ * that is being written.
+ */
 struct body_sweep {
 	/* set by the caller */
 	struct executor *home;
@@ -358,7 +362,15 @@ struct body_stats {
 	uint64_t damaged_offset;    /* of its record in it */
 	uint64_t io_errors;
 	uint64_t full_errors;
+	bool full;   /* new bodies are refused for lack of disk space */
+	bool parked; /* new bodies are refused: the index is damaged */
 };
+
+/*
+ * Checks the free disk space and updates body_stats.full, which a refused body
+ * sets at once. Returns the free bytes; UINT64_MAX if unknown. Blocking.
+ */
+uint64_t body_store_check_space(struct body_store *store);
 
 /* Any thread; cheap. */
 void body_store_get_stats(struct body_store *store, struct body_stats *stats_r);

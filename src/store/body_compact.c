@@ -10,6 +10,9 @@
  * checkpoint has made that durable, the old files are removed. Holds that only
  * an old segment tells of move as well, since the segments are the truth.
  *
+ * When disk space is short, nearly every segment with dead bodies counts as
+ * thin, and a round takes only as much as the free space can hold.
+ *
  * Failures: until the removal both copies are there, so whatever fails, the
  * sweep ends and the next start or sweep finds the rest. A record that is not
  * whole is not copied; its segment then stays.
@@ -24,6 +27,9 @@
 #define MOVES_MAX 65536       /* bodies of one round: some MiB */
 #define COPY_SLICE 64         /* records of one step */
 #define OUT_MAX (1024 * 1024) /* octets collected before they are written */
+
+/* When space is short: the part of a segment that must be dead, 1/n. */
+#define SHORT_DEAD_SHARE 32
 
 struct move {
 	struct sha256 hash;
@@ -44,6 +50,8 @@ struct body_compact {
 	uint64_t sources[SOURCES_MAX];
 	uint64_t source_octets[SOURCES_MAX];
 	unsigned source_count;
+	bool is_short; /* of disk space, when the round began */
+	uint64_t room; /* then: live bytes that it can still take */
 	struct body_current target;
 	struct buf out; /* goes to target.end */
 	struct move *moves;
@@ -94,10 +102,25 @@ static void compact_fail(struct body_compact *compact, enum err err)
 
 /* ---- which segment ---- */
 
-/* More than half of it is of no use to anybody. */
-static bool is_thin(const struct body_segment_row *row)
+/* More than half of it is of no use to anybody; less if space is short. */
+static bool is_thin(const struct body_compact *compact,
+		    const struct body_segment_row *row)
 {
-	return row->closed && row->live * 2 < row->end;
+	if (!row->closed || row->live >= row->end)
+		return false;
+	if (!compact->is_short)
+		return row->live * 2 < row->end;
+	return row->end - row->live >= row->end / SHORT_DEAD_SHARE &&
+	       row->end - row->live >= BODY_BATCH_ALIGN;
+}
+
+/* A quarter of the free space stays for the log and the tables. */
+static void round_begin(struct body_compact *compact)
+{
+	compact->is_short = body_space_is_short(compact->store);
+	compact->room = compact->is_short
+				? body_space_free(compact->store) / 4 * 3
+				: UINT64_MAX;
 }
 
 static bool round_is_full(const struct body_compact *compact)
@@ -109,7 +132,10 @@ static bool round_is_full(const struct body_compact *compact)
 	       len >= compact->store->segment_size / 2;
 }
 
-/* The next thin segment from compact->next on. */
+/*
+ * The next thin segment from compact->next on. One that does not fit even an
+ * empty round is passed over.
+ */
 static bool source_find(struct body_compact *compact, struct store_txn *txn,
 			uint64_t *segment_r, struct body_segment_row *row_r)
 {
@@ -125,9 +151,11 @@ static bool source_find(struct body_compact *compact, struct store_txn *txn,
 	     body_index_segment_row(&cursor, segment_r, row_r) &&
 	     *segment_r < compact->end;
 	     more = store_cursor_next(&cursor))
-		found = is_thin(row_r);
+		found = is_thin(compact, row_r) &&
+			(compact->source_count > 0 ||
+			 row_r->live <= compact->room);
 	store_cursor_fini(&cursor);
-	return found;
+	return found && row_r->live <= compact->room;
 }
 
 static enum err source_open(struct body_compact *compact, uint64_t segment,
@@ -190,8 +218,13 @@ static enum err target_add(struct body_compact *compact,
 	struct body_current *target = &compact->target;
 	enum err err = ERR_NONE;
 
+	/* Without preallocation the file grows as it is written. */
 	if (!target->open)
-		err = body_current_new(compact->store, target);
+		err = body_current_new(compact->store,
+				       compact->is_short
+					       ? BODY_BATCH_ALIGN
+					       : compact->store->segment_size,
+				       target);
 	if (err != ERR_NONE)
 		return err;
 	record->segment = target->segment;
@@ -444,10 +477,14 @@ static enum err look_for_source(struct body_compact *compact, bool *found_r,
 	*found_r = false;
 	if (err != ERR_NONE)
 		return err;
+	if (compact->source_count == 0)
+		round_begin(compact);
 	if (!round_is_full(compact))
 		*found_r = source_find(compact, txn, segment_r, &row);
-	if (*found_r)
+	if (*found_r) {
 		*octets_r = row.end;
+		compact->room -= row.live;
+	}
 	err = store_txn_error(txn);
 	store_end(&txn);
 	return err;

@@ -66,6 +66,7 @@ struct body_store {
 	_Atomic uint64_t fsyncs;
 	_Atomic uint64_t io_errors;
 	_Atomic uint64_t full_errors;
+	_Atomic uint64_t space_wanted; /* free bytes that end "full"; 0: not */
 
 	/* The writer's own. */
 	struct body_current current;
@@ -132,11 +133,8 @@ must_use enum err body_locate(struct body_store *store,
 			      const struct sha256 *hash,
 			      struct body_place *place_r);
 
-/* ERR_FULL if the disk has not that many octets above min_free; any thread. */
-enum err body_store_room(struct body_store *store, uint64_t octets);
-
-/* Makes a shared segment of segment_size, its name durable. */
-must_use enum err body_current_new(struct body_store *store,
+/* Makes a shared segment with `size` bytes allocated, its name durable. */
+must_use enum err body_current_new(struct body_store *store, uint64_t size,
 				   struct body_current *current_r);
 
 /* Closes the file; `trim` gives back what was preallocated. */
@@ -145,6 +143,20 @@ void body_current_close(struct body_store *store, struct body_current *current,
 
 /* Removes a segment's file; what cannot be removed is found again at start. */
 void body_segment_remove(struct body_store *store, uint64_t segment);
+
+/* ---- body_space.c: blocking, any thread ---- */
+
+/* Free bytes on the disk; UINT64_MAX if unknown. */
+uint64_t body_space_free(struct body_store *store);
+
+/* Free bytes above min_free. */
+uint64_t body_space_room(struct body_store *store);
+
+/* A body was refused because `size` bytes above min_free were not free. */
+void body_space_refused(struct body_store *store, uint64_t size);
+
+/* Is the disk full, or close enough that any dead body is worth reclaiming? */
+bool body_space_is_short(struct body_store *store);
 
 /* ---- body_scan.c ---- */
 
@@ -174,6 +186,12 @@ void body_writer_wake(struct body_store *store);
 
 /* Room for the requests of one batch. */
 struct body_item *body_items_new(void);
+
+/*
+ * On the writer: closes the shared segment if it stores this body, so that it
+ * can be compacted.
+ */
+void body_writer_release(struct body_store *store, const struct sha256 *hash);
 
 /* Group commit: on the writer's executor. */
 task_run body_writer_run;

@@ -147,20 +147,7 @@ void body_segment_remove(struct body_store *store, uint64_t segment)
 	buf_fini(&path);
 }
 
-enum err body_store_room(struct body_store *store, uint64_t octets)
-{
-	struct disk *disk = store->disk;
-	uint64_t free_octets;
-
-	/* What cannot be asked is found out by the write. */
-	if (disk->free_space(disk, store->path, &free_octets) != ERR_NONE)
-		return ERR_NONE;
-	return free_octets < octets || free_octets - octets < store->min_free
-		       ? ERR_FULL
-		       : ERR_NONE;
-}
-
-enum err body_current_new(struct body_store *store,
+enum err body_current_new(struct body_store *store, uint64_t size,
 			  struct body_current *current_r)
 {
 	struct disk *disk = store->disk;
@@ -168,7 +155,7 @@ enum err body_current_new(struct body_store *store,
 	struct body_current new = {
 		.open = true,
 		.segment = atomic_fetch_add(&store->next_segment, 1),
-		.size = store->segment_size,
+		.size = size,
 	};
 	enum err err = disk->open(
 		disk, body_segment_path(store->path, new.segment, &path),
@@ -465,6 +452,8 @@ void body_store_get_stats(struct body_store *store, struct body_stats *stats_r)
 		.fsyncs = atomic_load(&store->fsyncs),
 		.io_errors = atomic_load(&store->io_errors),
 		.full_errors = atomic_load(&store->full_errors),
+		.full = atomic_load(&store->space_wanted) != 0,
+		.parked = atomic_load(&store->parked),
 	};
 	body_lock(store);
 	stats_r->bodies = store->totals.bodies;

@@ -272,6 +272,7 @@ static void second_run(struct task *task)
 	struct body_sweep *sweep = run->sweep;
 	struct body_store *store = run->store;
 	enum err err = sweep_allowed(store);
+	bool is_short = body_space_is_short(store);
 
 	for (unsigned i = 0; err == ERR_NONE && i < run->candidate_count; i++) {
 		const struct sha256 *hash = &run->candidates[i];
@@ -280,6 +281,8 @@ static void second_run(struct task *task)
 			PROBE("sweep: a candidate is needed after all");
 			continue;
 		}
+		if (is_short)
+			body_writer_release(store, hash);
 		body_lock(store);
 		body_pending_drop(&store->fresh, hash);
 		body_unlock(store);

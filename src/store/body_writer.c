@@ -43,13 +43,35 @@ static uint64_t batch_start(const struct body_store *store)
 
 /* ---- the next segment ---- */
 
-/* Above the free space that others need: tables, the log, compaction. */
-static enum err current_make(struct body_store *store,
-			     struct body_current *current_r)
-{
-	enum err err = body_store_room(store, store->segment_size);
+/* The smallest shared segment: any record fits. */
+#define SEGMENT_MIN (2 * BODY_CHUNK)
 
-	return err == ERR_NONE ? body_current_new(store, current_r) : err;
+/* Above the free space that others need: tables, the log, compaction. */
+static enum err spare_make(struct body_store *store,
+			   struct body_current *spare_r)
+{
+	if (body_space_room(store) < store->segment_size)
+		return ERR_FULL;
+	return body_current_new(store, store->segment_size, spare_r);
+}
+
+/*
+ * On a nearly full disk a smaller segment will do. It leaves half of the room
+ * to large bodies, which have files of their own.
+ */
+static enum err current_make(struct body_store *store)
+{
+	uint64_t room = body_space_room(store);
+	uint64_t size = store->segment_size;
+
+	if (room < size) {
+		size = room / 2 / BODY_BATCH_ALIGN * BODY_BATCH_ALIGN;
+		if (size < SEGMENT_MIN) {
+			body_space_refused(store, 2 * SEGMENT_MIN);
+			return ERR_FULL;
+		}
+	}
+	return body_current_new(store, size, &store->current);
 }
 
 struct prepare {
@@ -81,7 +103,7 @@ static enum err prepare_step(struct prepare *prepare, bool *ready_r)
 	uint64_t at = prepare->filled;
 
 	if (!segment->open)
-		return current_make(prepare->store, segment);
+		return spare_make(prepare->store, segment);
 	if (left == 0) {
 		*ready_r = true;
 		return disk->sync(disk, segment->fd);
@@ -180,7 +202,17 @@ static enum err current_next(struct body_store *store)
 	body_unlock(store);
 	if (store->current.open)
 		return ERR_NONE;
-	return body_store_error(store, current_make(store, &store->current));
+	return body_store_error(store, current_make(store));
+}
+
+void body_writer_release(struct body_store *store, const struct sha256 *hash)
+{
+	struct body_place place;
+
+	if (store->current.open &&
+	    body_locate(store, hash, &place) == ERR_NONE &&
+	    place.segment == store->current.segment)
+		current_seal(store);
 }
 
 /* ---- filling a batch ---- */

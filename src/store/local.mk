@@ -5,6 +5,7 @@ noinst_LIBRARIES += $(LIB_STORE)
 src_store_libstore_a_SOURCES = \
 	src/store/body.h src/store/body_impl.h \
 	src/store/body_compact.c \
+	src/store/body_space.c \
 	src/store/body_files.c src/store/body_files.h \
 	src/store/body_index.c src/store/body_index.h \
 	src/store/body_indexer.c \

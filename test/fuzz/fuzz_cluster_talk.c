@@ -9,6 +9,7 @@
 
 #include "base/panic.h"
 #include "cluster/report.h"
+#include "cluster/trouble.h"
 #include "cluster/welcome.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -65,6 +66,18 @@ static void report(struct slice octets)
 	buf_fini(&out);
 }
 
+static void troubles(struct slice in)
+{
+	struct trouble_list list;
+	struct buf out = { 0 };
+
+	if (trouble_list_decode(in, &list) != ERR_NONE)
+		return;
+	MUST(trouble_list_encode(&list, &out) == ERR_NONE);
+	MUST(slice_eq(buf_slice(&out), in));
+	buf_fini(&out);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice rest = slice_of(data, size);
@@ -84,6 +97,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		break;
 	default:
 		report(rest);
+		troubles(rest);
 		break;
 	}
 	return 0;

@@ -121,6 +121,35 @@ def appends_fill_the_disk():
         node.verify()
 
 
+def await_state(node, state):
+    end = time.monotonic() + 20
+    while node.ctl("status")["health"]["state"] != state:
+        assert time.monotonic() < end, node.ctl_text("status")
+        time.sleep(0.1)
+
+
+@test
+def expunged_mail_is_reclaimed_without_a_command():
+    """Every third small message: no segment becomes half empty."""
+    size = 60000
+    with SmallDisk() as node:
+        node.user("john")
+        node.fill(leave=12 << 20)
+        imap = node.imap("john")
+        taken, _ = append_until_refused(imap, range(1000), size)
+        assert node.ctl("status")["troubles"][0]["kind"] == "disk_full"
+        ok(imap.select("INBOX"))
+        gone = taken[::3]
+        ok(imap.store(",".join(str(number + 1) for number in gone),
+                      "+FLAGS.SILENT", r"(\Deleted)"))
+        ok(imap.expunge())
+        await_state(node, "well")
+        ok(imap.append("INBOX", None, None, message(1000, size)))
+        imap.logout()
+        expect_mail(node, [n for n in taken if n not in gone] + [1000], size)
+        node.verify()
+
+
 def await_log(node, text):
     end = time.monotonic() + 20
     while True:

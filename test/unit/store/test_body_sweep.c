@@ -431,6 +431,29 @@ Test(body_compact, on_a_full_disk_loses_nothing)
 	body_world_fini(&s.w);
 }
 
+/* A quarter is dead: too little for compaction on a disk with room. */
+Test(body_compact, short_of_space_reclaims_segments_that_are_mostly_live)
+{
+	struct state s;
+	uint64_t before;
+
+	state_init(&s);
+	for (unsigned i = 0; i < BODIES; i++)
+		resolve(&s, i, i % 4 != 0);
+	s.w.min_free = 1ull << 40;
+	reopen(&s, true);
+	disk_sim_set_space(s.w.sim, 1ull << 30);
+	before = stats_of(&s).segment_octets;
+	body_store_check_space(s.w.store);
+	cr_assert(stats_of(&s).full);
+	sweep(&s);
+	cr_assert_eq(s.sweep.err, ERR_NONE);
+	cr_assert_geq(before - stats_of(&s).segment_octets, BODIES / 4 * LEN);
+	for (unsigned i = 0; i < BODIES; i++)
+		cr_assert_eq(is_here(&s, i), i % 4 != 0);
+	body_world_fini(&s.w);
+}
+
 Test(body_compact, may_be_read_through_at_every_step)
 {
 	struct state s;

@@ -1,0 +1,36 @@
+/*
+ * The conditions that a node checks itself for (troubles.h), and their
+ * remedies. They run on the main loop and never block.
+ */
+#ifndef SERVER_TROUBLE_CHECKS_H
+#define SERVER_TROUBLE_CHECKS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+
+struct node;
+
+/* What the checks cannot read from the node. */
+struct trouble_facts {
+	uint64_t disk_free;      /* bytes; UINT64_MAX: unknown */
+	struct buf listen_error; /* empty: none */
+};
+
+struct trouble_check {
+	const char *kind;
+	/* Describes the problem in `out`, or leaves it empty. */
+	void (*run)(const struct node *node, const struct trouble_facts *facts,
+		    struct buf *out);
+	const char *remedy;
+};
+
+extern const struct trouble_check trouble_checks[];
+extern const size_t trouble_check_count;
+
+/* Does the node refuse new mail for lack of disk space? */
+bool trouble_disk_is_full(const struct node *node);
+
+#endif

@@ -1,0 +1,140 @@
+#!/usr/bin/env python3
+"""`murderctl status` reports what makes a node refuse work, with the remedy.
+
+The disk is made full by a store.space_min above its size. What needs a disk
+that really fills up is in full.py.
+"""
+
+import socket
+import time
+
+import cluster
+import murder
+from murder import message, ok
+
+test = murder.Tests()
+
+ROOMY = 'store = { wal_segment = "1M"; }; mail_groups = 1;'
+
+
+def await_trouble(node, kind):
+    end = time.monotonic() + 20
+    while True:
+        status = node.ctl("status")
+        for trouble in status["troubles"]:
+            if trouble["kind"] == kind and (
+                    status["health"]["state"] == "trouble"):
+                return trouble
+        assert time.monotonic() < end, status
+        time.sleep(0.1)
+
+
+def restart_with(node, old, new):
+    node.stop()
+    with open(node.config) as file:
+        text = file.read()
+    assert old in text
+    with open(node.config, "w") as file:
+        file.write(text.replace(old, new))
+    node.start()
+
+
+def make_full(node):
+    restart_with(node, "store = {", 'store = { space_min = "16T";')
+
+
+@test
+def a_port_in_use_is_trouble():
+    with murder.Node(init=False, settings=ROOMY) as node:
+        with socket.create_server(("127.0.0.1", node.lmtp_port)):
+            assert node.try_ctl("init")[0] == 1
+        trouble = await_trouble(node, "listeners")
+        assert str(node.lmtp_port) in trouble["problem"], trouble
+        page = node.ctl_text("status")
+        assert page.startswith("trouble: n1: no listener is open"), page
+        assert "remedy: free the address" in page, page
+        node.stop()
+        node.start()
+        assert node.ctl("status")["troubles"] == []
+
+
+@test
+def a_full_disk_is_trouble_and_mail_can_still_be_deleted():
+    with murder.Node(settings=ROOMY) as node:
+        node.user("john")
+        imap = node.imap("john")
+        for number in range(4):
+            ok(imap.append("INBOX", None, None, message(number, 200000)))
+        ok(imap.create("Old"))
+        ok(imap.setacl("Old", "anyone", "lr"))
+        imap.logout()
+        make_full(node)
+        trouble = await_trouble(node, "disk_full")
+        assert node.data in trouble["problem"], trouble
+        assert "mailbox purge" in trouble["remedy"], trouble
+
+        imap = node.imap("john")
+        ok(imap.select("INBOX"))
+        assert imap.append("INBOX", None, None, message(9))[0] == "NO"
+        assert imap.copy("1", "Old")[0] == "NO"
+        assert imap.create("New")[0] == "NO"
+        assert imap.setacl("Old", "jane", "lr")[0] == "NO"
+        ok(imap.deleteacl("Old", "anyone"))
+        ok(imap.create("Trash"))
+        ok(imap.uid("MOVE", "1:3", "Trash"))
+        ok(imap.rename("Old", "Trash/Old"))
+        assert ok(imap.select("Trash")) == [b"3"]
+        ok(imap.store("1:*", "+FLAGS.SILENT", r"(\Deleted)"))
+        ok(imap.expunge())
+        imap.logout()
+        node.await_log("sweep: 3 bodies dropped")
+        assert node.ctl("status")["bodies"]["segment_octets"] < 300000
+
+        node.ctl("user", "passwd", "john", stdin="another-password\n")
+        node.imap().login("john", "another-password")
+        node.verify()
+
+
+@test
+def a_full_map_is_trouble():
+    settings = ROOMY.replace("{", '{ map_size = "16M"; fill_limit = 10;')
+    with murder.Node(settings=settings) as node:
+        node.user("john")
+        imap = node.imap("john")
+        ok(imap.append("INBOX", None, None, message(0)))
+        for _ in range(100):
+            ok(imap.select("INBOX"))
+            if imap.uid("COPY", "1:1000", "INBOX")[0] == "NO":
+                break
+        imap.logout()
+        trouble = await_trouble(node, "map_full")
+        assert "group 1" in trouble["problem"], trouble
+        assert "store.map_size" in trouble["remedy"], trouble
+        assert len(node.ctl("status")["troubles"]) == 1
+
+
+def trouble_elsewhere(kind, env):
+    with cluster.Cluster(2, settings=ROOMY, env=env) as nodes:
+        assert nodes[0].ctl("status")["troubles"] == []
+        make_full(nodes[1])
+        assert await_trouble(nodes[0], kind)["name"] == "n2"
+        assert nodes[0].ctl_text("status").startswith("trouble: n2: the disk")
+        restart_with(nodes[1], 'space_min = "16T";', "")
+        end = time.monotonic() + 20
+        while nodes[0].ctl("status")["health"]["state"] != "well":
+            assert time.monotonic() < end
+            time.sleep(0.1)
+
+
+@test
+def the_trouble_of_another_node_is_shown():
+    trouble_elsewhere("disk_full", None)
+
+
+@test
+def so_it_is_before_all_nodes_are_upgraded():
+    if murder.has_faults():
+        trouble_elsewhere("full", {"MURDER_TUNE": "feature_level=4"})
+
+
+test.run()
