@@ -7,17 +7,24 @@
 
 #include "base/printable.h"
 
-/* The only value that the daemon formats itself, as a page of many lines. */
-#define PAGE_KEY "routes"
-
-static json_t *copy_string(const json_t *value)
+/* The daemon formats these values itself, as pages of many lines. */
+static bool is_page(const char *key)
 {
+	return strcmp(key, "page") == 0 || strcmp(key, "routes") == 0;
+}
+
+static json_t *copy_string(const json_t *value, bool keep_lines)
+{
+	struct slice rest =
+		slice_of(json_string_value(value), json_string_length(value));
 	struct buf text = { 0 };
 	json_t *copy;
 
-	printable_add(
-		slice_of(json_string_value(value), json_string_length(value)),
-		&text);
+	while (keep_lines && slice_find(rest, '\n') < rest.len) {
+		printable_add(slice_cut(&rest, '\n'), &text);
+		buf_add_octet(&text, '\n');
+	}
+	printable_add(rest, &text);
 	copy = json_string(buf_cstr(&text));
 	buf_fini(&text);
 	return copy;
@@ -35,8 +42,8 @@ static json_t *copy_object(json_t *value)
 		buf_clear(&name);
 		printable_add(slice_str(key), &name);
 		json_object_set_new(copy, buf_cstr(&name),
-				    strcmp(key, PAGE_KEY) == 0
-					    ? json_incref(member)
+				    is_page(key) && json_is_string(member)
+					    ? copy_string(member, true)
 					    : ctl_printable_copy(member));
 	}
 	buf_fini(&name);
@@ -49,7 +56,7 @@ json_t *ctl_printable_copy(json_t *value)
 	json_t *copy;
 
 	if (json_is_string(value))
-		return copy_string(value);
+		return copy_string(value, false);
 	if (json_is_object(value))
 		return copy_object(value);
 	if (!json_is_array(value))
