@@ -19,6 +19,7 @@
 #include "server/imap_op.h"
 #include "server/node.h"
 #include "server/streams.h"
+#include "server/user_names.h"
 
 struct channel_seat {
 	struct imap_link link;
@@ -241,7 +242,8 @@ static enum err look(struct channel_seat *seat, struct store_txn *txn)
 			       : ERR_GONE;
 	if (mailbox.group != seat->group)
 		return ERR_MOVED;
-	return directory_rights(&mailbox, &seat->link.user.identity) &
+	return user_names_rights(seat->link.loop->node->settings, txn, &mailbox,
+				 &seat->link.user.identity) &
 			       RIGHT_READ
 		       ? ERR_NONE
 		       : ERR_DENIED;

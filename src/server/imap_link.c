@@ -11,6 +11,7 @@
 #include "server/node.h"
 #include "server/op_append.h"
 #include "server/op_list.h"
+#include "server/user_names.h"
 
 static void link_end(struct imap_link *link)
 {
@@ -95,7 +96,8 @@ bool imap_link_rights(struct imap_link *link, uint32_t *rights_r)
 		directory_is_served(&mailbox);
 	if (found)
 		*rights_r = imap_rights_of(
-			directory_rights(&mailbox, &link->user.identity));
+			user_names_rights(link->loop->node->settings, txn,
+					  &mailbox, &link->user.identity));
 	ok = store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
 	link->mailbox_gone = ok && !found;

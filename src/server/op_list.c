@@ -21,10 +21,12 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cluster/acl_lookup.h"
 #include "cluster/user_lookup.h"
 #include "server/imap_op.h"
 #include "server/list_scope.h"
 #include "server/node.h"
+#include "server/user_names.h"
 
 struct listed {
 	struct slice name; /* client's, in the arena */
@@ -91,11 +93,12 @@ static struct listed *add(struct list_op *op, struct slice internal)
 	return listed;
 }
 
-static void add_mailbox(struct list_op *op,
+static void add_mailbox(struct list_op *op, struct store_txn *txn,
 			const struct directory_mailbox *mailbox)
 {
-	uint32_t rights =
-		directory_rights(mailbox, &op->op.link->user.identity);
+	const struct imap_link *link = op->op.link;
+	uint32_t rights = user_names_rights(link->loop->node->settings, txn,
+					    mailbox, &link->user.identity);
 	struct listed *listed;
 
 	if (!(rights & RIGHT_LOOKUP) || !directory_is_served(mailbox))
@@ -120,7 +123,7 @@ static void collect_name(struct list_op *op, struct store_txn *txn,
 	struct directory_mailbox mailbox;
 
 	if (directory_mailbox_find(txn, internal, &mailbox))
-		add_mailbox(op, &mailbox);
+		add_mailbox(op, txn, &mailbox);
 }
 
 /* The owner or domain of another tree may be stored in another spelling. */
@@ -159,23 +162,28 @@ static void collect_tree(struct list_op *op, struct store_txn *txn)
 	directory_mailbox_walk(&walk, txn, buf_slice(&op->scope.internal),
 			       SLICE_NONE);
 	while (wants_more(op) && directory_mailbox_next(&walk, &mailbox))
-		add_mailbox(op, &mailbox);
+		add_mailbox(op, txn, &mailbox);
 	directory_walk_end(&walk);
 }
 
-/* What others share with the user. */
+/* What others share with the user, under any spelling of the name. */
 static void collect_shared(struct list_op *op, struct store_txn *txn)
 {
 	struct slice user = buf_slice(&op->op.link->user.name);
+	struct slice spellings[IDENTITY_GROUPS_MAX];
+	struct identity listed_as = { .user = user, .groups = spellings };
 	struct directory_shared_walk walk;
 	struct directory_mailbox mailbox;
 
 	if (!op->scope.shared)
 		return;
-	directory_shared_walk(&walk, txn, &op->op.link->user.identity, 0);
+	listed_as.group_count = acl_other_spellings(
+		txn, user, op->op.link->user.ns.default_domain,
+		&op->list->arena, spellings);
+	directory_shared_walk(&walk, txn, &listed_as, 0);
 	while (wants_more(op) && directory_shared_next(&walk, &mailbox))
 		if (!names_is_owner(mailbox.name, user))
-			add_mailbox(op, &mailbox);
+			add_mailbox(op, txn, &mailbox);
 	directory_shared_walk_end(&walk);
 }
 
