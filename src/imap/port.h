@@ -67,6 +67,8 @@ struct imap_ask {
 	enum imap_ask_kind kind;
 	struct arena *arena; /* for what the answer points at */
 	enum err err;        /* the answer */
+	const char *why;     /* CREATE, RENAME, SET_ACL: the reason for `err`,
+			      * printable ASCII in the arena; may be NULL */
 	void *owner;         /* the port's own, while it works */
 	/*
 	 * SYNC, ROWS: it brings what the command has written, which is to be

@@ -3,8 +3,10 @@
  * access lists of RFC 4314. One ask each.
  */
 #include "base/panic.h"
+#include "base/printable.h"
 #include "base/unicode.h"
 #include "imap/session_internal.h"
+#include "imap/utf7.h"
 
 /* ---- the form in which names are kept ---- */
 
@@ -53,11 +55,41 @@ static struct slice without_end(const struct imap_session *session,
 	return name;
 }
 
+/* A refusal of an ask that writes, with the port's reason if it has one. */
+static void refused(struct imap_session *session)
+{
+	const struct imap_ask *answer = &session->ask.head;
+
+	if (answer->why && err_outcome(answer->err) == OUTCOME_NOT_DONE)
+		session_no(session, imap_code_of_err(answer->err), answer->why);
+	else
+		session_err(session, answer->err, true);
+}
+
+/* Refuses a new name that the parser found not valid. */
+static void refuse_name(struct imap_session *session, struct slice raw)
+{
+	bool utf7 = !session_utf8(session) && ascii_only(raw) &&
+		    printable_span(raw) == raw.len;
+	struct buf name = { 0 };
+	struct buf why = { 0 };
+
+	buf_add_str(&why, "the name contains ");
+	if (utf7 && imap_utf7_decode(raw, &name))
+		buf_add_str(&why, "an '&' that begins no valid modified UTF-7; "
+				  "write it as \"&-\"");
+	else
+		(void)printable_add_fault(utf7 ? buf_slice(&name) : raw, &why);
+	session_no(session, IMAP_CODE_CANNOT, buf_cstr(&why));
+	buf_fini(&name);
+	buf_fini(&why);
+}
+
 /* The answer of an ask that writes and gives nothing back. */
 static void written(struct imap_session *session)
 {
 	if (session->ask.head.err)
-		session_err(session, session->ask.head.err, true);
+		refused(session);
 	else
 		session_ok(session);
 }
@@ -69,13 +101,14 @@ static void created(struct imap_session *session)
 	const struct imap_ask_create *answer = &session->ask.create;
 
 	/* RFC 6154 section 3: another mailbox has it, or this may not */
-	if (answer->ask.err == ERR_CANNOT && answer->special_use) {
+	if (answer->ask.err == ERR_CANNOT && answer->special_use &&
+	    !answer->ask.why) {
 		session_no(session, IMAP_CODE_USEATTR,
 			   "special use cannot be given");
 		return;
 	}
 	if (answer->ask.err) {
-		session_err(session, answer->ask.err, true);
+		refused(session);
 		return;
 	}
 	tell_normal(session, answer->name, answer->name);
@@ -89,7 +122,7 @@ void session_run_create(struct imap_session *session)
 	const struct imap_create *args = &session->command->create;
 
 	if (!args->mailbox.valid) {
-		session_no(session, IMAP_CODE_CANNOT, "no such name can be");
+		refuse_name(session, args->mailbox.raw);
 		return;
 	}
 	if (args->unknown_use) {
@@ -149,7 +182,7 @@ void session_run_rename(struct imap_session *session)
 		return;
 	}
 	if (!args->to.valid) {
-		session_no(session, IMAP_CODE_CANNOT, "no such name can be");
+		refuse_name(session, args->to.raw);
 		return;
 	}
 	session_ask_new(session, IMAP_ASK_RENAME);
