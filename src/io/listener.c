@@ -261,7 +261,8 @@ static void listener_begin(struct io_listener *listener)
 		     0);
 		listener->open++;
 	}
-	listener_watch(listener);
+	if (!listener->refuses)
+		listener_watch(listener);
 }
 
 static enum err listener_failed(const char *what, const struct io_place *place,
@@ -275,8 +276,9 @@ static enum err listener_failed(const char *what, const struct io_place *place,
 	return sys_err(errnum);
 }
 
-/* A bound and listening socket, or -1 with errno. */
-static int listener_socket(const union sockaddr_any *addr, socklen_t len,
+/* A bound socket that listens unless it is to refuse; or -1 with errno. */
+static int listener_socket(const struct io_listener *listener,
+			   const union sockaddr_any *addr, socklen_t len,
 			   bool dual, mode_t mode)
 {
 	int fd = socket(addr->sa.sa_family,
@@ -293,7 +295,8 @@ static int listener_socket(const union sockaddr_any *addr, socklen_t len,
 	/* The file gets the socket's mode: never wider than it shall be. */
 	if (addr->sa.sa_family == AF_UNIX)
 		(void)fchmod(fd, mode);
-	if (bind(fd, &addr->sa, len) == 0 && listen(fd, LISTEN_BACKLOG) == 0)
+	if (bind(fd, &addr->sa, len) == 0 &&
+	    (listener->refuses || listen(fd, LISTEN_BACKLOG) == 0))
 		return fd;
 	errnum = errno;
 	(void)close(fd);
@@ -329,12 +332,12 @@ static enum err listener_open_local(struct io_listener *listener,
 	const char *path = config->place.host;
 	union sockaddr_any addr;
 	socklen_t len = sockaddr_unix(path, &addr);
-	int fd = listener_socket(&addr, len, false, config->mode);
+	int fd = listener_socket(listener, &addr, len, false, config->mode);
 
 	if (fd < 0 && errno == EADDRINUSE &&
 	    listener_file_is_stale(&addr, len)) {
 		(void)unlink(path);
-		fd = listener_socket(&addr, len, false, config->mode);
+		fd = listener_socket(listener, &addr, len, false, config->mode);
 	}
 	if (fd < 0)
 		return listener_failed("listen on", &config->place, errno, why);
@@ -359,10 +362,11 @@ static enum err listener_open_any(struct io_listener *listener, struct buf *why)
 					    .sin_family = AF_INET,
 					    .sin_port = htons(place->port),
 				    } };
-	int fd = listener_socket(&any6, sizeof(any6.in6), true, 0);
+	int fd = listener_socket(listener, &any6, sizeof(any6.in6), true, 0);
 
 	if (fd < 0 && (errno == EAFNOSUPPORT || errno == EADDRNOTAVAIL))
-		fd = listener_socket(&any4, sizeof(any4.in), false, 0);
+		fd = listener_socket(listener, &any4, sizeof(any4.in), false,
+				     0);
 	if (fd < 0)
 		return listener_failed("listen on", place, errno, why);
 	listener_add(listener, fd);
@@ -395,7 +399,8 @@ static enum err listener_open_list(struct io_listener *listener,
 		if (listener->count > 0)
 			port = io_listener_port(listener);
 		listener_set_port(&addr, port);
-		fd = listener_socket(&addr, list->ai_addrlen, false, 0);
+		fd = listener_socket(listener, &addr, list->ai_addrlen, false,
+				     0);
 		/* "localhost" names ::1 also where there is no IPv6 */
 		if (fd < 0 && (errno == EAFNOSUPPORT || errno == EADDRNOTAVAIL))
 			continue;
@@ -465,6 +470,8 @@ static struct io_listener *listener_new(struct io_loop *loop,
 	memcpy(listener->loops, loops, count * sizeof(struct io_loop *));
 	listener->loop_count = count;
 	listener->config = *config;
+	listener->refuses =
+		config->refuses && config->fd < 0 && !config->place.local;
 	listener->busy = mem_dup(config->busy.data, config->busy.len);
 	listener->config.busy = slice_of(listener->busy, config->busy.len);
 	if (config->limit == 0)

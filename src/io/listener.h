@@ -43,6 +43,8 @@ struct io_listener_config {
 	uint32_t limit; /* connections; 0: IO_LISTENER_CONNECTIONS */
 	/* Sent to a connection above the limit, then it is closed; borrowed */
 	struct slice busy;
+	/* Starts as after io_listener_refuse, without ever having listened */
+	bool refuses;
 	io_listener_accept *accept;
 	void *arg;
 };

@@ -130,6 +130,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/moment.h \
 	src/server/mupdate_client.c \
 	src/server/mupdate_client.h \
+	src/server/mupdate_gate.c \
+	src/server/mupdate_gate.h \
 	src/server/mupdate_link.c \
 	src/server/mupdate_link.h \
 	src/server/mupdate_op.h \

@@ -11,6 +11,7 @@
 #include "io/notify.h"
 #include "server/imap_link.h"
 #include "server/lmtp_link.h"
+#include "server/mupdate_gate.h"
 #include "server/mupdate_link.h"
 #include "server/node_peers.h"
 
@@ -149,6 +150,7 @@ struct service {
 	struct slice busy; /* to a client above the limit */
 	struct io_loop *const *loops;
 	size_t loop_count;
+	bool refuses; /* at first */
 };
 
 static enum err listen_one(struct node *node, const char *address,
@@ -158,6 +160,7 @@ static enum err listen_one(struct node *node, const char *address,
 		.fd = -1,
 		.mode = 0660,
 		.busy = service->busy,
+		.refuses = service->refuses,
 		.accept = service->accept,
 		.arg = node,
 	};
@@ -231,48 +234,23 @@ enum err node_listen_nodes(struct node *node, struct buf *why)
 	return err;
 }
 
-/* ---- MUPDATE without a directory ---- */
-
-#define MUPDATE_LOOK_MS 500
-
-/*
- * Its clients ask for nothing but the directory. Cyrus goes on to the next
- * address of its master if this one refuses the connection, and only then: let
- * in, it would come back here for ever while other nodes could serve it.
- */
-static void look_for_directory(struct timer *timer)
-{
-	struct node *node = container_of(timer, struct node, mupdate_look);
-	struct replica *directory = node_directory(node);
-	bool refuse = replica_is_leaderless(directory) ||
-		      !replica_is_whole(directory);
-	bool done = true;
-
-	for (unsigned i = node->first_mupdate; i < node->listener_count; i++)
-		done = io_listener_refuse(node->listeners[i], refuse) && done;
-	if (done && refuse != node->refuses_mupdate) {
-		node->refuses_mupdate = refuse;
-		if (refuse)
-			LOG_WARN("mupdate: refuses connections: the directory "
-				 "cannot be asked");
-		else
-			LOG_INFO("mupdate: takes connections again");
-	}
-	timer_set(io_loop_timers(node->main), timer, MUPDATE_LOOK_MS);
-}
-
 static enum err listen_mupdate(struct node *node, struct buf *why)
 {
+	const struct service service = {
+		.name = "mupdate",
+		.listen = &node->settings->mupdate,
+		.accept = accept_mupdate,
+		.busy = SLICE_LIT("* BYE \"too many connections\"\r\n"),
+		.loops = node->io_loops,
+		.loop_count = node->loop_count,
+		.refuses = mupdate_gate_starts_closed(node),
+	};
 	enum err err;
 
 	node->first_mupdate = node->listener_count;
-	err = listen_clients(
-		node, &node->settings->mupdate, "mupdate", accept_mupdate,
-		SLICE_LIT("* BYE \"too many connections\"\r\n"), why);
-	timer_init(&node->mupdate_look, look_for_directory);
-	if (!err && node->settings->mupdate.count > 0)
-		timer_set(io_loop_timers(node->main), &node->mupdate_look,
-			  MUPDATE_LOOK_MS);
+	err = listen_all(node, &service, why);
+	if (!err)
+		mupdate_gate_begin(node, service.refuses);
 	return err;
 }
 
@@ -312,7 +290,7 @@ enum err node_listen(struct node *node, struct buf *why)
 
 void node_unlisten(struct node *node)
 {
-	timer_stop(io_loop_timers(node->main), &node->mupdate_look);
+	mupdate_gate_stop(node);
 	for (unsigned i = 0; i < node->listener_count && !node->deaf; i++)
 		io_listener_close(node->listeners[i]);
 	node->deaf = true;

@@ -2,6 +2,7 @@
 """Stock Cyrus while one of its three masters is dead, or two are, or one has
 lost its disk; Cyrus itself is not restarted but where a test says so."""
 
+import os
 import shutil
 import threading
 import time
@@ -92,6 +93,27 @@ def a_backend_starts_while_a_master_is_dead():
     user = site.frontend.imap("u5")
     ok(user.create("INBOX.new"))
     site.nodes[0].start(init=False)
+
+
+@test
+def a_restarted_master_that_is_behind_fails_no_create():
+    """After kill -9 its directory is back at the last checkpoint. It is the
+    first address that Cyrus tries; with another key it cannot catch up."""
+    node = site.nodes[0]
+    keys = [os.path.join(node.data, name) for name in ("key.pem", "cert.pem")]
+    admin = site.first.imap("cyrus")
+    node.kill()
+    for path in keys:
+        os.rename(path, path + ".kept")
+    node.start(init=False)
+    try:
+        ok(admin.create("behind"))
+    finally:
+        node.kill()
+        for path in keys:
+            os.rename(path + ".kept", path)
+        node.start(init=False)
+    ok(admin.delete("behind"))
 
 
 def follow_again():

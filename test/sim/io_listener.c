@@ -179,6 +179,7 @@ enum err io_listener_open(struct io_loop *loop, struct io_loop *const *loops,
 	memcpy(listener->loops, loops, count * sizeof(struct io_loop *));
 	listener->loop_count = count;
 	listener->config = *config;
+	listener->refuses = config->refuses && !config->place.local;
 	list_append(&listeners, &listener->link);
 	*listener_r = listener;
 	return ERR_NONE;

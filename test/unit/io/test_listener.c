@@ -148,6 +148,32 @@ Test(listener, may_refuse_for_a_time)
 	talk_fini(&t);
 }
 
+Test(listener, may_refuse_from_the_start)
+{
+	struct talk t;
+	struct io_listener_config config;
+	struct io_listener *first;
+	uint16_t port;
+	int fd;
+
+	talk_init(&t);
+	port = fixed_port(&t, &config);
+	first = t.listener;
+	io_listener_close(first);
+	config.refuses = true;
+	cr_assert(open_with(&t, &config, "") == ERR_NONE);
+	cr_expect_lt(dial(port, false), 0);
+	cr_expect(io_listener_refuse(t.listener, false));
+	fd = dial(port, false);
+	cr_assert_geq(fd, 0);
+	(void)close(fd);
+	cr_expect(io_listener_refuse(t.listener, true));
+	io_loop_stop(t.loop); /* makes a turn that does not wait */
+	io_loop_turn(t.loop);
+	io_listener_free(&first);
+	talk_fini(&t);
+}
+
 /* The address is somebody else's for as long as he has it. */
 Test(listener, waits_for_an_address_that_was_taken)
 {

@@ -1,0 +1,30 @@
+/*
+ * The MUPDATE listeners accept connections only while this node can serve them.
+ *
+ * Cyrus tries the next address of its master if a connection is refused, and
+ * only then. If a node accepts the connection and then cannot check the login,
+ * the user's CREATE fails although other nodes could have served it.
+ *
+ * On the main loop.
+ */
+#ifndef SERVER_MUPDATE_GATE_H
+#define SERVER_MUPDATE_GATE_H
+
+#include <stdbool.h>
+
+struct node;
+
+/*
+ * Are the listeners to refuse connections from the moment they are bound? They
+ * are in a cluster: after a crash the directory is back at its last checkpoint,
+ * perhaps without the Cyrus user, until a leader says what is committed.
+ */
+bool mupdate_gate_starts_closed(const struct node *node);
+
+/* The listeners are bound, from node->first_mupdate on. */
+void mupdate_gate_begin(struct node *node, bool closed);
+
+/* Before the listeners are closed. */
+void mupdate_gate_stop(struct node *node);
+
+#endif
