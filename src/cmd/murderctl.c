@@ -74,7 +74,7 @@ static const struct command commands[] = {
 	  { "name" },
 	  false,
 	  NULL,
-	  "NAME [--roles R] [--zone Z] [--weight N]" },
+	  "NAME [--roles R] [--zone Z] [--weight N] [--address HOST:PORT]" },
 	{ "node",
 	  "set-roles",
 	  2,
@@ -180,11 +180,11 @@ static const struct command commands[] = {
 };
 
 /* Options that go into the request as they are. */
-#define WORDS_MAX 13
+#define WORDS_MAX 14
 static const char *const word_names[WORDS_MAX] = {
-	"roles",         "zone",   "weight",  "life", "wait",
-	"authoritative", "follow", "drop",    "tls",  "dry",
-	"replicas",      "zones",  "mailbox",
+	"roles",         "zone",   "weight",  "life",    "wait",
+	"authoritative", "follow", "drop",    "tls",     "dry",
+	"replicas",      "zones",  "mailbox", "address",
 };
 
 struct options {
@@ -480,7 +480,7 @@ static bool read_format(const char *text, enum ctl_format *format)
 /* Those that go into the request as they are; false: it is none. */
 static bool take_word(struct options *options, int option)
 {
-	static const char letters[] = "RZWLNaFDTnrzM";
+	static const char letters[] = "RZWLNaFDTnrzMA";
 	/* Cyrus's ctl_mboxlist says -w for a dry run. */
 	const char *letter = strchr(letters, option == 'w' ? 'n' : option);
 
@@ -572,6 +572,7 @@ static int read_options(int argc, char **argv, struct options *options)
 		{ "roles", required_argument, NULL, 'R' },
 		{ "zone", required_argument, NULL, 'Z' },
 		{ "weight", required_argument, NULL, 'W' },
+		{ "address", required_argument, NULL, 'A' },
 		{ "replicas", required_argument, NULL, 'r' },
 		{ "zones", required_argument, NULL, 'z' },
 		{ "life", required_argument, NULL, 'L' },

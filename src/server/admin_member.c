@@ -15,6 +15,7 @@
 #include "cluster/directory_command.h"
 #include "cluster/welcome.h"
 #include "io/loop.h"
+#include "server/admin_address.h"
 #include "server/admin_call.h"
 
 /* A token's life, unless told otherwise. */
@@ -471,10 +472,16 @@ static bool set_fields(struct admin_call *call, struct store_txn *txn,
 		       struct directory_member_set *command)
 {
 	struct directory_member *member = &command->member;
+	struct slice address = admin_text_or_none(call, "address");
 	uint8_t roles = member->roles;
 
 	command->fields = DIRECTORY_MEMBER_ROLES | DIRECTORY_MEMBER_ZONE |
 			  DIRECTORY_MEMBER_WEIGHT;
+	if (address.data) {
+		command->fields |= DIRECTORY_MEMBER_ADDRESSES;
+		member->addresses[0] = address;
+		member->address_count = 1;
+	}
 	return take_roles(call, roles, &member->roles) &&
 	       take_zone(call, member->zone, &member->zone) &&
 	       admin_weight(call, member->weight, &member->weight) &&
@@ -523,15 +530,23 @@ void admin_node_replace(struct admin_call *call)
 	admin_change_member(call, "replace", to_replaced, then_gone);
 }
 
+static void set_member(struct admin_call *call)
+{
+	admin_change_member(call, "node set", set_fields, then_done);
+}
+
 void admin_node_set(struct admin_call *call)
 {
-	if (admin_text_or_none(call, "roles").data ||
-	    admin_text_or_none(call, "zone").data ||
-	    admin_text_or_none(call, "weight").data)
-		admin_change_member(call, "node set", set_fields, then_done);
+	if (admin_text_or_none(call, "address").data)
+		admin_address_try(call, set_member);
+	else if (admin_text_or_none(call, "roles").data ||
+		 admin_text_or_none(call, "zone").data ||
+		 admin_text_or_none(call, "weight").data)
+		set_member(call);
 	else
 		admin_fail(call, ERR_INVALID,
-			   "nothing to set: give --roles, --zone or --weight");
+			   "nothing to set: give --roles, --zone, --weight or "
+			   "--address");
 }
 
 void admin_node_promote(struct admin_call *call)

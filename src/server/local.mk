@@ -5,6 +5,8 @@ noinst_LIBRARIES += $(LIB_SERVER)
 src_server_libserver_a_SOURCES = \
 	src/server/admin.c \
 	src/server/admin.h \
+	src/server/admin_address.c \
+	src/server/admin_address.h \
 	src/server/admin_audit.c \
 	src/server/admin_audit.h \
 	src/server/admin_bodies.c \

@@ -24,6 +24,11 @@ struct own_row {
 	struct node *node;
 	struct timer retry;
 	struct proposal proposal;
+	/*
+	 * The row has had cluster_address since this start. Another address
+	 * after that is the operator's (`murderctl node set`), and stays.
+	 */
+	bool address_was_set;
 	bool busy;
 	bool stopped;
 };
@@ -70,8 +75,7 @@ static uint8_t differs(const struct own_row *own,
 
 	if (row->feature_level != own_feature_level())
 		fields |= DIRECTORY_MEMBER_FEATURE_LEVEL;
-	if (settings->cluster.count > 0 &&
-	    !has_address(row, slice_str(settings->cluster_address)))
+	if (settings->cluster.count > 0 && !own->address_was_set)
 		fields |= DIRECTORY_MEMBER_ADDRESSES;
 	return fields;
 }
@@ -108,8 +112,11 @@ static void set(struct own_row *own, const struct directory_member *row,
 void own_row_look(struct own_row *own, const struct directory_member *row,
 		  uint32_t cluster_level)
 {
-	uint8_t fields = differs(own, row);
+	uint8_t fields;
 
+	if (has_address(row, slice_str(own->node->settings->cluster_address)))
+		own->address_was_set = true;
+	fields = differs(own, row);
 	if (own->busy || own->stopped)
 		return;
 	if (cluster_level > own_feature_level()) {

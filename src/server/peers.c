@@ -255,6 +255,40 @@ void peers_set_members(struct peers *peers, const struct peers_member *members,
 	side_set_members(&peers->bulk, members, count);
 }
 
+struct side_hint {
+	struct task task;
+	struct peers_side *side;
+	uint32_t node;
+	char address[PEERS_ADDRESS_MAX + 1];
+};
+
+static void take_hint(struct task *task)
+{
+	struct side_hint *hint = container_of(task, struct side_hint, task);
+
+	peers_side_try_address(hint->side, hint->node, hint->address);
+	mem_free(hint);
+}
+
+static void side_try_address(struct peers_side *side, uint32_t node,
+			     struct slice address)
+{
+	struct side_hint *hint = mem_zalloc(1, sizeof(*hint));
+
+	hint->side = side;
+	hint->node = node;
+	memcpy(hint->address, address.data, address.len);
+	task_post(io_loop_executor(side->loop), &hint->task, take_hint);
+}
+
+void peers_try_address(struct peers *peers, uint32_t node, struct slice address)
+{
+	MUST(peers->started);
+	MUST(address.len > 0 && address.len <= PEERS_ADDRESS_MAX);
+	side_try_address(&peers->log, node, address);
+	side_try_address(&peers->bulk, node, address);
+}
+
 /* ---- status ---- */
 
 static void status_add(struct peers_status *status,

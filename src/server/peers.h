@@ -2,11 +2,12 @@
  * Links to the other nodes: two TLS connections a pair, log and bulk.
  *
  * Log links live on the log loop and carry frames of groups; bulk links live
- * on a loop of their own and carry streams (peer/mux.h). Of two nodes the one
- * with the lower id dials. Both prove their keys by TLS: a link is good only if
- * the key is one of the member row's and the member is active; it is cut when
- * the row goes. What is lost is dialled again, at once if it has stood for a
- * while, then after 50 ms, 2 s at last, the addresses of the member in turn.
+ * on a loop of their own and carry streams (peer/mux.h). Either node dials; if
+ * both do, the connection of the lower id is kept (peers_conn.c). Both prove
+ * their keys by TLS: a link is good only if the key is one of the member row's
+ * and the member is active; it is cut when the row goes. What is lost is
+ * dialled again, at once if it has stood for a while, then after 50 ms, 2 s at
+ * last, the addresses of the member in turn.
  *
  * Happy path: peers_new, peers_start, peers_set_members; links come and go;
  * peers_stop, peers_free. Without members there is one idle thread.
@@ -45,11 +46,11 @@
 
 #define PEERS_DIAL_MIN_MS 50
 #define PEERS_DIAL_MAX_MS 2000
-/*
- * Who is to be dialled, and is not, dials himself so often: he hears what is
- * wrong, for example that he was removed while he was away.
+/* The node with the higher id dials this much later, so dials rarely cross. */
+#define PEERS_DIAL_LAG_MS 100
+/* Attempts at an address that is not in the member's row (peers_try_address).
  */
-#define PEERS_ASK_WHY_MS 10000
+#define PEERS_HINT_TRIES 30
 /* Connect, handshake and HELLO of an attempt. */
 #define PEERS_CONNECT_MS 5000
 
@@ -207,6 +208,15 @@ struct peers_member {
 void peers_set_members(struct peers *peers, const struct peers_member *members,
 		       unsigned count);
 
+/*
+ * From any thread, started: dials `node` at `address` (copied) as well as at
+ * the addresses of its row, for a while. A row cannot change without a
+ * majority, and there is none when most nodes have moved. Node 0 stands for
+ * every member without a link; the pinned key rejects the wrong ones.
+ */
+void peers_try_address(struct peers *peers, uint32_t node,
+		       struct slice address);
+
 /* ---- what runs over links ---- */
 
 /* A connection that a listener has accepted, on peers_bulk_loop. */
@@ -257,7 +267,7 @@ struct peers_link_status {
 	uint32_t node;
 	enum peer_kind kind;
 	bool up;
-	bool dials;             /* this side does */
+	bool dials; /* this side dialled the link, or last attempt */
 	uint32_t feature_level; /* that it said last; 0: never up */
 	uint64_t since_ms;      /* wall clock; 0: never up */
 	uint64_t octets_in;     /* of the present or the last link */

@@ -77,6 +77,17 @@ void peers_conn_end(struct peers_conn *conn, const char *fmt, ...)
 	conn_down(conn);
 }
 
+void peers_conn_cancel(struct peers_peer *peer)
+{
+	struct peers_conn *conn = peer->conn;
+
+	MUST(conn->dials && !conn->up);
+	peer->conn = NULL;
+	conn->peer = NULL;
+	peers_conn_end(conn, "cancelled");
+	io_stream_abort(conn->stream, ERR_CANCELLED);
+}
+
 static void conn_free(struct peers_conn *conn)
 {
 	struct peers_side *side = conn->side;
@@ -120,6 +131,7 @@ static void conn_status_up(struct peers_conn *conn)
 	struct clock *clock = io_loop_clock(conn->side->loop);
 
 	status->up = true;
+	status->dials = conn->dials;
 	status->since_ms = clock_wall_ms(clock);
 	status->feature_level = conn->core.peer_feature_level;
 	memcpy(status->address, conn->address, sizeof(status->address));
@@ -206,6 +218,49 @@ void peers_conn_dismiss(struct peers_conn *conn)
 		    conn->core.peer);
 }
 
+/*
+ * Both nodes have dialled. They must keep the same connection, or each would
+ * close the one that the other keeps. The lower id's connection wins from the
+ * moment its HELLO is sent; until then the lower id gives it up, as it may
+ * hang at an outdated address.
+ *
+ * The HELLO of the losing connection may arrive after the link is up. So the
+ * higher id replaces a link only after a restart. If it has merely lost its
+ * end of the link, this end notices within PEER_DEAD_MS.
+ *
+ * Nodes below feature level 5 refuse every HELLO of a higher id and accept
+ * every HELLO of a lower one, which agrees with this rule.
+ */
+static bool conn_loses(const struct peers_conn *conn,
+		       const struct peers_conn *present)
+{
+	if (!present || conn->core.peer < conn->side->self.node)
+		return false;
+	if (present->up)
+		return conn->core.peer_start <= present->core.peer_start;
+	return present->begun;
+}
+
+/* An ordinary event, so it is not logged. */
+static void conn_decline(struct peers_conn *conn)
+{
+	static const char text[] = "there is another link between these nodes";
+
+	peer_link_refuse(&conn->core, text);
+	peers_conn_end(conn, "%s", text);
+}
+
+static void conn_install(struct peers_conn *conn, struct peers_peer *peer)
+{
+	if (peer->conn && peer->conn->up)
+		peers_conn_end(peer->conn, "replaced by a new one");
+	else if (peer->conn)
+		peers_conn_cancel(peer);
+	peer->conn = conn;
+	conn->peer = peer;
+	conn_accept(conn);
+}
+
 /* The side is the right one: now its members decide. */
 static void conn_judge(struct peers_conn *conn)
 {
@@ -223,20 +278,14 @@ static void conn_judge(struct peers_conn *conn)
 			    "the key is not the one in the row of node "
 			    "%u",
 			    node);
-	} else if (node >= side->self.node) {
-		conn_refuse(conn, PEER_REFUSE,
-			    "node %u is to be dialled by node %u", node,
-			    side->self.node);
 	} else if (peer->conn &&
 		   peer->conn->core.peer_start > conn->core.peer_start) {
 		conn_refuse(conn, PEER_REFUSE,
 			    "a later start of node %u is linked", node);
+	} else if (conn_loses(conn, peer->conn)) {
+		conn_decline(conn);
 	} else {
-		if (peer->conn)
-			peers_conn_end(peer->conn, "replaced by a new one");
-		peer->conn = conn;
-		conn->peer = peer;
-		conn_accept(conn);
+		conn_install(conn, peer);
 	}
 }
 
@@ -448,6 +497,7 @@ struct peers_conn *peers_conn_dial(struct peers_side *side,
 	if (peer) {
 		want.pin = &peer->row.keys[0];
 		want.pin2 = &peer->row.keys[peer->row.key_count - 1];
+		peer->status.dials = true;
 		memcpy(peer->status.address, conn->address,
 		       sizeof(conn->address));
 	} else {

@@ -73,6 +73,8 @@ struct peers_peer {
 	uint32_t delay_ms;
 	unsigned looks; /* left: see peers_side_lost */
 	unsigned next_address;
+	char hint[PEERS_ADDRESS_MAX + 1]; /* an address beside the row's */
+	unsigned hint_tries;              /* left; 0: there is no hint */
 	struct peers_link_status status;
 };
 
@@ -133,6 +135,10 @@ struct peers_peer *peers_side_find(const struct peers_side *side,
 void peers_side_set_members(struct peers_side *side,
 			    const struct peers_member *members, unsigned count);
 
+/* See peers_try_address. */
+void peers_side_try_address(struct peers_side *side, uint32_t node,
+			    const char *address);
+
 /* Its links are looked after each second. */
 void peers_side_start(struct peers_side *side);
 
@@ -159,6 +165,9 @@ struct peers_conn *peers_conn_dial(struct peers_side *side,
 /* Ends it, with a text for the status; it is nobody's from now on. */
 void peers_conn_end(struct peers_conn *conn, const char *fmt, ...)
 	printf_like(2, 3);
+
+/* Drops this node's unfinished attempt to reach `peer`; it is not a failure. */
+void peers_conn_cancel(struct peers_peer *peer);
 
 /* Ends it; the other side hears that it was removed from the cluster. */
 void peers_conn_dismiss(struct peers_conn *conn);

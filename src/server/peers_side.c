@@ -1,7 +1,7 @@
 /*
  * The other nodes as one loop knows them: rows, links, and when to dial again.
  *
- * Happy path: a row comes, the node is dialled if its id is the higher one; the
+ * Happy path: a row comes and the node is dialled, unless it dials first; the
  * link is there, and when it ends it is dialled again soon.
  *
  * Failures: each attempt takes the next address and doubles the time to the
@@ -38,19 +38,24 @@ bool peers_row_has_key(const struct peers_member *row, const struct sha256 *key)
 
 /* ---- dialling ---- */
 
-/* Else the other side dials. */
-static bool peer_is_ours(const struct peers_peer *peer)
-{
-	return peer->side->self.node < peer->row.node;
-}
-
 static bool peer_is_dialled(const struct peers_peer *peer)
 {
 	const struct peers_side *side = peer->side;
 
 	return !side->stopping && side->self.node != 0 && peer->row.active &&
-	       peer->row.address_count > 0 &&
-	       (peer_is_ours(peer) || side->kind == PEER_LOG);
+	       (peer->row.address_count > 0 || peer->hint_tries > 0);
+}
+
+/* The hint, if there is one, and the addresses of the row in turn. */
+static const char *peer_next_address(struct peers_peer *peer)
+{
+	unsigned hints = peer->hint_tries > 0;
+	unsigned n = peer->next_address++ % (hints + peer->row.address_count);
+
+	if (n >= hints)
+		return peer->row.addresses[n - hints];
+	peer->hint_tries--;
+	return peer->hint;
 }
 
 static void peer_redial(struct peers_peer *peer);
@@ -75,17 +80,10 @@ static void peer_dial(struct timer *timer)
 
 	if (!peer_is_dialled(peer) || peer->conn)
 		return;
-	address = peer->row.addresses[peer->next_address %
-				      peer->row.address_count];
-	peer->next_address++;
+	address = peer_next_address(peer);
 	peer->conn = peers_conn_dial(peer->side, peer, NULL, address);
 	if (!peer->conn)
 		peer_cannot_dial(peer, address);
-}
-
-static uint32_t ask_why_ms(void)
-{
-	return (uint32_t)TUNED(ask_why_ms, PEERS_ASK_WHY_MS);
 }
 
 static void peer_dial_after(struct peers_peer *peer, uint32_t delay_ms)
@@ -96,8 +94,8 @@ static void peer_dial_after(struct peers_peer *peer, uint32_t delay_ms)
 		return;
 	if (peer->looks > 0)
 		peer->looks--;
-	else if (!peer_is_ours(peer))
-		delay_ms = ask_why_ms();
+	else if (side->self.node > peer->row.node)
+		delay_ms += (uint32_t)TUNED(dial_lag_ms, PEERS_DIAL_LAG_MS);
 	timer_set(io_loop_timers(side->loop), &peer->redial, delay_ms);
 }
 
@@ -110,6 +108,32 @@ static void peer_redial(struct peers_peer *peer)
 					     delay / 2, delay));
 	peer->delay_ms =
 		2 * delay < PEERS_DIAL_MAX_MS ? 2 * delay : PEERS_DIAL_MAX_MS;
+}
+
+/* There is a new address: an attempt at an old one may hang for seconds. */
+static void peer_dial_afresh(struct peers_peer *peer)
+{
+	if (peer->conn && peer->conn->begun)
+		return;
+	if (peer->conn)
+		peers_conn_cancel(peer);
+	peer->next_address = 0;
+	peer->delay_ms = PEERS_DIAL_MIN_MS;
+	peer_dial_after(peer, 0);
+}
+
+void peers_side_try_address(struct peers_side *side, uint32_t node,
+			    const char *address)
+{
+	for (unsigned i = 0; i < side->count; i++) {
+		struct peers_peer *peer = side->peer[i];
+
+		if (peer->status.up || (node != 0 && node != peer->row.node))
+			continue;
+		(void)snprintf(peer->hint, sizeof(peer->hint), "%s", address);
+		peer->hint_tries = PEERS_HINT_TRIES;
+		peer_dial_afresh(peer);
+	}
 }
 
 /* Two that take each other's place must not do so 20 times a second. */
@@ -199,7 +223,6 @@ static void peer_check(struct peers_peer *peer)
 {
 	struct peers_conn *conn = peer->conn;
 
-	peer->status.dials = peer->side->self.node < peer->row.node;
 	if (conn && !peer->row.active && !MUTANT("M39"))
 		peers_conn_end(conn, "node %u is no active member any more",
 			       peer->row.node);
@@ -211,10 +234,22 @@ static void peer_check(struct peers_peer *peer)
 		peer_dial_after(peer, 0);
 }
 
+static bool same_addresses(const struct peers_member *a,
+			   const struct peers_member *b)
+{
+	if (a->address_count != b->address_count)
+		return false;
+	for (unsigned i = 0; i < a->address_count; i++)
+		if (strcmp(a->addresses[i], b->addresses[i]) != 0)
+			return false;
+	return true;
+}
+
 static void side_take_row(struct peers_side *side,
 			  const struct peers_member *row)
 {
 	struct peers_peer *peer = peers_side_find(side, row->node);
+	bool moved = peer && !same_addresses(&peer->row, row);
 
 	if (row->node == side->self.node)
 		return;
@@ -235,6 +270,10 @@ static void side_take_row(struct peers_side *side,
 	peer->row = *row;
 	peer->listed = true;
 	peer_check(peer);
+	if (moved) {
+		peer->hint_tries = 0;
+		peer_dial_afresh(peer);
+	}
 }
 
 void peers_side_set_members(struct peers_side *side,

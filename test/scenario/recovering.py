@@ -11,9 +11,6 @@ from murder import message, ok
 
 test = murder.Tests()
 
-# Who was removed while he was away hears it after this time at the latest.
-TUNE = {"MURDER_TUNE": "ask_why_ms=500"}
-
 
 def count(imap):
     return int(ok(imap.select("INBOX"))[0])
@@ -70,7 +67,7 @@ def await_end(node):
 
 @test
 def one_of_three_goes_on_and_new_nodes_join():
-    with cluster.Cluster(3, env=TUNE) as nodes:
+    with cluster.Cluster(3) as nodes:
         nodes.user("john")
         imap = nodes[0].imap("john")
         for i in range(20):
@@ -103,7 +100,7 @@ def one_of_three_goes_on_and_new_nodes_join():
 
 @test
 def a_lost_node_that_comes_back_is_refused():
-    with cluster.Cluster(3, env=TUNE) as nodes:
+    with cluster.Cluster(3) as nodes:
         nodes.user("john")
         ok(nodes[0].imap("john").append("INBOX", None, None, message(1)))
         nodes.settle()
@@ -120,7 +117,7 @@ def a_lost_node_that_comes_back_is_refused():
 
 @test
 def who_has_less_leaves_it_to_who_has_more():
-    with cluster.Cluster(4, env=TUNE) as nodes:
+    with cluster.Cluster(4) as nodes:
         nodes.user("john")
         nodes.settle()
         (left, *lost), (old,) = voters(nodes)
@@ -154,7 +151,7 @@ ROOM = """store = { wal_segment = "1M"; };"""
 
 @test
 def a_text_that_nobody_has_is_given_up():
-    with cluster.Cluster(2, env=TUNE) as nodes:
+    with cluster.Cluster(2) as nodes:
         group = nodes[0].user("john")
         nodes.settings = FULL
         left = nodes.new_node()

@@ -28,6 +28,7 @@ test_unit_server_unit_server_SOURCES = \
 	test/unit/server/test_offer.c \
 	test/unit/server/test_open.c \
 	test/unit/server/test_orders.c \
+	test/unit/server/test_peers_dial.c \
 	test/unit/server/test_quarantine.c \
 	test/unit/server/test_reconcile.c \
 	test/unit/server/test_repair.c \

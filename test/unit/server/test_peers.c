@@ -36,11 +36,12 @@ Test(peers, two_nodes_link_and_frames_go_both_ways)
 	cr_assert(SEEN(b->octets) == 5000010 && SEEN(a->octets) == 300000);
 	cr_assert(a->frames_bad == 0 && b->frames_bad == 0);
 	link = box_link(a, 2, PEER_LOG);
-	cr_assert(link.dials && link.since_ms > 0);
+	cr_assert(link.since_ms > 0);
 	cr_assert(link.octets_out > 5000000 && link.octets_in > 300000);
-	cr_assert_str_eq(link.address, a->rig->box[2].row.addresses[0]);
+	if (link.dials)
+		cr_assert_str_eq(link.address, b->row.addresses[0]);
 	cr_assert_str_eq(link.software, "Murder test");
-	cr_assert(!box_link(b, 1, PEER_LOG).dials);
+	cr_assert(box_link(b, 1, PEER_LOG).dials != link.dials);
 	peers_rig_fini(&rig);
 }
 
@@ -66,7 +67,7 @@ Test(peers, who_has_ended_is_missed_at_once_on_both_sides)
 	struct peers_rig rig;
 	struct box *a, *b;
 
-	fault_set_tune("stood_ms=0,ask_why_ms=3600000");
+	fault_set_tune("stood_ms=0,dial_lag_ms=3600000");
 	two(&rig, &a, &b);
 	cr_assert(SEEN(a->gone) == 0 && SEEN(b->gone) == 0);
 	box_stop(a);
@@ -179,6 +180,7 @@ Test(peers, an_address_of_another_member_or_of_none_is_told)
 	struct peers_rig rig;
 	struct box *a, *b, *c;
 
+	fault_set_tune("dial_lag_ms=3600000"); /* node 3 does not dial */
 	two(&rig, &a, &b);
 	c = box_start(&rig, 3);
 	memcpy(c->row.addresses[0], b->row.addresses[0],
@@ -196,6 +198,7 @@ Test(peers, an_address_of_another_member_or_of_none_is_told)
 	peers_rig_introduce(&rig);
 	AWAIT(&rig, linked(a, c) && linked(b, c));
 	peers_rig_fini(&rig);
+	fault_set_tune(NULL);
 }
 
 /* ---- dialling again ---- */

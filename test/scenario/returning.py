@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+"""A node returns to its cluster: after a crash, or at another address."""
+
+import contextlib
+import os
+import signal
+import socket
+import time
+
+import cluster
+import murder
+from murder import PASSWORD, message, ok
+
+test = murder.Tests()
+
+
+def await_that(condition, why):
+    end = time.monotonic() + cluster.SETTLE_S
+    while not (found := condition()):
+        assert time.monotonic() < end, why
+        time.sleep(0.05)
+    return found
+
+
+def address_of(node):
+    return "127.0.0.1:%d" % node.cluster_port
+
+
+def move(node):
+    """Gives a stopped node another listen.cluster and cluster_address."""
+    old = address_of(node)
+    node.cluster_port = murder.free_port()
+    with open(node.config, encoding="utf-8") as file:
+        text = file.read()
+    with open(node.config, "w", encoding="utf-8") as out:
+        out.write(text.replace('"%s"' % old, '"%s"' % address_of(node)))
+
+
+def knows(node, address):
+    """Whether the address is in the node's file of members."""
+    with open(os.path.join(node.data, "welcome"), "rb") as file:
+        return address.encode() in file.read()
+
+
+def await_addresses(nodes):
+    await_that(lambda: all(knows(node, address_of(other))
+                           for node in nodes for other in nodes),
+               "a node has outdated addresses")
+
+
+def expect_mail_works(node, number):
+    client = node.imap("john")
+    ok(client.append("INBOX", None, None, message(number)))
+    assert int(ok(client.select("INBOX"))[0]) == number
+
+
+@test
+def a_node_returns_at_a_new_address_whatever_its_id():
+    with cluster.Cluster(3) as nodes:
+        nodes.user("john")
+        for number, node in enumerate(reversed(nodes.nodes), 1):
+            if number == 2:
+                node.kill()
+            else:
+                node.stop()
+            move(node)
+            node.start()
+            await_addresses(nodes)
+            nodes.settle()
+            expect_mail_works(node, number)
+
+
+@test
+def node_set_address_stores_it_and_rejoins_a_cluster_that_has_moved():
+    with cluster.Cluster(3) as nodes:
+        nodes.user("john")
+        for wrong in ("", "mail2", "*:2005", "mail2:0", "/run/x", "a b:1"):
+            status, answer = nodes[0].try_ctl("node", "set", "n2",
+                                              "--address", wrong)
+            assert status != 0 and "host:port" in str(answer), (wrong, answer)
+        assert nodes[0].try_ctl("node", "set", "n9", "--address",
+                                address_of(nodes[1]))[0] != 0
+        # The running node does not put its cluster_address back.
+        alias = "localhost:%d" % nodes[1].cluster_port
+        nodes[0].ctl("node", "set", "n2", "--address", alias)
+        nodes[1].user("jane")
+        nodes[1].user("joan")
+        await_that(lambda: knows(nodes[1], alias), "it is not stored")
+
+        # No node can reach another, and no directory has a majority.
+        for node in nodes:
+            node.kill()
+            move(node)
+        for node in nodes:
+            node.start()
+        for node in nodes[:2]:
+            nodes[2].ctl("node", "set", node.name, "--address",
+                         address_of(node))
+        await_addresses(nodes)
+        nodes.settle()
+        expect_mail_works(nodes[0], 1)
+
+
+def try_mupdate(node):
+    with contextlib.suppress(ConnectionRefusedError):
+        return node.mupdate()
+    return None
+
+
+@test
+def a_restarted_node_refuses_mupdate_until_it_has_caught_up():
+    """Cyrus tries another node only if the connection is refused."""
+    with cluster.Cluster(3) as nodes:
+        nodes[0].cyrus_user("cyrus")
+        node, others = nodes[0], nodes[1:]
+        node.kill()
+        for other in others:
+            other.process.send_signal(signal.SIGSTOP)
+        try:
+            node.start()
+            with socket.socket() as sock:
+                assert sock.connect_ex(("127.0.0.1", node.mupdate_port)) != 0
+        finally:
+            for other in others:
+                other.process.send_signal(signal.SIGCONT)
+        with await_that(lambda: try_mupdate(node), "it never accepts") as client:
+            client.scram("cyrus", PASSWORD % "cyrus")
+            client.reserve("user.john", "be1.example.org!default")
+
+
+test.run()
