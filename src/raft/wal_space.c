@@ -229,6 +229,7 @@ void wal_space_switched(struct wal *wal)
 			return;
 		PROBE("wal: a file was released");
 		list_remove(&segment->link);
+		wal_file_close(&wal->place, &segment->fd); /* readers open it */
 		list_append(&wal->kept, &segment->link);
 		wal->kept_bytes += segment->head.size;
 	}

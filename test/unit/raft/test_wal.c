@@ -504,6 +504,18 @@ static void write_files(struct wal_bench *bench, unsigned rounds)
 	}
 }
 
+Test(wal, released_files_hold_no_descriptor)
+{
+	struct wal_bench *bench = bench_new(41);
+
+	bench_term(bench, 0, 1);
+	write_files(bench, 20);
+	cr_assert_not(list_empty(&bench->wal->kept));
+	LIST_FOREACH (&bench->wal->kept, it)
+		cr_expect_eq(LIST_ENTRY(it, struct wal_segment, link)->fd, -1);
+	bench_free(bench);
+}
+
 Test(wal, released_files_are_kept_up_to_the_limit_and_used_again)
 {
 	struct wal_bench *bench = bench_new(41);
