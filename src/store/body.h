@@ -62,6 +62,16 @@ struct body_options {
 	bool clean;              /* the last stop was clean (store/env.h) */
 
 	/*
+	 * Descriptors that are kept open between uses: of segments that were
+	 * read, and of large bodies that are being written; 0 = 256 each. They
+	 * are opened on `client_disk`, whose ERR_BUSY (no free descriptor)
+	 * fails one read or write and no more; NULL: `disk`.
+	 */
+	unsigned read_files;
+	unsigned upload_files;
+	struct disk *client_disk;
+
+	/*
 	 * A write or a sync has failed, and none will be tried again. Once, on
 	 * the thread that met it. NULL: the process ends, as the next one may
 	 * find the disk well again (libraft.md R5).
@@ -147,7 +157,7 @@ void body_write_add(struct body_write *write, struct slice octets);
 /*
  * `done` runs when the body and its hold are durable, or with `err`:
  *
- *   ERR_FULL, ERR_TOO_BIG: nothing was stored
+ *   ERR_FULL, ERR_TOO_BIG, ERR_BUSY: nothing was stored
  *   ERR_INVALID: it has another name than `expect`; nothing was stored
  *   ERR_UNAVAILABLE: the store is parked
  *   ERR_IO: unknown, and the end of all writing

@@ -9,9 +9,6 @@
 #include "base/panic.h"
 #include "store/body_segment.h"
 
-/* Descriptors kept open for nobody: of 1,024 that a process usually has. */
-#define FILES_IDLE_MAX 256
-
 static uint64_t segment_of(const struct tree_node *node)
 {
 	return ((const struct body_file *)(const void *)node)->segment;
@@ -44,11 +41,12 @@ static void files_unlock(struct body_files *files)
 }
 
 void body_files_init(struct body_files *files, struct disk *disk,
-		     const char *dir)
+		     const char *dir, unsigned idle_max)
 {
 	files->disk = disk;
 	files->dir = dir;
 	files->idle_count = 0;
+	files->idle_max = idle_max;
 	list_init(&files->idle);
 	tree_init(&files->open, file_order);
 	MUST(pthread_mutex_init(&files->lock, NULL) == 0);
@@ -144,7 +142,7 @@ static struct body_file *file_excess(struct body_files *files)
 {
 	struct body_file *file;
 
-	if (files->idle_count <= FILES_IDLE_MAX)
+	if (files->idle_count <= files->idle_max)
 		return NULL;
 	file = LIST_ENTRY(list_take(&files->idle), struct body_file, link);
 	files->idle_count--;

@@ -29,15 +29,16 @@ struct body_files {
 	struct tree open;
 	struct list idle; /* longest unused first */
 	unsigned idle_count;
+	unsigned idle_max;
 };
 
 void body_files_init(struct body_files *files, struct disk *disk,
-		     const char *dir);
+		     const char *dir, unsigned idle_max);
 
 /* None may be in use. */
 void body_files_fini(struct body_files *files);
 
-/* ERR_NOTFOUND, ERR_IO. Until body_files_put. */
+/* ERR_NOTFOUND, ERR_BUSY, ERR_IO. Until body_files_put. */
 must_use enum err body_files_get(struct body_files *files, uint64_t segment,
 				 struct body_file **file_r);
 void body_files_put(struct body_files *files, struct body_file *file);

@@ -46,6 +46,8 @@ struct body_store {
 	char *path;
 	char *index_path;
 	struct disk *disk;
+	struct disk *client_disk;
+	unsigned upload_files_max;
 	struct executor *writer;
 	struct executor *pool;
 	uint64_t segment_size;
@@ -58,6 +60,7 @@ struct body_store {
 	_Atomic int failed; /* enum err: ERR_IO: nothing is written */
 	void (*fail)(void *arg);
 	void *fail_arg;
+	atomic_uint upload_files; /* kept open between flights */
 	atomic_bool parked;
 	atomic_bool caught_up;
 	atomic_bool index_bad;

@@ -26,6 +26,7 @@
 
 #define SEGMENT_SIZE_DEFAULT (64u * 1024 * 1024)
 #define SEGMENT_SIZE_MIN (256u * 1024) /* a batch of one must fit */
+#define FILES_DEFAULT 256
 #define INDEX_MAP_DEFAULT ((uint64_t)64 << 30)
 
 /* The writer, the indexer, and slack, beside the caller's readers. */
@@ -257,6 +258,10 @@ static struct body_store *store_new(const struct body_options *options)
 	store->index_path = mem_dup(index.data, index.len);
 	buf_fini(&index);
 	store->disk = options->disk;
+	store->client_disk =
+		options->client_disk ? options->client_disk : options->disk;
+	store->upload_files_max =
+		options->upload_files ? options->upload_files : FILES_DEFAULT;
 	store->writer = options->writer;
 	store->pool = options->pool;
 	store->segment_size = options->segment_size ? options->segment_size
@@ -272,7 +277,9 @@ static struct body_store *store_new(const struct body_options *options)
 	body_pending_init(&store->indexing);
 	store->items = body_items_new();
 	store->index_at = BODY_INDEX_BATCH;
-	body_files_init(&store->files, store->disk, store->path);
+	body_files_init(&store->files, store->client_disk, store->path,
+			options->read_files ? options->read_files
+					    : FILES_DEFAULT);
 	serial_init(&store->serial, store->pool);
 	MUST(pthread_mutex_init(&store->lock, NULL) == 0);
 	MUST(pthread_cond_init(&store->quiet, NULL) == 0);

@@ -8,10 +8,15 @@
  * The happy path of a large body never touches the writer's thread until its
  * segment is durable; there it is only made known.
  *
+ * A client can pause for long, so only some uploads keep their file open
+ * between flights. The others open it for each flight, and are read back at the
+ * end.
+ *
  * Failures: what goes wrong in a flight is kept until the end, and later octets
  * are dropped. A segment that does not become a body is removed.
  */
 #include "base/fault.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/body_impl.h"
@@ -34,6 +39,9 @@ struct body_upload {
 	struct buf sums;
 	struct body_record record; /* of a segment of its own */
 	bool open;                 /* it has been begun */
+	bool has_fd;
+	bool keeps_fd; /* counted in store->upload_files */
+	bool reopened;
 	int fd;
 	uint64_t size; /* of the segment when it is complete */
 	struct task task;
@@ -110,17 +118,51 @@ static enum err upload_name(struct body_upload *upload)
 
 /* ---- a segment of its own: on the pool ---- */
 
-static enum err stream_open(struct body_upload *upload)
+static enum err stream_open_fd(struct body_upload *upload, uint64_t segment,
+			       enum disk_open how)
 {
 	struct body_store *store = upload->store;
-	struct disk *disk = store->disk;
+	struct disk *disk = store->client_disk;
 	struct buf path = { 0 };
-	uint64_t segment = atomic_fetch_add(&store->next_segment, 1);
 	enum err err =
 		disk->open(disk, body_segment_path(store->path, segment, &path),
-			   DISK_NEW, &upload->fd);
+			   how, &upload->fd);
 
 	buf_fini(&path);
+	upload->has_fd = err == ERR_NONE;
+	return err;
+}
+
+static void stream_close_fd(struct body_upload *upload)
+{
+	struct body_store *store = upload->store;
+
+	if (upload->has_fd)
+		store->client_disk->close(store->client_disk, upload->fd);
+	if (upload->keeps_fd)
+		atomic_fetch_sub(&store->upload_files, 1);
+	upload->has_fd = false;
+	upload->keeps_fd = false;
+}
+
+/* Between two flights. */
+static void stream_keep_or_close_fd(struct body_upload *upload)
+{
+	struct body_store *store = upload->store;
+
+	if (!upload->has_fd || upload->keeps_fd)
+		return;
+	upload->keeps_fd = true;
+	if (atomic_fetch_add(&store->upload_files, 1) >=
+	    store->upload_files_max)
+		stream_close_fd(upload);
+}
+
+static enum err stream_open(struct body_upload *upload)
+{
+	uint64_t segment = atomic_fetch_add(&upload->store->next_segment, 1);
+	enum err err = stream_open_fd(upload, segment, DISK_NEW);
+
 	if (err != ERR_NONE)
 		return err;
 	upload->open = true;
@@ -181,6 +223,14 @@ static void flight_land(struct body_upload *upload)
 		if (err == ERR_NONE)
 			err = stream_header(upload);
 	}
+	if (err == ERR_NONE && !upload->has_fd) {
+		upload->reopened = true;
+		err = stream_open_fd(upload, upload->record.segment,
+				     DISK_WRITE);
+		/* The client must not hear that its mailbox does not exist. */
+		if (err == ERR_NOTFOUND)
+			err = ERR_UNAVAILABLE;
+	}
 	if (err == ERR_NONE && upload->flight.len > 0)
 		err = stream_write(upload);
 	if (err != upload->err)
@@ -208,14 +258,40 @@ static enum err stream_trailer(struct body_upload *upload)
 	return err;
 }
 
+/*
+ * While no descriptor is open, the kernel may forget a file together with the
+ * error of a write-back, and a later sync succeeds. Its cached pages are gone
+ * then, too, so reading shows what the disk has.
+ */
+static enum err stream_read_back(struct body_upload *upload)
+{
+	struct body_record record;
+	struct body_walk walk;
+	struct slice octets;
+	enum err err = body_walk_init(&walk, upload->store->disk, upload->fd,
+				      upload->record.segment, 0);
+
+	if (err == ERR_NONE)
+		err = body_walk_next(&walk, &record, &octets);
+	body_walk_fini(&walk);
+	if (err == ERR_NONE && sha256_eq(&record.hash, &upload->record.hash))
+		return ERR_NONE;
+	LOG_ERROR("%s: segment %llu does not read back as it was written",
+		  upload->store->path,
+		  (unsigned long long)upload->record.segment);
+	return ERR_IO;
+}
+
 static enum err stream_complete(struct body_upload *upload)
 {
-	struct disk *disk = upload->store->disk;
+	struct disk *disk = upload->store->client_disk;
 	enum err err = stream_trailer(upload);
 
 	CRASH_POINT("body_stream_before_sync");
 	if (err == ERR_NONE)
 		err = disk->sync(disk, upload->fd);
+	if (err == ERR_NONE && upload->reopened)
+		err = stream_read_back(upload);
 	CRASH_POINT("body_stream_before_dir_sync");
 	if (err == ERR_NONE)
 		err = disk->sync_dir(disk, upload->store->path);
@@ -235,15 +311,13 @@ static void last_run(struct task *task)
 {
 	struct body_upload *upload =
 		container_of(task, struct body_upload, task);
-	struct body_store *store = upload->store;
 
 	flight_land(upload);
 	if (upload->err == ERR_NONE)
 		upload->err = upload_name(upload);
 	if (upload->err == ERR_NONE)
 		upload->err = stream_complete(upload);
-	if (upload->open)
-		store->disk->close(store->disk, upload->fd);
+	stream_close_fd(upload);
 	if (upload->err == ERR_NONE) {
 		upload_queue(upload);
 		return;
@@ -256,10 +330,8 @@ static void abort_run(struct task *task)
 {
 	struct body_upload *upload =
 		container_of(task, struct body_upload, task);
-	struct body_store *store = upload->store;
 
-	if (upload->open)
-		store->disk->close(store->disk, upload->fd);
+	stream_close_fd(upload);
 	stream_drop(upload);
 	body_upload_answer(upload, ERR_CANCELLED);
 }
@@ -274,6 +346,7 @@ static void flight_run(struct task *task)
 		container_of(task, struct body_upload, task);
 
 	flight_land(upload);
+	stream_keep_or_close_fd(upload);
 	task_post(upload->write->home, task, flight_landed);
 }
 

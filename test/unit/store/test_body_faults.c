@@ -193,7 +193,7 @@ Test(body_files, outlive_their_names_while_in_use)
 		     ERR_NONE);
 	cr_assert_eq(disk->write(disk, fd, 0, &SLICE_LIT("x"), 1), ERR_NONE);
 	disk->close(disk, fd);
-	body_files_init(&files, disk, ".");
+	body_files_init(&files, disk, ".", 256);
 	cr_assert_eq(body_files_get(&files, 1, &a), ERR_NONE);
 	cr_assert_eq(body_files_get(&files, 1, &b), ERR_NONE);
 	cr_assert_eq(a, b, "shared");
@@ -217,7 +217,7 @@ Test(body_files, are_kept_open_up_to_a_limit)
 	uint64_t opens;
 	int fd;
 
-	body_files_init(&files, disk, ".");
+	body_files_init(&files, disk, ".", 256);
 	for (uint64_t i = 0; i < 300; i++) {
 		cr_assert_eq(disk->open(disk, body_segment_path(".", i, &path),
 					DISK_NEW, &fd),
