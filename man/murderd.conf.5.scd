@@ -128,6 +128,12 @@ is off; if none has one, IMAP listens on "\*:143" and "\*:993", LMTP on
 	How long a client may be silent. Default: "30m", the least that
 	RFC 9051 allows.
 
+*idle_notify*
+	How often a client in IDLE is sent an untagged OK, so that NAT devices
+	and proxies keep the connection open. "0s" (never) to "1h". Default:
+	"2m". Every TCP connection also gets keepalive probes after three
+	minutes of silence.
+
 *lmtp.detail_separator*
 	What stands between user and folder in an address, one of *+-=#*.
 	The whole local part is tried as a user first, then the longest name that

@@ -88,6 +88,7 @@ static const struct config_row schema[] = {
 	{ "login.stale_max", CONFIG_DURATION, AT(login_stale_max_ms), "0s",
 	  "30d" },
 	{ "idle_timeout", CONFIG_DURATION, AT(idle_timeout_ms), "1s", "7d" },
+	{ "idle_notify", CONFIG_DURATION, AT(idle_notify_ms), "0s", "1h" },
 	{ "namespace.altnamespace", CONFIG_BOOL, AT(altnamespace), NULL, NULL },
 	{ "namespace.separator", CONFIG_OCTET, AT(separator), "/.", NULL },
 	{ "namespace.others", CONFIG_TEXT, AT(others_prefix), NULL, NULL },

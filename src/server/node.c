@@ -256,6 +256,7 @@ static void fill_configs(struct node *node)
 		.append_limit = settings->message_max,
 		.login_timeout_ms = (uint32_t)settings->login_timeout_ms,
 		.idle_timeout_ms = (uint32_t)settings->idle_timeout_ms,
+		.idle_notify_ms = (uint32_t)settings->idle_notify_ms,
 		.login_delay_ms = (uint32_t)settings->login_delay_ms,
 		.plain_without_tls = settings->plain_without_tls,
 	};

@@ -46,6 +46,8 @@ void settings_init(struct settings *settings)
 		.login_timeout_ms = MINUTE_MS,
 		/* RFC 9051 section 5.4: at least 30 minutes */
 		.idle_timeout_ms = 30 * MINUTE_MS,
+		/* some NAT devices forget a connection after four minutes */
+		.idle_notify_ms = 2 * MINUTE_MS,
 		.login_delay_ms = 2000,
 		.login_remember_ms = 10 * MINUTE_MS,
 		/* some clients try one password with three mechanisms */

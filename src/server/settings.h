@@ -66,6 +66,7 @@ struct settings {
 	bool plain_without_tls; /* passwords in the clear from anywhere */
 	uint64_t login_timeout_ms;
 	uint64_t idle_timeout_ms;
+	uint64_t idle_notify_ms;    /* untagged OK in IDLE; 0: never */
 	uint64_t login_delay_ms;    /* after a wrong password */
 	uint64_t login_remember_ms; /* a verified password; 0: not at all */
 	/* failed logins; 0: no limit */

@@ -356,6 +356,23 @@ def listing_one_name_does_not_read_all_names():
             assert fastest(john, 'LIST "" ' + pattern) < all_names / 3, pattern
 
 
+@test
+def an_idling_client_hears_from_the_server():
+    with murder.Node(settings='idle_notify = "100ms";') as node:
+        node.user("john")
+        imap = Client(node, "john")
+        for command in ("NOOP", "SELECT INBOX"):
+            imap.ok(command)
+            imap.sock.sendall(b"t IDLE\r\n")
+            assert imap.file.readline().startswith(b"+")
+            for _ in range(3):
+                assert imap.file.readline() == b"* OK still here\r\n"
+            imap.sock.sendall(b"DONE\r\n")
+            assert imap.answer()[1].startswith("OK")
+        time.sleep(0.3)
+        assert imap.ok("NOOP") == b""
+
+
 def keepalive_s(local_port, remote_port):
     """Until the first probe; None while no keepalive timer runs."""
     with open("/proc/net/tcp") as table:
