@@ -113,7 +113,7 @@ def a_restarted_master_that_is_behind_fails_no_create():
         for path in keys:
             os.rename(path + ".kept", path)
         node.start(init=False)
-    ok(admin.delete("behind"))
+    ok(admin.create("returned"))
 
 
 def follow_again():

@@ -123,7 +123,8 @@ def a_restarted_node_refuses_mupdate_until_it_has_caught_up():
         finally:
             for other in others:
                 other.process.send_signal(signal.SIGCONT)
-        with await_that(lambda: try_mupdate(node), "it never accepts") as client:
+        client = await_that(lambda: try_mupdate(node), "it never accepts")
+        with client:
             client.scram("cyrus", PASSWORD % "cyrus")
             client.reserve("user.john", "be1.example.org!default")
 
