@@ -31,15 +31,15 @@ struct crowd {
 	unsigned avoided;  /* node; 0: none */
 	bool apart;        /* nobody uses the folders of others any more */
 	unsigned outcomes[3];
-	struct client clients[CLIENTS_MAX];
+	struct sim_client clients[CLIENTS_MAX];
 };
 
-static struct timers *timers_of(const struct client *client)
+static struct timers *timers_of(const struct sim_client *client)
 {
 	return io_loop_timers(client->loop);
 }
 
-static struct message *message_of(const struct client *client)
+static struct message *message_of(const struct sim_client *client)
 {
 	return &client->ledger->messages[client->message];
 }
@@ -71,7 +71,7 @@ void client_text(unsigned message, struct buf *out)
 		buf_printf(out, "m%u %u\r\n", message, left);
 }
 
-void client_box_name(const struct client *client, uint8_t box,
+void client_box_name(const struct sim_client *client, uint8_t box,
 		     char out[CLIENT_TEXT_MAX])
 {
 	if (box >= CLIENT_BOXES)
@@ -104,7 +104,7 @@ static void flags_text(uint8_t flags, char out[CLIENT_TEXT_MAX])
 
 static void think_over(struct timer *timer);
 
-static void rest(struct client *client, uint64_t ms)
+static void rest(struct sim_client *client, uint64_t ms)
 {
 	timer_stop(timers_of(client), &client->patience);
 	client->run = NULL;
@@ -116,13 +116,13 @@ static void rest(struct client *client, uint64_t ms)
 		  sim_draw(SIM_CLIENT, 0, ms));
 }
 
-static void tell(const struct client *client, const char *what)
+static void tell(const struct sim_client *client, const char *what)
 {
 	trace("client %u at n%u: m%u to box %d: %s", client->number,
 	      client->node, client->message, client->next.box, what);
 }
 
-static void note(struct client *client, enum outcome outcome)
+static void note(struct sim_client *client, enum outcome outcome)
 {
 	client->crowd->outcomes[outcome]++;
 	if (client->run == names_run)
@@ -133,7 +133,7 @@ static void note(struct client *client, enum outcome outcome)
 			   outcome);
 }
 
-void client_end(struct client *client, enum outcome outcome)
+void client_end(struct sim_client *client, enum outcome outcome)
 {
 	tell(client, outcome == OUTCOME_DONE ? "done" : "refused");
 	note(client, outcome);
@@ -142,12 +142,12 @@ void client_end(struct client *client, enum outcome outcome)
 	rest(client, client->crowd->think_ms);
 }
 
-void client_idle(struct client *client)
+void client_idle(struct sim_client *client)
 {
 	rest(client, client->crowd->think_ms);
 }
 
-void client_lost(struct client *client)
+void client_lost(struct sim_client *client)
 {
 	if (!client->run)
 		return;
@@ -159,7 +159,8 @@ void client_lost(struct client *client)
 
 static void patience_over(struct timer *timer)
 {
-	struct client *client = container_of(timer, struct client, patience);
+	struct sim_client *client =
+		container_of(timer, struct sim_client, patience);
 
 	talk_end(&client->talk);
 	client_lost(client);
@@ -167,14 +168,15 @@ static void patience_over(struct timer *timer)
 
 /* ---- steps that operations share ---- */
 
-static void command_ended(struct client *client, bool ok,
+static void command_ended(struct sim_client *client, bool ok,
 			  const char *text unused_arg)
 {
 	client_end(client, ok ? OUTCOME_DONE : OUTCOME_NOT_DONE);
 }
 
 /* Selects the mailbox, or asks what is new in it; then `then` runs. */
-static void look_into(struct client *client, uint8_t box, client_answered *then)
+static void look_into(struct sim_client *client, uint8_t box,
+		      client_answered *then)
 {
 	char name[CLIENT_TEXT_MAX];
 
@@ -192,7 +194,7 @@ static void look_into(struct client *client, uint8_t box, client_answered *then)
 }
 
 /* Nothing was changed yet: the operation was none. So with an old copy. */
-static bool has_failed(struct client *client, bool ok)
+static bool has_failed(struct sim_client *client, bool ok)
 {
 	if (ok && !client->is_stale) {
 		imap_selected(client);
@@ -205,7 +207,7 @@ static bool has_failed(struct client *client, bool ok)
 
 /* ---- operations ---- */
 
-static void append_answered(struct client *client, bool ok,
+static void append_answered(struct sim_client *client, bool ok,
 			    const char *text unused_arg)
 {
 	if (ok && client->copied_uid == 0)
@@ -221,7 +223,7 @@ static void append_answered(struct client *client, bool ok,
 	command_ended(client, ok, text);
 }
 
-static void append(struct client *client)
+static void append(struct sim_client *client)
 {
 	char name[CLIENT_TEXT_MAX];
 	struct buf text = { 0 };
@@ -234,7 +236,7 @@ static void append(struct client *client)
 	buf_fini(&text);
 }
 
-static void store_say(struct client *client, bool ok,
+static void store_say(struct sim_client *client, bool ok,
 		      const char *text unused_arg)
 {
 	const struct message *message = message_of(client);
@@ -255,12 +257,12 @@ static void store_say(struct client *client, bool ok,
 		 message->is.uid, how[choice], list);
 }
 
-static void store(struct client *client)
+static void store(struct sim_client *client)
 {
 	look_into(client, client->next.box, store_say);
 }
 
-static void expunge_second(struct client *client, bool ok, const char *text)
+static void expunge_second(struct sim_client *client, bool ok, const char *text)
 {
 	if (!ok) {
 		command_ended(client, ok, text);
@@ -271,7 +273,7 @@ static void expunge_second(struct client *client, bool ok, const char *text)
 	imap_say(client, command_ended, "UID EXPUNGE %u", client->next.uid);
 }
 
-static void expunge_first(struct client *client, bool ok,
+static void expunge_first(struct sim_client *client, bool ok,
 			  const char *text unused_arg)
 {
 	if (has_failed(client, ok))
@@ -282,12 +284,12 @@ static void expunge_first(struct client *client, bool ok,
 		 client->next.uid);
 }
 
-static void expunge(struct client *client)
+static void expunge(struct sim_client *client)
 {
 	look_into(client, client->next.box, expunge_first);
 }
 
-static void move_answered(struct client *client, bool ok, const char *text)
+static void move_answered(struct sim_client *client, bool ok, const char *text)
 {
 	if (ok && client->copied_uid == 0 &&
 	    ledger_is_calm(client->ledger, client->selected,
@@ -298,7 +300,7 @@ static void move_answered(struct client *client, bool ok, const char *text)
 	command_ended(client, ok, text);
 }
 
-static void move_say(struct client *client, bool ok,
+static void move_say(struct sim_client *client, bool ok,
 		     const char *text unused_arg)
 {
 	char name[CLIENT_TEXT_MAX];
@@ -312,12 +314,12 @@ static void move_say(struct client *client, bool ok,
 		 message_of(client)->is.uid, name);
 }
 
-static void move(struct client *client)
+static void move(struct sim_client *client)
 {
 	look_into(client, message_of(client)->is.box, move_say);
 }
 
-static void read_answered(struct client *client, bool ok,
+static void read_answered(struct sim_client *client, bool ok,
 			  const char *text unused_arg)
 {
 	if (ok)
@@ -325,7 +327,7 @@ static void read_answered(struct client *client, bool ok,
 	client_idle(client);
 }
 
-static void read_say(struct client *client, bool ok,
+static void read_say(struct sim_client *client, bool ok,
 		     const char *text unused_arg)
 {
 	struct reading *reading;
@@ -341,7 +343,7 @@ static void read_say(struct client *client, bool ok,
 		  read_answered);
 }
 
-static void read_box(struct client *client)
+static void read_box(struct sim_client *client)
 {
 	look_into(client, client->next.box, read_say);
 }
@@ -349,20 +351,20 @@ static void read_box(struct client *client)
 /* ---- choosing ---- */
 
 /* All clients of a user meet in that of the first; it may go at any time. */
-static uint8_t common_folder(const struct client *client)
+static uint8_t common_folder(const struct sim_client *client)
 {
 	unsigned owner = client->crowd->apart ? client->number : client->user;
 
 	return (uint8_t)(CLIENT_BOXES + 2 * owner);
 }
 
-static bool is_of_others(const struct client *client, uint8_t box)
+static bool is_of_others(const struct sim_client *client, uint8_t box)
 {
 	return box >= CLIENT_BOXES &&
 	       (box - CLIENT_BOXES) / 2u != client->number;
 }
 
-static uint8_t any_box(const struct client *client)
+static uint8_t any_box(const struct sim_client *client)
 {
 	unsigned other = (client->user + 1) % CLIENT_USERS;
 	uint8_t own = (uint8_t)(CLIENT_BOXES + 2 * client->number);
@@ -377,7 +379,7 @@ static uint8_t any_box(const struct client *client)
 }
 
 /* One of the client's own that is there for certain; false: there is none. */
-static bool choose_message(struct client *client)
+static bool choose_message(struct sim_client *client)
 {
 	const struct ledger *ledger = client->ledger;
 	unsigned start;
@@ -402,7 +404,7 @@ static bool choose_message(struct client *client)
 }
 
 /* A new one, or one of the client's own that is not there any more. */
-static unsigned choose_text(struct client *client)
+static unsigned choose_text(struct sim_client *client)
 {
 	struct ledger *ledger = client->ledger;
 	unsigned count = ledger->count;
@@ -419,11 +421,11 @@ static unsigned choose_text(struct client *client)
 	return ledger_add(ledger, client->number);
 }
 
-static void (*choose(struct client *client))(struct client *client)
+static void (*choose(struct sim_client *client))(struct sim_client *client)
 {
 	static const struct {
 		unsigned percent;
-		void (*run)(struct client *client);
+		void (*run)(struct sim_client *client);
 	} kinds[] = {
 		{ 20, store },    { 10, expunge },   { 20, move },
 		{ 12, read_box }, { 12, names_run }, { 2, excess_run },
@@ -444,7 +446,7 @@ static void (*choose(struct client *client))(struct client *client)
 	return dice < 10 ? lmtp_deliver : append;
 }
 
-static void logged_in(struct client *client, bool ok,
+static void logged_in(struct sim_client *client, bool ok,
 		      const char *text unused_arg)
 {
 	if (ok) {
@@ -455,7 +457,7 @@ static void logged_in(struct client *client, bool ok,
 	client_lost(client);
 }
 
-static void begin(struct client *client)
+static void begin(struct sim_client *client)
 {
 	struct crowd *crowd = client->crowd;
 
@@ -492,7 +494,8 @@ static void begin(struct client *client)
 
 static void think_over(struct timer *timer)
 {
-	struct client *client = container_of(timer, struct client, think);
+	struct sim_client *client =
+		container_of(timer, struct sim_client, think);
 	struct crowd *crowd = client->crowd;
 
 	if (crowd->left == 0) {
@@ -507,8 +510,8 @@ static void think_over(struct timer *timer)
 
 /* ---- the crowd ---- */
 
-static void client_init(struct client *client, struct crowd *crowd,
-			struct ledger *ledger, unsigned number)
+static void sim_client_init(struct sim_client *client, struct crowd *crowd,
+			    struct ledger *ledger, unsigned number)
 {
 	client->loop = crowd->world->client_loop;
 	client->crowd = crowd;
@@ -531,9 +534,9 @@ struct crowd *crowd_begin(struct world *world, struct ledger *ledger,
 	for (unsigned box = CLIENT_BOXES; box < LEDGER_BOXES; box++)
 		ledger->boxes[box].state = BOX_ABSENT;
 	for (unsigned i = 0; i < crowd->count; i++) {
-		struct client *client = &crowd->clients[i];
+		struct sim_client *client = &crowd->clients[i];
 
-		client_init(client, crowd, ledger, i);
+		sim_client_init(client, crowd, ledger, i);
 		timer_set(timers_of(client), &client->think,
 			  sim_draw(SIM_CLIENT, 0, crowd->think_ms));
 	}
@@ -572,7 +575,7 @@ void crowd_blame(const struct crowd *crowd)
 
 	judge_tell(crowd->world);
 	for (unsigned i = 0; i < crowd->count; i++) {
-		const struct client *client = &crowd->clients[i];
+		const struct sim_client *client = &crowd->clients[i];
 
 		if (client->run)
 			buf_printf(&text, "; client %u at n%u, message %u%s", i,

@@ -11,14 +11,14 @@
 #define KEYWORD_LEN 150 /* of 100 */
 #define FOLDER_LEN 600  /* of 490 */
 
-static void refused(struct client *client, bool ok, const char *text)
+static void refused(struct sim_client *client, bool ok, const char *text)
 {
 	if (ok)
 		fail("n%u takes what is too long: %s", client->node, text);
 	client_idle(client);
 }
 
-void excess_run(struct client *client)
+void excess_run(struct sim_client *client)
 {
 	char name[FOLDER_LEN + 1];
 

@@ -14,7 +14,7 @@
 
 #define LINE_MAX 1024
 
-static void greeted(struct client *client)
+static void greeted(struct sim_client *client)
 {
 	client->greeted = true;
 	imap_say(client, client->answered, "LOGIN u%u secret", client->user);
@@ -35,7 +35,7 @@ static uint8_t flags_of(const char *list)
 	return flags;
 }
 
-static void take_fetch(struct client *client, const char *line)
+static void take_fetch(struct sim_client *client, const char *line)
 {
 	const char *uid = strstr(line, "UID ");
 	const char *flags = strstr(line, "FLAGS (");
@@ -47,7 +47,7 @@ static void take_fetch(struct client *client, const char *line)
 }
 
 /* "Subject: m17 3": message 17, with a body of 3 lines. */
-static void take_subject(struct client *client, const char *line)
+static void take_subject(struct sim_client *client, const char *line)
 {
 	unsigned number, lines;
 
@@ -59,7 +59,7 @@ static void take_subject(struct client *client, const char *line)
 }
 
 /* "m17 2": the second last line of it. */
-static void take_body(struct client *client, const char *line)
+static void take_body(struct sim_client *client, const char *line)
 {
 	unsigned number, left;
 
@@ -71,7 +71,7 @@ static void take_body(struct client *client, const char *line)
 }
 
 /* What the answer to a SELECT says; its last line tells how old that is. */
-static void take_facts(struct client *client, const char *line)
+static void take_facts(struct sim_client *client, const char *line)
 {
 	(void)sscanf(line, "* OK [HIGHESTMODSEQ %" SCNu64, &client->modseq);
 	(void)sscanf(line, "* OK [UIDVALIDITY %" SCNu32, &client->validity);
@@ -81,7 +81,7 @@ static void take_facts(struct client *client, const char *line)
 		client->exists--;
 }
 
-static void take_untagged(struct client *client, const char *line)
+static void take_untagged(struct sim_client *client, const char *line)
 {
 	if (strstr(line, " FETCH (")) {
 		take_fetch(client, line);
@@ -91,7 +91,7 @@ static void take_untagged(struct client *client, const char *line)
 	(void)sscanf(line, "* OK [COPYUID %*u %*u %u", &client->copied_uid);
 }
 
-static void take_literal(struct client *client, const char *line)
+static void take_literal(struct sim_client *client, const char *line)
 {
 	if (strncmp(line, "Subject: ", 9) == 0)
 		take_subject(client, line);
@@ -99,7 +99,7 @@ static void take_literal(struct client *client, const char *line)
 		take_body(client, line);
 }
 
-static void take_tagged(struct client *client, const char *text)
+static void take_tagged(struct sim_client *client, const char *text)
 {
 	const char *appended = strstr(text, "[APPENDUID ");
 	client_answered *answered = client->answered;
@@ -115,7 +115,7 @@ static void take_tagged(struct client *client, const char *text)
 }
 
 /* Without a majority a node serves what it has, read-only. */
-static void note_staleness(struct client *client, const char *line)
+static void note_staleness(struct sim_client *client, const char *line)
 {
 	if (strstr(line, "OK [READ-ONLY]"))
 		client->is_stale = true;
@@ -125,7 +125,7 @@ static void note_staleness(struct client *client, const char *line)
 
 static void take_line(struct talk *talk, struct slice in)
 {
-	struct client *client = container_of(talk, struct client, talk);
+	struct sim_client *client = container_of(talk, struct sim_client, talk);
 	char line[LINE_MAX];
 	char tag[16];
 	int len = snprintf(tag, sizeof(tag), "t%u ", client->tag);
@@ -147,12 +147,12 @@ static void take_line(struct talk *talk, struct slice in)
 
 static void closed(struct talk *talk)
 {
-	client_lost(container_of(talk, struct client, talk));
+	client_lost(container_of(talk, struct sim_client, talk));
 }
 
 static const struct talk_ops ops = { take_line, closed };
 
-void imap_begin(struct client *client, client_answered *answered)
+void imap_begin(struct sim_client *client, client_answered *answered)
 {
 	char place[CLIENT_TEXT_MAX];
 
@@ -163,8 +163,8 @@ void imap_begin(struct client *client, client_answered *answered)
 	talk_begin(&client->talk, client->loop, place, &ops);
 }
 
-void imap_say(struct client *client, client_answered *answered, const char *fmt,
-	      ...)
+void imap_say(struct sim_client *client, client_answered *answered,
+	      const char *fmt, ...)
 {
 	struct buf text = { 0 };
 	va_list args;
@@ -184,7 +184,7 @@ void imap_say(struct client *client, client_answered *answered, const char *fmt,
 	buf_fini(&text);
 }
 
-void imap_selected(struct client *client)
+void imap_selected(struct sim_client *client)
 {
 	char where[CLIENT_TEXT_MAX];
 
@@ -201,7 +201,7 @@ void imap_selected(struct client *client)
 		      client->looked_us);
 }
 
-void imap_read(struct client *client, struct reading *reading, bool whole,
+void imap_read(struct sim_client *client, struct reading *reading, bool whole,
 	       client_answered *answered)
 {
 	client->reading = reading;

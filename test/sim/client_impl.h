@@ -11,12 +11,13 @@
 #define CLIENT_TEXT_MAX 256
 #define CLIENT_DELETED 0x80 /* \Deleted among the flags of a fact */
 
-struct client;
+struct sim_client;
 
 /* The tagged answer has come: OK or NO, and what stands behind it. */
-typedef void client_answered(struct client *client, bool ok, const char *text);
+typedef void client_answered(struct sim_client *client, bool ok,
+			     const char *text);
 
-struct client {
+struct sim_client {
 	struct talk talk;
 	struct io_loop *loop;
 	struct crowd *crowd;   /* NULL: a visitor (visitor.c) */
@@ -57,7 +58,7 @@ struct client {
 	} names;
 
 	/* the operation */
-	void (*run)(struct client *client); /* NULL: none */
+	void (*run)(struct sim_client *client); /* NULL: none */
 	unsigned message;
 	struct fact next;
 	bool sent; /* it may have happened */
@@ -67,47 +68,47 @@ struct client {
 void client_text(unsigned message, struct buf *out);
 
 /* The name of a mailbox as its user, or the one before him, sees it. */
-void client_box_name(const struct client *client, uint8_t box,
+void client_box_name(const struct sim_client *client, uint8_t box,
 		     char out[CLIENT_TEXT_MAX]);
 
 /* The connection has broken: nobody knows what became of what was sent. */
-void client_lost(struct client *client);
+void client_lost(struct sim_client *client);
 
 /* The operation has ended; the next one follows after a while. */
-void client_end(struct client *client, enum outcome outcome);
+void client_end(struct sim_client *client, enum outcome outcome);
 
 /* There was nothing to do, or only to read. */
-void client_idle(struct client *client);
+void client_idle(struct sim_client *client);
 
 /* ---- client_names.c ---- */
 
 /* Makes a folder, drops it, or gives it another name. */
-void names_run(struct client *client);
+void names_run(struct sim_client *client);
 
 /* ---- client_excess.c ---- */
 
 /* Asks for what is too long. */
-void excess_run(struct client *client);
+void excess_run(struct sim_client *client);
 
 /* ---- client_imap.c ---- */
 
 /* A session on the client's node; `answered` when the login has an answer. */
-void imap_begin(struct client *client, client_answered *answered);
+void imap_begin(struct sim_client *client, client_answered *answered);
 
 /* Says "TAG command" and waits for the tagged answer. */
-void imap_say(struct client *client, client_answered *answered, const char *fmt,
-	      ...) printf_like(3, 4);
+void imap_say(struct sim_client *client, client_answered *answered,
+	      const char *fmt, ...) printf_like(3, 4);
 
 /* SELECT or NOOP was answered with OK: is that no older than what is known? */
-void imap_selected(struct client *client);
+void imap_selected(struct sim_client *client);
 
 /* Reads the selected mailbox into `reading`, whole messages if `whole`. */
-void imap_read(struct client *client, struct reading *reading, bool whole,
+void imap_read(struct sim_client *client, struct reading *reading, bool whole,
 	       client_answered *answered);
 
 /* ---- client_lmtp.c ---- */
 
 /* Delivers client->message to the INBOX of its user; ends the operation. */
-void lmtp_deliver(struct client *client);
+void lmtp_deliver(struct sim_client *client);
 
 #endif

@@ -14,7 +14,7 @@ static const char *const steps[] = {
 	"DATA",
 };
 
-static void say_text(struct client *client)
+static void say_text(struct sim_client *client)
 {
 	struct buf text = { 0 };
 
@@ -24,7 +24,7 @@ static void say_text(struct client *client)
 	buf_fini(&text);
 }
 
-static void say_next(struct client *client)
+static void say_next(struct sim_client *client)
 {
 	char line[CLIENT_TEXT_MAX];
 
@@ -44,7 +44,7 @@ static void say_next(struct client *client)
 
 static void take_line(struct talk *talk, struct slice line)
 {
-	struct client *client = container_of(talk, struct client, talk);
+	struct sim_client *client = container_of(talk, struct sim_client, talk);
 	bool good =
 		line.len > 0 && (line.data[0] == '2' || line.data[0] == '3');
 
@@ -60,12 +60,12 @@ static void take_line(struct talk *talk, struct slice line)
 
 static void closed(struct talk *talk)
 {
-	client_lost(container_of(talk, struct client, talk));
+	client_lost(container_of(talk, struct sim_client, talk));
 }
 
 static const struct talk_ops ops = { take_line, closed };
 
-void lmtp_deliver(struct client *client)
+void lmtp_deliver(struct sim_client *client)
 {
 	char place[CLIENT_TEXT_MAX];
 

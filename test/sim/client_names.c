@@ -6,7 +6,7 @@
 
 #include "client_impl.h"
 
-static void deal(struct client *client, enum ledger_names what,
+static void deal(struct sim_client *client, enum ledger_names what,
 		 client_answered *then)
 {
 	char from[CLIENT_TEXT_MAX];
@@ -26,12 +26,13 @@ static void deal(struct client *client, enum ledger_names what,
 		imap_say(client, then, "RENAME %s %s", from, to);
 }
 
-static void ended(struct client *client, bool ok, const char *text unused_arg)
+static void ended(struct sim_client *client, bool ok,
+		  const char *text unused_arg)
 {
 	client_end(client, ok ? OUTCOME_DONE : OUTCOME_NOT_DONE);
 }
 
-void names_run(struct client *client)
+void names_run(struct sim_client *client)
 {
 	const struct ledger_box *boxes = client->ledger->boxes;
 	uint8_t first = (uint8_t)(CLIENT_BOXES + 2 * client->number);

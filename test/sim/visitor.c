@@ -14,7 +14,7 @@
 #define FOUND_MS 30000
 
 struct visitor {
-	struct client client;
+	struct sim_client client;
 	struct world *world;
 	bool over; /* the answer has come */
 	bool ok;
@@ -24,7 +24,7 @@ struct visitor {
 	unsigned box;             /* where he is */
 };
 
-static void answered(struct client *client, bool ok, const char *text)
+static void answered(struct sim_client *client, bool ok, const char *text)
 {
 	struct visitor *visitor = container_of(client, struct visitor, client);
 
@@ -105,7 +105,7 @@ static unsigned user_of(unsigned box)
 }
 
 /* Not a name that nobody has ever tried to give a mailbox. */
-static bool is_to_read(const struct client *client, unsigned box)
+static bool is_to_read(const struct sim_client *client, unsigned box)
 {
 	const struct ledger_box *known = &client->ledger->boxes[box];
 
@@ -115,7 +115,7 @@ static bool is_to_read(const struct client *client, unsigned box)
 
 static void select_from(struct visitor *visitor, unsigned box);
 
-static void fetched(struct client *client, bool ok, const char *text)
+static void fetched(struct sim_client *client, bool ok, const char *text)
 {
 	struct visitor *visitor = container_of(client, struct visitor, client);
 
@@ -128,7 +128,7 @@ static void fetched(struct client *client, bool ok, const char *text)
 }
 
 /* A mailbox that is not there, and need not be, is empty. */
-static void selected(struct client *client, bool ok, const char *text)
+static void selected(struct sim_client *client, bool ok, const char *text)
 {
 	struct visitor *visitor = container_of(client, struct visitor, client);
 	struct reading *reading = &visitor->readings[visitor->box];
@@ -151,7 +151,7 @@ static void selected(struct client *client, bool ok, const char *text)
 
 static void select_from(struct visitor *visitor, unsigned box)
 {
-	struct client *client = &visitor->client;
+	struct sim_client *client = &visitor->client;
 	char name[CLIENT_TEXT_MAX];
 	struct reading *reading;
 
@@ -173,7 +173,7 @@ static void select_from(struct visitor *visitor, unsigned box)
 	imap_say(client, selected, "SELECT %s", name);
 }
 
-static void logged_in(struct client *client, bool ok, const char *text)
+static void logged_in(struct sim_client *client, bool ok, const char *text)
 {
 	if (ok)
 		select_from(container_of(client, struct visitor, client), 0);
