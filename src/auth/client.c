@@ -66,6 +66,11 @@ enum auth_mechanism auth_client_choose(unsigned offered, bool bound, bool plain)
 					     : (enum auth_mechanism)0;
 }
 
+bool auth_client_can_bind(unsigned offered, bool knows_exporter)
+{
+	return knows_exporter || !(offered & (AUTH_SCRAM_SHA_256 | AUTH_PLAIN));
+}
+
 struct auth_client *auth_client_new(enum auth_mechanism mechanism,
 				    struct slice exporter, const char *user,
 				    const char *password)

@@ -18,9 +18,19 @@ struct auth_client;
  * The best of those that a server offers (enum auth_mechanism, one bit each);
  * 0: none may be used. `bound`: there is an exporter; `plain`: the password may
  * be shown to the server, and to whoever listens.
+ *
+ * An offer of -PLUS does not say which channel bindings the server knows, and
+ * Cyrus knows only tls-unique: see auth_client_can_bind.
  */
 enum auth_mechanism auth_client_choose(unsigned offered, bool bound,
 				       bool plain);
+
+/*
+ * Is tls-exporter worth trying? Yes if the server is known to support it, or
+ * offers no other way in. Otherwise the certificate alone authenticates the
+ * channel.
+ */
+bool auth_client_can_bind(unsigned offered, bool knows_exporter);
 
 /*
  * `exporter`: octets of tls-exporter (RFC 9266), for -PLUS. All is copied.

@@ -27,6 +27,12 @@ struct auth_exchange *auth_exchange_new(enum auth_mechanism mechanism,
 	return exchange;
 }
 
+void auth_exchange_set_tls_unique(struct auth_exchange *exchange,
+				  struct slice unique)
+{
+	auth_server_set_tls_unique(exchange->server, unique);
+}
+
 void auth_exchange_free(struct auth_exchange **exchangep)
 {
 	struct auth_exchange *exchange = *exchangep;

@@ -37,6 +37,10 @@ struct auth_exchange *auth_exchange_new(enum auth_mechanism mechanism,
 					struct slice exporter,
 					struct slice external);
 
+/* As auth_server_set_tls_unique. */
+void auth_exchange_set_tls_unique(struct auth_exchange *exchange,
+				  struct slice unique);
+
 /* Wipes secrets; *exchangep becomes NULL. */
 void auth_exchange_free(struct auth_exchange **exchangep);
 

@@ -31,6 +31,7 @@ struct auth_server {
 	enum auth_state state;
 	bool offered_plus;
 	struct buf exporter;
+	struct buf unique;
 	struct buf external;
 	struct buf authcid;
 	struct buf authzid;
@@ -82,6 +83,12 @@ struct auth_server *auth_server_new(enum auth_mechanism mechanism,
 	return server;
 }
 
+void auth_server_set_tls_unique(struct auth_server *server, struct slice unique)
+{
+	buf_clear(&server->unique);
+	buf_add_slice(&server->unique, unique);
+}
+
 void auth_server_free(struct auth_server **serverp)
 {
 	struct auth_server *server = *serverp;
@@ -94,6 +101,7 @@ void auth_server_free(struct auth_server **serverp)
 	if (server->gsasl)
 		gsasl_done(server->gsasl);
 	buf_fini(&server->exporter);
+	buf_fini(&server->unique);
 	buf_fini(&server->external);
 	buf_fini(&server->authcid);
 	buf_fini(&server->authzid);
@@ -204,8 +212,10 @@ static bool scram_read_first(struct auth_server *server, struct slice message)
 	struct slice user = slice_cut(&message, ',');
 
 	/* gsasl takes "p=" under a name without -PLUS: RFC 5802 section 6
-	 * does not. */
-	if (plus != slice_has_prefix(flag, SLICE_LIT("p=")))
+	 * does not. But Cyrus's clients say just that, and their binding is
+	 * checked all the same. */
+	if (plus != slice_has_prefix(flag, SLICE_LIT("p=")) &&
+	    !(server->unique.len && slice_eq(flag, SLICE_LIT("p=tls-unique"))))
 		return false;
 	if (authzid.len && !slice_has_prefix(authzid, SLICE_LIT("a=")))
 		return false;
@@ -255,10 +265,30 @@ static bool set_base64(struct auth_server *server, Gsasl_property property,
 	return rc == GSASL_OK;
 }
 
+/* Gives gsasl the channel binding of the type that the client has chosen. */
+static bool scram_bind(struct auth_server *server)
+{
+	if (!server->exporter.len || !server->offered_plus)
+		return true;
+	if (slice_has_prefix(buf_slice(&server->first),
+			     SLICE_LIT("p=tls-unique,")))
+		return server->unique.len > 0 &&
+		       set_base64(server, GSASL_CB_TLS_UNIQUE,
+				  buf_slice(&server->unique));
+	/* Set for the plain name too: "y" from a client that could have bound
+	 * while -PLUS was offered is a downgrade, and gsasl refuses it. */
+	return set_base64(server, GSASL_CB_TLS_EXPORTER,
+			  buf_slice(&server->exporter));
+}
+
 static bool scram_start(struct auth_server *server,
 			const struct auth_keys *keys)
 {
-	const char *name = auth_mechanism_name(server->mechanism);
+	/* gsasl checks a binding only under the name with -PLUS. */
+	bool bound =
+		slice_has_prefix(buf_slice(&server->first), SLICE_LIT("p="));
+	const char *name = auth_mechanism_name(bound ? AUTH_SCRAM_SHA_256_PLUS
+						     : server->mechanism);
 	struct buf iterations = { 0 };
 	bool ok;
 
@@ -270,12 +300,7 @@ static bool scram_start(struct auth_server *server,
 	ok = gsasl_property_set(server->session, GSASL_SCRAM_ITER,
 				buf_cstr(&iterations)) == GSASL_OK;
 	buf_fini(&iterations);
-	/* Set for the plain name too: "y" from a client that could have bound
-	 * while -PLUS was offered is a downgrade, and gsasl refuses it. */
-	if (server->exporter.len && server->offered_plus)
-		ok = ok && set_base64(server, GSASL_CB_TLS_EXPORTER,
-				      buf_slice(&server->exporter));
-	return ok &&
+	return ok && scram_bind(server) &&
 	       set_base64(server, GSASL_SCRAM_SALT,
 			  slice_of(keys->salt, keys->salt_len)) &&
 	       set_base64(server, GSASL_SCRAM_STOREDKEY,

@@ -51,6 +51,13 @@ struct auth_server *auth_server_new(enum auth_mechanism mechanism,
 				    struct slice exporter, bool offered_plus,
 				    struct slice external);
 
+/*
+ * Before the first message: -PLUS also accepts the binding tls-unique (RFC
+ * 5929), the only one that Cyrus's clients know. Copied; empty: there is none.
+ */
+void auth_server_set_tls_unique(struct auth_server *server,
+				struct slice unique);
+
 /* Wipes secrets; *serverp becomes NULL. */
 void auth_server_free(struct auth_server **serverp);
 

@@ -168,8 +168,10 @@ static void choose_way(struct imap_caller *caller)
 	const struct imap_caller_config *config = caller->config;
 	bool plain = caller->tls || config->plain_without_tls;
 	bool must = config->starttls && !caller->tls;
-	enum auth_mechanism mechanism = auth_client_choose(
-		caller->mechanisms, caller->exporter.len > 0, plain);
+	bool bound = caller->exporter.len > 0 &&
+		     auth_client_can_bind(caller->mechanisms, false);
+	enum auth_mechanism mechanism =
+		auth_client_choose(caller->mechanisms, bound, plain);
 
 	if (!must && mechanism)
 		authenticate(caller, mechanism);

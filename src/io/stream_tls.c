@@ -297,6 +297,21 @@ static void tls_get_exporter(SSL *ssl, struct io_tls_info *info)
 					   sizeof(label) - 1, NULL, 0, 1) == 1;
 }
 
+/*
+ * The client's Finished message, or the server's in a resumed session (RFC 5929
+ * section 3.1). That RFC does not cover TLS 1.3, but Cyrus applies the same
+ * rule to it, and there too Finished covers the whole handshake.
+ */
+static void tls_get_unique(const SSL *ssl, struct io_tls_info *info)
+{
+	bool own = (SSL_is_server(ssl) == 1) == info->resumed;
+	size_t size = sizeof(info->unique);
+	size_t len = own ? SSL_get_finished(ssl, info->unique, size)
+			 : SSL_get_peer_finished(ssl, info->unique, size);
+
+	info->unique_len = len <= size ? len : 0;
+}
+
 static const char *tls_group_name(SSL *ssl)
 {
 	int group = (int)SSL_get_negotiated_group(ssl);
@@ -336,6 +351,8 @@ bool io_stream_tls(const struct io_stream *stream, struct io_tls_info *info_r)
 		.resumed = SSL_session_reused(ssl) == 1,
 	};
 	tls_get_exporter(ssl, info_r);
+	if (info_r->has_exporter) /* RFC 7627 section 5.4 */
+		tls_get_unique(ssl, info_r);
 	cert = SSL_get0_peer_certificate(ssl);
 	info_r->has_peer_key = cert != NULL;
 	if (!cert)

@@ -114,6 +114,7 @@ must_use enum err io_tls_key_hash(const char *cert_path, struct buf *why,
 #define IO_TLS_CLIENT_MAX 255 /* octets of a client's name */
 
 #define IO_TLS_EXPORTER_SIZE 32 /* octets (RFC 9266 section 2) */
+#define IO_TLS_UNIQUE_MAX 64    /* bytes of a Finished message: one digest */
 
 /* What a handshake has agreed on: io_stream_tls (io/stream.h). */
 struct io_tls_info {
@@ -125,6 +126,9 @@ struct io_tls_info {
 	/* Binds SCRAM to this connection; absent without EMS on TLS 1.2. */
 	bool has_exporter;
 	uint8_t exporter[IO_TLS_EXPORTER_SIZE];
+	/* The older binding tls-unique (RFC 5929); only with the exporter. */
+	size_t unique_len;
+	uint8_t unique[IO_TLS_UNIQUE_MAX];
 	/* Of the peer's SubjectPublicKeyInfo, if it showed a certificate. */
 	bool has_peer_key;
 	struct sha256 peer_key;

@@ -41,6 +41,7 @@ struct mupdate_caller {
 	bool tls;
 	struct buf exporter;
 	unsigned mechanisms; /* enum auth_mechanism, of the last banner */
+	bool is_murder;      /* the last banner names this software */
 	bool has_starttls;
 	bool has_compress;
 	bool compressed;
@@ -146,8 +147,11 @@ static void say_authenticate(struct mupdate_caller *caller,
 
 static void authenticate(struct mupdate_caller *caller)
 {
+	bool bound =
+		caller->exporter.len > 0 &&
+		auth_client_can_bind(caller->mechanisms, caller->is_murder);
 	enum auth_mechanism mechanism = auth_client_choose(
-		caller->mechanisms, caller->exporter.len > 0,
+		caller->mechanisms, bound,
 		caller->tls || caller->config->plain_without_tls);
 	struct buf initial = { 0 };
 
@@ -195,9 +199,18 @@ static void read_mechanisms(struct mupdate_caller *caller, struct slice text)
 	}
 }
 
+/* `MUPDATE "host" "software" "version" "(master)"` (RFC 3656 section 3.8) */
+static bool names_murder(struct slice text)
+{
+	for (unsigned quote = 0; quote < 3; quote++)
+		(void)slice_cut(&text, '"');
+	return slice_has_prefix(text, SLICE_LIT("Murder\""));
+}
+
 static void take_banner(struct mupdate_caller *caller,
 			const struct mupdate_response *response)
 {
+	caller->is_murder = names_murder(response->text);
 	if (response->said == MUPDATE_SAID_OK)
 		banner_end(caller);
 	else if (slice_eq_nocase(response->word, SLICE_LIT("AUTH")))

@@ -235,6 +235,8 @@ static void set_transport(struct mupdate_session *session,
 	session->can_starttls = transport->can_starttls;
 	buf_clear(&session->exporter);
 	buf_add_slice(&session->exporter, transport->tls_exporter);
+	buf_clear(&session->tls_unique);
+	buf_add_slice(&session->tls_unique, transport->tls_unique);
 	buf_clear(&session->external);
 	buf_add_slice(&session->external, transport->external);
 }
@@ -284,6 +286,7 @@ void mupdate_session_free(struct mupdate_session **sessionp)
 	master_stream_fini(session);
 	literal_frame_fini(&session->frame);
 	buf_fini(&session->exporter);
+	buf_fini(&session->tls_unique);
 	buf_fini(&session->external);
 	buf_fini(&session->out);
 	mem_free(session);

@@ -143,6 +143,8 @@ void master_run_authenticate(struct mupdate_session *session)
 	}
 	session->auth = auth_exchange_new(found, buf_slice(&session->exporter),
 					  buf_slice(&session->external));
+	auth_exchange_set_tls_unique(session->auth,
+				     buf_slice(&session->tls_unique));
 	go_on(session, auth_exchange_begin(session->auth,
 					   has_initial ? command->strings[1]
 						       : SLICE_NONE,

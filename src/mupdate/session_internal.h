@@ -43,6 +43,7 @@ struct mupdate_session {
 	bool tls;
 	bool can_starttls;
 	struct buf exporter;
+	struct buf tls_unique;
 	struct buf external;
 
 	enum session_phase phase;

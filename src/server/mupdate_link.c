@@ -57,6 +57,8 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 	if (tls && info.has_exporter)
 		transport.tls_exporter =
 			slice_of(info.exporter, sizeof(info.exporter));
+	if (tls)
+		transport.tls_unique = slice_of(info.unique, info.unique_len);
 	if (dialog->session)
 		mupdate_session_tls_up(dialog->session, now_ms, &transport);
 	else

@@ -55,7 +55,6 @@ allowplaintext: yes
 sasl_pwcheck_method: auxprop
 sasl_auxprop_plugin: sasldb
 sasl_sasldb_path: {top}/sasldb2
-sasl_mech_list: PLAIN
 sievedir: {home}/sieve
 """
 FOLLOWER = """mupdate_server: {master}

@@ -68,12 +68,11 @@ def murderctl_follows_a_cyrus_master():
 
 @test
 def mupdatetest_talks_to_a_node():
-    """With -t alone it says p=tls-unique under the name SCRAM-SHA-256."""
     with murder.Node() as node:
         node.cyrus_user("murder")
         typed = ('a RESERVE "user.x" "be1!p"\nb FIND "user.x"\n'
                  'c DELETE "user.x"\nd LOGOUT\n')
-        for words in ([], ["-m", "PLAIN"], ["-q"],
+        for words in ([], ["-m", "PLAIN"], ["-q"], ["-t", ""],
                       ["-t", "", "-m", "SCRAM-SHA-256"],
                       ["-t", "", "-m", "PLAIN", "-q"]):
             out = stock.run(

@@ -306,6 +306,26 @@ Test(auth_server, scram_plus_over_another_channel)
 	scram_fini(&s);
 }
 
+Test(auth_server, scram_plus_binds_by_tls_unique)
+{
+	const struct slice unique = SLICE_LIT("a Finished message");
+	const struct slice tried[] = { unique, CHANNEL, SLICE_NONE };
+
+	/* Cyrus's clients bind under the name without -PLUS. */
+	for (size_t n = 0; n < 2 * ARRAY_LEN(tried); n++) {
+		size_t i = n / 2;
+		struct scram s;
+
+		scram_init(&s,
+			   n % 2 ? AUTH_SCRAM_SHA_256 : AUTH_SCRAM_SHA_256_PLUS,
+			   "p=tls-unique,,");
+		auth_server_set_tls_unique(s.server, unique);
+		s.client.binding = tried[i];
+		cr_expect_eq(play(&s) == AUTH_STEP_PROVED, i == 0, "%zu", n);
+		scram_fini(&s);
+	}
+}
+
 /* RFC 5802 section 6: the client could bind, and believes that we cannot. */
 Test(auth_server, a_downgrade_is_noticed)
 {
