@@ -35,26 +35,67 @@ static struct slice without_null(struct slice text)
 	return slice_eq(text, SLICE_LIT("(null)")) ? SLICE_NONE : text;
 }
 
+/* Bytes before the first space or tab. */
+static size_t word_len(struct slice text)
+{
+	return slice_find(slice_first(text, slice_find(text, '\t')), ' ');
+}
+
+static bool is_number(struct slice word)
+{
+	for (size_t i = 0; i < word.len; i++)
+		if (word.data[i] < '0' || word.data[i] > '9')
+			return false;
+	return word.len > 0;
+}
+
+/* Editors and the clipboard drop the tab at the end of a line. */
+static struct slice with_last_tab(struct slice acl, struct arena *arena)
+{
+	if (acl.len == 0 || acl.data[acl.len - 1] == '\t' ||
+	    slice_find(acl, '\0') < acl.len)
+		return acl;
+	return slice_str(arena_printf(arena, "%.*s\t", SLICE_FMT(acl)));
+}
+
+static bool is_in_pairs(struct slice acl)
+{
+	size_t tabs = 0;
+
+	for (size_t i = 0; i < acl.len; i++)
+		tabs += acl.data[i] == '\t';
+	return tabs % 2 == 0;
+}
+
 /* NULL, or what is wrong. */
-static const char *read_line(struct slice line, struct mupdate_record *record)
+static const char *read_line(struct slice line, struct arena *arena,
+			     struct mupdate_record *record)
 {
 	struct slice name = slice_first(line, slice_find(line, '\t'));
 	struct slice rest = slice_from(line, name.len + 1);
+	struct slice word = slice_first(rest, word_len(rest));
 	uint64_t type = 0;
 
 	if (name.len == 0 || name.len == line.len)
 		return "no name before a tab";
-	if (rest.len && rest.data[0] >= '0' && rest.data[0] <= '9' &&
-	    !slice_to_u64(slice_cut(&rest, ' '), UINT32_MAX, &type))
-		return "no type of a mailbox";
+	/* A space follows the type; a tab follows a partition called "1". */
+	if (word.len < rest.len && rest.data[word.len] == ' ' &&
+	    is_number(slice_first(word, word.len ? 1 : 0))) {
+		if (!slice_to_u64(slice_cut(&rest, ' '), UINT32_MAX, &type))
+			return "no type of a mailbox";
+		word = slice_first(rest, word_len(rest));
+	}
 	record->name = name;
 	record->state = state_of(type);
-	record->location =
-		without_null(slice_first(rest, slice_find(rest, ' ')));
-	if (slice_find(rest, ' ') == rest.len)
-		return "no access list";
-	record->acl = without_null(slice_from(rest, slice_find(rest, ' ') + 1));
-	return NULL;
+	record->location = without_null(word);
+	if (word.len == rest.len)
+		return record->state == MUPDATE_ACTIVE ? "no access list"
+						       : NULL;
+	record->acl = with_last_tab(
+		without_null(slice_from(rest, word.len + 1)), arena);
+	return is_in_pairs(record->acl)
+		       ? NULL
+		       : "an identifier without rights in the access list";
 }
 
 /* ---- cutting ---- */
@@ -84,7 +125,7 @@ static enum mupdate_dump_read read_entry(struct mupdate_dump *dump)
 	if (dump->is_long)
 		dump->error = "too long";
 	else if (dump->state == MUPDATE_DUMP_LINE)
-		dump->error = read_line(text, &dump->record);
+		dump->error = read_line(text, &dump->arena, &dump->record);
 	else
 		dump->error = mupdate_dump_read_member(text, &dump->arena,
 						       &dump->record);
@@ -173,15 +214,32 @@ static enum mupdate_dump_read take_member(struct mupdate_dump *dump,
 	return read_entry(dump);
 }
 
+/* Skips a byte order mark and empty lines; the next byte shows the form. */
+static void take_start(struct mupdate_dump *dump, struct slice *in)
+{
+	const struct slice mark = SLICE_LIT("\xef\xbb\xbf");
+	uint8_t octet = in->data[0];
+
+	if (octet == mark.data[dump->text.len]) {
+		keep(dump, slice_first(*in, 1));
+		if (dump->text.len == mark.len)
+			buf_clear(&dump->text);
+	} else if (dump->text.len == 0 && octet == '{') {
+		dump->state = MUPDATE_DUMP_NAME;
+	} else if (dump->text.len == 0 && (octet == '\r' || octet == '\n')) {
+		dump->lines += octet == '\n';
+	} else {
+		dump->state = MUPDATE_DUMP_LINE;
+		return;
+	}
+	*in = slice_from(*in, 1);
+}
+
 static enum mupdate_dump_read take(struct mupdate_dump *dump, struct slice *in)
 {
 	switch (dump->state) {
 	case MUPDATE_DUMP_START:
-		dump->state = MUPDATE_DUMP_LINE;
-		if (in->data[0] == '{') {
-			dump->state = MUPDATE_DUMP_NAME;
-			*in = slice_from(*in, 1);
-		}
+		take_start(dump, in);
 		return MUPDATE_DUMP_MORE;
 	case MUPDATE_DUMP_LINE:
 		return take_line(dump, in);

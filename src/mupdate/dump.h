@@ -5,8 +5,9 @@
  *
  *   user.john<TAB>0 be1.example.org!default john<TAB>lrs<TAB>
  *
- * without the number before 2.4, and without the server on a backend. A reader
- * takes all of them and holds one mailbox at a time.
+ * without the server on a backend. Up to Cyrus 2.2 and early 2.3 there is no
+ * number, and a tab follows the partition. A reader takes all of them and holds
+ * one mailbox at a time.
  */
 #ifndef MUPDATE_DUMP_H
 #define MUPDATE_DUMP_H

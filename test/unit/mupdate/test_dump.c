@@ -85,6 +85,33 @@ Test(mupdate_dump, old_text)
 	       "3: active <user.last><be1!default><last\tlrs\t>\n");
 }
 
+Test(mupdate_dump, cyrus_2_2_separates_by_tabs)
+{
+	expect("user.john\tdefault\tjohn\tlrs\t\n"
+	       "user.jo.Sent Items\t1\tgroup:all staff\tl\t\n"
+	       "user.ip\t10.0.0.1!2tb\tip\tlrs\t\n"
+	       "news\tnews\t\n",
+	       "1: active <user.john><default><john\tlrs\t>\n"
+	       "2: active <user.jo.Sent Items><1><group:all staff\tl\t>\n"
+	       "3: active <user.ip><10.0.0.1!2tb><ip\tlrs\t>\n"
+	       "4: active <news><news><>\n");
+}
+
+Test(mupdate_dump, what_editors_drop_and_add)
+{
+	expect("\xef\xbb\xbfuser.a\t0 default a\tlrs\r\n"
+	       "user.b\tdefault\tb\tlrs\tc\tl\n"
+	       "user.c\t2 be2!default\n",
+	       "1: active <user.a><default><a\tlrs\t>\n"
+	       "2: active <user.b><default><b\tlrs\tc\tl\t>\n"
+	       "3: reserved <user.c><be2!default><>\n");
+	expect("user.a\t0 default a\tlrs\tb\n",
+	       "1: an identifier without rights in the access list\n");
+	expect("\xef\xbb\xbf\r\n{}", "");
+	expect("\n\xef\xbc\xa1\t0 default \n",
+	       "2: active <\xef\xbc\xa1><default><>\n");
+}
+
 Test(mupdate_dump, bad_lines_do_not_hide_others)
 {
 	expect("no tab\n"
