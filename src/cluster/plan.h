@@ -41,7 +41,8 @@ struct plan_member {
 	uint32_t node;
 	uint64_t epoch; /* of its record */
 	struct slice name;
-	uint8_t roles; /* enum directory_role */
+	struct slice address; /* the first of its record; for status */
+	uint8_t roles;        /* enum directory_role */
 	struct slice zone;
 	uint32_t weight;
 	enum directory_member_state state;

@@ -30,6 +30,9 @@ static struct plan_member member_of(const struct directory_member *member,
 		.node = member->node,
 		.epoch = member->epoch,
 		.name = arena_slice(arena, member->name),
+		.address = member->address_count > 0
+				   ? arena_slice(arena, member->addresses[0])
+				   : SLICE_NONE,
 		.roles = member->roles,
 		.zone = arena_slice(arena, member->zone),
 		.weight = member->weight,

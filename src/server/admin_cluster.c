@@ -103,6 +103,7 @@ static json_t *member_json(const struct node *node,
 				 admin_string(member->zone), "weight",
 				 (json_int_t)member->weight);
 
+	json_object_set_new(item, "address", admin_string(member->address));
 	if (age != UINT64_MAX)
 		json_object_set_new(item, "heard_ms",
 				    json_integer((json_int_t)age));

@@ -20,8 +20,8 @@ must_use enum err node_peers_open(struct node *node, struct buf *why);
 void node_peers_start(struct node *node);
 
 /*
- * Links come up within this time: whoever has the lower id dials, and if it had
- * to try for long it does so every PEERS_DIAL_MAX_MS only.
+ * Links come up within this time, also with a node of an older release, which
+ * accepts no dial of a higher id and itself dials every PEERS_DIAL_MAX_MS only.
  */
 #define NODE_LINKS_MS (PEERS_DIAL_MAX_MS + 1000)
 

@@ -85,7 +85,7 @@ def node_set_address_stores_it_and_rejoins_a_cluster_that_has_moved():
         nodes[0].ctl("node", "set", "n2", "--address", alias)
         nodes[1].user("jane")
         nodes[1].user("joan")
-        await_that(lambda: knows(nodes[1], alias), "it is not stored")
+        assert nodes[1].ctl("status")["members"][1]["address"] == alias
 
         # No node can reach another, and no directory has a majority.
         for node in nodes:
