@@ -158,6 +158,23 @@ is the node that is asked.
 *node set* _name_ [*--roles* _roles_] [*--zone* _zone_] [*--weight* _n_], *node set-roles* _name_ _roles_
 	Change what it is for.
 
+*node set* _name_ *--address* _host_:_port_
+	Change the address at which the other nodes dial it. *status --json* shows
+	the address of each member.
+
+	A single node that moves needs only a new *cluster_address*
+	(*murderd.conf*(5)) and a restart: it dials the others and stores the
+	address itself. Use this command when several nodes have moved at once and
+	cannot find each other. Run it on one node, once for each of the others.
+	That node dials the address at once, also without a majority; the address is
+	stored when there is one. If the command fails for lack of a majority, go on
+	with the next node.
+
+	At its next start a node stores its *cluster_address* again, so change that
+	setting too. A node of an older release (feature level 4 or less) accepts
+	connections only from nodes with a lower number, and puts its
+	*cluster_address* back at once.
+
 *promote* _name_, *demote* _name_
 	Give it the role *master*, or take it away.
 
@@ -291,7 +308,9 @@ Backends and frontends of Cyrus log in to MUPDATE as users of this cluster
 	master knows nothing of what these have made since.
 
 	Without *--tls* the connection is in the clear; with it the master needs
-	a certificate for its host that this machine trusts.
+	a certificate for its host that this machine trusts. The login is by
+	SCRAM-SHA-256, or by PLAIN if the master does not offer that. With another
+	Murder it is also bound to the TLS connection (SCRAM-SHA-256-PLUS).
 
 	*A NEW MASTER FOR A CYRUS MURDER* below shows how a master is replaced.
 
@@ -309,6 +328,9 @@ Backends and frontends of Cyrus log in to MUPDATE as users of this cluster
 	whose it is: that is _name_. Lines that cannot be read are told, the
 	others count; the exit status is then 1. Mailboxes of this cluster stay
 	as they are.
+
+	Here and in MUPDATE a name may have 510 bytes and an access list 126 KiB.
+	Below feature level 5 the limits are 490 bytes and 8 KiB.
 
 *mupdate export* [*--text*]
 	Print all mailboxes that servers of a murder know, those of this cluster
@@ -518,7 +540,8 @@ _/etc/host.conf_ says _multi on_, as Debian's does:
 ```
 
 Cyrus goes on to the next address if a node is dead, if its machine is off, or if
-the node has no majority: then it refuses MUPDATE connections. Cyrus does not go on
+the node has no majority or has not yet caught up after a start: then it refuses
+MUPDATE connections. Cyrus does not go on
 if one lets it in and says nothing: as long as a node hangs, no mailbox can be made,
 renamed or deleted. *One address that moves* (VRRP, or a load balancer) helps there
 too, if it goes only to a node that greets: the last line of a greeting begins with

@@ -8,6 +8,7 @@
 
 #include "base/panic.h"
 #include "cluster/directory_row.h"
+#include "cluster/foreign_limits.h"
 #include "cluster/row.h"
 
 /* ---- the walk itself ---- */
@@ -319,7 +320,7 @@ bool directory_change_next(struct directory_walk *walk,
 	if (!walk_next(walk) ||
 	    !row_of_value(walk->txn, &walk->cursor.value, &codec))
 		return false;
-	codec_bytes(&codec, &change_r->name, NAMES_MAILBOX_MAX);
+	codec_bytes(&codec, &change_r->name, FOREIGN_NAME_MAX);
 	change_r->gone = true;
 	if (codec.in.rest.len > 0) /* not before DIRECTORY_LEVEL_GONE */
 		codec_bool(&codec, &change_r->gone);

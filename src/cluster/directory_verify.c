@@ -14,6 +14,7 @@
 #include "cluster/directory_row.h"
 #include "cluster/directory_verify.h"
 #include "cluster/findings.h"
+#include "cluster/foreign_limits.h"
 #include "cluster/row.h"
 
 /* Homes of a group: as its record says, and as they were counted. */
@@ -260,7 +261,11 @@ static void check_mailboxes(struct verify *v)
 
 	directory_mailbox_walk(&walk, v->txn, SLICE_NONE, SLICE_NONE);
 	while (directory_mailbox_next(&walk, &mailbox)) {
-		FINDINGS_WANT(&v->findings, acl_check(mailbox.acl) == ERR_NONE,
+		enum err err = mailbox.group == 0
+				       ? foreign_acl_check(mailbox.acl)
+				       : acl_check(mailbox.acl);
+
+		FINDINGS_WANT(&v->findings, err == ERR_NONE,
 			      "%.*s: damaged list", SLICE_FMT(mailbox.name));
 		FINDINGS_WANT(&v->findings,
 			      mailbox.id != 0 &&

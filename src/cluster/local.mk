@@ -9,6 +9,8 @@ src_cluster_libcluster_a_SOURCES = \
 	src/cluster/acl_lookup.h \
 	src/cluster/directory.h \
 	src/cluster/directory_apply.h \
+	src/cluster/foreign_limits.c \
+	src/cluster/foreign_limits.h \
 	src/cluster/name_rules.c \
 	src/cluster/name_rules.h \
 	src/cluster/names_verify.c \

@@ -11,11 +11,12 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory_command.h"
+#include "cluster/foreign_limits.h"
 #include "server/admin_tell.h"
 #include "server/mupdate_op.h"
 
-/* Octets of a command's rows: many are short, one may have ACL_MAX. */
-#define ROWS_MAX (COMMAND_MAX - 2 * ACL_MAX)
+/* Bytes of a command's rows, which follow their count and their length. */
+#define ROWS_MAX (COMMAND_MAX - 16)
 
 /* Rows of the directory that are looked at in one turn. */
 #define LOOK_MAX 2000
@@ -180,8 +181,8 @@ static bool fill(struct intake *intake, struct directory_foreign_load *command)
 
 	buf_clear(&intake->sent);
 	while (command->count < DIRECTORY_LOAD_MAX &&
-	       intake->sent.len < ROWS_MAX &&
-	       directory_foreign_row_next(&rest, &row)) {
+	       directory_foreign_row_next(&rest, &row) &&
+	       intake->sent.len + rows.len - rest.len <= ROWS_MAX) {
 		take_row(intake, txn, &row,
 			 slice_first(rows, rows.len - rest.len),
 			 txn ? compare(intake, txn, &row) : ROW_DIFFERS,
@@ -190,7 +191,7 @@ static bool fill(struct intake *intake, struct directory_foreign_load *command)
 	}
 	if (txn)
 		store_end(&txn);
-	buf_drop(&intake->waiting, intake->waiting.len - rest.len);
+	buf_drop(&intake->waiting, intake->waiting.len - rows.len);
 	command->rows = buf_slice(&intake->sent);
 	return command->count > 0;
 }
@@ -284,6 +285,17 @@ void intake_flush(struct intake *intake)
 	task_post(io_loop_executor(intake->node->main), &intake->task, turn);
 }
 
+/* Older nodes cannot store the longest names and access lists. */
+static bool is_allowed(const struct intake *intake,
+		       const struct directory_foreign_row *row)
+{
+	return node_feature_level(intake->node) >=
+		       DIRECTORY_LEVEL_WIDE_FOREIGN ||
+	       !foreign_is_wide(row->name, row->gone || row->reserved
+						   ? SLICE_NONE
+						   : row->acl);
+}
+
 void intake_add(struct intake *intake, const struct mupdate_record *record)
 {
 	struct directory_foreign_row row = {
@@ -296,6 +308,7 @@ void intake_add(struct intake *intake, const struct mupdate_record *record)
 
 	intake->tally.names++;
 	if (mupdate_name_in(record->name, &arena, &row.name) != ERR_NONE ||
+	    !is_allowed(intake, &row) ||
 	    directory_foreign_row_add(&row, &intake->waiting) != ERR_NONE)
 		tally_refuse(&intake->tally, record->name);
 	arena_fini(&arena);

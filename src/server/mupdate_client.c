@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/panic.h"
+#include "cluster/foreign_limits.h"
 #include "imap/utf7.h"
 #include "server/mupdate_op.h"
 
@@ -20,6 +21,16 @@ static bool is_plain(struct slice name)
 	return true;
 }
 
+static struct slice copy_replacing(struct slice name, uint8_t from, uint8_t to,
+				   struct arena *arena)
+{
+	uint8_t *copy = arena_zalloc(arena, name.len, 1);
+
+	for (size_t i = 0; i < name.len; i++)
+		copy[i] = name.data[i] == from ? to : name.data[i];
+	return slice_of(copy, name.len);
+}
+
 enum err mupdate_name_in(struct slice wire, struct arena *arena,
 			 struct slice *name_r)
 {
@@ -30,7 +41,9 @@ enum err mupdate_name_in(struct slice wire, struct arena *arena,
 	if (is_plain(wire))
 		return ERR_NONE;
 	err = imap_utf7_decode(wire, &name) ? ERR_INVALID : ERR_NONE;
-	if (!err)
+	if (!err && name.len > FOREIGN_NAME_MAX)
+		*name_r = copy_replacing(wire, '&', FOREIGN_NAME_SHIFT, arena);
+	else if (!err)
 		*name_r = arena_slice(arena, buf_slice(&name));
 	buf_fini(&name);
 	return err;
@@ -43,6 +56,8 @@ struct slice mupdate_name_out(struct slice name, struct arena *arena)
 
 	if (is_plain(name))
 		return name;
+	if (slice_find(name, FOREIGN_NAME_SHIFT) < name.len)
+		return copy_replacing(name, FOREIGN_NAME_SHIFT, '&', arena);
 	if (imap_utf7_encode(name, &wire) == ERR_NONE)
 		copy = arena_slice(arena, buf_slice(&wire));
 	buf_fini(&wire);

@@ -10,6 +10,7 @@
  */
 #include "base/mem.h"
 #include "cluster/directory_command.h"
+#include "cluster/foreign_limits.h"
 #include "server/mupdate_op.h"
 #include "server/node.h"
 
@@ -33,6 +34,9 @@ static const char *advice_on(const struct mupdate_ask_write *ask)
 		return "see `murderctl mupdate list`";
 	if (err == ERR_CANNOT)
 		return "its top-level folder is one of this cluster";
+	if (err == ERR_LIMIT)
+		return "a name may have 510 bytes and an access list 126 KiB; "
+		       "490 and 8 KiB until all nodes are upgraded";
 	if (err == ERR_EXISTS && ask->write != MUPDATE_RESERVE)
 		return "somebody else has the mailbox";
 	return NULL;
@@ -129,6 +133,11 @@ void op_mupdate_write_begin(struct mupdate_client *client,
 	if (!err && node_feature_level(loop->node) <
 			    directory_command_level(op->proposal.kind))
 		err = ERR_UNAVAILABLE; /* some member is of an older release */
+	if (!err &&
+	    node_feature_level(loop->node) < DIRECTORY_LEVEL_WIDE_FOREIGN &&
+	    foreign_command_is_wide(op->proposal.kind,
+				    buf_slice(&op->proposal.body)))
+		err = ERR_LIMIT;
 	if (err) {
 		refuse(op, err);
 		return;

@@ -12,6 +12,7 @@
 #include "base/json.h"
 #include "base/panic.h"
 #include "base/printable.h"
+#include "cluster/foreign_limits.h"
 #include "mupdate/command.h"
 #include "server/mupdate_op.h"
 
@@ -122,7 +123,8 @@ static void record(struct mupdate_caller_port *port,
 	visit->told++;
 	if (visit->wish == VISIT_FOLLOW && !visit->whole)
 		return;
-	if (mupdate_name_in(record->name, &arena, &name))
+	if (mupdate_name_in(record->name, &arena, &name) ||
+	    slice_find(name, FOREIGN_NAME_SHIFT) < name.len)
 		name = record->name; /* as he says it */
 	if (visit->json)
 		write_json(record, name, &visit->out);
