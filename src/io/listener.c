@@ -30,6 +30,7 @@
 
 #define ACCEPT_TURN 64      /* connections accepted in one turn */
 #define ACCEPT_PAUSE_MS 100 /* when the system has no descriptor */
+#define ACCEPT_WAIT_MS 1    /* until the loops have caught up */
 #define ACCEPT_LOG_MS 60000 /* between two log lines about that */
 #define LISTEN_BACKLOG 4096 /* the kernel cuts it to its own limit */
 
@@ -54,6 +55,7 @@ struct io_listener {
 	struct timer pause;
 	uint64_t logged_ms; /* 0: never */
 	atomic_uint connections;
+	atomic_uint arriving; /* of them: on the way to their loop */
 };
 
 struct io_accepted {
@@ -68,6 +70,8 @@ struct io_accepted {
 
 void listener_done(struct io_listener *listener)
 {
+	if (listener->config.gate)
+		atomic_fetch_sub(&listener->config.gate->open, 1);
 	atomic_fetch_sub(&listener->connections, 1);
 }
 
@@ -103,6 +107,7 @@ static void accepted_arrive(struct task *task)
 		container_of(task, struct io_accepted, task);
 	const struct io_listener_config *config = &accepted->listener->config;
 
+	atomic_fetch_sub(&accepted->listener->arriving, 1);
 	config->accept(config->arg, accepted->loop, accepted);
 	MUST(accepted->fd < 0);
 	mem_free(accepted);
@@ -134,6 +139,7 @@ static void listener_hand_over(struct io_listener *listener, int fd)
 	accepted->fd = fd;
 	sockaddr_peer(fd, &accepted->peer);
 	atomic_fetch_add(&loop->load, 1);
+	atomic_fetch_add(&listener->arriving, 1);
 	task_post(&loop->executor, &accepted->task, accepted_arrive);
 }
 
@@ -167,6 +173,8 @@ static void listener_take(struct io_listener *listener, int fd)
 
 	if (!config->place.local)
 		set_tcp_options(fd);
+	if (config->gate)
+		atomic_fetch_add(&config->gate->open, 1);
 	if (atomic_fetch_add(&listener->connections, 1) < config->limit) {
 		listener_hand_over(listener, fd);
 		return;
@@ -212,6 +220,21 @@ static bool listener_lacks(int errnum)
 	       errnum == ENOMEM;
 }
 
+/* A loop that is busy must not let accepted descriptors pile up. */
+static bool listener_must_wait(struct io_listener *listener)
+{
+	struct io_gate *gate = listener->config.gate;
+
+	return atomic_load(&listener->arriving) >= IO_LISTENER_ARRIVING_MAX ||
+	       (gate && atomic_load(&gate->open) >= atomic_load(&gate->max));
+}
+
+static void listener_wait(struct io_listener *listener)
+{
+	listener_unwatch(listener);
+	timer_set(&listener->loop->timers, &listener->pause, ACCEPT_WAIT_MS);
+}
+
 static void listener_event(uv_poll_t *poll, unused_arg int status,
 			   unused_arg int events)
 {
@@ -219,9 +242,14 @@ static void listener_event(uv_poll_t *poll, unused_arg int status,
 		container_of(poll, struct listener_socket, poll);
 
 	for (int i = 0; i < ACCEPT_TURN; i++) {
-		int fd = accept4(sock->fd, NULL, NULL,
-				 SOCK_NONBLOCK | SOCK_CLOEXEC);
+		int fd;
 
+		if (listener_must_wait(sock->listener)) {
+			listener_wait(sock->listener);
+			return;
+		}
+		fd = accept4(sock->fd, NULL, NULL,
+			     SOCK_NONBLOCK | SOCK_CLOEXEC);
 		if (fd >= 0) {
 			listener_take(sock->listener, fd);
 		} else if (errno == EAGAIN) {
@@ -474,7 +502,9 @@ static struct io_listener *listener_new(struct io_loop *loop,
 		config->refuses && config->fd < 0 && !config->place.local;
 	listener->busy = mem_dup(config->busy.data, config->busy.len);
 	listener->config.busy = slice_of(listener->busy, config->busy.len);
-	if (config->limit == 0)
+	if (config->gate)
+		listener->config.limit = UINT32_MAX;
+	else if (config->limit == 0)
 		listener->config.limit = IO_LISTENER_CONNECTIONS;
 	if (config->mode == 0)
 		listener->config.mode = 0600;

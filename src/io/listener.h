@@ -9,6 +9,7 @@
 #ifndef IO_LISTENER_H
 #define IO_LISTENER_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -24,6 +25,18 @@
 
 /* Connections of one listener unless its `limit` says otherwise. */
 #define IO_LISTENER_CONNECTIONS 20000
+
+/* Accepted and not yet taken by a loop; more wait in the kernel's queue. */
+#define IO_LISTENER_ARRIVING_MAX 16
+
+/*
+ * A bound on the descriptors of several listeners together. At `max` they
+ * accept nothing, so their owner must keep below it by closing connections.
+ */
+struct io_gate {
+	atomic_uint open;
+	atomic_uint max; /* may be changed at any time */
+};
 
 struct io_listener;
 struct io_accepted;
@@ -45,6 +58,7 @@ struct io_listener_config {
 	struct slice busy;
 	/* Starts as after io_listener_refuse, without ever having listened */
 	bool refuses;
+	struct io_gate *gate; /* instead of `limit`, or NULL; borrowed */
 	io_listener_accept *accept;
 	void *arg;
 };
