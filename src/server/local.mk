@@ -180,6 +180,7 @@ src_server_libserver_a_SOURCES = \
 	src/server/op_sync.c \
 	src/server/orders.c \
 	src/server/orders.h \
+	src/server/peers_strangers.c \
 	src/server/proof.c \
 	src/server/proof.h \
 	src/server/recover.c \

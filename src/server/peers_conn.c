@@ -97,8 +97,6 @@ static void conn_free(struct peers_conn *conn)
 		peer_mux_fini(&conn->mux);
 	if (conn->begun)
 		peer_link_fini(&conn->core);
-	if (!conn->dials && !conn->up)
-		side->strangers--;
 	mem_free(conn);
 	peers_side_check(side);
 }
@@ -146,8 +144,6 @@ static void conn_up(struct peers_conn *conn)
 {
 	const struct peers_hooks *hooks = &conn->side->peers->options.hooks;
 
-	if (!conn->dials)
-		conn->side->strangers--;
 	conn->up = true;
 	conn->up_ms = peers_conn_now(conn);
 	timer_stop(conn_timers(conn), &conn->deadline);
@@ -297,7 +293,6 @@ static void conn_move(struct peers_conn *conn)
 
 	timer_stop(conn_timers(conn), &conn->deadline);
 	list_remove(&conn->link);
-	from->strangers--;
 	conn->moving = true;
 	conn->side = &peers->log;
 	__atomic_add_fetch(&peers->moving, 1, __ATOMIC_SEQ_CST);
@@ -310,7 +305,6 @@ static void conn_arrive(struct peers_conn *conn)
 
 	conn->moving = false;
 	list_append(&side->conns, &conn->link);
-	side->strangers++;
 	__atomic_sub_fetch(&side->peers->moving, 1, __ATOMIC_SEQ_CST);
 	timer_set(conn_timers(conn), &conn->deadline, PEERS_CONNECT_MS);
 	if (side->stopping) {
@@ -318,6 +312,7 @@ static void conn_arrive(struct peers_conn *conn)
 		io_stream_abort(conn->stream, ERR_CANCELLED);
 	} else {
 		conn_judge(conn);
+		peers_strangers_trim(side);
 	}
 }
 
@@ -514,12 +509,12 @@ void peers_accept(struct peers *peers, struct io_accepted *accepted)
 	struct peers_side *side = &peers->bulk;
 	struct peers_conn *conn;
 
-	if (side->stopping || side->strangers >= PEERS_STRANGERS_MAX) {
+	if (side->stopping) {
 		io_accepted_drop(accepted);
 		return;
 	}
 	conn = conn_new(side, false);
-	side->strangers++;
 	conn->stream = io_stream_accept(side->loop, accepted, peers->server_tls,
 					&conn_ops, conn);
+	peers_strangers_trim(side);
 }

@@ -7,6 +7,7 @@
  *   peers_log.c   frames of groups
  *   peers_bulk.c  streams
  *   peers_join.c  questions of nodes that are no members yet
+ *   peers_strangers.c  the bound on connections that are not links
  *   peers_key.c   the node's own key
  *
  * There are two sides, log and bulk, each with its loop, its copy of the
@@ -45,6 +46,7 @@ struct peers_conn {
 	bool up;
 	uint64_t up_ms;    /* since when */
 	bool over;         /* closing: nothing is read any more */
+	bool cut;          /* by peers_strangers_trim */
 	bool moving;       /* to the log side */
 	struct sha256 key; /* of the other side */
 	struct timer deadline;
@@ -88,7 +90,6 @@ struct peers_side {
 	uint32_t removed[PEERS_REMOVED_MAX]; /* nodes */
 	unsigned removed_count;
 	struct list conns;
-	unsigned strangers;
 	unsigned joins; /* accepted ones */
 	struct timer tick;
 	bool stopping;
@@ -177,6 +178,11 @@ void peers_conn_flush(struct peers_conn *conn);
 
 /* Monotonic ms of its loop. */
 uint64_t peers_conn_now(const struct peers_conn *conn);
+
+/* ---- peers_strangers.c ---- */
+
+/* A connection has come to the side: cuts one above PEERS_STRANGERS_MAX. */
+void peers_strangers_trim(struct peers_side *side);
 
 /* ---- peers_log.c ---- */
 
