@@ -61,7 +61,8 @@ MAIL_LIBS =
 AUTH_LIBS = $(GSASL_LIBS)
 RAFT_LIBS = $(LIBRAFT_LIBS)
 SERVER_LIBS = $(UV_LIBS) $(JANSSON_LIBS) $(CRYPT_LIBS)
-CMD_LIBS = $(LIBCONFIG_LIBS) $(JANSSON_LIBS) $(LIBARCHIVE_LIBS)
+FORMATS_LIBS = $(ZLIB_LIBS)
+CMD_LIBS = $(LIBCONFIG_LIBS) $(JANSSON_LIBS) $(LIBARCHIVE_LIBS) $(ZLIB_LIBS)
 
 # A folder with all that is below it, in link order.
 BASE_STACK = $(LIB_BASE) $(BASE_LIBS)
@@ -73,15 +74,17 @@ LMTP_STACK = $(LIB_LMTP) $(MAIL_STACK)
 PEER_STACK = $(LIB_PEER) $(BASE_STACK)
 MUPDATE_STACK = $(LIB_MUPDATE) $(AUTH_STACK)
 IMAP_STACK = $(LIB_IMAP) $(LIB_AUTH) $(AUTH_LIBS) $(MAIL_STACK)
+FORMATS_STACK = $(LIB_FORMATS) $(FORMATS_LIBS) $(IMAP_STACK)
 PROXY_STACK = $(LIB_PROXY) $(IMAP_STACK)
 RAFT_STACK = $(LIB_RAFT) $(RAFT_LIBS) $(LIB_STORE) $(STORE_LIBS) $(IO_STACK)
 CLUSTER_STACK = $(LIB_CLUSTER) $(RAFT_STACK)
 SERVER_STACK = $(LIB_SERVER) $(SERVER_LIBS) $(LIB_LMTP) $(LIB_MUPDATE) \
 	$(LIB_PEER) $(PROXY_STACK) $(CLUSTER_STACK)
-CMD_STACK = $(LIB_CMD) $(CMD_LIBS) $(SERVER_STACK)
+CMD_STACK = $(LIB_CMD) $(LIB_FORMATS) $(CMD_LIBS) $(SERVER_STACK)
 
 # All of it: for the daemon, scenarios and fuzz targets.
-MURDER_LIBS = $(LIB_CMD) $(LIB_SERVER) $(LIB_CLUSTER) $(LIB_RAFT) \
+MURDER_LIBS = $(LIB_CMD) $(LIB_FORMATS) $(LIB_SERVER) $(LIB_CLUSTER) \
+	$(LIB_RAFT) \
 	$(LIB_STORE) $(LIB_IO) $(LIB_LMTP) $(LIB_MUPDATE) $(LIB_PEER) \
 	$(LIB_PROXY) $(LIB_IMAP) $(LIB_AUTH) $(LIB_MAIL) $(LIB_BASE) \
 	$(CMD_LIBS) $(SERVER_LIBS) $(RAFT_LIBS) $(STORE_LIBS) $(IO_LIBS) \
@@ -97,6 +100,7 @@ include $(srcdir)/src/peer/local.mk
 include $(srcdir)/src/imap/local.mk
 include $(srcdir)/src/mupdate/local.mk
 include $(srcdir)/src/proxy/local.mk
+include $(srcdir)/src/formats/local.mk
 include $(srcdir)/src/raft/local.mk
 include $(srcdir)/src/cluster/local.mk
 include $(srcdir)/src/server/local.mk
@@ -121,6 +125,7 @@ include $(srcdir)/test/unit/peer/local.mk
 include $(srcdir)/test/unit/imap/local.mk
 include $(srcdir)/test/unit/mupdate/local.mk
 include $(srcdir)/test/unit/proxy/local.mk
+include $(srcdir)/test/unit/formats/local.mk
 include $(srcdir)/test/unit/raft/local.mk
 include $(srcdir)/test/unit/cluster/local.mk
 include $(srcdir)/test/unit/server/local.mk

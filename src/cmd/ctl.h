@@ -165,7 +165,7 @@ bool ctl_mboxlist_words(int argc, char **argv, struct ctl_words *words_r);
 /* ---- import ---- */
 
 enum ctl_format {
-	CTL_FORMAT_AUTO, /* Maildir, tar by name, else one message a file */
+	CTL_FORMAT_AUTO, /* by content */
 	CTL_FORMAT_MESSAGE,
 	CTL_FORMAT_MBOX,
 	CTL_FORMAT_TAR,
@@ -174,10 +174,15 @@ enum ctl_format {
 
 struct ctl_import_options {
 	enum ctl_format format;
-	bool no_folders; /* those of a Maildir++ are left out */
+	bool no_folders; /* no mailbox but the top one is filled */
+	bool dry_run;
+	const char *user;   /* whose folders are filled; or NULL */
+	const char *folder; /* the top one of them; NULL: INBOX */
+	const char *owner; /* whose mail is taken from a Cyrus spool; or NULL */
 };
 
-/* Imports `count` paths into the mailbox of that internal name. */
+/* Imports `count` paths into a mailbox by its internal name, or NULL for a
+ * user. */
 enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 			   const struct ctl_import_options *options,
 			   char *const *paths, int count);

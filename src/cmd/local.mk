@@ -13,10 +13,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_call.c \
 	src/cmd/ctl_cluster.c \
 	src/cmd/ctl_import.c \
-	src/cmd/ctl_letter.h \
 	src/cmd/ctl_log.c \
-	src/cmd/ctl_maildir.c \
-	src/cmd/ctl_mbox.c \
 	src/cmd/ctl_mboxlist.c \
 	src/cmd/ctl_mupdate.c \
 	src/cmd/ctl_password.c \
@@ -30,7 +27,21 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_suggest.c \
 	src/cmd/ctl_suggest.h \
 	src/cmd/ctl_visit.c \
-	src/cmd/ctl_walk.c src/cmd/ctl_walk.h
+	src/cmd/import_cyrus.c \
+	src/cmd/import_inflate.c \
+	src/cmd/import_inflate.h \
+	src/cmd/import_layout.c \
+	src/cmd/import_layout.h \
+	src/cmd/import_maildir.c \
+	src/cmd/import_plan.c \
+	src/cmd/import_plan.h \
+	src/cmd/import_report.c \
+	src/cmd/import_send.c \
+	src/cmd/import_source.c \
+	src/cmd/import_source.h \
+	src/cmd/import_unpack.c \
+	src/cmd/import_unpack.h \
+	src/cmd/import_walk.c
 
 sbin_PROGRAMS += murderd murderctl
 murderd_SOURCES = src/cmd/murderd.c

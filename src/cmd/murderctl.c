@@ -216,8 +216,11 @@ static void usage(FILE *to)
 			commands[i].verb ? commands[i].verb : "",
 			commands[i].usage);
 	fputs("  status [--watch]\n"
-	      "  import [--format message|mbox|maildir|tar] [--no-folders] "
-	      "MAILBOX PATH...\n"
+	      "  import --user NAME [--folder FOLDER] [--dry-run] [--owner "
+	      "NAME] "
+	      "[--format F] [--no-folders] PATH...\n"
+	      "  import [--dry-run] [--owner NAME] [--format "
+	      "message|mbox|maildir|tar] [--no-folders] MAILBOX PATH...\n"
 	      "  mupdate import [--server NAME] FILE\n"
 	      "  mupdate export [--text]\n"
 	      "  mupdate [--user NAME] [--tls] MASTER [find NAME | "
@@ -425,6 +428,9 @@ static enum ctl_status run(struct ctl *ctl, const struct options *options,
 	const struct command *command;
 	int used;
 
+	if (argc >= 2 && strcmp(argv[0], "import") == 0 && options->user)
+		return ctl_import(ctl, NULL, &options->import, argv + 1,
+				  argc - 1);
 	if (argc >= 3 && strcmp(argv[0], "import") == 0)
 		return ctl_import(ctl, argv[1], &options->import, argv + 2,
 				  argc - 2);
@@ -492,6 +498,21 @@ static bool take_word(struct options *options, int option)
 	return true;
 }
 
+/* False: it is no option of `import` alone. */
+static bool take_import_option(struct ctl_import_options *import, int option)
+{
+	import->dry_run |= option == 'n' || option == 'w';
+	if (option == 'O')
+		import->no_folders = true;
+	else if (option == 'G')
+		import->folder = optarg;
+	else if (option == 'o')
+		import->owner = optarg;
+	else
+		return false;
+	return true;
+}
+
 /* Exit status, or -1: go on. */
 static int take_option(struct options *options, int option)
 {
@@ -511,6 +532,7 @@ static int take_option(struct options *options, int option)
 		break;
 	case 'u':
 		options->user = optarg;
+		options->import.user = optarg;
 		break;
 	case 'S':
 		options->server = optarg;
@@ -520,9 +542,6 @@ static int take_option(struct options *options, int option)
 		break;
 	case 'P':
 		options->watch = true;
-		break;
-	case 'O':
-		options->import.no_folders = true;
 		break;
 	case 'Q':
 		options->no_quarantine = true;
@@ -552,7 +571,8 @@ static int take_option(struct options *options, int option)
 		usage(stdout);
 		return CTL_DONE;
 	default:
-		if (take_word(options, option))
+		if (take_import_option(&options->import, option) ||
+		    take_word(options, option))
 			break;
 		usage(stderr);
 		return CTL_USAGE;
@@ -569,6 +589,8 @@ static int read_options(int argc, char **argv, struct options *options)
 		{ "socket", required_argument, NULL, 's' },
 		{ "format", required_argument, NULL, 'f' },
 		{ "no-folders", no_argument, NULL, 'O' },
+		{ "folder", required_argument, NULL, 'G' },
+		{ "owner", required_argument, NULL, 'o' },
 		{ "roles", required_argument, NULL, 'R' },
 		{ "zone", required_argument, NULL, 'Z' },
 		{ "weight", required_argument, NULL, 'W' },

@@ -100,6 +100,7 @@ static const struct {
 	{ "migrate.to-mupdate", admin_migrate_to, true },
 	{ "reconcile", admin_reconcile, true },
 	{ "import", admin_import, true },
+	{ "import.folder", admin_import_folder, true },
 	{ "log.dump", admin_log_dump, true },
 };
 

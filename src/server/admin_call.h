@@ -239,6 +239,7 @@ admin_step admin_migrate_from;
 admin_step admin_migrate_to;
 admin_step admin_reconcile;
 admin_step admin_import;
+admin_step admin_import_folder;
 admin_step admin_log_dump;
 admin_step admin_stop_node;
 admin_step admin_sweep;

@@ -8,24 +8,21 @@
  *   answer   {"ok":true,"result":{"messages":m,"empty":e}}
  *
  * A progress line follows each batch that is durable. Line ends are made CRLF
- * on the way (mail/strip.h). "folder" may be absent; it is one of a Maildir++:
- * components behind dots, in modified UTF-7. The mailbox is made if it is
- * absent; one that stands below a user's INBOX is then subscribed, too.
+ * on the way (mail/strip.h). "import.folder", which murderctl uses, differs
+ * only before "ready": import_target.h has the arguments of both.
  *
- * FIND the mailbox (or CREATE -> SUBSCRIBE -> FIND) -> RESERVE -> messages ...
+ * FIND the mailbox (import_target.h) -> RESERVE -> messages ...
  * -> uploads durable -> OFFER (offer.h) of an APPEND -> RESERVE ... -> end
  */
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "base/unicode.h"
-#include "cluster/directory_command.h"
 #include "cluster/mailgroup_command.h"
 #include "imap/scan.h"
 #include "mail/strip.h"
 #include "server/admin_call.h"
-#include "server/maildir_name.h"
+#include "server/import_target.h"
 #include "server/offer.h"
 #include "server/upload.h"
 
@@ -53,17 +50,14 @@ enum import_state {
 };
 
 struct import {
+	struct import_target target; /* first: see import_target.h */
 	struct admin_call *call;
 	enum import_state state;
-	struct buf name;
-	struct directory_mailbox mailbox; /* its slices are not kept */
 	struct proposer *proposer;
 	struct courier_targets targets; /* where its bodies belong */
 	struct proposal proposal;
 	struct offer offer;
 	bool reserved;
-	bool created; /* the mailbox was made by this import */
-	uint64_t user_id;
 	bool end;  /* {"end":true} was seen */
 	bool dead; /* the call has ended; a slot is still awaited */
 
@@ -98,7 +92,7 @@ static void import_free(struct import *import)
 		proposer_release(import->proposer, &import->proposal);
 	proposal_fini(&import->proposal);
 	arena_fini(&import->arena);
-	buf_fini(&import->name);
+	import_target_fini(&import->target);
 	buf_fini(&import->head);
 	buf_fini(&import->chunk);
 	mem_free(import);
@@ -178,8 +172,9 @@ static enum err encode(struct offer *offer, struct buf *out)
 	struct mailgroup_message *messages =
 		arena_zalloc(&import->arena, import->count, sizeof(*messages));
 	struct mailgroup_append command = {
-		.target = { import->mailbox.id, import->mailbox.root, 0, 0 },
-		.user = import->user_id,
+		.target = { import->target.mailbox.id,
+			    import->target.mailbox.root, 0, 0 },
+		.user = import->target.user_id,
 		.holders = { offer->holders.raft_ids, offer->holders.count },
 		.messages = messages,
 		.count = import->count,
@@ -218,8 +213,8 @@ static void batch_offer(struct import *import)
 		.owner = import,
 		.proposer = import->proposer,
 		.proposal = &import->proposal,
-		.group = import->mailbox.group,
-		.source = import->mailbox.group,
+		.group = import->target.mailbox.group,
+		.source = import->target.mailbox.group,
 		.count = import->count,
 		.kind = MAILGROUP_APPEND,
 		.version = MAILGROUP_COMMAND_VERSION,
@@ -342,8 +337,8 @@ static bool take_flags(struct import *import, const json_t *flags,
 
 static void set_hold(struct import *import, struct upload *upload)
 {
-	struct body_hold hold =
-		upload_hold_of(import->mailbox.group, &import->proposal.op);
+	struct body_hold hold = upload_hold_of(import->target.mailbox.group,
+					       &import->proposal.op);
 
 	upload_set_hold(upload, &hold);
 }
@@ -485,123 +480,22 @@ static void reserve(struct import *import)
 	proposer_reserve(import->proposer, &import->proposal, reserved);
 }
 
-static void begin(struct import *import)
+static void begin(struct admin_call *call)
 {
-	struct admin_call *call = import->call;
+	struct import *import = call->state;
+	uint32_t group = import->target.mailbox.group;
 
-	import->proposer = node_proposer(call->node, import->mailbox.group);
+	import->proposer = node_proposer(call->node, group);
 	if (!import->proposer ||
-	    courier_find_targets(call->node->courier, import->mailbox.group,
-				 &import->targets)) {
+	    courier_find_targets(call->node->courier, group, &import->targets))
 		fail(import, ERR_UNAVAILABLE, "group");
-		return;
-	}
-	admin_progress(call, json_pack("{s:b}", "ready", 1));
-	reserve(import);
-}
-
-static void find(struct admin_call *call);
-
-static void made(struct admin_call *call)
-{
-	admin_read_index(call, 0, find);
-}
-
-/* Nobody subscribes a mailbox for others: a shared one is only made. */
-static void subscribe(struct admin_call *call)
-{
-	struct import *import = call->state;
-	struct buf owner = { 0 };
-	struct directory_subscribe command = {
-		.name = buf_slice(&import->name),
-		.subscribed = true,
-	};
-	enum err err;
-
-	if (names_is_root(command.name) ||
-	    !names_add_owner(command.name, &owner)) {
-		made(call);
-		return;
-	}
-	command.user = buf_slice(&owner);
-	err = directory_subscribe_encode(&command, admin_body(call));
-	buf_fini(&owner);
-	admin_propose(call, 0, DIRECTORY_SUBSCRIBE, err,
-		      "the mailbox cannot be subscribed", made);
-}
-
-static void create(struct import *import)
-{
-	struct directory_create command = {
-		.name = buf_slice(&import->name),
-	};
-	enum err err =
-		directory_create_encode(&command, admin_body(import->call));
-
-	import->created = true;
-	admin_propose(import->call, 0, DIRECTORY_CREATE, err,
-		      "the mailbox cannot be made", subscribe);
-}
-
-/* Whose \Seen the flags set: the owner's; of a shared mailbox everybody's. */
-static uint64_t owner_id(struct store_txn *txn, struct slice name)
-{
-	struct buf owner = { 0 };
-	struct directory_user user = { 0 };
-
-	if (names_add_owner(name, &owner))
-		directory_user_find(txn, buf_slice(&owner), &user);
-	buf_fini(&owner);
-	return user.id;
-}
-
-static void find(struct admin_call *call)
-{
-	struct import *import = call->state;
-	struct store_txn *txn;
-	bool found;
-
-	if (!admin_read(call, 0, &txn))
-		return;
-	found = directory_mailbox_find(txn, buf_slice(&import->name),
-				       &import->mailbox);
-	import->user_id = owner_id(txn, buf_slice(&import->name));
-	store_end(&txn);
-	if (found && !directory_is_served(&import->mailbox))
-		fail(import, ERR_CANNOT,
-		     import->mailbox.group == 0 ? "mailbox of a foreign server"
-						: "mailbox in quarantine");
-	else if (found)
-		begin(import);
-	else if (import->created)
-		fail(import, ERR_NOTFOUND, "mailbox");
 	else
-		create(import);
+		reserve(import);
 }
 
-/* False: it is no name, and the call has ended. */
-static bool take_name(struct import *import, struct slice name,
-		      struct slice folder)
-{
-	struct buf text = { 0 };
-	bool good;
-
-	buf_add_slice(&text, name);
-	good = (!folder.len || maildir_name_add(folder, &text)) &&
-	       !unicode_nfc(buf_slice(&text), &import->name) &&
-	       !names_check(buf_slice(&import->name));
-	buf_fini(&text);
-	if (!good)
-		admin_fail(import->call, ERR_INVALID,
-			   "\"%.*s%.*s\" is no mailbox name", SLICE_FMT(name),
-			   SLICE_FMT(folder));
-	return good;
-}
-
-void admin_import(struct admin_call *call)
+static void start(struct admin_call *call, bool repeatable)
 {
 	struct import *import = mem_zalloc(1, sizeof(*import));
-	struct slice name;
 
 	import->call = call;
 	proposal_init(&import->proposal, io_loop_executor(call->node->main),
@@ -610,8 +504,15 @@ void admin_import(struct admin_call *call)
 	call->fini = import_fini;
 	/* What follows is no request, also if this one is refused. */
 	admin_set_raw(call, take_octets);
-	if (!admin_text(call, "name", &name) ||
-	    !take_name(import, name, admin_text_or_none(call, "folder")))
-		return;
-	admin_read_index(call, 0, find);
+	import_target_open(call, repeatable, begin);
+}
+
+void admin_import(struct admin_call *call)
+{
+	start(call, false);
+}
+
+void admin_import_folder(struct admin_call *call)
+{
+	start(call, true);
 }

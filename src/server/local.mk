@@ -103,11 +103,15 @@ src_server_libserver_a_SOURCES = \
 	src/server/import_copy.c \
 	src/server/import.h \
 	src/server/import_impl.h \
+	src/server/import_target.c \
+	src/server/import_target.h \
 	src/server/import_wire.h \
 	src/server/intake.c \
 	src/server/intake.h \
 	src/server/intents.c \
 	src/server/intents.h \
+	src/server/inventory.c \
+	src/server/inventory.h \
 	src/server/keeper.c \
 	src/server/keeper.h \
 	src/server/list_scope.c \

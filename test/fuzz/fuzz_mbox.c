@@ -1,70 +1,49 @@
 /*
- * An mbox and the name of a Maildir's file: each message is taken once, none
- * grows, and the flags are those that IMAP knows.
+ * An mbox: each step takes something, messages do not overlap or grow, and
+ * their keywords can be stored.
  */
-#include <string.h>
-
 #include "base/panic.h"
-#include "cmd/ctl_letter.h"
+#include "formats/mbox.h"
+#include "imap/scan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* The lines that begin with "From ". */
-static size_t count_messages(struct slice text)
+static void check_flags(const struct format_flags *flags)
 {
-	size_t count = 0;
+	struct slice rest = buf_slice(&flags->keywords);
 
-	while (text.len > 0) {
-		size_t line = slice_find(text, '\n');
+	MUST(flags->count <= FORMAT_KEYWORDS_MAX);
+	while (rest.len > 0) {
+		struct slice name = slice_cut(&rest, ' ');
 
-		count += mbox_is_from_line(text) ? 1 : 0;
-		text = slice_from(text, line < text.len ? line + 1 : line);
+		MUST(name.len > 0 && name.len <= FORMAT_KEYWORD_NAME_MAX);
+		for (size_t i = 0; i < name.len; i++)
+			MUST(imap_octet_is(name.data[i], IMAP_OCTET_ATOM));
 	}
-	return count;
-}
-
-static void check_flags(json_t *flags)
-{
-	for (size_t i = 0; i < json_array_size(flags); i++)
-		MUST(json_is_string(json_array_get(flags, i)));
-	json_decref(flags);
-}
-
-static void check_mbox(struct slice text)
-{
-	size_t messages = count_messages(text);
-	struct buf octets = { 0 };
-
-	while (mbox_is_from_line(text)) {
-		size_t before = text.len;
-		struct letter letter = mbox_take(&text, &octets);
-
-		MUST(text.len < before);
-		MUST(letter.octets.len < before - text.len);
-		check_flags(letter.flags);
-		messages--;
-	}
-	MUST(text.len > 0 || messages == 0);
-	buf_fini(&octets);
-}
-
-static void check_name(struct slice name)
-{
-	static char label[] = "$label";
-	struct maildir_keywords keywords = { { NULL } };
-	struct buf path = { 0 };
-
-	keywords.names[3] = label;
-	buf_add_slice(&path, name);
-	check_flags(maildir_flags(buf_cstr(&path), &keywords));
-	buf_fini(&path);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct slice text = slice_of(data, size);
+	struct format_flags flags = { 0 };
+	struct mbox_message message;
+	struct buf text = { 0 };
+	size_t before = size;
+	struct mbox mbox;
 
-	check_mbox(text);
-	check_name(text);
+	if (!mbox_open(slice_of(data, size), &mbox))
+		return 0;
+	while (mbox_next(&mbox, &flags, &message)) {
+		MUST(mbox.rest.len + message.raw.len < before);
+		MUST(mbox.rest.len == 0 ||
+		     slice_has_prefix(mbox.rest, SLICE_LIT("From ")));
+		before = mbox.rest.len;
+		buf_clear(&text);
+		mbox_message_text(&message, &text);
+		MUST(text.len <= message.raw.len);
+		check_flags(&flags);
+		format_flags_clear(&flags);
+	}
+	format_flags_fini(&flags);
+	buf_fini(&text);
 	return 0;
 }

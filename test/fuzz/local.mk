@@ -224,12 +224,17 @@ test_fuzz_fuzz_cluster_apply_SOURCES = test/fuzz/fuzz_cluster_apply.c \
 test_fuzz_fuzz_cluster_apply_LDADD = $(CLUSTER_STACK)
 test_fuzz_fuzz_cluster_apply_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
-# cmd
+# formats
 
 fuzz_programs += test/fuzz/fuzz_mbox
 test_fuzz_fuzz_mbox_SOURCES = test/fuzz/fuzz_mbox.c
-test_fuzz_fuzz_mbox_LDADD = $(CMD_STACK)
+test_fuzz_fuzz_mbox_LDADD = $(FORMATS_STACK)
 test_fuzz_fuzz_mbox_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_mail_files
+test_fuzz_fuzz_mail_files_SOURCES = test/fuzz/fuzz_mail_files.c
+test_fuzz_fuzz_mail_files_LDADD = $(FORMATS_STACK)
+test_fuzz_fuzz_mail_files_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # proxy
 

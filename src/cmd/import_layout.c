@@ -1,0 +1,223 @@
+/*
+ * The roles of files (import_layout.h).
+ *
+ * Content decides what is mail; names decide only which directories are mere
+ * wrapping, such as a home directory or the top of an archive.
+ */
+#include "cmd/import_layout.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cmd/import_unpack.h"
+#include "formats/mbox.h"
+
+#define FILES_PER_DRAW 256
+
+struct layout {
+	struct plan *plan;
+	uint64_t inspected;
+};
+
+static bool is_named(const struct source_file *file, const char *name)
+{
+	return slice_eq(file->name, slice_str(name));
+}
+
+bool import_has_suffix(struct slice name, const char *suffix)
+{
+	size_t len = strlen(suffix);
+
+	return name.len > len &&
+	       slice_eq_nocase(slice_from(name, name.len - len),
+			       slice_str(suffix));
+}
+
+bool import_is_part(const struct source_file *file)
+{
+	enum source_role role = file->parent ? file->parent->role : ROLE_NONE;
+
+	return (role == ROLE_MAILDIR && import_is_maildir_part(file)) ||
+	       (role == ROLE_CYRUS && import_is_cyrus_part(file));
+}
+
+/* ---- roles ---- */
+
+/* With --format mbox any first line that begins with "From " will do. */
+static void classify_mbox(struct plan *plan, struct source_file *file)
+{
+	struct format_flags flags = { 0 };
+	struct source_view view = { 0 };
+	struct mbox_message message;
+	struct mbox mbox;
+
+	if (source_read(&plan->source, file, SIZE_MAX, &view)) {
+		file->role = ROLE_MBOX; /* reported when it is read again */
+	} else if (mbox_open(view.bytes, &mbox)) {
+		file->role = ROLE_MBOX;
+		file->single = !mbox.from_server &&
+			       mbox_next(&mbox, &flags, &message) &&
+			       mbox.rest.len == 0;
+	}
+	format_flags_fini(&flags);
+	source_view_fini(&view);
+}
+
+static void classify_file(struct plan *plan, struct source_file *file)
+{
+	bool forced = plan->options->format == CTL_FORMAT_MBOX;
+	bool expected = !file->parent || import_has_suffix(file->name, ".eml");
+
+	if (file->kind == SNIFF_MBOX ||
+	    (forced &&
+	     (file->kind == SNIFF_TEXT || file->kind == SNIFF_MESSAGE)))
+		classify_mbox(plan, file);
+	else if (!forced && (file->kind == SNIFF_MESSAGE ||
+			     (file->kind == SNIFF_FIELDS && expected)))
+		file->role = ROLE_MESSAGE;
+}
+
+static void draw(struct layout *layout)
+{
+	char text[64];
+
+	if (++layout->inspected % FILES_PER_DRAW != 0)
+		return;
+	snprintf(text, sizeof(text), "%" PRIu64 " files examined",
+		 layout->inspected);
+	ctl_draw_progress(layout->plan->ctl, 0, 0, text);
+}
+
+static void classify(struct layout *layout, struct source_file *file)
+{
+	struct plan *plan = layout->plan;
+
+	source_inspect(&plan->source, file);
+	draw(layout);
+	if (file->type == SOURCE_FILE)
+		classify_file(plan, file);
+	/* Cyrus keeps what it is receiving in these two. */
+	if (file->type != SOURCE_DIRECTORY || is_named(file, "stage.") ||
+	    is_named(file, "sync."))
+		return;
+	if (plan->options->format != CTL_FORMAT_MBOX) {
+		if (import_is_cyrus(file))
+			file->role = ROLE_CYRUS;
+		else if (import_is_maildir(file))
+			file->role = ROLE_MAILDIR;
+	}
+	SOURCE_FOREACH (file, child) {
+		if (import_is_part(child))
+			continue;
+		classify(layout, child);
+		if (file->role == ROLE_NONE && child->role != ROLE_NONE)
+			file->role = ROLE_TREE;
+	}
+}
+
+/* ---- wrapping ---- */
+
+static bool is_maildir_name(const struct source_file *file)
+{
+	return is_named(file, "Maildir") || is_named(file, ".maildir");
+}
+
+/* ".Sent" */
+static bool is_dot_folder(const struct source_file *file)
+{
+	return file->role == ROLE_MAILDIR && !is_maildir_name(file) &&
+	       slice_has_prefix(file->name, SLICE_LIT("."));
+}
+
+/* Is it the top of one user's folders? */
+static bool is_store(const struct source_file *directory)
+{
+	bool mail = slice_eq_nocase(directory->name, SLICE_LIT("mail")) ||
+		    is_named(directory, "Local Folders");
+
+	if (directory->type != SOURCE_DIRECTORY || is_dot_folder(directory))
+		return false;
+	if (directory->role == ROLE_CYRUS || is_maildir_name(directory))
+		return true;
+	SOURCE_FOREACH (directory, child) {
+		if (is_dot_folder(child) || (mail && child->role == ROLE_MBOX))
+			return true;
+		if (child->role != ROLE_NONE
+			    ? slice_eq_nocase(child->name, SLICE_LIT("inbox"))
+			    : (is_named(child, "dovecot-uidvalidity") ||
+			       is_named(child, "subscriptions") ||
+			       is_named(child, ".subscriptions") ||
+			       is_named(child, "maildirsize")))
+			return true;
+	}
+	return false;
+}
+
+/* The only child with mail; if `alone`, the others must be control files. */
+static struct source_file *only_child(const struct source_file *directory,
+				      bool alone)
+{
+	struct source_file *only = NULL;
+
+	if (directory->role != ROLE_TREE)
+		return NULL;
+	SOURCE_FOREACH (directory, child) {
+		if (child->role != ROLE_NONE && only)
+			return NULL;
+		if (child->role != ROLE_NONE)
+			only = child;
+		else if (alone && !sniff_is_control_file(child->name) &&
+			 !is_named(child, "__MACOSX"))
+			return NULL;
+	}
+	return only;
+}
+
+/* An archive of one directory or file stands for that. */
+static struct source_file *unwrap_archive(struct source_file *file)
+{
+	struct source_file *only;
+
+	while (file->packed && (only = only_child(file, true)) &&
+	       !is_dot_folder(only)) {
+		only->transparent = true;
+		file = only;
+	}
+	return file;
+}
+
+static void unwrap_all(struct source_file *directory, bool in_maildir)
+{
+	in_maildir |= directory->role == ROLE_MAILDIR;
+	unwrap_archive(directory);
+	SOURCE_FOREACH (directory, child) {
+		if (child->type != SOURCE_DIRECTORY || child->role == ROLE_NONE)
+			continue;
+		child->transparent |= !in_maildir && is_maildir_name(child);
+		unwrap_all(child, in_maildir);
+	}
+}
+
+/* Directories that lead to one store, and to no other mail, are no folders. */
+static void unwrap_store(struct source_file *top)
+{
+	struct source_file *at = top;
+
+	while (at && !is_store(at))
+		at = only_child(at, false);
+	for (; at && at != top; at = at->parent)
+		at->transparent = true;
+}
+
+struct source_file *import_layout(struct plan *plan, struct source_file *root)
+{
+	struct layout layout = { .plan = plan };
+	struct source_file *top;
+
+	classify(&layout, root);
+	root->transparent = true;
+	unwrap_all(root, false);
+	top = unwrap_archive(root);
+	unwrap_store(top);
+	return top;
+}

@@ -1,0 +1,21 @@
+/*
+ * Recognizing how the mail below a path is laid out.
+ */
+#ifndef CMD_IMPORT_LAYOUT_H
+#define CMD_IMPORT_LAYOUT_H
+
+#include "cmd/import_plan.h"
+
+/*
+ * Unpacks archives, and sets `role`, `single` and `transparent` of all files.
+ * Returns the top: `root`, or the only entry of an archive.
+ */
+struct source_file *import_layout(struct plan *plan, struct source_file *root);
+
+/* Is the file handled with its directory, a Maildir or a Cyrus mailbox? */
+bool import_is_part(const struct source_file *file);
+
+/* Does the name end so, in any case, after at least one more character? */
+bool import_has_suffix(struct slice name, const char *suffix);
+
+#endif

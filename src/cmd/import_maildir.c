@@ -1,0 +1,191 @@
+/*
+ * One Maildir in the plan of an import (import_plan.h).
+ *
+ * Messages keep the order of the server's UID list. Those that it lacks follow
+ * in the order of their arrival, whether they are in cur or in new.
+ */
+#include "cmd/import_plan.h"
+
+#include "cmd/import_unpack.h"
+#include "formats/maildir.h"
+
+#define UNLISTED ((int64_t)UINT32_MAX + 1) /* sorts after every UID */
+
+struct maildir {
+	struct plan *plan;
+	struct plan_folder *folder;
+	struct maildir_keywords keywords;
+	json_t *uids; /* by the base of the file name */
+	struct format_flags flags;
+};
+
+/* ---- detection ---- */
+
+/* A folder may be called "new", too: then it has its own cur, or .eml files. */
+bool import_is_maildir_part(const struct source_file *file)
+{
+	const struct source_file *cur;
+
+	if (file->type != SOURCE_DIRECTORY || file->packed ||
+	    (!slice_eq(file->name, SLICE_LIT("cur")) &&
+	     !slice_eq(file->name, SLICE_LIT("new")) &&
+	     !slice_eq(file->name, SLICE_LIT("tmp"))))
+		return false;
+	cur = source_child(file, SLICE_LIT("cur"));
+	return !cur || cur->type != SOURCE_DIRECTORY;
+}
+
+static const struct source_file *part(const struct source_file *directory,
+				      const char *name)
+{
+	const struct source_file *file =
+		source_child(directory, slice_str(name));
+
+	return file && import_is_maildir_part(file) ? file : NULL;
+}
+
+static bool has_typical_name(const struct source_file *directory)
+{
+	SOURCE_FOREACH (directory, file)
+		if (maildir_name_is_typical(file->name) &&
+		    !slice_has_suffix(file->name, SLICE_LIT(".eml")))
+			return true;
+	return false;
+}
+
+bool import_is_maildir(const struct source_file *directory)
+{
+	const struct source_file *cur = part(directory, "cur");
+	const struct source_file *fresh = part(directory, "new");
+
+	if (source_child(directory, SLICE_LIT("maildirfolder")) ||
+	    source_child(directory, SLICE_LIT("dovecot-uidlist")) || cur)
+		return true;
+	if (!fresh)
+		return false;
+	if (has_typical_name(fresh))
+		return true;
+	return slice_has_prefix(directory->name, SLICE_LIT(".")) &&
+	       directory->parent;
+}
+
+/* ---- messages ---- */
+
+/* Empty if the Maildir has no such file. */
+static void read_control(struct plan *plan, const struct source_file *directory,
+			 const char *name, struct source_view *view)
+{
+	const struct source_file *file =
+		source_child(directory, slice_str(name));
+	const char *error =
+		file ? source_read(&plan->source, file, SIZE_MAX, view) : NULL;
+
+	if (error)
+		plan_warn(plan, file, true, "%s", error);
+}
+
+static json_t *read_uids(struct plan *plan, const struct source_file *directory)
+{
+	struct source_view view = { 0 };
+	json_t *uids = json_object();
+	struct slice base;
+	struct slice rest;
+	uint32_t uid;
+
+	read_control(plan, directory, "dovecot-uidlist", &view);
+	if (view.bytes.len == 0)
+		read_control(plan, directory, "courierimapuiddb", &view);
+	for (rest = view.bytes; maildir_uidlist_next(&rest, &uid, &base);)
+		if (base.len > 0)
+			json_object_setn_new_nocheck(
+				uids, (const char *)base.data, base.len,
+				json_integer(uid));
+	source_view_fini(&view);
+	return uids;
+}
+
+/* Servers ignore hidden files; one that holds mail is named all the same. */
+static void skip_hidden(struct maildir *maildir, struct source_file *file)
+{
+	source_inspect(&maildir->plan->source, file);
+	if (file->kind == SNIFF_MESSAGE || file->kind == SNIFF_MBOX)
+		plan_skip(maildir->plan, maildir->folder, file, SKIP_UNKNOWN,
+			  "a hidden file, not imported");
+}
+
+static void add_message(struct maildir *maildir, struct source_file *file)
+{
+	struct slice base = maildir_name_base(file->name);
+	const json_t *uid = json_object_getn(maildir->uids,
+					     (const char *)base.data, base.len);
+	int64_t arrival_s = maildir_name_time(file->name);
+	struct plan_item *item;
+
+	format_flags_clear(&maildir->flags);
+	maildir_name_flags(file->name, &maildir->keywords, &maildir->flags);
+	item = plan_add(maildir->plan, maildir->folder, file,
+			uid ? ITEM_LISTED : ITEM_STORED, &maildir->flags);
+	if (item->date_s <= 0)
+		item->date_s = arrival_s;
+	item->order[0] = uid ? json_integer_value(uid) : UNLISTED;
+	item->order[1] = arrival_s ? arrival_s : item->date_s;
+}
+
+static void add_part(struct maildir *maildir, const struct source_file *files)
+{
+	bool unfinished = slice_eq(files->name, SLICE_LIT("tmp"));
+	struct plan *plan = maildir->plan;
+
+	if (files->error)
+		plan_skip(plan, maildir->folder, files, SKIP_UNREADABLE,
+			  files->error);
+	SOURCE_FOREACH (files, file) {
+		if (file->type == SOURCE_SPECIAL)
+			plan_skip(plan, maildir->folder, file, SKIP_NOT_MAIL,
+				  NULL);
+		else if (file->type == SOURCE_DIRECTORY)
+			plan_skip(plan, maildir->folder, file, SKIP_UNKNOWN,
+				  "a directory among the messages of a "
+				  "Maildir, not imported");
+		else if (unfinished)
+			plan_skip(plan, maildir->folder, file, SKIP_UNFINISHED,
+				  NULL);
+		else if (file->name.data[0] == '.')
+			skip_hidden(maildir, file);
+		else
+			add_message(maildir, file);
+	}
+}
+
+static bool has_messages(const struct source_file *directory)
+{
+	const struct source_file *cur = part(directory, "cur");
+	const struct source_file *fresh = part(directory, "new");
+
+	return (cur && source_first(cur)) || (fresh && source_first(fresh));
+}
+
+void import_maildir(struct plan *plan, struct plan_folder *folder,
+		    struct source_file *directory)
+{
+	struct source_view keywords = { 0 };
+	struct maildir maildir = {
+		.plan = plan,
+		.folder = has_messages(directory)
+				  ? plan_claim(plan, folder, directory)
+				  : folder,
+		.uids = read_uids(plan, directory),
+	};
+	size_t first = maildir.folder->count;
+
+	maildir.folder->wanted = true;
+	read_control(plan, directory, "dovecot-keywords", &keywords);
+	maildir_keywords_parse(keywords.bytes, &maildir.keywords);
+	SOURCE_FOREACH (directory, child)
+		if (import_is_maildir_part(child))
+			add_part(&maildir, child);
+	plan_sort(maildir.folder, first);
+	format_flags_fini(&maildir.flags);
+	json_decref(maildir.uids);
+	source_view_fini(&keywords);
+}

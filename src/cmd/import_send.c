@@ -1,0 +1,542 @@
+/*
+ * Sending one folder of an import to the daemon (server/admin_import.c).
+ *
+ * The daemon first lists the hashes of the messages that the mailbox holds.
+ * Each of them stands for one message of the source, so two equal messages stay
+ * two, and a second run sends only what is missing.
+ *
+ * Failures: a message that cannot be read or is too large is named and counted.
+ * So is a folder that the daemon refuses. Any other refusal ends the import.
+ */
+#include "cmd/import_plan.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/base64.h"
+#include "base/digest.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "cmd/import_inflate.h"
+#include "formats/mbox.h"
+#include "formats/mbox_date.h"
+#include "mail/strip.h"
+
+#define HASH_CHUNK 65536
+#define MESSAGES_PER_DRAW 16
+
+struct sender {
+	struct plan *plan;
+	struct plan_folder *folder;
+	bool sends; /* false in a dry run, and for a folder that is refused */
+	uint64_t message_max;
+
+	struct buf held;  /* sorted hashes */
+	uint32_t *used;   /* of equal hashes, at the index of the first */
+	json_t *keywords; /* of the mailbox, in lower case */
+
+	enum err err;   /* the connection's */
+	json_t *answer; /* the daemon's last word, or NULL */
+
+	struct source_view view;
+	struct buf text;
+	struct buf scratch;
+	struct format_flags flags;
+};
+
+/* ---- the daemon's lines ---- */
+
+/* False: the mailbox has no room for another keyword. */
+static bool admit_keyword(struct sender *sender, struct slice name)
+{
+	buf_clear(&sender->scratch);
+	for (size_t i = 0; i < name.len; i++)
+		buf_add_octet(&sender->scratch, (uint8_t)tolower(name.data[i]));
+	if (json_object_size(sender->keywords) < FORMAT_KEYWORDS_MAX)
+		json_object_set_new(sender->keywords,
+				    buf_cstr(&sender->scratch), json_true());
+	return json_object_get(sender->keywords, buf_cstr(&sender->scratch));
+}
+
+static void take_ready(struct sender *sender, json_t *progress)
+{
+	const char *name;
+	json_t *value;
+
+	sender->folder->opened = true;
+	sender->message_max = ctl_number(progress, "message_max");
+	json_object_foreach(json_object_get(progress, "keywords"), name, value)
+		admit_keyword(sender, slice_str(name));
+	if (json_is_true(json_object_get(progress, "hidden")) &&
+	    sender->folder->path.len == 0) {
+		ctl_end_progress(sender->plan->ctl);
+		fprintf(stderr,
+			"murderctl: warning: %s is a shared mailbox that "
+			"nobody can see; grant rights with `mailbox acl`\n",
+			ctl_text(progress, "name"));
+	}
+}
+
+static void take_progress(struct sender *sender, json_t *progress)
+{
+	if (json_object_get(progress, "ready"))
+		take_ready(sender, progress);
+	else if (json_object_get(progress, "messages"))
+		sender->folder->imported = ctl_number(progress, "messages");
+	else if (json_object_get(progress, "waiting"))
+		fprintf(stderr, "murderctl: waiting for another import into "
+				"the same mailbox\n");
+	else if (base64_decode(slice_str(ctl_text(progress, "held")),
+			       &sender->held))
+		sender->err = ERR_SYNTAX;
+}
+
+/* Reads one line. False: there is none yet, or there will be no more. */
+static bool receive(struct sender *sender, bool wait)
+{
+	json_t *line = NULL;
+	enum err err;
+
+	if (sender->answer || sender->err)
+		return false;
+	err = admin_client_read(&sender->plan->ctl->client, wait, &line);
+	if (!err && !json_object_get(line, "progress")) {
+		sender->answer = line;
+		return false;
+	}
+	if (!err)
+		take_progress(sender, json_object_get(line, "progress"));
+	else if (err != ERR_END)
+		sender->err = err;
+	json_decref(line);
+	return !err;
+}
+
+static bool has_ended(const struct sender *sender)
+{
+	return sender->sends && (sender->answer || sender->err);
+}
+
+/* If the daemon has closed its end, its refusal is still there to be read. */
+static void transmit(struct sender *sender, struct slice bytes)
+{
+	if (!has_ended(sender) &&
+	    admin_client_send(&sender->plan->ctl->client, bytes))
+		while (receive(sender, true))
+			;
+}
+
+/* ---- what the mailbox holds ---- */
+
+static int by_hash(const void *a, const void *b)
+{
+	return memcmp(a, b, SHA256_SIZE);
+}
+
+static void sort_held(struct sender *sender)
+{
+	size_t count = sender->held.len / SHA256_SIZE;
+
+	if (count > 0)
+		qsort(sender->held.data, count, SHA256_SIZE, by_hash);
+	sender->used = mem_zalloc(count + 1, sizeof(*sender->used));
+}
+
+/* Of the message as the daemon stores it, with CRLF. */
+static void hash_message(struct sender *sender, struct slice text,
+			 struct sha256 *hash_r)
+{
+	struct sha256_state *state = sha256_new();
+	struct mail_strip strip = { 0 };
+
+	while (text.len > 0) {
+		struct slice chunk = slice_first(text, HASH_CHUNK);
+
+		buf_clear(&sender->scratch);
+		mail_strip_feed(&strip, chunk, &sender->scratch);
+		sha256_add(state, buf_slice(&sender->scratch));
+		text = slice_from(text, chunk.len);
+	}
+	sha256_finish(&state, hash_r);
+}
+
+/* True: the mailbox has a copy that no earlier message has accounted for. */
+static bool take_held(struct sender *sender, struct slice text)
+{
+	size_t count = sender->held.len / SHA256_SIZE;
+	size_t high = count;
+	struct sha256 hash;
+	size_t low = 0;
+	size_t next;
+
+	if (count == 0)
+		return false;
+	hash_message(sender, text, &hash);
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (by_hash(sender->held.data + middle * SHA256_SIZE, &hash) <
+		    0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	next = low + sender->used[low];
+	if (next >= count ||
+	    by_hash(sender->held.data + next * SHA256_SIZE, &hash) != 0)
+		return false;
+	sender->used[low]++;
+	return true;
+}
+
+/* ---- a message ---- */
+
+static json_t *flag_names(struct sender *sender)
+{
+	static const char *const system[] = {
+		"\\Seen", "\\Answered", "\\Flagged", "\\Deleted", "\\Draft",
+	};
+	struct slice rest = buf_slice(&sender->flags.keywords);
+	json_t *names = json_array();
+
+	for (size_t i = 0; i < ARRAY_LEN(system); i++)
+		if (sender->flags.system & 1u << i)
+			json_array_append_new(names, json_string(system[i]));
+	sender->folder->lost_keywords += sender->flags.lost;
+	while (rest.len > 0) {
+		struct slice name = slice_cut(&rest, ' ');
+
+		if (admit_keyword(sender, name))
+			json_array_append_new(names, plan_text(name));
+		else
+			sender->folder->lost_keywords++;
+	}
+	return names;
+}
+
+static void send_message(struct sender *sender, struct slice text,
+			 int64_t date_s)
+{
+	json_t *head = json_pack("{s:I, s:o}", "size", (json_int_t)text.len,
+				 "flags", flag_names(sender));
+	char *line;
+
+	if (date_s <= 0)
+		date_s = mbox_date_of_header(slice_first(text, SNIFF_SIZE));
+	if (date_s)
+		json_object_set_new(head, "date", json_integer(date_s));
+	line = json_dumps(head, JSON_COMPACT);
+	MUST(line);
+	buf_clear(&sender->scratch);
+	buf_printf(&sender->scratch, "%s\n", line);
+	free(line); /* tidy: allow free: jansson's memory */
+	json_decref(head);
+	if (!sender->sends) {
+		sender->folder->imported++;
+		return;
+	}
+	transmit(sender, buf_slice(&sender->scratch));
+	transmit(sender, text);
+	while (receive(sender, false))
+		;
+}
+
+static void draw(const struct plan *plan, uint64_t more)
+{
+	char text[64];
+
+	snprintf(text, sizeof(text), "%" PRIu64 " messages",
+		 plan->messages_done);
+	ctl_draw_progress(plan->ctl, plan->bytes_done + more, plan->bytes,
+			  text);
+}
+
+/* `number` counts within an mbox; 0 for a file of its own. */
+static void skip_large(struct sender *sender, const struct source_file *file,
+		       uint64_t number)
+{
+	struct buf text = { 0 };
+
+	if (number)
+		buf_printf(&text, "message %" PRIu64 " is ", number);
+	buf_printf(&text,
+		   "larger than message_max (%" PRIu64 " bytes), not imported",
+		   sender->message_max);
+	plan_skip(sender->plan, sender->folder, file, SKIP_TOO_LARGE,
+		  buf_cstr(&text));
+	buf_fini(&text);
+}
+
+/* The flags are in sender->flags. */
+static void offer(struct sender *sender, const struct source_file *file,
+		  uint64_t number, struct slice text, int64_t date_s)
+{
+	struct plan_folder *folder = sender->folder;
+
+	if (!folder->opened)
+		folder->skipped[folder->refusal ? SKIP_REFUSED
+						: SKIP_LEFT_OUT]++;
+	else if (text.len == 0)
+		plan_skip(sender->plan, folder, file, SKIP_EMPTY,
+			  number ? "an empty message, not imported" : NULL);
+	else if (text.len > sender->message_max)
+		skip_large(sender, file, number);
+	else if (take_held(sender, text))
+		folder->present++;
+	else
+		send_message(sender, text, date_s);
+}
+
+/* ---- files ---- */
+
+static void reset_flags(struct sender *sender, const struct plan_item *item)
+{
+	format_flags_clear(&sender->flags);
+	sender->flags.system = item->flags;
+	for (struct slice rest = item->keywords; rest.len > 0;)
+		format_flags_add_keyword(&sender->flags, slice_cut(&rest, ' '));
+}
+
+static int64_t from_local_time(int64_t as_if_utc_s)
+{
+	time_t seconds = (time_t)as_if_utc_s;
+	struct tm fields;
+
+	if (!gmtime_r(&seconds, &fields))
+		return as_if_utc_s;
+	fields.tm_isdst = -1;
+	return mktime(&fields);
+}
+
+static void send_mbox(struct sender *sender, const struct plan_item *item)
+{
+	const struct source_file *file = item->file;
+	struct slice all = sender->view.bytes;
+	struct mbox_message message;
+	uint64_t number = 0;
+	struct mbox mbox;
+
+	if (!mbox_open(all, &mbox)) {
+		plan_skip(sender->plan, sender->folder, file, SKIP_UNKNOWN,
+			  "not an mbox");
+		return;
+	}
+	reset_flags(sender, item);
+	while (!has_ended(sender) &&
+	       mbox_next(&mbox, &sender->flags, &message) &&
+	       !(file->error && mbox.rest.len == 0)) {
+		struct slice text = message.raw;
+		int64_t date_s = message.date_s ? message.date_s : item->date_s;
+
+		/* One that is far too large is not copied to find that out. */
+		if (text.len / 2 <= sender->message_max) {
+			buf_clear(&sender->text);
+			mbox_message_text(&message, &sender->text);
+			text = buf_slice(&sender->text);
+		}
+		number++;
+		if (message.status.expunged)
+			sender->folder->skipped[SKIP_EXPUNGED]++;
+		else
+			offer(sender, file, number, text,
+			      message.local_time ? from_local_time(date_s)
+						 : date_s);
+		if (++sender->plan->messages_done % MESSAGES_PER_DRAW == 0)
+			draw(sender->plan, all.len - mbox.rest.len);
+		reset_flags(sender, item);
+	}
+	if (file->error)
+		plan_skip(sender->plan, sender->folder, file, SKIP_UNREADABLE,
+			  file->error);
+}
+
+/* A file of a Maildir or a spool. False: it was skipped. */
+static bool open_stored(struct sender *sender, const struct plan_item *item,
+			struct slice *text)
+{
+	enum sniff_kind kind = sniff(*text);
+	enum err err = ERR_NONE;
+
+	if (kind == SNIFF_GZIP || kind == SNIFF_COMPRESSED) {
+		err = inflate_all(*text, (size_t)sender->message_max,
+				  &sender->text);
+		*text = buf_slice(&sender->text);
+		kind = sniff(*text);
+	}
+	if (err && err != ERR_TOO_BIG) {
+		plan_skip(sender->plan, sender->folder, item->file,
+			  SKIP_UNREADABLE,
+			  "its compression is damaged, not imported");
+		return false;
+	}
+	/* A server shows what its index lists, even without a header. */
+	if (kind == SNIFF_MESSAGE || kind == SNIFF_FIELDS ||
+	    kind == SNIFF_MBOX || kind == SNIFF_EMPTY ||
+	    (item->kind == ITEM_LISTED &&
+	     (kind == SNIFF_TEXT || kind == SNIFF_CR_ONLY))) {
+		*text = sniff_skip_bom(*text);
+		return true;
+	}
+	if (!sniff_is_control_file(item->file->name))
+		plan_skip(sender->plan, sender->folder, item->file,
+			  SKIP_UNKNOWN, NULL);
+	return false;
+}
+
+static void send_file(struct sender *sender, const struct plan_item *item)
+{
+	struct slice text = sender->view.bytes;
+	struct mbox_status status;
+
+	reset_flags(sender, item);
+	if (item->kind == ITEM_LOOSE) {
+		/* Its sender may have written these fields: never \Deleted. */
+		text = sniff_skip_preamble(text);
+		mbox_status_read(text, false, &sender->flags, &status);
+		sender->flags.system &= item->flags | ~(unsigned)FORMAT_DELETED;
+	}
+	if (item->kind == ITEM_LOOSE || item->kind == ITEM_AS_IS ||
+	    !sender->folder->opened || open_stored(sender, item, &text))
+		offer(sender, item->file, 0, text, item->date_s);
+	if (++sender->plan->messages_done % MESSAGES_PER_DRAW == 0)
+		draw(sender->plan, 0);
+}
+
+static void send_items(struct sender *sender)
+{
+	struct plan_folder *folder = sender->folder;
+	struct plan *plan = sender->plan;
+
+	for (size_t i = 0; i < folder->count && !has_ended(sender); i++) {
+		const struct plan_item *item = &folder->items[i];
+		const char *error = source_read(&plan->source, item->file,
+						SIZE_MAX, &sender->view);
+
+		if (error)
+			plan_skip(plan, folder, item->file, SKIP_UNREADABLE,
+				  error);
+		else if (item->kind == ITEM_MBOX)
+			send_mbox(sender, item);
+		else
+			send_file(sender, item);
+		plan->bytes_done += item->file->size;
+	}
+}
+
+/* ---- the folder ---- */
+
+json_t *import_target_args(const char *mailbox,
+			   const struct ctl_import_options *options)
+{
+	if (mailbox)
+		return json_pack("{s:s}", "name", mailbox);
+	return json_pack("{s:s, s:s}", "user", options->user, "folder",
+			 options->folder ? options->folder : "INBOX");
+}
+
+static json_t *request_args(const struct plan *plan,
+			    const struct plan_folder *folder)
+{
+	const struct ctl_import_options *options = plan->options;
+	json_t *subscribe = plan_subscription(plan, folder);
+	json_t *path = json_array();
+	json_t *args = import_target_args(plan->mailbox, options);
+
+	for (struct slice rest = folder->path; rest.len > 0;) {
+		struct slice name = slice_cut(&rest, '/');
+
+		json_array_append_new(
+			path, json_stringn((const char *)name.data, name.len));
+	}
+	json_object_set_new(args, "path", path);
+	if (subscribe)
+		json_object_set_new(args, "subscribe", subscribe);
+	if (options->dry_run)
+		json_object_set_new(args, "dry", json_string("yes"));
+	return args;
+}
+
+static bool has_error(const struct sender *sender, enum err err)
+{
+	return strcmp(ctl_text(sender->answer, "error"), err_name(err)) == 0;
+}
+
+/* After a refusal the daemon closes the connection. */
+static void pass_over(struct sender *sender)
+{
+	struct plan *plan = sender->plan;
+
+	sender->folder->refusal = arena_printf(
+		&plan->source.arena, "%s", ctl_text(sender->answer, "text"));
+	json_decref(sender->answer);
+	sender->answer = NULL;
+	sender->err = ctl_reconnect(plan->ctl);
+}
+
+static void open_folder(struct sender *sender)
+{
+	struct plan_folder *folder = sender->folder;
+	struct plan *plan = sender->plan;
+
+	sender->err = admin_client_request(&plan->ctl->client, "import.folder",
+					   request_args(plan, folder));
+	while (!folder->opened && receive(sender, true))
+		;
+	if (!folder->opened && folder->path.len > 0 &&
+	    (has_error(sender, ERR_INVALID) || has_error(sender, ERR_LIMIT) ||
+	     has_error(sender, ERR_CANNOT)))
+		pass_over(sender);
+	sender->sends = folder->opened && !plan->options->dry_run;
+	sort_held(sender);
+}
+
+static enum ctl_status conclude(struct sender *sender)
+{
+	struct ctl *ctl = sender->plan->ctl;
+
+	if (sender->answer &&
+	    json_is_true(json_object_get(sender->answer, "ok")))
+		return CTL_DONE;
+	if (!sender->answer && !sender->err)
+		return CTL_DONE;
+	ctl_end_progress(ctl);
+	if (sender->answer) {
+		ctl_print_failure(ctl, sender->answer);
+		return CTL_NOT_DONE;
+	}
+	fprintf(stderr, "murderctl: the daemon went away; how many of the last "
+			"100 messages are in is unknown\n");
+	return CTL_UNKNOWN;
+}
+
+enum ctl_status import_send(struct plan *plan, struct plan_folder *folder)
+{
+	struct sender sender = {
+		.plan = plan,
+		.folder = folder,
+		.keywords = json_object(),
+	};
+	enum ctl_status status;
+
+	if (!folder->serial)
+		open_folder(&sender);
+	if (!sender.answer && !sender.err)
+		send_items(&sender);
+	if (sender.sends)
+		transmit(&sender, SLICE_LIT("{\"end\":true}\n"));
+	while (folder->opened && receive(&sender, true))
+		;
+	status = conclude(&sender);
+	buf_fini(&sender.held);
+	mem_free(sender.used);
+	json_decref(sender.keywords);
+	json_decref(sender.answer);
+	source_view_fini(&sender.view);
+	buf_fini(&sender.text);
+	buf_fini(&sender.scratch);
+	format_flags_fini(&sender.flags);
+	return status;
+}

@@ -1,0 +1,369 @@
+/*
+ * From files with roles to folders with items (import_plan.h).
+ *
+ * Every file ends in one of three ways: as an item, as a counted skip, or as a
+ * control file of a mail program, which is passed over in silence.
+ */
+#include "cmd/import_plan.h"
+
+#include "cmd/import_layout.h"
+#include "formats/maildir.h"
+
+/* Where the walk is. */
+struct place {
+	struct slice path;           /* of the folder, in the source's arena */
+	struct slice label;          /* the last file name that added to it */
+	bool bad_name;               /* `path` is raw text, not a folder path */
+	struct plan_folder *charged; /* counts what is skipped here */
+	bool in_maildir;
+	bool in_cyrus;
+	bool in_mboxes;   /* among mbox files: an empty file is a folder */
+	bool in_messages; /* among messages: an empty directory is a folder */
+	bool by_server;   /* names of mbox files are exactly the folders' */
+	bool hidden;      /* below a hidden directory */
+	bool control;     /* below Cyrus's configuration directory */
+};
+
+static void walk_file(struct plan *plan, struct source_file *file,
+		      const struct place *outer);
+
+/* ---- names ---- */
+
+static bool cut_suffix(struct slice *name, const char *suffix)
+{
+	if (!import_has_suffix(*name, suffix))
+		return false;
+	name->len -= strlen(suffix);
+	return true;
+}
+
+static struct slice without_packing(const struct source_file *file)
+{
+	static const char *const suffixes[] = {
+		".gz",  ".bz2", ".xz",  ".zst",  ".lz4", ".lzma", ".lz", ".Z",
+		".tar", ".tgz", ".tbz", ".tbz2", ".txz", ".zip",  ".7z",
+	};
+	struct slice name = file->name;
+
+	for (size_t i = 0; file->packed && i < ARRAY_LEN(suffixes); i++)
+		cut_suffix(&name, suffixes[i]);
+	return name;
+}
+
+/* What the file adds to the folder's path, and how that is spelled. */
+static enum folder_style folder_name(const struct source_file *file,
+				     const struct place *outer,
+				     struct slice *name_r)
+{
+	struct slice name = without_packing(file);
+	bool dot = slice_has_prefix(name, SLICE_LIT("."));
+	enum folder_style style = FOLDER_PLAIN;
+
+	if (dot && cut_suffix(&name, ".directory")) { /* KMail */
+		name = slice_from(name, 1);
+	} else if (dot && file->type == SOURCE_DIRECTORY &&
+		   (file->role == ROLE_MAILDIR || outer->in_maildir)) {
+		name = slice_from(name, 1);
+		style = FOLDER_DOTS;
+	} else if (file->role == ROLE_MAILDIR) {
+		if (slice_has_prefix(name,
+				     SLICE_LIT("INBOX."))) /* OfflineIMAP */
+			style = FOLDER_DOTS;
+	} else if (file->role == ROLE_CYRUS || outer->in_cyrus) {
+		style = FOLDER_CYRUS;
+	} else if (file->type == SOURCE_DIRECTORY &&
+		   cut_suffix(&name, ".sbd")) {
+		/* Thunderbird */
+	} else if (!outer->by_server && !cut_suffix(&name, ".mbox")) {
+		cut_suffix(&name, ".mbx");
+	}
+	*name_r = name;
+	return style;
+}
+
+/* Apple Mail exports "Sent.mbox/mbox". */
+static bool adds_level(const struct source_file *file)
+{
+	return !file->transparent &&
+	       !(slice_eq(file->name, SLICE_LIT("mbox")) &&
+		 import_has_suffix(file->parent->name, ".mbox"));
+}
+
+static struct place descend(struct plan *plan, const struct source_file *file,
+			    const struct place *outer)
+{
+	struct place place = *outer;
+	struct buf path = { 0 };
+	enum folder_style style;
+	struct slice name;
+
+	if (!adds_level(file))
+		return place;
+	style = folder_name(file, outer, &name);
+	buf_add_slice(&path, outer->path);
+	if (!folder_path_add(&path, name, style)) {
+		place.bad_name = true;
+		path.len = outer->path.len;
+		buf_printf(&path, "%s%.*s", path.len ? "/" : "",
+			   SLICE_FMT(file->name));
+	}
+	place.path = arena_slice(&plan->source.arena, buf_slice(&path));
+	place.label = file->name;
+	buf_fini(&path);
+	return place;
+}
+
+/* `stored`: for a Maildir or a Cyrus mailbox, which --no-folders leaves out. */
+static struct plan_folder *folder_at(struct plan *plan,
+				     const struct place *place, bool stored)
+{
+	bool top = place->path.len == 0 ||
+		   slice_eq_nocase(place->path, SLICE_LIT("INBOX"));
+
+	if (plan->options->no_folders && stored && !top)
+		return plan_folder_apart(plan, place->path, place->label, NULL);
+	if (plan->options->no_folders)
+		return plan_first(plan);
+	if (place->bad_name)
+		return plan_folder_apart(
+			plan, place->path, place->label,
+			"its name is not UTF-8, or has an empty level; import "
+			"it by itself, under another");
+	return plan_folder(plan, place->path, place->label);
+}
+
+/* ---- files that are not mail ---- */
+
+static void skip_file(struct plan *plan, const struct source_file *file,
+		      const struct place *place)
+{
+	struct plan_folder *folder = place->charged;
+	bool text = file->kind == SNIFF_TEXT || file->kind == SNIFF_FIELDS;
+	bool expected = import_has_suffix(file->name, ".eml");
+
+	if (place->control ||
+	    (!expected && sniff_is_control_file(file->name)) ||
+	    slice_has_prefix(file->name, SLICE_LIT("._")))
+		return;
+	if (file->kind == SNIFF_EMPTY)
+		plan_skip(plan, folder, file, SKIP_EMPTY, NULL);
+	else if (file->kind == SNIFF_UTF16)
+		plan_skip(plan, folder, file, SKIP_UNKNOWN,
+			  "UTF-16 text, not imported; convert it to UTF-8");
+	else if (file->kind == SNIFF_CR_ONLY)
+		plan_skip(plan, folder, file, SKIP_UNKNOWN,
+			  "its lines end in CR alone, not imported; convert "
+			  "them to LF");
+	else if (file->parent && !expected &&
+		 (file->kind == SNIFF_NOT_MAIL ||
+		  (text && (place->in_maildir || place->hidden))))
+		plan_skip(plan, folder, file, SKIP_NOT_MAIL, NULL);
+	else
+		plan_skip(plan, folder, file, SKIP_UNKNOWN,
+			  plan->options->format == CTL_FORMAT_MBOX
+				  ? "not an mbox"
+				  : NULL);
+}
+
+static void read_subscriptions(struct plan *plan,
+			       const struct source_file *file,
+			       const struct place *place)
+{
+	if (slice_eq(file->name, SLICE_LIT("courierimapsubscribed")))
+		plan_subscribe(plan, file, FOLDER_LIST_COURIER, place->path);
+	if (slice_eq(file->name, SLICE_LIT("subscriptions")) ||
+	    slice_eq(file->name, SLICE_LIT(".subscriptions")) ||
+	    slice_eq(file->name, SLICE_LIT(".mailboxlist")))
+		plan_subscribe(plan, file, FOLDER_LIST_DOVECOT, place->path);
+}
+
+/* ---- messages and mbox files ---- */
+
+static bool is_numbered(struct slice name)
+{
+	uint64_t number;
+
+	return slice_to_u64(name, UINT32_MAX, &number);
+}
+
+/* An mbox of one message is that message if it stands among messages. */
+static bool is_message(const struct source_file *file,
+		       const struct place *place)
+{
+	if (file->role != ROLE_MBOX || !file->single)
+		return file->role == ROLE_MESSAGE;
+	return import_has_suffix(file->name, ".eml") ||
+	       (!place->in_mboxes && !import_has_suffix(file->name, ".mbox"));
+}
+
+static void add_message(struct plan *plan, struct plan_folder *folder,
+			struct source_file *file, enum item_kind kind)
+{
+	static const struct maildir_keywords none;
+	struct format_flags flags = { 0 };
+	struct plan_item *item;
+
+	maildir_name_flags(file->name, &none, &flags);
+	item = plan_add(plan, folder, file, kind, &flags);
+	if (item->date_s <= 0)
+		item->date_s = file->header_date_s;
+	item->order[0] = item->date_s;
+	item->order[1] = file->header_date_s;
+	format_flags_fini(&flags);
+}
+
+static void add_messages(struct plan *plan, struct source_file *directory,
+			 struct place *place)
+{
+	struct plan_folder *folder = NULL;
+	size_t first = 0;
+
+	SOURCE_FOREACH (directory, file) {
+		if (!is_message(file, place))
+			continue;
+		if (!folder) {
+			folder = folder_at(plan, place, false);
+			first = folder->count;
+		}
+		add_message(plan, folder, file,
+			    file->role == ROLE_MBOX ? ITEM_MBOX : ITEM_LOOSE);
+	}
+	if (folder)
+		plan_sort(folder, first);
+}
+
+static void add_mbox(struct plan *plan, struct source_file *file,
+		     const struct place *outer)
+{
+	struct place place = descend(plan, file, outer);
+	struct plan_folder *folder = folder_at(plan, &place, false);
+
+	if (file->kind == SNIFF_EMPTY)
+		folder->wanted = true;
+	else
+		plan_add(plan, plan_claim(plan, folder, file), file, ITEM_MBOX,
+			 NULL);
+}
+
+/* ---- directories ---- */
+
+/* Which kind of directory is it? Without mail of its own: as its parent. */
+static void survey(const struct source_file *directory, struct place *place)
+{
+	size_t messages = 0;
+	size_t mboxes = 0;
+
+	SOURCE_FOREACH (directory, file) {
+		place->by_server |= slice_eq(file->name, SLICE_LIT(".imap")) ||
+				    import_has_suffix(file->name, ".msf");
+		place->control |=
+			slice_eq(file->name, SLICE_LIT("mailboxes.db"));
+		if (file->role == ROLE_MESSAGE ||
+		    (file->single && (is_numbered(file->name) ||
+				      import_has_suffix(file->name, ".eml"))))
+			messages++;
+		else if (file->role == ROLE_MBOX)
+			mboxes++;
+	}
+	if (messages + mboxes > 0 || place->by_server) {
+		place->in_mboxes = place->by_server || mboxes > messages;
+		place->in_messages = !place->in_mboxes;
+	}
+	place->in_maildir |= directory->role == ROLE_MAILDIR;
+	place->in_cyrus |= directory->role == ROLE_CYRUS;
+	place->hidden |= directory->role == ROLE_NONE && directory->parent &&
+			 slice_has_prefix(directory->name, SLICE_LIT("."));
+}
+
+static void walk_directory(struct plan *plan, struct source_file *directory,
+			   const struct place *outer)
+{
+	struct place place = descend(plan, directory, outer);
+	bool stored = directory->role == ROLE_MAILDIR ||
+		      (directory->role == ROLE_CYRUS && !directory->planned);
+
+	survey(directory, &place);
+	if (stored || (place.in_messages && directory->role == ROLE_TREE))
+		place.charged = folder_at(plan, &place, stored);
+	if (directory->error)
+		plan_skip(plan, place.charged, directory, SKIP_UNREADABLE,
+			  directory->error);
+	if (stored && directory->role == ROLE_MAILDIR)
+		import_maildir(plan, place.charged, directory);
+	else if (stored)
+		import_cyrus(plan, place.charged, directory);
+	else if (!source_first(directory) && place.in_messages &&
+		 !place.hidden && !place.in_maildir && !directory->packed)
+		folder_at(plan, &place, false)->wanted = true;
+	add_messages(plan, directory, &place);
+	SOURCE_FOREACH (directory, file)
+		if (!import_is_part(file) && !is_message(file, &place))
+			walk_file(plan, file, &place);
+}
+
+static void walk_file(struct plan *plan, struct source_file *file,
+		      const struct place *outer)
+{
+	bool control = outer->control || sniff_is_control_file(file->name);
+
+	if (slice_eq(file->name, SLICE_LIT("stage.")) ||
+	    slice_eq(file->name, SLICE_LIT("sync."))) {
+		outer->charged->skipped[SKIP_UNFINISHED] +=
+			file->children.count;
+	} else if (file->type == SOURCE_DIRECTORY) {
+		walk_directory(plan, file, outer);
+	} else if (file->type == SOURCE_BROKEN) {
+		plan_skip(plan, outer->charged, file, SKIP_UNREADABLE,
+			  file->error);
+	} else if (file->type == SOURCE_SPECIAL) {
+		if (!control)
+			plan_skip(plan, outer->charged, file, SKIP_NOT_MAIL,
+				  "a special file or a loop of links, passed "
+				  "over");
+	} else if (file->role == ROLE_MBOX ||
+		   (file->kind == SNIFF_EMPTY && outer->in_mboxes &&
+		    !outer->hidden && !outer->in_maildir && !control)) {
+		add_mbox(plan, file, outer);
+	} else if (file->role == ROLE_MESSAGE) {
+		add_message(plan, outer->charged, file, ITEM_LOOSE);
+	} else {
+		read_subscriptions(plan, file, outer);
+		skip_file(plan, file, outer);
+	}
+}
+
+/* --format message: every file, as it is, in the order of the paths. */
+static void walk_as_is(struct plan *plan, struct source_file *file)
+{
+	if (file->type == SOURCE_FILE)
+		add_message(plan, plan_first(plan), file, ITEM_AS_IS);
+	else if (file->error)
+		plan_skip(plan, plan_first(plan), file, SKIP_UNREADABLE,
+			  file->error);
+	SOURCE_FOREACH (file, child)
+		walk_as_is(plan, child);
+}
+
+void import_walk(struct plan *plan, struct source_file *root)
+{
+	struct place place = { .charged = plan_first(plan) };
+	enum ctl_format format = plan->options->format;
+	struct source_file *top;
+
+	if (format == CTL_FORMAT_MESSAGE) {
+		walk_as_is(plan, root);
+		return;
+	}
+	/* The operator may merge folders by naming both. */
+	PLAN_FOREACH (plan, folder)
+		folder->filled_by = NULL;
+	top = import_layout(plan, root);
+	if (format == CTL_FORMAT_TAR && root->type == SOURCE_FILE) {
+		plan_skip(plan, place.charged, root, SKIP_UNKNOWN,
+			  "not an archive");
+		return;
+	}
+	if (top->role == ROLE_TREE)
+		import_cyrus_spool(plan, top);
+	walk_file(plan, root, &place);
+}

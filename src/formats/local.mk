@@ -1,0 +1,13 @@
+# Mail as other programs keep it in files, pure.
+
+LIB_FORMATS = src/formats/libformats.a
+noinst_LIBRARIES += $(LIB_FORMATS)
+src_formats_libformats_a_SOURCES = \
+	src/formats/cyrus.c src/formats/cyrus.h \
+	src/formats/flags.c src/formats/flags.h \
+	src/formats/folder.c src/formats/folder.h \
+	src/formats/maildir.c src/formats/maildir.h \
+	src/formats/mbox.c src/formats/mbox.h \
+	src/formats/mbox_date.c src/formats/mbox_date.h \
+	src/formats/mbox_status.c src/formats/mbox_status.h \
+	src/formats/sniff.c src/formats/sniff.h

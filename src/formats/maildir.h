@@ -1,0 +1,47 @@
+/*
+ * What a Maildir records outside its messages: file names, dovecot-keywords and
+ * the UID lists of Dovecot and Courier.
+ */
+#ifndef FORMATS_MAILDIR_H
+#define FORMATS_MAILDIR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "formats/flags.h"
+
+#define MAILDIR_KEYWORDS 26 /* the letters a to z */
+
+struct maildir_keywords {
+	struct slice names[MAILDIR_KEYWORDS]; /* empty: not known */
+};
+
+/* Parses dovecot-keywords; the names borrow from `text`. */
+void maildir_keywords_parse(struct slice text,
+			    struct maildir_keywords *keywords_r);
+
+/*
+ * Adds the flags of a file name: "...:2,FSa". Where file systems have no
+ * colon, ';' or '!' replaces it.
+ */
+void maildir_name_flags(struct slice name,
+			const struct maildir_keywords *keywords,
+			struct format_flags *flags);
+
+/* The part of a file name that stays the same when flags change. */
+struct slice maildir_name_base(struct slice name);
+
+/* The time of delivery that a name begins with, in seconds; 0: none. */
+int64_t maildir_name_time(struct slice name);
+
+/* Does the name have flags or a time of delivery? */
+bool maildir_name_is_typical(struct slice name);
+
+/*
+ * Cuts the next entry off dovecot-uidlist or courierimapuiddb; false at the
+ * end. `base_r` is as from maildir_name_base, and borrows from the text.
+ */
+bool maildir_uidlist_next(struct slice *rest, uint32_t *uid_r,
+			  struct slice *base_r);
+
+#endif

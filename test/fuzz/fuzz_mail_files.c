@@ -1,0 +1,68 @@
+/*
+ * The control files of a Maildir and a Cyrus spool, and the detection of file
+ * types: the same bytes go through every parser.
+ */
+#include "base/panic.h"
+#include "base/unicode.h"
+#include "formats/cyrus.h"
+#include "formats/folder.h"
+#include "formats/maildir.h"
+#include "formats/sniff.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_path(void *arg unused_arg, struct slice path)
+{
+	MUST(utf8_valid(path));
+	MUST(!slice_has_suffix(path, SLICE_LIT("/")));
+	while (path.len > 0)
+		MUST(slice_cut(&path, '/').len > 0);
+}
+
+static void check_maildir(struct slice text, struct format_flags *flags)
+{
+	struct maildir_keywords keywords;
+	struct slice rest = text;
+	struct slice base;
+	uint32_t uid;
+
+	maildir_keywords_parse(text, &keywords);
+	maildir_name_flags(text, &keywords, flags);
+	MUST(maildir_name_time(text) >= 0);
+	while (maildir_uidlist_next(&rest, &uid, &base))
+		MUST(base.len + rest.len < text.len);
+}
+
+static void check_cyrus(struct slice text, struct format_flags *flags)
+{
+	struct cyrus_header header;
+	struct cyrus_record record;
+	struct arena arena = { 0 };
+	struct cyrus_index index;
+	struct cyrus_name name;
+
+	if (cyrus_header_parse(text, &arena, &header))
+		MUST(header.is_mail && header.name.len == 0);
+	cyrus_name_split(header.name, &name);
+	MUST(name.top.len + name.folder.len <= header.name.len);
+	if (cyrus_index_open(text, &index) == ERR_NONE)
+		while (cyrus_index_next(&index, &record))
+			cyrus_record_flags(&record, &header, flags);
+	arena_fini(&arena);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct slice text = slice_of(data, size);
+	struct format_flags flags = { 0 };
+
+	MUST(sniff(text) == sniff(slice_first(text, SNIFF_SIZE)));
+	check_maildir(text, &flags);
+	check_cyrus(text, &flags);
+	MUST(flags.count <= FORMAT_KEYWORDS_MAX);
+	folder_subscriptions(text, FOLDER_LIST_DOVECOT, check_path, NULL);
+	folder_subscriptions(text, FOLDER_LIST_COURIER, check_path, NULL);
+	folder_subscriptions(text, FOLDER_LIST_CYRUS, check_path, NULL);
+	format_flags_fini(&flags);
+	return 0;
+}
