@@ -65,6 +65,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/channel_wire.h \
 	src/server/client.c \
 	src/server/client.h \
+	src/server/client_login.c \
+	src/server/client_login.h \
 	src/server/copies.c \
 	src/server/copies.h \
 	src/server/courier.c \
@@ -118,6 +120,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/list_scope.h \
 	src/server/lmtp_link.c \
 	src/server/lmtp_link.h \
+	src/server/login_guard.c \
+	src/server/login_guard.h \
 	src/server/loop.c \
 	src/server/loop.h \
 	src/server/loopback.c \

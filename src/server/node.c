@@ -27,6 +27,7 @@
 #include "server/intents.h"
 #include "server/lmtp_link.h"
 #include "server/loopback.h"
+#include "server/login_guard.h"
 #include "server/manager.h"
 #include "server/node_courier.h"
 #include "server/node_groups.h"
@@ -117,6 +118,7 @@ void node_work_begin(struct node *node)
 	node->retire = retire_new(node);
 	node->replicas = replicas_new(node);
 	node->own_row = own_row_new(node);
+	node->login_guard = login_guard_new(node);
 	node->roster = roster_new(node);
 	node->reports = reports_new(node);
 	node->manager = manager_new(node);
@@ -143,6 +145,7 @@ static void node_work_stop(struct node *node)
 	claims_stop(node->claims);
 	replicas_stop(node->replicas);
 	own_row_stop(node->own_row);
+	login_guard_stop(node->login_guard);
 	roster_stop(node->roster);
 	reports_stop(node->reports);
 	exports_stop(node->exports);
@@ -161,6 +164,7 @@ static bool node_works(const struct node *node)
 		repair_is_busy(node->repair) ||
 		replicas_is_busy(node->replicas) ||
 		own_row_is_busy(node->own_row) ||
+		login_guard_is_busy(node->login_guard) ||
 		roster_is_busy(node->roster) ||
 		imports_are_busy(node->imports) ||
 		exports_are_busy(node->exports) ||
@@ -181,6 +185,7 @@ static void node_work_free(struct node *node)
 	claims_free(&node->claims);
 	replicas_free(&node->replicas);
 	own_row_free(&node->own_row);
+	login_guard_free(&node->login_guard);
 	roster_free(&node->roster);
 	retire_free(&node->retire);
 	manager_free(&node->manager);

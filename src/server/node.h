@@ -134,6 +134,7 @@ struct node {
 	struct timer mupdate_look; /* can their clients be served? */
 	bool refuses_mupdate;      /* it found: no */
 	struct admin *admin;
+	struct login_guard *login_guard;
 	struct peers *peers;      /* links; NULL: never initialised */
 	struct task members_task; /* reads the rows of members */
 	atomic_bool members_woken;

@@ -1,0 +1,48 @@
+/*
+ * What a node's logins have in common, over all loops and protocols: the
+ * throttle on wrong passwords (auth/throttle.h), and the limit on how long the
+ * node trusts its directory without a majority (`login.stale_max`).
+ */
+#ifndef SERVER_LOGIN_GUARD_H
+#define SERVER_LOGIN_GUARD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "auth/throttle.h"
+#include "io/addr.h"
+
+struct login_guard;
+struct node;
+
+/* On the main loop. It is freed after `stop`, when it is not busy. */
+struct login_guard *login_guard_new(struct node *node);
+void login_guard_stop(struct login_guard *guard);
+bool login_guard_is_busy(const struct login_guard *guard);
+void login_guard_free(struct login_guard **guardp);
+
+/* The rest is for any thread. */
+
+/* `login.stale_max` is set, and no majority was reached for that long. */
+bool login_guard_is_stale(const struct login_guard *guard);
+
+struct login_attempt {
+	const struct io_addr *from;
+	struct slice user;
+	bool has_turn;     /* it has waited; it is not held back again */
+	uint64_t delay_ms; /* set by a failure: extra delay of the reply */
+};
+
+/* Before the password is checked: throttle_wait_ms. */
+uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
+			     const struct login_attempt *attempt);
+
+/*
+ * After it was checked, as other attempts may have failed meanwhile: the same
+ * again. If that is 0, the result is counted in the same step and may be
+ * revealed; otherwise it must be dropped, right or wrong.
+ */
+uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
+			   struct login_attempt *attempt, bool right);
+
+#endif
