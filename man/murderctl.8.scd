@@ -427,19 +427,52 @@ whose it is: give it to *mupdate import --server*.
 
 ## Mail
 
-*import* [*--format* _format_] [*--no-folders*] _mailbox_ _path_...
-	Store messages in one mailbox. A path is a file with one message, a
-	folder of such files, a Maildir, or a tar of messages. _format_ is
-	*message*, *mbox*, *maildir* or *tar*; without it tars are known by
-	their names and an mbox is never guessed. Line ends become CRLF.
+*import* *--user* _user_ [*--folder* _folder_] [_option_...] _path_...++
+*import* [_option_...] _mailbox_ _path_...
+	Store mail from files in the user's INBOX, in _folder_, or in _mailbox_.
+	Folders of the source go below it, with their flags, keywords, dates and
+	subscriptions. Line ends become CRLF. Quotas are not applied.
 
-	The flags of a Maildir and its keywords (*dovecot-keywords*) are kept,
-	and the time of a file is that of its message. Folders of a Maildir++
-	(_.Sent_, _.Sent.2024_) go into the mailboxes below _mailbox_, which are
-	made and subscribed if they are missing; *--no-folders* leaves them out.
-	A folder whose name no mailbox can have is told, and the others are
-	imported; the exit status is then 1. Nothing else in a Maildir is read:
-	one of another layout is to be imported folder by folder.
+	Only messages that a mailbox lacks are added, so an import can be
+	repeated or resumed. Two equal messages in the source stay two. Flags of
+	messages that are already there do not change.
+
+	The import ends with a table per folder: imported, already there,
+	skipped and why. If anything skipped might be mail, it is named and the
+	exit status is 1.
+
+	Files are recognized by their content:
+
+	- *Maildir*, in the Maildir++ or the directory layout, also with
+	  compressed messages. The date is the file's; the order is that of the
+	  server's UID list, else of arrival.
+	- *mbox*, and directories of them. Flags come from Status, X-Status,
+	  X-Keywords, X-Mozilla-Status and X-Evolution, which are removed like
+	  Content-Length and X-UID, and from X-Gmail-Labels; other Gmail labels
+	  become keywords. A date without a zone is local time in a file of
+	  Dovecot or UW-IMAP, and UTC in others.
+	- *Cyrus spools*, with directories named by mailbox or by id. Add Cyrus's
+	  configuration directory as a _path_ for the subscriptions.
+	- *Messages*, one in a file. Directories of them become folders.
+	- *tar*, *zip* and *7z* archives of these, and files compressed with
+	  gzip, bzip2, xz, zstd or lz4. They are unpacked in *TMPDIR*, by default
+	  _/var/tmp_, which needs room for their content.
+
+	*--dry-run* prints the table and changes nothing.
+
+	*--owner* _name_ selects the user or shared folder in a Cyrus spool that
+	has several. The default is the user who gets the mail.
+
+	*--no-folders* fills one mailbox only: folders of a Maildir or a spool
+	are left out, and all other files go into it.
+
+	*--format message* stores each file as it is, all in one mailbox.
+	*--format mbox* and *--format tar* refuse other files; *--format maildir*
+	is the same as no format.
+
+	A shared mailbox that an import makes has no rights; grant them with
+	*mailbox acl*. Until a user may read it, only a node with a replica can
+	import into it again.
 
 ## Keys
 

@@ -63,8 +63,9 @@ def a_folder_gives_all_its_files():
         for i in range(250):
             write(os.path.join(mail, "%d" % (i % 3), "%03d" % i), message(i))
         assert node.ctl("import", "user.john.All", mail)["messages"] == 250
-        assert ({octets for _, _, octets in stored(node, "All")}
-                == {message(i) for i in range(250)})
+        for n in range(3):
+            assert ([octets for _, _, octets in stored(node, "All/%d" % n)]
+                    == [message(i) for i in range(n, 250, 3)])
 
 
 @test
@@ -129,10 +130,10 @@ def folders_of_a_maildir_become_mailboxes_below():
         imap = node.imap("john")
         assert names(imap) == set(wanted) | {"Lists"}, names(imap)
         assert names(imap, "LSUB") >= set(wanted) - {"INBOX"}
-        # again: what is there is filled, and its subscription is left alone
+        # again: nothing is added, and its subscription is left alone
         ok(imap.unsubscribe("Sent"))
-        assert node.ctl("import", "user.john", mail)["messages"] == 5
-        assert len(stored(node, "Sent")) == 2
+        assert node.ctl("import", "user.john", mail)["present"] == 5
+        assert len(stored(node, "Sent")) == 1
         assert "Sent" not in names(imap, "LSUB")
         imap.logout()
         node.verify()
@@ -163,8 +164,8 @@ def a_maildir_of_another_layout_is_not_flattened():
         node.user("john")
         mail = maildir(os.path.join(node.folder, "Maildir"), ["", "Sent"])
         status, answer = node.try_ctl("import", "user.john", mail)
-        assert status == 1 and answer["messages"] == 1, answer
-        assert os.path.join(mail, "Sent") in answer["stderr"], answer
+        assert status == 0 and answer["messages"] == 2, answer
+        assert stored(node, "Sent")[0][2] == folder_message("Sent")
 
 
 @test
@@ -172,17 +173,17 @@ def a_folder_that_can_be_no_mailbox_is_told_and_the_rest_goes_on():
     with murder.Node() as node:
         node.user("john")
         mail = maildir(os.path.join(node.folder, "Maildir"),
-                       ["", ".a..b", ".INBOX", ".x%", ".z"])
+                       ["", ".a..b", ".INBOX", ".x\t", ".z"])
         status, answer = node.try_ctl("import", "user.john", mail)
         assert status == 1, answer
         assert (answer["messages"], answer["mailboxes"]) == (2, 2), answer
         assert [one["folder"] for one in answer["refused"]] == [
-            ".INBOX", ".a..b", ".x%"], answer
+            ".INBOX", ".a..b", ".x\\x09"], answer
         assert len(stored(node, "z")) == 1
         done = node.run_ctl("import", "user.john", mail)
         assert done.returncode == 1
         assert ".a..b" in done.stderr, done
-        assert done.stdout == "2 messages imported into 2 mailboxes\n", done
+        assert done.stdout.endswith(", 2 already there, 3 skipped\n"), done
         # no user, no mailbox: nothing goes on
         status, answer = node.try_ctl("import", "user.jane", mail)
         assert status == 1 and not answer["ok"], answer
@@ -210,14 +211,17 @@ def what_was_imported_is_told_in_plain_words():
         folder = os.path.join(node.folder, "mail")
         write(os.path.join(folder, "a"), message(1))
         assert (node.ctl_text("import", "user.john", folder)
-                == "1 message imported\n")
+                == "folder     imported  already there  skipped\n"
+                "user.john         1              0        0\n"
+                "1 message imported\n")
         write(os.path.join(folder, "b"), b"")
-        assert (node.ctl_text("import", "user.john", folder)
-                == "1 message imported, 1 empty one left out\n")
+        assert node.ctl_text("import", "user.john", folder).endswith(
+            "1  1 empty\n"
+            "0 messages imported, 1 already there, 1 empty one left out\n")
         write(os.path.join(folder, "c"), message(2))
         write(os.path.join(folder, "d"), b"")
-        assert (node.ctl_text("import", "user.john", folder)
-                == "2 messages imported, 2 empty ones left out\n")
+        assert node.ctl_text("import", "user.john", folder).endswith(
+            "1 message imported, 1 already there, 2 empty ones left out\n")
 
 
 @test
@@ -236,7 +240,7 @@ def an_mbox_is_cut_at_its_from_lines():
         assert answer["messages"] == 3, answer
         assert stored(node) == [
             ({"\\Seen", "\\Answered", "\\Flagged"}, DATE_TEXT,
-             b"Status: RO\r\nX-Status: AF\r\n" + message(1)),
+             message(1)),
             (set(), DATE_TEXT, b"Subject: quotes\r\n\r\nFrom here\r\n"
              b">From there\r\n> From\r\nno From\r\n"),
             (set(), DATE_TEXT, message(3))]
@@ -269,19 +273,19 @@ def what_is_not_mail_is_told():
         folder = os.path.join(node.folder, "mail")
         write(os.path.join(folder, "a"), message(1))
         empty = write(os.path.join(folder, "b"), b"")
-        # a From_ line in front of a message is not known to be the mbox's
-        kept = b"From x Tue Nov 14 22:13:20 2023\r\n" + message(2)
-        write(os.path.join(folder, "c"), kept)
+        write(os.path.join(folder, "c"),
+              b"From x Tue Nov 14 22:13:20 2023\r\n" + message(2))
         status, answer = node.try_ctl("import", "user.john", folder)
         assert status == 0, answer
         assert (answer["messages"], answer["empty"]) == (2, 1), answer
         assert empty in answer["stderr"], answer
-        assert [octets for _, _, octets in stored(node)] == [message(1), kept]
+        assert [octets for _, _, octets in stored(node)] == [message(1),
+                                                             message(2)]
 
         absent = os.path.join(node.folder, "absent")
         status, answer = node.try_ctl("import", "user.john", absent, folder)
         assert status == 1 and absent in answer["stderr"], answer
-        assert answer["messages"] == 2, answer
+        assert answer["present"] == 2, answer
         status, answer = node.try_ctl("--format", "mbox", "import",
                                       "user.john", os.path.join(folder, "a"))
         assert status == 1 and "not an mbox" in answer["stderr"], answer
@@ -289,11 +293,11 @@ def what_is_not_mail_is_told():
         assert status == 1 and not answer["ok"], answer
         status, answer = node.try_ctl("import", "user.jane", folder)
         assert status == 1 and not answer["ok"], answer
-        assert len(stored(node)) == 4
+        assert len(stored(node)) == 2
 
 
 @test
-def one_that_is_too_large_ends_it_with_a_count():
+def one_that_is_too_large_is_named_and_the_rest_goes_on():
     with murder.Node(settings='message_max = "1M";') as node:
         node.user("john")
         folder = os.path.join(node.folder, "mail")
@@ -302,8 +306,8 @@ def one_that_is_too_large_ends_it_with_a_count():
         write(os.path.join(folder, "150"), message(150, 2000000))
         write(os.path.join(folder, "151"), message(151))
         status, answer = node.try_ctl("import", "user.john", folder)
-        assert status == 1 and "100 messages" in answer["text"], answer
-        assert len(stored(node)) == 100
+        assert status == 1 and "mail/150: larger" in answer["stderr"], answer
+        assert len(stored(node)) == 151
         node.verify()
 
 
@@ -326,6 +330,8 @@ def murderctl_may_be_killed_within_it():
         assert len(found) % 100 == 0
         assert [octets for _, _, octets in found] == [
             message(i, 20000) for i in range(len(found))]
+        node.ctl("import", "user.john", folder)
+        assert ok(node.imap("john").select("INBOX")) == [b"2000"]
         node.verify()
 
 
