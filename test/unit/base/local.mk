@@ -13,6 +13,7 @@ test_unit_base_unit_base_SOURCES = \
 	test/unit/base/test_fault.c \
 	test/unit/base/test_fsm.c \
 	test/unit/base/test_json.c \
+	test/unit/base/test_letter_case.c \
 	test/unit/base/test_list.c \
 	test/unit/base/test_literal.c \
 	test/unit/base/test_log.c \
@@ -20,6 +21,7 @@ test_unit_base_unit_base_SOURCES = \
 	test/unit/base/test_mem.c \
 	test/unit/base/test_pack.c \
 	test/unit/base/test_panic.c \
+	test/unit/base/test_printable.c \
 	test/unit/base/test_random.c \
 	test/unit/base/test_slice.c \
 	test/unit/base/test_task.c \

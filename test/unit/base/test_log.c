@@ -63,8 +63,9 @@ Test(log, control_characters_are_escaped)
 	expect_end(&seen, "INFO a\\x0d\\x0a2026 ERROR forged\\x1b[2J\\x7f");
 	LOG_INFO("%s", "\xc2\x9b"
 		       "2J gr\xc3\xbc\xc3\x9f \xc2\xa7\xc2");
-	expect_end(&seen, "INFO \\xc2\x9b"
-			  "2J gr\xc3\xbc\xc3\x9f \xc2\xa7\xc2");
+	expect_end(&seen, "INFO \\xc2\\x9b2J gr\xc3\xbc\xc3\x9f \xc2\xa7\\xc2");
+	LOG_INFO("%s", "x\xe2\x80\xaey");
+	expect_end(&seen, "INFO x\\xe2\\x80\\xaey");
 }
 
 Test(log, a_long_line_is_cut_and_says_so)

@@ -40,5 +40,6 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/test_report.c \
 	test/unit/cluster/test_rights.c \
 	test/unit/cluster/test_sameness.c \
+	test/unit/cluster/test_user_lookup.c \
 	test/unit/cluster/test_welcome.c
 test_unit_cluster_unit_cluster_LDADD = $(CLUSTER_STACK) $(CRITERION_LIBS)
