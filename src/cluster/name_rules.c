@@ -104,7 +104,7 @@ enum err name_rules_user(struct slice user, struct buf *why)
 	if (err)
 		return err;
 	if (check_without(user, "/%*!^", why))
-		return ERR_INVALID;
+		return refuse(why, "; a user name has no / % * ! ^");
 	names_split_user(user, &local, &domain);
 	meaning = reserved_for(user, local);
 	if (meaning) {
@@ -166,7 +166,7 @@ enum err name_rules_mailbox(struct store_txn *txn, struct slice name,
 		return ERR_NONE;
 	buf_printf(why,
 		   "contains one of '!', '%%', '*' and '^', which need feature "
-		   "level %" PRIu32 ": upgrade all nodes first",
+		   "level %" PRIu32 ": a node still runs an older release",
 		   names_level(name));
 	return ERR_CANNOT;
 }

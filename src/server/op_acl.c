@@ -50,6 +50,8 @@ static enum err set_plan(struct acl_op *op, struct store_txn *txn)
 		typed.entry.rights = 0;
 	err = acl_edit_plan(txn, op->found.acl, &typed, default_domain(op),
 			    ask->ask.arena, &op->edit, &why);
+	if (err)
+		op->op.ask->why = arena_dup(ask->ask.arena, why.data, why.len);
 	buf_fini(&why);
 	return err;
 }
@@ -153,6 +155,11 @@ static void set_answered(struct imap_op *base)
 	struct acl_op *op = (struct acl_op *)base;
 	enum err err = base->proposal.err;
 
+	if (err == ERR_LIMIT)
+		base->ask->why = arena_printf(
+			base->ask->arena,
+			"the access list would be longer than %d bytes",
+			ACL_MAX);
 	if (!err && op->proposed < op->edit.count)
 		set_propose(base);
 	else if (err && op->proposed > 1) /* partly done: NO would be untrue */

@@ -7,8 +7,10 @@
  * A command names the id whose rights were checked; if another mailbox has
  * the name by the time it is applied (ERR_STALE), the op starts again.
  */
+#include "cluster/name_rules.h"
 #include "server/imap_op.h"
 #include "server/node.h"
+#include "server/user_names.h"
 
 /* Tries before somebody who renames all the time gets the better of us. */
 #define STALE_TRIES 8
@@ -28,11 +30,32 @@ struct names_op {
 
 static void names_find(struct imap_op *base);
 
+/* Which limit a command that was refused with ERR_LIMIT has met. */
+static const char *limit_text(const struct names_op *op)
+{
+	struct arena *arena = op->op.ask->arena;
+
+	if (op->kind == DIRECTORY_SUBSCRIBE)
+		return arena_printf(arena,
+				    "a user can have at most %d subscriptions",
+				    DIRECTORY_SUBSCRIPTIONS_MAX);
+	if (op->kind == DIRECTORY_RENAME)
+		return arena_printf(
+			arena,
+			"the name of a subfolder would be longer than %d "
+			"bytes, or there would be more than %d folders",
+			NAMES_MAILBOX_MAX, DIRECTORY_TREE_MAX);
+	return arena_printf(arena, "a user can have at most %d folders",
+			    DIRECTORY_TREE_MAX);
+}
+
 static void names_answered(struct imap_op *base)
 {
 	struct names_op *op = (struct names_op *)base;
 	enum err err = base->proposal.err;
 
+	if (err == ERR_LIMIT)
+		base->ask->why = limit_text(op);
 	if (err == ERR_STALE && ++op->tries < STALE_TRIES)
 		imap_op_read_index(base, node_directory(base->link->loop->node),
 				   names_find);
@@ -89,6 +112,29 @@ static enum err may_create(struct imap_link *link, struct store_txn *txn,
 	return found->exists ? ERR_DENIED : ERR_NONE;
 }
 
+/* Looks up the name of a new mailbox. A refusal of the name gets a reason. */
+static enum err find_new_name(struct names_op *op, struct store_txn *txn,
+			      struct slice client, struct imap_found *found_r)
+{
+	struct imap_link *link = op->op.link;
+	struct imap_ask *ask = op->op.ask;
+	struct buf name = { 0 };
+	struct buf why = { 0 };
+	enum err err = imap_find_new(link, txn, client, ask->arena, found_r);
+
+	err = may_create(link, txn, found_r, err);
+	if (!err)
+		err = name_rules_mailbox(txn, found_r->name, &why);
+	else if (!user_names_folder(&link->user.ns, txn, client, &name, &why))
+		buf_clear(&why); /* the name is not what was refused */
+	if (why.len > 0)
+		ask->why =
+			arena_printf(ask->arena, "the name %s", buf_cstr(&why));
+	buf_fini(&name);
+	buf_fini(&why);
+	return err;
+}
+
 /* ---- CREATE ---- */
 
 static void create_encode(struct imap_op *base)
@@ -102,9 +148,7 @@ static void create_encode(struct imap_op *base)
 
 	if (!imap_op_read(base, node_directory(base->link->loop->node), &txn))
 		return;
-	err = imap_find_new(base->link, txn, ask->name, ask->ask.arena,
-			    &op->found);
-	err = may_create(base->link, txn, &op->found, err);
+	err = find_new_name(op, txn, ask->name, &op->found);
 	if (!imap_op_read_end(base, &txn))
 		return;
 	command.name = op->found.name;
@@ -214,8 +258,7 @@ static enum err rename_check(struct names_op *op, struct store_txn *txn)
 		err = imap_found_needs(&op->found, RIGHT_DELETE_MAILBOX);
 	if (err)
 		return err;
-	err = imap_find_new(link, txn, ask->to, ask->ask.arena, &op->target);
-	return may_create(link, txn, &op->target, err);
+	return find_new_name(op, txn, ask->to, &op->target);
 }
 
 static void rename_encode(struct imap_op *base)
