@@ -794,6 +794,12 @@ uint64_t lmtp_session_tick(struct lmtp_session *session, uint64_t now_ms)
 	return UINT64_MAX;
 }
 
+void *lmtp_session_target(const struct lmtp_session *session, size_t n)
+{
+	return n < session->mail.count ? session->mail.recipients[n].target
+				       : NULL;
+}
+
 struct buf *lmtp_session_output(struct lmtp_session *session)
 {
 	return &session->out;

@@ -160,6 +160,9 @@ void lmtp_session_tls_up(struct lmtp_session *session, uint64_t now_ms);
 /* Returns when it wants to be called next (monotonic ms; UINT64_MAX: never). */
 uint64_t lmtp_session_tick(struct lmtp_session *session, uint64_t now_ms);
 
+/* The target of the `n`th accepted recipient of this message; NULL: no more. */
+void *lmtp_session_target(const struct lmtp_session *session, size_t n);
+
 /* Octets for the client; the driver sends and drops them. */
 struct buf *lmtp_session_output(struct lmtp_session *session);
 

@@ -11,6 +11,7 @@
 #include "server/dialog.h"
 
 #include "base/fault.h"
+#include "server/dialog_limits.h"
 #include "server/node.h"
 
 static struct timers *timers_of(const struct dialog *dialog)
@@ -108,6 +109,7 @@ void dialog_settle(struct dialog *dialog)
 void dialog_answer(struct dialog *dialog, void *ask)
 {
 	timer_stop(timers_of(dialog), &dialog->patience);
+	dialog_limits_active(dialog);
 	dialog->core->answer(dialog->session, dialog_now_ms(dialog), ask);
 	dialog_settle(dialog);
 }
@@ -184,6 +186,8 @@ static void stream_up(struct io_stream *stream)
 {
 	struct dialog *dialog = io_stream_owner(stream);
 
+	if (dialog_limits_refuse(dialog))
+		return;
 	dialog->core->up(dialog, dialog_now_ms(dialog));
 	dialog_settle(dialog);
 }
@@ -195,6 +199,7 @@ static size_t stream_input(struct io_stream *stream, struct slice in)
 		dialog->core->feed(dialog->session, dialog_now_ms(dialog), in);
 
 	dialog->head.client.bytes_in += taken;
+	dialog_limits_active(dialog);
 	dialog_settle(dialog);
 	if (dialog->closing || (taken == in.len && may_read(dialog)))
 		return taken;
@@ -228,6 +233,7 @@ static void stream_closed(struct io_stream *stream, enum err err)
 {
 	struct dialog *dialog = io_stream_owner(stream);
 
+	dialog_limits_close(dialog);
 	dialog->head.stream = NULL;
 	dialog->head.client.closed = err;
 	if (!dialog->session) {
@@ -288,4 +294,5 @@ void dialog_accept(struct dialog *dialog, const struct dialog_core *core,
 		io_stream_accept(loop->io, accepted, tls, &stream_ops, dialog);
 	io_stream_set_stall(dialog->head.stream,
 			    (uint32_t)TUNED(stall_ms, IO_STREAM_STALL_MS));
+	dialog_limits_open(dialog, tls != NULL);
 }

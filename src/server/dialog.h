@@ -23,6 +23,7 @@
 #define DIALOG_PATIENCE_MS 60000
 
 struct dialog;
+struct dialog_limits;
 
 /* The functions of a session, as its header has them. */
 struct dialog_core {
@@ -95,7 +96,8 @@ struct dialog_core {
 struct dialog {
 	struct server_link head;
 	const struct dialog_core *core;
-	void *session; /* NULL: not connected yet, or ended */
+	void *session;                /* NULL: not connected yet, or ended */
+	struct dialog_limits *limits; /* NULL: the stream has closed */
 	struct timer tick;
 	struct timer refill;   /* goes on in the next turn */
 	struct timer patience; /* a write has no answer yet */

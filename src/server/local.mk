@@ -47,6 +47,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/admission.h \
 	src/server/admit.c \
 	src/server/admit.h \
+	src/server/capacity.c \
+	src/server/capacity.h \
 	src/server/claim_run.c \
 	src/server/claim_run.h \
 	src/server/claims.c \
@@ -86,6 +88,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/deliver_log.h \
 	src/server/dialog.c \
 	src/server/dialog.h \
+	src/server/dialog_limits.c \
+	src/server/dialog_limits.h \
 	src/server/export.c \
 	src/server/export_copy.c \
 	src/server/export.h \

@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "server/capacity.h"
 #include "server/node.h"
 
 /* The node stands first in its mailbox. */
@@ -37,6 +38,7 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	buf_printf(&name, "session-%u", number);
 	loop->node = node;
 	loop->number = number;
+	loop->capacity = number == 0 ? capacity_new(node) : capacity_of(node);
 	loop->io = io_loop_new(buf_cstr(&name));
 	loop->executor = io_loop_executor(loop->io);
 	loop->remember =
@@ -58,6 +60,8 @@ void server_loop_free(struct server_loop **loopp)
 	MUST(tree_empty(&loop->mailboxes));
 	MUST(list_empty(&loop->names.followers));
 	MUST(list_empty(&loop->moments.open));
+	if (loop->number == 0)
+		capacity_free(&loop->capacity);
 	remember_free(&loop->remember);
 	io_loop_free(&loop->io);
 	mem_free(loop);

@@ -19,6 +19,7 @@
 #include "server/client.h"
 #include "server/moment.h"
 
+struct capacity;
 struct io_stream;
 struct loop_stop;
 struct node;
@@ -26,6 +27,7 @@ struct remember;
 
 struct server_loop {
 	struct node *node;
+	struct capacity *capacity; /* of all loops; the first one owns it */
 	struct io_loop *io;
 	struct executor *executor; /* of io */
 	struct list links;         /* struct server_link: all connections */

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "mupdate/session.h"
+#include "server/dialog_limits.h"
 #include "server/mupdate_client.h"
 #include "server/node.h"
 
@@ -29,7 +30,12 @@ static struct mupdate_link *link_of_dialog(struct dialog *dialog)
 static void client_answered(struct mupdate_client *client,
 			    struct mupdate_ask *ask)
 {
-	dialog_answer(&link_of_client(client)->dialog, ask);
+	struct dialog *dialog = &link_of_client(client)->dialog;
+
+	if (ask->kind == MUPDATE_ASK_LOGIN && !ask->err &&
+	    !dialog_limits_login(dialog, 0))
+		ask->err = ERR_UNAVAILABLE;
+	dialog_answer(dialog, ask);
 }
 
 static void client_changed(struct mupdate_client *client)

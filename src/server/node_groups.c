@@ -22,6 +22,7 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "raft/wal_record.h"
+#include "server/capacity.h"
 #include "server/claims.h"
 #include "server/import.h"
 #include "server/node_courier.h"
@@ -461,6 +462,9 @@ static enum err bodies_begin(struct node *node, struct buf *why)
 		.segment_size = TUNED(body_segment, 0),
 		.index_map_size = index_map_size(node),
 		.min_free = node->settings->space_min,
+		.read_files = capacity_of(node)->read_files,
+		.upload_files = capacity_of(node)->upload_files,
+		.client_disk = io_disk_nowait(),
 	};
 	struct buf path = { 0 };
 	enum err err;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "io/disk.h"
 #include "io/notify.h"
+#include "server/capacity.h"
 #include "server/imap_link.h"
 #include "server/lmtp_link.h"
 #include "server/mupdate_gate.h"
@@ -147,7 +148,7 @@ struct service {
 	const char *name;
 	const struct settings_listen *listen;
 	io_listener_accept *accept;
-	struct slice busy; /* to a client above the limit */
+	struct io_gate *gate; /* NULL: it bounds its connections itself */
 	struct io_loop *const *loops;
 	size_t loop_count;
 	bool refuses; /* at first */
@@ -159,7 +160,7 @@ static enum err listen_one(struct node *node, const char *address,
 	struct io_listener_config config = {
 		.fd = -1,
 		.mode = 0660,
-		.busy = service->busy,
+		.gate = service->gate,
 		.refuses = service->refuses,
 		.accept = service->accept,
 		.arg = node,
@@ -203,13 +204,13 @@ static enum err listen_all(struct node *node, const struct service *service,
 static enum err listen_clients(struct node *node,
 			       const struct settings_listen *listen,
 			       const char *name, io_listener_accept *accept,
-			       struct slice busy, struct buf *why)
+			       struct buf *why)
 {
 	const struct service service = {
 		.name = name,
 		.listen = listen,
 		.accept = accept,
-		.busy = busy,
+		.gate = &capacity_of(node)->gate,
 		.loops = node->io_loops,
 		.loop_count = node->loop_count,
 	};
@@ -240,7 +241,7 @@ static enum err listen_mupdate(struct node *node, struct buf *why)
 		.name = "mupdate",
 		.listen = &node->settings->mupdate,
 		.accept = accept_mupdate,
-		.busy = SLICE_LIT("* BYE \"too many connections\"\r\n"),
+		.gate = &capacity_of(node)->gate,
 		.loops = node->io_loops,
 		.loop_count = node->loop_count,
 		.refuses = mupdate_gate_starts_closed(node),
@@ -259,19 +260,16 @@ static enum err listen_mupdate(struct node *node, struct buf *why)
 enum err node_listen_clients(struct node *node, struct buf *why)
 {
 	const struct settings *settings = node->settings;
-	struct slice imap_busy =
-		SLICE_LIT("* BYE [UNAVAILABLE] too many connections\r\n");
-	struct slice lmtp_busy =
-		SLICE_LIT("421 4.3.2 too many connections\r\n");
-	enum err err = listen_clients(node, &settings->imap, "imap",
-				      accept_imap, imap_busy, why);
+	enum err err;
 
+	capacity_start(capacity_of(node));
+	err = listen_clients(node, &settings->imap, "imap", accept_imap, why);
 	if (!err)
 		err = listen_clients(node, &settings->imaps, "imaps",
-				     accept_imaps, SLICE_NONE, why);
+				     accept_imaps, why);
 	if (!err)
 		err = listen_clients(node, &settings->lmtp, "lmtp", accept_lmtp,
-				     lmtp_busy, why);
+				     why);
 	if (!err)
 		err = listen_mupdate(node, why);
 	if (err)
@@ -291,6 +289,7 @@ enum err node_listen(struct node *node, struct buf *why)
 void node_unlisten(struct node *node)
 {
 	mupdate_gate_stop(node);
+	capacity_stop(capacity_of(node));
 	for (unsigned i = 0; i < node->listener_count && !node->deaf; i++)
 		io_listener_close(node->listeners[i]);
 	node->deaf = true;

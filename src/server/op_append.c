@@ -18,6 +18,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "server/dialog_limits.h"
 #include "server/imap_copy.h"
 #include "server/node.h"
 #include "server/offer.h"
@@ -40,6 +41,7 @@ struct append {
 	bool reserved;
 	enum err err; /* of the reservation */
 	struct list uploads;
+	size_t structures;       /* bytes of those of its finished uploads */
 	struct imap_op *waiting; /* ASK_UPLOAD under way */
 	struct imap_upload *waiting_for;
 };
@@ -68,6 +70,7 @@ void append_abandon(struct append **appendp)
 	struct append *append = *appendp;
 
 	*appendp = NULL;
+	dialog_limits_upload_end(&append->link->dialog);
 	append->link = NULL;
 	if (!append->reserving)
 		append_free(append);
@@ -101,16 +104,19 @@ static void reserved(struct proposal *proposal)
 	check_waiting(append);
 }
 
-static struct append *append_new(struct imap_link *link, uint32_t group,
-				 struct proposer *proposer)
+/* Sets link->append. ERR_LIMIT: the user has too many uploads. */
+static enum err append_new(struct imap_link *link, uint32_t group,
+			   struct proposer *proposer)
 {
-	struct append *append = mem_zalloc(1, sizeof(*append));
+	struct courier_targets targets;
+	struct append *append;
 
-	if (courier_find_targets(link->loop->node->courier, group,
-				 &append->targets)) {
-		mem_free(append);
-		return NULL;
-	}
+	if (courier_find_targets(link->loop->node->courier, group, &targets))
+		return ERR_UNAVAILABLE;
+	if (!dialog_limits_upload_begin(&link->dialog, link->user.id))
+		return ERR_LIMIT;
+	append = mem_zalloc(1, sizeof(*append));
+	append->targets = targets;
 	append->link = link;
 	append->group = group;
 	append->proposer = proposer;
@@ -118,7 +124,8 @@ static struct append *append_new(struct imap_link *link, uint32_t group,
 	list_init(&append->uploads);
 	proposal_init(&append->proposal, link->loop->executor, append);
 	proposer_reserve(proposer, &append->proposal, reserved);
-	return append;
+	link->append = append;
+	return ERR_NONE;
 }
 
 /* ---- uploads ---- */
@@ -187,9 +194,9 @@ enum err append_upload_begin(struct imap_port *port, struct slice name,
 	if (!proposer)
 		return ERR_UNAVAILABLE;
 	if (!link->append)
-		link->append = append_new(link, found.group, proposer);
-	if (!link->append)
-		return ERR_UNAVAILABLE;
+		err = append_new(link, found.group, proposer);
+	if (err)
+		return err;
 	upload = mem_zalloc(1, sizeof(*upload));
 	upload->append = link->append;
 	upload->upload = upload_new(node->bodies, &node->uploads,
@@ -252,6 +259,10 @@ static void check_waiting(struct append *append)
 	}
 	if (!upload_done(append->waiting_for->upload, &result))
 		return;
+	/* A MULTIAPPEND keeps no more of them than its command can carry. */
+	append->structures += result.structure.len;
+	if (append->structures > COMMAND_MAX)
+		upload_drop_structure(append->waiting_for->upload);
 	append->waiting = NULL;
 	imap_op_end(op, result.err);
 }
@@ -464,6 +475,7 @@ void op_append_begin(struct imap_link *link, struct imap_ask *ask)
 
 	MUST(link->append && link->append->reserved);
 	op->op.fini = append_fini;
+	dialog_limits_upload_end(&link->dialog);
 	op->append = link->append;
 	link->append = NULL;
 	imap_op_read_index(&op->op, node_directory(link->loop->node),

@@ -2,8 +2,8 @@
  * LMTP: one body, one command for each group that has recipients
  * (architecture.md 7).
  *
- * upload: RESERVE a slot of the first recipient's group; the body gets the
- *     hold {group, op id} while it comes
+ * upload: RESERVE a slot of the first recipient's group that can give one; the
+ *     body gets the hold {group, op id} while it comes
  * DELIVER: for each group in turn: RESERVE (but the first) -> OFFER (offer.h):
  *     the command, when a majority of the group's voters holds the body ->
  *     answers of its recipients
@@ -27,9 +27,11 @@
 #include "base/panic.h"
 #include "cluster/mailgroup_command.h"
 #include "server/deliver_log.h"
+#include "server/dialog_limits.h"
 #include "server/node.h"
 #include "server/offer.h"
 #include "server/upload.h"
+#include "server/upload_shares.h"
 
 /* One message on its way. */
 struct lmtp_upload {
@@ -50,6 +52,7 @@ struct deliver {
 	bool reserving;
 	bool reserved;
 	enum err reserve_err;
+	size_t tried; /* recipients whose group was asked for the first slot */
 	struct op_id first_op; /* of the first slot: no other message has it */
 	uint32_t first_group;  /* to which the body went while it came */
 	struct courier_targets targets; /* of that group */
@@ -96,6 +99,7 @@ static void free_if_idle(struct deliver *deliver)
 
 static void abandon(struct deliver *deliver)
 {
+	dialog_limits_upload_end(&deliver->link->dialog);
 	deliver->link->deliver = NULL;
 	deliver->link = NULL;
 	free_if_idle(deliver);
@@ -131,6 +135,8 @@ static void upload_moved(struct upload *upload unused_arg, void *arg)
 	check_waiting(arg);
 }
 
+static bool reserve_first(struct deliver *deliver);
+
 static void first_reserved(struct proposal *proposal)
 {
 	struct deliver *deliver = proposal->owner;
@@ -143,8 +149,12 @@ static void first_reserved(struct proposal *proposal)
 		free_if_idle(deliver);
 		return;
 	}
+	if (!deliver->reserved && reserve_first(deliver))
+		return;
 	if (deliver->reserved) {
 		deliver->first_op = deliver->proposal.op;
+		upload_spread(deliver->upload, node_of(deliver)->courier,
+			      &deliver->targets);
 		hold = upload_hold_of(deliver->group, &deliver->proposal.op);
 		upload_set_hold(deliver->upload, &hold);
 	}
@@ -164,38 +174,101 @@ static void reserve(struct deliver *deliver, uint32_t group,
 	proposer_reserve(deliver->proposer, &deliver->proposal, done);
 }
 
+static bool reaches_majority(const struct node *node,
+			     const struct courier_targets *targets)
+{
+	unsigned voters = 0;
+
+	for (unsigned i = 0; i < targets->count; i++) {
+		const struct courier_target *at = &targets->at[i];
+
+		voters += at->voter &&
+			  (at->local || peers_may_reach(node->peers, at->node));
+	}
+	return voters >= courier_majority(targets);
+}
+
+/* The group cannot take a message now, as far as this node knows. */
+static bool is_stuck(const struct node *node, uint32_t group,
+		     const struct courier_targets *targets)
+{
+	struct proposer *proposer = node_proposer(node, group);
+	struct replica *replica = node_replica(node, group);
+
+	return !proposer || !reaches_majority(node, targets) ||
+	       atomic_load(&proposer->slots_taken) == COMMAND_SLOTS ||
+	       (replica && replica_is_leaderless(replica));
+}
+
+/* Recipient `n`'s group, whose replicas are `targets`, is worth asking. */
+static bool is_candidate(const struct deliver *deliver, size_t n)
+{
+	const struct lmtp_session *session = deliver->link->dialog.session;
+	const struct deliver_target *target = lmtp_session_target(session, n);
+	const struct deliver_target *other;
+	bool stuck =
+		is_stuck(node_of(deliver), target->group, &deliver->targets);
+
+	for (size_t i = 0; (other = lmtp_session_target(session, i)); i++) {
+		if (i < n && other->group == target->group)
+			return false;
+		if (i > n && stuck && other->group != target->group)
+			return false;
+	}
+	return node_proposer(node_of(deliver), target->group) != NULL;
+}
+
+/*
+ * The body goes to one group while it comes. One that is in trouble must not
+ * fail the recipients in other groups. False: no group is left to ask.
+ */
+static bool reserve_first(struct deliver *deliver)
+{
+	const struct lmtp_session *session = deliver->link->dialog.session;
+	const struct deliver_target *target;
+
+	while ((target = lmtp_session_target(session, deliver->tried))) {
+		size_t n = deliver->tried++;
+
+		if (courier_find_targets(node_of(deliver)->courier,
+					 target->group, &deliver->targets) ||
+		    !is_candidate(deliver, n))
+			continue;
+		deliver->first_group = target->group;
+		reserve(deliver, target->group, first_reserved);
+		return true;
+	}
+	return false;
+}
+
 static struct lmtp_link *link_of(struct lmtp_port *port)
 {
 	return container_of(port, struct lmtp_link, port);
 }
 
-enum err deliver_upload_begin(struct lmtp_port *port, void *first_target,
+enum err deliver_upload_begin(struct lmtp_port *port,
+			      void *first_target unused_arg,
 			      struct lmtp_upload **upload_r)
 {
 	struct lmtp_link *link = link_of(port);
 	struct node *node = link->loop->node;
-	const struct deliver_target *target = first_target;
 	struct deliver *deliver;
 
 	MUST(!link->deliver);
-	if (!node_proposer(node, target->group))
-		return ERR_UNAVAILABLE;
+	if (!dialog_limits_upload_begin(&link->dialog, UPLOAD_OWNER_LMTP))
+		return ERR_BUSY;
 	deliver = mem_zalloc(1, sizeof(*deliver));
-	if (courier_find_targets(node->courier, target->group,
-				 &deliver->targets)) {
-		mem_free(deliver);
-		return ERR_UNAVAILABLE;
-	}
-	deliver->first_group = target->group;
 	deliver->link = link;
 	deliver->handle.deliver = deliver;
 	deliver->received = sha256_new();
 	deliver->upload =
 		upload_new(node->bodies, &node->uploads, link->loop->executor,
 			   upload_moved, deliver);
-	upload_spread(deliver->upload, node->courier, &deliver->targets);
 	link->deliver = deliver;
-	reserve(deliver, target->group, first_reserved);
+	if (!reserve_first(deliver)) {
+		abandon(deliver);
+		return ERR_UNAVAILABLE;
+	}
 	*upload_r = &deliver->handle;
 	return ERR_NONE;
 }
@@ -226,6 +299,7 @@ static void upload_ask_begin(struct lmtp_ask *ask)
 	deliver->waiting = upload;
 	if (!upload->finish)
 		return;
+	dialog_limits_upload_end(&deliver->link->dialog);
 	sha256_finish(&deliver->received, &deliver->received_hash);
 	upload_finish(deliver->upload);
 }
@@ -465,7 +539,7 @@ static void next_group(struct deliver *deliver)
 		reserve(deliver, target_at(deliver, i)->group, group_reserved);
 }
 
-/* The slot of the upload belongs to the first recipient's group. */
+/* The slot of the upload belongs to `first_group`. */
 static void first_group(struct task *task)
 {
 	group_offer(container_of(task, struct deliver, begin), true);

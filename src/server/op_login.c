@@ -14,6 +14,7 @@
 #include "auth/keys.h"
 #include "auth/remember.h"
 #include "base/panic.h"
+#include "server/dialog_limits.h"
 #include "server/imap_op.h"
 #include "server/node.h"
 #include "server/user_names.h"
@@ -181,6 +182,10 @@ static void accept(struct password_op *op)
 	/* Nobody acts for others yet: there are no proxy rights. */
 	if (!op->as_self) {
 		imap_op_end(&op->op, ERR_DENIED);
+		return;
+	}
+	if (!dialog_limits_login(&op->op.link->dialog, op->id)) {
+		imap_op_end(&op->op, ERR_UNAVAILABLE);
 		return;
 	}
 	admit(op);

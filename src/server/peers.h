@@ -292,6 +292,9 @@ struct peers_status {
 
 typedef void peers_status_done(struct peers_status *status);
 
+/* False: the bulk link to that node is down. Only a hint. Any thread. */
+bool peers_may_reach(struct peers *peers, uint32_t node);
+
 /* From any thread, while it runs; `done` runs late. */
 void peers_get_status(struct peers *peers, struct peers_status *status,
 		      peers_status_done *done);

@@ -66,6 +66,16 @@ static void bulk_wake(void *arg)
 		io_loop_at_turn_end(conn->side->loop, &conn->pump_soon);
 }
 
+static atomic_uint *links_to(struct peers *peers, uint32_t node)
+{
+	return &peers->bulk_links[node % ARRAY_LEN(peers->bulk_links)];
+}
+
+bool peers_may_reach(struct peers *peers, uint32_t node)
+{
+	return atomic_load(links_to(peers, node)) > 0;
+}
+
 void peers_bulk_up(struct peers_conn *conn)
 {
 	struct peer_mux_config config = {
@@ -80,6 +90,7 @@ void peers_bulk_up(struct peers_conn *conn)
 	timer_init(&conn->pump_next, pump_next);
 	peer_mux_init(&conn->mux, &config);
 	conn->has_mux = true;
+	atomic_fetch_add(links_to(conn->side->peers, conn->core.peer), 1);
 }
 
 void peers_bulk_down(struct peers_conn *conn)
@@ -87,6 +98,7 @@ void peers_bulk_down(struct peers_conn *conn)
 	io_hook_cancel(&conn->pump_soon);
 	timer_stop(bulk_timers(conn), &conn->pump_next);
 	peer_mux_end(&conn->mux, conn->why);
+	atomic_fetch_sub(links_to(conn->side->peers, conn->core.peer), 1);
 }
 
 void peers_bulk_frame(struct peers_conn *conn, const struct peer_frame *frame)

@@ -18,6 +18,8 @@
 #ifndef SERVER_PEERS_INTERNAL_H
 #define SERVER_PEERS_INTERNAL_H
 
+#include <stdatomic.h>
+
 #include "base/list.h"
 #include "base/timer.h"
 #include "io/stream.h"
@@ -119,8 +121,9 @@ struct peers {
 	/* the bulk side's */
 	struct peer_bulk streams;
 	struct peer_acceptors acceptors;
-	unsigned asked;   /* not answered yet */
-	unsigned joining; /* peers_join under way */
+	atomic_uint bulk_links[256]; /* that are up, by node id modulo 256 */
+	unsigned asked;              /* not answered yet */
+	unsigned joining;            /* peers_join under way */
 
 	peers_stopped *stopped;
 	void *stopped_arg;

@@ -20,6 +20,12 @@
 #include "mail/structure.h"
 #include "server/courier_spread.h"
 
+/*
+ * Bytes of parsed parts that are kept while the client takes its time. The
+ * structure of a message that needs more is made from the body when asked for.
+ */
+#define UPLOAD_PARSER_MAX (256u * 1024)
+
 struct upload {
 	struct body_store *bodies;
 	unsigned *live;
@@ -36,7 +42,7 @@ struct upload {
 	bool last;          /* upload_finish was called */
 	struct buf waiting; /* octets that the writer has not taken */
 	struct arena arena;
-	struct mime_parser *mime;
+	struct mime_parser *mime; /* NULL: finished, or given up */
 	struct buf structure;
 
 	struct courier *courier; /* NULL: this node is the only one */
@@ -268,10 +274,35 @@ void upload_set_hold(struct upload *upload, const struct body_hold *hold)
 		upload->starved = false;
 }
 
+static void parser_end(struct upload *upload)
+{
+	mime_parser_free(&upload->mime);
+	arena_fini(&upload->arena);
+}
+
+static void parser_feed(struct upload *upload, struct slice octets)
+{
+	mime_parser_feed(upload->mime, octets);
+	if (arena_used(&upload->arena) > UPLOAD_PARSER_MAX)
+		parser_end(upload);
+}
+
+static void parser_finish(struct upload *upload)
+{
+	const struct mime_part *root = mime_parser_finish(upload->mime);
+
+	/* A larger one is made from the body whenever it is asked for. */
+	if (mail_structure_encode(root, MAIL_STRUCTURE_CACHED_MAX,
+				  &upload->structure) != ERR_NONE)
+		buf_fini(&upload->structure);
+	parser_end(upload);
+}
+
 bool upload_add(struct upload *upload, struct slice octets)
 {
 	MUST(!upload->last);
-	mime_parser_feed(upload->mime, octets);
+	if (upload->mime)
+		parser_feed(upload, octets);
 	upload->size += octets.len;
 	if (upload->spread)
 		spread_octets(upload, octets);
@@ -291,17 +322,10 @@ bool upload_is_starved(const struct upload *upload)
 
 void upload_finish(struct upload *upload)
 {
-	const struct mime_part *root;
-
 	MUST(!upload->last);
 	upload->last = true;
-	root = mime_parser_finish(upload->mime);
-	/* A larger one is made from the body whenever it is asked for. */
-	if (mail_structure_encode(root, MAIL_STRUCTURE_CACHED_MAX,
-				  &upload->structure) != ERR_NONE)
-		buf_fini(&upload->structure);
-	mime_parser_free(&upload->mime);
-	arena_fini(&upload->arena);
+	if (upload->mime)
+		parser_finish(upload);
 	if (upload->spread)
 		spread_finish(upload->spread);
 	pump(upload);
@@ -332,6 +356,11 @@ bool upload_done(const struct upload *upload, struct upload_result *result_r)
 		return false;
 	*result_r = result_of(upload);
 	return true;
+}
+
+void upload_drop_structure(struct upload *upload)
+{
+	buf_fini(&upload->structure);
 }
 
 void upload_holders(struct upload *upload, struct courier_holders *holders_r)

@@ -86,6 +86,9 @@ void upload_finish(struct upload *upload);
 /* True after the event that follows upload_finish. */
 bool upload_done(const struct upload *upload, struct upload_result *result_r);
 
+/* Frees the structure of a finished upload: the result has none any more. */
+void upload_drop_structure(struct upload *upload);
+
 /*
  * Who has it by now; after upload_spread and the end, of a good one. It may be
  * less than a majority: offer.h deals with that.

@@ -1,0 +1,50 @@
+/*
+ * The limits of a node (capacity.h) applied to one client connection: it is
+ * admitted or refused, may be evicted, and is closed when its upload stalls.
+ * The client gets a BYE or a 421 with the reason, and the log a `refused` line.
+ *
+ * Everything happens on the loop of the connection.
+ */
+#ifndef SERVER_DIALOG_LIMITS_H
+#define SERVER_DIALOG_LIMITS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/attr.h"
+
+struct dialog;
+
+/* ---- for dialog.c ---- */
+
+/* The dialog has its stream; `tls`: the handshake comes first. */
+void dialog_limits_open(struct dialog *dialog, bool tls);
+
+/* The stream is up. True: the client is refused, and needs no session. */
+must_use bool dialog_limits_refuse(struct dialog *dialog);
+
+/* The client has sent something, or has got an answer that it waited for. */
+void dialog_limits_active(struct dialog *dialog);
+
+/* The stream has closed: the connection no longer counts. */
+void dialog_limits_close(struct dialog *dialog);
+
+/* ---- for links and operations ---- */
+
+/*
+ * The client's credentials are good; `user_id` 0 is a server, which has no
+ * limit per user. False: the login must fail with ERR_UNAVAILABLE, and the
+ * connection is closed after that answer.
+ */
+must_use bool dialog_limits_login(struct dialog *dialog, uint64_t user_id);
+
+/*
+ * The client begins to send messages that hold a proposal slot; `owner` as in
+ * upload_shares_enter. False: above a limit, the upload must be refused.
+ */
+must_use bool dialog_limits_upload_begin(struct dialog *dialog, uint64_t owner);
+
+/* The messages are complete, or were dropped. Allowed at any time. */
+void dialog_limits_upload_end(struct dialog *dialog);
+
+#endif

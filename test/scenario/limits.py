@@ -1,0 +1,346 @@
+#!/usr/bin/env python3
+"""No client can stop a node, or keep others out, by what it holds open.
+
+The daemons run under `ulimit -n 1024` and with 1 GB of memory. While one
+client floods them, another user logs in, fetches and gets mail.
+"""
+
+import contextlib
+import itertools
+import os
+import resource
+import socket
+import ssl
+import time
+
+import cluster
+import murder
+from murder import message, ok
+
+test = murder.Tests()
+
+FILES = 1024
+MEMORY_KIB = 1024 * 1024
+FLOOD = 1100  # connections: more than descriptors, and than proposal slots
+LARGE = 200 * 1024  # such a message has a file of its own while it arrives
+SANITIZED = "san.so" in murder.preload()
+PROMPT_S = 4 if SANITIZED else 1  # waiting for a slot would take 5 s
+NUMBERS = itertools.count(1)
+
+
+def confine(node, files=FILES):
+    """A sanitizer reserves terabytes: then only check_memory sets a bound."""
+    script = "ulimit -n %d" % files
+    if not SANITIZED:
+        script += " && ulimit -d %d" % MEMORY_KIB
+    node.program = ["sh", "-c", script + ' && exec "$@"', "sh", *node.program]
+    return node
+
+
+def check_memory(node):
+    with open("/proc/%d/status" % node.process.pid, encoding="ascii") as file:
+        fields = dict(line.split(":", 1) for line in file)
+    peak_kib = int(fields["VmHWM"].split()[0])
+    print("# %s: at most %d MiB resident" % (node.name, peak_kib // 1024))
+    assert peak_kib < MEMORY_KIB, peak_kib
+
+
+def open_files(node):
+    return len(os.listdir("/proc/%d/fd" % node.process.pid))
+
+
+def deliver(node, *users):
+    text = message(next(NUMBERS), LARGE)
+    with node.lmtp() as lmtp:
+        answers = lmtp.deliver("mta@example.org", users, text)
+    assert [answers[user][0] for user in users] == [250] * len(users), answers
+    return text
+
+
+def check_service(node, what, user="jane"):
+    """Every round must succeed; the fastest shows the server, not the load."""
+    rounds = []
+    for _ in range(3):
+        begin = time.monotonic()
+        text = deliver(node, user)
+        delivered = time.monotonic()
+        imap = node.imap(user, tls=True)
+        logged_in = time.monotonic()
+        ok(imap.select())
+        assert ok(imap.fetch("*", "BODY.PEEK[]"))[0][1].endswith(text)
+        rounds.append((delivered - begin, logged_in - delivered,
+                       time.monotonic() - logged_in))
+        imap.logout()
+    best = [min(times) for times in zip(*rounds, strict=True)]
+    print("# %s: delivery %.3f s, login %.3f s, FETCH %.3f s; slowest %.3f s"
+          % (what, *best, max(map(max, rounds))))
+    assert max(best) < PROMPT_S, rounds
+
+
+class Client:
+    """A connection that says only what it is told to."""
+
+    def __init__(self, stack, port, source="127.0.0.1", tls=False):
+        if isinstance(port, str):
+            self.sock = socket.socket(socket.AF_UNIX)
+            self.sock.connect(port)
+            self.sock.settimeout(30)
+        else:
+            self.sock = socket.create_connection(("127.0.0.1", port), 30,
+                                                 (source, 0))
+        if tls:
+            self.sock = ssl._create_unverified_context().wrap_socket(self.sock)
+        self.file = self.sock.makefile("rb")
+        stack.callback(self.close)
+
+    def close(self):
+        self.file.close()
+        self.sock.close()
+
+    def line(self):
+        return self.file.readline()
+
+    def say(self, text):
+        self.sock.sendall(text.encode() + b"\r\n")
+        return self.line()
+
+    def rest(self):
+        """Up to the end of the connection."""
+        return self.file.read()
+
+    def login(self, user):
+        """The answer, or the BYE that came instead of a greeting."""
+        greeting = self.line()
+        if not greeting.startswith(b"* OK"):
+            return greeting
+        return self.say("a LOGIN %s %s" % (user, murder.PASSWORD % user))
+
+    def begin_append(self, text, sent):
+        answer = self.say("b APPEND INBOX {%d}" % len(text))
+        if answer.startswith(b"+"):
+            self.sock.sendall(text[:sent])
+        return answer
+
+    def begin_data(self, user):
+        self.sock.sendall(b"LHLO x\r\nMAIL FROM:<>\r\nRCPT TO:<%s>\r\n"
+                          b"DATA\r\nSubject: paused\r\n" % user.encode())
+        while not (line := self.line()).startswith(b"354"):
+            assert line.startswith(b"2"), line
+
+
+def pause_appends(stack, node, user, text, sent):
+    """As many as the node takes of FLOOD; the others must be told why not."""
+    paused = []
+    for _ in range(FLOOD):
+        client = Client(stack, node.imap_port)
+        answer = client.login(user)
+        if not answer.startswith(b"a OK"):
+            assert b"[UNAVAILABLE]" in answer, answer
+            break
+        answer = client.begin_append(text, sent)
+        if answer.startswith(b"+"):
+            paused.append(client)
+        else:
+            assert answer.startswith(b"b NO [LIMIT]"), answer
+    return paused
+
+
+@test
+def silent_connections_on_any_port_keep_no_one_out():
+    with confine(murder.Node(cluster=True)) as node:
+        node.user("jane")
+        node.cyrus_user("backend")
+        early = node.imap("jane")
+        for name, port, last_words in (
+                ("imap", node.imap_port, b"* BYE [UNAVAILABLE] too many"),
+                ("imaps", node.imaps_port, b""),
+                ("lmtp", node.lmtp_port, b"421 4.3.2 too many"),
+                ("mupdate", node.mupdate_port, b'* BYE "too many'),
+                ("cluster", node.cluster_port, b""),
+                ("admin", os.path.join(node.data, "admin.sock"), b"")):
+            with contextlib.ExitStack() as stack:
+                silent = [Client(stack, port) for _ in range(FLOOD)]
+                check_service(node, "%d silent on %s" % (FLOOD, name))
+                node.mupdate("backend").close()
+                node.ctl("status")
+                assert last_words in silent[0].rest()
+        ok(early.noop())
+        node.await_log("reason=limits.connections ")
+        check_memory(node)
+        with open(node.log, errors="replace") as log:
+            assert "Too many open files" not in log.read()
+
+
+@test
+def a_full_node_refuses_clients_and_still_takes_mail():
+    with confine(murder.Node()) as node, contextlib.ExitStack() as stack:
+        counts = []
+        answer = b""
+        while answer != b"* BYE [UNAVAILABLE] too many connections\r\n":
+            user = "user%d" % len(counts)
+            node.user(user)
+            counts.append(0)
+            while True:
+                last = Client(stack, node.imap_port)
+                answer = last.login(user)
+                if not answer.startswith(b"a OK"):
+                    break
+                counts[-1] += 1
+            assert b"[UNAVAILABLE]" in answer, answer
+            last.rest()
+        print("# connections of each user:", counts)
+        assert sum(counts) > FILES // 2
+        assert counts[0] <= sum(counts) // 2, "one user gets half at most"
+        assert Client(stack, node.imaps_port, tls=True).rest().startswith(
+            b"* BYE [UNAVAILABLE]")
+        deliver(node, "user0")
+        node.ctl("status")
+        check_memory(node)
+
+
+@test
+def limits_per_address_and_user_spare_trusted_networks():
+    settings = """limits = { connections_per_address = 3;
+        connections_per_user = 2; trusted_networks = [ "127.0.1.0/24" ]; };"""
+    with confine(murder.Node(settings=settings)) as node, \
+            contextlib.ExitStack() as stack:
+        def login(source, user):
+            client = Client(stack, node.imap_port, source)
+            answer = client.login(user)
+            return b"OK" if answer.startswith(b"a OK") else (
+                answer + client.rest())
+
+        node.user("john")
+        node.user("jane")
+        assert login("127.0.0.2", "john") == b"OK"
+        assert login("127.0.0.2", "john") == b"OK"
+        assert login("127.0.0.3", "john").endswith(
+            b"* BYE [UNAVAILABLE] too many connections of this user\r\n")
+        assert login("127.0.0.2", "jane") == b"OK"
+        assert login("127.0.0.2", "jane") == (
+            b"* BYE [UNAVAILABLE] too many connections from this address\r\n")
+        assert login("127.0.0.3", "jane") == b"OK"
+        for _ in range(5):
+            assert login("127.0.1.1", "john") == b"OK"
+
+
+@test
+def paused_uploads_do_not_take_the_slots_of_a_group():
+    # With 1,024 descriptors the connections would end before the slots.
+    with confine(murder.Node(settings="mail_groups = 1;"), 4 * FILES) as node:
+        node.user("john")
+        node.user("jane")
+        with contextlib.ExitStack() as stack:
+            pause_appends(stack, node, "john", message(0), 10)
+            check_service(node, "%d paused APPENDs" % FLOOD)
+            ok(node.imap("jane").append("INBOX", None, None, message(0)))
+            deliver(node, "john", "jane")
+        with contextlib.ExitStack() as stack:
+            for _ in range(FLOOD):
+                Client(stack, node.lmtp_port).begin_data("john")
+            check_service(node, "%d paused deliveries" % FLOOD)
+            ok(node.imap("jane").append("INBOX", None, None, message(0)))
+            deliver(node, "john", "jane")
+        check_memory(node)
+
+
+@test
+def paused_large_appends_through_a_frontend_hurt_no_replica():
+    murders = cluster.Cluster(3, settings="mail_groups = 1;")
+    for node in murders.nodes:
+        confine(node)
+    with murders, contextlib.ExitStack() as stack:
+        front = confine(murders.new_node())
+        token = murders[0].ctl("token", "create", "--roles", "frontend",
+                               front.name)["token"]
+        for _ in range(100):  # and nodes find each other all the same
+            Client(stack, murders[0].cluster_port)
+        front.start(init=False)
+        front.ctl("join", token)
+        front.await_port(front.imap_port)
+        for user in ("john", "joe", "jane"):
+            front.user(user)
+        check_service(front, "an idle cluster")
+        text = message(0) + (b"x" * 998 + b"\r\n") * (LARGE // 500)
+        paused = [client for user in ("john", "joe") for client in
+                  pause_appends(stack, front, user, text, LARGE)]
+        assert len(paused) > 300, len(paused)
+        for node in (front, murders[1]):
+            check_service(node, "%d paused large APPENDs" % len(paused))
+        for node in murders.nodes[:3]:
+            assert open_files(node) < FILES // 4, open_files(node)
+        paused[-1].sock.sendall(text[LARGE:])
+        assert paused[-1].say("").startswith(b"b OK")
+        imap = murders[2].imap("joe")
+        ok(imap.select())
+        assert ok(imap.fetch("1", "BODY.PEEK[]"))[0][1] == text
+        for node in murders.nodes:
+            check_memory(node)
+
+
+@test
+def a_stalled_upload_is_ended_and_a_slow_one_is_not():
+    settings = 'limits = { upload_timeout = "2s"; };'
+    with confine(murder.Node(settings=settings)) as node, \
+            contextlib.ExitStack() as stack:
+        node.user("john")
+        text = message(0)
+        stalled, between, slow = [Client(stack, node.imap_port)
+                                  for _ in range(3)]
+        for client in (stalled, between, slow):
+            assert client.login("john").startswith(b"a OK")
+        lmtp = Client(stack, node.lmtp_port)
+        lmtp.begin_data("john")
+        stalled.begin_append(text, 10)
+        between.begin_append(text, len(text))  # of a MULTIAPPEND, perhaps
+        slow.begin_append(text, 0)
+        for byte in text[:60]:
+            time.sleep(0.05)
+            slow.sock.sendall(bytes([byte]))
+        slow.sock.sendall(text[60:])
+        assert slow.say("").startswith(b"b OK")
+        assert stalled.rest().startswith(b"* BYE [UNAVAILABLE]")
+        assert between.rest().startswith(b"* BYE [UNAVAILABLE]")
+        assert lmtp.rest().startswith(b"421 ")
+        assert b"MESSAGES 1" in slow.say("c STATUS INBOX (MESSAGES)")
+
+
+@test
+def a_node_without_any_free_descriptor_refuses_and_goes_on():
+    settings = 'store = { wal_segment = "64K"; };'
+    with confine(murder.Node(settings=settings)) as node, \
+            contextlib.ExitStack() as stack:
+        node.user("jane")
+        deliver(node, "jane")
+        imap = node.imap("jane")
+        ok(imap.select())
+        writer = Client(stack, node.imap_port)
+        writer.login("jane")
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, FILES))
+        assert imap.append("INBOX", None, None, message(0, LARGE))[0] == "NO"
+        assert imap.fetch("1", "BODY.PEEK[]")[0] == "NO"
+        # These fill files of the log.
+        writer.sock.sendall(b"s SELECT INBOX\r\n" + (
+            b"t STORE 1 +FLAGS.SILENT \\Seen\r\n"
+            b"t STORE 1 -FLAGS.SILENT \\Seen\r\n") * 30 + b"z LOGOUT\r\n")
+        node.await_log("waiting for a free descriptor")
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE,
+                         (FILES, FILES))
+        assert writer.rest().count(b"\nt OK") == 60
+        check_service(node, "after a shortage")
+        node.verify()
+
+
+@test
+def the_soft_limit_of_open_files_is_raised():
+    node = murder.Node()
+    node.program = ["sh", "-c", 'ulimit -Sn 256 && exec "$@"', "sh",
+                    *node.program]
+    with node:
+        soft, hard = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+        assert soft == hard
+
+
+hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
+test.run()
