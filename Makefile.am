@@ -35,6 +35,9 @@ dist-hook:
 	find $(distdir) \( -name node_modules -o -name __pycache__ -o -name .deps \
 		-o -name .dirstamp -o -name '*.o' \) -prune -exec rm -rf {} +
 
+fail2bandir = $(sysconfdir)/fail2ban/filter.d
+dist_fail2ban_DATA = etc/fail2ban/filter.d/murder.conf
+
 noinst_LIBRARIES =
 noinst_PROGRAMS =
 sbin_PROGRAMS =

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "server/client_login.h"
 #include "server/channel_wire.h"
 #include "server/imap_op.h"
 #include "server/node.h"
@@ -231,7 +232,8 @@ static enum err look(struct channel_seat *seat, struct store_txn *txn)
 	struct directory_mailbox mailbox;
 
 	load_user(seat, txn);
-	if (seat->link.user.name.len == 0)
+	if (seat->link.user.name.len == 0 ||
+	    !client_login_owns_name(txn, &seat->link.user))
 		return ERR_DENIED;
 	if (!directory_mailbox_find_id(txn, seat->asked.mailbox, &mailbox) ||
 	    !directory_is_served(&mailbox))

@@ -22,6 +22,7 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "raft/wal_record.h"
+#include "server/client_login.h"
 #include "server/capacity.h"
 #include "server/claims.h"
 #include "server/import.h"
@@ -259,6 +260,7 @@ static void directory_published(void *arg, const struct directory_event *events,
 		node_run_replicas(group->node);
 	if (members)
 		node_peers_wake(group->node);
+	client_logins_review(group->node, events, count);
 	names_published(group->node, events, count);
 }
 

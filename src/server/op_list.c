@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "cluster/acl_lookup.h"
 #include "cluster/user_lookup.h"
+#include "server/client_login.h"
 #include "server/imap_op.h"
 #include "server/list_scope.h"
 #include "server/node.h"
@@ -319,7 +320,9 @@ static void collect(struct imap_op *base)
 		collect_exact(op, txn);
 	else
 		collect_subscribed(op, txn);
-	op->err = store_txn_error(txn);
+	op->err = client_login_owns_name(txn, &base->link->user)
+			  ? store_txn_error(txn)
+			  : ERR_UNAVAILABLE;
 	store_end(&txn);
 	if (list->count)
 		qsort(list->names, list->count, sizeof(*list->names), by_name);
