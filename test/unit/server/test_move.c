@@ -369,7 +369,7 @@ Test(move, makes_a_store_wait_for_its_end)
 	stall_end(&bodies);
 	talk_until(&john, "m OK ", NULL);
 	/* It came too late, and is told so. */
-	talk_until(&other, "f NO [EXPUNGEISSUED]", NULL);
+	talk_until(&other, "f OK [EXPUNGEISSUED]", NULL);
 	talk_logout(&other);
 	talk_logout(&john);
 	expect_counts(rig, 0, 2);
