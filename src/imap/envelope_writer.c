@@ -1,11 +1,12 @@
 /*
  * Envelopes and body structures as IMAP shows them.
  *
- * Follows the tree of parts, to the depth that mail/ allows (MIME_DEPTH_MAX).
- * Strings go out as they stand in the message.
+ * Follows the links between parts, so that it can stop and go on at any of
+ * them. Strings go out as they stand in the message.
  */
 #include "imap/envelope_writer.h"
 
+#include "base/attr.h"
 #include "imap/writer.h"
 
 static void space(struct buf *out)
@@ -29,37 +30,49 @@ static void write_address(struct buf *out, bool utf8,
 	buf_add_octet(out, ')');
 }
 
-static void write_addresses(struct buf *out, bool utf8,
-			    const struct mail_address *list)
+static void step_envelope(struct imap_parts_writer *w, struct buf *out)
 {
-	if (list == NULL) {
-		buf_add_str(out, "NIL ");
-		return;
-	}
 	buf_add_octet(out, '(');
-	for (; list != NULL; list = list->next)
-		write_address(out, utf8, list);
-	buf_add_str(out, ") ");
+	imap_write_nstring(out, w->style.utf8, w->envelope->date);
+	space(out);
+	imap_write_nstring(out, w->style.utf8, w->envelope->subject);
+	space(out);
+	w->list = 0;
+	w->stage = IMAP_PARTS_LIST;
 }
 
-void imap_write_envelope(struct buf *out, bool utf8,
-			 const struct mail_envelope *env)
+static void step_list(struct imap_parts_writer *w, struct buf *out)
 {
-	buf_add_octet(out, '(');
-	imap_write_nstring(out, utf8, env->date);
+	const struct mail_envelope *env = w->envelope;
+	const struct mail_address *lists[] = {
+		env->from, env->sender, env->reply_to,
+		env->to,   env->cc,     env->bcc,
+	};
+
+	while (w->list < ARRAY_LEN(lists)) {
+		w->address = lists[w->list++];
+		if (w->address != NULL) {
+			buf_add_octet(out, '(');
+			w->stage = IMAP_PARTS_ADDRESS;
+			return;
+		}
+		buf_add_str(out, "NIL ");
+	}
+	imap_write_nstring(out, w->style.utf8, env->in_reply_to);
 	space(out);
-	imap_write_nstring(out, utf8, env->subject);
-	space(out);
-	write_addresses(out, utf8, env->from);
-	write_addresses(out, utf8, env->sender);
-	write_addresses(out, utf8, env->reply_to);
-	write_addresses(out, utf8, env->to);
-	write_addresses(out, utf8, env->cc);
-	write_addresses(out, utf8, env->bcc);
-	imap_write_nstring(out, utf8, env->in_reply_to);
-	space(out);
-	imap_write_nstring(out, utf8, env->message_id);
-	buf_add_octet(out, ')');
+	imap_write_nstring(out, w->style.utf8, env->message_id);
+	buf_add_str(out, w->root ? ") " : ")");
+	w->stage = w->root ? IMAP_PARTS_OPEN : IMAP_PARTS_END;
+}
+
+static void step_address(struct imap_parts_writer *w, struct buf *out)
+{
+	write_address(out, w->style.utf8, w->address);
+	w->address = w->address->next;
+	if (w->address != NULL)
+		return;
+	buf_add_str(out, ") ");
+	w->stage = IMAP_PARTS_LIST;
 }
 
 /* ---- body structure ---- */
@@ -145,63 +158,112 @@ static void write_fields(struct buf *out, bool utf8,
 	buf_add_u64(out, mime_part_size(part));
 }
 
-static void write_part(struct buf *out, bool utf8, const struct mime_part *part,
-		       bool extended);
-
-static void write_multipart(struct buf *out, bool utf8,
-			    const struct mime_part *part, bool extended)
+/* body-type-msg; to IMAP4rev1 message/global is body-type-basic. */
+static bool shows_message(const struct imap_parts_writer *w)
 {
-	for (const struct mime_part *child = part->child; child != NULL;
-	     child = child->next)
-		write_part(out, utf8, child, extended);
-	space(out);
-	imap_write_string(out, utf8, part->subtype);
-	if (!extended)
-		return;
-	space(out);
-	write_params(out, utf8, &part->params);
-	write_extensions(out, utf8, part);
+	return w->part->kind == MIME_MESSAGE &&
+	       (w->style.rev2 || !mime_part_is_global(w->part));
 }
 
-static void write_single(struct buf *out, bool utf8,
-			 const struct mime_part *part, bool extended)
+static void step_open(struct imap_parts_writer *w, struct buf *out)
 {
-	imap_write_string(out, utf8, part->type);
-	space(out);
-	imap_write_string(out, utf8, part->subtype);
-	space(out);
-	write_fields(out, utf8, part);
-	if (part->kind == MIME_MESSAGE) {
-		space(out);
-		imap_write_envelope(out, utf8, part->child->envelope);
-		space(out);
-		write_part(out, utf8, part->child, extended);
+	const struct mime_part *part = w->part;
+
+	buf_add_octet(out, '(');
+	if (part->kind == MIME_MULTIPART) {
+		w->part = part->child;
+		return;
 	}
-	if (part->kind == MIME_MESSAGE || mime_part_is_text(part)) {
+	imap_write_string(out, w->style.utf8, part->type);
+	space(out);
+	imap_write_string(out, w->style.utf8, part->subtype);
+	space(out);
+	write_fields(out, w->style.utf8, part);
+	w->stage = IMAP_PARTS_CLOSE;
+	if (!shows_message(w))
+		return;
+	space(out);
+	w->part = part->child;
+	w->envelope = part->child->envelope;
+	w->stage = IMAP_PARTS_ENVELOPE;
+}
+
+static void step_close(struct imap_parts_writer *w, struct buf *out)
+{
+	const struct mime_part *part = w->part;
+	bool utf8 = w->style.utf8;
+
+	if (part->kind == MIME_MULTIPART) {
+		space(out);
+		imap_write_string(out, utf8, part->subtype);
+	} else if (shows_message(w) || mime_part_is_text(part)) {
 		space(out);
 		buf_add_u64(out, part->lines);
 	}
-	if (!extended)
-		return;
-	space(out);
-	imap_write_nstring(out, utf8, part->md5);
-	write_extensions(out, utf8, part);
-}
-
-/* Depth: MIME_DEPTH_MAX. */
-static void write_part(struct buf *out, bool utf8, const struct mime_part *part,
-		       bool extended)
-{
-	buf_add_octet(out, '(');
-	if (part->kind == MIME_MULTIPART)
-		write_multipart(out, utf8, part, extended);
-	else
-		write_single(out, utf8, part, extended);
+	if (w->style.extended) {
+		space(out);
+		if (part->kind == MIME_MULTIPART)
+			write_params(out, utf8, &part->params);
+		else
+			imap_write_nstring(out, utf8, part->md5);
+		write_extensions(out, utf8, part);
+	}
 	buf_add_octet(out, ')');
+	if (part == w->root) {
+		w->stage = IMAP_PARTS_END;
+	} else if (part->next != NULL) {
+		w->part = part->next;
+		w->stage = IMAP_PARTS_OPEN;
+	} else {
+		w->part = part->parent;
+	}
 }
 
-void imap_write_body(struct buf *out, bool utf8, const struct mime_part *part,
-		     bool extended)
+/* ---- the writer ---- */
+
+void imap_parts_begin_envelope(struct imap_parts_writer *writer,
+			       struct imap_parts_style style,
+			       const struct mail_envelope *envelope)
 {
-	write_part(out, utf8, part, extended);
+	*writer = (struct imap_parts_writer){
+		.style = style,
+		.stage = IMAP_PARTS_ENVELOPE,
+		.envelope = envelope,
+	};
+}
+
+void imap_parts_begin_body(struct imap_parts_writer *writer,
+			   struct imap_parts_style style,
+			   const struct mime_part *root)
+{
+	*writer = (struct imap_parts_writer){
+		.style = style,
+		.stage = IMAP_PARTS_OPEN,
+		.root = root,
+		.part = root,
+	};
+}
+
+bool imap_parts_step(struct imap_parts_writer *writer, struct buf *out)
+{
+	switch (writer->stage) {
+	case IMAP_PARTS_OPEN:
+		step_open(writer, out);
+		break;
+	case IMAP_PARTS_ENVELOPE:
+		step_envelope(writer, out);
+		break;
+	case IMAP_PARTS_LIST:
+		step_list(writer, out);
+		break;
+	case IMAP_PARTS_ADDRESS:
+		step_address(writer, out);
+		break;
+	case IMAP_PARTS_CLOSE:
+		step_close(writer, out);
+		break;
+	case IMAP_PARTS_END:
+		break;
+	}
+	return writer->stage != IMAP_PARTS_END;
 }

@@ -11,10 +11,13 @@ imap_syntax = \
 	src/imap/envelope_writer.c src/imap/envelope_writer.h \
 	src/imap/fetch_items.c src/imap/fetch_items.h \
 	src/imap/grammar.c src/imap/grammar.h \
+	src/imap/binary_index.c \
+	src/imap/binary_index.h \
 	src/imap/grammar_append.c \
 	src/imap/grammar_fetch.c \
 	src/imap/grammar_mailbox.c \
 	src/imap/grammar_search.c \
+	src/imap/session_fetch_binary.c \
 	src/imap/list_match.c src/imap/list_match.h \
 	src/imap/list_walk.c \
 	src/imap/object_id.c src/imap/object_id.h \

@@ -60,6 +60,7 @@ enum imap_ask_kind {
 	IMAP_ASK_SET_ACL,
 	IMAP_ASK_RIGHTS,
 	IMAP_ASK_CHANGES,
+	IMAP_ASK_TURN, /* only a head: answered when others have had a turn */
 };
 
 /* The head of every ask. */
@@ -257,6 +258,11 @@ struct imap_ask_sync {
 	struct imap_view *now;    /* a reference; may be the same as `view` */
 	struct imap_row *changed; /* flags changed, UIDs in both views */
 	size_t changed_count;
+	/*
+	 * Above IMAP_ROWS_CHUNK rows, their UIDs may come instead, and the
+	 * session reads them by ROWS. The ranges are in the arena.
+	 */
+	struct uidset changed_uids;
 	struct slice *keywords;
 	size_t keyword_count;
 };

@@ -107,18 +107,9 @@ static void add_set(struct binder *binder, const struct search_node *node,
 static enum err bind_set(struct binder *binder, struct search_node *node)
 {
 	struct uidset uids = { 0 };
-	size_t size;
-	void *ranges;
 
 	add_set(binder, node, &uids);
-	size = uids.count * sizeof(*uids.ranges);
-	ranges = arena_alloc(binder->arena, size);
-	if (size > 0)
-		memcpy(ranges, uids.ranges, size);
-	node->set.uids = (struct uidset){
-		.ranges = (struct uid_range *)ranges,
-		.count = uids.count,
-	};
+	node->set.uids = imap_uids_in_arena(binder->arena, &uids);
 	binder->ranges += uids.count;
 	uidset_fini(&uids);
 	return binder->ranges > IMAP_SEARCH_RANGES_MAX ? ERR_LIMIT : ERR_NONE;

@@ -33,6 +33,7 @@ static void send_ask(struct imap_session *session, struct imap_ask *ask,
 {
 	MUST(!session->asking);
 	session->asking = true;
+	session->asked = ask;
 	session->resume = resume;
 	ask->promised = session->promises;
 	if (session->phase == PHASE_READ)
@@ -48,7 +49,7 @@ void session_ask(struct imap_session *session, session_resume *resume)
 void session_ask_sync(struct imap_session *session, session_resume *resume)
 {
 	session->sync.ask.kind = IMAP_ASK_SYNC;
-	session->sync.ask.arena = &session->arena;
+	session->sync.ask.arena = &session->report.arena;
 	session->sync.ask.err = ERR_NONE;
 	session->sync.ask.owner = NULL;
 	send_ask(session, &session->sync.ask, resume);
@@ -64,10 +65,18 @@ static bool is_output_high(const struct imap_session *session)
 bool session_wait_output(struct imap_session *session, session_resume *go_on)
 {
 	MUST(!session->asking);
-	if (!is_output_high(session))
+	if (is_output_high(session)) {
+		session->stopped_by_output = true;
+		session->resume = go_on;
+		return true;
+	}
+	if (session->spent < SESSION_TURN_MAX)
 		return false;
-	session->stopped_by_output = true;
-	session->resume = go_on;
+	session->turn = (struct imap_ask){
+		.kind = IMAP_ASK_TURN,
+		.arena = &session->arena,
+	};
+	send_ask(session, &session->turn, go_on);
 	return true;
 }
 
@@ -137,6 +146,7 @@ static void command_free(struct imap_session *session)
 	if (session->list_walk)
 		imap_list_walk_free(&session->list_walk);
 	arena_fini(&session->slice_arena);
+	arena_fini(&session->report.arena);
 	buf_fini(&session->list_after);
 	uidset_fini(&session->echo);
 	uidset_fini(&session->search_uids);
@@ -293,7 +303,8 @@ static void take_event(struct imap_session *session, enum imap_feed event)
 
 bool imap_session_wants_input(const struct imap_session *session)
 {
-	return !session->asking && !is_output_high(session) &&
+	return !session->asking && !session->stopped_by_output &&
+	       !is_output_high(session) &&
 	       (session->phase == PHASE_READ || session->phase == PHASE_SASL ||
 		session->phase == PHASE_IDLE);
 }
@@ -373,7 +384,8 @@ void imap_session_answer(struct imap_session *session, uint64_t now_ms,
 			 struct imap_ask *ask)
 {
 	MUST(session->asking);
-	MUST(ask == &session->ask.head || ask == &session->sync.ask);
+	MUST(ask == session->asked);
+	session->spent = 0;
 	session->asking = false;
 	session->now_ms = now_ms;
 	if (session->phase == PHASE_CLOSED)
@@ -387,7 +399,8 @@ void imap_session_changed(struct imap_session *session, uint64_t now_ms)
 {
 	session->now_ms = now_ms;
 	session->mailbox.dirty = true; /* also while it is being opened */
-	if (session->phase == PHASE_IDLE && !session->asking)
+	if (session->phase == PHASE_IDLE && !session->asking &&
+	    !session->stopped_by_output)
 		session_idle_changed(session);
 }
 
@@ -481,6 +494,7 @@ void imap_session_free(struct imap_session **sessionp)
 	MUST(!session->asking);
 	command_free(session);
 	session_unselect(session);
+	session_fetch_forget(session);
 	imap_parser_free(&session->parser);
 	arena_fini(&session->arena);
 	buf_fini(&session->out);
@@ -557,6 +571,31 @@ bool imap_session_closing(const struct imap_session *session)
 bool imap_session_busy(const struct imap_session *session)
 {
 	return session->asking;
+}
+
+bool imap_session_only_reads(const struct imap_session *session)
+{
+	enum imap_kind kind;
+
+	if (!session->asking || !session->command ||
+	    session->asked->kind == IMAP_ASK_STORE)
+		return false;
+	kind = session->command->kind;
+	return kind == IMAP_SEARCH || kind == IMAP_FETCH || kind == IMAP_LIST ||
+	       kind == IMAP_LSUB;
+}
+
+void imap_session_progress(struct imap_session *session)
+{
+	if (session->phase == PHASE_RUN && !session_fetch_in_line(session))
+		imap_write_untagged(&session->out, IMAP_OK, IMAP_CODE_NONE,
+				    "still working");
+}
+
+void imap_session_abandon(struct imap_session *session)
+{
+	MUST(imap_session_only_reads(session));
+	session_drop(session);
 }
 
 void imap_session_shutdown(struct imap_session *session, uint64_t now_ms,

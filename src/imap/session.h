@@ -114,6 +114,16 @@ bool imap_session_closing(const struct imap_session *session);
 /* An ask is outstanding: free only after its answer. */
 bool imap_session_busy(const struct imap_session *session);
 
+/* An ask is outstanding, and its command is a SEARCH, FETCH or LIST that reads.
+ */
+bool imap_session_only_reads(const struct imap_session *session);
+
+/* While it only reads: an untagged OK, unless another line is half written. */
+void imap_session_progress(struct imap_session *session);
+
+/* While it only reads: the client has left; the command ends with its ask. */
+void imap_session_abandon(struct imap_session *session);
+
 /* The connection is gone, or the server stops: BYE where one can be sent. */
 void imap_session_shutdown(struct imap_session *session, uint64_t now_ms,
 			   const char *why);

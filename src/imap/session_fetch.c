@@ -6,13 +6,13 @@
  *
  * Nothing is held whole: rows come in slices, bodies in pieces
  * (session_fetch_body.c), and when much output waits to be sent the walk stops
- * between two rows, or two pieces, until it was.
+ * between two items, parts or pieces, until it was. It also stops there to let
+ * other connections of the loop have a turn.
  */
 #include "imap/session_fetch.h"
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "imap/envelope_writer.h"
 #include "imap/object_id.h"
 
 void session_fetch_free(struct imap_session *session)
@@ -26,11 +26,33 @@ void session_fetch_free(struct imap_session *session)
 	uidset_fini(&fetch->asked);
 	uidset_fini(&fetch->unseen);
 	arena_fini(&fetch->rows_arena);
+	arena_fini(&fetch->root_arena);
 	arena_fini(&fetch->read_arena);
 	mail_header_filter_fini(&fetch->filter);
-	mail_decoder_fini(&fetch->decoder);
+	mail_decoder_fini(&fetch->binary.at.decoder);
+	buf_fini(&fetch->binary.step);
 	buf_fini(&fetch->scratch);
 	mem_free(fetch);
+}
+
+struct fetch_memory *fetch_memory(struct imap_session *session)
+{
+	if (!session->fetch_memory)
+		session->fetch_memory =
+			mem_zalloc(1, sizeof(*session->fetch_memory));
+	return session->fetch_memory;
+}
+
+void session_fetch_forget(struct imap_session *session)
+{
+	struct fetch_memory *memory = session->fetch_memory;
+
+	if (!memory)
+		return;
+	session->fetch_memory = NULL;
+	binary_indexes_fini(&memory->indexes);
+	buf_fini(&memory->structure);
+	mem_free(memory);
 }
 
 bool session_fetch_in_line(const struct imap_session *session)
@@ -68,23 +90,31 @@ static void write_email_id(struct buf *out, const struct imap_row *row)
 	buf_add_octet(out, ')');
 }
 
-/* ENVELOPE, BODY, BODYSTRUCTURE. */
-static void write_structure(struct imap_session *session,
+/* ENVELOPE, BODY, BODYSTRUCTURE; false: to be gone on with later. */
+static bool write_structure(struct imap_session *session,
 			    const struct imap_fetch_item *item)
 {
-	const struct mime_part *root = fetch_root(session->fetch);
-	struct buf *out = &session->out;
-	bool utf8 = session_utf8(session);
+	struct session_fetch *fetch = session->fetch;
+	struct imap_parts_style style = {
+		.utf8 = session_utf8(session),
+		.rev2 = session->rev2,
+		.extended = item->kind == IMAP_FETCH_BODYSTRUCTURE,
+	};
 
-	if (item->kind == IMAP_FETCH_ENVELOPE) {
-		buf_add_str(out, "ENVELOPE ");
-		imap_write_envelope(out, utf8, root->envelope);
-		return;
+	if (fetch->stage == FETCH_BEGIN) {
+		fetch->stage = FETCH_PARTS;
+		fetch_write_name(session, item);
+		if (item->kind == IMAP_FETCH_ENVELOPE)
+			imap_parts_begin_envelope(&fetch->parts, style,
+						  fetch_root(fetch)->envelope);
+		else
+			imap_parts_begin_body(&fetch->parts, style,
+					      fetch_root(fetch));
 	}
-	buf_add_str(out,
-		    item->kind == IMAP_FETCH_BODY ? "BODY " : "BODYSTRUCTURE ");
-	imap_write_body(out, utf8, root,
-			item->kind == IMAP_FETCH_BODYSTRUCTURE);
+	while (imap_parts_step(&fetch->parts, &session->out))
+		if (session_wait_output(session, fetch_run))
+			return false;
+	return true;
 }
 
 /* One item; false: to be gone on with later. */
@@ -121,8 +151,7 @@ static bool write_item(struct imap_session *session,
 	case IMAP_FETCH_ENVELOPE:
 	case IMAP_FETCH_BODY:
 	case IMAP_FETCH_BODYSTRUCTURE:
-		write_structure(session, item);
-		return true;
+		return write_structure(session, item);
 	case IMAP_FETCH_SECTION:
 	case IMAP_FETCH_BINARY:
 	case IMAP_FETCH_BINARY_SIZE:
@@ -139,10 +168,10 @@ static bool write_item(struct imap_session *session,
 static void begin_row(struct imap_session *session)
 {
 	const struct session_fetch *fetch = session->fetch;
-	const struct uidset *view = &session->mailbox.view->uids;
-	uint64_t seq = uidset_rank(view, fetch->rows[fetch->row].uid) + 1;
+	uint32_t seq = imap_view_seq(session->mailbox.view,
+				     fetch->rows[fetch->row].uid);
 
-	imap_begin_numbered(&session->out, (uint32_t)seq, "FETCH (");
+	imap_begin_numbered(&session->out, seq, "FETCH (");
 }
 
 static bool has_item(const struct session_fetch *fetch,
@@ -188,6 +217,12 @@ static bool write_row(struct imap_session *session)
 		return false;
 	while (fetch->item < fetch->item_count) {
 		if (fetch->stage == FETCH_BEGIN) {
+			if (session_wait_output(session, fetch_run))
+				return false;
+			session_spend(
+				session,
+				fetch_item_cost(&fetch->items[fetch->item],
+						fetch->root_size));
 			if (fetch->item == 0 && !fetch->in_row)
 				begin_row(session);
 			else if (!fetch->spaced)
@@ -206,7 +241,7 @@ static bool write_row(struct imap_session *session)
 	imap_end_data(&session->out);
 	fetch->in_row = false;
 	fetch->item = 0;
-	fetch->row++;
+	fetch_next_row(fetch);
 	return true;
 }
 
@@ -270,8 +305,6 @@ static void rows_answered(struct imap_session *session)
 	}
 	fetch->rows = answer->rows;
 	fetch->row_count = answer->count;
-	fetch->roots = arena_zalloc(&fetch->rows_arena, answer->count + 1,
-				    sizeof(struct mime_part *));
 	fetch->next = answer->next;
 	fetch->row = 0;
 	if (fetch->sets_seen && !fetch->marked) {
@@ -305,7 +338,10 @@ static void ask_rows(struct imap_session *session, uint32_t from)
 	session_ask(session, rows_answered);
 }
 
-/* A message that is gone gives no data; by position that is an error. */
+/*
+ * A message that another connection has expunged gives no data (RFC 2180
+ * section 4.1). Clients take a NO for a failure, so it is OK, as with Dovecot.
+ */
 static void finish(struct imap_session *session)
 {
 	const struct session_fetch *fetch = session->fetch;
@@ -313,12 +349,15 @@ static void finish(struct imap_session *session)
 		      !session->command->fetch.has_changedsince &&
 		      fetch->found < uidset_size(&fetch->uids);
 
-	if (fetch->err)
+	if (fetch->err) {
 		session_err(session, fetch->err, false);
-	else if (missed)
-		session_err(session, ERR_EXPUNGED, false);
-	else
+	} else if (missed) {
+		imap_code(session_end_begin(session, IMAP_OK),
+			  IMAP_CODE_EXPUNGEISSUED);
+		session_end_text(session, "some messages were expunged");
+	} else {
 		session_ok(session);
+	}
 }
 
 void fetch_run(struct imap_session *session)

@@ -1,11 +1,13 @@
 /*
  * FETCH under way: what session_fetch.c (rows and simple items),
- * session_fetch_body.c (items of bodies) and session_fetch_read.c (where their
- * octets come from) share.
+ * session_fetch_body.c and session_fetch_binary.c (items of bodies) and
+ * session_fetch_read.c (where their octets come from) share.
  */
 #ifndef IMAP_SESSION_FETCH_H
 #define IMAP_SESSION_FETCH_H
 
+#include "imap/binary_index.h"
+#include "imap/envelope_writer.h"
 #include "imap/session_internal.h"
 #include "mail/decode.h"
 #include "mail/header.h"
@@ -14,9 +16,33 @@
 /* Decoded octets of BINARY that are kept between counting and sending. */
 #define FETCH_KEEP_MAX (1024 * 1024)
 
+/* The largest structure that a session keeps for its next FETCH, in bytes. */
+#define FETCH_STRUCTURE_KEEP_MAX (512 * 1024)
+
+/* What saves the next FETCH of the same message from starting over. */
+struct fetch_memory {
+	struct binary_indexes indexes;
+	struct sha256 body;
+	struct buf structure; /* made from that body; may be empty */
+};
+
+/* The BINARY item under way. */
+struct fetch_binary {
+	struct mail_range range; /* the encoded part */
+	enum mail_encoding encoding;
+	struct binary_index *index; /* NULL: none is needed */
+	struct binary_mark at;
+	uint64_t begin; /* the window, in decoded bytes */
+	uint64_t end;
+	uint64_t size; /* counted in it; up to FETCH_KEEP_MAX are kept */
+	bool has_nul;
+	struct buf step; /* just decoded */
+};
+
 /* Where the item under way is. */
 enum fetch_stage {
 	FETCH_BEGIN,  /* nothing of it was written */
+	FETCH_PARTS,  /* ENVELOPE, BODY or BODYSTRUCTURE */
 	FETCH_RAW,    /* its literal: octets as they are */
 	FETCH_FILTER, /* reads a header for HEADER.FIELDS */
 	FETCH_COUNT,  /* decodes to learn the size */
@@ -39,12 +65,15 @@ struct session_fetch {
 
 	struct arena rows_arena; /* of one slice */
 	struct imap_row *rows;
-	const struct mime_part **roots; /* NULL: not decoded yet */
 	size_t row_count;
 	size_t row;  /* being told */
 	size_t item; /* of it */
 	bool in_row; /* "* n FETCH (" was written */
 	bool spaced; /* so was what separates the item from the one before */
+
+	struct arena root_arena;      /* of the row being told */
+	const struct mime_part *root; /* NULL: not decoded yet */
+	size_t root_size;             /* bytes of its encoded form */
 
 	struct arena read_arena; /* of one READ */
 	struct imap_read_piece *pieces;
@@ -53,13 +82,9 @@ struct session_fetch {
 	enum fetch_stage stage;
 	uint64_t offset; /* in the message: next octet to read */
 	uint64_t end;    /* behind the last one */
-	uint64_t skip;   /* decoded octets to leave out (partial) */
-	uint64_t take;   /* decoded octets to send after them */
-	uint64_t decoded;
-	bool has_nul;
-	bool kept; /* `scratch` holds all that was decoded */
+	struct imap_parts_writer parts;
 	struct mail_header_filter filter;
-	struct mail_decoder decoder;
+	struct fetch_binary binary;
 	struct buf scratch;
 
 	enum err err; /* of what could not be shown: told in the tagged NO */
@@ -73,6 +98,23 @@ struct session_fetch {
 must_use bool fetch_write_body_item(struct imap_session *session,
 				    const struct imap_fetch_item *item);
 
+/* The item's name and a space; the same with NIL, which returns true. */
+void fetch_write_name(struct imap_session *session,
+		      const struct imap_fetch_item *item);
+bool fetch_write_nil(struct imap_session *session,
+		     const struct imap_fetch_item *item);
+
+/* The stages of BINARY, with the result of fetch_write_body_item. */
+must_use bool fetch_binary_begin(struct imap_session *session,
+				 const struct imap_fetch_item *item,
+				 const struct mime_part *part);
+must_use bool fetch_binary_count(struct imap_session *session,
+				 const struct imap_fetch_item *item);
+must_use bool fetch_binary_decode(struct imap_session *session);
+
+/* The session's, made when it is first needed. */
+struct fetch_memory *fetch_memory(struct imap_session *session);
+
 /* Goes on after an answer, or when output was sent. */
 void fetch_run(struct imap_session *session);
 
@@ -84,12 +126,18 @@ void fetch_run(struct imap_session *session);
  */
 must_use bool fetch_root_ready(struct imap_session *session);
 
+/* The row was told or left out: its structure is freed. */
+void fetch_next_row(struct session_fetch *fetch);
+
 /* The decoded structure of the row being told; it must be ready. */
 const struct mime_part *fetch_root(const struct session_fetch *fetch);
 
 /* HEADER.FIELDS and HEADER.FIELDS.NOT; BINARY and BINARY.SIZE. */
 bool fetch_item_is_filter(const struct imap_fetch_item *item);
 bool fetch_item_is_binary(const struct imap_fetch_item *item);
+
+/* For session_spend: finding it in a structure of `root_size` bytes. */
+size_t fetch_item_cost(const struct imap_fetch_item *item, size_t root_size);
 
 /*
  * Finds the item in the row being told: sets fetch->offset and ->end, and the
@@ -109,8 +157,11 @@ enum fetch_supply {
 /* Are there octets of [offset, end)? */
 enum fetch_supply fetch_look(struct imap_session *session);
 
-/* The same, and takes the next ones; the offset moves behind them. */
-enum fetch_supply fetch_take(struct imap_session *session,
+/*
+ * The same, and takes the next ones; the offset moves behind them. If they must
+ * be asked for, it asks for at most `read_max`.
+ */
+enum fetch_supply fetch_take(struct imap_session *session, uint64_t read_max,
 			     struct slice *octets_r);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Octets of bodies for FETCH: BODY[...], BINARY[...], RFC822.*.
+ * Octets of bodies for FETCH: BODY[...] and RFC822.*.
  *
  * An item goes through stages (enum fetch_stage), each resumable; the octets
  * come from session_fetch_read.c.
@@ -8,33 +8,49 @@
  * is written, so an unreadable body is NIL and a tagged NO; only a body whose
  * later pieces fail costs the connection.
  */
-#include <string.h>
-
 #include "base/panic.h"
 #include "imap/session_fetch.h"
 
+/* For session_spend: a header of short lines, per byte; a name to sort. */
+#define FILTER_COST 4
+#define FILTER_NAME_COST 32
+
 /* ---- the stages ---- */
 
-static void write_name(struct imap_session *session,
-		       const struct imap_fetch_item *item)
+void fetch_write_name(struct imap_session *session,
+		      const struct imap_fetch_item *item)
 {
 	imap_fetch_item_write_name(item, &session->out);
 	buf_add_octet(&session->out, ' ');
 }
 
-static bool write_nil(struct imap_session *session,
-		      const struct imap_fetch_item *item)
+bool fetch_write_nil(struct imap_session *session,
+		     const struct imap_fetch_item *item)
 {
-	write_name(session, item);
+	fetch_write_name(session, item);
 	buf_add_str(&session->out,
 		    item->kind == IMAP_FETCH_BINARY_SIZE ? "0" : "NIL");
 	return true;
 }
 
-/* Text that is whole in memory: HEADER.FIELDS, small BINARY. */
+/*
+ * A literal cannot hold NUL (RFC 9051 section 9, CHAR8). Like Dovecot we send
+ * 0x80 for it, which keeps all sizes and offsets; BINARY gives the real bytes.
+ */
+static void add_without_nul(struct buf *out, struct slice text)
+{
+	size_t at = out->len;
+
+	buf_add_slice(out, text);
+	at += slice_find(text, 0);
+	for (; at < out->len; at++)
+		if (out->data[at] == 0)
+			out->data[at] = 0x80;
+}
+
+/* Text that is whole in memory: HEADER.FIELDS. */
 static void write_text(struct imap_session *session,
-		       const struct imap_fetch_item *item, struct slice text,
-		       bool has_nul)
+		       const struct imap_fetch_item *item, struct slice text)
 {
 	if (item->partial) {
 		text = slice_from(text, item->offset < text.len
@@ -44,12 +60,9 @@ static void write_text(struct imap_session *session,
 						 ? (size_t)item->length
 						 : text.len);
 	}
-	write_name(session, item);
-	if (has_nul)
-		imap_write_literal8_head(&session->out, text.len);
-	else
-		imap_write_literal_head(&session->out, text.len);
-	buf_add_slice(&session->out, text);
+	fetch_write_name(session, item);
+	imap_write_literal_head(&session->out, text.len);
+	add_without_nul(&session->out, text);
 }
 
 /* The rest of the literal as it is; true at its end. */
@@ -58,7 +71,7 @@ static bool stage_raw(struct imap_session *session)
 	struct slice octets;
 
 	for (;;) {
-		switch (fetch_take(session, &octets)) {
+		switch (fetch_take(session, UINT64_MAX, &octets)) {
 		case FETCH_SUPPLY_END:
 			return true;
 		case FETCH_SUPPLY_WAIT:
@@ -67,7 +80,7 @@ static bool stage_raw(struct imap_session *session)
 			session_drop(session);
 			return false;
 		case FETCH_SUPPLY_OCTETS:
-			buf_add_slice(&session->out, octets);
+			add_without_nul(&session->out, octets);
 			break;
 		}
 		if (session->fetch->offset < session->fetch->end &&
@@ -86,12 +99,12 @@ static bool begin_raw(struct imap_session *session,
 	case FETCH_SUPPLY_WAIT:
 		return false;
 	case FETCH_SUPPLY_FAILED:
-		return write_nil(session, item);
+		return fetch_write_nil(session, item);
 	case FETCH_SUPPLY_OCTETS:
 	case FETCH_SUPPLY_END:
 		break;
 	}
-	write_name(session, item);
+	fetch_write_name(session, item);
 	imap_write_literal_head(&session->out, fetch->end - fetch->offset);
 	fetch->stage = FETCH_RAW;
 	return stage_raw(session);
@@ -104,21 +117,23 @@ static bool stage_filter(struct imap_session *session,
 	struct slice octets;
 
 	for (;;) {
-		switch (fetch_take(session, &octets)) {
+		if (session_wait_output(session, fetch_run))
+			return false;
+		switch (fetch_take(session, UINT64_MAX, &octets)) {
 		case FETCH_SUPPLY_OCTETS:
+			session_spend(session, FILTER_COST * octets.len);
 			mail_header_filter_feed(&fetch->filter, octets,
 						&fetch->scratch);
 			break;
 		case FETCH_SUPPLY_END:
 			mail_header_filter_finish(&fetch->filter,
 						  &fetch->scratch);
-			write_text(session, item, buf_slice(&fetch->scratch),
-				   false);
+			write_text(session, item, buf_slice(&fetch->scratch));
 			return true;
 		case FETCH_SUPPLY_WAIT:
 			return false;
 		case FETCH_SUPPLY_FAILED:
-			return write_nil(session, item);
+			return fetch_write_nil(session, item);
 		}
 	}
 }
@@ -136,163 +151,9 @@ static bool begin_filter(struct imap_session *session,
 	mail_header_filter_init(
 		&fetch->filter, item->section.fields, item->section.field_count,
 		item->section.text == IMAP_SECTION_HEADER_FIELDS_NOT);
+	session_spend(session, FILTER_NAME_COST * item->section.field_count);
 	fetch->stage = FETCH_FILTER;
 	return stage_filter(session, item);
-}
-
-/* ---- BINARY ---- */
-
-/* Counts what was decoded since the last call; keeps it while it is small. */
-static void count_decoded(struct session_fetch *fetch, size_t before)
-{
-	size_t fresh = fetch->scratch.len - before;
-
-	fetch->decoded += fresh;
-	if (fresh && memchr(fetch->scratch.data + before, 0, fresh))
-		fetch->has_nul = true;
-	if (fetch->scratch.len <= FETCH_KEEP_MAX && fetch->kept)
-		return;
-	fetch->kept = false;
-	buf_clear(&fetch->scratch);
-}
-
-/* Sends what falls into the part that was asked for. */
-static void send_decoded(struct imap_session *session)
-{
-	struct session_fetch *fetch = session->fetch;
-	struct slice text = buf_slice(&fetch->scratch);
-	size_t skip = fetch->skip < text.len ? (size_t)fetch->skip : text.len;
-
-	fetch->skip -= skip;
-	text = slice_from(text, skip);
-	if (text.len > fetch->take)
-		text.len = (size_t)fetch->take;
-	fetch->take -= text.len;
-	buf_add_slice(&session->out, text);
-	buf_clear(&fetch->scratch);
-}
-
-/* The literal of a BINARY that was too large to keep; true at its end. */
-static bool stage_decode(struct imap_session *session)
-{
-	struct session_fetch *fetch = session->fetch;
-	struct slice octets;
-
-	for (;;) {
-		if (session_wait_output(session, fetch_run))
-			return false;
-		switch (fetch_take(session, &octets)) {
-		case FETCH_SUPPLY_OCTETS:
-			mail_decoder_feed(&fetch->decoder, octets,
-					  &fetch->scratch);
-			send_decoded(session);
-			break;
-		case FETCH_SUPPLY_END:
-			mail_decoder_finish(&fetch->decoder, &fetch->scratch);
-			send_decoded(session);
-			MUST(fetch->take == 0);
-			return true;
-		case FETCH_SUPPLY_WAIT:
-			return false;
-		case FETCH_SUPPLY_FAILED:
-			session_drop(session);
-			return false;
-		}
-	}
-}
-
-/* Sets fetch->skip and ->take from the size and the partial. */
-static void cut_partial(struct session_fetch *fetch,
-			const struct imap_fetch_item *item)
-{
-	fetch->skip = 0;
-	fetch->take = fetch->decoded;
-	if (!item->partial)
-		return;
-	fetch->skip =
-		item->offset < fetch->decoded ? item->offset : fetch->decoded;
-	fetch->take = fetch->decoded - fetch->skip;
-	if (fetch->take > item->length)
-		fetch->take = item->length;
-}
-
-static bool counted(struct imap_session *session,
-		    const struct imap_fetch_item *item)
-{
-	struct session_fetch *fetch = session->fetch;
-	const struct mime_part *part;
-
-	if (item->kind == IMAP_FETCH_BINARY_SIZE) {
-		write_name(session, item);
-		buf_add_u64(&session->out, fetch->decoded);
-		return true;
-	}
-	if (fetch->kept) {
-		write_text(session, item, buf_slice(&fetch->scratch),
-			   fetch->has_nul);
-		return true;
-	}
-	cut_partial(fetch, item);
-	write_name(session, item);
-	if (fetch->has_nul)
-		imap_write_literal8_head(&session->out, fetch->take);
-	else
-		imap_write_literal_head(&session->out, fetch->take);
-	MUST(fetch_find(fetch, item, &part));
-	fetch->stage = FETCH_DECODE;
-	return stage_decode(session);
-}
-
-static bool stage_count(struct imap_session *session,
-			const struct imap_fetch_item *item)
-{
-	struct session_fetch *fetch = session->fetch;
-	struct slice octets;
-	size_t before;
-
-	for (;;) {
-		enum fetch_supply supplied = fetch_take(session, &octets);
-
-		before = fetch->scratch.len;
-		switch (supplied) {
-		case FETCH_SUPPLY_OCTETS:
-			mail_decoder_feed(&fetch->decoder, octets,
-					  &fetch->scratch);
-			count_decoded(fetch, before);
-			break;
-		case FETCH_SUPPLY_END:
-			mail_decoder_finish(&fetch->decoder, &fetch->scratch);
-			count_decoded(fetch, before);
-			return counted(session, item);
-		case FETCH_SUPPLY_WAIT:
-			return false;
-		case FETCH_SUPPLY_FAILED:
-			return write_nil(session, item);
-		}
-	}
-}
-
-static bool begin_binary(struct imap_session *session,
-			 const struct imap_fetch_item *item,
-			 const struct mime_part *part)
-{
-	struct session_fetch *fetch = session->fetch;
-	enum mail_encoding encoding = MAIL_ENCODING_IDENTITY;
-
-	/* Only leaves are encoded (RFC 2045 section 6.4). */
-	if (part && part->kind == MIME_LEAF && item->section.depth)
-		encoding = mail_encoding_of(part->encoding);
-	if (encoding == MAIL_ENCODING_UNKNOWN) {
-		fetch->err = ERR_UNKNOWN_CTE;
-		return write_nil(session, item);
-	}
-	mail_decoder_init(&fetch->decoder, encoding);
-	buf_clear(&fetch->scratch);
-	fetch->decoded = 0;
-	fetch->has_nul = false;
-	fetch->kept = true;
-	fetch->stage = FETCH_COUNT;
-	return stage_count(session, item);
 }
 
 /* ---- an item ---- */
@@ -303,11 +164,11 @@ static bool begin(struct imap_session *session,
 	const struct mime_part *part;
 
 	if (!fetch_find(session->fetch, item, &part))
-		return write_nil(session, item);
+		return fetch_write_nil(session, item);
 	if (fetch_item_is_filter(item))
 		return begin_filter(session, item);
 	if (fetch_item_is_binary(item))
-		return begin_binary(session, item, part);
+		return fetch_binary_begin(session, item, part);
 	return begin_raw(session, item);
 }
 
@@ -322,9 +183,11 @@ bool fetch_write_body_item(struct imap_session *session,
 	case FETCH_FILTER:
 		return stage_filter(session, item);
 	case FETCH_COUNT:
-		return stage_count(session, item);
+		return fetch_binary_count(session, item);
 	case FETCH_DECODE:
-		return stage_decode(session);
+		return fetch_binary_decode(session);
+	case FETCH_PARTS:
+		break;
 	}
 	PANIC("fetch stage %d", (int)session->fetch->stage);
 }

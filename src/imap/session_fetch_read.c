@@ -4,10 +4,26 @@
  *
  * What an item needs is taken from the pieces at hand, or asked for together
  * with what the next items and rows will need (plan), up to
- * IMAP_READ_OCTETS_MAX at once.
+ * IMAP_READ_OCTETS_MAX at once. Only one row's structure is kept decoded: it
+ * can be many times larger than its message.
  */
 #include "base/panic.h"
 #include "imap/session_fetch.h"
+
+/* For session_spend: decoding a structure, per byte of it. */
+#define DECODE_COST 4
+
+/* The same for any item. */
+#define ITEM_COST 64
+
+/* Work that one plan may cost, in the units of session_spend. */
+#define PLAN_WORK_MAX (512 * 1024)
+
+/* A READ being put together. */
+struct plan {
+	uint64_t octets; /* that it may still ask for */
+	size_t work;     /* done for it */
+};
 
 bool fetch_item_is_filter(const struct imap_fetch_item *item)
 {
@@ -20,6 +36,12 @@ bool fetch_item_is_binary(const struct imap_fetch_item *item)
 {
 	return item->kind == IMAP_FETCH_BINARY ||
 	       item->kind == IMAP_FETCH_BINARY_SIZE;
+}
+
+/* A part number is found by a walk over the parts before it. */
+size_t fetch_item_cost(const struct imap_fetch_item *item, size_t root_size)
+{
+	return ITEM_COST + (item->section.depth ? root_size / 2 : 0);
 }
 
 /* What an item means, under whatever name. */
@@ -71,16 +93,44 @@ static bool is_whole(const struct wanted *wanted)
 
 /* ---- structures ---- */
 
-static const struct mime_part *decode(struct session_fetch *fetch, size_t row,
-				      struct slice octets)
+static bool decode(struct imap_session *session, struct slice octets)
 {
-	const struct mime_part *root = NULL;
+	struct session_fetch *fetch = session->fetch;
 
-	if (!fetch->roots[row] && octets.len &&
-	    mail_structure_decode(octets, &fetch->rows_arena, &root) ==
-		    ERR_NONE)
-		fetch->roots[row] = root;
-	return fetch->roots[row];
+	fetch->root_size = octets.len;
+	session_spend(session, DECODE_COST * octets.len);
+	return octets.len && mail_structure_decode(octets, &fetch->root_arena,
+						   &fetch->root) == ERR_NONE;
+}
+
+void fetch_next_row(struct session_fetch *fetch)
+{
+	arena_clear(&fetch->root_arena);
+	fetch->root = NULL;
+	fetch->root_size = 0;
+	fetch->row++;
+}
+
+/* A client that fetches a message in pieces must not have it parsed for each.
+ */
+static void remember(struct imap_session *session, struct slice structure)
+{
+	struct fetch_memory *memory = fetch_memory(session);
+
+	buf_fini(&memory->structure);
+	if (structure.len > FETCH_STRUCTURE_KEEP_MAX)
+		return;
+	memory->body = row_of(session->fetch)->body;
+	buf_add_slice(&memory->structure, structure);
+}
+
+static struct slice remembered(const struct imap_session *session)
+{
+	const struct fetch_memory *memory = session->fetch_memory;
+
+	if (memory && sha256_eq(&memory->body, &row_of(session->fetch)->body))
+		return buf_slice(&memory->structure);
+	return SLICE_NONE;
 }
 
 /* What could not be read; the tagged NO says so. */
@@ -97,11 +147,13 @@ static void structure_answered(struct imap_session *session)
 	struct session_fetch *fetch = session->fetch;
 	enum err err = answer->ask.err;
 
-	if (!err && !decode(fetch, fetch->row, answer->structure))
+	if (!err && !decode(session, answer->structure))
 		err = ERR_CORRUPT;
 	if (err) {
 		failed(fetch, err);
-		fetch->row++;
+		fetch_next_row(fetch);
+	} else {
+		remember(session, answer->structure);
 	}
 	fetch_run(session);
 }
@@ -110,10 +162,11 @@ bool fetch_root_ready(struct imap_session *session)
 {
 	struct session_fetch *fetch = session->fetch;
 
-	if (decode(fetch, fetch->row, row_of(fetch)->structure))
+	if (fetch->root || decode(session, row_of(fetch)->structure) ||
+	    decode(session, remembered(session)))
 		return true;
 	session_ask_new(session, IMAP_ASK_STRUCTURE);
-	session->ask.head.arena = &fetch->rows_arena;
+	session->ask.head.arena = &fetch->root_arena;
 	session->ask.structure.body = row_of(fetch)->body;
 	session_ask(session, structure_answered);
 	return false;
@@ -121,8 +174,8 @@ bool fetch_root_ready(struct imap_session *session)
 
 const struct mime_part *fetch_root(const struct session_fetch *fetch)
 {
-	MUST(fetch->roots[fetch->row]);
-	return fetch->roots[fetch->row];
+	MUST(fetch->root);
+	return fetch->root;
 }
 
 /* ---- pieces ---- */
@@ -166,20 +219,17 @@ static bool plan_piece(struct session_fetch *fetch, const struct sha256 *body,
  * The octets of the message that an item reads first; false: unknown without
  * an ask, or there are none.
  */
-static bool range_of(struct session_fetch *fetch, size_t row,
+static bool range_of(const struct imap_row *row, const struct mime_part *root,
 		     const struct imap_fetch_item *item,
 		     struct mail_range *range_r)
 {
 	struct wanted wanted = wanted_of(item);
-	const struct mime_part *root;
 
-	*range_r = (struct mail_range){ 0, fetch->rows[row].size };
-	if (!is_whole(&wanted)) {
-		root = decode(fetch, row, fetch->rows[row].structure);
-		if (!root || mail_section_find(root, wanted.part, wanted.depth,
-					       wanted.section, range_r, NULL))
-			return false;
-	}
+	*range_r = (struct mail_range){ 0, row->size };
+	if (!is_whole(&wanted) &&
+	    (!root || mail_section_find(root, wanted.part, wanted.depth,
+					wanted.section, range_r, NULL)))
+		return false;
 	if (item->partial && !fetch_item_is_filter(item) &&
 	    !fetch_item_is_binary(item)) {
 		uint64_t skip = item->offset < range_r->len ? item->offset
@@ -193,20 +243,63 @@ static bool range_of(struct session_fetch *fetch, size_t row,
 	return true;
 }
 
-static bool plan_row(struct session_fetch *fetch, size_t row, size_t item,
-		     uint64_t *budget)
+/*
+ * Is the start of `range` what the item reads first? BINARY starts in the
+ * middle for a window, and may for the size of a large part.
+ */
+static bool is_planned(const struct imap_fetch_item *item,
+		       struct mail_range range)
+{
+	if (!fetch_item_is_binary(item))
+		return true;
+	if (item->kind == IMAP_FETCH_BINARY && !item->partial)
+		return true;
+	return range.len <= BINARY_MARK_SPACING &&
+	       !(item->partial && item->offset > 0);
+}
+
+/* The row's items from `item` on; false: the plan is full. */
+static bool plan_items(struct session_fetch *fetch, const struct imap_row *row,
+		       const struct mime_part *root, size_t root_size,
+		       size_t item, struct plan *plan)
 {
 	for (; item < fetch->item_count; item++) {
+		const struct imap_fetch_item *what = &fetch->items[item];
 		struct mail_range range;
 
-		if (!imap_fetch_item_needs_body(&fetch->items[item]) ||
-		    !range_of(fetch, row, &fetch->items[item], &range))
+		if (plan->work > PLAN_WORK_MAX)
+			return false;
+		plan->work += fetch_item_cost(what, root_size);
+		if (!imap_fetch_item_needs_body(what) ||
+		    !range_of(row, root, what, &range) ||
+		    !is_planned(what, range))
 			continue;
-		if (!plan_piece(fetch, &fetch->rows[row].body, range.offset,
-				range.offset + range.len, budget))
+		if (!plan_piece(fetch, &row->body, range.offset,
+				range.offset + range.len, &plan->octets))
 			return false;
 	}
 	return true;
+}
+
+/* Their cached structures are decoded for this alone, one at a time. */
+static void plan_next_rows(struct session_fetch *fetch, struct plan *plan)
+{
+	struct arena arena = { 0 };
+	bool more = true;
+
+	for (size_t i = fetch->row + 1; more && i < fetch->row_count; i++) {
+		const struct imap_row *row = &fetch->rows[i];
+		const struct mime_part *root = NULL;
+
+		plan->work += DECODE_COST * row->structure.len;
+		if (row->structure.len &&
+		    mail_structure_decode(row->structure, &arena, &root))
+			root = NULL;
+		more = plan_items(fetch, row, root, row->structure.len, 0,
+				  plan);
+		arena_clear(&arena);
+	}
+	arena_fini(&arena);
 }
 
 /* What fails as a whole fails for each piece. */
@@ -221,21 +314,23 @@ static void read_answered(struct imap_session *session)
 }
 
 /* Reads on at fetch->offset, and ahead. */
-static void ask_octets(struct imap_session *session)
+static void ask_octets(struct imap_session *session, uint64_t read_max)
 {
 	struct session_fetch *fetch = session->fetch;
-	uint64_t budget = IMAP_READ_OCTETS_MAX;
-	bool more;
+	struct plan plan = { .octets = IMAP_READ_OCTETS_MAX };
+	uint64_t end = fetch->end;
 
+	if (end - fetch->offset > read_max)
+		end = fetch->offset + read_max;
 	arena_clear(&fetch->read_arena);
 	fetch->pieces = arena_zalloc(&fetch->read_arena, IMAP_READ_PIECES_MAX,
 				     sizeof(*fetch->pieces));
 	fetch->piece_count = 0;
-	more = plan_piece(fetch, &row_of(fetch)->body, fetch->offset,
-			  fetch->end, &budget) &&
-	       plan_row(fetch, fetch->row, fetch->item + 1, &budget);
-	for (size_t row = fetch->row + 1; more && row < fetch->row_count; row++)
-		more = plan_row(fetch, row, 0, &budget);
+	if (plan_piece(fetch, &row_of(fetch)->body, fetch->offset, end,
+		       &plan.octets) &&
+	    plan_items(fetch, row_of(fetch), fetch->root, fetch->root_size,
+		       fetch->item + 1, &plan))
+		plan_next_rows(fetch, &plan);
 	session_ask_new(session, IMAP_ASK_READ);
 	session->ask.head.arena = &fetch->read_arena;
 	session->ask.read.pieces = fetch->pieces;
@@ -254,7 +349,7 @@ bool fetch_find(struct session_fetch *fetch, const struct imap_fetch_item *item,
 	    mail_section_find(fetch_root(fetch), wanted.part, wanted.depth,
 			      wanted.section, &range, part_r))
 		return false;
-	if (!range_of(fetch, fetch->row, item, &range))
+	if (!range_of(row_of(fetch), fetch->root, item, &range))
 		return false;
 	fetch->offset = range.offset;
 	fetch->end = range.offset + range.len;
@@ -264,7 +359,7 @@ bool fetch_find(struct session_fetch *fetch, const struct imap_fetch_item *item,
 /* ---- supply ---- */
 
 /* *piece_r has the octets, if there are some. */
-static enum fetch_supply look(struct imap_session *session,
+static enum fetch_supply look(struct imap_session *session, uint64_t read_max,
 			      const struct imap_read_piece **piece_r)
 {
 	struct session_fetch *fetch = session->fetch;
@@ -274,7 +369,7 @@ static enum fetch_supply look(struct imap_session *session,
 		return FETCH_SUPPLY_END;
 	piece = at_hand(fetch, fetch->offset);
 	if (!piece) {
-		ask_octets(session);
+		ask_octets(session, read_max);
 		return FETCH_SUPPLY_WAIT;
 	}
 	*piece_r = piece;
@@ -288,15 +383,15 @@ enum fetch_supply fetch_look(struct imap_session *session)
 {
 	const struct imap_read_piece *piece;
 
-	return look(session, &piece);
+	return look(session, UINT64_MAX, &piece);
 }
 
-enum fetch_supply fetch_take(struct imap_session *session,
+enum fetch_supply fetch_take(struct imap_session *session, uint64_t read_max,
 			     struct slice *octets_r)
 {
 	struct session_fetch *fetch = session->fetch;
 	const struct imap_read_piece *piece = NULL;
-	enum fetch_supply supply = look(session, &piece);
+	enum fetch_supply supply = look(session, read_max, &piece);
 
 	if (supply != FETCH_SUPPLY_OCTETS)
 		return supply;

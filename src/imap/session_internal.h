@@ -59,6 +59,7 @@ typedef void session_resume(struct imap_session *session);
 
 struct list_status;    /* session_list.c */
 struct session_fetch;  /* session_fetch.c */
+struct fetch_memory;   /* session_fetch.h */
 struct session_select; /* session_select.c */
 struct session_append; /* session_append.c */
 
@@ -74,6 +75,15 @@ struct session_own {
 	uint64_t *modseqs;
 	size_t count;
 	size_t cap;
+};
+
+/* The answer of a SYNC while it is being reported. */
+struct session_report {
+	struct arena arena;   /* of the answer */
+	uint64_t view_modseq; /* of the view before it */
+	bool held;            /* expunges are held back */
+	uint32_t from;        /* next UID of sync.changed_uids; 0: none */
+	session_resume *then;
 };
 
 struct imap_session {
@@ -106,6 +116,7 @@ struct imap_session {
 	bool utf8_accept;
 	bool rev2;
 
+	struct fetch_memory *fetch_memory; /* may be NULL */
 	struct session_mailbox mailbox;
 	bool left; /* another one; the client is to hear of it */
 
@@ -115,6 +126,7 @@ struct imap_session {
 	bool asking;
 	struct session_end end;
 	struct session_own own;
+	struct session_report report;
 	bool promises;             /* its OK comes behind what it has done */
 	bool looked;               /* for a majority, before refusing */
 	struct uidset echo;        /* STORE: told even if nothing changed */
@@ -126,7 +138,7 @@ struct imap_session {
 	struct session_select *select;
 	struct imap_list_walk *list_walk;
 	struct buf list_after;           /* the last name that came */
-	struct arena slice_arena;        /* of one answer of LIST */
+	struct arena slice_arena;        /* of one answer of LIST or ROWS */
 	struct list_status *list_status; /* session_list.c */
 	struct list_status **list_status_end;
 
@@ -156,6 +168,9 @@ struct imap_session {
 		struct imap_ask_changes changes;
 	} ask;
 	struct imap_ask_sync sync; /* beside another ask's answer */
+	struct imap_ask turn;      /* likewise */
+	struct imap_ask *asked;    /* one of the three, while `asking` */
+	size_t spent;              /* session_spend, since the last answer */
 };
 
 /* Names and strings may be UTF-8 on the wire. */
@@ -175,10 +190,22 @@ void session_ask(struct imap_session *session, session_resume *resume);
 
 /*
  * Much output waits to be sent: true, and `go_on` runs when it was. To be
- * called wherever a command is about to make more.
+ * called wherever a command is about to make more. The same if the command has
+ * used up its turn (session_spend): `go_on` runs in a later one.
  */
 must_use bool session_wait_output(struct imap_session *session,
 				  session_resume *go_on);
+
+/*
+ * Counts work on the loop that gives little or no output. A unit is about the
+ * cost of decoding one byte; a turn is a millisecond or two.
+ */
+#define SESSION_TURN_MAX (1024 * 1024)
+
+static inline void session_spend(struct imap_session *session, size_t units)
+{
+	session->spent += units;
+}
 
 /* Sends session->sync likewise. */
 void session_ask_sync(struct imap_session *session, session_resume *resume);
@@ -326,6 +353,9 @@ void session_write_row(struct imap_session *session, const struct imap_row *row,
 /* ---- session_fetch.c ---- */
 void session_run_fetch(struct imap_session *session);
 void session_fetch_free(struct imap_session *session);
+
+/* Frees what FETCH keeps between commands. */
+void session_fetch_forget(struct imap_session *session);
 
 /* A line of FETCH has begun and not ended: perhaps in a literal. */
 bool session_fetch_in_line(const struct imap_session *session);

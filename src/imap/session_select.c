@@ -247,7 +247,9 @@ static void qresync_rows(struct imap_session *session)
 
 	if (session_wait_output(session, qresync_rows))
 		return;
+	arena_clear(&session->slice_arena);
 	session_ask_new(session, IMAP_ASK_ROWS);
+	session->ask.head.arena = &session->slice_arena;
 	session->ask.rows.mailbox_id = session->mailbox.id;
 	session->ask.rows.uids = &select->known;
 	session->ask.rows.from = select->from;

@@ -17,9 +17,9 @@ void session_write_row(struct imap_session *session, const struct imap_row *row,
 {
 	const struct session_mailbox *mailbox = &session->mailbox;
 	struct buf *out = &session->out;
-	uint64_t seq = uidset_rank(&mailbox->view->uids, row->uid) + 1;
 
-	imap_begin_numbered(out, (uint32_t)seq, "FETCH (UID ");
+	imap_begin_numbered(out, imap_view_seq(mailbox->view, row->uid),
+			    "FETCH (UID ");
 	buf_add_u64(out, row->uid);
 	if (with_flags) {
 		buf_add_str(out, " FLAGS ");
@@ -54,7 +54,7 @@ static void tell_expunged(struct imap_session *session,
 	/* From the end, so that the lower numbers stay what they are. */
 	for (size_t i = gone->count; i-- > 0;) {
 		const struct uid_range *range = &gone->ranges[i];
-		uint64_t seq = uidset_rank(&old->uids, range->first);
+		uint64_t seq = imap_view_seq(old, range->first) - 1;
 
 		for (uint32_t n = range->last - range->first + 1; n > 0; n--)
 			imap_write_number(&session->out, (uint32_t)(seq + n),
@@ -122,14 +122,14 @@ static void tell_changed_row(struct imap_session *session,
 		session_write_row(session, row, !quiet);
 }
 
-static void tell_changed(struct imap_session *session, uint64_t view_modseq)
+static void tell_changed(struct imap_session *session,
+			 const struct imap_row *rows, size_t count)
 {
-	const struct imap_ask_sync *sync = &session->sync;
-	bool alone = was_alone(&session->own, view_modseq);
+	bool alone = was_alone(&session->own, session->report.view_modseq);
 	struct uidset changed = { 0 };
 
-	for (size_t i = 0; i < sync->changed_count; i++) {
-		const struct imap_row *row = &sync->changed[i];
+	for (size_t i = 0; i < count; i++) {
+		const struct imap_row *row = &rows[i];
 
 		tell_changed_row(session, row, alone);
 		uidset_add(&changed, row->uid, row->uid);
@@ -221,29 +221,90 @@ static void tell_flags(struct imap_session *session)
 		session_write_flags(session);
 }
 
-/* Tells the answer of session->sync; `may_expunge` by the command's kind. */
-static void tell(struct imap_session *session, bool may_expunge)
+/* The mailbox was deleted under the session (RFC 5530, RFC 2180 3.1). */
+static void gone(struct imap_session *session)
+{
+	session_bye(session, IMAP_CODE_NONEXISTENT,
+		    "the selected mailbox was deleted");
+}
+
+static void tell_rest(struct imap_session *session);
+
+/*
+ * The session has its new view already, so no later SYNC would report these
+ * rows: if they cannot be read, the client must connect again.
+ */
+static void rest_answered(struct imap_session *session)
+{
+	const struct imap_ask_rows *answer = &session->ask.rows;
+
+	if (answer->ask.err == ERR_GONE) {
+		gone(session);
+		return;
+	}
+	if (answer->ask.err) {
+		session_bye(session, IMAP_CODE_UNAVAILABLE,
+			    "changed flags cannot be read");
+		return;
+	}
+	session_name_keywords(session, answer);
+	tell_changed(session, answer->rows, answer->count);
+	session->report.from = answer->next;
+	tell_rest(session);
+}
+
+/* The rows of sync.changed_uids, slice by slice; then the report ends. */
+static void tell_rest(struct imap_session *session)
+{
+	struct session_report *report = &session->report;
+
+	arena_fini(&session->slice_arena);
+	if (report->from == 0) {
+		arena_fini(&report->arena); /* IDLE may go on for days */
+		set_told_modseq(session, report->view_modseq, report->held);
+		report->then(session);
+		return;
+	}
+	if (session_wait_output(session, tell_rest))
+		return;
+	session_ask_new(session, IMAP_ASK_ROWS);
+	session->ask.head.arena = &session->slice_arena;
+	session->ask.rows.mailbox_id = session->mailbox.id;
+	session->ask.rows.uids = &session->sync.changed_uids;
+	session->ask.rows.from = report->from;
+	session_ask(session, rest_answered);
+}
+
+/*
+ * Tells the answer of session->sync, `may_expunge` by the command's kind, and
+ * goes on at `then`: at once, or later if many rows have changed.
+ */
+static void tell(struct imap_session *session, bool may_expunge,
+		 session_resume *then)
 {
 	struct session_mailbox *mailbox = &session->mailbox;
 	struct imap_ask_sync *sync = &session->sync;
-	uint64_t view_modseq = mailbox->view->modseq;
+	struct session_report *report = &session->report;
 	struct imap_view *now = sync->now;
-	bool held = false;
 
+	report->view_modseq = mailbox->view->modseq;
+	report->held = false;
+	report->from = sync->changed_uids.count > 0;
+	report->then = then;
 	sync->now = NULL;
 	tell_flags(session);
 	if (!may_expunge) {
 		struct imap_view *grown_view = grown(mailbox->view, now);
 
 		/* What is held back is told at the next chance. */
-		held = !uidset_eq(&grown_view->uids, &now->uids);
-		mailbox->dirty |= held;
+		report->held = !uidset_eq(&grown_view->uids, &now->uids);
+		mailbox->dirty |= report->held;
 		imap_view_unref(&now);
 		now = grown_view;
 	}
 	take_view(session, now);
-	tell_changed(session, view_modseq);
-	set_told_modseq(session, view_modseq, held);
+	tell_changed(session, sync->changed, sync->changed_count);
+	tell_rest(session);
 }
 
 static void ask_sync(struct imap_session *session, bool read_index,
@@ -255,13 +316,6 @@ static void ask_sync(struct imap_session *session, bool read_index,
 	};
 	session->mailbox.dirty = false;
 	session_ask_sync(session, resume);
-}
-
-/* The mailbox was deleted under the session (RFC 5530, RFC 2180 3.1). */
-static void gone(struct imap_session *session)
-{
-	session_bye(session, IMAP_CODE_NONEXISTENT,
-		    "the selected mailbox was deleted");
 }
 
 /* ---- at the end of a command ---- */
@@ -329,7 +383,9 @@ static void ask_echo(struct imap_session *session)
 {
 	if (session_wait_output(session, ask_echo))
 		return;
+	arena_clear(&session->slice_arena);
 	session_ask_new(session, IMAP_ASK_ROWS);
+	session->ask.head.arena = &session->slice_arena;
 	session->ask.rows.mailbox_id = session->mailbox.id;
 	session->ask.rows.uids = &session->echo;
 	session->ask.rows.from = 1;
@@ -355,8 +411,7 @@ static void end_synced(struct imap_session *session)
 		end_untold(session, err);
 		return;
 	}
-	tell(session, may_expunge(session->command));
-	told(session);
+	tell(session, may_expunge(session->command), told);
 }
 
 /*
@@ -393,7 +448,7 @@ void session_end_modseq(struct imap_session *session)
  * The answer of a SYNC that may have been one with a read index. Without a
  * majority the copy will have to do as it is: what it has is told next.
  */
-static enum err synced(struct imap_session *session)
+static void synced(struct imap_session *session, session_resume *then)
 {
 	struct session_mailbox *mailbox = &session->mailbox;
 	enum err err = session->sync.ask.err;
@@ -404,19 +459,20 @@ static enum err synced(struct imap_session *session)
 		session_set_degraded(session, err);
 		mailbox->look_ms = session->now_ms + IDLE_LOOK_MS;
 	}
-	if (err)
-		mailbox->dirty = true;
-	else
-		tell(session, may_expunge(session->command));
-	return err;
+	if (!err) {
+		tell(session, may_expunge(session->command), then);
+		return;
+	}
+	mailbox->dirty = true;
+	then(session);
 }
 
 /* ---- a write without a majority ---- */
 
 static void looked(struct imap_session *session)
 {
-	(void)synced(session); /* one that has gone is found out by its end */
-	session_run(session);
+	/* One that has gone is found out by its end. */
+	synced(session, session_run);
 }
 
 bool session_look_again(struct imap_session *session)
@@ -438,8 +494,7 @@ bool session_look_again(struct imap_session *session)
  */
 static void noop_synced(struct imap_session *session)
 {
-	(void)synced(session);
-	session_ok(session);
+	synced(session, session_ok);
 }
 
 void session_run_noop(struct imap_session *session)
@@ -452,9 +507,9 @@ void session_run_noop(struct imap_session *session)
 
 /* ---- IDLE (RFC 2177) ---- */
 
-static void idle_synced(struct imap_session *session)
+static void idle_told(struct imap_session *session)
 {
-	enum err err = synced(session);
+	enum err err = session->sync.ask.err;
 
 	if (err == ERR_GONE) {
 		gone(session);
@@ -463,6 +518,11 @@ static void idle_synced(struct imap_session *session)
 	if (session->mailbox.dirty && (!err || session->sync.read_index) &&
 	    !session->shutdown)
 		session_idle_changed(session);
+}
+
+static void idle_synced(struct imap_session *session)
+{
+	synced(session, idle_told);
 }
 
 void session_idle_changed(struct imap_session *session)

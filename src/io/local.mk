@@ -17,6 +17,7 @@ src_io_libio_a_SOURCES = \
 	src/io/network.c \
 	src/io/network.h \
 	src/io/sockaddr.h \
+	src/io/stream_peer.c \
 	src/io/stream.c src/io/stream.h src/io/stream_uv.h \
 	src/io/stream_connect.c \
 	src/io/stream_move.c \

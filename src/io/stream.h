@@ -97,6 +97,15 @@ void io_stream_pause(struct io_stream *stream);
 /* `input` goes on in a later turn, first with what was not taken. */
 void io_stream_resume(struct io_stream *stream);
 
+enum io_peer_state {
+	IO_PEER_OPEN, /* as far as is known */
+	IO_PEER_SHUT, /* it sends no more; it may or may not still read */
+	IO_PEER_GONE, /* the connection was reset or is closed both ways */
+};
+
+/* Asks the kernel, also while the stream is paused or has unread input. */
+enum io_peer_state io_stream_peer_state(const struct io_stream *stream);
+
 /* `idle` when nothing was read for `ms`, each time anew; 0: off. */
 void io_stream_set_idle(struct io_stream *stream, uint32_t ms);
 

@@ -4,7 +4,13 @@
  */
 #include "mail/header.h"
 
+#include <stdlib.h>
+
+#include "base/mem.h"
 #include "mail/lex.h"
+
+/* More names in a filter than this are sorted, and found by binary search. */
+#define FILTER_LINEAR_MAX 32
 
 /* The first line with its line end, or all there is. */
 static struct slice header_line(struct slice text)
@@ -135,6 +141,22 @@ struct slice mail_header_text(struct slice value, struct arena *arena)
 
 /* ---- the filter ---- */
 
+static int header_upper(uint8_t octet)
+{
+	return octet >= 'a' && octet <= 'z' ? octet - 'a' + 'A' : octet;
+}
+
+static int filter_order(const void *left, const void *right)
+{
+	const struct slice *a = left;
+	const struct slice *b = right;
+	int order = (a->len > b->len) - (a->len < b->len);
+
+	for (size_t i = 0; order == 0 && i < a->len; i++)
+		order = header_upper(a->data[i]) - header_upper(b->data[i]);
+	return order;
+}
+
 void mail_header_filter_init(struct mail_header_filter *filter,
 			     const struct slice *names, size_t count,
 			     bool exclude)
@@ -145,16 +167,26 @@ void mail_header_filter_init(struct mail_header_filter *filter,
 		.exclude = exclude,
 		.state = MAIL_HEADER_FILTER_LINE,
 	};
+	if (count <= FILTER_LINEAR_MAX)
+		return;
+	filter->sorted = mem_zalloc(count, sizeof(*names));
+	memcpy(filter->sorted, names, count * sizeof(*names));
+	qsort(filter->sorted, count, sizeof(*names), filter_order);
 }
 
 void mail_header_filter_fini(struct mail_header_filter *filter)
 {
 	buf_fini(&filter->held);
+	mem_free(filter->sorted);
+	filter->sorted = NULL;
 }
 
 static bool filter_names(const struct mail_header_filter *filter,
 			 struct slice name)
 {
+	if (filter->sorted)
+		return bsearch(&name, filter->sorted, filter->count,
+			       sizeof(name), filter_order) != NULL;
 	for (size_t i = 0; i < filter->count; i++)
 		if (slice_eq_nocase(filter->names[i], name))
 			return true;

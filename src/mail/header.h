@@ -66,7 +66,8 @@ enum mail_header_filter_state {
 struct mail_header_filter {
 	const struct slice *names; /* borrowed until finish */
 	size_t count;
-	bool exclude; /* HEADER.FIELDS.NOT */
+	struct slice *sorted; /* a copy, if they are many; else NULL */
+	bool exclude;         /* HEADER.FIELDS.NOT */
 	enum mail_header_filter_state state;
 	bool pass; /* what holds for continuation lines */
 	struct buf held;

@@ -75,6 +75,12 @@ bool mime_part_is_text(const struct mime_part *part)
 	return slice_eq_nocase(part->type, SLICE_LIT("text"));
 }
 
+bool mime_part_is_global(const struct mime_part *part)
+{
+	return part->kind == MIME_MESSAGE &&
+	       slice_eq_nocase(part->subtype, SLICE_LIT("global"));
+}
+
 /* ---- frames ---- */
 
 static struct mime_frame *mime_top(struct mime_parser *p)

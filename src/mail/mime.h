@@ -107,6 +107,9 @@ static inline uint64_t mime_part_size(const struct mime_part *part)
 /* text/ whatever: BODYSTRUCTURE shows its lines. */
 bool mime_part_is_text(const struct mime_part *part);
 
+/* message/global (RFC 6532) that has its child. */
+bool mime_part_is_global(const struct mime_part *part);
+
 struct mime_parser;
 
 /* `arena` must outlive the parser and the result. */

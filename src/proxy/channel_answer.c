@@ -4,7 +4,9 @@
  *   kind u8, changed u8, applied var, err u16, and if err is 0 what belongs to
  *   the kind
  *
- * The view of a SYNC's answer is told as what differs from the question's.
+ * The view of a SYNC's answer is told as what differs from the question's. From
+ * feature level 5 on, the UIDs of changed rows may follow an empty list of
+ * rows.
  */
 #include "proxy/channel.h"
 
@@ -51,6 +53,8 @@ static void pack_sync(const struct imap_ask_sync *sync, struct buf *out)
 		return;
 	channel_pack_keywords(out, sync->keywords, sync->keyword_count);
 	channel_pack_rows(out, sync->changed, sync->changed_count, 0);
+	if (sync->changed_uids.count > 0)
+		channel_pack_uids(out, &sync->changed_uids);
 }
 
 static void pack_status(const struct imap_ask_status *status, struct buf *out)
@@ -172,6 +176,16 @@ static void unpack_uids_now(struct unpack *in, const struct uidset *then,
 	uidset_fini(&part);
 }
 
+static void unpack_changed_uids(struct unpack *in, struct imap_ask_sync *sync)
+{
+	struct uidset uids = { 0 };
+
+	channel_unpack_uids(in, &uids);
+	in->bad |= uids.count == 0;
+	sync->changed_uids = imap_uids_in_arena(sync->ask.arena, &uids);
+	uidset_fini(&uids);
+}
+
 static void unpack_sync(struct unpack *in, struct imap_ask_sync *sync)
 {
 	struct arena *arena = sync->ask.arena;
@@ -185,6 +199,8 @@ static void unpack_sync(struct unpack *in, struct imap_ask_sync *sync)
 					&sync->keyword_count);
 		channel_unpack_rows(in, arena, 0, &sync->changed,
 				    &sync->changed_count);
+		if (sync->changed_count == 0 && in->rest.len > 0)
+			unpack_changed_uids(in, sync);
 	}
 	if (unpack_end(in))
 		sync->now = imap_view_new(sync->view->mailbox_id, modseq,

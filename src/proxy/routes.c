@@ -74,6 +74,7 @@ enum proxy_way proxy_way_of(enum imap_ask_kind kind)
 	case IMAP_ASK_LIST:
 	case IMAP_ASK_GET_ACL:
 	case IMAP_ASK_RIGHTS:
+	case IMAP_ASK_TURN:
 		return PROXY_WAY_DIRECTORY;
 	case IMAP_ASK_STORE:
 	case IMAP_ASK_EXPUNGE:

@@ -51,6 +51,7 @@ struct far {
 	unsigned count;
 	unsigned tried;
 	bool takes_old; /* all were asked; none has a majority */
+	bool cancelled;
 	struct timer again;
 };
 
@@ -212,7 +213,9 @@ static void wire_ended(void *owner)
 	list_remove(&near->link);
 	set_base(near, NULL);
 	mem_free(near);
-	if (far)
+	if (far && far->cancelled)
+		far_end(far, ERR_UNAVAILABLE);
+	else if (far)
 		far_try(far);
 	else if (watched)
 		imap_link_changed(link);
@@ -294,6 +297,19 @@ void channels_leave(struct imap_link *link)
 	}
 	link->far = false;
 	link->floor = 0;
+}
+
+void channels_cancel(struct imap_link *link)
+{
+	LIST_FOREACH (&link->channels, it) {
+		struct channel_near *near =
+			LIST_ENTRY(it, struct channel_near, link);
+
+		if (!near->asking)
+			continue;
+		near->asking->cancelled = true;
+		near_kill(near);
+	}
 }
 
 void channels_close(struct imap_link *link)

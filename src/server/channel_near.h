@@ -37,6 +37,12 @@ imap_op_begin op_far_begin;
 /* The selected mailbox is left. */
 void channels_leave(struct imap_link *link);
 
+/*
+ * The client has left: the channel on which it waits is closed, which stops the
+ * other node's work, and its request ends with ERR_UNAVAILABLE, later.
+ */
+void channels_cancel(struct imap_link *link);
+
 /* All channels end; imap_link_channels_ended is called when none is left. */
 void channels_close(struct imap_link *link);
 

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "server/channel_near.h"
+#include "server/imap_cancel.h"
 #include "server/imap_op.h"
 #include "server/node.h"
 #include "server/op_append.h"
@@ -182,6 +183,7 @@ static void core_ended(struct dialog *dialog)
 	struct imap_link *link = link_of_dialog(dialog);
 
 	server_loop_unwatch(link->loop, &link->watcher);
+	imap_cancel_fini(link);
 	/* The session has given its uploads back, which are the append's. */
 	if (link->append)
 		append_abandon(&link->append);
@@ -219,6 +221,7 @@ static struct imap_link *link_of(struct imap_port *port)
 
 static void port_ask(struct imap_port *port, struct imap_ask *ask)
 {
+	imap_cancel_watch(link_of(port));
 	imap_op_start(link_of(port), ask);
 }
 
@@ -267,6 +270,7 @@ void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 	link->watcher.rights = rights_changed;
 	list_init(&link->watcher.link);
 	list_init(&link->channels);
+	imap_cancel_init(link);
 	dialog_accept(&link->dialog, &core, loop, accepted,
 		      implicit_tls ? loop->node->tls : NULL);
 }

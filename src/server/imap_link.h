@@ -57,6 +57,8 @@ struct imap_link {
 			 struct imap_ask *ask); /* of a seat; else NULL */
 	bool deserted;  /* nobody is at the other end of the seat any more */
 	bool takes_old; /* the seat's ask: nobody has a copy that is not */
+	struct timer cancel; /* imap_cancel.c */
+	unsigned cancel_checks;
 	struct append *append;
 	struct list_names *list;  /* of a LIST that has more slices */
 	struct imap_op *starting; /* begun inside the session's call */

@@ -12,6 +12,18 @@
 #include "server/node.h"
 #include "server/user_names.h"
 
+static void turn_over(struct imap_op *op)
+{
+	imap_op_end(op, ERR_NONE);
+}
+
+/* A timer fires in a later turn, after the loop has served its sockets. */
+static void turn_begin(struct imap_link *link, struct imap_ask *ask)
+{
+	imap_op_wait(imap_op_new(link, ask, sizeof(struct imap_op)), 0,
+		     turn_over);
+}
+
 static imap_op_begin *const begins[] = {
 	[IMAP_ASK_USER_KEYS] = op_user_keys_begin,
 	[IMAP_ASK_PASSWORD] = op_password_begin,
@@ -36,6 +48,7 @@ static imap_op_begin *const begins[] = {
 	[IMAP_ASK_SET_ACL] = op_set_acl_begin,
 	[IMAP_ASK_RIGHTS] = op_rights_begin,
 	[IMAP_ASK_CHANGES] = op_changes_begin,
+	[IMAP_ASK_TURN] = turn_begin,
 };
 
 /* Of the selected mailbox; READ and STRUCTURE are of what was shown of it. */

@@ -99,6 +99,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/heard.h \
 	src/server/identity.c \
 	src/server/identity.h \
+	src/server/imap_cancel.c \
+	src/server/imap_cancel.h \
 	src/server/imap_copy.c \
 	src/server/imap_copy.h \
 	src/server/imap_link.c \

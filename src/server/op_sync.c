@@ -2,8 +2,8 @@
  * What happened in the selected mailbox since the session's view, and what
  * vanished since a MODSEQ (QRESYNC, CHANGEDSINCE with VANISHED).
  *
- * SYNC: (COPY: imap_copy.h) -> PICTURE -> ROWS on a worker if there are many
- *     -> done
+ * SYNC: (COPY: imap_copy.h) -> PICTURE -> ROWS on a worker if there are many,
+ *     or only their UIDs if there are very many -> done
  *
  * One that is to see everything and cannot ends with ERR_UNAVAILABLE; the
  * session then asks for what the copy has.
@@ -14,6 +14,9 @@
 
 /* Changed rows that are read on the loop: some 100 us of work. */
 #define SYNC_ON_LOOP 128
+
+/* From this level on a channel may carry imap_ask_sync.changed_uids. */
+#define LEVEL_SYNC_UIDS 5
 
 struct sync_op {
 	struct imap_op op;
@@ -99,6 +102,20 @@ static void sync_changed(struct sync_op *op, struct store_txn *txn)
 	uidset_intersect(&op->changed, &ask->now->uids);
 }
 
+/* Many rows would take 100 bytes each: the session reads them in slices. */
+static void sync_leave_rows(struct sync_op *op)
+{
+	struct imap_ask_sync *ask = sync_ask(&op->op);
+	const struct imap_link *link = op->op.link;
+
+	if (uidset_size(&op->changed) <= IMAP_ROWS_CHUNK ||
+	    (link->answered &&
+	     node_feature_level(link->loop->node) < LEVEL_SYNC_UIDS))
+		return;
+	ask->changed_uids = imap_uids_in_arena(ask->ask.arena, &op->changed);
+	uidset_clear(&op->changed);
+}
+
 static void sync_picture(struct imap_op *base)
 {
 	struct sync_op *op = (struct sync_op *)base;
@@ -123,6 +140,7 @@ static void sync_picture(struct imap_op *base)
 					      ask->ask.arena, &ask->keywords,
 					      &ask->keyword_count);
 			sync_changed(op, txn);
+			sync_leave_rows(op);
 		}
 	}
 	if (uidset_size(&op->changed) <= SYNC_ON_LOOP)

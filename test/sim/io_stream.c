@@ -313,6 +313,15 @@ static void more(struct io_hook *hook)
 	read_more(stream);
 }
 
+enum io_peer_state io_stream_peer_state(const struct io_stream *stream)
+{
+	if (stream->state != OPEN)
+		return IO_PEER_OPEN;
+	if (stream->reset)
+		return IO_PEER_GONE;
+	return stream->ended ? IO_PEER_SHUT : IO_PEER_OPEN;
+}
+
 void io_stream_pause(struct io_stream *stream)
 {
 	stream->paused = true;

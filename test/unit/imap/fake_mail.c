@@ -126,6 +126,16 @@ enum err fake_sync(struct fake_port *port, struct imap_ask_sync *ask)
 			fake_row(message, port->user, 0,
 				 &ask->changed[ask->changed_count++]);
 	}
+	if (ask->changed_count > IMAP_ROWS_CHUNK) {
+		struct uidset uids = { 0 };
+
+		for (size_t i = 0; i < ask->changed_count; i++)
+			uidset_add(&uids, ask->changed[i].uid,
+				   ask->changed[i].uid);
+		ask->changed_uids = imap_uids_in_arena(ask->ask.arena, &uids);
+		ask->changed_count = 0;
+		uidset_fini(&uids);
+	}
 	return ERR_NONE;
 }
 

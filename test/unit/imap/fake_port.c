@@ -267,6 +267,8 @@ static enum err answer(struct fake_port *port, struct imap_ask *ask)
 		return upload_wait(ASK(imap_ask_upload));
 	case IMAP_ASK_APPEND:
 		return fake_append(port, ASK(imap_ask_append));
+	case IMAP_ASK_TURN:
+		return ERR_NONE;
 	case IMAP_ASK_CHANGES:
 		return fake_changes(port, ASK(imap_ask_changes));
 	}

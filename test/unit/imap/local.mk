@@ -10,6 +10,7 @@ unit_imap_syntax = \
 	test/unit/imap/test_rfc_examples.c \
 	test/unit/imap/test_search.c \
 	test/unit/imap/test_seqset.c \
+	test/unit/imap/test_session_fetch_bounds.c \
 	test/unit/imap/test_utf7.c \
 	test/unit/imap/test_words.c \
 	test/unit/imap/test_writer.c \

@@ -7,14 +7,23 @@
 #include "imap/envelope_writer.h"
 #include "mail/mime.h"
 
+static void write_all(struct imap_parts_writer *writer, struct buf *out)
+{
+	while (imap_parts_step(writer, out))
+		;
+}
+
 /* Parses, writes, compares. */
 static void expect(const char *message, bool extended, const char *wanted)
 {
 	struct arena arena = { 0 };
 	struct buf out = { 0 };
+	struct imap_parts_writer writer;
 
-	imap_write_body(&out, false, mime_parse(slice_str(message), &arena),
-			extended);
+	imap_parts_begin_body(&writer,
+			      (struct imap_parts_style){ .extended = extended },
+			      mime_parse(slice_str(message), &arena));
+	write_all(&writer, &out);
 	cr_assert_str_eq(buf_cstr(&out), wanted);
 	buf_fini(&out);
 	arena_fini(&arena);
@@ -24,9 +33,12 @@ static void expect_envelope(const char *message, const char *wanted)
 {
 	struct arena arena = { 0 };
 	struct buf out = { 0 };
+	struct imap_parts_writer writer;
 
-	imap_write_envelope(&out, false,
-			    mime_parse(slice_str(message), &arena)->envelope);
+	imap_parts_begin_envelope(
+		&writer, (struct imap_parts_style){ 0 },
+		mime_parse(slice_str(message), &arena)->envelope);
+	write_all(&writer, &out);
 	cr_assert_str_eq(buf_cstr(&out), wanted);
 	buf_fini(&out);
 	arena_fini(&arena);

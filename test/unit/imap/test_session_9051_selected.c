@@ -639,7 +639,7 @@ Test(session_selected, no_expunge_while_messages_are_counted)
 	"S: * SEARCH 2\n"
 	"S: A3 OK SEARCH completed\n"
 	"C: A4 FETCH 1 UID\n"
-	"S: A4 NO [EXPUNGEISSUED] message was expunged\n"
+	"S: A4 OK [EXPUNGEISSUED] some messages were expunged\n"
 	"C: A5 FETCH 5 UID\n"
 	"S: * 5 FETCH (UID 5)\n"
 	"S: A5 OK FETCH completed\n"

@@ -510,7 +510,7 @@ Test(session_fetch, a_body_that_cannot_be_read)
 	"S: * 3 FETCH (BODY[HEADER.FIELDS (Subject)] NIL)\n"
 	"S: b NO [CORRUPTION] data is damaged\n"
 	"C: c FETCH 3 (BINARY.PEEK[1] BINARY.SIZE[1])\n"
-	"S: * 3 FETCH (BINARY[1] NIL BINARY.SIZE[1] 0)\n"
+	"S: * 3 FETCH (BINARY[1] NIL BINARY.SIZE[1] 3)\n"
 	"S: c NO [CORRUPTION] data is damaged\n"
 	"C: d FETCH 4 BODY.PEEK[]\n"
 	"S: * 4 FETCH (BODY[] NIL)\n"
@@ -602,7 +602,7 @@ Test(session_fetch, binary)
 	"S: * 2 FETCH (BINARY.SIZE[2] 4)\n"
 	"S: b OK FETCH completed\n"
 	"C: c FETCH 2 BINARY.PEEK[2]<2.10>\n"
-	"S: * 2 FETCH (BINARY[2]<2> ~{2}\n"
+	"S: * 2 FETCH (BINARY[2]<2> {2}\n"
 	"S: bc)\n"
 	"S: c OK FETCH completed\n"
 	"C: d FETCH 2 (BINARY.SIZE[1] BINARY.SIZE[9] BINARY.PEEK[9])\n"
@@ -621,7 +621,7 @@ Test(session_fetch, binary)
 	"S: )\n"
 	"S: f OK FETCH completed\n"
 	"C: g FETCH 2 BINARY.PEEK[2]<9.10>\n"
-	"S: * 2 FETCH (BINARY[2]<9> ~{0}\n"
+	"S: * 2 FETCH (BINARY[2]<9> {0}\n"
 	"S: )\n"
 	"S: g OK FETCH completed\n");
 }

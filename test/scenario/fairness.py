@@ -1,0 +1,292 @@
+#!/usr/bin/env python3
+"""One user's mail and commands cost other users neither memory nor time.
+
+A mail node and a frontend run with 1,024 descriptors and 1 GB of memory. The
+tests print how long a second user waits. They assert by the order of events
+and by CPU time and memory used, so a loaded machine does not fail them.
+"""
+
+import contextlib
+import os
+import select
+import socket
+import time
+
+import cluster
+import murder
+from murder import message, ok
+
+test = murder.Tests()
+
+MIB = 1024 * 1024
+NODE_MEMORY = 1024 * MIB
+COMMAND_MEMORY = 32 * MIB
+PATIENCE_S = 120
+
+# Sanitizers map terabytes, and keep more than twice what a program allocates.
+SANITIZED = "san" in murder.preload().replace(murder.SHIM, "")
+OVERHEAD = 3 if SANITIZED else 1
+
+
+class Limited(cluster.Cluster):
+    """A mail node and a frontend."""
+
+    def __init__(self):
+        options = os.environ.get("ASAN_OPTIONS", "")
+        super().__init__(
+            2, settings="threads = { workers = 2; sessions = 1; };",
+            env={"ASAN_OPTIONS": options + ":quarantine_size_mb=4"})
+
+    def new_node(self):
+        node = super().new_node()
+        limits = ["--nofile=1024"]
+        if not SANITIZED:
+            limits.append("--data=%d" % NODE_MEMORY)
+        node.program = ["prlimit", *limits, *node.program]
+        return node
+
+    def join(self, node):
+        token = self[0].ctl("token", "create", "--roles", "master,frontend",
+                            node.name)["token"]
+        node.start(init=False)
+        node.ctl("join", token)
+        node.await_port(node.imap_port)
+
+    def unsettled(self):
+        return None
+
+
+class Client:
+    """An IMAP connection that need not wait for its answers."""
+
+    def __init__(self, node, mailbox=None):
+        self.sock = socket.create_connection(("127.0.0.1", node.imap_port),
+                                             PATIENCE_S)
+        self.run("LOGIN john " + murder.PASSWORD % "john")
+        if mailbox:
+            self.run("SELECT " + mailbox)
+
+    def send(self, command):
+        self.sock.sendall(b"tag %s\r\n" % command.encode())
+
+    def finish(self):
+        """Reads to the tagged OK; returns the last 64 KiB or more."""
+        last = b"\n"
+        while not (last.endswith(b"\r\n")
+                   and last[last.rfind(b"\n", 0, -1):].startswith(b"\ntag ")):
+            data = self.sock.recv(MIB)
+            assert data, last[-200:]
+            last = last[-65536:] + data
+        assert b"\ntag OK" in last, last[-200:]
+        return last
+
+    def run(self, command):
+        self.send(command)
+        return self.finish()
+
+    def has_answer(self):
+        return bool(select.select([self.sock], [], [], 0)[0])
+
+    def close(self):
+        self.sock.close()
+
+
+def memory(node, field):
+    with open("/proc/%d/status" % node.process.pid) as status:
+        for line in status:
+            if line.startswith(field + ":"):
+                return int(line.split()[1]) * 1024
+    raise AssertionError("no " + field)
+
+
+def cpu_s(node):
+    with open("/proc/%d/stat" % node.process.pid) as stat:
+        fields = stat.read().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def await_cpu(node, seconds):
+    """Until the node has worked for so long."""
+    goal = cpu_s(node) + seconds
+    end = time.monotonic() + PATIENCE_S
+    while cpu_s(node) < goal:
+        assert time.monotonic() < end, "the node does not work"
+        time.sleep(0.02)
+
+
+def await_rest(node, budget_s):
+    """The node comes to rest before it has used `budget_s` of CPU time."""
+    start = cpu_s(node)
+    while True:
+        before = cpu_s(node)
+        time.sleep(0.5)
+        assert cpu_s(node) - start < budget_s, "the work goes on"
+        if cpu_s(node) - before < 0.04:
+            return
+
+
+def peak_growth(client, command):
+    """Runs the command; returns by how much each node's heap grew at most."""
+    before = [memory(node, "RssAnon") for node in NODES]
+    peaks = list(before)
+    client.send(command)
+    last = b"\n"
+    while b"\ntag " not in last:
+        if select.select([client.sock], [], [], 0.005)[0]:
+            data = client.sock.recv(MIB)
+            assert data, last
+            last = last[-200:] + data
+        peaks = [max(peak, memory(node, "RssAnon"))
+                 for peak, node in zip(peaks, NODES, strict=True)]
+    assert b"\ntag OK" in last, last[-200:]
+    return [peak - was for peak, was in zip(peaks, before, strict=True)]
+
+
+def expect_bounded(mailbox, command):
+    for node in NODES:
+        with contextlib.closing(Client(node, mailbox)) as client:
+            growth = peak_growth(client, command)
+        print("# %.40s at %s: %s MiB more" % (
+            command, node.name, " and ".join(str(g // MIB) for g in growth)))
+        assert max(growth) < OVERHEAD * COMMAND_MEMORY, growth
+
+
+def given(mailbox, text, doublings=0):
+    imap = NODES[0].imap("john")
+    ok(imap.create(mailbox))
+    ok(imap.append(mailbox, None, None, text))
+    ok(imap.select(mailbox))
+    for _ in range(doublings):
+        ok(imap.copy("1:*", mailbox))
+        ok(imap.noop())
+    imap.logout()
+
+
+def others_are_served(node):
+    """Jane logs in, fetches, searches and gets mail; murderctl answers."""
+    times = {}
+
+    @contextlib.contextmanager
+    def timed(name):
+        start = time.monotonic()
+        yield
+        times[name] = time.monotonic() - start
+
+    # A new user's password is not remembered: a worker must check it.
+    name = "jane%d" % next(SERIAL)
+    NODES[0].user(name)
+    with timed("delivery"), node.lmtp() as lmtp:
+        assert lmtp.deliver("a@example.org", [name], message(0))[name][0] == 250
+    with timed("login"):
+        imap = node.imap(name)
+    with timed("fetch"):
+        ok(imap.select("INBOX"))
+        assert ok(imap.fetch("1", "(BODY.PEEK[])"))[0][1].endswith(message(0))
+    with timed("search"):
+        assert ok(imap.search(None, "BODY line")) == [b"1"]
+    with timed("status"):
+        node.ctl("status")
+    imap.logout()
+    print("# at %s: %s" % (node.name, ", ".join(
+        "%s %.3f s" % pair for pair in times.items())))
+
+
+def many_parts(count):
+    return (b"Content-Type: multipart/mixed; boundary=b\r\n\r\n"
+            + b"--b\r\n\r\n\r\n" * count)
+
+
+@test
+def structures_do_not_pile_up():
+    # Two bodies take turns, so that each row's structure is made again.
+    imap = NODES[0].imap("john")
+    ok(imap.create("parts"))
+    for count in 9000, 9001:
+        ok(imap.append("parts", None, None, many_parts(count)))
+    ok(imap.select("parts"))
+    for _ in range(4):
+        ok(imap.copy("1:*", "parts"))
+        ok(imap.noop())
+    imap.logout()
+    expect_bounded("parts", "FETCH 1:* ENVELOPE")
+
+
+@test
+def the_largest_structure_fits():
+    part = (b"--b\r\nContent-Type: message/rfc822\r\n\r\nFrom: "
+            + b"x" * 1000000 + b"@example.org\r\n\r\n\r\n")
+    given("huge", many_parts(0) + part * 20)
+    expect_bounded("huge", "FETCH 1 BODYSTRUCTURE")
+
+
+@test
+def many_items_do_not_pile_up():
+    given("header", b"X: %s\r\n\r\n" % (b"x" * 250000))
+    items = ["BODY.PEEK[HEADER.FIELDS.NOT (Y%d)]" % i for i in range(500)]
+    expect_bounded("header", "FETCH 1 (%s)" % " ".join(items))
+
+
+@test
+def a_large_store_is_reported_in_slices():
+    given("flags", message(1), doublings=14)
+    keywords = " ".join("k%03d%s" % (i, "x" * 60) for i in range(100))
+    with contextlib.closing(Client(NODES[0], "flags")) as client:
+        client.run("STORE 1:* +FLAGS.SILENT (%s)" % keywords)
+    for node, sign in zip(NODES, "+-", strict=True):
+        with contextlib.closing(Client(node, "flags")) as client:
+            growth = peak_growth(client, r"STORE 1:* %sFLAGS (\Draft)" % sign)
+        print("# STORE at %s: %d MiB more" % (node.name, max(growth) // MIB))
+        assert max(growth) < OVERHEAD * COMMAND_MEMORY, growth
+
+
+def start_searches(node):
+    """More than there are workers; each takes minutes for its one message."""
+    keys = " ".join("NOT BODY %s%d%s" % ("a" * 20, i, "a" * 20)
+                    for i in range(2000))
+    clients = [Client(node, "large") for _ in range(6)]
+    for client in clients:
+        client.send("SEARCH " + keys)
+    await_cpu(NODES[0], 0.5)
+    return clients
+
+
+@test
+def long_searches_delay_nobody_and_end_with_their_clients():
+    given("large", b"\r\n" + (b"a" * 998 + b"\r\n") * 5000)
+    for node in NODES:
+        clients = start_searches(node)
+        others_are_served(node)
+        assert not any(client.has_answer() for client in clients)
+        clients[0].send("NOOP")  # unread input does not hide the end
+        for client in clients:
+            client.close()
+        await_rest(NODES[0], 10)
+
+
+@test
+def a_client_that_only_stops_sending_gets_its_answer():
+    given("medium", b"\r\n" + (b"a" * 998 + b"\r\n") * 1000)
+    keys = " ".join("NOT BODY aaaaaaaa%daaaaaaaa" % i
+                    for i in range(10 if SANITIZED else 100))
+    with contextlib.closing(Client(NODES[1], "medium")) as client:
+        client.send("SEARCH " + keys)
+        client.sock.shutdown(socket.SHUT_WR)
+        assert b"* SEARCH 1\r\n" in client.finish()
+
+
+@test
+def the_nodes_stayed_within_their_memory():
+    for node in NODES:
+        assert memory(node, "VmHWM") < NODE_MEMORY
+
+
+if __name__ == "__main__":
+    SERIAL = iter(range(100))
+    with Limited() as murders:
+        NODES = murders.nodes
+        murders.user("john")
+        try:
+            test.run()
+        except SystemExit as result:  # the nodes are to stop cleanly
+            status = result.code
+    raise SystemExit(status)
