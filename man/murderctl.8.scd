@@ -206,6 +206,17 @@ several nodes.
 A password is asked for at the terminal, or read as one line from standard input
 if that is no terminal; it is never an argument.
 
+User names and domains are case-insensitive, and are stored as they were added. A
+new name has at most 200 bytes, none of _/ % \* ! ^_, no control characters (C1 and
+bidi controls included) and no surrounding spaces. _anyone_, _anonymous_, _owner_
+and _group:..._ are reserved for access lists. New identifiers in access lists
+cannot have control characters or surrounding spaces either.
+
+Names stored by earlier releases keep working, and *verify* reports those that
+break these rules (exit status 1). Of two users that differ only in case, the
+exact spelling wins; any other spelling means the one in lower case, else the
+older one, and is refused by *user passwd* and *user remove*.
+
 *user add* _name_ [*--no-mailbox*]
 	Make a user with a password and an INBOX. A name cannot begin with _-_:
 	access lists mark rights that are taken away so.
@@ -228,6 +239,12 @@ if that is no terminal; it is never an argument.
 
 Names are as the log shows them: components joined by dots, _user.jane_ for the
 INBOX of jane, _user.jane.Sent_ below it, _shared.news_ for a shared mailbox.
+
+A folder name may contain any character but control characters, and _/_ only as
+the separator. In these names, as over MUPDATE, a folder's _._ is written _^_, its
+_^_ is _%5E_ and its _!_ is _%21_; the limit is 490 bytes. Names with _! % \* ^_
+can be made once all nodes have feature level 5. Output shows control characters
+as _\\xNN_.
 
 Every *mailbox* command also takes *--user* _user_. Names are then written as
 that user's clients show them, in UTF-8, and lists show only that user's
