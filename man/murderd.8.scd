@@ -146,6 +146,16 @@ APPEND and LMTP store a bare LF as CRLF; a binary literal (RFC 3516) is stored
 as it is. After login a command line may have 1 MiB, and one string in it
 128 KiB. The messages of a mailbox can have 128 different keywords at a time.
 
+BODY[] and its sections show a NUL as the byte 0x80; BINARY returns it. FETCH of
+a message that another connection has expunged ends with OK [EXPUNGEISSUED].
+IMAP4rev1 shows message/global as a part without subparts. Header fields are no
+longer parsed once the structure of a message takes 8 MiB.
+
+Searches and reads share the workers evenly between users, in slices of 5 ms;
+one more worker than *threads.workers* is kept for logins and the node's own
+work. SEARCH, FETCH and LIST end when their client disconnects. A client that
+has only shut down its sending side may get "\* OK still working" first.
+
 LMTP (RFC 2033) with PIPELINING (2920), SIZE (1870), 8BITMIME (6152), SMTPUTF8
 (6531), ENHANCEDSTATUSCODES (2034), CHUNKING (3030), STARTTLS (3207).
 
