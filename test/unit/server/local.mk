@@ -39,6 +39,7 @@ test_unit_server_unit_server_SOURCES = \
 	test/unit/server/test_stopping.c \
 	test/unit/server/test_store.c \
 	test/unit/server/test_upload.c \
+	test/unit/server/test_upload_shares.c \
 	test/unit/server/town.c test/unit/server/town.h \
 	test/unit/store/body_world.c test/unit/store/body_world.h \
 	test/unit/store/host_disk.c test/unit/store/host_disk.h
