@@ -48,57 +48,55 @@ def await_addresses(nodes):
                "a node has outdated addresses")
 
 
-def expect_mail_works(node, number):
+def expect_mail_works(node):
     client = node.imap("john")
-    ok(client.append("INBOX", None, None, message(number)))
-    assert int(ok(client.select("INBOX"))[0]) == number
+    before = int(ok(client.select("INBOX"))[0])
+    ok(client.append("INBOX", None, None, message(before)))
+    assert int(ok(client.select("INBOX"))[0]) == before + 1
+    client.logout()
 
 
 @test
 def a_node_returns_at_a_new_address_whatever_its_id():
-    with cluster.Cluster(3) as nodes:
-        nodes.user("john")
-        for number, node in enumerate(reversed(nodes.nodes), 1):
-            if number == 2:
-                node.kill()
-            else:
-                node.stop()
-            move(node)
-            node.start()
-            await_addresses(nodes)
-            nodes.settle()
-            expect_mail_works(node, number)
+    for number, node in enumerate(reversed(nodes.nodes), 1):
+        if number == 2:
+            node.kill()
+        else:
+            node.stop()
+        move(node)
+        node.start()
+        await_addresses(nodes)
+        nodes.settle()
+        expect_mail_works(node)
 
 
 @test
 def node_set_address_stores_it_and_rejoins_a_cluster_that_has_moved():
-    with cluster.Cluster(3) as nodes:
-        nodes.user("john")
-        for wrong in ("", "mail2", "*:2005", "mail2:0", "/run/x", "a b:1"):
-            status, answer = nodes[0].try_ctl("node", "set", "n2",
-                                              "--address", wrong)
-            assert status != 0 and "host:port" in str(answer), (wrong, answer)
-        assert nodes[0].try_ctl("node", "set", "n9", "--address",
-                                address_of(nodes[1]))[0] != 0
-        # The running node does not put its cluster_address back.
-        alias = "localhost:%d" % nodes[1].cluster_port
-        nodes[0].ctl("node", "set", "n2", "--address", alias)
-        nodes[1].user("jane")
-        nodes[1].user("joan")
-        assert nodes[1].ctl("status")["members"][1]["address"] == alias
+    for wrong in ("", "mail2", "*:2005", "mail2:0", "/run/x", "a b:1"):
+        status, answer = nodes[0].try_ctl("node", "set", "n2",
+                                          "--address", wrong)
+        assert status != 0 and "host:port" in str(answer), (wrong, answer)
+    assert nodes[0].try_ctl("node", "set", "n9", "--address",
+                            address_of(nodes[1]))[0] != 0
+    # The running node does not put its cluster_address back.
+    alias = "localhost:%d" % nodes[1].cluster_port
+    nodes[0].ctl("node", "set", "n2", "--address", alias)
+    nodes[1].user("jane")
+    nodes[1].user("joan")
+    assert nodes[1].ctl("status")["members"][1]["address"] == alias
 
-        # No node can reach another, and no directory has a majority.
-        for node in nodes:
-            node.kill()
-            move(node)
-        for node in nodes:
-            node.start()
-        for node in nodes[:2]:
-            nodes[2].ctl("node", "set", node.name, "--address",
-                         address_of(node))
-        await_addresses(nodes)
-        nodes.settle()
-        expect_mail_works(nodes[0], 1)
+    # No node can reach another, and no directory has a majority.
+    for node in nodes:
+        node.kill()
+        move(node)
+    for node in nodes:
+        node.start()
+    for node in nodes[:2]:
+        nodes[2].ctl("node", "set", node.name, "--address",
+                     address_of(node))
+    await_addresses(nodes)
+    nodes.settle()
+    expect_mail_works(nodes[0])
 
 
 def try_mupdate(node):
@@ -110,23 +108,24 @@ def try_mupdate(node):
 @test
 def a_restarted_node_refuses_mupdate_until_it_has_caught_up():
     """Cyrus tries another node only if the connection is refused."""
-    with cluster.Cluster(3) as nodes:
-        nodes[0].cyrus_user("cyrus")
-        node, others = nodes[0], nodes[1:]
-        node.kill()
+    nodes[0].cyrus_user("cyrus")
+    node, others = nodes[0], nodes[1:]
+    node.kill()
+    for other in others:
+        other.process.send_signal(signal.SIGSTOP)
+    try:
+        node.start()
+        with socket.socket() as sock:
+            assert sock.connect_ex(("127.0.0.1", node.mupdate_port)) != 0
+    finally:
         for other in others:
-            other.process.send_signal(signal.SIGSTOP)
-        try:
-            node.start()
-            with socket.socket() as sock:
-                assert sock.connect_ex(("127.0.0.1", node.mupdate_port)) != 0
-        finally:
-            for other in others:
-                other.process.send_signal(signal.SIGCONT)
-        client = await_that(lambda: try_mupdate(node), "it never accepts")
-        with client:
-            client.scram("cyrus", PASSWORD % "cyrus")
-            client.reserve("user.john", "be1.example.org!default")
+            other.process.send_signal(signal.SIGCONT)
+    client = await_that(lambda: try_mupdate(node), "it never accepts")
+    with client:
+        client.scram("cyrus", PASSWORD % "cyrus")
+        client.reserve("user.john", "be1.example.org!default")
 
 
-test.run()
+with cluster.Cluster(3, settings="mail_groups = 1;") as nodes:
+    nodes.user("john")
+    test.run()
