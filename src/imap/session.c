@@ -442,6 +442,8 @@ static void set_transport(struct imap_session *session,
 	session->tls = transport->tls;
 	session->local = transport->local;
 	session->can_starttls = transport->can_starttls;
+	buf_clear(&session->tls_unique);
+	buf_add_slice(&session->tls_unique, transport->tls_unique);
 	buf_clear(&session->exporter);
 	buf_add_slice(&session->exporter, transport->tls_exporter);
 	mem_free(session->peer);
@@ -500,6 +502,7 @@ void imap_session_free(struct imap_session **sessionp)
 	buf_fini(&session->out);
 	buf_fini(&session->user);
 	buf_fini(&session->exporter);
+	buf_fini(&session->tls_unique);
 	buf_fini(&session->end.line);
 	mem_free(session->peer);
 	mem_free(session);

@@ -59,6 +59,7 @@ struct imap_transport {
 	bool can_starttls;
 	const char *peer;          /* for log lines */
 	struct slice tls_exporter; /* RFC 9266 channel binding; empty: none */
+	struct slice tls_unique;   /* RFC 5929 channel binding; empty: none */
 };
 
 /* `port` and `random` outlive the session. Sends the greeting. */

@@ -192,6 +192,8 @@ void session_run_authenticate(struct imap_session *session)
 	}
 	session->auth = auth_exchange_new(found, buf_slice(&session->exporter),
 					  SLICE_NONE);
+	auth_exchange_set_tls_unique(session->auth,
+				     buf_slice(&session->tls_unique));
 	go_on(session, auth_exchange_begin(session->auth, args->initial,
 					   args->has_initial));
 }

@@ -95,6 +95,7 @@ struct imap_session {
 	bool can_starttls;
 	char *peer;
 	struct buf exporter;
+	struct buf tls_unique;
 	char append_limit[40]; /* the capability with its number */
 
 	enum session_phase phase;

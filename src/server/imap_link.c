@@ -144,6 +144,9 @@ static void fill_transport(const struct imap_link *link,
 		.can_starttls = !tls && link->loop->node->tls,
 		.peer = peer,
 	};
+	if (tls)
+		transport_r->tls_unique =
+			slice_of(info->unique, info->unique_len);
 	if (tls && info->has_exporter)
 		transport_r->tls_exporter =
 			slice_of(info->exporter, sizeof(info->exporter));
