@@ -279,6 +279,10 @@ static void collect(struct spool *spool, struct source_file *directory)
 
 	if (directory->role == ROLE_CYRUS) {
 		read_header(spool->plan, directory, &spool->arena, &header);
+		/* In a directory by name, a rename leaves the header as it was.
+		 */
+		if (!slice_eq(directory->name, header.id))
+			header.name = SLICE_NONE;
 		if (!header.name.len && add_path_name(directory, &name))
 			header.name =
 				arena_slice(&spool->arena, buf_slice(&name));
@@ -291,6 +295,18 @@ static void collect(struct spool *spool, struct source_file *directory)
 	SOURCE_FOREACH (directory, child)
 		if (child->role == ROLE_TREE || child->role == ROLE_CYRUS)
 			collect(spool, child);
+}
+
+/* Beside users' mailboxes, those without a known name are shared ones. */
+static size_t leave_out_unnamed(struct source_file *directory)
+{
+	size_t count = directory->role == ROLE_CYRUS && !directory->planned;
+
+	directory->planned |= directory->role == ROLE_CYRUS;
+	SOURCE_FOREACH (directory, child)
+		if (child->role == ROLE_TREE || child->role == ROLE_CYRUS)
+			count += leave_out_unnamed(child);
+	return count;
 }
 
 static bool same_top(const struct cyrus_name *a, const struct cyrus_name *b)
@@ -398,6 +414,8 @@ void import_cyrus_spool(struct plan *plan, struct source_file *top)
 	collect(&spool, top);
 	all = (const void *)spool.named.data;
 	count = spool.named.len / sizeof(*all);
+	if (count > 0)
+		others = leave_out_unnamed(top);
 	add_wanted(plan, &wanted);
 	chosen = choose(plan, all, count, buf_slice(&wanted));
 	for (size_t i = 0; i < count; i++) {

@@ -63,9 +63,9 @@ static json_t *folder_json(const struct plan *plan,
 
 static void add_to(json_t *result, const char *key, uint64_t count)
 {
-	json_object_set_new(
-		result, key,
-		json_integer((json_int_t)(ctl_number(result, key) + count)));
+	uint64_t sum = ctl_number(result, key) + count;
+
+	json_object_set_new(result, key, json_integer((json_int_t)sum));
 }
 
 static json_t *result_json(const struct plan *plan)
