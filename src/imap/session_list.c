@@ -175,12 +175,32 @@ static void tell_separator(struct imap_session *session)
 	session_ok(session);
 }
 
+/*
+ * Bytes of all patterns of one LIST, each with the reference before it. Their
+ * automata take 32 times as much, and each name runs through all of them.
+ */
+#define LIST_PATTERN_BYTES_MAX (64 * 1024)
+
+static bool has_too_many_patterns(const struct imap_list *args)
+{
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < args->pattern_count; i++)
+		bytes += args->reference.name.len + args->patterns[i].name.len;
+	return args->pattern_count > 1 && bytes > LIST_PATTERN_BYTES_MAX;
+}
+
 void session_run_list(struct imap_session *session)
 {
 	bool lsub = session->command->kind == IMAP_LSUB;
 
 	if (asks_for_separator(session)) {
 		tell_separator(session);
+		return;
+	}
+	if (has_too_many_patterns(args_of(session))) {
+		session_no(session, IMAP_CODE_LIMIT,
+			   "the patterns have more than 65536 bytes");
 		return;
 	}
 	session->list_status = NULL;

@@ -363,3 +363,20 @@ Test(fetch_bounds, messages_are_numbered_across_many_gaps)
 			cr_assert_eq(imap_view_seq(view, uid), ++seq);
 	imap_view_unref(&view);
 }
+
+Test(fetch_bounds, the_patterns_of_a_list_are_bounded_together)
+{
+	struct buf command = { 0 };
+	struct meter m;
+
+	meter_init(&m);
+	examine(&m);
+	buf_printf(&command, "LIST %01000d (", 0);
+	repeat(&command, "x ", 100);
+	buf_add_str(&command, "x)");
+	run(&m, buf_cstr(&command));
+	cr_expect(slice_has_prefix(buf_slice(&m.said),
+				   SLICE_LIT("a NO [LIMIT]")));
+	buf_fini(&command);
+	meter_fini(&m);
+}
