@@ -123,7 +123,7 @@ def a_restarted_node_refuses_mupdate_until_it_has_caught_up():
     client = await_that(lambda: try_mupdate(node), "it never accepts")
     with client:
         client.scram("cyrus", PASSWORD % "cyrus")
-        client.reserve("user.john", "be1.example.org!default")
+        client.reserve("user.june", "be1.example.org!default")
 
 
 with cluster.Cluster(3, settings="mail_groups = 1;") as nodes:
