@@ -204,7 +204,8 @@ several nodes.
 ## Users
 
 A password is asked for at the terminal, or read as one line from standard input
-if that is no terminal; it is never an argument.
+if that is no terminal; it is never an argument. It is UTF-8 of at most 1024 bytes,
+without control characters.
 
 User names and domains are case-insensitive, and are stored as they were added. A
 new name has at most 200 bytes, none of _/ % \* ! ^_, no control characters (C1 and
@@ -227,13 +228,13 @@ older one, and is refused by *user passwd* and *user remove*.
 	*mailbox create* makes it here, if it is nowhere.
 
 *user passwd* _name_
-	Set a new password.
+	Set a new password, and close the user's connections on all nodes.
 
 *user list*
 	The users, in order.
 
 *user remove* _name_
-	Remove a user with all of the mailboxes.
+	Remove a user with all of the mailboxes, and close the user's connections.
 
 ## Mailboxes
 

@@ -50,6 +50,69 @@ connection is accepted.
 *--version*
 	Print the version.
 
+# LOGINS
+
+A connection belongs to the user that has logged in, not to the name. *murderctl
+user passwd* and *user remove* close that user's IMAP and MUPDATE connections on
+every node that can reach a majority. A node that cannot keeps accepting the old
+password and the removed user, until *login.stale_max* is over.
+
+Each node counts failed logins, over IMAP and MUPDATE together. A connection is
+closed after *login.failures_per_connection*. Above *login.failures_per_user*,
+one address gets one attempt for that user every 5 seconds; above
+*login.failures_per_address*, one attempt every 2 seconds for all users that have
+not logged in from it in the last week. An IPv6 /64 is one address. An attempt
+waits up to 15 seconds for its turn, and then gets BYE whatever its password is.
+
+When a user has three times *login.failures_per_user* failures from anywhere,
+addresses that are new to that user get one guess a minute. Failures at one
+address never delay a right password at another.
+
+Logins from *limits.trusted_networks* and Unix sockets never wait for a turn; only
+the reply to a wrong password gets slower. A webmail host or proxy there must limit
+guesses itself.
+
+# LOG
+
+Lines about clients have fields of the form _key=value_. They start with *event*,
+*conn* (an id that is unique in the cluster), *proto*, *ip* and *port*; a Unix
+socket has *ip=unix*, *pid* and *uid*. A value with spaces or other special
+characters is quoted, and inside the quotes \\x_NN_ stands for a quote, a backslash
+or a byte that is not printable. Passwords and tokens are never logged.
+
+*event=login*
+	With *user*, *mech* and *tls*.
+
+*event=login_failed*
+	At level "warn". The *reason* is *credentials*, *disabled*, *authzid* (the
+	client asked to act for another user), *no_grant* (see *murderctl mupdate
+	allow*) or *no_majority* (the password may be newer than this node knows).
+
+*event=logout*
+	With *reason*, *user*, *duration_ms*, *commands*, *bytes_in* and
+	*bytes_out*. A connection without a login ends with *event=disconnect*, at
+	level "debug".
+
+*event=refused*
+	A command, login or connection was refused, with the *reason*; *throttled*
+	means too many failed logins. A thread logs at most 100 such lines a second;
+	*left_out* counts the others.
+
+*event=admin*
+	A *murderctl* command that changes something, with *command*, *result* and
+	its arguments.
+
+The fail2ban filter _murder.conf_ is installed in _fail2ban/filter.d_ below the
+system's configuration directory (configure's *--sysconfdir*). It reads murderd's
+own lines and those that syslog or the journal has kept. A jail:
+
+```
+[murder]
+enabled = true
+port = imap,imaps,3905
+logpath = /var/log/murderd.log
+```
+
 # SIGNALS
 
 *SIGTERM*, *SIGINT*
@@ -130,7 +193,8 @@ _/var/lib/murder_
 # STANDARDS
 
 IMAP4rev1 (RFC 3501) and IMAP4rev2 (RFC 9051) with ACL and RIGHTS= (4314),
-APPENDLIMIT (7889), AUTH=PLAIN (4616), AUTH=SCRAM-SHA-256 and -PLUS (7677),
+APPENDLIMIT (7889), AUTH=PLAIN (4616), AUTH=LOGIN,
+AUTH=SCRAM-SHA-256 and -PLUS (7677),
 BINARY (3516), CHILDREN (3348), CONDSTORE and QRESYNC (7162), CREATE-SPECIAL-USE
 and SPECIAL-USE (6154), ENABLE (5161), ESEARCH (4731), ID (2971), IDLE (2177),
 LIST-EXTENDED (5258), LIST-STATUS (5819), LITERAL+ and LITERAL- (7888), MOVE

@@ -22,6 +22,7 @@ struct auth_exchange *auth_exchange_new(enum auth_mechanism mechanism,
 {
 	struct auth_exchange *exchange = mem_zalloc(1, sizeof(*exchange));
 
+	exchange->login.mechanism = mechanism;
 	exchange->server = auth_server_new(mechanism, exporter,
 					   exporter.len > 0, external);
 	return exchange;
@@ -72,13 +73,25 @@ static bool take_user(struct auth_exchange *exchange)
 	return false;
 }
 
+static enum auth_next refuse(struct auth_exchange *exchange)
+{
+	(void)take_user(exchange);
+	exchange->login = (struct auth_login){
+		.authcid = buf_slice(&exchange->user),
+		.mechanism = exchange->login.mechanism,
+		.wrong = true,
+	};
+	return AUTH_NEXT_REFUSE;
+}
+
 static enum auth_next login(struct auth_exchange *exchange, bool proved)
 {
 	if (!take_user(exchange))
-		return AUTH_NEXT_REFUSE;
+		return refuse(exchange);
 	exchange->login = (struct auth_login){
 		.authcid = buf_slice(&exchange->user),
 		.authzid = auth_server_authzid(exchange->server),
+		.mechanism = exchange->login.mechanism,
 		.proved = proved,
 	};
 	if (!proved)
@@ -101,10 +114,13 @@ static enum auth_next next(struct auth_exchange *exchange, enum auth_step step)
 	case AUTH_STEP_PROVED:
 		if (!auth_server_challenge(exchange->server).len)
 			return login(exchange, true);
+		if (login(exchange, true) == AUTH_NEXT_REFUSE)
+			return AUTH_NEXT_REFUSE;
 		exchange->proved = true;
+		exchange->login.early = true;
 		return challenge(exchange);
 	case AUTH_STEP_FAIL:
-		return AUTH_NEXT_REFUSE;
+		return refuse(exchange);
 	case AUTH_STEP_BAD:
 		return bad(exchange, "not what the mechanism wants");
 	}

@@ -18,7 +18,7 @@ enum auth_next {
 	AUTH_NEXT_LINE,   /* send auth_exchange_line, feed the answer */
 	AUTH_NEXT_KEYS,   /* find the keys of auth_exchange_user, give them */
 	AUTH_NEXT_LOGIN,  /* decide on auth_exchange_login */
-	AUTH_NEXT_REFUSE, /* wrong credentials */
+	AUTH_NEXT_REFUSE, /* wrong credentials: see auth_exchange_login */
 	AUTH_NEXT_BAD,    /* no exchange any more: auth_exchange_error */
 };
 
@@ -27,7 +27,14 @@ struct auth_login {
 	struct slice authcid;  /* authentication identity, SASLprepped */
 	struct slice authzid;  /* whom he acts for; empty: himself */
 	struct slice password; /* to be checked, unless `proved` */
+	enum auth_mechanism mechanism;
 	bool proved;
+	bool wrong; /* REFUSE: there is nothing left to check */
+	/*
+	 * LINE: this line shows the client that its proof was right. A throttle
+	 * must see the attempt before the line is sent; LOGIN follows later.
+	 */
+	bool early;
 };
 
 struct auth_exchange;

@@ -94,7 +94,8 @@ struct imap_ask_user_keys {
 /*
  * Checks a password (on a worker: it costs a millisecond) and, with an
  * authorisation identity, the right to act for it. ERR_AUTH, ERR_DISABLED,
- * ERR_DENIED (the proxy right is missing).
+ * ERR_DENIED (the proxy right is missing), ERR_LOCKED (too many failed logins:
+ * nothing was checked). The port sees every attempt, so that it can count them.
  */
 struct imap_ask_password {
 	struct imap_ask ask;
@@ -102,6 +103,9 @@ struct imap_ask_password {
 	struct slice authzid;  /* empty: the same as authcid */
 	struct slice password; /* empty after SCRAM: only the rights */
 	bool proved;           /* SCRAM has proved the password already */
+	unsigned mechanism;    /* enum auth_mechanism; 0: the LOGIN command */
+	bool wrong;            /* it has failed already */
+	bool early;            /* only the verdict: see struct auth_login */
 	/* answer */
 	struct slice user; /* whom the session serves: normalised name */
 };
@@ -480,6 +484,14 @@ struct imap_port {
 
 	/* Octet stream: TLS handshake after the output so far was sent. */
 	void (*starttls)(struct imap_port *port);
+
+	/*
+	 * For the log; both may be NULL. A command has ended: `refusal` is the
+	 * rest of its NO line, or empty. The session ends, and why.
+	 */
+	void (*finished)(struct imap_port *port, const char *command,
+			 struct slice refusal);
+	void (*bye)(struct imap_port *port, const char *why);
 };
 
 #endif

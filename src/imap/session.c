@@ -127,6 +127,7 @@ void session_err(struct imap_session *session, enum err err, bool wrote)
 {
 	if (wrote && err_outcome(err) == OUTCOME_UNKNOWN && !MUTANT("M36")) {
 		PROBE("session: nobody knows what became of a command");
+		session_log_bye(session, "the outcome of a command is unknown");
 		session_drop(session);
 		return;
 	}
@@ -190,8 +191,28 @@ static void count_bad(struct imap_session *session)
 			    "too many bad commands");
 }
 
+void session_log_command(struct imap_session *session, const char *command,
+			 struct slice refusal)
+{
+	if (session->port->finished)
+		session->port->finished(session->port, command, refusal);
+}
+
+void session_log_bye(struct imap_session *session, const char *why)
+{
+	if (session->port->bye)
+		session->port->bye(session->port, why);
+}
+
 void session_finish(struct imap_session *session)
 {
+	/* The port has logged a failed login when it decided on it. */
+	bool refused =
+		session->end.word == IMAP_NO && session->phase != PHASE_DELAY;
+
+	session_log_command(session, imap_kind_name(session->command->kind),
+			    refused ? slice_trim(buf_slice(&session->end.line))
+				    : SLICE_NONE);
 	imap_begin_tagged(&session->out, session->command->tag,
 			  session->end.word);
 	if (session->end.modseq)
@@ -214,6 +235,7 @@ void session_bye(struct imap_session *session, enum imap_code code,
 {
 	if (session->phase == PHASE_CLOSED)
 		return;
+	session_log_bye(session, text);
 	/* No word in clear during a handshake, none within another line. */
 	if (session->phase != PHASE_TLS && !session_fetch_in_line(session))
 		imap_write_untagged(&session->out, IMAP_BYE, code, text);
@@ -253,6 +275,7 @@ static void take_bad(struct imap_session *session)
 {
 	const struct imap_bad *bad = imap_parser_bad(session->parser);
 
+	session_log_command(session, "", SLICE_NONE);
 	/* A bad line of an exchange ends the command that it belongs to. */
 	imap_write_tagged(&session->out,
 			  session->command ? session->command->tag : bad->tag,
@@ -614,6 +637,13 @@ void imap_session_shutdown(struct imap_session *session, uint64_t now_ms,
 		session->deadline_ms = now_ms + IMAP_REST_MS;
 	else if (!session->asking)
 		session_bye(session, IMAP_CODE_UNAVAILABLE, why);
+}
+
+void imap_session_end(struct imap_session *session, uint64_t now_ms,
+		      const char *why)
+{
+	session->now_ms = now_ms;
+	session_bye(session, IMAP_CODE_NONE, why);
 }
 
 struct slice imap_session_user(const struct imap_session *session)

@@ -46,6 +46,7 @@ struct imap_config {
 	uint32_t idle_timeout_ms;  /* after it; >= 30 min (RFC 9051 5.4) */
 	uint32_t idle_notify_ms;   /* between untagged OKs in IDLE; 0: none */
 	uint32_t login_delay_ms;   /* before the answer to a wrong password */
+	unsigned login_failures;   /* until the connection is closed; 0: any */
 	bool plain_without_tls; /* LOGINDISABLED is not shown (tests, bench) */
 	bool compress;          /* later */
 };
@@ -128,6 +129,10 @@ void imap_session_abandon(struct imap_session *session);
 /* The connection is gone, or the server stops: BYE where one can be sent. */
 void imap_session_shutdown(struct imap_session *session, uint64_t now_ms,
 			   const char *why);
+
+/* The login is no longer valid: BYE now, also within a command. */
+void imap_session_end(struct imap_session *session, uint64_t now_ms,
+		      const char *why);
 
 /* The user after authentication; empty before. For status and logs. */
 struct slice imap_session_user(const struct imap_session *session);

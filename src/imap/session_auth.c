@@ -5,7 +5,8 @@
  * AUTHENTICATE: steps of auth/exchange; keys and passwords are asked of the
  *               port; then as LOGIN
  *
- * Every refusal of credentials takes login_delay_ms and looks the same.
+ * Every refusal of credentials takes login_delay_ms and looks the same. The
+ * port hears of each attempt before the client learns its result.
  */
 #include <string.h>
 
@@ -44,6 +45,13 @@ static enum imap_code refusal_code(enum err err)
 /* The NO waits: guessing must be slow. The line is written now. */
 static void refuse(struct imap_session *session, enum err err)
 {
+	if (err == ERR_LOCKED) {
+		session_bye(session, IMAP_CODE_UNAVAILABLE,
+			    "too many failed logins, try again later");
+		return;
+	}
+	if (refusal_code(err) != IMAP_CODE_UNAVAILABLE)
+		session->failed_logins++;
 	imap_code(session_end_begin(session, IMAP_NO), refusal_code(err));
 	imap_end_text(&session->end.line, err_text(err));
 	session->phase = PHASE_DELAY;
@@ -54,8 +62,18 @@ static void refuse(struct imap_session *session, enum err err)
 
 void session_auth_delayed(struct imap_session *session)
 {
-	session->phase = PHASE_RUN;
-	session_sync_end(session);
+	unsigned limit = session->config->login_failures;
+
+	session_finish(session);
+	if (limit > 0 && session->failed_logins >= limit)
+		session_bye(session, IMAP_CODE_NONE, "too many failed logins");
+}
+
+static void write_challenge(struct imap_session *session)
+{
+	imap_write_continue(&session->out, auth_exchange_line(session->auth));
+	session->phase = PHASE_SASL;
+	imap_parser_want_line(session->parser);
 }
 
 static void password_answered(struct imap_session *session)
@@ -64,6 +82,10 @@ static void password_answered(struct imap_session *session)
 
 	if (answer->ask.err)
 		refuse(session, answer->ask.err);
+	else if (answer->wrong)
+		refuse(session, ERR_AUTH);
+	else if (answer->early)
+		write_challenge(session);
 	else
 		logged_in(session, answer->user);
 }
@@ -80,6 +102,9 @@ static void ask_password(struct imap_session *session,
 	session->ask.password.authzid = login->authzid;
 	session->ask.password.password = login->password;
 	session->ask.password.proved = login->proved;
+	session->ask.password.mechanism = login->mechanism;
+	session->ask.password.wrong = login->wrong;
+	session->ask.password.early = login->early;
 	session_ask(session, password_answered);
 }
 
@@ -94,12 +119,10 @@ void session_run_login(struct imap_session *session)
 			   "use STARTTLS first");
 		return;
 	}
-	if (auth_user_prepare(args->user, &user)) {
-		refuse(session, ERR_AUTH);
-	} else {
-		login.authcid = buf_slice(&user);
-		ask_password(session, &login);
-	}
+	login.wrong = auth_user_prepare(args->user, &user) != ERR_NONE;
+	login.authcid = login.wrong ? slice_first(args->user, AUTH_USER_MAX)
+				    : buf_slice(&user);
+	ask_password(session, &login);
 	buf_fini(&user);
 }
 
@@ -136,21 +159,21 @@ static void ask_keys(struct imap_session *session)
 
 static void go_on(struct imap_session *session, enum auth_next next)
 {
+	const struct auth_login *login = auth_exchange_login(session->auth);
+
 	switch (next) {
 	case AUTH_NEXT_LINE:
-		imap_write_continue(&session->out,
-				    auth_exchange_line(session->auth));
-		session->phase = PHASE_SASL;
-		imap_parser_want_line(session->parser);
+		if (login->early)
+			ask_password(session, login);
+		else
+			write_challenge(session);
 		break;
 	case AUTH_NEXT_KEYS:
 		ask_keys(session);
 		break;
 	case AUTH_NEXT_LOGIN:
-		ask_password(session, auth_exchange_login(session->auth));
-		break;
 	case AUTH_NEXT_REFUSE:
-		refuse(session, ERR_AUTH);
+		ask_password(session, login);
 		break;
 	case AUTH_NEXT_BAD:
 		session_bad(session, auth_exchange_error(session->auth));
@@ -170,7 +193,7 @@ static enum auth_mechanism mechanism(const struct imap_session *session)
 	enum auth_mechanism found =
 		auth_mechanism_find(session->command->authenticate.mechanism);
 
-	if (found == AUTH_EXTERNAL || found == AUTH_LOGIN ||
+	if (found == AUTH_EXTERNAL ||
 	    (found == AUTH_SCRAM_SHA_256_PLUS && !session->exporter.len))
 		return (enum auth_mechanism)0;
 	return found;

@@ -49,6 +49,7 @@ size_t session_capabilities(const struct imap_session *session,
 			if (session->exporter.len)
 				names[count++] = "AUTH=SCRAM-SHA-256-PLUS";
 			names[count++] = "AUTH=SCRAM-SHA-256";
+			names[count++] = "AUTH=LOGIN";
 		}
 		return count;
 	}
@@ -152,6 +153,8 @@ static void run_logout(struct imap_session *session)
 			    "logging out");
 	imap_write_tagged(&session->out, session->command->tag, IMAP_OK,
 			  IMAP_CODE_NONE, "LOGOUT completed");
+	session_log_command(session, "LOGOUT", SLICE_NONE);
+	session_log_bye(session, "logout");
 	session_drop(session);
 }
 

@@ -105,6 +105,7 @@ struct imap_session {
 	struct buf out;
 	struct buf user;
 	unsigned bad; /* in a row */
+	unsigned failed_logins;
 	bool shutdown;
 	bool stopped_by_output; /* `resume` waits for imap_session_sent */
 	uint64_t now_ms;
@@ -239,6 +240,11 @@ void session_finish(struct imap_session *session);
 /* BYE and close. */
 void session_bye(struct imap_session *session, enum imap_code code,
 		 const char *text);
+
+/* Tell the port, for the log. */
+void session_log_command(struct imap_session *session, const char *command,
+			 struct slice refusal);
+void session_log_bye(struct imap_session *session, const char *why);
 
 /* Closes without a word: the outcome of a write is unknown. */
 void session_drop(struct imap_session *session);

@@ -50,7 +50,9 @@ struct mupdate_ask_keys {
 
 /*
  * Is it he, and may he speak to a master? The port keeps who he is, for the
- * rights of his writes. ERR_AUTH, ERR_DISABLED, ERR_DENIED.
+ * rights of his writes. ERR_AUTH, ERR_DISABLED, ERR_DENIED, ERR_LOCKED (too
+ * many failed logins). Also asked for a `wrong` or an `early` login, so that
+ * the port can count every attempt.
  */
 struct mupdate_ask_login {
 	struct mupdate_ask ask;
@@ -169,11 +171,11 @@ struct mupdate_port {
 	void (*ask)(struct mupdate_port *port, struct mupdate_ask *ask);
 
 	/*
-	 * For the operators: somebody who calls himself `user` may not log in.
-	 * ERR_AUTH, ERR_DISABLED, ERR_DENIED; ERR_UNAVAILABLE: not known.
+	 * For the log; both may be NULL. A command has come. The session ends,
+	 * and why.
 	 */
-	void (*refused)(struct mupdate_port *port, struct slice user,
-			enum err err);
+	void (*command)(struct mupdate_port *port);
+	void (*bye)(struct mupdate_port *port, const char *why);
 
 	/* The handshake begins when the output has gone. */
 	void (*starttls)(struct mupdate_port *port);

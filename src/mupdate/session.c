@@ -74,6 +74,8 @@ void master_bye(struct mupdate_session *session, struct slice tag,
 {
 	if (session->phase == PHASE_CLOSED)
 		return;
+	if (session->port->bye)
+		session->port->bye(session->port, text);
 	if (session->phase != PHASE_TLS && /* no word in clear */
 	    !is_updating(session))
 		write_line(session, tag, "BYE", text);
@@ -148,6 +150,8 @@ static void take_text(struct mupdate_session *session)
 		return;
 	}
 	session->phase = PHASE_RUN;
+	if (session->port->command)
+		session->port->command(session->port);
 	mupdate_command_read(text, &session->arena, &session->command);
 	master_run(session);
 }
@@ -316,7 +320,7 @@ uint64_t mupdate_session_tick(struct mupdate_session *session, uint64_t now_ms)
 	session->now_ms = now_ms;
 	if (has_deadline(session) && now_ms >= session->deadline_ms) {
 		if (session->phase == PHASE_DELAY)
-			master_end(session, "NO", session->refusal);
+			master_auth_failed(session);
 		else
 			master_bye(session, session->stream.tag,
 				   session->authenticated ? "idle for too long"
@@ -346,4 +350,9 @@ void mupdate_session_shutdown(struct mupdate_session *session, const char *why)
 	/* A command under way gets its answer first. */
 	if (!session->asking)
 		master_bye(session, session->stream.tag, why);
+}
+
+void mupdate_session_end(struct mupdate_session *session, const char *why)
+{
+	master_bye(session, session->stream.tag, why);
 }

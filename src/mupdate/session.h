@@ -33,6 +33,7 @@ struct mupdate_config {
 	uint32_t login_timeout_ms;
 	uint32_t idle_timeout_ms; /* >= 15 min (RFC 3656 section 2) */
 	uint32_t login_delay_ms;  /* before the answer to a wrong password */
+	unsigned login_failures;  /* until the connection is closed; 0: any */
 	bool plain_without_tls;   /* passwords may come in the clear */
 	bool compress;            /* the port can */
 };
@@ -98,5 +99,8 @@ bool mupdate_session_busy(const struct mupdate_session *session);
  * the answer to a command that waits for one. `why` is static text.
  */
 void mupdate_session_shutdown(struct mupdate_session *session, const char *why);
+
+/* The login is no longer valid: BYE now, also within a command. */
+void mupdate_session_end(struct mupdate_session *session, const char *why);
 
 #endif

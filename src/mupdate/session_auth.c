@@ -9,7 +9,7 @@
 #include "base/panic.h"
 #include "mupdate/session_internal.h"
 
-/* Best first. */
+/* Best first. LOGIN is accepted, but no client should pick it by itself. */
 static const enum auth_mechanism mechanisms[] = {
 	AUTH_EXTERNAL,
 	AUTH_SCRAM_SHA_256_PLUS,
@@ -28,9 +28,8 @@ static bool is_offered(const struct mupdate_session *session,
 	case AUTH_SCRAM_SHA_256:
 		return true;
 	case AUTH_PLAIN:
-		return session->tls || session->config->plain_without_tls;
 	case AUTH_LOGIN:
-		break;
+		return session->tls || session->config->plain_without_tls;
 	}
 	return false;
 }
@@ -43,16 +42,38 @@ void master_write_mechanisms(struct mupdate_session *session)
 				   auth_mechanism_name(mechanisms[i]));
 }
 
+static void write_challenge(struct mupdate_session *session)
+{
+	buf_add_slice(&session->out, auth_exchange_line(session->auth));
+	buf_add_str(&session->out, "\r\n");
+	literal_frame_clear(&session->frame);
+	session->phase = PHASE_SASL;
+}
+
+void master_auth_failed(struct mupdate_session *session)
+{
+	unsigned limit = session->config->login_failures;
+
+	master_end(session, "NO", session->refusal);
+	if (limit > 0 && session->failed_logins >= limit)
+		master_bye(session, SLICE_NONE, "too many failed logins");
+}
+
 /* The NO to wrong credentials waits: guessing must be slow. */
 static void refuse(struct mupdate_session *session, enum err err)
 {
-	session->port->refused(session->port, auth_exchange_user(session->auth),
-			       err);
-	if (err != ERR_AUTH) {
-		master_end(session, "NO", err_text(err));
+	if (err == ERR_LOCKED) {
+		master_bye(session, SLICE_NONE,
+			   "too many failed logins, try again later");
 		return;
 	}
+	if (err != ERR_UNAVAILABLE)
+		session->failed_logins++;
 	session->refusal = err_text(err);
+	if (err != ERR_AUTH) {
+		master_auth_failed(session);
+		return;
+	}
 	session->phase = PHASE_DELAY;
 	session->deadline_ms =
 		session->now_ms + session->config->login_delay_ms;
@@ -60,12 +81,18 @@ static void refuse(struct mupdate_session *session, enum err err)
 
 static void login_answered(struct mupdate_session *session)
 {
+	const struct auth_login *login = session->ask.login.login;
+
 	if (session->ask.head.err) {
 		refuse(session, session->ask.head.err);
-		return;
+	} else if (login->wrong) {
+		refuse(session, ERR_AUTH);
+	} else if (login->early) {
+		write_challenge(session);
+	} else {
+		session->authenticated = true;
+		master_end(session, "OK", "Authenticated");
 	}
-	session->authenticated = true;
-	master_end(session, "OK", "Authenticated");
 }
 
 static void ask_login(struct mupdate_session *session)
@@ -93,28 +120,21 @@ static void ask_keys(struct mupdate_session *session)
 	master_ask(session, keys_answered);
 }
 
-static void write_challenge(struct mupdate_session *session)
-{
-	buf_add_slice(&session->out, auth_exchange_line(session->auth));
-	buf_add_str(&session->out, "\r\n");
-	literal_frame_clear(&session->frame);
-	session->phase = PHASE_SASL;
-}
-
 static void go_on(struct mupdate_session *session, enum auth_next next)
 {
 	switch (next) {
 	case AUTH_NEXT_LINE:
-		write_challenge(session);
+		if (auth_exchange_login(session->auth)->early)
+			ask_login(session);
+		else
+			write_challenge(session);
 		break;
 	case AUTH_NEXT_KEYS:
 		ask_keys(session);
 		break;
 	case AUTH_NEXT_LOGIN:
-		ask_login(session);
-		break;
 	case AUTH_NEXT_REFUSE:
-		refuse(session, ERR_AUTH);
+		ask_login(session);
 		break;
 	case AUTH_NEXT_BAD:
 		master_end(session, "NO", auth_exchange_error(session->auth));

@@ -52,6 +52,7 @@ struct mupdate_session {
 	const char *shutdown;   /* why; NULL: it goes on */
 	bool stopped_by_output; /* `resume` waits for mupdate_session_sent */
 	unsigned bad;           /* commands before authentication */
+	unsigned failed_logins;
 	uint64_t now_ms;
 	uint64_t deadline_ms;
 	uint64_t login_deadline_ms;
@@ -129,6 +130,9 @@ void master_run(struct mupdate_session *session);
 void master_write_mechanisms(struct mupdate_session *session);
 void master_run_authenticate(struct mupdate_session *session);
 void master_auth_line(struct mupdate_session *session, struct slice line);
+
+/* Sends the NO of a failed login, after its delay if it has one. */
+void master_auth_failed(struct mupdate_session *session);
 
 /* ---- session_stream.c ---- */
 

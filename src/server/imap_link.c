@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "server/channel_near.h"
 #include "server/imap_cancel.h"
+#include "server/client_login.h"
 #include "server/imap_op.h"
 #include "server/node.h"
 #include "server/op_append.h"
@@ -180,6 +181,11 @@ static void core_shutdown(void *session, uint64_t now_ms, const char *why)
 	imap_session_shutdown(session, now_ms, why);
 }
 
+static void core_end(void *session, uint64_t now_ms, const char *why)
+{
+	imap_session_end(session, now_ms, why);
+}
+
 /* Channels are told to end, and do so later. */
 static void core_ended(struct dialog *dialog)
 {
@@ -192,6 +198,7 @@ static void core_ended(struct dialog *dialog)
 		append_abandon(&link->append);
 	if (link->list)
 		list_names_free(&link->list);
+	client_login_end(&dialog->head);
 	buf_fini(&link->user.name);
 	link->ending = true;
 	channels_close(link);
@@ -211,6 +218,7 @@ static const struct dialog_core core = {
 	.closing = core_closing,
 	.busy = core_busy,
 	.shutdown = core_shutdown,
+	.end = core_end,
 	.free = core_free,
 	.ended = core_ended,
 };
@@ -247,6 +255,32 @@ static int64_t port_now_s(struct imap_port *port)
 	return (int64_t)(clock_wall_ms(io_loop_clock(link->loop->io)) / 1000);
 }
 
+static void port_finished(struct imap_port *port, const char *command,
+			  struct slice refusal)
+{
+	struct server_link *conn = link_of(port)->conn;
+	struct log_event event;
+
+	conn->client.commands++;
+	if (refusal.len == 0)
+		return;
+	client_event(&conn->client, "refused", &event);
+	log_event_str(&event, "command", command);
+	log_event_text(&event, "reason", refusal);
+	if (conn->client.user_id)
+		log_event_text(&event, "user", buf_slice(&conn->client.user));
+	client_log_refusal(conn->loop, &event);
+}
+
+/* A session whose connection is gone does not know why. */
+static void port_bye(struct imap_port *port, const char *why)
+{
+	struct server_link *conn = link_of(port)->conn;
+
+	if (conn->stream)
+		client_set_bye(&conn->client, why);
+}
+
 static const struct imap_port port_table = {
 	.ask = port_ask,
 	.close = port_close,
@@ -255,6 +289,8 @@ static const struct imap_port port_table = {
 	.upload_abort = append_upload_abort,
 	.now_s = port_now_s,
 	.starttls = port_starttls,
+	.finished = port_finished,
+	.bye = port_bye,
 };
 
 void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
@@ -269,6 +305,7 @@ void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 	link = mem_zalloc(1, sizeof(*link));
 	link->port = port_table;
 	link->loop = loop;
+	link->conn = &link->dialog.head;
 	link->watcher.changed = mailbox_changed;
 	link->watcher.rights = rights_changed;
 	list_init(&link->watcher.link);

@@ -42,6 +42,11 @@ struct imap_link {
 	struct server_loop *loop; /* the same as dialog.head.loop */
 	struct imap_port port;
 	struct imap_user user;
+	struct server_link *conn; /* of the client that logs in; a seat: NULL */
+	struct {                  /* whose keys a SCRAM exchange has got */
+		uint64_t user_id;
+		uint32_t key_version;
+	} scram;
 	struct watcher watcher; /* the selected mailbox */
 	uint32_t mailbox_group; /* where it lives */
 	bool mailbox_gone;      /* the directory has it no more */

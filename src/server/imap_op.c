@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "proxy/routes.h"
+#include "server/client_login.h"
 #include "server/channel_near.h"
 #include "server/imap_copy.h"
 #include "server/node.h"
@@ -349,6 +350,11 @@ bool imap_op_read(struct imap_op *op, struct replica *replica,
 
 	if (env)
 		err = store_read_begin(env, txn_r);
+	if (!err && names && op->link->user.name.len > 0 &&
+	    !client_login_owns_name(*txn_r, &op->link->user)) {
+		store_end(txn_r);
+		err = ERR_DENIED;
+	}
 	if (err)
 		imap_op_end(op, ERR_UNAVAILABLE);
 	return err == ERR_NONE;

@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "cluster/foreign_limits.h"
 #include "imap/utf7.h"
+#include "server/client_login.h"
 #include "server/mupdate_op.h"
 
 /* ---- names ---- */
@@ -92,7 +93,7 @@ static void names_changed(struct names_follower *names)
 /* ---- what operators hear ---- */
 
 #define TELL_MAX 100        /* lines of a loop in .. */
-#define TELL_MS (60 * 1000) /* .. so long: anybody may try passwords */
+#define TELL_MS (60 * 1000) /* .. so long */
 
 static bool has_room(struct server_loop *loop)
 {
@@ -114,49 +115,42 @@ static bool has_room(struct server_loop *loop)
 	return true;
 }
 
-static void tell(struct mupdate_client *client, struct slice user,
-		 const char *text)
-{
-	struct io_stream *stream = client->link->stream;
-	char peer[IO_ADDR_TEXT_MAX] = "gone";
-
-	if (client->told == MUPDATE_TELL_MAX || !has_room(client->link->loop))
-		return;
-	client->told++;
-	if (stream)
-		io_addr_text(io_stream_peer(stream), peer);
-	LOG_WARN("mupdate: %.*s (%s) %s%s", SLICE_FMT(user), peer, text,
-		 client->told == MUPDATE_TELL_MAX
-			 ? "; no more is told of this connection"
-			 : "");
-}
-
 void mupdate_client_tell(struct mupdate_client *client, const char *fmt, ...)
 {
+	struct log_event event;
 	struct buf text = { 0 };
 	va_list args;
 
+	if (client->told == MUPDATE_TELL_MAX || !has_room(client->link->loop))
+		return;
 	va_start(args, fmt);
 	buf_vprintf(&text, fmt, args);
 	va_end(args);
-	tell(client, buf_slice(&client->user), buf_cstr(&text));
+	client_event(&client->link->client, "refused", &event);
+	log_event_text(&event, "reason", buf_slice(&text));
+	log_event_text(&event, "user", buf_slice(&client->user));
+	if (++client->told == MUPDATE_TELL_MAX)
+		log_event_str(&event, "note",
+			      "no more is told of this connection");
+	log_event_write(&event, LOG_LEVEL_WARN);
 	buf_fini(&text);
 }
 
-/* Without a majority nobody is known, and that is told elsewhere. */
-static void login_refused(struct mupdate_port *port, struct slice user,
-			  enum err err)
+static struct server_link *link_of(struct mupdate_port *port)
 {
-	struct buf text = { 0 };
+	return container_of(port, struct mupdate_client, port)->link;
+}
 
-	if (err == ERR_UNAVAILABLE)
-		return;
-	buf_printf(&text, "may not log in: %s",
-		   err == ERR_DENIED ? "see `murderctl mupdate list`"
-				     : err_text(err));
-	tell(container_of(port, struct mupdate_client, port), user,
-	     buf_cstr(&text));
-	buf_fini(&text);
+static void port_command(struct mupdate_port *port)
+{
+	link_of(port)->client.commands++;
+}
+
+/* A session whose connection is gone does not know why. */
+static void port_bye(struct mupdate_port *port, const char *why)
+{
+	if (link_of(port)->stream)
+		client_set_bye(&link_of(port)->client, why);
 }
 
 /* ---- life ---- */
@@ -168,12 +162,14 @@ void mupdate_client_init(struct mupdate_client *client,
 {
 	*client = (struct mupdate_client){
 		.port.ask = mupdate_client_ask,
-		.port.refused = login_refused,
+		.port.command = port_command,
+		.port.bye = port_bye,
 		.link = link,
 		.answered = answered,
 		.changed = changed,
 		.names.changed = names_changed,
 		.login.loop = link->loop,
+		.login.conn = link,
 		.login.answered = op_mupdate_login_answered,
 	};
 	list_init(&client->login.channels);
@@ -181,6 +177,7 @@ void mupdate_client_init(struct mupdate_client *client,
 
 void mupdate_client_fini(struct mupdate_client *client)
 {
+	client_login_end(client->link);
 	server_loop_unfollow(client->link->loop, &client->names);
 	moment_give(&client->list);
 	buf_fini(&client->login.user.name);

@@ -30,7 +30,7 @@ typedef void mupdate_client_answered(struct mupdate_client *client,
 typedef void mupdate_client_changed(struct mupdate_client *client);
 
 struct mupdate_client {
-	struct mupdate_port port; /* `ask` and `refused` are set by _init */
+	struct mupdate_port port; /* _init sets `ask`, `command` and `bye` */
 	struct server_link *link; /* its head: loop and stream */
 	mupdate_client_answered *answered;
 	mupdate_client_changed *changed;
@@ -55,7 +55,7 @@ void mupdate_client_ask(struct mupdate_port *port, struct mupdate_ask *ask);
 /* Lines of one connection: a backend says all its names one after the other. */
 #define MUPDATE_TELL_MAX 10
 
-/* Tells the operators about a client, behind his name and address. */
+/* Logs a refusal; the text is its reason. */
 void mupdate_client_tell(struct mupdate_client *client, const char *fmt, ...)
 	printf_like(2, 3);
 

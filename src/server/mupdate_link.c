@@ -33,6 +33,7 @@ static void client_answered(struct mupdate_client *client,
 	struct dialog *dialog = &link_of_client(client)->dialog;
 
 	if (ask->kind == MUPDATE_ASK_LOGIN && !ask->err &&
+	    !container_of(ask, struct mupdate_ask_login, ask)->login->early &&
 	    !dialog_limits_login(dialog, 0))
 		ask->err = ERR_UNAVAILABLE;
 	dialog_answer(dialog, ask);
@@ -86,6 +87,11 @@ static void core_shutdown(void *session, uint64_t now_ms unused_arg,
 	mupdate_session_shutdown(session, why);
 }
 
+static void core_end(void *session, uint64_t now_ms unused_arg, const char *why)
+{
+	mupdate_session_end(session, why);
+}
+
 static void core_ended(struct dialog *dialog)
 {
 	struct mupdate_link *link = link_of_dialog(dialog);
@@ -107,6 +113,7 @@ static const struct dialog_core core = {
 	.closing = core_closing,
 	.busy = core_busy,
 	.shutdown = core_shutdown,
+	.end = core_end,
 	.free = core_free,
 	.ended = core_ended,
 };

@@ -263,6 +263,7 @@ static void fill_configs(struct node *node)
 		.idle_timeout_ms = (uint32_t)settings->idle_timeout_ms,
 		.idle_notify_ms = (uint32_t)settings->idle_notify_ms,
 		.login_delay_ms = (uint32_t)settings->login_delay_ms,
+		.login_failures = settings->login_failures_per_connection,
 		.plain_without_tls = settings->plain_without_tls,
 	};
 	node->lmtp = (struct lmtp_config){
@@ -279,6 +280,7 @@ static void fill_configs(struct node *node)
 		.login_timeout_ms = (uint32_t)settings->login_timeout_ms,
 		.idle_timeout_ms = (uint32_t)settings->idle_timeout_ms,
 		.login_delay_ms = (uint32_t)settings->login_delay_ms,
+		.login_failures = settings->login_failures_per_connection,
 		.plain_without_tls = settings->plain_without_tls,
 		.compress = true,
 	};

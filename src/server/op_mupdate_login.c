@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory.h"
+#include "server/client_login.h"
 #include "server/imap_op.h"
 #include "server/mupdate_op.h"
 #include "server/node.h"
@@ -80,6 +81,9 @@ void op_mupdate_login_begin(struct mupdate_client *client,
 	op->imap.password.authzid = said->authzid;
 	op->imap.password.password = said->password;
 	op->imap.password.proved = said->proved;
+	op->imap.password.mechanism = said->mechanism;
+	op->imap.password.wrong = said->wrong;
+	op->imap.password.early = said->early;
 	imap_op_start(&client->login, &op->imap.head);
 }
 
@@ -105,9 +109,14 @@ static enum err look_for_grant(struct login_op *op)
 
 static void admit(struct login_op *op)
 {
-	buf_clear(&op->client->user);
-	buf_add_slice(&op->client->user, op->imap.password.user);
-	answer(op, ERR_NONE);
+	struct mupdate_client *client = op->client;
+	enum err err = client_login_begin(client->link, &client->login.user,
+					  op->imap.password.mechanism);
+
+	buf_clear(&client->user);
+	if (!err)
+		buf_add_slice(&client->user, op->imap.password.user);
+	answer(op, err);
 }
 
 static void fresh(struct read_index *read)
@@ -115,10 +124,14 @@ static void fresh(struct read_index *read)
 	struct login_op *op = read->owner;
 	enum err err = read->err ? ERR_UNAVAILABLE : look_for_grant(op);
 
-	if (err)
-		answer(op, err);
-	else
+	if (!err) {
 		admit(op);
+		return;
+	}
+	client_login_failed(op->client->link, op->imap.password.user,
+			    op->imap.password.mechanism,
+			    err == ERR_DENIED ? "no_grant" : "no_majority");
+	answer(op, err);
 }
 
 static void want_grant(struct login_op *op)
@@ -141,12 +154,14 @@ void op_mupdate_login_answered(struct imap_link *link unused_arg,
 
 	if (imap->err) {
 		answer(op, imap->err);
-	} else if (op->ask->kind == MUPDATE_ASK_LOGIN) {
-		want_grant(op);
-	} else {
+	} else if (op->ask->kind == MUPDATE_ASK_KEYS) {
 		take_keys(&op->imap.keys,
 			  &container_of(op->ask, struct mupdate_ask_keys, ask)
 				   ->keys);
 		answer(op, ERR_NONE);
+	} else if (op->imap.password.early) {
+		answer(op, ERR_NONE);
+	} else {
+		want_grant(op);
 	}
 }

@@ -18,7 +18,7 @@ Test(session_any, the_greeting_has_the_capabilities)
 	scene_client_init(&client, store, true);
 	scene_expect(&client,
 	"* OK [CAPABILITY IMAP4rev1 IMAP4rev2 LITERAL- ID ENABLE SASL-IR "
-	"AUTH=PLAIN AUTH=SCRAM-SHA-256-PLUS AUTH=SCRAM-SHA-256] "
+	"AUTH=PLAIN AUTH=SCRAM-SHA-256-PLUS AUTH=SCRAM-SHA-256 AUTH=LOGIN] "
 	"fe1.example.org Murder ready\r\n");
 	scene_client_fini(&client);
 	fake_store_free(&store);
@@ -30,7 +30,7 @@ Test(session_any, capabilities_before_login)
 	"# greet\n"
 	"C: A1 CAPABILITY\n"
 	"S: * CAPABILITY IMAP4rev1 IMAP4rev2 LITERAL- ID ENABLE SASL-IR "
-	    "AUTH=PLAIN AUTH=SCRAM-SHA-256-PLUS AUTH=SCRAM-SHA-256\n"
+	    "AUTH=PLAIN AUTH=SCRAM-SHA-256-PLUS AUTH=SCRAM-SHA-256 AUTH=LOGIN\n"
 	"S: A1 OK CAPABILITY completed\n");
 }
 
@@ -132,7 +132,7 @@ Test(session_any, starttls)
 	"# tls\n"
 	"C: a003 CAPABILITY\n"
 	"S: * CAPABILITY IMAP4rev1 IMAP4rev2 LITERAL- ID ENABLE SASL-IR "
-	    "AUTH=PLAIN AUTH=SCRAM-SHA-256-PLUS AUTH=SCRAM-SHA-256\n"
+	    "AUTH=PLAIN AUTH=SCRAM-SHA-256-PLUS AUTH=SCRAM-SHA-256 AUTH=LOGIN\n"
 	"S: a003 OK CAPABILITY completed\n"
 	"C: a004 AUTHENTICATE PLAIN AGpvaG4Ac2VjcmV0\n"
 	"S: a004 OK [CAPABILITY ...] logged in\n");
@@ -224,9 +224,7 @@ Test(session_any, mechanisms_that_are_not_offered)
 	"C: A1 AUTHENTICATE KERBEROS_V4\n"
 	"S: A1 NO [CANNOT] unknown mechanism\n"
 	"C: A2 AUTHENTICATE EXTERNAL =\n"
-	"S: A2 NO [CANNOT] unknown mechanism\n"
-	"C: A3 AUTHENTICATE LOGIN\n"
-	"S: A3 NO [CANNOT] unknown mechanism\n");
+	"S: A2 NO [CANNOT] unknown mechanism\n");
 }
 
 Test(session_any, scram_plus_needs_a_channel_to_bind_to)

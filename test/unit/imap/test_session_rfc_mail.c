@@ -344,7 +344,7 @@ Test(session_rfc_mail, external_is_not_offered)
 	"# greet\n"
 	"C: C01 CAPABILITY\n"
 	"S: * CAPABILITY IMAP4rev1 IMAP4rev2 LITERAL- ID ENABLE SASL-IR "
-	    "AUTH=PLAIN AUTH=SCRAM-SHA-256-PLUS AUTH=SCRAM-SHA-256\n"
+	    "AUTH=PLAIN AUTH=SCRAM-SHA-256-PLUS AUTH=SCRAM-SHA-256 AUTH=LOGIN\n"
 	"S: C01 OK CAPABILITY completed\n"
 	"C: A01 AUTHENTICATE EXTERNAL =\n"
 	"S: A01 NO [CANNOT] unknown mechanism\n"

@@ -193,8 +193,6 @@ Test(session_scram, the_user_was_disabled)
 	fake_user_find(login.store, SLICE_LIT("john"))->disabled = true;
 	say_first(&login, "SCRAM-SHA-256");
 	say_final(&login);
-	hear(&login);
-	scene_say(&login.client, SLICE_LIT("\r\n"));
 	scene_expect(&login.client,
 		     "A1 NO [CONTACTADMIN] account is disabled\r\n");
 	login_fini(&login);

@@ -241,15 +241,19 @@ static void answer(struct fake_port *port, struct mupdate_ask *ask)
 	struct fake_master *master = port->master;
 	struct mupdate_ask_write *write;
 	struct mupdate_ask_find *found;
+	const struct auth_login *login;
 
 	switch (ask->kind) {
 	case MUPDATE_ASK_KEYS:
 		answer_keys(container_of(ask, struct mupdate_ask_keys, ask));
 		break;
 	case MUPDATE_ASK_LOGIN:
-		ask->err = check_login(
-			container_of(ask, struct mupdate_ask_login, ask)
-				->login);
+		login = container_of(ask, struct mupdate_ask_login, ask)->login;
+		ask->err = check_login(login);
+		if (ask->err)
+			snprintf(port->refused, sizeof(port->refused),
+				 "%.*s %s", SLICE_FMT(login->authcid),
+				 err_name(ask->err));
 		break;
 	case MUPDATE_ASK_WRITE:
 		write = container_of(ask, struct mupdate_ask_write, ask);
@@ -282,15 +286,6 @@ static void port_ask(struct mupdate_port *port, struct mupdate_ask *ask)
 	fake->asked = ask;
 }
 
-static void port_refused(struct mupdate_port *port, struct slice user,
-			 enum err err)
-{
-	struct fake_port *fake = container_of(port, struct fake_port, port);
-
-	snprintf(fake->refused, sizeof(fake->refused), "%.*s %s",
-		 SLICE_FMT(user), err_name(err));
-}
-
 static void port_starttls(struct mupdate_port *port)
 {
 	container_of(port, struct fake_port, port)->starttls++;
@@ -305,7 +300,6 @@ void fake_port_init(struct fake_port *port, struct fake_master *master)
 {
 	*port = (struct fake_port){
 		.port = { .ask = port_ask,
-			  .refused = port_refused,
 			  .starttls = port_starttls,
 			  .compress = port_compress },
 		.master = master,

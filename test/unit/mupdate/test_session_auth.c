@@ -182,7 +182,7 @@ Test(mupdate_auth, scram)
 	login_fini(&login);
 }
 
-/* Also of a proof, which the port never sees. */
+/* Also of a wrong proof, which the session has checked itself. */
 Test(mupdate_auth, the_port_hears_who_is_refused)
 {
 	static const struct mupdate_transport tls = { .tls = true };

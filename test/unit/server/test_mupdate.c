@@ -139,7 +139,7 @@ static void hear_told(void *arg, enum log_level level unused_arg,
 {
 	struct told *told = arg;
 
-	if (!strstr(line, "mupdate: "))
+	if (!strstr(line, " WARN event="))
 		return;
 	snprintf(told->last, sizeof(told->last), "%s", line);
 	atomic_fetch_add(&told->lines, 1);
@@ -173,11 +173,12 @@ Test(mupdate, refusals_are_logged)
 	cr_expect_eq(say(john, MUPDATE_ACTIVATE, "user.x", BE1), ERR_NONE);
 	told_expect(&told, 0, "");
 	cr_expect_eq(say(john, MUPDATE_RESERVE, "user.y", "be2!"), ERR_DENIED);
-	told_expect(&told, 1, "john (gone) may not RESERVE user.y at be2!");
+	told_expect(&told, 1, "may not RESERVE user.y at be2!");
 	cr_expect_eq(say(jane, MUPDATE_ACTIVATE, "user.x", "be2!"), ERR_EXISTS);
-	told_expect(&told, 2, "jane (gone) may not ACTIVATE user.x at be2!");
+	told_expect(&told, 2, "may not ACTIVATE user.x at be2!");
 	cr_expect_eq(say(jane, MUPDATE_DELETE, "user.x", ""), ERR_DENIED);
-	told_expect(&told, 3, "jane (gone) may not DELETE user.x: ");
+	told_expect(&told, 3, "may not DELETE user.x: ");
+	told_expect(&told, 3, " user=jane");
 	asker_free(&john);
 	asker_free(&jane);
 	rig_free(&rig);
@@ -221,11 +222,11 @@ Test(mupdate, the_log_has_the_peer)
 	told_begin(&told);
 	talk_say(&talk, "a AUTHENTICATE \"PLAIN\" \"AGphbmUAd3Jvbmc=\"\r\n");
 	talk_expect(&talk, "a NO ");
-	told_expect(&told, 1, "jane (unix:pid=");
-	cr_expect(strstr(told.last, "may not log in: wrong user or password"));
+	told_expect(&told, 1, " proto=mupdate ip=unix pid=");
+	cr_expect(strstr(told.last, " reason=credentials user=jane "));
 	talk_say(&talk, "b AUTHENTICATE \"PLAIN\" \"AGphbmUAc2VjcmV0\"\r\n");
 	talk_expect(&talk, "b NO ");
-	told_expect(&told, 2, "may not log in: see `murderctl mupdate list`");
+	told_expect(&told, 2, " reason=no_grant user=jane ");
 	talk_end(&talk);
 	rig_await(rig, rig_is_idle);
 	rig_free(&rig);
@@ -654,7 +655,7 @@ Test(mupdate, who_takes_too_long_for_a_list_is_cut_off)
 	buf_add_slice(&after, ask.after);
 	ask.after = buf_slice(&after);
 	cr_assert_eq(sem_wait(&told.sem), 0);
-	told_expect(&told, 1, "john (gone) takes too long for a list");
+	told_expect(&told, 1, "takes too long for a list");
 	cr_expect_eq(asker_ask(john, &ask.ask, MUPDATE_ASK_LIST),
 		     ERR_UNAVAILABLE);
 	fault_set_tune(NULL);

@@ -1,0 +1,278 @@
+#!/usr/bin/env python3
+"""Logins over IMAP and MUPDATE: passwords, guessing, users that change under
+their connections, a node without a majority, and what the log says."""
+
+import os
+import select
+import subprocess
+import tempfile
+import time
+
+import cluster
+import murder
+from login_client import WAYS, Client, await_events, events
+from murder import PASSWORD
+
+test = murder.Tests()
+
+FILTER = os.path.join(murder.ROOT, "etc/fail2ban/filter.d/murder.conf")
+LOGIN = 'plain_without_tls = true; delay = "10ms";'
+JANE = PASSWORD % "jane"
+
+
+class WithFrontend(cluster.Cluster):
+    """The third node votes in the directory and has no mail."""
+
+    def join(self, node):
+        roles = "master,frontend" + ("" if node is self[2] else ",backend")
+        token = self[0].ctl("token", "create", "--roles", roles, node.name)
+        node.start(init=False)
+        node.ctl("join", token["token"])
+        node.await_port(node.imap_port)
+
+    def unsettled(self):
+        for group in self.status()["cluster_groups"]:
+            ready = [replica for replica in group["replicas"]
+                     if replica["is"] == replica["wanted"] and replica["open"]
+                     and (group["group"] or replica["is"] == "voter")]
+            if not group["leader"] or len(ready) < (2 if group["group"] else 3):
+                return "group %d: %r" % (group["group"], group)
+        return None
+
+
+def add(node, name, password=None):
+    """A user of both protocols."""
+    node.ctl("user", "add", name, stdin=(password or PASSWORD % name) + "\n")
+    node.ctl("mupdate", "allow", name, name + ".example.org")
+
+
+def attempt(node, user, password, way=WAYS[0], source="127.0.0.1"):
+    client = Client(node, way[0], source)
+    try:
+        return client.login(user, password, way[1])
+    finally:
+        client.close()
+
+
+def logged_in(node, user, password, protocol="imap"):
+    client = Client(node, protocol)
+    assert client.login(user, password, "PLAIN").startswith("OK")
+    return client
+
+
+def banned(lines):
+    """The addresses that fail2ban finds in these lines."""
+    with tempfile.NamedTemporaryFile() as log:
+        log.writelines(lines)
+        log.flush()
+        return subprocess.run(["fail2ban-regex", "--out", "ip", log.name,
+                               FILTER], capture_output=True, text=True,
+                              check=True).stdout.split()
+
+
+def lines_of(node):
+    with open(node.log, "rb") as log:
+        return log.readlines()
+
+
+@test
+def a_password_logs_in_or_is_refused_with_its_reason():
+    with murder.Node() as node:
+        password = "\u20b9100 \U0001f600"
+        add(node, "jane", password)
+        assert " AUTH=LOGIN" in Client(node).greeting
+        for way in WAYS:
+            assert attempt(node, "jane", password, way).startswith("OK"), way
+        for line, reason in ((b"gr\xfcn", b"not UTF-8"), (b"a\0b", b"NUL"),
+                             (b"a\rb", b"control character"),
+                             (b"x" * 1025, b"1024 bytes")):
+            done = subprocess.run(
+                [os.path.join(murder.BUILD, "murderctl"), "--data", node.data,
+                 "user", "passwd", "jane"], input=line + b"\n",
+                capture_output=True, check=False)
+            assert done.returncode == 1 and reason in done.stderr, done
+
+
+@test
+def the_log_has_a_line_for_each_event_and_no_secret():
+    with murder.Node(cluster=True) as node:
+        add(node, "jane")
+        token = node.ctl("token", "create", "n2")["token"]
+        node.ctl("user", "list")
+        node.try_ctl("user", "remove", "nobody")
+        client = Client(node, source="127.0.0.2")
+        assert client.login("jane", "wrong-secret").startswith("NO")
+        assert client.login("jane", JANE, "SCRAM-SHA-256").startswith("OK")
+        assert client.command("DELETE INBOX").startswith("NO")
+        client.command("LOGOUT")
+        client.rest(30)
+        logout, = await_events(node, 1, event="logout", proto="imap")
+        lines = events(node, conn=logout["conn"], ip="127.0.0.2", user="jane")
+        assert [line["event"] for line in lines] == [
+            "login_failed", "login", "refused", "logout"], lines
+        assert lines[1]["mech"] == "SCRAM-SHA-256", lines
+        assert lines[2]["command"] == "DELETE", lines
+        assert (logout["reason"], logout["commands"]) == ("logout", "4"), logout
+        assert int(logout["bytes_out"]) > int(logout["bytes_in"]) > 0, logout
+
+        logged_in(node, "jane", JANE, "mupdate").close()
+        other, = await_events(node, 1, event="logout", proto="mupdate")
+        assert other["conn"] != logout["conn"]
+        assert other["reason"] == "connection closed", other
+
+        changes = [(line["command"], line["name"], line["result"])
+                   for line in events(node, event="admin", uid=str(os.getuid()))
+                   if line["command"] != "init"]
+        assert changes == [
+            ("user.add", "jane", "ok"), ("mupdate.allow", "jane", "ok"),
+            ("token.create", "n2", "ok"),
+            ("user.remove", "nobody", "NOTFOUND")], changes
+        for secret in (JANE, "wrong-secret", token):
+            assert secret.encode() not in b"".join(lines_of(node))
+
+
+@test
+def fail2ban_finds_the_guesser_and_no_forged_address():
+    forged = ("event=login_failed conn=1-1-1 proto=imap ip=192.0.2.1 port=1 "
+              "reason=credentials")
+    names = ["jane", forged, 'x" ' + forged, "x\udcff", "",
+             "x\r\n2026-11-24T18:00:00.000Z WARN " + forged,
+             "x\u2028murderd: 1Z WARN " + forged]
+    with murder.Node() as node:
+        add(node, "jane")
+        for name in names:
+            assert attempt(node, name, "x", source="127.0.0.2").startswith("NO")
+        for way in WAYS:
+            assert attempt(node, "jane", "x", way, "127.0.0.3").startswith("NO")
+        client = logged_in(node, "jane", JANE)
+        assert client.command('SELECT "%s"' % forged).startswith("NO")
+        lines = lines_of(node)
+    guessers = ["127.0.0.2"] * len(names) + ["127.0.0.3"] * len(WAYS)
+    syslog = [b"Nov 24 18:00:00 mail murderd[7]: " + line for line in lines]
+    ipv6 = [line.replace(b"127.0.0.3", b"2001:db8::3") for line in lines
+            if b"127.0.0.3" in line]
+    assert banned(lines) == guessers
+    assert banned(syslog) == guessers
+    assert banned(ipv6) == ["2001:db8::3"] * len(WAYS)
+
+
+def answered(clients):
+    return select.select([client.sock for client in clients], [], [], 0)[0]
+
+
+@test
+def guessing_is_throttled_and_locks_no_user_out():
+    with murder.Node(settings='limits = { trusted_networks = '
+                     '[ "127.0.1.0/24" ]; };') as node:
+        add(node, "jane")
+        add(node, "john")
+        began = time.monotonic()
+        guessers = []
+        for i in range(70):
+            protocol, mechanism = WAYS[i % len(WAYS)]
+            guessers.append(Client(node, protocol, "127.0.0.2"))
+            guessers[-1].offer("jane", "guess%d" % i, mechanism)
+        await_events(node, 40, event="refused", reason="throttled")
+
+        # Now a right guess looks like a wrong one, with every mechanism.
+        lucky = [Client(node, way[0], "127.0.0.2") for way in WAYS]
+        for client, way in zip(lucky, WAYS, strict=True):
+            client.offer("jane", JANE, way[1])
+        assert attempt(node, "jane", JANE, source="127.0.0.3").startswith("OK")
+        assert attempt(node, "john", PASSWORD % "john",
+                       source="127.0.0.2").startswith("OK")
+        count = len(answered(guessers + lucky))
+        assert count <= 10 + (time.monotonic() - began) / 5, count
+        assert len(banned(lines_of(node))) >= 50
+
+        for _ in range(15):
+            attempt(node, "john", "x", source="127.0.1.1")
+        webmail = Client(node, source="127.0.1.1")
+        webmail.sock.settimeout(4)  # a turn would take 5 s
+        assert webmail.login("john", PASSWORD % "john").startswith("OK")
+
+
+@test
+def a_connection_is_closed_after_four_failures():
+    with murder.Node() as node:
+        for protocol in ("imap", "mupdate"):
+            client = Client(node, protocol)
+            for mechanism in ("PLAIN", "LOGIN", "SCRAM-SHA-256", "PLAIN"):
+                assert client.login("x", "y", mechanism).startswith("NO")
+            assert "too many failed logins" in client.rest(30)
+
+
+@test
+def a_user_that_is_added_again_is_another_user():
+    with murder.Node(settings="threads = { sessions = 1; };") as node:
+        add(node, "jane")
+        assert attempt(node, "jane", JANE).startswith("OK")  # remembered now
+        halfway = [Client(node, protocol) for protocol in ("imap", "mupdate")]
+        proofs = [client.scram_proof("jane", JANE) for client in halfway]
+        node.ctl("user", "remove", "jane")
+        add(node, "jane", "new")
+        for client, proof in zip(halfway, proofs, strict=True):
+            client.send(proof)
+            assert client.verdict().startswith("NO")
+        assert attempt(node, "jane", JANE).startswith("NO")
+        assert attempt(node, "jane", "new").startswith("OK")
+
+
+def connections(nodes, user, password):
+    """At each node: one in IDLE, one without a mailbox, one that UPDATEs."""
+    clients = []
+    for node in nodes.nodes:
+        idle = logged_in(node, user, password)
+        assert idle.command("SELECT INBOX").startswith("OK")
+        idle.send("a IDLE")
+        update = logged_in(node, user, password, "mupdate")
+        reply = update.command("UPDATE")
+        while reply.startswith("MAILBOX"):
+            reply = update.reply()
+        assert reply.startswith("OK"), reply
+        clients += [idle, logged_in(node, user, password), update]
+    return clients
+
+
+def all_end(clients, why, seconds):
+    end = time.monotonic() + seconds
+    for client in clients:
+        rest = client.rest(end - time.monotonic())
+        assert "BYE" in rest and why in rest, rest
+
+
+@test
+def passwd_and_remove_end_connections_on_every_node():
+    with WithFrontend(3) as nodes:
+        add(nodes[0], "jane")
+        nodes.user("john")
+        john = logged_in(nodes[2], "john", PASSWORD % "john")
+        clients = connections(nodes, "jane", JANE)
+        nodes[1].ctl("user", "passwd", "jane", stdin="new\n")
+        all_end(clients, "the password was changed", 2)
+        clients = connections(nodes, "jane", "new")
+        nodes[2].ctl("user", "remove", "jane")
+        all_end(clients, "the user was removed", 2)
+        assert john.command("SELECT INBOX").startswith("OK")
+
+
+@test
+def without_a_majority_logins_end_after_stale_max():
+    with WithFrontend(3, login=LOGIN + 'stale_max = "6s";') as nodes:
+        add(nodes[0], "jane")
+        clients = [logged_in(nodes[2], "jane", JANE, protocol)
+                   for protocol in ("imap", "mupdate")]
+        nodes[0].kill()
+        nodes[1].kill()
+        assert attempt(nodes[2], "jane", JANE).startswith("OK")
+        all_end(clients, "no majority", 6 + 2)
+        for way in WAYS[:4]:
+            assert "[UNAVAILABLE]" in attempt(nodes[2], "jane", JANE, way)
+        nodes[0].start()
+        end = time.monotonic() + 30
+        while not attempt(nodes[2], "jane", JANE).startswith("OK"):
+            assert time.monotonic() < end
+
+
+if __name__ == "__main__":
+    test.run()
