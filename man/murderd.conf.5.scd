@@ -288,18 +288,29 @@ Each node counts its own clients. A client above a limit gets
 	How much of the log is kept beyond need. Default: "4G".
 
 *store.fill_limit*
-	Per cent of a map above which only commands that free space are taken.
+	Per cent of a map above which writes are refused, as for *store.space_min*.
 	Default: 90.
 
 *store.space_min*
-	Free space of the disk below which only what frees space is taken. A node
+	Free disk space below which new mail and new folders are refused. A node
 	that leads a group then hands it over to one that has room. Default:
 	"256M".
+
+	These still work: reading, changing flags, EXPUNGE, MOVE within one mail
+	group (a user's own folders), creating _Trash_, deleting and renaming
+	folders, revoking rights, *user passwd*, *user remove*, *mailbox purge*
+	and adding a node. The space of expunged mail is reclaimed at once.
 
 *store.scrub*
 	The time in which each message on the disk is read once and compared with
 	what it was when it was stored. What differs is replaced by another node's
 	copy. Default: "7d".
+
+*store.keep_deleted*
+	How long the mail of a deleted mailbox or a removed user stays on disk, so
+	that *murderctl mailbox undelete* can bring it back. It does not count
+	towards quotas. The value at the node that deletes counts; "0s" keeps
+	nothing. Expunged messages are not kept. Default: "7d".
 
 *store.import_rate*
 	How much a second this node takes from others while it gets copies of

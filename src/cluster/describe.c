@@ -310,7 +310,43 @@ static enum err reroot(struct slice body, struct arena *arena, struct buf *out)
 	return ERR_NONE;
 }
 
+static enum err restore(struct slice body, struct arena *arena, struct buf *out)
+{
+	struct mailgroup_restore command;
+	enum err err = mailgroup_restore_decode(body, arena, &command);
+
+	if (err)
+		return err;
+	json_number(out, "source", command.source);
+	json_number(out, "mailbox", command.target);
+	return ERR_NONE;
+}
+
 /* ---- the directory: what a command names ---- */
+
+static enum err undelete(struct slice body, struct arena *arena unused_arg,
+			 struct buf *out)
+{
+	struct directory_undelete command;
+	enum err err = directory_undelete_decode(body, &command);
+
+	if (err)
+		return err;
+	json_number(out, "intent", command.intent);
+	json_text(out, "name", command.name);
+	return ERR_NONE;
+}
+
+static enum err purge_now(struct slice body, struct arena *arena unused_arg,
+			  struct buf *out)
+{
+	struct directory_purge command;
+	enum err err = directory_purge_decode(body, &command);
+
+	if (!err)
+		json_number(out, "intent", command.intent);
+	return err;
+}
 
 static enum err create(struct slice body, struct arena *arena unused_arg,
 		       struct buf *out)
@@ -575,6 +611,8 @@ static const struct {
 	{ DIRECTORY_RENAME, rename_tree },
 	{ DIRECTORY_SET_ACL, set_acl },
 	{ DIRECTORY_QUARANTINE, quarantine },
+	{ DIRECTORY_UNDELETE, undelete },
+	{ DIRECTORY_PURGE, purge_now },
 	{ DIRECTORY_USER_ADD, user_add },
 	{ DIRECTORY_LOGIN_ADD, user_add },
 	{ DIRECTORY_USER_SET, user_set },
@@ -603,6 +641,7 @@ static const struct {
 	{ MAILGROUP_SEAL, seal },
 	{ MAILGROUP_PURGE, purge },
 	{ MAILGROUP_REROOT, reroot },
+	{ MAILGROUP_RESTORE, restore },
 	{ MAILGROUP_CLAIM, claim },
 	{ MAILGROUP_APPEND_CLAIMED, append },
 	{ MAILGROUP_CLAIM_END, claim_end },

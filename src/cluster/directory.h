@@ -373,7 +373,22 @@ enum directory_intent_kind {
 	DIRECTORY_INTENT_FORGET = 3, /* a removed user: out of all lists */
 	DIRECTORY_INTENT_FENCE = 4,  /* of a removed node, in one group */
 	DIRECTORY_INTENT_MOVE = 5,   /* of a user to another group */
+	DIRECTORY_INTENT_RESTORE =
+		6, /* ids: a deleted mailbox, its successor */
 };
+
+/* Steps of a PURGE intent. */
+enum directory_purge_step {
+	DIRECTORY_PURGE_SEAL = 0,
+	DIRECTORY_PURGE_WAIT = 1,  /* sealed; kept until not_before_ms */
+	DIRECTORY_PURGE_BEGUN = 2, /* it can no longer be undeleted */
+};
+
+/*
+ * From this level each deleted mailbox has an intent of its own, with its ACL,
+ * and can be undeleted or purged early.
+ */
+#define DIRECTORY_LEVEL_UNDELETE 5
 
 /* Mailboxes of one intent. */
 #define DIRECTORY_INTENT_IDS_MAX 500
@@ -383,14 +398,28 @@ struct directory_intent {
 	enum directory_intent_kind kind;
 	uint8_t step;   /* 0: nothing was done; the flow's own numbers */
 	uint32_t group; /* where it has to be done */
-	uint64_t root;  /* REROOT: the new root */
+	uint64_t root;  /* REROOT, RESTORE: the new root */
 	uint64_t not_before_ms; /* PURGE: data is kept for undelete */
 	uint64_t since_ms;      /* the proposer's clock */
 	uint64_t since_index;
 	struct slice name; /* PURGE: as deleted; FORGET: the user */
 	struct slice ids;  /* of mailboxes, or the node; packed */
 	uint64_t id_count;
+
+	/* PURGE, from DIRECTORY_LEVEL_UNDELETE on: of the deleted mailbox */
+	bool has_record;
+	struct slice acl;
+	uint8_t special_use;
 };
+
+/* Is it a deleted mailbox whose mail is still kept at `now_ms`? */
+static inline bool directory_intent_keeps(const struct directory_intent *intent,
+					  uint64_t now_ms)
+{
+	return intent->kind == DIRECTORY_INTENT_PURGE &&
+	       intent->step != DIRECTORY_PURGE_BEGUN &&
+	       now_ms < intent->not_before_ms;
+}
 
 /* False: it is done, or never was. */
 bool directory_intent_find(struct store_txn *txn, uint64_t id,

@@ -55,6 +55,8 @@ void directory_apply_grant_put(struct directory_apply *a);
 void directory_apply_grant_drop(struct directory_apply *a);
 void directory_apply_foreign_load(struct directory_apply *a);
 void directory_apply_quarantine(struct directory_apply *a);
+void directory_apply_undelete(struct directory_apply *a);
+void directory_apply_purge(struct directory_apply *a);
 
 /* ---- directory_fsm.c ---- */
 

@@ -81,6 +81,18 @@ static void delete_fields(struct codec *codec, struct directory_delete *command)
 	codec_var64(codec, &command->keep_ms);
 }
 
+static void undelete_fields(struct codec *codec,
+			    struct directory_undelete *command)
+{
+	codec_var64(codec, &command->intent);
+	mailbox_name(codec, &command->name);
+}
+
+static void purge_fields(struct codec *codec, struct directory_purge *command)
+{
+	codec_var64(codec, &command->intent);
+}
+
 static void rename_fields(struct codec *codec, struct directory_rename *command)
 {
 	any_name(codec, &command->from);
@@ -399,6 +411,8 @@ COMMAND_DEFINE(grant_put)
 COMMAND_DEFINE(grant_drop)
 COMMAND_DEFINE(foreign_load)
 COMMAND_DEFINE(quarantine)
+COMMAND_DEFINE(undelete)
+COMMAND_DEFINE(purge)
 
 static const struct {
 	const char *name;
@@ -430,6 +444,8 @@ static const struct {
 	{ "FOREIGN_LOAD", foreign_load_check },
 	{ "QUARANTINE", quarantine_check },
 	{ "LOGIN_ADD", user_add_check },
+	{ "UNDELETE", undelete_check },
+	{ "PURGE_NOW", purge_check },
 };
 
 _Static_assert(ARRAY_LEN(kinds) == DIRECTORY_COMMAND_END - DIRECTORY_CREATE,

@@ -51,6 +51,8 @@ enum directory_command_kind {
 	DIRECTORY_FOREIGN_LOAD,
 	DIRECTORY_QUARANTINE,
 	DIRECTORY_LOGIN_ADD,
+	DIRECTORY_UNDELETE,
+	DIRECTORY_PURGE,
 	DIRECTORY_COMMAND_END,
 };
 
@@ -120,6 +122,31 @@ struct directory_delete_result {
 	uint64_t id;
 	uint64_t intent;
 	uint32_t group;
+};
+
+/* ---- UNDELETE, PURGE ---- */
+
+/*
+ * Makes a new mailbox `name` for the mail that the PURGE intent keeps, and
+ * replaces that intent by one to RESTORE the mail into it. Missing superiors
+ * are not made: they may be undeleted later. In the same tree the mailbox gets
+ * its special use and its ACL back, without users who were removed since.
+ *
+ * An intent from below DIRECTORY_LEVEL_UNDELETE may keep several mailboxes but
+ * only the first name; the others become `name`.recovered-ID.
+ *
+ * NOTFOUND: no such intent; EXPIRED: its mail is no longer kept; EXISTS;
+ * NONEXISTENT_PARENT: no such user; CANNOT: `name` belongs to another group or
+ * server; INUSE: moving, or still being restored; LIMIT.
+ */
+struct directory_undelete {
+	uint64_t intent;
+	struct slice name;
+};
+
+/* Replaces a PURGE intent by one that is due at once. NOTFOUND. */
+struct directory_purge {
+	uint64_t intent;
 };
 
 /* ---- RENAME ---- */
@@ -550,6 +577,8 @@ DIRECTORY_CODEC(foreign_load);
 DIRECTORY_CODEC(grant_put);
 DIRECTORY_CODEC(grant_drop);
 DIRECTORY_CODEC(quarantine);
+DIRECTORY_CODEC(undelete);
+DIRECTORY_CODEC(purge);
 
 /* Payloads of commands that were done; the others' are empty. */
 #define DIRECTORY_RESULT(x)                       \

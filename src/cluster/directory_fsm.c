@@ -231,6 +231,7 @@ static void (*const parts[])(struct directory_apply *a) = {
 	directory_apply_foreign_drop,  directory_apply_grant_put,
 	directory_apply_grant_drop,    directory_apply_foreign_load,
 	directory_apply_quarantine,    directory_apply_user_add,
+	directory_apply_undelete,      directory_apply_purge,
 };
 
 _Static_assert(ARRAY_LEN(parts) == DIRECTORY_COMMAND_END - DIRECTORY_CREATE,
@@ -347,7 +348,8 @@ static bool frees_space(uint16_t kind)
 	return kind == DIRECTORY_DELETE || kind == DIRECTORY_FOREIGN_DROP ||
 	       kind == DIRECTORY_USER_REMOVE || kind == DIRECTORY_USER_FORGET ||
 	       kind == DIRECTORY_INTENT_STEP || kind == DIRECTORY_TOKEN_DROP ||
-	       kind == DIRECTORY_MEMBER_SET || kind == DIRECTORY_GROUP_PUT;
+	       kind == DIRECTORY_MEMBER_SET || kind == DIRECTORY_GROUP_PUT ||
+	       kind == DIRECTORY_PURGE;
 }
 
 static bool creates_trash(struct slice body)
@@ -383,7 +385,8 @@ static bool keeps_size(uint16_t kind, struct slice body)
 	return kind == DIRECTORY_RENAME || kind == DIRECTORY_SUBSCRIBE ||
 	       kind == DIRECTORY_USER_SET || kind == DIRECTORY_GRANT_DROP ||
 	       kind == DIRECTORY_QUARANTINE || kind == DIRECTORY_TOKEN_PUT ||
-	       kind == DIRECTORY_JOIN || kind == DIRECTORY_FEATURE_RAISE;
+	       kind == DIRECTORY_JOIN || kind == DIRECTORY_FEATURE_RAISE ||
+	       kind == DIRECTORY_UNDELETE;
 }
 
 /*

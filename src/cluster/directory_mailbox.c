@@ -156,6 +156,10 @@ void directory_apply_delete(struct directory_apply *a)
 				.name = mailbox.name,
 				.ids = buf_slice(&ids),
 				.id_count = 1,
+				.has_record = a->counters.feature_level >=
+					      DIRECTORY_LEVEL_UNDELETE,
+				.acl = mailbox.acl,
+				.special_use = mailbox.special_use,
 			}),
 	};
 	buf_fini(&ids);

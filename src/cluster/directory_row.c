@@ -272,7 +272,7 @@ static void intent_fields(struct codec *codec, struct directory_intent *intent)
 	unsigned kind = intent->kind;
 
 	codec_choice(codec, &kind, DIRECTORY_INTENT_PURGE,
-		     DIRECTORY_INTENT_MOVE);
+		     DIRECTORY_INTENT_RESTORE);
 	codec_u8(codec, &intent->step);
 	codec_var32(codec, &intent->group);
 	codec_var64(codec, &intent->root);
@@ -283,6 +283,12 @@ static void intent_fields(struct codec *codec, struct directory_intent *intent)
 	codec_bytes(codec, &intent->ids, INTENT_IDS_OCTETS);
 	codec_var(codec, &intent->id_count, DIRECTORY_INTENT_IDS_MAX);
 	intent->kind = (enum directory_intent_kind)kind;
+	if (codec_decodes(codec))
+		intent->has_record = codec->in.rest.len > 0;
+	if (!intent->has_record)
+		return;
+	codec_bytes(codec, &intent->acl, ACL_MAX);
+	codec_u8(codec, &intent->special_use);
 }
 
 static bool intent_end(struct store_txn *txn, struct codec *codec, uint64_t id,

@@ -47,6 +47,7 @@ static void intent_write(struct directory_apply *a,
 		intent->step = command->to;
 		intent->name = arena_slice(a->arena, intent->name);
 		intent->ids = arena_slice(a->arena, intent->ids);
+		intent->acl = arena_slice(a->arena, intent->acl);
 		directory_intent_put(a->txn, a->scratch, intent);
 	}
 	directory_event(a, DIRECTORY_EVENT_INTENT, intent->id, SLICE_NONE);

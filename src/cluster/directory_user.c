@@ -267,22 +267,29 @@ static enum err removal_collect(struct directory_apply *a, struct removal *r)
 	return err;
 }
 
-/* PURGE intents of up to DIRECTORY_INTENT_IDS_MAX mailboxes each. */
+/*
+ * A PURGE intent for each mailbox; below DIRECTORY_LEVEL_UNDELETE one for up to
+ * DIRECTORY_INTENT_IDS_MAX of them.
+ */
 static void removal_purge(struct directory_apply *a, const struct removal *r)
 {
 	struct directory_intent intent = {
 		.kind = DIRECTORY_INTENT_PURGE,
 		.group = r->user.group,
 		.not_before_ms = directory_keep_until(a, r->command.keep_ms),
+		.has_record =
+			a->counters.feature_level >= DIRECTORY_LEVEL_UNDELETE,
 	};
+	uint64_t most = intent.has_record ? 1 : DIRECTORY_INTENT_IDS_MAX;
 	struct buf ids = { 0 };
 
 	for (uint32_t i = 0; i < r->count; i++) {
 		pack_var(&ids, r->mailboxes[i].id);
 		intent.id_count++;
-		if (intent.id_count < DIRECTORY_INTENT_IDS_MAX &&
-		    i + 1 < r->count)
+		if (intent.id_count < most && i + 1 < r->count)
 			continue;
+		intent.acl = r->mailboxes[i].acl;
+		intent.special_use = r->mailboxes[i].special_use;
 		intent.name = r->mailboxes[i + 1 - intent.id_count].name;
 		intent.ids = buf_slice(&ids);
 		(void)directory_new_intent(a, &intent);

@@ -9,6 +9,7 @@ src_cluster_libcluster_a_SOURCES = \
 	src/cluster/acl_lookup.h \
 	src/cluster/directory.h \
 	src/cluster/directory_apply.h \
+	src/cluster/directory_deleted.c \
 	src/cluster/foreign_limits.c \
 	src/cluster/foreign_limits.h \
 	src/cluster/name_rules.c \

@@ -289,6 +289,16 @@ static void purge_fields(struct codec *codec, struct mailgroup_purge *command)
 	mailbox_id(codec, &command->mailbox);
 }
 
+static void restore_fields(struct codec *codec,
+			   struct mailgroup_restore *command)
+{
+	codec_var64(codec, &command->source);
+	codec_var64(codec, &command->target);
+	codec_var64(codec, &command->root);
+	if (command->source == command->target)
+		codec_fail(codec, ERR_INVALID);
+}
+
 static void reroot_fields(struct codec *codec, struct mailgroup_reroot *command)
 {
 	void *array = NULL;
@@ -388,6 +398,7 @@ COMMAND_DEFINE(copy_reveal)
 COMMAND_DEFINE(copy_drop)
 COMMAND_DEFINE(seal)
 COMMAND_DEFINE(purge)
+COMMAND_DEFINE(restore)
 COMMAND_DEFINE(reroot)
 COMMAND_DEFINE(claim)
 COMMAND_DEFINE(claim_end)
@@ -449,6 +460,7 @@ CHECK_DEFINE(copy_reveal)
 CHECK_DEFINE(copy_drop)
 CHECK_DEFINE(seal)
 CHECK_DEFINE(purge)
+CHECK_DEFINE(restore)
 CHECK_DEFINE(reroot)
 CHECK_DEFINE_UIDS(claim)
 CHECK_DEFINE(claim_end)
@@ -486,6 +498,7 @@ static const struct {
 	{ "CLAIM_END", claim_end_check },
 	{ "APPEND_STAGE", append_stage_check },
 	{ "DELIVER_WINDOW", deliver_window_check },
+	{ "RESTORE", restore_check },
 };
 
 _Static_assert(ARRAY_LEN(kinds) == MAILGROUP_COMMAND_END - MAILGROUP_APPEND,

@@ -38,6 +38,7 @@ enum mailgroup_command_kind {
 	MAILGROUP_CLAIM_END,
 	MAILGROUP_APPEND_STAGE,
 	MAILGROUP_DELIVER_WINDOW,
+	MAILGROUP_RESTORE,
 	MAILGROUP_COMMAND_END,
 };
 
@@ -392,7 +393,19 @@ struct mailgroup_purge {
 	uint64_t mailbox;
 };
 
-/* Of COPY_DROP and PURGE: repeat while there is more. */
+/*
+ * Moves the first MAILGROUP_ROWS_MAX messages of the sealed mailbox `source`
+ * to `target`, whatever its quota. A target that was deleted in turn still
+ * takes them; nothing moves once either is being purged. INVALID: `source` is
+ * not sealed; INUSE: as of PURGE.
+ */
+struct mailgroup_restore {
+	uint64_t source;
+	uint64_t target;
+	uint64_t root; /* of the target */
+};
+
+/* Of COPY_DROP, PURGE and RESTORE: repeat while there is more. */
 struct mailgroup_more_result {
 	bool more;
 };
@@ -429,6 +442,7 @@ MAILGROUP_CODEC(copy_reveal);
 MAILGROUP_CODEC(copy_drop);
 MAILGROUP_CODEC(seal);
 MAILGROUP_CODEC(purge);
+MAILGROUP_CODEC(restore);
 MAILGROUP_CODEC(reroot);
 MAILGROUP_CODEC(claim);
 MAILGROUP_CODEC(claim_end);

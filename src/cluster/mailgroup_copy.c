@@ -1,5 +1,5 @@
 /*
- * COPY and MOVE inside the group, in one step or staged.
+ * COPY and MOVE inside the group, in one step or staged, and RESTORE.
  *
  * The messages that are there are chosen and looked at, their keywords get
  * numbers in the target, then each is written there, with what every user has
@@ -27,6 +27,8 @@ struct copying {
 	struct mailgroup_left_out left_out;
 	bool move;
 	bool left_claimed; /* MOVE has left some that others have claimed */
+	uint64_t heir; /* RESTORE: gets the \Seen of the source's owner; 0: none
+			*/
 };
 
 /* ---- looking ---- */
@@ -185,6 +187,8 @@ static void carry_seen(struct mailgroup_apply *a, const struct copying *c,
 
 		if (count == 0 || lost)
 			continue;
+		if (c->heir != 0 && user == c->source.row.root)
+			user = c->heir;
 		mailgroup_bits_init(&bits, a->txn,
 				    mailgroup_bits_seen(c->target.id, user));
 		for (uint32_t i = 0; i < c->count; i++)
@@ -270,6 +274,93 @@ void mailgroup_apply_copy(struct mailgroup_apply *a)
 	}
 	uidset_fini(&result.copied);
 	uidset_fini(&command.uids);
+}
+
+/* ---- RESTORE ---- */
+
+static bool is_purging(struct mailgroup_apply *a, uint64_t mailbox)
+{
+	struct mailgroup_sealed sealed;
+
+	return mailgroup_sealed_get(a->txn, mailbox, &sealed) && sealed.purging;
+}
+
+static void choose_first(struct mailgroup_apply *a, struct copying *c)
+{
+	struct uidset all = { 0 };
+	struct uidset first = { 0 };
+	uint64_t left = MAILGROUP_ROWS_MAX;
+
+	mailgroup_uids(a->txn, c->source.id, &all);
+	for (size_t i = 0; i < all.count && left > 0; i++) {
+		uint32_t from = all.ranges[i].first;
+		uint64_t count = (uint64_t)all.ranges[i].last - from + 1;
+
+		count = count < left ? count : left;
+		uidset_add(&first, from, (uint32_t)(from + count - 1));
+		left -= count;
+	}
+	choose(a, c, &first);
+	uidset_fini(&first);
+	uidset_fini(&all);
+}
+
+/* A user who was removed and added again has a new id, which is the root. */
+static uint64_t heir_of(const struct copying *c)
+{
+	struct mailgroup_users users = mailgroup_box_users(&c->source);
+
+	for (size_t i = 0; i < users.count; i++)
+		if (users.ids[i] == c->target.row.root)
+			return 0;
+	return c->target.row.root;
+}
+
+static enum err restore_look(struct mailgroup_apply *a,
+			     const struct mailgroup_restore *command,
+			     struct copying *c)
+{
+	enum err err;
+
+	mailgroup_box_open_sealed(&c->source, a, command->source, 0);
+	mailgroup_box_open_sealed(&c->target, a, command->target,
+				  command->root);
+	if (!c->source.sealed)
+		return ERR_INVALID;
+	if (is_purging(a, command->source) || is_purging(a, command->target))
+		return ERR_NONE;
+	if (c->source.row.claimed > 0)
+		return ERR_INUSE;
+	c->move = true;
+	c->heir = heir_of(c);
+	choose_first(a, c);
+	err = mailgroup_box_has_room(&c->target, c->count);
+	if (err == ERR_NONE)
+		err = mailgroup_box_may_change(&c->source);
+	return err == ERR_NONE ? map_keywords(a, c) : err;
+}
+
+void mailgroup_apply_restore(struct mailgroup_apply *a)
+{
+	struct mailgroup_restore command;
+	struct mailgroup_copy_result moved = { 0 };
+	struct mailgroup_more_result result = { 0 };
+	struct copying *c = ARENA_NEW(a->arena, struct copying);
+	enum err err =
+		mailgroup_restore_decode(a->command->body, a->arena, &command);
+
+	if (err == ERR_NONE)
+		err = restore_look(a, &command, c);
+	if (err != ERR_NONE) {
+		mailgroup_refuse(a, err);
+		return;
+	}
+	if (c->count > 0) {
+		copy_write(a, true, c, &moved);
+		result.more = c->source.row.exists > 0;
+	}
+	mailgroup_more_result_encode(&result, &a->result->payload);
+	uidset_fini(&moved.copied);
 }
 
 /* ---- COPY_STAGE ---- */

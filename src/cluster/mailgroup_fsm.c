@@ -74,6 +74,7 @@ static void (*const parts[])(struct mailgroup_apply *a) = {
 	mailgroup_apply_reroot,       mailgroup_apply_claim,
 	mailgroup_apply_append,       mailgroup_apply_claim_end,
 	mailgroup_apply_append_stage, mailgroup_apply_deliver_window,
+	mailgroup_apply_restore,
 };
 
 _Static_assert(ARRAY_LEN(parts) == MAILGROUP_COMMAND_END - MAILGROUP_APPEND,
@@ -150,7 +151,7 @@ static bool is_move(struct slice body)
 /* Most clients delete a message by moving it to Trash. */
 static bool keeps_size(uint16_t kind, struct slice body)
 {
-	return kind == MAILGROUP_REROOT ||
+	return kind == MAILGROUP_REROOT || kind == MAILGROUP_RESTORE ||
 	       (kind == MAILGROUP_COPY && is_move(body));
 }
 

@@ -130,6 +130,8 @@ static const struct config_row schema[] = {
 	{ "store.fill_limit", CONFIG_COUNT, AT(fill_limit), "10", "99" },
 	{ "store.space_min", CONFIG_SIZE, AT(space_min), "1M", "16T" },
 	{ "store.scrub", CONFIG_DURATION, AT(scrub_ms), "1h", "365d" },
+	{ "store.keep_deleted", CONFIG_DURATION, AT(keep_deleted_ms), "0s",
+	  "365d" },
 	{ "store.import_rate", CONFIG_SIZE, AT(import_rate), "0", "16T" },
 	{ "mail_groups", CONFIG_COUNT, AT(mail_groups), "1", "1023" },
 	{ "log_level", CONFIG_LEVEL, AT(log_level), NULL, NULL },

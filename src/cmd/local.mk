@@ -12,6 +12,8 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl.h \
 	src/cmd/ctl_call.c \
 	src/cmd/ctl_cluster.c \
+	src/cmd/ctl_deleted.c \
+	src/cmd/ctl_deleted.h \
 	src/cmd/ctl_import.c \
 	src/cmd/ctl_log.c \
 	src/cmd/ctl_mboxlist.c \

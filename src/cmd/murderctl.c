@@ -15,6 +15,7 @@
 #include "base/panic.h"
 #include "cmd/config.h"
 #include "cmd/ctl.h"
+#include "cmd/ctl_deleted.h"
 #include "cmd/ctl_suggest.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
@@ -134,6 +135,30 @@ static const struct command commands[] = {
 	{ "mailbox", "create", 1, 1, { "name" }, false, NULL, "NAME" },
 	{ "mailbox", "delete", 1, 1, { "name" }, false, NULL, "NAME" },
 	{ "mailbox",
+	  "deleted",
+	  0,
+	  1,
+	  { "prefix" },
+	  false,
+	  ctl_print_deleted,
+	  "[PREFIX]" },
+	{ "mailbox",
+	  "undelete",
+	  0,
+	  2,
+	  { "name", "to" },
+	  false,
+	  ctl_print_undeleted,
+	  "[--id N] [NAME [NEW-NAME]]" },
+	{ "mailbox",
+	  "purge",
+	  0,
+	  1,
+	  { "name" },
+	  false,
+	  ctl_print_purged,
+	  "NAME | --id N | --all" },
+	{ "mailbox",
 	  "rename",
 	  2,
 	  2,
@@ -180,11 +205,11 @@ static const struct command commands[] = {
 };
 
 /* Options that go into the request as they are. */
-#define WORDS_MAX 14
+#define WORDS_MAX 16
 static const char *const word_names[WORDS_MAX] = {
-	"roles",         "zone",   "weight",  "life",    "wait",
-	"authoritative", "follow", "drop",    "tls",     "dry",
-	"replicas",      "zones",  "mailbox", "address",
+	"roles",   "zone",    "weight", "life", "wait",     "authoritative",
+	"follow",  "drop",    "tls",    "dry",  "replicas", "zones",
+	"mailbox", "address", "id",     "all",
 };
 
 struct options {
@@ -486,7 +511,7 @@ static bool read_format(const char *text, enum ctl_format *format)
 /* Those that go into the request as they are; false: it is none. */
 static bool take_word(struct options *options, int option)
 {
-	static const char letters[] = "RZWLNaFDTnrzMA";
+	static const char letters[] = "RZWLNaFDTnrzMAEK";
 	/* Cyrus's ctl_mboxlist says -w for a dry run. */
 	const char *letter = strchr(letters, option == 'w' ? 'n' : option);
 
@@ -598,6 +623,8 @@ static int read_options(int argc, char **argv, struct options *options)
 		{ "replicas", required_argument, NULL, 'r' },
 		{ "zones", required_argument, NULL, 'z' },
 		{ "life", required_argument, NULL, 'L' },
+		{ "id", required_argument, NULL, 'E' },
+		{ "all", no_argument, NULL, 'K' },
 		{ "no-wait", no_argument, NULL, 'N' },
 		{ "no-mailbox", no_argument, NULL, 'M' },
 		{ "authoritative", no_argument, NULL, 'a' },

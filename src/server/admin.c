@@ -22,6 +22,7 @@
 #include "io/stream.h"
 #include "server/admin_audit.h"
 #include "server/admin_call.h"
+#include "server/admin_deleted.h"
 #include "server/admin_folder.h"
 
 #define ADMIN_VERSION 1
@@ -87,6 +88,9 @@ static const struct {
 	{ "mailbox.list", admin_mailbox_list, true },
 	{ "mailbox.create", admin_mailbox_create, true },
 	{ "mailbox.delete", admin_mailbox_delete, true },
+	{ "mailbox.deleted", admin_mailbox_deleted, true },
+	{ "mailbox.undelete", admin_mailbox_undelete, true },
+	{ "mailbox.purge", admin_mailbox_purge, true },
 	{ "mailbox.rename", admin_mailbox_rename, true },
 	{ "mailbox.acl", admin_mailbox_acl, true },
 	{ "mailbox.quarantine", admin_mailbox_quarantine, true },

@@ -12,8 +12,6 @@
 #include "server/admin_folder.h"
 #include "server/user_names.h"
 
-#define KEEP_MS (7ull * 24 * 3600 * 1000) /* for an undelete */
-
 static void done(struct admin_call *call)
 {
 	node_run_intents(call->node);
@@ -118,7 +116,9 @@ void admin_mailbox_create(struct admin_call *call)
 
 void admin_mailbox_delete(struct admin_call *call)
 {
-	struct directory_delete command = { .keep_ms = KEEP_MS };
+	struct directory_delete command = {
+		.keep_ms = call->node->settings->keep_deleted_ms,
+	};
 	struct buf *name = name_new(call);
 	enum err err;
 

@@ -10,9 +10,6 @@
 #include "server/admin_call.h"
 #include "server/admin_user_name.h"
 
-/* Deleted users' mail is kept so long for an undelete. */
-#define KEEP_MS (7ull * 24 * 3600 * 1000)
-
 struct user_state {
 	struct auth_keys keys;
 	struct slice password;
@@ -164,7 +161,9 @@ static void removed(struct admin_call *call)
 
 static void remove_named(struct admin_call *call)
 {
-	struct directory_user_remove command = { .keep_ms = KEEP_MS };
+	struct directory_user_remove command = {
+		.keep_ms = call->node->settings->keep_deleted_ms,
+	};
 	enum err err;
 
 	if (!admin_text(call, "name", &command.name))

@@ -24,12 +24,6 @@
 #define INTENTS_RETRY_MS 5000 /* the next round, after a refusal */
 #define INTENTS_LOOK_MS 60000 /* for those whose time has not come yet */
 
-/* Steps of PURGE: sealed, then its rows may go when the time has come. */
-enum purge_step {
-	PURGE_SEAL = 0,
-	PURGE_WAIT = 1,
-};
-
 struct intents {
 	struct node *node;
 	struct executor *home;
@@ -211,11 +205,11 @@ static void purge_next(struct intents *intents)
 	enum err err;
 
 	if (!next_id(intents, &id)) {
-		step_done(intents, PURGE_WAIT,
-			  intents->intent.step == PURGE_WAIT);
+		step_done(intents, DIRECTORY_PURGE_WAIT,
+			  intents->intent.step != DIRECTORY_PURGE_SEAL);
 		return;
 	}
-	if (intents->intent.step == PURGE_SEAL) {
+	if (intents->intent.step == DIRECTORY_PURGE_SEAL) {
 		struct mailgroup_seal seal = { .mailbox = id };
 
 		err = mailgroup_seal_encode(&seal, body_of(intents));
@@ -228,6 +222,69 @@ static void purge_next(struct intents *intents)
 		propose(intents, intents->intent.group, MAILGROUP_PURGE, err,
 			purged);
 	}
+}
+
+/* The directory decides between the end of the retention and an UNDELETE. */
+static void purge_begin(struct intents *intents)
+{
+	if (intents->intent.step == DIRECTORY_PURGE_WAIT &&
+	    intents->intent.not_before_ms != 0 &&
+	    node_feature_level(intents->node) >= DIRECTORY_LEVEL_UNDELETE)
+		step_done(intents, DIRECTORY_PURGE_BEGUN, false);
+	else
+		purge_next(intents);
+}
+
+/* ---- RESTORE: SEAL the source -> RESTORE ... -> PURGE the source ... ---- */
+
+static void restore_answered(struct proposal *proposal);
+
+static void restore_propose(struct intents *intents, uint16_t kind)
+{
+	struct mailgroup_restore command = { .root = intents->intent.root };
+	struct buf *body = body_of(intents);
+	enum err err;
+
+	intents->next = 0;
+	if (!next_id(intents, &command.source) ||
+	    !next_id(intents, &command.target))
+		err = ERR_CORRUPT;
+	else if (kind == MAILGROUP_SEAL)
+		err = mailgroup_seal_encode(
+			&(struct mailgroup_seal){ command.source }, body);
+	else if (kind == MAILGROUP_PURGE)
+		err = mailgroup_purge_encode(
+			&(struct mailgroup_purge){ command.source }, body);
+	else
+		err = mailgroup_restore_encode(&command, body);
+	propose(intents, intents->intent.group, kind, err, restore_answered);
+}
+
+static void restore_answered(struct proposal *proposal)
+{
+	struct intents *intents = proposal->owner;
+	struct mailgroup_more_result result = { 0 };
+	uint16_t kind = proposal->kind;
+	enum err err = proposal->err;
+
+	if (!err && kind != MAILGROUP_SEAL)
+		err = mailgroup_more_result(buf_slice(&proposal->result),
+					    &result);
+	if (err)
+		stand_back(intents);
+	else if (result.more)
+		restore_propose(intents, kind);
+	else if (kind == MAILGROUP_SEAL)
+		restore_propose(intents, MAILGROUP_RESTORE);
+	else if (kind == MAILGROUP_RESTORE)
+		restore_propose(intents, MAILGROUP_PURGE);
+	else
+		step_done(intents, 0, true);
+}
+
+static void restore_begin(struct intents *intents)
+{
+	restore_propose(intents, MAILGROUP_SEAL);
 }
 
 /* ---- REROOT ---- */
@@ -335,11 +392,12 @@ static bool is_due(const struct node *node,
 		return false;
 	switch (intent->kind) {
 	case DIRECTORY_INTENT_PURGE:
-		return intent->step == PURGE_SEAL ||
+		return intent->step != DIRECTORY_PURGE_WAIT ||
 		       now_ms >= intent->not_before_ms;
 	case DIRECTORY_INTENT_REROOT:
 	case DIRECTORY_INTENT_FORGET:
 	case DIRECTORY_INTENT_FENCE:
+	case DIRECTORY_INTENT_RESTORE:
 		return true;
 	case DIRECTORY_INTENT_MOVE:
 		break;
@@ -380,7 +438,10 @@ static void begin(struct intents *intents)
 {
 	switch (intents->intent.kind) {
 	case DIRECTORY_INTENT_PURGE:
-		purge_next(intents);
+		purge_begin(intents);
+		break;
+	case DIRECTORY_INTENT_RESTORE:
+		restore_begin(intents);
 		break;
 	case DIRECTORY_INTENT_REROOT:
 		reroot(intents);

@@ -12,6 +12,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/admin_bodies.c \
 	src/server/admin_call.h \
 	src/server/admin_cluster.c \
+	src/server/admin_deleted.c \
+	src/server/admin_deleted.h \
 	src/server/admin_dump.c \
 	src/server/admin_folder.c \
 	src/server/admin_folder.h \

@@ -15,9 +15,6 @@
 /* Tries before somebody who renames all the time gets the better of us. */
 #define STALE_TRIES 8
 
-/* Deleted mail is kept so long for an undelete. */
-#define KEEP_MS (7ull * 24 * 3600 * 1000)
-
 struct names_op {
 	struct imap_op op;
 	struct imap_found found;
@@ -199,7 +196,9 @@ static void delete_encode(struct imap_op *base)
 	struct names_op *op = (struct names_op *)base;
 	const struct imap_ask_delete *ask =
 		container_of(base->ask, struct imap_ask_delete, ask);
-	struct directory_delete command = { .keep_ms = KEEP_MS };
+	struct directory_delete command = {
+		.keep_ms = base->link->loop->node->settings->keep_deleted_ms,
+	};
 	struct store_txn *txn;
 	enum err err;
 

@@ -82,6 +82,7 @@ void settings_init(struct settings *settings)
 		/* half of a link of 1 Gbit/s */
 		.import_rate = 64 * MIB,
 		.mail_groups = 4,
+		.keep_deleted_ms = 7 * 24 * 60 * MINUTE_MS,
 		.log_level = LOG_LEVEL_INFO,
 	};
 	settings->hostname = own_hostname();

@@ -116,6 +116,8 @@ struct settings {
 				 * are brought up; 0: as many as can */
 	unsigned mail_groups;   /* made by init */
 
+	uint64_t keep_deleted_ms; /* the mail of a deleted mailbox */
+
 	int log_level; /* enum log_level */
 };
 

@@ -1,0 +1,84 @@
+/*
+ * Deleted mailboxes as text (ctl_deleted.h).
+ */
+#include "cmd/ctl_deleted.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "base/units.h"
+#include "cmd/ctl.h"
+
+static void print_time(uint64_t ms)
+{
+	time_t at = (time_t)(ms / 1000);
+	char text[32] = "";
+	struct tm local;
+
+	if (localtime_r(&at, &local))
+		strftime(text, sizeof(text), "%Y-%m-%d %H:%M", &local);
+	printf("%-16s  ", text);
+}
+
+static void print_sizes(const json_t *mailbox)
+{
+	struct buf size = { 0 };
+
+	if (!json_object_get(mailbox, "messages")) {
+		printf("%8s  %11s  ", "-", "-");
+		return;
+	}
+	units_format_size(ctl_number(mailbox, "octets"), &size);
+	printf("%8" PRIu64 "  %11s  ", ctl_number(mailbox, "messages"),
+	       buf_cstr(&size));
+	buf_fini(&size);
+}
+
+void ctl_print_deleted(const json_t *result)
+{
+	const json_t *mailboxes = json_object_get(result, "mailboxes");
+	const json_t *mailbox;
+	size_t index;
+
+	if (!json_array_size(mailboxes)) {
+		printf("no deleted mailboxes\n");
+		return;
+	}
+	printf("%6s  %-16s  %-16s  %8s  %11s  %s\n", "id", "deleted",
+	       "kept until", "messages", "size", "mailbox");
+	json_array_foreach(mailboxes, index, mailbox)
+	{
+		bool has_folder = json_object_get(mailbox, "folder") != NULL;
+		uint64_t count = ctl_number(mailbox, "mailboxes");
+
+		printf("%6" PRIu64 "  ", ctl_number(mailbox, "id"));
+		print_time(ctl_number(mailbox, "deleted_ms"));
+		print_time(ctl_number(mailbox, "expires_ms"));
+		print_sizes(mailbox);
+		printf("%s", ctl_text(mailbox, has_folder ? "folder" : "name"));
+		if (count > 1)
+			printf(" and %" PRIu64 " more", count - 1);
+		printf("\n");
+	}
+}
+
+void ctl_print_undeleted(const json_t *result)
+{
+	const char *user = ctl_text(result, "user_added");
+
+	ctl_print_count(json_array_size(json_object_get(result, "undeleted")),
+			"mailbox undeleted\n", "mailboxes undeleted\n");
+	if (*user)
+		printf("the user %s was added again, without a password: set "
+		       "one with `murderctl user passwd`\n",
+		       user);
+}
+
+void ctl_print_purged(const json_t *result)
+{
+	ctl_print_count(json_array_size(json_object_get(result, "purged")),
+			"mailbox purged", "mailboxes purged");
+	ctl_print_size(", ", ctl_number(result, "octets"),
+		       " freed on this node\n");
+}
