@@ -63,6 +63,13 @@ static void print_bodies(const json_t *bodies)
 	       ctl_text(bodies, "damaged_last"));
 }
 
+static void print_log_end(const json_t *end)
+{
+	if (end)
+		printf("  the last batch of the log was %s at this start: %s\n",
+		       ctl_text(end, "found"), ctl_text(end, "place"));
+}
+
 static void print_node(const json_t *result)
 {
 	const json_t *groups = json_object_get(result, "groups");
@@ -78,6 +85,7 @@ static void print_node(const json_t *result)
 	print_bodies(json_object_get(result, "bodies"));
 	print_repair(json_object_get(result, "repair"), "missing");
 	print_repair(json_object_get(result, "scrub"), "damaged");
+	print_log_end(json_object_get(result, "log_end"));
 	json_array_foreach(groups, index, group) print_group(group);
 }
 

@@ -50,6 +50,9 @@ struct replica_io_hooks {
 	 * is not to be installed now, and the message's memory was taken.
 	 */
 	bool (*may_install)(void *arg, struct raft_message *message);
+
+	/* False: the message is dropped, as if lost. NULL admits all. */
+	bool (*admits)(void *arg, const struct raft_message *message);
 };
 
 struct replica_io_options {

@@ -378,10 +378,14 @@ static void note_acked(struct replica_io *io, uint64_t from,
 
 	compat_view(io->options.raft, &v);
 	if (v.state != RAFT_LEADER || result->term != v.term ||
-	    result->rejected != 0 ||
 	    compat_server(io->options.raft, from) == NULL)
 		return;
 	peer = peer_of_term(io, from, v.term);
+	if (result->rejected != 0) {
+		/* Less than it has acknowledged: it has lost entries. */
+		peer->acked = min_of(peer->acked, result->last_log_index);
+		return;
+	}
 	if (result->last_log_index > peer->acked)
 		peer->acked = result->last_log_index;
 	replica_io_push(io);
@@ -528,6 +532,10 @@ void replica_io_receive(struct replica_io *io, uint64_t from,
 	}
 	message.server_id = from;
 	message.server_address = compat_address(io->options.raft, from);
+	if (hooks->admits != NULL && !hooks->admits(hooks->arg, &message)) {
+		message_fini(&message);
+		return;
+	}
 	if (message.type == RAFT_IO_INSTALL_SNAPSHOT &&
 	    !hooks->may_install(hooks->arg, &message))
 		return;

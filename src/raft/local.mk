@@ -5,6 +5,9 @@ noinst_LIBRARIES += $(LIB_RAFT)
 src_raft_libraft_murder_a_SOURCES = \
 	src/raft/applier.c src/raft/applier.h \
 	src/raft/command.h \
+	src/raft/loss.c \
+	src/raft/loss.h \
+	src/raft/replica_loss.c \
 	src/raft/compat.c src/raft/compat.h \
 	src/raft/confs.c src/raft/confs.h \
 	src/raft/describe.c src/raft/describe.h \

@@ -218,6 +218,7 @@ static void tick_fire(struct timer *timer)
 	replica_read_tick(replica);
 	replica_member_heard(replica);
 	replica_import_tick(replica);
+	replica_loss_tick(replica);
 	replica_yield_tick(replica);
 	replica_rest_tick(replica);
 	replica_report_tick(replica);
@@ -312,6 +313,8 @@ static void replica_init(struct replica *replica)
 	replica->applier.have_arg = replica->options.have_arg;
 	replica->applier.fill_percent = replica->options.fill_percent;
 	replica->applier.drained = drained;
+	replica->published.abstains =
+		replica->options.log_end != REPLICA_LOG_WHOLE;
 	replica->import.fd = -1;
 	replica->applying.fd = -1;
 	replica->draining.fd = -1;
@@ -631,6 +634,8 @@ void replica_get_status(struct replica *replica,
 		.applied_index = atomic_load(&replica->applier.applied),
 		.checkpoint_index = atomic_load(&published->checkpoint_index),
 		.missing = atomic_load(&replica->applier.missing_count),
+		.abstains = atomic_load(&published->abstains),
+		.lost_alone = atomic_load(&published->lost_alone),
 		.slots_taken = atomic_load(&replica->proposer->slots_taken),
 	};
 	status_r->parked = status_r->parked_why != NULL;

@@ -94,6 +94,13 @@ struct replica_voter {
 	const char *address; /* the node's name */
 };
 
+/* What is known of the end of the node's log when a replica is opened. */
+enum replica_log_end {
+	REPLICA_LOG_WHOLE,
+	REPLICA_LOG_TORN,    /* an incomplete batch; it may have been damage */
+	REPLICA_LOG_DAMAGED, /* a batch that was durable is lost */
+};
+
 struct replica_options {
 	uint32_t group;
 	uint64_t raft_id;     /* node id << 32 | incarnation of the replica */
@@ -158,6 +165,9 @@ struct replica_options {
 	 * waits.
 	 */
 	bool renews;
+
+	/* Unless it is whole, the replica abstains for a while (loss.h). */
+	enum replica_log_end log_end;
 
 	unsigned fill_percent; /* of the map; 0 = REPLICA_FILL_PERCENT */
 };
@@ -317,6 +327,8 @@ struct replica_status {
 	uint64_t missing; /* bodies that are not here */
 	bool full;        /* disk or map (R13) */
 	bool stalls;      /* its disk does not answer */
+	bool abstains;    /* its log may have lost entries: it does not vote */
+	bool lost_alone;  /* ... and there was no other voter to ask for them */
 
 	/* its state is being brought up: octets of a copy, else entries */
 	bool importing;

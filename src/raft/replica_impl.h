@@ -19,6 +19,7 @@
 #include "raft/foreign.h"
 #include "raft/frame.h"
 #include "raft/io.h"
+#include "raft/loss.h"
 #include "raft/outbox.h"
 #include "raft/replica.h"
 #include "raft/replica_import.h"
@@ -91,6 +92,8 @@ struct replica_published {
 	_Atomic bool settled;      /* a read has nothing to wait for */
 	_Atomic bool leaderless;   /* for REPLICA_READ_MS */
 	_Atomic bool partial;      /* the state is being brought up */
+	_Atomic bool abstains;
+	_Atomic bool lost_alone;
 };
 
 /* A change of the configuration, and what follows one. */
@@ -254,6 +257,7 @@ struct replica {
 	struct replica_elect elect;
 	struct replica_member member;
 	struct replica_rest rest;
+	struct loss loss;
 
 	struct replica_import import;
 
@@ -378,6 +382,16 @@ void replica_member_barrier(struct replica *replica);
 
 /* Parked or stopping. */
 void replica_member_end(struct replica *replica);
+
+/* ---- replica_loss.c ---- */
+
+/* Before raft starts, with the log as it was found. */
+void replica_loss_begin(struct replica *replica, const struct wal_state *state);
+
+/* False: raft must not see this message. */
+bool replica_loss_admits(struct replica *replica,
+			 const struct raft_message *message);
+void replica_loss_tick(struct replica *replica);
 
 /* ---- replica_rest.c ---- */
 

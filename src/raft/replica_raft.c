@@ -154,6 +154,11 @@ static bool io_may_install(void *arg, struct raft_message *message)
 	return replica_import_may_install(arg, message);
 }
 
+static bool io_admits(void *arg, const struct raft_message *message)
+{
+	return replica_loss_admits(arg, message);
+}
+
 /* ---- starting ---- */
 
 /* Somebody else has the state, too: it can be brought up from there. */
@@ -216,6 +221,7 @@ static void io_open(struct replica *replica)
 			.unavailable = io_unavailable,
 			.want_checkpoint = io_want_checkpoint,
 			.may_install = io_may_install,
+			.admits = io_admits,
 		},
 	};
 
@@ -294,6 +300,7 @@ bool replica_raft_start(struct replica *replica)
 
 	io_open(replica);
 	wal_group_get_state(replica->io.log, &state);
+	replica_loss_begin(replica, &state);
 	why = log_check(replica, &state);
 	if (why != NULL) {
 		replica_park(replica, why);

@@ -79,6 +79,7 @@ static void wal_set_options(struct wal *wal, const struct wal_options *options)
 		options->min_free != 0 ? options->min_free : WAL_MIN_FREE;
 	wal->fail = options->fail;
 	wal->fail_arg = options->fail_arg;
+	wal->witness = options->witness;
 	MUST(wal->segment_size % WAL_BLOCK == 0);
 	MUST(wal->segment_size >= WAL_SEGMENT_MIN);
 	MUST(wal->segment_size <= WAL_SEGMENT_MAX);

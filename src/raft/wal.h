@@ -46,6 +46,35 @@ struct wal_group; /* one group's part of the log */
  */
 typedef void wal_fail(void *arg, const char *text);
 
+/* What wal_open found after the last whole batch. */
+struct wal_tail {
+	uint64_t log_id;
+	uint64_t end;     /* position in the log at which it ends now */
+	bool remains;     /* valid records of an incomplete batch follow */
+	const char *file; /* its name, and the offset of `end` in it */
+	uint64_t offset;
+};
+
+/*
+ * The log alone cannot tell a torn write from damage to its last batch. Its
+ * owner can, by remembering elsewhere how far the log was durable.
+ */
+struct wal_witness {
+	void *arg;
+
+	/*
+	 * In wal_open, before the tail is cleared; an error fails the opening.
+	 * May be NULL.
+	 */
+	enum err (*opened)(void *arg, const struct wal_tail *tail);
+
+	/*
+	 * On the writer: records up to `end` are durable and about to be
+	 * completed. May be NULL.
+	 */
+	void (*durable)(void *arg, uint64_t end);
+};
+
 struct wal_options {
 	const char *path; /* directory; made if absent; borrowed for the call */
 	struct disk *disk;
@@ -63,11 +92,12 @@ struct wal_options {
 
 	wal_fail *fail; /* NULL: log the text and _exit(1) */
 	void *fail_arg;
+	struct wal_witness witness;
 };
 
 /*
  * Opens or makes the log: before the loop runs, blocking. The torn tail of a
- * crash is cut off silently.
+ * crash is cut off, and reported to the witness.
  *
  * ERR_CORRUPT: a record that was durable is damaged, or a file is missing.
  * `why` then names file and octet and says what to do. ERR_VERSION: written by

@@ -170,6 +170,7 @@ struct wal {
 	uint64_t min_free;
 	wal_fail *fail;
 	void *fail_arg;
+	struct wal_witness witness;
 
 	uint64_t log_id;
 	struct wal_group **groups; /* by id */

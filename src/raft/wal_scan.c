@@ -465,6 +465,25 @@ static enum err check_groups(struct scan *scan)
 	return err;
 }
 
+static enum err tell_witness(const struct wal *wal,
+			     const struct wal_segment *segment, uint64_t end,
+			     bool remains)
+{
+	char name[WAL_SEGMENT_NAME_SIZE];
+	const struct wal_tail tail = {
+		.log_id = wal->log_id,
+		.end = end,
+		.remains = remains,
+		.file = name,
+		.offset = end - segment->head.start,
+	};
+
+	if (wal->witness.opened == NULL)
+		return ERR_NONE;
+	wal_segment_name(segment->head.start, name);
+	return wal->witness.opened(wal->witness.arg, &tail);
+}
+
 static enum err scan_run(struct scan *scan)
 {
 	struct wal *wal = scan->wal;
@@ -475,6 +494,8 @@ static enum err scan_run(struct scan *scan)
 		err = judge_end(scan, &torn);
 	if (err == ERR_NONE)
 		err = check_groups(scan);
+	if (err == ERR_NONE)
+		err = tell_witness(wal, scan->segment, scan->at, torn);
 	if (err == ERR_NONE && torn)
 		err = clear_tail(scan);
 	if (err == ERR_NONE)
@@ -506,7 +527,7 @@ static enum err scan_make(struct wal *wal)
 	list_append(&wal->segments, &wal->current->link);
 	wal->at = segment_first(wal->current);
 	wal->durable = wal->at;
-	return ERR_NONE;
+	return tell_witness(wal, wal->current, wal->at, false);
 }
 
 enum err wal_scan(struct wal *wal, bool clean, struct buf *why)

@@ -182,6 +182,7 @@ static bool batch_sync(struct wal_batch *batch)
 void wal_batch_write(struct task *task)
 {
 	struct wal_batch *batch = container_of(task, struct wal_batch, task);
+	const struct wal_witness *witness = &batch->wal->witness;
 
 	batch_encode(batch);
 	if (batch->jump_from != NULL && !batch_jump(batch))
@@ -192,6 +193,8 @@ void wal_batch_write(struct task *task)
 		return;
 	if (!MUTANT("M07") && !batch_sync(batch))
 		return;
+	if (batch->item_count > 0 && witness->durable != NULL)
+		witness->durable(witness->arg, batch->end);
 	if (batch->octets.cap > OCTETS_KEEP)
 		buf_fini(&batch->octets);
 	task_post(batch->wal->loop, &batch->task, wal_batch_done);

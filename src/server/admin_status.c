@@ -11,6 +11,7 @@
 #include "server/admin.h"
 #include "server/admin_call.h"
 #include "server/claims.h"
+#include "server/log_end.h"
 #include "server/reconciler.h"
 #include "server/repair.h"
 #include "server/upkeep.h"
@@ -152,6 +153,8 @@ static json_t *group_json(const struct node_group *group)
 		add_damage(json, env);
 		add_claims(json, group, env);
 	}
+	if (status.abstains && !status.parked)
+		json_object_set_new(json, "abstains", json_true());
 	if (group->kept)
 		json_object_set_new(json, "wrong_again", json_true());
 	if (status.parked_why)
@@ -207,6 +210,21 @@ static void add_repair(json_t *result, const struct repair *repair)
 	json_object_set_new(result, "scrub", round_json(&status.scrub));
 }
 
+/* What this start has found at the end of the log, if anything. */
+static void add_log_end(json_t *result, const struct log_end *end)
+{
+	enum replica_log_end found = log_end_found(end);
+
+	if (found == REPLICA_LOG_WHOLE)
+		return;
+	json_object_set_new(
+		result, "log_end",
+		json_pack("{s:s, s:o}", "found",
+			  found == REPLICA_LOG_TORN ? "torn" : "damaged",
+			  "place",
+			  admin_string(slice_str(log_end_place(end)))));
+}
+
 static json_t *listeners_json(const struct node *node)
 {
 	uint32_t connections = 0;
@@ -246,6 +264,7 @@ void admin_status(struct admin_call *call)
 	}
 	json_object_set_new(result, "bodies", bodies_json(node->bodies));
 	add_repair(result, node->repair);
+	add_log_end(result, node->log_end);
 	reconciled = reconciler_last(node->reconciler);
 	if (reconciled)
 		json_object_set_new(result, "reconcile", reconciled);

@@ -128,6 +128,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/list_scope.h \
 	src/server/lmtp_link.c \
 	src/server/lmtp_link.h \
+	src/server/log_end.c \
+	src/server/log_end.h \
 	src/server/login_guard.c \
 	src/server/login_guard.h \
 	src/server/loop.c \

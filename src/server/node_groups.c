@@ -26,6 +26,7 @@
 #include "server/capacity.h"
 #include "server/claims.h"
 #include "server/import.h"
+#include "server/log_end.h"
 #include "server/node_courier.h"
 #include "server/node_peers.h"
 #include "server/remotes.h"
@@ -399,6 +400,8 @@ enum err node_group_open(struct node *node,
 	options.env.disk = io_disk();
 	options.env.clean = node->clean;
 	options.fsm = fsm_init(group);
+	if (!node->serving) /* one that is added later has lost nothing */
+		options.log_end = log_end_found(node->log_end);
 	err = replica_open(&options, &replica);
 	if (!err)
 		atomic_store(&group->replica, replica);
@@ -427,6 +430,8 @@ static enum err wal_begin(struct node *node, struct buf *why)
 
 	path_of(node, "wal", &path);
 	options.path = buf_cstr(&path);
+	node->log_end = log_end_new(io_disk(), node->settings->data);
+	options.witness = log_end_witness(node->log_end);
 	err = wal_open(&options, &node->wal, why);
 	buf_fini(&path);
 	return err;
@@ -730,6 +735,7 @@ void node_groups_close(struct node *node)
 		io_thread_free(&node->wal_writer);
 	if (node->wal)
 		wal_close(&node->wal);
+	log_end_free(&node->log_end);
 	if (clean)
 		leave_clean_mark(node);
 }

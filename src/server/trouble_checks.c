@@ -4,6 +4,7 @@
 #include "server/trouble_checks.h"
 
 #include "base/units.h"
+#include "server/log_end.h"
 #include "server/node.h"
 #include "server/remotes.h"
 
@@ -173,6 +174,59 @@ static void check_parked(const struct node *node,
 	buf_printf(out, ": %s)", first.parked_why);
 }
 
+/* ---- the end of the log ---- */
+
+static bool abstains(const struct node *node unused_arg,
+		     struct replica *replica unused_arg,
+		     const struct replica_status *status)
+{
+	return status->abstains && !status->parked;
+}
+
+bool trouble_some_abstain(const struct node *node)
+{
+	return groups_where(node, abstains).count > 0;
+}
+
+static void check_log_damaged(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	struct group_list list = groups_where(node, abstains);
+
+	if (list.count == 0 ||
+	    log_end_found(node->log_end) != REPLICA_LOG_DAMAGED)
+		return;
+	buf_printf(out, "the end of the log is damaged (%s); no votes in ",
+		   log_end_place(node->log_end));
+	group_list_print(&list, out);
+	buf_add_str(out, " until it has caught up");
+}
+
+static bool lost_alone(const struct node *node unused_arg,
+		       struct replica *replica unused_arg,
+		       const struct replica_status *status)
+{
+	return status->lost_alone;
+}
+
+static void check_log_lost(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	struct group_list list = groups_where(node, lost_alone);
+
+	if (list.count == 0 ||
+	    log_end_found(node->log_end) != REPLICA_LOG_DAMAGED)
+		return;
+	buf_printf(out,
+		   "the end of the log is damaged (%s); the last "
+		   "acknowledged writes to ",
+		   log_end_place(node->log_end));
+	group_list_print(&list, out);
+	buf_add_str(out, " may be lost, as there is no other voter");
+}
+
 /* ---- clients ---- */
 
 static void check_listeners(const struct node *node,
@@ -229,6 +283,12 @@ const struct trouble_check trouble_checks[] = {
 	  "node's replicas away" },
 	{ "body_index", check_body_index,
 	  "restart murderd, which rebuilds the index, and check the disk" },
+	{ "log_damaged", check_log_damaged,
+	  "start all other nodes, and check the disk; if they are lost for "
+	  "good, run `murderctl recover`" },
+	{ "log_lost", check_log_lost,
+	  "check the disk, and look in the MTA's log for the last deliveries "
+	  "before this start; restarting murderd clears this report" },
 	{ "parked", check_parked,
 	  "a mail group is rebuilt from its other replicas; for the directory, "
 	  "`murderctl remove` the node and join it again with an empty data "

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "server/log_end.h"
 #include "server/node.h"
 #include "server/node_peers.h"
 #include "server/trouble_checks.h"
@@ -32,6 +33,8 @@ struct troubles {
 	bool busy; /* `task` is with a worker */
 	bool stopped;
 	uint64_t measured; /* free bytes; the worker's while busy */
+	bool settles;      /* the worker is to settle the end of the log */
+	bool settled;
 
 	struct trouble_facts facts;
 	struct buf problems[TROUBLES_MAX]; /* by check; empty: all is well */
@@ -119,6 +122,8 @@ static void measure(struct task *task)
 {
 	struct troubles *troubles = container_of(task, struct troubles, task);
 
+	if (troubles->settles)
+		log_end_settle(troubles->node->log_end);
 	troubles->measured = body_store_check_space(troubles->node->bodies);
 	task_post(io_loop_executor(troubles->node->main), task, measured);
 }
@@ -127,6 +132,9 @@ static void fired(struct timer *timer)
 {
 	struct troubles *troubles = container_of(timer, struct troubles, timer);
 
+	troubles->settles =
+		!troubles->settled && !trouble_some_abstain(troubles->node);
+	troubles->settled |= troubles->settles;
 	troubles->busy = true;
 	task_post(io_pool_executor(troubles->node->pool), &troubles->task,
 		  measure);

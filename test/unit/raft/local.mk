@@ -3,6 +3,7 @@ test_unit_raft_unit_raft_SOURCES = \
 	test/unit/raft/io_cluster.c test/unit/raft/io_cluster.h \
 	test/unit/raft/member_cluster.c test/unit/raft/member_cluster.h \
 	test/unit/raft/member_cluster_life.c \
+	test/unit/raft/test_loss.c \
 	test/unit/raft/node_bench.c test/unit/raft/node_bench.h \
 	test/unit/raft/replica_cluster.c test/unit/raft/replica_cluster.h \
 	test/unit/raft/replica_cluster_impl.h \
