@@ -11,6 +11,7 @@
 #include "base/panic.h"
 #include "cluster/directory_result.h"
 #include "cluster/directory_row.h"
+#include "cluster/foreign_limits.h"
 
 /* ---- fields that several have ---- */
 
@@ -258,39 +259,53 @@ static void intent_step_fields(struct codec *codec,
 	codec_bool(codec, &command->end);
 }
 
+static void foreign_name(struct codec *codec, struct slice *name)
+{
+	codec_bytes(codec, name, FOREIGN_NAME_MAX);
+	if (codec->err == ERR_NONE)
+		codec_check(codec, foreign_name_check(*name));
+}
+
+static void foreign_acl(struct codec *codec, struct slice *acl)
+{
+	codec_bytes(codec, acl, FOREIGN_ACL_MAX);
+	if (codec->err == ERR_NONE)
+		codec_check(codec, foreign_acl_check(*acl));
+}
+
 static void foreign_put_fields(struct codec *codec,
 			       struct directory_foreign_put *command)
 {
 	unsigned change = command->change;
 
 	user_name(codec, &command->user);
-	any_name(codec, &command->name);
+	foreign_name(codec, &command->name);
 	codec_bytes(codec, &command->location, DIRECTORY_LOCATION_MAX);
 	codec_choice(codec, &change, DIRECTORY_FOREIGN_RESERVE,
 		     DIRECTORY_FOREIGN_DEACTIVATE);
 	command->change = (enum directory_foreign_change)change;
 	if (change == DIRECTORY_FOREIGN_ACTIVATE)
-		access_list(codec, &command->acl);
+		foreign_acl(codec, &command->acl);
 }
 
 static void foreign_drop_fields(struct codec *codec,
 				struct directory_foreign_drop *command)
 {
 	user_name(codec, &command->user);
-	any_name(codec, &command->name);
+	foreign_name(codec, &command->name);
 }
 
 static void foreign_row_fields(struct codec *codec,
 			       struct directory_foreign_row *row)
 {
-	any_name(codec, &row->name);
+	foreign_name(codec, &row->name);
 	codec_bool(codec, &row->gone);
 	if (row->gone)
 		return;
 	codec_bool(codec, &row->reserved);
 	codec_bytes(codec, &row->location, DIRECTORY_LOCATION_MAX);
 	if (!row->reserved)
-		access_list(codec, &row->acl);
+		foreign_acl(codec, &row->acl);
 }
 
 enum err directory_foreign_row_add(const struct directory_foreign_row *row,
@@ -600,7 +615,7 @@ bool directory_rename_next_foreign(struct slice *payload, struct slice *name_r)
 {
 	struct unpack in = unpack_of(*payload);
 
-	*name_r = unpack_bytes(&in, NAMES_MAILBOX_MAX);
+	*name_r = unpack_bytes(&in, FOREIGN_NAME_MAX);
 	if (!unpack_ok(&in))
 		return false;
 	*payload = in.rest;

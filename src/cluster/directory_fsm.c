@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory_apply.h"
+#include "cluster/foreign_limits.h"
 
 /* ---- UIDVALIDITY (F7) ---- */
 
@@ -171,7 +172,7 @@ static void add_change(struct directory_apply *a, struct slice name,
 		a->at->index, a->at->position, a->change_n++);
 	struct codec codec = row_begin(a->scratch);
 
-	codec_bytes(&codec, &name, NAMES_MAILBOX_MAX);
+	codec_bytes(&codec, &name, FOREIGN_NAME_MAX);
 	if (a->counters.feature_level >= DIRECTORY_LEVEL_GONE)
 		codec_bool(&codec, &gone);
 	row_put(a->txn, DIRECTORY_TABLE_CHANGE, store_key_slice(&key), &codec);
@@ -403,6 +404,9 @@ static enum err check(struct replica_fsm *replica,
 	(void)none;
 	if (directory_command_level(command->kind) > atomic_load(&fsm->level))
 		return ERR_VERSION;
+	if (atomic_load(&fsm->level) < DIRECTORY_LEVEL_WIDE_FOREIGN &&
+	    foreign_command_is_wide(command->kind, command->body))
+		return ERR_LIMIT;
 	return directory_command_check(command->kind, command->version,
 				       command->body);
 }

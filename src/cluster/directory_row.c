@@ -7,6 +7,7 @@
  */
 #include "cluster/directory_row.h"
 
+#include "cluster/foreign_limits.h"
 #include "cluster/row.h"
 
 const char *const directory_table_names[DIRECTORY_TABLES] = {
@@ -109,7 +110,8 @@ static void mailbox_fields(struct codec *codec,
 		codec_bytes(codec, &mailbox->location, DIRECTORY_LOCATION_MAX);
 	else
 		own_mailbox_fields(codec, mailbox);
-	codec_bytes(codec, &mailbox->acl, ACL_MAX);
+	codec_bytes(codec, &mailbox->acl,
+		    mailbox->group == 0 ? FOREIGN_ACL_MAX : ACL_MAX);
 	codec_var64(codec, &mailbox->changed_index);
 	mailbox->state = (enum directory_state)state;
 }
@@ -140,7 +142,7 @@ bool directory_mailbox_find(struct store_txn *txn, struct slice name,
 	struct store_key key;
 	struct codec codec;
 
-	if (names_check_foreign(name) != ERR_NONE)
+	if (foreign_name_check(name) != ERR_NONE)
 		return false;
 	key = directory_name_key(name);
 	return row_find(txn, DIRECTORY_TABLE_MAILBOX, store_key_slice(&key),
@@ -168,8 +170,10 @@ void directory_mailbox_put(struct store_txn *txn, struct buf *scratch,
 {
 	struct store_key key = directory_name_key(mailbox->name);
 	struct directory_mailbox fields = *mailbox;
-	struct codec codec = row_begin(scratch);
+	struct codec codec;
 
+	buf_clear(scratch);
+	codec = codec_encoder(scratch, ROW_MAX + FOREIGN_ACL_MAX);
 	row_want(txn, mailbox->id != 0);
 	mailbox_fields(&codec, &fields);
 	row_put(txn, DIRECTORY_TABLE_MAILBOX, store_key_slice(&key), &codec);
