@@ -45,13 +45,18 @@ static void ready(struct admin_call *call)
 {
 	struct import_target *target = call->state;
 
-	admin_progress(call,
-		       json_pack("{s:b, s:o, s:I, s:b, s:O}", "ready", 1,
-				 "name", admin_string(buf_slice(&target->name)),
-				 "message_max",
-				 (json_int_t)call->node->settings->message_max,
-				 "hidden", target->hidden, "keywords",
-				 target->keywords));
+	if (target->repeatable)
+		admin_progress(
+			call,
+			json_pack("{s:b, s:o, s:I, s:b, s:O}", "ready", 1,
+				  "name",
+				  admin_string(buf_slice(&target->name)),
+				  "message_max",
+				  (json_int_t)call->node->settings->message_max,
+				  "hidden", target->hidden, "keywords",
+				  target->keywords));
+	else
+		admin_progress(call, json_pack("{s:b}", "ready", 1));
 	if (is_dry(call))
 		admin_ok(call, NULL);
 	else
