@@ -15,6 +15,7 @@
 #include "server/channel_wire.h"
 #include "server/node.h"
 #include "server/node_peers.h"
+#include "server/user_names.h"
 
 #define PAGE_ROWS 4096   /* of one transaction */
 #define LINKS_WAIT_MS 20 /* between tries, while a new node has no links */
@@ -282,8 +283,8 @@ static bool try_reader(struct inventory *inventory, struct store_txn *txn,
 	struct directory_user user;
 
 	if (!name.len || !directory_user_find(txn, name, &user) ||
-	    !(directory_rights(mailbox,
-			       &(struct identity){ .user = user.name }) &
+	    !(user_names_rights(inventory->node->settings, txn, mailbox,
+				&(struct identity){ .user = user.name }) &
 	      RIGHT_READ))
 		return false;
 	buf_add_slice(&inventory->reader, user.name);
