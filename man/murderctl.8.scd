@@ -56,6 +56,22 @@ and *join*, 1 second for other commands.
 	is done: *murderctl verify* on each node may tell which one is damaged,
 	and *murderctl leave* or *remove* takes its node out.
 
+	If any node refuses ordinary work, the verdict is _trouble_, followed by
+	each problem and its remedy. With *--json* they are in _troubles_, each
+	with _node_, _name_, _problem_, _remedy_ and one of these as _kind_:
+
+	- _listeners_: they could not be bound, or none is configured
+	- _disk_full_, _map_full_: see *store.space_min* and *store.fill_limit*
+	- _disk_stalled_: a write to the log does not return
+	- _body_index_: the index of message bodies is damaged
+	- _log_damaged_: the log's last batch is damaged; the node does not vote
+	  until it has caught up
+	- _log_lost_: the same without other voters; the last writes may be lost
+	- _parked_: a replica has stopped
+	- _slots_: a group has no free proposal slots
+	- _full_: disk or map of another node, while the cluster is below feature
+	  level 5
+
 	Below stands what needs an administrator at the node that was asked:
 	parked groups and why they are, damaged rows and bodies, and MOVEs that
 	have waited for another group for more than a minute: their messages can
@@ -83,7 +99,7 @@ and *join*, 1 second for other commands.
 
 *sweep*
 	Drop the bodies that no message refers to any more, which happens once a
-	day by itself. Right after a start it first waits, up to half a minute,
+	day by itself, and at once on a full disk. Right after a start it first waits, up to half a minute,
 	until all groups can be read; while one is parked nothing is dropped.
 
 *scrub* [_group_]
@@ -235,6 +251,7 @@ older one, and is refused by *user passwd* and *user remove*.
 
 *user remove* _name_
 	Remove a user with all of the mailboxes, and close the user's connections.
+	The mail is kept for a while: see *mailbox deleted*.
 
 ## Mailboxes
 
@@ -263,7 +280,32 @@ that name exists.
 	Make a mailbox.
 
 *mailbox delete* _name_
-	Delete a mailbox with its messages.
+	Delete a mailbox. As after DELETE in IMAP, its mail stays on disk for
+	*store.keep_deleted* (*murderd.conf*(5)), seven days by default.
+
+*mailbox deleted* [_prefix_]
+	The deleted mailboxes whose mail is still kept, each with an id, when it
+	was deleted and until when it is kept. Messages and size are shown by
+	nodes that have a replica of its group.
+
+*mailbox undelete* [*--id* _n_] [_name_ [_new-name_]]
+	Bring back the mailbox of that name that was deleted last, or the one with
+	id _n_. If the name is taken, give a _new-name_ in the same mail group: a
+	folder of the same user, or a new shared mailbox. Messages, flags and
+	dates come back, with new UIDs and a new UIDVALIDITY, also above the
+	quota. In its old tree the mailbox gets its special use and its ACL back,
+	except for users who were removed since.
+
+	The INBOX of a removed user, such as _user.jane_, brings back all folders
+	that were removed with it, and the user, without a password or
+	subscriptions. If the user was removed before the cluster reached feature
+	level 5, the folders are named _recovered-_ and a number.
+
+*mailbox purge* _name_ | *--id* _n_ | *--all*
+	Destroy the mail of deleted mailboxes now and free its disk space: of all
+	with that name (for a removed user's INBOX, with its folders), of one, or
+	of all; with *--user*, of all of that user. This cannot be undone. The
+	other nodes free their space within seconds of the answer.
 
 *mailbox rename* _name_ _new-name_
 	Rename a mailbox and all that is below it.

@@ -187,6 +187,7 @@ _/var/lib/murder_
 
 	_node_ (who this node is), _welcome_ (who the others are), _lock_,
 	_clean_ (present only after a clean stop), _wal/_ (the log),
+	_log_end_ (how far the log was durable),
 	_directory/_ and _g1/_, _g2/_ ... (state of the groups), _bodies/_
 	(messages), _quarantine/_, _tls/_, _admin.sock_.
 
