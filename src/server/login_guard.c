@@ -7,7 +7,7 @@
  */
 #include "server/login_guard.h"
 
-#include <pthread.h> /* tidy: allow layers: see lock() */
+#include <pthread.h>
 
 #include "base/log.h"
 #include "base/mem.h"
