@@ -390,8 +390,9 @@ void stall_end(struct stall *stall)
 
 void rig_stall_pool(struct rig *rig, struct stall *stall)
 {
+	/* The pool has one more thread, which bulk work leaves free. */
 	stall_begin(stall, io_pool_executor(rig->node->pool),
-		    rig->settings.workers);
+		    rig->settings.workers + 1);
 }
 
 /*

@@ -123,8 +123,11 @@ Test(peers, a_node_with_another_key_than_its_row_is_not_linked)
 	await_error(a, 2, PEER_BULK, "server has another key");
 	rows[1] = b->row;
 	rows[0].keys[0].octets[0] ^= 1;
-	box_knows(a, rows, 2);
+	/* b first: with a's new rows and its own old ones, both keys fit */
 	box_knows(b, rows, 2);
+	await_error(b, 1, PEER_LOG, "server has another key");
+	await_error(b, 1, PEER_BULK, "server has another key");
+	box_knows(a, rows, 2);
 	await_error(a, 2, PEER_LOG,
 		    "refused by the other side: the key is not the one in the "
 		    "row of node 1");
