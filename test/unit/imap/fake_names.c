@@ -173,8 +173,10 @@ enum err fake_create(struct fake_port *port, struct imap_ask_create *ask)
 		return ERR_EXISTS;
 	if (!is_personal(ask->name))
 		return ERR_DENIED;
-	if (has_empty_part(ask->name))
+	if (has_empty_part(ask->name)) {
+		ask->ask.why = "the name has an empty part next to a '/'";
 		return ERR_INVALID;
+	}
 	if (is_taken(port, ask->special_use))
 		return ERR_CANNOT;
 	create_superiors(port, fake_normal(ask->name, ask->ask.arena));

@@ -387,7 +387,7 @@ Test(session_rfc_names, codes)
 	"C: o356 RENAME this that\n"
 	"S: o356 NO [ALREADYEXISTS] already exists\n"
 	"C: l create \"///////\"\n"
-	"S: l NO [CANNOT] invalid value\n"
+	"S: l NO [CANNOT] the name has an empty part next to a '/'\n"
 	"C: m DELETE this\n"
 	"S: m OK DELETE completed\n"
 	"C: p RENAME this other\n"
