@@ -53,10 +53,10 @@ def users():
         out = ctl(node, "user", "list")[1]
         assert [line.split()[0] for line in out.splitlines()] == [
             "user", "jane", "john"], out
-        # the old password is good until the new one is
+        # a new password ends the connections that used the old one
         imap = node.imap("john")
         node.ctl("user", "passwd", "john", stdin="new one\n")
-        ok(imap.noop())
+        assert imap.readline().startswith(b"* BYE "), "it is still open"
         other = node.imap()
         try:
             other.login("john", PASSWORD % "john")

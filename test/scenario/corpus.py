@@ -47,6 +47,17 @@ def digests(folder):
     return found
 
 
+def with_nul(imap, part):
+    """BODY[] sends 0x80 for NUL; only BINARY[] may have it."""
+    head, body = part
+    assert b"\0" not in body, head
+    if b"\x80" not in body:
+        return body
+    exact = ok(imap.fetch(head.split()[0].decode(), "(BINARY.PEEK[])"))[0][1]
+    assert exact.replace(b"\0", b"\x80") == body, head
+    return exact
+
+
 @test
 def every_message_comes_back_as_it_was():
     with murder.Node() as node:
@@ -68,7 +79,7 @@ def every_message_comes_back_as_it_was():
                                  "(BODY.PEEK[])"))
             for part in data:
                 if isinstance(part, tuple):
-                    found[hashlib.sha256(part[1]).digest()] += 1
+                    found[hashlib.sha256(with_nul(imap, part)).digest()] += 1
         assert found == wanted, (len(found), len(wanted))
         imap.logout()
         node.verify()
