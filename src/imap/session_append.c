@@ -130,7 +130,7 @@ void session_append_literal(struct imap_session *session)
 	}
 	if (!args->mailbox.valid) {
 		refuse(session, IMAP_NO, IMAP_CODE_CANNOT,
-		       "no such name can be");
+		       session_name_fault(session, args->mailbox.raw));
 		return;
 	}
 	if (literal->size == 0) {

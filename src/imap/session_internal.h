@@ -283,6 +283,10 @@ void session_run_status(struct imap_session *session);
  */
 void session_write_name(struct imap_session *session, struct slice name,
 			struct slice given);
+
+/* Why the parser found the name not valid; in the command's arena. */
+const char *session_name_fault(struct imap_session *session, struct slice raw);
+
 void session_run_create(struct imap_session *session);
 void session_run_delete(struct imap_session *session);
 void session_run_rename(struct imap_session *session);

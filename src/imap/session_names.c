@@ -66,23 +66,24 @@ static void refused(struct imap_session *session)
 		session_err(session, answer->err, true);
 }
 
-/* Refuses a new name that the parser found not valid. */
-static void refuse_name(struct imap_session *session, struct slice raw)
+const char *session_name_fault(struct imap_session *session, struct slice raw)
 {
 	bool utf7 = !session_utf8(session) && ascii_only(raw) &&
 		    printable_span(raw) == raw.len;
 	struct buf name = { 0 };
 	struct buf why = { 0 };
+	const char *text;
 
-	buf_add_str(&why, "the name contains ");
 	if (utf7 && imap_utf7_decode(raw, &name))
 		buf_add_str(&why, "an '&' that begins no valid modified UTF-7; "
 				  "write it as \"&-\"");
 	else
 		(void)printable_add_fault(utf7 ? buf_slice(&name) : raw, &why);
-	session_no(session, IMAP_CODE_CANNOT, buf_cstr(&why));
+	text = arena_printf(&session->arena, "the name contains %s",
+			    buf_cstr(&why));
 	buf_fini(&name);
 	buf_fini(&why);
+	return text;
 }
 
 /* The answer of an ask that writes and gives nothing back. */
@@ -122,7 +123,8 @@ void session_run_create(struct imap_session *session)
 	const struct imap_create *args = &session->command->create;
 
 	if (!args->mailbox.valid) {
-		refuse_name(session, args->mailbox.raw);
+		session_no(session, IMAP_CODE_CANNOT,
+			   session_name_fault(session, args->mailbox.raw));
 		return;
 	}
 	if (args->unknown_use) {
@@ -182,7 +184,8 @@ void session_run_rename(struct imap_session *session)
 		return;
 	}
 	if (!args->to.valid) {
-		refuse_name(session, args->to.raw);
+		session_no(session, IMAP_CODE_CANNOT,
+			   session_name_fault(session, args->to.raw));
 		return;
 	}
 	session_ask_new(session, IMAP_ASK_RENAME);

@@ -293,7 +293,8 @@ void session_run_copy(struct imap_session *session)
 	if (!may_move(session))
 		return;
 	if (!args->mailbox.valid) {
-		session_no(session, IMAP_CODE_CANNOT, "no such name can be");
+		session_no(session, IMAP_CODE_CANNOT,
+			   session_name_fault(session, args->mailbox.raw));
 		return;
 	}
 	if (!session_resolve(session, &args->set, &session->store_uids))

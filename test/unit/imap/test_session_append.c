@@ -19,7 +19,8 @@ Test(session_append, a_mailbox_that_is_not_there)
 	"C: hello\n"
 	"S: A2 NO [TRYCREATE] no such mailbox\n"
 	"C: A3 APPEND \"&\" {5}\n"
-	"S: A3 NO [CANNOT] no such name can be\n"
+	"S: A3 NO [CANNOT] the name contains an '&' that begins no valid "
+	    "modified UTF-7; write it as \"&-\"\n"
 	"C: A4 NOOP\n"
 	"S: A4 OK NOOP completed\n");
 }
