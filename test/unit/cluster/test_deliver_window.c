@@ -97,3 +97,21 @@ Test(deliver_window, a_retry_at_a_node_with_a_slower_clock_is_recognised)
 	expect(deliver(&g, HOUR_MS), 1, true);
 	group_close(&g);
 }
+
+static uint32_t level_4(void *arg unused_arg)
+{
+	return 4;
+}
+
+Test(deliver_window, a_leader_refuses_it_while_a_member_is_older)
+{
+	struct group g;
+
+	open_at_level_5(&g);
+	expect(deliver(&g, HOUR_MS), 1, false);
+	g.fsm.cluster_level = level_4;
+	cr_expect_eq(machine_check(&g.m, MAILGROUP_DELIVER_WINDOW,
+				   MAILGROUP_COMMAND_VERSION),
+		     ERR_VERSION);
+	group_close(&g);
+}
