@@ -95,13 +95,17 @@ static void update(struct timer *timer)
 	admission_set_limits(capacity->connections, &limits);
 	atomic_store(&capacity->gate.max,
 		     limits.connections + limits.lmtp + FILES_IN_TRANSIT);
-	if (limits.connections != capacity->allowed &&
-	    limits.connections < wanted)
+	/* Each new replica takes a few descriptors: that is not worth a line.
+	 */
+	if (limits.connections < wanted &&
+	    (limits.connections > capacity->allowed + capacity->allowed / 8 ||
+	     limits.connections < capacity->allowed - capacity->allowed / 8)) {
 		LOG_INFO("the limit of %" PRIu64 " open files allows %u client "
 			 "connections (limits.connections is %u); for more, "
 			 "raise it with LimitNOFILE or ulimit -Hn",
 			 limit, limits.connections, wanted);
-	capacity->allowed = limits.connections;
+		capacity->allowed = limits.connections;
+	}
 	timer_set(io_loop_timers(capacity->node->main), timer, UPDATE_MS);
 }
 
