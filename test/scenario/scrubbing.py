@@ -103,7 +103,7 @@ def what_a_minority_has_goes():
     with cluster.Cluster(3, "mail_groups = 1;", env=FAST) as nodes:
         mail = filled(nodes)
         assert nodes[1].ctl("scrub")["groups"] == 4
-        last = await_states(nodes, mail, ["good"] * 3)
+        await_states(nodes, mail, ["good"] * 3)
         await_states(nodes, 0, ["good"] * 3)
         assert nodes.status()["health"]["state"] == "well"
 
@@ -116,8 +116,12 @@ def what_a_minority_has_goes():
             node.await_log("group %d: parked: the state is not that of the "
                            "other replicas" % mail)
             nodes.settle()
+            # Wait for the next round, not for the one that found the damage:
+            # while a round runs, a request for another starts nothing.
+            last = max(row.get("scrub_index", 0)
+                       for row in replicas(nodes, mail))
             nodes[0].ctl("scrub", str(mail))
-            last = await_states(nodes, mail, ["good"] * 3, last)
+            await_states(nodes, mail, ["good"] * 3, last)
             expect_mail(node)
             node.verify()
 
