@@ -470,7 +470,8 @@ struct imap_port {
 
 	/*
 	 * Takes all of `octets` (a copy). False: enough for now; ask
-	 * IMAP_ASK_UPLOAD and give the next ones after its answer.
+	 * IMAP_ASK_UPLOAD and give the next ones after its answer. In all they
+	 * are up to twice the announced size: a bare LF becomes CRLF.
 	 */
 	bool (*upload_add)(struct imap_port *port, struct imap_upload *upload,
 			   struct slice octets);

@@ -94,7 +94,7 @@ static bool upload_add(struct imap_port *base, struct imap_upload *upload,
 	MUST(!upload->finished);
 	MUST(octets.len > 0);
 	buf_add_slice(&upload->octets, octets);
-	MUST(upload->octets.len <= upload->size);
+	MUST(upload->octets.len <= 2 * upload->size); /* LF may become CRLF */
 	upload->full = before / port->room != upload->octets.len / port->room;
 	return !upload->full;
 }
@@ -118,7 +118,7 @@ static enum err upload_wait(struct imap_ask_upload *ask)
 
 	upload->full = false;
 	upload->finished = ask->finish;
-	MUST(!ask->finish || upload->octets.len == upload->size);
+	MUST(!ask->finish || upload->octets.len >= upload->size);
 	return ERR_NONE;
 }
 
