@@ -22,17 +22,7 @@ enum err foreign_name_check(struct slice name)
 
 enum err foreign_acl_check(struct slice acl)
 {
-	struct acl_entry entry;
-
-	if (acl.len > FOREIGN_ACL_MAX)
-		return ERR_LIMIT;
-	while (acl_next(&acl, &entry)) {
-		enum err err = acl_check_identifier(entry.identifier);
-
-		if (err != ERR_NONE)
-			return err;
-	}
-	return acl.len == 0 ? ERR_NONE : ERR_INVALID;
+	return acl_check_within(acl, FOREIGN_ACL_MAX);
 }
 
 bool foreign_is_wide(struct slice name, struct slice acl)

@@ -89,9 +89,14 @@ enum err acl_check_identifier(struct slice identifier)
 
 enum err acl_check(struct slice acl)
 {
+	return acl_check_within(acl, ACL_MAX);
+}
+
+enum err acl_check_within(struct slice acl, size_t max)
+{
 	struct acl_entry entry;
 
-	if (acl.len > ACL_MAX)
+	if (acl.len > max)
 		return ERR_LIMIT;
 	while (acl_next(&acl, &entry)) {
 		enum err err = acl_check_identifier(entry.identifier);

@@ -71,6 +71,9 @@ must_use enum err acl_check_identifier(struct slice identifier);
 /* Entries up to the end, ERR_INVALID if not; ERR_LIMIT above ACL_MAX. */
 must_use enum err acl_check(struct slice acl);
 
+/* The same with another limit than ACL_MAX, in bytes. */
+must_use enum err acl_check_within(struct slice acl, size_t max);
+
 enum acl_change {
 	ACL_REPLACE, /* rights 0: the entry goes */
 	ACL_ADD,
