@@ -333,14 +333,18 @@ def a_prefix_lists_what_listing_all_does():
             assert "\\HasChildren" in repr(parent), parent
 
 
-def fastest(imap, command):
-    """Seconds; the best of many runs does not depend on the machine's load."""
-    times = []
-    for _ in range(30):
-        start = time.perf_counter()
-        imap.ok(command)
-        times.append(time.perf_counter() - start)
-    return min(times)
+def work(node, client, command):
+    """CPU time of the server for the command: the median of 20, in ns.
+
+    Unlike the time to the answer, it does not depend on what else is running.
+    """
+    clock = (~node.process.pid << 3) | 2  # as clock_getcpuclockid(3) gives it
+    used = []
+    for _ in range(20):
+        before = time.clock_gettime_ns(clock)
+        client.ok(command)
+        used.append(time.clock_gettime_ns(clock) - before)
+    return sorted(used)[len(used) // 2]
 
 
 @test
@@ -351,9 +355,11 @@ def listing_one_name_does_not_read_all_names():
         for i in range(100):  # each makes the names above it, too
             john.ok("CREATE INBOX/%d%s" % (i, "/a" * 15))
         john.ok("CREATE Sent")
-        all_names = fastest(john, 'LIST "" *none')
-        for pattern in ("INBOX", "Sent", "S*", "INBOX/7/%"):
-            assert fastest(john, 'LIST "" ' + pattern) < all_names / 3, pattern
+        all_names = work(node, john, 'LIST "" *none')
+        # Not "S*": it also matches "Shared Folders", which are searched for.
+        for pattern in ("INBOX", "Sent", "Se*", "INBOX/7/%"):
+            some = work(node, john, 'LIST "" ' + pattern)
+            assert some < all_names / 10, (pattern, some, all_names)
 
 
 @test
