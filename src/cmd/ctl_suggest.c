@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/printable.h"
 
 #define WORD_MAX 32 /* bytes of a word that are compared */
 #define FAR 8u      /* a distance at which a word resembles nothing */
@@ -138,13 +139,6 @@ static bool is_noun(struct slice help, const char *word)
 	return false;
 }
 
-static void add_printable(struct buf *out, const char *word)
-{
-	for (; *word; word++)
-		buf_add_octet(out, *word >= ' ' && *word <= '~' ? (uint8_t)*word
-								: '?');
-}
-
 void ctl_suggest(struct slice help, int count, char *const *words,
 		 struct buf *out)
 {
@@ -155,10 +149,10 @@ void ctl_suggest(struct slice help, int count, char *const *words,
 		buf_add_str(out, "wrong arguments; usage:\n");
 	} else {
 		buf_add_str(out, "unknown command \"");
-		add_printable(out, words[0]);
+		printable_add(slice_str(words[0]), out);
 		if (count > 1 && is_noun(help, words[0])) {
 			buf_add_octet(out, ' ');
-			add_printable(out, words[1]);
+			printable_add(slice_str(words[1]), out);
 		}
 		buf_add_str(out,
 			    best == UINT_MAX ? "\"\n" : "\"; did you mean:\n");
