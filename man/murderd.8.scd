@@ -2,7 +2,7 @@ murderd(8)
 
 # NAME
 
-murderd - a node of a Murder: IMAP and LMTP server
+murderd - IMAP, LMTP and MUPDATE server of a Murder cluster
 
 # SYNOPSIS
 
@@ -12,99 +12,151 @@ murderd - a node of a Murder: IMAP and LMTP server
 
 # DESCRIPTION
 
-*murderd* serves the mailboxes below its data directory to IMAP clients and
-takes new mail by LMTP. For the servers of a Cyrus murder it is their MUPDATE
-master. It stays in the foreground and writes its log to standard error, one line
-an event; a service manager does the rest.
+*murderd* runs one node of a Murder cluster. It serves mailboxes over IMAP,
+accepts mail over LMTP, and acts as the MUPDATE master for Cyrus frontends and
+backends. It stays in the foreground and logs to standard error, one line per
+event. Run it under a service manager.
 
-The data directory belongs to one running *murderd*: a second one refuses to
-start. *murderctl*(8) speaks to the running daemon through its admin socket;
-the first thing that a new node is told is *murderctl init*.
+Only one *murderd* can use a data directory; a second one refuses to start.
+*murderctl*(8) controls the running daemon through its admin socket. A new node
+serves no clients until *murderctl init* or *murderctl join* has been run.
 
-Nothing that a client was told is stored can be lost by a crash of the process
-or of the machine: whatever is acknowledged is on disk. After a start that
-follows anything but a clean stop, the log is replayed before the first
-connection is accepted.
+Every write is on disk before it is acknowledged, so it survives a crash of the
+process or the machine. After an unclean stop, the node replays its write-ahead
+log before it accepts connections.
 
 # OPTIONS
 
-*--config* _file_
-	Read the configuration from _file_ instead of
-	_/etc/murder/murderd.conf_, see *murderd.conf*(5). Everything that is
-	wrong in it is reported, each as _file:line: text_, and the daemon does
-	not start.
+*-c*, *--config* _file_
+	Read the configuration from _file_ instead of _/etc/murder/murderd.conf_;
+	see *murderd.conf*(5). Every error in it is reported as _file:line: text_,
+	and the daemon does not start.
 
-*--data* _dir_
-	The data directory; wins over the setting *data*.
+*-d*, *--data* _dir_
+	Absolute path of the data directory. Overrides the setting *data*.
 
 *--check*
-	Check the configuration and exit, with status 1 if this user could not
-	start the daemon with it. Besides the syntax it tries the data
-	directory, certificate and key, the master's password file and every
-	listen address. Addresses that are in use pass while a *murderd* runs on
-	the data directory.
+	Check the configuration and exit. The exit status is 1 if the current user
+	could not start the daemon with it. The check covers the syntax, the data
+	directory, the certificate and key, *master.password_file* and every listen
+	address. An address in use is accepted while a *murderd* is running on the
+	data directory.
 
-*--help*
-	Print a short help.
+*-h*, *--help*
+	Print a usage summary.
 
 *--version*
 	Print the version.
 
 # LOGINS
 
-A connection belongs to the user that has logged in, not to the name. *murderctl
+A connection belongs to the account that logged in, not to its name. *murderctl
 user passwd* and *user remove* close that user's IMAP and MUPDATE connections on
-every node that can reach a majority. A node that cannot keeps accepting the old
-password and the removed user, until *login.stale_max* is over.
+every node that can reach a majority. A node without a majority keeps accepting
+the old password and the removed user until *login.stale_max* expires.
 
-Each node counts failed logins, over IMAP and MUPDATE together. A connection is
-closed after *login.failures_per_connection*. Above *login.failures_per_user*,
-one address gets one attempt for that user every 5 seconds; above
-*login.failures_per_address*, one attempt every 2 seconds for all users that have
-not logged in from it in the last week. An IPv6 /64 is one address. An attempt
-waits up to 15 seconds for its turn, and then gets BYE whatever its password is.
+Each node counts failed logins, for IMAP and MUPDATE together. An IPv6 /64 counts
+as one address.
 
-When a user has three times *login.failures_per_user* failures from anywhere,
-addresses that are new to that user get one guess a minute. Failures at one
-address never delay a right password at another.
+- After *login.failures_per_connection*, the connection is closed.
+- Above *login.failures_per_user*, the address gets one attempt for that user
+  every 5 seconds.
+- Above *login.failures_per_address*, the address gets one attempt every 2
+  seconds, shared by all users who have not logged in from it in the last week.
+- When a user has three times *login.failures_per_user* failures from all
+  addresses together, addresses that are new for that user get one guess a
+  minute.
 
-Logins from *limits.trusted_networks* and Unix sockets never wait for a turn; only
-the reply to a wrong password gets slower. A webmail host or proxy there must limit
-guesses itself.
+A throttled attempt waits up to 15 seconds for its turn. After that it gets BYE,
+even if its password is correct. Failures from one address never delay a correct
+password from another.
+
+Logins from *limits.trusted_networks* and over Unix sockets never wait for a turn;
+only the reply to a wrong password gets slower. A trusted webmail host or proxy
+must therefore limit password guessing itself.
+
+# DELIVERY
+
+LMTP adds *Return-Path* and *Received* to every message. It adds *Delivered-To*
+only if the message has one recipient: several recipients share one stored copy,
+in which that field would disclose Bcc recipients. To get it always, configure
+the MTA to send one recipient at a time (Postfix:
+*lmtp_destination_recipient_limit = 1*).
+
+An MTA that misses the 250 reply sends the message again. The node replies 250
+without storing a second copy if all of these are true:
+
+- The message arrives with a Message-ID or Received field.
+- Its bytes, its envelope sender and the mailbox are the same as before.
+- The first copy is still in that mailbox and is not marked \\Deleted.
+- The first copy is younger than *lmtp.duplicate_window*.
+
+The last two conditions are checked only when the cluster is at feature level 5.
 
 # LOG
 
-Lines about clients have fields of the form _key=value_. They start with *event*,
-*conn* (an id that is unique in the cluster), *proto*, *ip* and *port*; a Unix
-socket has *ip=unix*, *pid* and *uid*. A value with spaces or other special
-characters is quoted, and inside the quotes \\x_NN_ stands for a quote, a backslash
-or a byte that is not printable. Passwords and tokens are never logged.
+Log lines about clients consist of _key=value_ fields. They start with *event*,
+*conn* (a connection id that is unique in the cluster), *proto*, *ip* and *port*.
+For a Unix socket they have *ip=unix*, *pid* and *uid*.
+
+A value with spaces or other special characters is quoted. Inside the quotes,
+\\x_NN_ stands for a quote, a backslash or an unprintable byte. Passwords and
+tokens are never logged.
+
+## Sessions and administration
 
 *event=login*
-	With *user*, *mech* and *tls*.
+	A successful login. Fields: *user*, *mech*, *tls*.
 
 *event=login_failed*
-	At level "warn". The *reason* is *credentials*, *disabled*, *authzid* (the
-	client asked to act for another user), *no_grant* (see *murderctl mupdate
-	allow*) or *no_majority* (the password may be newer than this node knows).
+	A failed login, at level "warn". The *reason* is one of:
+
+	- *credentials*: wrong user name or password
+	- *disabled*: the account is disabled
+	- *authzid*: the client asked to act as another user
+	- *no_grant*: the user may not use MUPDATE; see *murderctl mupdate allow*
+	- *no_majority*: the node's copy of the password may be out of date
 
 *event=logout*
-	With *reason*, *user*, *duration_ms*, *commands*, *bytes_in* and
-	*bytes_out*. A connection without a login ends with *event=disconnect*, at
-	level "debug".
+	The end of an authenticated connection. Fields: *reason*, *user*,
+	*duration_ms*, *commands*, *bytes_in*, *bytes_out*.
+
+*event=disconnect*
+	The end of a connection that never logged in, at level "debug".
 
 *event=refused*
-	A command, login or connection was refused, with the *reason*; *throttled*
-	means too many failed logins. A thread logs at most 100 such lines a second;
-	*left_out* counts the others.
+	A command, login or connection was refused. The *reason* *throttled* means
+	too many failed logins. Each thread logs at most 100 such lines per second;
+	*left_out* counts the suppressed lines.
 
 *event=admin*
-	A *murderctl* command that changes something, with *command*, *result* and
-	its arguments.
+	A *murderctl* command that changes something. Fields: *command*, *result*
+	and the command's arguments.
 
-The fail2ban filter _murder.conf_ is installed in _fail2ban/filter.d_ below the
-system's configuration directory (configure's *--sysconfdir*). It reads murderd's
-own lines and those that syslog or the journal has kept. A jail:
+## Deliveries
+
+Each LMTP recipient gets one line. Its *conn* equals the *id* in the 250 reply.
+
+*event=delivery*
+	The message was stored. Fields: *recipient*, *user*, *mailbox*, *uid*,
+	*size*, *message_id*, *sender*.
+
+*event=duplicate*
+	The message was a retry and was not stored again. *uid* is the UID of the
+	first copy.
+
+*event=refused*
+	The *command* (MAIL, RCPT or DATA) was refused. *reason* is the reply.
+
+*event=delivery_unknown*
+	The outcome is unknown, so the node closes the connection without a reply
+	and the MTA retries. There is one such line for the whole message.
+
+## fail2ban
+
+The filter _murder.conf_ is installed in _fail2ban/filter.d_ under the system
+configuration directory (configure's *--sysconfdir*). It matches lines as
+*murderd* writes them and as syslog or the journal stores them. Example jail:
 
 ```
 [murder]
@@ -116,85 +168,67 @@ logpath = /var/log/murderd.log
 # SIGNALS
 
 *SIGTERM*, *SIGINT*
-	Stop cleanly: no new connections, a BYE to the sessions, everything on
-	disk, and the mark of a clean stop.
+	Stop cleanly: stop accepting connections, send BYE to all sessions, flush
+	all data to disk and create the file _clean_.
 
 *SIGHUP*
-	Read certificate, key and client CAs again; connections that are up keep
-	theirs.
+	Reload the certificate, the key and the client CAs. Established connections
+	are not affected. The configuration file is not reloaded.
 
 # EXIT STATUS
 
 *0*
-	Stopped cleanly.
+	The daemon stopped cleanly.
 
 *1*
-	Did not start: what is wrong was written to standard error.
+	The daemon could not start. The reason is on standard error.
 
 *2*
-	Wrong usage.
+	Usage error.
 
-Lack of memory, failing disks and broken invariants end the process by
-*SIGABRT* after a log line that begins with PANIC. It is safe to start it again.
-
-# DELIVERY
-
-LMTP adds *Return-Path* and *Received* to each message, and *Delivered-To* if it
-has one recipient. Several recipients share one stored copy, where that field
-would disclose blind copies; to have it always, let the MTA send one recipient
-at a time (Postfix: *lmtp_destination_recipient_limit = 1*).
-
-An MTA that misses the 250 sends the message again. The node answers 250 without
-storing it again if all of these hold:
-
-- The message has a Message-ID or Received field of its own.
-- Its bytes, its envelope sender and the mailbox are the same as before.
-- The first copy is still in that mailbox and is not marked \\Deleted.
-- The first copy is younger than *lmtp.duplicate_window*.
-
-The last two are checked once all nodes of the cluster are at feature level 5.
-
-Each recipient gets one log line. Its *conn* is the *id* in the 250 reply.
-
-*event=delivery*
-	Stored; with *recipient*, *user*, *mailbox*, *uid*, *size*, *message_id*
-	and *sender*.
-
-*event=duplicate*
-	Not stored again; *uid* is that of the first copy.
-
-*event=refused*
-	With the *command* (MAIL, RCPT or DATA) and the reply as *reason*.
-
-*event=delivery_unknown*
-	The outcome is not known, so the connection is closed without a reply
-	and the MTA retries. One line for the whole message.
+If memory runs out, a disk fails or an internal invariant is violated, the daemon
+logs a line that starts with PANIC and aborts with *SIGABRT*. It is safe to
+restart it.
 
 # UPGRADING
 
-Stop, upgrade and start one node after the other; the others serve meanwhile.
-Wait each time until *murderctl status* shows the node's copies as level. What is
-new in a release is used when all members have it, and from then on an older
-*murderd* says so and stops.
+Stop, upgrade and start one node at a time; the other nodes keep serving. Before
+you go on to the next node, wait until *murderctl status* shows that its replicas
+have caught up.
+
+The cluster raises its feature level, and starts using the new features of a
+release, once all members run that release. From then on an older *murderd* logs
+an error and stops.
 
 # FILES
 
 _/etc/murder/murderd.conf_
-	The configuration.
+	The configuration; see *murderd.conf*(5).
 
 _/var/lib/murder_
-	The data directory, unless set otherwise:
+	The default data directory. It contains:
 
-	_node_ (who this node is), _welcome_ (who the others are), _lock_,
-	_clean_ (present only after a clean stop), _wal/_ (the log),
-	_log_end_ (how far the log was durable),
-	_directory/_ and _g1/_, _g2/_ ... (state of the groups), _bodies/_
-	(messages), _quarantine/_, _tls/_, _admin.sock_.
+	- _node_: the identity of this node
+	- _welcome_: the other members of the cluster
+	- _lock_: locked by the running daemon
+	- _clean_: present only after a clean stop
+	- _wal/_: the write-ahead log
+	- _log_end_: how far the log is known to be durable
+	- _directory/_: the database of the directory (group 0)
+	- _g1/_, _g2/_, ...: the databases of the mail groups
+	- _bodies/_: message bodies
+	- _quarantine/_: the databases of discarded replicas
+	- _tls/_: the default certificate and key
+	- _admin.sock_: the default admin socket
 
 # STANDARDS
 
-IMAP4rev1 (RFC 3501) and IMAP4rev2 (RFC 9051) with ACL and RIGHTS= (4314),
-APPENDLIMIT (7889), AUTH=PLAIN (4616), AUTH=LOGIN,
+## IMAP
+
+IMAP4rev1 (RFC 3501) and IMAP4rev2 (RFC 9051), with these extensions (RFC numbers
+in parentheses):
+
+ACL and RIGHTS= (4314), APPENDLIMIT (7889), AUTH=PLAIN (4616), AUTH=LOGIN,
 AUTH=SCRAM-SHA-256 and -PLUS (7677),
 BINARY (3516), CHILDREN (3348), CONDSTORE and QRESYNC (7162), CREATE-SPECIAL-USE
 and SPECIAL-USE (6154), ENABLE (5161), ESEARCH (4731), ID (2971), IDLE (2177),
@@ -203,30 +237,41 @@ LIST-EXTENDED (5258), LIST-STATUS (5819), LITERAL+ and LITERAL- (7888), MOVE
 SEARCHRES (5182), STATUS=SIZE (8438), UIDPLUS (4315), UNSELECT (3691),
 UTF8=ACCEPT (6855), WITHIN (5032).
 
-The flag \\Recent, which IMAP4rev2 has dropped, is not supported: no message has
-it, RECENT is always 0, and SEARCH RECENT and NEW find nothing. STORE of it is
-BAD; APPEND ignores it.
+Behaviour and limits that clients can notice:
 
-APPEND and LMTP store a bare LF as CRLF; a binary literal (RFC 3516) is stored
-as it is. After login a command line may have 1 MiB, and one string in it
-128 KiB. The messages of a mailbox can have 128 different keywords at a time.
+- The \\Recent flag, which IMAP4rev2 dropped, is not supported. No message has it,
+  RECENT is always 0, and SEARCH RECENT and SEARCH NEW match nothing. STORE
+  rejects it with BAD, and APPEND ignores it.
+- APPEND and LMTP store a bare LF as CRLF. A binary literal (RFC 3516) is stored
+  unchanged.
+- After login, a command line is limited to 1 MiB and each string in it to
+  128 KiB.
+- A mailbox can have 128 different keywords in use at a time.
+- BODY[] and its sections return a NUL as the byte 0x80. BINARY returns the NUL.
+- FETCH of a message that another connection has expunged ends with
+  OK [EXPUNGEISSUED].
+- In IMAP4rev1, message/global is shown as a part without subparts.
+- Once the parsed structure of a message reaches 8 MiB, its remaining header
+  fields are not parsed.
+- Searches and reads share the worker threads evenly between users, in slices of
+  5 ms. One worker beyond *threads.workers* is reserved for logins and internal
+  work.
+- SEARCH, FETCH and LIST are cancelled when their client disconnects. A client
+  that has closed only its sending side may get an untagged OK before the result.
 
-BODY[] and its sections show a NUL as the byte 0x80; BINARY returns it. FETCH of
-a message that another connection has expunged ends with OK [EXPUNGEISSUED].
-IMAP4rev1 shows message/global as a part without subparts. Header fields are no
-longer parsed once the structure of a message takes 8 MiB.
-
-Searches and reads share the workers evenly between users, in slices of 5 ms;
-one more worker than *threads.workers* is kept for logins and the node's own
-work. SEARCH, FETCH and LIST end when their client disconnects. A client that
-has only shut down its sending side may get "\* OK still working" first.
+## LMTP
 
 LMTP (RFC 2033) with PIPELINING (2920), SIZE (1870), 8BITMIME (6152), SMTPUTF8
-(6531), ENHANCEDSTATUSCODES (2034), CHUNKING (3030), STARTTLS (3207).
+(6531), ENHANCEDSTATUSCODES (2034), CHUNKING (3030) and STARTTLS (3207).
 
-MUPDATE (RFC 3656) with STARTTLS, and COMPRESS and PARTIAL-UPDATE as Cyrus has
-them.
+## MUPDATE
+
+MUPDATE (RFC 3656) with STARTTLS, and the Cyrus extensions COMPRESS and
+PARTIAL-UPDATE.
 
 # SEE ALSO
 
 *murderctl*(8), *murderd.conf*(5)
+
+The guides _docs/install.md_, _docs/operations.md_, _docs/upgrading.md_ and
+_docs/limits.md_ in the source distribution.

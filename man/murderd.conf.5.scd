@@ -2,326 +2,384 @@ murderd.conf(5)
 
 # NAME
 
-murderd.conf - settings of murderd
+murderd.conf - configuration file of murderd
 
 # DESCRIPTION
 
-A setting is _name = value;_. Groups are in braces, lists in brackets, and
-comments follow _#_ or _//_. A setting of a group may be written in it or with
-its full name, but only once:
+*murderd*(8) reads _/etc/murder/murderd.conf_ once, at startup. Every setting has
+a default, so the file may be empty or missing. It is UTF-8 text of at most
+1 MiB.
+
+Unknown settings, wrong types, bad units and values out of range are errors.
+*murderd* reports each with its line number and does not start.
+*murderd --check* tests the file without starting the daemon.
+
+# SYNTAX
+
+A setting has the form _name = value;_. Sections use braces, lists use brackets,
+and comments start with _#_ or _//_. A setting can be written inside its section
+or with its full dotted name, but only once:
 
 ```
 tls = { key = "/etc/ssl/private/mail.key"; };
 tls.certificate = "/etc/ssl/mail.pem";
 ```
 
-A value needs quotes only if it has spaces, brackets or one of _# = , ;_ or does
-not begin with an ASCII character. Switches are *true* or *false*, *yes* or
-*no*, *on* or *off*. A file named by _@include "file"_ must follow libconfig's
-strict syntax: groups in braces, texts in quotes. Every setting has a default, so
-the file may be empty.
+Strings
+	Quotes are needed only if the value contains spaces, brackets or one of
+	_# = , ;_ or starts with a non-ASCII character.
 
-Sizes are texts with a unit of *K*, *M*, *G* or *T* (powers of 1024), like
-"64M"; without a unit they are octets. Durations have one of *ms*, *s*, *m*,
-*h*, *d*, like "30s".
+Booleans
+	*true* or *false*, *yes* or *no*, *on* or *off*.
 
-Unknown settings, wrong types, bad units and values out of bounds are errors:
-*murderd*(8) reports all of them, each with its line, and does not start.
+Sizes
+	A whole number of bytes, or a whole number with the unit *K*, *M*, *G* or
+	*T* (powers of 1024): "64M".
 
-# WHERE
+Durations
+	A whole number with the unit *ms*, *s*, *m*, *h* or *d*: "30s".
+
+_@include "file"_ reads another file. An included file must use the strict syntax
+of libconfig: sections in braces and strings in quotes.
+
+# GENERAL
 
 *data*
-	The data directory. Default: "/var/lib/murder".
+	Absolute path of the data directory. Default: "/var/lib/murder".
 
 *admin_socket*
-	Unix socket for *murderctl*(8). Default: _admin.sock_ in the data
-	directory.
+	Absolute path of the Unix socket for *murderctl*(8). Default:
+	_admin.sock_ in the data directory.
 
 *hostname*
-	The name in greetings and Received fields. Default: the machine's.
+	The name used in greetings and Received fields. Default: the host name
+	of the machine.
+
+*log_level*
+	The least severe level that is logged: "error", "warn", "info" or
+	"debug". Default: "info".
 
 # LISTENERS
 
-An address is "host:port", "[host]:port" for IPv6, "\*:port" for all, or
-"unix:/path"; several stand in a list of at most 16. A service without a listener
-is off; if none has one, IMAP listens on "\*:143" and "\*:993", LMTP on
-"127.0.0.1:24", and MUPDATE on "\*:3905".
+Each listener setting takes one address or a list of at most 16. An address is
+"host:port", "[address]:port" for IPv6, "\*:port" for all interfaces, or
+"unix:/path".
+
+A service without an address is disabled. If none of the four client services
+has an address, IMAP listens on "\*:143" and "\*:993", LMTP on "127.0.0.1:24" and
+MUPDATE on "\*:3905".
 
 *listen.imap*
-	IMAP; TLS by STARTTLS. The usual port is 143.
+	IMAP with STARTTLS. The standard port is 143.
 
 *listen.imaps*
-	IMAP within TLS. The usual port is 993.
+	IMAP with implicit TLS. The standard port is 993.
 
 *listen.lmtp*
-	LMTP. The usual port is 24.
+	LMTP, for delivery from the MTA. The usual port is 24.
 
 *listen.mupdate*
-	MUPDATE, for the frontends and backends of a Cyrus Murder, whose master
-	this node then is; TLS by STARTTLS. The usual port is 3905.
+	MUPDATE with STARTTLS, for Cyrus frontends and backends that use this
+	cluster as their master. The standard port is 3905.
 
 *listen.cluster*
-	The other nodes of the cluster, over TLS; TCP only. The usual port is
-	2005. Default: none, which is right for a node that stands alone. Let
-	only the other nodes reach it: both sides prove their keys, but a
-	firewall spares the work for strangers.
+	Connections from the other nodes, over TLS. Unix sockets are not allowed.
+	The usual port is 2005. Nodes authenticate each other by key, but restrict
+	the port with a firewall so that other hosts cannot cause load. Default:
+	none, which suits a single node.
 
 *cluster_address*
-	"host:port" at which the other nodes reach this one. Default: *hostname*
-	and the port of the first *listen.cluster*, else 2005.
+	The "host:port" that the other nodes use to reach this node. Default:
+	*hostname* with the port of the first *listen.cluster* address, or with
+	port 2005.
 
 # TLS
 
+SIGHUP reloads these files.
+
 *tls.certificate*
-	Certificate chain in PEM. Default: _tls/cert.pem_ in the data directory;
-	a self-signed one is made at the first start if it is absent.
+	Certificate chain in PEM format. Default: _tls/cert.pem_ in the data
+	directory. If that file is missing, the first start creates a self-signed
+	certificate.
 
 *tls.key*
-	Private key in PEM. Default: _tls/key.pem_ in the data directory.
+	Private key in PEM format. Default: _tls/key.pem_ in the data directory.
 
 *tls.client_ca*
-	CAs in PEM, a path from the root. Over MUPDATE, a server with a
-	certificate of one of these may use the mechanism EXTERNAL instead of a
-	password: it is the user whose name is the common name in the
-	certificate. Default: none, and nobody is asked for a certificate.
+	Absolute path of a PEM file with CA certificates. A MUPDATE client whose
+	certificate is signed by one of these CAs can log in with SASL EXTERNAL
+	instead of a password. Its user name is the common name of the certificate.
+	Default: none; client certificates are not requested.
+
+# LOGINS
+
+See LOGINS in *murderd*(8) for how failed logins are throttled.
+
+*login.plain_without_tls*
+	Allow passwords on connections that are neither encrypted nor local.
+	Default: false.
+
+*login.timeout*
+	How long a client may take to log in. Range: "1s" to "1d". Default: "1m".
+
+*login.delay*
+	Delay before the reply to a wrong password. Range: "0s" to "1m". Default:
+	"2s".
+
+*login.remember*
+	How long a verified password is cached, so that it need not be hashed
+	again. A cache entry is useless outside the process. Range: "0s" (no
+	cache) to "1h". Default: "10m".
+
+*login.failures_per_connection*
+	Failed logins after which the connection is closed. Range: 0 (no limit)
+	to 1000. Default: 4.
+
+*login.failures_per_user*
+	Failed logins for one user from one address after which further attempts
+	are throttled. Range: 0 (no limit) to 100000. Default: 10.
+
+*login.failures_per_address*
+	Failed logins for all users from one address after which further attempts
+	are throttled. Range: 0 (no limit) to 100000. Default: 30.
+
+*login.stale_max*
+	How long a node accepts logins while it cannot reach a majority of the
+	directory's voters. Range: "0s" (no limit) to "30d". Default: "0s".
+
+	Such a node does not learn of *murderctl user passwd* and *user remove*. It
+	keeps accepting old passwords and removed users, so that mail stays readable
+	during an outage. When the limit expires, it closes the connections of all
+	users and refuses logins with UNAVAILABLE until it reaches a majority again.
+
+	With a limit, a node that starts without a majority refuses logins
+	immediately. An election takes a few seconds, so use "30s" or more.
 
 # SESSIONS
 
 *message_max*
-	Size of the largest message that is taken. Default: "64M".
-
-*login.plain_without_tls*
-	Whether passwords may come in the clear. Default: false.
-
-*login.timeout*
-	How long a client may take to log in. Default: "1m".
-
-*login.delay*
-	How long the answer to a wrong password waits. Default: "2000ms".
-
-*login.remember*
-	How long a verified password need not be hashed again; what is kept of
-	it is worth nothing outside the process. "0s" to "1h". Default: "10m".
-
-*login.failures_per_connection*
-	Failed logins after which a connection is closed; 0 is no limit.
-	Default: 4.
-
-*login.failures_per_user*
-	Failed logins for one user from one address after which further attempts
-	are slowed down; 0 is no limit. See LOGINS in *murderd*(8). Default: 10.
-
-*login.failures_per_address*
-	The same for failed logins from one address for any users. Default: 30.
-
-*login.stale_max*
-	A node that cannot reach a majority of the directory's voters does not
-	learn of *user passwd* and *user remove*. It keeps accepting the old
-	passwords and the removed users, so that mail stays readable during an
-	outage. After this long without a majority it closes the connections of
-	all users and refuses logins with UNAVAILABLE, until it reaches a majority
-	again. With a limit, a node that starts without a majority refuses logins
-	at once. An election takes a few seconds, so choose "30s" or more. At most
-	"30d". Default: "0s", which is no limit.
+	Maximum size of a message, for IMAP and LMTP. Range: "1K" to "1G".
+	Default: "64M".
 
 *idle_timeout*
-	How long a client may be silent. Default: "30m", the least that
-	RFC 9051 allows.
+	Inactivity after which a client is disconnected. Range: "1s" to "7d".
+	Default: "30m", the minimum that RFC 9051 allows.
 
 *idle_notify*
-	How often a client in IDLE is sent an untagged OK, so that NAT devices
-	and proxies keep the connection open. "0s" (never) to "1h". Default:
-	"2m". Every TCP connection also gets keepalive probes after three
-	minutes of silence.
+	Interval at which a client in IDLE gets an untagged OK, so that NAT devices
+	and proxies keep the connection open. Range: "0s" (never) to "1h". Default:
+	"2m".
+
+	Every TCP connection also gets keepalive probes after three minutes without
+	traffic.
+
+*stale_sharing*
+	Allow users to open mailboxes that they do not own while the node has no
+	majority. In that state the node serves its local mail read-only. It cannot
+	know whether a right has been revoked, so by default it admits only the
+	owner. With true it applies the last ACL it knows. Default: false.
+
+# DELIVERY
 
 *lmtp.detail_separator*
-	What stands between user and folder in an address, one of *+-=#*.
-	The whole local part is tried as a user first, then the longest name that
-	ends before a separator. The rest names one of that user's folders as
-	clients see it: _john+Lists/Debian_, _john+v1.2_. Without such a folder
-	the message goes to INBOX. Default: "+".
+	The character between user and folder in a recipient address: one of
+	*+-=#*. Default: "+".
+
+	The whole local part is tried as a user name first, then the longest name
+	that ends before a separator. The rest is one of that user's folders, named
+	as clients show it: _john+Lists/Debian_, _john+v1.2_. If the folder does not
+	exist, the message goes to INBOX.
 
 *lmtp.domains*
-	The domains in which users without a domain in their names get mail,
-	besides *default_domain*: ["example.org", "example.net"]. For other
-	domains they are unknown (550). A user such as _jane@example.com_ always
-	gets the mail for that address. Default: no list, and user _john_ gets
+	The domains, besides *default_domain*, in which users without a domain in
+	their name receive mail: ["example.org", "example.net"]. In other domains
+	these users are unknown (550). A user such as _jane@example.com_ always
+	receives the mail for that address. Default: no list; user _john_ receives
 	the mail for _john@_ any domain.
 
 *lmtp.duplicate_window*
-	How long after a delivery the same message is taken for a retry and not
-	stored again; see DELIVERY in *murderd*(8). "0s" (store every message)
-	to "7d". Default: "7d".
+	How long after a delivery an identical message counts as a retry and is not
+	stored again. See DELIVERY in *murderd*(8). Range: "0s" (store every
+	message) to "7d". Default: "7d".
 
 # NAMES
 
-User names, domains and identifiers in access lists are case-insensitive; folder
-names other than INBOX are not. See *murderctl*(8) for the rules.
+User names, domains and ACL identifiers are case-insensitive. Folder names other
+than INBOX are case-sensitive. *murderctl*(8) has the rules for names.
 
 *default_domain*
 	The domain of users whose names have none. With "example.org", _john_ and
-	_john@example.org_ are the same user in logins, addresses, access lists
-	and commands, whichever form was added. Set it alike on all nodes.
+	_john@example.org_ are the same user in logins, addresses, ACLs and
+	commands, whichever form was added. Use the same value on all nodes.
 	Default: none.
 
 *namespace.altnamespace*
-	Whether personal mailboxes stand beside INBOX and not below it.
-	Default: true.
+	With true, personal folders appear beside INBOX (_Sent_). With false, they
+	appear below it (_INBOX/Sent_). Default: true.
 
 *namespace.separator*
-	What clients see between the components of names: "/" or ".".
-	Default: "/".
+	The hierarchy separator that clients see: "/" or ".". Default: "/".
 
 *namespace.others*
-	Where the mailboxes of other users are seen: the name of one mailbox,
-	without the separator. Default: "Other Users".
+	The name under which other users' mailboxes appear. It must not contain the
+	separator. Default: "Other Users".
 
 *namespace.shared*
-	Where shared mailboxes are seen; not the same as *namespace.others*.
+	The name under which shared mailboxes appear. It must not contain the
+	separator, and must differ from *namespace.others* by more than case.
 	Default: "Shared Folders".
 
-*stale_sharing*
-	Whether the mailboxes of others can be opened while the node is cut off
-	from most of the others. Mail can then be read, and not changed, from
-	what the node has. It cannot know whether a right was taken away
-	meanwhile, so only the owner is let in. Default: false.
+# EXTERNAL MUPDATE MASTER
 
-# THE MASTER OF A MURDER
+A cluster can be a backend in a murder whose MUPDATE master is a Cyrus server or
+another cluster. With these settings it keeps that master's list of the local
+mailboxes correct; see *reconcile* in *murderctl*(8).
 
-A cluster can be a backend of a murder that another MUPDATE master keeps together,
-that of a Cyrus Murder or of another cluster. That master is then told which
-mailboxes are here (*reconcile* in *murderctl*(8)). The node that leads the
-directory does it, at first when it begins to lead: set the same on all nodes that
-vote there. *murderctl status* tells what came of it.
+The leader of the directory reconciles when it becomes leader, and then every
+*master.interval*. Use the same values on all nodes that vote in the directory.
+*murderctl status* shows the last result.
 
 *master.address*
-	"host", "host:port" or "mupdate://host:port/". Default: none; nobody is
-	told by himself.
+	The master, as "host", "host:port" or "mupdate://host:port/". Requires
+	*master.user* and *master.password_file*. Default: none; the cluster does
+	not reconcile automatically.
 
 *master.user*
-	As whom to log in at the master, and at other backends to ask them
-	whether they have a mailbox.
+	The login name at the master. It is also used at the other backends, to
+	check whether they have a mailbox.
 
 *master.password_file*
-	A file whose first line is the password.
+	Absolute path of a file whose first line is the password.
 
 *master.tls*
-	Whether both need TLS and a certificate that this machine trusts.
-	Default: false.
+	Require TLS, with a certificate that this machine trusts, from the master
+	and the other backends. Default: false.
 
 *master.interval*
-	The time from one comparison to the next; "0s": never by itself.
-	Default: "1h".
+	Time between two runs. Range: "0s" (no automatic runs) to "365d". Default:
+	"1h".
 
 *master.imap_port*
-	Where other backends take IMAP. Default: 143.
+	IMAP port of the other backends. Default: 143.
 
 # LIMITS
 
-Each node counts its own clients. A client above a limit gets
-*BYE [UNAVAILABLE]* over IMAP, *BYE* over MUPDATE and *421* over LMTP.
+Limits apply to each node separately. A client over a limit gets
+*BYE [UNAVAILABLE]* in IMAP, *BYE* in MUPDATE and *421* in LMTP.
 
 *limits.connections*
-	IMAP and MUPDATE connections. The node lowers this to what its limit of
-	open files allows, after a reserve for storage, other nodes and
-	*murderctl*(8); it raises the soft limit to the hard one and logs the
-	result. At the limit, a new connection replaces one that has not logged
-	in, from the address that has most of those. It is refused only if all
-	have logged in. LMTP has up to 256 connections of its own and may use
-	free ones; when none is left, the least recently active LMTP connection
-	is closed. Default: 100000.
+	Maximum number of IMAP and MUPDATE connections. Range: 1 to 10000000.
+	Default: 100000.
+
+	The node raises its soft limit of open files to the hard limit and reserves
+	descriptors for storage, other nodes and *murderctl*(8). It lowers this
+	setting to what remains, and logs the result.
+
+	At the limit, a new connection replaces an unauthenticated one, taken from
+	the address that has the most of them. It is refused only if all connections
+	have logged in.
+
+	LMTP has up to 256 connections of its own and may also use free ones. When
+	none is left, the least recently active LMTP connection is closed.
 
 *limits.connections_per_address*
-	Connections from one IPv4 address or one IPv6 /64; LMTP is counted
-	separately, Unix sockets are not counted. At the limit, a new connection
-	replaces one from that address that has gone 2 seconds without logging
-	in, or is refused. Default: 20000.
+	Maximum number of connections from one IPv4 address or one IPv6 /64. LMTP is
+	counted separately, and Unix sockets are not counted. At the limit, a new
+	connection replaces one from the same address that has not logged in within
+	2 seconds; if there is none, it is refused. Range: 1 to 10000000. Default:
+	20000.
 
 *limits.connections_per_user*
-	IMAP connections of one user. Beyond the first 16, a user also never
-	gets more connections than remain free for others. Default: 2000.
+	Maximum number of IMAP connections of one user. Beyond the first 16, a user
+	also never gets more connections than remain free for other users. Range: 1
+	to 10000000. Default: 2000.
 
 *limits.uploads*
-	Messages that are being received by APPEND or LMTP. At the limit, a new
-	upload replaces one that has been stalled for 2 seconds, or one of the
-	user who has most; that client is disconnected. All LMTP clients count
-	as one user. At most 896, as each upload takes one of the 1024 proposal
-	slots of a mail group. Default: 768.
+	Maximum number of messages being received by APPEND or LMTP. At the limit, a
+	new upload replaces one that has been stalled for 2 seconds, or one of the
+	user with the most uploads. The replaced client is disconnected. All LMTP
+	clients count as one user. Range: 1 to 896, because each upload takes one of
+	the 1024 proposal slots of a mail group. Default: 768.
 
 *limits.uploads_per_user*
-	APPENDs of one user that are being received. At the limit, a new one
-	replaces one of that user that has been stalled for 2 seconds, or gets
-	*NO [LIMIT]*. Deliveries to the user do not count. Default: 256.
+	Maximum number of concurrent APPENDs of one user. At the limit, a new APPEND
+	replaces one of the same user that has been stalled for 2 seconds; if there
+	is none, it gets *NO [LIMIT]*. Deliveries to the user do not count. Range: 1
+	to 896. Default: 256.
 
 *limits.upload_timeout*
 	A client that sends nothing for this long in the middle of a message is
-	disconnected. Default: "1m".
+	disconnected. Range: "1s" to "1d". Default: "1m".
 
 *limits.trusted_networks*
-	Networks like "192.0.2.0/24" or "2001:db8::/32", or single addresses.
-	Their connections are exempt from *limits.connections_per_address* and
-	*limits.connections_per_user*, and are the last to be replaced. Their
-	logins are not held back after failed ones (LOGINS in *murderd*(8)). Use it
-	for webmail hosts and proxies. Default: none.
+	Networks such as "192.0.2.0/24" or "2001:db8::/32", or single addresses. Use
+	it for webmail hosts and proxies. Their connections are exempt from
+	*limits.connections_per_address* and *limits.connections_per_user* and are
+	replaced last. Their logins are not throttled after failures (LOGINS in
+	*murderd*(8)). Default: none.
 
-# RESOURCES
+# THREADS
 
 *threads.sessions*
-	Loops for client connections; 0 is one per core. Default: 0.
+	Event loops for client connections. Range: 0 (one per core) to 256.
+	Default: 0.
 
 *threads.workers*
-	Threads for searches, large reads and passwords; 0 is one per core, at
-	least two. Default: 0.
+	Threads for searches, large reads and password hashing. Range: 0 (one per
+	core, at least two) to 256. Default: 0.
+
+# STORAGE
 
 *mail_groups*
-	How many mail groups *murderctl init* makes; as many come with each
-	backend that joins. Default: 4.
+	Number of mail groups that *murderctl init* creates. The same number is
+	added for each backend that joins. Range: 1 to 1023. Default: 4.
 
 *store.map_size*
-	Address space for the state of one group: a bound, nothing is allocated.
-	Default: "64G".
+	Maximum size of the database (the map) of one group. It reserves address
+	space only, not memory or disk. Range: "16M" to "16T". Default: "64G".
 
 *store.wal_segment*
-	Size of one file of the log. Default: "16M".
+	Size of one file of the write-ahead log. Range: "64K" to "1G". Default:
+	"16M".
 
 *store.wal_keep*
-	How much of the log is kept beyond need. Default: "4G".
+	How much of the log is kept after this node no longer needs it, so that a
+	node that was down can catch up without a snapshot transfer. At most "16T";
+	"0" selects the default. Default: "4G".
 
 *store.fill_limit*
-	Per cent of a map above which writes are refused, as for *store.space_min*.
-	Default: 90.
+	Percentage of *store.map_size* above which a group refuses writes, as
+	described for *store.space_min*. Range: 10 to 99. Default: 90.
 
 *store.space_min*
-	Free disk space below which new mail and new folders are refused. A node
-	that leads a group then hands it over to one that has room. Default:
-	"256M".
+	Free disk space below which the node refuses new mail and new folders. It
+	then transfers the leadership of its groups to nodes that have space. Range:
+	"1M" to "16T". Default: "256M".
 
-	These still work: reading, changing flags, EXPUNGE, MOVE within one mail
-	group (a user's own folders), creating _Trash_, deleting and renaming
-	folders, revoking rights, *user passwd*, *user remove*, *mailbox purge*
-	and adding a node. The space of expunged mail is reclaimed at once.
+	These operations still work: reading, changing flags, EXPUNGE, MOVE within
+	one mail group (between a user's own folders), creating _Trash_, deleting
+	and renaming folders, revoking rights, *user passwd*, *user remove*,
+	*mailbox purge* and adding a node. The space of expunged mail is reclaimed
+	immediately.
 
 *store.scrub*
-	The time in which each message on the disk is read once and compared with
-	what it was when it was stored. What differs is replaced by another node's
-	copy. Default: "7d".
+	Period in which every message body on disk is read once and checked against
+	its checksum. A damaged body is replaced with a copy from another node.
+	Range: "1h" to "365d". Default: "7d".
 
 *store.keep_deleted*
 	How long the mail of a deleted mailbox or a removed user stays on disk, so
-	that *murderctl mailbox undelete* can bring it back. It does not count
-	towards quotas. The value at the node that deletes counts; "0s" keeps
-	nothing. Expunged messages are not kept. Default: "7d".
+	that *murderctl mailbox undelete* can restore it. This mail does not count
+	towards quotas. Expunged messages are not kept. The value on the node that
+	performs the deletion applies. Range: "0s" (keep nothing) to "365d".
+	Default: "7d".
 
 *store.import_rate*
-	How much a second this node takes from others while it gets copies of
-	groups or of messages that it lacks, so that clients are still served fast
-	there and here. What a client waits for is not counted. "0": as much as
-	comes. Default: "64M".
-
-# LOG
-
-*log_level*
-	What is written: "error", "warn", "info" or "debug". Default: "info".
+	Maximum bytes per second that this node fetches from other nodes for
+	snapshot transfers and missing message bodies. The limit keeps both sides
+	responsive to clients. Data that a client is waiting for does not count, and
+	*murderctl import* is not affected. Range: "0" (no limit) to "16T". Default:
+	"64M".
 
 # EXAMPLE
 
