@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Each node is a master of MUPDATE (RFC 3656), whoever leads and whoever dies."""
 
-import contextlib
 import itertools
 import os
 import shutil
@@ -118,8 +117,8 @@ def each_of_five_nodes_serves_while_others_lead():
         nodes[0].cyrus_user("cyrus")
         for number, node in enumerate(nodes.nodes):
             other = nodes[(number + 1) % 5]
+            client, slave = node.mupdate(), other.mupdate("cyrus")
             with Moving(nodes, (node, other)) as moving:
-                client, slave = node.mupdate(), other.mupdate("cyrus")
                 client.starttls()
                 client.scram("cyrus", PASSWORD % "cyrus")
                 client.compress()
@@ -191,7 +190,8 @@ class Writer(threading.Thread):
     def run(self):
         while not self.over:
             try:
-                with self.node.mupdate("cyrus") as client:
+                with Client(self.node.mupdate_port) as client:
+                    client.plain("cyrus", PASSWORD % "cyrus")
                     while not self.over:
                         self.write(client)
             except (Closed, Refused, OSError):
@@ -259,14 +259,11 @@ def a_master_without_its_disk_tells_no_empty_list():
         os.mkdir(lost.data)
         lost.start(init=False)
         # frontends try the next address
-        with contextlib.suppress(ConnectionRefusedError):
-            lost.mupdate().close()
-            raise AssertionError("it listens")
+        assert lost.try_mupdate() is None
         nodes[0].ctl("remove", "--yes", lost.name)
         token = nodes[0].ctl("token", "create", "n4")["token"]
         joining = threading.Thread(target=lost.ctl, args=("join", token))
         joining.start()
-        lost.await_port(lost.mupdate_port)
         with lost.mupdate("cyrus") as client:
             assert client.update() == names
         joining.join()

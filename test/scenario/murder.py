@@ -378,8 +378,21 @@ login = { %s };
                 self.fail("%s may not speak for other servers" % name)
             time.sleep(0.1)
 
+    def try_mupdate(self):
+        """None while the node refuses MUPDATE: it has no leader, or has not
+        caught up since its start."""
+        try:
+            return mupdate_client.Client(self.mupdate_port)
+        except ConnectionRefusedError:
+            return None
+
     def mupdate(self, user=None):
-        client = mupdate_client.Client(self.mupdate_port)
+        """Waits until the node accepts MUPDATE; see try_mupdate."""
+        end = time.monotonic() + START_S
+        while (client := self.try_mupdate()) is None:
+            if time.monotonic() > end:
+                self.fail("MUPDATE stays refused")
+            time.sleep(0.02)
         if user:
             client.plain(user, PASSWORD % user)
         return client

@@ -1,10 +1,8 @@
 #!/usr/bin/env python3
 """A node returns to its cluster: after a crash, or at another address."""
 
-import contextlib
 import os
 import signal
-import socket
 import time
 
 import cluster
@@ -99,12 +97,6 @@ def node_set_address_stores_it_and_rejoins_a_cluster_that_has_moved():
     expect_mail_works(nodes[0])
 
 
-def try_mupdate(node):
-    with contextlib.suppress(ConnectionRefusedError):
-        return node.mupdate()
-    return None
-
-
 @test
 def a_restarted_node_refuses_mupdate_until_it_has_caught_up():
     """Cyrus tries another node only if the connection is refused."""
@@ -115,13 +107,11 @@ def a_restarted_node_refuses_mupdate_until_it_has_caught_up():
         other.process.send_signal(signal.SIGSTOP)
     try:
         node.start()
-        with socket.socket() as sock:
-            assert sock.connect_ex(("127.0.0.1", node.mupdate_port)) != 0
+        assert node.try_mupdate() is None
     finally:
         for other in others:
             other.process.send_signal(signal.SIGCONT)
-    client = await_that(lambda: try_mupdate(node), "it never accepts")
-    with client:
+    with node.mupdate() as client:
         client.scram("cyrus", PASSWORD % "cyrus")
         client.reserve("user.june", "be1.example.org!default")
 
