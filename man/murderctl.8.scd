@@ -2,418 +2,515 @@ murderctl(8)
 
 # NAME
 
-murderctl - set up and administer a node of a Murder
+murderctl - set up and administer a Murder cluster
 
 # SYNOPSIS
 
 *murderctl* [*--config* _file_] [*--data* _dir_] [*--socket* _path_] [*--json*] _command_ [_argument_...]
 
+*murderctl* *--help* | *--version*
+
 # DESCRIPTION
 
-*murderctl* reaches the running *murderd*(8) through its admin socket, which only
-root and the owner of the daemon may use. The daemon carries the commands out; only
-a look at another master (*mupdate* _master_) needs none.
+*murderctl* sends commands to the local *murderd*(8) through its admin socket.
+Only root and the user that runs the daemon may use the socket. Every command
+needs a running daemon, except *mupdate* _master_.
 
-If the daemon does not listen yet, *murderctl* waits for it: 10 seconds for *init*
-and *join*, 1 second for other commands.
+If the daemon is not listening yet, *murderctl* waits for it: 10 seconds for
+*init* and *join*, 1 second for other commands.
+
+This page uses these terms:
+
+group
+	A Raft group: a set of data that is replicated together. The _directory_
+	(group 0) holds the users, the mailbox names and the cluster membership.
+	_Mail groups_ (1, 2, ...) hold the messages. All mail of one user is in one
+	mail group.
+
+replica
+	One node's copy of a group. A replica is a _voter_ or a non-voting
+	_standby_. A group needs a majority of its voters to accept writes.
+
+body
+	The stored bytes of a message.
+
+parked
+	A replica that has stopped because of an error, while its node keeps
+	running.
+
+feature level
+	The version of the replicated formats that the cluster uses. It rises once
+	all members support the new level.
+
+murder
+	A set of Cyrus frontends and backends that share one MUPDATE master.
 
 # OPTIONS
 
-*--config* _file_
-	Where to read *data* and *admin_socket*, see *murderd.conf*(5).
+*-c*, *--config* _file_
+	Read the settings *data* and *admin_socket* from _file_ instead of
+	_/etc/murder/murderd.conf_; see *murderd.conf*(5).
 
-*--data* _dir_
-	The data directory; wins over the setting *data*.
+*-d*, *--data* _dir_
+	The data directory. Overrides the setting *data*.
 
-*--socket* _path_
-	The admin socket itself; then neither file nor directory matter.
+*-s*, *--socket* _path_
+	The admin socket. Overrides the path that *--config* and *--data* give.
 
-*--json*
-	Print one JSON object instead of text, for programs.
+*-j*, *--json*
+	Print one JSON object instead of text.
+
+*-h*, *--help*
+	Print a summary of all commands.
+
+*--version*
+	Print the version.
 
 # COMMANDS
 
+## Status and maintenance
+
 *init* [_name_] [*--replicas* _n_]
-	Give a new node its identity, its name (n1) and its first groups;
-	refused if it has them. Until then it serves nobody. *--replicas* is as
-	for *group set all*.
+	Create a new cluster with this node as its first member, and create the first
+	groups. The default _name_ is n1. *--replicas* works as in *group set all*.
+	The command is refused on a node that is already a member. A new node serves
+	no clients until *init* or *join* has been run.
 
 *status* [*--watch*]
-	How the cluster is. The first line has the verdict, and how many nodes
-	may fail now while all is served still. Then come the nodes, and when
-	they were heard last; the groups, with who leads, what they shall be
-	(*group set*) and who votes, how many entries the slowest replica lags
-	behind, and how many bodies are missing; and a sentence for everything
-	that is being changed, or cannot be. With more than 32 groups only those
-	are shown that need a look.
-
-	A mark behind a node's name concerns its replica: _?_ it is not heard,
-	_!_ parked, _+_ it joins, and how far it has come, _-_ on the way out,
-	_\*_ its vote is about to change.
-
-	Replicas of a group whose states differ are told, too. One that differs
-	from most others is made anew by itself. If there is no majority, nothing
-	is done: *murderctl verify* on each node may tell which one is damaged,
-	and *murderctl leave* or *remove* takes its node out.
-
-	If any node refuses ordinary work, the verdict is _trouble_, followed by
-	each problem and its remedy. With *--json* they are in _troubles_, each
-	with _node_, _name_, _problem_, _remedy_ and one of these as _kind_:
-
-	- _listeners_: they could not be bound, or none is configured
-	- _disk_full_, _map_full_: see *store.space_min* and *store.fill_limit*
-	- _disk_stalled_: a write to the log does not return
-	- _body_index_: the index of message bodies is damaged
-	- _log_damaged_: the log's last batch is damaged; the node does not vote
-	  until it has caught up
-	- _log_lost_: the same without other voters; the last writes may be lost
-	- _parked_: a replica has stopped
-	- _slots_: a group has no free proposal slots
-	- _full_: disk or map of another node, while the cluster is below feature
-	  level 5
-
-	Below stands what needs an administrator at the node that was asked:
-	parked groups and why they are, damaged rows and bodies, and MOVEs that
-	have waited for another group for more than a minute: their messages can
-	be read, but not changed. A group that has ended the daemon three times
-	is parked, too; it is tried again when the files _opening_, _draining_
-	and _applying_ are removed from its directory. A node whose group 0 is
-	parked, the directory, serves nobody: *remove* it, and let it join again
-	with an empty data directory.
-
-	*--watch* shows it anew each second. With *--json* come the numbers;
-	_health_ is for monitoring: its _state_ is _well_, _changing_, _trouble_
-	or _stopped_.
-
-	If a murder has another master (*master.address* in *murderd.conf*(5)),
-	_reconcile_ has what came of the last comparison with it: when (_at_ms_,
-	since 1970) and by which _node_, and how many _names_ the master has,
-	were _activated_ and _deleted_ there, _quarantined_ here, _left_ to
-	people, and _refused_. One that failed, or would have removed more than
-	usual, has an _error_ and a _text_. With an error, or names that are left
-	or refused, the state is _trouble_.
+	Show the state of the cluster; see *STATUS OUTPUT*. *--watch* refreshes it
+	every second.
 
 *verify*
-	Read all that is stored and compare it with its checksums. The exit
-	status is 1 if something is damaged.
+	Read all data stored on this node and check it against its checksums. The
+	exit status is 1 if anything is damaged.
 
 *sweep*
-	Drop the bodies that no message refers to any more, which happens once a
-	day by itself, and at once on a full disk. Right after a start it first waits, up to half a minute,
-	until all groups can be read; while one is parked nothing is dropped.
+	Delete the bodies that no message refers to. A sweep also runs automatically
+	once a day, and immediately when the disk is full. Right after startup it
+	waits up to 30 seconds for all groups to become readable. It deletes nothing
+	while a group is parked.
 
 *scrub* [_group_]
-	Have all replicas of a group compare their states now, which happens once
-	a day by itself; _directory_, a number, or without it all groups. The
-	command only begins it; *murderctl status* tells of replicas that differ.
-	What differs from a majority is made anew; if it differs again after two
-	times, it is left as it is until its murderd starts anew.
+	Make the replicas of a group compare their state now. This also happens
+	automatically once a day. _group_ is *directory* or a number; the default is
+	all groups. The command only starts the comparison, and *status* reports any
+	difference.
+
+	A replica that differs from the majority is rebuilt. If it differs again
+	after two rebuilds, it is left as it is until its *murderd* restarts.
 
 *routes*
-	Print where each IMAP command is carried out: _here_ (session and
-	directory, which every node has), as a _flow_ that this node runs, or by
-	reading a copy of the group of a mailbox, over a channel if this node
-	has none.
+	Print where each IMAP command is executed: _here_ (it needs only the session
+	and the directory, which every node has), as a _flow_ of steps that this node
+	runs, or by reading a replica of the mailbox's group. If this node has no such
+	replica, it reads from another node over a channel.
 
 *stop*
 	Stop the daemon cleanly.
 
 ## Nodes
 
-Commands about a node may be given at any other. Where _name_ may be left out, it
-is the node that is asked.
+These commands can be run on any node. Where _name_ is optional, the default is
+the local node.
 
 *token create* _name_ [*--roles* _roles_] [*--zone* _zone_] [*--weight* _n_] [*--life* _time_]
-	Print the line that makes a new node a member, once, within an hour.
-	_roles_ are *master* (votes in the directory), *frontend* (takes clients)
-	and *backend* (holds mail), with commas; without it all. Replicas of a
-	group go to different zones if they can, and more of them to nodes of
-	more weight.
+	Print the *murderctl join* command for a new node. The token works once. It
+	expires after _time_: by default 1h, at most 7d. _name_ has 1 to 63 letters,
+	digits and hyphens. The local node must have *listen.cluster* set.
+
+	_roles_ is a comma-separated list; the default is all three:
+
+	- *master*: votes in the directory
+	- *frontend*: serves clients
+	- *backend*: stores mail
+
+	The replicas of a group are placed in different zones where possible. A _zone_
+	is one word of at most 63 bytes, without commas. Nodes with a higher weight
+	get more replicas; the default is 1 and the maximum 1000000.
 
 *token list*
-	Tokens, and who has used them.
+	List the tokens and the nodes that used them.
 
 *join* [_address_] _token_
-	On a new node that was not initialised: become a member. It serves
-	clients at once, and gets its share of the mail in the background.
+	Join a cluster. Run this on a new node, without *init*. _address_ overrides
+	the member's address that the token contains. The node serves clients
+	immediately and receives its share of the mail in the background.
 
 *drain* [_name_] [*--no-wait*]
-	Move its mail to other nodes; it goes on serving clients. What no other
-	node can take stays. The command waits until that is done, and tells what
-	stays and why; with *--no-wait* it only begins.
+	Move the node's mail to other nodes. The node keeps serving clients, and keeps
+	the replicas that cannot be placed elsewhere. The command waits until the move
+	is complete and reports what stays and why. With *--no-wait* it returns once
+	the move has started.
 
 *undrain* [_name_]
-	Let it hold mail again; also if it was leaving.
+	Let the node store mail again. This cancels *drain* and *leave*.
 
 *leave* [_name_] [*--no-wait*]
-	Move its mail and its votes to other nodes, then take it out of the
-	cluster. The node then stops and does not start again; with an empty data
-	directory it may join anew. Its clients have to connect again.
+	Move the node's mail and votes to other nodes, then remove it from the
+	cluster. Its clients have to reconnect. The node stops and refuses to start
+	again; with an empty data directory it can join as a new node.
 
 *replace* _old_ _new_ [*--no-wait*]
-	The same, and _new_, which has joined before, takes over what _old_ has.
-	It does not matter whether _old_ still lives.
+	Like *leave* _old_, but _new_ takes over the replicas of _old_. _new_ must
+	already be a member. _old_ may be running or dead.
 
 *remove* [*--list*] [*--lose-bodies* [*--yes*]] _name_
-	Cut a dead node off, at once and for ever. Its replicas are made anew
-	elsewhere, from the others. A node that lives is refused: *leave* is for
-	those.
+	Remove a dead node immediately and permanently. Its replicas are rebuilt on
+	other nodes. A running node is refused; use *leave* for it.
 
-	If no other node has the text of some messages, the command says how many
-	they are, and does nothing: perhaps the node can be started once more.
-	With *--lose-bodies* it asks for the node's name, unless *--yes* is given,
-	and goes on without them. The messages stay in their mailboxes, with flags
-	and headers that clients have seen; who reads one is told that its text is
-	lost. *--list* names the mailboxes; without *--lose-bodies* it only looks,
+	If the node has the only copy of some bodies, the command reports how many and
+	changes nothing. Try to start the node once more. Otherwise, *--lose-bodies*
+	removes the node without them; it asks for the node's name as confirmation
+	unless *--yes* is given. The messages stay in their mailboxes with their flags
+	and the header fields that clients have seen. A client that reads one gets a
+	notice that its content is lost.
+
+	*--list* lists the affected mailboxes. Without *--lose-bodies* it is a dry run
 	and removes nothing.
 
-	It is always refused if a group would stand still (*recover* is for
-	that), and if nobody else has a copy of a group at all: then the node's
-	data directory is needed, on that machine or on another.
+	The command is always refused in two cases:
 
-*node set* _name_ [*--roles* _roles_] [*--zone* _zone_] [*--weight* _n_], *node set-roles* _name_ _roles_
-	Change what it is for.
+	- A group would be left without a majority. Use *recover*.
+	- The node has the only replica of a group. Start a node on its data
+	  directory, on the same machine or another one.
+
+*node set* _name_ [*--roles* _roles_] [*--zone* _zone_] [*--weight* _n_]++
+*node set-roles* _name_ _roles_
+	Change the roles, zone or weight of a node; see *token create*.
 
 *node set* _name_ *--address* _host_:_port_
-	Change the address at which the other nodes dial it. *status --json* shows
-	the address of each member.
+	Change the address that the other nodes use to reach the node. *status --json*
+	shows the address of each member.
 
 	A single node that moves needs only a new *cluster_address*
-	(*murderd.conf*(5)) and a restart: it dials the others and stores the
+	(*murderd.conf*(5)) and a restart: it connects to the others and stores the
 	address itself. Use this command when several nodes have moved at once and
-	cannot find each other. Run it on one node, once for each of the others.
-	That node dials the address at once, also without a majority; the address is
-	stored when there is one. If the command fails for lack of a majority, go on
-	with the next node.
+	cannot find each other. Run it on one node, once for each of the others. That
+	node connects to the address immediately, even without a majority, and stores
+	the address once there is a majority. If the command fails for lack of a
+	majority, go on with the next node.
 
-	At its next start a node stores its *cluster_address* again, so change that
-	setting too. A node of an older release (feature level 4 or less) accepts
-	connections only from nodes with a lower number, and puts its
-	*cluster_address* back at once.
+	A node stores its *cluster_address* at every start, so change that setting
+	too. A node of an older release (feature level 4 or lower) accepts connections
+	only from nodes with a lower number, and restores its *cluster_address*
+	immediately.
 
-*promote* _name_, *demote* _name_
-	Give it the role *master*, or take it away.
+*promote* _name_++
+*demote* _name_
+	Add or remove the role *master*.
+
+*key rotate*
+	Replace the key that the local node uses for its connections to other nodes,
+	without a restart. Both keys are valid until every member has stored the new
+	one on disk. If a member is unreachable or cannot write for more than 10
+	seconds, the command fails and names it; fix that member and run the command
+	again. Tokens that this node created earlier become invalid.
 
 ## Mail groups
 
-Mail is kept in groups, all that a user has in one of them, and each group on
-several nodes.
-
 *group set* _group_ [*--replicas* _n_] [*--zones* _zone_,...] [*--weight* _n_]
-	What a mail group shall be. _group_ is its number; *new* are those that
-	will be made as nodes join, and *all* are these and those that there
-	are. Replicas come and go in the background, while clients go on;
-	*status* tells how far that is.
+	Configure a mail group. _group_ is a number, *new* for the groups that will be
+	created as nodes join, or *all* for both existing and new groups. Replicas are
+	added and removed in the background while clients are served; *status* shows
+	the progress.
 
-	*--replicas* is *1*, *3*, *5* or *all*, for one on every node that holds
-	mail; without it 3. Up to five of them vote, the others follow. With
-	fewer nodes there are fewer until others join; of two replicas one votes,
-	so there is no failover. Of a group with *1* nobody has a copy: its mail
-	is lost with that disk.
+	*--replicas* is *1*, *3* (the default), *5*, or *all* for a replica on every
+	node that stores mail. Up to five replicas vote; the others are standbys. With
+	too few nodes, a group has fewer replicas until more nodes join. Of two
+	replicas only one votes, so there is no failover. With *1*, losing that node's
+	disk loses the group's mail.
 
-	*--zones* keeps the replicas on nodes of these zones; _""_ means any. The
-	last node of them can neither leave nor get another zone.
+	*--zones* restricts the replicas to nodes in these zones; _""_ allows any
+	zone. The last node in these zones can neither leave nor change its zone.
 
-	*--weight* is the group's share of new users, 1 unless it is set; with 0
-	it gets none.
+	*--weight* is the group's share of new users. The default is 1. With 0 the
+	group gets no new users.
 
 ## Users
 
-A password is asked for at the terminal, or read as one line from standard input
-if that is no terminal; it is never an argument. It is UTF-8 of at most 1024 bytes,
-without control characters.
+A password is never an argument. *murderctl* prompts for it, or reads one line
+from standard input if that is not a terminal. A password is UTF-8 of at most 1024
+bytes, without control characters.
 
-User names and domains are case-insensitive, and are stored as they were added. A
-new name has at most 200 bytes, none of _/ % \* ! ^_, no control characters (C1 and
-bidi controls included) and no surrounding spaces. _anyone_, _anonymous_, _owner_
-and _group:..._ are reserved for access lists. New identifiers in access lists
-cannot have control characters or surrounding spaces either.
+User names and domains are case-insensitive and are stored as they were added. A
+new user name must follow these rules:
 
-Names stored by earlier releases keep working, and *verify* reports those that
-break these rules (exit status 1). Of two users that differ only in case, the
-exact spelling wins; any other spelling means the one in lower case, else the
-older one, and is refused by *user passwd* and *user remove*.
+- It has at most 200 bytes.
+- It contains none of _/ % \* ! ^_ and no control characters, including C1 and bidi
+  controls.
+- It has no leading or trailing spaces.
+- It does not start with _-_, which marks negative rights in ACLs.
+- It is not _anyone_, _anonymous_, _owner_ or _group:..._, which are reserved for
+  ACLs.
+
+New ACL identifiers cannot have control characters or surrounding spaces either.
+
+Names stored by earlier releases keep working; *verify* reports those that break
+these rules and exits with status 1. If two stored names differ only in case, an
+exact spelling selects that user. Any other spelling selects the lower-case name,
+or the older user if neither is lower-case. For such a pair, *user passwd* and
+*user remove* require the exact spelling.
 
 *user add* _name_ [*--no-mailbox*]
-	Make a user with a password and an INBOX. A name cannot begin with _-_:
-	access lists mark rights that are taken away so.
+	Create a user with a password and an INBOX.
 
-	With *--no-mailbox* he only logs in, as servers of a murder do: over IMAP
-	he sees what others share with him, SELECT of INBOX and mail for him are
-	refused. The mailbox _user.name_ may be on another server of the murder;
-	*mailbox create* makes it here, if it is nowhere.
+	*--no-mailbox* creates an account without an INBOX, for example for the
+	servers of a murder. Over IMAP it sees only what others share with it. SELECT
+	INBOX and deliveries to it are refused. The mailbox _user.name_ may exist on
+	another server of the murder; if it exists nowhere, *mailbox create* creates
+	it here.
 
 *user passwd* _name_
-	Set a new password, and close the user's connections on all nodes.
+	Set a new password and close the user's connections on all nodes.
 
 *user list*
-	The users, in order.
+	List the users, sorted by name.
 
 *user remove* _name_
-	Remove a user with all of the mailboxes, and close the user's connections.
-	The mail is kept for a while: see *mailbox deleted*.
+	Remove a user with all mailboxes and close the user's connections. The mail
+	stays on disk for *store.keep_deleted*; see *mailbox deleted*.
 
 ## Mailboxes
 
-Names are as the log shows them: components joined by dots, _user.jane_ for the
-INBOX of jane, _user.jane.Sent_ below it, _shared.news_ for a shared mailbox.
+Mailboxes are given by their internal names, which the log also uses. Components
+are joined by dots: _user.jane_ is the INBOX of jane, _user.jane.Sent_ is one of
+her folders, and _shared.news_ is a shared mailbox.
 
-A folder name may contain any character but control characters, and _/_ only as
-the separator. In these names, as over MUPDATE, a folder's _._ is written _^_, its
-_^_ is _%5E_ and its _!_ is _%21_; the limit is 490 bytes. Names with _! % \* ^_
-can be made once all nodes have feature level 5. Output shows control characters
-as _\\xNN_.
+A folder name can contain any character except control characters; _/_ is allowed
+only as the separator. In internal names, as in MUPDATE, a _._ in a folder name is
+written _^_, a _^_ is written _%5E_ and a _!_ is written _%21_. An internal name
+has at most 490 bytes. Names that contain _! % \* ^_ need feature level 5. Output
+shows control characters as _\\xNN_.
 
-Every *mailbox* command also takes *--user* _user_. Names are then written as
+Every *mailbox* command also accepts *--user* _user_. Names are then written as
 that user's clients show them, in UTF-8, and lists show only that user's
 mailboxes:
 
-	murderctl mailbox create --user first.last@example.org Lists/Debian
+```
+murderctl mailbox create --user first.last@example.org Lists/Debian
+```
 
-Without *--user*, a name that is a user's is refused, unless a shared mailbox of
-that name exists.
+Without *--user*, a mailbox name that equals a user name is refused, unless a
+shared mailbox of that name exists.
 
 *mailbox list* [_prefix_]
-	The mailboxes whose names begin with _prefix_, also those in quarantine.
+	List the mailboxes whose names start with _prefix_, including quarantined
+	ones.
 
 *mailbox create* _name_
-	Make a mailbox.
+	Create a mailbox.
 
 *mailbox delete* _name_
-	Delete a mailbox. As after DELETE in IMAP, its mail stays on disk for
+	Delete a mailbox. As with IMAP DELETE, its mail stays on disk for
 	*store.keep_deleted* (*murderd.conf*(5)), seven days by default.
 
 *mailbox deleted* [_prefix_]
-	The deleted mailboxes whose mail is still kept, each with an id, when it
-	was deleted and until when it is kept. Messages and size are shown by
-	nodes that have a replica of its group.
+	List the deleted mailboxes whose mail is still kept, each with its id, the
+	time of deletion and the time of expiry. The message count and size are shown
+	only on nodes that have a replica of the mailbox's group.
 
 *mailbox undelete* [*--id* _n_] [_name_ [_new-name_]]
-	Bring back the mailbox of that name that was deleted last, or the one with
-	id _n_. If the name is taken, give a _new-name_ in the same mail group: a
-	folder of the same user, or a new shared mailbox. Messages, flags and
-	dates come back, with new UIDs and a new UIDVALIDITY, also above the
-	quota. In its old tree the mailbox gets its special use and its ACL back,
-	except for users who were removed since.
+	Restore the most recently deleted mailbox called _name_, or the one with id
+	_n_. If the name is in use, give a _new-name_ in the same mail group: a folder
+	of the same user, or a new shared mailbox.
 
-	The INBOX of a removed user, such as _user.jane_, brings back all folders
-	that were removed with it, and the user, without a password or
-	subscriptions. If the user was removed before the cluster reached feature
-	level 5, the folders are named _recovered-_ and a number.
+	Messages, flags and dates are restored, even if that exceeds the quota. The
+	UIDs and the UIDVALIDITY are new. If the mailbox returns to its original tree,
+	it also gets back its special use and its ACL, except the entries of users who
+	have been removed since.
+
+	Undeleting the INBOX of a removed user, such as _user.jane_, also restores the
+	folders that were removed with it, and the user. The user has no password and
+	no subscriptions. If the user was removed before the cluster reached feature
+	level 5, the folders are named _recovered-_ followed by a number.
 
 *mailbox purge* _name_ | *--id* _n_ | *--all*
-	Destroy the mail of deleted mailboxes now and free its disk space: of all
-	with that name (for a removed user's INBOX, with its folders), of one, or
-	of all; with *--user*, of all of that user. This cannot be undone. The
-	other nodes free their space within seconds of the answer.
+	Destroy the mail of deleted mailboxes now and free its disk space. This cannot
+	be undone. The other nodes free their space within seconds.
+
+	_name_ selects all deleted mailboxes of that name; the INBOX of a removed user
+	includes its folders. *--id* selects one mailbox. *--all* selects all, or with
+	*--user* all of that user.
 
 *mailbox rename* _name_ _new-name_
-	Rename a mailbox and all that is below it.
+	Rename a mailbox and all mailboxes below it.
 
 *mailbox acl* _name_ [_identifier_ [_rights_]]
-	Show the access control list, or set the rights of _identifier_
-	(RFC 4314); without _rights_ its entry is removed.
+	Show the access control list (ACL), or set the rights of _identifier_
+	(RFC 4314). Without _rights_, the entry of _identifier_ is removed.
 
 *mailbox quarantine* _name_
-	Take a mailbox out of service with all that it holds: for clients, for
-	delivery and for servers of a Cyrus murder it is gone. Nothing is
-	deleted; its name stays taken, and its messages count to the quota. Mail
-	for an INBOX in quarantine is put off, and the sender tries again.
-	Mailboxes below it are served as before. *mailbox delete* deletes it all
-	the same.
+	Hide a mailbox from clients, from delivery and from Cyrus servers, without
+	deleting anything. Its name stays in use and its messages count towards the
+	quota. Mail for a quarantined INBOX gets a temporary error, so the sender
+	retries. Mailboxes below it are not affected. *mailbox delete* still works on
+	it.
 
 *mailbox restore* _name_
-	Bring a mailbox back from quarantine, as it was.
+	Return a quarantined mailbox to service, unchanged.
 
-## Servers of a Cyrus murder
+## Importing mail
 
-Backends and frontends of Cyrus log in to MUPDATE as users of this cluster
-(*user add --no-mailbox*), who need the right to.
+*import* *--user* _user_ [*--folder* _folder_] [_option_...] _path_...++
+*import* [_option_...] _mailbox_ _path_...
+	Import mail from files into the user's INBOX, into _folder_, or into
+	_mailbox_. Folders of the source are created below it, with their flags,
+	keywords, dates and subscriptions. Line endings are converted to CRLF. Quotas
+	are not enforced.
+
+	Only messages that the mailbox lacks are added, so an import can be repeated
+	or resumed. Two identical messages in the source are imported as two. The
+	flags of messages that are already present do not change.
+
+	The command ends with a table that counts, for each folder, the messages that
+	were imported, already present or skipped, with the reason. If a skipped file
+	might be mail, it is named and the exit status is 1.
+
+	A shared mailbox that an import creates has an empty ACL; grant rights with
+	*mailbox acl*. Until some user may read it, a further import into it works
+	only on a node that has a replica of its group.
+
+The format of each _path_ is detected from its content:
+
+Maildir
+	The Maildir++ or the directory layout; messages may be compressed. The date of
+	a message is the date of its file. Messages are imported in the order of the
+	server's UID list or, without one, in order of arrival.
+
+mbox
+	Single files or directories of them. Flags are read from Status, X-Status,
+	X-Keywords, X-Mozilla-Status and X-Evolution. These fields are removed, as are
+	Content-Length and X-UID. Flags are also read from X-Gmail-Labels; other Gmail
+	labels become keywords. A date without a time zone is local time in a file
+	written by Dovecot or UW-IMAP, and UTC otherwise.
+
+Cyrus spool
+	Directories may be named by mailbox name or by id. To import subscriptions,
+	add the Cyrus configuration directory as another _path_.
+
+Message files
+	One message per file. Directories become folders.
+
+Archives
+	tar, zip and 7z archives of the above, and files compressed with gzip, bzip2,
+	xz, zstd or lz4. They are unpacked in *TMPDIR* (default _/var/tmp_), which
+	needs enough space for their content.
+
+The options of *import* are:
+
+*--dry-run*
+	Print the table and change nothing.
+
+*--owner* _name_
+	Select the user or shared folder in a Cyrus spool that has several. The
+	default is the user who receives the mail.
+
+*--no-folders*
+	Import into one mailbox only. The folders of a Maildir or a spool are skipped;
+	all other files go into that mailbox.
+
+*-f*, *--format* _format_
+	*message* stores each file as one message, all in one mailbox. *mbox* and
+	*tar* refuse files of other formats. *maildir* is the same as no *--format*.
+
+## Acting as the master of a Cyrus murder
+
+Cyrus backends and frontends log in to MUPDATE as users of this cluster. Create
+such a user with *user add --no-mailbox* and authorize it with *mupdate allow*.
+See also *REPLACING A CYRUS MASTER*.
+
+A mailbox name in MUPDATE, *migrate* or *mupdate import* has at most 510 bytes,
+and its ACL at most 126 KiB. Below feature level 5 the limits are 490 bytes and
+8 KiB.
 
 *mupdate allow* _user_ [_server_,...] [*--authoritative*]
-	Let _user_ read all names, and say which mailboxes are on the servers
-	named, as Cyrus calls them (_servername_ in _imapd.conf_); *\** means
-	any: who has that password can then move everybody's name, and a warning
-	says so. This replaces what the user was allowed before.
+	Allow _user_ to read all mailbox names and to change the entries of the listed
+	servers. Name each server by its _servername_ in _imapd.conf_. This replaces
+	the user's previous grant.
 
-	A name that another server uses is not given away, unless the user is
-	*--authoritative*: for the time of a repair. Mailboxes of this cluster
-	never are. A top-level shared folder is here or there as a whole.
+	*\** stands for any server. Anyone with that user's password can then move any
+	mailbox name, so the command prints a warning.
+
+	A user cannot take over a name that belongs to another server, unless the
+	grant is *--authoritative*; use that only during a repair. The mailboxes of
+	this cluster can never be taken over. A top-level shared folder and everything
+	below it is either in this cluster or outside it.
 
 *mupdate deny* _user_
-	Take the right away; connections that stand go on reading.
+	Revoke the grant. Established connections can still read.
 
 *mupdate list*
-	Who may speak for which servers.
+	List the grants: which user may act for which servers.
 
 *migrate from-mupdate* _master_ [_user_] [*--dry-run*] [*--follow*] [*--drop*] [*--tls*]
-	Take over what the master of a murder knows: which mailboxes are on
-	which servers, with their rights. _master_ is _host_[:_port_], or an
-	MUPDATE URL (RFC 3656) like _mupdate://murder@mu.example.org/_. _user_, if
-	the URL names none, is one that the master lets in; the password is asked
-	for, or read from standard input. The names of this cluster's own
-	mailboxes stay as they are, and the master's that are refused for it are
-	told.
+	Copy the mailbox list of another MUPDATE master into this cluster: names,
+	locations and ACLs. The cluster's own mailboxes do not change, and entries that
+	conflict with them are reported. A second run that changes nothing proves that
+	both lists agree.
 
-	A second run that changes nothing proves that both say the same. With
-	*--dry-run* nothing is changed, and of each name that would be it is told
-	what differs. With *--follow* it goes on with what changes at the master
-	until it is interrupted. A master that goes away is tried again, at first
-	within half a second, then every ten. When it is back, what has changed
-	there meanwhile is taken over; if unusually many names are missing then,
-	it has perhaps lost them: the command ends, and they stay here.
+	_master_ is _host_[:_port_] or a MUPDATE URL (RFC 3656) such as
+	_mupdate://murder@mu.example.org/_. _user_ is the login name at the master, if
+	the URL has none. The password is prompted for or read from standard input.
+	The login uses SCRAM-SHA-256, or PLAIN if the master does not offer it. With
+	another Murder cluster it is also bound to the TLS connection
+	(SCRAM-SHA-256-PLUS).
 
-	Names that only this cluster has are counted, and freed with *--drop*:
-	not when servers have begun to speak to this cluster, as the other
-	master knows nothing of what these have made since.
+	*--dry-run* changes nothing and prints the difference for each name.
 
-	Without *--tls* the connection is in the clear; with it the master needs
-	a certificate for its host that this machine trusts. The login is by
-	SCRAM-SHA-256, or by PLAIN if the master does not offer that. With another
-	Murder it is also bound to the TLS connection (SCRAM-SHA-256-PLUS).
+	*--follow* keeps applying the master's changes until it is interrupted. After
+	a lost connection it reconnects, first within half a second and then every 10
+	seconds, and applies the changes that it missed. If unusually many names are
+	missing then, the master may have lost them: the command exits and keeps them.
 
-	*A NEW MASTER FOR A CYRUS MURDER* below shows how a master is replaced.
+	*--drop* deletes the entries that only this cluster has; without it they are
+	only counted. Do not use it once Cyrus servers have switched to this cluster,
+	because the old master does not know the mailboxes they have created since.
+
+	*--tls* requires TLS and a certificate for the master's host name that this
+	machine trusts. Without it the connection is not encrypted.
 
 *migrate to-mupdate* _master_ [_user_] [*--dry-run*] [*--drop*] [*--tls*]
-	The way back: tell another master what is known here of the servers of
-	a murder. The mailboxes of this cluster are not told. With *--drop* names
-	that only the other master has are deleted there.
+	The reverse: copy the entries of Cyrus servers from this cluster to another
+	master. The cluster's own mailboxes are not sent. *--drop* deletes the entries
+	that only the other master has.
 
-	A Cyrus master takes some hundred names a second. A long list is faster
-	by a file: *mupdate export*, and *ctl_mboxlist -u* at the master.
+	A Cyrus master accepts a few hundred names per second. For a long list,
+	*mupdate export* followed by *ctl_mboxlist -u* on the master is faster.
 
 *mupdate import* [*--server* _name_] _file_
-	Take over such a list from a file that *ctl_mboxlist -d* of any Cyrus
-	has written; *-* is standard input. The list of a backend does not say
-	whose it is: that is _name_. Lines that cannot be read are told, the
-	others count; the exit status is then 1. Mailboxes of this cluster stay
-	as they are.
+	Import a mailbox list written by *ctl_mboxlist -d* of any Cyrus version. *-*
+	is standard input. The list of a backend does not contain the backend's name,
+	so give it with *--server*. The cluster's own mailboxes do not change.
 
-	Here and in MUPDATE a name may have 510 bytes and an access list 126 KiB.
-	Below feature level 5 the limits are 490 bytes and 8 KiB.
+	Invalid lines are reported and skipped, the other lines are imported, and the
+	exit status is 1.
 
 *mupdate export* [*--text*]
-	Print all mailboxes that servers of a murder know, those of this cluster
-	too, in the same form: for *ctl_mboxlist -u* of Cyrus 3.6 and later; with
-	*--text* for that of 2.4 to 3.4. The server of a mailbox of this cluster
-	is a node, the partition _g_ and the number of its group.
+	Print the whole mailbox list, including the cluster's own mailboxes, for
+	*ctl_mboxlist -u* of Cyrus 3.6 and later. *--text* prints the format of Cyrus
+	2.4 to 3.4. For the cluster's own mailboxes, the server is a node and the
+	partition is _g_ followed by the group number.
+
+## Querying any MUPDATE master
 
 *mupdate* [*--user* _name_] [*--tls*] _master_ [*find* _name_ | *list* [_prefix_] | *follow*]
-	Look at a master, whichever it is, as *mupdatetest* of Cyrus does. This
-	needs no daemon. _master_, the password and *--tls* are as for *migrate*;
-	_name_ is who logs in, if the URL does not say it.
+	Query a MUPDATE master, like *mupdatetest* of Cyrus. This command needs no
+	daemon. _master_, the password and *--tls* work as in *migrate*. *--user* is
+	the login name, if the URL has none.
 
-	*find* prints where a mailbox is, with its rights, and the exit status is 1
-	if it is nowhere; *list* prints all, or those whose location begins with
-	_prefix_, like _be1.example.org!_; *follow* prints each change from now on,
-	until it is interrupted. With *--json* each line is an object, whose _acl_ is
-	as the master says it.
+	- *find* prints the location and ACL of a mailbox. The exit status is 1 if it
+	  does not exist.
+	- *list* prints all mailboxes, or those whose location starts with _prefix_,
+	  such as _be1.example.org!_.
+	- *follow* prints every change from now on, until it is interrupted.
 
-	Without any of them a person or a script talks to the master. How the login
-	went is written to standard error, but for the password. Then each line
-	of standard input is said to the master, and what he says is written to
-	standard output, until LOGOUT or the end of the input; this logs out, and
-	the last answers are waited for.
+	With *--json* each line is one object; its _acl_ is exactly as the master sent
+	it.
+
+	Without a subcommand, the session is interactive. The login exchange is written
+	to standard error, without the password. Each line of standard input is then
+	sent to the master, and the replies go to standard output. At LOGOUT or at the
+	end of the input, the command logs out and waits for the remaining replies.
 
 ```
 n1# murderctl mupdate --user murder mu.example.org
@@ -429,202 +526,248 @@ jane	lrs
 a OK "Search completed"
 ```
 
-## Another murder
+## Acting as a backend of another murder
 
-A cluster can be a backend of a murder that has another master. Whatever that
-master says of a mailbox, frontends believe.
+A cluster can be a backend in a murder that has another master. The frontends
+trust that master's mailbox list, so the list must match the cluster.
 
 *reconcile* [*-n*|*-w*] [*-i*] [*-a*] [*-y*] [*--no-quarantine*] [*--tls*] [*--imap-port* _n_] [_master_ [_user_]]
-	Make the MUPDATE master _master_ know exactly the mailboxes of this cluster,
-	each as one of a server that is called like a node. Without arguments the
-	master is that of the settings (*master.address* in *murderd.conf*(5)),
-	which is also looked after regularly. What is done about each name is
-	printed; the exit status is 1 if something is left to people.
+	Make the list on _master_ match the mailboxes of this cluster. Each mailbox is
+	registered under the name of a node. The default _master_ is *master.address*
+	(*murderd.conf*(5)), which is also reconciled periodically. The command prints
+	its action for each name. The exit status is 1 if any name needs an
+	administrator.
 
-	- A mailbox that the master does not know is activated there, and one
-	  that it has with another place here, or other rights, corrected.
-	- One that it has here, and that is not here, is deleted there.
-	- One that is here, and that it has on another server, is one too many.
-	  That server is asked, by IMAP and as _user_, whether it really has it.
-	  If so, the copy here goes into *quarantine*: nobody sees it, and
-	  *mailbox restore* brings it back with all its mail. If not, the master
-	  is corrected. If the server does not answer, nothing is done.
+	- A local mailbox that the master lacks is activated there. A wrong location
+	  within this cluster, or a wrong ACL, is corrected.
+	- An entry that points to this cluster but has no local mailbox is deleted from
+	  the master.
+	- If the master lists a local mailbox on another server, the command logs in
+	  to that server over IMAP as _user_ and checks. If the server has the mailbox,
+	  the local one is quarantined; *mailbox restore* brings it back with all its
+	  mail. If not, the master is corrected. If the server does not respond,
+	  nothing changes.
 
-	No message is ever deleted by this. More removals than usual, which are
-	100 or one per cent of the names, need *--yes*.
+	The command never deletes messages. It requires *--yes* if it would delete
+	or quarantine more than 100 names, or more than one percent of the master's
+	names. A single removal is always allowed.
 
-	*-n*, *-w*, *--dry-run*: print what would be done, and do nothing; *-w*
-	is Cyrus's word for it.
+	_user_ acts for this cluster at the master. If the master is another Murder
+	cluster, it needs *mupdate allow* _user_ _node_,... there, with
+	*--authoritative* to correct the entries of other servers. A server's reply
+	that it lacks a mailbox is trusted only if _user_ is an administrator on that
+	server. No other server of the murder may have the current or former name of a
+	node.
 
-	*--no-quarantine*: the master is corrected, but no copy here leaves; it is
-	only told.
+The options of *reconcile* are:
 
-	*-i*, *--interactive*: ask before something is deleted there or put into
-	quarantine here. What is not a yes is a no.
+*-n*, *-w*, *--dry-run*
+	Print the actions without performing them. *-w* is the Cyrus spelling.
 
-	*-a*, *--authoritative*: what is here is right. No other server is asked,
-	and no copy here leaves.
+*-i*, *--interactive*
+	Ask before deleting an entry from the master or quarantining a local mailbox.
+	Any answer but yes means no.
 
-	*-y*, *--yes*: go on above the limit.
+*-a*, *--authoritative*
+	Treat the local mailboxes as correct. No other server is checked and nothing
+	is quarantined.
 
-	*--tls*: neither the master nor another server is spoken to in the clear.
-	Without it, one that knows no better way gets the password so.
+*-y*, *--yes*
+	Allow more removals than the limit.
 
-	*--imap-port*: where the other servers take IMAP, 143 if it is not given.
+*--no-quarantine*
+	Correct the master, but only report the local mailboxes that would be
+	quarantined.
 
-	_user_ speaks for this cluster at the master: one that is a cluster, too,
-	needs *mupdate allow* _user_ _node_,... there, and *--authoritative* to
-	correct what it has of other servers. The names of nodes must not be those
-	of other servers of the murder, also not names that nodes had before. A
-	server that denies to have a mailbox is believed only if _user_ is an
-	administrator there.
+*--tls*
+	Require TLS from the master and the other servers. Without it, a server that
+	offers no safer login gets the password in plain text.
 
-Installed as *ctl_mboxlist* beside Cyrus's programs, *murderctl* understands what
-cyrus.conf and scripts give to that: *-m* with *-a*, *-w* and *-i* reconciles with
-the master of the settings, *-d* and *-u* are *mupdate export* and *import*, *-v* is
-*verify*, and *-C* names _murderd.conf_. The list of a Cyrus backend does not say
-whose it is: give it to *mupdate import --server*.
+*--imap-port* _n_
+	The IMAP port of the other servers. The default is 143.
 
-## Mail
+When *murderctl* is installed under the name *ctl_mboxlist*, it accepts the
+options that _cyrus.conf_ and scripts pass to that program:
 
-*import* *--user* _user_ [*--folder* _folder_] [_option_...] _path_...++
-*import* [_option_...] _mailbox_ _path_...
-	Store mail from files in the user's INBOX, in _folder_, or in _mailbox_.
-	Folders of the source go below it, with their flags, keywords, dates and
-	subscriptions. Line ends become CRLF. Quotas are not applied.
+- *-m*, with *-a*, *-w* and *-i*, is *reconcile* with the configured master.
+- *-d* is *mupdate export*.
+- *-u* is *mupdate import* from standard input; *-L* is accepted and ignored. The
+  list of a Cyrus backend lacks the server name, so import it with
+  *mupdate import --server* instead.
+- *-v* is *verify*.
+- *-C* names _murderd.conf_.
 
-	Only messages that a mailbox lacks are added, so an import can be
-	repeated or resumed. Two equal messages in the source stay two. Flags of
-	messages that are already there do not change.
+## Recovering from a lost majority
 
-	The import ends with a table per folder: imported, already there,
-	skipped and why. If anything skipped might be mail, it is named and the
-	exit status is 1.
-
-	Files are recognized by their content:
-
-	- *Maildir*, in the Maildir++ or the directory layout, also with
-	  compressed messages. The date is the file's; the order is that of the
-	  server's UID list, else of arrival.
-	- *mbox*, and directories of them. Flags come from Status, X-Status,
-	  X-Keywords, X-Mozilla-Status and X-Evolution, which are removed like
-	  Content-Length and X-UID, and from X-Gmail-Labels; other Gmail labels
-	  become keywords. A date without a zone is local time in a file of
-	  Dovecot or UW-IMAP, and UTC in others.
-	- *Cyrus spools*, with directories named by mailbox or by id. Add Cyrus's
-	  configuration directory as a _path_ for the subscriptions.
-	- *Messages*, one in a file. Directories of them become folders.
-	- *tar*, *zip* and *7z* archives of these, and files compressed with
-	  gzip, bzip2, xz, zstd or lz4. They are unpacked in *TMPDIR*, by default
-	  _/var/tmp_, which needs room for their content.
-
-	*--dry-run* prints the table and changes nothing.
-
-	*--owner* _name_ selects the user or shared folder in a Cyrus spool that
-	has several. The default is the user who gets the mail.
-
-	*--no-folders* fills one mailbox only: folders of a Maildir or a spool
-	are left out, and all other files go into it.
-
-	*--format message* stores each file as it is, all in one mailbox.
-	*--format mbox* and *--format tar* refuse other files; *--format maildir*
-	is the same as no format.
-
-	A shared mailbox that an import makes has no rights; grant them with
-	*mailbox acl*. Until a user may read it, only a node with a replica can
-	import into it again.
-
-## Keys
-
-*key rotate*
-	Give this node another key for its links to the others, without a
-	restart. Both keys are good until every member has the new one on its
-	disk; if one is away, or cannot write it, for longer than ten seconds,
-	the command fails with its name and is to be repeated when that is
-	mended. Tokens that this node has made before are void afterwards.
-
-## When the majority is lost
-
-A group of which more than half of the voters are gone stands still, so that no
-two halves of a cluster ever go on apart. If they are gone for ever, somebody has
-to say so.
+A group that has lost the majority of its voters stops accepting writes. This
+prevents two halves of a cluster from diverging. If the voters are lost
+permanently, an administrator has to declare that.
 
 *recover* [*--yes*]
-	Go on with what is left. It is run on a node that lives, and shows first,
-	for each group that stands still, who has a copy, up to which entry, and
-	which nodes would be given up. Then it asks for the beginning of the
-	cluster's id, unless *--yes* is given; any other answer changes nothing.
+	Continue with the surviving nodes. Run it on one of them. For each stopped
+	group it first shows which nodes have a replica, up to which log entry, and
+	which nodes would be removed. It then asks for the first 8 digits of the
+	cluster id, unless *--yes* is given. Any other answer changes nothing.
 
-	The copy of this node becomes the group's only voter, copies on other
-	nodes that live follow it, and the silent nodes are removed. *Whatever
-	was acknowledged and is in none of these copies is lost.* So it is
-	refused where another node has a newer copy of the directory, and leaves
-	alone each mail group of which another node has one: run it there next.
+	The local replica becomes the group's only voter, the replicas on other running
+	nodes follow it, and the unreachable nodes are removed. *Acknowledged writes
+	that none of the surviving replicas has are lost.* To limit the loss, the
+	command is refused if another node has a newer replica of the directory. It
+	also skips each mail group of which another node has a newer replica; run it on
+	that node next.
 
-	Afterwards the cluster serves, and grows again as new nodes join
-	(*token create*). A removed node that comes back is refused, says so in
-	its log, and stops; with an empty data directory it may join anew.
+	The cluster then serves clients again and grows as new nodes join
+	(*token create*). A removed node that comes back is refused, logs that and
+	stops. With an empty data directory it can join as a new node.
 
-	Clients keep what they have read: UIDs and MODSEQs go on far behind
-	those that may have been given out. A MOVE that was under way may have
-	left its messages in both mailboxes.
+	Client caches stay valid, because new UIDs and MODSEQs start far above any that
+	may have been assigned. A MOVE that was in progress may have left its messages
+	in both mailboxes.
 
 *recover bodies* [*--yes*]
-	Look on all nodes for the messages whose text is missing here. Until it
-	is found or given up, no copy that lacks it may vote. With *--yes* what
-	is nowhere is given up; the messages stay, without their text, and
-	*verify* names them.
+	Search all nodes for the bodies that are missing on this node. A replica that
+	lacks a body cannot become a voter until the body is found or given up.
+	*--yes* gives up the bodies that no node has. Their messages remain without
+	content, and *verify* lists them.
 
-## The log
+## The Raft log
 
 *log dump*
-	Print each committed command that the kept log of this node holds, one
-	JSON object a line, in the order of the log: the group, index and term of
-	its entry and its position there, who proposed it (_node_, _start_,
-	_slot_, _turn_: its operation id), its _kind_, and what it is about: the
-	SHA-256 of bodies, mailbox ids, UIDs, flags, keywords, names. Passwords,
-	keys and the octets of messages are never shown. A configuration is the
-	list of its servers.
+	Print every committed command in this node's retained log, in log order, as one
+	JSON object per line. Each object has:
 
-	Before the first command of a group stands a line _begin_ with the
-	indexes of the first and the last entry that are told; older ones have
-	been recycled (*store.wal_keep* in *murderd.conf*(5)), or the group was
-	imported or made anew on this node. The last line, _end_, has the number
-	of commands; without it the dump is not whole. What is committed while
-	the dump runs is not in it.
+	- the group, index and term of the log entry, and the command's position in it
+	- the operation id of the proposer: _node_, _start_, _slot_, _turn_
+	- the _kind_ of command
+	- its subject: SHA-256 hashes of bodies, mailbox ids, UIDs, flags, keywords
+	  and names; for a configuration change, the list of servers
 
-# A NEW MASTER FOR A CYRUS MURDER
+	Passwords, keys and message content are never shown.
 
-The nodes of a cluster can take the place of the one MUPDATE master of a Cyrus
-murder. Its frontends and backends stay as they are, but for three lines in
-_imapd.conf_(5); mail goes on meanwhile, and any one of three nodes may die
-afterwards.
+	A _begin_ line precedes the commands of each group and gives the indexes of the
+	first and last entry. Older entries have been recycled (*store.wal_keep* in
+	*murderd.conf*(5)), or the replica was created by a snapshot transfer or
+	rebuilt. The last line, _end_, has the number of commands; without it the dump
+	is incomplete. Commands committed during the dump are not included.
 
-They must be of Cyrus 3.6 or later. Earlier releases keep names in another order,
-and take for missing what stands elsewhere in a list: with mailboxes like
-_user.john_ and _user.john-smith_ they would forget some.
+# STATUS OUTPUT
 
-*1.* Let in whom the old master let in, with the same password, and say for which
-servers he speaks: all backends, as each has them in _servername_. One name for all
-is what XFER needs. It is both _mupdate_authname_ and _mupdate_username_ of these
-servers: nobody logs in here for somebody else.
+*murderctl status* prints, in this order:
+
+. A summary line: the verdict, and how many nodes can fail without interrupting
+  service.
+. The nodes, and when each was last heard from.
+. The groups: leader, configuration (*group set*), voters, standbys, the lag of the
+  slowest replica in log entries, and the number of missing bodies. With more than
+  32 groups, only those that need attention are shown.
+. One line for each change that is in progress or blocked, and for replicas whose
+  states differ.
+. Problems of the local node: parked groups with the reason, damaged rows and
+  bodies, and MOVEs that have waited more than a minute for another group. The
+  messages of such a MOVE can be read but not changed.
+
+In the table of groups, a mark after a node's name describes its replica:
+
+- _?_ the node is unreachable or does not report the replica
+- _!_ the replica is parked
+- _+_ the replica is joining; its progress follows
+- _-_ the replica is being removed
+- _\*_ the replica is about to gain or lose its vote
+
+## Replicas that differ
+
+A replica whose state differs from the majority is rebuilt automatically. Without a
+majority for one state, nothing is rebuilt. Run *verify* on each node to find the
+damaged one, then take that node out with *leave* or *remove*.
+
+## Parked groups
+
+Besides damage, a group is also parked after it has crashed the daemon three times.
+To retry it, delete the files _opening_, _draining_ and _applying_ from the group's
+directory.
+
+A node whose directory (group 0) is parked serves no clients. *remove* it and let it
+join again with an empty data directory.
+
+## JSON
+
+*status --json* includes these keys:
+
+_health_
+	For monitoring. _may_fail_ is the number of nodes that can fail. _state_ is one
+	of:
+
+	- _well_: nothing needs to change, or nothing more can be done
+	- _changing_: replicas or votes are being moved
+	- _trouble_: a node is unreachable or refuses normal work, a replica is parked
+	  or differs, or reconciling needs an administrator
+	- _stopped_: a group has no leader or no majority
+
+_troubles_
+	The reasons why nodes refuse normal work; the text output lists them after the
+	summary line. Each has _node_, _name_, _problem_, _remedy_ and one of these as
+	_kind_:
+
+	- _listeners_: the listeners could not be bound, or none is configured
+	- _disk_full_, _map_full_: see *store.space_min* and *store.fill_limit*
+	- _disk_stalled_: a write to the log has not returned
+	- _body_index_: the index of message bodies is damaged
+	- _log_damaged_: the last batch of the log is damaged; the node does not vote
+	  until it has caught up
+	- _log_lost_: the same, but there are no other voters; the last writes may be
+	  lost
+	- _parked_: a replica is parked
+	- _slots_: a group has no free proposal slots
+	- _full_: the disk or a map of another node is full; used only below feature
+	  level 5
+
+_reconcile_
+	The result of the last run against another master (*master.address* in
+	*murderd.conf*(5)). _at_ms_ is its time in milliseconds since 1970, and _node_
+	is the node that ran it. The other keys count names:
+
+	- _names_: all that the master has
+	- _activated_, _deleted_: changed on the master
+	- _quarantined_: quarantined in this cluster
+	- _left_: left for an administrator
+	- _refused_: changes that were refused
+
+	A run that failed, or that exceeded the limit on removals, has _error_ and
+	_text_. An error, or any name that is left or refused, makes the health state
+	_trouble_.
+
+# REPLACING A CYRUS MASTER
+
+A cluster can replace the single MUPDATE master of a Cyrus murder while mail keeps
+flowing. The frontends and backends need three changed lines in _imapd.conf_(5).
+They must run Cyrus 3.6 or later: earlier releases sort names differently and would
+drop some mailboxes, such as _user.john-smith_ next to _user.john_.
+
+## 1. Create the MUPDATE user
+
+Create the user that the Cyrus servers used at the old master, with the same
+password, and allow it for the _servername_ of every backend. XFER needs one user
+for all backends. The name must be both their _mupdate_authname_ and their
+_mupdate_username_, because proxy authorization is not supported.
 
 ```
 n1# murderctl user add --no-mailbox murder
 n1# murderctl mupdate allow murder be1.example.org,be2.example.org
 ```
 
-*2.* Take over the names, and go on with what changes, until step 5:
+## 2. Copy the mailbox list
+
+Leave this running until step 5:
 
 ```
 n1# murderctl migrate from-mupdate old.example.org murder --follow
 ```
 
-*3.* Give the nodes *one name with the address of each*. Cyrus has room for one
-_mupdate_server_. It tries the addresses of that name in turn until one answers; a
-list of names it does not understand. Either the DNS has an A or AAAA record for
-each node, or _/etc/hosts_ of each Cyrus server has a line for each, and
-_/etc/host.conf_ says _multi on_, as Debian's does:
+## 3. Give the nodes one host name
+
+Cyrus accepts only one name as _mupdate_server_ and tries its addresses in turn.
+Add an A or AAAA record for each node. Or add these lines to _/etc/hosts_ on each
+Cyrus server, with _multi on_ in _/etc/host.conf_ (the Debian default):
 
 ```
 192.0.2.1  mupdate.example.org
@@ -632,16 +775,18 @@ _/etc/host.conf_ says _multi on_, as Debian's does:
 192.0.2.3  mupdate.example.org
 ```
 
-Cyrus goes on to the next address if a node is dead, if its machine is off, or if
-the node has no majority or has not yet caught up after a start: then it refuses
-MUPDATE connections. Cyrus does not go on
-if one lets it in and says nothing: as long as a node hangs, no mailbox can be made,
-renamed or deleted. *One address that moves* (VRRP, or a load balancer) helps there
-too, if it goes only to a node that greets: the last line of a greeting begins with
-_\* OK MUPDATE_. All connections must be reset when it moves.
+Cyrus tries the next address if a node is down or refuses the connection. A node
+refuses MUPDATE connections while it has no majority or is catching up after a
+start. Cyrus does not skip a node that accepts the connection and then hangs; until
+that ends, no mailbox can be created, renamed or deleted. A floating address (VRRP
+or a load balancer) covers that case too. Its health check must wait for the last
+line of the greeting, which starts with _\* OK MUPDATE_, and it must reset all
+connections when it moves.
 
-*4.* Set in _imapd.conf_ of the frontends first, then of the backends, and restart
-one after the other:
+## 4. Switch the Cyrus servers
+
+Set this in _imapd.conf_, first on the frontends and then on the backends, and
+restart them one at a time:
 
 ```
 mupdate_server: mupdate.example.org
@@ -649,34 +794,30 @@ mupdate_retry_delay: 2
 client_timeout: 5s
 ```
 
-A frontend that has lost its master waits for _mupdate_retry_delay_, 20 seconds if
-it is not set, before it looks for the next; new mailboxes are unknown to it so
-long. Do not set 1: Cyrus 3.6 divides by the half of it. A machine that is switched
-off refuses nothing: each attempt to reach it takes _client_timeout_. With the above
-a frontend knew of new mailboxes 3 seconds after its master was killed, or after the
-address had moved; with a master of Cyrus's own, and without these settings, it took
-28 seconds after a restart.
+A frontend that loses its master waits _mupdate_retry_delay_ (default 20 seconds)
+before it reconnects, and does not learn of new mailboxes meanwhile. Do not use 1:
+Cyrus 3.6 divides by half of the value. Each attempt to reach a machine that is off
+takes _client_timeout_. With these settings a frontend saw new mailboxes 3 seconds
+after its master was killed or the address moved, compared with 28 seconds after the
+restart of a Cyrus master with the defaults.
 
-A node that has lost its disk joins again, as a new one does (*EXAMPLES*). Do not
-*init* it: it would be a cluster of its own, which refuses the servers of Cyrus and
-keeps them from the other nodes.
+A node that has lost its disk must *join* again. Do not *init* it: it would form a
+separate cluster that refuses the Cyrus servers and keeps them from the other nodes.
 
-*5.* Look whether all agree. On each backend this prints nothing:
+## 5. Check and finish
 
-```
-be1# ctl_mboxlist -m -w
-```
+On each backend, *ctl_mboxlist -m -w* must print nothing. Each frontend must log
+_mailbox list synchronization complete_. Then stop the command of step 2 and switch
+off the old master.
 
-On a frontend, the log says _mailbox list synchronization complete_. Then end step
-2, and switch the old master off. Kill a node if you like, and make a mailbox.
+Cyrus reports an XFER as OK even if its last step, updating the master, failed. With
+any master, do not move mailboxes while it restarts, and review
+*ctl_mboxlist -m -w* before you run it without *-w*.
 
-Cyrus says OK of an _XFER_ also if its last step, telling the master that the mailbox
-has arrived, has failed. With any master, do not move mailboxes while it restarts, and
-look at what *ctl_mboxlist -m -w* would delete before you run it without _-w_.
+## Going back
 
-To go back, tell the old master what has changed, then do step 4 with its name;
-what changes meanwhile, each backend tells it when it starts (_ctl_mboxlist -m_ in
-its _cyrus.conf_):
+Copy the changes to the old master, then repeat step 4 with its name. Each backend
+sends any later changes when it starts (_ctl_mboxlist -m_ in _cyrus.conf_).
 
 ```
 n1# murderctl migrate to-mupdate old.example.org murder --drop
@@ -685,55 +826,48 @@ n1# murderctl migrate to-mupdate old.example.org murder --drop
 # EXIT STATUS
 
 *0*
-	Done.
+	Success.
 
 *1*
-	Not done; why was written to standard error.
+	Failure. The reason is on standard error.
 
 *2*
-	Wrong usage.
+	Usage error.
 
 *3*
-	The outcome is unknown: the connection to the daemon was lost midway.
+	The outcome is unknown: the connection to the daemon was lost during the
+	command.
 
 # EXAMPLES
 
-One node becomes three. On the first, which listens for others (*listen.cluster*
-in *murderd.conf*(5)):
+Grow one node into a cluster of three. Every node needs *listen.cluster*
+(*murderd.conf*(5)). *token create* prints the command to run on the new node:
 
 ```
 n1# murderctl init n1
 n1# murderctl token create n2
-Run this on n2, once, until 2026-12-18 23:10:00:
-
+...
   murderctl join M1...
 n2# murderctl join M1...
-joined as node 2 (n2)
 ```
 
-The same for n3, and soon:
+Repeat the last two commands for n3, then check the result:
 
 ```
 n1# murderctl status
 all is well; any one node may fail
-
-NODE  NAME  STATE   ROLES                    ZONE  HEARD  REPLICAS  LEADS
-1     n1    active  master,frontend,backend  -     now    12        4
-2     n2    active  master,frontend,backend  -     now    12        4
-3     n3    active  master,frontend,backend  -     now    12        4
 ...
 ```
 
-The machine of n2 has burnt. A new one, n4, joins as above, and takes its place:
+Replace n2 after its machine has died. Join a new node n4 as above, then run:
 
 ```
-n1# murderctl status
-all is served, but n2 is not heard; no node may fail (no failover)
-...
 n1# murderctl replace n2 n4
-n2 is no member any more
 ```
 
 # SEE ALSO
 
 *murderd*(8), *murderd.conf*(5)
+
+The guides _docs/cluster.md_, _docs/operations.md_, _docs/importing.md_ and
+_docs/cyrus-master.md_ in the source distribution.
