@@ -152,7 +152,7 @@ def log(place):
         with Logs(1, OFFERED, LOG_S) as logs:
             runs.append(logs.result())
         syncs.append(place.disk_ms())
-    place.row("log: commands, 200 octets", "1/s",
+    place.row("log: commands, 200 bytes", "1/s",
               [run["answered_per_s"] for run in runs], "offered",
               [run["offered_per_s"] for run in runs], goal=">= 0.99")
     for key, goal in (("p50", "< 1 ms"), ("p99", "< 5 ms")):
@@ -178,9 +178,9 @@ def calm(place):
                            in before.items() if leader[1] != victim))
         leaderless.append(sum(leader[1] == victim
                               for leader in after.values()))
-    place.row("%d groups, a node is killed: other leaders that changed" %
+    place.row("%d groups, one node killed: other leaders changed" %
               CALM_GROUPS, "", changed, goal="0")
-    place.row("the same: without a leader %d s later" % WATCH_S, "",
+    place.row("the same: groups without a leader %d s later" % WATCH_S, "",
               leaderless, goal="0")
 
 
@@ -201,7 +201,7 @@ def idle(place):
         place.row(name + "CPU", "%", [100 * (after["cpu_s"] - before["cpu_s"])
                                       / IDLE_S / 3])
         place.row(name + "memory", "MiB", [after["pss_kib"] / 1024 / 3])
-        place.row(name + "frames that come", "1/s",
+        place.row(name + "frames received", "1/s",
                   [sum(frames) / len(frames)])
 
 
@@ -349,7 +349,7 @@ def kills(place):
     while len(values) < place.kills and time.monotonic() < end:
         values.append(outage_s(nodes, *groups[len(values) % len(groups)]))
         nodes.settle()
-    name = "no writes after a kill, %s of %d"
+    name = "write outage after a leader kill, %s of %d"
     place.row(name % ("median", len(values)), "s", values, goal="< 0.6 s")
     place.row(name % ("longest", len(values)), "s", [max(values)],
               goal="< 1.5 s")
@@ -398,7 +398,7 @@ def imports(place):
             place.tools.load(nodes[0].imap_port, "append", "--conns", "16",
                              "--users", "1", "--size", str(size), "--count",
                              str(mib * MIB // size // 16))
-            place.row("import of %d MiB, messages of %d KiB" % (
+            place.row("catch-up of %d MiB, messages of %d KiB" % (
                 mib, size // 1024), "MiB/s",
                       [import_speed(nodes) for _ in range(2)],
                       "written and synced", [write_speed(mib)])

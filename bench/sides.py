@@ -1,13 +1,10 @@
 """What the benches share: both sides, what loads them, and the results.
 
-A bench has a section of its own in bench/RESULTS.md, with notes of people at
-its end; put_section leaves those of others as they are.
+Each bench overwrites its own table in docs/performance.md.
 """
 
-import datetime
 import json
 import os
-import re
 import shutil
 import statistics
 import subprocess
@@ -17,7 +14,7 @@ import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.path.join(ROOT, "build-bench")
-RESULTS = os.path.join(ROOT, "bench/RESULTS.md")
+PAGE = os.path.join(ROOT, "docs/performance.md")
 USERS = 64
 # Above the local ports, which the tools widen to 60999: no client has them.
 PORT, PORT_OTHER = 61143, 61243
@@ -175,29 +172,16 @@ def conns(number):
     return ["--conns", str(number), "--users", str(min(number, USERS))]
 
 
-def made_by(name, began):
-    """For people who compare: by what, when, of which commit, on what."""
-    commit = run("git", "-C", ROOT, "rev-parse", "--short", "HEAD").strip()
-    return "Made by `%s` at %s, commit %s, %d cores, load average %.2f " \
-        "before." % (name, datetime.date.today(), commit, os.cpu_count(),
-                     began)
-
-
-def put_section(title, text, notes):
-    """Replaces the section of this title in RESULTS.md, or adds it."""
-    sections = {}
-    if os.path.exists(RESULTS):
-        with open(RESULTS, encoding="utf-8") as file:
-            for part in re.split(r"^(?=# )", file.read(), flags=re.M):
-                if part:
-                    sections[part.split("\n", 1)[0]] = part.strip() + "\n"
-    notes = os.path.join(ROOT, "bench", notes)
-    if os.path.exists(notes):
-        with open(notes, encoding="utf-8") as file:
-            text += "\n" + file.read()
-    sections["# " + title] = "# %s\n\n%s\n" % (title, text.strip())
-    with open(RESULTS, "w", encoding="utf-8") as out:
-        out.write("\n".join(sections.values()))
+def record(name, args, loaded, lines):
+    """Overwrites the table of this bench, unless the run was partial."""
+    if args.only:
+        return
+    caption = "Command: `%s`. Commit: @COMMIT@. Machine: @MACHINE@; load " \
+        "average %.2f at the start. Rounds: %d." % (
+            " ".join([name, *sys.argv[1:]]), loaded, args.rounds)
+    subprocess.run([os.path.join(ROOT, "tools/record"), PAGE, name],
+                   input="\n".join([caption, "", *lines]), text=True,
+                   check=True)
 
 
 class Report:
@@ -218,24 +202,18 @@ class Report:
             "%.2f" % ratio if ratio else "", goal), flush=True)
 
     def lines(self):
-        yield "| what | unit | Murder | beside it | ratio | goal |"
+        yield "| what | unit | Murder | compared with | ratio | goal |"
         yield "|---|---|---:|---:|---:|---|"
         for name, unit, ours, beside, others, ratio, goal in self.rows:
-            yield "| %s | %s | %.2f | %s | %s | %s |" % (
-                name, unit, statistics.median(ours),
-                "%s %.2f" % (beside, statistics.median(others))
-                if others else "", "%.2f" % ratio if ratio else "", goal)
-        yield ""
-        yield "All values (Murder; beside it):"
-        yield ""
-        for name, _, ours, _, others, _, _ in self.rows:
-            yield "- %s: %s%s" % (name, words(ours),
-                                  "; " + words(others) if others else "")
+            yield "| %s | %s | %s | %s | %s | %s |" % (
+                name.replace(", 1 connections", ", 1 connection"), unit,
+                cell(ours), "%s %s" % (beside, cell(others)) if others else "",
+                "%.2f" % ratio if ratio else "", goal)
 
 
-def words(values):
-    """Of many only how they are spread."""
-    if len(values) > 10:
-        return "%d values from %.2f to %.2f" % (len(values), min(values),
-                                                max(values))
-    return " ".join("%.2f" % value for value in values)
+def cell(values):
+    """The median, then the lowest and the highest value."""
+    text = "%.2f" % statistics.median(values)
+    if min(values) < max(values):
+        text += " (%.2f to %.2f)" % (min(values), max(values))
+    return text

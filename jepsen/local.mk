@@ -4,11 +4,11 @@
 #     make jepsen SEED=7 W=append,move N=power
 #                                  short ones of these workloads and faults
 #     make jepsen TIME=4h          all pairs of workloads and nemeses, as long as
-#                                  that; adds a row to jepsen/RESULTS.md
+#                                  that; recorded in docs/testing.md
 #     make jepsen TIME=1h SEED=7 W=append,move N=power,partition NODES=5
 #     make jepsen-mutants          builds that are broken must be found out
 
-EXTRA_DIST += jepsen/README.md jepsen/RESULTS.md jepsen/cmd jepsen/cyrus.py \
+EXTRA_DIST += jepsen/README.md jepsen/cmd jepsen/cyrus.py \
 	jepsen/go.mod jepsen/go.sum jepsen/internal jepsen/mutants.txt jepsen/run
 
 JEPSEN = $(abs_builddir)/jepsen-tester

@@ -21,10 +21,10 @@
 #     make lives SEEDS=3000   random lives of whole replicas
 #     make models             the large configurations of test/model
 #
-# Configure with --enable-faults for the first six. Each that succeeds adds a
-# row to test/RESULTS.md.
+# Configure with --enable-faults for the first six. Each that succeeds replaces
+# its row in docs/testing.md.
 
-EXTRA_DIST += test/RESULTS.md test/distro test/slow/guards.py \
+EXTRA_DIST += tools/record test/distro test/slow/guards.py \
 	test/slow/large.py test/slow/mixed test/slow/names.py \
 	test/slow/seeds.py
 EXTRA_DIST += test/scenario/crash.py test/scenario/crash_pair.py \
@@ -52,7 +52,7 @@ test_slow_log_node_LDADD = $(SERVER_STACK)
 ROUNDS = 20
 TRIPS = 1000
 SEEDS = 3000
-RESULTS = $(abs_top_srcdir)/test/RESULTS.md
+RESULTS = $(abs_top_srcdir)/docs/testing.md
 SCENARIO = MURDER_BUILD=$(abs_builddir) $(top_srcdir)/test/scenario
 slow_programs = murderd murderctl $(SHIM)
 

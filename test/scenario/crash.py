@@ -394,8 +394,12 @@ class Run:
             text += "; not reached: %s %s" % (kind, " ".join(whats))
         print("# " + text)
         if OPTIONS.results and OPTIONS.all and not self.failed:
-            ledger.record(OPTIONS.results, "crash", murder.kind_of_build(),
-                          text + "; nothing lost or doubled")
+            for kind, count in self.felt.items():
+                missed = " ".join(self.unfelt.get(kind, ()))
+                ledger.record(
+                    OPTIONS.results, "crash: " + kind, murder.kind_of_build(),
+                    "%d cases%s; nothing lost or doubled" % (
+                        count, missed and "; not reached: " + missed))
 
 
 def main():

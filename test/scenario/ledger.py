@@ -21,6 +21,7 @@ import os
 import random
 import re
 import subprocess
+import sys
 import threading
 import time
 
@@ -55,10 +56,15 @@ def commit():
 
 
 def record(path, test, build, text):
-    """Adds a row to the table in test/RESULTS.md."""
-    with open(path, "a", encoding="utf-8") as out:
-        out.write("| %s | %s | %s | %s | %s |\n" % (
-            time.strftime("%Y-%m-%d"), commit(), test, build, text))
+    """Replaces the row of this test in the page at `path`."""
+    command = " ".join([os.path.relpath(sys.argv[0], murder.ROOT),
+                        *sys.argv[1:]]).replace(" --results " + path, "")
+    subprocess.run(
+        [os.path.join(murder.ROOT, "tools/record"), "--rows", path, "long"],
+        input="| test | command | result | build | commit | machine |\n"
+        "|---|---|---|---|---|---|\n"
+        "| %s | `%s` | %s | %s | @COMMIT@ | @MACHINE@ |\n"
+        % (test, command, text, build), text=True, check=True)
 
 
 class Sent:

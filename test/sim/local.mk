@@ -5,8 +5,7 @@
 # the rest (addresses, files, output queues) from the library.
 
 EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
-	test/sim/unrun \
-	test/sim/RESULTS.md \
+	test/sim/record \
 	test/sim/hunts/M02.script \
 	test/sim/hunts/M09.script \
 	test/sim/hunts/M10.script \
@@ -64,7 +63,7 @@ test_sim_murdersim_SOURCES = \
 test_sim_murdersim_LDADD = $(SERVER_STACK)
 
 # make sim SEED=7       one seed, with the log of all nodes
-# make sim SEEDS=1-1000 many, on JOBS processes; a row is added to RESULTS.md
+# make sim SEEDS=1-1000 many, on JOBS processes; recorded in docs/testing.md
 #
 # make sim-night HOURS=8  new seeds all night; fails also if they leave out a probe
 # make sim-shrink SEED=7  its faults, without those that do not matter: a script
@@ -74,6 +73,7 @@ test_sim_murdersim_LDADD = $(SERVER_STACK)
 # Configure with --enable-faults.
 
 SIM = test/sim/murdersim --jobs $(if $(JOBS),$(JOBS),$$(nproc))
+SIM_RECORD = $(top_srcdir)/test/sim/record
 
 # Other targets have defaults for these two.
 sim_seed = $(if $(filter command,$(origin SEED)),$(SEED))
@@ -81,15 +81,14 @@ sim_seeds = $(if $(filter command,$(origin SEEDS)),$(SEEDS),1-100)
 
 .PHONY: sim
 sim: test/sim/murdersim
-	@$(if $(sim_seed),,$(top_srcdir)/test/sim/unrun $(sim_seeds))
-	@$(SIM) $(if $(sim_seed),--log $(sim_seed), \
-		--results $(top_srcdir)/test/sim/RESULTS.md --commit \
-		$$(git -C $(top_srcdir) describe --always --dirty) $(sim_seeds))
+	@$(if $(sim_seed),$(SIM) --log $(sim_seed), \
+		$(if $(filter command,$(origin SEEDS)), \
+		$(SIM_RECORD) "make sim SEEDS=$(SEEDS)") $(SIM) $(sim_seeds))
 
 .PHONY: sim-night sim-shrink sim-mutants
 sim-night: test/sim/murdersim
-	@$(SIM) --probes --results $(top_srcdir)/test/sim/RESULTS.md --commit \
-		$$(git -C $(top_srcdir) describe --always --dirty) \
+	@$(SIM_RECORD) "make sim-night$(if $(HOURS), HOURS=$(HOURS))" \
+		$(SIM) --probes \
 		--seconds $$(($(if $(HOURS),$(HOURS),8) * 3600)) \
 		$$(date +%s)000000-$$(date +%s)999999 | \
 		$(top_srcdir)/test/sim/unhit

@@ -6,7 +6,7 @@
  *     seeds lives FROM TO    whole replicas with crashes (test/unit/raft)
  *
  * One line for each seed that goes wrong, and a last one for the table in
- * test/RESULTS.md. Status 0: nothing is wrong with the rules, and, with a
+ * docs/testing.md. Status 0: nothing is wrong with the rules, and, with a
  * library that needs them, something is without.
  */
 #include <stdio.h>

@@ -4,9 +4,9 @@
 //	jepsen check store/RUN          judge an old history again
 //	jepsen replay -times 20 store/RUN
 //	jepsen short                    the runs of the merge gate
-//	jepsen long -time 4h            all pairs, and a row for RESULTS.md
+//	jepsen long -time 4h            all pairs, recorded in docs/testing.md
 //	jepsen mutants [-only M06]      whether broken builds are found out
-//	jepsen report                   store/ as rows for RESULTS.md
+//	jepsen report                   store/ as a table, a row a commit
 //
 // The exit status is that of the worst run: 0 pass, 1 fail, 2 unknown, 3 void;
 // 4 if the tester itself failed.

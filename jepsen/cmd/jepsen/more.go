@@ -8,7 +8,6 @@ import (
 	"hash/fnv"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"time"
 
@@ -160,12 +159,12 @@ func tap(ctx context.Context, o *run.Options) (int, error) {
 const longRun = 90 * time.Second
 
 // long goes through all pairs of workloads and nemeses, those first that the store
-// has the fewest runs of, until the time is over, and adds a row to RESULTS.md.
+// has the fewest runs of, until the time is over, and records them in docs/testing.md.
 func long(ctx context.Context, arguments []string) (int, error) {
 	s := newSettings("long")
 	s.options.Time, s.options.Mode, s.options.Workload = time.Hour, "default", ""
-	results := s.String("results", filepath.Join(s.options.Root, "jepsen/RESULTS.md"),
-		"the table that gets a row")
+	results := s.String("results", filepath.Join(s.options.Root, "docs/testing.md"),
+		"the page that gets the results")
 	each := s.Duration("each", longRun, "of load in one run")
 	o := s.parse(arguments)
 	pairs := pairsOf(o)
@@ -173,9 +172,7 @@ func long(ctx context.Context, arguments []string) (int, error) {
 	if err != nil {
 		return statusBroken, err
 	}
-	piece := &report.Piece{Date: time.Now().UTC().Format("2006-01-02"), Commit: o.Commit,
-		Machine: fmt.Sprintf("%d nodes on %d cores", o.Nodes, runtime.NumCPU()),
-		Build:   filepath.Base(o.Build)}
+	var runs []report.Run
 	worst := 0
 	end := time.Now().Add(o.Time)
 	for i := 0; time.Now().Before(end) && ctx.Err() == nil; i++ {
@@ -193,9 +190,9 @@ func long(ctx context.Context, arguments []string) (int, error) {
 		}
 		tell(v)
 		worst = worse(worst, v.Status())
-		piece.Runs = append(piece.Runs, ran(&one, v))
+		runs = append(runs, ran(&one, v))
 	}
-	return worst, report.Record(*results, piece)
+	return worst, report.Record(o.Root, *results, o.Nodes, runs)
 }
 
 // runsOf counts the runs of each pair in a store.

@@ -2,14 +2,15 @@ package report
 
 import (
 	"fmt"
-	"io"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"sort"
 	"strings"
 	"time"
 )
 
-// Run is what a row of RESULTS.md adds up.
+// Run is what a row of results adds up.
 type Run struct {
 	Pair    string // append+power
 	Verdict string
@@ -27,40 +28,43 @@ type Piece struct {
 	Runs                         []Run
 }
 
-// ResultsHead is what a new RESULTS.md begins with.
-const ResultsHead = `# What the fault tester has seen
-
-A row is a piece of ` + "`make jepsen TIME=..`" + ` (README.md here); the runs of a row are
-one after the other, so the hours of all rows add up. "Unknown" is the part of
-operations whose end no client heard; "waits" is the longest time without an
-acknowledged write in each run, whatever was broken then: median, the highest.
-
-| date | commit | machine, build | pairs | runs | hours | operations | unknown | faults that acted | waits | verdicts |
+// ResultsHead is the head of the table that Row makes lines for.
+const ResultsHead = `| date | commit | machine, build | pairs | runs | hours | operations | unknown | faults that acted | waits | verdicts |
 |---|---|---|---|---|---|---|---|---|---|---|
 `
 
-// Row is the piece as a line of the table.
-func (p *Piece) Row() string {
-	var total time.Duration
-	operations, unknown := 0, 0
-	faults, verdicts, pairs := map[string]int{}, map[string]int{}, map[string]int{}
-	var waits []float64
-	for _, run := range p.Runs {
-		total += run.Time
-		operations += run.OK + run.Fail + run.Info
-		unknown += run.Info
-		waits = append(waits, run.Outage)
-		pairs[run.Pair]++
-		verdicts[run.Verdict]++
+// totals is the sum of some runs.
+type totals struct {
+	hours                   float64
+	operations, unknown     int
+	faults, verdicts, pairs map[string]int
+	waits                   []float64 // ascending
+}
+
+func add(runs []Run) totals {
+	t := totals{faults: map[string]int{}, verdicts: map[string]int{}, pairs: map[string]int{}}
+	for _, run := range runs {
+		t.hours += run.Time.Hours()
+		t.operations += run.OK + run.Fail + run.Info
+		t.unknown += run.Info
+		t.waits = append(t.waits, run.Outage)
+		t.pairs[run.Pair]++
+		t.verdicts[run.Verdict]++
 		for name, count := range run.Faults {
-			faults[name] += count
+			t.faults[name] += count
 		}
 	}
-	sort.Float64s(waits)
+	sort.Float64s(t.waits)
+	return t
+}
+
+// Row is the piece as a line of the table.
+func (p *Piece) Row() string {
+	t := add(p.Runs)
 	return fmt.Sprintf("| %s | %s | %s, %s | %s | %d | %.2f | %d | %.2f %% | %s | %.1f s, %.1f s | %s |\n",
-		p.Date, p.Commit, p.Machine, p.Build, counts(pairs), len(p.Runs), total.Hours(),
-		operations, percent(unknown, operations), counts(faults), waits[len(waits)/2],
-		waits[len(waits)-1], counts(verdicts))
+		p.Date, p.Commit, p.Machine, p.Build, counts(t.pairs), len(p.Runs), t.hours,
+		t.operations, percent(t.unknown, t.operations), counts(t.faults),
+		t.waits[len(t.waits)/2], t.waits[len(t.waits)-1], counts(t.verdicts))
 }
 
 func percent(part, whole int) float64 {
@@ -80,25 +84,33 @@ func counts(of map[string]int) string {
 	return strings.Join(parts, ", ")
 }
 
-// Record appends the row to the file; a new one gets its head.
-func Record(path string, p *Piece) error {
-	if len(p.Runs) == 0 {
+// byWorkload is the table for tools/record: one row for each workload that ran.
+func byWorkload(nodes int, runs []Run) string {
+	groups := map[string][]Run{}
+	for _, run := range runs {
+		workload, _, _ := strings.Cut(run.Pair, "+")
+		groups[workload] = append(groups[workload], run)
+	}
+	var rows []string
+	for workload, group := range groups {
+		t := add(group)
+		rows = append(rows, fmt.Sprintf(
+			"| %s, %d nodes | %.2f | %d | %.2f %% | %s | %.1f s | %s | @COMMIT@ | @MACHINE@ |\n",
+			workload, nodes, t.hours, t.operations, percent(t.unknown, t.operations),
+			counts(t.faults), t.waits[len(t.waits)-1], counts(t.verdicts)))
+	}
+	sort.Strings(rows)
+	return "| workload | hours | operations | unknown | faults | longest outage | verdicts | commit | machine |\n" +
+		"|---|---:|---:|---:|---|---:|---|---|---|\n" + strings.Join(rows, "")
+}
+
+// Record replaces the rows of the workloads that ran in a page. root is the source tree.
+func Record(root, page string, nodes int, runs []Run) error {
+	if len(runs) == 0 {
 		return nil
 	}
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_RDWR, 0o644)
-	if err != nil {
-		return err
-	}
-	info, err := file.Stat()
-	text := p.Row()
-	if err == nil && info.Size() == 0 {
-		text = ResultsHead + text
-	}
-	if err == nil {
-		_, err = io.WriteString(file, text)
-	}
-	if closed := file.Close(); err == nil {
-		err = closed
-	}
-	return err
+	record := exec.Command(filepath.Join(root, "tools/record"), "--rows", page, "jepsen")
+	record.Stdin = strings.NewReader(byWorkload(nodes, runs))
+	record.Stderr = os.Stderr
+	return record.Run()
 }
