@@ -1,13 +1,8 @@
 /*
- * The LMTP session: lines in, replies out, one message at a time.
+ * The LMTP session: command lines in, replies out, one message at a time.
  *
- * Happy path: LHLO, MAIL, RCPT (asked of the port one by one, as they come),
- * DATA or BDAT streams into the port's upload, its end is asked to be durable,
- * then the delivery is asked and each accepted recipient gets its reply.
- *
- * Failures: a message that cannot be taken (too large, disk full) is read to
- * its end and refused for each recipient; an unknown outcome closes the
- * connection without replies, so that the sender tries again.
+ * LHLO, MAIL and RCPT build the envelope; the port checks each recipient as it
+ * arrives. DATA and BDAT continue in session_message.c.
  */
 #include "lmtp/session.h"
 
@@ -16,103 +11,32 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "lmtp/command.h"
-#include "lmtp/data.h"
-#include "lmtp/identity.h"
-#include "mail/strip.h"
+#include "lmtp/session_internal.h"
 
 /* Recipients of one message that the port is asked for: most are refused. */
 #define LMTP_ASKED_MAX (2 * LMTP_RECIPIENTS_MAX)
 
-/* Scratch for unstuffed data: what is given to the upload at once. */
-#define LMTP_CHUNK 16384 /* octets */
-
-enum lmtp_state {
-	LMTP_STATE_COMMAND, /* expects a line */
-	LMTP_STATE_ASKED,   /* waits for the port */
-	LMTP_STATE_DATA,    /* expects octets after DATA */
-	LMTP_STATE_CHUNK,   /* expects octets of a BDAT chunk */
-	LMTP_STATE_TLS,     /* waits for the handshake */
-	LMTP_STATE_CLOSED,
-};
-
-struct lmtp_recipient {
-	struct slice address;
-	void *target;
-};
-
-/* What MAIL began; cleared by RSET, by the end of a message, by LHLO. */
-struct lmtp_transaction {
-	bool open; /* MAIL was accepted */
-	struct slice mail_from;
-	struct slice return_path;  /* the sender as it was written */
-	struct slice delivered_to; /* the first accepted recipient, likewise */
-	struct lmtp_recipient *recipients;
-	size_t count;
-	size_t asked; /* recipients, also those that were refused */
-	struct lmtp_upload *upload;
-	bool begun;                  /* DATA or the first BDAT was seen */
-	enum err refuse;             /* why the message will be refused */
-	struct mail_strip line_ends; /* counts the bytes of data so far */
-	struct lmtp_identity identity;
-};
-
-struct lmtp_session {
-	const struct lmtp_config *config;
-	struct lmtp_port *port;
-	char *peer;
-	bool tls;
-	bool can_starttls;
-	bool greeted;      /* LHLO was accepted */
-	bool mail_refused; /* the last transaction, before its data */
-	enum lmtp_state state;
-	enum lmtp_state after_upload; /* where to go on when there is room */
-	unsigned bad;
-	uint64_t deadline_ms;
-	struct buf line;
-	bool line_too_long;
-	struct buf helo;
-	struct buf out;
-	struct buf chunk;
-	struct buf text; /* a piece of the message, with CRLF line ends */
-	struct arena line_arena; /* of one line */
-	struct arena arena;      /* of the transaction */
-	struct lmtp_transaction mail;
-	struct lmtp_data data;
-	uint64_t chunk_left; /* BDAT: octets still to come */
-	bool chunk_last;
-	bool asking;
-	bool shutdown;
-	union {
-		struct lmtp_ask head;
-		struct lmtp_ask_recipient recipient;
-		struct lmtp_ask_upload upload;
-		struct lmtp_ask_deliver deliver;
-	} ask;
-};
-
-static void reply(struct lmtp_session *session, const char *text)
+void lmtp_reply(struct lmtp_session *session, const char *text)
 {
 	buf_add_str(&session->out, text);
 	buf_add_str(&session->out, "\r\n");
 }
 
-static void bad(struct lmtp_session *session, const char *text)
+void lmtp_bad(struct lmtp_session *session, const char *text)
 {
-	reply(session, text);
+	lmtp_reply(session, text);
 	if (++session->bad < LMTP_BAD_MAX)
 		return;
-	reply(session, "421 4.7.0 too many bad commands");
+	lmtp_reply(session, "421 4.7.0 too many bad commands");
 	session->state = LMTP_STATE_CLOSED;
 }
 
-/* A refusal that is no fault of the client's protocol: logged, not counted. */
-static void refuse(struct lmtp_session *session, const char *command,
-		   struct slice sender, struct slice recipient,
-		   const char *text)
+void lmtp_refuse(struct lmtp_session *session, const char *command,
+		 struct slice sender, struct slice recipient, const char *text)
 {
 	struct lmtp_refusal refusal = { command, sender, recipient, text };
 
-	reply(session, text);
+	lmtp_reply(session, text);
 	if (session->port->refused)
 		session->port->refused(session->port, &refusal);
 }
@@ -121,28 +45,28 @@ static void refuse_mail(struct lmtp_session *session, struct slice sender,
 			const char *text)
 {
 	session->mail_refused = true;
-	refuse(session, "MAIL", sender, SLICE_NONE, text);
+	lmtp_refuse(session, "MAIL", sender, SLICE_NONE, text);
 }
 
 static void refuse_rcpt(struct lmtp_session *session, struct slice recipient,
 			const char *text)
 {
-	refuse(session, "RCPT", session->mail.mail_from, recipient, text);
+	lmtp_refuse(session, "RCPT", session->mail.mail_from, recipient, text);
 }
 
 /*
  * A client that pipelines has sent its RCPTs and DATA before it can know that
  * MAIL was refused (RFC 2920 section 3.1).
  */
-static void reply_mail_first(struct lmtp_session *session)
+void lmtp_reply_mail_first(struct lmtp_session *session)
 {
 	if (session->mail_refused)
-		reply(session, "503 5.5.1 MAIL first");
+		lmtp_reply(session, "503 5.5.1 MAIL first");
 	else
-		bad(session, "503 5.5.1 MAIL first");
+		lmtp_bad(session, "503 5.5.1 MAIL first");
 }
 
-static void transaction_reset(struct lmtp_session *session)
+void lmtp_transaction_reset(struct lmtp_session *session)
 {
 	lmtp_identity_fini(&session->mail.identity);
 	if (session->mail.upload)
@@ -154,7 +78,7 @@ static void transaction_reset(struct lmtp_session *session)
 	arena_clear(&session->arena);
 }
 
-static void ask(struct lmtp_session *session, enum lmtp_ask_kind kind)
+void lmtp_ask_port(struct lmtp_session *session, enum lmtp_ask_kind kind)
 {
 	MUST(!session->asking);
 	session->ask.head.kind = kind;
@@ -166,10 +90,7 @@ static void ask(struct lmtp_session *session, enum lmtp_ask_kind kind)
 	session->port->ask(session->port, &session->ask.head);
 }
 
-/* ---- the message ---- */
-
-/* The text behind "4xx"/"5xx" of a refused message or recipient. */
-static const char *refusal_text(enum err err)
+const char *lmtp_refusal_text(enum err err)
 {
 	switch ((int)err) {
 	case ERR_NOTFOUND:
@@ -193,129 +114,6 @@ static const char *refusal_text(enum err err)
 	}
 }
 
-/* The reply after the data for the n-th accepted recipient. */
-static void reply_recipient(struct lmtp_session *session, size_t n,
-			    enum err err)
-{
-	const char *id = session->port->connection_id;
-
-	if (err) {
-		refuse(session, "DATA", session->mail.mail_from,
-		       session->mail.recipients[n].address, refusal_text(err));
-		return;
-	}
-	session->bad = 0;
-	buf_printf(&session->out, "250 2.1.5 delivered%s%s\r\n",
-		   id ? " id=" : "", id ? id : "");
-}
-
-static void reply_all(struct lmtp_session *session, enum err err)
-{
-	for (size_t i = 0; i < session->mail.count; i++)
-		reply_recipient(session, i, err);
-}
-
-/*
- * All that delivery adds to a message. The recipients share one body, so with
- * several of them a Delivered-To would disclose blind copies.
- */
-static bool add_trace(struct lmtp_session *session)
-{
-	struct slice date = session->port->date(session->port, &session->arena);
-
-	buf_clear(&session->chunk);
-	buf_printf(&session->chunk, "Return-Path: <%.*s>\r\n",
-		   SLICE_FMT(session->mail.return_path));
-	if (session->mail.count == 1)
-		buf_printf(&session->chunk, "Delivered-To: %.*s\r\n",
-			   SLICE_FMT(session->mail.delivered_to));
-	buf_printf(&session->chunk,
-		   "Received: from %.*s (%s)\r\n"
-		   "\tby %s (Murder) with %s;\r\n\t%.*s\r\n",
-		   SLICE_FMT(buf_slice(&session->helo)), session->peer,
-		   session->config->hostname, session->tls ? "LMTPS" : "LMTP",
-		   SLICE_FMT(date));
-	return session->port->upload_add(session->port, session->mail.upload,
-					 buf_slice(&session->chunk), true);
-}
-
-static void ask_room(struct lmtp_session *session)
-{
-	session->after_upload = session->state;
-	session->ask.upload.upload = session->mail.upload;
-	session->ask.upload.finish = false;
-	ask(session, LMTP_ASK_UPLOAD);
-}
-
-static void message_begin(struct lmtp_session *session)
-{
-	session->mail.begun = true;
-	lmtp_identity_init(&session->mail.identity);
-	session->mail.refuse = session->port->upload_begin(
-		session->port, session->mail.recipients[0].target,
-		&session->mail.upload);
-	if (session->mail.refuse)
-		session->mail.upload = NULL;
-	else if (!add_trace(session))
-		ask_room(session);
-}
-
-/* Octets of the message; after a refusal they are counted and dropped. */
-static void message_add(struct lmtp_session *session, struct slice octets)
-{
-	struct lmtp_transaction *mail = &session->mail;
-
-	if (!mail->refuse) {
-		buf_clear(&session->text);
-		mail_strip_feed(&mail->line_ends, octets, &session->text);
-		octets = buf_slice(&session->text);
-		lmtp_identity_feed(&mail->identity, octets);
-		if (mail->line_ends.octets > session->config->message_max)
-			mail->refuse = ERR_TOO_BIG;
-	}
-	if (mail->refuse && mail->upload) {
-		session->port->upload_abort(session->port, mail->upload);
-		mail->upload = NULL;
-	}
-	if (mail->upload && octets.len &&
-	    !session->port->upload_add(session->port, mail->upload, octets,
-				       false))
-		ask_room(session);
-}
-
-static void message_end(struct lmtp_session *session)
-{
-	if (session->mail.refuse) {
-		reply_all(session, session->mail.refuse);
-		transaction_reset(session);
-		session->state = LMTP_STATE_COMMAND;
-		return;
-	}
-	session->ask.upload.upload = session->mail.upload;
-	session->ask.upload.finish = true;
-	ask(session, LMTP_ASK_UPLOAD);
-}
-
-static void deliver(struct lmtp_session *session)
-{
-	struct lmtp_transaction *mail = &session->mail;
-	struct lmtp_ask_deliver *deliver = &session->ask.deliver;
-
-	deliver->upload = mail->upload;
-	deliver->mail_from = mail->mail_from;
-	deliver->unique = lmtp_identity_get(&mail->identity, &session->arena,
-					    &deliver->message_id);
-	deliver->count = mail->count;
-	deliver->deliveries = arena_zalloc(&session->arena, mail->count,
-					   sizeof(*deliver->deliveries));
-	for (size_t i = 0; i < mail->count; i++) {
-		deliver->deliveries[i].target = mail->recipients[i].target;
-		deliver->deliveries[i].address = mail->recipients[i].address;
-	}
-	mail->upload = NULL; /* the ask ends it in any case */
-	ask(session, LMTP_ASK_DELIVER);
-}
-
 /* ---- commands ---- */
 
 static void do_lhlo(struct lmtp_session *session,
@@ -323,7 +121,7 @@ static void do_lhlo(struct lmtp_session *session,
 {
 	buf_clear(&session->helo);
 	buf_add_slice(&session->helo, command->argument);
-	transaction_reset(session);
+	lmtp_transaction_reset(session);
 	session->greeted = true;
 	buf_printf(&session->out,
 		   "250-%s\r\n250-PIPELINING\r\n250-SIZE %llu\r\n"
@@ -339,13 +137,13 @@ static void do_mail(struct lmtp_session *session,
 		    const struct lmtp_command *command)
 {
 	if (!session->greeted) {
-		bad(session, "503 5.5.1 LHLO first");
+		lmtp_bad(session, "503 5.5.1 LHLO first");
 	} else if (session->mail.open) {
-		bad(session, "503 5.5.1 nested MAIL");
+		lmtp_bad(session, "503 5.5.1 nested MAIL");
 	} else if (command->has_size &&
 		   command->size > session->config->message_max) {
 		refuse_mail(session, command->path.address,
-			    refusal_text(ERR_TOO_BIG));
+			    lmtp_refusal_text(ERR_TOO_BIG));
 	} else {
 		session->mail_refused = false;
 		session->mail.open = true;
@@ -356,28 +154,8 @@ static void do_mail(struct lmtp_session *session,
 		session->mail.recipients =
 			arena_zalloc(&session->arena, LMTP_RECIPIENTS_MAX,
 				     sizeof(*session->mail.recipients));
-		reply(session, "250 2.1.0 sender ok");
+		lmtp_reply(session, "250 2.1.0 sender ok");
 	}
-}
-
-/* user+detail: the user keeps the domain, the detail names a folder. */
-static void split_detail(struct lmtp_session *session,
-			 const struct lmtp_path *path,
-			 struct lmtp_ask_recipient *recipient)
-{
-	struct slice local = arena_slice(&session->arena, path->local);
-	struct slice detail = local;
-	struct slice user = local;
-
-	if (session->config->detail_separator)
-		user = slice_cut(&detail,
-				 (uint8_t)session->config->detail_separator);
-	recipient->detail = user.len < local.len ? detail : SLICE_NONE;
-	recipient->user = user;
-	if (path->domain.len)
-		recipient->user = slice_str(
-			arena_printf(&session->arena, "%.*s@%.*s",
-				     SLICE_FMT(user), SLICE_FMT(path->domain)));
 }
 
 static void do_rcpt(struct lmtp_session *session,
@@ -386,7 +164,7 @@ static void do_rcpt(struct lmtp_session *session,
 	struct lmtp_ask_recipient *recipient = &session->ask.recipient;
 
 	if (!session->mail.open || session->mail.begun) {
-		reply_mail_first(session);
+		lmtp_reply_mail_first(session);
 		return;
 	}
 	if (session->mail.count == LMTP_RECIPIENTS_MAX ||
@@ -402,60 +180,17 @@ static void do_rcpt(struct lmtp_session *session,
 	recipient->address =
 		arena_slice(&session->arena, command->path.address);
 	recipient->target = NULL;
-	split_detail(session, &command->path, recipient);
-	ask(session, LMTP_ASK_RECIPIENT);
-}
-
-/* DATA and the first BDAT need a sender and a recipient. */
-static bool may_begin(struct lmtp_session *session)
-{
-	if (!session->mail.open)
-		reply_mail_first(session);
-	else if (session->mail.count == 0)
-		reply(session, "503 5.5.1 no valid recipients");
-	else
-		return true;
-	return false;
-}
-
-static void do_data(struct lmtp_session *session)
-{
-	if (session->mail.begun) {
-		bad(session, "503 5.5.1 DATA after BDAT");
-		return;
-	}
-	if (!may_begin(session))
-		return;
-	reply(session, "354 go ahead, end with <CRLF>.<CRLF>");
-	session->data = (struct lmtp_data){ 0 };
-	session->state = LMTP_STATE_DATA;
-	message_begin(session);
-}
-
-/* The octets of a refused chunk come all the same and are read away. */
-static void do_bdat(struct lmtp_session *session,
-		    const struct lmtp_command *command)
-{
-	session->chunk_left = command->size;
-	session->chunk_last = command->last;
-	session->state = LMTP_STATE_CHUNK;
-	if (session->mail.begun)
-		return;
-	if (!session->mail.open || session->mail.count == 0) {
-		session->mail.refuse = ERR_CLIENTBUG;
-		return;
-	}
-	message_begin(session);
+	lmtp_ask_port(session, LMTP_ASK_RECIPIENT);
 }
 
 static void do_starttls(struct lmtp_session *session)
 {
 	if (session->tls || !session->can_starttls) {
-		bad(session, "502 5.5.1 STARTTLS is not available");
+		lmtp_bad(session, "502 5.5.1 STARTTLS is not available");
 		return;
 	}
-	reply(session, "220 2.0.0 go ahead");
-	transaction_reset(session);
+	lmtp_reply(session, "220 2.0.0 go ahead");
+	lmtp_transaction_reset(session);
 	session->greeted = false;
 	session->state = LMTP_STATE_TLS;
 	session->port->starttls(session->port);
@@ -475,33 +210,33 @@ static void do_command(struct lmtp_session *session,
 		do_rcpt(session, command);
 		break;
 	case LMTP_DATA:
-		do_data(session);
+		lmtp_do_data(session);
 		break;
 	case LMTP_BDAT:
-		do_bdat(session, command);
+		lmtp_do_bdat(session, command);
 		break;
 	case LMTP_RSET:
-		transaction_reset(session);
-		reply(session, "250 2.0.0 ok");
+		lmtp_transaction_reset(session);
+		lmtp_reply(session, "250 2.0.0 ok");
 		break;
 	case LMTP_NOOP:
-		reply(session, "250 2.0.0 ok");
+		lmtp_reply(session, "250 2.0.0 ok");
 		break;
 	case LMTP_VRFY:
-		reply(session, "252 2.5.0 try RCPT");
+		lmtp_reply(session, "252 2.5.0 try RCPT");
 		break;
 	case LMTP_QUIT:
-		reply(session, "221 2.0.0 bye");
+		lmtp_reply(session, "221 2.0.0 bye");
 		session->state = LMTP_STATE_CLOSED;
 		break;
 	case LMTP_STARTTLS:
 		do_starttls(session);
 		break;
 	case LMTP_HELO:
-		bad(session, "500 5.5.1 this is LMTP: say LHLO");
+		lmtp_bad(session, "500 5.5.1 this is LMTP: say LHLO");
 		break;
 	case LMTP_UNKNOWN:
-		bad(session, "500 5.5.1 unknown command");
+		lmtp_bad(session, "500 5.5.1 unknown command");
 		break;
 	}
 }
@@ -525,7 +260,7 @@ static void do_malformed(struct lmtp_session *session, enum lmtp_verb verb,
 		 (session->mail.open || session->mail_refused))
 		refuse_rcpt(session, SLICE_NONE, text);
 	else
-		bad(session, text);
+		lmtp_bad(session, text);
 }
 
 static void do_line(struct lmtp_session *session)
@@ -536,14 +271,14 @@ static void do_line(struct lmtp_session *session)
 	if (session->line_too_long) {
 		session->line_too_long = false;
 		session->mail_refused |= !session->mail.open; /* may be MAIL */
-		bad(session, "500 5.5.6 line is too long");
+		lmtp_bad(session, "500 5.5.6 line is too long");
 		return;
 	}
 	arena_clear(&session->line_arena);
 	err = lmtp_command_read(buf_slice(&session->line), &session->line_arena,
 				&command);
 	if (command.verb == LMTP_UNKNOWN)
-		bad(session, "500 5.5.1 unknown command");
+		lmtp_bad(session, "500 5.5.1 unknown command");
 	else if (err)
 		do_malformed(session, command.verb, err);
 	else
@@ -572,64 +307,6 @@ static void feed_line(struct lmtp_session *session, struct slice *in)
 	buf_clear(&session->line);
 }
 
-static void feed_data(struct lmtp_session *session, struct slice *in)
-{
-	struct slice piece = slice_first(*in, LMTP_CHUNK);
-	size_t before = piece.len;
-	bool end;
-
-	buf_clear(&session->chunk);
-	end = lmtp_data_feed(&session->data, &piece, &session->chunk);
-	*in = slice_from(*in, before - piece.len);
-	if (end) {
-		/* No state may change before the last octets are taken. */
-		message_add(session, buf_slice(&session->chunk));
-		if (session->asking)
-			session->after_upload = LMTP_STATE_CLOSED;
-		else
-			message_end(session);
-		return;
-	}
-	message_add(session, buf_slice(&session->chunk));
-}
-
-static void chunk_end(struct lmtp_session *session)
-{
-	session->state = LMTP_STATE_COMMAND;
-	if (session->mail.refuse == ERR_CLIENTBUG) {
-		/* More chunks may be in the pipeline (RFC 3030 section 2). */
-		bool excused = session->mail.open || session->mail_refused;
-
-		transaction_reset(session);
-		session->mail_refused = excused;
-		if (excused)
-			reply(session, "503 5.5.1 no valid recipients");
-		else
-			bad(session, "503 5.5.1 no valid recipients");
-	} else if (session->chunk_last) {
-		message_end(session);
-	} else if (session->mail.refuse) {
-		refuse(session, "DATA", session->mail.mail_from, SLICE_NONE,
-		       refusal_text(session->mail.refuse));
-	} else {
-		reply(session, "250 2.0.0 chunk taken");
-	}
-}
-
-static void feed_chunk(struct lmtp_session *session, struct slice *in)
-{
-	size_t len = session->chunk_left < LMTP_CHUNK
-			     ? (size_t)session->chunk_left
-			     : LMTP_CHUNK;
-	struct slice piece = slice_first(*in, len);
-
-	*in = slice_from(*in, piece.len);
-	session->chunk_left -= piece.len;
-	message_add(session, piece);
-	if (session->chunk_left == 0 && !session->asking)
-		chunk_end(session);
-}
-
 size_t lmtp_session_feed(struct lmtp_session *session, uint64_t now_ms,
 			 struct slice in)
 {
@@ -638,11 +315,11 @@ size_t lmtp_session_feed(struct lmtp_session *session, uint64_t now_ms,
 	session->deadline_ms = now_ms + session->config->timeout_ms;
 	while (lmtp_session_wants_input(session)) {
 		if (session->state == LMTP_STATE_CHUNK)
-			feed_chunk(session, &in);
+			lmtp_feed_chunk(session, &in);
 		if (in.len == 0)
 			break;
 		if (session->state == LMTP_STATE_DATA)
-			feed_data(session, &in);
+			lmtp_feed_data(session, &in);
 		else if (session->state == LMTP_STATE_COMMAND)
 			feed_line(session, &in);
 	}
@@ -667,52 +344,14 @@ static void answer_recipient(struct lmtp_session *session)
 	session->state = LMTP_STATE_COMMAND;
 	if (recipient->ask.err) {
 		refuse_rcpt(session, recipient->address,
-			    refusal_text(recipient->ask.err));
+			    lmtp_refusal_text(recipient->ask.err));
 		return;
 	}
 	mail->recipients[mail->count++] = (struct lmtp_recipient){
 		recipient->address,
 		recipient->target,
 	};
-	reply(session, "250 2.1.5 recipient ok");
-}
-
-static void answer_upload(struct lmtp_session *session)
-{
-	const struct lmtp_ask_upload *upload = &session->ask.upload;
-
-	if (upload->ask.err)
-		session->mail.refuse = upload->ask.err;
-	if (upload->finish && !upload->ask.err) {
-		deliver(session);
-		return;
-	}
-	if (upload->finish || session->after_upload == LMTP_STATE_CLOSED) {
-		message_add(session, SLICE_NONE);
-		message_end(session);
-		return;
-	}
-	session->state = session->after_upload;
-	if (session->state == LMTP_STATE_CHUNK && session->chunk_left == 0)
-		chunk_end(session);
-}
-
-static void answer_deliver(struct lmtp_session *session)
-{
-	const struct lmtp_ask_deliver *ended = &session->ask.deliver;
-
-	if (err_outcome(ended->ask.err) == OUTCOME_UNKNOWN) {
-		session->state = LMTP_STATE_CLOSED;
-		return;
-	}
-	for (size_t i = 0; i < ended->count; i++) {
-		enum err err = ended->ask.err ? ended->ask.err
-					      : ended->deliveries[i].err;
-
-		reply_recipient(session, i, err);
-	}
-	transaction_reset(session);
-	session->state = LMTP_STATE_COMMAND;
+	lmtp_reply(session, "250 2.1.5 recipient ok");
 }
 
 void lmtp_session_answer(struct lmtp_session *session, uint64_t now_ms,
@@ -727,10 +366,10 @@ void lmtp_session_answer(struct lmtp_session *session, uint64_t now_ms,
 		answer_recipient(session);
 		break;
 	case LMTP_ASK_UPLOAD:
-		answer_upload(session);
+		lmtp_answer_upload(session);
 		break;
 	case LMTP_ASK_DELIVER:
-		answer_deliver(session);
+		lmtp_answer_deliver(session);
 		break;
 	}
 	if (session->shutdown && !session->asking)
@@ -762,7 +401,7 @@ void lmtp_session_free(struct lmtp_session **sessionp)
 
 	*sessionp = NULL;
 	MUST(!session->asking);
-	transaction_reset(session);
+	lmtp_transaction_reset(session);
 	arena_fini(&session->arena);
 	arena_fini(&session->line_arena);
 	buf_fini(&session->line);
@@ -789,7 +428,7 @@ uint64_t lmtp_session_tick(struct lmtp_session *session, uint64_t now_ms)
 	if (now_ms < session->deadline_ms)
 		return session->deadline_ms;
 	if (session->state != LMTP_STATE_TLS)
-		reply(session, "421 4.4.2 timeout");
+		lmtp_reply(session, "421 4.4.2 timeout");
 	session->state = LMTP_STATE_CLOSED;
 	return UINT64_MAX;
 }
@@ -822,6 +461,6 @@ void lmtp_session_shutdown(struct lmtp_session *session,
 	if (session->asking || session->state == LMTP_STATE_CLOSED)
 		return;
 	if (session->state != LMTP_STATE_TLS)
-		reply(session, "421 4.3.2 server is stopping");
+		lmtp_reply(session, "421 4.3.2 server is stopping");
 	session->state = LMTP_STATE_CLOSED;
 }

@@ -29,9 +29,8 @@
 
 struct lmtp_config {
 	const char *hostname;
-	uint64_t message_max;  /* octets; SIZE */
-	char detail_separator; /* user+detail: '+'; 0: none */
-	uint32_t timeout_ms;   /* idle client */
+	uint64_t message_max; /* octets; SIZE */
+	uint32_t timeout_ms;  /* idle client */
 	uint32_t login_timeout_ms;
 };
 
@@ -52,8 +51,6 @@ struct lmtp_ask {
 struct lmtp_ask_recipient {
 	struct lmtp_ask ask;
 	struct slice address; /* without <>, local part unquoted */
-	struct slice user;    /* local part without detail [@domain] */
-	struct slice detail;  /* folder after the separator; may be empty */
 	/* answer */
 	void *target; /* the port's handle, arena-allocated */
 };
@@ -100,12 +97,11 @@ struct lmtp_port {
 	void (*ask)(struct lmtp_port *port, struct lmtp_ask *ask);
 
 	/*
-	 * A message begins, for at least the recipient `first_target`; its
-	 * trace header (Return-Path, Delivered-To, Received) is the first data
-	 * that the session gives. ERR_FULL, ERR_BUSY: 452.
+	 * A message begins, for at least one recipient; its trace header
+	 * (Return-Path, Delivered-To, Received) is the first data that the
+	 * session gives. ERR_FULL, ERR_BUSY: 452.
 	 */
 	must_use enum err (*upload_begin)(struct lmtp_port *port,
-					  void *first_target,
 					  struct lmtp_upload **upload_r);
 
 	/*

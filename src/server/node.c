@@ -269,7 +269,6 @@ static void fill_configs(struct node *node)
 	node->lmtp = (struct lmtp_config){
 		.hostname = settings->hostname,
 		.message_max = settings->message_max,
-		.detail_separator = settings->detail_separator,
 		.timeout_ms = (uint32_t)settings->idle_timeout_ms,
 		.login_timeout_ms = (uint32_t)settings->login_timeout_ms,
 	};

@@ -247,7 +247,6 @@ static struct lmtp_link *link_of(struct lmtp_port *port)
 }
 
 enum err deliver_upload_begin(struct lmtp_port *port,
-			      void *first_target unused_arg,
 			      struct lmtp_upload **upload_r)
 {
 	struct lmtp_link *link = link_of(port);

@@ -9,7 +9,6 @@
 /* The port's functions (lmtp/session.h). */
 void deliver_ask(struct lmtp_port *port, struct lmtp_ask *ask);
 must_use enum err deliver_upload_begin(struct lmtp_port *port,
-				       void *first_target,
 				       struct lmtp_upload **upload_r);
 bool deliver_upload_add(struct lmtp_port *port, struct lmtp_upload *upload,
 			struct slice octets, bool trace);

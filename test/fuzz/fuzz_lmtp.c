@@ -42,7 +42,6 @@ struct talk {
 static const struct lmtp_config config = {
 	.hostname = "be1.example.org",
 	.message_max = 2000,
-	.detail_separator = '+',
 	.timeout_ms = 300000,
 	.login_timeout_ms = 60000,
 };
@@ -60,11 +59,11 @@ static void port_ask(struct lmtp_port *port, struct lmtp_ask *ask)
 	talk_of(port)->asked = ask;
 }
 
-static enum err port_upload_begin(struct lmtp_port *port, void *first_target,
+static enum err port_upload_begin(struct lmtp_port *port,
 				  struct lmtp_upload **upload_r)
 {
 	struct talk *talk = talk_of(port);
-	struct slice target = slice_str(first_target);
+	struct slice target = slice_str(lmtp_session_target(talk->session, 0));
 
 	MUST(!talk->uploading);
 	if (slice_has_prefix(target, SLICE_LIT("busy")))
@@ -111,9 +110,8 @@ static struct slice port_date(struct lmtp_port *port unused_arg,
 static void answer_recipient(struct lmtp_ask_recipient *ask)
 {
 	ask->target =
-		arena_printf(ask->ask.arena, "%.*s/%.*s", SLICE_FMT(ask->user),
-			     SLICE_FMT(ask->detail));
-	if (slice_has_prefix(ask->user, SLICE_LIT("no")))
+		arena_printf(ask->ask.arena, "%.*s", SLICE_FMT(ask->address));
+	if (slice_has_prefix(ask->address, SLICE_LIT("no")))
 		ask->ask.err = ERR_NOTFOUND;
 }
 

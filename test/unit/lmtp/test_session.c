@@ -39,12 +39,11 @@ static void port_ask(struct lmtp_port *port, struct lmtp_ask *ask)
 	talk_of(port)->asked = ask;
 }
 
-static enum err port_upload_begin(struct lmtp_port *port, void *first_target,
+static enum err port_upload_begin(struct lmtp_port *port,
 				  struct lmtp_upload **upload_r)
 {
 	struct talk *t = talk_of(port);
 
-	cr_assert_not_null(first_target);
 	cr_assert_not(t->uploading);
 	if (t->begin_err)
 		return t->begin_err;
@@ -100,7 +99,6 @@ static void port_refused(struct lmtp_port *port,
 static const struct lmtp_config config = {
 	.hostname = "be1.example.org",
 	.message_max = 10000,
-	.detail_separator = '+',
 	.timeout_ms = 300000,
 	.login_timeout_ms = 60000,
 };
@@ -142,12 +140,11 @@ static void answer_recipient(struct lmtp_ask *ask)
 	struct lmtp_ask_recipient *recipient =
 		container_of(ask, struct lmtp_ask_recipient, ask);
 
-	if (slice_has_prefix(recipient->user, SLICE_LIT("john")) ||
-	    slice_has_prefix(recipient->user, SLICE_LIT("jane")) ||
-	    slice_has_prefix(recipient->user, SLICE_LIT("full"))) {
-		recipient->target = arena_printf(ask->arena, "%.*s/%.*s",
-						 SLICE_FMT(recipient->user),
-						 SLICE_FMT(recipient->detail));
+	if (slice_has_prefix(recipient->address, SLICE_LIT("john")) ||
+	    slice_has_prefix(recipient->address, SLICE_LIT("jane")) ||
+	    slice_has_prefix(recipient->address, SLICE_LIT("full"))) {
+		recipient->target = arena_printf(ask->arena, "%.*s",
+						 SLICE_FMT(recipient->address));
 		ask->err = ERR_NONE;
 	} else {
 		ask->err = ERR_NOTFOUND;
@@ -272,7 +269,7 @@ Test(lmtp_session, each_recipient_gets_an_answer_after_the_commit)
 	expect(t, "250 2.1.5 delivered\r\n452 4.2.2 mailbox is full\r\n"
 		  "250 2.1.5 delivered\r\n");
 	cr_expect_str_eq(buf_cstr(&t->delivered),
-			 "john/:" MESSAGE "|jane@example.org/lists:" MESSAGE
+			 "john:" MESSAGE "|jane+lists@example.org:" MESSAGE
 			 "|");
 	talk_free(t);
 }
@@ -303,7 +300,7 @@ Test(lmtp_session, any_split_gives_the_same_conversation)
 
 	say(whole, WHOLE);
 	cr_assert_str_eq(buf_cstr(&whole->delivered),
-			 "john/:a\r\n.b\r\n|jane/:xyz\r\n|");
+			 "john:a\r\n.b\r\n|jane:xyz\r\n|");
 	for (size_t step = 1; step < sizeof(WHOLE); step++) {
 		struct talk *t = talk_new();
 
@@ -601,7 +598,7 @@ Test(lmtp_session, bare_line_feeds_become_crlf)
 	say(t, "MAIL FROM:<>\r\nRCPT TO:<jane>\r\n"
 	       "BDAT 4\r\na\nb\rBDAT 2 LAST\r\n\n\n");
 	cr_expect_str_eq(buf_cstr(&t->delivered),
-			 "john/:a\r\n.\r\nb\r\n|jane/:a\r\nb\r\n\r\n|");
+			 "john:a\r\n.\r\nb\r\n|jane:a\r\nb\r\n\r\n|");
 	talk_free(t);
 }
 
