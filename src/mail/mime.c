@@ -437,6 +437,12 @@ struct mime_parser *mime_parser_new(struct arena *arena)
 	return p;
 }
 
+size_t mime_parser_memory(const struct mime_parser *parser)
+{
+	return arena_used(parser->arena) - parser->arena_before +
+	       parser->line.cap + parser->field.cap;
+}
+
 struct mime_part *mime_parser_finish(struct mime_parser *parser)
 {
 	MUST(parser->depth > 0);

@@ -118,6 +118,9 @@ struct mime_parser *mime_parser_new(struct arena *arena);
 /* Octets of the message in order, in any split. */
 void mime_parser_feed(struct mime_parser *parser, struct slice octets);
 
+/* Bytes that the parser holds: the parts so far, and unfinished lines. */
+size_t mime_parser_memory(const struct mime_parser *parser);
+
 /* End of the message: its root. Nothing may be fed afterwards. */
 struct mime_part *mime_parser_finish(struct mime_parser *parser);
 

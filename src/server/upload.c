@@ -21,10 +21,13 @@
 #include "server/courier_spread.h"
 
 /*
- * Bytes of parsed parts that are kept while the client takes its time. The
+ * Bytes that the MIME parser may hold while the client takes its time. The
  * structure of a message that needs more is made from the body when asked for.
  */
 #define UPLOAD_PARSER_MAX (256u * 1024)
+
+/* Bytes parsed between two checks of that: 5 bytes make a part of 250. */
+#define UPLOAD_PARSER_STEP 4096
 
 struct upload {
 	struct body_store *bodies;
@@ -282,9 +285,14 @@ static void parser_end(struct upload *upload)
 
 static void parser_feed(struct upload *upload, struct slice octets)
 {
-	mime_parser_feed(upload->mime, octets);
-	if (arena_used(&upload->arena) > UPLOAD_PARSER_MAX)
-		parser_end(upload);
+	while (upload->mime && octets.len > 0) {
+		struct slice step = slice_first(octets, UPLOAD_PARSER_STEP);
+
+		mime_parser_feed(upload->mime, step);
+		if (mime_parser_memory(upload->mime) > UPLOAD_PARSER_MAX)
+			parser_end(upload);
+		octets = slice_from(octets, step.len);
+	}
 }
 
 static void parser_finish(struct upload *upload)
@@ -301,8 +309,7 @@ static void parser_finish(struct upload *upload)
 bool upload_add(struct upload *upload, struct slice octets)
 {
 	MUST(!upload->last);
-	if (upload->mime)
-		parser_feed(upload, octets);
+	parser_feed(upload, octets);
 	upload->size += octets.len;
 	if (upload->spread)
 		spread_octets(upload, octets);

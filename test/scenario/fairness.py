@@ -212,6 +212,32 @@ def structures_do_not_pile_up():
 
 
 @test
+def paused_uploads_do_not_keep_their_parts():
+    front = NODES[1]
+    text = many_parts(9000) + b"--b--\r\n" + b"epilogue\r\n" * 100
+    clients = [Client(front) for _ in range(64)]
+    clients[0].run("CREATE paused")
+    before = memory(front, "RssAnon")
+    for client in clients:
+        client.send("APPEND paused {%d+}" % len(text))
+        client.sock.sendall(text[:-10])
+    await_rest(front, PATIENCE_S)
+    growth = memory(front, "RssAnon") - before
+    print("# %d paused uploads: %d MiB more" % (len(clients), growth // MIB))
+    assert growth < OVERHEAD * len(clients) * MIB // 2, growth
+    others_are_served(front)
+    clients[0].sock.sendall(text[-10:] + b"\r\n")
+    clients[0].finish()
+    for client in clients:
+        client.close()
+    imap = front.imap("john")
+    ok(imap.select("paused"))
+    structure = ok(imap.fetch("1", "BODY"))[0]
+    assert structure.lower().count(b'("text" "plain"') == 9000
+    imap.logout()
+
+
+@test
 def the_largest_structure_fits():
     part = (b"--b\r\nContent-Type: message/rfc822\r\n\r\nFrom: "
             + b"x" * 1000000 + b"@example.org\r\n\r\n\r\n")

@@ -147,6 +147,70 @@ Test(upload, that_outruns_the_disk_waits_for_an_event)
 	owner_fini(&o);
 }
 
+/*
+ * Uploads `head`, `count` times `unit` and `tail`. True: the upload has kept
+ * its parser to the end. All these structures are small enough to be stored.
+ */
+static bool keeps_parser(const char *head, const char *unit, size_t count,
+			 const char *tail)
+{
+	struct buf text = { 0 };
+	struct upload_result result;
+	struct owner o;
+	bool kept;
+
+	buf_add_str(&text, head);
+	while (count-- > 0)
+		buf_add_str(&text, unit);
+	owner_init(&o);
+	set_hold(&o);
+	add(&o, buf_slice(&text));
+	task_queue_drain(&o.world.queue);
+	add(&o, slice_str(tail));
+	buf_add_str(&text, tail);
+	finish(&o);
+	task_queue_drain(&o.world.queue);
+	cr_assert(upload_done(o.upload, &result));
+	cr_assert_eq(result.err, ERR_NONE);
+	kept = result.structure.len > 0;
+	upload_free(&o.upload);
+	cr_assert(body_world_is(&o.world, buf_slice(&text)));
+	owner_fini(&o);
+	buf_fini(&text);
+	return kept;
+}
+
+Test(upload, does_not_hold_a_long_unfinished_header_line)
+{
+	cr_expect(keeps_parser("X: ", "0123456789", 5000, "\r\n\r\n"));
+	cr_expect_not(keeps_parser("X: ", "0123456789", 50000, "\r\n\r\n"));
+}
+
+/* The second Subject is collected, and then ignored. */
+Test(upload, does_not_hold_a_long_folded_field)
+{
+	const char *head = "Subject: a\r\nSubject: b\r\n";
+
+	cr_expect(keeps_parser(head, " 1234567\r\n", 5000, "\r\n"));
+	cr_expect_not(keeps_parser(head, " 1234567\r\n", 50000, "\r\n"));
+}
+
+Test(upload, does_not_hold_many_parts)
+{
+	const char *head = "Content-Type: multipart/mixed; boundary=b\r\n\r\n";
+	const char *part = "--b\r\nContent-Type: a/b\r\n\r\n";
+
+	cr_expect(keeps_parser(head, part, 500, "--b--\r\n"));
+	cr_expect_not(keeps_parser(head, part, 1300, "--b--\r\n"));
+}
+
+Test(upload, keeps_its_parser_through_a_long_body)
+{
+	cr_expect(keeps_parser("Content-Type: multipart/mixed; boundary=b\r\n"
+			       "\r\n--b\r\n\r\n",
+			       "0123456789", 50000, "\r\n--b--\r\n"));
+}
+
 /* Begins one and leaves it after so many tasks; true: it was at its end. */
 static bool leaves_after(unsigned tasks, bool hold, bool end, size_t len)
 {
