@@ -62,6 +62,12 @@ static bool is_output_high(const struct imap_session *session)
 	return session->out.len >= IMAP_OUTPUT_HIGH;
 }
 
+/* A response has begun and not ended: nothing else may be written. */
+static bool is_in_line(const struct imap_session *session)
+{
+	return session_fetch_in_line(session) || session->results.cursor.begun;
+}
+
 bool session_wait_output(struct imap_session *session, session_resume *go_on)
 {
 	MUST(!session->asking);
@@ -147,10 +153,10 @@ static void command_free(struct imap_session *session)
 	if (session->list_walk)
 		imap_list_walk_free(&session->list_walk);
 	arena_fini(&session->slice_arena);
-	arena_fini(&session->report.arena);
+	session_report_free(session);
 	buf_fini(&session->list_after);
 	uidset_fini(&session->echo);
-	uidset_fini(&session->search_uids);
+	session_search_free(session);
 	uidset_fini(&session->store_uids);
 	mem_free(session->own.modseqs);
 	session->own = (struct session_own){ 0 };
@@ -237,7 +243,7 @@ void session_bye(struct imap_session *session, enum imap_code code,
 		return;
 	session_log_bye(session, text);
 	/* No word in clear during a handshake, none within another line. */
-	if (session->phase != PHASE_TLS && !session_fetch_in_line(session))
+	if (session->phase != PHASE_TLS && !is_in_line(session))
 		imap_write_untagged(&session->out, IMAP_BYE, code, text);
 	session_drop(session);
 }
@@ -613,7 +619,7 @@ bool imap_session_only_reads(const struct imap_session *session)
 
 void imap_session_progress(struct imap_session *session)
 {
-	if (session->phase == PHASE_RUN && !session_fetch_in_line(session))
+	if (session->phase == PHASE_RUN && !is_in_line(session))
 		imap_write_untagged(&session->out, IMAP_OK, IMAP_CODE_NONE,
 				    "still working");
 }

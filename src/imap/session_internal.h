@@ -79,11 +79,21 @@ struct session_own {
 
 /* The answer of a SYNC while it is being reported. */
 struct session_report {
-	struct arena arena;   /* of the answer */
-	uint64_t view_modseq; /* of the view before it */
-	bool held;            /* expunges are held back */
-	uint32_t from;        /* next UID of sync.changed_uids; 0: none */
+	struct arena arena;    /* of the answer */
+	struct imap_view *now; /* the next view, until expunges are reported */
+	struct uidset gone;    /* UIDs whose expunge is still to be reported */
+	uint64_t exists;       /* messages that are left after that */
+	uint64_t view_modseq;  /* of the view before it */
+	bool held;             /* expunges are held back */
+	uint32_t from;         /* next UID of sync.changed_uids; 0: none */
 	session_resume *then;
+};
+
+/* The results of a SEARCH while they are being written. */
+struct session_results {
+	struct uidset numbers;
+	uint64_t modseq;
+	struct imap_results_cursor cursor;
 };
 
 struct imap_session {
@@ -129,6 +139,7 @@ struct imap_session {
 	struct session_end end;
 	struct session_own own;
 	struct session_report report;
+	struct session_results results;
 	bool promises;             /* its OK comes behind what it has done */
 	bool looked;               /* for a majority, before refusing */
 	struct uidset echo;        /* STORE: told even if nothing changed */
@@ -327,6 +338,9 @@ void session_set_degraded(struct imap_session *session, bool degraded);
 /* Says what happened (without a read index), then session_finish. */
 void session_sync_end(struct imap_session *session);
 
+/* Drops a report that is not complete. */
+void session_report_free(struct imap_session *session);
+
 /* What a STORE of the command under way did: it is not told as news. */
 void session_add_own(struct imap_session *session, const uint64_t *modseqs,
 		     size_t count);
@@ -373,6 +387,7 @@ bool session_fetch_in_line(const struct imap_session *session);
 
 /* ---- session_search.c ---- */
 void session_run_search(struct imap_session *session);
+void session_search_free(struct imap_session *session);
 
 /* ---- session_store.c ---- */
 void session_run_store(struct imap_session *session);

@@ -63,36 +63,55 @@ static uint64_t modseq_of(struct imap_session *session)
 	return answer->max_modseq;
 }
 
-static void tell(struct imap_session *session, const struct uidset *numbers)
+/* Writes on at the line of results; true: it is complete. */
+static bool write_results(struct imap_session *session)
 {
 	const struct imap_search_args *args = args_of(session);
+	struct session_results *results = &session->results;
 	struct imap_esearch esearch = {
 		.tag = session->command->tag,
 		.uid = session->command->uid,
 		.returns = args->returns & ~(uint32_t)IMAP_SEARCH_SAVE,
-		.numbers = numbers,
-		.modseq = modseq_of(session),
+		.numbers = &results->numbers,
+		.modseq = results->modseq,
 	};
 
-	if (!args->has_return && !session->rev2) {
-		imap_write_search(&session->out, numbers, esearch.modseq);
-		return;
-	}
+	if (!args->has_return && !session->rev2)
+		return imap_write_search(&session->out, esearch.numbers,
+					 esearch.modseq, &results->cursor,
+					 IMAP_OUTPUT_HIGH);
 	/* RETURN (SAVE) alone has no untagged answer. */
 	if (args->has_return && esearch.returns == 0)
-		return;
+		return true;
 	if (!args->has_return)
 		esearch.returns = IMAP_SEARCH_ALL;
-	imap_write_esearch(&session->out, &esearch);
+	return imap_write_esearch(&session->out, &esearch, &results->cursor,
+				  IMAP_OUTPUT_HIGH);
+}
+
+void session_search_free(struct imap_session *session)
+{
+	uidset_fini(&session->search_uids);
+	uidset_fini(&session->results.numbers);
+	session->results = (struct session_results){ 0 };
+}
+
+static void tell(struct imap_session *session)
+{
+	while (!write_results(session))
+		if (session_wait_output(session, tell))
+			return;
+	session_search_free(session);
+	session_ok(session);
 }
 
 static void answered(struct imap_session *session)
 {
 	struct imap_ask_search *answer = &session->ask.search;
+	struct session_results *results = &session->results;
 	struct uidset *matches = &answer->matches;
-	const struct imap_view *view = session->mailbox.view;
-	struct uidset numbers = { 0 };
 
+	uidset_fini(&session->search_uids);
 	if (answer->ask.err) {
 		uidset_fini(matches);
 		forget_saved(session);
@@ -101,15 +120,14 @@ static void answered(struct imap_session *session)
 	}
 	if (args_of(session)->returns & IMAP_SEARCH_SAVE)
 		save(session, matches);
+	results->modseq = modseq_of(session);
 	if (session->command->uid)
-		uidset_copy(&numbers, matches);
+		uidset_copy(&results->numbers, matches);
 	else
-		imap_seqs_of_uids(matches, &view->uids, &numbers);
-	tell(session, &numbers);
-	uidset_fini(&numbers);
+		imap_seqs_of_uids(matches, &session->mailbox.view->uids,
+				  &results->numbers);
 	uidset_fini(matches);
-	uidset_fini(&session->search_uids);
-	session_ok(session);
+	tell(session);
 }
 
 static enum err bind(struct imap_session *session)

@@ -10,6 +10,12 @@
 #include "base/panic.h"
 #include "imap/session_internal.h"
 
+/* Ranges of one VANISHED line: at most 90 kB. */
+#define VANISHED_RANGES_MAX 4096
+
+/* EXPUNGE lines between two looks at the output: at most 90 kB. */
+#define EXPUNGES_MAX 4096
+
 /* ---- lines ---- */
 
 void session_write_row(struct imap_session *session, const struct imap_row *row,
@@ -43,23 +49,31 @@ void session_write_earlier(struct imap_session *session,
 	imap_write_vanished(&session->out, true, vanished);
 }
 
-static void tell_expunged(struct imap_session *session,
-			  const struct imap_view *old,
-			  const struct uidset *gone)
+/* Reports the first ranges of `gone`, and removes them from it. */
+static void write_vanished(struct imap_session *session, struct uidset *gone)
 {
-	if (session->qresync) {
-		imap_write_vanished(&session->out, false, gone);
-		return;
-	}
-	/* From the end, so that the lower numbers stay what they are. */
-	for (size_t i = gone->count; i-- > 0;) {
-		const struct uid_range *range = &gone->ranges[i];
-		uint64_t seq = imap_view_seq(old, range->first) - 1;
+	struct uidset some = *gone;
 
-		for (uint32_t n = range->last - range->first + 1; n > 0; n--)
-			imap_write_number(&session->out, (uint32_t)(seq + n),
-					  "EXPUNGE");
-	}
+	if (some.count > VANISHED_RANGES_MAX)
+		some.count = VANISHED_RANGES_MAX;
+	imap_write_vanished(&session->out, false, &some);
+	uidset_remove(gone, 1, some.ranges[some.count - 1].last);
+}
+
+/*
+ * Reports the last UIDs of `gone`, and removes them from it. From the end, so
+ * that the lower numbers stay what they are.
+ */
+static void write_expunges(struct imap_session *session, struct uidset *gone)
+{
+	struct uid_range range = gone->ranges[gone->count - 1];
+	uint32_t seq = imap_view_seq(session->mailbox.view, range.last);
+
+	if (range.last - range.first >= EXPUNGES_MAX)
+		range.first = range.last - EXPUNGES_MAX + 1;
+	for (uint32_t n = 0; n <= range.last - range.first; n++)
+		imap_write_number(&session->out, seq - n, "EXPUNGE");
+	uidset_remove(gone, range.first, range.last);
 }
 
 /* ---- what the command did itself ---- */
@@ -159,22 +173,14 @@ static struct imap_view *grown(const struct imap_view *old,
 	return view;
 }
 
-static void take_view(struct imap_session *session, struct imap_view *now)
+static void take_view(struct imap_session *session)
 {
-	struct session_mailbox *mailbox = &session->mailbox;
-	struct imap_view *old = mailbox->view;
-	uint64_t exists = uidset_size(&old->uids);
-	struct uidset gone = { 0 };
+	struct imap_view *now = session->report.now;
 
-	uidset_copy(&gone, &old->uids);
-	uidset_remove_set(&gone, &now->uids);
-	tell_expunged(session, old, &gone);
-	uidset_remove_set(&mailbox->saved, &gone);
-	exists -= uidset_size(&gone);
-	uidset_fini(&gone);
-	mailbox->view = now;
-	imap_view_unref(&old);
-	if (uidset_size(&now->uids) == exists)
+	session->report.now = NULL;
+	imap_view_unref(&session->mailbox.view);
+	session->mailbox.view = now;
+	if (uidset_size(&now->uids) == session->report.exists)
 		return;
 	imap_write_number(&session->out, (uint32_t)uidset_size(&now->uids),
 			  "EXISTS");
@@ -275,9 +281,39 @@ static void tell_rest(struct imap_session *session)
 	session_ask(session, rest_answered);
 }
 
+/* The session keeps its old view until the last expunge is written. */
+static void tell_expunged(struct imap_session *session)
+{
+	struct uidset *gone = &session->report.gone;
+
+	while (gone->count > 0) {
+		if (session_wait_output(session, tell_expunged))
+			return;
+		if (session->qresync)
+			write_vanished(session, gone);
+		else
+			write_expunges(session, gone);
+	}
+	uidset_fini(gone);
+	take_view(session);
+	tell_changed(session, session->sync.changed,
+		     session->sync.changed_count);
+	tell_rest(session);
+}
+
+void session_report_free(struct imap_session *session)
+{
+	struct session_report *report = &session->report;
+
+	arena_fini(&report->arena);
+	uidset_fini(&report->gone);
+	if (report->now)
+		imap_view_unref(&report->now);
+}
+
 /*
  * Tells the answer of session->sync, `may_expunge` by the command's kind, and
- * goes on at `then`: at once, or later if many rows have changed.
+ * goes on at `then`: at once, or later if there is much to report.
  */
 static void tell(struct imap_session *session, bool may_expunge,
 		 session_resume *then)
@@ -302,9 +338,13 @@ static void tell(struct imap_session *session, bool may_expunge,
 		imap_view_unref(&now);
 		now = grown_view;
 	}
-	take_view(session, now);
-	tell_changed(session, sync->changed, sync->changed_count);
-	tell_rest(session);
+	report->now = now;
+	uidset_copy(&report->gone, &mailbox->view->uids);
+	uidset_remove_set(&report->gone, &now->uids);
+	uidset_remove_set(&mailbox->saved, &report->gone);
+	report->exists =
+		uidset_size(&mailbox->view->uids) - uidset_size(&report->gone);
+	tell_expunged(session);
 }
 
 static void ask_sync(struct imap_session *session, bool read_index,

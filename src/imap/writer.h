@@ -195,9 +195,21 @@ void imap_write_vanished(struct buf *out, bool earlier,
 void imap_write_flags_line(struct buf *out, uint32_t flags,
 			   const struct slice *keywords, size_t count);
 
+/*
+ * How far a line of search results has been written; zeroed at first. Its
+ * writer stops once `out` holds `max` bytes, and returns true when the line is
+ * complete.
+ */
+struct imap_results_cursor {
+	bool begun;
+	size_t range;    /* the next one */
+	uint32_t offset; /* numbers of it that were written */
+};
+
 /* "* SEARCH 2 3 6 (MODSEQ 917162500)"; modseq 0: none asked for. */
-void imap_write_search(struct buf *out, const struct uidset *numbers,
-		       uint64_t modseq);
+must_use bool imap_write_search(struct buf *out, const struct uidset *numbers,
+				uint64_t modseq,
+				struct imap_results_cursor *cursor, size_t max);
 
 /* RFC 9051 section 7.3.4; what is not in `returns` is not written. */
 struct imap_esearch {
@@ -208,7 +220,10 @@ struct imap_esearch {
 	uint64_t modseq;              /* 0: none */
 };
 
-void imap_write_esearch(struct buf *out, const struct imap_esearch *esearch);
+must_use bool imap_write_esearch(struct buf *out,
+				 const struct imap_esearch *esearch,
+				 struct imap_results_cursor *cursor,
+				 size_t max);
 
 /* Attributes of LIST and LSUB (RFC 9051 section 7.3.1). */
 enum imap_list_attr {

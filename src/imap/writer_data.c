@@ -43,22 +43,29 @@ static void write_modseq(struct buf *out, const char *open, uint64_t modseq,
 	buf_add_str(out, close);
 }
 
-void imap_write_search(struct buf *out, const struct uidset *numbers,
-		       uint64_t modseq)
+bool imap_write_search(struct buf *out, const struct uidset *numbers,
+		       uint64_t modseq, struct imap_results_cursor *cursor,
+		       size_t max)
 {
-	imap_begin_data(out, "SEARCH");
-	for (size_t i = 0; i < numbers->count; i++) {
-		uint64_t number = numbers->ranges[i].first;
+	if (!cursor->begun)
+		imap_begin_data(out, "SEARCH");
+	cursor->begun = true;
+	while (cursor->range < numbers->count) {
+		const struct uid_range *range = &numbers->ranges[cursor->range];
+		uint32_t number = range->first + cursor->offset;
 
-		for (; number <= numbers->ranges[i].last; number++) {
-			buf_add_octet(out, ' ');
-			buf_add_u64(out, number);
-		}
+		if (out->len >= max)
+			return false;
+		buf_add_octet(out, ' ');
+		buf_add_u64(out, number);
+		cursor->offset = number == range->last ? 0 : cursor->offset + 1;
+		cursor->range += number == range->last;
 	}
 	/* RFC 7162 section 7: only behind numbers */
 	if (modseq > 0 && numbers->count > 0)
 		write_modseq(out, " (MODSEQ ", modseq, ")");
 	imap_end_data(out);
+	return true;
 }
 
 static void write_labelled(struct buf *out, const char *label, uint64_t number)
@@ -68,37 +75,50 @@ static void write_labelled(struct buf *out, const char *label, uint64_t number)
 }
 
 /* RFC 4731 section 3.1: nothing but COUNT is there without a match. */
-static void write_esearch_found(struct buf *out,
-				const struct imap_esearch *esearch)
+static void begin_esearch(struct buf *out, const struct imap_esearch *esearch)
 {
 	const struct uidset *numbers = esearch->numbers;
 	size_t last = numbers->count - 1;
 
-	if ((esearch->returns & IMAP_SEARCH_MIN) != 0)
-		write_labelled(out, " MIN ", numbers->ranges[0].first);
-	if ((esearch->returns & IMAP_SEARCH_MAX) != 0)
-		write_labelled(out, " MAX ", numbers->ranges[last].last);
-	if ((esearch->returns & IMAP_SEARCH_ALL) != 0) {
-		buf_add_str(out, " ALL ");
-		uidset_format(numbers, out);
-	}
-}
-
-void imap_write_esearch(struct buf *out, const struct imap_esearch *esearch)
-{
 	imap_begin_data(out, "ESEARCH (TAG ");
 	/* tag-string is an astring; quoted for clients that know only that */
 	imap_write_string(out, false, esearch->tag);
 	buf_add_octet(out, ')');
 	if (esearch->uid)
 		buf_add_str(out, " UID");
-	if (esearch->numbers->count > 0)
-		write_esearch_found(out, esearch);
+	if (numbers->count == 0)
+		return;
+	if ((esearch->returns & IMAP_SEARCH_MIN) != 0)
+		write_labelled(out, " MIN ", numbers->ranges[0].first);
+	if ((esearch->returns & IMAP_SEARCH_MAX) != 0)
+		write_labelled(out, " MAX ", numbers->ranges[last].last);
+}
+
+bool imap_write_esearch(struct buf *out, const struct imap_esearch *esearch,
+			struct imap_results_cursor *cursor, size_t max)
+{
+	const struct uidset *numbers = esearch->numbers;
+	bool all = (esearch->returns & IMAP_SEARCH_ALL) != 0;
+
+	if (!cursor->begun)
+		begin_esearch(out, esearch);
+	cursor->begun = true;
+	for (; all && cursor->range < numbers->count; cursor->range++) {
+		const struct uid_range *range = &numbers->ranges[cursor->range];
+
+		if (out->len >= max)
+			return false;
+		write_labelled(out, cursor->range ? "," : " ALL ",
+			       range->first);
+		if (range->last > range->first)
+			write_labelled(out, ":", range->last);
+	}
 	if ((esearch->returns & IMAP_SEARCH_COUNT) != 0)
 		write_labelled(out, " COUNT ", uidset_size(esearch->numbers));
 	if (esearch->modseq > 0 && esearch->numbers->count > 0)
 		write_labelled(out, " MODSEQ ", esearch->modseq);
 	imap_end_data(out);
+	return true;
 }
 
 /* ---- LIST, LSUB ---- */

@@ -4,6 +4,7 @@
  */
 #include <criterion/criterion.h>
 
+#include "base/mem.h"
 #include "scene.h"
 
 /* What may be added by one step behind the mark: one READ, or one slice. */
@@ -304,6 +305,141 @@ Test(session_output, a_long_resynchronisation_waits)
 	expect_end(&slow, "* 10000 FETCH (UID 10000 FLAGS () MODSEQ (10001))"
 			  "\r\nA3 OK STORE completed\r\n");
 	cr_expect_leq(slow.most, IMAP_OUTPUT_HIGH + STEP_MAX);
+	slow_fini(&slow);
+}
+
+/* ---- huge mailboxes ---- */
+
+/* With UIDs of ten digits, as many give more output than the mark allows. */
+#define MANY 80000
+#define FIRST_UID 4000000000u
+
+/* Sent has MANY messages, whose UIDs are `step` apart, and is selected. */
+static struct fake_mailbox *given_huge(struct slow *slow, uint32_t step,
+				       const char *enable)
+{
+	struct fake_mailbox *sent;
+
+	slow_init(slow);
+	sent = scene_mailbox(slow->store, "Sent");
+	fake_message_add(sent, SLICE_LIT(MESSAGE_3))->uid = FIRST_UID;
+	sent->messages =
+		mem_realloc(sent->messages, MANY * sizeof(*sent->messages));
+	for (uint32_t i = 1; i < MANY; i++) {
+		sent->messages[i] = sent->messages[0];
+		sent->messages[i].uid += i * step;
+	}
+	sent->count = MANY;
+	sent->uidnext = FIRST_UID + MANY * step;
+	login(slow);
+	say(slow, enable);
+	say(slow, "A1 SELECT Sent\r\n");
+	drain_all(slow, 100000);
+	buf_clear(&slow->said);
+	return sent;
+}
+
+/* Another client has expunged all but the first message. */
+static void expunge_huge(struct slow *slow, struct fake_mailbox *sent)
+{
+	sent->count = 1;
+	sent->modseq++;
+	fake_changed(sent);
+	fake_port_run(&slow->client.port);
+}
+
+/* The client reads `wanted`, which is freed, and little of it has waited. */
+static void expect_in_pieces(struct slow *slow, struct buf *wanted)
+{
+	drain_all(slow, 100000);
+	cr_expect_leq(slow->most, IMAP_OUTPUT_HIGH + 100000);
+	cr_expect_gt(wanted->len, 3 * IMAP_OUTPUT_HIGH);
+	cr_expect(slice_eq(buf_slice(&slow->said), buf_slice(wanted)), "%.*s",
+		  SLICE_FMT(slice_first(buf_slice(&slow->said), 200)));
+	buf_clear(&slow->said);
+	buf_fini(wanted);
+}
+
+Test(session_output, long_search_results_wait)
+{
+	struct buf wanted = { 0 };
+	struct slow slow;
+
+	given_huge(&slow, 2, "");
+	say(&slow, "A2 UID SEARCH ALL\r\n");
+	buf_add_str(&wanted, "* SEARCH");
+	for (uint32_t i = 0; i < MANY; i++)
+		buf_printf(&wanted, " %u", FIRST_UID + 2 * i);
+	buf_add_str(&wanted, "\r\nA2 OK UID SEARCH completed\r\n");
+	expect_in_pieces(&slow, &wanted);
+
+	say(&slow, "A3 UID SEARCH RETURN (ALL COUNT) ALL\r\n");
+	buf_add_str(&wanted, "* ESEARCH (TAG \"A3\") UID ALL");
+	for (uint32_t i = 0; i < MANY; i++)
+		buf_printf(&wanted, "%c%u", i ? ',' : ' ', FIRST_UID + 2 * i);
+	buf_printf(&wanted, " COUNT %d\r\nA3 OK UID SEARCH completed\r\n",
+		   MANY);
+	expect_in_pieces(&slow, &wanted);
+	slow_fini(&slow);
+}
+
+Test(session_output, no_bye_is_written_into_search_results)
+{
+	struct slow slow;
+	struct fake_mailbox *sent = given_huge(&slow, 1, "");
+
+	say(&slow, "A2 UID SEARCH ALL\r\n");
+	fake_acl_set(sent, SLICE_LIT("john"), IMAP_RIGHT_LOOKUP);
+	cr_expect(imap_session_closing(slow.client.session));
+	drain_all(&slow, 100000);
+	cr_expect_eq(slice_find(buf_slice(&slow.said), '\n'), slow.said.len);
+	slow_fini(&slow);
+}
+
+/* A message that arrives in the middle of the report is not missed. */
+Test(session_output, many_expunges_wait)
+{
+	struct buf wanted = { 0 };
+	struct slow slow;
+	struct fake_mailbox *sent = given_huge(&slow, 1, "");
+
+	say(&slow, "A2 IDLE\r\n");
+	expunge_huge(&slow, sent);
+	drain(&slow, 100000);
+	fake_message_add(sent, SLICE_LIT(MESSAGE_4));
+	fake_changed(sent);
+	buf_add_str(&wanted, "+ idling\r\n");
+	for (uint32_t seq = MANY; seq > 1; seq--)
+		buf_printf(&wanted, "* %u EXPUNGE\r\n", seq);
+	buf_add_str(&wanted, "* 2 EXISTS\r\n* 0 RECENT\r\n");
+	expect_in_pieces(&slow, &wanted);
+	slow_fini(&slow);
+}
+
+Test(session_output, a_long_vanished_is_split)
+{
+	struct buf wanted = { 0 };
+	struct slow slow;
+
+	expunge_huge(&slow, given_huge(&slow, 2, "A0 ENABLE QRESYNC\r\n"));
+	say(&slow, "A2 NOOP\r\n");
+	for (uint32_t i = 0; i < MANY - 1; i++)
+		buf_printf(&wanted, "%s%u%s", i % 4096 ? "," : "* VANISHED ",
+			   FIRST_UID + 2 * (i + 1),
+			   i % 4096 == 4095 ? "\r\n" : "");
+	buf_add_str(&wanted, "\r\nA2 OK NOOP completed\r\n");
+	expect_in_pieces(&slow, &wanted);
+	slow_fini(&slow);
+}
+
+Test(session_output, a_session_is_freed_between_expunges)
+{
+	struct slow slow;
+
+	expunge_huge(&slow, given_huge(&slow, 1, ""));
+	say(&slow, "A2 NOOP\r\n");
+	cr_expect_not(imap_session_wants_input(slow.client.session));
+	cr_expect_leq(slow.most, IMAP_OUTPUT_HIGH + 100000);
 	slow_fini(&slow);
 }
 

@@ -259,6 +259,24 @@ Test(data, of_a_mailbox)
 	buf_fini(&out);
 }
 
+/* One number at a time. */
+static void write_search(struct buf *out, const struct uidset *numbers,
+			 uint64_t modseq)
+{
+	struct imap_results_cursor cursor = { 0 };
+
+	while (!imap_write_search(out, numbers, modseq, &cursor, out->len + 1))
+		continue;
+}
+
+static void write_esearch(struct buf *out, const struct imap_esearch *esearch)
+{
+	struct imap_results_cursor cursor = { 0 };
+
+	while (!imap_write_esearch(out, esearch, &cursor, out->len + 1))
+		continue;
+}
+
 Test(search, results_have_two_forms)
 {
 	struct uidset found = uids_of("2,3,6:7");
@@ -270,22 +288,22 @@ Test(search, results_have_two_forms)
 	};
 	struct buf out = { 0 };
 
-	imap_write_search(&out, &found, 0);
-	imap_write_search(&out, &found, 917162500);
-	imap_write_search(&out, &none, 5);
+	write_search(&out, &found, 0);
+	write_search(&out, &found, 917162500);
+	write_search(&out, &none, 5);
 	expect(&out, "* SEARCH 2 3 6 7\r\n"
 		     "* SEARCH 2 3 6 7 (MODSEQ 917162500)\r\n"
 		     "* SEARCH\r\n");
-	imap_write_esearch(&out, &esearch);
+	write_esearch(&out, &esearch);
 	esearch.uid = true;
 	esearch.modseq = 12345;
 	esearch.returns = IMAP_SEARCH_MIN | IMAP_SEARCH_MAX | IMAP_SEARCH_ALL |
 			  IMAP_SEARCH_COUNT;
-	imap_write_esearch(&out, &esearch);
+	write_esearch(&out, &esearch);
 	esearch.numbers = &none;
-	imap_write_esearch(&out, &esearch);
+	write_esearch(&out, &esearch);
 	esearch.returns = IMAP_SEARCH_ALL;
-	imap_write_esearch(&out, &esearch);
+	write_esearch(&out, &esearch);
 	expect(&out,
 	       "* ESEARCH (TAG \"A282\") MIN 2 COUNT 4\r\n"
 	       "* ESEARCH (TAG \"A282\") UID MIN 2 MAX 7 ALL 2:3,6:7 COUNT 4 "
