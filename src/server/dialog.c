@@ -109,7 +109,7 @@ void dialog_settle(struct dialog *dialog)
 void dialog_answer(struct dialog *dialog, void *ask)
 {
 	timer_stop(timers_of(dialog), &dialog->patience);
-	dialog_limits_active(dialog);
+	dialog_limits_answered(dialog);
 	dialog->core->answer(dialog->session, dialog_now_ms(dialog), ask);
 	dialog_settle(dialog);
 }

@@ -328,9 +328,17 @@ bool dialog_limits_login(struct dialog *dialog, uint64_t user_id)
 		return false;
 	limits->refusal = reason_of(admission_login(
 		limits->capacity->connections, &limits->connection, user_id));
-	if (limits->refusal)
-		timer_set(timers_of(limits), &limits->refuse, 0);
 	return limits->refusal == REASON_NONE;
+}
+
+/* The timer fires after the session has written its reply. */
+void dialog_limits_answered(struct dialog *dialog)
+{
+	struct dialog_limits *limits = dialog->limits;
+
+	dialog_limits_active(dialog);
+	if (limits && limits->refusal)
+		timer_set(timers_of(limits), &limits->refuse, 0);
 }
 
 void dialog_limits_close(struct dialog *dialog)

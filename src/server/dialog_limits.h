@@ -23,8 +23,11 @@ void dialog_limits_open(struct dialog *dialog, bool tls);
 /* The stream is up. True: the client is refused, and needs no session. */
 must_use bool dialog_limits_refuse(struct dialog *dialog);
 
-/* The client has sent something, or has got an answer that it waited for. */
+/* The client has sent something. */
 void dialog_limits_active(struct dialog *dialog);
+
+/* The session is about to get the answer that it waited for. */
+void dialog_limits_answered(struct dialog *dialog);
 
 /* The stream has closed: the connection no longer counts. */
 void dialog_limits_close(struct dialog *dialog);

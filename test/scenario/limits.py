@@ -214,8 +214,11 @@ def limits_per_address_and_user_spare_trusted_networks():
         node.user("jane")
         assert login("127.0.0.2", "john") == b"OK"
         assert login("127.0.0.2", "john") == b"OK"
-        assert login("127.0.0.3", "john").endswith(
-            b"* BYE [UNAVAILABLE] too many connections of this user\r\n")
+        for _ in range(20):  # a remembered password is judged at once
+            tagged, bye = login("127.0.0.3", "john").splitlines()
+            assert tagged.startswith(b"a NO [UNAVAILABLE]"), tagged
+            assert bye == (b"* BYE [UNAVAILABLE] "
+                           b"too many connections of this user")
         assert login("127.0.0.2", "jane") == b"OK"
         assert login("127.0.0.2", "jane") == (
             b"* BYE [UNAVAILABLE] too many connections from this address\r\n")
@@ -276,6 +279,31 @@ def paused_large_appends_through_a_frontend_hurt_no_replica():
         assert ok(imap.fetch("1", "BODY.PEEK[]"))[0][1] == text
         for node in murders.nodes:
             check_memory(node)
+
+
+@test
+def a_recipient_on_a_dead_node_does_not_fail_the_others():
+    with cluster.Cluster(1, "mail_groups = 1;") as murders:
+        first = murders[0]
+        first.ctl("group", "set", "all", "--replicas", "1")
+        for _ in range(2):
+            murders.join(murders.new_node())
+        murders.settle()
+        home = {}
+        for user in ("user%d" % number for number in range(20)):
+            home[murders.leader(first.user(user))] = user
+            if first in home and len(home) > 1:
+                break
+        alive = home.pop(first)
+        node, dead = home.popitem()
+        deliver(first, dead, alive)
+        number = node.ctl("status")["node"]
+        node.kill()
+        first.await_log("node %d: bulk link failed" % number)
+        with first.lmtp() as lmtp:
+            answers = lmtp.deliver("mta@example.org", [dead, alive], message(0))
+        assert answers[dead][0] // 100 == 4, answers
+        assert answers[alive][0] == 250, answers
 
 
 @test

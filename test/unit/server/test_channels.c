@@ -514,6 +514,66 @@ Test(channels, a_group_that_is_not_there_has_no_channel)
 	far_free(&rig);
 }
 
+/* ---- a SYNC with many changed rows ---- */
+
+#define MANY_ROWS (IMAP_ROWS_CHUNK + 1)
+
+static uint32_t level_wanted;
+
+static bool has_level(struct rig *rig)
+{
+	return node_feature_level(rig->node) == level_wanted;
+}
+
+/* The answer to a peer for which all of MANY_ROWS messages have changed. */
+static void expect_sync(struct rig *rig, size_t rows, uint64_t uids)
+{
+	struct imap_ask_sync sync = { .ask.kind = IMAP_ASK_SYNC };
+	struct directory_mailbox found;
+	struct channel_ask ask = { 0 };
+	struct channel_answer with;
+	struct arena arena = { 0 };
+	struct uidset all = { 0 };
+	struct peer peer = { 0 };
+
+	rig_await(rig, has_level);
+	rig_fill(rig, INBOX, MANY_ROWS);
+	find(rig, INBOX, &found);
+	uidset_add(&all, 1, MANY_ROWS);
+	ask.mailbox = found.id;
+	sync.ask.arena = &arena;
+	sync.view = imap_view_new(found.id, 1, MANY_ROWS + 1, &all);
+	channel_ask_encode(&sync.ask, &ask, &peer.say);
+	peer_say(&peer, rig, RIG_JOHN, found.group);
+	cr_assert_eq(peer.read, CHANNEL_READ_DONE);
+	cr_assert_eq(channel_answer_decode(buf_slice(&peer.reader.body),
+					   &sync.ask, &with),
+		     ERR_NONE);
+	cr_assert_eq(sync.ask.err, ERR_NONE);
+	cr_expect_eq(sync.changed_count, rows);
+	cr_expect_eq(uidset_size(&sync.changed_uids), uids);
+	peer_end(&peer);
+	imap_view_unref(&sync.now);
+	imap_view_unref(&sync.view);
+	uidset_fini(&all);
+	arena_fini(&arena);
+	far_free(&rig);
+}
+
+Test(channels, many_changed_rows_are_sent_as_their_uids)
+{
+	level_wanted = DIRECTORY_FEATURE_LEVEL;
+	expect_sync(far_rig(), 0, MANY_ROWS);
+}
+
+/* A frontend of that level rejects an answer that has UIDs. */
+Test(channels, at_feature_level_4_changed_rows_are_sent_whole)
+{
+	level_wanted = 4;
+	fault_set_tune("channels=1,feature_level=4");
+	expect_sync(rig_new(), MANY_ROWS, 0);
+}
+
 #else
 
 Test(channels, need_a_build_with_faults)
