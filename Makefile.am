@@ -109,6 +109,7 @@ include $(srcdir)/src/cluster/local.mk
 include $(srcdir)/src/server/local.mk
 include $(srcdir)/src/cmd/local.mk
 include $(srcdir)/man/local.mk
+include $(srcdir)/docs/local.mk
 
 if HAVE_CRITERION
 if ENABLE_TSAN

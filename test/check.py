@@ -511,6 +511,10 @@ class Check:
         """clients and servers of other makes"""
         self.hook("interop", "test/interop/run")
 
+    def stage_docs(self):
+        """the manual: links resolve, commands work as written"""
+        self.hook("docs", "test/docs")
+
     def stage_upgrade(self):
         """from the oldest supported release: data, commands, settings"""
         self.hook("upgrade", "test/upgrade", UPGRADE_S)
@@ -606,7 +610,8 @@ def read(path):
 
 STAGES = [name[len("stage_"):] for name in vars(Check)
           if name.startswith("stage_")]
-NOT_QUICK = {"clang", "lint", "dist", "tsan", "fuzz", "upgrade", "jepsen"}
+NOT_QUICK = {"clang", "lint", "dist", "tsan", "fuzz", "docs", "upgrade",
+             "jepsen"}
 
 
 def run_stages(names, check):

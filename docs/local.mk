@@ -1,0 +1,3 @@
+# The manual, and the test that runs its commands.
+
+EXTRA_DIST += docs test/docs test/docs_systemctl
