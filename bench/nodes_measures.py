@@ -10,6 +10,7 @@ import sys
 import tempfile
 import time
 
+import peers
 import sides
 from sides import BUILD, USERS, conns
 
@@ -38,7 +39,6 @@ class Place:
         self.rounds = args.rounds
         self.kills = args.kills
         self.seconds = ["--seconds", str(args.seconds)]
-        self.tools_folder = args.tools
         self.tools = tools
         self.row = report.row
         self.stack = contextlib.ExitStack()
@@ -210,7 +210,7 @@ def idle(place):
 def writes(place):
     """mail that a majority has on disk, beside Dovecot's one copy"""
     node = place.nodes()[0]
-    dovecot = sides.Dovecot(place.tools_folder)
+    dovecot = peers.dovecot()
     ports = {"append": (node.imap_port, dovecot.ports["imap"]),
              "lmtp": (node.lmtp_port, dovecot.ports["lmtp"])}
     try:

@@ -13,10 +13,12 @@ import tempfile
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-BUILD = os.path.join(ROOT, "build-bench")
+# With programs that are already built, nothing is built and nothing recorded.
+PREBUILT = os.environ.get("BENCH_BUILD")
+BUILD = os.path.abspath(PREBUILT or os.path.join(ROOT, "build-bench"))
 PAGE = os.path.join(ROOT, "docs/performance.md")
 USERS = 64
-# Above the local ports, which the tools widen to 60999: no client has them.
+# Above the local ports, which sysctl.conf widens to 60999.
 PORT, PORT_OTHER = 61143, 61243
 START_S = 30
 
@@ -73,60 +75,14 @@ login = { plain_without_tls = true; %s };
         shutil.rmtree(self.folder, ignore_errors=True)
 
 
-class Dovecot:
-    """Its backend; the configuration of the tools has no TLS there."""
-
-    name = "dovecot"
-    ports = {"imap": 11143, "imaps": 11943, "lmtp": 11024}
-    TLS = """
-ssl = yes
-ssl_cert = <%(lab)s/cert.pem
-ssl_key = <%(lab)s/key.pem
-service imap-login {
-  inet_listener imaps {
-    port = 11943
-    ssl = yes
-  }
-}
-"""
-
-    def __init__(self, tools):
-        self.tools = tools
-        self.lab = tempfile.mkdtemp(prefix="bench-dovecot-", dir=ROOT)
-        os.chmod(self.lab, 0o755)
-        self.env = dict(os.environ, LAB=self.lab)
-        run("bash", os.path.join(tools, "dovecot/up.sh"), "be", env=self.env)
-        config = os.path.join(self.lab, "be/dovecot.conf")
-        with open(config, "a") as out:
-            out.write(self.TLS % {"lab": self.lab})
-        run("doveadm", "-c", config, "stop")
-        while subprocess.run(["pgrep", "-f", config],
-                             capture_output=True).returncode == 0:
-            time.sleep(0.1)
-        # not run(): the daemon would keep its pipes
-        subprocess.run(["dovecot", "-c", config], check=True,
-                       stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                       stderr=subprocess.DEVNULL)
-        time.sleep(1)
-
-    def pids(self):
-        with open(os.path.join(self.lab, "be/run/master.pid")) as file:
-            return [int(file.read())]
-
-    def stop(self):
-        subprocess.run(["bash", os.path.join(self.tools, "dovecot/down.sh")],
-                       env=dict(self.env, WIPE="1"), capture_output=True)
-        shutil.rmtree(self.lab, ignore_errors=True)
-
-
 class Tools:
-    """A built copy of DIR/load, which is read-only."""
+    """The programs of bench/load, built."""
 
-    def __init__(self, tools):
-        self.folder = tempfile.mkdtemp(prefix="bench-load-")
-        for name in os.listdir(os.path.join(tools, "load")):
-            shutil.copy(os.path.join(tools, "load", name), self.folder)
-        run("make", "-C", self.folder)
+    folder = os.path.join(ROOT, "build-bench/load")
+    proctree = os.path.join(ROOT, "bench/proctree.py")
+
+    def __init__(self):
+        run("make", "-C", os.path.join(ROOT, "bench/load"))
 
     def load(self, port, mode, *words):
         """What imap_load says of a run."""
@@ -136,18 +92,14 @@ class Tools:
 
     def tree(self, pids):
         """CPU and memory of processes and all that they have started."""
-        return json.loads(run("python3",
-                              os.path.join(self.folder, "proctree.py"),
-                              *map(str, pids)))
+        return json.loads(run(self.proctree, *map(str, pids)))
 
     def disk_limit(self, writers, seconds, kind):
         """A raw limit of the disk: appends of 4 KiB made durable."""
-        return json.loads(run(os.path.join(self.folder, "disk_limit"),
-                              os.path.join(ROOT, ".disk_limit"),
-                              str(writers), str(seconds), kind))
-
-    def remove(self):
-        shutil.rmtree(self.folder, ignore_errors=True)
+        with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT) as temp:
+            return json.loads(run(os.path.join(self.folder, "disk_limit"),
+                                  os.path.join(temp, "file"), str(writers),
+                                  str(seconds), kind))
 
 
 def add_arguments(parser):
@@ -155,12 +107,12 @@ def add_arguments(parser):
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", default="",
                         help="rows that begin so; several with commas")
-    parser.add_argument("--tools", default=os.path.join(
-        ROOT, "../shared/tools"))
 
 
 def build(*programs):
     """A build for releases in build-bench."""
+    if PREBUILT:
+        return
     if not os.path.exists(os.path.join(BUILD, "config.status")):
         run(os.path.join(ROOT, "autogen.sh"), cwd=ROOT)
         os.makedirs(BUILD, exist_ok=True)
@@ -174,7 +126,7 @@ def conns(number):
 
 def record(name, args, loaded, lines):
     """Overwrites the table of this bench, unless the run was partial."""
-    if args.only:
+    if args.only or PREBUILT:
         return
     caption = "Command: `%s`. Commit: @COMMIT@. Machine: @MACHINE@; load " \
         "average %.2f at the start. Rounds: %d." % (

@@ -24,7 +24,7 @@
 # Configure with --enable-faults for the first six. Each that succeeds replaces
 # its row in docs/testing.md.
 
-EXTRA_DIST += tools/record test/distro test/slow/guards.py \
+EXTRA_DIST += tools/record tools/unpack test/distro test/slow/guards.py \
 	test/slow/large.py test/slow/mixed test/slow/names.py \
 	test/slow/seeds.py
 EXTRA_DIST += test/scenario/crash.py test/scenario/crash_pair.py \

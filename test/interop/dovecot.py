@@ -38,13 +38,11 @@ MAGIC = {"gz": b"\x1f\x8b", "bz2": b"BZh", "zstd": b"\x28\xb5\x2f\xfd",
 def unpack(top):
     """Unpacks Dovecot 2.3 in top; returns why it cannot, or None."""
     try:
-        interop.run("apt-get", "download", *PACKAGES, cwd=top)
+        interop.run(os.path.join(murder.ROOT, "tools/unpack"), top, *PACKAGES)
     except (AssertionError, OSError, subprocess.TimeoutExpired):
         return "apt-get cannot download Dovecot"
     if not glob.glob(top + "/dovecot-core_*2.3.*.deb"):
         return "the settings are those of Dovecot 2.3"
-    for package in glob.glob(top + "/*.deb"):
-        interop.run("dpkg-deb", "-x", package, top)
     return None
 
 

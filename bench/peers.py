@@ -1,0 +1,149 @@
+"""Starts Dovecot and nginx on loopback, for comparison with Murder.
+
+Their Debian packages are unpacked into build-peers/, never installed. Each
+server runs in a mount namespace of its own, where the unpacked files lie over
+/usr and its temporary folder is /mnt. That needs root.
+"""
+
+import os
+import resource
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Sequence
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+PACKAGES = {"dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd"),
+            "nginx": ("nginx", "libnginx-mod-mail")}
+START_S = 30
+STOP_S = 60
+MAIL_UID = 5000
+BACKEND_PORT = 11143
+ENTER = ('mount -t overlay overlay -o lowerdir=usr:/usr /usr && '
+         'mount --bind "$0" /mnt && cd / && exec "$@"')
+
+
+def unpacked(program: str) -> Path:
+    folder = ROOT / "build-peers" / program
+    done = folder / "unpacked"
+    if not done.exists():
+        shutil.rmtree(folder, ignore_errors=True)
+        subprocess.run([ROOT / "tools/unpack", folder, *PACKAGES[program]],
+                       check=True)
+        done.touch()
+    return folder
+
+
+def listens(port: int) -> bool:
+    """Reads the kernel's table, so that a foreign server gets no client."""
+    rows = (line.split() for line in
+            Path("/proc/net/tcp").read_text().splitlines()[1:])
+    return any(row[1].endswith(":%04X" % port) and row[3] == "0A"
+               for row in rows)
+
+
+def config(name: str, **values: object) -> str:
+    """bench/conf/NAME.conf, with each @KEY@ replaced."""
+    text = (ROOT / "bench/conf" / (name + ".conf")).read_text()
+    for key, value in values.items():
+        text = text.replace("@%s@" % key.upper(), str(value))
+    return text
+
+
+class Server:
+    """A running server. Its files are on the same disk as Murder's."""
+
+    def __init__(self, name: str, ports: dict[str, int], text: str,
+                 command: Sequence[str]) -> None:
+        self.name = name
+        self.ports = ports
+        if os.getuid() != 0:
+            sys.exit("cannot start %s: run as root" % name)
+        for port in filter(listens, ports.values()):
+            sys.exit("cannot start %s: port %d is in use" % (name, port))
+        files = unpacked(command[0])
+        _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+        self.folder = Path(tempfile.mkdtemp(prefix="bench-", dir=ROOT))
+        self.prepare(text)
+        with open(self.folder / "log", "wb") as log:
+            self.process = subprocess.Popen(
+                ["unshare", "--mount", "sh", "-c", ENTER, self.folder,
+                 "/usr/sbin/" + command[0], *command[1:]], cwd=files,
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                start_new_session=True)
+        try:
+            self.await_ports()
+        except BaseException:
+            self.stop()
+            raise
+
+    def prepare(self, text: str) -> None:
+        self.folder.chmod(0o755)
+        (self.folder / "conf").write_text(text)
+        (self.folder / "mail").mkdir()
+        os.chown(self.folder / "mail", MAIL_UID, MAIL_UID)
+        subprocess.run(
+            ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+             "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=localhost",
+             "-keyout", "key.pem", "-out", "cert.pem"], cwd=self.folder,
+            capture_output=True, check=True)
+
+    def await_ports(self) -> None:
+        end = time.monotonic() + START_S
+        while not all(map(listens, self.ports.values())):
+            if self.process.poll() is not None or time.monotonic() > end:
+                sys.exit("%s does not start:\n%s" % (self.name, self.log()))
+            time.sleep(0.05)
+
+    def log(self) -> str:
+        return (self.folder / "log").read_text(errors="replace")
+
+    def pids(self) -> list[int]:
+        return [self.process.pid]
+
+    def stop(self) -> None:
+        self.process.terminate()
+        self.process.wait(STOP_S)
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+
+def start_dovecot(name: str, ports: dict[str, int], text: str) -> Server:
+    return Server(name, ports,
+                  config("dovecot", imap=ports.get("imap", 0),
+                         imaps=ports["imaps"]) + text + "\n",
+                  ["dovecot", "-F", "-c", "/mnt/conf"])
+
+
+def dovecot(settings: str = "") -> Server:
+    """A server that stores mail for any user with the password "pass"."""
+    ports = {"imap": BACKEND_PORT, "imaps": 11943, "lmtp": 11024}
+    return start_dovecot("dovecot", ports,
+                         config("dovecot-backend", **ports) + settings)
+
+
+def dovecot_proxy(backend: int, settings: str = "") -> Server:
+    """A TLS login proxy in front of the IMAP server on port `backend`."""
+    return start_dovecot("dovecot-proxy", {"imaps": 11993},
+                         config("dovecot-proxy", backend=backend) + settings)
+
+
+def dovecot_replica(number: int, settings: str = "") -> Server:
+    """Server 1 or 2 of a pair that replicates with dsync."""
+    own, other = (13000, 14000) if number == 1 else (14000, 13000)
+    ports = {"imap": own + 143, "imaps": own + 943, "lmtp": own + 24,
+             "doveadm": own + 345}
+    return start_dovecot(
+        "dovecot-replica%d" % number, ports,
+        config("dovecot-backend", **ports)
+        + config("dovecot-replica", peer=other + 345, **ports) + settings)
+
+
+def nginx(backend: int) -> Server:
+    """A TLS mail proxy in front of the IMAP server on port `backend`."""
+    ports = {"imaps": 12993, "auth": 12080}
+    return Server("nginx", ports, config("nginx", backend=backend, **ports),
+                  ["nginx", "-c", "/mnt/conf", "-e", "stderr"])
