@@ -175,6 +175,7 @@ def a_directory_of_mbox_files():
 
 
 if __name__ == "__main__":
+    os.environ["TZ"] = ZONE  # murderctl runs in the zone of the old server
     with tempfile.TemporaryDirectory(prefix="dovecot.") as TOP:
         os.chmod(TOP, 0o755)
         reason = unpack(TOP)
