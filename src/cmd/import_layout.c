@@ -10,9 +10,11 @@
 #include <stdio.h>
 
 #include "cmd/import_unpack.h"
+#include "formats/emlx.h"
 #include "formats/mbox.h"
 
 #define FILES_PER_DRAW 256
+#define UUID_LEN 36
 
 struct layout {
 	struct plan *plan;
@@ -33,10 +35,25 @@ bool import_has_suffix(struct slice name, const char *suffix)
 			       slice_str(suffix));
 }
 
+/* Apple Mail's directory of .emlx files. */
+static bool is_emlx_directory(const struct source_file *directory)
+{
+	if (!directory || !is_named(directory, "Messages"))
+		return false;
+	SOURCE_FOREACH (directory, file)
+		if (import_has_suffix(file->name, ".emlx"))
+			return true;
+	return false;
+}
+
 bool import_is_part(const struct source_file *file)
 {
 	enum source_role role = file->parent ? file->parent->role : ROLE_NONE;
 
+	if (file->parent && is_named(file, "Attachments") &&
+	    is_emlx_directory(
+		    source_child(file->parent, SLICE_LIT("Messages"))))
+		return true;
 	return (role == ROLE_MAILDIR && import_is_maildir_part(file)) ||
 	       (role == ROLE_CYRUS && import_is_cyrus_part(file));
 }
@@ -63,6 +80,22 @@ static void classify_mbox(struct plan *plan, struct source_file *file)
 	source_view_fini(&view);
 }
 
+/* Its date is needed for the order. Errors come when it is read again. */
+static void classify_emlx(struct plan *plan, struct source_file *file)
+{
+	struct source_view view = { 0 };
+	struct emlx emlx;
+	enum err err = source_read(&plan->source, file, SIZE_MAX, &view)
+			       ? ERR_END
+			       : emlx_parse(view.bytes, &emlx);
+
+	file->role = ROLE_MESSAGE;
+	file->emlx = err != ERR_SYNTAX;
+	if (!err && emlx.date_s)
+		file->modified_s = emlx.date_s;
+	source_view_fini(&view);
+}
+
 static void classify_file(struct plan *plan, struct source_file *file)
 {
 	bool forced = plan->options->format == CTL_FORMAT_MBOX;
@@ -72,6 +105,9 @@ static void classify_file(struct plan *plan, struct source_file *file)
 	    (forced &&
 	     (file->kind == SNIFF_TEXT || file->kind == SNIFF_MESSAGE)))
 		classify_mbox(plan, file);
+	else if (file->kind == SNIFF_MESSAGE &&
+		 import_has_suffix(file->name, ".emlx"))
+		classify_emlx(plan, file);
 	else if (!forced && (file->kind == SNIFF_MESSAGE ||
 			     (file->kind == SNIFF_FIELDS && expected)))
 		file->role = ROLE_MESSAGE;
@@ -186,10 +222,43 @@ static struct source_file *unwrap_archive(struct source_file *file)
 	return file;
 }
 
+/* `tar cf x.tar a/b/c` has no members for a and b: it stands for c. */
+static void unwrap_implied(struct source_file *top)
+{
+	struct source_file *at = top;
+
+	while (at && at->implied)
+		at = only_child(at, true);
+	if (!at || at->type != SOURCE_DIRECTORY || at->packed ||
+	    at->role == ROLE_CYRUS || is_dot_folder(at))
+		return;
+	for (; at != top; at = at->parent)
+		at->transparent = true;
+}
+
+/* The folder of "Sent.mbox/UUID/Data/4/1/Messages" is Sent. */
+static void unwrap_emlx(struct source_file *messages)
+{
+	struct source_file *data = messages->parent;
+
+	messages->transparent = true;
+	while (data && data->name.len == 1)
+		data = data->parent;
+	if (!data || !is_named(data, "Data"))
+		return;
+	for (struct source_file *at = messages; at != data; at = at->parent)
+		at->parent->transparent = true;
+	if (data->parent && data->parent->name.len == UUID_LEN &&
+	    slice_find(data->parent->name, '.') == UUID_LEN)
+		data->parent->transparent = true;
+}
+
 static void unwrap_all(struct source_file *directory, bool in_maildir)
 {
 	in_maildir |= directory->role == ROLE_MAILDIR;
 	unwrap_archive(directory);
+	if (is_emlx_directory(directory))
+		unwrap_emlx(directory);
 	SOURCE_FOREACH (directory, child) {
 		if (child->type != SOURCE_DIRECTORY || child->role == ROLE_NONE)
 			continue;
@@ -209,6 +278,40 @@ static void unwrap_store(struct source_file *top)
 		at->transparent = true;
 }
 
+/* ---- several users ---- */
+
+/* Counts the stores, and finds the directory that has the user's name. */
+static size_t find_homes(struct source_file *directory, struct slice user,
+			 struct source_file **own_r)
+{
+	struct slice domain = user;
+	struct slice local = slice_cut(&domain, '@');
+	size_t count = 0;
+
+	if (directory->type != SOURCE_DIRECTORY || directory->role == ROLE_NONE)
+		return 0;
+	if (is_store(directory))
+		count = directory->role != ROLE_CYRUS;
+	else
+		SOURCE_FOREACH (directory, child)
+			count += find_homes(child, user, own_r);
+	if (count > 0 && (slice_eq_nocase(directory->name, user) ||
+			  slice_eq_nocase(directory->name, local)))
+		*own_r = directory;
+	return count;
+}
+
+struct source_file *import_home_among_others(struct source_file *top,
+					     const char *user)
+{
+	struct source_file *own = NULL;
+	struct source_file *same = NULL;
+	size_t all = find_homes(top, slice_str(user), &own);
+
+	return own && find_homes(own, slice_str(user), &same) < all ? own
+								    : NULL;
+}
+
 struct source_file *import_layout(struct plan *plan, struct source_file *root)
 {
 	struct layout layout = { .plan = plan };
@@ -218,6 +321,7 @@ struct source_file *import_layout(struct plan *plan, struct source_file *root)
 	root->transparent = true;
 	unwrap_all(root, false);
 	top = unwrap_archive(root);
+	unwrap_implied(top);
 	unwrap_store(top);
 	return top;
 }

@@ -18,4 +18,11 @@ bool import_is_part(const struct source_file *file);
 /* Does the name end so, in any case, after at least one more character? */
 bool import_has_suffix(struct slice name, const char *suffix);
 
+/*
+ * The directory below `top` that has the user's name and mail, if there are
+ * also mail stores outside it, as in /home or /var/vmail. Otherwise NULL.
+ */
+struct source_file *import_home_among_others(struct source_file *top,
+					     const char *user);
+
 #endif

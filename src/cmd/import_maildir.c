@@ -1,8 +1,9 @@
 /*
  * One Maildir in the plan of an import (import_plan.h).
  *
- * Messages keep the order of the server's UID list. Those that it lacks follow
- * in the order of their arrival, whether they are in cur or in new.
+ * Messages keep the order of the server's UID list, or of the UIDs in their
+ * names. Others follow in the order of their arrival, whether they are in cur
+ * or in new.
  */
 #include "cmd/import_plan.h"
 
@@ -15,7 +16,9 @@ struct maildir {
 	struct plan *plan;
 	struct plan_folder *folder;
 	struct maildir_keywords keywords;
-	json_t *uids; /* by the base of the file name */
+	json_t *uids;    /* by the base of the file name */
+	json_t *courier; /* by the same: keywords, one on a line */
+	bool thunderbird;
 	struct format_flags flags;
 };
 
@@ -104,6 +107,75 @@ static json_t *read_uids(struct plan *plan, const struct source_file *directory)
 	return uids;
 }
 
+static void set_courier_keywords(void *arg, struct slice base,
+				 struct slice keywords)
+{
+	if (base.len > 0)
+		json_object_setn_new_nocheck(
+			arg, (const char *)base.data, base.len,
+			json_stringn_nocheck(
+				keywords.len ? (const char *)keywords.data : "",
+				keywords.len));
+}
+
+/*
+ * The file ":list" has all messages. Files named ".N.base" replace its entries,
+ * and "base" is the newest: that is also the order of their names.
+ */
+static json_t *read_courier_keywords(struct plan *plan,
+				     const struct source_file *maildir)
+{
+	const struct source_file *directory =
+		source_child(maildir, SLICE_LIT("courierimapkeywords"));
+	json_t *keywords = json_object();
+	struct source_view view = { 0 };
+
+	if (!directory)
+		return keywords;
+	read_control(plan, directory, ":list", &view);
+	maildir_courier_list(view.bytes, set_courier_keywords, keywords);
+	SOURCE_FOREACH (directory, file) {
+		struct slice base = file->name;
+
+		if (slice_eq(base, SLICE_LIT(":list")))
+			continue;
+		if (slice_has_prefix(base, SLICE_LIT("."))) {
+			base = slice_from(base, 1);
+			slice_cut(&base, '.');
+		}
+		read_control(plan, directory, (const char *)file->name.data,
+			     &view);
+		set_courier_keywords(keywords, base, view.bytes);
+	}
+	source_view_fini(&view);
+	return keywords;
+}
+
+static void add_courier_keywords(struct maildir *maildir, struct slice base)
+{
+	const json_t *lines = json_object_getn(
+		maildir->courier, (const char *)base.data, base.len);
+	struct slice rest =
+		slice_of(json_string_value(lines), json_string_length(lines));
+
+	while (rest.len > 0)
+		format_flags_add_keyword(&maildir->flags,
+					 slice_trim(slice_cut(&rest, '\n')));
+}
+
+/* Thunderbird keeps the index of the folder "Sent" in "Sent.msf". */
+static bool is_thunderbirds(const struct source_file *directory)
+{
+	struct buf name = { 0 };
+	bool found;
+
+	buf_printf(&name, "%.*s.msf", SLICE_FMT(directory->name));
+	found = directory->parent &&
+		source_child(directory->parent, buf_slice(&name));
+	buf_fini(&name);
+	return found;
+}
+
 /* Servers ignore hidden files; one that holds mail is named all the same. */
 static void skip_hidden(struct maildir *maildir, struct source_file *file)
 {
@@ -119,15 +191,23 @@ static void add_message(struct maildir *maildir, struct source_file *file)
 	const json_t *uid = json_object_getn(maildir->uids,
 					     (const char *)base.data, base.len);
 	int64_t arrival_s = maildir_name_time(file->name);
+	uint32_t synced_uid = maildir_name_uid(file->name);
+	enum item_kind kind = uid ? ITEM_LISTED : ITEM_STORED;
 	struct plan_item *item;
 
+	if (!uid && base.len == file->name.len &&
+	    (maildir->thunderbird || slice_has_suffix(base, SLICE_LIT(".eml"))))
+		kind = ITEM_THUNDERBIRD;
 	format_flags_clear(&maildir->flags);
 	maildir_name_flags(file->name, &maildir->keywords, &maildir->flags);
-	item = plan_add(maildir->plan, maildir->folder, file,
-			uid ? ITEM_LISTED : ITEM_STORED, &maildir->flags);
+	add_courier_keywords(maildir, base);
+	item = plan_add(maildir->plan, maildir->folder, file, kind,
+			&maildir->flags);
 	if (item->date_s <= 0)
 		item->date_s = arrival_s;
 	item->order[0] = uid ? json_integer_value(uid) : UNLISTED;
+	if (synced_uid && json_object_size(maildir->uids) == 0)
+		item->order[0] = synced_uid;
 	item->order[1] = arrival_s ? arrival_s : item->date_s;
 }
 
@@ -175,6 +255,8 @@ void import_maildir(struct plan *plan, struct plan_folder *folder,
 				  ? plan_claim(plan, folder, directory)
 				  : folder,
 		.uids = read_uids(plan, directory),
+		.courier = read_courier_keywords(plan, directory),
+		.thunderbird = is_thunderbirds(directory),
 	};
 	size_t first = maildir.folder->count;
 
@@ -187,5 +269,6 @@ void import_maildir(struct plan *plan, struct plan_folder *folder,
 	plan_sort(maildir.folder, first);
 	format_flags_fini(&maildir.flags);
 	json_decref(maildir.uids);
+	json_decref(maildir.courier);
 	source_view_fini(&keywords);
 }

@@ -116,7 +116,7 @@ struct plan_folder *plan_claim(struct plan *plan, struct plan_folder *folder,
 	source_path(folder->filled_by, &path);
 	refusal = arena_printf(&plan->source.arena,
 			       "%s has the same folder name; import this one "
-			       "by itself, under another",
+			       "separately and name the folder with --folder",
 			       buf_cstr(&path));
 	buf_fini(&path);
 	return plan_folder_apart(plan, container->name, container->name,

@@ -39,6 +39,8 @@ enum item_kind {
 	ITEM_LOOSE,  /* a file known to be one message */
 	ITEM_STORED, /* in a Maildir or a spool: may be compressed, or junk */
 	ITEM_LISTED, /* the same, and a server's index lists it as a message */
+	ITEM_THUNDERBIRD, /* stored, with its flags in its header */
+	ITEM_EMLX,
 	ITEM_MBOX,
 };
 

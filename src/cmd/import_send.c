@@ -21,6 +21,8 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cmd/import_inflate.h"
+#include "cmd/import_layout.h"
+#include "formats/emlx.h"
 #include "formats/mbox.h"
 #include "formats/mbox_date.h"
 #include "mail/strip.h"
@@ -43,6 +45,7 @@ struct sender {
 
 	struct source_view view;
 	struct buf text;
+	struct buf former; /* see take_former */
 	struct buf scratch;
 	struct format_flags flags;
 };
@@ -192,6 +195,16 @@ static bool take_held(struct sender *sender, struct slice text)
 	return true;
 }
 
+/*
+ * Before feature level 5 the import stored a file as it is, and a message of an
+ * mbox with the mbox's own fields. True: the mailbox has `text` in that form.
+ */
+static bool take_former(struct sender *sender, struct slice former,
+			struct slice text)
+{
+	return !slice_eq(former, text) && take_held(sender, former);
+}
+
 /* ---- a message ---- */
 
 static json_t *flag_names(struct sender *sender)
@@ -311,6 +324,19 @@ static int64_t from_local_time(int64_t as_if_utc_s)
 	return mktime(&fields);
 }
 
+static bool take_former_of_mbox(struct sender *sender,
+				const struct source_file *file,
+				const struct mbox_message *message,
+				struct slice text)
+{
+	if (sender->held.len == 0 || text.len > sender->message_max)
+		return false;
+	buf_clear(&sender->former);
+	mbox_message_with_fields(message, &sender->former);
+	return take_former(sender, buf_slice(&sender->former), text) ||
+	       (file->single && take_former(sender, sender->view.bytes, text));
+}
+
 static void send_mbox(struct sender *sender, const struct plan_item *item)
 {
 	const struct source_file *file = item->file;
@@ -340,6 +366,8 @@ static void send_mbox(struct sender *sender, const struct plan_item *item)
 		number++;
 		if (message.status.expunged)
 			sender->folder->skipped[SKIP_EXPUNGED]++;
+		else if (take_former_of_mbox(sender, file, &message, text))
+			sender->folder->present++;
 		else
 			offer(sender, file, number, text,
 			      message.local_time ? from_local_time(date_s)
@@ -386,21 +414,113 @@ static bool open_stored(struct sender *sender, const struct plan_item *item,
 	return false;
 }
 
+/* Like a message of an mbox, but not quoted, and the From_ line is optional. */
+static void open_thunderbird(struct sender *sender, struct slice *text)
+{
+	struct mbox_message message = { .raw = *text };
+	struct buf plain = { 0 };
+
+	if (mbox_begins(message.raw))
+		slice_cut(&message.raw, '\n');
+	mbox_status_read(message.raw, false, &sender->flags, &message.status);
+	/* Its sender may have written these fields: never \Deleted. */
+	sender->flags.system &= ~(unsigned)FORMAT_DELETED;
+	mbox_message_text(&message, &plain);
+	buf_fini(&sender->text); /* `*text` may have been in it */
+	sender->text = plain;
+	*text = buf_slice(&sender->text);
+}
+
+static bool open_emlx(struct sender *sender, const struct source_file *file,
+		      struct slice *text)
+{
+	struct emlx emlx;
+
+	if (import_has_suffix(file->name, ".partial.emlx")) {
+		plan_skip(sender->plan, sender->folder, file, SKIP_UNREADABLE,
+			  "its attachments are stored elsewhere, not imported; "
+			  "export the mailbox from Apple Mail and import that");
+		return false;
+	}
+	if (emlx_parse(*text, &emlx)) {
+		plan_skip(sender->plan, sender->folder, file, SKIP_UNREADABLE,
+			  "it is truncated, not imported");
+		return false;
+	}
+	emlx_flags(&emlx, &sender->flags);
+	*text = emlx.message;
+	return true;
+}
+
+static bool open_loose(struct sender *sender, const struct plan_item *item,
+		       struct slice *text)
+{
+	const struct source_file *file = item->file;
+	struct mbox_status status;
+	bool several;
+
+	*text = sniff_skip_preamble(*text);
+	several = !import_has_suffix(file->name, ".eml") &&
+		  mbox_has_separator(*text);
+	if (several && !sniff_is_field(*text)) {
+		plan_skip(sender->plan, sender->folder, file, SKIP_UNKNOWN,
+			  "an mbox with a damaged first line, not imported; "
+			  "that line must begin with \"From \"");
+		return false;
+	}
+	/* A message may also quote another, From_ line and all. */
+	if (several)
+		plan_warn(sender->plan, file, false,
+			  "read as one message, although it contains others; "
+			  "if it is an mbox, add a first line \"From -\"");
+	/* Its sender may have written these fields: never \Deleted. */
+	mbox_status_read(*text, false, &sender->flags, &status);
+	sender->flags.system &= item->flags | ~(unsigned)FORMAT_DELETED;
+	return true;
+}
+
+/* Narrows `*text` to the message and adds its flags. False: it was skipped. */
+static bool open_file(struct sender *sender, const struct plan_item *item,
+		      struct slice *text)
+{
+	if (item->kind == ITEM_AS_IS || !sender->folder->opened)
+		return true;
+	if (item->kind == ITEM_LOOSE)
+		return open_loose(sender, item, text);
+	if (item->kind == ITEM_EMLX)
+		return open_emlx(sender, item->file, text);
+	if (!open_stored(sender, item, text))
+		return false;
+	if (item->kind == ITEM_THUNDERBIRD && text->len <= sender->message_max)
+		open_thunderbird(sender, text);
+	return true;
+}
+
+/* A stored copy of a compressed or an .emlx file is not the message. */
+static bool take_former_of_file(struct sender *sender,
+				const struct plan_item *item, struct slice text)
+{
+	struct slice whole = sender->view.bytes;
+	enum sniff_kind kind;
+
+	if (sender->held.len == 0 || item->kind == ITEM_EMLX)
+		return false;
+	kind = sniff(whole);
+	return kind != SNIFF_GZIP && kind != SNIFF_COMPRESSED &&
+	       take_former(sender, whole, text);
+}
+
 static void send_file(struct sender *sender, const struct plan_item *item)
 {
 	struct slice text = sender->view.bytes;
-	struct mbox_status status;
 
 	reset_flags(sender, item);
-	if (item->kind == ITEM_LOOSE) {
-		/* Its sender may have written these fields: never \Deleted. */
-		text = sniff_skip_preamble(text);
-		mbox_status_read(text, false, &sender->flags, &status);
-		sender->flags.system &= item->flags | ~(unsigned)FORMAT_DELETED;
+	if (open_file(sender, item, &text)) {
+		if (take_former_of_file(sender, item, text))
+			sender->folder->present++;
+		else
+			offer(sender, item->file, 0, text, item->date_s);
 	}
-	if (item->kind == ITEM_LOOSE || item->kind == ITEM_AS_IS ||
-	    !sender->folder->opened || open_stored(sender, item, &text))
-		offer(sender, item->file, 0, text, item->date_s);
 	if (++sender->plan->messages_done % MESSAGES_PER_DRAW == 0)
 		draw(sender->plan, 0);
 }
@@ -536,6 +656,7 @@ enum ctl_status import_send(struct plan *plan, struct plan_folder *folder)
 	json_decref(sender.answer);
 	source_view_fini(&sender.view);
 	buf_fini(&sender.text);
+	buf_fini(&sender.former);
 	buf_fini(&sender.scratch);
 	format_flags_fini(&sender.flags);
 	return status;

@@ -56,10 +56,12 @@ struct source_file {
 	enum sniff_kind kind;
 	int64_t header_date_s; /* 0: none */
 	bool packed;           /* it was an archive, or compressed */
+	bool implied; /* a directory that its archive has no member for */
 
 	/* the planner's */
 	enum source_role role;
 	bool single;      /* an mbox of one message, which no server keeps */
+	bool emlx;        /* a message in Apple Mail's format */
 	bool transparent; /* it adds no level to folder names */
 	bool planned;     /* of Cyrus: placed by its name or its index record */
 };

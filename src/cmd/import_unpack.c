@@ -78,6 +78,7 @@ static struct source_file *make(struct unpacking *unpacking, struct slice path)
 		if (!child) {
 			child = source_add(unpacking->source, at, name);
 			child->type = SOURCE_DIRECTORY;
+			child->implied = true;
 		}
 		at = child;
 	}
@@ -133,6 +134,8 @@ static bool take_member(struct unpacking *unpacking,
 	struct source_file *file =
 		path ? make(unpacking, slice_str(path)) : NULL;
 
+	if (file)
+		file->implied = false;
 	if (file && archive_entry_filetype(entry) == AE_IFDIR)
 		return true;
 	if (!file || file == unpacking->top || source_first(file)) {

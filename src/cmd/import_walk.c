@@ -9,6 +9,11 @@
 #include "cmd/import_layout.h"
 #include "formats/maildir.h"
 
+/* From this many files with one message each, they are no folders. */
+#define SINGLES_MANY 20
+#define SINGLES_PER_MBOX 10
+#define SERIAL_DIGITS 5 /* in a row: more than a year has */
+
 /* Where the walk is. */
 struct place {
 	struct slice path;           /* of the folder, in the source's arena */
@@ -21,7 +26,7 @@ struct place {
 	bool in_messages; /* among messages: an empty directory is a folder */
 	bool by_server;   /* names of mbox files are exactly the folders' */
 	bool hidden;      /* below a hidden directory */
-	bool control;     /* below Cyrus's configuration directory */
+	bool control;     /* below a directory of settings or indexes */
 };
 
 static void walk_file(struct plan *plan, struct source_file *file,
@@ -74,7 +79,8 @@ static enum folder_style folder_name(const struct source_file *file,
 	} else if (file->type == SOURCE_DIRECTORY &&
 		   cut_suffix(&name, ".sbd")) {
 		/* Thunderbird */
-	} else if (!outer->by_server && !cut_suffix(&name, ".mbox")) {
+	} else if (!outer->by_server && !cut_suffix(&name, ".mbox") &&
+		   !cut_suffix(&name, ".imapmbox")) {
 		cut_suffix(&name, ".mbx");
 	}
 	*name_r = name;
@@ -128,7 +134,7 @@ static struct plan_folder *folder_at(struct plan *plan,
 		return plan_folder_apart(
 			plan, place->path, place->label,
 			"its name is not UTF-8, or has an empty level; import "
-			"it by itself, under another");
+			"it separately and name the folder with --folder");
 	return plan_folder(plan, place->path, place->label);
 }
 
@@ -154,6 +160,15 @@ static void skip_file(struct plan *plan, const struct source_file *file,
 		plan_skip(plan, folder, file, SKIP_UNKNOWN,
 			  "its lines end in CR alone, not imported; convert "
 			  "them to LF");
+	else if (file->kind == SNIFF_DBOX)
+		plan_skip(
+			plan, folder, file, SKIP_UNKNOWN,
+			"Dovecot's dbox format, not imported; convert it with "
+			"`doveadm backup -u USER maildir:DIR`");
+	else if (file->kind == SNIFF_PST)
+		plan_skip(plan, folder, file, SKIP_UNKNOWN,
+			  "an Outlook data file, not imported; convert it to "
+			  "mbox with readpst");
 	else if (file->parent && !expected &&
 		 (file->kind == SNIFF_NOT_MAIL ||
 		  (text && (place->in_maildir || place->hidden))))
@@ -186,6 +201,22 @@ static bool is_numbered(struct slice name)
 	return slice_to_u64(name, UINT32_MAX, &number);
 }
 
+/* "17", "00017.7c53.txt", "a.eml": no one names a folder like that. */
+static bool is_message_name(struct slice name)
+{
+	size_t digits = 0;
+
+	if (import_has_suffix(name, ".mbox"))
+		return false;
+	for (size_t i = 0; i < name.len && digits < SERIAL_DIGITS; i++)
+		digits = name.data[i] >= '0' && name.data[i] <= '9' ? digits + 1
+								    : 0;
+	return digits == SERIAL_DIGITS || is_numbered(name) ||
+	       import_has_suffix(name, ".eml") ||
+	       import_has_suffix(name, ".msg") ||
+	       import_has_suffix(name, ".patch");
+}
+
 /* An mbox of one message is that message if it stands among messages. */
 static bool is_message(const struct source_file *file,
 		       const struct place *place)
@@ -204,7 +235,8 @@ static void add_message(struct plan *plan, struct plan_folder *folder,
 	struct plan_item *item;
 
 	maildir_name_flags(file->name, &none, &flags);
-	item = plan_add(plan, folder, file, kind, &flags);
+	item = plan_add(plan, folder, file, file->emlx ? ITEM_EMLX : kind,
+			&flags);
 	if (item->date_s <= 0)
 		item->date_s = file->header_date_s;
 	item->order[0] = item->date_s;
@@ -251,6 +283,7 @@ static void add_mbox(struct plan *plan, struct source_file *file,
 static void survey(const struct source_file *directory, struct place *place)
 {
 	size_t messages = 0;
+	size_t singles = 0;
 	size_t mboxes = 0;
 
 	SOURCE_FOREACH (directory, file) {
@@ -259,20 +292,50 @@ static void survey(const struct source_file *directory, struct place *place)
 		place->control |=
 			slice_eq(file->name, SLICE_LIT("mailboxes.db"));
 		if (file->role == ROLE_MESSAGE ||
-		    (file->single && (is_numbered(file->name) ||
-				      import_has_suffix(file->name, ".eml"))))
+		    (file->single && is_message_name(file->name)))
 			messages++;
+		else if (file->single &&
+			 !import_has_suffix(file->name, ".mbox"))
+			singles++;
 		else if (file->role == ROLE_MBOX)
 			mboxes++;
 	}
+	if (singles >= SINGLES_MANY && singles > SINGLES_PER_MBOX * mboxes)
+		messages += singles;
+	else
+		mboxes += singles;
 	if (messages + mboxes > 0 || place->by_server) {
 		place->in_mboxes = place->by_server || mboxes > messages;
 		place->in_messages = !place->in_mboxes;
 	}
+	/* The second is Google Takeout's. */
+	place->control |=
+		slice_eq(directory->name, SLICE_LIT("courierimapkeywords")) ||
+		(slice_eq(directory->name, SLICE_LIT("User Settings")) &&
+		 directory->role == ROLE_NONE);
 	place->in_maildir |= directory->role == ROLE_MAILDIR;
 	place->in_cyrus |= directory->role == ROLE_CYRUS;
 	place->hidden |= directory->role == ROLE_NONE && directory->parent &&
 			 slice_has_prefix(directory->name, SLICE_LIT("."));
+}
+
+static void walk_children(struct plan *plan, struct source_file *directory,
+			  const struct place *place)
+{
+	/* Apple Mail spreads one folder over the directories below "Data". */
+	struct plan_folder *spread =
+		directory->transparent && directory->role == ROLE_TREE &&
+				slice_eq(directory->name, SLICE_LIT("Data"))
+			? folder_at(plan, place, false)
+			: NULL;
+	size_t first = spread ? spread->count : 0;
+
+	SOURCE_FOREACH (directory, file)
+		if (!import_is_part(file) && !is_message(file, place))
+			walk_file(plan, file, place);
+	if (spread && first < spread->count &&
+	    spread->items[first].kind == ITEM_EMLX)
+		plan_sort(spread, first);
 }
 
 static void walk_directory(struct plan *plan, struct source_file *directory,
@@ -296,9 +359,7 @@ static void walk_directory(struct plan *plan, struct source_file *directory,
 		 !place.hidden && !place.in_maildir && !directory->packed)
 		folder_at(plan, &place, false)->wanted = true;
 	add_messages(plan, directory, &place);
-	SOURCE_FOREACH (directory, file)
-		if (!import_is_part(file) && !is_message(file, &place))
-			walk_file(plan, file, &place);
+	walk_children(plan, directory, &place);
 }
 
 static void walk_file(struct plan *plan, struct source_file *file,
@@ -344,6 +405,27 @@ static void walk_as_is(struct plan *plan, struct source_file *file)
 		walk_as_is(plan, child);
 }
 
+/* One user must not get the mail of the others. --folder asks for just that. */
+static bool refuse_other_users(struct plan *plan, struct source_file *root)
+{
+	const struct ctl_import_options *options = plan->options;
+	const struct source_file *own =
+		options->user && !options->folder
+			? import_home_among_others(root, options->user)
+			: NULL;
+	struct buf path = { 0 };
+
+	if (!own)
+		return false;
+	source_path(own, &path);
+	plan_warn(plan, root, true,
+		  "it has the mail of several users, not imported; import "
+		  "%s, or use --folder to give all of it to %s",
+		  buf_cstr(&path), options->user);
+	buf_fini(&path);
+	return true;
+}
+
 void import_walk(struct plan *plan, struct source_file *root)
 {
 	struct place place = { .charged = plan_first(plan) };
@@ -363,6 +445,8 @@ void import_walk(struct plan *plan, struct source_file *root)
 			  "not an archive");
 		return;
 	}
+	if (refuse_other_users(plan, root))
+		return;
 	if (top->role == ROLE_TREE)
 		import_cyrus_spool(plan, top);
 	walk_file(plan, root, &place);

@@ -25,17 +25,43 @@ void maildir_keywords_parse(struct slice text,
 	}
 }
 
-/* Where the last ":2," begins; name.len if there is none. */
-static size_t find_info(struct slice name)
+static bool is_letters(struct slice text)
 {
-	for (size_t end = name.len; end >= 3; end--) {
-		const uint8_t *at = name.data + end - 3;
+	for (size_t i = 0; i < text.len; i++)
+		if ((text.data[i] | 0x20) < 'a' || (text.data[i] | 0x20) > 'z')
+			return false;
+	return true;
+}
 
-		if ((at[0] == ':' || at[0] == ';' || at[0] == '!') &&
-		    at[1] == '2' && at[2] == ',')
-			return end - 3;
+/* Cuts a name at its last ":2,". False: it has none, and is all base. */
+static bool split_name(struct slice name, struct slice *base_r,
+		       struct slice *info_r)
+{
+	static const char *const marks[] = {
+		":2,",
+		";2,",
+		"!2,",
+		"_2,",            /* unpacked on Windows */
+		"\357\200\2422,", /* U+F022: SMB and macOS */
+		"\357\200\2722,", /* U+F03A: Cygwin and WSL */
+	};
+
+	for (size_t end = name.len; end > 0; end--) {
+		*info_r = slice_from(name, end);
+		for (size_t i = 0;
+		     name.data[end - 1] == ',' && i < ARRAY_LEN(marks); i++) {
+			/* A host name may end in "_2", before ",S=size". */
+			if (!slice_has_suffix(slice_first(name, end),
+					      slice_str(marks[i])) ||
+			    (marks[i][0] == '_' && !is_letters(*info_r)))
+				continue;
+			*base_r = slice_first(name, end - strlen(marks[i]));
+			return true;
+		}
 	}
-	return name.len;
+	*base_r = name;
+	*info_r = SLICE_NONE;
+	return false;
 }
 
 static unsigned system_flag(uint8_t letter)
@@ -60,10 +86,14 @@ void maildir_name_flags(struct slice name,
 			const struct maildir_keywords *keywords,
 			struct format_flags *flags)
 {
+	struct slice base;
+	struct slice info;
+
+	split_name(name, &base, &info);
 	/* Further fields may follow a comma, and a suffix such as ".gz". */
-	for (size_t i = find_info(name) + 3;
-	     i < name.len && name.data[i] != ',' && name.data[i] != '.'; i++) {
-		uint8_t letter = name.data[i];
+	for (size_t i = 0;
+	     i < info.len && info.data[i] != ',' && info.data[i] != '.'; i++) {
+		uint8_t letter = info.data[i];
 
 		flags->system |= system_flag(letter);
 		if (letter == 'P')
@@ -77,7 +107,26 @@ void maildir_name_flags(struct slice name,
 
 struct slice maildir_name_base(struct slice name)
 {
-	return slice_first(name, find_info(name));
+	struct slice base;
+	struct slice info;
+
+	split_name(name, &base, &info);
+	return base;
+}
+
+uint32_t maildir_name_uid(struct slice name)
+{
+	struct slice rest = maildir_name_base(name);
+	uint64_t uid;
+
+	for (slice_cut(&rest, ','); rest.len > 0;) {
+		struct slice field = slice_cut(&rest, ',');
+
+		if (slice_has_prefix(field, SLICE_LIT("U=")) &&
+		    slice_to_u64(slice_from(field, 2), UINT32_MAX, &uid))
+			return (uint32_t)uid;
+	}
+	return 0;
 }
 
 int64_t maildir_name_time(struct slice name)
@@ -95,7 +144,8 @@ int64_t maildir_name_time(struct slice name)
 
 bool maildir_name_is_typical(struct slice name)
 {
-	return find_info(name) < name.len || maildir_name_time(name) != 0;
+	return maildir_name_base(name).len < name.len ||
+	       maildir_name_time(name) != 0;
 }
 
 /*
@@ -122,4 +172,41 @@ bool maildir_uidlist_next(struct slice *rest, uint32_t *uid_r,
 		return true;
 	}
 	return false;
+}
+
+/* The keywords, one on a line; an empty line; then lines like "base:0 2". */
+void maildir_courier_list(struct slice text, maildir_keywords_visit *visit,
+			  void *arg)
+{
+	struct buf names = { 0 }; /* struct slice */
+	struct buf lines = { 0 };
+	struct slice name;
+
+	while ((name = slice_trim(slice_cut(&text, '\n'))).len > 0)
+		buf_add(&names, &name, sizeof(name));
+	while (text.len > 0) {
+		struct slice line = slice_trim(slice_cut(&text, '\n'));
+		struct slice base = slice_cut(&line, ':');
+		uint64_t at;
+
+		buf_clear(&lines);
+		while (line.len > 0) {
+			if (!slice_to_u64(slice_cut(&line, ' '), UINT32_MAX,
+					  &at) ||
+			    at >= names.len / sizeof(name))
+				continue;
+			memcpy(&name, names.data + at * sizeof(name),
+			       sizeof(name));
+			/* One byte more, so that it still counts as too long.
+			 */
+			buf_add_slice(
+				&lines,
+				slice_first(name, FORMAT_KEYWORD_NAME_MAX + 1));
+			buf_add_octet(&lines, '\n');
+		}
+		if (base.len > 0)
+			visit(arg, base, buf_slice(&lines));
+	}
+	buf_fini(&names);
+	buf_fini(&lines);
 }

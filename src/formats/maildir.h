@@ -1,6 +1,6 @@
 /*
- * What a Maildir records outside its messages: file names, dovecot-keywords and
- * the UID lists of Dovecot and Courier.
+ * What a Maildir records outside its messages: file names, and the keywords and
+ * UID lists of Dovecot and Courier.
  */
 #ifndef FORMATS_MAILDIR_H
 #define FORMATS_MAILDIR_H
@@ -22,7 +22,7 @@ void maildir_keywords_parse(struct slice text,
 
 /*
  * Adds the flags of a file name: "...:2,FSa". Where file systems have no
- * colon, ';' or '!' replaces it.
+ * colon, ';', '!', '_' or a private-use character replaces it.
  */
 void maildir_name_flags(struct slice name,
 			const struct maildir_keywords *keywords,
@@ -30,6 +30,9 @@ void maildir_name_flags(struct slice name,
 
 /* The part of a file name that stays the same when flags change. */
 struct slice maildir_name_base(struct slice name);
+
+/* The UID that mbsync and OfflineIMAP write as ",U=7"; 0: none. */
+uint32_t maildir_name_uid(struct slice name);
 
 /* The time of delivery that a name begins with, in seconds; 0: none. */
 int64_t maildir_name_time(struct slice name);
@@ -43,5 +46,13 @@ bool maildir_name_is_typical(struct slice name);
  */
 bool maildir_uidlist_next(struct slice *rest, uint32_t *uid_r,
 			  struct slice *base_r);
+
+/* `keywords` has one on each line. Both slices are borrowed for the call. */
+typedef void maildir_keywords_visit(void *arg, struct slice base,
+				    struct slice keywords);
+
+/* Visits the messages in Courier's courierimapkeywords/:list. */
+void maildir_courier_list(struct slice text, maildir_keywords_visit *visit,
+			  void *arg);
 
 #endif

@@ -83,13 +83,39 @@ bool mbox_begins(struct slice text)
 	       sniff_mail_fields(after_line(text)) > 0;
 }
 
+bool mbox_has_separator(struct slice text)
+{
+	bool after_empty_line = false;
+	struct mbox_date date;
+
+	for (; text.len > 0; text = after_line(text)) {
+		if (after_empty_line && slice_has_prefix(text, FROM) &&
+		    mbox_date_parse(
+			    first_line(slice_first(text, FROM_LINE_MAX)),
+			    &date) &&
+		    date.unix_s != GIT_DATE_S &&
+		    sniff_mail_fields(after_line(text)) > 1)
+			return true;
+		after_empty_line = is_empty_line(text);
+	}
+	return false;
+}
+
+/* A crash leaves NULs before a From_ line, and cat(1) a byte order mark. */
+static struct slice skip_filler(struct slice text)
+{
+	while (text.len > 0 && text.data[0] == '\0')
+		text = slice_from(text, 1);
+	return sniff_skip_bom(text);
+}
+
 /* ---- the end of a message ---- */
 
 /* Moves `*rest` to the next separator, or past the header if that ends first.
  */
 static bool skip_header(struct slice *rest)
 {
-	while (rest->len > 0 && !is_separator(*rest, false)) {
+	while (rest->len > 0 && !is_separator(skip_filler(*rest), false)) {
 		bool end = is_empty_line(*rest);
 
 		*rest = after_line(*rest);
@@ -118,6 +144,7 @@ static bool cut_by_length(struct slice header, struct slice *body,
 		rest = after_line(rest);
 		line_start = true;
 	}
+	rest = skip_filler(rest);
 	if (rest.len > 0 &&
 	    !(line_start && slice_has_prefix(rest, FROM) &&
 	      (is_separator(rest, true) ||
@@ -133,15 +160,18 @@ static bool cut_by_length(struct slice header, struct slice *body,
 static size_t cut_by_separator(struct slice text, struct slice *rest)
 {
 	size_t empty = 0; /* bytes of the previous line, if it is empty */
+	size_t len;
 
 	*rest = text;
-	while (rest->len > 0 && !is_separator(*rest, empty > 0)) {
+	while (rest->len > 0 && !is_separator(skip_filler(*rest), empty > 0)) {
 		struct slice line = first_line(*rest);
 
 		empty = is_empty_line(line) ? line.len : 0;
 		*rest = slice_from(*rest, line.len);
 	}
-	return text.len - rest->len - empty;
+	len = text.len - rest->len - empty;
+	*rest = skip_filler(*rest);
+	return len;
 }
 
 static void read_date(struct slice from_line, struct mbox_message *message)
@@ -236,6 +266,22 @@ static struct slice first_field(struct slice text)
 	return slice_first(text, text.len - rest.len);
 }
 
+static void add_unquoted(struct slice text, struct buf *out)
+{
+	while (text.len > 0) {
+		struct slice line = first_line(text);
+
+		buf_add_slice(out, unquote(line));
+		text = slice_from(text, line.len);
+	}
+}
+
+void mbox_message_with_fields(const struct mbox_message *message,
+			      struct buf *out)
+{
+	add_unquoted(message->raw, out);
+}
+
 void mbox_message_text(const struct mbox_message *message, struct buf *out)
 {
 	struct slice rest = message->raw;
@@ -249,11 +295,8 @@ void mbox_message_text(const struct mbox_message *message, struct buf *out)
 			buf_add_slice(out, whole);
 		rest = slice_from(rest, whole.len);
 	}
-	while (message->quoted && rest.len > 0) {
-		struct slice line = first_line(rest);
-
-		buf_add_slice(out, unquote(line));
-		rest = slice_from(rest, line.len);
-	}
-	buf_add_slice(out, rest);
+	if (message->quoted)
+		add_unquoted(rest, out);
+	else
+		buf_add_slice(out, rest);
 }

@@ -31,6 +31,9 @@ struct mbox_message {
 /* Does the text begin with a From_ line and a message? */
 bool mbox_begins(struct slice text);
 
+/* Does a further message, with a dated From_ line, begin within the text? */
+bool mbox_has_separator(struct slice text);
+
 /*
  * Starts after a byte order mark, empty lines, and the pseudo-message in which
  * a server keeps folder data. False: the first line is no From_ line.
@@ -43,5 +46,9 @@ bool mbox_next(struct mbox *mbox, struct format_flags *flags,
 
 /* Appends the message, unquoted and without the mbox's own header fields. */
 void mbox_message_text(const struct mbox_message *message, struct buf *out);
+
+/* Appends the message with those fields, and with every ">From " unquoted. */
+void mbox_message_with_fields(const struct mbox_message *message,
+			      struct buf *out);
 
 #endif

@@ -149,12 +149,15 @@ enum sniff_kind sniff(struct slice head)
 		MAGIC("\3757zXZ\0", SNIFF_COMPRESSED),
 		MAGIC("\x5d\0\0", SNIFF_COMPRESSED),
 		MAGIC("\x28\xb5\x2f\xfd", SNIFF_COMPRESSED),
+		MAGIC("P*M\x18", SNIFF_COMPRESSED), /* pzstd */
 		MAGIC("\x04\x22\x4d\x18", SNIFF_COMPRESSED),
 		MAGIC("\x02\x21\x4c\x18", SNIFF_COMPRESSED),
 		MAGIC("LZIP", SNIFF_COMPRESSED),
 		MAGIC("PK\3\4", SNIFF_ZIP),
 		MAGIC("PK\5\6", SNIFF_ZIP),
 		MAGIC("7z\xbc\xaf\x27\x1c", SNIFF_ZIP),
+		MAGIC("2 M1e C", SNIFF_DBOX),
+		MAGIC("!BDN", SNIFF_PST),
 		MAGIC("\xff\xfe", SNIFF_UTF16),
 		MAGIC("\xfe\xff", SNIFF_UTF16),
 		MAGIC("\x89PNG", SNIFF_NOT_MAIL),
@@ -200,8 +203,19 @@ bool sniff_is_control_file(struct slice name)
 		"archive_browser.html",
 	};
 	static const char *const suffixes[] = {
-		".msf", ".sieve", ".svbin", ".lock",
-		".sub", "sub.db", ".index", ".index.ids",
+		".msf",
+		".sieve",
+		".svbin",
+		".lock",
+		".sub",
+		"sub.db",
+		".index",
+		".index.ids",
+		".toc",
+		".cmeta",
+		".index.data",
+		".ev-summary",
+		".ev-summary-meta",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)

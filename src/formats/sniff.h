@@ -23,6 +23,8 @@ enum sniff_kind {
 	SNIFF_TAR,
 	SNIFF_ZIP,      /* or 7-Zip */
 	SNIFF_NOT_MAIL, /* an image, a PDF, a program, ... */
+	SNIFF_DBOX,     /* Dovecot's sdbox and mdbox */
+	SNIFF_PST,      /* Outlook */
 	SNIFF_UTF16,
 	SNIFF_CR_ONLY, /* lines end in CR alone */
 	SNIFF_TEXT,    /* anything else without a NUL */

@@ -5,6 +5,7 @@
 #include "base/panic.h"
 #include "base/unicode.h"
 #include "formats/cyrus.h"
+#include "formats/emlx.h"
 #include "formats/folder.h"
 #include "formats/maildir.h"
 #include "formats/sniff.h"
@@ -19,6 +20,23 @@ static void check_path(void *arg unused_arg, struct slice path)
 		MUST(slice_cut(&path, '/').len > 0);
 }
 
+static void check_keywords(void *arg unused_arg, struct slice base,
+			   struct slice keywords)
+{
+	MUST(base.len > 0);
+	MUST(keywords.len == 0 || slice_has_suffix(keywords, SLICE_LIT("\n")));
+}
+
+static void check_emlx(struct slice text, struct format_flags *flags)
+{
+	struct emlx emlx;
+
+	if (emlx_parse(text, &emlx))
+		return;
+	MUST(emlx.message.len < text.len && emlx.date_s >= 0);
+	emlx_flags(&emlx, flags);
+}
+
 static void check_maildir(struct slice text, struct format_flags *flags)
 {
 	struct maildir_keywords keywords;
@@ -29,6 +47,8 @@ static void check_maildir(struct slice text, struct format_flags *flags)
 	maildir_keywords_parse(text, &keywords);
 	maildir_name_flags(text, &keywords, flags);
 	MUST(maildir_name_time(text) >= 0);
+	MUST(maildir_name_uid(text) == 0 || text.len > strlen(",U="));
+	maildir_courier_list(text, check_keywords, NULL);
 	while (maildir_uidlist_next(&rest, &uid, &base))
 		MUST(base.len + rest.len < text.len);
 }
@@ -59,6 +79,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	MUST(sniff(text) == sniff(slice_first(text, SNIFF_SIZE)));
 	check_maildir(text, &flags);
 	check_cyrus(text, &flags);
+	check_emlx(text, &flags);
 	MUST(flags.count <= FORMAT_KEYWORDS_MAX);
 	folder_subscriptions(text, FOLDER_LIST_DOVECOT, check_path, NULL);
 	folder_subscriptions(text, FOLDER_LIST_COURIER, check_path, NULL);

@@ -30,6 +30,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	size_t before = size;
 	struct mbox mbox;
 
+	MUST(!mbox_has_separator(slice_of(data, size)) ||
+	     size > strlen("\nFrom "));
 	if (!mbox_open(slice_of(data, size), &mbox))
 		return 0;
 	while (mbox_next(&mbox, &flags, &message)) {

@@ -76,6 +76,35 @@ Test(mbox, separators_may_lack_a_date_or_the_empty_line)
 		"To: a\r\n\r\nx\r\n|To: b\r\nSubject: s\r\n\r\ny\r\n|To: c|");
 }
 
+Test(mbox, a_separator_may_follow_nuls_or_a_byte_order_mark)
+{
+	struct format_flags flags = { 0 };
+	struct mbox_message message;
+	struct mbox mbox;
+
+	expect_cut(FROM_LINE
+		   "To: a\n\nx\n\n\xef\xbb\xbf" FROM_LINE
+		   "Content-Length: 8\n\n>From y\n\n\xef\xbb\xbf" FROM_LINE
+		   "To: c\n",
+		   "To: a\n\nx\n|\n>From y\n|To: c\n|");
+	cr_assert(mbox_open(
+		SLICE_LIT(FROM_LINE "To: a\n\nx\n\0\0" FROM_LINE "To: b\n"),
+		&mbox));
+	cr_assert(mbox_next(&mbox, &flags, &message));
+	cr_expect(slice_eq(message.raw, SLICE_LIT("To: a\n\nx\n")));
+	cr_assert(mbox_next(&mbox, &flags, &message));
+	cr_expect(slice_eq(message.raw, SLICE_LIT("To: b\n")));
+}
+
+Test(mbox, an_inline_patch_is_no_further_message)
+{
+	cr_expect(mbox_has_separator(
+		SLICE_LIT("To: a\n\n" FROM_LINE "To: b\nSubject: c\n")));
+	cr_expect(!mbox_has_separator(
+		SLICE_LIT("To: a\n\nFrom 1f Mon Sep 17 00:00:00 2001\n"
+			  "From: b\nSubject: c\n")));
+}
+
 Test(mbox, folder_data_and_private_fields_are_left_out)
 {
 	expect_cut(FROM_LINE "Subject: X -- FOLDER INTERNAL DATA\nX-IMAP: 1 2\n"
