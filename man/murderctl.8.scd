@@ -743,85 +743,8 @@ flowing. The frontends and backends need three changed lines in _imapd.conf_(5).
 They must run Cyrus 3.6 or later: earlier releases sort names differently and would
 drop some mailboxes, such as _user.john-smith_ next to _user.john_.
 
-## 1. Create the MUPDATE user
-
-Create the user that the Cyrus servers used at the old master, with the same
-password, and allow it for the _servername_ of every backend. XFER needs one user
-for all backends. The name must be both their _mupdate_authname_ and their
-_mupdate_username_, because proxy authorization is not supported.
-
-```
-n1# murderctl user add --no-mailbox murder
-n1# murderctl mupdate allow murder be1.example.org,be2.example.org
-```
-
-## 2. Copy the mailbox list
-
-Leave this running until step 5:
-
-```
-n1# murderctl migrate from-mupdate old.example.org murder --follow
-```
-
-## 3. Give the nodes one host name
-
-Cyrus accepts only one name as _mupdate_server_ and tries its addresses in turn.
-Add an A or AAAA record for each node. Or add these lines to _/etc/hosts_ on each
-Cyrus server, with _multi on_ in _/etc/host.conf_ (the Debian default):
-
-```
-192.0.2.1  mupdate.example.org
-192.0.2.2  mupdate.example.org
-192.0.2.3  mupdate.example.org
-```
-
-Cyrus tries the next address if a node is down or refuses the connection. A node
-refuses MUPDATE connections while it has no majority or is catching up after a
-start. Cyrus does not skip a node that accepts the connection and then hangs; until
-that ends, no mailbox can be created, renamed or deleted. A floating address (VRRP
-or a load balancer) covers that case too. Its health check must wait for the last
-line of the greeting, which starts with _\* OK MUPDATE_, and it must reset all
-connections when it moves.
-
-## 4. Switch the Cyrus servers
-
-Set this in _imapd.conf_, first on the frontends and then on the backends, and
-restart them one at a time:
-
-```
-mupdate_server: mupdate.example.org
-mupdate_retry_delay: 2
-client_timeout: 5s
-```
-
-A frontend that loses its master waits _mupdate_retry_delay_ (default 20 seconds)
-before it reconnects, and does not learn of new mailboxes meanwhile. Do not use 1:
-Cyrus 3.6 divides by half of the value. Each attempt to reach a machine that is off
-takes _client_timeout_. With these settings a frontend saw new mailboxes 3 seconds
-after its master was killed or the address moved, compared with 28 seconds after the
-restart of a Cyrus master with the defaults.
-
-A node that has lost its disk must *join* again. Do not *init* it: it would form a
-separate cluster that refuses the Cyrus servers and keeps them from the other nodes.
-
-## 5. Check and finish
-
-On each backend, *ctl_mboxlist -m -w* must print nothing. Each frontend must log
-_mailbox list synchronization complete_. Then stop the command of step 2 and switch
-off the old master.
-
-Cyrus reports an XFER as OK even if its last step, updating the master, failed. With
-any master, do not move mailboxes while it restarts, and review
-*ctl_mboxlist -m -w* before you run it without *-w*.
-
-## Going back
-
-Copy the changes to the old master, then repeat step 4 with its name. Each backend
-sends any later changes when it starts (_ctl_mboxlist -m_ in _cyrus.conf_).
-
-```
-n1# murderctl migrate to-mupdate old.example.org murder --drop
-```
+The guide _docs/cyrus-master.md_ has the procedure, the Cyrus settings for fast
+failover, and the way back.
 
 # EXIT STATUS
 
