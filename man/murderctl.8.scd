@@ -100,10 +100,13 @@ murder
 	after two rebuilds, it is left as it is until its *murderd* restarts.
 
 *routes*
-	Print where each IMAP command is executed: _here_ (it needs only the session
-	and the directory, which every node has), as a _flow_ of steps that this node
-	runs, or by reading a replica of the mailbox's group. If this node has no such
-	replica, it reads from another node over a channel.
+	Print where each IMAP command is executed:
+
+	- _here_: from the session and the directory, which every node has
+	- _flow_: as replicated commands that this node proposes
+	- _mailbox's group_, _selected_, _several_: on a replica of the group of the
+	  named mailbox, the selected mailbox or several mailboxes. If this node has no
+	  such replica, it reads from another node over a channel.
 
 *stop*
 	Stop the daemon cleanly.
@@ -770,8 +773,8 @@ Grow one node into a cluster of three. Every node needs *listen.cluster*
 n1# murderctl init n1
 n1# murderctl token create n2
 ...
-  murderctl join M1...
-n2# murderctl join M1...
+  murderctl join murder-...
+n2# murderctl join murder-...
 ```
 
 Repeat the last two commands for n3, then check the result:
@@ -792,5 +795,5 @@ n1# murderctl replace n2 n4
 
 *murderd*(8), *murderd.conf*(5)
 
-The guides _docs/cluster.md_, _docs/operations.md_, _docs/importing.md_ and
-_docs/cyrus-master.md_ in the source distribution.
+The guides _docs/cluster.md_, _docs/operations.md_, _docs/importing.md_,
+_docs/cyrus-master.md_ and _docs/glossary.md_ in the source distribution.
