@@ -4,7 +4,8 @@
  * A line is a verb, then what the verb's row of the table reads. Paths may
  * carry a source route (skipped, RFC 5321 appendix C) and a quoted local part;
  * a recipient must be UTF-8 (RFC 6531). A sender is only recorded, so it may
- * have any 8-bit bytes: refusing it would bounce mail that the MTA accepted.
+ * be malformed and have any 8-bit bytes: refusing it would bounce mail that the
+ * MTA accepted.
  */
 #include "lmtp/command.h"
 
@@ -14,6 +15,9 @@
 
 #define LOCAL_MAX 256  /* octets; RFC 5321 wants 64, lists use more */
 #define DOMAIN_MAX 255 /* octets; RFC 5321 section 4.5.3.1.2 */
+
+/* Bytes; "Return-Path: <...>" must fit a line (RFC 5322 section 2.1.1). */
+#define SENDER_MAX 983
 
 typedef enum err read_argument(struct slice rest, struct arena *arena,
 			       struct lmtp_command *command);
@@ -145,6 +149,40 @@ static enum err read_path(struct slice *in, struct arena *arena,
 	return ERR_NONE;
 }
 
+/* A path that read_path refuses, taken as it is up to its closing ">". */
+static enum err read_raw_path(struct slice *in, struct lmtp_path *path)
+{
+	if (in->len == 0 || in->data[0] != '<')
+		return ERR_SYNTAX;
+	for (size_t at = 1; at < in->len; at++) {
+		uint8_t c = in->data[at];
+
+		if (c < 0x20 || c == 0x7f)
+			break;
+		if (c != '>' || (at + 1 < in->len && in->data[at + 1] != ' '))
+			continue;
+		*path = (struct lmtp_path){ 0 };
+		path->written = slice_of(in->data + 1, at - 1);
+		path->address = path->written;
+		*in = slice_from(*in, at + 1);
+		return ERR_NONE;
+	}
+	return ERR_SYNTAX;
+}
+
+static enum err read_sender(struct slice *in, struct arena *arena,
+			    struct lmtp_path *path)
+{
+	struct slice start = *in;
+	enum err err = read_path(in, arena, path);
+
+	if (err) {
+		*in = start;
+		err = read_raw_path(in, path);
+	}
+	return !err && path->written.len > SENDER_MAX ? ERR_LIMIT : err;
+}
+
 static enum err read_parameter(struct slice parameter,
 			       struct lmtp_command *command)
 {
@@ -179,7 +217,9 @@ static enum err read_envelope(struct slice rest, struct slice keyword,
 	if (!slice_has_prefix_nocase(rest, keyword))
 		return ERR_SYNTAX;
 	rest = slice_trim(slice_from(rest, keyword.len));
-	err = read_path(&rest, arena, &command->path);
+	err = command->verb == LMTP_MAIL
+		      ? read_sender(&rest, arena, &command->path)
+		      : read_path(&rest, arena, &command->path);
 	if (!err && rest.len && rest.data[0] != ' ')
 		err = ERR_SYNTAX;
 	while (!err && (rest = slice_trim(rest)).len)

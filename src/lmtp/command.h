@@ -29,7 +29,10 @@ enum lmtp_verb {
 	LMTP_UNKNOWN,
 };
 
-/* A path without <>: local part unquoted, domain in lower case ASCII. */
+/*
+ * A path without <>: local part unquoted, domain in lower case ASCII. A
+ * malformed sender has only `address` and `written`, both as sent.
+ */
 struct lmtp_path {
 	struct slice address; /* local@domain; empty for the null path */
 	struct slice local;

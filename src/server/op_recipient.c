@@ -12,6 +12,7 @@
 #include "cluster/directory.h"
 #include "cluster/user_lookup.h"
 #include "imap/utf7.h"
+#include "lmtp/idn.h"
 #include "server/node.h"
 #include "server/op_deliver.h"
 #include "server/user_names.h"
@@ -46,27 +47,48 @@ static bool is_accepted(const struct settings *settings, struct slice domain)
 	return domains->count == 0;
 }
 
-/* `john@example.org`, else `john`. The domain is empty for <Postmaster>. */
-static bool find_in_domain(const struct settings *settings,
+static bool find_qualified(const struct settings *settings,
 			   struct store_txn *txn, struct slice local,
 			   struct slice domain, struct directory_user *user_r)
 {
 	struct buf name = { 0 };
 	bool found;
 
-	/* A quoted "john@example.org"@example.net is not john@example.org. */
-	if (slice_find(local, '@') < local.len)
-		return false;
 	buf_add_slice(&name, local);
 	if (domain.len > 0) {
 		buf_add_octet(&name, '@');
 		buf_add_slice(&name, domain);
 	}
-	found = user_names_resolve(settings, txn, buf_slice(&name), user_r) ||
-		(domain.len > 0 && is_accepted(settings, domain) &&
-		 directory_user_resolve(txn, local, SLICE_NONE, user_r));
+	found = user_names_resolve(settings, txn, buf_slice(&name), user_r);
 	buf_fini(&name);
 	return found;
+}
+
+/*
+ * `john@example.org`, else `john`. The domain is empty for <Postmaster>. An
+ * internationalized domain is tried in both of its forms.
+ */
+static bool find_in_domain(const struct settings *settings,
+			   struct store_txn *txn, struct slice local,
+			   struct slice domain, struct directory_user *user_r)
+{
+	struct buf other = { 0 };
+	bool accepted;
+	bool found;
+
+	/* A quoted "john@example.org"@example.net is not john@example.org. */
+	if (slice_find(local, '@') < local.len)
+		return false;
+	found = find_qualified(settings, txn, local, domain, user_r);
+	accepted = domain.len > 0 && is_accepted(settings, domain);
+	if (!found && idn_add_other_form(domain, &other)) {
+		found = find_qualified(settings, txn, local, buf_slice(&other),
+				       user_r);
+		accepted |= is_accepted(settings, buf_slice(&other));
+	}
+	buf_fini(&other);
+	return found || (accepted && directory_user_resolve(
+					     txn, local, SLICE_NONE, user_r));
 }
 
 /*
@@ -82,6 +104,8 @@ static bool find_user(const struct settings *settings, struct store_txn *txn,
 	struct slice domain;
 
 	names_split_user(address, &local, &domain);
+	if (domain.len > 1)
+		(void)slice_cut_end(&domain, '.'); /* the root of the DNS */
 	for (size_t len = slice_first(local, NAMES_USER_MAX).len; len > 0;
 	     len--) {
 		bool whole = len == local.len;

@@ -163,6 +163,11 @@ test_fuzz_fuzz_list_match_SOURCES = test/fuzz/fuzz_list_match.c
 test_fuzz_fuzz_list_match_LDADD = $(IMAP_STACK)
 test_fuzz_fuzz_list_match_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_idn
+test_fuzz_fuzz_idn_SOURCES = test/fuzz/fuzz_idn.c
+test_fuzz_fuzz_idn_LDADD = $(LMTP_STACK)
+test_fuzz_fuzz_idn_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_lmtp
 test_fuzz_fuzz_lmtp_SOURCES = test/fuzz/fuzz_lmtp.c
 test_fuzz_fuzz_lmtp_LDADD = $(LMTP_STACK)

@@ -92,6 +92,27 @@ def the_longest_user_wins_and_domains_can_be_limited():
 
 
 @test
+def a_domain_is_found_in_unicode_and_in_ascii():
+    settings = """mail_groups = 1; default_domain = "köln.example";
+        lmtp = { domains = ["bücher.example"]; };"""
+    with murder.Node(settings=settings) as node:
+        for user in ("ann", "sue", "sue@bücher.example",
+                     "max@xn--mnchen-3ya.example"):
+            node.user(user)
+        with node.lmtp() as lmtp:
+            assert lmtp.command("MAIL FROM:<MAILER-DAEMON@>")[0] == 250
+            for address, code in (("ann@xn--kln-sna.example", 250),
+                                  ("ann+x@XN--BCHER-KVA.example", 250),
+                                  ("max@MÜNCHEN.example.", 250),
+                                  ("ann@münchen.example", 550)):
+                reply = lmtp.command("RCPT TO:<%s>" % address)
+                assert reply[0] == code, (address, reply)
+        assert deliver(node, "sue@xn--bcher-kva.example") == 250
+        with node.imap("sue") as imap:  # it was for the other sue
+            assert ok(imap.select()) == [b"0"]
+
+
+@test
 def punctuation_is_stored_and_refusals_give_a_reason():
     with murder.Node(settings="mail_groups = 1;") as node:
         node.user("john")

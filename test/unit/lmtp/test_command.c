@@ -2,6 +2,7 @@
  * LMTP command lines: what is read, and what the refusals are.
  */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "lmtp/command.h"
 
@@ -94,6 +95,37 @@ Test(lmtp_command, broken_paths_are_syntax_errors)
 	for (size_t i = 0; i < ARRAY_LEN(lines); i++)
 		cr_expect_eq(read_line(lines[i], &command), ERR_SYNTAX, "%s",
 			     lines[i]);
+}
+
+Test(lmtp_command, a_malformed_sender_is_taken_as_it_is)
+{
+	static const char *const senders[] = {
+		"MAILER-DAEMON@", "a@b@c", "a\\ b@c", "a b@c", "@c", "a@b=c",
+	};
+	struct lmtp_command command;
+	char line[64];
+
+	for (size_t i = 0; i < ARRAY_LEN(senders); i++) {
+		snprintf(line, sizeof(line), "MAIL FROM:<%s> SIZE=7",
+			 senders[i]);
+		cr_assert_eq(read_line(line, &command), ERR_NONE, "%s", line);
+		cr_expect(is(command.path.written, senders[i]), "%s", line);
+		cr_expect(is(command.path.address, senders[i]), "%s", line);
+		cr_expect_eq(command.size, 7);
+	}
+	cr_expect_eq(read_line("MAIL FROM:<a\rb@c>", &command), ERR_SYNTAX);
+	cr_expect_eq(read_line("MAIL FROM:<a@b", &command), ERR_SYNTAX);
+}
+
+Test(lmtp_command, a_sender_may_fill_a_header_line)
+{
+	struct lmtp_command command;
+	char line[1024];
+
+	snprintf(line, sizeof(line), "MAIL FROM:<%0981d@x>", 0);
+	cr_expect_eq(read_line(line, &command), ERR_NONE);
+	snprintf(line, sizeof(line), "MAIL FROM:<%0982d@x>", 0);
+	cr_expect_eq(read_line(line, &command), ERR_LIMIT);
 }
 
 Test(lmtp_command, unknown_parameters_are_told_apart)

@@ -606,7 +606,7 @@ Test(lmtp_session, what_follows_a_refused_sender_is_not_counted_as_bad)
 {
 	static const char *const refused[] = {
 		"MAIL FROM:<> SIZE=10001\r\n",
-		"MAIL FROM:<a b@x>\r\n",
+		"MAIL FROM:<a@x\r\n",
 		"MAIL FROM:<a@x> FOO=1\r\n",
 	};
 

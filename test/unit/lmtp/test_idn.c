@@ -1,0 +1,61 @@
+/*
+ * The ASCII and Unicode forms of domains.
+ */
+#include <criterion/criterion.h>
+
+#include "lmtp/idn.h"
+
+/* `expected` is empty if there is no other form. */
+static void expect_other(const char *domain, const char *expected)
+{
+	struct buf out = { 0 };
+
+	cr_expect_eq(idn_add_other_form(slice_str(domain), &out),
+		     *expected != 0, "%s", domain);
+	cr_expect(slice_eq(buf_slice(&out), slice_str(expected)), "%s: %.*s",
+		  domain, SLICE_FMT(buf_slice(&out)));
+	buf_fini(&out);
+}
+
+Test(idn, each_form_converts_to_the_other)
+{
+	static const char *const forms[][2] = {
+		{ "bücher.example", "xn--bcher-kva.example" },
+		{ "почта.рф", "xn--80a1acny.xn--p1ai" },
+		{ "straße.de", "xn--strae-oqa.de" },
+		{ "σοφός.gr", "xn--0xagbn4a.gr" },
+		{ "a-ü-b.例え.jp", "xn--a--b-1ra.xn--r8jz45g.jp" },
+		{ "😀.example", "xn--e28h.example" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
+		expect_other(forms[i][0], forms[i][1]);
+		expect_other(forms[i][1], forms[i][0]);
+	}
+}
+
+Test(idn, case_and_composition_do_not_matter)
+{
+	expect_other("BÜCHER.Example", "xn--bcher-kva.example");
+	expect_other("bu\u0308cher.example", "xn--bcher-kva.example");
+	expect_other("XN--BCHER-KVA.example", "bücher.example");
+}
+
+Test(idn, plain_and_malformed_domains_have_no_other_form)
+{
+	static const char *const domains[] = {
+		"",
+		"example.org",
+		"xn--.org",
+		"xn--example-.org",
+		"xn--bcher-kv.org",
+		"xn--bcher-k_a.org",
+		"xn--99999999999999999999a.org",
+		"xn--ib9b.org", /* a surrogate */
+		"b\xfc.org",
+		"ü12345678901234567890123456789012345678901234567890123456789",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(domains); i++)
+		expect_other(domains[i], "");
+}
