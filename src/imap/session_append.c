@@ -240,6 +240,10 @@ static void appended(struct imap_session *session)
 
 	if (answer->ask.err == ERR_NOTFOUND) {
 		session_no(session, IMAP_CODE_TRYCREATE, "no such mailbox");
+	} else if (answer->ask.err == ERR_LIMIT) {
+		session_no(session, IMAP_CODE_LIMIT,
+			   "too many keywords or "
+			   "messages: " IMAP_KEYWORDS_MAX_TEXT);
 	} else if (answer->ask.err) {
 		session_err(session, answer->ask.err, true);
 	} else {

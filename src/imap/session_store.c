@@ -100,7 +100,9 @@ static void stored(struct imap_session *session)
 	struct uidset expunged = answer->expunged;
 
 	session_add_own(session, answer->modseqs, answer->modseq_count);
-	if (answer->ask.err)
+	if (answer->ask.err == ERR_LIMIT)
+		session_no(session, IMAP_CODE_LIMIT, IMAP_KEYWORDS_MAX_TEXT);
+	else if (answer->ask.err)
 		session_err(session, answer->ask.err, true);
 	else
 		end_store(session);
@@ -251,6 +253,10 @@ static void copy_failed(struct imap_session *session, enum err err)
 	if (err == ERR_NOTFOUND)
 		session_no(session, IMAP_CODE_TRYCREATE,
 			   "no such target mailbox");
+	else if (err == ERR_LIMIT)
+		session_no(session, IMAP_CODE_LIMIT,
+			   "too many keywords or messages for the "
+			   "target: " IMAP_KEYWORDS_MAX_TEXT);
 	else
 		session_err(session, err, true);
 }

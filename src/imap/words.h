@@ -38,6 +38,7 @@ enum imap_flag {
 };
 
 #define IMAP_KEYWORDS_MAX 128 /* of one mailbox (architecture.md 6) */
+#define IMAP_KEYWORDS_MAX_TEXT "a mailbox can have 128 different keywords"
 
 /* Attributes of RFC 6154, one bit each. */
 enum imap_special_use {
