@@ -69,7 +69,7 @@ static struct slice find_prefix(struct slice text)
 
 	while (len < text.len && !is_wildcard(text.data[len]))
 		len++;
-	if (len < text.len && len < 5 &&
+	if (len < text.len && !slice_has_prefix(text, SLICE_LIT("INBOX")) &&
 	    slice_has_prefix_nocase(SLICE_LIT("INBOX"), slice_first(text, len)))
 		len = 0;
 	return slice_first(text, len);

@@ -81,6 +81,9 @@ struct slice imap_list_walk_prefix(const struct imap_list_walk *walk);
  */
 bool imap_list_walk_is_exact(const struct imap_list_walk *walk);
 
+/* The most components that a listed name can have, or 0 (for imap_ask_list). */
+size_t imap_list_walk_depth(const struct imap_list_walk *walk);
+
 /*
  * The next name; strictly above the one before in the order of octets. The
  * entry is not kept.

@@ -157,6 +157,35 @@ bool imap_list_walk_is_exact(const struct imap_list_walk *walk)
 	       !has_wildcard(list->patterns[0].name) && !is_recursive(walk);
 }
 
+static size_t count_of(struct slice text, char wanted)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < text.len; i++)
+		count += text.data[i] == (uint8_t)wanted;
+	return count;
+}
+
+size_t imap_list_walk_depth(const struct imap_list_walk *walk)
+{
+	const struct imap_list *list = walk->list;
+	size_t most = 0;
+
+	/* RECURSIVEMATCH may need the special use of any deeper name. */
+	if (is_recursive(walk) || count_of(list->reference.name, '*') > 0)
+		return 0;
+	for (size_t i = 0; i < list->pattern_count; i++) {
+		struct slice pattern = list->patterns[i].name;
+		size_t separators = count_of(pattern, walk->separator);
+
+		if (count_of(pattern, '*') > 0)
+			return 0;
+		if (separators > most)
+			most = separators;
+	}
+	return count_of(list->reference.name, walk->separator) + most + 1;
+}
+
 /* LSUB lists levels only for a final "%" (RFC 3501 sections 6.3.8, 6.3.9). */
 static bool lsub_lists_levels(const struct imap_list_walk *walk)
 {

@@ -140,6 +140,11 @@ struct imap_ask_list {
 	bool subscribed_only; /* only subscribed names, existing or not */
 	/* Enough: the name `prefix` itself, and one mailbox below it. */
 	bool exact;
+	/*
+	 * Enough: the names of up to this many components, and below each of
+	 * the longest one mailbox and one subscription. 0: no bound.
+	 */
+	size_t depth;
 	/* answer */
 	struct imap_list_entry *entries;
 	size_t count;

@@ -151,6 +151,7 @@ static void ask_names(struct imap_session *session)
 	session->ask.head.arena = &session->slice_arena;
 	session->ask.list.prefix = imap_list_walk_prefix(session->list_walk);
 	session->ask.list.exact = imap_list_walk_is_exact(session->list_walk);
+	session->ask.list.depth = imap_list_walk_depth(session->list_walk);
 	session->ask.list.after = buf_slice(&session->list_after);
 	session_ask(session, names_answered);
 }

@@ -75,3 +75,29 @@ void list_scope_fini(struct list_scope *scope)
 {
 	buf_fini(&scope->internal);
 }
+
+void list_scope_add_end(struct slice name, struct buf *out)
+{
+	buf_add_slice(out, name);
+	buf_add_str(out, ".\xff"); /* no byte of UTF-8 is as high */
+}
+
+bool list_scope_ancestor(const struct namespace_view *ns, struct slice name,
+			 size_t depth, struct slice *ancestor_r)
+{
+	struct buf client = { 0 };
+	size_t components = 1;
+	bool found;
+
+	if (namespace_to_client(ns, name, &client))
+		for (size_t i = 0; i < client.len; i++)
+			components += client.data[i] == (uint8_t)ns->separator;
+	buf_fini(&client);
+	found = components > depth;
+	for (; found && components > depth; components--)
+		found = names_parent(name, &name);
+	*ancestor_r = name;
+	/* In the alternate namespace, own folders are not shown below INBOX. */
+	return found && !(ns->alternate && names_is_root(name) &&
+			  names_is_owner(name, ns->user));
+}

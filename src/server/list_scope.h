@@ -24,4 +24,15 @@ void list_scope_init(struct list_scope *scope, const struct namespace_view *ns,
 		     struct slice prefix);
 void list_scope_fini(struct list_scope *scope);
 
+/* Appends a key that sorts after all names below `name` and before the next. */
+void list_scope_add_end(struct slice name, struct buf *out);
+
+/*
+ * If clients see `name` with more than `depth` components, finds the ancestor
+ * that they see with `depth`. False if there is none, or if the names below it
+ * are not all shown below it: a walk cannot skip them then.
+ */
+bool list_scope_ancestor(const struct namespace_view *ns, struct slice name,
+			 size_t depth, struct slice *ancestor_r);
+
 #endif

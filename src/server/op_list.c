@@ -12,7 +12,8 @@
  * one tree there is three name spaces here), so the names are collected, each
  * with what LIST needs, and sorted as the client sees them. The link keeps them
  * until the last slice was given: all slices of a LIST are of one moment.
- * Only the part of the directory that can have the pattern's prefix is read.
+ * Only the part of the directory that can have the pattern's prefix is read,
+ * and of a subtree too deep for the pattern only the first name.
  */
 #include "server/op_list.h"
 
@@ -53,6 +54,7 @@ struct list_op {
 	struct buf prefix;       /* of the client's names that are collected */
 	struct list_scope scope; /* where those are */
 	bool exact;
+	size_t depth;
 	struct buf scratch;
 	enum err err;
 };
@@ -72,15 +74,22 @@ static struct imap_ask_list *list_ask(struct imap_op *op)
 	return container_of(op->ask, struct imap_ask_list, ask);
 }
 
+/* Leaves the client's name in `op->scratch`. */
+static bool has_prefix(struct list_op *op, struct slice internal)
+{
+	buf_clear(&op->scratch);
+	return namespace_to_client(&op->op.link->user.ns, internal,
+				   &op->scratch) &&
+	       slice_has_prefix(buf_slice(&op->scratch),
+				buf_slice(&op->prefix));
+}
+
 static struct listed *add(struct list_op *op, struct slice internal)
 {
 	struct list_names *list = op->list;
 	struct listed *listed;
 
-	buf_clear(&op->scratch);
-	if (!namespace_to_client(&op->op.link->user.ns, internal,
-				 &op->scratch) ||
-	    !slice_has_prefix(buf_slice(&op->scratch), buf_slice(&op->prefix)))
+	if (!has_prefix(op, internal))
 		return NULL;
 	if (list->count == list->cap) {
 		list->cap = list->cap ? 2 * list->cap : 64;
@@ -94,7 +103,8 @@ static struct listed *add(struct list_op *op, struct slice internal)
 	return listed;
 }
 
-static void add_mailbox(struct list_op *op, struct store_txn *txn,
+/* False if the mailbox is not listed. */
+static bool add_mailbox(struct list_op *op, struct store_txn *txn,
 			const struct directory_mailbox *mailbox)
 {
 	const struct imap_link *link = op->op.link;
@@ -103,13 +113,36 @@ static void add_mailbox(struct list_op *op, struct store_txn *txn,
 	struct listed *listed;
 
 	if (!(rights & RIGHT_LOOKUP) || !directory_is_served(mailbox))
-		return;
+		return false;
 	listed = add(op, mailbox->name);
 	if (!listed)
-		return;
+		return false;
 	listed->exists = true;
 	listed->rights = rights;
 	listed->special_use = mailbox->special_use;
+	return true;
+}
+
+/* Where a walk that stands at `name` goes on to leave out the rest of `top`. */
+static bool skip_below(struct list_op *op, struct slice top, struct slice name,
+		       struct slice *after_r)
+{
+	buf_clear(&op->scratch);
+	list_scope_add_end(top, &op->scratch);
+	*after_r = buf_slice(&op->scratch);
+	return top.len < name.len && slice_cmp(*after_r, name) > 0;
+}
+
+/* A name deeper than the pattern stands for all others below its ancestor. */
+static bool skip_deep(struct list_op *op, struct slice name,
+		      struct slice *after_r)
+{
+	struct slice ancestor;
+
+	return op->depth > 0 &&
+	       list_scope_ancestor(&op->op.link->user.ns, name, op->depth,
+				   &ancestor) &&
+	       skip_below(op, ancestor, name, after_r);
 }
 
 /* For an exact name, one visible mailbox below it is enough. */
@@ -151,19 +184,25 @@ static void resolve(struct list_op *op, struct store_txn *txn,
 /* INBOX, and the part of one tree that is in the scope. */
 static void collect_tree(struct list_op *op, struct store_txn *txn)
 {
+	struct slice start = buf_slice(&op->scope.internal);
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
 	struct buf inbox = { 0 };
+	struct slice after;
 
 	names_add_inbox(buf_slice(&op->op.link->user.name), &inbox);
 	collect_name(op, txn, buf_slice(&inbox));
 	buf_fini(&inbox);
-	if (op->scope.internal.len == 0)
+	if (start.len == 0)
 		return;
-	directory_mailbox_walk(&walk, txn, buf_slice(&op->scope.internal),
-			       SLICE_NONE);
-	while (wants_more(op) && directory_mailbox_next(&walk, &mailbox))
-		add_mailbox(op, txn, &mailbox);
+	directory_mailbox_walk(&walk, txn, start, SLICE_NONE);
+	while (wants_more(op) && directory_mailbox_next(&walk, &mailbox)) {
+		if (add_mailbox(op, txn, &mailbox) &&
+		    skip_deep(op, mailbox.name, &after)) {
+			directory_walk_end(&walk);
+			directory_mailbox_walk(&walk, txn, start, after);
+		}
+	}
 	directory_walk_end(&walk);
 }
 
@@ -189,12 +228,13 @@ static void collect_shared(struct list_op *op, struct store_txn *txn)
 }
 
 /* Subscribed names are marked by a second entry, merged after the sort. */
-static void add_subscribed(struct list_op *op, struct slice internal)
+static bool add_subscribed(struct list_op *op, struct slice internal)
 {
 	struct listed *listed = add(op, internal);
 
 	if (listed)
 		listed->subscribed = true;
+	return listed != NULL;
 }
 
 static void collect_subscription(struct list_op *op, struct store_txn *txn,
@@ -204,25 +244,48 @@ static void collect_subscription(struct list_op *op, struct store_txn *txn,
 		add_subscribed(op, internal);
 }
 
+/* Those that begin with `start`; if it is empty, all but the user's own. */
+static void walk_subscriptions(struct list_op *op, struct store_txn *txn,
+			       struct slice start)
+{
+	struct slice user = buf_slice(&op->op.link->user.name);
+	uint64_t user_id = op->op.link->user.id;
+	struct directory_walk walk;
+	struct slice after;
+	struct slice name;
+
+	directory_subscription_walk(&walk, txn, user_id, start);
+	while (directory_subscription_next(&walk, &name) &&
+	       slice_has_prefix(name, start)) {
+		bool skip;
+
+		if (start.len == 0 && names_is_owner(name, user))
+			skip = skip_below(op, names_root(name), name, &after);
+		else
+			skip = add_subscribed(op, name) &&
+			       skip_deep(op, name, &after);
+		if (skip) {
+			directory_walk_end(&walk);
+			directory_subscription_walk(&walk, txn, user_id, after);
+		}
+	}
+	directory_walk_end(&walk);
+}
+
 static void collect_subscribed(struct list_op *op, struct store_txn *txn)
 {
-	struct slice start =
-		op->scope.shared ? SLICE_NONE : buf_slice(&op->scope.internal);
-	struct directory_walk walk;
+	struct slice start = buf_slice(&op->scope.internal);
 	struct buf inbox = { 0 };
-	struct slice name;
 
 	names_add_inbox(buf_slice(&op->op.link->user.name), &inbox);
 	collect_subscription(op, txn, buf_slice(&inbox));
 	buf_fini(&inbox);
-	if (!op->scope.shared && start.len == 0)
-		return;
-	collect_subscription(op, txn, start); /* the walk begins after it */
-	directory_subscription_walk(&walk, txn, op->op.link->user.id, start);
-	while (directory_subscription_next(&walk, &name) &&
-	       slice_has_prefix(name, start))
-		add_subscribed(op, name);
-	directory_walk_end(&walk);
+	if (start.len > 0) {
+		collect_subscription(op, txn, start); /* walks begin after it */
+		walk_subscriptions(op, txn, start);
+	}
+	if (op->scope.shared)
+		walk_subscriptions(op, txn, SLICE_NONE);
 }
 
 /* The exact name itself, after what is below it. */
@@ -414,6 +477,7 @@ static void list_start(struct imap_op *base)
 	const struct namespace_view *ns = &base->link->user.ns;
 
 	op->exact = ask->exact;
+	op->depth = ask->depth;
 	buf_add_slice(&op->prefix, ask->prefix);
 	if (op->exact)
 		buf_add_octet(&op->prefix, (uint8_t)ns->separator);

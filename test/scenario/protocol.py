@@ -306,6 +306,16 @@ def compare_with_listing_all(imap):
                 if name.startswith(prefix)}, form % prefix
         for name, line in everything.items():
             assert listed(imap, form % name) == {name: line}, form % name
+        # No name has a "|", and its "*" makes the server read all levels.
+        for pattern in ("%", "%/%", "%/%/%", "%/%/%/%", "INBOX/%", "O%/%"):
+            for select in ("", "SUBSCRIBED"):
+                both = 'LIST (%s) "" ("%s" %%s) RETURN (CHILDREN SUBSCRIBED)'
+                both %= (select, pattern.replace("%", "%%"))
+                assert (listed(imap, both % '"|"')
+                        == listed(imap, both % '"*|"')), both
+    assert listed(imap, 'LIST "" inbox*') == listed(imap, 'LIST "" INBOX*')
+    tops = {name.split("/")[0] for name in listed(imap, 'LSUB "" *')}
+    assert set(listed(imap, 'LSUB "" %')) == tops
 
 
 @test
@@ -318,7 +328,8 @@ def a_prefix_lists_what_listing_all_does():
             node.user("jane")
             john, jane = Client(node, "john"), Client(node, "jane")
             for name in ("INBOX/x/y", own + "a.b/c", own + "a-b", own + "Oth",
-                         own + "s/t", own + "gone/u"):
+                         own + "s/t", own + "gone/u", own + "s/t/u",
+                         own + "s/v", own + "s-/w", own + "s0/x"):
                 john.ok("CREATE " + name)
                 john.ok("SUBSCRIBE " + name)
             john.ok("SUBSCRIBE INBOX")

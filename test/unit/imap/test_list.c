@@ -97,6 +97,8 @@ Test(pattern, has_a_prefix_unless_it_may_be_inbox)
 		{ "foo", "foo" },
 		{ "inb*", "" },
 		{ "Inbo%", "" },
+		{ "inbox*", "" },
+		{ "INBOX%", "INBOX" },
 		{ "inbox", "INBOX" },
 		{ "inbox/*", "INBOX/" },
 		{ "inboxe*", "inboxe" },

@@ -52,3 +52,36 @@ Test(list_scope, a_prefix_longer_than_any_name_reads_nothing)
 	memset(prefix, 'a', sizeof(prefix) - 1);
 	expect(true, prefix, "", false);
 }
+
+/* `expected` is NULL if a walk cannot skip anything. */
+static void expect_ancestor(bool alternate, const char *name, size_t depth,
+			    const char *expected)
+{
+	struct namespace_view ns;
+	struct slice ancestor;
+	bool found;
+
+	namespace_init(&ns, SLICE_LIT("john"));
+	ns.alternate = alternate;
+	found = list_scope_ancestor(&ns, slice_str(name), depth, &ancestor);
+	cr_expect_eq(found, expected != NULL, "%s", name);
+	if (found && expected)
+		cr_expect(slice_eq(ancestor, slice_str(expected)), "%s", name);
+}
+
+Test(list_scope, a_subtree_below_the_depth_is_skipped)
+{
+	expect_ancestor(true, "user.john.a.b.c", 1, "user.john.a");
+	expect_ancestor(true, "user.john.a.b.c", 2, "user.john.a.b");
+	expect_ancestor(true, "user.john.a.b.c", 3, NULL);
+	expect_ancestor(true, "user.john.INBOX.x", 1, "user.john.INBOX");
+	expect_ancestor(true, "user.jane.a.b", 2, "user.jane");
+	expect_ancestor(false, "user.john.a.b", 1, "user.john");
+}
+
+Test(list_scope, names_shown_elsewhere_are_not_skipped)
+{
+	expect_ancestor(true, "user.john.INBOX", 1, NULL); /* Alt Folders/ */
+	expect_ancestor(true, "user.john.Other Users.x", 1, NULL);
+	expect_ancestor(false, "user.jane.a", 1, NULL); /* john is in user. */
+}
