@@ -197,6 +197,8 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 	receives the mail for that address. Default: no list; user _john_ receives
 	the mail for _john@_ any domain.
 
+	Delivery treats the Unicode and ASCII (_xn--_) forms of a domain as equal.
+
 *lmtp.duplicate_window*
 	How long after a delivery an identical message counts as a retry and is not
 	stored again. See DELIVERY in *murderd*(8). Range: "0s" (store every
