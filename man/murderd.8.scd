@@ -209,6 +209,7 @@ _/var/lib/murder_
 	The default data directory. It contains:
 
 	- _node_: the identity of this node
+	- _cert.pem_, _key.pem_: its certificate and key for connections to other nodes
 	- _welcome_: the other members of the cluster
 	- _lock_: locked by the running daemon
 	- _clean_: present only after a clean stop
@@ -218,7 +219,7 @@ _/var/lib/murder_
 	- _g1/_, _g2/_, ...: the databases of the mail groups
 	- _bodies/_: message bodies
 	- _quarantine/_: the databases of discarded replicas
-	- _tls/_: the default certificate and key
+	- _tls/_: the default certificate and key for clients
 	- _admin.sock_: the default admin socket
 
 # STANDARDS
