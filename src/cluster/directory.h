@@ -77,6 +77,9 @@ enum directory_use {
 	DIRECTORY_USE_IMPORTANT = 1 << 7,
 };
 
+/* A user's folder for deleted mail, by its special use or its usual name. */
+bool directory_is_trash(struct slice name, uint8_t special_use);
+
 #define DIRECTORY_USES 8
 
 struct directory_mailbox {

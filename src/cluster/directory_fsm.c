@@ -357,12 +357,8 @@ static bool creates_trash(struct slice body)
 {
 	struct directory_create command;
 
-	if (directory_create_decode(body, &command) != ERR_NONE ||
-	    !names_is_personal(command.name))
-		return false;
-	return (command.special_use & DIRECTORY_USE_TRASH) != 0 ||
-	       slice_eq(slice_from(command.name, names_root(command.name).len),
-			SLICE_LIT(".Trash"));
+	return directory_create_decode(body, &command) == ERR_NONE &&
+	       directory_is_trash(command.name, command.special_use);
 }
 
 static bool revokes_rights(struct slice body)

@@ -413,3 +413,16 @@ void directory_shared_walk_end(struct directory_shared_walk *walk)
 		store_cursor_fini(&walk->sources[i].cursor);
 	walk->count = 0;
 }
+
+bool directory_is_trash(struct slice name, uint8_t special_use)
+{
+	struct slice folder;
+
+	if (!names_is_personal(name))
+		return false;
+	folder = slice_from(name, names_root(name).len);
+	return (special_use & DIRECTORY_USE_TRASH) != 0 ||
+	       slice_eq(folder, SLICE_LIT(".Trash")) ||
+	       slice_eq(folder, SLICE_LIT(".Deleted Items")) ||
+	       slice_eq(folder, SLICE_LIT(".Deleted Messages"));
+}

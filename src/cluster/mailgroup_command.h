@@ -79,6 +79,12 @@ struct mailgroup_target {
 	uint64_t quota_messages; /* OVERQUOTA if it would have more */
 };
 
+/*
+ * `quota_messages` of a COPY that deletes: the target is a Trash, and the
+ * originals are expunged next. Every release applies it as "no limit".
+ */
+#define MAILGROUP_QUOTA_TRASH UINT64_MAX
+
 struct mailgroup_keyword_list {
 	const struct slice *names; /* IMAP atoms, not checked as such */
 	size_t count; /* at most MAILGROUP_KEYWORDS_MAX, no name twice */

@@ -155,6 +155,39 @@ static bool keeps_size(uint16_t kind, struct slice body)
 	       (kind == MAILGROUP_COPY && is_move(body));
 }
 
+static bool stages_for_trash(struct slice body, struct arena *arena)
+{
+	struct mailgroup_copy_stage command;
+	bool trash = !mailgroup_copy_stage_decode(body, arena, &command) &&
+		     command.target.quota_messages == MAILGROUP_QUOTA_TRASH;
+
+	uidset_fini(&command.uids);
+	return trash;
+}
+
+static bool copies_to_trash(struct slice body, struct arena *arena)
+{
+	struct mailgroup_copy command;
+	bool trash = !mailgroup_copy_decode(body, arena, &command) &&
+		     command.target.quota_messages == MAILGROUP_QUOTA_TRASH;
+
+	uidset_fini(&command.uids);
+	return trash;
+}
+
+/* Clients without MOVE delete by COPY to Trash. It adds rows, not bodies. */
+static bool may_use_reserve(uint16_t kind, struct slice body)
+{
+	struct arena arena = { 0 };
+	bool may = kind == MAILGROUP_COPY_REVEAL ||
+		   (kind == MAILGROUP_COPY && copies_to_trash(body, &arena)) ||
+		   (kind == MAILGROUP_COPY_STAGE &&
+		    stages_for_trash(body, &arena));
+
+	arena_fini(&arena);
+	return may;
+}
+
 static enum err check(struct replica_fsm *replica,
 		      const struct command *command,
 		      struct command_holders *holders_r)
@@ -228,6 +261,7 @@ void mailgroup_fsm_init(struct mailgroup_fsm *fsm, mailgroup_publish *publish,
 			.forget = forget,
 			.frees_space = frees_space,
 			.keeps_size = keeps_size,
+			.may_use_reserve = may_use_reserve,
 			.bodies = bodies,
 			.named = named,
 		},

@@ -96,6 +96,12 @@ struct replica_fsm {
 	bool (*keeps_size)(uint16_t kind, struct slice body);
 
 	/*
+	 * ... and these, which add a little so that more can be freed, while
+	 * the map is not full and wal_has_reserve. As `keeps_size` otherwise.
+	 */
+	bool (*may_use_reserve)(uint16_t kind, struct slice body);
+
+	/*
 	 * The bodies that a command brings into the group, as octets that
 	 * `check` or apply has found right name them (F4). On the applier.
 	 * Both may be NULL: the machine names no bodies.

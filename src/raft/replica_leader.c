@@ -47,6 +47,11 @@ bool replica_is_full_for(const struct replica *replica, uint16_t kind,
 		return false;
 	if (fsm->keeps_size != NULL && fsm->keeps_size(kind, body))
 		return false;
+	if (fsm->may_use_reserve != NULL &&
+	    wal_has_reserve(replica->options.wal) &&
+	    !atomic_load(&replica->applier.is_full) &&
+	    fsm->may_use_reserve(kind, body))
+		return false;
 	return fsm->frees_space == NULL || !fsm->frees_space(kind);
 }
 

@@ -223,6 +223,11 @@ bool wal_is_full(const struct wal *wal)
 	return wal->full;
 }
 
+bool wal_has_reserve(const struct wal *wal)
+{
+	return !wal->reserve_spent;
+}
+
 void wal_get_stats(const struct wal *wal, struct wal_stats *stats_r)
 {
 	*stats_r = wal->stats;

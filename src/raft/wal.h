@@ -122,6 +122,9 @@ void wal_close(struct wal **walp);
 /* Free disk space is below `min_free`: proposals are to be refused (R13). */
 bool wal_is_full(const struct wal *wal);
 
+/* Half of `min_free` (at most of WAL_MIN_FREE) is free, and a file fits. */
+bool wal_has_reserve(const struct wal *wal);
+
 struct wal_stats {
 	uint64_t syncs;      /* fdatasync calls of the writer */
 	uint64_t records;    /* completed */

@@ -207,7 +207,8 @@ struct wal {
 
 	bool space_due; /* free space is to be looked at */
 	bool full;
-	bool last_try; /* to make the next file, which is needed now */
+	bool reserve_spent; /* see wal_has_reserve */
+	bool last_try;      /* to make the next file, which is needed now */
 	struct timer space;
 
 	struct wal_copy copy;

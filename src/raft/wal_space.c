@@ -120,6 +120,8 @@ static void file_done(struct task *task)
 {
 	struct wal *wal = container_of(task, struct wal, file_task);
 	bool retry = wal->made_err == ERR_FULL;
+	uint64_t reserve =
+		wal->min_free < WAL_MIN_FREE ? wal->min_free : WAL_MIN_FREE;
 
 	wal->file_busy = false;
 	if (wal->made_fd >= 0)
@@ -130,6 +132,8 @@ static void file_done(struct task *task)
 	}
 	full_set(wal,
 		 retry || wal->ballast_gone || wal->free_space < wal->min_free);
+	wal->reserve_spent = retry || wal->free_space < reserve / 2 ||
+			     wal->free_space < wal->segment_size;
 	if (retry && !wal->writing && !list_empty(&wal->queue))
 		wal_space_missing(wal);
 	if (!wal->stopping && !wal->file_busy)

@@ -246,6 +246,10 @@ static void copy_go(struct copy_op *op)
 	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
 		ask->uidvalidity = op->found.uidvalidity;
 	op->proposer = node_proposer(link->loop->node, op->found.group);
+	if (!ask->move && op->found.group == link->mailbox_group &&
+	    op->found.id != ask->mailbox_id &&
+	    directory_is_trash(op->found.name, op->found.special_use))
+		op->quota_messages = MAILGROUP_QUOTA_TRASH;
 	if (op->found.group != link->mailbox_group && ask->move)
 		move_across(op);
 	else if (op->found.group != link->mailbox_group)

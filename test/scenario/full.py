@@ -186,6 +186,15 @@ def below_the_limit_everything_new_is_refused():
         ok(imap.store("10", "+FLAGS", r"(\Deleted)"))
         ok(imap.expunge())
         expect_mail(node, range(9), size)
+        ok(imap.create("Trash"))
+        ok(imap.copy("1", "Trash"))
+        with open(os.path.join(node.data, "more"), "wb") as out:
+            os.posix_fallocate(out.fileno(), 0, 3 << 19)  # half of the rest
+        end = time.monotonic() + 30
+        while imap.copy("1", "Trash")[0] == "OK":
+            assert time.monotonic() < end, "COPY uses up the reserve"
+            time.sleep(0.1)
+        os.unlink(os.path.join(node.data, "more"))
         node.make_room()
         await_log(node, "above the limit")
         ok(imap.append("INBOX", None, None, message(9, size)))
