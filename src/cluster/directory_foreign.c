@@ -253,6 +253,7 @@ void directory_apply_grant_drop(struct directory_apply *a)
 {
 	struct directory_grant_drop command;
 	struct directory_grant grant;
+	struct directory_user user;
 	struct store_key key;
 	enum err err = directory_grant_drop_decode(a->command->body, &command);
 
@@ -265,4 +266,6 @@ void directory_apply_grant_drop(struct directory_apply *a)
 	}
 	key = directory_name_key(command.user);
 	store_del(a->txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key));
+	if (directory_user_find(a->txn, command.user, &user))
+		directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
 }

@@ -7,6 +7,8 @@
  */
 #include "server/client_login.h"
 
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory.h"
@@ -41,6 +43,10 @@ static const char *why_invalid(struct store_txn *txn,
 {
 	struct directory_user row;
 	bool found = directory_user_find(txn, buf_slice(&client->user), &row);
+	struct directory_grant grant;
+	bool granted =
+		strcmp(client->protocol, "mupdate") != 0 ||
+		directory_grant_find(txn, buf_slice(&client->user), &grant);
 
 	if (store_txn_error(txn))
 		return NULL;
@@ -50,7 +56,7 @@ static const char *why_invalid(struct store_txn *txn,
 		return "the account was disabled";
 	if (row.keys.version != client->key_version)
 		return "the password was changed";
-	return NULL;
+	return granted ? NULL : "the MUPDATE grant was revoked";
 }
 
 /* ---- login and logout ---- */

@@ -257,6 +257,18 @@ def passwd_and_remove_end_connections_on_every_node():
 
 
 @test
+def deny_ends_mupdate_connections_on_every_node():
+    with WithFrontend(3) as nodes:
+        add(nodes[0], "jane")
+        imap = logged_in(nodes[0], "jane", JANE)
+        clients = [logged_in(node, "jane", JANE, "mupdate")
+                   for node in nodes.nodes]
+        nodes[1].ctl("mupdate", "deny", "jane")
+        all_end(clients, "the MUPDATE grant was revoked", 30)
+        assert imap.command("SELECT INBOX").startswith("OK")
+
+
+@test
 def without_a_majority_logins_end_after_stale_max():
     with WithFrontend(3, login=LOGIN + 'stale_max = "6s";') as nodes:
         add(nodes[0], "jane")
