@@ -419,6 +419,7 @@ static bool is_reported(const struct plan_cluster *cluster,
 }
 
 static void add_marks(struct buf *text, const struct plan_cluster *cluster,
+		      const struct plan_group *group,
 		      const struct plan_replica *replica)
 {
 	if (!is_reported(cluster, replica))
@@ -429,8 +430,9 @@ static void add_marks(struct buf *text, const struct plan_cluster *cluster,
 		buf_add_octet(text, '-');
 	else if (replica->state == DIRECTORY_REPLICA_JOINING)
 		buf_add_octet(text, '+');
-	else if (plan_is_recorded_voter(replica) !=
-		 (replica->vote == PLAN_VOTE_VOTER))
+	else if (group->leader != 0 && /* only a leader reports the votes */
+		 plan_is_recorded_voter(replica) !=
+			 (replica->vote == PLAN_VOTE_VOTER))
 		buf_add_octet(text, '*');
 	if (replica->importing)
 		buf_printf(text, "%u.%u%%", replica->import_permille / 10,
@@ -456,7 +458,7 @@ static void replicas_cell(struct table *table,
 		if (table->text.len > from)
 			buf_add_octet(&table->text, ' ');
 		add_name(&table->text, cluster, replica->node);
-		add_marks(&table->text, cluster, replica);
+		add_marks(&table->text, cluster, group, replica);
 	}
 	cell_end(table, from);
 }

@@ -6,7 +6,9 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <sys/eventfd.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "base/panic.h"
@@ -38,4 +40,14 @@ uint64_t io_process_files(void)
 
 	MUST(getrlimit(RLIMIT_NOFILE, &limit) == 0);
 	return limit.rlim_cur;
+}
+
+bool io_process_lacks_files(void)
+{
+	int fd = eventfd(0, EFD_CLOEXEC);
+
+	if (fd < 0)
+		return errno == EMFILE || errno == ENFILE;
+	(void)close(fd);
+	return false;
 }

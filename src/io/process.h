@@ -4,6 +4,7 @@
 #ifndef IO_PROCESS_H
 #define IO_PROCESS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /*
@@ -17,5 +18,8 @@ uint64_t io_process_raise_files(void);
 
 /* The soft RLIMIT_NOFILE as it is now. */
 uint64_t io_process_files(void);
+
+/* No descriptor can be opened now, for the process's or the system's limit. */
+bool io_process_lacks_files(void);
 
 #endif

@@ -382,6 +382,17 @@ void admission_leave(struct admission *admission,
 	unlock(admission);
 }
 
+bool admission_is_full(struct admission *admission, unsigned *limit_r)
+{
+	unsigned logged_in;
+
+	lock(admission);
+	logged_in = admission->logins.count - admission->logins.waiting;
+	*limit_r = admission->limits.connections;
+	unlock(admission);
+	return logged_in >= *limit_r;
+}
+
 /* ---- life ---- */
 
 void admission_set_limits(struct admission *admission,

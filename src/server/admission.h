@@ -77,6 +77,9 @@ void admission_free(struct admission **admissionp);
 void admission_set_limits(struct admission *admission,
 			  const struct admission_limits *limits);
 
+/* Every place is taken by a login, so that new clients are refused. */
+bool admission_is_full(struct admission *admission, unsigned *limit_r);
+
 /* A connection has arrived; another one may be evicted for it. */
 must_use enum admission_verdict admission_enter(struct admission *admission,
 						struct admission_ticket *ticket,

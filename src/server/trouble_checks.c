@@ -3,7 +3,11 @@
  */
 #include "server/trouble_checks.h"
 
+#include <inttypes.h>
+
 #include "base/units.h"
+#include "io/process.h"
+#include "server/capacity.h"
 #include "server/log_end.h"
 #include "server/node.h"
 #include "server/remotes.h"
@@ -242,6 +246,43 @@ static void check_listeners(const struct node *node,
 				 "connect");
 }
 
+static void check_descriptors(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	unsigned limit;
+
+	if (io_process_lacks_files())
+		buf_printf(out,
+			   "no file descriptor is free, so clients and storage "
+			   "wait (the limit of open files is %" PRIu64 ")",
+			   io_process_files());
+	else if (node->listener_count > 0 &&
+		 admission_is_full(capacity_of(node)->connections, &limit) &&
+		 limit < node->settings->limits.connections)
+		buf_printf(
+			out,
+			"no file descriptor is left for clients, so new ones "
+			"are refused (the limit of %" PRIu64 " open files "
+			"allows %u connections)",
+			io_process_files(), limit);
+}
+
+static void check_connections(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	unsigned limit;
+
+	if (node->listener_count > 0 &&
+	    admission_is_full(capacity_of(node)->connections, &limit) &&
+	    limit == node->settings->limits.connections)
+		buf_printf(out,
+			   "all connections are in use, so new clients are "
+			   "refused (limits.connections is %u)",
+			   limit);
+}
+
 static void add_if_exhausted(struct group_list *list, struct proposer *proposer)
 {
 	if (proposer && atomic_load(&proposer->slots_taken) >= COMMAND_SLOTS)
@@ -296,6 +337,13 @@ const struct trouble_check trouble_checks[] = {
 	{ "slots", check_slots,
 	  "disconnect clients with stalled uploads, and check that the group "
 	  "has a leader; if the load is real, add nodes or mail groups" },
+	{ "descriptors", check_descriptors,
+	  "raise the limit of open files with LimitNOFILE or `ulimit -Hn` and "
+	  "restart murderd, or at once with `prlimit --nofile`; check "
+	  "fs.file-max too" },
+	{ "connections", check_connections,
+	  "raise limits.connections and restart murderd, or send clients to "
+	  "other nodes" },
 };
 
 const size_t trouble_check_count = ARRAY_LEN(trouble_checks);

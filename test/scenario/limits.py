@@ -194,7 +194,8 @@ def a_full_node_refuses_clients_and_still_takes_mail():
         assert Client(stack, node.imaps_port, tls=True).rest().startswith(
             b"* BYE [UNAVAILABLE]")
         deliver(node, "user0")
-        node.ctl("status")
+        troubles = node.ctl("status")["troubles"]
+        assert [trouble["kind"] for trouble in troubles] == ["descriptors"]
         check_memory(node)
 
 

@@ -5,11 +5,16 @@ The disk is made full by a store.space_min above its size. What needs a disk
 that really fills up is in full.py.
 """
 
+import contextlib
+import hashlib
+import os
+import resource
 import socket
 import time
 
 import cluster
 import murder
+from login_client import Client
 from murder import message, ok
 
 test = murder.Tests()
@@ -27,6 +32,20 @@ def await_trouble(node, kind):
                 return trouble
         assert time.monotonic() < end, status
         time.sleep(0.1)
+
+
+def await_well(node):
+    end = time.monotonic() + 60
+    while (status := node.ctl("status"))["health"]["state"] != "well":
+        assert time.monotonic() < end, status
+        time.sleep(0.1)
+
+
+def log_in(stack, node, user):
+    client = Client(node, "imap")
+    stack.callback(client.close)
+    assert client.login(user, murder.PASSWORD % user, "PLAIN").startswith("OK")
+    return client
 
 
 def restart_with(node, old, new):
@@ -96,16 +115,132 @@ def a_full_disk_is_trouble_and_mail_can_still_be_deleted():
 
 
 @test
+def a_client_without_move_can_delete_on_a_full_disk():
+    with murder.Node(settings=ROOMY) as node:
+        node.user("john")
+        imap = node.imap("john")
+        ok(imap.append("INBOX", None, None, message(0)))
+        ok(imap.select("INBOX"))
+        for _ in range(10):  # 1024 messages: more than one command copies
+            ok(imap.uid("COPY", "1:*", "INBOX"))
+        ok(imap.xatom("CREATE", "Bin", r"(USE (\Trash))"))
+        imap.logout()
+        make_full(node)
+        await_trouble(node, "disk_full")
+
+        imap = node.imap("john")
+        ok(imap.create('"Deleted Items"'))
+        assert ok(imap.select("INBOX")) == [b"1024"]
+        ok(imap.copy("1", '"Deleted Items"'))
+        ok(imap.copy("1:*", "Bin"))
+        assert imap.copy("1:*", "INBOX")[0] == "NO"
+        assert ok(imap.select("Bin")) == [b"1024"]
+        assert imap.copy("1", "Bin")[0] == "NO"
+        imap.logout()
+        node.verify()
+
+
+@test
+def a_stalled_disk_and_the_slots_that_it_fills_are_trouble():
+    slots = 1024
+    _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+    node = murder.Node(settings=ROOMY, shim=True)
+    stall = os.path.join(node.folder, "stall")
+    node.env["MURDER_SHIM_STALL"] = stall
+    with node, contextlib.ExitStack() as stack:
+        node.user("john")
+        imap = node.imap("john")
+        ok(imap.append("INBOX", None, None, message(0)))
+        imap.logout()
+        clients = [log_in(stack, node, "john") for _ in range(slots)]
+        for client in clients:
+            assert client.command("SELECT INBOX").startswith("OK")
+        with open(stall, "w"):
+            try:
+                for client in clients:
+                    client.send(r"s STORE 1 +FLAGS.SILENT (\Flagged)")
+                assert "group 1" in await_trouble(node, "slots")["problem"]
+                trouble = await_trouble(node, "disk_stalled")
+                assert node.data + "/wal" in trouble["problem"], trouble
+            finally:
+                os.unlink(stall)
+        await_well(node)
+        node.verify()
+
+
+@test
+def a_damaged_body_index_is_trouble_until_a_restart():
+    text = message(0)
+    key = hashlib.sha256(text).digest()
+    with murder.Node(settings=ROOMY) as node:
+        node.user("john")
+        imap = node.imap("john")
+        ok(imap.append("INBOX", None, None, text))
+        imap.logout()
+        node.stop()
+        node.start()
+        path = os.path.join(node.data, "bodies", "index", "data.mdb")
+        with open(path, "r+b", buffering=0) as file:
+            index = file.read()
+            at = index.index(key)
+            while at >= 0:  # the first byte of each row with this key
+                file.seek(at + len(key))
+                file.write(bytes([index[at + len(key)] ^ 0xff]))
+                at = index.find(key, at + 1)
+        imap = node.imap("john")
+        assert imap.append("INBOX", None, None, text)[0] == "NO"
+        imap.logout()
+        assert "restart" in await_trouble(node, "body_index")["remedy"]
+        node.stop()
+        node.start()
+        await_well(node)
+        imap = node.imap("john")
+        ok(imap.select("INBOX"))
+        assert ok(imap.fetch("1", "BODY.PEEK[]"))[0][1] == text
+        imap.logout()
+
+
+@test
+def a_node_at_its_connection_limit_is_trouble():
+    with murder.Node(settings=ROOMY + "limits.connections = 2;") as node:
+        node.user("john")
+        with contextlib.ExitStack() as stack:
+            log_in(stack, node, "john")
+            assert node.ctl("status")["troubles"] == []
+            log_in(stack, node, "john")
+            trouble = await_trouble(node, "connections")
+            assert "limits.connections is 2" in trouble["problem"], trouble
+        await_well(node)
+
+
+@test
+def a_node_without_descriptors_is_trouble():
+    with cluster.Cluster(2, settings=ROOMY) as nodes:
+        pid = nodes[1].process.pid
+        limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+        try:
+            trouble = await_trouble(nodes[0], "descriptors")
+        finally:
+            resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+        assert trouble["name"] == "n2" and "LimitNOFILE" in trouble["remedy"]
+        await_well(nodes[0])
+
+
+@test
 def a_full_map_is_trouble():
     settings = ROOMY.replace("{", '{ map_size = "16M"; fill_limit = 10;')
     with murder.Node(settings=settings) as node:
         node.user("john")
         imap = node.imap("john")
         ok(imap.append("INBOX", None, None, message(0)))
+        ok(imap.create("Trash"))
         for _ in range(100):
             ok(imap.select("INBOX"))
             if imap.uid("COPY", "1:1000", "INBOX")[0] == "NO":
                 break
+        assert imap.copy("1", "Trash")[0] == "NO"
         imap.logout()
         trouble = await_trouble(node, "map_full")
         assert "group 1" in trouble["problem"], trouble
@@ -120,10 +255,7 @@ def trouble_elsewhere(kind, env):
         assert await_trouble(nodes[0], kind)["name"] == "n2"
         assert nodes[0].ctl_text("status").startswith("trouble: n2: the disk")
         restart_with(nodes[1], 'space_min = "16T";', "")
-        end = time.monotonic() + 20
-        while nodes[0].ctl("status")["health"]["state"] != "well":
-            assert time.monotonic() < end
-            time.sleep(0.1)
+        await_well(nodes[0])
 
 
 @test

@@ -29,7 +29,8 @@ static pthread_once_t start_once = PTHREAD_ONCE_INIT;
 static pthread_once_t prepare_once = PTHREAD_ONCE_INIT;
 static bool is_on;
 static bool is_sync_real = true;
-static long sync_extra_ms; /* of a slower disk */
+static long sync_extra_ms;     /* of a slower disk */
+static const char *stall_file; /* syncs wait while it exists */
 static char dir[PATH_MAX];
 static size_t dir_len;
 static char undo_dir[PATH_MAX - 64]; /* a folder and a number fit behind */
@@ -94,6 +95,7 @@ static void start(void)
 		shim_die("MURDER_SHIM_UNDO is too long");
 	is_sync_real = !sync || strcmp(sync, "none") != 0;
 	sync_extra_ms = sync ? strtol(sync, NULL, 10) : 0;
+	stall_file = getenv("MURDER_SHIM_STALL");
 	is_on = true;
 }
 
@@ -129,11 +131,15 @@ void shim_undo_path(const char *folder, const char *name, char *out_r)
 
 int shim_real_sync(int fd, long number)
 {
+	const struct timespec pause = { .tv_nsec = 10000000 };
 	struct timespec extra = {
 		.tv_sec = sync_extra_ms / 1000,
 		.tv_nsec = sync_extra_ms % 1000 * 1000000,
 	};
 
+	while (stall_file &&
+	       syscall(SYS_faccessat, AT_FDCWD, stall_file, F_OK) == 0)
+		(void)syscall(SYS_nanosleep, &pause, NULL);
 	if (sync_extra_ms > 0)
 		(void)syscall(SYS_nanosleep, &extra, NULL);
 	return is_sync_real ? (int)syscall(number, fd) : 0;

@@ -18,6 +18,7 @@
  *                       default: MURDER_SHIM_DIR with ".undo" behind it
  *     MURDER_SHIM_SYNC  "none": syncs are noted, but the disk is not asked;
  *                       "10ms": each takes so much longer
+ *     MURDER_SHIM_STALL a path: syncs do not return while it exists
  *     MURDER_SHIM_FAIL  faults by count (rules.c)
  *
  * The journal stays over restarts: what one process left unsynced another can
