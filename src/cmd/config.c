@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <libconfig.h>
+#include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,21 +19,25 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/printable.h"
 #include "base/slice.h"
 #include "base/units.h"
 #include "io/network.h"
 #include "cmd/config_text.h"
+#include "cmd/edit_distance.h"
 
 #define CONFIG_DEPTH_MAX 4         /* groups in groups; the schema needs 2 */
 #define CONFIG_FILE_MAX (1u << 20) /* bytes */
 #define CONFIG_SHOWN_MAX 100u      /* bytes of a line in a message */
+#define CONFIG_TYPO_MAX 2u /* edits from an unknown key to a suggested one */
 
 struct config_reader {
 	const char *path;
 	struct settings *settings;
 	struct buf *problems;
 	const config_setting_t *
-		*found; /* by row of the schema; NULL: not set */
+		*found;  /* by row of the schema; NULL: not set */
+	const char *key; /* of the setting that is being read */
 };
 
 enum config_type {
@@ -152,6 +157,27 @@ problem(const struct config_reader *reader, const config_setting_t *at,
 	buf_add_octet(reader->problems, '\n');
 }
 
+/* A value of the wrong form: names the setting, the form and the value. */
+static void __attribute__((format(printf, 3, 4)))
+needs(const struct config_reader *reader, const config_setting_t *at,
+      const char *fmt, ...)
+{
+	const char *value = config_setting_get_string(at);
+	struct buf text = { 0 };
+	va_list args;
+
+	va_start(args, fmt);
+	buf_vprintf(&text, fmt, args);
+	va_end(args);
+	if (value && strlen(value) <= CONFIG_SHOWN_MAX) {
+		buf_add_str(&text, ", not \"");
+		printable_add(slice_str(value), &text);
+		buf_add_octet(&text, '"');
+	}
+	problem(reader, at, "%s needs %s", reader->key, buf_cstr(&text));
+	buf_fini(&text);
+}
+
 static void set_text(char **text, const char *value)
 {
 	mem_free(*text);
@@ -165,11 +191,11 @@ static void read_text(const struct config_reader *reader,
 	const char *value = config_setting_get_string(at);
 
 	if (!value)
-		problem(reader, at, "needs a text in quotes");
+		needs(reader, at, "a text in quotes");
 	else if (value[0] == '\0')
 		problem(reader, at, "%s is empty", row->key);
 	else if (row->type == CONFIG_PATH && value[0] != '/')
-		problem(reader, at, "needs a path from the root: \"/...\"");
+		needs(reader, at, "a path from the root: \"/...\"");
 	else
 		set_text(text, value);
 }
@@ -190,45 +216,67 @@ static uint64_t bound(enum config_type type, const char *text)
 	return value;
 }
 
+static bool get_number(const config_setting_t *at, uint64_t *value_r)
+{
+	const char *text = config_setting_get_string(at);
+	int value = config_setting_get_int(at);
+
+	if (text)
+		return slice_to_u64(slice_str(text), UINT64_MAX, value_r);
+	*value_r = (uint64_t)value;
+	return config_setting_type(at) == CONFIG_TYPE_INT && value >= 0;
+}
+
 static void read_count(const struct config_reader *reader,
 		       const struct config_row *row, const config_setting_t *at,
 		       unsigned *count)
 {
-	int value = config_setting_get_int(at);
+	uint64_t value;
 
-	if (config_setting_type(at) != CONFIG_TYPE_INT || value < 0 ||
-	    (unsigned)value < bound(row->type, row->from) ||
-	    (unsigned)value > bound(row->type, row->to))
-		problem(reader, at, "needs a number from %s to %s", row->from,
-			row->to);
+	if (!get_number(at, &value) || value < bound(row->type, row->from) ||
+	    value > bound(row->type, row->to))
+		needs(reader, at, "a number from %s to %s", row->from, row->to);
 	else
 		*count = (unsigned)value;
+}
+
+/* A number without a unit is a size in bytes, but no duration unless it is 0.
+ */
+static enum err get_unit(const config_setting_t *at, bool size,
+			 uint64_t *value_r)
+{
+	const char *text = config_setting_get_string(at);
+	struct buf plain = { 0 };
+	enum err err;
+
+	if (get_number(at, value_r))
+		return size || *value_r == 0 ? ERR_NONE : ERR_SYNTAX;
+	if (!text)
+		return ERR_SYNTAX;
+	config_text_unit(slice_str(text), size, &plain);
+	err = size ? units_size(buf_slice(&plain), value_r)
+		   : units_duration(buf_slice(&plain), value_r);
+	buf_fini(&plain);
+	return err;
 }
 
 static void read_unit(const struct config_reader *reader,
 		      const struct config_row *row, const config_setting_t *at,
 		      uint64_t *value)
 {
-	const char *text = config_setting_get_string(at);
 	bool size = row->type == CONFIG_SIZE;
-	enum err err = ERR_SYNTAX;
 	uint64_t read = 0;
 
-	if (size && config_setting_type(at) == CONFIG_TYPE_INT &&
-	    config_setting_get_int(at) >= 0) {
-		read = (uint64_t)config_setting_get_int(at);
-		err = ERR_NONE;
-	}
-	if (text)
-		err = size ? units_size(slice_str(text), &read)
-			   : units_duration(slice_str(text), &read);
-	if (err)
-		problem(reader, at, "needs a %s like \"%s\"",
-			size ? "size" : "duration", size ? "64M" : "30s");
+	if (get_unit(at, size, &read))
+		needs(reader, at, "%s",
+		      size ? "a size like \"64M\" (a whole number of K, M, G "
+			     "or T)"
+			   : "a duration like \"30s\" (a whole number of ms, "
+			     "s, m, h or d)");
 	else if (read < bound(row->type, row->from) ||
 		 read > bound(row->type, row->to))
-		problem(reader, at, "needs a %s from \"%s\" to \"%s\"",
-			size ? "size" : "duration", row->from, row->to);
+		needs(reader, at, "a %s from \"%s\" to \"%s\"",
+		      size ? "size" : "duration", row->from, row->to);
 	else
 		*value = read;
 }
@@ -250,8 +298,8 @@ static void read_address(const struct config_reader *reader,
 			 struct settings_listen *listen)
 {
 	if (!text || !address_ok(text))
-		problem(reader, at,
-			"needs \"host:port\" or \"unix:/path\" in quotes");
+		needs(reader, at,
+		      "\"host:port\", \"*:port\" or \"unix:/path\"");
 	else if (listen->count == SETTINGS_LISTEN_MAX)
 		problem(reader, at, "more than %d addresses",
 			SETTINGS_LISTEN_MAX);
@@ -271,8 +319,8 @@ static void read_listen(const struct config_reader *reader,
 		return;
 	}
 	for (int i = 0; i < count; i++)
-		read_address(reader, at, config_setting_get_string_elem(at, i),
-			     listen);
+		read_address(reader, config_setting_get_elem(at, (unsigned)i),
+			     config_setting_get_string_elem(at, i), listen);
 }
 
 static void read_network(const struct config_reader *reader,
@@ -289,9 +337,9 @@ static void read_network(const struct config_reader *reader,
 			"network \"%s\" has address bits set after its prefix",
 			text);
 	} else if (err) {
-		problem(reader, at,
-			"needs a network like \"192.0.2.0/24\" or "
-			"\"2001:db8::/32\" in quotes");
+		needs(reader, at,
+		      "a network like \"192.0.2.0/24\" or "
+		      "\"2001:db8::/32\" in quotes");
 	} else {
 		networks->at = mem_realloc(
 			networks->at, (networks->count + 1) * sizeof(network));
@@ -317,8 +365,7 @@ static void read_domain(const struct config_reader *reader,
 	const char *text = config_setting_get_string(at);
 
 	if (!text) {
-		problem(reader, at,
-			"needs a domain like \"example.org\" in quotes");
+		needs(reader, at, "a domain like \"example.org\" in quotes");
 		return;
 	}
 	domains->at = mem_realloc(domains->at,
@@ -344,8 +391,7 @@ static void read_octet(const struct config_reader *reader,
 	const char *text = config_setting_get_string(at);
 
 	if (!text || strlen(text) != 1 || !strchr(choice, text[0]))
-		problem(reader, at, "needs one of the characters %s in quotes",
-			choice);
+		needs(reader, at, "one of the characters %s in quotes", choice);
 	else
 		*octet = text[0];
 }
@@ -361,13 +407,15 @@ static void read_level(const struct config_reader *reader,
 	};
 	const char *text = config_setting_get_string(at);
 
+	if (text && slice_eq_nocase(slice_str(text), SLICE_LIT("warning")))
+		text = "warn";
 	for (size_t i = 0; text && i < ARRAY_LEN(names); i++) {
-		if (strcmp(text, names[i]) == 0) {
+		if (slice_eq_nocase(slice_str(text), slice_str(names[i]))) {
 			*level = (int)i;
 			return;
 		}
 	}
-	problem(reader, at, "needs \"error\", \"warn\", \"info\" or \"debug\"");
+	needs(reader, at, "\"error\", \"warn\", \"info\" or \"debug\"");
 }
 
 static void read_bool(const struct config_reader *reader,
@@ -387,11 +435,11 @@ static void read_bool(const struct config_reader *reader,
 			return;
 		}
 	}
-	problem(reader, at, "needs true or false");
+	needs(reader, at, "true or false");
 }
 
-static void read_row(const struct config_reader *reader,
-		     const struct config_row *row, const config_setting_t *at)
+static void read_row(struct config_reader *reader, const struct config_row *row,
+		     const config_setting_t *at)
 {
 	void *to = (char *)reader->settings + row->offset;
 	const config_setting_t **found = &reader->found[row - schema];
@@ -402,6 +450,7 @@ static void read_row(const struct config_reader *reader,
 		return;
 	}
 	*found = at;
+	reader->key = row->key;
 	switch (row->type) {
 	case CONFIG_TEXT:
 	case CONFIG_PATH:
@@ -455,10 +504,48 @@ static bool group_known(const char *key)
 	return false;
 }
 
+/* `typed` is `key` with a typo, cut short, or without its group. */
+static bool resembles(struct slice typed, struct slice key)
+{
+	struct slice name = key;
+
+	(void)slice_cut(&name, '.');
+	return edit_distance(typed, key) <= CONFIG_TYPO_MAX ||
+	       slice_eq_nocase(typed, name) ||
+	       (slice_find(typed, '.') < typed.len &&
+		slice_has_prefix_nocase(key, typed));
+}
+
+static void unknown_setting(const struct config_reader *reader,
+			    const config_setting_t *at, const char *key)
+{
+	const char *best = NULL;
+	unsigned least = UINT_MAX;
+
+	if (group_known(key)) {
+		problem(reader, at, "%s is a group: write %s = { ... };", key,
+			key);
+		return;
+	}
+	for (size_t i = 0; i < ARRAY_LEN(schema); i++) {
+		struct slice known = slice_str(schema[i].key);
+		unsigned distance = edit_distance(slice_str(key), known);
+
+		if (distance < least && resembles(slice_str(key), known)) {
+			best = schema[i].key;
+			least = distance;
+		}
+	}
+	if (best)
+		problem(reader, at, "unknown setting \"%s\"; did you mean %s?",
+			key, best);
+	else
+		problem(reader, at, "unknown setting \"%s\"", key);
+}
+
 /* Recursion is bounded by CONFIG_DEPTH_MAX. */
-static void walk(const struct config_reader *reader,
-		 const config_setting_t *group, const char *prefix,
-		 unsigned depth)
+static void walk(struct config_reader *reader, const config_setting_t *group,
+		 const char *prefix, unsigned depth)
 {
 	int count = config_setting_length(group);
 	struct buf key = { 0 };
@@ -482,8 +569,7 @@ static void walk(const struct config_reader *reader,
 			 depth < CONFIG_DEPTH_MAX)
 			walk(reader, at, buf_cstr(&key), depth + 1);
 		else
-			problem(reader, at, "unknown setting \"%s\"",
-				buf_cstr(&key));
+			unknown_setting(reader, at, buf_cstr(&key));
 	}
 	buf_fini(&key);
 }
@@ -580,7 +666,7 @@ enum err config_file_read(const char *path, struct settings *settings,
 			  struct buf *problems)
 {
 	const config_setting_t *found[ARRAY_LEN(schema)] = { 0 };
-	struct config_reader reader = { path, settings, problems, found };
+	struct config_reader reader = { path, settings, problems, found, NULL };
 	struct buf text = { 0 };
 	enum err err = read_text_file(path, &text, problems);
 

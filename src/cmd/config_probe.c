@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -13,9 +14,12 @@
 #include "io/listener.h"
 #include "io/tls.h"
 
+#define NOT_THIS_USER "murderd must run as a user who may"
+
 struct probe {
 	const struct settings *settings;
 	settings_fault *fault;
+	settings_fault *warn;
 	void *arg;
 	struct buf why;
 	bool running; /* a murderd answers on the admin socket */
@@ -30,12 +34,31 @@ static void report(struct probe *probe, const char *key)
 	buf_clear(&probe->why);
 }
 
+static void warn_of(struct probe *probe, const char *key, const char *remark)
+{
+	buf_printf(&probe->why, "; %s", remark);
+	probe->warn(probe->arg, key, buf_cstr(&probe->why));
+	buf_clear(&probe->why);
+}
+
+static void report_errno(struct probe *probe, const char *key,
+			 const char *action, const char *path)
+{
+	int errnum = errno;
+
+	buf_printf(&probe->why, "cannot %s %s: %s", action, path,
+		   strerror(errnum));
+	if (errnum == EACCES || errnum == EPERM)
+		warn_of(probe, key, NOT_THIS_USER);
+	else
+		report(probe, key);
+}
+
 static bool probe_file(struct probe *probe, const char *key, const char *path)
 {
 	if (!path || access(path, R_OK) == 0)
 		return true;
-	buf_printf(&probe->why, "cannot read %s: %s", path, strerror(errno));
-	report(probe, key);
+	report_errno(probe, key, "read", path);
 	return false;
 }
 
@@ -53,24 +76,18 @@ static void probe_data(struct probe *probe)
 		parent.len--;
 	buf_add_slice(&path, parent);
 	buf_add_str(&path, "/.");
-	if (access(buf_cstr(&path), W_OK | X_OK) != 0) {
-		buf_printf(&probe->why, "cannot %s %s: %s",
-			   exists ? "write to" : "create", data,
-			   strerror(errno));
-		report(probe, "data");
-	}
+	if (access(buf_cstr(&path), W_OK | X_OK) != 0)
+		report_errno(probe, "data", exists ? "write to" : "create",
+			     data);
 	buf_fini(&path);
 }
 
-/* `path` is `name` in the data directory, or with "" anything in it. */
-static bool is_in_data(const struct probe *probe, const char *path,
-		       const char *name)
+static bool is_in_data(const struct probe *probe, const char *path)
 {
 	size_t len = strlen(probe->settings->data);
 
 	return strncmp(path, probe->settings->data, len) == 0 &&
-	       path[len] == '/' &&
-	       (name[0] == '\0' || strcmp(path + len + 1, name) == 0);
+	       path[len] == '/';
 }
 
 static void probe_tls(struct probe *probe)
@@ -89,7 +106,7 @@ static void probe_tls(struct probe *probe)
 	struct io_tls *tls;
 
 	/* The first start makes this pair. */
-	if (is_in_data(probe, settings->tls_certificate, "tls/cert.pem") &&
+	if (settings_has_own_certificate(settings) &&
 	    access(settings->tls_certificate, F_OK) != 0)
 		return;
 	readable &=
@@ -131,17 +148,39 @@ static void drop(void *arg unused_arg, struct io_loop *loop unused_arg,
 	io_accepted_drop(accepted);
 }
 
+static bool is_other_file(const struct io_place *place)
+{
+	struct stat file;
+
+	return place->local && lstat(place->host, &file) == 0 &&
+	       !S_ISSOCK(file.st_mode);
+}
+
+static void cannot_listen(struct probe *probe, const char *key,
+			  const struct io_place *place, enum err err)
+{
+	bool taken = err == ERR_INUSE && !is_other_file(place);
+
+	if ((taken && probe->running) ||
+	    (is_in_data(probe, place->host) &&
+	     access(probe->settings->data, F_OK) != 0))
+		buf_clear(&probe->why);
+	else if (taken)
+		warn_of(probe, key, "it must be free when murderd starts");
+	else if (err == ERR_DENIED)
+		warn_of(probe, key, NOT_THIS_USER);
+	else
+		report(probe, key);
+}
+
 static void probe_address(struct probe *probe, const char *key,
 			  const char *address)
 {
 	struct io_listener_config config = { .fd = -1, .accept = drop };
-	struct slice text = slice_str(address);
 	struct io_listener *listener;
 	enum err err;
 
-	if (slice_has_prefix(text, SLICE_LIT("unix:")))
-		text = slice_from(text, strlen("unix:"));
-	if (io_place_parse(text, &config.place)) {
+	if (settings_place(address, &config.place)) {
 		buf_printf(&probe->why,
 			   "\"%s\" is not \"host:port\", \"[IPv6]:port\" or a "
 			   "path of at most %d bytes",
@@ -161,12 +200,8 @@ static void probe_address(struct probe *probe, const char *key,
 		io_listener_close(listener);
 		buf_add(&probe->listeners, &listener,
 			sizeof(struct io_listener *));
-	} else if ((err == ERR_INUSE && probe->running) ||
-		   (is_in_data(probe, config.place.host, "") &&
-		    access(probe->settings->data, F_OK) != 0)) {
-		buf_clear(&probe->why);
 	} else {
-		report(probe, key);
+		cannot_listen(probe, key, &config.place, err);
 	}
 }
 
@@ -203,11 +238,11 @@ static void probe_listeners(struct probe *probe)
 }
 
 void config_probe(const struct settings *settings, settings_fault *fault,
-		  void *arg)
+		  settings_fault *warn, void *arg)
 {
-	struct probe probe = { .settings = settings,
-			       .fault = fault,
-			       .arg = arg };
+	struct probe probe = {
+		.settings = settings, .fault = fault, .warn = warn, .arg = arg
+	};
 
 	probe_data(&probe);
 	probe_tls(&probe);

@@ -8,11 +8,13 @@
 #include "server/settings.h"
 
 /*
- * Calls `fault` for each of the completed `settings` that would keep murderd,
- * run by this user, from starting. An address in use is no fault while a
- * murderd runs on the data directory. Blocks; leaves no file behind.
+ * Calls `fault` for each of the completed `settings` that would keep murderd
+ * from starting. Calls `warn` where the setting may be right all the same: this
+ * user lacks a permission, or another program has the address now. An address
+ * in use is not reported while a murderd runs on the data directory. Blocks;
+ * leaves no file behind.
  */
 void config_probe(const struct settings *settings, settings_fault *fault,
-		  void *arg);
+		  settings_fault *warn, void *arg);
 
 #endif

@@ -135,12 +135,32 @@ static struct slice take_word(struct rewriter *r, const char *stops)
 	return word;
 }
 
+/* What follows a name. */
+static bool is_assigned(struct slice rest)
+{
+	rest = slice_trim(rest);
+	return rest.len > 0 && (is_one_of(rest.data[0], "={") ||
+				slice_has_prefix(rest, SLICE_LIT(": ")));
+}
+
+/* What looks like a name is rather the rest of the value before it. */
+static void suspect_value(struct rewriter *r)
+{
+	if (r->last == 'v')
+		suspect(r, r->line, "a value with spaces needs quotes");
+	else if (r->last == ',')
+		suspect(r, r->line,
+			"a list needs brackets, and a number has no commas");
+}
+
 static void copy_name(struct rewriter *r)
 {
 	struct slice name = take_word(r, " \t\r\n\f#\"=:;,{}[]()");
 
 	if (r->last == 'n')
 		suspect(r, r->last_line, "\"=\" is missing after the name");
+	else if (r->line == r->last_line && !is_assigned(r->in))
+		suspect_value(r);
 	for (size_t i = 0; i < name.len; i++)
 		buf_add_octet(r->out, name.data[i] == '.' ? CONFIG_TEXT_DOT
 							  : name.data[i]);
@@ -223,6 +243,8 @@ static uint8_t copy_token(struct rewriter *r)
 	} else if (is_one_of(first, "}])")) {
 		copy_closer(r, first);
 	} else if (is_one_of(first, "=:;,")) {
+		if (first == ':' && r->last == ']')
+			suspect(r, r->line, "an IPv6 address needs quotes");
 		buf_add_slice(r->out, take(r, 1));
 	} else if (first == '"') {
 		copy_string(r);
@@ -276,6 +298,35 @@ void config_text_rewrite(struct slice text, struct buf *out,
 		suspect(&r, unclosed->line, "this bracket is not closed");
 	/* libconfig 1.5 refuses a comment on a last line without its end. */
 	buf_add_octet(out, '\n');
+}
+
+void config_text_unit(struct slice text, bool size, struct buf *out)
+{
+	/* The unit, then its other spellings; "M" could also mean months. */
+	static const char *const sizes[] = { "K k kb kib", "M m mb mib",
+					     "G g gb gib", "T t tb tib", NULL };
+	static const char *const durations[] = { "ms msec msecs",
+						 "s sec secs second seconds",
+						 "m min mins minute minutes",
+						 "h hour hours",
+						 "d day days",
+						 NULL };
+	size_t digits = 0;
+	struct slice unit;
+
+	while (digits < text.len && is_one_of(text.data[digits], "0123456789"))
+		digits++;
+	unit = slice_trim(slice_from(text, digits));
+	for (const char *const *row = size ? sizes : durations; *row; row++) {
+		struct slice others = slice_str(*row);
+		struct slice name = slice_cut(&others, ' ');
+
+		while (others.len > 0)
+			if (slice_eq_nocase(unit, slice_cut(&others, ' ')))
+				unit = name;
+	}
+	buf_add_slice(out, slice_first(text, digits));
+	buf_add_slice(out, unit);
 }
 
 struct slice config_text_line(struct slice text, unsigned number)

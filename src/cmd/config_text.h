@@ -28,6 +28,12 @@ struct config_hint {
 void config_text_rewrite(struct slice text, struct buf *out,
 			 struct config_hint *hint_r);
 
+/*
+ * Appends a size or duration with its unit as base/units.h reads it: "100 MB"
+ * becomes "100M", "30 mins" becomes "30m". Other text is appended unchanged.
+ */
+void config_text_unit(struct slice text, bool size, struct buf *out);
+
 /* Line `number` of `text`, counted from 1 and trimmed; empty past the end. */
 struct slice config_text_line(struct slice text, unsigned number);
 

@@ -29,6 +29,8 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_suggest.c \
 	src/cmd/ctl_suggest.h \
 	src/cmd/ctl_visit.c \
+	src/cmd/edit_distance.c \
+	src/cmd/edit_distance.h \
 	src/cmd/import_cyrus.c \
 	src/cmd/import_inflate.c \
 	src/cmd/import_inflate.h \

@@ -131,6 +131,13 @@ static void on_check_fault(void *arg, const char *key, const char *text)
 	check->status = EXIT_FAILURE;
 }
 
+static void on_check_warning(void *arg, const char *key, const char *text)
+{
+	const struct check *check = arg;
+
+	fprintf(stderr, "%s: warning: %s: %s\n", check->path, key, text);
+}
+
 static int run_check(const struct options *options,
 		     const struct settings *settings)
 {
@@ -139,7 +146,7 @@ static int run_check(const struct options *options,
 		EXIT_SUCCESS,
 	};
 
-	config_probe(settings, on_check_fault, &check);
+	config_probe(settings, on_check_fault, on_check_warning, &check);
 	return check.status;
 }
 

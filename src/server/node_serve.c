@@ -3,8 +3,6 @@
  */
 #include "server/node_serve.h"
 
-#include <string.h>
-
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/disk.h"
@@ -56,15 +54,6 @@ static enum err make_pair(struct node *node, struct buf *why)
 	return err;
 }
 
-/* The settings name the pair that we would make ourselves. */
-static bool is_own_pair(const struct settings *settings)
-{
-	size_t len = strlen(settings->data);
-
-	return strncmp(settings->tls_certificate, settings->data, len) == 0 &&
-	       strcmp(settings->tls_certificate + len, "/tls/cert.pem") == 0;
-}
-
 enum err node_tls_open(struct node *node, struct buf *why)
 {
 	const struct settings *settings = node->settings;
@@ -77,7 +66,8 @@ enum err node_tls_open(struct node *node, struct buf *why)
 	};
 	enum err err = ERR_NONE;
 
-	if (is_own_pair(settings) && !exists(settings->tls_certificate))
+	if (settings_has_own_certificate(settings) &&
+	    !exists(settings->tls_certificate))
 		err = make_pair(node, why);
 	if (!err)
 		err = io_tls_server_new(&config, why, &node->tls);
@@ -137,12 +127,6 @@ struct server_loop *node_loop(const struct node *node,
 	return NULL;
 }
 
-/* "unix:/path" is "/path" for io/. */
-static const char *place_text(const char *address)
-{
-	return strncmp(address, "unix:", 5) == 0 ? address + 5 : address;
-}
-
 /* What is offered at some addresses. */
 struct service {
 	const char *name;
@@ -166,8 +150,7 @@ static enum err listen_one(struct node *node, const char *address,
 		.arg = node,
 	};
 	struct io_listener *listener;
-	enum err err =
-		io_place_parse(slice_str(place_text(address)), &config.place);
+	enum err err = settings_place(address, &config.place);
 
 	if (err) {
 		buf_printf(why, "listen address \"%s\": %s", address,

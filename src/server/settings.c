@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/printable.h"
 #include "cluster/directory.h"
 #include "cluster/name_rules.h"
 #include "cluster/namespace.h"
@@ -24,6 +25,8 @@
 #define MINUTE_MS (60u * 1000u)
 #define MIB (1024ull * 1024ull)
 #define GIB (1024ull * MIB)
+
+#define OWN_CERTIFICATE "tls/cert.pem" /* in the data directory */
 
 static char *text_dup(const char *text)
 {
@@ -159,9 +162,27 @@ void settings_complete(struct settings *settings)
 		settings->data = text_dup("/var/lib/murder");
 	default_path(&settings->admin_socket, settings->data, "admin.sock");
 	default_path(&settings->tls_certificate, settings->data,
-		     "tls/cert.pem");
+		     OWN_CERTIFICATE);
 	default_path(&settings->tls_key, settings->data, "tls/key.pem");
 	default_cluster_address(settings);
+}
+
+enum err settings_place(const char *address, struct io_place *place_r)
+{
+	struct slice text = slice_str(address);
+
+	if (slice_has_prefix(text, SLICE_LIT("unix:")))
+		text = slice_from(text, strlen("unix:"));
+	return io_place_parse(text, place_r);
+}
+
+bool settings_has_own_certificate(const struct settings *settings)
+{
+	size_t len = strlen(settings->data);
+
+	return strncmp(settings->tls_certificate, settings->data, len) == 0 &&
+	       strcmp(settings->tls_certificate + len, "/" OWN_CERTIFICATE) ==
+		       0;
 }
 
 bool settings_trusts(const struct settings *settings,
@@ -259,6 +280,10 @@ void settings_check(const struct settings *settings, settings_fault *fault,
 	static const char others[] = "namespace.others";
 	static const char shared[] = "namespace.shared";
 
+	/* It goes into greetings and Received fields as it is. */
+	if (printable_span(slice_str(settings->hostname)) <
+	    strlen(settings->hostname))
+		fault(arg, "hostname", "contains a control character");
 	check_cluster(settings, fault, arg);
 	check_master(settings, fault, arg);
 	check_domains(settings, fault, arg);

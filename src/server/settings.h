@@ -8,6 +8,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/attr.h"
+#include "base/err.h"
+
 #define SETTINGS_LISTEN_MAX 16 /* addresses of one service */
 
 /* "127.0.0.1:143", "[::1]:143", "*:143", "unix:/run/murder/lmtp.sock". */
@@ -138,6 +141,14 @@ void settings_check(const struct settings *settings, settings_fault *fault,
 /* The address is in limits.trusted_networks; a Unix socket is not. */
 bool settings_trusts(const struct settings *settings,
 		     const struct io_addr *addr);
+
+struct io_place;
+
+/* Parses a listen address: "host:port" or "unix:/path". */
+must_use enum err settings_place(const char *address, struct io_place *place_r);
+
+/* The completed settings name the certificate that a node makes for itself. */
+bool settings_has_own_certificate(const struct settings *settings);
 
 /* Fills what depends on other settings (paths below data); call once. */
 void settings_complete(struct settings *settings);

@@ -65,9 +65,11 @@ def every_mistake_is_told_with_its_line():
     assert len(found[8]) == 2, found
     assert found[5] == ['unknown setting "listen.pop3"'], found
     assert found[12] == ['unknown setting "colour"'], found
-    assert found[14] == ['needs a size from "64K" to "1G"',
-                         'needs a size from "16M" to "16T"'], found
-    assert found[17] == ['needs a duration from "1s" to "7d"'], found
+    assert found[14] == [
+        'store.wal_segment needs a size from "64K" to "1G", not "1000"',
+        'store.map_size needs a size from "16M" to "16T", not "1000T"'], found
+    assert found[17] == [
+        'idle_timeout needs a duration from "1s" to "7d", not "100d"'], found
     assert "64M" in found[7][0] and "host:port" in found[4][0], found
 
 

@@ -3,6 +3,7 @@
 
 /* tidy: allow layers: scratch directories are the same everywhere */
 #include "../cluster/scratch.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "cmd/config.h"
 #include "io/addr.h"
@@ -291,9 +292,64 @@ Test(config, a_setting_is_set_once_and_not_cut_to_32_bits)
 	expect_problems("tls.key = \"/a\";\ntls = { key = \"/b\"; };\n",
 			"2: tls.key is already set in line 1\n");
 	expect_problems("mail_groups = 4294967300;\n",
-			"1: needs a number from 1 to 1023\n");
+			"1: mail_groups needs a number from 1 to 1023, not "
+			"\"4294967300\"\n");
 	expect_problems(
 		"\nlisten.cluster = \"unix:/m\";\n",
 		"2: listen.cluster needs \"host:port\": nodes meet over "
 		"TCP\n");
+}
+
+Test(config, units_and_numbers_may_be_spelled_as_elsewhere)
+{
+	struct file file;
+
+	file_read(&file, "message_max = 100MB; store.wal_keep = \"2 GiB\";\n"
+			 "store.space_min = 5m; idle_timeout = \"45 mins\";\n"
+			 "store.keep_deleted = 0; mail_groups = \"7\";\n"
+			 "log_level = WARNING;\n");
+	cr_assert_eq(file.err, ERR_NONE, "%s", buf_cstr(&file.problems));
+	cr_assert_eq(file.settings.message_max, 100u << 20);
+	cr_assert_eq(file.settings.wal_keep, 2u << 30);
+	cr_assert_eq(file.settings.space_min, 5u << 20);
+	cr_assert_eq(file.settings.idle_timeout_ms, 45 * 60000);
+	cr_assert_eq(file.settings.keep_deleted_ms, 0);
+	cr_assert_eq(file.settings.mail_groups, 7);
+	cr_assert_eq(file.settings.log_level, LOG_LEVEL_WARN);
+	file_done(&file);
+	expect_problems(
+		"store.scrub = 1M;\nidle_timeout = 1800;",
+		"1: store.scrub needs a duration like \"30s\" (a whole "
+		"number of ms, s, m, h or d), not \"1M\"\n"
+		"2: idle_timeout needs a duration like \"30s\" (a whole "
+		"number of ms, s, m, h or d)\n");
+}
+
+Test(config, an_unknown_setting_gets_the_nearest)
+{
+	expect_problems(
+		"mesage_max = 1M\ntls.cert = /c\nimap = *:143\n"
+		"colour = blue\nlisten = *:143\n",
+		"1: unknown setting \"mesage_max\"; did you mean message_max?\n"
+		"2: unknown setting \"tls.cert\"; did you mean "
+		"tls.certificate?\n"
+		"3: unknown setting \"imap\"; did you mean listen.imap?\n"
+		"4: unknown setting \"colour\"\n"
+		"5: listen is a group: write listen = { ... };\n");
+}
+
+Test(config, a_value_that_lacks_quotes_or_brackets_is_found_in_its_line)
+{
+	expect_problems("idle_timeout = 30 min\n\ndata = /d\n",
+			"1: a value with spaces needs quotes, at: idle_timeout "
+			"= 30 min\n");
+	expect_problems("listen.imap = [::1]:143\n",
+			"1: an IPv6 address needs quotes, at: listen.imap = "
+			"[::1]:143\n");
+	expect_problems(
+		"lmtp.domains = a.org, b.org\n",
+		"1: a list needs brackets, and a number has no commas, at: "
+		"lmtp.domains = a.org, b.org\n");
+	expect_problems("hostname = \"a\\r\\nb\";\n",
+			"1: hostname contains a control character\n");
 }
