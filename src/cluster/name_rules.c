@@ -89,8 +89,6 @@ static const char *reserved_for(struct slice user, struct slice local)
 		return "all users";
 	if (slice_eq_nocase(user, SLICE_LIT("anonymous")))
 		return "clients without a login";
-	if (slice_eq_nocase(user, SLICE_LIT("owner")))
-		return "the owner of a mailbox";
 	return NULL;
 }
 

@@ -170,6 +170,7 @@ enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 {
 	json_t *told = ctl->json ? json_array() : NULL;
 	enum err err = admin_client_request(&ctl->client, command, args);
+	enum ctl_status failure = CTL_NOT_DONE;
 	json_t *answer = NULL;
 	json_t *result;
 
@@ -191,7 +192,9 @@ enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 				      : ctl_printable_copy(result);
 	else
 		ctl_print_failure(ctl, answer);
+	if (strcmp(ctl_text(answer, "outcome"), "unknown") == 0)
+		failure = CTL_UNKNOWN;
 	json_decref(answer);
 	json_decref(told);
-	return *result_r ? CTL_DONE : CTL_NOT_DONE;
+	return *result_r ? CTL_DONE : failure;
 }

@@ -9,9 +9,9 @@
 
 #include "base/mem.h"
 #include "base/printable.h"
+#include "cmd/edit_distance.h"
 
-#define WORD_MAX 32 /* bytes of a word that are compared */
-#define FAR 8u      /* a distance at which a word resembles nothing */
+#define FAR 8u /* a distance at which a word resembles nothing */
 
 /* A line of the help text. */
 struct entry {
@@ -53,36 +53,11 @@ static unsigned least(unsigned a, unsigned b)
 	return a < b ? a : b;
 }
 
-/* Insertions, deletions, changes and swaps of neighbours, ignoring case. */
-static unsigned edits(struct slice a, struct slice b)
-{
-	unsigned d[WORD_MAX + 1][WORD_MAX + 1];
-
-	if (a.len > WORD_MAX || b.len > WORD_MAX)
-		return FAR;
-	for (unsigned i = 0; i <= a.len; i++) {
-		for (unsigned j = 0; j <= b.len; j++) {
-			if (i == 0 || j == 0) {
-				d[i][j] = i + j;
-				continue;
-			}
-			d[i][j] = least(least(d[i - 1][j], d[i][j - 1]) + 1,
-					d[i - 1][j - 1] +
-						((a.data[i - 1] | 0x20) !=
-						 b.data[j - 1]));
-			if (i > 1 && j > 1 && a.data[i - 1] == b.data[j - 2] &&
-			    a.data[i - 2] == b.data[j - 1])
-				d[i][j] = least(d[i][j], d[i - 2][j - 2] + 1);
-		}
-	}
-	return d[a.len][b.len];
-}
-
 /* 0 only for the word itself. */
 static unsigned word_distance(const char *text, struct slice word)
 {
 	struct slice typed = slice_str(text);
-	unsigned count = edits(typed, word);
+	unsigned count = edit_distance(typed, word);
 
 	if (slice_eq(typed, word))
 		return 0;
@@ -110,7 +85,8 @@ static unsigned distance(const struct entry *entry, int count,
 	if (count > 1 && word_distance(words[1], entry->noun) < FAR &&
 	    word_distance(words[0], entry->verb) < FAR)
 		return FAR - 1;
-	return UINT_MAX;
+	/* "passwd jane" */
+	return word_distance(words[0], entry->verb) == 0 ? 2 * FAR : UINT_MAX;
 }
 
 static unsigned nearest(struct slice help, int count, char *const *words)
@@ -126,6 +102,30 @@ static unsigned nearest(struct slice help, int count, char *const *words)
 bool ctl_is_command(struct slice help, int count, char *const *words)
 {
 	return nearest(help, count, words) == 0;
+}
+
+static bool shows_option(struct slice line, const char *name)
+{
+	size_t len = strlen(name);
+
+	for (; line.len > 0; line = slice_from(line, 1))
+		if (slice_has_prefix(line, SLICE_LIT("--")) &&
+		    slice_has_prefix(slice_from(line, 2), slice_str(name)) &&
+		    (line.len == len + 2 || strchr(" ]", line.data[len + 2])))
+			return true;
+	return false;
+}
+
+bool ctl_has_option(struct slice help, int count, char *const *words,
+		    const char *name)
+{
+	struct entry entry;
+
+	while (next_entry(&help, &entry))
+		if (distance(&entry, count, words) == 0 &&
+		    shows_option(entry.line, name))
+			return true;
+	return false;
 }
 
 /* The first word is right, so the second is the unknown one. */

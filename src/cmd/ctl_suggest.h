@@ -14,6 +14,10 @@
 /* Whether the `count` words, at least one, begin with a command of `help`. */
 bool ctl_is_command(struct slice help, int count, char *const *words);
 
+/* Whether the usage of that command shows `--name`. */
+bool ctl_has_option(struct slice help, int count, char *const *words,
+		    const char *name);
+
 /*
  * Appends the message: for a command, that its arguments are wrong, and its
  * usage; otherwise that it is unknown, and the usage of the nearest ones.

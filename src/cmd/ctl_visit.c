@@ -102,7 +102,9 @@ static bool take_words(struct visit *visit,
 	}
 	if (!visit_set_user(visit, options->user)) {
 		fprintf(stderr, "murderctl: who logs in? Say --user NAME, or "
-				"mupdate://NAME@HOST/\n");
+				"mupdate://NAME@HOST/\n"
+				"(for this cluster: mupdate allow, deny, list, "
+				"import or export)\n");
 		return false;
 	}
 	return take_wish(visit, count - 1, words + 1);

@@ -212,7 +212,10 @@ static const char *const word_names[WORDS_MAX] = {
 	"mailbox", "address", "id",     "all",
 };
 
+#define OPTIONS_MAX 64 /* different ones */
+
 struct options {
+	const char *given[OPTIONS_MAX]; /* long names; NULL: not given */
 	const char *config;
 	const char *data;
 	const char *socket;
@@ -250,7 +253,8 @@ static void usage(FILE *to)
 	      "  mupdate export [--text]\n"
 	      "  mupdate [--user NAME] [--tls] MASTER [find NAME | "
 	      "list [PREFIX] | follow]\n"
-	      "  reconcile [-n | -w] [-i] [-a] [-y] [--no-quarantine] [--tls] "
+	      "  reconcile [-n|-w|--dry-run] [-i|--interactive] "
+	      "[-a|--authoritative] [-y|--yes] [--no-quarantine] [--tls] "
 	      "[--imap-port N] [MASTER [USER]]\n"
 	      "  log dump\n"
 	      "  remove [--list] [--lose-bodies [--yes]] NAME\n"
@@ -300,6 +304,48 @@ static enum ctl_status misused(int argc, char **argv)
 	return CTL_USAGE;
 }
 
+static bool is_one_of(const char *name, const char *const *names)
+{
+	for (; *names; names++)
+		if (strcmp(name, *names) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * An option that the command does not have gets a warning. One that asks to
+ * hold back is refused: without it the command would do what was not wanted.
+ */
+static bool options_fit(const struct options *options, int argc, char **argv)
+{
+	static const char *const general[] = { "config", "data", "socket",
+					       "json", NULL };
+	static const char *const holding[] = { "dry-run", "interactive", "list",
+					       NULL };
+	bool mailbox = strcmp(argv[0], "mailbox") == 0;
+	struct buf help = { 0 };
+	bool fit = true;
+
+	usage_text(&help);
+	for (size_t i = 0; i < OPTIONS_MAX; i++) {
+		const char *name = options->given[i];
+		bool refused;
+
+		if (!name || is_one_of(name, general) ||
+		    (mailbox && strcmp(name, "user") == 0) ||
+		    ctl_has_option(buf_slice(&help), argc, argv, name))
+			continue;
+		refused = is_one_of(name, holding);
+		fprintf(stderr,
+			"murderctl: %sthis command has no option --%s%s\n",
+			refused ? "" : "warning: ", name,
+			refused ? "; nothing was done" : "");
+		fit &= !refused;
+	}
+	buf_fini(&help);
+	return fit;
+}
+
 /* ---- commands ---- */
 
 static bool add_password(json_t *args)
@@ -309,6 +355,11 @@ static bool add_password(json_t *args)
 	bool is_new = !json_object_get(args, "address");
 	bool ok = ctl_read_password(password, is_new);
 
+	if (ok && is_new &&
+	    (password[0] == ' ' || password[strlen(password) - 1] == ' '))
+		fputs("murderctl: warning: the password begins or ends with a "
+		      "space, which is part of it\n",
+		      stderr);
 	if (ok)
 		json_object_set_new(args, "password", json_string(password));
 	secret_wipe(password, sizeof(password));
@@ -599,7 +650,7 @@ static int take_option(struct options *options, int option)
 		if (take_import_option(&options->import, option) ||
 		    take_word(options, option))
 			break;
-		usage(stderr);
+		fputs("full usage: murderctl --help\n", stderr);
 		return CTL_USAGE;
 	}
 	return -1;
@@ -649,13 +700,19 @@ static int read_options(int argc, char **argv, struct options *options)
 	};
 	int option;
 
+	_Static_assert(ARRAY_LEN(known) <= OPTIONS_MAX, "see struct options");
 	while ((option = getopt_long(argc, argv, "c:d:s:f:jhnwiay", known,
 				     NULL)) != -1) {
 		int status = take_option(options, option);
 
 		if (status >= 0)
 			return status;
+		for (size_t i = 0; known[i].name; i++)
+			if (known[i].val == (option == 'w' ? 'n' : option))
+				options->given[i] = known[i].name;
 	}
+	if (optind < argc && strcmp(argv[optind], "help") == 0)
+		return take_option(options, 'h');
 	if (optind < argc)
 		return -1;
 	usage(stderr);
@@ -751,12 +808,14 @@ int main(int argc, char **argv)
 	status = read_options(argc, argv, &options);
 	if (status >= 0)
 		return status;
-	if (ctl_is_visit(argc - optind, argv + optind))
-		return (int)visit(&options, argc - optind, argv + optind);
 	if (!is_command(argc - optind, argv + optind))
 		return (int)misused(argc - optind, argv + optind);
+	if (!options_fit(&options, argc - optind, argv + optind))
+		return CTL_USAGE;
+	if (ctl_is_visit(argc - optind, argv + optind))
+		return (int)visit(&options, argc - optind, argv + optind);
 	settings_init(&settings);
-	if (!load(&options, &settings))
+	if (!options.socket && !load(&options, &settings))
 		status = CTL_NOT_DONE;
 	else
 		status = (int)connect_and_run(

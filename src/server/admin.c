@@ -49,6 +49,7 @@ struct admin_link {
 	admin_raw *raw;
 	bool refused; /* a request failed: nothing more is read */
 	bool used;    /* it has sent a request */
+	bool unknown; /* the request that failed may have been carried out */
 };
 
 static const struct {
@@ -168,9 +169,10 @@ static void send_failure(struct admin_link *link, enum err err,
 			 struct slice text)
 {
 	link->refused = true;
-	send_line(link, json_pack("{s:i, s:b, s:s, s:o}", "v", ADMIN_VERSION,
-				  "ok", 0, "error", err_name(err), "text",
-				  admin_string(text)));
+	send_line(link, json_pack("{s:i, s:b, s:s, s:o, s:s*}", "v",
+				  ADMIN_VERSION, "ok", 0, "error",
+				  err_name(err), "text", admin_string(text),
+				  "outcome", link->unknown ? "unknown" : NULL));
 }
 
 void admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
@@ -240,7 +242,9 @@ static void read_answered(struct read_index *read)
 	struct admin_call *call = read->owner;
 
 	if (read->err)
-		admin_fail(call, ERR_UNAVAILABLE, "the group does not answer");
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "the group does not answer: it has no leader or no "
+			   "majority; see `murderctl status`");
 	else
 		call->next(call);
 }
@@ -288,13 +292,35 @@ struct buf *admin_body(struct admin_call *call)
 	return &call->proposal.body;
 }
 
+/* mailbox rename "a" "b": already exists */
+static void fail_proposal(struct admin_call *call, enum err err)
+{
+	static const char *const objects[] = { "name", "to" };
+	struct buf text = { 0 };
+
+	buf_add_str(&text, call->what);
+	for (size_t i = 0; i < ARRAY_LEN(objects); i++) {
+		struct slice name = admin_text_or_none(call, objects[i]);
+
+		if (name.len > 0)
+			buf_printf(&text, " \"%.*s\"", SLICE_FMT(name));
+	}
+	buf_printf(&text, ": %s", err_text(err));
+	call->link->unknown = err_outcome(err) == OUTCOME_UNKNOWN;
+	if (call->link->unknown)
+		buf_add_str(&text, "; whether it was done is unknown");
+	else if (err == ERR_FULL || err == ERR_UNAVAILABLE || err == ERR_BUSY)
+		buf_add_str(&text, "; see `murderctl status`");
+	admin_fail(call, err, "%s", buf_cstr(&text));
+	buf_fini(&text);
+}
+
 static void proposal_answered(struct proposal *proposal)
 {
 	struct admin_call *call = proposal->owner;
 
 	if (proposal->err)
-		admin_fail(call, proposal->err, "%s: %s", call->what,
-			   err_text(proposal->err));
+		fail_proposal(call, proposal->err);
 	else
 		call->next(call);
 }
@@ -306,12 +332,12 @@ void admin_propose(struct admin_call *call, uint32_t group, uint16_t kind,
 
 	if (!err && !replica)
 		err = ERR_UNAVAILABLE;
+	call->what = what;
 	if (err) {
-		admin_fail(call, err, "%s: %s", what, err_text(err));
+		fail_proposal(call, err);
 		return;
 	}
 	call->next = next;
-	call->what = what;
 	call->proposal.kind = kind;
 	call->proposal.version = 1;
 	replica_propose(replica, &call->proposal, proposal_answered);

@@ -59,6 +59,13 @@ static enum err translate_all(struct admin_call *call, struct store_txn *txn,
 	if (!name.len ||
 	    !user_names_resolve(call->node->settings, txn, name, &user)) {
 		buf_printf(why, "no user \"%.*s\"", SLICE_FMT(name));
+		if (strcmp(call->what, "mailbox.deleted") == 0 ||
+		    strcmp(call->what, "mailbox.undelete") == 0 ||
+		    strcmp(call->what, "mailbox.purge") == 0)
+			buf_add_str(why,
+				    "; for a removed user, leave out --user "
+				    "and use the names that `murderctl "
+				    "mailbox deleted` shows");
 		return ERR_NOTFOUND;
 	}
 	json_object_set_new(call->args, "user", admin_string(user.name));

@@ -54,7 +54,8 @@ static void deny(struct admin_call *call)
 	if (!admin_text(call, "name", &command.user))
 		return;
 	err = directory_grant_drop_encode(&command, admin_body(call));
-	admin_propose(call, 0, DIRECTORY_GRANT_DROP, err, "mupdate deny", done);
+	admin_propose(call, 0, DIRECTORY_GRANT_DROP, err,
+		      "mupdate deny: the grant of", done);
 }
 
 void admin_mupdate_deny(struct admin_call *call)

@@ -7,6 +7,7 @@
 #include "auth/keys.h"
 #include "base/mem.h"
 #include "cluster/directory_command.h"
+#include "cluster/rights.h"
 #include "server/admin_call.h"
 #include "server/admin_user_name.h"
 
@@ -63,13 +64,18 @@ static struct directory_keys keys_of(const struct user_state *state)
 static void added(struct admin_call *call)
 {
 	struct directory_user_add_result result;
+	const char *warning = NULL;
 
+	if (acl_is_word(admin_text_or_none(call, "name")))
+		warning = "mailboxes cannot be shared with this user: in an "
+			  "access list the name means the owner of the mailbox";
 	if (directory_user_add_result(buf_slice(&call->proposal.result),
 				      &result))
 		admin_fail(call, ERR_CORRUPT, "the answer is damaged");
 	else
-		admin_ok(call,
-			 json_pack("{s:I}", "group", (json_int_t)result.group));
+		admin_ok(call, json_pack("{s:I, s:s*}", "group",
+					 (json_int_t)result.group, "warning",
+					 warning));
 }
 
 static uint16_t kind_of_add(const struct admin_call *call)

@@ -85,8 +85,30 @@ def check_tries_addresses():
         refused(folder, one + 'listen.lmtp = "*:%d";' % port,
                 'listen.lmtp: "*:%d" overlaps' % port)
         with socket.create_server(("127.0.0.1", port)):
-            refused(folder, one, "listen.imap: cannot listen on")
+            status, lines = check(folder, one)
+            assert status == 0 and len(lines) == 1, lines
+            assert lines[0].startswith("warning: listen.imap: cannot listen")
+        refused(folder, 'listen.lmtp = "unix:%s/murderd.conf";' % folder,
+                "listen.lmtp: cannot listen on")
         assert check(folder, one) == (0, [])
+
+
+@test
+def check_only_warns_of_what_this_user_may_not_do():
+    with tempfile.TemporaryDirectory() as folder:
+        path = os.path.join(folder, "murderd.conf")
+        closed = os.path.join(folder, "closed")
+        os.mkdir(closed, 0)
+        with open(path, "w") as out:
+            out.write("data = {0}/d; listen.lmtp = unix:{0}/l;"
+                      "tls.certificate = {0}/c; tls.key = {0}/k;".format(closed))
+        weaker = [] if os.getuid() else [
+            "setpriv", "--bounding-set=-all", "--inh-caps=-all"]
+        done = run(*weaker, MURDERD, "--config", path, "--check")
+        os.rmdir(closed)
+        assert done.returncode == 0, done
+        for key in "data", "tls.key", "listen.lmtp":
+            assert ": warning: %s: cannot" % key in done.stderr, done
 
 
 @test
@@ -129,10 +151,68 @@ def an_unknown_command_gets_the_nearest():
             ("user delete jane", "murderctl user remove", "user add"),
             ("add user jane", "murderctl user add", "user list"),
             ("mailboxes", "murderctl mailbox list", "user add"),
+            ("passwd jane", "murderctl user passwd", "user add"),
+            ("status --wach", "--wach", "user add"),
+            ("mupdate lst", "mupdate allow, deny, list", "user add"),
             ("frobnicate", 'unknown command "frobnicate"', "did you mean")):
         done = run(MURDERCTL, "--socket", "/no/socket", *words.split())
         assert done.returncode == 2, done
         assert wanted in done.stderr and unwanted not in done.stderr, done
+
+
+@test
+def a_command_without_a_dry_run_is_not_run_instead():
+    with murder.Node() as node:
+        node.user("jane")
+        node.ctl("mailbox", "create", "user.jane.Old")
+        node.ctl("mailbox", "delete", "user.jane.Old")
+        deleted = node.ctl("mailbox", "deleted")
+        for words in ("mailbox purge --all --dry-run", "mailbox purge --all -i",
+                      "mailbox purge --all --list", "user remove -n jane",
+                      "mupdate import -w -", "recover --yes --dry-run"):
+            done = node.run_ctl(*words.split())
+            assert done.returncode == 2, done
+            assert "nothing was done" in done.stderr, done
+        assert node.ctl("mailbox", "deleted") == deleted
+        done = node.run_ctl("mailbox", "list", "--user", "jane")
+        assert "INBOX" in done.stdout and done.stderr == "", done
+        done = node.run_ctl("user", "remove", "--yes", "jane")
+        assert done.returncode == 0, done
+        assert "warning: this command has no option --yes" in done.stderr
+
+
+@test
+def mistakes_are_named():
+    with murder.Node() as node:
+        assert "user add" in node.ctl_text("help")
+        assert node.ctl_text("--config", "/no/file", "status")
+        done = node.run_ctl("user", "add", "jane", stdin="secret \n")
+        assert done.returncode == 0 and "with a space" in done.stderr, done
+        for words, wanted in (
+                ("mailbox delete user.jane.x", '"user.jane.x": does not exist'),
+                ("mupdate deny jane", 'the grant of "jane": does not exist'),
+                ("mailbox deleted --user joe", "for a removed user")):
+            done = node.run_ctl(*words.split())
+            assert done.returncode == 1 and wanted in done.stderr, done
+
+
+@test
+def a_user_called_owner_gets_no_rights_of_other_owners():
+    with murder.Node() as node:
+        node.user("jane")
+        node.ctl("mailbox", "acl", "user.jane", "owner", "lr")
+        acl = node.ctl("mailbox", "acl", "user.jane")
+        done = node.run_ctl("user", "add", "owner",
+                            stdin=murder.PASSWORD % "owner" + "\n")
+        assert done.returncode == 0 and "cannot be shared" in done.stderr, done
+        imap = node.imap("owner")
+        murder.ok(imap.select("INBOX"))
+        assert imap.select('"Other Users/jane"')[0] == "NO"
+        imap.logout()
+        node.verify()
+        node.ctl("user", "remove", "owner")
+        node.user("owner")
+        assert node.ctl("mailbox", "acl", "user.jane") == acl
 
 
 @test

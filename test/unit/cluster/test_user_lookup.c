@@ -342,7 +342,6 @@ Test(user_lookup, a_refused_user_name_gets_its_reason)
 	user_is_refused("AnyOne", "reserved");
 	user_is_refused("anyone@example.org", "reserved");
 	user_is_refused("anonymous", "reserved");
-	user_is_refused("Owner", "reserved");
 	user_is_refused("Group:staff", "reserved");
 	user_is_refused(" bob", "space");
 	user_is_refused("bob\xe3\x80\x80", "space");
