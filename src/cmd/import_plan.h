@@ -171,6 +171,10 @@ bool import_is_maildir_part(const struct source_file *file);
 void import_maildir(struct plan *plan, struct plan_folder *folder,
 		    struct source_file *maildir);
 
+/* In an MH folder: gives the items from `first` on their order and flags. */
+void import_mh(struct plan *plan, struct plan_folder *folder, size_t first,
+	       const struct source_file *directory);
+
 /* Is it a mailbox of Cyrus? Is this child of one a message or an index? */
 bool import_is_cyrus(const struct source_file *directory);
 bool import_is_cyrus_part(const struct source_file *file);

@@ -260,8 +260,10 @@ static void add_messages(struct plan *plan, struct source_file *directory,
 		add_message(plan, folder, file,
 			    file->role == ROLE_MBOX ? ITEM_MBOX : ITEM_LOOSE);
 	}
-	if (folder)
+	if (folder) {
 		plan_sort(folder, first);
+		import_mh(plan, folder, first, directory);
+	}
 }
 
 static void add_mbox(struct plan *plan, struct source_file *file,

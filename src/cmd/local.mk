@@ -37,6 +37,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/import_layout.c \
 	src/cmd/import_layout.h \
 	src/cmd/import_maildir.c \
+	src/cmd/import_mh.c \
 	src/cmd/import_plan.c \
 	src/cmd/import_plan.h \
 	src/cmd/import_report.c \

@@ -8,6 +8,7 @@
 #include "formats/emlx.h"
 #include "formats/folder.h"
 #include "formats/maildir.h"
+#include "formats/mh.h"
 #include "formats/sniff.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -25,6 +26,12 @@ static void check_keywords(void *arg unused_arg, struct slice base,
 {
 	MUST(base.len > 0);
 	MUST(keywords.len == 0 || slice_has_suffix(keywords, SLICE_LIT("\n")));
+}
+
+static void check_range(void *arg unused_arg, uint32_t first, uint32_t last,
+			enum format_flag flag)
+{
+	MUST(first <= last && flag != 0);
 }
 
 static void check_emlx(struct slice text, struct format_flags *flags)
@@ -80,6 +87,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	check_maildir(text, &flags);
 	check_cyrus(text, &flags);
 	check_emlx(text, &flags);
+	mh_sequences(text, check_range, NULL);
 	MUST(flags.count <= FORMAT_KEYWORDS_MAX);
 	folder_subscriptions(text, FOLDER_LIST_DOVECOT, check_path, NULL);
 	folder_subscriptions(text, FOLDER_LIST_COURIER, check_path, NULL);

@@ -7,6 +7,7 @@ unpacked for this run. Its imap program runs on a pipe, already logged in.
 
 import glob
 import imaplib
+import itertools
 import os
 import re
 import shlex
@@ -33,6 +34,7 @@ TEXTS = (message(0), message(0),
          message(4, 70000) + b"caf\xe9\r\n")
 MAGIC = {"gz": b"\x1f\x8b", "bz2": b"BZh", "zstd": b"\x28\xb5\x2f\xfd",
          "lz4": b"Dovecot-LZ4"}
+SERIALS = itertools.count()
 
 
 def unpack(top):
@@ -125,17 +127,17 @@ def compare(dovecot, path):
     assert total >= len(FOLDERS) * len(TEXTS), total
     # A parent that is \Noselect in Dovecot is an empty mailbox in Murder.
     folders["Lists"] = []
-    with murder.Node() as node:
-        node.user("jane")
-        for counts in ((total, 0), (0, total)):
-            answer = node.ctl("import", "--user", "jane",
-                              os.path.join(dovecot.home, path))
-            assert (answer["messages"], answer["present"]) == counts, answer
-            got, got_subscribed = shown(node.imap("jane"))
-            assert set(got) == set(folders), (set(got), set(folders))
-            for name, wanted in folders.items():
-                assert got[name] == wanted, brief((name, got[name], wanted))
-            assert got_subscribed == subscribed, (got_subscribed, subscribed)
+    user = "u%d" % next(SERIALS)
+    NODE.user(user)
+    for counts in ((total, 0), (0, total)):
+        answer = NODE.ctl("import", "--user", user,
+                          os.path.join(dovecot.home, path))
+        assert (answer["messages"], answer["present"]) == counts, answer
+        got, got_subscribed = shown(NODE.imap(user))
+        assert set(got) == set(folders), (set(got), set(folders))
+        for name, wanted in folders.items():
+            assert got[name] == wanted, brief((name, got[name], wanted))
+        assert got_subscribed == subscribed, (got_subscribed, subscribed)
 
 
 @test
@@ -182,4 +184,9 @@ if __name__ == "__main__":
         if reason:
             print("ok all # SKIP " + reason)
             sys.exit()
-        test.run()
+        with murder.Node() as NODE:
+            try:
+                test.run()
+            except SystemExit as end:
+                if end.code:
+                    raise

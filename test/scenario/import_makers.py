@@ -93,6 +93,22 @@ def courier_keeps_its_keywords():
 
 
 @test
+def an_mh_folder_keeps_its_order_and_flags():
+    with murder.Node() as node:
+        node.user("jane")
+        files = {str(i): message(i) for i in (10, 9, 3, 2)}
+        files[",4"] = message(4)
+        files[".mh_sequences"] = (b"cur: 2\nunseen: 3-8\n 10\nflagged: 9-99\n"
+                                  b"replied: 1 2 x\n")
+        top = tree(node, "mh", files)
+        os.utime(top + "/10", (NOON, NOON))
+        run(node, top)
+        assert stored(node, "INBOX") == [
+            ("\\Answered \\Seen", message(2)), ("", message(3)),
+            ("\\Flagged \\Seen", message(9)), ("\\Flagged", message(10))]
+
+
+@test
 def names_of_mbsync_and_of_windows_give_order_and_flags():
     names = ("1683323209.1_2.h,U=9:2,S", "1683323208.1_1.h,U=10_2,F",
              "1683323207.h,U=11\uf0222,R", "1683323206.h,U=12\uf03a2,D",
