@@ -12,6 +12,10 @@
 
 #define UNLISTED ((int64_t)UINT32_MAX + 1) /* sorts after every UID */
 
+/* So many files, each a day newer than its name says, are a careless copy. */
+#define TOUCHED_MIN 10
+#define TOUCHED_S 86400
+
 struct maildir {
 	struct plan *plan;
 	struct plan_folder *folder;
@@ -19,6 +23,8 @@ struct maildir {
 	json_t *uids;    /* by the base of the file name */
 	json_t *courier; /* by the same: keywords, one on a line */
 	bool thunderbird;
+	size_t timed;   /* messages with a time in their name */
+	size_t touched; /* those of them whose file is much newer */
 	struct format_flags flags;
 };
 
@@ -209,6 +215,9 @@ static void add_message(struct maildir *maildir, struct source_file *file)
 	if (synced_uid && json_object_size(maildir->uids) == 0)
 		item->order[0] = synced_uid;
 	item->order[1] = arrival_s ? arrival_s : item->date_s;
+	item->order[2] = item->date_s;
+	maildir->timed += arrival_s != 0;
+	maildir->touched += arrival_s && item->date_s - arrival_s > TOUCHED_S;
 }
 
 static void add_part(struct maildir *maildir, const struct source_file *files)
@@ -245,6 +254,19 @@ static bool has_messages(const struct source_file *directory)
 	return (cur && source_first(cur)) || (fresh && source_first(fresh));
 }
 
+/* A second import does not correct dates, so --dry-run should show this. */
+static void check_dates(const struct maildir *maildir,
+			const struct source_file *directory)
+{
+	if (maildir->plan->dates_doubted || maildir->touched < TOUCHED_MIN ||
+	    maildir->touched < maildir->timed)
+		return;
+	maildir->plan->dates_doubted = true;
+	plan_warn(maildir->plan, directory, false,
+		  "its files are newer than their names say, so the messages "
+		  "get the date of the copy; copy with `cp -a` or `rsync -a`");
+}
+
 void import_maildir(struct plan *plan, struct plan_folder *folder,
 		    struct source_file *directory)
 {
@@ -267,6 +289,7 @@ void import_maildir(struct plan *plan, struct plan_folder *folder,
 		if (import_is_maildir_part(child))
 			add_part(&maildir, child);
 	plan_sort(maildir.folder, first);
+	check_dates(&maildir, directory);
 	format_flags_fini(&maildir.flags);
 	json_decref(maildir.uids);
 	json_decref(maildir.courier);

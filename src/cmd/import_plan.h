@@ -50,7 +50,7 @@ struct plan_item {
 	unsigned flags;        /* enum format_flag */
 	struct slice keywords; /* as in struct format_flags */
 	int64_t date_s;        /* 0: unknown */
-	int64_t order[2];      /* for plan_sort */
+	int64_t order[3];      /* for plan_sort */
 };
 
 struct plan_folder {
@@ -93,6 +93,8 @@ struct plan {
 	/* Cyrus keeps subscriptions apart, under one of these names. */
 	struct slice cyrus_user;
 	struct slice cyrus_inbox_id;
+
+	bool dates_doubted; /* the warning about copied files was given */
 
 	json_t *problems; /* array of {"path","text"} */
 	bool failed;      /* the exit status is 1 */

@@ -123,6 +123,20 @@ def names_of_mbsync_and_of_windows_give_order_and_flags():
 
 
 @test
+def file_dates_order_a_maildir_and_their_loss_is_noticed():
+    names = ["cur/%d.R%d.host:2," % (NOON, 99 - i) for i in range(10)]
+    with murder.Node() as node:
+        node.user("jane")
+        top = tree(node, "m", {name: message(i)
+                               for i, name in enumerate(names)})
+        assert "cp -a" in run(node, "--dry-run", top)[1]
+        for i, name in enumerate(names):
+            os.utime(os.path.join(top, name), (NOON - 99 + i,) * 2)
+        assert run(node, top)[1] == ""
+        assert stored(node, "INBOX") == [("", message(i)) for i in range(10)]
+
+
+@test
 def messages_that_begin_with_a_from_line_are_no_folders():
     with murder.Node() as node:
         node.user("jane")
