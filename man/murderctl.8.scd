@@ -317,7 +317,7 @@ shared mailbox of that name exists.
 	_n_. If the name is in use, give a _new-name_ in the same mail group: a folder
 	of the same user, or a new shared mailbox.
 
-	Messages, flags and dates are restored, even if that exceeds the quota. The
+	Messages, flags and dates are restored. The
 	UIDs and the UIDVALIDITY are new. If the mailbox returns to its original tree,
 	it also gets back its special use and its ACL, except the entries of users who
 	have been removed since.
@@ -344,8 +344,8 @@ shared mailbox of that name exists.
 
 *mailbox quarantine* _name_
 	Hide a mailbox from clients, from delivery and from Cyrus servers, without
-	deleting anything. Its name stays in use and its messages count towards the
-	quota. Mail for a quarantined INBOX gets a temporary error, so the sender
+	deleting anything. Its name stays in use.
+	Mail for a quarantined INBOX gets a temporary error, so the sender
 	retries. Mailboxes below it are not affected. *mailbox delete* still works on
 	it.
 
@@ -358,8 +358,7 @@ shared mailbox of that name exists.
 *import* [_option_...] _mailbox_ _path_...
 	Import mail from files into the user's INBOX, into _folder_, or into
 	_mailbox_. Folders of the source are created below it, with their flags,
-	keywords, dates and subscriptions. Line endings are converted to CRLF. Quotas
-	are not enforced.
+	keywords, dates and subscriptions. Line endings are converted to CRLF.
 
 	Only messages that the mailbox lacks are added, so an import can be repeated
 	or resumed. Two identical messages in the source are imported as two. The

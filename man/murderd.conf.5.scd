@@ -347,7 +347,7 @@ Limits apply to each node separately. A client over a limit gets
 *store.wal_keep*
 	How much of the log is kept after this node no longer needs it, so that a
 	node that was down can catch up without a snapshot transfer. At most "16T";
-	"0" selects the default. Default: "4G".
+	"0" keeps nothing. Default: "4G".
 
 *store.fill_limit*
 	Percentage of *store.map_size* above which a group refuses writes, as
@@ -371,9 +371,8 @@ Limits apply to each node separately. A client over a limit gets
 
 *store.keep_deleted*
 	How long the mail of a deleted mailbox or a removed user stays on disk, so
-	that *murderctl mailbox undelete* can restore it. This mail does not count
-	towards quotas. Expunged messages are not kept. The value on the node that
-	performs the deletion applies. Range: "0s" (keep nothing) to "365d".
+	that *murderctl mailbox undelete* can restore it. Expunged messages are
+	not kept. The value on the node that performs the deletion applies. Range: "0s" (keep nothing) to "365d".
 	Default: "7d".
 
 *store.import_rate*

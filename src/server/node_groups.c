@@ -421,7 +421,9 @@ static enum err wal_begin(struct node *node, struct buf *why)
 		.random = node->random,
 		.segment_size =
 			node->settings->wal_segment / WAL_BLOCK * WAL_BLOCK,
-		.keep_bytes = node->settings->wal_keep,
+		/* For the WAL, 0 selects its default. No file fits in 1. */
+		.keep_bytes =
+			node->settings->wal_keep ? node->settings->wal_keep : 1,
 		.min_free = node->settings->space_min,
 		.clean = node->clean,
 	};

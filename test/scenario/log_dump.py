@@ -72,6 +72,22 @@ def what_was_acknowledged_is_told_once():
 
 
 @test
+def wal_keep_0_keeps_no_log_that_is_not_needed():
+    settings = 'store = { wal_segment = "128K"; wal_keep = "0"; };'
+    tune = {"MURDER_TUNE": "snapshot_entries=10,trailing_entries=5"}
+    with murder.Node(settings=settings, env=tune) as node:
+        node.user("john")
+        for _ in range(3):  # a clean stop is a checkpoint
+            imap = node.imap("john")
+            for number in range(60):
+                ok(imap.append("INBOX", None, None, message(number)))
+            imap.logout()
+            node.stop()
+            node.start()
+        assert len(hashes(dump(node)[1])) < 180
+
+
+@test
 def a_node_without_a_cluster_has_nothing_to_tell():
     with murder.Node(init=False) as node:
         status, answer = node.try_ctl("log", "dump")

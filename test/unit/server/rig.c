@@ -74,7 +74,6 @@ static void fill_settings(struct rig *rig)
 	settings->mail_groups = 2;
 	settings->map_size = 64 << 20;
 	settings->wal_segment = 1 << 20;
-	settings->wal_keep = 0;
 	settings->space_min = 1 << 20;
 	settings_complete(settings);
 }
