@@ -368,6 +368,9 @@ shared mailbox of that name exists.
 	were imported, already present or skipped, with the reason. If a skipped file
 	might be mail, it is named and the exit status is 1.
 
+	With *--user* and without *--folder*, a _path_ such as _/var/vmail_ is refused
+	if it contains both a directory named after the user and other mail stores.
+
 	A shared mailbox that an import creates has an empty ACL; grant rights with
 	*mailbox acl*. Until some user may read it, a further import into it works
 	only on a node that has a replica of its group.
@@ -377,7 +380,9 @@ The format of each _path_ is detected from its content:
 Maildir
 	The Maildir++ or the directory layout; messages may be compressed. The date of
 	a message is the date of its file. Messages are imported in the order of the
-	server's UID list or, without one, in order of arrival.
+	server's UID list or, without one, in order of arrival. Keywords are read from
+	the files of Dovecot and Courier. Copy a Maildir with *cp -a* or *rsync -a*,
+	which keep the dates.
 
 mbox
 	Single files or directories of them. Flags are read from Status, X-Status,
@@ -391,7 +396,13 @@ Cyrus spool
 	add the Cyrus configuration directory as another _path_.
 
 Message files
-	One message per file. Directories become folders.
+	One message per file. Directories become folders. Flags are read from the
+	_.mh\_sequences_ of an MH folder and from Apple Mail's _.emlx_ files. A
+	_.partial.emlx_ file lacks its attachments and is skipped.
+
+Dovecot sdbox and mdbox
+	Not supported. Convert them first with *doveadm backup -u* _user_
+	*maildir:*_directory_.
 
 Archives
 	tar, zip and 7z archives of the above, and files compressed with gzip, bzip2,
