@@ -75,6 +75,10 @@ Logins from *limits.trusted_networks* and over Unix sockets never wait for a tur
 only the reply to a wrong password gets slower. A trusted webmail host or proxy
 must therefore limit password guessing itself.
 
+Clients that use GNU SASL, such as Debian's mutt, cannot do SCRAM with a password
+that contains a character newer than Unicode 3.2, such as ₹ or an emoji. Configure
+them to use PLAIN (mutt: *set imap_authenticators = plain*).
+
 # DELIVERY
 
 LMTP adds *Return-Path* and *Received* to every message. It adds *Delivered-To*
