@@ -546,7 +546,7 @@ bool directory_change_next(struct directory_walk *walk,
  * Mailboxes in whose list `who` (or one of his groups, or "anyone") stands, by
  * rising id, each once, with id > `after`: LIST of what others share, without
  * a scan. No foreign ones come, but own mailboxes and those without lookup
- * right do; ask directory_rights.
+ * right do; ask directory_rights. Only their names are read.
  */
 struct directory_shared_walk {
 	struct store_txn *txn;
@@ -563,7 +563,7 @@ void directory_shared_walk(struct directory_shared_walk *walk,
 			   struct store_txn *txn, const struct identity *who,
 			   uint64_t after);
 bool directory_shared_next(struct directory_shared_walk *walk,
-			   struct directory_mailbox *mailbox_r);
+			   struct slice *name_r);
 void directory_shared_walk_end(struct directory_shared_walk *walk);
 
 /* ---- verify ---- */

@@ -397,12 +397,12 @@ static uint64_t shared_take(struct directory_shared_walk *walk)
 }
 
 bool directory_shared_next(struct directory_shared_walk *walk,
-			   struct directory_mailbox *mailbox_r)
+			   struct slice *name_r)
 {
 	uint64_t id;
 
 	while ((id = shared_take(walk)) != UINT64_MAX)
-		if (directory_mailbox_find_id(walk->txn, id, mailbox_r))
+		if (directory_mailbox_name_of(walk->txn, id, name_r))
 			return true;
 	return false;
 }

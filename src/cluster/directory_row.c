@@ -150,18 +150,25 @@ bool directory_mailbox_find(struct store_txn *txn, struct slice name,
 	       mailbox_end(txn, &codec, name, mailbox_r);
 }
 
-bool directory_mailbox_find_id(struct store_txn *txn, uint64_t id,
-			       struct directory_mailbox *mailbox_r)
+bool directory_mailbox_name_of(struct store_txn *txn, uint64_t id,
+			       struct slice *name_r)
 {
 	struct store_key key = directory_number_key(id);
-	struct slice name;
 	struct codec codec;
 
 	if (!row_find(txn, DIRECTORY_TABLE_BY_ID, store_key_slice(&key),
 		      &codec))
 		return false;
-	codec_bytes(&codec, &name, NAMES_MAILBOX_MAX);
-	return row_end(txn, &codec) &&
+	codec_bytes(&codec, name_r, NAMES_MAILBOX_MAX);
+	return row_end(txn, &codec);
+}
+
+bool directory_mailbox_find_id(struct store_txn *txn, uint64_t id,
+			       struct directory_mailbox *mailbox_r)
+{
+	struct slice name;
+
+	return directory_mailbox_name_of(txn, id, &name) &&
 	       directory_mailbox_find(txn, name, mailbox_r);
 }
 

@@ -79,6 +79,11 @@ directory_mailbox_is_indexed(const struct directory_mailbox *mailbox)
 bool directory_mailbox_of_row(struct store_txn *txn,
 			      const struct store_cursor *cursor,
 			      struct directory_mailbox *mailbox_r);
+
+/* The name of the mailbox with this id, without reading the mailbox's row. */
+bool directory_mailbox_name_of(struct store_txn *txn, uint64_t id,
+			       struct slice *name_r);
+
 bool directory_user_of_row(struct store_txn *txn,
 			   const struct store_cursor *cursor,
 			   struct directory_user *user_r);

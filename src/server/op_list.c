@@ -213,7 +213,7 @@ static void collect_shared(struct list_op *op, struct store_txn *txn)
 	struct slice spellings[IDENTITY_GROUPS_MAX];
 	struct identity listed_as = { .user = user, .groups = spellings };
 	struct directory_shared_walk walk;
-	struct directory_mailbox mailbox;
+	struct slice name;
 
 	if (!op->scope.shared)
 		return;
@@ -221,9 +221,9 @@ static void collect_shared(struct list_op *op, struct store_txn *txn)
 		txn, user, op->op.link->user.ns.default_domain,
 		&op->list->arena, spellings);
 	directory_shared_walk(&walk, txn, &listed_as, 0);
-	while (wants_more(op) && directory_shared_next(&walk, &mailbox))
-		if (!names_is_owner(mailbox.name, user))
-			add_mailbox(op, txn, &mailbox);
+	while (wants_more(op) && directory_shared_next(&walk, &name))
+		if (!names_is_owner(name, user) && has_prefix(op, name))
+			collect_name(op, txn, name);
 	directory_shared_walk_end(&walk);
 }
 

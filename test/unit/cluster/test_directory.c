@@ -373,9 +373,10 @@ Test(directory, others_mailboxes_are_found_by_the_lists)
 	cr_assert_eq(dir_set_acl(&d, "user.d", "a", "", ACL_REPLACE), ERR_NONE);
 	directory_shared_walk(&walk, machine_ask(&d.m), &who,
 			      dir_id(&d, "user.a"));
-	while (directory_shared_next(&walk, &mailbox)) {
+	for (struct slice name; directory_shared_next(&walk, &name);) {
 		bool known = false;
 
+		cr_assert(directory_mailbox_find(walk.txn, name, &mailbox));
 		for (size_t i = 0; i < ARRAY_LEN(want); i++)
 			known = known ||
 				slice_eq(mailbox.name, slice_str(want[i]));
