@@ -97,6 +97,11 @@ void imap_parser_free(struct imap_parser **parserp)
 	mem_free(parser);
 }
 
+size_t imap_parser_memory(const struct imap_parser *parser)
+{
+	return parser->text.len;
+}
+
 void imap_parser_set_mode(struct imap_parser *parser,
 			  const struct imap_parser_mode *mode)
 {

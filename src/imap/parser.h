@@ -182,4 +182,7 @@ struct slice imap_parser_line(const struct imap_parser *parser);
  */
 struct slice imap_parser_tag(const struct imap_parser *parser);
 
+/* Bytes that it holds outside the command's arena. */
+size_t imap_parser_memory(const struct imap_parser *parser);
+
 #endif

@@ -60,7 +60,7 @@ enum imap_ask_kind {
 	IMAP_ASK_SET_ACL,
 	IMAP_ASK_RIGHTS,
 	IMAP_ASK_CHANGES,
-	IMAP_ASK_TURN, /* only a head: answered when others have had a turn */
+	IMAP_ASK_TURN,
 };
 
 /* The head of every ask. */
@@ -286,6 +286,14 @@ struct imap_ask_changes {
 	struct uidset vanished; /* memory owned by the ask: uidset_fini */
 };
 
+/* Answered when others have had a turn, and not before `delay_ms`. */
+struct imap_ask_turn {
+	struct imap_ask ask;
+	uint32_t delay_ms;
+};
+
+#define IMAP_STRUCTURE_RETRY_MS 50
+
 struct imap_ask_status {
 	struct imap_ask ask;
 	struct slice name;
@@ -484,6 +492,15 @@ struct imap_port {
 	/* Throws away an upload that no append will end. */
 	void (*upload_abort)(struct imap_port *port,
 			     struct imap_upload *upload);
+
+	/*
+	 * Before a FETCH loads a structure that is not in its row, and when it
+	 * holds no large one any more. False: the user's other commands hold
+	 * too many; try again after IMAP_STRUCTURE_RETRY_MS. Either may be
+	 * called twice in a row. Both may be NULL.
+	 */
+	bool (*structure_enter)(struct imap_port *port);
+	void (*structure_leave)(struct imap_port *port);
 
 	/* Seconds since 1970 UTC: SEARCH YOUNGER and OLDER. */
 	int64_t (*now_s)(struct imap_port *port);

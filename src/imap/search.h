@@ -98,6 +98,9 @@ struct imap_search_run *imap_search_run_new(const struct imap_search *search,
 					    struct imap_search_reader *reader);
 void imap_search_run_free(struct imap_search_run **runp);
 
+/* The most bytes that a run takes for the text keys of `search`. */
+size_t imap_search_run_size_max(const struct imap_search *search);
+
 /*
  * From now on bit n of a row is names[n]: to be said with each transaction
  * that rows are read from, as numbers may be given away between two. Before

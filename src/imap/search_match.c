@@ -75,6 +75,23 @@ static void compile(struct imap_search_run *run, const struct search_node *node)
 		compile(run, node);
 }
 
+/* Depth: SEARCH_DEPTH_MAX. */
+static size_t compiled_size_max(const struct search_node *node)
+{
+	size_t size = 0;
+
+	if (has_needle(node))
+		size = mail_needle_size_max(node->text.needle.len);
+	for (node = node->child; node != NULL; node = node->next)
+		size += compiled_size_max(node);
+	return size;
+}
+
+size_t imap_search_run_size_max(const struct imap_search *search)
+{
+	return compiled_size_max(search->root);
+}
+
 struct imap_search_run *imap_search_run_new(const struct imap_search *search,
 					    struct imap_search_reader *reader)
 {

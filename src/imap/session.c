@@ -55,6 +55,16 @@ void session_ask_sync(struct imap_session *session, session_resume *resume)
 	send_ask(session, &session->sync.ask, resume);
 }
 
+void session_yield(struct imap_session *session, uint32_t delay_ms,
+		   session_resume *go_on)
+{
+	session->turn = (struct imap_ask_turn){
+		.ask = { .kind = IMAP_ASK_TURN, .arena = &session->arena },
+		.delay_ms = delay_ms,
+	};
+	send_ask(session, &session->turn.ask, go_on);
+}
+
 /* ---- output ---- */
 
 static bool is_output_high(const struct imap_session *session)
@@ -78,11 +88,7 @@ bool session_wait_output(struct imap_session *session, session_resume *go_on)
 	}
 	if (session->spent < SESSION_TURN_MAX)
 		return false;
-	session->turn = (struct imap_ask){
-		.kind = IMAP_ASK_TURN,
-		.arena = &session->arena,
-	};
-	send_ask(session, &session->turn, go_on);
+	session_yield(session, 0, go_on);
 	return true;
 }
 
@@ -598,6 +604,18 @@ struct buf *imap_session_output(struct imap_session *session)
 bool imap_session_closing(const struct imap_session *session)
 {
 	return session->phase == PHASE_CLOSED;
+}
+
+size_t imap_session_memory(const struct imap_session *session)
+{
+	size_t ranges = session->echo.count + session->search_uids.count +
+			session->store_uids.count + session->report.gone.count +
+			session->results.numbers.count;
+
+	return imap_parser_memory(session->parser) + session->out.len +
+	       arena_used(&session->arena) + arena_used(&session->slice_arena) +
+	       arena_used(&session->report.arena) +
+	       ranges * sizeof(struct uid_range) + session_fetch_bytes(session);
 }
 
 bool imap_session_busy(const struct imap_session *session)

@@ -113,6 +113,12 @@ struct buf *imap_session_output(struct imap_session *session);
 /* Send what is left, then close. */
 bool imap_session_closing(const struct imap_session *session);
 
+/*
+ * About how many bytes the command under way holds, without the structure of
+ * the message that it fetches. Not while the port works on an ask.
+ */
+size_t imap_session_memory(const struct imap_session *session);
+
 /* An ask is outstanding: free only after its answer. */
 bool imap_session_busy(const struct imap_session *session);
 

@@ -27,6 +27,7 @@ void session_fetch_free(struct imap_session *session)
 	uidset_fini(&fetch->unseen);
 	arena_fini(&fetch->rows_arena);
 	arena_fini(&fetch->root_arena);
+	fetch_release_share(session);
 	arena_fini(&fetch->read_arena);
 	mail_header_filter_fini(&fetch->filter);
 	mail_decoder_fini(&fetch->binary.at.decoder);
@@ -53,6 +54,18 @@ void session_fetch_forget(struct imap_session *session)
 	binary_indexes_fini(&memory->indexes);
 	buf_fini(&memory->structure);
 	mem_free(memory);
+}
+
+size_t session_fetch_bytes(const struct imap_session *session)
+{
+	const struct session_fetch *fetch = session->fetch;
+
+	if (!fetch)
+		return 0;
+	return (fetch->uids.count + fetch->asked.count) *
+		       sizeof(struct uid_range) +
+	       arena_used(&fetch->rows_arena) + arena_used(&fetch->read_arena) +
+	       fetch->scratch.cap + fetch->filter.held.cap;
 }
 
 bool session_fetch_in_line(const struct imap_session *session)
@@ -241,7 +254,7 @@ static bool write_row(struct imap_session *session)
 	imap_end_data(&session->out);
 	fetch->in_row = false;
 	fetch->item = 0;
-	fetch_next_row(fetch);
+	fetch_next_row(session);
 	return true;
 }
 

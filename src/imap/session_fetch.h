@@ -19,6 +19,9 @@
 /* The largest structure that a session keeps for its next FETCH, in bytes. */
 #define FETCH_STRUCTURE_KEEP_MAX (512 * 1024)
 
+/* A decoded structure above this many bytes takes one of its user's shares. */
+#define FETCH_STRUCTURE_LARGE (512 * 1024)
+
 /* What saves the next FETCH of the same message from starting over. */
 struct fetch_memory {
 	struct binary_indexes indexes;
@@ -127,7 +130,10 @@ void fetch_run(struct imap_session *session);
 must_use bool fetch_root_ready(struct imap_session *session);
 
 /* The row was told or left out: its structure is freed. */
-void fetch_next_row(struct session_fetch *fetch);
+void fetch_next_row(struct imap_session *session);
+
+/* The command holds no large structure any more. */
+void fetch_release_share(struct imap_session *session);
 
 /* The decoded structure of the row being told; it must be ready. */
 const struct mime_part *fetch_root(const struct session_fetch *fetch);

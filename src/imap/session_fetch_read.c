@@ -103,9 +103,32 @@ static bool decode(struct imap_session *session, struct slice octets)
 						   &fetch->root) == ERR_NONE;
 }
 
-void fetch_next_row(struct session_fetch *fetch)
+static bool take_share(struct imap_session *session)
 {
+	struct imap_port *port = session->port;
+
+	return !port->structure_enter || port->structure_enter(port);
+}
+
+void fetch_release_share(struct imap_session *session)
+{
+	if (session->port->structure_leave)
+		session->port->structure_leave(session->port);
+}
+
+/* A slow download of an ordinary message must not keep a share. */
+static void release_if_small(struct imap_session *session)
+{
+	if (arena_used(&session->fetch->root_arena) <= FETCH_STRUCTURE_LARGE)
+		fetch_release_share(session);
+}
+
+void fetch_next_row(struct imap_session *session)
+{
+	struct session_fetch *fetch = session->fetch;
+
 	arena_clear(&fetch->root_arena);
+	fetch_release_share(session);
 	fetch->root = NULL;
 	fetch->root_size = 0;
 	fetch->row++;
@@ -151,20 +174,38 @@ static void structure_answered(struct imap_session *session)
 		err = ERR_CORRUPT;
 	if (err) {
 		failed(fetch, err);
-		fetch_next_row(fetch);
+		fetch_next_row(session);
 	} else {
 		remember(session, answer->structure);
+		release_if_small(session);
 	}
 	fetch_run(session);
+}
+
+/* A server that stops does not wait for the clients that hold the shares. */
+static void retry_share(struct imap_session *session)
+{
+	if (session->shutdown)
+		session_bye(session, IMAP_CODE_UNAVAILABLE,
+			    "server is stopping");
+	else
+		fetch_run(session);
 }
 
 bool fetch_root_ready(struct imap_session *session)
 {
 	struct session_fetch *fetch = session->fetch;
 
-	if (fetch->root || decode(session, row_of(fetch)->structure) ||
-	    decode(session, remembered(session)))
+	if (fetch->root || decode(session, row_of(fetch)->structure))
 		return true;
+	if (!take_share(session)) {
+		session_yield(session, IMAP_STRUCTURE_RETRY_MS, retry_share);
+		return false;
+	}
+	if (decode(session, remembered(session))) {
+		release_if_small(session);
+		return true;
+	}
 	session_ask_new(session, IMAP_ASK_STRUCTURE);
 	session->ask.head.arena = &fetch->root_arena;
 	session->ask.structure.body = row_of(fetch)->body;

@@ -181,7 +181,7 @@ struct imap_session {
 		struct imap_ask_changes changes;
 	} ask;
 	struct imap_ask_sync sync; /* beside another ask's answer */
-	struct imap_ask turn;      /* likewise */
+	struct imap_ask_turn turn; /* likewise */
 	struct imap_ask *asked;    /* one of the three, while `asking` */
 	size_t spent;              /* session_spend, since the last answer */
 };
@@ -208,6 +208,10 @@ void session_ask(struct imap_session *session, session_resume *resume);
  */
 must_use bool session_wait_output(struct imap_session *session,
 				  session_resume *go_on);
+
+/* Lets other sessions run; `go_on` follows after at least `delay_ms`. */
+void session_yield(struct imap_session *session, uint32_t delay_ms,
+		   session_resume *go_on);
 
 /*
  * Counts work on the loop that gives little or no output. A unit is about the
@@ -381,6 +385,9 @@ void session_fetch_free(struct imap_session *session);
 
 /* Frees what FETCH keeps between commands. */
 void session_fetch_forget(struct imap_session *session);
+
+/* Its part of imap_session_memory. */
+size_t session_fetch_bytes(const struct imap_session *session);
 
 /* A line of FETCH has begun and not ended: perhaps in a literal. */
 bool session_fetch_in_line(const struct imap_session *session);

@@ -66,6 +66,14 @@ struct mail_needle *mail_needle_new(struct slice utf8)
 	return needle;
 }
 
+/* Folding makes 33 bytes of the 3 of U+FDFA (UAX #15 section 9). */
+#define FOLD_GROWTH_MAX 11
+
+size_t mail_needle_size_max(size_t len)
+{
+	return sizeof(struct mail_needle) + FOLD_GROWTH_MAX * len;
+}
+
 void mail_needle_free(struct mail_needle **needlep)
 {
 	mem_free(*needlep);

@@ -23,6 +23,9 @@ struct mail_needle;
 struct mail_needle *mail_needle_new(struct slice utf8);
 void mail_needle_free(struct mail_needle **needlep);
 
+/* The most bytes that a needle made from `len` bytes of text takes. */
+size_t mail_needle_size_max(size_t len);
+
 /*
  * Octets of text outside ASCII that wait for their end, at most: characters
  * that combine must be folded together. Unicode knows no longer sequence in

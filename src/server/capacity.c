@@ -123,6 +123,7 @@ struct capacity *capacity_new(const struct node *node)
 	capacity->connections = admission_new(&limits);
 	capacity->uploads =
 		upload_shares_new(wanted->uploads, wanted->uploads_per_user);
+	capacity->memory = memory_shares_new();
 	timer_init(&capacity->timer, update);
 	return capacity;
 }
@@ -149,5 +150,6 @@ void capacity_free(struct capacity **capacityp)
 	*capacityp = NULL;
 	admission_free(&capacity->connections);
 	upload_shares_free(&capacity->uploads);
+	memory_shares_free(&capacity->memory);
 	mem_free(capacity);
 }

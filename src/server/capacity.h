@@ -14,6 +14,7 @@
 #include "base/timer.h"
 #include "io/listener.h"
 #include "server/admission.h"
+#include "server/memory_shares.h"
 #include "server/upload_shares.h"
 
 /* Refused clients that may be in a TLS handshake in order to get their BYE. */
@@ -25,6 +26,7 @@ struct capacity {
 	/* any thread */
 	struct admission *connections;
 	struct upload_shares *uploads;
+	struct memory_shares *memory;
 	struct io_gate gate;  /* of all client listeners */
 	atomic_uint refusing; /* up to CAPACITY_REFUSING_MAX */
 

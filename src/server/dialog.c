@@ -95,6 +95,8 @@ void dialog_settle(struct dialog *dialog)
 	set_tick(dialog); /* may say something */
 	send_output(dialog);
 	set_tick(dialog); /* a command may have ended with its output */
+	if (core->memory && !core->busy(dialog->session))
+		dialog_limits_memory(dialog);
 	if (core->closing(dialog->session) && !dialog->closing &&
 	    !core->output(dialog->session)->len) {
 		dialog->closing = true;

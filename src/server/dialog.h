@@ -44,6 +44,9 @@ struct dialog_core {
 	void (*shutdown)(void *session, uint64_t now_ms, const char *why);
 	/* BYE now, also within a command. NULL: the protocol has no logins. */
 	void (*end)(void *session, uint64_t now_ms, const char *why);
+	/* Bytes that count for its user. NULL: always few; else `end` is set.
+	 */
+	size_t (*memory)(const void *session);
 	void (*free)(void *session);
 	/*
 	 * The connection is closed, the session is freed: the link leaves its

@@ -55,11 +55,14 @@ struct dialog_limits {
 	struct executor *home;
 	struct admission_ticket connection;
 	struct upload_ticket upload;
+	struct memory_ticket memory;
+	uint64_t user_id; /* 0 before a login */
 	atomic_uint evicted;
 	struct task task;
 	struct timer refuse; /* sends `refusal` */
 	struct io_hook cut;  /* after the stream has sent the last line */
 	struct timer stall;  /* set during an upload */
+	struct timer excess; /* closes it for its memory */
 	enum reason refusal; /* to be sent at the next chance */
 	bool refusing;       /* counted in capacity->refusing */
 	bool dismissed;
@@ -257,6 +260,35 @@ void dialog_limits_upload_end(struct dialog *dialog)
 	timer_stop(timers_of(limits), &limits->stall);
 }
 
+/* ---- memory ---- */
+
+/* Only the session knows whether a BYE would land inside a response. */
+static void excess_fired(struct timer *timer)
+{
+	struct dialog_limits *limits =
+		container_of(timer, struct dialog_limits, excess);
+	struct dialog *dialog = limits->dialog;
+
+	if (limits->dismissed)
+		return;
+	limits->dismissed = true;
+	log_refusal(dialog, "memory_per_user", "close");
+	dialog_end(dialog, "the commands of this user take too much memory");
+	io_loop_at_turn_end(dialog->head.loop->io, &limits->cut);
+}
+
+void dialog_limits_memory(struct dialog *dialog)
+{
+	struct dialog_limits *limits = dialog->limits;
+
+	if (!limits || !limits->user_id)
+		return;
+	if (!memory_shares_set_bytes(limits->capacity->memory, &limits->memory,
+				     limits->user_id,
+				     dialog->core->memory(dialog->session)))
+		timer_set(timers_of(limits), &limits->excess, 0);
+}
+
 /* ---- the connection ---- */
 
 /* Under TLS a client can be told only after a handshake: few get that far. */
@@ -287,6 +319,7 @@ void dialog_limits_open(struct dialog *dialog, bool tls)
 	timer_init(&limits->refuse, refuse_fired);
 	io_hook_init(&limits->cut, cut_run);
 	timer_init(&limits->stall, stall_fired);
+	timer_init(&limits->excess, excess_fired);
 	limits->refusal = reason_of(admission_enter(
 		limits->capacity->connections, &limits->connection, addr,
 		dialog_now_ms(dialog)));
@@ -326,6 +359,7 @@ bool dialog_limits_login(struct dialog *dialog, uint64_t user_id)
 		return true; /* the client is gone: it takes nothing */
 	if (limits->refusal)
 		return false;
+	limits->user_id = user_id;
 	limits->refusal = reason_of(admission_login(
 		limits->capacity->connections, &limits->connection, user_id));
 	return limits->refusal == REASON_NONE;
@@ -348,6 +382,9 @@ void dialog_limits_close(struct dialog *dialog)
 	dialog_limits_upload_end(dialog);
 	admission_leave(limits->capacity->connections, &limits->connection);
 	timer_stop(timers_of(limits), &limits->refuse);
+	timer_stop(timers_of(limits), &limits->excess);
+	memory_shares_set_bytes(limits->capacity->memory, &limits->memory,
+				limits->user_id, 0);
 	io_hook_cancel(&limits->cut);
 	if (limits->refusing)
 		atomic_fetch_sub(&limits->capacity->refusing, 1);

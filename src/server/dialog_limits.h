@@ -42,6 +42,12 @@ void dialog_limits_close(struct dialog *dialog);
 must_use bool dialog_limits_login(struct dialog *dialog, uint64_t user_id);
 
 /*
+ * Counts what the session holds now (memory_shares.h). If that is too much, the
+ * connection is closed in a later turn. No operation may be under way.
+ */
+void dialog_limits_memory(struct dialog *dialog);
+
+/*
  * The client begins to send messages that hold a proposal slot; `owner` as in
  * upload_shares_enter. False: above a limit, the upload must be refused.
  */

@@ -6,9 +6,11 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "server/capacity.h"
 #include "server/channel_near.h"
 #include "server/imap_cancel.h"
 #include "server/client_login.h"
+#include "server/dialog_limits.h"
 #include "server/imap_op.h"
 #include "server/node.h"
 #include "server/op_append.h"
@@ -186,6 +188,11 @@ static void core_end(void *session, uint64_t now_ms, const char *why)
 	imap_session_end(session, now_ms, why);
 }
 
+static size_t core_memory(const void *session)
+{
+	return imap_session_memory(session);
+}
+
 /* Channels are told to end, and do so later. */
 static void core_ended(struct dialog *dialog)
 {
@@ -219,6 +226,7 @@ static const struct dialog_core core = {
 	.busy = core_busy,
 	.shutdown = core_shutdown,
 	.end = core_end,
+	.memory = core_memory,
 	.free = core_free,
 	.ended = core_ended,
 };
@@ -232,6 +240,7 @@ static struct imap_link *link_of(struct imap_port *port)
 
 static void port_ask(struct imap_port *port, struct imap_ask *ask)
 {
+	dialog_limits_memory(&link_of(port)->dialog);
 	imap_cancel_watch(link_of(port));
 	imap_op_start(link_of(port), ask);
 }
@@ -239,6 +248,22 @@ static void port_ask(struct imap_port *port, struct imap_ask *ask)
 static void port_close(struct imap_port *port, uint64_t mailbox_id unused_arg)
 {
 	imap_link_unwatch(link_of(port));
+}
+
+static bool port_structure_enter(struct imap_port *port)
+{
+	struct imap_link *link = link_of(port);
+
+	return memory_shares_take_structure(link->loop->capacity->memory,
+					    &link->structure, link->user.id);
+}
+
+static void port_structure_leave(struct imap_port *port)
+{
+	struct imap_link *link = link_of(port);
+
+	memory_shares_drop_structure(link->loop->capacity->memory,
+				     &link->structure);
 }
 
 static void port_starttls(struct imap_port *port)
@@ -287,6 +312,8 @@ static const struct imap_port port_table = {
 	.upload_begin = append_upload_begin,
 	.upload_add = append_upload_add,
 	.upload_abort = append_upload_abort,
+	.structure_enter = port_structure_enter,
+	.structure_leave = port_structure_leave,
 	.now_s = port_now_s,
 	.starttls = port_starttls,
 	.finished = port_finished,

@@ -12,6 +12,7 @@
 #include "cluster/rights.h"
 #include "imap/session.h"
 #include "server/dialog.h"
+#include "server/memory_shares.h"
 
 struct imap_op;
 struct append; /* op_append.c: uploads of the APPEND under way */
@@ -65,8 +66,9 @@ struct imap_link {
 	struct timer cancel; /* imap_cancel.c */
 	unsigned cancel_checks;
 	struct append *append;
-	struct list_names *list;  /* of a LIST that has more slices */
-	struct imap_op *starting; /* begun inside the session's call */
+	struct memory_ticket structure; /* of the FETCH under way */
+	struct list_names *list;        /* of a LIST that has more slices */
+	struct imap_op *starting;       /* begun inside the session's call */
 };
 
 /* A client has arrived; `implicit_tls`: on a port where TLS comes first. */

@@ -21,7 +21,8 @@ static void turn_over(struct imap_op *op)
 /* A timer fires in a later turn, after the loop has served its sockets. */
 static void turn_begin(struct imap_link *link, struct imap_ask *ask)
 {
-	imap_op_wait(imap_op_new(link, ask, sizeof(struct imap_op)), 0,
+	imap_op_wait(imap_op_new(link, ask, sizeof(struct imap_op)),
+		     container_of(ask, struct imap_ask_turn, ask)->delay_ms,
 		     turn_over);
 }
 

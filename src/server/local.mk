@@ -146,6 +146,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/marks.h \
 	src/server/master_link.c \
 	src/server/master_link.h \
+	src/server/memory_shares.c \
+	src/server/memory_shares.h \
 	src/server/moment.c \
 	src/server/moment.h \
 	src/server/mupdate_client.c \
@@ -250,7 +252,6 @@ src_server_libserver_a_SOURCES = \
 	src/server/small_file.h \
 	src/server/survey.c \
 	src/server/survey.h \
-	src/server/streams.h \
 	src/server/tally.c \
 	src/server/tally.h \
 	src/server/unnamed.c src/server/unnamed.h \

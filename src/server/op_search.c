@@ -5,11 +5,15 @@
  * rows or WORKER_SLICE_MS; between two slices other work has its turn, and the
  * search ends if its client has left. A slice can end inside a message: the
  * next one finishes that from a copy of its row. A body that is not here ends a
- * slice, is fetched, and its row is judged again.
+ * slice, is fetched, and its row is judged again. A structure that must be made
+ * from its body waits for one of the user's shares (memory_shares.h), and so
+ * does a search with a great many text keys.
  */
 #include "base/mem.h"
 #include "imap/search.h"
 #include "io/clock.h"
+#include "mail/structure.h"
+#include "server/capacity.h"
 #include "server/imap_copy.h"
 #include "server/mailbox_view.h"
 #include "server/node.h"
@@ -27,8 +31,11 @@ struct search_op {
 	bool paused;         /* inside it */
 	uint64_t end_ms;     /* of the slice */
 	struct structure_maker maker;
-	struct buf structure; /* made from a body */
-	uint32_t from;        /* UID to go on from; 0: the end */
+	struct buf structure;       /* made from a body */
+	struct memory_ticket share; /* for that */
+	bool many_keys;             /* it keeps the share to its end */
+	bool needs_share;           /* none was free */
+	uint32_t from;              /* UID to go on from; 0: the end */
 	enum err err;
 	struct courier_fetch fetch;
 	bool missing; /* fetch.hash has to be fetched */
@@ -59,6 +66,25 @@ static enum err read_body(struct imap_search_reader *reader,
 	return err;
 }
 
+static struct memory_shares *shares_of(const struct search_op *op)
+{
+	return op->op.link->loop->capacity->memory;
+}
+
+/* False: the slice must end, and is tried again later. */
+static bool take_share(struct search_op *op)
+{
+	op->needs_share = !memory_shares_take_structure(
+		shares_of(op), &op->share, op->op.link->user.id);
+	return !op->needs_share;
+}
+
+static void release_share(struct search_op *op)
+{
+	if (!op->many_keys)
+		memory_shares_drop_structure(shares_of(op), &op->share);
+}
+
 static enum err make_structure(struct imap_search_reader *reader,
 			       const struct imap_row *row,
 			       struct slice *structure_r)
@@ -67,9 +93,15 @@ static enum err make_structure(struct imap_search_reader *reader,
 	enum err err;
 
 	buf_fini(&op->structure);
+	*structure_r = SLICE_NONE;
+	if (!take_share(op))
+		return ERR_NONE;
 	err = structure_maker_run(&op->maker, op->op.link->loop->node->bodies,
 				  &row->body, op->end_ms, &op->structure);
 	*structure_r = buf_slice(&op->structure);
+	if (op->structure.len > 0 &&
+	    op->structure.len <= MAIL_STRUCTURE_CACHED_MAX)
+		release_share(op);
 	return err;
 }
 
@@ -141,6 +173,8 @@ static bool search_range(struct search_op *op, struct store_txn *txn,
 	while (more && mailgroup_walk_next(&walk, &row)) {
 		mailbox_row_copy(&row, &op->arena, &op->row);
 		imap_search_begin(op->run, &op->row);
+		buf_fini(&op->structure); /* of the row before */
+		release_share(op);
 		more = judge(op) && --*left > 0;
 	}
 	mailgroup_walk_end(&walk);
@@ -181,6 +215,8 @@ static void search_slice(struct imap_op *base)
 	struct store_env *env;
 	struct store_txn *txn;
 
+	if (op->many_keys && !take_share(op))
+		return;
 	if (!op->run)
 		op->run = imap_search_run_new(search_ask(base)->program,
 					      &op->reader);
@@ -199,6 +235,11 @@ static void search_slice(struct imap_op *base)
 }
 
 static void search_next(struct imap_op *base);
+
+static void search_start(struct imap_op *base)
+{
+	imap_op_on_pool(base, search_slice, search_next);
+}
 
 static void search_fetched(struct courier_fetch *fetch)
 {
@@ -225,8 +266,11 @@ static void search_next(struct imap_op *base)
 	struct search_op *op = (struct search_op *)base;
 
 	/* Nobody waits for it any more: a stop would. */
-	if (op->err || imap_link_is_deserted(base->link))
+	if (op->err || imap_link_is_deserted(base->link) ||
+	    (op->needs_share && base->link->loop->stop))
 		imap_op_end(base, ERR_UNAVAILABLE);
+	else if (op->needs_share)
+		imap_op_wait(base, IMAP_STRUCTURE_RETRY_MS, search_start);
 	else if (op->missing)
 		search_fetch(op);
 	else if (op->from == 0)
@@ -243,11 +287,7 @@ static void search_fini(struct imap_op *base)
 	arena_fini(&op->arena);
 	structure_maker_reset(&op->maker);
 	buf_fini(&op->structure);
-}
-
-static void search_start(struct imap_op *base)
-{
-	imap_op_on_pool(base, search_slice, search_next);
+	memory_shares_drop_structure(shares_of(op), &op->share);
 }
 
 void op_search_begin(struct imap_link *link, struct imap_ask *ask)
@@ -257,6 +297,8 @@ void op_search_begin(struct imap_link *link, struct imap_ask *ask)
 	op->op.fini = search_fini;
 	uidset_clear(&search_ask(&op->op)->matches); /* of an earlier try */
 	op->from = 1;
+	op->many_keys = imap_search_run_size_max(search_ask(&op->op)->program) >
+			MEMORY_ALLOWANCE;
 	op->replica = node_replica(link->loop->node, link->mailbox_group);
 	op->reader.read = read_body;
 	op->reader.structure = make_structure;

@@ -21,6 +21,7 @@ test = murder.Tests()
 MIB = 1024 * 1024
 NODE_MEMORY = 1024 * MIB
 COMMAND_MEMORY = 32 * MIB
+LARGE_STRUCTURES = 4  # of one user at a time
 PATIENCE_S = 120
 
 # Sanitizers map terabytes, and keep more than twice what a program allocates.
@@ -243,6 +244,92 @@ def the_largest_structure_fits():
             + b"x" * 1000000 + b"@example.org\r\n\r\n\r\n")
     given("huge", many_parts(0) + part * 20)
     expect_bounded("huge", "FETCH 1 BODYSTRUCTURE")
+
+
+def stall(node, mailbox, command, count):
+    """Clients that do not read; also by how much the heaps grew at most."""
+    clients = [Client(node, mailbox) for _ in range(count)]
+    before = [memory(each, "RssAnon") for each in NODES]
+    for client in clients:
+        client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+        client.send(command)
+    await_cpu(NODES[0], 0.2)
+    for each in NODES:
+        await_rest(each, PATIENCE_S)
+    return clients, max(memory(each, "RssAnon") - was
+                        for each, was in zip(NODES, before, strict=True))
+
+
+@test
+def clients_that_do_not_read_hold_few_large_structures():
+    part = (b"--b\r\nContent-Type: message/rfc822\r\n\r\nSubject: "
+            + b"x" * 1000000 + b"\r\n\r\n\r\n")
+    given("unread", many_parts(0) + part * 7, doublings=1)
+    for node in NODES:
+        clients, growth = stall(node, "unread", "FETCH 1:* BODYSTRUCTURE", 40)
+        print("# 40 unread at %s: %d MiB more" % (node.name, growth // MIB))
+        assert growth < LARGE_STRUCTURES * COMMAND_MEMORY * 1.5, growth
+        waiting = [client for client in clients if not client.has_answer()]
+        assert len(waiting) >= len(clients) - LARGE_STRUCTURES, len(waiting)
+        others_are_served(node)
+        searcher = Client(node, "unread")
+        searcher.send("SEARCH SENTSINCE 1-Jan-2100")
+        for client in clients:
+            if client is not waiting[0]:
+                client.close()
+        assert b"* SEARCH\r\n" in searcher.finish()
+        waiting[0].finish()
+        waiting[0].close()
+        searcher.close()
+
+
+def expect_searches_take_turns(mailbox, key_count):
+    keys = " ".join("NOT BODY %s%d%s" % ("a" * 20, i, "a" * 20)
+                    for i in range(key_count))
+    clients = [Client(NODES[1], mailbox) for _ in range(60)]
+    before = memory(NODES[0], "RssAnon")
+    for client in clients:
+        client.send("SEARCH " + keys)
+    await_cpu(NODES[0], 2)
+    growth = memory(NODES[0], "RssAnon") - before
+    print("# 60 searches of %d keys: %d MiB more" % (key_count, growth // MIB))
+    for client in clients:
+        client.close()
+    await_rest(NODES[0], 10)
+    assert growth < OVERHEAD * 2 * COMMAND_MEMORY, growth
+
+
+@test
+def searches_take_turns_with_large_structures():
+    given("turns", many_parts(9000) + (b"a" * 998 + b"\r\n") * 1000)
+    expect_searches_take_turns("turns", 100)
+
+
+@test
+def searches_with_many_keys_take_turns():
+    given("keys", b"\r\n" + (b"a" * 998 + b"\r\n") * 1000)
+    expect_searches_take_turns("keys", 2000)
+
+
+@test
+def long_commands_of_one_user_are_bounded_in_all():
+    given("long", b"\r\n" + (b"a" * 998 + b"\r\n") * 1000, doublings=4)
+    command = "UID FETCH %s1:* BODY.PEEK[]" % ("1," * 500000)
+    clients, _ = stall(NODES[0], "long", command, 40)
+    NODES[0].await_log("reason=memory_per_user action=close")
+    others_are_served(NODES[0])
+    with contextlib.closing(Client(NODES[0], "long")) as ordinary:
+        ordinary.run("FETCH 1:2 BODY.PEEK[]")
+    heads = [client.sock.recv(5) for client in clients]
+    served = heads.count(b"* 1 F")
+    print("# %d of %d long commands are served" % (served, len(clients)))
+    assert 0 < served < len(clients), heads
+    assert served + heads.count(b"* BYE") == len(clients), heads
+    for client in clients:
+        client.close()
+    await_rest(NODES[0], PATIENCE_S)
+    with contextlib.closing(Client(NODES[0], "long")) as client:
+        client.run(command)
 
 
 @test
