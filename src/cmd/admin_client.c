@@ -91,11 +91,11 @@ enum err admin_client_request(struct admin_client *client, const char *command,
 	return err;
 }
 
-static bool readable(const struct admin_client *client)
+bool admin_client_is_readable(const struct admin_client *client, int wait_ms)
 {
 	struct pollfd one = { .fd = client->fd, .events = POLLIN };
 
-	return poll(&one, 1, 0) > 0;
+	return poll(&one, 1, wait_ms) > 0;
 }
 
 static enum err read_more(struct admin_client *client)
@@ -121,7 +121,7 @@ enum err admin_client_read(struct admin_client *client, bool wait,
 	       client->in.len) {
 		enum err err;
 
-		if (!wait && !readable(client))
+		if (!wait && !admin_client_is_readable(client, 0))
 			return ERR_END;
 		err = read_more(client);
 		if (err)

@@ -36,6 +36,9 @@ must_use enum err admin_client_request(struct admin_client *client,
 must_use enum err admin_client_send(struct admin_client *client,
 				    struct slice octets);
 
+/* Waits up to `wait_ms` for input on the socket, or for its end. */
+bool admin_client_is_readable(const struct admin_client *client, int wait_ms);
+
 /*
  * The next line, as an object of the caller's. `wait` false: ERR_END if none
  * has come yet. ERR_CLOSED: the daemon is gone; ERR_SYNTAX.

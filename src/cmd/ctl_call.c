@@ -12,6 +12,7 @@
 #include "cmd/ctl_printable.h"
 
 #define ANSWER_MAX 16
+#define SILENCE_MS 3000 /* until a terminal shows that the command waits */
 
 /* ---- reading answers ---- */
 
@@ -152,6 +153,11 @@ static enum err read_answer(struct ctl *ctl, json_t *told, json_t **answer_r)
 	const json_t *progress;
 	enum err err;
 
+	if (ctl->terminal && ctl->client.in.len == 0 &&
+	    !admin_client_is_readable(&ctl->client, SILENCE_MS))
+		ctl_draw_progress(ctl, 0, 0,
+				  "waiting for murderd; if this lasts, see "
+				  "`murderctl status`");
 	do {
 		err = admin_client_read(&ctl->client, true, answer_r);
 		if (err)

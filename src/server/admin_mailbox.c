@@ -214,6 +214,7 @@ struct acl_state {
 	struct directory_set_acl typed;
 	struct acl_edit edit;
 	size_t proposed;
+	bool stranger; /* rights go to a name that no user has */
 };
 
 static void acl_fini(struct admin_call *call)
@@ -225,6 +226,27 @@ static void acl_fini(struct admin_call *call)
 	mem_free(state);
 }
 
+/* A group or a user of another server is possible, but a typo is likelier. */
+static bool is_stranger(const struct admin_call *call, struct store_txn *txn,
+			const struct acl_entry *entry)
+{
+	struct directory_user user;
+
+	return entry->rights != 0 && acl_word(entry->identifier).len == 0 &&
+	       !user_names_resolve(call->node->settings, txn, entry->identifier,
+				   &user);
+}
+
+static void acl_done(struct admin_call *call)
+{
+	const struct acl_state *state = call->state;
+
+	admin_ok(call, json_pack("{s:s*}", "warning",
+				 state->stranger ? "the entry is stored, but "
+						   "no user has this name"
+						 : NULL));
+}
+
 static void acl_propose(struct admin_call *call)
 {
 	struct acl_state *state = call->state;
@@ -232,7 +254,8 @@ static void acl_propose(struct admin_call *call)
 		&state->edit.commands[state->proposed++], admin_body(call));
 
 	admin_propose(call, 0, DIRECTORY_SET_ACL, err, "mailbox acl",
-		      state->proposed < state->edit.count ? acl_propose : done);
+		      state->proposed < state->edit.count ? acl_propose
+							  : acl_done);
 }
 
 static void acl_found(struct admin_call *call)
@@ -254,6 +277,7 @@ static void acl_found(struct admin_call *call)
 		acl = acl_json(mailbox.acl);
 	} else if (found) {
 		state->typed.id = mailbox.id;
+		state->stranger = is_stranger(call, txn, &state->typed.entry);
 		err = acl_edit_plan(
 			txn, mailbox.acl, &state->typed,
 			user_names_default_domain(call->node->settings),

@@ -188,6 +188,10 @@ def mistakes_are_named():
         assert node.ctl_text("--config", "/no/file", "status")
         done = node.run_ctl("user", "add", "jane", stdin="secret \n")
         assert done.returncode == 0 and "with a space" in done.stderr, done
+        for name, warns in ("jnae", True), ("Jane", False), ("anyone", False):
+            done = node.run_ctl("mailbox", "acl", "user.jane", name, "lr")
+            assert done.returncode == 0, done
+            assert ("no user has this name" in done.stderr) == warns, done
         for words, wanted in (
                 ("mailbox delete user.jane.x", '"user.jane.x": does not exist'),
                 ("mupdate deny jane", 'the grant of "jane": does not exist'),

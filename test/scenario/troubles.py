@@ -8,8 +8,10 @@ that really fills up is in full.py.
 import contextlib
 import hashlib
 import os
+import pty
 import resource
 import socket
+import subprocess
 import time
 
 import cluster
@@ -167,6 +169,33 @@ def a_stalled_disk_and_the_slots_that_it_fills_are_trouble():
                 os.unlink(stall)
         await_well(node)
         node.verify()
+
+
+@test
+def a_command_that_waits_says_so_and_its_outcome_stays_unknown():
+    nodes = cluster.Cluster(3, settings=ROOMY, shim=True)
+    for node in nodes.nodes:
+        node.env["MURDER_SHIM_STALL"] = os.path.join(node.folder, "stall")
+    with nodes, contextlib.ExitStack() as stack:
+        while not (leader := nodes.leader(0)):
+            time.sleep(0.1)
+        for node in nodes.nodes:
+            if node is not leader:
+                open(node.env["MURDER_SHIM_STALL"], "w").close()
+                stack.callback(os.unlink, node.env["MURDER_SHIM_STALL"])
+        terminal, stderr = pty.openpty()
+        stack.callback(os.close, terminal)
+        child = subprocess.Popen(
+            [os.path.join(murder.BUILD, "murderctl"), "--config", leader.config,
+             "mailbox", "create", "shared"], stderr=stderr)
+        os.close(stderr)
+        shown = b""
+        while b"waiting for murderd" not in shown:
+            shown += os.read(terminal, 4096)
+        leader.stop()
+        assert child.wait(60) == 3
+        while b"is unknown" not in shown:
+            shown += os.read(terminal, 4096)
 
 
 @test
