@@ -66,6 +66,9 @@ murder
 *--version*
 	Print the version.
 
+A command that does not have *--dry-run*, *--interactive* or *--list* refuses the
+option and does nothing. Any other option that it does not have gets a warning.
+
 # COMMANDS
 
 ## Status and maintenance
@@ -243,8 +246,8 @@ new user name must follow these rules:
   controls.
 - It has no leading or trailing spaces.
 - It does not start with _-_, which marks negative rights in ACLs.
-- It is not _anyone_, _anonymous_, _owner_ or _group:..._, which are reserved for
-  ACLs.
+- It is not _anyone_, _anonymous_ or _group:..._, which are reserved for ACLs.
+  A user may be called _owner_, but mailboxes cannot be shared with that user.
 
 New ACL identifiers cannot have control characters or surrounding spaces either.
 
@@ -301,7 +304,8 @@ shared mailbox of that name exists.
 	ones.
 
 *mailbox create* _name_
-	Create a mailbox.
+	Create a mailbox. All users can read a new top-level shared mailbox
+	(_anyone lrs_); change that with *mailbox acl*.
 
 *mailbox delete* _name_
 	Delete a mailbox. As with IMAP DELETE, its mail stays on disk for
@@ -450,7 +454,7 @@ and its ACL at most 126 KiB. Below feature level 5 the limits are 490 bytes and
 	below it is either in this cluster or outside it.
 
 *mupdate deny* _user_
-	Revoke the grant. Established connections can still read.
+	Revoke the grant and close the user's MUPDATE connections on all nodes.
 
 *mupdate list*
 	List the grants: which user may act for which servers.
@@ -731,6 +735,8 @@ _troubles_
 	  lost
 	- _parked_: a replica is parked
 	- _slots_: a group has no free proposal slots
+	- _descriptors_: the limit of open files leaves no room for new clients
+	- _connections_: logged-in clients have reached *limits.connections*
 	- _full_: the disk or a map of another node is full; used only below feature
 	  level 5
 
@@ -772,7 +778,7 @@ failover, and the way back.
 
 *3*
 	The outcome is unknown: the connection to the daemon was lost during the
-	command.
+	command, or the daemon stopped before a majority had confirmed the change.
 
 # EXAMPLES
 

@@ -36,10 +36,11 @@ log before it accepts connections.
 	Absolute path of the data directory. Overrides the setting *data*.
 
 *--check*
-	Check the configuration and exit. The exit status is 1 if the current user
-	could not start the daemon with it. The check covers the syntax, the data
-	directory, the certificate and key, *master.password_file* and every listen
-	address. An address in use is accepted while a *murderd* is running on the
+	Check the configuration and exit, with status 1 if it is wrong. The check
+	covers the syntax, the data directory, the certificate and key,
+	*master.password_file* and every listen address. A permission that the current
+	user lacks is a warning, so run the check as the daemon's user. An address in
+	use is a warning too, and is not reported while a *murderd* is running on the
 	data directory.
 
 *-h*, *--help*

@@ -34,10 +34,11 @@ Booleans
 
 Sizes
 	A whole number of bytes, or a whole number with the unit *K*, *M*, *G* or
-	*T* (powers of 1024): "64M".
+	*T* (powers of 1024): "64M". "64MB" and "64 MiB" mean the same.
 
 Durations
-	A whole number with the unit *ms*, *s*, *m*, *h* or *d*: "30s".
+	A whole number with the unit *ms*, *s*, *m*, *h* or *d*: "30s". The unit may
+	be a word, as in "30 minutes", and 0 needs none.
 
 _@include "file"_ reads another file. An included file must use the strict syntax
 of libconfig: sections in braces and strings in quotes.
@@ -363,6 +364,10 @@ Limits apply to each node separately. A client over a limit gets
 	and renaming folders, revoking rights, *user passwd*, *user remove*,
 	*mailbox purge* and adding a node. The space of expunged mail is reclaimed
 	immediately.
+
+	COPY to the user's Trash works while half of this space, or 128 MiB, is still
+	free. Trash is the folder with the special use \\Trash, or one called _Trash_,
+	_Deleted Items_ or _Deleted Messages_.
 
 *store.scrub*
 	Period in which every message body on disk is read once and checked against
