@@ -101,7 +101,8 @@ def check_only_warns_of_what_this_user_may_not_do():
         os.mkdir(closed, 0)
         with open(path, "w") as out:
             out.write("data = {0}/d; listen.lmtp = unix:{0}/l;"
-                      "tls.certificate = {0}/c; tls.key = {0}/k;".format(closed))
+                      "tls.certificate = {0}/c; tls.key = {0}/k;"
+                      .format(closed))
         weaker = [] if os.getuid() else [
             "setpriv", "--bounding-set=-all", "--inh-caps=-all"]
         done = run(*weaker, MURDERD, "--config", path, "--check")
