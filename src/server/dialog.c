@@ -155,6 +155,27 @@ static void tick_fired(struct timer *timer)
 	dialog_settle(container_of(timer, struct dialog, tick));
 }
 
+static void more_run(struct pacer_step *step)
+{
+	struct dialog *dialog = container_of(step, struct dialog, more);
+
+	if (dialog->above || dialog->full)
+		return; /* stream_below or refill_fired asks again */
+	tell_sent(dialog);
+	dialog_settle(dialog);
+}
+
+/* The stream has room. */
+static void want_more(struct dialog *dialog)
+{
+	uint64_t user_id = dialog->head.client.user_id;
+
+	if (user_id)
+		pacer_run(&dialog->head.loop->pacer, &dialog->more, user_id);
+	else
+		more_run(&dialog->more);
+}
+
 static void refill_fired(struct timer *timer)
 {
 	struct dialog *dialog = container_of(timer, struct dialog, refill);
@@ -162,8 +183,7 @@ static void refill_fired(struct timer *timer)
 	dialog->full = false;
 	if (dialog->above)
 		return; /* stream_below goes on */
-	tell_sent(dialog);
-	dialog_settle(dialog);
+	want_more(dialog);
 }
 
 /* What was proposed runs to its end all the same. */
@@ -227,8 +247,7 @@ static void stream_below(struct io_stream *stream)
 	dialog->above = false;
 	if (dialog->full)
 		return; /* refill_fired goes on */
-	tell_sent(dialog);
-	dialog_settle(dialog);
+	want_more(dialog);
 }
 
 static void stream_closed(struct io_stream *stream, enum err err)
@@ -236,6 +255,7 @@ static void stream_closed(struct io_stream *stream, enum err err)
 	struct dialog *dialog = io_stream_owner(stream);
 
 	dialog_limits_close(dialog);
+	pacer_cancel(&dialog->more);
 	dialog->head.stream = NULL;
 	dialog->head.client.closed = err;
 	if (!dialog->session) {
@@ -284,6 +304,7 @@ void dialog_accept(struct dialog *dialog, const struct dialog_core *core,
 		   struct io_tls *tls)
 {
 	dialog->core = core;
+	dialog->more.run = more_run;
 	timer_init(&dialog->tick, tick_fired);
 	timer_init(&dialog->refill, refill_fired);
 	timer_init(&dialog->patience, patience_is_over);

@@ -102,10 +102,11 @@ struct dialog {
 	void *session;                /* NULL: not connected yet, or ended */
 	struct dialog_limits *limits; /* NULL: the stream has closed */
 	struct timer tick;
-	struct timer refill;   /* goes on in the next turn */
-	struct timer patience; /* a write has no answer yet */
-	bool above;            /* the stream's queue is above its mark */
-	bool full;             /* enough was queued in this turn */
+	struct timer refill;    /* goes on in the next turn */
+	struct pacer_step more; /* lets the session make more output */
+	struct timer patience;  /* a write has no answer yet */
+	bool above;             /* the stream's queue is above its mark */
+	bool full;              /* enough was queued in this turn */
 	bool paused;
 	bool closing;
 };

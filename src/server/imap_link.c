@@ -35,12 +35,25 @@ void imap_link_expects(struct imap_link *link)
 		dialog_expects(&link->dialog);
 }
 
+static void paced_run(struct pacer_step *step)
+{
+	struct imap_link *link = container_of(step, struct imap_link, paced);
+
+	dialog_answer(&link->dialog, link->paced_ask);
+}
+
+/* A session is not freed before its answer, however long that waits. */
 void imap_link_answer(struct imap_link *link, struct imap_ask *ask)
 {
-	if (link->answered)
+	if (link->answered) {
 		link->answered(link, ask);
-	else
+	} else if (imap_session_only_reads(link->dialog.session)) {
+		link->paced.run = paced_run;
+		link->paced_ask = ask;
+		pacer_run(&link->loop->pacer, &link->paced, link->user.id);
+	} else {
 		dialog_answer(&link->dialog, ask);
+	}
 }
 
 void imap_link_changed(struct imap_link *link)

@@ -65,6 +65,8 @@ struct imap_link {
 	bool takes_old; /* the seat's ask: nobody has a copy that is not */
 	struct timer cancel; /* imap_cancel.c */
 	unsigned cancel_checks;
+	struct pacer_step paced; /* gives `paced_ask` back to the session */
+	struct imap_ask *paced_ask;
 	struct append *append;
 	struct memory_ticket structure; /* of the FETCH under way */
 	struct list_names *list;        /* of a LIST that has more slices */

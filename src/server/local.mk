@@ -209,6 +209,8 @@ src_server_libserver_a_SOURCES = \
 	src/server/repair.h \
 	src/server/own_row.c \
 	src/server/own_row.h \
+	src/server/pacer.c \
+	src/server/pacer.h \
 	src/server/peers.c \
 	src/server/peers.h \
 	src/server/peers_bulk.c \

@@ -43,6 +43,7 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	loop->executor = io_loop_executor(loop->io);
 	loop->remember =
 		remember_new(node->random, node->settings->login_remember_ms);
+	pacer_init(&loop->pacer, loop->io);
 	list_init(&loop->links);
 	list_init(&loop->names.followers);
 	moments_init(&loop->moments);
@@ -63,6 +64,7 @@ void server_loop_free(struct server_loop **loopp)
 	if (loop->number == 0)
 		capacity_free(&loop->capacity);
 	remember_free(&loop->remember);
+	pacer_fini(&loop->pacer);
 	io_loop_free(&loop->io);
 	mem_free(loop);
 }

@@ -18,6 +18,7 @@
 #include "io/loop.h"
 #include "server/client.h"
 #include "server/moment.h"
+#include "server/pacer.h"
 
 struct capacity;
 struct io_stream;
@@ -35,6 +36,7 @@ struct server_loop {
 	unsigned number;   /* among the loops of the node */
 	uint64_t accepted; /* connections so far, for their ids */
 	struct client_refusals refusals;
+	struct pacer pacer;
 	atomic_uint logins; /* connections with a user; the applier reads it */
 	struct tree mailboxes; /* struct watched_mailbox by id */
 	unsigned watched;      /* how many; appliers look at it (atomic) */

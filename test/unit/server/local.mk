@@ -35,6 +35,7 @@ test_unit_server_unit_server_SOURCES = \
 	test/unit/server/test_repair.c \
 	test/unit/server/test_roster.c \
 	test/unit/server/test_spread.c \
+	test/unit/server/test_pacer.c \
 	test/unit/server/test_peers.c \
 	test/unit/server/test_starting.c \
 	test/unit/server/test_stopping.c \
