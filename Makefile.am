@@ -111,6 +111,8 @@ include $(srcdir)/src/cmd/local.mk
 include $(srcdir)/man/local.mk
 include $(srcdir)/docs/local.mk
 
+include $(srcdir)/test/support/local.mk
+
 if HAVE_CRITERION
 if ENABLE_TSAN
 check_LIBRARIES = test/unit/libplain.a
@@ -132,6 +134,7 @@ include $(srcdir)/test/unit/proxy/local.mk
 include $(srcdir)/test/unit/formats/local.mk
 include $(srcdir)/test/unit/raft/local.mk
 include $(srcdir)/test/unit/cluster/local.mk
+include $(srcdir)/test/unit/node/local.mk
 include $(srcdir)/test/unit/server/local.mk
 include $(srcdir)/test/unit/cmd/local.mk
 else

@@ -58,7 +58,7 @@ FUZZ_JOBS = JOBS + 1  # so the stage ends within four minutes on two cores
 LONG_SCENARIOS = ("frontends", "recovering", "channels", "keys", "replicated",
                   "scenes", "crash", "growing", "masters", "quickstart")
 
-THREADED = ("io", "server")  # folders whose code runs in several threads
+THREADED = ("io", "node", "server")  # their code runs in several threads
 
 PR_SET_CHILD_SUBREAPER = 36
 

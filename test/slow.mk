@@ -42,7 +42,7 @@ test_slow_seeds_SOURCES = test/slow/seeds.c \
 	test/unit/raft/rules_cluster.c test/unit/raft/rules_cluster.h \
 	test/unit/raft/scratch.c test/unit/raft/scratch.h
 test_slow_seeds_CPPFLAGS = $(AM_CPPFLAGS) -iquote $(top_srcdir)/test/unit/raft
-test_slow_seeds_LDADD = $(RAFT_STACK)
+test_slow_seeds_LDADD = $(LIB_SUPPORT) $(RAFT_STACK)
 
 # bench/nodes runs it.
 EXTRA_PROGRAMS += test/slow/log_node

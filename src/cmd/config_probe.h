@@ -5,7 +5,7 @@
 #ifndef CMD_CONFIG_PROBE_H
 #define CMD_CONFIG_PROBE_H
 
-#include "server/settings.h"
+#include "node/core/settings.h"
 
 /*
  * Calls `fault` for each of the completed `settings` that would keep murderd

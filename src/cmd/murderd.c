@@ -16,8 +16,8 @@
 #include "io/disk.h"
 #include "io/loop.h"
 #include "io/process.h"
-#include "server/node.h"
-#include "server/node_serve.h"
+#include "node/core/node.h"
+#include "server/daemon/node_serve.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
 

@@ -38,7 +38,7 @@
 
 #define PEER_GROUP_HEAD 20 /* group u32, from u64, to u64 */
 
-/* NET_FRAME_MAX of raft/net.h, the largest payload of a group. */
+/* NET_FRAME_MAX of raft/replica/net.h, the largest payload of a group. */
 #define PEER_GROUP_MAX (PEER_GROUP_HEAD + 64 * 1024 * 1024)
 
 #define PEER_CLUSTER_MAX 64  /* octets of a cluster's id */

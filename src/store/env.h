@@ -112,7 +112,7 @@ must_use enum err store_env_copy(struct store_env *env, int fd);
 /*
  * A snapshot for reading. Any thread; cheap (reader slots are reused). Ends
  * within one loop turn or 50 ms of work: an open snapshot pins every page that
- * is freed meanwhile (server/moment.h has the exception). Used by one thread at
+ * is freed meanwhile (moment.h has the exception). Used by one thread at
  * a time.
  *
  * ERR_BUSY: more than max_readers are open; ERR_IO.

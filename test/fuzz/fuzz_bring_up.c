@@ -6,10 +6,10 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "raft/frame.h"
-#include "raft/import_piece.h"
-#include "raft/missing.h"
-#include "raft/replica_report.h"
+#include "raft/replica/frame.h"
+#include "raft/replica/import_piece.h"
+#include "raft/apply/missing.h"
+#include "raft/replica/replica_report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -13,10 +13,10 @@
 
 #include "base/pack.h"
 #include "base/panic.h"
-#include "cluster/directory_command.h"
-#include "cluster/directory_fsm.h"
-#include "cluster/mailgroup_command.h"
-#include "cluster/mailgroup_fsm.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/directory/directory_fsm.h"
+#include "cluster/mailgroup/mailgroup_command.h"
+#include "cluster/mailgroup/mailgroup_fsm.h"
 #include "store/env.h"
 
 #include "../unit/store/host_disk.h"

@@ -10,8 +10,8 @@
 
 #include "base/arena.h"
 #include "base/panic.h"
-#include "cluster/directory_command.h"
-#include "cluster/mailgroup_command.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/mailgroup/mailgroup_command.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,9 +8,9 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "cluster/report.h"
-#include "cluster/trouble.h"
-#include "cluster/welcome.h"
+#include "cluster/plan/report.h"
+#include "cluster/plan/trouble.h"
+#include "cluster/plan/welcome.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "server/courier_wire.h"
+#include "node/bodies/courier_wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,7 +10,7 @@
 #include "base/digest.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "raft/entry.h"
+#include "raft/apply/entry.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

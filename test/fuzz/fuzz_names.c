@@ -11,10 +11,10 @@
 #include "base/letter_case.h"
 #include "base/panic.h"
 #include "base/printable.h"
-#include "cluster/name_rules.h"
-#include "cluster/names.h"
-#include "cluster/namespace.h"
-#include "cluster/rights.h"
+#include "cluster/directory/name_rules.h"
+#include "cluster/directory/names.h"
+#include "cluster/directory/namespace.h"
+#include "cluster/directory/rights.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,7 +7,7 @@
  */
 #include <stdint.h>
 
-#include "base/disk_sim.h"
+#include "../support/disk_sim.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "store/body_segment.h"

@@ -8,8 +8,8 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "raft/wal_record.h"
-#include "raft/wal_segment.h"
+#include "raft/wal/wal_record.h"
+#include "raft/wal/wal_segment.h"
 
 #define LOG_ID 77
 #define LSN (1ull << 20)

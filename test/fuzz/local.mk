@@ -40,7 +40,7 @@ test_fuzz_fuzz_checkpoint_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_segment
 test_fuzz_fuzz_segment_SOURCES = test/fuzz/fuzz_segment.c
-test_fuzz_fuzz_segment_LDADD = $(STORE_STACK)
+test_fuzz_fuzz_segment_LDADD = $(LIB_SUPPORT) $(STORE_STACK)
 test_fuzz_fuzz_segment_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_store_key

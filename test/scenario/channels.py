@@ -5,7 +5,7 @@
     channels.py session_any/enable ... these
 
 The node behaves as one without a replica of any mail group and finds the
-nearest one, itself, at the other end of a link to itself (server/loopback.h).
+nearest one, itself, at the other end of a link to itself (node/mesh/loopback.h).
 Whoever talks to it must not see a difference: each scene has the same answers.
 """
 

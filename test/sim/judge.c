@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/fault.h"
-#include "cluster/directory_row.h"
-#include "cluster/mailgroup_row.h"
-#include "raft/state_hash.h"
+#include "cluster/directory/directory_row.h"
+#include "cluster/mailgroup/mailgroup_row.h"
+#include "raft/apply/state_hash.h"
 #include "fail.h"
 #include "judge_impl.h"
 #include "steward.h"

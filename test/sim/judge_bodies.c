@@ -11,11 +11,11 @@
 #include <inttypes.h>
 
 #include "base/panic.h"
-#include "cluster/mailgroup.h"
+#include "cluster/mailgroup/mailgroup.h"
 #include "fail.h"
 #include "judge_impl.h"
-#include "raft/missing.h"
-#include "raft/replica_impl.h"
+#include "raft/apply/missing.h"
+#include "raft/replica/replica_impl.h"
 
 #define ROWS 1000 /* at once */
 

@@ -7,7 +7,7 @@
 #include "base/fault.h"
 #include "fail.h"
 #include "judge_impl.h"
-#include "raft/replica_impl.h"
+#include "raft/replica/replica_impl.h"
 
 #define TERMS 16   /* of a group that are remembered */
 #define ENTRIES 64 /* likewise */

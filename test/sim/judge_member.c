@@ -5,7 +5,7 @@
 
 #include "fail.h"
 #include "judge_impl.h"
-#include "raft/replica_impl.h"
+#include "raft/replica/replica_impl.h"
 
 /* One change at a time: else two majorities may have nobody in common. */
 static void check_changes(uint32_t group, struct replica *leader,

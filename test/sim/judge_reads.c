@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "fail.h"
 #include "judge_impl.h"
-#include "raft/replica_impl.h"
+#include "raft/replica/replica_impl.h"
 
 #define ASK_MS 100
 

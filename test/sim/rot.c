@@ -12,8 +12,8 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "raft/wal_record.h"
-#include "raft/wal_segment.h"
+#include "raft/wal/wal_record.h"
+#include "raft/wal/wal_segment.h"
 
 #define LINE 32     /* octets that are used or not, as one */
 #define BITS_MAX 16 /* of a file that rots */

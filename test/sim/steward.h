@@ -34,7 +34,7 @@ bool steward_is_done(struct world *world, void *arg);
 
 /*
  * When faults are over. A start may read a file of the log that the one before
- * did not need (raft/wal_space.c, drop_kept), and meet the damage only then.
+ * did not need (wal_space.c, drop_kept), and meet the damage only then.
  */
 void steward_look_again(void);
 

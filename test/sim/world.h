@@ -7,8 +7,8 @@
 
 #include <stdbool.h>
 
-#include "server/node.h"
-#include "server/settings.h"
+#include "node/core/node.h"
+#include "node/core/settings.h"
 #include "sim.h"
 
 #define WORLD_NODES_MAX 7

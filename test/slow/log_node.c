@@ -31,11 +31,11 @@
 #include "io/loop.h"
 #include "io/pool.h"
 #include "io/thread.h"
-#include "raft/pace.h"
-#include "raft/replica.h"
-#include "raft/turns.h"
-#include "raft/wal.h"
-#include "server/peers.h"
+#include "raft/replica/pace.h"
+#include "raft/replica/replica.h"
+#include "raft/replica/turns.h"
+#include "raft/wal/wal.h"
+#include "node/mesh/peers.h"
 
 #define NODES 3
 #define GROUPS_MAX 1024

@@ -10,7 +10,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "base/disk_sim.h"
+#include "../../support/disk_sim.h"
 
 #define SECTOR DISK_SIM_SECTOR
 

@@ -30,4 +30,4 @@ test_unit_base_unit_base_SOURCES = \
 	test/unit/base/test_uidset.c \
 	test/unit/base/test_unicode.c \
 	test/unit/base/test_units.c
-test_unit_base_unit_base_LDADD = $(BASE_STACK) $(CRITERION_LIBS)
+test_unit_base_unit_base_LDADD = $(LIB_SUPPORT) $(BASE_STACK) $(CRITERION_LIBS)

@@ -1,7 +1,7 @@
 /*
  * The simulated disk: what a process sees, what syncs keep, and faults.
  */
-#include "base/disk_sim.h"
+#include "../../support/disk_sim.h"
 
 #include <signal.h>
 

@@ -4,7 +4,7 @@
  * Tearing is tested as a set: over many seeds every outcome that the header
  * allows must come up, and no other.
  */
-#include "base/disk_sim.h"
+#include "../../support/disk_sim.h"
 
 #include "disk_rig.h"
 

@@ -2,8 +2,8 @@
 
 #include <criterion/criterion.h>
 
-#include "cluster/directory_row.h"
-#include "cluster/row.h"
+#include "cluster/directory/directory_row.h"
+#include "raft/apply/row.h"
 
 static enum err apply(struct dir *d, uint16_t kind)
 {

@@ -4,8 +4,8 @@
 #ifndef TEST_DIR_H
 #define TEST_DIR_H
 
-#include "cluster/directory_command.h"
-#include "cluster/directory_fsm.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/directory/directory_fsm.h"
 #include "machine.h"
 
 struct dir {

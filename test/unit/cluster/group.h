@@ -4,8 +4,8 @@
 #ifndef TEST_GROUP_H
 #define TEST_GROUP_H
 
-#include "cluster/mailgroup_command.h"
-#include "cluster/mailgroup_fsm.h"
+#include "cluster/mailgroup/mailgroup_command.h"
+#include "cluster/mailgroup/mailgroup_fsm.h"
 #include "machine.h"
 
 #define PUBLISHED_MAX 64

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "raft/state_hash.h"
+#include "raft/apply/state_hash.h"
 #include "io/disk.h"
 #include "scratch.h"
 

@@ -6,7 +6,7 @@
 #define TEST_MACHINE_H
 
 #include "base/buf.h"
-#include "raft/fsm.h"
+#include "raft/apply/fsm.h"
 #include "store/env.h"
 
 struct machine {

@@ -6,9 +6,9 @@
 #ifndef TEST_MOVE_H
 #define TEST_MOVE_H
 
-#include "cluster/mailgroup_claim.h"
+#include "cluster/mailgroup/mailgroup_claim.h"
 #include "group.h"
-#include "raft/slots.h"
+#include "raft/apply/slots.h"
 
 #define MOVE_GROUPS 2 /* numbers 1 and 2 */
 

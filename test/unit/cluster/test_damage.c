@@ -7,8 +7,8 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
-#include "cluster/directory_row.h"
-#include "cluster/mailgroup_row.h"
+#include "cluster/directory/directory_row.h"
+#include "cluster/mailgroup/mailgroup_row.h"
 #include "dir_model.h"
 #include "group_model.h"
 

@@ -5,7 +5,7 @@
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
-#include "raft/state_hash.h"
+#include "raft/apply/state_hash.h"
 #include "dir_model.h"
 #include "group_model.h"
 

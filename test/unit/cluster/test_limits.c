@@ -7,7 +7,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/random.h"
-#include "cluster/mailgroup_row.h"
+#include "cluster/mailgroup/mailgroup_row.h"
 #include "dir.h"
 #include "group.h"
 #include "store/checkpoint.h"

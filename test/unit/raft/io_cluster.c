@@ -9,8 +9,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "raft/frame.h"
-#include "raft/message.h"
+#include "raft/replica/frame.h"
+#include "raft/replica/message.h"
 
 static uint64_t draw(struct io_cluster *cluster, uint64_t min, uint64_t max)
 {

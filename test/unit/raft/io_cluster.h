@@ -10,12 +10,12 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/disk_sim.h"
+#include "../../support/disk_sim.h"
 #include "base/random.h"
 #include "base/task.h"
 #include "base/timer.h"
-#include "raft/io.h"
-#include "raft/wal.h"
+#include "raft/replica/io.h"
+#include "raft/wal/wal.h"
 
 #define IO_NODES 3
 #define IO_LOG_MAX 4096

@@ -12,9 +12,9 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/disk.h"
-#include "raft/replica_discard.h"
-#include "raft/replica_impl.h"
-#include "raft/wal_read.h"
+#include "raft/replica/replica_discard.h"
+#include "raft/replica/replica_impl.h"
+#include "raft/wal/wal_read.h"
 #include "scratch.h"
 #include "store/copy.h"
 

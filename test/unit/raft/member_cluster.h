@@ -9,8 +9,8 @@
 #ifndef TEST_MEMBER_CLUSTER_H
 #define TEST_MEMBER_CLUSTER_H
 
-#include "raft/replica_import.h"
-#include "raft/replica_member.h"
+#include "raft/replica/replica_import.h"
+#include "raft/replica/replica_member.h"
 #include "replica_cluster.h"
 
 struct store_copy;

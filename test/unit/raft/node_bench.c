@@ -10,9 +10,9 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "io/disk.h"
-#include "raft/frame.h"
-#include "raft/message.h"
-#include "raft/replica_impl.h"
+#include "raft/replica/frame.h"
+#include "raft/replica/message.h"
+#include "raft/replica/replica_impl.h"
 #include "scratch.h"
 
 #define TABLE_EFFECT REPLICA_TABLE_COUNT

@@ -16,14 +16,14 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/disk_sim.h"
+#include "../../support/disk_sim.h"
 #include "base/random.h"
 #include "base/task.h"
 #include "base/timer.h"
-#include "raft/pace.h"
-#include "raft/replica.h"
-#include "raft/turns.h"
-#include "raft/wal.h"
+#include "raft/replica/pace.h"
+#include "raft/replica/replica.h"
+#include "raft/replica/turns.h"
+#include "raft/wal/wal.h"
 
 #define NODE_GROUP 3
 #define NODE_ID 7

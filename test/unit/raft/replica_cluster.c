@@ -12,7 +12,7 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "io/disk.h"
-#include "raft/replica_impl.h"
+#include "raft/replica/replica_impl.h"
 #include "replica_cluster_impl.h"
 #include "scratch.h"
 

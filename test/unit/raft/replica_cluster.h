@@ -20,16 +20,16 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/digest.h"
-#include "base/disk_sim.h"
+#include "../../support/disk_sim.h"
 #include "base/random.h"
 #include "base/task.h"
 #include "base/timer.h"
-#include "raft/net.h"
-#include "raft/pace.h"
-#include "raft/remote.h"
-#include "raft/replica.h"
-#include "raft/turns.h"
-#include "raft/wal.h"
+#include "raft/replica/net.h"
+#include "raft/replica/pace.h"
+#include "raft/replica/remote.h"
+#include "raft/replica/replica.h"
+#include "raft/replica/turns.h"
+#include "raft/wal/wal.h"
 
 #define RC_NODES_MAX 7
 #define RC_GROUPS_MAX 3

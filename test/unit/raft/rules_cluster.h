@@ -9,7 +9,7 @@
 
 #include "base/list.h"
 #include "base/random.h"
-#include "raft/rules.h"
+#include "raft/replica/rules.h"
 
 #define CLUSTER_SIZE 3
 #define CLUSTER_LOG_MAX 4096

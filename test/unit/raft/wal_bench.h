@@ -14,11 +14,11 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/disk_sim.h"
+#include "../../support/disk_sim.h"
 #include "base/random.h"
 #include "base/task.h"
 #include "base/timer.h"
-#include "raft/wal.h"
+#include "raft/wal/wal.h"
 
 #define BENCH_GROUPS 3
 #define BENCH_OPS_MAX 512

@@ -19,10 +19,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory_command.h"
+#include "cluster/directory/directory_command.h"
 #include "io/process.h"
-#include "raft/meta.h"
-#include "raft/replica_impl.h"
+#include "raft/apply/meta.h"
+#include "raft/replica/replica_impl.h"
 
 #define PATIENCE_S 15 /* a loaded machine, under a sanitizer */
 #define LINE_MAX (1 << 20)

@@ -17,8 +17,8 @@
 #include <stdbool.h>
 
 #include "base/buf.h"
-#include "server/node.h"
-#include "server/settings.h"
+#include "node/core/node.h"
+#include "node/core/settings.h"
 
 /* Users of each rig; in different mail groups. Passwords are "secret". */
 #define RIG_JOHN "john"

@@ -5,7 +5,7 @@
 #ifndef TEST_BODY_WORLD_H
 #define TEST_BODY_WORLD_H
 
-#include "base/disk_sim.h"
+#include "../../support/disk_sim.h"
 #include "base/task.h"
 #include "store/body.h"
 

@@ -17,4 +17,4 @@ test_unit_store_unit_store_SOURCES = \
 	test/unit/store/test_deaths.c \
 	test/unit/store/test_env.c \
 	test/unit/store/test_key.c
-test_unit_store_unit_store_LDADD = $(STORE_STACK) $(CRITERION_LIBS)
+test_unit_store_unit_store_LDADD = $(LIB_SUPPORT) $(STORE_STACK) $(CRITERION_LIBS)

@@ -1,6 +1,6 @@
 #include <criterion/criterion.h>
 
-#include "base/disk_sim.h"
+#include "../../support/disk_sim.h"
 #include "base/mem.h"
 #include "body_world.h"
 #include "store/body_record.h"

@@ -5,7 +5,7 @@
 
 #include <criterion/criterion.h>
 
-#include "base/disk_sim.h"
+#include "../../support/disk_sim.h"
 #include "base/random.h"
 #include "host_disk.h"
 

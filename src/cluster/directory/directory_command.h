@@ -1,0 +1,601 @@
+/*
+ * What the directory can be asked to do: commands, their octets, their results.
+ *
+ * An encoder appends the body of a command to `out` and checks every limit:
+ * what it lets through applies without a store error (architecture.md F9). On
+ * an error nothing was appended. A decoder checks the same again, so that a
+ * leader or a replica needs to trust nobody; what it gives borrows from the
+ * body. Encoders borrow everything.
+ *
+ * Refusals named below are recorded as the command's answer; those of damaged
+ * bodies are ERR_SYNTAX, ERR_INVALID or ERR_LIMIT.
+ *
+ * Commands that come from a client's view name a mailbox by name *and* by the
+ * id whose rights were checked: another mailbox under this name, or one that
+ * has gone into quarantine, is ERR_STALE, and the flow starts again. Id 0 asks
+ * for no check.
+ */
+#ifndef CLUSTER_DIRECTORY_COMMAND_H
+#define CLUSTER_DIRECTORY_COMMAND_H
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "base/err.h"
+#include "cluster/directory/directory.h"
+#include "raft/apply/command.h"
+
+enum directory_command_kind {
+	DIRECTORY_CREATE = COMMAND_FSM_FIRST,
+	DIRECTORY_DELETE,
+	DIRECTORY_RENAME,
+	DIRECTORY_SET_ACL,
+	DIRECTORY_SET_USE,
+	DIRECTORY_SUBSCRIBE,
+	DIRECTORY_USER_ADD,
+	DIRECTORY_USER_SET,
+	DIRECTORY_USER_REMOVE,
+	DIRECTORY_USER_FORGET,
+	DIRECTORY_MEMBER_ADD,
+	DIRECTORY_GROUP_PUT,
+	DIRECTORY_SETTING_PUT,
+	DIRECTORY_INTENT_STEP,
+	DIRECTORY_MEMBER_SET,
+	DIRECTORY_TOKEN_PUT,
+	DIRECTORY_TOKEN_DROP,
+	DIRECTORY_JOIN,
+	DIRECTORY_FEATURE_RAISE,
+	DIRECTORY_FOREIGN_PUT,
+	DIRECTORY_FOREIGN_DROP,
+	DIRECTORY_GRANT_PUT,
+	DIRECTORY_GRANT_DROP,
+	DIRECTORY_FOREIGN_LOAD,
+	DIRECTORY_QUARANTINE,
+	DIRECTORY_LOGIN_ADD,
+	DIRECTORY_UNDELETE,
+	DIRECTORY_PURGE,
+	DIRECTORY_COMMAND_END,
+};
+
+#define DIRECTORY_COMMAND_VERSION 1
+
+/* The cluster's feature level from which on this kind may be proposed. */
+static inline uint32_t directory_command_level(uint16_t kind)
+{
+	if (kind > DIRECTORY_LOGIN_ADD)
+		return 5;
+	if (kind >= DIRECTORY_QUARANTINE) /* at 3 it could not be HIDDEN */
+		return 4;
+	return kind >= DIRECTORY_FOREIGN_PUT ? 2 : 1;
+}
+
+/* ERR_NONE: the body is one that an encoder could have made (leader, F9). */
+must_use enum err directory_command_check(uint16_t kind, uint8_t version,
+					  struct slice body);
+
+/* "CREATE", for logs; NULL: not the directory's. */
+const char *directory_command_name(uint16_t kind);
+
+/* ---- CREATE ---- */
+
+/*
+ * Makes a mailbox and those superior ones that are missing (RFC 9051 6.3.4):
+ * real, selectable ones. Its list is a copy of the nearest superior's; with
+ * none, the owner has all rights, and a shared one gets `acl`.
+ *
+ * EXISTS; NONEXISTENT_PARENT: there is no such user; CANNOT: the special use
+ * is taken or is not for shared mailboxes; INUSE: the tree is moving;
+ * UNAVAILABLE: there is no group for a new shared tree; LIMIT: mailboxes_max,
+ * or no UIDVALIDITY is left.
+ */
+struct directory_create {
+	struct slice name;
+	uint8_t special_use;
+	struct slice acl;       /* of a new shared root; may be empty */
+	uint32_t group;         /* of a new shared root; 0: apply chooses */
+	uint32_t mailboxes_max; /* in a user's tree; 0: no limit */
+};
+
+struct directory_create_result {
+	uint64_t id;
+	uint64_t root;
+	uint32_t group;
+	uint32_t uidvalidity;
+	uint32_t made; /* with the superiors */
+};
+
+/* ---- DELETE ---- */
+
+/*
+ * Frees the name at once and leaves a PURGE intent for the data. Inferiors
+ * stay; the name shows as \NonExistent then. Subscriptions stay.
+ *
+ * NOTFOUND; HASCHILDREN: it is such a name already; STALE; CANNOT: foreign;
+ * INUSE: moving.
+ */
+struct directory_delete {
+	struct slice name;
+	uint64_t id;
+	uint64_t keep_ms; /* the data is kept so long for undelete */
+};
+
+struct directory_delete_result {
+	uint64_t id;
+	uint64_t intent;
+	uint32_t group;
+};
+
+/* ---- UNDELETE, PURGE ---- */
+
+/*
+ * Makes a new mailbox `name` for the mail that the PURGE intent keeps, and
+ * replaces that intent by one to RESTORE the mail into it. Missing superiors
+ * are not made: they may be undeleted later. In the same tree the mailbox gets
+ * its special use and its ACL back, without users who were removed since.
+ *
+ * An intent from below DIRECTORY_LEVEL_UNDELETE may keep several mailboxes but
+ * only the first name; the others become `name`.recovered-ID.
+ *
+ * NOTFOUND: no such intent; EXPIRED: its mail is no longer kept; EXISTS;
+ * NONEXISTENT_PARENT: no such user; CANNOT: `name` belongs to another group or
+ * server; INUSE: moving, or still being restored; LIMIT.
+ */
+struct directory_undelete {
+	uint64_t intent;
+	struct slice name;
+};
+
+/* Replaces a PURGE intent by one that is due at once. NOTFOUND. */
+struct directory_purge {
+	uint64_t intent;
+};
+
+/* ---- RENAME ---- */
+
+/*
+ * Renames a mailbox with all below it, or INBOX without them: then the new
+ * name gets the old id and INBOX a new mailbox (RFC 9051 6.3.6). Missing
+ * superiors of the new name are made. Subscriptions stay.
+ *
+ * NOTFOUND; EXISTS: the new name, or one below it that would be met; STALE;
+ * CANNOT: below itself, to another group, INBOX to another user's tree, or
+ * with foreign mailboxes in the tree (the payload lists up to 100 of them, as
+ * many as it has room for);
+ * LIMIT: a name would be too long, or the tree has more than
+ * DIRECTORY_TREE_MAX mailboxes; INUSE: moving.
+ */
+struct directory_rename {
+	struct slice from;
+	struct slice to;
+	uint64_t id; /* of `from`; 0 also where only inferiors exist */
+};
+
+struct directory_rename_result {
+	uint64_t id;       /* of the renamed mailbox; 0: it had no record */
+	uint32_t renamed;  /* mailboxes */
+	uint64_t inbox_id; /* of the new INBOX, or 0 */
+};
+
+#define DIRECTORY_FOREIGN_LIST_MAX 100
+
+/* Takes the next name off the payload of a refusal with a list. */
+bool directory_rename_next_foreign(struct slice *payload, struct slice *name_r);
+
+/* ---- SET_ACL, SET_USE ---- */
+
+/* NOTFOUND: no mailbox of ours has this id; LIMIT: the list is full. */
+struct directory_set_acl {
+	uint64_t id;
+	struct acl_entry entry;
+	enum acl_change change;
+};
+
+/* Replaces the special uses. NOTFOUND, as above; CANNOT: taken, or shared. */
+struct directory_set_use {
+	uint64_t id;
+	uint8_t special_use;
+};
+
+/* ---- QUARANTINE ---- */
+
+enum directory_quarantine_how {
+	DIRECTORY_BRING_BACK = 0,
+	DIRECTORY_KEEP_AWAY = 1,
+	DIRECTORY_HIDE = 2,    /* until reconciling has looked again */
+	DIRECTORY_CONFIRM = 3, /* it has: what is hidden stays away */
+};
+
+/*
+ * Takes a mailbox out of the names with all that it holds, or brings it back as
+ * it was. Doing it twice is done. NOTFOUND: no mailbox of ours has this id;
+ * INUSE: moving; STALE: what is to be confirmed has come back.
+ *
+ * Its record stays, and with it the name (CREATE: EXISTS), its special uses and
+ * what it counts to quotas. A RENAME of its tree and the removal of its user
+ * take it along as they do the others; DELETE with id 0 deletes it. Mail that
+ * was under way when it went still comes in, and is kept.
+ */
+struct directory_quarantine {
+	uint64_t id;
+	enum directory_quarantine_how how;
+};
+
+/* ---- SUBSCRIBE ---- */
+
+/*
+ * A name may be subscribed that does not exist (RFC 9051 6.3.7). Doing it
+ * twice, or taking away what is not there, is done. NOTFOUND: no such user;
+ * LIMIT: DIRECTORY_SUBSCRIPTIONS_MAX.
+ */
+struct directory_subscribe {
+	struct slice user;
+	struct slice name;
+	bool subscribed; /* false: UNSUBSCRIBE */
+};
+
+/* ---- mailboxes of foreign servers ---- */
+
+/* RFC 3656 sections 4.9, 4.1 and 4.3. */
+enum directory_foreign_change {
+	DIRECTORY_FOREIGN_RESERVE = 1,
+	DIRECTORY_FOREIGN_ACTIVATE = 2,
+	DIRECTORY_FOREIGN_DEACTIVATE = 3, /* to reserved */
+};
+
+/*
+ * What `user` says of a mailbox of the server that `location` names. To say it
+ * again is done.
+ *
+ * DENIED: he has no grant for this server. EXISTS: it is one of ours or of
+ * another server; but who ACTIVATEs gets what that one has only reserved, and
+ * the authoritative all but a name to RESERVE. NOTFOUND: nobody has what is to
+ * be deactivated. CANNOT: it is in a shared tree of ours: such a tree is here
+ * or elsewhere as a whole, else nobody knew where a new folder belongs. In the
+ * tree of a user, whose record says it, there may be both.
+ */
+struct directory_foreign_put {
+	struct slice user;
+	struct slice name;
+	struct slice location;
+	enum directory_foreign_change change;
+	struct slice acl; /* of ACTIVATE */
+};
+
+/*
+ * Frees the name. NOTFOUND; DENIED: it is ours, or he has no grant for the
+ * server that has it.
+ */
+struct directory_foreign_drop {
+	struct slice user;
+	struct slice name;
+};
+
+/* Names in one FOREIGN_LOAD: apply is not held up by more. */
+#define DIRECTORY_LOAD_MAX 1000
+
+/* Of a list of names: what is known of one. */
+struct directory_foreign_row {
+	struct slice name;
+	bool gone;     /* the rest is empty */
+	bool reserved; /* it has no rights then */
+	struct slice location;
+	struct slice acl;
+};
+
+/*
+ * What another master, or a copy of its list, says of many names: the word of
+ * an administrator, who needs no grant and has all authority. What FOREIGN_PUT
+ * refuses to such a user is passed over here, and told in the result.
+ */
+struct directory_foreign_load {
+	uint32_t count;
+	struct slice rows; /* of directory_foreign_row_add */
+};
+
+struct directory_foreign_load_result {
+	struct slice
+		refused; /* a bit for each row, the lowest first; or none */
+	uint32_t changed;
+};
+
+/*
+ * Appends a row. ERR_INVALID, ERR_LIMIT: no name, location or list that the
+ * directory can have; nothing was appended.
+ */
+must_use enum err
+directory_foreign_row_add(const struct directory_foreign_row *row,
+			  struct buf *rows);
+
+/* Cuts the first one off; false: there is none that could be read. */
+bool directory_foreign_row_next(struct slice *rows,
+				struct directory_foreign_row *row_r);
+
+/* Was the n-th row refused? */
+static inline bool
+directory_load_has_refused(const struct directory_foreign_load_result *result,
+			   uint32_t n)
+{
+	return n / 8 < result->refused.len &&
+	       result->refused.data[n / 8] >> n % 8 & 1;
+}
+
+/* Replaces the user's grant. NOTFOUND: there is no such user. */
+struct directory_grant_put {
+	struct directory_grant grant;
+};
+
+/* NOTFOUND: he has none. */
+struct directory_grant_drop {
+	struct slice user;
+};
+
+/* ---- users ---- */
+
+/*
+ * Adds a user and his INBOX. EXISTS; UNAVAILABLE: no group takes homes;
+ * NOTFOUND: the group named does not exist; INUSE: one of this name was removed
+ * and is still in more lists than can be forgotten at once.
+ *
+ * LOGIN_ADD is the same without a mailbox: for servers of a murder, and others
+ * who only log in. A foreign server may have or get the name of his INBOX.
+ */
+struct directory_user_add {
+	struct slice name;
+	struct directory_keys keys; /* their version is not looked at */
+	bool enabled;
+	uint32_t group; /* 0: the one with the least weight */
+	uint64_t quota_octets;
+	uint64_t quota_messages;
+};
+
+struct directory_user_add_result {
+	uint64_t id;
+	uint64_t inbox_id; /* 0: he has none */
+	uint32_t group;
+	uint32_t uidvalidity; /* of INBOX */
+};
+
+enum directory_user_field {
+	DIRECTORY_USER_KEYS = 1 << 0,
+	DIRECTORY_USER_ENABLED = 1 << 1,
+	DIRECTORY_USER_QUOTA = 1 << 2,
+};
+
+/* Changes the named fields. NOTFOUND. The key version grows by one. */
+struct directory_user_set {
+	struct slice name;
+	uint8_t fields;             /* enum directory_user_field */
+	struct directory_keys keys; /* without iterations: taken away */
+	bool enabled;
+	uint64_t quota_octets;
+	uint64_t quota_messages;
+};
+
+/*
+ * Removes a user with all his mailboxes and subscriptions; leaves PURGE intents
+ * and one to FORGET him in the lists of others. NOTFOUND; INUSE: moving; LIMIT:
+ * more than DIRECTORY_TREE_MAX mailboxes; CANNOT: foreign ones among them. Who
+ * has none here leaves those alone.
+ */
+struct directory_user_remove {
+	struct slice name;
+	uint64_t keep_ms;
+};
+
+struct directory_user_remove_result {
+	uint64_t id;
+	uint32_t group;
+	uint32_t mailboxes;
+};
+
+/*
+ * Takes `identifier` out of up to COMMAND_ROWS_MAX lists: repeated by the
+ * FORGET flow until nothing is left. When a user of this name was added again
+ * meanwhile, it was done then: nothing is left to do.
+ */
+struct directory_user_forget {
+	struct slice identifier;
+};
+
+struct directory_user_forget_result {
+	uint32_t changed;
+	bool more;
+};
+
+/* ---- members ---- */
+
+/*
+ * Adds a member without a token: the first of a cluster. Its node, epoch and
+ * replicas are not looked at. EXISTS: another one has the name; INUSE: a key
+ * is that of another one, also of one that was removed; CANNOT: its program is
+ * too old for the cluster, it comes as removed or with a successor; LIMIT:
+ * DIRECTORY_NODES_MAX.
+ */
+struct directory_member_add {
+	struct directory_member member;
+};
+
+struct directory_member_add_result {
+	uint32_t node;
+};
+
+enum directory_member_field {
+	DIRECTORY_MEMBER_ROLES = 1 << 0,
+	DIRECTORY_MEMBER_ZONE = 1 << 1,
+	DIRECTORY_MEMBER_WEIGHT = 1 << 2,
+	DIRECTORY_MEMBER_STATE = 1 << 3, /* and successor */
+	DIRECTORY_MEMBER_ADDRESSES = 1 << 4,
+	DIRECTORY_MEMBER_FEATURE_LEVEL = 1 << 5,
+	DIRECTORY_MEMBER_KEYS = 1 << 6, /* both */
+};
+
+/*
+ * Changes the named fields of member.node, whose record must still have
+ * member.epoch. A member that becomes REMOVED leaves intents to FENCE it in
+ * every group, and stays removed.
+ *
+ * A key is changed in three steps, so that nobody is locked out: the next key
+ * is added, the node begins to use it, the old one is dropped (the next one
+ * becomes key_hash). So old and new keys must have one in common.
+ *
+ * NOTFOUND; STALE: another epoch; CANNOT: it was removed, or would be the last
+ * master that goes, its program would be too old for the cluster, no key is in
+ * common, or the successor is none; INUSE: a key is that of another member,
+ * also of one that was removed.
+ */
+struct directory_member_set {
+	uint8_t fields;                 /* enum directory_member_field */
+	struct directory_member member; /* others are left out */
+};
+
+struct directory_member_set_result {
+	uint64_t epoch;
+};
+
+/*
+ * Lets who knows the secret become a member of this name, until expires_at_ms
+ * by this command's clock. Tokens that ended long ago go.
+ *
+ * EXISTS: this hash has a token; EXPIRED: it would be already; LIMIT: more
+ * than DIRECTORY_TOKEN_LIFE_MAX_MS, or DIRECTORY_TOKENS_MAX are open.
+ */
+struct directory_token_put {
+	struct directory_token token; /* its node is not looked at */
+};
+
+/* NOTFOUND. A used one may go, too; the member stays. */
+struct directory_token_drop {
+	struct sha256 hash;
+};
+
+/*
+ * Makes who knows a token's secret a member, active at once, with the token's
+ * name, roles, zone and weight. The token is used then; the same joiner (by
+ * its key) gets the same answer again, as his first may have been lost.
+ *
+ * NOTFOUND: no token has this secret; EXPIRED: by this command's clock; DENIED:
+ * it was used by another key, is for another name, or its member was removed;
+ * EXISTS: another member has the name; INUSE: the key is that of another
+ * member, also of one that was removed; CANNOT: its program is too old for the
+ * cluster.
+ */
+struct directory_join {
+	struct slice secret;
+	struct slice name; /* must be the token's, in any case of letters */
+	struct slice key_hash;
+	struct slice addresses[DIRECTORY_ADDRESSES_MAX]; /* at least one */
+	unsigned address_count;
+	uint32_t feature_level;
+};
+
+struct directory_join_result {
+	uint32_t node;
+	uint8_t roles;
+	uint32_t feature_level; /* the cluster's */
+};
+
+/*
+ * Raises the cluster's feature level, as all members can. STALE: it is there
+ * already, or above; CANNOT: a member that was not removed cannot.
+ */
+struct directory_feature_raise {
+	uint32_t level;
+};
+
+/* ---- groups, settings, intents ---- */
+
+/*
+ * Adds a group (its number is given), or changes one, whose record must still
+ * have this epoch. `homes` is not looked at.
+ *
+ * A replica with raft id 0 is new and gets one, which was never used; others
+ * must be those of the record. One replica may come, go or change at a time.
+ * A group without a record may come with raft ids of its own choice, as the
+ * first node makes groups before they are recorded. Group 0 needs no adding:
+ * until it has a record its epoch is 0.
+ *
+ * NOTFOUND: no such group, or no such member; STALE: another epoch; CANNOT: a
+ * replica that is none of the record's, two of one node, more than one change,
+ * or a new one on a member that was removed; LIMIT: DIRECTORY_GROUPS_MAX.
+ */
+struct directory_group_put {
+	bool add;
+	struct directory_group group;
+};
+
+struct directory_group_put_result {
+	uint32_t group;
+	uint64_t epoch;
+	uint64_t raft_id; /* of the new replica (the last); 0: none came */
+};
+
+/* An empty value deletes the setting. */
+struct directory_setting_put {
+	struct slice name;
+	struct slice value;
+};
+
+/* The intent's next step, or its end. NOTFOUND; STALE: its step differs. */
+struct directory_intent_step {
+	uint64_t id;
+	uint8_t from;
+	uint8_t to;
+	bool end; /* done: the intent goes */
+};
+
+/* ---- octets ---- */
+
+/* For each command `x`: directory_x_encode and directory_x_decode. */
+#define DIRECTORY_CODEC(x)                                             \
+	must_use enum err directory_##x##_encode(                      \
+		const struct directory_##x *command, struct buf *out); \
+	must_use enum err directory_##x##_decode(                      \
+		struct slice body, struct directory_##x *command_r)
+
+/* Encoder and decoder of each command above. */
+DIRECTORY_CODEC(create);
+DIRECTORY_CODEC(delete);
+DIRECTORY_CODEC(rename);
+DIRECTORY_CODEC(set_acl);
+DIRECTORY_CODEC(set_use);
+DIRECTORY_CODEC(subscribe);
+DIRECTORY_CODEC(user_add);
+DIRECTORY_CODEC(user_set);
+DIRECTORY_CODEC(user_remove);
+DIRECTORY_CODEC(user_forget);
+DIRECTORY_CODEC(member_add);
+DIRECTORY_CODEC(member_set);
+DIRECTORY_CODEC(token_put);
+DIRECTORY_CODEC(token_drop);
+DIRECTORY_CODEC(join);
+DIRECTORY_CODEC(feature_raise);
+DIRECTORY_CODEC(group_put);
+DIRECTORY_CODEC(setting_put);
+DIRECTORY_CODEC(intent_step);
+DIRECTORY_CODEC(foreign_put);
+DIRECTORY_CODEC(foreign_drop);
+DIRECTORY_CODEC(foreign_load);
+DIRECTORY_CODEC(grant_put);
+DIRECTORY_CODEC(grant_drop);
+DIRECTORY_CODEC(quarantine);
+DIRECTORY_CODEC(undelete);
+DIRECTORY_CODEC(purge);
+
+/* Payloads of commands that were done; the others' are empty. */
+#define DIRECTORY_RESULT(x)                       \
+	must_use enum err directory_##x##_result( \
+		struct slice payload, struct directory_##x##_result *result_r)
+
+/* Decoder of each result above. ERR_SYNTAX: no encoder made this. */
+DIRECTORY_RESULT(create);
+DIRECTORY_RESULT(delete);
+DIRECTORY_RESULT(rename);
+DIRECTORY_RESULT(user_add);
+DIRECTORY_RESULT(user_remove);
+DIRECTORY_RESULT(user_forget);
+DIRECTORY_RESULT(member_add);
+DIRECTORY_RESULT(member_set);
+DIRECTORY_RESULT(join);
+DIRECTORY_RESULT(group_put);
+DIRECTORY_RESULT(foreign_load);
+
+#endif

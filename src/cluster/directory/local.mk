@@ -1,0 +1,39 @@
+# The state machine of the directory.
+
+src_cluster_libcluster_a_SOURCES += \
+	src/cluster/directory/acl_lookup.c src/cluster/directory/acl_lookup.h \
+	src/cluster/directory/directory.h \
+	src/cluster/directory/directory_apply.h \
+	src/cluster/directory/directory_command.c \
+	src/cluster/directory/directory_command.h \
+	src/cluster/directory/directory_deleted.c \
+	src/cluster/directory/directory_foreign.c \
+	src/cluster/directory/directory_fsm.c \
+	src/cluster/directory/directory_fsm.h \
+	src/cluster/directory/directory_group.c \
+	src/cluster/directory/directory_join.c \
+	src/cluster/directory/directory_mailbox.c \
+	src/cluster/directory/directory_member.c \
+	src/cluster/directory/directory_query.c \
+	src/cluster/directory/directory_rename.c \
+	src/cluster/directory/directory_result.h \
+	src/cluster/directory/directory_row.c \
+	src/cluster/directory/directory_row.h \
+	src/cluster/directory/directory_row_node.c \
+	src/cluster/directory/directory_setting.c \
+	src/cluster/directory/directory_tree.c \
+	src/cluster/directory/directory_user.c \
+	src/cluster/directory/directory_verify.c \
+	src/cluster/directory/directory_verify.h \
+	src/cluster/directory/directory_verify_node.c \
+	src/cluster/directory/foreign_limits.c \
+	src/cluster/directory/foreign_limits.h \
+	src/cluster/directory/name_rules.c src/cluster/directory/name_rules.h \
+	src/cluster/directory/names.c src/cluster/directory/names.h \
+	src/cluster/directory/names_verify.c \
+	src/cluster/directory/names_verify.h \
+	src/cluster/directory/namespace.c src/cluster/directory/namespace.h \
+	src/cluster/directory/rights.c src/cluster/directory/rights.h \
+	src/cluster/directory/spelling.c src/cluster/directory/spelling.h \
+	src/cluster/directory/user_lookup.c \
+	src/cluster/directory/user_lookup.h

@@ -1,0 +1,278 @@
+/*
+ * A mail group as a state machine: from a command to its part.
+ *
+ * apply calls the kind's function; the mailboxes that it touched are published
+ * after the commit of the drain. Failures: an unknown kind or version is
+ * ERR_VERSION, which parks the replica: it must not skip what others applied.
+ */
+#include "cluster/mailgroup/mailgroup_fsm.h"
+
+#include <stdlib.h>
+
+#include "base/panic.h"
+#include "cluster/mailgroup/mailgroup_apply.h"
+
+void mailgroup_touched(struct mailgroup_apply *a, uint64_t mailbox)
+{
+	struct buf *changed = &a->fsm->changed;
+	uint64_t last;
+
+	if (!a->fsm->publish)
+		return;
+	if (changed->len >= sizeof(last)) {
+		memcpy(&last, changed->data + changed->len - sizeof(last),
+		       sizeof(last));
+		if (last == mailbox)
+			return;
+	}
+	buf_add(changed, &mailbox, sizeof(mailbox));
+}
+
+static int by_id(const void *a, const void *b)
+{
+	const uint64_t *left = a;
+	const uint64_t *right = b;
+
+	return (*left > *right) - (*left < *right);
+}
+
+static void forget(struct replica_fsm *replica)
+{
+	struct mailgroup_fsm *fsm =
+		container_of(replica, struct mailgroup_fsm, fsm);
+
+	buf_clear(&fsm->changed);
+	arena_clear(&fsm->arena);
+}
+
+static void committed(struct replica_fsm *replica, uint64_t applied_index)
+{
+	struct mailgroup_fsm *fsm =
+		container_of(replica, struct mailgroup_fsm, fsm);
+	size_t count = fsm->changed.len / sizeof(uint64_t);
+	uint64_t *ids;
+	size_t unique = 0;
+
+	if (count == 0)
+		return;
+	ids = arena_zalloc(&fsm->arena, count, sizeof(*ids));
+	memcpy(ids, fsm->changed.data, count * sizeof(*ids));
+	qsort(ids, count, sizeof(*ids), by_id);
+	for (size_t i = 0; i < count; i++)
+		if (i == 0 || ids[i] != ids[unique - 1])
+			ids[unique++] = ids[i];
+	fsm->publish(fsm->arg, ids, unique, applied_index);
+	forget(replica);
+}
+
+static void (*const parts[])(struct mailgroup_apply *a) = {
+	mailgroup_apply_append,       mailgroup_apply_deliver,
+	mailgroup_apply_store,        mailgroup_apply_expunge,
+	mailgroup_apply_copy,         mailgroup_apply_copy_stage,
+	mailgroup_apply_copy_reveal,  mailgroup_apply_copy_drop,
+	mailgroup_apply_seal,         mailgroup_apply_purge,
+	mailgroup_apply_reroot,       mailgroup_apply_claim,
+	mailgroup_apply_append,       mailgroup_apply_claim_end,
+	mailgroup_apply_append_stage, mailgroup_apply_deliver_window,
+	mailgroup_apply_restore,
+};
+
+_Static_assert(ARRAY_LEN(parts) == MAILGROUP_COMMAND_END - MAILGROUP_APPEND,
+	       "in the order of the kinds");
+
+static void apply(struct replica_fsm *replica, struct store_txn *txn,
+		  const struct command *command, const struct command_at *at,
+		  struct command_result *result_r)
+{
+	struct mailgroup_fsm *fsm =
+		container_of(replica, struct mailgroup_fsm, fsm);
+	struct mailgroup_apply a = {
+		.txn = txn,
+		.command = command,
+		.at = at,
+		.result = result_r,
+		.fsm = fsm,
+		.arena = &fsm->arena,
+		.scratch = &fsm->scratch,
+	};
+
+	result_r->refusal = ERR_NONE;
+	if (command->kind < MAILGROUP_APPEND ||
+	    command->kind >= MAILGROUP_COMMAND_END ||
+	    command->version != MAILGROUP_COMMAND_VERSION) {
+		result_r->refusal = ERR_VERSION;
+		return;
+	}
+	parts[command->kind - MAILGROUP_APPEND](&a);
+	arena_clear(&fsm->arena);
+}
+
+static void recover(struct replica_fsm *replica, struct store_txn *txn,
+		    const struct command *command, const struct command_at *at)
+{
+	struct mailgroup_fsm *fsm =
+		container_of(replica, struct mailgroup_fsm, fsm);
+	struct mailgroup_apply a = {
+		.txn = txn,
+		.command = command,
+		.at = at,
+		.fsm = fsm,
+		.arena = &fsm->arena,
+		.scratch = &fsm->scratch,
+	};
+
+	mailgroup_recover(&a);
+	arena_clear(&fsm->arena);
+}
+
+/*
+ * What makes the state smaller, or must never be stopped (F9). Flags are with
+ * it: \Deleted is how a client begins to make room.
+ */
+static bool frees_space(uint16_t kind)
+{
+	return kind == MAILGROUP_STORE || kind == MAILGROUP_EXPUNGE ||
+	       kind == MAILGROUP_COPY_DROP || kind == MAILGROUP_SEAL ||
+	       kind == MAILGROUP_PURGE || kind == MAILGROUP_CLAIM_END;
+}
+
+static bool is_move(struct slice body)
+{
+	struct mailgroup_copy command;
+	struct arena arena = { 0 };
+	bool move = mailgroup_copy_decode(body, &arena, &command) == ERR_NONE &&
+		    command.move;
+
+	uidset_fini(&command.uids);
+	arena_fini(&arena);
+	return move;
+}
+
+/* Most clients delete a message by moving it to Trash. */
+static bool keeps_size(uint16_t kind, struct slice body)
+{
+	return kind == MAILGROUP_REROOT || kind == MAILGROUP_RESTORE ||
+	       (kind == MAILGROUP_COPY && is_move(body));
+}
+
+static bool stages_for_trash(struct slice body, struct arena *arena)
+{
+	struct mailgroup_copy_stage command;
+	bool trash = !mailgroup_copy_stage_decode(body, arena, &command) &&
+		     command.target.quota_messages == MAILGROUP_QUOTA_TRASH;
+
+	uidset_fini(&command.uids);
+	return trash;
+}
+
+static bool copies_to_trash(struct slice body, struct arena *arena)
+{
+	struct mailgroup_copy command;
+	bool trash = !mailgroup_copy_decode(body, arena, &command) &&
+		     command.target.quota_messages == MAILGROUP_QUOTA_TRASH;
+
+	uidset_fini(&command.uids);
+	return trash;
+}
+
+/* Clients without MOVE delete by COPY to Trash. It adds rows, not bodies. */
+static bool may_use_reserve(uint16_t kind, struct slice body)
+{
+	struct arena arena = { 0 };
+	bool may = kind == MAILGROUP_COPY_REVEAL ||
+		   (kind == MAILGROUP_COPY && copies_to_trash(body, &arena)) ||
+		   (kind == MAILGROUP_COPY_STAGE &&
+		    stages_for_trash(body, &arena));
+
+	arena_fini(&arena);
+	return may;
+}
+
+static enum err check(struct replica_fsm *replica,
+		      const struct command *command,
+		      struct command_holders *holders_r)
+{
+	struct mailgroup_fsm *fsm =
+		container_of(replica, struct mailgroup_fsm, fsm);
+	uint32_t level = fsm->cluster_level ? fsm->cluster_level(fsm->arg) : 0;
+
+	/* A replica of an older release would be parked by it. */
+	if (mailgroup_command_level(command->kind) > level)
+		return ERR_VERSION;
+	/* A claim's turn is of nothing but its append (and CANCEL). */
+	if (command_op_is_claim(&command->op) !=
+	    (command->kind == MAILGROUP_APPEND_CLAIMED))
+		return ERR_INVALID;
+	return mailgroup_command_check(command->kind, command->version,
+				       command->body, holders_r);
+}
+
+static void bodies(struct replica_fsm *fsm, const struct command *command,
+		   replica_fsm_body *each, void *arg)
+{
+	enum err err = mailgroup_command_bodies(command->kind, command->body,
+						each, arg);
+
+	(void)fsm;
+	MUST(err == ERR_NONE); /* apply has decoded it */
+}
+
+struct named {
+	replica_fsm_body *each;
+	void *arg;
+};
+
+static void named_row(void *arg, const struct sha256 *hash, uint64_t mailbox,
+		      uint32_t uid)
+{
+	const struct named *named = arg;
+
+	(void)mailbox;
+	(void)uid;
+	named->each(named->arg, hash);
+}
+
+static bool named(struct replica_fsm *fsm, struct store_txn *txn,
+		  struct replica_fsm_place *place, unsigned rows,
+		  replica_fsm_body *each, void *arg)
+{
+	struct mailgroup_body_position position = { place->a,
+						    (uint32_t)place->b };
+	struct named to = { each, arg };
+	bool more = mailgroup_bodies(txn, &position, rows, named_row, &to);
+
+	(void)fsm;
+	place->a = position.mailbox;
+	place->b = position.uid;
+	return more;
+}
+
+void mailgroup_fsm_init(struct mailgroup_fsm *fsm, mailgroup_publish *publish,
+			void *arg)
+{
+	*fsm = (struct mailgroup_fsm){
+		.fsm = {
+			.tables = mailgroup_table_names,
+			.table_count = MAILGROUP_TABLES,
+			.check = check,
+			.apply = apply,
+			.recover = recover,
+			.committed = committed,
+			.forget = forget,
+			.frees_space = frees_space,
+			.keeps_size = keeps_size,
+			.may_use_reserve = may_use_reserve,
+			.bodies = bodies,
+			.named = named,
+		},
+		.publish = publish,
+		.arg = arg,
+	};
+}
+
+void mailgroup_fsm_fini(struct mailgroup_fsm *fsm)
+{
+	arena_fini(&fsm->arena);
+	buf_fini(&fsm->scratch);
+	buf_fini(&fsm->changed);
+}

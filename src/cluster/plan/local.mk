@@ -1,0 +1,20 @@
+# Placement of replicas, and the status of a cluster.
+
+src_cluster_libcluster_a_SOURCES += \
+	src/cluster/plan/describe.c src/cluster/plan/describe.h \
+	src/cluster/plan/order.c src/cluster/plan/order.h \
+	src/cluster/plan/overview.c src/cluster/plan/overview.h \
+	src/cluster/plan/overview_states.c \
+	src/cluster/plan/plan.c src/cluster/plan/plan.h \
+	src/cluster/plan/plan_grow.c \
+	src/cluster/plan/plan_load.c \
+	src/cluster/plan/plan_place.c \
+	src/cluster/plan/plan_roles.c \
+	src/cluster/plan/plan_rules.c src/cluster/plan/plan_rules.h \
+	src/cluster/plan/plan_spread.c \
+	src/cluster/plan/plan_voters.c \
+	src/cluster/plan/removal.c src/cluster/plan/removal.h \
+	src/cluster/plan/report.c src/cluster/plan/report.h \
+	src/cluster/plan/sameness.c src/cluster/plan/sameness.h \
+	src/cluster/plan/trouble.c src/cluster/plan/trouble.h \
+	src/cluster/plan/welcome.c src/cluster/plan/welcome.h

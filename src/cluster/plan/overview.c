@@ -1,0 +1,635 @@
+/*
+ * A page for people: the verdict, and tables whose cells are collected and then
+ * written in columns.
+ */
+#include "cluster/plan/overview.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/panic.h"
+#include "cluster/plan/plan_rules.h"
+
+/* ---- the verdict ---- */
+
+struct group_health {
+	unsigned voters;
+	unsigned healthy;
+};
+
+static struct group_health group_health_of(const struct plan_cluster *cluster,
+					   const struct plan_group *group)
+{
+	struct group_health health = { 0 };
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		if (group->replicas[i].vote != PLAN_VOTE_VOTER)
+			continue;
+		health.voters++;
+		if (plan_is_healthy(cluster, &group->replicas[i]))
+			health.healthy++;
+	}
+	return health;
+}
+
+static bool is_served(const struct plan_cluster *cluster,
+		      const struct plan_group *group)
+{
+	struct group_health health = group_health_of(cluster, group);
+
+	return group->leader != 0 && health.healthy * 2 > health.voters;
+}
+
+/* Who leaves may be silent: it is got rid of. */
+static bool is_missed(const struct plan_cluster *cluster,
+		      const struct plan_member *member)
+{
+	return (member->state == DIRECTORY_MEMBER_ACTIVE ||
+		member->state == DIRECTORY_MEMBER_DRAINING) &&
+	       !plan_is_heard(cluster, member->node);
+}
+
+static bool has_trouble(const struct plan_cluster *cluster)
+{
+	for (unsigned i = 0; i < cluster->member_count; i++)
+		if (is_missed(cluster, &cluster->members[i]))
+			return true;
+	for (unsigned i = 0; i < cluster->group_count; i++)
+		for (unsigned j = 0; j < cluster->groups[i].replica_count; j++)
+			if (cluster->groups[i].replicas[j].parked)
+				return true;
+	return overview_states_differ(cluster);
+}
+
+/* It joins, or lacks bodies from before the last change of its group. */
+static bool is_brought_up(const struct plan_cluster *cluster,
+			  const struct plan_group *group,
+			  const struct plan_replica *replica)
+{
+	return replica->recorded && plan_is_heard(cluster, replica->node) &&
+	       (replica->state == DIRECTORY_REPLICA_JOINING ||
+		(replica->missing_bodies > 0 &&
+		 replica->frontier < group->config_index));
+}
+
+bool overview_is_changing(const struct plan_cluster *cluster,
+			  const struct plan *plan)
+{
+	for (unsigned i = 0; i < plan->count; i++)
+		if (plan->steps[i].kind != PLAN_NOTHING)
+			return true;
+	for (unsigned i = 0; i < cluster->group_count; i++) {
+		const struct plan_group *group = &cluster->groups[i];
+
+		for (unsigned j = 0; j < group->replica_count; j++)
+			if (is_brought_up(cluster, group, &group->replicas[j]))
+				return true;
+	}
+	return false;
+}
+
+struct overview_health overview_health_of(const struct plan_cluster *cluster,
+					  const struct plan *plan)
+{
+	struct overview_health health = { .may_fail = UINT32_MAX };
+
+	for (unsigned i = 0; i < cluster->group_count; i++) {
+		const struct plan_group *group = &cluster->groups[i];
+		struct group_health one = group_health_of(cluster, group);
+		unsigned spare = 0;
+
+		if (is_served(cluster, group))
+			spare = one.healthy - one.voters / 2 - 1;
+		else
+			health.stopped++;
+		if (spare < health.may_fail)
+			health.may_fail = spare;
+	}
+	if (cluster->group_count == 0)
+		health = (struct overview_health){ .stopped = 1 };
+	if (health.stopped > 0)
+		health.state = OVERVIEW_STOPPED;
+	else if (has_trouble(cluster))
+		health.state = OVERVIEW_TROUBLE;
+	else if (overview_is_changing(cluster, plan))
+		health.state = OVERVIEW_CHANGING;
+	return health;
+}
+
+void overview_add_unreconciled(struct overview_health *health)
+{
+	if (health->state < OVERVIEW_TROUBLE)
+		health->state = OVERVIEW_TROUBLE;
+}
+
+void overview_add_trouble(struct overview_health *health, const char *summary)
+{
+	health->trouble = summary;
+	if (health->state < OVERVIEW_TROUBLE)
+		health->state = OVERVIEW_TROUBLE;
+}
+
+const char *overview_state_name(enum overview_state state)
+{
+	switch (state) {
+	case OVERVIEW_WELL:
+		return "well";
+	case OVERVIEW_CHANGING:
+		return "changing";
+	case OVERVIEW_TROUBLE:
+		return "trouble";
+	case OVERVIEW_STOPPED:
+		break;
+	}
+	return "stopped";
+}
+
+static void say_trouble(const struct plan_cluster *cluster, struct buf *out)
+{
+	unsigned missed = 0;
+
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *member = &cluster->members[i];
+
+		if (is_missed(cluster, member))
+			buf_printf(out, "%s%.*s", missed++ ? ", " : "",
+				   SLICE_FMT(member->name));
+	}
+	if (missed)
+		buf_printf(out, " %s not heard", missed == 1 ? "is" : "are");
+	else if (overview_states_differ(cluster))
+		buf_add_str(out, "replicas of a group differ");
+	else if (has_trouble(cluster))
+		buf_add_str(out, "a replica is parked");
+	else
+		buf_add_str(out, "the master of the murder does not know what "
+				 "is here");
+}
+
+static void say_state(const struct plan_cluster *cluster,
+		      const struct overview_health *health, struct buf *out)
+{
+	switch (health->state) {
+	case OVERVIEW_WELL:
+		buf_add_str(out, "all is well");
+		return;
+	case OVERVIEW_CHANGING:
+		buf_add_str(out, "all is served, changes are under way");
+		return;
+	case OVERVIEW_TROUBLE:
+		if (health->trouble) {
+			buf_printf(out, "trouble: %s", health->trouble);
+			return;
+		}
+		buf_add_str(out, "all is served, but ");
+		say_trouble(cluster, out);
+		return;
+	case OVERVIEW_STOPPED:
+		buf_printf(out,
+			   "NOT ALL IS SERVED: %u group%s without a leader",
+			   health->stopped, health->stopped == 1 ? "" : "s");
+		return;
+	}
+}
+
+void overview_verdict(const struct plan_cluster *cluster,
+		      const struct overview_health *health, struct buf *out)
+{
+	say_state(cluster, health, out);
+	if (health->may_fail > 1)
+		buf_printf(out, "; any %u nodes may fail\n", health->may_fail);
+	else if (health->may_fail == 1)
+		buf_add_str(out, "; any one node may fail\n");
+	else
+		buf_add_str(out, "; no node may fail (no failover)\n");
+}
+
+/* ---- tables ---- */
+
+#define COLUMNS_MAX 8
+
+struct table {
+	struct buf text;  /* of all cells */
+	struct buf cells; /* struct cell */
+	unsigned columns;
+	size_t widths[COLUMNS_MAX];
+};
+
+struct cell {
+	size_t at;
+	size_t len;
+};
+
+static size_t cell_count(const struct table *table)
+{
+	return table->cells.len / sizeof(struct cell);
+}
+
+/* What was added to table->text since the last cell is the next one. */
+static void cell_end(struct table *table, size_t from)
+{
+	struct cell cell = { from, table->text.len - from };
+	size_t column = cell_count(table) % table->columns;
+
+	if (cell.len == 0) {
+		buf_add_octet(&table->text, '-');
+		cell.len = 1;
+	}
+	if (cell.len > table->widths[column])
+		table->widths[column] = cell.len;
+	buf_add(&table->cells, &cell, sizeof(cell));
+}
+
+static void cell_slice(struct table *table, struct slice text)
+{
+	size_t from = table->text.len;
+
+	buf_add_slice(&table->text, text);
+	cell_end(table, from);
+}
+
+static void cell_text(struct table *table, const char *text)
+{
+	cell_slice(table, slice_str(text));
+}
+
+static void cell_number(struct table *table, uint64_t number)
+{
+	size_t from = table->text.len;
+
+	buf_add_u64(&table->text, number);
+	cell_end(table, from);
+}
+
+static struct table table_begin(const char *const *heads, unsigned columns)
+{
+	struct table table = { .columns = columns };
+
+	MUST(columns <= COLUMNS_MAX);
+	for (unsigned i = 0; i < columns; i++)
+		cell_text(&table, heads[i]);
+	return table;
+}
+
+/* Two spaces between columns, none behind the last. */
+static void table_end(struct table *table, struct buf *out)
+{
+	for (size_t i = 0; i < cell_count(table); i++) {
+		size_t column = i % table->columns;
+		struct cell cell;
+
+		memcpy(&cell, table->cells.data + i * sizeof(cell),
+		       sizeof(cell));
+		buf_add(out, table->text.data + cell.at, cell.len);
+		if (column == table->columns - 1) {
+			buf_add_octet(out, '\n');
+			continue;
+		}
+		for (size_t n = cell.len; n < table->widths[column] + 2; n++)
+			buf_add_octet(out, ' ');
+	}
+	buf_fini(&table->text);
+	buf_fini(&table->cells);
+}
+
+/* ---- nodes ---- */
+
+static const char *state_text(enum directory_member_state state)
+{
+	switch (state) {
+	case DIRECTORY_MEMBER_ACTIVE:
+		return "active";
+	case DIRECTORY_MEMBER_DRAINING:
+		return "draining";
+	case DIRECTORY_MEMBER_LEAVING:
+		return "leaving";
+	case DIRECTORY_MEMBER_REMOVED:
+		break;
+	}
+	return "removed";
+}
+
+static void roles_cell(struct table *table, uint8_t roles)
+{
+	static const char *const names[] = { "master", "frontend", "backend" };
+	size_t from = table->text.len;
+
+	for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+		if ((roles >> i & 1) == 0)
+			continue;
+		if (table->text.len > from)
+			buf_add_octet(&table->text, ',');
+		buf_add_str(&table->text, names[i]);
+	}
+	cell_end(table, from);
+}
+
+/* Whole seconds up to two minutes, then minutes, hours, days. */
+static void heard_cell(struct table *table, uint64_t ms, uint64_t healthy_ms)
+{
+	uint64_t s = ms / 1000;
+	size_t from = table->text.len;
+
+	if (ms == PLAN_NEVER)
+		buf_add_str(&table->text, "never");
+	else if (ms <= healthy_ms)
+		buf_add_str(&table->text, "now");
+	else if (s < 120)
+		buf_printf(&table->text, "%" PRIu64 " s ago", s);
+	else if (s < 120ull * 60)
+		buf_printf(&table->text, "%" PRIu64 " min ago", s / 60);
+	else if (s < 48ull * 3600)
+		buf_printf(&table->text, "%" PRIu64 " h ago", s / 3600);
+	else
+		buf_printf(&table->text, "%" PRIu64 " d ago", s / 86400);
+	cell_end(table, from);
+}
+
+/* Of mail groups: replicas that it has by the record, and those it leads. */
+static void count_of(const struct plan_cluster *cluster, uint32_t node,
+		     unsigned *replicas_r, unsigned *leads_r)
+{
+	*replicas_r = 0;
+	*leads_r = 0;
+	for (unsigned i = 0; i < cluster->group_count; i++) {
+		const struct plan_group *group = &cluster->groups[i];
+
+		for (unsigned j = 0; group->group && j < group->replica_count;
+		     j++) {
+			const struct plan_replica *replica =
+				&group->replicas[j];
+
+			if (replica->node != node)
+				continue;
+			*replicas_r += replica->recorded ? 1 : 0;
+			*leads_r += replica->raft_id == group->leader ? 1 : 0;
+		}
+	}
+}
+
+void overview_nodes(const struct plan_cluster *cluster, struct buf *out)
+{
+	static const char *const heads[] = { "NODE",     "NAME", "STATE",
+					     "ROLES",    "ZONE", "HEARD",
+					     "REPLICAS", "LEADS" };
+	struct table table = table_begin(heads, ARRAY_LEN(heads));
+
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *member = &cluster->members[i];
+		unsigned replicas;
+		unsigned leads;
+
+		if (member->state == DIRECTORY_MEMBER_REMOVED)
+			continue;
+		count_of(cluster, member->node, &replicas, &leads);
+		cell_number(&table, member->node);
+		cell_slice(&table, member->name);
+		cell_text(&table, state_text(member->state));
+		roles_cell(&table, member->roles);
+		cell_slice(&table, member->zone);
+		heard_cell(&table, member->silent_ms,
+			   cluster->limits.healthy_ms);
+		cell_number(&table, replicas);
+		cell_number(&table, leads);
+	}
+	table_end(&table, out);
+}
+
+/* ---- groups ---- */
+
+static void add_name(struct buf *text, const struct plan_cluster *cluster,
+		     uint32_t node)
+{
+	const struct plan_member *member = plan_member_find(cluster, node);
+
+	if (member)
+		buf_add_slice(text, member->name);
+	else
+		buf_printf(text, "#%" PRIu32, node);
+}
+
+static bool is_reported(const struct plan_cluster *cluster,
+			const struct plan_replica *replica)
+{
+	const struct plan_member *member =
+		plan_member_find(cluster, replica->node);
+
+	return replica->open && member &&
+	       member->silent_ms <= cluster->limits.healthy_ms;
+}
+
+static void add_marks(struct buf *text, const struct plan_cluster *cluster,
+		      const struct plan_group *group,
+		      const struct plan_replica *replica)
+{
+	if (!is_reported(cluster, replica))
+		buf_add_octet(text, '?');
+	else if (replica->parked)
+		buf_add_octet(text, '!');
+	if (!replica->recorded)
+		buf_add_octet(text, '-');
+	else if (replica->state == DIRECTORY_REPLICA_JOINING)
+		buf_add_octet(text, '+');
+	else if (group->leader != 0 && /* only a leader reports the votes */
+		 plan_is_recorded_voter(replica) !=
+			 (replica->vote == PLAN_VOTE_VOTER))
+		buf_add_octet(text, '*');
+	if (replica->importing)
+		buf_printf(text, "%u.%u%%", replica->import_permille / 10,
+			   replica->import_permille % 10);
+}
+
+/* Those on the way out stand where their vote still puts them. */
+static void replicas_cell(struct table *table,
+			  const struct plan_cluster *cluster,
+			  const struct plan_group *group, bool voters)
+{
+	size_t from = table->text.len;
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		const struct plan_replica *replica = &group->replicas[i];
+		bool votes = replica->recorded
+				     ? plan_is_recorded_voter(replica)
+				     : replica->vote == PLAN_VOTE_VOTER;
+
+		if (votes != voters ||
+		    (!replica->recorded && replica->vote == PLAN_VOTE_NONE))
+			continue;
+		if (table->text.len > from)
+			buf_add_octet(&table->text, ' ');
+		add_name(&table->text, cluster, replica->node);
+		add_marks(&table->text, cluster, group, replica);
+	}
+	cell_end(table, from);
+}
+
+static void leader_cell(struct table *table, const struct plan_cluster *cluster,
+			const struct plan_group *group)
+{
+	size_t from = table->text.len;
+
+	if (group->leader != 0)
+		add_name(&table->text, cluster,
+			 (uint32_t)(group->leader >> 32));
+	cell_end(table, from);
+}
+
+/* "3", or "all in a,b, weight 2". */
+static void wants_cell(struct table *table, const struct plan_group *group)
+{
+	size_t from = table->text.len;
+
+	if (group->wanted == DIRECTORY_WANTED_ALL)
+		buf_add_str(&table->text, "all");
+	else
+		buf_add_u64(&table->text, group->wanted);
+	if (group->zone.len > 0)
+		buf_printf(&table->text, " in %.*s", SLICE_FMT(group->zone));
+	if (group->weight != 1)
+		buf_printf(&table->text, ", weight %" PRIu32, group->weight);
+	cell_end(table, from);
+}
+
+/* How far the slowest of those that report is behind. */
+static uint64_t lag_of(const struct plan_cluster *cluster,
+		       const struct plan_group *group)
+{
+	uint64_t lag = 0;
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		const struct plan_replica *replica = &group->replicas[i];
+
+		if (replica->recorded && is_reported(cluster, replica) &&
+		    !replica->importing && !replica->parked &&
+		    replica->applied_index < group->last_index &&
+		    group->last_index - replica->applied_index > lag)
+			lag = group->last_index - replica->applied_index;
+	}
+	return lag;
+}
+
+static uint64_t missing_of(const struct plan_group *group)
+{
+	uint64_t missing = 0;
+
+	for (unsigned i = 0; i < group->replica_count; i++)
+		missing += group->replicas[i].missing_bodies;
+	return missing;
+}
+
+/* Nobody reads a thousand lines: then only those that need a look. */
+static bool is_shown(const struct plan_cluster *cluster,
+		     const struct plan_step *step)
+{
+	return cluster->group_count <= OVERVIEW_GROUPS_MAX || step->wanting ||
+	       step->group == 0;
+}
+
+static void group_row(struct table *table, const struct plan_cluster *cluster,
+		      const struct plan_group *group)
+{
+	if (group->group == 0)
+		cell_text(table, "directory");
+	else
+		cell_number(table, group->group);
+	leader_cell(table, cluster, group);
+	if (group->group == 0)
+		cell_text(table, "");
+	else
+		wants_cell(table, group);
+	replicas_cell(table, cluster, group, true);
+	replicas_cell(table, cluster, group, false);
+	cell_number(table, group->last_index);
+	cell_number(table, lag_of(cluster, group));
+	cell_number(table, missing_of(group));
+}
+
+void overview_groups(const struct plan_cluster *cluster,
+		     const struct plan *plan, struct buf *out)
+{
+	static const char *const heads[] = { "GROUP",  "LEADER",   "WANTS",
+					     "VOTERS", "STANDBYS", "INDEX",
+					     "LAG",    "MISSING" };
+	struct table table = table_begin(heads, ARRAY_LEN(heads));
+	unsigned hidden = 0;
+
+	for (unsigned i = 0; i < plan->count && i < cluster->group_count; i++) {
+		const struct plan_step *step = &plan->steps[i];
+		const struct plan_group *group =
+			plan_group_find(cluster, step->group);
+
+		MUST(group);
+		if (is_shown(cluster, step))
+			group_row(&table, cluster, group);
+		else
+			hidden++;
+	}
+	table_end(&table, out);
+	if (hidden)
+		buf_printf(out, "and %u groups that are as they shall be\n",
+			   hidden);
+}
+
+/* Was it said with an earlier group? */
+static bool is_said(const struct plan *plan, unsigned at)
+{
+	for (unsigned i = 0; i < at; i++)
+		if (plan->steps[i].wanting &&
+		    strcmp(plan->steps[i].why, plan->steps[at].why) == 0)
+			return true;
+	return false;
+}
+
+static unsigned count_alike(const struct plan *plan, unsigned first,
+			    unsigned end)
+{
+	unsigned count = 0;
+
+	for (unsigned i = first; i < end; i++)
+		count +=
+			plan->steps[i].wanting &&
+			strcmp(plan->steps[i].why, plan->steps[first].why) == 0;
+	return count;
+}
+
+/* "groups 1, 2 and 5 more: " of all that have the same to say. */
+static void add_groups(const struct plan *plan, unsigned first, unsigned end,
+		       struct buf *out)
+{
+	unsigned count = count_alike(plan, first, end);
+	unsigned named = 0;
+
+	buf_add_str(out, count > 1 ? "groups " : "group ");
+	for (unsigned i = first; i < end && named < OVERVIEW_NAMED_MAX; i++) {
+		if (!plan->steps[i].wanting ||
+		    strcmp(plan->steps[i].why, plan->steps[first].why) != 0)
+			continue;
+		buf_printf(out, "%s%" PRIu32, named++ ? ", " : "",
+			   plan->steps[i].group);
+	}
+	if (count > named)
+		buf_printf(out, " and %u more", count - named);
+	buf_add_str(out, ": ");
+}
+
+void overview_work(const struct plan_cluster *cluster, const struct plan *plan,
+		   struct buf *out)
+{
+	unsigned lines = 0;
+
+	for (unsigned i = 0; i < plan->count; i++) {
+		const struct plan_step *step = &plan->steps[i];
+
+		if (!step->wanting || (step->group != 0 && is_said(plan, i)))
+			continue;
+		if (lines++ == OVERVIEW_GROUPS_MAX) {
+			buf_add_str(out, "...\n");
+			return;
+		}
+		if (i < cluster->group_count && step->group == 0)
+			buf_add_str(out, "directory: ");
+		else if (i < cluster->group_count)
+			add_groups(plan, i, cluster->group_count, out);
+		buf_printf(out, "%s\n", step->why);
+	}
+}

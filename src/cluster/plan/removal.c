@@ -1,0 +1,78 @@
+/*
+ * Counting who is left.
+ */
+#include "cluster/plan/removal.h"
+
+#include "cluster/plan/plan_rules.h"
+
+struct left {
+	bool has;         /* the node has a replica that may serve */
+	unsigned copies;  /* that others have, alive or not */
+	unsigned voters;  /* the node included */
+	unsigned healthy; /* voters on other nodes */
+	bool complete;    /* one of the others lacks no body */
+	bool behind;      /* one may turn out to be complete */
+	bool lacking;     /* one is known to lack some */
+};
+
+/* While nobody leads, only the record says who votes. */
+static bool votes(const struct plan_group *group,
+		  const struct plan_replica *replica)
+{
+	if (group->leader)
+		return replica->vote == PLAN_VOTE_VOTER;
+	return plan_is_recorded_voter(replica);
+}
+
+bool removal_can_tell(const struct plan_cluster *cluster,
+		      const struct plan_replica *replica, uint64_t end)
+{
+	return plan_is_serving(replica) && plan_is_healthy(cluster, replica) &&
+	       !replica->importing && replica->applied_index >= end;
+}
+
+static void count_other(struct left *left, const struct plan_cluster *cluster,
+			const struct plan_group *group,
+			const struct plan_replica *replica, uint64_t end)
+{
+	bool healthy = plan_is_healthy(cluster, replica);
+	bool serves = plan_is_serving(replica);
+
+	left->copies += serves;
+	left->healthy += healthy && votes(group, replica);
+	if (removal_can_tell(cluster, replica, end)) {
+		left->complete |= replica->missing_bodies == 0;
+		left->lacking |= replica->missing_bodies != 0;
+	} else {
+		left->behind |= serves && healthy && !replica->importing;
+	}
+}
+
+enum removal_risk removal_risk_of(const struct plan_cluster *cluster,
+				  const struct plan_group *group, uint32_t node,
+				  uint64_t end)
+{
+	struct left left = { 0 };
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		const struct plan_replica *replica = &group->replicas[i];
+
+		left.voters += votes(group, replica);
+		if (replica->node != node)
+			count_other(&left, cluster, group, replica, end);
+		else
+			left.has |= votes(group, replica) ||
+				    plan_is_serving(replica);
+	}
+	if (!left.has)
+		return REMOVAL_NONE;
+	if (left.copies == 0)
+		return REMOVAL_ALL;
+	if (left.healthy * 2 <= left.voters)
+		return REMOVAL_STOPS;
+	if (group->leader == 0)
+		return REMOVAL_UNCLEAR;
+	if (group->group == 0 || left.complete)
+		return REMOVAL_NONE; /* the directory has no bodies */
+	return left.lacking && !left.behind ? REMOVAL_BODIES : REMOVAL_UNCLEAR;
+}

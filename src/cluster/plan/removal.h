@@ -1,0 +1,34 @@
+/*
+ * What a cluster would lose with one of its nodes, group by group: for
+ * `murderctl remove`, which is for nodes that never come back.
+ *
+ * It rests on what nodes report twice a second. A pure function.
+ */
+#ifndef CLUSTER_REMOVAL_H
+#define CLUSTER_REMOVAL_H
+
+#include "cluster/plan/plan.h"
+
+enum removal_risk {
+	REMOVAL_NONE,    /* a node that lives has all that the group has */
+	REMOVAL_UNCLEAR, /* not yet to be said: nobody leads, or somebody who
+			    may have all is behind */
+	REMOVAL_BODIES,  /* those that live all lack bodies: one by one it is
+			    seen whether they lack the same ones */
+	REMOVAL_STOPS,   /* without it the group's voters have no majority */
+	REMOVAL_ALL,     /* nobody else has a copy */
+};
+
+/*
+ * `end`: where the group's log ended when the node was silent already. Only
+ * what was written before can be on that node alone.
+ */
+enum removal_risk removal_risk_of(const struct plan_cluster *cluster,
+				  const struct plan_group *group, uint32_t node,
+				  uint64_t end);
+
+/* It lives and has applied all up to `end`: what it lacks is known. */
+bool removal_can_tell(const struct plan_cluster *cluster,
+		      const struct plan_replica *replica, uint64_t end);
+
+#endif

@@ -1,0 +1,67 @@
+/*
+ * The wire format of a node's troubles (trouble.h).
+ */
+#include "cluster/plan/trouble.h"
+
+#include "raft/apply/codec.h"
+
+#define TROUBLE_VERSION 1
+
+static bool is_printable(uint8_t byte)
+{
+	return byte >= ' ' && byte <= '~';
+}
+
+static void text_codec(struct codec *codec, struct slice *text, size_t max)
+{
+	codec_bytes(codec, text, max);
+	if (text->len == 0)
+		codec_fail(codec, ERR_INVALID);
+	for (size_t i = 0; i < text->len; i++)
+		if (!is_printable(text->data[i]))
+			codec_fail(codec, ERR_INVALID);
+}
+
+static void list_codec(struct codec *codec, struct trouble_list *list)
+{
+	uint8_t version = TROUBLE_VERSION;
+
+	codec_u8(codec, &version);
+	if (version != TROUBLE_VERSION)
+		codec_fail(codec, ERR_VERSION);
+	codec_var(codec, &list->count, TROUBLES_MAX);
+	for (size_t i = 0; codec->err == ERR_NONE && i < list->count; i++) {
+		struct trouble *trouble = &list->items[i];
+
+		text_codec(codec, &trouble->kind, TROUBLE_KIND_MAX);
+		text_codec(codec, &trouble->problem, TROUBLE_TEXT_MAX);
+		text_codec(codec, &trouble->remedy, TROUBLE_TEXT_MAX);
+	}
+}
+
+enum err trouble_list_encode(const struct trouble_list *list, struct buf *out)
+{
+	struct codec codec = codec_encoder(out, SIZE_MAX);
+	struct trouble_list fields = *list;
+
+	list_codec(&codec, &fields);
+	return codec_end(&codec);
+}
+
+enum err trouble_list_decode(struct slice in, struct trouble_list *list_r)
+{
+	struct codec codec = codec_decoder(in, NULL);
+
+	*list_r = (struct trouble_list){ 0 };
+	list_codec(&codec, list_r);
+	return codec_end(&codec);
+}
+
+void trouble_text_clean(struct buf *text)
+{
+	if (text->len > TROUBLE_TEXT_MAX)
+		text->len = TROUBLE_TEXT_MAX;
+	for (size_t i = 0; i < text->len; i++)
+		if (!is_printable(text->data[i]))
+			text->data[i] = '?';
+}

@@ -1,0 +1,16 @@
+# Replication of message bodies.
+
+src_server_libserver_a_SOURCES += \
+	src/node/bodies/courier.c src/node/bodies/courier.h \
+	src/node/bodies/courier_bring.c \
+	src/node/bodies/courier_fetch.c \
+	src/node/bodies/courier_give.c \
+	src/node/bodies/courier_impl.h \
+	src/node/bodies/courier_lend.c \
+	src/node/bodies/courier_receive.c \
+	src/node/bodies/courier_spread.c src/node/bodies/courier_spread.h \
+	src/node/bodies/courier_targets.c \
+	src/node/bodies/courier_wire.c src/node/bodies/courier_wire.h \
+	src/node/bodies/offer.c src/node/bodies/offer.h \
+	src/node/bodies/repair.c src/node/bodies/repair.h \
+	src/node/bodies/upload.c src/node/bodies/upload.h

@@ -1,0 +1,19 @@
+# Membership, placement, catch-up and recovery.
+
+src_server_libserver_a_SOURCES += \
+	src/node/control/admit.c src/node/control/admit.h \
+	src/node/control/export.c src/node/control/export.h \
+	src/node/control/export_copy.c src/node/control/export_copy.h \
+	src/node/control/import.c src/node/control/import.h \
+	src/node/control/import_copy.c \
+	src/node/control/import_impl.h \
+	src/node/control/import_wire.h \
+	src/node/control/manager.c src/node/control/manager.h \
+	src/node/control/orders.c src/node/control/orders.h \
+	src/node/control/own_row.c src/node/control/own_row.h \
+	src/node/control/recover.c src/node/control/recover.h \
+	src/node/control/replicas.c src/node/control/replicas.h \
+	src/node/control/reports.c src/node/control/reports.h \
+	src/node/control/retire.c src/node/control/retire.h \
+	src/node/control/scrubber.c src/node/control/scrubber.h \
+	src/node/control/survey.c src/node/control/survey.h

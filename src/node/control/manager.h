@@ -1,0 +1,35 @@
+/*
+ * The managers at work: the node that leads the directory looks twice a second
+ * at what is recorded and reported, and does the next step of each group
+ * (plan.h). On every node: the group's leader carries out what it is
+ * asked to.
+ */
+#ifndef SERVER_MANAGER_H
+#define SERVER_MANAGER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+
+struct manager;
+struct node;
+
+/* On the main loop, as all that follows. */
+struct manager *manager_new(struct node *node);
+void manager_stop(struct manager *manager);
+
+/* A look, a step or a change is under way. */
+bool manager_is_busy(const struct manager *manager);
+
+/* When no thread runs any more. */
+void manager_free(struct manager **managerp);
+
+/*
+ * An order has come from `node`, as its link proves. It is carried out if that
+ * node votes in the directory, as far as this one knows; else it is lost, and
+ * given again if it was right.
+ */
+void manager_order(struct manager *manager, uint32_t node, struct slice octets);
+
+#endif

@@ -1,0 +1,319 @@
+/*
+ * The scrub of states (scrubber.h).
+ *
+ * LOOK: is the state of a replica here wrong? -> the next group that wants a
+ * command: a round is running that this node leads, or one is due -> the
+ * command is applied -> LOOK, soon
+ *
+ * Where a round stands is in the group's state, so the next leader goes on with
+ * it. Remembered is only how often a state here was wrong. Failures: a command
+ * that was refused or not taken is tried again after a while, from the state as
+ * it is then.
+ */
+#include "node/control/scrubber.h"
+
+#include "base/arena.h"
+#include "base/fault.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/plan/sameness.h"
+#include "raft/replica/replica_member.h"
+#include "raft/apply/scrub.h"
+#include "node/core/node.h"
+#include "node/control/reports.h"
+
+#define LOOK_MS 5000
+/* Between two commands: a million rows take ten minutes. */
+#define PAUSE_MS 50
+
+/* Between two rounds of a group; the first an hour after a start. */
+#define EVERY_MS (24ull * 3600 * 1000)
+#define FIRST_MS (3600ull * 1000)
+
+/* The same where damage is known: it may be that nobody can mend it. */
+#define DAMAGED_MS (3600ull * 1000)
+
+/* Outlives the replica. */
+struct past {
+	struct list link;
+	uint32_t group;
+	struct sameness_past of;
+};
+
+struct scrubber {
+	struct node *node;
+	struct timer timer;
+	struct proposal proposal;
+	bool busy;
+	bool stopped;
+	uint64_t began_ms;
+	uint64_t judged_ms;
+	struct list pasts;        /* of groups that were judged */
+	unsigned place;           /* of the group that had the last command */
+	struct replica_conf conf; /* scratch: it is large */
+};
+
+static uint64_t now_ms(const struct scrubber *scrubber)
+{
+	return clock_mono_ms(io_loop_clock(scrubber->node->main));
+}
+
+static void look_in(struct scrubber *scrubber, uint64_t ms)
+{
+	if (!scrubber->stopped)
+		timer_set(io_loop_timers(scrubber->node->main),
+			  &scrubber->timer, ms);
+}
+
+/* ---- judging ---- */
+
+struct sentence {
+	struct task task;
+	struct replica *replica;
+};
+
+static void condemn_run(struct task *task)
+{
+	struct sentence *sentence = container_of(task, struct sentence, task);
+
+	replica_condemn(sentence->replica,
+			"the state is not that of the other replicas");
+	mem_free(sentence);
+}
+
+static void condemn(const struct node_group *group)
+{
+	struct sentence *sentence = mem_zalloc(1, sizeof(*sentence));
+
+	sentence->replica = atomic_load(&group->replica);
+	task_post(io_loop_executor(group->node->log), &sentence->task,
+		  condemn_run);
+}
+
+static struct sameness_past *past_of(struct scrubber *scrubber, uint32_t group)
+{
+	struct past *past;
+
+	LIST_FOREACH (&scrubber->pasts, it) {
+		past = LIST_ENTRY(it, struct past, link);
+		if (past->group == group)
+			return &past->of;
+	}
+	past = mem_zalloc(1, sizeof(*past));
+	past->group = group;
+	list_append(&scrubber->pasts, &past->link);
+	return &past->of;
+}
+
+/* Each is told once. */
+static void tell(struct node_group *group, enum sameness sameness,
+		 uint64_t index)
+{
+	if (sameness == SAMENESS_GOOD)
+		group->kept = false;
+	if (sameness == SAMENESS_WRONG && !group->kept) {
+		PROBE("scrub: a state is wrong again and again");
+		group->kept = true;
+		LOG_ERROR("group %u: the state was made anew %d times, and is "
+			  "not that of the other replicas again: it is left as "
+			  "it is until murderd starts anew",
+			  group->number, SAMENESS_REBUILDS_MAX);
+	}
+	if (sameness == SAMENESS_DISPUTED && group->disputed != index) {
+		PROBE("scrub: nobody knows whose state is right");
+		group->disputed = index;
+		LOG_ERROR("group %u: the states of its replicas differ, and no "
+			  "majority says which one is right: nothing is done",
+			  group->number);
+	}
+}
+
+static void judge(struct scrubber *scrubber, struct node_group *group,
+		  const struct plan_group *known)
+{
+	for (unsigned i = 0; i < known->replica_count; i++) {
+		const struct plan_replica *replica = &known->replicas[i];
+		enum sameness sameness = sameness_of(known, replica);
+
+		if (replica->raft_id != group->raft_id)
+			continue;
+		if (!sameness_condemns(past_of(scrubber, group->number),
+				       sameness, replica->scrub_index)) {
+			tell(group, sameness, replica->scrub_index);
+			continue;
+		}
+		PROBE("scrub: a state is not that of the others");
+		condemn(group);
+	}
+}
+
+/* By what is reported; this node's own is of now. */
+static void judge_all(struct scrubber *scrubber)
+{
+	struct node *node = scrubber->node;
+	unsigned count = atomic_load(&node->group_count);
+	struct plan_cluster cluster = { .group_count = count };
+	struct arena arena = { 0 };
+
+	scrubber->judged_ms = now_ms(scrubber);
+	cluster.groups = arena_zalloc(&arena, count, sizeof(*cluster.groups));
+	for (unsigned i = 0; i < count; i++)
+		cluster.groups[i].group = node_group(node, i)->number;
+	reports_now(node->reports);
+	reports_fill(node->reports, &cluster, scrubber->judged_ms, &arena);
+	for (unsigned i = 0; i < count; i++)
+		judge(scrubber, node_group(node, i), &cluster.groups[i]);
+	arena_fini(&arena);
+}
+
+/* ---- rounds ---- */
+
+/* Who has met damage does not wait for who leads, nor for the next day. */
+static bool is_due(struct scrubber *scrubber, struct replica *replica,
+		   bool leads, const struct scrub *scrub)
+{
+	/* It ended by another one's clock: what is days ahead is old, too. */
+	uint64_t age_ms = clock_apart_ms(
+		clock_wall_ms(io_loop_clock(scrubber->node->main)),
+		scrub->last.ended_ms);
+	struct store_env *env = replica_env(replica);
+	struct store_damage damage = { 0 };
+
+	if (env)
+		store_env_get_damage(env, &damage);
+	if (damage.count == 0 &&
+	    (!leads || age_ms < TUNED(scrub_every_ms, EVERY_MS) ||
+	     now_ms(scrubber) - scrubber->began_ms <
+		     TUNED(scrub_first_ms, FIRST_MS)))
+		return false;
+	if (age_ms < TUNED(scrub_damaged_ms, DAMAGED_MS))
+		return false;
+	replica_get_conf(replica, &scrubber->conf);
+	return scrubber->conf.count > 1; /* else there is nobody to ask */
+}
+
+/* What the group wants next; false: nothing, from this node. */
+static bool wants(struct scrubber *scrubber, const struct node_group *group,
+		  struct scrub_command *command_r)
+{
+	struct replica *replica = atomic_load(&group->replica);
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+	struct replica_status status;
+	struct store_txn *txn;
+	struct scrub scrub;
+	bool good;
+
+	if (!env || store_read_begin(env, &txn))
+		return false;
+	scrub_get(txn, &scrub);
+	good = store_txn_error(txn) == ERR_NONE;
+	store_end(&txn);
+	replica_get_status(replica, &status);
+	*command_r = (struct scrub_command){
+		.round = scrub.round,
+		.rows = scrub.round == 0 || scrub.more ? SCRUB_ROWS : 0,
+	};
+	if (scrub.round != 0)
+		return good && status.leader;
+	return good && is_due(scrubber, replica, status.leader, &scrub);
+}
+
+static void proposed(struct proposal *proposal)
+{
+	struct scrubber *scrubber = proposal->owner;
+
+	scrubber->busy = false;
+	if (proposal->err) /* it may be full or have no leader for long */
+		scrubber->place++;
+	look_in(scrubber,
+		proposal->err ? TUNED(scrub_look_ms, LOOK_MS) : PAUSE_MS);
+}
+
+static void propose(struct scrubber *scrubber, const struct node_group *group,
+		    const struct scrub_command *command)
+{
+	struct proposal *proposal = &scrubber->proposal;
+
+	proposal_fini(proposal);
+	proposal_init(proposal, io_loop_executor(scrubber->node->main),
+		      scrubber);
+	proposal->kind = COMMAND_SCRUB;
+	scrub_encode(command, &proposal->body);
+	scrubber->busy = true;
+	replica_propose(atomic_load(&group->replica), proposal, proposed);
+}
+
+/*
+ * One group after the other: who has a round running keeps its turn, unless it
+ * is refused.
+ */
+static bool propose_next(struct scrubber *scrubber)
+{
+	struct node *node = scrubber->node;
+	unsigned count = atomic_load(&node->group_count);
+
+	if (node_feature_level(node) < DIRECTORY_LEVEL_SCRUB)
+		return false;
+	for (unsigned i = 0; i < count; i++) {
+		unsigned place = (scrubber->place + i) % count;
+		struct scrub_command command;
+
+		if (!wants(scrubber, node_group(node, place), &command))
+			continue;
+		scrubber->place = place;
+		propose(scrubber, node_group(node, place), &command);
+		return true;
+	}
+	return false;
+}
+
+static void look(struct timer *timer)
+{
+	struct scrubber *scrubber = container_of(timer, struct scrubber, timer);
+	uint64_t look_ms = TUNED(scrub_look_ms, LOOK_MS);
+
+	if (now_ms(scrubber) - scrubber->judged_ms >= look_ms)
+		judge_all(scrubber);
+	if (!propose_next(scrubber))
+		look_in(scrubber, look_ms);
+}
+
+/* ---- life ---- */
+
+struct scrubber *scrubber_new(struct node *node)
+{
+	struct scrubber *scrubber = mem_zalloc(1, sizeof(*scrubber));
+
+	scrubber->node = node;
+	list_init(&scrubber->pasts);
+	scrubber->began_ms = now_ms(scrubber);
+	scrubber->judged_ms = scrubber->began_ms;
+	timer_init(&scrubber->timer, look);
+	proposal_init(&scrubber->proposal, io_loop_executor(node->main),
+		      scrubber);
+	look_in(scrubber, TUNED(scrub_look_ms, LOOK_MS));
+	return scrubber;
+}
+
+void scrubber_stop(struct scrubber *scrubber)
+{
+	scrubber->stopped = true;
+	timer_stop(io_loop_timers(scrubber->node->main), &scrubber->timer);
+}
+
+bool scrubber_is_busy(const struct scrubber *scrubber)
+{
+	return scrubber->busy;
+}
+
+void scrubber_free(struct scrubber **scrubberp)
+{
+	struct scrubber *scrubber = *scrubberp;
+	struct list *link;
+
+	*scrubberp = NULL;
+	while ((link = list_take(&scrubber->pasts)))
+		mem_free(LIST_ENTRY(link, struct past, link));
+	proposal_fini(&scrubber->proposal);
+	mem_free(scrubber);
+}

@@ -1,0 +1,119 @@
+/*
+ * Looking at what is left of a group (survey.h).
+ */
+#include "node/control/survey.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "node/core/node.h"
+#include "node/control/reports.h"
+
+/* Who lives says so twice a second. */
+#define SURVEY_ALIVE_MS 3000
+
+/* Is a's log newer than b's? As voters compare them: the term first. */
+static bool is_newer(const struct survey_server *a,
+		     const struct survey_server *b)
+{
+	return a->last_term != b->last_term ? a->last_term > b->last_term
+					    : a->last_index > b->last_index;
+}
+
+/* An address in a configuration is the node's name, often with "/raft id". */
+static void take_name(char *to, const char *address)
+{
+	size_t len = strcspn(address, "/");
+
+	memcpy(to, address, len);
+	to[len] = '\0';
+}
+
+static void look_at_server(const struct node *node, uint32_t group,
+			   const struct replica_server *from,
+			   struct survey_server *to)
+{
+	struct report_group report;
+
+	to->raft_id = from->raft_id;
+	to->role = from->role;
+	take_name(to->name, from->address);
+	to->alive = reports_age_ms(node->reports, survey_node(to)) <
+		    SURVEY_ALIVE_MS;
+	to->votes =
+		reports_find(node->reports, group, from->raft_id, &report) &&
+		(report.flags & (REPORT_PARKED | REPORT_IMPORTING)) == 0;
+	if (!to->votes)
+		return;
+	to->term = report.term;
+	to->last_term = report.last_term;
+	to->last_index = report.last_index;
+}
+
+static void look_at_servers(const struct node *node, struct replica *replica,
+			    struct survey *survey)
+{
+	struct replica_conf *conf = mem_zalloc(1, sizeof(*conf));
+
+	replica_get_conf(replica, conf);
+	for (unsigned i = 0; i < conf->count; i++)
+		look_at_server(node, survey->group, &conf->servers[i],
+			       &survey->servers[survey->count++]);
+	mem_free(conf);
+}
+
+static bool has_majority(const struct survey *survey)
+{
+	unsigned voters = 0;
+	unsigned there = 0;
+
+	for (unsigned i = 0; i < survey->count; i++) {
+		if (survey->servers[i].role != REPLICA_VOTER)
+			continue;
+		voters++;
+		there += survey->servers[i].votes;
+	}
+	return there > voters / 2;
+}
+
+static enum survey_verdict judge(const struct node *node, struct survey *survey)
+{
+	uint64_t own = node_raft_id(node, survey->group);
+	const struct survey_server *best = NULL;
+
+	if (reports_leader(node->reports, survey->group) != 0)
+		return SURVEY_SERVES;
+	if (has_majority(survey))
+		return SURVEY_WAITS;
+	for (unsigned i = 0; i < survey->count; i++) {
+		const struct survey_server *server = &survey->servers[i];
+
+		if (!server->votes)
+			continue;
+		/* Of equals, this one. */
+		if (!best || is_newer(server, best) ||
+		    (server->raft_id == own && !is_newer(best, server)))
+			best = server;
+	}
+	survey->best = best;
+	if (!best)
+		return SURVEY_BROKEN;
+	return best->raft_id == own ? SURVEY_LOST : SURVEY_ELSEWHERE;
+}
+
+bool survey_group(const struct node *node, uint32_t group,
+		  struct survey *survey_r)
+{
+	struct replica *replica = node_replica(node, group);
+	struct replica_status status;
+
+	*survey_r = (struct survey){ .group = group };
+	if (!replica)
+		return false;
+	replica_get_status(replica, &status);
+	survey_r->last_term = status.last_term;
+	survey_r->last_index = status.last_index;
+	look_at_servers(node, replica, survey_r);
+	survey_r->verdict = judge(node, survey_r);
+	return true;
+}

@@ -1,0 +1,17 @@
+# Identity, groups, proposers, events and settings of a node.
+
+src_server_libserver_a_SOURCES += \
+	src/node/core/id_set.h \
+	src/node/core/identity.c src/node/core/identity.h \
+	src/node/core/keeper.c src/node/core/keeper.h \
+	src/node/core/log_end.c src/node/core/log_end.h \
+	src/node/core/node.h \
+	src/node/core/node_courier.c src/node/core/node_courier.h \
+	src/node/core/node_groups.c src/node/core/node_groups.h \
+	src/node/core/node_peers.c src/node/core/node_peers.h \
+	src/node/core/presence.c src/node/core/presence.h \
+	src/node/core/remotes.c src/node/core/remotes.h \
+	src/node/core/roster.c src/node/core/roster.h \
+	src/node/core/settings.c src/node/core/settings.h \
+	src/node/core/small_file.c src/node/core/small_file.h \
+	src/node/core/user_names.c src/node/core/user_names.h

@@ -1,0 +1,77 @@
+/*
+ * Links of a running node: they know who it is, who the others are by the
+ * directory's member rows, and where frames go.
+ */
+#ifndef SERVER_NODE_PEERS_H
+#define SERVER_NODE_PEERS_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "io/listener.h"
+#include "node/core/node.h"
+
+/*
+ * Before the groups open. A node that is no member yet (joining) has links
+ * that can only ask; node_peers_raised makes it one.
+ */
+must_use enum err node_peers_open(struct node *node, struct buf *why);
+
+/* When the groups are open and before they start. On the main loop. */
+void node_peers_start(struct node *node);
+
+/*
+ * Links come up within this time, also with a node of an older release, which
+ * accepts no dial of a higher id and itself dials every PEERS_DIAL_MAX_MS only.
+ */
+#define NODE_LINKS_MS (PEERS_DIAL_MAX_MS + 1000)
+
+/*
+ * This node has just started: who cannot be reached may be reached in a moment,
+ * so whoever needs him waits. Any thread.
+ */
+bool node_peers_are_awaited(const struct node *node);
+
+/* On the main loop: the start count, or the whole identity, is another. */
+void node_peers_raised(struct node *node);
+
+/* What one node tells another, outside of all groups. */
+enum told_kind {
+	TOLD_REPORT = 1,    /* report.h */
+	TOLD_ORDER = 2,     /* order.h */
+	TOLD_CLAIM = 3,     /* claims.h; nothing follows */
+	TOLD_KEY_ASKED = 4, /* roster.h; the hash of a key follows */
+	TOLD_KEY_KNOWN = 5, /* the answer, likewise */
+	TOLD_TROUBLES = 16, /* trouble.h */
+	TOLD_SWEEP = 17,    /* mailboxes were purged; nothing follows */
+};
+
+/*
+ * To node `to`, or to all others (0); `octets` are copied, and are fewer than
+ * PEER_NODE_MAX. Lost where there is no link, and passed over by a release that
+ * does not know the kind. Any thread.
+ */
+void node_peers_tell(struct node *node, uint32_t to, enum told_kind kind,
+		     struct slice octets);
+
+/* Rows of members have changed. Any thread. */
+void node_peers_wake(struct node *node);
+
+/*
+ * Of a node that has joined and has no rows yet: the members as it was told.
+ */
+struct welcome;
+void node_peers_welcome(struct node *node, const struct welcome *welcome);
+
+/*
+ * Cuts all links; `stopped` runs on the log loop. From the main loop, before
+ * the groups stop; of a node whose links were
+ * started.
+ */
+typedef void node_peers_stopped(struct node *node);
+void node_peers_stop(struct node *node, node_peers_stopped *stopped);
+
+/* Of a listener for other nodes; `arg` is the node. */
+void node_peers_accept(void *arg, struct io_loop *loop,
+		       struct io_accepted *accepted);
+
+#endif

@@ -1,0 +1,64 @@
+/*
+ * The members as this node knows them without its directory: <data>/welcome.
+ *
+ * Links are for members only. A node whose copy of the directory cannot be read
+ * at its start needs the others for a new one, so it must know who they are
+ * from elsewhere. The file is what the node was told when it joined, and then
+ * follows the directory: it always says what the node would be told if it
+ * joined now (cluster/plan/welcome.h).
+ *
+ * On the main loop, but for the functions that say that they block.
+ */
+#ifndef SERVER_ROSTER_H
+#define SERVER_ROSTER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/digest.h"
+#include "base/err.h"
+#include "base/slice.h"
+#include "store/env.h"
+
+struct node;
+struct roster;
+
+struct roster *roster_new(struct node *node);
+
+/*
+ * The rows of members may have changed: the file is written anew if it says
+ * something else. One look at a time; what changes meanwhile leads to another.
+ */
+void roster_look(struct roster *roster);
+
+/*
+ * Has `peer` said that its file has `key` as one of this node's? Then it takes
+ * links with that key, whatever happens to it. If not, it is asked: look again
+ * later. What was said of another key is forgotten.
+ */
+bool roster_poll_key(struct roster *roster, uint32_t peer,
+		     const struct sha256 *key);
+
+/* That question has come from node `from`, or its answer; `key` is borrowed. */
+void roster_key_asked(struct roster *roster, uint32_t from, struct slice key);
+void roster_key_known(struct roster *roster, uint32_t from, struct slice key);
+
+/* No new look begins; one that is under way comes to its end. */
+void roster_stop(struct roster *roster);
+bool roster_is_busy(const struct roster *roster);
+void roster_free(struct roster **rosterp);
+
+/*
+ * Appends the welcome of node `to`, whose replica of the directory is `raft_id`
+ * and which `txn`, a snapshot of the directory, shows as a member. Any thread.
+ * ERR_LIMIT: the members are too many; or the snapshot's error.
+ */
+must_use enum err roster_encode(const struct node *node, struct store_txn *txn,
+				uint32_t to, uint64_t raft_id, struct buf *out);
+
+/* The file's octets, as in small_file.h. They block. */
+must_use enum err roster_read(const struct node *node, struct buf *out);
+must_use enum err roster_write(const struct node *node, struct slice octets);
+
+#endif

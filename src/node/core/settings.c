@@ -1,0 +1,298 @@
+/*
+ * Defaults of the settings, and what some say against others.
+ *
+ * Each default stands here once, with its reason where a number needs one; the
+ * example configuration shows the same values as comments.
+ */
+#include "node/core/settings.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/printable.h"
+#include "cluster/directory/directory.h"
+#include "cluster/directory/name_rules.h"
+#include "cluster/directory/namespace.h"
+#include "io/addr.h"
+#include "io/network.h"
+#include "server/outbound/master_link.h"
+#include "node/mesh/peers.h"
+#include "server/federation/proof.h"
+
+#define MINUTE_MS (60u * 1000u)
+#define MIB (1024ull * 1024ull)
+#define GIB (1024ull * MIB)
+
+#define OWN_CERTIFICATE "tls/cert.pem" /* in the data directory */
+
+static char *text_dup(const char *text)
+{
+	return mem_dup(text, strlen(text));
+}
+
+static char *own_hostname(void)
+{
+	char name[256] = "";
+
+	if (gethostname(name, sizeof(name) - 1) != 0 || name[0] == '\0')
+		return text_dup("localhost");
+	return text_dup(name);
+}
+
+void settings_init(struct settings *settings)
+{
+	*settings = (struct settings){
+		.message_max = 64 * MIB,
+		.login_timeout_ms = MINUTE_MS,
+		/* RFC 9051 section 5.4: at least 30 minutes */
+		.idle_timeout_ms = 30 * MINUTE_MS,
+		/* some NAT devices forget a connection after four minutes */
+		.idle_notify_ms = 2 * MINUTE_MS,
+		.login_delay_ms = 2000,
+		.login_remember_ms = 10 * MINUTE_MS,
+		/* some clients try one password with three mechanisms */
+		.login_failures_per_connection = 4,
+		.login_failures_per_user = 10,
+		.login_failures_per_address = 30,
+		.altnamespace = true,
+		.separator = '/',
+		.detail_separator = '+',
+		/* MTAs retry for five days (RFC 5321 section 4.5.4.1) */
+		.duplicate_window_ms = 7 * 24 * 60 * MINUTE_MS,
+		.master_interval_ms = 60 * MINUTE_MS,
+		.master_imap_port = PROOF_PORT,
+		.limits = {
+			.connections = 100000,
+			/* a webmail host has one for each active user */
+			.connections_per_address = 20000,
+			/* a mailbox that a whole company has open */
+			.connections_per_user = 2000,
+			/* each takes one of a group's 1024 proposal slots */
+			.uploads = 768,
+			.uploads_per_user = 256,
+			.upload_timeout_ms = MINUTE_MS,
+		},
+		/* address space only: nothing is allocated */
+		.map_size = 64 * GIB,
+		.wal_segment = 16 * MIB,
+		.wal_keep = 4 * GIB,
+		.fill_limit = 90,
+		.space_min = 256 * MIB,
+		.scrub_ms = 7 * 24 * 60 * MINUTE_MS,
+		/* half of a link of 1 Gbit/s */
+		.import_rate = 64 * MIB,
+		.mail_groups = 4,
+		.keep_deleted_ms = 7 * 24 * 60 * MINUTE_MS,
+		.log_level = LOG_LEVEL_INFO,
+	};
+	settings->hostname = own_hostname();
+	settings->others_prefix = text_dup("Other Users");
+	settings->shared_prefix = text_dup("Shared Folders");
+}
+
+static void listen_fini(struct settings_listen *listen)
+{
+	for (unsigned i = 0; i < listen->count; i++)
+		mem_free(listen->addresses[i]);
+	listen->count = 0;
+}
+
+void settings_fini(struct settings *settings)
+{
+	listen_fini(&settings->imap);
+	listen_fini(&settings->imaps);
+	listen_fini(&settings->lmtp);
+	listen_fini(&settings->mupdate);
+	listen_fini(&settings->cluster);
+	mem_free(settings->limits.trusted.at);
+	for (unsigned i = 0; i < settings->lmtp_domains.count; i++)
+		mem_free(settings->lmtp_domains.at[i]);
+	mem_free(settings->lmtp_domains.at);
+	mem_free(settings->default_domain);
+	mem_free(settings->data);
+	mem_free(settings->admin_socket);
+	mem_free(settings->hostname);
+	mem_free(settings->cluster_address);
+	mem_free(settings->tls_certificate);
+	mem_free(settings->tls_key);
+	mem_free(settings->tls_client_ca);
+	mem_free(settings->master_address);
+	mem_free(settings->master_user);
+	mem_free(settings->master_password_file);
+	mem_free(settings->others_prefix);
+	mem_free(settings->shared_prefix);
+	*settings = (struct settings){ 0 };
+}
+
+/* The port of the first listener for nodes, or the usual one. */
+static void default_cluster_address(struct settings *settings)
+{
+	const struct settings_listen *listen = &settings->cluster;
+	struct io_place place = { .port = PEERS_PORT };
+	struct buf text = { 0 };
+
+	if (settings->cluster_address)
+		return;
+	if (listen->count > 0 &&
+	    (io_place_parse(slice_str(listen->addresses[0]), &place) ||
+	     place.local || place.port == 0))
+		place.port = PEERS_PORT;
+	buf_printf(&text, "%s:%u", settings->hostname, place.port);
+	settings->cluster_address = text_dup(buf_cstr(&text));
+	buf_fini(&text);
+}
+
+static void default_path(char **path, const char *data, const char *below)
+{
+	struct buf text = { 0 };
+
+	if (*path)
+		return;
+	buf_printf(&text, "%s/%s", data, below);
+	*path = text_dup(buf_cstr(&text));
+	buf_fini(&text);
+}
+
+void settings_complete(struct settings *settings)
+{
+	if (!settings->data)
+		settings->data = text_dup("/var/lib/murder");
+	default_path(&settings->admin_socket, settings->data, "admin.sock");
+	default_path(&settings->tls_certificate, settings->data,
+		     OWN_CERTIFICATE);
+	default_path(&settings->tls_key, settings->data, "tls/key.pem");
+	default_cluster_address(settings);
+}
+
+enum err settings_place(const char *address, struct io_place *place_r)
+{
+	struct slice text = slice_str(address);
+
+	if (slice_has_prefix(text, SLICE_LIT("unix:")))
+		text = slice_from(text, strlen("unix:"));
+	return io_place_parse(text, place_r);
+}
+
+bool settings_has_own_certificate(const struct settings *settings)
+{
+	size_t len = strlen(settings->data);
+
+	return strncmp(settings->tls_certificate, settings->data, len) == 0 &&
+	       strcmp(settings->tls_certificate + len, "/" OWN_CERTIFICATE) ==
+		       0;
+}
+
+bool settings_trusts(const struct settings *settings,
+		     const struct io_addr *addr)
+{
+	const struct settings_networks *trusted = &settings->limits.trusted;
+
+	for (unsigned i = 0; i < trusted->count; i++)
+		if (io_network_contains(&trusted->at[i], addr))
+			return true;
+	return false;
+}
+
+/* ---- checks ---- */
+
+static void check_prefix(const struct settings *settings, const char *key,
+			 const char *prefix, settings_fault *fault, void *arg)
+{
+	const char *what =
+		namespace_prefix_fault(settings->separator, slice_str(prefix));
+	struct buf text = { 0 };
+
+	if (!what)
+		return;
+	buf_printf(&text, "\"%s\" %s", prefix, what);
+	fault(arg, key, buf_cstr(&text));
+	buf_fini(&text);
+}
+
+static void check_domain(const char *key, const char *domain,
+			 settings_fault *fault, void *arg)
+{
+	struct buf text = { 0 };
+
+	buf_printf(&text, "\"%s\" is not a domain: it ", domain);
+	if (name_rules_domain(slice_str(domain), &text))
+		fault(arg, key, buf_cstr(&text));
+	buf_fini(&text);
+}
+
+static void check_domains(const struct settings *settings,
+			  settings_fault *fault, void *arg)
+{
+	const struct settings_domains *domains = &settings->lmtp_domains;
+
+	if (settings->default_domain)
+		check_domain("default_domain", settings->default_domain, fault,
+			     arg);
+	for (unsigned i = 0; i < domains->count; i++)
+		check_domain("lmtp.domains", domains->at[i], fault, arg);
+}
+
+/* Other nodes come over the network and find this one by a name and a port. */
+static void check_cluster(const struct settings *settings,
+			  settings_fault *fault, void *arg)
+{
+	const char *address = settings->cluster_address;
+	struct io_place place;
+
+	for (unsigned i = 0; i < settings->cluster.count; i++)
+		if (io_place_parse(slice_str(settings->cluster.addresses[i]),
+				   &place) ||
+		    place.local)
+			fault(arg, "listen.cluster",
+			      "needs \"host:port\": nodes meet over TCP");
+	if (address &&
+	    (io_place_parse(slice_str(address), &place) || place.local ||
+	     place.host[0] == '\0' || place.port == 0 ||
+	     strlen(address) > DIRECTORY_ADDRESS_MAX))
+		fault(arg, "cluster_address",
+		      "needs \"host:port\" at which other nodes find this "
+		      "one");
+}
+
+static void check_master(const struct settings *settings, settings_fault *fault,
+			 void *arg)
+{
+	static const char key[] = "master.address";
+	struct io_place place;
+
+	if (!settings->master_address)
+		return;
+	if (master_place_parse(slice_str(settings->master_address), &place))
+		fault(arg, key,
+		      "needs \"host\", \"host:port\" or an MUPDATE URL");
+	if (!settings->master_user || !settings->master_password_file)
+		fault(arg, key,
+		      "needs master.user and master.password_file beside it");
+}
+
+/* Also if the view does not use them: the setting may be turned one day. */
+void settings_check(const struct settings *settings, settings_fault *fault,
+		    void *arg)
+{
+	static const char others[] = "namespace.others";
+	static const char shared[] = "namespace.shared";
+
+	/* It goes into greetings and Received fields as it is. */
+	if (printable_span(slice_str(settings->hostname)) <
+	    strlen(settings->hostname))
+		fault(arg, "hostname", "contains a control character");
+	check_cluster(settings, fault, arg);
+	check_master(settings, fault, arg);
+	check_domains(settings, fault, arg);
+	check_prefix(settings, others, settings->others_prefix, fault, arg);
+	check_prefix(settings, shared, settings->shared_prefix, fault, arg);
+	/* People take names that differ only in case for one. */
+	if (slice_eq_nocase(slice_str(settings->others_prefix),
+			    slice_str(settings->shared_prefix))) {
+		fault(arg, others, "is the same as namespace.shared");
+		fault(arg, shared, "is the same as namespace.others");
+	}
+}

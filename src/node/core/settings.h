@@ -1,0 +1,156 @@
+/*
+ * What an operator can set: filled by cmd/config from file and command line,
+ * read by everybody below, never changed while the daemon runs.
+ */
+#ifndef SERVER_SETTINGS_H
+#define SERVER_SETTINGS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/attr.h"
+#include "base/err.h"
+
+#define SETTINGS_LISTEN_MAX 16 /* addresses of one service */
+
+/* "127.0.0.1:143", "[::1]:143", "*:143", "unix:/run/murder/lmtp.sock". */
+struct settings_listen {
+	char *addresses[SETTINGS_LISTEN_MAX]; /* owned */
+	unsigned count;
+};
+
+struct io_addr;
+struct io_network;
+
+/* IP networks (io/network.h). */
+struct settings_networks {
+	struct io_network *at; /* owned */
+	unsigned count;
+};
+
+/* Domain names, as they were written. */
+struct settings_domains {
+	char **at; /* owned, and each of them */
+	unsigned count;
+};
+
+/* What clients may take of one node. */
+struct settings_limits {
+	unsigned connections; /* IMAP and MUPDATE; fewer if descriptors are */
+	unsigned connections_per_address;
+	unsigned connections_per_user;
+	unsigned uploads; /* messages that are being received */
+	unsigned uploads_per_user;
+	uint64_t upload_timeout_ms; /* without a byte of the message */
+	struct settings_networks trusted;
+};
+
+struct settings {
+	/* all strings are owned; settings_fini frees them */
+	char *data;            /* directory of this node's data */
+	char *admin_socket;    /* path; default <data>/admin.sock */
+	char *hostname;        /* default: the machine's */
+	char *cluster_address; /* where other nodes reach this one, "host:port";
+				* default: hostname and the port that it listens
+				* on for them */
+
+	struct settings_listen imap;    /* STARTTLS offered */
+	struct settings_listen imaps;   /* implicit TLS */
+	struct settings_listen lmtp;    /* STARTTLS offered on TCP */
+	struct settings_listen mupdate; /* STARTTLS offered */
+	struct settings_listen cluster; /* other nodes (peers.h) */
+
+	char *tls_certificate; /* PEM; default <data>/tls/cert.pem, made at
+				* the first start */
+	char *tls_key;         /* PEM; default <data>/tls/key.pem */
+	char *tls_client_ca;   /* PEM; who may use EXTERNAL; NULL: nobody */
+
+	uint64_t message_max;   /* octets of one message: APPENDLIMIT, SIZE */
+	bool plain_without_tls; /* passwords in the clear from anywhere */
+	uint64_t login_timeout_ms;
+	uint64_t idle_timeout_ms;
+	uint64_t idle_notify_ms;    /* untagged OK in IDLE; 0: never */
+	uint64_t login_delay_ms;    /* after a wrong password */
+	uint64_t login_remember_ms; /* a verified password; 0: not at all */
+	/* failed logins; 0: no limit */
+	unsigned login_failures_per_connection; /* then it is closed */
+	unsigned login_failures_per_user;       /* auth/throttle.h */
+	unsigned login_failures_per_address;
+	uint64_t login_stale_max_ms; /* without a majority; 0: no limit */
+
+	bool altnamespace;     /* personal folders beside INBOX, not below */
+	char separator;        /* '/' or '.' */
+	char *others_prefix;   /* "Other Users" */
+	char *shared_prefix;   /* "Shared Folders" */
+	bool stale_sharing;    /* without a majority, others' mailboxes are
+				* opened by the rights that were known last */
+	char detail_separator; /* LMTP user+detail; 0: none */
+
+	/* The domain of users whose names have none; NULL: none. */
+	char *default_domain;
+	/* Where those users get mail, besides it; none: in every domain. */
+	struct settings_domains lmtp_domains;
+
+	/* How long LMTP recognises a retried message; 0: not at all. */
+	uint64_t duplicate_window_ms;
+
+	/*
+	 * The master of the murder in which this cluster is a backend, "host"
+	 * or "host:port"; NULL: it is in none, or nobody looks by himself.
+	 */
+	char *master_address;
+	char *master_user;
+	char *master_password_file;  /* path; its first line */
+	bool master_tls;             /* not a word in the clear */
+	uint64_t master_interval_ms; /* from one look to the next; 0: never */
+	unsigned master_imap_port;   /* of the murder's other backends */
+
+	struct settings_limits limits;
+
+	unsigned session_loops; /* 0: one per core */
+	unsigned workers;       /* 0: one per core, at least 2 */
+	uint64_t map_size;      /* octets of address space of one group */
+	uint64_t wal_segment;   /* octets of one log file */
+	uint64_t wal_keep;      /* octets of log kept for imports by log */
+	unsigned fill_limit;    /* percent of a map above which writes stop */
+	uint64_t space_min;     /* octets free on disk below which they stop */
+	uint64_t scrub_ms;      /* in which each body is read and compared */
+	uint64_t import_rate;   /* octets a second that come for replicas that
+				 * are brought up; 0: as many as can */
+	unsigned mail_groups;   /* made by init */
+
+	uint64_t keep_deleted_ms; /* the mail of a deleted mailbox */
+
+	int log_level; /* enum log_level */
+};
+
+/* Defaults; no listener. */
+void settings_init(struct settings *settings);
+void settings_fini(struct settings *settings);
+
+/* `key` is the dotted path in the file; `text` is borrowed for the call. */
+typedef void settings_fault(void *arg, const char *key, const char *text);
+
+/*
+ * Tells each setting that cannot stand beside the others, or that only those
+ * above the reader of the file can judge. A fault of two is told of both.
+ */
+void settings_check(const struct settings *settings, settings_fault *fault,
+		    void *arg);
+
+/* The address is in limits.trusted_networks; a Unix socket is not. */
+bool settings_trusts(const struct settings *settings,
+		     const struct io_addr *addr);
+
+struct io_place;
+
+/* Parses a listen address: "host:port" or "unix:/path". */
+must_use enum err settings_place(const char *address, struct io_place *place_r);
+
+/* The completed settings name the certificate that a node makes for itself. */
+bool settings_has_own_certificate(const struct settings *settings);
+
+/* Fills what depends on other settings (paths below data); call once. */
+void settings_complete(struct settings *settings);
+
+#endif

@@ -1,0 +1,10 @@
+# Background work on mail.
+
+src_server_libserver_a_SOURCES += \
+	src/node/jobs/claim_run.c src/node/jobs/claim_run.h \
+	src/node/jobs/claims.c src/node/jobs/claims.h \
+	src/node/jobs/copies.c src/node/jobs/copies.h \
+	src/node/jobs/intents.c src/node/jobs/intents.h \
+	src/node/jobs/marks.c src/node/jobs/marks.h \
+	src/node/jobs/unnamed.c src/node/jobs/unnamed.h \
+	src/node/jobs/upkeep.c src/node/jobs/upkeep.h

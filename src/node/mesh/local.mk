@@ -1,0 +1,14 @@
+# TLS links between nodes.
+
+src_server_libserver_a_SOURCES += \
+	src/node/mesh/loopback.c src/node/mesh/loopback.h \
+	src/node/mesh/peers.c src/node/mesh/peers.h \
+	src/node/mesh/peers_bulk.c \
+	src/node/mesh/peers_conn.c \
+	src/node/mesh/peers_internal.h \
+	src/node/mesh/peers_join.c \
+	src/node/mesh/peers_key.c \
+	src/node/mesh/peers_log.c \
+	src/node/mesh/peers_side.c \
+	src/node/mesh/peers_strangers.c \
+	src/node/mesh/streams.h

@@ -1,0 +1,15 @@
+# Commands, applied to a state machine exactly once.
+
+src_raft_libraft_murder_a_SOURCES += \
+	src/raft/apply/applier.c src/raft/apply/applier.h \
+	src/raft/apply/codec.c src/raft/apply/codec.h \
+	src/raft/apply/command.h \
+	src/raft/apply/entry.c src/raft/apply/entry.h \
+	src/raft/apply/findings.c src/raft/apply/findings.h \
+	src/raft/apply/fsm.h \
+	src/raft/apply/meta.c src/raft/apply/meta.h \
+	src/raft/apply/missing.c src/raft/apply/missing.h \
+	src/raft/apply/row.c src/raft/apply/row.h \
+	src/raft/apply/scrub.c src/raft/apply/scrub.h \
+	src/raft/apply/slots.c src/raft/apply/slots.h \
+	src/raft/apply/state_hash.c src/raft/apply/state_hash.h

@@ -1,0 +1,84 @@
+/*
+ * One timer for all groups of a node (pace.h).
+ */
+#include "raft/replica/pace.h"
+
+#include "base/attr.h"
+#include "base/log.h"
+
+static void pace_set(struct replica_pace *pace, unsigned election_ms,
+		     unsigned heartbeat_ms)
+{
+	if (pace->election_ms == election_ms)
+		return;
+	LOG_INFO("%u groups: elections begin after %u ms from now on",
+		 pace->count, election_ms);
+	pace->election_ms = election_ms;
+	pace->heartbeat_ms = heartbeat_ms;
+	LIST_FOREACH_SAFE (&pace->beats, it) {
+		struct replica_beat *beat =
+			LIST_ENTRY(it, struct replica_beat, link);
+
+		beat->paced(beat);
+	}
+}
+
+/* Here and not where one joins: that is in the middle of raft_start. */
+static void pace_adapt(struct replica_pace *pace)
+{
+	if (pace->count > REPLICA_GROUPS_MANY)
+		pace_set(pace, REPLICA_ELECTION_MANY_MS,
+			 REPLICA_HEARTBEAT_MANY_MS);
+	else if (pace->count <= REPLICA_GROUPS_FEW)
+		pace_set(pace, REPLICA_ELECTION_MS, REPLICA_HEARTBEAT_MS);
+}
+
+static void pace_beat(struct timer *timer)
+{
+	struct replica_pace *pace =
+		container_of(timer, struct replica_pace, timer);
+
+	pace_adapt(pace);
+	timer_set(pace->timers, timer, pace->heartbeat_ms);
+	LIST_FOREACH_SAFE (&pace->beats, it) {
+		struct replica_beat *beat =
+			LIST_ENTRY(it, struct replica_beat, link);
+
+		beat->tick(beat);
+	}
+}
+
+void replica_pace_init(struct replica_pace *pace, struct timers *timers)
+{
+	*pace = (struct replica_pace){
+		.timers = timers,
+		.election_ms = REPLICA_ELECTION_MS,
+		.heartbeat_ms = REPLICA_HEARTBEAT_MS,
+	};
+	timer_init(&pace->timer, pace_beat);
+	list_init(&pace->beats);
+}
+
+void replica_beat_init(struct replica_beat *beat, replica_beat_run *tick,
+		       replica_beat_run *paced)
+{
+	list_init(&beat->link);
+	beat->tick = tick;
+	beat->paced = paced;
+}
+
+void replica_pace_join(struct replica_pace *pace, struct replica_beat *beat)
+{
+	if (pace->count++ == 0)
+		timer_set(pace->timers, &pace->timer, pace->heartbeat_ms);
+	list_append(&pace->beats, &beat->link);
+}
+
+void replica_pace_leave(struct replica_pace *pace, struct replica_beat *beat)
+{
+	if (list_empty(&beat->link))
+		return;
+	list_remove(&beat->link);
+	if (--pace->count == 0)
+		timer_stop(pace->timers, &pace->timer);
+}

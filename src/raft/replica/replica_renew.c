@@ -1,0 +1,215 @@
+/*
+ * A damaged state is made anew while its replica takes part in the group
+ * (replica_options.renews).
+ *
+ * Happy path: a transaction of the applier meets damage, and nothing of it
+ * happened. From here on nothing is applied and nobody reads. A copy of a
+ * peer's state that has all that this one was given, and no damaged row, takes
+ * its place (replica_import_copy.c); what came meanwhile is applied to it.
+ *
+ * Why raft may go on:
+ * - What this replica has acknowledged and what its vote rests on is the log,
+ *   which is whole. So R3 does not silence it, as it does one that waits for a
+ *   marker: if the leader dies now, its vote may be the one that is needed.
+ * - What the log has no more is in the damaged state only. So the log is not
+ *   cut, neither by a new marker nor by one that waits for a checkpoint, and a
+ *   peer that is behind can still be brought up from here.
+ * - Who leads or is elected proposes nothing, and hands over as soon as one
+ *   that is whole has all entries (replica_import_tick). Until then it sends
+ *   them.
+ * - A read waits until the copy has its place, then for its index as always.
+ *   The copy is no older than anything that was read here before.
+ * - A marker of the leader is dropped: it comes again when this is over.
+ *
+ * A death before the copy is ready leaves the damaged state, and the log finds
+ * the damage again; one behind it ends the swap at the next start
+ * (store/copy.h). The copy may then be ahead of the log: META says that this is
+ * no loss (R10). Who is stopped meanwhile takes no last checkpoint, and its
+ * files are not called clean.
+ *
+ * Failures: the replica is parked, as without `renews`, if nobody else has the
+ * state, if damage comes back soon, if the copies are damaged, too, or if more
+ * waits to be applied than memory is for.
+ *
+ * A state may be unfit already when it is opened: damaged, or one that has
+ * killed three times (store/deaths.h). Then all of this happens at the start.
+ * And it may be whole, but not the one that the others have (scrub.h).
+ */
+#include "raft/replica/replica_impl.h"
+
+#include "base/fault.h"
+#include "base/log.h"
+
+/* Damage that comes back within this is of the disk, or in all copies. */
+#define RENEW_AGAIN_MS (10u * 60 * 1000)
+
+/* Damaged copies: by then each of five voters has been asked. */
+#define RENEW_REFUSED_MAX 6
+
+/* The first from place `at` on that may have the state; 0: nobody. */
+static uint64_t giver_from(const struct replica *replica, unsigned at)
+{
+	const struct raft_configuration *conf = compat_conf(&replica->raft);
+
+	for (unsigned i = 0; i < conf->n; i++) {
+		const struct raft_server *server =
+			&conf->servers[(at + i) % conf->n];
+
+		if (server->id != replica->options.raft_id &&
+		    server->role != RAFT_SPARE)
+			return server->id;
+	}
+	return 0;
+}
+
+/* The leader has the newest state, but its copy may be damaged, too. */
+uint64_t replica_renew_source(struct replica *replica)
+{
+	unsigned asks = replica->import.renew_asks++;
+
+	if (asks == 0 && replica_follows(replica))
+		return replica->leader;
+	return giver_from(replica, asks);
+}
+
+static bool may_renew(struct replica *replica)
+{
+	const struct replica_import *import = &replica->import;
+
+	if (!replica->options.renews || !replica_is_live(replica) ||
+	    replica->options.hooks.want_import == NULL ||
+	    import->state != IMPORT_IDLE || giver_from(replica, 0) == 0)
+		return false;
+	return import->renewed_ms == 0 ||
+	       replica_now(replica) - import->renewed_ms >= RENEW_AGAIN_MS;
+}
+
+static void renew_begin(struct replica *replica, const char *why,
+			uint64_t index)
+{
+	struct replica_import *import = &replica->import;
+	const struct replica_want want = { .index = index };
+
+	LOG_ERROR("group %u: %s: a copy of another replica's is to take its "
+		  "place",
+		  replica->options.group, why);
+	import->renewed_ms = replica_now(replica);
+	import->renew_asks = 0;
+	import->refused = 0;
+	replica_import_begin(replica, &want);
+}
+
+static void rest(struct replica *replica)
+{
+	replica->import.renews = true;
+	applier_hold(&replica->applier, true);
+}
+
+bool replica_renew(struct replica *replica, const char *why)
+{
+	struct applier *applier = &replica->applier;
+
+	if (!may_renew(replica))
+		return false;
+	PROBE("renew: a damaged state is made anew");
+	atomic_store(&replica->published.env, NULL);
+	atomic_store(&replica->published.settled, false);
+	rest(replica);
+	applier->err = ERR_NONE;
+	renew_begin(replica, why, applier->handed);
+	return true;
+}
+
+void replica_condemn_step(struct replica *replica)
+{
+	const char *why = replica->condemned;
+
+	if (why == NULL || replica->applier.busy || !replica_is_live(replica))
+		return;
+	replica->condemned = NULL;
+	if (!replica_renew(replica, why))
+		replica_park(replica, why);
+}
+
+void replica_condemn(struct replica *replica, const char *why)
+{
+	if (!replica_is_live(replica) || replica->import.state != IMPORT_IDLE)
+		return;
+	replica->condemned = why;
+	replica_condemn_step(replica);
+}
+
+/* The copy is beyond the log's beginning, and beyond what has killed us. */
+static uint64_t first_use(const struct replica *replica,
+			  const struct wal_state *state)
+{
+	const uint64_t least[] = {
+		replica->applier.handed,
+		replica->applying.place,
+		replica->draining.place,
+	};
+	uint64_t index = state->marker.index;
+
+	for (unsigned i = 0; i < ARRAY_LEN(least); i++)
+		if (least[i] > index)
+			index = least[i];
+	return index;
+}
+
+void replica_renew_at_start(struct replica *replica,
+			    const struct wal_state *state)
+{
+	uint64_t index = first_use(replica, state);
+
+	rest(replica);
+	replica_raft_begin(replica); /* knows who else has the state */
+	if (replica->park_why != NULL)
+		return;
+	if (!may_renew(replica)) {
+		replica_park(replica, replica->unfit);
+		return;
+	}
+	PROBE("renew: an unfit state is made anew at the start");
+	renew_begin(replica, replica->unfit, index);
+}
+
+/* Reading a row compares its checksum. */
+static void read_table(struct store_txn *txn, unsigned table)
+{
+	struct store_cursor cursor;
+	bool more;
+
+	store_cursor_init(&cursor, txn, table);
+	more = store_cursor_seek(&cursor, SLICE_NONE);
+	while (more)
+		more = store_cursor_next(&cursor);
+	store_cursor_fini(&cursor);
+}
+
+enum err replica_renew_check(const struct replica *replica,
+			     struct store_env *env)
+{
+	struct store_txn *txn;
+	enum err err = store_read_begin(env, &txn);
+
+	if (err != ERR_NONE)
+		return err;
+	for (unsigned i = 0; i < replica->options.env.table_count; i++)
+		read_table(txn, i);
+	err = store_txn_error(txn);
+	store_end(&txn);
+	return err;
+}
+
+bool replica_renew_ends(struct replica *replica)
+{
+	const struct replica_import *import = &replica->import;
+
+	if (!import->renews || !replica_is_live(replica) ||
+	    (import->refused < RENEW_REFUSED_MAX &&
+	     replica->applier.queued_octets <= REPLICA_LOG_MAX))
+		return false;
+	replica_park(replica, "the state is damaged, and no copy has taken its "
+			      "place");
+	return true;
+}

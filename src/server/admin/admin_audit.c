@@ -1,0 +1,81 @@
+/*
+ * Admin requests in the log. A command that is not listed here is logged, and
+ * an argument that is not listed here is not: both defaults are the safe ones.
+ */
+#include "server/admin/admin_audit.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/core/node.h"
+
+static const char *const reading[] = {
+	"status",       "verify",         "routes",          "recover.look",
+	"remove.look",  "token.list",     "user.list",       "mailbox.list",
+	"mupdate.list", "mupdate.export", "mailbox.deleted", "log.dump",
+};
+
+/* The most telling ones first: a line has limited room. */
+static const char *const public_args[] = {
+	"name",    "user",   "to",   "identifier",    "rights", "by",
+	"mailbox", "folder", "id",   "group",         "roles",  "zone",
+	"zones",   "weight", "life", "replicas",      "mode",   "server",
+	"servers", "follow", "drop", "authoritative", "all",    "address",
+};
+
+void admin_audit_init(struct client *client, const struct node *node,
+		      uint64_t serial, const struct io_addr *addr)
+{
+	*client = (struct client){ .protocol = "admin", .addr = *addr };
+	(void)snprintf(client->id, sizeof(client->id),
+		       "%" PRIu32 "-%" PRIu32 "-admin%" PRIu32,
+		       node->identity.node, node_start_count(node),
+		       (uint32_t)serial);
+}
+
+static bool only_reads(const char *command, const json_t *args)
+{
+	for (size_t i = 0; i < ARRAY_LEN(reading); i++)
+		if (strcmp(command, reading[i]) == 0)
+			return true;
+	if (strcmp(command, "mailbox.acl") == 0)
+		return !json_object_get(args, "identifier");
+	return json_string_length(json_object_get(args, "dry")) > 0;
+}
+
+static void add_arg(struct log_event *event, const char *key,
+		    const json_t *value)
+{
+	struct slice text;
+
+	if (json_is_integer(value) && json_integer_value(value) >= 0)
+		log_event_number(event, key,
+				 (uint64_t)json_integer_value(value));
+	if (!json_is_string(value))
+		return;
+	text = slice_of(json_string_value(value), json_string_length(value));
+	/* A URL may have a password before its host. */
+	while (strcmp(key, "address") == 0 && slice_find(text, '@') < text.len)
+		(void)slice_cut(&text, '@');
+	log_event_text(event, key, text);
+}
+
+void admin_audit(const struct client *client, const char *command,
+		 const json_t *args, enum err err)
+{
+	bool join = strcmp(command, "join") == 0;
+	struct log_event event;
+
+	if (only_reads(command, args))
+		return;
+	client_event(client, "admin", &event);
+	log_event_str(&event, "command", command);
+	log_event_str(&event, "result", err ? err_name(err) : "ok");
+	/* `join` with its two arguments swapped has the token as address. */
+	for (size_t i = 0; i < ARRAY_LEN(public_args) && !(join && err); i++)
+		add_arg(&event, public_args[i],
+			json_object_get(args, public_args[i]));
+	log_event_write(&event, LOG_LEVEL_INFO);
+}

@@ -1,0 +1,24 @@
+/*
+ * The log line of an admin request that changes something: who asked for what,
+ * and how it ended.
+ */
+#ifndef SERVER_ADMIN_AUDIT_H
+#define SERVER_ADMIN_AUDIT_H
+
+#include <jansson.h>
+
+#include "base/err.h"
+#include "server/conn/client.h"
+
+/* The node's admin connection number `serial` has come from `addr`. */
+void admin_audit_init(struct client *client, const struct node *node,
+		      uint64_t serial, const struct io_addr *addr);
+
+/*
+ * Logs the request unless it only reads. Of `args` only those are logged that
+ * are known to hold no secret.
+ */
+void admin_audit(const struct client *client, const char *command,
+		 const json_t *args, enum err err);
+
+#endif

@@ -1,0 +1,41 @@
+/*
+ * Mailbox arguments of admin requests: an internal name, or a user and the name
+ * of a folder as that user's clients see it.
+ */
+#ifndef SERVER_ADMIN_FOLDER_H
+#define SERVER_ADMIN_FOLDER_H
+
+#include "server/admin/admin_call.h"
+
+/* Does this request name mailboxes? True for "mailbox.*" and "import*". */
+bool admin_folder_is_used(const char *command);
+
+/*
+ * Makes the arguments internal names, then continues at `next`.
+ *
+ * With the argument "user", "folder" becomes "name", "to" is translated in
+ * place, and "user" becomes the stored spelling; "prefix" stays a client name
+ * (admin_folder_describe). The client name travels as "folder" so that a daemon
+ * that ignores "user" cannot mistake it for an internal name.
+ *
+ * Without "user" the names stay as they are. The call fails if one of them is a
+ * user's name and no such shared mailbox is in use. call->what is the command.
+ */
+void admin_folder_resolve(struct admin_call *call, admin_step *next);
+
+/*
+ * For lists, on any thread. With the argument "user": returns whether the
+ * mailbox belongs to that user and its client name begins with "prefix", and
+ * adds that name to `item` as "folder". Without it: true.
+ */
+bool admin_folder_describe(const struct admin_call *call, struct slice name,
+			   json_t *item);
+
+/*
+ * Appends the internal name of the folder `path` below the mailbox `top`.
+ * `path` is an array of components, each as a client shows it.
+ */
+must_use enum err admin_folder_below(struct slice top, const json_t *path,
+				     struct buf *out);
+
+#endif

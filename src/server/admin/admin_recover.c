@@ -1,0 +1,168 @@
+/*
+ * `murderctl recover`: what is left is shown first (recover.look), then it is
+ * done (recover), if the caller has seen the same.
+ */
+#include "base/mem.h"
+#include "server/admin/admin_call.h"
+#include "node/control/recover.h"
+#include "node/control/survey.h"
+
+/* ---- recover.look ---- */
+
+static const char *verdict_text(enum survey_verdict verdict)
+{
+	switch (verdict) {
+	case SURVEY_SERVES:
+		return "serves";
+	case SURVEY_WAITS:
+		return "waits";
+	case SURVEY_LOST:
+		return "lost";
+	case SURVEY_ELSEWHERE:
+		return "elsewhere";
+	case SURVEY_BROKEN:
+		return "broken";
+	}
+	return "";
+}
+
+static json_t *server_json(const struct survey_server *server)
+{
+	json_t *item = json_pack("{s:I, s:o, s:b, s:b}", "node",
+				 (json_int_t)survey_node(server), "name",
+				 admin_string(slice_str(server->name)), "voter",
+				 (int)(server->role == REPLICA_VOTER), "alive",
+				 (int)server->alive);
+
+	if (server->votes) {
+		json_object_set_new(
+			item, "last_term",
+			json_integer((json_int_t)server->last_term));
+		json_object_set_new(
+			item, "last_index",
+			json_integer((json_int_t)server->last_index));
+	}
+	return item;
+}
+
+static json_t *survey_json(const struct survey *survey)
+{
+	json_t *servers = json_array();
+	json_t *item;
+
+	for (unsigned i = 0; i < survey->count; i++)
+		json_array_append_new(servers,
+				      server_json(&survey->servers[i]));
+	item = json_pack("{s:I, s:s, s:I, s:I, s:o}", "group",
+			 (json_int_t)survey->group, "state",
+			 verdict_text(survey->verdict), "last_term",
+			 (json_int_t)survey->last_term, "last_index",
+			 (json_int_t)survey->last_index, "replicas", servers);
+	if (survey->verdict == SURVEY_ELSEWHERE)
+		json_object_set_new(
+			item, "newest",
+			admin_string(slice_str(survey->best->name)));
+	return item;
+}
+
+/* The lowest number above `after` of a group that has a replica here. */
+static bool next_group(const struct node *node, int64_t after, uint32_t *next_r)
+{
+	unsigned count = atomic_load(&node->group_count);
+	bool found = false;
+
+	for (unsigned i = 0; i < count; i++) {
+		uint32_t number = node_group(node, i)->number;
+
+		if (number <= after || (found && number >= *next_r))
+			continue;
+		*next_r = number;
+		found = true;
+	}
+	return found;
+}
+
+static json_t *surveys_json(const struct node *node)
+{
+	struct survey *survey = mem_zalloc(1, sizeof(*survey));
+	json_t *items = json_array();
+	uint32_t group = 0;
+
+	for (int64_t after = -1; next_group(node, after, &group); after = group)
+		if (survey_group(node, group, survey))
+			json_array_append_new(items, survey_json(survey));
+	mem_free(survey);
+	return items;
+}
+
+static json_t *lost_json(const struct recover_plan *plan)
+{
+	json_t *items = json_array();
+
+	for (unsigned i = 0; i < plan->count; i++)
+		json_array_append_new(
+			items,
+			json_pack("{s:I, s:o}", "node",
+				  (json_int_t)plan->lost[i].node, "name",
+				  admin_string(slice_str(plan->lost[i].name))));
+	return items;
+}
+
+void admin_recover_look(struct admin_call *call)
+{
+	struct recover_plan *plan = mem_zalloc(1, sizeof(*plan));
+	const struct node *node = call->node;
+	struct buf why = { 0 };
+	enum err err = recover_look(node, plan, &why);
+
+	admin_ok(call,
+		 json_pack("{s:s, s:b, s:o, s:o, s:o}", "cluster",
+			   node->identity.cluster, "possible", (int)!err, "why",
+			   admin_string(slice_str(buf_cstr(&why))), "groups",
+			   surveys_json(node), "lost", lost_json(plan)));
+	buf_fini(&why);
+	mem_free(plan);
+}
+
+/* ---- recover ---- */
+
+static void recovered(void *arg, enum err err, const char *why)
+{
+	struct admin_call *call = arg;
+
+	if (err)
+		admin_fail(call, err, "recover: %s: %s", why, err_text(err));
+	else
+		admin_ok(call, NULL);
+}
+
+/* Is it what the caller has been shown? Nodes come back, and die. */
+static bool is_as_shown(const json_t *shown, const struct recover_plan *plan)
+{
+	if (json_array_size(shown) != plan->count)
+		return false;
+	for (unsigned i = 0; i < plan->count; i++)
+		if (json_integer_value(json_array_get(shown, i)) !=
+		    (json_int_t)plan->lost[i].node)
+			return false;
+	return true;
+}
+
+void admin_recover(struct admin_call *call)
+{
+	struct recover_plan *plan = mem_zalloc(1, sizeof(*plan));
+	const json_t *shown = json_object_get(call->args, "lost");
+	struct buf why = { 0 };
+	enum err err = recover_look(call->node, plan, &why);
+
+	if (err)
+		admin_fail(call, err, "recover: %s", buf_cstr(&why));
+	else if (!is_as_shown(shown, plan))
+		admin_fail(call, ERR_STALE,
+			   "recover: other nodes are silent now than a moment "
+			   "ago: look again");
+	else
+		recover_begin(call->node, plan, recovered, call);
+	buf_fini(&why);
+	mem_free(plan);
+}

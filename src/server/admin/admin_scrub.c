@@ -1,0 +1,102 @@
+/*
+ * `murderctl scrub`: begins a round in one group or in all; their leaders go on
+ * with it (scrubber.h), and `status` has the outcome.
+ *
+ * LOOK: which groups are there -> a command into each, one after the other
+ */
+#include "base/mem.h"
+#include "raft/apply/scrub.h"
+#include "server/admin/admin_call.h"
+
+struct scrub_state {
+	struct admin_view view;
+	bool all;
+	uint64_t group; /* else */
+	unsigned next;  /* of the view's groups */
+	unsigned begun;
+};
+
+static void state_fini(struct admin_call *call)
+{
+	struct scrub_state *state = call->state;
+
+	admin_view_fini(&state->view);
+	mem_free(state);
+}
+
+static void next_group(struct admin_call *call);
+
+static void answered(struct proposal *proposal)
+{
+	struct admin_call *call = proposal->owner;
+	struct scrub_state *state = call->state;
+
+	/* One that is running already is as good. */
+	if (proposal->err && proposal->err != ERR_STALE) {
+		admin_fail(call, proposal->err, "group %u: %s",
+			   state->view.cluster.groups[state->next].group,
+			   err_text(proposal->err));
+		return;
+	}
+	state->begun++;
+	state->next++;
+	next_group(call);
+}
+
+static void begin(struct admin_call *call, uint32_t group)
+{
+	const struct scrub_command command = { .rows = SCRUB_ROWS };
+	struct proposer *proposer = node_proposer(call->node, group);
+
+	if (!proposer) {
+		admin_fail(call, ERR_UNAVAILABLE, "group %u: not known here",
+			   group);
+		return;
+	}
+	scrub_encode(&command, admin_body(call));
+	call->proposal.kind = COMMAND_SCRUB;
+	proposer_propose(proposer, &call->proposal, answered);
+}
+
+static void next_group(struct admin_call *call)
+{
+	struct scrub_state *state = call->state;
+	const struct plan_cluster *cluster = &state->view.cluster;
+
+	while (state->next < cluster->group_count && !state->all &&
+	       cluster->groups[state->next].group != state->group)
+		state->next++;
+	if (state->next < cluster->group_count)
+		begin(call, cluster->groups[state->next].group);
+	else if (state->begun == 0)
+		admin_fail(call, ERR_NOTFOUND, "there is no such group");
+	else
+		admin_ok(call, json_pack("{s:I}", "groups",
+					 (json_int_t)state->begun));
+}
+
+void admin_scrub(struct admin_call *call)
+{
+	struct slice group = admin_text_or_none(call, "group");
+	struct scrub_state *state;
+	uint64_t number = 0;
+
+	if (node_feature_level(call->node) < DIRECTORY_LEVEL_SCRUB) {
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "some nodes are of an older release: upgrade them "
+			   "first");
+		return;
+	}
+	if (group.len && !slice_eq(group, SLICE_LIT("directory")) &&
+	    !slice_to_u64(group, UINT32_MAX, &number)) {
+		admin_fail(call, ERR_INVALID,
+			   "a group is a number, or \"directory\"");
+		return;
+	}
+	state = mem_zalloc(1, sizeof(*state));
+	state->all = group.len == 0;
+	state->group = number;
+	call->state = state;
+	call->fini = state_fini;
+	admin_look(call, &state->view, next_group);
+}

@@ -1,0 +1,28 @@
+/*
+ * The troubles of all nodes (troubles.h), as `murderctl status` shows them.
+ */
+#ifndef SERVER_ADMIN_TROUBLES_H
+#define SERVER_ADMIN_TROUBLES_H
+
+#include <jansson.h>
+
+#include "base/buf.h"
+#include "cluster/plan/plan.h"
+
+struct node;
+
+/*
+ * An array of {node, name, kind, problem, remedy}, this node's first. `cluster`
+ * may be empty. On the main loop.
+ */
+json_t *admin_troubles_json(struct node *node,
+			    const struct plan_cluster *cluster);
+
+/* For the verdict: "n2: the disk is full (and 1 more)". Not for an empty array.
+ */
+void admin_troubles_summary(const json_t *troubles, struct buf *out);
+
+/* Two lines for each: the problem and its remedy. */
+void admin_troubles_print(const json_t *troubles, struct buf *out);
+
+#endif

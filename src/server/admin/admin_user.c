@@ -1,0 +1,213 @@
+/*
+ * user add, passwd, list, remove.
+ *
+ * A password becomes SCRAM keys on a worker, then a command of the directory;
+ * it is wiped with the request.
+ */
+#include "auth/keys.h"
+#include "base/mem.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/directory/rights.h"
+#include "server/admin/admin_call.h"
+#include "server/admin/admin_user_name.h"
+
+struct user_state {
+	struct auth_keys keys;
+	struct slice password;
+	enum err err;
+};
+
+static void user_fini(struct admin_call *call)
+{
+	struct user_state *state = call->state;
+
+	/* It lies in the request, which nobody reads any more. */
+	secret_wipe((void *)(uintptr_t)state->password.data,
+		    state->password.len);
+	secret_wipe(state, sizeof(*state));
+	mem_free(state);
+}
+
+static void make_keys(struct admin_call *call)
+{
+	struct user_state *state = call->state;
+
+	state->err = auth_keys_make(&state->keys, state->password,
+				    call->node->random);
+}
+
+/* The password of the request; false: the call has failed. */
+static bool user_begin(struct admin_call *call)
+{
+	struct user_state *state = mem_zalloc(1, sizeof(*state));
+
+	call->state = state;
+	call->fini = user_fini;
+	return admin_text(call, "password", &state->password);
+}
+
+static struct directory_keys keys_of(const struct user_state *state)
+{
+	const struct auth_keys *keys = &state->keys;
+
+	return (struct directory_keys){
+		.version = 1,
+		.iterations = keys->iterations,
+		.salt = slice_of(keys->salt, keys->salt_len),
+		.stored_key = slice_of(keys->stored_key.octets, SHA256_SIZE),
+		.server_key = slice_of(keys->server_key.octets, SHA256_SIZE),
+	};
+}
+
+/* ---- add ---- */
+
+static void added(struct admin_call *call)
+{
+	struct directory_user_add_result result;
+	const char *warning = NULL;
+
+	if (acl_is_word(admin_text_or_none(call, "name")))
+		warning = "mailboxes cannot be shared with this user: in an "
+			  "access list the name means the owner of the mailbox";
+	if (directory_user_add_result(buf_slice(&call->proposal.result),
+				      &result))
+		admin_fail(call, ERR_CORRUPT, "the answer is damaged");
+	else
+		admin_ok(call, json_pack("{s:I, s:s*}", "group",
+					 (json_int_t)result.group, "warning",
+					 warning));
+}
+
+static uint16_t kind_of_add(const struct admin_call *call)
+{
+	return admin_text_or_none(call, "mailbox").len > 0 ? DIRECTORY_LOGIN_ADD
+							   : DIRECTORY_USER_ADD;
+}
+
+static void add(struct admin_call *call)
+{
+	struct user_state *state = call->state;
+	struct directory_user_add command = {
+		.name = admin_text_or_none(call, "name"),
+		.enabled = true,
+	};
+	enum err err = state->err;
+
+	if (err) {
+		admin_fail(call, err, "the password %s",
+			   auth_password_fault(state->password));
+		return;
+	}
+	command.keys = keys_of(state);
+	err = directory_user_add_encode(&command, admin_body(call));
+	admin_propose(call, 0, kind_of_add(call), err, "user add", added);
+}
+
+static void add_named(struct admin_call *call)
+{
+	admin_on_pool(call, make_keys, add);
+}
+
+void admin_user_add(struct admin_call *call)
+{
+	if (admin_all_know(call, kind_of_add(call)) && user_begin(call))
+		admin_user_name_new(call, add_named);
+}
+
+/* ---- passwd ---- */
+
+static void done(struct admin_call *call)
+{
+	admin_ok(call, NULL);
+}
+
+static void set(struct admin_call *call)
+{
+	struct user_state *state = call->state;
+	struct directory_user_set command = {
+		.name = admin_text_or_none(call, "name"),
+		.fields = DIRECTORY_USER_KEYS,
+	};
+	enum err err = state->err;
+
+	if (err) {
+		admin_fail(call, err, "the password %s",
+			   auth_password_fault(state->password));
+		return;
+	}
+	command.keys = keys_of(state);
+	err = directory_user_set_encode(&command, admin_body(call));
+	admin_propose(call, 0, DIRECTORY_USER_SET, err, "user passwd", done);
+}
+
+static void set_named(struct admin_call *call)
+{
+	admin_on_pool(call, make_keys, set);
+}
+
+void admin_user_passwd(struct admin_call *call)
+{
+	if (user_begin(call))
+		admin_user_name_find(call, set_named);
+}
+
+/* ---- remove ---- */
+
+static void removed(struct admin_call *call)
+{
+	struct directory_user_remove_result result;
+
+	if (directory_user_remove_result(buf_slice(&call->proposal.result),
+					 &result))
+		admin_fail(call, ERR_CORRUPT, "the answer is damaged");
+	else
+		admin_ok(call, json_pack("{s:I}", "mailboxes",
+					 (json_int_t)result.mailboxes));
+}
+
+static void remove_named(struct admin_call *call)
+{
+	struct directory_user_remove command = {
+		.keep_ms = call->node->settings->keep_deleted_ms,
+	};
+	enum err err;
+
+	if (!admin_text(call, "name", &command.name))
+		return;
+	err = directory_user_remove_encode(&command, admin_body(call));
+	admin_propose(call, 0, DIRECTORY_USER_REMOVE, err, "user remove",
+		      removed);
+}
+
+void admin_user_remove(struct admin_call *call)
+{
+	admin_user_name_find(call, remove_named);
+}
+
+/* ---- list ---- */
+
+static json_t *user_json(const struct directory_user *user)
+{
+	return json_pack("{s:o, s:I, s:b, s:I, s:I}", "name",
+			 admin_string(user->name), "group",
+			 (json_int_t)user->group, "enabled", (int)user->enabled,
+			 "mailboxes", (json_int_t)user->mailboxes, "quota",
+			 (json_int_t)user->quota_octets);
+}
+
+static void list(struct admin_call *call unused_arg, struct store_txn *txn,
+		 json_t *items)
+{
+	struct directory_walk walk;
+	struct directory_user user;
+
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	while (directory_user_next(&walk, &user))
+		json_array_append_new(items, user_json(&user));
+	directory_walk_end(&walk);
+}
+
+void admin_user_list(struct admin_call *call)
+{
+	admin_list(call, "users", list);
+}

@@ -1,0 +1,23 @@
+/*
+ * The argument "name" of admin requests that name a user.
+ */
+#ifndef SERVER_ADMIN_USER_NAME_H
+#define SERVER_ADMIN_USER_NAME_H
+
+#include "server/admin/admin_call.h"
+
+/*
+ * Replaces the argument by the stored spelling of that user, then continues at
+ * `next`. The call fails if there is no such user, or if the name could mean
+ * either of two users.
+ */
+void admin_user_name_find(struct admin_call *call, admin_step *next);
+
+/*
+ * Replaces the argument by its prepared form (SASLprep), then continues at
+ * `next`. The call fails if a new user cannot have the name, or if it already
+ * means a user.
+ */
+void admin_user_name_new(struct admin_call *call, admin_step *next);
+
+#endif

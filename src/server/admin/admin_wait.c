@@ -1,0 +1,209 @@
+/*
+ * Waiting until a member has given away what it has: drain, leave, replace.
+ *
+ * LOOK, twice a second, at the cluster as the managers see it:
+ *     something is left, and more will happen -> a line of progress -> LOOK
+ *     nothing is left, or nothing more will happen -> the answer
+ *
+ * The managers go on whether anybody waits or not; who hangs up, or asks a node
+ * that stops, only hears no more of it.
+ */
+#include "base/mem.h"
+#include "cluster/plan/overview.h"
+#include "server/admin/admin_call.h"
+
+#define WAIT_LOOK_MS 500
+
+/* So many looks in a row find that nobody does anything: that is the end. */
+#define WAIT_IDLE_LOOKS 20
+
+struct wait_state {
+	struct admin_call *call;
+	struct admin_view view;
+	struct timer timer;
+	char name[DIRECTORY_NODE_NAME_MAX + 1];
+	uint32_t node; /* 0: not looked yet */
+	bool leaves;
+	bool looking;
+	bool stopped;
+	unsigned idle; /* looks */
+	unsigned most; /* that it had */
+};
+
+static void wait_fini(struct admin_call *call)
+{
+	struct wait_state *state = call->state;
+
+	timer_stop(io_loop_timers(call->node->main), &state->timer);
+	admin_view_fini(&state->view);
+	mem_free(state);
+}
+
+/* ---- what is left ---- */
+
+/* In the directory everybody has a copy; only a vote has to be given away. */
+static bool is_held(const struct plan_group *group,
+		    const struct plan_replica *replica)
+{
+	if (group->group != 0)
+		return replica->recorded || replica->vote != PLAN_VOTE_NONE;
+	return replica->vote == PLAN_VOTE_VOTER ||
+	       (replica->recorded && replica->role == DIRECTORY_REPLICA_VOTER);
+}
+
+static unsigned count_held(const struct plan_cluster *cluster, uint32_t node)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < cluster->group_count; i++) {
+		const struct plan_group *group = &cluster->groups[i];
+
+		for (unsigned j = 0; j < group->replica_count; j++)
+			count += group->replicas[j].node == node &&
+				 is_held(group, &group->replicas[j]);
+	}
+	return count;
+}
+
+/* Of the first group that is not as it shall be. */
+static const char *reason_of(const struct plan *plan)
+{
+	for (unsigned i = 0; i < plan->count; i++)
+		if (plan->steps[i].wanting)
+			return plan->steps[i].why;
+	return "";
+}
+
+/* ---- the answer ---- */
+
+/* True: the call has ended. */
+static bool check_end(struct wait_state *state, unsigned left)
+{
+	struct admin_call *call = state->call;
+	const char *why = reason_of(&state->view.plan);
+	const struct plan_member *member =
+		plan_member_find(&state->view.cluster, state->node);
+
+	if (state->leaves &&
+	    (!member || member->state == DIRECTORY_MEMBER_REMOVED)) {
+		admin_ok(call,
+			 json_pack("{s:i, s:s, s:b}", "replicas", 0, "name",
+				   state->name, "member", !state->leaves));
+		return true;
+	}
+	if (!state->leaves && left == 0) {
+		admin_ok(call,
+			 json_pack("{s:i, s:s, s:b}", "replicas", 0, "name",
+				   state->name, "member", !state->leaves));
+		return true;
+	}
+	if (overview_is_changing(&state->view.cluster, &state->view.plan))
+		state->idle = 0;
+	else
+		state->idle++;
+	if (state->idle < WAIT_IDLE_LOOKS)
+		return false;
+	if (state->leaves)
+		admin_fail(
+			call, ERR_INUSE,
+			"%s cannot leave yet, and will as soon as it can: %s",
+			state->name, why);
+	else
+		admin_ok(call, json_pack("{s:I, s:s, s:s}", "replicas",
+					 (json_int_t)left, "name", state->name,
+					 "why", why));
+	return true;
+}
+
+static void tell_progress(struct wait_state *state, unsigned left)
+{
+	struct buf text = { 0 };
+
+	buf_printf(&text, "%s has %u replica%s left; %s", state->name, left,
+		   left == 1 ? "" : "s", reason_of(&state->view.plan));
+	admin_progress_step(state->call, buf_slice(&text), state->most - left,
+			    state->most);
+	buf_fini(&text);
+}
+
+/* ---- LOOK ---- */
+
+/* It may have left already. */
+static void find_node(struct wait_state *state)
+{
+	const struct plan_member *member = plan_member_find_name(
+		&state->view.cluster, slice_str(state->name));
+
+	state->node = member ? member->node : 0;
+}
+
+static void stop(struct admin_call *call)
+{
+	struct wait_state *state = call->state;
+
+	state->stopped = true;
+	if (state->looking)
+		return; /* looked() ends it */
+	if (state->leaves && call->node->identity.removed)
+		admin_ok(call,
+			 json_pack("{s:i, s:s, s:b}", "replicas", 0, "name",
+				   state->name, "member", !state->leaves));
+	else
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "this node stops; the others go on with it");
+}
+
+static void looked(struct admin_call *call)
+{
+	struct wait_state *state = call->state;
+	unsigned left;
+
+	state->looking = false;
+	if (state->stopped || admin_is_gone(call)) {
+		stop(call);
+		return;
+	}
+	if (!state->view.err) {
+		if (state->node == 0)
+			find_node(state);
+		left = count_held(&state->view.cluster, state->node);
+		if (left > state->most)
+			state->most = left;
+		if (check_end(state, left))
+			return;
+		tell_progress(state, left);
+	}
+	timer_set(io_loop_timers(call->node->main), &state->timer,
+		  WAIT_LOOK_MS);
+}
+
+static void look(struct timer *timer)
+{
+	struct wait_state *state =
+		container_of(timer, struct wait_state, timer);
+
+	state->looking = true;
+	admin_look(state->call, &state->view, looked);
+}
+
+/* The handler that has changed the member's row leaves its state to us. */
+void admin_await_empty(struct admin_call *call, struct slice name, bool leaves)
+{
+	struct wait_state *state;
+
+	if (slice_eq(admin_text_or_none(call, "wait"), SLICE_LIT("no"))) {
+		admin_ok(call, NULL);
+		return;
+	}
+	state = mem_zalloc(1, sizeof(*state));
+	memcpy(state->name, name.data, name.len);
+	if (call->fini)
+		call->fini(call);
+	state->call = call;
+	state->leaves = leaves;
+	call->state = state;
+	call->fini = wait_fini;
+	call->stop = stop;
+	timer_init(&state->timer, look);
+	look(&state->timer);
+}

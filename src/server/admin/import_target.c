@@ -1,0 +1,300 @@
+/*
+ * Opening the mailbox of an import (import_target.h).
+ *
+ * NAME -> FIND -> WAIT for other imports -> INVENTORY -> ready
+ *          '- SUBSCRIBE or CREATE, then FIND again
+ *
+ * A folder is subscribed before it is made, so that an interruption between the
+ * two leaves nothing for the next run to miss.
+ */
+#include "server/admin/import_target.h"
+
+#include "base/base64.h"
+#include "base/unicode.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/directory/name_rules.h"
+#include "server/admin/admin_folder.h"
+#include "server/admin/inventory.h"
+#include "server/admin/maildir_name.h"
+
+#define WAIT_MS 50 /* between looks at another import into the mailbox */
+
+static bool is_dry(const struct admin_call *call)
+{
+	return admin_text_or_none(call, "dry").len > 0;
+}
+
+static void fail(struct admin_call *call, enum err err, const char *why)
+{
+	struct import_target *target = call->state;
+
+	admin_fail(call, err, "cannot import into %s: %s",
+		   buf_cstr(&target->name), why);
+}
+
+static void refuse_name(struct admin_call *call, enum err err,
+			struct slice name, struct buf *why)
+{
+	admin_fail(call, err, "\"%.*s\" is no mailbox name: it %s",
+		   SLICE_FMT(name), buf_cstr(why));
+}
+
+/* ---- INVENTORY ---- */
+
+static void ready(struct admin_call *call)
+{
+	struct import_target *target = call->state;
+
+	if (target->repeatable)
+		admin_progress(
+			call,
+			json_pack("{s:b, s:o, s:I, s:b, s:O}", "ready", 1,
+				  "name",
+				  admin_string(buf_slice(&target->name)),
+				  "message_max",
+				  (json_int_t)call->node->settings->message_max,
+				  "hidden", target->hidden, "keywords",
+				  target->keywords));
+	else
+		admin_progress(call, json_pack("{s:b}", "ready", 1));
+	if (is_dry(call))
+		admin_ok(call, NULL);
+	else
+		target->next(call);
+}
+
+static void send_hashes(void *owner, struct slice hashes)
+{
+	struct buf text = { 0 };
+
+	base64_encode(hashes, &text);
+	admin_progress(owner, json_pack("{s:s}", "held", buf_cstr(&text)));
+	buf_fini(&text);
+}
+
+static void add_keyword(void *owner, struct slice name)
+{
+	struct import_target *target = ((struct admin_call *)owner)->state;
+
+	json_object_setn_new(target->keywords, (const char *)name.data,
+			     name.len, json_true());
+}
+
+static void listed(void *owner, enum err err)
+{
+	if (err == ERR_DENIED)
+		fail(owner, err,
+		     "this node has no replica of it, and can read it only for "
+		     "a user with the right \"r\"; grant that with `mailbox "
+		     "acl`, or import on a node with a replica");
+	else if (err)
+		fail(owner, err, "its group does not answer");
+	else
+		ready(owner);
+}
+
+/* ---- WAIT ---- */
+
+static bool fills_same_mailbox(const struct admin_call *call,
+			       const struct admin_call *other)
+{
+	const struct import_target *ours = call->state;
+	const struct import_target *theirs = other->state;
+
+	return other->fini == call->fini && theirs->busy &&
+	       theirs->mailbox.id == ours->mailbox.id;
+}
+
+/* The last batch of an interrupted import may still be on its way. */
+static void take_turn(struct timer *timer)
+{
+	static const struct inventory_ops ops = {
+		.hashes = send_hashes,
+		.keyword = add_keyword,
+		.done = listed,
+	};
+	struct import_target *target =
+		container_of(timer, struct import_target, again);
+	struct admin_call *call = target->call;
+
+	if (admin_is_gone(call)) {
+		fail(call, ERR_CLOSED, err_text(ERR_CLOSED));
+	} else if (!is_dry(call) && admin_find_call(call, fills_same_mailbox)) {
+		if (!target->waited)
+			admin_progress(call, json_pack("{s:b}", "waiting", 1));
+		target->waited = true;
+		timer_set(io_loop_timers(call->node->main), timer, WAIT_MS);
+	} else if (target->created && !target->waited) {
+		target->busy = true;
+		ready(call);
+	} else {
+		target->busy = !is_dry(call);
+		inventory_start(call->node, target->mailbox.group,
+				target->mailbox.id, &ops, call);
+	}
+}
+
+/* ---- SUBSCRIBE, CREATE ---- */
+
+static void find(struct admin_call *call);
+
+static void find_again(struct admin_call *call)
+{
+	admin_read_index(call, 0, find);
+}
+
+static void subscribe(struct admin_call *call)
+{
+	struct import_target *target = call->state;
+	struct buf owner = { 0 };
+	struct directory_subscribe command = {
+		.name = buf_slice(&target->name),
+		.subscribed = true,
+	};
+	enum err err;
+
+	names_add_owner(command.name, &owner);
+	command.user = buf_slice(&owner);
+	err = directory_subscribe_encode(&command, admin_body(call));
+	buf_fini(&owner);
+	target->subscribed = true;
+	admin_propose(call, 0, DIRECTORY_SUBSCRIBE, err,
+		      "the mailbox cannot be subscribed", find_again);
+}
+
+static void create(struct admin_call *call)
+{
+	struct import_target *target = call->state;
+	struct directory_create command = { .name = buf_slice(&target->name) };
+	enum err err = directory_create_encode(&command, admin_body(call));
+
+	target->created = true;
+	admin_propose(call, 0, DIRECTORY_CREATE, err,
+		      "the mailbox cannot be made", find_again);
+}
+
+/* ---- FIND ---- */
+
+/* A shared mailbox is never subscribed for others. */
+static bool must_subscribe(const struct admin_call *call, bool found)
+{
+	const struct import_target *target = call->state;
+	const json_t *wish = json_object_get(call->args, "subscribe");
+
+	if (target->subscribed || !target->user_id || is_dry(call))
+		return false;
+	return wish ? json_is_true(wish)
+		    : !found && !names_is_root(buf_slice(&target->name));
+}
+
+static bool look_up(struct import_target *target, struct store_txn *txn)
+{
+	struct slice name = buf_slice(&target->name);
+	bool found = directory_mailbox_find(txn, name, &target->mailbox);
+	struct directory_user user = { 0 };
+	struct buf owner = { 0 };
+
+	if (names_add_owner(name, &owner) &&
+	    directory_user_find(txn, buf_slice(&owner), &user)) {
+		target->user_id = user.id;
+		target->subscribed |=
+			directory_is_subscribed(txn, user.id, name);
+	}
+	target->hidden =
+		found && !names_is_personal(name) && !target->mailbox.acl.len;
+	buf_fini(&owner);
+	return found;
+}
+
+static void find(struct admin_call *call)
+{
+	struct import_target *target = call->state;
+	struct buf why = { 0 };
+	enum err err = ERR_NONE;
+	struct store_txn *txn;
+	bool found;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	found = look_up(target, txn);
+	if (!found)
+		err = name_rules_mailbox(txn, buf_slice(&target->name), &why);
+	store_end(&txn);
+	if (err)
+		refuse_name(call, err, buf_slice(&target->name), &why);
+	else if (found && !directory_is_served(&target->mailbox))
+		fail(call, ERR_CANNOT,
+		     target->mailbox.group == 0 ? "it is on a foreign server"
+						: "it is in quarantine");
+	else if (names_is_personal(buf_slice(&target->name)) &&
+		 !target->user_id)
+		fail(call, ERR_NONEXISTENT_PARENT,
+		     "there is no such user; see `user add` and --user");
+	else if (slice_eq(admin_text_or_none(call, "dry"), SLICE_LIT("check")))
+		admin_ok(call, NULL);
+	else if (must_subscribe(call, found))
+		subscribe(call);
+	else if (found && target->repeatable)
+		take_turn(&target->again);
+	else if (found || is_dry(call))
+		ready(call);
+	else if (target->created)
+		fail(call, ERR_NOTFOUND, "it was deleted meanwhile");
+	else
+		create(call);
+	buf_fini(&why);
+}
+
+/* ---- NAME ---- */
+
+static enum err add_name(const struct admin_call *call, struct slice top,
+			 struct buf *out)
+{
+	const struct import_target *target = call->state;
+	struct slice folder = admin_text_or_none(call, "folder");
+
+	if (target->repeatable)
+		return admin_folder_below(
+			top, json_object_get(call->args, "path"), out);
+	buf_add_slice(out, top);
+	return !folder.len || maildir_name_add(folder, out) ? ERR_NONE
+							    : ERR_INVALID;
+}
+
+void import_target_open(struct admin_call *call, bool repeatable,
+			admin_step *next)
+{
+	struct import_target *target = call->state;
+	struct buf text = { 0 };
+	struct buf why = { 0 };
+	struct slice top;
+	enum err err;
+
+	target->call = call;
+	target->next = next;
+	target->repeatable = repeatable;
+	target->keywords = json_object();
+	timer_init(&target->again, take_turn);
+	if (!admin_text(call, "name", &top))
+		return;
+	err = add_name(call, top, &text);
+	if (!err)
+		err = unicode_nfc(buf_slice(&text), &target->name);
+	if (err)
+		buf_add_str(&why, "has a level that is empty or not valid");
+	else
+		err = names_explain(buf_slice(&target->name), &why);
+	if (err)
+		refuse_name(call, ERR_INVALID,
+			    text.len ? buf_slice(&text) : top, &why);
+	else
+		find(call); /* admin_folder_resolve has read the index */
+	buf_fini(&text);
+	buf_fini(&why);
+}
+
+void import_target_fini(struct import_target *target)
+{
+	buf_fini(&target->name);
+	json_decref(target->keywords);
+}

@@ -1,0 +1,52 @@
+/*
+ * The mailbox that an import from the admin socket fills: its name, making and
+ * subscribing it, and telling the client what it already holds.
+ *
+ * Arguments of "import.folder":
+ *
+ *   name       the top mailbox (admin_folder.h)
+ *   path       ["Lists","Debian"]: the folder below it; may be empty
+ *   subscribe  true or false; absent: only if the import makes the folder
+ *   dry        "yes": nothing is made, and the call ends after "ready";
+ *              "check": it ends as soon as the name is found to be usable
+ *
+ * It sends {"progress":{"held":"<base64 of SHA-256 hashes>"}} as often as
+ * needed. The older "import" has "folder":".Lists.Debian" instead of "path",
+ * and sends no such lines.
+ */
+#ifndef SERVER_IMPORT_TARGET_H
+#define SERVER_IMPORT_TARGET_H
+
+#include "cluster/directory/directory.h"
+#include "server/admin/admin_call.h"
+
+/* The first member of call->state, zeroed. */
+struct import_target {
+	struct buf name;
+	struct directory_mailbox mailbox; /* its slices are not kept */
+	uint64_t user_id;                 /* whose \Seen the flags set */
+
+	/* private */
+	struct admin_call *call;
+	admin_step *next;
+	bool repeatable; /* "import.folder" */
+	bool subscribed;
+	bool created;
+	bool waited;
+	bool hidden; /* a shared mailbox in which nobody has rights */
+	bool busy;   /* other repeatable imports into it wait */
+	json_t *keywords;
+	struct timer again;
+};
+
+/*
+ * Continues at `next` after {"progress":{"ready":true,...}}, or ends the call.
+ * The call must not be ended by anything else in the meantime.
+ */
+void import_target_open(struct admin_call *call, bool repeatable,
+			admin_step *next);
+
+/* When the call ends. */
+void import_target_fini(struct import_target *target);
+
+#endif

@@ -1,0 +1,39 @@
+# The commands of the admin socket.
+
+src_server_libserver_a_SOURCES += \
+	src/server/admin/admin.c src/server/admin/admin.h \
+	src/server/admin/admin_address.c src/server/admin/admin_address.h \
+	src/server/admin/admin_audit.c src/server/admin/admin_audit.h \
+	src/server/admin/admin_bodies.c \
+	src/server/admin/admin_call.h \
+	src/server/admin/admin_cluster.c \
+	src/server/admin/admin_deleted.c src/server/admin/admin_deleted.h \
+	src/server/admin/admin_dump.c \
+	src/server/admin/admin_folder.c src/server/admin/admin_folder.h \
+	src/server/admin/admin_group.c \
+	src/server/admin/admin_handover.c \
+	src/server/admin/admin_hunt.c src/server/admin/admin_hunt.h \
+	src/server/admin/admin_import.c \
+	src/server/admin/admin_key.c \
+	src/server/admin/admin_log.c \
+	src/server/admin/admin_loss.c src/server/admin/admin_loss.h \
+	src/server/admin/admin_mailbox.c \
+	src/server/admin/admin_member.c \
+	src/server/admin/admin_migrate.c src/server/admin/admin_migrate.h \
+	src/server/admin/admin_mupdate.c \
+	src/server/admin/admin_reconcile.c \
+	src/server/admin/admin_recover.c \
+	src/server/admin/admin_remove.c \
+	src/server/admin/admin_routes.c \
+	src/server/admin/admin_scrub.c \
+	src/server/admin/admin_status.c \
+	src/server/admin/admin_tell.c src/server/admin/admin_tell.h \
+	src/server/admin/admin_troubles.c src/server/admin/admin_troubles.h \
+	src/server/admin/admin_user.c \
+	src/server/admin/admin_user_name.c src/server/admin/admin_user_name.h \
+	src/server/admin/admin_wait.c \
+	src/server/admin/import_target.c src/server/admin/import_target.h \
+	src/server/admin/inventory.c src/server/admin/inventory.h \
+	src/server/admin/maildir_name.c src/server/admin/maildir_name.h \
+	src/server/admin/trouble_checks.c src/server/admin/trouble_checks.h \
+	src/server/admin/troubles.c src/server/admin/troubles.h

@@ -1,0 +1,349 @@
+/*
+ * One function for each kind of trouble, and the table of remedies.
+ */
+#include "server/admin/trouble_checks.h"
+
+#include <inttypes.h>
+
+#include "base/units.h"
+#include "io/process.h"
+#include "server/conn/capacity.h"
+#include "node/core/log_end.h"
+#include "node/core/node.h"
+#include "node/core/remotes.h"
+
+/* Groups that one text names; the rest is counted. */
+#define GROUPS_NAMED_MAX 8
+
+/* ---- lists of groups ---- */
+
+struct group_list {
+	uint32_t named[GROUPS_NAMED_MAX];
+	unsigned count;
+};
+
+static void group_list_add(struct group_list *list, uint32_t group)
+{
+	if (list->count < GROUPS_NAMED_MAX)
+		list->named[list->count] = group;
+	list->count++;
+}
+
+/* "the directory, group 2 and 3 more" */
+static void group_list_print(const struct group_list *list, struct buf *out)
+{
+	for (unsigned i = 0; i < list->count && i < GROUPS_NAMED_MAX; i++) {
+		if (i > 0)
+			buf_add_str(out, ", ");
+		if (list->named[i] == 0)
+			buf_add_str(out, "the directory");
+		else
+			buf_printf(out, "group %u", list->named[i]);
+	}
+	if (list->count > GROUPS_NAMED_MAX)
+		buf_printf(out, " and %u more", list->count - GROUPS_NAMED_MAX);
+}
+
+typedef bool replica_test(const struct node *node, struct replica *replica,
+			  const struct replica_status *status);
+
+static struct group_list groups_where(const struct node *node,
+				      replica_test *test)
+{
+	struct group_list list = { 0 };
+
+	for (unsigned i = 0; i < node->group_count; i++) {
+		struct replica *replica = node_group(node, i)->replica;
+		struct replica_status status;
+
+		if (!replica)
+			continue;
+		replica_get_status(replica, &status);
+		if (test(node, replica, &status))
+			group_list_add(&list, status.group);
+	}
+	return list;
+}
+
+/* ---- storage ---- */
+
+static bool map_is_full(const struct node *node, struct replica *replica,
+			const struct replica_status *status unused_arg)
+{
+	struct store_env *env = replica_env(replica);
+	uint64_t used;
+	uint64_t size;
+
+	if (!env)
+		return false;
+	store_env_fill(env, &used, &size);
+	return used > size / 100 * node->settings->fill_limit;
+}
+
+static bool lacks_disk(const struct node *node, struct replica *replica,
+		       const struct replica_status *status)
+{
+	return status->full && !map_is_full(node, replica, status);
+}
+
+bool trouble_disk_is_full(const struct node *node)
+{
+	struct body_stats stats;
+
+	body_store_get_stats(node->bodies, &stats);
+	return stats.full || groups_where(node, lacks_disk).count > 0;
+}
+
+static void check_disk_full(const struct node *node,
+			    const struct trouble_facts *facts, struct buf *out)
+{
+	if (!trouble_disk_is_full(node))
+		return;
+	buf_printf(out, "the disk is full, so new mail is refused (%s: ",
+		   node->settings->data);
+	if (facts->disk_free != UINT64_MAX) {
+		units_format_size(facts->disk_free, out);
+		buf_add_str(out, " free, ");
+	}
+	buf_add_str(out, "store.space_min is ");
+	units_format_size(node->settings->space_min, out);
+	buf_add_str(out, ")");
+}
+
+static void check_map_full(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	struct group_list list = groups_where(node, map_is_full);
+
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "the map of ");
+	group_list_print(&list, out);
+	buf_printf(out, " is full, so additions are refused (above %u%% of ",
+		   node->settings->fill_limit);
+	units_format_size(node->settings->map_size, out);
+	buf_add_str(out, ")");
+}
+
+static bool stalls(const struct node *node unused_arg,
+		   struct replica *replica unused_arg,
+		   const struct replica_status *status)
+{
+	return status->stalls;
+}
+
+static void check_disk_stalled(const struct node *node,
+			       const struct trouble_facts *facts unused_arg,
+			       struct buf *out)
+{
+	if (groups_where(node, stalls).count > 0)
+		buf_printf(out,
+			   "the disk does not respond (a write to %s/wal has "
+			   "taken more than %u s)",
+			   node->settings->data, REPLICA_DISK_MS / 1000);
+}
+
+static void check_body_index(const struct node *node,
+			     const struct trouble_facts *facts unused_arg,
+			     struct buf *out)
+{
+	struct body_stats stats;
+
+	body_store_get_stats(node->bodies, &stats);
+	if (stats.parked)
+		buf_add_str(out, "the index of message bodies is damaged, so "
+				 "new mail is refused");
+}
+
+static bool is_parked(const struct node *node unused_arg,
+		      struct replica *replica unused_arg,
+		      const struct replica_status *status)
+{
+	return status->parked;
+}
+
+static void check_parked(const struct node *node,
+			 const struct trouble_facts *facts unused_arg,
+			 struct buf *out)
+{
+	struct group_list list = groups_where(node, is_parked);
+	struct replica_status first;
+
+	if (list.count == 0)
+		return;
+	replica_get_status(node_replica(node, list.named[0]), &first);
+	buf_add_str(out, "a replica is parked (");
+	group_list_print(&list, out);
+	buf_printf(out, ": %s)", first.parked_why);
+}
+
+/* ---- the end of the log ---- */
+
+static bool abstains(const struct node *node unused_arg,
+		     struct replica *replica unused_arg,
+		     const struct replica_status *status)
+{
+	return status->abstains && !status->parked;
+}
+
+bool trouble_some_abstain(const struct node *node)
+{
+	return groups_where(node, abstains).count > 0;
+}
+
+static void check_log_damaged(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	struct group_list list = groups_where(node, abstains);
+
+	if (list.count == 0 ||
+	    log_end_found(node->log_end) != REPLICA_LOG_DAMAGED)
+		return;
+	buf_printf(out, "the end of the log is damaged (%s); no votes in ",
+		   log_end_place(node->log_end));
+	group_list_print(&list, out);
+	buf_add_str(out, " until it has caught up");
+}
+
+static bool lost_alone(const struct node *node unused_arg,
+		       struct replica *replica unused_arg,
+		       const struct replica_status *status)
+{
+	return status->lost_alone;
+}
+
+static void check_log_lost(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	struct group_list list = groups_where(node, lost_alone);
+
+	if (list.count == 0 ||
+	    log_end_found(node->log_end) != REPLICA_LOG_DAMAGED)
+		return;
+	buf_printf(out,
+		   "the end of the log is damaged (%s); the last "
+		   "acknowledged writes to ",
+		   log_end_place(node->log_end));
+	group_list_print(&list, out);
+	buf_add_str(out, " may be lost, as there is no other voter");
+}
+
+/* ---- clients ---- */
+
+static void check_listeners(const struct node *node,
+			    const struct trouble_facts *facts, struct buf *out)
+{
+	if (facts->listen_error.len > 0)
+		buf_printf(out,
+			   "no listener is open, so no client can connect "
+			   "(%.*s)",
+			   SLICE_FMT(buf_slice(&facts->listen_error)));
+	else if (node->listener_count == 0 && !node->init && !node->join)
+		buf_add_str(out, "no listener is configured, so no client can "
+				 "connect");
+}
+
+static void check_descriptors(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	unsigned limit;
+
+	if (io_process_lacks_files())
+		buf_printf(out,
+			   "no file descriptor is free, so clients and storage "
+			   "wait (the limit of open files is %" PRIu64 ")",
+			   io_process_files());
+	else if (node->listener_count > 0 &&
+		 admission_is_full(capacity_of(node)->connections, &limit) &&
+		 limit < node->settings->limits.connections)
+		buf_printf(
+			out,
+			"no file descriptor is left for clients, so new ones "
+			"are refused (the limit of %" PRIu64 " open files "
+			"allows %u connections)",
+			io_process_files(), limit);
+}
+
+static void check_connections(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	unsigned limit;
+
+	if (node->listener_count > 0 &&
+	    admission_is_full(capacity_of(node)->connections, &limit) &&
+	    limit == node->settings->limits.connections)
+		buf_printf(out,
+			   "all connections are in use, so new clients are "
+			   "refused (limits.connections is %u)",
+			   limit);
+}
+
+static void add_if_exhausted(struct group_list *list, struct proposer *proposer)
+{
+	if (proposer && atomic_load(&proposer->slots_taken) >= COMMAND_SLOTS)
+		group_list_add(list, proposer->options.group);
+}
+
+static void check_slots(const struct node *node,
+			const struct trouble_facts *facts unused_arg,
+			struct buf *out)
+{
+	struct group_list list = { 0 };
+	struct proposer *proposer;
+
+	add_if_exhausted(&list, node_proposer(node, 0));
+	for (unsigned i = 0; (proposer = remotes_proposer_at(node->remotes, i));
+	     i++)
+		add_if_exhausted(&list, proposer);
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "no proposal slots are free in ");
+	group_list_print(&list, out);
+	buf_printf(out, ", so writes are refused as too busy (%u in progress)",
+		   (unsigned)COMMAND_SLOTS);
+}
+
+const struct trouble_check trouble_checks[] = {
+	{ "listeners", check_listeners,
+	  "free the address or correct the listen settings, then restart "
+	  "murderd" },
+	{ "disk_full", check_disk_full,
+	  "free disk space or enlarge the disk, expunge mail, or purge deleted "
+	  "mailboxes (`murderctl mailbox deleted`, `murderctl mailbox purge`); "
+	  "a lower store.wal_keep keeps fewer old log files" },
+	{ "map_full", check_map_full,
+	  "raise store.map_size and restart murderd, expunge mail, or purge "
+	  "deleted mailboxes (`murderctl mailbox purge`)" },
+	{ "disk_stalled", check_disk_stalled,
+	  "check the disk and the kernel log; `murderctl drain` moves the "
+	  "node's replicas away" },
+	{ "body_index", check_body_index,
+	  "restart murderd, which rebuilds the index, and check the disk" },
+	{ "log_damaged", check_log_damaged,
+	  "start all other nodes, and check the disk; if they are lost for "
+	  "good, run `murderctl recover`" },
+	{ "log_lost", check_log_lost,
+	  "check the disk, and look in the MTA's log for the last deliveries "
+	  "before this start; restarting murderd clears this report" },
+	{ "parked", check_parked,
+	  "a mail group is rebuilt from its other replicas; for the directory, "
+	  "`murderctl remove` the node and join it again with an empty data "
+	  "directory; without other replicas, restore a backup" },
+	{ "slots", check_slots,
+	  "disconnect clients with stalled uploads, and check that the group "
+	  "has a leader; if the load is real, add nodes or mail groups" },
+	{ "descriptors", check_descriptors,
+	  "raise the limit of open files with LimitNOFILE or `ulimit -Hn` and "
+	  "restart murderd, or at once with `prlimit --nofile`; check "
+	  "fs.file-max too" },
+	{ "connections", check_connections,
+	  "raise limits.connections and restart murderd, or send clients to "
+	  "other nodes" },
+};
+
+const size_t trouble_check_count = ARRAY_LEN(trouble_checks);

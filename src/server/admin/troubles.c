@@ -1,0 +1,233 @@
+/*
+ * Finding this node's troubles, and keeping those of the others.
+ *
+ * timer -> free disk space (worker) -> the checks -> log, report, reclaim
+ *
+ * A report that is lost comes again half a second later; one that is old no
+ * longer counts.
+ */
+#include "server/admin/troubles.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "node/core/log_end.h"
+#include "node/core/node.h"
+#include "node/core/node_peers.h"
+#include "server/admin/trouble_checks.h"
+#include "node/jobs/upkeep.h"
+
+#define TROUBLES_MS 500           /* between two rounds of checks */
+#define TROUBLES_BELIEVED_MS 3000 /* age at which a report no longer counts */
+
+struct reported {
+	uint32_t node;
+	uint64_t at_ms;
+	struct buf list; /* encoded, and known to decode */
+};
+
+struct troubles {
+	struct node *node;
+	struct timer timer;
+	struct task task;
+	bool busy; /* `task` is with a worker */
+	bool stopped;
+	uint64_t measured; /* free bytes; the worker's while busy */
+	bool settles;      /* the worker is to settle the end of the log */
+	bool settled;
+
+	struct trouble_facts facts;
+	struct buf problems[TROUBLES_MAX]; /* by check; empty: all is well */
+	bool logged[TROUBLES_MAX];
+	bool reported_any; /* the last report was not empty */
+
+	struct reported others[PEERS_MAX];
+};
+
+static uint64_t now_ms(const struct troubles *troubles)
+{
+	return clock_mono_ms(io_loop_clock(troubles->node->main));
+}
+
+/* ---- this node ---- */
+
+static void run_checks(struct troubles *troubles, struct trouble_list *list_r)
+{
+	*list_r = (struct trouble_list){ 0 };
+	for (size_t i = 0; i < trouble_check_count; i++) {
+		const struct trouble_check *check = &trouble_checks[i];
+		struct buf *problem = &troubles->problems[i];
+
+		buf_clear(problem);
+		check->run(troubles->node, &troubles->facts, problem);
+		if (problem->len == 0)
+			continue;
+		trouble_text_clean(problem);
+		list_r->items[list_r->count++] = (struct trouble){
+			.kind = slice_str(check->kind),
+			.problem = buf_slice(problem),
+			.remedy = slice_str(check->remedy),
+		};
+	}
+}
+
+static void log_changes(struct troubles *troubles)
+{
+	for (size_t i = 0; i < trouble_check_count; i++) {
+		const struct trouble_check *check = &trouble_checks[i];
+		struct slice problem = buf_slice(&troubles->problems[i]);
+
+		if (problem.len > 0 && !troubles->logged[i])
+			LOG_WARN("trouble: %.*s. Remedy: %s",
+				 SLICE_FMT(problem), check->remedy);
+		else if (problem.len == 0 && troubles->logged[i])
+			LOG_INFO("trouble has ended: %s", check->kind);
+		troubles->logged[i] = problem.len > 0;
+	}
+}
+
+/* A healthy node sends one empty report, then nothing. */
+static void report(struct troubles *troubles, const struct trouble_list *list)
+{
+	struct buf out = { 0 };
+
+	if (node_feature_level(troubles->node) < DIRECTORY_LEVEL_TROUBLES ||
+	    (list->count == 0 && !troubles->reported_any))
+		return;
+	troubles->reported_any = list->count > 0;
+	MUST(trouble_list_encode(list, &out) == ERR_NONE);
+	node_peers_tell(troubles->node, 0, TOLD_TROUBLES, buf_slice(&out));
+	buf_fini(&out);
+}
+
+static void measured(struct task *task)
+{
+	struct troubles *troubles = container_of(task, struct troubles, task);
+	struct node *node = troubles->node;
+	struct trouble_list list;
+
+	troubles->busy = false;
+	if (troubles->stopped)
+		return;
+	troubles->facts.disk_free = troubles->measured;
+	run_checks(troubles, &list);
+	log_changes(troubles);
+	report(troubles, &list);
+	if (trouble_disk_is_full(node))
+		upkeep_reclaim(node->upkeep);
+	timer_set(io_loop_timers(node->main), &troubles->timer, TROUBLES_MS);
+}
+
+static void measure(struct task *task)
+{
+	struct troubles *troubles = container_of(task, struct troubles, task);
+
+	if (troubles->settles)
+		log_end_settle(troubles->node->log_end);
+	troubles->measured = body_store_check_space(troubles->node->bodies);
+	task_post(io_loop_executor(troubles->node->main), task, measured);
+}
+
+static void fired(struct timer *timer)
+{
+	struct troubles *troubles = container_of(timer, struct troubles, timer);
+
+	troubles->settles =
+		!troubles->settled && !trouble_some_abstain(troubles->node);
+	troubles->settled |= troubles->settles;
+	troubles->busy = true;
+	task_post(io_pool_executor(troubles->node->pool), &troubles->task,
+		  measure);
+}
+
+void troubles_cannot_listen(struct troubles *troubles, const char *why)
+{
+	buf_clear(&troubles->facts.listen_error);
+	buf_add_str(&troubles->facts.listen_error, why);
+}
+
+/* ---- other nodes ---- */
+
+/* The node's entry, or else the one that was updated longest ago. */
+static struct reported *entry_for(struct troubles *troubles, uint32_t node)
+{
+	struct reported *oldest = &troubles->others[0];
+
+	for (size_t i = 0; i < ARRAY_LEN(troubles->others); i++) {
+		struct reported *entry = &troubles->others[i];
+
+		if (entry->node == node)
+			return entry;
+		if (entry->at_ms < oldest->at_ms)
+			oldest = entry;
+	}
+	return oldest;
+}
+
+void troubles_take(struct troubles *troubles, uint32_t node, struct slice in)
+{
+	struct reported *entry = entry_for(troubles, node);
+	struct trouble_list list;
+
+	if (trouble_list_decode(in, &list)) {
+		LOG_WARN("node %u: its report of troubles is malformed", node);
+		return;
+	}
+	entry->node = node;
+	entry->at_ms = now_ms(troubles);
+	buf_clear(&entry->list);
+	buf_add_slice(&entry->list, in);
+}
+
+void troubles_get(struct troubles *troubles, uint32_t node,
+		  struct trouble_list *list_r)
+{
+	const struct reported *entry = entry_for(troubles, node);
+
+	if (node == troubles->node->identity.node)
+		run_checks(troubles, list_r);
+	else if (entry->node != node ||
+		 now_ms(troubles) - entry->at_ms > TROUBLES_BELIEVED_MS)
+		list_r->count = 0;
+	else
+		MUST(trouble_list_decode(buf_slice(&entry->list), list_r) ==
+		     ERR_NONE);
+}
+
+/* ---- life ---- */
+
+struct troubles *troubles_new(struct node *node)
+{
+	struct troubles *troubles = mem_zalloc(1, sizeof(*troubles));
+
+	MUST(trouble_check_count <= TROUBLES_MAX);
+	troubles->node = node;
+	troubles->facts.disk_free = UINT64_MAX;
+	timer_init(&troubles->timer, fired);
+	timer_set(io_loop_timers(node->main), &troubles->timer, 0);
+	return troubles;
+}
+
+void troubles_stop(struct troubles *troubles)
+{
+	troubles->stopped = true;
+	timer_stop(io_loop_timers(troubles->node->main), &troubles->timer);
+}
+
+bool troubles_is_busy(const struct troubles *troubles)
+{
+	return troubles->busy;
+}
+
+void troubles_free(struct troubles **troublesp)
+{
+	struct troubles *troubles = *troublesp;
+
+	*troublesp = NULL;
+	for (size_t i = 0; i < ARRAY_LEN(troubles->problems); i++)
+		buf_fini(&troubles->problems[i]);
+	for (size_t i = 0; i < ARRAY_LEN(troubles->others); i++)
+		buf_fini(&troubles->others[i].list);
+	buf_fini(&troubles->facts.listen_error);
+	mem_free(troubles);
+}

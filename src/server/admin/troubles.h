@@ -1,0 +1,44 @@
+/*
+ * What makes nodes refuse ordinary work (cluster/plan/trouble.h).
+ *
+ * A node checks itself twice a second, logs what has changed, and reports its
+ * troubles to the other nodes, so that `murderctl status` shows them anywhere.
+ * While its disk is full it has expunged mail reclaimed (upkeep.h).
+ *
+ * All calls are made on the main loop.
+ */
+#ifndef SERVER_TROUBLES_H
+#define SERVER_TROUBLES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+#include "cluster/plan/trouble.h"
+
+struct node;
+struct troubles;
+
+struct troubles *troubles_new(struct node *node);
+
+/* Starts nothing new. The bodies stay open until it is no longer busy. */
+void troubles_stop(struct troubles *troubles);
+bool troubles_is_busy(const struct troubles *troubles);
+
+/* When no thread runs any more. */
+void troubles_free(struct troubles **troublesp);
+
+/* The listeners could not be opened. `why` is copied. */
+void troubles_cannot_listen(struct troubles *troubles, const char *why);
+
+/* A report has arrived from `node`. */
+void troubles_take(struct troubles *troubles, uint32_t node, struct slice in);
+
+/*
+ * The troubles of `node`: this node's as of now, another's as last reported.
+ * The list is valid until the next call of any function here.
+ */
+void troubles_get(struct troubles *troubles, uint32_t node,
+		  struct trouble_list *list_r);
+
+#endif

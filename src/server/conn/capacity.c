@@ -1,0 +1,155 @@
+/*
+ * The budget of file descriptors (capacity.h).
+ *
+ * Every use of descriptors that clients can cause has a bound of its own: the
+ * reserve is the sum of those bounds. If it is too small all the same, storage
+ * waits for a descriptor (io/disk.h) and listeners pause; nothing fails for
+ * good.
+ */
+#include "server/conn/capacity.h"
+
+#include <inttypes.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "io/process.h"
+#include "node/core/node.h"
+
+#define UPDATE_MS 1000
+
+/* Descriptors. */
+#define FILES_FIXED 24      /* stdio, the lock, the body index and segments */
+#define FILES_LOG 24        /* log segments in use, and their readers */
+#define FILES_ADMIN 24      /* murderctl, and its links to other servers */
+#define FILES_PER_LOOP 6    /* epoll, wake-ups, signals */
+#define FILES_PER_WORKER 2  /* a file and its directory */
+#define FILES_PER_GROUP 5   /* LMDB has three; two count crashes */
+#define FILES_PER_ADDRESS 2 /* of a listener: IPv4 and IPv6 */
+#define FILES_IN_TRANSIT 48 /* clients being admitted, refused or evicted */
+
+#define OTHER_LOOPS 3  /* main, log and bulk */
+#define SPARE_GROUPS 4 /* that may come before the next update */
+
+#define READ_FILES_MAX 256
+#define UPLOAD_FILES_MAX 1024
+#define LMTP_RESERVE_MAX 256
+
+/* With a limit that is too low for the reserve, the node still serves a few. */
+#define CLIENT_FILES_MIN 32
+
+/* A `part`th of `files`, from 1 to `max`. */
+static unsigned share(uint64_t files, unsigned part, unsigned max)
+{
+	if (files / part > max)
+		return max;
+	return files < part ? 1 : (unsigned)(files / part);
+}
+
+static uint64_t reserve(const struct capacity *capacity, uint64_t limit)
+{
+	const struct node *node = capacity->node;
+	const struct settings *settings = node->settings;
+	unsigned addresses = settings->imap.count + settings->imaps.count +
+			     settings->lmtp.count + settings->mupdate.count +
+			     settings->cluster.count;
+	unsigned workers =
+		settings->workers ? settings->workers : node->loop_count;
+	unsigned groups = atomic_load(&node->group_count) + SPARE_GROUPS;
+	unsigned files = FILES_FIXED + FILES_LOG + FILES_ADMIN +
+			 FILES_PER_LOOP * (node->loop_count + OTHER_LOOPS) +
+			 FILES_PER_WORKER * workers + FILES_PER_GROUP * groups +
+			 FILES_PER_ADDRESS * addresses + capacity->read_files +
+			 capacity->upload_files + FILES_IN_TRANSIT;
+
+	if (settings->cluster.count > 0)
+		files += PEERS_STRANGERS_MAX + PEERS_JOINS_MAX +
+			 share(limit, 32, 2 * PEERS_MAX);
+	return files;
+}
+
+static struct admission_limits budget(const struct capacity *capacity,
+				      uint64_t limit)
+{
+	const struct settings_limits *wanted =
+		&capacity->node->settings->limits;
+	uint64_t reserved = reserve(capacity, limit);
+	uint64_t files = limit > reserved + CLIENT_FILES_MIN ? limit - reserved
+							     : CLIENT_FILES_MIN;
+	unsigned lmtp = share(files, 16, LMTP_RESERVE_MAX);
+
+	return (struct admission_limits){
+		.connections = share(files - lmtp, 1, wanted->connections),
+		.lmtp = lmtp,
+		.per_address = wanted->connections_per_address,
+		.per_user = wanted->connections_per_user,
+	};
+}
+
+static void update(struct timer *timer)
+{
+	struct capacity *capacity = container_of(timer, struct capacity, timer);
+	unsigned wanted = capacity->node->settings->limits.connections;
+	uint64_t limit = io_process_files();
+	struct admission_limits limits = budget(capacity, limit);
+
+	admission_set_limits(capacity->connections, &limits);
+	atomic_store(&capacity->gate.max,
+		     limits.connections + limits.lmtp + FILES_IN_TRANSIT);
+	/* Each new replica takes a few descriptors: that is not worth a line.
+	 */
+	if (limits.connections < wanted &&
+	    (limits.connections > capacity->allowed + capacity->allowed / 8 ||
+	     limits.connections < capacity->allowed - capacity->allowed / 8)) {
+		LOG_INFO("the limit of %" PRIu64 " open files allows %u client "
+			 "connections (limits.connections is %u); for more, "
+			 "raise it with LimitNOFILE or ulimit -Hn",
+			 limit, limits.connections, wanted);
+		capacity->allowed = limits.connections;
+	}
+	timer_set(io_loop_timers(capacity->node->main), timer, UPDATE_MS);
+}
+
+struct capacity *capacity_new(const struct node *node)
+{
+	const struct settings_limits *wanted = &node->settings->limits;
+	struct capacity *capacity = mem_zalloc(1, sizeof(*capacity));
+	uint64_t limit = io_process_files();
+	struct admission_limits limits;
+
+	capacity->node = node;
+	capacity->read_files = share(limit, 32, READ_FILES_MAX);
+	capacity->upload_files = share(limit, 64, UPLOAD_FILES_MAX);
+	limits = budget(capacity, limit);
+	capacity->connections = admission_new(&limits);
+	capacity->uploads =
+		upload_shares_new(wanted->uploads, wanted->uploads_per_user);
+	capacity->memory = memory_shares_new();
+	timer_init(&capacity->timer, update);
+	return capacity;
+}
+
+struct capacity *capacity_of(const struct node *node)
+{
+	return node->loops[0]->capacity;
+}
+
+void capacity_start(struct capacity *capacity)
+{
+	update(&capacity->timer);
+}
+
+void capacity_stop(struct capacity *capacity)
+{
+	timer_stop(io_loop_timers(capacity->node->main), &capacity->timer);
+}
+
+void capacity_free(struct capacity **capacityp)
+{
+	struct capacity *capacity = *capacityp;
+
+	*capacityp = NULL;
+	admission_free(&capacity->connections);
+	upload_shares_free(&capacity->uploads);
+	memory_shares_free(&capacity->memory);
+	mem_free(capacity);
+}

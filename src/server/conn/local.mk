@@ -1,0 +1,12 @@
+# Client connections and their limits.
+
+src_server_libserver_a_SOURCES += \
+	src/server/conn/admission.c src/server/conn/admission.h \
+	src/server/conn/capacity.c src/server/conn/capacity.h \
+	src/server/conn/client.c src/server/conn/client.h \
+	src/server/conn/dialog.c src/server/conn/dialog.h \
+	src/server/conn/dialog_limits.c src/server/conn/dialog_limits.h \
+	src/server/conn/loop.c src/server/conn/loop.h \
+	src/server/conn/memory_shares.c src/server/conn/memory_shares.h \
+	src/server/conn/pacer.c src/server/conn/pacer.h \
+	src/server/conn/upload_shares.c src/server/conn/upload_shares.h

@@ -1,0 +1,302 @@
+/*
+ * LOOK, twice a second: does this node lead, and is it time?
+ * -> PASSWORD (worker) -> RUN (reconciling.h) -> NOTE (a command) -> LOOK ...
+ *
+ * Failures: a run that failed is repeated soon, unless people have to look at
+ * it. Removals above the limit are never done by this node's own will.
+ */
+#include "server/federation/reconciler.h"
+
+#include <string.h>
+
+#include "base/digest.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/directory/directory_command.h"
+#include "io/disk.h"
+#include "server/admin/admin_call.h"
+#include "server/outbound/master_link.h"
+#include "node/core/small_file.h"
+
+#define LOOK_MS 500
+#define RETRY_MS 60000    /* after a failure */
+#define PASSWORD_MAX 4096 /* octets of its file */
+#define WHY_MAX 300       /* octets: the row has 4,096 */
+
+/* The directory's setting that has the last result. */
+#define SETTING SLICE_LIT("reconcile")
+
+struct reconciler {
+	struct node *node;
+	struct timer timer;
+	bool leads;
+	uint64_t next_ms; /* monotonic: the next run */
+
+	struct task task;
+	struct buf password;
+	enum err err; /* of reading it */
+	bool reads;
+	struct reconciling *run; /* NULL: none is under way */
+
+	struct proposal proposal;
+	bool notes;
+	bool stopped;
+};
+
+static uint64_t now_ms(const struct reconciler *reconciler)
+{
+	return clock_mono_ms(io_loop_clock(reconciler->node->main));
+}
+
+/* ---- NOTE ---- */
+
+json_t *reconciler_tally_json(const struct reconciling_tally *tally)
+{
+	return json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "names",
+			 (json_int_t)tally->names, "activated",
+			 (json_int_t)tally->activated, "deleted",
+			 (json_int_t)tally->deleted, "quarantined",
+			 (json_int_t)tally->quarantined, "left",
+			 (json_int_t)tally->left, "refused",
+			 (json_int_t)tally->refused, "much", (int)tally->much);
+}
+
+static void noted(struct proposal *proposal)
+{
+	struct reconciler *reconciler = proposal->owner;
+
+	if (proposal->err)
+		LOG_WARN("what came of reconciling cannot be kept: %s",
+			 err_text(proposal->err));
+	reconciler->notes = false;
+}
+
+void reconciler_note(struct reconciler *reconciler,
+		     const struct reconciling *run, enum err err,
+		     const char *why)
+{
+	struct node *node = reconciler->node;
+	json_t *json = reconciler_tally_json(reconciling_tally(run));
+	struct directory_setting_put command = { .name = SETTING };
+	struct proposal *proposal = &reconciler->proposal;
+	char *text;
+
+	if (reconciler->notes || reconciler->stopped) {
+		json_decref(json);
+		return;
+	}
+	json_object_set_new(json, "at_ms",
+			    json_integer((json_int_t)clock_wall_ms(
+				    io_loop_clock(node->main))));
+	json_object_set_new(json, "node", json_string(node->identity.name));
+	if (err) {
+		json_object_set_new(json, "error", json_string(err_name(err)));
+		json_object_set_new(
+			json, "text",
+			admin_string(slice_first(slice_str(why), WHY_MAX)));
+	}
+	text = json_dumps(json, JSON_COMPACT);
+	command.value = slice_str(text);
+	proposal_fini(proposal);
+	proposal_init(proposal, io_loop_executor(node->main), reconciler);
+	if (!directory_setting_put_encode(&command, &proposal->body)) {
+		proposal->kind = DIRECTORY_SETTING_PUT;
+		proposal->version = DIRECTORY_COMMAND_VERSION;
+		reconciler->notes = true;
+		replica_propose(node_directory(node), proposal, noted);
+	}
+	free(text); /* tidy: allow free: jansson's memory */
+	json_decref(json);
+}
+
+json_t *reconciler_last(const struct reconciler *reconciler)
+{
+	struct store_env *env = replica_env(node_directory(reconciler->node));
+	struct store_txn *txn;
+	struct slice value;
+	json_t *json = NULL;
+
+	if (!env || store_read_begin(env, &txn))
+		return NULL;
+	if (directory_setting_find(txn, SETTING, &value))
+		json = json_loadb((const char *)value.data, value.len, 0, NULL);
+	store_end(&txn);
+	return json;
+}
+
+/* ---- RUN ---- */
+
+/* There may be a million names that the master does not know yet. */
+static void tell(void *owner unused_arg, enum reconcile_action action,
+		 struct slice sentence)
+{
+	if (action == RECONCILE_ACTIVATE)
+		LOG_DEBUG("reconcile: %.*s", SLICE_FMT(sentence));
+	else
+		LOG_INFO("reconcile: %.*s", SLICE_FMT(sentence));
+}
+
+static void ask(void *owner unused_arg, struct slice sentence unused_arg)
+{
+	/* It was not ordered to ask. */
+}
+
+static void moved(void *owner unused_arg)
+{
+}
+
+/* What people have to look at is no better in a minute. */
+static uint64_t pause_ms(const struct reconciler *reconciler, enum err err)
+{
+	uint64_t interval = reconciler->node->settings->master_interval_ms;
+
+	return err && err != ERR_LIMIT && interval > RETRY_MS ? RETRY_MS
+							      : interval;
+}
+
+static void ended(void *owner, enum err err, const char *why)
+{
+	struct reconciler *reconciler = owner;
+	const struct reconciling_tally *tally =
+		reconciling_tally(reconciler->run);
+
+	if (err && !reconciler->stopped)
+		LOG_WARN("reconcile: %s", why);
+	if (tally->activated)
+		LOG_INFO("reconcile: %llu names were activated at the master",
+			 (unsigned long long)tally->activated);
+	if (tally->left || tally->refused)
+		LOG_WARN("reconcile: %llu names are left as they are, %llu "
+			 "were refused: people must look at them",
+			 (unsigned long long)tally->left,
+			 (unsigned long long)tally->refused);
+	reconciler->next_ms = now_ms(reconciler) + pause_ms(reconciler, err);
+	reconciler_note(reconciler, reconciler->run, err, why);
+	reconciling_free(&reconciler->run);
+}
+
+static const struct reconciling_ops ops = {
+	.tell = tell,
+	.ask = ask,
+	.moved = moved,
+	.ended = ended,
+};
+
+/* ---- PASSWORD ---- */
+
+enum err reconciler_password(const char *path, struct buf *out)
+{
+	const char *name = strrchr(path, '/');
+	struct buf folder = { 0 };
+	enum err err;
+
+	buf_add(&folder, path, (size_t)(name - path));
+	err = small_file_read(io_disk(), buf_cstr(&folder), name + 1,
+			      PASSWORD_MAX, out);
+	buf_fini(&folder);
+	out->len = slice_find(buf_slice(out), '\n');
+	if (out->len > 0 && out->data[out->len - 1] == '\r')
+		out->len--;
+	return !err && out->len == 0 ? ERR_INVALID : err;
+}
+
+static void begin(struct task *task)
+{
+	struct reconciler *reconciler =
+		container_of(task, struct reconciler, task);
+	const struct settings *settings = reconciler->node->settings;
+	struct reconciling_order order = {
+		.user = slice_str(settings->master_user),
+		.password = buf_slice(&reconciler->password),
+		.tls = settings->master_tls,
+		.imap_port = (uint16_t)settings->master_imap_port,
+	};
+
+	reconciler->reads = false;
+	reconciler->next_ms = now_ms(reconciler) + RETRY_MS;
+	if (reconciler->err)
+		LOG_ERROR("master.password_file: %s: %s",
+			  settings->master_password_file,
+			  err_text(reconciler->err));
+	else if (!reconciler->stopped &&
+		 !master_place_parse(slice_str(settings->master_address),
+				     &order.master))
+		reconciler->run = reconciling_new(reconciler->node, &order,
+						  &ops, reconciler);
+	secret_fini(&reconciler->password);
+}
+
+static void read_password(struct task *task)
+{
+	struct reconciler *reconciler =
+		container_of(task, struct reconciler, task);
+	const struct node *node = reconciler->node;
+
+	reconciler->err = reconciler_password(
+		node->settings->master_password_file, &reconciler->password);
+	task_post(io_loop_executor(node->main), task, begin);
+}
+
+/* ---- LOOK ---- */
+
+static bool is_due(struct reconciler *reconciler)
+{
+	struct replica_status status;
+	bool led = reconciler->leads;
+
+	replica_get_status(node_directory(reconciler->node), &status);
+	reconciler->leads = status.leader;
+	if (!led)
+		reconciler->next_ms = 0;
+	return status.leader && now_ms(reconciler) >= reconciler->next_ms;
+}
+
+static void look(struct timer *timer)
+{
+	struct reconciler *reconciler =
+		container_of(timer, struct reconciler, timer);
+
+	timer_set(io_loop_timers(reconciler->node->main), timer, LOOK_MS);
+	if (reconciler->run || reconciler->reads || !is_due(reconciler))
+		return;
+	reconciler->reads = true;
+	task_post(io_pool_executor(reconciler->node->pool), &reconciler->task,
+		  read_password);
+}
+
+/* ---- life ---- */
+
+struct reconciler *reconciler_new(struct node *node)
+{
+	const struct settings *settings = node->settings;
+	struct reconciler *reconciler = mem_zalloc(1, sizeof(*reconciler));
+
+	reconciler->node = node;
+	timer_init(&reconciler->timer, look);
+	if (settings->master_address && settings->master_interval_ms > 0)
+		timer_set(io_loop_timers(node->main), &reconciler->timer,
+			  LOOK_MS);
+	return reconciler;
+}
+
+void reconciler_stop(struct reconciler *reconciler)
+{
+	reconciler->stopped = true;
+	timer_stop(io_loop_timers(reconciler->node->main), &reconciler->timer);
+	if (reconciler->run)
+		reconciling_stop(reconciler->run);
+}
+
+bool reconciler_is_busy(const struct reconciler *reconciler)
+{
+	return reconciler->run || reconciler->reads || reconciler->notes;
+}
+
+void reconciler_free(struct reconciler **reconcilerp)
+{
+	struct reconciler *reconciler = *reconcilerp;
+
+	*reconcilerp = NULL;
+	proposal_fini(&reconciler->proposal);
+	mem_free(reconciler);
+}

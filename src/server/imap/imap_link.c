@@ -1,0 +1,356 @@
+/*
+ * IMAP on a connection: the session's functions for the driver, its port, and
+ * what else the session is told.
+ */
+#include "server/imap/imap_link.h"
+
+#include "base/mem.h"
+#include "base/panic.h"
+#include "server/conn/capacity.h"
+#include "server/imap/channel_near.h"
+#include "server/imap/imap_cancel.h"
+#include "server/login/client_login.h"
+#include "server/conn/dialog_limits.h"
+#include "server/imap/imap_op.h"
+#include "node/core/node.h"
+#include "server/imap/op_append.h"
+#include "server/imap/op_list.h"
+#include "node/core/user_names.h"
+
+static void link_end(struct imap_link *link)
+{
+	server_link_leave(&link->dialog.head);
+	mem_free(link);
+}
+
+void imap_link_channels_ended(struct imap_link *link)
+{
+	if (link->ending)
+		link_end(link);
+}
+
+void imap_link_expects(struct imap_link *link)
+{
+	if (!link->answered)
+		dialog_expects(&link->dialog);
+}
+
+static void paced_run(struct pacer_step *step)
+{
+	struct imap_link *link = container_of(step, struct imap_link, paced);
+
+	dialog_answer(&link->dialog, link->paced_ask);
+}
+
+/* A session is not freed before its answer, however long that waits. */
+void imap_link_answer(struct imap_link *link, struct imap_ask *ask)
+{
+	if (link->answered) {
+		link->answered(link, ask);
+	} else if (imap_session_only_reads(link->dialog.session)) {
+		link->paced.run = paced_run;
+		link->paced_ask = ask;
+		pacer_run(&link->loop->pacer, &link->paced, link->user.id);
+	} else {
+		dialog_answer(&link->dialog, ask);
+	}
+}
+
+void imap_link_changed(struct imap_link *link)
+{
+	imap_link_is_behind(link);
+	dialog_settle(&link->dialog);
+}
+
+void imap_link_is_behind(struct imap_link *link)
+{
+	imap_session_changed(link->dialog.session,
+			     dialog_now_ms(&link->dialog));
+}
+
+/* A copy that the session does not read is none of its business. */
+static void mailbox_changed(struct watcher *watcher)
+{
+	struct imap_link *link =
+		container_of(watcher, struct imap_link, watcher);
+
+	if (!link->far)
+		imap_link_changed(link);
+}
+
+bool imap_link_is_deserted(const struct imap_link *link)
+{
+	return link->answered ? link->deserted : !link->dialog.head.stream;
+}
+
+void imap_link_saw(struct imap_link *link, uint32_t group, uint64_t index)
+{
+	if (link->far && group == link->mailbox_group &&
+	    (index > link->floor || link->floor == IMAP_LINK_NEWEST))
+		link->floor = index;
+}
+
+void imap_link_unwatch(struct imap_link *link)
+{
+	channels_leave(link);
+	server_loop_unwatch(link->loop, &link->watcher);
+	link->mailbox_gone = false;
+}
+
+bool imap_link_rights(struct imap_link *link, uint32_t *rights_r)
+{
+	struct store_env *env = replica_env(node_directory(link->loop->node));
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+	bool found;
+	bool ok;
+
+	if (!env || store_read_begin(env, &txn))
+		return false;
+	*rights_r = 0;
+	found = directory_mailbox_find_id(txn, link->watcher.mailbox->id,
+					  &mailbox) &&
+		directory_is_served(&mailbox);
+	if (found)
+		*rights_r = imap_rights_of(
+			user_names_rights(link->loop->node->settings, txn,
+					  &mailbox, &link->user.identity));
+	ok = store_txn_error(txn) == ERR_NONE;
+	store_end(&txn);
+	link->mailbox_gone = ok && !found;
+	return ok;
+}
+
+static void rights_changed(struct watcher *watcher)
+{
+	struct imap_link *link =
+		container_of(watcher, struct imap_link, watcher);
+	uint32_t rights;
+
+	if (!imap_link_rights(link, &rights))
+		return;
+	if (link->mailbox_gone)
+		imap_link_is_behind(link);
+	else
+		imap_session_rights(link->dialog.session,
+				    dialog_now_ms(&link->dialog), rights);
+	dialog_settle(&link->dialog);
+}
+
+/* ---- the session, for the driver ---- */
+
+static struct imap_link *link_of_dialog(struct dialog *dialog)
+{
+	return container_of(dialog, struct imap_link, dialog);
+}
+
+static void fill_transport(const struct imap_link *link,
+			   struct io_tls_info *info,
+			   struct imap_transport *transport_r,
+			   char peer[IO_ADDR_TEXT_MAX])
+{
+	const struct io_stream *stream = link->dialog.head.stream;
+	const struct io_addr *addr = io_stream_peer(stream);
+	bool tls = io_stream_tls(stream, info);
+
+	io_addr_text(addr, peer);
+	*transport_r = (struct imap_transport){
+		.tls = tls,
+		.local = addr->kind == IO_ADDR_UNIX,
+		.can_starttls = !tls && link->loop->node->tls,
+		.peer = peer,
+	};
+	if (tls)
+		transport_r->tls_unique =
+			slice_of(info->unique, info->unique_len);
+	if (tls && info->has_exporter)
+		transport_r->tls_exporter =
+			slice_of(info->exporter, sizeof(info->exporter));
+}
+
+static void core_up(struct dialog *dialog, uint64_t now_ms)
+{
+	struct imap_link *link = link_of_dialog(dialog);
+	struct imap_transport transport;
+	struct io_tls_info info;
+	char peer[IO_ADDR_TEXT_MAX];
+
+	fill_transport(link, &info, &transport, peer);
+	if (dialog->session)
+		imap_session_tls_up(dialog->session, now_ms, &transport);
+	else
+		dialog->session = imap_session_new(
+			&link->loop->node->imap, &link->port,
+			link->loop->node->random, &transport, now_ms);
+}
+
+DIALOG_SESSION(imap)
+
+static void core_sent(void *session, uint64_t now_ms)
+{
+	imap_session_sent(session, now_ms);
+}
+
+static void core_shutdown(void *session, uint64_t now_ms, const char *why)
+{
+	imap_session_shutdown(session, now_ms, why);
+}
+
+static void core_end(void *session, uint64_t now_ms, const char *why)
+{
+	imap_session_end(session, now_ms, why);
+}
+
+static size_t core_memory(const void *session)
+{
+	return imap_session_memory(session);
+}
+
+/* Channels are told to end, and do so later. */
+static void core_ended(struct dialog *dialog)
+{
+	struct imap_link *link = link_of_dialog(dialog);
+
+	server_loop_unwatch(link->loop, &link->watcher);
+	imap_cancel_fini(link);
+	/* The session has given its uploads back, which are the append's. */
+	if (link->append)
+		append_abandon(&link->append);
+	if (link->list)
+		list_names_free(&link->list);
+	client_login_end(&dialog->head);
+	buf_fini(&link->user.name);
+	link->ending = true;
+	channels_close(link);
+	if (list_empty(&link->channels))
+		link_end(link);
+}
+
+static const struct dialog_core core = {
+	.protocol = "imap",
+	.up = core_up,
+	.feed = core_feed,
+	.wants_input = core_wants_input,
+	.answer = core_answer,
+	.sent = core_sent,
+	.tick = core_tick,
+	.output = core_output,
+	.closing = core_closing,
+	.busy = core_busy,
+	.shutdown = core_shutdown,
+	.end = core_end,
+	.memory = core_memory,
+	.free = core_free,
+	.ended = core_ended,
+};
+
+/* ---- the port ---- */
+
+static struct imap_link *link_of(struct imap_port *port)
+{
+	return container_of(port, struct imap_link, port);
+}
+
+static void port_ask(struct imap_port *port, struct imap_ask *ask)
+{
+	dialog_limits_memory(&link_of(port)->dialog);
+	imap_cancel_watch(link_of(port));
+	imap_op_start(link_of(port), ask);
+}
+
+static void port_close(struct imap_port *port, uint64_t mailbox_id unused_arg)
+{
+	imap_link_unwatch(link_of(port));
+}
+
+static bool port_structure_enter(struct imap_port *port)
+{
+	struct imap_link *link = link_of(port);
+
+	return memory_shares_take_structure(link->loop->capacity->memory,
+					    &link->structure, link->user.id);
+}
+
+static void port_structure_leave(struct imap_port *port)
+{
+	struct imap_link *link = link_of(port);
+
+	memory_shares_drop_structure(link->loop->capacity->memory,
+				     &link->structure);
+}
+
+static void port_starttls(struct imap_port *port)
+{
+	struct imap_link *link = link_of(port);
+
+	dialog_starttls(&link->dialog, link->loop->node->tls);
+}
+
+static int64_t port_now_s(struct imap_port *port)
+{
+	const struct imap_link *link = link_of(port);
+
+	return (int64_t)(clock_wall_ms(io_loop_clock(link->loop->io)) / 1000);
+}
+
+static void port_finished(struct imap_port *port, const char *command,
+			  struct slice refusal)
+{
+	struct server_link *conn = link_of(port)->conn;
+	struct log_event event;
+
+	conn->client.commands++;
+	if (refusal.len == 0)
+		return;
+	client_event(&conn->client, "refused", &event);
+	log_event_str(&event, "command", command);
+	log_event_text(&event, "reason", refusal);
+	if (conn->client.user_id)
+		log_event_text(&event, "user", buf_slice(&conn->client.user));
+	client_log_refusal(conn->loop, &event);
+}
+
+/* A session whose connection is gone does not know why. */
+static void port_bye(struct imap_port *port, const char *why)
+{
+	struct server_link *conn = link_of(port)->conn;
+
+	if (conn->stream)
+		client_set_bye(&conn->client, why);
+}
+
+static const struct imap_port port_table = {
+	.ask = port_ask,
+	.close = port_close,
+	.upload_begin = append_upload_begin,
+	.upload_add = append_upload_add,
+	.upload_abort = append_upload_abort,
+	.structure_enter = port_structure_enter,
+	.structure_leave = port_structure_leave,
+	.now_s = port_now_s,
+	.starttls = port_starttls,
+	.finished = port_finished,
+	.bye = port_bye,
+};
+
+void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
+		      bool implicit_tls)
+{
+	struct imap_link *link;
+
+	if (loop->stop) {
+		io_accepted_drop(accepted);
+		return;
+	}
+	link = mem_zalloc(1, sizeof(*link));
+	link->port = port_table;
+	link->loop = loop;
+	link->conn = &link->dialog.head;
+	link->watcher.changed = mailbox_changed;
+	link->watcher.rights = rights_changed;
+	list_init(&link->watcher.link);
+	list_init(&link->channels);
+	imap_cancel_init(link);
+	dialog_accept(&link->dialog, &core, loop, accepted,
+		      implicit_tls ? loop->node->tls : NULL);
+}

@@ -1,0 +1,110 @@
+/*
+ * One IMAP client: the stream below, the session core, the port between.
+ *
+ * dialog.h drives the session. What it asks goes to the ops (imap_op.h), which
+ * answer through imap_link_answer.
+ */
+#ifndef SERVER_IMAP_LINK_H
+#define SERVER_IMAP_LINK_H
+
+#include "base/arena.h"
+#include "cluster/directory/namespace.h"
+#include "cluster/directory/rights.h"
+#include "imap/session.h"
+#include "server/conn/dialog.h"
+#include "server/conn/memory_shares.h"
+
+struct imap_op;
+struct append; /* op_append.c: uploads of the APPEND under way */
+struct list_names;
+
+/* Whom the session serves; filled at login. */
+struct imap_user {
+	struct buf name; /* empty: nobody yet */
+	uint64_t id;     /* key of seen state */
+	uint32_t group;  /* home */
+	uint32_t key_version;
+	struct identity identity; /* borrows name */
+	struct namespace_view ns; /* borrows name and settings */
+};
+
+/*
+ * The session has read a copy that has gone, and nobody knows how far: it is
+ * shown one that has everything.
+ */
+#define IMAP_LINK_NEWEST UINT64_MAX
+
+/*
+ * Ops work for a link: a client of this node, with stream and session, or the
+ * seat of a session of another node, which has neither (channel_seat.c).
+ */
+struct imap_link {
+	struct dialog dialog;
+	struct server_loop *loop; /* the same as dialog.head.loop */
+	struct imap_port port;
+	struct imap_user user;
+	struct server_link *conn; /* of the client that logs in; a seat: NULL */
+	struct {                  /* whose keys a SCRAM exchange has got */
+		uint64_t user_id;
+		uint32_t key_version;
+	} scram;
+	struct watcher watcher; /* the selected mailbox */
+	uint32_t mailbox_group; /* where it lives */
+	bool mailbox_gone;      /* the directory has it no more */
+	bool far;               /* it is read over a channel (channel_near.h) */
+	/*
+	 * Log index of its group that the session has seen, or written at: a
+	 * copy that is behind it is not shown. While `far`.
+	 */
+	uint64_t floor;       /* or IMAP_LINK_NEWEST */
+	struct list channels; /* struct channel_near */
+	bool ending;          /* all else is freed, channels are left */
+	void (*answered)(struct imap_link *link,
+			 struct imap_ask *ask); /* of a seat; else NULL */
+	bool deserted;  /* nobody is at the other end of the seat any more */
+	bool takes_old; /* the seat's ask: nobody has a copy that is not */
+	struct timer cancel; /* imap_cancel.c */
+	unsigned cancel_checks;
+	struct pacer_step paced; /* gives `paced_ask` back to the session */
+	struct imap_ask *paced_ask;
+	struct append *append;
+	struct memory_ticket structure; /* of the FETCH under way */
+	struct list_names *list;        /* of a LIST that has more slices */
+	struct imap_op *starting;       /* begun inside the session's call */
+};
+
+/* A client has arrived; `implicit_tls`: on a port where TLS comes first. */
+void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
+		      bool implicit_tls);
+
+/* Gives an ask back to the session; from the link's loop, late. */
+void imap_link_answer(struct imap_link *link, struct imap_ask *ask);
+
+/* Something was proposed for the client: dialog_expects; of a seat nothing. */
+void imap_link_expects(struct imap_link *link);
+
+/* Nobody waits for answers any more. */
+bool imap_link_is_deserted(const struct imap_link *link);
+
+/* The selected mailbox has changed: whoever idles is told. */
+void imap_link_changed(struct imap_link *link);
+
+/* The same while an ask is under way: it is told with its command's end. */
+void imap_link_is_behind(struct imap_link *link);
+
+/* The session has seen the group at this log index. */
+void imap_link_saw(struct imap_link *link, uint32_t group, uint64_t index);
+
+/* The last channel has ended. */
+void imap_link_channels_ended(struct imap_link *link);
+
+/* The mailbox is not selected any more, or was not in the end. */
+void imap_link_unwatch(struct imap_link *link);
+
+/*
+ * The user's rights in the watched mailbox, by the local copy; link->
+ * mailbox_gone says whether it is there. False: the directory cannot be read.
+ */
+bool imap_link_rights(struct imap_link *link, uint32_t *rights_r);
+
+#endif

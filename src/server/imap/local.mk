@@ -1,0 +1,28 @@
+# The IMAP driver.
+
+src_server_libserver_a_SOURCES += \
+	src/server/imap/channel_near.c src/server/imap/channel_near.h \
+	src/server/imap/channel_route.c src/server/imap/channel_route.h \
+	src/server/imap/channel_seat.c src/server/imap/channel_seat.h \
+	src/server/imap/channel_wire.c src/server/imap/channel_wire.h \
+	src/server/imap/imap_cancel.c src/server/imap/imap_cancel.h \
+	src/server/imap/imap_copy.c src/server/imap/imap_copy.h \
+	src/server/imap/imap_link.c src/server/imap/imap_link.h \
+	src/server/imap/imap_op.c src/server/imap/imap_op.h \
+	src/server/imap/list_scope.c src/server/imap/list_scope.h \
+	src/server/imap/mailbox_view.c src/server/imap/mailbox_view.h \
+	src/server/imap/op_acl.c \
+	src/server/imap/op_append.c src/server/imap/op_append.h \
+	src/server/imap/op_copy.c src/server/imap/op_copy.h \
+	src/server/imap/op_copy_across.c \
+	src/server/imap/op_list.c src/server/imap/op_list.h \
+	src/server/imap/op_login.c \
+	src/server/imap/op_move.c \
+	src/server/imap/op_names.c \
+	src/server/imap/op_open.c \
+	src/server/imap/op_read.c src/server/imap/op_read.h \
+	src/server/imap/op_rows.c \
+	src/server/imap/op_search.c \
+	src/server/imap/op_status.c \
+	src/server/imap/op_store.c \
+	src/server/imap/op_sync.c

@@ -1,0 +1,501 @@
+/*
+ * LIST and LSUB: the names that a user sees, in slices.
+ *
+ * DIRECTORY (read index) -> COLLECT on a worker -> first slice -> done
+ * the next slice -> done
+ *
+ * Without a majority the names are told as this node knows them: clients take a
+ * refusal for an empty list. Names and rights are of one log, so nobody is told
+ * of a mailbox that he could not have seen then.
+ *
+ * A client's order is not the directory's (the separator differs, and what is
+ * one tree there is three name spaces here), so the names are collected, each
+ * with what LIST needs, and sorted as the client sees them. The link keeps them
+ * until the last slice was given: all slices of a LIST are of one moment.
+ * Only the part of the directory that can have the pattern's prefix is read,
+ * and of a subtree too deep for the pattern only the first name.
+ */
+#include "server/imap/op_list.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/fault.h"
+#include "base/mem.h"
+#include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/user_lookup.h"
+#include "server/login/client_login.h"
+#include "server/imap/imap_op.h"
+#include "server/imap/list_scope.h"
+#include "node/core/node.h"
+#include "node/core/user_names.h"
+
+struct listed {
+	struct slice name; /* client's, in the arena */
+	bool exists;
+	bool subscribed;
+	bool has_children;
+	uint8_t special_use;
+	uint32_t rights;
+};
+
+struct list_names {
+	struct arena arena;
+	struct listed *names; /* by name */
+	size_t count;
+	size_t cap;
+	size_t next;       /* those before it were given, or not wanted */
+	struct slice last; /* given */
+};
+
+struct list_op {
+	struct imap_op op;
+	struct list_names *list; /* being collected */
+	struct buf prefix;       /* of the client's names that are collected */
+	struct list_scope scope; /* where those are */
+	bool exact;
+	size_t depth;
+	struct buf scratch;
+	enum err err;
+};
+
+void list_names_free(struct list_names **listp)
+{
+	struct list_names *list = *listp;
+
+	*listp = NULL;
+	arena_fini(&list->arena);
+	mem_free(list->names);
+	mem_free(list);
+}
+
+static struct imap_ask_list *list_ask(struct imap_op *op)
+{
+	return container_of(op->ask, struct imap_ask_list, ask);
+}
+
+/* Leaves the client's name in `op->scratch`. */
+static bool has_prefix(struct list_op *op, struct slice internal)
+{
+	buf_clear(&op->scratch);
+	return namespace_to_client(&op->op.link->user.ns, internal,
+				   &op->scratch) &&
+	       slice_has_prefix(buf_slice(&op->scratch),
+				buf_slice(&op->prefix));
+}
+
+static struct listed *add(struct list_op *op, struct slice internal)
+{
+	struct list_names *list = op->list;
+	struct listed *listed;
+
+	if (!has_prefix(op, internal))
+		return NULL;
+	if (list->count == list->cap) {
+		list->cap = list->cap ? 2 * list->cap : 64;
+		list->names = mem_realloc(list->names,
+					  list->cap * sizeof(*list->names));
+	}
+	listed = &list->names[list->count++];
+	*listed = (struct listed){
+		.name = arena_slice(&list->arena, buf_slice(&op->scratch)),
+	};
+	return listed;
+}
+
+/* False if the mailbox is not listed. */
+static bool add_mailbox(struct list_op *op, struct store_txn *txn,
+			const struct directory_mailbox *mailbox)
+{
+	const struct imap_link *link = op->op.link;
+	uint32_t rights = user_names_rights(link->loop->node->settings, txn,
+					    mailbox, &link->user.identity);
+	struct listed *listed;
+
+	if (!(rights & RIGHT_LOOKUP) || !directory_is_served(mailbox))
+		return false;
+	listed = add(op, mailbox->name);
+	if (!listed)
+		return false;
+	listed->exists = true;
+	listed->rights = rights;
+	listed->special_use = mailbox->special_use;
+	return true;
+}
+
+/* Where a walk that stands at `name` goes on to leave out the rest of `top`. */
+static bool skip_below(struct list_op *op, struct slice top, struct slice name,
+		       struct slice *after_r)
+{
+	buf_clear(&op->scratch);
+	list_scope_add_end(top, &op->scratch);
+	*after_r = buf_slice(&op->scratch);
+	return top.len < name.len && slice_cmp(*after_r, name) > 0;
+}
+
+/* A name deeper than the pattern stands for all others below its ancestor. */
+static bool skip_deep(struct list_op *op, struct slice name,
+		      struct slice *after_r)
+{
+	struct slice ancestor;
+
+	return op->depth > 0 &&
+	       list_scope_ancestor(&op->op.link->user.ns, name, op->depth,
+				   &ancestor) &&
+	       skip_below(op, ancestor, name, after_r);
+}
+
+/* For an exact name, one visible mailbox below it is enough. */
+static bool wants_more(const struct list_op *op)
+{
+	return !op->exact || op->list->count == 0;
+}
+
+static void collect_name(struct list_op *op, struct store_txn *txn,
+			 struct slice internal)
+{
+	struct directory_mailbox mailbox;
+
+	if (directory_mailbox_find(txn, internal, &mailbox))
+		add_mailbox(op, txn, &mailbox);
+}
+
+/* The owner or domain of another tree may be stored in another spelling. */
+static void resolve(struct list_op *op, struct store_txn *txn,
+		    struct buf *internal)
+{
+	const struct namespace_view *ns = &op->op.link->user.ns;
+	struct slice typed = buf_slice(internal);
+	struct buf stored = { 0 };
+	struct slice root;
+
+	if (typed.len == 0 || names_is_owner(typed, ns->user))
+		return;
+	root = names_root(typed);
+	buf_add_slice(&stored, root);
+	directory_mailbox_resolve(txn, ns->default_domain, &stored);
+	buf_add_slice(&stored, slice_from(typed, root.len));
+	buf_clear(internal);
+	if (stored.len <= NAMES_MAILBOX_MAX)
+		buf_add_slice(internal, buf_slice(&stored));
+	buf_fini(&stored);
+}
+
+/* INBOX, and the part of one tree that is in the scope. */
+static void collect_tree(struct list_op *op, struct store_txn *txn)
+{
+	struct slice start = buf_slice(&op->scope.internal);
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	struct buf inbox = { 0 };
+	struct slice after;
+
+	names_add_inbox(buf_slice(&op->op.link->user.name), &inbox);
+	collect_name(op, txn, buf_slice(&inbox));
+	buf_fini(&inbox);
+	if (start.len == 0)
+		return;
+	directory_mailbox_walk(&walk, txn, start, SLICE_NONE);
+	while (wants_more(op) && directory_mailbox_next(&walk, &mailbox)) {
+		if (add_mailbox(op, txn, &mailbox) &&
+		    skip_deep(op, mailbox.name, &after)) {
+			directory_walk_end(&walk);
+			directory_mailbox_walk(&walk, txn, start, after);
+		}
+	}
+	directory_walk_end(&walk);
+}
+
+/* What others share with the user, under any spelling of the name. */
+static void collect_shared(struct list_op *op, struct store_txn *txn)
+{
+	struct slice user = buf_slice(&op->op.link->user.name);
+	struct slice spellings[IDENTITY_GROUPS_MAX];
+	struct identity listed_as = { .user = user, .groups = spellings };
+	struct directory_shared_walk walk;
+	struct slice name;
+
+	if (!op->scope.shared)
+		return;
+	listed_as.group_count = acl_other_spellings(
+		txn, user, op->op.link->user.ns.default_domain,
+		&op->list->arena, spellings);
+	directory_shared_walk(&walk, txn, &listed_as, 0);
+	while (wants_more(op) && directory_shared_next(&walk, &name))
+		if (!names_is_owner(name, user) && has_prefix(op, name))
+			collect_name(op, txn, name);
+	directory_shared_walk_end(&walk);
+}
+
+/* Subscribed names are marked by a second entry, merged after the sort. */
+static bool add_subscribed(struct list_op *op, struct slice internal)
+{
+	struct listed *listed = add(op, internal);
+
+	if (listed)
+		listed->subscribed = true;
+	return listed != NULL;
+}
+
+static void collect_subscription(struct list_op *op, struct store_txn *txn,
+				 struct slice internal)
+{
+	if (directory_is_subscribed(txn, op->op.link->user.id, internal))
+		add_subscribed(op, internal);
+}
+
+/* Those that begin with `start`; if it is empty, all but the user's own. */
+static void walk_subscriptions(struct list_op *op, struct store_txn *txn,
+			       struct slice start)
+{
+	struct slice user = buf_slice(&op->op.link->user.name);
+	uint64_t user_id = op->op.link->user.id;
+	struct directory_walk walk;
+	struct slice after;
+	struct slice name;
+
+	directory_subscription_walk(&walk, txn, user_id, start);
+	while (directory_subscription_next(&walk, &name) &&
+	       slice_has_prefix(name, start)) {
+		bool skip;
+
+		if (start.len == 0 && names_is_owner(name, user))
+			skip = skip_below(op, names_root(name), name, &after);
+		else
+			skip = add_subscribed(op, name) &&
+			       skip_deep(op, name, &after);
+		if (skip) {
+			directory_walk_end(&walk);
+			directory_subscription_walk(&walk, txn, user_id, after);
+		}
+	}
+	directory_walk_end(&walk);
+}
+
+static void collect_subscribed(struct list_op *op, struct store_txn *txn)
+{
+	struct slice start = buf_slice(&op->scope.internal);
+	struct buf inbox = { 0 };
+
+	names_add_inbox(buf_slice(&op->op.link->user.name), &inbox);
+	collect_subscription(op, txn, buf_slice(&inbox));
+	buf_fini(&inbox);
+	if (start.len > 0) {
+		collect_subscription(op, txn, start); /* walks begin after it */
+		walk_subscriptions(op, txn, start);
+	}
+	if (op->scope.shared)
+		walk_subscriptions(op, txn, SLICE_NONE);
+}
+
+/* The exact name itself, after what is below it. */
+static void collect_exact(struct list_op *op, struct store_txn *txn)
+{
+	struct buf internal = { 0 };
+
+	op->prefix.len--; /* the separator */
+	if (!namespace_to_internal(&op->op.link->user.ns,
+				   buf_slice(&op->prefix), &internal) &&
+	    !names_check_foreign(buf_slice(&internal))) {
+		resolve(op, txn, &internal);
+		collect_name(op, txn, buf_slice(&internal));
+		collect_subscription(op, txn, buf_slice(&internal));
+	}
+	buf_fini(&internal);
+}
+
+static int by_name(const void *a, const void *b)
+{
+	const struct listed *left = a;
+	const struct listed *right = b;
+
+	return slice_cmp(left->name, right->name);
+}
+
+/* Makes one of each name's entries. */
+static void merge(struct list_names *list)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < list->count; i++) {
+		const struct listed *listed = &list->names[i];
+		struct listed *last = kept ? &list->names[kept - 1] : NULL;
+
+		if (!last || !slice_eq(last->name, listed->name)) {
+			list->names[kept++] = *listed;
+			continue;
+		}
+		last->exists |= listed->exists;
+		last->subscribed |= listed->subscribed;
+		last->special_use |= listed->special_use;
+		last->rights |= listed->rights;
+	}
+	list->count = kept;
+}
+
+/* What exists marks all above it; subscriptions to what is gone do not. */
+static void mark_children(struct list_names *list, char separator)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		const struct listed *listed = &list->names[i];
+		struct slice name = listed->name;
+		size_t at;
+
+		if (!listed->exists)
+			continue;
+		for (at = name.len; at-- > 0;) {
+			struct listed key = { .name = { name.data, at } };
+			struct listed *above;
+
+			if (name.data[at] != (uint8_t)separator)
+				continue;
+			above = bsearch(&key, list->names, list->count,
+					sizeof(key), by_name);
+			if (above)
+				above->has_children = true;
+		}
+	}
+}
+
+static void collect(struct imap_op *base)
+{
+	struct list_op *op = (struct list_op *)base;
+	struct replica *directory = node_directory(base->link->loop->node);
+	struct store_env *env = replica_env(directory);
+	struct list_names *list = mem_zalloc(1, sizeof(*list));
+	struct store_txn *txn;
+
+	op->list = list;
+	op->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	if (op->err)
+		return;
+	resolve(op, txn, &op->scope.internal);
+	collect_tree(op, txn);
+	if (MUTANT("M33")) { /* and those of another moment */
+		store_end(&txn);
+		op->err = store_read_begin(env, &txn);
+		if (op->err)
+			return;
+		collect_tree(op, txn);
+	}
+	collect_shared(op, txn);
+	if (op->exact)
+		collect_exact(op, txn);
+	else
+		collect_subscribed(op, txn);
+	op->err = client_login_owns_name(txn, &base->link->user)
+			  ? store_txn_error(txn)
+			  : ERR_UNAVAILABLE;
+	store_end(&txn);
+	if (list->count)
+		qsort(list->names, list->count, sizeof(*list->names), by_name);
+	merge(list);
+	mark_children(list, base->link->user.ns.separator);
+}
+
+/* ---- the slice ---- */
+
+static void give(struct imap_ask_list *ask, const struct listed *listed)
+{
+	struct imap_list_entry *entry = &ask->entries[ask->count++];
+
+	*entry = (struct imap_list_entry){
+		.name = arena_slice(ask->ask.arena, listed->name),
+		.exists = listed->exists,
+		.selectable = listed->exists,
+		.has_children = listed->has_children,
+		.subscribed = listed->subscribed,
+		.special_use = listed->special_use,
+		.rights = imap_rights_of(listed->rights),
+	};
+}
+
+static bool is_wanted(const struct imap_ask_list *ask,
+		      const struct listed *listed)
+{
+	return slice_cmp(listed->name, ask->after) > 0 &&
+	       slice_has_prefix(listed->name, ask->prefix) &&
+	       (listed->subscribed || !ask->subscribed_only);
+}
+
+/* Gives the next slice of the link's names, which go after the last one. */
+static void give_slice(struct imap_op *base)
+{
+	struct imap_ask_list *ask = list_ask(base);
+	struct list_names *list = base->link->list;
+	size_t left = list->count - list->next;
+
+	ask->entries = arena_zalloc(ask->ask.arena,
+				    left < IMAP_LIST_CHUNK ? left + 1
+							   : IMAP_LIST_CHUNK,
+				    sizeof(*ask->entries));
+	for (; list->next < list->count; list->next++) {
+		const struct listed *listed = &list->names[list->next];
+
+		if (!is_wanted(ask, listed))
+			continue;
+		if (ask->count == IMAP_LIST_CHUNK) {
+			ask->more = true;
+			break;
+		}
+		give(ask, listed);
+		list->last = listed->name;
+	}
+	if (!ask->more)
+		list_names_free(&base->link->list);
+	imap_op_end(base, ERR_NONE);
+}
+
+static void collected(struct imap_op *base)
+{
+	struct list_op *op = (struct list_op *)base;
+
+	if (op->err) {
+		imap_op_end(base, ERR_UNAVAILABLE);
+		return;
+	}
+	base->link->list = op->list;
+	op->list = NULL;
+	give_slice(base);
+}
+
+static void list_fini(struct imap_op *base)
+{
+	struct list_op *op = (struct list_op *)base;
+
+	if (op->list)
+		list_names_free(&op->list);
+	list_scope_fini(&op->scope);
+	buf_fini(&op->prefix);
+	buf_fini(&op->scratch);
+}
+
+static void list_start(struct imap_op *base)
+{
+	struct list_op *op = (struct list_op *)base;
+	const struct imap_ask_list *ask = list_ask(base);
+	const struct namespace_view *ns = &base->link->user.ns;
+
+	op->exact = ask->exact;
+	op->depth = ask->depth;
+	buf_add_slice(&op->prefix, ask->prefix);
+	if (op->exact)
+		buf_add_octet(&op->prefix, (uint8_t)ns->separator);
+	list_scope_init(&op->scope, ns, buf_slice(&op->prefix));
+	imap_op_on_pool(base, collect, collected);
+}
+
+void op_list_begin(struct imap_link *link, struct imap_ask *ask)
+{
+	struct list_op *op = imap_op_new(link, ask, sizeof(*op));
+	struct slice after = list_ask(&op->op)->after;
+
+	op->op.fini = list_fini;
+	if (link->list && after.len && slice_eq(after, link->list->last)) {
+		give_slice(&op->op);
+		return;
+	}
+	if (link->list)
+		list_names_free(&link->list);
+	imap_op_refresh(&op->op, node_directory(link->loop->node), list_start);
+}

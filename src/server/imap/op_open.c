@@ -1,0 +1,165 @@
+/*
+ * SELECT and EXAMINE (architecture.md 7).
+ *
+ * DIRECTORY (read index) -> FIND -> COPY (imap_copy.h) -> PICTURE -> done
+ *                                     '-> answered by another node -> done
+ *
+ * The mailbox is watched before its picture is taken, and before the rights are
+ * looked at once more, so that no change falls between.
+ *
+ * Without a majority an old copy is opened read-only (`degraded`): of the
+ * directory, of the group, or of both.
+ */
+#include "server/imap/imap_copy.h"
+#include "server/imap/mailbox_view.h"
+#include "node/core/node.h"
+
+struct open_op {
+	struct imap_op op;
+	struct imap_found found;
+	bool old_name; /* by now it may be another mailbox's */
+};
+
+static struct imap_ask_open *open_ask(struct imap_op *op)
+{
+	return container_of(op->ask, struct imap_ask_open, ask);
+}
+
+/* It is open, or nobody watches it any more. */
+static void open_end(struct open_op *op, enum err err)
+{
+	struct imap_ask_open *ask = open_ask(&op->op);
+
+	if (err) {
+		if (ask->view)
+			imap_view_unref(&ask->view);
+		imap_link_unwatch(op->op.link);
+	} else {
+		op->op.link->mailbox_group = op->found.group;
+		ask->mailbox_id_text =
+			imap_mailbox_id_text(ask->ask.arena, op->found.id);
+		ask->uidvalidity = op->found.uidvalidity;
+		ask->degraded |= op->old_name;
+	}
+	imap_op_end(&op->op, err);
+}
+
+/* The list may have changed since FIND, when nobody watched it. */
+static enum err rights_now(struct imap_link *link, uint32_t *rights_r)
+{
+	if (!imap_link_rights(link, rights_r))
+		return ERR_UNAVAILABLE;
+	if (link->mailbox_gone)
+		return ERR_NOTFOUND;
+	return *rights_r & IMAP_RIGHT_READ ? ERR_NONE : ERR_DENIED;
+}
+
+/* ---- this node's copy ---- */
+
+static enum err take_picture(struct open_op *op, struct store_txn *txn)
+{
+	struct imap_ask_open *ask = open_ask(&op->op);
+	struct imap_link *link = op->op.link;
+	struct mailgroup_status status;
+
+	mailgroup_status_get(txn, op->found.id, link->user.id, &status);
+	ask->view = mailbox_view_get(link->loop, txn, op->found.id, &status);
+	ask->first_unseen =
+		mailgroup_first_unseen(txn, op->found.id, link->user.id);
+	mailbox_keywords_copy(link->loop->node, txn, op->found.id,
+			      ask->ask.arena, &ask->keywords,
+			      &ask->keyword_count);
+	if (store_txn_error(txn))
+		return ERR_UNAVAILABLE;
+	return status.sealed ? ERR_NOTFOUND : ERR_NONE;
+}
+
+static void open_here(struct imap_op *base)
+{
+	struct open_op *op = (struct open_op *)base;
+	struct imap_ask_open *ask = open_ask(base);
+	struct replica *replica =
+		node_replica(base->link->loop->node, op->found.group);
+	struct store_env *env = imap_op_env(base, replica);
+	enum err err = rights_now(base->link, &ask->rights);
+	struct store_txn *txn;
+
+	if (!err)
+		err = env && !store_read_begin(env, &txn) ? ERR_NONE
+							  : ERR_UNAVAILABLE;
+	if (!err) {
+		err = take_picture(op, txn);
+		store_end(&txn);
+	}
+	ask->degraded = base->stale;
+	open_end(op, err);
+}
+
+/* ---- another node's ---- */
+
+static void open_there(struct imap_op *base)
+{
+	struct open_op *op = (struct open_op *)base;
+	struct imap_ask_open *ask = open_ask(base);
+	struct imap_link *link = base->link;
+	enum err err = ask->ask.err;
+
+	if (!err)
+		err = rights_now(link, &ask->rights);
+	if (!err) {
+		link->mailbox_group = op->found.group;
+		link->far = true;
+		imap_link_saw(link, op->found.group, base->applied);
+	}
+	open_end(op, err);
+}
+
+/* ---- the mailbox ---- */
+
+static void open_find(struct imap_op *base)
+{
+	struct open_op *op = (struct open_op *)base;
+	struct imap_link *link = base->link;
+	struct node *node = link->loop->node;
+	struct store_txn *txn;
+	enum err err;
+
+	if (!imap_op_read(base, node_directory(node), &txn))
+		return;
+	err = imap_find(link, txn, open_ask(base)->name, base->ask->arena,
+			&op->found);
+	if (!imap_op_read_end(base, &txn))
+		return;
+	if (!err)
+		err = imap_found_needs(&op->found, RIGHT_READ);
+	op->old_name = base->stale;
+	if (!err && imap_rights_are_old(base, &op->found) &&
+	    !node->settings->stale_sharing)
+		err = ERR_UNAVAILABLE;
+	if (err) {
+		imap_op_end(base, err);
+		return;
+	}
+	open_ask(base)->mailbox_id = op->found.id;
+	server_loop_watch(link->loop, &link->watcher, op->found.id);
+	imap_op_choose_copy(base, op->found.group, op->found.id, open_here,
+			    open_there);
+}
+
+void op_open_begin(struct imap_link *link, struct imap_ask *ask)
+{
+	struct open_op *op = imap_op_new(link, ask, sizeof(*op));
+
+	imap_op_refresh(&op->op, node_directory(link->loop->node), open_find);
+}
+
+void op_open_found_begin(struct imap_link *link, struct imap_ask *ask,
+			 uint32_t group, uint64_t mailbox)
+{
+	struct open_op *op = imap_op_new(link, ask, sizeof(*op));
+
+	op->found.group = group;
+	op->found.id = mailbox;
+	open_ask(&op->op)->mailbox_id = mailbox;
+	imap_op_choose_copy(&op->op, group, mailbox, open_here, open_there);
+}

@@ -1,0 +1,307 @@
+/*
+ * SEARCH over candidates, in slices on workers.
+ *
+ * Each slice is one task with a transaction of its own of at most SLICE_ROWS
+ * rows or WORKER_SLICE_MS; between two slices other work has its turn, and the
+ * search ends if its client has left. A slice can end inside a message: the
+ * next one finishes that from a copy of its row. A body that is not here ends a
+ * slice, is fetched, and its row is judged again. A structure that must be made
+ * from its body waits for one of the user's shares (memory_shares.h), and so
+ * does a search with a great many text keys.
+ */
+#include "base/mem.h"
+#include "imap/search.h"
+#include "io/clock.h"
+#include "mail/structure.h"
+#include "server/conn/capacity.h"
+#include "server/imap/imap_copy.h"
+#include "server/imap/mailbox_view.h"
+#include "node/core/node.h"
+#include "server/imap/op_read.h"
+
+#define SLICE_ROWS 2048
+
+struct search_op {
+	struct imap_op op;
+	struct replica *replica;
+	struct imap_search_run *run;
+	struct imap_search_reader reader;
+	struct arena arena;  /* of one row */
+	struct imap_row row; /* being judged */
+	bool paused;         /* inside it */
+	uint64_t end_ms;     /* of the slice */
+	struct structure_maker maker;
+	struct buf structure;       /* made from a body */
+	struct memory_ticket share; /* for that */
+	bool many_keys;             /* it keeps the share to its end */
+	bool needs_share;           /* none was free */
+	uint32_t from;              /* UID to go on from; 0: the end */
+	enum err err;
+	struct courier_fetch fetch;
+	bool missing; /* fetch.hash has to be fetched */
+	bool tried;   /* it was */
+	bool alone;   /* others cannot be asked now: no more fetches */
+};
+
+static struct imap_ask_search *search_ask(struct imap_op *op)
+{
+	return container_of(op->ask, struct imap_ask_search, ask);
+}
+
+static enum err read_body(struct imap_search_reader *reader,
+			  const struct imap_row *row, uint64_t offset,
+			  size_t len, struct buf *out)
+{
+	struct search_op *op = container_of(reader, struct search_op, reader);
+	uint8_t *to = buf_reserve(out, len);
+	size_t got;
+	enum err err;
+
+	err = body_read(op->op.link->loop->node->bodies, &row->body, offset, to,
+			len, &got);
+	if (!err && got != len)
+		err = ERR_CORRUPT;
+	if (!err)
+		out->len += len;
+	return err;
+}
+
+static struct memory_shares *shares_of(const struct search_op *op)
+{
+	return op->op.link->loop->capacity->memory;
+}
+
+/* False: the slice must end, and is tried again later. */
+static bool take_share(struct search_op *op)
+{
+	op->needs_share = !memory_shares_take_structure(
+		shares_of(op), &op->share, op->op.link->user.id);
+	return !op->needs_share;
+}
+
+static void release_share(struct search_op *op)
+{
+	if (!op->many_keys)
+		memory_shares_drop_structure(shares_of(op), &op->share);
+}
+
+static enum err make_structure(struct imap_search_reader *reader,
+			       const struct imap_row *row,
+			       struct slice *structure_r)
+{
+	struct search_op *op = container_of(reader, struct search_op, reader);
+	enum err err;
+
+	buf_fini(&op->structure);
+	*structure_r = SLICE_NONE;
+	if (!take_share(op))
+		return ERR_NONE;
+	err = structure_maker_run(&op->maker, op->op.link->loop->node->bodies,
+				  &row->body, op->end_ms, &op->structure);
+	*structure_r = buf_slice(&op->structure);
+	if (op->structure.len > 0 &&
+	    op->structure.len <= MAIL_STRUCTURE_CACHED_MAX)
+		release_share(op);
+	return err;
+}
+
+static void add_match(struct imap_ask_search *ask, const struct imap_row *row)
+{
+	if (!ask->matches.count)
+		ask->first_modseq = row->modseq;
+	ask->last_modseq = row->modseq;
+	if (row->modseq > ask->max_modseq)
+		ask->max_modseq = row->modseq;
+	uidset_add(&ask->matches, row->uid, row->uid);
+}
+
+/* The body of a row is wanted from elsewhere, if that was not tried yet. */
+static bool is_worth_fetching(const struct search_op *op,
+			      const struct imap_row *row, enum err err)
+{
+	return courier_can_fetch(err) && !op->alone &&
+	       !(op->tried && sha256_eq(&op->fetch.hash, &row->body));
+}
+
+static bool is_slice_over(void *arg)
+{
+	const struct search_op *op = arg;
+
+	return clock_mono_ms(io_clock()) >= op->end_ms;
+}
+
+/*
+ * Goes on with op->row; false: the slice ends here. A body that cannot be read
+ * does not match and is no failure.
+ */
+static bool judge(struct search_op *op)
+{
+	const struct imap_row *row = &op->row;
+	enum imap_search_result result;
+	enum err err =
+		imap_search_continue(op->run, is_slice_over, op, &result);
+
+	op->paused = result == IMAP_SEARCH_PAUSED;
+	if (op->paused)
+		return false;
+	if (err == ERR_IO)
+		op->err = err;
+	op->missing = is_worth_fetching(op, row, err);
+	if (op->missing)
+		op->fetch.hash = row->body;
+	if (!err && result == IMAP_SEARCH_HIT)
+		add_match(search_ask(&op->op), row);
+	op->from = op->missing ? row->uid : row->uid + 1;
+	arena_clear(&op->arena);
+	return !op->err && !op->missing && !is_slice_over(op);
+}
+
+/* Rows first..last, until the slice is used up: false. */
+static bool search_range(struct search_op *op, struct store_txn *txn,
+			 uint32_t first, uint32_t last, unsigned *left)
+{
+	struct imap_ask_search *ask = search_ask(&op->op);
+	unsigned parts = MAILGROUP_STATE | (imap_search_wants(ask->program)
+						    ? (unsigned)MAILGROUP_FIXED
+						    : 0u);
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+	bool more = true;
+
+	mailgroup_walk_begin(&walk, txn, ask->view->mailbox_id,
+			     op->op.link->user.id, first, last, parts);
+	while (more && mailgroup_walk_next(&walk, &row)) {
+		mailbox_row_copy(&row, &op->arena, &op->row);
+		imap_search_begin(op->run, &op->row);
+		buf_fini(&op->structure); /* of the row before */
+		release_share(op);
+		more = judge(op) && --*left > 0;
+	}
+	mailgroup_walk_end(&walk);
+	return more;
+}
+
+static void name_keywords(struct search_op *op, struct store_txn *txn)
+{
+	struct mailgroup_keywords keywords;
+
+	mailgroup_keywords_get(txn, search_ask(&op->op)->view->mailbox_id,
+			       &keywords);
+	imap_search_run_keywords(op->run, keywords.names, keywords.count);
+}
+
+static void search_slice_rows(struct search_op *op, struct store_txn *txn)
+{
+	const struct uidset *uids = search_ask(&op->op)->uids;
+	unsigned left = SLICE_ROWS;
+
+	for (size_t i = 0; i < uids->count; i++) {
+		const struct uid_range *range = &uids->ranges[i];
+
+		if (range->last < op->from)
+			continue;
+		if (!search_range(op, txn,
+				  range->first > op->from ? range->first
+							  : op->from,
+				  range->last, &left))
+			return;
+	}
+	op->from = 0;
+}
+
+static void search_slice(struct imap_op *base)
+{
+	struct search_op *op = (struct search_op *)base;
+	struct store_env *env;
+	struct store_txn *txn;
+
+	if (op->many_keys && !take_share(op))
+		return;
+	if (!op->run)
+		op->run = imap_search_run_new(search_ask(base)->program,
+					      &op->reader);
+	op->end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
+	if (op->paused && (!judge(op) || op->from == 0))
+		return;
+	env = imap_op_env(base, op->replica);
+	op->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	if (op->err)
+		return;
+	name_keywords(op, txn);
+	search_slice_rows(op, txn);
+	if (!op->err)
+		op->err = store_txn_error(txn);
+	store_end(&txn);
+}
+
+static void search_next(struct imap_op *base);
+
+static void search_start(struct imap_op *base)
+{
+	imap_op_on_pool(base, search_slice, search_next);
+}
+
+static void search_fetched(struct courier_fetch *fetch)
+{
+	struct search_op *op = fetch->owner;
+
+	op->missing = false;
+	op->tried = true;
+	op->alone = fetch->err && !courier_can_fetch(fetch->err);
+	imap_op_on_pool(&op->op, search_slice, search_next);
+}
+
+static void search_fetch(struct search_op *op)
+{
+	struct imap_link *link = op->op.link;
+
+	op->fetch.home = link->loop->executor;
+	op->fetch.owner = op;
+	op->fetch.group = link->mailbox_group;
+	courier_fetch(link->loop->node->courier, &op->fetch, search_fetched);
+}
+
+static void search_next(struct imap_op *base)
+{
+	struct search_op *op = (struct search_op *)base;
+
+	/* Nobody waits for it any more: a stop would. */
+	if (op->err || imap_link_is_deserted(base->link) ||
+	    (op->needs_share && base->link->loop->stop))
+		imap_op_end(base, ERR_UNAVAILABLE);
+	else if (op->needs_share)
+		imap_op_wait(base, IMAP_STRUCTURE_RETRY_MS, search_start);
+	else if (op->missing)
+		search_fetch(op);
+	else if (op->from == 0)
+		imap_op_end(base, ERR_NONE);
+	else
+		imap_op_on_pool(base, search_slice, search_next);
+}
+
+static void search_fini(struct imap_op *base)
+{
+	struct search_op *op = (struct search_op *)base;
+
+	imap_search_run_free(&op->run);
+	arena_fini(&op->arena);
+	structure_maker_reset(&op->maker);
+	buf_fini(&op->structure);
+	memory_shares_drop_structure(shares_of(op), &op->share);
+}
+
+void op_search_begin(struct imap_link *link, struct imap_ask *ask)
+{
+	struct search_op *op = imap_op_new(link, ask, sizeof(*op));
+
+	op->op.fini = search_fini;
+	uidset_clear(&search_ask(&op->op)->matches); /* of an earlier try */
+	op->from = 1;
+	op->many_keys = imap_search_run_size_max(search_ask(&op->op)->program) >
+			MEMORY_ALLOWANCE;
+	op->replica = node_replica(link->loop->node, link->mailbox_group);
+	op->reader.read = read_body;
+	op->reader.structure = make_structure;
+	imap_op_choose_selected(&op->op, search_ask(&op->op)->view->mailbox_id,
+				search_start);
+}

@@ -1,0 +1,67 @@
+/*
+ * Log lines of deliveries. A mailbox is named as its owner's clients see it;
+ * if the directory cannot be read, or no longer has it, by its MAILBOXID.
+ */
+#include "server/lmtp/deliver_log.h"
+
+#include "cluster/directory/directory.h"
+#include "cluster/directory/namespace.h"
+#include "node/core/node.h"
+#include "server/lmtp/op_deliver.h"
+#include "node/core/user_names.h"
+
+static void add_mailbox_name(const struct node *node,
+			     const struct deliver_target *target,
+			     struct buf *out)
+{
+	struct store_env *env = replica_env(node_directory(node));
+	struct directory_mailbox mailbox;
+	struct namespace_view view;
+	struct store_txn *txn;
+	bool named = false;
+
+	user_names_view(node->settings, target->user, &view);
+	if (env && store_read_begin(env, &txn) == ERR_NONE) {
+		named = directory_mailbox_find_id(txn, target->mailbox,
+						  &mailbox) &&
+			namespace_to_client(&view, mailbox.name, out);
+		store_end(&txn);
+	}
+	if (!named)
+		buf_printf(out, "M%llx", (unsigned long long)target->mailbox);
+}
+
+void deliver_log(const struct lmtp_link *link,
+		 const struct lmtp_ask_deliver *ask, size_t n,
+		 const struct mailgroup_delivered *result, uint64_t size)
+{
+	const struct deliver_target *target = ask->deliveries[n].target;
+	struct log_event event;
+	struct buf mailbox = { 0 };
+
+	add_mailbox_name(link->loop->node, target, &mailbox);
+	client_event(&link->dialog.head.client,
+		     result->duplicate ? "duplicate" : "delivery", &event);
+	log_event_text(&event, "recipient", ask->deliveries[n].address);
+	log_event_text(&event, "user", target->user);
+	log_event_text(&event, "mailbox", buf_slice(&mailbox));
+	log_event_number(&event, "uid", result->uid);
+	log_event_number(&event, "size", size);
+	log_event_text(&event, "message_id", ask->message_id);
+	log_event_text(&event, "sender", ask->mail_from);
+	log_event_write(&event, LOG_LEVEL_INFO);
+	buf_fini(&mailbox);
+}
+
+void deliver_log_unknown(const struct lmtp_link *link,
+			 const struct lmtp_ask_deliver *ask, enum err err)
+{
+	struct log_event event;
+
+	client_event(&link->dialog.head.client, "delivery_unknown", &event);
+	log_event_str(&event, "reason", err_text(err));
+	log_event_number(&event, "recipients", ask->count);
+	log_event_text(&event, "message_id", ask->message_id);
+	log_event_text(&event, "sender", ask->mail_from);
+	log_event_write(&event, LOG_LEVEL_WARN);
+}

@@ -1,0 +1,112 @@
+/*
+ * LMTP on a connection: the session's functions for the driver, and its port.
+ */
+#include "server/lmtp/lmtp_link.h"
+
+#include "base/mem.h"
+#include "node/core/node.h"
+#include "server/lmtp/op_deliver.h"
+
+void lmtp_link_answer(struct lmtp_link *link, struct lmtp_ask *ask)
+{
+	dialog_answer(&link->dialog, ask);
+}
+
+/* ---- the session, for the driver ---- */
+
+static void core_up(struct dialog *dialog, uint64_t now_ms)
+{
+	struct lmtp_link *link = container_of(dialog, struct lmtp_link, dialog);
+	const struct io_addr *addr = io_stream_peer(dialog->head.stream);
+	char peer[IO_ADDR_TEXT_MAX];
+
+	io_addr_text(addr, peer);
+	if (dialog->session)
+		lmtp_session_tls_up(dialog->session, now_ms);
+	else
+		dialog->session = lmtp_session_new(
+			&link->loop->node->lmtp, &link->port, false,
+			addr->kind != IO_ADDR_UNIX, peer, now_ms);
+}
+
+DIALOG_SESSION(lmtp)
+
+static void core_shutdown(void *session, uint64_t now_ms,
+			  const char *why unused_arg)
+{
+	lmtp_session_shutdown(session, now_ms);
+}
+
+static void core_ended(struct dialog *dialog)
+{
+	struct lmtp_link *link = container_of(dialog, struct lmtp_link, dialog);
+
+	deliver_abandon(link);
+	server_link_leave(&dialog->head);
+	mem_free(link);
+}
+
+static const struct dialog_core core = {
+	.protocol = "lmtp",
+	.up = core_up,
+	.feed = core_feed,
+	.wants_input = core_wants_input,
+	.answer = core_answer,
+	.tick = core_tick,
+	.output = core_output,
+	.closing = core_closing,
+	.busy = core_busy,
+	.shutdown = core_shutdown,
+	.free = core_free,
+	.ended = core_ended,
+};
+
+/* ---- the port ---- */
+
+static void port_starttls(struct lmtp_port *port)
+{
+	struct dialog *dialog =
+		&container_of(port, struct lmtp_link, port)->dialog;
+
+	dialog_starttls(dialog, dialog->head.loop->node->tls);
+}
+
+static void port_refused(struct lmtp_port *port,
+			 const struct lmtp_refusal *refusal)
+{
+	struct lmtp_link *link = container_of(port, struct lmtp_link, port);
+	struct log_event event;
+
+	client_event(&link->dialog.head.client, "refused", &event);
+	log_event_str(&event, "command", refusal->command);
+	log_event_str(&event, "reason", refusal->reply);
+	if (refusal->recipient.len)
+		log_event_text(&event, "recipient", refusal->recipient);
+	log_event_text(&event, "sender", refusal->sender);
+	client_log_refusal(link->loop, &event);
+}
+
+static const struct lmtp_port port_table = {
+	.ask = deliver_ask,
+	.upload_begin = deliver_upload_begin,
+	.upload_add = deliver_upload_add,
+	.upload_abort = deliver_upload_abort,
+	.starttls = port_starttls,
+	.date = deliver_date,
+	.refused = port_refused,
+};
+
+void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted)
+{
+	struct lmtp_link *link;
+
+	if (loop->stop) {
+		io_accepted_drop(accepted);
+		return;
+	}
+	link = mem_zalloc(1, sizeof(*link));
+	link->port = port_table;
+	link->port.connection_id = link->dialog.head.client.id;
+	link->loop = loop;
+	dialog_accept(&link->dialog, &core, loop, accepted, NULL);
+}

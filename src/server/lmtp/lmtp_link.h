@@ -1,0 +1,22 @@
+/*
+ * One LMTP client: the stream below, the session core, the port between.
+ */
+#ifndef SERVER_LMTP_LINK_H
+#define SERVER_LMTP_LINK_H
+
+#include "lmtp/session.h"
+#include "server/conn/dialog.h"
+
+struct lmtp_link {
+	struct dialog dialog;
+	struct server_loop *loop; /* the same as dialog.head.loop */
+	struct lmtp_port port;
+	struct deliver *deliver; /* op_deliver.c: the message under way */
+};
+
+void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted);
+
+/* Gives an ask back to the session; on the link's loop, late. */
+void lmtp_link_answer(struct lmtp_link *link, struct lmtp_ask *ask);
+
+#endif

@@ -1,0 +1,7 @@
+# The LMTP driver.
+
+src_server_libserver_a_SOURCES += \
+	src/server/lmtp/deliver_log.c src/server/lmtp/deliver_log.h \
+	src/server/lmtp/lmtp_link.c src/server/lmtp/lmtp_link.h \
+	src/server/lmtp/op_deliver.c src/server/lmtp/op_deliver.h \
+	src/server/lmtp/op_recipient.c

@@ -1,0 +1,250 @@
+/*
+ * LMTP's RCPT: may this address receive, and where?
+ *
+ * DIRECTORY (read index) -> FIND the user and his folder -> answer
+ *
+ * Failures: no such user, a disabled one, a directory that cannot be read. Who
+ * has his INBOX in quarantine gets his mail when it is back: the sender keeps
+ * it.
+ */
+#include "base/letter_case.h"
+#include "base/mem.h"
+#include "cluster/directory/directory.h"
+#include "cluster/directory/user_lookup.h"
+#include "imap/utf7.h"
+#include "lmtp/idn.h"
+#include "node/core/node.h"
+#include "server/lmtp/op_deliver.h"
+#include "node/core/user_names.h"
+
+struct recipient_op {
+	struct lmtp_link *link;
+	struct lmtp_ask_recipient *ask;
+	struct read_index read;
+	struct task task;
+};
+
+static void recipient_answer(struct task *task)
+{
+	struct recipient_op *op = container_of(task, struct recipient_op, task);
+	struct lmtp_link *link = op->link;
+	struct lmtp_ask *ask = &op->ask->ask;
+
+	mem_free(op);
+	lmtp_link_answer(link, ask);
+}
+
+/* ---- the user ---- */
+
+/* Do users without a domain get mail for this one? */
+static bool is_accepted(const struct settings *settings, struct slice domain)
+{
+	const struct settings_domains *domains = &settings->lmtp_domains;
+
+	for (unsigned i = 0; i < domains->count; i++)
+		if (letter_case_eq(domain, slice_str(domains->at[i])))
+			return true;
+	return domains->count == 0;
+}
+
+static bool find_qualified(const struct settings *settings,
+			   struct store_txn *txn, struct slice local,
+			   struct slice domain, struct directory_user *user_r)
+{
+	struct buf name = { 0 };
+	bool found;
+
+	buf_add_slice(&name, local);
+	if (domain.len > 0) {
+		buf_add_octet(&name, '@');
+		buf_add_slice(&name, domain);
+	}
+	found = user_names_resolve(settings, txn, buf_slice(&name), user_r);
+	buf_fini(&name);
+	return found;
+}
+
+/*
+ * `john@example.org`, else `john`. The domain is empty for <Postmaster>. An
+ * internationalized domain is tried in both of its forms.
+ */
+static bool find_in_domain(const struct settings *settings,
+			   struct store_txn *txn, struct slice local,
+			   struct slice domain, struct directory_user *user_r)
+{
+	struct buf other = { 0 };
+	bool accepted;
+	bool found;
+
+	/* A quoted "john@example.org"@example.net is not john@example.org. */
+	if (slice_find(local, '@') < local.len)
+		return false;
+	found = find_qualified(settings, txn, local, domain, user_r);
+	accepted = domain.len > 0 && is_accepted(settings, domain);
+	if (!found && idn_add_other_form(domain, &other)) {
+		found = find_qualified(settings, txn, local, buf_slice(&other),
+				       user_r);
+		accepted |= is_accepted(settings, buf_slice(&other));
+	}
+	buf_fini(&other);
+	return found || (accepted && directory_user_resolve(
+					     txn, local, SLICE_NONE, user_r));
+}
+
+/*
+ * A user's name may contain the detail separator, so the longest name wins: the
+ * whole local part, then what precedes each separator from the right.
+ */
+static bool find_user(const struct settings *settings, struct store_txn *txn,
+		      struct slice address, struct directory_user *user_r,
+		      struct slice *detail_r)
+{
+	uint8_t separator = (uint8_t)settings->detail_separator;
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(address, &local, &domain);
+	if (domain.len > 1)
+		(void)slice_cut_end(&domain, '.'); /* the root of the DNS */
+	for (size_t len = slice_first(local, NAMES_USER_MAX).len; len > 0;
+	     len--) {
+		bool whole = len == local.len;
+
+		if (!whole && local.data[len] != separator)
+			continue;
+		*detail_r = whole ? SLICE_NONE : slice_from(local, len + 1);
+		if (find_in_domain(settings, txn, slice_first(local, len),
+				   domain, user_r))
+			return true;
+	}
+	return false;
+}
+
+/* ---- the folder ---- */
+
+/* One of the user's own folders; a sender cannot reach any other. */
+static bool find_folder(const struct namespace_view *view,
+			struct store_txn *txn, const char *prefix,
+			struct slice detail,
+			struct directory_mailbox *mailbox_r)
+{
+	struct buf folder = { 0 };
+	struct buf name = { 0 };
+	struct buf why = { 0 };
+	bool found;
+
+	if (*prefix)
+		buf_printf(&folder, "%s%c", prefix, view->separator);
+	buf_add_slice(&folder, detail);
+	found = !user_names_folder(view, txn, buf_slice(&folder), &name,
+				   &why) &&
+		names_is_owner(buf_slice(&name), view->user) &&
+		directory_mailbox_find(txn, buf_slice(&name), mailbox_r) &&
+		directory_is_served(mailbox_r);
+	buf_fini(&folder);
+	buf_fini(&name);
+	buf_fini(&why);
+	return found;
+}
+
+/* As clients see it; else below INBOX, for clients that show folders there. */
+static bool find_shown(const struct settings *settings, struct store_txn *txn,
+		       struct slice user, struct slice detail,
+		       struct directory_mailbox *mailbox_r)
+{
+	struct namespace_view view;
+
+	user_names_view(settings, user, &view);
+	if (find_folder(&view, txn, "", detail, mailbox_r))
+		return true;
+	view.alternate = false;
+	if (find_folder(&view, txn, "INBOX", detail, mailbox_r))
+		return true;
+	/* Addresses in the stored form, `+Lists.Debian`, are in use too. */
+	view.separator = '.';
+	return find_folder(&view, txn, "INBOX", detail, mailbox_r);
+}
+
+/* The folder that the detail names, in UTF-8 or modified UTF-7; else INBOX. */
+static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
+			 struct slice user, struct slice detail,
+			 struct directory_mailbox *mailbox_r)
+{
+	struct buf name = { 0 };
+	bool found = detail.len > 0 &&
+		     find_shown(settings, txn, user, detail, mailbox_r);
+
+	if (!found && slice_find(detail, '&') < detail.len &&
+	    imap_utf7_decode(detail, &name) == ERR_NONE)
+		found = find_shown(settings, txn, user, buf_slice(&name),
+				   mailbox_r);
+	if (!found) {
+		buf_clear(&name);
+		names_add_inbox(user, &name);
+		found = directory_mailbox_find(txn, buf_slice(&name),
+					       mailbox_r);
+	}
+	buf_fini(&name);
+	return found;
+}
+
+static enum err find_target(struct recipient_op *op, struct store_txn *txn)
+{
+	const struct settings *settings = op->link->loop->node->settings;
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct directory_mailbox mailbox;
+	struct directory_user user;
+	struct deliver_target *target;
+	struct slice detail;
+
+	if (!find_user(settings, txn, ask->address, &user, &detail))
+		return ERR_NOTFOUND;
+	if (!user.enabled)
+		return ERR_DISABLED;
+	if (!find_mailbox(settings, txn, user.name, detail, &mailbox))
+		return ERR_NOTFOUND;
+	if (!directory_is_served(&mailbox))
+		return ERR_UNAVAILABLE;
+	target = ARENA_NEW(ask->ask.arena, struct deliver_target);
+	target->user = arena_slice(ask->ask.arena, user.name);
+	target->user_id = user.id;
+	target->mailbox = mailbox.id;
+	target->root = mailbox.root;
+	target->group = mailbox.group;
+	target->quota_octets = user.quota_octets;
+	target->quota_messages = user.quota_messages;
+	ask->target = target;
+	return ERR_NONE;
+}
+
+static void recipient_find(struct read_index *read)
+{
+	struct recipient_op *op = read->owner;
+	struct replica *directory = node_directory(op->link->loop->node);
+	struct store_env *env = replica_env(directory);
+	struct store_txn *txn;
+	enum err err = read->err ? ERR_UNAVAILABLE : ERR_NONE;
+
+	if (!err && (!env || store_read_begin(env, &txn)))
+		err = ERR_UNAVAILABLE;
+	if (!err) {
+		err = find_target(op, txn);
+		if (store_txn_error(txn))
+			err = ERR_UNAVAILABLE;
+		store_end(&txn);
+	}
+	op->ask->ask.err = err;
+	recipient_answer(&op->task);
+}
+
+void deliver_recipient(struct lmtp_link *link, struct lmtp_ask *ask)
+{
+	struct recipient_op *op = mem_zalloc(1, sizeof(*op));
+
+	op->link = link;
+	op->ask = container_of(ask, struct lmtp_ask_recipient, ask);
+	op->read.home = link->loop->executor;
+	op->read.owner = op;
+	replica_read_index(node_directory(link->loop->node), &op->read,
+			   recipient_find);
+}

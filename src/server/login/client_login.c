@@ -1,0 +1,268 @@
+/*
+ * Binds connections to users, logs that, and closes them when the user changes.
+ *
+ * A loop counts a login before it reads the user's row, and the applier looks
+ * at the count after it has committed. So a change that races with a login is
+ * seen by the login or by a review.
+ */
+#include "server/login/client_login.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/panic.h"
+#include "cluster/directory/directory.h"
+#include "server/login/login_guard.h"
+#include "node/core/node.h"
+
+/* Changed users that a review names; with more it checks every connection. */
+#define REVIEW_IDS_MAX 32
+
+#define WHY_STALE "no majority for too long"
+
+/* ---- the directory ---- */
+
+static bool read_begin(const struct node *node, struct store_txn **txn_r)
+{
+	struct store_env *env = replica_env(node_directory(node));
+
+	return env && store_read_begin(env, txn_r) == ERR_NONE;
+}
+
+bool client_login_owns_name(struct store_txn *txn, const struct imap_user *user)
+{
+	struct directory_user row;
+
+	return directory_user_find(txn, buf_slice(&user->name), &row) &&
+	       row.id == user->id;
+}
+
+/* Why the login is no longer valid; NULL: it is, or the row is unreadable. */
+static const char *why_invalid(struct store_txn *txn,
+			       const struct client *client)
+{
+	struct directory_user row;
+	bool found = directory_user_find(txn, buf_slice(&client->user), &row);
+	struct directory_grant grant;
+	bool granted =
+		strcmp(client->protocol, "mupdate") != 0 ||
+		directory_grant_find(txn, buf_slice(&client->user), &grant);
+
+	if (store_txn_error(txn))
+		return NULL;
+	if (!found || row.id != client->user_id)
+		return "the user was removed";
+	if (!row.enabled)
+		return "the account was disabled";
+	if (row.keys.version != client->key_version)
+		return "the password was changed";
+	return granted ? NULL : "the MUPDATE grant was revoked";
+}
+
+/* ---- login and logout ---- */
+
+static void login_event(const struct server_link *link, const char *name,
+			const char *reason, struct slice user,
+			enum auth_mechanism mechanism,
+			struct log_event *event_r)
+{
+	struct io_tls_info tls;
+
+	client_event(&link->client, name, event_r);
+	if (reason)
+		log_event_str(event_r, "reason", reason);
+	log_event_text(event_r, "user", user);
+	log_event_str(event_r, "mech",
+		      mechanism ? auth_mechanism_name(mechanism)
+				: "LOGIN-command");
+	if (link->stream)
+		log_event_str(event_r, "tls",
+			      io_stream_tls(link->stream, &tls) ? "yes" : "no");
+}
+
+void client_login_failed(const struct server_link *link, struct slice name,
+			 enum auth_mechanism mechanism, const char *reason)
+{
+	struct log_event event;
+
+	login_event(link, "login_failed", reason, name, mechanism, &event);
+	log_event_write(&event, LOG_LEVEL_WARN);
+}
+
+void client_login_refused(const struct server_link *link, struct slice name,
+			  enum auth_mechanism mechanism, const char *reason)
+{
+	struct log_event event;
+
+	login_event(link, "refused", reason, name, mechanism, &event);
+	client_log_refusal(link->loop, &event);
+}
+
+static void unbind(struct server_link *link)
+{
+	buf_fini(&link->client.user);
+	link->client.user_id = 0;
+	atomic_fetch_sub(&link->loop->logins, 1);
+}
+
+static enum err check_now(const struct server_link *link)
+{
+	const struct node *node = link->loop->node;
+	struct store_txn *txn;
+	enum err err;
+
+	if (login_guard_is_stale(node->login_guard) || !read_begin(node, &txn))
+		return ERR_UNAVAILABLE;
+	err = why_invalid(txn, &link->client) ? ERR_AUTH : ERR_NONE;
+	if (store_txn_error(txn))
+		err = ERR_UNAVAILABLE;
+	store_end(&txn);
+	return err;
+}
+
+enum err client_login_begin(struct server_link *link,
+			    const struct imap_user *user,
+			    enum auth_mechanism mechanism)
+{
+	struct slice name = buf_slice(&user->name);
+	struct client *client = &link->client;
+	struct log_event event;
+	enum err err;
+
+	MUST(user->id != 0);
+	if (client->user_id)
+		unbind(link);
+	buf_add_slice(&client->user, name);
+	client->user_id = user->id;
+	client->key_version = user->key_version;
+	atomic_fetch_add(&link->loop->logins, 1);
+	err = check_now(link);
+	if (err) {
+		unbind(link);
+		client_login_refused(link, name, mechanism,
+				     err == ERR_AUTH ? "user_changed"
+						     : "no_majority");
+		return err;
+	}
+	login_event(link, "login", NULL, name, mechanism, &event);
+	log_event_write(&event, LOG_LEVEL_INFO);
+	return ERR_NONE;
+}
+
+static const char *why_ended(const struct client *client)
+{
+	if (client->bye[0])
+		return client->bye;
+	return client->closed && client->closed != ERR_CLOSED
+		       ? err_text(client->closed)
+		       : "connection closed";
+}
+
+void client_login_end(struct server_link *link)
+{
+	const struct client *client = &link->client;
+	uint64_t now_ms = clock_mono_ms(io_loop_clock(link->loop->io));
+	struct log_event event;
+
+	client_event(client, client->user_id ? "logout" : "disconnect", &event);
+	log_event_str(&event, "reason", why_ended(client));
+	if (client->user_id)
+		log_event_text(&event, "user", buf_slice(&client->user));
+	log_event_number(&event, "duration_ms", now_ms - client->since_ms);
+	log_event_number(&event, "commands", client->commands);
+	log_event_number(&event, "bytes_in", client->bytes_in);
+	log_event_number(&event, "bytes_out", client->bytes_out);
+	/* Without a login it is mostly a health check or a port scan. */
+	log_event_write(&event,
+			client->user_id ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG);
+	if (client->user_id)
+		unbind(link);
+}
+
+/* ---- reviews ---- */
+
+struct review {
+	struct task task;
+	struct server_loop *loop;
+	bool expire; /* close all */
+	bool all;    /* check all; otherwise those of `ids` */
+	size_t count;
+	uint64_t ids[REVIEW_IDS_MAX];
+};
+
+static bool concerns(const struct review *review, const struct client *client)
+{
+	if (!client->user_id)
+		return false;
+	for (size_t i = 0; i < review->count; i++)
+		if (review->ids[i] == client->user_id)
+			return true;
+	return review->all;
+}
+
+/* A directory that cannot be read is replaced, and that starts a review. */
+static void review_link(const struct review *review, struct server_link *link)
+{
+	const char *why = review->expire ? WHY_STALE : NULL;
+	struct store_txn *txn;
+
+	if (!why && read_begin(link->loop->node, &txn)) {
+		why = why_invalid(txn, &link->client);
+		store_end(&txn);
+	}
+	if (why)
+		dialog_end(container_of(link, struct dialog, head), why);
+}
+
+static void review_run(struct task *task)
+{
+	struct review *review = container_of(task, struct review, task);
+
+	LIST_FOREACH_SAFE (&review->loop->links, it) {
+		struct server_link *link =
+			LIST_ENTRY(it, struct server_link, link);
+
+		if (concerns(review, &link->client))
+			review_link(review, link);
+	}
+	mem_free(review);
+}
+
+static void review_post(const struct node *node, const struct review *what)
+{
+	for (unsigned i = 0; i < node->loop_count; i++) {
+		struct server_loop *loop = node->loops[i];
+		struct review *review;
+
+		if (atomic_load(&loop->logins) == 0)
+			continue;
+		review = mem_alloc(sizeof(*review));
+		*review = *what;
+		review->loop = loop;
+		task_post(loop->executor, &review->task, review_run);
+	}
+}
+
+void client_logins_review(const struct node *node,
+			  const struct directory_event *events, size_t count)
+{
+	struct review review = { 0 };
+
+	for (size_t i = 0; i < count; i++) {
+		bool user = events[i].kind == DIRECTORY_EVENT_USER;
+
+		if (user && review.count < REVIEW_IDS_MAX)
+			review.ids[review.count++] = events[i].id;
+		else if (user || events[i].kind == DIRECTORY_EVENT_MANY)
+			review.all = true;
+	}
+	if (review.all || review.count)
+		review_post(node, &review);
+}
+
+void client_logins_expire(const struct node *node)
+{
+	const struct review review = { .expire = true, .all = true };
+
+	review_post(node, &review);
+}

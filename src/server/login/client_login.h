@@ -1,0 +1,57 @@
+/*
+ * The login of an IMAP or MUPDATE connection, from its start to its end.
+ *
+ * A login belongs to a user's id and to one version of the password, not to the
+ * name. When the directory on this node no longer has that pair, the connection
+ * is closed.
+ */
+#ifndef SERVER_CLIENT_LOGIN_H
+#define SERVER_CLIENT_LOGIN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "auth/server.h"
+#include "server/imap/imap_link.h"
+
+struct directory_event;
+struct store_txn;
+
+/* On the loop of the connection. A `mechanism` of 0 is IMAP's LOGIN command. */
+
+/*
+ * The client has proved to be `user`: binds the connection and logs the login.
+ * Errors, which are logged too: ERR_AUTH (the user has changed meanwhile),
+ * ERR_UNAVAILABLE.
+ */
+must_use enum err client_login_begin(struct server_link *link,
+				     const struct imap_user *user,
+				     enum auth_mechanism mechanism);
+
+/* Logs a failed login; `reason` is one word from the table in murderd(8). */
+void client_login_failed(const struct server_link *link, struct slice name,
+			 enum auth_mechanism mechanism, const char *reason);
+
+/* Logs that a login was refused, whatever its password was. */
+void client_login_refused(const struct server_link *link, struct slice name,
+			  enum auth_mechanism mechanism, const char *reason);
+
+/* The connection has ended: logs the logout, if there was a login. */
+void client_login_end(struct server_link *link);
+
+/*
+ * Whether the name still belongs to this user in the directory's `txn`. Check
+ * it in any transaction that finds mailboxes by the user's name: the connection
+ * is closed only a moment after the change. Any thread.
+ */
+bool client_login_owns_name(struct store_txn *txn,
+			    const struct imap_user *user);
+
+/* From the directory's applier: closes the connections of changed users. */
+void client_logins_review(const struct node *node,
+			  const struct directory_event *events, size_t count);
+
+/* From any thread: closes all that are logged in (login_guard_is_stale). */
+void client_logins_expire(const struct node *node);
+
+#endif

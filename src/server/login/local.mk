@@ -1,0 +1,5 @@
+# Who a client is, for every protocol.
+
+src_server_libserver_a_SOURCES += \
+	src/server/login/client_login.c src/server/login/client_login.h \
+	src/server/login/login_guard.c src/server/login/login_guard.h

@@ -1,0 +1,193 @@
+/*
+ * The node's throttle behind a lock, and the timer of `login.stale_max`.
+ *
+ * Only a read index shows that the directory here is current. With the setting
+ * on, one is requested regularly, so that an outage counts from its start and
+ * not from the last client's command.
+ */
+#include "server/login/login_guard.h"
+
+#include <pthread.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "server/login/client_login.h"
+#include "node/core/node.h"
+
+#define CHECKS_PER_LIMIT 10
+#define CHECK_MIN_MS 100
+#define CHECK_MAX_MS 5000
+
+#define IPV4_SIZE 4
+#define IPV6_NETWORK_SIZE 8 /* one host can use all addresses of its /64 */
+
+struct login_guard {
+	struct node *node;
+	pthread_mutex_t lock; /* of the throttle */
+	struct throttle *throttle;
+
+	/* the main loop's */
+	struct timer timer;
+	struct read_index read;
+	bool reading;
+	bool was_stale;
+};
+
+/* ---- the throttle ---- */
+
+/*
+ * A client's connections are spread over all loops. The lock is held for a few
+ * table lookups; a task to one owner would cost each login four thread hops.
+ */
+static void lock(struct login_guard *guard)
+{
+	/* tidy: allow pthread_mutex_lock: counters that all loops share */
+	MUST(pthread_mutex_lock(&guard->lock) == 0);
+}
+
+static void unlock(struct login_guard *guard)
+{
+	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+}
+
+static struct throttle_attempt attempt_of(const struct login_guard *guard,
+					  const struct login_attempt *attempt)
+{
+	const struct io_addr *from = attempt->from;
+	struct throttle_attempt made = { .user = attempt->user };
+
+	if (settings_trusts(guard->node->settings, from))
+		return made;
+	if (from->kind == IO_ADDR_IPV4)
+		made.address = slice_of(from->ip, IPV4_SIZE);
+	else if (from->kind == IO_ADDR_IPV6)
+		made.address = slice_of(from->ip, IPV6_NETWORK_SIZE);
+	return made;
+}
+
+uint64_t login_guard_wait_ms(struct login_guard *guard, uint64_t now_ms,
+			     const struct login_attempt *attempt)
+{
+	struct throttle_attempt counted = attempt_of(guard, attempt);
+	uint64_t wait_ms;
+
+	if (attempt->has_turn)
+		return 0;
+	lock(guard);
+	wait_ms = throttle_wait_ms(guard->throttle, now_ms, &counted);
+	unlock(guard);
+	return wait_ms;
+}
+
+uint64_t login_guard_judge(struct login_guard *guard, uint64_t now_ms,
+			   struct login_attempt *attempt, bool right)
+{
+	struct throttle_attempt counted = attempt_of(guard, attempt);
+	uint64_t wait_ms = 0;
+
+	lock(guard);
+	if (!attempt->has_turn)
+		wait_ms = throttle_wait_ms(guard->throttle, now_ms, &counted);
+	if (wait_ms == 0 && right)
+		throttle_succeeded(guard->throttle, now_ms, &counted);
+	else if (wait_ms == 0)
+		attempt->delay_ms =
+			throttle_failed(guard->throttle, now_ms, &counted);
+	unlock(guard);
+	return wait_ms;
+}
+
+/* ---- without a majority ---- */
+
+bool login_guard_is_stale(const struct login_guard *guard)
+{
+	uint64_t limit_ms = guard->node->settings->login_stale_max_ms;
+
+	return limit_ms > 0 && !replica_is_fresh(node_directory(guard->node),
+						 (uint32_t)limit_ms);
+}
+
+/* The replica has noted the time if the read succeeded. */
+static void read_done(struct read_index *read)
+{
+	struct login_guard *guard = read->owner;
+
+	guard->reading = false;
+}
+
+static void check(struct timer *timer)
+{
+	struct login_guard *guard =
+		container_of(timer, struct login_guard, timer);
+	struct node *node = guard->node;
+	uint64_t next_ms =
+		node->settings->login_stale_max_ms / CHECKS_PER_LIMIT;
+	bool stale = login_guard_is_stale(guard);
+
+	if (stale && !guard->was_stale)
+		LOG_WARN("no majority for longer than login.stale_max: users "
+			 "are logged out, and logins are refused until the "
+			 "node reaches a majority again");
+	guard->was_stale = stale;
+	if (stale)
+		client_logins_expire(node);
+	if (!guard->reading) {
+		guard->reading = true;
+		guard->read = (struct read_index){
+			.home = io_loop_executor(node->main),
+			.owner = guard,
+		};
+		replica_read_index(node_directory(node), &guard->read,
+				   read_done);
+	}
+	if (next_ms < CHECK_MIN_MS)
+		next_ms = CHECK_MIN_MS;
+	if (next_ms > CHECK_MAX_MS)
+		next_ms = CHECK_MAX_MS;
+	timer_set(io_loop_timers(node->main), timer, next_ms);
+}
+
+/* ---- life ---- */
+
+struct login_guard *login_guard_new(struct node *node)
+{
+	const struct settings *settings = node->settings;
+	const struct throttle_config config = {
+		.per_user = settings->login_failures_per_user,
+		.per_address = settings->login_failures_per_address,
+	};
+	struct login_guard *guard = mem_zalloc(1, sizeof(*guard));
+
+	guard->node = node;
+	MUST(pthread_mutex_init(&guard->lock, NULL) == 0);
+	guard->throttle =
+		throttle_new(&config, slice_of(node->fake_secret,
+					       sizeof(node->fake_secret)));
+	guard->was_stale = true; /* every node starts so: no warning */
+	timer_init(&guard->timer, check);
+	if (settings->login_stale_max_ms > 0)
+		timer_set(io_loop_timers(node->main), &guard->timer,
+			  CHECK_MIN_MS);
+	return guard;
+}
+
+void login_guard_stop(struct login_guard *guard)
+{
+	timer_stop(io_loop_timers(guard->node->main), &guard->timer);
+}
+
+bool login_guard_is_busy(const struct login_guard *guard)
+{
+	return guard->reading;
+}
+
+void login_guard_free(struct login_guard **guardp)
+{
+	struct login_guard *guard = *guardp;
+
+	*guardp = NULL;
+	throttle_free(&guard->throttle);
+	MUST(pthread_mutex_destroy(&guard->lock) == 0);
+	mem_free(guard);
+}

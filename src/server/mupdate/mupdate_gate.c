@@ -1,0 +1,121 @@
+/*
+ * OPEN   -> (the directory has no leader, or is being rebuilt) -> CLOSED
+ * CLOSED -> (a read index succeeds: the replica has caught up) -> OPEN
+ *
+ * Either the timer is set or a read index is under way. A node that stops
+ * answers the read index before its main loop ends.
+ */
+#include "server/mupdate/mupdate_gate.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "node/core/node.h"
+
+#define GATE_WATCH_MS 250 /* between checks of an open gate */
+#define GATE_RETRY_MS 100 /* between read indexes of a closed one */
+
+struct gate_probe {
+	struct read_index read;
+	bool first; /* since the start: its failure is news */
+};
+
+static bool can_serve(const struct node *node)
+{
+	struct replica *directory = node_directory(node);
+
+	return !replica_is_leaderless(directory) && replica_is_whole(directory);
+}
+
+/* False: another process has taken one of the addresses. */
+static bool set_listeners(struct node *node, bool refuse)
+{
+	bool done = true;
+
+	for (unsigned i = node->first_mupdate; i < node->listener_count; i++)
+		done = io_listener_refuse(node->listeners[i], refuse) && done;
+	return done;
+}
+
+static void check_after(struct node *node, uint32_t delay_ms)
+{
+	timer_set(io_loop_timers(node->main), &node->mupdate_look, delay_ms);
+}
+
+static void log_closed(void)
+{
+	LOG_WARN("mupdate: refuses connections: the directory has no leader, "
+		 "or this node has not caught up with it");
+}
+
+static void probe_done(struct read_index *read)
+{
+	struct gate_probe *probe = container_of(read, struct gate_probe, read);
+	struct node *node = read->owner;
+	bool ready = !read->err;
+	bool first = probe->first;
+
+	mem_free(probe);
+	if (node->deaf)
+		return;
+	if (ready && can_serve(node) && set_listeners(node, false)) {
+		node->refuses_mupdate = false;
+		LOG_INFO("mupdate: accepts connections");
+		check_after(node, GATE_WATCH_MS);
+		return;
+	}
+	if (first && !ready)
+		log_closed();
+	check_after(node, GATE_RETRY_MS);
+}
+
+static void probe_begin(struct node *node, bool first)
+{
+	struct gate_probe *probe = mem_zalloc(1, sizeof(*probe));
+
+	probe->first = first;
+	probe->read.home = io_loop_executor(node->main);
+	probe->read.owner = node;
+	replica_read_index(node_directory(node), &probe->read, probe_done);
+}
+
+static void check(struct timer *timer)
+{
+	struct node *node = container_of(timer, struct node, mupdate_look);
+
+	if (!node->refuses_mupdate && can_serve(node)) {
+		check_after(node, GATE_WATCH_MS);
+		return;
+	}
+	if (!node->refuses_mupdate)
+		log_closed();
+	node->refuses_mupdate = true;
+	(void)set_listeners(node, true);
+	probe_begin(node, false);
+}
+
+/* From the timer, as a node that fails to start must not have a read open. */
+static void check_first(struct timer *timer)
+{
+	timer_init(timer, check);
+	probe_begin(container_of(timer, struct node, mupdate_look), true);
+}
+
+bool mupdate_gate_starts_closed(const struct node *node)
+{
+	/* `init` and `join` listen once they have the directory. */
+	return node->settings->cluster.count > 0 && !node->init && !node->join;
+}
+
+void mupdate_gate_begin(struct node *node, bool closed)
+{
+	if (node->first_mupdate == node->listener_count)
+		return;
+	node->refuses_mupdate = closed;
+	timer_init(&node->mupdate_look, closed ? check_first : check);
+	check_after(node, closed ? 0 : GATE_WATCH_MS);
+}
+
+void mupdate_gate_stop(struct node *node)
+{
+	timer_stop(io_loop_timers(node->main), &node->mupdate_look);
+}

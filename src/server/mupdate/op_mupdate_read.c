@@ -1,0 +1,511 @@
+/*
+ * FIND, LIST and the changes of an MUPDATE client: what the directory's copy
+ * here says.
+ *
+ * FIND, changes: FRESH (read index: all that was acknowledged before) -> READ
+ * LIST:          FRESH -> MOMENT -> ORDER -> ... -> LIST -> ... -> LIST
+ *
+ * Changes without a barrier begin with READ, a transaction of its own that ends
+ * within the turn. All chunks of a list are read in one (moment.h), and
+ * the changes behind it begin at its index: so each is told once. Failures: a
+ * copy that cannot be read or, without a majority, not be made fresh, as a list
+ * from it would make backends delete mail; a client that takes too long for a
+ * list is cut off.
+ */
+#include <stdlib.h>
+
+#include "base/fault.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "cluster/directory/directory.h"
+#include "raft/apply/meta.h"
+#include "server/mupdate/mupdate_op.h"
+#include "server/mupdate/name_order.h"
+#include "node/core/node.h"
+
+struct read_op;
+
+typedef enum err read_run(struct read_op *op, struct store_txn *txn);
+
+struct read_op {
+	struct mupdate_client *client;
+	struct mupdate_ask *ask;
+	read_run *run;
+	struct read_index read;
+	struct task task;
+
+	/* the answer under way, in the ask's arena */
+	struct slice *locations; /* of groups, as far as known */
+	uint32_t location_count;
+	struct mupdate_record *records;
+	size_t count;
+	size_t octets;
+};
+
+/* Rows that one answer looks at, however few of them it tells. */
+#define ROWS_MAX 2000
+
+/* ---- records ---- */
+
+/* One of ours that moves to another group is used all the while. */
+struct mupdate_record mupdate_record_of(const struct directory_mailbox *mailbox,
+					struct arena *arena)
+{
+	return (struct mupdate_record){
+		.state = mailbox->state == DIRECTORY_RESERVED ? MUPDATE_RESERVED
+							      : MUPDATE_ACTIVE,
+		.name = mupdate_name_out(mailbox->name, arena),
+		.location = mailbox->location,
+		.acl = mailbox->acl,
+	};
+}
+
+struct slice mupdate_group_location(struct store_txn *txn, uint32_t number,
+				    struct arena *arena)
+{
+	struct directory_member member = { .node = 0 };
+	struct directory_group group;
+
+	if (directory_group_find(txn, number, &group))
+		(void)directory_member_find(txn, directory_group_place(&group),
+					    &member);
+	return slice_str(arena_printf(arena, "%.*s!g%u", SLICE_FMT(member.name),
+				      number));
+}
+
+/* For walks, which meet each group many times. */
+static void locations_begin(struct read_op *op, struct store_txn *txn)
+{
+	struct directory_counters counters;
+
+	directory_counters_get(txn, &counters);
+	op->location_count = counters.next_group;
+	op->locations = arena_zalloc(op->ask->arena, op->location_count,
+				     sizeof(*op->locations));
+}
+
+static struct slice location_of(struct read_op *op, struct store_txn *txn,
+				const struct directory_mailbox *mailbox)
+{
+	uint32_t group = mailbox->group;
+
+	if (group == 0)
+		return mailbox->location;
+	if (group >= op->location_count)
+		return mupdate_group_location(txn, group, op->ask->arena);
+	if (op->locations[group].len == 0)
+		op->locations[group] =
+			mupdate_group_location(txn, group, op->ask->arena);
+	return op->locations[group];
+}
+
+/* The answer outlives the transaction. */
+static void take_record(struct read_op *op, struct store_txn *txn,
+			const struct directory_mailbox *mailbox,
+			struct mupdate_record *record)
+{
+	struct arena *arena = op->ask->arena;
+	struct slice location = location_of(op, txn, mailbox);
+
+	*record = mupdate_record_of(mailbox, arena);
+	record->name = arena_slice(arena, record->name);
+	record->location =
+		mailbox->group == 0 ? arena_slice(arena, location) : location;
+	record->acl = arena_slice(arena, record->acl);
+}
+
+/* Room for one more; the array grows, as most answers have few. */
+static struct mupdate_record *add_record(struct read_op *op)
+{
+	struct mupdate_record *grown;
+
+	if ((op->count & (op->count - 1)) == 0) {
+		grown = arena_zalloc(op->ask->arena,
+				     op->count > 0 ? 2 * op->count : 1,
+				     sizeof(*grown));
+		if (op->count > 0)
+			memcpy(grown, op->records, op->count * sizeof(*grown));
+		op->records = grown;
+	}
+	return &op->records[op->count++];
+}
+
+/* After each record: is the answer long enough? */
+static bool is_full(struct read_op *op)
+{
+	const struct mupdate_record *record = &op->records[op->count - 1];
+
+	op->octets += record->name.len + record->location.len + record->acl.len;
+	return op->count >= MUPDATE_CHUNK_RECORDS ||
+	       op->octets >= MUPDATE_CHUNK_OCTETS;
+}
+
+/* What is in quarantine is told as if it had been deleted. */
+static bool is_told(const struct directory_mailbox *mailbox)
+{
+	return !directory_is_quarantined(mailbox);
+}
+
+/* ---- FIND ---- */
+
+static enum err run_find(struct read_op *op, struct store_txn *txn)
+{
+	struct mupdate_ask_find *ask =
+		container_of(op->ask, struct mupdate_ask_find, ask);
+	struct directory_mailbox mailbox;
+	struct slice name;
+
+	ask->record = (struct mupdate_record){ .name = ask->name };
+	if (mupdate_name_in(ask->name, op->ask->arena, &name) == ERR_NONE &&
+	    directory_mailbox_find(txn, name, &mailbox) && is_told(&mailbox))
+		take_record(op, txn, &mailbox, &ask->record);
+	return ERR_NONE;
+}
+
+/* ---- places ---- */
+
+/*
+ * A place in the change table, as clients get it: a log index and how many of
+ * its rows were told, as one entry may rename more mailboxes than an answer
+ * holds. All of them: PLACE_WHOLE.
+ */
+#define PLACE_BITS 20
+#define PLACE_WHOLE ((1u << PLACE_BITS) - 1)
+
+_Static_assert(DIRECTORY_CHANGES_MAX < PLACE_WHOLE, "rows of one index");
+
+static uint64_t place_of(uint64_t index, uint32_t rows)
+{
+	MUST(index < UINT64_MAX >> PLACE_BITS);
+	return index << PLACE_BITS | rows;
+}
+
+static uint64_t index_of(uint64_t place)
+{
+	return place >> PLACE_BITS;
+}
+
+/* ---- LIST ---- */
+
+static bool passes(const struct mupdate_filter *filter, struct slice location)
+{
+	struct slice server = directory_server_of(location);
+
+	if (!slice_has_prefix(location, filter->prefix))
+		return false;
+	for (unsigned i = 0; i < filter->server_count; i++)
+		if (slice_eq(filter->servers[i], server))
+			return true;
+	return filter->server_count == 0;
+}
+
+static enum err run_list(struct read_op *op, struct store_txn *txn)
+{
+	struct mupdate_ask_list *ask =
+		container_of(op->ask, struct mupdate_ask_list, ask);
+	struct directory_mailbox mailbox;
+	struct name_walk walk;
+	unsigned looked = 0;
+	bool full = false;
+	struct meta meta;
+
+	meta_get(txn, &meta);
+	locations_begin(op, txn);
+	name_walk_begin(&walk, moment_order(&op->client->list), txn,
+			ask->after);
+	while (!full && name_walk_next(&walk, &mailbox)) {
+		full = ++looked == ROWS_MAX;
+		if (is_told(&mailbox) &&
+		    passes(ask->filter, location_of(op, txn, &mailbox))) {
+			take_record(op, txn, &mailbox, add_record(op));
+			full = is_full(op) || full;
+		}
+	}
+	if (full)
+		ask->after = name_walk_place(&walk, op->ask->arena);
+	name_walk_end(&walk);
+	ask->more = full;
+	ask->index = place_of(meta.applied_index, PLACE_WHOLE);
+	ask->records = op->records;
+	ask->count = op->count;
+	return ERR_NONE;
+}
+
+/* ---- changes ---- */
+
+/* Where the table goes on behind a place. */
+struct changes {
+	struct directory_walk walk;
+	uint64_t index; /* of the last row */
+	uint32_t rows;  /* of this index, so far */
+};
+
+/* ERR_STALE: rows behind the place may have gone. */
+static enum err changes_begin(struct changes *changes, struct store_txn *txn,
+			      uint64_t place)
+{
+	uint32_t told = place & PLACE_WHOLE;
+	struct directory_change_name change;
+	struct directory_counters counters;
+
+	directory_counters_get(txn, &counters);
+	changes->index = index_of(place);
+	changes->rows = 0;
+	if (told < PLACE_WHOLE)
+		changes->index--;
+	if (changes->index < counters.change_floor)
+		return ERR_STALE;
+	directory_change_walk(&changes->walk, txn, changes->index);
+	if (told == PLACE_WHOLE)
+		return ERR_NONE;
+	while (changes->rows < told &&
+	       directory_change_next(&changes->walk, &change))
+		changes->rows++;
+	changes->index++;
+	return ERR_NONE;
+}
+
+static bool changes_next(struct changes *changes,
+			 struct directory_change_name *change_r)
+{
+	if (!directory_change_next(&changes->walk, change_r))
+		return false;
+	if (change_r->index != changes->index)
+		changes->rows = 0;
+	changes->index = change_r->index;
+	changes->rows++;
+	return true;
+}
+
+/* A name that has changed again is told where its last row is. */
+static bool tell_change(struct read_op *op, struct store_txn *txn,
+			const struct directory_change_name *change)
+{
+	struct directory_mailbox mailbox;
+	struct mupdate_record *record;
+	bool found = directory_mailbox_find(txn, change->name, &mailbox);
+
+	if (found ? mailbox.changed_index > change->index : !change->gone)
+		return false;
+	if (found && is_told(&mailbox)) {
+		take_record(op, txn, &mailbox, add_record(op));
+	} else {
+		record = add_record(op);
+		record->state = MUPDATE_GONE;
+		record->name = arena_slice(
+			op->ask->arena,
+			mupdate_name_out(change->name, op->ask->arena));
+	}
+	return is_full(op);
+}
+
+static int by_name(const void *a, const void *b)
+{
+	const struct mupdate_record *one = *(struct mupdate_record *const *)a;
+	const struct mupdate_record *two = *(struct mupdate_record *const *)b;
+	int order = slice_cmp(one->name, two->name);
+
+	return order ? order : (one > two) - (one < two);
+}
+
+/*
+ * A row is not known to be the last of its name if others are of the same
+ * entry, or if the name was there once more and is gone again. What is told
+ * again behind it is told there.
+ */
+static void drop_repeated(struct read_op *op)
+{
+	struct mupdate_record **sorted =
+		arena_zalloc(op->ask->arena, op->count, sizeof(*sorted));
+	size_t left = 0;
+
+	for (size_t i = 0; i < op->count; i++)
+		sorted[i] = &op->records[i];
+	if (op->count > 1)
+		qsort(sorted, op->count, sizeof(*sorted), by_name);
+	for (size_t i = 1; i < op->count; i++)
+		if (slice_eq(sorted[i - 1]->name, sorted[i]->name))
+			sorted[i - 1]->name = SLICE_NONE;
+	for (size_t i = 0; i < op->count; i++)
+		if (op->records[i].name.len > 0)
+			op->records[left++] = op->records[i];
+	op->count = left;
+}
+
+static enum err run_changes(struct read_op *op, struct store_txn *txn)
+{
+	struct mupdate_ask_changes *ask =
+		container_of(op->ask, struct mupdate_ask_changes, ask);
+	struct directory_change_name change;
+	struct changes changes;
+	unsigned looked = 0;
+	bool full = false;
+	enum err err = changes_begin(&changes, txn, ask->index);
+
+	if (err)
+		return err;
+	locations_begin(op, txn);
+	if (MUTANT("M31"))
+		(void)changes_next(&changes, &change);
+	while (!full && changes_next(&changes, &change))
+		full = tell_change(op, txn, &change) || ++looked == ROWS_MAX;
+	directory_walk_end(&changes.walk);
+	drop_repeated(op);
+	ask->index = place_of(changes.index, full ? changes.rows : PLACE_WHOLE);
+	ask->more = full;
+	ask->records = op->records;
+	ask->count = op->count;
+	return ERR_NONE;
+}
+
+/* ---- the way ---- */
+
+static void answer(struct read_op *op, enum err err)
+{
+	struct mupdate_client *client = op->client;
+	struct mupdate_ask *ask = op->ask;
+
+	ask->err = err;
+	mem_free(op);
+	client->answered(client, ask);
+}
+
+static enum err run(struct read_op *op, struct store_txn *txn)
+{
+	enum err err = op->run(op, txn);
+
+	return store_txn_error(txn) ? ERR_UNAVAILABLE : err;
+}
+
+static void read_now(struct task *task)
+{
+	struct read_op *op = container_of(task, struct read_op, task);
+	struct store_env *env =
+		replica_env(node_directory(op->client->link->loop->node));
+	struct store_txn *txn;
+	enum err err;
+
+	if (!env || store_read_begin(env, &txn)) {
+		answer(op, ERR_UNAVAILABLE);
+		return;
+	}
+	err = run(op, txn);
+	store_end(&txn);
+	answer(op, err);
+}
+
+static void fresh(struct read_index *read)
+{
+	struct read_op *op = read->owner;
+
+	if (read->err)
+		answer(op, ERR_UNAVAILABLE);
+	else
+		read_now(&op->task);
+}
+
+/* ---- the way of a list ---- */
+
+static void list_now(struct task *task)
+{
+	struct read_op *op = container_of(task, struct read_op, task);
+	struct moment_reader *reader = &op->client->list;
+	struct store_txn *txn = moment_txn(reader);
+	enum err err = ERR_UNAVAILABLE;
+
+	if (txn && !name_order_look(moment_order(reader), txn)) {
+		task_post(op->client->link->loop->executor, task, list_now);
+		return;
+	}
+	if (txn)
+		err = run(op, txn);
+	if (err || !container_of(op->ask, struct mupdate_ask_list, ask)->more)
+		moment_give(reader);
+	answer(op, err);
+}
+
+static void list_ready(struct moment_reader *reader)
+{
+	struct read_op *op = reader->owner;
+
+	list_now(&op->task);
+}
+
+static void list_fresh(struct read_index *read)
+{
+	struct read_op *op = read->owner;
+	struct mupdate_client *client = op->client;
+
+	if (read->err) {
+		answer(op, ERR_UNAVAILABLE);
+		return;
+	}
+	client->list.owner = op;
+	moment_take(client->link->loop, &client->list, read->index, list_ready);
+}
+
+static void list_is_over(struct moment_reader *reader)
+{
+	struct mupdate_client *client =
+		container_of(reader, struct mupdate_client, list);
+
+	mupdate_client_tell(client, "takes too long for a list: cut off");
+	if (client->link->stream)
+		io_stream_abort(client->link->stream, ERR_TIMEOUT);
+}
+
+/* ---- how they begin ---- */
+
+static struct read_op *op_new(struct mupdate_client *client,
+			      struct mupdate_ask *ask, read_run *run_it)
+{
+	struct read_op *op = mem_zalloc(1, sizeof(*op));
+
+	op->client = client;
+	op->ask = ask;
+	op->run = run_it;
+	op->read.home = client->link->loop->executor;
+	op->read.owner = op;
+	return op;
+}
+
+/* `done` when the copy is fresh, or else `now`. */
+static void begin(struct read_op *op, bool barrier, read_index_done *done,
+		  task_run *now)
+{
+	struct server_loop *loop = op->client->link->loop;
+
+	if (barrier)
+		replica_read_index(node_directory(loop->node), &op->read, done);
+	else
+		task_post(loop->executor, &op->task, now);
+}
+
+void op_mupdate_find_begin(struct mupdate_client *client,
+			   struct mupdate_ask *ask)
+{
+	begin(op_new(client, ask, run_find), !MUTANT("M14"), fresh, read_now);
+}
+
+void op_mupdate_list_begin(struct mupdate_client *client,
+			   struct mupdate_ask *ask)
+{
+	bool first =
+		container_of(ask, struct mupdate_ask_list, ask)->after.len == 0;
+
+	if (first)
+		moment_give(&client->list); /* of a list that was left */
+	client->list.over = list_is_over;
+	begin(op_new(client, ask, run_list), first, list_fresh, list_now);
+}
+
+void op_mupdate_changes_begin(struct mupdate_client *client,
+			      struct mupdate_ask *ask)
+{
+	bool barrier =
+		container_of(ask, struct mupdate_ask_changes, ask)->barrier;
+
+	server_loop_follow(client->link->loop, &client->names);
+	begin(op_new(client, ask, run_changes), barrier && !MUTANT("M32"),
+	      fresh, read_now);
+}

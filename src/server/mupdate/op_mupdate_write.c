@@ -1,0 +1,146 @@
+/*
+ * RESERVE, ACTIVATE, DEACTIVATE, DELETE of an MUPDATE client: one command of
+ * the directory.
+ *
+ * PROPOSE -> answer
+ *
+ * Whether he may is decided by the command (directory_foreign.c), so it
+ * holds at the moment at which it takes effect. Failures: its refusals. One
+ * whose outcome stays unknown costs him the connection (dialog_expects).
+ */
+#include "base/mem.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/directory/foreign_limits.h"
+#include "server/mupdate/mupdate_op.h"
+#include "node/core/node.h"
+
+struct write_op {
+	struct mupdate_client *client;
+	struct mupdate_ask_write *ask;
+	struct proposal proposal;
+	struct task task;
+};
+
+/*
+ * Somebody has to give a grant, to rename a tree, or to find out which of two
+ * servers has a mailbox. That a new name is taken already is for the user who
+ * wants it.
+ */
+static const char *advice_on(const struct mupdate_ask_write *ask)
+{
+	enum err err = ask->ask.err;
+
+	if (err == ERR_DENIED)
+		return "see `murderctl mupdate list`";
+	if (err == ERR_CANNOT)
+		return "its top-level folder is one of this cluster";
+	if (err == ERR_LIMIT)
+		return "a name may have 510 bytes and an access list 126 KiB; "
+		       "490 and 8 KiB until all nodes are upgraded";
+	if (err == ERR_EXISTS && ask->write != MUPDATE_RESERVE)
+		return "somebody else has the mailbox";
+	return NULL;
+}
+
+static void tell_refusal(const struct write_op *op)
+{
+	const struct mupdate_ask_write *ask = op->ask;
+	const char *advice = advice_on(ask);
+
+	if (advice)
+		mupdate_client_tell(op->client, "may not %s %.*s%s%.*s: %s",
+				    mupdate_write_word(ask->write),
+				    SLICE_FMT(ask->name),
+				    ask->location.len > 0 ? " at " : "",
+				    SLICE_FMT(ask->location), advice);
+}
+
+static void answer(struct task *task)
+{
+	struct write_op *op = container_of(task, struct write_op, task);
+	struct mupdate_client *client = op->client;
+	struct mupdate_ask *ask = &op->ask->ask;
+
+	tell_refusal(op);
+	proposal_fini(&op->proposal);
+	mem_free(op);
+	client->answered(client, ask);
+}
+
+static void written(struct proposal *proposal)
+{
+	struct write_op *op = proposal->owner;
+
+	op->ask->ask.err = proposal->err;
+	answer(&op->task);
+}
+
+static void refuse(struct write_op *op, enum err err)
+{
+	op->ask->ask.err = err;
+	task_post(op->client->link->loop->executor, &op->task, answer);
+}
+
+static enum err encode_put(struct write_op *op, struct slice name)
+{
+	static const enum directory_foreign_change changes[] = {
+		[MUPDATE_RESERVE] = DIRECTORY_FOREIGN_RESERVE,
+		[MUPDATE_ACTIVATE] = DIRECTORY_FOREIGN_ACTIVATE,
+		[MUPDATE_DEACTIVATE] = DIRECTORY_FOREIGN_DEACTIVATE,
+	};
+	struct directory_foreign_put command = {
+		.user = buf_slice(&op->client->user),
+		.name = name,
+		.location = op->ask->location,
+		.change = changes[op->ask->write],
+		.acl = op->ask->acl,
+	};
+
+	op->proposal.kind = DIRECTORY_FOREIGN_PUT;
+	return directory_foreign_put_encode(&command, &op->proposal.body);
+}
+
+static enum err encode(struct write_op *op)
+{
+	struct directory_foreign_drop command = {
+		.user = buf_slice(&op->client->user),
+	};
+	struct slice name;
+	enum err err =
+		mupdate_name_in(op->ask->name, op->ask->ask.arena, &name);
+
+	op->proposal.version = DIRECTORY_COMMAND_VERSION;
+	if (err)
+		return err;
+	if (op->ask->write != MUPDATE_DELETE)
+		return encode_put(op, name);
+	op->proposal.kind = DIRECTORY_FOREIGN_DROP;
+	command.name = name;
+	return directory_foreign_drop_encode(&command, &op->proposal.body);
+}
+
+void op_mupdate_write_begin(struct mupdate_client *client,
+			    struct mupdate_ask *ask)
+{
+	struct server_loop *loop = client->link->loop;
+	struct write_op *op = mem_zalloc(1, sizeof(*op));
+	enum err err;
+
+	op->client = client;
+	op->ask = container_of(ask, struct mupdate_ask_write, ask);
+	proposal_init(&op->proposal, loop->executor, op);
+	err = encode(op);
+	if (!err && node_feature_level(loop->node) <
+			    directory_command_level(op->proposal.kind))
+		err = ERR_UNAVAILABLE; /* some member is of an older release */
+	if (!err &&
+	    node_feature_level(loop->node) < DIRECTORY_LEVEL_WIDE_FOREIGN &&
+	    foreign_command_is_wide(op->proposal.kind,
+				    buf_slice(&op->proposal.body)))
+		err = ERR_LIMIT;
+	if (err) {
+		refuse(op, err);
+		return;
+	}
+	replica_propose(node_directory(loop->node), &op->proposal, written);
+}

@@ -1,0 +1,9 @@
+# What tests of several folders share: a disk in memory that can lose power.
+
+LIB_SUPPORT = test/support/libsupport.a
+EXTRA_LIBRARIES = $(LIB_SUPPORT)
+CLEANFILES += $(LIB_SUPPORT)
+test_support_libsupport_a_SOURCES = \
+	test/support/disk_sim.c test/support/disk_sim.h \
+	test/support/disk_sim_data.c test/support/disk_sim_data.h \
+	test/support/disk_sim_names.c test/support/disk_sim_names.h
