@@ -21,7 +21,6 @@ src_base_libbase_a_SOURCES = \
 	src/base/disk.h \
 	src/base/err.c src/base/err.h \
 	src/base/fault.c src/base/fault.h \
-	src/base/fsm.c src/base/fsm.h \
 	src/base/json.c src/base/json.h \
 	src/base/list.h \
 	src/base/literal.c src/base/literal.h \

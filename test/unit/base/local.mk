@@ -11,7 +11,6 @@ test_unit_base_unit_base_SOURCES = \
 	test/unit/base/test_disk_sim_crash.c \
 	test/unit/base/test_err.c \
 	test/unit/base/test_fault.c \
-	test/unit/base/test_fsm.c \
 	test/unit/base/test_json.c \
 	test/unit/base/test_letter_case.c \
 	test/unit/base/test_list.c \
