@@ -1,7 +1,6 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-/* tidy: allow layers: scratch directories are the same everywhere */
 #include "../cluster/scratch.h"
 #include "base/log.h"
 #include "base/mem.h"

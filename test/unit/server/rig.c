@@ -14,7 +14,6 @@
 #include <time.h>
 #include <unistd.h>
 
-/* tidy: allow layers: scratch directories are the same everywhere */
 #include "../cluster/scratch.h"
 #include "base/log.h"
 #include "base/mem.h"

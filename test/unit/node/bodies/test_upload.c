@@ -4,7 +4,6 @@
  */
 #include <criterion/criterion.h>
 
-/* tidy: allow layers: a bench of another folder serves here too */
 #include "../../store/body_world.h"
 #include "base/log.h"
 #include "node/bodies/upload.h"

@@ -8,7 +8,6 @@
 #ifndef TEST_TOWN_H
 #define TEST_TOWN_H
 
-/* tidy: allow layers: a bench of another folder serves here too */
 #include "../../store/body_world.h"
 #include "base/clock.h"
 #include "base/timer.h"

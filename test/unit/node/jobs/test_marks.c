@@ -4,7 +4,6 @@
  */
 #include <criterion/criterion.h>
 
-/* tidy: allow layers: a bench of another folder serves here too */
 #include "../../cluster/group.h"
 #include "base/mem.h"
 #include "raft/apply/meta.h"

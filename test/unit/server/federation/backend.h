@@ -8,9 +8,7 @@
 #ifndef TEST_BACKEND_H
 #define TEST_BACKEND_H
 
-/* tidy: allow layers: machines of another folder serve here too */
 #include "../../cluster/dir.h"
-/* tidy: allow layers: as above */
 #include "../../cluster/group.h"
 
 #define BACKEND_BODIES 64
