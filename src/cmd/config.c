@@ -23,6 +23,7 @@
 #include "base/slice.h"
 #include "base/units.h"
 #include "io/network.h"
+#include "server/outbound/master_link.h"
 #include "cmd/config_text.h"
 #include "cmd/edit_distance.h"
 
@@ -575,6 +576,13 @@ static void walk(struct config_reader *reader, const config_setting_t *group,
 }
 
 /* Of a setting that the file does not have, the other one's line is told. */
+static bool is_master(const char *address)
+{
+	struct io_place place;
+
+	return master_place_parse(slice_str(address), &place) == ERR_NONE;
+}
+
 static void on_fault(void *arg, const char *key, const char *text)
 {
 	const struct config_reader *reader = arg;
@@ -654,7 +662,7 @@ static void read_settings(struct config_reader *reader, struct slice text)
 	config_init(&file);
 	if (config_read_string(&file, buf_cstr(&rewritten))) {
 		walk(reader, config_root_setting(&file), "", 0);
-		settings_check(reader->settings, on_fault, reader);
+		settings_check(reader->settings, is_master, on_fault, reader);
 	} else {
 		syntax_problem(reader, &file, text, &hint);
 	}

@@ -1,6 +1,7 @@
 # Identity, groups, proposers, events and settings of a node.
 
 src_server_libserver_a_SOURCES += \
+	src/node/core/admin_string.c src/node/core/admin_string.h \
 	src/node/core/id_set.h \
 	src/node/core/identity.c src/node/core/identity.h \
 	src/node/core/keeper.c src/node/core/keeper.h \

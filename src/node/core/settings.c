@@ -18,9 +18,7 @@
 #include "cluster/directory/namespace.h"
 #include "io/addr.h"
 #include "io/network.h"
-#include "server/outbound/master_link.h"
 #include "node/mesh/peers.h"
-#include "server/federation/proof.h"
 
 #define MINUTE_MS (60u * 1000u)
 #define MIB (1024ull * 1024ull)
@@ -63,7 +61,7 @@ void settings_init(struct settings *settings)
 		/* MTAs retry for five days (RFC 5321 section 4.5.4.1) */
 		.duplicate_window_ms = 7 * 24 * 60 * MINUTE_MS,
 		.master_interval_ms = 60 * MINUTE_MS,
-		.master_imap_port = PROOF_PORT,
+		.master_imap_port = SETTINGS_IMAP_PORT,
 		.limits = {
 			.connections = 100000,
 			/* a webmail host has one for each active user */
@@ -257,15 +255,15 @@ static void check_cluster(const struct settings *settings,
 		      "one");
 }
 
-static void check_master(const struct settings *settings, settings_fault *fault,
-			 void *arg)
+static void check_master(const struct settings *settings,
+			 settings_master_check *is_master,
+			 settings_fault *fault, void *arg)
 {
 	static const char key[] = "master.address";
-	struct io_place place;
 
 	if (!settings->master_address)
 		return;
-	if (master_place_parse(slice_str(settings->master_address), &place))
+	if (!is_master(settings->master_address))
 		fault(arg, key,
 		      "needs \"host\", \"host:port\" or an MUPDATE URL");
 	if (!settings->master_user || !settings->master_password_file)
@@ -274,7 +272,8 @@ static void check_master(const struct settings *settings, settings_fault *fault,
 }
 
 /* Also if the view does not use them: the setting may be turned one day. */
-void settings_check(const struct settings *settings, settings_fault *fault,
+void settings_check(const struct settings *settings,
+		    settings_master_check *is_master, settings_fault *fault,
 		    void *arg)
 {
 	static const char others[] = "namespace.others";
@@ -285,7 +284,7 @@ void settings_check(const struct settings *settings, settings_fault *fault,
 	    strlen(settings->hostname))
 		fault(arg, "hostname", "contains a control character");
 	check_cluster(settings, fault, arg);
-	check_master(settings, fault, arg);
+	check_master(settings, is_master, fault, arg);
 	check_domains(settings, fault, arg);
 	check_prefix(settings, others, settings->others_prefix, fault, arg);
 	check_prefix(settings, shared, settings->shared_prefix, fault, arg);

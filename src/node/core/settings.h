@@ -12,6 +12,7 @@
 #include "base/err.h"
 
 #define SETTINGS_LISTEN_MAX 16 /* addresses of one service */
+#define SETTINGS_IMAP_PORT 143 /* default for the backends of a murder */
 
 /* "127.0.0.1:143", "[::1]:143", "*:143", "unix:/run/murder/lmtp.sock". */
 struct settings_listen {
@@ -131,11 +132,15 @@ void settings_fini(struct settings *settings);
 /* `key` is the dotted path in the file; `text` is borrowed for the call. */
 typedef void settings_fault(void *arg, const char *key, const char *text);
 
+/* Whether the MUPDATE client, a higher layer, accepts this address. */
+typedef bool settings_master_check(const char *address);
+
 /*
  * Tells each setting that cannot stand beside the others, or that only those
  * above the reader of the file can judge. A fault of two is told of both.
  */
-void settings_check(const struct settings *settings, settings_fault *fault,
+void settings_check(const struct settings *settings,
+		    settings_master_check *is_master, settings_fault *fault,
 		    void *arg);
 
 /* The address is in limits.trusted_networks; a Unix socket is not. */

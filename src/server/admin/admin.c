@@ -203,15 +203,6 @@ void admin_progress_step(struct admin_call *call, struct slice step,
 				       (json_int_t)done, "of", (json_int_t)of));
 }
 
-json_t *admin_string(struct slice text)
-{
-	json_t *string =
-		text.len ? json_stringn((const char *)text.data, text.len)
-			 : json_string("");
-
-	return string ? string : json_string("\xef\xbf\xbd");
-}
-
 /* ---- arguments and requests ---- */
 
 struct slice admin_text_or_none(const struct admin_call *call, const char *name)

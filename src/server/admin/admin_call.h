@@ -17,6 +17,7 @@
 #include "base/slice.h"
 #include "cluster/plan/plan.h"
 #include "raft/replica/replica.h"
+#include "node/core/admin_string.h"
 #include "node/core/node.h"
 
 struct admin_call;
@@ -172,9 +173,6 @@ must_use bool admin_wanted(struct admin_call *call, uint8_t otherwise,
  * the options "replicas", "zones" and "weight" say, and goes on at `next`.
  */
 void admin_change_groups(struct admin_call *call, admin_step *next);
-
-/* Octets as a JSON string; what is no UTF-8 becomes U+FFFD. */
-json_t *admin_string(struct slice text);
 
 /* ---- raw octets behind a request: import ---- */
 

@@ -171,6 +171,25 @@ static void moved(struct intake *intake)
 	look(migrate);
 }
 
+static void dry_line(struct intake *intake, struct slice line)
+{
+	struct migrate *migrate = intake->owner;
+
+	admin_tell_line(&migrate->tell, line);
+}
+
+static bool dry_is_full(const struct intake *intake)
+{
+	const struct migrate *migrate = intake->owner;
+
+	return admin_tell_is_full(&migrate->tell);
+}
+
+static const struct intake_report dry_report = {
+	.line = dry_line,
+	.is_full = dry_is_full,
+};
+
 /* ---- the other master ---- */
 
 static struct migrate *of_port(struct mupdate_caller_port *port)
@@ -400,7 +419,7 @@ static void begin(struct admin_call *call)
 	migrate->link.ended = link_ended;
 	intake_init(&migrate->intake, call->node, moved, migrate);
 	if (admin_text_or_none(call, "dry").len > 0)
-		migrate->intake.dry = &migrate->tell;
+		migrate->intake.dry = &dry_report;
 	call->state = migrate;
 	call->fini = migrate_fini;
 	if (admin_open_master(call, &migrate->link))

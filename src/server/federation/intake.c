@@ -12,7 +12,6 @@
 #include "base/panic.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/foreign_limits.h"
-#include "server/admin/admin_tell.h"
 #include "server/mupdate/mupdate_op.h"
 
 /* Bytes of a command's rows, which follow their count and their length. */
@@ -47,7 +46,7 @@ void intake_fini(struct intake *intake)
 bool intake_has_room(const struct intake *intake)
 {
 	return intake->waiting.len < INTAKE_WAITING_MAX &&
-	       !(intake->dry && admin_tell_is_full(intake->dry));
+	       !(intake->dry && intake->dry->is_full(intake));
 }
 
 bool intake_is_busy(const struct intake *intake)
@@ -113,7 +112,7 @@ static void tell(struct intake *intake, struct store_txn *txn,
 	if (txn && directory_mailbox_find(txn, row->name, &mailbox))
 		is = mupdate_record_of(&mailbox, &arena);
 	tally_differ(&is, &would_be, &line);
-	admin_tell_line(intake->dry, buf_slice(&line));
+	intake->dry->line(intake, buf_slice(&line));
 	buf_fini(&line);
 	arena_fini(&arena);
 }

@@ -24,15 +24,21 @@
 
 #define INTAKE_WAITING_MAX (256 * 1024) /* octets of rows: no room above */
 
-struct admin_tell;
 struct intake;
 
 /* A command has ended, or none was needed: look at what has changed. */
 typedef void intake_moved(struct intake *intake);
 
+/* Where a dry run reports the changes that it would make. */
+struct intake_report {
+	void (*line)(struct intake *intake, struct slice line);
+	/* The reader has fallen behind: the source should pause. */
+	bool (*is_full)(const struct intake *intake);
+};
+
 struct intake {
 	/* Set after init: nothing is proposed, only told. Else NULL. */
-	struct admin_tell *dry;
+	const struct intake_report *dry;
 
 	/* so far; others: known here, and did not come (intake_others) */
 	struct tally tally;

@@ -19,8 +19,6 @@
 #include "mupdate/reconcile.h"
 #include "server/outbound/backend_link.h"
 
-#define PROOF_PORT 143
-
 struct proof;
 
 /* Names as MUPDATE has them; borrowed until the answer. */

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "io/disk.h"
-#include "server/admin/admin_call.h"
+#include "node/core/admin_string.h"
 #include "server/outbound/master_link.h"
 #include "node/core/small_file.h"
 

@@ -24,7 +24,7 @@ struct reconciling_order {
 	struct slice user; /* at the master, and at the other servers */
 	struct slice password;
 	bool tls;           /* not a word in the clear */
-	uint16_t imap_port; /* of the other servers; 0: PROOF_PORT */
+	uint16_t imap_port; /* of the other servers; 0: SETTINGS_IMAP_PORT */
 	enum reconcile_mode mode;
 	bool dry;  /* it is only told what would be done */
 	bool asks; /* before something leaves */

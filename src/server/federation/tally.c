@@ -3,7 +3,7 @@
  */
 #include "server/federation/tally.h"
 
-#include "server/admin/admin_call.h"
+#include "node/core/admin_string.h"
 
 void tally_fini(struct tally *tally)
 {
