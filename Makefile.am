@@ -20,7 +20,8 @@ ACLOCAL_AMFLAGS = -I m4
 # The tarball has all that git tracks; test/dist compares the two.
 EXTRA_DIST = LICENSE README.md ARCHITECTURE.md .clang-format .clang-tidy \
 	src/LAYERS autogen.sh quickstart packages tools/install bench etc \
-	test/check.py test/dist test/lint test/skips test/tidy \
+	test/check.py test/check_selftest test/plan test/runner \
+	test/dist test/lint test/skips test/tidy \
 	test/tidy_selftest test/tsan.supp test/upgrade test/MUTANTS.md \
 	test/corpus test/fuzz test/interop test/model test/mutants \
 	test/scenario share/sample

@@ -73,6 +73,16 @@ func chosen(workloads string, nemeses []string) []plan {
 	return plans
 }
 
+// without leaves out the runs of these workloads.
+func without(plans []plan, workloads string) (kept []plan) {
+	for _, p := range plans {
+		if !strings.Contains(","+workloads+",", ","+p.workload+",") {
+			kept = append(kept, p)
+		}
+	}
+	return kept
+}
+
 // ofGate gives the run of a workload; those that the gate leaves out are killed.
 func ofGate(workload string) plan {
 	for _, p := range gate {
@@ -89,8 +99,9 @@ func short(ctx context.Context, arguments []string) (int, error) {
 	s := newSettings("short")
 	s.options.Mode, s.options.Seed, s.options.Workload = "short", 0, ""
 	s.options.Groups = gateGroups
+	except := s.String("except", "", "workloads to leave out, with commas")
 	o := s.parse(arguments)
-	plans := chosen(o.Workload, o.Nemeses)
+	plans := without(chosen(o.Workload, o.Nemeses), *except)
 	if o.Seed == 0 {
 		hash := fnv.New32a()
 		hash.Write([]byte(o.Commit))

@@ -1,0 +1,23 @@
+"""The parts of test/check.py, and the folders that they share."""
+
+import os
+import re
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(
+    os.path.abspath(__file__))))
+BUILDS = os.path.join(ROOT, "build-check")
+LOGS = os.path.join(BUILDS, "log")
+CORES = len(os.sched_getaffinity(0))
+
+
+def log_path(name, suffix=".log"):
+    return os.path.join(LOGS, re.sub(r"\W+", "-", name) + suffix)
+
+
+def read(path):
+    """The text of a file; empty if there is none."""
+    try:
+        with open(path, encoding="utf-8", errors="replace") as file:
+            return file.read()
+    except FileNotFoundError:
+        return ""

@@ -1,0 +1,143 @@
+"""Every job there is. Test programs are found by where they are in the tree."""
+
+import glob
+import os
+import re
+
+from . import CORES, ROOT, read
+from .builds import UNOPTIMIZED, Autogen, Build, Configure, folder, make
+from .programs import Fuzz, Script, Unit
+from .schedule import SLOTS
+
+STAGES = {
+    "gcc": "build with all warnings and the analyzer",
+    "clang": "build with all warnings, tests included",
+    "tidy": "layers, sizes, banned calls and formatting",
+    "lint": "the linters, over all files that are not exempt",
+    "dist": "the tarball is complete, builds, installs and serves mail",
+    "unit": "unit tests under ASan and UBSan, with fault injection",
+    "tsan": "unit tests of the folders with threads, under TSan",
+    "fuzz": "each fuzz target for some seconds, from its corpus",
+    "scenario": "real daemons, through their protocols and murderctl",
+    "shim": "the simulated power cut gives each allowed state and no other",
+    "corpus": "the MIME parser against GMime, over real mail",
+    "interop": "real clients, stock Cyrus and Dovecot",
+    "docs": "the manual: links resolve, commands work as written",
+    "upgrade": "from the oldest supported release: data, commands, settings",
+    "model": "the models of the protocols hold, and broken variants fail",
+    "sim": "the whole cluster in one process, with faults",
+    "jepsen": "real daemons under real faults, with checked histories",
+}
+
+THREADED = ("io", "node", "server")  # their code runs in several threads
+JEPSEN_SAMPLE = "append"  # the workload of the default run
+LONG_S = 10 * 60
+
+DAEMON = ["build/shim"]  # it needs build/asan: murderd and murderctl
+
+
+def find(pattern):
+    return sorted(glob.glob(pattern, root_dir=ROOT, recursive=True))
+
+
+def stem(path):
+    return os.path.splitext(os.path.basename(path))[0]
+
+
+def scripts(where):
+    return [path for path in find(where + "/*.py")
+            if os.access(os.path.join(ROOT, path), os.X_OK)]
+
+
+def unit_programs():
+    """Name -> path of each program that a makefile of test/unit declares."""
+    text = "".join(read(os.path.join(ROOT, path))
+                   for path in find("test/unit/**/*.mk")).replace("\\\n", " ")
+    return {stem(path).removeprefix("unit_"): path
+            for line in re.findall(r"^check_PROGRAMS *\+=(.*)", text, re.M)
+            for path in line.split()}
+
+
+def builds():
+    """In the order in which they run: first what most tests wait for."""
+    units = unit_programs()
+    yield Autogen()
+    yield Configure("asan")
+    yield Build("build/jepsen", ["jepsen/run", "--build"])
+    yield make("build/asan", "asan", ["all"])
+    yield make("build/shim", "asan", [UNOPTIMIZED, "test/shim/faultshim.so"],
+               "build/asan")
+    for name in sorted(units, key=lambda name: name != "imap"):  # for scenes
+        yield make("build/unit-" + name, "asan", [UNOPTIMIZED, units[name]],
+                   "build/asan")
+    yield make("build/sim", "asan", ["test/sim/murdersim"], "build/asan")
+    yield Configure("dist")
+    yield Build("build/old-release", ["test/upgrade", "--build"])
+    yield Configure("tsan")
+    yield make("build/tsan", "tsan", [units[name] for name in THREADED])
+    yield Configure("fuzz")
+    yield make("build/fuzz", "fuzz", ["fuzz-programs"])
+    yield Configure("gcc")
+    yield make("gcc", "gcc", ["all"])
+    yield Configure("clang")
+    yield make("clang/product", "clang", ["all"])
+    yield make("clang/tests", "clang", ["unit-programs"], "clang/product")
+
+
+def source_tests():
+    """They need no compiled program, so they run during the first build."""
+    yield Script("tidy/rules", ["test/tidy", "--tap"])
+    yield Script("tidy/selftest", ["test/tidy_selftest"])
+    yield Script("tidy/sample", ["share/sample/document", "--check"])
+    yield Script("tidy/runner", ["test/check_selftest"])
+    yield Script("lint", ["test/lint", folder("asan")],
+                 ["build/configure-asan"], LONG_S, slots=CORES)
+    yield Script("model", ["test/model/run"], slots=CORES)
+    yield Script("jepsen/self", ["jepsen/run", "--self"], ["build/jepsen"],
+                 LONG_S, slots=CORES)
+
+
+def jepsen_tests():
+    """Their timers are short, so no other test runs beside them."""
+    for name, option in (("sample", "--only"), ("rest", "--except")):
+        yield Script("jepsen/" + name, ["jepsen/run", option, JEPSEN_SAMPLE],
+                     ["build/jepsen", *DAEMON], LONG_S, slots=SLOTS)
+
+
+def daemon_tests():
+    yield Script("upgrade", ["test/upgrade"], ["build/old-release", *DAEMON],
+                 LONG_S)
+    yield Script("docs", ["test/docs"], DAEMON, LONG_S, slots=CORES)
+    for path in scripts("test/interop"):
+        yield Script("interop/" + stem(path), ["test/interop/run", stem(path)],
+                     DAEMON)
+    for path in scripts("test/scenario"):
+        # The scenes are exported by the unit tests of imap/.
+        scenes = stem(path) == "scenes" or re.search(
+            r"^(import|from) scenes\b", read(os.path.join(ROOT, path)), re.M)
+        yield Script("scenario/" + stem(path), [path],
+                     DAEMON + (["build/unit-imap"] if scenes else []))
+
+
+def computing_tests():
+    units = unit_programs()
+    for name, path in units.items():
+        yield Unit("unit/" + name, "asan", path, ["build/unit-" + name])
+    for part in ("regress", "known", "twice", "new"):
+        yield Script("sim/" + part, ["test/sim/run", "--only", part],
+                     ["build/sim"], slots=CORES)
+    yield Script("shim", ["test/shim/run"], DAEMON)
+    yield Script("corpus", ["test/corpus/run"], DAEMON)
+    for test in re.findall(r"^@test\ndef (\w+)",
+                           read(os.path.join(ROOT, "test/dist")), re.M):
+        yield Script("dist/" + test, ["test/dist", folder("dist"), test],
+                     ["build/configure-dist"], LONG_S, lock="dist")
+    for name in THREADED:
+        yield Unit("tsan/" + name, "tsan", units[name], ["build/tsan"])
+    for path in find("test/fuzz/fuzz_*.c"):
+        yield Fuzz(stem(path).removeprefix("fuzz_"))
+
+
+def all_jobs():
+    return [*builds(), *source_tests(), *jepsen_tests(), *daemon_tests(),
+            *computing_tests()]

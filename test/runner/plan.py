@@ -1,0 +1,105 @@
+"""Chooses and orders the jobs of a run, by the lists in test/plan."""
+
+import fnmatch
+import os
+import re
+import subprocess
+
+from . import ROOT
+from .schedule import SLOTS
+
+SECTIONS = ("slow", "quick", "long", "packages")
+
+
+class Plan:
+    """The lists; each entry is a pattern of job names and further words."""
+
+    def __init__(self, text, jobs):
+        self.tests = [job for job in jobs if job.stage != "build"]
+        self.lists = {section: [] for section in SECTIONS}
+        entries = None
+        for number, line in enumerate(text.splitlines(), 1):
+            words = line.split("#")[0].split()
+            if not words:
+                continue
+            if words[0].startswith("["):
+                entries = self.lists.get(words[0].strip("[]"))
+            if entries is None:
+                raise ValueError("test/plan:%d: expected one of [%s]"
+                                 % (number, "], [".join(SECTIONS)))
+            if words[0].startswith("["):
+                continue
+            if len(words) > 1 and entries is not self.lists["packages"]:
+                raise ValueError("test/plan:%d: expected one name" % number)
+            if not any(matches(job, words[0]) for job in self.tests):
+                raise ValueError("test/plan:%d: %s matches no job"
+                                 % (number, words[0]))
+            entries.append(words)
+
+    def has(self, section, job):
+        return any(matches(job, words[0]) for words in self.lists[section])
+
+    def choose(self, level, names=(), changed=()):
+        """The tests of a level, or only those of them that `names` match."""
+        for name in names:
+            if not any(matches(job, name) for job in self.tests):
+                raise ValueError("there is no stage or job %s; see --list"
+                                 % name)
+        touched = set(map(job_of_file, changed))
+        wanted = {
+            "full": lambda job: True,
+            "default": lambda job: not self.has("slow", job),
+            "rest": lambda job: self.has("slow", job),
+            "quick": lambda job: self.has("quick", job) or job.name in touched,
+        }[level]
+        return [job for job in self.tests if wanted(job) and (
+            not names or any(matches(job, name) for name in names))]
+
+    def order(self, jobs):
+        """
+        Builds keep their order. Tests that run alone go first, while builds can
+        use the idle CPU; then long ones, so that none runs alone at the end.
+        """
+        return sorted(jobs, key=lambda job: (job.slots not in (0, SLOTS),
+                                             not self.has("long", job)))
+
+    def packages(self, job):
+        return {package for pattern, *packages in self.lists["packages"]
+                if matches(job, pattern) for package in packages}
+
+
+def matches(job, pattern):
+    return pattern == job.stage or fnmatch.fnmatchcase(job.name, pattern)
+
+
+def job_of_file(path):
+    """The name of the job that tests a file most directly, or None."""
+    if found := re.match(r"(?:src|test/unit)/(\w+)/", path):
+        return "unit/" + found[1]
+    if found := re.fullmatch(r"test/(scenario/\w+|interop/\w+)\.py", path):
+        return found[1]
+    return None
+
+
+def output(*words):
+    return subprocess.run(words, cwd=ROOT, check=False, text=True,
+                          stdout=subprocess.PIPE,
+                          stderr=subprocess.DEVNULL).stdout.splitlines()
+
+
+def changed_files():
+    """The files that are not committed, or else those of the last commit."""
+    git = ("git", "-c", "safe.directory=*")
+    try:
+        return (output(*git, "diff", "--name-only", "HEAD")
+                + output(*git, "ls-files", "--others", "--exclude-standard")
+                or output(*git, "diff", "--name-only", "HEAD~", "HEAD"))
+    except FileNotFoundError:
+        return []
+
+
+def missing_packages():
+    """Those that ./check could not install, because the user is not root."""
+    if os.getuid() == 0:
+        return set()
+    return set(output("tools/install", "--missing", "test"))

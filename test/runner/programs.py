@@ -1,0 +1,149 @@
+"""The jobs that run a test program and read its verdicts."""
+
+import contextlib
+import glob
+import os
+import re
+import tempfile
+
+from . import CORES, ROOT, log_path, read
+from .builds import folder
+from .processes import TOO_LONG
+from .results import holds, reason
+from .schedule import Job
+
+PROGRAM_S = 5 * 60
+FUZZ_S = 10
+UNIT_JOBS = 2 * CORES  # many unit tests wait for disks and timers
+
+
+@contextlib.contextmanager
+def sanitizers(job):
+    """An environment in which sanitizers report to files, which fail `job`."""
+    prefix = log_path(job.name, ".report")
+    reports = glob.escape(prefix) + ".*"
+    for path in glob.glob(reports):
+        os.unlink(path)
+    log = "log_path=" + prefix
+    # Ten callers of an allocation tell enough: all are noted each time.
+    env = {"ASAN_OPTIONS": log + ":detect_leaks=1:malloc_context_size=10",
+           "UBSAN_OPTIONS": log + ":print_stacktrace=1",
+           "TSAN_OPTIONS": log + ":second_deadlock_stack=1"}
+    for tool, variable in (("lsan", "LSAN_OPTIONS"), ("tsan", "TSAN_OPTIONS")):
+        suppressions = os.path.join(ROOT, "test/%s.supp" % tool)
+        if os.path.exists(suppressions):
+            env[variable] = (env.get(variable, "print_suppressions=0")
+                             + ":suppressions=" + suppressions)
+    yield env
+    # criterion forks: a leak in a child changes no exit status.
+    for path in sorted(glob.glob(reports)):
+        job.results.fail(job.name, reason(read(path) + "\0", "\0", "SUMMARY: "))
+        job.results.tail(path, 40)
+
+
+class Script(Job):
+    """A program that reports in TAP, or else is one test."""
+
+    def __init__(self, name, command, needs=(), timeout=PROGRAM_S, **options):
+        super().__init__(name, needs, **options)
+        self.command = command
+        self.timeout = timeout
+
+    def run(self, runner):
+        with sanitizers(self) as env:
+            status, log = runner.run(self, self.command, self.timeout,
+                                     dict(env, MURDER_BUILD=folder("asan")))
+        text, results = read(log), self.results
+        lines = re.findall(r"^(not ok|ok) ([^\n#]*?)\s*(?:# *SKIP *(.*))?$",
+                           text, re.M)
+        failed = False
+        for verdict, test, skipped in lines:
+            name = (test if test.startswith(self.stage + "/")
+                    else self.name + "/" + test)
+            if verdict == "not ok":
+                failed = True
+                results.fail(name, reason(text, "not ok " + test))
+            elif skipped:
+                results.skip(name, skipped)
+            else:
+                results.ok()
+        if status == 77 and not lines:
+            results.skip(self.name, (text.strip() or "?").splitlines()[-1])
+        elif status != 0 and not failed:
+            failed = True
+            results.fail(self.name, "ran too long" if status == TOO_LONG
+                         else "exit status %d" % status)
+        elif not lines:
+            results.ok()
+        if failed:
+            results.tail(log, 60, r"^(?!ok )")
+
+
+class Unit(Job):
+    """A criterion program of the build "asan" or "tsan"."""
+
+    def __init__(self, name, kind, program, needs):
+        # Under TSan the tests of a program run one at a time.
+        super().__init__(name, needs, slots=CORES if kind == "asan" else 1)
+        self.kind = kind
+        self.program = "./" + program
+
+    def command(self):
+        if self.kind == "asan":
+            return [self.program, "--verbose", "--color=never", "--timeout",
+                    "60", "--jobs", str(UNIT_JOBS)]
+        # TSan needs an address space without randomization.
+        plain = ["setarch", "-R"] if holds("setarch -R true") else []
+        return [*plain, self.program]
+
+    def run(self, runner):
+        with sanitizers(self) as env:
+            status, log = runner.run(self, self.command(), PROGRAM_S, env,
+                                     folder(self.kind))
+        text, name, results = read(log), self.name, self.results
+        found = re.findall(r"Synthesis: Tested: \d+ \| Passing: (\d+) "
+                           r"\| Failing: (\d+) \| Crashing: (\d+)", text)
+        for test, why in re.findall(r"^\[SKIP\] (\S+): (.*)$", text, re.M):
+            results.skip(name + "/" + test, why)
+        if not found or status == TOO_LONG:
+            results.fail(name, "did not reach its end")
+            results.tail(log)
+            return
+        passing, failing, crashing = map(int, found[-1])
+        results.ok(passing)
+        failed = list(dict.fromkeys(
+            re.findall(r"^\[FAIL\] (\S+?)(?:: .*)?$", text, re.M)))
+        failed += ["?"] * (failing + crashing - len(failed))
+        for test in failed[:failing + crashing]:
+            results.fail(name + "/" + test, reason(
+                text, "[FAIL] " + test, r"(?:\[----\] )?\S+:\d+: "))
+        if status != 0 and not failing + crashing:
+            results.fail(name, "exit status %d" % status)
+        if status != 0:
+            results.tail(log, 60, r"^(?!\[(RUN|PASS)\s*\])")
+
+
+class Fuzz(Job):
+    """A fuzz target, run for FUZZ_S from its corpus."""
+
+    def __init__(self, target):
+        super().__init__("fuzz/" + target, ["build/fuzz"])
+        self.target = target
+
+    def run(self, runner):
+        words = os.path.join(ROOT, "test/fuzz", self.target + ".dict")
+        with tempfile.TemporaryDirectory(dir=runner.temp) as found:
+            command = ["test/fuzz/fuzz_" + self.target, found,
+                       os.path.join(ROOT, "test/fuzz/corpus", self.target),
+                       "-max_total_time=%d" % FUZZ_S, "-timeout=10",
+                       "-rss_limit_mb=2048", "-print_final_stats=1",
+                       "-artifact_prefix=" + log_path(self.name, "-")]
+            if os.path.exists(words):
+                command.append("-dict=" + words)
+            status, log = runner.run(self, command, PROGRAM_S,
+                                     cwd=folder("fuzz"))
+        if status == 0:
+            self.results.ok()
+        else:
+            self.results.fail(self.name, "exit status %d" % status)
+            self.results.tail(log, 40)
