@@ -122,7 +122,7 @@ static enum auth_next next(struct auth_exchange *exchange, enum auth_step step)
 	case AUTH_STEP_FAIL:
 		return refuse(exchange);
 	case AUTH_STEP_BAD:
-		return bad(exchange, "not what the mechanism wants");
+		return bad(exchange, "malformed response for this mechanism");
 	}
 	PANIC("step %d of SASL", (int)step);
 }

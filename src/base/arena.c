@@ -112,7 +112,7 @@ void *arena_zalloc(struct arena *arena, size_t count, size_t size)
 	void *ptr;
 
 	if (__builtin_mul_overflow(count, size, &total))
-		PANIC("%zu times %zu octets is no size", count, size);
+		PANIC("size overflow: %zu times %zu bytes", count, size);
 	ptr = arena_alloc(arena, total);
 	memset(ptr, 0, total);
 	return ptr;

@@ -26,7 +26,7 @@
 	X(TOO_BIG, 7, "message too large", NOT_DONE)                      \
 	X(OVERQUOTA, 8, "quota exceeded", NOT_DONE)                       \
 	X(FULL, 9, "no space left", NOT_DONE)                             \
-	X(CANNOT, 10, "can never be done", NOT_DONE)                      \
+	X(CANNOT, 10, "operation not possible", NOT_DONE)                 \
 	X(INUSE, 11, "in use by another operation", NOT_DONE)             \
 	X(GONE, 12, "mailbox was deleted", NOT_DONE)                      \
 	X(MOVED, 13, "mailbox moved to another group", NOT_DONE)          \
@@ -42,7 +42,7 @@
 	X(BUSY, 23, "too busy, try again", NOT_DONE)                      \
 	X(NOT_LEADER, 24, "node is not the leader", NOT_DONE)             \
 	X(CANCELLED, 25, "cancelled before it took effect", NOT_DONE)     \
-	X(TAKEN, 26, "incarnation is taken by another", NOT_DONE)         \
+	X(TAKEN, 26, "incarnation is already in use", NOT_DONE)           \
 	X(LEADER_LOST, 27, "leadership lost midway", UNKNOWN)             \
 	X(FENCED, 28, "a newer incarnation of this node exists", UNKNOWN) \
 	X(TIMEOUT, 29, "no answer in time", UNKNOWN)                      \
@@ -52,10 +52,10 @@
 	X(VERSION, 33, "unknown version", NOT_DONE)                       \
 	X(LOCKED, 34, "locked by another process", NOT_DONE)              \
 	X(END, 35, "end of data", NOT_DONE)                               \
-	X(CLIENTBUG, 36, "client did what it must not", NOT_DONE)         \
+	X(CLIENTBUG, 36, "protocol violation by the client", NOT_DONE)    \
 	X(MISSING_BODY, 37, "body is not on this node", NOT_DONE)         \
-	X(STALE, 38, "decided on an old configuration", NOT_DONE)         \
-	X(EXPIRED, 39, "its time is over", NOT_DONE)
+	X(STALE, 38, "based on an outdated configuration", NOT_DONE)      \
+	X(EXPIRED, 39, "expired", NOT_DONE)
 
 enum err {
 #define X(name, number, text, outcome) ERR_##name = number,

@@ -95,7 +95,7 @@ static void environment_read(void)
 
 	if (at != NULL) {
 		if (!slice_to_u64(slice_str(at), UINT64_MAX, &n))
-			PANIC("MURDER_MEM_FAIL_AT=%s is no number", at);
+			PANIC("MURDER_MEM_FAIL_AT=%s is not a number", at);
 		atomic_store(&allocs_left, n);
 	}
 	atomic_store(&mutant, getenv("MURDER_MUTANT"));
@@ -200,7 +200,7 @@ static bool tune_find(const char *text, const char *name, uint64_t *value_r)
 		if (!slice_eq(slice_cut(&one, '='), slice_str(name)))
 			continue;
 		if (!slice_to_u64(one, UINT64_MAX, value_r))
-			PANIC("MURDER_TUNE: %s is no number", name);
+			PANIC("MURDER_TUNE: %s is not a number", name);
 		found = true;
 	}
 	return found;

@@ -31,7 +31,7 @@ void *mem_alloc(size_t size)
 	void *ptr = ALLOC_FAILS() ? NULL : malloc(at_least_one(size));
 
 	if (ptr == NULL)
-		PANIC("no memory for %zu octets", size);
+		PANIC("out of memory: cannot allocate %zu bytes", size);
 	return ptr;
 }
 
@@ -41,10 +41,10 @@ void *mem_zalloc(size_t count, size_t size)
 	void *ptr;
 
 	if (__builtin_mul_overflow(count, size, &total))
-		PANIC("%zu times %zu octets is no size", count, size);
+		PANIC("size overflow: %zu times %zu bytes", count, size);
 	ptr = ALLOC_FAILS() ? NULL : calloc(1, at_least_one(total));
 	if (ptr == NULL)
-		PANIC("no memory for %zu octets", total);
+		PANIC("out of memory: cannot allocate %zu bytes", total);
 	return ptr;
 }
 
@@ -52,7 +52,7 @@ void *mem_realloc(void *ptr, size_t size)
 {
 	ptr = ALLOC_FAILS() ? NULL : realloc(ptr, at_least_one(size));
 	if (ptr == NULL)
-		PANIC("no memory for %zu octets", size);
+		PANIC("out of memory: cannot allocate %zu bytes", size);
 	return ptr;
 }
 

@@ -37,6 +37,6 @@ void fail_stop(const char *fmt, ...)
 	va_start(args, fmt);
 	vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
-	log_write(LOG_LEVEL_ERROR, "%s; this process ends", text);
+	log_write(LOG_LEVEL_ERROR, "%s; exiting", text);
 	_exit(EXIT_FAILURE);
 }

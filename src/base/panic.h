@@ -13,8 +13,9 @@
 #define PANIC(...) panic_at(__FILE__, __LINE__, __VA_ARGS__)
 
 /* Asserts one condition; its text is the message. */
-#define MUST(cond) \
-	((cond) ? (void)0 : panic_at(__FILE__, __LINE__, "not: %s", #cond))
+#define MUST(cond)        \
+	((cond) ? (void)0 \
+		: panic_at(__FILE__, __LINE__, "assertion failed: %s", #cond))
 
 /*
  * It is the machine that fails, a disk mostly: logs "text; this process ends",

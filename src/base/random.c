@@ -52,7 +52,7 @@ static void secure_fill(struct random *random unused_arg, void *out, size_t len)
 		int piece = len < INT_MAX ? (int)len : INT_MAX;
 
 		if (RAND_bytes(octets, piece) != 1)
-			PANIC("the kernel gives no randomness");
+			PANIC("cannot get random bytes from the kernel");
 		octets += piece;
 		len -= (size_t)piece;
 	}

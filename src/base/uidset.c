@@ -288,7 +288,7 @@ uint32_t uidset_nth(const struct uidset *set, uint64_t n)
 			return set->ranges[i].first + (uint32_t)n;
 		n -= size;
 	}
-	PANIC("position behind the end of a set of %" PRIu64, uidset_size(set));
+	PANIC("position past the end of a set of %" PRIu64, uidset_size(set));
 }
 
 uint64_t uidset_rank(const struct uidset *set, uint32_t uid)

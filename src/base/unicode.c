@@ -64,7 +64,7 @@ static void add_normalized(uninorm_t form, struct slice s, struct buf *out)
 	uint8_t *text = u8_normalize(form, s.data, s.len, NULL, &len);
 
 	if (text == NULL)
-		PANIC("no memory to normalize %zu octets", s.len);
+		PANIC("out of memory: cannot normalize %zu bytes", s.len);
 	buf_add(out, text, len);
 	free(text); /* tidy: allow free: libunistring's result */
 }

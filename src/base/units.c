@@ -80,7 +80,7 @@ void units_format_size(uint64_t octets, struct buf *out)
 
 	if (octets < 1024) {
 		buf_add_u64(out, octets);
-		buf_add_str(out, octets == 1 ? " octet" : " octets");
+		buf_add_str(out, octets == 1 ? " byte" : " bytes");
 		return;
 	}
 	tenths = tenths_of(octets, (uint64_t)1 << 10);

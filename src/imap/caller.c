@@ -141,7 +141,7 @@ static void log_in(struct imap_caller *caller)
 static void answer_challenge(struct imap_caller *caller, struct slice text)
 {
 	if (auth_client_answer(caller->auth, text, &caller->out))
-		end(caller, ERR_AUTH, SLICE_LIT("wrong challenge"));
+		end(caller, ERR_AUTH, SLICE_LIT("invalid SASL challenge"));
 	else
 		buf_add_str(&caller->out, "\r\n");
 }
@@ -183,7 +183,7 @@ static void choose_way(struct imap_caller *caller)
 		end(caller, ERR_DENIED, SLICE_LIT("server offers no STARTTLS"));
 	else
 		end(caller, ERR_AUTH,
-		    SLICE_LIT("no way to log in that both sides allow"));
+		    SLICE_LIT("no login mechanism that both sides allow"));
 }
 
 void imap_caller_tls_up(struct imap_caller *caller, uint64_t now_ms,
@@ -202,7 +202,7 @@ static void logged_in(struct imap_caller *caller)
 {
 	if (caller->auth && !auth_client_complete(caller->auth)) {
 		end(caller, ERR_AUTH,
-		    SLICE_LIT("server did not prove that it knows us"));
+		    SLICE_LIT("server failed mutual authentication"));
 		return;
 	}
 	auth_client_free(&caller->auth);
@@ -279,7 +279,8 @@ static void take_namespace(struct imap_caller *caller, struct imap_scan *scan)
 	    !imap_scan_sp(scan) ||
 	    !read_space(scan, &caller->names, &space->shared,
 			&space->separator))
-		end(caller, ERR_SYNTAX, SLICE_LIT("namespaces make no sense"));
+		end(caller, ERR_SYNTAX,
+		    SLICE_LIT("malformed NAMESPACE response"));
 }
 
 /* "(\HasNoChildren \NonExistent)" (RFC 9051 section 7.3.1) */
@@ -314,7 +315,7 @@ static void take_list(struct imap_caller *caller, struct imap_scan *scan)
 	if (!read_attributes(scan, &is_mailbox) || !imap_scan_sp(scan) ||
 	    !imap_scan_nstring(scan, &separator) || !imap_scan_sp(scan) ||
 	    !imap_scan_mailbox(scan, &mailbox)) {
-		end(caller, ERR_SYNTAX, SLICE_LIT("list makes no sense"));
+		end(caller, ERR_SYNTAX, SLICE_LIT("malformed LIST response"));
 		return;
 	}
 	LIST_FOREACH (&caller->calls, it) {
@@ -340,7 +341,8 @@ static void take_untagged(struct imap_caller *caller, struct slice word,
 		 slice_eq_nocase(word, SLICE_LIT("OK")))
 		ask_capability(caller);
 	else if (caller->phase == PHASE_GREETING)
-		end(caller, ERR_DENIED, SLICE_LIT("it greets as no server"));
+		end(caller, ERR_DENIED,
+		    SLICE_LIT("server did not greet with OK"));
 	else if (slice_eq_nocase(word, SLICE_LIT("CAPABILITY")))
 		take_capabilities(caller, text);
 	else if (slice_eq_nocase(word, SLICE_LIT("NAMESPACE")))
@@ -376,7 +378,7 @@ static void take_step(struct imap_caller *caller, bool ok, struct slice text)
 	case PHASE_NAMESPACE:
 		if (!ok || !caller->space.separator) {
 			end(caller, ERR_CANNOT,
-			    SLICE_LIT("server tells no namespaces"));
+			    SLICE_LIT("server reported no namespaces"));
 			break;
 		}
 		caller->phase = PHASE_READY;
@@ -423,7 +425,8 @@ static void take_answer(struct imap_caller *caller, struct slice tag,
 		 caller->phase > PHASE_GREETING && caller->phase < PHASE_READY)
 		take_step(caller, ok, text);
 	else
-		end(caller, ERR_SYNTAX, SLICE_LIT("answer to no question"));
+		end(caller, ERR_SYNTAX,
+		    SLICE_LIT("response to no pending command"));
 }
 
 /* ---- octets ---- */

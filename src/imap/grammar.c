@@ -49,7 +49,7 @@ bool imap_grammar_head(struct imap_scan *scan, struct imap_command *command)
 	if (!imap_kind_find(name, &command->kind))
 		return imap_scan_fail(scan, "Unknown command");
 	return !command->uid || is_uid_kind(command->kind) ||
-	       imap_scan_fail(scan, "Unknown command behind UID");
+	       imap_scan_fail(scan, "Unknown command after UID");
 }
 
 static bool args_none(struct imap_scan *scan, struct imap_command *command)

@@ -583,7 +583,7 @@ static enum imap_feed step(struct imap_parser *parser, struct slice *in)
 	case PARSER_ANNOUNCED:
 		break;
 	}
-	PANIC("octets in state %d of a parser", (int)parser->state);
+	PANIC("input in state %d of a parser", (int)parser->state);
 }
 
 enum imap_feed imap_parser_feed(struct imap_parser *parser, struct slice *in)

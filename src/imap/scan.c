@@ -80,7 +80,7 @@ bool imap_scan_sp(struct imap_scan *scan)
 bool imap_scan_end(struct imap_scan *scan)
 {
 	return imap_scan_at_end(scan) ||
-	       imap_scan_fail(scan, "Unexpected text behind the command");
+	       imap_scan_fail(scan, "Unexpected text after the command");
 }
 
 bool imap_scan_list_next(struct imap_scan *scan, bool first, bool *more_r)
@@ -200,7 +200,7 @@ static bool scan_quoted(struct imap_scan *scan, struct slice *string_r)
 	if (imap_scan_peek(scan) == '\\' &&
 	    !scan_escaped(scan, begin, string_r))
 		return false;
-	if (!imap_scan_octet(scan, '"', "Quoted string without end"))
+	if (!imap_scan_octet(scan, '"', "Unterminated quoted string"))
 		return false;
 	if (string_r->len > IMAP_LITERAL_MAX)
 		return imap_scan_fail(scan, "Argument too long");

@@ -193,7 +193,7 @@ static void tell_modseq(struct imap_session *session)
 	imap_begin_untagged(&session->out, IMAP_OK);
 	imap_code_num(&session->out, "HIGHESTMODSEQ",
 		      session->mailbox.told_modseq);
-	imap_end_text(&session->out, "all up to it was told");
+	imap_end_text(&session->out, "highest reported mod-sequence");
 }
 
 /*
@@ -387,7 +387,7 @@ static void end_untold(struct imap_session *session, enum err err)
 {
 	if (session->promises && err != ERR_GONE) {
 		session_bye(session, IMAP_CODE_UNAVAILABLE,
-			    "what was done cannot be shown");
+			    "the result cannot be reported");
 		return;
 	}
 	session->mailbox.dirty = true;

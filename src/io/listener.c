@@ -201,8 +201,9 @@ static void listener_pause(struct io_listener *listener, int errnum)
 
 	if (listener->logged_ms == 0 ||
 	    now_ms - listener->logged_ms > ACCEPT_LOG_MS) {
-		LOG_ERROR("listener: cannot accept: %s; clients wait",
-			  sys_text(errnum));
+		LOG_ERROR(
+			"listener: cannot accept: %s; new clients have to wait",
+			sys_text(errnum));
 		listener->logged_ms = now_ms;
 	}
 	listener_unwatch(listener);

@@ -297,7 +297,8 @@ static void loop_close_handles(struct io_loop *loop)
 	(void)uv_run(&loop->uv, UV_RUN_NOWAIT);
 	MUST(close(loop->wakeup_fd) == 0);
 	if (uv_loop_close(&loop->uv) != 0)
-		PANIC("loop %s: a connection or listener is open", loop->name);
+		PANIC("loop %s: a connection or listener is still open",
+		      loop->name);
 }
 
 void io_loop_free(struct io_loop **loopp)

@@ -192,7 +192,7 @@ static enum err outq_read_file(int fd, uint64_t offset, uint8_t *out,
 		if (got < 0 && errno == EINTR)
 			continue;
 		if (got <= 0) {
-			LOG_ERROR("file to send: cannot read: %s",
+			LOG_ERROR("cannot read a file to send: %s",
 				  got ? sys_text(errno) : "too short");
 			return ERR_IO;
 		}

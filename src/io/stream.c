@@ -217,7 +217,8 @@ static void stream_work_timeout(struct timer *timer)
 		stream_finish(stream, ERR_TIMEOUT, "TLS handshake timed out");
 		return;
 	case STREAM_OPEN:
-		stream_finish(stream, ERR_TIMEOUT, "peer takes no output");
+		stream_finish(stream, ERR_TIMEOUT,
+			      "peer is not reading its data");
 		return;
 	case STREAM_FLUSHING:
 	case STREAM_DRAINING:
@@ -291,7 +292,7 @@ void stream_try_upgrade(struct io_stream *stream)
 		return;
 	if (stream->kept.len > 0) {
 		stream_finish(stream, ERR_CLIENTBUG,
-			      "plain input behind STARTTLS");
+			      "plaintext received after STARTTLS");
 		return;
 	}
 	if (stream->plain_left > 0)

@@ -166,7 +166,8 @@ static void tls_handshake_failed(struct io_stream *stream)
 
 	ERR_clear_error();
 	if (stream->pins && verdict != X509_V_OK)
-		stream_drain(stream, ERR_DENIED, "server has another key");
+		stream_drain(stream, ERR_DENIED,
+			     "the server's key is not the expected one");
 	else if (verdict != X509_V_OK)
 		stream_drain(stream, ERR_DENIED,
 			     X509_verify_cert_error_string(verdict));

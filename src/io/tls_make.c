@@ -100,7 +100,7 @@ static enum err make_write(struct disk *disk, const char *path, int fd,
 	if (err == ERR_NONE)
 		err = disk->sync(disk, fd);
 	if (err != ERR_NONE)
-		LOG_ERROR("%s: not written", path);
+		LOG_ERROR("%s: cannot write the file", path);
 	return err;
 }
 
@@ -120,7 +120,7 @@ static enum err make_file(const char *path, struct slice text)
 		if (err == ERR_NONE)
 			err = disk->rename(disk, buf_cstr(&tmp), path);
 	} else {
-		LOG_ERROR("%s: cannot make: %s", path, err_text(err));
+		LOG_ERROR("%s: cannot create: %s", path, err_text(err));
 	}
 	buf_fini(&tmp);
 	return err;

@@ -223,7 +223,7 @@ static void chunk_end(struct lmtp_session *session)
 			    SLICE_NONE,
 			    lmtp_refusal_text(session->mail.refuse));
 	} else {
-		lmtp_reply(session, "250 2.0.0 chunk taken");
+		lmtp_reply(session, "250 2.0.0 chunk accepted");
 	}
 }
 

@@ -157,7 +157,7 @@ static void authenticate(struct mupdate_caller *caller)
 
 	if (!mechanism) {
 		end(caller, ERR_AUTH,
-		    SLICE_LIT("no way to log in that both sides allow"));
+		    SLICE_LIT("no login mechanism that both sides allow"));
 		return;
 	}
 	caller->phase = PHASE_SASL;
@@ -245,7 +245,7 @@ static void login_answered(struct mupdate_caller *caller,
 		end(caller, ERR_AUTH, response->text);
 	} else if (!auth_client_complete(caller->auth)) {
 		end(caller, ERR_AUTH,
-		    SLICE_LIT("server did not prove that it knows us"));
+		    SLICE_LIT("server failed mutual authentication"));
 	} else {
 		auth_client_free(&caller->auth);
 		if (!caller->config->compress || !caller->has_compress) {
@@ -269,7 +269,7 @@ static void compress_answered(struct mupdate_caller *caller,
 static void take_challenge(struct mupdate_caller *caller, struct slice line)
 {
 	if (auth_client_answer(caller->auth, line, &caller->out))
-		end(caller, ERR_AUTH, SLICE_LIT("wrong challenge"));
+		end(caller, ERR_AUTH, SLICE_LIT("invalid SASL challenge"));
 	else
 		buf_add_str(&caller->out, "\r\n");
 }
@@ -314,7 +314,8 @@ static void take_answer(struct mupdate_caller *caller,
 
 	if (!call || response->said == MUPDATE_SAID_OTHER ||
 	    (answered && caller->calls.next != &call->link)) {
-		end(caller, ERR_SYNTAX, SLICE_LIT("answer to no question"));
+		end(caller, ERR_SYNTAX,
+		    SLICE_LIT("response to no pending command"));
 		return;
 	}
 	if (!answered) {
@@ -377,7 +378,7 @@ static void take_text(struct mupdate_caller *caller, struct slice text)
 	else if (!mupdate_response_read(text, &caller->arena, &response))
 		take_response(caller, &response);
 	else if (caller->phase != PHASE_BANNER) /* RFC 3656 section 3.8 */
-		end(caller, ERR_SYNTAX, SLICE_LIT("response makes no sense"));
+		end(caller, ERR_SYNTAX, SLICE_LIT("malformed response"));
 }
 
 static void take_event(struct mupdate_caller *caller, enum literal_feed event)

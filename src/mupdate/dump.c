@@ -82,7 +82,7 @@ static const char *read_line(struct slice line, struct arena *arena,
 	if (word.len < rest.len && rest.data[word.len] == ' ' &&
 	    is_number(slice_first(word, word.len ? 1 : 0))) {
 		if (!slice_to_u64(slice_cut(&rest, ' '), UINT32_MAX, &type))
-			return "no type of a mailbox";
+			return "invalid mailbox type";
 		word = slice_first(rest, word_len(rest));
 	}
 	record->name = name;
@@ -176,7 +176,7 @@ static enum mupdate_dump_read take_between(struct mupdate_dump *dump,
 	else if (octet != ' ' && octet != '\t' && octet != '\r' &&
 		 octet != '\n' &&
 		 (octet != ',' || dump->state == MUPDATE_DUMP_CLOSED))
-		return lose(dump, "not what Cyrus writes");
+		return lose(dump, "not in the format of a Cyrus dump");
 	return MUPDATE_DUMP_MORE;
 }
 
@@ -273,7 +273,7 @@ enum mupdate_dump_read mupdate_dump_end(struct mupdate_dump *dump)
 
 	if (dump->state == MUPDATE_DUMP_NAME ||
 	    dump->state == MUPDATE_DUMP_MEMBER)
-		return lose(dump, "the end is missing");
+		return lose(dump, "the dump is truncated");
 	return dump->state == MUPDATE_DUMP_LINE ? mupdate_dump_feed(dump, &end)
 						: MUPDATE_DUMP_MORE;
 }

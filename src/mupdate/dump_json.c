@@ -221,5 +221,5 @@ const char *mupdate_dump_read_member(struct slice text, struct arena *arena,
 	if (ok)
 		fill(&reader, record_r);
 	buf_fini(&reader.acl);
-	return ok ? NULL : "no mailbox as Cyrus writes it";
+	return ok ? NULL : "not a mailbox entry in Cyrus's format";
 }

@@ -309,10 +309,7 @@ static enum peer_feed reader_unknown(struct peer_reader *reader, unsigned type,
 				     unsigned flags)
 {
 	if (!(flags & PEER_MAY_SKIP))
-		return reader_bad(reader,
-				  "a frame of type %u that this release does "
-				  "not know",
-				  type);
+		return reader_bad(reader, "unknown frame type %u", type);
 	if (reader->length > PEER_GROUP_MAX)
 		return reader_bad(reader, "frame of type %u is too long", type);
 	reader->state = PEER_READER_SKIP;
@@ -335,9 +332,9 @@ static enum peer_feed reader_head(struct peer_reader *reader)
 		return reader_unknown(reader, type, flags);
 	reader->type = (enum peer_type)type;
 	if (!(reader->allow & PEER_BIT(type)))
-		return reader_bad(reader,
-				  "frame of type %u has no place on this link",
-				  type);
+		return reader_bad(
+			reader, "frame of type %u is not allowed on this link",
+			type);
 	if (reader->length > frame_max(reader->type))
 		return reader_bad(reader, "frame of type %u is too long", type);
 	reader->state = PEER_READER_BODY;

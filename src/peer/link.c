@@ -170,8 +170,8 @@ static const char *hello_fault(const struct peer_link *link,
 			       link->own_node);
 	else if (hello->kind == PEER_JOIN)
 		return link->own_node ? NULL
-				      : "this node is no member of a cluster: "
-					"ask one that is";
+				      : "this node is not a cluster member: "
+					"contact one that is";
 	else if (strcmp(link->peer_cluster, link->own_cluster) != 0)
 		(void)snprintf(text, size,
 			       "node %u belongs to cluster %s, node %u to "
@@ -180,8 +180,8 @@ static const char *hello_fault(const struct peer_link *link,
 			       link->own_cluster);
 	else if (hello->to != link->own_node)
 		(void)snprintf(text, size,
-			       "this is node %u, not node %u: the addresses of "
-			       "members are mixed up",
+			       "this is node %u, not node %u: check the "
+			       "members' addresses",
 			       link->own_node, hello->to);
 	else
 		return NULL;
@@ -219,7 +219,7 @@ static enum peer_link_event take_answer(struct peer_link *link,
 		return link_over(link, "a %s link was answered as a %s link",
 				 kind_name(link->kind), kind_name(hello->kind));
 	if (link->peer != 0 && hello->node != link->peer)
-		return link_over(link, "node %u answers in place of node %u",
+		return link_over(link, "node %u answered instead of node %u",
 				 hello->node, link->peer);
 	if (link->kind != PEER_JOIN &&
 	    strcmp(link->peer_cluster, link->own_cluster) != 0)
@@ -294,7 +294,7 @@ static enum peer_link_event take_refusal(struct peer_link *link,
 	char copy[PEER_TEXT_MAX + 1];
 
 	copy_text(copy, PEER_TEXT_MAX, text);
-	return link_over(link, "refused by the other side: %s", copy);
+	return link_over(link, "refused by the peer: %s", copy);
 }
 
 static enum peer_link_event link_frame(struct peer_link *link,
@@ -374,7 +374,7 @@ static bool tick_open(struct peer_link *link, uint64_t now_ms)
 		link->heard_ms = now_ms;
 	link->ticked_ms = now_ms;
 	if (now_ms - link->heard_ms >= PEER_DEAD_MS) {
-		(void)link_over(link, "nothing was heard for %llu ms",
+		(void)link_over(link, "nothing received for %llu ms",
 				(unsigned long long)(now_ms - link->heard_ms));
 		return false;
 	}
@@ -392,7 +392,7 @@ bool peer_link_tick(struct peer_link *link, uint64_t now_ms)
 	case PEER_LINK_WAIT_ANSWER:
 		if (now_ms - link->begun_ms < PEER_HELLO_MS)
 			return true;
-		(void)link_over(link, "no HELLO came in time");
+		(void)link_over(link, "timed out waiting for HELLO");
 		return false;
 	case PEER_LINK_OPEN:
 		return tick_open(link, now_ms);

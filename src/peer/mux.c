@@ -428,14 +428,13 @@ static enum err feed_open(struct peer_mux *mux, const struct peer_frame *frame)
 		return mux_bad(mux, "opened out of order", id);
 	/* Those above are refused one by one; then it is an attack. */
 	if (mux->peer_count >= 2 * PEER_STREAMS_MAX)
-		return mux_bad(mux, "is one too many", id);
+		return mux_bad(mux, "exceeds the stream limit", id);
 	mux->peer_id = id;
 	stream = stream_new(mux, id, false);
 	if (kind < PEER_STREAM_KINDS)
 		accept = mux->config.acceptors->by_kind[kind].accept;
 	if (!accept)
-		peer_stream_close(stream, ERR_CANNOT,
-				  "streams of this kind are not known here");
+		peer_stream_close(stream, ERR_CANNOT, "unknown stream kind");
 	else if (mux->peer_count > PEER_STREAMS_MAX)
 		peer_stream_close(stream, ERR_BUSY, "too many streams");
 	else
@@ -454,9 +453,10 @@ static enum err feed_data(struct peer_mux *mux, const struct peer_frame *frame)
 	if (err || !stream)
 		return err;
 	if (stream->ended)
-		return mux_bad(mux, "octets after the end", stream->id);
+		return mux_bad(mux, "data after the end", stream->id);
 	if (octets.len > stream->granted)
-		return mux_bad(mux, "more octets than granted", stream->id);
+		return mux_bad(mux, "more data than its credit allows",
+			       stream->id);
 	stream->granted -= (uint32_t)octets.len;
 	if (stream->ops)
 		stream_octets(stream, octets);
@@ -472,7 +472,7 @@ static enum err feed_credit(struct peer_mux *mux,
 	if (err || !stream)
 		return err;
 	if (frame->credit.octets > PEER_WINDOW - stream->credit)
-		return mux_bad(mux, "more credit than octets", stream->id);
+		return mux_bad(mux, "more credit than data sent", stream->id);
 	stream->credit += frame->credit.octets;
 	if (stream->queued > 0)
 		stream_ready(stream);

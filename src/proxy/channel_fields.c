@@ -30,7 +30,7 @@ enum channel_kind channel_kind_of(enum imap_ask_kind kind)
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
 		if (kinds[i].ask == kind)
 			return kinds[i].kind;
-	PANIC("ask %d does not travel", (int)kind);
+	PANIC("request %d cannot be sent over a channel", (int)kind);
 }
 
 bool channel_kind_find(uint8_t number, enum imap_ask_kind *kind_r)

@@ -97,7 +97,7 @@ enum proxy_way proxy_way_of(enum imap_ask_kind kind)
 	case IMAP_ASK_CHANGES:
 		return PROXY_WAY_COPY;
 	}
-	PANIC("ask %d has no way", (int)kind);
+	PANIC("request %d has no route", (int)kind);
 }
 
 static const enum imap_kind kinds[] = {

@@ -184,7 +184,7 @@ static void source_unreadable(struct body_compact *compact, uint64_t segment)
 	struct body_store *store = compact->store;
 
 	atomic_fetch_add(&store->io_errors, 1);
-	LOG_WARN("%s: segment %llu cannot be read, and is not compacted",
+	LOG_WARN("%s: cannot read segment %llu; it is not compacted",
 		 store->path, (unsigned long long)segment);
 }
 

@@ -135,8 +135,8 @@ static enum err reading_failed(struct reading *reading, enum err err)
 		atomic_fetch_add(&store->io_errors, 1);
 	if (err != ERR_CORRUPT)
 		return err;
-	LOG_ERROR("%s: segment %llu: the body at %llu is damaged", store->path,
-		  (unsigned long long)reading->place.segment,
+	LOG_ERROR("%s: segment %llu: the body at offset %llu is damaged",
+		  store->path, (unsigned long long)reading->place.segment,
 		  (unsigned long long)reading->place.offset);
 	body_report_damage(store, reading->hash, &reading->place);
 	return err;

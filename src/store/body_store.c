@@ -83,8 +83,8 @@ static void mark_index_bad(struct body_store *store)
 		disk->close(disk, fd);
 		err = disk->sync_dir(disk, store->path);
 	}
-	LOG_ERROR("%s: the index of bodies is damaged: %s", store->path,
-		  err == ERR_NONE ? "the next start makes it again"
+	LOG_ERROR("%s: the body index is damaged: %s", store->path,
+		  err == ERR_NONE ? "it will be rebuilt at the next start"
 				  : err_text(err));
 	buf_fini(&path);
 }
@@ -95,7 +95,8 @@ static void writing_failed(struct body_store *store)
 	if (atomic_exchange(&store->failed, (int)ERR_IO) != ERR_NONE)
 		return;
 	if (store->fail == NULL)
-		fail_stop("%s: bodies cannot be written", store->path);
+		fail_stop("%s: cannot write message bodies; check the disk",
+			  store->path);
 	store->fail(store->fail_arg);
 }
 
@@ -143,7 +144,7 @@ void body_segment_remove(struct body_store *store, uint64_t segment)
 	err = disk->unlink(disk,
 			   body_segment_path(store->path, segment, &path));
 	if (err != ERR_NONE && err != ERR_NOTFOUND)
-		LOG_WARN("%s: not removed: %s", (char *)path.data,
+		LOG_WARN("%s: cannot remove: %s", (char *)path.data,
 			 err_text(err));
 	buf_fini(&path);
 }
@@ -192,8 +193,8 @@ void body_current_close(struct body_store *store, struct body_current *current,
 		err = disk->truncate(disk, current->fd, current->end);
 	disk->close(disk, current->fd);
 	if (err != ERR_NONE)
-		LOG_WARN("%s: a segment keeps its spare room: %s", store->path,
-			 err_text(err));
+		LOG_WARN("%s: cannot free the unused space of a segment: %s",
+			 store->path, err_text(err));
 	if (trim && current->end == 0)
 		body_segment_remove(store, current->segment);
 }
@@ -365,7 +366,7 @@ static enum err index_make_again(struct body_store *store,
 {
 	enum err err;
 
-	LOG_WARN("%s: the index of bodies is made again", store->path);
+	LOG_WARN("%s: rebuilding the body index", store->path);
 	if (store->index)
 		store_env_close(&store->index);
 	err = store_env_remove(store->disk, store->index_path);

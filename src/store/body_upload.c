@@ -276,7 +276,8 @@ static enum err stream_read_back(struct body_upload *upload)
 	body_walk_fini(&walk);
 	if (err == ERR_NONE && sha256_eq(&record.hash, &upload->record.hash))
 		return ERR_NONE;
-	LOG_ERROR("%s: segment %llu does not read back as it was written",
+	LOG_ERROR("%s: segment %llu does not read back as it was written; "
+		  "check the disk",
 		  upload->store->path,
 		  (unsigned long long)upload->record.segment);
 	return ERR_IO;

@@ -90,10 +90,10 @@ static enum err map_put_back(struct store_env *env, struct slice metas)
 
 	mem_free(path);
 	if (fd < 0)
-		return store_env_error(env, errno, "open the map");
+		return store_env_error(env, errno, "cannot open the data file");
 	rc = write_whole(fd, metas);
 	close(fd);
-	return store_env_error(env, rc, "put the metas back");
+	return store_env_error(env, rc, "cannot restore the meta pages");
 }
 
 static enum err map_remove(struct store_env *env)
@@ -102,7 +102,7 @@ static enum err map_remove(struct store_env *env)
 	int rc = unlink(path) == 0 || errno == ENOENT ? 0 : errno;
 
 	mem_free(path);
-	return store_env_error(env, rc, "remove a map never used");
+	return store_env_error(env, rc, "cannot remove an unused data file");
 }
 
 /* ---- the file ---- */
@@ -216,9 +216,11 @@ static enum err pin_read_metas(struct store_env *env, struct store_pin *pin)
 		n = pread(fd, out, len, 0);
 	} while (n < 0 && errno == EINTR);
 	if (n < 0)
-		return store_env_error(env, errno, "read the metas");
+		return store_env_error(env, errno,
+				       "cannot read the meta pages");
 	if ((size_t)n != len)
-		return store_env_error(env, MDB_CORRUPTED, "read the metas");
+		return store_env_error(env, MDB_CORRUPTED,
+				       "cannot read the meta pages");
 	pin->metas.len = len;
 	return ERR_NONE;
 }
@@ -284,7 +286,8 @@ static enum err pin_make_durable(struct store_env *env, struct store_pin *pin)
 	if (rc == 0)
 		rc = mdb_env_sync(env->mdb, 1);
 	if (rc != 0) {
-		LOG_ERROR("store: %s: sync: %s", env->path, mdb_strerror(rc));
+		LOG_ERROR("store: %s: cannot sync: %s", env->path,
+			  mdb_strerror(rc));
 		return env_fail(env);
 	}
 	if (env->synced)
@@ -305,7 +308,7 @@ static enum err recover_fresh(struct store_env *env, uint64_t size)
 
 	if (size <= 2 * page)
 		return map_remove(env);
-	LOG_ERROR("store: %s: data without a checkpoint", env->path);
+	LOG_ERROR("store: %s: the data file has no checkpoint", env->path);
 	return ERR_CORRUPT;
 }
 
@@ -315,7 +318,9 @@ static enum err recover_from(struct store_env *env,
 	enum err err;
 
 	if (size < file->metas.len) {
-		LOG_ERROR("store: %s: a checkpoint without data", env->path);
+		LOG_ERROR("store: %s: the checkpoint's data file is missing or "
+			  "truncated",
+			  env->path);
 		return ERR_CORRUPT;
 	}
 	env->put_back = true;
@@ -362,8 +367,9 @@ enum err store_checkpoint_start(struct store_env *env)
 	if (!env->put_back)
 		return pin_make_durable(env, pin);
 	if (pin->number != number)
-		return store_env_error(env, MDB_CORRUPTED,
-				       "not the checkpoint's state");
+		return store_env_error(
+			env, MDB_CORRUPTED,
+			"the data file does not match the checkpoint");
 	return ERR_NONE;
 }
 

@@ -65,7 +65,7 @@ static enum err nameless(struct store_env *env, int *fd_r)
 
 	*fd_r = mkostemp(path, O_CLOEXEC);
 	if (*fd_r < 0)
-		err = file_error(path, "make a file for a copy");
+		err = file_error(path, "cannot create a file for a snapshot");
 	else if (unlink(path) != 0)
 		err = file_error(path, "unlink");
 	mem_free(path);
@@ -81,7 +81,7 @@ enum err store_copy_open(struct store_env *env, struct store_copy **copy_r)
 	if (err == ERR_NONE)
 		err = store_env_copy(env, copy->fd);
 	if (err == ERR_NONE && fstat(copy->fd, &st) != 0)
-		err = file_error(env->path, "fstat of a copy");
+		err = file_error(env->path, "cannot stat a snapshot");
 	if (err != ERR_NONE) {
 		store_copy_close(&copy);
 		return err;
@@ -203,7 +203,7 @@ enum err store_side_write(int fd, uint64_t offset, struct slice octets)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
-			return file_error("an import", "write");
+			return file_error("incoming snapshot", "write");
 		done += (size_t)n;
 	}
 	return ERR_NONE;
@@ -211,7 +211,8 @@ enum err store_side_write(int fd, uint64_t offset, struct slice octets)
 
 enum err store_side_sync(int fd)
 {
-	return fsync(fd) == 0 ? ERR_NONE : file_error("an import", "fsync");
+	return fsync(fd) == 0 ? ERR_NONE
+			      : file_error("incoming snapshot", "fsync");
 }
 
 enum err store_side_ready(struct disk *disk, const char *path)

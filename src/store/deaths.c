@@ -113,8 +113,8 @@ enum err deaths_enter_opening(struct deaths *deaths, struct disk *disk,
 		return err;
 	if (!deaths_too_many(deaths))
 		return deaths_enter(deaths, OPENING_PLACE);
-	LOG_ERROR("store: %s: opening it has ended the process %u times; "
-		  "remove the file \"%s\" there to try once more",
+	LOG_ERROR("store: %s: opening it has crashed the process %u times; "
+		  "remove the file \"%s\" there to try again",
 		  path, deaths->count, opening_name);
 	return ERR_CORRUPT;
 }

@@ -99,7 +99,8 @@ enum err store_env_make_directory(struct disk *disk, const char *path)
 		return err;
 	/* It is LMDB's, so it is real even where `disk` is an image. */
 	if (mkdir(path, 0700) != 0 && errno != EEXIST) {
-		LOG_ERROR("store: %s: mkdir: %s", path, strerror(errno));
+		LOG_ERROR("store: %s: cannot create the directory: %s", path,
+			  strerror(errno));
 		return errno == ENOSPC || errno == EDQUOT ? ERR_FULL : ERR_IO;
 	}
 	/* One that is there may come from a process that died right here. */
@@ -120,7 +121,8 @@ static enum err env_fill_tail(struct store_env *env)
 	int fd;
 
 	if (mdb_env_info(env->mdb, &info) || mdb_env_get_fd(env->mdb, &fd))
-		PANIC("store: %s: no information", env->path);
+		PANIC("store: %s: cannot query the LMDB environment",
+		      env->path);
 	end = (off_t)((info.me_last_pgno + 1) * env->page_size);
 	if (fstat(fd, &st) != 0)
 		return store_env_error(env, errno, "fstat");
@@ -144,7 +146,8 @@ void store_env_add_tail(struct store_env *env)
 	int fd;
 
 	if (mdb_env_info(env->mdb, &info) || mdb_env_get_fd(env->mdb, &fd))
-		PANIC("store: %s: no information", env->path);
+		PANIC("store: %s: cannot query the LMDB environment",
+		      env->path);
 	end = (info.me_last_pgno + 1) * env->page_size + TAIL_SIZE;
 	if (end > info.me_mapsize)
 		end = info.me_mapsize;
@@ -212,7 +215,8 @@ static enum err env_open_tables(struct store_env *env,
 		rc = mdb_dbi_open(txn->mdb, options->tables[i], MDB_CREATE,
 				  &env->tables[i]);
 	if (rc != 0)
-		store_txn_fail(txn, store_env_error(env, rc, "open a table"));
+		store_txn_fail(txn,
+			       store_env_error(env, rc, "cannot open a table"));
 	else
 		env->table_count = options->table_count;
 	/* Counts all tables at the commit. */

@@ -93,7 +93,8 @@ enum err store_read_begin(struct store_env *env, struct store_txn **txn_r)
 		rc = mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &txn->mdb);
 	if (rc != 0) {
 		reader_drop(txn);
-		return store_env_error(env, rc, "begin to read");
+		return store_env_error(env, rc,
+				       "cannot begin a read transaction");
 	}
 	txn->err = ERR_NONE;
 	txn->table = 0;
@@ -124,7 +125,8 @@ enum err store_write_begin(struct store_env *env, struct store_txn **txn_r)
 	*txn = (struct store_txn){ .env = env, .write = true };
 	rc = mdb_txn_begin(env->mdb, NULL, 0, &txn->mdb);
 	if (rc != 0)
-		return store_env_error(env, rc, "begin to write");
+		return store_env_error(env, rc,
+				       "cannot begin a write transaction");
 	*txn_r = txn;
 	return ERR_NONE;
 }
@@ -224,10 +226,10 @@ static uint64_t value_sum(struct slice key, uint8_t version,
 /* Damage found by us is told like damage found by LMDB. */
 static void txn_corrupt(struct store_txn *txn, struct slice key)
 {
-	txn_fail_at(
-		txn,
-		store_env_error(txn->env, MDB_CORRUPTED, "checksum of a row"),
-		key);
+	txn_fail_at(txn,
+		    store_env_error(txn->env, MDB_CORRUPTED,
+				    "wrong checksum in a row"),
+		    key);
 }
 
 /* False: damaged. */
@@ -360,7 +362,7 @@ void store_cursor_init(struct store_cursor *cursor, struct store_txn *txn,
 	if (txn->err != ERR_NONE)
 		return;
 	rc = mdb_cursor_open(txn->mdb, table_of(txn, table), &handle);
-	if (!txn_result(txn, rc, "open a cursor"))
+	if (!txn_result(txn, rc, "cannot open a cursor"))
 		return;
 	txn->cursors++;
 	cursor->handle = handle;
@@ -390,7 +392,7 @@ static bool cursor_move(struct store_cursor *cursor, MDB_cursor_op op,
 		return false;
 	txn->table = cursor->table;
 	rc = mdb_cursor_get(cursor->handle, &key, &data, op);
-	if (!txn_result(txn, rc, "move a cursor"))
+	if (!txn_result(txn, rc, "cannot move a cursor"))
 		return false;
 	cursor->key = slice_of_val(&key);
 	if (cursor->raw)

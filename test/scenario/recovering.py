@@ -128,7 +128,7 @@ def who_has_less_leaves_it_to_who_has_more():
         # who leads yet would tell it of her
         await_look(left, lambda found: found["groups"][0]["state"] == "lost")
         old.try_start()
-        found = await_look(old, lambda found: "newer copy" in found["why"])
+        found = await_look(old, lambda found: "newer replica" in found["why"])
         assert not found["possible"] and left.name in found["why"], found
         assert old.try_ctl("recover", "--yes")[0] == 1
         recover(left)

@@ -181,7 +181,8 @@ static void take_hello(struct io_stream *stream, const struct packet *packet)
 	if (!stream->serves) {
 		if (!is_pinned(stream)) {
 			stream->reset = true; /* told in the next turn */
-			stream->why = "the server has another key";
+			stream->why =
+				"the server's key is not the expected one";
 			loop_at_next_turn(stream->loop, &stream->more);
 			return;
 		}

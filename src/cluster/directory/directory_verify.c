@@ -45,10 +45,10 @@ static void load_groups(struct verify *v)
 		struct homes homes = { group.group, group.homes, 0 };
 
 		buf_add(&v->homes, &homes, sizeof(homes));
-		FINDINGS_WANT(&v->findings,
-			      group.group < v->counters.next_group,
-			      "group %" PRIu32 ": number was never given",
-			      group.group);
+		FINDINGS_WANT(
+			&v->findings, group.group < v->counters.next_group,
+			"group %" PRIu32 ": its number was never allocated",
+			group.group);
 	}
 	directory_walk_end(&walk);
 }
@@ -89,7 +89,7 @@ static void check_groups(struct verify *v)
 
 		FINDINGS_WANT(&v->findings, homes.said == homes.counted,
 			      "group %" PRIu32 ": %" PRIu64
-			      " homes, counted %" PRIu64,
+			      " roots recorded, counted %" PRIu64,
 			      homes.group, homes.said, homes.counted);
 	}
 }
@@ -122,8 +122,8 @@ static void check_identifiers(struct verify *v,
 		FINDINGS_WANT(&v->findings,
 			      store_get(v->txn, DIRECTORY_TABLE_BY_ACL,
 					store_key_slice(&key), &value),
-			      "%.*s: %.*s is not indexed", SLICE_FMT(m->name),
-			      SLICE_FMT(entry.identifier));
+			      "%.*s: ACL identifier %.*s is not indexed",
+			      SLICE_FMT(m->name), SLICE_FMT(entry.identifier));
 	}
 }
 
@@ -162,9 +162,10 @@ static void check_owner(struct verify *v, const struct directory_mailbox *m)
 	if (FINDINGS_WANT(&v->findings, found, "%.*s: there is no such user",
 			  SLICE_FMT(m->name))) {
 		FINDINGS_WANT(&v->findings, m->root == user.id,
-			      "%.*s: another root", SLICE_FMT(m->name));
+			      "%.*s: its root is not its owner",
+			      SLICE_FMT(m->name));
 		FINDINGS_WANT(&v->findings, m->group == user.group,
-			      "%.*s: another group than its owner's",
+			      "%.*s: its group differs from its owner's",
 			      SLICE_FMT(m->name));
 		FINDINGS_WANT(&v->findings, uses_agree(&user, m),
 			      "%.*s: special uses differ from its owner's",
@@ -203,14 +204,15 @@ static void check_shared(struct verify *v, const struct directory_mailbox *m)
 	struct directory_mailbox first;
 	bool is_it;
 
-	FINDINGS_WANT(&v->findings, m->special_use == 0, "%.*s: a special use",
+	FINDINGS_WANT(&v->findings, m->special_use == 0,
+		      "%.*s: a shared mailbox has a special use",
 		      SLICE_FMT(m->name));
 	if (!tree_first(v, m->name, &first, &is_it))
 		return;
-	FINDINGS_WANT(&v->findings,
-		      first.root == m->root && first.group == m->group,
-		      "%.*s: another root or group than its tree",
-		      SLICE_FMT(m->name));
+	FINDINGS_WANT(
+		&v->findings, first.root == m->root && first.group == m->group,
+		"%.*s: its root or group differs from the rest of its tree",
+		SLICE_FMT(m->name));
 	if (is_it)
 		FINDINGS_WANT(&v->findings, count_home(v, m->group),
 			      "%.*s: there is no group %" PRIu32,
@@ -220,15 +222,15 @@ static void check_shared(struct verify *v, const struct directory_mailbox *m)
 static void check_own(struct verify *v, const struct directory_mailbox *m)
 {
 	FINDINGS_WANT(&v->findings, names_check(m->name) == ERR_NONE,
-		      "%.*s: no good name", SLICE_FMT(m->name));
+		      "%.*s: invalid name", SLICE_FMT(m->name));
 	FINDINGS_WANT(&v->findings,
 		      m->uidvalidity != 0 &&
 			      m->uidvalidity <= v->counters.uidvalidity,
-		      "%.*s: UIDVALIDITY %" PRIu32 " was never given",
+		      "%.*s: UIDVALIDITY %" PRIu32 " was never allocated",
 		      SLICE_FMT(m->name), m->uidvalidity);
 	FINDINGS_WANT(&v->findings,
 		      m->root != 0 && m->state != DIRECTORY_RESERVED,
-		      "%.*s: no root, or what only foreign ones have",
+		      "%.*s: a local mailbox has no root or is reserved",
 		      SLICE_FMT(m->name));
 	if (names_is_personal(m->name))
 		check_owner(v, m);
@@ -244,13 +246,13 @@ static void check_foreign(struct verify *v, const struct directory_mailbox *m)
 	FINDINGS_WANT(&v->findings,
 		      m->state == DIRECTORY_ACTIVE ||
 			      m->state == DIRECTORY_RESERVED,
-		      "%.*s: a foreign mailbox in a state of ours",
+		      "%.*s: a foreign mailbox is neither active nor reserved",
 		      SLICE_FMT(m->name));
 	FINDINGS_WANT(&v->findings,
 		      names_is_personal(m->name) ||
 			      (tree_first(v, m->name, &first, &is_it) &&
 			       first.group == 0),
-		      "%.*s: a foreign mailbox in a shared tree of ours",
+		      "%.*s: a foreign mailbox is in a local shared tree",
 		      SLICE_FMT(m->name));
 }
 
@@ -266,11 +268,12 @@ static void check_mailboxes(struct verify *v)
 				       : acl_check(mailbox.acl);
 
 		FINDINGS_WANT(&v->findings, err == ERR_NONE,
-			      "%.*s: damaged list", SLICE_FMT(mailbox.name));
+			      "%.*s: damaged access list",
+			      SLICE_FMT(mailbox.name));
 		FINDINGS_WANT(&v->findings,
 			      mailbox.id != 0 &&
 				      mailbox.id < v->counters.next_id,
-			      "%.*s: id %" PRIu64 " was never given",
+			      "%.*s: id %" PRIu64 " was never allocated",
 			      SLICE_FMT(mailbox.name), mailbox.id);
 		if (directory_mailbox_is_indexed(&mailbox))
 			check_indexes(v, &mailbox);
@@ -282,11 +285,11 @@ static void check_mailboxes(struct verify *v)
 	directory_walk_end(&walk);
 	FINDINGS_WANT(&v->findings,
 		      store_count(v->txn, DIRECTORY_TABLE_BY_ID) == v->indexed,
-		      "ids of mailboxes that do not exist");
+		      "the id index does not match the mailboxes");
 	FINDINGS_WANT(&v->findings,
 		      store_count(v->txn, DIRECTORY_TABLE_BY_ACL) ==
 			      v->identifiers,
-		      "identifiers that stand in no list");
+		      "the identifier index does not match the access lists");
 }
 
 /* ---- users ---- */
@@ -335,7 +338,8 @@ static void check_uses(struct verify *v, const struct directory_user *user)
 		FINDINGS_WANT(&v->findings,
 			      directory_mailbox_find_id(v->txn, id, &mailbox) &&
 				      (mailbox.special_use >> i & 1) != 0,
-			      "user %.*s: use %u of a mailbox without it",
+			      "user %.*s: special use %u refers to a mailbox "
+			      "that does not have it",
 			      SLICE_FMT(user->name), i);
 	}
 }
@@ -346,7 +350,8 @@ static void check_user(struct verify *v, const struct directory_user *user)
 	uint32_t subscriptions = count_subscriptions(v, user->id);
 
 	FINDINGS_WANT(&v->findings, user->id < v->counters.next_id,
-		      "user %.*s: id was never given", SLICE_FMT(user->name));
+		      "user %.*s: the id was never allocated",
+		      SLICE_FMT(user->name));
 	FINDINGS_WANT(&v->findings, count_home(v, user->group),
 		      "user %.*s: there is no group %" PRIu32,
 		      SLICE_FMT(user->name), user->group);
@@ -413,10 +418,10 @@ static void check_changes(struct verify *v)
 	uint64_t rows = store_count(v->txn, DIRECTORY_TABLE_CHANGE);
 
 	FINDINGS_WANT(&v->findings, rows == v->counters.changes,
-		      "%" PRIu64 " changes, counted %" PRIu64,
+		      "%" PRIu64 " changes recorded, counted %" PRIu64,
 		      v->counters.changes, rows);
 	FINDINGS_WANT(&v->findings, rows <= DIRECTORY_CHANGES_MAX,
-		      "%" PRIu64 " changes are too many", rows);
+		      "%" PRIu64 " changes exceed the limit", rows);
 }
 
 uint64_t directory_verify(struct store_txn *txn, directory_finding *finding,

@@ -45,10 +45,12 @@ static void check_pairs(struct nodes *n, const struct directory_member *member)
 			n->findings,
 			is_removed(member) || is_removed(&other) ||
 				!slice_eq_nocase(member->name, other.name),
-			"member %" PRIu32 ": the name of %" PRIu32,
+			"member %" PRIu32
+			": has the same name as member %" PRIu32,
 			member->node, other.node);
 		FINDINGS_WANT(n->findings, !share_a_key(member, &other),
-			      "member %" PRIu32 ": a key of %" PRIu32,
+			      "member %" PRIu32
+			      ": shares a key with member %" PRIu32,
 			      member->node, other.node);
 	}
 	directory_walk_end(&walk);
@@ -60,19 +62,21 @@ static void check_member(struct nodes *n, const struct directory_member *member)
 
 	FINDINGS_WANT(n->findings,
 		      member->node != 0 && member->node < n->counters.next_node,
-		      "member %" PRIu32 ": number was never given",
+		      "member %" PRIu32 ": its number was never allocated",
 		      member->node);
 	FINDINGS_WANT(n->findings,
 		      is_removed(member) || member->feature_level >=
 						    n->counters.feature_level,
-		      "member %" PRIu32 ": its program is too old",
+		      "member %" PRIu32
+		      ": its feature level is below the cluster's",
 		      member->node);
 	FINDINGS_WANT(n->findings,
 		      member->successor == 0 ||
 			      (member->successor != member->node &&
 			       directory_member_find(n->txn, member->successor,
 						     &other)),
-		      "member %" PRIu32 ": successor %" PRIu32 " is none",
+		      "member %" PRIu32 ": successor %" PRIu32
+		      " is not another member",
 		      member->node, member->successor);
 	check_pairs(n, member);
 }
@@ -115,12 +119,13 @@ static void check_tokens(struct nodes *n)
 			n->findings,
 			directory_member_find(n->txn, token.node, &member) &&
 				slice_eq(member.name, token.name),
-			"token for %.*s: used by no such member",
+			"token for %.*s: used by a node that is not the member "
+			"of that name",
 			SLICE_FMT(token.name));
 	}
 	directory_walk_end(&walk);
 	FINDINGS_WANT(n->findings, count <= DIRECTORY_TOKENS_MAX,
-		      "%u tokens are too many", count);
+		      "%u tokens exceed the limit", count);
 }
 
 /* ---- groups ---- */
@@ -146,7 +151,7 @@ static void check_replica(struct nodes *n, const struct directory_group *group,
 			      incarnation != 0 &&
 			      incarnation <= member.replicas,
 		      "group %" PRIu32 ": raft id %" PRIu64 " of node %" PRIu32
-		      " was never given",
+		      " was never allocated",
 		      group->group, replica->raft_id, replica->node);
 	FINDINGS_WANT(n->findings, !is_second(group, i),
 		      "group %" PRIu32 ": two replicas on node %" PRIu32,

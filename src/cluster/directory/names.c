@@ -276,7 +276,8 @@ static const char *shape_fault(struct slice name)
 		return "has an empty part between separators";
 	if (slice_eq(names_local(names_root(name)), SLICE_LIT(PERSONAL)))
 		return "is reserved for the mailboxes of users";
-	return inbox_is_good(name) ? NULL : "cannot be told from INBOX";
+	return inbox_is_good(name) ? NULL
+				   : "cannot be distinguished from INBOX";
 }
 
 enum err names_explain(struct slice name, struct buf *why)

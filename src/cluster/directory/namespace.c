@@ -557,7 +557,7 @@ const char *namespace_prefix_fault(char separator, struct slice prefix)
 	if (is_inbox(prefix))
 		return "is the INBOX of every user";
 	if (slice_eq(prefix, CLASH))
-		return "is kept for folders that are called like a prefix";
+		return "is reserved for folders named like a namespace";
 	if (!utf8_valid(prefix))
 		return "is not UTF-8";
 	if (!is_composed(prefix))

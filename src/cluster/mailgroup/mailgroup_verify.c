@@ -98,8 +98,9 @@ static void check_claimed(struct verify *v, uint32_t uid, uint64_t number,
 		    uidset_has(&row.uids, uid) && !is_staged(v, uid);
 
 	WANT(v, good,
-	     "UID %" PRIu32 " is claimed by %" PRIu64 ", which has it not", uid,
-	     number);
+	     "UID %" PRIu32 " is marked by claim %" PRIu64
+	     ", which does not list it",
+	     uid, number);
 	uidset_fini(&row.uids);
 	counted->claimed++;
 	v->claimed++;
@@ -145,7 +146,7 @@ static void check_messages(struct verify *v)
 		    !mailgroup_state_of_value(v->txn, &cursor.value, &state))
 			break;
 		WANT(v, mailgroup_fixed_get(v->txn, mailbox, uid, &fixed),
-		     "UID %" PRIu32 " has no fixed part", uid);
+		     "UID %" PRIu32 " has no row of immutable data", uid);
 		check_message(v, uid, &state, &fixed);
 		on = store_cursor_next(&cursor);
 	}
@@ -175,9 +176,9 @@ static void check_tables(struct verify *v)
 	uint64_t messages = v->visible.messages + v->staged.messages;
 
 	WANT(v, count_rows(v, MAILGROUP_TABLE_FIXED) == messages, "%s",
-	     "fixed parts without a message");
+	     "the rows of immutable data do not match the messages");
 	WANT(v, count_rows(v, MAILGROUP_TABLE_BY_MODSEQ) == messages, "%s",
-	     "MODSEQs without a message");
+	     "the MODSEQ index does not match the messages");
 }
 
 /* ---- counters ---- */
@@ -190,13 +191,13 @@ static void check_counted(struct verify *v, const struct counted *counted,
 	     "%" PRIu64 " %s messages, counted %" PRIu64, messages, what,
 	     counted->messages);
 	WANT(v, counted->size == size,
-	     "%" PRIu64 " octets of %s messages, counted %" PRIu64, size, what,
+	     "%" PRIu64 " bytes of %s messages, counted %" PRIu64, size, what,
 	     counted->size);
 	WANT(v, counted->deleted == deleted,
 	     "%" PRIu64 " deleted %s messages, counted %" PRIu64, deleted, what,
 	     counted->deleted);
 	WANT(v, counted->deleted_size == deleted_size,
-	     "%" PRIu64 " octets of deleted %s messages, counted %" PRIu64,
+	     "%" PRIu64 " bytes of deleted %s messages, counted %" PRIu64,
 	     deleted_size, what, counted->deleted_size);
 }
 
@@ -218,21 +219,25 @@ static void check_counters(struct verify *v)
 	     copying->first_uid >= row->uidnext &&
 		     copying->first_uid % MAILGROUP_CHUNK == 0 &&
 		     copying->modseq > row->highestmodseq,
-	     "copies are staged at UID %" PRIu32 " and MODSEQ %" PRIu64,
+	     "copies are staged at an invalid position: UID %" PRIu32
+	     ", MODSEQ %" PRIu64,
 	     copying->first_uid, copying->modseq);
 	WANT(v,
 	     copying->staged == 0 ||
 		     v->staged.last_uid ==
 			     copying->first_uid + copying->staged - 1,
-	     "the last staged UID is %" PRIu32, v->staged.last_uid);
+	     "the last staged UID, %" PRIu32
+	     ", does not match the number of staged copies",
+	     v->staged.last_uid);
 }
 
 static void check_keywords(struct verify *v)
 {
 	for (unsigned n = 0; n < MAILGROUP_KEYWORDS_MAX; n++)
 		WANT(v, v->keyword_messages[n] == v->keywords.messages[n],
-		     "keyword %u of %" PRIu32 " messages, counted %" PRIu32, n,
-		     v->keywords.messages[n], v->keyword_messages[n]);
+		     "keyword %u is recorded for %" PRIu32
+		     " messages, counted %" PRIu32,
+		     n, v->keywords.messages[n], v->keyword_messages[n]);
 }
 
 /* ---- bits ---- */
@@ -244,7 +249,7 @@ static void check_uids(struct verify *v)
 
 	mailgroup_bits_add_to(v->txn, &of, UINT32_MAX, &uids);
 	WANT(v, uidset_eq(&uids, &v->uids), "%s",
-	     "the bits of UIDs differ from the messages");
+	     "the UID bitmap does not match the messages");
 	uidset_fini(&uids);
 }
 
@@ -262,7 +267,8 @@ static void check_seen(struct verify *v, uint64_t user)
 	mailgroup_bits_add_to(v->txn, &of, v->row.uidnext, &seen);
 	counted = uidset_size(&seen);
 	WANT(v, mailgroup_seen_count_get(v->txn, v->mailbox, user) == counted,
-	     "user %" PRIu64 " has seen %" PRIu64 " messages, counted another",
+	     "user %" PRIu64 " has seen %" PRIu64
+	     " messages, but the stored counter differs",
 	     user, counted);
 	uidset_fini(&seen);
 }
@@ -288,7 +294,7 @@ static void check_users(struct verify *v)
 		WANT(v,
 		     store_get(v->txn, MAILGROUP_TABLE_SEEN_COUNT,
 			       store_key_slice(&count), &value),
-		     "user %" PRIu64 " has no counter", user);
+		     "user %" PRIu64 " has no counter of seen messages", user);
 		check_seen(v, user);
 		if (user == UINT64_MAX)
 			break;
@@ -339,17 +345,20 @@ static void check_vanished(struct verify *v)
 		WANT(v,
 		     modseq > v->row.vanished_floor &&
 			     modseq <= v->row.highestmodseq,
-		     "vanished at MODSEQ %" PRIu64, modseq);
+		     "an expunge is recorded at MODSEQ %" PRIu64
+		     ", which is out of range",
+		     modseq);
 		uidset_intersect(&uids, &v->uids);
 		WANT(v, uids.count == 0,
-		     "messages that vanished at MODSEQ %" PRIu64 " exist",
+		     "messages expunged at MODSEQ %" PRIu64 " still exist",
 		     modseq);
 		uidset_fini(&uids);
 		on = store_cursor_next(&cursor);
 	}
 	store_cursor_fini(&cursor);
 	WANT(v, count == v->row.vanished && count <= MAILGROUP_VANISHED_MAX,
-	     "%" PRIu32 " vanished, counted %" PRIu64, v->row.vanished, count);
+	     "%" PRIu32 " expunged UIDs recorded, counted %" PRIu64,
+	     v->row.vanished, count);
 }
 
 /* ---- usage ---- */
@@ -382,7 +391,7 @@ static void check_root(struct verify *v, const struct usage *counted)
 		      usage.octets == counted->usage.octets &&
 			      usage.messages == counted->usage.messages,
 		      "root %" PRIu64 ": %" PRIu64 " messages of %" PRIu64
-		      " octets, counted %" PRIu64 " of %" PRIu64,
+		      " bytes, counted %" PRIu64 " of %" PRIu64,
 		      counted->root, usage.messages, usage.octets,
 		      counted->usage.messages, counted->usage.octets);
 }
@@ -456,7 +465,7 @@ static void check_claims(struct verify *v)
 				      row.turn > 0 &&
 					      row.open == (row.uids.count > 0),
 				      "claim slot %" PRIu32 " of group %" PRIu32
-				      ", turn %" PRIu64,
+				      ", turn %" PRIu64 ": inconsistent",
 				      slot, group, row.turn);
 		}
 		uidset_fini(&row.uids);
@@ -514,11 +523,11 @@ uint64_t mailgroup_verify(struct store_txn *txn, mailgroup_finding *finding,
 	check_claims(v);
 	FINDINGS_WANT(&v->findings,
 		      store_count(txn, MAILGROUP_TABLE_STATE) == v->rows,
-		      "messages of mailboxes without a record");
+		      "some messages belong to no mailbox");
 	FINDINGS_WANT(&v->findings,
 		      store_count(txn, MAILGROUP_TABLE_DELIVERED) ==
 			      store_count(txn, MAILGROUP_TABLE_DELIVERED_TIME),
-		      "deliveries and their times differ");
+		      "the delivery records do not match their time index");
 	uidset_fini(&v->uids);
 	buf_fini(&v->usage);
 	count = findings_end(&v->findings);

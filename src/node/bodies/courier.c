@@ -26,13 +26,15 @@ bool courier_lets_in(struct courier *courier, struct peer_stream *stream,
 		return false;
 	}
 	if (!config->ops->may(config->arg, node, COURIER_MAY_WRITE)) {
-		peer_stream_close(stream, ERR_DENIED,
-				  "only frontends and backends bring bodies");
+		peer_stream_close(
+			stream, ERR_DENIED,
+			"only frontends and backends may send bodies");
 		return false;
 	}
 	if (to == 0 || config->ops->raft_id(config->arg, hold->group) != to) {
-		peer_stream_close(stream, ERR_STALE,
-				  "that replica of the group is not here");
+		peer_stream_close(
+			stream, ERR_STALE,
+			"that replica of the group is not on this node");
 		return false;
 	}
 	return true;

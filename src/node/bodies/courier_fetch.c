@@ -139,8 +139,9 @@ static void kept(struct body_write *write)
 		run_end(run, write->err);
 		return;
 	}
-	LOG_WARN("a body of group %u came with the wrong octets from a peer",
-		 run->group);
+	LOG_WARN(
+		"group %u: a body received from a peer does not match its hash",
+		run->group);
 	next_source(run);
 }
 

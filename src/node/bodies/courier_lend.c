@@ -117,7 +117,8 @@ static size_t stream_octets(struct peer_stream *stream, struct slice in)
 	struct lend *lend = peer_stream_owner(stream);
 
 	lend->stream = NULL;
-	peer_stream_close(stream, ERR_SYNTAX, "octets behind a fetch");
+	peer_stream_close(stream, ERR_SYNTAX,
+			  "unexpected data after a fetch request");
 	if (!lend->reading)
 		lend_free(lend);
 	return in.len;

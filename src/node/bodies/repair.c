@@ -90,7 +90,7 @@ static void round_end(struct round *round)
 		return;
 	round->status.rounds++;
 	if (status->lacked)
-		LOG_INFO("%s of bodies: %llu looked at, %llu %s, %llu mended",
+		LOG_INFO("%s of bodies: %llu checked, %llu %s, %llu repaired",
 			 round->scrub ? "scrub" : "repair",
 			 (unsigned long long)status->looked,
 			 (unsigned long long)status->lacked,
@@ -109,7 +109,8 @@ static void tell_failure(struct round *round, const struct courier_fetch *fetch)
 	if (round->status.failed++ >= TELL_MAX)
 		return;
 	hex_encode(slice_of(fetch->hash.octets, SHA256_SIZE), &name);
-	LOG_WARN("group %u: body %s is not good here, and cannot be had: %s",
+	LOG_WARN("group %u: body %s is missing or damaged on this node and "
+		 "cannot be fetched: %s",
 		 fetch->group, buf_cstr(&name), err_text(fetch->err));
 	buf_fini(&name);
 }

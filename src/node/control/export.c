@@ -136,7 +136,7 @@ static void read_done(struct task *task)
 	else if (export->err == ERR_END)
 		peer_stream_finish(export->stream);
 	else if (export->err)
-		fail(export, export->err, "it cannot be read");
+		fail(export, export->err, "cannot read the replica");
 	else
 		send(export);
 }
@@ -226,9 +226,9 @@ static void begin(struct exports *exports, struct peer_stream *stream,
 	export->first = head->first;
 	export->replica = node_replica(node, head->group);
 	peer_stream_adopt(stream, &stream_ops, export);
-	LOG_INFO("group %u: node %u is brought up by %s", head->group,
+	LOG_INFO("group %u: node %u is catching up from %s", head->group,
 		 peer_stream_node(stream),
-		 copies ? "a copy of the state" : "entries of the log");
+		 copies ? "a snapshot" : "log entries");
 	if (copies) {
 		export->copy = export_copy_take(
 			&exports->copies, peer_stream_node(stream), head->group,
@@ -246,15 +246,17 @@ static void accept(struct exports *exports, struct peer_stream *stream,
 	struct import_head head;
 
 	if (import_head_decode(octets, &head))
-		peer_stream_close(stream, ERR_SYNTAX, "not a question");
+		peer_stream_close(stream, ERR_SYNTAX, "malformed request");
 	else if (!is_allowed(exports->node, peer_stream_node(stream),
 			     head.group))
-		peer_stream_close(stream, ERR_DENIED, "no right to it");
+		peer_stream_close(stream, ERR_DENIED, "permission denied");
 	else if (!node_replica(exports->node, head.group))
-		peer_stream_close(stream, ERR_UNAVAILABLE, "no replica of it");
+		peer_stream_close(stream, ERR_UNAVAILABLE,
+				  "no replica of the group on this node");
 	else if (__atomic_load_n(&exports->count, __ATOMIC_SEQ_CST) ==
 		 EXPORTS_MAX)
-		peer_stream_close(stream, ERR_BUSY, "too many at a time");
+		peer_stream_close(stream, ERR_BUSY,
+				  "too many concurrent catch-ups");
 	else
 		begin(exports, stream, &head, copies);
 }

@@ -145,9 +145,10 @@ static void recorded(struct proposal *proposal)
 	const struct plan_step *step = &manager->plan.steps[manager->next];
 
 	if (proposal->err)
-		LOG_INFO("manager: %s of group %u, node %u was not done: %s",
-			 plan_kind_name(step->kind), step->group, step->node,
-			 err_text(proposal->err));
+		LOG_INFO(
+			"planner: %s of group %u, node %u did not complete: %s",
+			plan_kind_name(step->kind), step->group, step->node,
+			err_text(proposal->err));
 	manager->next++;
 	step_next(manager);
 }
@@ -168,7 +169,7 @@ static void record(struct manager *manager, uint16_t kind, enum err err)
 				&manager->proposal, recorded);
 		return;
 	}
-	LOG_INFO("manager: a step was not written: %s", err_text(err));
+	LOG_INFO("planner: cannot encode a step: %s", err_text(err));
 	round_end(manager);
 }
 
@@ -361,7 +362,7 @@ static void step_next(struct manager *manager)
 			&manager->plan.steps[manager->next];
 
 		if (step->kind != PLAN_NOTHING)
-			LOG_INFO("manager: %s: %s", plan_kind_name(step->kind),
+			LOG_INFO("planner: %s: %s", plan_kind_name(step->kind),
 				 step->why);
 		if (step->kind != PLAN_NOTHING && !is_order(step->kind)) {
 			step_run(manager, step); /* goes on here */
@@ -458,13 +459,13 @@ void manager_order(struct manager *manager, uint32_t node, struct slice octets)
 	if (manager->stopped)
 		return;
 	if (!may_order(manager, node))
-		LOG_WARN("node %u: an order from who does not vote in the "
-			 "directory",
+		LOG_WARN("ignoring a planner request from node %u: it is not a "
+			 "voter of the directory",
 			 node);
 	else if (order_decode(octets, &order) == ERR_NONE)
 		orders_take(manager->orders, &order);
 	else
-		LOG_WARN("node %u: an order that cannot be read", node);
+		LOG_WARN("cannot decode a planner request from node %u", node);
 }
 
 struct manager *manager_new(struct node *node)

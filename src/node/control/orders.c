@@ -50,12 +50,12 @@ static void run_end(struct order_run *run, enum err err, const char *why)
 	struct node *node = run->orders->node;
 
 	if (err)
-		LOG_INFO("group %u: %s %llx was not done: %s", run->group,
+		LOG_INFO("group %u: %s %llx did not complete: %s", run->group,
 			 kind_texts[run->kind],
 			 (unsigned long long)run->raft_id,
 			 why ? why : err_text(err));
 	else
-		LOG_INFO("group %u: %s %llx was done", run->group,
+		LOG_INFO("group %u: %s %llx completed", run->group,
 			 kind_texts[run->kind],
 			 (unsigned long long)run->raft_id);
 	run->orders->count--;
@@ -167,7 +167,7 @@ void orders_send(struct orders *orders, uint32_t node,
 	enum err err = order_encode(order, &octets);
 
 	if (err)
-		LOG_ERROR("an order cannot be written: %s", err_text(err));
+		LOG_ERROR("cannot encode a planner request: %s", err_text(err));
 	else
 		node_peers_tell(orders->node, node, TOLD_ORDER,
 				buf_slice(&octets));

@@ -82,20 +82,21 @@ static bool directory_allows(const struct survey *survey, struct buf *why)
 {
 	if (survey->verdict == SURVEY_ELSEWHERE)
 		buf_printf(why,
-			   "%s has a newer copy of the directory (entry %llu "
-			   "of term %llu; here it is %llu of %llu): run "
-			   "`murderctl recover` there",
+			   "%s has a newer replica of the directory (entry "
+			   "%llu of term %llu; this node has entry %llu of "
+			   "term %llu): run `murderctl recover` there",
 			   survey->best->name,
 			   (unsigned long long)survey->best->last_index,
 			   (unsigned long long)survey->best->last_term,
 			   (unsigned long long)survey->last_index,
 			   (unsigned long long)survey->last_term);
 	else if (survey->verdict == SURVEY_BROKEN)
-		buf_add_str(why, "the directory is lost, and the copy here is "
-				 "parked: see `murderctl status`");
+		buf_add_str(why,
+			    "the directory has lost its majority, and the "
+			    "local replica is parked: see `murderctl status`");
 	else if (survey->verdict == SURVEY_WAITS)
 		buf_add_str(why, "a majority of the directory's voters is "
-				 "there: it will have a leader soon");
+				 "reachable: it will elect a leader soon");
 	else
 		return true;
 	return false;
@@ -115,7 +116,7 @@ static enum err look_at_groups(const struct node *node, struct survey *survey,
 	}
 	if (plan->groups)
 		return ERR_NONE;
-	buf_add_str(why, "no group is lost that could go on from this node");
+	buf_add_str(why, "no group needs recovery from this node");
 	return ERR_NOTFOUND;
 }
 
@@ -128,8 +129,8 @@ enum err recover_look(const struct node *node, struct recover_plan *plan_r,
 	*plan_r = (struct recover_plan){ 0 };
 	if (reports_listened_ms(node->reports) < SURVEY_LISTEN_MS) {
 		buf_printf(why,
-			   "this node has just started: it listens for others "
-			   "for %d seconds",
+			   "this node has just started: it waits %d seconds "
+			   "for other nodes to report",
 			   SURVEY_LISTEN_MS / 1000);
 		return ERR_BUSY;
 	}
@@ -268,7 +269,7 @@ static void member_set(struct proposal *proposal)
 
 	/* Somebody was faster: its row is looked at again. */
 	if (proposal->err && proposal->err != ERR_STALE) {
-		buf_add_str(&recover->why, "a member cannot be changed");
+		buf_add_str(&recover->why, "cannot update a member record");
 		finish(recover, proposal->err);
 	} else {
 		member_next(recover);
@@ -330,7 +331,7 @@ static void member_next(struct recover *recover)
 
 	recover->err = ERR_NONE;
 	if (!env || store_read_begin(env, &txn)) {
-		buf_add_str(&recover->why, "the directory cannot be read");
+		buf_add_str(&recover->why, "cannot read the directory");
 		finish(recover, ERR_UNAVAILABLE);
 		return;
 	}
@@ -383,7 +384,7 @@ void recover_begin(struct node *node, const struct recover_plan *plan,
 	proposal_init(&recover->proposal, io_loop_executor(node->main),
 		      recover);
 	if (node->recover) {
-		buf_add_str(&recover->why, "another one is under way");
+		buf_add_str(&recover->why, "another recovery is in progress");
 		recover->err = ERR_INUSE;
 	} else {
 		node->recover = recover;

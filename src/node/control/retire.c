@@ -50,8 +50,7 @@ static void left(struct task *task)
 	struct retire *retire = container_of(task, struct retire, task);
 	struct node *node = retire->node;
 
-	LOG_INFO("group %u: no replica of it lives here any more",
-		 retire->group->number);
+	LOG_INFO("group %u: removed the local replica", retire->group->number);
 	identity_drop_replica(&node->identity, retire->group->number);
 	retire->write.owner = retire;
 	keeper_write(node->keeper, &retire->write, written);
@@ -64,7 +63,7 @@ static void discarded(struct replica_discard *discard)
 	struct retire *retire = container_of(discard, struct retire, discard);
 
 	if (discard->err)
-		fail_stop("a replica cannot be put away: %s",
+		fail_stop("cannot move a replica to quarantine: %s",
 			  err_text(discard->err));
 	CRASH_POINT("retire_discarded");
 	retire->leaving = false;
@@ -79,7 +78,7 @@ static void discard_run(struct task *task)
 	struct node *node = retire->node;
 
 	if (retire->err)
-		fail_stop("%s cannot be used: %s", buf_cstr(&retire->parent),
+		fail_stop("cannot use %s: %s", buf_cstr(&retire->parent),
 			  err_text(retire->err));
 	retire->discard = (struct replica_discard){
 		.group = retire->group->number,

@@ -36,7 +36,7 @@ static void written(struct task *task)
 
 	CRASH_POINT("identity_written");
 	if (keeper->err)
-		LOG_ERROR("%s/node cannot be written: %s",
+		LOG_ERROR("cannot write %s/node: %s",
 			  keeper->node->settings->data, err_text(keeper->err));
 	identity_fini(&keeper->copy);
 	keeper->writing = false;

@@ -158,8 +158,8 @@ static void durable(void *arg, uint64_t position)
 	if (end->failed || record_write(end, DURABLE_AT, position) == ERR_NONE)
 		return;
 	end->failed = true;
-	LOG_WARN("%s/log_end cannot be written: until the next start, damage "
-		 "to the end of the log may pass for a torn write",
+	LOG_WARN("cannot write %s/log_end: until the next start, damage to the "
+		 "end of the log may be mistaken for a torn write",
 		 end->data);
 }
 
@@ -167,7 +167,7 @@ void log_end_settle(struct log_end *end)
 {
 	if (end->found == REPLICA_LOG_DAMAGED &&
 	    record_store(end, DAMAGED_AT, 0) != ERR_NONE)
-		LOG_WARN("%s/log_end cannot be written: the next start reports "
+		LOG_WARN("cannot write %s/log_end: the next start will report "
 			 "the damage again",
 			 end->data);
 }

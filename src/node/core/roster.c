@@ -132,7 +132,7 @@ static void written(struct task *task)
 	struct roster *roster = container_of(task, struct roster, task);
 
 	if (roster->err) {
-		LOG_ERROR("%s/" ROSTER_FILE " stays as it was: %s",
+		LOG_ERROR("%s/" ROSTER_FILE " was not updated: %s",
 			  roster->node->settings->data, err_text(roster->err));
 	} else {
 		buf_clear(&roster->durable);

@@ -245,14 +245,14 @@ static void check_cluster(const struct settings *settings,
 				   &place) ||
 		    place.local)
 			fault(arg, "listen.cluster",
-			      "needs \"host:port\": nodes meet over TCP");
+			      "needs \"host:port\": nodes connect over TCP");
 	if (address &&
 	    (io_place_parse(slice_str(address), &place) || place.local ||
 	     place.host[0] == '\0' || place.port == 0 ||
 	     strlen(address) > DIRECTORY_ADDRESS_MAX))
 		fault(arg, "cluster_address",
-		      "needs \"host:port\" at which other nodes find this "
-		      "one");
+		      "needs a \"host:port\" at which other nodes can reach "
+		      "this node");
 }
 
 static void check_master(const struct settings *settings,
@@ -268,7 +268,7 @@ static void check_master(const struct settings *settings,
 		      "needs \"host\", \"host:port\" or an MUPDATE URL");
 	if (!settings->master_user || !settings->master_password_file)
 		fault(arg, key,
-		      "needs master.user and master.password_file beside it");
+		      "also needs master.user and master.password_file");
 }
 
 /* Also if the view does not use them: the setting may be turned one day. */

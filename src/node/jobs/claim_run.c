@@ -88,8 +88,8 @@ static void append_done(struct claim_run *run)
 	if (!err && !run->cancel && result.count != run->count)
 		err = ERR_IO;
 	if (err) {
-		LOG_ERROR("group %u: what it has recorded for a claim of group "
-			  "%u cannot be read",
+		LOG_ERROR("group %u: cannot decode the recorded result of a "
+			  "MOVE from group %u",
 			  run->group, run->source_group);
 		finish(run, err);
 		return;
@@ -175,8 +175,8 @@ static void held(struct courier_give *give)
 	struct claim_run *run = give->owner;
 
 	if (give->err == ERR_MISSING_BODY) {
-		LOG_ERROR("group %u: nobody has the body of a message that is "
-			  "to be moved to group %u: it stays",
+		LOG_ERROR("group %u: cannot move a message to group %u: no "
+			  "node has its body; it stays in the source mailbox",
 			  run->source_group, run->group);
 		cancel(run);
 	} else if (give->err) {

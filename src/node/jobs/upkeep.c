@@ -123,7 +123,7 @@ static void checkpointed(struct body_checkpoint *checkpoint)
 
 	upkeep->checkpointing = false;
 	if (checkpoint->err)
-		LOG_WARN("checkpoint of the index of bodies: %s",
+		LOG_WARN("cannot checkpoint the body index: %s",
 			 err_text(checkpoint->err));
 }
 
@@ -234,9 +234,9 @@ static void sweep_end(struct upkeep *upkeep, enum err err)
 		marks_free(&upkeep->marks);
 	upkeep->done = NULL;
 	if (err)
-		LOG_WARN("sweep of bodies: %s", err_text(err));
+		LOG_WARN("cannot sweep unused bodies: %s", err_text(err));
 	else if (result.bodies)
-		LOG_INFO("sweep: %llu bodies dropped, %llu octets given back",
+		LOG_INFO("sweep: %llu bodies dropped, %llu bytes freed",
 			 (unsigned long long)result.bodies,
 			 (unsigned long long)result.octets);
 	reclaim_pause(upkeep, err);

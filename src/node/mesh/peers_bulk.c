@@ -106,7 +106,7 @@ void peers_bulk_frame(struct peers_conn *conn, const struct peer_frame *frame)
 	if (!peer_mux_feed(&conn->mux, frame))
 		return;
 	peer_link_refuse(&conn->core, conn->mux.why);
-	peers_conn_end(conn, "the other side breaks the rules: %s",
+	peers_conn_end(conn, "protocol violation by the peer: %s",
 		       conn->mux.why);
 }
 

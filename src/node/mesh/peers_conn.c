@@ -106,7 +106,7 @@ static void conn_closed(struct io_stream *stream, enum err err)
 	struct peers_conn *conn = io_stream_owner(stream);
 
 	peers_conn_end(conn, "%s",
-		       err == ERR_NONE ? "closed by the other side"
+		       err == ERR_NONE ? "closed by the peer"
 				       : io_stream_why(stream));
 	conn_free(conn);
 }
@@ -116,8 +116,8 @@ static void conn_timeout(struct timer *timer)
 	struct peers_conn *conn =
 		container_of(timer, struct peers_conn, deadline);
 
-	peers_conn_end(conn, conn->up ? "no answer came in time"
-				      : "no link came about in time");
+	peers_conn_end(conn, conn->up ? "timed out waiting for a reply"
+				      : "timed out establishing the link");
 	io_stream_abort(conn->stream, ERR_TIMEOUT);
 }
 
@@ -193,7 +193,7 @@ static void conn_accept_join(struct peers_conn *conn)
 
 	if (side->joins >= PEERS_JOINS_MAX || !side->peers->options.hooks.ask) {
 		conn_refuse(conn, PEER_REFUSE,
-			    "too many nodes join: try again");
+			    "too many nodes are joining: try again");
 		return;
 	}
 	side->joins++;
@@ -249,7 +249,7 @@ static void conn_decline(struct peers_conn *conn)
 static void conn_install(struct peers_conn *conn, struct peers_peer *peer)
 {
 	if (peer->conn && peer->conn->up)
-		peers_conn_end(peer->conn, "replaced by a new one");
+		peers_conn_end(peer->conn, "replaced by a new link");
 	else if (peer->conn)
 		peers_conn_cancel(peer);
 	peer->conn = conn;
@@ -268,16 +268,18 @@ static void conn_judge(struct peers_conn *conn)
 		peers_conn_dismiss(conn);
 	} else if (!peer || !peer->row.active) {
 		conn_refuse(conn, PEER_STRANGER,
-			    "node %u is no active member of the cluster", node);
-	} else if (!peers_row_has_key(&peer->row, &conn->key)) {
-		conn_refuse(conn, PEER_REFUSE,
-			    "the key is not the one in the row of node "
-			    "%u",
+			    "node %u is not an active member of the cluster",
 			    node);
+	} else if (!peers_row_has_key(&peer->row, &conn->key)) {
+		conn_refuse(
+			conn, PEER_REFUSE,
+			"the key does not match the member record of node %u",
+			node);
 	} else if (peer->conn &&
 		   peer->conn->core.peer_start > conn->core.peer_start) {
 		conn_refuse(conn, PEER_REFUSE,
-			    "a later start of node %u is linked", node);
+			    "a newer process of node %u is already connected",
+			    node);
 	} else if (conn_loses(conn, peer->conn)) {
 		conn_decline(conn);
 	} else {
@@ -308,7 +310,7 @@ static void conn_arrive(struct peers_conn *conn)
 	__atomic_sub_fetch(&side->peers->moving, 1, __ATOMIC_SEQ_CST);
 	timer_set(conn_timers(conn), &conn->deadline, PEERS_CONNECT_MS);
 	if (side->stopping) {
-		peers_conn_end(conn, "this node stops");
+		peers_conn_end(conn, "this node is stopping");
 		io_stream_abort(conn->stream, ERR_CANCELLED);
 	} else {
 		conn_judge(conn);
@@ -441,16 +443,16 @@ static void conn_stream_up(struct io_stream *stream)
 		return;
 	}
 	if (!io_stream_tls(stream, &info) || !info.has_peer_key) {
-		peers_conn_end(conn, "the other side has shown no key");
+		peers_conn_end(conn, "the peer presented no key");
 		return;
 	}
 	conn->key = info.peer_key;
 	/* It was pinned, but the row may have changed since. */
 	if (conn->peer && !peers_row_has_key(&conn->peer->row, &conn->key))
-		peers_conn_end(conn,
-			       "the key is not the one in the row of "
-			       "node %u",
-			       conn->peer->row.node);
+		peers_conn_end(
+			conn,
+			"the key does not match the member record of node %u",
+			conn->peer->row.node);
 	else
 		conn_begin(conn);
 }

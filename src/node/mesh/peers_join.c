@@ -42,9 +42,9 @@ static void join_begin(struct task *task)
 
 	peers->joining++;
 	if (peers->bulk.stopping)
-		join_finish(join, ERR_UNAVAILABLE, "this node stops");
+		join_finish(join, ERR_UNAVAILABLE, "this node is stopping");
 	else if (!peers_conn_dial(&peers->bulk, NULL, join, join->address))
-		join_finish(join, ERR_INVALID, "that is no address");
+		join_finish(join, ERR_INVALID, "invalid address");
 }
 
 void peers_join(struct peers *peers, struct peers_join *join,
@@ -173,7 +173,7 @@ void peers_join_frame(struct peers_conn *conn, const struct peer_frame *frame)
 	if (conn->join)
 		join_answered(conn, frame->payload);
 	else if (conn->asked)
-		peers_conn_end(conn, "a joiner asks twice");
+		peers_conn_end(conn, "duplicate join request");
 	else
 		asked_begin(conn, frame->payload);
 }

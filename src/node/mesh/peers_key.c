@@ -64,7 +64,7 @@ static enum err pair_make(struct pair *pair, const char *name, struct buf *why)
 					 buf_cstr(&pair->key), &name, 1);
 
 	if (err)
-		buf_printf(why, "%s: cannot be made: %s", buf_cstr(&pair->cert),
+		buf_printf(why, "%s: cannot create: %s", buf_cstr(&pair->cert),
 			   err_text(err));
 	return err;
 }

@@ -175,7 +175,8 @@ static void receive_group(struct peers_conn *conn,
 	uint32_t to = (uint32_t)(frame->group.to >> 32);
 
 	if (from != conn->core.peer || to != side->self.node) {
-		peer_link_refuse(&conn->core, "a frame of another node");
+		peer_link_refuse(&conn->core,
+				 "a frame has the wrong sender or recipient");
 		peers_conn_end(conn,
 			       "a frame from node %u to node %u came "
 			       "from node %u",

@@ -65,7 +65,8 @@ static void peer_cannot_dial(struct peers_peer *peer, const char *address)
 	struct peers_link_status *status = &peer->status;
 	char text[PEERS_TEXT_MAX + 1];
 
-	(void)snprintf(text, sizeof(text), "\"%.200s\" is no address", address);
+	(void)snprintf(text, sizeof(text), "\"%.200s\" is not a valid address",
+		       address);
 	if (strcmp(text, status->error) != 0)
 		LOG_WARN("node %u: %s", peer->row.node, text);
 	memcpy(status->error, text, sizeof(text));
@@ -224,11 +225,11 @@ static void peer_check(struct peers_peer *peer)
 	struct peers_conn *conn = peer->conn;
 
 	if (conn && !peer->row.active && !MUTANT("M39"))
-		peers_conn_end(conn, "node %u is no active member any more",
+		peers_conn_end(conn, "node %u is no longer an active member",
 			       peer->row.node);
 	else if (conn && conn->begun &&
 		 !peers_row_has_key(&peer->row, &conn->key))
-		peers_conn_end(conn, "the key of node %u was taken away",
+		peers_conn_end(conn, "the key of node %u was revoked",
 			       peer->row.node);
 	if (!peer->conn && !timer_is_set(&peer->redial))
 		peer_dial_after(peer, 0);
@@ -261,7 +262,7 @@ static void side_take_row(struct peers_side *side,
 		return;
 	}
 	if (!peer && side->count == PEERS_MAX) {
-		LOG_ERROR("more than %d members: node %u is left out",
+		LOG_ERROR("more than %d members: node %u is not connected",
 			  PEERS_MAX, row->node);
 		return;
 	}
@@ -294,7 +295,7 @@ void peers_side_set_members(struct peers_side *side,
 		if (peer->listed)
 			side->peer[kept++] = peer;
 		else
-			peer_free(peer, "the node is no member any more");
+			peer_free(peer, "the node is no longer a member");
 	}
 	side->count = kept;
 }
@@ -331,13 +332,13 @@ void peers_side_stop(struct peers_side *side)
 	side->stopping = true;
 	timer_stop(io_loop_timers(side->loop), &side->tick);
 	for (unsigned i = 0; i < side->count; i++)
-		peer_free(side->peer[i], "this node stops");
+		peer_free(side->peer[i], "this node is stopping");
 	side->count = 0;
 	LIST_FOREACH_SAFE (&side->conns, it) {
 		struct peers_conn *conn =
 			LIST_ENTRY(it, struct peers_conn, link);
 
-		peers_conn_end(conn, "this node stops");
+		peers_conn_end(conn, "this node is stopping");
 		io_stream_abort(conn->stream, ERR_CANCELLED);
 	}
 	peers_side_check(side);

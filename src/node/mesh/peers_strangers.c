@@ -58,6 +58,7 @@ void peers_strangers_trim(struct peers_side *side)
 		return;
 	victim = choose_victim(strangers);
 	victim->cut = true;
-	peers_conn_end(victim, "too many connections that are not links");
+	peers_conn_end(victim,
+		       "too many connections that have not become links");
 	io_stream_abort(victim->stream, ERR_LIMIT);
 }

@@ -20,7 +20,8 @@ uint64_t findings_end(struct findings *findings)
 	enum err err = store_txn_error(findings->txn);
 
 	if (err != ERR_NONE)
-		findings_add(findings, "cannot be read: %s", err_text(err));
+		findings_add(findings, "cannot read the tables: %s",
+			     err_text(err));
 	buf_fini(&findings->text);
 	return findings->count;
 }

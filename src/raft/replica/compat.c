@@ -249,7 +249,8 @@ static enum err change_err(int rv)
 	case RAFT_BADID:
 		return ERR_NOTFOUND;
 	default:
-		PANIC("raft: a change: %s", raft_strerror(rv));
+		PANIC("raft: configuration change failed: %s",
+		      raft_strerror(rv));
 	}
 }
 

@@ -38,12 +38,11 @@ void frame_tell_strange(uint64_t *count, uint32_t group, uint64_t from,
 
 	if ((before & *count) != 0)
 		return;
-	LOG_WARN("group %u: node %u says what cannot be read here, %llu times "
-		 "so "
-		 "far: %s",
+	LOG_WARN("group %u: cannot decode a message from node %u (%llu so "
+		 "far): %s",
 		 group, (unsigned)(from >> 32), (unsigned long long)*count,
 		 err == ERR_VERSION
-			 ? "it has a later release: upgrade this node"
+			 ? "it runs a newer release: upgrade this node"
 			 : err_text(err));
 }
 

@@ -11,8 +11,8 @@ static void pace_set(struct replica_pace *pace, unsigned election_ms,
 {
 	if (pace->election_ms == election_ms)
 		return;
-	LOG_INFO("%u groups: elections begin after %u ms from now on",
-		 pace->count, election_ms);
+	LOG_INFO("%u groups: the election timeout is now %u ms", pace->count,
+		 election_ms);
 	pace->election_ms = election_ms;
 	pace->heartbeat_ms = heartbeat_ms;
 	LIST_FOREACH_SAFE (&pace->beats, it) {

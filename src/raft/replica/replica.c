@@ -114,8 +114,8 @@ static void publish(struct replica *replica, const struct compat_view *view)
 		return;
 	replica->led = leads;
 	atomic_store(&replica->published.leader, leads);
-	LOG_INFO("group %u: this replica %s its leader in term %llu",
-		 replica->options.group, leads ? "is" : "is not any more",
+	LOG_INFO("group %u: this replica %s the leader in term %llu",
+		 replica->options.group, leads ? "is" : "is no longer",
 		 (unsigned long long)view->term);
 	if (hooks->led != NULL)
 		hooks->led(hooks->arg, replica, leads);
@@ -172,10 +172,10 @@ static const char *park_reason(enum err err)
 	if (err == ERR_CORRUPT)
 		return "the state is damaged";
 	if (err == ERR_FULL)
-		return "the map of the state is full";
+		return "the state has reached store.map_size";
 	if (err == ERR_VERSION)
-		return "a command was written by a later release";
-	return "a command that cannot be applied";
+		return "a command was written by a newer release";
+	return "a command cannot be applied";
 }
 
 static void drained(struct applier *applier)
@@ -184,7 +184,7 @@ static void drained(struct applier *applier)
 		container_of(applier, struct replica, applier);
 
 	if (applier->err == ERR_IO) {
-		replica_die(replica, "the state cannot be written");
+		replica_die(replica, "cannot write the state");
 		return;
 	}
 	if (applier->err == ERR_CORRUPT &&
@@ -383,7 +383,7 @@ static enum err open_env_guarded(struct replica *replica, struct meta *meta_r)
 		err = open_env(replica, meta_r);
 		left = deaths_leave_opening(&opening);
 	} else if (deaths_too_many(&opening)) {
-		state_unfit(replica, "opening its state has ended the "
+		state_unfit(replica, "opening its state has crashed the "
 				     "process three times");
 	}
 	deaths_close(&opening);
@@ -408,10 +408,10 @@ static enum err open_state(struct replica *replica, struct meta *meta_r)
 	if (err != ERR_NONE)
 		return err;
 	if (deaths_too_many(&replica->applying))
-		state_unfit(replica, "applying one entry has ended the "
+		state_unfit(replica, "applying one entry has crashed the "
 				     "process three times");
 	if (deaths_too_many(&replica->draining))
-		state_unfit(replica, "writing its state has ended the "
+		state_unfit(replica, "writing its state has crashed the "
 				     "process three times");
 	return ERR_NONE;
 }

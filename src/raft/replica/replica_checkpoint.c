@@ -37,7 +37,7 @@ static void checkpoint_done(struct task *task)
 		checkpoint_tell(replica, position.index);
 		replica_checkpoint_kick(replica);
 	} else if (replica->checkpoint_err != ERR_FULL) {
-		replica_die(replica, "a checkpoint cannot be made durable");
+		replica_die(replica, "cannot write a checkpoint to disk");
 		return;
 	}
 	replica_import_step(replica);

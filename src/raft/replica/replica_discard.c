@@ -46,7 +46,7 @@ static void log_dropped(struct wal_op *op)
 void replica_discard(struct replica_discard *discard,
 		     replica_discard_done *done)
 {
-	LOG_WARN("group %u: the replica is thrown away; its state goes to %s",
+	LOG_WARN("group %u: discarding the replica; its state is moved to %s",
 		 discard->group, discard->quarantine);
 	discard->done = done;
 	wal_drop_group(wal_group_open(discard->wal, discard->group),

@@ -44,7 +44,7 @@ void replica_import_begin(struct replica *replica,
 {
 	struct replica_import *import = &replica->import;
 
-	LOG_INFO("group %u: the state is at %llu and is to be brought to %llu",
+	LOG_INFO("group %u: catching up from index %llu to index %llu",
 		 replica->options.group,
 		 (unsigned long long)replica->applier.done,
 		 (unsigned long long)want->index);
@@ -258,8 +258,7 @@ static void import_finish(struct replica *replica)
 	struct replica_import *import = &replica->import;
 	bool at_start = import->at_start;
 
-	LOG_INFO("group %u: the state has been brought to %llu",
-		 replica->options.group,
+	LOG_INFO("group %u: caught up to index %llu", replica->options.group,
 		 (unsigned long long)replica->applier.done);
 	replica_import_copy_drop(replica); /* entries were faster */
 	import->state = IMPORT_IDLE;
@@ -316,7 +315,8 @@ static void hand_over(struct replica *replica)
 	uint64_t heir = replica_heir(replica);
 
 	if (heir != 0 && replica_transfer(replica, heir) == ERR_NONE)
-		LOG_INFO("group %u: handed over: its state is being brought up",
+		LOG_INFO("group %u: transferring leadership: this replica is "
+			 "catching up",
 			 replica->options.group);
 }
 

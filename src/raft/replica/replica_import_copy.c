@@ -50,7 +50,7 @@ static void copy_fail(struct replica *replica, enum err err)
 {
 	struct replica_import *import = &replica->import;
 
-	LOG_WARN("group %u: a copy of the state is of no use: %s",
+	LOG_WARN("group %u: cannot use the received snapshot: %s",
 		 replica->options.group, err_text(err));
 	import->refused += err == ERR_CORRUPT;
 	import->state =
@@ -396,7 +396,7 @@ static void swap_done(struct task *task)
 
 	import->out = false;
 	if (err != ERR_NONE) {
-		replica_die(replica, "an imported state cannot be opened");
+		replica_die(replica, "cannot open the received snapshot");
 		return;
 	}
 	if (replica->env != NULL)
@@ -406,7 +406,7 @@ static void swap_done(struct task *task)
 	replica->applier.env = replica->env;
 	err = applier_reopen(&replica->applier);
 	if (err != ERR_NONE) {
-		replica_die(replica, "an imported state cannot be read");
+		replica_die(replica, "cannot read the received snapshot");
 		return;
 	}
 	import->state = IMPORT_ENTRIES;

@@ -76,8 +76,8 @@ enum err replica_leader_check(const struct replica *replica,
 	if (err != ERR_NONE) {
 		MUST(err_outcome(err) == OUTCOME_NOT_DONE);
 		PROBE("propose: a command that no encoder makes");
-		LOG_ERROR("group %u: a command of kind %u is not proposed: its "
-			  "octets are wrong: %s",
+		LOG_ERROR("group %u: cannot propose a command of kind %u: its "
+			  "encoding is invalid: %s",
 			  replica->options.group, command->kind, err_text(err));
 		return err;
 	}

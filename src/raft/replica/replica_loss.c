@@ -86,7 +86,8 @@ void replica_loss_tick(struct replica *replica)
 		[LOSS_CAUGHT_UP] = "it has caught up from the leader",
 		[LOSS_NEWEST] = "no other voter has a newer log",
 		[LOSS_ALONE] = "there is no other voter to catch up from",
-		[LOSS_WAITED] = "a voter is absent; the write counts as torn",
+		[LOSS_WAITED] = "a voter is unreachable; the damage is treated "
+				"as a torn write",
 	};
 	uint64_t voters[COMPAT_SERVERS_MAX];
 	struct loss_view view;

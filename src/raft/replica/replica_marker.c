@@ -65,7 +65,7 @@ bool replica_marker_may_be_put(struct replica *replica,
 	if (!differs_at(replica, view->conf_index, hash))
 		return true;
 	PROBE("marker: raft's configuration is not that of the log");
-	replica_park(replica, "its configuration is not the one of its log");
+	replica_park(replica, "its configuration does not match its log");
 	return false;
 }
 
@@ -83,7 +83,7 @@ bool replica_marker_may_come(struct replica *replica,
 	    !differs_at(replica, install->conf_index, hash))
 		return true;
 	PROBE("marker: a leader has another configuration");
-	replica_park(replica, "its configuration is not the one that its "
-			      "leader has at the same index");
+	replica_park(replica, "its configuration differs from the leader's at "
+			      "the same index");
 	return false;
 }

@@ -63,14 +63,14 @@ static struct verdict check_conf(struct replica *replica,
 	struct compat_view view;
 
 	if (replica->state != REPLICA_RUNNING || replica->park_why != NULL)
-		return refuse(ERR_UNAVAILABLE, "the replica does not serve");
+		return refuse(ERR_UNAVAILABLE, "the replica is not running");
 	if (!rules_leader_ready(&replica->io.rules))
-		return refuse(ERR_NOT_LEADER, "this replica does not lead");
+		return refuse(ERR_NOT_LEADER, "this replica is not the leader");
 	replica_view(replica, &view);
 	if (MUTANT("M19"))
 		return GOOD;
 	if (replica->member.active != NULL)
-		return refuse(ERR_INUSE, "another change is under way");
+		return refuse(ERR_INUSE, "another change is in progress");
 	if (view.conf_uncommitted_index != 0)
 		return refuse(ERR_STALE, "the newest configuration is not "
 					 "committed yet");
@@ -96,8 +96,8 @@ static struct verdict check_promotion(struct replica *replica,
 	if (replica_report_best(replica, change->raft_id) < barrier) {
 		PROBE("member: a promotion waits for bodies");
 		return refuse(ERR_MISSING_BODY,
-			      "it has not reported all bodies that were named "
-			      "before the last change");
+			      "it has not yet confirmed that it stores all "
+			      "bodies from before the last change");
 	}
 	return GOOD;
 }
@@ -125,10 +125,10 @@ static struct verdict check_removal(struct replica *replica,
 		return refuse(ERR_INVALID, "it is the only voter");
 	if (good <= remaining / 2 && !change->lose_bodies) {
 		PROBE("member: a removal waits for bodies");
-		return refuse(ERR_MISSING_BODY,
-			      "too few of the voters that remain have "
-			      "reported all bodies that were named before the "
-			      "last change");
+		return refuse(
+			ERR_MISSING_BODY,
+			"too few of the remaining voters have confirmed that "
+			"they store all bodies from before the last change");
 	}
 	return GOOD;
 }
@@ -139,11 +139,13 @@ static struct verdict check_add(struct replica *replica,
 	size_t len = change->address == NULL ? 0 : strlen(change->address);
 
 	if (change->raft_id == 0 || len == 0 || len > COMPAT_ADDRESS_MAX)
-		return refuse(ERR_INVALID, "no raft id, or no address");
+		return refuse(ERR_INVALID,
+			      "the raft id or the address is missing");
 	if (compat_conf(&replica->raft)->n >= COMPAT_SERVERS_MAX)
 		return refuse(ERR_LIMIT, "the group has too many replicas");
 	if (compat_server(&replica->raft, change->raft_id) != NULL)
-		return refuse(ERR_EXISTS, "the raft id is in the group");
+		return refuse(ERR_EXISTS,
+			      "the raft id is already in the group");
 	return GOOD;
 }
 
@@ -157,7 +159,7 @@ static struct verdict check_server(struct replica *replica,
 	if (server == NULL)
 		return refuse(ERR_NOTFOUND, "the group has no such replica");
 	if (server->role == role)
-		return refuse(ERR_INVALID, "it has this role already");
+		return refuse(ERR_INVALID, "it already has this role");
 	if (role == RAFT_VOTER)
 		return check_promotion(replica, change);
 	if (server->role == RAFT_VOTER)
@@ -220,7 +222,7 @@ static void change_append(struct replica *replica,
 	err = append(replica, change);
 	if (err != ERR_NONE) {
 		PROBE("member: raft refused a change");
-		change_answer(change, err, "raft refuses it now");
+		change_answer(change, err, "raft cannot accept the change now");
 		return;
 	}
 	CRASH_POINT("member_after_change");
@@ -270,7 +272,8 @@ static void change_run(struct task *task)
 	struct replica *replica = change->replica;
 
 	if (replica->member.waiting != NULL) {
-		change_answer(change, ERR_INUSE, "another change is under way");
+		change_answer(change, ERR_INUSE,
+			      "another change is in progress");
 		return;
 	}
 	change->deadline_at_ms = replica_now(replica) + REPLICA_CATCH_UP_MS;
@@ -459,7 +462,7 @@ void replica_member_end(struct replica *replica)
 		change_answer(member->active, ERR_CLOSED, NULL);
 	if (member->waiting != NULL)
 		change_answer(member->waiting, ERR_UNAVAILABLE,
-			      "the replica does not serve");
+			      "the replica is not running");
 	member->active = NULL;
 	member->waiting = NULL;
 }

@@ -47,13 +47,13 @@ static const char *entry_check(struct replica *replica, struct entry *entry,
 			       enum err err)
 {
 	if (err == ERR_VERSION)
-		return "an entry of the log was written by a later release";
+		return "a log entry was written by a newer release";
 	if (err != ERR_NONE)
-		return "an entry of the log is damaged";
+		return "a log entry is damaged";
 	if (entry->group != replica->options.group)
-		return "an entry of the log belongs to another group";
+		return "a log entry belongs to another group";
 	if (entry->index != raft_last_applied(&replica->raft) + 1)
-		return "an entry of the log stands at the wrong index";
+		return "a log entry is stored at the wrong index";
 	return NULL;
 }
 
@@ -141,7 +141,7 @@ static void io_after(void *arg)
 
 static void io_unavailable(void *arg)
 {
-	replica_die(arg, "the core of raft gave itself up");
+	replica_die(arg, "the Raft library has shut down after an error");
 }
 
 static void io_want_checkpoint(void *arg, uint64_t index, uint64_t term)
@@ -188,14 +188,14 @@ static const char *log_check(struct replica *replica,
 	const char *why = NULL;
 
 	if (meta->applied_index > state->last && !replica->importing)
-		return "the log has lost entries that the state has";
+		return "the log has lost entries that were already applied";
 	if (state->marker.index == 0)
 		return NULL;
 	if (compat_conf_decode(state->marker.conf, &conf) != ERR_NONE)
 		return "the configuration in the log's marker is damaged";
 	if (is_behind(replica, state) && replica->unfit == NULL &&
 	    !has_peers(replica, &conf))
-		why = "the state is older than the log's beginning";
+		why = "the state is older than the first log entry";
 	raft_configuration_close(&conf);
 	return why;
 }
@@ -280,7 +280,7 @@ static void core_bootstrap(struct replica *replica)
 	/* Not pristine: the group exists already, and goes on. */
 	if (replica->applier.meta.applied_index == 0 &&
 	    raft_bootstrap(&replica->raft, &conf) == 0)
-		LOG_INFO("group %u: made, with %u voters",
+		LOG_INFO("group %u: created with %u voters",
 			 replica->options.group, conf.n);
 	raft_configuration_close(&conf);
 }

@@ -132,8 +132,8 @@ enum err replica_recover(struct replica *replica,
 		return err;
 	replica_view(replica, &view);
 	term = 1 + (recovery->term > view.term ? recovery->term : view.term);
-	LOG_WARN("group %u: its majority is lost: this replica goes on alone "
-		 "from entry %llu of term %llu, in term %llu",
+	LOG_WARN("group %u: majority lost: this replica continues as the only "
+		 "voter from entry %llu of term %llu, in term %llu",
 		 replica->options.group, (unsigned long long)view.last_index,
 		 (unsigned long long)replica->io.last_term,
 		 (unsigned long long)term);

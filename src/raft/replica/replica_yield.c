@@ -54,9 +54,8 @@ static void watch_disk(struct replica *replica, const struct compat_view *view)
 	if (!stalls)
 		replica->io.silent_term = 0;
 	if (stalls != yield->stalls)
-		LOG_ERROR("group %u: the disk of the log %s",
-			  replica->options.group,
-			  stalls ? "does not answer" : "answers again");
+		LOG_ERROR("group %u: the log's disk %s", replica->options.group,
+			  stalls ? "is not responding" : "is responding again");
 	yield->stalls = stalls;
 }
 
@@ -139,7 +138,8 @@ bool replica_hand_over(struct replica *replica)
 static void fall_silent(struct replica *replica)
 {
 	PROBE("yield: a leader waits for its disk and falls silent");
-	LOG_ERROR("group %u: the others are left to elect another leader",
+	LOG_ERROR("group %u: the log's disk is stalled; pausing heartbeats so "
+		  "that another leader is elected",
 		  replica->options.group);
 	replica->io.silent_term = replica->yield.term;
 }
@@ -165,11 +165,11 @@ static void give_way(struct replica *replica, const struct compat_view *view)
 		return;
 	yield->tried_ms = now;
 	if (replica_transfer(replica, others.heir) == ERR_NONE)
-		LOG_WARN("group %u: leadership goes to replica %llx: the disk "
-			 "here %s",
+		LOG_WARN("group %u: transferring leadership to replica %llx: "
+			 "the local disk %s",
 			 replica->options.group,
 			 (unsigned long long)others.heir,
-			 yield->stalls ? "does not answer" : "is full");
+			 yield->stalls ? "is not responding" : "is full");
 }
 
 /* A simulator's: leaders may change at any time. */

@@ -140,7 +140,7 @@ enum err wal_open(const struct wal_options *options, struct wal **wal_r,
 	wal_init(wal);
 	err = wal_make_dir(&wal->place);
 	if (err != ERR_NONE)
-		buf_printf(why, "%s: cannot make the log's directory: %s",
+		buf_printf(why, "%s: cannot create the log directory: %s",
 			   wal->place.path, err_text(err));
 	else
 		err = wal_scan(wal, options->clean, why);

@@ -23,10 +23,10 @@
 #include "base/panic.h"
 
 static const char what_to_do[] =
-	"Nothing was changed. Do not delete files of the log: acknowledged "
-	"mail may be in no other place. With replicas on other nodes, remove "
-	"this node, empty its data directory and let it join again; without, "
-	"restore the whole data directory from a backup.";
+	"Nothing was changed. Do not delete WAL files: they may hold the only "
+	"copy of acknowledged mail. If other nodes have replicas, remove this "
+	"node, empty its data directory and join it again. Otherwise restore "
+	"the whole data directory from a backup.";
 
 /* Where the reading stands. */
 struct scan {
@@ -43,11 +43,12 @@ static enum err scan_refuse(struct scan *scan, uint64_t start, uint64_t lsn,
 	char name[WAL_SEGMENT_NAME_SIZE];
 
 	wal_segment_name(start, name);
-	buf_printf(scan->why, "%s/%s, octet %" PRIu64 ": %s. %s",
-		   scan->wal->place.path, name, lsn - start, what,
-		   err == ERR_VERSION
-			   ? "It was written by a later release; start that."
-			   : what_to_do);
+	buf_printf(
+		scan->why, "%s/%s, offset %" PRIu64 ": %s. %s",
+		scan->wal->place.path, name, lsn - start, what,
+		err == ERR_VERSION
+			? "It was written by a newer release; run that release."
+			: what_to_do);
 	return err;
 }
 
@@ -120,8 +121,9 @@ static enum err take_released(struct scan *scan, uint64_t start)
 	enum err err = segment_open(scan, start, &segment);
 
 	if (err == ERR_CORRUPT || err == ERR_VERSION) {
-		LOG_WARN("%s: the old file %016" PRIx64 ".wal is damaged; "
-			 "nothing needs it, it may be deleted",
+		LOG_WARN("%s: the old file %016" PRIx64
+			 ".wal is damaged; it is no longer needed and can be "
+			 "deleted",
 			 wal->place.path, start);
 		return ERR_NONE;
 	}
@@ -142,7 +144,7 @@ static enum err take_needed(struct scan *scan, uint64_t start)
 
 	if (err == ERR_CORRUPT || err == ERR_VERSION)
 		return scan_refuse(scan, start, start,
-				   "the file's head is damaged", err);
+				   "the file header is damaged", err);
 	if (err != ERR_NONE)
 		return err;
 	if (!list_empty(&wal->segments))
@@ -159,8 +161,7 @@ static enum err take_needed(struct scan *scan, uint64_t start)
 				   ERR_CORRUPT);
 	if (start + segment->head.size != newer->head.start)
 		return scan_refuse(scan, start, start + segment->head.size,
-				   "the file that follows is missing",
-				   ERR_CORRUPT);
+				   "the next file is missing", ERR_CORRUPT);
 	return ERR_NONE;
 }
 
@@ -188,9 +189,9 @@ static enum err take_files(struct scan *scan, const struct names *names)
 	if (err != ERR_NONE)
 		return err;
 	if (oldest(wal)->head.start > needed)
-		return scan_refuse(
-			scan, oldest(wal)->head.start, oldest(wal)->head.start,
-			"the file before this one is missing", ERR_CORRUPT);
+		return scan_refuse(scan, oldest(wal)->head.start,
+				   oldest(wal)->head.start,
+				   "the previous file is missing", ERR_CORRUPT);
 	return ERR_NONE;
 }
 
@@ -236,7 +237,7 @@ static enum err load(struct scan *scan, struct wal_segment *segment)
 				(size_t)segment->head.size);
 	if (err == ERR_END)
 		return scan_refuse_here(scan, segment->head.start,
-					"the file is cut short", ERR_CORRUPT);
+					"the file is truncated", ERR_CORRUPT);
 	return err;
 }
 
@@ -303,10 +304,10 @@ static enum err batch_replay(struct scan *scan)
 		err = wal_group_replay(wal_find_group(scan->wal, record.group),
 				       &record);
 		if (err != ERR_NONE)
-			return scan_refuse_here(
-				scan, lsn,
-				"the record does not fit to those before it",
-				err);
+			return scan_refuse_here(scan, lsn,
+						"the record is inconsistent "
+						"with earlier records",
+						err);
 	}
 }
 
@@ -340,7 +341,8 @@ static enum err replay_all(struct scan *scan)
 						err);
 		if (!next_is_sane(scan, next))
 			return scan_refuse_here(scan, scan->at,
-						"the batch leads nowhere",
+						"the batch has an invalid "
+						"pointer to the next batch",
 						ERR_CORRUPT);
 		err = batch_replay(scan);
 		if (err == ERR_NONE && next > segment_end(scan->segment))
@@ -382,8 +384,8 @@ static enum err refuse_end(struct scan *scan, uint64_t synced)
 	enum err err;
 
 	buf_printf(&text,
-		   "the record is damaged, though the log was durable up to "
-		   "octet %" PRIu64 " of all its files",
+		   "the record is damaged, although the log was synced up to "
+		   "position %" PRIu64 " (counted across all files)",
 		   synced);
 	err = scan_refuse_here(scan, scan->at, buf_cstr(&text), ERR_CORRUPT);
 	buf_fini(&text);

@@ -33,7 +33,7 @@ static void job_drop(struct wal *wal)
 		if (segment->head.start != wal->make.recycle &&
 		    wal_file_remove(&wal->place, segment->head.start) !=
 			    ERR_NONE)
-			LOG_WARN("%s: an old file cannot be removed",
+			LOG_WARN("%s: cannot remove an old WAL file",
 				 wal->place.path);
 		mem_free(segment);
 	}
@@ -48,7 +48,8 @@ static enum err job_make(struct wal *wal)
 	err = wal_file_make(&wal->place, &wal->make, &wal->made_fd);
 	if (err != ERR_FULL || wal->ballast_gone)
 		return err;
-	LOG_ERROR("%s: the disk is full; the ballast file is given up",
+	LOG_ERROR("%s: the disk is full; deleting the ballast file to make "
+		  "room; free some disk space",
 		  wal->place.path);
 	wal->ballast_gone = true;
 	if (wal_ballast_drop(&wal->place) != ERR_NONE)
@@ -127,7 +128,7 @@ static void file_done(struct task *task)
 	if (wal->made_fd >= 0)
 		next_set(wal);
 	if (wal->made_err != ERR_NONE && !retry) {
-		space_die(wal, "cannot make the next file", wal->made_err);
+		space_die(wal, "cannot create the next file", wal->made_err);
 		return;
 	}
 	full_set(wal,
@@ -246,7 +247,7 @@ void wal_space_missing(struct wal *wal)
 	if (wal->file_busy || wal->made_err != ERR_FULL)
 		return;
 	if (wal->last_try) {
-		space_die(wal, "no room for the next file", ERR_FULL);
+		space_die(wal, "no space for the next file", ERR_FULL);
 		return;
 	}
 	wal->last_try = true;

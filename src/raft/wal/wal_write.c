@@ -28,8 +28,8 @@ void wal_die(struct wal *wal, const char *what, uint64_t start, enum err err)
 
 	wal_segment_name(start, name);
 	buf_printf(&text,
-		   "%s/%s: %s: %s, and what is on the disk is not known any "
-		   "more",
+		   "%s/%s: %s: %s; the contents of the file on disk are now "
+		   "unknown",
 		   wal->place.path, name, what, err_text(err));
 	if (wal->fail != NULL) {
 		wal->fail(wal->fail_arg, buf_cstr(&text));
@@ -149,8 +149,8 @@ static bool batch_jump(struct wal_batch *batch)
 	if (err == ERR_NONE)
 		return true;
 	segment_spoil(batch, from, batch->jump_at);
-	wal_die(batch->wal, "cannot lead over to the next file",
-		from->head.start, err);
+	wal_die(batch->wal, "cannot switch to the next file", from->head.start,
+		err);
 	return false;
 }
 

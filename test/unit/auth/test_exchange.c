@@ -144,8 +144,8 @@ Test(auth_exchange, lines_that_are_wrong)
 		{ "AGpv!", "not base64" },
 		{ "=", "not base64" },
 		{ "AGpvaG4", "not base64" },
-		{ "", "not what the mechanism wants" },
-		{ "am9obg==", "not what the mechanism wants" },
+		{ "", "malformed response for this mechanism" },
+		{ "am9obg==", "malformed response for this mechanism" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

@@ -16,7 +16,7 @@ static void must_name_the_place(void *arg unused_arg, enum log_level level,
 	bool good = level == LOG_LEVEL_ERROR &&
 		    strstr(line, "PANIC ") != NULL &&
 		    strstr(line, "test_panic.c:") != NULL &&
-		    strstr(line, "not: 1 == 2") != NULL;
+		    strstr(line, "assertion failed: 1 == 2") != NULL;
 
 	if (!good)
 		raise(SIGKILL); /* another death than the one expected */

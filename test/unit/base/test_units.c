@@ -80,10 +80,10 @@ Test(units, what_does_not_fit_is_above_a_limit)
 
 Test(units, sizes_are_shown_with_one_decimal)
 {
-	expect_format(0, "0 octets");
-	expect_format(1, "1 octet");
-	expect_format(312, "312 octets");
-	expect_format(1023, "1023 octets");
+	expect_format(0, "0 bytes");
+	expect_format(1, "1 byte");
+	expect_format(312, "312 bytes");
+	expect_format(1023, "1023 bytes");
 	expect_format(1024, "1 KiB");
 	expect_format(1536, "1.5 KiB");
 	expect_format((uint64_t)3 << 29, "1.5 GiB");

@@ -143,13 +143,12 @@ Test(config, where_nodes_meet_is_a_host_and_a_port)
 	cr_assert_eq(file.settings.cluster.count, 1);
 	cr_assert_str_eq(file.settings.cluster_address, "be1.example.org:2005");
 	file_done(&file);
-	expect_problems(
-		"listen = {\n cluster = \"unix:/run/m\";\n};\n",
-		"2: listen.cluster needs \"host:port\": nodes meet over "
-		"TCP\n");
+	expect_problems("listen = {\n cluster = \"unix:/run/m\";\n};\n",
+			"2: listen.cluster needs \"host:port\": nodes connect "
+			"over TCP\n");
 	expect_problems("\ncluster_address = \"*:2005\";\n",
-			"2: cluster_address needs \"host:port\" at which other "
-			"nodes find this one\n");
+			"2: cluster_address needs a \"host:port\" at which "
+			"other nodes can reach this node\n");
 }
 
 Test(config, a_master_needs_who_logs_in_there)
@@ -169,8 +168,8 @@ Test(config, a_master_needs_who_logs_in_there)
 	expect_problems("\nmaster = { address = \"mu:x\"; };\n",
 			"2: master.address needs \"host\", \"host:port\" or an "
 			"MUPDATE URL\n"
-			"2: master.address needs master.user and "
-			"master.password_file beside it\n");
+			"2: master.address also needs master.user and "
+			"master.password_file\n");
 }
 
 Test(config, the_address_for_nodes_is_made_of_name_and_port)
@@ -293,10 +292,9 @@ Test(config, a_setting_is_set_once_and_not_cut_to_32_bits)
 	expect_problems("mail_groups = 4294967300;\n",
 			"1: mail_groups needs a number from 1 to 1023, not "
 			"\"4294967300\"\n");
-	expect_problems(
-		"\nlisten.cluster = \"unix:/m\";\n",
-		"2: listen.cluster needs \"host:port\": nodes meet over "
-		"TCP\n");
+	expect_problems("\nlisten.cluster = \"unix:/m\";\n",
+			"2: listen.cluster needs \"host:port\": nodes connect "
+			"over TCP\n");
 }
 
 Test(config, units_and_numbers_may_be_spelled_as_elsewhere)

@@ -276,7 +276,7 @@ Test(imap_caller, uses_tls_where_there_is_no_other_way)
 		say(&t, "* CAPABILITY IMAP4rev1 LOGINDISABLED\r\n"
 			"X1 OK Completed\r\n");
 		expect_end(&t, ERR_AUTH,
-			   "no way to log in that both sides allow");
+			   "no login mechanism that both sides allow");
 	}
 	for (talk_begin(&t); t.piece; talk_again(&t)) {
 		t.config.starttls = true;
@@ -306,8 +306,7 @@ Test(imap_caller, wants_proof_of_the_server)
 	for (talk_begin(&t); t.piece; talk_again(&t)) {
 		say(&t, GREETING "* CAPABILITY AUTH=SCRAM-SHA-256 AUTH=PLAIN "
 				 "SASL-IR\r\nX1 OK\r\nX2 OK\r\n");
-		expect_end(&t, ERR_AUTH,
-			   "server did not prove that it knows us");
+		expect_end(&t, ERR_AUTH, "server failed mutual authentication");
 	}
 }
 
@@ -349,12 +348,12 @@ Test(imap_caller, hangs_up_on_nonsense)
 		const char *said;
 		const char *why;
 	} cases[] = {
-		{ "X5 OK\r\n", "answer to no question" },
-		{ "X0 OK\r\n", "answer to no question" },
-		{ "\r\n", "answer to no question" },
-		{ "* LIST user.a\r\n", "list makes no sense" },
-		{ "* LIST (\\X \".\" user.a\r\n", "list makes no sense" },
-		{ "* LIST () \".\" {x}\r\n", "list makes no sense" },
+		{ "X5 OK\r\n", "response to no pending command" },
+		{ "X0 OK\r\n", "response to no pending command" },
+		{ "\r\n", "response to no pending command" },
+		{ "* LIST user.a\r\n", "malformed LIST response" },
+		{ "* LIST (\\X \".\" user.a\r\n", "malformed LIST response" },
+		{ "* LIST () \".\" {x}\r\n", "malformed LIST response" },
 		{ "* x {65536}\r\n", "response is too long" },
 	};
 	struct talk t;

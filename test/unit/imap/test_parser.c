@@ -62,9 +62,9 @@ Test(parser, takes_a_bare_lf_as_the_end_of_a_line)
 Test(parser, refuses_a_cr_inside_a_line)
 {
 	expect(&user, "a NOOP\rb NOOP\r\nc \"\r\"\r\nd NOOP\r\r\n",
-	       "BAD a Unexpected text behind the command\n"
+	       "BAD a Unexpected text after the command\n"
 	       "BAD c Unknown command\n"
-	       "BAD d Unexpected text behind the command\n");
+	       "BAD d Unexpected text after the command\n");
 }
 
 Test(parser, refuses_a_nul_anywhere_in_a_line)
@@ -72,10 +72,10 @@ Test(parser, refuses_a_nul_anywhere_in_a_line)
 	expect_slice(&user,
 		     SLICE_LIT("a NOOP\0\r\nb\0 NOOP\r\n\0\r\n"
 			       "c LOGIN \"\0\" x\r\nd NOOP\r\n"),
-		     "BAD a Unexpected text behind the command\n"
+		     "BAD a Unexpected text after the command\n"
 		     "BAD  Bad tag\n"
 		     "BAD  Bad tag\n"
-		     "BAD c Quoted string without end\n"
+		     "BAD c Unterminated quoted string\n"
 		     "DONE d NOOP\n");
 }
 
@@ -126,7 +126,7 @@ Test(parser, wants_exactly_one_space)
 	       "f\r\n"
 	       "g \r\n",
 	       "BAD a Unknown command\n"
-	       "BAD b Unexpected text behind the command\n"
+	       "BAD b Unexpected text after the command\n"
 	       "BAD  Bad tag\n"
 	       "BAD d Missing argument\n"
 	       "BAD e List expected\n"
@@ -239,7 +239,7 @@ Test(parser, takes_a_marker_at_the_end_of_a_broken_line_seriously)
 	expect(&user,
 	       "a LOGIN \"x{6+}\r\nb NOO\n\r\n"
 	       "c NOOP\r\n",
-	       "BAD a Quoted string without end\n"
+	       "BAD a Unterminated quoted string\n"
 	       "DONE c NOOP\n");
 }
 
@@ -421,9 +421,9 @@ Test(parser, refuses_text_behind_a_message_and_skips_to_the_next_command)
 	       "e APPEND foo UTF8 (~{2}\r\nhi\r\n"
 	       "f NOOP\r\n",
 	       "MESSAGE 2\nbody \"hi\"\n"
-	       "BAD a Unexpected text behind the command\n"
+	       "BAD a Unexpected text after the command\n"
 	       "MESSAGE 2\nbody \"hi\"\n"
-	       "BAD b Unexpected text behind the command\n"
+	       "BAD b Unexpected text after the command\n"
 	       "MESSAGE 2\nbody \"hi\"\n"
 	       "BAD c Unknown system flag\n"
 	       "MESSAGE 2\nbody \"hi\"\n"
@@ -650,7 +650,7 @@ Test(strings, lose_their_backslashes_and_nothing_else)
 	       "h LOGIN a%b x\r\n",
 	       "DONE a LOGIN \"a\"b\\5cc\" \"\"\n"
 	       "BAD b Bad \\ in quotes\n"
-	       "BAD c Quoted string without end\n"
+	       "BAD c Unterminated quoted string\n"
 	       "DONE d LOGIN \"\\c3\\a4\" \"a]b}c\"\n"
 	       "BAD e Quoted string is not UTF-8\n"
 	       "BAD f Missing argument\n"

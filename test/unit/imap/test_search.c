@@ -699,7 +699,7 @@ static const struct {
 	{ "RETURN ALL", "BAD a List expected\n" },
 	{ "()", "BAD a Unknown search key\n" },
 	{ "(SEEN", "BAD a \")\" expected\n" },
-	{ "SEEN)", "BAD a Unexpected text behind the command\n" },
+	{ "SEEN)", "BAD a Unexpected text after the command\n" },
 	{ "NOT", "BAD a Missing argument\n" },
 	{ "OR SEEN", "BAD a Missing argument\n" },
 	{ "FROM", "BAD a Missing argument\n" },

@@ -198,7 +198,7 @@ Test(session_any, an_empty_initial_response_is_no_message_of_plain)
 	scene_play(scene_given_john,
 	"# greet\n"
 	"C: A1 AUTHENTICATE PLAIN =\n"
-	"S: A1 BAD not what the mechanism wants\n"
+	"S: A1 BAD malformed response for this mechanism\n"
 	"C: A2 NOOP\n"
 	"S: A2 OK NOOP completed\n");
 }

@@ -311,7 +311,7 @@ Test(session_auth, delete)
 	"C: A687 DELETE zap\n"
 	"S: A687 NO [HASCHILDREN] has children\n"
 	"C: A688 DELETE INBOX\n"
-	"S: A688 NO [CANNOT] can never be done\n"
+	"S: A688 NO [CANNOT] operation not possible\n"
 	"C: A690 DELETE \"&\"\n"
 	"S: A690 NO [NONEXISTENT] does not exist\n"
 	"C: A689 DELETE gone\n"

@@ -497,7 +497,7 @@ Test(session_selected, check)
 
 /* ---- no OK before what was done is told: the connection closes ---- */
 
-#define UNTOLD "S: * BYE [UNAVAILABLE] what was done cannot be shown\n"
+#define UNTOLD "S: * BYE [UNAVAILABLE] the result cannot be reported\n"
 
 Test(session_selected, the_flags_of_a_store_cannot_be_read)
 {

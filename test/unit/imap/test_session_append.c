@@ -96,9 +96,9 @@ Test(session_append, bad_arguments)
 	"C: hello\n"
 	"S: hello BAD Missing command\n"
 	"C: A5 APPEND INBOX NONSENSE {5}\n"
-	"S: A5 BAD Unexpected text behind the command\n"
+	"S: A5 BAD Unexpected text after the command\n"
 	"C: A6 APPEND INBOX {5} {5}\n"
-	"S: A6 BAD Unexpected text behind the command\n"
+	"S: A6 BAD Unexpected text after the command\n"
 	"C: A7 NOOP\n"
 	"S: A7 OK NOOP completed\n");
 }
@@ -152,7 +152,7 @@ Test(session_append, text_behind_the_message)
 	scene_play(scene_given_john,
 	"P: A1 APPEND INBOX {5+}\n"
 	"C: hello!\n"
-	"S: A1 BAD Unexpected text behind the command\n"
+	"S: A1 BAD Unexpected text after the command\n"
 	"C: A2 STATUS INBOX (MESSAGES)\n"
 	"S: * STATUS INBOX (MESSAGES 4)\n"
 	"S: A2 OK STATUS completed\n");
@@ -258,7 +258,7 @@ Test(session_append, multiappend_is_all_or_nothing)
 	"P: A005 APPEND INBOX {5+}\n"
 	"P: hello NONSENSE {5+}\n"
 	"C: hello\n"
-	"S: A005 BAD Unexpected text behind the command\n"
+	"S: A005 BAD Unexpected text after the command\n"
 	"P: A006 APPEND INBOX {5+}\n"
 	"P: hello {1000001}\n"
 	"C: A007 STATUS INBOX (MESSAGES)\n"

@@ -21,11 +21,11 @@ Test(session_bad, commands_that_are_none)
 	"C: A4  NOOP\n"
 	"S: A4 BAD Unknown command\n"
 	"C: A5 NOOP NOOP\n"
-	"S: A5 BAD Unexpected text behind the command\n"
+	"S: A5 BAD Unexpected text after the command\n"
 	"C: + NOOP\n"
 	"S: * BAD Bad tag\n"
 	"C: A6 UID NOOP\n"
-	"S: A6 BAD Unknown command behind UID\n"
+	"S: A6 BAD Unknown command after UID\n"
 	"C: A7 UID\n"
 	"S: A7 BAD Missing argument\n"
 	"C: A8 NOOP\n"
@@ -114,7 +114,7 @@ Test(session_bad, octets_that_are_not_allowed)
 	"C: A1 NO<NUL>OP\n"
 	"S: A1 BAD Unknown command\n"
 	"C: A2 SELECT \"IN<NUL>BOX\"\n"
-	"S: A2 BAD Quoted string without end\n"
+	"S: A2 BAD Unterminated quoted string\n"
 	"C: A3 SELECT {5}\n"
 	"S: + OK\n"
 	"C: IN<NUL>BO\n"
@@ -304,11 +304,11 @@ Test(session_bad, sasl_lines)
 	"C: A2 AUTHENTICATE PLAIN\n"
 	"S: + \n"
 	"C: \n"
-	"S: A2 BAD not what the mechanism wants\n"
+	"S: A2 BAD malformed response for this mechanism\n"
 	"C: A3 AUTHENTICATE SCRAM-SHA-256\n"
 	"S: + \n"
 	"C: biwsbj0sbj0=\n"
-	"S: A3 BAD not what the mechanism wants\n"
+	"S: A3 BAD malformed response for this mechanism\n"
 	"C: A4 AUTHENTICATE SCRAM-SHA-256 eSwsbj1qb2huLHI9YWJj\n"
 	"# wait 2000\n"
 	"S: A4 NO [AUTHENTICATIONFAILED] wrong user or password\n"
@@ -325,7 +325,7 @@ Test(session_bad, a_bare_lf_ends_a_line_a_bare_cr_does_not)
 	scene_client_login(&client, store, "john");
 	scene_say(&client, SLICE_LIT("A1 NOOP\nA2 NOOP\rA3 NOOP\r\n"));
 	scene_expect(&client, "A1 OK NOOP completed\r\n"
-		     "A2 BAD Unexpected text behind the command\r\n");
+		     "A2 BAD Unexpected text after the command\r\n");
 	scene_client_fini(&client);
 	fake_store_free(&store);
 }

@@ -345,7 +345,7 @@ Test(stream, a_peer_that_takes_nothing_is_cut_off)
 	cr_assert(data.data == NULL && data.len == 0);
 	TURN_UNTIL(t.loop, t.server.closed);
 	cr_assert(t.server.err == ERR_TIMEOUT);
-	cr_assert_str_eq(t.server.why, "peer takes no output");
+	cr_assert_str_eq(t.server.why, "peer is not reading its data");
 	talk_fini(&t);
 }
 

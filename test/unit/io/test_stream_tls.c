@@ -225,7 +225,7 @@ Test(stream_tls, a_server_with_another_key_is_refused)
 
 	tt_init(&tt);
 	tt.talk.pin.octets[31] ^= 1;
-	expect_denied(&tt.talk, "server has another key");
+	expect_denied(&tt.talk, "the server's key is not the expected one");
 	tt_fini(&tt);
 }
 
@@ -243,7 +243,7 @@ Test(stream_tls, while_keys_change_either_of_two_will_do)
 	cr_assert(tt.talk.client.ups == 1 && !tt.talk.client.closed);
 	talk_hang_up(&tt.talk);
 	tt.talk.want.pin2 = &wrong;
-	expect_denied(&tt.talk, "server has another key");
+	expect_denied(&tt.talk, "the server's key is not the expected one");
 	tt_fini(&tt);
 }
 
@@ -858,7 +858,7 @@ Test(stream_tls, a_command_behind_starttls_closes_the_connection)
 	peer_say(&t->client, "a STARTTLS\r\nb LOGIN eve secret\r\n");
 	TURN_UNTIL(t->loop, t->server.closed);
 	cr_assert(t->server.err == ERR_CLIENTBUG);
-	cr_assert_str_eq(t->server.why, "plain input behind STARTTLS");
+	cr_assert_str_eq(t->server.why, "plaintext received after STARTTLS");
 	cr_assert(t->server.ups == 1);
 	expect_text(t, &t->server, "a STARTTLS\r\n"); /* no more was seen */
 	tt_fini(&tt);

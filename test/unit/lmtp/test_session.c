@@ -508,7 +508,7 @@ Test(lmtp_session, commands_in_the_wrong_place_or_form)
 		  "250 2.1.0 sender ok\r\n503 5.5.1 nested MAIL\r\n" },
 		{ "MAIL FROM:<>\r\nRCPT TO:<john>\r\nBDAT 1\r\nxDATA\r\n",
 		  "250 2.1.0 sender ok\r\n250 2.1.5 recipient ok\r\n"
-		  "250 2.0.0 chunk taken\r\n503 5.5.1 DATA after BDAT\r\n" },
+		  "250 2.0.0 chunk accepted\r\n503 5.5.1 DATA after BDAT\r\n" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

@@ -268,7 +268,7 @@ Test(mupdate_caller, says_nothing_in_the_clear_if_told_so)
 		say(&t, BANNER);
 		expect_said(&t, "");
 		expect_end(&t, ERR_AUTH,
-			   "no way to log in that both sides allow");
+			   "no login mechanism that both sides allow");
 	}
 }
 
@@ -296,8 +296,7 @@ Test(mupdate_caller, wants_proof_of_the_master)
 		say(&t, "* AUTH \"SCRAM-SHA-256\" \"PLAIN\"\r\n"
 			"* OK MUPDATE \"mu\" \"x\" \"1\" \"(master)\"\r\n"
 			"A01 OK \"Authenticated\"\r\n");
-		expect_end(&t, ERR_AUTH,
-			   "server did not prove that it knows us");
+		expect_end(&t, ERR_AUTH, "server failed mutual authentication");
 	}
 }
 
@@ -362,11 +361,11 @@ Test(mupdate_caller, does_not_know_what_was_not_answered)
 		log_in(&t);
 		write_user_a(&t);
 		say(&t, "X0 OK \"done\"\r\nX2 OK \"done\"\r\n");
-		expect_end(&t, ERR_SYNTAX, "answer to no question");
+		expect_end(&t, ERR_SYNTAX, "response to no pending command");
 		expect_heard(&t, "0 NONE done;"
-				 "1 CLOSED answer to no question;"
-				 "2 CLOSED answer to no question;"
-				 "3 CLOSED answer to no question;");
+				 "1 CLOSED response to no pending command;"
+				 "2 CLOSED response to no pending command;"
+				 "3 CLOSED response to no pending command;");
 	}
 }
 

@@ -122,7 +122,7 @@ Test(mupdate_dump, bad_lines_do_not_hide_others)
 	       "1: no name before a tab\n"
 	       "2: no name before a tab\n"
 	       "3: no access list\n"
-	       "4: no type of a mailbox\n"
+	       "4: invalid mailbox type\n"
 	       "5: active <user.c><default><>\n");
 }
 
@@ -184,16 +184,17 @@ Test(mupdate_dump, bad_json)
 	       "\"user.d\": [],\n"
 	       "\"user.e\": {}\n"
 	       "}\n",
-	       "2: no mailbox as Cyrus writes it\n"
-	       "3: no mailbox as Cyrus writes it\n"
-	       "4: no mailbox as Cyrus writes it\n"
-	       "5: no mailbox as Cyrus writes it\n"
-	       "6: no mailbox as Cyrus writes it\n"
+	       "2: not a mailbox entry in Cyrus's format\n"
+	       "3: not a mailbox entry in Cyrus's format\n"
+	       "4: not a mailbox entry in Cyrus's format\n"
+	       "5: not a mailbox entry in Cyrus's format\n"
+	       "6: not a mailbox entry in Cyrus's format\n"
 	       "7: active <user.e><><>\n");
 	expect("{\n\"user.a\": {}\n", "2: active <user.a><><>\n"
-				      "3: the end is missing\n");
-	expect("{\"user.a\": {}}\nand more\n", "1: active <user.a><><>\n"
-					       "2: not what Cyrus writes\n");
+				      "3: the dump is truncated\n");
+	expect("{\"user.a\": {}}\nand more\n",
+	       "1: active <user.a><><>\n"
+	       "2: not in the format of a Cyrus dump\n");
 }
 
 /* ---- writing ---- */

@@ -204,7 +204,7 @@ Test(peer_frame, what_has_no_place_on_a_link_is_refused_by_its_head)
 
 	head(&octets, PEER_GROUP_MAX, PEER_GROUP, 1, 0);
 	expect_bad(&octets, PEER_BIT(PEER_HELLO),
-		   "frame of type 4 has no place on this link");
+		   "frame of type 4 is not allowed on this link");
 }
 
 Test(peer_frame, memory_grows_with_what_has_come_not_with_what_is_promised)
@@ -268,11 +268,9 @@ Test(peer_frame, an_unknown_frame_is_skipped_only_if_it_is_marked)
 	peer_reader_fini(&reader);
 	buf_clear(&octets);
 	head(&octets, 5, 200, 1, 0);
-	expect_bad(&octets, ALL,
-		   "a frame of type 200 that this release does not know");
+	expect_bad(&octets, ALL, "unknown frame type 200");
 	head(&octets, 8, PEER_CREDIT, 2, 0);
-	expect_bad(&octets, ALL,
-		   "a frame of type 8 that this release does not know");
+	expect_bad(&octets, ALL, "unknown frame type 8");
 	head(&octets, 0xffffffff, 200, 1, PEER_MAY_SKIP);
 	expect_bad(&octets, ALL, "frame of type 200 is too long");
 }

@@ -117,11 +117,11 @@ Test(peer_link, frames_of_its_kind_pass_and_others_end_it)
 	peer_link_send(&pair.a, pair.now, &frame);
 	cr_assert(tell(&pair, &pair.a, &pair.b, 1000, &read) == PEER_LINK_OVER);
 	cr_assert_str_eq(pair.b.why,
-			 "frame of type 7 has no place on this link");
+			 "frame of type 7 is not allowed on this link");
 	/* and the other side hears why */
 	cr_assert(tell(&pair, &pair.b, &pair.a, 1000, &read) == PEER_LINK_OVER);
-	cr_assert_str_eq(pair.a.why, "refused by the other side: frame of type "
-				     "7 has no place on this link");
+	cr_assert_str_eq(pair.a.why, "refused by the peer: frame of type "
+				     "7 is not allowed on this link");
 	pair_fini(&pair);
 }
 
@@ -130,7 +130,7 @@ Test(peer_link, frames_of_its_kind_pass_and_others_end_it)
 static void expect_refusal(struct pair *pair, const char *why)
 {
 	struct peer_frame frame;
-	char told[PEER_TEXT_MAX + 64] = "refused by the other side: ";
+	char told[PEER_TEXT_MAX + 64] = "refused by the peer: ";
 
 	pair_open(pair);
 	cr_assert(tell(pair, &pair->a, &pair->b, 1, &frame) == PEER_LINK_OVER);
@@ -157,8 +157,9 @@ Test(peer_link, who_means_another_node_is_told_who_answers)
 
 	pair_init(&pair);
 	pair.a_config.peer = 3;
-	expect_refusal(&pair, "this is node 2, not node 3: the addresses of "
-			      "members are mixed up");
+	expect_refusal(
+		&pair,
+		"this is node 2, not node 3: check the members' addresses");
 }
 
 Test(peer_link, a_kind_of_a_later_release_is_refused)
@@ -217,8 +218,9 @@ Test(peer_link, a_join_needs_no_cluster_but_a_member_to_ask)
 		  PEER_LINK_FRAME);
 	pair_fini(&pair);
 	pair.b_config.node = 0;
-	expect_refusal(&pair, "this node is no member of a cluster: ask one "
-			      "that is");
+	expect_refusal(
+		&pair,
+		"this node is not a cluster member: contact one that is");
 }
 
 Test(peer_link, the_owner_may_refuse_and_the_dialer_hears_why)
@@ -233,8 +235,7 @@ Test(peer_link, the_owner_may_refuse_and_the_dialer_hears_why)
 	peer_link_refuse(&pair.b, "no such member");
 	cr_assert(tell(&pair, &pair.b, &pair.a, 1000, &frame) ==
 		  PEER_LINK_OVER);
-	cr_assert_str_eq(pair.a.why,
-			 "refused by the other side: no such member");
+	cr_assert_str_eq(pair.a.why, "refused by the peer: no such member");
 	pair_fini(&pair);
 }
 
@@ -277,8 +278,7 @@ Test(peer_link, who_has_no_row_of_the_dialer_yet_says_so)
 	cr_assert(tell(&pair, &pair.b, &pair.a, 1000, &frame) ==
 		  PEER_LINK_OVER);
 	cr_assert(pair.a.stranger && !pair.a.removed);
-	cr_assert_str_eq(pair.a.why,
-			 "refused by the other side: who is node 1?");
+	cr_assert_str_eq(pair.a.why, "refused by the peer: who is node 1?");
 	pair_fini(&pair);
 }
 
@@ -302,7 +302,7 @@ Test(peer_link, another_node_in_the_answer_ends_the_link)
 	in = buf_slice(&octets);
 	cr_assert(peer_link_feed(&pair.a, pair.now, &in, &frame) ==
 		  PEER_LINK_OVER);
-	cr_assert_str_eq(pair.a.why, "node 5 answers in place of node 2");
+	cr_assert_str_eq(pair.a.why, "node 5 answered instead of node 2");
 	buf_fini(&octets);
 	pair_fini(&pair);
 }
@@ -336,7 +336,7 @@ Test(peer_link, a_quiet_link_lives_by_its_beats_and_dies_without)
 	pair_up(&pair, 1000);
 	cr_assert(pass(&pair, 60, true));
 	cr_assert(!pass(&pair, 5, false));
-	cr_assert_str_eq(pair.b.why, "nothing was heard for 5000 ms");
+	cr_assert_str_eq(pair.b.why, "nothing received for 5000 ms");
 	cr_assert(pair.a.state == PEER_LINK_OPEN);
 	pair_fini(&pair);
 }
@@ -370,7 +370,7 @@ Test(peer_link, what_waited_for_a_process_that_stood_still_is_heard)
 	(void)tell(&pair, &pair.a, &pair.b, 1000, &frame);
 	cr_assert(peer_link_tick(&pair.b, pair.now));
 	cr_assert(!pass(&pair, 5, false));
-	cr_assert_str_eq(pair.b.why, "nothing was heard for 5000 ms");
+	cr_assert_str_eq(pair.b.why, "nothing received for 5000 ms");
 	pair_fini(&pair);
 }
 
@@ -382,7 +382,7 @@ Test(peer_link, who_says_no_hello_is_given_up)
 	pair_open(&pair);
 	cr_assert(peer_link_tick(&pair.b, pair.now + PEER_HELLO_MS - 1));
 	cr_assert(!peer_link_tick(&pair.b, pair.now + PEER_HELLO_MS));
-	cr_assert_str_eq(pair.b.why, "no HELLO came in time");
+	cr_assert_str_eq(pair.b.why, "timed out waiting for HELLO");
 	pair_fini(&pair);
 }
 

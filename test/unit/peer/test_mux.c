@@ -534,7 +534,7 @@ Test(peer_mux, a_peer_that_breaks_the_rules_is_found_out)
 	frame = (struct peer_frame){ .type = PEER_CREDIT };
 	frame.credit.stream = 1;
 	frame.credit.octets = 1;
-	expect_broken(&rig, &frame, "stream 1: more credit than octets");
+	expect_broken(&rig, &frame, "stream 1: more credit than data sent");
 	leg_finish(a);
 	settle(&rig);
 	frame = (struct peer_frame){ .type = PEER_CLOSE };
@@ -543,7 +543,7 @@ Test(peer_mux, a_peer_that_breaks_the_rules_is_found_out)
 	frame = (struct peer_frame){ .type = PEER_DATA };
 	frame.data.stream = 1;
 	frame.data.octets = SLICE_LIT("x");
-	expect_broken(&rig, &frame, "stream 1: octets after the end");
+	expect_broken(&rig, &frame, "stream 1: data after the end");
 	rig_fini(&rig);
 }
 
@@ -562,7 +562,8 @@ Test(peer_mux, more_octets_than_granted_end_the_link)
 	frame.data.octets = slice_of(octets, sizeof(octets));
 	for (unsigned i = 0; i < PEER_WINDOW / PEER_DATA_MAX; i++)
 		cr_assert(peer_mux_feed(&rig.end[1].mux, &frame) == ERR_NONE);
-	expect_broken(&rig, &frame, "stream 1: more octets than granted");
+	expect_broken(&rig, &frame,
+		      "stream 1: more data than its credit allows");
 	rig_fini(&rig);
 }
 

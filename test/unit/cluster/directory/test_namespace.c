@@ -470,7 +470,7 @@ Test(namespace, a_prefix_is_a_name_that_nothing_else_has)
 	fault('.', "a.b", "contains the separator");
 	fault('/', "inBox", "is the INBOX of every user");
 	fault('/', "Alt Folders",
-	      "is kept for folders that are called like a prefix");
+	      "is reserved for folders named like a namespace");
 	fault('/', "\xff", "is not UTF-8");
 	fault('/', "Ga\xcc\x88ste", "is not in Unicode's composed form (NFC)");
 	fault('/', "a^b", "cannot be the name of a mailbox");

@@ -119,19 +119,21 @@ Test(peers, a_node_with_another_key_than_its_row_is_not_linked)
 	rows[1].keys[0].octets[0] ^= 1;
 	box_knows(a, rows, 2);
 	box_knows(b, rows, 2);
-	await_error(a, 2, PEER_LOG, "server has another key");
-	await_error(a, 2, PEER_BULK, "server has another key");
+	await_error(a, 2, PEER_LOG, "the server's key is not the expected one");
+	await_error(a, 2, PEER_BULK,
+		    "the server's key is not the expected one");
 	rows[1] = b->row;
 	rows[0].keys[0].octets[0] ^= 1;
 	/* b first: with a's new rows and its own old ones, both keys fit */
 	box_knows(b, rows, 2);
-	await_error(b, 1, PEER_LOG, "server has another key");
-	await_error(b, 1, PEER_BULK, "server has another key");
+	await_error(b, 1, PEER_LOG, "the server's key is not the expected one");
+	await_error(b, 1, PEER_BULK,
+		    "the server's key is not the expected one");
 	box_knows(a, rows, 2);
 	await_error(a, 2, PEER_LOG,
-		    "refused by the other side: the key is not the one in the "
-		    "row of node 1");
-	await_error(a, 2, PEER_BULK, "refused by the other side: the key is");
+		    "refused by the peer: the key does not match the member "
+		    "record of node 1");
+	await_error(a, 2, PEER_BULK, "refused by the peer: the key does");
 	cr_assert(a->up[PEER_LOG] == 0 && b->up[PEER_BULK] == 0);
 	peers_rig_fini(&rig);
 }
@@ -166,7 +168,7 @@ Test(peers, who_is_no_active_member_is_not_linked)
 	rows[1] = b->row;
 	box_knows(a, rows, 2);
 	box_knows(b, rows + 1, 1);
-	await_error(a, 2, PEER_LOG, "node 1 is no active member");
+	await_error(a, 2, PEER_LOG, "node 1 is not an active member");
 	cr_assert(SEEN(a->strange) > 0);
 	rows[0].active = false;
 	box_knows(b, rows, 2);
@@ -190,10 +192,10 @@ Test(peers, an_address_of_another_member_or_of_none_is_told)
 	       sizeof(c->row.addresses[0]));
 	peers_rig_introduce(&rig);
 	/* The key tells it before anything is said. */
-	await_error(a, 3, PEER_LOG, "server has another key");
+	await_error(a, 3, PEER_LOG, "the server's key is not the expected one");
 	(void)snprintf(c->row.addresses[0], PEERS_ADDRESS_MAX, "nonsense");
 	peers_rig_introduce(&rig);
-	await_error(a, 3, PEER_LOG, "\"nonsense\" is no address");
+	await_error(a, 3, PEER_LOG, "\"nonsense\" is not a valid address");
 	/* All addresses are tried. */
 	c->row.address_count = 2;
 	(void)snprintf(c->row.addresses[1], PEERS_ADDRESS_MAX, "127.0.0.1:%u",
@@ -320,7 +322,7 @@ Test(peers, a_newer_link_takes_the_place_of_an_older_one)
 	two(&rig, &a, &b);
 	on_log(a, forget_conn, &a->peers->log);
 	AWAIT(&rig, SEEN(b->up[PEER_LOG]) == 2);
-	await_error(b, 1, PEER_LOG, "replaced by a new one");
+	await_error(b, 1, PEER_LOG, "replaced by a new link");
 	AWAIT(&rig, linked(a, b));
 	peers_rig_fini(&rig);
 }
@@ -334,7 +336,7 @@ Test(peers, a_member_that_was_removed_is_cut_at_once)
 	box_knows(b, &b->row, 1);
 	AWAIT(&rig,
 	      SEEN(b->down[PEER_LOG]) == 1 && SEEN(b->down[PEER_BULK]) == 1);
-	await_error(a, 2, PEER_LOG, "node 1 is no active member");
+	await_error(a, 2, PEER_LOG, "node 1 is not an active member");
 	cr_assert(SEEN(b->up[PEER_LOG]) == 1);
 	box_send(b, 1, 10);
 	AWAIT(&rig, SEEN(b->unsent) == 1);
@@ -396,7 +398,7 @@ Test(peers, a_key_is_changed_without_a_restart)
 	b->row.keys[0] = b->row.keys[1];
 	peers_rig_introduce(&rig);
 	AWAIT(&rig, SEEN(a->up[PEER_LOG]) == 2 && SEEN(a->up[PEER_BULK]) == 2);
-	await_error(a, 2, PEER_LOG, "the key of node 2 was taken away");
+	await_error(a, 2, PEER_LOG, "the key of node 2 was revoked");
 	AWAIT(&rig, linked(a, b));
 	buf_fini(&cert);
 	buf_fini(&key);
@@ -674,13 +676,14 @@ Test(peers, a_node_that_joins_asks_and_is_answered_under_its_key)
 
 	ask_to_join(&joining, b, a, &wrong);
 	cr_assert(joining.join.err == ERR_UNAVAILABLE);
-	cr_assert_str_eq(joining.join.text, "server has another key");
+	cr_assert_str_eq(joining.join.text,
+			 "the server's key is not the expected one");
 	cr_assert(SEEN(a->asks) == 1);
 
 	/* the other way round: who is no member cannot be asked */
 	ask_to_join(&joining, a, b, &b->row.keys[0]);
 	cr_assert(joining.join.err == ERR_UNAVAILABLE);
-	cr_assert(strstr(joining.join.text, "no member of a cluster"));
+	cr_assert(strstr(joining.join.text, "not a cluster member"));
 	peers_rig_fini(&rig);
 }
 
@@ -696,9 +699,8 @@ Test(peers, who_may_not_join_is_told_why)
 	a->refuse_joins = "the token was used before";
 	ask_to_join(&joining, b, a, &a->row.keys[0]);
 	cr_assert(joining.join.err == ERR_UNAVAILABLE);
-	cr_assert_str_eq(
-		joining.join.text,
-		"refused by the other side: the token was used before");
+	cr_assert_str_eq(joining.join.text,
+			 "refused by the peer: the token was used before");
 	(void)snprintf(a->row.addresses[0], PEERS_ADDRESS_MAX, "nonsense");
 	ask_to_join(&joining, b, a, &a->row.keys[0]);
 	cr_assert(joining.join.err == ERR_INVALID);

@@ -54,7 +54,7 @@ Test(marker, a_configuration_that_is_not_of_the_log_parks)
 	for (unsigned i = 0; i < 10; i++)
 		write_one(rc, leader);
 	rc_run(rc, 1000);
-	expect_parked(rc, node, "its configuration is not the one of its log");
+	expect_parked(rc, node, "its configuration does not match its log");
 }
 
 /* The leader's newest marker, as raft would send it. */
@@ -100,6 +100,6 @@ Test(marker, a_leader_with_another_configuration_at_the_same_index_parks)
 	send_marker(rc, leader, node);
 	rc_run(rc, 100);
 	expect_parked(rc, node,
-		      "its configuration is not the one that its leader has at "
-		      "the same index");
+		      "its configuration differs from the leader's at the same "
+		      "index");
 }

@@ -441,7 +441,7 @@ Test(wal, a_file_cut_short_is_refused)
 	cr_assert_eq(disk->truncate(disk, fd, LAST_BATCH + 100), ERR_NONE);
 	disk->close(disk, fd);
 	cr_expect_eq(bench_open(bench), ERR_CORRUPT);
-	cr_expect(strstr(buf_cstr(&bench->why), "cut short"));
+	cr_expect(strstr(buf_cstr(&bench->why), "truncated"));
 	bench_free(bench);
 }
 
