@@ -643,9 +643,9 @@ permanently, an administrator has to declare that.
 
 *recover bodies* [*--yes*]
 	Search all nodes for the bodies that are missing on this node. A replica that
-	lacks a body cannot become a voter until the body is found or given up.
-	*--yes* gives up the bodies that no node has. Their messages remain without
-	content, and *verify* lists them.
+	lacks a body cannot become a voter until the body is found or declared lost.
+	With *--yes*, bodies that no node has are declared lost. Their messages remain
+	without content, and *verify* lists them.
 
 ## The Raft log
 

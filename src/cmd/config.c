@@ -192,11 +192,11 @@ static void read_text(const struct config_reader *reader,
 	const char *value = config_setting_get_string(at);
 
 	if (!value)
-		needs(reader, at, "a text in quotes");
+		needs(reader, at, "a string in quotes");
 	else if (value[0] == '\0')
 		problem(reader, at, "%s is empty", row->key);
 	else if (row->type == CONFIG_PATH && value[0] != '/')
-		needs(reader, at, "a path from the root: \"/...\"");
+		needs(reader, at, "an absolute path: \"/...\"");
 	else
 		set_text(text, value);
 }
@@ -613,7 +613,7 @@ static enum err read_text_file(const char *path, struct buf *text,
 	if (text->len > CONFIG_FILE_MAX)
 		why = "larger than 1 MiB: this is not a configuration file";
 	else if (slice_find(buf_slice(text), '\0') < text->len)
-		why = "has NUL bytes, as UTF-16 has: save it as UTF-8";
+		why = "contains NUL bytes; if it is UTF-16, save it as UTF-8";
 	if (why)
 		buf_printf(problems, "%s: %s\n", path, why);
 	return why ? ERR_INVALID : ERR_NONE;

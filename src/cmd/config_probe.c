@@ -14,7 +14,7 @@
 #include "io/listener.h"
 #include "io/tls.h"
 
-#define NOT_THIS_USER "murderd must run as a user who may"
+#define NOT_THIS_USER "murderd must run as a user with this permission"
 
 struct probe {
 	const struct settings *settings;

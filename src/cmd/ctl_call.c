@@ -185,8 +185,8 @@ enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 		err = read_answer(ctl, told, &answer);
 	ctl_end_progress(ctl);
 	if (err) {
-		fprintf(stderr, "murderctl: the daemon went away; whether it "
-				"was done is unknown\n");
+		fprintf(stderr, "murderctl: lost the connection to murderd; "
+				"the outcome of the command is unknown\n");
 		json_decref(told);
 		return CTL_UNKNOWN;
 	}

@@ -82,9 +82,9 @@ void ctl_print_emptied(const json_t *result)
 	if (!json_object_get(result, "name"))
 		return;
 	if (json_is_false(json_object_get(result, "member")))
-		printf("%s is no member any more\n", ctl_text(result, "name"));
+		printf("%s is no longer a member\n", ctl_text(result, "name"));
 	else if (!left)
-		printf("%s has nothing left that others need\n",
+		printf("%s is drained: no group depends on it\n",
 		       ctl_text(result, "name"));
 	else
 		printf("%s keeps %" PRIu64 " replica%s: %s\n",

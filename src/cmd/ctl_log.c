@@ -69,7 +69,7 @@ enum ctl_status ctl_log_dump(struct ctl *ctl)
 	}
 	if (!err)
 		return status;
-	fprintf(stderr, "murderctl: the daemon went away: the dump is not "
-			"whole\n");
+	fprintf(stderr, "murderctl: lost the connection to murderd; the dump "
+			"is incomplete\n");
 	return CTL_UNKNOWN;
 }

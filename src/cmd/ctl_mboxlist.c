@@ -55,10 +55,10 @@ static bool take_option(struct choice *choice, int option)
 	case 'm':
 		break;
 	default:
-		return refuse("this option is not known here");
+		return refuse("unsupported option");
 	}
 	if (choice->mode && choice->mode != 'v')
-		return refuse("one of -d, -u, -m and -v at a time");
+		return refuse("give only one of -d, -u, -m and -v");
 	choice->mode = option;
 	return true;
 }
@@ -72,14 +72,14 @@ static bool read_choice(struct choice *choice, int argc, char **argv)
 		if (!take_option(choice, option))
 			return false;
 	if (optind < argc)
-		return refuse("it takes no arguments");
+		return refuse("unexpected argument");
 	if (!choice->mode)
-		return refuse("what is to be done?");
+		return refuse("give one of -d, -u, -m and -v");
 	if (choice->mode != 'm' &&
 	    (choice->authoritative || choice->warn || choice->interactive))
-		return refuse("-a, -w and -i belong to -m");
+		return refuse("-a, -w and -i need -m");
 	if (choice->mode != 'u' && choice->legacy)
-		return refuse("-L belongs to -u");
+		return refuse("-L needs -u");
 	return true;
 }
 

@@ -56,7 +56,7 @@ static bool send_piece(struct sending *sending, struct slice piece)
 	buf_fini(&text);
 	sending->done += piece.len;
 	ctl_draw_progress(sending->ctl, sending->done, sending->all,
-			  "names are read");
+			  "reading names");
 	/* A refusal closes the other end: it is read even if sending fails. */
 	return listen_to_daemon(sending, piece.len == 0) && !sending->err;
 }
@@ -102,11 +102,12 @@ void ctl_print_loaded(const json_t *result)
 	       json_object_get(result, "dry") ? "would change" : "changed");
 	print_lines("lines could not be read", ctl_number(result, "bad"),
 		    json_object_get(result, "bad_lines"));
-	print_lines("names belong to this cluster, or cannot be had",
-		    ctl_number(result, "refused"),
-		    json_object_get(result, "refused_names"));
+	print_lines(
+		"names were refused (owned by this cluster, or not available)",
+		ctl_number(result, "refused"),
+		json_object_get(result, "refused_names"));
 	if (ctl_number(result, "others"))
-		printf("%llu names are known to one side only\n",
+		printf("%llu names exist on one side only\n",
 		       (unsigned long long)ctl_number(result, "others"));
 }
 
@@ -115,8 +116,9 @@ static enum ctl_status finish(const struct sending *sending)
 	const json_t *result = json_object_get(sending->answer, "result");
 
 	if (!sending->answer) {
-		fprintf(stderr, "murderctl: the daemon went away; how many of "
-				"the names are in is unknown\n");
+		fprintf(stderr, "murderctl: lost the connection to murderd; an "
+				"unknown number of names were imported; run "
+				"the command again\n");
 		return CTL_UNKNOWN;
 	}
 	if (!json_is_true(json_object_get(sending->answer, "ok"))) {
@@ -202,8 +204,8 @@ enum ctl_status ctl_mupdate_export(struct ctl *ctl, bool text)
 		json_decref(line);
 	}
 	if (err) {
-		fprintf(stderr, "murderctl: the daemon went away: the list is "
-				"not whole\n");
+		fprintf(stderr, "murderctl: lost the connection to murderd; "
+				"the list is incomplete\n");
 		return CTL_UNKNOWN;
 	}
 	return fflush(stdout) == 0 ? status : CTL_NOT_DONE;

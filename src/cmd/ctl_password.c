@@ -90,8 +90,9 @@ static bool ask(char *password, bool twice)
 	ok = read_line(password);
 	if (ok && twice) {
 		fprintf(stderr, "\nAgain: ");
-		ok = read_line(again) && (strcmp(password, again) == 0 ||
-					  no_password("the two differ"));
+		ok = read_line(again) &&
+		     (strcmp(password, again) == 0 ||
+		      no_password("the passwords do not match"));
 		secret_wipe(again, sizeof(again));
 	}
 	fprintf(stderr, "\n");

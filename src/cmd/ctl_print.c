@@ -91,7 +91,7 @@ void ctl_print_grants(const json_t *result)
 	size_t index;
 
 	if (!json_array_size(grants)) {
-		printf("nobody\n");
+		printf("no grants\n");
 		return;
 	}
 	json_array_foreach(grants, index, grant)
@@ -99,7 +99,7 @@ void ctl_print_grants(const json_t *result)
 		const char *servers = ctl_text(grant, "servers");
 
 		printf("%-32s  %s%s\n", ctl_text(grant, "name"),
-		       *servers ? servers : "reads only",
+		       *servers ? servers : "read-only",
 		       flag(grant, "authoritative") ? "  authoritative" : "");
 	}
 }
@@ -122,9 +122,9 @@ void ctl_print_verify(const json_t *result)
 		printf("  and %" PRIu64 " more\n",
 		       findings - json_array_size(told));
 	if (findings)
-		ctl_print_count(findings, "finding\n", "findings\n");
+		ctl_print_count(findings, "error found\n", "errors found\n");
 	else
-		printf("everything is as it must be\n");
+		printf("no errors found\n");
 }
 
 void ctl_print_routes(const json_t *result)
@@ -136,14 +136,14 @@ void ctl_print_routes(const json_t *result)
 
 void ctl_print_scrub(const json_t *result)
 {
-	printf("begun in ");
+	printf("scrub started in ");
 	ctl_print_count(ctl_number(result, "groups"), "group", "groups");
-	printf(": `murderctl status` tells of replicas that differ\n");
+	printf("; `murderctl status` reports replicas that differ\n");
 }
 
 void ctl_print_sweep(const json_t *result)
 {
 	ctl_print_count(ctl_number(result, "bodies"), "body dropped",
 			"bodies dropped");
-	ctl_print_size(", ", ctl_number(result, "octets"), " given back\n");
+	ctl_print_size(", ", ctl_number(result, "octets"), " freed\n");
 }

@@ -12,10 +12,10 @@ static void print_result(const json_t *result)
 		const char *key;
 		const char *what;
 	} counts[] = {
-		{ "activated", "activated there" },
-		{ "deleted", "deleted there" },
-		{ "quarantined", "put into quarantine here" },
-		{ "left", "left as they are" },
+		{ "activated", "activated at the master" },
+		{ "deleted", "deleted at the master" },
+		{ "quarantined", "quarantined in this cluster" },
+		{ "left", "left unresolved" },
 		{ "refused", "refused" },
 	};
 
@@ -29,8 +29,8 @@ static void print_result(const json_t *result)
 			       counts[i].what);
 	printf("\n");
 	if (json_is_true(json_object_get(result, "much")))
-		printf("more names would leave than usually do: only with "
-		       "--yes that is done\n");
+		printf("unusually many names would be removed; this needs "
+		       "--yes\n");
 }
 
 enum ctl_status ctl_reconcile(struct ctl *ctl, json_t *args)

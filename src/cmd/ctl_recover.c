@@ -22,14 +22,14 @@ static void print_state(const json_t *group)
 	const char *state = ctl_text(group, "state");
 
 	if (strcmp(state, "lost") == 0)
-		printf("it can go on from here\n");
+		printf("can be recovered from this node\n");
 	else if (strcmp(state, "elsewhere") == 0)
-		printf("%s has a newer copy: run this there\n",
+		printf("%s has a newer replica: run this command there\n",
 		       ctl_text(group, "newest"));
 	else if (strcmp(state, "waits") == 0)
-		printf("a majority is there: it will have a leader\n");
+		printf("a majority is reachable and will elect a leader\n");
 	else
-		printf("the copy here is parked\n");
+		printf("the replica on this node is parked\n");
 }
 
 static void print_replica(const json_t *replica)
@@ -40,9 +40,9 @@ static void print_replica(const json_t *replica)
 		       ctl_number(replica, "last_index"),
 		       ctl_number(replica, "last_term"));
 	else if (json_is_true(json_object_get(replica, "alive")))
-		printf("of no use");
+		printf("unusable");
 	else
-		printf("SILENT");
+		printf("UNREACHABLE");
 }
 
 /* "  group 7    n1 21/2, n2 SILENT, n3 SILENT: it can go on from here" */
@@ -71,14 +71,15 @@ static void print_lost(const json_t *lost)
 	const json_t *node;
 	size_t index;
 
-	printf("\nThese nodes are given up, with all that only they have:");
+	printf("\nThese nodes will be removed, and data that only they store "
+	       "will be lost:");
 	json_array_foreach(lost, index, node)
 		printf("%s %s", index ? "," : "", ctl_text(node, "name"));
-	printf("\n"
-	       "What was acknowledged after the entries above is lost, unless "
-	       "one of them can be\nrepaired. When they come back they are "
-	       "refused: empty their data directories, and\nhave them join "
-	       "anew.\n");
+	printf("\nWrites acknowledged after the entries above will be lost; "
+	       "repair one of these\n"
+	       "nodes instead if you can. A removed node is refused if it "
+	       "returns: empty its\n"
+	       "data directory and join it again.\n");
 }
 
 static void print_look(const json_t *look)
@@ -88,7 +89,8 @@ static void print_look(const json_t *look)
 	size_t index;
 
 	printf("cluster %s, as this node sees it\n"
-	       "(who has which copy, and up to which entry/term):\n\n",
+	       "(the replicas of each group, with their last log "
+	       "entry/term):\n\n",
 	       ctl_text(look, "cluster"));
 	json_array_foreach(json_object_get(look, "groups"), index, group)
 	{
@@ -98,7 +100,7 @@ static void print_look(const json_t *look)
 			print_group(group);
 	}
 	if (well)
-		printf("  %u groups are well\n", well);
+		printf("  %u groups are healthy\n", well);
 	if (json_is_true(json_object_get(look, "possible")))
 		print_lost(json_object_get(look, "lost"));
 }
@@ -110,7 +112,7 @@ static bool is_meant(const json_t *look)
 	const char *cluster = ctl_text(look, "cluster");
 	char line[ID_DIGITS + 2];
 
-	printf("\nTo go on without them, type the first %d digits of the "
+	printf("\nTo continue without them, type the first %d digits of the "
 	       "cluster's id: ",
 	       ID_DIGITS);
 	fflush(stdout);
@@ -139,10 +141,11 @@ static enum ctl_status recover(struct ctl *ctl, const json_t *look)
 
 	json_decref(result);
 	if (status == CTL_DONE && !ctl->json)
-		printf("done: `murderctl status` shows how the cluster stands; "
-		       "`murderctl token create` lets\nnew nodes join, and "
-		       "`murderctl recover bodies` tells whether messages have "
-		       "lost their text\n");
+		printf("done. Check the cluster with `murderctl status`, add "
+		       "nodes with\n"
+		       "`murderctl token create`, and look for lost message "
+		       "bodies with\n"
+		       "`murderctl recover bodies`.\n");
 	return status;
 }
 
@@ -180,23 +183,23 @@ static void print_bodies(const json_t *result)
 	uint64_t lost = ctl_number(result, "lost");
 
 	if (!ctl_number(result, "missing")) {
-		printf("no message lacks its text here\n");
+		printf("no message bodies are missing on this node\n");
 		return;
 	}
-	printf("%" PRIu64 " bodies were missing here: %" PRIu64
-	       " came from other nodes, %" PRIu64 " are nowhere\n",
+	printf("%" PRIu64 " bodies were missing on this node: %" PRIu64
+	       " fetched from other nodes, %" PRIu64 " not found on any node\n",
 	       ctl_number(result, "missing"), ctl_number(result, "brought"),
 	       lost);
 	if (ctl_number(result, "unasked"))
-		printf("%" PRIu64 " may be on nodes that do not answer\n",
+		printf("%" PRIu64 " may be on unreachable nodes\n",
 		       ctl_number(result, "unasked"));
 	if (ctl_number(result, "declared"))
-		printf("%" PRIu64 " were given up: `murderctl verify` names "
-		       "their messages\n",
+		printf("%" PRIu64 " were declared lost: `murderctl verify` "
+		       "lists their messages\n",
 		       ctl_number(result, "declared"));
 	else if (lost)
-		printf("no replica can become a voter until they are given up: "
-		       "run it with --yes\n");
+		printf("no replica can become a voter until they are declared "
+		       "lost: run this command again with --yes\n");
 }
 
 enum ctl_status ctl_recover_bodies(struct ctl *ctl, bool yes)

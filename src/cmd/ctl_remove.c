@@ -53,19 +53,21 @@ static void print_loss(const json_t *look, const char *name, bool list)
 	if (ctl_number(look, "messages")) {
 		printf("If %s is removed, ", name);
 		print_messages(look);
-		printf(" in %" PRIu64 " mailbox%s lose their text: no other "
-		       "node has it.\n",
+		printf(" in %" PRIu64 " mailbox%s will lose their bodies: no "
+		       "other node stores them.\n",
 		       mailboxes, mailboxes == 1 ? "" : "es");
 	}
 	if (list)
 		print_mailboxes(look);
 	if (ctl_number(look, "unasked"))
-		printf("Of %" PRIu64 " more texts nobody can tell: nodes that "
-		       "may have them do not answer.\n",
+		printf("%" PRIu64
+		       " more bodies could not be checked: the nodes that may "
+		       "store them are unreachable.\n",
 		       ctl_number(look, "unasked"));
 	json_array_foreach(json_object_get(look, "elsewhere"), index, group)
-		printf("Messages of group %" PRIu64 " may lose theirs, too: "
-		       "`murderctl remove --list` on %s tells.\n",
+		printf("Messages in group %" PRIu64
+		       " may also lose their bodies: run `murderctl remove "
+		       "--list` on %s to check.\n",
 		       ctl_number(group, "group"), ctl_text(group, "node"));
 }
 
@@ -75,8 +77,8 @@ static bool is_meant(const char *name)
 {
 	char line[NAME_MAX_TYPED];
 
-	printf("The messages stay, and say that their text is lost. To go on, "
-	       "type the node's name: ");
+	printf("The messages remain, with a notice that the body is lost. To "
+	       "continue, type the node's name: ");
 	fflush(stdout);
 	if (!fgets(line, sizeof(line), stdin))
 		return false;
@@ -91,9 +93,9 @@ static void print_refusal(const char *name, bool was_asked)
 	else
 		fprintf(stderr,
 			"murderctl: remove: nothing was done. Start %s again "
-			"if its disk can be read. To go on\nwithout these "
-			"texts: murderctl remove --lose-bodies %s (--list "
-			"names the mailboxes)\n",
+			"if its disk is readable.\n"
+			"To accept the loss: murderctl remove --lose-bodies %s "
+			"(--list shows the mailboxes)\n",
 			name, name);
 }
 
@@ -116,8 +118,9 @@ static enum ctl_status remove_node(struct ctl *ctl, const char *name,
 	if (ctl->json)
 		ctl_print_json(result);
 	else
-		printf("%s is no member any more; what it had is made anew "
-		       "from the other nodes\n(murderctl status)\n",
+		printf("%s is no longer a member; its replicas are being "
+		       "rebuilt from the other nodes\n"
+		       "(see `murderctl status`)\n",
 		       name);
 	json_decref(result);
 	return status;
@@ -134,7 +137,7 @@ static enum ctl_status go_on(struct ctl *ctl, const char *name,
 		if (ctl->json)
 			ctl_print_json(look);
 		else
-			printf("Nothing would be lost with %s.\n", name);
+			printf("Removing %s would lose nothing.\n", name);
 		return CTL_DONE;
 	}
 	if (!lossy ||

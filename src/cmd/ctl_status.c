@@ -19,11 +19,12 @@ static void print_group(const json_t *group)
 	uint64_t name = ctl_number(group, "group");
 
 	if (json_is_true(json_object_get(group, "parked")))
-		printf("  group %" PRIu64 " is parked here: %s\n", name,
+		printf("  group %" PRIu64 " is parked on this node: %s\n", name,
 		       ctl_text(group, "parked_why"));
 	if (json_is_true(json_object_get(group, "wrong_again")))
-		printf("  group %" PRIu64 ": THE STATE HERE IS WRONG AGAIN, "
-		       "though it was made anew: is it the memory, or a bug?\n",
+		printf("  group %" PRIu64
+		       ": THIS REPLICA DIFFERS AGAIN after a rebuild: test "
+		       "this node's memory, or report a bug\n",
 		       name);
 	if (ctl_number(group, "claims_long")) {
 		printf("  group %" PRIu64 ": ", name);
@@ -33,7 +34,7 @@ static void print_group(const json_t *group)
 		printf(" been open for more than a minute\n");
 	}
 	if (ctl_number(group, "damaged")) {
-		printf("  group %" PRIu64 ": damaged rows were met ", name);
+		printf("  group %" PRIu64 ": damaged rows were found ", name);
 		ctl_print_count(ctl_number(group, "damaged"), "time", "times");
 		printf(", last in %s: run `murderctl verify`\n",
 		       ctl_text(group, "damaged_last"));
@@ -46,8 +47,8 @@ static void print_repair(const json_t *round, const char *what)
 		return;
 	printf("  ");
 	ctl_print_count(ctl_number(round, "lacked"), "body was", "bodies were");
-	printf(" %s: %" PRIu64 " mended, %" PRIu64 " cannot be had now\n", what,
-	       ctl_number(round, "mended"), ctl_number(round, "failed"));
+	printf(" %s: %" PRIu64 " repaired, %" PRIu64 " currently unavailable\n",
+	       what, ctl_number(round, "mended"), ctl_number(round, "failed"));
 }
 
 static void print_bodies(const json_t *bodies)
@@ -59,14 +60,14 @@ static void print_bodies(const json_t *bodies)
 	printf("  ");
 	ctl_print_count(ctl_number(bodies, "damaged"), "damaged body was",
 			"damaged bodies were");
-	printf(" met, last in %s: run `murderctl verify`\n",
+	printf(" found, last in %s: run `murderctl verify`\n",
 	       ctl_text(bodies, "damaged_last"));
 }
 
 static void print_log_end(const json_t *end)
 {
 	if (end)
-		printf("  the last batch of the log was %s at this start: %s\n",
+		printf("  the last batch of the log was %s at startup: %s\n",
 		       ctl_text(end, "found"), ctl_text(end, "place"));
 }
 
@@ -76,7 +77,7 @@ static void print_node(const json_t *result)
 	const json_t *group;
 	size_t index;
 
-	printf("here at %s: murderd %s, start %" PRIu64 ", ",
+	printf("this node (%s): murderd %s, start %" PRIu64 ", ",
 	       ctl_text(result, "name"), ctl_text(result, "version"),
 	       ctl_number(result, "starts"));
 	ctl_print_count(
@@ -96,9 +97,9 @@ static void print_reconcile(const json_t *last)
 		const char *key;
 		const char *what;
 	} counts[] = {
-		{ "quarantined", "here went into quarantine" },
-		{ "left", "are left as they are" },
-		{ "refused", "were refused" },
+		{ "quarantined", "quarantined in this cluster" },
+		{ "left", "left unresolved" },
+		{ "refused", "refused" },
 	};
 	time_t at = (time_t)(ctl_number(last, "at_ms") / 1000);
 	char when[32] = "";
@@ -108,7 +109,7 @@ static void print_reconcile(const json_t *last)
 		return;
 	if (localtime_r(&at, &local))
 		strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
-	printf("reconciled with the master of the murder at %s by %s: ", when,
+	printf("reconciled with the MUPDATE master at %s by %s: ", when,
 	       ctl_text(last, "node"));
 	if (json_object_get(last, "error")) {
 		printf("%s\n", ctl_text(last, "text"));
@@ -125,7 +126,7 @@ static void print_reconcile(const json_t *last)
 static void print_status(const json_t *result)
 {
 	if (!json_is_true(json_object_get(result, "initialised"))) {
-		printf("murderd %s: no member of a cluster yet: run "
+		printf("murderd %s: not a member of a cluster yet: run "
 		       "`murderctl init` or `murderctl join`\n",
 		       ctl_text(result, "version"));
 		return;

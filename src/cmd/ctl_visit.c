@@ -86,8 +86,8 @@ static bool take_wish(struct visit *visit, int count, char *const *words)
 		visit->text = slice_str(count == 2 ? words[1] : "");
 		return true;
 	}
-	fprintf(stderr, "murderctl: a master is asked: find NAME, list "
-			"[PREFIX], or follow\n");
+	fprintf(stderr, "murderctl: expected a query for the master: find "
+			"NAME, list [PREFIX], or follow\n");
 	return false;
 }
 
@@ -96,12 +96,14 @@ static bool take_words(struct visit *visit,
 		       char *const *words)
 {
 	if (visit_init(visit, words[0])) {
-		fprintf(stderr, "murderctl: \"%s\" is no address of a master\n",
+		fprintf(stderr,
+			"murderctl: \"%s\" is not a valid MUPDATE master "
+			"address\n",
 			words[0]);
 		return false;
 	}
 	if (!visit_set_user(visit, options->user)) {
-		fprintf(stderr, "murderctl: who logs in? Say --user NAME, or "
+		fprintf(stderr, "murderctl: no login name; use --user NAME or "
 				"mupdate://NAME@HOST/\n"
 				"(for this cluster: mupdate allow, deny, list, "
 				"import or export)\n");

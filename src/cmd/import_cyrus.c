@@ -427,11 +427,10 @@ void import_cyrus_spool(struct plan *plan, struct source_file *top)
 			others++;
 	}
 	if (others > 0 && !chosen)
-		plan_warn(
-			plan, top, true,
-			"this Cyrus spool has no mailbox of \"%s\"; say whose "
-			"mail to take with --owner",
-			buf_cstr(&wanted));
+		plan_warn(plan, top, true,
+			  "this Cyrus spool has no mailbox of \"%s\"; choose "
+			  "the user to import with --owner",
+			  buf_cstr(&wanted));
 	else if (others > 0)
 		plan_warn(plan, top, false,
 			  "shared and other users' mailboxes are left out: %zu",

@@ -25,7 +25,7 @@
 	X(UNREADABLE, "unreadable", "unreadable", true)            \
 	X(MISSING, "missing", "missing from the spool", true)      \
 	X(TOO_LARGE, "too_large", "larger than message_max", true) \
-	X(REFUSED, "refused", "in a folder that cannot be made", true)
+	X(REFUSED, "refused", "in a folder that cannot be created", true)
 
 enum skip {
 #define X(name, key, text, serious) SKIP_##name,

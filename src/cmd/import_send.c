@@ -77,8 +77,8 @@ static void take_ready(struct sender *sender, json_t *progress)
 	    sender->folder->path.len == 0) {
 		ctl_end_progress(sender->plan->ctl);
 		fprintf(stderr,
-			"murderctl: warning: %s is a shared mailbox that "
-			"nobody can see; grant rights with `mailbox acl`\n",
+			"murderctl: warning: %s is a shared mailbox that no "
+			"user can see; grant rights with `mailbox acl`\n",
 			ctl_text(progress, "name"));
 	}
 }
@@ -627,8 +627,8 @@ static enum ctl_status conclude(struct sender *sender)
 		ctl_print_failure(ctl, sender->answer);
 		return CTL_NOT_DONE;
 	}
-	fprintf(stderr, "murderctl: the daemon went away; how many of the last "
-			"100 messages are in is unknown\n");
+	fprintf(stderr, "murderctl: lost the connection to murderd; some of "
+			"the last 100 messages may not have been imported\n");
 	return CTL_UNKNOWN;
 }
 

@@ -121,7 +121,7 @@ static void take_link(struct unpacking *unpacking, struct source_file *file,
 	};
 
 	set_broken(file,
-		   "it links to something that is no file of the archive");
+		   "it links to something that is not a file in the archive");
 	buf_add(&unpacking->links, &link, sizeof(link));
 }
 

@@ -381,8 +381,7 @@ static void walk_file(struct plan *plan, struct source_file *file,
 	} else if (file->type == SOURCE_SPECIAL) {
 		if (!control)
 			plan_skip(plan, outer->charged, file, SKIP_NOT_MAIL,
-				  "a special file or a loop of links, passed "
-				  "over");
+				  "a special file or a loop of links, skipped");
 	} else if (file->role == ROLE_MBOX ||
 		   (file->kind == SNIFF_EMPTY && outer->in_mboxes &&
 		    !outer->hidden && !outer->in_maildir && !control)) {

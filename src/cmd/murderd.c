@@ -54,8 +54,8 @@ static int read_options(int argc, char **argv, struct options *options)
 			break;
 		case 'd':
 			if (optarg[0] != '/') {
-				fprintf(stderr, "murderd: --data needs a path "
-						"from the root\n");
+				fprintf(stderr, "murderd: --data needs an "
+						"absolute path\n");
 				return 2;
 			}
 			options->data = optarg;
@@ -152,7 +152,8 @@ static int run_check(const struct options *options,
 
 static void on_signal(void *arg, int signum)
 {
-	LOG_INFO("%s", signum == SIGINT ? "interrupted" : "asked to stop");
+	LOG_INFO("%s", signum == SIGINT ? "interrupted"
+					: "received a request to stop");
 	node_stop(arg);
 }
 

@@ -86,18 +86,18 @@ def users():
 def who_speaks_for_foreign_servers():
     with murder.Node() as node:
         node.user("cyrus")
-        assert ctl(node, "mupdate", "list") == (0, "nobody\n", "")
+        assert ctl(node, "mupdate", "list") == (0, "no grants\n", "")
         refused(node, "mupdate", "allow", "nobody", why="not exist")
         refused(node, "mupdate", "allow", "cyrus", "be1!x", why="invalid")
         node.ctl("mupdate", "allow", "cyrus", "be1,be2", "--authoritative")
         assert node.ctl("mupdate", "list")["grants"] == [
             {"name": "cyrus", "servers": "be1,be2", "authoritative": True}]
         status, _, err = ctl(node, "mupdate", "allow", "cyrus", "*")
-        assert status == 0 and "warning: who has this password" in err, err
+        assert status == 0 and "warning: anyone with this password" in err, err
         assert "warning" not in node.ctl("mupdate", "allow", "cyrus", "be1")
         node.ctl("mupdate", "allow", "cyrus")
         assert ctl(node, "mupdate", "list")[1].split() == [
-            "cyrus", "reads", "only"]
+            "cyrus", "read-only"]
         node.ctl("mupdate", "deny", "cyrus")
         refused(node, "mupdate", "deny", "cyrus", why="not exist")
         # what they have is theirs
@@ -186,7 +186,7 @@ def results_as_text():
         assert out.startswith("user.john ") and "  anyone lr" in out, out
         out = ctl(node, "verify")[1]
         assert out.startswith("1 message, 1 body, "), out
-        assert out.endswith("\neverything is as it must be\n"), out
+        assert out.endswith("\nno errors found\n"), out
         out = ctl(node, "sweep")[1]
         assert out.startswith("0 bodies dropped, 0 "), out
         out = ctl(node, "status")[1]
@@ -253,7 +253,7 @@ def a_terminal_is_asked_twice_and_shows_no_password():
         node.imap().login("john", "secret")
         status, shown = at_a_terminal(node, "user", "passwd", "john",
                                       answers=[b"secret", b"other"])
-        assert status == 1 and b"the two differ" in shown, shown
+        assert status == 1 and b"passwords do not match" in shown, shown
         node.imap().login("john", "secret")
         # who gives up leaves the terminal as it was
         status, shown = at_a_terminal(node, "user", "passwd", "john",
@@ -319,7 +319,7 @@ def a_daemon_that_goes_midway_leaves_it_unknown():
             pass
         node.kill()
         err = child.communicate(timeout=60)[1]
-        assert child.returncode == 3 and "is unknown" in err, err
+        assert child.returncode == 3 and "may not have been" in err, err
         node.start()
         node.verify()
 

@@ -99,7 +99,7 @@ def refused(node, *words):
 def a_new_cluster_has_as_many_replicas_as_init_was_told():
     with murder.Node(init=False) as node:
         status, answer = node.try_ctl("init", "--replicas", "2")
-        assert status == 1 and "replicas are" in answer["text"], answer
+        assert status == 1 and "replicas must be" in answer["text"], answer
         assert not node.ctl("status")["initialised"]
         assert node.ctl("init", "--replicas", "5")["name"] == "n1"
         groups = node.ctl("status")["cluster_groups"]
@@ -127,12 +127,12 @@ def groups_are_as_they_are_told_to_be():
             await_shape(nodes, number, (1, 1, 0))
         assert "no failover" in first.ctl_text("status")
 
-        assert "replicas are" in refused(first, "1", "--replicas", "4")
+        assert "replicas must be" in refused(first, "1", "--replicas", "4")
         assert "weight" in refused(first, "1", "--weight", "-1")
         assert 'zone "c"' in refused(first, "all", "--zones", "a,c")
-        assert "zones are" in refused(first, "new", "--zones", "a,")
+        assert "zones needs" in refused(first, "new", "--zones", "a,")
         assert "no mail group 9" in refused(first, "9", "--weight", "2")
-        assert "a group is" in refused(first, "0", "--weight", "2")
+        assert "the group must be" in refused(first, "0", "--weight", "2")
         assert "nothing to set" in refused(first, "1")
 
         # two nodes: one votes, and one follows

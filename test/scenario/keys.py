@@ -58,7 +58,7 @@ def who_is_away_is_waited_for():
         nodes[2].kill()
         before = key(nodes[0])
         status, answer = nodes[0].try_ctl("key", "rotate")
-        assert status == 1 and "n3 is away" in answer["text"], answer
+        assert status == 1 and "n3 is unreachable" in answer["text"], answer
         assert key(nodes[0]) == before
         nodes[2].start()
         nodes.settle()
@@ -75,7 +75,7 @@ def who_cannot_write_the_key_down_is_waited_for():
         in_the_way = os.path.join(nodes[1].data, "welcome.tmp")
         os.mkdir(in_the_way)
         status, answer = nodes[0].try_ctl("key", "rotate")
-        assert status == 1 and "n2 is away, or cannot" in answer["text"], answer
+        assert status == 1 and "n2 is unreachable or" in answer["text"], answer
         assert key(nodes[0]) == before
         os.rmdir(in_the_way)
         nodes[0].ctl("key", "rotate")

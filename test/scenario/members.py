@@ -102,7 +102,7 @@ def nodes_are_drained_and_removed():
         dead.kill()
         looked = nodes[0].run_ctl("remove", "--list", dead.name)
         assert looked.returncode == 0, looked
-        assert "Nothing would be lost" in looked.stdout, looked
+        assert "would lose nothing" in looked.stdout, looked
         assert len(nodes.status()["members"]) == 4
         nodes[0].ctl("remove", dead.name)
         nodes.settle()

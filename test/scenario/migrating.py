@@ -354,7 +354,7 @@ def a_master_may_die_and_return():
             wait_until(lambda: len(known(node)) == 500)
             master.die()
             line = follower.stdout.readline()
-            assert line.startswith("the master is away, trying again"), line
+            assert line.startswith("the master is unreachable, trying again"), line
             with node.mupdate("murder") as told:
                 told.activate("user.u0005", "be2!default", "u0005\tl\t")
                 told.activate("user.moved", "be2!default", "moved\tl\t")
@@ -365,7 +365,7 @@ def a_master_may_die_and_return():
             del expected["user.u0003"]
             expected["user.u0004"] = ("be1!p", "new\tlrs\t")
             master.live()
-            while "is away" in line:  # each new reason is told
+            while "is unreachable" in line:  # each new reason is told
                 line = follower.stdout.readline()
             assert line == "the master is back: following\n", line
             wait_until(lambda: known(node) == expected)
@@ -377,7 +377,7 @@ def a_master_may_die_and_return():
             master.names.clear()
             master.live()
             text = follower.stdout.read()
-            assert "has it lost them?" in text, text
+            assert "in case it lost them" in text, text
             assert follower.wait() == 1 and len(known(node)) == 500
 
 
@@ -394,10 +394,10 @@ def a_wrong_password_is_told():
             master.password = b"another"
             master.die()
             master.live()
-            line = "away"
-            while "away" in line:
+            line = "unreachable"
+            while "unreachable" in line:
                 line = follower.stdout.readline()
-            assert line == ("the master does not let us in, trying again: "
+            assert line == ("the master refused the login, trying again: "
                             "undefined error!\n"), line
             master.password = b"pass"
             assert follower.stdout.readline() == (
@@ -411,8 +411,8 @@ def what_goes_wrong_is_told():
         assert status == 1 and "undefined error!" in answer["text"], answer
         status, answer = migrate(node, master, "--tls")
         assert status == 1 and "no STARTTLS" in answer["text"], answer
-        for address, user, why in (("/mu", "murder", "no address"),
-                                   ("mu/user.jane", "murder", "no address"),
+        for address, user, why in (("/mu", "murder", "not a valid"),
+                                   ("mu/user.jane", "murder", "not a valid"),
                                    ("mupdate://mu/", None, '"user" is missing')):
             words = [word for word in (address, user) if word]
             status, answer = node.try_ctl("migrate", "from-mupdate", *words,
@@ -497,8 +497,8 @@ def what_a_file_has_wrong_is_told():
         status, answer = load(node, text)
         assert status == 1 and answer["changed"] == 1, answer
         assert answer["bad_lines"] == [
-            "line 1: no server in it: say whose list it is (murderctl mupdate "
-            "import --server NAME)",
+            "line 1: the location has no server name; give one with "
+            "`murderctl mupdate import --server NAME`",
             "line 2: no name before a tab"], answer
         status, answer = load(node, text, "--server", "be7")
         assert status == 1 and answer["bad"] == 1, answer

@@ -93,9 +93,9 @@ def nodes_are_what_they_are_told_to_be():
         first.ctl("demote", "n1")
         until(lambda: len(masters(nodes) - {"n1"}), 1)
         first.ctl("promote", "n1")
-        for words, why in ((("--roles", "cook"), "roles are"),
-                           (("--zone", "a b"), "a zone is"),
-                           (("--weight", "x"), "a weight is"),
+        for words, why in ((("--roles", "cook"), "--roles needs"),
+                           (("--zone", "a b"), "--zone needs"),
+                           (("--weight", "x"), "--weight needs"),
                            ((), "nothing to set")):
             status, answer = first.try_ctl("node", "set", "n2", *words)
             assert status == 1 and why in answer["text"], answer

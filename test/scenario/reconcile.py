@@ -407,7 +407,7 @@ def many_removals_need_a_word():
             all.tell("gone%d" % number, "here!g1")
         _, answer = all.run(status=1)
         assert answer["error"] == "LIMIT", answer
-        assert "3 of the 6 names" in answer["text"], answer
+        assert "3 of the master's 6 names" in answer["text"], answer
         told, answer = all.run("-n")
         assert answer["much"] and answer["deleted"] == 3, answer
         assert all.find("gone1") == "here!g1"
@@ -457,7 +457,7 @@ def a_master_that_is_lost_is_told():
                     "reconcile", "127.0.0.1:%d" % listener.getsockname()[1],
                     "murder", stdin="secret\n")
             assert status == 1 and answer["error"] == "CLOSED", answer
-            unknown = "whether it was done is unknown" in str(answer.get("told"))
+            unknown = "outcome unknown" in str(answer.get("told"))
             assert unknown == (last == b"RESERVE"), answer
 
 
@@ -485,7 +485,7 @@ def a_node_looks_by_itself():
         await_that(lambda: all.here.ctl("status")["reconcile"].get("error")
                    == "LIMIT")
         text = all.here.ctl_text("status")
-        assert "the master of the murder does not know what is here" in text
+        assert "the MUPDATE master is out of sync" in text
         assert "nothing was done" in text, text
         assert all.here.ctl("status")["health"]["state"] == "trouble"
         assert all.find("gone1")
@@ -504,7 +504,7 @@ def a_node_looks_by_itself():
         done = mboxlist("-d")
         assert done.returncode == 0 and '"user.ours":' in done.stdout, done
         done = mboxlist("-m", "-p", "default")
-        assert done.returncode == 2 and "not known here" in done.stderr, done
+        assert done.returncode == 2 and "unsupported option" in done.stderr, done
         assert all.here.ctl("reconcile", "--yes")["deleted"] == 3
         await_that(lambda: all.here.ctl("status")["health"]["state"] == "well")
 

@@ -150,7 +150,7 @@ def what_is_wrong_each_time_stays():
         damage(ill, "g%d" % mail, b"keyword7")
         nodes[0].ctl("scrub", str(mail))
         ill.await_log("group %d: the state was made anew 2 times" % mail)
-        assert ("group %d: THE STATE HERE IS WRONG AGAIN" % mail in
+        assert ("group %d: THIS REPLICA DIFFERS AGAIN" % mail in
                 ill.ctl_text("status"))
         assert not any(row["parked"] for row in replicas(nodes, mail))
         # a new life tries again
@@ -164,7 +164,7 @@ def what_is_wrong_each_time_stays():
 def of_two_nobody_knows_who_is_right():
     with cluster.Cluster(2, "mail_groups = 1;", env=FAST) as nodes:
         mail = filled(nodes)
-        for group, why in (("99", "no such group"), ("g1", "is a number")):
+        for group, why in (("99", "no such group"), ("g1", "be a number")):
             status, answer = nodes[0].try_ctl("scrub", group)
             assert status == 1 and why in answer["text"], answer
         damage(nodes[1], "g%d" % mail, b"keyword7")
@@ -173,7 +173,7 @@ def of_two_nobody_knows_who_is_right():
         await_states(nodes, 0, ["good"] * 2)
         nodes[0].await_log("no majority says which one is right")
         assert nodes.status()["health"]["state"] == "trouble"
-        assert "group %d: n1, n2: THE STATES DIFFER" % mail in (
+        assert "group %d: n1, n2: THE REPLICAS DIFFER" % mail in (
             nodes[1].ctl_text("status"))
         time.sleep(1)  # some looks more
         assert not any(row["parked"] for row in replicas(nodes, mail))

@@ -67,7 +67,7 @@ def one_question_is_answered():
                               stderr=subprocess.PIPE) as unheard:
             unheard.stdout.close()
             _, err = unheard.communicate(SECRET + "\n")
-            assert unheard.returncode == 1 and "nobody reads" in err, err
+            assert unheard.returncode == 1 and "output was closed" in err, err
 
 
 @test
@@ -124,8 +124,8 @@ def a_refusal_is_told():
         assert status == 1 and "certificate" in err, err
         for words, why in (([url, "finds"], "find NAME"),
                            ([url, "find"], "find NAME"),
-                           (["localhost"], "who logs in"),
-                           (["imap://localhost/"], "no address")):
+                           (["localhost"], "no login name"),
+                           (["imap://localhost/"], "not a valid")):
             status, _, err = visit(*words)
             assert status == 2 and why in err, err
     status, _, err = visit(url)

@@ -156,14 +156,15 @@ static void say_trouble(const struct plan_cluster *cluster, struct buf *out)
 				   SLICE_FMT(member->name));
 	}
 	if (missed)
-		buf_printf(out, " %s not heard", missed == 1 ? "is" : "are");
+		buf_printf(out, " %s unreachable", missed == 1 ? "is" : "are");
 	else if (overview_states_differ(cluster))
 		buf_add_str(out, "replicas of a group differ");
 	else if (has_trouble(cluster))
 		buf_add_str(out, "a replica is parked");
 	else
-		buf_add_str(out, "the master of the murder does not know what "
-				 "is here");
+		buf_add_str(
+			out,
+			"the MUPDATE master is out of sync with this cluster");
 }
 
 static void say_state(const struct plan_cluster *cluster,
@@ -566,8 +567,7 @@ void overview_groups(const struct plan_cluster *cluster,
 	}
 	table_end(&table, out);
 	if (hidden)
-		buf_printf(out, "and %u groups that are as they shall be\n",
-			   hidden);
+		buf_printf(out, "and %u groups that need no change\n", hidden);
 }
 
 /* Was it said with an earlier group? */

@@ -60,12 +60,14 @@ void overview_states(const struct plan_cluster *cluster, struct buf *out)
 		const struct plan_group *group = &cluster->groups[i];
 
 		if (add_nodes(cluster, group, SAMENESS_WRONG, out))
-			buf_add_str(out, ": the state is not that of the other "
-					 "replicas: it is made anew, unless "
-					 "that was in vain\n");
+			buf_add_str(out,
+				    ": the data differs from the other "
+				    "replicas; it is rebuilt, unless a rebuild "
+				    "has already failed to fix it\n");
 		if (add_nodes(cluster, group, SAMENESS_DISPUTED, out))
-			buf_add_str(out, ": THE STATES DIFFER, and no majority "
-					 "says which one is right: nothing is "
-					 "done\n");
+			buf_add_str(
+				out,
+				": THE REPLICAS DIFFER, and no majority shows "
+				"which is correct; none is rebuilt\n");
 	}
 }

@@ -211,7 +211,8 @@ static void raise_level(struct plan_work *work)
 	    group->feature_level >= work->cluster->feature_level)
 		return;
 	work->step->level = work->cluster->feature_level;
-	plan_do(work, PLAN_GROUP_LEVEL, NULL, "feature level %u is reached",
+	plan_do(work, PLAN_GROUP_LEVEL, NULL,
+		"raising the group to feature level %u",
 		(unsigned)work->step->level);
 }
 
@@ -222,7 +223,7 @@ static void tell_all_is_well(struct plan_work *work)
 	unsigned standbys =
 		plan_count_recorded(work->group, DIRECTORY_REPLICA_STANDBY);
 
-	(void)plan_wait(work, "as it shall be: %u voter%s, %u standby%s",
+	(void)plan_wait(work, "no change needed: %u voter%s, %u standby%s",
 			voters, voters == 1 ? "" : "s", standbys,
 			standbys == 1 ? "" : "s");
 	work->step->wanting = false;

@@ -69,7 +69,7 @@ static void grow_groups(struct plan_work *work, struct plan *plan)
 	work->step->node = best->node;
 	work->step->role = DIRECTORY_REPLICA_VOTER;
 	plan_do(work, PLAN_GROUP_NEW, NULL,
-		"%.*s is to make a mail group: %u for each of %u backends",
+		"creating a mail group on %.*s: %u for each of %u backends",
 		SLICE_FMT(best->name), cluster->limits.groups_each, backends);
 }
 
@@ -129,7 +129,7 @@ static void grow_less(struct plan_work *work, struct plan *plan)
 		work->step->node = member->node;
 		work->step->epoch = member->epoch;
 		plan_do(work, PLAN_MEMBER_REMOVED, NULL,
-			"%.*s leaves, and holds nothing any more",
+			"%.*s is leaving and has no replicas left",
 			SLICE_FMT(member->name));
 		return;
 	}
@@ -154,7 +154,7 @@ static void grow_level(struct plan_work *work, struct plan *plan)
 	work->step = new_step(plan);
 	work->step->level = level;
 	plan_do(work, PLAN_FEATURE_RAISE, NULL,
-		"all members can feature level %u", (unsigned)level);
+		"all members support feature level %u", (unsigned)level);
 }
 
 void plan_grow(struct plan_work *work, struct plan *plan)

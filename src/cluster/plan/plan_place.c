@@ -192,22 +192,24 @@ static bool add_replica(struct plan_work *work, const struct place *place)
 	if (place->fine >= possible)
 		return false;
 	if (member && !(is_free(work, member) && has_room(work, member)))
-		return plan_wait(work, "%.*s is to take over, when it can",
+		return plan_wait(work,
+				 "waiting until %.*s can take over the replica",
 				 SLICE_FMT(member->name));
 	if (!member)
 		member = best_candidate(work);
 	if (!member && has_candidate(work))
 		return plan_wait(work,
-				 "%u of %u replicas: other imports come first",
+				 "%u of %u replicas: waiting for other "
+				 "catch-ups to finish",
 				 place->fine, place->wanted);
 	if (!member)
-		return plan_wait(work,
-				 "%u of %u replicas: no other node is there",
-				 place->fine, place->wanted);
+		return plan_wait(
+			work, "%u of %u replicas: no other node is available",
+			place->fine, place->wanted);
 	work->step->node = member->node;
 	work->step->role = DIRECTORY_REPLICA_STANDBY;
 	return plan_do(work, PLAN_RECORD_ADD, NULL,
-		       "%.*s gets a replica: %u of %u are there",
+		       "adding a replica on %.*s: the group has %u of %u",
 		       SLICE_FMT(member->name), place->fine, place->wanted);
 }
 
@@ -232,7 +234,8 @@ static bool drop_joiner(struct plan_work *work)
 		    member->silent_ms <= silent_max)
 			continue;
 		return plan_do(work, PLAN_RECORD_DROP, replica,
-			       "%.*s does not come to join",
+			       "dropping the new replica on %.*s: it cannot "
+			       "join the group",
 			       SLICE_FMT(plan_name(work, replica->node)));
 	}
 	return false;
@@ -287,17 +290,17 @@ static const char *reason_of(const struct plan_work *work,
 {
 	switch (plan_fitness(work, replica)) {
 	case PLAN_OUT:
-		return "it leaves";
+		return "the node is leaving";
 	case PLAN_BROKEN:
-		return "it is parked and will be made anew";
+		return "it is parked and will be rebuilt";
 	case PLAN_SILENT:
-		return "it is silent for too long";
+		return "the node has been unreachable for too long";
 	case PLAN_UNWILLING:
-		return "it drains";
+		return "the node is draining";
 	case PLAN_FINE:
 		break;
 	}
-	return "there are more than wanted";
+	return "the group has more replicas than configured";
 }
 
 static bool drop_replica(struct plan_work *work, const struct place *place)
@@ -328,7 +331,7 @@ static bool drop_replica(struct plan_work *work, const struct place *place)
 	if (!first)
 		return false;
 	return plan_do(work, PLAN_RECORD_DROP, first,
-		       "the replica of %.*s goes: %s",
+		       "removing the replica on %.*s: %s",
 		       SLICE_FMT(plan_name(work, first->node)),
 		       reason_of(work, first));
 }
@@ -370,25 +373,25 @@ static void plan_unborn(struct plan_work *work)
 			continue;
 		if (is_stillborn(work, replica))
 			plan_do(work, PLAN_RECORD_DROP, replica,
-				"%.*s does not make the group",
+				"%.*s has not created the group",
 				SLICE_FMT(name));
 		else if (replica->raft_id == group->leader &&
 			 replica->vote == PLAN_VOTE_VOTER)
 			plan_do(work, PLAN_RECORD_SERVE, replica,
-				"%.*s has made the group", SLICE_FMT(name));
+				"%.*s has created the group", SLICE_FMT(name));
 		else
-			plan_wait(work, "%.*s is to make the group",
+			plan_wait(work, "creating the group on %.*s",
 				  SLICE_FMT(name));
 		return;
 	}
 	member = best_candidate(work);
 	if (!member) {
-		plan_wait(work, "no node is there to make the group");
+		plan_wait(work, "no node is available to create the group");
 		return;
 	}
 	work->step->node = member->node;
 	work->step->role = DIRECTORY_REPLICA_VOTER;
-	plan_do(work, PLAN_RECORD_ADD, NULL, "%.*s is to make the group",
+	plan_do(work, PLAN_RECORD_ADD, NULL, "creating the group on %.*s",
 		SLICE_FMT(member->name));
 }
 
@@ -401,7 +404,7 @@ static void tell_lack(struct plan_work *work, const struct place *place)
 
 	if (place->voters < voters)
 		(void)plan_wait(
-			work, "%u of %u replicas are possible%s",
+			work, "only %u of %u replicas can be placed%s",
 			min_of(place->wanted, place->willing + place->drained),
 			place->wanted,
 			place->voters == 1 ? ": no failover" : "");

@@ -87,14 +87,18 @@ static bool add_member(struct plan_work *work)
 	if (!member)
 		return false;
 	if (standbys >= limits->standbys_max)
-		return plan_wait(work, "%u standbys are enough: %.*s has none",
+		return plan_wait(work,
+				 "the limit of %u standbys is reached: %.*s "
+				 "gets no replica",
 				 standbys, SLICE_FMT(member->name));
 	if (count_joining(work) >= limits->imports_max)
-		return plan_wait(work, "%.*s waits for others to join",
-				 SLICE_FMT(member->name));
+		return plan_wait(
+			work, "%.*s is waiting for other replicas to catch up",
+			SLICE_FMT(member->name));
 	work->step->node = member->node;
 	work->step->role = DIRECTORY_REPLICA_STANDBY;
-	return plan_do(work, PLAN_RECORD_ADD, NULL, "%.*s gets the directory",
+	return plan_do(work, PLAN_RECORD_ADD, NULL,
+		       "adding a directory replica on %.*s",
 		       SLICE_FMT(member->name));
 }
 
@@ -122,11 +126,11 @@ static bool drop_replica(struct plan_work *work)
 		    replica->vote != PLAN_VOTE_VOTER && shall_go(work, replica))
 			return plan_do(
 				work, PLAN_RECORD_DROP, replica,
-				"the copy of %.*s goes: it %s",
+				"removing the replica on %.*s: it %s",
 				SLICE_FMT(plan_name(work, replica->node)),
-				replica->parked ? "is parked and will be made "
-						  "anew"
-						: "was removed");
+				replica->parked
+					? "is parked and will be rebuilt"
+					: "belongs to a removed node");
 	}
 	return false;
 }

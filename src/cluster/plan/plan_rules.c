@@ -205,11 +205,11 @@ static bool no_leader(struct plan_work *work)
 		    plan_is_healthy(work->cluster, &group->replicas[i]))
 			healthy++;
 	if (healthy * 2 > voters)
-		(void)plan_wait(work, "nobody is known to lead it");
+		(void)plan_wait(work, "no leader is known");
 	else
 		(void)plan_wait(work,
-				"%u of %u voters are healthy: without a "
-				"majority nothing can be changed",
+				"%u of %u voters are healthy: no change is "
+				"possible without a majority",
 				healthy, voters);
 	return true;
 }
@@ -280,13 +280,13 @@ bool plan_may_demote(struct plan_work *work, const struct plan_replica *replica)
 		return true; /* it votes no more, or not yet */
 	if (rest.healthy * 2 <= rest.voters)
 		return plan_wait(work,
-				 "%.*s keeps its vote: of the %u others %u "
-				 "are healthy",
+				 "%.*s remains a voter: of the %u others, only "
+				 "%u are healthy",
 				 SLICE_FMT(name), rest.voters, rest.healthy);
 	if (rest.complete * 2 <= rest.voters)
 		return plan_wait(work,
-				 "%.*s keeps its vote: of the %u others %u "
-				 "have all bodies",
+				 "%.*s remains a voter: of the %u others, only "
+				 "%u have all message bodies",
 				 SLICE_FMT(name), rest.voters, rest.complete);
 	return true;
 }
@@ -356,15 +356,19 @@ static bool promote(struct plan_work *work, const struct plan_replica *replica)
 	struct slice name = plan_name(work, replica->node);
 
 	if (plan_may_promote(work, replica))
-		return assign(work, replica, PLAN_VOTE_VOTER, "begins to vote");
+		return assign(work, replica, PLAN_VOTE_VOTER,
+			      "becomes a voter");
 	if (!plan_is_healthy(work->cluster, replica))
-		return plan_wait(work, "%.*s shall vote, but is not healthy",
-				 SLICE_FMT(name));
-	return plan_wait(work,
-			 "%.*s shall vote: it has applied %" PRIu64
-			 " and bodies up to %" PRIu64 " of %" PRIu64,
-			 SLICE_FMT(name), replica->applied_index,
-			 replica->frontier, work->group->last_index);
+		return plan_wait(
+			work,
+			"%.*s cannot become a voter yet: it is not healthy",
+			SLICE_FMT(name));
+	return plan_wait(
+		work,
+		"%.*s becomes a voter once caught up: it has applied %" PRIu64
+		" and has bodies up to %" PRIu64 " of %" PRIu64,
+		SLICE_FMT(name), replica->applied_index, replica->frontier,
+		work->group->last_index);
 }
 
 /* A replica that is to be in the configuration, and is not as it shall be. */
@@ -375,13 +379,12 @@ static bool settle_joiner(struct plan_work *work,
 
 	if (!plan_is_healthy(work->cluster, replica))
 		return plan_wait(work,
-				 "%.*s shall have a replica, and does not "
-				 "report it",
+				 "waiting for %.*s to report its new replica",
 				 SLICE_FMT(name));
 	if (replica->vote == PLAN_VOTE_NONE)
 		return plan_do(work, PLAN_RAFT_ADD, replica,
-			       "%.*s joins the group", SLICE_FMT(name));
-	return assign(work, replica, PLAN_VOTE_STANDBY, "begins to follow");
+			       "%.*s is joining the group", SLICE_FMT(name));
+	return assign(work, replica, PLAN_VOTE_STANDBY, "becomes a standby");
 }
 
 static bool settle_state(struct plan_work *work,
@@ -391,12 +394,13 @@ static bool settle_state(struct plan_work *work,
 
 	if (plan_is_caught_up(work, replica))
 		return plan_do(work, PLAN_RECORD_SERVE, replica,
-			       "%.*s has what the group has", SLICE_FMT(name));
+			       "%.*s has caught up", SLICE_FMT(name));
 	if (replica->importing)
-		return plan_wait(work, "%.*s imports: %u.%u %%",
+		return plan_wait(work, "%.*s is receiving a snapshot: %u.%u %%",
 				 SLICE_FMT(name), replica->import_permille / 10,
 				 replica->import_permille % 10);
-	return plan_wait(work, "%.*s catches up: %" PRIu64 " of %" PRIu64,
+	return plan_wait(work,
+			 "%.*s is catching up: entry %" PRIu64 " of %" PRIu64,
 			 SLICE_FMT(name), replica->applied_index,
 			 work->group->last_index);
 }
@@ -438,16 +442,17 @@ static bool settle_leaver(struct plan_work *work,
 		return false;
 	if (replica->vote != PLAN_VOTE_VOTER)
 		return plan_do(work, PLAN_RAFT_REMOVE, replica,
-			       "%.*s is no member of the group any more",
-			       SLICE_FMT(name));
+			       "removing %.*s from the group", SLICE_FMT(name));
 	if (replica->raft_id == work->group->leader)
-		return plan_wait(work, "%.*s leads, and shall not even vote",
-				 SLICE_FMT(name));
+		return plan_wait(
+			work,
+			"%.*s must hand over leadership before it stops voting",
+			SLICE_FMT(name));
 	if (!plan_may_demote(work, replica))
 		return false;
 	return assign(work, replica,
 		      replica->recorded ? PLAN_VOTE_STANDBY : PLAN_VOTE_SPARE,
-		      "votes no more");
+		      "stops voting");
 }
 
 bool plan_settle_less(struct plan_work *work)

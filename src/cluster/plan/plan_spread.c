@@ -130,6 +130,7 @@ void plan_spread(const struct plan_cluster *cluster, struct plan *plan,
 	work.step = spread.best.step;
 	work.group = plan_group_find(cluster, work.step->group);
 	plan_do(&work, PLAN_TRANSFER, spread.best.to,
-		"%.*s shall lead: it leads less than others",
+		"moving leadership to %.*s: it leads fewer groups than other "
+		"nodes",
 		SLICE_FMT(plan_name(&work, spread.best.to->node)));
 }

@@ -100,17 +100,17 @@ static const char *trouble_of(const struct plan_work *work,
 {
 	switch (plan_fitness(work, replica)) {
 	case PLAN_OUT:
-		return "leaves";
+		return "is leaving";
 	case PLAN_BROKEN:
 		return "is parked";
 	case PLAN_SILENT:
-		return "is silent for too long";
+		return "has been unreachable for too long";
 	case PLAN_UNWILLING:
-		return "is drained";
+		return "is draining";
 	case PLAN_FINE:
 		break;
 	}
-	return "is more than wanted";
+	return "is a surplus voter";
 }
 
 /*
@@ -134,13 +134,14 @@ bool plan_more_voters(struct plan_work *work, unsigned target)
 				 "%u of %u voters: no standby is ready to vote",
 				 voters.fine, target);
 	if (!is_time(&voters))
-		return plan_wait(work,
-				 "%u of %u voters: an even number has no use, "
-				 "and one standby only is ready",
-				 voters.fine, target);
+		return plan_wait(
+			work,
+			"%u of %u voters: only one standby is ready, and an "
+			"even number of voters adds no fault tolerance",
+			voters.fine, target);
 	work->step->role = DIRECTORY_REPLICA_VOTER;
 	return plan_do(work, PLAN_RECORD_ROLE, voters.best,
-		       "%.*s shall vote: %u of %u do",
+		       "promoting %.*s to voter: the group has %u of %u",
 		       SLICE_FMT(plan_name(work, voters.best->node)),
 		       voters.fine, target);
 }
@@ -151,13 +152,14 @@ static bool demote(struct plan_work *work, const struct plan_replica *replica)
 
 	if (replica->raft_id == work->group->leader)
 		return plan_wait(work,
-				 "%.*s %s, and leads: nobody can take over",
+				 "%.*s %s, but remains the leader: no other "
+				 "voter can take over",
 				 SLICE_FMT(name), trouble_of(work, replica));
 	if (!plan_may_demote(work, replica))
 		return false;
 	work->step->role = DIRECTORY_REPLICA_STANDBY;
 	return plan_do(work, PLAN_RECORD_ROLE, replica,
-		       "%.*s shall not vote: it %s", SLICE_FMT(name),
+		       "demoting %.*s to standby: it %s", SLICE_FMT(name),
 		       trouble_of(work, replica));
 }
 
@@ -233,7 +235,8 @@ bool plan_leader_moves(struct plan_work *work)
 		return false;
 	if (work->cluster->transferring)
 		return plan_wait(work, "another group's leader is changing");
-	return plan_do(work, PLAN_TRANSFER, best, "%.*s shall lead: %.*s %s",
+	return plan_do(work, PLAN_TRANSFER, best,
+		       "moving leadership to %.*s: %.*s %s",
 		       SLICE_FMT(plan_name(work, best->node)),
 		       SLICE_FMT(plan_name(work, leader->node)),
 		       trouble_of(work, leader));

@@ -52,10 +52,10 @@ static void majority_answered(struct read_index *read)
 		await_majority(call);
 	else
 		admin_fail(call, ERR_UNAVAILABLE,
-			   "node set: the directory has no majority, so the "
-			   "address is not stored; this node dials it for a "
-			   "minute: meanwhile set the addresses of the other "
-			   "nodes that have moved");
+			   "node set: the address was not stored because the "
+			   "directory has no majority; this node uses it for "
+			   "one minute, so set the addresses of any other "
+			   "moved nodes now");
 }
 
 static void await_majority(struct admin_call *call)

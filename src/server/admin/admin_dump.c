@@ -69,9 +69,9 @@ static void take_mailbox(struct dump_import *import)
 		return;
 	if (slice_find(record.location, '!') == record.location.len) {
 		if (server.len == 0) {
-			tell_bad(import, "no server in it: say whose list it "
-					 "is (murderctl mupdate import "
-					 "--server NAME)");
+			tell_bad(import, "the location has no server name; "
+					 "give one with `murderctl mupdate "
+					 "import --server NAME`");
 			return;
 		}
 		buf_add_slice(&location, server);
@@ -122,13 +122,14 @@ static void moved(struct intake *intake)
 	}
 	if (intake->err)
 		admin_fail(call, intake->err,
-			   "%s; %llu names were changed before",
+			   "%s; %llu names were already changed",
 			   err_text(intake->err),
 			   (unsigned long long)intake->tally.changed);
 	else if (admin_is_gone(call))
 		admin_fail(call, ERR_CLOSED, "connection");
 	else if (import->broken)
-		admin_fail(call, ERR_SYNTAX, "no number of octets");
+		admin_fail(call, ERR_SYNTAX,
+			   "protocol error: expected a byte count");
 	else if (import->whole)
 		answer(import);
 	else
@@ -184,7 +185,7 @@ static void begin(struct admin_call *call)
 	struct dump_import *import;
 
 	if (admin_is_gone(call)) {
-		admin_fail(call, ERR_CLOSED, "nobody listens");
+		admin_fail(call, ERR_CLOSED, "the client has disconnected");
 		return;
 	}
 	import = mem_zalloc(1, sizeof(*import));

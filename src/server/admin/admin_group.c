@@ -48,7 +48,7 @@ bool admin_wanted(struct admin_call *call, uint8_t otherwise, uint8_t *wanted_r)
 	*wanted_r = otherwise;
 	if (!text.data || plan_wanted_of_text(text, wanted_r))
 		return true;
-	admin_fail(call, ERR_INVALID, "replicas are 1, 3, 5 or all");
+	admin_fail(call, ERR_INVALID, "--replicas must be 1, 3, 5 or all");
 	return false;
 }
 
@@ -67,7 +67,8 @@ static bool take_groups(struct admin_call *call, struct group_state *state)
 		state->last = (uint32_t)number;
 	} else if (!slice_eq(text, SLICE_LIT("new"))) {
 		admin_fail(call, ERR_INVALID,
-			   "a group is the number of a mail group, all or new");
+			   "the group must be a mail group number, \"all\" or "
+			   "\"new\"");
 		return false;
 	}
 	return true;
@@ -211,9 +212,10 @@ static bool check_zones(struct admin_call *call, struct store_txn *txn)
 	struct slice zones = admin_text_or_none(call, "zones");
 
 	if (!directory_zones_ok(zones)) {
-		admin_fail(call, ERR_INVALID,
-			   "zones are like \"a,b\", of up to %d octets",
-			   DIRECTORY_ZONES_MAX);
+		admin_fail(
+			call, ERR_INVALID,
+			"--zones needs a list like \"a,b\", of up to %d bytes",
+			DIRECTORY_ZONES_MAX);
 		return false;
 	}
 	while (zones.len > 0) {

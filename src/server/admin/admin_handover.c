@@ -387,7 +387,7 @@ static size_t take_word(struct admin_call *call, struct slice in)
 	struct handover *handover = call->state;
 
 	if (in.len == 0) {
-		end(handover, ERR_CLOSED, "nobody listens");
+		end(handover, ERR_CLOSED, "the client has disconnected");
 		return 0;
 	}
 	admin_tell_taken(&handover->tell);
@@ -403,7 +403,7 @@ static void begin(struct admin_call *call)
 	struct handover *handover;
 
 	if (admin_is_gone(call)) {
-		admin_fail(call, ERR_CLOSED, "nobody listens");
+		admin_fail(call, ERR_CLOSED, "the client has disconnected");
 		return;
 	}
 	handover = mem_zalloc(1, sizeof(*handover));

@@ -96,8 +96,8 @@ static void fetch_next(struct admin_call *call)
 		hunt->next(call);
 		return;
 	}
-	tell_progress(call, "texts that are missing here are looked for",
-		      hunt->at, hunt->missing);
+	tell_progress(call, "searching for missing bodies", hunt->at,
+		      hunt->missing);
 	hunt->fetch.home = io_loop_executor(call->node->main);
 	hunt->fetch.hash = hunt->list[hunt->at].hash;
 	hunt->fetch.group = hunt->list[hunt->at].group;
@@ -137,8 +137,8 @@ static void declare_next(struct admin_call *call)
 		hunt->next(call);
 		return;
 	}
-	tell_progress(call, "texts that nobody has are given up",
-		      hunt->declared, hunt->lost);
+	tell_progress(call, "declaring bodies lost", hunt->declared,
+		      hunt->lost);
 	body = &hunt->list[hunt->declared];
 	replica = node_replica(call->node, body->group);
 	lost.hash = body->hash;

@@ -110,7 +110,7 @@ static void import_fini(struct admin_call *call)
 
 static void fail(struct import *import, enum err err, const char *what)
 {
-	admin_fail(import->call, err, "%s: %s; %llu %s imported before", what,
+	admin_fail(import->call, err, "%s: %s; %llu %s already imported", what,
 		   err_text(err), (unsigned long long)import->done,
 		   import->done == 1 ? "message was" : "messages were");
 }

@@ -161,8 +161,8 @@ static void wait_on(struct admin_call *call, struct slice name)
 		return;
 	}
 	buf_printf(&state->why,
-		   "%.*s is away, or cannot write the new key down: both keys "
-		   "are good until you call this again",
+		   "%.*s is unreachable or cannot store the new key; both keys "
+		   "remain valid until you run this command again",
 		   SLICE_FMT(name));
 	fail(call, ERR_UNAVAILABLE);
 }

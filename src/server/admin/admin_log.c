@@ -67,7 +67,7 @@ static void add_line(struct log_dump *dump, struct buf *line)
 			    JSON_REJECT_DUPLICATES, NULL);
 	if (!object && !dump->err) {
 		dump->err = ERR_CORRUPT;
-		dump->why = "a command has no text";
+		dump->why = "a command cannot be converted to JSON";
 	}
 	json_array_append_new(dump->lines, object ? object : json_null());
 	dump->octets += line->len;
@@ -191,7 +191,7 @@ static void read_piece(struct admin_call *call)
 	}
 	if (dump->err == ERR_END && !is_complete(dump)) {
 		dump->err = ERR_CORRUPT;
-		dump->why = "the log ends before what is committed";
+		dump->why = "the log ends before the last committed entry";
 	}
 }
 
@@ -202,11 +202,11 @@ static void fail(struct admin_call *call)
 	const struct log_dump *dump = call->state;
 
 	if (admin_is_gone(call))
-		admin_fail(call, ERR_CLOSED, "the peer is gone");
+		admin_fail(call, ERR_CLOSED, "the client has disconnected");
 	else if (dump->err == ERR_STALE)
 		admin_fail(call, ERR_BUSY,
-			   "a file of the log was used again meanwhile: begin "
-			   "anew");
+			   "a log file was reused during the dump; run the "
+			   "command again");
 	else
 		admin_fail(call, dump->err, "the log cannot be read: %s",
 			   dump->why ? dump->why : err_text(dump->err));

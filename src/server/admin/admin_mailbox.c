@@ -47,7 +47,8 @@ static bool take_checked(struct admin_call *call, const char *argument,
 		err = names_explain(buf_slice(out), &why);
 	}
 	if (err)
-		admin_fail(call, err, "\"%.*s\" is no mailbox name: it %s",
+		admin_fail(call, err,
+			   "\"%.*s\" is not a valid mailbox name: it %s",
 			   SLICE_FMT(text), buf_cstr(&why));
 	buf_fini(&why);
 	return err == ERR_NONE;
@@ -87,7 +88,8 @@ static void created(struct admin_call *call)
 	struct directory_create_result result;
 
 	if (directory_create_result(buf_slice(&call->proposal.result), &result))
-		admin_fail(call, ERR_CORRUPT, "the answer is damaged");
+		admin_fail(call, ERR_CORRUPT,
+			   "the command's result cannot be decoded");
 	else
 		admin_ok(call,
 			 json_pack("{s:I, s:I}", "group",
@@ -137,7 +139,8 @@ static void renamed(struct admin_call *call)
 
 	node_run_intents(call->node);
 	if (directory_rename_result(buf_slice(&call->proposal.result), &result))
-		admin_fail(call, ERR_CORRUPT, "the answer is damaged");
+		admin_fail(call, ERR_CORRUPT,
+			   "the command's result cannot be decoded");
 	else
 		admin_ok(call, json_pack("{s:I}", "renamed",
 					 (json_int_t)result.renamed));

@@ -74,7 +74,8 @@ static bool take_roles(struct admin_call *call, uint8_t otherwise,
 	if (text.len == 0 || roles_of_text(text, roles_r))
 		return true;
 	admin_fail(call, ERR_INVALID,
-		   "roles are master, frontend and backend, with commas");
+		   "--roles needs a comma-separated list of master, frontend "
+		   "and backend");
 	return false;
 }
 
@@ -89,7 +90,7 @@ bool admin_weight(struct admin_call *call, uint32_t otherwise,
 		return true;
 	if (!slice_to_u64(text, 1000000, &number)) {
 		admin_fail(call, ERR_INVALID,
-			   "a weight is a number up to 1000000");
+			   "--weight needs a number up to 1000000");
 		return false;
 	}
 	*weight_r = (uint32_t)number;
@@ -105,7 +106,7 @@ static bool take_zone(struct admin_call *call, struct slice otherwise,
 	if (directory_zone_ok(*zone_r))
 		return true;
 	admin_fail(call, ERR_INVALID,
-		   "a zone is one word without commas, of up to %d octets",
+		   "--zone needs one word without commas, of up to %d bytes",
 		   DIRECTORY_ZONE_MAX);
 	return false;
 }
@@ -146,7 +147,8 @@ static bool take_life(struct admin_call *call, uint64_t *life_ms_r)
 			   *life_ms_r <= DIRECTORY_TOKEN_LIFE_MAX_MS))
 		return true;
 	admin_fail(call, ERR_INVALID,
-		   "a life is like \"1h\" or \"30m\", and at most \"7d\"");
+		   "a token's lifetime must be like \"1h\" or \"30m\", and at "
+		   "most \"7d\"");
 	return false;
 }
 
@@ -169,14 +171,14 @@ void admin_token_create(struct admin_call *call)
 		return;
 	if (!directory_node_name_ok(token->name)) {
 		admin_fail(call, ERR_INVALID,
-			   "a node's name has 1 to %d letters, digits and "
+			   "a node name must have 1 to %d letters, digits and "
 			   "hyphens",
 			   DIRECTORY_NODE_NAME_MAX);
 		return;
 	}
 	if (node->settings->cluster.count == 0) {
 		admin_fail(call, ERR_INVALID,
-			   "this node listens for no others: set "
+			   "this node does not listen for other nodes: set "
 			   "listen.cluster");
 		return;
 	}
@@ -457,8 +459,8 @@ static bool to_replaced(struct admin_call *call, struct store_txn *txn,
 	    next.state != DIRECTORY_MEMBER_ACTIVE ||
 	    next.node == command->member.node) {
 		admin_fail(call, ERR_NOTFOUND,
-			   "replace: %.*s is no other active member: let it "
-			   "join first",
+			   "replace: %.*s is not another active member; join "
+			   "the new node first",
 			   SLICE_FMT(by));
 		return false;
 	}
@@ -506,7 +508,7 @@ static bool from_master(struct admin_call *call, struct store_txn *txn,
 	if (command->member.roles)
 		return can_lose(call, txn, &command->member,
 				DIRECTORY_ROLE_MASTER);
-	admin_fail(call, ERR_CANNOT, "demote: it has no other role");
+	admin_fail(call, ERR_CANNOT, "demote: the node has no other role");
 	return false;
 }
 

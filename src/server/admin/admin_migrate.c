@@ -94,7 +94,7 @@ static void answer(struct migrate *migrate)
 			 tally_json(&intake->tally, intake->dry != NULL));
 	else if (intake->tally.changed > 0)
 		admin_fail(migrate->call, migrate->err,
-			   "%s; %llu names were changed before",
+			   "%s; %llu names were already changed",
 			   buf_cstr(&migrate->why),
 			   (unsigned long long)intake->tally.changed);
 	else
@@ -243,7 +243,7 @@ static void load(struct migrate *migrate)
 	if (reconcile_is_much(&count)) {
 		buf_printf(&text,
 			   "the master has come back without %llu of %llu "
-			   "names: has it lost them? They stay here",
+			   "names; they are kept here in case it lost them",
 			   (unsigned long long)count.removals,
 			   (unsigned long long)count.names);
 		end(migrate, ERR_LIMIT, buf_cstr(&text));
@@ -294,7 +294,8 @@ static void try_again(struct migrate *migrate, enum err err, const char *why)
 		return;
 	migrate->away = err;
 	buf_printf(&text, "the master %s, trying again: %s",
-		   err == ERR_AUTH ? "does not let us in" : "is away", why);
+		   err == ERR_AUTH ? "refused the login" : "is unreachable",
+		   why);
 	admin_tell_line(&migrate->tell, buf_slice(&text));
 	admin_tell_now(&migrate->tell);
 	buf_fini(&text);
@@ -341,7 +342,7 @@ static size_t take_word(struct admin_call *call, struct slice in)
 			caller_link_resume(&migrate->link.head);
 		return in.len;
 	}
-	end(migrate, ERR_CLOSED, "nobody listens");
+	end(migrate, ERR_CLOSED, "the client has disconnected");
 	if (migrate->closed)
 		look(migrate);
 	return 0;
@@ -376,7 +377,8 @@ bool admin_take_master(struct admin_call *call, struct io_place *place_r,
 		return false;
 	err = read_address(call, address, place_r);
 	if (err) {
-		admin_fail(call, err, "\"%.*s\" is no address of a master",
+		admin_fail(call, err,
+			   "\"%.*s\" is not a valid MUPDATE master address",
 			   SLICE_FMT(address));
 		return false;
 	}
@@ -403,7 +405,7 @@ static void begin(struct admin_call *call)
 	struct migrate *migrate;
 
 	if (admin_is_gone(call)) {
-		admin_fail(call, ERR_CLOSED, "nobody listens");
+		admin_fail(call, ERR_CLOSED, "the client has disconnected");
 		return;
 	}
 	migrate = mem_zalloc(1, sizeof(*migrate));

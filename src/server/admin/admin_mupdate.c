@@ -16,7 +16,7 @@ static void allowed(struct admin_call *call)
 		slice_eq(admin_text_or_none(call, "servers"), SLICE_LIT("*"));
 
 	admin_ok(call, any ? json_pack("{s:s}", "warning",
-				       "who has this password can move the "
+				       "anyone with this password can move the "
 				       "mailboxes of all servers")
 			   : NULL);
 }

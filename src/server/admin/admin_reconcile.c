@@ -63,7 +63,7 @@ static void moved(void *owner)
 {
 	struct admin_reconcile *state = owner;
 
-	admin_tell_step(&state->tell, SLICE_LIT("names are compared"),
+	admin_tell_step(&state->tell, SLICE_LIT("comparing names"),
 			reconciling_tally(state->run)->names);
 }
 
@@ -119,7 +119,7 @@ static void run(struct admin_call *call, struct reconciling_order *order)
 	uint64_t port;
 
 	if (admin_is_gone(call)) {
-		admin_fail(call, ERR_CLOSED, "nobody listens");
+		admin_fail(call, ERR_CLOSED, "the client has disconnected");
 		return;
 	}
 	if (slice_eq(mode, SLICE_LIT("warn")))
@@ -162,7 +162,8 @@ static void run_as_set(struct admin_call *call)
 			   err_text(state->err));
 	else if (master_place_parse(slice_str(settings->master_address),
 				    &order.master))
-		admin_fail(call, ERR_INVALID, "master.address is no address");
+		admin_fail(call, ERR_INVALID,
+			   "master.address is not a valid address");
 	else
 		run(call, &order);
 }
@@ -184,7 +185,7 @@ void admin_reconcile(struct admin_call *call)
 		admin_on_pool(call, read_password, run_as_set);
 	} else {
 		admin_fail(call, ERR_INVALID,
-			   "which master? The settings name none "
-			   "(master.address in murderd.conf)");
+			   "no MUPDATE master is configured: set "
+			   "master.address in murderd.conf");
 	}
 }

@@ -159,8 +159,8 @@ void admin_recover(struct admin_call *call)
 		admin_fail(call, err, "recover: %s", buf_cstr(&why));
 	else if (!is_as_shown(shown, plan))
 		admin_fail(call, ERR_STALE,
-			   "recover: other nodes are silent now than a moment "
-			   "ago: look again");
+			   "recover: the set of unreachable nodes has changed; "
+			   "run the command again");
 	else
 		recover_begin(call->node, plan, recovered, call);
 	buf_fini(&why);

@@ -100,8 +100,9 @@ static bool to_removed(struct admin_call *call,
 	const struct remove_state *state = call->state;
 
 	if (command->member.node != state->node) {
-		admin_fail(call, ERR_NOTFOUND,
-			   "remove: somebody else has removed it");
+		admin_fail(
+			call, ERR_NOTFOUND,
+			"remove: another command has already removed the node");
 		return false;
 	}
 	command->fields = DIRECTORY_MEMBER_STATE;
@@ -114,10 +115,11 @@ static void removed(struct admin_call *call)
 {
 	struct remove_state *state = call->state;
 
-	admin_hunt_declare(call, &state->hunt,
-			   "the node is removed, but not all lost texts were "
-			   "given up: run `murderctl recover bodies --yes`",
-			   answer);
+	admin_hunt_declare(
+		call, &state->hunt,
+		"the node is removed, but not all missing bodies were declared "
+		"lost: run `murderctl recover bodies --yes`",
+		answer);
 }
 
 /* `agreed` is what the caller was shown, by the names of the answer. */
@@ -144,8 +146,8 @@ static void judged(struct admin_call *call)
 		admin_change_member(call, "remove", to_removed, removed);
 	} else {
 		admin_fail(call, ERR_MISSING_BODY,
-			   "remove: more messages may lose their text than was "
-			   "agreed to: nothing was done");
+			   "remove: more messages may lose their bodies than "
+			   "you confirmed: nothing was done");
 	}
 }
 
@@ -180,7 +182,7 @@ static void counted(struct admin_call *call)
 
 	if (state->loss_err) {
 		admin_fail(call, state->loss_err,
-			   "remove: what would be lost cannot be read: %s",
+			   "remove: cannot determine what would be lost: %s",
 			   err_text(state->loss_err));
 		return;
 	}
@@ -287,22 +289,23 @@ static void refuse(struct admin_call *call, const struct verdict *verdict)
 
 	if (verdict->stops)
 		admin_fail(call, ERR_CANNOT,
-			   "remove: without %.*s %s has no majority: start the "
-			   "other nodes that are silent; if they are gone for "
-			   "ever, run `murderctl recover`",
+			   "remove: without %.*s, %s has no majority: start "
+			   "the other unreachable nodes; if they are lost for "
+			   "good, run `murderctl recover`",
 			   SLICE_FMT(name), group_text(verdict->stops, text));
 	else if (verdict->alone)
-		admin_fail(call, ERR_CANNOT,
-			   "remove: only %.*s has the mail of %u group%s, with "
-			   "%" PRIu64 " users and shared folders: start it "
-			   "again, if need be with its data directory on "
-			   "another machine",
-			   SLICE_FMT(name), verdict->alone,
-			   verdict->alone == 1 ? "" : "s", verdict->homes);
+		admin_fail(
+			call, ERR_CANNOT,
+			"remove: only %.*s has the mail of %u group%s, with "
+			"%" PRIu64
+			" users and shared folders: start it again, if "
+			"necessary with its data directory on another machine",
+			SLICE_FMT(name), verdict->alone,
+			verdict->alone == 1 ? "" : "s", verdict->homes);
 	else
 		admin_fail(call, ERR_UNAVAILABLE,
-			   "remove: it cannot be told yet what would be lost: "
-			   "%s has no leader, or a replica is behind; try "
+			   "remove: cannot determine yet what would be lost: "
+			   "%s has no leader, or a replica is lagging; try "
 			   "again later",
 			   group_text(verdict->unclear, text));
 }
@@ -386,8 +389,9 @@ static void stop(struct admin_call *call)
 
 	state->stopped = true;
 	if (!state->busy)
-		admin_fail(call, ERR_UNAVAILABLE,
-			   "remove: this node stops: nothing was done");
+		admin_fail(
+			call, ERR_UNAVAILABLE,
+			"remove: this node is shutting down: nothing was done");
 }
 
 static void looked(struct admin_call *call)
@@ -410,12 +414,13 @@ static void looked(struct admin_call *call)
 	} else {
 		state->node = member->node;
 		if (lives(state))
-			admin_fail(call, ERR_INUSE,
-				   "remove: %.*s lives: `murderctl leave %.*s` "
-				   "moves its mail to others first; if it must "
-				   "go at once, stop it before",
-				   SLICE_FMT(member->name),
-				   SLICE_FMT(member->name));
+			admin_fail(
+				call, ERR_INUSE,
+				"remove: %.*s is still running: use `murderctl "
+				"leave %.*s` to move its mail to other nodes; "
+				"to remove it at once, stop it first",
+				SLICE_FMT(member->name),
+				SLICE_FMT(member->name));
 		else if (is_known(state))
 			judge(call);
 		else

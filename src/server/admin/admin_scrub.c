@@ -49,8 +49,8 @@ static void begin(struct admin_call *call, uint32_t group)
 	struct proposer *proposer = node_proposer(call->node, group);
 
 	if (!proposer) {
-		admin_fail(call, ERR_UNAVAILABLE, "group %u: not known here",
-			   group);
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "group %u: unknown to this node", group);
 		return;
 	}
 	scrub_encode(&command, admin_body(call));
@@ -82,15 +82,15 @@ void admin_scrub(struct admin_call *call)
 	uint64_t number = 0;
 
 	if (node_feature_level(call->node) < DIRECTORY_LEVEL_SCRUB) {
-		admin_fail(call, ERR_UNAVAILABLE,
-			   "some nodes are of an older release: upgrade them "
-			   "first");
+		admin_fail(
+			call, ERR_UNAVAILABLE,
+			"some nodes run an older release: upgrade them first");
 		return;
 	}
 	if (group.len && !slice_eq(group, SLICE_LIT("directory")) &&
 	    !slice_to_u64(group, UINT32_MAX, &number)) {
 		admin_fail(call, ERR_INVALID,
-			   "a group is a number, or \"directory\"");
+			   "the group must be a number or \"directory\"");
 		return;
 	}
 	state = mem_zalloc(1, sizeof(*state));

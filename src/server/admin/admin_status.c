@@ -69,8 +69,8 @@ static void swept(void *arg, const struct upkeep_result *result)
 
 	if (result->err == ERR_UNAVAILABLE)
 		admin_fail(call, result->err,
-			   "not all groups can be read (murderctl status): "
-			   "nothing was dropped");
+			   "cannot sweep: some groups cannot be read, so "
+			   "nothing was dropped; see `murderctl status`");
 	else if (result->err)
 		admin_fail(call, result->err, "sweep: %s",
 			   err_text(result->err));
@@ -86,11 +86,11 @@ void admin_sweep(struct admin_call *call)
 	enum err err = upkeep_sweep(call->node->upkeep, swept, call);
 
 	if (err == ERR_BUSY)
-		admin_fail(call, err, "a sweep is under way");
+		admin_fail(call, err, "a sweep is already running");
 	else if (err)
 		admin_fail(call, err,
-			   "a group is parked (murderctl status): nothing may "
-			   "be dropped");
+			   "cannot sweep while a group is parked; see "
+			   "`murderctl status`");
 }
 
 /* ---- status ---- */
@@ -365,7 +365,7 @@ static void verify_group(struct admin_call *call)
 	}
 	verify_rows(call, txn);
 	if (store_txn_error(txn))
-		add_finding(state, group->number, "a damaged row was met");
+		add_finding(state, group->number, "a damaged row was found");
 	store_end(&txn);
 }
 

@@ -71,7 +71,8 @@ static void added(struct admin_call *call)
 			  "access list the name means the owner of the mailbox";
 	if (directory_user_add_result(buf_slice(&call->proposal.result),
 				      &result))
-		admin_fail(call, ERR_CORRUPT, "the answer is damaged");
+		admin_fail(call, ERR_CORRUPT,
+			   "the command's result cannot be decoded");
 	else
 		admin_ok(call, json_pack("{s:I, s:s*}", "group",
 					 (json_int_t)result.group, "warning",
@@ -159,7 +160,8 @@ static void removed(struct admin_call *call)
 
 	if (directory_user_remove_result(buf_slice(&call->proposal.result),
 					 &result))
-		admin_fail(call, ERR_CORRUPT, "the answer is damaged");
+		admin_fail(call, ERR_CORRUPT,
+			   "the command's result cannot be decoded");
 	else
 		admin_ok(call, json_pack("{s:I}", "mailboxes",
 					 (json_int_t)result.mailboxes));

@@ -106,7 +106,7 @@ static bool check_end(struct wait_state *state, unsigned left)
 	if (state->leaves)
 		admin_fail(
 			call, ERR_INUSE,
-			"%s cannot leave yet, and will as soon as it can: %s",
+			"%s cannot leave yet, but will as soon as possible: %s",
 			state->name, why);
 	else
 		admin_ok(call, json_pack("{s:I, s:s, s:s}", "replicas",
@@ -150,7 +150,8 @@ static void stop(struct admin_call *call)
 				   state->name, "member", !state->leaves));
 	else
 		admin_fail(call, ERR_UNAVAILABLE,
-			   "this node stops; the others go on with it");
+			   "this node is shutting down; the other nodes "
+			   "continue the operation");
 }
 
 static void looked(struct admin_call *call)

@@ -35,7 +35,7 @@ static void fail(struct admin_call *call, enum err err, const char *why)
 static void refuse_name(struct admin_call *call, enum err err,
 			struct slice name, struct buf *why)
 {
-	admin_fail(call, err, "\"%.*s\" is no mailbox name: it %s",
+	admin_fail(call, err, "\"%.*s\" is not a valid mailbox name: it %s",
 		   SLICE_FMT(name), buf_cstr(why));
 }
 
@@ -170,7 +170,7 @@ static void create(struct admin_call *call)
 
 	target->created = true;
 	admin_propose(call, 0, DIRECTORY_CREATE, err,
-		      "the mailbox cannot be made", find_again);
+		      "the mailbox cannot be created", find_again);
 }
 
 /* ---- FIND ---- */

@@ -178,7 +178,7 @@ static void ended(struct backend_link *link, enum err err unused_arg)
 	struct proof *proof = container_of(link, struct proof, link);
 
 	if (!proof->ready && !proof->stopped)
-		LOG_INFO("%s cannot be asked which mailboxes it has: %s",
+		LOG_INFO("cannot list the mailboxes of %s: %s",
 			 buf_cstr(&proof->server), buf_cstr(&link->head.why));
 	proof->open = false;
 	caller_link_fini(&link->head);

@@ -66,7 +66,7 @@ static void noted(struct proposal *proposal)
 	struct reconciler *reconciler = proposal->owner;
 
 	if (proposal->err)
-		LOG_WARN("what came of reconciling cannot be kept: %s",
+		LOG_WARN("cannot store the result of reconciliation: %s",
 			 err_text(proposal->err));
 	reconciler->notes = false;
 }
@@ -166,8 +166,9 @@ static void ended(void *owner, enum err err, const char *why)
 		LOG_INFO("reconcile: %llu names were activated at the master",
 			 (unsigned long long)tally->activated);
 	if (tally->left || tally->refused)
-		LOG_WARN("reconcile: %llu names are left as they are, %llu "
-			 "were refused: people must look at them",
+		LOG_WARN("reconcile: %llu names were left unresolved, %llu "
+			 "were refused: review them with `murderctl reconcile "
+			 "--dry-run`",
 			 (unsigned long long)tally->left,
 			 (unsigned long long)tally->refused);
 	reconciler->next_ms = now_ms(reconciler) + pause_ms(reconciler, err);

@@ -217,10 +217,10 @@ static void listed(struct reconciling *run)
 		return;
 	}
 	buf_printf(&text,
-		   "%llu of the %llu names that the master has would leave it, "
-		   "or this cluster: that is more than usual, and nothing was "
-		   "done (murderctl reconcile shows them with --dry-run, and "
-		   "does it with --yes)",
+		   "%llu of the master's %llu names would be removed from it "
+		   "or from this cluster; that is unusually many, so nothing "
+		   "was done (list them with `murderctl reconcile --dry-run`, "
+		   "apply with --yes)",
 		   (unsigned long long)run->count.removals,
 		   (unsigned long long)run->count.names);
 	reconciling_end(run, ERR_LIMIT, buf_cstr(&text));

@@ -83,7 +83,7 @@ static void tell(struct reconciling_item *item)
 		buf_printf(&text, ": %s, %s",
 			   err_outcome(item->way.err) == OUTCOME_NOT_DONE
 				   ? "not done"
-				   : "whether it was done is unknown",
+				   : "outcome unknown",
 			   item->refusal.len ? buf_cstr(&item->refusal)
 					     : err_text(item->way.err));
 	run->ops->tell(run->owner, item->way.step.action, buf_slice(&text));
@@ -201,8 +201,8 @@ static void quarantined(struct proposal *proposal)
 	}
 	reconcile_done(&item->way, proposal->err);
 	if (item->way.step.reason == RECONCILE_STUCK)
-		LOG_ERROR("%s is in quarantine, and may be nowhere else: "
-			  "murderctl mailbox restore brings it back",
+		LOG_ERROR("%s is in quarantine and may exist on no other "
+			  "server: restore it with `murderctl mailbox restore`",
 			  buf_cstr(&item->name));
 	go(item);
 	stepped(run);

@@ -26,7 +26,8 @@ void tally_differ(const struct mupdate_record *is,
 		buf_printf(out, "is new, at %.*s",
 			   SLICE_FMT(would_be->location));
 	else if (would_be->state == MUPDATE_GONE)
-		buf_printf(out, "goes, from %.*s", SLICE_FMT(is->location));
+		buf_printf(out, "is removed from %.*s",
+			   SLICE_FMT(is->location));
 	else if (!slice_eq(is->location, would_be->location))
 		buf_printf(out, "moves from %.*s to %.*s",
 			   SLICE_FMT(is->location),
@@ -36,7 +37,7 @@ void tally_differ(const struct mupdate_record *is,
 					 ? "becomes active"
 					 : "becomes reserved");
 	else
-		buf_printf(out, "gets other rights: %.*s, not %.*s",
+		buf_printf(out, "gets the ACL %.*s instead of %.*s",
 			   SLICE_FMT(would_be->acl), SLICE_FMT(is->acl));
 }
 

@@ -60,7 +60,7 @@ static void link_ended(struct master_link *link, enum err err)
 static void show(struct visit *visit)
 {
 	if (visit->out.len > 0 && !visit->show(visit, buf_slice(&visit->out)))
-		leave(visit, ERR_CLOSED, SLICE_LIT("nobody reads the output"));
+		leave(visit, ERR_CLOSED, SLICE_LIT("the output was closed"));
 	buf_clear(&visit->out);
 }
 

@@ -131,7 +131,7 @@ Test(overview, groups_show_what_is_wrong_with_each_replica)
 	       "LAG  MISSING\n"
 	       "7      n1      3      n1 n2? n3! n6*  n4+12.5% n5-  117    "
 	       "17   17\n"
-	       "group 7: n5 is no member of the group any more\n");
+	       "group 7: removing n5 from the group\n");
 	arena_fini(&arena);
 	buf_fini(&out);
 }
@@ -243,7 +243,7 @@ Test(overview, the_first_line_says_how_many_may_fail)
 	expect_verdict(&three, "all is well; any one node may fail\n");
 	three.members[1].silent_ms = 20000;
 	expect_verdict(&three,
-		       "all is served, but n2 is not heard; no node may "
+		       "all is served, but n2 is unreachable; no node may "
 		       "fail (no failover)\n");
 	three.members[2].silent_ms = 20000;
 	expect_verdict(&three, "NOT ALL IS SERVED: 1 group without a leader; "
@@ -271,16 +271,17 @@ Test(overview, replicas_that_differ_are_told)
 	expect_states(&three, "");
 	expect_verdict(&three, "all is well; any one node may fail\n");
 	three.replicas[1].scrub_hash = 2;
-	expect_states(&three, "directory: n2: the state is not that of the "
-			      "other replicas: it is made anew, unless "
-			      "that was in vain\n");
+	expect_states(
+		&three,
+		"directory: n2: the data differs from the other replicas; it "
+		"is rebuilt, unless a rebuild has already failed to fix it\n");
 	expect_verdict(&three, "all is served, but replicas of a group differ; "
 			       "any one node may fail\n");
 	three.replicas[2].scrub_hash = 3;
 	three.group.group = 7;
-	expect_states(&three, "group 7: n1, n2, n3: THE STATES DIFFER, and no "
-			      "majority says which one is right: nothing is "
-			      "done\n");
+	expect_states(&three,
+		      "group 7: n1, n2, n3: THE REPLICAS DIFFER, and no "
+		      "majority shows which is correct; none is rebuilt\n");
 }
 
 Test(overview, a_master_that_knows_something_else_is_trouble)
@@ -293,8 +294,8 @@ Test(overview, a_master_that_knows_something_else_is_trouble)
 	overview_add_unreconciled(&health);
 	cr_assert_str_eq(overview_state_name(health.state), "trouble");
 	overview_verdict(&three.cluster, &health, &out);
-	expect(&out, "all is served, but the master of the murder does not "
-		     "know what is here; any one node may fail\n");
+	expect(&out, "all is served, but the MUPDATE master is out of sync "
+		     "with this cluster; any one node may fail\n");
 	buf_fini(&out);
 
 	health.state = OVERVIEW_STOPPED;

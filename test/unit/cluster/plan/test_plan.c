@@ -66,7 +66,7 @@ Test(plan, one_node_is_a_cluster_and_says_that_there_is_no_failover)
 	expect_why(world, 1, "no failover");
 	cr_assert(world_step(world, 1)->wanting);
 	cr_assert_not(world_step(world, 0)->wanting);
-	expect_why(world, 0, "as it shall be: 1 voter, 0 standbys");
+	expect_why(world, 0, "no change needed: 1 voter, 0 standbys");
 	end(world);
 }
 
@@ -157,7 +157,7 @@ Test(plan, a_second_voter_waits_for_the_third)
 	fall(world, 3, 10000);
 	world_settle(world);
 	expect(world, 0, 1, 1);
-	expect_why(world, 0, "no use");
+	expect_why(world, 0, "adds no fault tolerance");
 	world->nodes[3].up = true;
 	world_settle(world);
 	expect(world, 0, 3, 0);
@@ -305,7 +305,7 @@ Test(plan, without_another_master_a_silent_one_keeps_its_vote)
 	expect(world, 0, 3, 0);
 	expect_why(world, 0, "no standby is ready");
 	expect(world, 1, 3, 0);
-	expect_why(world, 1, "no other node is there");
+	expect_why(world, 1, "no other node is available");
 	end(world);
 }
 
@@ -434,7 +434,9 @@ Test(plan, the_last_master_cannot_leave)
 	world_settle(world);
 	cr_assert_eq(dir_member(&world->dir, 1).state,
 		     DIRECTORY_MEMBER_LEAVING);
-	expect_why(world, 0, "n1 leaves, and leads: nobody can take over");
+	expect_why(world, 0,
+		   "n1 is leaving, but remains the leader: no other voter can "
+		   "take over");
 	end(world);
 }
 
