@@ -147,7 +147,7 @@ void session_err(struct imap_session *session, enum err err, bool wrote)
 		session_bad(session, err_text(err));
 	else if (err == ERR_MISSING_BODY) /* all who could have it were asked */
 		session_no(session, imap_code_of_err(err),
-			   "the text of a message is lost: no node has it");
+			   "the message body is lost: no node has it");
 	else
 		session_no(session, imap_code_of_err(err), err_text(err));
 }
@@ -450,7 +450,7 @@ void imap_session_rights(struct imap_session *session, uint64_t now_ms,
 	mailbox->rights = rights;
 	if (!(rights & IMAP_RIGHT_READ)) {
 		session_bye(session, IMAP_CODE_NOPERM,
-			    "the right to read the mailbox was taken away");
+			    "the right to read the mailbox was revoked");
 		return;
 	}
 	mailbox->rights_changed = true;

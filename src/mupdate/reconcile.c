@@ -116,31 +116,32 @@ void reconcile_tell(const struct reconcile_step *step, struct buf *out)
 {
 	static const char *const actions[] = {
 		[RECONCILE_NOTHING] = "keep",
-		[RECONCILE_ASK] = "ask for",
+		[RECONCILE_ASK] = "check",
 		[RECONCILE_ACTIVATE] = "activate",
 		[RECONCILE_DELETE] = "delete from the master",
-		[RECONCILE_QUARANTINE] = "quarantine the copy here",
+		[RECONCILE_QUARANTINE] = "quarantine the local copy",
 		[RECONCILE_LEAVE] = "leave",
 	};
 	static const char *const reasons[] = {
 		[RECONCILE_AGREED] = "both sides agree",
-		[RECONCILE_UNKNOWN] = "the master does not know it",
-		[RECONCILE_RESERVED] = "the master has it only reserved",
-		[RECONCILE_OTHER_PLACE] = "the master has it at another place",
-		[RECONCILE_OTHER_RIGHTS] = "the master has other rights",
-		[RECONCILE_NOT_HERE] = "it is not here",
+		[RECONCILE_UNKNOWN] = "the master does not list it",
+		[RECONCILE_RESERVED] = "the master lists it only as reserved",
+		[RECONCILE_OTHER_PLACE] =
+			"the master lists it at another location",
+		[RECONCILE_OTHER_RIGHTS] = "the master lists different rights",
+		[RECONCILE_NOT_HERE] = "it is not in this cluster",
 		[RECONCILE_ELSEWHERE] = "another server has it",
-		[RECONCILE_COMING_ELSEWHERE] = "another server reserves it",
+		[RECONCILE_COMING_ELSEWHERE] = "another server has reserved it",
 		[RECONCILE_NOT_ELSEWHERE] =
-			"the server that the master names has it not",
+			"the server that the master lists does not have it",
 		[RECONCILE_UNASKED] =
-			"the server that the master names does not answer",
-		[RECONCILE_TOLD_SO] = "the master has it on another server",
+			"the server that the master lists does not answer",
+		[RECONCILE_TOLD_SO] = "the master lists it on another server",
 		[RECONCILE_CAME_BACK] =
-			"the other copy was not seen a second time",
-		[RECONCILE_STUCK] = ("it is in quarantine, and may be nowhere "
-				     "else: restore it"),
-		[RECONCILE_KEPT] = "as you say",
+			"the other copy was not found on the second check",
+		[RECONCILE_STUCK] = ("it is in quarantine and may be the only "
+				     "copy: restore it"),
+		[RECONCILE_KEPT] = "as requested",
 	};
 
 	buf_printf(out, "%.*s: %s, %s", SLICE_FMT(step->here.name),

@@ -119,7 +119,7 @@ enum err store_copy_read(struct store_copy *copy, uint64_t offset, void *out,
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
-			return file_error("a copy", "read");
+			return file_error("outgoing snapshot", "read");
 		if (n == 0)
 			return ERR_NONE;
 		*got_r += (size_t)n;

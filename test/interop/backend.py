@@ -50,9 +50,10 @@ def the_other_backend_is_asked():
     master.activate("user.u3", BE2, "u3\tlrs\t")
     told, answer = reconcile("--yes", "--dry-run")
     assert told == [
-        "user.u3: activate, the server that the master names has it not (%s)"
+        "user.u3: activate, the server that the master lists does not have "
+        "it (%s)"
         % BE2,
-        "user.u4: quarantine the copy here, another server has it (%s)" % BE2,
+        "user.u4: quarantine the local copy, another server has it (%s)" % BE2,
     ], told
     assert reconcile("--yes")[0] == told
     assert place("u3").startswith("here!g") and place("u4") == BE2

@@ -198,7 +198,7 @@ def a_wrong_claim_takes_no_mailbox():
     with stock.mupdate(masters.NAME) as master:
         assert refused(master.activate, "user.u8", BE2,
                        "u8\tlrs\t") == "mailbox already exists"
-    told = ("may not ACTIVATE user.u8 at %s: somebody else has the mailbox"
+    told = ("may not ACTIVATE user.u8 at %s: another server has the mailbox"
             % BE2)
     assert any(told in open(node.log).read() for node in site.nodes)
     site.first.tool("ctl_mboxlist", "-m")

@@ -58,7 +58,7 @@ def a_node_logs_in_at_a_cyrus_master_and_a_backend():
         node.user("u1")
         answer = node.ctl(*words, stdin=stock.PASSWORD + "\n")
         assert answer["told"] == [
-            "user.u1: quarantine the copy here, another server has it "
+            "user.u1: quarantine the local copy, another server has it "
             "(be2.murder.test!default)"], answer
 
 

@@ -213,7 +213,7 @@ def a_damaged_directory_is_made_anew_while_its_node_serves():
             ok(session.select("INBOX"))
             damage_list(node, before)
             ok(john.setacl("Project", "jane", after.decode()))
-            node.await_log("a copy of another replica's")
+            node.await_log("rebuilding it from another replica")
             await_whole(node)
             ok(session.append("INBOX", None, None, message(1)))
             assert b"jane %s" % after in ok(session.getacl("Project"))[0]
@@ -297,7 +297,7 @@ def a_copy_goes_on_where_its_link_broke():
         for way in ways:
             way.cut_at = way.passed + (2 << 20)
         ok(john.setacl("INBOX", "jane", "lr"))
-        taker.await_log("goes on with a copy at")
+        taker.await_log("resumes the snapshot transfer at")
         told = []
         end = time.monotonic() + 60
         while taker.try_ctl("verify")[0] != 0:
@@ -309,7 +309,7 @@ def a_copy_goes_on_where_its_link_broke():
             time.sleep(0.1)
         passed = sum(way.passed for way in ways) - before
         with open(taker.log, errors="replace") as log:
-            at, size = re.search(r"copy at (\d+) of (\d+) octets",
+            at, size = re.search(r"transfer at (\d+) of (\d+) bytes",
                                  log.read()).groups()
         assert int(at) > 1 << 20, at
         assert int(size) < passed < int(size) + int(at) / 2, (

@@ -35,7 +35,7 @@ def expect_one_life(nodes):
     """Nobody took a replica of his own for a cloned disk."""
     for node in nodes.nodes:
         with open(node.log, errors="replace") as log:
-            assert "is taken" not in log.read(), node.name
+            assert "is already in use" not in log.read(), node.name
 
 
 def groups_of(nodes, name):

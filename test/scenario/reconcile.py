@@ -105,7 +105,7 @@ def the_master_learns_what_is_here():
         all.here.ctl("mailbox", "create", "user.john.\u6587\u4ef6")
         told, answer = all.run()
         assert answer["activated"] == 4, (told, answer)
-        assert told[0] == ("user.j&APY-rg: activate, the master does not know "
+        assert told[0] == ("user.j&APY-rg: activate, the master does not list "
                            "it"), told
         assert all.find("john.&ZYdO9g-").startswith("here!g")
         # the same once more: both agree
@@ -113,7 +113,8 @@ def the_master_learns_what_is_here():
         # what changes here is told, too
         all.here.ctl("mailbox", "acl", "user.john", "jane", "lrs")
         told, _ = all.run()
-        assert told == ["user.john: activate, the master has other rights (%s)"
+        assert told == ["user.john: activate, the master lists different "
+                        "rights (%s)"
                         % all.find("john")], told
         all.here.ctl("mailbox", "delete", "user.john.\u6587\u4ef6")
         told, answer = all.run()
@@ -129,7 +130,7 @@ def a_copy_too_many_goes_into_quarantine():
         all.here.user("jane")
         with all.here.lmtp() as lmtp:
             lmtp.deliver("a@b", ["jane"], murder.message(1))
-        sentence = ("user.jane: quarantine the copy here, another server has "
+        sentence = ("user.jane: quarantine the local copy, another server has "
                     "it (localhost!default)")
         # a dry run says the same, and does nothing
         for dry in "--dry-run", "-n", "-w":
@@ -143,7 +144,7 @@ def a_copy_too_many_goes_into_quarantine():
         # nor a question that gets no yes
         for no in ("no\n", "", "maybe\n"):
             told, answer = all.run("-i", answers=no, status=1)
-            assert told == ["user.jane: leave, as you say "
+            assert told == ["user.jane: leave, as requested "
                             "(localhost!default)"], told
         assert selects(all.here, "jane")
         told, answer = all.run("-i", answers="yes\n")
@@ -162,7 +163,7 @@ def what_is_here_is_right_if_that_is_said():
     with Murder() as all:
         all.here.user("jane")
         told, answer = all.run("--authoritative")
-        assert ("user.jane: activate, the master has it on another server "
+        assert ("user.jane: activate, the master lists it on another server "
                 "(localhost!default)") in told, told
         assert all.find("jane").startswith("here!")
         assert selects(all.here, "jane")
@@ -176,8 +177,8 @@ def a_wrong_master_is_put_right():
         all.here.user("john")
         all.tell("john", "localhost!default")
         told, answer = all.run()
-        assert told == ["user.john: activate, the server that the master names "
-                        "has it not (localhost!default)"], told
+        assert told == ["user.john: activate, the server that the master lists "
+                        "does not have it (localhost!default)"], told
         assert all.find("john").startswith("here!")
         # without that sign nobody knows what it hides
         all.here.user("jack")
@@ -185,7 +186,7 @@ def a_wrong_master_is_put_right():
         for name in ("jane", "hidden"):
             all.there.ctl("mailbox", "acl", "user." + name, "murder", "")
         told, answer = all.run(status=1)
-        assert told == ["user.jack: leave, the server that the master names "
+        assert told == ["user.jack: leave, the server that the master lists "
                         "does not answer (localhost!default)"], told
         assert selects(all.here, "jack")
 

@@ -49,7 +49,7 @@ def await_states(nodes, group, want, after=0):
 def await_anew(node, group, times):
     """It was parked so often, and another replica has taken its place: the
     others do not call the group settled by the reports of the old one."""
-    parked = ("group %d: parked: the state is not that of the other replicas"
+    parked = ("group %d: parked: the state differs from the other replicas"
               % group)
     anew = "group %d: a replica of it lives here now" % group
     end = time.monotonic() + 60
@@ -113,7 +113,7 @@ def what_a_minority_has_goes():
         for node in (follower, leader):
             damage(node, "g%d" % mail, b"keyword7")
             nodes[0].ctl("scrub", str(mail))
-            node.await_log("group %d: parked: the state is not that of the "
+            node.await_log("group %d: parked: the state differs from the "
                            "other replicas" % mail)
             nodes.settle()
             # Wait for the next round, not for the one that found the damage:
@@ -128,7 +128,7 @@ def what_a_minority_has_goes():
         # the directory's is made anew where it is
         damage(follower, "directory", b"user.john")
         nodes[0].ctl("scrub", "directory")
-        follower.await_log("a copy of another replica's is to take its place")
+        follower.await_log("rebuilding it from another replica")
         await_whole(follower)
         nodes.settle()
         await_states(nodes, 0, ["good"] * 3)
@@ -149,7 +149,7 @@ def what_is_wrong_each_time_stays():
             nodes.settle()
         damage(ill, "g%d" % mail, b"keyword7")
         nodes[0].ctl("scrub", str(mail))
-        ill.await_log("group %d: the state was made anew 2 times" % mail)
+        ill.await_log("group %d: the state was rebuilt 2 times" % mail)
         assert ("group %d: THIS REPLICA DIFFERS AGAIN" % mail in
                 ill.ctl_text("status"))
         assert not any(row["parked"] for row in replicas(nodes, mail))
@@ -171,7 +171,7 @@ def of_two_nobody_knows_who_is_right():
         nodes[0].ctl("scrub")
         await_states(nodes, mail, ["disputed"] * 2)
         await_states(nodes, 0, ["good"] * 2)
-        nodes[0].await_log("no majority says which one is right")
+        nodes[0].await_log("no majority agrees on one")
         assert nodes.status()["health"]["state"] == "trouble"
         assert "group %d: n1, n2: THE REPLICAS DIFFER" % mail in (
             nodes[1].ctl_text("status"))

@@ -381,7 +381,7 @@ def a_copy_whose_maker_died_does_not_stand_in_the_way():
                 assert time.monotonic() < end, answer
                 time.sleep(0.2)
             with open(node.log, errors="replace") as log:
-                if "was never finished" in log.read():
+                if "discarding an interrupted large COPY" in log.read():
                     break
         else:
             raise AssertionError("no copy was ever left behind")

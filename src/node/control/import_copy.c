@@ -138,12 +138,13 @@ static void copy_head(struct import_run *run)
 
 	buf_drop(&run->in, IMPORT_COPY_HEAD_SIZE);
 	if (err || (!same && head.first != 0)) {
-		import_run_end(run, ERR_SYNTAX, "it gives another copy");
+		import_run_end(run, ERR_SYNTAX,
+			       "the peer sent an unexpected snapshot");
 		return;
 	}
 	if (same) {
-		LOG_INFO("group %u: node %u goes on with a copy at %llu of "
-			 "%llu octets",
+		LOG_INFO("group %u: node %u resumes the snapshot transfer at "
+			 "%llu of %llu bytes",
 			 run->group, run->source, (unsigned long long)part->got,
 			 (unsigned long long)part->size);
 		copy_work(run, import_log(run), copy_go_on);
@@ -174,7 +175,7 @@ static void copy_check(struct import_run *run)
 		copy_work(run, import_log(run), copy_end);
 	else
 		import_run_end(run, ERR_CORRUPT,
-			       "the copy is not what was sent");
+			       "the snapshot has a wrong checksum");
 }
 
 void import_copy_step(struct import_run *run)
@@ -192,7 +193,7 @@ void import_copy_step(struct import_run *run)
 	else if (run->begun && whole && run->in.len >= SHA256_SIZE)
 		copy_check(run);
 	else if (run->finished)
-		import_run_end(run, ERR_END, "the copy is not whole");
+		import_run_end(run, ERR_END, "the snapshot is incomplete");
 	else if (run->stream)
 		peer_stream_resume(run->stream);
 }

@@ -77,7 +77,7 @@ static void condemn_run(struct task *task)
 	struct sentence *sentence = container_of(task, struct sentence, task);
 
 	replica_condemn(sentence->replica,
-			"the state is not that of the other replicas");
+			"the state differs from the other replicas");
 	mem_free(sentence);
 }
 
@@ -114,16 +114,16 @@ static void tell(struct node_group *group, enum sameness sameness,
 	if (sameness == SAMENESS_WRONG && !group->kept) {
 		PROBE("scrub: a state is wrong again and again");
 		group->kept = true;
-		LOG_ERROR("group %u: the state was made anew %d times, and is "
-			  "not that of the other replicas again: it is left as "
-			  "it is until murderd starts anew",
+		LOG_ERROR("group %u: the state was rebuilt %d times and "
+			  "differs from the other replicas again; it is not "
+			  "rebuilt again until murderd restarts",
 			  group->number, SAMENESS_REBUILDS_MAX);
 	}
 	if (sameness == SAMENESS_DISPUTED && group->disputed != index) {
 		PROBE("scrub: nobody knows whose state is right");
 		group->disputed = index;
-		LOG_ERROR("group %u: the states of its replicas differ, and no "
-			  "majority says which one is right: nothing is done",
+		LOG_ERROR("group %u: the replicas' states differ and no "
+			  "majority agrees on one; none is rebuilt",
 			  group->number);
 	}
 }

@@ -224,8 +224,8 @@ static void looked(struct task *task)
 		group_next(copies);
 		return;
 	}
-	LOG_INFO("group %u: a COPY of many messages into mailbox %llx was "
-		 "never finished: what there is of it is dropped",
+	LOG_INFO("group %u: discarding an interrupted large COPY into mailbox "
+		 "%llx",
 		 copies->group->number, (unsigned long long)copies->mailbox);
 	drop(copies);
 }

@@ -178,8 +178,8 @@ static void fenced(struct proposer *proposer)
 
 	if (proposer->registered == REGISTER_FENCED)
 		return;
-	LOG_ERROR("group %u: another life of this node exists, or it was "
-		  "removed: this one is over",
+	LOG_ERROR("group %u: this process is fenced: a newer process runs as "
+		  "this node, or the node was removed",
 		  options->group);
 	proposer->registered = REGISTER_FENCED;
 	proposer_end(proposer, ERR_FENCED);
@@ -194,8 +194,8 @@ static void answer_taken(struct proposer *proposer, uint64_t highest)
 		fenced(proposer);
 		return;
 	}
-	LOG_WARN("group %u: start count %u of this node is taken; the group "
-		 "knows %llu",
+	LOG_WARN("group %u: incarnation %u of this node is already in use; the "
+		 "group has seen %llu",
 		 options->group, incarnation_of(proposer),
 		 (unsigned long long)highest);
 	proposer->registered = REGISTER_RAISING;

@@ -90,8 +90,7 @@ static void renew_begin(struct replica *replica, const char *why,
 	struct replica_import *import = &replica->import;
 	const struct replica_want want = { .index = index };
 
-	LOG_ERROR("group %u: %s: a copy of another replica's is to take its "
-		  "place",
+	LOG_ERROR("group %u: %s; rebuilding it from another replica",
 		  replica->options.group, why);
 	import->renewed_ms = replica_now(replica);
 	import->renew_asks = 0;
@@ -209,7 +208,7 @@ bool replica_renew_ends(struct replica *replica)
 	    (import->refused < RENEW_REFUSED_MAX &&
 	     replica->applier.queued_octets <= REPLICA_LOG_MAX))
 		return false;
-	replica_park(replica, "the state is damaged, and no copy has taken its "
-			      "place");
+	replica_park(replica, "the state is damaged and could not be rebuilt "
+			      "from another replica");
 	return true;
 }

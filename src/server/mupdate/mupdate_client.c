@@ -101,7 +101,7 @@ static bool has_room(struct server_loop *loop)
 
 	if (now - loop->told.since_ms >= TELL_MS) {
 		if (loop->told.left_out > 0)
-			LOG_WARN("mupdate: %u lines like these were left out",
+			LOG_WARN("mupdate: %u similar lines were suppressed",
 				 loop->told.left_out);
 		loop->told.since_ms = now;
 		loop->told.lines = 0;

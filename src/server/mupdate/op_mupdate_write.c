@@ -33,12 +33,12 @@ static const char *advice_on(const struct mupdate_ask_write *ask)
 	if (err == ERR_DENIED)
 		return "see `murderctl mupdate list`";
 	if (err == ERR_CANNOT)
-		return "its top-level folder is one of this cluster";
+		return "its top-level folder belongs to this cluster";
 	if (err == ERR_LIMIT)
 		return "a name may have 510 bytes and an access list 126 KiB; "
 		       "490 and 8 KiB until all nodes are upgraded";
 	if (err == ERR_EXISTS && ask->write != MUPDATE_RESERVE)
-		return "somebody else has the mailbox";
+		return "another server has the mailbox";
 	return NULL;
 }
 

@@ -158,7 +158,7 @@ Test(session_acl, the_right_to_read_is_taken_away)
 	"2# login jane\n"
 	"# select Other Users/jane/Plans\n"
 	"2C: B1 SETACL Plans john l\n"
-	"S: * BYE [NOPERM] the right to read the mailbox was taken away\n"
+	"S: * BYE [NOPERM] the right to read the mailbox was revoked\n"
 	"2S: B1 OK SETACL completed\n"
 	"# closed\n");
 }

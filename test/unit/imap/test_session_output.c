@@ -543,7 +543,7 @@ Test(session_output, the_right_to_read_goes_in_a_literal)
 	cr_expect(imap_session_closing(slow.client.session));
 	drain_all(&slow, 100000);
 	cr_expect_not(slice_has_suffix(buf_slice(&slow.said),
-				       SLICE_LIT("was taken away\r\n")));
+				       SLICE_LIT("was revoked\r\n")));
 	slow_fini(&slow);
 }
 

@@ -61,11 +61,11 @@ static void expect(enum reconcile_mode mode, const char *here,
 Test(mupdate_reconcile, the_three_rules)
 {
 	expect(RECONCILE_NORMAL, "active be1!p a lr", "",
-	       "a: activate, the master does not know it");
+	       "a: activate, the master does not list it");
 	expect(RECONCILE_NORMAL, "active be1!p a lr", "active be2!p a lr",
-	       "a: ask for, another server has it (be2!p)");
+	       "a: check, another server has it (be2!p)");
 	expect(RECONCILE_NORMAL, "", "active be1!p a lr",
-	       "a: delete from the master, it is not here (be1!p)");
+	       "a: delete from the master, it is not in this cluster (be1!p)");
 }
 
 Test(mupdate_reconcile, what_is_in_both)
@@ -73,19 +73,19 @@ Test(mupdate_reconcile, what_is_in_both)
 	expect(RECONCILE_NORMAL, "active be1!p a lr ", "active be1!p a lr ",
 	       "a: keep, both sides agree (be1!p)");
 	expect(RECONCILE_NORMAL, "active be1!p a lr ", "active be1!q a lr ",
-	       "a: activate, the master has it at another place (be1!q)");
+	       "a: activate, the master lists it at another location (be1!q)");
 	/* A server that has got another name. */
 	expect(RECONCILE_NORMAL, "active be1!p a lr ", "active old1!p a lr ",
-	       "a: activate, the master has it at another place (old1!p)");
+	       "a: activate, the master lists it at another location (old1!p)");
 	expect(RECONCILE_NORMAL, "active be1!p a lr ", "reserved be1!p",
-	       "a: activate, the master has it only reserved (be1!p)");
+	       "a: activate, the master lists it only as reserved (be1!p)");
 	expect(RECONCILE_NORMAL, "active be1!p a lr ", "reserved be2!p",
-	       "a: leave, another server reserves it (be2!p)");
+	       "a: leave, another server has reserved it (be2!p)");
 	/* Only a whole name is one: be1 is not be10. */
 	expect(RECONCILE_NORMAL, "", "active be10!p a lr ",
 	       "a: keep, both sides agree (be10!p)");
 	expect(RECONCILE_NORMAL, "", "reserved be1",
-	       "a: delete from the master, it is not here (be1)");
+	       "a: delete from the master, it is not in this cluster (be1)");
 }
 
 Test(mupdate_reconcile, rights_are_sets)
@@ -94,12 +94,12 @@ Test(mupdate_reconcile, rights_are_sets)
 	       "active be1!p b l a srl ", "a: keep, both sides agree (be1!p)");
 	expect(RECONCILE_NORMAL, "active be1!p a lrs b l ",
 	       "active be1!p b s a srl ",
-	       "a: activate, the master has other rights (be1!p)");
+	       "a: activate, the master lists different rights (be1!p)");
 	expect(RECONCILE_NORMAL, "active be1!p a lrs b l ",
 	       "active be1!p a lrs c l ",
-	       "a: activate, the master has other rights (be1!p)");
+	       "a: activate, the master lists different rights (be1!p)");
 	expect(RECONCILE_NORMAL, "active be1!p a lrs ", "active be1!p ",
-	       "a: activate, the master has other rights (be1!p)");
+	       "a: activate, the master lists different rights (be1!p)");
 }
 
 /* A XFER or a CREATE is under way. */
@@ -124,11 +124,11 @@ Test(mupdate_reconcile, what_moves_is_let_alone)
 Test(mupdate_reconcile, who_is_authoritative_asks_nobody)
 {
 	expect(RECONCILE_AUTHORITATIVE, "active be1!p", "active be2!p",
-	       "a: activate, the master has it on another server (be2!p)");
+	       "a: activate, the master lists it on another server (be2!p)");
 	expect(RECONCILE_AUTHORITATIVE, "active be1!p", "reserved be2!p",
-	       "a: activate, the master has it on another server (be2!p)");
+	       "a: activate, the master lists it on another server (be2!p)");
 	expect(RECONCILE_AUTHORITATIVE, "", "active be1!p",
-	       "a: delete from the master, it is not here (be1!p)");
+	       "a: delete from the master, it is not in this cluster (be1!p)");
 }
 
 /* ---- ways ---- */
@@ -191,13 +191,13 @@ Test(mupdate_reconcile, a_name_is_reserved_before_it_is_activated)
 	look(&t, "active be1!p", "");
 	done(&t, RECONCILE_TO_RESERVE, ERR_NONE);
 	done(&t, RECONCILE_TO_ACTIVATE, ERR_NONE);
-	trip_end(&t, "a: activate, the master does not know it");
+	trip_end(&t, "a: activate, the master does not list it");
 	/* Somebody was faster. */
 	trip_begin(&t, RECONCILE_NORMAL);
 	look(&t, "active be1!p", "");
 	done(&t, RECONCILE_TO_RESERVE, ERR_DENIED);
 	cr_assert_eq(t.way.err, ERR_DENIED);
-	trip_end(&t, "a: activate, the master does not know it");
+	trip_end(&t, "a: activate, the master does not list it");
 }
 
 Test(mupdate_reconcile, a_copy_leaves_if_the_other_is_seen_twice)
@@ -211,7 +211,7 @@ Test(mupdate_reconcile, a_copy_leaves_if_the_other_is_seen_twice)
 	look(&t, "", "active be2!p");
 	prove(&t, RECONCILE_HAS_IT);
 	done(&t, RECONCILE_TO_KEEP, ERR_NONE);
-	trip_end(&t, "a: quarantine the copy here, another server has it "
+	trip_end(&t, "a: quarantine the local copy, another server has it "
 		     "(be2!p)");
 }
 
@@ -234,8 +234,8 @@ Test(mupdate_reconcile, a_copy_comes_back_if_the_other_has_gone)
 		}
 		done(&t, RECONCILE_TO_SHOW, ERR_NONE);
 		t.way.step.master.state = MUPDATE_GONE;
-		trip_end(&t, "a: leave, the other copy was not seen a second "
-			     "time");
+		trip_end(&t, "a: leave, the other copy was not found on the "
+			     "second check");
 	}
 }
 
@@ -284,15 +284,16 @@ Test(mupdate_reconcile, a_copy_that_may_have_left_comes_back)
 	prove(&t, RECONCILE_HAS_IT);
 	done(&t, RECONCILE_TO_HIDE, ERR_CLOSED);
 	done(&t, RECONCILE_TO_SHOW, ERR_NONE);
-	trip_end(&t, "a: leave, the other copy was not seen a second time "
-		     "(be2!p)");
+	trip_end(&t,
+		 "a: leave, the other copy was not found on the second check "
+		 "(be2!p)");
 	/* A refusal is none of that. */
 	trip_begin(&t, RECONCILE_NORMAL);
 	look(&t, "active be1!p", "active be2!p");
 	prove(&t, RECONCILE_HAS_IT);
 	done(&t, RECONCILE_TO_HIDE, ERR_INUSE);
 	cr_assert_eq(t.way.err, ERR_INUSE);
-	trip_end(&t, "a: quarantine the copy here, another server has it "
+	trip_end(&t, "a: quarantine the local copy, another server has it "
 		     "(be2!p)");
 }
 
@@ -308,7 +309,7 @@ Test(mupdate_reconcile, a_copy_that_cannot_come_back_is_told)
 	prove(&t, RECONCILE_HAS_NOT);
 	done(&t, RECONCILE_TO_SHOW, ERR_CLOSED);
 	cr_assert_eq(t.way.err, ERR_NONE, "as if nothing had been done");
-	trip_end(&t, "a: leave, it is in quarantine, and may be nowhere else: "
+	trip_end(&t, "a: leave, it is in quarantine and may be the only copy: "
 		     "restore it (be2!p)");
 }
 
@@ -322,7 +323,7 @@ Test(mupdate_reconcile, a_copy_stays_where_nothing_is_proved)
 		{ RECONCILE_WARN, RECONCILE_HAS_IT,
 		  "a: leave, another server has it (be2!p)" },
 		{ RECONCILE_NORMAL, RECONCILE_NO_ANSWER,
-		  "a: leave, the server that the master names does not answer "
+		  "a: leave, the server that the master lists does not answer "
 		  "(be2!p)" },
 	};
 	struct trip t;
@@ -344,7 +345,8 @@ Test(mupdate_reconcile, a_wrong_master_is_looked_at_again)
 	prove(&t, RECONCILE_HAS_NOT);
 	look(&t, "active be1!p", "active be2!p");
 	done(&t, RECONCILE_TO_ACTIVATE, ERR_NONE);
-	trip_end(&t, "a: activate, the server that the master names has it not "
+	trip_end(&t, "a: activate, the server that the master lists does not "
+		     "have it "
 		     "(be2!p)");
 	/* It has moved on while be2 was asked, and is where the master says. */
 	trip_begin(&t, RECONCILE_NORMAL);
@@ -352,7 +354,7 @@ Test(mupdate_reconcile, a_wrong_master_is_looked_at_again)
 	prove(&t, RECONCILE_HAS_NOT);
 	look(&t, "active be1!p", "active be3!p");
 	prove(&t, RECONCILE_NO_ANSWER);
-	trip_end(&t, "a: leave, the server that the master names does not "
+	trip_end(&t, "a: leave, the server that the master lists does not "
 		     "answer (be3!p)");
 }
 
@@ -364,7 +366,7 @@ Test(mupdate_reconcile, people_are_asked_before_something_leaves)
 	t.side.asks = true;
 	look(&t, "", "active be1!p");
 	confirm(&t, false);
-	trip_end(&t, "a: leave, as you say (be1!p)");
+	trip_end(&t, "a: leave, as requested (be1!p)");
 	/* Who takes his time finds another world. */
 	trip_begin(&t, RECONCILE_NORMAL);
 	t.side.asks = true;
@@ -379,14 +381,14 @@ Test(mupdate_reconcile, people_are_asked_before_something_leaves)
 	look(&t, "", "active be2!p");
 	prove(&t, RECONCILE_HAS_IT);
 	done(&t, RECONCILE_TO_KEEP, ERR_NONE);
-	trip_end(&t, "a: quarantine the copy here, another server has it "
+	trip_end(&t, "a: quarantine the local copy, another server has it "
 		     "(be2!p)");
 	trip_begin(&t, RECONCILE_NORMAL);
 	t.side.asks = true;
 	look(&t, "active be1!p", "");
 	done(&t, RECONCILE_TO_RESERVE, ERR_NONE);
 	done(&t, RECONCILE_TO_ACTIVATE, ERR_NONE);
-	trip_end(&t, "a: activate, the master does not know it");
+	trip_end(&t, "a: activate, the master does not list it");
 }
 
 Test(mupdate_reconcile, a_dry_run_asks_but_does_nothing)
@@ -409,7 +411,7 @@ Test(mupdate_reconcile, a_dry_run_asks_but_does_nothing)
 	t.side.dry = true;
 	look(&t, "active be1!p", "active be2!p");
 	prove(&t, RECONCILE_HAS_IT);
-	trip_end(&t, "a: quarantine the copy here, another server has it "
+	trip_end(&t, "a: quarantine the local copy, another server has it "
 		     "(be2!p)");
 }
 
