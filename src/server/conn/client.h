@@ -42,6 +42,7 @@ struct client {
 	/* client_login.h */
 	uint64_t user_id; /* 0: not logged in */
 	uint32_t key_version;
+	bool needs_grant; /* the login ends when its grant is revoked */
 	struct buf user;
 };
 

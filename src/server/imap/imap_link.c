@@ -9,7 +9,6 @@
 #include "server/conn/capacity.h"
 #include "server/imap/channel_near.h"
 #include "server/imap/imap_cancel.h"
-#include "server/login/client_login.h"
 #include "server/conn/dialog_limits.h"
 #include "server/imap/imap_op.h"
 #include "node/core/node.h"
@@ -218,7 +217,7 @@ static void core_ended(struct dialog *dialog)
 		append_abandon(&link->append);
 	if (link->list)
 		list_names_free(&link->list);
-	client_login_end(&dialog->head);
+	login_fini(&link->login);
 	buf_fini(&link->user.name);
 	link->ending = true;
 	channels_close(link);
@@ -296,7 +295,7 @@ static int64_t port_now_s(struct imap_port *port)
 static void port_finished(struct imap_port *port, const char *command,
 			  struct slice refusal)
 {
-	struct server_link *conn = link_of(port)->conn;
+	struct server_link *conn = &link_of(port)->dialog.head;
 	struct log_event event;
 
 	conn->client.commands++;
@@ -313,7 +312,7 @@ static void port_finished(struct imap_port *port, const char *command,
 /* A session whose connection is gone does not know why. */
 static void port_bye(struct imap_port *port, const char *why)
 {
-	struct server_link *conn = link_of(port)->conn;
+	struct server_link *conn = &link_of(port)->dialog.head;
 
 	if (conn->stream)
 		client_set_bye(&conn->client, why);
@@ -345,7 +344,7 @@ void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 	link = mem_zalloc(1, sizeof(*link));
 	link->port = port_table;
 	link->loop = loop;
-	link->conn = &link->dialog.head;
+	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
 	link->watcher.changed = mailbox_changed;
 	link->watcher.rights = rights_changed;
 	list_init(&link->watcher.link);

@@ -13,6 +13,7 @@
 #include "imap/session.h"
 #include "server/conn/dialog.h"
 #include "server/conn/memory_shares.h"
+#include "server/login/client_login.h"
 
 struct imap_op;
 struct append; /* op_append.c: uploads of the APPEND under way */
@@ -20,13 +21,19 @@ struct list_names;
 
 /* Whom the session serves; filled at login. */
 struct imap_user {
-	struct buf name; /* empty: nobody yet */
-	uint64_t id;     /* key of seen state */
-	uint32_t group;  /* home */
-	uint32_t key_version;
+	struct buf name;          /* empty: nobody yet */
+	uint64_t id;              /* key of seen state */
+	uint32_t group;           /* home */
 	struct identity identity; /* borrows name */
 	struct namespace_view ns; /* borrows name and settings */
 };
+
+/* login_user_owns_name for the user of a session. */
+static inline bool client_login_owns_name(struct store_txn *txn,
+					  const struct imap_user *user)
+{
+	return login_user_owns_name(txn, buf_slice(&user->name), user->id);
+}
 
 /*
  * The session has read a copy that has gone, and nobody knows how far: it is
@@ -43,11 +50,7 @@ struct imap_link {
 	struct server_loop *loop; /* the same as dialog.head.loop */
 	struct imap_port port;
 	struct imap_user user;
-	struct server_link *conn; /* of the client that logs in; a seat: NULL */
-	struct {                  /* whose keys a SCRAM exchange has got */
-		uint64_t user_id;
-		uint32_t key_version;
-	} scram;
+	struct login login;     /* unused by a seat */
 	struct watcher watcher; /* the selected mailbox */
 	uint32_t mailbox_group; /* where it lives */
 	bool mailbox_gone;      /* the directory has it no more */

@@ -7,12 +7,12 @@
  */
 #include "server/login/client_login.h"
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
+#include "server/conn/dialog.h"
 #include "server/login/login_guard.h"
+#include "server/login/login_request.h"
 #include "node/core/node.h"
 
 /* Changed users that a review names; with more it checks every connection. */
@@ -22,19 +22,12 @@
 
 /* ---- the directory ---- */
 
-static bool read_begin(const struct node *node, struct store_txn **txn_r)
-{
-	struct store_env *env = replica_env(node_directory(node));
-
-	return env && store_read_begin(env, txn_r) == ERR_NONE;
-}
-
-bool client_login_owns_name(struct store_txn *txn, const struct imap_user *user)
+bool login_user_owns_name(struct store_txn *txn, struct slice name,
+			  uint64_t user_id)
 {
 	struct directory_user row;
 
-	return directory_user_find(txn, buf_slice(&user->name), &row) &&
-	       row.id == user->id;
+	return directory_user_find(txn, name, &row) && row.id == user_id;
 }
 
 /* Why the login is no longer valid; NULL: it is, or the row is unreadable. */
@@ -45,7 +38,7 @@ static const char *why_invalid(struct store_txn *txn,
 	bool found = directory_user_find(txn, buf_slice(&client->user), &row);
 	struct directory_grant grant;
 	bool granted =
-		strcmp(client->protocol, "mupdate") != 0 ||
+		!client->needs_grant ||
 		directory_grant_find(txn, buf_slice(&client->user), &grant);
 
 	if (store_txn_error(txn))
@@ -60,6 +53,12 @@ static const char *why_invalid(struct store_txn *txn,
 }
 
 /* ---- login and logout ---- */
+
+void login_init(struct login *login, struct server_link *link,
+		enum login_role role)
+{
+	*login = (struct login){ .link = link, .role = role };
+}
 
 static void login_event(const struct server_link *link, const char *name,
 			const char *reason, struct slice user,
@@ -111,7 +110,8 @@ static enum err check_now(const struct server_link *link)
 	struct store_txn *txn;
 	enum err err;
 
-	if (login_guard_is_stale(node->login_guard) || !read_begin(node, &txn))
+	if (login_guard_is_stale(node->login_guard) ||
+	    !login_read_begin(node, &txn))
 		return ERR_UNAVAILABLE;
 	err = why_invalid(txn, &link->client) ? ERR_AUTH : ERR_NONE;
 	if (store_txn_error(txn))
@@ -120,11 +120,12 @@ static enum err check_now(const struct server_link *link)
 	return err;
 }
 
-enum err client_login_begin(struct server_link *link,
-			    const struct imap_user *user,
+enum err client_login_begin(const struct login *login,
+			    const struct login_user *user,
 			    enum auth_mechanism mechanism)
 {
-	struct slice name = buf_slice(&user->name);
+	struct server_link *link = login->link;
+	struct slice name = user->name;
 	struct client *client = &link->client;
 	struct log_event event;
 	enum err err;
@@ -135,6 +136,7 @@ enum err client_login_begin(struct server_link *link,
 	buf_add_slice(&client->user, name);
 	client->user_id = user->id;
 	client->key_version = user->key_version;
+	client->needs_grant = login->role == LOGIN_ROLE_SERVER;
 	atomic_fetch_add(&link->loop->logins, 1);
 	err = check_now(link);
 	if (err) {
@@ -158,8 +160,9 @@ static const char *why_ended(const struct client *client)
 		       : "connection closed";
 }
 
-void client_login_end(struct server_link *link)
+void login_fini(struct login *login)
 {
+	struct server_link *link = login->link;
 	const struct client *client = &link->client;
 	uint64_t now_ms = clock_mono_ms(io_loop_clock(link->loop->io));
 	struct log_event event;
@@ -206,7 +209,7 @@ static void review_link(const struct review *review, struct server_link *link)
 	const char *why = review->expire ? WHY_STALE : NULL;
 	struct store_txn *txn;
 
-	if (!why && read_begin(link->loop->node, &txn)) {
+	if (!why && login_read_begin(link->loop->node, &txn)) {
 		why = why_invalid(txn, &link->client);
 		store_end(&txn);
 	}

@@ -1,5 +1,5 @@
 /*
- * The login of an IMAP or MUPDATE connection, from its start to its end.
+ * The login of a connection, from its start to its end.
  *
  * A login belongs to a user's id and to one version of the password, not to the
  * name. When the directory on this node no longer has that pair, the connection
@@ -12,20 +12,22 @@
 #include <stddef.h>
 
 #include "auth/server.h"
-#include "server/imap/imap_link.h"
+#include "base/attr.h"
+#include "server/login/login.h"
 
 struct directory_event;
+struct node;
 struct store_txn;
 
-/* On the loop of the connection. A `mechanism` of 0 is IMAP's LOGIN command. */
+/* For login_check, on the loop of the connection; `mechanism` as there. */
 
 /*
  * The client has proved to be `user`: binds the connection and logs the login.
  * Errors, which are logged too: ERR_AUTH (the user has changed meanwhile),
  * ERR_UNAVAILABLE.
  */
-must_use enum err client_login_begin(struct server_link *link,
-				     const struct imap_user *user,
+must_use enum err client_login_begin(const struct login *login,
+				     const struct login_user *user,
 				     enum auth_mechanism mechanism);
 
 /* Logs a failed login; `reason` is one word from the table in murderd(8). */
@@ -36,16 +38,13 @@ void client_login_failed(const struct server_link *link, struct slice name,
 void client_login_refused(const struct server_link *link, struct slice name,
 			  enum auth_mechanism mechanism, const char *reason);
 
-/* The connection has ended: logs the logout, if there was a login. */
-void client_login_end(struct server_link *link);
-
 /*
  * Whether the name still belongs to this user in the directory's `txn`. Check
  * it in any transaction that finds mailboxes by the user's name: the connection
  * is closed only a moment after the change. Any thread.
  */
-bool client_login_owns_name(struct store_txn *txn,
-			    const struct imap_user *user);
+bool login_user_owns_name(struct store_txn *txn, struct slice name,
+			  uint64_t user_id);
 
 /* From the directory's applier: closes the connections of changed users. */
 void client_logins_review(const struct node *node,

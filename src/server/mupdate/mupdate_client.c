@@ -7,7 +7,6 @@
 #include "base/panic.h"
 #include "cluster/directory/foreign_limits.h"
 #include "imap/utf7.h"
-#include "server/login/client_login.h"
 #include "server/mupdate/mupdate_op.h"
 
 /* ---- names ---- */
@@ -128,7 +127,7 @@ void mupdate_client_tell(struct mupdate_client *client, const char *fmt, ...)
 	va_end(args);
 	client_event(&client->link->client, "refused", &event);
 	log_event_text(&event, "reason", buf_slice(&text));
-	log_event_text(&event, "user", buf_slice(&client->user));
+	log_event_text(&event, "user", buf_slice(&client->link->client.user));
 	if (++client->told == MUPDATE_TELL_MAX)
 		log_event_str(&event, "note",
 			      "no more is told of this connection");
@@ -168,18 +167,13 @@ void mupdate_client_init(struct mupdate_client *client,
 		.answered = answered,
 		.changed = changed,
 		.names.changed = names_changed,
-		.login.loop = link->loop,
-		.login.conn = link,
-		.login.answered = op_mupdate_login_answered,
 	};
-	list_init(&client->login.channels);
+	login_init(&client->login, link, LOGIN_ROLE_SERVER);
 }
 
 void mupdate_client_fini(struct mupdate_client *client)
 {
-	client_login_end(client->link);
+	login_fini(&client->login);
 	server_loop_unfollow(client->link->loop, &client->names);
 	moment_give(&client->list);
-	buf_fini(&client->login.user.name);
-	buf_fini(&client->user);
 }

@@ -13,8 +13,9 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "mupdate/port.h"
-#include "server/imap/imap_link.h"
 #include "server/conn/loop.h"
+#include "server/login/login.h"
+#include "server/mupdate/moment.h"
 
 struct mupdate_client;
 
@@ -36,11 +37,10 @@ struct mupdate_client {
 	mupdate_client_changed *changed;
 
 	/* the ops' own */
-	struct buf user; /* who he is; empty: nobody yet */
-	unsigned told;   /* lines that the log has of him */
+	unsigned told; /* lines that the log has of him */
 	struct names_follower names;
 	struct moment_reader list; /* all of a list is of one moment */
-	struct imap_link login;    /* the ops of IMAP's logins work for it */
+	struct login login;        /* the user's name is in link->client */
 };
 
 /* `link` is in its loop, and lives longer. */

@@ -19,9 +19,6 @@ mupdate_op_begin op_mupdate_find_begin;
 mupdate_op_begin op_mupdate_list_begin;
 mupdate_op_begin op_mupdate_changes_begin;
 
-/* The login's link has an answer (imap_link.answered). */
-void op_mupdate_login_answered(struct imap_link *link, struct imap_ask *ask);
-
 /*
  * Names on the wire are in modified UTF-7, as Cyrus keeps them; the directory
  * has UTF-8. Either gives the name itself or a copy in the arena. ERR_INVALID:

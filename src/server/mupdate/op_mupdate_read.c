@@ -19,6 +19,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "raft/apply/meta.h"
+#include "io/stream.h"
 #include "server/mupdate/mupdate_op.h"
 #include "server/mupdate/name_order.h"
 #include "node/core/node.h"

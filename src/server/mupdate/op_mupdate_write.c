@@ -89,7 +89,7 @@ static enum err encode_put(struct write_op *op, struct slice name)
 		[MUPDATE_DEACTIVATE] = DIRECTORY_FOREIGN_DEACTIVATE,
 	};
 	struct directory_foreign_put command = {
-		.user = buf_slice(&op->client->user),
+		.user = buf_slice(&op->client->link->client.user),
 		.name = name,
 		.location = op->ask->location,
 		.change = changes[op->ask->write],
@@ -103,7 +103,7 @@ static enum err encode_put(struct write_op *op, struct slice name)
 static enum err encode(struct write_op *op)
 {
 	struct directory_foreign_drop command = {
-		.user = buf_slice(&op->client->user),
+		.user = buf_slice(&op->client->link->client.user),
 	};
 	struct slice name;
 	enum err err =

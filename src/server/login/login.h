@@ -1,0 +1,91 @@
+/*
+ * The login service: decides who a client is, for every protocol.
+ *
+ * A driver embeds a `struct login` in its connection. It runs the SASL exchange
+ * or parses its own login command, and passes every attempt here, also one that
+ * has already failed. The service checks the password and the authorization
+ * identity, applies the throttle, binds the connection to the user and logs the
+ * result (client_login.h).
+ *
+ * Call everything on the loop of the connection, one request at a time. The
+ * callback runs exactly once, on that loop, and never before the call has
+ * returned. The connection and the request's slices must live until then; the
+ * callback may free them.
+ */
+#ifndef SERVER_LOGIN_H
+#define SERVER_LOGIN_H
+
+#include <stdint.h>
+
+#include "auth/exchange.h"
+#include "auth/keys.h"
+#include "base/err.h"
+#include "base/slice.h"
+
+struct server_link;
+
+enum login_role {
+	/*
+	 * A user who reads mail. The link is the head of a `struct dialog`, and
+	 * counts for limits.connections_per_user.
+	 */
+	LOGIN_ROLE_USER,
+	/* A server of a murder: needs a grant, and has no limit per user. */
+	LOGIN_ROLE_SERVER,
+};
+
+/* The login state of one connection. */
+struct login {
+	struct server_link *link;
+	enum login_role role;
+	struct { /* whose keys login_keys has returned last; 0: fake keys */
+		uint64_t user_id;
+		uint32_t key_version;
+	} scram;
+};
+
+struct login_user {
+	struct slice name; /* as stored, which may not be as typed */
+	uint64_t id;
+	uint32_t group; /* the user's home */
+	uint32_t key_version;
+};
+
+void login_init(struct login *login, struct server_link *link,
+		enum login_role role);
+
+/* The connection has ended: logs that and unbinds it. No request is pending. */
+void login_fini(struct login *login);
+
+/* `keys` is borrowed for the call, and NULL after ERR_UNAVAILABLE. */
+typedef void login_keys_done(void *owner, enum err err,
+			     const struct auth_keys *keys);
+
+/*
+ * Finds the keys for a SCRAM exchange. An unknown user gets fake keys, which a
+ * client cannot tell from real ones.
+ */
+void login_keys(struct login *login, struct slice name, login_keys_done *done,
+		void *owner);
+
+/*
+ * `user` is borrowed for the call; the connection is now bound to that user. It
+ * is NULL after an `early` attempt, which binds nothing, and after an error:
+ *
+ *   ERR_AUTH         wrong password or unknown user
+ *   ERR_DISABLED     the account is disabled
+ *   ERR_DENIED       another user's authorization identity, or no grant
+ *   ERR_LOCKED       too many failed logins; the password is not judged
+ *   ERR_UNAVAILABLE  no majority, a connection limit, or the node is stopping
+ */
+typedef void login_check_done(void *owner, enum err err,
+			      const struct login_user *user);
+
+/*
+ * Decides on an attempt. `credentials` is copied, but not its slices. Its
+ * mechanism is 0 for a protocol's own login command.
+ */
+void login_check(struct login *login, const struct auth_login *credentials,
+		 login_check_done *done, void *owner);
+
+#endif

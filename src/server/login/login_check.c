@@ -1,0 +1,420 @@
+/*
+ * The verdict on a login attempt of any mechanism (login_check). The steps are
+ * in this order below:
+ *
+ *   LOOK    read the user; wait for the throttle, then LOOK again
+ *   VERIFY  check the proof or the password, if need be on a worker
+ *   JUDGE   the throttle counts the result, or drops it: wait, then LOOK
+ *   DECIDE  before a refusal, refresh the directory; with new keys, VERIFY
+ *   ADMIT   check the grant or the connection limit, and bind the connection
+ *
+ * The local replica is enough to let a user in, within `login.stale_max`;
+ * before a user is refused it is brought up to date. An unknown user costs the
+ * same time as a wrong password.
+ */
+#include "auth/remember.h"
+#include "base/mem.h"
+#include "base/timer.h"
+#include "io/pool.h"
+#include "node/core/node.h"
+#include "server/conn/dialog.h"
+#include "server/conn/dialog_limits.h"
+#include "server/login/client_login.h"
+#include "server/login/login_guard.h"
+#include "server/login/login_request.h"
+
+/* How often a waiting attempt checks whether its client or the node is gone. */
+#define WAIT_STEP_MS 250
+
+struct check {
+	struct login_request request;
+	struct auth_login credentials;
+	login_check_done *done;
+	void *owner;
+
+	struct login_attempt attempt; /* `user` is the stored name, if any */
+	bool refreshed;               /* it has waited for a read index */
+	bool judged;                  /* the throttle has counted it */
+	bool right;                   /* the password or the proof */
+
+	/* the user's row */
+	bool known; /* there is such a user, with keys */
+	bool enabled;
+	bool for_self; /* the authorization identity is this user */
+	struct buf name;
+	struct login_user user; /* borrows `name` */
+	struct auth_keys keys;
+
+	struct timer timer;
+	uint64_t wait_until_ms;
+	enum err refusal;
+};
+
+static void look(struct login_request *request);
+static void verify(struct check *check);
+static void hash_run(struct task *task);
+static void hash_done(struct task *task);
+static void judge(struct check *check);
+static void decide(struct check *check);
+static void decide_refreshed(struct login_request *request);
+static void admit(struct check *check);
+static void grant_refreshed(struct login_request *request);
+
+static struct check *check_of(struct login_request *request)
+{
+	return container_of(request, struct check, request);
+}
+
+static struct node *node_of(const struct check *check)
+{
+	return check->request.loop->node;
+}
+
+static struct login_guard *guard_of(const struct check *check)
+{
+	return node_of(check)->login_guard;
+}
+
+static struct server_link *link_of(const struct check *check)
+{
+	return check->request.login->link;
+}
+
+static uint64_t now_ms(const struct check *check)
+{
+	return clock_mono_ms(io_loop_clock(check->request.loop->io));
+}
+
+static bool is_scram(const struct auth_login *credentials)
+{
+	return credentials->mechanism &
+	       (AUTH_SCRAM_SHA_256 | AUTH_SCRAM_SHA_256_PLUS);
+}
+
+/* ---- delays and refusals ---- */
+
+static void wait_step(struct timer *timer)
+{
+	struct check *check = container_of(timer, struct check, timer);
+	struct login_request *request = &check->request;
+	uint64_t now = now_ms(check);
+	uint64_t left_ms =
+		check->wait_until_ms > now ? check->wait_until_ms - now : 0;
+
+	if (left_ms == 0)
+		request->next(request);
+	else if (request->loop->stop || !link_of(check)->stream)
+		login_request_end(request, ERR_UNAVAILABLE);
+	else
+		timer_set(io_loop_timers(request->loop->io), timer,
+			  left_ms < WAIT_STEP_MS ? left_ms : WAIT_STEP_MS);
+}
+
+static void wait_for(struct check *check, uint64_t ms, login_step *next)
+{
+	check->wait_until_ms = now_ms(check) + ms;
+	check->request.next = next;
+	timer_init(&check->timer, wait_step);
+	wait_step(&check->timer);
+}
+
+static void end_refused(struct login_request *request)
+{
+	login_request_end(request, check_of(request)->refusal);
+}
+
+/* A refusal waits too, or the guesser would be back at once. */
+static void hold_back(struct check *check, uint64_t wait_ms)
+{
+	if (wait_ms != THROTTLE_REFUSED) {
+		check->attempt.has_turn = true;
+		wait_for(check, wait_ms, look);
+		return;
+	}
+	client_login_refused(link_of(check), check->attempt.user,
+			     check->credentials.mechanism, "throttled");
+	check->refusal = ERR_LOCKED;
+	wait_for(check, THROTTLE_WAIT_MAX_MS, end_refused);
+}
+
+static void fail(struct check *check, enum err err, const char *reason)
+{
+	client_login_failed(link_of(check), check->attempt.user,
+			    check->credentials.mechanism, reason);
+	check->refusal = err;
+	wait_for(check, check->attempt.delay_ms, end_refused);
+}
+
+/* ---- start and end ---- */
+
+static void finish(struct login_request *request)
+{
+	struct check *check = check_of(request);
+	bool bound = !request->err && !check->credentials.early;
+
+	check->done(check->owner, request->err, bound ? &check->user : NULL);
+	buf_fini(&check->name);
+	mem_free(check);
+}
+
+static void look_unless_stale(struct login_request *request)
+{
+	const struct auth_login *credentials = &check_of(request)->credentials;
+
+	if (!request->stale) {
+		look(request);
+		return;
+	}
+	client_login_refused(request->login->link, credentials->authcid,
+			     credentials->mechanism, "no_majority");
+	login_request_end(request, ERR_UNAVAILABLE);
+}
+
+void login_check(struct login *login, const struct auth_login *credentials,
+		 login_check_done *done, void *owner)
+{
+	struct check *check = mem_zalloc(1, sizeof(*check));
+
+	login_request_init(&check->request, login, finish);
+	check->credentials = *credentials;
+	check->done = done;
+	check->owner = owner;
+	check->attempt.from = &login->link->client.addr;
+	/* The end of a SCRAM exchange has had its turn with the proof. */
+	check->attempt.has_turn = is_scram(credentials) &&
+				  credentials->proved && !credentials->early;
+	if (login_guard_is_stale(guard_of(check)))
+		login_request_refresh(&check->request, look_unless_stale);
+	else
+		look(&check->request);
+}
+
+/* ---- LOOK ---- */
+
+/* Reads the user's row. False: the directory cannot be read. */
+static bool load_user(struct check *check)
+{
+	const struct auth_login *credentials = &check->credentials;
+	const struct node *node = node_of(check);
+	struct directory_user row;
+	struct store_txn *txn;
+
+	if (!login_read_begin(node, &txn))
+		return false;
+	check->known = login_find_user(node, txn, credentials->authcid, &row) &&
+		       login_copy_keys(&row, &check->keys);
+	check->user = (struct login_user){ 0 };
+	check->attempt.user = credentials->authcid;
+	if (check->known) {
+		buf_clear(&check->name);
+		buf_add_slice(&check->name, row.name);
+		check->user = (struct login_user){
+			.name = buf_slice(&check->name),
+			.id = row.id,
+			.group = row.group,
+			.key_version = row.keys.version,
+		};
+		check->attempt.user = check->user.name;
+		check->enabled = row.enabled;
+		check->for_self =
+			credentials->authzid.len == 0 ||
+			(login_find_user(node, txn, credentials->authzid,
+					 &row) &&
+			 row.id == check->user.id);
+	}
+	return login_read_end(&txn);
+}
+
+static void look(struct login_request *request)
+{
+	struct check *check = check_of(request);
+	uint64_t wait_ms;
+
+	if (!load_user(check)) {
+		login_request_end(request, ERR_UNAVAILABLE);
+		return;
+	}
+	/* An attempt that must wait costs no hashing. */
+	wait_ms = login_guard_wait_ms(guard_of(check), now_ms(check),
+				      &check->attempt);
+	if (wait_ms)
+		hold_back(check, wait_ms);
+	else
+		verify(check);
+}
+
+/* ---- VERIFY ---- */
+
+/* A user that is added again has the same name and key version, not the id. */
+static struct slice remember_key(const struct check *check)
+{
+	return slice_of(&check->user.id, sizeof(check->user.id));
+}
+
+/* A SCRAM proof is for the keys of the exchange's start, which may be gone. */
+static bool is_proved(const struct check *check)
+{
+	const struct login *login = check->request.login;
+
+	if (!check->known || !check->credentials.proved)
+		return false;
+	return !is_scram(&check->credentials) ||
+	       (login->scram.user_id == check->user.id &&
+		login->scram.key_version == check->user.key_version);
+}
+
+static void verify(struct check *check)
+{
+	const struct auth_login *credentials = &check->credentials;
+	bool has_password = !credentials->proved && !credentials->wrong;
+
+	if (has_password)
+		check->right = check->known &&
+			       remember_has(check->request.loop->remember,
+					    now_ms(check), remember_key(check),
+					    check->user.key_version,
+					    credentials->password);
+	else
+		check->right = is_proved(check);
+	if (check->right || !has_password) {
+		judge(check);
+		return;
+	}
+	if (!check->known)
+		login_fake_keys(node_of(check), credentials->authcid,
+				&check->keys);
+	io_pool_post_login(node_of(check)->pool, &check->request.task,
+			   hash_run);
+}
+
+/* On a worker. The keys of an unknown user are hashed too. */
+static void hash_run(struct task *task)
+{
+	struct check *check = container_of(task, struct check, request.task);
+
+	check->right =
+		!auth_keys_check(&check->keys, check->credentials.password) &&
+		check->known;
+	task_post(check->request.loop->executor, task, hash_done);
+}
+
+static void hash_done(struct task *task)
+{
+	struct check *check = container_of(task, struct check, request.task);
+
+	if (check->right)
+		remember_add(check->request.loop->remember, now_ms(check),
+			     remember_key(check), check->user.key_version,
+			     check->credentials.password);
+	judge(check);
+}
+
+/* ---- JUDGE ---- */
+
+static void judge(struct check *check)
+{
+	uint64_t wait_ms = 0;
+
+	if (!check->judged)
+		wait_ms = login_guard_judge(guard_of(check), now_ms(check),
+					    &check->attempt, check->right);
+	if (wait_ms) {
+		hold_back(check, wait_ms);
+		return;
+	}
+	check->judged = true;
+	decide(check);
+}
+
+/* ---- DECIDE ---- */
+
+static void decide(struct check *check)
+{
+	if ((!check->right || !check->enabled) && !check->refreshed)
+		login_request_refresh(&check->request, decide_refreshed);
+	else if (!check->right)
+		fail(check, ERR_AUTH, "credentials");
+	else if (!check->enabled)
+		fail(check, ERR_DISABLED, "disabled");
+	else if (!check->for_self) /* there are no proxy rights */
+		fail(check, ERR_DENIED, "authzid");
+	else if (check->credentials.early)
+		login_request_end(&check->request, ERR_NONE);
+	else
+		admit(check);
+}
+
+static void decide_refreshed(struct login_request *request)
+{
+	struct check *check = check_of(request);
+	uint64_t id = check->user.id;
+	uint32_t key_version = check->user.key_version;
+
+	check->refreshed = true;
+	if (request->stale)
+		fail(check, ERR_UNAVAILABLE, "no_majority");
+	else if (!load_user(check))
+		login_request_end(request, ERR_UNAVAILABLE);
+	else if (check->user.id != id || check->user.key_version != key_version)
+		verify(check);
+	else
+		decide(check);
+}
+
+/* ---- ADMIT ---- */
+
+/* ERR_DENIED: the local replica has no grant for the user. */
+static enum err find_grant(const struct check *check)
+{
+	struct directory_grant grant;
+	struct store_txn *txn;
+	bool found;
+
+	if (!login_read_begin(node_of(check), &txn))
+		return ERR_UNAVAILABLE;
+	found = directory_grant_find(txn, check->user.name, &grant);
+	if (!login_read_end(&txn))
+		return ERR_UNAVAILABLE;
+	return found ? ERR_NONE : ERR_DENIED;
+}
+
+static void bind_user(struct check *check)
+{
+	enum err err = client_login_begin(check->request.login, &check->user,
+					  check->credentials.mechanism);
+
+	login_request_end(&check->request, err);
+}
+
+static void admit(struct check *check)
+{
+	struct login_request *request = &check->request;
+
+	if (request->login->role == LOGIN_ROLE_SERVER) {
+		if (find_grant(check) == ERR_NONE)
+			bind_user(check);
+		else
+			login_request_refresh(request, grant_refreshed);
+	} else if (dialog_limits_login(
+			   container_of(link_of(check), struct dialog, head),
+			   check->user.id)) {
+		bind_user(check);
+	} else {
+		login_request_end(request, ERR_UNAVAILABLE);
+	}
+}
+
+static void grant_refreshed(struct login_request *request)
+{
+	struct check *check = check_of(request);
+	enum err err = request->stale ? ERR_UNAVAILABLE : find_grant(check);
+
+	if (!err) {
+		bind_user(check);
+		return;
+	}
+	client_login_failed(link_of(check), check->user.name,
+			    check->credentials.mechanism,
+			    err == ERR_DENIED ? "no_grant" : "no_majority");
+	login_request_end(request, err);
+}

@@ -1,0 +1,113 @@
+/*
+ * The life of a login request, and users and keys in the directory.
+ */
+#include "server/login/login_request.h"
+
+#include <string.h>
+
+#include "base/panic.h"
+#include "node/core/node.h"
+#include "node/core/user_names.h"
+
+/* ---- requests ---- */
+
+void login_request_init(struct login_request *request, struct login *login,
+			login_step *finish)
+{
+	*request = (struct login_request){
+		.login = login,
+		.loop = login->link->loop,
+		.finish = finish,
+	};
+}
+
+static void finish_run(struct task *task)
+{
+	struct login_request *request =
+		container_of(task, struct login_request, task);
+
+	request->finish(request);
+}
+
+void login_request_end(struct login_request *request, enum err err)
+{
+	request->err = err;
+	task_post(request->loop->executor, &request->task, finish_run);
+}
+
+static void refreshed(struct read_index *read)
+{
+	struct login_request *request = read->owner;
+
+	request->stale = read->err != ERR_NONE;
+	request->next(request);
+}
+
+void login_request_refresh(struct login_request *request, login_step *next)
+{
+	struct replica *directory = node_directory(request->loop->node);
+
+	if (!directory) {
+		login_request_end(request, ERR_UNAVAILABLE);
+		return;
+	}
+	request->next = next;
+	request->read = (struct read_index){
+		.home = request->loop->executor,
+		.owner = request,
+	};
+	replica_read_index(directory, &request->read, refreshed);
+}
+
+/* ---- the directory ---- */
+
+bool login_read_begin(const struct node *node, struct store_txn **txn_r)
+{
+	struct store_env *env = replica_env(node_directory(node));
+
+	return env && store_read_begin(env, txn_r) == ERR_NONE;
+}
+
+bool login_read_end(struct store_txn **txnp)
+{
+	enum err err = store_txn_error(*txnp);
+
+	store_end(txnp);
+	return err == ERR_NONE;
+}
+
+bool login_find_user(const struct node *node, struct store_txn *txn,
+		     struct slice name, struct directory_user *user_r)
+{
+	return name.len > 0 && slice_find(name, '\0') == name.len &&
+	       user_names_resolve(node->settings, txn, name, user_r);
+}
+
+bool login_copy_keys(const struct directory_user *user,
+		     struct auth_keys *keys_r)
+{
+	const struct directory_keys *from = &user->keys;
+
+	if (from->version == 0 || from->iterations == 0 ||
+	    from->salt.len > AUTH_SALT_MAX ||
+	    from->stored_key.len != SHA256_SIZE ||
+	    from->server_key.len != SHA256_SIZE)
+		return false;
+	keys_r->iterations = from->iterations;
+	keys_r->salt_len = from->salt.len;
+	memcpy(keys_r->salt, from->salt.data, from->salt.len);
+	memcpy(keys_r->stored_key.octets, from->stored_key.data, SHA256_SIZE);
+	memcpy(keys_r->server_key.octets, from->server_key.data, SHA256_SIZE);
+	return true;
+}
+
+void login_fake_keys(const struct node *node, struct slice name,
+		     struct auth_keys *keys_r)
+{
+	struct buf key = { 0 };
+
+	user_names_add_key(node->settings, name, &key);
+	auth_keys_fake(keys_r, slice_of(node->fake_secret, SHA256_SIZE),
+		       buf_slice(&key));
+	buf_fini(&key);
+}

@@ -1,0 +1,61 @@
+/*
+ * What the requests of login.h share: their end, and reads of the directory.
+ * Private to this folder.
+ */
+#ifndef SERVER_LOGIN_REQUEST_H
+#define SERVER_LOGIN_REQUEST_H
+
+#include <stdbool.h>
+
+#include "base/attr.h"
+#include "base/task.h"
+#include "cluster/directory/directory.h"
+#include "raft/replica/replica.h"
+#include "server/conn/loop.h"
+#include "server/login/login.h"
+
+struct login_request;
+
+typedef void login_step(struct login_request *request);
+
+/* The head of each request. The steps run on the connection's loop. */
+struct login_request {
+	struct login *login;
+	struct server_loop *loop;
+	login_step *finish; /* calls the owner and frees the request */
+	login_step *next;   /* runs when a wait is over */
+	enum err err;       /* the result, for `finish` */
+	bool stale;         /* the last refresh found no majority */
+	struct task task;
+	struct read_index read;
+};
+
+void login_request_init(struct login_request *request, struct login *login,
+			login_step *finish);
+
+/* Posts `finish` to the loop. The caller must not use the request again. */
+void login_request_end(struct login_request *request, enum err err);
+
+/* Waits for a read index of the directory, sets `stale`, and runs `next`. */
+void login_request_refresh(struct login_request *request, login_step *next);
+
+/* Begins a read of the local directory. False: it cannot be read now. */
+must_use bool login_read_begin(const struct node *node,
+			       struct store_txn **txn_r);
+
+/* Ends it. False: a read has failed, so what was found means nothing. */
+must_use bool login_read_end(struct store_txn **txnp);
+
+/* `name` is what the client has sent: any bytes. */
+must_use bool login_find_user(const struct node *node, struct store_txn *txn,
+			      struct slice name, struct directory_user *user_r);
+
+/* False: the user has no keys, or they are damaged. */
+must_use bool login_copy_keys(const struct directory_user *user,
+			      struct auth_keys *keys_r);
+
+/* The same for all spellings of the name, as the keys of a real user are. */
+void login_fake_keys(const struct node *node, struct slice name,
+		     struct auth_keys *keys_r);
+
+#endif
