@@ -7,25 +7,70 @@
 #include "base/panic.h"
 #include "imap/scan.h"
 
-static const struct {
+enum takes_literals {
+	TAKES_NO_LITERALS,
+	TAKES_LITERALS,
+};
+
+enum takes_uid {
+	TAKES_NO_UID,
+	TAKES_UID,
+};
+
+enum hangup {
+	HANGUP_FINISH,
+	HANGUP_ABANDON,
+};
+
+static const struct kind_row {
 	const char *name;
 	uint32_t states;
+	enum takes_literals literals;
+	enum takes_uid uid;
+	enum imap_updates updates;
+	enum hangup hangup;
 } kinds[] = {
-#define X(name, states) { #name, states },
+#define X(name, parse, run, states, literals, uid, updates, hangup, route) \
+	{ #name,       IMAP_IN_##states,       TAKES_##literals,           \
+	  TAKES_##uid, IMAP_UPDATES_##updates, HANGUP_##hangup },
 	IMAP_COMMAND_LIST(X)
 #undef X
 };
 
-const char *imap_kind_name(enum imap_kind kind)
+static const struct kind_row *row_of(enum imap_kind kind)
 {
 	MUST((size_t)kind < ARRAY_LEN(kinds));
-	return kinds[kind].name;
+	return &kinds[kind];
+}
+
+const char *imap_kind_name(enum imap_kind kind)
+{
+	return row_of(kind)->name;
 }
 
 uint32_t imap_kind_states(enum imap_kind kind)
 {
-	MUST((size_t)kind < ARRAY_LEN(kinds));
-	return kinds[kind].states;
+	return row_of(kind)->states;
+}
+
+bool imap_kind_takes_literals(enum imap_kind kind)
+{
+	return row_of(kind)->literals == TAKES_LITERALS;
+}
+
+bool imap_kind_takes_uid(enum imap_kind kind)
+{
+	return row_of(kind)->uid == TAKES_UID;
+}
+
+enum imap_updates imap_kind_updates(enum imap_kind kind)
+{
+	return row_of(kind)->updates;
+}
+
+bool imap_kind_may_be_abandoned(enum imap_kind kind)
+{
+	return row_of(kind)->hangup == HANGUP_ABANDON;
 }
 
 /* By bisection: the list is sorted, a test sees to it. */

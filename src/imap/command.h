@@ -18,6 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/exhaustive.h"
 #include "base/slice.h"
 #include "imap/fetch_items.h"
 #include "imap/seqset.h"
@@ -45,47 +46,106 @@ enum imap_state {
 
 #define IMAP_IN_ANY (IMAP_STATE_NONAUTH | IMAP_STATE_AUTH | IMAP_STATE_SELECTED)
 #define IMAP_IN_AUTH (IMAP_STATE_AUTH | IMAP_STATE_SELECTED)
+#define IMAP_IN_NONAUTH IMAP_STATE_NONAUTH
+#define IMAP_IN_SELECTED IMAP_STATE_SELECTED
 
-/* name on the wire, states in which it may come; sorted by name */
-#define IMAP_COMMAND_LIST(X)                \
-	X(APPEND, IMAP_IN_AUTH)             \
-	X(AUTHENTICATE, IMAP_STATE_NONAUTH) \
-	X(CAPABILITY, IMAP_IN_ANY)          \
-	X(CHECK, IMAP_STATE_SELECTED)       \
-	X(CLOSE, IMAP_STATE_SELECTED)       \
-	X(COPY, IMAP_STATE_SELECTED)        \
-	X(CREATE, IMAP_IN_AUTH)             \
-	X(DELETE, IMAP_IN_AUTH)             \
-	X(DELETEACL, IMAP_IN_AUTH)          \
-	X(ENABLE, IMAP_IN_AUTH)             \
-	X(EXAMINE, IMAP_IN_AUTH)            \
-	X(EXPUNGE, IMAP_STATE_SELECTED)     \
-	X(FETCH, IMAP_STATE_SELECTED)       \
-	X(GETACL, IMAP_IN_AUTH)             \
-	X(ID, IMAP_IN_ANY)                  \
-	X(IDLE, IMAP_IN_AUTH)               \
-	X(LIST, IMAP_IN_AUTH)               \
-	X(LISTRIGHTS, IMAP_IN_AUTH)         \
-	X(LOGIN, IMAP_STATE_NONAUTH)        \
-	X(LOGOUT, IMAP_IN_ANY)              \
-	X(LSUB, IMAP_IN_AUTH)               \
-	X(MOVE, IMAP_STATE_SELECTED)        \
-	X(MYRIGHTS, IMAP_IN_AUTH)           \
-	X(NAMESPACE, IMAP_IN_AUTH)          \
-	X(NOOP, IMAP_IN_ANY)                \
-	X(RENAME, IMAP_IN_AUTH)             \
-	X(SEARCH, IMAP_STATE_SELECTED)      \
-	X(SELECT, IMAP_IN_AUTH)             \
-	X(SETACL, IMAP_IN_AUTH)             \
-	X(STARTTLS, IMAP_STATE_NONAUTH)     \
-	X(STATUS, IMAP_IN_AUTH)             \
-	X(STORE, IMAP_STATE_SELECTED)       \
-	X(SUBSCRIBE, IMAP_IN_AUTH)          \
-	X(UNSELECT, IMAP_STATE_SELECTED)    \
-	X(UNSUBSCRIBE, IMAP_IN_AUTH)
+/* Which changes to the selected mailbox are sent before the tagged response. */
+enum imap_updates {
+	IMAP_UPDATES_ALL,
+	IMAP_UPDATES_EXPUNGE_IF_UID, /* EXPUNGE only in the UID form */
+	IMAP_UPDATES_NO_EXPUNGE,
+	IMAP_UPDATES_NONE,
+};
+
+/*
+ * The table of IMAP commands, sorted by name. See CONTRIBUTING.md.
+ *
+ *   name      as on the wire
+ *   parse     reads the arguments (grammar.c); parser.c reads those of APPEND
+ *   run       executes the command (session_commands.c)
+ *   states    where it is allowed: ANY, NONAUTH, AUTH (or selected), SELECTED
+ *   literals  LITERALS if an argument may be a literal, else NO_LITERALS
+ *   uid       UID if it may follow "UID", else NO_UID
+ *   updates   enum imap_updates; see RFC 9051 section 7.5.1
+ *   hangup    if the client disconnects: ABANDON (only for reads) or FINISH
+ *   route     enum proxy_route (proxy/routes.h)
+ */
+/* clang-format off */
+#define IMAP_COMMAND_LIST(X)                                            \
+	X(APPEND, NULL, session_run_append,                             \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, FLOW)                    \
+	X(AUTHENTICATE, args_authenticate, session_run_authenticate,    \
+	  NONAUTH, NO_LITERALS, NO_UID, ALL, FINISH, HERE)              \
+	X(CAPABILITY, args_none, run_capability,                        \
+	  ANY, NO_LITERALS, NO_UID, ALL, FINISH, HERE)                  \
+	X(CHECK, args_none, session_run_noop,                           \
+	  SELECTED, NO_LITERALS, NO_UID, ALL, FINISH, SELECTED)         \
+	X(CLOSE, args_none, session_run_close,                          \
+	  SELECTED, NO_LITERALS, NO_UID, ALL, FINISH, SELECTED)         \
+	X(COPY, args_copy, session_run_copy,                            \
+	  SELECTED, LITERALS, UID, ALL, FINISH, SELECTED)               \
+	X(CREATE, imap_grammar_create, session_run_create,              \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, FLOW)                    \
+	X(DELETE, args_mailbox, session_run_delete,                     \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, FLOW)                    \
+	X(DELETEACL, args_acl, session_run_setacl,                      \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(ENABLE, args_enable, run_enable,                              \
+	  AUTH, NO_LITERALS, NO_UID, ALL, FINISH, HERE)                 \
+	X(EXAMINE, imap_grammar_select, session_run_select,             \
+	  AUTH, LITERALS, NO_UID, NONE, FINISH, MAILBOX)                \
+	X(EXPUNGE, args_expunge, session_run_expunge,                   \
+	  SELECTED, NO_LITERALS, UID, ALL, FINISH, SELECTED)            \
+	X(FETCH, imap_grammar_fetch, session_run_fetch,                 \
+	  SELECTED, LITERALS, UID, EXPUNGE_IF_UID, ABANDON, SELECTED)   \
+	X(GETACL, args_mailbox, session_run_getacl,                     \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(ID, args_id, run_id,                                          \
+	  ANY, LITERALS, NO_UID, ALL, FINISH, HERE)                     \
+	X(IDLE, args_none, session_run_idle,                            \
+	  AUTH, NO_LITERALS, NO_UID, ALL, FINISH, SELECTED)             \
+	X(LIST, imap_grammar_list, session_run_list,                    \
+	  AUTH, LITERALS, NO_UID, ALL, ABANDON, SEVERAL)                \
+	X(LISTRIGHTS, args_acl, session_run_myrights,                   \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(LOGIN, args_login, session_run_login,                         \
+	  NONAUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                 \
+	X(LOGOUT, args_none, run_logout,                                \
+	  ANY, NO_LITERALS, NO_UID, ALL, FINISH, HERE)                  \
+	X(LSUB, imap_grammar_lsub, session_run_list,                    \
+	  AUTH, LITERALS, NO_UID, ALL, ABANDON, HERE)                   \
+	X(MOVE, args_copy, session_run_copy,                            \
+	  SELECTED, LITERALS, UID, ALL, FINISH, SELECTED)               \
+	X(MYRIGHTS, args_mailbox, session_run_myrights,                 \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(NAMESPACE, args_none, run_namespace,                          \
+	  AUTH, NO_LITERALS, NO_UID, ALL, FINISH, HERE)                 \
+	X(NOOP, args_none, session_run_noop,                            \
+	  ANY, NO_LITERALS, NO_UID, ALL, FINISH, SELECTED)              \
+	X(RENAME, args_rename, session_run_rename,                      \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, FLOW)                    \
+	X(SEARCH, imap_grammar_search, session_run_search,              \
+	  SELECTED, LITERALS, UID, NO_EXPUNGE, ABANDON, SELECTED)       \
+	X(SELECT, imap_grammar_select, session_run_select,              \
+	  AUTH, LITERALS, NO_UID, NONE, FINISH, MAILBOX)                \
+	X(SETACL, args_setacl, session_run_setacl,                      \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(STARTTLS, args_none, run_starttls,                            \
+	  NONAUTH, NO_LITERALS, NO_UID, ALL, FINISH, HERE)              \
+	X(STATUS, imap_grammar_status, session_run_status,              \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, MAILBOX)                 \
+	X(STORE, imap_grammar_store, session_run_store,                 \
+	  SELECTED, NO_LITERALS, UID, EXPUNGE_IF_UID, FINISH, SELECTED) \
+	X(SUBSCRIBE, args_mailbox, session_run_subscribe,               \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(UNSELECT, args_none, session_run_unselect,                    \
+	  SELECTED, NO_LITERALS, NO_UID, ALL, FINISH, HERE)             \
+	X(UNSUBSCRIBE, args_mailbox, session_run_subscribe,             \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)
+/* clang-format on */
 
 enum imap_kind {
-#define X(name, states) IMAP_##name,
+#define X(name, ...) IMAP_##name,
 	IMAP_COMMAND_LIST(X)
 #undef X
 };
@@ -308,6 +368,18 @@ const char *imap_kind_name(enum imap_kind kind);
 
 /* enum imap_state bits in which the command may come. */
 uint32_t imap_kind_states(enum imap_kind kind);
+
+/* Whether an argument of the command may be a literal. */
+bool imap_kind_takes_literals(enum imap_kind kind);
+
+/* Whether the command may follow "UID". */
+bool imap_kind_takes_uid(enum imap_kind kind);
+
+/* The untagged updates that the command may send. */
+enum imap_updates imap_kind_updates(enum imap_kind kind);
+
+/* Whether the command may be dropped when its client disconnects. */
+bool imap_kind_may_be_abandoned(enum imap_kind kind);
 
 /* False: there is no such command. The name may be in any case. */
 bool imap_kind_find(struct slice name, enum imap_kind *kind_r);

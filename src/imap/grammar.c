@@ -24,13 +24,6 @@ struct slice imap_grammar_tag(struct slice text)
 	return slice_first(text, len);
 }
 
-static bool is_uid_kind(enum imap_kind kind)
-{
-	return kind == IMAP_COPY || kind == IMAP_EXPUNGE ||
-	       kind == IMAP_FETCH || kind == IMAP_MOVE || kind == IMAP_SEARCH ||
-	       kind == IMAP_STORE;
-}
-
 bool imap_grammar_head(struct imap_scan *scan, struct imap_command *command)
 {
 	struct slice name;
@@ -48,7 +41,7 @@ bool imap_grammar_head(struct imap_scan *scan, struct imap_command *command)
 	name = imap_scan_word(scan);
 	if (!imap_kind_find(name, &command->kind))
 		return imap_scan_fail(scan, "Unknown command");
-	return !command->uid || is_uid_kind(command->kind) ||
+	return !command->uid || imap_kind_takes_uid(command->kind) ||
 	       imap_scan_fail(scan, "Unknown command after UID");
 }
 
@@ -194,56 +187,15 @@ static bool args_setacl(struct imap_scan *scan, struct imap_command *command)
 
 /* ---- dispatch ---- */
 
-static const struct {
-	args_parse *parse;
-	bool literals; /* some argument may be a literal */
-} rules[] = {
-	[IMAP_APPEND] = { NULL, true }, /* imap_grammar_append */
-	[IMAP_AUTHENTICATE] = { args_authenticate, false },
-	[IMAP_CAPABILITY] = { args_none, false },
-	[IMAP_CHECK] = { args_none, false },
-	[IMAP_CLOSE] = { args_none, false },
-	[IMAP_COPY] = { args_copy, true },
-	[IMAP_CREATE] = { imap_grammar_create, true },
-	[IMAP_DELETE] = { args_mailbox, true },
-	[IMAP_DELETEACL] = { args_acl, true },
-	[IMAP_ENABLE] = { args_enable, false },
-	[IMAP_EXAMINE] = { imap_grammar_select, true },
-	[IMAP_EXPUNGE] = { args_expunge, false },
-	[IMAP_FETCH] = { imap_grammar_fetch, true },
-	[IMAP_GETACL] = { args_mailbox, true },
-	[IMAP_ID] = { args_id, true },
-	[IMAP_IDLE] = { args_none, false },
-	[IMAP_LIST] = { imap_grammar_list, true },
-	[IMAP_LISTRIGHTS] = { args_acl, true },
-	[IMAP_LOGIN] = { args_login, true },
-	[IMAP_LOGOUT] = { args_none, false },
-	[IMAP_LSUB] = { imap_grammar_lsub, true },
-	[IMAP_MOVE] = { args_copy, true },
-	[IMAP_MYRIGHTS] = { args_mailbox, true },
-	[IMAP_NAMESPACE] = { args_none, false },
-	[IMAP_NOOP] = { args_none, false },
-	[IMAP_RENAME] = { args_rename, true },
-	[IMAP_SEARCH] = { imap_grammar_search, true },
-	[IMAP_SELECT] = { imap_grammar_select, true },
-	[IMAP_SETACL] = { args_setacl, true },
-	[IMAP_STARTTLS] = { args_none, false },
-	[IMAP_STATUS] = { imap_grammar_status, true },
-	[IMAP_STORE] = { imap_grammar_store, false },
-	[IMAP_SUBSCRIBE] = { args_mailbox, true },
-	[IMAP_UNSELECT] = { args_none, false },
-	[IMAP_UNSUBSCRIBE] = { args_mailbox, true },
+static args_parse *const parsers[] = {
+#define X(name, parse, ...) parse,
+	IMAP_COMMAND_LIST(X)
+#undef X
 };
-
-bool imap_grammar_takes_literals(enum imap_kind kind)
-{
-	MUST((size_t)kind < ARRAY_LEN(rules));
-	return rules[kind].literals;
-}
 
 bool imap_grammar_args(struct imap_scan *scan, struct imap_command *command)
 {
-	MUST((size_t)command->kind < ARRAY_LEN(rules));
-	MUST(rules[command->kind].parse != NULL);
-	return rules[command->kind].parse(scan, command) && imap_scan_end(scan);
+	MUST((size_t)command->kind < ARRAY_LEN(parsers));
+	MUST(parsers[command->kind] != NULL);
+	return parsers[command->kind](scan, command) && imap_scan_end(scan);
 }

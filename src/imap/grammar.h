@@ -19,9 +19,6 @@ struct slice imap_grammar_tag(struct slice text);
 /* Tag, UID and name: `tag`, `uid` and `kind` of the command. */
 bool imap_grammar_head(struct imap_scan *scan, struct imap_command *command);
 
-/* Arguments of this kind may be literals. */
-bool imap_grammar_takes_literals(enum imap_kind kind);
-
 /* All that follows the head of any command but APPEND. */
 bool imap_grammar_args(struct imap_scan *scan, struct imap_command *command);
 

@@ -34,7 +34,7 @@ imap_syntax = \
 	src/imap/writer_data.c
 
 imap_session = \
-	src/imap/port.h \
+	src/imap/port.c src/imap/port.h \
 	src/imap/session.c src/imap/session.h src/imap/session_internal.h \
 	src/imap/session_append.c \
 	src/imap/session_auth.c \

@@ -257,7 +257,7 @@ static enum imap_feed announce_argument(struct imap_parser *parser,
 {
 	const struct parser_limits *limits = parser->limits;
 
-	if (!imap_grammar_takes_literals(parser->command->kind) ||
+	if (!imap_kind_takes_literals(parser->command->kind) ||
 	    marker->literal8)
 		return refuse_line(parser, marker, "Unexpected literal");
 	if (marker->size > limits->literal ||

@@ -29,6 +29,7 @@
 #include "base/buf.h"
 #include "base/digest.h"
 #include "base/err.h"
+#include "base/exhaustive.h"
 #include "base/slice.h"
 #include "base/uidset.h"
 #include "imap/view.h"
@@ -36,32 +37,67 @@
 
 struct imap_search; /* imap/search.h */
 
-enum imap_ask_kind {
-	IMAP_ASK_USER_KEYS,
-	IMAP_ASK_PASSWORD,
-	IMAP_ASK_LIST,
-	IMAP_ASK_OPEN,
-	IMAP_ASK_SYNC,
-	IMAP_ASK_STATUS,
-	IMAP_ASK_ROWS,
-	IMAP_ASK_READ,
-	IMAP_ASK_STRUCTURE,
-	IMAP_ASK_SEARCH,
-	IMAP_ASK_STORE,
-	IMAP_ASK_EXPUNGE,
-	IMAP_ASK_COPY,
-	IMAP_ASK_UPLOAD,
-	IMAP_ASK_APPEND,
-	IMAP_ASK_CREATE,
-	IMAP_ASK_DELETE,
-	IMAP_ASK_RENAME,
-	IMAP_ASK_SUBSCRIBE,
-	IMAP_ASK_GET_ACL,
-	IMAP_ASK_SET_ACL,
-	IMAP_ASK_RIGHTS,
-	IMAP_ASK_CHANGES,
-	IMAP_ASK_TURN,
+/* What a request is about. */
+enum imap_ask_subject {
+	IMAP_SUBJECT_SESSION,  /* no single mailbox */
+	IMAP_SUBJECT_NAME,     /* a mailbox that the port looks up by name */
+	IMAP_SUBJECT_SELECTED, /* the selected mailbox; ERR_GONE if deleted */
+	IMAP_SUBJECT_BODY,     /* a message body, which outlives its mailbox */
 };
+
+/*
+ * The table of port requests. See CONTRIBUTING.md.
+ *
+ *   name     IMAP_ASK_name
+ *   way      enum proxy_way (proxy/routes.h). LOG writes. COPY may be sent to
+ *            another node and needs a CHANNEL_name (proxy/channel_fields.h).
+ *   subject  enum imap_ask_subject
+ *   retry    STALE_RETRY: if no remote replica can reach a majority, the
+ *            request is sent again and accepts stale data. Else NO_RETRY.
+ *   begin    starts the request in the server (server/imap/imap_op.c)
+ */
+/* clang-format off */
+#define IMAP_ASK_TABLE(X)                                                  \
+	X(USER_KEYS, DIRECTORY, SESSION,  NO_RETRY,    op_user_keys_begin) \
+	X(PASSWORD,  DIRECTORY, SESSION,  NO_RETRY,    op_password_begin)  \
+	X(LIST,      DIRECTORY, SESSION,  NO_RETRY,    op_list_begin)      \
+	X(OPEN,      COPY,      NAME,     STALE_RETRY, op_open_begin)      \
+	X(SYNC,      COPY,      SELECTED, NO_RETRY,    op_sync_begin)      \
+	X(STATUS,    COPY,      NAME,     STALE_RETRY, op_status_begin)    \
+	X(ROWS,      COPY,      SELECTED, NO_RETRY,    op_rows_begin)      \
+	X(READ,      COPY,      BODY,     NO_RETRY,    op_read_begin)      \
+	X(STRUCTURE, COPY,      BODY,     NO_RETRY,    op_structure_begin) \
+	X(SEARCH,    COPY,      SELECTED, STALE_RETRY, op_search_begin)    \
+	X(STORE,     LOG,       SELECTED, NO_RETRY,    op_store_begin)     \
+	X(EXPUNGE,   LOG,       SELECTED, NO_RETRY,    op_expunge_begin)   \
+	X(COPY,      LOG,       SELECTED, NO_RETRY,    op_copy_begin)      \
+	X(UPLOAD,    LOG,       BODY,     NO_RETRY,    op_upload_begin)    \
+	X(APPEND,    LOG,       NAME,     NO_RETRY,    op_append_begin)    \
+	X(CREATE,    LOG,       NAME,     NO_RETRY,    op_create_begin)    \
+	X(DELETE,    LOG,       NAME,     NO_RETRY,    op_delete_begin)    \
+	X(RENAME,    LOG,       NAME,     NO_RETRY,    op_rename_begin)    \
+	X(SUBSCRIBE, LOG,       NAME,     NO_RETRY,    op_subscribe_begin) \
+	X(GET_ACL,   DIRECTORY, NAME,     NO_RETRY,    op_get_acl_begin)   \
+	X(SET_ACL,   LOG,       NAME,     NO_RETRY,    op_set_acl_begin)   \
+	X(RIGHTS,    DIRECTORY, NAME,     NO_RETRY,    op_rights_begin)    \
+	X(CHANGES,   COPY,      SELECTED, NO_RETRY,    op_changes_begin)   \
+	X(TURN,      DIRECTORY, SESSION,  NO_RETRY,    turn_begin)
+/* clang-format on */
+
+enum imap_ask_kind {
+#define X(name, ...) IMAP_ASK_##name,
+	IMAP_ASK_TABLE(X)
+#undef X
+};
+
+/* Whether the request may change stored data. */
+bool imap_ask_writes(enum imap_ask_kind kind);
+
+/* The subject column of the table. */
+enum imap_ask_subject imap_ask_subject(enum imap_ask_kind kind);
+
+/* Whether the retry column is STALE_RETRY. */
+bool imap_ask_retries_stale(enum imap_ask_kind kind);
 
 /* The head of every ask. */
 struct imap_ask {

@@ -382,11 +382,10 @@ size_t imap_session_feed(struct imap_session *session, uint64_t now_ms,
 static void forget_answer(struct imap_session *session,
 			  const struct imap_ask *ask)
 {
-	if (ask == &session->sync.ask) {
+	switch (ask->kind) {
+	case IMAP_ASK_SYNC:
 		imap_view_unref(&session->sync.now);
-		return;
-	}
-	switch ((int)ask->kind) {
+		break;
 	case IMAP_ASK_OPEN:
 		if (!ask->err)
 			session->port->close(session->port,
@@ -410,8 +409,24 @@ static void forget_answer(struct imap_session *session,
 	case IMAP_ASK_CHANGES:
 		uidset_fini(&session->ask.changes.vanished);
 		break;
-	default:
-		break;
+	case IMAP_ASK_USER_KEYS:
+	case IMAP_ASK_PASSWORD:
+	case IMAP_ASK_LIST:
+	case IMAP_ASK_STATUS:
+	case IMAP_ASK_ROWS:
+	case IMAP_ASK_READ:
+	case IMAP_ASK_STRUCTURE:
+	case IMAP_ASK_EXPUNGE:
+	case IMAP_ASK_UPLOAD:
+	case IMAP_ASK_CREATE:
+	case IMAP_ASK_DELETE:
+	case IMAP_ASK_RENAME:
+	case IMAP_ASK_SUBSCRIBE:
+	case IMAP_ASK_GET_ACL:
+	case IMAP_ASK_SET_ACL:
+	case IMAP_ASK_RIGHTS:
+	case IMAP_ASK_TURN:
+		break; /* the answer owns nothing outside the arena */
 	}
 }
 
@@ -625,14 +640,9 @@ bool imap_session_busy(const struct imap_session *session)
 
 bool imap_session_only_reads(const struct imap_session *session)
 {
-	enum imap_kind kind;
-
-	if (!session->asking || !session->command ||
-	    session->asked->kind == IMAP_ASK_STORE)
-		return false;
-	kind = session->command->kind;
-	return kind == IMAP_SEARCH || kind == IMAP_FETCH || kind == IMAP_LIST ||
-	       kind == IMAP_LSUB;
+	return session->asking && session->command &&
+	       !imap_ask_writes(session->asked->kind) &&
+	       imap_kind_may_be_abandoned(session->command->kind);
 }
 
 void imap_session_progress(struct imap_session *session)

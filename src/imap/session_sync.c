@@ -366,15 +366,16 @@ static void ask_sync(struct imap_session *session, bool read_index,
  */
 static bool may_expunge(const struct imap_command *command)
 {
-	switch ((int)command->kind) {
-	case IMAP_FETCH:
-	case IMAP_STORE:
-		return command->uid;
-	case IMAP_SEARCH:
-		return false;
-	default:
+	switch (imap_kind_updates(command->kind)) {
+	case IMAP_UPDATES_ALL:
 		return true;
+	case IMAP_UPDATES_EXPUNGE_IF_UID:
+		return command->uid;
+	case IMAP_UPDATES_NO_EXPUNGE:
+	case IMAP_UPDATES_NONE:
+		break;
 	}
+	return false;
 }
 
 /*
@@ -460,7 +461,7 @@ static void end_synced(struct imap_session *session)
  */
 static bool selects(const struct imap_command *command)
 {
-	return command->kind == IMAP_SELECT || command->kind == IMAP_EXAMINE;
+	return imap_kind_updates(command->kind) == IMAP_UPDATES_NONE;
 }
 
 void session_sync_end(struct imap_session *session)

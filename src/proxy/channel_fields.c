@@ -15,14 +15,12 @@ static const struct {
 	enum imap_ask_kind ask;
 	enum channel_kind kind;
 } kinds[] = {
-	{ IMAP_ASK_OPEN, CHANNEL_OPEN },
-	{ IMAP_ASK_SYNC, CHANNEL_SYNC },
-	{ IMAP_ASK_STATUS, CHANNEL_STATUS },
-	{ IMAP_ASK_ROWS, CHANNEL_ROWS },
-	{ IMAP_ASK_READ, CHANNEL_READ },
-	{ IMAP_ASK_STRUCTURE, CHANNEL_STRUCTURE },
-	{ IMAP_ASK_SEARCH, CHANNEL_SEARCH },
-	{ IMAP_ASK_CHANGES, CHANNEL_CHANGES },
+#define ROW_DIRECTORY(name)
+#define ROW_LOG(name)
+#define ROW_COPY(name) { IMAP_ASK_##name, CHANNEL_##name },
+#define X(name, way, ...) ROW_##way(name)
+	IMAP_ASK_TABLE(X)
+#undef X
 };
 
 enum channel_kind channel_kind_of(enum imap_ask_kind kind)
@@ -40,6 +38,41 @@ bool channel_kind_find(uint8_t number, enum imap_ask_kind *kind_r)
 			continue;
 		*kind_r = kinds[i].ask;
 		return true;
+	}
+	return false;
+}
+
+struct imap_view **channel_answer_view(struct imap_ask *ask)
+{
+	switch (channel_kind_of(ask->kind)) {
+	case CHANNEL_OPEN:
+		return &container_of(ask, struct imap_ask_open, ask)->view;
+	case CHANNEL_SYNC:
+		return &container_of(ask, struct imap_ask_sync, ask)->now;
+	case CHANNEL_STATUS:
+	case CHANNEL_ROWS:
+	case CHANNEL_READ:
+	case CHANNEL_STRUCTURE:
+	case CHANNEL_SEARCH:
+	case CHANNEL_CHANGES:
+		break;
+	}
+	return NULL;
+}
+
+bool channel_ask_watches(enum imap_ask_kind kind)
+{
+	switch (channel_kind_of(kind)) {
+	case CHANNEL_OPEN:
+	case CHANNEL_SYNC:
+	case CHANNEL_ROWS:
+	case CHANNEL_READ:
+	case CHANNEL_STRUCTURE:
+	case CHANNEL_SEARCH:
+	case CHANNEL_CHANGES:
+		return true;
+	case CHANNEL_STATUS:
+		break;
 	}
 	return false;
 }

@@ -30,6 +30,12 @@ enum channel_kind channel_kind_of(enum imap_ask_kind kind);
 /* False: there is no such number. */
 must_use bool channel_kind_find(uint8_t number, enum imap_ask_kind *kind_r);
 
+/* The field in which the answer returns a view, or NULL if it has none. */
+struct imap_view **channel_answer_view(struct imap_ask *ask);
+
+/* Whether the serving end reports changes to the mailbox after this request. */
+bool channel_ask_watches(enum imap_ask_kind kind);
+
 /* 0 or 1; else the reader is bad. */
 bool channel_unpack_bool(struct unpack *in);
 

@@ -18,6 +18,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "proxy/channel_fields.h"
 #include "server/imap/channel_route.h"
 #include "server/imap/channel_wire.h"
 #include "server/imap/imap_copy.h"
@@ -96,12 +97,8 @@ static void share(struct server_loop *loop, struct imap_view **viewp)
 
 static void take_view(struct channel_near *near, struct imap_ask *ask)
 {
-	struct imap_view **viewp = NULL;
+	struct imap_view **viewp = channel_answer_view(ask);
 
-	if (ask->kind == IMAP_ASK_OPEN)
-		viewp = &container_of(ask, struct imap_ask_open, ask)->view;
-	if (ask->kind == IMAP_ASK_SYNC)
-		viewp = &container_of(ask, struct imap_ask_sync, ask)->now;
 	if (!viewp || !*viewp)
 		return;
 	share(near->owner->loop, viewp);
@@ -335,7 +332,7 @@ static void far_send(struct far *far, struct channel_near *near)
 	struct buf out = { 0 };
 
 	near->asking = far;
-	if (ask->kind != IMAP_ASK_STATUS)
+	if (channel_ask_watches(ask->kind))
 		near->watched = far->mailbox;
 	channel_ask_encode(ask, &with, &out);
 	/* From now on both know it. */
@@ -348,11 +345,7 @@ static void far_send(struct far *far, struct channel_near *near)
 /* If this node has a copy, it is as good as another old one. */
 static bool may_take_old(const struct far *far)
 {
-	enum imap_ask_kind kind = far->op->ask->kind;
-
-	return !far->takes_old &&
-	       (kind == IMAP_ASK_OPEN || kind == IMAP_ASK_STATUS ||
-		kind == IMAP_ASK_SEARCH) &&
+	return !far->takes_old && imap_ask_retries_stale(far->op->ask->kind) &&
 	       channel_is_far(far->op->link, far->group);
 }
 

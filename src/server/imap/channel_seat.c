@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "proxy/channel_fields.h"
 #include "server/login/client_login.h"
 #include "server/imap/channel_wire.h"
 #include "server/imap/imap_op.h"
@@ -93,14 +94,11 @@ static void set_base(struct channel_seat *seat, struct imap_view *view)
 /* What the other end takes for the view that both have. */
 static void note_base(struct channel_seat *seat)
 {
-	const struct imap_ask *ask = &seat->asked.ask.head;
+	struct imap_ask *ask = &seat->asked.ask.head;
+	struct imap_view **viewp = channel_answer_view(ask);
 
-	if (ask->err)
-		return;
-	if (ask->kind == IMAP_ASK_OPEN)
-		set_base(seat, seat->asked.ask.open.view);
-	if (ask->kind == IMAP_ASK_SYNC)
-		set_base(seat, seat->asked.ask.sync.now);
+	if (!ask->err && viewp)
+		set_base(seat, *viewp);
 }
 
 static void add_changed(struct buf *out)
@@ -165,9 +163,9 @@ static void seat_run(struct channel_seat *seat)
 	struct imap_ask *ask = &seat->asked.ask.head;
 	struct imap_link *link = &seat->link;
 
-	if (ask->kind != IMAP_ASK_STATUS)
+	if (channel_ask_watches(ask->kind))
 		seat_watch(seat);
-	if (ask->kind == IMAP_ASK_OPEN || ask->kind == IMAP_ASK_SYNC)
+	if (channel_answer_view(ask))
 		seat->told = false;
 	if (ask->kind == IMAP_ASK_SYNC)
 		set_base(seat, seat->asked.view);
@@ -237,9 +235,8 @@ static enum err look(struct channel_seat *seat, struct store_txn *txn)
 		return ERR_DENIED;
 	if (!directory_mailbox_find_id(txn, seat->asked.mailbox, &mailbox) ||
 	    !directory_is_served(&mailbox))
-		return seat->asked.ask.head.kind == IMAP_ASK_OPEN ||
-				       seat->asked.ask.head.kind ==
-					       IMAP_ASK_STATUS
+		return imap_ask_subject(seat->asked.ask.head.kind) ==
+				       IMAP_SUBJECT_NAME
 			       ? ERR_NOTFOUND
 			       : ERR_GONE;
 	if (mailbox.group != seat->group)

@@ -6,6 +6,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "proxy/channel_fields.h"
 #include "proxy/routes.h"
 #include "server/login/client_login.h"
 #include "server/imap/channel_near.h"
@@ -27,51 +28,15 @@ static void turn_begin(struct imap_link *link, struct imap_ask *ask)
 }
 
 static imap_op_begin *const begins[] = {
-	[IMAP_ASK_USER_KEYS] = op_user_keys_begin,
-	[IMAP_ASK_PASSWORD] = op_password_begin,
-	[IMAP_ASK_LIST] = op_list_begin,
-	[IMAP_ASK_OPEN] = op_open_begin,
-	[IMAP_ASK_SYNC] = op_sync_begin,
-	[IMAP_ASK_STATUS] = op_status_begin,
-	[IMAP_ASK_ROWS] = op_rows_begin,
-	[IMAP_ASK_READ] = op_read_begin,
-	[IMAP_ASK_STRUCTURE] = op_structure_begin,
-	[IMAP_ASK_SEARCH] = op_search_begin,
-	[IMAP_ASK_STORE] = op_store_begin,
-	[IMAP_ASK_EXPUNGE] = op_expunge_begin,
-	[IMAP_ASK_COPY] = op_copy_begin,
-	[IMAP_ASK_UPLOAD] = op_upload_begin,
-	[IMAP_ASK_APPEND] = op_append_begin,
-	[IMAP_ASK_CREATE] = op_create_begin,
-	[IMAP_ASK_DELETE] = op_delete_begin,
-	[IMAP_ASK_RENAME] = op_rename_begin,
-	[IMAP_ASK_SUBSCRIBE] = op_subscribe_begin,
-	[IMAP_ASK_GET_ACL] = op_get_acl_begin,
-	[IMAP_ASK_SET_ACL] = op_set_acl_begin,
-	[IMAP_ASK_RIGHTS] = op_rights_begin,
-	[IMAP_ASK_CHANGES] = op_changes_begin,
-	[IMAP_ASK_TURN] = turn_begin,
+#define X(name, way, subject, retry, begin) begin,
+	IMAP_ASK_TABLE(X)
+#undef X
 };
-
-/* Of the selected mailbox; READ and STRUCTURE are of what was shown of it. */
-static bool is_of_selected(enum imap_ask_kind kind)
-{
-	static const enum imap_ask_kind kinds[] = {
-		IMAP_ASK_SYNC,    IMAP_ASK_ROWS,    IMAP_ASK_SEARCH,
-		IMAP_ASK_STORE,   IMAP_ASK_EXPUNGE, IMAP_ASK_COPY,
-		IMAP_ASK_CHANGES,
-	};
-
-	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
-		if (kinds[i] == kind)
-			return true;
-	return false;
-}
 
 /* OPEN and STATUS find their mailbox here first. */
 static bool is_far(struct imap_link *link, enum imap_ask_kind kind)
 {
-	return kind != IMAP_ASK_OPEN && kind != IMAP_ASK_STATUS &&
+	return imap_ask_subject(kind) != IMAP_SUBJECT_NAME &&
 	       proxy_way_of(kind) == PROXY_WAY_COPY && imap_link_is_away(link);
 }
 
@@ -100,7 +65,8 @@ static void started(struct imap_link *link)
 void imap_op_start(struct imap_link *link, struct imap_ask *ask)
 {
 	MUST(ask->kind < ARRAY_LEN(begins));
-	if (link->mailbox_gone && is_of_selected(ask->kind))
+	if (link->mailbox_gone &&
+	    imap_ask_subject(ask->kind) == IMAP_SUBJECT_SELECTED)
 		gone_begin(link, ask);
 	else if (is_far(link, ask->kind))
 		op_far_begin(link, ask);
@@ -113,12 +79,22 @@ void imap_op_start_found(struct imap_link *link, struct imap_ask *ask,
 			 uint32_t group, uint64_t mailbox)
 {
 	MUST(proxy_way_of(ask->kind) == PROXY_WAY_COPY);
-	if (ask->kind == IMAP_ASK_OPEN)
+	switch (channel_kind_of(ask->kind)) {
+	case CHANNEL_OPEN:
 		op_open_found_begin(link, ask, group, mailbox);
-	else if (ask->kind == IMAP_ASK_STATUS)
+		break;
+	case CHANNEL_STATUS:
 		op_status_found_begin(link, ask, group, mailbox);
-	else
+		break;
+	case CHANNEL_SYNC:
+	case CHANNEL_ROWS:
+	case CHANNEL_READ:
+	case CHANNEL_STRUCTURE:
+	case CHANNEL_SEARCH:
+	case CHANNEL_CHANGES:
 		begins[ask->kind](link, ask);
+		break;
+	}
 	started(link);
 }
 

@@ -87,9 +87,14 @@ Test(rights, are_no_other_letters)
 /* The table is searched by bisection. */
 Test(commands, are_all_found_by_their_names)
 {
+	static const enum imap_kind all[] = {
+#define X(name, ...) IMAP_##name,
+		IMAP_COMMAND_LIST(X)
+#undef X
+	};
 	enum imap_kind kind;
 
-	for (int i = 0; i <= IMAP_UNSUBSCRIBE; i++) {
+	for (int i = 0; i < (int)ARRAY_LEN(all); i++) {
 		const char *name = imap_kind_name((enum imap_kind)i);
 
 		cr_assert(imap_kind_find(slice_str(name), &kind), "%s", name);
