@@ -431,40 +431,25 @@ COMMAND_DEFINE(purge)
 
 static const struct {
 	const char *name;
+	uint32_t level;
 	enum err (*check)(struct slice body);
 } kinds[] = {
-	{ "CREATE", create_check },
-	{ "DELETE", delete_check },
-	{ "RENAME", rename_check },
-	{ "SET_ACL", set_acl_check },
-	{ "SET_USE", set_use_check },
-	{ "SUBSCRIBE", subscribe_check },
-	{ "USER_ADD", user_add_check },
-	{ "USER_SET", user_set_check },
-	{ "USER_REMOVE", user_remove_check },
-	{ "USER_FORGET", user_forget_check },
-	{ "MEMBER_ADD", member_add_check },
-	{ "GROUP_PUT", group_put_check },
-	{ "SETTING_PUT", setting_put_check },
-	{ "INTENT_STEP", intent_step_check },
-	{ "MEMBER_SET", member_set_check },
-	{ "TOKEN_PUT", token_put_check },
-	{ "TOKEN_DROP", token_drop_check },
-	{ "JOIN", join_check },
-	{ "FEATURE_RAISE", feature_raise_check },
-	{ "FOREIGN_PUT", foreign_put_check },
-	{ "FOREIGN_DROP", foreign_drop_check },
-	{ "GRANT_PUT", grant_put_check },
-	{ "GRANT_DROP", grant_drop_check },
-	{ "FOREIGN_LOAD", foreign_load_check },
-	{ "QUARANTINE", quarantine_check },
-	{ "LOGIN_ADD", user_add_check },
-	{ "UNDELETE", undelete_check },
-	{ "PURGE_NOW", purge_check },
+#define X(kind, number, level, space, x, describe, name) \
+	{ name, level, x##_check },
+	DIRECTORY_COMMAND_LIST(X)
+#undef X
 };
 
-_Static_assert(ARRAY_LEN(kinds) == DIRECTORY_COMMAND_END - DIRECTORY_CREATE,
-	       "one line a command");
+/* These expand to chains such as `a == b && b + 1 == c && c + 1 == d`. */
+#define NUMBER_LINK(kind, number, ...) (number) && (number) + 1 ==
+#define LEVEL_LINK(kind, number, level, ...) (level) && (level) <=
+/* clang-format off */
+_Static_assert(COMMAND_FSM_FIRST ==
+	       DIRECTORY_COMMAND_LIST(NUMBER_LINK) DIRECTORY_COMMAND_END,
+	       "command numbers are consecutive");
+_Static_assert(0 <= DIRECTORY_COMMAND_LIST(LEVEL_LINK) INT32_MAX,
+	       "a later command does not have a lower feature level");
+/* clang-format on */
 
 static bool is_kind(uint16_t kind)
 {
@@ -479,6 +464,12 @@ enum err directory_command_check(uint16_t kind, uint8_t version,
 	if (body.len > COMMAND_MAX)
 		return ERR_LIMIT;
 	return kinds[kind - DIRECTORY_CREATE].check(body);
+}
+
+uint32_t directory_command_level(uint16_t kind)
+{
+	return is_kind(kind) ? kinds[kind - DIRECTORY_CREATE].level
+			     : UINT32_MAX;
 }
 
 const char *directory_command_name(uint16_t kind)

@@ -21,52 +21,79 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/exhaustive.h"
 #include "cluster/directory/directory.h"
 #include "raft/apply/command.h"
 
+/* A command's effect on space. A full group refuses what GROWS. */
+enum directory_space {
+	DIRECTORY_SPACE_GROWS,
+	DIRECTORY_SPACE_FREES,             /* or it must never be refused */
+	DIRECTORY_SPACE_KEEPS,             /* small, and needed to make room */
+	DIRECTORY_SPACE_KEEPS_IF_TRASH,    /* CREATE of a Trash; else GROWS */
+	DIRECTORY_SPACE_KEEPS_IF_REVOKING, /* SET_ACL likewise */
+};
+
+/*
+ * The table of the directory's commands. Add rows at the end: numbers are
+ * stored in logs and never change. See CONTRIBUTING.md.
+ *
+ *   kind      DIRECTORY_kind
+ *   number    in the log and on the wire
+ *   level     the cluster's feature level from which it may be proposed
+ *   space     enum directory_space
+ *   x         directory_x_decode checks it, directory_apply_x applies it
+ *   describe  prints its fields as JSON (cluster/plan/describe.c)
+ *   name      in log lines and log dumps
+ *
+ * QUARANTINE has level 4 because level 3 lacked its HIDDEN form.
+ */
+/* clang-format off */
+#define DIRECTORY_COMMAND_LIST(X)                                             \
+	X(CREATE, 64, 1, KEEPS_IF_TRASH, create, create, "CREATE")            \
+	X(DELETE, 65, 1, FREES, delete, remove_name, "DELETE")                \
+	X(RENAME, 66, 1, KEEPS, rename, rename_tree, "RENAME")                \
+	X(SET_ACL, 67, 1, KEEPS_IF_REVOKING, set_acl, set_acl, "SET_ACL")     \
+	X(SET_USE, 68, 1, GROWS, set_use, no_fields, "SET_USE")               \
+	X(SUBSCRIBE, 69, 1, KEEPS, subscribe, no_fields, "SUBSCRIBE")         \
+	X(USER_ADD, 70, 1, GROWS, user_add, user_add, "USER_ADD")             \
+	X(USER_SET, 71, 1, KEEPS, user_set, user_set, "USER_SET")             \
+	X(USER_REMOVE, 72, 1, FREES, user_remove, user_remove, "USER_REMOVE") \
+	X(USER_FORGET, 73, 1, FREES, user_forget, no_fields, "USER_FORGET")   \
+	X(MEMBER_ADD, 74, 1, GROWS, member_add, member_add, "MEMBER_ADD")     \
+	X(GROUP_PUT, 75, 1, FREES, group_put, group_put, "GROUP_PUT")         \
+	X(SETTING_PUT, 76, 1, GROWS, setting_put, no_fields, "SETTING_PUT")   \
+	X(INTENT_STEP, 77, 1, FREES, intent_step, intent_step, "INTENT_STEP") \
+	X(MEMBER_SET, 78, 1, FREES, member_set, member_set, "MEMBER_SET")     \
+	X(TOKEN_PUT, 79, 1, KEEPS, token_put, token_put, "TOKEN_PUT")         \
+	X(TOKEN_DROP, 80, 1, FREES, token_drop, no_fields, "TOKEN_DROP")      \
+	X(JOIN, 81, 1, KEEPS, join, join, "JOIN")                             \
+	X(FEATURE_RAISE, 82, 1, KEEPS,                                        \
+	  feature_raise, feature_raise, "FEATURE_RAISE")                      \
+	X(FOREIGN_PUT, 83, 2, GROWS, foreign_put, foreign_put, "FOREIGN_PUT") \
+	X(FOREIGN_DROP, 84, 2, FREES,                                         \
+	  foreign_drop, foreign_drop, "FOREIGN_DROP")                         \
+	X(GRANT_PUT, 85, 2, GROWS, grant_put, grant_put, "GRANT_PUT")         \
+	X(GRANT_DROP, 86, 2, KEEPS, grant_drop, grant_drop, "GRANT_DROP")     \
+	X(FOREIGN_LOAD, 87, 2, GROWS,                                         \
+	  foreign_load, foreign_load, "FOREIGN_LOAD")                         \
+	X(QUARANTINE, 88, 4, KEEPS, quarantine, quarantine, "QUARANTINE")     \
+	X(LOGIN_ADD, 89, 4, GROWS, user_add, user_add, "LOGIN_ADD")           \
+	X(UNDELETE, 90, 5, KEEPS, undelete, undelete, "UNDELETE")             \
+	X(PURGE, 91, 5, FREES, purge, purge_now, "PURGE_NOW")
+/* clang-format on */
+
 enum directory_command_kind {
-	DIRECTORY_CREATE = COMMAND_FSM_FIRST,
-	DIRECTORY_DELETE,
-	DIRECTORY_RENAME,
-	DIRECTORY_SET_ACL,
-	DIRECTORY_SET_USE,
-	DIRECTORY_SUBSCRIBE,
-	DIRECTORY_USER_ADD,
-	DIRECTORY_USER_SET,
-	DIRECTORY_USER_REMOVE,
-	DIRECTORY_USER_FORGET,
-	DIRECTORY_MEMBER_ADD,
-	DIRECTORY_GROUP_PUT,
-	DIRECTORY_SETTING_PUT,
-	DIRECTORY_INTENT_STEP,
-	DIRECTORY_MEMBER_SET,
-	DIRECTORY_TOKEN_PUT,
-	DIRECTORY_TOKEN_DROP,
-	DIRECTORY_JOIN,
-	DIRECTORY_FEATURE_RAISE,
-	DIRECTORY_FOREIGN_PUT,
-	DIRECTORY_FOREIGN_DROP,
-	DIRECTORY_GRANT_PUT,
-	DIRECTORY_GRANT_DROP,
-	DIRECTORY_FOREIGN_LOAD,
-	DIRECTORY_QUARANTINE,
-	DIRECTORY_LOGIN_ADD,
-	DIRECTORY_UNDELETE,
-	DIRECTORY_PURGE,
+#define X(kind, number, ...) DIRECTORY_##kind = (number),
+	DIRECTORY_COMMAND_LIST(X)
+#undef X
 	DIRECTORY_COMMAND_END,
 };
 
 #define DIRECTORY_COMMAND_VERSION 1
 
-/* The cluster's feature level from which on this kind may be proposed. */
-static inline uint32_t directory_command_level(uint16_t kind)
-{
-	if (kind > DIRECTORY_LOGIN_ADD)
-		return 5;
-	if (kind >= DIRECTORY_QUARANTINE) /* at 3 it could not be HIDDEN */
-		return 4;
-	return kind >= DIRECTORY_FOREIGN_PUT ? 2 : 1;
-}
+/* The level column of the table; UINT32_MAX for an unknown kind. */
+uint32_t directory_command_level(uint16_t kind);
 
 /* ERR_NONE: the body is one that an encoder could have made (leader, F9). */
 must_use enum err directory_command_check(uint16_t kind, uint8_t version,

@@ -218,25 +218,22 @@ uint64_t directory_new_intent(struct directory_apply *a,
 
 /* ---- dispatch ---- */
 
-static void (*const parts[])(struct directory_apply *a) = {
-	directory_apply_create,        directory_apply_delete,
-	directory_apply_rename,        directory_apply_set_acl,
-	directory_apply_set_use,       directory_apply_subscribe,
-	directory_apply_user_add,      directory_apply_user_set,
-	directory_apply_user_remove,   directory_apply_user_forget,
-	directory_apply_member_add,    directory_apply_group_put,
-	directory_apply_setting_put,   directory_apply_intent_step,
-	directory_apply_member_set,    directory_apply_token_put,
-	directory_apply_token_drop,    directory_apply_join,
-	directory_apply_feature_raise, directory_apply_foreign_put,
-	directory_apply_foreign_drop,  directory_apply_grant_put,
-	directory_apply_grant_drop,    directory_apply_foreign_load,
-	directory_apply_quarantine,    directory_apply_user_add,
-	directory_apply_undelete,      directory_apply_purge,
+static const struct {
+	void (*apply)(struct directory_apply *a);
+	enum directory_space space;
+} parts[] = {
+#define X(kind, number, level, space, x, ...) \
+	{ directory_apply_##x, DIRECTORY_SPACE_##space },
+	DIRECTORY_COMMAND_LIST(X)
+#undef X
 };
 
-_Static_assert(ARRAY_LEN(parts) == DIRECTORY_COMMAND_END - DIRECTORY_CREATE,
-	       "in the order of the kinds");
+static enum directory_space space_of(uint16_t kind)
+{
+	if (kind < DIRECTORY_CREATE || kind >= DIRECTORY_COMMAND_END)
+		return DIRECTORY_SPACE_GROWS;
+	return parts[kind - DIRECTORY_CREATE].space;
+}
 
 static void apply(struct replica_fsm *replica, struct store_txn *txn,
 		  const struct command *command, const struct command_at *at,
@@ -262,7 +259,7 @@ static void apply(struct replica_fsm *replica, struct store_txn *txn,
 		return;
 	}
 	directory_counters_get(txn, &a.counters);
-	parts[command->kind - DIRECTORY_CREATE](&a);
+	parts[command->kind - DIRECTORY_CREATE].apply(&a);
 	if (result_r->refusal == ERR_NONE)
 		directory_counters_put(txn, &fsm->scratch, &a.counters);
 	atomic_store(&fsm->level, a.counters.feature_level);
@@ -346,11 +343,7 @@ static void recover(struct replica_fsm *replica, struct store_txn *txn,
  */
 static bool frees_space(uint16_t kind)
 {
-	return kind == DIRECTORY_DELETE || kind == DIRECTORY_FOREIGN_DROP ||
-	       kind == DIRECTORY_USER_REMOVE || kind == DIRECTORY_USER_FORGET ||
-	       kind == DIRECTORY_INTENT_STEP || kind == DIRECTORY_TOKEN_DROP ||
-	       kind == DIRECTORY_MEMBER_SET || kind == DIRECTORY_GROUP_PUT ||
-	       kind == DIRECTORY_PURGE;
+	return space_of(kind) == DIRECTORY_SPACE_FREES;
 }
 
 static bool creates_trash(struct slice body)
@@ -375,15 +368,18 @@ static bool revokes_rights(struct slice body)
  */
 static bool keeps_size(uint16_t kind, struct slice body)
 {
-	if (kind == DIRECTORY_CREATE)
+	switch (space_of(kind)) {
+	case DIRECTORY_SPACE_KEEPS:
+		return true;
+	case DIRECTORY_SPACE_KEEPS_IF_TRASH:
 		return creates_trash(body);
-	if (kind == DIRECTORY_SET_ACL)
+	case DIRECTORY_SPACE_KEEPS_IF_REVOKING:
 		return revokes_rights(body);
-	return kind == DIRECTORY_RENAME || kind == DIRECTORY_SUBSCRIBE ||
-	       kind == DIRECTORY_USER_SET || kind == DIRECTORY_GRANT_DROP ||
-	       kind == DIRECTORY_QUARANTINE || kind == DIRECTORY_TOKEN_PUT ||
-	       kind == DIRECTORY_JOIN || kind == DIRECTORY_FEATURE_RAISE ||
-	       kind == DIRECTORY_UNDELETE;
+	case DIRECTORY_SPACE_GROWS:
+	case DIRECTORY_SPACE_FREES:
+		break;
+	}
+	return false;
 }
 
 /*

@@ -477,59 +477,6 @@ static enum err deliver_window_check(struct slice body, struct arena *arena,
 	return err;
 }
 
-static const struct {
-	const char *name;
-	enum err (*check)(struct slice body, struct arena *arena,
-			  struct command_holders *holders_r);
-} kinds[] = {
-	{ "APPEND", append_check },
-	{ "DELIVER", deliver_check },
-	{ "STORE", store_check },
-	{ "EXPUNGE", expunge_check },
-	{ "COPY", copy_check },
-	{ "COPY_STAGE", copy_stage_check },
-	{ "COPY_REVEAL", copy_reveal_check },
-	{ "COPY_DROP", copy_drop_check },
-	{ "SEAL", seal_check },
-	{ "PURGE", purge_check },
-	{ "REROOT", reroot_check },
-	{ "CLAIM", claim_check },
-	{ "APPEND_CLAIMED", append_check },
-	{ "CLAIM_END", claim_end_check },
-	{ "APPEND_STAGE", append_stage_check },
-	{ "DELIVER_WINDOW", deliver_window_check },
-	{ "RESTORE", restore_check },
-};
-
-_Static_assert(ARRAY_LEN(kinds) == MAILGROUP_COMMAND_END - MAILGROUP_APPEND,
-	       "one line a command");
-
-static bool is_kind(uint16_t kind)
-{
-	return kind >= MAILGROUP_APPEND && kind < MAILGROUP_COMMAND_END;
-}
-
-enum err mailgroup_command_check(uint16_t kind, uint8_t version,
-				 struct slice body,
-				 struct command_holders *holders_r)
-{
-	struct arena arena = { 0 };
-	enum err err;
-
-	if (!is_kind(kind) || version != MAILGROUP_COMMAND_VERSION)
-		return ERR_VERSION;
-	if (body.len > COMMAND_MAX)
-		return ERR_LIMIT;
-	err = kinds[kind - MAILGROUP_APPEND].check(body, &arena, holders_r);
-	arena_fini(&arena);
-	return err;
-}
-
-const char *mailgroup_command_name(uint16_t kind)
-{
-	return is_kind(kind) ? kinds[kind - MAILGROUP_APPEND].name : NULL;
-}
-
 static enum err append_bodies(struct slice body, struct arena *arena,
 			      void (*each)(void *arg, const struct sha256 *),
 			      void *arg)
@@ -578,6 +525,73 @@ deliver_window_bodies(struct slice body, struct arena *arena,
 	return err;
 }
 
+static enum err no_bodies(struct slice body unused_arg,
+			  struct arena *arena unused_arg,
+			  void (*each)(void *arg, const struct sha256 *)
+				  unused_arg,
+			  void *arg unused_arg)
+{
+	return ERR_NONE;
+}
+
+static const struct {
+	const char *name;
+	uint32_t level;
+	enum err (*check)(struct slice body, struct arena *arena,
+			  struct command_holders *holders_r);
+	enum err (*bodies)(struct slice body, struct arena *arena,
+			   void (*each)(void *arg, const struct sha256 *),
+			   void *arg);
+} kinds[] = {
+#define X(kind, number, level, space, x, describe, bodies) \
+	{ #kind, level, x##_check, bodies },
+	MAILGROUP_COMMAND_LIST(X)
+#undef X
+};
+
+/* These expand to chains such as `a == b && b + 1 == c && c + 1 == d`. */
+#define NUMBER_LINK(kind, number, ...) (number) && (number) + 1 ==
+#define LEVEL_LINK(kind, number, level, ...) (level) && (level) <=
+/* clang-format off */
+_Static_assert(COMMAND_FSM_FIRST + 64 ==
+	       MAILGROUP_COMMAND_LIST(NUMBER_LINK) MAILGROUP_COMMAND_END,
+	       "command numbers are consecutive");
+_Static_assert(0 <= MAILGROUP_COMMAND_LIST(LEVEL_LINK) INT32_MAX,
+	       "a later command does not have a lower feature level");
+/* clang-format on */
+
+static bool is_kind(uint16_t kind)
+{
+	return kind >= MAILGROUP_APPEND && kind < MAILGROUP_COMMAND_END;
+}
+
+enum err mailgroup_command_check(uint16_t kind, uint8_t version,
+				 struct slice body,
+				 struct command_holders *holders_r)
+{
+	struct arena arena = { 0 };
+	enum err err;
+
+	if (!is_kind(kind) || version != MAILGROUP_COMMAND_VERSION)
+		return ERR_VERSION;
+	if (body.len > COMMAND_MAX)
+		return ERR_LIMIT;
+	err = kinds[kind - MAILGROUP_APPEND].check(body, &arena, holders_r);
+	arena_fini(&arena);
+	return err;
+}
+
+uint32_t mailgroup_command_level(uint16_t kind)
+{
+	return is_kind(kind) ? kinds[kind - MAILGROUP_APPEND].level
+			     : UINT32_MAX;
+}
+
+const char *mailgroup_command_name(uint16_t kind)
+{
+	return is_kind(kind) ? kinds[kind - MAILGROUP_APPEND].name : NULL;
+}
+
 enum err mailgroup_command_bodies(uint16_t kind, struct slice body,
 				  void (*each)(void *arg,
 					       const struct sha256 *),
@@ -586,14 +600,9 @@ enum err mailgroup_command_bodies(uint16_t kind, struct slice body,
 	struct arena arena = { 0 };
 	enum err err = ERR_NONE;
 
-	if (kind == MAILGROUP_APPEND || kind == MAILGROUP_APPEND_CLAIMED)
-		err = append_bodies(body, &arena, each, arg);
-	else if (kind == MAILGROUP_APPEND_STAGE)
-		err = append_stage_bodies(body, &arena, each, arg);
-	else if (kind == MAILGROUP_DELIVER)
-		err = deliver_bodies(body, &arena, each, arg);
-	else if (kind == MAILGROUP_DELIVER_WINDOW)
-		err = deliver_window_bodies(body, &arena, each, arg);
+	if (is_kind(kind))
+		err = kinds[kind - MAILGROUP_APPEND].bodies(body, &arena, each,
+							    arg);
 	arena_fini(&arena);
 	return err;
 }

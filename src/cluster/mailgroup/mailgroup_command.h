@@ -18,27 +18,59 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/exhaustive.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "raft/apply/command.h"
 
+/* A command's effect on space. A full group refuses what GROWS. */
+enum mailgroup_space {
+	MAILGROUP_SPACE_GROWS,
+	MAILGROUP_SPACE_FREES,    /* or it must never be refused */
+	MAILGROUP_SPACE_KEEPS,    /* adds no messages */
+	MAILGROUP_SPACE_RESERVE,  /* may use the space reserved for deleting */
+	MAILGROUP_SPACE_AS_COPY,  /* KEEPS if it moves, RESERVE if to Trash */
+	MAILGROUP_SPACE_AS_STAGE, /* RESERVE if to Trash */
+};
+
+/*
+ * The table of a mail group's commands. Add rows at the end: numbers are stored
+ * in logs and never change. See CONTRIBUTING.md.
+ *
+ *   kind      MAILGROUP_kind, and its name in log lines and log dumps
+ *   number    in the log and on the wire
+ *   level     the cluster's feature level from which it may be proposed
+ *   space     enum mailgroup_space
+ *   x         x_check checks it, mailgroup_apply_x applies it
+ *   describe  prints its fields as JSON (cluster/plan/describe.c)
+ *   bodies    lists the message bodies that it adds (mailgroup_command.c)
+ */
+/* clang-format off */
+#define MAILGROUP_COMMAND_LIST(X)                                            \
+	X(APPEND, 128, 0, GROWS, append, append, append_bodies)              \
+	X(DELIVER, 129, 0, GROWS, deliver, deliver, deliver_bodies)          \
+	X(STORE, 130, 0, FREES, store, store, no_bodies)                     \
+	X(EXPUNGE, 131, 0, FREES, expunge, expunge, no_bodies)               \
+	X(COPY, 132, 0, AS_COPY, copy, copy, no_bodies)                      \
+	X(COPY_STAGE, 133, 0, AS_STAGE, copy_stage, copy_stage, no_bodies)   \
+	X(COPY_REVEAL, 134, 0, RESERVE, copy_reveal, copy_reveal, no_bodies) \
+	X(COPY_DROP, 135, 0, FREES, copy_drop, copy_drop, no_bodies)         \
+	X(SEAL, 136, 0, FREES, seal, seal, no_bodies)                        \
+	X(PURGE, 137, 0, FREES, purge, purge, no_bodies)                     \
+	X(REROOT, 138, 0, KEEPS, reroot, reroot, no_bodies)                  \
+	X(CLAIM, 139, 0, GROWS, claim, claim, no_bodies)                     \
+	X(APPEND_CLAIMED, 140, 0, GROWS, append, append, append_bodies)      \
+	X(CLAIM_END, 141, 0, FREES, claim_end, claim_end, no_bodies)         \
+	X(APPEND_STAGE, 142, 0, GROWS,                                       \
+	  append_stage, no_fields, append_stage_bodies)                      \
+	X(DELIVER_WINDOW, 143, 5, GROWS,                                     \
+	  deliver_window, deliver_window, deliver_window_bodies)             \
+	X(RESTORE, 144, 5, KEEPS, restore, restore, no_bodies)
+/* clang-format on */
+
 enum mailgroup_command_kind {
-	MAILGROUP_APPEND = COMMAND_FSM_FIRST + 64,
-	MAILGROUP_DELIVER,
-	MAILGROUP_STORE,
-	MAILGROUP_EXPUNGE,
-	MAILGROUP_COPY,
-	MAILGROUP_COPY_STAGE,
-	MAILGROUP_COPY_REVEAL,
-	MAILGROUP_COPY_DROP,
-	MAILGROUP_SEAL,
-	MAILGROUP_PURGE,
-	MAILGROUP_REROOT,
-	MAILGROUP_CLAIM,
-	MAILGROUP_APPEND_CLAIMED,
-	MAILGROUP_CLAIM_END,
-	MAILGROUP_APPEND_STAGE,
-	MAILGROUP_DELIVER_WINDOW,
-	MAILGROUP_RESTORE,
+#define X(kind, number, ...) MAILGROUP_##kind = (number),
+	MAILGROUP_COMMAND_LIST(X)
+#undef X
 	MAILGROUP_COMMAND_END,
 };
 
@@ -47,11 +79,9 @@ enum mailgroup_command_kind {
 /*
  * The cluster's feature level from which this kind may be proposed. 0: every
  * release knows it, so it does not depend on the directory being readable.
+ * UINT32_MAX for an unknown kind.
  */
-static inline uint32_t mailgroup_command_level(uint16_t kind)
-{
-	return kind > MAILGROUP_APPEND_STAGE ? 5 : 0;
-}
+uint32_t mailgroup_command_level(uint16_t kind);
 
 /* Messages, or UIDs, of one command. */
 #define MAILGROUP_ROWS_MAX COMMAND_ROWS_MAX

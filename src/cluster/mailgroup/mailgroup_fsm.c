@@ -65,20 +65,22 @@ static void committed(struct replica_fsm *replica, uint64_t applied_index)
 	forget(replica);
 }
 
-static void (*const parts[])(struct mailgroup_apply *a) = {
-	mailgroup_apply_append,       mailgroup_apply_deliver,
-	mailgroup_apply_store,        mailgroup_apply_expunge,
-	mailgroup_apply_copy,         mailgroup_apply_copy_stage,
-	mailgroup_apply_copy_reveal,  mailgroup_apply_copy_drop,
-	mailgroup_apply_seal,         mailgroup_apply_purge,
-	mailgroup_apply_reroot,       mailgroup_apply_claim,
-	mailgroup_apply_append,       mailgroup_apply_claim_end,
-	mailgroup_apply_append_stage, mailgroup_apply_deliver_window,
-	mailgroup_apply_restore,
+static const struct {
+	void (*apply)(struct mailgroup_apply *a);
+	enum mailgroup_space space;
+} parts[] = {
+#define X(kind, number, level, space, x, ...) \
+	{ mailgroup_apply_##x, MAILGROUP_SPACE_##space },
+	MAILGROUP_COMMAND_LIST(X)
+#undef X
 };
 
-_Static_assert(ARRAY_LEN(parts) == MAILGROUP_COMMAND_END - MAILGROUP_APPEND,
-	       "in the order of the kinds");
+static enum mailgroup_space space_of(uint16_t kind)
+{
+	if (kind < MAILGROUP_APPEND || kind >= MAILGROUP_COMMAND_END)
+		return MAILGROUP_SPACE_GROWS;
+	return parts[kind - MAILGROUP_APPEND].space;
+}
 
 static void apply(struct replica_fsm *replica, struct store_txn *txn,
 		  const struct command *command, const struct command_at *at,
@@ -103,7 +105,7 @@ static void apply(struct replica_fsm *replica, struct store_txn *txn,
 		result_r->refusal = ERR_VERSION;
 		return;
 	}
-	parts[command->kind - MAILGROUP_APPEND](&a);
+	parts[command->kind - MAILGROUP_APPEND].apply(&a);
 	arena_clear(&fsm->arena);
 }
 
@@ -131,9 +133,7 @@ static void recover(struct replica_fsm *replica, struct store_txn *txn,
  */
 static bool frees_space(uint16_t kind)
 {
-	return kind == MAILGROUP_STORE || kind == MAILGROUP_EXPUNGE ||
-	       kind == MAILGROUP_COPY_DROP || kind == MAILGROUP_SEAL ||
-	       kind == MAILGROUP_PURGE || kind == MAILGROUP_CLAIM_END;
+	return space_of(kind) == MAILGROUP_SPACE_FREES;
 }
 
 static bool is_move(struct slice body)
@@ -151,8 +151,10 @@ static bool is_move(struct slice body)
 /* Most clients delete a message by moving it to Trash. */
 static bool keeps_size(uint16_t kind, struct slice body)
 {
-	return kind == MAILGROUP_REROOT || kind == MAILGROUP_RESTORE ||
-	       (kind == MAILGROUP_COPY && is_move(body));
+	enum mailgroup_space space = space_of(kind);
+
+	return space == MAILGROUP_SPACE_KEEPS ||
+	       (space == MAILGROUP_SPACE_AS_COPY && is_move(body));
 }
 
 static bool stages_for_trash(struct slice body, struct arena *arena)
@@ -179,9 +181,11 @@ static bool copies_to_trash(struct slice body, struct arena *arena)
 static bool may_use_reserve(uint16_t kind, struct slice body)
 {
 	struct arena arena = { 0 };
-	bool may = kind == MAILGROUP_COPY_REVEAL ||
-		   (kind == MAILGROUP_COPY && copies_to_trash(body, &arena)) ||
-		   (kind == MAILGROUP_COPY_STAGE &&
+	enum mailgroup_space space = space_of(kind);
+	bool may = space == MAILGROUP_SPACE_RESERVE ||
+		   (space == MAILGROUP_SPACE_AS_COPY &&
+		    copies_to_trash(body, &arena)) ||
+		   (space == MAILGROUP_SPACE_AS_STAGE &&
 		    stages_for_trash(body, &arena));
 
 	arena_fini(&arena);

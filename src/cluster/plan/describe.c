@@ -602,50 +602,29 @@ static enum err foreign_load(struct slice body, struct arena *arena unused_arg,
 
 /* ---- all kinds ---- */
 
+/* For commands of which only the kind is printed. */
+static enum err no_fields(struct slice body unused_arg,
+			  struct arena *arena unused_arg,
+			  struct buf *out unused_arg)
+{
+	return ERR_NONE;
+}
+
+#define ROW(kind, number, level, space, x, describe, ...) { number, describe },
+
 static const struct {
 	uint16_t kind;
 	describe *describe;
-} kinds[] = {
-	{ DIRECTORY_CREATE, create },
-	{ DIRECTORY_DELETE, remove_name },
-	{ DIRECTORY_RENAME, rename_tree },
-	{ DIRECTORY_SET_ACL, set_acl },
-	{ DIRECTORY_QUARANTINE, quarantine },
-	{ DIRECTORY_UNDELETE, undelete },
-	{ DIRECTORY_PURGE, purge_now },
-	{ DIRECTORY_USER_ADD, user_add },
-	{ DIRECTORY_LOGIN_ADD, user_add },
-	{ DIRECTORY_USER_SET, user_set },
-	{ DIRECTORY_USER_REMOVE, user_remove },
-	{ DIRECTORY_MEMBER_ADD, member_add },
-	{ DIRECTORY_MEMBER_SET, member_set },
-	{ DIRECTORY_TOKEN_PUT, token_put },
-	{ DIRECTORY_JOIN, join },
-	{ DIRECTORY_FEATURE_RAISE, feature_raise },
-	{ DIRECTORY_GROUP_PUT, group_put },
-	{ DIRECTORY_INTENT_STEP, intent_step },
-	{ DIRECTORY_FOREIGN_PUT, foreign_put },
-	{ DIRECTORY_FOREIGN_DROP, foreign_drop },
-	{ DIRECTORY_GRANT_PUT, grant_put },
-	{ DIRECTORY_GRANT_DROP, grant_drop },
-	{ DIRECTORY_FOREIGN_LOAD, foreign_load },
-	{ MAILGROUP_APPEND, append },
-	{ MAILGROUP_DELIVER, deliver },
-	{ MAILGROUP_DELIVER_WINDOW, deliver_window },
-	{ MAILGROUP_STORE, store },
-	{ MAILGROUP_EXPUNGE, expunge },
-	{ MAILGROUP_COPY, copy },
-	{ MAILGROUP_COPY_STAGE, copy_stage },
-	{ MAILGROUP_COPY_REVEAL, copy_reveal },
-	{ MAILGROUP_COPY_DROP, copy_drop },
-	{ MAILGROUP_SEAL, seal },
-	{ MAILGROUP_PURGE, purge },
-	{ MAILGROUP_REROOT, reroot },
-	{ MAILGROUP_RESTORE, restore },
-	{ MAILGROUP_CLAIM, claim },
-	{ MAILGROUP_APPEND_CLAIMED, append },
-	{ MAILGROUP_CLAIM_END, claim_end },
-};
+} kinds[] = { DIRECTORY_COMMAND_LIST(ROW) MAILGROUP_COMMAND_LIST(ROW) };
+
+/* Checks that need both tables and the program's feature level. */
+#define CHECK_LEVEL(kind, number, level, ...)              \
+	_Static_assert((level) <= DIRECTORY_FEATURE_LEVEL, \
+		       "raise DIRECTORY_FEATURE_LEVEL for " #kind);
+DIRECTORY_COMMAND_LIST(CHECK_LEVEL)
+MAILGROUP_COMMAND_LIST(CHECK_LEVEL)
+_Static_assert((int)DIRECTORY_COMMAND_END <= (int)MAILGROUP_APPEND,
+	       "the numbers of the two tables do not overlap");
 
 static void put_kind(const struct command *command, struct buf *out)
 {
