@@ -88,6 +88,7 @@ def source_tests():
     """They need no compiled program, so they run during the first build."""
     yield Script("tidy/rules", ["test/tidy", "--tap"])
     yield Script("tidy/selftest", ["test/tidy_selftest"])
+    yield Script("tidy/tables", ["test/tables"])
     yield Script("tidy/sample", ["share/sample/document", "--check"])
     yield Script("tidy/runner", ["test/check_selftest"])
     yield Script("lint", ["test/lint", folder("asan")],
