@@ -234,10 +234,7 @@ void imap_op_on_pool(struct imap_op *op, imap_op_step *run, imap_op_step *next)
 
 	op->work = run;
 	op->next = next;
-	if (op->ask->kind == IMAP_ASK_PASSWORD)
-		io_pool_post_login(pool, &op->task, work);
-	else
-		io_pool_post_bulk(pool, op->link->user.id, &op->task, work);
+	io_pool_post_bulk(pool, op->link->user.id, &op->task, work);
 }
 
 static void waited(struct timer *timer)
