@@ -75,20 +75,15 @@ void ctl_print_count(uint64_t count, const char *one, const char *many);
 /* " (12.0 KiB)", with what stands before and after it. */
 void ctl_print_size(const char *before, uint64_t octets, const char *after);
 
-/* Of one command each, for people. */
-void ctl_print_token(const json_t *result);
-void ctl_print_tokens(const json_t *result);
-void ctl_print_joined(const json_t *result);
-void ctl_print_emptied(const json_t *result);
-void ctl_print_users(const json_t *result);
-void ctl_print_mailboxes(const json_t *result);
-void ctl_print_acl(const json_t *result);
-void ctl_print_grants(const json_t *result);
-void ctl_print_loaded(const json_t *result);
-void ctl_print_verify(const json_t *result);
-void ctl_print_sweep(const json_t *result);
-void ctl_print_scrub(const json_t *result);
-void ctl_print_routes(const json_t *result);
+/* Prints the result of one command as text. */
+typedef void ctl_printer(const json_t *result);
+
+/* The printers that the table of commands names. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wredundant-decls" /* rows may share one */
+#define COMMAND(name, handler, flags, printer, ...) ctl_printer printer;
+#include "server/admin/admin_commands.def"
+#pragma GCC diagnostic pop
 
 struct ctl_remove_options {
 	bool lose_bodies; /* though messages lose their text */

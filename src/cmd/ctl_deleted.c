@@ -1,8 +1,6 @@
 /*
- * Deleted mailboxes as text (ctl_deleted.h).
+ * Results of `mailbox deleted`, `mailbox undelete` and `mailbox purge` as text.
  */
-#include "cmd/ctl_deleted.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>

@@ -1,24 +1,19 @@
 /*
- * Each command of the help text gets a distance from the words that were typed,
- * and those with the smallest are shown.
+ * Each command gets a distance from the words that were typed, and those
+ * with the smallest are shown.
  */
 #include "cmd/ctl_suggest.h"
 
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/printable.h"
+#include "cmd/ctl_command.h"
 #include "cmd/edit_distance.h"
 
 #define FAR 8u /* a distance at which a word resembles nothing */
-
-/* A line of the help text. */
-struct entry {
-	struct slice line;
-	struct slice noun;
-	struct slice verb; /* may be empty */
-};
 
 /* What other tools call our verbs. */
 static const char *const synonyms[][2] = {
@@ -27,26 +22,6 @@ static const char *const synonyms[][2] = {
 	{ "remove", "delete" },   { "create", "add" },  { "add", "create" },
 	{ "password", "passwd" }, { "move", "rename" }, { "mv", "rename" },
 };
-
-static bool next_entry(struct slice *help, struct entry *entry_r)
-{
-	while (help->len > 0) {
-		struct slice line = slice_cut(help, '\n');
-		struct slice words;
-
-		if (line.len < 3 || !slice_has_prefix(line, SLICE_LIT("  ")) ||
-		    line.data[2] < 'a' || line.data[2] > 'z')
-			continue;
-		words = entry_r->line = slice_trim(line);
-		entry_r->noun = slice_cut(&words, ' ');
-		entry_r->verb = SLICE_NONE;
-		if (words.len > 0 && words.data[0] >= 'a' &&
-		    words.data[0] <= 'z')
-			entry_r->verb = slice_cut(&words, ' ');
-		return true;
-	}
-	return false;
-}
 
 static unsigned least(unsigned a, unsigned b)
 {
@@ -71,97 +46,79 @@ static unsigned word_distance(const char *text, struct slice word)
 }
 
 /* UINT_MAX: not worth showing. */
-static unsigned distance(const struct entry *entry, int count,
+static unsigned distance(const struct ctl_command *command, int count,
 			 char *const *words)
 {
-	unsigned noun = word_distance(words[0], entry->noun);
+	struct slice first = ctl_command_noun(command);
+	struct slice verb = ctl_command_verb(command);
+	unsigned noun = word_distance(words[0], first);
 
-	if (entry->verb.len == 0)
+	if (verb.len == 0)
 		return noun < FAR ? noun : UINT_MAX;
 	if (noun < FAR)
-		return noun +
-		       (count > 1 ? word_distance(words[1], entry->verb) : FAR);
+		return noun + (count > 1 ? word_distance(words[1], verb) : FAR);
 	/* "add user" */
-	if (count > 1 && word_distance(words[1], entry->noun) < FAR &&
-	    word_distance(words[0], entry->verb) < FAR)
+	if (count > 1 && word_distance(words[1], first) < FAR &&
+	    word_distance(words[0], verb) < FAR)
 		return FAR - 1;
 	/* "passwd jane" */
-	return word_distance(words[0], entry->verb) == 0 ? 2 * FAR : UINT_MAX;
-}
-
-static unsigned nearest(struct slice help, int count, char *const *words)
-{
-	unsigned best = UINT_MAX;
-	struct entry entry;
-
-	while (next_entry(&help, &entry))
-		best = least(best, distance(&entry, count, words));
-	return best;
-}
-
-bool ctl_is_command(struct slice help, int count, char *const *words)
-{
-	return nearest(help, count, words) == 0;
-}
-
-static bool shows_option(struct slice line, const char *name)
-{
-	size_t len = strlen(name);
-
-	for (; line.len > 0; line = slice_from(line, 1))
-		if (slice_has_prefix(line, SLICE_LIT("--")) &&
-		    slice_has_prefix(slice_from(line, 2), slice_str(name)) &&
-		    (line.len == len + 2 || strchr(" ]", line.data[len + 2])))
-			return true;
-	return false;
-}
-
-bool ctl_has_option(struct slice help, int count, char *const *words,
-		    const char *name)
-{
-	struct entry entry;
-
-	while (next_entry(&help, &entry))
-		if (distance(&entry, count, words) == 0 &&
-		    shows_option(entry.line, name))
-			return true;
-	return false;
+	return word_distance(words[0], verb) == 0 ? 2 * FAR : UINT_MAX;
 }
 
 /* The first word is right, so the second is the unknown one. */
-static bool is_noun(struct slice help, const char *word)
+static bool is_noun(const char *word)
 {
-	struct entry entry;
-
-	while (next_entry(&help, &entry))
-		if (slice_eq(entry.noun, slice_str(word)))
+	for (const struct ctl_command *row = ctl_commands; row->name; row++)
+		if (slice_eq(ctl_command_noun(row), slice_str(word)))
 			return true;
 	return false;
 }
 
-void ctl_suggest(struct slice help, int count, char *const *words,
-		 struct buf *out)
+static void add_usage(const struct ctl_command *command, struct buf *out)
 {
-	unsigned best = nearest(help, count, words);
-	struct entry entry;
+	buf_add_str(out, "  murderctl ");
+	ctl_command_usage(command, out);
+	buf_add_octet(out, '\n');
+}
 
-	if (best == 0) {
-		buf_add_str(out, "wrong arguments; usage:\n");
-	} else {
-		buf_add_str(out, "unknown command \"");
-		printable_add(slice_str(words[0]), out);
-		if (count > 1 && is_noun(help, words[0])) {
-			buf_add_octet(out, ' ');
-			printable_add(slice_str(words[1]), out);
-		}
-		buf_add_str(out,
-			    best == UINT_MAX ? "\"\n" : "\"; did you mean:\n");
+static void add_nearest(int count, char *const *words, struct buf *out)
+{
+	unsigned best = UINT_MAX;
+
+	for (const struct ctl_command *row = ctl_commands; row->name; row++)
+		best = least(best, distance(row, count, words));
+	buf_add_str(out, "unknown command \"");
+	printable_add(slice_str(words[0]), out);
+	if (count > 1 && is_noun(words[0])) {
+		buf_add_octet(out, ' ');
+		printable_add(slice_str(words[1]), out);
 	}
-	while (best != UINT_MAX && next_entry(&help, &entry))
-		if (distance(&entry, count, words) == best)
-			buf_printf(out, "  murderctl %.*s\n",
-				   (int)entry.line.len,
-				   (const char *)entry.line.data);
-	if (best != 0)
-		buf_add_str(out, "full usage: murderctl --help\n");
+	buf_add_str(out, best == UINT_MAX ? "\"\n" : "\"; did you mean:\n");
+	for (const struct ctl_command *row = ctl_commands; row->name; row++)
+		if (best != UINT_MAX && distance(row, count, words) == best)
+			add_usage(row, out);
+	buf_add_str(out, "run `murderctl --help` for a list of commands\n");
+}
+
+enum ctl_status ctl_suggest(int count, char *const *words)
+{
+	const struct ctl_command *command = ctl_command_find(count, words);
+	struct buf text = { 0 };
+
+	if (command) {
+		buf_add_str(&text, "wrong arguments; usage:\n");
+		/* `recover bodys` also shows `recover bodies`. */
+		for (const struct ctl_command *row = ctl_commands; row->name;
+		     row++)
+			if (strcmp(row->name, command->name) == 0 ||
+			    (ctl_command_length(command) == 1 &&
+			     slice_eq(ctl_command_noun(row),
+				      slice_str(command->name))))
+				add_usage(row, &text);
+	} else {
+		add_nearest(count, words, &text);
+	}
+	fprintf(stderr, "murderctl: %s", buf_cstr(&text));
+	buf_fini(&text);
+	return CTL_USAGE;
 }

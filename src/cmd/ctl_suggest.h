@@ -1,28 +1,16 @@
 /*
- * What murderctl says to a command line that it cannot run. The commands are
- * read from the text of --help, in which each has a line that begins with two
- * spaces and its words in lower case.
+ * murderctl's error message for a command line that it cannot run.
  */
 #ifndef CMD_CTL_SUGGEST_H
 #define CMD_CTL_SUGGEST_H
 
-#include <stdbool.h>
-
-#include "base/buf.h"
-#include "base/slice.h"
-
-/* Whether the `count` words, at least one, begin with a command of `help`. */
-bool ctl_is_command(struct slice help, int count, char *const *words);
-
-/* Whether the usage of that command shows `--name`. */
-bool ctl_has_option(struct slice help, int count, char *const *words,
-		    const char *name);
+#include "cmd/ctl.h"
 
 /*
- * Appends the message: for a command, that its arguments are wrong, and its
- * usage; otherwise that it is unknown, and the usage of the nearest ones.
+ * `words`, at least one, fit no command. If they start with a command's name,
+ * prints its usage; otherwise the usage of the nearest commands. Returns
+ * CTL_USAGE.
  */
-void ctl_suggest(struct slice help, int count, char *const *words,
-		 struct buf *out);
+enum ctl_status ctl_suggest(int count, char *const *words);
 
 #endif

@@ -12,8 +12,12 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl.h \
 	src/cmd/ctl_call.c \
 	src/cmd/ctl_cluster.c \
+	src/cmd/ctl_command.c \
+	src/cmd/ctl_command.h \
+	src/cmd/ctl_complete.c \
 	src/cmd/ctl_deleted.c \
-	src/cmd/ctl_deleted.h \
+	src/cmd/ctl_help.c \
+	src/cmd/ctl_help.h \
 	src/cmd/ctl_import.c \
 	src/cmd/ctl_log.c \
 	src/cmd/ctl_mboxlist.c \
@@ -25,6 +29,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_reconcile.c \
 	src/cmd/ctl_recover.c \
 	src/cmd/ctl_remove.c \
+	src/cmd/ctl_run.c \
 	src/cmd/ctl_status.c \
 	src/cmd/ctl_suggest.c \
 	src/cmd/ctl_suggest.h \
@@ -53,6 +58,9 @@ murderd_SOURCES = src/cmd/murderd.c
 murderd_LDADD = $(MURDER_LIBS)
 murderctl_SOURCES = src/cmd/murderctl.c
 murderctl_LDADD = $(MURDER_LIBS)
+
+bashcompletiondir = $(datadir)/bash-completion/completions
+dist_bashcompletion_DATA = etc/bash-completion/murderctl
 
 # For scripts that run Cyrus's `ctl_mboxlist -m`.
 install-exec-hook:

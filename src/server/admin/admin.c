@@ -22,7 +22,7 @@
 #include "io/stream.h"
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_call.h"
-#include "server/admin/admin_deleted.h"
+#include "server/admin/admin_command.h"
 #include "server/admin/admin_folder.h"
 
 #define ADMIN_VERSION 1
@@ -43,8 +43,8 @@ struct admin_link {
 	struct list link;
 	struct io_stream *stream; /* NULL: gone */
 	struct buf line;
-	struct admin_call *call; /* under way; NULL: none */
-	const char *command;     /* of the call; static */
+	struct admin_call *call;             /* under way; NULL: none */
+	const struct admin_command *command; /* of the call */
 	struct client client;
 	admin_raw *raw;
 	bool refused; /* a request failed: nothing more is read */
@@ -52,61 +52,9 @@ struct admin_link {
 	bool unknown; /* the request that failed may have been carried out */
 };
 
-static const struct {
-	const char *name;
-	admin_step *run;
-	bool needs_init; /* refused before `init` */
-} commands[] = {
-	{ "init", admin_init, false },
-	{ "status", admin_status, false },
-	{ "stop", admin_stop_node, false },
-	{ "verify", admin_verify, true },
-	{ "sweep", admin_sweep, true },
-	{ "scrub", admin_scrub, true },
-	{ "routes", admin_routes, false },
-	{ "join", admin_join, false },
-	{ "key.rotate", admin_key_rotate, true },
-	{ "recover", admin_recover, true },
-	{ "recover.look", admin_recover_look, true },
-	{ "recover.bodies", admin_recover_bodies, true },
-	{ "token.create", admin_token_create, true },
-	{ "token.list", admin_token_list, true },
-	{ "group.set", admin_group_set, true },
-	{ "node.set", admin_node_set, true },
-	{ "node.set-roles", admin_node_set, true },
-	{ "promote", admin_node_promote, true },
-	{ "demote", admin_node_demote, true },
-	{ "drain", admin_node_drain, true },
-	{ "undrain", admin_node_undrain, true },
-	{ "leave", admin_node_leave, true },
-	{ "replace", admin_node_replace, true },
-	{ "remove", admin_node_remove, true },
-	{ "remove.look", admin_node_remove_look, true },
-	{ "user.add", admin_user_add, true },
-	{ "user.passwd", admin_user_passwd, true },
-	{ "user.list", admin_user_list, true },
-	{ "user.remove", admin_user_remove, true },
-	{ "mailbox.list", admin_mailbox_list, true },
-	{ "mailbox.create", admin_mailbox_create, true },
-	{ "mailbox.delete", admin_mailbox_delete, true },
-	{ "mailbox.deleted", admin_mailbox_deleted, true },
-	{ "mailbox.undelete", admin_mailbox_undelete, true },
-	{ "mailbox.purge", admin_mailbox_purge, true },
-	{ "mailbox.rename", admin_mailbox_rename, true },
-	{ "mailbox.acl", admin_mailbox_acl, true },
-	{ "mailbox.quarantine", admin_mailbox_quarantine, true },
-	{ "mailbox.restore", admin_mailbox_restore, true },
-	{ "mupdate.allow", admin_mupdate_allow, true },
-	{ "mupdate.deny", admin_mupdate_deny, true },
-	{ "mupdate.list", admin_mupdate_list, true },
-	{ "mupdate.import", admin_mupdate_import, true },
-	{ "mupdate.export", admin_mupdate_export, true },
-	{ "migrate.from-mupdate", admin_migrate_from, true },
-	{ "migrate.to-mupdate", admin_migrate_to, true },
-	{ "reconcile", admin_reconcile, true },
-	{ "import", admin_import, true },
-	{ "import.folder", admin_import_folder, true },
-	{ "log.dump", admin_log_dump, true },
+static const struct admin_command commands[] = {
+#define REQUEST(name, handler, flags) { name, handler, flags },
+#include "server/admin/admin_commands.def"
 };
 
 /* ---- answers ---- */
@@ -234,7 +182,7 @@ static void read_answered(struct read_index *read)
 
 	if (read->err)
 		admin_fail(call, ERR_UNAVAILABLE,
-			   "the group does not answer: it has no leader or no "
+			   "the group is unavailable: it has no leader or no "
 			   "majority; see `murderctl status`");
 	else
 		call->next(call);
@@ -245,8 +193,8 @@ void admin_read_index(struct admin_call *call, uint32_t group, admin_step *next)
 	struct replica *replica = node_replica(call->node, group);
 
 	if (!replica) {
-		admin_fail(call, ERR_UNAVAILABLE, "no replica of group %u",
-			   group);
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "this node has no replica of group %u", group);
 		return;
 	}
 	call->next = next;
@@ -339,7 +287,7 @@ bool admin_all_know(struct admin_call *call, uint16_t kind)
 	if (node_feature_level(call->node) >= directory_command_level(kind))
 		return true;
 	admin_fail(call, ERR_UNAVAILABLE,
-		   "some nodes are of an older release: upgrade them first");
+		   "some nodes run an older release: upgrade them first");
 	return false;
 }
 
@@ -351,7 +299,9 @@ bool admin_read(struct admin_call *call, uint32_t group,
 
 	if (env && store_read_begin(env, txn_r) == ERR_NONE)
 		return true;
-	admin_fail(call, ERR_UNAVAILABLE, "group %u cannot be read", group);
+	admin_fail(call, ERR_UNAVAILABLE,
+		   "cannot read group %u on this node; see `murderctl status`",
+		   group);
 	return false;
 }
 
@@ -391,7 +341,7 @@ static void list_done(struct admin_call *call)
 	const struct admin_list *list = call->state;
 
 	if (list->err)
-		admin_fail(call, list->err, "the directory cannot be read: %s",
+		admin_fail(call, list->err, "cannot read the directory: %s",
 			   err_text(list->err));
 	else
 		admin_ok(call, json_pack("{s:O}", list->key, list->items));
@@ -447,35 +397,45 @@ bool admin_is_gone(const struct admin_call *call)
 
 /* ---- lines ---- */
 
+static const struct admin_command *find_command(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_LEN(commands); i++)
+		if (strcmp(commands[i].name, name) == 0)
+			return &commands[i];
+	return NULL;
+}
+
 static void run(struct admin_link *link, const char *name, json_t *args)
 {
+	const struct admin_command *command = find_command(name);
 	struct node *node = link->admin->node;
 	struct admin_call *call;
 
-	for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
-		if (strcmp(commands[i].name, name) != 0)
-			continue;
-		if (commands[i].needs_init && !node->identity.ready) {
-			send_failure(link, ERR_UNAVAILABLE,
-				     SLICE_LIT("not initialised: run "
-					       "`murderctl init` first"));
-			return;
-		}
-		call = mem_zalloc(1, sizeof(*call));
-		call->link = link;
-		call->node = node;
-		call->args = args ? json_incref(args) : json_object();
-		proposal_init(&call->proposal, home(call), call);
-		link->call = call;
-		link->command = commands[i].name;
-		call->what = commands[i].name;
-		if (admin_folder_is_used(name))
-			admin_folder_resolve(call, commands[i].run);
-		else
-			commands[i].run(call);
+	if (!command) {
+		send_failure(link, ERR_NOTFOUND,
+			     SLICE_LIT("unknown command; murderd may be older "
+				       "than murderctl"));
 		return;
 	}
-	send_failure(link, ERR_NOTFOUND, SLICE_LIT("unknown command"));
+	if (!(command->flags & ADMIN_BEFORE_INIT) && !node->identity.ready) {
+		send_failure(link, ERR_UNAVAILABLE,
+			     SLICE_LIT("this node is not initialised: run "
+				       "`murderctl init` or `murderctl join` "
+				       "first"));
+		return;
+	}
+	call = mem_zalloc(1, sizeof(*call));
+	call->link = link;
+	call->node = node;
+	call->args = args ? json_incref(args) : json_object();
+	proposal_init(&call->proposal, home(call), call);
+	link->call = call;
+	link->command = command;
+	call->what = command->name;
+	if (command->flags & ADMIN_MAILBOX_NAMES)
+		admin_folder_resolve(call, command->handler);
+	else
+		command->handler(call);
 }
 
 static void take_line(struct admin_link *link)
@@ -492,11 +452,13 @@ static void take_line(struct admin_link *link)
 	secret_wipe(link->line.data, link->line.len);
 	buf_clear(&link->line);
 	if (!name || (args && !json_is_object(args)))
-		send_failure(link, ERR_SYNTAX, SLICE_LIT("not a request"));
+		send_failure(link, ERR_SYNTAX,
+			     SLICE_LIT("not a request: expected a JSON object "
+				       "with \"v\", \"cmd\" and \"args\""));
 	else if (version != ADMIN_VERSION)
 		send_failure(link, ERR_VERSION,
-			     SLICE_LIT("murderctl and murderd are of different "
-				       "versions"));
+			     SLICE_LIT("murderctl and murderd use different "
+				       "versions of the admin protocol"));
 	else
 		run(link, name, args);
 	json_decref(request);

@@ -1,6 +1,6 @@
 /*
- * Admin requests in the log. A command that is not listed here is logged, and
- * an argument that is not listed here is not: both defaults are the safe ones.
+ * Admin requests in the log. A command is logged unless its flags say that it
+ * only reads, and an argument only if it is listed here: the safe defaults.
  */
 #include "server/admin/admin_audit.h"
 
@@ -10,12 +10,6 @@
 #include <string.h>
 
 #include "node/core/node.h"
-
-static const char *const reading[] = {
-	"status",       "verify",         "routes",          "recover.look",
-	"remove.look",  "token.list",     "user.list",       "mailbox.list",
-	"mupdate.list", "mupdate.export", "mailbox.deleted", "log.dump",
-};
 
 /* The most telling ones first: a line has limited room. */
 static const char *const public_args[] = {
@@ -35,12 +29,11 @@ void admin_audit_init(struct client *client, const struct node *node,
 		       (uint32_t)serial);
 }
 
-static bool only_reads(const char *command, const json_t *args)
+static bool only_reads(const struct admin_command *command, const json_t *args)
 {
-	for (size_t i = 0; i < ARRAY_LEN(reading); i++)
-		if (strcmp(command, reading[i]) == 0)
-			return true;
-	if (strcmp(command, "mailbox.acl") == 0)
+	if (command->flags & ADMIN_READS)
+		return true;
+	if (command->flags & ADMIN_READS_WITHOUT_IDENTIFIER)
 		return !json_object_get(args, "identifier");
 	return json_string_length(json_object_get(args, "dry")) > 0;
 }
@@ -62,19 +55,20 @@ static void add_arg(struct log_event *event, const char *key,
 	log_event_text(event, key, text);
 }
 
-void admin_audit(const struct client *client, const char *command,
-		 const json_t *args, enum err err)
+void admin_audit(const struct client *client,
+		 const struct admin_command *command, const json_t *args,
+		 enum err err)
 {
-	bool join = strcmp(command, "join") == 0;
+	bool hidden = err && (command->flags & ADMIN_HIDE_FAILED_ARGS);
 	struct log_event event;
 
 	if (only_reads(command, args))
 		return;
 	client_event(client, "admin", &event);
-	log_event_str(&event, "command", command);
+	log_event_str(&event, "command", command->name);
 	log_event_str(&event, "result", err ? err_name(err) : "ok");
 	/* `join` with its two arguments swapped has the token as address. */
-	for (size_t i = 0; i < ARRAY_LEN(public_args) && !(join && err); i++)
+	for (size_t i = 0; i < ARRAY_LEN(public_args) && !hidden; i++)
 		add_arg(&event, public_args[i],
 			json_object_get(args, public_args[i]));
 	log_event_write(&event, LOG_LEVEL_INFO);

@@ -8,6 +8,7 @@
 #include <jansson.h>
 
 #include "base/err.h"
+#include "server/admin/admin_command.h"
 #include "server/conn/client.h"
 
 /* The node's admin connection number `serial` has come from `addr`. */
@@ -18,7 +19,8 @@ void admin_audit_init(struct client *client, const struct node *node,
  * Logs the request unless it only reads. Of `args` only those are logged that
  * are known to hold no secret.
  */
-void admin_audit(const struct client *client, const char *command,
-		 const json_t *args, enum err err);
+void admin_audit(const struct client *client,
+		 const struct admin_command *command, const json_t *args,
+		 enum err err);
 
 #endif

@@ -197,51 +197,11 @@ struct admin_call *admin_find_call(const struct admin_call *call,
 
 /* ---- the commands ---- */
 
-admin_step admin_init;
-admin_step admin_join;
-admin_step admin_token_create;
-admin_step admin_token_list;
-admin_step admin_group_set;
-admin_step admin_node_set;
-admin_step admin_node_promote;
-admin_step admin_node_demote;
-admin_step admin_node_drain;
-admin_step admin_node_undrain;
-admin_step admin_node_leave;
-admin_step admin_node_replace;
-admin_step admin_node_remove;
-admin_step admin_node_remove_look;
-admin_step admin_status;
-admin_step admin_key_rotate;
-admin_step admin_recover;
-admin_step admin_recover_look;
-admin_step admin_recover_bodies;
-admin_step admin_verify;
-admin_step admin_user_add;
-admin_step admin_user_passwd;
-admin_step admin_user_list;
-admin_step admin_user_remove;
-admin_step admin_mailbox_list;
-admin_step admin_mailbox_create;
-admin_step admin_mailbox_delete;
-admin_step admin_mailbox_rename;
-admin_step admin_mailbox_acl;
-admin_step admin_mailbox_quarantine;
-admin_step admin_mailbox_restore;
-admin_step admin_mupdate_allow;
-admin_step admin_mupdate_deny;
-admin_step admin_mupdate_list;
-admin_step admin_mupdate_import;
-admin_step admin_mupdate_export;
-admin_step admin_migrate_from;
-admin_step admin_migrate_to;
-admin_step admin_reconcile;
-admin_step admin_import;
-admin_step admin_import_folder;
-admin_step admin_log_dump;
-admin_step admin_stop_node;
-admin_step admin_sweep;
-admin_step admin_scrub;
-admin_step admin_routes;
+/* The handlers that the table names. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wredundant-decls" /* rows may share one */
+#define REQUEST(name, handler, flags) admin_step handler;
+#include "server/admin/admin_commands.def"
+#pragma GCC diagnostic pop
 
 #endif

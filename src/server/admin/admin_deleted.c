@@ -9,7 +9,7 @@
  * The work belongs to the cluster once it is proposed: a caller that hangs up
  * only misses the answer.
  */
-#include "server/admin/admin_deleted.h"
+#include "server/admin/admin_call.h"
 
 #include <inttypes.h>
 

@@ -176,12 +176,6 @@ static void resolve(struct admin_call *call)
 	buf_fini(&why);
 }
 
-bool admin_folder_is_used(const char *command)
-{
-	return slice_has_prefix(slice_str(command), SLICE_LIT("mailbox.")) ||
-	       slice_has_prefix(slice_str(command), SLICE_LIT("import"));
-}
-
 void admin_folder_resolve(struct admin_call *call, admin_step *next)
 {
 	call->work = next;

@@ -7,9 +7,6 @@
 
 #include "server/admin/admin_call.h"
 
-/* Does this request name mailboxes? True for "mailbox.*" and "import*". */
-bool admin_folder_is_used(const char *command);
-
 /*
  * Makes the arguments internal names, then continues at `next`.
  *

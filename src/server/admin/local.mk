@@ -7,7 +7,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_bodies.c \
 	src/server/admin/admin_call.h \
 	src/server/admin/admin_cluster.c \
-	src/server/admin/admin_deleted.c src/server/admin/admin_deleted.h \
+	src/server/admin/admin_command.h src/server/admin/admin_commands.def \
+	src/server/admin/admin_deleted.c \
 	src/server/admin/admin_dump.c \
 	src/server/admin/admin_folder.c src/server/admin/admin_folder.h \
 	src/server/admin/admin_group.c \

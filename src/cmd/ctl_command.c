@@ -1,0 +1,130 @@
+/*
+ * murderctl's view of the table of admin commands, and lookups in it.
+ */
+#include "cmd/ctl_command.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "server/admin/admin_command.h"
+
+/* Rows leave out the fields that they do not need. */
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+
+const struct ctl_option ctl_options[OPT_COUNT] = {
+#define OPTION(id, long_name, ...) \
+	[OPT_##id] = { .name = (long_name), __VA_ARGS__ },
+#include "server/admin/admin_commands.def"
+};
+
+const struct ctl_command ctl_commands[] = {
+#define CLIENT(words, runner, ...) \
+	{ .name = (words), .run = (runner), __VA_ARGS__ },
+#define COMMAND(words, handler, admin_flags, printer, ...)     \
+	CLIENT(words, ctl_run_request, .flags = (admin_flags), \
+	       .print = (printer), __VA_ARGS__)
+#include "server/admin/admin_commands.def"
+	{ .name = NULL },
+};
+
+struct slice ctl_command_noun(const struct ctl_command *command)
+{
+	struct slice name = slice_str(command->name);
+
+	return slice_cut(&name, '.');
+}
+
+struct slice ctl_command_verb(const struct ctl_command *command)
+{
+	const char *dot = strchr(command->name, '.');
+
+	return slice_str(dot ? dot + 1 : "");
+}
+
+int ctl_command_length(const struct ctl_command *command)
+{
+	return strchr(command->name, '.') ? 2 : 1;
+}
+
+const struct ctl_command *ctl_command_find(int count, char *const *words)
+{
+	const struct ctl_command *found = NULL;
+
+	for (const struct ctl_command *row = ctl_commands; row->name; row++) {
+		int length = ctl_command_length(row);
+
+		if (count < length ||
+		    !slice_eq(ctl_command_noun(row), slice_str(words[0])))
+			continue;
+		if (length == 1 && !found)
+			found = row;
+		if (length == 2 &&
+		    slice_eq(ctl_command_verb(row), slice_str(words[1])))
+			return row;
+	}
+	return found;
+}
+
+const struct ctl_command *ctl_command_next_form(const struct ctl_command *form)
+{
+	const struct ctl_command *next = form + 1;
+
+	return next->name && strcmp(next->name, form->name) == 0 ? next : NULL;
+}
+
+bool ctl_command_has_option(const struct ctl_command *command,
+			    enum ctl_option_id id)
+{
+	for (const struct ctl_option_use *use = command->options; use->id;
+	     use++)
+		if (use->id == id)
+			return true;
+	return ctl_options[id].general != NULL;
+}
+
+void ctl_command_synopsis(const struct ctl_command *command, struct buf *out)
+{
+	buf_add_slice(out, ctl_command_noun(command));
+	if (ctl_command_length(command) == 2) {
+		buf_add_octet(out, ' ');
+		buf_add_slice(out, ctl_command_verb(command));
+	}
+	if (command->usage)
+		buf_printf(out, " %s", command->usage);
+}
+
+void ctl_command_usage(const struct ctl_command *command, struct buf *out)
+{
+	ctl_command_synopsis(command, out);
+	for (const struct ctl_option_use *use = command->options; use->id;
+	     use++) {
+		const struct ctl_option *option = &ctl_options[use->id];
+
+		if (use->in_usage)
+			continue;
+		if (option->value)
+			buf_printf(out, " [--%s %s]", option->name,
+				   option->value);
+		else
+			buf_printf(out, " [--%s]", option->name);
+	}
+}
+
+bool ctl_format_parse(const char *text, enum ctl_format *format_r)
+{
+	static const struct {
+		const char *name;
+		enum ctl_format format;
+	} known[] = {
+		{ "message", CTL_FORMAT_MESSAGE },
+		{ "mbox", CTL_FORMAT_MBOX },
+		{ "maildir", CTL_FORMAT_MAILDIR },
+		{ "tar", CTL_FORMAT_TAR },
+	};
+
+	*format_r = CTL_FORMAT_AUTO;
+	for (size_t i = 0; text && i < ARRAY_LEN(known); i++)
+		if (strcmp(text, known[i].name) == 0)
+			*format_r = known[i].format;
+	return !text || *format_r != CTL_FORMAT_AUTO;
+}

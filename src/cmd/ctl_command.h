@@ -1,0 +1,129 @@
+/*
+ * What murderctl takes from the table server/admin/admin_commands.def: the
+ * commands, their options and their help.
+ */
+#ifndef CMD_CTL_COMMAND_H
+#define CMD_CTL_COMMAND_H
+
+#include <limits.h>
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "base/slice.h"
+#include "cmd/ctl.h"
+
+#define CTL_DEFAULT_CONFIG "/etc/murder/murderd.conf"
+
+#define CTL_KEYS_MAX 3       /* arguments that go into a request */
+#define CTL_USES_MAX 8       /* options of one command */
+#define CTL_LETTERS_MAX 2    /* short spellings of one option */
+#define CTL_ARGS_ANY INT_MAX /* as `max`: no limit */
+
+enum ctl_option_id {
+	OPT_NONE,
+#define OPTION(id, ...) OPT_##id,
+#include "server/admin/admin_commands.def"
+	OPT_COUNT
+};
+
+struct ctl_option {
+	const char *name; /* without "--" */
+	char letters[CTL_LETTERS_MAX + 1];
+	const char *value;   /* the name of its value; NULL: it takes none */
+	const char *choices; /* values to complete, separated by spaces */
+	bool file;           /* its value is a path */
+	const char *general; /* its help, if every command has the option */
+	const char *key;     /* its name in the request; NULL: it is not sent */
+	bool negative;       /* without a value it is sent as "no", not "yes" */
+	/*
+	 * It asks a command to do less. A command without the option must not
+	 * run, as it would do more than the user wanted.
+	 */
+	bool cautious;
+};
+
+/* An option of one command. */
+struct ctl_option_use {
+	enum ctl_option_id id; /* OPT_NONE ends the list */
+	const char *help;
+	bool in_usage; /* the command's `usage` already shows it */
+};
+
+struct ctl_command;
+
+/* A parsed command line. */
+struct ctl_invocation {
+	const struct ctl_command *command;
+	/* The value, "yes" or "no"; NULL: the option was not given. */
+	const char *options[OPT_COUNT];
+	char *const *args; /* after the command's name */
+	int count;
+};
+
+typedef enum ctl_status ctl_runner(struct ctl *ctl,
+				   const struct ctl_invocation *line);
+
+struct ctl_command {
+	const char *name; /* "user.add" */
+	ctl_runner *run;
+	ctl_printer *print;
+	unsigned flags;    /* enum admin_flag */
+	const char *usage; /* its arguments, for help; NULL: none */
+	int min;           /* number of arguments */
+	int max;
+	const char *keys[CTL_KEYS_MAX];    /* their names in the request */
+	const char *choices[CTL_KEYS_MAX]; /* words to complete for each */
+	bool files;                        /* its arguments are paths */
+	bool password;                     /* the request needs one */
+	bool needs_user;                   /* this form is the one for --user */
+	bool local;                        /* it needs no daemon */
+	bool awaits_start;    /* scripts run it right after starting murderd */
+	const char *fails_if; /* a count in the result; not 0: exit status 1 */
+	const char *summary;  /* a line for the list of commands */
+	const char *help;     /* a paragraph */
+	struct ctl_option_use options[CTL_USES_MAX + 1];
+};
+
+/* Indexed by enum ctl_option_id, from OPT_NONE + 1. */
+extern const struct ctl_option ctl_options[OPT_COUNT];
+
+/* The last row has no name. */
+extern const struct ctl_command ctl_commands[];
+
+/* The runners that the table names. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wredundant-decls" /* rows may share one */
+#define CLIENT(name, runner, ...) ctl_runner runner;
+#include "server/admin/admin_commands.def"
+#pragma GCC diagnostic pop
+
+/* The words of its name: "user" and "add". The verb may be empty. */
+struct slice ctl_command_noun(const struct ctl_command *command);
+struct slice ctl_command_verb(const struct ctl_command *command);
+
+/* The number of those words: 1 or 2. */
+int ctl_command_length(const struct ctl_command *command);
+
+/*
+ * The first form of the command with the longest name that `words` start with;
+ * NULL if there is none.
+ */
+const struct ctl_command *ctl_command_find(int count, char *const *words);
+
+/* The next form of the same command; NULL after the last. */
+const struct ctl_command *ctl_command_next_form(const struct ctl_command *form);
+
+/* Whether the option is general or belongs to `command`, a first form. */
+bool ctl_command_has_option(const struct ctl_command *command,
+			    enum ctl_option_id id);
+
+/* Appends the name and arguments: "user add NAME". */
+void ctl_command_synopsis(const struct ctl_command *command, struct buf *out);
+
+/* Appends the same with the options: "user add NAME [--no-mailbox]". */
+void ctl_command_usage(const struct ctl_command *command, struct buf *out);
+
+/* Reads the value of --format; NULL is CTL_FORMAT_AUTO. False: unknown. */
+must_use bool ctl_format_parse(const char *text, enum ctl_format *format_r);
+
+#endif

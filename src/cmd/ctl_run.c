@@ -1,0 +1,229 @@
+/*
+ * The runners of murderctl's commands: each turns a parsed command line into
+ * requests. Most commands use ctl_run_request.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/digest.h"
+#include "cmd/ctl_command.h"
+#include "server/admin/admin_command.h"
+
+static bool has(const struct ctl_invocation *line, enum ctl_option_id id)
+{
+	return line->options[id] != NULL;
+}
+
+/* ---- the arguments of a request ---- */
+
+static bool add_password(json_t *args)
+{
+	char password[CTL_PASSWORD_SIZE];
+	/* Only a new password is typed twice, not the one for a master. */
+	bool is_new = !json_object_get(args, "address");
+	bool ok = ctl_read_password(password, is_new);
+
+	if (ok && is_new &&
+	    (password[0] == ' ' || password[strlen(password) - 1] == ' '))
+		fputs("murderctl: warning: the password begins or ends with a "
+		      "space, which is part of it\n",
+		      stderr);
+	if (ok)
+		json_object_set_new(args, "password", json_string(password));
+	secret_wipe(password, sizeof(password));
+	return ok;
+}
+
+static bool add_arg(json_t *args, const char *name, const char *text)
+{
+	json_t *value = json_string(text);
+
+	if (!value) {
+		fprintf(stderr, "murderctl: \"%s\" is not UTF-8\n", text);
+		return false;
+	}
+	json_object_set_new(args, name, value);
+	return true;
+}
+
+/* With --user the name is a folder's (server/admin/admin_folder.h). */
+static bool add_user(json_t *args, const char *user)
+{
+	json_t *name = json_object_get(args, "name");
+
+	if (name) {
+		json_object_set(args, "folder", name);
+		json_object_del(args, "name");
+	}
+	return add_arg(args, "user", user);
+}
+
+static bool add_args(json_t *args, const struct ctl_invocation *line)
+{
+	const struct ctl_command *command = line->command;
+
+	for (int i = 0; i < line->count; i++)
+		if (!add_arg(args, command->keys[i], line->args[i]))
+			return false;
+	for (int id = OPT_NONE + 1; id < OPT_COUNT; id++)
+		if (line->options[id] && ctl_options[id].key &&
+		    !add_arg(args, ctl_options[id].key, line->options[id]))
+			return false;
+	if (has(line, OPT_USER) && (command->flags & ADMIN_MAILBOX_NAMES))
+		return add_user(args, line->options[OPT_USER]);
+	return true;
+}
+
+/* On CTL_DONE the caller owns *args_r; otherwise the reason was printed. */
+static enum ctl_status make_args(const struct ctl_invocation *line,
+				 bool password, json_t **args_r)
+{
+	enum ctl_status status = CTL_DONE;
+
+	*args_r = json_object();
+	if (!add_args(*args_r, line))
+		status = CTL_USAGE;
+	else if (password && !add_password(*args_r))
+		status = CTL_NOT_DONE;
+	if (status != CTL_DONE)
+		json_decref(*args_r);
+	return status;
+}
+
+/* ---- one request, one result ---- */
+
+void ctl_print_nothing(const json_t *result unused_arg)
+{
+}
+
+enum ctl_status ctl_run_request(struct ctl *ctl,
+				const struct ctl_invocation *line)
+{
+	const struct ctl_command *command = line->command;
+	json_t *args;
+	json_t *result;
+	enum ctl_status status = make_args(line, command->password, &args);
+
+	if (status != CTL_DONE)
+		return status;
+	status = ctl_call(ctl, command->name, args, &result);
+	if (status != CTL_DONE)
+		return status;
+	if (ctl->json) {
+		ctl_print_json(result);
+	} else {
+		const char *warning = ctl_text(result, "warning");
+
+		if (*warning)
+			fprintf(stderr, "murderctl: warning: %s\n", warning);
+		command->print(result);
+	}
+	if (command->fails_if && ctl_number(result, command->fails_if) > 0)
+		status = CTL_NOT_DONE;
+	json_decref(result);
+	return status;
+}
+
+/* ---- commands that do more ---- */
+
+enum ctl_status ctl_run_status(struct ctl *ctl,
+			       const struct ctl_invocation *line)
+{
+	return ctl_status(ctl, has(line, OPT_WATCH));
+}
+
+enum ctl_status ctl_run_log_dump(struct ctl *ctl,
+				 const struct ctl_invocation *line unused_arg)
+{
+	return ctl_log_dump(ctl);
+}
+
+enum ctl_status ctl_run_remove(struct ctl *ctl,
+			       const struct ctl_invocation *line)
+{
+	const struct ctl_remove_options options = {
+		.lose_bodies = has(line, OPT_LOSE_BODIES),
+		.list = has(line, OPT_LIST),
+	};
+
+	return ctl_remove(ctl, line->args[0], &options, has(line, OPT_YES));
+}
+
+enum ctl_status ctl_run_recover(struct ctl *ctl,
+				const struct ctl_invocation *line)
+{
+	return ctl_recover(ctl, has(line, OPT_YES));
+}
+
+enum ctl_status ctl_run_recover_bodies(struct ctl *ctl,
+				       const struct ctl_invocation *line)
+{
+	return ctl_recover_bodies(ctl, has(line, OPT_YES));
+}
+
+enum ctl_status ctl_run_import(struct ctl *ctl,
+			       const struct ctl_invocation *line)
+{
+	struct ctl_import_options options = {
+		.no_folders = has(line, OPT_NO_FOLDERS),
+		.dry_run = has(line, OPT_DRY_RUN),
+		.user = line->options[OPT_USER],
+		.folder = line->options[OPT_FOLDER],
+		.owner = line->options[OPT_OWNER],
+	};
+
+	if (!ctl_format_parse(line->options[OPT_FORMAT], &options.format))
+		return CTL_USAGE;
+	if (options.user)
+		return ctl_import(ctl, NULL, &options, line->args, line->count);
+	return ctl_import(ctl, line->args[0], &options, line->args + 1,
+			  line->count - 1);
+}
+
+enum ctl_status ctl_run_mupdate_import(struct ctl *ctl,
+				       const struct ctl_invocation *line)
+{
+	return ctl_mupdate_import(ctl, line->args[0],
+				  line->options[OPT_SERVER]);
+}
+
+enum ctl_status ctl_run_mupdate_export(struct ctl *ctl,
+				       const struct ctl_invocation *line)
+{
+	return ctl_mupdate_export(ctl, has(line, OPT_TEXT));
+}
+
+enum ctl_status ctl_run_mupdate_query(struct ctl *ctl,
+				      const struct ctl_invocation *line)
+{
+	const struct ctl_visit_options options = {
+		.user = line->options[OPT_USER],
+		.tls = has(line, OPT_TLS),
+		.json = ctl->json,
+	};
+
+	return ctl_visit(&options, line->count + 1, line->args - 1);
+}
+
+/* Without arguments, the daemon's settings name the master and the login. */
+enum ctl_status ctl_run_reconcile(struct ctl *ctl,
+				  const struct ctl_invocation *line)
+{
+	json_t *args;
+	enum ctl_status status = make_args(line, line->count > 0, &args);
+
+	if (status != CTL_DONE)
+		return status;
+	if (has(line, OPT_AUTHORITATIVE))
+		json_object_set_new(args, "mode", json_string("authoritative"));
+	else if (has(line, OPT_NO_QUARANTINE))
+		json_object_set_new(args, "mode", json_string("warn"));
+	if (has(line, OPT_INTERACTIVE))
+		json_object_set_new(args, "ask", json_string("yes"));
+	if (has(line, OPT_YES))
+		json_object_set_new(args, "much", json_string("yes"));
+	if (has(line, OPT_IMAP_PORT))
+		json_object_set_new(args, "imap-port",
+				    json_string(line->options[OPT_IMAP_PORT]));
+	return ctl_reconcile(ctl, args);
+}

@@ -1,0 +1,30 @@
+/*
+ * What the daemon takes from a row of admin_commands.def.
+ */
+#ifndef SERVER_ADMIN_COMMAND_H
+#define SERVER_ADMIN_COMMAND_H
+
+struct admin_call;
+
+/* By default a request is written to the audit log, and needs `init`. */
+enum admin_flag {
+	ADMIN_WRITES = 0,
+	/* Changes nothing, so it is not logged. */
+	ADMIN_READS = 1 << 0,
+	/* The same, unless it has the argument "identifier". */
+	ADMIN_READS_WITHOUT_IDENTIFIER = 1 << 1,
+	/* Also works on a node that is not yet a member of a cluster. */
+	ADMIN_BEFORE_INIT = 1 << 2,
+	/* Its arguments name mailboxes: see admin_folder_resolve. */
+	ADMIN_MAILBOX_NAMES = 1 << 3,
+	/* A failure is logged without arguments: one may be a secret. */
+	ADMIN_HIDE_FAILED_ARGS = 1 << 4,
+};
+
+struct admin_command {
+	const char *name; /* on the socket: "user.add" */
+	void (*handler)(struct admin_call *call);
+	unsigned flags; /* enum admin_flag */
+};
+
+#endif
