@@ -8,13 +8,15 @@ murderctl - set up and administer a Murder cluster
 
 *murderctl* [*--config* _file_] [*--data* _dir_] [*--socket* _path_] [*--json*] _command_ [_argument_...]
 
+*murderctl* *help* [_command_]
+
 *murderctl* *--help* | *--version*
 
 # DESCRIPTION
 
 *murderctl* sends commands to the local *murderd*(8) through its admin socket.
 Only root and the user that runs the daemon may use the socket. Every command
-needs a running daemon, except *mupdate* _master_.
+needs a running daemon, except *help* and *mupdate* _master_.
 
 If the daemon is not listening yet, *murderctl* waits for it: 10 seconds for
 *init* and *join*, 1 second for other commands.
@@ -61,7 +63,7 @@ murder
 	Print one JSON object instead of text.
 
 *-h*, *--help*
-	Print a summary of all commands.
+	List all commands. With a command, the same as *help* _command_.
 
 *--version*
 	Print the version.
@@ -70,6 +72,13 @@ A command that does not have *--dry-run*, *--interactive* or *--list* refuses th
 option and does nothing. Any other option that it does not have gets a warning.
 
 # COMMANDS
+
+## Help
+
+*help* [_command_]
+	Describe a command and its options, as in *murderctl help user add*. A first
+	word alone, such as *user*, lists the commands that start with it. Without
+	_command_, list all commands. The exit status is 2 for an unknown command.
 
 ## Status and maintenance
 
@@ -764,6 +773,24 @@ drop some mailboxes, such as _user.john-smith_ next to _user.john_.
 
 The guide _docs/cyrus-master.md_ has the procedure, the Cyrus settings for fast
 failover, and the way back.
+
+# SHELL COMPLETION
+
+In bash, the Tab key completes commands, options, fixed values such as those of
+*--format*, and paths. It does not contact the daemon, so it does not complete the
+names of users, mailboxes or nodes.
+
+*make install* puts the script in _share/bash-completion/completions_ under the
+prefix, where the bash-completion package finds it. Without that package, add this
+line to _~/.bashrc_:
+
+```
+source /usr/local/share/bash-completion/completions/murderctl
+```
+
+The script gets its candidates from *murderctl --complete*, so they always match
+the installed program. That option is only for the script, and its output may
+change.
 
 # EXIT STATUS
 

@@ -128,14 +128,8 @@ struct ctl_visit_options {
 };
 
 /*
- * Is `words`, the whole command, a visit to a master (ctl_visit)? Then no
- * daemon is asked.
- */
-bool ctl_is_visit(int count, char *const *words);
-
-/*
- * mupdate MASTER [find NAME | list [PREFIX] | follow]: one question, or else
- * what a person types.
+ * `words` are MASTER [find NAME | list [PREFIX] | follow]: one question, or
+ * else what a person types.
  */
 enum ctl_status ctl_visit(const struct ctl_visit_options *options, int count,
 			  char *const *words);

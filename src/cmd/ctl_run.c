@@ -202,7 +202,7 @@ enum ctl_status ctl_run_mupdate_query(struct ctl *ctl,
 		.json = ctl->json,
 	};
 
-	return ctl_visit(&options, line->count + 1, line->args - 1);
+	return ctl_visit(&options, line->count, line->args);
 }
 
 /* Without arguments, the daemon's settings name the master and the login. */

@@ -48,20 +48,6 @@ static void ended(struct visit *visit, enum err err, const char *why)
 
 /* ---- the words ---- */
 
-/* Those of `mupdate` that concern this cluster. */
-static const char *const others[] = { "allow", "deny", "list", "import",
-				      "export" };
-
-bool ctl_is_visit(int count, char *const *words)
-{
-	if (count < 2 || strcmp(words[0], "mupdate") != 0)
-		return false;
-	for (size_t i = 0; i < ARRAY_LEN(others); i++)
-		if (strcmp(words[1], others[i]) == 0)
-			return false;
-	return true;
-}
-
 /* Behind the master. */
 static bool take_wish(struct visit *visit, int count, char *const *words)
 {
@@ -120,7 +106,7 @@ enum ctl_status ctl_visit(const struct ctl_visit_options *options, int count,
 	char password[CTL_PASSWORD_SIZE];
 	struct guest guest = { .status = CTL_DONE };
 
-	if (!take_words(&guest.visit, options, count - 1, words + 1))
+	if (!take_words(&guest.visit, options, count, words))
 		guest.status = CTL_USAGE;
 	else if (!ctl_read_password(password, false))
 		guest.status = CTL_NOT_DONE;
