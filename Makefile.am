@@ -21,7 +21,8 @@ ACLOCAL_AMFLAGS = -I m4
 EXTRA_DIST = LICENSE README.md ARCHITECTURE.md .clang-format .clang-tidy \
 	src/LAYERS autogen.sh quickstart packages tools/install bench etc \
 	test/check.py test/check_selftest test/plan test/runner \
-	test/dist test/lint test/skips test/tidy \
+	test/lint test/lint_exempt test/lint_requirements.txt \
+	test/lint_selftest ruff.toml test/dist test/skips test/tidy \
 	test/tidy_selftest test/tsan.supp test/upgrade test/MUTANTS.md \
 	test/corpus test/fuzz test/interop test/model test/mutants \
 	test/scenario share/sample

@@ -58,15 +58,20 @@ def unit_programs():
             for path in line.split()}
 
 
-def builds():
-    """In the order in which they run: first what most tests wait for."""
-    units = unit_programs()
+def first_builds():
+    """What most tests wait for."""
     yield Autogen()
     yield Configure("asan")
+    yield Build("build/linters", ["test/lint", "--install"])
     yield Build("build/jepsen", ["jepsen/run", "--build"])
     yield make("build/asan", "asan", ["all"])
     yield make("build/shim", "asan", [UNOPTIMIZED, "test/shim/faultshim.so"],
                "build/asan")
+
+
+def later_builds():
+    """In the order in which they run, beside the tests."""
+    units = unit_programs()
     for name in sorted(units, key=lambda name: name != "imap"):  # for scenes
         yield make("build/unit-" + name, "asan", [UNOPTIMIZED, units[name]],
                    "build/asan")
@@ -91,8 +96,9 @@ def source_tests():
     yield Script("tidy/tables", ["test/tables"])
     yield Script("tidy/sample", ["share/sample/document", "--check"])
     yield Script("tidy/runner", ["test/check_selftest"])
-    yield Script("lint", ["test/lint", folder("asan")],
-                 ["build/configure-asan"], LONG_S, slots=CORES)
+    yield Script("lint/files", ["test/lint", folder("asan")],
+                 ["build/configure-asan", "build/linters"], LONG_S, slots=CORES)
+    yield Script("lint/selftest", ["test/lint_selftest"], ["build/linters"])
     yield Script("model", ["test/model/run"], slots=CORES)
     yield Script("jepsen/self", ["jepsen/run", "--self"], ["build/jepsen"],
                  LONG_S, slots=CORES)
@@ -140,5 +146,8 @@ def computing_tests():
 
 
 def all_jobs():
-    return [*builds(), *source_tests(), *jepsen_tests(), *daemon_tests(),
-            *computing_tests()]
+    later = list(later_builds())
+    for build in later:
+        build.yields = True
+    return [*first_builds(), *later, *source_tests(), *jepsen_tests(),
+            *daemon_tests(), *computing_tests()]

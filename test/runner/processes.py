@@ -16,9 +16,10 @@ PR_SET_CHILD_SUBREAPER = 36
 TOO_LONG = -1000  # a status that is neither an exit code nor a signal
 
 # With autogroups, Linux shares the CPU between sessions before it looks at the
-# priority of a process, so the session needs the low priority too.
-LOW_PRIORITY = ["sh", "-c", "{ echo 15 >/proc/self/autogroup; } 2>/dev/null; "
-                'exec nice -n 15 "$@"', "sh"]
+# priority of a process, so the session needs the low priority too. An even
+# lower one would starve builds on a machine that has other work.
+LOW_PRIORITY = ["sh", "-c", "{ echo 5 >/proc/self/autogroup; } 2>/dev/null; "
+                'exec nice -n 5 "$@"', "sh"]
 
 
 class Runner:
@@ -45,7 +46,7 @@ class Runner:
                 if self.stopping:
                     return TOO_LONG, log
                 child = subprocess.Popen(
-                    command if job.slots else LOW_PRIORITY + command,
+                    LOW_PRIORITY + command if job.yields else command,
                     cwd=cwd, stdin=subprocess.DEVNULL, stdout=out,
                     stderr=subprocess.STDOUT, start_new_session=True,
                     env=dict(self.env, CHECK_JOB=job.name, **(env or {})))

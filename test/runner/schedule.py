@@ -1,6 +1,6 @@
 """Decides when each job runs.
 
-Builds run one at a time, at low priority, so they use the CPU that tests leave
+Builds run one at a time beside the tests, and use the CPU that these leave
 while they wait. Tests share SLOTS, and start in the order of their list as soon
 as the builds that they need are done.
 """
@@ -24,6 +24,7 @@ class Job:
         self.needs = list(needs)  # names of builds
         self.slots = slots  # 0 for a build, SLOTS for a test that runs alone
         self.lock = lock  # jobs with the same lock never run together
+        self.yields = False  # whether it runs at low priority
         self.results = Results()
         self.wall_s = 0.0
         self.cpu_s = 0.0
