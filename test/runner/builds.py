@@ -75,7 +75,9 @@ class Configure(Build):
         options = configure_options(self.kind)
         seal = os.path.join(self.cwd, "configured-as")
         if read(seal) == "\n".join(options):
-            self.results.ok()
+            # Or several jobs would regenerate the makefile at the same time.
+            self.command = ["make", "-s", "Makefile", "config.h"]
+            super().run(runner)
             return
         shutil.rmtree(self.cwd, ignore_errors=True)
         os.makedirs(self.cwd)
