@@ -65,6 +65,7 @@ STORE_LIBS = $(LMDB_LIBS) $(ZSTD_LIBS)
 MAIL_LIBS =
 AUTH_LIBS = $(GSASL_LIBS)
 RAFT_LIBS = $(LIBRAFT_LIBS)
+NODE_LIBS = $(UV_LIBS) $(JANSSON_LIBS)
 SERVER_LIBS = $(UV_LIBS) $(JANSSON_LIBS) $(CRYPT_LIBS)
 FORMATS_LIBS = $(ZLIB_LIBS)
 CMD_LIBS = $(LIBCONFIG_LIBS) $(JANSSON_LIBS) $(LIBARCHIVE_LIBS) $(ZLIB_LIBS)
@@ -83,13 +84,15 @@ FORMATS_STACK = $(LIB_FORMATS) $(FORMATS_LIBS) $(IMAP_STACK)
 PROXY_STACK = $(LIB_PROXY) $(IMAP_STACK)
 RAFT_STACK = $(LIB_RAFT) $(RAFT_LIBS) $(LIB_STORE) $(STORE_LIBS) $(IO_STACK)
 CLUSTER_STACK = $(LIB_CLUSTER) $(RAFT_STACK)
+NODE_STACK = $(LIB_NODE) $(NODE_LIBS) $(LIB_PEER) $(LIB_MAIL) $(MAIL_LIBS) \
+	$(CLUSTER_STACK)
 SERVER_STACK = $(LIB_SERVER) $(SERVER_LIBS) $(LIB_LMTP) $(LIB_MUPDATE) \
-	$(LIB_PEER) $(PROXY_STACK) $(CLUSTER_STACK)
+	$(PROXY_STACK) $(NODE_STACK)
 CMD_STACK = $(LIB_CMD) $(LIB_FORMATS) $(CMD_LIBS) $(SERVER_STACK)
 
 # All of it: for the daemon, scenarios and fuzz targets.
-MURDER_LIBS = $(LIB_CMD) $(LIB_FORMATS) $(LIB_SERVER) $(LIB_CLUSTER) \
-	$(LIB_RAFT) \
+MURDER_LIBS = $(LIB_CMD) $(LIB_FORMATS) $(LIB_SERVER) $(LIB_NODE) \
+	$(LIB_CLUSTER) $(LIB_RAFT) \
 	$(LIB_STORE) $(LIB_IO) $(LIB_LMTP) $(LIB_MUPDATE) $(LIB_PEER) \
 	$(LIB_PROXY) $(LIB_IMAP) $(LIB_AUTH) $(LIB_MAIL) $(LIB_BASE) \
 	$(CMD_LIBS) $(SERVER_LIBS) $(RAFT_LIBS) $(STORE_LIBS) $(IO_LIBS) \
@@ -108,6 +111,7 @@ include $(srcdir)/src/proxy/local.mk
 include $(srcdir)/src/formats/local.mk
 include $(srcdir)/src/raft/local.mk
 include $(srcdir)/src/cluster/local.mk
+include $(srcdir)/src/node/local.mk
 include $(srcdir)/src/server/local.mk
 include $(srcdir)/src/cmd/local.mk
 include $(srcdir)/man/local.mk

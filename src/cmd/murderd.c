@@ -17,6 +17,7 @@
 #include "io/loop.h"
 #include "io/process.h"
 #include "node/core/node.h"
+#include "server/daemon/daemon.h"
 #include "server/daemon/node_serve.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"

@@ -1,10 +1,9 @@
-# The node: where both wings meet.
+# What a node offers to clients and administrators, and the daemon.
 
 LIB_SERVER = src/server/libserver.a
 noinst_LIBRARIES += $(LIB_SERVER)
 src_server_libserver_a_SOURCES =
 
-include $(srcdir)/src/node/local.mk
 include $(srcdir)/src/server/outbound/local.mk
 include $(srcdir)/src/server/conn/local.mk
 include $(srcdir)/src/server/login/local.mk

@@ -252,5 +252,5 @@ test_fuzz_fuzz_channel_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_courier_wire
 test_fuzz_fuzz_courier_wire_SOURCES = test/fuzz/fuzz_courier_wire.c
-test_fuzz_fuzz_courier_wire_LDADD = $(SERVER_STACK)
+test_fuzz_fuzz_courier_wire_LDADD = $(NODE_STACK)
 test_fuzz_fuzz_courier_wire_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)

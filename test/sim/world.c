@@ -16,6 +16,7 @@
 #include "io_loop.h"
 #include "judge.h"
 #include "net.h"
+#include "server/daemon/daemon.h"
 #include "talk.h"
 
 #define ASK_MS 60000 /* an operator's patience */

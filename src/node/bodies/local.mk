@@ -1,6 +1,6 @@
 # Replication of message bodies.
 
-src_server_libserver_a_SOURCES += \
+src_node_libnode_a_SOURCES += \
 	src/node/bodies/courier.c src/node/bodies/courier.h \
 	src/node/bodies/courier_bring.c \
 	src/node/bodies/courier_fetch.c \

@@ -230,7 +230,7 @@ static void begin(struct task *task)
 	struct admit *admit = container_of(task, struct admit, task);
 	struct node *node = admit->node;
 
-	if (!node->serving || !node->identity.ready || node->stop)
+	if (!node->serving || !node->identity.ready || node->stopping)
 		refuse(admit, "this node is no member that serves");
 	else if (welcome_ask_decode(admit->asked->ask, &admit->ask))
 		refuse(admit, "the question is of another release");

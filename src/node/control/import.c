@@ -391,12 +391,20 @@ bool imports_are_busy(const struct imports *imports)
 	return __atomic_load_n(&imports->count, __ATOMIC_SEQ_CST) > 0;
 }
 
+static void on_wanted(void *arg, const struct node_event *event)
+{
+	imports_want(arg, event->catch_up.group, event->catch_up.replica,
+		     event->catch_up.want);
+}
+
 struct imports *imports_new(struct node *node)
 {
 	struct imports *imports = mem_zalloc(1, sizeof(*imports));
 
 	imports->node = node;
 	list_init(&imports->runs);
+	node_subscribe(&node->events, NODE_EVENT_CATCH_UP_WANTED, on_wanted,
+		       imports);
 	return imports;
 }
 

@@ -1,6 +1,6 @@
 # Membership, placement, catch-up and recovery.
 
-src_server_libserver_a_SOURCES += \
+src_node_libnode_a_SOURCES += \
 	src/node/control/admit.c src/node/control/admit.h \
 	src/node/control/export.c src/node/control/export.h \
 	src/node/control/export_copy.c src/node/control/export_copy.h \

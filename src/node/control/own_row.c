@@ -33,11 +33,6 @@ struct own_row {
 	bool stopped;
 };
 
-uint32_t own_feature_level(void)
-{
-	return (uint32_t)TUNED(feature_level, DIRECTORY_FEATURE_LEVEL);
-}
-
 static void retry(struct timer *timer)
 {
 	node_peers_wake(container_of(timer, struct own_row, retry)->node);
@@ -130,6 +125,11 @@ void own_row_look(struct own_row *own, const struct directory_member *row,
 	}
 }
 
+static void on_row(void *arg, const struct node_event *event)
+{
+	own_row_look(arg, event->member.row, event->member.cluster_level);
+}
+
 struct own_row *own_row_new(struct node *node)
 {
 	struct own_row *own = mem_zalloc(1, sizeof(*own));
@@ -137,6 +137,7 @@ struct own_row *own_row_new(struct node *node)
 	own->node = node;
 	timer_init(&own->retry, retry);
 	proposal_init(&own->proposal, io_loop_executor(node->main), own);
+	node_subscribe(&node->events, NODE_EVENT_OWN_ROW, on_row, own);
 	return own;
 }
 

@@ -19,9 +19,6 @@
 struct node;
 struct own_row;
 
-/* What this program can. Tests claim that it were a later one. */
-uint32_t own_feature_level(void);
-
 struct own_row *own_row_new(struct node *node);
 
 /*

@@ -292,6 +292,11 @@ static void retry(struct timer *timer)
 	look(container_of(timer, struct replicas, retry));
 }
 
+static void on_groups(void *arg, const struct node_event *event unused_arg)
+{
+	replicas_wake(arg);
+}
+
 struct replicas *replicas_new(struct node *node)
 {
 	struct replicas *replicas = mem_zalloc(1, sizeof(*replicas));
@@ -299,6 +304,8 @@ struct replicas *replicas_new(struct node *node)
 	replicas->node = node;
 	replicas->home = io_loop_executor(node->main);
 	timer_init(&replicas->retry, retry);
+	node_subscribe(&node->events, NODE_EVENT_GROUPS_CHANGED, on_groups,
+		       replicas);
 	return replicas;
 }
 

@@ -23,7 +23,6 @@
 #include "raft/apply/slots.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
-#include "node/control/own_row.h"
 
 /* A leader that said nothing for so long is not known to lead. */
 #define LEADER_BELIEVED_MS 3000

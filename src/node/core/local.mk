@@ -1,12 +1,13 @@
 # Identity, groups, proposers, events and settings of a node.
 
-src_server_libserver_a_SOURCES += \
+src_node_libnode_a_SOURCES += \
 	src/node/core/admin_string.c src/node/core/admin_string.h \
+	src/node/core/events.c src/node/core/events.h \
 	src/node/core/id_set.h \
 	src/node/core/identity.c src/node/core/identity.h \
 	src/node/core/keeper.c src/node/core/keeper.h \
 	src/node/core/log_end.c src/node/core/log_end.h \
-	src/node/core/node.h \
+	src/node/core/node.c src/node/core/node.h \
 	src/node/core/node_courier.c src/node/core/node_courier.h \
 	src/node/core/node_groups.c src/node/core/node_groups.h \
 	src/node/core/node_peers.c src/node/core/node_peers.h \

@@ -259,7 +259,7 @@ static bool next_names(void *arg, bool missing, struct repair_place *place,
 	return place->group < groups;
 }
 
-static void repair_begin(struct node *node)
+struct repair *node_repair_new(struct node *node)
 {
 	struct repair_config config = {
 		.courier = node->courier,
@@ -273,7 +273,7 @@ static void repair_begin(struct node *node)
 		.arg = node,
 	};
 
-	node->repair = repair_new(&config);
+	return repair_new(&config);
 }
 
 static void repair_run(struct task *task)
@@ -281,7 +281,7 @@ static void repair_run(struct task *task)
 	struct node *node = container_of(task, struct node, repair_task);
 
 	atomic_store(&node->repair_woken, false);
-	if (node->repair && !node->stop)
+	if (node->repair && !node->stopping)
 		repair_wake_soon(node->repair);
 }
 
@@ -292,7 +292,7 @@ void node_run_repair(struct node *node)
 			  repair_run);
 }
 
-void node_courier_begin(struct node *node)
+struct courier *node_courier_new(struct node *node)
 {
 	struct io_loop *bulk = peers_bulk_loop(node->peers);
 	struct courier_config config = {
@@ -309,6 +309,5 @@ void node_courier_begin(struct node *node)
 
 	bucket_init(&node->import_bucket, io_loop_timers(bulk),
 		    node->settings->import_rate);
-	node->courier = courier_new(&config);
-	repair_begin(node);
+	return courier_new(&config);
 }

@@ -5,10 +5,13 @@
 #ifndef SERVER_NODE_COURIER_H
 #define SERVER_NODE_COURIER_H
 
+struct courier;
 struct node;
+struct repair;
 
-/* Makes node->courier and node->repair; the groups are open. */
-void node_courier_begin(struct node *node);
+/* The groups are open. The repair needs node->courier. */
+struct courier *node_courier_new(struct node *node);
+struct repair *node_repair_new(struct node *node);
 
 /* Bodies may be missing that can be had. Any thread. */
 void node_run_repair(struct node *node);

@@ -22,21 +22,17 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "raft/wal/wal_record.h"
-#include "server/login/client_login.h"
-#include "server/conn/capacity.h"
-#include "node/jobs/claims.h"
-#include "node/control/import.h"
 #include "node/core/log_end.h"
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
 #include "node/core/remotes.h"
-#include "node/control/retire.h"
 
-/* Readers of an environment: loops, workers, appliers and some slack. */
-static unsigned max_readers(const struct node *node)
-{
-	return node->loop_count + IO_POOL_THREADS_MAX + 16;
-}
+struct node_storage {
+	bool clean;                     /* the last stop was a clean one */
+	struct replica_turns turns;     /* one checkpoint at a time */
+	struct replica_pace group_pace; /* elections and heartbeats */
+	struct node_group *retired;     /* kept until the node ends */
+};
 
 static void path_of(const struct node *node, const char *below,
 		    struct buf *path)
@@ -56,7 +52,7 @@ static enum err take_clean_mark(struct node *node)
 
 	path_of(node, "clean", &path);
 	err = disk->unlink(disk, buf_cstr(&path));
-	node->clean = err == ERR_NONE;
+	node->storage->clean = err == ERR_NONE;
 	if (!err)
 		err = disk->sync_dir(disk, node->settings->data);
 	buf_fini(&path);
@@ -160,10 +156,12 @@ static void hook_want_import(void *arg, struct replica *replica,
 			     const struct replica_want *want)
 {
 	struct node_group *group = arg;
+	const struct node_event event = {
+		.kind = NODE_EVENT_CATCH_UP_WANTED,
+		.catch_up = { group->number, replica, want },
+	};
 
-	if (group->node->imports)
-		imports_want(group->node->imports, group->number, replica,
-			     want);
+	node_publish(&group->node->events, &event);
 	if (group->number == 0)
 		return;
 	presence_lose(group);
@@ -195,8 +193,8 @@ static void hook_led(void *arg, struct replica *replica unused_arg, bool leader)
 	const struct node_group *group = arg;
 	const struct node *node = group->node;
 
-	if (leader && node->claims)
-		claims_wake(node->claims);
+	if (leader)
+		node_announce(&node->events, NODE_EVENT_LEADING);
 }
 
 /* ---- what the machines publish, on the appliers ---- */
@@ -207,12 +205,15 @@ static void mail_published(void *arg, const uint64_t *mailboxes, size_t count,
 	struct node_group *group = arg;
 	struct node *node = group->node;
 	uint64_t missing = replica_missing(group->replica);
+	const struct node_event event = {
+		.kind = NODE_EVENT_MAIL_APPLIED,
+		.mailboxes = { mailboxes, count },
+	};
 
 	if (missing > group->missing)
 		node_run_repair(node);
 	group->missing = missing;
-	for (unsigned i = 0; i < node->loop_count; i++)
-		server_loop_publish(node->loops[i], mailboxes, count);
+	node_publish(&node->events, &event);
 }
 
 /* Names, or their lists, that changed; too many, or an unknown one: all. */
@@ -233,9 +234,13 @@ static void names_published(const struct node *node,
 			all = events[i].kind == DIRECTORY_EVENT_MAILBOX ||
 			      events[i].kind == DIRECTORY_EVENT_MANY;
 	}
-	for (unsigned i = 0; i < node->loop_count && (all || told); i++) {
-		server_loop_publish_rights(node->loops[i], ids, all ? 0 : told);
-		server_loop_publish_names(node->loops[i]);
+	if (all || told) {
+		const struct node_event event = {
+			.kind = NODE_EVENT_NAMES_CHANGED,
+			.mailboxes = { ids, all ? 0 : told },
+		};
+
+		node_publish(&node->events, &event);
 	}
 }
 
@@ -243,6 +248,10 @@ static void directory_published(void *arg, const struct directory_event *events,
 				size_t count, uint64_t applied_index unused_arg)
 {
 	const struct node_group *group = arg;
+	const struct node_event event = {
+		.kind = NODE_EVENT_DIRECTORY_APPLIED,
+		.directory = { events, count },
+	};
 	bool intents = false;
 	bool groups = false;
 	bool members = false;
@@ -261,7 +270,7 @@ static void directory_published(void *arg, const struct directory_event *events,
 		node_run_replicas(group->node);
 	if (members)
 		node_peers_wake(group->node);
-	client_logins_review(group->node, events, count);
+	node_publish(&group->node->events, &event);
 	names_published(group->node, events, count);
 }
 
@@ -327,8 +336,8 @@ void node_group_retire(struct node *node, struct node_group *group)
 	atomic_store(&node->groups[place], node_group(node, last));
 	atomic_store(&node->group_count, last);
 	atomic_fetch_add(&node->group_changes, 1);
-	group->next = node->retired;
-	node->retired = group;
+	group->next = node->storage->retired;
+	node->storage->retired = group;
 }
 
 static bool have_body(void *arg, const struct sha256 *hash)
@@ -364,8 +373,8 @@ enum err node_group_open(struct node *node,
 		.timers = io_loop_timers(node->log),
 		.clock = io_loop_clock(node->log),
 		.random = node->random,
-		.turns = &node->turns,
-		.pace = &node->group_pace,
+		.turns = &node->storage->turns,
+		.pace = &node->storage->group_pace,
 		.renews = identity->group == 0, /* all ask it */
 		.fill_percent = node->settings->fill_limit,
 		.hooks = {
@@ -394,11 +403,11 @@ enum err node_group_open(struct node *node,
 	options.applier = io_thread_executor(group->applier);
 	options.env.path = buf_cstr(&path);
 	options.env.map_size = node->settings->map_size;
-	options.env.max_readers = max_readers(node);
+	options.env.max_readers = node->budget.readers;
 	if (identity->group == 0)
-		options.env.max_readers += node->loop_count * MOMENTS_MAX;
+		options.env.max_readers += node->budget.directory_readers;
 	options.env.disk = io_disk();
-	options.env.clean = node->clean;
+	options.env.clean = node->storage->clean;
 	options.fsm = fsm_init(group);
 	if (!node->serving) /* one that is added later has lost nothing */
 		options.log_end = log_end_found(node->log_end);
@@ -425,7 +434,7 @@ static enum err wal_begin(struct node *node, struct buf *why)
 		.keep_bytes =
 			node->settings->wal_keep ? node->settings->wal_keep : 1,
 		.min_free = node->settings->space_min,
-		.clean = node->clean,
+		.clean = node->storage->clean,
 	};
 	struct buf path = { 0 };
 	enum err err;
@@ -466,13 +475,13 @@ static enum err bodies_begin(struct node *node, struct buf *why)
 		.disk = io_disk(),
 		.writer = io_thread_executor(node->body_writer),
 		.pool = io_pool_executor(node->pool),
-		.max_readers = max_readers(node),
-		.clean = node->clean,
+		.max_readers = node->budget.readers,
+		.clean = node->storage->clean,
 		.segment_size = TUNED(body_segment, 0),
 		.index_map_size = index_map_size(node),
 		.min_free = node->settings->space_min,
-		.read_files = capacity_of(node)->read_files,
-		.upload_files = capacity_of(node)->upload_files,
+		.read_files = node->budget.read_files,
+		.upload_files = node->budget.upload_files,
 		.client_disk = io_disk_nowait(),
 	};
 	struct buf path = { 0 };
@@ -511,8 +520,9 @@ static enum err groups_begin(struct node *node, struct buf *why)
 {
 	const struct identity_file *identity = &node->identity;
 
-	replica_turns_init(&node->turns);
-	replica_pace_init(&node->group_pace, io_loop_timers(node->log));
+	replica_turns_init(&node->storage->turns);
+	replica_pace_init(&node->storage->group_pace,
+			  io_loop_timers(node->log));
 	for (unsigned i = 0; i < identity->replica_count; i++) {
 		enum err err = group_begin(node, &identity->replicas[i]);
 
@@ -532,6 +542,8 @@ enum err node_groups_open(struct node *node, struct buf *why)
 
 	MUST(node->identity.replica_count > 0);
 	MUST(node->identity.replicas[0].group == 0);
+	MUST(!node->storage);
+	node->storage = mem_zalloc(1, sizeof(*node->storage));
 	__atomic_add_fetch(&node->identity.start, 1, __ATOMIC_SEQ_CST);
 	err = identity_write(io_disk(), node->settings->data, &node->identity);
 	if (!err)
@@ -578,6 +590,7 @@ struct groups_stop {
 	struct task task;
 	struct node *node;
 	unsigned left;
+	node_groups_wait *wait;
 	node_groups_stopped *stopped;
 };
 
@@ -621,16 +634,18 @@ static void groups_stop_begin(struct task *task)
 {
 	struct groups_stop *stop = container_of(task, struct groups_stop, task);
 
-	if (!retire_wait(stop->node, retired, stop))
+	if (!stop->wait(stop->node, retired, stop))
 		groups_stop(task);
 }
 
-void node_groups_stop(struct node *node, node_groups_stopped *stopped)
+void node_groups_stop(struct node *node, node_groups_wait *wait,
+		      node_groups_stopped *stopped)
 {
 	struct groups_stop *stop = mem_zalloc(1, sizeof(*stop));
 
 	stop->node = node;
 	stop->left = node->group_count;
+	stop->wait = wait;
 	stop->stopped = stopped;
 	task_post(io_loop_executor(node->log), &stop->task, groups_stop_begin);
 }
@@ -696,10 +711,10 @@ static bool group_close(struct node_group *group)
 
 static void close_retired(struct node *node)
 {
-	while (node->retired) {
-		struct node_group *group = node->retired;
+	while (node->storage->retired) {
+		struct node_group *group = node->storage->retired;
 
-		node->retired = group->next;
+		node->storage->retired = group->next;
 		(void)group_close(group);
 		mem_free(group);
 	}
@@ -719,6 +734,8 @@ void node_groups_close(struct node *node)
 	/* A start that failed has synced nothing: the next one replays. */
 	bool clean = node->serving && node->stopped;
 
+	if (!node->storage)
+		return;
 	for (unsigned i = 0; i < node->group_count; i++) {
 		struct node_group *group = node_group(node, i);
 
@@ -738,6 +755,8 @@ void node_groups_close(struct node *node)
 	if (node->wal)
 		wal_close(&node->wal);
 	log_end_free(&node->log_end);
+	mem_free(node->storage);
+	node->storage = NULL;
 	if (clean)
 		leave_clean_mark(node);
 }

@@ -46,11 +46,16 @@ void node_is_fenced(struct node *node);
 void node_groups_start(struct node *node);
 
 /*
- * Stops all groups, then the log; `stopped` runs on the log loop. A replica
- * that is leaving has left before (retire.h).
+ * On the log loop, before the groups stop. True: a replica is leaving, and
+ * `over` is called there when it has left.
  */
+typedef bool node_groups_wait(const struct node *node, void (*over)(void *arg),
+			      void *arg);
+
+/* Stops all groups, then the log; `stopped` runs on the log loop. */
 typedef void node_groups_stopped(struct node *node);
-void node_groups_stop(struct node *node, node_groups_stopped *stopped);
+void node_groups_stop(struct node *node, node_groups_wait *wait,
+		      node_groups_stopped *stopped);
 
 /*
  * Of a start that fails after node_groups_open, before the loops run: ends

@@ -18,17 +18,9 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "cluster/plan/welcome.h"
-#include "node/control/admit.h"
-#include "server/imap/channel_seat.h"
-#include "node/jobs/claims.h"
-#include "node/control/manager.h"
 #include "node/core/node_courier.h"
-#include "node/control/own_row.h"
 #include "node/core/remotes.h"
-#include "node/control/reports.h"
 #include "node/core/roster.h"
-#include "server/admin/troubles.h"
-#include "node/jobs/upkeep.h"
 
 #define SOFTWARE "Murder " PACKAGE_VERSION
 
@@ -36,6 +28,13 @@ _Static_assert(PEERS_ADDRESS_MAX >= DIRECTORY_ADDRESS_MAX,
 	       "an address of a row fits");
 _Static_assert(PEERS_ADDRESSES_MAX >= DIRECTORY_ADDRESSES_MAX,
 	       "all addresses of a row fit");
+
+struct node_links {
+	_Atomic uint64_t linking_ms; /* monotonic time of their start; or 0 */
+	bool has_roster;             /* the start has found the roster file */
+	struct keeper_write removed_write; /* records this node's removal */
+	node_peers_stopped *peers_stopped;
+};
 
 /* ---- frames ---- */
 
@@ -47,19 +46,11 @@ static void receive(void *arg, uint32_t group, uint64_t from, uint64_t to,
 	struct node *node = arg;
 	const struct node_group *found = node_group_find(node, group);
 	struct replica *replica = node_replica(node, group);
+	struct remotes *remotes = atomic_load(&node->remotes);
 
 	if (replica && found->raft_id == to)
 		replica_receive(replica, from, frame);
-	else if (node->strange_frame)
-		node->strange_frame(node, group, from, to, frame);
-}
-
-static void strange_frame(struct node *node, uint32_t group, uint64_t from,
-			  uint64_t to, struct slice frame)
-{
-	struct remotes *remotes = atomic_load(&node->remotes);
-
-	if (remotes)
+	else if (remotes)
 		remotes_receive(remotes, group, from, to, frame);
 }
 
@@ -93,32 +84,13 @@ void node_peers_tell(struct node *node, uint32_t to, enum told_kind kind,
 	task_post(io_loop_executor(node->log), &told->task, tell_on_log);
 }
 
-static void hear(struct node *node, uint32_t from, enum told_kind kind,
+static void hear(struct node *node, uint32_t from, unsigned kind,
 		 struct slice octets)
 {
-	switch (kind) {
-	case TOLD_REPORT:
-		reports_take(node->reports, from, octets);
-		return;
-	case TOLD_ORDER:
-		manager_order(node->manager, from, octets);
-		return;
-	case TOLD_CLAIM:
-		claims_called(node->claims, from);
-		return;
-	case TOLD_KEY_ASKED:
-		roster_key_asked(node->roster, from, octets);
-		return;
-	case TOLD_KEY_KNOWN:
-		roster_key_known(node->roster, from, octets);
-		return;
-	case TOLD_TROUBLES:
-		troubles_take(node->troubles, from, octets);
-		return;
-	case TOLD_SWEEP:
-		upkeep_sweep_soon(node->upkeep);
-		return;
-	}
+	const struct node_hooks *hooks = node->hooks;
+
+	if (kind < hooks->message_kinds && hooks->messages[kind])
+		hooks->messages[kind](node, from, octets);
 }
 
 static void told_on_main(struct task *task)
@@ -127,7 +99,7 @@ static void told_on_main(struct task *task)
 	struct node *node = told->node;
 	struct slice octets = buf_slice(&told->octets);
 
-	if (!node->stop && node->reports && octets.len > 0)
+	if (!node->stopping && node->keeper && octets.len > 0)
 		hear(node, told->peer, octets.data[0], slice_from(octets, 1));
 	buf_fini(&told->octets);
 	mem_free(told);
@@ -163,8 +135,8 @@ static void is_removed(struct node *node)
 		  "has is of no use to the others: to join again it needs an "
 		  "empty data directory");
 	node->identity.removed = true;
-	node->removed_write.owner = node;
-	keeper_write(node->keeper, &node->removed_write, removal_noted);
+	node->links->removed_write.owner = node;
+	keeper_write(node->keeper, &node->links->removed_write, removal_noted);
 	node_stop(node);
 }
 
@@ -190,7 +162,9 @@ static void hook_removed(void *arg, uint32_t from)
 
 static void hook_ask(void *arg, struct peers_asked *asked)
 {
-	admit_ask(arg, asked);
+	struct node *node = arg;
+
+	node->hooks->admit(node, asked);
 }
 
 /* Who has what is missing here may be on the other side. */
@@ -264,6 +238,11 @@ static void set_members(struct node *node, const struct peers_member *members,
 			unsigned count, const struct directory_member *self,
 			uint32_t cluster_level)
 {
+	const struct node_event event = {
+		.kind = NODE_EVENT_OWN_ROW,
+		.member = { self, cluster_level },
+	};
+
 	if (self->node == 0)
 		return;
 	peers_set_members(node->peers, members, count);
@@ -271,7 +250,7 @@ static void set_members(struct node *node, const struct peers_member *members,
 		is_removed(node);
 		return;
 	}
-	own_row_look(node->own_row, self, cluster_level);
+	node_publish(&node->events, &event);
 	roster_look(node->roster);
 }
 
@@ -341,7 +320,8 @@ static void read_members(struct node *node, struct store_txn *txn)
  */
 static bool is_believed(const struct node *node, struct replica *directory)
 {
-	return !node->has_roster || replica_is_fresh(directory, UINT32_MAX);
+	return !node->links->has_roster ||
+	       replica_is_fresh(directory, UINT32_MAX);
 }
 
 static void look_at_members(struct task *task)
@@ -352,7 +332,7 @@ static void look_at_members(struct task *task)
 	struct store_txn *txn;
 
 	atomic_store(&node->members_woken, false);
-	if (node->stop || !env)
+	if (node->stopping || !env)
 		return;
 	if (!is_believed(node, directory)) {
 		roster_look(node->roster); /* wakes us when it has */
@@ -453,10 +433,9 @@ enum err node_peers_open(struct node *node, struct buf *why)
 		err = peers_new(&options, why, &node->peers);
 	if (err)
 		return err;
-	node->strange_frame = strange_frame;
+	node->links = mem_zalloc(1, sizeof(*node->links));
 	node->bulk = peers_bulk(node->peers);
 	node->bulk_loop = io_loop_executor(peers_bulk_loop(node->peers));
-	channel_seats_begin(node);
 	return ERR_NONE;
 }
 
@@ -468,7 +447,7 @@ void node_peers_raised(struct node *node)
 
 bool node_peers_are_awaited(const struct node *node)
 {
-	uint64_t since = atomic_load(&node->linking_ms);
+	uint64_t since = atomic_load(&node->links->linking_ms);
 	uint64_t now = clock_mono_ms(io_loop_clock(node->main));
 
 	return since == 0 || now - since < TUNED(links_ms, NODE_LINKS_MS);
@@ -477,13 +456,13 @@ bool node_peers_are_awaited(const struct node *node)
 void node_peers_start(struct node *node)
 {
 	node->peers_started = true;
-	atomic_store(&node->linking_ms,
+	atomic_store(&node->links->linking_ms,
 		     clock_mono_ms(io_loop_clock(node->main)));
 	peers_start(node->peers);
 	node_peers_raised(node); /* at least by this start */
 	if (!node->serving)
 		return;
-	node->has_roster = take_roster(node);
+	node->links->has_roster = take_roster(node);
 	node_peers_wake(node);
 }
 
@@ -491,13 +470,20 @@ static void peers_have_stopped(void *arg)
 {
 	struct node *node = arg;
 
-	node->peers_stopped(node);
+	node->links->peers_stopped(node);
 }
 
 void node_peers_stop(struct node *node, node_peers_stopped *stopped)
 {
-	node->peers_stopped = stopped;
+	node->links->peers_stopped = stopped;
 	peers_stop(node->peers, peers_have_stopped, node);
+}
+
+void node_peers_free(struct node *node)
+{
+	peers_free(&node->peers);
+	mem_free(node->links);
+	node->links = NULL;
 }
 
 void node_peers_accept(void *arg, struct io_loop *loop unused_arg,

@@ -70,6 +70,9 @@ void node_peers_welcome(struct node *node, const struct welcome *welcome);
 typedef void node_peers_stopped(struct node *node);
 void node_peers_stop(struct node *node, node_peers_stopped *stopped);
 
+/* After the loops have ended; the links need not have been opened. */
+void node_peers_free(struct node *node);
+
 /* Of a listener for other nodes; `arg` is the node. */
 void node_peers_accept(void *arg, struct io_loop *loop,
 		       struct io_accepted *accepted);

@@ -90,20 +90,13 @@ void presence_seek(struct node_group *group)
 	ask(group);
 }
 
-/* Who idles on the copy that goes must look elsewhere. */
-static void wake_sessions(const struct node *node)
-{
-	for (unsigned i = 0; i < node->loop_count; i++)
-		server_loop_publish_all(node->loops[i]);
-}
-
 void presence_lose(struct node_group *group)
 {
 	if (!atomic_exchange(&group->presence.here, false))
 		return;
 	LOG_INFO("group %u: served by others for now", group->number);
 	remotes_carry(group->node->remotes, group->number);
-	wake_sessions(group->node);
+	node_announce(&group->node->events, NODE_EVENT_REPLICA_LOST);
 }
 
 void presence_stop(struct node_group *group)

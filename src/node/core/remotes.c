@@ -234,7 +234,7 @@ static void look(struct task *task)
 	struct store_txn *txn;
 
 	atomic_store(&remotes->woken, false);
-	if (remotes->node->stop || !env || store_read_begin(env, &txn))
+	if (remotes->node->stopping || !env || store_read_begin(env, &txn))
 		return;
 	row = mem_zalloc(1, sizeof(*row));
 	directory_group_walk(&walk, txn);

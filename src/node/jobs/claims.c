@@ -316,7 +316,7 @@ static void call_own(struct task *task)
 	struct call *call = container_of(task, struct call, task);
 	struct node *node = call->node;
 
-	if (!node->stop && node->claims)
+	if (!node->stopping && node->claims)
 		claims_called(node->claims, node->identity.node);
 	mem_free(call);
 }
@@ -332,6 +332,11 @@ void claims_call(struct node *node)
 
 /* ---- life ---- */
 
+static void on_leading(void *arg, const struct node_event *event unused_arg)
+{
+	claims_wake(arg);
+}
+
 struct claims *claims_new(struct node *node)
 {
 	struct claims *claims = mem_zalloc(1, sizeof(*claims));
@@ -341,6 +346,7 @@ struct claims *claims_new(struct node *node)
 	claims->retry_ms = CLAIMS_FIRST_MS;
 	timer_init(&claims->timer, fired);
 	timer_set(io_loop_timers(node->main), &claims->timer, CLAIMS_FIRST_MS);
+	node_subscribe(&node->events, NODE_EVENT_LEADING, on_leading, claims);
 	return claims;
 }
 

@@ -499,6 +499,11 @@ static void look(struct intents *intents)
 
 /* ---- life ---- */
 
+static void on_intents(void *arg, const struct node_event *event unused_arg)
+{
+	intents_wake(arg);
+}
+
 struct intents *intents_new(struct node *node)
 {
 	struct intents *intents = mem_zalloc(1, sizeof(*intents));
@@ -508,6 +513,8 @@ struct intents *intents_new(struct node *node)
 	timer_init(&intents->retry, fired);
 	proposal_init(&intents->proposal, intents->home, intents);
 	intents_wake(intents);
+	node_subscribe(&node->events, NODE_EVENT_INTENTS_CHANGED, on_intents,
+		       intents);
 	return intents;
 }
 

@@ -1,6 +1,6 @@
 # Background work on mail.
 
-src_server_libserver_a_SOURCES += \
+src_node_libnode_a_SOURCES += \
 	src/node/jobs/claim_run.c src/node/jobs/claim_run.h \
 	src/node/jobs/claims.c src/node/jobs/claims.h \
 	src/node/jobs/copies.c src/node/jobs/copies.h \

@@ -1,6 +1,6 @@
 # TLS links between nodes.
 
-src_server_libserver_a_SOURCES += \
+src_node_libnode_a_SOURCES += \
 	src/node/mesh/loopback.c src/node/mesh/loopback.h \
 	src/node/mesh/peers.c src/node/mesh/peers.h \
 	src/node/mesh/peers_bulk.c \

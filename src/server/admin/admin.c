@@ -24,6 +24,7 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_command.h"
 #include "server/admin/admin_folder.h"
+#include "server/conn/server.h"
 
 #define ADMIN_VERSION 1
 
@@ -607,7 +608,7 @@ enum err admin_open(struct node *node, struct buf *why)
 		mem_free(admin);
 		return err;
 	}
-	node->admin = admin;
+	node->server->admin = admin;
 	return ERR_NONE;
 }
 

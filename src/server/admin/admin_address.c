@@ -48,7 +48,7 @@ static void majority_answered(struct read_index *read)
 
 	if (!read->err)
 		call->next(call);
-	else if (++call->change.tries < MAJORITY_TRIES && !call->node->stop)
+	else if (++call->change.tries < MAJORITY_TRIES && !call->node->stopping)
 		await_majority(call);
 	else
 		admin_fail(call, ERR_UNAVAILABLE,
@@ -83,7 +83,7 @@ void admin_address_try(struct admin_call *call, admin_step *next)
 			   PEERS_PORT, PEERS_PORT);
 		return;
 	}
-	if (node->peers_started && !node->stop)
+	if (node->peers_started && !node->stopping)
 		peers_try_address(node->peers,
 				  find_member(node_directory(node), name),
 				  address);

@@ -269,7 +269,7 @@ static void sweep(struct admin_call *call)
 			return;
 		}
 	}
-	if (job->purges && node->stop == NULL) {
+	if (job->purges && !node->stopping) {
 		node_peers_tell(node, 0, TOLD_SWEEP, SLICE_NONE);
 		if (upkeep_sweep(node->upkeep, swept, call) == ERR_NONE)
 			return;
@@ -298,7 +298,7 @@ static void counted(struct admin_call *call)
 					    total - job->pending, total);
 	}
 	job->idle_ms += WAIT_LOOK_MS;
-	if (job->idle_ms >= WAIT_IDLE_MS || call->node->stop ||
+	if (job->idle_ms >= WAIT_IDLE_MS || call->node->stopping ||
 	    admin_is_gone(call))
 		admin_ok(call, result_of(job, "not finished yet; the cluster "
 					      "continues in the background"));

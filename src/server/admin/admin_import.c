@@ -25,6 +25,7 @@
 #include "server/admin/import_target.h"
 #include "node/bodies/offer.h"
 #include "node/bodies/upload.h"
+#include "server/conn/server.h"
 
 #define BATCH_MESSAGES 100             /* one command of the log */
 #define BATCH_OCTETS (4 * 1024 * 1024) /* on their way to disk */
@@ -384,7 +385,7 @@ static bool take_head(struct import *import)
 	}
 	import->count++;
 	message->upload =
-		upload_new(node->bodies, &node->uploads,
+		upload_new(node->bodies, &node->server->uploads,
 			   io_loop_executor(node->main), upload_moved, import);
 	upload_spread(message->upload, node->courier, &import->targets);
 	set_hold(import, message->upload);

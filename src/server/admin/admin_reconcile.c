@@ -17,6 +17,7 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_migrate.h"
 #include "server/admin/admin_tell.h"
+#include "server/conn/server.h"
 #include "server/federation/reconciler.h"
 
 struct admin_reconcile {
@@ -74,7 +75,8 @@ static void ended(void *owner, enum err err, const char *why)
 
 	admin_tell_rest(&state->tell);
 	if (admin_text_or_none(call, "dry").len == 0)
-		reconciler_note(call->node->reconciler, state->run, err, why);
+		reconciler_note(call->node->server->reconciler, state->run, err,
+				why);
 	if (err)
 		admin_fail(call, err, "%s", why);
 	else

@@ -16,6 +16,7 @@
 #include "node/bodies/repair.h"
 #include "node/jobs/upkeep.h"
 #include "node/core/user_names.h"
+#include "server/imap/imap_service.h"
 
 /* ---- init, stop ---- */
 
@@ -229,11 +230,12 @@ static json_t *listeners_json(const struct node *node)
 {
 	uint32_t connections = 0;
 
-	for (unsigned i = 0; i < node->listener_count; i++)
-		connections += io_listener_connections(node->listeners[i]);
+	for (unsigned i = 0; i < node->server->listener_count; i++)
+		connections +=
+			io_listener_connections(node->server->listeners[i]);
 	return json_pack("{s:I, s:I}", "listeners",
-			 (json_int_t)node->listener_count, "connections",
-			 (json_int_t)connections);
+			 (json_int_t)node->server->listener_count,
+			 "connections", (json_int_t)connections);
 }
 
 void admin_status(struct admin_call *call)
@@ -253,11 +255,13 @@ void admin_status(struct admin_call *call)
 		"starts", (json_int_t)node_start_count(node), "groups", groups,
 		"network", listeners_json(node));
 	/* Ends of channels, and sessions of other nodes served so far. */
-	json_object_set_new(result, "channels",
-			    json_pack("{s:I, s:I}", "open",
-				      (json_int_t)atomic_load(&node->channels),
-				      "seats",
-				      (json_int_t)atomic_load(&node->seats)));
+	json_object_set_new(
+		result, "channels",
+		json_pack(
+			"{s:I, s:I}", "open",
+			(json_int_t)atomic_load(&node->server->imap->channels),
+			"seats",
+			(json_int_t)atomic_load(&node->server->imap->seats)));
 	if (!node->serving) {
 		admin_ok(call, result);
 		return;
@@ -265,7 +269,7 @@ void admin_status(struct admin_call *call)
 	json_object_set_new(result, "bodies", bodies_json(node->bodies));
 	add_repair(result, node->repair);
 	add_log_end(result, node->log_end);
-	reconciled = reconciler_last(node->reconciler);
+	reconciled = reconciler_last(node->server->reconciler);
 	if (reconciled)
 		json_object_set_new(result, "reconcile", reconciled);
 	admin_cluster(call, result);

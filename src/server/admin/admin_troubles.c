@@ -7,6 +7,7 @@
 
 #include "server/admin/admin_call.h"
 #include "server/admin/troubles.h"
+#include "server/conn/server.h"
 
 static void add(json_t *items, uint32_t node, struct slice name,
 		const struct trouble *trouble)
@@ -69,7 +70,7 @@ json_t *admin_troubles_json(struct node *node,
 {
 	json_t *items = json_array();
 
-	add_reported(items, node->troubles, node->identity.node,
+	add_reported(items, node->server->troubles, node->identity.node,
 		     slice_str(node->identity.name));
 	for (unsigned i = 0; i < cluster->member_count; i++) {
 		const struct plan_member *member = &cluster->members[i];
@@ -77,7 +78,7 @@ json_t *admin_troubles_json(struct node *node,
 		if (member->node == node->identity.node ||
 		    member->state == DIRECTORY_MEMBER_REMOVED)
 			continue;
-		if (!add_reported(items, node->troubles, member->node,
+		if (!add_reported(items, node->server->troubles, member->node,
 				  member->name) &&
 		    cluster->feature_level < DIRECTORY_LEVEL_TROUBLES)
 			add_flagged(items, cluster, member);

@@ -11,6 +11,7 @@
 #include "node/core/log_end.h"
 #include "node/core/node.h"
 #include "node/core/remotes.h"
+#include "server/conn/server.h"
 
 /* Groups that one text names; the rest is counted. */
 #define GROUPS_NAMED_MAX 8
@@ -241,7 +242,8 @@ static void check_listeners(const struct node *node,
 			   "no listener is open, so no client can connect "
 			   "(%.*s)",
 			   SLICE_FMT(buf_slice(&facts->listen_error)));
-	else if (node->listener_count == 0 && !node->init && !node->join)
+	else if (node->server->listener_count == 0 && !node->init &&
+		 !node->join)
 		buf_add_str(out, "no listener is configured, so no client can "
 				 "connect");
 }
@@ -257,7 +259,7 @@ static void check_descriptors(const struct node *node,
 			   "no file descriptor is free, so clients and storage "
 			   "wait (the limit of open files is %" PRIu64 ")",
 			   io_process_files());
-	else if (node->listener_count > 0 &&
+	else if (node->server->listener_count > 0 &&
 		 admission_is_full(capacity_of(node)->connections, &limit) &&
 		 limit < node->settings->limits.connections)
 		buf_printf(
@@ -274,7 +276,7 @@ static void check_connections(const struct node *node,
 {
 	unsigned limit;
 
-	if (node->listener_count > 0 &&
+	if (node->server->listener_count > 0 &&
 	    admission_is_full(capacity_of(node)->connections, &limit) &&
 	    limit == node->settings->limits.connections)
 		buf_printf(out,

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "io/process.h"
 #include "node/core/node.h"
+#include "server/conn/server.h"
 
 #define UPDATE_MS 1000
 
@@ -49,14 +50,12 @@ static uint64_t reserve(const struct capacity *capacity, uint64_t limit)
 {
 	const struct node *node = capacity->node;
 	const struct settings *settings = node->settings;
-	unsigned addresses = settings->imap.count + settings->imaps.count +
-			     settings->lmtp.count + settings->mupdate.count +
-			     settings->cluster.count;
-	unsigned workers =
-		settings->workers ? settings->workers : node->loop_count;
+	unsigned addresses = node->server->address_count;
+	unsigned loops = node->server->loop_count;
+	unsigned workers = settings->workers ? settings->workers : loops;
 	unsigned groups = atomic_load(&node->group_count) + SPARE_GROUPS;
 	unsigned files = FILES_FIXED + FILES_LOG + FILES_ADMIN +
-			 FILES_PER_LOOP * (node->loop_count + OTHER_LOOPS) +
+			 FILES_PER_LOOP * (loops + OTHER_LOOPS) +
 			 FILES_PER_WORKER * workers + FILES_PER_GROUP * groups +
 			 FILES_PER_ADDRESS * addresses + capacity->read_files +
 			 capacity->upload_files + FILES_IN_TRANSIT;
@@ -130,7 +129,7 @@ struct capacity *capacity_new(const struct node *node)
 
 struct capacity *capacity_of(const struct node *node)
 {
-	return node->loops[0]->capacity;
+	return node->server->capacity;
 }
 
 void capacity_start(struct capacity *capacity)

@@ -43,7 +43,7 @@ struct capacity {
 /* It admits no client before capacity_start. */
 struct capacity *capacity_new(const struct node *node);
 
-/* That of a node that has its session loops. Any thread. */
+/* That of the node's server. Any thread. */
 struct capacity *capacity_of(const struct node *node);
 
 /* On the main loop, when the client listeners open and close. */

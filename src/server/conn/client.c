@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "node/core/node.h"
+#include "server/conn/loop.h"
 
 #define REFUSALS_PERIOD_MS 1000
 
@@ -14,7 +15,7 @@ void client_init(struct client *client, struct server_loop *loop,
 		 const char *protocol, const struct io_addr *addr)
 {
 	const struct node *node = loop->node;
-	uint64_t serial = ++loop->accepted * NODE_LOOPS_MAX + loop->number;
+	uint64_t serial = ++loop->accepted * SERVER_LOOPS_MAX + loop->number;
 
 	*client = (struct client){
 		.protocol = protocol,

@@ -9,4 +9,5 @@ src_server_libserver_a_SOURCES += \
 	src/server/conn/loop.c src/server/conn/loop.h \
 	src/server/conn/memory_shares.c src/server/conn/memory_shares.h \
 	src/server/conn/pacer.c src/server/conn/pacer.h \
+	src/server/conn/server.c src/server/conn/server.h \
 	src/server/conn/upload_shares.c src/server/conn/upload_shares.h

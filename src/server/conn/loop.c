@@ -38,7 +38,7 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	buf_printf(&name, "session-%u", number);
 	loop->node = node;
 	loop->number = number;
-	loop->capacity = number == 0 ? capacity_new(node) : capacity_of(node);
+	loop->capacity = capacity_of(node);
 	loop->io = io_loop_new(buf_cstr(&name));
 	loop->executor = io_loop_executor(loop->io);
 	loop->remember =
@@ -46,7 +46,6 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	pacer_init(&loop->pacer, loop->io);
 	list_init(&loop->links);
 	list_init(&loop->names.followers);
-	moments_init(&loop->moments);
 	tree_init(&loop->mailboxes, order);
 	buf_fini(&name);
 	return loop;
@@ -60,9 +59,6 @@ void server_loop_free(struct server_loop **loopp)
 	MUST(list_empty(&loop->links));
 	MUST(tree_empty(&loop->mailboxes));
 	MUST(list_empty(&loop->names.followers));
-	MUST(list_empty(&loop->moments.open));
-	if (loop->number == 0)
-		capacity_free(&loop->capacity);
 	remember_free(&loop->remember);
 	pacer_fini(&loop->pacer);
 	io_loop_free(&loop->io);
@@ -82,7 +78,8 @@ void server_link_leave(struct server_link *link)
 {
 	list_remove(&link->link);
 	link->loop->link_count--;
-	server_loop_left(link->loop);
+	if (link->loop->link_left)
+		link->loop->link_left(link->loop);
 }
 
 /* ---- watching ---- */

@@ -17,8 +17,8 @@
 #include "imap/view.h"
 #include "io/loop.h"
 #include "server/conn/client.h"
-#include "server/mupdate/moment.h"
 #include "server/conn/pacer.h"
+#include "server/conn/server.h"
 
 struct capacity;
 struct io_stream;
@@ -28,7 +28,7 @@ struct remember;
 
 struct server_loop {
 	struct node *node;
-	struct capacity *capacity; /* of all loops; the first one owns it */
+	struct capacity *capacity; /* the server's */
 	struct io_loop *io;
 	struct executor *executor; /* of io */
 	struct list links;         /* struct server_link: all connections */
@@ -51,9 +51,10 @@ struct server_loop {
 		unsigned lines;
 		unsigned left_out;
 	} told;                    /* about MUPDATE clients, in the log */
-	struct moments moments;    /* of the directory, for lists */
 	struct remember *remember; /* verified passwords */
-	struct loop_stop *stop;    /* node.c; NULL: not stopping */
+	struct loop_stop *stop;    /* node_stop.c; NULL: not stopping */
+	/* Called when a connection has gone; may be NULL. */
+	void (*link_left)(struct server_loop *loop);
 };
 
 /* The head of every connection of a session loop: IMAP, LMTP. */
@@ -73,9 +74,6 @@ void server_link_enter(struct server_link *link, struct server_loop *loop);
 void server_link_leave(struct server_link *link);
 
 struct server_loop *server_loop_new(struct node *node, unsigned number);
-
-/* A connection is gone: the last one of a stopping node tells it. */
-void server_loop_left(struct server_loop *loop);
 
 /* After its thread has ended; no connection is left. */
 void server_loop_free(struct server_loop **loopp);

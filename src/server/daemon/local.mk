@@ -1,7 +1,13 @@
 # Start and stop of a node, its services and its listeners.
 
 src_server_libserver_a_SOURCES += \
+	src/server/daemon/daemon.h \
+	src/server/daemon/daemon_impl.h \
+	src/server/daemon/hooks.c \
 	src/server/daemon/node.c \
 	src/server/daemon/node_init.c \
 	src/server/daemon/node_join.c \
-	src/server/daemon/node_serve.c src/server/daemon/node_serve.h
+	src/server/daemon/node_serve.c src/server/daemon/node_serve.h \
+	src/server/daemon/node_stop.c \
+	src/server/daemon/node_tls.c \
+	src/server/daemon/services.c

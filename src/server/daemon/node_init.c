@@ -18,8 +18,8 @@
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
+#include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
-#include "node/control/own_row.h"
 #include "server/admin/troubles.h"
 
 #define FIRST_NODE 1u
@@ -155,7 +155,8 @@ static void ready_written(struct keeper_write *write)
 	if (!err && !node->stop_asked)
 		err = node_listen(node, &op->why);
 	if (err && !write->err)
-		troubles_cannot_listen(node->troubles, buf_cstr(&op->why));
+		troubles_cannot_listen(node->server->troubles,
+				       buf_cstr(&op->why));
 	if (!err)
 		LOG_INFO("initialised: node %u (%s), %u mail groups",
 			 node->identity.node, node->identity.name,
@@ -255,7 +256,7 @@ static void opened(struct task *task)
 		return;
 	}
 	node->serving = true;
-	node_work_begin(node);
+	services_start(node);
 	node_peers_start(node);
 	node_groups_start(node);
 	next(op);
@@ -266,7 +267,7 @@ static void open_groups(struct task *task)
 {
 	struct init_op *op = container_of(task, struct init_op, task);
 
-	op->err = node_peers_open(op->node, &op->why);
+	op->err = daemon_open_links(op->node, &op->why);
 	if (!op->err)
 		op->err = node_groups_open(op->node, &op->why);
 	task_post(io_loop_executor(op->node->main), &op->task, opened);
@@ -310,7 +311,8 @@ static void refused(struct task *task)
 	finish(op, op->err);
 }
 
-void node_init(struct node *node, struct slice name, node_done *done, void *arg)
+void daemon_init(struct node *node, struct slice name, node_done *done,
+		 void *arg)
 {
 	struct init_op *op = init_begin(node);
 

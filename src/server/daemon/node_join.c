@@ -21,8 +21,8 @@
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
+#include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
-#include "node/control/own_row.h"
 #include "node/core/roster.h"
 #include "server/admin/troubles.h"
 
@@ -73,14 +73,14 @@ static void finish(struct join_op *op, enum err err)
 /* Behind WRITE there is no way back. */
 static void fail_halfway(struct join_op *op, enum err err)
 {
-	op->node->join_failed = true;
+	daemon_of(op->node)->join_failed = true;
 	buf_printf(&op->why, "; %s", half_joined);
 	finish(op, err);
 }
 
 static void fail_listening(struct join_op *op, enum err err)
 {
-	troubles_cannot_listen(op->node->troubles, buf_cstr(&op->why));
+	troubles_cannot_listen(op->node->server->troubles, buf_cstr(&op->why));
 	fail_halfway(op, err);
 }
 
@@ -134,7 +134,7 @@ static void opened(struct task *task)
 		return;
 	}
 	node->serving = true;
-	node_work_begin(node);
+	services_start(node);
 	node_peers_raised(node);
 	node_peers_welcome(node, &op->welcome);
 	node_groups_start(node);
@@ -226,7 +226,7 @@ static enum err links(struct join_op *op)
 
 	if (node->peers)
 		return ERR_NONE;
-	err = node_peers_open(node, &op->why);
+	err = daemon_open_links(node, &op->why);
 	if (!err)
 		node_peers_start(node);
 	return err;
@@ -269,7 +269,7 @@ static enum err check(struct join_op *op, struct slice token)
 		buf_add_str(&op->why, "init or join is under way");
 		return ERR_INUSE;
 	}
-	if (node->join_failed) {
+	if (daemon_of(node)->join_failed) {
 		buf_add_str(&op->why, half_joined);
 		return ERR_UNAVAILABLE;
 	}
@@ -301,8 +301,8 @@ static void begin(struct task *task)
 		ask(op);
 }
 
-void node_join(struct node *node, struct slice address, struct slice token,
-	       node_done *done, void *arg)
+void daemon_join(struct node *node, struct slice address, struct slice token,
+		 node_done *done, void *arg)
 {
 	struct join_op *op = mem_zalloc(1, sizeof(*op));
 

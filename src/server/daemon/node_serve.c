@@ -1,137 +1,129 @@
 /*
- * Certificates and listeners of a node.
+ * The table of client listeners, and the listener for other nodes.
  */
 #include "server/daemon/node_serve.h"
 
+#include <stddef.h>
+
 #include "base/log.h"
 #include "base/mem.h"
-#include "io/disk.h"
+#include "base/panic.h"
 #include "io/notify.h"
-#include "server/conn/capacity.h"
-#include "server/imap/imap_link.h"
-#include "server/lmtp/lmtp_link.h"
-#include "server/mupdate/mupdate_gate.h"
-#include "server/mupdate/mupdate_link.h"
 #include "node/core/node_peers.h"
+#include "server/conn/capacity.h"
+#include "server/daemon/daemon_impl.h"
+#include "server/imap/imap_service.h"
+#include "server/lmtp/lmtp_service.h"
+#include "server/mupdate/mupdate_service.h"
 
-/* ---- certificates ---- */
+/* A protocol on the addresses of one setting. Only `accept` is required. */
+struct protocol {
+	const char *name;
+	size_t setting;             /* offset of its struct settings_listen */
+	io_listener_accept *accept; /* `arg` is the server */
 
-static bool exists(const char *path)
+	/* Its state, which exists even if it has no address. */
+	void (*open)(struct server *server);
+	void (*stop)(struct server *server);
+	bool (*is_busy)(const struct server *server); /* delays the stop */
+	void (*close)(struct server *server);
+
+	/* For a protocol that refuses connections at times. */
+	bool (*starts_closed)(const struct node *node);
+	void (*bound)(struct node *node, struct io_listener **listeners,
+		      unsigned count, bool closed);
+	void (*unbind)(struct node *node);
+};
+
+/* A new protocol is one row. Listeners open in this order. */
+static const struct protocol protocols[] = {
+	{
+		.name = "imap",
+		.setting = offsetof(struct settings, imap),
+		.accept = imap_service_accept,
+		.open = imap_service_open,
+		.stop = imap_service_stop,
+		.is_busy = imap_service_is_busy,
+		.close = imap_service_close,
+	},
+	{
+		.name = "imaps",
+		.setting = offsetof(struct settings, imaps),
+		.accept = imap_service_accept_tls,
+	},
+	{
+		.name = "lmtp",
+		.setting = offsetof(struct settings, lmtp),
+		.accept = lmtp_service_accept,
+		.open = lmtp_service_open,
+		.close = lmtp_service_close,
+	},
+	{
+		.name = "mupdate",
+		.setting = offsetof(struct settings, mupdate),
+		.accept = mupdate_service_accept,
+		.open = mupdate_service_open,
+		.close = mupdate_service_close,
+		.starts_closed = mupdate_gate_starts_closed,
+		.bound = mupdate_gate_begin,
+		.unbind = mupdate_gate_stop,
+	},
+};
+
+static const struct settings_listen *
+addresses_of(const struct protocol *protocol, const struct settings *settings)
 {
-	struct disk *disk = io_disk();
-	int fd;
-
-	if (disk->open(disk, path, DISK_READ, &fd))
-		return false;
-	disk->close(disk, fd);
-	return true;
+	return (const void *)((const char *)settings + protocol->setting);
 }
 
-/* <data>/tls with a pair of our own: enough to start, not to be trusted. */
-static enum err make_pair(struct node *node, struct buf *why)
+unsigned node_address_count(const struct settings *settings)
 {
-	const struct settings *settings = node->settings;
-	const char *names[] = { settings->hostname, "localhost", "127.0.0.1" };
-	struct disk *disk = io_disk();
-	struct buf path = { 0 };
-	enum err err;
+	unsigned count = settings->cluster.count;
 
-	buf_printf(&path, "%s/tls", settings->data);
-	err = disk->mkdir(disk, buf_cstr(&path));
-	if (err == ERR_EXISTS)
-		err = ERR_NONE;
-	if (!err)
-		err = io_tls_selfsigned(settings->tls_certificate,
-					settings->tls_key, names,
-					ARRAY_LEN(names));
-	if (err)
-		buf_printf(why, "%s: no certificate could be made: %s",
-			   settings->tls_certificate, err_text(err));
-	else
-		LOG_INFO("made a self-signed certificate: %s",
-			 settings->tls_certificate);
-	buf_fini(&path);
-	return err;
+	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
+		count += addresses_of(&protocols[i], settings)->count;
+	return count;
 }
 
-enum err node_tls_open(struct node *node, struct buf *why)
-{
-	const struct settings *settings = node->settings;
-	struct io_tls_pair pair = { settings->tls_certificate,
-				    settings->tls_key };
-	struct io_tls_server_config config = {
-		.pairs = &pair,
-		.count = 1,
-		.ask = IO_TLS_ASK_NOTHING,
-	};
-	enum err err = ERR_NONE;
+/* ---- the state of the protocols ---- */
 
-	if (settings_has_own_certificate(settings) &&
-	    !exists(settings->tls_certificate))
-		err = make_pair(node, why);
-	if (!err)
-		err = io_tls_server_new(&config, why, &node->tls);
-	if (err)
-		return err;
-	if (!settings->tls_client_ca) {
-		node->mupdate_tls = io_tls_ref(node->tls);
-		return ERR_NONE;
-	}
-	/* Only there: mail clients would ask their users for a certificate. */
-	config.ask = IO_TLS_ASK_CERT;
-	config.client_ca = settings->tls_client_ca;
-	return io_tls_server_new(&config, why, &node->mupdate_tls);
+void node_protocols_open(struct node *node)
+{
+	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
+		if (protocols[i].open)
+			protocols[i].open(node->server);
 }
 
-enum err node_tls_reload(struct node *node, struct buf *why)
+void node_protocols_stop(struct node *node)
 {
-	enum err err = io_tls_reload(node->tls, why);
+	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
+		if (protocols[i].stop)
+			protocols[i].stop(node->server);
+}
 
-	if (err || node->mupdate_tls == node->tls)
-		return err;
-	return io_tls_reload(node->mupdate_tls, why);
+bool node_protocols_are_busy(const struct node *node)
+{
+	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
+		if (protocols[i].is_busy && protocols[i].is_busy(node->server))
+			return true;
+	return false;
+}
+
+void node_protocols_close(struct node *node)
+{
+	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
+		if (protocols[i].close)
+			protocols[i].close(node->server);
 }
 
 /* ---- listeners ---- */
-
-static void accept_imap(void *arg, struct io_loop *loop,
-			struct io_accepted *accepted)
-{
-	imap_link_accept(node_loop(arg, loop), accepted, false);
-}
-
-static void accept_imaps(void *arg, struct io_loop *loop,
-			 struct io_accepted *accepted)
-{
-	imap_link_accept(node_loop(arg, loop), accepted, true);
-}
-
-static void accept_lmtp(void *arg, struct io_loop *loop,
-			struct io_accepted *accepted)
-{
-	lmtp_link_accept(node_loop(arg, loop), accepted);
-}
-
-static void accept_mupdate(void *arg, struct io_loop *loop,
-			   struct io_accepted *accepted)
-{
-	mupdate_link_accept(node_loop(arg, loop), accepted);
-}
-
-struct server_loop *node_loop(const struct node *node,
-			      const struct io_loop *loop)
-{
-	for (unsigned i = 0; i < node->loop_count; i++)
-		if (node->io_loops[i] == loop)
-			return node->loops[i];
-	return NULL;
-}
 
 /* What is offered at some addresses. */
 struct service {
 	const char *name;
 	const struct settings_listen *listen;
 	io_listener_accept *accept;
+	void *arg;
 	struct io_gate *gate; /* NULL: it bounds its connections itself */
 	struct io_loop *const *loops;
 	size_t loop_count;
@@ -147,7 +139,7 @@ static enum err listen_one(struct node *node, const char *address,
 		.gate = service->gate,
 		.refuses = service->refuses,
 		.accept = service->accept,
-		.arg = node,
+		.arg = service->arg,
 	};
 	struct io_listener *listener;
 	enum err err = settings_place(address, &config.place);
@@ -161,7 +153,8 @@ static enum err listen_one(struct node *node, const char *address,
 			       &config, why, &listener);
 	if (err)
 		return err;
-	node->listeners[node->listener_count++] = listener;
+	MUST(node->server->listener_count < node->server->address_count);
+	node->server->listeners[node->server->listener_count++] = listener;
 	if (config.place.local)
 		LOG_INFO("%s listens on %s", service->name, config.place.host);
 	else
@@ -184,23 +177,6 @@ static enum err listen_all(struct node *node, const struct service *service,
 	return ERR_NONE;
 }
 
-static enum err listen_clients(struct node *node,
-			       const struct settings_listen *listen,
-			       const char *name, io_listener_accept *accept,
-			       struct buf *why)
-{
-	const struct service service = {
-		.name = name,
-		.listen = listen,
-		.accept = accept,
-		.gate = &capacity_of(node)->gate,
-		.loops = node->io_loops,
-		.loop_count = node->loop_count,
-	};
-
-	return listen_all(node, &service, why);
-}
-
 enum err node_listen_nodes(struct node *node, struct buf *why)
 {
 	struct io_loop *loops[] = { peers_bulk_loop(node->peers) };
@@ -208,6 +184,7 @@ enum err node_listen_nodes(struct node *node, struct buf *why)
 		.name = "cluster",
 		.listen = &node->settings->cluster,
 		.accept = node_peers_accept,
+		.arg = node,
 		.loops = loops,
 		.loop_count = 1,
 	};
@@ -218,23 +195,29 @@ enum err node_listen_nodes(struct node *node, struct buf *why)
 	return err;
 }
 
-static enum err listen_mupdate(struct node *node, struct buf *why)
+static enum err listen_protocol(struct node *node,
+				const struct protocol *protocol,
+				struct buf *why)
 {
+	struct server *server = node->server;
 	const struct service service = {
-		.name = "mupdate",
-		.listen = &node->settings->mupdate,
-		.accept = accept_mupdate,
-		.gate = &capacity_of(node)->gate,
-		.loops = node->io_loops,
-		.loop_count = node->loop_count,
-		.refuses = mupdate_gate_starts_closed(node),
+		.name = protocol->name,
+		.listen = addresses_of(protocol, node->settings),
+		.accept = protocol->accept,
+		.arg = server,
+		.gate = &server->capacity->gate,
+		.loops = server->io_loops,
+		.loop_count = server->loop_count,
+		.refuses = protocol->starts_closed &&
+			   protocol->starts_closed(node),
 	};
-	enum err err;
+	unsigned first = server->listener_count;
+	enum err err = listen_all(node, &service, why);
 
-	node->first_mupdate = node->listener_count;
-	err = listen_all(node, &service, why);
-	if (!err)
-		mupdate_gate_begin(node, service.refuses);
+	if (!err && protocol->bound)
+		protocol->bound(node, &server->listeners[first],
+				server->listener_count - first,
+				service.refuses);
 	return err;
 }
 
@@ -242,19 +225,11 @@ static enum err listen_mupdate(struct node *node, struct buf *why)
 
 enum err node_listen_clients(struct node *node, struct buf *why)
 {
-	const struct settings *settings = node->settings;
-	enum err err;
+	enum err err = ERR_NONE;
 
 	capacity_start(capacity_of(node));
-	err = listen_clients(node, &settings->imap, "imap", accept_imap, why);
-	if (!err)
-		err = listen_clients(node, &settings->imaps, "imaps",
-				     accept_imaps, why);
-	if (!err)
-		err = listen_clients(node, &settings->lmtp, "lmtp", accept_lmtp,
-				     why);
-	if (!err)
-		err = listen_mupdate(node, why);
+	for (size_t i = 0; i < ARRAY_LEN(protocols) && !err; i++)
+		err = listen_protocol(node, &protocols[i], why);
 	if (err)
 		node_unlisten(node);
 	else
@@ -271,16 +246,21 @@ enum err node_listen(struct node *node, struct buf *why)
 
 void node_unlisten(struct node *node)
 {
-	mupdate_gate_stop(node);
+	struct daemon *daemon = daemon_of(node);
+
+	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
+		if (protocols[i].unbind)
+			protocols[i].unbind(node);
 	capacity_stop(capacity_of(node));
-	for (unsigned i = 0; i < node->listener_count && !node->deaf; i++)
-		io_listener_close(node->listeners[i]);
-	node->deaf = true;
+	for (unsigned i = 0; i < node->server->listener_count && !daemon->deaf;
+	     i++)
+		io_listener_close(node->server->listeners[i]);
+	daemon->deaf = true;
 }
 
 void node_unlisten_free(struct node *node)
 {
-	for (unsigned i = 0; i < node->listener_count; i++)
-		io_listener_free(&node->listeners[i]);
-	node->listener_count = 0;
+	for (unsigned i = 0; i < node->server->listener_count; i++)
+		io_listener_free(&node->server->listeners[i]);
+	node->server->listener_count = 0;
 }

@@ -16,6 +16,19 @@ must_use enum err node_tls_open(struct node *node, struct buf *why);
 /* Reads them again; on an error some of it stays as it was. */
 must_use enum err node_tls_reload(struct node *node, struct buf *why);
 
+/* The number of listen addresses, for clients and for other nodes. */
+unsigned node_address_count(const struct settings *settings);
+
+/* The state of each client protocol: made before the groups open. */
+void node_protocols_open(struct node *node);
+
+/* A stopping node tells the protocols, and then waits until none is busy. */
+void node_protocols_stop(struct node *node);
+bool node_protocols_are_busy(const struct node *node);
+
+/* After the loops and the workers have ended. */
+void node_protocols_close(struct node *node);
+
 /*
  * Opens all listeners, or none. A node that joins listens for other nodes
  * before it listens for clients. An error closes all.

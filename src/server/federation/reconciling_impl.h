@@ -31,7 +31,7 @@ struct reconciling_item {
 	struct mupdate_record master;
 	struct buf refusal; /* what the master has said */
 	uint64_t id;        /* of the mailbox here */
-	bool hides;         /* it counts in node->hiding */
+	bool hides;         /* it counts in node->server->hiding */
 };
 
 struct reconciling {

@@ -16,6 +16,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/directory/directory_command.h"
 #include "mupdate/command.h"
+#include "server/conn/server.h"
 #include "server/mupdate/mupdate_op.h"
 #include "server/federation/reconciling_impl.h"
 
@@ -103,7 +104,7 @@ static void end_item(struct reconciling_item *item)
 	struct reconciling *run = item->run;
 
 	tell(item);
-	run->node->hiding -= item->hides;
+	run->node->server->hiding -= item->hides;
 	item->hides = false;
 	list_append(&run->idle, &item->link);
 	run->busy--;
@@ -186,7 +187,8 @@ static void write_master(struct reconciling_item *item,
 static bool comes_back_later(const struct reconciling_item *item, enum err err)
 {
 	return item->way.todo == RECONCILE_TO_SHOW && err != ERR_NOTFOUND &&
-	       err_outcome(err) == OUTCOME_NOT_DONE && !item->run->node->stop;
+	       err_outcome(err) == OUTCOME_NOT_DONE &&
+	       !item->run->node->stopping;
 }
 
 static void quarantined(struct proposal *proposal)
@@ -217,7 +219,7 @@ static void quarantine(struct reconciling_item *item,
 
 	if (how == DIRECTORY_HIDE) {
 		item->hides = true;
-		run->node->hiding++;
+		run->node->server->hiding++;
 	}
 	proposal_fini(&run->proposal);
 	proposal_init(&run->proposal, io_loop_executor(run->node->main), run);

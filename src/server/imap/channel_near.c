@@ -65,7 +65,7 @@ bool channel_is_far(const struct imap_link *link, uint32_t group)
 
 	if (link->answered)
 		return false; /* a seat: somebody has asked us */
-	if (node->loops_back && node->bulk)
+	if (node->server->loopback && node->bulk)
 		return true;
 	return !replica || !replica_is_whole(replica);
 }

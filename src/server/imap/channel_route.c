@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "node/core/node.h"
+#include "server/conn/server.h"
 
 struct route {
 	const struct node *node;
@@ -52,7 +53,7 @@ unsigned channel_route(const struct node *node, uint32_t group, uint32_t *nodes,
 	struct directory_group *row;
 	struct store_txn *txn;
 
-	if (node->loopback && max > 0) {
+	if (node->server->loopback && max > 0) {
 		nodes[0] = node->identity.node;
 		return 1;
 	}

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "proxy/channel_fields.h"
+#include "server/imap/imap_service.h"
 #include "server/login/client_login.h"
 #include "server/imap/channel_wire.h"
 #include "server/imap/imap_op.h"
@@ -396,10 +397,10 @@ static void seat_enter(struct task *task)
 static struct channel_seat *seat_new(struct node *node,
 				     const struct channel_hello *hello)
 {
-	unsigned turn = atomic_fetch_add(&node->seats, 1);
+	unsigned turn = atomic_fetch_add(&node->server->imap->seats, 1);
 	struct channel_seat *seat = mem_zalloc(1, sizeof(*seat));
 
-	seat->link.loop = node->loops[turn % node->loop_count];
+	seat->link.loop = node->server->loops[turn % node->server->loop_count];
 	seat->link.answered = op_answered;
 	seat->link.mailbox_group = hello->group;
 	seat->link.watcher.changed = mailbox_changed;
@@ -453,7 +454,7 @@ static void accept_channel(void *arg, struct peer_stream *stream,
 
 	if (!err && !may_bring_users(node, peer_stream_node(stream)))
 		err = ERR_DENIED;
-	if (!err && (atomic_load(&node->channels_closed) ||
+	if (!err && (atomic_load(&node->server->imap->channels_closed) ||
 		     !has_copy(node, hello.group)))
 		err = ERR_UNAVAILABLE;
 	if (err) {

@@ -20,6 +20,7 @@
 #include "base/panic.h"
 #include "node/core/node.h"
 #include "node/mesh/streams.h"
+#include "server/imap/imap_service.h"
 
 /*
  * Frames that wait to be sent: an end has one question or answer under way,
@@ -104,7 +105,7 @@ static void ended(struct task *task)
 	message_free(message);
 	mem_free(wire);
 	ops->ended(owner);
-	atomic_fetch_sub(&node->channels, 1);
+	atomic_fetch_sub(&node->server->imap->channels, 1);
 }
 
 static void frame_came(struct task *task)
@@ -279,7 +280,7 @@ static struct channel_wire *wire_new(struct node *node, struct executor *home,
 {
 	struct channel_wire *wire = mem_zalloc(1, sizeof(*wire));
 
-	atomic_fetch_add(&node->channels, 1);
+	atomic_fetch_add(&node->server->imap->channels, 1);
 	wire->node = node;
 	wire->home = home;
 	wire->bulk = node->bulk_loop;

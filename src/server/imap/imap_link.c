@@ -12,6 +12,7 @@
 #include "server/conn/dialog_limits.h"
 #include "server/imap/imap_op.h"
 #include "node/core/node.h"
+#include "server/imap/imap_service.h"
 #include "server/imap/op_append.h"
 #include "server/imap/op_list.h"
 #include "node/core/user_names.h"
@@ -156,7 +157,7 @@ static void fill_transport(const struct imap_link *link,
 	*transport_r = (struct imap_transport){
 		.tls = tls,
 		.local = addr->kind == IO_ADDR_UNIX,
-		.can_starttls = !tls && link->loop->node->tls,
+		.can_starttls = !tls && link->loop->node->server->tls,
 		.peer = peer,
 	};
 	if (tls)
@@ -179,7 +180,7 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 		imap_session_tls_up(dialog->session, now_ms, &transport);
 	else
 		dialog->session = imap_session_new(
-			&link->loop->node->imap, &link->port,
+			&link->loop->node->server->imap->config, &link->port,
 			link->loop->node->random, &transport, now_ms);
 }
 
@@ -282,7 +283,7 @@ static void port_starttls(struct imap_port *port)
 {
 	struct imap_link *link = link_of(port);
 
-	dialog_starttls(&link->dialog, link->loop->node->tls);
+	dialog_starttls(&link->dialog, link->loop->node->server->tls);
 }
 
 static int64_t port_now_s(struct imap_port *port)
@@ -351,5 +352,5 @@ void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 	list_init(&link->channels);
 	imap_cancel_init(link);
 	dialog_accept(&link->dialog, &core, loop, accepted,
-		      implicit_tls ? loop->node->tls : NULL);
+		      implicit_tls ? loop->node->server->tls : NULL);
 }

@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "server/conn/dialog_limits.h"
+#include "server/conn/server.h"
 #include "server/imap/imap_copy.h"
 #include "node/core/node.h"
 #include "node/bodies/offer.h"
@@ -199,7 +200,7 @@ enum err append_upload_begin(struct imap_port *port, struct slice name,
 		return err;
 	upload = mem_zalloc(1, sizeof(*upload));
 	upload->append = link->append;
-	upload->upload = upload_new(node->bodies, &node->uploads,
+	upload->upload = upload_new(node->bodies, &node->server->uploads,
 				    link->loop->executor, upload_moved, upload);
 	upload_spread(upload->upload, node->courier, &link->append->targets);
 	list_append(&link->append->uploads, &upload->link);

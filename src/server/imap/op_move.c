@@ -32,6 +32,7 @@
 #include "node/jobs/claims.h"
 #include "server/imap/imap_copy.h"
 #include "node/core/node.h"
+#include "server/imap/imap_service.h"
 #include "server/imap/op_copy.h"
 
 #define MOVE_AGAIN_MS 200    /* between two passes, or questions */
@@ -66,8 +67,8 @@ void move_across_free(struct move_across **movep)
 	if (move->kept)
 		proposer_release(move->proposer, &move->claim);
 	proposal_fini(&move->claim);
-	__atomic_sub_fetch(&move->op->op.link->loop->node->moves, 1,
-			   __ATOMIC_SEQ_CST);
+	__atomic_sub_fetch(&move->op->op.link->loop->node->server->imap->moves,
+			   1, __ATOMIC_SEQ_CST);
 	mem_free(move);
 }
 
@@ -352,9 +353,10 @@ void move_across(struct copy_op *op)
 		imap_op_end(&op->op, ERR_UNAVAILABLE);
 		return;
 	}
-	if (__atomic_add_fetch(&link->loop->node->moves, 1, __ATOMIC_SEQ_CST) >
+	if (__atomic_add_fetch(&link->loop->node->server->imap->moves, 1,
+			       __ATOMIC_SEQ_CST) >
 	    TUNED(moves_max, MOVES_MAX)) {
-		__atomic_sub_fetch(&link->loop->node->moves, 1,
+		__atomic_sub_fetch(&link->loop->node->server->imap->moves, 1,
 				   __ATOMIC_SEQ_CST);
 		imap_op_end(&op->op, ERR_BUSY);
 		return;

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "node/core/node.h"
+#include "server/conn/server.h"
 #include "server/lmtp/op_deliver.h"
 
 void lmtp_link_answer(struct lmtp_link *link, struct lmtp_ask *ask)
@@ -25,7 +26,7 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 		lmtp_session_tls_up(dialog->session, now_ms);
 	else
 		dialog->session = lmtp_session_new(
-			&link->loop->node->lmtp, &link->port, false,
+			link->loop->node->server->lmtp, &link->port, false,
 			addr->kind != IO_ADDR_UNIX, peer, now_ms);
 }
 
@@ -68,7 +69,7 @@ static void port_starttls(struct lmtp_port *port)
 	struct dialog *dialog =
 		&container_of(port, struct lmtp_link, port)->dialog;
 
-	dialog_starttls(dialog, dialog->head.loop->node->tls);
+	dialog_starttls(dialog, dialog->head.loop->node->server->tls);
 }
 
 static void port_refused(struct lmtp_port *port,

@@ -3,5 +3,6 @@
 src_server_libserver_a_SOURCES += \
 	src/server/lmtp/deliver_log.c src/server/lmtp/deliver_log.h \
 	src/server/lmtp/lmtp_link.c src/server/lmtp/lmtp_link.h \
+	src/server/lmtp/lmtp_service.c src/server/lmtp/lmtp_service.h \
 	src/server/lmtp/op_deliver.c src/server/lmtp/op_deliver.h \
 	src/server/lmtp/op_recipient.c

@@ -26,6 +26,7 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "server/conn/server.h"
 #include "server/lmtp/deliver_log.h"
 #include "server/conn/dialog_limits.h"
 #include "node/core/node.h"
@@ -261,8 +262,8 @@ enum err deliver_upload_begin(struct lmtp_port *port,
 	deliver->handle.deliver = deliver;
 	deliver->received = sha256_new();
 	deliver->upload =
-		upload_new(node->bodies, &node->uploads, link->loop->executor,
-			   upload_moved, deliver);
+		upload_new(node->bodies, &node->server->uploads,
+			   link->loop->executor, upload_moved, deliver);
 	link->deliver = deliver;
 	if (!reserve_first(deliver)) {
 		abandon(deliver);

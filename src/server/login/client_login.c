@@ -110,7 +110,7 @@ static enum err check_now(const struct server_link *link)
 	struct store_txn *txn;
 	enum err err;
 
-	if (login_guard_is_stale(node->login_guard) ||
+	if (login_guard_is_stale(node->server->login_guard) ||
 	    !login_read_begin(node, &txn))
 		return ERR_UNAVAILABLE;
 	err = why_invalid(txn, &link->client) ? ERR_AUTH : ERR_NONE;
@@ -233,8 +233,8 @@ static void review_run(struct task *task)
 
 static void review_post(const struct node *node, const struct review *what)
 {
-	for (unsigned i = 0; i < node->loop_count; i++) {
-		struct server_loop *loop = node->loops[i];
+	for (unsigned i = 0; i < node->server->loop_count; i++) {
+		struct server_loop *loop = node->server->loops[i];
 		struct review *review;
 
 		if (atomic_load(&loop->logins) == 0)

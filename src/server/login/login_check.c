@@ -72,7 +72,7 @@ static struct node *node_of(const struct check *check)
 
 static struct login_guard *guard_of(const struct check *check)
 {
-	return node_of(check)->login_guard;
+	return node_of(check)->server->login_guard;
 }
 
 static struct server_link *link_of(const struct check *check)

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "server/conn/server.h"
 #include "server/login/client_login.h"
 #include "node/core/node.h"
 
@@ -161,9 +162,9 @@ struct login_guard *login_guard_new(struct node *node)
 
 	guard->node = node;
 	MUST(pthread_mutex_init(&guard->lock, NULL) == 0);
-	guard->throttle =
-		throttle_new(&config, slice_of(node->fake_secret,
-					       sizeof(node->fake_secret)));
+	guard->throttle = throttle_new(
+		&config, slice_of(node->server->fake_secret,
+				  sizeof(node->server->fake_secret)));
 	guard->was_stale = true; /* every node starts so: no warning */
 	timer_init(&guard->timer, check);
 	if (settings->login_stale_max_ms > 0)

@@ -107,7 +107,7 @@ void login_fake_keys(const struct node *node, struct slice name,
 	struct buf key = { 0 };
 
 	user_names_add_key(node->settings, name, &key);
-	auth_keys_fake(keys_r, slice_of(node->fake_secret, SHA256_SIZE),
+	auth_keys_fake(keys_r, slice_of(node->server->fake_secret, SHA256_SIZE),
 		       buf_slice(&key));
 	buf_fini(&key);
 }

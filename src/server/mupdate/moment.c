@@ -13,6 +13,8 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "server/conn/loop.h"
+#include "server/mupdate/mupdate_service.h"
 #include "server/mupdate/name_order.h"
 #include "node/core/node.h"
 
@@ -38,11 +40,16 @@ static uint64_t now_ms(const struct server_loop *loop)
 	return clock_mono_ms(io_loop_clock(loop->io));
 }
 
-void moments_init(struct moments *moments)
+void moments_init(struct moments *moments, struct server_loop *loop)
 {
-	*moments = (struct moments){ 0 };
+	*moments = (struct moments){ .loop = loop };
 	list_init(&moments->open);
 	list_init(&moments->waiting);
+}
+
+struct moments *moments_of(const struct server_loop *loop)
+{
+	return &loop->node->server->mupdate->moments[loop->number];
 }
 
 /* ---- one begins ---- */
@@ -68,8 +75,8 @@ static struct moment *moment_new(struct server_loop *loop)
 	moment->since_ms = now_ms(loop);
 	list_init(&moment->readers);
 	name_order_init(&moment->order);
-	list_prepend(&loop->moments.open, &moment->link);
-	loop->moments.count++;
+	list_prepend(&moments_of(loop)->open, &moment->link);
+	moments_of(loop)->count++;
 	timer_init(&moment->end, time_is_over);
 	timer_set(io_loop_timers(loop->io), &moment->end,
 		  TUNED(moment_ms, MOMENT_MS));
@@ -81,9 +88,9 @@ static struct moment *find(struct server_loop *loop, uint64_t index)
 {
 	struct moment *moment;
 
-	if (list_empty(&loop->moments.open))
+	if (list_empty(&moments_of(loop)->open))
 		return NULL;
-	moment = LIST_ENTRY(loop->moments.open.next, struct moment, link);
+	moment = LIST_ENTRY(moments_of(loop)->open.next, struct moment, link);
 	return moment->index >= index &&
 			       moment->env == replica_env(node_directory(
 						      loop->node)) &&
@@ -94,7 +101,7 @@ static struct moment *find(struct server_loop *loop, uint64_t index)
 
 static void take(struct server_loop *loop, struct moment_reader *reader)
 {
-	struct moments *moments = &loop->moments;
+	struct moments *moments = moments_of(loop);
 	struct moment *moment = find(loop, reader->index);
 
 	if (moments->readers == MOMENT_READERS_MAX ||
@@ -136,13 +143,13 @@ struct name_order *moment_order(const struct moment_reader *reader)
 static void serve(struct task *task)
 {
 	struct server_loop *loop =
-		container_of(task, struct server_loop, moments.task);
+		container_of(task, struct moments, task)->loop;
 	struct moment_reader *reader;
 	struct list waiting;
 
-	loop->moments.serving = false;
+	moments_of(loop)->serving = false;
 	list_init(&waiting);
-	list_splice(&waiting, &loop->moments.waiting);
+	list_splice(&waiting, &moments_of(loop)->waiting);
 	while ((reader = reader_of(list_take(&waiting))))
 		take(loop, reader);
 }
@@ -157,14 +164,14 @@ static void moment_free(struct moment *moment)
 	name_order_fini(&moment->order);
 	list_remove(&moment->link);
 	mem_free(moment);
-	loop->moments.count--;
+	moments_of(loop)->count--;
 }
 
 /* The reader is in no list any more. */
 static void leave(struct moment_reader *reader)
 {
 	struct server_loop *loop = reader->moment->loop;
-	struct moments *moments = &loop->moments;
+	struct moments *moments = moments_of(loop);
 
 	reader->moment = NULL;
 	moments->readers--;

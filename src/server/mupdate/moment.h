@@ -54,6 +54,7 @@ struct moment_reader {
 
 /* Of a loop. */
 struct moments {
+	struct server_loop *loop;
 	struct list open;
 	struct list waiting;
 	unsigned count;   /* of open ones */
@@ -62,7 +63,10 @@ struct moments {
 	struct task task;
 };
 
-void moments_init(struct moments *moments);
+void moments_init(struct moments *moments, struct server_loop *loop);
+
+/* The snapshots of this loop. */
+struct moments *moments_of(const struct server_loop *loop);
 
 /*
  * Gives the reader a moment that has log index `index`. `ready` runs inside the

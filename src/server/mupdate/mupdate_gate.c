@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/core/node.h"
+#include "server/mupdate/mupdate_service.h"
 
 #define GATE_WATCH_MS 250 /* between checks of an open gate */
 #define GATE_RETRY_MS 100 /* between read indexes of a closed one */
@@ -26,19 +27,25 @@ static bool can_serve(const struct node *node)
 	return !replica_is_leaderless(directory) && replica_is_whole(directory);
 }
 
+static struct mupdate_gate *gate_of(const struct node *node)
+{
+	return &node->server->mupdate->gate;
+}
+
 /* False: another process has taken one of the addresses. */
 static bool set_listeners(struct node *node, bool refuse)
 {
+	const struct mupdate_gate *gate = gate_of(node);
 	bool done = true;
 
-	for (unsigned i = node->first_mupdate; i < node->listener_count; i++)
-		done = io_listener_refuse(node->listeners[i], refuse) && done;
+	for (unsigned i = 0; i < gate->listener_count; i++)
+		done = io_listener_refuse(gate->listeners[i], refuse) && done;
 	return done;
 }
 
 static void check_after(struct node *node, uint32_t delay_ms)
 {
-	timer_set(io_loop_timers(node->main), &node->mupdate_look, delay_ms);
+	timer_set(io_loop_timers(node->main), &gate_of(node)->timer, delay_ms);
 }
 
 static void log_closed(void)
@@ -55,10 +62,10 @@ static void probe_done(struct read_index *read)
 	bool first = probe->first;
 
 	mem_free(probe);
-	if (node->deaf)
+	if (gate_of(node)->stopped)
 		return;
 	if (ready && can_serve(node) && set_listeners(node, false)) {
-		node->refuses_mupdate = false;
+		gate_of(node)->closed = false;
 		LOG_INFO("mupdate: accepts connections");
 		check_after(node, GATE_WATCH_MS);
 		return;
@@ -80,15 +87,16 @@ static void probe_begin(struct node *node, bool first)
 
 static void check(struct timer *timer)
 {
-	struct node *node = container_of(timer, struct node, mupdate_look);
+	struct node *node =
+		container_of(timer, struct mupdate_gate, timer)->node;
 
-	if (!node->refuses_mupdate && can_serve(node)) {
+	if (!gate_of(node)->closed && can_serve(node)) {
 		check_after(node, GATE_WATCH_MS);
 		return;
 	}
-	if (!node->refuses_mupdate)
+	if (!gate_of(node)->closed)
 		log_closed();
-	node->refuses_mupdate = true;
+	gate_of(node)->closed = true;
 	(void)set_listeners(node, true);
 	probe_begin(node, false);
 }
@@ -97,7 +105,8 @@ static void check(struct timer *timer)
 static void check_first(struct timer *timer)
 {
 	timer_init(timer, check);
-	probe_begin(container_of(timer, struct node, mupdate_look), true);
+	probe_begin(container_of(timer, struct mupdate_gate, timer)->node,
+		    true);
 }
 
 bool mupdate_gate_starts_closed(const struct node *node)
@@ -106,16 +115,23 @@ bool mupdate_gate_starts_closed(const struct node *node)
 	return node->settings->cluster.count > 0 && !node->init && !node->join;
 }
 
-void mupdate_gate_begin(struct node *node, bool closed)
+void mupdate_gate_begin(struct node *node, struct io_listener **listeners,
+			unsigned count, bool closed)
 {
-	if (node->first_mupdate == node->listener_count)
+	struct mupdate_gate *gate = gate_of(node);
+
+	if (count == 0)
 		return;
-	node->refuses_mupdate = closed;
-	timer_init(&node->mupdate_look, closed ? check_first : check);
+	gate->node = node;
+	gate->listeners = listeners;
+	gate->listener_count = count;
+	gate->closed = closed;
+	timer_init(&gate->timer, closed ? check_first : check);
 	check_after(node, closed ? 0 : GATE_WATCH_MS);
 }
 
 void mupdate_gate_stop(struct node *node)
 {
-	timer_stop(io_loop_timers(node->main), &node->mupdate_look);
+	gate_of(node)->stopped = true;
+	timer_stop(io_loop_timers(node->main), &gate_of(node)->timer);
 }

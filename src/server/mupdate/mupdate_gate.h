@@ -12,7 +12,20 @@
 
 #include <stdbool.h>
 
+#include "base/timer.h"
+
+struct io_listener;
 struct node;
+
+/* Zeroed before mupdate_gate_begin. */
+struct mupdate_gate {
+	struct node *node;
+	struct io_listener **listeners;
+	unsigned listener_count;
+	struct timer timer; /* for the next check */
+	bool closed;        /* the listeners refuse connections */
+	bool stopped;
+};
 
 /*
  * Are the listeners to refuse connections from the moment they are bound? They
@@ -21,8 +34,9 @@ struct node;
  */
 bool mupdate_gate_starts_closed(const struct node *node);
 
-/* The listeners are bound, from node->first_mupdate on. */
-void mupdate_gate_begin(struct node *node, bool closed);
+/* The listeners are bound. The array stays valid until the node ends. */
+void mupdate_gate_begin(struct node *node, struct io_listener **listeners,
+			unsigned count, bool closed);
 
 /* Before the listeners are closed. */
 void mupdate_gate_stop(struct node *node);

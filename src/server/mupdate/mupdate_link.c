@@ -9,6 +9,7 @@
 #include "server/conn/dialog_limits.h"
 #include "server/mupdate/mupdate_client.h"
 #include "node/core/node.h"
+#include "server/mupdate/mupdate_service.h"
 
 struct mupdate_link {
 	struct dialog dialog;
@@ -56,7 +57,7 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 	bool tls = io_stream_tls(dialog->head.stream, &info);
 	struct mupdate_transport transport = {
 		.tls = tls,
-		.can_starttls = !tls && node->mupdate_tls,
+		.can_starttls = !tls && node->server->mupdate_tls,
 	};
 
 	if (tls)
@@ -70,8 +71,9 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 		mupdate_session_tls_up(dialog->session, now_ms, &transport);
 	else
 		dialog->session = mupdate_session_new(
-			&node->mupdate, &link_of_dialog(dialog)->client.port,
-			&transport, now_ms);
+			&node->server->mupdate->config,
+			&link_of_dialog(dialog)->client.port, &transport,
+			now_ms);
 }
 
 DIALOG_SESSION(mupdate)
@@ -137,7 +139,7 @@ static void port_starttls(struct mupdate_port *port)
 {
 	struct dialog *dialog = dialog_of(port);
 
-	dialog_starttls(dialog, dialog->head.loop->node->mupdate_tls);
+	dialog_starttls(dialog, dialog->head.loop->node->server->mupdate_tls);
 }
 
 static void port_compress(struct mupdate_port *port)

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "server/conn/server.h"
 
 static struct asker *asker_of(struct mupdate_client *client)
 {
@@ -62,7 +63,7 @@ struct asker *asker_new(struct rig *rig, const char *user)
 
 	MUST(sem_init(&asker->done, 0, 0) == 0);
 	MUST(sem_init(&asker->changed, 0, 0) == 0);
-	asker->link.loop = rig->node->loops[0];
+	asker->link.loop = rig->node->server->loops[0];
 	run(asker, init_run);
 	if (user)
 		cr_assert_eq(asker_login(asker, user, "secret"), ERR_NONE);

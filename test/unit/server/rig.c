@@ -22,6 +22,9 @@
 #include "io/process.h"
 #include "raft/apply/meta.h"
 #include "raft/replica/replica_impl.h"
+#include "server/conn/loop.h"
+#include "server/conn/server.h"
+#include "server/daemon/daemon.h"
 
 #define PATIENCE_S 15 /* a loaded machine, under a sanitizer */
 #define LINE_MAX (1 << 20)
@@ -227,7 +230,7 @@ static void count_links(struct task *task)
 
 static unsigned links_of(const struct rig *rig)
 {
-	struct link_count ask = { .loop = rig->node->loops[0] };
+	struct link_count ask = { .loop = rig->node->server->loops[0] };
 
 	MUST(sem_init(&ask.counted, 0, 0) == 0);
 	task_post(ask.loop->executor, &ask.task, count_links);
@@ -264,7 +267,8 @@ bool rig_has_proposed(struct rig *rig)
 
 bool rig_has_upload(struct rig *rig)
 {
-	return __atomic_load_n(&rig->node->uploads, __ATOMIC_SEQ_CST) > 0;
+	return __atomic_load_n(&rig->node->server->uploads, __ATOMIC_SEQ_CST) >
+	       0;
 }
 
 bool rig_waits_for_workers(struct rig *rig)

@@ -21,6 +21,7 @@ struct listener {
 struct bench {
 	struct settings settings;
 	struct node node;
+	struct server server;
 	struct server_loop *loop;
 	struct listener listeners[4];
 };
@@ -61,7 +62,8 @@ static struct bench *bench_new(void)
 	b->settings.login_remember_ms = 1000;
 	b->node.settings = &b->settings;
 	b->node.random = random_secure();
-	b->loop = server_loop_new(&b->node, 0);
+	server_init(&b->server, &b->node, 1);
+	b->loop = b->server.loops[0];
 	for (unsigned i = 0; i < 4; i++) {
 		b->listeners[i].loop = b->loop;
 		b->listeners[i].watcher.changed = changed;
@@ -87,7 +89,7 @@ static void bench_free(struct bench *b)
 	for (unsigned i = 0; i < 4; i++)
 		server_loop_unwatch(b->loop, &b->listeners[i].watcher);
 	cr_assert_eq(b->loop->watched, 0);
-	server_loop_free(&b->loop);
+	server_fini(&b->server);
 	mem_free(b);
 }
 

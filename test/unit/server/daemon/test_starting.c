@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "../rig.h"
+#include "server/daemon/daemon.h"
 
 /* Changes one word of the stopped node's identity to another as long. */
 static void change_identity(const struct rig *rig, const char *from,

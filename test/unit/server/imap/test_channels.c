@@ -11,6 +11,7 @@
 #include "../rig.h"
 #include "node/mesh/loopback.h"
 #include "node/mesh/streams.h"
+#include "server/imap/imap_service.h"
 
 #ifdef ENABLE_FAULTS
 
@@ -50,7 +51,7 @@ static void cut_run(struct task *task)
 {
 	struct cut *cut = container_of(task, struct cut, task);
 
-	loopback_cut(cut->node->loopback);
+	loopback_cut(cut->node->server->loopback);
 	sem_post(&cut->done);
 }
 
@@ -67,7 +68,7 @@ static void cut_link(struct rig *rig)
 
 static bool has_seats(struct rig *rig)
 {
-	return atomic_load(&rig->node->seats) > 1;
+	return atomic_load(&rig->node->server->imap->seats) > 1;
 }
 
 /* ---- before there are links ---- */

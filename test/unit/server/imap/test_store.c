@@ -7,6 +7,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "../rig.h"
+#include "server/conn/server.h"
 #include "server/imap/imap_copy.h"
 
 static uint32_t johns_group;
@@ -106,8 +107,8 @@ static void ahead_run(struct task *task)
 /* All who have john's INBOX open have written what is not here yet. */
 static void write_ahead(struct rig *rig)
 {
-	for (unsigned i = 0; i < rig->node->loop_count; i++) {
-		struct ahead ahead = { .loop = rig->node->loops[i] };
+	for (unsigned i = 0; i < rig->node->server->loop_count; i++) {
+		struct ahead ahead = { .loop = rig->node->server->loops[i] };
 
 		sem_init(&ahead.done, 0, 0);
 		task_post(ahead.loop->executor, &ahead.task, ahead_run);

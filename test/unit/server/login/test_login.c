@@ -89,7 +89,7 @@ static struct driver *driver_new(enum login_role role)
 
 	MUST(sem_init(&driver->done, 0, 0) == 0);
 	driver->rig = rig_new();
-	driver->dialog.head.loop = driver->rig->node->loops[0];
+	driver->dialog.head.loop = driver->rig->node->server->loops[0];
 	driver->credentials.authcid = SLICE_LIT(RIG_JOHN);
 	driver->credentials.password = SLICE_LIT("secret");
 	login_init(&driver->login, &driver->dialog.head, role);

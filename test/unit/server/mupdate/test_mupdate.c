@@ -12,6 +12,7 @@
 #include "../master.h"
 #include "mupdate/order.h"
 #include "raft/replica/replica_impl.h"
+#include "server/mupdate/moment.h"
 
 #define BE1 "be1!default"
 
@@ -588,7 +589,7 @@ static void wait_behind(unsigned count, bool changing)
 					 i % 2 ? "be1!a" : "be1!b"),
 				     ERR_NONE);
 	}
-	cr_expect_eq(john->link.loop->moments.count, moments);
+	cr_expect_eq(moments_of(john->link.loop)->count, moments);
 	asker_begin(late, &ask.ask, MUPDATE_ASK_LIST);
 	cr_expect_str_eq(find(john, "user.y"), "- user.y  ");
 	cr_expect_neq(sem_trywait(&late->done), 0, "it has to wait");

@@ -1,0 +1,96 @@
+/*
+ * Events of a node. Lower folders publish them and upper folders subscribe, so
+ * that node/core can wake a service without knowing it.
+ *
+ * A handler runs inside node_publish, on the publisher's thread, and must not
+ * block. The event and what it points to are valid only during the call.
+ * Handlers of one kind run in the order in which they subscribed.
+ */
+#ifndef NODE_EVENTS_H
+#define NODE_EVENTS_H
+
+#include <stdatomic.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct directory_event;
+struct directory_member;
+struct replica;
+struct replica_want;
+
+/* Each kind names its thread and the member of struct node_event it fills. */
+enum node_event_kind {
+	/* Applier, `mailboxes`: their messages have changed. */
+	NODE_EVENT_MAIL_APPLIED,
+	/* Any thread: a local replica has stopped serving its mailboxes. */
+	NODE_EVENT_REPLICA_LOST,
+	/* Applier, `directory`: commands were applied to the directory. */
+	NODE_EVENT_DIRECTORY_APPLIED,
+	/* Applier, `mailboxes`: names or ACLs have changed; count 0: any. */
+	NODE_EVENT_NAMES_CHANGED,
+	/* Any thread: the directory may have new intents. */
+	NODE_EVENT_INTENTS_CHANGED,
+	/* Any thread: the directory's group rows may have changed. */
+	NODE_EVENT_GROUPS_CHANGED,
+	/* Main loop, `member`: this node's member row may have changed. */
+	NODE_EVENT_OWN_ROW,
+	/* Log loop: this node has become the leader of a group. */
+	NODE_EVENT_LEADING,
+	/* Log loop, `catch_up`: a local replica needs a snapshot transfer. */
+	NODE_EVENT_CATCH_UP_WANTED,
+	NODE_EVENT_KINDS
+};
+
+struct node_event {
+	enum node_event_kind kind;
+	union {
+		struct {
+			const uint64_t *ids;
+			size_t count;
+		} mailboxes;
+		struct {
+			const struct directory_event *events;
+			size_t count;
+		} directory;
+		struct {
+			const struct directory_member *row;
+			uint32_t cluster_level;
+		} member;
+		struct {
+			uint32_t group;
+			struct replica *replica;
+			const struct replica_want *want;
+		} catch_up;
+	};
+};
+
+typedef void node_event_handler(void *arg, const struct node_event *event);
+
+#define NODE_SUBSCRIBERS_MAX 8 /* of one kind */
+
+/* Zeroed: it has no subscribers. */
+struct node_events {
+	struct node_subscribers {
+		atomic_uint count;
+		struct {
+			node_event_handler *handler;
+			void *arg;
+		} list[NODE_SUBSCRIBERS_MAX];
+	} kinds[NODE_EVENT_KINDS];
+};
+
+/* On the main loop. Other threads may publish meanwhile. */
+void node_subscribe(struct node_events *events, enum node_event_kind kind,
+		    node_event_handler *handler, void *arg);
+
+/* Ends all subscriptions, before the subscribers are freed. */
+void node_unsubscribe_all(struct node_events *events);
+
+/* Calls the handlers of the event's kind. */
+void node_publish(const struct node_events *events,
+		  const struct node_event *event);
+
+/* Publishes an event that has no data. */
+void node_announce(const struct node_events *events, enum node_event_kind kind);
+
+#endif

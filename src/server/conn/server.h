@@ -1,0 +1,68 @@
+/*
+ * The client side of a node: session loops, certificates, listeners, and the
+ * state of each protocol. It is node->server, from node_start to node_fini.
+ */
+#ifndef SERVER_SERVER_H
+#define SERVER_SERVER_H
+
+#include <stdint.h>
+
+#include "base/digest.h"
+#include "io/listener.h"
+#include "io/loop.h"
+#include "io/tls.h"
+
+#define SERVER_SOFTWARE "Murder" /* in greetings */
+#define SERVER_LOOPS_MAX 256
+
+struct node;
+
+struct server {
+	struct node *node;
+	struct capacity *capacity;
+
+	struct server_loop *loops[SERVER_LOOPS_MAX];
+	struct io_loop *io_loops[SERVER_LOOPS_MAX];
+	unsigned loop_count;
+
+	struct io_tls *tls;
+	struct io_tls *mupdate_tls; /* `tls`, or one for client certificates */
+
+	/* The main loop's; with those for other nodes */
+	struct io_listener **listeners;
+	unsigned listener_count;
+	unsigned address_count; /* configured: the size of `listeners` */
+
+	/* Each belongs to the folder of its protocol */
+	struct imap_service *imap;
+	struct lmtp_config *lmtp;
+	struct mupdate_service *mupdate;
+	struct admin *admin;
+
+	/* Services; NULL until the groups are open */
+	struct login_guard *login_guard;
+	struct reconciler *reconciler; /* with the master of a murder */
+	struct troubles *troubles;     /* why nodes refuse work, for status */
+	struct loopback *loopback;     /* tests: channels lead to this node */
+
+	/* Work for which a stopping node waits */
+	unsigned uploads; /* bodies being written (atomic) */
+	unsigned hiding;  /* mailboxes that a reconciliation has hidden */
+
+	uint8_t fake_secret[SHA256_SIZE]; /* for the keys of unknown users */
+};
+
+/*
+ * Makes `loop_count` session loops, which do not run yet, and subscribes them
+ * to the node's events. `server` is zeroed but for `address_count`.
+ */
+void server_init(struct server *server, struct node *node, unsigned loop_count);
+
+/* After the session loops have ended; no connection is left. */
+void server_fini(struct server *server);
+
+/* The session loop that runs on `io`. */
+struct server_loop *server_loop_of(const struct server *server,
+				   const struct io_loop *io);
+
+#endif

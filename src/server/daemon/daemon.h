@@ -1,0 +1,21 @@
+/*
+ * Starts and ends a node. In between, the caller runs the main loop, which
+ * node_stop (node.h) ends.
+ */
+#ifndef SERVER_DAEMON_H
+#define SERVER_DAEMON_H
+
+#include "node/core/node.h"
+
+/*
+ * Locks the data directory, opens what is there and starts to serve; a node
+ * that was never initialised only answers murderctl. ERR_LOCKED, ERR_CORRUPT
+ * and the like: `why` says what to do; nothing runs any more.
+ */
+must_use enum err node_start(struct node *node, const struct settings *settings,
+			     struct io_loop *main_loop, struct buf *why);
+
+/* After the main loop has ended. */
+void node_fini(struct node *node);
+
+#endif

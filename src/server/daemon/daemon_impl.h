@@ -1,0 +1,55 @@
+/*
+ * What the files of server/daemon share.
+ */
+#ifndef SERVER_DAEMON_IMPL_H
+#define SERVER_DAEMON_IMPL_H
+
+#include "node/core/node.h"
+#include "server/conn/server.h"
+
+struct daemon {
+	struct server server;
+	int lock;               /* file descriptor of <data>/lock */
+	bool running;           /* the threads of the loops were started */
+	bool has_services;      /* they were started and are not freed yet */
+	bool deaf;              /* the listeners are closed */
+	bool join_failed;       /* halfway: the node must be restarted */
+	struct node_stop *stop; /* NULL: not stopping */
+
+	/* Services that only events and the table in services.c reach */
+	struct intents *intents;   /* work that follows a directory change */
+	struct copies *copies;     /* drops abandoned mailbox copies */
+	struct replicas *replicas; /* opens replicas assigned to this node */
+	struct own_row *own_row;   /* updates this node's member row */
+	struct imports *imports;   /* catch-up of local replicas */
+	struct exports *exports;   /* catch-up of other nodes' replicas */
+	struct scrubber *scrubber; /* finds replicas that differ */
+};
+
+static inline struct daemon *daemon_of(const struct node *node)
+{
+	return container_of(node->server, struct daemon, server);
+}
+
+/* What the node calls back (hooks.c). */
+extern const struct node_hooks daemon_hooks;
+
+/* The hooks behind node_init, node_join and node_stop. */
+void daemon_init(struct node *node, struct slice name, node_done *done,
+		 void *arg);
+void daemon_join(struct node *node, struct slice address, struct slice token,
+		 node_done *done, void *arg);
+void daemon_stop(struct node *node);
+
+/* Opens the links to other nodes, and accepts channels on them. */
+must_use enum err daemon_open_links(struct node *node, struct buf *why);
+
+/* On the main loop, when the groups are open and before they start. */
+void services_start(struct node *node);
+
+/* On the main loop. These three do nothing before services_start. */
+void services_stop(struct node *node);
+bool services_are_busy(const struct node *node);
+void services_free(struct node *node); /* after the loops have ended */
+
+#endif

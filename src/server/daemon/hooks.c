@@ -1,0 +1,66 @@
+/*
+ * The callbacks that the daemon gives to the node, with the table of handlers
+ * for messages from other nodes.
+ */
+#include "node/control/admit.h"
+#include "node/control/manager.h"
+#include "node/control/reports.h"
+#include "node/core/node_peers.h"
+#include "node/core/roster.h"
+#include "node/jobs/claims.h"
+#include "node/jobs/upkeep.h"
+#include "server/admin/troubles.h"
+#include "server/daemon/daemon_impl.h"
+
+static void on_report(struct node *node, uint32_t from, struct slice payload)
+{
+	reports_take(node->reports, from, payload);
+}
+
+static void on_order(struct node *node, uint32_t from, struct slice payload)
+{
+	manager_order(node->manager, from, payload);
+}
+
+static void on_claim(struct node *node, uint32_t from,
+		     struct slice payload unused_arg)
+{
+	claims_called(node->claims, from);
+}
+
+static void on_key_asked(struct node *node, uint32_t from, struct slice payload)
+{
+	roster_key_asked(node->roster, from, payload);
+}
+
+static void on_key_known(struct node *node, uint32_t from, struct slice payload)
+{
+	roster_key_known(node->roster, from, payload);
+}
+
+static void on_troubles(struct node *node, uint32_t from, struct slice payload)
+{
+	troubles_take(node->server->troubles, from, payload);
+}
+
+static void on_sweep(struct node *node, uint32_t from unused_arg,
+		     struct slice payload unused_arg)
+{
+	upkeep_sweep_soon(node->upkeep);
+}
+
+static node_message_handler *const messages[] = {
+	[TOLD_REPORT] = on_report,       [TOLD_ORDER] = on_order,
+	[TOLD_CLAIM] = on_claim,         [TOLD_KEY_ASKED] = on_key_asked,
+	[TOLD_KEY_KNOWN] = on_key_known, [TOLD_TROUBLES] = on_troubles,
+	[TOLD_SWEEP] = on_sweep,
+};
+
+const struct node_hooks daemon_hooks = {
+	.stop = daemon_stop,
+	.init = daemon_init,
+	.join = daemon_join,
+	.admit = admit_ask,
+	.messages = messages,
+	.message_kinds = ARRAY_LEN(messages),
+};

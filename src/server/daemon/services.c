@@ -1,0 +1,160 @@
+/*
+ * The table of a node's background services. A new service is one row.
+ */
+#include "node/bodies/repair.h"
+#include "node/control/export.h"
+#include "node/control/import.h"
+#include "node/control/manager.h"
+#include "node/control/own_row.h"
+#include "node/control/replicas.h"
+#include "node/control/reports.h"
+#include "node/control/retire.h"
+#include "node/control/scrubber.h"
+#include "node/core/node_courier.h"
+#include "node/core/roster.h"
+#include "node/jobs/claims.h"
+#include "node/jobs/copies.h"
+#include "node/jobs/intents.h"
+#include "node/jobs/upkeep.h"
+#include "node/mesh/loopback.h"
+#include "server/admin/troubles.h"
+#include "server/daemon/daemon_impl.h"
+#include "server/federation/reconciler.h"
+#include "server/imap/imap_service.h"
+#include "server/login/client_login.h"
+#include "server/login/login_guard.h"
+
+/*
+ * Services start and stop from top to bottom and are freed from bottom to top,
+ * so a row may use the rows above it. A stopping node waits until none is busy.
+ * The courier is stopped later, by node_stop.c: running commands still need it.
+ *
+ * Columns: the struct that points to the service (node, server or daemon), the
+ * name of that pointer, and the functions to start, stop, poll and free it.
+ */
+/* clang-format off */
+#define SERVICES(X) \
+	X(node, keeper, keeper_new, no_stop, keeper_is_busy, keeper_free) \
+	X(node, courier, node_courier_new, no_stop, \
+	  courier_is_busy, courier_free) \
+	X(node, repair, node_repair_new, repair_stop, \
+	  repair_is_busy, repair_free) \
+	X(daemon, intents, intents_new, intents_stop, \
+	  never_busy, intents_free) \
+	X(node, upkeep, upkeep_new, upkeep_stop, upkeep_is_busy, upkeep_free) \
+	X(daemon, copies, copies_new, copies_stop, \
+	  copies_is_busy, copies_free) \
+	X(node, claims, claims_new, claims_stop, claims_is_busy, claims_free) \
+	X(node, retire, retire_new, no_stop, never_busy, retire_free) \
+	X(daemon, replicas, replicas_new, replicas_stop, \
+	  replicas_is_busy, replicas_free) \
+	X(daemon, own_row, own_row_new, own_row_stop, \
+	  own_row_is_busy, own_row_free) \
+	X(server, login_guard, login_guard_new, login_guard_stop, \
+	  login_guard_is_busy, login_guard_free) \
+	X(node, roster, roster_new, roster_stop, roster_is_busy, roster_free) \
+	X(node, reports, reports_new, reports_stop, never_busy, reports_free) \
+	X(node, manager, manager_new, manager_stop, \
+	  manager_is_busy, manager_free) \
+	X(daemon, imports, imports_new, no_stop, \
+	  imports_are_busy, imports_free) \
+	X(daemon, exports, exports_new, exports_stop, \
+	  exports_are_busy, exports_free) \
+	X(server, reconciler, reconciler_new, reconciler_stop, \
+	  reconciler_is_busy, reconciler_free) \
+	X(daemon, scrubber, scrubber_new, scrubber_stop, \
+	  scrubber_is_busy, scrubber_free) \
+	X(server, troubles, troubles_new, troubles_stop, \
+	  troubles_is_busy, troubles_free) \
+	X(server, loopback, imap_service_loop_back, no_stop, \
+	  never_busy, loopback_free)
+/* clang-format on */
+
+static void no_stop(const void *service unused_arg)
+{
+}
+
+static bool never_busy(const void *service unused_arg)
+{
+	return false;
+}
+
+struct service {
+	void (*start)(struct node *node);
+	void (*stop)(struct node *node);
+	bool (*is_busy)(const struct node *node);
+	void (*release)(struct node *node);
+};
+
+#define OWNER_node(node) (node)
+#define OWNER_server(node) ((node)->server)
+#define OWNER_daemon(node) daemon_of(node)
+
+/* Adapters, so that the compiler checks the types of each row. */
+#define ADAPTERS(owner, name, start, stop, is_busy, release) \
+	static void start_##name(struct node *node)          \
+	{                                                    \
+		OWNER_##owner(node)->name = start(node);     \
+	}                                                    \
+	static void stop_##name(struct node *node)           \
+	{                                                    \
+		stop(OWNER_##owner(node)->name);             \
+	}                                                    \
+	static bool is_busy_##name(const struct node *node)  \
+	{                                                    \
+		return is_busy(OWNER_##owner(node)->name);   \
+	}                                                    \
+	static void release_##name(struct node *node)        \
+	{                                                    \
+		release(&OWNER_##owner(node)->name);         \
+	}
+
+#define ROW(owner, name, ...) \
+	{ start_##name, stop_##name, is_busy_##name, release_##name },
+
+SERVICES(ADAPTERS)
+
+static const struct service services[] = { SERVICES(ROW) };
+
+static void review_logins(void *arg, const struct node_event *event)
+{
+	client_logins_review(arg, event->directory.events,
+			     event->directory.count);
+}
+
+void services_start(struct node *node)
+{
+	for (size_t i = 0; i < ARRAY_LEN(services); i++)
+		services[i].start(node);
+	daemon_of(node)->has_services = true;
+	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED,
+		       review_logins, node);
+	node_run_replicas(node);
+}
+
+void services_stop(struct node *node)
+{
+	if (!daemon_of(node)->has_services)
+		return;
+	for (size_t i = 0; i < ARRAY_LEN(services); i++)
+		services[i].stop(node);
+}
+
+bool services_are_busy(const struct node *node)
+{
+	if (!daemon_of(node)->has_services)
+		return false;
+	for (size_t i = 0; i < ARRAY_LEN(services); i++)
+		if (services[i].is_busy(node))
+			return true;
+	return false;
+}
+
+void services_free(struct node *node)
+{
+	if (!daemon_of(node)->has_services)
+		return;
+	daemon_of(node)->has_services = false;
+	for (size_t i = ARRAY_LEN(services); i > 0; i--)
+		services[i - 1].release(node);
+}

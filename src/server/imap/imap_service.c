@@ -1,0 +1,98 @@
+/*
+ * The IMAP service of a node (imap_service.h).
+ */
+#include "server/imap/imap_service.h"
+
+#include "base/fault.h"
+#include "base/mem.h"
+#include "node/core/node.h"
+#include "node/mesh/loopback.h"
+#include "server/imap/channel_seat.h"
+#include "server/imap/imap_link.h"
+
+static char *with_separator(const char *prefix, char separator)
+{
+	struct buf text = { 0 };
+	char *copy;
+
+	buf_printf(&text, "%s%c", prefix, separator);
+	copy = mem_dup(text.data, text.len);
+	buf_fini(&text);
+	return copy;
+}
+
+void imap_service_open(struct server *server)
+{
+	const struct settings *settings = server->node->settings;
+	struct imap_service *imap = mem_zalloc(1, sizeof(*imap));
+	bool alternate = settings->altnamespace;
+	char separator = settings->separator;
+
+	imap->prefixes[0] = with_separator(
+		alternate ? settings->others_prefix : "user", separator);
+	imap->prefixes[1] =
+		alternate ? with_separator(settings->shared_prefix, separator)
+			  : mem_dup("", 0);
+	imap->config = (struct imap_config){
+		.hostname = settings->hostname,
+		.software = SERVER_SOFTWARE,
+		.version = PACKAGE_VERSION,
+		.separator = separator,
+		.prefix_personal = alternate          ? ""
+				   : separator == '/' ? "INBOX/"
+						      : "INBOX.",
+		.prefix_others = imap->prefixes[0],
+		.prefix_shared = imap->prefixes[1],
+		.append_limit = settings->message_max,
+		.login_timeout_ms = (uint32_t)settings->login_timeout_ms,
+		.idle_timeout_ms = (uint32_t)settings->idle_timeout_ms,
+		.idle_notify_ms = (uint32_t)settings->idle_notify_ms,
+		.login_delay_ms = (uint32_t)settings->login_delay_ms,
+		.login_failures = settings->login_failures_per_connection,
+		.plain_without_tls = settings->plain_without_tls,
+	};
+	server->imap = imap;
+}
+
+void imap_service_stop(struct server *server)
+{
+	atomic_store(&server->imap->channels_closed, true);
+}
+
+bool imap_service_is_busy(const struct server *server)
+{
+	return atomic_load(&server->imap->channels) > 0;
+}
+
+void imap_service_close(struct server *server)
+{
+	mem_free(server->imap->prefixes[0]);
+	mem_free(server->imap->prefixes[1]);
+	mem_free(server->imap);
+	server->imap = NULL;
+}
+
+void imap_service_accept(void *arg, struct io_loop *loop,
+			 struct io_accepted *accepted)
+{
+	imap_link_accept(server_loop_of(arg, loop), accepted, false);
+}
+
+void imap_service_accept_tls(void *arg, struct io_loop *loop,
+			     struct io_accepted *accepted)
+{
+	imap_link_accept(server_loop_of(arg, loop), accepted, true);
+}
+
+struct loopback *imap_service_loop_back(struct node *node)
+{
+	struct loopback *loopback;
+
+	if (TUNED(channels, 0) == 0)
+		return NULL;
+	node->bulk_loop = io_loop_executor(node->main);
+	loopback = loopback_new(node->bulk_loop, node->identity.node);
+	node->bulk = loopback_bulk(loopback);
+	channel_seats_begin(node);
+	return loopback;
+}

@@ -1,0 +1,32 @@
+/*
+ * What all IMAP connections and channels of a node share: server->imap.
+ */
+#ifndef SERVER_IMAP_SERVICE_H
+#define SERVER_IMAP_SERVICE_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+#include "imap/session.h"
+#include "server/conn/server.h"
+
+struct imap_service {
+	struct imap_config config;
+	char *prefixes[2];           /* of other users' and shared mailboxes */
+	atomic_uint channels;        /* open ends of channels */
+	atomic_bool channels_closed; /* new channels are refused */
+	atomic_uint seats;           /* channels served so far */
+	unsigned moves;              /* running MOVEs between groups (atomic) */
+};
+
+/* The callbacks of its rows in the table of listeners (node_serve.c). */
+void imap_service_open(struct server *server);
+void imap_service_stop(struct server *server);
+bool imap_service_is_busy(const struct server *server);
+void imap_service_close(struct server *server);
+io_listener_accept imap_service_accept, imap_service_accept_tls;
+
+/* NULL, unless a test wants all channels to lead to this node itself. */
+struct loopback *imap_service_loop_back(struct node *node);
+
+#endif

@@ -1,0 +1,34 @@
+/*
+ * The LMTP service of a node (lmtp_service.h).
+ */
+#include "server/lmtp/lmtp_service.h"
+
+#include "base/mem.h"
+#include "lmtp/session.h"
+#include "node/core/node.h"
+#include "server/lmtp/lmtp_link.h"
+
+void lmtp_service_open(struct server *server)
+{
+	const struct settings *settings = server->node->settings;
+
+	server->lmtp = mem_alloc(sizeof(*server->lmtp));
+	*server->lmtp = (struct lmtp_config){
+		.hostname = settings->hostname,
+		.message_max = settings->message_max,
+		.timeout_ms = (uint32_t)settings->idle_timeout_ms,
+		.login_timeout_ms = (uint32_t)settings->login_timeout_ms,
+	};
+}
+
+void lmtp_service_close(struct server *server)
+{
+	mem_free(server->lmtp);
+	server->lmtp = NULL;
+}
+
+void lmtp_service_accept(void *arg, struct io_loop *loop,
+			 struct io_accepted *accepted)
+{
+	lmtp_link_accept(server_loop_of(arg, loop), accepted);
+}

@@ -1,0 +1,23 @@
+/*
+ * What all MUPDATE connections of a node share: server->mupdate.
+ */
+#ifndef SERVER_MUPDATE_SERVICE_H
+#define SERVER_MUPDATE_SERVICE_H
+
+#include "mupdate/session.h"
+#include "server/conn/server.h"
+#include "server/mupdate/moment.h"
+#include "server/mupdate/mupdate_gate.h"
+
+struct mupdate_service {
+	struct mupdate_config config;
+	struct mupdate_gate gate;
+	struct moments *moments; /* one for each session loop */
+};
+
+/* The callbacks of its row in the table of listeners (node_serve.c). */
+void mupdate_service_open(struct server *server);
+void mupdate_service_close(struct server *server);
+io_listener_accept mupdate_service_accept;
+
+#endif
