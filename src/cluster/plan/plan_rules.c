@@ -392,7 +392,9 @@ static bool settle_state(struct plan_work *work,
 {
 	struct slice name = plan_name(work, replica->node);
 
-	if (plan_is_caught_up(work, replica))
+	/* In a short log, an empty replica is within lag_max too. */
+	if (plan_is_caught_up(work, replica) &&
+	    replica->applied_index >= work->group->config_index)
 		return plan_do(work, PLAN_RECORD_SERVE, replica,
 			       "%.*s has caught up", SLICE_FMT(name));
 	if (replica->importing)

@@ -127,6 +127,43 @@ Test(plan, who_has_a_full_disk_is_given_no_group_to_lead)
 	cr_expect_not(plan_can_lead(&work, &stalls));
 }
 
+/* Else it would give up its place among the catch-ups before it has begun. */
+Test(plan, an_empty_standby_does_not_serve_even_if_the_log_is_short)
+{
+	struct plan_replica standby = {
+		.node = 1,
+		.recorded = true,
+		.role = DIRECTORY_REPLICA_STANDBY,
+		.state = DIRECTORY_REPLICA_JOINING,
+		.vote = PLAN_VOTE_STANDBY,
+		.open = true,
+	};
+	struct plan_member member = {
+		.node = 1,
+		.state = DIRECTORY_MEMBER_ACTIVE,
+	};
+	const struct plan_group group = {
+		.group = 1,
+		.replicas = &standby,
+		.replica_count = 1,
+		.last_index = 10,
+		.config_index = 9,
+	};
+	struct plan_cluster cluster = { .members = &member, .member_count = 1 };
+	struct plan_step step = { 0 };
+	struct plan_work work = {
+		.cluster = &cluster,
+		.group = &group,
+		.step = &step,
+	};
+
+	plan_limits_init(&cluster.limits);
+	cr_assert_not(plan_settle_more(&work));
+	standby.applied_index = group.config_index;
+	cr_assert(plan_settle_more(&work));
+	cr_assert_eq(step.kind, PLAN_RECORD_SERVE);
+}
+
 Test(plan, who_has_more_weight_leads_more)
 {
 	struct world *world = given(3);
@@ -277,8 +314,10 @@ Test(plan, new_groups_are_as_the_settings_say)
 
 Test(plan, a_silent_master_is_replaced_after_30_s_and_not_before)
 {
-	struct world *world = given(4);
+	struct world *world = given(3);
 
+	world_settle(world); /* first, so that n2 votes and n4 does not */
+	world_join(world, DIRECTORY_ROLES_ALL, "a");
 	world_settle(world);
 	expect(world, 0, 3, 1);
 	fall(world, 2, 30000);
