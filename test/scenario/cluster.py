@@ -89,7 +89,7 @@ class Cluster:
         end = time.monotonic() + SETTLE_S
         while time.monotonic() < end:
             for node in self.living():
-                status = node.ctl("status")
+                status = node.status()
                 if "cluster_groups" in status:
                     return status
             time.sleep(0.1)
@@ -123,6 +123,9 @@ class Cluster:
                     return "group %d: %r" % (group["group"], replica)
                 if replica.get("lag", 0) or replica["missing_bodies"]:
                     return "group %d lags: %r" % (group["group"], replica)
+        for step in status["managers"]:
+            if step["step"] in ("GROUP_NEW", "TRANSFER"):
+                return step["why"]
         return None
 
     def settle(self, seconds=SETTLE_S):
@@ -138,13 +141,13 @@ class Cluster:
                 self.living()[0].fail(
                     "not settled after %d s: %s; managers: %r" % (
                         seconds, why, self.status()["managers"]))
-            time.sleep(0.4)  # each look costs murderctl a start
+            time.sleep(0.1)
 
     def leader(self, group):
         """The node that leads the group; None: nobody is known to."""
         for row in self.status()["cluster_groups"]:
             if row["group"] == group:
                 for node in self.living():
-                    if node.ctl("status")["node"] == row["leader"]:
+                    if node.status()["node"] == row["leader"]:
                         return node
         return None

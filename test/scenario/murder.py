@@ -208,11 +208,10 @@ login = { %s };
                 env=dict(self.env, **(env or {})))
         end = time.monotonic() + START_S
         while True:
-            status, answer = (self.try_ctl("status") if self.has_socket()
-                              else (1, {}))
-            if status == 0 and (not init or answer["initialised"]):
+            status = self.try_status()
+            if status and (not init or status["initialised"]):
                 break
-            if status == 0 and self.try_ctl("init", self.name)[0] == 0:
+            if status and self.try_ctl("init", self.name)[0] == 0:
                 break
             # or an init that was cut off goes on by itself
             if self.process.poll() is not None:
@@ -221,11 +220,6 @@ login = { %s };
                 self.fail("murderd hangs at its start")
             time.sleep(0.02)
         return not init or self.await_port(self.imap_port)
-
-    def has_socket(self):
-        """murderctl would wait for it, also for a daemon that has died."""
-        with socket.socket(socket.AF_UNIX) as sock:
-            return sock.connect_ex(os.path.join(self.data, "admin.sock")) == 0
 
     def await_port(self, port):
         """False if murderd ends before it listens."""
@@ -290,6 +284,25 @@ login = { %s };
             if not self.keep:
                 shutil.rmtree(self.folder, ignore_errors=True)
 
+    # the admin socket, for polling: a start of murderctl costs far more CPU
+
+    def try_status(self):
+        """As `murderctl --json status`; None if murderd does not give it."""
+        with socket.socket(socket.AF_UNIX) as sock:
+            sock.settimeout(120)
+            try:
+                sock.connect(os.path.join(self.data, "admin.sock"))
+                sock.sendall(b'{"v":1,"cmd":"status","args":{}}\n')
+                with sock.makefile("rb") as file:
+                    line = file.readline()
+            except (FileNotFoundError, ConnectionError, BlockingIOError):
+                return None
+        return json.loads(line).get("result") if line.endswith(b"\n") else None
+
+    def status(self):
+        """murderctl waits for a socket that is not there, or says why not."""
+        return self.try_status() or self.ctl("status")
+
     # murderctl
 
     def run_ctl(self, *words, stdin=""):
@@ -337,7 +350,7 @@ login = { %s };
         end = time.monotonic() + START_S
         while any(group.get("claims") or not group["leader"]
                   or group["applied_index"] < group["last_index"]
-                  for group in self.ctl("status")["groups"]):
+                  for group in self.status()["groups"]):
             if time.monotonic() > end:
                 self.fail("a MOVE is left open")
             time.sleep(0.02)
