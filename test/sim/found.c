@@ -16,6 +16,7 @@
 
 #define ARGS_MAX 512
 #define SETTLE_MS 120000
+#define FORM_MS 5000 /* from init until a cluster of three has settled */
 #define LOOK_MS 200
 #define MEND_MS 60000  /* what is damaged */
 #define REPLICAS 3u    /* of a group, if there are as many nodes */
@@ -297,8 +298,21 @@ static void join(struct world *world, unsigned node)
 	json_decref(must_ask(world, node, "join", args));
 }
 
+/* All groups exist, and the planner has no step left, not even a transfer. */
+static bool is_formed(struct world *world)
+{
+	json_t *status = must_ask(world, 1, "status", "");
+	bool formed = json_array_size(json_object_get(status, "managers")) == 0;
+
+	json_decref(status);
+	return formed;
+}
+
 void world_found(struct world *world)
 {
+	uint64_t began_us = sim_now_us();
+	uint64_t took_ms;
+
 	json_object_seed(1); /* it would ask the kernel for chance */
 	for (unsigned i = 1; i <= world->count; i++) {
 		world_start(world, i);
@@ -307,5 +321,15 @@ void world_found(struct world *world)
 		else
 			join(world, i);
 	}
+	while (!is_formed(world) &&
+	       sim_now_us() - began_us < SETTLE_MS * SIM_MS)
+		sim_pass(LOOK_MS * SIM_MS);
 	world_settle(world, SETTLE_MS);
+	took_ms = (sim_now_us() - began_us) / SIM_MS;
+	printf("formed %u x %u: %d\n", world->count, world->groups,
+	       (int)took_ms),
+		fflush(stdout);
+	if (took_ms > (world->count == REPLICAS ? FORM_MS : SETTLE_MS))
+		fail("a new cluster of %u took %" PRIu64 " ms to settle",
+		     world->count, took_ms);
 }

@@ -25,7 +25,19 @@
 #include "node/control/orders.h"
 #include "node/control/reports.h"
 
-#define MANAGER_MS 500
+#define MANAGER_MS 500 /* between two rounds while nothing happens */
+
+/*
+ * The least time between two rounds. A round plans all groups, so each of them
+ * adds a millisecond.
+ */
+#define MANAGER_GAP_MS 10
+
+/* For this long after a step or news, every report starts a round. */
+#define MANAGER_ALERT_MS 1000
+
+/* The least time between two transfers of leadership. */
+#define TRANSFER_GAP_MS 250
 
 /* An order's effect is reported within this, if it has one. */
 #define ORDER_PATIENCE_MS 3000
@@ -36,8 +48,10 @@
 struct pending_order {
 	uint32_t group;
 	uint64_t config_index; /* that it was decided on */
-	uint64_t until_ms;
-	bool transfer;
+	uint64_t given_ms;
+	enum plan_kind kind;
+	uint64_t raft_id;
+	uint32_t level;
 };
 
 struct manager {
@@ -49,6 +63,9 @@ struct manager {
 	bool stopped;
 	bool leads;
 	uint64_t leads_since_ms;
+	bool hurried; /* the next round does not wait for MANAGER_MS */
+	uint64_t ended_ms;
+	uint64_t alert_until_ms;
 
 	/* this round */
 	struct arena arena;
@@ -68,12 +85,41 @@ static uint64_t now_ms(const struct manager *manager)
 	return clock_mono_ms(io_loop_clock(manager->node->main));
 }
 
+/* ---- when a round starts ---- */
+
+static void schedule(struct manager *manager)
+{
+	uint64_t since = now_ms(manager) - manager->ended_ms;
+	uint64_t gap = MANAGER_GAP_MS + manager->plan.count;
+
+	if (manager->stopped || manager->busy)
+		return;
+	if (!manager->hurried || gap > MANAGER_MS)
+		gap = MANAGER_MS;
+	timer_set(io_loop_timers(manager->node->main), &manager->timer,
+		  since < gap ? gap - since : 0);
+}
+
 static void round_end(struct manager *manager)
 {
 	manager->busy = false;
-	if (!manager->stopped)
-		timer_set(io_loop_timers(manager->node->main), &manager->timer,
-			  MANAGER_MS);
+	manager->ended_ms = now_ms(manager);
+	schedule(manager);
+}
+
+static void stay_alert(struct manager *manager)
+{
+	manager->alert_until_ms = now_ms(manager) + MANAGER_ALERT_MS;
+}
+
+void manager_notify(struct manager *manager, bool news)
+{
+	if (news)
+		stay_alert(manager);
+	if (manager->hurried || now_ms(manager) >= manager->alert_until_ms)
+		return;
+	manager->hurried = true;
+	schedule(manager);
 }
 
 /* ---- orders that are under way ---- */
@@ -102,8 +148,10 @@ static void pending_put(struct manager *manager, const struct plan_step *step)
 	*pending = (struct pending_order){
 		.group = step->group,
 		.config_index = step->config_index,
-		.until_ms = now_ms(manager) + ORDER_PATIENCE_MS,
-		.transfer = step->kind == PLAN_TRANSFER,
+		.given_ms = now_ms(manager),
+		.kind = step->kind,
+		.raft_id = step->raft_id,
+		.level = step->level,
 	};
 }
 
@@ -113,10 +161,18 @@ static bool pending_is_over(struct manager *manager,
 {
 	const struct plan_group *group =
 		plan_group_find(&manager->cluster, pending->group);
+	uint64_t age = now_ms(manager) - pending->given_ms;
 
-	return now_ms(manager) >= pending->until_ms || !group ||
-	       (group->config_index > pending->config_index &&
-		group->config_committed);
+	if (age >= ORDER_PATIENCE_MS || !group)
+		return true;
+	if (pending->kind == PLAN_GROUP_LEVEL &&
+	    group->feature_level >= pending->level)
+		return true;
+	if (pending->kind == PLAN_TRANSFER &&
+	    group->leader == pending->raft_id && age >= TRANSFER_GAP_MS)
+		return true;
+	return group->config_index > pending->config_index &&
+	       group->config_committed;
 }
 
 static void mark_pending(struct manager *manager)
@@ -129,7 +185,7 @@ static void mark_pending(struct manager *manager)
 		if (pending_is_over(manager, pending))
 			continue;
 		plan_group_find(&manager->cluster, pending->group)->busy = true;
-		manager->cluster.transferring |= pending->transfer;
+		manager->cluster.transferring |= pending->kind == PLAN_TRANSFER;
 		manager->pending[kept++] = *pending;
 	}
 	manager->pending_count = kept;
@@ -149,6 +205,8 @@ static void recorded(struct proposal *proposal)
 			"planner: %s of group %u, node %u did not complete: %s",
 			plan_kind_name(step->kind), step->group, step->node,
 			err_text(proposal->err));
+	else
+		manager_notify(manager, true);
 	manager->next++;
 	step_next(manager);
 }
@@ -332,6 +390,7 @@ static void give_order(struct manager *manager, const struct plan_step *step)
 	uint32_t leader = group ? (uint32_t)(group->leader >> 32) : 0;
 
 	pending_put(manager, step);
+	stay_alert(manager);
 	if (leader == manager->node->identity.node)
 		orders_take(manager->orders, &order);
 	else if (leader)
@@ -426,6 +485,7 @@ static void fired(struct timer *timer)
 {
 	struct manager *manager = container_of(timer, struct manager, timer);
 
+	manager->hurried = false;
 	if (!leads_directory(manager)) {
 		manager->pending_count = 0;
 		round_end(manager);
@@ -475,6 +535,7 @@ struct manager *manager_new(struct node *node)
 	manager->node = node;
 	manager->home = io_loop_executor(node->main);
 	manager->orders = orders_new(node);
+	manager->ended_ms = now_ms(manager);
 	proposal_init(&manager->proposal, manager->home, manager);
 	timer_init(&manager->timer, fired);
 	timer_set(io_loop_timers(node->main), &manager->timer, MANAGER_MS);

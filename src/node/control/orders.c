@@ -19,6 +19,10 @@
 /* Carried out at a time: one of each group that a node may lead. */
 #define ORDERS_MAX NODE_GROUPS_MAX
 
+/* A transfer waits for its target to acknowledge the last entry. */
+#define TRANSFER_RETRY_MS 20
+#define TRANSFER_TRIES 10
+
 struct orders {
 	struct node *node;
 	unsigned count;
@@ -34,6 +38,8 @@ struct order_run {
 	struct replica_change change;
 	struct proposal proposal;
 	struct task task;
+	struct timer retry;
+	unsigned tries;
 	enum err err;
 };
 
@@ -97,11 +103,30 @@ static void change(struct order_run *run, const struct order *order)
 
 /* ---- transfer ---- */
 
+static void transfer(struct task *task);
+
+static void transfer_again(struct timer *timer)
+{
+	struct order_run *run = container_of(timer, struct order_run, retry);
+	struct node *node = run->orders->node;
+
+	if (node_replica(node, run->group) == run->replica)
+		task_post(io_loop_executor(node->log), &run->task, transfer);
+	else
+		run_end(run, ERR_NOT_LEADER, NULL);
+}
+
 static void transferred(struct task *task)
 {
 	struct order_run *run = container_of(task, struct order_run, task);
 
-	run_end(run, run->err, NULL);
+	if (run->err != ERR_BUSY || ++run->tries == TRANSFER_TRIES) {
+		run_end(run, run->err, NULL);
+		return;
+	}
+	timer_init(&run->retry, transfer_again);
+	timer_set(io_loop_timers(run->orders->node->main), &run->retry,
+		  TRANSFER_RETRY_MS);
 }
 
 static void transfer(struct task *task)

@@ -24,6 +24,7 @@
 #include "node/core/keeper.h"
 #include "node/core/node_groups.h"
 #include "node/core/remotes.h"
+#include "node/control/reports.h"
 #include "node/control/retire.h"
 #include "node/jobs/upkeep.h"
 
@@ -200,6 +201,7 @@ static void opened(struct task *task)
 		return;
 	}
 	node_group_start(group);
+	reports_hurry(node->reports);
 	look(replicas);
 }
 

@@ -23,9 +23,16 @@
 #include "raft/apply/slots.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/control/manager.h"
 
 /* A leader that said nothing for so long is not known to lead. */
 #define LEADER_BELIEVED_MS 3000
+
+/*
+ * The least time between two reports that changes cause. A report lists all
+ * replicas of the node, so each of them adds a millisecond.
+ */
+#define REPORTS_GAP_MS 10
 
 /* Nodes of which something is kept: more than can have links. */
 #define NODES_MAX (2 * PEERS_MAX)
@@ -47,6 +54,10 @@ struct reports {
 	struct node *node;
 	struct timer timer;
 	bool stopped;
+	struct task wake;
+	atomic_bool waking; /* the task is posted */
+	bool hurried;       /* the timer is set for a change */
+	uint64_t sent_ms;
 	uint64_t began_ms;
 	struct kept_node *nodes;
 	size_t count;
@@ -89,10 +100,21 @@ static struct kept_group *group_get(struct kept_node *node, uint32_t group)
 	return kept;
 }
 
+/* Indexes move with every write, so they are no news. */
+static bool is_news(const struct report_group *before,
+		    const struct report_group *now)
+{
+	return before->raft_id != now->raft_id || before->flags != now->flags ||
+	       before->config_index != now->config_index ||
+	       before->feature_level != now->feature_level ||
+	       (before->missing_bodies > 0 && now->missing_bodies == 0);
+}
+
 static void keep(struct reports *reports, const struct report *report)
 {
 	struct kept_node *node = node_get(reports, report->node);
 	uint64_t now = now_ms(reports);
+	bool news = false;
 
 	if (!node)
 		return;
@@ -103,6 +125,7 @@ static void keep(struct reports *reports, const struct report *report)
 		struct kept_group *kept = group_get(node, from->group);
 		size_t octets = from->server_count * sizeof(*from->servers);
 
+		news |= is_news(&kept->report, from);
 		mem_free(kept->report.servers);
 		kept->report = *from;
 		kept->report.servers = mem_alloc(octets + 1);
@@ -110,6 +133,7 @@ static void keep(struct reports *reports, const struct report *report)
 			memcpy(kept->report.servers, from->servers, octets);
 		kept->at_ms = now;
 	}
+	manager_notify(reports->node->manager, news);
 }
 
 void reports_take(struct reports *reports, uint32_t node, struct slice octets)
@@ -424,15 +448,40 @@ static void fired(struct timer *timer)
 {
 	struct reports *reports = container_of(timer, struct reports, timer);
 
+	reports->hurried = false;
+	reports->sent_ms = now_ms(reports);
 	reports_now(reports);
 	timer_set(io_loop_timers(reports->node->main), timer, REPORTS_MS);
 }
 
 void reports_hurry(struct reports *reports)
 {
-	if (!reports->stopped)
-		timer_set(io_loop_timers(reports->node->main), &reports->timer,
-			  0);
+	uint64_t since = now_ms(reports) - reports->sent_ms;
+	uint64_t gap =
+		REPORTS_GAP_MS + atomic_load(&reports->node->group_count);
+
+	if (reports->stopped || reports->hurried || gap >= REPORTS_MS)
+		return;
+	reports->hurried = true;
+	timer_set(io_loop_timers(reports->node->main), &reports->timer,
+		  since < gap ? gap - since : 0);
+}
+
+static void woken(struct task *task)
+{
+	struct reports *reports = container_of(task, struct reports, wake);
+
+	atomic_store(&reports->waking, false);
+	reports_hurry(reports);
+}
+
+static void on_wanted(void *arg, const struct node_event *event unused_arg)
+{
+	struct reports *reports = arg;
+
+	if (!atomic_exchange(&reports->waking, true))
+		task_post(io_loop_executor(reports->node->main), &reports->wake,
+			  woken);
 }
 
 struct reports *reports_new(struct node *node)
@@ -443,6 +492,8 @@ struct reports *reports_new(struct node *node)
 	reports->began_ms = now_ms(reports);
 	timer_init(&reports->timer, fired);
 	timer_set(io_loop_timers(node->main), &reports->timer, 0);
+	node_subscribe(&node->events, NODE_EVENT_REPORT_WANTED, on_wanted,
+		       reports);
 	return reports;
 }
 

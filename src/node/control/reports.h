@@ -1,8 +1,8 @@
 /*
  * What the nodes tell each other of their replicas (report.h): this
- * node's own reports go out twice a second, those of the others are kept here,
- * the newest of each replica. Who leads a group is known from them everywhere
- * (architecture.md S8: gossip, not state).
+ * node's own reports go out twice a second and after a change, those of the
+ * others are kept here, the newest of each replica. Who leads a group is known
+ * from them everywhere (architecture.md S8: gossip, not state).
  */
 #ifndef SERVER_REPORTS_H
 #define SERVER_REPORTS_H

@@ -38,6 +38,8 @@ enum node_event_kind {
 	NODE_EVENT_LEADING,
 	/* Log loop, `catch_up`: a local replica needs a snapshot transfer. */
 	NODE_EVENT_CATCH_UP_WANTED,
+	/* Any thread: other nodes should get this node's report soon. */
+	NODE_EVENT_REPORT_WANTED,
 	NODE_EVENT_KINDS
 };
 

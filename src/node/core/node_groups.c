@@ -187,6 +187,13 @@ static void hook_parked(void *arg, struct replica *replica unused_arg,
 	presence_end(group);
 }
 
+static void hook_news(void *arg, struct replica *replica unused_arg)
+{
+	const struct node_group *group = arg;
+
+	node_announce(&group->node->events, NODE_EVENT_REPORT_WANTED);
+}
+
 /* A new leader goes on with the MOVEs that the old one has left open. */
 static void hook_led(void *arg, struct replica *replica unused_arg, bool leader)
 {
@@ -195,6 +202,7 @@ static void hook_led(void *arg, struct replica *replica unused_arg, bool leader)
 
 	if (leader)
 		node_announce(&node->events, NODE_EVENT_LEADING);
+	node_announce(&node->events, NODE_EVENT_REPORT_WANTED);
 }
 
 /* ---- what the machines publish, on the appliers ---- */
@@ -348,6 +356,20 @@ static bool have_body(void *arg, const struct sha256 *hash)
 	return body_length(node->bodies, hash, &length) == ERR_NONE;
 }
 
+static void group_init(struct node_group *group, struct node *node,
+		       const struct identity_replica *identity)
+{
+	struct buf name = { 0 };
+
+	presence_init(group);
+	group->node = node;
+	group->number = identity->group;
+	group->raft_id = identity->raft_id;
+	buf_printf(&name, "apply-%u", group->number);
+	group->applier = io_thread_new(buf_cstr(&name));
+	buf_fini(&name);
+}
+
 enum err node_group_open(struct node *node,
 			 const struct identity_replica *identity,
 			 struct node_group **group_r)
@@ -385,20 +407,15 @@ enum err node_group_open(struct node *node,
 			.replaced = hook_replaced,
 			.parked = hook_parked,
 			.led = hook_led,
+			.news = hook_news,
 		},
 	};
 	struct buf path = { 0 };
-	struct buf name = { 0 };
 	enum err err;
 
 	MUST(identity->group == 0 || proposer);
 	*group_r = group;
-	presence_init(group);
-	group->node = node;
-	group->number = identity->group;
-	group->raft_id = identity->raft_id;
-	buf_printf(&name, "apply-%u", group->number);
-	group->applier = io_thread_new(buf_cstr(&name));
+	group_init(group, node, identity);
 	node_group_path(node, group->number, &path);
 	options.applier = io_thread_executor(group->applier);
 	options.env.path = buf_cstr(&path);
@@ -415,7 +432,6 @@ enum err node_group_open(struct node *node,
 	if (!err)
 		atomic_store(&group->replica, replica);
 	buf_fini(&path);
-	buf_fini(&name);
 	return err;
 }
 

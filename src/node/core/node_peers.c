@@ -171,8 +171,12 @@ static void hook_ask(void *arg, struct peers_asked *asked)
 static void hook_link(void *arg, uint32_t peer unused_arg, enum peer_kind kind,
 		      bool up)
 {
+	struct node *node = arg;
+
 	if (up && kind == PEER_BULK)
-		node_run_repair(arg);
+		node_run_repair(node);
+	else if (up)
+		node_announce(&node->events, NODE_EVENT_REPORT_WANTED);
 }
 
 /* Groups that it led need not wait until they miss its heartbeats. */

@@ -81,6 +81,9 @@ struct replica_hooks {
 	/* The newest configuration is another one, or committed now. */
 	void (*changed)(void *arg, struct replica *replica);
 
+	/* Its own health (replica_get_health) changed in a way that matters. */
+	void (*news)(void *arg, struct replica *replica);
+
 	/*
 	 * A write or sync of the environment failed, or the core gave itself
 	 * up (R5, R8). On any executor. NULL: log the text and _exit(1).

@@ -195,10 +195,13 @@ uint64_t replica_report_best(struct replica *replica, uint64_t id)
 
 /* ---- sending ---- */
 
+/* The next membership change waits for a replica to reach `conf_index`. */
 static bool is_news(const struct replica_report *before,
-		    const struct replica_report *now)
+		    const struct replica_report *now, uint64_t conf_index)
 {
-	return before->parked != now->parked ||
+	return (before->applied < conf_index && now->applied >= conf_index) ||
+	       (before->frontier < conf_index && now->frontier >= conf_index) ||
+	       before->parked != now->parked ||
 	       before->importing != now->importing ||
 	       before->full != now->full || before->stalls != now->stalls ||
 	       (before->missing == 0) != (now->missing == 0);
@@ -242,13 +245,16 @@ static void send_out(struct replica *replica,
 void replica_report_tick(struct replica *replica)
 {
 	struct replica_reports *reports = &replica->reports;
+	const struct replica_hooks *hooks = &replica->options.hooks;
 	uint64_t now = replica_now(replica);
 	struct replica_report report;
 	bool due = now - reports->sent_ms >= REPLICA_REPORT_MS;
+	bool news;
 
 	report_make(replica, &report);
-	if (due || !reports->sent || is_news(&reports->own, &report) ||
-	    reports->conf_index != replica->conf.index) {
+	news = !reports->sent || reports->conf_index != replica->conf.index ||
+	       is_news(&reports->own, &report, replica->conf.index);
+	if (due || news) {
 		reports->sent = true;
 		reports->sent_ms = now;
 		reports->conf_index = replica->conf.index;
@@ -257,6 +263,8 @@ void replica_report_tick(struct replica *replica)
 	replica_lock(replica);
 	reports->own = report;
 	replica_unlock(replica);
+	if (news && hooks->news != NULL)
+		hooks->news(hooks->arg, replica);
 }
 
 /* ---- for everybody ---- */
