@@ -141,7 +141,7 @@ def a_join_that_fails_halfway_says_how_it_goes_on():
         for _ in range(2):
             status, answer = node.try_ctl("join", token)
             assert status == 1, answer
-            assert "start murderd again" in answer["text"], answer
+            assert "restart murderd" in answer["text"], answer
         os.unlink(in_the_way)
         node.stop()
         node.start(init=False)

@@ -51,7 +51,7 @@ def await_anew(node, group, times):
     others do not call the group settled by the reports of the old one."""
     parked = ("group %d: parked: the state differs from the other replicas"
               % group)
-    anew = "group %d: a replica of it lives here now" % group
+    anew = "group %d: added a local replica" % group
     end = time.monotonic() + 60
     while True:
         with open(node.log, errors="replace") as log:

@@ -239,7 +239,7 @@ def a_port_in_use_refuses_to_start():
 @test
 def a_second_instance_refuses_to_start():
     with murder.Node() as node:
-        start_fails(node, "another murderd runs on this directory")
+        start_fails(node, "another murderd is using this data directory")
         node.imap().logout()
 
 

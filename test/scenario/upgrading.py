@@ -57,7 +57,7 @@ def the_cluster_can_more_when_all_nodes_can():
         old = nodes[1]
         old.stop()
         old.try_start(env=EARLIER)
-        old.await_log("too old for its cluster")
+        old.await_log("this release is too old")
         old.process.wait(30)
         old.process = None
         old.start(env=LATER)

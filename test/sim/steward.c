@@ -85,7 +85,7 @@ static void take_answer(const json_t *answer)
 		steward.step = STEP_DONE;
 		trace("steward: n%u is a member again", steward.node->number);
 	} else {
-		if (text && strstr(text, "start murderd again")) {
+		if (text && strstr(text, "the join is incomplete")) {
 			world_kill(steward.world, steward.node->number,
 				   WORLD_KILLED, 0);
 			world_start(steward.world, steward.node->number);

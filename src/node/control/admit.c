@@ -39,7 +39,7 @@ static void admit_free(struct admit *admit)
 
 static void refuse(struct admit *admit, const char *text)
 {
-	LOG_WARN("a node asks to join and is refused: %s", text);
+	LOG_WARN("refused a join request: %s", text);
 	peers_refuse(admit->node->peers, admit->asked, text);
 	admit_free(admit);
 }
@@ -50,19 +50,20 @@ static const char *refusal_text(enum err err)
 	case ERR_NOTFOUND:
 		return "there is no such token";
 	case ERR_EXPIRED:
-		return "the token has expired: make a new one";
+		return "the token has expired: create a new one";
 	case ERR_DENIED:
 		return "the token was used already, is for another name, or "
 		       "its node was removed";
 	case ERR_EXISTS:
 		return "another node has this name";
 	case ERR_INUSE:
-		return "this node's key belongs to another member: begin with "
+		return "this node's key belongs to another member: start with "
 		       "an empty data directory";
 	case ERR_CANNOT:
-		return "this program is too old for the cluster";
+		return "this release is too old for the cluster: upgrade "
+		       "murderd";
 	default:
-		return "the directory does not answer now: try again";
+		return "the directory is unavailable: try again";
 	}
 }
 
@@ -99,10 +100,10 @@ static void answer(struct admit *admit, struct store_txn *txn)
 
 	store_end(&txn);
 	if (err) {
-		refuse(admit, err == ERR_LIMIT ? "the answer is too large"
+		refuse(admit, err == ERR_LIMIT ? "the reply is too large"
 					       : refusal_text(err));
 	} else {
-		LOG_INFO("node %u joins", admit->joiner);
+		LOG_INFO("node %u is joining", admit->joiner);
 		peers_answer(node->peers, admit->asked, buf_slice(&octets));
 		admit_free(admit);
 	}
@@ -165,7 +166,8 @@ static void looked(struct read_index *read)
 	row = mem_zalloc(1, sizeof(*row));
 	if (!directory_group_find(txn, 0, row)) {
 		store_end(&txn);
-		refuse(admit, "the directory has no record of itself yet");
+		refuse(admit,
+		       "the directory has no placement record yet: try again");
 	} else if ((admit->raft_id = raft_id_of(row, admit->joiner))) {
 		answer(admit, txn);
 	} else {
@@ -231,9 +233,10 @@ static void begin(struct task *task)
 	struct node *node = admit->node;
 
 	if (!node->serving || !node->identity.ready || node->stopping)
-		refuse(admit, "this node is no member that serves");
+		refuse(admit, "the contacted node is not a serving member");
 	else if (welcome_ask_decode(admit->asked->ask, &admit->ask))
-		refuse(admit, "the question is of another release");
+		refuse(admit,
+		       "the join request is from an incompatible release");
 	else
 		join(admit);
 }

@@ -49,16 +49,16 @@ void import_run_end(struct import_run *run, enum err err, const char *why)
 	timer_stop(run->imports->node->import_bucket.timers, &run->taker.timer);
 	if (run->stream)
 		peer_stream_close(run->stream, err ? err : ERR_CANCELLED,
-				  "the import has ended");
+				  "the catch-up has ended");
 	run->stream = NULL;
 	buf_fini(&run->in);
 	if (!run->broken)
 		import_part_forget(run);
 	if (!err)
-		LOG_INFO("group %u: brought up by node %u", run->group,
-			 run->source);
+		LOG_INFO("group %u: catch-up from node %u is complete",
+			 run->group, run->source);
 	else if (err != run->told)
-		LOG_WARN("group %u: node %u did not bring it up: %s",
+		LOG_WARN("group %u: catch-up from node %u failed: %s",
 			 run->group, run->source, why ? why : err_text(err));
 	run->told = err;
 	run->working = true;
@@ -122,7 +122,7 @@ static void asked(struct task *task)
 	if (run->err == ERR_NONE)
 		import_run_end(run, ERR_NONE, NULL);
 	else if (!run_open(run, true))
-		import_run_end(run, ERR_UNAVAILABLE, "no link");
+		import_run_end(run, ERR_UNAVAILABLE, "not connected");
 }
 
 static void ask_run(struct task *task)
@@ -148,7 +148,7 @@ static void entries_step(struct import_run *run)
 		run->working = true;
 		task_post(import_log(run), &run->task, piece_run);
 	} else if (piece_is_too_big(run)) {
-		import_run_end(run, ERR_SYNTAX, "a piece is too large");
+		import_run_end(run, ERR_SYNTAX, "a chunk is too large");
 	} else if (run->finished) {
 		entries_end(run);
 	} else if (run->stream) {
@@ -344,7 +344,7 @@ static void run_begin(struct import_run *run)
 		import_part_forget(run);
 	run->source = goes_on ? run->part.source : choose(run);
 	if (!run->source || !run_open(run, goes_on))
-		import_run_end(run, ERR_UNAVAILABLE, "no link");
+		import_run_end(run, ERR_UNAVAILABLE, "not connected");
 }
 
 struct wanting {

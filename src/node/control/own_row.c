@@ -95,7 +95,8 @@ static void set(struct own_row *own, const struct directory_member *row,
 	proposal_init(&own->proposal, io_loop_executor(node->main), own);
 	err = directory_member_set_encode(&command, &own->proposal.body);
 	if (err) {
-		LOG_ERROR("this node's row cannot be set: %s", err_text(err));
+		LOG_ERROR("cannot update this node's member record: %s",
+			  err_text(err));
 		return;
 	}
 	own->busy = true;
@@ -115,8 +116,8 @@ void own_row_look(struct own_row *own, const struct directory_member *row,
 	if (own->busy || own->stopped)
 		return;
 	if (cluster_level > own_feature_level()) {
-		LOG_ERROR("this program is too old for its cluster, which has "
-			  "feature level %u, and knows no more than %u: "
+		LOG_ERROR("this release is too old: the cluster has feature "
+			  "level %u and this murderd supports up to %u; "
 			  "stopping; upgrade it",
 			  cluster_level, own_feature_level());
 		node_stop(own->node);

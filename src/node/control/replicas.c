@@ -188,13 +188,13 @@ static void opened(struct task *task)
 	struct node_group *group = replicas->group;
 
 	if (replicas->err)
-		fail_stop("a replica cannot be made: %s",
+		fail_stop("cannot create a replica: %s",
 			  err_text(replicas->err));
 	CRASH_POINT("replica_opened");
 	/* A sweep must not drop what its rows will name (model step B8). */
 	upkeep_groups_changed(node->upkeep);
 	node_group_publish(node, group);
-	LOG_INFO("group %u: a replica of it lives here now (raft id %llx)",
+	LOG_INFO("group %u: added a local replica (raft id %llx)",
 		 group->number, (unsigned long long)group->raft_id);
 	if (replicas->stopped) { /* the next start begins with it */
 		round_end(replicas, ERR_NONE);
@@ -257,8 +257,8 @@ static void looked(struct task *task)
 		return;
 	}
 	if (atomic_load(&node->group_count) == NODE_GROUPS_MAX) {
-		LOG_ERROR("group %u: no replica of it can live here: this node "
-			  "has %u groups",
+		LOG_ERROR("group %u: cannot add a local replica: this node has "
+			  "reached the limit of %u groups",
 			  replicas->wanted.group, NODE_GROUPS_MAX);
 		round_end(replicas, ERR_LIMIT);
 		return;

@@ -145,7 +145,7 @@ void reports_take(struct reports *reports, uint32_t node, struct slice octets)
 	if (!err && report.node == node)
 		keep(reports, &report);
 	else
-		LOG_WARN("node %u: a report that cannot be read", node);
+		LOG_WARN("cannot decode a status report from node %u", node);
 	arena_fini(&arena);
 }
 

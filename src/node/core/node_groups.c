@@ -75,7 +75,8 @@ static void leave_clean_mark(struct node *node)
 	if (!err)
 		err = disk->sync_dir(disk, node->settings->data);
 	if (err)
-		LOG_WARN("no clean mark: the next start replays the log");
+		LOG_WARN("cannot record a clean shutdown: the next start will "
+			 "replay the log");
 	buf_fini(&path);
 }
 
@@ -98,7 +99,7 @@ static void raise_written(struct keeper_write *write)
 	struct node_group *group = write->owner;
 
 	if (write->err)
-		fail_stop("the start count cannot be raised: %s",
+		fail_stop("cannot store the new incarnation number: %s",
 			  err_text(write->err));
 	task_post(io_loop_executor(group->node->log), &group->raise.task,
 		  raised);
@@ -144,7 +145,7 @@ static void hook_fenced(void *arg, struct replica *replica unused_arg)
 
 void node_is_fenced(struct node *node)
 {
-	LOG_ERROR("another process lives under this node's id: stopping");
+	LOG_ERROR("another process is running with this node's id: stopping");
 	if (!node->fenced) {
 		node->fenced = true;
 		task_post(io_loop_executor(node->main), &node->fenced_task,
@@ -174,15 +175,16 @@ static void hook_parked(void *arg, struct replica *replica unused_arg,
 	struct node_group *group = arg;
 
 	if (group->number == 0) {
-		LOG_ERROR("the directory is parked: %s; without it this node "
-			  "serves nobody. If other nodes go on, `murderctl "
-			  "remove` it there, and let it join again with an "
-			  "empty data directory",
-			  why);
+		LOG_ERROR(
+			"the directory is parked: %s; this node cannot serve "
+			"clients without it. If other nodes are running, "
+			"remove this node with `murderctl remove` on one of "
+			"them, then join it again with an empty data directory",
+			why);
 		return;
 	}
-	LOG_ERROR("group %u is parked: %s; other groups serve on; "
-		  "`murderctl status` shows it",
+	LOG_ERROR("group %u is parked: %s; other groups are not affected; see "
+		  "`murderctl status`",
 		  group->number, why);
 	presence_end(group);
 }

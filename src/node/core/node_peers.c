@@ -121,8 +121,8 @@ static void removal_noted(struct keeper_write *write)
 	const struct node *node = write->owner;
 
 	if (write->err)
-		LOG_WARN("%s/node cannot be written: the next start will have "
-			 "to ask the others",
+		LOG_WARN("cannot write %s/node: the next start will learn of "
+			 "the removal from the other nodes",
 			 node->settings->data);
 }
 
@@ -131,9 +131,9 @@ static void is_removed(struct node *node)
 {
 	if (node->identity.removed || !node->keeper)
 		return;
-	LOG_ERROR("this node was removed from its cluster: stopping; what it "
-		  "has is of no use to the others: to join again it needs an "
-		  "empty data directory");
+	LOG_ERROR("this node was removed from its cluster: stopping; the "
+		  "cluster no longer uses its data; to join again, start with "
+		  "an empty data directory");
 	node->identity.removed = true;
 	node->links->removed_write.owner = node;
 	keeper_write(node->keeper, &node->links->removed_write, removal_noted);
@@ -145,7 +145,7 @@ static void removed_on_main(struct task *task)
 {
 	struct told *told = container_of(task, struct told, task);
 
-	LOG_INFO("node %u says that this node was removed", told->peer);
+	LOG_INFO("node %u reports that this node was removed", told->peer);
 	is_removed(told->node);
 	mem_free(told);
 }
@@ -203,8 +203,8 @@ static void hook_stranger(void *arg, uint32_t peer)
 	struct replica *directory = node_replica(arg, 0);
 
 	if (directory && replica_hand_over(directory))
-		LOG_INFO("node %u does not know this one yet: an older member "
-			 "is to lead the directory",
+		LOG_INFO("node %u does not know this node yet: transferring "
+			 "leadership of the directory to an older member",
 			 peer);
 }
 
@@ -304,12 +304,14 @@ static void read_members(struct node *node, struct store_txn *txn)
 	}
 	directory_walk_end(&walk);
 	if (counts[0] == PEERS_MAX)
-		LOG_WARN("there are %d members or more: others get no links",
+		LOG_WARN("the limit of %d members is reached: further members "
+			 "are not connected",
 			 PEERS_MAX);
 	count = close_ranks(members, counts);
 	directory_counters_get(txn, &counters);
 	if (store_txn_error(txn))
-		LOG_ERROR("members cannot be read: links stay as they are");
+		LOG_ERROR("cannot read the member list: the links to other "
+			  "nodes are unchanged");
 	else
 		set_members(node, members, count, &self,
 			    counters.feature_level);

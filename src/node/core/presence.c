@@ -36,7 +36,7 @@ static void arrive(struct node_group *group)
 {
 	replica_carry(atomic_load(&group->replica));
 	atomic_store(&group->presence.here, true);
-	LOG_INFO("group %u: the replica here is level with it", group->number);
+	LOG_INFO("group %u: the local replica has caught up", group->number);
 	task_post(io_loop_executor(group->node->main), &group->presence.task,
 		  wake_repair);
 }
@@ -94,7 +94,9 @@ void presence_lose(struct node_group *group)
 {
 	if (!atomic_exchange(&group->presence.here, false))
 		return;
-	LOG_INFO("group %u: served by others for now", group->number);
+	LOG_INFO("group %u: served by other nodes until the local replica has "
+		 "caught up",
+		 group->number);
 	remotes_carry(group->node->remotes, group->number);
 	node_announce(&group->node->events, NODE_EVENT_REPLICA_LOST);
 }

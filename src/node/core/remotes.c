@@ -93,7 +93,7 @@ static void raise_written(struct keeper_write *write)
 	struct remote_group *group = write->owner;
 
 	if (write->err)
-		fail_stop("the start count cannot be raised: %s",
+		fail_stop("cannot store the new incarnation number: %s",
 			  err_text(write->err));
 	task_post(log_of(group->remotes), &group->raise.task, raised);
 }

@@ -103,8 +103,8 @@ static void run(struct claims *claims)
 		.slot = claims->claim.slot,
 		.turn = claims->claim.turn,
 	};
-	LOG_INFO("group %u: a MOVE to group %u was left open: it is carried "
-		 "out (slot %u, turn %llu)",
+	LOG_INFO("group %u: completing an interrupted MOVE to group %u (slot "
+		 "%u, turn %llu)",
 		 claims->run.source_group, claims->run.group, claims->run.slot,
 		 (unsigned long long)claims->run.turn);
 	claim_run_start(&claims->run, ran);

@@ -36,13 +36,14 @@ static enum err take_lock(const char *data, int *lock_r, struct buf *why)
 	struct buf path = { 0 };
 
 	if (err && err != ERR_EXISTS) {
-		buf_printf(why, "%s: cannot be made: %s", data, err_text(err));
+		buf_printf(why, "%s: cannot create: %s", data, err_text(err));
 		return err;
 	}
 	buf_printf(&path, "%s/lock", data);
 	err = io_lock_take(buf_cstr(&path), lock_r);
 	if (err == ERR_LOCKED)
-		buf_printf(why, "%s: another murderd runs on this directory",
+		buf_printf(why,
+			   "%s: another murderd is using this data directory",
 			   data);
 	else if (err)
 		buf_printf(why, "%s: %s", buf_cstr(&path), err_text(err));
@@ -106,8 +107,8 @@ static enum err open_groups(struct node *node, struct buf *why)
 	if (node->identity.removed) {
 		buf_printf(why,
 			   "%s: this node was removed from its cluster, which "
-			   "has its mail; to join again, begin with an empty "
-			   "directory",
+			   "keeps its mail; to join again, start with an empty "
+			   "data directory",
 			   node->settings->data);
 		return ERR_CANNOT;
 	}

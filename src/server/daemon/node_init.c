@@ -277,15 +277,17 @@ static enum err check(const struct node *node, struct slice name,
 		      struct buf *why)
 {
 	if (node->init) {
-		buf_add_str(why, "init is under way");
+		buf_add_str(why, "init is in progress");
 		return ERR_INUSE;
 	}
 	if (node->identity.ready) {
-		buf_add_str(why, "this node was initialised before");
+		buf_add_str(why, "this node is already initialised");
 		return ERR_EXISTS;
 	}
 	if (node->identity.node && !node->serving) {
-		buf_add_str(why, "init has failed: see the log, start again");
+		buf_add_str(
+			why,
+			"init has failed: see the log, then restart murderd");
 		return ERR_UNAVAILABLE;
 	}
 	if (identity_name_ok(name))

@@ -28,8 +28,8 @@
 
 #define JOIN_LOOK_MS 50 /* has the directory come? */
 
-static const char half_joined[] = "this node has joined by half: mend what has "
-				  "failed, and start murderd again";
+static const char half_joined[] =
+	"the join is incomplete: fix the cause, then restart murderd";
 
 struct join_op {
 	struct node *node;
@@ -211,7 +211,7 @@ static void answered(struct peers_join *join)
 	err = welcome_decode(buf_slice(&join->answer), &op->arena,
 			     &op->welcome);
 	if (err || op->welcome.node == 0 || op->welcome.raft_id == 0) {
-		buf_add_str(&op->why, "the answer cannot be understood");
+		buf_add_str(&op->why, "cannot decode the reply");
 		finish(op, err ? err : ERR_SYNTAX);
 		return;
 	}
@@ -266,7 +266,7 @@ static enum err check(struct join_op *op, struct slice token)
 	enum err err;
 
 	if (node->init || node->join) {
-		buf_add_str(&op->why, "init or join is under way");
+		buf_add_str(&op->why, "init or join is in progress");
 		return ERR_INUSE;
 	}
 	if (daemon_of(node)->join_failed) {
@@ -274,11 +274,11 @@ static enum err check(struct join_op *op, struct slice token)
 		return ERR_UNAVAILABLE;
 	}
 	if (node->identity.node) {
-		buf_add_str(&op->why, "this node is a member already");
+		buf_add_str(&op->why, "this node is already a member");
 		return ERR_EXISTS;
 	}
 	if (node->settings->cluster.count == 0) {
-		buf_add_str(&op->why, "no other node could reach this one: set "
+		buf_add_str(&op->why, "other nodes cannot reach this node: set "
 				      "listen.cluster");
 		return ERR_INVALID;
 	}
@@ -286,8 +286,8 @@ static enum err check(struct join_op *op, struct slice token)
 	if (err)
 		buf_add_str(&op->why,
 			    err == ERR_VERSION
-				    ? "a token of a later release"
-				    : "not a token, or not all of it");
+				    ? "the token is from a newer release"
+				    : "the token is invalid or incomplete");
 	return err;
 }
 

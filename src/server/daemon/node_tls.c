@@ -36,10 +36,10 @@ static enum err make_pair(struct node *node, struct buf *why)
 					settings->tls_key, names,
 					ARRAY_LEN(names));
 	if (err)
-		buf_printf(why, "%s: no certificate could be made: %s",
+		buf_printf(why, "%s: cannot create a certificate: %s",
 			   settings->tls_certificate, err_text(err));
 	else
-		LOG_INFO("made a self-signed certificate: %s",
+		LOG_INFO("created a self-signed certificate: %s",
 			 settings->tls_certificate);
 	buf_fini(&path);
 	return err;

@@ -307,7 +307,7 @@ static void seat_asked(struct channel_seat *seat, struct buf *body)
 	err = channel_ask_decode(buf_slice(&seat->body), &seat->arena,
 				 seat->base, &seat->asked);
 	if (err) {
-		LOG_WARN("group %u: a channel asks what nobody may ask",
+		LOG_WARN("group %u: closing a channel: invalid request",
 			 (unsigned)seat->group);
 		seat_close(seat);
 		return;

@@ -187,7 +187,7 @@ static size_t stream_octets(struct peer_stream *stream, struct slice in)
 		give_frame(wire);
 		break;
 	case CHANNEL_READ_BAD:
-		break_off(wire, "no frame of a channel");
+		break_off(wire, "malformed channel frame");
 		return 0;
 	}
 	return in.len - rest.len;

@@ -50,7 +50,7 @@ static void check_after(struct node *node, uint32_t delay_ms)
 
 static void log_closed(void)
 {
-	LOG_WARN("mupdate: refuses connections: the directory has no leader, "
+	LOG_WARN("mupdate: refusing connections: the directory has no leader, "
 		 "or this node has not caught up with it");
 }
 
@@ -66,7 +66,7 @@ static void probe_done(struct read_index *read)
 		return;
 	if (ready && can_serve(node) && set_listeners(node, false)) {
 		gate_of(node)->closed = false;
-		LOG_INFO("mupdate: accepts connections");
+		LOG_INFO("mupdate: accepting connections");
 		check_after(node, GATE_WATCH_MS);
 		return;
 	}
