@@ -166,7 +166,7 @@ def status_and_usage():
         leaders = [line.split()[1] for line in out.splitlines()
                    if line.startswith(("directory ", "1 ", "2 ", "3 ", "4 "))]
         assert leaders.count("n1") == 6, out  # and its row among the nodes
-        refused(node, "init", "n2", why="before")
+        refused(node, "init", "n2", why="already initialised")
         for words in ((), ("nonsense",), ("user", "add"), ("user",),
                       ("status", "now"), ("import", "user.john")):
             status, out, err = ctl(node, *words)
