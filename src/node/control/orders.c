@@ -44,26 +44,34 @@ struct order_run {
 };
 
 static const char *const kind_texts[] = {
-	[ORDER_ADD] = "add",
-	[ORDER_ASSIGN] = "assign",
-	[ORDER_REMOVE] = "remove",
-	[ORDER_TRANSFER] = "transfer to",
-	[ORDER_LEVEL] = "raise level of",
+	[ORDER_ADD] = "adding replica",
+	[ORDER_ASSIGN] = "changing the vote of replica",
+	[ORDER_REMOVE] = "removing replica",
+	[ORDER_TRANSFER] = "transferring leadership to replica",
+	[ORDER_LEVEL] = "raising the feature level",
 };
+
+static void log_result(const struct order_run *run, enum err err,
+		       const char *why)
+{
+	struct buf step = { 0 };
+
+	buf_printf(&step, "group %u: %s", run->group, kind_texts[run->kind]);
+	if (run->kind != ORDER_LEVEL)
+		buf_printf(&step, " %llx", (unsigned long long)run->raft_id);
+	if (err)
+		LOG_INFO("%s did not complete: %s", buf_cstr(&step),
+			 why ? why : err_text(err));
+	else
+		LOG_INFO("%s completed", buf_cstr(&step));
+	buf_fini(&step);
+}
 
 static void run_end(struct order_run *run, enum err err, const char *why)
 {
 	struct node *node = run->orders->node;
 
-	if (err)
-		LOG_INFO("group %u: %s %llx did not complete: %s", run->group,
-			 kind_texts[run->kind],
-			 (unsigned long long)run->raft_id,
-			 why ? why : err_text(err));
-	else
-		LOG_INFO("group %u: %s %llx completed", run->group,
-			 kind_texts[run->kind],
-			 (unsigned long long)run->raft_id);
+	log_result(run, err, why);
 	run->orders->count--;
 	reports_hurry(node->reports);
 	mem_free(run);
