@@ -91,6 +91,7 @@ def catch_signals(runner):
 def run(jobs, results):
     with tempfile.TemporaryDirectory(prefix="murder-check-",
                                      ignore_cleanup_errors=True) as temp:
+        os.chmod(temp, 0o711)  # Dovecot runs as another user
         runner = Runner(temp)
         catch_signals(runner)
         try:
