@@ -68,8 +68,10 @@ murder
 *--version*
 	Print the version.
 
-A command that does not have *--dry-run*, *--interactive* or *--list* refuses the
-option and does nothing. Any other option that it does not have gets a warning.
+A command that does not have *--address*, *--all*, *--dry-run*, *--folder*, *--id*,
+*--interactive*, *--list* or *--owner* refuses the option and does nothing. Any
+other option that it does not have gets a warning; *mailbox purge* refuses those
+too.
 
 # COMMANDS
 

@@ -76,6 +76,7 @@ struct ctl_command {
 	bool files;                        /* its arguments are paths */
 	bool password;                     /* the request needs one */
 	bool needs_user;                   /* this form is the one for --user */
+	bool strict;                       /* every other option is refused */
 	bool local;                        /* it needs no daemon */
 	bool awaits_start;    /* scripts run it right after starting murderd */
 	const char *fails_if; /* a count in the result; not 0: exit status 1 */

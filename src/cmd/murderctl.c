@@ -127,7 +127,7 @@ static bool options_fit(const struct ctl_command *command,
 	bool fit = true;
 
 	for (enum ctl_option_id id = OPT_NONE + 1; id < OPT_COUNT; id++) {
-		bool refused = ctl_options[id].cautious;
+		bool refused = ctl_options[id].cautious || command->strict;
 
 		if (!line->options[id] || ctl_command_has_option(command, id))
 			continue;

@@ -170,7 +170,10 @@ def a_command_without_a_dry_run_is_not_run_instead():
         deleted = node.ctl("mailbox", "deleted")
         for words in ("mailbox purge --all --dry-run", "mailbox purge --all -i",
                       "mailbox purge --all --list", "user remove -n jane",
-                      "mupdate import -w -", "recover --yes --dry-run"):
+                      "mupdate import -w -", "recover --yes --dry-run",
+                      "mailbox purge --all --owner john",
+                      "mailbox purge --all --server n2",
+                      "user remove --folder Work jane"):
             done = node.run_ctl(*words.split())
             assert done.returncode == 2, done
             assert "nothing was done" in done.stderr, done
