@@ -36,7 +36,11 @@ static enum err take_lock(const char *data, int *lock_r, struct buf *why)
 	struct buf path = { 0 };
 
 	if (err && err != ERR_EXISTS) {
-		buf_printf(why, "%s: cannot create: %s", data, err_text(err));
+		/* The disk has logged the system's reason; `err` lacks it. */
+		buf_printf(why,
+			   "%s: cannot create the data directory; create it "
+			   "for the user that runs murderd, or set `data`",
+			   data);
 		return err;
 	}
 	buf_printf(&path, "%s/lock", data);
