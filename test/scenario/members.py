@@ -227,4 +227,18 @@ def texts_that_only_the_dead_had_are_given_up():
         imap.logout()
 
 
+@test
+def init_works_after_a_refused_join():
+    with cluster.Cluster(1, GROUPS) as nodes:
+        token = nodes[0].ctl("token", "create", "n2")["token"]
+        nodes.join(nodes.new_node())  # takes the name
+        with murder.Node(cluster=True, init=False, name="x") as node:
+            assert node.try_ctl("join", token)[0] == 1
+            node.ctl("init", "x")
+            with murder.Node(cluster=True, init=False) as other:
+                other.ctl("join", node.ctl("token", "create", "y")["token"])
+        status, answer = nodes[0].try_ctl("drain", "n22")
+        assert status == 1 and "n22" in answer["text"], answer
+
+
 test.run()

@@ -461,10 +461,13 @@ bool node_peers_are_awaited(const struct node *node)
 
 void node_peers_start(struct node *node)
 {
+	bool running = node->peers_started; /* since a join that was refused */
+
 	node->peers_started = true;
 	atomic_store(&node->links->linking_ms,
 		     clock_mono_ms(io_loop_clock(node->main)));
-	peers_start(node->peers);
+	if (!running)
+		peers_start(node->peers);
 	node_peers_raised(node); /* at least by this start */
 	if (!node->serving)
 		return;

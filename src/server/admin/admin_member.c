@@ -291,8 +291,9 @@ static void change_row(struct admin_call *call)
 		return;
 	if (!directory_member_find_name(txn, change->name, &command.member)) {
 		store_end(&txn);
-		admin_fail(call, ERR_NOTFOUND, "%s: no member has this name",
-			   change->what);
+		admin_fail(call, ERR_NOTFOUND,
+			   "%s: no member has the name %.*s", change->what,
+			   SLICE_FMT(change->name));
 		return;
 	}
 	go = change->edit(call, txn, &command);

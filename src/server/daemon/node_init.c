@@ -267,7 +267,8 @@ static void open_groups(struct task *task)
 {
 	struct init_op *op = container_of(task, struct init_op, task);
 
-	op->err = daemon_open_links(op->node, &op->why);
+	if (!op->node->peers) /* a join that was refused leaves them open */
+		op->err = daemon_open_links(op->node, &op->why);
 	if (!op->err)
 		op->err = node_groups_open(op->node, &op->why);
 	task_post(io_loop_executor(op->node->main), &op->task, opened);
