@@ -13,6 +13,7 @@ from .results import holds, reason
 from .schedule import Job
 
 PROGRAM_S = 5 * 60
+TSAN_S = 15 * 60  # minutes of CPU, shared with a build and three other jobs
 FUZZ_S = 10
 UNIT_JOBS = 2 * CORES  # many unit tests wait for disks and timers
 
@@ -98,7 +99,8 @@ class Unit(Job):
 
     def run(self, runner):
         with sanitizers(self) as env:
-            status, log = runner.run(self, self.command(), PROGRAM_S, env,
+            limit = TSAN_S if self.kind == "tsan" else PROGRAM_S
+            status, log = runner.run(self, self.command(), limit, env,
                                      folder(self.kind))
         text, name, results = read(log), self.name, self.results
         found = re.findall(r"Synthesis: Tested: \d+ \| Passing: (\d+) "
