@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Members that leave, are emptied, removed and replaced, while mail is kept."""
 
+import json
 import os
 import shutil
 import time
@@ -239,6 +240,34 @@ def init_works_after_a_refused_join():
                 other.ctl("join", node.ctl("token", "create", "y")["token"])
         status, answer = nodes[0].try_ctl("drain", "n22")
         assert status == 1 and "n22" in answer["text"], answer
+
+
+def await_none_to_make(node):
+    """A replica with this flag would create its group again if it lost its
+    log. Returns the node's identity."""
+    end = time.monotonic() + cluster.SETTLE_S
+    while True:
+        with open(os.path.join(node.data, "node"), encoding="utf-8") as file:
+            identity = json.load(file)
+        if not any(group.get("make") for group in identity["groups"]):
+            return identity
+        assert time.monotonic() < end, identity
+        time.sleep(0.05)
+
+
+@test
+def no_replica_may_create_a_group_that_exists():
+    with cluster.Cluster(2) as nodes:
+        await_none_to_make(nodes[0])
+        identity = await_none_to_make(nodes[1])
+        assert len(identity["groups"]) > 5  # the join has added groups
+        nodes[1].stop()
+        identity["groups"][-1]["make"] = True  # as 526945c leaves it
+        with open(os.path.join(nodes[1].data, "node"), "w",
+                  encoding="utf-8") as file:
+            json.dump(identity, file)
+        nodes[1].start()
+        await_none_to_make(nodes[1])
 
 
 test.run()

@@ -2,6 +2,7 @@
  * Replicas that the directory gives to this node, or takes away.
  *
  * FRESH: the directory, by a read index -> LOOK (worker):
+ *     a replica here that has created its group -> MADE: the identity, durable
  *     a replica here that its group's row does not name -> RETIRE (retire.h)
  *     a row that names one which is not open here -> WRITE: the identity with
  *         its raft id, durable -> OPEN (worker) -> published, started
@@ -43,6 +44,7 @@ struct replicas {
 	/* the step under way */
 	struct task task;
 	struct read_index read;
+	struct node_group *made; /* its `make` is to be cleared */
 	struct node_group *unwanted;
 	struct identity_replica wanted; /* raft_id 0: nothing is missing */
 	struct keeper_write write;
@@ -81,10 +83,17 @@ static bool differs(struct replicas *replicas,
 	const struct directory_replica *replica =
 		ours(row, node->identity.node);
 	struct node_group *here = node_group_find(node, row->group);
+	bool same;
 
 	if (row->group == 0 || (!here && !replica))
 		return false;
-	if (here && replica && here->raft_id == replica->raft_id)
+	same = here && replica && here->raft_id == replica->raft_id;
+	if (here && here->make &&
+	    !(same && replica->state == DIRECTORY_REPLICA_JOINING)) {
+		replicas->made = here;
+		return true;
+	}
+	if (same)
 		return false;
 	if (here)
 		replicas->unwanted = here;
@@ -118,6 +127,7 @@ static void look_run(struct task *task)
 	struct store_env *env = replica_env(directory);
 	struct store_txn *txn;
 
+	replicas->made = NULL;
 	replicas->unwanted = NULL;
 	replicas->wanted = (struct identity_replica){ 0 };
 	replicas->err = ERR_UNAVAILABLE;
@@ -177,6 +187,34 @@ static void retired(void *arg, enum err err)
 		round_end(replicas, err);
 	else
 		look(replicas);
+}
+
+/* ---- MADE ---- */
+
+static void made_written(struct keeper_write *write)
+{
+	struct replicas *replicas = write->owner;
+
+	if (!write->err)
+		replicas->made->make = false;
+	retired(replicas, write->err);
+}
+
+/*
+ * The group exists. If its first replica kept `make` and lost or discarded its
+ * log, the next start would create the group again, empty and with a second
+ * leader. So this is durable before the replica can be retired.
+ */
+static void clear_make(struct replicas *replicas)
+{
+	const struct identity_replica replica = {
+		.group = replicas->made->number,
+		.raft_id = replicas->made->raft_id,
+	};
+
+	identity_put_replica(&replicas->node->identity, &replica);
+	replicas->write.owner = replicas;
+	keeper_write(replicas->node->keeper, &replicas->write, made_written);
 }
 
 /* ---- OPEN ---- */
@@ -246,8 +284,13 @@ static void looked(struct task *task)
 	struct node *node = replicas->node;
 
 	if (replicas->err || replicas->stopped ||
-	    (!replicas->unwanted && !replicas->wanted.raft_id)) {
+	    (!replicas->made && !replicas->unwanted &&
+	     !replicas->wanted.raft_id)) {
 		round_end(replicas, replicas->err);
+		return;
+	}
+	if (replicas->made) {
+		clear_make(replicas);
 		return;
 	}
 	if (replicas->unwanted) {

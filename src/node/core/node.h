@@ -44,6 +44,7 @@ struct node_group {
 	struct node *node;
 	uint32_t number; /* 0: the directory */
 	uint64_t raft_id;
+	bool make; /* the identity file may still say so (replicas.c) */
 	struct replica *_Atomic replica; /* NULL: not open */
 	struct presence presence;
 	struct io_thread *applier;

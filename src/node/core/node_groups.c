@@ -367,6 +367,8 @@ static void group_init(struct node_group *group, struct node *node,
 	group->node = node;
 	group->number = identity->group;
 	group->raft_id = identity->raft_id;
+	/* init clears the flag of its own groups. */
+	group->make = identity->make && node->identity.ready;
 	buf_printf(&name, "apply-%u", group->number);
 	group->applier = io_thread_new(buf_cstr(&name));
 	buf_fini(&name);
