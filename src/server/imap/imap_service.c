@@ -86,9 +86,10 @@ void imap_service_accept_tls(void *arg, struct io_loop *loop,
 
 struct loopback *imap_service_loop_back(struct node *node)
 {
+	bool wanted = TUNED(channels, 0) != 0;
 	struct loopback *loopback;
 
-	if (TUNED(channels, 0) == 0)
+	if (!wanted)
 		return NULL;
 	node->bulk_loop = io_loop_executor(node->main);
 	loopback = loopback_new(node->bulk_loop, node->identity.node);
