@@ -113,6 +113,30 @@ static void tell_term(struct rules *rules, struct raft_message *message)
 	result->term = v.term;
 }
 
+/*
+ * R14: a leader that demotes the other of two voters stores that entry before
+ * it sends it. If it died in between, it would still need the other's vote,
+ * which a longer log refuses; and the other, no longer a voter, would never
+ * stand for election.
+ */
+static bool must_wait_for_own_disk(struct rules *rules,
+				   const struct raft_message *message)
+{
+	const struct raft_append_entries *append = &message->append_entries;
+	uint64_t stored;
+
+	if (message->type != RAFT_IO_APPEND_ENTRIES ||
+	    rules->committed_voters != 2 ||
+	    compat_voter_count(rules->raft) != 1)
+		return false;
+	stored = view(rules).last_stored;
+	for (unsigned i = 0; i < append->n_entries; i++)
+		if (append->entries[i].type == RAFT_CHANGE &&
+		    append->prev_log_index + 1 + i > stored)
+			return true;
+	return false;
+}
+
 int rules_send(struct rules *rules, struct raft_io_send *req,
 	       const struct raft_message *message, raft_io_send_cb cb)
 {
@@ -121,6 +145,10 @@ int rules_send(struct rules *rules, struct raft_io_send *req,
 
 	if (must_wait_for_barrier(rules, message))
 		return RAFT_NOCONNECTION;
+	if (must_wait_for_own_disk(rules, message)) {
+		port->send_dropped(rules->port_arg, req, cb); /* sent again */
+		return 0;
+	}
 	if (message->type == RAFT_IO_APPEND_ENTRIES_RESULT &&
 	    message->append_entries_result.rejected == 0 && !MUTANT("M02") &&
 	    !ack_clamp(rules, &copy.append_entries_result)) {
@@ -307,6 +335,8 @@ void rules_after(struct rules *rules)
 		rules->port->unavailable(rules->port_arg);
 		return;
 	}
+	if (v.conf_uncommitted_index == 0)
+		rules->committed_voters = compat_voter_count(rules->raft);
 	if (v.state != RAFT_LEADER) {
 		rules->led_term = 0;
 		held_clear(rules);

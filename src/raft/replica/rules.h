@@ -9,6 +9,7 @@
  *   R4  one vote a term, also for a candidate that asks for a second one
  *   R7  after a stall, waiting messages are read before the clock is believed
  *   R8  a core that gave itself up ends the process
+ *   R14 the last voter stores the other's demotion before it sends it
  *
  * Everything raft calls goes in by rules_send, rules_append; everything that
  * calls raft goes by rules_recv, rules_tick or rules_call.
@@ -80,6 +81,8 @@ struct rules {
 	bool snapshotting; /* set by the owner: raft installs a marker */
 	bool importing;    /* set by the owner: the state of one is fetched */
 	bool closed;       /* set by the owner: R8 rests */
+
+	unsigned committed_voters; /* in the last committed configuration */
 
 	uint64_t led_term; /* for which barrier_index is; 0: none */
 	uint64_t barrier_index;
