@@ -170,7 +170,9 @@ def status_and_usage():
         for words in ((), ("nonsense",), ("user", "add"), ("user",),
                       ("status", "now"), ("import", "user.john")):
             status, out, err = ctl(node, *words)
-            assert status == 2 and "usage:" in err, (words, status)
+            unknown = words in (("nonsense",), ("user",))
+            wanted = "unknown command" if unknown else "usage:"
+            assert status == 2 and wanted in err, (words, status, err)
         imap.logout()
 
 
