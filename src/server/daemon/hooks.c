@@ -11,6 +11,7 @@
 #include "node/jobs/upkeep.h"
 #include "server/admin/troubles.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/foreign/gate.h"
 
 static void on_report(struct node *node, uint32_t from, struct slice payload)
 {
@@ -50,10 +51,15 @@ static void on_sweep(struct node *node, uint32_t from unused_arg,
 }
 
 static node_message_handler *const messages[] = {
-	[TOLD_REPORT] = on_report,       [TOLD_ORDER] = on_order,
-	[TOLD_CLAIM] = on_claim,         [TOLD_KEY_ASKED] = on_key_asked,
-	[TOLD_KEY_KNOWN] = on_key_known, [TOLD_TROUBLES] = on_troubles,
+	[TOLD_REPORT] = on_report,
+	[TOLD_ORDER] = on_order,
+	[TOLD_CLAIM] = on_claim,
+	[TOLD_KEY_ASKED] = on_key_asked,
+	[TOLD_KEY_KNOWN] = on_key_known,
+	[TOLD_TROUBLES] = on_troubles,
 	[TOLD_SWEEP] = on_sweep,
+	[TOLD_GATE_ASKED] = gate_on_question,
+	[TOLD_GATE_ANSWER] = gate_on_answer,
 };
 
 const struct node_hooks daemon_hooks = {

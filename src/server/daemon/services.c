@@ -20,6 +20,7 @@
 #include "server/admin/troubles.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/federation/reconciler.h"
+#include "server/foreign/gate.h"
 #include "server/imap/imap_service.h"
 #include "server/login/client_login.h"
 #include "server/login/login_guard.h"
@@ -52,6 +53,7 @@
 	  own_row_is_busy, own_row_free) \
 	X(server, login_guard, login_guard_new, login_guard_stop, \
 	  login_guard_is_busy, login_guard_free) \
+	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(node, roster, roster_new, roster_stop, roster_is_busy, roster_free) \
 	X(node, reports, reports_new, reports_stop, never_busy, reports_free) \
 	X(node, manager, manager_new, manager_stop, \

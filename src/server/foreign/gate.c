@@ -1,0 +1,200 @@
+/*
+ * Passes through the gate (gate.h).
+ *
+ * There is no lock. A pass reads the directory and enters in one turn of its
+ * loop, and a migrator's count runs on that loop after the hold was applied. So
+ * the pass either sees the hold or is counted.
+ */
+#include "server/foreign/gate.h"
+
+#include "base/mem.h"
+#include "base/panic.h"
+#include "cluster/directory/user_lookup.h"
+#include "node/core/node.h"
+#include "node/core/user_names.h"
+#include "server/conn/loop.h"
+#include "server/foreign/gate_impl.h"
+
+/* How often a waiting pass reads the directory. */
+#define GATE_POLL_MS 20
+
+static struct gate_loop *part_of(const struct server_loop *loop)
+{
+	return &loop->node->server->gate->loops[loop->number];
+}
+
+static uint64_t now_ms(const struct server_loop *loop)
+{
+	return clock_mono_ms(io_loop_clock(loop->io));
+}
+
+/* ---- after a start ---- */
+
+static void confirmed(struct read_index *read)
+{
+	struct gate_loop *part = read->owner;
+
+	part->reading = false;
+	part->confirmed |= !read->err;
+	atomic_fetch_sub(&part->gate->busy, 1);
+}
+
+static void confirm(struct server_loop *loop)
+{
+	struct gate_loop *part = part_of(loop);
+
+	part->confirmed =
+		replica_is_fresh(node_directory(loop->node), UINT32_MAX);
+	if (part->confirmed || part->reading)
+		return;
+	part->reading = true;
+	atomic_fetch_add(&part->gate->busy, 1);
+	part->read =
+		(struct read_index){ .home = loop->executor, .owner = part };
+	replica_read_index(node_directory(loop->node), &part->read, confirmed);
+}
+
+/* ---- passes ---- */
+
+static bool is_held(struct store_txn *txn unused_arg,
+		    struct slice user unused_arg)
+{
+	return false; /* the directory has no holds yet */
+}
+
+bool gate_is_open(const struct server_loop *loop, struct store_txn *txn,
+		  struct slice user)
+{
+	return part_of(loop)->confirmed && !is_held(txn, user) &&
+	       !store_txn_error(txn);
+}
+
+static bool has_opened(const struct gate_pass *pass)
+{
+	struct store_env *env = replica_env(node_directory(pass->loop->node));
+	struct store_txn *txn;
+	bool open;
+
+	if (!env || store_read_begin(env, &txn))
+		return false;
+	open = gate_is_open(pass->loop, txn, buf_slice(&pass->user));
+	store_end(&txn);
+	return open;
+}
+
+static void poll_directory(struct timer *timer)
+{
+	struct gate_pass *pass = container_of(timer, struct gate_pass, timer);
+	struct server_loop *loop = pass->loop;
+	bool current = part_of(loop)->confirmed;
+	uint64_t max_ms = current ? GATE_WAIT_MAX_MS : 2 * REPLICA_READ_MS;
+	bool open = has_opened(pass);
+
+	if (open || loop->stop || now_ms(loop) - pass->since_ms >= max_ms) {
+		gate_leave(pass);
+		pass->wake(pass, open ? ERR_NONE : ERR_UNAVAILABLE);
+		return;
+	}
+	if (!current)
+		confirm(loop);
+	timer_set(io_loop_timers(loop->io), timer, GATE_POLL_MS);
+}
+
+void gate_pass_init(struct gate_pass *pass, struct server_loop *loop,
+		    gate_wake *wake)
+{
+	*pass = (struct gate_pass){ .wake = wake, .loop = loop };
+	list_init(&pass->link);
+	timer_init(&pass->timer, poll_directory);
+}
+
+bool gate_enter(struct gate_pass *pass, struct store_txn *txn,
+		struct slice user)
+{
+	struct server_loop *loop = pass->loop;
+
+	MUST(pass->place == GATE_OUTSIDE);
+	buf_add_slice(&pass->user, user);
+	if (gate_is_open(loop, txn, user)) {
+		pass->place = GATE_INSIDE;
+		list_append(&part_of(loop)->inside, &pass->link);
+		return true;
+	}
+	pass->place = GATE_WAITING;
+	pass->since_ms = now_ms(loop);
+	timer_set(io_loop_timers(loop->io), &pass->timer, 0);
+	return false;
+}
+
+void gate_leave(struct gate_pass *pass)
+{
+	if (pass->place == GATE_OUTSIDE)
+		return;
+	pass->place = GATE_OUTSIDE;
+	list_remove(&pass->link);
+	timer_stop(io_loop_timers(pass->loop->io), &pass->timer);
+	buf_fini(&pass->user);
+}
+
+/* A user of the default backend has no stored name until the migration. */
+static bool is_of_user(const struct gate_pass *pass, struct slice user)
+{
+	return user_names_are_alike(
+		buf_slice(&pass->user), user,
+		user_names_default_domain(pass->loop->node->settings));
+}
+
+unsigned gate_count_inside(struct server_loop *loop, struct slice user)
+{
+	struct list *inside = &part_of(loop)->inside;
+	unsigned count = 0;
+	struct list unseen;
+	struct list *link;
+
+	/* `hurry` may make any pass leave. */
+	list_init(&unseen);
+	list_splice(&unseen, inside);
+	while ((link = list_take(&unseen))) {
+		struct gate_pass *pass =
+			LIST_ENTRY(link, struct gate_pass, link);
+
+		list_append(inside, link);
+		if (pass->hurry && is_of_user(pass, user))
+			pass->hurry(pass);
+	}
+	LIST_FOREACH (inside, it)
+		count += is_of_user(LIST_ENTRY(it, struct gate_pass, link),
+				    user);
+	return count;
+}
+
+/* ---- the service ---- */
+
+struct gate *gate_new(struct node *node)
+{
+	unsigned count = node->server->loop_count;
+	struct gate *gate = mem_zalloc(1, sizeof(*gate));
+
+	gate->node = node;
+	gate->loops = mem_zalloc(count, sizeof(*gate->loops));
+	for (unsigned i = 0; i < count; i++) {
+		gate->loops[i].gate = gate;
+		list_init(&gate->loops[i].inside);
+	}
+	list_init(&gate->drains);
+	return gate;
+}
+
+bool gate_is_busy(const struct gate *gate)
+{
+	return atomic_load(&gate->busy) > 0 || !list_empty(&gate->drains);
+}
+
+void gate_free(struct gate **gatep)
+{
+	struct gate *gate = *gatep;
+
+	*gatep = NULL;
+	mem_free(gate->loops);
+	mem_free(gate);
+}

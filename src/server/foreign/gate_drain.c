@@ -1,0 +1,302 @@
+/*
+ * gate_drain: asks all members whether a held user is quiet.
+ *
+ *   READ    a read index gives a log index at or after the hold
+ *   ASK     each member that has not said yes is asked, again and again
+ *   COUNT   a member that has applied the index counts on each session loop
+ *
+ *   question  u64 id of the drain, u64 index, bytes user
+ *   answer    u64 id of the drain, u8 enum verdict
+ *
+ * Messages may be lost or repeated. A member that joins later starts with a
+ * read index, so it sees the hold.
+ */
+#include "base/mem.h"
+#include "base/pack.h"
+#include "cluster/directory/directory.h"
+#include "node/core/node.h"
+#include "node/core/node_peers.h"
+#include "server/conn/loop.h"
+#include "server/foreign/gate_impl.h"
+
+#define DRAIN_ASK_MS 25      /* between questions */
+#define DRAIN_USER_MAX 4096  /* bytes of a name in a question */
+#define DRAIN_COUNTS_MAX 256 /* under way; more questions are dropped */
+
+enum verdict {
+	VERDICT_NONE,
+	VERDICT_BEHIND, /* it has not applied the index */
+	VERDICT_BUSY,   /* something of the user is under way */
+	VERDICT_QUIET,
+};
+
+struct asked_member {
+	uint32_t node;
+	enum verdict verdict;
+	char name[DIRECTORY_NODE_NAME_MAX + 1];
+};
+
+struct drain {
+	struct list link; /* in gate->drains */
+	struct node *node;
+	uint64_t id;
+	struct buf user;
+	uint64_t deadline_ms;
+	gate_drained *done;
+	void *owner;
+	struct read_index read;
+	struct timer timer;
+	struct asked_member *members;
+	size_t member_count;
+};
+
+/* A question on its way through the session loops. */
+struct count {
+	struct task task;
+	struct node *node;
+	uint32_t from;
+	uint64_t id;
+	struct buf user;
+	unsigned loop;
+	unsigned inside;
+};
+
+static uint64_t now_ms(const struct node *node)
+{
+	return clock_mono_ms(io_loop_clock(node->main));
+}
+
+/* ---- READ and ASK ---- */
+
+static void drain_end(struct drain *drain, enum err err, const char *why)
+{
+	timer_stop(io_loop_timers(drain->node->main), &drain->timer);
+	list_remove(&drain->link);
+	drain->done(drain->owner, err, why);
+	buf_fini(&drain->user);
+	mem_free(drain->members);
+	mem_free(drain);
+}
+
+static const struct asked_member *first_missing(const struct drain *drain)
+{
+	for (size_t i = 0; i < drain->member_count; i++)
+		if (drain->members[i].verdict != VERDICT_QUIET)
+			return &drain->members[i];
+	return NULL;
+}
+
+static void time_out(struct drain *drain, const struct asked_member *member)
+{
+	struct buf why = { 0 };
+
+	buf_printf(&why, "node %s ", member->name);
+	if (member->verdict == VERDICT_BUSY)
+		buf_add_str(&why, "still has a command or delivery of this "
+				  "user under way; try again later");
+	else if (member->verdict == VERDICT_BEHIND)
+		buf_add_str(&why, "has not caught up with the directory; see "
+				  "`murderctl status`");
+	else
+		buf_add_str(&why, "does not answer; start it or remove it from "
+				  "the cluster");
+	drain_end(drain, ERR_TIMEOUT, buf_cstr(&why));
+	buf_fini(&why);
+}
+
+static void ask_missing(struct drain *drain)
+{
+	struct node *node = drain->node;
+	struct buf question = { 0 };
+
+	pack_u64(&question, drain->id);
+	pack_u64(&question, drain->read.index);
+	pack_bytes(&question, buf_slice(&drain->user));
+	for (size_t i = 0; i < drain->member_count; i++) {
+		const struct asked_member *member = &drain->members[i];
+
+		if (member->verdict == VERDICT_QUIET)
+			continue;
+		if (member->node == node->identity.node)
+			gate_on_question(node, member->node,
+					 buf_slice(&question));
+		else
+			node_peers_tell(node, member->node, TOLD_GATE_ASKED,
+					buf_slice(&question));
+	}
+	buf_fini(&question);
+}
+
+static void ask(struct timer *timer)
+{
+	struct drain *drain = container_of(timer, struct drain, timer);
+	const struct asked_member *missing = first_missing(drain);
+	struct node *node = drain->node;
+
+	if (node->stopping) {
+		drain_end(drain, ERR_UNAVAILABLE, "the node is stopping");
+	} else if (!missing) {
+		drain_end(drain, ERR_NONE, NULL);
+	} else if (now_ms(node) >= drain->deadline_ms) {
+		time_out(drain, missing);
+	} else {
+		timer_set(io_loop_timers(node->main), timer, DRAIN_ASK_MS);
+		ask_missing(drain);
+	}
+}
+
+static bool list_members(struct drain *drain)
+{
+	struct store_env *env = replica_env(node_directory(drain->node));
+	struct directory_member row;
+	struct directory_walk walk;
+	struct store_txn *txn;
+	bool ok;
+
+	if (!env || store_read_begin(env, &txn))
+		return false;
+	directory_member_walk(&walk, txn);
+	while (directory_member_next(&walk, &row)) {
+		struct asked_member *member;
+
+		if (row.state == DIRECTORY_MEMBER_REMOVED)
+			continue;
+		drain->members =
+			mem_realloc(drain->members, (drain->member_count + 1) *
+							    sizeof(*member));
+		member = &drain->members[drain->member_count++];
+		*member = (struct asked_member){ .node = row.node };
+		row.name = slice_first(row.name, DIRECTORY_NODE_NAME_MAX);
+		memcpy(member->name, row.name.data, row.name.len);
+	}
+	directory_walk_end(&walk);
+	ok = store_txn_error(txn) == ERR_NONE;
+	store_end(&txn);
+	return ok;
+}
+
+static void index_known(struct read_index *read)
+{
+	struct drain *drain = read->owner;
+
+	if (read->err)
+		drain_end(drain, ERR_UNAVAILABLE,
+			  "the directory has no majority");
+	else if (!list_members(drain))
+		drain_end(drain, ERR_UNAVAILABLE,
+			  "the directory cannot be read on this node");
+	else
+		ask(&drain->timer);
+}
+
+void gate_drain(struct node *node, struct slice user, uint32_t timeout_ms,
+		gate_drained *done, void *owner)
+{
+	struct drain *drain = mem_zalloc(1, sizeof(*drain));
+
+	drain->node = node;
+	node->random->fill(node->random, &drain->id, sizeof(drain->id));
+	buf_add_slice(&drain->user, user);
+	drain->deadline_ms = now_ms(node) + timeout_ms;
+	drain->done = done;
+	drain->owner = owner;
+	drain->read.home = io_loop_executor(node->main);
+	drain->read.owner = drain;
+	timer_init(&drain->timer, ask);
+	list_append(&node->server->gate->drains, &drain->link);
+	replica_read_index(node_directory(node), &drain->read, index_known);
+}
+
+static void note_verdict(struct drain *drain, uint32_t from, unsigned verdict)
+{
+	for (size_t i = 0; i < drain->member_count; i++) {
+		struct asked_member *member = &drain->members[i];
+
+		if (member->node == from && member->verdict != VERDICT_QUIET)
+			member->verdict = (enum verdict)verdict;
+	}
+	if (drain->member_count && !first_missing(drain))
+		timer_set(io_loop_timers(drain->node->main), &drain->timer, 0);
+}
+
+void gate_on_answer(struct node *node, uint32_t from, struct slice payload)
+{
+	struct unpack in = unpack_of(payload);
+	uint64_t id = unpack_u64(&in);
+	unsigned verdict = unpack_u8(&in);
+
+	if (!unpack_ok(&in) || verdict > VERDICT_QUIET)
+		return;
+	LIST_FOREACH (&node->server->gate->drains, it) {
+		struct drain *drain = LIST_ENTRY(it, struct drain, link);
+
+		if (drain->id == id)
+			note_verdict(drain, from, verdict);
+	}
+}
+
+/* ---- COUNT ---- */
+
+static void answer(struct node *node, uint32_t to, uint64_t id,
+		   enum verdict verdict)
+{
+	struct buf out = { 0 };
+
+	pack_u64(&out, id);
+	pack_u8(&out, (uint8_t)verdict);
+	if (to == node->identity.node)
+		gate_on_answer(node, to, buf_slice(&out));
+	else if (!node->stopping)
+		node_peers_tell(node, to, TOLD_GATE_ANSWER, buf_slice(&out));
+	buf_fini(&out);
+}
+
+static void counted(struct task *task)
+{
+	struct count *count = container_of(task, struct count, task);
+
+	answer(count->node, count->from, count->id,
+	       count->inside ? VERDICT_BUSY : VERDICT_QUIET);
+	atomic_fetch_sub(&count->node->server->gate->busy, 1);
+	buf_fini(&count->user);
+	mem_free(count);
+}
+
+static void count_on_loop(struct task *task)
+{
+	struct count *count = container_of(task, struct count, task);
+	const struct server *server = count->node->server;
+
+	count->inside += gate_count_inside(server->loops[count->loop],
+					   buf_slice(&count->user));
+	if (++count->loop < server->loop_count)
+		task_post(server->loops[count->loop]->executor, task,
+			  count_on_loop);
+	else
+		task_post(io_loop_executor(count->node->main), task, counted);
+}
+
+void gate_on_question(struct node *node, uint32_t from, struct slice payload)
+{
+	struct gate *gate = node->server->gate;
+	struct unpack in = unpack_of(payload);
+	uint64_t id = unpack_u64(&in);
+	uint64_t index = unpack_u64(&in);
+	struct slice user = unpack_bytes(&in, DRAIN_USER_MAX);
+	struct count *count;
+
+	if (!unpack_ok(&in) || atomic_load(&gate->busy) >= DRAIN_COUNTS_MAX)
+		return;
+	if (replica_applied(node_directory(node)) < index) {
+		answer(node, from, id, VERDICT_BEHIND);
+		return;
+	}
+	count = mem_zalloc(1, sizeof(*count));
+	count->node = node;
+	count->from = from;
+	count->id = id;
+	buf_add_slice(&count->user, user);
+	atomic_fetch_add(&gate->busy, 1);
+	task_post(node->server->loops[0]->executor, &count->task,
+		  count_on_loop);
+}

@@ -1,0 +1,31 @@
+/*
+ * The state of the gate, shared by gate.c and gate_drain.c.
+ */
+#ifndef SERVER_FOREIGN_GATE_IMPL_H
+#define SERVER_FOREIGN_GATE_IMPL_H
+
+#include <stdatomic.h>
+
+#include "raft/replica/reader.h"
+#include "server/foreign/gate.h"
+
+/* The part of one session loop. Only that loop touches it. */
+struct gate_loop {
+	struct gate *gate;
+	struct list inside; /* struct gate_pass */
+	struct read_index read;
+	bool reading;
+	bool confirmed; /* a read index has succeeded since the start */
+};
+
+struct gate {
+	struct node *node;
+	struct gate_loop *loops;
+	atomic_uint busy;   /* reads and counts under way */
+	struct list drains; /* struct drain; the main loop's */
+};
+
+/* On `loop`: counts the passes of `user` that stay inside after `hurry`. */
+unsigned gate_count_inside(struct server_loop *loop, struct slice user);
+
+#endif
