@@ -22,6 +22,7 @@ imap_syntax = \
 	src/imap/list_walk.c \
 	src/imap/object_id.c src/imap/object_id.h \
 	src/imap/parser.c src/imap/parser.h \
+	src/imap/response.c src/imap/response.h src/imap/response_data.c \
 	src/imap/scan.c src/imap/scan.h \
 	src/imap/search.c src/imap/search.h \
 	src/imap/search_codec.c src/imap/search_codec.h \

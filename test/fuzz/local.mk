@@ -147,6 +147,11 @@ test_fuzz_fuzz_imap_caller_SOURCES = test/fuzz/fuzz_imap_caller.c
 test_fuzz_fuzz_imap_caller_LDADD = $(IMAP_STACK)
 test_fuzz_fuzz_imap_caller_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_imap_response
+test_fuzz_fuzz_imap_response_SOURCES = test/fuzz/fuzz_imap_response.c
+test_fuzz_fuzz_imap_response_LDADD = $(IMAP_STACK)
+test_fuzz_fuzz_imap_response_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_imap_session
 test_fuzz_fuzz_imap_session_SOURCES = test/fuzz/fuzz_imap_session.c \
 	test/unit/imap/fake_mail.c \

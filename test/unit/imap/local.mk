@@ -7,6 +7,7 @@ unit_imap_syntax = \
 	test/unit/imap/test_envelope.c \
 	test/unit/imap/test_list.c \
 	test/unit/imap/test_parser.c \
+	test/unit/imap/test_response.c \
 	test/unit/imap/test_rfc_examples.c \
 	test/unit/imap/test_search.c \
 	test/unit/imap/test_seqset.c \
