@@ -280,6 +280,19 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 *user passwd* _name_
 	Set a new password and close the user's connections on all nodes.
 
+*user set* _name_ [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*]
+	Change where a user's mail is, or the user's privileges. No mail is copied.
+
+	*--backend* says that the mail is on a foreign backend. An unknown user is
+	created, without a password or mailboxes. If the user has mail in this
+	cluster, the command needs *--yes*; that mail is kept, but the user no longer
+	sees it. A node without a replica of the user's group cannot count the mail,
+	and warns instead. *--local* ends the assignment, and creates an INBOX if
+	there is none.
+
+	*--proxy* and *--admin* let the user log in for other users. *--no-proxy*
+	and *--no-admin* revoke that.
+
 *user list*
 	List the users, sorted by name.
 
@@ -440,6 +453,43 @@ The options of *import* are:
 *-f*, *--format* _format_
 	*message* stores each file as one message, all in one mailbox. *mbox* and
 	*tar* refuse files of other formats. *maildir* is the same as no *--format*.
+
+## Foreign backends
+
+A foreign backend is another IMAP server, such as Dovecot or Cyrus, whose users
+are served through this cluster. These commands need feature level 6.
+
+*backend add* _name_ *--imap* _host_:_port_ [_option_...]
+	Record a backend. For a backend of a Cyrus murder, _name_ or _host_ must be
+	its _servername_.
+
+	*--lmtp* _host_:_port_ is its LMTP address; the absolute path of a socket
+	works too. Without it, mail for the backend's users is deferred.
+
+	*--tls* is _none_, _starttls_ or _implicit_. The default is _starttls_, or
+	_implicit_ on port 993. *--lmtp-tls* is the same for LMTP; its default is
+	_starttls_, or _none_ for a socket and with *--tls* _none_. Certificates are
+	always verified: against the system's CAs, or against the certificates in
+	the PEM file of *--ca*, which are stored in the directory.
+
+	*--user* names the backend's proxy user (a master user in Dovecot, one of
+	_proxyservers_ in Cyrus). Its password is read from the terminal or from
+	standard input, and no command shows it.
+
+	With *--default*, every user who is unknown here lives on this backend. Only
+	one backend can be the default.
+
+*backend set* _name_ [_option_...]
+	Change *--imap*, *--lmtp*, *--tls*, *--lmtp-tls*, *--ca*, *--user* or
+	*--default*. An empty value clears *--lmtp*, *--ca* or *--user*, and
+	*--no-default* revokes *--default*. Open connections are not affected.
+
+*backend list*
+	List the backends, with the number of users that are assigned to each.
+
+*backend remove* _name_ [*--yes*]
+	Remove a backend. This is refused while users are assigned to it, and,
+	without *--yes*, while MUPDATE lists mailboxes there.
 
 ## Acting as the master of a Cyrus murder
 

@@ -67,6 +67,14 @@ void ctl_end_progress(const struct ctl *ctl);
 must_use bool ctl_read_password(char password[static CTL_PASSWORD_SIZE],
 				bool twice);
 
+/* ---- ctl_backend.c ---- */
+
+/*
+ * Sets "ca" to the certificates in a PEM file, or to "" for an empty path.
+ * False: the reason was printed.
+ */
+must_use bool ctl_add_ca(json_t *args, const char *path);
+
 /* ---- results as text ---- */
 
 /* "1 body", "2 bodies" */

@@ -82,6 +82,20 @@ bool ctl_command_has_option(const struct ctl_command *command,
 	return ctl_options[id].general != NULL;
 }
 
+bool ctl_option_is_known(enum ctl_option_id id, const char *noun)
+{
+	const struct ctl_option *option = &ctl_options[id];
+
+	if (option->noun)
+		return strcmp(option->noun, noun) == 0;
+	for (int i = OPT_NONE + 1; i < OPT_COUNT; i++)
+		if (ctl_options[i].noun &&
+		    strcmp(ctl_options[i].noun, noun) == 0 &&
+		    strcmp(ctl_options[i].name, option->name) == 0)
+			return false;
+	return true;
+}
+
 void ctl_command_synopsis(const struct ctl_command *command, struct buf *out)
 {
 	buf_add_slice(out, ctl_command_noun(command));

@@ -28,6 +28,11 @@ enum ctl_option_id {
 
 struct ctl_option {
 	const char *name; /* without "--" */
+	/*
+	 * Only commands with this first word know it; NULL: all. For them it
+	 * replaces another option of the same name.
+	 */
+	const char *noun;
 	char letters[CTL_LETTERS_MAX + 1];
 	const char *value;   /* the name of its value; NULL: it takes none */
 	const char *choices; /* values to complete, separated by spaces */
@@ -117,6 +122,9 @@ const struct ctl_command *ctl_command_next_form(const struct ctl_command *form);
 /* Whether the option is general or belongs to `command`, a first form. */
 bool ctl_command_has_option(const struct ctl_command *command,
 			    enum ctl_option_id id);
+
+/* Whether a command line whose first word is `noun` can have the option. */
+bool ctl_option_is_known(enum ctl_option_id id, const char *noun);
 
 /* Appends the name and arguments: "user add NAME". */
 void ctl_command_synopsis(const struct ctl_command *command, struct buf *out);

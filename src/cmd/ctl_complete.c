@@ -19,12 +19,13 @@ struct context {
 };
 
 /* The option that `word` ends with, if its value is the next word. */
-static const struct ctl_option *option_with_value(const char *word)
+static const struct ctl_option *option_with_value(const char *word,
+						  const char *noun)
 {
-	for (int id = OPT_NONE + 1; id < OPT_COUNT; id++) {
+	for (enum ctl_option_id id = OPT_NONE + 1; id < OPT_COUNT; id++) {
 		const struct ctl_option *option = &ctl_options[id];
 
-		if (!option->value)
+		if (!option->value || !ctl_option_is_known(id, noun))
 			continue;
 		if (word[1] == '-'
 			    ? strcmp(word + 2, option->name) == 0
@@ -54,7 +55,8 @@ static void read_context(struct context *context, int count, char *const *words)
 			context->options_ended = true;
 		} else if (!context->options_ended && word[0] == '-' &&
 			   word[1]) {
-			context->pending = option_with_value(word);
+			context->pending = option_with_value(
+				word, context->count ? context->words[0] : "");
 		} else if (context->count++ < NAME_WORDS_MAX) {
 			context->words[context->count - 1] = word;
 		}

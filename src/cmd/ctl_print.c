@@ -27,6 +27,19 @@ void ctl_print_size(const char *before, uint64_t octets, const char *after)
 	buf_fini(&size);
 }
 
+static void print_user(const json_t *user)
+{
+	const char *backend = ctl_text(user, "backend");
+
+	printf("%-32s  %6" PRIu64 "  %9" PRIu64 "  %s%s%s%s%s\n",
+	       ctl_text(user, "name"), ctl_number(user, "group"),
+	       ctl_number(user, "mailboxes"),
+	       flag(user, "enabled") ? "" : "disabled ",
+	       flag(user, "proxy") ? "proxy " : "",
+	       flag(user, "admin") ? "admin " : "",
+	       *backend ? "on backend " : "", backend);
+}
+
 void ctl_print_users(const json_t *result)
 {
 	const json_t *users = json_object_get(result, "users");
@@ -38,11 +51,7 @@ void ctl_print_users(const json_t *result)
 		return;
 	}
 	printf("%-32s  %6s  %9s  %s\n", "user", "group", "mailboxes", "");
-	json_array_foreach(users, index, user)
-		printf("%-32s  %6" PRIu64 "  %9" PRIu64 "  %s\n",
-		       ctl_text(user, "name"), ctl_number(user, "group"),
-		       ctl_number(user, "mailboxes"),
-		       flag(user, "enabled") ? "" : "disabled");
+	json_array_foreach(users, index, user) print_user(user);
 }
 
 /* On one line, or a line each. */

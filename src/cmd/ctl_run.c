@@ -20,7 +20,8 @@ static bool add_password(json_t *args)
 {
 	char password[CTL_PASSWORD_SIZE];
 	/* Only a new password is typed twice, not the one for a master. */
-	bool is_new = !json_object_get(args, "address");
+	bool is_new = !json_object_get(args, "address") &&
+		      !json_object_get(args, "user");
 	bool ok = ctl_read_password(password, is_new);
 
 	if (ok && is_new &&
@@ -96,17 +97,13 @@ void ctl_print_nothing(const json_t *result unused_arg)
 {
 }
 
-enum ctl_status ctl_run_request(struct ctl *ctl,
-				const struct ctl_invocation *line)
+/* Takes over `args`. */
+static enum ctl_status
+send_request(struct ctl *ctl, const struct ctl_command *command, json_t *args)
 {
-	const struct ctl_command *command = line->command;
-	json_t *args;
 	json_t *result;
-	enum ctl_status status = make_args(line, command->password, &args);
+	enum ctl_status status = ctl_call(ctl, command->name, args, &result);
 
-	if (status != CTL_DONE)
-		return status;
-	status = ctl_call(ctl, command->name, args, &result);
 	if (status != CTL_DONE)
 		return status;
 	if (ctl->json) {
@@ -122,6 +119,40 @@ enum ctl_status ctl_run_request(struct ctl *ctl,
 		status = CTL_NOT_DONE;
 	json_decref(result);
 	return status;
+}
+
+enum ctl_status ctl_run_request(struct ctl *ctl,
+				const struct ctl_invocation *line)
+{
+	json_t *args;
+	enum ctl_status status =
+		make_args(line, line->command->password, &args);
+
+	return status == CTL_DONE ? send_request(ctl, line->command, args)
+				  : status;
+}
+
+/* The same, with --yes, the file of --ca, and --user with its password. */
+enum ctl_status ctl_run_with_options(struct ctl *ctl,
+				     const struct ctl_invocation *line)
+{
+	const char *user = line->options[OPT_USER];
+	json_t *args;
+	enum ctl_status status = make_args(line, false, &args);
+
+	if (status != CTL_DONE)
+		return status;
+	if (!ctl_command_has_option(line->command, OPT_USER))
+		user = NULL;
+	if (has(line, OPT_YES))
+		json_object_set_new(args, "yes", json_string("yes"));
+	if ((has(line, OPT_CA) && !ctl_add_ca(args, line->options[OPT_CA])) ||
+	    (user && !add_arg(args, "user", user)) ||
+	    (user && *user && !add_password(args))) {
+		json_decref(args);
+		return CTL_NOT_DONE;
+	}
+	return send_request(ctl, line->command, args);
 }
 
 /* ---- commands that do more ---- */

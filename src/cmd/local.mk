@@ -10,6 +10,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/config_text.c \
 	src/cmd/config_text.h \
 	src/cmd/ctl.h \
+	src/cmd/ctl_backend.c \
 	src/cmd/ctl_call.c \
 	src/cmd/ctl_cluster.c \
 	src/cmd/ctl_command.c \

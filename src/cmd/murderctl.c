@@ -36,18 +36,21 @@ struct getopt_table {
 	char letters[OPT_COUNT * CTL_LETTERS_MAX * 2];
 };
 
-static void getopt_table_init(struct getopt_table *table)
+static void getopt_table_init(struct getopt_table *table, const char *noun)
 {
 	struct option *name = table->names;
 	char *out = table->letters;
 
 	memset(table, 0, sizeof(*table));
-	for (int id = OPT_NONE + 1; id < OPT_COUNT; id++, name++) {
+	for (enum ctl_option_id id = OPT_NONE + 1; id < OPT_COUNT; id++) {
 		const struct ctl_option *option = &ctl_options[id];
 
+		if (!ctl_option_is_known(id, noun))
+			continue;
 		name->name = option->name;
 		name->has_arg = option->value ? required_argument : no_argument;
-		name->val = LONG_OPTION_BASE + id;
+		name->val = LONG_OPTION_BASE + (int)id;
+		name++;
 		for (const char *letter = option->letters; *letter; letter++) {
 			*out++ = *letter;
 			if (option->value)
@@ -55,6 +58,23 @@ static void getopt_table_init(struct getopt_table *table)
 		}
 	}
 	memcpy(name, abbreviations, sizeof(abbreviations));
+}
+
+/* The first word that is neither an option nor the value of one, or "". */
+static const char *find_noun(int argc, char **argv)
+{
+	struct getopt_table table;
+	char letters[sizeof(table.letters) + 2];
+	const char *noun;
+
+	getopt_table_init(&table, "");
+	/* Stop at that word, and print no errors. */
+	(void)snprintf(letters, sizeof(letters), "+:%s", table.letters);
+	while (getopt_long(argc, argv, letters, table.names, NULL) != -1)
+		continue;
+	noun = optind < argc ? argv[optind] : "";
+	optind = 0; /* makes getopt_long start again */
+	return noun;
 }
 
 /* The option that getopt_long has found; OPT_NONE for an error. */
@@ -101,7 +121,7 @@ static int read_options(int argc, char **argv, struct ctl_invocation *line)
 	struct getopt_table table;
 	int found;
 
-	getopt_table_init(&table);
+	getopt_table_init(&table, find_noun(argc, argv));
 	while ((found = getopt_long(argc, argv, table.letters, table.names,
 				    NULL)) != -1) {
 		int status;

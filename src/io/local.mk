@@ -27,5 +27,6 @@ src_io_libio_a_SOURCES = \
 	src/io/sys.c src/io/sys.h \
 	src/io/thread.c src/io/thread.h \
 	src/io/tls.c src/io/tls.h src/io/tls_ssl.h \
+	src/io/tls_ca.c src/io/tls_ca.h \
 	src/io/tls_make.c \
 	src/io/tls_ticket.c

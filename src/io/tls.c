@@ -483,6 +483,18 @@ enum err io_tls_client_new(const struct io_tls_pair *pair, struct buf *why,
 	return tls_load(tls_new(false, pair, pair ? 1 : 0), why, tls_r);
 }
 
+struct io_tls *tls_client_with_store(X509_STORE *store)
+{
+	struct io_tls *tls = tls_new(false, NULL, 0);
+	SSL_CTX *ctx = tls_ctx_new(TLS_client_method());
+
+	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
+	SSL_CTX_set_cert_store(ctx, store);
+	tls->set = tls_set_new(tls);
+	tls->set->ctx[tls->set->count++] = ctx;
+	return tls;
+}
+
 SSL *tls_ssl_new(struct io_tls *tls, struct tls_set **set_r)
 {
 	struct tls_set *set;

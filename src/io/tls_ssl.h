@@ -18,6 +18,10 @@ struct tls_set;
 /* A connection of the newest set, and a reference to the set. */
 SSL *tls_ssl_new(struct io_tls *tls, struct tls_set **set_r);
 
+/* A client context that trusts `store`, which it takes over. Never reload it.
+ */
+struct io_tls *tls_client_with_store(X509_STORE *store);
+
 /* Were the certificates of clients checked against CAs? */
 bool tls_set_names_clients(const struct tls_set *set);
 

@@ -57,6 +57,9 @@ void directory_apply_foreign_load(struct directory_apply *a);
 void directory_apply_quarantine(struct directory_apply *a);
 void directory_apply_undelete(struct directory_apply *a);
 void directory_apply_purge(struct directory_apply *a);
+void directory_apply_backend_put(struct directory_apply *a);
+void directory_apply_backend_drop(struct directory_apply *a);
+void directory_apply_account_set(struct directory_apply *a);
 
 /* ---- directory_fsm.c ---- */
 
@@ -109,6 +112,13 @@ must_use enum err directory_member_look(struct directory_apply *a,
 /* Gives it its number and writes it. Its slices are not the transaction's. */
 void directory_member_insert(struct directory_apply *a,
 			     struct directory_member *member);
+
+/* ---- directory_user.c ---- */
+
+/* Adds a user as LOGIN_ADD does, or returns its refusal and writes nothing. */
+must_use enum err
+directory_login_insert(struct directory_apply *a,
+		       const struct directory_user_add *login);
 
 /* ---- directory_tree.c ---- */
 

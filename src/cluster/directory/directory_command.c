@@ -9,6 +9,7 @@
 #include "cluster/directory/directory_command.h"
 
 #include "base/panic.h"
+#include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_result.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/foreign_limits.h"
@@ -373,6 +374,33 @@ static void quarantine_fields(struct codec *codec,
 	command->how = (enum directory_quarantine_how)how;
 }
 
+static void backend_put_fields(struct codec *codec,
+			       struct directory_backend_put *command)
+{
+	directory_backend_fields(codec, &command->backend);
+}
+
+static void backend_drop_fields(struct codec *codec,
+				struct directory_backend_drop *command)
+{
+	directory_backend_name_field(codec, &command->name);
+}
+
+static void account_set_fields(struct codec *codec,
+			       struct directory_account_set *command)
+{
+	user_name(codec, &command->account.user);
+	codec_bits(codec, &command->fields,
+		   DIRECTORY_ACCOUNT_BACKEND | DIRECTORY_ACCOUNT_PROXY |
+			   DIRECTORY_ACCOUNT_ADMIN | DIRECTORY_ACCOUNT_HIDE |
+			   DIRECTORY_ACCOUNT_LEARN);
+	directory_backend_name_field(codec, &command->account.backend);
+	codec_bool(codec, &command->account.proxy);
+	codec_bool(codec, &command->account.admin);
+	if ((command->fields & DIRECTORY_ACCOUNT_LEARN) != 0)
+		directory_keys_fields(codec, &command->keys);
+}
+
 #define COMMAND_DEFINE(x)                                                    \
 	enum err directory_##x##_encode(const struct directory_##x *command, \
 					struct buf *out)                     \
@@ -428,6 +456,9 @@ COMMAND_DEFINE(foreign_load)
 COMMAND_DEFINE(quarantine)
 COMMAND_DEFINE(undelete)
 COMMAND_DEFINE(purge)
+COMMAND_DEFINE(backend_put)
+COMMAND_DEFINE(backend_drop)
+COMMAND_DEFINE(account_set)
 
 static const struct {
 	const char *name;

@@ -22,6 +22,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/exhaustive.h"
+#include "cluster/directory/backends.h"
 #include "cluster/directory/directory.h"
 #include "raft/apply/command.h"
 
@@ -80,7 +81,11 @@ enum directory_space {
 	X(QUARANTINE, 88, 4, KEEPS, quarantine, quarantine, "QUARANTINE")     \
 	X(LOGIN_ADD, 89, 4, GROWS, user_add, user_add, "LOGIN_ADD")           \
 	X(UNDELETE, 90, 5, KEEPS, undelete, undelete, "UNDELETE")             \
-	X(PURGE, 91, 5, FREES, purge, purge_now, "PURGE_NOW")
+	X(PURGE, 91, 5, FREES, purge, purge_now, "PURGE_NOW")                 \
+	X(BACKEND_PUT, 92, 6, KEEPS, backend_put, backend_put, "BACKEND_PUT") \
+	X(BACKEND_DROP, 93, 6, FREES,                                         \
+	  backend_drop, backend_drop, "BACKEND_DROP")                         \
+	X(ACCOUNT_SET, 94, 6, KEEPS, account_set, account_set, "ACCOUNT_SET")
 /* clang-format on */
 
 enum directory_command_kind {
@@ -428,6 +433,50 @@ struct directory_user_forget_result {
 	bool more;
 };
 
+/* ---- foreign backends and accounts ---- */
+
+/*
+ * Adds a backend (epoch 0), or replaces the record that has this epoch.
+ *
+ * EXISTS; NOTFOUND; STALE: another epoch; INUSE: another backend is the
+ * default; LIMIT: DIRECTORY_BACKENDS_MAX.
+ */
+struct directory_backend_put {
+	struct directory_backend backend;
+};
+
+/* NOTFOUND; INUSE: a user is assigned to it. */
+struct directory_backend_drop {
+	struct slice name;
+};
+
+enum directory_account_field {
+	DIRECTORY_ACCOUNT_BACKEND = 1 << 0,
+	DIRECTORY_ACCOUNT_PROXY = 1 << 1,
+	DIRECTORY_ACCOUNT_ADMIN = 1 << 2,
+	DIRECTORY_ACCOUNT_HIDE = 1 << 3, /* the user may have local mailboxes */
+	DIRECTORY_ACCOUNT_LEARN = 1 << 4, /* `keys` are given */
+};
+
+/*
+ * Changes the named fields of a user's account record. An unknown user who is
+ * assigned to a backend is added as by LOGIN_ADD, without a password. A user
+ * whose assignment ends gets an INBOX if there is none.
+ *
+ * LEARN stores the keys of a password that a backend has accepted. An unknown
+ * user is added with the keys and the named fields. Of an existing user only
+ * the keys change, and only if the stored ones still have `keys.version`.
+ *
+ * NOTFOUND: no such user; NONEXISTENT_PARENT: no such backend; HASCHILDREN: the
+ * user has local mailboxes, and HIDE is not set; STALE: the keys have changed;
+ * and the refusals of LOGIN_ADD.
+ */
+struct directory_account_set {
+	uint8_t fields; /* enum directory_account_field */
+	struct directory_account account;
+	struct directory_keys keys;
+};
+
 /* ---- members ---- */
 
 /*
@@ -606,6 +655,9 @@ DIRECTORY_CODEC(grant_drop);
 DIRECTORY_CODEC(quarantine);
 DIRECTORY_CODEC(undelete);
 DIRECTORY_CODEC(purge);
+DIRECTORY_CODEC(backend_put);
+DIRECTORY_CODEC(backend_drop);
+DIRECTORY_CODEC(account_set);
 
 /* Payloads of commands that were done; the others' are empty. */
 #define DIRECTORY_RESULT(x)                       \

@@ -7,6 +7,7 @@
 #include "cluster/directory/directory.h"
 
 #include "base/panic.h"
+#include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/foreign_limits.h"
 #include "raft/apply/row.h"
@@ -213,6 +214,34 @@ bool directory_grant_next(struct directory_walk *walk,
 {
 	return walk_next(walk) &&
 	       directory_grant_of_row(walk->txn, &walk->cursor, grant_r);
+}
+
+void directory_backend_walk(struct directory_walk *walk, struct store_txn *txn)
+{
+	walk_begin(walk, txn, DIRECTORY_TABLE_BACKEND, SLICE_NONE, SLICE_NONE);
+}
+
+bool directory_backend_next(struct directory_walk *walk,
+			    struct directory_backend *backend_r)
+{
+	return walk_next(walk) &&
+	       directory_backend_of_row(walk->txn, &walk->cursor, backend_r);
+}
+
+void directory_account_walk(struct directory_walk *walk, struct store_txn *txn,
+			    struct slice after)
+{
+	struct store_key from = behind_name(after);
+
+	walk_begin(walk, txn, DIRECTORY_TABLE_ACCOUNT, SLICE_NONE,
+		   store_key_slice(&from));
+}
+
+bool directory_account_next(struct directory_walk *walk,
+			    struct directory_account *account_r)
+{
+	return walk_next(walk) &&
+	       directory_account_of_row(walk->txn, &walk->cursor, account_r);
 }
 
 void directory_group_walk(struct directory_walk *walk, struct store_txn *txn)

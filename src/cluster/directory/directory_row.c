@@ -13,7 +13,7 @@
 const char *const directory_table_names[DIRECTORY_TABLES] = {
 	"counter", "member", "group",        "mailbox", "by_id",
 	"by_acl",  "user",   "subscription", "intent",  "change",
-	"setting", "token",  "grant",
+	"setting", "token",  "grant",        "backend", "account",
 };
 
 /* ---- keys ---- */

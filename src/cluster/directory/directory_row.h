@@ -24,6 +24,8 @@ enum directory_table {
 	DIRECTORY_TABLE_SETTING,      /* name -> value */
 	DIRECTORY_TABLE_TOKEN,        /* SHA-256 of the secret */
 	DIRECTORY_TABLE_GRANT,        /* user */
+	DIRECTORY_TABLE_BACKEND,      /* name in lower case */
+	DIRECTORY_TABLE_ACCOUNT,      /* user */
 	DIRECTORY_TABLE_END,
 };
 

@@ -7,6 +7,7 @@
  * subscriptions.
  */
 #include "base/mem.h"
+#include "base/panic.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/user_lookup.h"
 
@@ -193,6 +194,21 @@ void directory_apply_user_add(struct directory_apply *a)
 	buf_fini(&inbox);
 }
 
+enum err directory_login_insert(struct directory_apply *a,
+				const struct directory_user_add *login)
+{
+	struct directory_place place;
+	enum err err;
+
+	MUST(!wants_inbox(a));
+	err = user_add_look(a, login, SLICE_NONE, &place);
+	if (err == ERR_NONE)
+		err = forget_before(a, login->name);
+	if (err == ERR_NONE)
+		user_add_write(a, login, SLICE_NONE, &place);
+	return err;
+}
+
 /* ---- USER_SET ---- */
 
 void directory_apply_user_set(struct directory_apply *a)
@@ -330,6 +346,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	removal_subscriptions(a, r);
 	store_del(a->txn, DIRECTORY_TABLE_USER, store_key_slice(&key));
 	store_del(a->txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key));
+	store_del(a->txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key));
 	directory_homes_add(a, r->user.group, -1);
 	removal_purge(a, r);
 	(void)directory_new_intent(a, &forget);

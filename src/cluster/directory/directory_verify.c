@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/directory_verify.h"
 #include "raft/apply/findings.h"
@@ -439,6 +440,7 @@ uint64_t directory_verify(struct store_txn *txn, directory_finding *finding,
 	check_groups(&v);
 	directory_verify_nodes(txn, &v.findings);
 	check_grants(&v);
+	directory_verify_backends(txn, &v.findings);
 	check_intents(&v);
 	check_changes(&v);
 	buf_fini(&v.homes);

@@ -2,8 +2,12 @@
 
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/acl_lookup.c src/cluster/directory/acl_lookup.h \
+	src/cluster/directory/backend_row.c \
+	src/cluster/directory/backend_row.h \
+	src/cluster/directory/backends.c src/cluster/directory/backends.h \
 	src/cluster/directory/directory.h \
 	src/cluster/directory/directory_apply.h \
+	src/cluster/directory/directory_backend.c \
 	src/cluster/directory/directory_command.c \
 	src/cluster/directory/directory_command.h \
 	src/cluster/directory/directory_deleted.c \

@@ -600,6 +600,53 @@ static enum err foreign_load(struct slice body, struct arena *arena unused_arg,
 	return err;
 }
 
+/* Never the password. */
+static enum err backend_put(struct slice body, struct arena *arena unused_arg,
+			    struct buf *out)
+{
+	struct directory_backend_put command;
+	enum err err = directory_backend_put_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "name", command.backend.name);
+	json_text(out, "imap", command.backend.imap);
+	json_text(out, "lmtp", command.backend.lmtp);
+	json_flag(out, "default", command.backend.is_default);
+	return ERR_NONE;
+}
+
+static enum err backend_drop(struct slice body, struct arena *arena unused_arg,
+			     struct buf *out)
+{
+	struct directory_backend_drop command;
+	enum err err = directory_backend_drop_decode(body, &command);
+
+	if (!err)
+		json_text(out, "name", command.name);
+	return err;
+}
+
+static enum err account_set(struct slice body, struct arena *arena unused_arg,
+			    struct buf *out)
+{
+	struct directory_account_set command;
+	enum err err = directory_account_set_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "name", command.account.user);
+	if (command.fields & DIRECTORY_ACCOUNT_BACKEND)
+		json_text(out, "backend", command.account.backend);
+	if (command.fields & DIRECTORY_ACCOUNT_PROXY)
+		json_flag(out, "proxy", command.account.proxy);
+	if (command.fields & DIRECTORY_ACCOUNT_ADMIN)
+		json_flag(out, "admin", command.account.admin);
+	if (command.fields & DIRECTORY_ACCOUNT_LEARN)
+		json_flag(out, "learned", true);
+	return ERR_NONE;
+}
+
 /* ---- all kinds ---- */
 
 /* For commands of which only the kind is printed. */

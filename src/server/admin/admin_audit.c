@@ -13,10 +13,12 @@
 
 /* The most telling ones first: a line has limited room. */
 static const char *const public_args[] = {
-	"name",    "user",   "to",   "identifier",    "rights", "by",
-	"mailbox", "folder", "id",   "group",         "roles",  "zone",
-	"zones",   "weight", "life", "replicas",      "mode",   "server",
-	"servers", "follow", "drop", "authoritative", "all",    "address",
+	"name",    "user",    "to",    "identifier",    "rights", "by",
+	"mailbox", "folder",  "id",    "group",         "roles",  "zone",
+	"zones",   "weight",  "life",  "replicas",      "mode",   "server",
+	"servers", "follow",  "drop",  "authoritative", "all",    "address",
+	"backend", "local",   "proxy", "admin",         "imap",   "lmtp",
+	"tls",     "default",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,

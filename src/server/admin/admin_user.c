@@ -197,6 +197,23 @@ static json_t *user_json(const struct directory_user *user)
 			 (json_int_t)user->quota_octets);
 }
 
+/* These keys appear only where they are set. */
+static json_t *with_account(json_t *item, struct store_txn *txn,
+			    struct slice user)
+{
+	struct directory_account account;
+
+	directory_account_get(txn, user, &account);
+	if (account.backend.len > 0)
+		json_object_set_new(item, "backend",
+				    admin_string(account.backend));
+	if (account.proxy)
+		json_object_set_new(item, "proxy", json_true());
+	if (account.admin)
+		json_object_set_new(item, "admin", json_true());
+	return item;
+}
+
 static void list(struct admin_call *call unused_arg, struct store_txn *txn,
 		 json_t *items)
 {
@@ -205,7 +222,8 @@ static void list(struct admin_call *call unused_arg, struct store_txn *txn,
 
 	directory_user_walk(&walk, txn, SLICE_NONE);
 	while (directory_user_next(&walk, &user))
-		json_array_append_new(items, user_json(&user));
+		json_array_append_new(
+			items, with_account(user_json(&user), txn, user.name));
 	directory_walk_end(&walk);
 }
 

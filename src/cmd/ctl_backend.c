@@ -1,0 +1,93 @@
+/*
+ * murderctl backend: reads the CA file, and prints the results.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/ctl.h"
+
+#define CA_FILE_MAX ((size_t)512 * 1024) /* bytes; the daemon takes less */
+
+/* Appends the file's content; returns 0 or an errno. */
+static int read_file(const char *path, struct buf *out)
+{
+	FILE *file = fopen(path, "re");
+	int error = 0;
+
+	if (!file)
+		return errno;
+	out->len = fread(buf_reserve(out, CA_FILE_MAX + 1), 1, CA_FILE_MAX + 1,
+			 file);
+	if (ferror(file))
+		error = errno;
+	else if (out->len > CA_FILE_MAX)
+		error = EFBIG;
+	(void)fclose(file);
+	return error;
+}
+
+/* A private key in the same file must not reach the directory. */
+static void add_certificates(const char *text, struct buf *out)
+{
+	static const char last[] = "-----END CERTIFICATE-----";
+	const char *begin;
+	const char *end;
+
+	while ((begin = strstr(text, "-----BEGIN CERTIFICATE-----")) != NULL &&
+	       (end = strstr(begin, last)) != NULL) {
+		text = end + strlen(last);
+		buf_add(out, begin, (size_t)(text - begin));
+		buf_add_octet(out, '\n');
+	}
+}
+
+bool ctl_add_ca(json_t *args, const char *path)
+{
+	struct buf text = { 0 };
+	struct buf pem = { 0 };
+	int error = *path ? read_file(path, &text) : 0;
+	json_t *value = NULL;
+
+	add_certificates(buf_cstr(&text), &pem);
+	if (!error && (pem.len > 0 || !*path))
+		value = json_string(buf_cstr(&pem));
+	if (value)
+		json_object_set_new(args, "ca", value);
+	else
+		fprintf(stderr, "murderctl: --ca %s: %s\n", path,
+			error ? strerror(error)
+			      : "the file has no certificate in PEM format");
+	buf_fini(&text);
+	buf_fini(&pem);
+	return value != NULL;
+}
+
+static const char *text_or_dash(const json_t *object, const char *key)
+{
+	const char *text = ctl_text(object, key);
+
+	return *text ? text : "-";
+}
+
+void ctl_print_backends(const json_t *result)
+{
+	const json_t *backends = json_object_get(result, "backends");
+	const json_t *backend;
+	size_t index;
+
+	if (!json_array_size(backends)) {
+		printf("no backends\n");
+		return;
+	}
+	printf("%-12s  %-21s  %-21s  %-8s  %-10s  %5s\n", "backend", "imap",
+	       "lmtp", "tls", "proxy user", "users");
+	json_array_foreach(backends, index, backend) printf(
+		"%-12s  %-21s  %-21s  %-8s  %-10s  %5" PRIu64 "%s\n",
+		ctl_text(backend, "name"), ctl_text(backend, "imap"),
+		text_or_dash(backend, "lmtp"), ctl_text(backend, "tls"),
+		text_or_dash(backend, "user"), ctl_number(backend, "users"),
+		json_is_true(json_object_get(backend, "default")) ? "  default"
+								  : "");
+}

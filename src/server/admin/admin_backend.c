@@ -1,0 +1,425 @@
+/*
+ * backend add, set, list and remove.
+ *
+ * Each command checks the directory first, so that a refusal has a reason.
+ * Apply checks again. The proxy password is never part of an answer.
+ */
+#include <inttypes.h>
+
+#include "base/digest.h"
+#include "base/mem.h"
+#include "base/printable.h"
+#include "cluster/directory/directory_command.h"
+#include "io/addr.h"
+#include "io/tls_ca.h"
+#include "server/admin/admin_call.h"
+
+/* ---- options ---- */
+
+/* Replaces `*value` if the request has the option. */
+static void take(const struct admin_call *call, const char *key,
+		 struct slice *value)
+{
+	struct slice given = admin_text_or_none(call, key);
+
+	if (given.data)
+		*value = given;
+}
+
+static bool is_given(const struct admin_call *call, const char *key)
+{
+	return admin_text_or_none(call, key).data != NULL;
+}
+
+static bool take_tls(struct admin_call *call, const char *key,
+		     enum directory_backend_tls *tls)
+{
+	struct slice given = admin_text_or_none(call, key);
+
+	if (!given.data)
+		return true;
+	for (*tls = DIRECTORY_BACKEND_TLS_NONE;
+	     *tls <= DIRECTORY_BACKEND_TLS_IMPLICIT; ++*tls)
+		if (slice_eq(given,
+			     slice_str(directory_backend_tls_name(*tls))))
+			return true;
+	admin_fail(call, ERR_INVALID,
+		   "--%s must be none, starttls or implicit, not \"%.*s\"", key,
+		   SLICE_FMT(given));
+	return false;
+}
+
+static bool is_address(struct slice address, bool may_be_path)
+{
+	struct io_place place;
+
+	if (address.len > DIRECTORY_ADDRESS_MAX ||
+	    printable_span(address) < address.len ||
+	    io_place_parse(address, &place))
+		return false;
+	if (place.local)
+		return may_be_path;
+	return place.host[0] != '\0' && place.port != 0 &&
+	       !strpbrk(place.host, " /@");
+}
+
+/* What is wrong with the record, or NULL. */
+static const char *fault_of(const struct directory_backend *backend)
+{
+	if (!is_address(backend->imap, false))
+		return "--imap needs HOST:PORT, as in imap.example.org:143 or "
+		       "[2001:db8::2]:993";
+	if (backend->lmtp.len > 0 && !is_address(backend->lmtp, true))
+		return "--lmtp needs HOST:PORT, as in imap.example.org:24, or "
+		       "the absolute path of a socket";
+	if (slice_has_prefix(backend->lmtp, SLICE_LIT("/")) &&
+	    backend->lmtp_tls != DIRECTORY_BACKEND_TLS_NONE)
+		return "LMTP on a Unix socket needs --lmtp-tls none";
+	if (backend->ca.len > DIRECTORY_BACKEND_CA_MAX)
+		return "--ca: the file is larger than 32 KiB; give only the CA "
+		       "that signed the backend's certificate";
+	if (backend->ca.len > 0 && !io_tls_ca_is_valid(backend->ca))
+		return "--ca: the file has no PEM certificate, or a damaged "
+		       "one";
+	if (backend->user.len > DIRECTORY_BACKEND_USER_MAX ||
+	    printable_span(backend->user) < backend->user.len)
+		return "--user: the name is too long or has control characters";
+	if (backend->user.len > 0 &&
+	    (backend->password.len == 0 ||
+	     backend->password.len > DIRECTORY_BACKEND_PASSWORD_MAX))
+		return "--user needs a password of 1 to 1024 bytes";
+	return NULL;
+}
+
+/* LMTP has no port for implicit TLS by convention, so it uses STARTTLS. */
+static enum directory_backend_tls
+usual_lmtp_tls(const struct directory_backend *backend)
+{
+	if (backend->tls == DIRECTORY_BACKEND_TLS_NONE ||
+	    slice_has_prefix(backend->lmtp, SLICE_LIT("/")))
+		return DIRECTORY_BACKEND_TLS_NONE;
+	return DIRECTORY_BACKEND_TLS_STARTTLS;
+}
+
+/* False: the call has failed. */
+static bool take_options(struct admin_call *call,
+			 struct directory_backend *backend)
+{
+	bool usual = backend->lmtp_tls == usual_lmtp_tls(backend);
+	const char *fault;
+
+	take(call, "imap", &backend->imap);
+	take(call, "lmtp", &backend->lmtp);
+	take(call, "ca", &backend->ca);
+	take(call, "user", &backend->user);
+	if (is_given(call, "user"))
+		backend->password = admin_text_or_none(call, "password");
+	if (is_given(call, "default"))
+		backend->is_default = slice_eq(
+			admin_text_or_none(call, "default"), SLICE_LIT("yes"));
+	if (backend->epoch == 0)
+		backend->tls =
+			slice_has_suffix(backend->imap, SLICE_LIT(":993"))
+				? DIRECTORY_BACKEND_TLS_IMPLICIT
+				: DIRECTORY_BACKEND_TLS_STARTTLS;
+	if (!take_tls(call, "tls", &backend->tls))
+		return false;
+	if (usual)
+		backend->lmtp_tls = usual_lmtp_tls(backend);
+	if (!take_tls(call, "lmtp-tls", &backend->lmtp_tls))
+		return false;
+	fault = fault_of(backend);
+	if (fault)
+		admin_fail(call, ERR_INVALID, "%s", fault);
+	return !fault;
+}
+
+/* ---- add and set ---- */
+
+struct edit {
+	struct arena arena;
+	struct directory_backend backend; /* epoch 0: there is none */
+	struct slice default_name;
+	bool adds;
+};
+
+static void wipe(struct slice secret)
+{
+	if (secret.len > 0)
+		secret_wipe((void *)(uintptr_t)secret.data, secret.len);
+}
+
+static void edit_fini(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+
+	wipe(edit->backend.password);
+	arena_fini(&edit->arena);
+	mem_free(edit);
+}
+
+static void done(struct admin_call *call)
+{
+	admin_ok(call, NULL);
+}
+
+static bool edit_load(struct admin_call *call, struct edit *edit,
+		      struct slice name)
+{
+	struct directory_backend backend;
+	struct store_txn *txn;
+
+	if (!admin_read(call, 0, &txn))
+		return false;
+	edit->backend.name = name;
+	if (directory_backend_find(txn, name, &backend)) {
+		directory_backend_keep(&backend, &edit->arena);
+		edit->backend = backend;
+	}
+	if (directory_backend_default(txn, &backend))
+		edit->default_name = arena_slice(&edit->arena, backend.name);
+	store_end(&txn);
+	return true;
+}
+
+static void edit_propose(struct admin_call *call)
+{
+	struct slice name = admin_text_or_none(call, "name");
+	struct edit *edit = call->state;
+	struct directory_backend_put command;
+	enum err err;
+
+	if (!edit_load(call, edit, name))
+		return;
+	if (edit->adds != (edit->backend.epoch == 0)) {
+		admin_fail(call, edit->adds ? ERR_EXISTS : ERR_NOTFOUND,
+			   "backend \"%.*s\" %s", SLICE_FMT(name),
+			   edit->adds ? "already exists; change it with "
+					"`murderctl backend set`"
+				      : "does not exist");
+		return;
+	}
+	if (!take_options(call, &edit->backend))
+		return;
+	if (edit->backend.is_default && edit->default_name.len > 0 &&
+	    !slice_eq_nocase(edit->default_name, name)) {
+		admin_fail(call, ERR_INUSE,
+			   "there is a default backend already; first run "
+			   "`murderctl backend set %.*s --no-default`",
+			   SLICE_FMT(edit->default_name));
+		return;
+	}
+	command.backend = edit->backend;
+	err = directory_backend_put_encode(&command, admin_body(call));
+	admin_propose(call, 0, DIRECTORY_BACKEND_PUT, err,
+		      edit->adds ? "backend add" : "backend set", done);
+}
+
+static void edit_begin(struct admin_call *call, bool adds)
+{
+	struct edit *edit;
+	struct slice name;
+
+	if (!admin_all_know(call, DIRECTORY_BACKEND_PUT) ||
+	    !admin_text(call, "name", &name))
+		return;
+	if (!directory_backend_name_ok(name)) {
+		admin_fail(call, ERR_INVALID,
+			   "\"%.*s\" cannot be the name of a backend: use "
+			   "letters, digits, '.', '-' and '_'",
+			   SLICE_FMT(name));
+		return;
+	}
+	edit = mem_zalloc(1, sizeof(*edit));
+	edit->adds = adds;
+	call->state = edit;
+	call->fini = edit_fini;
+	admin_read_index(call, 0, edit_propose);
+}
+
+void admin_backend_add(struct admin_call *call)
+{
+	edit_begin(call, true);
+}
+
+void admin_backend_set(struct admin_call *call)
+{
+	edit_begin(call, false);
+}
+
+/* ---- what uses a backend; on a worker ---- */
+
+struct usage {
+	uint64_t users;     /* assigned to it */
+	uint64_t mailboxes; /* located there */
+	struct buf example; /* the first user */
+};
+
+static void count_users(struct store_txn *txn, struct slice name,
+			struct usage *usage)
+{
+	struct directory_account account;
+	struct directory_walk walk;
+
+	directory_account_walk(&walk, txn, SLICE_NONE);
+	while (directory_account_next(&walk, &account))
+		if (slice_eq_nocase(account.backend, name) && !usage->users++)
+			buf_add_slice(&usage->example, account.user);
+	directory_walk_end(&walk);
+}
+
+static void count_mailboxes(struct store_txn *txn, struct slice name,
+			    struct usage *usage)
+{
+	struct directory_mailbox mailbox;
+	struct directory_backend backend;
+	struct directory_walk walk;
+
+	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
+	while (directory_mailbox_next(&walk, &mailbox))
+		if (directory_mailbox_home(txn, &mailbox, &backend) ==
+			    DIRECTORY_HOME_LOCATED &&
+		    slice_eq_nocase(backend.name, name))
+			usage->mailboxes++;
+	directory_walk_end(&walk);
+}
+
+/* ---- list ---- */
+
+static json_t *backend_json(struct store_txn *txn,
+			    const struct directory_backend *backend)
+{
+	struct usage usage = { 0 };
+
+	count_users(txn, backend->name, &usage);
+	buf_fini(&usage.example);
+	return json_pack("{s:o, s:o, s:o, s:s, s:s, s:b, s:o, s:b, s:I}",
+			 "name", admin_string(backend->name), "imap",
+			 admin_string(backend->imap), "lmtp",
+			 admin_string(backend->lmtp), "tls",
+			 directory_backend_tls_name(backend->tls), "lmtp_tls",
+			 directory_backend_tls_name(backend->lmtp_tls), "ca",
+			 backend->ca.len > 0, "user",
+			 admin_string(backend->user), "default",
+			 (int)backend->is_default, "users",
+			 (json_int_t)usage.users);
+}
+
+static void list(struct admin_call *call unused_arg, struct store_txn *txn,
+		 json_t *items)
+{
+	struct directory_backend backend;
+	struct directory_walk walk;
+
+	directory_backend_walk(&walk, txn);
+	while (directory_backend_next(&walk, &backend))
+		json_array_append_new(items, backend_json(txn, &backend));
+	directory_walk_end(&walk);
+}
+
+void admin_backend_list(struct admin_call *call)
+{
+	admin_list(call, "backends", list);
+}
+
+/* ---- remove ---- */
+
+struct removal {
+	struct slice name;
+	struct usage usage;
+	bool was_default;
+	enum err err;
+};
+
+static void removal_fini(struct admin_call *call)
+{
+	struct removal *removal = call->state;
+
+	buf_fini(&removal->usage.example);
+	mem_free(removal);
+}
+
+static void removal_count(struct admin_call *call)
+{
+	struct store_env *env = replica_env(node_directory(call->node));
+	struct removal *removal = call->state;
+	struct directory_backend backend;
+	struct store_txn *txn;
+
+	removal->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	if (removal->err)
+		return;
+	if (directory_backend_find(txn, removal->name, &backend)) {
+		removal->was_default = backend.is_default;
+		count_users(txn, removal->name, &removal->usage);
+		count_mailboxes(txn, removal->name, &removal->usage);
+	} else {
+		removal->err = ERR_NOTFOUND;
+	}
+	if (store_txn_error(txn))
+		removal->err = store_txn_error(txn);
+	store_end(&txn);
+}
+
+static void removed(struct admin_call *call)
+{
+	const struct removal *removal = call->state;
+
+	admin_ok(call,
+		 json_pack("{s:s*}", "warning",
+			   removal->was_default
+				   ? "this was the default backend: "
+				     "unknown users are refused from now on"
+				   : NULL));
+}
+
+static void removal_propose(struct admin_call *call)
+{
+	struct removal *removal = call->state;
+	const struct directory_backend_drop command = { removal->name };
+	struct usage *usage = &removal->usage;
+
+	if (removal->err)
+		admin_fail(call, removal->err, "backend \"%.*s\": %s",
+			   SLICE_FMT(removal->name), err_text(removal->err));
+	else if (usage->users > 0)
+		admin_fail(call, ERR_INUSE,
+			   "backend \"%.*s\" is in use by %" PRIu64
+			   " user%s, such as \"%s\"; migrate or remove them, "
+			   "or use `murderctl user set`",
+			   SLICE_FMT(removal->name), usage->users,
+			   usage->users == 1 ? "" : "s",
+			   buf_cstr(&usage->example));
+	else if (usage->mailboxes > 0 && !is_given(call, "yes"))
+		admin_fail(call, ERR_INUSE,
+			   "backend \"%.*s\" is in use: MUPDATE lists %" PRIu64
+			   " mailbox%s there; with --yes it is removed anyway, "
+			   "and they become unreachable",
+			   SLICE_FMT(removal->name), usage->mailboxes,
+			   usage->mailboxes == 1 ? "" : "es");
+	else
+		admin_propose(call, 0, DIRECTORY_BACKEND_DROP,
+			      directory_backend_drop_encode(&command,
+							    admin_body(call)),
+			      "backend remove", removed);
+}
+
+static void removal_begin(struct admin_call *call)
+{
+	admin_on_pool(call, removal_count, removal_propose);
+}
+
+void admin_backend_remove(struct admin_call *call)
+{
+	struct removal *removal;
+	struct slice name;
+
+	if (!admin_all_know(call, DIRECTORY_BACKEND_DROP) ||
+	    !admin_text(call, "name", &name))
+		return;
+	removal = mem_zalloc(1, sizeof(*removal));
+	removal->name = name;
+	call->state = removal;
+	call->fini = removal_fini;
+	admin_read_index(call, 0, removal_begin);
+}
