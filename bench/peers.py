@@ -5,6 +5,7 @@ server runs in a mount namespace of its own, where the unpacked files lie over
 /usr and its temporary folder is /mnt. That needs root.
 """
 
+import fcntl
 import os
 import resource
 import shutil
@@ -29,11 +30,14 @@ ENTER = ('mount -t overlay overlay -o lowerdir=usr:/usr /usr && '
 def unpacked(program: str) -> Path:
     folder = ROOT / "build-peers" / program
     done = folder / "unpacked"
-    if not done.exists():
-        shutil.rmtree(folder, ignore_errors=True)
-        subprocess.run([ROOT / "tools/unpack", folder, *PACKAGES[program]],
-                       check=True)
-        done.touch()
+    folder.parent.mkdir(exist_ok=True)
+    with open(folder.parent / "lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # tests start servers side by side
+        if not done.exists():
+            shutil.rmtree(folder, ignore_errors=True)
+            subprocess.run([ROOT / "tools/unpack", folder, *PACKAGES[program]],
+                           check=True)
+            done.touch()
     return folder
 
 
@@ -64,17 +68,21 @@ class Server:
             sys.exit("cannot start %s: run as root" % name)
         for port in filter(listens, ports.values()):
             sys.exit("cannot start %s: port %d is in use" % (name, port))
-        files = unpacked(command[0])
+        self.command = command
+        self.files = unpacked(command[0])
         _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
         self.folder = Path(tempfile.mkdtemp(prefix="bench-", dir=ROOT))
         self.prepare(text)
-        with open(self.folder / "log", "wb") as log:
+        self.start()
+
+    def start(self) -> None:
+        with open(self.folder / "log", "ab") as log:
             self.process = subprocess.Popen(
                 ["unshare", "--mount", "sh", "-c", ENTER, self.folder,
-                 "/usr/sbin/" + command[0], *command[1:]], cwd=files,
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                start_new_session=True)
+                 "/usr/sbin/" + self.command[0], *self.command[1:]],
+                cwd=self.files, stdin=subprocess.DEVNULL, stdout=log,
+                stderr=log, start_new_session=True)
         try:
             self.await_ports()
         except BaseException:

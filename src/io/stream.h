@@ -85,6 +85,10 @@ io_stream_connect(struct io_loop *loop, const struct io_place *place,
 		  struct io_tls *tls, const struct io_tls_peer *peer,
 		  const struct io_stream_ops *ops, void *owner);
 
+/* From now on the callbacks go to `ops`, for `owner`. There is no new `up`. */
+void io_stream_set_owner(struct io_stream *stream,
+			 const struct io_stream_ops *ops, void *owner);
+
 void *io_stream_owner(const struct io_stream *stream);
 struct io_loop *io_stream_loop(const struct io_stream *stream);
 const struct io_addr *io_stream_peer(const struct io_stream *stream);

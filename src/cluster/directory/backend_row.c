@@ -149,6 +149,7 @@ static void account_fields(struct codec *codec,
 	directory_backend_name_field(codec, &account->backend);
 	codec_bool(codec, &account->proxy);
 	codec_bool(codec, &account->admin);
+	codec_var32(codec, &account->learned);
 }
 
 static bool account_end(struct store_txn *txn, struct codec *codec,
@@ -198,7 +199,8 @@ void directory_account_row_put(struct store_txn *txn, struct buf *scratch,
 	struct directory_account fields = *account;
 	struct codec codec;
 
-	if (account->backend.len == 0 && !account->proxy && !account->admin) {
+	if (account->backend.len == 0 && !account->proxy && !account->admin &&
+	    account->learned == 0) {
 		store_del(txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key));
 		return;
 	}

@@ -82,6 +82,8 @@ struct directory_account {
 	struct slice backend; /* its name; empty: not assigned to one */
 	bool proxy;           /* may log in for other users */
 	bool admin;
+	/* The version of the keys that were learned from a backend, or 0. */
+	uint32_t learned;
 };
 
 /* By the stored spelling. Without a row, all fields but `user` are empty. */

@@ -174,6 +174,8 @@ static enum err add_account(struct directory_apply *a,
 	if (!err && account.backend.len == 0 &&
 	    !has(command, DIRECTORY_ACCOUNT_LEARN))
 		err = ERR_NOTFOUND;
+	if (command->keys.iterations > 0)
+		account.learned = 1;
 	if (!err)
 		err = directory_login_insert(a, &login);
 	if (!err)
@@ -186,11 +188,16 @@ static enum err learn_keys(struct directory_apply *a,
 			   struct directory_user *user)
 {
 	uint32_t version = user->keys.version;
+	struct directory_account account;
 
 	if (version != command->keys.version)
 		return ERR_STALE;
 	user->keys = command->keys;
 	user->keys.version = version + 1;
+	directory_account_get(a->txn, user->name, &account);
+	account.backend = arena_slice(a->arena, account.backend);
+	account.learned = user->keys.version;
+	directory_account_row_put(a->txn, a->scratch, &account);
 	directory_user_put(a->txn, a->scratch, user);
 	directory_event(a, DIRECTORY_EVENT_USER, user->id, user->name);
 	return ERR_NONE;

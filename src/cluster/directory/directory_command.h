@@ -465,7 +465,8 @@ enum directory_account_field {
  *
  * LEARN stores the keys of a password that a backend has accepted. An unknown
  * user is added with the keys and the named fields. Of an existing user only
- * the keys change, and only if the stored ones still have `keys.version`.
+ * the keys change, and only if the stored ones still have `keys.version`. The
+ * account's `learned` becomes their new version.
  *
  * NOTFOUND: no such user; NONEXISTENT_PARENT: no such backend; HASCHILDREN: the
  * user has local mailboxes, and HIDE is not set; STALE: the keys have changed;

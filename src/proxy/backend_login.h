@@ -1,0 +1,98 @@
+/*
+ * The client side of IMAP up to the login, for a connection to a foreign
+ * backend. Pure; server/outbound/imap_dial.h drives it.
+ *
+ *   greeting -> [STARTTLS] -> [ID] -> AUTHENTICATE PLAIN or LOGIN -> done
+ *
+ * CAPABILITY is sent wherever the server has not listed its capabilities.
+ */
+#ifndef PROXY_BACKEND_LOGIN_H
+#define PROXY_BACKEND_LOGIN_H
+
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/literal.h"
+
+#define BACKEND_LOGIN_RESPONSE_MAX 16384 /* bytes of one response */
+#define BACKEND_LOGIN_TEXT_MAX \
+	200 /* bytes of the server's text that are kept */
+
+/*
+ * An ID field with the id of the sender's cluster. A node of the same cluster
+ * answers NO with the response code BACKEND_LOGIN_LOOP_CODE.
+ */
+#define BACKEND_LOGIN_CLUSTER_FIELD "x-murder-cluster"
+#define BACKEND_LOGIN_LOOP_CODE "X-LOOP"
+
+struct backend_login_field {
+	const char *name;
+	const char *value; /* printable ASCII */
+};
+
+struct backend_login_config {
+	struct slice authzid; /* empty: `user` logs in as itself */
+	struct slice user;
+	struct slice password;
+	bool starttls;    /* required before anything else */
+	bool skips_login; /* done after ID */
+	const struct backend_login_field *id; /* sent if the server has ID */
+	size_t id_count;
+};
+
+enum backend_login_state {
+	BACKEND_LOGIN_BUSY,
+	BACKEND_LOGIN_TLS, /* start TLS, then call backend_login_tls_up */
+	BACKEND_LOGIN_DONE,
+	BACKEND_LOGIN_FAILED,
+};
+
+struct backend_login {
+	enum backend_login_state state;
+	struct buf out; /* for the server; the driver sends and wipes it */
+	struct buf capabilities; /* the latest list, separated by spaces */
+	/*
+	 * ERR_AUTH: wrong user or password. ERR_DENIED: the password is right,
+	 * but the user may not act for `authzid`. ERR_UNAVAILABLE: the rest.
+	 */
+	enum err err;
+	const char *why; /* static; set if it has failed */
+	struct buf code; /* of the server's last word, without brackets */
+	struct buf text; /* likewise; both are printable ASCII */
+
+	/* private */
+	unsigned step;
+	unsigned tag;
+	bool needs_tls;
+	bool needs_id;
+	bool skips_login;
+	bool logged_in;
+	bool acts_for_other;
+	struct buf id;
+	struct buf user;
+	struct buf password;
+	struct buf plain; /* the SASL response in base64 */
+	struct buf
+		parts[3]; /* of a command; a "+" precedes all but the first */
+	unsigned part;
+	struct literal_frame frame;
+};
+
+/* Copies `config`, and waits for the greeting. */
+void backend_login_init(struct backend_login *login,
+			const struct backend_login_config *config);
+
+/* Wipes the password. */
+void backend_login_fini(struct backend_login *login);
+
+/* Takes input for as long as the state is BUSY; returns how much. */
+size_t backend_login_feed(struct backend_login *login, struct slice in);
+
+/* The handshake has succeeded. */
+void backend_login_tls_up(struct backend_login *login);
+
+/* Whether a list that is separated by spaces has `word`, in any case. */
+bool backend_capabilities_have(struct slice capabilities, const char *word);
+
+#endif
