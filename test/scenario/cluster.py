@@ -117,6 +117,8 @@ class Cluster:
             voters = [r for r in replicas if r["wanted"] == "voter"]
             if members > 2 and len(voters) == 2:
                 return "group %d waits for its third voter" % group["group"]
+            if len(voters) == 2:
+                return "group %d has a surplus voter" % group["group"]
             for replica in replicas:
                 if (replica["is"] != replica["wanted"] or replica["parked"]
                         or not replica["serving"] or not replica["open"]):
