@@ -60,6 +60,11 @@ void directory_apply_purge(struct directory_apply *a);
 void directory_apply_backend_put(struct directory_apply *a);
 void directory_apply_backend_drop(struct directory_apply *a);
 void directory_apply_account_set(struct directory_apply *a);
+void directory_apply_migration_begin(struct directory_apply *a);
+void directory_apply_migration_stage(struct directory_apply *a);
+void directory_apply_migration_hold(struct directory_apply *a);
+void directory_apply_migration_switch(struct directory_apply *a);
+void directory_apply_migration_abort(struct directory_apply *a);
 
 /* ---- directory_fsm.c ---- */
 
@@ -102,6 +107,11 @@ uint64_t directory_keep_until(const struct directory_apply *a,
 /* Writes an intent; its id, step and since are filled in. Gives the id. */
 uint64_t directory_new_intent(struct directory_apply *a,
 			      struct directory_intent *intent);
+
+/* ---- directory_deleted.c ---- */
+
+/* Is mail still moving into this mailbox, by a RESTORE intent? */
+bool directory_is_being_restored(struct directory_apply *a, uint64_t mailbox);
 
 /* ---- directory_member.c ---- */
 

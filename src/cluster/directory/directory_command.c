@@ -13,6 +13,7 @@
 #include "cluster/directory/directory_result.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/foreign_limits.h"
+#include "cluster/directory/migration_row.h"
 
 /* ---- fields that several have ---- */
 
@@ -401,6 +402,62 @@ static void account_set_fields(struct codec *codec,
 		directory_keys_fields(codec, &command->keys);
 }
 
+static void migration_begin_fields(struct codec *codec,
+				   struct directory_migration_begin *command)
+{
+	unsigned kind = command->kind;
+
+	mailbox_name(codec, &command->top);
+	codec_choice(codec, &kind, DIRECTORY_MIGRATION_TREE,
+		     DIRECTORY_MIGRATION_FOLDER);
+	command->kind = (enum directory_migration_kind)kind;
+	directory_backend_name_field(codec, &command->from);
+	if (codec->err == ERR_NONE && kind == DIRECTORY_MIGRATION_TREE &&
+	    !names_is_root(command->top))
+		codec_fail(codec, ERR_INVALID);
+}
+
+static void migration_stage_fields(struct codec *codec,
+				   struct directory_migration_stage *command)
+{
+	struct directory_staged *staged = &command->staged;
+
+	any_name(codec, &command->top);
+	codec_var64(codec, &command->token);
+	any_name(codec, &staged->name);
+	directory_staged_fields(codec, staged);
+	if (codec->err == ERR_NONE)
+		codec_check(codec, acl_check(staged->acl));
+	if (codec->err == ERR_NONE && staged->uidvalidity != 0)
+		codec_check(codec, names_check(staged->name));
+}
+
+static void migration_hold_fields(struct codec *codec,
+				  struct directory_migration_hold *command)
+{
+	any_name(codec, &command->top);
+	codec_var64(codec, &command->token);
+	codec_var64(codec, &command->hold);
+	codec_var32(codec, &command->ms);
+	if (command->ms > DIRECTORY_HOLD_MAX_MS)
+		codec_fail(codec, ERR_LIMIT);
+}
+
+static void migration_switch_fields(struct codec *codec,
+				    struct directory_migration_switch *command)
+{
+	any_name(codec, &command->top);
+	codec_var64(codec, &command->token);
+	codec_var64(codec, &command->hold);
+}
+
+static void migration_abort_fields(struct codec *codec,
+				   struct directory_migration_abort *command)
+{
+	any_name(codec, &command->top);
+	codec_var64(codec, &command->token);
+}
+
 #define COMMAND_DEFINE(x)                                                    \
 	enum err directory_##x##_encode(const struct directory_##x *command, \
 					struct buf *out)                     \
@@ -459,6 +516,11 @@ COMMAND_DEFINE(purge)
 COMMAND_DEFINE(backend_put)
 COMMAND_DEFINE(backend_drop)
 COMMAND_DEFINE(account_set)
+COMMAND_DEFINE(migration_begin)
+COMMAND_DEFINE(migration_stage)
+COMMAND_DEFINE(migration_hold)
+COMMAND_DEFINE(migration_switch)
+COMMAND_DEFINE(migration_abort)
 
 static const struct {
 	const char *name;
@@ -598,6 +660,22 @@ foreign_load_result_fields(struct codec *codec,
 	codec_var32(codec, &result->changed);
 }
 
+static void migration_result_fields(struct codec *codec,
+				    struct directory_migration_result *result)
+{
+	codec_var64(codec, &result->token);
+	codec_var32(codec, &result->group);
+	codec_var64(codec, &result->root);
+	codec_var64(codec, &result->user);
+	codec_var64(codec, &result->migration);
+	codec_var64(codec, &result->mailbox);
+	codec_var64(codec, &result->replaces);
+	codec_var64(codec, &result->hold);
+	codec_var32(codec, &result->mailboxes);
+	codec_var32(codec, &result->foreign);
+	codec_var32(codec, &result->renewed);
+}
+
 #define RESULT_DEFINE(x)                                                       \
 	void directory_##x##_result_encode(                                    \
 		const struct directory_##x##_result *result,                   \
@@ -632,6 +710,7 @@ RESULT_DEFINE(member_set)
 RESULT_DEFINE(join)
 RESULT_DEFINE(group_put)
 RESULT_DEFINE(foreign_load)
+RESULT_DEFINE(migration)
 
 bool directory_rename_next_foreign(struct slice *payload, struct slice *name_r)
 {

@@ -85,7 +85,17 @@ enum directory_space {
 	X(BACKEND_PUT, 92, 6, KEEPS, backend_put, backend_put, "BACKEND_PUT") \
 	X(BACKEND_DROP, 93, 6, FREES,                                         \
 	  backend_drop, backend_drop, "BACKEND_DROP")                         \
-	X(ACCOUNT_SET, 94, 6, KEEPS, account_set, account_set, "ACCOUNT_SET")
+	X(ACCOUNT_SET, 94, 6, KEEPS, account_set, account_set, "ACCOUNT_SET") \
+	X(MIGRATION_BEGIN, 95, 6, GROWS, migration_begin,                     \
+	  describe_migration_begin, "MIGRATION_BEGIN")                        \
+	X(MIGRATION_STAGE, 96, 6, GROWS, migration_stage,                     \
+	  describe_migration_stage, "MIGRATION_STAGE")                        \
+	X(MIGRATION_HOLD, 97, 6, FREES, migration_hold,                       \
+	  describe_migration_hold, "MIGRATION_HOLD")                          \
+	X(MIGRATION_SWITCH, 98, 6, KEEPS, migration_switch,                   \
+	  describe_migration_switch, "MIGRATION_SWITCH")                      \
+	X(MIGRATION_ABORT, 99, 6, FREES, migration_abort,                     \
+	  describe_migration_abort, "MIGRATION_ABORT")
 /* clang-format on */
 
 enum directory_command_kind {

@@ -59,8 +59,7 @@ struct undeletion {
 	uint32_t count;
 };
 
-/* Is mail still moving into this mailbox, from an earlier UNDELETE? */
-static bool is_being_restored(struct directory_apply *a, uint64_t mailbox)
+bool directory_is_being_restored(struct directory_apply *a, uint64_t mailbox)
 {
 	struct directory_intent intent;
 	struct directory_walk walk;
@@ -133,7 +132,7 @@ static enum err undelete_look(struct directory_apply *a, struct undeletion *u)
 		err = choose_place(a, u);
 	if (err != ERR_NONE)
 		return err;
-	if (is_being_restored(a, u->ids[0]))
+	if (directory_is_being_restored(a, u->ids[0]))
 		return ERR_INUSE;
 	if (!directory_uidvalidity_left(a, u->count) ||
 	    u->place.user.mailboxes + u->count > DIRECTORY_TREE_MAX)

@@ -29,6 +29,9 @@ static enum err look_at_new(struct directory_apply *a, struct slice name)
 {
 	struct directory_mailbox first;
 
+	/* Its old server still has what was deleted or renamed here since. */
+	if (directory_tree_was_migrated(a->txn, name))
+		return ERR_CANNOT;
 	return !names_is_personal(name) &&
 			       directory_tree_first(a->txn, name, &first) &&
 			       first.group != 0

@@ -14,6 +14,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/foreign_limits.h"
+#include "cluster/directory/migration_row.h"
 
 /* ---- UIDVALIDITY (F7) ---- */
 
@@ -25,7 +26,9 @@
 
 bool directory_uidvalidity_left(const struct directory_apply *a, uint32_t count)
 {
-	return UINT32_MAX - a->counters.uidvalidity >= count;
+	/* The counter may have to skip adopted values. */
+	return UINT32_MAX - a->counters.uidvalidity >=
+	       count + store_count(a->txn, DIRECTORY_TABLE_ADOPTED);
 }
 
 /*
@@ -49,6 +52,9 @@ uint32_t directory_new_uidvalidity(struct directory_apply *a)
 	MUST(last < UINT32_MAX);
 	if (now_s > next && believed && now_s <= UINT32_MAX)
 		next = now_s;
+	while (next < UINT32_MAX &&
+	       directory_uidvalidity_is_adopted(a->txn, (uint32_t)next))
+		next++;
 	if (MUTANT("M54"))
 		next = now_s;
 	a->counters.uidvalidity = (uint32_t)next;

@@ -10,6 +10,7 @@
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/foreign_limits.h"
+#include "cluster/directory/migration_row.h"
 #include "raft/apply/row.h"
 
 /* ---- the walk itself ---- */
@@ -242,6 +243,39 @@ bool directory_account_next(struct directory_walk *walk,
 {
 	return walk_next(walk) &&
 	       directory_account_of_row(walk->txn, &walk->cursor, account_r);
+}
+
+void directory_migration_walk(struct directory_walk *walk,
+			      struct store_txn *txn, struct slice after)
+{
+	struct store_key from = behind_name(after);
+
+	walk_begin(walk, txn, DIRECTORY_TABLE_MIGRATION, SLICE_NONE,
+		   store_key_slice(&from));
+}
+
+bool directory_migration_next(struct directory_walk *walk,
+			      struct directory_migration *migration_r)
+{
+	return walk_next(walk) &&
+	       directory_migration_of_row(walk->txn, &walk->cursor,
+					  migration_r);
+}
+
+void directory_staged_walk(struct directory_walk *walk, struct store_txn *txn,
+			   uint64_t migration)
+{
+	struct store_key prefix = directory_number_key(migration);
+
+	walk_begin(walk, txn, DIRECTORY_TABLE_STAGED, store_key_slice(&prefix),
+		   store_key_slice(&prefix));
+}
+
+bool directory_staged_next(struct directory_walk *walk,
+			   struct directory_staged *staged_r)
+{
+	return walk_next(walk) &&
+	       directory_staged_of_row(walk->txn, &walk->cursor, staged_r);
 }
 
 void directory_group_walk(struct directory_walk *walk, struct store_txn *txn)

@@ -9,6 +9,7 @@
  * mailboxes is bounded by DIRECTORY_TREE_MAX.
  */
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/migration_row.h"
 
 struct renaming {
 	struct directory_rename command;
@@ -157,6 +158,14 @@ static uint64_t user_gains(const struct renaming *r)
 	return r->superiors.count + (same_root(r) ? 0 : r->count);
 }
 
+/* Each mailbox with an adopted UIDVALIDITY may need another, and leave a row.
+ */
+static uint32_t renewals(struct directory_apply *a, const struct renaming *r)
+{
+	return store_count(a->txn, DIRECTORY_TABLE_ADOPTED) > 0 ? 2 * r->count
+								: 0;
+}
+
 /* Where the new name is, and what is missing above it. */
 static enum err look_at_place(struct directory_apply *a, struct renaming *r,
 			      uint64_t more)
@@ -172,7 +181,8 @@ static enum err look_at_place(struct directory_apply *a, struct renaming *r,
 			a, r->command.to, r->mailboxes[0].acl, &r->superiors);
 	if (err != ERR_NONE)
 		return err;
-	if (!directory_uidvalidity_left(a, r->superiors.count + 1))
+	if (!directory_uidvalidity_left(a, r->superiors.count + 1 +
+						   renewals(a, r)))
 		return ERR_LIMIT;
 	if (r->place.personal &&
 	    r->place.user.mailboxes + user_gains(r) + more > DIRECTORY_TREE_MAX)
@@ -258,6 +268,7 @@ static void put_renamed(struct directory_apply *a, const struct renaming *r,
 	if (mailbox.root != r->place.root)
 		mailbox.special_use = 0;
 	mailbox.root = r->place.root;
+	directory_uidvalidity_arrive(a, &mailbox);
 	directory_mailbox_insert(a, &mailbox);
 }
 
@@ -322,6 +333,7 @@ static void inbox_write(struct directory_apply *a, struct renaming *r)
 	directory_superiors_make(a, &r->place, &r->superiors);
 	inbox.name = r->command.to;
 	inbox.changed_index = a->at->index;
+	directory_uidvalidity_arrive(a, &inbox);
 	directory_mailbox_insert(a, &inbox);
 	user->mailboxes += r->superiors.count + 1;
 	directory_user_put(a->txn, a->scratch, user);

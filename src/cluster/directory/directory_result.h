@@ -6,6 +6,7 @@
 #define CLUSTER_DIRECTORY_RESULT_H
 
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/migration.h"
 
 /* Each appends to `payload`; a result always fits. */
 #define DIRECTORY_RESULT_ENCODER(x)                          \
@@ -25,5 +26,6 @@ DIRECTORY_RESULT_ENCODER(member_set);
 DIRECTORY_RESULT_ENCODER(join);
 DIRECTORY_RESULT_ENCODER(group_put);
 DIRECTORY_RESULT_ENCODER(foreign_load);
+DIRECTORY_RESULT_ENCODER(migration);
 
 #endif

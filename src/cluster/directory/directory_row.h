@@ -26,6 +26,9 @@ enum directory_table {
 	DIRECTORY_TABLE_GRANT,        /* user */
 	DIRECTORY_TABLE_BACKEND,      /* name in lower case */
 	DIRECTORY_TABLE_ACCOUNT,      /* user */
+	DIRECTORY_TABLE_MIGRATION,    /* top name */
+	DIRECTORY_TABLE_STAGED,       /* migration id, name */
+	DIRECTORY_TABLE_ADOPTED,      /* UIDVALIDITY, name -> mailbox id */
 	DIRECTORY_TABLE_END,
 };
 

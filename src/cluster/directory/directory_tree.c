@@ -7,6 +7,7 @@
  * Failures: refusals, before anything is written.
  */
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/migration_row.h"
 
 void directory_keep_mailbox(struct directory_apply *a,
 			    struct directory_mailbox *mailbox)
@@ -279,6 +280,7 @@ void directory_mailbox_remove(struct directory_apply *a,
 	if (directory_mailbox_is_indexed(mailbox)) {
 		by_id_del(a, mailbox);
 		by_acl_del(a, mailbox);
+		directory_uidvalidity_leave(a, mailbox);
 	}
 	directory_mailbox_gone(a, mailbox->name, mailbox->id);
 }

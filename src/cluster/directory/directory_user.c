@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/migration_row.h"
 #include "cluster/directory/user_lookup.h"
 
 /* ---- the lists of others ---- */
@@ -344,6 +345,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	for (uint32_t i = 0; i < r->count; i++)
 		directory_mailbox_remove(a, &r->mailboxes[i]);
 	removal_subscriptions(a, r);
+	directory_migrations_drop(a, r->user.name);
 	store_del(a->txn, DIRECTORY_TABLE_USER, store_key_slice(&key));
 	store_del(a->txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key));
 	store_del(a->txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key));

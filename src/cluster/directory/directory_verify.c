@@ -16,6 +16,7 @@
 #include "cluster/directory/directory_verify.h"
 #include "raft/apply/findings.h"
 #include "cluster/directory/foreign_limits.h"
+#include "cluster/directory/migration_row.h"
 #include "raft/apply/row.h"
 
 /* Homes of a group: as its record says, and as they were counted. */
@@ -224,11 +225,15 @@ static void check_own(struct verify *v, const struct directory_mailbox *m)
 {
 	FINDINGS_WANT(&v->findings, names_check(m->name) == ERR_NONE,
 		      "%.*s: invalid name", SLICE_FMT(m->name));
-	FINDINGS_WANT(&v->findings,
-		      m->uidvalidity != 0 &&
-			      m->uidvalidity <= v->counters.uidvalidity,
-		      "%.*s: UIDVALIDITY %" PRIu32 " was never allocated",
-		      SLICE_FMT(m->name), m->uidvalidity);
+	FINDINGS_WANT(
+		&v->findings,
+		m->uidvalidity != 0 &&
+			(m->uidvalidity <= v->counters.uidvalidity ||
+			 (m->uidvalidity > DIRECTORY_UIDVALIDITY_FOLLOW_MAX &&
+			  directory_uidvalidity_is_adopted(v->txn,
+							   m->uidvalidity))),
+		"%.*s: UIDVALIDITY %" PRIu32 " was never allocated",
+		SLICE_FMT(m->name), m->uidvalidity);
 	FINDINGS_WANT(&v->findings,
 		      m->root != 0 && m->state != DIRECTORY_RESERVED,
 		      "%.*s: a local mailbox has no root or is reserved",
@@ -441,6 +446,7 @@ uint64_t directory_verify(struct store_txn *txn, directory_finding *finding,
 	directory_verify_nodes(txn, &v.findings);
 	check_grants(&v);
 	directory_verify_backends(txn, &v.findings);
+	directory_verify_migrations(txn, &v.findings);
 	check_intents(&v);
 	check_changes(&v);
 	buf_fini(&v.homes);

@@ -18,6 +18,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_join.c \
 	src/cluster/directory/directory_mailbox.c \
 	src/cluster/directory/directory_member.c \
+	src/cluster/directory/directory_migration.c \
 	src/cluster/directory/directory_query.c \
 	src/cluster/directory/directory_rename.c \
 	src/cluster/directory/directory_result.h \
@@ -25,6 +26,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_row.h \
 	src/cluster/directory/directory_row_node.c \
 	src/cluster/directory/directory_setting.c \
+	src/cluster/directory/directory_switch.c \
 	src/cluster/directory/directory_tree.c \
 	src/cluster/directory/directory_user.c \
 	src/cluster/directory/directory_verify.c \
@@ -32,6 +34,10 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_verify_node.c \
 	src/cluster/directory/foreign_limits.c \
 	src/cluster/directory/foreign_limits.h \
+	src/cluster/directory/migration.h \
+	src/cluster/directory/migration_row.c \
+	src/cluster/directory/migration_row.h \
+	src/cluster/directory/migration_verify.c \
 	src/cluster/directory/name_rules.c src/cluster/directory/name_rules.h \
 	src/cluster/directory/names.c src/cluster/directory/names.h \
 	src/cluster/directory/names_verify.c \
@@ -39,5 +45,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/namespace.c src/cluster/directory/namespace.h \
 	src/cluster/directory/rights.c src/cluster/directory/rights.h \
 	src/cluster/directory/spelling.c src/cluster/directory/spelling.h \
+	src/cluster/directory/uidvalidity.c \
 	src/cluster/directory/user_lookup.c \
 	src/cluster/directory/user_lookup.h

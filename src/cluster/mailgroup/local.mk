@@ -2,6 +2,8 @@
 
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup.h \
+	src/cluster/mailgroup/mailgroup_adopt.c \
+	src/cluster/mailgroup/mailgroup_adopt.h \
 	src/cluster/mailgroup/mailgroup_append.c \
 	src/cluster/mailgroup/mailgroup_apply.h \
 	src/cluster/mailgroup/mailgroup_bits.c \

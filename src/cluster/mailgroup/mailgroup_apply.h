@@ -47,6 +47,9 @@ void mailgroup_apply_reroot(struct mailgroup_apply *a);
 void mailgroup_apply_claim(struct mailgroup_apply *a);
 void mailgroup_apply_claim_end(struct mailgroup_apply *a);
 void mailgroup_apply_append_stage(struct mailgroup_apply *a);
+void mailgroup_apply_adopt_add(struct mailgroup_apply *a);
+void mailgroup_apply_adopt_sync(struct mailgroup_apply *a);
+void mailgroup_apply_adopt_mark(struct mailgroup_apply *a);
 
 /* ---- RECOVER (fsm.h): what may have been given out is passed by ---- */
 
@@ -124,6 +127,7 @@ struct mailgroup_box {
 	struct mailgroup_usage lost;
 	uint64_t modseq; /* of this command; 0: it changed nothing yet */
 	bool sealed;     /* its usage is no root's any more */
+	bool adopting;   /* the command has a token (mailgroup_adopt.h) */
 };
 
 /* GONE: it is sealed. A new one gets `root`. Nothing is written. */
@@ -159,6 +163,11 @@ uint32_t mailgroup_box_add(struct mailgroup_box *box,
 			   const struct mailgroup_state *state,
 			   const struct mailgroup_fixed *fixed);
 
+/* The same at a free UID, with the state's MODSEQ. Counters only rise. */
+void mailgroup_box_add_at(struct mailgroup_box *box, uint32_t uid,
+			  const struct mailgroup_state *state,
+			  const struct mailgroup_fixed *fixed);
+
 /*
  * A chunk of a COPY in the making: begins it (copy's turn 0) or finds it, in
  * memory. INUSE: there is another; STALE: it is not as its maker knows it;
@@ -179,6 +188,17 @@ uint32_t mailgroup_box_stage(struct mailgroup_box *box,
 void mailgroup_box_change(struct mailgroup_box *box, uint32_t uid,
 			  const struct mailgroup_state *old,
 			  const struct mailgroup_state *now);
+
+/* The same with the MODSEQ of `now`. */
+void mailgroup_box_change_at(struct mailgroup_box *box, uint32_t uid,
+			     const struct mailgroup_state *old,
+			     const struct mailgroup_state *now);
+
+/* Removes messages without a MODSEQ or a record for QRESYNC. */
+void mailgroup_box_remove(struct mailgroup_box *box, const struct uidset *uids);
+
+/* From now on QRESYNC reports all missing UIDs to a client that is behind. */
+void mailgroup_box_forget_vanished(struct mailgroup_box *box);
 
 /* Takes messages away, and what users have seen of them. */
 void mailgroup_box_expunge(struct mailgroup_box *box,

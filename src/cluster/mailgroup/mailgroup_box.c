@@ -44,6 +44,8 @@ void mailgroup_box_close(struct mailgroup_box *box)
 	mailgroup_names_store(a, &box->names, box->id);
 	if (!box->sealed) /* else SEAL has given its usage back */
 		mailgroup_usage_add(a, box->row.root, &box->gained, &box->lost);
+	if (box->row.adoption.token != 0 && box->modseq != 0 && !box->adopting)
+		box->row.adoption.in_use = true;
 	mailgroup_mailbox_put(a->txn, a->scratch, box->id, &box->row);
 	mailgroup_touched(a, box->id);
 }
@@ -127,6 +129,30 @@ static void put_message(struct mailgroup_box *box, uint32_t uid,
 	row_want(a->txn, !mailgroup_bits_set(&box->uids, uid));
 }
 
+static void raise_modseq(struct mailgroup_box *box, uint64_t modseq)
+{
+	if (modseq > box->row.highestmodseq)
+		box->row.highestmodseq = modseq;
+}
+
+void mailgroup_box_add_at(struct mailgroup_box *box, uint32_t uid,
+			  const struct mailgroup_state *state,
+			  const struct mailgroup_fixed *fixed)
+{
+	if (uid >= box->row.uidnext)
+		box->row.uidnext = uid + 1;
+	raise_modseq(box, state->modseq);
+	put_message(box, uid, state, fixed);
+	box->row.exists++;
+	box->row.size += fixed->size;
+	if ((state->flags & MAILGROUP_DELETED) != 0) {
+		box->row.deleted++;
+		box->row.deleted_size += fixed->size;
+	}
+	box->gained.messages++;
+	box->gained.octets += fixed->size;
+}
+
 uint32_t mailgroup_box_add(struct mailgroup_box *box,
 			   const struct mailgroup_state *state,
 			   const struct mailgroup_fixed *fixed)
@@ -137,15 +163,7 @@ uint32_t mailgroup_box_add(struct mailgroup_box *box,
 	if (MUTANT("M23"))
 		uid = ++box->apply->fsm->local_uid;
 	now.modseq = mailgroup_box_modseq(box);
-	put_message(box, uid, &now, fixed);
-	box->row.exists++;
-	box->row.size += fixed->size;
-	if ((now.flags & MAILGROUP_DELETED) != 0) {
-		box->row.deleted++;
-		box->row.deleted_size += fixed->size;
-	}
-	box->gained.messages++;
-	box->gained.octets += fixed->size;
+	mailgroup_box_add_at(box, uid, &now, fixed);
 	return uid;
 }
 
@@ -200,23 +218,32 @@ static void unindex(struct mailgroup_box *box, uint32_t uid, uint64_t modseq)
 				store_key_slice(&key)));
 }
 
-void mailgroup_box_change(struct mailgroup_box *box, uint32_t uid,
-			  const struct mailgroup_state *old,
-			  const struct mailgroup_state *now)
+void mailgroup_box_change_at(struct mailgroup_box *box, uint32_t uid,
+			     const struct mailgroup_state *old,
+			     const struct mailgroup_state *now)
 {
 	struct mailgroup_apply *a = box->apply;
-	struct mailgroup_state state = *now;
-	struct store_key index;
+	struct store_key index =
+		mailgroup_modseq_key(box->id, now->modseq, uid);
 
-	state.modseq = mailgroup_box_modseq(box);
+	raise_modseq(box, now->modseq);
 	unindex(box, uid, old->modseq);
-	index = mailgroup_modseq_key(box->id, state.modseq, uid);
 	mailgroup_mark(a->txn, MAILGROUP_TABLE_BY_MODSEQ, &index);
 	if (((old->flags ^ now->flags) & MAILGROUP_DELETED) != 0)
 		count_deleted(box, uid, (now->flags & MAILGROUP_DELETED) != 0);
 	mailgroup_names_count(a, &box->names, box->id, &old->keywords,
 			      &now->keywords);
-	mailgroup_state_put(a->txn, a->scratch, box->id, uid, &state);
+	mailgroup_state_put(a->txn, a->scratch, box->id, uid, now);
+}
+
+void mailgroup_box_change(struct mailgroup_box *box, uint32_t uid,
+			  const struct mailgroup_state *old,
+			  const struct mailgroup_state *now)
+{
+	struct mailgroup_state state = *now;
+
+	state.modseq = mailgroup_box_modseq(box);
+	mailgroup_box_change_at(box, uid, old, &state);
 }
 
 /* ---- messages go ---- */
@@ -283,16 +310,35 @@ static void trim_vanished(struct mailgroup_box *box)
 	store_cursor_fini(&cursor);
 }
 
-void mailgroup_box_expunge(struct mailgroup_box *box, const struct uidset *uids)
+void mailgroup_box_forget_vanished(struct mailgroup_box *box)
 {
-	struct mailgroup_apply *a = box->apply;
-	uint64_t modseq = mailgroup_box_modseq(box);
+	struct store_key prefix = mailgroup_number_key(box->id);
+	struct store_cursor cursor;
 
+	store_cursor_init(&cursor, box->apply->txn, MAILGROUP_TABLE_VANISHED);
+	while (store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
+	       store_cursor_in(&cursor, store_key_slice(&prefix)))
+		store_cursor_del(&cursor);
+	store_cursor_fini(&cursor);
+	box->row.vanished = 0;
+	box->row.vanished_floor = box->row.highestmodseq;
+}
+
+void mailgroup_box_remove(struct mailgroup_box *box, const struct uidset *uids)
+{
 	for (size_t i = 0; i < uids->count; i++)
 		for (uint64_t uid = uids->ranges[i].first;
 		     uid <= uids->ranges[i].last; uid++)
 			remove_counted(box, (uint32_t)uid);
 	mailgroup_box_forget_seen(box, uids, true);
+}
+
+void mailgroup_box_expunge(struct mailgroup_box *box, const struct uidset *uids)
+{
+	struct mailgroup_apply *a = box->apply;
+	uint64_t modseq = mailgroup_box_modseq(box);
+
+	mailgroup_box_remove(box, uids);
 	mailgroup_vanished_put(a->txn, a->scratch, box->id, modseq, uids);
 	box->row.vanished += (uint32_t)uidset_size(uids);
 	trim_vanished(box);

@@ -9,6 +9,7 @@
 
 #include "base/panic.h"
 #include "raft/apply/codec.h"
+#include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_result.h"
 
 /* ---- fields that several have ---- */
@@ -365,6 +366,98 @@ static void append_stage_fields(struct codec *codec,
 	messages_fields(codec, &command->messages, &command->count);
 }
 
+static void adopt_target_fields(struct codec *codec,
+				struct mailgroup_adopt_target *target)
+{
+	mailbox_id(codec, &target->mailbox);
+	codec_var64(codec, &target->root);
+	codec_var64(codec, &target->token);
+}
+
+/* A UID above `*last`, which it replaces, and its MODSEQ. */
+static void adopt_number_fields(struct codec *codec, uint32_t *uid,
+				uint64_t *modseq, uint32_t *last)
+{
+	codec_var32(codec, uid);
+	codec_var(codec, modseq, MAILGROUP_ADOPT_MODSEQ_MAX);
+	if (*uid <= *last || *uid > MAILGROUP_ADOPT_UID_MAX)
+		codec_fail(codec, ERR_INVALID);
+	*last = *uid;
+}
+
+static void adopt_add_fields(struct codec *codec,
+			     struct mailgroup_adopt_add *command)
+{
+	struct mailgroup_adopted *messages;
+	void *array = NULL;
+	uint32_t last = 0;
+	size_t count;
+
+	adopt_target_fields(codec, &command->target);
+	codec_var64(codec, &command->user);
+	holders_fields(codec, &command->holders);
+	count = codec_array(codec, &command->count, MAILGROUP_ROWS_MAX,
+			    sizeof(*messages), &array);
+	messages = array;
+	if (command->count == 0)
+		codec_fail(codec, ERR_INVALID);
+	for (size_t i = 0; i < count && codec->err == ERR_NONE; i++) {
+		struct mailgroup_adopted one = { 0 };
+
+		if (!codec_decodes(codec))
+			one = command->messages[i];
+		adopt_number_fields(codec, &one.uid, &one.modseq, &last);
+		message_fields(codec, &one.message);
+		if (one.modseq != 0 && command->target.token == 0)
+			codec_fail(codec, ERR_INVALID);
+		if (messages)
+			messages[i] = one;
+	}
+	if (codec_decodes(codec))
+		command->messages = messages;
+}
+
+static void adopt_sync_fields(struct codec *codec,
+			      struct mailgroup_adopt_sync *command)
+{
+	struct mailgroup_adopt_flags *messages;
+	void *array = NULL;
+	uint32_t last = 0;
+	size_t count;
+
+	adopt_target_fields(codec, &command->target);
+	codec_var64(codec, &command->user);
+	codec_bool(codec, &command->seen_only);
+	codec_var32(codec, &command->first);
+	codec_var32(codec, &command->last);
+	if (command->target.token == 0 || command->first > command->last)
+		codec_fail(codec, ERR_INVALID);
+	count = codec_array(codec, &command->count, MAILGROUP_ROWS_MAX,
+			    sizeof(*messages), &array);
+	messages = array;
+	for (size_t i = 0; i < count && codec->err == ERR_NONE; i++) {
+		struct mailgroup_adopt_flags one = { 0 };
+
+		if (!codec_decodes(codec))
+			one = command->messages[i];
+		adopt_number_fields(codec, &one.uid, &one.modseq, &last);
+		flags_field(codec, &one.flags);
+		keyword_list(codec, &one.keywords);
+		if (messages)
+			messages[i] = one;
+	}
+	if (codec_decodes(codec))
+		command->messages = messages;
+}
+
+static void adopt_mark_fields(struct codec *codec,
+			      struct mailgroup_adopt_mark *command)
+{
+	adopt_target_fields(codec, &command->target);
+	codec_var32(codec, &command->uidnext);
+	codec_var(codec, &command->modseq, MAILGROUP_ADOPT_MODSEQ_MAX);
+}
+
 #define COMMAND_DEFINE(x)                                                    \
 	enum err mailgroup_##x##_encode(const struct mailgroup_##x *command, \
 					struct buf *out)                     \
@@ -403,6 +496,9 @@ COMMAND_DEFINE(reroot)
 COMMAND_DEFINE(claim)
 COMMAND_DEFINE(claim_end)
 COMMAND_DEFINE(append_stage)
+COMMAND_DEFINE(adopt_add)
+COMMAND_DEFINE(adopt_sync)
+COMMAND_DEFINE(adopt_mark)
 
 static void give_holders(const struct mailgroup_holders *holders,
 			 struct command_holders *holders_r)
@@ -465,6 +561,9 @@ CHECK_DEFINE(reroot)
 CHECK_DEFINE_UIDS(claim)
 CHECK_DEFINE(claim_end)
 CHECK_DEFINE_BODIES(append_stage)
+CHECK_DEFINE_BODIES(adopt_add)
+CHECK_DEFINE(adopt_sync)
+CHECK_DEFINE(adopt_mark)
 
 static enum err deliver_window_check(struct slice body, struct arena *arena,
 				     struct command_holders *holders_r)
@@ -498,6 +597,18 @@ append_stage_bodies(struct slice body, struct arena *arena,
 
 	for (size_t i = 0; err == ERR_NONE && i < command.count; i++)
 		each(arg, &command.messages[i].hash);
+	return err;
+}
+
+static enum err adopt_add_bodies(struct slice body, struct arena *arena,
+				 void (*each)(void *arg, const struct sha256 *),
+				 void *arg)
+{
+	struct mailgroup_adopt_add command;
+	enum err err = mailgroup_adopt_add_decode(body, arena, &command);
+
+	for (size_t i = 0; err == ERR_NONE && i < command.count; i++)
+		each(arg, &command.messages[i].message.hash);
 	return err;
 }
 
@@ -697,6 +808,19 @@ static void claim_result_fields(struct codec *codec,
 	any_uids(codec, &result->uids);
 }
 
+static void adopt_result_fields(struct codec *codec,
+				struct mailgroup_adopt_result *result)
+{
+	codec_var32(codec, &result->exists);
+	codec_var64(codec, &result->size);
+	codec_var32(codec, &result->uidnext);
+	codec_var64(codec, &result->highestmodseq);
+	codec_bool(codec, &result->used);
+	codec_var32(codec, &result->changed);
+	codec_bool(codec, &result->more);
+	any_uids(codec, &result->missing);
+}
+
 #define RESULT_DEFINE(x)                                                       \
 	void mailgroup_##x##_result_encode(                                    \
 		const struct mailgroup_##x##_result *result,                   \
@@ -728,3 +852,4 @@ RESULT_DEFINE(copy)
 RESULT_DEFINE(copy_stage)
 RESULT_DEFINE(more)
 RESULT_DEFINE(claim)
+RESULT_DEFINE(adopt)

@@ -64,7 +64,13 @@ enum mailgroup_space {
 	  append_stage, no_fields, append_stage_bodies)                      \
 	X(DELIVER_WINDOW, 143, 5, GROWS,                                     \
 	  deliver_window, deliver_window, deliver_window_bodies)             \
-	X(RESTORE, 144, 5, KEEPS, restore, restore, no_bodies)
+	X(RESTORE, 144, 5, KEEPS, restore, restore, no_bodies)         \
+	X(ADOPT_ADD, 145, 6, GROWS,                                          \
+	  adopt_add, describe_adopt_add, adopt_add_bodies)                   \
+	X(ADOPT_SYNC, 146, 6, KEEPS,                                         \
+	  adopt_sync, describe_adopt_sync, no_bodies)                        \
+	X(ADOPT_MARK, 147, 6, KEEPS,                                         \
+	  adopt_mark, describe_adopt_mark, no_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

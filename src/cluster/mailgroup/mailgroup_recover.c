@@ -52,20 +52,6 @@ static void drop_copy(struct mailgroup_box *box)
 	*copying = (struct mailgroup_copying){ 0 };
 }
 
-static void forget_vanished(struct mailgroup_box *box)
-{
-	struct store_key prefix = mailgroup_number_key(box->id);
-	struct store_cursor cursor;
-
-	store_cursor_init(&cursor, box->apply->txn, MAILGROUP_TABLE_VANISHED);
-	while (store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
-	       store_cursor_in(&cursor, store_key_slice(&prefix)))
-		store_cursor_del(&cursor);
-	store_cursor_fini(&cursor);
-	box->row.vanished = 0;
-	box->row.vanished_floor = box->row.highestmodseq;
-}
-
 static void recover_mailbox(struct mailgroup_apply *a, uint64_t mailbox)
 {
 	struct mailgroup_box box;
@@ -74,7 +60,7 @@ static void recover_mailbox(struct mailgroup_apply *a, uint64_t mailbox)
 	drop_copy(&box);
 	box.row.uidnext = next_uid(box.row.uidnext);
 	box.row.highestmodseq = next_modseq(box.row.highestmodseq);
-	forget_vanished(&box);
+	mailgroup_box_forget_vanished(&box);
 	mailgroup_box_close(&box);
 }
 

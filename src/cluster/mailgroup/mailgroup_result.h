@@ -5,6 +5,7 @@
 #ifndef CLUSTER_MAILGROUP_RESULT_H
 #define CLUSTER_MAILGROUP_RESULT_H
 
+#include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 
 /*
@@ -25,5 +26,6 @@ MAILGROUP_RESULT_ENCODER(copy);
 MAILGROUP_RESULT_ENCODER(copy_stage);
 MAILGROUP_RESULT_ENCODER(more);
 MAILGROUP_RESULT_ENCODER(claim);
+MAILGROUP_RESULT_ENCODER(adopt);
 
 #endif

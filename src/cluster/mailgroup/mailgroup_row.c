@@ -135,15 +135,26 @@ static void copying_fields(struct codec *codec,
 	codec_bool(codec, &copying->dropping);
 }
 
-/* Nothing stands for none, at the end of a row. */
-static void claimed_field(struct codec *codec, uint32_t *claimed)
+/* The optional end of a row: fields that are zero are left out from the end. */
+static void mailbox_tail_fields(struct codec *codec,
+				struct mailgroup_mailbox *row)
 {
+	struct mailgroup_adoption *adoption = &row->adoption;
 	bool decodes = codec_decodes(codec);
 
-	if (decodes ? codec->in.rest.len == 0 : *claimed == 0)
+	if (decodes ? codec->in.rest.len == 0
+		    : row->claimed == 0 && adoption->token == 0)
 		return;
-	codec_var32(codec, claimed);
-	if (decodes && *claimed == 0)
+	codec_var32(codec, &row->claimed);
+	if (decodes ? codec->in.rest.len == 0 : adoption->token == 0) {
+		if (row->claimed == 0)
+			codec_fail(codec, ERR_SYNTAX);
+		return;
+	}
+	codec_var64(codec, &adoption->token);
+	codec_var64(codec, &adoption->index);
+	codec_bool(codec, &adoption->in_use);
+	if (adoption->token == 0)
 		codec_fail(codec, ERR_SYNTAX);
 }
 
@@ -159,7 +170,7 @@ static void mailbox_fields(struct codec *codec, struct mailgroup_mailbox *row)
 	codec_var32(codec, &row->vanished);
 	codec_var64(codec, &row->vanished_floor);
 	copying_fields(codec, &row->copying);
-	claimed_field(codec, &row->claimed);
+	mailbox_tail_fields(codec, row);
 }
 
 static void first_fields(struct codec *codec, struct mailgroup_first *first)

@@ -46,6 +46,13 @@ struct mailgroup_copying {
 	bool dropping; /* no more STAGE, no REVEAL */
 };
 
+/* Of a mailbox that was staged (mailgroup_adopt.h); token 0: it never was. */
+struct mailgroup_adoption {
+	uint64_t token;
+	uint64_t index; /* no later entry has added a UID below UIDNEXT */
+	bool in_use;    /* an ordinary command has changed it since */
+};
+
 struct mailgroup_mailbox {
 	uint64_t root;
 	uint32_t uidnext;
@@ -58,6 +65,7 @@ struct mailgroup_mailbox {
 	uint64_t vanished_floor; /* it is whole above this MODSEQ */
 	struct mailgroup_copying copying;
 	uint32_t claimed; /* messages; each may need a MODSEQ at its end */
+	struct mailgroup_adoption adoption;
 };
 
 /* What changes of a message. */

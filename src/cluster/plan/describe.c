@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "cluster/plan/describe_adopt.h"
 
 /* ---- values ---- */
 

@@ -32,6 +32,8 @@ enum node_event_kind {
 	NODE_EVENT_INTENTS_CHANGED,
 	/* Any thread: the directory's group rows may have changed. */
 	NODE_EVENT_GROUPS_CHANGED,
+	/* Any thread: a migration may have begun, been held or ended. */
+	NODE_EVENT_MIGRATIONS_CHANGED,
 	/* Main loop, `member`: this node's member row may have changed. */
 	NODE_EVENT_OWN_ROW,
 	/* Log loop: this node has become the leader of a group. */

@@ -265,12 +265,15 @@ static void directory_published(void *arg, const struct directory_event *events,
 	bool intents = false;
 	bool groups = false;
 	bool members = false;
+	bool migrations = false;
 
 	for (size_t i = 0; i < count; i++) {
 		bool many = events[i].kind == DIRECTORY_EVENT_MANY;
 
 		intents |= many || events[i].kind == DIRECTORY_EVENT_INTENT;
 		groups |= many || events[i].kind == DIRECTORY_EVENT_GROUP;
+		migrations |=
+			many || events[i].kind == DIRECTORY_EVENT_MIGRATION;
 		members |= many || events[i].kind == DIRECTORY_EVENT_MEMBER ||
 			   events[i].kind == DIRECTORY_EVENT_SETTING;
 	}
@@ -278,6 +281,9 @@ static void directory_published(void *arg, const struct directory_event *events,
 		node_run_intents(group->node);
 	if (groups)
 		node_run_replicas(group->node);
+	if (migrations)
+		node_announce(&group->node->events,
+			      NODE_EVENT_MIGRATIONS_CHANGED);
 	if (members)
 		node_peers_wake(group->node);
 	node_publish(&group->node->events, &event);

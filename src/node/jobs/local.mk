@@ -1,9 +1,12 @@
 # Background work on mail.
 
 src_node_libnode_a_SOURCES += \
+	src/node/jobs/adopt.c src/node/jobs/adopt.h \
+	src/node/jobs/adopt_writer.c src/node/jobs/adopt_writer.h \
 	src/node/jobs/claim_run.c src/node/jobs/claim_run.h \
 	src/node/jobs/claims.c src/node/jobs/claims.h \
 	src/node/jobs/copies.c src/node/jobs/copies.h \
+	src/node/jobs/holds.c src/node/jobs/holds.h \
 	src/node/jobs/intents.c src/node/jobs/intents.h \
 	src/node/jobs/marks.c src/node/jobs/marks.h \
 	src/node/jobs/unnamed.c src/node/jobs/unnamed.h \

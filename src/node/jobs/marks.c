@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup.h"
+#include "cluster/mailgroup/mailgroup_adopt.h"
 #include "raft/apply/meta.h"
 #include "node/core/node.h"
 
@@ -145,6 +146,8 @@ static void look(struct seen_group *seen, struct store_txn *txn,
 		uint32_t uidnext = uidnext_of(txn, id);
 		uint32_t from = seen_uidnext(seen, &hint, id);
 
+		if (set && mailgroup_adopted_since(txn, id, seen->applied))
+			from = 1;
 		/* Copies in the making stand ahead of UIDNEXT. */
 		if (set && (uidnext > from ||
 			    mailgroup_copying(txn, id, &copy, &since_ms)))

@@ -18,6 +18,7 @@ struct daemon {
 
 	/* Services that only events and the table in services.c reach */
 	struct intents *intents;   /* work that follows a directory change */
+	struct holds *holds;       /* frees the users of dead migrators */
 	struct copies *copies;     /* drops abandoned mailbox copies */
 	struct replicas *replicas; /* opens replicas assigned to this node */
 	struct own_row *own_row;   /* updates this node's member row */

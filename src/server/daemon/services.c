@@ -14,6 +14,7 @@
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
 #include "node/jobs/copies.h"
+#include "node/jobs/holds.h"
 #include "node/jobs/intents.h"
 #include "node/jobs/upkeep.h"
 #include "node/mesh/loopback.h"
@@ -42,6 +43,7 @@
 	  repair_is_busy, repair_free) \
 	X(daemon, intents, intents_new, intents_stop, \
 	  never_busy, intents_free) \
+	X(daemon, holds, holds_new, holds_stop, holds_is_busy, holds_free) \
 	X(node, upkeep, upkeep_new, upkeep_stop, upkeep_is_busy, upkeep_free) \
 	X(daemon, copies, copies_new, copies_stop, \
 	  copies_is_busy, copies_free) \

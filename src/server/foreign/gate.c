@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/user_lookup.h"
+#include "cluster/directory/migration.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
 #include "server/conn/loop.h"
@@ -56,16 +57,10 @@ static void confirm(struct server_loop *loop)
 
 /* ---- passes ---- */
 
-static bool is_held(struct store_txn *txn unused_arg,
-		    struct slice user unused_arg)
-{
-	return false; /* the directory has no holds yet */
-}
-
 bool gate_is_open(const struct server_loop *loop, struct store_txn *txn,
 		  struct slice user)
 {
-	return part_of(loop)->confirmed && !is_held(txn, user) &&
+	return part_of(loop)->confirmed && !directory_user_is_held(txn, user) &&
 	       !store_txn_error(txn);
 }
 

@@ -12,6 +12,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/directory/test_join.c \
 	test/unit/cluster/directory/test_member.c \
 	test/unit/cluster/directory/test_member_model.c \
+	test/unit/cluster/directory/test_migration.c \
 	test/unit/cluster/directory/test_names.c \
 	test/unit/cluster/directory/test_namespace.c \
 	test/unit/cluster/directory/test_quarantine.c \
@@ -20,6 +21,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/group.c test/unit/cluster/group.h \
 	test/unit/cluster/group_model.c test/unit/cluster/group_model.h \
 	test/unit/cluster/machine.c test/unit/cluster/machine.h \
+	test/unit/cluster/mailgroup/test_adopt.c \
 	test/unit/cluster/mailgroup/test_deliver_window.c \
 	test/unit/cluster/mailgroup/test_mailgroup.c \
 	test/unit/cluster/mailgroup/test_mailgroup_claim.c \
