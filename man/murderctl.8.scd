@@ -133,12 +133,14 @@ the local node.
 *token create* _name_ [*--roles* _roles_] [*--zone* _zone_] [*--weight* _n_] [*--life* _time_]
 	Print the *murderctl join* command for a new node. The token works once. It
 	expires after _time_: by default 1h, at most 7d. _name_ has 1 to 63 letters,
-	digits and hyphens. The local node must have *listen.cluster* set.
+	digits and hyphens. The local node must have *listen.cluster* set. The name of
+	a running member is refused. If a node with these roles does not connect to the
+	local node, the token names a master instead.
 
 	_roles_ is a comma-separated list; the default is all three:
 
 	- *master*: votes in the directory
-	- *frontend*: serves clients
+	- *frontend*: serves users; other nodes admit only proxies and administrators
 	- *backend*: stores mail
 
 	The replicas of a group are placed in different zones where possible. A _zone_
@@ -211,6 +213,13 @@ the local node.
 	too. A node of an older release (feature level 4 or lower) accepts connections
 	only from nodes with a lower number, and restores its *cluster_address*
 	immediately.
+
+*enforce-roles* *on*|*off*
+	While this is on, a node without the role frontend admits only proxies and
+	administrators over IMAP, and logs other users out. Nodes then connect only to
+	masters, frontends to backends, and backends to those with which they share a
+	mail group. It is on in a new cluster, and off in one that was created below
+	feature level 6. *status --json* shows it as *roles_enforced*.
 
 *promote* _name_++
 *demote* _name_

@@ -29,6 +29,10 @@ void ctl_print_token(const json_t *result)
 	       ctl_text(result, "name"),
 	       time_text(ctl_number(result, "expires"), until),
 	       ctl_text(result, "token"));
+	if (json_is_true(json_object_get(result, "name_taken")))
+		printf("\nThe old %s is still a member. The token works only "
+		       "once it has left,\nor after `murderctl remove %s`.\n",
+		       ctl_text(result, "name"), ctl_text(result, "name"));
 }
 
 static void print_roles(const json_t *roles)
@@ -87,7 +91,10 @@ void ctl_print_emptied(const json_t *result)
 		printf("%s is drained: no group depends on it\n",
 		       ctl_text(result, "name"));
 	else
-		printf("%s keeps %" PRIu64 " replica%s: %s\n",
+		printf("%s is draining and gets no new replicas. It keeps "
+		       "%" PRIu64 " replica%s for now: %s.\n"
+		       "They move as soon as a node is free, such as one that "
+		       "joins later. `murderctl undrain` ends this.\n",
 		       ctl_text(result, "name"), left, left == 1 ? "" : "s",
 		       ctl_text(result, "why"));
 }

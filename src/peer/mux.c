@@ -34,6 +34,7 @@ struct peer_stream {
 	struct list gone;
 	struct peer_mux *mux;
 	uint32_t id;
+	uint32_t peer;
 	bool own;                          /* opened by this side */
 	const struct peer_stream_ops *ops; /* NULL: nobody's any more */
 	void *owner;
@@ -98,6 +99,7 @@ static struct peer_stream *stream_new(struct peer_mux *mux, uint32_t id,
 
 	stream->mux = mux;
 	stream->id = id;
+	stream->peer = mux->config.node;
 	stream->own = own;
 	stream->credit = PEER_WINDOW;
 	stream->granted = PEER_WINDOW;
@@ -210,7 +212,12 @@ void *peer_stream_owner(const struct peer_stream *stream)
 
 uint32_t peer_stream_node(const struct peer_stream *stream)
 {
-	return stream->mux->config.node;
+	return stream->peer;
+}
+
+void peer_stream_set_node(struct peer_stream *stream, uint32_t node)
+{
+	stream->peer = node;
 }
 
 size_t peer_stream_room(const struct peer_stream *stream)

@@ -78,6 +78,9 @@ void *peer_stream_owner(const struct peer_stream *stream);
 /* The node at the other end. */
 uint32_t peer_stream_node(const struct peer_stream *stream);
 
+/* The other end is `node`; the node at the end of the link only forwards. */
+void peer_stream_set_node(struct peer_stream *stream, uint32_t node);
+
 /* Takes a copy of what there is room for; returns how much. */
 size_t peer_stream_write(struct peer_stream *stream, struct slice data);
 

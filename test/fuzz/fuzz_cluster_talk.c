@@ -11,6 +11,7 @@
 #include "cluster/plan/report.h"
 #include "cluster/plan/trouble.h"
 #include "cluster/plan/welcome.h"
+#include "cluster/plan/wiring.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -78,6 +79,18 @@ static void troubles(struct slice in)
 	buf_fini(&out);
 }
 
+static void links(struct slice in)
+{
+	struct wiring_links list;
+	struct buf out = { 0 };
+
+	if (wiring_links_decode(in, &list) != ERR_NONE)
+		return;
+	wiring_links_encode(&list, &out);
+	MUST(slice_eq(buf_slice(&out), in));
+	buf_fini(&out);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice rest = slice_of(data, size);
@@ -98,6 +111,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	default:
 		report(rest);
 		troubles(rest);
+		links(rest);
 		break;
 	}
 	return 0;

@@ -44,6 +44,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/names_verify.h \
 	src/cluster/directory/namespace.c src/cluster/directory/namespace.h \
 	src/cluster/directory/rights.c src/cluster/directory/rights.h \
+	src/cluster/directory/roles.c src/cluster/directory/roles.h \
 	src/cluster/directory/spelling.c src/cluster/directory/spelling.h \
 	src/cluster/directory/uidvalidity.c \
 	src/cluster/directory/user_lookup.c \

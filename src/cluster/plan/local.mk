@@ -5,6 +5,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/describe_adopt.c src/cluster/plan/describe_adopt.h \
 	src/cluster/plan/order.c src/cluster/plan/order.h \
 	src/cluster/plan/overview.c src/cluster/plan/overview.h \
+	src/cluster/plan/overview_advice.c \
 	src/cluster/plan/overview_states.c \
 	src/cluster/plan/plan.c src/cluster/plan/plan.h \
 	src/cluster/plan/plan_grow.c \
@@ -18,4 +19,5 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/report.c src/cluster/plan/report.h \
 	src/cluster/plan/sameness.c src/cluster/plan/sameness.h \
 	src/cluster/plan/trouble.c src/cluster/plan/trouble.h \
-	src/cluster/plan/welcome.c src/cluster/plan/welcome.h
+	src/cluster/plan/welcome.c src/cluster/plan/welcome.h \
+	src/cluster/plan/wiring.c src/cluster/plan/wiring.h

@@ -81,6 +81,10 @@ void overview_groups(const struct plan_cluster *cluster,
 void overview_states(const struct plan_cluster *cluster, struct buf *out);
 bool overview_states_differ(const struct plan_cluster *cluster);
 
+/* What to do about unreachable nodes and about roles; may be no line. */
+void overview_advice(const struct plan_cluster *cluster,
+		     const struct overview_health *health, struct buf *out);
+
 /* What is being done, or cannot be, and why: a line each; may be none. */
 void overview_work(const struct plan_cluster *cluster, const struct plan *plan,
 		   struct buf *out);

@@ -144,7 +144,8 @@ struct plan_cluster {
 	unsigned member_count;
 	struct plan_group *groups; /* by rising number */
 	unsigned group_count;
-	bool transferring; /* a leadership is being handed over */
+	bool transferring;   /* a leadership is being handed over */
+	bool roles_enforced; /* roles.h */
 };
 
 /* Settings of the directory: a decimal number, and of new mail groups .. */

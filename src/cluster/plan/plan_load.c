@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/panic.h"
+#include "cluster/directory/roles.h"
 
 /* ---- members ---- */
 
@@ -169,6 +170,7 @@ enum err plan_load(struct plan_cluster *cluster, struct store_txn *txn,
 	plan_limits_init(&cluster->limits);
 	directory_counters_get(txn, &counters);
 	cluster->feature_level = counters.feature_level;
+	cluster->roles_enforced = roles_are_enforced(txn);
 	load_members(cluster, txn, arena);
 	load_groups(cluster, txn, arena);
 	load_settings(cluster, txn, arena);

@@ -80,7 +80,7 @@ void courier_holders_add(struct courier_holders *holders, uint64_t raft_id);
 /* ---- life ---- */
 
 enum courier_right {
-	COURIER_MAY_WRITE, /* bodies under a hold: frontends and backends */
+	COURIER_MAY_WRITE, /* bodies under a hold: any member */
 	COURIER_MAY_READ,  /* bodies by their name: backends */
 };
 

@@ -42,6 +42,8 @@ enum node_event_kind {
 	NODE_EVENT_CATCH_UP_WANTED,
 	/* Any thread: other nodes should get this node's report soon. */
 	NODE_EVENT_REPORT_WANTED,
+	/* Any thread: a link to another node has come up or gone down. */
+	NODE_EVENT_LINKS_CHANGED,
 	NODE_EVENT_KINDS
 };
 

@@ -152,6 +152,8 @@ struct node {
 	struct upkeep *upkeep;   /* sweeps and checkpoints of bodies */
 	struct claims *claims;   /* those left open are carried out */
 
+	struct topology *topology; /* which links this node has */
+
 	/* Posted to the main loop by any thread, even while the node ends */
 	struct task members_task; /* reads the rows of members */
 	atomic_bool members_woken;

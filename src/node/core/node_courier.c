@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
+#include "cluster/directory/roles.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "raft/apply/missing.h"
 #include "node/bodies/courier.h"
@@ -108,10 +109,6 @@ static uint64_t raft_id(void *arg, uint32_t group)
 
 static bool may(void *arg, uint32_t peer, enum courier_right right)
 {
-	unsigned roles =
-		right == COURIER_MAY_READ
-			? DIRECTORY_ROLE_BACKEND
-			: DIRECTORY_ROLE_BACKEND | DIRECTORY_ROLE_FRONTEND;
 	struct directory_member member;
 	struct store_txn *txn;
 	bool allowed;
@@ -120,7 +117,7 @@ static bool may(void *arg, uint32_t peer, enum courier_right right)
 		return false;
 	allowed = directory_member_find(txn, peer, &member) &&
 		  member.state != DIRECTORY_MEMBER_REMOVED &&
-		  (member.roles & roles) != 0 &&
+		  (right != COURIER_MAY_READ || roles_store_mail(txn, peer)) &&
 		  store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
 	return allowed;

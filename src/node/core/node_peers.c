@@ -173,6 +173,7 @@ static void hook_link(void *arg, uint32_t peer unused_arg, enum peer_kind kind,
 {
 	struct node *node = arg;
 
+	node_announce(&node->events, NODE_EVENT_LINKS_CHANGED);
 	if (up && kind == PEER_BULK)
 		node_run_repair(node);
 	else if (up)

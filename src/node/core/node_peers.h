@@ -43,6 +43,7 @@ enum told_kind {
 	TOLD_KEY_KNOWN = 5,    /* the answer, likewise */
 	TOLD_TROUBLES = 16,    /* trouble.h */
 	TOLD_SWEEP = 17,       /* mailboxes were purged; nothing follows */
+	TOLD_LINKS = 20,       /* wiring.h */
 	TOLD_GATE_ASKED = 24,  /* gate_drain.c */
 	TOLD_GATE_ANSWER = 25, /* likewise */
 };

@@ -5,10 +5,12 @@ src_node_libnode_a_SOURCES += \
 	src/node/mesh/peers.c src/node/mesh/peers.h \
 	src/node/mesh/peers_bulk.c \
 	src/node/mesh/peers_conn.c \
+	src/node/mesh/peers_forward.c \
 	src/node/mesh/peers_internal.h \
 	src/node/mesh/peers_join.c \
 	src/node/mesh/peers_key.c \
 	src/node/mesh/peers_log.c \
+	src/node/mesh/peers_route.c \
 	src/node/mesh/peers_side.c \
 	src/node/mesh/peers_strangers.c \
 	src/node/mesh/streams.h

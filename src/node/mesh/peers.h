@@ -217,6 +217,30 @@ void peers_set_members(struct peers *peers, const struct peers_member *members,
 void peers_try_address(struct peers *peers, uint32_t node,
 		       struct slice address);
 
+/* ---- routes ---- */
+
+/* How this node reaches a member. A link that is up is used in any case. */
+struct peers_route {
+	uint32_t node;
+	bool dials;    /* this node dials it */
+	bool quiet;    /* a failed dial is no reason for a warning */
+	bool runs;     /* other nodes reach it: dial without the usual delay */
+	bool indirect; /* no link is expected; others may forward from it */
+	uint32_t via;  /* the node that forwards to it; 0: none */
+};
+
+struct peers_routes {
+	struct peers_route at[PEERS_MAX];
+	unsigned count;
+	struct peers_route others; /* for members that are not listed */
+};
+
+/*
+ * From any thread, also just before peers_start; copied. Until the first call
+ * every member is dialled and no frame is forwarded.
+ */
+void peers_set_routes(struct peers *peers, const struct peers_routes *routes);
+
 /* ---- what runs over links ---- */
 
 /* A connection that a listener has accepted, on peers_bulk_loop. */

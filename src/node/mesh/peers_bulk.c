@@ -73,7 +73,9 @@ static atomic_uint *links_to(struct peers *peers, uint32_t node)
 
 bool peers_may_reach(struct peers *peers, uint32_t node)
 {
-	return atomic_load(links_to(peers, node)) > 0;
+	return atomic_load(links_to(peers, node)) > 0 ||
+	       atomic_load(
+		       &peers->forwarded[node % ARRAY_LEN(peers->forwarded)]);
 }
 
 void peers_bulk_up(struct peers_conn *conn)
@@ -118,11 +120,13 @@ static struct peer_stream *bulk_open(struct peer_bulk *bulk, uint32_t node,
 				     void *owner)
 {
 	struct peers *peers = container_of(bulk, struct peers, streams);
-	struct peers_peer *peer = peers_side_find(&peers->bulk, node);
+	struct peers_conn *conn = peers_conn_towards(&peers->bulk, node);
 
-	if (!peer || !peer->conn || !peer->conn->up)
+	if (!conn)
 		return NULL;
-	return peer_mux_open(&peer->conn->mux, kind, head, ops, owner);
+	if (conn->core.peer != node)
+		return peers_forward_open(conn, node, kind, head, ops, owner);
+	return peer_mux_open(&conn->mux, kind, head, ops, owner);
 }
 
 static void bulk_accept(struct peer_bulk *bulk, uint8_t kind,
@@ -157,4 +161,5 @@ void peers_bulk_init(struct peers *peers)
 {
 	peers->streams.open = bulk_open;
 	peers->streams.accept = bulk_accept;
+	peers_forward_init(peers);
 }

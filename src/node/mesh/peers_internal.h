@@ -6,6 +6,8 @@
  *   peers_conn.c  one connection: TLS, HELLO, who is let in
  *   peers_log.c   frames of groups
  *   peers_bulk.c  streams
+ *   peers_route.c  who is dialled, and who is reached through whom
+ *   peers_forward.c  streams through a third node
  *   peers_join.c  questions of nodes that are no members yet
  *   peers_strangers.c  the bound on connections that are not links
  *   peers_key.c   the node's own key
@@ -79,6 +81,7 @@ struct peers_peer {
 	unsigned next_address;
 	char hint[PEERS_ADDRESS_MAX + 1]; /* an address beside the row's */
 	unsigned hint_tries;              /* left; 0: there is no hint */
+	bool warned;                      /* of status.error */
 	struct peers_link_status status;
 };
 
@@ -91,6 +94,8 @@ struct peers_side {
 	unsigned count;
 	uint32_t removed[PEERS_REMOVED_MAX]; /* nodes */
 	unsigned removed_count;
+	struct peers_routes routes;
+	bool has_routes;
 	struct list conns;
 	unsigned joins; /* accepted ones */
 	struct timer tick;
@@ -122,6 +127,7 @@ struct peers {
 	struct peer_bulk streams;
 	struct peer_acceptors acceptors;
 	atomic_uint bulk_links[256]; /* that are up, by node id modulo 256 */
+	atomic_bool forwarded[256];  /* has a route with `via`, likewise */
 	unsigned asked;              /* not answered yet */
 	unsigned joining;            /* peers_join under way */
 
@@ -143,6 +149,10 @@ void peers_side_set_members(struct peers_side *side,
 void peers_side_try_address(struct peers_side *side, uint32_t node,
 			    const char *address);
 
+/* Its route may differ from `before`: begins or ends dialling. */
+void peers_side_rerouted(struct peers_peer *peer,
+			 const struct peers_route *before);
+
 /* Its links are looked after each second. */
 void peers_side_start(struct peers_side *side);
 
@@ -158,6 +168,31 @@ void peers_side_check(struct peers_side *side);
 /* Has the row this key? */
 bool peers_row_has_key(const struct peers_member *row,
 		       const struct sha256 *key);
+
+/* ---- peers_route.c ---- */
+
+struct peers_route peers_route_to(const struct peers_side *side, uint32_t node);
+
+/* The link to `node`; NULL: it is not up. */
+struct peers_conn *peers_conn_to(const struct peers_side *side, uint32_t node);
+
+/* That link, or else the one to the node that forwards to it; or NULL. */
+struct peers_conn *peers_conn_towards(const struct peers_side *side,
+				      uint32_t node);
+
+/* May a third node pass on frames and streams of `from`? */
+bool peers_takes_forwarded(const struct peers_side *side, uint32_t from);
+
+/* ---- peers_forward.c ---- */
+
+/* Accepts the streams that are forwarded by or to this node. */
+void peers_forward_init(struct peers *peers);
+
+/* As peer_stream_open, through the node at the other end of `via`. */
+struct peer_stream *peers_forward_open(struct peers_conn *via, uint32_t node,
+				       uint8_t kind, struct slice head,
+				       const struct peer_stream_ops *ops,
+				       void *owner);
 
 /* ---- peers_conn.c ---- */
 

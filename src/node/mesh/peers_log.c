@@ -7,7 +7,7 @@
  * peer goes at its end, in one write.
  *
  * Failures: no link, or too much that waits: ERR_UNAVAILABLE. A frame whose
- * sender is not the peer ends the link.
+ * sender is not the peer ends the link, unless the peer may have forwarded it.
  */
 #include "base/fault.h"
 #include "base/mem.h"
@@ -16,6 +16,9 @@
 
 _Static_assert(PEER_GROUP_MAX >= PEER_GROUP_HEAD + NET_FRAME_MAX,
 	       "a frame of a group fits into one of a link");
+
+/* In a GROUP frame: it carries a forwarded message of peers_tell. */
+#define GROUP_TOLD UINT32_MAX
 
 struct log_send {
 	struct list link;
@@ -79,14 +82,10 @@ static size_t length_of(const struct net_send *send)
 	return length;
 }
 
-/* The link to a node, if it can take `length` octets now. */
-static struct peers_conn *log_conn(struct peers *peers, uint32_t node,
-				   size_t length)
+/* The link, if there is one and it can take `length` octets now. */
+static struct peers_conn *with_room(struct peers_conn *conn, size_t length)
 {
-	struct peers_peer *peer = peers_side_find(&peers->log, node);
-	struct peers_conn *conn = peer ? peer->conn : NULL;
-
-	if (!conn || !conn->up || conn->over)
+	if (!conn)
 		return NULL;
 	if (io_stream_queued(conn->stream) + length > PEERS_QUEUE_MAX ||
 	    BUGGIFY(link_full)) {
@@ -94,6 +93,18 @@ static struct peers_conn *log_conn(struct peers *peers, uint32_t node,
 		return NULL;
 	}
 	return conn;
+}
+
+static struct peers_conn *log_conn(struct peers *peers, uint32_t node,
+				   size_t length)
+{
+	return with_room(peers_conn_towards(&peers->log, node), length);
+}
+
+static void send_copy(struct peers_conn *conn, const struct peer_frame *frame)
+{
+	peer_link_send(&conn->core, peers_conn_now(conn), frame);
+	peers_conn_flush(conn);
 }
 
 static void write_frame(struct peers_conn *conn, struct log_send *one,
@@ -148,8 +159,12 @@ bool peers_reaches(const struct peers *peers, uint32_t node)
 void peers_tell(struct peers *peers, uint32_t node, struct slice payload)
 {
 	struct peer_frame frame = { .type = PEER_NODE };
+	struct peer_frame forwarded = { .type = PEER_GROUP };
 
 	frame.payload = payload;
+	forwarded.group.group = GROUP_TOLD;
+	forwarded.group.from = (uint64_t)peers->log.self.node << 32;
+	forwarded.group.payload = payload;
 	for (unsigned i = 0; i < peers->log.count; i++) {
 		uint32_t to = peers->log.peer[i]->row.node;
 		struct peers_conn *conn =
@@ -159,12 +174,23 @@ void peers_tell(struct peers *peers, uint32_t node, struct slice payload)
 
 		if (!conn)
 			continue;
-		peer_link_send(&conn->core, peers_conn_now(conn), &frame);
-		peers_conn_flush(conn);
+		forwarded.group.to = (uint64_t)to << 32;
+		send_copy(conn, conn->core.peer == to ? &frame : &forwarded);
 	}
 }
 
 /* ---- receiving ---- */
+
+/* One hop only. Like any frame, it is lost without a link or without room. */
+static void forward(const struct peers_side *side, uint32_t to,
+		    const struct peer_frame *frame)
+{
+	struct peers_conn *conn =
+		with_room(peers_conn_to(side, to), frame->group.payload.len);
+
+	if (conn)
+		send_copy(conn, frame);
+}
 
 static void receive_group(struct peers_conn *conn,
 			  const struct peer_frame *frame)
@@ -173,8 +199,11 @@ static void receive_group(struct peers_conn *conn,
 	const struct peers_hooks *hooks = &side->peers->options.hooks;
 	uint32_t from = (uint32_t)(frame->group.from >> 32);
 	uint32_t to = (uint32_t)(frame->group.to >> 32);
+	bool from_peer = from == conn->core.peer;
+	bool for_self = to == side->self.node;
 
-	if (from != conn->core.peer || to != side->self.node) {
+	if (side->has_routes ? !from_peer && !for_self
+			     : !from_peer || !for_self) {
 		peer_link_refuse(&conn->core,
 				 "a frame has the wrong sender or recipient");
 		peers_conn_end(conn,
@@ -183,7 +212,13 @@ static void receive_group(struct peers_conn *conn,
 			       from, to, conn->core.peer);
 		return;
 	}
-	if (hooks->receive)
+	if (!from_peer && !peers_takes_forwarded(side, from))
+		return;
+	if (!for_self)
+		forward(side, to, frame);
+	else if (frame->group.group == GROUP_TOLD && hooks->told)
+		hooks->told(hooks->arg, from, frame->group.payload);
+	else if (hooks->receive)
 		hooks->receive(hooks->arg, frame->group.group,
 			       frame->group.from, frame->group.to,
 			       frame->group.payload);

@@ -43,7 +43,9 @@ static bool peer_is_dialled(const struct peers_peer *peer)
 	const struct peers_side *side = peer->side;
 
 	return !side->stopping && side->self.node != 0 && peer->row.active &&
-	       (peer->row.address_count > 0 || peer->hint_tries > 0);
+	       (peer->hint_tries > 0 ||
+		(peer->row.address_count > 0 &&
+		 peers_route_to(side, peer->row.node).dials));
 }
 
 /* The hint, if there is one, and the addresses of the row in turn. */
@@ -137,6 +139,19 @@ void peers_side_try_address(struct peers_side *side, uint32_t node,
 	}
 }
 
+void peers_side_rerouted(struct peers_peer *peer,
+			 const struct peers_route *before)
+{
+	struct peers_route route = peers_route_to(peer->side, peer->row.node);
+
+	if (!peer_is_dialled(peer)) {
+		if (peer->conn && !peer->conn->begun)
+			peers_conn_cancel(peer);
+	} else if (!before->dials || (route.runs && !before->runs)) {
+		peer_dial_afresh(peer);
+	}
+}
+
 /* Two that take each other's place must not do so 20 times a second. */
 static bool has_stood(const struct peers_conn *conn)
 {
@@ -175,14 +190,18 @@ static void tell_gone(const struct peers_peer *peer)
 void peers_side_lost(struct peers_peer *peer, struct peers_conn *conn)
 {
 	struct peers_link_status *status = &peer->status;
-	bool news = conn->up || strcmp(status->error, conn->why) != 0;
+	struct peers_route route = peers_route_to(peer->side, peer->row.node);
+	bool quiet = conn->up ? route.indirect : route.quiet;
+	bool news = conn->up || !peer->warned ||
+		    strcmp(status->error, conn->why) != 0;
 
 	peer->conn = NULL;
 	status->up = false;
 	status->octets_in = conn->octets_in;
 	status->octets_out = conn->octets_out;
 	memcpy(status->error, conn->why, sizeof(status->error));
-	if (news && !peer->side->stopping)
+	peer->warned = !quiet;
+	if (news && !quiet && !peer->side->stopping)
 		LOG_WARN("node %u: %s link %s: %s", peer->row.node,
 			 side_name(peer->side), conn->up ? "lost" : "failed",
 			 conn->why);

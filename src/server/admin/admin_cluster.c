@@ -278,6 +278,7 @@ static json_t *page_json(const struct admin_view *view,
 	overview_nodes(&view->cluster, &page);
 	buf_add_octet(&page, '\n');
 	overview_groups(&view->cluster, &view->plan, &page);
+	overview_advice(&view->cluster, health, &notes);
 	overview_states(&view->cluster, &notes);
 	overview_work(&view->cluster, &view->plan, &notes);
 	if (notes.len > 0)
@@ -341,6 +342,8 @@ static void looked(struct admin_call *call)
 		json_object_set_new(
 			state->result, "feature_level",
 			json_integer((json_int_t)view->cluster.feature_level));
+		json_object_set_new(state->result, "roles_enforced",
+				    json_boolean(view->cluster.roles_enforced));
 		json_object_set_new(state->result, "managers",
 				    plan_json(&view->plan));
 	}

@@ -17,6 +17,7 @@
 #include "io/loop.h"
 #include "server/admin/admin_address.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/token_target.h"
 
 /* A token's life, unless told otherwise. */
 #define TOKEN_LIFE_MS (3600ull * 1000)
@@ -116,6 +117,7 @@ static bool take_zone(struct admin_call *call, struct slice otherwise,
 struct token_state {
 	struct welcome_token token;
 	uint64_t expires_at_ms;
+	bool name_taken;
 };
 
 static void token_fini(struct admin_call *call)
@@ -130,10 +132,11 @@ static void token_made(struct admin_call *call)
 	struct buf text = { 0 };
 
 	welcome_token_write(&state->token, &text);
-	admin_ok(call, json_pack("{s:s, s:s, s:s, s:I}", "token",
+	admin_ok(call, json_pack("{s:s, s:s, s:s, s:I, s:b}", "token",
 				 buf_cstr(&text), "name", state->token.name,
 				 "address", state->token.address, "expires",
-				 (json_int_t)(state->expires_at_ms / 1000)));
+				 (json_int_t)(state->expires_at_ms / 1000),
+				 "name_taken", (int)state->name_taken));
 	secret_wipe(text.data, text.len);
 	buf_fini(&text);
 }
@@ -182,12 +185,11 @@ void admin_token_create(struct admin_call *call)
 			   "listen.cluster");
 		return;
 	}
+	if (!token_target_find(call, token, &state->token, &state->name_taken))
+		return;
 	node->random->fill(node->random, state->token.secret,
 			   sizeof(state->token.secret));
 	memcpy(state->token.name, token->name.data, token->name.len);
-	memcpy(state->token.address, node->settings->cluster_address,
-	       strlen(node->settings->cluster_address));
-	state->token.key_hash = node->key_hash;
 	state->expires_at_ms =
 		clock_wall_ms(io_loop_clock(node->main)) + life_ms;
 	token->expires_at_ms = state->expires_at_ms;

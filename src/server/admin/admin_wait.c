@@ -17,6 +17,8 @@
 /* So many looks in a row find that nobody does anything: that is the end. */
 #define WAIT_IDLE_LOOKS 20
 
+#define NO_PLACE "no other node can take them"
+
 struct wait_state {
 	struct admin_call *call;
 	struct admin_view view;
@@ -111,7 +113,7 @@ static bool check_end(struct wait_state *state, unsigned left)
 	else
 		admin_ok(call, json_pack("{s:I, s:s, s:s}", "replicas",
 					 (json_int_t)left, "name", state->name,
-					 "why", why));
+					 "why", why[0] ? why : NO_PLACE));
 	return true;
 }
 

@@ -27,6 +27,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_reconcile.c \
 	src/server/admin/admin_recover.c \
 	src/server/admin/admin_remove.c \
+	src/server/admin/admin_roles.c \
 	src/server/admin/admin_routes.c \
 	src/server/admin/admin_scrub.c \
 	src/server/admin/admin_status.c \
@@ -38,5 +39,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/import_target.c src/server/admin/import_target.h \
 	src/server/admin/inventory.c src/server/admin/inventory.h \
 	src/server/admin/maildir_name.c src/server/admin/maildir_name.h \
+	src/server/admin/token_target.c src/server/admin/token_target.h \
 	src/server/admin/trouble_checks.c src/server/admin/trouble_checks.h \
 	src/server/admin/troubles.c src/server/admin/troubles.h

@@ -8,6 +8,7 @@
 #include "base/units.h"
 #include "io/process.h"
 #include "server/conn/capacity.h"
+#include "node/control/topology.h"
 #include "node/core/log_end.h"
 #include "node/core/node.h"
 #include "node/core/remotes.h"
@@ -310,6 +311,15 @@ static void check_slots(const struct node *node,
 		   (unsigned)COMMAND_SLOTS);
 }
 
+/* ---- other nodes ---- */
+
+static void check_links(const struct node *node,
+			const struct trouble_facts *facts unused_arg,
+			struct buf *out)
+{
+	topology_describe_missing(node->topology, out);
+}
+
 const struct trouble_check trouble_checks[] = {
 	{ "listeners", check_listeners,
 	  "free the address or correct the listen settings, then restart "
@@ -346,6 +356,9 @@ const struct trouble_check trouble_checks[] = {
 	{ "connections", check_connections,
 	  "raise limits.connections and restart murderd, or send clients to "
 	  "other nodes" },
+	{ "links", check_links,
+	  "check the firewall, and cluster_address and listen.cluster on both "
+	  "nodes; restart a node after you correct its settings" },
 };
 
 const size_t trouble_check_count = ARRAY_LEN(trouble_checks);

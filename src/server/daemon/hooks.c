@@ -5,6 +5,7 @@
 #include "node/control/admit.h"
 #include "node/control/manager.h"
 #include "node/control/reports.h"
+#include "node/control/topology.h"
 #include "node/core/node_peers.h"
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
@@ -50,6 +51,11 @@ static void on_sweep(struct node *node, uint32_t from unused_arg,
 	upkeep_sweep_soon(node->upkeep);
 }
 
+static void on_links(struct node *node, uint32_t from, struct slice payload)
+{
+	topology_take_links(node->topology, from, payload);
+}
+
 static node_message_handler *const messages[] = {
 	[TOLD_REPORT] = on_report,
 	[TOLD_ORDER] = on_order,
@@ -58,6 +64,7 @@ static node_message_handler *const messages[] = {
 	[TOLD_KEY_KNOWN] = on_key_known,
 	[TOLD_TROUBLES] = on_troubles,
 	[TOLD_SWEEP] = on_sweep,
+	[TOLD_LINKS] = on_links,
 	[TOLD_GATE_ASKED] = gate_on_question,
 	[TOLD_GATE_ANSWER] = gate_on_answer,
 };

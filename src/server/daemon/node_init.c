@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/roles.h"
 #include "cluster/plan/plan.h"
 #include "io/disk.h"
 #include "node/core/node.h"
@@ -146,6 +147,17 @@ static void put_groups_each(struct init_op *op)
 	propose(op, DIRECTORY_SETTING_PUT, err);
 }
 
+static void enforce_roles(struct init_op *op)
+{
+	const struct directory_setting_put command = {
+		.name = SLICE_LIT(ROLES_SETTING),
+		.value = SLICE_LIT(ROLES_SETTING_ON),
+	};
+
+	propose(op, DIRECTORY_SETTING_PUT,
+		directory_setting_put_encode(&command, body_of(op)));
+}
+
 static void ready_written(struct keeper_write *write)
 {
 	struct init_op *op = write->owner;
@@ -187,6 +199,7 @@ static void looked(struct read_index *read)
 	struct slice value;
 	bool has_member;
 	bool has_setting;
+	bool enforced;
 
 	if (read->err || !env || store_read_begin(env, &txn)) {
 		finish(op, read->err ? read->err : ERR_UNAVAILABLE);
@@ -196,6 +209,7 @@ static void looked(struct read_index *read)
 	has_member = directory_member_find(txn, FIRST_NODE, &member);
 	has_setting = directory_setting_find(
 		txn, SLICE_LIT(PLAN_SETTING_GROUPS), &value);
+	enforced = roles_are_enforced(txn);
 	while (missing < atomic_load(&op->node->group_count) &&
 	       directory_group_find(txn, missing, group))
 		missing++;
@@ -205,6 +219,8 @@ static void looked(struct read_index *read)
 		put_member(op);
 	else if (!has_setting)
 		put_groups_each(op);
+	else if (!enforced && member.feature_level >= DIRECTORY_LEVEL_ROLES)
+		enforce_roles(op);
 	else if (missing < atomic_load(&op->node->group_count))
 		put_group(op, missing);
 	else

@@ -10,6 +10,7 @@
 #include "node/control/reports.h"
 #include "node/control/retire.h"
 #include "node/control/scrubber.h"
+#include "node/control/topology.h"
 #include "node/core/node_courier.h"
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
@@ -58,6 +59,8 @@
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(node, roster, roster_new, roster_stop, roster_is_busy, roster_free) \
 	X(node, reports, reports_new, reports_stop, never_busy, reports_free) \
+	X(node, topology, topology_new, topology_stop, \
+	  topology_is_busy, topology_free) \
 	X(node, manager, manager_new, manager_stop, \
 	  manager_is_busy, manager_free) \
 	X(daemon, imports, imports_new, no_stop, \

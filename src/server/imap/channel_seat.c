@@ -414,7 +414,7 @@ static struct channel_seat *seat_new(struct node *node,
 	return seat;
 }
 
-/* Only frontends bring users; a node may always talk to itself. */
+/* Any member may: each admits at least proxies and administrators. */
 static bool may_bring_users(const struct node *node, uint32_t peer)
 {
 	struct replica *directory = node_replica(node, 0);
@@ -428,10 +428,7 @@ static bool may_bring_users(const struct node *node, uint32_t peer)
 	if (!env || store_read_begin(env, &txn))
 		return false;
 	may = directory_member_find(txn, peer, &member) &&
-	      member.state != DIRECTORY_MEMBER_REMOVED &&
-	      (member.roles &
-	       (DIRECTORY_ROLE_FRONTEND | DIRECTORY_ROLE_BACKEND)) &&
-	      !store_txn_error(txn);
+	      member.state != DIRECTORY_MEMBER_REMOVED && !store_txn_error(txn);
 	store_end(&txn);
 	return may;
 }

@@ -501,7 +501,7 @@ static void flow_accept(void *arg, struct peer_stream *stream,
 	struct flow *flow = arg;
 
 	cr_assert(slice_eq(head, SLICE_LIT("flow")));
-	flow->in = stream;
+	__atomic_store_n(&flow->in, stream, __ATOMIC_SEQ_CST);
 	peer_stream_adopt(stream, &in_ops, flow);
 }
 
@@ -622,6 +622,90 @@ Test(peers, it_stops_in_the_middle_of_everything)
 	box_stop(a);
 	cr_assert(SEEN(flow.out_closed));
 	cr_assert(a->sent + a->unsent == 10);
+	peers_rig_fini(&rig);
+}
+
+/* ---- forwarding ---- */
+
+/* Nodes 1 and 2 dial only node 3, and reach each other through it. */
+static void through_a_third(struct peers_rig *rig, bool second_expects_it)
+{
+	peers_rig_init(rig);
+	for (uint32_t node = 1; node <= 3; node++) {
+		bool indirect = node == 1 || second_expects_it;
+		struct peers_routes routes = {
+			.at = { { .node = 3, .dials = true },
+				{ .node = 3 - node,
+				  .indirect = indirect,
+				  .via = 3 } },
+			.count = node == 3 ? 0 : 2,
+		};
+
+		peers_set_routes(box_start(rig, node)->peers, &routes);
+	}
+	peers_rig_introduce(rig);
+	AWAIT(rig, linked(&rig->box[1], &rig->box[3]) &&
+			   linked(&rig->box[2], &rig->box[3]));
+}
+
+Test(peers, a_third_node_forwards_frames_and_streams)
+{
+	struct flow flow = { .hold = true };
+	struct peers_rig rig;
+	struct box *a = &rig.box[1], *b = &rig.box[2], *third = &rig.box[3];
+
+	through_a_third(&rig, true);
+	cr_assert(peers_may_reach(a->peers, 2));
+	box_send(a, 2, 300000);
+	on_log(b, tell_health, b);
+	AWAIT(&rig, SEEN(b->frames) == 1 && SEEN(a->told) == 1 &&
+			    SEEN(third->told) == 1);
+	cr_assert(b->frames_bad == 0 && SEEN(third->frames) == 0);
+
+	flow_begin(&flow, a, b, 5 * 1000 * 1000);
+	AWAIT(&rig, SEEN(flow.sent) > PEER_WINDOW + PEER_ROOM && SEEN(flow.in));
+	cr_assert(SEEN(flow.sent) <= 2 * (PEER_WINDOW + PEER_ROOM));
+	cr_assert(peer_stream_node(flow.in) == 1);
+	cr_assert(peer_stream_node(flow.out) == 2);
+	on_bulk(b, flow_resume, &flow);
+	AWAIT(&rig, SEEN(flow.out_closed) && SEEN(flow.in_closed));
+	cr_assert(flow.got == 5 * 1000 * 1000 && flow.out_err == ERR_NONE);
+	cr_assert(box_link(a, 2, PEER_LOG).since_ms == 0);
+	peers_rig_fini(&rig);
+}
+
+Test(peers, a_forwarded_stream_ends_with_any_of_its_nodes)
+{
+	for (unsigned victim = 1; victim <= 3; victim++) {
+		struct flow flow = { .hold = true };
+		struct peers_rig rig;
+
+		through_a_third(&rig, true);
+		flow_begin(&flow, &rig.box[1], &rig.box[2], 5 * 1000 * 1000);
+		AWAIT(&rig, SEEN(flow.in));
+		box_stop(&rig.box[victim]);
+		AWAIT(&rig, SEEN(flow.out_closed) && SEEN(flow.in_closed));
+		cr_assert(flow.out_err == ERR_UNAVAILABLE);
+		peers_rig_fini(&rig);
+	}
+}
+
+Test(peers, nothing_is_forwarded_from_a_node_that_should_have_a_link)
+{
+	struct flow flow = { 0 };
+	struct peers_rig rig;
+	struct box *a = &rig.box[1], *b = &rig.box[2], *third = &rig.box[3];
+
+	through_a_third(&rig, false);
+	box_send(a, 2, 10);
+	box_send(a, 3, 10);
+	AWAIT(&rig, SEEN(third->frames) == 1);
+	box_send(third, 2, 20); /* after the forwarded one */
+	AWAIT(&rig, SEEN(b->frames) > 0);
+	cr_assert(SEEN(b->octets) == 20);
+	flow_begin(&flow, a, b, 1000);
+	AWAIT(&rig, SEEN(flow.out_closed));
+	cr_assert(flow.out_err == ERR_UNAVAILABLE && !flow.in);
 	peers_rig_fini(&rig);
 }
 

@@ -1,0 +1,55 @@
+/*
+ * The rules of roles.h.
+ */
+#include "cluster/directory/roles.h"
+
+#include "base/mem.h"
+#include "cluster/directory/directory.h"
+
+bool roles_are_enforced(struct store_txn *txn)
+{
+	struct slice value;
+
+	return directory_setting_find(txn, SLICE_LIT(ROLES_SETTING), &value);
+}
+
+bool roles_admit_users(struct store_txn *txn, uint32_t node)
+{
+	struct directory_member member;
+
+	return !directory_member_find(txn, node, &member) ||
+	       (member.roles & DIRECTORY_ROLE_FRONTEND) != 0 ||
+	       !roles_are_enforced(txn);
+}
+
+static bool has_mail_replica(struct store_txn *txn, uint32_t node)
+{
+	struct directory_group *group = mem_zalloc(1, sizeof(*group));
+	struct directory_walk walk;
+	bool found = false;
+
+	directory_group_walk(&walk, txn);
+	while (!found && directory_group_next(&walk, group))
+		for (unsigned i = 0; i < group->replica_count; i++)
+			found |= group->group != 0 &&
+				 group->replicas[i].node == node;
+	directory_walk_end(&walk);
+	mem_free(group);
+	return found;
+}
+
+bool roles_store_mail(struct store_txn *txn, uint32_t node)
+{
+	struct directory_member member;
+
+	return directory_member_find(txn, node, &member) &&
+	       ((member.roles & DIRECTORY_ROLE_BACKEND) != 0 ||
+		has_mail_replica(txn, node));
+}
+
+bool roles_connect(uint8_t from, uint8_t to, bool share_group)
+{
+	return (to & DIRECTORY_ROLE_MASTER) != 0 || share_group ||
+	       ((from & DIRECTORY_ROLE_FRONTEND) != 0 &&
+		(to & DIRECTORY_ROLE_BACKEND) != 0);
+}

@@ -1,0 +1,99 @@
+/*
+ * The routes of one loop (struct peers_route): which members are dialled, and
+ * which link carries the traffic for a member that has no link of its own.
+ */
+#include <string.h>
+
+#include "base/mem.h"
+#include "node/mesh/peers_internal.h"
+
+struct new_routes {
+	struct task task;
+	struct peers_side *side;
+	struct peers_routes routes;
+};
+
+struct peers_route peers_route_to(const struct peers_side *side, uint32_t node)
+{
+	if (!side->has_routes)
+		return (struct peers_route){ .node = node, .dials = true };
+	for (unsigned i = 0; i < side->routes.count; i++)
+		if (side->routes.at[i].node == node)
+			return side->routes.at[i];
+	return side->routes.others;
+}
+
+struct peers_conn *peers_conn_to(const struct peers_side *side, uint32_t node)
+{
+	const struct peers_peer *peer = peers_side_find(side, node);
+	struct peers_conn *conn = peer ? peer->conn : NULL;
+
+	return conn && conn->up && !conn->over ? conn : NULL;
+}
+
+struct peers_conn *peers_conn_towards(const struct peers_side *side,
+				      uint32_t node)
+{
+	struct peers_conn *conn = peers_conn_to(side, node);
+
+	return conn ? conn
+		    : peers_conn_to(side, peers_route_to(side, node).via);
+}
+
+/*
+ * Replicas of one mail group and the voters of the directory are never
+ * indirect, so no third node can speak for one of them to another.
+ */
+bool peers_takes_forwarded(const struct peers_side *side, uint32_t from)
+{
+	return peers_side_find(side, from) &&
+	       peers_route_to(side, from).indirect;
+}
+
+/* For peers_may_reach, which any thread may call. */
+static void publish_forwarded(struct peers *peers)
+{
+	const struct peers_routes *routes = &peers->bulk.routes;
+	bool forwarded[ARRAY_LEN(peers->forwarded)] = { false };
+
+	for (unsigned i = 0; i < routes->count; i++)
+		if (routes->at[i].via)
+			forwarded[routes->at[i].node % ARRAY_LEN(forwarded)] =
+				true;
+	for (size_t i = 0; i < ARRAY_LEN(forwarded); i++)
+		atomic_store(&peers->forwarded[i], forwarded[i]);
+}
+
+static void take_routes(struct task *task)
+{
+	struct new_routes *news = container_of(task, struct new_routes, task);
+	struct peers_side *side = news->side;
+	struct peers_route before[PEERS_MAX];
+	unsigned count = side->count;
+
+	for (unsigned i = 0; i < count; i++)
+		before[i] = peers_route_to(side, side->peer[i]->row.node);
+	side->routes = news->routes;
+	side->has_routes = true;
+	for (unsigned i = 0; i < count; i++)
+		peers_side_rerouted(side->peer[i], &before[i]);
+	if (side->kind == PEER_BULK)
+		publish_forwarded(side->peers);
+	mem_free(news);
+}
+
+static void post_routes(struct peers_side *side,
+			const struct peers_routes *routes)
+{
+	struct new_routes *news = mem_zalloc(1, sizeof(*news));
+
+	news->side = side;
+	news->routes = *routes;
+	task_post(io_loop_executor(side->loop), &news->task, take_routes);
+}
+
+void peers_set_routes(struct peers *peers, const struct peers_routes *routes)
+{
+	post_routes(&peers->log, routes);
+	post_routes(&peers->bulk, routes);
+}
