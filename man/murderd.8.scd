@@ -80,6 +80,11 @@ Clients that use GNU SASL, such as Debian's mutt, cannot do SCRAM with a passwor
 that contains a character newer than Unicode 3.2, such as ₹ or an emoji. Configure
 them to use PLAIN (mutt: *set imap_authenticators = plain*).
 
+A proxy or administrator (*murderctl user set*) logs in for another user with
+the SASL authorization identity, or with the name _user_\*_admin_. A proxy cannot
+log in for an administrator. A node without the role frontend admits no other
+users. They can also log in to LMTP, which does not require it.
+
 # DELIVERY
 
 LMTP adds *Return-Path* and *Received* to every message. It adds *Delivered-To*
@@ -111,14 +116,18 @@ tokens are never logged.
 ## Sessions and administration
 
 *event=login*
-	A successful login. Fields: *user*, *mech*, *tls*.
+	A successful login. Fields: *user*, *mech*, *tls*. After a login for another
+	user, *by* is the proxy or administrator, here and in *event=logout*.
 
 *event=login_failed*
 	A failed login, at level "warn". The *reason* is one of:
 
 	- *credentials*: wrong user name or password
 	- *disabled*: the account is disabled
-	- *authzid*: the client asked to act as another user
+	- *authzid*: the user may not log in for the one named in *for*, or that one
+	  does not exist
+	- *not_frontend*: the node admits only proxies and administrators
+	- *not_proxy*: only proxies and administrators may log in to LMTP
 	- *no_grant*: the user may not use MUPDATE; see *murderctl mupdate allow*
 	- *no_majority*: the node's copy of the password may be out of date
 
@@ -268,7 +277,8 @@ Behaviour and limits that clients can notice:
 ## LMTP
 
 LMTP (RFC 2033) with PIPELINING (2920), SIZE (1870), 8BITMIME (6152), SMTPUTF8
-(6531), ENHANCEDSTATUSCODES (2034), CHUNKING (3030) and STARTTLS (3207).
+(6531), ENHANCEDSTATUSCODES (2034), CHUNKING (3030), STARTTLS (3207) and AUTH
+(4954).
 
 ## MUPDATE
 

@@ -53,7 +53,9 @@ static void refuse(struct imap_session *session, enum err err)
 	if (refusal_code(err) != IMAP_CODE_UNAVAILABLE)
 		session->failed_logins++;
 	imap_code(session_end_begin(session, IMAP_NO), refusal_code(err));
-	imap_end_text(&session->end.line, err_text(err));
+	imap_end_text(&session->end.line,
+		      err == ERR_CANNOT ? "this server is not a frontend"
+					: err_text(err));
 	session->phase = PHASE_DELAY;
 	session->deadline_ms = session->now_ms;
 	if (err == ERR_AUTH)

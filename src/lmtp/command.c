@@ -195,6 +195,10 @@ static enum err read_parameter(struct slice parameter,
 			       ? ERR_NONE
 			       : ERR_SYNTAX;
 	}
+	/* RFC 4954 section 5: the submitter's identity may be ignored. */
+	if (command->verb == LMTP_MAIL && value.len > 0 &&
+	    slice_eq_nocase(name, SLICE_LIT("AUTH")))
+		return ERR_NONE;
 	if (slice_eq_nocase(parameter, SLICE_LIT("SMTPUTF8"))) {
 		command->smtputf8 = true;
 		return ERR_NONE;
@@ -278,6 +282,7 @@ static const struct {
 	{ "VRFY", LMTP_VRFY, read_any },
 	{ "QUIT", LMTP_QUIT, read_none },
 	{ "STARTTLS", LMTP_STARTTLS, read_none },
+	{ "AUTH", LMTP_AUTH, read_any },
 	{ "HELO", LMTP_HELO, read_any },
 	{ "EHLO", LMTP_HELO, read_any },
 };

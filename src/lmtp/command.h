@@ -25,6 +25,7 @@ enum lmtp_verb {
 	LMTP_VRFY,
 	LMTP_QUIT,
 	LMTP_STARTTLS,
+	LMTP_AUTH,
 	LMTP_HELO, /* HELO and EHLO: refused with a hint (RFC 2033 4.1) */
 	LMTP_UNKNOWN,
 };
@@ -42,7 +43,7 @@ struct lmtp_path {
 
 struct lmtp_command {
 	enum lmtp_verb verb;
-	struct slice argument; /* LHLO: the client's name */
+	struct slice argument; /* LHLO: the client's name; AUTH: the rest */
 	struct lmtp_path path; /* MAIL, RCPT */
 	bool has_size;
 	uint64_t size;  /* MAIL SIZE=, BDAT */

@@ -125,12 +125,13 @@ static void do_lhlo(struct lmtp_session *session,
 	session->greeted = true;
 	buf_printf(&session->out,
 		   "250-%s\r\n250-PIPELINING\r\n250-SIZE %llu\r\n"
-		   "250-8BITMIME\r\n250-SMTPUTF8\r\n250-CHUNKING\r\n%s"
+		   "250-8BITMIME\r\n250-SMTPUTF8\r\n250-CHUNKING\r\n%s%s"
 		   "250 ENHANCEDSTATUSCODES\r\n",
 		   session->config->hostname,
 		   (unsigned long long)session->config->message_max,
 		   session->can_starttls && !session->tls ? "250-STARTTLS\r\n"
-							  : "");
+							  : "",
+		   lmtp_offers_auth(session) ? "250-AUTH PLAIN LOGIN\r\n" : "");
 }
 
 static void do_mail(struct lmtp_session *session,
@@ -192,6 +193,7 @@ static void do_starttls(struct lmtp_session *session)
 	lmtp_reply(session, "220 2.0.0 go ahead");
 	lmtp_transaction_reset(session);
 	session->greeted = false;
+	session->logged_in = false;
 	session->state = LMTP_STATE_TLS;
 	session->port->starttls(session->port);
 }
@@ -231,6 +233,9 @@ static void do_command(struct lmtp_session *session,
 		break;
 	case LMTP_STARTTLS:
 		do_starttls(session);
+		break;
+	case LMTP_AUTH:
+		lmtp_do_auth(session, command);
 		break;
 	case LMTP_HELO:
 		lmtp_bad(session, "500 5.5.1 this is LMTP: say LHLO");
@@ -303,7 +308,10 @@ static void feed_line(struct lmtp_session *session, struct slice *in)
 	if (session->line.len &&
 	    session->line.data[session->line.len - 1] == '\r')
 		session->line.len--;
-	do_line(session);
+	if (session->auth)
+		lmtp_do_auth_line(session);
+	else
+		do_line(session);
 	buf_clear(&session->line);
 }
 
@@ -402,6 +410,7 @@ void lmtp_session_free(struct lmtp_session **sessionp)
 	*sessionp = NULL;
 	MUST(!session->asking);
 	lmtp_transaction_reset(session);
+	auth_exchange_free(&session->auth);
 	arena_fini(&session->arena);
 	arena_fini(&session->line_arena);
 	buf_fini(&session->line);
@@ -460,7 +469,16 @@ void lmtp_session_shutdown(struct lmtp_session *session,
 	session->shutdown = true;
 	if (session->asking || session->state == LMTP_STATE_CLOSED)
 		return;
-	if (session->state != LMTP_STATE_TLS)
+	if (session->state != LMTP_STATE_TLS && session->end_why)
+		buf_printf(&session->out, "421 4.7.0 %s\r\n", session->end_why);
+	else if (session->state != LMTP_STATE_TLS)
 		lmtp_reply(session, "421 4.3.2 server is stopping");
 	session->state = LMTP_STATE_CLOSED;
+}
+
+void lmtp_session_end(struct lmtp_session *session, uint64_t now_ms,
+		      const char *why)
+{
+	session->end_why = why;
+	lmtp_session_shutdown(session, now_ms);
 }

@@ -7,6 +7,8 @@
  * an unknown outcome closes the connection without the replies that are
  * missing: the sender tries again and `delivered` answers for what is there.
  *
+ * AUTH (RFC 4954) is optional.
+ *
  * In: octets, answers, ticks. Out: octets, asks, close: as imap/session.h.
  */
 #ifndef LMTP_SESSION_H
@@ -15,6 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "auth/exchange.h"
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
@@ -123,6 +126,13 @@ struct lmtp_port {
 
 	/* The connection's id in the log, for the 250; may be NULL. */
 	const char *connection_id;
+
+	/*
+	 * Decides on AUTH and calls lmtp_session_logged_in, later. `login` is
+	 * valid until then. NULL: AUTH is not offered.
+	 */
+	void (*login)(struct lmtp_port *port, const struct auth_login *login);
+	bool private; /* passwords may be sent without TLS */
 };
 
 struct lmtp_session;
@@ -150,6 +160,10 @@ bool lmtp_session_wants_input(const struct lmtp_session *session);
 void lmtp_session_answer(struct lmtp_session *session, uint64_t now_ms,
 			 struct lmtp_ask *ask);
 
+/* The port's verdict on a login: an error of login_check, or ERR_NONE. */
+void lmtp_session_logged_in(struct lmtp_session *session, uint64_t now_ms,
+			    enum err err);
+
 /* After starttls: the handshake is done, nothing from before counts. */
 void lmtp_session_tls_up(struct lmtp_session *session, uint64_t now_ms);
 
@@ -170,5 +184,9 @@ bool lmtp_session_busy(const struct lmtp_session *session);
 
 /* Server stops: 421 where one can be sent. */
 void lmtp_session_shutdown(struct lmtp_session *session, uint64_t now_ms);
+
+/* The same, because the login is no longer valid. `why` is static. */
+void lmtp_session_end(struct lmtp_session *session, uint64_t now_ms,
+		      const char *why);
 
 #endif

@@ -67,6 +67,10 @@ struct lmtp_session {
 	bool chunk_last;
 	bool asking;
 	bool shutdown;
+	const char *end_why;        /* of lmtp_session_end; or NULL */
+	struct auth_exchange *auth; /* NULL: no AUTH is under way */
+	bool logged_in;
+	unsigned failed_logins;
 	union {
 		struct lmtp_ask head;
 		struct lmtp_ask_recipient recipient;
@@ -98,6 +102,15 @@ void lmtp_transaction_reset(struct lmtp_session *session);
 
 /* Passes `session->ask` to the port; input waits for the answer. */
 void lmtp_ask_port(struct lmtp_session *session, enum lmtp_ask_kind kind);
+
+/* ---- session_auth.c ---- */
+
+bool lmtp_offers_auth(const struct lmtp_session *session);
+
+/* The command, and a further line of its exchange in `session->line`. */
+void lmtp_do_auth(struct lmtp_session *session,
+		  const struct lmtp_command *command);
+void lmtp_do_auth_line(struct lmtp_session *session);
 
 /* ---- session_message.c ---- */
 

@@ -20,6 +20,7 @@
 #include "base/log_event.h"
 #include "io/addr.h"
 
+struct client_actor;
 struct node;
 struct server_loop;
 
@@ -43,7 +44,9 @@ struct client {
 	uint64_t user_id; /* 0: not logged in */
 	uint32_t key_version;
 	bool needs_grant; /* the login ends when its grant is revoked */
+	bool needs_proxy; /* likewise, when its proxy right is */
 	struct buf user;
+	struct client_actor *actor; /* logged in for the user; or NULL */
 };
 
 /* How many `refused` lines a loop has logged lately. */

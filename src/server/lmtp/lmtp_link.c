@@ -22,6 +22,8 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 	char peer[IO_ADDR_TEXT_MAX];
 
 	io_addr_text(addr, peer);
+	link->port.private = addr->kind == IO_ADDR_UNIX ||
+			     link->loop->node->settings->plain_without_tls;
 	if (dialog->session)
 		lmtp_session_tls_up(dialog->session, now_ms);
 	else
@@ -38,11 +40,18 @@ static void core_shutdown(void *session, uint64_t now_ms,
 	lmtp_session_shutdown(session, now_ms);
 }
 
+static void core_end(void *session, uint64_t now_ms, const char *why)
+{
+	lmtp_session_end(session, now_ms, why);
+}
+
 static void core_ended(struct dialog *dialog)
 {
 	struct lmtp_link *link = container_of(dialog, struct lmtp_link, dialog);
 
 	deliver_abandon(link);
+	if (dialog->head.client.user_id)
+		login_fini(&link->login);
 	server_link_leave(&dialog->head);
 	mem_free(link);
 }
@@ -58,6 +67,7 @@ static const struct dialog_core core = {
 	.closing = core_closing,
 	.busy = core_busy,
 	.shutdown = core_shutdown,
+	.end = core_end,
 	.free = core_free,
 	.ended = core_ended,
 };
@@ -87,6 +97,22 @@ static void port_refused(struct lmtp_port *port,
 	client_log_refusal(link->loop, &event);
 }
 
+static void login_done(void *owner, enum err err,
+		       const struct login_user *user unused_arg)
+{
+	struct dialog *dialog = &((struct lmtp_link *)owner)->dialog;
+
+	lmtp_session_logged_in(dialog->session, dialog_now_ms(dialog), err);
+	dialog_settle(dialog);
+}
+
+static void port_login(struct lmtp_port *port, const struct auth_login *login)
+{
+	struct lmtp_link *link = container_of(port, struct lmtp_link, port);
+
+	login_check(&link->login, login, login_done, link);
+}
+
 static const struct lmtp_port port_table = {
 	.ask = deliver_ask,
 	.upload_begin = deliver_upload_begin,
@@ -95,6 +121,7 @@ static const struct lmtp_port port_table = {
 	.starttls = port_starttls,
 	.date = deliver_date,
 	.refused = port_refused,
+	.login = port_login,
 };
 
 void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted)
@@ -109,5 +136,6 @@ void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted)
 	link->port = port_table;
 	link->port.connection_id = link->dialog.head.client.id;
 	link->loop = loop;
+	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_DELIVERY);
 	dialog_accept(&link->dialog, &core, loop, accepted, NULL);
 }

@@ -6,11 +6,13 @@
 
 #include "lmtp/session.h"
 #include "server/conn/dialog.h"
+#include "server/login/login.h"
 
 struct lmtp_link {
 	struct dialog dialog;
 	struct server_loop *loop; /* the same as dialog.head.loop */
 	struct lmtp_port port;
+	struct login login;
 	struct deliver *deliver; /* op_deliver.c: the message under way */
 };
 

@@ -10,7 +10,9 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
+#include "cluster/directory/roles.h"
 #include "server/conn/dialog.h"
+#include "server/login/login_actor.h"
 #include "server/login/login_guard.h"
 #include "server/login/login_request.h"
 #include "node/core/node.h"
@@ -19,6 +21,12 @@
 #define REVIEW_IDS_MAX 32
 
 #define WHY_STALE "no majority for too long"
+
+struct client_actor {
+	uint64_t id;
+	uint32_t key_version;
+	struct buf name;
+};
 
 /* ---- the directory ---- */
 
@@ -30,10 +38,38 @@ bool login_user_owns_name(struct store_txn *txn, struct slice name,
 	return directory_user_find(txn, name, &row) && row.id == user_id;
 }
 
+static bool actor_is_valid(struct store_txn *txn, const struct client *client)
+{
+	struct slice name = buf_slice(&client->actor->name);
+	struct directory_user row;
+
+	return directory_user_find(txn, name, &row) &&
+	       row.id == client->actor->id && row.enabled &&
+	       row.keys.version == client->actor->key_version &&
+	       login_may_act_for(txn, name, buf_slice(&client->user));
+}
+
+/* Why the client may no longer be logged in at this node; or NULL. */
+static const char *why_forbidden(const struct node *node, struct store_txn *txn,
+				 const struct client *client)
+{
+	if (client->actor)
+		return actor_is_valid(txn, client)
+			       ? NULL
+			       : "the login for another user was revoked";
+	if (client->needs_grant ||
+	    (!client->needs_proxy && login_node_is_open(node, txn)) ||
+	    login_is_privileged(txn, buf_slice(&client->user)))
+		return NULL;
+	return client->needs_proxy ? "the proxy right was revoked"
+				   : "this server is not a frontend";
+}
+
 /* Why the login is no longer valid; NULL: it is, or the row is unreadable. */
-static const char *why_invalid(struct store_txn *txn,
+static const char *why_invalid(const struct node *node, struct store_txn *txn,
 			       const struct client *client)
 {
+	const char *forbidden = why_forbidden(node, txn, client);
 	struct directory_user row;
 	bool found = directory_user_find(txn, buf_slice(&client->user), &row);
 	struct directory_grant grant;
@@ -49,7 +85,7 @@ static const char *why_invalid(struct store_txn *txn,
 		return "the account was disabled";
 	if (row.keys.version != client->key_version)
 		return "the password was changed";
-	return granted ? NULL : "the MUPDATE grant was revoked";
+	return granted ? forbidden : "the MUPDATE grant was revoked";
 }
 
 /* ---- login and logout ---- */
@@ -88,6 +124,18 @@ void client_login_failed(const struct server_link *link, struct slice name,
 	log_event_write(&event, LOG_LEVEL_WARN);
 }
 
+void client_login_forbidden(const struct server_link *link, struct slice name,
+			    struct slice target, enum auth_mechanism mechanism,
+			    const char *reason)
+{
+	struct log_event event;
+
+	login_event(link, "login_failed", reason, name, mechanism, &event);
+	if (target.len > 0)
+		log_event_text(&event, "for", target);
+	log_event_write(&event, LOG_LEVEL_WARN);
+}
+
 void client_login_refused(const struct server_link *link, struct slice name,
 			  enum auth_mechanism mechanism, const char *reason)
 {
@@ -97,8 +145,26 @@ void client_login_refused(const struct server_link *link, struct slice name,
 	client_log_refusal(link->loop, &event);
 }
 
+static void add_actor(struct log_event *event, const struct client *client)
+{
+	if (client->actor)
+		log_event_text(event, "by", buf_slice(&client->actor->name));
+}
+
+static void bind_actor(struct client *client, const struct login_user *user)
+{
+	client->actor = mem_zalloc(1, sizeof(*client->actor));
+	client->actor->id = user->actor.id;
+	client->actor->key_version = user->actor.key_version;
+	buf_add_slice(&client->actor->name, user->actor.name);
+}
+
 static void unbind(struct server_link *link)
 {
+	if (link->client.actor)
+		buf_fini(&link->client.actor->name);
+	mem_free(link->client.actor);
+	link->client.actor = NULL;
 	buf_fini(&link->client.user);
 	link->client.user_id = 0;
 	atomic_fetch_sub(&link->loop->logins, 1);
@@ -113,7 +179,7 @@ static enum err check_now(const struct server_link *link)
 	if (login_guard_is_stale(node->server->login_guard) ||
 	    !login_read_begin(node, &txn))
 		return ERR_UNAVAILABLE;
-	err = why_invalid(txn, &link->client) ? ERR_AUTH : ERR_NONE;
+	err = why_invalid(node, txn, &link->client) ? ERR_AUTH : ERR_NONE;
 	if (store_txn_error(txn))
 		err = ERR_UNAVAILABLE;
 	store_end(&txn);
@@ -137,6 +203,9 @@ enum err client_login_begin(const struct login *login,
 	client->user_id = user->id;
 	client->key_version = user->key_version;
 	client->needs_grant = login->role == LOGIN_ROLE_SERVER;
+	client->needs_proxy = login->role == LOGIN_ROLE_DELIVERY;
+	if (user->actor.id != 0)
+		bind_actor(client, user);
 	atomic_fetch_add(&link->loop->logins, 1);
 	err = check_now(link);
 	if (err) {
@@ -147,6 +216,7 @@ enum err client_login_begin(const struct login *login,
 		return err;
 	}
 	login_event(link, "login", NULL, name, mechanism, &event);
+	add_actor(&event, client);
 	log_event_write(&event, LOG_LEVEL_INFO);
 	return ERR_NONE;
 }
@@ -171,6 +241,7 @@ void login_fini(struct login *login)
 	log_event_str(&event, "reason", why_ended(client));
 	if (client->user_id)
 		log_event_text(&event, "user", buf_slice(&client->user));
+	add_actor(&event, client);
 	log_event_number(&event, "duration_ms", now_ms - client->since_ms);
 	log_event_number(&event, "commands", client->commands);
 	log_event_number(&event, "bytes_in", client->bytes_in);
@@ -198,7 +269,8 @@ static bool concerns(const struct review *review, const struct client *client)
 	if (!client->user_id)
 		return false;
 	for (size_t i = 0; i < review->count; i++)
-		if (review->ids[i] == client->user_id)
+		if (review->ids[i] == client->user_id ||
+		    (client->actor && review->ids[i] == client->actor->id))
 			return true;
 	return review->all;
 }
@@ -210,7 +282,7 @@ static void review_link(const struct review *review, struct server_link *link)
 	struct store_txn *txn;
 
 	if (!why && login_read_begin(link->loop->node, &txn)) {
-		why = why_invalid(txn, &link->client);
+		why = why_invalid(link->loop->node, txn, &link->client);
 		store_end(&txn);
 	}
 	if (why)
@@ -246,6 +318,16 @@ static void review_post(const struct node *node, const struct review *what)
 	}
 }
 
+/* The roles of this node may have changed, or whether they are enforced. */
+static bool concerns_roles(const struct node *node,
+			   const struct directory_event *event)
+{
+	return (event->kind == DIRECTORY_EVENT_MEMBER &&
+		event->id == node->identity.node) ||
+	       (event->kind == DIRECTORY_EVENT_SETTING &&
+		slice_eq(event->name, SLICE_LIT(ROLES_SETTING)));
+}
+
 void client_logins_review(const struct node *node,
 			  const struct directory_event *events, size_t count)
 {
@@ -256,7 +338,8 @@ void client_logins_review(const struct node *node,
 
 		if (user && review.count < REVIEW_IDS_MAX)
 			review.ids[review.count++] = events[i].id;
-		else if (user || events[i].kind == DIRECTORY_EVENT_MANY)
+		else if (user || events[i].kind == DIRECTORY_EVENT_MANY ||
+			 concerns_roles(node, &events[i]))
 			review.all = true;
 	}
 	if (review.all || review.count)

@@ -3,7 +3,8 @@
  *
  * A login belongs to a user's id and to one version of the password, not to the
  * name. When the directory on this node no longer has that pair, the connection
- * is closed.
+ * is closed. A login for another user depends on both users, and on the right
+ * of the one to act for the other.
  */
 #ifndef SERVER_CLIENT_LOGIN_H
 #define SERVER_CLIENT_LOGIN_H
@@ -33,6 +34,11 @@ must_use enum err client_login_begin(const struct login *login,
 /* Logs a failed login; `reason` is one word from the table in murderd(8). */
 void client_login_failed(const struct server_link *link, struct slice name,
 			 enum auth_mechanism mechanism, const char *reason);
+
+/* The same after a right password; `target` is for whom it was, or empty. */
+void client_login_forbidden(const struct server_link *link, struct slice name,
+			    struct slice target, enum auth_mechanism mechanism,
+			    const char *reason);
 
 /* Logs that a login was refused, whatever its password was. */
 void client_login_refused(const struct server_link *link, struct slice name,

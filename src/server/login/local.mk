@@ -3,6 +3,7 @@
 src_server_libserver_a_SOURCES += \
 	src/server/login/client_login.c src/server/login/client_login.h \
 	src/server/login/login.h \
+	src/server/login/login_actor.c src/server/login/login_actor.h \
 	src/server/login/login_check.c \
 	src/server/login/login_guard.c src/server/login/login_guard.h \
 	src/server/login/login_keys.c \

@@ -32,6 +32,9 @@ enum login_role {
 	LOGIN_ROLE_USER,
 	/* A server of a murder: needs a grant, and has no limit per user. */
 	LOGIN_ROLE_SERVER,
+	/* An LMTP client: must be a proxy or an administrator; no such limit.
+	 */
+	LOGIN_ROLE_DELIVERY,
 };
 
 /* The login state of one connection. */
@@ -49,6 +52,11 @@ struct login_user {
 	uint64_t id;
 	uint32_t group; /* the user's home */
 	uint32_t key_version;
+	struct { /* who has logged in for this user (login_actor.h) */
+		struct slice name;
+		uint64_t id; /* 0: the user */
+		uint32_t key_version;
+	} actor;
 };
 
 void login_init(struct login *login, struct server_link *link,
@@ -74,7 +82,8 @@ void login_keys(struct login *login, struct slice name, login_keys_done *done,
  *
  *   ERR_AUTH         wrong password or unknown user
  *   ERR_DISABLED     the account is disabled
- *   ERR_DENIED       another user's authorization identity, or no grant
+ *   ERR_DENIED       no right to the authorization identity, or no grant
+ *   ERR_CANNOT       this node is no frontend, and the user is no proxy
  *   ERR_LOCKED       too many failed logins; the password is not judged
  *   ERR_UNAVAILABLE  no majority, a connection limit, or the node is stopping
  */

@@ -8,6 +8,9 @@
  *   DECIDE  before a refusal, refresh the directory; with new keys, VERIFY
  *   ADMIT   check the grant or the connection limit, and bind the connection
  *
+ * Up to ADMIT the user is the one whose password is checked. If that is a proxy
+ * or an administrator, ADMIT may bind the connection to another user.
+ *
  * The local replica is enough to let a user in, within `login.stale_max`;
  * before a user is refused it is brought up to date. An unknown user costs the
  * same time as a wrong password.
@@ -20,6 +23,7 @@
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/login/client_login.h"
+#include "server/login/login_actor.h"
 #include "server/login/login_guard.h"
 #include "server/login/login_request.h"
 
@@ -40,10 +44,15 @@ struct check {
 	/* the user's row */
 	bool known; /* there is such a user, with keys */
 	bool enabled;
-	bool for_self; /* the authorization identity is this user */
 	struct buf name;
 	struct login_user user; /* borrows `name` */
 	struct auth_keys keys;
+
+	/* what the user may do here */
+	enum err forbidden;       /* ERR_NONE: the login is allowed */
+	const char *why;          /* of `forbidden`, for the log */
+	struct buf target_name;   /* as stored, or as typed if unknown */
+	struct login_user target; /* id 0: the user acts for no other */
 
 	struct timer timer;
 	uint64_t wait_until_ms;
@@ -145,6 +154,14 @@ static void fail(struct check *check, enum err err, const char *reason)
 	wait_for(check, check->attempt.delay_ms, end_refused);
 }
 
+static void fail_forbidden(struct check *check)
+{
+	client_login_forbidden(link_of(check), check->attempt.user,
+			       buf_slice(&check->target_name),
+			       check->credentials.mechanism, check->why);
+	login_request_end(&check->request, check->forbidden);
+}
+
 /* ---- start and end ---- */
 
 static void finish(struct login_request *request)
@@ -154,6 +171,7 @@ static void finish(struct login_request *request)
 
 	check->done(check->owner, request->err, bound ? &check->user : NULL);
 	buf_fini(&check->name);
+	buf_fini(&check->target_name);
 	mem_free(check);
 }
 
@@ -191,20 +209,78 @@ void login_check(struct login *login, const struct auth_login *credentials,
 
 /* ---- LOOK ---- */
 
+static void forbid(struct check *check, enum err err, const char *why)
+{
+	check->forbidden = err;
+	check->why = why;
+}
+
+/* `typed` is the name of the user for whom the login is meant. */
+static void load_target(struct check *check, struct store_txn *txn,
+			struct slice typed)
+{
+	struct directory_user row;
+	bool found = login_find_user(node_of(check), txn, typed, &row);
+
+	if (found && row.id == check->user.id)
+		return;
+	buf_add_slice(&check->target_name, found ? row.name : typed);
+	if (!found || check->request.login->role != LOGIN_ROLE_USER ||
+	    !login_may_act_for(txn, check->user.name, row.name))
+		forbid(check, ERR_DENIED, "authzid");
+	else if (!row.enabled)
+		forbid(check, ERR_DISABLED, "disabled");
+	else
+		check->target = (struct login_user){
+			.name = buf_slice(&check->target_name),
+			.id = row.id,
+			.group = row.group,
+			.key_version = row.keys.version,
+		};
+}
+
+/* `target`: from "target*user". Some clients repeat that name as authzid. */
+static void load_rights(struct check *check, struct store_txn *txn,
+			struct slice target)
+{
+	const struct auth_login *credentials = &check->credentials;
+	enum login_role role = check->request.login->role;
+	struct slice authzid = credentials->authzid;
+
+	check->forbidden = ERR_NONE;
+	check->target = (struct login_user){ 0 };
+	buf_clear(&check->target_name);
+	if (slice_eq(authzid, credentials->authcid))
+		authzid = SLICE_NONE;
+	if (target.len > 0 && authzid.len > 0 && !slice_eq(target, authzid))
+		forbid(check, ERR_DENIED, "authzid");
+	else if (target.len > 0 || authzid.len > 0)
+		load_target(check, txn, target.len > 0 ? target : authzid);
+	if (check->forbidden || login_is_privileged(txn, check->user.name))
+		return;
+	if (role == LOGIN_ROLE_DELIVERY)
+		forbid(check, ERR_DENIED, "not_proxy");
+	else if (role == LOGIN_ROLE_USER &&
+		 !login_node_is_open(node_of(check), txn))
+		forbid(check, ERR_CANNOT, "not_frontend");
+}
+
 /* Reads the user's row. False: the directory cannot be read. */
 static bool load_user(struct check *check)
 {
 	const struct auth_login *credentials = &check->credentials;
 	const struct node *node = node_of(check);
 	struct directory_user row;
+	struct login_names names;
 	struct store_txn *txn;
 
 	if (!login_read_begin(node, &txn))
 		return false;
-	check->known = login_find_user(node, txn, credentials->authcid, &row) &&
+	names = login_names_split(node, txn, credentials->authcid);
+	check->known = login_find_user(node, txn, names.actor, &row) &&
 		       login_copy_keys(&row, &check->keys);
 	check->user = (struct login_user){ 0 };
-	check->attempt.user = credentials->authcid;
+	check->attempt.user = names.actor;
 	if (check->known) {
 		buf_clear(&check->name);
 		buf_add_slice(&check->name, row.name);
@@ -216,11 +292,7 @@ static bool load_user(struct check *check)
 		};
 		check->attempt.user = check->user.name;
 		check->enabled = row.enabled;
-		check->for_self =
-			credentials->authzid.len == 0 ||
-			(login_find_user(node, txn, credentials->authzid,
-					 &row) &&
-			 row.id == check->user.id);
+		load_rights(check, txn, names.target);
 	}
 	return login_read_end(&txn);
 }
@@ -330,14 +402,15 @@ static void judge(struct check *check)
 
 static void decide(struct check *check)
 {
-	if ((!check->right || !check->enabled) && !check->refreshed)
+	if ((!check->right || !check->enabled || check->forbidden) &&
+	    !check->refreshed)
 		login_request_refresh(&check->request, decide_refreshed);
 	else if (!check->right)
 		fail(check, ERR_AUTH, "credentials");
 	else if (!check->enabled)
 		fail(check, ERR_DISABLED, "disabled");
-	else if (!check->for_self) /* there are no proxy rights */
-		fail(check, ERR_DENIED, "authzid");
+	else if (check->forbidden)
+		fail_forbidden(check);
 	else if (check->credentials.early)
 		login_request_end(&check->request, ERR_NONE);
 	else
@@ -386,11 +459,25 @@ static void bind_user(struct check *check)
 	login_request_end(&check->request, err);
 }
 
+static void become_target(struct check *check)
+{
+	struct login_user actor = check->user;
+
+	check->user = check->target;
+	check->user.actor.name = actor.name;
+	check->user.actor.id = actor.id;
+	check->user.actor.key_version = actor.key_version;
+}
+
 static void admit(struct check *check)
 {
 	struct login_request *request = &check->request;
 
-	if (request->login->role == LOGIN_ROLE_SERVER) {
+	if (check->target.id != 0)
+		become_target(check);
+	if (request->login->role == LOGIN_ROLE_DELIVERY) {
+		bind_user(check);
+	} else if (request->login->role == LOGIN_ROLE_SERVER) {
 		if (find_grant(check) == ERR_NONE)
 			bind_user(check);
 		else

@@ -5,6 +5,7 @@
  * brought up to date and read again; only then does the client get fake keys.
  */
 #include "base/mem.h"
+#include "server/login/login_actor.h"
 #include "server/login/login_request.h"
 
 struct lookup {
@@ -31,13 +32,15 @@ static void look(struct login_request *request)
 	const struct node *node = request->loop->node;
 	struct directory_user user;
 	struct store_txn *txn;
+	struct slice name;
 	bool found;
 
 	if (!login_read_begin(node, &txn)) {
 		login_request_end(request, ERR_UNAVAILABLE);
 		return;
 	}
-	found = login_find_user(node, txn, lookup->name, &user) &&
+	name = login_names_split(node, txn, lookup->name).actor;
+	found = login_find_user(node, txn, name, &user) &&
 		login_copy_keys(&user, &lookup->keys);
 	request->login->scram.user_id = found ? user.id : 0;
 	request->login->scram.key_version = found ? user.keys.version : 0;
@@ -52,7 +55,7 @@ static void look(struct login_request *request)
 	}
 	/* Also without a majority: an error would reveal which users exist. */
 	if (!found)
-		login_fake_keys(node, lookup->name, &lookup->keys);
+		login_fake_keys(node, name, &lookup->keys);
 	login_request_end(request, ERR_NONE);
 }
 

@@ -1,0 +1,52 @@
+/*
+ * The rules of login_actor.h.
+ */
+#include "server/login/login_actor.h"
+
+#include "cluster/directory/backends.h"
+#include "cluster/directory/roles.h"
+#include "node/core/node.h"
+#include "server/login/login_request.h"
+
+#define ACTOR_SEPARATOR '*' /* as in Dovecot's auth_master_user_separator */
+
+struct login_names login_names_split(const struct node *node,
+				     struct store_txn *txn, struct slice typed)
+{
+	struct directory_user user;
+	size_t after = typed.len;
+
+	while (after > 0 && typed.data[after - 1] != ACTOR_SEPARATOR)
+		after--;
+	if (after <= 1 || after == typed.len ||
+	    login_find_user(node, txn, typed, &user))
+		return (struct login_names){ .actor = typed };
+	return (struct login_names){
+		.actor = slice_from(typed, after),
+		.target = slice_first(typed, after - 1),
+	};
+}
+
+bool login_is_privileged(struct store_txn *txn, struct slice user)
+{
+	struct directory_account account;
+
+	directory_account_get(txn, user, &account);
+	return account.proxy || account.admin;
+}
+
+bool login_may_act_for(struct store_txn *txn, struct slice actor,
+		       struct slice target)
+{
+	struct directory_account acting;
+	struct directory_account served;
+
+	directory_account_get(txn, actor, &acting);
+	directory_account_get(txn, target, &served);
+	return acting.admin || (acting.proxy && !served.admin);
+}
+
+bool login_node_is_open(const struct node *node, struct store_txn *txn)
+{
+	return roles_admit_users(txn, node->identity.node);
+}

@@ -1,0 +1,43 @@
+/*
+ * Logins for other users, and who may log in at this node.
+ *
+ * The *actor* is the user whose password is checked, and the *target* the user
+ * whose mail is served. They differ only if the actor is a proxy or an
+ * administrator (struct directory_account). `txn` is a read transaction of the
+ * directory. Any thread.
+ */
+#ifndef SERVER_LOGIN_ACTOR_H
+#define SERVER_LOGIN_ACTOR_H
+
+#include <stdbool.h>
+
+#include "base/slice.h"
+#include "store/env.h"
+
+struct node;
+
+struct login_names {
+	struct slice actor;
+	struct slice target; /* empty: the actor */
+};
+
+/*
+ * Reads "target*actor". A name without '*', and the name of an existing user,
+ * is an actor alone. The result borrows `typed`.
+ */
+struct login_names login_names_split(const struct node *node,
+				     struct store_txn *txn, struct slice typed);
+
+/* The names below are in the stored spelling. */
+
+/* Is the user a proxy or an administrator? */
+bool login_is_privileged(struct store_txn *txn, struct slice user);
+
+/* An administrator may act for any user, a proxy for all but administrators. */
+bool login_may_act_for(struct store_txn *txn, struct slice actor,
+		       struct slice target);
+
+/* Does this node admit users who are neither proxies nor administrators? */
+bool login_node_is_open(const struct node *node, struct store_txn *txn);
+
+#endif
