@@ -53,7 +53,7 @@ AM_CPPFLAGS = -include $(top_builddir)/config.h -iquote $(top_srcdir)/src \
 	$(LIBRAFT_CFLAGS) $(UV_CFLAGS) $(SSL_CFLAGS) $(CRYPTO_CFLAGS) \
 	$(LMDB_CFLAGS) $(GSASL_CFLAGS) $(LIBCONFIG_CFLAGS) $(JANSSON_CFLAGS) \
 	$(XXHASH_CFLAGS) $(ZLIB_CFLAGS) $(ZSTD_CFLAGS) \
-	$(LIBCRITERION_CFLAGS)
+	$(HTTP_CFLAGS) $(LIBCRITERION_CFLAGS)
 AM_CFLAGS = -std=gnu11 -pthread -fmacro-prefix-map=$(top_srcdir)/= \
 	$(WARN_CFLAGS) $(HARDEN_CFLAGS) $(SANITIZE_FLAGS)
 AM_LDFLAGS = -pthread $(HARDEN_LDFLAGS) $(SANITIZE_FLAGS)
@@ -78,6 +78,7 @@ MAIL_STACK = $(LIB_MAIL) $(MAIL_LIBS) $(BASE_STACK)
 AUTH_STACK = $(LIB_AUTH) $(AUTH_LIBS) $(BASE_STACK)
 LMTP_STACK = $(LIB_LMTP) $(LIB_AUTH) $(AUTH_LIBS) $(MAIL_STACK)
 PEER_STACK = $(LIB_PEER) $(BASE_STACK)
+HTTP_STACK = $(LIB_HTTP) $(HTTP_LIBS) $(BASE_STACK)
 MUPDATE_STACK = $(LIB_MUPDATE) $(AUTH_STACK)
 IMAP_STACK = $(LIB_IMAP) $(LIB_AUTH) $(AUTH_LIBS) $(MAIL_STACK)
 FORMATS_STACK = $(LIB_FORMATS) $(FORMATS_LIBS) $(IMAP_STACK)
@@ -87,12 +88,12 @@ CLUSTER_STACK = $(LIB_CLUSTER) $(RAFT_STACK)
 NODE_STACK = $(LIB_NODE) $(NODE_LIBS) $(LIB_PEER) $(LIB_MAIL) $(MAIL_LIBS) \
 	$(CLUSTER_STACK)
 SERVER_STACK = $(LIB_SERVER) $(SERVER_LIBS) $(LIB_LMTP) $(LIB_MUPDATE) \
-	$(PROXY_STACK) $(NODE_STACK)
+	$(LIB_HTTP) $(HTTP_LIBS) $(PROXY_STACK) $(NODE_STACK)
 CMD_STACK = $(LIB_CMD) $(LIB_FORMATS) $(CMD_LIBS) $(SERVER_STACK)
 
 # All of it: for the daemon, scenarios and fuzz targets.
 MURDER_LIBS = $(LIB_CMD) $(LIB_FORMATS) $(LIB_SERVER) $(LIB_NODE) \
-	$(LIB_CLUSTER) $(LIB_RAFT) \
+	$(LIB_CLUSTER) $(LIB_RAFT) $(LIB_HTTP) $(HTTP_LIBS) \
 	$(LIB_STORE) $(LIB_IO) $(LIB_LMTP) $(LIB_MUPDATE) $(LIB_PEER) \
 	$(LIB_PROXY) $(LIB_IMAP) $(LIB_AUTH) $(LIB_MAIL) $(LIB_BASE) \
 	$(CMD_LIBS) $(SERVER_LIBS) $(RAFT_LIBS) $(STORE_LIBS) $(IO_LIBS) \
@@ -105,6 +106,7 @@ include $(srcdir)/src/mail/local.mk
 include $(srcdir)/src/auth/local.mk
 include $(srcdir)/src/lmtp/local.mk
 include $(srcdir)/src/peer/local.mk
+include $(srcdir)/src/http/local.mk
 include $(srcdir)/src/imap/local.mk
 include $(srcdir)/src/mupdate/local.mk
 include $(srcdir)/src/proxy/local.mk
@@ -134,6 +136,7 @@ include $(srcdir)/test/unit/mail/local.mk
 include $(srcdir)/test/unit/auth/local.mk
 include $(srcdir)/test/unit/lmtp/local.mk
 include $(srcdir)/test/unit/peer/local.mk
+include $(srcdir)/test/unit/http/local.mk
 include $(srcdir)/test/unit/imap/local.mk
 include $(srcdir)/test/unit/mupdate/local.mk
 include $(srcdir)/test/unit/proxy/local.mk

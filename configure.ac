@@ -56,6 +56,11 @@ MURDER_PKG([ZSTD], [libzstd >= 1.5], [libzstd-dev])
 MURDER_LIB([UNISTRING], [uninorm.h], [unistring], [u8_normalize],
 	[libunistring-dev])
 MURDER_LIB([CRYPT], [crypt.h], [crypt], [crypt_rn], [libcrypt-dev])
+PKG_CHECK_MODULES([LLHTTP], [libllhttp >= 8.0],
+	[HTTP_CFLAGS="-DHTTP_USE_LLHTTP $LLHTTP_CFLAGS" HTTP_LIBS=$LLHTTP_LIBS],
+	[MURDER_LIB([HTTP], [http_parser.h], [http_parser],
+		[http_parser_execute], [libhttp-parser-dev])])
+AC_SUBST([HTTP_CFLAGS])
 MURDER_REPORT_MISSING
 
 # Tests only: without it everything is built, and `make check` says what to do.

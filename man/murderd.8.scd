@@ -37,8 +37,8 @@ log before it accepts connections.
 
 *--check*
 	Check the configuration and exit, with status 1 if it is wrong. The check
-	covers the syntax, the data directory, the certificate and key,
-	*master.password_file* and every listen address. A permission that the current
+	covers the syntax, the data directory, the certificates and keys,
+	*master.password_file*, *nginx.secret_file* and every listen address. A permission that the current
 	user lacks is a warning, so run the check as the daemon's user. An address in
 	use is a warning too, and is not reported while a *murderd* is running on the
 	data directory.
@@ -103,6 +103,33 @@ without storing a second copy if all of these are true:
 
 The last two conditions are checked only when the cluster is at feature level 5.
 
+# TLS
+
+Clients can resume a TLS session for 12 hours, on any node of the cluster. Each
+node encrypts session tickets with a key that it replaces every 12 hours, and sends
+it to the other nodes, from feature level 6 on. The keys are kept in memory only,
+for 24 hours.
+
+# HTTP
+
+*listen.monitor* serves these paths, for GET and HEAD. It is open from the start of
+the process to its end, and its connections do not count for *limits.connections*.
+
+*/health/live*
+	Always 200.
+
+*/health/ready*[?role=_role_]
+	200 if the node should get new clients. Otherwise 503, and the body begins
+	with the reason and a colon: *starting*, *stopping*, *no_majority*,
+	*wrong_role*, *draining*, *disk_full*, *map_full*, *disk_stalled*,
+	*connections* or *descriptors*. The _role_ is *frontend* (the default),
+	*backend* or *master*.
+
+*/nginx/auth*
+	The server for *auth_http* of NGINX's mail proxy. It needs
+	*nginx.secret_file*. The status is 200 for a right or wrong password, and 503
+	if another node should be asked.
+
 # LOG
 
 Log lines about clients consist of _key=value_ fields. They start with *event*,
@@ -117,7 +144,8 @@ tokens are never logged.
 
 *event=login*
 	A successful login. Fields: *user*, *mech*, *tls*. After a login for another
-	user, *by* is the proxy or administrator, here and in *event=logout*.
+	user, *by* is the proxy or administrator, here and in *event=logout*. Behind
+	a load balancer or an IMAP proxy, *via* is its address.
 
 *event=login_failed*
 	A failed login, at level "warn". The *reason* is one of:
@@ -142,6 +170,17 @@ tokens are never logged.
 	A command, login or connection was refused. The *reason* *throttled* means
 	too many failed logins. Each thread logs at most 100 such lines per second;
 	*left_out* counts the suppressed lines.
+
+*event=proxy_refused*
+	A connection to a listener with *proxy_protocol* was closed. Fields:
+	*listener*, *ip* and *port* of the peer, *reason* (*untrusted*, *bad_header*
+	or *timeout*), *detail*. A peer that closes without sending anything is not
+	logged.
+
+*event=nginx_refused*
+	A request for _/nginx/auth_ failed because of the setup. Fields: *ip*,
+	*reason* (*secret*, *request* or *no_frontend*), *detail*. At most one line
+	per second is logged.
 
 *event=admin*
 	A *murderctl* command that changes something. Fields: *command*, *result*
@@ -186,8 +225,8 @@ logpath = /var/log/murderd.log
 	all data to disk and create the file _clean_.
 
 *SIGHUP*
-	Reload the certificate, the key and the client CAs. Established connections
-	are not affected. The configuration file is not reloaded.
+	Reload the certificates, their keys, the client CAs and *nginx.secret_file*.
+	Established connections are not affected. The configuration file is not reloaded.
 
 # EXIT STATUS
 

@@ -64,7 +64,20 @@ of libconfig: sections in braces and strings in quotes.
 
 Each listener setting takes one address or a list of at most 16. An address is
 "host:port", "[address]:port" for IPv6, "\*:port" for all interfaces, or
-"unix:/path".
+"unix:/path". Except in *listen.cluster*, it may be followed by options, as in
+"10.0.0.11:10143 proxy_protocol":
+
+Option *proxy_protocol*
+	Each connection must come from *proxy.trusted_networks* and begin with a
+	PROXY protocol header, version 1 or 2. On a Unix socket the file's mode
+	decides who may connect. The client counts as encrypted if the header says
+	that it uses TLS, and never as local. With a header that names no client
+	(LOCAL or UNKNOWN), the proxy's own IP address counts.
+
+Option *tls_offloaded*
+	With *proxy_protocol*: the proxy requires TLS of all its clients, although
+	its header does not say so. Passwords are allowed, and STARTTLS is not
+	offered.
 
 A service without an address is disabled. If none of the four client services
 has an address, IMAP listens on "\*:143" and "\*:993", LMTP on "127.0.0.1:24" and
@@ -83,6 +96,10 @@ MUPDATE on "\*:3905".
 	MUPDATE with STARTTLS, for Cyrus frontends and backends that use this
 	cluster as their master. The standard port is 3905.
 
+*listen.monitor*
+	HTTP, for health checks and NGINX; see HTTP in *murderd*(8). It has no TLS,
+	so use a private address. Default: none.
+
 *listen.cluster*
 	Connections from the other nodes, over TLS. Unix sockets are not allowed.
 	The usual port is 2005. Nodes authenticate each other by key, but restrict
@@ -93,6 +110,31 @@ MUPDATE on "\*:3905".
 	The "host:port" that the other nodes use to reach this node. Default:
 	*hostname* with the port of the first *listen.cluster* address, or with
 	port 2005.
+
+# PROXIES
+
+*proxy.trusted_networks*
+	The addresses or networks that may connect to listeners with
+	*proxy_protocol*: ["10.0.0.1", "2001:db8::/64"]. Default: none.
+
+*proxy.timeout*
+	How long a proxy may take to send its header. Range: "1s" to "1m". Default:
+	"5s".
+
+*proxy.id_networks*
+	The IMAP proxies that may name their client in an ID command before the
+	login, with the fields _x-originating-ip_ and _x-originating-port_. Default:
+	none.
+
+*nginx.secret_file*
+	Absolute path of a file whose first line is a secret of at least 16
+	characters. Requests for _/nginx/auth_ must have it in the field X-Auth-Key.
+	SIGHUP reloads it. Default: none; all such requests are refused.
+
+*nginx.imap_address*
+	The IP address and port at which NGINX reaches IMAP on this node. Default:
+	the first address in *listen.imap* that is numeric and has *tls_offloaded*.
+	A node without such an address is never named to NGINX.
 
 # TLS
 
@@ -105,6 +147,22 @@ SIGHUP reloads these files.
 
 *tls.key*
 	Private key in PEM format. Default: _tls/key.pem_ in the data directory.
+
+*tls.certificates*
+	Up to 31 more certificates, for other host names or other kinds of key. If
+	*tls.certificate* and *tls.key* are not set, the first one takes their place.
+
+```
+tls.certificates = (
+    { certificate = "/etc/murder/net.pem"; key = "/etc/murder/net.key"; },
+    { certificate = "/etc/murder/rsa.pem"; key = "/etc/murder/rsa.key"; }
+);
+```
+
+	A client that sends a host name (SNI) gets a certificate with that name, or
+	else one with a wildcard for it. Other clients get *tls.certificate*, or one
+	with the same first name. If there are both an RSA and an ECDSA certificate,
+	the client gets a kind that it supports.
 
 *tls.client_ca*
 	Absolute path of a PEM file with CA certificates. A MUPDATE client whose

@@ -23,6 +23,7 @@
 #include "base/slice.h"
 #include "base/units.h"
 #include "io/network.h"
+#include "io/tls.h"
 #include "server/outbound/master_link.h"
 #include "cmd/config_text.h"
 #include "cmd/edit_distance.h"
@@ -52,6 +53,7 @@ enum config_type {
 	CONFIG_OCTET,    /* one character of `from` */
 	CONFIG_NETWORKS, /* "192.0.2.0/24" or a list of them */
 	CONFIG_DOMAINS,  /* "example.org" or a list of them */
+	CONFIG_PAIRS,    /* a list of { certificate = ...; key = ...; } */
 	CONFIG_LEVEL,
 };
 
@@ -74,9 +76,19 @@ static const struct config_row schema[] = {
 	{ "listen.lmtp", CONFIG_LISTEN, AT(lmtp), NULL, NULL },
 	{ "listen.mupdate", CONFIG_LISTEN, AT(mupdate), NULL, NULL },
 	{ "listen.cluster", CONFIG_LISTEN, AT(cluster), NULL, NULL },
+	{ "listen.monitor", CONFIG_LISTEN, AT(monitor), NULL, NULL },
+	{ "proxy.trusted_networks", CONFIG_NETWORKS, AT(proxy.trusted), NULL,
+	  NULL },
+	{ "proxy.id_networks", CONFIG_NETWORKS, AT(proxy.id_networks), NULL,
+	  NULL },
+	{ "proxy.timeout", CONFIG_DURATION, AT(proxy.timeout_ms), "1s", "1m" },
+	{ "nginx.secret_file", CONFIG_PATH, AT(nginx_secret_file), NULL, NULL },
+	{ "nginx.imap_address", CONFIG_TEXT, AT(nginx_imap_address), NULL,
+	  NULL },
 	{ "cluster_address", CONFIG_TEXT, AT(cluster_address), NULL, NULL },
 	{ "tls.certificate", CONFIG_TEXT, AT(tls_certificate), NULL, NULL },
 	{ "tls.key", CONFIG_TEXT, AT(tls_key), NULL, NULL },
+	{ "tls.certificates", CONFIG_PAIRS, AT(tls_more), NULL, NULL },
 	{ "tls.client_ca", CONFIG_PATH, AT(tls_client_ca), NULL, NULL },
 	{ "message_max", CONFIG_SIZE, AT(message_max), "1K", "1G" },
 	{ "login.plain_without_tls", CONFIG_BOOL, AT(plain_without_tls), NULL,
@@ -294,19 +306,52 @@ static bool address_ok(const char *text)
 	       slice_to_u64(slice_str(colon + 1), 65535, &port);
 }
 
+/* Takes the options off the end of a listen address. */
+static unsigned cut_options(struct slice *text)
+{
+	static const struct {
+		const char *word;
+		unsigned option;
+	} words[] = {
+		{ " proxy_protocol", SETTINGS_PROXY_PROTOCOL },
+		{ " tls_offloaded", SETTINGS_TLS_OFFLOADED },
+	};
+	unsigned options = 0;
+
+	for (size_t i = 0; i < 2 * ARRAY_LEN(words); i++) { /* in any order */
+		struct slice word = slice_str(words[i % ARRAY_LEN(words)].word);
+
+		if (!slice_has_suffix(*text, word))
+			continue;
+		options |= words[i % ARRAY_LEN(words)].option;
+		*text = slice_trim(slice_first(*text, text->len - word.len));
+	}
+	return options;
+}
+
 static void read_address(const struct config_reader *reader,
 			 const config_setting_t *at, const char *text,
 			 struct settings_listen *listen)
 {
-	if (!text || !address_ok(text))
+	struct slice rest = slice_str(text ? text : "");
+	unsigned options = cut_options(&rest);
+	char *address = mem_dup(rest.data, rest.len);
+
+	if (!address_ok(address)) {
 		needs(reader, at,
-		      "\"host:port\", \"*:port\" or \"unix:/path\"");
-	else if (listen->count == SETTINGS_LISTEN_MAX)
+		      "\"host:port\", \"*:port\" or \"unix:/path\"%s",
+		      strchr(address, ' ') ? ", then only proxy_protocol and "
+					     "tls_offloaded"
+					   : "");
+	} else if (listen->count == SETTINGS_LISTEN_MAX) {
 		problem(reader, at, "more than %d addresses",
 			SETTINGS_LISTEN_MAX);
-	else
-		listen->addresses[listen->count++] =
-			mem_dup(text, strlen(text));
+	} else {
+		listen->options[listen->count] = options;
+		listen->addresses[listen->count++] = address;
+		return;
+	}
+	mem_free(address);
 }
 
 static void read_listen(const struct config_reader *reader,
@@ -383,6 +428,47 @@ static void read_domains(const struct config_reader *reader,
 	for (int i = 0; i < config_setting_length(at); i++)
 		read_domain(reader, config_setting_get_elem(at, (unsigned)i),
 			    domains);
+}
+
+static void read_pair(const struct config_reader *reader,
+		      const config_setting_t *at,
+		      struct settings_certificates *pairs)
+{
+	const char *certificate = NULL;
+	const char *key = NULL;
+
+	if (!config_setting_is_group(at) || config_setting_length(at) != 2 ||
+	    !config_setting_lookup_string(at, "certificate", &certificate) ||
+	    !config_setting_lookup_string(at, "key", &key) || !certificate[0] ||
+	    !key[0]) {
+		needs(reader, at,
+		      "a list like ( { certificate = \"FILE\"; key = \"FILE\"; "
+		      "}, ... )");
+	} else if (pairs->count == IO_TLS_PAIRS_MAX - 1) {
+		problem(reader, at, "%s has more than %d certificates",
+			reader->key, IO_TLS_PAIRS_MAX - 1);
+	} else {
+		pairs->at = mem_realloc(pairs->at, (pairs->count + 1) *
+							   sizeof(*pairs->at));
+		pairs->at[pairs->count++] = (struct settings_certificate){
+			.certificate =
+				mem_dup(certificate, strlen(certificate)),
+			.key = mem_dup(key, strlen(key)),
+		};
+	}
+}
+
+static void read_pairs(const struct config_reader *reader,
+		       const config_setting_t *at,
+		       struct settings_certificates *pairs)
+{
+	if (!config_setting_is_aggregate(at) || config_setting_is_group(at)) {
+		read_pair(reader, at, pairs);
+		return;
+	}
+	for (int i = 0; i < config_setting_length(at); i++)
+		read_pair(reader, config_setting_get_elem(at, (unsigned)i),
+			  pairs);
 }
 
 static void read_octet(const struct config_reader *reader,
@@ -475,6 +561,9 @@ static void read_row(struct config_reader *reader, const struct config_row *row,
 		break;
 	case CONFIG_DOMAINS:
 		read_domains(reader, at, to);
+		break;
+	case CONFIG_PAIRS:
+		read_pairs(reader, at, to);
 		break;
 	case CONFIG_OCTET:
 		read_octet(reader, at, row->from, to);

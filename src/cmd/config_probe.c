@@ -13,6 +13,7 @@
 #include "cmd/admin_client.h"
 #include "io/listener.h"
 #include "io/tls.h"
+#include "server/monitor/nginx_auth.h"
 
 #define NOT_THIS_USER "murderd must run as a user with this permission"
 
@@ -94,11 +95,10 @@ static void probe_tls(struct probe *probe)
 {
 	const struct settings *settings = probe->settings;
 	const char *ca = settings->tls_client_ca;
-	struct io_tls_pair pair = { settings->tls_certificate,
-				    settings->tls_key };
+	struct io_tls_pair pairs[IO_TLS_PAIRS_MAX];
 	struct io_tls_server_config config = {
-		.pairs = &pair,
-		.count = 1,
+		.pairs = pairs,
+		.count = settings_tls_pairs(settings, pairs),
 		.ask = ca ? IO_TLS_ASK_CERT : IO_TLS_ASK_NOTHING,
 		.client_ca = ca,
 	};
@@ -112,12 +112,28 @@ static void probe_tls(struct probe *probe)
 	readable &=
 		probe_file(probe, "tls.certificate", settings->tls_certificate);
 	readable &= probe_file(probe, "tls.key", settings->tls_key);
+	for (size_t i = 1; i < config.count; i++) {
+		readable &= probe_file(probe, "tls.certificates",
+				       pairs[i].cert_path);
+		readable &= probe_file(probe, "tls.certificates",
+				       pairs[i].key_path);
+	}
 	if (!readable)
 		return;
 	if (io_tls_server_new(&config, &probe->why, &tls))
 		report(probe, "tls");
 	else
 		io_tls_unref(&tls);
+}
+
+static void probe_nginx(struct probe *probe)
+{
+	const char *path = probe->settings->nginx_secret_file;
+	struct sha256 hash;
+
+	if (path && probe_file(probe, "nginx.secret_file", path) &&
+	    nginx_secret_read(path, &probe->why, &hash))
+		report(probe, "nginx.secret_file");
 }
 
 static bool overlap(const struct io_place *a, const struct io_place *b)
@@ -228,6 +244,7 @@ static void probe_listeners(struct probe *probe)
 	probe_service(probe, "listen.lmtp", &settings->lmtp);
 	probe_service(probe, "listen.mupdate", &settings->mupdate);
 	probe_service(probe, "listen.cluster", &settings->cluster);
+	probe_service(probe, "listen.monitor", &settings->monitor);
 	io_loop_stop(probe->loop);
 	io_loop_run(probe->loop);
 	for (size_t at = 0; at < probe->listeners.len; at += size) {
@@ -246,6 +263,7 @@ void config_probe(const struct settings *settings, settings_fault *fault,
 
 	probe_data(&probe);
 	probe_tls(&probe);
+	probe_nginx(&probe);
 	probe_file(&probe, "master.password_file",
 		   settings->master_password_file);
 	probe_listeners(&probe);

@@ -17,8 +17,10 @@
 #include "io/loop.h"
 #include "io/process.h"
 #include "node/core/node.h"
+#include "server/conn/server.h"
 #include "server/daemon/daemon.h"
 #include "server/daemon/node_serve.h"
+#include "server/monitor/monitor.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
@@ -170,6 +172,10 @@ static void on_hangup(void *arg, int signum unused_arg)
 		LOG_ERROR("certificates were not reloaded: %s", buf_cstr(&why));
 	else
 		LOG_INFO("certificates reloaded");
+	buf_clear(&why);
+	if (monitor_reload(node->server->monitor, &why))
+		LOG_ERROR("nginx.secret_file was not reloaded: %s",
+			  buf_cstr(&why));
 	buf_fini(&why);
 }
 

@@ -499,6 +499,8 @@ struct imap_ask_append {
 
 /* ---- the port ---- */
 
+struct imap_id;
+
 struct imap_port {
 	/* Starts it; imap_session_answer(session, ask) gives it back. */
 	void (*ask)(struct imap_port *port, struct imap_ask *ask);
@@ -551,6 +553,9 @@ struct imap_port {
 	void (*finished)(struct imap_port *port, const char *command,
 			 struct slice refusal);
 	void (*bye)(struct imap_port *port, const char *why);
+
+	/* An ID command before the login; borrowed. May be NULL. */
+	void (*id)(struct imap_port *port, const struct imap_id *id);
 };
 
 #endif

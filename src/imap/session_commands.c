@@ -130,6 +130,8 @@ static void run_id(struct imap_session *session)
 	const char *pairs[] = { "name", session->config->software, "version",
 				session->config->version };
 
+	if (session->state == IMAP_STATE_NONAUTH && session->port->id)
+		session->port->id(session->port, &session->command->id);
 	imap_write_id(&session->out, pairs, ARRAY_LEN(pairs));
 	session_ok(session);
 }

@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/listener_uv.h"
 #include "io/sockaddr.h"
 #include "io/stream_uv.h"
 #include "io/sys.h"
@@ -45,7 +46,8 @@ struct io_listener {
 	struct io_loop **loops;
 	size_t loop_count;
 	struct io_listener_config config;
-	char *busy; /* owns what config.busy points at */
+	char *busy;                   /* owns what config.busy points at */
+	struct listener_proxy *proxy; /* NULL: no PROXY protocol */
 	struct listener_socket sockets[IO_LISTENER_SOCKETS_MAX];
 	size_t count;
 	size_t open; /* sockets that libuv still has */
@@ -56,14 +58,6 @@ struct io_listener {
 	uint64_t logged_ms; /* 0: never */
 	atomic_uint connections;
 	atomic_uint arriving; /* of them: on the way to their loop */
-};
-
-struct io_accepted {
-	struct task task;
-	struct io_listener *listener;
-	struct io_loop *loop;
-	struct io_addr peer;
-	int fd; /* -1: taken */
 };
 
 /* ---- accepting ---- */
@@ -78,6 +72,11 @@ void listener_done(struct io_listener *listener)
 const struct io_addr *io_accepted_peer(const struct io_accepted *accepted)
 {
 	return &accepted->peer;
+}
+
+struct io_proxied io_accepted_proxied(const struct io_accepted *accepted)
+{
+	return accepted->proxied;
 }
 
 void accepted_take(struct io_accepted *accepted, struct io_stream *stream)
@@ -100,17 +99,27 @@ void io_accepted_drop(struct io_accepted *accepted)
 	listener_done(accepted->listener);
 }
 
+void accepted_deliver(struct io_accepted *accepted)
+{
+	const struct io_listener_config *config = &accepted->listener->config;
+
+	config->accept(config->arg, accepted->loop, accepted);
+	MUST(accepted->fd < 0);
+	mem_free(accepted);
+}
+
 /* On the loop of the connection. */
 static void accepted_arrive(struct task *task)
 {
 	struct io_accepted *accepted =
 		container_of(task, struct io_accepted, task);
-	const struct io_listener_config *config = &accepted->listener->config;
+	struct io_listener *listener = accepted->listener;
 
-	atomic_fetch_sub(&accepted->listener->arriving, 1);
-	config->accept(config->arg, accepted->loop, accepted);
-	MUST(accepted->fd < 0);
-	mem_free(accepted);
+	atomic_fetch_sub(&listener->arriving, 1);
+	if (listener->proxy)
+		listener_proxy_read(listener->proxy, accepted);
+	else
+		accepted_deliver(accepted);
 }
 
 static struct io_loop *listener_choose(const struct io_listener *listener)
@@ -227,6 +236,7 @@ static bool listener_must_wait(struct io_listener *listener)
 	struct io_gate *gate = listener->config.gate;
 
 	return atomic_load(&listener->arriving) >= IO_LISTENER_ARRIVING_MAX ||
+	       (listener->proxy && listener_proxy_is_full(listener->proxy)) ||
 	       (gate && atomic_load(&gate->open) >= atomic_load(&gate->max));
 }
 
@@ -509,12 +519,16 @@ static struct io_listener *listener_new(struct io_loop *loop,
 		listener->config.limit = IO_LISTENER_CONNECTIONS;
 	if (config->mode == 0)
 		listener->config.mode = 0600;
+	if (config->proxy)
+		listener->proxy =
+			listener_proxy_new(config->proxy, loops, count);
 	timer_init(&listener->pause, listener_pause_over);
 	return listener;
 }
 
 static void listener_free(struct io_listener *listener)
 {
+	listener_proxy_free(listener->proxy);
 	mem_free(listener->loops);
 	mem_free(listener->busy);
 	mem_free(listener);
@@ -606,6 +620,9 @@ void io_listener_close(struct io_listener *listener)
 		uv_close((uv_handle_t *)&sock->poll, listener_socket_closed);
 		(void)close(sock->fd);
 	}
+	/* Without connections its loops may never have run. */
+	if (listener->proxy && atomic_load(&listener->connections) > 0)
+		listener_proxy_close(listener->proxy);
 	if (listener->owns_file)
 		(void)unlink(listener->config.place.host);
 }

@@ -38,8 +38,30 @@ struct io_gate {
 	atomic_uint max; /* may be changed at any time */
 };
 
+/* Of one listener, waiting for their PROXY header; more wait in the kernel. */
+#define IO_PROXY_WAITING_MAX 1024
+
 struct io_listener;
 struct io_accepted;
+struct io_network;
+
+/*
+ * Every connection begins with a PROXY protocol header (io/proxy_header.h), and
+ * reaches `accept` only after it. The others are closed and logged.
+ */
+struct io_proxy_config {
+	const char *name;                 /* for the log; borrowed */
+	const struct io_network *trusted; /* who may connect; borrowed */
+	size_t trusted_count;
+	uint64_t timeout_ms; /* for the whole header */
+	bool tls_offloaded;  /* all clients of the proxy use TLS */
+};
+
+/* How a client came through a proxy. Zeroed: it did not. */
+struct io_proxied {
+	struct io_addr via; /* the proxy's address */
+	bool tls;           /* the client's TLS ends at the proxy */
+};
 
 /*
  * A connection has arrived; called on `loop`. It becomes a stream by
@@ -59,6 +81,7 @@ struct io_listener_config {
 	/* Starts as after io_listener_refuse, without ever having listened */
 	bool refuses;
 	struct io_gate *gate; /* instead of `limit`, or NULL; borrowed */
+	const struct io_proxy_config *proxy; /* or NULL; copied */
 	io_listener_accept *accept;
 	void *arg;
 };
@@ -92,15 +115,19 @@ bool io_listener_refuse(struct io_listener *listener, bool refuse);
 
 /*
  * On the listener's loop: stops accepting at once; those already accepted
- * still arrive. Removes the file of a Unix socket that was not passed in.
+ * still arrive, unless they wait for a PROXY header. Removes the file of a Unix
+ * socket that was not passed in.
  */
 void io_listener_close(struct io_listener *listener);
 
 /* Closed, a turn ago at least, and without connections; *listenerp = NULL. */
 void io_listener_free(struct io_listener **listenerp);
 
-/* Who connects; borrowed until the stream is made. */
+/* The client, also behind a proxy; borrowed until the stream is made. */
 const struct io_addr *io_accepted_peer(const struct io_accepted *accepted);
+
+/* What the PROXY header said besides that address. */
+struct io_proxied io_accepted_proxied(const struct io_accepted *accepted);
 
 /* Closes the connection unread. */
 void io_accepted_drop(struct io_accepted *accepted);

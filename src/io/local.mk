@@ -8,12 +8,14 @@ src_io_libio_a_SOURCES = \
 	src/io/disk.c src/io/disk.h \
 	src/io/input.c src/io/input.h \
 	src/io/listener.c src/io/listener.h \
+	src/io/listener_proxy.c src/io/listener_uv.h \
 	src/io/lock.c src/io/lock.h \
 	src/io/loop.c src/io/loop.h src/io/loop_uv.h \
 	src/io/notify.c src/io/notify.h \
 	src/io/outq.c src/io/outq.h \
 	src/io/pool.c src/io/pool.h \
 	src/io/process.c src/io/process.h \
+	src/io/proxy_header.c src/io/proxy_header.h \
 	src/io/network.c \
 	src/io/network.h \
 	src/io/sockaddr.h \

@@ -11,6 +11,8 @@
 #define MAPPED_BITS 96 /* before the IPv4 address in ::ffff:a.b.c.d */
 #define CLIENT_BITS 64 /* the prefix that one IPv6 host usually has */
 
+static const uint8_t mapped[MAPPED_BITS / 8] = { [10] = 0xff, 0xff };
+
 static struct io_network network_of(enum io_addr_kind kind, const uint8_t *ip,
 				    unsigned bits)
 {
@@ -41,7 +43,6 @@ static bool parse_address(struct slice text, struct io_network *host_r)
 
 enum err io_network_parse(struct slice text, struct io_network *network_r)
 {
-	static const uint8_t mapped[MAPPED_BITS / 8] = { [10] = 0xff, 0xff };
 	size_t slash = slice_find(text, '/');
 	struct io_network host;
 	uint64_t bits;
@@ -70,6 +71,47 @@ bool io_network_contains(const struct io_network *network,
 		return false;
 	own = network_of(addr->kind, addr->ip, network->bits);
 	return io_network_compare(&own, network) == 0;
+}
+
+bool io_networks_contain(const struct io_network *networks, size_t count,
+			 const struct io_addr *addr)
+{
+	for (size_t i = 0; i < count; i++)
+		if (io_network_contains(&networks[i], addr))
+			return true;
+	return false;
+}
+
+struct io_addr io_addr_of_ip(struct slice ip)
+{
+	struct io_addr addr = { 0 };
+
+	if (slice_has_prefix(ip, slice_of(mapped, sizeof(mapped))))
+		ip = slice_from(ip, sizeof(mapped));
+	addr.kind = ip.len == IPV4_BITS / 8 ? IO_ADDR_IPV4 : IO_ADDR_IPV6;
+	memcpy(addr.ip, ip.data, ip.len);
+	return addr;
+}
+
+bool io_addr_parse(struct slice text, struct io_addr *addr_r)
+{
+	struct io_network host;
+
+	if (!parse_address(text, &host))
+		return false;
+	*addr_r = io_addr_of_ip(slice_of(host.ip, host.bits / 8));
+	return true;
+}
+
+bool io_addr_parse_with_port(struct slice text, struct io_addr *addr_r)
+{
+	struct io_place place;
+
+	if (io_place_parse(text, &place) || place.port == 0 ||
+	    !io_addr_parse(slice_str(place.host), addr_r))
+		return false;
+	addr_r->port = place.port;
+	return true;
 }
 
 struct io_network io_network_of_client(const struct io_addr *addr)

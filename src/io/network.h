@@ -30,6 +30,20 @@ must_use enum err io_network_parse(struct slice text,
 bool io_network_contains(const struct io_network *network,
 			 const struct io_addr *addr);
 
+/* The address is in one of `count` networks. */
+bool io_networks_contain(const struct io_network *networks, size_t count,
+			 const struct io_addr *addr);
+
+/* `ip` has 4 or 16 bytes; ::ffff:a.b.c.d gives an IPv4 address. No port. */
+struct io_addr io_addr_of_ip(struct slice ip);
+
+/* A numeric address: "192.0.2.1" or "2001:db8::1". */
+must_use bool io_addr_parse(struct slice text, struct io_addr *addr_r);
+
+/* "192.0.2.1:143" or "[2001:db8::1]:143"; the port is not 0. */
+must_use bool io_addr_parse_with_port(struct slice text,
+				      struct io_addr *addr_r);
+
 /*
  * What counts as one client for limits: an IPv4 address, or the /64 of an IPv6
  * address, since one host can use all of that. All Unix clients are one.

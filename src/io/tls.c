@@ -21,6 +21,7 @@
 #include "base/attr.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/clock.h"
 #include "io/sys.h"
 #include "io/tls_ssl.h"
 
@@ -32,11 +33,19 @@
 
 #define TLS_ALPN_MAX 32 /* octets of our protocol's name */
 
+/* One pair of a server; borrowed from the context that has read it. */
+struct tls_identity {
+	X509 *cert;
+	EVP_PKEY *key;
+	STACK_OF(X509) * chain;
+};
+
 struct tls_set {
 	atomic_uint refs;
 	struct tls_tickets *tickets;
 	size_t count;
-	SSL_CTX *ctx[IO_TLS_PAIRS_MAX];
+	SSL_CTX *ctx[IO_TLS_PAIRS_MAX]; /* connections use the first */
+	struct tls_identity identities[IO_TLS_PAIRS_MAX];
 	uint8_t alpn[1 + TLS_ALPN_MAX]; /* length, name; length 0: none */
 	bool names_clients;
 };
@@ -116,11 +125,10 @@ static bool tls_first_name(X509 *cert, struct buf *name_r)
 	return found;
 }
 
-static bool tls_same_name(SSL_CTX *a, SSL_CTX *b)
+static bool tls_same_name(X509 *a, X509 *b)
 {
 	struct buf name_a = { 0 }, name_b = { 0 };
-	bool same = tls_first_name(SSL_CTX_get0_certificate(a), &name_a) &&
-		    tls_first_name(SSL_CTX_get0_certificate(b), &name_b) &&
+	bool same = tls_first_name(a, &name_a) && tls_first_name(b, &name_b) &&
 		    slice_eq_nocase(buf_slice(&name_a), buf_slice(&name_b));
 
 	buf_fini(&name_a);
@@ -172,8 +180,14 @@ static enum err tls_ctx_load(SSL_CTX *ctx, const char *cert, const char *key,
 		return tls_file_failed("certificate", cert, why);
 	if (SSL_CTX_use_PrivateKey_file(ctx, key, SSL_FILETYPE_PEM) != 1)
 		return tls_file_failed("key", key, why);
-	if (SSL_CTX_check_private_key(ctx) != 1)
-		return tls_file_failed("key", key, why);
+	if (SSL_CTX_check_private_key(ctx) != 1) { /* it is of another kind */
+		buf_printf(why,
+			   "cannot use key %s: it does not belong to "
+			   "certificate %s",
+			   key, cert);
+		ERR_clear_error();
+		return ERR_INVALID;
+	}
 	return ERR_NONE;
 }
 
@@ -225,19 +239,36 @@ static int tls_select_alpn(unused_arg SSL *ssl, const unsigned char **out_r,
 	return SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
+/* False: no certificate has the name, and the connection keeps the default. */
+static bool tls_offer_matches(SSL *ssl, const struct tls_set *set,
+			      const char *name, unsigned flags)
+{
+	bool found = false;
+
+	for (size_t i = 0; i < set->count; i++) {
+		const struct tls_identity *one = &set->identities[i];
+
+		if (X509_check_host(one->cert, name, 0, flags, NULL) != 1)
+			continue;
+		if (!found)
+			SSL_certs_clear(ssl);
+		found = true;
+		if (SSL_use_cert_and_key(ssl, one->cert, one->key, one->chain,
+					 0) != 1)
+			ERR_clear_error(); /* it has one of this kind */
+	}
+	return found;
+}
+
 static int tls_select_name(SSL *ssl, unused_arg int *alert_r, void *arg)
 {
 	const struct tls_set *set = arg;
 	const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
 
-	for (size_t i = 0; name && i < set->count; i++) {
-		X509 *cert = SSL_CTX_get0_certificate(set->ctx[i]);
-
-		if (X509_check_host(cert, name, 0, 0, NULL) != 1)
-			continue;
-		MUST(SSL_set_SSL_CTX(ssl, set->ctx[i]));
-		break;
-	}
+	if (name && set->count > 1 &&
+	    !tls_offer_matches(ssl, set, name, X509_CHECK_FLAG_NO_WILDCARDS))
+		(void)tls_offer_matches(ssl, set, name,
+					X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
 	return SSL_TLSEXT_ERR_OK;
 }
 
@@ -300,27 +331,20 @@ void tls_set_unref(struct tls_set **setp)
 	mem_free(set);
 }
 
-/*
- * Puts a context into the set: into one of the same name that has no key of
- * this kind yet, so that the client can choose, else beside the others.
- */
+/* A pair with the name of the first one is a default too, for its kind. */
 static void tls_set_add(struct tls_set *set, SSL_CTX *ctx)
 {
-	for (size_t i = 0; i < set->count; i++) {
-		STACK_OF(X509) *chain = NULL;
+	struct tls_identity *one = &set->identities[set->count];
 
-		if (!tls_same_name(set->ctx[i], ctx))
-			continue;
-		(void)SSL_CTX_get0_chain_certs(ctx, &chain);
-		if (SSL_CTX_use_cert_and_key(
-			    set->ctx[i], SSL_CTX_get0_certificate(ctx),
-			    SSL_CTX_get0_privatekey(ctx), chain, 0) == 1) {
-			SSL_CTX_free(ctx);
-			return;
-		}
-		ERR_clear_error(); /* it has one of this kind */
-	}
 	set->ctx[set->count++] = ctx;
+	one->cert = SSL_CTX_get0_certificate(ctx);
+	one->key = SSL_CTX_get0_privatekey(ctx);
+	(void)SSL_CTX_get0_chain_certs(ctx, &one->chain);
+	if (set->count > 1 &&
+	    tls_same_name(set->identities[0].cert, one->cert) &&
+	    SSL_CTX_use_cert_and_key(set->ctx[0], one->cert, one->key,
+				     one->chain, 0) != 1)
+		ERR_clear_error(); /* it has one of this kind */
 }
 
 static enum err tls_server_read(const struct io_tls *tls, struct buf *why,
@@ -446,6 +470,17 @@ enum err io_tls_reload(struct io_tls *tls, struct buf *why)
 	MUST(pthread_mutex_unlock(&tls->lock) == 0);
 	tls_set_unref(&old);
 	return ERR_NONE;
+}
+
+void io_tls_export_tickets(struct io_tls *tls, struct buf *out)
+{
+	tls_tickets_export(tls->tickets, clock_mono_ms(io_clock()), out);
+}
+
+enum err io_tls_import_tickets(struct io_tls *tls, struct slice keys)
+{
+	return tls_tickets_import(tls->tickets, clock_mono_ms(io_clock()),
+				  keys);
 }
 
 /* The first reading of the files; without it there is no io_tls. */

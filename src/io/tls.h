@@ -34,9 +34,10 @@ enum io_tls_ask {
 
 struct io_tls_server_config {
 	/*
-	 * A client that names a host (SNI) gets the first pair whose
-	 * certificate has the name, else the first pair. Of pairs with the
-	 * same first name but different kinds of keys the client chooses.
+	 * A client that names a host (SNI) gets the pairs whose certificate
+	 * has that name, else those with a wildcard for it, else the first
+	 * pair and those with the same first name. Of each kind of key the
+	 * first one counts, and the client chooses among the kinds.
 	 */
 	const struct io_tls_pair *pairs;
 	size_t count;     /* 1 .. IO_TLS_PAIRS_MAX */
@@ -68,6 +69,18 @@ must_use enum err io_tls_server_new(const struct io_tls_server_config *config,
  * changes.
  */
 must_use enum err io_tls_reload(struct io_tls *tls, struct buf *why);
+
+/*
+ * Appends the keys with which this server encrypts session tickets. They are
+ * secrets: wipe `out`. They change, so export them regularly. Any thread.
+ */
+void io_tls_export_tickets(struct io_tls *tls, struct buf *out);
+
+/*
+ * Also accepts the tickets of the server that has exported `keys`, for as long
+ * as that server does. Any thread. ERR_SYNTAX, ERR_VERSION.
+ */
+must_use enum err io_tls_import_tickets(struct io_tls *tls, struct slice keys);
 
 /*
  * For outgoing connections. `pair` is what this side shows when asked; NULL:

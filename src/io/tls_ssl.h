@@ -54,6 +54,12 @@ struct tls_tickets *tls_tickets_ref(struct tls_tickets *tickets);
 /* *ticketsp becomes NULL; the last reference clears the keys. */
 void tls_tickets_unref(struct tls_tickets **ticketsp);
 
+/* io_tls_export_tickets and io_tls_import_tickets, at a monotonic time. */
+void tls_tickets_export(struct tls_tickets *tickets, uint64_t now_ms,
+			struct buf *out);
+must_use enum err tls_tickets_import(struct tls_tickets *tickets,
+				     uint64_t now_ms, struct slice keys);
+
 /* Tickets of `ctx` are sealed with these keys, which must outlive it. */
 void tls_tickets_use(struct tls_tickets *tickets, SSL_CTX *ctx);
 

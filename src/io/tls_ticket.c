@@ -5,6 +5,9 @@
  * recorded TLS 1.2 sessions. So keys live in memory only and are replaced every
  * TICKET_KEY_MS; the one before still opens tickets, and these are renewed. A
  * reload of certificates keeps the keys.
+ *
+ * The keys of other servers can be imported. They only open tickets, and are
+ * erased when their owner erases them.
  */
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
@@ -15,6 +18,7 @@
 
 #include "base/attr.h"
 #include "base/mem.h"
+#include "base/pack.h"
 #include "base/panic.h"
 #include "base/random.h"
 #include "io/clock.h"
@@ -24,10 +28,21 @@
 #define TICKET_LIFE_S (12 * 3600) /* of a session: no longer than its key */
 #define TICKET_NAME_SIZE 16       /* octets; OpenSSL's contract */
 
+#define TICKET_IMPORTS_MAX                                 \
+	512 /* 128 nodes, each with two keys and a restart \
+	     */
+#define TICKET_EXPORT_VERSION 1
+#define TICKET_EXPORT_KEYS 2
+
 struct ticket_key {
 	uint8_t name[TICKET_NAME_SIZE];
 	uint8_t aes[32];
 	uint8_t hmac[32];
+};
+
+struct ticket_import {
+	struct ticket_key key;
+	uint64_t until_ms; /* 0: the place is free */
 };
 
 struct tls_tickets {
@@ -36,6 +51,7 @@ struct tls_tickets {
 	uint64_t made_at_ms; /* and all below: under `lock` */
 	struct ticket_key current;
 	struct ticket_key before;
+	struct ticket_import *imports; /* TICKET_IMPORTS_MAX of them, or NULL */
 };
 
 static void ticket_key_make(struct ticket_key *key_r)
@@ -73,13 +89,17 @@ void tls_tickets_unref(struct tls_tickets **ticketsp)
 	if (atomic_fetch_sub(&tickets->refs, 1) > 1)
 		return;
 	MUST(pthread_mutex_destroy(&tickets->lock) == 0);
+	if (tickets->imports)
+		OPENSSL_cleanse(tickets->imports,
+				TICKET_IMPORTS_MAX * sizeof(*tickets->imports));
+	mem_free(tickets->imports);
 	OPENSSL_cleanse(tickets, sizeof(*tickets));
 	mem_free(tickets);
 }
 
 static void tickets_rotate(struct tls_tickets *tickets, uint64_t now_ms)
 {
-	if (now_ms - tickets->made_at_ms < TICKET_KEY_MS)
+	if (now_ms < tickets->made_at_ms + TICKET_KEY_MS)
 		return;
 	tickets->before = tickets->current;
 	ticket_key_make(&tickets->current);
@@ -97,6 +117,88 @@ static struct ticket_key tickets_current(struct tls_tickets *tickets)
 	return key;
 }
 
+/* ---- the keys of other servers ---- */
+
+/* Erases expired keys on the way. NULL: there is none of this name. */
+static struct ticket_import *imports_find(struct tls_tickets *tickets,
+					  const uint8_t *name, uint64_t now_ms)
+{
+	for (size_t i = 0; tickets->imports && i < TICKET_IMPORTS_MAX; i++) {
+		struct ticket_import *one = &tickets->imports[i];
+
+		if (one->until_ms != 0 && one->until_ms <= now_ms)
+			OPENSSL_cleanse(one, sizeof(*one));
+		if (one->until_ms != 0 && name &&
+		    memcmp(name, one->key.name, TICKET_NAME_SIZE) == 0)
+			return one;
+	}
+	return NULL;
+}
+
+/* In a full table it replaces the key that expires first. */
+static void imports_add(struct tls_tickets *tickets, struct slice key,
+			uint64_t now_ms, uint32_t left_ms)
+{
+	struct ticket_import *place;
+
+	if (imports_find(tickets, key.data, now_ms))
+		return;
+	if (!tickets->imports)
+		tickets->imports =
+			mem_zalloc(TICKET_IMPORTS_MAX, sizeof(*place));
+	place = &tickets->imports[0];
+	for (size_t i = 1; i < TICKET_IMPORTS_MAX; i++)
+		if (tickets->imports[i].until_ms < place->until_ms)
+			place = &tickets->imports[i];
+	memcpy(&place->key, key.data, sizeof(place->key));
+	place->until_ms = now_ms + left_ms;
+}
+
+/* The version, then for each key its remaining milliseconds and its bytes. */
+void tls_tickets_export(struct tls_tickets *tickets, uint64_t now_ms,
+			struct buf *out)
+{
+	uint32_t left_ms;
+
+	/* A buffer that grew would leave a copy of a key behind. */
+	(void)buf_reserve(out, 1 + TICKET_EXPORT_KEYS *
+					       (4 + sizeof(struct ticket_key)));
+	MUST(pthread_mutex_lock(&tickets->lock) == 0);
+	tickets_rotate(tickets, now_ms);
+	(void)imports_find(tickets, NULL, now_ms);
+	left_ms = (uint32_t)(tickets->made_at_ms + TICKET_KEY_MS - now_ms);
+	pack_u8(out, TICKET_EXPORT_VERSION);
+	pack_u32(out, left_ms + (uint32_t)TICKET_KEY_MS);
+	buf_add(out, &tickets->current, sizeof(tickets->current));
+	pack_u32(out, left_ms);
+	buf_add(out, &tickets->before, sizeof(tickets->before));
+	MUST(pthread_mutex_unlock(&tickets->lock) == 0);
+}
+
+enum err tls_tickets_import(struct tls_tickets *tickets, uint64_t now_ms,
+			    struct slice keys)
+{
+	struct unpack in = unpack_of(keys);
+	uint32_t left_ms[TICKET_EXPORT_KEYS];
+	struct slice key[TICKET_EXPORT_KEYS];
+
+	if (unpack_u8(&in) != TICKET_EXPORT_VERSION)
+		return ERR_VERSION;
+	for (size_t i = 0; i < TICKET_EXPORT_KEYS; i++) {
+		left_ms[i] = unpack_u32(&in);
+		key[i] = unpack_raw(&in, sizeof(struct ticket_key));
+	}
+	if (!unpack_end(&in))
+		return ERR_SYNTAX;
+	MUST(pthread_mutex_lock(&tickets->lock) == 0);
+	for (size_t i = 0; i < TICKET_EXPORT_KEYS; i++)
+		imports_add(tickets, key[i], now_ms, left_ms[i]);
+	MUST(pthread_mutex_unlock(&tickets->lock) == 0);
+	return ERR_NONE;
+}
+
+/* ---- sealing and opening ---- */
+
 enum ticket_found {
 	TICKET_UNKNOWN,
 	TICKET_CURRENT,
@@ -107,15 +209,20 @@ static enum ticket_found tickets_find(struct tls_tickets *tickets,
 				      const uint8_t *name,
 				      struct ticket_key *key_r)
 {
+	uint64_t now_ms = clock_mono_ms(io_clock());
 	enum ticket_found found = TICKET_UNKNOWN;
+	const struct ticket_import *import;
 
 	MUST(pthread_mutex_lock(&tickets->lock) == 0);
-	tickets_rotate(tickets, clock_mono_ms(io_clock()));
+	tickets_rotate(tickets, now_ms);
 	if (memcmp(name, tickets->current.name, TICKET_NAME_SIZE) == 0) {
 		*key_r = tickets->current;
 		found = TICKET_CURRENT;
 	} else if (memcmp(name, tickets->before.name, TICKET_NAME_SIZE) == 0) {
 		*key_r = tickets->before;
+		found = TICKET_OLD;
+	} else if ((import = imports_find(tickets, name, now_ms))) {
+		*key_r = import->key;
 		found = TICKET_OLD;
 	}
 	MUST(pthread_mutex_unlock(&tickets->lock) == 0);

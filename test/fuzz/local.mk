@@ -259,3 +259,17 @@ fuzz_programs += test/fuzz/fuzz_courier_wire
 test_fuzz_fuzz_courier_wire_SOURCES = test/fuzz/fuzz_courier_wire.c
 test_fuzz_fuzz_courier_wire_LDADD = $(NODE_STACK)
 test_fuzz_fuzz_courier_wire_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+# io
+
+fuzz_programs += test/fuzz/fuzz_proxy_header
+test_fuzz_fuzz_proxy_header_SOURCES = test/fuzz/fuzz_proxy_header.c
+test_fuzz_fuzz_proxy_header_LDADD = $(IO_STACK)
+test_fuzz_fuzz_proxy_header_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+# http
+
+fuzz_programs += test/fuzz/fuzz_http_session
+test_fuzz_fuzz_http_session_SOURCES = test/fuzz/fuzz_http_session.c
+test_fuzz_fuzz_http_session_LDADD = $(HTTP_STACK)
+test_fuzz_fuzz_http_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)

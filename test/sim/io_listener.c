@@ -95,6 +95,12 @@ const struct io_addr *io_accepted_peer(const struct io_accepted *accepted)
 	return &accepted->peer;
 }
 
+struct io_proxied
+io_accepted_proxied(const struct io_accepted *accepted unused_arg)
+{
+	return (struct io_proxied){ 0 };
+}
+
 struct wire_end *accepted_take(struct io_accepted *accepted,
 			       struct io_listener **listener_r)
 {

@@ -125,6 +125,18 @@ enum err io_tls_reload(struct io_tls *tls, struct buf *why)
 			    : ERR_NONE;
 }
 
+/* There are no tickets. */
+void io_tls_export_tickets(struct io_tls *tls unused_arg,
+			   struct buf *out unused_arg)
+{
+}
+
+enum err io_tls_import_tickets(struct io_tls *tls unused_arg,
+			       struct slice keys unused_arg)
+{
+	return ERR_NONE;
+}
+
 struct io_tls *io_tls_ref(struct io_tls *tls)
 {
 	tls->refs++;

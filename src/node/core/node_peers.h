@@ -46,6 +46,8 @@ enum told_kind {
 	TOLD_LINKS = 20,       /* wiring.h */
 	TOLD_GATE_ASKED = 24,  /* gate_drain.c */
 	TOLD_GATE_ANSWER = 25, /* likewise */
+	TOLD_TICKET_KEYS = 40, /* ticket_keys.h */
+	TOLD_FRONTEND = 41,    /* frontends.h */
 };
 
 /*

@@ -18,6 +18,7 @@
 #include "cluster/directory/namespace.h"
 #include "io/addr.h"
 #include "io/network.h"
+#include "io/tls.h"
 #include "node/mesh/peers.h"
 
 #define MINUTE_MS (60u * 1000u)
@@ -44,6 +45,8 @@ void settings_init(struct settings *settings)
 {
 	*settings = (struct settings){
 		.message_max = 64 * MIB,
+		/* at least 3 s, for one TCP retransmission */
+		.proxy.timeout_ms = 5000,
 		.login_timeout_ms = MINUTE_MS,
 		/* RFC 9051 section 5.4: at least 30 minutes */
 		.idle_timeout_ms = 30 * MINUTE_MS,
@@ -105,6 +108,16 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->lmtp);
 	listen_fini(&settings->mupdate);
 	listen_fini(&settings->cluster);
+	listen_fini(&settings->monitor);
+	mem_free(settings->proxy.trusted.at);
+	mem_free(settings->proxy.id_networks.at);
+	mem_free(settings->nginx_secret_file);
+	mem_free(settings->nginx_imap_address);
+	for (unsigned i = 0; i < settings->tls_more.count; i++) {
+		mem_free(settings->tls_more.at[i].certificate);
+		mem_free(settings->tls_more.at[i].key);
+	}
+	mem_free(settings->tls_more.at);
 	mem_free(settings->limits.trusted.at);
 	for (unsigned i = 0; i < settings->lmtp_domains.count; i++)
 		mem_free(settings->lmtp_domains.at[i]);
@@ -154,8 +167,22 @@ static void default_path(char **path, const char *data, const char *below)
 	buf_fini(&text);
 }
 
+/* Without tls.certificate, the first of tls.certificates takes its place. */
+static void default_certificate(struct settings *settings)
+{
+	struct settings_certificates *more = &settings->tls_more;
+
+	if (settings->tls_certificate || settings->tls_key || more->count == 0)
+		return;
+	settings->tls_certificate = more->at[0].certificate;
+	settings->tls_key = more->at[0].key;
+	more->count--;
+	memmove(more->at, more->at + 1, more->count * sizeof(*more->at));
+}
+
 void settings_complete(struct settings *settings)
 {
+	default_certificate(settings);
 	if (!settings->data)
 		settings->data = text_dup("/var/lib/murder");
 	default_path(&settings->admin_socket, settings->data, "admin.sock");
@@ -174,6 +201,37 @@ enum err settings_place(const char *address, struct io_place *place_r)
 	return io_place_parse(text, place_r);
 }
 
+bool settings_nginx_address(const struct settings *settings,
+			    struct io_addr *address_r)
+{
+	static const uint8_t any[sizeof(address_r->ip)] = { 0 };
+	const struct settings_listen *imap = &settings->imap;
+
+	if (settings->nginx_imap_address)
+		return io_addr_parse_with_port(
+			slice_str(settings->nginx_imap_address), address_r);
+	for (unsigned i = 0; i < imap->count; i++)
+		if ((imap->options[i] & SETTINGS_TLS_OFFLOADED) &&
+		    io_addr_parse_with_port(slice_str(imap->addresses[i]),
+					    address_r) &&
+		    memcmp(address_r->ip, any, sizeof(any)) != 0)
+			return true;
+	return false;
+}
+
+unsigned settings_tls_pairs(const struct settings *settings,
+			    struct io_tls_pair *pairs_r)
+{
+	const struct settings_certificates *more = &settings->tls_more;
+
+	pairs_r[0] = (struct io_tls_pair){ settings->tls_certificate,
+					   settings->tls_key };
+	for (unsigned i = 0; i < more->count; i++)
+		pairs_r[i + 1] = (struct io_tls_pair){ more->at[i].certificate,
+						       more->at[i].key };
+	return more->count + 1;
+}
+
 bool settings_has_own_certificate(const struct settings *settings)
 {
 	size_t len = strlen(settings->data);
@@ -188,10 +246,7 @@ bool settings_trusts(const struct settings *settings,
 {
 	const struct settings_networks *trusted = &settings->limits.trusted;
 
-	for (unsigned i = 0; i < trusted->count; i++)
-		if (io_network_contains(&trusted->at[i], addr))
-			return true;
-	return false;
+	return io_networks_contain(trusted->at, trusted->count, addr);
 }
 
 /* ---- checks ---- */
@@ -255,6 +310,50 @@ static void check_cluster(const struct settings *settings,
 		      "this node");
 }
 
+static void check_proxied(const struct settings *settings, const char *key,
+			  const struct settings_listen *listen,
+			  settings_fault *fault, void *arg)
+{
+	for (unsigned i = 0; i < listen->count; i++) {
+		if (!listen->options[i])
+			continue;
+		if (listen == &settings->cluster)
+			fault(arg, key, "cannot use the PROXY protocol");
+		else if (!(listen->options[i] & SETTINGS_PROXY_PROTOCOL))
+			fault(arg, key,
+			      "has tls_offloaded without proxy_protocol");
+		else if (settings->proxy.trusted.count == 0 &&
+			 strncmp(listen->addresses[i], "unix:", 5) != 0)
+			fault(arg, key,
+			      "has proxy_protocol, which needs the addresses "
+			      "of "
+			      "the proxies in proxy.trusted_networks");
+	}
+}
+
+static void check_proxies(const struct settings *settings,
+			  settings_fault *fault, void *arg)
+{
+	struct io_addr address;
+
+	check_proxied(settings, "listen.imap", &settings->imap, fault, arg);
+	check_proxied(settings, "listen.imaps", &settings->imaps, fault, arg);
+	check_proxied(settings, "listen.lmtp", &settings->lmtp, fault, arg);
+	check_proxied(settings, "listen.mupdate", &settings->mupdate, fault,
+		      arg);
+	check_proxied(settings, "listen.monitor", &settings->monitor, fault,
+		      arg);
+	check_proxied(settings, "listen.cluster", &settings->cluster, fault,
+		      arg);
+	if (settings->nginx_secret_file && settings->monitor.count == 0)
+		fault(arg, "nginx.secret_file", "also needs listen.monitor");
+	if (settings->nginx_imap_address &&
+	    !settings_nginx_address(settings, &address))
+		fault(arg, "nginx.imap_address",
+		      "needs an IP address and a port, like "
+		      "\"192.0.2.1:10143\": NGINX does not resolve names");
+}
+
 static void check_master(const struct settings *settings,
 			 settings_master_check *is_master,
 			 settings_fault *fault, void *arg)
@@ -284,6 +383,7 @@ void settings_check(const struct settings *settings,
 	    strlen(settings->hostname))
 		fault(arg, "hostname", "contains a control character");
 	check_cluster(settings, fault, arg);
+	check_proxies(settings, fault, arg);
 	check_master(settings, is_master, fault, arg);
 	check_domains(settings, fault, arg);
 	check_prefix(settings, others, settings->others_prefix, fault, arg);

@@ -14,18 +14,42 @@
 #define SETTINGS_LISTEN_MAX 16 /* addresses of one service */
 #define SETTINGS_IMAP_PORT 143 /* default for the backends of a murder */
 
+/* Words that may follow a listen address. */
+enum settings_listen_option {
+	SETTINGS_PROXY_PROTOCOL = 1 << 0,
+	SETTINGS_TLS_OFFLOADED = 1 << 1, /* only with the one above */
+};
+
 /* "127.0.0.1:143", "[::1]:143", "*:143", "unix:/run/murder/lmtp.sock". */
 struct settings_listen {
 	char *addresses[SETTINGS_LISTEN_MAX]; /* owned */
+	unsigned options[SETTINGS_LISTEN_MAX];
 	unsigned count;
 };
 
 struct io_addr;
 struct io_network;
+struct io_tls_pair;
 
 /* IP networks (io/network.h). */
 struct settings_networks {
 	struct io_network *at; /* owned */
+	unsigned count;
+};
+
+/* Load balancers and proxies in front of the node. */
+struct settings_proxy {
+	struct settings_networks trusted;     /* may send a PROXY header */
+	struct settings_networks id_networks; /* may name their client by ID */
+	uint64_t timeout_ms;                  /* for a PROXY header */
+};
+
+/* Certificates with their keys. */
+struct settings_certificates {
+	struct settings_certificate {
+		char *certificate;
+		char *key;
+	} * at; /* owned, and the paths */
 	unsigned count;
 };
 
@@ -60,11 +84,17 @@ struct settings {
 	struct settings_listen lmtp;    /* STARTTLS offered on TCP */
 	struct settings_listen mupdate; /* STARTTLS offered */
 	struct settings_listen cluster; /* other nodes (peers.h) */
+	struct settings_listen monitor; /* HTTP */
+
+	struct settings_proxy proxy;
+	char *nginx_secret_file;  /* NULL: /nginx/auth refuses everything */
+	char *nginx_imap_address; /* see settings_nginx_address */
 
 	char *tls_certificate; /* PEM; default <data>/tls/cert.pem, made at
 				* the first start */
 	char *tls_key;         /* PEM; default <data>/tls/key.pem */
 	char *tls_client_ca;   /* PEM; who may use EXTERNAL; NULL: nobody */
+	struct settings_certificates tls_more; /* chosen by SNI or key type */
 
 	uint64_t message_max;   /* octets of one message: APPENDLIMIT, SIZE */
 	bool plain_without_tls; /* passwords in the clear from anywhere */
@@ -151,6 +181,17 @@ struct io_place;
 
 /* Parses a listen address: "host:port" or "unix:/path". */
 must_use enum err settings_place(const char *address, struct io_place *place_r);
+
+/*
+ * Where NGINX reaches this node: nginx.imap_address, or else the first IMAP
+ * listener with tls_offloaded and a numeric address. False: nowhere.
+ */
+must_use bool settings_nginx_address(const struct settings *settings,
+				     struct io_addr *address_r);
+
+/* Fills at most IO_TLS_PAIRS_MAX, the default first; returns how many. */
+unsigned settings_tls_pairs(const struct settings *settings,
+			    struct io_tls_pair *pairs_r);
 
 /* The completed settings name the certificate that a node makes for itself. */
 bool settings_has_own_certificate(const struct settings *settings);

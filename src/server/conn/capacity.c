@@ -34,6 +34,8 @@
 #define READ_FILES_MAX 256
 #define UPLOAD_FILES_MAX 1024
 #define LMTP_RESERVE_MAX 256
+#define MONITOR_FILES_MIN 16
+#define MONITOR_FILES_MAX 2048
 
 /* With a limit that is too low for the reserve, the node still serves a few. */
 #define CLIENT_FILES_MIN 32
@@ -63,7 +65,8 @@ static uint64_t reserve(const struct capacity *capacity, uint64_t limit)
 	if (settings->cluster.count > 0)
 		files += PEERS_STRANGERS_MAX + PEERS_JOINS_MAX +
 			 share(limit, 32, 2 * PEERS_MAX);
-	return files;
+	return files + capacity->monitor_files +
+	       FILES_PER_ADDRESS * settings->monitor.count;
 }
 
 static struct admission_limits budget(const struct capacity *capacity,
@@ -118,6 +121,10 @@ struct capacity *capacity_new(const struct node *node)
 	capacity->node = node;
 	capacity->read_files = share(limit, 32, READ_FILES_MAX);
 	capacity->upload_files = share(limit, 64, UPLOAD_FILES_MAX);
+	if (node->settings->monitor.count > 0)
+		capacity->monitor_files =
+			MONITOR_FILES_MIN +
+			share(limit, 16, MONITOR_FILES_MAX - MONITOR_FILES_MIN);
 	limits = budget(capacity, limit);
 	capacity->connections = admission_new(&limits);
 	capacity->uploads =

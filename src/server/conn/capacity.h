@@ -34,6 +34,8 @@ struct capacity {
 	unsigned read_files;
 	unsigned upload_files;
 
+	unsigned monitor_files; /* for HTTP connections; never changes */
+
 	/* the main loop's */
 	const struct node *node;
 	unsigned allowed; /* connections, when that was logged last */

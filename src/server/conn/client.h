@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/log_event.h"
 #include "io/addr.h"
+#include "io/listener.h"
 
 struct client_actor;
 struct node;
@@ -39,6 +40,12 @@ struct client {
 	uint64_t commands;
 	enum err closed;          /* why the stream closed */
 	char bye[CLIENT_BYE_MAX]; /* why the session ended; may be empty */
+
+	/* Behind a proxy `addr` is the client's, and these say the rest */
+	struct io_proxied proxied;
+	bool addr_from_id;  /* an IMAP ID command has set it */
+	bool has_proxy_ttl; /* x-proxy-ttl of an ID command */
+	uint32_t proxy_ttl;
 
 	/* client_login.h */
 	uint64_t user_id; /* 0: not logged in */

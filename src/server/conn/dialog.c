@@ -313,6 +313,7 @@ void dialog_accept(struct dialog *dialog, const struct dialog_core *core,
 	server_link_enter(&dialog->head, loop);
 	client_init(&dialog->head.client, loop, core->protocol,
 		    io_accepted_peer(accepted));
+	dialog->head.client.proxied = io_accepted_proxied(accepted);
 	dialog->head.stream =
 		io_stream_accept(loop->io, accepted, tls, &stream_ops, dialog);
 	io_stream_set_stall(dialog->head.stream,

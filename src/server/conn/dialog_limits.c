@@ -327,6 +327,23 @@ void dialog_limits_open(struct dialog *dialog, bool tls)
 		refuse_after_handshake(limits);
 }
 
+void dialog_limits_readmit(struct dialog *dialog)
+{
+	struct dialog_limits *limits = dialog->limits;
+	const struct io_addr *addr = &dialog->head.client.addr;
+
+	if (!limits || limits->refusal)
+		return;
+	admission_leave(limits->capacity->connections, &limits->connection);
+	limits->connection.trusted = settings_trusts(settings_of(dialog), addr);
+	limits->talked = false;
+	limits->refusal = reason_of(admission_enter(
+		limits->capacity->connections, &limits->connection, addr,
+		dialog_now_ms(dialog)));
+	if (limits->refusal)
+		timer_set(timers_of(limits), &limits->refuse, 0);
+}
+
 bool dialog_limits_refuse(struct dialog *dialog)
 {
 	struct dialog_limits *limits = dialog->limits;

@@ -35,6 +35,12 @@ void dialog_limits_close(struct dialog *dialog);
 /* ---- for links and operations ---- */
 
 /*
+ * Before the login, a proxy has named its client: the connection now counts for
+ * that address. Above its limit it is closed in a later turn.
+ */
+void dialog_limits_readmit(struct dialog *dialog);
+
+/*
  * The client's credentials are good; `user_id` 0 is a server, which has no
  * limit per user. False: the login must fail with ERR_UNAVAILABLE, and the
  * connection is closed after that answer.

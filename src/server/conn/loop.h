@@ -63,6 +63,8 @@ struct server_link {
 	struct server_loop *loop;
 	struct io_stream *stream; /* NULL: closed */
 	struct client client;     /* zeroed for a channel's serving end */
+	/* It has no stream, but a client on another loop waits for it. */
+	atomic_bool awaited;
 	/* The server stops: say so and close as soon as may be. */
 	void (*shutdown)(struct server_link *link);
 	/* A command waits for its answer, which the client ought to hear. */

@@ -32,19 +32,24 @@ struct server {
 	struct io_listener **listeners;
 	unsigned listener_count;
 	unsigned address_count; /* configured: the size of `listeners` */
+	bool listening;         /* for clients */
 
 	/* Each belongs to the folder of its protocol */
 	struct imap_service *imap;
 	struct lmtp_config *lmtp;
 	struct mupdate_service *mupdate;
 	struct admin *admin;
+	struct monitor *monitor;
 
 	/* Services; NULL until the groups are open */
 	struct login_guard *login_guard;
 	struct gate *gate;             /* in front of foreign servers */
 	struct reconciler *reconciler; /* with the master of a murder */
 	struct troubles *troubles;     /* why nodes refuse work, for status */
-	struct loopback *loopback;     /* tests: channels lead to this node */
+	struct readiness *readiness;
+	struct frontends *frontends;
+	struct ticket_keys *ticket_keys;
+	struct loopback *loopback; /* tests: channels lead to this node */
 
 	/* Work for which a stopping node waits */
 	unsigned uploads; /* bodies being written (atomic) */

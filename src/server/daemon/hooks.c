@@ -11,7 +11,9 @@
 #include "node/jobs/claims.h"
 #include "node/jobs/upkeep.h"
 #include "server/admin/troubles.h"
+#include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/monitor/frontends.h"
 #include "server/foreign/gate.h"
 
 static void on_report(struct node *node, uint32_t from, struct slice payload)
@@ -57,6 +59,8 @@ static void on_links(struct node *node, uint32_t from, struct slice payload)
 }
 
 static node_message_handler *const messages[] = {
+	[TOLD_TICKET_KEYS] = ticket_keys_take,
+	[TOLD_FRONTEND] = frontends_take,
 	[TOLD_REPORT] = on_report,
 	[TOLD_ORDER] = on_order,
 	[TOLD_CLAIM] = on_claim,

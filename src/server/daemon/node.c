@@ -20,6 +20,7 @@
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 #include "server/imap/channel_seat.h"
+#include "server/monitor/monitor.h"
 
 /* Tasks that may wait for a worker before new work is refused. */
 #define POOL_BACKLOG 100000
@@ -134,6 +135,8 @@ static void start_failed(struct node *node)
 	node_unlisten(node);
 	if (node->server->admin)
 		admin_stop(node->server->admin);
+	if (node->server->monitor)
+		(void)monitor_drain(node->server->monitor);
 	node_groups_abandon(node);
 	io_loop_stop(node->main); /* runs what closes, waits for nothing */
 	io_loop_run(node->main);
@@ -171,6 +174,8 @@ enum err node_start(struct node *node, const struct settings *settings,
 		err = node_tls_open(node, why);
 	if (!err)
 		err = admin_open(node, why);
+	if (!err)
+		err = monitor_open(node, why);
 	if (!err && node->serving && node->identity.ready)
 		err = node_listen(node, why);
 	if (err) {
@@ -214,6 +219,8 @@ void node_fini(struct node *node)
 	node_unsubscribe_all(&node->events);
 	if (server->admin)
 		admin_close(&server->admin);
+	if (server->monitor)
+		monitor_free(&server->monitor);
 	node_peers_free(node);
 	node_unlisten_free(node);
 	services_free(node);

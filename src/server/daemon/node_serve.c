@@ -11,6 +11,7 @@
 #include "io/notify.h"
 #include "node/core/node_peers.h"
 #include "server/conn/capacity.h"
+#include "server/conn/listen.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/imap/imap_service.h"
 #include "server/lmtp/lmtp_service.h"
@@ -118,61 +119,21 @@ void node_protocols_close(struct node *node)
 
 /* ---- listeners ---- */
 
-/* What is offered at some addresses. */
-struct service {
-	const char *name;
-	const struct settings_listen *listen;
-	io_listener_accept *accept;
-	void *arg;
-	struct io_gate *gate; /* NULL: it bounds its connections itself */
-	struct io_loop *const *loops;
-	size_t loop_count;
-	bool refuses; /* at first */
-};
-
-static enum err listen_one(struct node *node, const char *address,
-			   const struct service *service, struct buf *why)
-{
-	struct io_listener_config config = {
-		.fd = -1,
-		.mode = 0660,
-		.gate = service->gate,
-		.refuses = service->refuses,
-		.accept = service->accept,
-		.arg = service->arg,
-	};
-	struct io_listener *listener;
-	enum err err = settings_place(address, &config.place);
-
-	if (err) {
-		buf_printf(why, "listen address \"%s\": %s", address,
-			   err_text(err));
-		return err;
-	}
-	err = io_listener_open(node->main, service->loops, service->loop_count,
-			       &config, why, &listener);
-	if (err)
-		return err;
-	MUST(node->server->listener_count < node->server->address_count);
-	node->server->listeners[node->server->listener_count++] = listener;
-	if (config.place.local)
-		LOG_INFO("%s listens on %s", service->name, config.place.host);
-	else
-		LOG_INFO("%s listens on %s:%u", service->name,
-			 config.place.host[0] ? config.place.host : "*",
-			 io_listener_port(listener));
-	return ERR_NONE;
-}
-
-static enum err listen_all(struct node *node, const struct service *service,
+static enum err listen_all(struct node *node,
+			   const struct listen_service *service,
 			   struct buf *why)
 {
-	for (unsigned i = 0; i < service->listen->count; i++) {
-		enum err err = listen_one(node, service->listen->addresses[i],
-					  service, why);
+	struct server *server = node->server;
 
+	for (unsigned i = 0; i < service->listen->count; i++) {
+		enum err err;
+
+		MUST(server->listener_count < server->address_count);
+		err = listen_open(node, service, i, why,
+				  &server->listeners[server->listener_count]);
 		if (err)
 			return err;
+		server->listener_count++;
 	}
 	return ERR_NONE;
 }
@@ -180,7 +141,7 @@ static enum err listen_all(struct node *node, const struct service *service,
 enum err node_listen_nodes(struct node *node, struct buf *why)
 {
 	struct io_loop *loops[] = { peers_bulk_loop(node->peers) };
-	const struct service service = {
+	const struct listen_service service = {
 		.name = "cluster",
 		.listen = &node->settings->cluster,
 		.accept = node_peers_accept,
@@ -200,7 +161,7 @@ static enum err listen_protocol(struct node *node,
 				struct buf *why)
 {
 	struct server *server = node->server;
-	const struct service service = {
+	const struct listen_service service = {
 		.name = protocol->name,
 		.listen = addresses_of(protocol, node->settings),
 		.accept = protocol->accept,
@@ -234,6 +195,7 @@ enum err node_listen_clients(struct node *node, struct buf *why)
 		node_unlisten(node);
 	else
 		io_notify(IO_NOTIFY_READY);
+	node->server->listening = !err;
 	return err;
 }
 
@@ -256,6 +218,7 @@ void node_unlisten(struct node *node)
 	     i++)
 		io_listener_close(node->server->listeners[i]);
 	daemon->deaf = true;
+	node->server->listening = false;
 }
 
 void node_unlisten_free(struct node *node)

@@ -15,6 +15,7 @@
 #include "server/conn/loop.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
+#include "server/monitor/monitor.h"
 
 #define DRAIN_MS 20
 
@@ -50,7 +51,8 @@ static void drain_admin(struct timer *timer)
 
 	if (!admin_drain(node->server->admin) ||
 	    __atomic_load_n(&node->server->uploads, __ATOMIC_SEQ_CST) > 0 ||
-	    node_protocols_are_busy(node) || services_are_busy(node)) {
+	    node_protocols_are_busy(node) || services_are_busy(node) ||
+	    !monitor_drain(node->server->monitor)) {
 		timer_set(io_loop_timers(node->main), timer, DRAIN_MS);
 		return;
 	}

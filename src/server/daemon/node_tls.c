@@ -48,11 +48,10 @@ static enum err make_pair(struct node *node, struct buf *why)
 enum err node_tls_open(struct node *node, struct buf *why)
 {
 	const struct settings *settings = node->settings;
-	struct io_tls_pair pair = { settings->tls_certificate,
-				    settings->tls_key };
+	struct io_tls_pair pairs[IO_TLS_PAIRS_MAX];
 	struct io_tls_server_config config = {
-		.pairs = &pair,
-		.count = 1,
+		.pairs = pairs,
+		.count = settings_tls_pairs(settings, pairs),
 		.ask = IO_TLS_ASK_NOTHING,
 	};
 	enum err err = ERR_NONE;

@@ -20,12 +20,15 @@
 #include "node/jobs/upkeep.h"
 #include "node/mesh/loopback.h"
 #include "server/admin/troubles.h"
+#include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/federation/reconciler.h"
 #include "server/foreign/gate.h"
 #include "server/imap/imap_service.h"
 #include "server/login/client_login.h"
 #include "server/login/login_guard.h"
+#include "server/monitor/frontends.h"
+#include "server/monitor/readiness.h"
 
 /*
  * Services start and stop from top to bottom and are freed from bottom to top,
@@ -73,6 +76,12 @@
 	  scrubber_is_busy, scrubber_free) \
 	X(server, troubles, troubles_new, troubles_stop, \
 	  troubles_is_busy, troubles_free) \
+	X(server, readiness, readiness_new, readiness_stop, \
+	  readiness_is_busy, readiness_free) \
+	X(server, frontends, frontends_new, frontends_stop, \
+	  never_busy, frontends_free) \
+	X(server, ticket_keys, ticket_keys_new, ticket_keys_stop, \
+	  never_busy, ticket_keys_free) \
 	X(server, loopback, imap_service_loop_back, no_stop, \
 	  never_busy, loopback_free)
 /* clang-format on */

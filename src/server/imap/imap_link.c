@@ -10,6 +10,7 @@
 #include "server/imap/channel_near.h"
 #include "server/imap/imap_cancel.h"
 #include "server/conn/dialog_limits.h"
+#include "server/imap/imap_id.h"
 #include "server/imap/imap_op.h"
 #include "node/core/node.h"
 #include "server/imap/imap_service.h"
@@ -150,14 +151,17 @@ static void fill_transport(const struct imap_link *link,
 			   char peer[IO_ADDR_TEXT_MAX])
 {
 	const struct io_stream *stream = link->dialog.head.stream;
-	const struct io_addr *addr = io_stream_peer(stream);
-	bool tls = io_stream_tls(stream, info);
+	const struct io_addr *addr = &link->dialog.head.client.addr;
+	bool offloaded = link->dialog.head.client.proxied.tls;
+	/* Channel binding needs the client's own TLS. */
+	bool tls = !offloaded && io_stream_tls(stream, info);
 
 	io_addr_text(addr, peer);
 	*transport_r = (struct imap_transport){
-		.tls = tls,
+		.tls = tls || offloaded,
 		.local = addr->kind == IO_ADDR_UNIX,
-		.can_starttls = !tls && link->loop->node->server->tls,
+		.can_starttls =
+			!tls && !offloaded && link->loop->node->server->tls,
 		.peer = peer,
 	};
 	if (tls)
@@ -319,6 +323,11 @@ static void port_bye(struct imap_port *port, const char *why)
 		client_set_bye(&conn->client, why);
 }
 
+static void port_id(struct imap_port *port, const struct imap_id *id)
+{
+	imap_id_received(link_of(port), id);
+}
+
 static const struct imap_port port_table = {
 	.ask = port_ask,
 	.close = port_close,
@@ -331,6 +340,7 @@ static const struct imap_port port_table = {
 	.starttls = port_starttls,
 	.finished = port_finished,
 	.bye = port_bye,
+	.id = port_id,
 };
 
 void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,

@@ -7,6 +7,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/channel_wire.c src/server/imap/channel_wire.h \
 	src/server/imap/imap_cancel.c src/server/imap/imap_cancel.h \
 	src/server/imap/imap_copy.c src/server/imap/imap_copy.h \
+	src/server/imap/imap_id.c src/server/imap/imap_id.h \
 	src/server/imap/imap_link.c src/server/imap/imap_link.h \
 	src/server/imap/imap_op.c src/server/imap/imap_op.h \
 	src/server/imap/imap_service.c src/server/imap/imap_service.h \

@@ -28,7 +28,8 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 		lmtp_session_tls_up(dialog->session, now_ms);
 	else
 		dialog->session = lmtp_session_new(
-			link->loop->node->server->lmtp, &link->port, false,
+			link->loop->node->server->lmtp, &link->port,
+			dialog->head.client.proxied.tls,
 			addr->kind != IO_ADDR_UNIX, peer, now_ms);
 }
 

@@ -101,6 +101,8 @@ static void login_event(const struct server_link *link, const char *name,
 			enum auth_mechanism mechanism,
 			struct log_event *event_r)
 {
+	const struct io_proxied *proxied = &link->client.proxied;
+	char via[IO_ADDR_TEXT_MAX];
 	struct io_tls_info tls;
 
 	client_event(&link->client, name, event_r);
@@ -110,9 +112,15 @@ static void login_event(const struct server_link *link, const char *name,
 	log_event_str(event_r, "mech",
 		      mechanism ? auth_mechanism_name(mechanism)
 				: "LOGIN-command");
-	if (link->stream)
+	if (proxied->tls)
+		log_event_str(event_r, "tls", "yes");
+	else if (link->stream)
 		log_event_str(event_r, "tls",
 			      io_stream_tls(link->stream, &tls) ? "yes" : "no");
+	if (proxied->via.kind != IO_ADDR_NONE) {
+		io_addr_host(&proxied->via, via);
+		log_event_str(event_r, "via", via);
+	}
 }
 
 void client_login_failed(const struct server_link *link, struct slice name,

@@ -112,7 +112,9 @@ static void wait_step(struct timer *timer)
 
 	if (left_ms == 0)
 		request->next(request);
-	else if (request->loop->stop || !link_of(check)->stream)
+	else if (request->loop->stop ||
+		 (!link_of(check)->stream &&
+		  !atomic_load(&link_of(check)->awaited)))
 		login_request_end(request, ERR_UNAVAILABLE);
 	else
 		timer_set(io_loop_timers(request->loop->io), timer,

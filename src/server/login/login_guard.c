@@ -64,6 +64,8 @@ static struct throttle_attempt attempt_of(const struct login_guard *guard,
 		made.address = slice_of(from->ip, IPV4_SIZE);
 	else if (from->kind == IO_ADDR_IPV6)
 		made.address = slice_of(from->ip, IPV6_NETWORK_SIZE);
+	else if (from->kind == IO_ADDR_NONE) /* a proxy did not say */
+		made.address = SLICE_LIT("unknown");
 	return made;
 }
 

@@ -54,10 +54,12 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 {
 	const struct node *node = dialog->head.loop->node;
 	struct io_tls_info info;
-	bool tls = io_stream_tls(dialog->head.stream, &info);
+	bool offloaded = dialog->head.client.proxied.tls;
+	/* Channel binding and EXTERNAL need the client's own TLS. */
+	bool tls = !offloaded && io_stream_tls(dialog->head.stream, &info);
 	struct mupdate_transport transport = {
-		.tls = tls,
-		.can_starttls = !tls && node->server->mupdate_tls,
+		.tls = tls || offloaded,
+		.can_starttls = !tls && !offloaded && node->server->mupdate_tls,
 	};
 
 	if (tls)

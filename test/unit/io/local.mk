@@ -9,9 +9,11 @@ test_unit_io_unit_io_SOURCES = \
 	test/unit/io/test_network.c \
 	test/unit/io/test_outq.c \
 	test/unit/io/test_process.c \
+	test/unit/io/test_proxy_header.c \
 	test/unit/io/test_stream.c \
 	test/unit/io/test_stream_tls.c \
 	test/unit/io/test_stream_zip.c \
 	test/unit/io/test_thread.c \
+	test/unit/io/test_tickets.c \
 	test/unit/io/test_tls.c
 test_unit_io_unit_io_LDADD = $(IO_STACK) $(CRITERION_LIBS)

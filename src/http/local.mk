@@ -1,0 +1,8 @@
+# An HTTP/1.1 server without I/O.
+
+LIB_HTTP = src/http/libhttp.a
+noinst_LIBRARIES += $(LIB_HTTP)
+src_http_libhttp_a_SOURCES = \
+	src/http/request.c src/http/request.h \
+	src/http/response.c src/http/response.h \
+	src/http/session.c src/http/session.h

@@ -1,0 +1,34 @@
+/*
+ * An HTTP response, and how it is written.
+ */
+#ifndef HTTP_RESPONSE_H
+#define HTTP_RESPONSE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/slice.h"
+#include "http/request.h"
+
+struct http_response {
+	unsigned status;
+	/* In a value, each byte that is not printable ASCII is sent as %XX. */
+	const struct http_field *fields;
+	size_t field_count;
+	/* UTF-8 text. If it is empty, the status and its phrase are sent. */
+	struct slice body;
+};
+
+/* What the request and the connection decide. */
+struct http_framing {
+	bool head_only;  /* for HEAD */
+	bool keep_alive; /* another request may follow */
+	int64_t now_s;   /* since 1970, for the Date field */
+};
+
+/* Appends the whole response to `out`. */
+void http_response_write(const struct http_response *response,
+			 const struct http_framing *framing, struct buf *out);
+
+#endif

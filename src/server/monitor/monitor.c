@@ -1,0 +1,84 @@
+/*
+ * Opens and closes the HTTP listener (monitor.h).
+ */
+#include "server/monitor/monitor.h"
+
+#include "base/mem.h"
+#include "base/panic.h"
+#include "node/core/node.h"
+#include "server/conn/capacity.h"
+#include "server/conn/listen.h"
+#include "server/conn/server.h"
+#include "server/monitor/monitor_link.h"
+#include "server/monitor/nginx_auth.h"
+
+enum err monitor_reload(struct monitor *monitor, struct buf *why)
+{
+	const char *path = monitor->node->settings->nginx_secret_file;
+
+	return path ? nginx_secret_read(path, why, &monitor->secret_hash)
+		    : ERR_NONE;
+}
+
+enum err monitor_open(struct node *node, struct buf *why)
+{
+	struct monitor *monitor = mem_zalloc(1, sizeof(*monitor));
+	unsigned files = capacity_of(node)->monitor_files;
+	/* The other half is for connections that arrive or were evicted. */
+	const struct admission_limits limits = {
+		.connections = files / 2,
+		.per_address = files,
+	};
+	const struct listen_service service = {
+		.name = "monitor",
+		.listen = &node->settings->monitor,
+		.accept = monitor_link_accept,
+		.arg = monitor,
+		.gate = &monitor->gate,
+		.loops = &node->main,
+		.loop_count = 1,
+	};
+	enum err err;
+
+	node->server->monitor = monitor;
+	monitor->node = node;
+	monitor->connections = admission_new(&limits);
+	atomic_store(&monitor->gate.max, files);
+	list_init(&monitor->links);
+	err = monitor_reload(monitor, why);
+	for (unsigned i = 0; i < service.listen->count && !err; i++) {
+		err = listen_open(node, &service, i, why,
+				  &monitor->listeners[i]);
+		monitor->listener_count += !err;
+	}
+	return err;
+}
+
+bool monitor_drain(struct monitor *monitor)
+{
+	if (monitor->listener_count == 0)
+		return true;
+	if (monitor->closed)
+		return atomic_load(&monitor->gate.open) == 0 &&
+		       monitor->logins == 0;
+	monitor->closed = true;
+	for (unsigned i = 0; i < monitor->listener_count; i++)
+		io_listener_close(monitor->listeners[i]);
+	LIST_FOREACH (&monitor->links, it)
+		io_stream_abort(
+			LIST_ENTRY(it, struct monitor_link, link)->stream,
+			ERR_UNAVAILABLE);
+	return false;
+}
+
+void monitor_free(struct monitor **monitorp)
+{
+	struct monitor *monitor = *monitorp;
+
+	*monitorp = NULL;
+	MUST(list_empty(&monitor->links) && monitor->logins == 0);
+	for (unsigned i = 0; i < monitor->listener_count; i++)
+		io_listener_free(&monitor->listeners[i]);
+	admission_free(&monitor->connections);
+	mem_free(monitor);
+}

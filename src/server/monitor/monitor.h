@@ -1,0 +1,50 @@
+/*
+ * The HTTP listener, `listen.monitor`.
+ *
+ * Like the admin socket it lives on the main loop, opens before the node is
+ * initialised and closes last. It has descriptors of its own, so it answers
+ * while the node is starting, stopping or full of clients.
+ */
+#ifndef SERVER_MONITOR_H
+#define SERVER_MONITOR_H
+
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "base/digest.h"
+#include "base/list.h"
+#include "io/listener.h"
+#include "node/core/settings.h"
+
+struct node;
+
+/* For the files of this folder. */
+struct monitor {
+	struct node *node;
+	struct io_listener *listeners[SETTINGS_LISTEN_MAX];
+	unsigned listener_count;
+	struct io_gate gate;
+	struct admission *connections;
+	struct list links; /* struct monitor_link */
+	bool closed;
+
+	/* nginx_auth.c */
+	struct sha256 secret_hash; /* if nginx.secret_file is set */
+	unsigned logins;           /* that session loops are checking */
+	unsigned next_loop;
+	uint64_t quiet_until_ms; /* no warning is logged before */
+};
+
+/* Sets server->monitor, also after an error, and opens its listeners. */
+must_use enum err monitor_open(struct node *node, struct buf *why);
+
+/* Reads nginx.secret_file again. After an error the old secret stays. */
+must_use enum err monitor_reload(struct monitor *monitor, struct buf *why);
+
+/* Closes listeners and connections. False: call again in a later turn. */
+bool monitor_drain(struct monitor *monitor);
+
+/* When it is drained and the main loop has ended. *monitorp becomes NULL. */
+void monitor_free(struct monitor **monitorp);
+
+#endif

@@ -1,0 +1,368 @@
+/*
+ * The steps of a request from NGINX, in this order below:
+ *
+ *   READ    main loop: the shared secret, and the fields of the login
+ *   CHECK   a session loop: the login service judges the password
+ *   ANSWER  main loop: a frontend, or a refusal
+ *
+ * NGINX sends Auth-Status to its client after "NO", and ignores the HTTP
+ * status. That is 503 where another node may do better, so that an upstream
+ * block tries the next one, and 200 for a verdict, which must not be retried.
+ */
+#include "server/monitor/nginx_auth.h"
+
+#include "base/log_event.h"
+#include "base/mem.h"
+#include "base/printable.h"
+#include "io/network.h"
+#include "node/core/node.h"
+#include "server/conn/loop.h"
+#include "server/federation/reconciler.h"
+#include "server/login/login.h"
+#include "server/monitor/frontends.h"
+#include "server/monitor/monitor_link.h"
+
+#define WARNING_MS 1000 /* between two lines in the log */
+#define UNAVAILABLE "[UNAVAILABLE] service unavailable, try again later"
+
+struct attempt {
+	struct task task;
+	struct monitor *monitor;
+	struct monitor_link *link; /* NULL: closed; the main loop's */
+	struct io_addr client;
+	struct io_proxied proxied;
+	uint64_t number; /* of the attempt on the client's connection */
+	struct buf user;
+	struct buf password;
+	struct auth_login credentials;
+
+	struct server_link head; /* stands for NGINX's client on the loop */
+	struct login login;
+	enum err err;
+};
+
+static void check_begin(struct task *task);
+static void check_done(void *owner, enum err err,
+		       const struct login_user *user);
+static void answer(struct task *task);
+
+static void attempt_free(struct attempt *attempt)
+{
+	buf_fini(&attempt->user);
+	secret_fini(&attempt->password);
+	mem_free(attempt);
+}
+
+/* Without a wait, NGINX closes the client's connection. */
+static void refuse(struct monitor_link *link, unsigned status, const char *text,
+		   uint64_t wait_s)
+{
+	struct http_field fields[] = {
+		{ SLICE_LIT("Auth-Status"), slice_str(text) },
+		{ SLICE_LIT("Auth-Wait"), SLICE_NONE },
+	};
+	struct buf wait = { 0 };
+
+	buf_add_u64(&wait, wait_s);
+	fields[1].value = buf_slice(&wait);
+	monitor_link_respond(link, &(struct http_response){
+					   .status = status,
+					   .fields = fields,
+					   .field_count = wait_s ? 2 : 1,
+				   });
+	buf_fini(&wait);
+}
+
+/* A fault of the setup: the administrator gets the cause, the user does not. */
+static void refuse_setup(struct monitor_link *link, unsigned status,
+			 const char *reason, const char *detail)
+{
+	struct monitor *monitor = link->monitor;
+	uint64_t now_ms = clock_mono_ms(io_loop_clock(monitor->node->main));
+	char peer[IO_ADDR_TEXT_MAX];
+	struct log_event event;
+
+	refuse(link, status, UNAVAILABLE, 0);
+	if (now_ms < monitor->quiet_until_ms)
+		return;
+	monitor->quiet_until_ms = now_ms + WARNING_MS;
+	io_addr_host(io_stream_peer(link->stream), peer);
+	log_event_begin(&event, "nginx_refused");
+	log_event_str(&event, "ip", peer);
+	log_event_str(&event, "reason", reason);
+	log_event_str(&event, "detail", detail);
+	log_event_write(&event, LOG_LEVEL_WARN);
+}
+
+/* ---- READ ---- */
+
+enum err nginx_secret_read(const char *path, struct buf *why,
+			   struct sha256 *hash_r)
+{
+	struct buf line = { 0 };
+	enum err err = reconciler_password(path, &line);
+	struct slice secret = slice_trim(buf_slice(&line));
+
+	if (err && err != ERR_INVALID) {
+		buf_printf(why, "cannot read the secret %s: %s", path,
+			   err_text(err));
+	} else if (secret.len < NGINX_SECRET_MIN ||
+		   printable_span(secret) < secret.len) {
+		buf_printf(why,
+			   "%s: the first line must be a secret of at least %d "
+			   "printable characters; make one with `openssl rand "
+			   "-hex 32`",
+			   path, NGINX_SECRET_MIN);
+		err = ERR_INVALID;
+	} else {
+		sha256(secret, hash_r);
+	}
+	secret_fini(&line);
+	return err;
+}
+
+static struct slice field(const struct http_request *request, const char *name)
+{
+	struct slice value;
+
+	(void)http_request_field(request, name, &value);
+	return value;
+}
+
+static bool field_is(const struct http_request *request, const char *name,
+		     const char *value)
+{
+	return slice_eq_nocase(field(request, name), slice_str(value));
+}
+
+/* NULL: the request has the secret. Else why not. */
+static const char *secret_fault(const struct monitor *monitor,
+				const struct http_request *request)
+{
+	struct sha256 hash;
+
+	if (!monitor->node->settings->nginx_secret_file)
+		return "nginx.secret_file is not set";
+	sha256(field(request, "X-Auth-Key"), &hash);
+	if (!secret_eq(sha256_slice(&hash),
+		       sha256_slice(&monitor->secret_hash)))
+		return "X-Auth-Key is missing or differs from "
+		       "nginx.secret_file";
+	return NULL;
+}
+
+/* A name that SASLprep refuses is a wrong one, as in IMAP's LOGIN. */
+static bool read_credentials(const struct http_request *request,
+			     struct attempt *attempt)
+{
+	struct auth_login *credentials = &attempt->credentials;
+	struct buf name = { 0 };
+	bool ok = http_percent_decode(field(request, "Auth-User"), &name) &&
+		  http_percent_decode(field(request, "Auth-Pass"),
+				      &attempt->password);
+
+	credentials->wrong =
+		auth_user_prepare(buf_slice(&name), &attempt->user) != ERR_NONE;
+	if (credentials->wrong)
+		buf_add_slice(&attempt->user,
+			      slice_first(buf_slice(&name), AUTH_USER_MAX));
+	credentials->authcid = buf_slice(&attempt->user);
+	credentials->password = buf_slice(&attempt->password);
+	credentials->mechanism = AUTH_PLAIN;
+	credentials->early = true; /* the login itself is NGINX's next step */
+	buf_fini(&name);
+	return ok;
+}
+
+/* NULL: `attempt` is filled. Else what is wrong with the request. */
+static const char *read_attempt(const struct http_request *request,
+				struct attempt *attempt)
+{
+	if (!field_is(request, "Auth-Protocol", "imap"))
+		return "Auth-Protocol is not imap";
+	if (!field_is(request, "Auth-Method", "plain"))
+		return "Auth-Method is not plain; set imap_auth to plain and "
+		       "login only";
+	if (!io_addr_parse(field(request, "Client-IP"), &attempt->client))
+		return "Client-IP is not an IP address";
+	if (!read_credentials(request, attempt))
+		return "Auth-User or Auth-Pass has a % without two hex digits";
+	attempt->proxied.tls = field_is(request, "Auth-SSL", "on");
+	if (!slice_to_u64(field(request, "Auth-Login-Attempt"), UINT32_MAX,
+			  &attempt->number))
+		attempt->number = 1;
+	return NULL;
+}
+
+static void abandon(void *arg)
+{
+	struct attempt *attempt = arg;
+
+	attempt->link = NULL;
+	atomic_store(&attempt->head.awaited, false);
+}
+
+static void send_to_loop(struct monitor_link *link, struct attempt *attempt)
+{
+	struct monitor *monitor = link->monitor;
+	const struct server *server = monitor->node->server;
+	struct server_loop *loop =
+		server->loops[monitor->next_loop++ % server->loop_count];
+
+	attempt->monitor = monitor;
+	attempt->link = link;
+	attempt->proxied.via = *io_stream_peer(link->stream);
+	attempt->head.loop = loop;
+	atomic_store(&attempt->head.awaited, true);
+	link->abandon = abandon;
+	link->abandon_arg = attempt;
+	monitor->logins++;
+	task_post(loop->executor, &attempt->task, check_begin);
+}
+
+void nginx_auth(void *owner, const struct http_request *request)
+{
+	struct monitor_link *link = owner;
+	const struct node *node = link->monitor->node;
+	const char *fault = secret_fault(link->monitor, request);
+	struct attempt *attempt;
+
+	if (fault) {
+		refuse_setup(link, 403, "secret", fault);
+		return;
+	}
+	attempt = mem_zalloc(1, sizeof(*attempt));
+	fault = read_attempt(request, attempt);
+	if (fault) {
+		refuse_setup(link, 400, "request", fault);
+	} else if (!attempt->proxied.tls &&
+		   !node->settings->plain_without_tls) {
+		refuse(link, 200, "[PRIVACYREQUIRED] use STARTTLS first", 0);
+	} else if (!node->server->listening ||
+		   link->monitor->logins >=
+			   atomic_load(&link->monitor->gate.max)) {
+		refuse(link, 503, UNAVAILABLE, 0);
+	} else {
+		send_to_loop(link, attempt);
+		return;
+	}
+	attempt_free(attempt);
+}
+
+/* ---- CHECK ---- */
+
+/* The login service ends its waits by itself when the node stops. */
+static void head_shutdown(struct server_link *head unused_arg)
+{
+}
+
+static bool head_is_busy(struct server_link *head unused_arg)
+{
+	return true;
+}
+
+/* The node was not stopping when this was posted, so the loop is not yet. */
+static void check_begin(struct task *task)
+{
+	struct attempt *attempt = container_of(task, struct attempt, task);
+	struct server_link *head = &attempt->head;
+
+	head->shutdown = head_shutdown;
+	head->is_busy = head_is_busy;
+	server_link_enter(head, head->loop);
+	client_init(&head->client, head->loop, "nginx", &attempt->client);
+	head->client.proxied = attempt->proxied;
+	login_init(&attempt->login, head, LOGIN_ROLE_USER);
+	login_check(&attempt->login, &attempt->credentials, check_done,
+		    attempt);
+}
+
+static void check_done(void *owner, enum err err,
+		       const struct login_user *user unused_arg)
+{
+	struct attempt *attempt = owner;
+
+	attempt->err = err;
+	server_link_leave(&attempt->head);
+	task_post(io_loop_executor(attempt->monitor->node->main),
+		  &attempt->task, answer);
+}
+
+/* ---- ANSWER ---- */
+
+/* NGINX logs in with the name and password that it has, so neither is sent. */
+static void name_frontend(struct monitor_link *link)
+{
+	struct http_field fields[] = {
+		{ SLICE_LIT("Auth-Status"), SLICE_LIT("OK") },
+		{ SLICE_LIT("Auth-Server"), SLICE_NONE },
+		{ SLICE_LIT("Auth-Port"), SLICE_NONE },
+	};
+	char host[IO_ADDR_TEXT_MAX];
+	struct buf port = { 0 };
+	struct io_addr address;
+
+	if (!frontends_choose(link->monitor->node->server->frontends,
+			      &address)) {
+		refuse_setup(link, 503, "no_frontend",
+			     "no ready frontend has an address for NGINX; see "
+			     "/health/ready and nginx.imap_address");
+		return;
+	}
+	io_addr_host(&address, host);
+	buf_add_u64(&port, address.port);
+	fields[1].value = slice_str(host);
+	fields[2].value = buf_slice(&port);
+	monitor_link_respond(link, &(struct http_response){
+					   .status = 200,
+					   .fields = fields,
+					   .field_count = ARRAY_LEN(fields),
+				   });
+	buf_fini(&port);
+}
+
+/* login.delay in whole seconds; 0 after login.failures_per_connection. */
+static uint64_t wait_s(const struct attempt *attempt)
+{
+	const struct settings *settings = attempt->monitor->node->settings;
+	unsigned limit = settings->login_failures_per_connection;
+
+	if (limit > 0 && attempt->number >= limit)
+		return 0;
+	return settings->login_delay_ms > 1000
+		       ? (settings->login_delay_ms + 999) / 1000
+		       : 1;
+}
+
+static void send_verdict(struct monitor_link *link,
+			 const struct attempt *attempt)
+{
+	if (!attempt->err)
+		name_frontend(link);
+	else if (attempt->err == ERR_AUTH)
+		refuse(link, 200,
+		       "[AUTHENTICATIONFAILED] wrong user or password",
+		       wait_s(attempt));
+	else if (attempt->err == ERR_DISABLED)
+		refuse(link, 200, "[CONTACTADMIN] account is disabled",
+		       wait_s(attempt));
+	else if (attempt->err == ERR_DENIED)
+		refuse(link, 200, "[AUTHORIZATIONFAILED] permission denied",
+		       wait_s(attempt));
+	else if (attempt->err == ERR_LOCKED)
+		refuse(link, 200,
+		       "[UNAVAILABLE] too many failed logins, try again later",
+		       0);
+	else
+		refuse(link, 503, UNAVAILABLE, 0);
+}
+
+static void answer(struct task *task)
+{
+	struct attempt *attempt = container_of(task, struct attempt, task);
+
+	attempt->monitor->logins--;
+	if (attempt->link)
+		send_verdict(attempt->link, attempt);
+	attempt_free(attempt);
+}

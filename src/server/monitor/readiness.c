@@ -1,0 +1,164 @@
+/*
+ * The reasons for which a node is not ready (readiness.h).
+ *
+ * A node has a majority if its last read index of the directory succeeded. A
+ * read index outlasts an election, so a change of leader takes no node out.
+ */
+#include "server/monitor/readiness.h"
+
+#include "base/mem.h"
+#include "cluster/directory/directory.h"
+#include "node/core/node.h"
+#include "server/admin/troubles.h"
+#include "server/conn/server.h"
+
+#define PROBE_MS 500
+
+struct readiness {
+	struct node *node;
+	struct timer timer;
+	struct read_index read;
+	bool reading;
+	bool probed; /* a read index has ended since the start */
+	bool has_majority;
+	const struct unready *trouble; /* at the last probe; or NULL */
+};
+
+static const struct unready stopping = {
+	.reason = "stopping",
+	.text = "the node is shutting down",
+};
+static const struct unready starting = {
+	.reason = "starting",
+	.text = "the node is starting, or waits for murderctl init or join",
+};
+static const struct unready no_majority = {
+	.reason = "no_majority",
+	.text = "the node cannot reach a majority, or has not caught up",
+};
+static const struct unready wrong_role = {
+	.reason = "wrong_role",
+	.text = "the node does not have the role",
+};
+static const struct unready draining = {
+	.reason = "draining",
+	.text = "the node is drained or is leaving the cluster",
+	.last_resort = true,
+};
+
+/* Kinds of troubles (trouble_checks.c) that other nodes may not have. */
+static const struct unready troubles[] = {
+	{ "disk_full", "the disk is full", true },
+	{ "map_full", "a database is full (store.map_size)", true },
+	{ "disk_stalled", "the disk does not respond", true },
+	{ "connections", "the node is full (limits.connections)", false },
+	{ "descriptors", "the node is full (limit of open files)", false },
+};
+
+static const struct unready *check_member(const struct node *node,
+					  unsigned role)
+{
+	struct store_env *env = replica_env(node_directory(node));
+	const struct unready *unready = NULL;
+	struct directory_member member;
+	struct store_txn *txn;
+
+	if (!env || store_read_begin(env, &txn))
+		return &no_majority;
+	if (!directory_member_find(txn, node->identity.node, &member))
+		unready = &starting;
+	else if (!(member.roles & role))
+		unready = &wrong_role;
+	else if (member.state != DIRECTORY_MEMBER_ACTIVE)
+		unready = &draining;
+	store_end(&txn);
+	return unready;
+}
+
+const struct unready *readiness_check(const struct node *node, unsigned role)
+{
+	const struct readiness *readiness = node->server->readiness;
+	const struct unready *unready;
+
+	if (node->stopping)
+		return &stopping;
+	if (!readiness || !readiness->probed)
+		return &starting;
+	if (!readiness->has_majority ||
+	    replica_is_leaderless(node_directory(node)) ||
+	    !replica_is_whole(node_directory(node)))
+		return &no_majority;
+	unready = check_member(node, role);
+	return unready ? unready : readiness->trouble;
+}
+
+/* ---- the service ---- */
+
+static const struct unready *find_trouble(const struct node *node)
+{
+	struct trouble_list list;
+
+	troubles_get(node->server->troubles, node->identity.node, &list);
+	for (size_t i = 0; i < list.count; i++)
+		for (size_t k = 0; k < ARRAY_LEN(troubles); k++)
+			if (slice_eq(list.items[i].kind,
+				     slice_str(troubles[k].reason)))
+				return &troubles[k];
+	return NULL;
+}
+
+static void read_done(struct read_index *read)
+{
+	struct readiness *readiness = read->owner;
+
+	readiness->reading = false;
+	readiness->probed = true;
+	readiness->has_majority = read->err == ERR_NONE;
+}
+
+static void probe(struct timer *timer)
+{
+	struct readiness *readiness =
+		container_of(timer, struct readiness, timer);
+	struct node *node = readiness->node;
+
+	timer_set(io_loop_timers(node->main), timer, PROBE_MS);
+	if (!node->server->listening || readiness->reading)
+		return;
+	readiness->trouble = find_trouble(node);
+	readiness->reading = true;
+	readiness->read = (struct read_index){
+		.home = io_loop_executor(node->main),
+		.owner = readiness,
+	};
+	replica_read_index(node_directory(node), &readiness->read, read_done);
+}
+
+struct readiness *readiness_new(struct node *node)
+{
+	struct readiness *readiness = mem_zalloc(1, sizeof(*readiness));
+	struct io_addr address;
+
+	readiness->node = node;
+	timer_init(&readiness->timer, probe);
+	if (node->settings->monitor.count > 0 ||
+	    settings_nginx_address(node->settings, &address))
+		timer_set(io_loop_timers(node->main), &readiness->timer, 0);
+	return readiness;
+}
+
+void readiness_stop(struct readiness *readiness)
+{
+	timer_stop(io_loop_timers(readiness->node->main), &readiness->timer);
+}
+
+bool readiness_is_busy(const struct readiness *readiness)
+{
+	return readiness->reading;
+}
+
+void readiness_free(struct readiness **readinessp)
+{
+	mem_free(*readinessp);
+	*readinessp = NULL;
+}

@@ -1,0 +1,32 @@
+/*
+ * Whether a load balancer should send new clients to this node.
+ *
+ * All calls are made on the main loop.
+ */
+#ifndef SERVER_READINESS_H
+#define SERVER_READINESS_H
+
+#include <stdbool.h>
+
+struct node;
+struct readiness;
+
+struct unready {
+	const char *reason; /* one word, for programs */
+	const char *text;
+	bool last_resort; /* it still serves users if no node is ready */
+};
+
+/*
+ * NULL: the node is ready. `role` is an enum directory_role. Allowed at any
+ * time, also before the service below has started.
+ */
+const struct unready *readiness_check(const struct node *node, unsigned role);
+
+/* The service that looks for a majority, if a load balancer may ask. */
+struct readiness *readiness_new(struct node *node);
+void readiness_stop(struct readiness *readiness);
+bool readiness_is_busy(const struct readiness *readiness);
+void readiness_free(struct readiness **readinessp);
+
+#endif

@@ -1,0 +1,69 @@
+/*
+ * The table of paths, and the handlers of the health checks.
+ */
+#include "server/monitor/routes.h"
+
+#include "cluster/directory/directory.h"
+#include "server/monitor/monitor_link.h"
+#include "server/monitor/nginx_auth.h"
+#include "server/monitor/readiness.h"
+
+static void respond_text(struct monitor_link *link, unsigned status,
+			 const char *text)
+{
+	monitor_link_respond(link, &(struct http_response){
+					   .status = status,
+					   .body = slice_str(text),
+				   });
+}
+
+static void health_live(void *owner,
+			const struct http_request *request unused_arg)
+{
+	respond_text(owner, 200, "live\n");
+}
+
+/* The role that the query names; by default frontend. 0: an unknown one. */
+static unsigned role_of(struct slice query)
+{
+	while (query.len > 0) {
+		struct slice value = slice_cut(&query, '&');
+
+		if (!slice_eq(slice_cut(&value, '='), SLICE_LIT("role")))
+			continue;
+		if (slice_eq(value, SLICE_LIT("master")))
+			return DIRECTORY_ROLE_MASTER;
+		if (slice_eq(value, SLICE_LIT("backend")))
+			return DIRECTORY_ROLE_BACKEND;
+		if (!slice_eq(value, SLICE_LIT("frontend")))
+			return 0;
+	}
+	return DIRECTORY_ROLE_FRONTEND;
+}
+
+static void health_ready(void *owner, const struct http_request *request)
+{
+	struct monitor_link *link = owner;
+	unsigned role = role_of(request->query);
+	const struct unready *unready;
+	struct buf text = { 0 };
+
+	if (!role) {
+		respond_text(link, 400,
+			     "role must be frontend, backend or master\n");
+		return;
+	}
+	unready = readiness_check(link->monitor->node, role);
+	if (unready)
+		buf_printf(&text, "%s: %s\n", unready->reason, unready->text);
+	respond_text(link, unready ? 503 : 200,
+		     unready ? buf_cstr(&text) : "ready\n");
+	buf_fini(&text);
+}
+
+const struct http_route monitor_routes[] = {
+	{ "GET", "/health/live", health_live },
+	{ "GET", "/health/ready", health_ready },
+	{ "GET", "/nginx/auth", nginx_auth },
+	{ 0 },
+};

@@ -1,0 +1,74 @@
+/*
+ * Any bytes as HTTP requests. The output must not depend on how they are split,
+ * and an echoed value must stay inside its field.
+ */
+#include <stdint.h>
+
+#include "base/panic.h"
+#include "http/session.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void echo(void *owner, const struct http_request *request)
+{
+	struct http_session **session = owner;
+	struct http_field field = { .name = SLICE_LIT("Echo") };
+	struct buf *out = http_session_output(*session);
+	size_t start = out->len;
+	struct buf said = { 0 };
+	unsigned lines = 0;
+	struct slice say;
+
+	(void)http_request_field(request, "Say", &say);
+	if (!http_percent_decode(say, &said))
+		buf_clear(&said);
+	field.value = buf_slice(&said);
+	http_session_respond(*session, &(struct http_response){
+					       .status = 200,
+					       .fields = &field,
+					       .field_count = 1,
+					       .body = SLICE_LIT("."),
+				       });
+	for (size_t i = start; i < out->len; i++)
+		lines += out->data[i] == '\n' || out->data[i] == '\r';
+	MUST(lines == 2 * 8);
+	buf_fini(&said);
+}
+
+static void run(struct slice in, size_t step, struct buf *out)
+{
+	static const struct http_route routes[] = {
+		{ "GET", "/echo", echo },
+		{ 0 },
+	};
+	struct http_session *session;
+	struct clock_manual clock;
+
+	clock_manual_init(&clock, 0, 0);
+	session = http_session_new(routes, &session, &clock.clock);
+	while (in.len > 0 && http_session_wants_input(session)) {
+		size_t taken =
+			http_session_feed(session, slice_first(in, step));
+
+		MUST(taken > 0);
+		in = slice_from(in, taken);
+	}
+	clock_manual_advance(&clock, HTTP_IDLE_MS);
+	MUST(http_session_tick(session) == UINT64_MAX);
+	MUST(http_session_closing(session));
+	buf_add_slice(out, buf_slice(http_session_output(session)));
+	http_session_free(&session);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct buf whole = { 0 };
+	struct buf split = { 0 };
+
+	run(slice_of(data, size), SIZE_MAX, &whole);
+	run(slice_of(data, size), 1 + size % 7, &split);
+	MUST(slice_eq(buf_slice(&whole), buf_slice(&split)));
+	buf_fini(&whole);
+	buf_fini(&split);
+	return 0;
+}
