@@ -405,8 +405,17 @@ shared mailbox of that name exists.
 	were imported, already present or skipped, with the reason. If a skipped file
 	might be mail, it is named and the exit status is 1.
 
-	With *--user* and without *--folder*, a _path_ such as _/var/vmail_ is refused
-	if it contains both a directory named after the user and other mail stores.
+	The UIDs and the UIDVALIDITY of a Maildir with a UID list, or of a Cyrus
+	mailbox, are kept if the target mailbox is new or has never had a message.
+	Such a folder's messages appear when it is complete. A later import of the
+	same source keeps the UIDs that are not below the mailbox's UIDNEXT. Other
+	messages get new UIDs, with a warning. With *--json*, a folder whose source
+	has UIDs has the keys *uids_kept*, *renumbered* and *uid_conflicts*, and
+	*uids_lost* if there is a reason to give. Keeping UIDs needs feature level 6.
+
+	With *--user* and without *--folder*, a _path_ such as _/var/vmail_ or
+	_/var/mail_ is refused if it contains both a directory or an mbox named after
+	the user and the mail of others.
 
 	A shared mailbox that an import creates has an empty ACL; grant rights with
 	*mailbox acl*. Until some user may read it, a further import into it works
@@ -458,6 +467,10 @@ The options of *import* are:
 *--no-folders*
 	Import into one mailbox only. The folders of a Maildir or a spool are skipped;
 	all other files go into that mailbox.
+
+*--reuse-uidvalidity*
+	Keep a folder's UIDVALIDITY even if a deleted or renamed mailbox had the same
+	name and value. This is safe if no mail was added to that mailbox here.
 
 *-f*, *--format* _format_
 	*message* stores each file as one message, all in one mailbox. *mbox* and

@@ -173,6 +173,7 @@ struct ctl_import_options {
 	enum ctl_format format;
 	bool no_folders; /* no mailbox but the top one is filled */
 	bool dry_run;
+	bool reuse_uidvalidity;
 	const char *user;   /* whose folders are filled; or NULL */
 	const char *folder; /* the top one of them; NULL: INBOX */
 	const char *owner; /* whose mail is taken from a Cyrus spool; or NULL */

@@ -198,6 +198,7 @@ enum ctl_status ctl_run_import(struct ctl *ctl,
 	struct ctl_import_options options = {
 		.no_folders = has(line, OPT_NO_FOLDERS),
 		.dry_run = has(line, OPT_DRY_RUN),
+		.reuse_uidvalidity = has(line, OPT_IMPORT_REUSE),
 		.user = line->options[OPT_USER],
 		.folder = line->options[OPT_FOLDER],
 		.owner = line->options[OPT_OWNER],

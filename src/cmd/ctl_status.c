@@ -123,6 +123,27 @@ static void print_reconcile(const json_t *last)
 	printf("\n");
 }
 
+static void print_migrations(const json_t *migrations)
+{
+	const json_t *name;
+	size_t index;
+
+	if (ctl_number(migrations, "unfinished")) {
+		ctl_print_count(ctl_number(migrations, "unfinished"),
+				"migration is", "migrations are");
+		printf(" running or unfinished: see `murderctl migrate "
+		       "list`\n");
+	}
+	json_array_foreach(json_object_get(migrations, "held"), index, name)
+		printf("  %s is held for the last pass\n",
+		       json_string_value(name));
+	if (ctl_number(migrations, "imports")) {
+		ctl_print_count(ctl_number(migrations, "imports"), "folder is",
+				"folders are");
+		printf(" being imported, or left unfinished by an import\n");
+	}
+}
+
 static void print_status(const json_t *result)
 {
 	if (!json_is_true(json_object_get(result, "initialised"))) {
@@ -134,6 +155,7 @@ static void print_status(const json_t *result)
 	printf("%s\n", ctl_text(result, "page"));
 	print_node(result);
 	print_reconcile(json_object_get(result, "reconcile"));
+	print_migrations(json_object_get(result, "migrations"));
 }
 
 /* ---- the command ---- */

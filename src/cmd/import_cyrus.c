@@ -63,6 +63,8 @@ struct mailbox {
 	struct source_file *directory;
 	struct cyrus_header header;
 	struct format_flags flags;
+	uint32_t uidvalidity;
+	uint32_t last_uid;
 };
 
 static void add_record(struct mailbox *mailbox,
@@ -84,6 +86,7 @@ static void add_record(struct mailbox *mailbox,
 				ITEM_LISTED, &mailbox->flags);
 		item->date_s = record->date_s;
 		item->order[0] = record->uid;
+		item->uid = record->uid;
 	} else if (!file && !record->expunged) {
 		buf_add_str(&name, " is in cyrus.index but not here; it may be "
 				   "on an archive partition");
@@ -111,6 +114,8 @@ static const char *add_records(struct mailbox *mailbox)
 	if (source_read(&mailbox->plan->source, file, SIZE_MAX, &view))
 		view.bytes = SLICE_NONE;
 	err = cyrus_index_open(view.bytes, &index);
+	mailbox->uidvalidity = index.uidvalidity;
+	mailbox->last_uid = index.last_uid;
 	if (err == ERR_VERSION)
 		fault = "is of an unknown version";
 	else if (err || index.truncated)
@@ -133,12 +138,15 @@ static size_t add_unindexed(struct mailbox *mailbox)
 	size_t count = 0;
 
 	SOURCE_FOREACH (mailbox->directory, file) {
+		struct plan_item *item;
+
 		if (file->planned || !import_is_cyrus_part(file) ||
 		    !cyrus_file_uid(file->name))
 			continue;
-		plan_add(mailbox->plan, mailbox->folder, file, ITEM_STORED,
-			 NULL)
-			->order[0] = cyrus_file_uid(file->name);
+		item = plan_add(mailbox->plan, mailbox->folder, file,
+				ITEM_STORED, NULL);
+		item->uid = cyrus_file_uid(file->name);
+		item->order[0] = item->uid;
 		count++;
 	}
 	return count;
@@ -193,7 +201,10 @@ void import_cyrus(struct plan *plan, struct plan_folder *folder,
 		  struct source_file *directory)
 {
 	struct mailbox mailbox = {
-		plan, folder, directory, { .is_mail = true }, { 0 }
+		.plan = plan,
+		.folder = folder,
+		.directory = directory,
+		.header = { .is_mail = true },
 	};
 	struct arena arena = { 0 };
 	const char *fault;
@@ -221,6 +232,8 @@ void import_cyrus(struct plan *plan, struct plan_folder *folder,
 			  fault ? fault : "does not list every file",
 			  unindexed);
 	plan_sort(mailbox.folder, first);
+	plan_number(mailbox.folder, first, mailbox.uidvalidity,
+		    (uint64_t)mailbox.last_uid + 1);
 	format_flags_fini(&mailbox.flags);
 	arena_fini(&arena);
 }

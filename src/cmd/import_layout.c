@@ -280,23 +280,91 @@ static void unwrap_store(struct source_file *top)
 
 /* ---- several users ---- */
 
-/* Counts the stores, and finds the directory that has the user's name. */
+static bool has_users_name(const struct source_file *file, struct slice user)
+{
+	return slice_eq_nocase(file->name, user) ||
+	       slice_eq_nocase(file->name,
+			       slice_first(user, slice_find(user, '@')));
+}
+
+/* Would only one user's own directory of folders have this file? */
+static bool is_personal(const struct source_file *file)
+{
+	static const char *const names[] = {
+		"inbox",         "sent",           "trash",
+		"drafts",        "sent-mail",      "saved-messages",
+		"subscriptions", ".subscriptions", ".mailboxlist",
+		".imap",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (slice_eq_nocase(file->name, slice_str(names[i])))
+			return true;
+	return import_has_suffix(file->name, ".msf");
+}
+
+static bool is_system_spool(const struct source_file *directory)
+{
+	struct buf path = { 0 };
+	struct slice text;
+	bool is;
+
+	source_path(directory, &path);
+	text = buf_slice(&path);
+	while (slice_cut_end(&text, '/'))
+		;
+	is = slice_has_suffix(text, SLICE_LIT("var/mail")) ||
+	     slice_has_suffix(text, SLICE_LIT("spool/mail"));
+	buf_fini(&path);
+	return is;
+}
+
+/*
+ * Counts the inboxes of other users, if the directory is like /var/mail: one
+ * mbox for each user. `*own_r` becomes the user's, or else the directory.
+ */
+static size_t find_inboxes(struct source_file *directory, struct slice user,
+			   struct source_file **own_r)
+{
+	bool system = is_system_spool(directory);
+	struct source_file *own = NULL;
+	size_t others = 0;
+
+	SOURCE_FOREACH (directory, file) {
+		if (!system && is_personal(file))
+			return 0;
+		if (file->type == SOURCE_FILE && has_users_name(file, user) &&
+		    (file->role == ROLE_MBOX || file->kind == SNIFF_EMPTY))
+			own = file;
+		else
+			others += file->role == ROLE_MBOX;
+	}
+	if (own ? others == 0 : !system || others < 2)
+		return 0;
+	*own_r = own ? own : directory;
+	return others;
+}
+
+/* Counts the stores, and finds the one that has the user's name. */
 static size_t find_homes(struct source_file *directory, struct slice user,
 			 struct source_file **own_r)
 {
-	struct slice domain = user;
-	struct slice local = slice_cut(&domain, '@');
-	size_t count = 0;
+	size_t count;
 
 	if (directory->type != SOURCE_DIRECTORY || directory->role == ROLE_NONE)
 		return 0;
-	if (is_store(directory))
+	count = directory->role == ROLE_TREE
+			? find_inboxes(directory, user, own_r)
+			: 0;
+	if (count > 0) {
+		/* Each is a store. */
+	} else if (is_store(directory)) {
 		count = directory->role != ROLE_CYRUS;
-	else
+	} else {
 		SOURCE_FOREACH (directory, child)
 			count += find_homes(child, user, own_r);
-	if (count > 0 && (slice_eq_nocase(directory->name, user) ||
-			  slice_eq_nocase(directory->name, local)))
+	}
+	if (count > 0 && has_users_name(directory, user))
 		*own_r = directory;
 	return count;
 }
@@ -308,6 +376,8 @@ struct source_file *import_home_among_others(struct source_file *top,
 	struct source_file *same = NULL;
 	size_t all = find_homes(top, slice_str(user), &own);
 
+	if (own && !has_users_name(own, slice_str(user)))
+		return top;
 	return own && find_homes(own, slice_str(user), &same) < all ? own
 								    : NULL;
 }

@@ -19,8 +19,9 @@ bool import_is_part(const struct source_file *file);
 bool import_has_suffix(struct slice name, const char *suffix);
 
 /*
- * The directory below `top` that has the user's name and mail, if there are
- * also mail stores outside it, as in /home or /var/vmail. Otherwise NULL.
+ * The directory or mbox below `top` that has the user's name, if there is also
+ * mail of others, as in /home, /var/vmail or /var/mail. `top` itself for a
+ * /var/mail that has nothing of the user. Otherwise NULL.
  */
 struct source_file *import_home_among_others(struct source_file *top,
 					     const char *user);

@@ -7,6 +7,7 @@
  */
 #include "cmd/import_plan.h"
 
+#include "base/uidset.h"
 #include "cmd/import_unpack.h"
 #include "formats/maildir.h"
 
@@ -20,7 +21,11 @@ struct maildir {
 	struct plan *plan;
 	struct plan_folder *folder;
 	struct maildir_keywords keywords;
-	json_t *uids;    /* by the base of the file name */
+	json_t *uids;           /* by the base of the file name */
+	struct uidset doubtful; /* UIDs that the list gives to several files */
+	bool has_list;
+	uint32_t uidvalidity;
+	uint64_t uidnext;
 	json_t *courier; /* by the same: keywords, one on a line */
 	bool thunderbird;
 	size_t timed;   /* messages with a time in their name */
@@ -93,24 +98,50 @@ static void read_control(struct plan *plan, const struct source_file *directory,
 		plan_warn(plan, file, true, "%s", error);
 }
 
-static json_t *read_uids(struct plan *plan, const struct source_file *directory)
+/* Of two lines for one file the later counts, as in Dovecot. */
+static void add_uid(struct maildir *maildir, struct uidset *taken, uint32_t uid,
+		    struct slice base)
+{
+	const char *key = (const char *)base.data;
+
+	if (json_integer_value(
+		    json_object_getn(maildir->uids, key, base.len)) == uid &&
+	    uid != 0)
+		return;
+	json_object_setn_new_nocheck(maildir->uids, key, base.len,
+				     json_integer(uid));
+	if (uid != 0)
+		uidset_add(uidset_has(taken, uid) ? &maildir->doubtful : taken,
+			   uid, uid);
+	/* Dovecot appends lines without raising the first line's UIDNEXT. */
+	if (uid >= maildir->uidnext)
+		maildir->uidnext = (uint64_t)uid + 1;
+}
+
+static void read_uids(struct maildir *maildir,
+		      const struct source_file *directory)
 {
 	struct source_view view = { 0 };
-	json_t *uids = json_object();
+	struct uidset taken = { 0 };
 	struct slice base;
 	struct slice rest;
 	uint32_t uid;
 
-	read_control(plan, directory, "dovecot-uidlist", &view);
+	read_control(maildir->plan, directory, "dovecot-uidlist", &view);
 	if (view.bytes.len == 0)
-		read_control(plan, directory, "courierimapuiddb", &view);
-	for (rest = view.bytes; maildir_uidlist_next(&rest, &uid, &base);)
+		read_control(maildir->plan, directory, "courierimapuiddb",
+			     &view);
+	rest = view.bytes;
+	maildir->has_list = rest.len > 0;
+	if (maildir_uidlist_head(&rest, &maildir->uidvalidity, &uid))
+		maildir->uidnext = uid;
+	else
+		maildir->uidvalidity = 0;
+	while (maildir_uidlist_next(&rest, &uid, &base))
 		if (base.len > 0)
-			json_object_setn_new_nocheck(
-				uids, (const char *)base.data, base.len,
-				json_integer(uid));
+			add_uid(maildir, &taken, uid, base);
+	uidset_fini(&taken);
 	source_view_fini(&view);
-	return uids;
 }
 
 static void set_courier_keywords(void *arg, struct slice base,
@@ -212,6 +243,13 @@ static void add_message(struct maildir *maildir, struct source_file *file)
 	if (item->date_s <= 0)
 		item->date_s = arrival_s;
 	item->order[0] = uid ? json_integer_value(uid) : UNLISTED;
+	item->uid = (uint32_t)json_integer_value(uid);
+	if (uidset_has(&maildir->doubtful, item->uid)) {
+		item->uid = 0;
+		plan_warn(maildir->plan, file, false,
+			  "the UID list gives its UID to another file too; it "
+			  "gets a new one");
+	}
 	if (synced_uid && json_object_size(maildir->uids) == 0)
 		item->order[0] = synced_uid;
 	item->order[1] = arrival_s ? arrival_s : item->date_s;
@@ -276,22 +314,27 @@ void import_maildir(struct plan *plan, struct plan_folder *folder,
 		.folder = has_messages(directory)
 				  ? plan_claim(plan, folder, directory)
 				  : folder,
-		.uids = read_uids(plan, directory),
+		.uids = json_object(),
 		.courier = read_courier_keywords(plan, directory),
 		.thunderbird = is_thunderbirds(directory),
 	};
 	size_t first = maildir.folder->count;
 
 	maildir.folder->wanted = true;
+	read_uids(&maildir, directory);
 	read_control(plan, directory, "dovecot-keywords", &keywords);
 	maildir_keywords_parse(keywords.bytes, &maildir.keywords);
 	SOURCE_FOREACH (directory, child)
 		if (import_is_maildir_part(child))
 			add_part(&maildir, child);
 	plan_sort(maildir.folder, first);
+	if (maildir.has_list)
+		plan_number(maildir.folder, first, maildir.uidvalidity,
+			    maildir.uidnext);
 	check_dates(&maildir, directory);
 	format_flags_fini(&maildir.flags);
 	json_decref(maildir.uids);
+	uidset_fini(&maildir.doubtful);
 	json_decref(maildir.courier);
 	source_view_fini(&keywords);
 }

@@ -12,6 +12,9 @@
 
 #define ITEMS_FIRST 16
 
+/* A mailbox must still be able to take new mail. */
+#define UIDNEXT_MAX (UINT32_MAX - (1u << 20))
+
 /* ---- folders ---- */
 
 static struct plan_folder *folder_of(const struct tree_node *node)
@@ -172,6 +175,39 @@ void plan_sort(struct plan_folder *folder, size_t first)
 	if (first < folder->count)
 		qsort(folder->items + first, folder->count - first,
 		      sizeof(*folder->items), by_order);
+}
+
+void plan_number(struct plan_folder *folder, size_t first, uint32_t uidvalidity,
+		 uint64_t uidnext)
+{
+	bool keeps = false;
+	uint32_t last = 0;
+
+	if (folder->uidvalidity != 0 && first > 0) {
+		/* The first source has the say. */
+	} else if (first > 0) {
+		folder->uids_lost = "other mail is imported into it first";
+	} else if (uidvalidity == 0) {
+		folder->uids_lost = "the source's UIDVALIDITY is unreadable";
+	} else if (uidnext > UIDNEXT_MAX) {
+		folder->uids_lost = "the source has almost no UIDs left";
+	} else {
+		keeps = true;
+	}
+	if (first == 0) {
+		folder->uidvalidity = keeps ? uidvalidity : 0;
+		folder->uidnext = keeps ? (uint32_t)uidnext : 0;
+	}
+	if (keeps)
+		folder->uids_lost = NULL;
+	for (size_t i = first; i < folder->count; i++) {
+		struct plan_item *item = &folder->items[i];
+
+		if (!keeps || item->uid <= last || item->uid >= uidnext)
+			item->uid = 0;
+		else
+			last = item->uid;
+	}
 }
 
 /* ---- problems ---- */

@@ -51,6 +51,7 @@ struct plan_item {
 	struct slice keywords; /* as in struct format_flags */
 	int64_t date_s;        /* 0: unknown */
 	int64_t order[3];      /* for plan_sort */
+	uint32_t uid;          /* in the source; 0: it gets a new one */
 };
 
 struct plan_folder {
@@ -67,6 +68,13 @@ struct plan_folder {
 	struct plan_item *items;
 	size_t count;
 	size_t room;
+
+	/* Of the first Maildir or spool that fills it; see plan_number. */
+	uint32_t uidvalidity; /* 0: none is kept */
+	uint32_t uidnext;
+	const char *uids_lost;  /* why not, if the source has UIDs */
+	uint64_t renumbered;    /* messages that lost their UID all the same */
+	uint64_t uid_conflicts; /* UIDs that another message has here */
 
 	bool opened; /* the daemon has accepted it */
 	uint64_t imported;
@@ -136,6 +144,14 @@ struct plan_item *plan_add(struct plan *plan, struct plan_folder *folder,
 
 /* Sorts the items from `first` on: by `order`, then by name, 9 before 10. */
 void plan_sort(struct plan_folder *folder, size_t first);
+
+/*
+ * After plan_sort: the `uid` of the items from `first` on belong to this
+ * UIDVALIDITY, which is 0 if it is unreadable. Clears those that cannot be
+ * kept.
+ */
+void plan_number(struct plan_folder *folder, size_t first, uint32_t uidvalidity,
+		 uint64_t uidnext);
 
 /* Counts a file, and names it if that matters. `detail` may be NULL. */
 void plan_skip(struct plan *plan, struct plan_folder *folder,

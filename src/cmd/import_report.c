@@ -43,22 +43,40 @@ static json_t *folder_name(const struct plan *plan,
 	return text;
 }
 
+/* Only for a source that has UIDs. */
+static void add_uids(const struct plan_folder *folder, json_t *row)
+{
+	if (!folder->opened || (!folder->uidvalidity && !folder->uids_lost))
+		return;
+	json_object_set_new(row, "uids_kept", json_boolean(!folder->uids_lost));
+	if (folder->uids_lost)
+		json_object_set_new(row, "uids_lost",
+				    plan_text(slice_str(folder->uids_lost)));
+	json_object_set_new(row, "renumbered",
+			    json_integer((json_int_t)folder->renumbered));
+	json_object_set_new(row, "uid_conflicts",
+			    json_integer((json_int_t)folder->uid_conflicts));
+}
+
 static json_t *folder_json(const struct plan *plan,
 			   const struct plan_folder *folder)
 {
 	json_t *why = json_object();
+	json_t *row;
 
 	for (size_t i = 0; i < SKIP_COUNT; i++)
 		if (folder->skipped[i])
 			json_object_set_new(
 				why, reasons[i].key,
 				json_integer((json_int_t)folder->skipped[i]));
-	return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I}", "folder",
-			 folder_name(plan, folder), "imported",
-			 (json_int_t)folder->imported, "present",
-			 (json_int_t)folder->present, "skipped",
-			 (json_int_t)count_skipped(folder), "why", why,
-			 "lost_keywords", (json_int_t)folder->lost_keywords);
+	row = json_pack("{s:o, s:I, s:I, s:I, s:o, s:I}", "folder",
+			folder_name(plan, folder), "imported",
+			(json_int_t)folder->imported, "present",
+			(json_int_t)folder->present, "skipped",
+			(json_int_t)count_skipped(folder), "why", why,
+			"lost_keywords", (json_int_t)folder->lost_keywords);
+	add_uids(folder, row);
+	return row;
 }
 
 static void add_to(json_t *result, const char *key, uint64_t count)
@@ -171,6 +189,29 @@ static void print_total(const json_t *result, bool dry_run)
 	printf("\n");
 }
 
+static void print_uid_warnings(const json_t *row)
+{
+	const char *name = ctl_text(row, "folder");
+
+	if (json_object_get(row, "uids_lost") && ctl_number(row, "imported"))
+		fprintf(stderr,
+			"murderctl: warning: %s: UIDs not kept, so clients "
+			"will download it again: %s\n",
+			name, ctl_text(row, "uids_lost"));
+	if (ctl_number(row, "renumbered"))
+		fprintf(stderr,
+			"murderctl: warning: %s: messages with a new UID, as "
+			"the mailbox is past their own: %" PRIu64 "\n",
+			name, ctl_number(row, "renumbered"));
+	if (ctl_number(row, "uid_conflicts"))
+		fprintf(stderr,
+			"murderctl: warning: %s: UIDs that stand for another "
+			"message than in the source: %" PRIu64
+			"; clients of the old server must clear their cache of "
+			"this folder\n",
+			name, ctl_number(row, "uid_conflicts"));
+}
+
 static void print_warnings(const json_t *result)
 {
 	const json_t *row;
@@ -181,6 +222,7 @@ static void print_warnings(const json_t *result)
 			ctl_text(row, "text"));
 	json_array_foreach(json_object_get(result, "folders"), index, row)
 	{
+		print_uid_warnings(row);
 		if (ctl_number(row, "lost_keywords"))
 			fprintf(stderr,
 				"murderctl: warning: %s: keywords left out, "

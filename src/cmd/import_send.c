@@ -5,6 +5,9 @@
  * Each of them stands for one message of the source, so two equal messages stay
  * two, and a second run sends only what is missing.
  *
+ * If the daemon keeps the source's UIDs (import_uids.h), the messages that can
+ * keep theirs go first, and the others follow in a second request.
+ *
  * Failures: a message that cannot be read or is too large is named and counted.
  * So is a folder that the daemon refuses. Any other refusal ends the import.
  */
@@ -20,6 +23,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "base/uidset.h"
 #include "cmd/import_inflate.h"
 #include "cmd/import_layout.h"
 #include "formats/emlx.h"
@@ -39,6 +43,15 @@ struct sender {
 	struct buf held;  /* sorted hashes */
 	uint32_t *used;   /* of equal hashes, at the index of the first */
 	json_t *keywords; /* of the mailbox, in lower case */
+
+	uint32_t uid_min; /* the lowest that is kept; 0: none is */
+	bool second;      /* the request for the messages without a UID */
+	bool ready;       /* the daemon has accepted the request */
+	uint64_t imported_before; /* by the first request */
+	struct plan_item *item;   /* being sent */
+	struct uidset held_uids;
+	struct buf by_uid;  /* the hashes in the order of held_uids */
+	struct sha256 hash; /* of the last message that was looked up */
 
 	enum err err;   /* the connection's */
 	json_t *answer; /* the daemon's last word, or NULL */
@@ -69,7 +82,17 @@ static void take_ready(struct sender *sender, json_t *progress)
 	const char *name;
 	json_t *value;
 
+	sender->ready = true;
+	if (sender->second)
+		return;
 	sender->folder->opened = true;
+	sender->uid_min = (uint32_t)ctl_number(progress, "uid_min");
+	if (sender->folder->uidvalidity != 0 && sender->uid_min == 0)
+		sender->folder->uids_lost =
+			arena_printf(&sender->plan->source.arena, "%s",
+				     json_object_get(progress, "uids_lost")
+					     ? ctl_text(progress, "uids_lost")
+					     : "murderd is an older release");
 	sender->message_max = ctl_number(progress, "message_max");
 	json_object_foreach(json_object_get(progress, "keywords"), name, value)
 		admit_keyword(sender, slice_str(name));
@@ -83,18 +106,34 @@ static void take_ready(struct sender *sender, json_t *progress)
 	}
 }
 
+static void take_list(struct sender *sender, const json_t *progress)
+{
+	struct uidset uids = { 0 };
+
+	if (base64_decode(slice_str(ctl_text(progress, "held")), &sender->held))
+		sender->err = ERR_SYNTAX;
+	if (json_object_get(progress, "held_uids") &&
+	    uidset_parse(&uids, slice_str(ctl_text(progress, "held_uids")),
+			 SIZE_MAX))
+		sender->err = ERR_SYNTAX;
+	for (size_t i = 0; i < uids.count; i++)
+		uidset_add(&sender->held_uids, uids.ranges[i].first,
+			   uids.ranges[i].last);
+	uidset_fini(&uids);
+}
+
 static void take_progress(struct sender *sender, json_t *progress)
 {
 	if (json_object_get(progress, "ready"))
 		take_ready(sender, progress);
 	else if (json_object_get(progress, "messages"))
-		sender->folder->imported = ctl_number(progress, "messages");
+		sender->folder->imported = sender->imported_before +
+					   ctl_number(progress, "messages");
 	else if (json_object_get(progress, "waiting"))
 		fprintf(stderr, "murderctl: waiting for another import into "
 				"the same mailbox\n");
-	else if (base64_decode(slice_str(ctl_text(progress, "held")),
-			       &sender->held))
-		sender->err = ERR_SYNTAX;
+	else
+		take_list(sender, progress);
 }
 
 /* Reads one line. False: there is none yet, or there will be no more. */
@@ -143,6 +182,8 @@ static void sort_held(struct sender *sender)
 {
 	size_t count = sender->held.len / SHA256_SIZE;
 
+	if (sender->uid_min != 0)
+		buf_add_slice(&sender->by_uid, buf_slice(&sender->held));
 	if (count > 0)
 		qsort(sender->held.data, count, SHA256_SIZE, by_hash);
 	sender->used = mem_zalloc(count + 1, sizeof(*sender->used));
@@ -178,6 +219,7 @@ static bool take_held(struct sender *sender, struct slice text)
 	if (count == 0)
 		return false;
 	hash_message(sender, text, &hash);
+	sender->hash = hash;
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 
@@ -203,6 +245,39 @@ static bool take_former(struct sender *sender, struct slice former,
 			struct slice text)
 {
 	return !slice_eq(former, text) && take_held(sender, former);
+}
+
+/* ---- UIDs ---- */
+
+/* The UID that the current message keeps, or 0. */
+static uint32_t kept_uid(const struct sender *sender)
+{
+	return sender->uid_min != 0 ? sender->item->uid : 0;
+}
+
+/* After take_held: is the message's UID that of another message here? */
+static bool has_conflict(const struct sender *sender)
+{
+	uint32_t uid = kept_uid(sender);
+	uint64_t at;
+
+	if (uid == 0 || uid >= sender->uid_min ||
+	    !uidset_has(&sender->held_uids, uid))
+		return false;
+	at = uidset_rank(&sender->held_uids, uid) * SHA256_SIZE;
+	return at < sender->by_uid.len &&
+	       by_hash(sender->by_uid.data + at, &sender->hash) != 0;
+}
+
+/* True: its UID is used up here, so it waits for the second request. */
+static bool postpone(struct sender *sender)
+{
+	if (kept_uid(sender) == 0 || kept_uid(sender) >= sender->uid_min)
+		return false;
+	sender->folder->uid_conflicts += has_conflict(sender);
+	sender->folder->renumbered++;
+	sender->item->uid = 0;
+	return true;
 }
 
 /* ---- a message ---- */
@@ -241,6 +316,9 @@ static void send_message(struct sender *sender, struct slice text,
 		date_s = mbox_date_of_header(slice_first(text, SNIFF_SIZE));
 	if (date_s)
 		json_object_set_new(head, "date", json_integer(date_s));
+	if (kept_uid(sender) != 0)
+		json_object_set_new(head, "uid",
+				    json_integer(kept_uid(sender)));
 	line = json_dumps(head, JSON_COMPACT);
 	MUST(line);
 	buf_clear(&sender->scratch);
@@ -283,6 +361,12 @@ static void skip_large(struct sender *sender, const struct source_file *file,
 	buf_fini(&text);
 }
 
+static void count_present(struct sender *sender)
+{
+	sender->folder->present++;
+	sender->folder->uid_conflicts += has_conflict(sender);
+}
+
 /* The flags are in sender->flags. */
 static void offer(struct sender *sender, const struct source_file *file,
 		  uint64_t number, struct slice text, int64_t date_s)
@@ -298,8 +382,8 @@ static void offer(struct sender *sender, const struct source_file *file,
 	else if (text.len > sender->message_max)
 		skip_large(sender, file, number);
 	else if (take_held(sender, text))
-		folder->present++;
-	else
+		count_present(sender);
+	else if (!postpone(sender))
 		send_message(sender, text, date_s);
 }
 
@@ -510,6 +594,12 @@ static bool take_former_of_file(struct sender *sender,
 	       take_former(sender, whole, text);
 }
 
+/* Does the item belong to the current request? */
+static bool is_due(const struct sender *sender, const struct plan_item *item)
+{
+	return sender->uid_min == 0 || sender->second == (item->uid == 0);
+}
+
 static void send_file(struct sender *sender, const struct plan_item *item)
 {
 	struct slice text = sender->view.bytes;
@@ -521,7 +611,8 @@ static void send_file(struct sender *sender, const struct plan_item *item)
 		else
 			offer(sender, item->file, 0, text, item->date_s);
 	}
-	if (++sender->plan->messages_done % MESSAGES_PER_DRAW == 0)
+	if (is_due(sender, item) &&
+	    ++sender->plan->messages_done % MESSAGES_PER_DRAW == 0)
 		draw(sender->plan, 0);
 }
 
@@ -531,10 +622,14 @@ static void send_items(struct sender *sender)
 	struct plan *plan = sender->plan;
 
 	for (size_t i = 0; i < folder->count && !has_ended(sender); i++) {
-		const struct plan_item *item = &folder->items[i];
-		const char *error = source_read(&plan->source, item->file,
-						SIZE_MAX, &sender->view);
+		struct plan_item *item = &folder->items[i];
+		const char *error;
 
+		if (!is_due(sender, item))
+			continue;
+		sender->item = item;
+		error = source_read(&plan->source, item->file, SIZE_MAX,
+				    &sender->view);
 		if (error)
 			plan_skip(plan, folder, item->file, SKIP_UNREADABLE,
 				  error);
@@ -542,7 +637,8 @@ static void send_items(struct sender *sender)
 			send_mbox(sender, item);
 		else
 			send_file(sender, item);
-		plan->bytes_done += item->file->size;
+		if (is_due(sender, item))
+			plan->bytes_done += item->file->size;
 	}
 }
 
@@ -600,9 +696,17 @@ static void open_folder(struct sender *sender)
 {
 	struct plan_folder *folder = sender->folder;
 	struct plan *plan = sender->plan;
+	json_t *args = request_args(plan, folder);
 
-	sender->err = admin_client_request(&plan->ctl->client, "import.folder",
-					   request_args(plan, folder));
+	if (folder->uidvalidity != 0)
+		json_object_set_new(
+			args, "uids",
+			json_pack("{s:I, s:I, s:b}", "validity",
+				  (json_int_t)folder->uidvalidity, "next",
+				  (json_int_t)folder->uidnext, "reuse",
+				  plan->options->reuse_uidvalidity));
+	sender->err =
+		admin_client_request(&plan->ctl->client, "import.folder", args);
 	while (!folder->opened && receive(sender, true))
 		;
 	if (!folder->opened && folder->path.len > 0 &&
@@ -627,9 +731,54 @@ static enum ctl_status conclude(struct sender *sender)
 		ctl_print_failure(ctl, sender->answer);
 		return CTL_NOT_DONE;
 	}
-	fprintf(stderr, "murderctl: lost the connection to murderd; some of "
-			"the last 100 messages may not have been imported\n");
+	fprintf(stderr,
+		"murderctl: lost the connection to murderd; %s may not have "
+		"been imported\n",
+		sender->uid_min && !sender->second
+			? "the last folder"
+			: "some of the last 100 messages");
 	return CTL_UNKNOWN;
+}
+
+static enum ctl_status send_request(struct sender *sender)
+{
+	if (!sender->answer && !sender->err)
+		send_items(sender);
+	if (sender->sends)
+		transmit(sender, SLICE_LIT("{\"end\":true}\n"));
+	while (sender->ready && receive(sender, true))
+		;
+	return conclude(sender);
+}
+
+static bool has_unnumbered(const struct sender *sender)
+{
+	for (size_t i = 0; sender->uid_min && i < sender->folder->count; i++)
+		if (sender->folder->items[i].uid == 0)
+			return true;
+	return false;
+}
+
+/* What the mailbox held at the first request still decides what is missing. */
+static enum ctl_status send_unnumbered(struct sender *sender)
+{
+	struct plan *plan = sender->plan;
+	json_t *args;
+
+	json_decref(sender->answer);
+	sender->answer = NULL;
+	sender->second = true;
+	sender->ready = false;
+	sender->imported_before = sender->folder->imported;
+	if (sender->sends) {
+		args = request_args(plan, sender->folder);
+		json_object_set_new(args, "list", json_false());
+		sender->err = admin_client_request(&plan->ctl->client,
+						   "import.folder", args);
+	}
+	while (sender->sends && !sender->ready && receive(sender, true))
+		;
+	return send_request(sender);
 }
 
 enum ctl_status import_send(struct plan *plan, struct plan_folder *folder)
@@ -643,13 +792,11 @@ enum ctl_status import_send(struct plan *plan, struct plan_folder *folder)
 
 	if (!folder->serial)
 		open_folder(&sender);
-	if (!sender.answer && !sender.err)
-		send_items(&sender);
-	if (sender.sends)
-		transmit(&sender, SLICE_LIT("{\"end\":true}\n"));
-	while (folder->opened && receive(&sender, true))
-		;
-	status = conclude(&sender);
+	status = send_request(&sender);
+	if (status == CTL_DONE && has_unnumbered(&sender))
+		status = send_unnumbered(&sender);
+	uidset_fini(&sender.held_uids);
+	buf_fini(&sender.by_uid);
 	buf_fini(&sender.held);
 	mem_free(sender.used);
 	json_decref(sender.keywords);

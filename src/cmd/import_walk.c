@@ -418,7 +418,10 @@ static bool refuse_other_users(struct plan *plan, struct source_file *root)
 
 	if (!own)
 		return false;
-	source_path(own, &path);
+	if (own == root)
+		buf_add_str(&path, "one user's file");
+	else
+		source_path(own, &path);
 	plan_warn(plan, root, true,
 		  "it has the mail of several users, not imported; import "
 		  "%s, or use --folder to give all of it to %s",

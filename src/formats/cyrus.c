@@ -14,9 +14,14 @@
 #define INDEX_RECORD_SIZE_AT 16
 #define INDEX_COUNT_AT 20
 #define INDEX_HEAD_MIN 24
+#define INDEX_LAST_UID_AT 28
+#define INDEX_UIDVALIDITY_AT 44
+#define INDEX_WIDE_LAST_UID_AT 88
+#define INDEX_WIDE_UIDVALIDITY_AT 92
 #define RECORD_SIZE_MIN 52
 #define RECORD_SIZE_MAX 4096
 
+#define VERSION_UIDS 8  /* UIDVALIDITY was elsewhere in some older ones */
 #define VERSION_SEEN 12 /* also has checksums and expunged records */
 #define VERSION_WIDE 20 /* dates are nanoseconds; the flags have moved */
 
@@ -212,6 +217,22 @@ static uint32_t number_at(struct slice bytes, size_t at)
 	       (uint32_t)p[2] << 8 | p[3];
 }
 
+static void read_uids(struct slice head, struct cyrus_index *index)
+{
+	bool wide = index->version >= VERSION_WIDE;
+	size_t at = wide ? INDEX_WIDE_UIDVALIDITY_AT : INDEX_UIDVALIDITY_AT;
+
+	if (index->version < VERSION_UIDS || head.len < at + 4)
+		return;
+	if (index->version >= VERSION_SEEN &&
+	    crc32_z(0, head.data, head.len - 4) !=
+		    number_at(head, head.len - 4))
+		return;
+	index->uidvalidity = number_at(head, at);
+	index->last_uid = number_at(head, wide ? INDEX_WIDE_LAST_UID_AT
+					       : INDEX_LAST_UID_AT);
+}
+
 enum err cyrus_index_open(struct slice bytes, struct cyrus_index *index_r)
 {
 	size_t start;
@@ -233,6 +254,7 @@ enum err cyrus_index_open(struct slice bytes, struct cyrus_index *index_r)
 		return ERR_CORRUPT;
 	if (index_r->version > CYRUS_INDEX_VERSION_MAX)
 		return ERR_VERSION;
+	read_uids(slice_first(bytes, start), index_r);
 	room = (bytes.len - start) / index_r->record_size;
 	index_r->truncated = room < count;
 	index_r->has_seen = index_r->version >= VERSION_SEEN;

@@ -52,6 +52,9 @@ struct cyrus_index {
 	struct slice records; /* borrowed: the complete ones still to be read */
 	size_t record_size;
 	uint32_t version;
+	uint32_t
+		uidvalidity; /* 0: the header is damaged, or before Cyrus 2.3 */
+	uint32_t last_uid;
 	bool has_seen;  /* from Cyrus 2.4 on: the owner's \Seen is here */
 	bool truncated; /* it has fewer records than it says */
 };

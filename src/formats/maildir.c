@@ -152,6 +152,41 @@ bool maildir_name_is_typical(struct slice name)
  * "7 W120 :name" in version 3 of Dovecot, "7 name" in older ones and Courier.
  * The first line gives an entry too, under a name that no file has.
  */
+/* 0 if it is none. */
+static uint32_t number_of(struct slice text)
+{
+	uint64_t number;
+
+	return slice_to_u64(text, UINT32_MAX, &number) ? (uint32_t)number : 0;
+}
+
+bool maildir_uidlist_head(struct slice *rest, uint32_t *uidvalidity_r,
+			  uint32_t *uidnext_r)
+{
+	struct slice after = sniff_skip_bom(*rest);
+	struct slice line = slice_trim(slice_cut(&after, '\n'));
+	uint32_t version = number_of(slice_cut(&line, ' '));
+
+	*uidvalidity_r = 0;
+	*uidnext_r = 0;
+	if (version == 1) {
+		*uidvalidity_r = number_of(slice_cut(&line, ' '));
+		*uidnext_r = number_of(slice_cut(&line, ' '));
+	}
+	while (version == 3 && line.len > 0) {
+		struct slice field = slice_cut(&line, ' ');
+
+		if (slice_has_prefix(field, SLICE_LIT("V")))
+			*uidvalidity_r = number_of(slice_from(field, 1));
+		else if (slice_has_prefix(field, SLICE_LIT("N")))
+			*uidnext_r = number_of(slice_from(field, 1));
+	}
+	if (*uidvalidity_r == 0 || *uidnext_r == 0)
+		return false;
+	*rest = after;
+	return true;
+}
+
 bool maildir_uidlist_next(struct slice *rest, uint32_t *uid_r,
 			  struct slice *base_r)
 {

@@ -41,6 +41,13 @@ int64_t maildir_name_time(struct slice name);
 bool maildir_name_is_typical(struct slice name);
 
 /*
+ * Cuts the first line off dovecot-uidlist or courierimapuiddb: "3 V7 N2 ..." or
+ * "1 7 2". False: it is not such a line, and nothing is cut off.
+ */
+bool maildir_uidlist_head(struct slice *rest, uint32_t *uidvalidity_r,
+			  uint32_t *uidnext_r);
+
+/*
  * Cuts the next entry off dovecot-uidlist or courierimapuiddb; false at the
  * end. `base_r` is as from maildir_name_base, and borrows from the text.
  */

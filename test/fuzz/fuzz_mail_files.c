@@ -49,6 +49,7 @@ static void check_maildir(struct slice text, struct format_flags *flags)
 	struct maildir_keywords keywords;
 	struct slice rest = text;
 	struct slice base;
+	uint32_t uidvalidity;
 	uint32_t uid;
 
 	maildir_keywords_parse(text, &keywords);
@@ -56,6 +57,8 @@ static void check_maildir(struct slice text, struct format_flags *flags)
 	MUST(maildir_name_time(text) >= 0);
 	MUST(maildir_name_uid(text) == 0 || text.len > strlen(",U="));
 	maildir_courier_list(text, check_keywords, NULL);
+	if (maildir_uidlist_head(&rest, &uidvalidity, &uid))
+		MUST(uidvalidity != 0 && uid != 0 && rest.len < text.len);
 	while (maildir_uidlist_next(&rest, &uid, &base))
 		MUST(base.len + rest.len < text.len);
 }

@@ -117,8 +117,40 @@ def shown(imap):
     return folders, subscribed
 
 
+def numbers(imap, folders):
+    """{folder: [UIDVALIDITY, UIDNEXT, UIDs]}"""
+    found = {}
+    for name in folders:
+        ok(imap.select('"%s"' % name, readonly=True))
+        found[name] = [imap.response("UIDVALIDITY")[1],
+                       imap.response("UIDNEXT")[1],
+                       ok(imap.uid("SEARCH", "ALL"))[0].split()]
+    imap.logout()
+    return found
+
+
 def brief(value):
     return re.sub(r"(line of message \d+\\r\\n){2,}", "...", repr(value))
+
+
+def compare_uids(dovecot, user, folders):
+    """Also after more mail, of which Dovecot has not listed the last."""
+    top = dovecot.home + "/Maildir"
+    assert numbers(NODE.imap(user), folders) == numbers(dovecot.imap(), folders)
+    imap = dovecot.imap()
+    for n in 6, 7:
+        ok(imap.append("INBOX", None, None, message(n)))
+    ok(imap.select("INBOX"))
+    ok(imap.store(str(len(folders["INBOX"]) + 1), "+FLAGS", r"(\Deleted)"))
+    ok(imap.expunge())
+    imap.logout()
+    with open(top + "/new/1583323200.mta", "wb") as file:
+        file.write(message(8))
+    assert NODE.ctl("import", "--user", user, top)["messages"] == 2
+    wanted = numbers(dovecot.imap(), ["INBOX"])["INBOX"]
+    got = numbers(NODE.imap(user), ["INBOX"])["INBOX"]
+    assert got[:2] == wanted[:2], (got, wanted)
+    assert got[2][-2:] == wanted[2][-2:], (got, wanted)
 
 
 def compare(dovecot, path):
@@ -138,6 +170,9 @@ def compare(dovecot, path):
         for name, wanted in folders.items():
             assert got[name] == wanted, brief((name, got[name], wanted))
         assert got_subscribed == subscribed, (got_subscribed, subscribed)
+    if path == "Maildir":
+        del folders["Lists"]
+        compare_uids(dovecot, user, folders)
 
 
 @test

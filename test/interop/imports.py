@@ -5,6 +5,7 @@ import imaplib
 import sys
 
 import stock
+from dovecot import numbers
 from interop import murder
 from murder import message, ok
 
@@ -86,6 +87,12 @@ def compare(name, settings):
             assert answer["messages"] == count, answer
             got = shown(node.imap("u1"))
             assert got == wanted, (got, wanted)
+        for _ in range(2):
+            got = numbers(node.imap("u1"), wanted[0])
+            theirs = numbers(cyrus.imap("u1"), wanted[0])
+            assert got == theirs, (got, theirs)
+            ok(cyrus.imap("u1").append("INBOX", None, None, message(97)))
+            node.ctl("import", "--user", "u1", cyrus.home + "/spool")
 
 
 @test

@@ -153,6 +153,34 @@ def directories_above_what_tar_was_given_are_no_folders():
 
 
 @test
+def a_directory_with_an_mbox_for_each_user_is_refused():
+    entry = b"From a@b Wed Mar  4 12:00:00 2020\n%s\n"
+    with murder.Node() as node:
+        node.user("jane")
+
+        def mboxes(name, *files):
+            for i, file in enumerate(files):
+                write(node.folder, name + "/" + file, entry % message(i))
+            return os.path.join(node.folder, name)
+
+        emptied = mboxes("emptied", "john")
+        write(emptied, "jane", b"")
+        spool = mboxes("var/mail", "john", "root", ".imap")
+        for top, advice in ((mboxes("mail", "jane", "john"), "mail/jane"),
+                            (emptied, "emptied/jane"), (spool, "one user's"),
+                            (shutil.make_archive(node.folder + "/a", "tar",
+                                                 node.folder, "mail"),
+                             "mail/jane")):
+            folders, errors = run(node, top, status=1)
+            assert folders == {"INBOX": (0, 0)}, folders
+            assert "several users" in errors and advice in errors, errors
+        assert run(node, node.folder + "/mail/jane")[0] == {"INBOX": (1, 0)}
+        assert "All/john" in run(node, "--folder", "All", spool)[0]
+        assert "jane" in run(node, mboxes("own", "jane", "Sent"))[0]
+        assert "work" in run(node, mboxes("plain", "work", "lists"))[0]
+
+
+@test
 def what_an_older_release_imported_is_not_added_again():
     line = b"From a@b Wed Mar  4 12:00:00 2020\n"
     kept = [b"Status: RO\nX-UID: %d\n" % uid + message(1) for uid in (1, 2)]

@@ -87,6 +87,10 @@ bool directory_tree_was_migrated(struct store_txn *txn, struct slice mailbox);
 /* Is a migration or an import staging mail in the tree of this root? */
 bool directory_tree_is_migrating(struct store_txn *txn, struct slice root);
 
+/* Did another mailbox than `id` have this name with this adopted value? */
+bool directory_uidvalidity_was_used(struct store_txn *txn, struct slice name,
+				    uint32_t value, uint64_t id);
+
 /* All migrations by `top`, after `after`. End with directory_walk_end. */
 void directory_migration_walk(struct directory_walk *walk,
 			      struct store_txn *txn, struct slice after);

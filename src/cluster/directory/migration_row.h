@@ -39,10 +39,6 @@ void directory_staged_del(struct directory_apply *a, uint64_t migration,
 /* Did any mailbox bring this value from another server? */
 bool directory_uidvalidity_is_adopted(struct store_txn *txn, uint32_t value);
 
-/* Did another mailbox than `id` have this name with this adopted value? */
-bool directory_uidvalidity_was_used(struct store_txn *txn, struct slice name,
-				    uint32_t value, uint64_t id);
-
 /* Records that the mailbox has brought its value, and raises the counter. */
 void directory_uidvalidity_adopt(struct directory_apply *a,
 				 const struct directory_mailbox *mailbox);

@@ -10,6 +10,7 @@
  * A progress line follows each batch that is durable. Line ends are made CRLF
  * on the way (mail/strip.h). "import.folder", which murderctl uses, differs
  * only before "ready": import_target.h has the arguments of both.
+ * Messages that keep their UIDs are handed to import_uids.h instead.
  *
  * FIND the mailbox (import_target.h) -> RESERVE -> messages ...
  * -> uploads durable -> OFFER (offer.h) of an APPEND -> RESERVE ... -> end
@@ -23,6 +24,7 @@
 #include "mail/strip.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/import_target.h"
+#include "server/admin/import_uids.h"
 #include "node/bodies/offer.h"
 #include "node/bodies/upload.h"
 #include "server/conn/server.h"
@@ -38,6 +40,7 @@ struct message {
 	size_t keyword_count;
 	int64_t date_s;
 	bool has_date;
+	uint32_t uid; /* 0: none was given */
 };
 
 enum import_state {
@@ -105,6 +108,7 @@ static void import_fini(struct admin_call *call)
 
 	import->call = NULL;
 	import->dead = true;
+	import_uids_free(&import->target.uids);
 	if (import->state != IMPORT_RESERVE && import->state != IMPORT_APPEND)
 		import_free(import);
 }
@@ -268,6 +272,10 @@ static void upload_moved(struct upload *upload unused_arg, void *arg)
 
 static void finish_batch(struct import *import)
 {
+	if (import->target.uids) {
+		import_uids_finish(import->target.uids, import->empty);
+		return;
+	}
 	if (import->count == 0) {
 		admin_ok(import->call,
 			 json_pack("{s:I, s:I}", "messages",
@@ -344,6 +352,25 @@ static void set_hold(struct import *import, struct upload *upload)
 	upload_set_hold(upload, &hold);
 }
 
+static void begin_upload(struct import *import, struct message *message)
+{
+	struct node *node = import->call->node;
+
+	import->count++;
+	message->upload =
+		upload_new(node->bodies, &node->server->uploads,
+			   io_loop_executor(node->main), upload_moved, import);
+	upload_spread(message->upload, node->courier, &import->targets);
+	set_hold(import, message->upload);
+}
+
+static uint32_t uid_of(const json_t *head)
+{
+	json_int_t uid = json_integer_value(json_object_get(head, "uid"));
+
+	return uid > 0 && uid <= MAILGROUP_ADOPT_UID_MAX ? (uint32_t)uid : 0;
+}
+
 /* {"size":..}; false: the call has ended. */
 static bool take_head(struct import *import)
 {
@@ -376,19 +403,18 @@ static bool take_head(struct import *import)
 	}
 	message = &import->messages[import->count];
 	*message = (struct message){ .has_date = json_is_integer(date),
-				     .date_s = json_integer_value(date) };
+				     .date_s = json_integer_value(date),
+				     .uid = uid_of(head) };
 	good = take_flags(import, json_object_get(head, "flags"), message);
 	json_decref(head);
 	if (!good) {
 		fail(import, ERR_INVALID, "flag");
 		return false;
 	}
-	import->count++;
-	message->upload =
-		upload_new(node->bodies, &node->server->uploads,
-			   io_loop_executor(node->main), upload_moved, import);
-	upload_spread(message->upload, node->courier, &import->targets);
-	set_hold(import, message->upload);
+	if (import->target.uids)
+		import_uids_begin(import->target.uids);
+	else
+		begin_upload(import, message);
 	import->strip = (struct mail_strip){ 0 };
 	import->left = (uint64_t)size;
 	import->state = IMPORT_BODY;
@@ -434,6 +460,34 @@ static size_t feed_body(struct import *import, struct slice in)
 	return piece.len;
 }
 
+/* The same for a message that keeps its UID: it is the only one here. */
+static size_t feed_numbered(struct import *import, struct slice in)
+{
+	const struct message *message = &import->messages[0];
+	struct clock *clock = io_loop_clock(import->call->node->main);
+	struct slice piece = slice_first(
+		in, import->left < in.len ? (size_t)import->left : in.len);
+	struct adopt_message whole = {
+		.uid = message->uid,
+		.date_s = message->has_date
+				  ? message->date_s
+				  : (int64_t)(clock_wall_ms(clock) / 1000),
+		.flags = (uint8_t)message->flags,
+		.keywords = { message->keywords, message->keyword_count },
+	};
+
+	buf_clear(&import->chunk);
+	mail_strip_feed(&import->strip, piece, &import->chunk);
+	import_uids_add(import->target.uids, buf_slice(&import->chunk));
+	import->left -= piece.len;
+	if (import->left == 0) {
+		import_uids_end(import->target.uids, &whole);
+		arena_clear(&import->arena);
+		import->state = IMPORT_HEAD;
+	}
+	return piece.len;
+}
+
 static size_t take_octets(struct admin_call *call, struct slice in)
 {
 	struct import *import = call->state;
@@ -445,8 +499,13 @@ static size_t take_octets(struct admin_call *call, struct slice in)
 			fail(import, ERR_CLOSED, "connection");
 		return 0;
 	}
+	if (import->state != IMPORT_FIND && import->target.uids &&
+	    !import_uids_has_room(import->target.uids))
+		return 0;
 	if (import->state == IMPORT_HEAD)
 		return feed_head(import, in);
+	if (import->state == IMPORT_BODY && import->target.uids)
+		return feed_numbered(import, in);
 	if (import->state == IMPORT_BODY)
 		return feed_body(import, in);
 	return 0;
@@ -486,6 +545,14 @@ static void begin(struct admin_call *call)
 	struct import *import = call->state;
 	uint32_t group = import->target.mailbox.group;
 
+	if (import->target.uids) {
+		import->state = IMPORT_HEAD;
+		if (admin_is_gone(call))
+			fail(import, ERR_CLOSED, "connection");
+		else
+			admin_resume(call);
+		return;
+	}
 	import->proposer = node_proposer(call->node, group);
 	if (!import->proposer ||
 	    courier_find_targets(call->node->courier, group, &import->targets))

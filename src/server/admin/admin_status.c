@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/printable.h"
 #include "cluster/directory/directory.h"
+#include "cluster/directory/migration.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/directory/names_verify.h"
 #include "server/admin/admin.h"
@@ -238,6 +239,33 @@ static json_t *listeners_json(const struct node *node)
 			 "connections", (json_int_t)connections);
 }
 
+/* Unfinished migrations and imports; the trees that are held, by name. */
+static json_t *migrations_json(const struct node *node)
+{
+	struct store_env *env = replica_env(node_directory(node));
+	struct directory_migration migration;
+	struct directory_walk walk;
+	json_t *held = json_array();
+	struct store_txn *txn;
+	json_int_t imports = 0;
+	json_int_t trees = 0;
+
+	if (env && store_read_begin(env, &txn) == ERR_NONE) {
+		directory_migration_walk(&walk, txn, SLICE_NONE);
+		while (directory_migration_next(&walk, &migration)) {
+			trees += migration.kind == DIRECTORY_MIGRATION_TREE;
+			imports += migration.kind == DIRECTORY_MIGRATION_FOLDER;
+			if (migration.state == DIRECTORY_MIGRATION_HELD)
+				json_array_append_new(
+					held, admin_string(migration.top));
+		}
+		directory_walk_end(&walk);
+		store_end(&txn);
+	}
+	return json_pack("{s:I, s:o, s:I}", "unfinished", trees, "held", held,
+			 "imports", imports);
+}
+
 void admin_status(struct admin_call *call)
 {
 	const struct node *node = call->node;
@@ -272,6 +300,7 @@ void admin_status(struct admin_call *call)
 	reconciled = reconciler_last(node->server->reconciler);
 	if (reconciled)
 		json_object_set_new(result, "reconcile", reconciled);
+	json_object_set_new(result, "migrations", migrations_json(node));
 	admin_cluster(call, result);
 }
 

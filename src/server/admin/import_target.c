@@ -1,7 +1,7 @@
 /*
  * Opening the mailbox of an import (import_target.h).
  *
- * NAME -> FIND -> WAIT for other imports -> INVENTORY -> ready
+ * NAME -> FIND -> WAIT for other imports -> INVENTORY -> UIDs -> ready
  *          '- SUBSCRIBE or CREATE, then FIND again
  *
  * A folder is subscribed before it is made, so that an interruption between the
@@ -14,12 +14,13 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/name_rules.h"
 #include "server/admin/admin_folder.h"
+#include "server/admin/import_uids.h"
 #include "server/admin/inventory.h"
 #include "server/admin/maildir_name.h"
 
 #define WAIT_MS 50 /* between looks at another import into the mailbox */
 
-static bool is_dry(const struct admin_call *call)
+bool import_target_is_dry(const struct admin_call *call)
 {
 	return admin_text_or_none(call, "dry").len > 0;
 }
@@ -41,35 +42,44 @@ static void refuse_name(struct admin_call *call, enum err err,
 
 /* ---- INVENTORY ---- */
 
-static void ready(struct admin_call *call)
+static void tell_ready(struct admin_call *call)
 {
 	struct import_target *target = call->state;
+	json_t *line;
 
 	if (target->repeatable)
-		admin_progress(
-			call,
-			json_pack("{s:b, s:o, s:I, s:b, s:O}", "ready", 1,
-				  "name",
-				  admin_string(buf_slice(&target->name)),
-				  "message_max",
-				  (json_int_t)call->node->settings->message_max,
-				  "hidden", target->hidden, "keywords",
-				  target->keywords));
+		line = json_pack(
+			"{s:b, s:o, s:I, s:b, s:O}", "ready", 1, "name",
+			admin_string(buf_slice(&target->name)), "message_max",
+			(json_int_t)call->node->settings->message_max, "hidden",
+			target->hidden, "keywords", target->keywords);
 	else
-		admin_progress(call, json_pack("{s:b}", "ready", 1));
-	if (is_dry(call))
+		line = json_pack("{s:b}", "ready", 1);
+	import_uids_tell(target, line);
+	admin_progress(call, line);
+	if (import_target_is_dry(call))
 		admin_ok(call, NULL);
 	else
 		target->next(call);
 }
 
-static void send_hashes(void *owner, struct slice hashes)
+static void ready(struct admin_call *call)
+{
+	import_uids_open(call->state, tell_ready);
+}
+
+static void send_hashes(void *owner, struct slice hashes,
+			const struct uidset *uids)
 {
 	struct buf text = { 0 };
+	struct buf set = { 0 };
 
 	base64_encode(hashes, &text);
-	admin_progress(owner, json_pack("{s:s}", "held", buf_cstr(&text)));
+	uidset_format(uids, &set);
+	admin_progress(owner, json_pack("{s:s, s:s}", "held", buf_cstr(&text),
+					"held_uids", buf_cstr(&set)));
 	buf_fini(&text);
+	buf_fini(&set);
 }
 
 static void add_keyword(void *owner, struct slice name)
@@ -102,8 +112,10 @@ static bool fills_same_mailbox(const struct admin_call *call,
 	const struct import_target *theirs = other->state;
 
 	return other->fini == call->fini && theirs->busy &&
-	       theirs->mailbox.id == ours->mailbox.id;
+	       slice_eq(buf_slice(&theirs->name), buf_slice(&ours->name));
 }
+
+static void find_again(struct admin_call *call);
 
 /* The last batch of an interrupted import may still be on its way. */
 static void take_turn(struct timer *timer)
@@ -119,16 +131,22 @@ static void take_turn(struct timer *timer)
 
 	if (admin_is_gone(call)) {
 		fail(call, ERR_CLOSED, err_text(ERR_CLOSED));
-	} else if (!is_dry(call) && admin_find_call(call, fills_same_mailbox)) {
+	} else if (!import_target_is_dry(call) &&
+		   admin_find_call(call, fills_same_mailbox)) {
 		if (!target->waited)
 			admin_progress(call, json_pack("{s:b}", "waiting", 1));
 		target->waited = true;
+		target->outdated = true;
 		timer_set(io_loop_timers(call->node->main), timer, WAIT_MS);
-	} else if (target->created && !target->waited) {
+	} else if (target->outdated) {
+		target->outdated = false;
+		find_again(call);
+	} else if ((target->created && !target->waited) ||
+		   json_is_false(json_object_get(call->args, "list"))) {
 		target->busy = true;
 		ready(call);
 	} else {
-		target->busy = !is_dry(call);
+		target->busy = !import_target_is_dry(call);
 		inventory_start(call->node, target->mailbox.group,
 				target->mailbox.id, &ops, call);
 	}
@@ -181,7 +199,8 @@ static bool must_subscribe(const struct admin_call *call, bool found)
 	const struct import_target *target = call->state;
 	const json_t *wish = json_object_get(call->args, "subscribe");
 
-	if (target->subscribed || !target->user_id || is_dry(call))
+	if (target->subscribed || !target->user_id ||
+	    import_target_is_dry(call))
 		return false;
 	return wish ? json_is_true(wish)
 		    : !found && !names_is_root(buf_slice(&target->name));
@@ -200,6 +219,8 @@ static bool look_up(struct import_target *target, struct store_txn *txn)
 		target->subscribed |=
 			directory_is_subscribed(txn, user.id, name);
 	}
+	if (!found)
+		target->mailbox = (struct directory_mailbox){ 0 };
 	target->hidden =
 		found && !names_is_personal(name) && !target->mailbox.acl.len;
 	buf_fini(&owner);
@@ -236,7 +257,7 @@ static void find(struct admin_call *call)
 		subscribe(call);
 	else if (found && target->repeatable)
 		take_turn(&target->again);
-	else if (found || is_dry(call))
+	else if (found || import_target_is_dry(call))
 		ready(call);
 	else if (target->created)
 		fail(call, ERR_NOTFOUND, "it was deleted meanwhile");
@@ -295,6 +316,7 @@ void import_target_open(struct admin_call *call, bool repeatable,
 
 void import_target_fini(struct import_target *target)
 {
+	import_uids_free(&target->uids);
 	buf_fini(&target->name);
 	json_decref(target->keywords);
 }

@@ -9,10 +9,12 @@
  *   subscribe  true or false; absent: only if the import makes the folder
  *   dry        "yes": nothing is made, and the call ends after "ready";
  *              "check": it ends as soon as the name is found to be usable
+ *   uids       see import_uids.h
+ *   list       false: what the mailbox holds is not sent
  *
- * It sends {"progress":{"held":"<base64 of SHA-256 hashes>"}} as often as
- * needed. The older "import" has "folder":".Lists.Debian" instead of "path",
- * and sends no such lines.
+ * It sends {"progress":{"held":"<base64 of SHA-256 hashes>","held_uids":"1:7"}}
+ * as often as needed. The older "import" has "folder":".Lists.Debian" instead
+ * of "path", and sends no such lines.
  */
 #ifndef SERVER_IMPORT_TARGET_H
 #define SERVER_IMPORT_TARGET_H
@@ -20,11 +22,15 @@
 #include "cluster/directory/directory.h"
 #include "server/admin/admin_call.h"
 
+struct import_uids;
+
 /* The first member of call->state, zeroed. */
 struct import_target {
 	struct buf name;
 	struct directory_mailbox mailbox; /* its slices are not kept */
 	uint64_t user_id;                 /* whose \Seen the flags set */
+	struct import_uids *uids;         /* NULL: messages get new UIDs */
+	const char *uids_lost;            /* why, if the source has some */
 
 	/* private */
 	struct admin_call *call;
@@ -33,8 +39,9 @@ struct import_target {
 	bool subscribed;
 	bool created;
 	bool waited;
-	bool hidden; /* a shared mailbox in which nobody has rights */
-	bool busy;   /* other repeatable imports into it wait */
+	bool outdated; /* the import before may have replaced the mailbox */
+	bool hidden;   /* a shared mailbox in which nobody has rights */
+	bool busy;     /* other repeatable imports into it wait */
 	json_t *keywords;
 	struct timer again;
 };
@@ -45,6 +52,9 @@ struct import_target {
  */
 void import_target_open(struct admin_call *call, bool repeatable,
 			admin_step *next);
+
+/* Must the call leave everything as it is? */
+bool import_target_is_dry(const struct admin_call *call);
 
 /* When the call ends. */
 void import_target_fini(struct import_target *target);

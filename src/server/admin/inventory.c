@@ -30,7 +30,8 @@ struct inventory {
 	uint32_t from; /* the next UID; 0: all were listed */
 	enum err err;
 	struct buf hashes;
-	struct arena arena; /* of one page */
+	struct uidset listed; /* their UIDs */
+	struct arena arena;   /* of one page */
 
 	/* local */
 	struct read_index read;
@@ -61,11 +62,19 @@ static void finish(struct inventory *inventory, enum err err)
 	void *owner = inventory->owner;
 
 	buf_fini(&inventory->hashes);
+	uidset_fini(&inventory->listed);
 	buf_fini(&inventory->reader);
 	arena_fini(&inventory->arena);
 	uidset_fini(&inventory->uids);
 	mem_free(inventory);
 	ops->done(owner, err);
+}
+
+static void add_row(struct inventory *inventory, uint32_t uid,
+		    const struct sha256 *hash)
+{
+	buf_add_slice(&inventory->hashes, sha256_slice(hash));
+	uidset_add(&inventory->listed, uid, uid);
 }
 
 static void report_page(struct inventory *inventory,
@@ -76,8 +85,10 @@ static void report_page(struct inventory *inventory,
 			inventory->ops->keyword(inventory->owner, keywords[i]);
 	if (inventory->hashes.len > 0)
 		inventory->ops->hashes(inventory->owner,
-				       buf_slice(&inventory->hashes));
+				       buf_slice(&inventory->hashes),
+				       &inventory->listed);
 	buf_clear(&inventory->hashes);
+	uidset_clear(&inventory->listed);
 	arena_clear(&inventory->arena);
 }
 
@@ -93,7 +104,7 @@ static void read_rows(struct inventory *inventory, struct store_txn *txn)
 	mailgroup_walk_begin(&walk, txn, inventory->mailbox, 0, inventory->from,
 			     UINT32_MAX, MAILGROUP_STATE | MAILGROUP_FIXED);
 	for (; count < PAGE_ROWS && mailgroup_walk_next(&walk, &row); count++)
-		buf_add_slice(&inventory->hashes, sha256_slice(&row.hash));
+		add_row(inventory, row.uid, &row.hash);
 	mailgroup_walk_end(&walk);
 	inventory->from = count == PAGE_ROWS ? row.uid + 1 : 0;
 
@@ -195,8 +206,7 @@ static void take_answer(struct inventory *inventory)
 		return;
 	}
 	for (size_t i = 0; i < rows->count; i++)
-		buf_add_slice(&inventory->hashes,
-			      sha256_slice(&rows->rows[i].body));
+		add_row(inventory, rows->rows[i].uid, &rows->rows[i].body);
 	inventory->from = rows->next;
 	report_page(inventory, rows->keywords, rows->keyword_count);
 }

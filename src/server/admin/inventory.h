@@ -10,13 +10,15 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/uidset.h"
 
 struct node;
 
 /* All on the main loop; slices are borrowed for the call. */
 struct inventory_ops {
-	/* SHA-256 hashes, one after another: one for each message. */
-	void (*hashes)(void *owner, struct slice hashes);
+	/* SHA-256 hashes, one after another: one for each of `uids`. */
+	void (*hashes)(void *owner, struct slice hashes,
+		       const struct uidset *uids);
 	/* A keyword in use; it may be reported more than once. */
 	void (*keyword)(void *owner, struct slice name);
 	/*

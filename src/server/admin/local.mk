@@ -37,6 +37,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_user_name.c src/server/admin/admin_user_name.h \
 	src/server/admin/admin_wait.c \
 	src/server/admin/import_target.c src/server/admin/import_target.h \
+	src/server/admin/import_uids.c src/server/admin/import_uids.h \
 	src/server/admin/inventory.c src/server/admin/inventory.h \
 	src/server/admin/maildir_name.c src/server/admin/maildir_name.h \
 	src/server/admin/token_target.c src/server/admin/token_target.h \

@@ -48,6 +48,29 @@ Test(maildir, uid_lists_give_names_without_flags)
 	cr_expect(!maildir_uidlist_next(&rest, &uid, &base));
 }
 
+Test(maildir, the_first_line_of_a_uid_list_has_two_forms)
+{
+	static const char *const bad[] = { "",      "1 7",
+					   "3 N2",  "3 V0 N2",
+					   "2 7 2", "3 V4294967296 N2",
+					   "7 :1.a" };
+	struct slice rest = SLICE_LIT("3 G1f N2 V7\r\n1 8 9\n");
+	uint32_t uidvalidity;
+	uint32_t uidnext;
+
+	cr_assert(maildir_uidlist_head(&rest, &uidvalidity, &uidnext));
+	cr_expect(uidvalidity == 7 && uidnext == 2);
+	cr_assert(maildir_uidlist_head(&rest, &uidvalidity, &uidnext));
+	cr_expect(uidvalidity == 8 && uidnext == 9 && rest.len == 0);
+	for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
+		rest = slice_str(bad[i]);
+		cr_expect_not(
+			maildir_uidlist_head(&rest, &uidvalidity, &uidnext),
+			"%s", bad[i]);
+		cr_expect_eq(rest.len, strlen(bad[i]));
+	}
+}
+
 /* `wanted` NULL: it is refused. */
 static void expect_path(const char *name, enum folder_style style,
 			const char *wanted)
