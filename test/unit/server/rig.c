@@ -26,7 +26,12 @@
 #include "server/conn/server.h"
 #include "server/daemon/daemon.h"
 
-#define PATIENCE_S 15 /* a loaded machine, under a sanitizer */
+/* For a loaded machine. ThreadSanitizer needs four times the CPU of ASan. */
+#ifdef __SANITIZE_THREAD__
+#define PATIENCE_S 60
+#else
+#define PATIENCE_S 15
+#endif
 #define LINE_MAX (1 << 20)
 
 static void quiet(void *arg unused_arg, enum log_level level unused_arg,
