@@ -509,6 +509,12 @@ are served through this cluster. These commands need feature level 6.
 *backend list*
 	List the backends, with the number of users that are assigned to each.
 
+*backend check* [_name_ [_user_]]
+	Connect from this node to IMAP and LMTP of one backend, or of all, and say
+	what is wrong. The proxy user logs in for _user_; the default is a user who
+	is known to live there, or else _murder-backend-check_, who need not exist.
+	No mail is sent. The exit status is 1 if anything fails.
+
 *backend remove* _name_ [*--yes*]
 	Remove a backend. This is refused while users are assigned to it, and,
 	without *--yes*, while MUPDATE lists mailboxes there.

@@ -93,6 +93,9 @@ in which that field would disclose Bcc recipients. To get it always, configure
 the MTA to send one recipient at a time (Postfix:
 *lmtp_destination_recipient_limit = 1*).
 
+As in Cyrus, the address _+news.local@example.org_ means the shared mailbox
+_news.local_. It takes mail only if _anyone_ has the right _p_ in it.
+
 An MTA that misses the 250 reply sends the message again. The node replies 250
 without storing a second copy if all of these are true:
 
@@ -200,6 +203,13 @@ Each LMTP recipient gets one line. Its *conn* equals the *id* in the 250 reply.
 
 *event=refused*
 	The *command* (MAIL, RCPT or DATA) was refused. *reason* is the reply.
+
+*event=forward*
+	A foreign *backend* has accepted the message for *recipient*, with *reply*.
+
+*event=forward_lost*
+	The connection to a *backend* ended after the whole message was sent.
+	*event=delivery_unknown* follows.
 
 *event=delivery_unknown*
 	The outcome is unknown, so the node closes the connection without a reply
@@ -317,7 +327,10 @@ Behaviour and limits that clients can notice:
 
 LMTP (RFC 2033) with PIPELINING (2920), SIZE (1870), 8BITMIME (6152), SMTPUTF8
 (6531), ENHANCEDSTATUSCODES (2034), CHUNKING (3030), STARTTLS (3207) and AUTH
-(4954).
+(4954). XCLIENT takes only the attributes that detect loops between proxies: TTL,
+as Dovecot sends it, and X-MURDER-CLUSTER.
+
+Mail for users on foreign backends is forwarded; see _docs/backends.md_.
 
 ## MUPDATE
 

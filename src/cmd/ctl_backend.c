@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cmd/ctl.h"
+#include "cmd/ctl_printable.h"
 
 #define CA_FILE_MAX ((size_t)512 * 1024) /* bytes; the daemon takes less */
 
@@ -90,4 +91,31 @@ void ctl_print_backends(const json_t *result)
 		text_or_dash(backend, "user"), ctl_number(backend, "users"),
 		json_is_true(json_object_get(backend, "default")) ? "  default"
 								  : "");
+}
+
+static void print_verdict(const json_t *backend, const char *key,
+			  const char *label)
+{
+	const json_t *verdict = json_object_get(backend, key);
+
+	printf("  %s: %s: ", label,
+	       json_is_true(json_object_get(verdict, "ok")) ? "ok" : "FAILED");
+	ctl_printable_put(slice_str(ctl_text(verdict, "text")), stdout);
+	printf("\n");
+}
+
+void ctl_print_backend_check(const json_t *result)
+{
+	const json_t *backends = json_object_get(result, "backends");
+	const json_t *backend;
+	size_t index;
+
+	if (!json_array_size(backends))
+		printf("no backends\n");
+	json_array_foreach(backends, index, backend)
+	{
+		printf("backend %s\n", ctl_text(backend, "name"));
+		print_verdict(backend, "imap", "IMAP");
+		print_verdict(backend, "lmtp", "LMTP");
+	}
 }

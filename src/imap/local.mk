@@ -21,6 +21,7 @@ imap_syntax = \
 	src/imap/list_match.c src/imap/list_match.h \
 	src/imap/list_walk.c \
 	src/imap/object_id.c src/imap/object_id.h \
+	src/imap/loop_id.h \
 	src/imap/parser.c src/imap/parser.h \
 	src/imap/response.c src/imap/response.h src/imap/response_data.c \
 	src/imap/scan.c src/imap/scan.h \

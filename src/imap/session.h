@@ -37,6 +37,7 @@ struct imap_config {
 	const char *hostname;        /* for the greeting */
 	const char *software;        /* ID "name" */
 	const char *version;         /* ID "version" */
+	const char *cluster;         /* its id (loop_id.h); may be NULL */
 	char separator;              /* '/' or '.' */
 	const char *prefix_personal; /* "" (altnamespace) or "INBOX/" */
 	const char *prefix_others; /* "Other Users/"; NULL: namespace hidden */

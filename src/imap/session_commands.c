@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "imap/loop_id.h"
 #include "imap/session_internal.h"
 
 /* ---- capabilities ---- */
@@ -125,6 +126,19 @@ static void run_enable(struct imap_session *session)
 
 /* ---- others ---- */
 
+static bool is_from_own_cluster(const struct imap_session *session)
+{
+	const struct imap_id *id = &session->command->id;
+	const char *cluster = session->config->cluster;
+
+	for (size_t i = 0; cluster && i < id->count; i++)
+		if (slice_eq(id->pairs[i].field,
+			     SLICE_LIT(IMAP_LOOP_ID_FIELD)) &&
+		    slice_eq(id->pairs[i].value, slice_str(cluster)))
+			return true;
+	return false;
+}
+
 static void run_id(struct imap_session *session)
 {
 	const char *pairs[] = { "name", session->config->software, "version",
@@ -133,7 +147,13 @@ static void run_id(struct imap_session *session)
 	if (session->state == IMAP_STATE_NONAUTH && session->port->id)
 		session->port->id(session->port, &session->command->id);
 	imap_write_id(&session->out, pairs, ARRAY_LEN(pairs));
-	session_ok(session);
+	if (!is_from_own_cluster(session)) {
+		session_ok(session);
+		return;
+	}
+	buf_add_str(session_end_begin(session, IMAP_NO),
+		    "[" IMAP_LOOP_ID_CODE "] ");
+	session_end_text(session, "this is your own cluster");
 }
 
 static void run_namespace(struct imap_session *session)

@@ -283,6 +283,7 @@ static const struct {
 	{ "QUIT", LMTP_QUIT, read_none },
 	{ "STARTTLS", LMTP_STARTTLS, read_none },
 	{ "AUTH", LMTP_AUTH, read_any },
+	{ "XCLIENT", LMTP_XCLIENT, read_any },
 	{ "HELO", LMTP_HELO, read_any },
 	{ "EHLO", LMTP_HELO, read_any },
 };

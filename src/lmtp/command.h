@@ -26,6 +26,7 @@ enum lmtp_verb {
 	LMTP_QUIT,
 	LMTP_STARTTLS,
 	LMTP_AUTH,
+	LMTP_XCLIENT,
 	LMTP_HELO, /* HELO and EHLO: refused with a hint (RFC 2033 4.1) */
 	LMTP_UNKNOWN,
 };

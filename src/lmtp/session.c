@@ -72,6 +72,8 @@ void lmtp_transaction_reset(struct lmtp_session *session)
 	if (session->mail.upload)
 		session->port->upload_abort(session->port,
 					    session->mail.upload);
+	if (session->port->reset)
+		session->port->reset(session->port);
 	session->mail = (struct lmtp_transaction){ 0 };
 	session->chunk_left = 0;
 	session->chunk_last = false;
@@ -125,10 +127,13 @@ static void do_lhlo(struct lmtp_session *session,
 	session->greeted = true;
 	buf_printf(&session->out,
 		   "250-%s\r\n250-PIPELINING\r\n250-SIZE %llu\r\n"
-		   "250-8BITMIME\r\n250-SMTPUTF8\r\n250-CHUNKING\r\n%s%s"
+		   "250-8BITMIME\r\n250-SMTPUTF8\r\n250-CHUNKING\r\n%s%s%s"
 		   "250 ENHANCEDSTATUSCODES\r\n",
 		   session->config->hostname,
 		   (unsigned long long)session->config->message_max,
+		   session->config->cluster
+			   ? "250-XCLIENT TTL " LMTP_CLUSTER_ATTRIBUTE "\r\n"
+			   : "",
 		   session->can_starttls && !session->tls ? "250-STARTTLS\r\n"
 							  : "",
 		   lmtp_offers_auth(session) ? "250-AUTH PLAIN LOGIN\r\n" : "");
@@ -148,8 +153,14 @@ static void do_mail(struct lmtp_session *session,
 	} else {
 		session->mail_refused = false;
 		session->mail.open = true;
-		session->mail.return_path =
-			arena_slice(&session->arena, command->path.written);
+		session->mail.envelope = (struct lmtp_envelope){
+			.sender = arena_slice(&session->arena,
+					      command->path.written),
+			.size = command->size,
+			.eight_bit = command->eight_bit,
+			.smtputf8 = command->smtputf8,
+			.ttl = session->ttl,
+		};
 		session->mail.mail_from =
 			arena_slice(&session->arena, command->path.address);
 		session->mail.recipients =
@@ -180,7 +191,11 @@ static void do_rcpt(struct lmtp_session *session,
 			arena_slice(&session->arena, command->path.written);
 	recipient->address =
 		arena_slice(&session->arena, command->path.address);
+	recipient->written =
+		arena_slice(&session->arena, command->path.written);
+	recipient->envelope = &session->mail.envelope;
 	recipient->target = NULL;
+	recipient->reply = NULL;
 	lmtp_ask_port(session, LMTP_ASK_RECIPIENT);
 }
 
@@ -236,6 +251,9 @@ static void do_command(struct lmtp_session *session,
 		break;
 	case LMTP_AUTH:
 		lmtp_do_auth(session, command);
+		break;
+	case LMTP_XCLIENT:
+		lmtp_do_xclient(session, command->argument);
 		break;
 	case LMTP_HELO:
 		lmtp_bad(session, "500 5.5.1 this is LMTP: say LHLO");
@@ -352,7 +370,9 @@ static void answer_recipient(struct lmtp_session *session)
 	session->state = LMTP_STATE_COMMAND;
 	if (recipient->ask.err) {
 		refuse_rcpt(session, recipient->address,
-			    lmtp_refusal_text(recipient->ask.err));
+			    recipient->reply
+				    ? recipient->reply
+				    : lmtp_refusal_text(recipient->ask.err));
 		return;
 	}
 	mail->recipients[mail->count++] = (struct lmtp_recipient){
@@ -397,6 +417,7 @@ struct lmtp_session *lmtp_session_new(const struct lmtp_config *config,
 	session->port = port;
 	session->tls = tls;
 	session->can_starttls = can_starttls;
+	session->ttl = LMTP_TTL_DEFAULT;
 	session->peer = mem_dup(peer, strlen(peer));
 	session->deadline_ms = now_ms + config->timeout_ms;
 	buf_printf(&session->out, "220 %s LMTP ready\r\n", config->hostname);
@@ -467,6 +488,8 @@ void lmtp_session_shutdown(struct lmtp_session *session,
 			   uint64_t now_ms unused_arg)
 {
 	session->shutdown = true;
+	if (session->asking && session->port->interrupt)
+		session->port->interrupt(session->port);
 	if (session->asking || session->state == LMTP_STATE_CLOSED)
 		return;
 	if (session->state != LMTP_STATE_TLS && session->end_why)

@@ -22,6 +22,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "lmtp/envelope.h"
 
 #define LMTP_RECIPIENTS_MAX 1000 /* of one message; RFC 5321 wants >= 100 */
 #define LMTP_LINE_MAX 2048       /* octets; RFC 5321 4.5.3.1 with SMTPUTF8 */
@@ -35,6 +36,7 @@ struct lmtp_config {
 	uint64_t message_max; /* octets; SIZE */
 	uint32_t timeout_ms;  /* idle client */
 	uint32_t login_timeout_ms;
+	const char *cluster; /* its id, for XCLIENT; NULL: not offered */
 };
 
 enum lmtp_ask_kind {
@@ -54,8 +56,11 @@ struct lmtp_ask {
 struct lmtp_ask_recipient {
 	struct lmtp_ask ask;
 	struct slice address; /* without <>, local part unquoted */
+	struct slice written; /* without <>, as it was sent */
+	const struct lmtp_envelope *envelope;
 	/* answer */
-	void *target; /* the port's handle, arena-allocated */
+	void *target;      /* the port's handle, arena-allocated */
+	const char *reply; /* for an error; NULL: the usual text */
 };
 
 struct lmtp_upload; /* the port's: one message on its way to disk */
@@ -66,11 +71,15 @@ struct lmtp_ask_upload {
 	bool finish;
 };
 
-/* One per recipient; `err` is the answer: NONE 250, NOT_DONE kinds 4xx/5xx. */
+/*
+ * One per recipient; `err` is the answer: NONE 250, NOT_DONE kinds 4xx/5xx.
+ * UNKNOWN: close without this reply and the later ones.
+ */
 struct lmtp_delivery {
 	void *target;
 	struct slice address;
 	enum err err;
+	const char *reply; /* for an error; NULL: the usual text */
 };
 
 /*
@@ -123,6 +132,12 @@ struct lmtp_port {
 	/* For the log; may be NULL. */
 	void (*refused)(struct lmtp_port *port,
 			const struct lmtp_refusal *refusal);
+
+	/* The transaction ends and its arena is cleared; may be NULL. */
+	void (*reset)(struct lmtp_port *port);
+
+	/* The session ends: answer the request soon. May be NULL. */
+	void (*interrupt)(struct lmtp_port *port);
 
 	/* The connection's id in the log, for the 250; may be NULL. */
 	const char *connection_id;

@@ -29,8 +29,9 @@ struct lmtp_recipient {
 struct lmtp_transaction {
 	bool open; /* MAIL was accepted */
 	struct slice mail_from;
-	struct slice return_path;  /* the sender as it was written */
-	struct slice delivered_to; /* the first accepted recipient, likewise */
+	struct lmtp_envelope envelope;
+	struct slice
+		delivered_to; /* the first accepted recipient, as written */
 	struct lmtp_recipient *recipients;
 	size_t count;
 	size_t asked; /* recipients, also those that were refused */
@@ -52,6 +53,7 @@ struct lmtp_session {
 	enum lmtp_state state;
 	enum lmtp_state after_upload; /* where to go on when there is room */
 	unsigned bad;
+	unsigned ttl; /* proxies that mail may still pass (envelope.h) */
 	uint64_t deadline_ms;
 	struct buf line;
 	bool line_too_long;
@@ -126,5 +128,9 @@ void lmtp_feed_chunk(struct lmtp_session *session, struct slice *in);
 /* The port has answered `session->ask`. */
 void lmtp_answer_upload(struct lmtp_session *session);
 void lmtp_answer_deliver(struct lmtp_session *session);
+
+/* ---- session_xclient.c ---- */
+
+void lmtp_do_xclient(struct lmtp_session *session, struct slice attributes);
 
 #endif

@@ -15,14 +15,14 @@
 
 /* The reply after the data for the n-th accepted recipient. */
 static void reply_recipient(struct lmtp_session *session, size_t n,
-			    enum err err)
+			    enum err err, const char *reply)
 {
 	const char *id = session->port->connection_id;
 
 	if (err) {
 		lmtp_refuse(session, "DATA", session->mail.mail_from,
 			    session->mail.recipients[n].address,
-			    lmtp_refusal_text(err));
+			    reply ? reply : lmtp_refusal_text(err));
 		return;
 	}
 	session->bad = 0;
@@ -33,7 +33,7 @@ static void reply_recipient(struct lmtp_session *session, size_t n,
 static void reply_all(struct lmtp_session *session, enum err err)
 {
 	for (size_t i = 0; i < session->mail.count; i++)
-		reply_recipient(session, i, err);
+		reply_recipient(session, i, err, NULL);
 }
 
 /*
@@ -46,7 +46,7 @@ static bool add_trace(struct lmtp_session *session)
 
 	buf_clear(&session->chunk);
 	buf_printf(&session->chunk, "Return-Path: <%.*s>\r\n",
-		   SLICE_FMT(session->mail.return_path));
+		   SLICE_FMT(session->mail.envelope.sender));
 	if (session->mail.count == 1)
 		buf_printf(&session->chunk, "Delivered-To: %.*s\r\n",
 			   SLICE_FMT(session->mail.delivered_to));
@@ -275,7 +275,11 @@ void lmtp_answer_deliver(struct lmtp_session *session)
 		enum err err = ended->ask.err ? ended->ask.err
 					      : ended->deliveries[i].err;
 
-		reply_recipient(session, i, err);
+		if (err_outcome(err) == OUTCOME_UNKNOWN) {
+			session->state = LMTP_STATE_CLOSED;
+			return;
+		}
+		reply_recipient(session, i, err, ended->deliveries[i].reply);
 	}
 	lmtp_transaction_reset(session);
 	session->state = LMTP_STATE_COMMAND;

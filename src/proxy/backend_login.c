@@ -8,6 +8,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "imap/loop_id.h"
 #include "imap/writer.h"
 
 enum step {
@@ -214,7 +215,7 @@ static void take_tagged(struct backend_login *login, struct slice word,
 		fail(login, ERR_UNAVAILABLE,
 		     "the server lists no capabilities");
 	} else if (login->step == STEP_ID &&
-		   is_word(buf_slice(&login->code), BACKEND_LOGIN_LOOP_CODE)) {
+		   is_word(buf_slice(&login->code), IMAP_LOOP_ID_CODE)) {
 		give_up(login,
 			"the address leads back to this cluster (a loop)");
 	} else if (login->step == STEP_LOGIN && !ok) {
@@ -279,6 +280,12 @@ size_t backend_login_feed(struct backend_login *login, struct slice in)
 		literal_frame_clear(&login->frame);
 	}
 	return before - in.len;
+}
+
+bool backend_login_was_refused(const struct backend_login *login)
+{
+	return login->state == BACKEND_LOGIN_FAILED &&
+	       login->step == STEP_LOGIN && login->text.len > 0;
 }
 
 /* ---- life ---- */

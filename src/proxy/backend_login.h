@@ -19,13 +19,6 @@
 #define BACKEND_LOGIN_TEXT_MAX \
 	200 /* bytes of the server's text that are kept */
 
-/*
- * An ID field with the id of the sender's cluster. A node of the same cluster
- * answers NO with the response code BACKEND_LOGIN_LOOP_CODE.
- */
-#define BACKEND_LOGIN_CLUSTER_FIELD "x-murder-cluster"
-#define BACKEND_LOGIN_LOOP_CODE "X-LOOP"
-
 struct backend_login_field {
 	const char *name;
 	const char *value; /* printable ASCII */
@@ -91,6 +84,9 @@ size_t backend_login_feed(struct backend_login *login, struct slice in);
 
 /* The handshake has succeeded. */
 void backend_login_tls_up(struct backend_login *login);
+
+/* Whether it has failed with the server's answer to the password. */
+bool backend_login_was_refused(const struct backend_login *login);
 
 /* Whether a list that is separated by spaces has `word`, in any case. */
 bool backend_capabilities_have(struct slice capabilities, const char *word);

@@ -178,6 +178,11 @@ test_fuzz_fuzz_lmtp_SOURCES = test/fuzz/fuzz_lmtp.c
 test_fuzz_fuzz_lmtp_LDADD = $(LMTP_STACK)
 test_fuzz_fuzz_lmtp_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_lmtp_client
+test_fuzz_fuzz_lmtp_client_SOURCES = test/fuzz/fuzz_lmtp_client.c
+test_fuzz_fuzz_lmtp_client_LDADD = $(LMTP_STACK)
+test_fuzz_fuzz_lmtp_client_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_mupdate_caller
 test_fuzz_fuzz_mupdate_caller_SOURCES = test/fuzz/fuzz_mupdate_caller.c
 test_fuzz_fuzz_mupdate_caller_LDADD = $(MUPDATE_STACK)
@@ -247,6 +252,11 @@ test_fuzz_fuzz_mail_files_LDADD = $(FORMATS_STACK)
 test_fuzz_fuzz_mail_files_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # proxy
+
+fuzz_programs += test/fuzz/fuzz_backend_login
+test_fuzz_fuzz_backend_login_SOURCES = test/fuzz/fuzz_backend_login.c
+test_fuzz_fuzz_backend_login_LDADD = $(PROXY_STACK)
+test_fuzz_fuzz_backend_login_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_channel
 test_fuzz_fuzz_channel_SOURCES = test/fuzz/fuzz_channel.c

@@ -29,6 +29,7 @@ MASTER_PASSWORD = "master-Secret-42"
 
 CONFIG = """
 protocols = imap lmtp
+default_process_limit = 2000
 hostname = dovecot.test
 postmaster_address = postmaster@dovecot.test
 recipient_delimiter = +

@@ -102,8 +102,9 @@ class Lmtp:
     class Refused(AssertionError):
         """Before any octet of the message was sent."""
 
-    def __init__(self, port, host="127.0.0.1"):
-        self.sock = socket.create_connection((host, port), 30)
+    def __init__(self, port, host="127.0.0.1", source=None):
+        self.sock = socket.create_connection((host, port), 30,
+                                             source and (source, 0))
         self.file = self.sock.makefile("rb")
         self.reply()
         self.command("LHLO localhost")

@@ -61,11 +61,29 @@ static struct directory_keys keys_of(const struct user_state *state)
 
 /* ---- add ---- */
 
+static bool has_default_backend(const struct node *node)
+{
+	struct store_env *env = replica_env(node_directory(node));
+	struct directory_backend backend;
+	struct store_txn *txn;
+	bool found;
+
+	if (!env || store_read_begin(env, &txn))
+		return false;
+	found = directory_backend_default(txn, &backend);
+	store_end(&txn);
+	return found;
+}
+
 static void added(struct admin_call *call)
 {
 	struct directory_user_add_result result;
 	const char *warning = NULL;
 
+	if (has_default_backend(call->node))
+		warning = "the user lives in this cluster, and no longer sees "
+			  "any mail under this name on the default backend; to "
+			  "change that, use `user set --backend`";
 	if (acl_is_word(admin_text_or_none(call, "name")))
 		warning = "mailboxes cannot be shared with this user: in an "
 			  "access list the name means the owner of the mailbox";

@@ -6,6 +6,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_address.c src/server/admin/admin_address.h \
 	src/server/admin/admin_audit.c src/server/admin/admin_audit.h \
 	src/server/admin/admin_backend.c \
+	src/server/admin/admin_backend_check.c \
 	src/server/admin/admin_bodies.c \
 	src/server/admin/admin_call.h \
 	src/server/admin/admin_cluster.c \

@@ -37,6 +37,7 @@ void imap_service_open(struct server *server)
 		.hostname = settings->hostname,
 		.software = SERVER_SOFTWARE,
 		.version = PACKAGE_VERSION,
+		.cluster = server->node->identity.cluster,
 		.separator = separator,
 		.prefix_personal = alternate          ? ""
 				   : separator == '/' ? "INBOX/"

@@ -6,11 +6,13 @@
 #include "base/mem.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
+#include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
 
 void lmtp_link_answer(struct lmtp_link *link, struct lmtp_ask *ask)
 {
-	dialog_answer(&link->dialog, ask);
+	if (!forward_take_answer(link, ask))
+		dialog_answer(&link->dialog, ask);
 }
 
 /* ---- the session, for the driver ---- */
@@ -115,14 +117,16 @@ static void port_login(struct lmtp_port *port, const struct auth_login *login)
 }
 
 static const struct lmtp_port port_table = {
-	.ask = deliver_ask,
-	.upload_begin = deliver_upload_begin,
-	.upload_add = deliver_upload_add,
-	.upload_abort = deliver_upload_abort,
+	.ask = forward_ask,
+	.upload_begin = forward_upload_begin,
+	.upload_add = forward_upload_add,
+	.upload_abort = forward_upload_abort,
 	.starttls = port_starttls,
 	.date = deliver_date,
 	.refused = port_refused,
 	.login = port_login,
+	.reset = forward_reset,
+	.interrupt = forward_interrupt,
 };
 
 void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted)

@@ -14,6 +14,7 @@ struct lmtp_link {
 	struct lmtp_port port;
 	struct login login;
 	struct deliver *deliver; /* op_deliver.c: the message under way */
+	struct forward *forward; /* forward.c: its foreign recipients */
 };
 
 void lmtp_link_accept(struct server_loop *loop, struct io_accepted *accepted);

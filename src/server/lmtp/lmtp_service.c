@@ -18,6 +18,7 @@ void lmtp_service_open(struct server *server)
 		.message_max = settings->message_max,
 		.timeout_ms = (uint32_t)settings->idle_timeout_ms,
 		.login_timeout_ms = (uint32_t)settings->login_timeout_ms,
+		.cluster = server->node->identity.cluster,
 	};
 }
 

@@ -231,7 +231,8 @@ static bool reserve_first(struct deliver *deliver)
 	while ((target = lmtp_session_target(session, deliver->tried))) {
 		size_t n = deliver->tried++;
 
-		if (courier_find_targets(node_of(deliver)->courier,
+		if (target->group == 0 ||
+		    courier_find_targets(node_of(deliver)->courier,
 					 target->group, &deliver->targets) ||
 		    !is_candidate(deliver, n))
 			continue;

@@ -4,6 +4,8 @@
 #ifndef SERVER_OP_DELIVER_H
 #define SERVER_OP_DELIVER_H
 
+#include "cluster/directory/directory.h"
+#include "node/core/settings.h"
 #include "server/lmtp/lmtp_link.h"
 
 /* The port's functions (lmtp/session.h). */
@@ -20,16 +22,34 @@ void deliver_abandon(struct lmtp_link *link);
 
 /* A recipient that may receive: lmtp_ask_recipient.target. */
 struct deliver_target {
-	struct slice user; /* normalised */
+	struct slice user; /* normalised; empty for a shared folder */
 	uint64_t user_id;
 	uint64_t mailbox;
 	uint64_t root;
-	uint32_t group;
+	uint32_t group; /* 0: on a foreign backend (forward.h) */
 	uint64_t quota_octets;
 	uint64_t quota_messages;
 };
 
 /* The ask RECIPIENT, on its own (op_recipient.c). */
 void deliver_recipient(struct lmtp_link *link, struct lmtp_ask *ask);
+
+/* The user with a record whom an address means, and its detail. */
+bool deliver_find_user(const struct settings *settings, struct store_txn *txn,
+		       struct slice address, struct directory_user *user_r,
+		       struct slice *detail_r);
+
+/*
+ * The shared folder, local or foreign, that an address means in the form of
+ * Cyrus: +news.local@example.org or +news/local@example.org. Its name is in
+ * `arena`.
+ */
+bool deliver_find_shared(const struct settings *settings, struct store_txn *txn,
+			 struct slice address, struct arena *arena,
+			 struct directory_mailbox *mailbox_r);
+
+/* Do users without a domain get mail for this one? */
+bool deliver_accepts_domain(const struct settings *settings,
+			    struct slice domain);
 
 #endif

@@ -3,6 +3,8 @@
  *
  * DIRECTORY (read index) -> FIND the user and his folder -> answer
  *
+ * A recipient on a foreign backend goes to forward.h instead.
+ *
  * Failures: no such user, a disabled one, a directory that cannot be read. Who
  * has his INBOX in quarantine gets his mail when it is back: the sender keeps
  * it.
@@ -14,6 +16,7 @@
 #include "imap/utf7.h"
 #include "lmtp/idn.h"
 #include "node/core/node.h"
+#include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
 #include "node/core/user_names.h"
 
@@ -36,8 +39,8 @@ static void recipient_answer(struct task *task)
 
 /* ---- the user ---- */
 
-/* Do users without a domain get mail for this one? */
-static bool is_accepted(const struct settings *settings, struct slice domain)
+bool deliver_accepts_domain(const struct settings *settings,
+			    struct slice domain)
 {
 	const struct settings_domains *domains = &settings->lmtp_domains;
 
@@ -80,11 +83,11 @@ static bool find_in_domain(const struct settings *settings,
 	if (slice_find(local, '@') < local.len)
 		return false;
 	found = find_qualified(settings, txn, local, domain, user_r);
-	accepted = domain.len > 0 && is_accepted(settings, domain);
+	accepted = domain.len > 0 && deliver_accepts_domain(settings, domain);
 	if (!found && idn_add_other_form(domain, &other)) {
 		found = find_qualified(settings, txn, local, buf_slice(&other),
 				       user_r);
-		accepted |= is_accepted(settings, buf_slice(&other));
+		accepted |= deliver_accepts_domain(settings, buf_slice(&other));
 	}
 	buf_fini(&other);
 	return found || (accepted && directory_user_resolve(
@@ -95,9 +98,9 @@ static bool find_in_domain(const struct settings *settings,
  * A user's name may contain the detail separator, so the longest name wins: the
  * whole local part, then what precedes each separator from the right.
  */
-static bool find_user(const struct settings *settings, struct store_txn *txn,
-		      struct slice address, struct directory_user *user_r,
-		      struct slice *detail_r)
+bool deliver_find_user(const struct settings *settings, struct store_txn *txn,
+		       struct slice address, struct directory_user *user_r,
+		       struct slice *detail_r)
 {
 	uint8_t separator = (uint8_t)settings->detail_separator;
 	struct slice local;
@@ -188,6 +191,74 @@ static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
 	return found;
 }
 
+/* ---- shared folders ---- */
+
+static bool find_shared_in(struct store_txn *txn, struct slice folder,
+			   struct slice domain, struct arena *arena,
+			   struct directory_mailbox *mailbox_r)
+{
+	bool has_slash = slice_find(folder, '/') < folder.len;
+	struct buf text = { 0 };
+	struct slice name;
+
+	if (domain.len > 0)
+		buf_printf(&text, "%.*s!", SLICE_FMT(domain));
+	for (size_t i = 0; i < folder.len; i++) {
+		uint8_t c = folder.data[i];
+
+		if (has_slash && (c == '.' || c == '/'))
+			c = c == '.' ? '^' : '.';
+		buf_add_octet(&text, c);
+	}
+	name = arena_slice(arena, buf_slice(&text));
+	buf_fini(&text);
+	return !names_is_personal(name) &&
+	       directory_mailbox_find(txn, name, mailbox_r);
+}
+
+bool deliver_find_shared(const struct settings *settings, struct store_txn *txn,
+			 struct slice address, struct arena *arena,
+			 struct directory_mailbox *mailbox_r)
+{
+	struct slice folder;
+	struct slice domain;
+
+	if (!slice_has_prefix(address, SLICE_LIT("+")))
+		return false;
+	names_split_user(slice_from(address, 1), &folder, &domain);
+	if (folder.len == 0 || slice_find(folder, '!') < folder.len)
+		return false;
+	return find_shared_in(txn, folder, domain, arena, mailbox_r) ||
+	       (deliver_accepts_domain(settings, domain) &&
+		find_shared_in(txn, folder, SLICE_NONE, arena, mailbox_r));
+}
+
+/* As in Cyrus, a folder takes mail if anyone has the right to post. */
+static enum err find_shared_target(struct recipient_op *op,
+				   struct store_txn *txn)
+{
+	const struct identity anonymous = { 0 };
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct directory_mailbox mailbox;
+	struct deliver_target *target;
+
+	if (!deliver_find_shared(op->link->loop->node->settings, txn,
+				 ask->address, ask->ask.arena, &mailbox) ||
+	    mailbox.group == 0 ||
+	    !(directory_rights(&mailbox, &anonymous) & RIGHT_POST))
+		return ERR_NOTFOUND;
+	if (!directory_is_served(&mailbox))
+		return ERR_UNAVAILABLE;
+	target = ARENA_NEW(ask->ask.arena, struct deliver_target);
+	target->mailbox = mailbox.id;
+	target->root = mailbox.root;
+	target->group = mailbox.group;
+	ask->target = target;
+	return ERR_NONE;
+}
+
+/* ---- the request ---- */
+
 static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 {
 	const struct settings *settings = op->link->loop->node->settings;
@@ -197,8 +268,8 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 	struct deliver_target *target;
 	struct slice detail;
 
-	if (!find_user(settings, txn, ask->address, &user, &detail))
-		return ERR_NOTFOUND;
+	if (!deliver_find_user(settings, txn, ask->address, &user, &detail))
+		return find_shared_target(op, txn);
 	if (!user.enabled)
 		return ERR_DISABLED;
 	if (!find_mailbox(settings, txn, user.name, detail, &mailbox))
@@ -217,6 +288,23 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 	return ERR_NONE;
 }
 
+/* True: the forwarder has taken over the request. */
+static bool try_forward(struct recipient_op *op, struct store_txn *txn,
+			enum err *err_r)
+{
+	struct forward_route route;
+
+	forward_route_find(op->link->loop->node->settings, txn,
+			   op->ask->address, op->ask->ask.arena, &route);
+	if (directory_home_has_backend(route.home) && !store_txn_error(txn)) {
+		forward_recipient(op->link, op->ask, txn, &route);
+		return true;
+	}
+	*err_r = route.home == DIRECTORY_HOME_LOCAL ? find_target(op, txn)
+						    : ERR_UNAVAILABLE;
+	return false;
+}
+
 static void recipient_find(struct read_index *read)
 {
 	struct recipient_op *op = read->owner;
@@ -228,7 +316,11 @@ static void recipient_find(struct read_index *read)
 	if (!err && (!env || store_read_begin(env, &txn)))
 		err = ERR_UNAVAILABLE;
 	if (!err) {
-		err = find_target(op, txn);
+		if (try_forward(op, txn, &err)) {
+			store_end(&txn);
+			mem_free(op);
+			return;
+		}
 		if (store_txn_error(txn))
 			err = ERR_UNAVAILABLE;
 		store_end(&txn);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "imap/loop_id.h"
 #include "server/outbound/backend_stream.h"
 
 #define ID_FIELDS_MAX 6
@@ -102,6 +103,7 @@ static void stream_closed(struct io_stream *stream, enum err err)
 
 	if (login->state == BACKEND_LOGIN_FAILED) {
 		result.err = login->err;
+		result.at_login = backend_login_was_refused(login);
 		result.code = buf_slice(&login->code);
 		result.text = buf_slice(&login->text);
 		buf_add_str(&dial->why, login->why);
@@ -153,7 +155,7 @@ static void make_id(const struct imap_dial_options *options,
 	add_field(id, "x-originating-port", id->port);
 	add_field(id, "x-session-id", options->session_id);
 	add_field(id, "x-proxy-ttl", id->ttl);
-	add_field(id, BACKEND_LOGIN_CLUSTER_FIELD, options->cluster);
+	add_field(id, IMAP_LOOP_ID_FIELD, options->cluster);
 }
 
 static void login_init(struct backend_login *login,

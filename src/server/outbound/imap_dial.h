@@ -33,7 +33,8 @@ struct imap_dial_result {
 	const char *why;   /* for the log and administrators; "" on success */
 	struct slice code; /* the server's response code, without brackets */
 	struct slice
-		text; /* and its text; both printable ASCII, may be empty */
+		text;  /* and its text; both printable ASCII, may be empty */
+	bool at_login; /* the failure is the server's answer to the login */
 
 	/* On success: */
 	struct io_stream *stream;  /* now has `ops` and `owner` */

@@ -1,0 +1,379 @@
+/*
+ * backend check: tries IMAP and LMTP of each backend from this node, all at the
+ * same time.
+ *
+ * IMAP logs in through the proxy user for a user of the backend. Servers give
+ * one answer for a wrong password and for a missing privilege, so after a
+ * refusal the proxy user tries to log in as itself. LMTP goes as far as MAIL.
+ */
+#include "base/mem.h"
+#include "server/admin/admin_call.h"
+#include "server/outbound/imap_dial.h"
+#include "server/outbound/lmtp_dial.h"
+
+/* Whom the proxy user logs in for if the backend has no known user. */
+#define PROBE_USER "murder-backend-check"
+
+struct verdict {
+	bool done;
+	bool ok;
+	struct buf text;
+};
+
+struct probe {
+	struct admin_call *call;
+	struct directory_backend backend;
+	struct slice user; /* empty: none is known */
+	struct imap_dial *imap_dial;
+	struct lmtp_dial *lmtp_dial;
+	struct verdict imap;
+	struct verdict lmtp;
+};
+
+struct check {
+	struct arena arena;
+	struct probe *probes;
+	size_t count;
+	enum err err;
+};
+
+static void check_fini(struct admin_call *call)
+{
+	struct check *check = call->state;
+
+	for (size_t i = 0; i < check->count; i++) {
+		struct probe *probe = &check->probes[i];
+
+		imap_dial_cancel(&probe->imap_dial);
+		lmtp_dial_close(&probe->lmtp_dial);
+		buf_fini(&probe->imap.text);
+		buf_fini(&probe->lmtp.text);
+	}
+	arena_fini(&check->arena);
+	mem_free(check);
+}
+
+/* ---- the result ---- */
+
+static json_t *verdict_json(const struct verdict *verdict)
+{
+	return json_pack("{s:b, s:o}", "ok", (int)verdict->ok, "text",
+			 admin_string(buf_slice(&verdict->text)));
+}
+
+static void end_if_done(struct admin_call *call)
+{
+	const struct check *check = call->state;
+	json_int_t failed = 0;
+	json_t *items;
+
+	for (size_t i = 0; i < check->count; i++)
+		if (!check->probes[i].imap.done || !check->probes[i].lmtp.done)
+			return;
+	items = json_array();
+	for (size_t i = 0; i < check->count; i++) {
+		const struct probe *probe = &check->probes[i];
+		bool ok = probe->imap.ok && probe->lmtp.ok;
+
+		failed += !ok;
+		json_array_append_new(
+			items,
+			json_pack("{s:o, s:b, s:o, s:o}", "name",
+				  admin_string(probe->backend.name), "ok",
+				  (int)ok, "imap", verdict_json(&probe->imap),
+				  "lmtp", verdict_json(&probe->lmtp)));
+	}
+	admin_ok(call,
+		 json_pack("{s:o, s:I}", "backends", items, "failed", failed));
+}
+
+/* The call may be gone afterwards. */
+static void conclude(struct probe *probe, struct verdict *verdict, bool ok)
+{
+	verdict->done = true;
+	verdict->ok = ok;
+	end_if_done(probe->call);
+}
+
+/* ---- IMAP ---- */
+
+static size_t drop_input(struct io_stream *stream unused_arg, struct slice in)
+{
+	return in.len;
+}
+
+static void ignore_closed(struct io_stream *stream unused_arg,
+			  enum err err unused_arg)
+{
+}
+
+static void start_imap(struct probe *probe, struct slice user,
+		       imap_dial_done *done)
+{
+	static const struct io_stream_ops ops = { .input = drop_input,
+						  .closed = ignore_closed };
+	const struct node *node = probe->call->node;
+	const struct imap_dial_options options = {
+		.backend = &probe->backend,
+		.login = probe->backend.user.len > 0 ? IMAP_DIAL_PROXY_USER
+						     : IMAP_DIAL_NO_LOGIN,
+		.user = user,
+		.cluster = node->identity.cluster,
+		.done = done,
+		.ops = &ops,
+		.owner = probe,
+	};
+
+	probe->imap_dial = imap_dial_start(node->main, &options);
+}
+
+static void log_out(struct probe *probe, const struct imap_dial_result *result)
+{
+	probe->imap_dial = NULL;
+	if (result->err)
+		return;
+	io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
+	io_stream_close(result->stream);
+}
+
+/* The reason without the backend's name before it. */
+static const char *reason(const struct imap_dial_result *result)
+{
+	const char *colon = strstr(result->why, ": ");
+
+	return colon ? colon + 2 : result->why;
+}
+
+static void add_not_allowed(struct probe *probe,
+			    const struct imap_dial_result *result)
+{
+	struct buf *text = &probe->imap.text;
+
+	buf_printf(text, "the password of \"%.*s\" is right, but it may not ",
+		   SLICE_FMT(probe->backend.user));
+	if (probe->user.len > 0)
+		buf_printf(text,
+			   "act for \"%.*s\", or that user is unknown there",
+			   SLICE_FMT(probe->user));
+	else
+		buf_add_str(text, "act for other users; to be sure, name a "
+				  "user of the backend");
+	if (result->err)
+		buf_printf(text, " (%s)", reason(result));
+}
+
+static void own_login_done(void *owner, const struct imap_dial_result *result)
+{
+	struct probe *probe = owner;
+
+	log_out(probe, result);
+	if (result->err == ERR_AUTH)
+		buf_printf(&probe->imap.text,
+			   "wrong password for the proxy user \"%.*s\", or the "
+			   "server has no such user (%s)",
+			   SLICE_FMT(probe->backend.user), reason(result));
+	else if (!result->err || result->at_login)
+		add_not_allowed(probe, result);
+	else
+		buf_add_str(&probe->imap.text, reason(result));
+	conclude(probe, &probe->imap, false);
+}
+
+static void imap_done(void *owner, const struct imap_dial_result *result)
+{
+	struct probe *probe = owner;
+	struct buf *text = &probe->imap.text;
+	bool ok = !result->err;
+
+	log_out(probe, result);
+	if (result->err == ERR_AUTH) {
+		start_imap(probe, SLICE_NONE, own_login_done);
+		return;
+	}
+	if (ok && probe->backend.user.len == 0) {
+		buf_add_str(text, "connected; there is no proxy user, so no "
+				  "login was tried");
+	} else if (probe->user.len == 0 && (ok || result->at_login)) {
+		/* The probe user is not expected to exist. */
+		ok = true;
+		buf_printf(text,
+			   "the password of \"%.*s\" was not refused; "
+			   "name a user of the backend to test a whole login",
+			   SLICE_FMT(probe->backend.user));
+	} else if (ok) {
+		buf_printf(text, "logged in as \"%.*s\" for \"%.*s\"",
+			   SLICE_FMT(probe->backend.user),
+			   SLICE_FMT(probe->user));
+	} else if (result->err == ERR_DENIED) {
+		add_not_allowed(probe, result);
+	} else {
+		buf_add_str(text, reason(result));
+	}
+	conclude(probe, &probe->imap, ok);
+}
+
+/* ---- LMTP ---- */
+
+static void lmtp_event(void *owner, enum lmtp_dial_event event,
+		       const char *text)
+{
+	struct probe *probe = owner;
+	bool ok = event == LMTP_DIAL_REPLY && text[0] == '2';
+
+	if (event == LMTP_DIAL_READY)
+		lmtp_dial_mail(probe->lmtp_dial, &(struct lmtp_envelope){ 0 });
+	if (event == LMTP_DIAL_READY || event == LMTP_DIAL_ROOM)
+		return;
+	if (ok)
+		buf_add_str(&probe->lmtp.text, "ready to take mail");
+	else if (event == LMTP_DIAL_FAILED)
+		buf_add_str(&probe->lmtp.text, text);
+	else
+		buf_printf(&probe->lmtp.text, "MAIL was refused: %s%s", text,
+			   strncmp(text + 1, "30", 2) == 0
+				   ? "; the server needs a proxy user (--user) "
+				     "and must offer AUTH PLAIN"
+				   : "");
+	lmtp_dial_close(&probe->lmtp_dial);
+	conclude(probe, &probe->lmtp, ok);
+}
+
+static void start_lmtp(struct probe *probe)
+{
+	const struct node *node = probe->call->node;
+	const struct lmtp_dial_options options = {
+		.backend = &probe->backend,
+		.hostname = node->settings->hostname,
+		.cluster = node->identity.cluster,
+		.notify = lmtp_event,
+		.owner = probe,
+	};
+
+	if (probe->backend.lmtp.len > 0) {
+		probe->lmtp_dial = lmtp_dial_open(node->main, &options);
+		return;
+	}
+	probe->lmtp.done = probe->lmtp.ok = true;
+	buf_add_str(&probe->lmtp.text, "no address is set, so mail for its "
+				       "users is deferred; see --lmtp");
+}
+
+/* ---- the backends and their users; on a worker ---- */
+
+static void add_assigned_user(struct store_txn *txn, struct slice name,
+			      struct buf *user)
+{
+	struct directory_account account;
+	struct directory_walk walk;
+
+	directory_account_walk(&walk, txn, SLICE_NONE);
+	while (user->len == 0 && directory_account_next(&walk, &account))
+		if (slice_eq_nocase(account.backend, name))
+			buf_add_slice(user, account.user);
+	directory_walk_end(&walk);
+}
+
+static void add_located_user(struct store_txn *txn, struct slice name,
+			     struct buf *user)
+{
+	struct directory_mailbox mailbox;
+	struct directory_backend backend;
+	struct directory_walk walk;
+
+	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
+	while (user->len == 0 && directory_mailbox_next(&walk, &mailbox))
+		if (names_is_root(mailbox.name) &&
+		    directory_mailbox_home(txn, &mailbox, &backend) ==
+			    DIRECTORY_HOME_LOCATED &&
+		    slice_eq_nocase(backend.name, name))
+			(void)names_add_owner(mailbox.name, user);
+	directory_walk_end(&walk);
+}
+
+static void add_probe(struct admin_call *call, struct store_txn *txn,
+		      const struct directory_backend *backend)
+{
+	struct check *check = call->state;
+	struct probe *probe = &check->probes[check->count++];
+	struct buf user = { 0 };
+
+	probe->call = call;
+	probe->backend = *backend;
+	directory_backend_keep(&probe->backend, &check->arena);
+	buf_add_slice(&user, admin_text_or_none(call, "user"));
+	add_assigned_user(txn, backend->name, &user);
+	add_located_user(txn, backend->name, &user);
+	probe->user = arena_slice(&check->arena, buf_slice(&user));
+	buf_fini(&user);
+}
+
+static void load(struct admin_call *call)
+{
+	struct store_env *env = replica_env(node_directory(call->node));
+	struct slice name = admin_text_or_none(call, "name");
+	struct check *check = call->state;
+	struct directory_backend backend;
+	struct directory_walk walk;
+	struct store_txn *txn;
+
+	check->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	if (check->err)
+		return;
+	check->probes = arena_zalloc(&check->arena, DIRECTORY_BACKENDS_MAX,
+				     sizeof(*check->probes));
+	directory_backend_walk(&walk, txn);
+	while (check->count < DIRECTORY_BACKENDS_MAX &&
+	       directory_backend_next(&walk, &backend))
+		if (!name.data || slice_eq_nocase(name, backend.name))
+			add_probe(call, txn, &backend);
+	directory_walk_end(&walk);
+	check->err = store_txn_error(txn);
+	store_end(&txn);
+}
+
+/* ---- the command ---- */
+
+static void stop(struct admin_call *call)
+{
+	admin_fail(call, ERR_UNAVAILABLE, "the node is stopping");
+}
+
+static void start(struct admin_call *call)
+{
+	struct slice name = admin_text_or_none(call, "name");
+	struct check *check = call->state;
+
+	if (call->node->stopping) {
+		stop(call);
+	} else if (check->err) {
+		admin_fail(call, check->err, "cannot read the directory: %s",
+			   err_text(check->err));
+	} else if (check->count == 0 && name.data) {
+		admin_fail(call, ERR_NOTFOUND,
+			   "backend \"%.*s\" does not exist", SLICE_FMT(name));
+	} else {
+		call->stop = stop;
+		for (size_t i = 0; i < check->count; i++) {
+			struct probe *probe = &check->probes[i];
+
+			start_imap(probe,
+				   probe->user.len > 0 ? probe->user
+						       : SLICE_LIT(PROBE_USER),
+				   imap_done);
+			start_lmtp(probe);
+		}
+		end_if_done(call);
+	}
+}
+
+static void begin(struct admin_call *call)
+{
+	admin_on_pool(call, load, start);
+}
+
+void admin_backend_check(struct admin_call *call)
+{
+	call->state = mem_zalloc(1, sizeof(struct check));
+	call->fini = check_fini;
+	admin_read_index(call, 0, begin);
+}

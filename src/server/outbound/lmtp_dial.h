@@ -1,0 +1,59 @@
+/*
+ * An LMTP connection to a foreign backend: lmtp/client.h on a stream, with
+ * timeouts. Everything happens on one loop.
+ */
+#ifndef SERVER_LMTP_DIAL_H
+#define SERVER_LMTP_DIAL_H
+
+#include "cluster/directory/backends.h"
+#include "io/stream.h"
+#include "lmtp/client.h"
+
+#define LMTP_DIAL_COMMAND_MS 30000  /* for the setup, and for each command */
+#define LMTP_DIAL_DELIVERY_MS 60000 /* for each reply after the message */
+#define LMTP_DIAL_STALL_MS 60000    /* the server reads nothing */
+
+struct lmtp_dial;
+
+enum lmtp_dial_event {
+	LMTP_DIAL_READY,  /* send MAIL */
+	LMTP_DIAL_REPLY,  /* `text` is the reply: "250 2.1.5 OK" */
+	LMTP_DIAL_ROOM,   /* lmtp_dial_is_full may have changed */
+	LMTP_DIAL_FAILED, /* `text` says why; only lmtp_dial_close is left */
+};
+
+/* Never called inside a call of the owner. `text` is borrowed. */
+typedef void lmtp_dial_notify(void *owner, enum lmtp_dial_event event,
+			      const char *text);
+
+struct lmtp_dial_options {
+	const struct directory_backend *backend; /* with an LMTP address */
+	const char *hostname;
+	const struct io_addr *client; /* may be NULL */
+	unsigned ttl;
+	const char *cluster;
+	lmtp_dial_notify *notify;
+	void *owner;
+};
+
+/* Copies the options and the backend. */
+struct lmtp_dial *lmtp_dial_open(struct io_loop *loop,
+				 const struct lmtp_dial_options *options);
+
+/* At any time; no event follows. *dialp becomes NULL, or may be. */
+void lmtp_dial_close(struct lmtp_dial **dialp);
+
+/* As in lmtp/client.h. Once the connection is failing they do nothing. */
+void lmtp_dial_mail(struct lmtp_dial *dial,
+		    const struct lmtp_envelope *envelope);
+void lmtp_dial_rcpt(struct lmtp_dial *dial, struct slice path);
+void lmtp_dial_data(struct lmtp_dial *dial);
+void lmtp_dial_add(struct lmtp_dial *dial, struct slice bytes);
+
+/* False: the connection is failing, and the message was not ended. */
+bool lmtp_dial_end(struct lmtp_dial *dial);
+
+/* Add no more until LMTP_DIAL_ROOM or LMTP_DIAL_FAILED. */
+bool lmtp_dial_is_full(const struct lmtp_dial *dial);
+
+#endif
