@@ -341,6 +341,7 @@ struct imap_command {
 	struct slice tag;
 	enum imap_kind kind;
 	bool uid; /* UID was in front: FETCH STORE SEARCH COPY MOVE EXPUNGE */
+	struct slice text; /* as sent, after the name; empty for APPEND */
 	union {
 		struct imap_append append;
 		struct imap_authenticate authenticate;

@@ -349,7 +349,8 @@ static enum imap_feed read_text(struct imap_parser *parser, struct slice text,
 		return read_append(parser, text, marker);
 	if (marker != NULL)
 		return announce_argument(parser, marker);
-	scan_init(parser, &scan, arena_slice(parser->arena, text));
+	parser->command->text = arena_slice(parser->arena, text);
+	scan_init(parser, &scan, parser->command->text);
 	if (!imap_grammar_args(&scan, parser->command))
 		return refuse_line(parser, NULL, scan.error);
 	return end_done(parser);

@@ -35,7 +35,9 @@
 #include "imap/view.h"
 #include "imap/words.h"
 
-struct imap_search; /* imap/search.h */
+struct imap_command; /* imap/command.h */
+struct imap_pass;    /* imap/pass.h */
+struct imap_search;  /* imap/search.h */
 
 /* What a request is about. */
 enum imap_ask_subject {
@@ -81,7 +83,8 @@ enum imap_ask_subject {
 	X(SET_ACL,   LOG,       NAME,     NO_RETRY,    op_set_acl_begin)   \
 	X(RIGHTS,    DIRECTORY, NAME,     NO_RETRY,    op_rights_begin)    \
 	X(CHANGES,   COPY,      SELECTED, NO_RETRY,    op_changes_begin)   \
-	X(TURN,      DIRECTORY, SESSION,  NO_RETRY,    turn_begin)
+	X(TURN,      DIRECTORY, SESSION,  NO_RETRY,    turn_begin)         \
+	X(BACKEND,   DIRECTORY, SESSION,  NO_RETRY,    op_backend_begin)
 /* clang-format on */
 
 enum imap_ask_kind {
@@ -156,6 +159,7 @@ struct imap_list_entry {
 	bool has_children; /* visible ones */
 	bool no_inferiors; /* may not have children */
 	bool subscribed;
+	bool foreign;            /* on another server (imap/pass.h) */
 	bool shared_with_others; /* RFC 5258 does not need it; for clients'
 				    icons */
 	uint32_t special_use;    /* enum imap_special_use */
@@ -327,6 +331,11 @@ struct imap_ask_turn {
 	struct imap_ask ask;
 	uint32_t delay_ms;
 };
+
+/*
+ * IMAP_ASK_BACKEND is a bare struct imap_ask. It is answered when the session's
+ * pass may be able to go on.
+ */
 
 #define IMAP_STRUCTURE_RETRY_MS 50
 
@@ -542,6 +551,20 @@ struct imap_port {
 
 	/* Seconds since 1970 UTC: SEARCH YOUNGER and OLDER. */
 	int64_t (*now_s)(struct imap_port *port);
+
+	/*
+	 * The session's pass, if `command` is NULL or names a mailbox that may
+	 * be on another server; else NULL. It outlives the session. May be
+	 * NULL.
+	 */
+	struct imap_pass *(*passes)(struct imap_port *port,
+				    const struct imap_command *command);
+
+	/*
+	 * After login: whether another server that has mailboxes lacks the
+	 * capability. May be NULL.
+	 */
+	bool (*withholds)(struct imap_port *port, const char *capability);
 
 	/* Octet stream: TLS handshake after the output so far was sent. */
 	void (*starttls)(struct imap_port *port);

@@ -28,8 +28,8 @@ void session_ask_new(struct imap_session *session, enum imap_ask_kind kind)
 	session->ask.head.arena = &session->arena;
 }
 
-static void send_ask(struct imap_session *session, struct imap_ask *ask,
-		     session_resume *resume)
+void session_send(struct imap_session *session, struct imap_ask *ask,
+		  session_resume *resume)
 {
 	MUST(!session->asking);
 	session->asking = true;
@@ -43,7 +43,7 @@ static void send_ask(struct imap_session *session, struct imap_ask *ask,
 
 void session_ask(struct imap_session *session, session_resume *resume)
 {
-	send_ask(session, &session->ask.head, resume);
+	session_send(session, &session->ask.head, resume);
 }
 
 void session_ask_sync(struct imap_session *session, session_resume *resume)
@@ -52,7 +52,7 @@ void session_ask_sync(struct imap_session *session, session_resume *resume)
 	session->sync.ask.arena = &session->report.arena;
 	session->sync.ask.err = ERR_NONE;
 	session->sync.ask.owner = NULL;
-	send_ask(session, &session->sync.ask, resume);
+	session_send(session, &session->sync.ask, resume);
 }
 
 void session_yield(struct imap_session *session, uint32_t delay_ms,
@@ -62,7 +62,7 @@ void session_yield(struct imap_session *session, uint32_t delay_ms,
 		.ask = { .kind = IMAP_ASK_TURN, .arena = &session->arena },
 		.delay_ms = delay_ms,
 	};
-	send_ask(session, &session->turn.ask, go_on);
+	session_send(session, &session->turn.ask, go_on);
 }
 
 /* ---- output ---- */
@@ -75,7 +75,9 @@ static bool is_output_high(const struct imap_session *session)
 /* A response has begun and not ended: nothing else may be written. */
 static bool is_in_line(const struct imap_session *session)
 {
-	return session_fetch_in_line(session) || session->results.cursor.begun;
+	return session_fetch_in_line(session) ||
+	       session->results.cursor.begun ||
+	       (session->passing && session->pass->in_line);
 }
 
 bool session_wait_output(struct imap_session *session, session_resume *go_on)
@@ -154,6 +156,9 @@ void session_err(struct imap_session *session, enum err err, bool wrote)
 
 static void command_free(struct imap_session *session)
 {
+	session_pass_end(session);
+	session->pass_declined = false;
+	session->foreign_statuses = NULL;
 	if (session->auth)
 		auth_exchange_free(&session->auth);
 	if (session->list_walk)
@@ -382,6 +387,8 @@ size_t imap_session_feed(struct imap_session *session, uint64_t now_ms,
 static void forget_answer(struct imap_session *session,
 			  const struct imap_ask *ask)
 {
+	if (session->passing && ask == session->pass->ask)
+		return; /* the pass frees it */
 	switch (ask->kind) {
 	case IMAP_ASK_SYNC:
 		imap_view_unref(&session->sync.now);
@@ -426,6 +433,7 @@ static void forget_answer(struct imap_session *session,
 	case IMAP_ASK_SET_ACL:
 	case IMAP_ASK_RIGHTS:
 	case IMAP_ASK_TURN:
+	case IMAP_ASK_BACKEND:
 		break; /* the answer owns nothing outside the arena */
 	}
 }

@@ -38,9 +38,7 @@ void session_append_free(struct imap_session *session)
 	mem_free(append);
 }
 
-/* The literal is not taken; the command ends with this answer. */
-static void refuse(struct imap_session *session, enum imap_status_word word,
-		   enum imap_code code, const char *text)
+bool session_append_stop(struct imap_session *session)
 {
 	struct slice tag = imap_parser_tag(session->parser);
 
@@ -48,10 +46,19 @@ static void refuse(struct imap_session *session, enum imap_status_word word,
 	if (!imap_parser_refuse(session->parser)) {
 		session_bye(session, IMAP_CODE_TOOBIG,
 			    "literal is too large to skip");
-		return;
+		return false;
 	}
 	MUST(slice_eq(tag, session->command->tag));
 	session->phase = PHASE_RUN;
+	return true;
+}
+
+/* The literal is not taken; the command ends with this answer. */
+static void refuse(struct imap_session *session, enum imap_status_word word,
+		   enum imap_code code, const char *text)
+{
+	if (!session_append_stop(session))
+		return;
 	imap_code(session_end_begin(session, word), code);
 	session_end_text(session, text);
 }
@@ -140,8 +147,13 @@ void session_append_literal(struct imap_session *session)
 	}
 	if (literal->size > session->config->append_limit)
 		refuse_err(session, ERR_TOO_BIG);
-	else
+	else if (!session_pass_literal(session))
 		begin(session, false);
+}
+
+void session_append_here(struct imap_session *session)
+{
+	begin(session, false);
 }
 
 /* ---- octets ---- */
@@ -173,6 +185,10 @@ void session_append_body(struct imap_session *session, struct slice octets)
 	struct buf text = { 0 };
 	bool has_room;
 
+	if (session->passing) {
+		session_pass_body(session, octets);
+		return;
+	}
 	if (item->form != IMAP_APPEND_LITERAL8) {
 		mail_strip_feed(&append->line_ends, octets, &text);
 		octets = buf_slice(&text);
@@ -221,7 +237,8 @@ static void uploaded(struct imap_session *session)
 
 void session_append_body_end(struct imap_session *session)
 {
-	ask_upload(session, true, uploaded);
+	if (!session->passing)
+		ask_upload(session, true, uploaded);
 }
 
 bool session_append_is_stored(const struct imap_session *session)

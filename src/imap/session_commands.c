@@ -31,6 +31,14 @@ bool session_is_private(const struct imap_session *session)
 	       session->config->plain_without_tls;
 }
 
+static bool is_withheld(const struct imap_session *session, const char *name)
+{
+	struct imap_port *port = session->port;
+
+	return session->state != IMAP_STATE_NONAUTH && port->withholds &&
+	       port->withholds(port, name);
+}
+
 size_t session_capabilities(const struct imap_session *session,
 			    const char **names)
 {
@@ -38,7 +46,8 @@ size_t session_capabilities(const struct imap_session *session,
 
 	/* LITERAL+ is offered only to who is known; LITERAL- before. */
 	for (size_t i = 0; i < ARRAY_LEN(always); i++)
-		names[count++] = always[i];
+		if (!is_withheld(session, always[i]))
+			names[count++] = always[i];
 	if (session->state == IMAP_STATE_NONAUTH) {
 		names[2] = "LITERAL-";
 		if (session->can_starttls && !session->tls)
@@ -55,7 +64,8 @@ size_t session_capabilities(const struct imap_session *session,
 		return count;
 	}
 	for (size_t i = 0; i < ARRAY_LEN(after_login); i++)
-		names[count++] = after_login[i];
+		if (!is_withheld(session, after_login[i]))
+			names[count++] = after_login[i];
 	/* One limit for all mailboxes (RFC 7889 section 2). */
 	names[count++] = session->append_limit;
 	return count;
@@ -117,7 +127,8 @@ static void run_enable(struct imap_session *session)
 
 		for (size_t j = 0; j < args->count; j++)
 			asked |= slice_eq_nocase(args->capabilities[j], name);
-		if (asked && enable(session, name))
+		if (asked && !is_withheld(session, known[i]) &&
+		    enable(session, name))
 			enabled[count++] = known[i];
 	}
 	imap_write_enabled(&session->out, enabled, count);
@@ -219,6 +230,11 @@ void session_run(struct imap_session *session)
 	MUST((size_t)kind < ARRAY_LEN(runs) && runs[kind]);
 	if (!(states & session->state))
 		session_bad(session, why_not_now(session, states));
-	else
-		runs[kind](session);
+	else if (!session_pass_command(session))
+		session_run_here(session);
+}
+
+void session_run_here(struct imap_session *session)
+{
+	runs[session->command->kind](session);
 }

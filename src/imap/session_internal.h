@@ -13,6 +13,7 @@
 #include "auth/exchange.h"
 #include "imap/command.h"
 #include "imap/parser.h"
+#include "imap/pass.h"
 #include "imap/search.h"
 #include "imap/session.h"
 #include "imap/writer.h"
@@ -130,7 +131,8 @@ struct imap_session {
 
 	struct fetch_memory *fetch_memory; /* may be NULL */
 	struct session_mailbox mailbox;
-	bool left; /* another one; the client is to hear of it */
+	bool left;              /* another one; the client is to hear of it */
+	struct imap_pass *pass; /* the port's; NULL until it is needed */
 
 	/* the command under way */
 	struct imap_command *command;
@@ -154,6 +156,10 @@ struct imap_session {
 	struct arena slice_arena;        /* of one answer of LIST or ROWS */
 	struct list_status *list_status; /* session_list.c */
 	struct list_status **list_status_end;
+	struct imap_pass_name *foreign_statuses;
+	bool passing;         /* the pass has the command */
+	bool passing_literal; /* and has not accepted its literal yet */
+	bool pass_declined;   /* it has been offered this COPY */
 
 	union {
 		struct imap_ask head;
@@ -200,6 +206,10 @@ static inline bool session_utf8(const struct imap_session *session)
  */
 void session_ask_new(struct imap_session *session, enum imap_ask_kind kind);
 void session_ask(struct imap_session *session, session_resume *resume);
+
+/* Sends an ask whose storage is the caller's. */
+void session_send(struct imap_session *session, struct imap_ask *ask,
+		  session_resume *resume);
 
 /*
  * Much output waits to be sent: true, and `go_on` runs when it was. To be
@@ -269,6 +279,9 @@ void session_drop(struct imap_session *session);
 /* Runs session->command. */
 void session_run(struct imap_session *session);
 
+/* The same without offering it to the pass. */
+void session_run_here(struct imap_session *session);
+
 /* Capabilities in the present state; for greeting, CAPABILITY and codes. */
 #define SESSION_CAPABILITIES_MAX 64
 size_t session_capabilities(const struct imap_session *session,
@@ -317,6 +330,9 @@ void session_run_unselect(struct imap_session *session);
 
 /* Leaves the selected mailbox without a word; nothing if there is none. */
 void session_unselect(struct imap_session *session);
+
+/* Leaves it with a CLOSED response. */
+void session_leave_for_select(struct imap_session *session);
 void session_select_free(struct imap_session *session);
 
 /* Copies the names; true if they differ from those known so far. */
@@ -352,6 +368,7 @@ void session_add_own(struct imap_session *session, const uint64_t *modseqs,
 /* The command's tagged OK carries HIGHESTMODSEQ, for who uses QRESYNC. */
 void session_end_modseq(struct imap_session *session);
 void session_run_noop(struct imap_session *session);
+void session_begin_idle(struct imap_session *session);
 void session_run_idle(struct imap_session *session);
 void session_idle_line(struct imap_session *session, struct slice line);
 void session_idle_changed(struct imap_session *session);
@@ -405,12 +422,35 @@ void session_run_copy(struct imap_session *session);
 
 /* A literal of APPEND is announced: take it, or refuse the command. */
 void session_append_literal(struct imap_session *session);
+
+/* The same after the pass has declined it. */
+void session_append_here(struct imap_session *session);
+
+/* Skips the rest of the command. False: the connection was closed instead. */
+must_use bool session_append_stop(struct imap_session *session);
 void session_append_body(struct imap_session *session, struct slice octets);
 void session_append_body_end(struct imap_session *session);
 void session_run_append(struct imap_session *session);
 /* All that has come of an APPEND is stored, and its end has not come. */
 bool session_append_is_stored(const struct imap_session *session);
 void session_append_free(struct imap_session *session);
+
+/* ---- session_pass.c ---- */
+
+/* Each offers the command to the pass. True: the pass has taken it. */
+must_use bool session_pass_command(struct imap_session *session);
+must_use bool session_pass_copy(struct imap_session *session);
+must_use bool session_pass_statuses(struct imap_session *session);
+must_use bool session_pass_literal(struct imap_session *session);
+
+/* While session->passing. */
+void session_pass_body(struct imap_session *session, struct slice bytes);
+void session_pass_idle_end(struct imap_session *session);
+void session_pass_resume(struct imap_session *session);
+
+bool session_pass_is_selected(const struct imap_session *session);
+void session_pass_unselect(struct imap_session *session);
+void session_pass_end(struct imap_session *session);
 
 /*
  * The UIDs that a command's set names in the view, in `uids` (initialised

@@ -78,6 +78,16 @@ static const struct imap_list *args_of(const struct imap_session *session)
 	return &session->command->list;
 }
 
+static void add_foreign_status(struct imap_session *session, struct slice name)
+{
+	struct imap_pass_name *status =
+		ARENA_NEW(&session->arena, struct imap_pass_name);
+
+	status->name = arena_slice(&session->arena, name);
+	status->next = session->foreign_statuses;
+	session->foreign_statuses = status;
+}
+
 static void told(void *arg, const struct imap_list_entry *entry,
 		 const struct imap_list_line *line)
 {
@@ -89,6 +99,10 @@ static void told(void *arg, const struct imap_list_entry *entry,
 	    !entry->exists || !entry->selectable ||
 	    !(entry->rights & IMAP_RIGHT_READ))
 		return;
+	if (entry->foreign) {
+		add_foreign_status(session, entry->name);
+		return;
+	}
 	status = ARENA_NEW(&session->arena, struct list_status);
 	status->name = arena_slice(&session->arena, entry->name);
 	*session->list_status_end = status;
@@ -112,11 +126,11 @@ static void next_status(struct imap_session *session)
 {
 	if (session_wait_output(session, next_status))
 		return;
-	if (!session->list_status)
-		session_ok(session);
-	else
+	if (session->list_status)
 		ask_status(session, session->list_status->name,
 			   args_of(session)->status, list_status_answered);
+	else if (!session_pass_statuses(session))
+		session_ok(session);
 }
 
 static void ask_names(struct imap_session *session);

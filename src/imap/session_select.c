@@ -120,6 +120,7 @@ void session_unselect(struct imap_session *session)
 {
 	struct session_mailbox *mailbox = &session->mailbox;
 
+	session_pass_unselect(session);
 	if (!mailbox->open)
 		return;
 	session->port->close(session->port, mailbox->id);
@@ -307,6 +308,13 @@ static void tell_closed(struct imap_session *session)
 	session->left = false;
 }
 
+void session_leave_for_select(struct imap_session *session)
+{
+	session->left = session->state == IMAP_STATE_SELECTED;
+	session_unselect(session);
+	tell_closed(session);
+}
+
 #define RIGHTS_TO_CHANGE                                          \
 	(IMAP_RIGHT_WRITE | IMAP_RIGHT_SEEN | IMAP_RIGHT_INSERT | \
 	 IMAP_RIGHT_EXPUNGE | IMAP_RIGHT_DELETE_MESSAGE)
@@ -397,7 +405,7 @@ void session_run_select(struct imap_session *session)
 	 * The old mailbox is left even if the new one cannot be opened; CLOSED
 	 * is for clients that have enabled nothing, too (RFC 7162 3.2.11).
 	 */
-	session->left = session->mailbox.open;
+	session->left = session->state == IMAP_STATE_SELECTED;
 	session_unselect(session);
 	if (!args->mailbox.valid) {
 		tell_closed(session);

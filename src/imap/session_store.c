@@ -303,12 +303,15 @@ void session_run_copy(struct imap_session *session)
 			   session_name_fault(session, args->mailbox.raw));
 		return;
 	}
+	uidset_fini(&session->store_uids); /* the pass may have declined it */
 	if (!session_resolve(session, &args->set, &session->store_uids))
 		return;
 	if (!uidset_size(&session->store_uids)) {
 		session_ok(session);
 		return;
 	}
+	if (session_pass_copy(session))
+		return;
 	session_ask_new(session, IMAP_ASK_COPY);
 	session->ask.copy.mailbox_id = session->mailbox.id;
 	session->ask.copy.uids = &session->store_uids;

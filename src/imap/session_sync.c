@@ -568,8 +568,10 @@ static void idle_synced(struct imap_session *session)
 
 void session_idle_changed(struct imap_session *session)
 {
-	if (session->mailbox.open && session->mailbox.dirty &&
-	    !session_wait_output(session, session_idle_changed))
+	if (session->passing)
+		session_pass_resume(session);
+	else if (session->mailbox.open && session->mailbox.dirty &&
+		 !session_wait_output(session, session_idle_changed))
 		ask_sync(session, false, idle_synced);
 }
 
@@ -612,13 +614,18 @@ uint64_t session_idle_tick(struct imap_session *session)
 	return deadline;
 }
 
-void session_run_idle(struct imap_session *session)
+void session_begin_idle(struct imap_session *session)
 {
 	imap_write_continue(&session->out, SLICE_LIT("idling"));
 	session->phase = PHASE_IDLE;
 	session->idle_notify_at_ms =
 		session->now_ms + session->config->idle_notify_ms;
 	imap_parser_want_line(session->parser);
+}
+
+void session_run_idle(struct imap_session *session)
+{
+	session_begin_idle(session);
 	if (session->mailbox.open)
 		ask_sync(session, true, idle_synced);
 }
@@ -626,8 +633,10 @@ void session_run_idle(struct imap_session *session)
 void session_idle_line(struct imap_session *session, struct slice line)
 {
 	session->phase = PHASE_RUN;
-	if (slice_eq_nocase(line, SLICE_LIT("DONE")))
-		session_ok(session);
-	else
+	if (!slice_eq_nocase(line, SLICE_LIT("DONE")))
 		session_bad(session, "expected DONE");
+	else if (session->passing)
+		session_pass_idle_end(session);
+	else
+		session_ok(session);
 }

@@ -8,4 +8,13 @@ src_proxy_libproxy_a_SOURCES = \
 	src/proxy/channel_answer.c \
 	src/proxy/channel_ask.c \
 	src/proxy/channel_fields.c src/proxy/channel_fields.h \
+	src/proxy/pass.c src/proxy/pass.h src/proxy/pass_internal.h \
+	src/proxy/pass_append.c \
+	src/proxy/pass_copy.c src/proxy/pass_copy.h \
+	src/proxy/pass_list.c \
+	src/proxy/pass_names.c \
+	src/proxy/pass_read.c \
+	src/proxy/pass_select.c \
+	src/proxy/pass_sink.c \
+	src/proxy/pass_wire.c \
 	src/proxy/routes.c src/proxy/routes.h

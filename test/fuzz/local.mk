@@ -263,6 +263,16 @@ test_fuzz_fuzz_channel_SOURCES = test/fuzz/fuzz_channel.c
 test_fuzz_fuzz_channel_LDADD = $(PROXY_STACK)
 test_fuzz_fuzz_channel_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_pass
+test_fuzz_fuzz_pass_SOURCES = test/fuzz/fuzz_pass.c \
+	test/unit/imap/fake_mail.c \
+	test/unit/imap/fake_names.c \
+	test/unit/imap/fake_port.c test/unit/imap/fake_port.h \
+	test/unit/imap/fake_store.c test/unit/imap/fake_store.h \
+	test/unit/imap/fake_write.c
+test_fuzz_fuzz_pass_LDADD = $(PROXY_STACK)
+test_fuzz_fuzz_pass_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # server
 
 fuzz_programs += test/fuzz/fuzz_courier_wire

@@ -21,9 +21,9 @@ HOSTS = [(address, NAME) for address in ADDRESSES]
 
 
 class Masters(cluster.Cluster):
-    def __init__(self, settings="", **options):
+    def __init__(self, settings="", count=COUNT, **options):
         # one group for mail: there is none
-        super().__init__(COUNT, settings="mail_groups = 1;" + settings,
+        super().__init__(count, settings="mail_groups = 1;" + settings,
                          **options)
 
     def new_node(self):

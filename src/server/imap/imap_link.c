@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "server/conn/capacity.h"
 #include "server/imap/channel_near.h"
+#include "server/imap/foreign_pass.h"
 #include "server/imap/imap_cancel.h"
 #include "server/conn/dialog_limits.h"
 #include "server/imap/imap_id.h"
@@ -26,7 +27,7 @@ static void link_end(struct imap_link *link)
 
 void imap_link_channels_ended(struct imap_link *link)
 {
-	if (link->ending)
+	if (link->ending && list_empty(&link->channels) && !link->foreign)
 		link_end(link);
 }
 
@@ -222,12 +223,12 @@ static void core_ended(struct dialog *dialog)
 		append_abandon(&link->append);
 	if (link->list)
 		list_names_free(&link->list);
+	foreign_pass_end(link);
 	login_fini(&link->login);
 	buf_fini(&link->user.name);
 	link->ending = true;
 	channels_close(link);
-	if (list_empty(&link->channels))
-		link_end(link);
+	imap_link_channels_ended(link);
 }
 
 static const struct dialog_core core = {
@@ -337,6 +338,8 @@ static const struct imap_port port_table = {
 	.structure_enter = port_structure_enter,
 	.structure_leave = port_structure_leave,
 	.now_s = port_now_s,
+	.passes = foreign_passes,
+	.withholds = foreign_withholds,
 	.starttls = port_starttls,
 	.finished = port_finished,
 	.bye = port_bye,

@@ -18,6 +18,7 @@
 struct imap_op;
 struct append; /* op_append.c: uploads of the APPEND under way */
 struct list_names;
+struct foreign_pass;
 
 /* Whom the session serves; filled at login. */
 struct imap_user {
@@ -74,6 +75,7 @@ struct imap_link {
 	struct memory_ticket structure; /* of the FETCH under way */
 	struct list_names *list;        /* of a LIST that has more slices */
 	struct imap_op *starting;       /* begun inside the session's call */
+	struct foreign_pass *foreign;   /* foreign_pass.h; may be NULL */
 };
 
 /* A client has arrived; `implicit_tls`: on a port where TLS comes first. */
@@ -98,7 +100,7 @@ void imap_link_is_behind(struct imap_link *link);
 /* The session has seen the group at this log index. */
 void imap_link_saw(struct imap_link *link, uint32_t group, uint64_t index);
 
-/* The last channel has ended. */
+/* The last channel, or the last connection to a backend, has ended. */
 void imap_link_channels_ended(struct imap_link *link);
 
 /* The mailbox is not selected any more, or was not in the end. */

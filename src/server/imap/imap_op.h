@@ -213,6 +213,7 @@ imap_op_begin op_get_acl_begin;
 imap_op_begin op_set_acl_begin;
 imap_op_begin op_rights_begin;
 imap_op_begin op_changes_begin;
+imap_op_begin op_backend_begin;
 
 /* The halves of OPEN and STATUS that need a copy of the group. */
 void op_open_found_begin(struct imap_link *link, struct imap_ask *ask,

@@ -8,6 +8,7 @@
 #include "node/core/node.h"
 #include "node/mesh/loopback.h"
 #include "server/imap/channel_seat.h"
+#include "server/imap/foreign_shares.h"
 #include "server/imap/imap_link.h"
 
 static char *with_separator(const char *prefix, char separator)
@@ -52,6 +53,7 @@ void imap_service_open(struct server *server)
 		.login_failures = settings->login_failures_per_connection,
 		.plain_without_tls = settings->plain_without_tls,
 	};
+	imap->foreign_shares = foreign_shares_new(settings);
 	server->imap = imap;
 }
 
@@ -67,6 +69,7 @@ bool imap_service_is_busy(const struct server *server)
 
 void imap_service_close(struct server *server)
 {
+	foreign_shares_free(&server->imap->foreign_shares);
 	mem_free(server->imap->prefixes[0]);
 	mem_free(server->imap->prefixes[1]);
 	mem_free(server->imap);

@@ -17,6 +17,7 @@ struct imap_service {
 	atomic_bool channels_closed; /* new channels are refused */
 	atomic_uint seats;           /* channels served so far */
 	unsigned moves;              /* running MOVEs between groups (atomic) */
+	struct foreign_shares *foreign_shares;
 };
 
 /* The callbacks of its rows in the table of listeners (node_serve.c). */

@@ -5,6 +5,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/channel_route.c src/server/imap/channel_route.h \
 	src/server/imap/channel_seat.c src/server/imap/channel_seat.h \
 	src/server/imap/channel_wire.c src/server/imap/channel_wire.h \
+	src/server/imap/foreign_names.c src/server/imap/foreign_names.h \
+	src/server/imap/foreign_pass.c src/server/imap/foreign_pass.h \
+	src/server/imap/foreign_shares.c src/server/imap/foreign_shares.h \
+	src/server/imap/foreign_socket.c src/server/imap/foreign_socket.h \
 	src/server/imap/imap_cancel.c src/server/imap/imap_cancel.h \
 	src/server/imap/imap_copy.c src/server/imap/imap_copy.h \
 	src/server/imap/imap_id.c src/server/imap/imap_id.h \

@@ -25,7 +25,11 @@
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/user_lookup.h"
 #include "server/login/client_login.h"
+#include "server/imap/foreign_names.h"
+#include "server/imap/foreign_pass.h"
+#include "server/imap/foreign_shares.h"
 #include "server/imap/imap_op.h"
+#include "server/imap/imap_service.h"
 #include "server/imap/list_scope.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
@@ -34,6 +38,7 @@ struct listed {
 	struct slice name; /* client's, in the arena */
 	bool exists;
 	bool subscribed;
+	bool foreign;
 	bool has_children;
 	uint8_t special_use;
 	uint32_t rights;
@@ -112,12 +117,14 @@ static bool add_mailbox(struct list_op *op, struct store_txn *txn,
 					    mailbox, &link->user.identity);
 	struct listed *listed;
 
-	if (!(rights & RIGHT_LOOKUP) || !directory_is_served(mailbox))
+	if (!(rights & RIGHT_LOOKUP) ||
+	    !(directory_is_served(mailbox) || foreign_is_served(txn, mailbox)))
 		return false;
 	listed = add(op, mailbox->name);
 	if (!listed)
 		return false;
 	listed->exists = true;
+	listed->foreign = mailbox->group == 0;
 	listed->rights = rights;
 	listed->special_use = mailbox->special_use;
 	return true;
@@ -227,6 +234,28 @@ static void collect_shared(struct list_op *op, struct store_txn *txn)
 	directory_shared_walk_end(&walk);
 }
 
+/* The same on backends. */
+static void collect_foreign(struct list_op *op, struct store_txn *txn)
+{
+	const struct imap_link *link = op->op.link;
+	struct slice user = buf_slice(&link->user.name);
+	struct buf names = { 0 };
+	struct slice rest;
+
+	if (!op->scope.shared || !foreign_is_in_use(txn))
+		return;
+	foreign_shares_find(link->loop->node->server->imap->foreign_shares, txn,
+			    user, &names);
+	rest = buf_slice(&names);
+	while (wants_more(op) && rest.len > 0) {
+		struct slice name = slice_cut(&rest, 0);
+
+		if (!names_is_owner(name, user) && has_prefix(op, name))
+			collect_name(op, txn, name);
+	}
+	buf_fini(&names);
+}
+
 /* Subscribed names are marked by a second entry, merged after the sort. */
 static bool add_subscribed(struct list_op *op, struct slice internal)
 {
@@ -304,6 +333,22 @@ static void collect_exact(struct list_op *op, struct store_txn *txn)
 	buf_fini(&internal);
 }
 
+/* What the user's home backend has told the session. */
+static void collect_marks(struct list_op *op)
+{
+	const struct pass_mark *marks;
+	size_t count = foreign_marks(op->op.link, &marks);
+
+	for (size_t i = 0; i < count; i++) {
+		struct listed *listed = add(op, marks[i].name);
+
+		if (!listed)
+			continue;
+		listed->subscribed = marks[i].subscribed;
+		listed->special_use = (uint8_t)marks[i].special_use;
+	}
+}
+
 static int by_name(const void *a, const void *b)
 {
 	const struct listed *left = a;
@@ -326,6 +371,7 @@ static void merge(struct list_names *list)
 			continue;
 		}
 		last->exists |= listed->exists;
+		last->foreign |= listed->foreign;
 		last->subscribed |= listed->subscribed;
 		last->special_use |= listed->special_use;
 		last->rights |= listed->rights;
@@ -379,10 +425,12 @@ static void collect(struct imap_op *base)
 		collect_tree(op, txn);
 	}
 	collect_shared(op, txn);
+	collect_foreign(op, txn);
 	if (op->exact)
 		collect_exact(op, txn);
 	else
 		collect_subscribed(op, txn);
+	collect_marks(op);
 	op->err = client_login_owns_name(txn, &base->link->user)
 			  ? store_txn_error(txn)
 			  : ERR_UNAVAILABLE;
@@ -405,6 +453,7 @@ static void give(struct imap_ask_list *ask, const struct listed *listed)
 		.selectable = listed->exists,
 		.has_children = listed->has_children,
 		.subscribed = listed->subscribed,
+		.foreign = listed->foreign,
 		.special_use = listed->special_use,
 		.rights = imap_rights_of(listed->rights),
 	};

@@ -8,6 +8,7 @@
  * the name by the time it is applied (ERR_STALE), the op starts again.
  */
 #include "cluster/directory/name_rules.h"
+#include "server/imap/foreign_names.h"
 #include "server/imap/imap_op.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
@@ -308,10 +309,13 @@ static void subscribe_encode(struct imap_op *base)
 	if (!imap_op_read(base, node_directory(base->link->loop->node), &txn))
 		return;
 	err = imap_find(base->link, txn, ask->name, ask->ask.arena, &op->found);
-	if (!imap_op_read_end(base, &txn))
-		return;
 	if (!err)
 		err = imap_found_needs(&op->found, RIGHT_LOOKUP);
+	else if (op->found.name.len &&
+		 foreign_is_listed(base->link, txn, op->found.name))
+		err = ERR_NONE;
+	if (!imap_op_read_end(base, &txn))
+		return;
 	/* A name that is gone may be unsubscribed. */
 	if (err == ERR_NOTFOUND && !ask->subscribe && op->found.name.len)
 		err = ERR_NONE;

@@ -268,6 +268,7 @@ static enum err answer(struct fake_port *port, struct imap_ask *ask)
 	case IMAP_ASK_APPEND:
 		return fake_append(port, ASK(imap_ask_append));
 	case IMAP_ASK_TURN:
+	case IMAP_ASK_BACKEND:
 		return ERR_NONE;
 	case IMAP_ASK_CHANGES:
 		return fake_changes(port, ASK(imap_ask_changes));
