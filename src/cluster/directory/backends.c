@@ -4,6 +4,8 @@
  */
 #include "cluster/directory/backends.h"
 
+#include "cluster/directory/migration.h"
+
 const char *directory_backend_tls_name(enum directory_backend_tls tls)
 {
 	switch (tls) {
@@ -122,4 +124,15 @@ enum directory_home directory_user_home(struct store_txn *txn,
 	return directory_backend_default(txn, backend_r)
 		       ? DIRECTORY_HOME_DEFAULT
 		       : DIRECTORY_HOME_NONE;
+}
+
+bool directory_user_is_migrating(struct store_txn *txn, struct slice user)
+{
+	struct buf inbox = { 0 };
+	bool migrating;
+
+	names_add_inbox(user, &inbox);
+	migrating = directory_tree_is_migrating(txn, buf_slice(&inbox));
+	buf_fini(&inbox);
+	return migrating;
 }

@@ -136,4 +136,7 @@ directory_mailbox_home(struct store_txn *txn,
 		       const struct directory_mailbox *mailbox,
 		       struct directory_backend *backend_r);
 
+/* Whether a migration or an import is staging mail for the user. */
+bool directory_user_is_migrating(struct store_txn *txn, struct slice user);
+
 #endif

@@ -4,6 +4,7 @@
  */
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/migration.h"
 
 /* ---- BACKEND_PUT ---- */
 
@@ -58,6 +59,19 @@ static bool has_users(struct store_txn *txn, struct slice name)
 	return found;
 }
 
+static bool has_migrations(struct store_txn *txn, struct slice name)
+{
+	struct directory_migration migration;
+	struct directory_walk walk;
+	bool found = false;
+
+	directory_migration_walk(&walk, txn, SLICE_NONE);
+	while (!found && directory_migration_next(&walk, &migration))
+		found = slice_eq_nocase(migration.from, name);
+	directory_walk_end(&walk);
+	return found;
+}
+
 void directory_apply_backend_drop(struct directory_apply *a)
 {
 	struct directory_backend_drop command;
@@ -67,7 +81,8 @@ void directory_apply_backend_drop(struct directory_apply *a)
 
 	if (!err && !directory_backend_find(a->txn, command.name, &backend))
 		err = ERR_NOTFOUND;
-	if (!err && has_users(a->txn, command.name))
+	if (!err && (has_users(a->txn, command.name) ||
+		     has_migrations(a->txn, command.name)))
 		err = ERR_INUSE;
 	if (err)
 		directory_refuse(a, err);
@@ -140,14 +155,19 @@ static enum err change_account(struct directory_apply *a,
 			       struct directory_user *user)
 {
 	struct directory_account account;
+	struct slice before;
 	bool was_assigned;
 	enum err err;
 
 	directory_account_get(a->txn, user->name, &account);
-	was_assigned = account.backend.len > 0;
+	before = account.backend;
+	was_assigned = before.len > 0;
 	err = account_edit(a, command, &account);
 	if (err)
 		return err;
+	if (!slice_eq_nocase(before, account.backend) &&
+	    directory_user_is_migrating(a->txn, user->name))
+		return ERR_INUSE;
 	if (!was_assigned && account.backend.len > 0 && user->mailboxes > 0 &&
 	    !has(command, DIRECTORY_ACCOUNT_HIDE))
 		return ERR_HASCHILDREN;

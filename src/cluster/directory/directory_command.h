@@ -455,7 +455,7 @@ struct directory_backend_put {
 	struct directory_backend backend;
 };
 
-/* NOTFOUND; INUSE: a user is assigned to it. */
+/* NOTFOUND; INUSE: a user is assigned to it, or a migration reads it. */
 struct directory_backend_drop {
 	struct slice name;
 };
@@ -480,7 +480,7 @@ enum directory_account_field {
  *
  * NOTFOUND: no such user; NONEXISTENT_PARENT: no such backend; HASCHILDREN: the
  * user has local mailboxes, and HIDE is not set; STALE: the keys have changed;
- * and the refusals of LOGIN_ADD.
+ * INUSE: the user is being migrated; and the refusals of LOGIN_ADD.
  */
 struct directory_account_set {
 	uint8_t fields; /* enum directory_account_field */

@@ -13,6 +13,7 @@
 struct before {
 	struct directory_user user; /* id 0: unknown; no valid slices */
 	bool assigned;
+	bool migrating; /* and the request would change the backend */
 	bool backend_exists;
 };
 
@@ -40,6 +41,12 @@ static bool read_before(struct admin_call *call, struct before *before_r)
 			       admin_text_or_none(call, "name"), &user)) {
 		before_r->user = user;
 		directory_account_get(txn, user.name, &account);
+		before_r->migrating =
+			directory_user_is_migrating(txn, user.name) &&
+			(is_given(call, "backend") ||
+			 is_given(call, "local")) &&
+			!slice_eq_nocase(account.backend,
+					 admin_text_or_none(call, "backend"));
 	}
 	before_r->assigned = account.backend.len > 0;
 	before_r->backend_exists = directory_backend_find(
@@ -111,6 +118,14 @@ static void propose(struct admin_call *call)
 
 	if (!read_before(call, &before))
 		return;
+	if (before.migrating) {
+		admin_fail(
+			call, ERR_INUSE,
+			"user \"%.*s\" is being migrated; finish that, or end "
+			"it with `murderctl migrate abort`",
+			SLICE_FMT(command.account.user));
+		return;
+	}
 	if (is_given(call, "backend") && !before.assigned &&
 	    before.user.mailboxes > 0) {
 		if (!may_hide(call, &before.user))

@@ -15,6 +15,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/directory/test_migration.c \
 	test/unit/cluster/directory/test_names.c \
 	test/unit/cluster/directory/test_namespace.c \
+	test/unit/cluster/directory/test_backends.c \
 	test/unit/cluster/directory/test_quarantine.c \
 	test/unit/cluster/directory/test_rights.c \
 	test/unit/cluster/directory/test_user_lookup.c \
