@@ -76,6 +76,10 @@ Logins from *limits.trusted_networks* and over Unix sockets never wait for a tur
 only the reply to a wrong password gets slower. A trusted webmail host or proxy
 must therefore limit password guessing itself.
 
+A user who lives on a foreign backend (see *murderctl backend add*) is logged in
+there, and the node relays the session. The backend checks the password, and the
+throttle applies as above. See also *login.learn* in *murderd.conf*(5).
+
 Clients that use GNU SASL, such as Debian's mutt, cannot do SCRAM with a password
 that contains a character newer than Unicode 3.2, such as ₹ or an emoji. Configure
 them to use PLAIN (mutt: *set imap_authenticators = plain*).
@@ -149,6 +153,7 @@ tokens are never logged.
 	A successful login. Fields: *user*, *mech*, *tls*. After a login for another
 	user, *by* is the proxy or administrator, here and in *event=logout*. Behind
 	a load balancer or an IMAP proxy, *via* is its address.
+	A relayed session has *backend*.
 
 *event=login_failed*
 	A failed login, at level "warn". The *reason* is one of:
@@ -166,6 +171,13 @@ tokens are never logged.
 	The end of an authenticated connection. Fields: *reason*, *user*,
 	*duration_ms*, *commands*, *bytes_in*, *bytes_out*.
 
+*event=learned*, *event=learn_failed*
+	*login.learn* has stored the password of *user* that *backend* accepted, or
+	could not, for a *reason*. The login goes on in both cases.
+
+*event=session_moved*
+	A session of *user* that was relayed to *backend* continues in this cluster.
+
 *event=disconnect*
 	The end of a connection that never logged in, at level "debug".
 
@@ -173,6 +185,16 @@ tokens are never logged.
 	A command, login or connection was refused. The *reason* *throttled* means
 	too many failed logins. Each thread logs at most 100 such lines per second;
 	*left_out* counts the suppressed lines.
+
+	A login on a foreign *backend* is refused with one of these reasons, and
+	*error* has the details:
+
+	- *backend_unavailable*: it cannot be reached, or fails temporarily
+	- *proxy_user*: the login needs a proxy user, and there is none or the
+	  backend refuses it
+	- *no_record*: a user of a Cyrus backend could not be added to the directory
+	- *proxy_loop*: the login has passed through too many proxies, or too many
+	  logins of the user wait for the backend
 
 *event=proxy_refused*
 	A connection to a listener with *proxy_protocol* was closed. Fields:

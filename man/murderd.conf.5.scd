@@ -202,6 +202,17 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 	Failed logins for all users from one address after which further attempts
 	are throttled. Range: 0 (no limit) to 100000. Default: 30.
 
+*login.learn*
+	If true, a password that a foreign backend accepts is stored as SCRAM keys,
+	in place of the user's previous ones. An unknown user is added as a user of
+	that backend. The password then still works after the user's migration.
+	Default: false.
+
+*login.scram_with_backends*
+	If false, IMAP does not advertise SCRAM while any foreign backend is
+	recorded, because SCRAM fails for a user without stored keys. It is accepted
+	either way. Default: false.
+
 *login.stale_max*
 	How long a node accepts logins while it cannot reach a majority of the
 	directory's voters. Range: "0s" (no limit) to "30d". Default: "0s".

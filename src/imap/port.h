@@ -147,6 +147,7 @@ struct imap_ask_password {
 	bool early;            /* only the verdict: see struct auth_login */
 	/* answer */
 	struct slice user; /* whom the session serves: normalised name */
+	bool relayed;      /* a foreign backend serves that user */
 };
 
 /* ---- names ---- */

@@ -201,6 +201,11 @@ static void next_command(struct imap_session *session)
 			: session->now_ms + session->config->idle_timeout_ms;
 }
 
+void session_next_command(struct imap_session *session)
+{
+	next_command(session);
+}
+
 static void count_bad(struct imap_session *session)
 {
 	if (++session->bad >= IMAP_BAD_MAX)
@@ -500,6 +505,7 @@ static void set_transport(struct imap_session *session,
 	session->tls = transport->tls;
 	session->local = transport->local;
 	session->can_starttls = transport->can_starttls;
+	session->hides_scram = transport->hides_scram;
 	buf_clear(&session->tls_unique);
 	buf_add_slice(&session->tls_unique, transport->tls_unique);
 	buf_clear(&session->exporter);
@@ -686,6 +692,11 @@ void imap_session_end(struct imap_session *session, uint64_t now_ms,
 {
 	session->now_ms = now_ms;
 	session_bye(session, IMAP_CODE_NONE, why);
+}
+
+struct imap_port *imap_session_port(const struct imap_session *session)
+{
+	return session->port;
 }
 
 struct slice imap_session_user(const struct imap_session *session)

@@ -59,6 +59,7 @@ struct imap_transport {
 	bool tls;
 	bool local; /* Unix socket or loopback channel: counts as secure */
 	bool can_starttls;
+	bool hides_scram;          /* it is accepted, but not advertised */
 	const char *peer;          /* for log lines */
 	struct slice tls_exporter; /* RFC 9266 channel binding; empty: none */
 	struct slice tls_unique;   /* RFC 5929 channel binding; empty: none */
@@ -140,6 +141,42 @@ void imap_session_shutdown(struct imap_session *session, uint64_t now_ms,
 /* The login is no longer valid: BYE now, also within a command. */
 void imap_session_end(struct imap_session *session, uint64_t now_ms,
 		      const char *why);
+
+/*
+ * After a login with imap_ask_password.relayed: the tag of that command, which
+ * a relay answers. The session is then good only to be freed. Otherwise empty.
+ */
+struct slice imap_session_relayed_tag(const struct imap_session *session);
+
+/* Extensions that a client has turned on. */
+struct imap_enabled {
+	bool condstore;
+	bool qresync;
+	bool utf8_accept;
+	bool rev2;
+};
+
+/* The state of a session on another server, between two commands or in IDLE. */
+struct imap_resume {
+	struct imap_enabled enabled;
+	/* The arguments of SELECT or EXAMINE as sent; empty: none is open. */
+	struct slice mailbox;
+	bool examined;
+	uint32_t uidvalidity;
+	const struct uidset *uids; /* the client's view */
+	uint64_t modseq; /* the client knows all flags up to it; may be 0 */
+	struct slice idle_tag; /* empty: not in IDLE */
+	struct slice input;    /* the start of the client's next line; no LF */
+};
+
+/*
+ * Makes a new session continue that state for `user`, without a greeting. If
+ * the mailbox here is not the one that the client knows, it says BYE.
+ */
+void imap_session_resume(struct imap_session *session, struct slice user,
+			 const struct imap_resume *resume);
+
+struct imap_port *imap_session_port(const struct imap_session *session);
 
 /* The user after authentication; empty before. For status and logs. */
 struct slice imap_session_user(const struct imap_session *session);

@@ -28,6 +28,14 @@ static void logged_in(struct imap_session *session, struct slice user)
 	session_end_text(session, "logged in");
 }
 
+/* The session stays in this command, so it reads no more input. */
+static void leave_to_relay(struct imap_session *session)
+{
+	session_log_command(session, imap_kind_name(session->command->kind),
+			    SLICE_NONE);
+	session->relayed = true;
+}
+
 static enum imap_code refusal_code(enum err err)
 {
 	switch ((int)err) {
@@ -88,8 +96,15 @@ static void password_answered(struct imap_session *session)
 		refuse(session, ERR_AUTH);
 	else if (answer->early)
 		write_challenge(session);
+	else if (answer->relayed)
+		leave_to_relay(session);
 	else
 		logged_in(session, answer->user);
+}
+
+struct slice imap_session_relayed_tag(const struct imap_session *session)
+{
+	return session->relayed ? session->command->tag : SLICE_NONE;
 }
 
 /* ---- LOGIN ---- */

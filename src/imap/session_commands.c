@@ -56,9 +56,10 @@ size_t session_capabilities(const struct imap_session *session,
 			names[count++] = "LOGINDISABLED";
 		} else {
 			names[count++] = "AUTH=PLAIN";
-			if (session->exporter.len)
+			if (session->exporter.len && !session->hides_scram)
 				names[count++] = "AUTH=SCRAM-SHA-256-PLUS";
-			names[count++] = "AUTH=SCRAM-SHA-256";
+			if (!session->hides_scram)
+				names[count++] = "AUTH=SCRAM-SHA-256";
 			names[count++] = "AUTH=LOGIN";
 		}
 		return count;

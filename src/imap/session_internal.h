@@ -104,6 +104,8 @@ struct imap_session {
 	bool tls;
 	bool local;
 	bool can_starttls;
+	bool hides_scram;
+	bool relayed; /* imap_session_relayed_tag */
 	char *peer;
 	struct buf exporter;
 	struct buf tls_unique;
@@ -262,6 +264,9 @@ const char *session_completed(struct imap_session *session);
 /* Writes the tagged line and makes ready for the next command. */
 void session_finish(struct imap_session *session);
 
+/* Ready for a command in the present state. */
+void session_next_command(struct imap_session *session);
+
 /* BYE and close. */
 void session_bye(struct imap_session *session, enum imap_code code,
 		 const char *text);
@@ -327,6 +332,9 @@ void session_run_myrights(struct imap_session *session);
 void session_run_select(struct imap_session *session);
 void session_run_close(struct imap_session *session);
 void session_run_unselect(struct imap_session *session);
+
+/* Selects the mailbox that OPEN has answered with; writes nothing. */
+void session_take_mailbox(struct imap_session *session);
 
 /* Leaves the selected mailbox without a word; nothing if there is none. */
 void session_unselect(struct imap_session *session);

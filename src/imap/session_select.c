@@ -359,17 +359,11 @@ void session_set_degraded(struct imap_session *session, bool degraded)
 		tell_degraded(session);
 }
 
-static void opened(struct imap_session *session)
+void session_take_mailbox(struct imap_session *session)
 {
-	const struct imap_select *args = &session->command->select;
-	struct imap_ask_open *open = &session->ask.open;
+	const struct imap_ask_open *open = &session->ask.open;
 	struct session_mailbox *mailbox = &session->mailbox;
 
-	tell_closed(session);
-	if (open->ask.err) {
-		session_err(session, open->ask.err, false);
-		return;
-	}
 	mailbox->open = true;
 	mailbox->id = open->mailbox_id;
 	mailbox->uidvalidity = open->uidvalidity;
@@ -381,6 +375,20 @@ static void opened(struct imap_session *session)
 	mailbox->read_only = is_read_only(mailbox);
 	session->state = IMAP_STATE_SELECTED;
 	session_set_keywords(session, open->keywords, open->keyword_count);
+}
+
+static void opened(struct imap_session *session)
+{
+	const struct imap_select *args = &session->command->select;
+	struct imap_ask_open *open = &session->ask.open;
+	struct session_mailbox *mailbox = &session->mailbox;
+
+	tell_closed(session);
+	if (open->ask.err) {
+		session_err(session, open->ask.err, false);
+		return;
+	}
+	session_take_mailbox(session);
 	tell_picture(session);
 	if (mailbox->degraded)
 		tell_degraded(session);

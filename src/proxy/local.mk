@@ -17,4 +17,7 @@ src_proxy_libproxy_a_SOURCES = \
 	src/proxy/pass_select.c \
 	src/proxy/pass_sink.c \
 	src/proxy/pass_wire.c \
+	src/proxy/relay.c src/proxy/relay.h src/proxy/relay_impl.h \
+	src/proxy/relay_backend.c src/proxy/relay_client.c \
+	src/proxy/relay_move.c src/proxy/relay_track.c \
 	src/proxy/routes.c src/proxy/routes.h

@@ -273,6 +273,11 @@ test_fuzz_fuzz_pass_SOURCES = test/fuzz/fuzz_pass.c \
 test_fuzz_fuzz_pass_LDADD = $(PROXY_STACK)
 test_fuzz_fuzz_pass_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_relay
+test_fuzz_fuzz_relay_SOURCES = test/fuzz/fuzz_relay.c
+test_fuzz_fuzz_relay_LDADD = $(PROXY_STACK)
+test_fuzz_fuzz_relay_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # server
 
 fuzz_programs += test/fuzz/fuzz_courier_wire

@@ -108,6 +108,8 @@ struct settings {
 	unsigned login_failures_per_user;       /* auth/throttle.h */
 	unsigned login_failures_per_address;
 	uint64_t login_stale_max_ms; /* without a majority; 0: no limit */
+	bool login_learn; /* store passwords that a foreign backend accepts */
+	bool login_scram_with_backends; /* advertise SCRAM all the same */
 
 	bool altnamespace;     /* personal folders beside INBOX, not below */
 	char separator;        /* '/' or '.' */

@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/directory/backends.h"
 #include "io/process.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
@@ -69,16 +70,32 @@ static uint64_t reserve(const struct capacity *capacity, uint64_t limit)
 	       FILES_PER_ADDRESS * settings->monitor.count;
 }
 
+/* A client of a foreign backend has a second connection, to that backend. */
+static unsigned files_per_client(const struct node *node)
+{
+	struct store_env *env = replica_env(node_directory(node));
+	struct store_txn *txn;
+	bool has_backends;
+
+	if (!env || store_read_begin(env, &txn))
+		return 1;
+	has_backends = directory_has_backends(txn);
+	store_end(&txn);
+	return has_backends ? 2 : 1;
+}
+
 static struct admission_limits budget(const struct capacity *capacity,
-				      uint64_t limit)
+				      uint64_t limit, unsigned per_client)
 {
 	const struct settings_limits *wanted =
 		&capacity->node->settings->limits;
 	uint64_t reserved = reserve(capacity, limit);
 	uint64_t files = limit > reserved + CLIENT_FILES_MIN ? limit - reserved
 							     : CLIENT_FILES_MIN;
-	unsigned lmtp = share(files, 16, LMTP_RESERVE_MAX);
+	unsigned lmtp;
 
+	files /= per_client;
+	lmtp = share(files, 16, LMTP_RESERVE_MAX);
 	return (struct admission_limits){
 		.connections = share(files - lmtp, 1, wanted->connections),
 		.lmtp = lmtp,
@@ -92,7 +109,8 @@ static void update(struct timer *timer)
 	struct capacity *capacity = container_of(timer, struct capacity, timer);
 	unsigned wanted = capacity->node->settings->limits.connections;
 	uint64_t limit = io_process_files();
-	struct admission_limits limits = budget(capacity, limit);
+	struct admission_limits limits =
+		budget(capacity, limit, files_per_client(capacity->node));
 
 	admission_set_limits(capacity->connections, &limits);
 	atomic_store(&capacity->gate.max,
@@ -125,7 +143,7 @@ struct capacity *capacity_new(const struct node *node)
 		capacity->monitor_files =
 			MONITOR_FILES_MIN +
 			share(limit, 16, MONITOR_FILES_MAX - MONITOR_FILES_MIN);
-	limits = budget(capacity, limit);
+	limits = budget(capacity, limit, 1);
 	capacity->connections = admission_new(&limits);
 	capacity->uploads =
 		upload_shares_new(wanted->uploads, wanted->uploads_per_user);

@@ -136,6 +136,12 @@ static void send_rest(struct dialog *dialog)
 	io_stream_write_buf(dialog->head.stream, out);
 }
 
+void dialog_flush(struct dialog *dialog)
+{
+	if (dialog->head.stream)
+		send_rest(dialog);
+}
+
 void dialog_starttls(struct dialog *dialog, struct io_tls *tls)
 {
 	send_rest(dialog);

@@ -47,6 +47,11 @@ struct dialog_core {
 	/* Bytes that count for its user. NULL: always few; else `end` is set.
 	 */
 	size_t (*memory)(const void *session);
+	/*
+	 * The user's record has changed, and the login is still valid. May be
+	 * NULL. The link may be gone after it.
+	 */
+	void (*review)(struct dialog *dialog);
 	void (*free)(void *session);
 	/*
 	 * The connection is closed, the session is freed: the link leaves its
@@ -143,6 +148,9 @@ void dialog_expects(struct dialog *dialog);
  * link may be gone after it.
  */
 void dialog_end(struct dialog *dialog, const char *why);
+
+/* Queues all output, before another session takes the dialog over. */
+void dialog_flush(struct dialog *dialog);
 
 /* The session has said that TLS begins: all before that goes out in clear. */
 void dialog_starttls(struct dialog *dialog, struct io_tls *tls);

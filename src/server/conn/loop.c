@@ -45,6 +45,7 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 		remember_new(node->random, node->settings->login_remember_ms);
 	pacer_init(&loop->pacer, loop->io);
 	list_init(&loop->links);
+	list_init(&loop->dials);
 	list_init(&loop->names.followers);
 	tree_init(&loop->mailboxes, order);
 	buf_fini(&name);

@@ -36,6 +36,7 @@ struct server_loop {
 	unsigned number;   /* among the loops of the node */
 	uint64_t accepted; /* connections so far, for their ids */
 	struct client_refusals refusals;
+	struct list dials; /* struct login_foreign: waiting for a backend */
 	struct pacer pacer;
 	atomic_uint logins; /* connections with a user; the applier reads it */
 	struct tree mailboxes; /* struct watched_mailbox by id */

@@ -9,8 +9,8 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/user_lookup.h"
 #include "cluster/directory/migration.h"
+#include "cluster/directory/user_lookup.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
 #include "server/conn/loop.h"
@@ -57,11 +57,19 @@ static void confirm(struct server_loop *loop)
 
 /* ---- passes ---- */
 
+static bool is_open(const struct server_loop *loop, struct store_txn *txn,
+		    struct slice name, bool shared)
+{
+	bool held = shared ? directory_tree_is_held(txn, name)
+			   : directory_user_is_held(txn, name);
+
+	return part_of(loop)->confirmed && !held && !store_txn_error(txn);
+}
+
 bool gate_is_open(const struct server_loop *loop, struct store_txn *txn,
 		  struct slice user)
 {
-	return part_of(loop)->confirmed && !directory_user_is_held(txn, user) &&
-	       !store_txn_error(txn);
+	return is_open(loop, txn, user, false);
 }
 
 static bool has_opened(const struct gate_pass *pass)
@@ -72,7 +80,7 @@ static bool has_opened(const struct gate_pass *pass)
 
 	if (!env || store_read_begin(env, &txn))
 		return false;
-	open = gate_is_open(pass->loop, txn, buf_slice(&pass->user));
+	open = is_open(pass->loop, txn, buf_slice(&pass->user), pass->shared);
 	store_end(&txn);
 	return open;
 }
@@ -103,14 +111,12 @@ void gate_pass_init(struct gate_pass *pass, struct server_loop *loop,
 	timer_init(&pass->timer, poll_directory);
 }
 
-bool gate_enter(struct gate_pass *pass, struct store_txn *txn,
-		struct slice user)
+static bool enter(struct gate_pass *pass, struct store_txn *txn)
 {
 	struct server_loop *loop = pass->loop;
 
 	MUST(pass->place == GATE_OUTSIDE);
-	buf_add_slice(&pass->user, user);
-	if (gate_is_open(loop, txn, user)) {
+	if (is_open(loop, txn, buf_slice(&pass->user), pass->shared)) {
 		pass->place = GATE_INSIDE;
 		list_append(&part_of(loop)->inside, &pass->link);
 		return true;
@@ -119,6 +125,29 @@ bool gate_enter(struct gate_pass *pass, struct store_txn *txn,
 	pass->since_ms = now_ms(loop);
 	timer_set(io_loop_timers(loop->io), &pass->timer, 0);
 	return false;
+}
+
+bool gate_enter(struct gate_pass *pass, struct store_txn *txn,
+		struct slice user)
+{
+	buf_add_slice(&pass->user, user);
+	pass->shared = false;
+	return enter(pass, txn);
+}
+
+bool gate_add_tree(struct slice mailbox, struct buf *name)
+{
+	if (names_add_owner(mailbox, name))
+		return false;
+	buf_add_slice(name, names_root(mailbox));
+	return true;
+}
+
+bool gate_enter_tree(struct gate_pass *pass, struct store_txn *txn,
+		     struct slice mailbox)
+{
+	pass->shared = gate_add_tree(mailbox, &pass->user);
+	return enter(pass, txn);
 }
 
 void gate_leave(struct gate_pass *pass)
@@ -132,14 +161,19 @@ void gate_leave(struct gate_pass *pass)
 }
 
 /* A user of the default backend has no stored name until the migration. */
-static bool is_of_user(const struct gate_pass *pass, struct slice user)
+static bool is_of_user(const struct gate_pass *pass, struct slice user,
+		       bool shared)
 {
+	if (shared || pass->shared)
+		return shared == pass->shared &&
+		       slice_eq(buf_slice(&pass->user), user);
 	return user_names_are_alike(
 		buf_slice(&pass->user), user,
 		user_names_default_domain(pass->loop->node->settings));
 }
 
-unsigned gate_count_inside(struct server_loop *loop, struct slice user)
+unsigned gate_count_inside(struct server_loop *loop, struct slice user,
+			   bool shared)
 {
 	struct list *inside = &part_of(loop)->inside;
 	unsigned count = 0;
@@ -154,12 +188,12 @@ unsigned gate_count_inside(struct server_loop *loop, struct slice user)
 			LIST_ENTRY(link, struct gate_pass, link);
 
 		list_append(inside, link);
-		if (pass->hurry && is_of_user(pass, user))
+		if (pass->hurry && is_of_user(pass, user, shared))
 			pass->hurry(pass);
 	}
 	LIST_FOREACH (inside, it)
 		count += is_of_user(LIST_ENTRY(it, struct gate_pass, link),
-				    user);
+				    user, shared);
 	return count;
 }
 

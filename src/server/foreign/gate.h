@@ -61,6 +61,7 @@ struct gate_pass {
 	gate_wake *wake;
 	struct server_loop *loop;
 	struct buf user;
+	bool shared; /* `user` is the root of a shared tree */
 	struct list link;
 	struct timer timer;
 	uint64_t since_ms;
@@ -78,6 +79,10 @@ void gate_pass_init(struct gate_pass *pass, struct server_loop *loop,
  */
 must_use bool gate_enter(struct gate_pass *pass, struct store_txn *txn,
 			 struct slice user);
+
+/* The same for the owner or the shared tree of a mailbox (internal name). */
+must_use bool gate_enter_tree(struct gate_pass *pass, struct store_txn *txn,
+			      struct slice mailbox);
 
 /* The reply has come, or the owner gives up waiting. Allowed at any time. */
 void gate_leave(struct gate_pass *pass);
@@ -101,6 +106,10 @@ typedef void gate_drained(void *owner, enum err err, const char *why);
  */
 void gate_drain(struct node *node, struct slice user, uint32_t timeout_ms,
 		gate_drained *done, void *owner);
+
+/* The same for the `top` of a migration: a user's INBOX or a shared root. */
+void gate_drain_tree(struct node *node, struct slice top, uint32_t timeout_ms,
+		     gate_drained *done, void *owner);
 
 /* ---- the daemon: on the main loop ---- */
 

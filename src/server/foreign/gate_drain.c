@@ -5,7 +5,7 @@
  *   ASK     each member that has not said yes is asked, again and again
  *   COUNT   a member that has applied the index counts on each session loop
  *
- *   question  u64 id of the drain, u64 index, bytes user
+ *   question  u64 id of the drain, u64 index, bytes user, u8 shared
  *   answer    u64 id of the drain, u8 enum verdict
  *
  * Messages may be lost or repeated. A member that joins later starts with a
@@ -41,6 +41,7 @@ struct drain {
 	struct node *node;
 	uint64_t id;
 	struct buf user;
+	bool shared; /* `user` is the root of a shared tree */
 	uint64_t deadline_ms;
 	gate_drained *done;
 	void *owner;
@@ -57,6 +58,7 @@ struct count {
 	uint32_t from;
 	uint64_t id;
 	struct buf user;
+	bool shared; /* `user` is the root of a shared tree */
 	unsigned loop;
 	unsigned inside;
 };
@@ -92,8 +94,8 @@ static void time_out(struct drain *drain, const struct asked_member *member)
 
 	buf_printf(&why, "node %s ", member->name);
 	if (member->verdict == VERDICT_BUSY)
-		buf_add_str(&why, "still has a command or delivery of this "
-				  "user under way; try again later");
+		buf_add_str(&why, "still has a command or delivery for these "
+				  "mailboxes under way; try again later");
 	else if (member->verdict == VERDICT_BEHIND)
 		buf_add_str(&why, "has not caught up with the directory; see "
 				  "`murderctl status`");
@@ -112,6 +114,7 @@ static void ask_missing(struct drain *drain)
 	pack_u64(&question, drain->id);
 	pack_u64(&question, drain->read.index);
 	pack_bytes(&question, buf_slice(&drain->user));
+	pack_u8(&question, drain->shared);
 	for (size_t i = 0; i < drain->member_count; i++) {
 		const struct asked_member *member = &drain->members[i];
 
@@ -189,14 +192,13 @@ static void index_known(struct read_index *read)
 		ask(&drain->timer);
 }
 
-void gate_drain(struct node *node, struct slice user, uint32_t timeout_ms,
-		gate_drained *done, void *owner)
+static struct drain *drain_start(struct node *node, uint32_t timeout_ms,
+				 gate_drained *done, void *owner)
 {
 	struct drain *drain = mem_zalloc(1, sizeof(*drain));
 
 	drain->node = node;
 	node->random->fill(node->random, &drain->id, sizeof(drain->id));
-	buf_add_slice(&drain->user, user);
 	drain->deadline_ms = now_ms(node) + timeout_ms;
 	drain->done = done;
 	drain->owner = owner;
@@ -205,6 +207,21 @@ void gate_drain(struct node *node, struct slice user, uint32_t timeout_ms,
 	timer_init(&drain->timer, ask);
 	list_append(&node->server->gate->drains, &drain->link);
 	replica_read_index(node_directory(node), &drain->read, index_known);
+	return drain;
+}
+
+void gate_drain(struct node *node, struct slice user, uint32_t timeout_ms,
+		gate_drained *done, void *owner)
+{
+	buf_add_slice(&drain_start(node, timeout_ms, done, owner)->user, user);
+}
+
+void gate_drain_tree(struct node *node, struct slice top, uint32_t timeout_ms,
+		     gate_drained *done, void *owner)
+{
+	struct drain *drain = drain_start(node, timeout_ms, done, owner);
+
+	drain->shared = gate_add_tree(top, &drain->user);
 }
 
 static void note_verdict(struct drain *drain, uint32_t from, unsigned verdict)
@@ -267,8 +284,9 @@ static void count_on_loop(struct task *task)
 	struct count *count = container_of(task, struct count, task);
 	const struct server *server = count->node->server;
 
-	count->inside += gate_count_inside(server->loops[count->loop],
-					   buf_slice(&count->user));
+	count->inside +=
+		gate_count_inside(server->loops[count->loop],
+				  buf_slice(&count->user), count->shared);
 	if (++count->loop < server->loop_count)
 		task_post(server->loops[count->loop]->executor, task,
 			  count_on_loop);
@@ -283,6 +301,7 @@ void gate_on_question(struct node *node, uint32_t from, struct slice payload)
 	uint64_t id = unpack_u64(&in);
 	uint64_t index = unpack_u64(&in);
 	struct slice user = unpack_bytes(&in, DRAIN_USER_MAX);
+	bool shared = unpack_u8(&in) != 0;
 	struct count *count;
 
 	if (!unpack_ok(&in) || atomic_load(&gate->busy) >= DRAIN_COUNTS_MAX)
@@ -295,6 +314,7 @@ void gate_on_question(struct node *node, uint32_t from, struct slice payload)
 	count->node = node;
 	count->from = from;
 	count->id = id;
+	count->shared = shared;
 	buf_add_slice(&count->user, user);
 	atomic_fetch_add(&gate->busy, 1);
 	task_post(node->server->loops[0]->executor, &count->task,

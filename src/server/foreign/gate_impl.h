@@ -26,6 +26,10 @@ struct gate {
 };
 
 /* On `loop`: counts the passes of `user` that stay inside after `hurry`. */
-unsigned gate_count_inside(struct server_loop *loop, struct slice user);
+unsigned gate_count_inside(struct server_loop *loop, struct slice user,
+			   bool shared);
+
+/* Appends the mailbox's owner, or else its root and returns true: shared. */
+bool gate_add_tree(struct slice mailbox, struct buf *name);
 
 #endif

@@ -14,10 +14,12 @@
 #include "server/imap/imap_id.h"
 #include "server/imap/imap_op.h"
 #include "node/core/node.h"
+#include "server/imap/imap_relay.h"
 #include "server/imap/imap_service.h"
 #include "server/imap/op_append.h"
 #include "server/imap/op_list.h"
 #include "node/core/user_names.h"
+#include "server/login/login_route.h"
 
 static void link_end(struct imap_link *link)
 {
@@ -163,6 +165,7 @@ static void fill_transport(const struct imap_link *link,
 		.local = addr->kind == IO_ADDR_UNIX,
 		.can_starttls =
 			!tls && !offloaded && link->loop->node->server->tls,
+		.hides_scram = !login_offers_scram(link->loop->node),
 		.peer = peer,
 	};
 	if (tls)
@@ -191,6 +194,26 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 
 DIALOG_SESSION(imap)
 
+static void answer_or_relay(void *session, uint64_t now_ms, void *ask)
+{
+	struct imap_link *link = container_of(imap_session_port(session),
+					      struct imap_link, port);
+
+	core_answer(session, now_ms, ask);
+	if (imap_session_relayed_tag(session).len > 0)
+		imap_relay_start(link, now_ms);
+}
+
+/* The local mailboxes of a user who was assigned to a backend are hidden. */
+static void core_review(struct dialog *dialog)
+{
+	const struct server_link *link = &dialog->head;
+
+	if (!link_of_dialog(dialog)->login.backend &&
+	    login_is_relayed(link->loop->node, buf_slice(&link->client.user)))
+		dialog_end(dialog, "the mailbox has moved, connect again");
+}
+
 static void core_sent(void *session, uint64_t now_ms)
 {
 	imap_session_sent(session, now_ms);
@@ -212,7 +235,7 @@ static size_t core_memory(const void *session)
 }
 
 /* Channels are told to end, and do so later. */
-static void core_ended(struct dialog *dialog)
+void imap_link_ended(struct dialog *dialog)
 {
 	struct imap_link *link = link_of_dialog(dialog);
 
@@ -236,7 +259,7 @@ static const struct dialog_core core = {
 	.up = core_up,
 	.feed = core_feed,
 	.wants_input = core_wants_input,
-	.answer = core_answer,
+	.answer = answer_or_relay,
 	.sent = core_sent,
 	.tick = core_tick,
 	.output = core_output,
@@ -245,9 +268,22 @@ static const struct dialog_core core = {
 	.shutdown = core_shutdown,
 	.end = core_end,
 	.memory = core_memory,
+	.review = core_review,
 	.free = core_free,
-	.ended = core_ended,
+	.ended = imap_link_ended,
 };
+
+void imap_link_resume(struct imap_link *link, const struct login_user *user,
+		      const struct imap_resume *resume)
+{
+	struct dialog *dialog = &link->dialog;
+
+	imap_link_set_user(link, user);
+	dialog->core = &core;
+	dialog->session = NULL;
+	core_up(dialog, dialog_now_ms(dialog));
+	imap_session_resume(dialog->session, user->name, resume);
+}
 
 /* ---- the port ---- */
 

@@ -82,6 +82,16 @@ struct imap_link {
 void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 		      bool implicit_tls);
 
+/* The session serves this user from now on. */
+void imap_link_set_user(struct imap_link *link, const struct login_user *from);
+
+/* Puts a local session in the place of the link's relay (imap_relay.h). */
+void imap_link_resume(struct imap_link *link, const struct login_user *user,
+		      const struct imap_resume *resume);
+
+/* `ended` of the link's dialog. */
+void imap_link_ended(struct dialog *dialog);
+
 /* Gives an ask back to the session; from the link's loop, late. */
 void imap_link_answer(struct imap_link *link, struct imap_ask *ask);
 

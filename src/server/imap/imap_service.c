@@ -54,6 +54,11 @@ void imap_service_open(struct server *server)
 		.plain_without_tls = settings->plain_without_tls,
 	};
 	imap->foreign_shares = foreign_shares_new(settings);
+	imap->relay = (struct relay_config){
+		.imap = &imap->config,
+		.stall_ms = (uint32_t)settings->limits.upload_timeout_ms,
+		.silence_ms = (uint32_t)TUNED(silence_ms, RELAY_SILENCE_MS),
+	};
 	server->imap = imap;
 }
 

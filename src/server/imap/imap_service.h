@@ -8,10 +8,12 @@
 #include <stdbool.h>
 
 #include "imap/session.h"
+#include "proxy/relay.h"
 #include "server/conn/server.h"
 
 struct imap_service {
 	struct imap_config config;
+	struct relay_config relay;
 	char *prefixes[2];           /* of other users' and shared mailboxes */
 	atomic_uint channels;        /* open ends of channels */
 	atomic_bool channels_closed; /* new channels are refused */

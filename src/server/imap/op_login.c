@@ -33,8 +33,7 @@ void op_user_keys_begin(struct imap_link *link, struct imap_ask *ask)
 		   keys_done, imap_op_new(link, ask, sizeof(struct imap_op)));
 }
 
-/* The session serves this user from now on. */
-static void set_user(struct imap_link *link, const struct login_user *from)
+void imap_link_set_user(struct imap_link *link, const struct login_user *from)
 {
 	struct imap_user *user = &link->user;
 
@@ -52,8 +51,11 @@ static void password_done(void *owner, enum err err,
 {
 	struct imap_op *op = owner;
 
-	if (user) {
-		set_user(op->link, user);
+	if (user && op->link->login.backend) {
+		container_of(op->ask, struct imap_ask_password, ask)->relayed =
+			true;
+	} else if (user) {
+		imap_link_set_user(op->link, user);
 		container_of(op->ask, struct imap_ask_password, ask)->user =
 			buf_slice(&op->link->user.name);
 	}

@@ -13,12 +13,14 @@
 #include "cluster/directory/roles.h"
 #include "server/conn/dialog.h"
 #include "server/login/login_actor.h"
+#include "server/login/login_backend.h"
 #include "server/login/login_guard.h"
 #include "server/login/login_request.h"
+#include "server/login/login_route.h"
 #include "node/core/node.h"
 
-/* Changed users that a review names; with more it checks every connection. */
-#define REVIEW_IDS_MAX 32
+/* Ids in a review, two for each user; with more it checks every connection. */
+#define REVIEW_IDS_MAX 64
 
 #define WHY_STALE "no majority for too long"
 
@@ -79,13 +81,55 @@ static const char *why_invalid(const struct node *node, struct store_txn *txn,
 
 	if (store_txn_error(txn))
 		return NULL;
+	if (login_id_is_unrecorded(client->user_id))
+		return forbidden;
 	if (!found || row.id != client->user_id)
 		return "the user was removed";
 	if (!row.enabled)
 		return "the account was disabled";
-	if (row.keys.version != client->key_version)
+	if (row.keys.version != client->key_version && !client->by_backend)
 		return "the password was changed";
 	return granted ? forbidden : "the MUPDATE grant was revoked";
+}
+
+const char *client_login_follow(struct server_link *link, struct store_txn *txn)
+{
+	struct client *client = &link->client;
+	struct directory_user row;
+
+	if (login_id_is_unrecorded(client->user_id) &&
+	    login_find_user(link->loop->node, txn, buf_slice(&client->user),
+			    &row)) {
+		buf_clear(&client->user);
+		buf_add_slice(&client->user, row.name);
+		client->user_id = row.id;
+	}
+	return why_invalid(link->loop->node, txn, client);
+}
+
+bool client_login_make_local(struct server_link *link, struct store_txn *txn,
+			     struct login_user *user_r)
+{
+	struct client *client = &link->client;
+	struct directory_backend backend;
+	struct directory_user row;
+
+	if (client_login_follow(link, txn) ||
+	    !directory_user_find(txn, buf_slice(&client->user), &row) ||
+	    directory_user_home(txn, row.name, &backend) !=
+		    DIRECTORY_HOME_LOCAL ||
+	    store_txn_error(txn))
+		return false;
+	if (client->by_backend)
+		client->key_version = row.keys.version;
+	client->by_backend = false;
+	*user_r = (struct login_user){
+		.name = buf_slice(&client->user),
+		.id = row.id,
+		.group = row.group,
+		.key_version = client->key_version,
+	};
+	return true;
 }
 
 /* ---- login and logout ---- */
@@ -210,6 +254,7 @@ enum err client_login_begin(const struct login *login,
 	buf_add_slice(&client->user, name);
 	client->user_id = user->id;
 	client->key_version = user->key_version;
+	client->by_backend = user->by_backend;
 	client->needs_grant = login->role == LOGIN_ROLE_SERVER;
 	client->needs_proxy = login->role == LOGIN_ROLE_DELIVERY;
 	if (user->actor.id != 0)
@@ -225,6 +270,9 @@ enum err client_login_begin(const struct login *login,
 	}
 	login_event(link, "login", NULL, name, mechanism, &event);
 	add_actor(&event, client);
+	if (login->backend)
+		log_event_text(&event, "backend",
+			       buf_slice(&login->backend->name));
 	log_event_write(&event, LOG_LEVEL_INFO);
 	return ERR_NONE;
 }
@@ -245,6 +293,7 @@ void login_fini(struct login *login)
 	uint64_t now_ms = clock_mono_ms(io_loop_clock(link->loop->io));
 	struct log_event event;
 
+	login_backend_drop(&login->backend);
 	client_event(client, client->user_id ? "logout" : "disconnect", &event);
 	log_event_str(&event, "reason", why_ended(client));
 	if (client->user_id)
@@ -286,6 +335,7 @@ static bool concerns(const struct review *review, const struct client *client)
 /* A directory that cannot be read is replaced, and that starts a review. */
 static void review_link(const struct review *review, struct server_link *link)
 {
+	struct dialog *dialog = container_of(link, struct dialog, head);
 	const char *why = review->expire ? WHY_STALE : NULL;
 	struct store_txn *txn;
 
@@ -294,7 +344,9 @@ static void review_link(const struct review *review, struct server_link *link)
 		store_end(&txn);
 	}
 	if (why)
-		dialog_end(container_of(link, struct dialog, head), why);
+		dialog_end(dialog, why);
+	else if (link->stream && dialog->core->review)
+		dialog->core->review(dialog);
 }
 
 static void review_run(struct task *task)
@@ -344,11 +396,14 @@ void client_logins_review(const struct node *node,
 	for (size_t i = 0; i < count; i++) {
 		bool user = events[i].kind == DIRECTORY_EVENT_USER;
 
-		if (user && review.count < REVIEW_IDS_MAX)
+		if (user && review.count + 2 <= REVIEW_IDS_MAX) {
 			review.ids[review.count++] = events[i].id;
-		else if (user || events[i].kind == DIRECTORY_EVENT_MANY ||
-			 concerns_roles(node, &events[i]))
+			review.ids[review.count++] =
+				login_unrecorded_id(node, events[i].name);
+		} else if (user || events[i].kind == DIRECTORY_EVENT_MANY ||
+			   concerns_roles(node, &events[i])) {
 			review.all = true;
+		}
 	}
 	if (review.all || review.count)
 		review_post(node, &review);

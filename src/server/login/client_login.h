@@ -52,6 +52,21 @@ void client_login_refused(const struct server_link *link, struct slice name,
 bool login_user_owns_name(struct store_txn *txn, struct slice name,
 			  uint64_t user_id);
 
+/*
+ * For a relayed connection: binds it to its user's record if that exists by
+ * now. Returns why the login is no longer valid, or NULL.
+ */
+const char *client_login_follow(struct server_link *link,
+				struct store_txn *txn);
+
+/*
+ * The relayed connection becomes a local one. `user_r` borrows from the link.
+ * False: the login is not valid, or the user does not live here.
+ */
+must_use bool client_login_make_local(struct server_link *link,
+				      struct store_txn *txn,
+				      struct login_user *user_r);
+
 /* From the directory's applier: closes the connections of changed users. */
 void client_logins_review(const struct node *node,
 			  const struct directory_event *events, size_t count);

@@ -4,7 +4,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/login/client_login.c src/server/login/client_login.h \
 	src/server/login/login.h \
 	src/server/login/login_actor.c src/server/login/login_actor.h \
+	src/server/login/login_backend.c src/server/login/login_backend.h \
 	src/server/login/login_check.c \
+	src/server/login/login_foreign.c src/server/login/login_foreign.h \
+	src/server/login/login_route.c src/server/login/login_route.h \
 	src/server/login/login_guard.c src/server/login/login_guard.h \
 	src/server/login/login_keys.c \
 	src/server/login/login_request.c src/server/login/login_request.h

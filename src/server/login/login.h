@@ -22,6 +22,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 
+struct login_backend;
 struct server_link;
 
 enum login_role {
@@ -45,6 +46,12 @@ struct login {
 		uint64_t user_id;
 		uint32_t key_version;
 	} scram;
+	/*
+	 * After the login of a user whose session is to be relayed: the
+	 * connection to the backend (login_backend.h), until the driver takes
+	 * it.
+	 */
+	struct login_backend *backend;
 };
 
 struct login_user {
@@ -57,6 +64,7 @@ struct login_user {
 		uint64_t id; /* 0: the user */
 		uint32_t key_version;
 	} actor;
+	bool by_backend; /* a foreign backend has checked the password */
 };
 
 void login_init(struct login *login, struct server_link *link,
@@ -85,7 +93,8 @@ void login_keys(struct login *login, struct slice name, login_keys_done *done,
  *   ERR_DENIED       no right to the authorization identity, or no grant
  *   ERR_CANNOT       this node is no frontend, and the user is no proxy
  *   ERR_LOCKED       too many failed logins; the password is not judged
- *   ERR_UNAVAILABLE  no majority, a connection limit, or the node is stopping
+ *   ERR_UNAVAILABLE  no majority, a connection limit, the node is stopping, or
+ *                    the user's foreign backend fails
  */
 typedef void login_check_done(void *owner, enum err err,
 			      const struct login_user *user);

@@ -4,8 +4,10 @@
  *
  *   LOOK    read the user; wait for the throttle, then LOOK again
  *   VERIFY  check the proof or the password, if need be on a worker
+ *           (ask the user's foreign backend, if it has the last word)
  *   JUDGE   the throttle counts the result, or drops it: wait, then LOOK
  *   DECIDE  before a refusal, refresh the directory; with new keys, VERIFY
+ *   ROUTE   for a user of a foreign backend: record the user, log in there
  *   ADMIT   check the grant or the connection limit, and bind the connection
  *
  * Up to ADMIT the user is the one whose password is checked. If that is a proxy
@@ -20,10 +22,12 @@
 #include "base/timer.h"
 #include "io/pool.h"
 #include "node/core/node.h"
+#include "node/core/user_names.h"
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/login/client_login.h"
 #include "server/login/login_actor.h"
+#include "server/login/login_foreign.h"
 #include "server/login/login_guard.h"
 #include "server/login/login_request.h"
 
@@ -53,6 +57,10 @@ struct check {
 	const char *why;          /* of `forbidden`, for the log */
 	struct buf target_name;   /* as stored, or as typed if unknown */
 	struct login_user target; /* id 0: the user acts for no other */
+	struct login_foreign foreign;
+	struct buf key;  /* the throttle's name of a user without a record */
+	bool by_backend; /* the backend has accepted the password */
+	bool keys_match; /* the password is that of the stored keys */
 
 	struct timer timer;
 	uint64_t wait_until_ms;
@@ -63,9 +71,15 @@ static void look(struct login_request *request);
 static void verify(struct check *check);
 static void hash_run(struct task *task);
 static void hash_done(struct task *task);
+static void verified(struct check *check);
+static void backend_answered(struct login_request *request);
 static void judge(struct check *check);
 static void decide(struct check *check);
 static void decide_refreshed(struct login_request *request);
+static void route(struct check *check);
+static void recorded(struct login_request *request);
+static void connect_backend(struct check *check);
+static void connected(struct login_request *request);
 static void admit(struct check *check);
 static void grant_refreshed(struct login_request *request);
 
@@ -171,7 +185,11 @@ static void finish(struct login_request *request)
 	struct check *check = check_of(request);
 	bool bound = !request->err && !check->credentials.early;
 
+	if (!bound)
+		login_backend_drop(&request->login->backend);
 	check->done(check->owner, request->err, bound ? &check->user : NULL);
+	login_foreign_fini(&check->foreign);
+	buf_fini(&check->key);
 	buf_fini(&check->name);
 	buf_fini(&check->target_name);
 	mem_free(check);
@@ -197,6 +215,7 @@ void login_check(struct login *login, const struct auth_login *credentials,
 
 	login_request_init(&check->request, login, finish);
 	check->credentials = *credentials;
+	check->foreign.request = &check->request;
 	check->done = done;
 	check->owner = owner;
 	check->attempt.from = &login->link->client.addr;
@@ -217,18 +236,39 @@ static void forbid(struct check *check, enum err err, const char *why)
 	check->why = why;
 }
 
+/* Also a user of a foreign backend who has no record; `row_r` borrows. */
+static bool find_target(struct check *check, struct store_txn *txn,
+			struct slice typed, struct login_route *route,
+			struct directory_user *row_r)
+{
+	if (login_find_user(node_of(check), txn, typed, row_r))
+		return true;
+	login_route_find(node_of(check), txn, typed, route);
+	*row_r = (struct directory_user){
+		.name = route->user,
+		.id = route->id,
+		.enabled = true,
+	};
+	return route->way != LOGIN_WAY_LOCAL;
+}
+
 /* `typed` is the name of the user for whom the login is meant. */
 static void load_target(struct check *check, struct store_txn *txn,
 			struct slice typed)
 {
+	struct login_route route = { 0 };
 	struct directory_user row;
-	bool found = login_find_user(node_of(check), txn, typed, &row);
+	bool found = find_target(check, txn, typed, &route, &row);
+	bool self = found && row.id == check->user.id;
 
-	if (found && row.id == check->user.id)
+	if (!self)
+		buf_add_slice(&check->target_name, found ? row.name : typed);
+	login_route_fini(&route);
+	if (self)
 		return;
-	buf_add_slice(&check->target_name, found ? row.name : typed);
 	if (!found || check->request.login->role != LOGIN_ROLE_USER ||
-	    !login_may_act_for(txn, check->user.name, row.name))
+	    !login_may_act_for(txn, check->user.name,
+			       buf_slice(&check->target_name)))
 		forbid(check, ERR_DENIED, "authzid");
 	else if (!row.enabled)
 		forbid(check, ERR_DISABLED, "disabled");
@@ -267,6 +307,43 @@ static void load_rights(struct check *check, struct store_txn *txn,
 		forbid(check, ERR_CANNOT, "not_frontend");
 }
 
+static void take_foreign_user(struct check *check)
+{
+	const struct login_route *route = &check->foreign.route;
+
+	buf_clear(&check->name);
+	buf_add_slice(&check->name, route->user);
+	check->user.name = buf_slice(&check->name);
+	check->user.id = route->id;
+	check->user.group = route->group;
+	check->user.key_version = route->key_version;
+	check->enabled = route->enabled;
+}
+
+/* A user of a foreign backend may have no keys here, and no record. */
+static void load_route(struct check *check, struct store_txn *txn)
+{
+	enum login_role role = check->request.login->role;
+	struct login_route *route = &check->foreign.route;
+	const struct node *node = node_of(check);
+
+	if (role == LOGIN_ROLE_SERVER || role == LOGIN_ROLE_DELIVERY)
+		return;
+	login_route_find(node, txn,
+			 check->known && check->target.id
+				 ? check->target.name
+				 : check->credentials.authcid,
+			 route);
+	if (route->way == LOGIN_WAY_LOCAL || check->known)
+		return;
+	take_foreign_user(check);
+	buf_clear(&check->key);
+	user_names_add_key(node->settings, route->user, &check->key);
+	check->attempt.user =
+		route->recorded ? check->user.name : buf_slice(&check->key);
+	load_rights(check, txn, SLICE_NONE);
+}
+
 /* Reads the user's row. False: the directory cannot be read. */
 static bool load_user(struct check *check)
 {
@@ -296,6 +373,7 @@ static bool load_user(struct check *check)
 		check->enabled = row.enabled;
 		load_rights(check, txn, names.target);
 	}
+	load_route(check, txn);
 	return login_read_end(&txn);
 }
 
@@ -351,7 +429,7 @@ static void verify(struct check *check)
 	else
 		check->right = is_proved(check);
 	if (check->right || !has_password) {
-		judge(check);
+		verified(check);
 		return;
 	}
 	if (!check->known)
@@ -380,6 +458,47 @@ static void hash_done(struct task *task)
 		remember_add(check->request.loop->remember, now_ms(check),
 			     remember_key(check), check->user.key_version,
 			     check->credentials.password);
+	verified(check);
+}
+
+/*
+ * The backend judges the password, so a change there takes effect at once. Only
+ * a password that was set here, with a proxy user to log in by, is enough.
+ */
+static void verified(struct check *check)
+{
+	const struct auth_login *credentials = &check->credentials;
+	const struct login_route *route = &check->foreign.route;
+	bool has_password = !credentials->proved && !credentials->wrong &&
+			    credentials->password.len > 0;
+	bool is_enough =
+		check->right && !route->learned && route->backend.user.len > 0;
+
+	check->keys_match = check->right;
+	check->by_backend = false;
+	login_backend_drop(&check->foreign.backend);
+	if (route->way == LOGIN_WAY_LOCAL || !has_password || is_enough ||
+	    check->target_name.len > 0)
+		judge(check);
+	else
+		login_foreign_dial(&check->foreign, credentials->password,
+				   backend_answered);
+}
+
+/* A session by command has other mailboxes while this backend is down. */
+static void backend_answered(struct login_request *request)
+{
+	struct check *check = check_of(request);
+	enum err err = check->foreign.err;
+
+	if (err != ERR_UNAVAILABLE) {
+		check->right = !err;
+		check->by_backend = !err;
+	} else if (!check->keys_match ||
+		   check->foreign.route.way != LOGIN_WAY_BY_COMMAND) {
+		login_request_end(request, err);
+		return;
+	}
 	judge(check);
 }
 
@@ -416,7 +535,7 @@ static void decide(struct check *check)
 	else if (check->credentials.early)
 		login_request_end(&check->request, ERR_NONE);
 	else
-		admit(check);
+		route(check);
 }
 
 static void decide_refreshed(struct login_request *request)
@@ -424,16 +543,92 @@ static void decide_refreshed(struct login_request *request)
 	struct check *check = check_of(request);
 	uint64_t id = check->user.id;
 	uint32_t key_version = check->user.key_version;
+	enum login_way way = check->foreign.route.way;
 
 	check->refreshed = true;
 	if (request->stale)
 		fail(check, ERR_UNAVAILABLE, "no_majority");
 	else if (!load_user(check))
 		login_request_end(request, ERR_UNAVAILABLE);
-	else if (check->user.id != id || check->user.key_version != key_version)
+	else if (check->user.id != id ||
+		 check->user.key_version != key_version ||
+		 check->foreign.route.way != way)
 		verify(check);
 	else
 		decide(check);
+}
+
+/* ---- ROUTE ---- */
+
+static void route(struct check *check)
+{
+	const struct login_route *route = &check->foreign.route;
+	bool learns = check->by_backend && !check->keys_match &&
+		      node_of(check)->settings->login_learn;
+
+	check->user.by_backend = check->by_backend;
+	if (route->way == LOGIN_WAY_LOCAL)
+		admit(check);
+	else if (learns)
+		login_foreign_record(&check->foreign,
+				     check->credentials.password, recorded);
+	else if (route->way == LOGIN_WAY_BY_COMMAND && !route->recorded)
+		login_foreign_record(&check->foreign, SLICE_NONE, recorded);
+	else
+		connect_backend(check);
+}
+
+/* A local session needs the record. A relay finds it by itself. */
+static void recorded(struct login_request *request)
+{
+	struct check *check = check_of(request);
+	struct login_route *route = &check->foreign.route;
+	struct login_user *user =
+		check->target.id ? &check->target : &check->user;
+	struct store_txn *txn;
+
+	if (route->way == LOGIN_WAY_RELAY) {
+		connect_backend(check);
+		return;
+	}
+	if (login_read_begin(node_of(check), &txn)) {
+		login_route_find(node_of(check), txn, route->user, route);
+		if (login_read_end(&txn) && route->recorded) {
+			user->id = route->id;
+			user->group = route->group;
+			user->key_version = route->key_version;
+			user->name = route->user;
+			connect_backend(check);
+			return;
+		}
+	}
+	client_login_refused(link_of(check), user->name,
+			     check->credentials.mechanism, "no_record");
+	login_request_end(request, ERR_UNAVAILABLE);
+}
+
+static void connect_backend(struct check *check)
+{
+	if (check->foreign.route.way != LOGIN_WAY_RELAY ||
+	    check->request.login->role != LOGIN_ROLE_USER)
+		admit(check);
+	else if (check->foreign.backend)
+		connected(&check->request);
+	else
+		login_foreign_dial(&check->foreign, SLICE_NONE, connected);
+}
+
+static void connected(struct login_request *request)
+{
+	struct check *check = check_of(request);
+
+	if (!check->foreign.backend) {
+		login_request_end(request, ERR_UNAVAILABLE);
+		return;
+	}
+	request->login->backend = check->foreign.backend;
+	check->foreign.backend = NULL;
+	admit(check);
 }
 
 /* ---- ADMIT ---- */

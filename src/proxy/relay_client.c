@@ -1,0 +1,243 @@
+/*
+ * From the client to the backend.
+ *
+ * A line is sent when it is whole, a literal as it comes. The LF of a command's
+ * first line is taken only when the command is admitted: after a move, the
+ * local session reads it and runs the command.
+ */
+#include "base/literal.h"
+#include "imap/parser.h"
+#include "imap/scan.h"
+#include "proxy/relay_impl.h"
+
+struct slice relay_line_tag(struct slice line)
+{
+	struct slice tag;
+
+	(void)slice_cut_end(&line, '\r');
+	tag = slice_cut(&line, ' ');
+	for (size_t i = 0; i < tag.len; i++)
+		if (!imap_octet_is(tag.data[i], IMAP_OCTET_TAG))
+			return SLICE_NONE;
+	return tag.len <= IMAP_TAG_MAX ? tag : SLICE_NONE;
+}
+
+static bool is_word(struct slice word, const char *name)
+{
+	return slice_eq_nocase(word, slice_str(name));
+}
+
+/* ---- the first line ---- */
+
+/* Why the relay answers BAD itself; NULL: the command may be sent. */
+static const char *why_bad(struct slice tag, struct slice verb)
+{
+	if (tag.len == 0)
+		return "invalid tag";
+	if (tag.len > RELAY_TAG_MAX)
+		return "the tag is too long";
+	if (verb.len == 0)
+		return "expected a command";
+	for (size_t i = 0; i < verb.len; i++)
+		if (!imap_octet_is(verb.data[i], IMAP_OCTET_ATOM))
+			return "unknown command";
+	if (is_word(verb, "LOGIN") || is_word(verb, "AUTHENTICATE") ||
+	    is_word(verb, "STARTTLS"))
+		return "already logged in";
+	if (is_word(verb, "COMPRESS") || is_word(verb, "UNAUTHENTICATE"))
+		return "unknown command";
+	return NULL;
+}
+
+static void reject(struct relay *relay, struct slice tag,
+		   enum imap_status_word word, const char *why)
+{
+	enum imap_code code =
+		word == IMAP_NO ? IMAP_CODE_UNAVAILABLE : IMAP_CODE_NONE;
+
+	imap_write_tagged(&relay->own, tag, word, code, why);
+	relay->port->finished(relay->port, "",
+			      word == IMAP_NO ? slice_str(why) : SLICE_NONE);
+	relay->dropping = true;
+	if (word == IMAP_BAD && ++relay->bad >= IMAP_BAD_MAX)
+		relay_end(relay, "too many bad commands");
+}
+
+static bool is_admitted(struct relay *relay, struct slice verb)
+{
+	/* Set first, so that the command gets a NO if `admit` ends the relay.
+	 */
+	relay->blocked = true;
+	if (relay->stage != RELAY_STAGE_OPEN)
+		return false;
+	if (!is_word(verb, "LOGOUT") && !relay->port->admit(relay->port))
+		return false;
+	relay->blocked = relay->stage != RELAY_STAGE_OPEN;
+	return !relay->blocked;
+}
+
+/* False: the command has to wait. */
+static bool begin_command(struct relay *relay, struct slice line)
+{
+	struct slice tag = relay_line_tag(line);
+	struct slice args = slice_from(line, tag.len + 1);
+	struct slice verb = slice_cut(&args, ' ');
+	const char *bad = why_bad(tag, verb);
+	bool refuse = relay->refuse;
+
+	relay->refuse = false;
+	relay->dropping = false;
+	if (bad) {
+		reject(relay, tag, IMAP_BAD, bad);
+	} else if (refuse) {
+		reject(relay, tag, IMAP_NO,
+		       "the mail server cannot be used now, try again later");
+	} else if (is_admitted(relay, verb)) {
+		relay->bad = 0;
+		relay->current = relay_command_add(relay, tag);
+		relay_track_command(relay, relay->current, verb, args);
+		relay->logging_out =
+			relay->current->effect == RELAY_EFFECT_LOGOUT;
+	} else {
+		return false;
+	}
+	return true;
+}
+
+/* ---- lines and literals ---- */
+
+static void begin_literal(struct relay *relay)
+{
+	relay->input =
+		relay->literal_left ? RELAY_INPUT_LITERAL : RELAY_INPUT_REST;
+}
+
+static void end_command(struct relay *relay)
+{
+	relay->input = RELAY_INPUT_COMMAND;
+	relay->current = NULL;
+}
+
+/* Decides what follows a line of a command. */
+static void follow_line(struct relay *relay, struct slice line)
+{
+	struct literal literal = { 0 };
+	bool announces = literal_cut(&line, &literal);
+	bool idle =
+		relay->current && relay->current->effect == RELAY_EFFECT_IDLE;
+
+	relay->literal_left = literal.size;
+	if (announces && !literal.sync)
+		begin_literal(relay);
+	else if (relay->current && (announces || idle))
+		relay->input = RELAY_INPUT_GO_AHEAD;
+	else
+		end_command(relay);
+}
+
+void relay_client_go_ahead(struct relay *relay)
+{
+	if (relay->input != RELAY_INPUT_GO_AHEAD)
+		return;
+	relay->client_ms = relay->now_ms;
+	if (relay->current->effect == RELAY_EFFECT_IDLE)
+		relay->input = RELAY_INPUT_DONE;
+	else
+		begin_literal(relay);
+}
+
+/* What the client has announced without waiting still comes. */
+void relay_client_answered(struct relay *relay)
+{
+	if (relay->input == RELAY_INPUT_GO_AHEAD ||
+	    relay->input == RELAY_INPUT_DONE)
+		end_command(relay);
+}
+
+/* False: the command has to wait. */
+static bool end_line(struct relay *relay)
+{
+	struct slice line = buf_slice(&relay->line);
+	enum relay_input input = relay->input;
+
+	(void)slice_cut_end(&line, '\r');
+	if (input == RELAY_INPUT_COMMAND && !begin_command(relay, line))
+		return false;
+	if (input != RELAY_INPUT_COMMAND)
+		relay->backend_ms = relay->now_ms;
+	if (!relay->dropping) {
+		buf_add_slice(&relay->to_backend, line);
+		buf_add_str(&relay->to_backend, "\r\n");
+	}
+	if (input == RELAY_INPUT_DONE)
+		end_command(relay);
+	else
+		follow_line(relay, line);
+	buf_fini(&relay->line);
+	return true;
+}
+
+static void take_line(struct relay *relay, struct slice *in)
+{
+	size_t len = slice_find(*in, '\n');
+
+	if (relay->line.len + len > IMAP_LINE_MAX) {
+		relay_end(relay, "the line is too long");
+		return;
+	}
+	buf_add_slice(&relay->line, slice_first(*in, len));
+	*in = slice_from(*in, len);
+	if (in->len > 0 && end_line(relay))
+		*in = slice_from(*in, 1);
+}
+
+static void take_literal(struct relay *relay, struct slice *in)
+{
+	struct slice bytes = slice_first(
+		*in, relay->literal_left < in->len ? (size_t)relay->literal_left
+						   : in->len);
+
+	*in = slice_from(*in, bytes.len);
+	relay->literal_left -= bytes.len;
+	relay->backend_ms = relay->now_ms;
+	if (!relay->dropping)
+		buf_add_slice(&relay->to_backend, bytes);
+	if (relay->current)
+		relay_track_literal(relay->current, bytes);
+	begin_literal(relay);
+}
+
+bool relay_wants_input(const struct relay *relay)
+{
+	if (relay->stage >= RELAY_STAGE_END_IDLE ||
+	    relay->input == RELAY_INPUT_GO_AHEAD)
+		return false;
+	if (relay->input != RELAY_INPUT_COMMAND)
+		return true;
+	return !relay->blocked && !relay->logging_out && relay->own.len == 0 &&
+	       relay->pending_count < RELAY_PENDING_MAX;
+}
+
+size_t relay_from_client(struct relay *relay, uint64_t now_ms, struct slice in)
+{
+	size_t before = in.len;
+
+	relay->now_ms = now_ms;
+	relay->client_ms = now_ms;
+	while (in.len > 0 && relay_wants_input(relay)) {
+		if (relay->input == RELAY_INPUT_LITERAL)
+			take_literal(relay, &in);
+		else
+			take_line(relay, &in);
+		relay_advance(relay);
+	}
+	return before - in.len;
+}
+
+void relay_unblock(struct relay *relay, bool refuse)
+{
+	if (!relay_is_blocked(relay))
+		return;
+	relay->blocked = false;
+	relay->refuse = refuse;
+}

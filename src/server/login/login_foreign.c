@@ -1,0 +1,284 @@
+/*
+ * Logins at a foreign backend, and `login.learn` (login_foreign.h).
+ *
+ *   DIAL    connect and log in; give up if the client or the node goes
+ *   RECORD  read index -> keys, on a worker -> propose
+ */
+#include "server/login/login_foreign.h"
+
+#include "base/fault.h"
+#include "cluster/directory/directory_command.h"
+#include "io/pool.h"
+#include "node/core/node.h"
+#include "server/outbound/imap_dial.h"
+
+/* How often a dial checks whether its client or the node is gone. */
+#define WATCH_MS 250
+
+static struct server_link *link_of(const struct login_foreign *foreign)
+{
+	return foreign->request->login->link;
+}
+
+static struct timers *timers_of(const struct login_foreign *foreign)
+{
+	return io_loop_timers(foreign->request->loop->io);
+}
+
+static void go_on(struct login_foreign *foreign)
+{
+	foreign->request->next(foreign->request);
+}
+
+void login_foreign_fini(struct login_foreign *foreign)
+{
+	login_backend_drop(&foreign->backend);
+	login_route_fini(&foreign->route);
+}
+
+/* ---- DIAL ---- */
+
+static void log_unavailable(const struct login_foreign *foreign,
+			    const char *reason, const char *why)
+{
+	struct server_link *link = link_of(foreign);
+	struct log_event event;
+
+	client_event(&link->client, "refused", &event);
+	log_event_str(&event, "reason", reason);
+	log_event_text(&event, "backend", foreign->route.backend.name);
+	log_event_text(&event, "user", foreign->route.user);
+	log_event_text(&event, "error", slice_str(why));
+	client_log_refusal(link->loop, &event);
+}
+
+static void dialed(void *owner, const struct imap_dial_result *result)
+{
+	struct login_foreign *foreign = owner;
+	bool refused = result->err == ERR_AUTH || result->err == ERR_DENIED;
+
+	foreign->dial = NULL;
+	list_remove(&foreign->link);
+	timer_stop(timers_of(foreign), &foreign->timer);
+	if (!result->err) {
+		foreign->err = ERR_NONE;
+		foreign->backend = login_backend_new(
+			result->stream, foreign->route.backend.name,
+			result->capabilities);
+	} else if (refused && foreign->own_password) {
+		foreign->err = ERR_AUTH;
+	} else {
+		log_unavailable(foreign,
+				refused ? "proxy_user" : "backend_unavailable",
+				result->why);
+	}
+	go_on(foreign);
+}
+
+static void watch(struct timer *timer)
+{
+	struct login_foreign *foreign =
+		container_of(timer, struct login_foreign, timer);
+	bool deserted = !link_of(foreign)->stream &&
+			!atomic_load(&link_of(foreign)->awaited);
+
+	if (foreign->dial && !deserted && !foreign->request->loop->stop) {
+		timer_set(timers_of(foreign), timer, WATCH_MS);
+		return;
+	}
+	imap_dial_cancel(&foreign->dial);
+	list_remove(&foreign->link);
+	go_on(foreign);
+}
+
+/* 0: the login has passed through too many proxies. */
+static unsigned next_ttl(const struct client *client)
+{
+	if (!client->has_proxy_ttl || client->proxy_ttl > LOGIN_PROXY_TTL)
+		return LOGIN_PROXY_TTL;
+	return client->proxy_ttl > 0 ? client->proxy_ttl - 1 : 0;
+}
+
+/* A loop through a proxy that drops the TTL shows only in this number. */
+static unsigned dials_of_user(const struct login_foreign *foreign)
+{
+	unsigned count = 0;
+
+	LIST_FOREACH (&foreign->request->loop->dials, it)
+		count += LIST_ENTRY(it, struct login_foreign, link)->route.id ==
+			 foreign->route.id;
+	return count;
+}
+
+void login_foreign_dial(struct login_foreign *foreign, struct slice password,
+			login_step *next)
+{
+	static const struct io_stream_ops until_dialed = { 0 };
+	struct server_loop *loop = foreign->request->loop;
+	const struct client *client = &link_of(foreign)->client;
+	const struct imap_dial_options options = {
+		.backend = &foreign->route.backend,
+		.login = password.len ? IMAP_DIAL_PASSWORD
+				      : IMAP_DIAL_PROXY_USER,
+		.user = foreign->route.user,
+		.password = password,
+		.client = &client->addr,
+		.session_id = client->id,
+		.ttl = next_ttl(client),
+		.cluster = loop->node->identity.cluster,
+		.timeout_ms = (uint32_t)TUNED(dial_ms, IMAP_DIAL_TIMEOUT_MS),
+		.done = dialed,
+		.ops = &until_dialed,
+		.owner = foreign,
+	};
+
+	login_backend_drop(&foreign->backend);
+	foreign->request->next = next;
+	foreign->own_password = password.len > 0;
+	foreign->err = ERR_UNAVAILABLE;
+	if (options.ttl == 0)
+		log_unavailable(
+			foreign, "proxy_loop",
+			"the login has passed through too many proxies");
+	else if (dials_of_user(foreign) >= TUNED(login_dials, LOGIN_DIALS_MAX))
+		log_unavailable(foreign, "proxy_loop",
+				"too many logins of this user wait for the "
+				"backend; does it lead back here?");
+	else if (!password.len && !options.backend->user.len)
+		log_unavailable(foreign, "proxy_user",
+				"this login needs the backend's proxy user; "
+				"give one with `murderctl backend set --user`");
+	else
+		foreign->dial = imap_dial_start(loop->io, &options);
+	list_append(&loop->dials, &foreign->link);
+	timer_init(&foreign->timer, watch);
+	timer_set(timers_of(foreign), &foreign->timer,
+		  foreign->dial ? WATCH_MS : 0);
+}
+
+/* ---- RECORD ---- */
+
+static void record_end(struct login_foreign *foreign, enum err err)
+{
+	struct log_event event;
+
+	secret_wipe(&foreign->keys, sizeof(foreign->keys));
+	/* STALE and EXISTS: another login was faster. */
+	if (err != ERR_STALE && err != ERR_EXISTS &&
+	    (err || foreign->password.len)) {
+		client_event(&link_of(foreign)->client,
+			     err ? "learn_failed" : "learned", &event);
+		if (err)
+			log_event_str(&event, "reason", err_text(err));
+		log_event_text(&event, "backend", foreign->route.backend.name);
+		log_event_text(&event, "user", foreign->route.user);
+		log_event_write(&event, err ? LOG_LEVEL_WARN : LOG_LEVEL_INFO);
+	}
+	go_on(foreign);
+}
+
+static void proposed(struct proposal *proposal)
+{
+	struct login_foreign *foreign = proposal->owner;
+	enum err err = proposal->err;
+
+	proposal_fini(proposal);
+	record_end(foreign, err);
+}
+
+/* A user of the default backend stays there, now that it has a record. */
+static enum err encode_learn(const struct login_foreign *foreign,
+			     struct buf *out)
+{
+	const struct login_route *route = &foreign->route;
+	const struct auth_keys *keys = &foreign->keys;
+	struct directory_account_set set = {
+		.fields = DIRECTORY_ACCOUNT_LEARN,
+		.account.user = route->user,
+		.keys = {
+			.version = route->key_version,
+			.iterations = keys->iterations,
+			.salt = slice_of(keys->salt, keys->salt_len),
+			.stored_key = sha256_slice(&keys->stored_key),
+			.server_key = sha256_slice(&keys->server_key),
+		},
+	};
+
+	if (route->home != DIRECTORY_HOME_LOCATED) {
+		set.fields |= DIRECTORY_ACCOUNT_BACKEND;
+		set.account.backend = route->backend.name;
+	}
+	return directory_account_set_encode(&set, out);
+}
+
+static void propose(struct task *task)
+{
+	struct login_foreign *foreign =
+		container_of(task, struct login_foreign, task);
+	const struct directory_user_add add = { .name = foreign->route.user,
+						.enabled = true };
+	struct server_loop *loop = foreign->request->loop;
+	struct proposal *proposal = &foreign->proposal;
+	bool learns = foreign->keys.iterations > 0;
+
+	if (!learns && foreign->password.len > 0 &&
+	    (foreign->route.recorded ||
+	     foreign->route.way == LOGIN_WAY_RELAY)) {
+		record_end(foreign, ERR_INVALID);
+		return;
+	}
+	if (!learns)
+		foreign->password = SLICE_NONE;
+	proposal_init(proposal, loop->executor, foreign);
+	proposal->kind = learns ? DIRECTORY_ACCOUNT_SET : DIRECTORY_LOGIN_ADD;
+	proposal->version = 1;
+	proposal->err =
+		learns ? encode_learn(foreign, &proposal->body)
+		       : directory_user_add_encode(&add, &proposal->body);
+	if (proposal->err)
+		proposed(proposal);
+	else
+		replica_propose(node_directory(loop->node), proposal, proposed);
+}
+
+/* On a worker. SASLprep refuses some passwords that a backend accepts. */
+static void make_keys(struct task *task)
+{
+	struct login_foreign *foreign =
+		container_of(task, struct login_foreign, task);
+	struct server_loop *loop = foreign->request->loop;
+
+	if (auth_keys_make(&foreign->keys, foreign->password,
+			   loop->node->random))
+		foreign->keys.iterations = 0;
+	task_post(loop->executor, task, propose);
+}
+
+/* Without a majority the proposal would keep the client waiting. */
+static void majority_known(struct read_index *read)
+{
+	struct login_foreign *foreign = read->owner;
+
+	if (read->err)
+		record_end(foreign, ERR_UNAVAILABLE);
+	else if (foreign->password.len == 0)
+		propose(&foreign->task);
+	else
+		io_pool_post_login(foreign->request->loop->node->pool,
+				   &foreign->task, make_keys);
+}
+
+void login_foreign_record(struct login_foreign *foreign, struct slice password,
+			  login_step *next)
+{
+	struct login_request *request = foreign->request;
+
+	request->next = next;
+	foreign->password = password;
+	request->read = (struct read_index){
+		.home = request->loop->executor,
+		.owner = foreign,
+	};
+	replica_read_index(node_directory(request->loop->node), &request->read,
+			   majority_known);
+}

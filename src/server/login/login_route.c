@@ -1,0 +1,126 @@
+/*
+ * The route of a login (login_route.h).
+ */
+#include "server/login/login_route.h"
+
+#include "node/core/node.h"
+#include "node/core/user_names.h"
+#include "server/foreign/route.h"
+#include "server/login/login_request.h"
+
+#define UNRECORDED_BIT (UINT64_C(1) << 63)
+
+uint64_t login_unrecorded_id(const struct node *node, struct slice name)
+{
+	struct buf key = { 0 };
+	struct sha256 mac;
+	uint64_t id;
+
+	user_names_add_key(node->settings, name, &key);
+	hmac_sha256(slice_of(node->server->fake_secret, SHA256_SIZE),
+		    buf_slice(&key), &mac);
+	buf_fini(&key);
+	memcpy(&id, mac.octets, sizeof(id));
+	/* The highest ids stand for other owners, such as LMTP. */
+	return id >> 2 | UNRECORDED_BIT;
+}
+
+bool login_id_is_unrecorded(uint64_t id)
+{
+	return (id & UNRECORDED_BIT) != 0;
+}
+
+static enum login_way login_way_of(enum directory_home home,
+				   const struct directory_backend *backend)
+{
+	if (!directory_home_has_backend(home))
+		return LOGIN_WAY_LOCAL;
+	return home == DIRECTORY_HOME_LOCATED && backend->user.len > 0
+		       ? LOGIN_WAY_BY_COMMAND
+		       : LOGIN_WAY_RELAY;
+}
+
+/*
+ * A backend reads `jane*admin` as a login to jane's mail, but the gate and a
+ * migration would not know that the session is hers.
+ */
+static bool may_be_forwarded(struct slice name)
+{
+	return name.len > 0 && slice_find(name, '\0') == name.len &&
+	       slice_find(name, '*') == name.len;
+}
+
+static void read_record(const struct node *node, struct store_txn *txn,
+			struct login_route *route)
+{
+	struct directory_account account;
+	struct directory_user row;
+
+	route->recorded = directory_user_find(txn, route->user, &row);
+	if (!route->recorded) {
+		route->id = login_unrecorded_id(node, route->user);
+		route->enabled = true;
+		return;
+	}
+	directory_account_get(txn, route->user, &account);
+	route->id = row.id;
+	route->group = row.group;
+	route->enabled = row.enabled;
+	route->key_version = row.keys.version;
+	route->learned =
+		account.learned != 0 && account.learned == row.keys.version;
+}
+
+void login_route_find(const struct node *node, struct store_txn *txn,
+		      struct slice typed, struct login_route *route)
+{
+	struct login_route found = { 0 };
+	struct buf user = { 0 };
+
+	if (directory_has_backends(txn) && may_be_forwarded(typed)) {
+		found.home = foreign_route_user(node->settings, txn, typed,
+						&user, &found.backend);
+		found.way = login_way_of(found.home, &found.backend);
+	}
+	if (found.way != LOGIN_WAY_LOCAL) {
+		directory_backend_keep(&found.backend, &found.arena);
+		found.user = arena_slice(&found.arena, buf_slice(&user));
+		read_record(node, txn, &found);
+	}
+	buf_fini(&user);
+	login_route_fini(route); /* `typed` may have been in its arena */
+	*route = found;
+}
+
+void login_route_fini(struct login_route *route)
+{
+	arena_fini(&route->arena);
+	*route = (struct login_route){ 0 };
+}
+
+bool login_is_relayed(const struct node *node, struct slice user)
+{
+	struct login_route route = { 0 };
+	struct store_txn *txn;
+	bool relayed;
+
+	if (!login_read_begin(node, &txn))
+		return false;
+	login_route_find(node, txn, user, &route);
+	relayed = login_read_end(&txn) && route.way == LOGIN_WAY_RELAY;
+	login_route_fini(&route);
+	return relayed;
+}
+
+bool login_offers_scram(const struct node *node)
+{
+	struct store_txn *txn;
+	bool has_backends;
+
+	if (node->settings->login_scram_with_backends ||
+	    !login_read_begin(node, &txn))
+		return true;
+	has_backends = directory_has_backends(txn);
+	store_end(&txn);
+	return !has_backends;
+}
