@@ -519,6 +519,63 @@ are served through this cluster. These commands need feature level 6.
 	Remove a backend. This is refused while users are assigned to it, and,
 	without *--yes*, while MUPDATE lists mailboxes there.
 
+## Live migration
+
+These commands move mail from a foreign backend into this cluster while it is in
+use. The backend needs a proxy user, and is only read.
+
+*migrate user* _user_... | *--all* [_option_...]
+	Copy each user's folders with their UIDs, UIDVALIDITY, flags, keywords,
+	dates, subscriptions, special use and ACLs. When little is left, the user's
+	commands and deliveries are held while the rest is copied and compared. The
+	user is then switched to this cluster. The switch needs an answer from
+	every node.
+
+	After a failure or an interruption the user stays on the backend. Run the
+	command again, on any node, to resume. A user who is already in this
+	cluster is skipped. If _user_ is *-*, names are read from standard input,
+	one on each line.
+
+	*--all* takes the users who are assigned to a backend, then the users and
+	shared folders that MUPDATE lists on one. It does not know the users of a
+	default backend who have no record here.
+
+	*--from* _backend_ names the backend of users who are unknown here, instead
+	of the default one. With *--all*, it selects one backend.
+
+	*--dry-run* counts the mail and reports problems. It reads no message, so
+	it does not find damaged ones.
+
+	*--jobs* _n_ migrates _n_ users at a time, up to 32. The default is 4.
+
+	What cannot be kept is reported as an _error_, and prevents the switch
+	unless *--accept-loss* is given. A _warning_ does not prevent it.
+
+	A user without a password in this cluster is copied but not switched,
+	unless *--no-password* is given.
+
+	A folder gets a new UIDVALIDITY if an earlier migration brought the same
+	name and value here. *--reuse-uidvalidity* keeps it. This is safe only if
+	no client has seen mail that arrived in that earlier copy.
+
+	The exit status is 1 if any user was not migrated, and 3 if the outcome for
+	one is unknown. With *--json*, _migrations_ has an object for each, with
+	_name_, _shared_, _outcome_ (_switched_, _local_, _would-switch_, _failed_
+	or _unknown_), _from_, _folders_, _messages_, _bytes_, _copied_, _passes_,
+	_held_ms_ and _findings_. After a failure it also has _text_.
+
+*migrate shared* _folder_... | *--all* [*--user* _name_] [_option_...]
+	The same for top-level shared folders and their subfolders. _folder_ is
+	the internal name, without the prefix of a namespace. The folders are read
+	as the proxy user, or as the user _name_. *--all* takes the shared folders
+	that MUPDATE lists on a backend.
+
+*migrate list*
+	List the migrations that are running or have left a partial copy.
+
+*migrate abort* _name_
+	Stop the migration of a user or shared folder and delete its partial copy.
+
 ## Acting as the master of a Cyrus murder
 
 Cyrus backends and frontends log in to MUPDATE as users of this cluster. Create

@@ -211,6 +211,11 @@ tokens are never logged.
 	A *murderctl* command that changes something. Fields: *command*, *result*
 	and the command's arguments.
 
+*event=migrated*
+	A user or shared folder was switched from a foreign backend. Fields: *name*,
+	*from*, *folders*, *messages*, *bytes*, *losses* (errors accepted with
+	*--accept-loss*) and *held_ms*.
+
 ## Deliveries
 
 Each LMTP recipient gets one line. Its *conn* equals the *id* in the 250 reply.

@@ -22,6 +22,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_import.c \
 	src/cmd/ctl_log.c \
 	src/cmd/ctl_mboxlist.c \
+	src/cmd/ctl_migrate.c \
 	src/cmd/ctl_mupdate.c \
 	src/cmd/ctl_password.c \
 	src/cmd/ctl_print.c \

@@ -12,6 +12,7 @@ include $(srcdir)/src/server/imap/local.mk
 include $(srcdir)/src/server/lmtp/local.mk
 include $(srcdir)/src/server/mupdate/local.mk
 include $(srcdir)/src/server/federation/local.mk
+include $(srcdir)/src/server/migrate/local.mk
 include $(srcdir)/src/server/admin/local.mk
 include $(srcdir)/src/server/monitor/local.mk
 include $(srcdir)/src/server/daemon/local.mk

@@ -285,6 +285,11 @@ test_fuzz_fuzz_courier_wire_SOURCES = test/fuzz/fuzz_courier_wire.c
 test_fuzz_fuzz_courier_wire_LDADD = $(NODE_STACK)
 test_fuzz_fuzz_courier_wire_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_pull
+test_fuzz_fuzz_pull_SOURCES = test/fuzz/fuzz_pull.c
+test_fuzz_fuzz_pull_LDADD = $(SERVER_STACK)
+test_fuzz_fuzz_pull_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # io
 
 fuzz_programs += test/fuzz/fuzz_proxy_header

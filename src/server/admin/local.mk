@@ -25,6 +25,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_member.c \
 	src/server/admin/admin_migrate.c src/server/admin/admin_migrate.h \
 	src/server/admin/admin_mupdate.c \
+	src/server/admin/admin_pull.c \
 	src/server/admin/admin_reconcile.c \
 	src/server/admin/admin_recover.c \
 	src/server/admin/admin_remove.c \

@@ -37,7 +37,8 @@ struct mupdate_client {
 	mupdate_client_changed *changed;
 
 	/* the ops' own */
-	unsigned told; /* lines that the log has of him */
+	unsigned told;     /* lines that the log has of him */
+	bool synchronises; /* a Cyrus backend that has listed its own names */
 	struct names_follower names;
 	struct moment_reader list; /* all of a list is of one moment */
 	struct login login;        /* the user's name is in link->client */

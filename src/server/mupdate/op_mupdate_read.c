@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
+#include "cluster/directory/migration.h"
 #include "raft/apply/meta.h"
 #include "io/stream.h"
 #include "server/mupdate/mupdate_op.h"
@@ -149,6 +150,19 @@ static bool is_told(const struct directory_mailbox *mailbox)
 
 /* ---- FIND ---- */
 
+/*
+ * At its start a Cyrus backend sends LIST "server!", looks up each of its other
+ * mailboxes, and deletes those that are on another server. Its copy of a
+ * migrated tree is the way back, so it must not find those. It then tries to
+ * ACTIVATE them, is refused, and goes on.
+ */
+static bool is_hidden(const struct read_op *op, struct store_txn *txn,
+		      const struct directory_mailbox *mailbox)
+{
+	return op->client->synchronises && mailbox->group != 0 &&
+	       directory_tree_was_migrated(txn, mailbox->name);
+}
+
 static enum err run_find(struct read_op *op, struct store_txn *txn)
 {
 	struct mupdate_ask_find *ask =
@@ -158,7 +172,8 @@ static enum err run_find(struct read_op *op, struct store_txn *txn)
 
 	ask->record = (struct mupdate_record){ .name = ask->name };
 	if (mupdate_name_in(ask->name, op->ask->arena, &name) == ERR_NONE &&
-	    directory_mailbox_find(txn, name, &mailbox) && is_told(&mailbox))
+	    directory_mailbox_find(txn, name, &mailbox) && is_told(&mailbox) &&
+	    !is_hidden(op, txn, &mailbox))
 		take_record(op, txn, &mailbox, &ask->record);
 	return ERR_NONE;
 }
@@ -210,6 +225,8 @@ static enum err run_list(struct read_op *op, struct store_txn *txn)
 	bool full = false;
 	struct meta meta;
 
+	op->client->synchronises |=
+		slice_has_suffix(ask->filter->prefix, SLICE_LIT("!"));
 	meta_get(txn, &meta);
 	locations_begin(op, txn);
 	name_walk_begin(&walk, moment_order(&op->client->list), txn,

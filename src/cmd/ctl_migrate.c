@@ -1,0 +1,470 @@
+/*
+ * murderctl migrate user and migrate shared: a list of trees, and some of them
+ * under way at a time, each on its own connection (server/admin/admin_pull.c).
+ */
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/unicode.h"
+#include "base/units.h"
+#include "cmd/ctl_command.h"
+#include "cmd/ctl_printable.h"
+
+#define JOBS_DEFAULT 4
+#define JOBS_MAX 32 /* half of ADMIN_CONNECTIONS_MAX */
+#define NAME_LINE_MAX 1024
+
+struct job {
+	struct admin_client client;
+	json_t *entry;    /* its part of the result; NULL: the job is free */
+	json_t *progress; /* the newest; may be NULL */
+};
+
+struct run {
+	struct ctl *ctl;
+	const struct ctl_invocation *line;
+	json_t *users; /* names, as keys in the order given */
+	json_t *shared;
+	json_t *entries;
+	struct job jobs[JOBS_MAX];
+	size_t job_count;
+	size_t running;
+	size_t finished;
+	size_t failed;
+	size_t unknown;
+	bool lost; /* murderd cannot be reached: start no more */
+};
+
+static bool has(const struct run *run, enum ctl_option_id id)
+{
+	return run->line->options[id] != NULL;
+}
+
+static size_t total_of(const struct run *run)
+{
+	return json_object_size(run->users) + json_object_size(run->shared);
+}
+
+/* ---- output ---- */
+
+static void put(const char *text, FILE *to)
+{
+	ctl_printable_put(slice_str(text), to);
+}
+
+static void print_findings(const json_t *entry)
+{
+	const json_t *findings = json_object_get(entry, "findings");
+
+	for (size_t i = 0; i < json_array_size(findings); i++) {
+		const json_t *finding = json_array_get(findings, i);
+		const char *folder = ctl_text(finding, "folder");
+
+		put(*folder ? folder : ctl_text(entry, "name"), stderr);
+		(void)fputs(json_is_true(json_object_get(finding, "loss"))
+				    ? ": error: "
+				    : ": warning: ",
+			    stderr);
+		put(ctl_text(finding, "text"), stderr);
+		(void)fputc('\n', stderr);
+	}
+}
+
+static void print_success(const json_t *entry, const char *outcome)
+{
+	put(ctl_text(entry, "name"), stdout);
+	if (strcmp(outcome, "local") == 0) {
+		printf(": already in this cluster\n");
+		return;
+	}
+	printf(": %s ",
+	       strcmp(outcome, "switched") == 0 ? "migrated" : "would migrate");
+	ctl_print_count(ctl_number(entry, "messages"), "message", "messages");
+	ctl_print_size(" (", ctl_number(entry, "bytes"), ") in ");
+	ctl_print_count(ctl_number(entry, "folders"), "folder", "folders");
+	printf(" from %s", ctl_text(entry, "from"));
+	if (strcmp(outcome, "switched") == 0)
+		printf("; held for %llu ms",
+		       (unsigned long long)ctl_number(entry, "held_ms"));
+	printf("\n");
+}
+
+static void print_entry(const struct run *run, const json_t *entry)
+{
+	const char *outcome = ctl_text(entry, "outcome");
+
+	ctl_end_progress(run->ctl);
+	print_findings(entry);
+	if (json_object_get(entry, "text") == NULL) {
+		print_success(entry, outcome);
+		(void)fflush(stdout);
+		return;
+	}
+	(void)fputs("murderctl: ", stderr);
+	put(ctl_text(entry, "name"), stderr);
+	if (strcmp(outcome, "unknown") == 0)
+		(void)fputs(" may or may not be migrated; run the command "
+			    "again: ",
+			    stderr);
+	else if (has(run, OPT_DRY_RUN))
+		(void)fputs(" would not be migrated: ", stderr);
+	else
+		(void)fputs(" is not migrated: ", stderr);
+	put(ctl_text(entry, "text"), stderr);
+	(void)fputc('\n', stderr);
+}
+
+/* Each tree has an equal share of the bar. */
+static void draw(const struct run *run)
+{
+	const uint64_t share = 1000;
+	uint64_t done = run->finished * share;
+	const struct job *shown = NULL;
+	struct buf text = { 0 };
+
+	for (size_t i = 0; i < run->job_count; i++) {
+		const struct job *job = &run->jobs[i];
+		uint64_t listed = ctl_number(job->progress, "listed");
+		uint64_t checked = ctl_number(job->progress, "checked");
+
+		if (job->progress == NULL)
+			continue;
+		if (ctl_number(job->progress, "pass") > 1 || checked > listed)
+			done += share - 1;
+		else if (listed > 0)
+			done += (share - 1) * checked / listed;
+		shown = shown ? shown : job;
+	}
+	if (shown == NULL)
+		return;
+	buf_printf(&text, "%.14s, pass %llu, ", ctl_text(shown->entry, "name"),
+		   (unsigned long long)ctl_number(shown->progress, "pass"));
+	units_format_size(ctl_number(shown->progress, "bytes"), &text);
+	ctl_draw_progress(run->ctl, done, total_of(run) * share,
+			  buf_cstr(&text));
+	buf_fini(&text);
+}
+
+/* ---- jobs ---- */
+
+static void end_job(struct run *run, struct job *job)
+{
+	const char *outcome = ctl_text(job->entry, "outcome");
+
+	run->failed += strcmp(outcome, "failed") == 0;
+	run->unknown += strcmp(outcome, "unknown") == 0;
+	run->finished++;
+	run->running--;
+	if (run->ctl->json)
+		json_array_append(run->entries, job->entry);
+	else
+		print_entry(run, job->entry);
+	json_decref(job->entry);
+	json_decref(job->progress);
+	admin_client_close(&job->client);
+	*job = (struct job){ 0 };
+}
+
+static void lose_job(struct run *run, struct job *job, const char *outcome)
+{
+	json_object_set_new(job->entry, "outcome", json_string(outcome));
+	json_object_set_new(job->entry, "text",
+			    json_string("lost the connection to murderd"));
+	run->lost = true;
+	end_job(run, job);
+}
+
+static json_t *make_args(const struct run *run, const char *name, bool shared)
+{
+	static const enum ctl_option_id sent[] = {
+		OPT_FROM,        OPT_DRY_RUN,       OPT_ACCEPT_LOSS,
+		OPT_NO_PASSWORD, OPT_MIGRATE_REUSE,
+	};
+	const char *const *options = run->line->options;
+	json_t *args = json_pack("{s:s}", "name", name);
+
+	for (size_t i = 0; i < ARRAY_LEN(sent); i++) {
+		if (options[sent[i]])
+			json_object_set_new(args, ctl_options[sent[i]].key,
+					    json_string(options[sent[i]]));
+	}
+	if (shared)
+		json_object_set_new(args, "shared", json_string("yes"));
+	if (shared && options[OPT_USER])
+		json_object_set_new(args, "user",
+				    json_string(options[OPT_USER]));
+	return args;
+}
+
+static void start_job(struct run *run, const char *name, bool shared)
+{
+	struct job *job = run->jobs;
+
+	while (job->entry)
+		job++;
+	job->entry = json_pack("{s:s, s:b, s:s, s:[]}", "name", name, "shared",
+			       shared, "outcome", "failed", "findings");
+	run->running++;
+	if (admin_client_open(&job->client, run->ctl->socket) ||
+	    admin_client_request(&job->client, "migrate.tree",
+				 make_args(run, name, shared)))
+		lose_job(run, job, "failed");
+}
+
+static void take_line(struct run *run, struct job *job, json_t *line)
+{
+	json_t *progress = json_object_get(line, "progress");
+	json_t *finding = json_object_get(progress, "finding");
+	json_t *summary = json_object_get(progress, "summary");
+
+	if (finding) {
+		json_array_append(json_object_get(job->entry, "findings"),
+				  finding);
+	} else if (summary) {
+		json_object_update(job->entry, summary);
+	} else if (progress) {
+		json_decref(job->progress);
+		job->progress = json_incref(progress);
+		draw(run);
+	} else if (json_is_true(json_object_get(line, "ok"))) {
+		json_object_update(job->entry, json_object_get(line, "result"));
+		end_job(run, job);
+	} else {
+		json_object_set_new(job->entry, "error",
+				    json_string(ctl_text(line, "error")));
+		json_object_set_new(job->entry, "text",
+				    json_string(ctl_text(line, "text")));
+		end_job(run, job);
+	}
+}
+
+static void read_job(struct run *run, struct job *job)
+{
+	while (job->entry) {
+		json_t *line = NULL;
+		enum err err = admin_client_read(&job->client, false, &line);
+
+		if (err == ERR_END)
+			return;
+		if (err)
+			lose_job(run, job,
+				 has(run, OPT_DRY_RUN) ? "failed" : "unknown");
+		else
+			take_line(run, job, line);
+		json_decref(line);
+	}
+}
+
+static void await_jobs(struct run *run, size_t most)
+{
+	while (run->running > most) {
+		struct pollfd fds[JOBS_MAX];
+
+		for (size_t i = 0; i < run->job_count; i++)
+			fds[i] = (struct pollfd){
+				.fd = run->jobs[i].entry
+					      ? run->jobs[i].client.fd
+					      : -1,
+				.events = POLLIN,
+			};
+		if (poll(fds, run->job_count, -1) < 0)
+			continue; /* a signal */
+		for (size_t i = 0; i < run->job_count; i++) {
+			if (fds[i].revents != 0)
+				read_job(run, &run->jobs[i]);
+		}
+	}
+}
+
+static void run_jobs(struct run *run, json_t *names, bool shared)
+{
+	for (void *it = json_object_iter(names); it;
+	     it = json_object_iter_next(names, it)) {
+		await_jobs(run, run->job_count - 1);
+		if (!run->lost)
+			start_job(run, json_object_iter_key(it), shared);
+	}
+	await_jobs(run, 0);
+}
+
+/* ---- which trees ---- */
+
+static bool add_name(json_t *names, const char *name)
+{
+	if (json_object_set_new(names, name, json_null()) == 0)
+		return true;
+	(void)fputs("murderctl: the name \"", stderr);
+	put(name, stderr);
+	(void)fputs("\" is not UTF-8\n", stderr);
+	return false;
+}
+
+static bool read_names(json_t *names)
+{
+	char line[NAME_LINE_MAX];
+
+	for (size_t number = 1; fgets(line, sizeof(line), stdin); number++) {
+		struct slice name = slice_trim(slice_str(line));
+
+		if (strchr(line, '\n') == NULL && !feof(stdin)) {
+			(void)fprintf(stderr,
+				      "murderctl: line %zu of standard input "
+				      "is not a name\n",
+				      number);
+			return false;
+		}
+		if (name.len == 0)
+			continue;
+		line[(const char *)name.data - line + (ptrdiff_t)name.len] = 0;
+		if (!add_name(names, (const char *)name.data))
+			return false;
+	}
+	if (!ferror(stdin))
+		return true;
+	(void)fprintf(stderr, "murderctl: cannot read standard input: %s\n",
+		      strerror(errno));
+	return false;
+}
+
+static enum ctl_status find_all(struct run *run, bool only_shared)
+{
+	const char *from = run->line->options[OPT_FROM];
+	const json_t *trees;
+	json_t *result;
+	enum ctl_status status =
+		ctl_call(run->ctl, "migrate.candidates",
+			 json_pack("{s:s*}", "from", from), &result);
+
+	if (status != CTL_DONE)
+		return status;
+	trees = json_object_get(result, "trees");
+	for (size_t i = 0; i < json_array_size(trees); i++) {
+		const json_t *tree = json_array_get(trees, i);
+
+		if (json_is_true(json_object_get(tree, "shared")))
+			(void)add_name(run->shared, ctl_text(tree, "name"));
+		else if (!only_shared)
+			(void)add_name(run->users, ctl_text(tree, "name"));
+	}
+	json_decref(result);
+	return CTL_DONE;
+}
+
+static enum ctl_status usage(const char *text)
+{
+	(void)fprintf(stderr, "murderctl: %s\n", text);
+	return CTL_USAGE;
+}
+
+static enum ctl_status plan(struct run *run, bool shared)
+{
+	const struct ctl_invocation *line = run->line;
+	const char *const *options = line->options;
+	json_t *names = shared ? run->shared : run->users;
+	uint64_t jobs = JOBS_DEFAULT;
+
+	if (options[OPT_JOBS] &&
+	    (!slice_to_u64(slice_str(options[OPT_JOBS]), JOBS_MAX, &jobs) ||
+	     jobs == 0))
+		return usage("--jobs takes a number from 1 to 32");
+	run->job_count = (size_t)jobs;
+	if ((options[OPT_FROM] && !utf8_valid(slice_str(options[OPT_FROM]))) ||
+	    (options[OPT_USER] && !utf8_valid(slice_str(options[OPT_USER]))))
+		return usage("the value of an option is not UTF-8");
+	if (has(run, OPT_ALL) == (line->count > 0))
+		return usage("give either names or --all");
+	if (has(run, OPT_ALL))
+		return find_all(run, shared);
+	for (int i = 0; i < line->count; i++) {
+		if (strcmp(line->args[i], "-") == 0
+			    ? !read_names(names)
+			    : !add_name(names, line->args[i]))
+			return CTL_USAGE;
+	}
+	return CTL_DONE;
+}
+
+static void print_total(const struct run *run)
+{
+	size_t total = total_of(run);
+
+	if (total == 0)
+		printf("nothing to migrate%s\n",
+		       has(run, OPT_ALL) ? "; --all does not know the users of "
+					   "a default backend, so name them"
+					 : "");
+	else if (total > 1)
+		printf("%zu of %zu %s\n",
+		       run->finished - run->failed - run->unknown, total,
+		       has(run, OPT_DRY_RUN) ? "can be migrated"
+					     : "are in this cluster");
+}
+
+static enum ctl_status migrate(struct ctl *ctl,
+			       const struct ctl_invocation *line, bool shared)
+{
+	struct run run = {
+		.ctl = ctl,
+		.line = line,
+		.users = json_object(),
+		.shared = json_object(),
+		.entries = json_array(),
+	};
+	enum ctl_status status = plan(&run, shared);
+
+	if (status == CTL_DONE) {
+		/* Users first: their \Seen flags need their records. */
+		run_jobs(&run, run.users, false);
+		run_jobs(&run, run.shared, true);
+		if (run.unknown > 0)
+			status = CTL_UNKNOWN;
+		else if (run.failed > 0)
+			status = CTL_NOT_DONE;
+		if (ctl->json) {
+			json_t *result =
+				json_pack("{s:O}", "migrations", run.entries);
+
+			ctl_print_json(result);
+			json_decref(result);
+		} else {
+			print_total(&run);
+		}
+	}
+	json_decref(run.users);
+	json_decref(run.shared);
+	json_decref(run.entries);
+	return status;
+}
+
+enum ctl_status ctl_run_migrate_user(struct ctl *ctl,
+				     const struct ctl_invocation *line)
+{
+	return migrate(ctl, line, false);
+}
+
+enum ctl_status ctl_run_migrate_shared(struct ctl *ctl,
+				       const struct ctl_invocation *line)
+{
+	return migrate(ctl, line, true);
+}
+
+/* ---- migrate list ---- */
+
+void ctl_print_migrations(const json_t *result)
+{
+	const json_t *all = json_object_get(result, "migrations");
+
+	for (size_t i = 0; i < json_array_size(all); i++) {
+		const json_t *one = json_array_get(all, i);
+
+		printf("%s%s: %s, from %s, last run on %s\n",
+		       ctl_text(one, "name"),
+		       json_is_true(json_object_get(one, "shared"))
+			       ? " (shared)"
+			       : "",
+		       ctl_text(one, "state"), ctl_text(one, "from"),
+		       ctl_text(one, "node"));
+	}
+}

@@ -1,0 +1,334 @@
+/*
+ * Live migration from foreign backends. One request migrates one tree:
+ *
+ *   request  {"cmd":"migrate.tree","args":{"name":"jane"}}
+ *   answer   {"progress":{"pass":1,"held":false,"checked":n,"listed":n,..}}
+ *   answer   {"progress":{"finding":{"loss":true,"folder":"..","text":".."}}}
+ *   answer   {"ok":true,"result":{"outcome":"switched",..}}
+ *
+ * The migration stops when the connection closes. murderctl opens one for each
+ * of its jobs.
+ */
+#include "base/printable.h"
+#include "cluster/directory/backends.h"
+#include "node/core/user_names.h"
+#include "server/admin/admin_call.h"
+#include "server/migrate/migrator.h"
+
+/* The old server's texts and names may have any bytes. */
+static json_t *printable_string(struct slice text)
+{
+	struct buf safe = { 0 };
+	json_t *string;
+
+	printable_add(text, &safe);
+	string = admin_string(buf_slice(&safe));
+	buf_fini(&safe);
+	return string;
+}
+
+static bool has_flag(const struct admin_call *call, const char *name)
+{
+	return slice_eq(admin_text_or_none(call, name), SLICE_LIT("yes"));
+}
+
+/* ---- migrate.tree ---- */
+
+static void send_progress(void *owner, const struct migrator_progress *progress)
+{
+	const struct pull_counts *counts = &progress->counts;
+
+	admin_progress(owner,
+		       json_pack("{s:i, s:b, s:I, s:I, s:I}", "pass",
+				 (int)progress->pass, "held", progress->held,
+				 "checked", (json_int_t)counts->checked,
+				 "listed", (json_int_t)counts->listed, "bytes",
+				 (json_int_t)counts->copied_bytes));
+}
+
+static void send_finding(void *owner, enum pull_severity severity,
+			 struct slice folder, struct slice text)
+{
+	admin_progress(owner, json_pack("{s:{s:b, s:o, s:o}}", "finding",
+					"loss", severity == PULL_LOSS, "folder",
+					printable_string(folder), "text",
+					printable_string(text)));
+}
+
+static void send_result(void *owner, const struct migrator_result *result)
+{
+	static const char *const outcomes[] = {
+		[MIGRATOR_SWITCHED] = "switched",
+		[MIGRATOR_ALREADY_LOCAL] = "local",
+		[MIGRATOR_WOULD_SWITCH] = "would-switch",
+		[MIGRATOR_FAILED] = "failed",
+		[MIGRATOR_UNKNOWN] = "unknown",
+	};
+	struct admin_call *call = owner;
+	json_t *summary = json_pack(
+		"{s:o, s:s, s:o, s:I, s:I, s:I, s:I, s:i, s:I}", "name",
+		printable_string(result->name), "outcome",
+		outcomes[result->outcome], "from",
+		printable_string(result->backend), "folders",
+		(json_int_t)result->totals.folders, "messages",
+		(json_int_t)result->totals.messages, "bytes",
+		(json_int_t)result->totals.bytes, "copied",
+		(json_int_t)result->copied, "passes", (int)result->passes,
+		"held_ms", (json_int_t)result->held_ms);
+	struct buf why = { 0 };
+
+	if (result->outcome != MIGRATOR_FAILED &&
+	    result->outcome != MIGRATOR_UNKNOWN) {
+		admin_ok(call, summary);
+		return;
+	}
+	admin_progress(call, json_pack("{s:o}", "summary", summary));
+	printable_add(result->why, &why);
+	admin_fail(call, result->err, "%s", buf_cstr(&why));
+	buf_fini(&why);
+}
+
+static void node_stops(struct admin_call *call)
+{
+	migrator_stop(call->state, "murderd is stopping");
+}
+
+static size_t watch_connection(struct admin_call *call, struct slice in)
+{
+	if (admin_is_gone(call))
+		migrator_stop(call->state, "murderctl was interrupted");
+	return in.len;
+}
+
+void admin_migrate_tree(struct admin_call *call)
+{
+	static const struct migrator_events events = {
+		.progress = send_progress,
+		.finding = send_finding,
+		.done = send_result,
+	};
+	struct migrator_request request = {
+		.shared = has_flag(call, "shared"),
+		.from = admin_text_or_none(call, "from"),
+		.reader = admin_text_or_none(call, "user"),
+		.dry_run = has_flag(call, "dry"),
+		.accept_loss = has_flag(call, "accept-loss"),
+		.reuse_uidvalidity = has_flag(call, "reuse-uidvalidity"),
+		.no_password = has_flag(call, "no-password"),
+	};
+
+	if (!admin_text(call, "name", &request.name))
+		return;
+	call->state = migrator_start(call->node, &request, &events, call);
+	call->stop = node_stops;
+	admin_set_raw(call, watch_connection);
+}
+
+/* ---- migrate.candidates: what --all means ---- */
+
+static void add_candidate(const struct admin_call *call, json_t *items,
+			  struct slice name, bool shared, struct slice backend)
+{
+	struct slice from = admin_text_or_none(call, "from");
+
+	if (from.len == 0 || slice_eq_nocase(from, backend))
+		json_array_append_new(items, json_pack("{s:o, s:b}", "name",
+						       admin_string(name),
+						       "shared", shared));
+}
+
+/* Cyrus keeps deleted folders below DELETED, and others that begin with '#'. */
+static bool is_cyrus_internal(struct slice root)
+{
+	struct slice local = names_local(root);
+
+	return slice_eq(local, SLICE_LIT("DELETED")) ||
+	       slice_has_prefix(local, SLICE_LIT("#"));
+}
+
+static void add_located(const struct admin_call *call, struct store_txn *txn,
+			json_t *items)
+{
+	struct directory_mailbox mailbox;
+	struct directory_backend backend;
+	struct directory_walk walk;
+	struct buf owner = { 0 };
+
+	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
+	while (directory_mailbox_next(&walk, &mailbox)) {
+		struct slice root = names_root(mailbox.name);
+		struct directory_mailbox top;
+
+		/* A tree whose top is no mailbox is found by its children. */
+		if (mailbox.group != 0 || is_cyrus_internal(root) ||
+		    (root.len < mailbox.name.len &&
+		     (names_is_personal(root) ||
+		      directory_mailbox_find(txn, root, &top))))
+			continue;
+		/* One on an unknown server is listed, so that it is reported.
+		 */
+		if (!directory_backend_of_location(txn, mailbox.location,
+						   &backend))
+			backend.name = SLICE_NONE;
+		buf_clear(&owner);
+		if (names_add_owner(root, &owner))
+			add_candidate(call, items, buf_slice(&owner), false,
+				      backend.name);
+		else
+			add_candidate(call, items, root, true, backend.name);
+	}
+	directory_walk_end(&walk);
+	buf_fini(&owner);
+}
+
+static void walk_candidates(struct admin_call *call, struct store_txn *txn,
+			    json_t *items)
+{
+	struct directory_account account;
+	struct directory_walk walk;
+
+	directory_account_walk(&walk, txn, SLICE_NONE);
+	while (directory_account_next(&walk, &account)) {
+		if (account.backend.len > 0)
+			add_candidate(call, items, account.user, false,
+				      account.backend);
+	}
+	directory_walk_end(&walk);
+	add_located(call, txn, items);
+}
+
+static void check_from(struct admin_call *call)
+{
+	struct slice from = admin_text_or_none(call, "from");
+	struct directory_backend backend;
+	struct store_txn *txn;
+	bool known;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	known = from.len == 0 || directory_backend_find(txn, from, &backend);
+	store_end(&txn);
+	if (known)
+		admin_list(call, "trees", walk_candidates);
+	else
+		admin_fail(call, ERR_NOTFOUND, "there is no backend \"%.*s\"",
+			   SLICE_FMT(from));
+}
+
+void admin_migrate_candidates(struct admin_call *call)
+{
+	admin_read_index(call, 0, check_from);
+}
+
+/* ---- migrate.list ---- */
+
+/* Imports have such records too. */
+static bool is_live(const struct directory_migration *migration)
+{
+	return migration->kind == DIRECTORY_MIGRATION_TREE;
+}
+
+static void walk_migrations(struct admin_call *call unused_arg,
+			    struct store_txn *txn, json_t *items)
+{
+	struct directory_migration migration;
+	struct directory_member member;
+	struct directory_walk walk;
+	struct buf name = { 0 };
+
+	directory_migration_walk(&walk, txn, SLICE_NONE);
+	while (directory_migration_next(&walk, &migration)) {
+		bool held = migration.state == DIRECTORY_MIGRATION_HELD;
+		bool shared;
+
+		if (!is_live(&migration))
+			continue;
+		buf_clear(&name);
+		shared = !names_add_owner(migration.top, &name);
+		if (!directory_member_find(txn, migration.node, &member))
+			member.name = SLICE_NONE;
+		json_array_append_new(
+			items,
+			json_pack("{s:o, s:b, s:s, s:o, s:o}", "name",
+				  admin_string(shared ? migration.top
+						      : buf_slice(&name)),
+				  "shared", shared, "state",
+				  held ? "held" : "copying", "from",
+				  admin_string(migration.from), "node",
+				  admin_string(member.name)));
+	}
+	directory_walk_end(&walk);
+	buf_fini(&name);
+}
+
+void admin_migrate_list(struct admin_call *call)
+{
+	admin_list(call, "migrations", walk_migrations);
+}
+
+/* ---- migrate.abort ---- */
+
+/* A user's name takes precedence over that of a shared folder. */
+static bool find_top(const struct admin_call *call, struct store_txn *txn,
+		     struct slice name, struct buf *top)
+{
+	struct directory_migration migration;
+	struct directory_user user;
+
+	if (user_names_resolve(call->node->settings, txn, name, &user)) {
+		names_add_inbox(user.name, top);
+		if (directory_migration_find(txn, buf_slice(top), &migration) &&
+		    is_live(&migration))
+			return true;
+		buf_clear(top);
+	}
+	buf_add_slice(top, name);
+	return names_check(name) == ERR_NONE &&
+	       directory_migration_find(txn, name, &migration) &&
+	       is_live(&migration);
+}
+
+static void aborted(struct admin_call *call)
+{
+	admin_ok(call, NULL);
+}
+
+static void propose_abort(struct admin_call *call)
+{
+	struct slice name = admin_text_or_none(call, "name");
+	struct directory_migration_abort command = { 0 };
+	struct directory_migration migration;
+	struct store_txn *txn;
+	struct buf top = { 0 };
+	bool found;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	found = find_top(call, txn, name, &top) &&
+		directory_migration_find(txn, buf_slice(&top), &migration);
+	store_end(&txn);
+	command.top = buf_slice(&top);
+	if (found) {
+		/* With the token it cannot hit a migration that has just ended.
+		 */
+		command.token = migration.token;
+		admin_propose(call, 0, DIRECTORY_MIGRATION_ABORT,
+			      directory_migration_abort_encode(
+				      &command, admin_body(call)),
+			      "migrate abort", aborted);
+	} else {
+		admin_fail(call, ERR_NOTFOUND,
+			   "\"%.*s\" has no unfinished migration; see "
+			   "`murderctl migrate list`",
+			   SLICE_FMT(name));
+	}
+	buf_fini(&top);
+}
+
+void admin_migrate_abort(struct admin_call *call)
+{
+	struct slice name;
+
+	if (admin_text(call, "name", &name))
+		admin_read_index(call, 0, propose_abort);
+}

@@ -1,0 +1,20 @@
+# Live migration from foreign backends: a pure core, pull*, and its driver.
+
+src_server_libserver_a_SOURCES += $(migrate_core) \
+	src/server/migrate/migrator.c src/server/migrate/migrator.h \
+	src/server/migrate/migrator_directory.c \
+	src/server/migrate/migrator_impl.h \
+	src/server/migrate/migrator_link.c \
+	src/server/migrate/migrator_store.c
+
+migrate_core = \
+	src/server/migrate/message_list.c src/server/migrate/message_list.h \
+	src/server/migrate/pull.c src/server/migrate/pull.h \
+	src/server/migrate/pull_fetch.c \
+	src/server/migrate/pull_folder.c \
+	src/server/migrate/pull_impl.h \
+	src/server/migrate/pull_report.c \
+	src/server/migrate/pull_seen.c \
+	src/server/migrate/pull_survey.c \
+	src/server/migrate/source_acl.c src/server/migrate/source_acl.h \
+	src/server/migrate/source_names.c src/server/migrate/source_names.h

@@ -1,0 +1,335 @@
+/*
+ * What the migrator asks the directory: where a tree lives, whether it may be
+ * switched, and who else reads it.
+ */
+#include "auth/keys.h"
+#include "cluster/directory/name_rules.h"
+#include "node/core/user_names.h"
+#include "server/foreign/route.h"
+#include "server/migrate/migrator_impl.h"
+
+bool migrator_read(struct migrator *migrator, struct store_txn **txn_r)
+{
+	struct replica *replica = node_directory(migrator->node);
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+
+	if (env && store_read_begin(env, txn_r) == ERR_NONE)
+		return true;
+	migrator_fail(migrator, ERR_UNAVAILABLE,
+		      "cannot read the directory; see `murderctl status`");
+	return false;
+}
+
+void migrator_note(struct migrator *migrator, struct slice folder,
+		   const char *format, ...)
+{
+	struct buf text = { 0 };
+	va_list args;
+
+	va_start(args, format);
+	buf_vprintf(&text, format, args);
+	va_end(args);
+	migrator->events->finding(migrator->owner, PULL_NOTE, folder,
+				  buf_slice(&text));
+	buf_fini(&text);
+}
+
+/* Walks the mailboxes below the top of the tree. */
+static void walk_tree(struct migrator *migrator, struct store_txn *txn,
+		      struct directory_walk *walk)
+{
+	directory_mailbox_walk(
+		walk, txn,
+		slice_str(arena_printf(&migrator->arena, "%.*s.",
+				       SLICE_FMT(migrator->top))),
+		SLICE_NONE);
+}
+
+/* ---- where it lives ---- */
+
+static enum err locate_user(struct migrator *migrator, struct store_txn *txn,
+			    enum directory_home *home_r, struct buf *why)
+{
+	struct slice typed = migrator->request.name;
+	struct buf prepared = { 0 };
+	struct buf name = { 0 };
+	enum err err = ERR_NONE;
+
+	if (auth_user_prepare(typed, &prepared) == ERR_NONE)
+		typed = buf_slice(&prepared);
+	*home_r = foreign_route_user(migrator->node->settings, txn, typed,
+				     &name, &migrator->backend);
+	migrator->user = arena_slice(&migrator->arena, buf_slice(&name));
+	buf_clear(&name);
+	if (*home_r != DIRECTORY_HOME_LOCAL &&
+	    *home_r != DIRECTORY_HOME_ASSIGNED)
+		err = name_rules_user(migrator->user, &name);
+	if (err) {
+		buf_printf(why, "the name %s", buf_cstr(&name));
+	} else {
+		names_add_inbox(migrator->user, &name);
+		migrator->top = arena_slice(&migrator->arena, buf_slice(&name));
+	}
+	buf_fini(&prepared);
+	buf_fini(&name);
+	return err;
+}
+
+static enum err locate_shared(struct migrator *migrator, struct store_txn *txn,
+			      enum directory_home *home_r, struct buf *why)
+{
+	struct slice top = migrator->request.name;
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+
+	if (names_check(top) || names_is_personal(top) || !names_is_root(top)) {
+		buf_add_str(why, "this is not the internal name of a top-level "
+				 "shared folder, such as news");
+		return ERR_INVALID;
+	}
+	migrator->top = top;
+	walk_tree(migrator, txn, &walk);
+	if (directory_mailbox_find(txn, top, &mailbox) ||
+	    directory_mailbox_next(&walk, &mailbox))
+		*home_r = directory_mailbox_home(txn, &mailbox,
+						 &migrator->backend);
+	else if (directory_backend_default(txn, &migrator->backend))
+		*home_r = DIRECTORY_HOME_DEFAULT;
+	else
+		*home_r = DIRECTORY_HOME_NONE;
+	directory_walk_end(&walk);
+	return ERR_NONE;
+}
+
+static enum err choose_backend(struct migrator *migrator, struct store_txn *txn,
+			       enum directory_home home, struct buf *why)
+{
+	struct slice from = migrator->request.from;
+	struct directory_backend named;
+
+	if (from.len > 0 && !directory_backend_find(txn, from, &named)) {
+		buf_printf(why, "there is no backend \"%.*s\"",
+			   SLICE_FMT(from));
+		return ERR_NOTFOUND;
+	}
+	if (home == DIRECTORY_HOME_LOCAL)
+		return ERR_EXISTS;
+	if (home == DIRECTORY_HOME_UNREACHABLE) {
+		buf_add_str(why, "MUPDATE lists it as reserved, or on a server "
+				 "that `murderctl backend add` has not added");
+		return ERR_UNAVAILABLE;
+	}
+	if (from.len == 0 && home == DIRECTORY_HOME_NONE) {
+		buf_add_str(why, "it is not known here, and there is no "
+				 "default backend; name one with --from");
+		return ERR_NOTFOUND;
+	}
+	if (from.len == 0)
+		return ERR_NONE;
+	if (home != DIRECTORY_HOME_NONE && home != DIRECTORY_HOME_DEFAULT &&
+	    !slice_eq(named.name, migrator->backend.name)) {
+		buf_printf(why, "it lives on the backend %.*s, not on %.*s",
+			   SLICE_FMT(migrator->backend.name), SLICE_FMT(from));
+		return ERR_INVALID;
+	}
+	migrator->backend = named;
+	return ERR_NONE;
+}
+
+enum err migrator_locate(struct migrator *migrator, struct store_txn *txn,
+			 struct buf *why)
+{
+	enum directory_home home = DIRECTORY_HOME_NONE;
+	enum err err = migrator->request.shared
+			       ? locate_shared(migrator, txn, &home, why)
+			       : locate_user(migrator, txn, &home, why);
+
+	if (!err)
+		err = choose_backend(migrator, txn, home, why);
+	if (err) {
+		migrator->backend = (struct directory_backend){ 0 };
+		return err;
+	}
+	directory_backend_keep(&migrator->backend, &migrator->arena);
+	migrator->located = home == DIRECTORY_HOME_LOCATED;
+	if (migrator->backend.user.len > 0)
+		return ERR_NONE;
+	buf_printf(why,
+		   "the backend %.*s has no proxy user; give it one with "
+		   "`murderctl backend set --user`",
+		   SLICE_FMT(migrator->backend.name));
+	return ERR_CANNOT;
+}
+
+/* ---- whether it may be switched ---- */
+
+/* Relayed users write to the old copy of a shared folder, past the gate. */
+static enum err check_relayed(struct migrator *migrator, struct store_txn *txn,
+			      struct buf *why)
+{
+	struct directory_account account;
+	struct directory_walk walk;
+	bool found = false;
+
+	directory_account_walk(&walk, txn, SLICE_NONE);
+	while (!found && directory_account_next(&walk, &account))
+		found = slice_eq_nocase(account.backend,
+					migrator->backend.name);
+	if (found)
+		buf_printf(why,
+			   "users such as %.*s still live on %.*s and would go "
+			   "on using the old copy; migrate them first, or use "
+			   "--accept-loss",
+			   SLICE_FMT(account.user),
+			   SLICE_FMT(migrator->backend.name));
+	directory_walk_end(&walk);
+	return found ? ERR_INUSE : ERR_NONE;
+}
+
+enum err migrator_check_switch(struct migrator *migrator, struct store_txn *txn,
+			       struct buf *why)
+{
+	const struct migrator_request *request = &migrator->request;
+	struct directory_user user;
+
+	if (request->shared)
+		return migrator->located || request->accept_loss
+			       ? ERR_NONE
+			       : check_relayed(migrator, txn, why);
+	if (request->no_password ||
+	    (directory_user_find(txn, migrator->user, &user) &&
+	     user.keys.iterations > 0))
+		return ERR_NONE;
+	buf_add_str(why, "the user has no password here and could not log in; "
+			 "wait for login.learn, run `murderctl user passwd`, "
+			 "or use --no-password");
+	return ERR_CANNOT;
+}
+
+/* ---- other users ---- */
+
+struct search {
+	struct migrator *migrator;
+	struct store_txn *txn;
+	bool anyone;
+};
+
+static void add_reader(struct migrator *migrator,
+		       const struct directory_user *user)
+{
+	if (slice_eq(user->name, migrator->user))
+		return;
+	for (size_t i = 0; i < migrator->reader_count; i++) {
+		if (migrator->readers[i].id == user->id)
+			return;
+	}
+	if (migrator->reader_count == MIGRATOR_READERS_MAX) {
+		migrator->too_many_readers = true;
+		return;
+	}
+	migrator->readers[migrator->reader_count++] = (struct migrator_reader){
+		.name = arena_slice(&migrator->arena, user->name),
+		.id = user->id,
+	};
+}
+
+static void add_named_readers(void *arg, struct slice name unused_arg,
+			      struct slice acl)
+{
+	struct search *search = arg;
+	struct directory_user user;
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry)) {
+		if (entry.negative || !(entry.rights & RIGHT_READ))
+			continue;
+		if (slice_eq(entry.identifier, SLICE_LIT("anyone")))
+			search->anyone = true;
+		else if (user_names_resolve(search->migrator->node->settings,
+					    search->txn, entry.identifier,
+					    &user))
+			add_reader(search->migrator, &user);
+	}
+}
+
+void migrator_find_readers(struct migrator *migrator, struct store_txn *txn)
+{
+	struct search search = { .migrator = migrator, .txn = txn };
+	struct directory_backend backend;
+	struct directory_walk walk;
+	struct directory_user user;
+
+	migrator->readers = arena_zalloc(&migrator->arena, MIGRATOR_READERS_MAX,
+					 sizeof(*migrator->readers));
+	migrator->reader_count = 0;
+	migrator->readers_done = 0;
+	migrator->readers_failed = 0;
+	pull_each_acl(migrator->pull, add_named_readers, &search);
+	if (!search.anyone || !migrator->request.shared)
+		return;
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	while (!migrator->too_many_readers &&
+	       directory_user_next(&walk, &user)) {
+		/* Accounts of servers have no mail anywhere. */
+		if (user.mailboxes > 0 ||
+		    directory_user_home(txn, user.name, &backend) !=
+			    DIRECTORY_HOME_LOCAL)
+			add_reader(migrator, &user);
+	}
+	directory_walk_end(&walk);
+}
+
+/* A relayed user sees only the old server, and so the old copy. */
+static void report_sharing(void *arg, struct slice name, struct slice acl)
+{
+	struct search *search = arg;
+	struct migrator *migrator = search->migrator;
+	struct directory_backend backend;
+	struct buf user = { 0 };
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry)) {
+		buf_clear(&user);
+		if (entry.negative ||
+		    slice_eq(entry.identifier, SLICE_LIT("owner")) ||
+		    foreign_route_user(migrator->node->settings, search->txn,
+				       entry.identifier, &user,
+				       &backend) == DIRECTORY_HOME_LOCAL ||
+		    slice_eq(buf_slice(&user), migrator->user))
+			continue;
+		migrator_note(
+			migrator, name,
+			"shared with %.*s; users who are still on the "
+			"old server see its old copy, so migrate them now",
+			SLICE_FMT(entry.identifier));
+	}
+	buf_fini(&user);
+}
+
+static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
+{
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+
+	walk_tree(migrator, txn, &walk);
+	while (directory_mailbox_next(&walk, &mailbox)) {
+		if (mailbox.group == 0 &&
+		    !pull_has_folder(migrator->pull, mailbox.name))
+			migrator_note(migrator, mailbox.name,
+				      "not copied and still at %.*s: %.*s does "
+				      "not list it under this name",
+				      SLICE_FMT(mailbox.location),
+				      SLICE_FMT(migrator->backend.name));
+	}
+	directory_walk_end(&walk);
+}
+
+void migrator_report_directory(struct migrator *migrator, struct store_txn *txn)
+{
+	struct search search = { .migrator = migrator, .txn = txn };
+
+	if (migrator->located)
+		report_left_behind(migrator, txn);
+	else if (!migrator->request.shared)
+		pull_each_acl(migrator->pull, report_sharing, &search);
+}

@@ -1,0 +1,168 @@
+/*
+ * What the files of the migrator share.
+ *
+ *   migrator.c            the steps, from the first look to the switch
+ *   migrator_link.c       the connection to the old server
+ *   migrator_store.c      the port of the pull core
+ *   migrator_directory.c  questions to the directory
+ */
+#ifndef SERVER_MIGRATE_MIGRATOR_IMPL_H
+#define SERVER_MIGRATE_MIGRATOR_IMPL_H
+
+#include "cluster/directory/backends.h"
+#include "node/core/node.h"
+#include "node/jobs/adopt.h"
+#include "server/migrate/migrator.h"
+
+/* Other users whose \Seen flags are copied with one tree. */
+#define MIGRATOR_READERS_MAX 1000
+
+struct source_link;
+
+typedef void migrator_step(struct migrator *migrator);
+
+struct migrator_reader {
+	struct slice name;
+	uint64_t id;
+};
+
+struct migrator {
+	struct node *node;
+	const struct migrator_events *events;
+	void *owner;
+	struct migrator_request request;
+	struct arena arena;
+
+	/* What is migrated. */
+	struct slice user; /* empty: a shared tree */
+	struct slice top;
+	struct directory_backend backend;
+	bool located; /* by MUPDATE: the backend is a Cyrus */
+
+	/* The next step, which waits for `busy` and for the timer. */
+	migrator_step *next;
+	struct timer timer;
+	struct timer progress_timer;
+	bool busy; /* with a read index, a proposal or a drain */
+	struct read_index read;
+	struct adopt_op op;
+
+	struct directory_migration_result begun; /* token 0: not yet */
+	struct pull *pull;
+	struct pull_port port;
+	struct adopt_writer *writer;
+	struct buf staging;               /* the name that is being staged */
+	struct mailgroup_adopt_mark mark; /* waits for the writer */
+	bool marking;
+	bool awaits_writer; /* `next` does */
+
+	struct source_link *link; /* NULL: not connected */
+	unsigned open_streams;    /* also those that are closing */
+	unsigned losses;          /* of the connection, without progress */
+	uint64_t progress_at_loss;
+
+	unsigned passes;
+	uint64_t pass_began_ms;
+	uint64_t pass_ms;
+	struct pull_counts before_pass;
+	unsigned restarts;
+
+	uint64_t hold; /* its id; 0: not held */
+	unsigned holds;
+	unsigned held_passes;
+	uint64_t held_since_ms;
+	uint32_t hold_ms;
+	bool switch_unknown;
+
+	struct migrator_reader *readers; /* NULL: not looked for yet */
+	size_t reader_count;
+	size_t readers_done;
+	bool reading; /* the connection is a reader's */
+	bool too_many_readers;
+	size_t readers_failed;
+	struct buf reader_failure; /* the first one */
+
+	bool ending;
+	bool settled; /* the last pass is complete, so there is a report */
+	struct migrator_result result;
+	struct buf why;
+};
+
+/* ---- migrator.c: what happened ---- */
+
+/* Ends the migration in a later turn. The first failure is reported. */
+void migrator_fail(struct migrator *migrator, enum err err, const char *format,
+		   ...) printf_like(3, 4);
+
+/* A proposal or the writer has failed. It may be worth another try. */
+void migrator_store_failed(struct migrator *migrator, enum err err,
+			   const char *what);
+
+/*
+ * Call it first when an operation that set `busy` ends. False: another step was
+ * chosen meanwhile, and the result is to be ignored.
+ */
+bool migrator_resumes(struct migrator *migrator);
+
+/* Runs the next step if it no longer has to wait. */
+void migrator_wake(struct migrator *migrator);
+
+/* From the link. */
+void migrator_connected(struct migrator *migrator);
+void migrator_connect_failed(struct migrator *migrator, enum err err,
+			     const char *why);
+void migrator_connection_lost(struct migrator *migrator, const char *why);
+
+/* From the core; it may be inside pull_feed. */
+void migrator_pass_done(struct migrator *migrator, const char *error);
+
+/* ---- migrator_link.c ---- */
+
+/* Logs in for `user`; as the proxy user itself if that is empty. */
+void migrator_connect(struct migrator *migrator, struct slice user);
+
+/* Also cancels a login. No event of that connection follows. */
+void migrator_disconnect(struct migrator *migrator);
+
+/* The capabilities of the connection. */
+struct slice migrator_capabilities(const struct migrator *migrator);
+
+/* Sends the core's output, and reads on if the input was paused. */
+void migrator_pump(struct migrator *migrator);
+
+/* ---- migrator_store.c ---- */
+
+/* Makes the core and the writer. */
+void migrator_open_store(struct migrator *migrator);
+
+/* Frees them, if they exist. */
+void migrator_close_store(struct migrator *migrator);
+
+/* ---- migrator_directory.c ---- */
+
+/* False: the migration has failed. */
+bool migrator_read(struct migrator *migrator, struct store_txn **txn_r);
+
+/*
+ * Sets `user`, `top`, `backend` and `located`. ERR_EXISTS: it lives here.
+ * Appends a sentence to `why` after other errors.
+ */
+enum err migrator_locate(struct migrator *migrator, struct store_txn *txn,
+			 struct buf *why);
+
+/* Appends to `why` what forbids the switch, apart from findings. */
+enum err migrator_check_switch(struct migrator *migrator, struct store_txn *txn,
+			       struct buf *why);
+
+/* Sets `readers` from the ACLs of the copied folders. */
+void migrator_find_readers(struct migrator *migrator, struct store_txn *txn);
+
+/* Findings that come from comparing the copy with the directory. */
+void migrator_report_directory(struct migrator *migrator,
+			       struct store_txn *txn);
+
+/* Reports a finding with PULL_NOTE. */
+void migrator_note(struct migrator *migrator, struct slice folder,
+		   const char *format, ...) printf_like(3, 4);
+
+#endif

@@ -1,0 +1,154 @@
+/*
+ * The pure core of a migration: it copies one tree, a user's or a shared one,
+ * from an IMAP server into staged mailboxes (docs/design/migration.md).
+ *
+ * A pass lists the folders and brings each up to date. The driver runs passes
+ * until one finds little or nothing. The core sends no command that changes the
+ * old server.
+ *
+ * In: bytes from the server, results of the port. Out: bytes, port calls.
+ */
+#ifndef SERVER_MIGRATE_PULL_H
+#define SERVER_MIGRATE_PULL_H
+
+#include "cluster/directory/migration.h"
+#include "cluster/directory/namespace.h"
+#include "node/jobs/adopt_writer.h"
+
+/* Messages in one tree. Each takes 40 bytes of memory, twice while listed. */
+#define PULL_MESSAGES_MAX 5000000
+
+/* Bytes of one response without its message: a SEARCH result can be long. */
+#define PULL_RESPONSE_MAX ((size_t)64 * 1024 * 1024)
+
+struct pull;
+
+/* The slices must outlive the core. */
+struct pull_config {
+	struct slice top;  /* `user.john`, `news` */
+	struct slice user; /* as whom it is logged in; empty: the proxy user */
+	bool cyrus;        /* a backend of a Cyrus murder */
+	bool dry_run;      /* only the port's `pass_done` and `known_acl` run */
+	bool accept_loss;  /* unreadable folders are left out */
+	uint64_t message_max;
+	struct namespace_view view; /* of clients here, to report new names */
+};
+
+/* Nothing may call the core from inside these. */
+struct pull_port {
+	/* Each is answered by pull_stored. The driver completes `target`. */
+	void (*stage)(struct pull_port *port,
+		      const struct directory_staged *staged);
+	void (*sync)(struct pull_port *port, struct mailgroup_adopt_sync *sync);
+	/* It waits until the messages so far are committed. */
+	void (*mark)(struct pull_port *port, struct mailgroup_adopt_mark *mark);
+
+	/* One message, as in adopt_writer.h. `message` NULL: drop it. */
+	void (*message_begin)(struct pull_port *port, uint64_t mailbox);
+	void (*message_add)(struct pull_port *port, struct slice bytes);
+	void (*message_end)(struct pull_port *port,
+			    const struct adopt_message *message);
+	bool (*has_room)(struct pull_port *port);
+
+	/* Appends the ACL that MUPDATE has for a mailbox; false: none. */
+	bool (*known_acl)(struct pull_port *port, struct slice name,
+			  struct buf *acl);
+
+	/* The pass has ended. With `error` the migration cannot go on. */
+	void (*pass_done)(struct pull_port *port, const char *error);
+};
+
+/* Copies `config`; `port` must outlive the core. */
+struct pull *pull_new(const struct pull_config *config, struct pull_port *port);
+
+/* At any time; *pullp becomes NULL, or may be. */
+void pull_free(struct pull **pullp);
+
+/* A name that an earlier run has staged; before the first pass. */
+void pull_add_staged(struct pull *pull, const struct directory_staged *staged);
+
+/* ---- the connection ---- */
+
+/* A connection is logged in. */
+void pull_connected(struct pull *pull, struct slice capabilities);
+
+/*
+ * The connection is gone, and so is the pass, without `pass_done`. A port call
+ * under way must not be answered.
+ */
+void pull_disconnected(struct pull *pull);
+
+/* Before pull_disconnected: appends the folder and the server's last words. */
+void pull_explain_loss(const struct pull *pull, struct buf *out);
+
+/* Takes a prefix of `in`. It stops when the port has no room. */
+size_t pull_feed(struct pull *pull, struct slice in);
+
+/* The driver sends and clears it after each call. */
+struct buf *pull_output(struct pull *pull);
+
+/* Whether a command is unanswered, so that silence means trouble. */
+bool pull_awaits_server(const struct pull *pull);
+
+/* ---- passes ---- */
+
+/* After pull_connected or the last pass. It ends with `pass_done`. */
+void pull_begin_pass(struct pull *pull);
+
+/*
+ * Copies the \Seen flags of another user who reads folders of the tree, on a
+ * connection of that user. `reader` must outlive the pass.
+ */
+void pull_begin_seen_pass(struct pull *pull, struct slice reader,
+			  uint64_t reader_id);
+
+/* A port call has succeeded: `mailbox` after stage, otherwise `mail`. */
+void pull_stored(struct pull *pull, uint64_t mailbox,
+		 const struct mailgroup_adopt_result *mail);
+
+struct pull_counts {
+	/* Of the current or last pass. */
+	uint64_t changes; /* 0: the copy equals the source */
+	uint64_t retries; /* failures that the next pass tries again */
+	uint64_t listed;  /* messages that the old server has */
+	uint64_t checked; /* of those, the ones that are done */
+
+	/* Since pull_new. */
+	uint64_t copied;
+	uint64_t copied_bytes;
+	uint64_t progress; /* grows whenever anything is achieved */
+};
+
+/* Valid as long as the core, and always current. */
+const struct pull_counts *pull_counts(const struct pull *pull);
+
+/* ---- results, between passes ---- */
+
+enum pull_severity {
+	PULL_NOTE, /* something differs, but nothing is lost */
+	PULL_LOSS, /* a switch would lose or expose something */
+};
+
+struct pull_totals {
+	uint64_t folders;
+	uint64_t messages;
+	uint64_t bytes;
+	uint64_t losses; /* findings with PULL_LOSS */
+};
+
+/* `folder` is an internal name, or empty. `text` may have any bytes. */
+typedef void pull_finding(void *arg, enum pull_severity severity,
+			  struct slice folder, struct slice text);
+
+/* `finding` may be NULL. */
+struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
+			       void *arg);
+
+/* Whether the old server has listed a mailbox with this internal name. */
+bool pull_has_folder(const struct pull *pull, struct slice name);
+
+/* Calls `visit` with the name and ACL of each copied mailbox. */
+typedef void pull_acl_visit(void *arg, struct slice name, struct slice acl);
+void pull_each_acl(const struct pull *pull, pull_acl_visit *visit, void *arg);
+
+#endif

@@ -1,0 +1,181 @@
+/*
+ * What the files of the pull core share. A pass runs through:
+ *
+ *   pull_survey.c   NAMESPACE, LIST, LSUB, STATUS, GETACL
+ *   pull_folder.c   for each folder: EXAMINE, stage, list, sync
+ *   pull_fetch.c    its missing messages; then back for the comparison
+ *
+ * Each step sends commands or calls the port, and names the next step.
+ */
+#ifndef SERVER_MIGRATE_PULL_IMPL_H
+#define SERVER_MIGRATE_PULL_IMPL_H
+
+#include "base/tree.h"
+#include "imap/response.h"
+#include "server/migrate/message_list.h"
+#include "server/migrate/pull.h"
+#include "server/migrate/source_acl.h"
+#include "server/migrate/source_names.h"
+
+/* Failures of a folder or message after which it is reported as lost. */
+#define PULL_FAILURES_MAX 2
+
+#define PULL_TEXT_MAX 200 /* bytes of a server's text that are kept */
+
+/* What STATUS and EXAMINE say about a folder; 0: not said. */
+struct folder_state {
+	uint32_t uidvalidity;
+	uint32_t uidnext;
+	uint32_t exists;
+	uint64_t modseq;
+};
+
+struct folder {
+	struct tree_node by_name;
+	struct tree_node by_raw; /* while `listed` */
+	struct buf name;         /* internal */
+
+	/* From this pass's survey. */
+	bool listed; /* it is a mailbox of the tree */
+	bool subscribed;
+	bool altered;  /* its name could not be kept */
+	bool has_twin; /* another folder has the same UIDVALIDITY */
+	bool suspect;  /* such a folder may have taken its name */
+	bool has_acl;
+	uint8_t special_use;
+	struct buf raw;   /* its name on the old server */
+	struct buf shown; /* the same in UTF-8 */
+	struct source_acl acl;
+	struct folder_state status;
+
+	/* What the directory has. `inherited`: from an earlier run. */
+	bool inherited;
+	struct directory_staged staged; /* without its slices */
+	struct buf staged_acl;
+
+	struct message_list messages;
+	struct keyword_table keywords;
+	struct folder_state merged;   /* when `messages` was listed */
+	struct folder_state compared; /* when the copy last matched */
+	bool recopied;                /* and has not matched since */
+	bool sizeless;                /* listing it with sizes fails */
+	unsigned failures;            /* to read it, in a row */
+	unsigned miscounts; /* lists in a row that differ from EXISTS */
+	struct buf why;     /* the server's last complaint */
+
+	struct buf reader_raw; /* its name in a reader's view */
+};
+
+typedef void pull_step(struct pull *pull);
+typedef void pull_handler(struct pull *pull,
+			  const struct imap_response *response);
+
+struct pull {
+	struct pull_config config;
+	struct pull_port *port;
+	struct pull_counts counts;
+	struct tree folders; /* by_name */
+	struct tree listed;  /* by_raw */
+	size_t message_count;
+
+	/* The connection. */
+	struct imap_reader reader;
+	struct buf capabilities;
+	struct buf out;
+	struct arena spaces; /* of `view` */
+	struct source_view view;
+	bool greeted; /* NAMESPACE and ENABLE are done */
+	bool qresync;
+	bool selected;
+	bool broken;
+	uint64_t tags;
+	unsigned pending; /* commands without a tagged response */
+
+	/* The step under way. */
+	pull_step *next;
+	pull_handler *untagged; /* may be NULL */
+	pull_step *interrupted; /* if the connection is lost; may be NULL */
+	bool refused;           /* one of its commands was not answered OK */
+	struct buf text;        /* of that response, or of a BYE */
+	uint64_t stored_id;
+	const struct mailgroup_adopt_result *stored; /* only within `next` */
+
+	/* The pass under way. */
+	struct arena arena;
+	struct list altered; /* pull_survey.c: folders to be named last */
+	size_t altered_count;
+	struct folder *folder; /* the current one */
+	struct folder_state examined;
+	struct message_list rows;
+	struct uidset uids; /* vanished, or seen by a reader */
+	bool incremental;
+	size_t from; /* the messages of the current command */
+	size_t to;
+	uint64_t checked_before; /* counts.checked before this folder */
+	uint64_t reader_id;
+
+	/* The message under way. */
+	bool writing;
+	bool oversize;
+	uint64_t written;
+	bool alone; /* fetch the next missing message by itself */
+	size_t asked;
+};
+
+/* ---- pull.c ---- */
+
+/* Whether the server has announced it. */
+bool pull_can(const struct pull *pull, const char *capability);
+
+/* A command is pull_command, what follows its first words, and pull_send. */
+void pull_command(struct pull *pull, const char *words);
+void pull_add_string(struct pull *pull, struct slice text);
+void pull_send(struct pull *pull, const char *last_words);
+
+/* Goes on at `next` when all commands are answered, at once if none is out. */
+void pull_await(struct pull *pull, pull_handler *untagged, pull_step *next);
+
+/* Call it before a port call that pull_stored answers. */
+void pull_await_store(struct pull *pull, pull_step *next);
+
+/* Each of these three calls the port's `pass_done`. */
+void pull_end_pass(struct pull *pull);
+void pull_fail(struct pull *pull, const char *format, ...) printf_like(2, 3);
+void pull_malformed(struct pull *pull, const struct imap_response *response);
+
+/* Sends EXAMINE and fills pull->examined. */
+void pull_examine(struct pull *pull, struct slice raw, pull_step *next);
+
+/* By internal name. _find may return NULL; _get adds the folder. */
+struct folder *pull_folder_find(const struct pull *pull, struct slice name);
+struct folder *pull_folder_get(struct pull *pull, struct slice name);
+
+/* Frees a folder that is not in `listed`. */
+void pull_folder_remove(struct pull *pull, struct folder *folder);
+
+/* The next sync asks the store about every message. */
+void pull_folder_forget_messages(struct pull *pull, struct folder *folder);
+
+/* NULL after the last; with NULL, the first. */
+struct folder *pull_folder_after(const struct pull *pull,
+				 const struct folder *folder);
+
+/* ---- the steps that other files go on at ---- */
+
+/* NAMESPACE and ENABLE, unless this connection has done them. */
+void pull_greet(struct pull *pull, struct slice user, pull_step *next);
+
+/* After the survey. */
+void pull_copy_folders(struct pull *pull);
+
+/* After the sync of the current folder. */
+void pull_fetch_missing(struct pull *pull);
+
+/* After its messages were fetched. */
+void pull_compare_folder(struct pull *pull);
+
+/* IMAP_READ_LITERAL and IMAP_READ_DATA. */
+void pull_literal_begins(struct pull *pull);
+void pull_literal_data(struct pull *pull, struct slice data);
+
+#endif

@@ -1,0 +1,199 @@
+/*
+ * A listed name is first rewritten as a client of the standard namespace with
+ * separator '/' would write it. namespace.h translates that.
+ */
+#include "server/migrate/source_names.h"
+
+#include "base/digest.h"
+#include "base/printable.h"
+#include "base/unicode.h"
+#include "cluster/directory/names.h"
+#include "cluster/directory/namespace.h"
+
+#define INBOX SLICE_LIT("INBOX")
+#define MARK_LEN 9 /* "~" and eight digits */
+
+bool source_space_is_below_inbox(const struct imap_space *space)
+{
+	struct slice prefix = space->prefix.raw;
+
+	return space->kind == IMAP_SPACE_PERSONAL &&
+	       slice_cut_end(&prefix, (uint8_t)space->separator) &&
+	       slice_eq_nocase(prefix, INBOX);
+}
+
+void source_name_make_unique(struct buf *name, struct slice raw)
+{
+	if (name->len > NAMES_MAILBOX_MAX - MARK_LEN) {
+		name->len = NAMES_MAILBOX_MAX - MARK_LEN;
+		while ((name->data[name->len] & 0xc0) == 0x80)
+			name->len--;
+	}
+	buf_printf(name, "~%08x", (unsigned)(xxh3(raw) & UINT32_MAX));
+}
+
+/* The namespace with the longest prefix that fits; NULL: none. */
+static const struct imap_space *find_space(const struct source_view *view,
+					   struct slice raw)
+{
+	const struct imap_space *best = NULL;
+
+	for (size_t i = 0; i < view->space_count; i++) {
+		const struct imap_space *space = &view->spaces[i];
+		struct slice prefix = space->prefix.raw;
+		struct slice root = prefix;
+
+		(void)slice_cut_end(&root, (uint8_t)space->separator);
+		if (!slice_has_prefix(raw, prefix) && !slice_eq(raw, root))
+			continue;
+		if (best == NULL || prefix.len > best->prefix.raw.len)
+			best = space;
+	}
+	return best;
+}
+
+/* Returns whether it had to be altered. */
+static bool add_component(struct slice part, char separator, struct buf *out)
+{
+	bool altered = part.len == 0;
+
+	if (out->len > 0)
+		buf_add_octet(out, '/');
+	if (altered)
+		buf_add_octet(out, '_');
+	while (part.len > 0) {
+		size_t span = printable_span(part);
+
+		for (size_t i = 0; i < span; i++) {
+			uint8_t byte = part.data[i];
+
+			altered = altered || byte == '/';
+			if (byte == '/')
+				byte = '_';
+			else if (byte == '^' && separator == '.')
+				byte = '.'; /* which is stored as '^' */
+			buf_add_octet(out, byte);
+		}
+		if (span < part.len) {
+			buf_add_octet(out, '_');
+			altered = true;
+			span++;
+		}
+		part = slice_from(part, span);
+	}
+	return altered;
+}
+
+static bool add_path(struct slice path, char separator, struct buf *out)
+{
+	bool altered = false;
+
+	if (separator == '\0')
+		return add_component(path, separator, out);
+	while (path.len > 0)
+		altered |= add_component(slice_cut(&path, (uint8_t)separator),
+					 separator, out);
+	return altered;
+}
+
+/* Cyrus shows folders that look like a namespace below "Alt Folders". */
+static bool add_personal(const struct source_view *view, struct slice path,
+			 char separator, struct buf *out)
+{
+	struct slice rest = path;
+	bool altered;
+
+	if (view->cyrus &&
+	    slice_eq(slice_cut(&rest, (uint8_t)separator),
+		     SLICE_LIT("Alt Folders")) &&
+	    rest.len > 0)
+		path = rest;
+	buf_add_slice(out, INBOX);
+	altered = add_path(path, separator, out);
+	if (!slice_eq_nocase(buf_slice(out), SLICE_LIT("INBOX/INBOX")))
+		return altered;
+	buf_add_octet(out, '_');
+	return true;
+}
+
+/* Dovecot may call another user's INBOX "shared/jane/INBOX". */
+static bool add_others(const struct source_view *view, struct slice path,
+		       char separator, struct buf *out)
+{
+	struct slice rest = path;
+	struct slice owner = slice_cut(&rest, (uint8_t)separator);
+
+	buf_add_str(out, "user");
+	if (!view->cyrus && slice_eq(rest, INBOX))
+		path = owner;
+	return add_path(path, separator, out);
+}
+
+/* False: it is only a prefix. */
+static bool rewrite(const struct source_view *view,
+		    const struct imap_listed *listed, struct buf *out,
+		    bool *altered_r)
+{
+	const struct imap_mailbox *mailbox = &listed->mailbox;
+	const struct imap_space *space = find_space(view, mailbox->raw);
+	struct slice path = mailbox->valid ? mailbox->name : mailbox->raw;
+	char separator = listed->separator;
+
+	if (slice_eq(mailbox->name, INBOX)) {
+		buf_add_slice(out, INBOX);
+		return true;
+	}
+	if (space && (space->kind != IMAP_SPACE_PERSONAL ||
+		      source_space_is_below_inbox(space))) {
+		size_t len = mailbox->valid ? space->prefix.name.len
+					    : space->prefix.raw.len;
+
+		if (len >= path.len)
+			return false;
+		path = slice_from(path, len);
+	}
+	if (space == NULL || space->kind == IMAP_SPACE_PERSONAL) {
+		*altered_r = add_personal(view, path, separator, out);
+	} else if (space->kind == IMAP_SPACE_OTHERS) {
+		*altered_r = add_others(view, path, separator, out);
+	} else {
+		struct slice first =
+			slice_first(path, slice_find(path, (uint8_t)separator));
+
+		*altered_r = add_path(path, separator, out);
+		/* These would be taken for personal folders. */
+		if (slice_eq(first, SLICE_LIT("user")) ||
+		    slice_eq_nocase(first, INBOX))
+			return false;
+	}
+	*altered_r = *altered_r || !mailbox->valid;
+	return path.len > 0;
+}
+
+bool source_name_map(const struct source_view *view,
+		     const struct imap_listed *listed, struct buf *name,
+		     bool *altered_r)
+{
+	struct namespace_view standard;
+	struct buf composed = { 0 };
+	struct buf path = { 0 };
+	bool ok;
+
+	*altered_r = false;
+	buf_clear(name);
+	namespace_init(&standard, view->user);
+	standard.alternate = false;
+	ok = rewrite(view, listed, &path, altered_r) &&
+	     unicode_nfc(buf_slice(&path), &composed) == ERR_NONE &&
+	     namespace_to_internal(&standard, buf_slice(&composed), name) ==
+		     ERR_NONE;
+	if (ok && !slice_eq(buf_slice(&path), buf_slice(&composed)))
+		*altered_r = true;
+	if (ok && name->len > NAMES_MAILBOX_MAX) {
+		source_name_make_unique(name, listed->mailbox.raw);
+		*altered_r = true;
+	}
+	buf_fini(&composed);
+	buf_fini(&path);
+	return ok;
+}

@@ -1,0 +1,32 @@
+/*
+ * From the folder names of another server to internal names (names.h). Pure.
+ */
+#ifndef SERVER_MIGRATE_SOURCE_NAMES_H
+#define SERVER_MIGRATE_SOURCE_NAMES_H
+
+#include "imap/response.h"
+
+/* How one login sees the old server. */
+struct source_view {
+	struct slice user; /* its domain is also that of the shared folders */
+	bool cyrus;
+	const struct imap_space *spaces;
+	size_t space_count;
+};
+
+/* Whether the namespace is the personal one below INBOX, such as "INBOX.". */
+bool source_space_is_below_inbox(const struct imap_space *space);
+
+/*
+ * Sets `name` to the internal name of a listed folder. A name that cannot be
+ * stored as it is gets '_' for the offending characters, or is shortened, and
+ * `*altered_r` is set. False: it is no folder, but the prefix of a namespace.
+ */
+bool source_name_map(const struct source_view *view,
+		     const struct imap_listed *listed, struct buf *name,
+		     bool *altered_r);
+
+/* Appends a mark made from `raw`, shortening `name` to make room. */
+void source_name_make_unique(struct buf *name, struct slice raw);
+
+#endif

@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+"""Live migration from a Cyrus murder whose master is this cluster."""
+
+import sys
+
+import cyrus_site
+import live_migration
+import stock
+from interop import murder
+from murder import message, ok
+
+import account  # of the scenarios
+
+test = murder.Tests()
+site = cyrus_site.Site()
+stock.USERS = ("cyrus", "murder", "jane", "john", *live_migration.USERS)
+
+
+def register():
+    for backend in (site.first, site.second):
+        site.nodes[0].try_ctl(
+            "backend", "add", backend.name, "--tls", "none", "--user", "murder",
+            "--imap", "%s:%d" % (backend.address, stock.IMAP),
+            "--lmtp", "%s:%d" % (backend.address, stock.LMTP),
+            stdin=stock.PASSWORD + "\n")
+
+
+def add_user(name, backend):
+    admin = backend.imap("cyrus")
+    ok(admin.create("user." + name))
+    admin.logout()
+    site.nodes[0].ctl("user", "add", "--no-mailbox", name,
+                      stdin=murder.PASSWORD % name)
+    return backend.imap(name)
+
+
+def seen(client, name):
+    return {uid for uid, one in account.folder(client, name).messages.items()
+            if "\\Seen" in one.flags}
+
+
+@test
+def shared_folders_move_and_cyrus_keeps_its_copies():
+    node = site.nodes[0]
+    register()
+    jane, john = add_user("jane", site.first), add_user("john", site.first)
+    admin = site.first.imap("cyrus")
+    ok(admin.create("news"))
+    ok(admin.setacl("news", "anyone", "lrsi"))
+    ok(jane.xatom("CREATE", "INBOX.Out", "(USE (\\Sent))"))
+    ok(jane.create("INBOX.Team"))
+    ok(jane.setacl("INBOX.Team", "john", "lrs"))
+    ok(jane.subscribe("news"))
+    for number in range(1, 4):
+        for name in ("INBOX.Team", "news"):
+            ok(jane.append(name, None, None, message(number)))
+    for client, name, uid in ((jane, "news", 1), (john, "news", 2),
+                              (jane, "INBOX.Team", 3),
+                              (john, "user.jane.Team", 1)):
+        ok(client.select(name))
+        ok(client.uid("STORE", str(uid), "+FLAGS", "(\\Seen)"))
+        ok(client.close())
+    before = account.folders(jane)
+    acl = account.acl(jane, "INBOX.Team")
+    for client in (jane, john, admin):
+        client.logout()
+
+    answer = node.ctl("migrate", "user", "--all")
+    assert [(one["name"], one["outcome"], one["findings"]) for one in sorted(
+        answer["migrations"], key=lambda one: one["name"])] == [
+        (name, "switched", []) for name in ("jane", "john", "news")], answer
+
+    def check():
+        jane, john = node.imap("jane"), node.imap("john")
+        assert account.folders(jane) == {
+            "Shared Folders/news" if name == "news"
+            else name.removeprefix("INBOX."): folder
+            for name, folder in before.items()}
+        assert account.acl(jane, "Team") == acl
+        assert "\\Sent" in account.listed(ok(jane.list()))["Out"]
+        assert "Shared Folders/news" in account.listed(ok(jane.lsub()))
+        assert seen(john, "Shared Folders/news") == {2}
+        assert seen(john, "Other Users/jane/Team") == {1}
+    check()
+
+    # Its start runs `ctl_mboxlist -m`.
+    site.first.__exit__()
+    site.first.__enter__()
+    assert not stock.said("Remove Local Mailbox")
+    assert account.folders(site.first.imap("jane")) == before
+    assert {server for _, server in cyrus_site.places("jane").values()
+            }.isdisjoint({"be1"})
+    check()
+
+    # The way back.
+    node.ctl("user", "set", "jane", "--backend", site.first.name, "--yes")
+    assert account.folders(node.imap("jane")) == before
+    node.ctl("user", "set", "jane", "--local")
+
+
+@test
+def twenty_users_migrate_while_they_work():
+    register()
+    backends = dict(zip(live_migration.USERS, (site.first, site.second) * 10))
+    live_migration.run(site.nodes, lambda name: add_user(name, backends[name]),
+                       "INBOX.", ".")
+
+
+if reason := live_migration.missing():
+    print("ok all # SKIP " + reason)
+    sys.exit()
+site.run(test)

@@ -1,0 +1,98 @@
+#!/usr/bin/env python3
+"""Live migration from a real Dovecot."""
+
+import os
+import sys
+
+import dovecot_server
+import live_migration
+from interop import murder
+from murder import message, ok
+
+import account  # of the scenarios
+import cluster
+
+test = murder.Tests()
+LEARN = 'plain_without_tls = true; delay = "10ms"; learn = true;'
+PREFIX = 'namespace = { shared = "Shared"; };'
+
+
+def assign(node, *users):
+    for user in users:
+        node.ctl("user", "set", user, "--backend", "old")
+        node.ctl("user", "passwd", user, stdin=murder.PASSWORD % user)
+
+
+@test
+def keeps_everything_and_leaves_the_old_server_unchanged():
+    with dovecot_server.Dovecot() as old, murder.Node(settings=PREFIX) as node:
+        old.user("jane", "john")
+        old.register(node, "old", "--default")
+        assign(node, "jane", "john")
+        jane = old.imap("jane")
+        for name in ("Sent", "Team", "Shared/News", "Shared/News/Old"):
+            ok(jane.create(name))
+            ok(jane.subscribe(name))
+            for number in range(3):
+                ok(jane.append(name, "(\\Seen)" if number else "($Label1)",
+                               None, message(number) * (1 + 20000 * number)))
+        ok(jane.setacl("Team", "john", "lrs"))
+        before = account.folders(jane)
+        acls = {name: account.acl(jane, name) for name in before}
+
+        done = node.run_ctl("migrate", "shared", "News", "--user", "jane")
+        assert done.returncode == 1 and "migrate them first" in done.stderr
+        done = node.run_ctl("migrate", "user", "jane")
+        assert done.returncode == 0 and "shared with john" in done.stderr, done
+        node.ctl("migrate", "user", "john")
+        assert "--user" in node.run_ctl("migrate", "shared", "News").stderr
+        node.ctl("migrate", "shared", "News", "--user", "jane")
+
+        assert account.folders(old.imap("jane")) == before
+        jane = node.imap("jane")
+        assert account.folders(jane) == before
+        assert {name: account.acl(jane, name) for name in before} == acls
+        assert "\\Sent" in account.listed(ok(jane.list()))["Sent"]
+        assert set(account.listed(ok(jane.lsub()))) == set(before) - {"INBOX"}
+        assert account.folder(node.imap("john"),
+                              "Other Users/jane/Team") == before["Team"]
+        node.verify()
+
+
+@test
+def reports_a_message_that_dovecot_cannot_read():
+    with dovecot_server.Dovecot() as old, murder.Node() as node:
+        old.user("jane")
+        old.register(node)
+        assign(node, "jane")
+        jane = old.imap("jane")
+        for number in range(1, 6):
+            ok(jane.append("INBOX", "(\\Seen)", None, message(number)))
+        jane.logout()
+        for path in (old.folder / "mail/jane/Maildir/cur").iterdir():
+            if b"message 2" in path.read_bytes():
+                path.chmod(0)
+            elif b"message 4" in path.read_bytes():
+                os.truncate(path, 100)
+        done = node.run_ctl("migrate", "user", "jane")
+        assert done.returncode == 1, done
+        assert "error: UID 2,4: the old server cannot" in done.stderr, done
+        node.ctl("migrate", "user", "jane", "--accept-loss")
+        found = account.folder(node.imap("jane"), "INBOX").messages
+        assert set(found) == {1, 3, 5} and found[5].text == message(5)
+
+
+@test
+def twenty_users_migrate_while_they_work():
+    with dovecot_server.Dovecot() as old, \
+            cluster.Cluster(3, login=LEARN) as nodes:
+        old.user(*live_migration.USERS)
+        old.register(nodes[0], "old", "--default")
+        # Their first login makes them known, with their passwords.
+        live_migration.run(nodes, old.imap)
+
+
+if reason := dovecot_server.missing() or live_migration.missing():
+    print("ok all # SKIP " + reason)
+    sys.exit()
+test.run()
