@@ -338,9 +338,12 @@ tests.resynchronises_quickly = async () => {
 };
 
 async function main() {
+	const wanted = process.argv.slice(2);
 	let failed = 0;
 
 	for (const [name, test] of Object.entries(tests)) {
+		if (wanted.length && !wanted.includes(name))
+			continue;
 		try {
 			await test();
 			console.log('ok ' + name);

@@ -7,6 +7,7 @@ npm installs it, as package-lock.json pins it, into a directory of this run.
 import os
 import shutil
 import subprocess
+import sys
 
 import interop
 from interop import murder
@@ -37,8 +38,8 @@ def main():
                "IMAPS_PORT": str(node.imaps_port),
                "IMAP_CERTIFICATE": interop.certificate(node),
                "IMAP_PASSWORD": murder.PASSWORD % "john"}
-        out = interop.run("node", "imapflow.js", cwd=node.folder, env=env,
-                          status=None).decode(errors="replace")
+        out = interop.run("node", "imapflow.js", *sys.argv[1:], cwd=node.folder,
+                          env=env, status=None).decode(errors="replace")
         print(out, end="", flush=True)
         node.verify()
         return 0 if "\nok " in "\n" + out and "\nnot ok " not in out else 1

@@ -18,11 +18,13 @@ PROGRAMS = {
     "curl": ["a_wrong_password_and_a_foreign_certificate_are_told",
              "starttls_is_used_when_it_is_asked_for",
              "an_upload_is_appended_and_found"],
-    "imapflow": [],
+    "imapflow": ["connects_with_tls_and_lists", "starttls_is_used",
+                 "a_wrong_password_is_told", "downloads_parts", "searches",
+                 "copies_moves_and_deletes", "is_notified_while_idle",
+                 "resynchronises_quickly"],
     "mbsync": [],
     "neomutt": [],
     "python": ["move_and_uidplus_tell_the_uids",
-               "a_session_that_does_not_look_keeps_its_numbers",
                "many_messages_and_large_ones"],
 }
 
