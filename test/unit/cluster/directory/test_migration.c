@@ -291,10 +291,9 @@ Test(migration, mail_of_another_uidvalidity_or_server_is_purged)
 	cr_expect(has_intent(DIRECTORY_INTENT_PURGE, first));
 	cr_expect_not(has_intent(DIRECTORY_INTENT_PURGE, second));
 	add_backend("other");
-	assign("john", "other");
-	cr_expect_eq(finish(), ERR_CANNOT);
 	cr_assert_eq(begin_as(JOHN, DIRECTORY_MIGRATION_TREE, "other"),
 		     ERR_NONE);
+	cr_expect_eq(finish(), ERR_CANNOT, "the user does not live there");
 	cr_expect(has_intent(DIRECTORY_INTENT_PURGE, second));
 	first = stage(JOHN ".A", 5);
 	cr_expect_eq(stage(JOHN ".A", 0), 0);
