@@ -56,8 +56,11 @@ MURDER_PKG([ZSTD], [libzstd >= 1.5], [libzstd-dev])
 MURDER_LIB([UNISTRING], [uninorm.h], [unistring], [u8_normalize],
 	[libunistring-dev])
 MURDER_LIB([CRYPT], [crypt.h], [crypt], [crypt_rn], [libcrypt-dev])
-PKG_CHECK_MODULES([LLHTTP], [libllhttp >= 8.0],
-	[HTTP_CFLAGS="-DHTTP_USE_LLHTTP $LLHTTP_CFLAGS" HTTP_LIBS=$LLHTTP_LIBS],
+murder_llhttp=no
+AC_CHECK_HEADER([llhttp.h],
+	[AC_CHECK_LIB([llhttp], [llhttp_execute], [murder_llhttp=yes])])
+AS_IF([test "$murder_llhttp" = yes],
+	[HTTP_CFLAGS=-DHTTP_USE_LLHTTP HTTP_LIBS=-lllhttp],
 	[MURDER_LIB([HTTP], [http_parser.h], [http_parser],
 		[http_parser_execute], [libhttp-parser-dev])])
 AC_SUBST([HTTP_CFLAGS])

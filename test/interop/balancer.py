@@ -1,4 +1,4 @@
-"""A real load balancer in front of Murder, with the files of etc/load-balancers.
+"""A load balancer in front of Murder, with the files of etc/load-balancers.
 
 The files run unchanged: each test has a private network with their addresses,
 and a private /etc. That needs root. Debian's packages are unpacked and not
@@ -211,7 +211,8 @@ class Cluster(cluster.Cluster):
             except OSError:
                 return None
         return {node.name for node, old, new
-                in zip(self.nodes, before, self.logins()) if new > old}
+                in zip(self.nodes, before, self.logins(), strict=True)
+                if new > old}
 
     def await_serving(self, *names):
         perimeter.wait_for("clients on %s only" % " ".join(names),

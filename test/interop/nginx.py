@@ -2,6 +2,7 @@
 """Debian's NGINX in front of Murder, as docs/load-balancers.md sets it up."""
 
 import balancer
+import dovecot_server
 import perimeter
 from interop import murder
 
@@ -40,6 +41,31 @@ def passwords_are_judged_and_failures_name_the_client():
             assert "a OK" not in client.login("jö hn", odd)  # without TLS
 
 
+def users_of_a_foreign_backend_pass_and_its_death_is_theirs_alone():
+    with balancer.Node() as node, balancer.Nginx(node), \
+            dovecot_server.Dovecot() as old:
+        node.user("jane")
+        old.user("john")
+        old.register(node, "old", "--default")
+        with balancer.connect() as client:
+            assert client.login("john", "wrong").startswith(
+                "a NO [AUTHENTICATIONFAILED]")
+            assert "a OK" in client.login("john")
+            assert "a OK" in client.command("SELECT INBOX")
+        perimeter.wait_for("the address in Dovecot's log",
+                           lambda: "rip=" + balancer.CLIENT in old.log())
+        old.kill()
+        expect_unavailable()
+        with balancer.connect() as client:
+            assert "a OK" in client.login("jane")
+        answer = perimeter.get(
+            balancer.MONITOR_PORT, "/nginx/auth",
+            perimeter.nginx_fields("john"), node.address)
+        assert answer[0] == 200, "NGINX would avoid the node"
+
+
+if not dovecot_server.missing():
+    test(users_of_a_foreign_backend_pass_and_its_death_is_theirs_alone)
 balancer.add_client_tests(test, balancer.Nginx)
 balancer.enter(["nginx", "libnginx-mod-mail", "libnginx-mod-stream"])
 test.run()

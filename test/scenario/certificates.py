@@ -15,7 +15,8 @@ from perimeter import await_event, wait_for
 
 test = murder.Tests()
 
-KEYS = {"rsa": ["rsa:2048"], "ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"]}
+KEYS = {"rsa": ["rsa:2048"],
+        "ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"]}
 CIPHERS = {"rsa": "ECDHE-RSA-AES128-GCM-SHA256",
            "ec": "ECDHE-ECDSA-AES128-GCM-SHA256"}
 
@@ -109,6 +110,12 @@ def connect(node, context, session=None):
             return tls.session_reused, tls.session
 
 
+def await_resumption(node, context, session):
+    """The node gets the key of the ticket within seconds."""
+    wait_for("resumption on " + node.name,
+             lambda: connect(node, context, session)[0])
+
+
 @test
 def a_session_resumes_on_other_nodes_of_the_cluster_only():
     with contextlib.ExitStack() as stack:
@@ -122,15 +129,13 @@ def a_session_resumes_on_other_nodes_of_the_cluster_only():
             assert not resumed
             sessions.append((context, session))
             for node in murders.nodes:
-                wait_for("resumption on " + node.name,
-                         lambda: connect(node, context, session)[0])
+                await_resumption(node, context, session)
             assert not connect(stranger, context, session)[0]
         murders[2].kill()
         for context, session in sessions:
             resumed, renewed = connect(murders[0], context, session)
             assert resumed
-            wait_for("resumption with a renewed ticket",
-                     lambda: connect(murders[1], context, renewed)[0])
+            await_resumption(murders[1], context, renewed)
 
 
 test.run()

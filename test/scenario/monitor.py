@@ -6,14 +6,13 @@ import http.client
 import os
 import signal
 import subprocess
-import urllib.parse
 
 import cluster
 import murder
 import perimeter
 from murder import PASSWORD
 from perimeter import (SECRET, Client, await_event, await_readiness, get,
-                       listen, wait_for)
+                       listen, nginx_fields, wait_for)
 
 test = murder.Tests()
 
@@ -29,22 +28,10 @@ def for_nginx(node):
     return node
 
 
-def fields_for(user, password=None, **changes):
-    """What NGINX sends; a change to None leaves the field out."""
-    fields = {"X-Auth-Key": SECRET, "Auth-Method": "plain",
-              "Auth-Protocol": "imap", "Auth-Login-Attempt": "1",
-              "Client-IP": "192.0.2.1", "Auth-SSL": "on",
-              "Auth-User": urllib.parse.quote(user),
-              "Auth-Pass": urllib.parse.quote(password or PASSWORD % user)}
-    fields.update((name.replace("_", "-"), value)
-                  for name, value in changes.items())
-    return {name: value for name, value in fields.items() if value is not None}
-
-
 def auth(node, *words, **changes):
     """(HTTP status, Auth-Status, all fields)"""
     status, fields, _ = get(node.monitor_port, "/nginx/auth",
-                            fields_for(*words, **changes))
+                            nginx_fields(*words, **changes))
     return status, fields["Auth-Status"], fields
 
 
@@ -66,7 +53,7 @@ def a_node_is_live_from_its_start_and_ready_after_init():
         await_readiness(port, "ready")
         assert get(port, "/health/ready?role=master")[0] == 200
         assert get(port, "/health/ready?role=chef")[0] == 400
-        assert get(port, "/nginx/auth", fields_for("john"))[0] == 403
+        assert get(port, "/nginx/auth", nginx_fields("john"))[0] == 403
         await_event(node, "nginx.secret_file is not set")
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
         sockets = set()
@@ -208,7 +195,7 @@ def the_secret_is_checked_and_reloaded():
 def guesses_are_throttled_by_the_address_of_the_client():
     node = for_nginx(murder.Node(login="failures_per_user = 1;"))
     request = "GET /nginx/auth HTTP/1.0\r\n%s\r\n" % "".join(
-        "%s: %s\r\n" % pair for pair in fields_for("john", "wrong").items())
+        "%s: %s\r\n" % pair for pair in nginx_fields("john", "wrong").items())
     with node, contextlib.ExitStack() as stack:
         node.user("john")
         await_readiness(node.monitor_port, "ready")
@@ -231,7 +218,14 @@ def drained_and_isolated_nodes_are_not_ready():
         murders.user("john")
         for node in murders.nodes:
             await_readiness(node.monitor_port, "ready")
-            wait_for("john", lambda: port_for(node, "john") == node.nginx_port)
+            assert port_for(node, "john") == node.nginx_port
+        n1.ctl("node", "set", "n1", "--roles", "master,backend")
+        await_readiness(n1.monitor_port, "wrong_role: ")
+        assert get(n1.monitor_port, "/health/ready?role=backend")[0] == 200
+        wait_for("another frontend", lambda: port_for(n1, "john")
+                 in (n2.nginx_port, n3.nginx_port))
+        n1.ctl("node", "set", "n1", "--roles", "master,frontend,backend")
+        await_readiness(n1.monitor_port, "ready")
         n1.ctl("drain", "n1")
         await_readiness(n1.monitor_port, "draining: ")
         wait_for("both other frontends",

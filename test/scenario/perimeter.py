@@ -7,6 +7,7 @@ import socket
 import ssl
 import struct
 import time
+import urllib.parse
 
 import murder
 
@@ -45,6 +46,19 @@ def with_secret(node):
         out.write(SECRET + "\n")
     configure(node, 'nginx.secret_file = "%s";' % path)
     return path
+
+
+def nginx_fields(user, password=None, **changes):
+    """What NGINX sends; a change to None leaves the field out."""
+    fields = {"X-Auth-Key": SECRET, "Auth-Method": "plain",
+              "Auth-Protocol": "imap", "Auth-Login-Attempt": "1",
+              "Client-IP": "192.0.2.1", "Auth-SSL": "on",
+              "Auth-User": urllib.parse.quote(user),
+              "Auth-Pass": urllib.parse.quote(password
+                                              or murder.PASSWORD % user)}
+    fields.update((name.replace("_", "-"), value)
+                  for name, value in changes.items())
+    return {name: value for name, value in fields.items() if value is not None}
 
 
 def v1(address, port=40000):

@@ -42,6 +42,7 @@ enum login_role {
 struct login {
 	struct server_link *link;
 	enum login_role role;
+	bool elsewhere; /* any frontend may serve it: this node need be none */
 	struct { /* whose keys login_keys has returned last; 0: fake keys */
 		uint64_t user_id;
 		uint32_t key_version;

@@ -302,7 +302,7 @@ static void load_rights(struct check *check, struct store_txn *txn,
 		return;
 	if (role == LOGIN_ROLE_DELIVERY)
 		forbid(check, ERR_DENIED, "not_proxy");
-	else if (role == LOGIN_ROLE_USER &&
+	else if (role == LOGIN_ROLE_USER && !check->request.login->elsewhere &&
 		 !login_node_is_open(node_of(check), txn))
 		forbid(check, ERR_CANNOT, "not_frontend");
 }

@@ -14,6 +14,7 @@
 #include "base/log_event.h"
 #include "base/mem.h"
 #include "base/printable.h"
+#include "cluster/directory/directory.h"
 #include "io/network.h"
 #include "node/core/node.h"
 #include "server/conn/loop.h"
@@ -21,6 +22,7 @@
 #include "server/login/login.h"
 #include "server/monitor/frontends.h"
 #include "server/monitor/monitor_link.h"
+#include "server/monitor/readiness.h"
 
 #define WARNING_MS 1000 /* between two lines in the log */
 #define UNAVAILABLE "[UNAVAILABLE] service unavailable, try again later"
@@ -273,6 +275,7 @@ static void check_begin(struct task *task)
 	client_init(&head->client, head->loop, "nginx", &attempt->client);
 	head->client.proxied = attempt->proxied;
 	login_init(&attempt->login, head, LOGIN_ROLE_USER);
+	attempt->login.elsewhere = true;
 	login_check(&attempt->login, &attempt->credentials, check_done,
 		    attempt);
 }
@@ -334,6 +337,15 @@ static uint64_t wait_s(const struct attempt *attempt)
 		       : 1;
 }
 
+/*
+ * NGINX avoids a node that answers 503. One user's failure, such as a foreign
+ * backend that is down, must not take the nodes out for all users.
+ */
+static bool is_unready(const struct monitor_link *link)
+{
+	return readiness_check(link->monitor->node, DIRECTORY_ROLES_ALL);
+}
+
 static void send_verdict(struct monitor_link *link,
 			 const struct attempt *attempt)
 {
@@ -354,7 +366,7 @@ static void send_verdict(struct monitor_link *link,
 		       "[UNAVAILABLE] too many failed logins, try again later",
 		       0);
 	else
-		refuse(link, 503, UNAVAILABLE, 0);
+		refuse(link, is_unready(link) ? 503 : 200, UNAVAILABLE, 0);
 }
 
 static void answer(struct task *task)

@@ -56,7 +56,7 @@ static const struct unready troubles[] = {
 };
 
 static const struct unready *check_member(const struct node *node,
-					  unsigned role)
+					  unsigned roles)
 {
 	struct store_env *env = replica_env(node_directory(node));
 	const struct unready *unready = NULL;
@@ -67,7 +67,7 @@ static const struct unready *check_member(const struct node *node,
 		return &no_majority;
 	if (!directory_member_find(txn, node->identity.node, &member))
 		unready = &starting;
-	else if (!(member.roles & role))
+	else if (!(member.roles & roles))
 		unready = &wrong_role;
 	else if (member.state != DIRECTORY_MEMBER_ACTIVE)
 		unready = &draining;
@@ -75,7 +75,7 @@ static const struct unready *check_member(const struct node *node,
 	return unready;
 }
 
-const struct unready *readiness_check(const struct node *node, unsigned role)
+const struct unready *readiness_check(const struct node *node, unsigned roles)
 {
 	const struct readiness *readiness = node->server->readiness;
 	const struct unready *unready;
@@ -88,7 +88,7 @@ const struct unready *readiness_check(const struct node *node, unsigned role)
 	    replica_is_leaderless(node_directory(node)) ||
 	    !replica_is_whole(node_directory(node)))
 		return &no_majority;
-	unready = check_member(node, role);
+	unready = check_member(node, roles);
 	return unready ? unready : readiness->trouble;
 }
 

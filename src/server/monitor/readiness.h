@@ -18,10 +18,10 @@ struct unready {
 };
 
 /*
- * NULL: the node is ready. `role` is an enum directory_role. Allowed at any
- * time, also before the service below has started.
+ * NULL: the node is ready. It must have one of `roles` (enum directory_role).
+ * Allowed at any time, also before the service below has started.
  */
-const struct unready *readiness_check(const struct node *node, unsigned role);
+const struct unready *readiness_check(const struct node *node, unsigned roles);
 
 /* The service that looks for a majority, if a load balancer may ask. */
 struct readiness *readiness_new(struct node *node);
