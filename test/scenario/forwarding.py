@@ -4,6 +4,7 @@
 test/interop/forwarding.py has Dovecot and Cyrus.
 """
 
+import pathlib
 import socket
 import socketserver
 import threading
@@ -14,6 +15,7 @@ from murder import message, ok
 test = murder.Tests()
 
 PATIENCE_S = 120
+MESSAGE = message(1)
 HANG, CLOSE = object(), object()
 USUAL = {"greeting": "220 hello", "LHLO": "250-backend\r\n250 SIZE",
          "DATA": "354 go on", "QUIT": CLOSE}
@@ -26,7 +28,7 @@ class Handler(socketserver.StreamRequestHandler):
         text = next((script[key] for key in keys if key in script), "250 ok")
         if text is HANG:
             self.server.hangs.set()
-            self.rfile.read()
+            threading.Event().wait()  # not even a closed connection ends it
         if text in (HANG, CLOSE):
             raise ConnectionError
         self.wfile.write(text.encode("latin-1") + b"\r\n")
@@ -83,7 +85,7 @@ def add(node, name, port, *more):
              "--tls", "none", *more, stdin="secret\n")
 
 
-def deliver(node, *recipients, text=message(1)):
+def deliver(node, *recipients, text=MESSAGE):
     with node.lmtp() as lmtp:
         lmtp.sock.settimeout(PATIENCE_S)
         answers = lmtp.deliver("a@example.org", recipients, text)
@@ -103,7 +105,7 @@ def begin(node, *recipients):
     return lmtp
 
 
-def send(lmtp, text=message(1)):
+def send(lmtp, text=MESSAGE):
     lmtp.expect(354, "DATA")
     lmtp.sock.sendall(text + b".\r\n")
 
@@ -177,6 +179,25 @@ def trouble_before_the_end_is_temporary_and_spares_the_others():
         assert not backend.messages and count(node, "john") == len(scripts)
         node.ctl("backend", "set", "a", "--lmtp", "")
         assert "no LMTP address" in deliver(node, "jane")[0][1]
+
+
+@test
+def a_full_disk_here_spares_the_backend():
+    with murder.Node() as node:
+        backend = Backend(node, "a", "--default")
+        node.user("john")
+        node.stop()
+        config = pathlib.Path(node.config)
+        config.write_text(config.read_text().replace(
+            "store = {", 'message_max = "1M"; store = { space_min = "1024G";'))
+        node.start()
+        for size in (0, 900000):
+            text = message(size, size)
+            assert codes(node, "john", "jane", text=text) == [452, 250]
+            assert backend.messages.pop().endswith(text)
+        text = message(2, 1100000)
+        assert codes(node, "john", "jane", text=text) == [552, 552]
+        assert not backend.messages
 
 
 @test
@@ -284,6 +305,25 @@ def a_node_stops_although_a_backend_hangs():
             assert backend.hangs.wait(PATIENCE_S)
             node.stop()
             assert is_closed(lmtp)
+
+
+@test
+def a_node_stops_with_connections_in_any_state():
+    with murder.Node() as node:
+        backend = Backend(node, "a", "--default")
+        backend.script = {"QUIT": HANG, "RCPT slow": HANG}
+        idle, asking = begin(node, "jane"), begin(node)
+        asking.sock.sendall(b"RCPT TO:<slow>\r\n")
+        assert backend.hangs.wait(PATIENCE_S)
+        assert codes(node, "jane") == [250]
+        backend.hangs.clear()
+        backend.script = {"greeting": HANG, "QUIT": HANG}
+        check = threading.Thread(target=node.run_ctl, args=("backend", "check"))
+        check.start()
+        assert backend.hangs.wait(PATIENCE_S)
+        node.stop()
+        check.join()
+        assert idle.reply()[0] == 421 and asking.reply()[0] in (421, 451)
 
 
 @test
