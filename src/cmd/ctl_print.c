@@ -34,10 +34,10 @@ static void print_user(const json_t *user)
 	printf("%-32s  %6" PRIu64 "  %9" PRIu64 "  %s%s%s%s%s\n",
 	       ctl_text(user, "name"), ctl_number(user, "group"),
 	       ctl_number(user, "mailboxes"),
-	       flag(user, "enabled") ? "" : "disabled ",
-	       flag(user, "proxy") ? "proxy " : "",
-	       flag(user, "admin") ? "admin " : "",
-	       *backend ? "on backend " : "", backend);
+	       flag(user, "enabled") ? "" : "disabled",
+	       flag(user, "proxy") ? " proxy" : "",
+	       flag(user, "admin") ? " admin" : "",
+	       *backend ? " on backend " : "", backend);
 }
 
 void ctl_print_users(const json_t *result)

@@ -180,9 +180,10 @@ void io_loop_turn(struct io_loop *loop)
 	loop_run_hooks(&loop->turn_end);
 }
 
+/* An owner that has closed a stream need not wait for it: the loop does. */
 void io_loop_run(struct io_loop *loop)
 {
-	while (!loop->stopping || loop_has_work(loop))
+	while (!loop->stopping || loop->closing > 0 || loop_has_work(loop))
 		io_loop_turn(loop);
 	atomic_store(&loop->runner, 0);
 }

@@ -36,7 +36,8 @@ struct io_loop {
 	struct list turn_next; /* hooks that make the next turn not wait */
 	uint8_t *read_buf;     /* LOOP_READ_SIZE octets; of one callback */
 	struct task stop_task;
-	bool stopping; /* on the loop's thread */
+	bool stopping;    /* on the loop's thread */
+	unsigned closing; /* streams that end without their owner's help */
 	struct loop_signal signals[IO_SIGNALS_MAX];
 	size_t signal_count;
 	char name[16];

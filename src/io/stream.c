@@ -96,11 +96,20 @@ void stream_update_poll(struct io_stream *stream)
 
 /* ---- the end ---- */
 
+static void stream_set_closing(struct io_stream *stream,
+			       enum stream_state state)
+{
+	stream->state = state;
+	stream->loop->closing += stream->closing ? 0 : 1;
+	stream->closing = true;
+}
+
 void stream_gone(struct io_stream *stream)
 {
 	stream->ops->closed(stream, stream->err);
 	if (stream->listener)
 		listener_done(stream->listener);
+	stream->loop->closing--;
 	atomic_fetch_sub(&stream->loop->load, 1);
 	buf_fini(&stream->kept);
 	mem_free(stream->pins);
@@ -143,7 +152,7 @@ void stream_finish(struct io_stream *stream, enum err err, const char *why)
 
 	if (stream->state == STREAM_CLOSED)
 		return;
-	stream->state = STREAM_CLOSED;
+	stream_set_closing(stream, STREAM_CLOSED);
 	stream->err = err;
 	stream->why = why;
 	timer_stop(timers, &stream->idle_timer);
@@ -185,7 +194,7 @@ void stream_drain(struct io_stream *stream, enum err err, const char *why)
 		stream_finish(stream, err, why);
 		return;
 	}
-	stream->state = STREAM_DRAINING;
+	stream_set_closing(stream, STREAM_DRAINING);
 	if (!timer_is_set(&stream->work_timer) || err != ERR_NONE)
 		timer_set(&stream->loop->timers, &stream->work_timer,
 			  IO_STREAM_LINGER_MS);
@@ -583,7 +592,7 @@ void io_stream_close(struct io_stream *stream)
 	case STREAM_MOVING:
 		return;
 	}
-	stream->state = STREAM_FLUSHING;
+	stream_set_closing(stream, STREAM_FLUSHING);
 	timer_stop(&stream->loop->timers, &stream->idle_timer);
 	timer_set(&stream->loop->timers, &stream->work_timer,
 		  IO_STREAM_LINGER_MS);

@@ -347,9 +347,11 @@ static bool enter_gate(struct forward_target *target, struct store_txn *txn)
 	}
 	for (size_t i = 0; i < FORWARD_OWNERS_MAX; i++) {
 		struct slice owner = target->route.owners[i];
+		struct gate_pass *pass = &target->passes[i].gate;
 
 		if (owner.len == 0 ||
-		    gate_enter(&target->passes[i].gate, txn, owner))
+		    (target->route.shared ? gate_enter_tree(pass, txn, owner)
+					  : gate_enter(pass, txn, owner)))
 			continue;
 		while (i-- > 0)
 			gate_leave(&target->passes[i].gate);
