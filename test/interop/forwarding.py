@@ -8,6 +8,7 @@ import shutil
 import signal
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import dovecot_server
 import stock
@@ -134,6 +135,33 @@ def a_mailbox_on_an_unrecorded_server_is_deferred():
         master.activate("user.far", "be9.murder.test!default", "far\tlrs\t")
         master.activate("user.gone", plain.name + "!default", "gone\tlrs\t")
     assert deliver(3, "far", "gone") == [451, 451]
+
+
+@test
+def deliveries_follow_a_user_who_migrates():
+    """A sender that stalls is cut off. Others wait, and are routed anew."""
+    dovecot.user("mover")
+    stored = []
+    with node.lmtp() as stalled, ThreadPoolExecutor() as pool:
+        stalled.expect(250, "MAIL FROM:<a@example.org>")
+        stalled.expect(250, "RCPT TO:<mover+x>")
+        stalled.expect(354, "DATA")
+        migration = pool.submit(node.ctl, "migrate", "user", "mover",
+                                "--no-password")
+        for number in NUMBERS:
+            last = migration.done()
+            code, = deliver(number, "mover")
+            assert code in (250, 451)
+            if code == 250:
+                stored.append(number)
+            if last:
+                break
+        migration.result()
+        stalled.sock.sendall(message(1) + b".\r\n")
+        assert stalled.reply()[0] == 451
+    node.ctl("user", "passwd", "mover", stdin=murder.PASSWORD % "mover")
+    assert subjects(node.imap("mover")) == stored
+    assert number in stored and number not in subjects(dovecot.imap("mover"))
 
 
 def killed_at(step, server, user):
