@@ -196,6 +196,10 @@ tokens are never logged.
 	- *proxy_loop*: the login has passed through too many proxies, or too many
 	  logins of the user wait for the backend
 
+*event=backend_failed*
+	A session's connection to a Cyrus *backend* has failed or ended. Fields:
+	*user*, *reason*. These lines count towards the limit of *event=refused*.
+
 *event=proxy_refused*
 	A connection to a listener with *proxy_protocol* was closed. Fields:
 	*listener*, *ip* and *port* of the peer, *reason* (*untrusted*, *bad_header*

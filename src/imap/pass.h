@@ -27,6 +27,7 @@ enum imap_pass_next {
 	IMAP_PASS_OUTPUT, /* resume when the client has read the output */
 	IMAP_PASS_ASK,    /* resume after the answer to `ask` */
 	IMAP_PASS_INPUT,  /* APPEND and IDLE: read from the client */
+	IMAP_PASS_ADOPT,  /* `moved` is local now: open it, then run it there */
 	IMAP_PASS_DONE,   /* send the tagged response: `word` and `line` */
 	IMAP_PASS_CLOSE,  /* close the connection, because of `why` */
 };
@@ -35,6 +36,16 @@ enum imap_pass_next {
 struct imap_pass_name {
 	struct slice name;
 	struct imap_pass_name *next;
+};
+
+/* The selected mailbox, as the client knows it, after its migration. */
+struct imap_pass_moved {
+	struct slice name;
+	bool examined;
+	uint32_t uidvalidity;
+	uint32_t exists;
+	uint32_t known_uid; /* it knows every message up to this UID */
+	uint64_t modseq;    /* and all flags up to this MODSEQ */
 };
 
 struct imap_pass {
@@ -67,6 +78,7 @@ struct imap_pass {
 	bool in_line;  /* `out` ends inside a response */
 	bool expunged; /* messages have left the selected local mailbox */
 	struct imap_ask *ask;
+	struct imap_pass_moved moved; /* its name is in `arena` */
 	enum imap_status_word word;
 	struct buf line; /* code, text and CRLF */
 	const char *why;

@@ -443,6 +443,16 @@ void session_run_append(struct imap_session *session);
 bool session_append_is_stored(const struct imap_session *session);
 void session_append_free(struct imap_session *session);
 
+/* ---- session_resume.c ---- */
+
+/*
+ * After session_take_mailbox: goes back to the view that the client has from
+ * another server, and takes `known`. False: this mailbox does not continue it.
+ */
+must_use bool session_continue_view(struct imap_session *session,
+				    uint32_t uidvalidity, struct uidset *known,
+				    uint64_t modseq);
+
 /* ---- session_pass.c ---- */
 
 /* Each offers the command to the pass. True: the pass has taken it. */

@@ -80,6 +80,57 @@ static void finish(struct imap_session *session)
 	session_sync_end(session);
 }
 
+/*
+ * A migration keeps UIDs. If the mailbox has as many messages up to `known_uid`
+ * as the client counts, they are the client's view. Later ones are announced
+ * before the command runs, because the client may have appended them itself.
+ */
+static bool take_over(struct imap_session *session)
+{
+	const struct imap_pass_moved *moved = &session->pass->moved;
+	struct uidset uids = { 0 };
+	uint64_t exists;
+	uint64_t known;
+	bool ok;
+
+	session_take_mailbox(session);
+	uidset_copy(&uids, &session->mailbox.view->uids);
+	exists = uidset_size(&uids);
+	known = uidset_rank(&uids, moved->known_uid) +
+		uidset_has(&uids, moved->known_uid);
+	ok = known == moved->exists &&
+	     session_continue_view(session, moved->uidvalidity, &uids,
+				   moved->modseq);
+	uidset_fini(&uids);
+	if (ok && exists > known)
+		imap_write_number(&session->out, (uint32_t)exists, "EXISTS");
+	return ok;
+}
+
+static void adopted(struct imap_session *session)
+{
+	if (session->ask.head.err || !take_over(session)) {
+		session_bye(session, IMAP_CODE_UNAVAILABLE,
+			    "the mailbox has moved, connect again");
+		return;
+	}
+	session_write_flags(session);
+	if (session->phase == PHASE_IDLE)
+		session_idle_changed(session);
+	else
+		session_run(session);
+}
+
+static void adopt(struct imap_session *session)
+{
+	session_pass_end(session);
+	session_pass_unselect(session);
+	session_ask_new(session, IMAP_ASK_OPEN);
+	session->ask.open.name = session->pass->moved.name;
+	session->ask.open.read_only = session->pass->moved.examined;
+	session_ask(session, adopted);
+}
+
 static enum imap_pass_next call(struct imap_session *session,
 				enum imap_pass_event event)
 {
@@ -114,6 +165,9 @@ static void step(struct imap_session *session, enum imap_pass_event event)
 		break;
 	case IMAP_PASS_INPUT:
 		read_on(session);
+		break;
+	case IMAP_PASS_ADOPT:
+		adopt(session);
 		break;
 	case IMAP_PASS_DONE:
 		finish(session);

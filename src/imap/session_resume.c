@@ -46,26 +46,16 @@ static bool continues(const struct uidset *known, uint32_t uidnext,
 	return ok;
 }
 
-static void opened(struct imap_session *session)
+bool session_continue_view(struct imap_session *session, uint32_t uidvalidity,
+			   struct uidset *known, uint64_t modseq)
 {
-	const struct imap_ask_open *open = &session->ask.open;
 	struct session_mailbox *mailbox = &session->mailbox;
-	struct uidset *known = &session->store_uids;
 	uint32_t uidnext =
 		known->count ? known->ranges[known->count - 1].last + 1 : 1;
-	uint32_t uidvalidity = mailbox->uidvalidity;
-	uint64_t modseq = mailbox->told_modseq;
 
-	if (open->ask.err) {
-		give_up(session);
-		return;
-	}
-	session_take_mailbox(session);
-	if (open->uidvalidity != uidvalidity || open->degraded ||
-	    uidnext == 0 || !continues(known, uidnext, mailbox->view)) {
-		give_up(session);
-		return;
-	}
+	if (mailbox->uidvalidity != uidvalidity || mailbox->degraded ||
+	    uidnext == 0 || !continues(known, uidnext, mailbox->view))
+		return false;
 	/* Without a comparable MODSEQ, all flags are reported again. */
 	if (modseq > mailbox->view->modseq)
 		modseq = 0;
@@ -73,7 +63,24 @@ static void opened(struct imap_session *session)
 	mailbox->view = imap_view_new(mailbox->id, modseq, uidnext, known);
 	mailbox->told_modseq = modseq ? modseq : 1;
 	mailbox->dirty = true;
-	go_on(session);
+	return true;
+}
+
+static void opened(struct imap_session *session)
+{
+	uint32_t uidvalidity = session->mailbox.uidvalidity;
+	uint64_t modseq = session->mailbox.told_modseq;
+
+	if (session->ask.head.err) {
+		give_up(session);
+		return;
+	}
+	session_take_mailbox(session);
+	if (session_continue_view(session, uidvalidity, &session->store_uids,
+				  modseq))
+		go_on(session);
+	else
+		give_up(session);
 }
 
 static void open_mailbox(struct imap_session *session,

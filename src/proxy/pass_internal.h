@@ -66,6 +66,7 @@ struct selected {
 	struct wire *wire; /* NULL: lost; the next command selects it again */
 	struct buf backend;
 	struct buf name; /* internal */
+	struct buf client_name;
 	bool examined;
 	bool read_only;
 	uint32_t uidvalidity;
@@ -113,6 +114,8 @@ struct pass {
 	struct pass_place target; /* of COPY, MOVE and RENAME */
 	struct pass_place source; /* of the selected foreign mailbox */
 	bool wrote;               /* a lost wire leaves its outcome unknown */
+	bool passed;              /* the client's own command has been sent */
+	bool answering;           /* and its responses have begun */
 	bool idling;
 	bool idle_ended;
 	uint64_t until_ms;   /* how long it waits for the directory */
@@ -252,8 +255,8 @@ void pass_show(struct pass *pass, const struct wire *wire,
 void pass_unselect(struct pass *pass);
 
 /*
- * Sets pass->source and enters the first gate. ERR_MOVED, ERR_DENIED: the
- * session cannot go on; ERR_BUSY as for a lookup.
+ * Sets pass->source and enters the first gate. ERR_MOVED: the mailbox is local
+ * now. ERR_GONE, ERR_DENIED: the session cannot go on. Else as for a lookup.
  */
 must_use enum err pass_locate_selected(struct pass *pass);
 

@@ -92,6 +92,7 @@ static void relay(struct pass *pass, struct wire *wire, struct slice *in)
 		if (!ends && wire->held.len <= PASS_HELD_MAX)
 			return;
 		release(pass, wire);
+		pass->answering = pass->passed;
 	}
 	pass->hook.in_line = !ends;
 }
@@ -214,6 +215,19 @@ enum wire_event wire_read(struct pass *pass, struct wire *wire,
 	return WIRE_EMPTY;
 }
 
+/*
+ * Cyrus sets \Seen before it sends the first message, so a migration need not
+ * wait for a slow download.
+ */
+static enum imap_pass_next await_client(struct pass *pass)
+{
+	enum imap_kind kind = pass->hook.command->kind;
+
+	if (pass->answering && (kind == IMAP_FETCH || kind == IMAP_SEARCH))
+		pass->port->leave_gates(pass->port);
+	return IMAP_PASS_OUTPUT;
+}
+
 static enum imap_pass_next awaiting(struct pass *pass)
 {
 	struct wire *wire = pass->wire;
@@ -224,7 +238,7 @@ static enum imap_pass_next awaiting(struct pass *pass)
 		case WIRE_EMPTY:
 			return wire_wait(pass, wire);
 		case WIRE_BLOCKED:
-			return IMAP_PASS_OUTPUT;
+			return await_client(pass);
 		case WIRE_REPLY:
 			pass->mode = WIRE_RELAY;
 			return pass_go(pass, pass->then);

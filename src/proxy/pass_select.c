@@ -4,7 +4,8 @@
  *
  * If its wire is lost, the mailbox stays selected for the client, and the next
  * command selects it again. That is only correct if the client's sequence
- * numbers still hold, so the session ends if a message has gone meanwhile.
+ * numbers still hold, so the session ends if a message has gone meanwhile. The
+ * same applies after an XFER or a migration.
  */
 #include "base/fault.h"
 #include "proxy/pass_internal.h"
@@ -18,6 +19,7 @@ static void forget_selected(struct pass *pass)
 {
 	buf_fini(&pass->selected.backend);
 	buf_fini(&pass->selected.name);
+	buf_fini(&pass->selected.client_name);
 	pass->selected = (struct selected){ 0 };
 	pass->hook.selected = false;
 }
@@ -163,6 +165,7 @@ static enum imap_pass_next select_send(struct pass *pass)
 	selected->examined = command->kind == IMAP_EXAMINE;
 	buf_add_slice(&selected->backend, pass->place.backend);
 	buf_add_slice(&selected->name, pass->place.name);
+	buf_add_slice(&selected->client_name, command->select.mailbox.name);
 	if (send_select(pass, pass_after_name(pass, command->text)))
 		return pass_await(pass, pass->wire, hear_picture,
 				  select_answered);
@@ -276,6 +279,15 @@ enum imap_pass_next pass_use_selected(struct pass *pass, pass_step *then)
 
 /* ---- commands ---- */
 
+/* XFER keeps UIDs, so the mailbox is selected again as after a failure. */
+static void follow_xfer(struct pass *pass, struct slice backend)
+{
+	if (pass->selected.wire)
+		wire_close(pass, pass->selected.wire);
+	buf_clear(&pass->selected.backend);
+	buf_add_slice(&pass->selected.backend, backend);
+}
+
 static enum err check_selected(struct pass *pass, struct arena *arena)
 {
 	const struct pass_place *place = &pass->source;
@@ -294,8 +306,10 @@ static enum err check_selected(struct pass *pass, struct arena *arena)
 		return ERR_NONE;
 	if (place->reserved)
 		return ERR_UNAVAILABLE;
+	if (place->backend.len == 0)
+		return place->exists && place->local ? ERR_MOVED : ERR_GONE;
 	if (!slice_eq(place->backend, buf_slice(&pass->selected.backend)))
-		return ERR_MOVED;
+		follow_xfer(pass, place->backend);
 	return place->rights & IMAP_RIGHT_READ ? ERR_NONE : ERR_DENIED;
 }
 
@@ -306,9 +320,22 @@ enum err pass_locate_selected(struct pass *pass)
 
 enum imap_pass_next pass_selected_failed(struct pass *pass, enum err err)
 {
-	if (err == ERR_MOVED)
-		return pass_close(pass, "the mailbox has moved to another "
-					"server: connect again");
+	const struct selected *selected = &pass->selected;
+
+	if (err == ERR_MOVED) {
+		pass->hook.moved = (struct imap_pass_moved){
+			.name = arena_slice(pass->hook.arena,
+					    buf_slice(&selected->client_name)),
+			.examined = selected->examined,
+			.uidvalidity = selected->uidvalidity,
+			.exists = selected->exists,
+			.known_uid = selected->known_uid,
+			.modseq = selected->modseq,
+		};
+		return IMAP_PASS_ADOPT;
+	}
+	if (err == ERR_GONE)
+		return pass_close(pass, "the mailbox is no longer there");
 	if (err == ERR_DENIED)
 		return pass_close(pass,
 				  "the right to read the mailbox was revoked");
@@ -322,6 +349,20 @@ static enum imap_pass_next command_answered(struct pass *pass)
 	return pass_answer(pass);
 }
 
+/* Without a CHARSET we read UTF-8, but Cyrus ignores all that is not ASCII. */
+static void add_search(const struct imap_command *command, struct buf *out)
+{
+	struct slice text = command->text;
+	size_t keys_at =
+		command->search.has_return ? slice_find(text, ')') + 1 : 0;
+
+	buf_add_slice(out, slice_first(text, keys_at));
+	text = slice_from(text, keys_at);
+	if (!slice_has_prefix_nocase(text, SLICE_LIT(" CHARSET ")))
+		buf_add_str(out, " CHARSET UTF-8");
+	buf_add_slice(out, text);
+}
+
 static enum imap_pass_next command_send(struct pass *pass)
 {
 	const struct imap_command *command = pass->hook.command;
@@ -332,13 +373,12 @@ static enum imap_pass_next command_send(struct pass *pass)
 		return pass_answer(pass);
 	buf_printf(&text, "%s%s", command->uid ? "UID " : "",
 		   imap_kind_name(kind));
-	/* With UTF8=ACCEPT a client names no charset (RFC 6855 section 3). */
-	if (kind == IMAP_SEARCH && pass->hook.utf8 &&
-	    !command->search.has_return &&
-	    !slice_has_prefix_nocase(command->text, SLICE_LIT(" CHARSET ")))
-		buf_add_str(&text, " CHARSET UTF-8");
-	buf_add_slice(&text, command->text);
+	if (kind == IMAP_SEARCH)
+		add_search(command, &text);
+	else
+		buf_add_slice(&text, command->text);
 	wire_command(pass, pass->wire, &text);
+	pass->passed = true;
 	pass->wrote = !pass->selected.read_only &&
 		      (kind == IMAP_STORE || kind == IMAP_EXPUNGE ||
 		       kind == IMAP_CLOSE);
@@ -368,6 +408,10 @@ enum imap_pass_next pass_selected_command(struct pass *pass)
 		pass_unselect(pass);
 		return pass_ok(pass);
 	}
+	if (pass->hook.command->kind == IMAP_SEARCH &&
+	    !pass->hook.command->search.program)
+		return pass_no(pass, IMAP_CODE_BADCHARSET,
+			       "unknown character set");
 	err = pass_locate_selected(pass);
 	if (err)
 		return pass_selected_failed(pass, err);
@@ -389,7 +433,7 @@ static enum err idle_look(struct pass *pass)
 	pass->port->leave_gates(pass->port);
 	pass->until_ms =
 		pass->hook.now_ms + TUNED(pass_idle_look_ms, PASS_IDLE_LOOK_MS);
-	return err == ERR_MOVED || err == ERR_DENIED ? err : ERR_NONE;
+	return err == ERR_BUSY || err == ERR_UNAVAILABLE ? ERR_NONE : err;
 }
 
 static enum imap_pass_next idle_rest(struct pass *pass)
@@ -432,6 +476,8 @@ static enum imap_pass_next idle_quiet(struct pass *pass, struct wire *wire)
 	err = pass->hook.now_ms >= pass->until_ms ? idle_look(pass) : ERR_NONE;
 	if (err)
 		return pass_selected_failed(pass, err);
+	if (!pass->wire)
+		return pass_go(pass, pass_idle);
 	wire_rest(pass, wire);
 	return idle_rest(pass);
 }
@@ -472,7 +518,7 @@ static enum imap_pass_next idle_send(struct pass *pass)
 
 enum imap_pass_next pass_idle(struct pass *pass)
 {
-	enum err err = pass->hook.selected ? idle_look(pass) : ERR_MOVED;
+	enum err err = pass->hook.selected ? idle_look(pass) : ERR_GONE;
 
 	if (err)
 		return pass_selected_failed(pass, err);

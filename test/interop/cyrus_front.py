@@ -181,7 +181,8 @@ class Backend(stock.Cyrus):
 
 
 class Site:
-    def __init__(self, count=1, **options):
+    def __init__(self, count=1, alternate=True, **options):
+        self.alternate = alternate
         self.count, self.options = count, options
         self.nodes = self.node = self.first = self.second = None
 
@@ -218,7 +219,7 @@ class Site:
                 masters.Masters(count=self.count, **self.options))
             self.node = self.nodes[0]
             self.first = stack.enter_context(Backend("be1", False))
-            self.second = stack.enter_context(Backend("be2", True))
+            self.second = stack.enter_context(Backend("be2", self.alternate))
             for backend in (self.first, self.second):
                 backend.register(self.node)
             status = 0

@@ -3,8 +3,9 @@
 
 import itertools
 import re
+import subprocess
 
-from cyrus_front import Site, await_that, literal, stock, text
+from cyrus_front import Client, Site, await_that, literal, stock, text
 from interop import murder
 from murder import ok
 
@@ -52,6 +53,19 @@ def john_moves_a_message_to_jane_and_back():
     assert john.numbers() == []
     assert john.ok("SELECT INBOX")[0].startswith("OK [CLOSED]")
     assert john.numbers() == [2, 1]
+
+
+@test
+def a_user_who_is_unknown_here_logs_in_with_the_backends_password():
+    site.first.admin("CREATE", "user.u3")
+    box = site.share(site.user("host"), None, "u3")
+    client = Client(site.node.imap_port)
+    client.no("AUTHENTICATIONFAILED", "LOGIN u3 wrong")
+    client.ok("LOGIN u3 " + stock.PASSWORD)
+    client.append("INBOX", 1)
+    client.ok("SELECT INBOX")
+    client.ok("MOVE 1 " + box)
+    assert site.login("host").numbers("INBOX") == [1]
 
 
 @test
@@ -256,6 +270,14 @@ def searches_literals_and_pipelines_pass():
     assert client.finish().startswith("OK") and client.untagged == ["SEARCH 2"]
     assert client.ok("UID SEARCH RETURN (COUNT) ALL") == [
         'ESEARCH (TAG "tag") UID COUNT 3']
+    snowman = "\xe2\x98\x83"
+    client.ok("CREATE other")
+    client.ok("APPEND other " + literal(
+        "Content-Type: text/plain; charset=utf-8\r\n\r\n%s\r\n" % snowman))
+    client.ok("SELECT other")
+    assert client.ok("SEARCH RETURN (MIN) BODY " + literal(snowman)) == [
+        'ESEARCH (TAG "tag") MIN 1']
+    client.ok("SELECT INBOX")
     client.send("tag FETCH 1 UID\r\ntag CAPABILITY\r\ntag FETCH 3 UID\r\n")
     for expected in ("1 FETCH (UID 1)", "CAPABILITY ", "3 FETCH (UID 3)"):
         assert client.finish().startswith("OK")
@@ -321,6 +343,34 @@ def a_backend_connection_ends_with_its_client():
     client.file.read(100000)
     client.close()
     await_that(lambda: not mine & connections(), "the connection stays")
+
+
+# The last test: it gives the second backend to another master.
+@test
+def writes_are_read_back_while_the_cluster_follows_an_old_master():
+    client = site.login(site.user("follower", site.second))
+    with stock.Cyrus("mu") as old:
+        site.second.__exit__()
+        site.second.configure(old.name)
+        site.second.revive()
+        with subprocess.Popen(
+                [murder.BUILD + "/murderctl", "--socket",
+                 site.node.data + "/admin.sock", "migrate", "from-mupdate",
+                 old.name, "murder", "--follow"], stdin=subprocess.PIPE,
+                stdout=subprocess.DEVNULL, text=True) as follower:
+            try:
+                follower.stdin.write(stock.PASSWORD + "\n")
+                follower.stdin.close()
+                site.second.admin("CREATE", "user.follower.first")
+                await_that(lambda: "first" in client.listed(), "no update")
+                client.ok("CREATE a")
+                client.append("a", 1)
+                client.ok("RENAME a b")
+                assert client.numbers("b") == [1]
+                client.ok("DELETE first")
+                assert set(client.listed()) == {"INBOX", "b"}
+            finally:
+                follower.kill()
 
 
 site.run(test)

@@ -20,8 +20,9 @@ import cluster  # of the scenarios
 SILENCE_MS = 15000
 
 tests = murder.Tests()
-site = Site(3, env={"MURDER_TUNE":
-                    "pass_silence_ms=%d,pass_idle_look_ms=200" % SILENCE_MS})
+# XFER fails between backends with different separators.
+site = Site(3, alternate=False, env={
+    "MURDER_TUNE": "pass_silence_ms=%d,pass_idle_look_ms=200" % SILENCE_MS})
 
 
 def test(function):
@@ -284,8 +285,8 @@ def xfer_is_followed_at_once():
     stays.ok("SELECT INBOX")
     site.second.admin("XFER", "user.nomad", site.first.name)
     assert client.numbers("INBOX") == [1]
-    stays.send("tag STORE 1 +FLAGS (\\Seen)\r\n")
-    assert is_bye(stays.rest())
+    stays.ok(r"STORE 1 +FLAGS (\Flagged)")
+    assert "SEARCH 1" in client.ok("SEARCH FLAGGED")
 
 
 # ---- the master ----

@@ -33,6 +33,11 @@ async function withClient(options, work) {
 	}
 }
 
+/* Sorted, and without the \Recent that a foreign backend may set. */
+function lasting(message) {
+	return [...message.flags].filter((flag) => flag !== '\\Recent').sort();
+}
+
 /* A letter with text, HTML and an attachment. */
 function letter(number, attachment) {
 	return Buffer.from([
@@ -148,7 +153,7 @@ tests.appends_and_fetches_everything = () => withClient({}, async (flow) => {
 
 	assert.deepStrictEqual(message.source, source);
 	assert.strictEqual(message.size, source.length);
-	assert.deepStrictEqual([...message.flags].sort(),
+	assert.deepStrictEqual(lasting(message),
 		['$Work', '\\Flagged']);
 	assert.strictEqual(message.internalDate.toISOString(),
 		'2024-02-29T12:00:00.000Z');
@@ -204,7 +209,7 @@ tests.changes_flags = () => withClient({}, async (flow) => {
 	const flags = {};
 
 	for await (const message of flow.fetch('1:*', { flags: true }))
-		flags[message.seq] = [...message.flags].sort().join(' ');
+		flags[message.seq] = lasting(message).join(' ');
 	assert.deepStrictEqual(flags, {
 		1: '$One \\Answered \\Seen', 2: '$One \\Answered',
 		3: '\\Answered \\Seen', 4: '', 5: '\\Draft', 6: '\\Draft',

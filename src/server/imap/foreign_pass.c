@@ -16,6 +16,9 @@
 #include "server/imap/foreign_socket.h"
 #include "server/imap/imap_op.h"
 
+/* How long a migration waits for a command that waits for its client. */
+#define FOREIGN_HURRY_MS 5000
+
 struct foreign_gate {
 	struct gate_pass pass;
 	struct foreign_pass *foreign;
@@ -26,7 +29,8 @@ struct foreign_pass {
 	struct pass *pass; /* NULL: the session has ended */
 	struct foreign_sockets sockets;
 	struct foreign_gate gates[2];
-	enum err gate_err; /* how the last wait has ended */
+	enum err gate_err;   /* how the last wait has ended */
+	uint64_t hurried_ms; /* since when a migration waits; 0: none does */
 	struct timer alarm;
 	struct imap_op *waiting; /* IMAP_ASK_BACKEND */
 };
@@ -109,6 +113,21 @@ static void gate_opened(struct gate_pass *pass, enum err err)
 	port_alarm(&foreign->port, 0);
 }
 
+/* A client that stalls in an APPEND must not keep the owner from moving. */
+static void gate_hurries(struct gate_pass *pass)
+{
+	struct foreign_pass *foreign =
+		container_of(pass, struct foreign_gate, pass)->foreign;
+	struct dialog *dialog = &foreign->sockets.link->dialog;
+	uint64_t now_ms = dialog_now_ms(dialog);
+
+	if (!foreign->hurried_ms)
+		foreign->hurried_ms = now_ms;
+	if (now_ms - foreign->hurried_ms >= FOREIGN_HURRY_MS &&
+	    !imap_session_busy(dialog->session))
+		dialog_end(dialog, "the mailbox is being moved, try again");
+}
+
 static void port_leave_gates(struct pass_port *port)
 {
 	struct foreign_pass *foreign = foreign_of(port);
@@ -116,6 +135,7 @@ static void port_leave_gates(struct pass_port *port)
 	gate_leave(&foreign->gates[0].pass);
 	gate_leave(&foreign->gates[1].pass);
 	foreign->gate_err = ERR_NONE;
+	foreign->hurried_ms = 0;
 }
 
 /* While it waits for one owner, it must not keep another one's migration. */
@@ -127,15 +147,8 @@ static enum err enter(struct foreign_pass *foreign, struct store_txn *txn,
 	struct gate_pass *other =
 		&foreign->gates[which == PASS_GATE_FIRST].pass;
 
-	struct buf owner = { 0 };
-	bool inside;
-
-	if (!names_add_owner(name, &owner))
-		buf_add_slice(&owner, names_root(name));
 	gate_leave(pass);
-	inside = gate_enter(pass, txn, buf_slice(&owner));
-	buf_fini(&owner);
-	if (inside)
+	if (gate_enter_tree(pass, txn, name))
 		return ERR_NONE;
 	gate_leave(other);
 	return ERR_BUSY;
@@ -262,6 +275,7 @@ static struct foreign_pass *foreign_new(struct imap_link *link)
 		foreign->gates[i].foreign = foreign;
 		gate_pass_init(&foreign->gates[i].pass, link->loop,
 			       gate_opened);
+		foreign->gates[i].pass.hurry = gate_hurries;
 	}
 	timer_init(&foreign->alarm, alarm_rings);
 	foreign->pass = pass_new(&foreign->port);
