@@ -1,0 +1,159 @@
+#!/usr/bin/env python3
+"""Relayed sessions during a migration: the hold, and how each session goes on
+after the switch."""
+
+import concurrent.futures
+import re
+import select
+
+import dovecot_server
+import interop
+from interop import murder
+from login_client import await_events, events
+from murder import message, ok
+from relay_site import LOGIN, Talk, site
+
+import cluster
+
+test = murder.Tests()
+
+LEARN = "learn = true;"
+MOVED = b"* BYE [UNAVAILABLE] the mailbox has moved, connect again\r\n"
+
+
+def fill(old, mailbox, count):
+    imap = old.imap("jane")
+    imap.create(mailbox)
+    for number in range(1, count + 1):
+        ok(imap.append(mailbox, None, None, message(number)))
+    ok(imap.select(mailbox))
+    return imap
+
+
+def has(responses, pattern):
+    return any(re.match(pattern, text) for text in responses)
+
+
+@test
+def sessions_go_on_with_their_mailbox_and_their_view():
+    with site("jane", login=LEARN) as (node, old):
+        direct = fill(old, "Entw&APw-rfe", 5)
+        talks = [Talk(node.imap_port, "jane") for _ in range(5)]
+        plain, behind, idler, reader, typing = talks
+        idler.ok("ENABLE QRESYNC")
+        behind.ok("SELECT {12+}\r\nEntw&APw-rfe")
+        idler.ok('SELECT "Entw&APw-rfe"')
+        reader.ok("EXAMINE Entw&APw-rfe")
+        typing.ok("SELECT INBOX")
+        idler.idle()
+        typing.send("x CREATE Ha")
+
+        # Changes that `behind` has not heard of.
+        ok(direct.store("2", "+FLAGS", r"\Deleted"))
+        ok(direct.expunge())
+        ok(direct.uid("STORE", "3", "+FLAGS", r"\Flagged"))
+        ok(direct.append("Entw&APw-rfe", None, None, message(6)))
+        idler.until(r"\* 5 EXISTS")
+
+        node.ctl("migrate", "user", "jane")
+        await_events(node, len(talks), event="session_moved", user="jane")
+        old.kill()
+
+        assert "OBJECTID" in plain.ok("NOOP")[0]
+        typing.send("lf\r\n")
+        assert typing.until("x ")[-1].startswith("x OK")
+        assert has(plain.ok('LIST "" *'), r"\* LIST .* Half")
+
+        found = behind.ok("FETCH 5 (UID BODY.PEEK[])")
+        assert has(found, r"(?s)\* 5 FETCH \(UID 5 .*message 5"), found
+        assert has(found, r"\* 3 FETCH \(UID 3 FLAGS \(\\Flagged\)\)"), found
+        assert has(found, r"\* 6 EXISTS") and not has(found, ".*EXPUNGE")
+        assert not has(found, r"\* [14] FETCH"), found
+        assert "* 2 EXPUNGE" in behind.ok("NOOP")
+
+        behind.ok(r"UID STORE 4 +FLAGS \Deleted")
+        behind.ok("EXPUNGE")
+        idler.until(r"\* VANISHED 4$")
+        idler.send("DONE\r\n")
+        assert idler.until("i ")[-1].startswith("i OK")
+        assert "* SEARCH 1 3 5 6" in idler.ok("UID SEARCH ALL")
+
+        assert reader.command(r"STORE 1 +FLAGS \Seen")[-1].split()[1] == "NO"
+        node.ctl("user", "passwd", "jane", stdin="another\n")
+        assert b"* BYE the password was changed" in plain.rest()
+        node.verify()
+
+
+@test
+def a_session_that_cannot_go_on_gets_bye():
+    with site("jane", login=LEARN) as (node, old):
+        fill(old, "INBOX", 2)
+        sorter, saver, sharer = (Talk(node.imap_port, "jane") for _ in range(3))
+        sorter.ok("SELECT INBOX")
+        sorter.ok("SORT (DATE) UTF-8 ALL")
+        saver.ok("SELECT INBOX")
+        saver.ok("SEARCH RETURN (SAVE) 1")
+        sharer.ok("CREATE Shared/News")
+        sharer.ok("SELECT Shared/News")
+        node.ctl("migrate", "user", "jane")
+        for talk in (sorter, saver, sharer):
+            assert talk.rest() == MOVED
+        assert len(interop.messages(node, "jane", "INBOX")) == 2
+
+
+@test
+def a_hold_waits_for_a_command_on_another_node_and_stops_new_ones():
+    with dovecot_server.Dovecot() as old, \
+            cluster.Cluster(2, login=LOGIN + LEARN) as nodes, \
+            concurrent.futures.ThreadPoolExecutor() as pool:
+        old.user("jane")
+        old.register(nodes[0], "old", "--default")
+        fill(old, "INBOX", 1)
+        nodes[1].ctl("backend", "check", "old")
+        slow, busy = (Talk(nodes[1].imap_port, "jane") for _ in range(2))
+        slow.send("s APPEND INBOX {%d}\r\n" % len(message(2)))
+        slow.until(r"\+ ")
+        migration = pool.submit(nodes[0].ctl, "migrate", "user", "jane")
+
+        # Until one of them is held; a slow one only ends the loop early.
+        count = 0
+        while count == 0 or select.select([busy.sock], [], [], 2)[0]:
+            if count:
+                assert busy.until("b ")[-1].startswith("b OK")
+            count += 1
+            busy.send("b CREATE Folder%d\r\n" % count)
+        assert not migration.done()
+        assert not events(nodes[1], event="session_moved")
+        slow.send(message(2) + b"\r\n")
+        assert slow.until("s ")[-1].startswith("s OK")
+        migration.result()
+        assert busy.until("b ")[-1].startswith("b OK")
+
+        await_events(nodes[1], 2, event="session_moved")
+        old.kill()
+        assert len(busy.ok('LIST "" Folder*')) >= count + 1
+        assert [octets for _, octets in interop.messages(
+            nodes[1], "jane", "INBOX")] == [message(1), message(2)]
+
+
+@test
+def no_switch_happens_while_a_member_does_not_answer():
+    env = {"MURDER_TUNE": "migrate_hold_ms=3000"}
+    with dovecot_server.Dovecot() as old, \
+            cluster.Cluster(2, login=LOGIN + LEARN, env=env) as nodes:
+        old.user("jane")
+        old.register(nodes[0], "old", "--default")
+        jane = Talk(nodes[0].imap_port, "jane")
+        nodes[1].kill()
+        done = nodes[0].run_ctl("migrate", "user", "jane")
+        assert done.returncode != 0
+        assert "node n2 does not answer" in done.stdout + done.stderr, done
+        jane.append("INBOX", message(1))
+        assert interop.messages(old, "jane", "INBOX") == [(set(), message(1))]
+
+
+REASON = dovecot_server.missing()
+if REASON:
+    print("ok all # SKIP " + REASON)
+else:
+    test.run()
