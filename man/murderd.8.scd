@@ -345,6 +345,8 @@ Behaviour and limits that clients can notice:
 - BODY[] and its sections return a NUL as the byte 0x80. BINARY returns the NUL.
 - FETCH of a message that another connection has expunged ends with
   OK [EXPUNGEISSUED].
+- For Cyrus frontends, LOCALAPPEND is accepted as APPEND, and FETCH knows the item
+  RFC822.PEEK.
 - In IMAP4rev1, message/global is shown as a part without subparts.
 - Once the parsed structure of a message reaches 8 MiB, its remaining header
   fields are not parsed.

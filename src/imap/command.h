@@ -254,6 +254,7 @@ struct imap_append_item {
 /* Grows while the parser reads: the last item is the one on its way. */
 struct imap_append {
 	struct imap_mailbox mailbox;
+	bool local; /* spelled LOCALAPPEND, as by a Cyrus frontend */
 	struct imap_append_item *first;
 	struct imap_append_item *last;
 	size_t count;

@@ -39,6 +39,10 @@ bool imap_grammar_head(struct imap_scan *scan, struct imap_command *command)
 	if (command->uid && !imap_scan_sp(scan))
 		return false;
 	name = imap_scan_word(scan);
+	if (slice_eq_nocase(name, SLICE_LIT("LOCALAPPEND"))) {
+		name = SLICE_LIT("APPEND");
+		command->append.local = true;
+	}
 	if (!imap_kind_find(name, &command->kind))
 		return imap_scan_fail(scan, "Unknown command");
 	return !command->uid || imap_kind_takes_uid(command->kind) ||

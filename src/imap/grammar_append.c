@@ -81,11 +81,20 @@ static enum imap_append_piece append_first(struct imap_scan *scan,
 					   struct imap_append *append,
 					   const struct literal *marker)
 {
+	struct slice selected;
+
 	if (!imap_scan_sp(scan))
 		return IMAP_PIECE_BAD;
 	if (at_marker(scan, marker) && !marker->literal8)
 		return IMAP_PIECE_ARGUMENT;
 	if (!imap_scan_mailbox(scan, &append->mailbox) || !imap_scan_sp(scan))
+		return IMAP_PIECE_BAD;
+	if (!append->local)
+		return append_message(scan, append, marker);
+	/* The selected mailbox matters only to CATENATE, which we lack. */
+	if (at_marker(scan, marker) && !marker->literal8)
+		return IMAP_PIECE_ARGUMENT;
+	if (!imap_scan_astring(scan, &selected) || !imap_scan_sp(scan))
 		return IMAP_PIECE_BAD;
 	return append_message(scan, append, marker);
 }

@@ -144,6 +144,8 @@ static const struct item_rule {
 	{ "EMAILID", IMAP_FETCH_EMAILID, ITEM_PLAIN, false },
 	{ "THREADID", IMAP_FETCH_THREADID, ITEM_PLAIN, false },
 	{ "RFC822", IMAP_FETCH_RFC822, ITEM_PLAIN, false },
+	/* RFC 1730; a Cyrus frontend copies between servers with it. */
+	{ "RFC822.PEEK", IMAP_FETCH_RFC822, ITEM_PLAIN, true },
 	{ "RFC822.HEADER", IMAP_FETCH_RFC822_HEADER, ITEM_PLAIN, false },
 	{ "RFC822.TEXT", IMAP_FETCH_RFC822_TEXT, ITEM_PLAIN, false },
 };

@@ -359,6 +359,19 @@ Test(parser, takes_the_mailbox_of_an_append_as_a_literal)
 	       "\" 1-Jan-2000 00:00:00 +0100\" {2} x1\n");
 }
 
+Test(parser, takes_the_localappend_of_a_cyrus_frontend_as_append)
+{
+	expect(&user,
+	       "a Localappend {3+}\r\nfoo \"\" (\\Seen) {2}\r\nhi\r\n"
+	       "b Localappend foo {3+}\r\nbar {2}\r\nho\r\n",
+	       "MESSAGE 2\n"
+	       "body \"hi\"\n"
+	       "DONE a APPEND \"foo\" (\\Seen) {2} x1\n"
+	       "MESSAGE 2\n"
+	       "body \"ho\"\n"
+	       "DONE b APPEND \"foo\" {2} x1\n");
+}
+
 Test(parser, takes_many_messages_and_empty_ones)
 {
 	expect(&user,
