@@ -92,9 +92,9 @@ void ctl_print_emptied(const json_t *result)
 		       ctl_text(result, "name"));
 	else
 		printf("%s is draining and gets no new replicas. It keeps "
-		       "%" PRIu64 " replica%s for now: %s.\n"
-		       "They move as soon as a node is free, such as one that "
-		       "joins later. `murderctl undrain` ends this.\n",
+		       "%" PRIu64 " replica%s for now:\n%s.\n"
+		       "They move when another node has room, such as one that "
+		       "joins later.\n",
 		       ctl_text(result, "name"), left, left == 1 ? "" : "s",
 		       ctl_text(result, "why"));
 }

@@ -129,6 +129,13 @@ bool plan_more_voters(struct plan_work *work, unsigned target)
 
 	if (voters.fine >= target)
 		return false;
+	if (!voters.best && voters.count >= target &&
+	    plan_fitness(work, voters.worst) == PLAN_UNWILLING)
+		return plan_wait(
+			work,
+			"%.*s keeps its vote until another node can "
+			"take over",
+			SLICE_FMT(plan_name(work, voters.worst->node)));
 	if (!voters.best)
 		return plan_wait(work,
 				 "%u of %u voters: no standby is ready to vote",

@@ -62,7 +62,8 @@ struct topology {
 	uint64_t led_ms; /* when the directory's leader last had a link */
 	struct wiring_links sent;
 	uint64_t sent_ms;
-	bool swept; /* since this node last stored mail */
+	uint64_t sweep_at_ms; /* see drop_mail */
+	uint64_t sweep_gap_ms;
 
 	struct task transfer;
 	bool transferring;
@@ -368,7 +369,9 @@ static void yield_if_unknown(struct topology *topology)
 
 /* ---- a node that is no longer a backend ---- */
 
-/* Its last replica has left, so the bodies need not wait for the daily sweep.
+/*
+ * Its last replica has left, so the bodies need not wait for the daily sweep.
+ * A write in progress can hold one back: sweep again, less and less often.
  */
 static void drop_mail(struct topology *topology)
 {
@@ -379,13 +382,16 @@ static void drop_mail(struct topology *topology)
 
 	if (!own || (own->roles & DIRECTORY_ROLE_BACKEND) != 0 ||
 	    atomic_load(&node->group_count) > 1) {
-		topology->swept = false;
+		topology->sweep_at_ms = 0;
+		topology->sweep_gap_ms = 0;
 		return;
 	}
-	if (topology->swept || !topology->cluster.roles_enforced ||
+	if (now_ms(topology) < topology->sweep_at_ms ||
+	    !topology->cluster.roles_enforced ||
 	    !directory_is_current(topology))
 		return;
-	topology->swept = true;
+	topology->sweep_gap_ms = 2 * topology->sweep_gap_ms + PATIENCE_MS;
+	topology->sweep_at_ms = now_ms(topology) + topology->sweep_gap_ms;
 	body_store_get_stats(node->bodies, &stats);
 	if (stats.bodies + stats.fresh_bodies > 0)
 		upkeep_sweep_soon(node->upkeep);

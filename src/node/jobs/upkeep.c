@@ -149,7 +149,8 @@ static void checkpoint_if_due(struct upkeep *upkeep)
 
 /*
  * Of a group that has no replica here any more: its voters count their own
- * bodies. Only what this node itself is bringing to them is still needed.
+ * bodies. Only what this node itself is bringing to them is still needed, and
+ * it brings nothing without a slot.
  */
 static bool is_over_elsewhere(const struct node *node,
 			      const struct body_hold *hold)
@@ -157,9 +158,10 @@ static bool is_over_elsewhere(const struct node *node,
 	struct proposer *proposer = node_proposer(node, hold->group);
 
 	return proposer &&
-	       hold->proposer !=
-		       proposer_of(node->identity.node,
-				   atomic_load(&proposer->incarnation));
+	       (atomic_load(&proposer->slots_taken) == 0 ||
+		hold->proposer !=
+			proposer_of(node->identity.node,
+				    atomic_load(&proposer->incarnation)));
 }
 
 static bool is_resolved(void *arg, const struct body_hold *hold)
