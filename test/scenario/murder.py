@@ -453,6 +453,5 @@ def message(number, size=0):
             "Date: Tue, 24 Nov 2026 18:00:00 +0000\r\n\r\n" % (number, number))
     line = "line of message %d\r\n" % number
     text += line
-    while len(text) < size:
-        text += line
+    text += line * -((len(text) - size) // len(line))  # until it has `size`
     return text.encode()

@@ -19,7 +19,8 @@ import murder
 
 test = murder.Tests()
 
-NODES = ("n1", "n2", "n3")
+NODES = ("n1", "n2", "n3", "f1", "f2")
+OTHERS = {"replicated": 6, "discrete": 7}  # topologies, and their nodes
 PORTS = ("IMAP", "IMAPS", "LMTP", "MUPDATE", "CLUSTER")
 SAMPLE = os.path.join(murder.ROOT, "share/sample/plain.eml")
 
@@ -109,6 +110,20 @@ def a_clone_becomes_a_cluster_in_one_command():
 
         assert "n1 n2 n3" in tree.shell("./quickstart stop").decode()
         assert not tree.daemons()
+
+        for topology, count in OTHERS.items():
+            start = "./quickstart --topology " + topology
+            assert b"rm -r run" in tree.shell("! %s 2>&1" % start)
+            text = tree.shell("rm -r run && " + start).decode()
+            assert len(tree.daemons()) == count, text
+            assert "all is well" in text and "not enforced" not in text, text
+            tree.shell(told(text, "kill a node").split(",")[0])
+            assert tree.shell(fetch) == sample
+            tree.shell("! " + fetch.replace("127.0.0.1", "127.0.0.3"))
+            assert "A %s cluster" % topology in tree.shell(
+                "./quickstart").decode()
+            tree.shell("./quickstart stop")
+            assert not tree.daemons()
 
 
 if __name__ == "__main__":

@@ -1,0 +1,51 @@
+#!/usr/bin/env python3
+"""The discrete topology, behind the example firewall."""
+
+import glob
+import os
+import subprocess
+
+import layouts
+import murder
+from murder import message, ok
+from topology_suite import JANE, contents, run_all, run_suite
+
+test = murder.Tests()
+
+
+@test
+def discrete():
+    run_all(layouts.DISCRETE)
+
+
+@test
+def backends_without_a_common_group():
+    """Each mailbox is on one backend, and the two cannot connect."""
+    layout = layouts.Layout("discrete", layouts.DISCRETE.roles, "1")
+    with layouts.Site(layout, "mail_groups = 2;", backends_meet=False) as site:
+        run_suite(site)
+        # Whichever node forwards between them, another one takes over.
+        with site.frontends[0].imap("john") as imap:
+            for victim in (site.frontends[1], site.named("m2")):
+                victim.kill()
+                for source, target in (("News", JANE), (JANE, "News")):
+                    ok(imap.select(source))
+                    ok(imap.uid("MOVE", "*", target))
+            assert contents(imap, "News") == [message(2)]
+
+
+def the_example_configurations_are_valid():
+    """--check needs their addresses, which only the private network has."""
+    paths = glob.glob(os.path.join(murder.ROOT, "etc/topologies/*.conf"))
+    assert len(paths) == 4, paths
+    for path in paths:
+        subprocess.run([os.path.join(murder.BUILD, "murderd"), "--config", path,
+                        "--check"], check=True)
+
+
+layouts.isolate()
+if layouts.is_isolated():
+    test(the_example_configurations_are_valid)
+else:
+    print("ok firewall # SKIP it needs root and nft for a network of its own")
+test.run()
