@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/letter_case.h"
 #include "base/unicode.h"
 #include "base/units.h"
 #include "cmd/ctl_command.h"
@@ -15,6 +16,7 @@
 #define JOBS_DEFAULT 4
 #define JOBS_MAX 32 /* half of ADMIN_CONNECTIONS_MAX */
 #define NAME_LINE_MAX 1024
+#define BYTE_ORDER_MARK SLICE_LIT("\xef\xbb\xbf")
 
 struct job {
 	struct admin_client client;
@@ -25,7 +27,7 @@ struct job {
 struct run {
 	struct ctl *ctl;
 	const struct ctl_invocation *line;
-	json_t *users; /* names, as keys in the order given */
+	json_t *users; /* names in the order given, each under a unique key */
 	json_t *shared;
 	json_t *entries;
 	struct job jobs[JOBS_MAX];
@@ -284,24 +286,38 @@ static void run_jobs(struct run *run, json_t *names, bool shared)
 	     it = json_object_iter_next(names, it)) {
 		await_jobs(run, run->job_count - 1);
 		if (!run->lost)
-			start_job(run, json_object_iter_key(it), shared);
+			start_job(run,
+				  json_string_value(json_object_iter_value(it)),
+				  shared);
 	}
 	await_jobs(run, 0);
 }
 
 /* ---- which trees ---- */
 
-static bool add_name(json_t *names, const char *name)
+/* Two jobs for "John" and "john" would take the migration from each other. */
+static bool add_name(struct run *run, bool shared, const char *name)
 {
-	if (json_object_set_new(names, name, json_null()) == 0)
-		return true;
-	(void)fputs("murderctl: the name \"", stderr);
-	put(name, stderr);
-	(void)fputs("\" is not UTF-8\n", stderr);
-	return false;
+	json_t *value = json_string(name);
+	struct buf key = { 0 };
+
+	if (value == NULL) {
+		(void)fputs("murderctl: the name \"", stderr);
+		put(name, stderr);
+		(void)fputs("\" is not UTF-8\n", stderr);
+		return false;
+	}
+	if (shared)
+		buf_add_str(&key, name);
+	else
+		letter_case_fold(slice_str(name), &key);
+	json_object_set_new(shared ? run->shared : run->users, buf_cstr(&key),
+			    value);
+	buf_fini(&key);
+	return true;
 }
 
-static bool read_names(json_t *names)
+static bool read_names(struct run *run, bool shared)
 {
 	char line[NAME_LINE_MAX];
 
@@ -315,10 +331,12 @@ static bool read_names(json_t *names)
 				      number);
 			return false;
 		}
+		if (slice_has_prefix(name, BYTE_ORDER_MARK))
+			name = slice_from(name, BYTE_ORDER_MARK.len);
 		if (name.len == 0)
 			continue;
 		line[(const char *)name.data - line + (ptrdiff_t)name.len] = 0;
-		if (!add_name(names, (const char *)name.data))
+		if (!add_name(run, shared, (const char *)name.data))
 			return false;
 	}
 	if (!ferror(stdin))
@@ -344,9 +362,9 @@ static enum ctl_status find_all(struct run *run, bool only_shared)
 		const json_t *tree = json_array_get(trees, i);
 
 		if (json_is_true(json_object_get(tree, "shared")))
-			(void)add_name(run->shared, ctl_text(tree, "name"));
+			(void)add_name(run, true, ctl_text(tree, "name"));
 		else if (!only_shared)
-			(void)add_name(run->users, ctl_text(tree, "name"));
+			(void)add_name(run, false, ctl_text(tree, "name"));
 	}
 	json_decref(result);
 	return CTL_DONE;
@@ -362,7 +380,6 @@ static enum ctl_status plan(struct run *run, bool shared)
 {
 	const struct ctl_invocation *line = run->line;
 	const char *const *options = line->options;
-	json_t *names = shared ? run->shared : run->users;
 	uint64_t jobs = JOBS_DEFAULT;
 
 	if (options[OPT_JOBS] &&
@@ -379,8 +396,8 @@ static enum ctl_status plan(struct run *run, bool shared)
 		return find_all(run, shared);
 	for (int i = 0; i < line->count; i++) {
 		if (strcmp(line->args[i], "-") == 0
-			    ? !read_names(names)
-			    : !add_name(names, line->args[i]))
+			    ? !read_names(run, shared)
+			    : !add_name(run, shared, line->args[i]))
 			return CTL_USAGE;
 	}
 	return CTL_DONE;

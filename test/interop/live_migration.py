@@ -155,7 +155,8 @@ class User:
         """On the old server. The UIDs have gaps, also at the end."""
         for number in range(1, MESSAGES + 5):
             ok(client.append(
-                "INBOX", "(\\Seen old%d)" % (number % 3) if number % 2 else None,
+                "INBOX",
+                "(\\Seen old%d)" % (number % 3) if number % 2 else None,
                 '"%02d-Feb-2011 04:05:06 +0000"' % (number % 28 + 1),
                 message(number, 100000 if number == 7 else 2000)))
         ok(client.select("INBOX"))
@@ -281,7 +282,8 @@ class Traffic:
         rounds = [user.rounds for user in self.users]
         await_that(lambda: self.errors or all(
             user.rounds > before + 1
-            for user, before in zip(self.users, rounds)), "users cannot work")
+            for user, before in zip(self.users, rounds, strict=True)),
+            "users cannot work")
 
     def __enter__(self):
         for thread in self.threads:
@@ -311,7 +313,7 @@ def run(nodes, old_imap, prefix="", separator="/"):
     for user in users:
         user.remember()
     mirrors = [Mirror(program, nodes[1], user) for program, user in zip(
-        ("mbsync", "offlineimap") * 2, USERS[:2] + USERS[-2:])]
+        ("mbsync", "offlineimap") * 2, USERS[:2] + USERS[-2:], strict=True)]
     with Traffic(users) as traffic:
         traffic.await_round()
         with migrate_all(nodes[0]) as first:

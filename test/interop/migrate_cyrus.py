@@ -101,7 +101,8 @@ def shared_folders_move_and_cyrus_keeps_its_copies():
 @test
 def twenty_users_migrate_while_they_work():
     register()
-    backends = dict(zip(live_migration.USERS, (site.first, site.second) * 10))
+    backends = dict(zip(live_migration.USERS, (site.first, site.second) * 10,
+                        strict=True))
     live_migration.run(site.nodes, lambda name: add_user(name, backends[name]),
                        "INBOX.", ".")
 

@@ -30,7 +30,9 @@ def keeps_everything_and_leaves_the_old_server_unchanged():
         old.register(node, "old", "--default")
         assign(node, "jane", "john")
         jane = old.imap("jane")
-        for name in ("Sent", "Team", "Shared/News", "Shared/News/Old"):
+        for name in ("Sent", "Team", "Shared/News", "Shared/News/Old",
+                     "Shared/Lists/Only child"):
+            name = '"%s"' % name
             ok(jane.create(name))
             ok(jane.subscribe(name))
             for number in range(3):
@@ -46,7 +48,9 @@ def keeps_everything_and_leaves_the_old_server_unchanged():
         assert done.returncode == 0 and "shared with john" in done.stderr, done
         node.ctl("migrate", "user", "john")
         assert "--user" in node.run_ctl("migrate", "shared", "News").stderr
-        node.ctl("migrate", "shared", "News", "--user", "jane")
+        node.ctl("migrate", "shared", "News", "Lists", "--user", "jane")
+        assert node.ctl_text("migrate", "list") == ""
+        node.ctl("backend", "remove", "old")
 
         assert account.folders(old.imap("jane")) == before
         jane = node.imap("jane")

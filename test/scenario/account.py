@@ -56,4 +56,4 @@ def acl(client, name):
     words = ok(client.getacl('"%s"' % name))[0].decode()
     words = re.sub(r'^("[^"]*"|\S+) ?', "", words).replace('"', "").split()
     return {who: set(rights) - set("cdn")
-            for who, rights in zip(words[::2], words[1::2])}
+            for who, rights in zip(words[::2], words[1::2], strict=True)}

@@ -199,8 +199,8 @@ def maps_names_and_rights():
 def reports_each_loss_and_switches_only_if_it_is_accepted():
     with site('message_max = "64K";', extensions=b"ACL") as (old, node):
         inbox = old.folder(b"INBOX")
-        for number, fault in enumerate(
-                (None, "omit", "nil", None, "no", None, "hang up", "cut once"), 1):
+        faults = (None, "omit", "nil", None, "no", None, "hang up", "cut once")
+        for number, fault in enumerate(faults, 1):
             inbox.add(message(number), fault=fault)
         inbox.add(message(9, 70000)).add(message(10, 70000), size=10)
         inbox.add(message(11), size=5).add(b"").add(message(13), date=b"never")
@@ -324,22 +324,48 @@ def chooses_users_and_refuses_what_cannot_work():
         assert "1 to 32" in refused("user", "jane", "--jobs", "0", status=2)
         assert "--from" in refused("user", "john")
         assert "no backend" in refused("user", "--all", "--from", "new")
-        assert "the name contains '/'" in refused("user", "a/b", "--from", "old")
+        assert "contains '/'" in refused("user", "a/b", "--from", "old")
         assert "internal name" in refused("shared", "a.b", "--from", "old")
         assert "no such shared" in refused("shared", "a", "--from", "old")
         node.ctl("migrate", "abort", "a")
         assert "no password" in refused("user", "john", "--from", "old", "-n")
-        assert node.ctl_text("migrate", "user", "--all", "--dry-run").startswith(
-            "jane: would migrate 1 message (")
+        text = node.ctl_text("migrate", "user", "--all", "--dry-run")
+        assert text.startswith("jane: would migrate 1 message ("), text
         assert old.sent == 0 and states(node) == []
 
         text = node.ctl_text("migrate", "user", "-", "--from", "old",
-                             "--no-password", stdin=" john\r\n\njim\njohn")
+                             "--no-password",
+                             stdin="\ufeffJohn\r\n\n jim\njohn")
         assert text.endswith("2 of 2 are in this cluster\n"), text
         entry, = node.ctl("migrate", "user", "--all")["migrations"]
         assert (entry["name"], entry["outcome"]) == ("jane", "switched")
         assert "nothing to" in node.ctl_text("migrate", "user", "--all")
         check(old, node)
+
+
+@test
+def a_user_can_go_back_and_migrate_again():
+    with site() as (old, node):
+        inbox = old.folder(b"INBOX").add(message(1))
+
+        def start_again():
+            node.ctl("user", "remove", "jane")
+            node.user("jane")
+            entry = migrate(node, "--from", "old")
+            assert entry["outcome"] == "local" and entry["findings"], entry
+            node.ctl("user", "set", "jane", "--backend", "old")
+
+        migrate(node)
+        node.ctl("user", "set", "jane", "--backend", "old", "--yes")
+        assert "user remove" in migrate(node, status=1)["text"]
+        start_again()
+        migrate(node, "--reuse-uidvalidity")
+        check(old, node)
+        start_again()
+        assert "new UIDVALIDITY" in migrate(node)["findings"][0]["text"]
+        found = account.folder(node.imap("jane"), "INBOX")
+        assert found.uidvalidity != inbox.uidvalidity
+        assert found.messages == expected(inbox).messages
 
 
 test.run()

@@ -181,6 +181,11 @@ static void directory_is_current(struct read_index *read)
 		return;
 	err = migrator_locate(migrator, txn, &why);
 	store_end(&txn);
+	if (err == ERR_EXISTS && migrator->user.len > 0 &&
+	    migrator->request.from.len > 0)
+		migrator_note(migrator, SLICE_NONE,
+			      "nothing is copied; for a user made by `user "
+			      "add`, first run `murderctl user set --backend`");
 	if (err == ERR_EXISTS)
 		end(migrator, MIGRATOR_ALREADY_LOCAL);
 	else if (err)

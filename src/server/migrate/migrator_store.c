@@ -49,7 +49,8 @@ static void staged(struct adopt_op *op)
 		      buf_cstr(&migrator->staging),
 		      op->err == ERR_EXISTS
 			      ? "a mailbox of this name in this cluster has "
-				"messages; rename or delete it"
+				"messages; rename or delete it, or see "
+				"`murderctl user remove`"
 			      : "its name or ACL is not valid here");
 }
 
