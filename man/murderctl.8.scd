@@ -568,7 +568,8 @@ use. The backend needs a proxy user, and is only read.
 	The same for top-level shared folders and their subfolders. _folder_ is
 	the internal name, without the prefix of a namespace. The folders are read
 	as the proxy user, or as the user _name_. *--all* takes the shared folders
-	that MUPDATE lists on a backend.
+	that MUPDATE lists on a backend. *--from*, *--dry-run*, *--jobs*,
+	*--accept-loss* and *--reuse-uidvalidity* work as above.
 
 *migrate list*
 	List the migrations that are running or have left a partial copy.

@@ -28,6 +28,7 @@
 static const struct option abbreviations[] = {
 	{ "a", no_argument, NULL, LONG_OPTION_BASE + OPT_AUTHORITATIVE },
 	{ "fol", no_argument, NULL, LONG_OPTION_BASE + OPT_FOLLOW },
+	{ "j", no_argument, NULL, LONG_OPTION_BASE + OPT_JSON },
 };
 
 /* The options in the form that getopt_long takes. */
