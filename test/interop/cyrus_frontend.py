@@ -22,10 +22,15 @@ from login_client import events
 from murder import PASSWORD, message, ok
 
 # The tests of each program; none: all of them. The frontend does not pass
-# UTF8=ACCEPT on, and offers no STARTTLS to a client of `lmtpd -a`.
+# UTF8=ACCEPT on, offers no STARTTLS to a client of `lmtpd -a`, and refuses a
+# wrong password without a response code.
 PROGRAMS = {
     "curl": [],
-    "imapflow": [],
+    "imapflow": ["connects_with_tls_and_lists", "starttls_is_used",
+                 "appends_and_fetches_everything", "downloads_parts",
+                 "changes_flags", "searches", "copies_moves_and_deletes",
+                 "is_notified_while_idle", "fetches_what_has_changed",
+                 "resynchronises_quickly"],
     "mbsync": [],
     "neomutt": [],
     "python": ["every_command_of_imaplib",
@@ -79,8 +84,9 @@ class Frontend(Cyrus):
 
     def services(self, kind):
         config = "-C %s/imapd.conf" % self.home
-        return 'START {\nrecover cmd="ctl_cyrusdb %s -r"\n}\nSERVICES {\n%s}\n' % (
-            config, SERVICES.format(c=config, at=self.address, node=self.node))
+        start = 'START {\nrecover cmd="ctl_cyrusdb %s -r"\n}\n' % config
+        return start + "SERVICES {\n%s}\n" % (
+            SERVICES.format(c=config, at=self.address, node=self.node))
 
     def __enter__(self):
         self.port = stock.MUPDATE
@@ -104,7 +110,8 @@ class Behind(murder.Node):
         for ours, port in ((self.imap_port, stock.IMAP), (self.imaps_port, 993),
                            (self.lmtp_port, stock.LMTP),
                            (self.mupdate_port, stock.MUPDATE)):
-            text = text.replace("127.0.0.1:%d" % ours, "%s:%d" % (BACKEND, port))
+            text = text.replace("127.0.0.1:%d" % ours,
+                                "%s:%d" % (BACKEND, port))
         with open(self.config, "w", encoding="utf-8") as out:
             out.write(text)
 

@@ -119,7 +119,7 @@ def a_clone_becomes_a_cluster_in_one_command():
             assert "all is well" in text and "not enforced" not in text, text
             tree.shell(told(text, "kill a node").split(",")[0])
             assert tree.shell(fetch) == sample
-            tree.shell("! " + fetch.replace("127.0.0.1", "127.0.0.3"))
+            tree.shell("! " + fetch.replace("127.0.0.1", "127.0.0.4"))
             assert "A %s cluster" % topology in tree.shell(
                 "./quickstart").decode()
             tree.shell("./quickstart stop")

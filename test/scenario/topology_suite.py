@@ -1,5 +1,7 @@
 """The topologies of docs/topologies.md: one suite that passes unchanged in each
-of them, and the failure tables of that page, row by row. topology_*.py run them.
+of them, and the failure tables of that page, row by row.
+
+The programs topology_*.py run them.
 """
 
 import imaplib
@@ -139,6 +141,8 @@ def expect_no_alarm(site):
             alarms = [line for line in log
                       if re.search(r"link failed|trouble", line)]
         assert not alarms, (node.name, alarms)
+        until(lambda node=node: all(link["up"] for link
+                                    in node.status()["links"]), "all links")
         page = node.ctl_text("status")
         assert "remedy" not in page and "not enforced" not in page, page
 

@@ -299,6 +299,8 @@ static void status_add(struct peers_status *status,
 		const struct peers_conn *conn = side->peer[i]->conn;
 
 		*link = side->peer[i]->status;
+		if (!link->up && peers_route_to(side, link->node).indirect)
+			continue; /* it is not missing */
 		if (conn && conn->up) {
 			link->octets_in = conn->octets_in;
 			link->octets_out = conn->octets_out;
