@@ -369,7 +369,7 @@ Test(parser, takes_the_localappend_of_a_cyrus_frontend_as_append)
 	       "DONE a APPEND \"foo\" (\\Seen) {2} x1\n"
 	       "MESSAGE 2\n"
 	       "body \"ho\"\n"
-	       "DONE b APPEND \"foo\" {2} x1\n");
+	       "DONE b APPEND \"foo\" () {2} x1\n");
 }
 
 Test(parser, takes_many_messages_and_empty_ones)
