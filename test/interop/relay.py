@@ -242,6 +242,24 @@ def a_loop_ends_the_login():
 
 
 @test
+def waiting_logins_of_a_user_and_idle_sessions_are_limited():
+    if not murder.has_faults():
+        return
+    with site("jane", env={"MURDER_TUNE": "login_dials=1"},
+              settings='idle_timeout = "1s"; threads = { sessions = 1; };'
+              ) as (node, old):
+        idle = Talk(node.imap_port, "jane")
+        assert idle.rest() == b"* BYE idle for too long\r\n"
+        old.signal(signal.SIGSTOP)
+        clients = [Client(node), Client(node)]
+        for client in clients:
+            client.offer("jane", JANE)
+        await_events(node, 1, reason="proxy_loop", user="jane")
+        old.signal(signal.SIGCONT)
+        assert sorted(one.verdict()[:2] for one in clients) == ["NO", "OK"]
+
+
+@test
 def a_dying_backend_gives_no_or_a_clean_cut():
     with site("jane") as (node, old):
         big = large(24)
