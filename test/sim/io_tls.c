@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/disk.h"
+#include "io/tls_ca.h"
 
 #define KEY_SIZE 16 /* random octets */
 #define FILE_MAX 256
@@ -117,6 +118,17 @@ enum err io_tls_client_new(const struct io_tls_pair *pair, struct buf *why,
 			   struct io_tls **tls_r)
 {
 	return tls_new(pair ? pair->cert_path : NULL, why, tls_r);
+}
+
+/* There are no foreign backends, and so no CAs. */
+bool io_tls_ca_is_valid(struct slice pem unused_arg)
+{
+	return false;
+}
+
+struct io_tls *io_tls_client_trusting(struct slice pem unused_arg)
+{
+	PANIC("the simulator has no foreign backends");
 }
 
 enum err io_tls_reload(struct io_tls *tls, struct buf *why)
