@@ -252,6 +252,16 @@ the local node.
 	*--weight* is the group's share of new users. The default is 1. With 0 the
 	group gets no new users.
 
+*rebalance* [*--dry-run*]
+	Move users between the mail groups, one at a time and as *user move* does,
+	until each group has its weight's share of the users and shared trees. The
+	amount of mail is not considered. Groups of weight 0 are left alone, and so
+	are shared trees and users without mailboxes. *--dry-run* prints the moves
+	and changes nothing.
+
+	If the command is interrupted, the current move finishes; run it again for
+	the rest. It stops at the first move that is rolled back.
+
 ## Users
 
 A password is never an argument. *murderctl* prompts for it, or reads one line
@@ -304,6 +314,17 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 *user list*
 	List the users, sorted by name.
+
+*user move* _name_ _group_ [*--no-wait*]
+	Move a user's mailboxes to another mail group, including the deleted ones
+	that are still kept. Connections stay open. UIDs, UIDVALIDITY, MODSEQ, ids
+	and flags are kept. Writes pause once, for less than a second on a healthy
+	cluster. Needs feature level 6.
+
+	The move goes on if the command is interrupted or a node fails. *status*
+	shows its progress (*user_moves* in JSON). It is rolled back if the target
+	group is full, or after 10 minutes of failures. To cancel it, name the group
+	that the user is still in. *--no-wait* returns once the move has started.
 
 *user remove* _name_
 	Remove a user with all mailboxes and close the user's connections. The mail

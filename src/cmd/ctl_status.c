@@ -144,6 +144,15 @@ static void print_migrations(const json_t *migrations)
 	}
 }
 
+static void print_user_moves(const json_t *moves)
+{
+	const json_t *move;
+	size_t index;
+
+	json_array_foreach(moves, index, move)
+		printf("moving user %s\n", ctl_text(move, "text"));
+}
+
 static void print_status(const json_t *result)
 {
 	if (!json_is_true(json_object_get(result, "initialised"))) {
@@ -153,6 +162,7 @@ static void print_status(const json_t *result)
 		return;
 	}
 	printf("%s\n", ctl_text(result, "page"));
+	print_user_moves(json_object_get(result, "user_moves"));
 	print_node(result);
 	print_reconcile(json_object_get(result, "reconcile"));
 	print_migrations(json_object_get(result, "migrations"));

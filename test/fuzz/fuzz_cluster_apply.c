@@ -20,6 +20,7 @@
 #include "store/env.h"
 
 #include "../unit/store/host_disk.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 #define COMMANDS_MAX 64 /* of one input */
 #define TABLES_MAX 64
@@ -229,6 +230,19 @@ static void finding(void *arg, const char *text)
 	PANIC("%s", text);
 }
 
+/* MOVE_ROWS trusts the source group's rows, so a made-up copy must stay out. */
+static bool is_arrival(unsigned kind, struct slice body)
+{
+	struct mailgroup_move_step command;
+	struct arena arena = { 0 };
+	bool is = kind == MAILGROUP_MOVE_STEP &&
+		  !mailgroup_move_step_decode(body, &arena, &command) &&
+		  command.action == MAILGROUP_MOVE_ARRIVE;
+
+	arena_fini(&arena);
+	return is;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct unpack in = unpack_of(slice_of(data, size));
@@ -243,7 +257,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		if (len >= 0x80)
 			len = (len & 0x7f) << 8 | unpack_u8(&in);
-		apply(s, txn, (uint16_t)kind, slice_first(in.rest, len));
+		if (!is_arrival(kind, slice_first(in.rest, len)))
+			apply(s, txn, (uint16_t)kind,
+			      slice_first(in.rest, len));
 		in.rest = slice_from(in.rest,
 				     len < in.rest.len ? len : in.rest.len);
 	}

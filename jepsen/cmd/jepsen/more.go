@@ -35,6 +35,7 @@ var gate = []plan{
 	{"member", []string{"member", "kill"}},
 	{"expunge", []string{"packet", "kill"}},
 	{"move", []string{"crash", "power"}},
+	{"usermove", []string{"crash"}},
 	{"conns", []string{"stop", "partition"}},
 	{"tree", []string{"partition"}},
 	{"feed", []string{"power"}}, // with all that dir has
@@ -238,7 +239,7 @@ func ran(o *run.Options, v *run.Verdict) report.Run {
 // pairsOf gives each workload with each nemesis, and with all of them at once.
 func pairsOf(o *run.Options) []plan {
 	workloads := []string{"append", "flags", "expunge", "conns", "move", "tree", "dir",
-		"feed", "backend"}
+		"feed", "backend", "usermove", "usermove-expunge"}
 	if workload.Missing("compat") == "" {
 		workloads = append(workloads, "compat")
 	}

@@ -33,6 +33,8 @@ type Command struct {
 	Flags    []string  `json:"flags"`
 	Mode     string    `json:"mode"`
 	Move     bool      `json:"move"`
+	Action   string    `json:"action"` // of a user's move
+	Intent   uint64    `json:"intent"`
 	Servers  Servers   `json:"servers"` // of a configuration
 	Fenced   *Fenced   `json:"fenced"`
 

@@ -53,7 +53,10 @@ type Status struct {
 	Groups      []Group  `json:"groups"` // with a replica on the node
 	Members     []Member `json:"members"`
 	Spreads     []Spread `json:"cluster_groups"`
-	Plans       []Plan   `json:"managers"` // of who leads the directory
+	UserMoves   []struct {
+		Text string `json:"text"`
+	} `json:"user_moves"`
+	Plans []Plan `json:"managers"` // of who leads the directory
 }
 
 // Plan is what the managers want to change, or would if they could.
@@ -121,6 +124,9 @@ func (s *Status) votes(name string) bool {
 
 // moves says what is on its way to another group.
 func (s *Status) moves() string {
+	if len(s.UserMoves) > 0 {
+		return "moving user " + s.UserMoves[0].Text
+	}
 	for _, g := range s.Groups {
 		if g.Claims > 0 {
 			return fmt.Sprintf("group %d has %d open claims", g.Group, g.Claims)

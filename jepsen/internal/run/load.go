@@ -59,6 +59,11 @@ func (l *load) run(ctx context.Context) {
 			l.worker(ctx, i, generator)
 		}(i)
 	}
+	workers.Add(1)
+	go func() {
+		defer workers.Done()
+		workload.Operate(ctx, l.work, l.env, l.seed.Stream("operator"), l.options.Workers)
+	}()
 	l.fillBucket(ctx)
 	workers.Wait()
 }

@@ -30,6 +30,7 @@ struct directory_apply {
 /* ---- one per kind; the body is undecoded ---- */
 
 /* One a kind of command: decodes a->command, acts, sets the result. */
+void directory_apply_move_user(struct directory_apply *a);
 void directory_apply_create(struct directory_apply *a);
 void directory_apply_delete(struct directory_apply *a);
 void directory_apply_rename(struct directory_apply *a);

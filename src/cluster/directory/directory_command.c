@@ -14,6 +14,7 @@
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/directory_move.h"
 
 /* ---- fields that several have ---- */
 
@@ -521,6 +522,13 @@ COMMAND_DEFINE(migration_stage)
 COMMAND_DEFINE(migration_hold)
 COMMAND_DEFINE(migration_switch)
 COMMAND_DEFINE(migration_abort)
+
+static enum err move_user_check(struct slice body)
+{
+	struct directory_move_user command;
+
+	return directory_move_user_decode(body, &command);
+}
 
 static const struct {
 	const char *name;

@@ -95,7 +95,8 @@ enum directory_space {
 	X(MIGRATION_SWITCH, 98, 6, KEEPS, migration_switch,                   \
 	  describe_migration_switch, "MIGRATION_SWITCH")                      \
 	X(MIGRATION_ABORT, 99, 6, FREES, migration_abort,                     \
-	  describe_migration_abort, "MIGRATION_ABORT")
+	  describe_migration_abort, "MIGRATION_ABORT")                        \
+	X(MOVE_USER, 100, 6, FREES, move_user, move_user, "MOVE_USER")
 /* clang-format on */
 
 enum directory_command_kind {

@@ -19,6 +19,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_mailbox.c \
 	src/cluster/directory/directory_member.c \
 	src/cluster/directory/directory_migration.c \
+	src/cluster/directory/directory_move.c \
+	src/cluster/directory/directory_move.h \
 	src/cluster/directory/directory_query.c \
 	src/cluster/directory/directory_rename.c \
 	src/cluster/directory/directory_result.h \

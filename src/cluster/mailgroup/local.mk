@@ -16,9 +16,17 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_command.h \
 	src/cluster/mailgroup/mailgroup_copy.c \
 	src/cluster/mailgroup/mailgroup_end.c \
+	src/cluster/mailgroup/mailgroup_export.c \
+	src/cluster/mailgroup/mailgroup_export.h \
 	src/cluster/mailgroup/mailgroup_fsm.c \
 	src/cluster/mailgroup/mailgroup_fsm.h \
 	src/cluster/mailgroup/mailgroup_keyword.c \
+	src/cluster/mailgroup/mailgroup_move.h \
+	src/cluster/mailgroup/mailgroup_move_command.c \
+	src/cluster/mailgroup/mailgroup_move_row.c \
+	src/cluster/mailgroup/mailgroup_move_row.h \
+	src/cluster/mailgroup/mailgroup_move_rows.c \
+	src/cluster/mailgroup/mailgroup_move_step.c \
 	src/cluster/mailgroup/mailgroup_query.c \
 	src/cluster/mailgroup/mailgroup_recover.c \
 	src/cluster/mailgroup/mailgroup_result.h \

@@ -71,7 +71,7 @@ struct mailgroup_status {
 	bool sealed;           /* deleted: commands get GONE */
 };
 
-/* Three reads, whatever the size of the mailbox. */
+/* Four reads. An absent mailbox (mailgroup_move.h) reads as empty. */
 void mailgroup_status_get(struct store_txn *txn, uint64_t mailbox,
 			  uint64_t user, struct mailgroup_status *status_r);
 

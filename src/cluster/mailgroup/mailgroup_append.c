@@ -6,6 +6,7 @@
  * of one recipient of a DELIVER.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 /* The group's time goes no faster by one command: a clock may be wrong. */
 #define TIME_STEP_MAX_MS (3600ull * 1000)
@@ -234,6 +235,7 @@ static bool is_stored(struct mailgroup_apply *a, const struct sha256 *key,
 	uint64_t age_ms;
 
 	if (!mailgroup_delivered_get(a->txn, key, &row) ||
+	    mailgroup_is_absent(a->txn, row.mailbox) ||
 	    mailgroup_sealed_get(a->txn, row.mailbox, &sealed) ||
 	    !mailgroup_state_get(a->txn, row.mailbox, row.uid, &state) ||
 	    (state.flags & MAILGROUP_DELETED) != 0 ||
@@ -295,6 +297,13 @@ static void remember(struct mailgroup_apply *a, const struct sha256 *key,
 	at = mailgroup_time_key(now_ms, key);
 	mailgroup_mark(a->txn, MAILGROUP_TABLE_DELIVERED_TIME, &at);
 	forget_old(a, now_ms);
+}
+
+void mailgroup_remember_delivery(struct mailgroup_apply *a,
+				 const struct sha256 *key, uint64_t mailbox,
+				 uint32_t uid)
+{
+	remember(a, key, mailbox, uid, advance_time(a));
 }
 
 /* ---- DELIVER ---- */

@@ -50,6 +50,17 @@ void mailgroup_apply_append_stage(struct mailgroup_apply *a);
 void mailgroup_apply_adopt_add(struct mailgroup_apply *a);
 void mailgroup_apply_adopt_sync(struct mailgroup_apply *a);
 void mailgroup_apply_adopt_mark(struct mailgroup_apply *a);
+void mailgroup_apply_move_step(struct mailgroup_apply *a);
+void mailgroup_apply_move_rows(struct mailgroup_apply *a);
+
+/* Deletes up to *rows rows of a mailbox, its record last; true: that's all. */
+bool mailgroup_purge_rows(struct mailgroup_apply *a, uint64_t mailbox,
+			  unsigned *rows);
+
+/* Records a delivery, as of now, so that a retry is recognised. */
+void mailgroup_remember_delivery(struct mailgroup_apply *a,
+				 const struct sha256 *key, uint64_t mailbox,
+				 uint32_t uid);
 
 /* ---- RECOVER (fsm.h): what may have been given out is passed by ---- */
 
@@ -130,7 +141,10 @@ struct mailgroup_box {
 	bool adopting;   /* the command has a token (mailgroup_adopt.h) */
 };
 
-/* GONE: it is sealed. A new one gets `root`. Nothing is written. */
+/*
+ * GONE: it is sealed. MOVED: it is frozen, or lives in another group. A new one
+ * gets `root`. Nothing is written.
+ */
 must_use enum err mailgroup_box_open(struct mailgroup_box *box,
 				     struct mailgroup_apply *a,
 				     uint64_t mailbox, uint64_t root);

@@ -7,6 +7,7 @@
  * to the transaction.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 /* RFC 7162 section 7: 63 bit. */
 #define MODSEQ_MAX ((uint64_t)INT64_MAX)
@@ -30,6 +31,8 @@ enum err mailgroup_box_open(struct mailgroup_box *box,
 			    struct mailgroup_apply *a, uint64_t mailbox,
 			    uint64_t root)
 {
+	if (mailgroup_is_blocked(a->txn, mailbox))
+		return ERR_MOVED;
 	mailgroup_box_open_sealed(box, a, mailbox, root);
 	if (MUTANT("M52"))
 		box->sealed = false;

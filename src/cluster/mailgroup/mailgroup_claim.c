@@ -15,6 +15,7 @@
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "raft/apply/slots.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 /*
  * Octets of the append that the claim becomes (mailgroup_command.c), at most:
@@ -108,6 +109,9 @@ static enum err claim_look(struct mailgroup_apply *a, struct claiming *c)
 
 	if (err != ERR_NONE)
 		return err;
+	if (mailgroup_marker_get(a->txn, c->box.id).state ==
+	    MAILGROUP_MARKER_CLOSING)
+		return ERR_MOVED; /* model step M14 */
 	choose(a, c);
 	count = uidset_size(&c->result.uids);
 	if (count == 0)

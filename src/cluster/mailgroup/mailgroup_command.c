@@ -11,6 +11,7 @@
 #include "raft/apply/codec.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_result.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 /* ---- fields that several have ---- */
 
@@ -65,8 +66,8 @@ static void keyword_list(struct codec *codec,
 		list->names = names;
 }
 
-static void holders_fields(struct codec *codec,
-			   struct mailgroup_holders *holders)
+void mailgroup_holders_fields(struct codec *codec,
+			      struct mailgroup_holders *holders)
 {
 	void *array = NULL;
 	size_t count = codec_array(codec, &holders->count, COMMAND_HOLDERS_MAX,
@@ -154,7 +155,7 @@ static void append_fields(struct codec *codec, struct mailgroup_append *command)
 {
 	target_fields(codec, &command->target);
 	codec_var64(codec, &command->user);
-	holders_fields(codec, &command->holders);
+	mailgroup_holders_fields(codec, &command->holders);
 	messages_fields(codec, &command->messages, &command->count);
 }
 
@@ -175,7 +176,7 @@ static void deliver_fields(struct codec *codec,
 	void *array = NULL;
 	size_t count;
 
-	holders_fields(codec, &command->holders);
+	mailgroup_holders_fields(codec, &command->holders);
 	codec_hash(codec, &command->hash);
 	size_field(codec, &command->size);
 	date_fields(codec, &command->date_s, &command->zone_min);
@@ -362,7 +363,7 @@ static void append_stage_fields(struct codec *codec,
 	target_fields(codec, &command->target);
 	codec_var64(codec, &command->user);
 	codec_var32(codec, &command->staged);
-	holders_fields(codec, &command->holders);
+	mailgroup_holders_fields(codec, &command->holders);
 	messages_fields(codec, &command->messages, &command->count);
 }
 
@@ -395,7 +396,7 @@ static void adopt_add_fields(struct codec *codec,
 
 	adopt_target_fields(codec, &command->target);
 	codec_var64(codec, &command->user);
-	holders_fields(codec, &command->holders);
+	mailgroup_holders_fields(codec, &command->holders);
 	count = codec_array(codec, &command->count, MAILGROUP_ROWS_MAX,
 			    sizeof(*messages), &array);
 	messages = array;
@@ -564,6 +565,8 @@ CHECK_DEFINE_BODIES(append_stage)
 CHECK_DEFINE_BODIES(adopt_add)
 CHECK_DEFINE(adopt_sync)
 CHECK_DEFINE(adopt_mark)
+CHECK_DEFINE(move_step)
+#define move_rows_check mailgroup_move_rows_check
 
 static enum err deliver_window_check(struct slice body, struct arena *arena,
 				     struct command_holders *holders_r)

@@ -8,9 +8,10 @@
  * the caller's to free (uidset_fini), after an error too. Encoders borrow all.
  *
  * Every command but CLAIM_END may be refused with GONE (the mailbox is sealed),
- * ERR_INUSE (see COPY) and ERR_LIMIT (UIDs or MODSEQs are used up). UIDs and
- * MODSEQ come from apply, in log order; one command is one MODSEQ. A command
- * that changes nothing gives modseq 0 and leaves HIGHESTMODSEQ alone.
+ * ERR_MOVED (mailgroup_move.h), ERR_INUSE (see COPY) and ERR_LIMIT (UIDs or
+ * MODSEQs are used up). UIDs and MODSEQ come from apply, in log order; one
+ * command is one MODSEQ. A command that changes nothing gives modseq 0 and
+ * leaves HIGHESTMODSEQ alone.
  */
 #ifndef CLUSTER_MAILGROUP_COMMAND_H
 #define CLUSTER_MAILGROUP_COMMAND_H
@@ -70,7 +71,10 @@ enum mailgroup_space {
 	X(ADOPT_SYNC, 146, 6, KEEPS,                                         \
 	  adopt_sync, describe_adopt_sync, no_bodies)                        \
 	X(ADOPT_MARK, 147, 6, KEEPS,                                         \
-	  adopt_mark, describe_adopt_mark, no_bodies)
+	  adopt_mark, describe_adopt_mark, no_bodies)                        \
+	X(MOVE_STEP, 148, 6, FREES, move_step, move_step, no_bodies)         \
+	X(MOVE_ROWS, 149, 6, GROWS,                                          \
+	  move_rows, move_rows, mailgroup_move_rows_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

@@ -10,6 +10,7 @@
  * Failures are refusals before anything is written.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 #define MODSEQ_MAX ((uint64_t)INT64_MAX)
 
@@ -322,6 +323,9 @@ static enum err restore_look(struct mailgroup_apply *a,
 {
 	enum err err;
 
+	if (mailgroup_is_blocked(a->txn, command->source) ||
+	    mailgroup_is_blocked(a->txn, command->target))
+		return ERR_MOVED;
 	mailgroup_box_open_sealed(&c->source, a, command->source, 0);
 	mailgroup_box_open_sealed(&c->target, a, command->target,
 				  command->root);

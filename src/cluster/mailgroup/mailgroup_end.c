@@ -7,6 +7,7 @@
  * refusals before anything is written.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 /* ---- SEAL ---- */
 
@@ -20,6 +21,8 @@ void mailgroup_apply_seal(struct mailgroup_apply *a)
 	enum err err =
 		mailgroup_seal_decode(a->command->body, a->arena, &command);
 
+	if (err == ERR_NONE && mailgroup_is_blocked(a->txn, command.mailbox))
+		err = ERR_MOVED;
 	if (err != ERR_NONE) {
 		mailgroup_refuse(a, err);
 		return;
@@ -66,14 +69,13 @@ static bool purge_table(struct mailgroup_apply *a, unsigned table,
 	return !on;
 }
 
-static bool purge_write(struct mailgroup_apply *a, uint64_t mailbox)
+bool mailgroup_purge_rows(struct mailgroup_apply *a, uint64_t mailbox,
+			  unsigned *rows)
 {
-	unsigned rows = MAILGROUP_ROWS_MAX;
-
 	for (size_t i = 0; i < ARRAY_LEN(purged); i++)
-		if (!purge_table(a, purged[i], mailbox, &rows))
-			return true;
-	return false;
+		if (!purge_table(a, purged[i], mailbox, rows))
+			return false;
+	return true;
 }
 
 /* Model step M13: they end first, and need the rows for that. */
@@ -89,9 +91,12 @@ void mailgroup_apply_purge(struct mailgroup_apply *a)
 	struct mailgroup_sealed sealed;
 	struct mailgroup_more_result result;
 	struct mailgroup_purge command;
+	unsigned rows = MAILGROUP_ROWS_MAX;
 	enum err err =
 		mailgroup_purge_decode(a->command->body, a->arena, &command);
 
+	if (err == ERR_NONE && mailgroup_is_blocked(a->txn, command.mailbox))
+		err = ERR_MOVED;
 	if (err == ERR_NONE &&
 	    !mailgroup_sealed_get(a->txn, command.mailbox, &sealed))
 		err = ERR_INVALID;
@@ -106,7 +111,7 @@ void mailgroup_apply_purge(struct mailgroup_apply *a)
 		mailgroup_sealed_put(a->txn, a->scratch, command.mailbox,
 				     &sealed);
 	}
-	result.more = purge_write(a, command.mailbox);
+	result.more = !mailgroup_purge_rows(a, command.mailbox, &rows);
 	mailgroup_more_result_encode(&result, &a->result->payload);
 }
 
@@ -140,6 +145,9 @@ void mailgroup_apply_reroot(struct mailgroup_apply *a)
 	enum err err =
 		mailgroup_reroot_decode(a->command->body, a->arena, &command);
 
+	for (size_t i = 0; err == ERR_NONE && i < command.count; i++)
+		if (mailgroup_is_blocked(a->txn, command.mailboxes[i]))
+			err = ERR_MOVED;
 	if (err != ERR_NONE) {
 		mailgroup_refuse(a, err);
 		return;

@@ -12,6 +12,7 @@
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 /* ---- STATUS, SELECT ---- */
 
@@ -22,6 +23,10 @@ void mailgroup_status_get(struct store_txn *txn, uint64_t mailbox,
 	struct mailgroup_sealed sealed;
 	uint32_t seen;
 
+	if (mailgroup_is_absent(txn, mailbox)) {
+		*status_r = (struct mailgroup_status){ .uidnext = 1 };
+		return;
+	}
 	(void)mailgroup_mailbox_get(txn, mailbox, &row);
 	seen = mailgroup_seen_count_get(txn, mailbox, user);
 	row_want(txn, seen <= row.exists);

@@ -14,6 +14,7 @@
  * There are as many rows as mailboxes, all in one transaction: seconds, once.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 /* At the end of a range half of what is left is passed by. */
 static uint64_t passed_by(uint64_t from, uint64_t end, uint64_t wanted)
@@ -56,6 +57,8 @@ static void recover_mailbox(struct mailgroup_apply *a, uint64_t mailbox)
 {
 	struct mailgroup_box box;
 
+	if (mailgroup_is_absent(a->txn, mailbox))
+		return;
 	mailgroup_box_open_sealed(&box, a, mailbox, 0);
 	drop_copy(&box);
 	box.row.uidnext = next_uid(box.row.uidnext);

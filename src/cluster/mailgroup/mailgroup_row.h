@@ -120,6 +120,10 @@ struct mailgroup_delivered_row {
 	uint64_t time_ms;
 };
 
+/* The layout of the holders in a command (mailgroup_command.c). */
+void mailgroup_holders_fields(struct codec *codec,
+			      struct mailgroup_holders *holders);
+
 /* ---- keys ---- */
 
 /* Keys as the tables above list their fields. */

@@ -16,6 +16,7 @@
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 /* What was counted of one mailbox; [1]: of its COPY in the making. */
 struct counted {
@@ -482,7 +483,8 @@ static void check_mailbox(struct verify *v)
 {
 	bool sealed = mailgroup_sealed_get(v->txn, v->mailbox, &v->sealed);
 
-	if (sealed && v->sealed.purging) {
+	if ((sealed && v->sealed.purging) ||
+	    mailgroup_is_absent(v->txn, v->mailbox)) {
 		/* Some of it is gone, in no order that matters. */
 		v->rows += count_rows(v, MAILGROUP_TABLE_STATE);
 		return;

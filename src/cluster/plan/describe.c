@@ -12,6 +12,8 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/plan/describe_adopt.h"
+#include "cluster/directory/directory_move.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 /* ---- values ---- */
 
@@ -530,6 +532,56 @@ static enum err intent_step(struct slice body, struct arena *arena unused_arg,
 		return err;
 	json_number(out, "intent", command.id);
 	json_flag(out, "done", command.end);
+	return ERR_NONE;
+}
+
+static enum err move_user(struct slice body, struct arena *arena unused_arg,
+			  struct buf *out)
+{
+	static const char *const actions[] = { "begin", "take", "progress",
+					       "switch", "abort" };
+	struct directory_move_user command;
+	enum err err = directory_move_user_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "action", slice_str(actions[command.action - 1]));
+	if (command.action == DIRECTORY_MOVE_BEGIN) {
+		json_text(out, "name", command.name);
+		json_number(out, "target", command.group);
+	} else {
+		json_number(out, "intent", command.id);
+	}
+	return ERR_NONE;
+}
+
+static enum err move_step(struct slice body, struct arena *arena,
+			  struct buf *out)
+{
+	static const char *const actions[] = { "open",  "reset",  "freeze",
+					       "leave", "arrive", "cancel",
+					       "clean" };
+	struct mailgroup_move_step command;
+	enum err err = mailgroup_move_step_decode(body, arena, &command);
+
+	if (err)
+		return err;
+	json_text(out, "action", slice_str(actions[command.action - 1]));
+	json_number(out, "intent", command.move);
+	json_number(out, "attempt", command.attempt);
+	return ERR_NONE;
+}
+
+static enum err move_rows(struct slice body, struct arena *arena,
+			  struct buf *out)
+{
+	struct mailgroup_move_rows command;
+	enum err err = mailgroup_move_rows_decode(body, arena, &command);
+
+	if (err)
+		return err;
+	json_number(out, "intent", command.move);
+	json_number(out, "attempt", command.attempt);
 	return ERR_NONE;
 }
 

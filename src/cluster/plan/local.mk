@@ -15,6 +15,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/plan_rules.c src/cluster/plan/plan_rules.h \
 	src/cluster/plan/plan_spread.c \
 	src/cluster/plan/plan_voters.c \
+	src/cluster/plan/rebalance.c \
+	src/cluster/plan/rebalance.h \
 	src/cluster/plan/removal.c src/cluster/plan/removal.h \
 	src/cluster/plan/report.c src/cluster/plan/report.h \
 	src/cluster/plan/sameness.c src/cluster/plan/sameness.h \

@@ -383,7 +383,7 @@ static void fence(struct intents *intents)
 
 /*
  * Only who has a replica of the group can do something there; others leave the
- * intent to those nodes. PURGE waits for its time; MOVE is not there yet.
+ * intent to those nodes. PURGE waits for its time; MOVE is user_moves.c's.
  */
 static bool is_due(const struct node *node,
 		   const struct directory_intent *intent, uint64_t now_ms)

@@ -12,6 +12,7 @@
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "raft/apply/meta.h"
 #include "node/core/node.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 #define SCAN_ROWS 10000 /* of one transaction: some 20 ms */
 
@@ -32,6 +33,7 @@ struct seen_group {
 	uint64_t applied;               /* the state that was looked at last */
 	struct seen_mailbox *mailboxes; /* by rising id */
 	size_t count;
+	uint64_t arrivals; /* of moving users' messages, before the scan */
 };
 
 struct marks {
@@ -176,6 +178,7 @@ static enum err scan_group(struct marks *marks, struct seen_group *seen)
 		return ERR_UNAVAILABLE;
 	meta_get(txn, &meta);
 	look(seen, txn, NULL);
+	seen->arrivals = mailgroup_move_arrivals(txn);
 	seen->applied = meta.applied_index;
 	err = store_txn_error(txn);
 	store_end(&txn);
@@ -211,6 +214,12 @@ static bool catch_up(struct marks *marks, struct seen_group *seen)
 	if (!begin(seen, &txn))
 		return false;
 	meta_get(txn, &meta);
+	/* A moving user's rows come at any UID: keep all until the next sweep.
+	 */
+	if (mailgroup_move_arrivals(txn) != seen->arrivals) {
+		store_end(&txn);
+		return false;
+	}
 	if (meta.applied_index != seen->applied) {
 		look(seen, txn, &marks->set);
 		seen->applied = meta.applied_index;

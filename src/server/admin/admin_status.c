@@ -18,6 +18,7 @@
 #include "node/jobs/upkeep.h"
 #include "node/core/user_names.h"
 #include "server/imap/imap_service.h"
+#include "server/admin/admin_user_move.h"
 
 /* ---- init, stop ---- */
 
@@ -301,7 +302,7 @@ void admin_status(struct admin_call *call)
 	if (reconciled)
 		json_object_set_new(result, "reconcile", reconciled);
 	json_object_set_new(result, "migrations", migrations_json(node));
-	admin_cluster(call, result);
+	admin_status_user_moves(call, result);
 }
 
 /* ---- verify ---- */

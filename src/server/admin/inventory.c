@@ -16,6 +16,7 @@
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
 #include "node/core/user_names.h"
+#include "cluster/mailgroup/mailgroup_move.h"
 
 #define PAGE_ROWS 4096   /* of one transaction */
 #define LINKS_WAIT_MS 20 /* between tries, while a new node has no links */
@@ -130,8 +131,11 @@ static void read_page(struct task *task)
 
 	inventory->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
 	if (!inventory->err) {
-		read_rows(inventory, txn);
-		inventory->err = store_txn_error(txn);
+		bool absent = mailgroup_is_absent(txn, inventory->mailbox);
+
+		if (!absent)
+			read_rows(inventory, txn);
+		inventory->err = absent ? ERR_MOVED : store_txn_error(txn);
 		store_end(&txn);
 	}
 	task_post(home(inventory), &inventory->task, page_read);

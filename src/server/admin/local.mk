@@ -36,6 +36,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_tell.c src/server/admin/admin_tell.h \
 	src/server/admin/admin_troubles.c src/server/admin/admin_troubles.h \
 	src/server/admin/admin_user.c \
+	src/server/admin/admin_user_move.c \
+	src/server/admin/admin_user_move.h \
 	src/server/admin/admin_user_name.c src/server/admin/admin_user_name.h \
 	src/server/admin/admin_wait.c \
 	src/server/admin/import_target.c src/server/admin/import_target.h \

@@ -18,6 +18,7 @@
 #include "node/jobs/holds.h"
 #include "node/jobs/intents.h"
 #include "node/jobs/upkeep.h"
+#include "node/jobs/user_moves.h"
 #include "node/mesh/loopback.h"
 #include "server/admin/troubles.h"
 #include "server/conn/ticket_keys.h"
@@ -52,6 +53,8 @@
 	X(daemon, copies, copies_new, copies_stop, \
 	  copies_is_busy, copies_free) \
 	X(node, claims, claims_new, claims_stop, claims_is_busy, claims_free) \
+	X(daemon, moves, user_moves_new, user_moves_stop, \
+	  user_moves_are_busy, user_moves_free) \
 	X(node, retire, retire_new, no_stop, never_busy, retire_free) \
 	X(daemon, replicas, replicas_new, replicas_stop, \
 	  replicas_is_busy, replicas_free) \

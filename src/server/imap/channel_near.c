@@ -127,8 +127,7 @@ static void far_ended_late(struct task *task)
 /* This replica could not: what is asked may be asked of another. */
 static bool is_for_another(enum err err)
 {
-	return err == ERR_UNAVAILABLE || err == ERR_MOVED ||
-	       err_outcome(err) == OUTCOME_UNKNOWN;
+	return err == ERR_UNAVAILABLE || err_outcome(err) == OUTCOME_UNKNOWN;
 }
 
 static void near_kill(struct channel_near *near)
@@ -166,6 +165,11 @@ static void answer_came(struct channel_near *near, struct slice body)
 		return;
 	}
 	channel_wire_next(near->wire);
+	if (ask->err == ERR_MOVED) { /* `applied` may be below the floor */
+		far->op->moved = true;
+		far_end(far, ERR_MOVED);
+		return;
+	}
 	take_view(near, ask);
 	far->op->applied = with.applied;
 	imap_link_saw(link, far->group, with.applied);

@@ -20,6 +20,7 @@
 #include "server/imap/op_list.h"
 #include "node/core/user_names.h"
 #include "server/login/login_route.h"
+#include "server/imap/imap_reroute.h"
 
 static void link_end(struct imap_link *link)
 {
@@ -99,6 +100,7 @@ void imap_link_unwatch(struct imap_link *link)
 	channels_leave(link);
 	server_loop_unwatch(link->loop, &link->watcher);
 	link->mailbox_gone = false;
+	link->moved = false;
 }
 
 bool imap_link_rights(struct imap_link *link, uint32_t *rights_r)
@@ -119,6 +121,8 @@ bool imap_link_rights(struct imap_link *link, uint32_t *rights_r)
 		*rights_r = imap_rights_of(
 			user_names_rights(link->loop->node->settings, txn,
 					  &mailbox, &link->user.identity));
+	if (found)
+		imap_link_saw_mailbox(link, &mailbox);
 	ok = store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
 	link->mailbox_gone = ok && !found;
@@ -133,9 +137,9 @@ static void rights_changed(struct watcher *watcher)
 
 	if (!imap_link_rights(link, &rights))
 		return;
-	if (link->mailbox_gone)
+	if (link->mailbox_gone || link->moved)
 		imap_link_is_behind(link);
-	else
+	if (!link->mailbox_gone)
 		imap_session_rights(link->dialog.session,
 				    dialog_now_ms(&link->dialog), rights);
 	dialog_settle(&link->dialog);

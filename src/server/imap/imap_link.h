@@ -51,11 +51,13 @@ struct imap_link {
 	struct server_loop *loop; /* the same as dialog.head.loop */
 	struct imap_port port;
 	struct imap_user user;
-	struct login login;     /* unused by a seat */
-	struct watcher watcher; /* the selected mailbox */
-	uint32_t mailbox_group; /* where it lives */
-	bool mailbox_gone;      /* the directory has it no more */
-	bool far;               /* it is read over a channel (channel_near.h) */
+	struct login login;        /* unused by a seat */
+	struct watcher watcher;    /* the selected mailbox */
+	uint32_t mailbox_group;    /* where it lives */
+	bool mailbox_gone;         /* the directory has it no more */
+	bool moved;                /* to another group (imap_reroute.h) */
+	uint64_t reroute_until_ms; /* of the request under way; 0: no reroute */
+	bool far; /* it is read over a channel (channel_near.h) */
 	/*
 	 * Log index of its group that the session has seen, or written at: a
 	 * copy that is behind it is not shown. While `far`.

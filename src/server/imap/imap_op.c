@@ -13,6 +13,7 @@
 #include "server/imap/imap_copy.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
+#include "server/imap/imap_reroute.h"
 
 static void turn_over(struct imap_op *op)
 {
@@ -68,6 +69,9 @@ void imap_op_start(struct imap_link *link, struct imap_ask *ask)
 	if (link->mailbox_gone &&
 	    imap_ask_subject(ask->kind) == IMAP_SUBJECT_SELECTED)
 		gone_begin(link, ask);
+	else if (link->moved &&
+		 imap_ask_subject(ask->kind) == IMAP_SUBJECT_SELECTED)
+		op_reroute_begin(link, ask);
 	else if (is_far(link, ask->kind))
 		op_far_begin(link, ask);
 	else
@@ -126,18 +130,36 @@ static bool finds_another(const struct imap_op *op)
 	       proxy_way_of(op->ask->kind) == PROXY_WAY_COPY;
 }
 
+/* STORE, EXPUNGE and APPEND reroute the command that was refused instead. */
+static bool has_met_move(const struct imap_op *op)
+{
+	enum imap_ask_kind kind = op->ask->kind;
+	enum err err = op->ask->err;
+
+	return (err == ERR_MOVED || (op->moved && err == ERR_UNAVAILABLE)) &&
+	       (proxy_way_of(kind) == PROXY_WAY_COPY || kind == IMAP_ASK_COPY);
+}
+
 static void answer(struct task *task)
 {
 	struct imap_op *op = container_of(task, struct imap_op, task);
 	struct imap_link *link = op->link;
 	struct imap_ask *ask = op->ask;
 
+	if (has_met_move(op) && link->answered) {
+		ask->err = ERR_MOVED;
+	} else if (has_met_move(op)) {
+		op->inside = false;
+		imap_op_reroute(op, imap_op_again);
+		return;
+	}
 	if (finds_another(op)) {
 		op->inside = false;
 		imap_op_again(op);
 		return;
 	}
 	op_free(op);
+	link->reroute_until_ms = 0;
 	imap_link_answer(link, ask);
 }
 
@@ -382,6 +404,7 @@ enum err imap_find_new(struct imap_link *link, struct store_txn *txn,
 	if (!directory_mailbox_find(txn, found_r->name, &mailbox) ||
 	    !directory_is_served(&mailbox))
 		return ERR_NOTFOUND;
+	imap_link_saw_mailbox(link, &mailbox);
 	found_r->exists = true;
 	found_r->id = mailbox.id;
 	found_r->group = mailbox.group;

@@ -43,6 +43,8 @@ struct imap_op {
 		imap_op_step *here;
 		imap_op_step *there;
 	} copy;
+	bool moved; /* a mailbox was not in the group that it read */
+	imap_op_step *rerouted; /* imap_reroute.c */
 	bool in_mailbox;  /* it is proposed in the selected mailbox's group */
 	uint64_t applied; /* of the copy that answered (imap_op_far) */
 };

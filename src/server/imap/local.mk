@@ -15,6 +15,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/imap_link.c src/server/imap/imap_link.h \
 	src/server/imap/imap_op.c src/server/imap/imap_op.h \
 	src/server/imap/imap_relay.c src/server/imap/imap_relay.h \
+	src/server/imap/imap_reroute.c \
+	src/server/imap/imap_reroute.h \
 	src/server/imap/imap_service.c src/server/imap/imap_service.h \
 	src/server/imap/list_scope.c src/server/imap/list_scope.h \
 	src/server/imap/mailbox_view.c src/server/imap/mailbox_view.h \

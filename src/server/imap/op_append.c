@@ -11,8 +11,8 @@
  * One APPEND has one slot, however many messages it brings (MULTIAPPEND). The
  * name is looked up again under a read index before the proposal: what was
  * seen at upload_begin was only good for refusing early. If the mailbox then
- * lives in another group, the slot is one of the wrong group and the client is
- * told to try again: nothing was proposed.
+ * lives in another group, or is being moved, the APPEND takes a new slot where
+ * it is, and that group's replicas fetch the bodies from the first one's.
  */
 #include "server/imap/op_append.h"
 
@@ -24,6 +24,7 @@
 #include "node/core/node.h"
 #include "node/bodies/offer.h"
 #include "node/bodies/upload.h"
+#include "server/imap/imap_reroute.h"
 
 struct imap_upload {
 	struct append *append;
@@ -36,6 +37,7 @@ struct append {
 	struct imap_link *link; /* NULL: abandoned, waits for its slot */
 	struct proposer *proposer;
 	uint32_t group;
+	uint32_t upload_group;          /* to which the bodies were sent */
 	struct courier_targets targets; /* where its bodies belong */
 	struct proposal proposal;
 	bool reserving;
@@ -120,6 +122,7 @@ static enum err append_new(struct imap_link *link, uint32_t group,
 	append->targets = targets;
 	append->link = link;
 	append->group = group;
+	append->upload_group = group;
 	append->proposer = proposer;
 	append->reserving = true;
 	list_init(&append->uploads);
@@ -303,6 +306,8 @@ static void append_fini(struct imap_op *base)
 	append_free(((struct append_op *)base)->append);
 }
 
+static void append_find(struct imap_op *base);
+
 static void append_answered(struct offer *offer)
 {
 	struct append_op *op = offer->owner;
@@ -310,6 +315,10 @@ static void append_answered(struct offer *offer)
 	struct mailgroup_append_result result;
 	enum err err = offer->err;
 
+	if (err == ERR_MOVED) {
+		imap_op_reroute(&op->op, append_find);
+		return;
+	}
 	if (!err)
 		err = command_payload_err(mailgroup_append_result(
 			buf_slice(&offer->proposal->result), &result));
@@ -414,7 +423,8 @@ static void find_holders(struct append_op *op, struct courier_holders *all_r)
 	}
 }
 
-static void append_offer(struct append_op *op)
+/* `first`: the bodies were uploaded under this slot's hold. */
+static void append_offer(struct append_op *op, bool first)
 {
 	struct append *append = op->append;
 	struct server_loop *loop = op->op.link->loop;
@@ -427,18 +437,49 @@ static void append_offer(struct append_op *op)
 		.proposer = append->proposer,
 		.proposal = &append->proposal,
 		.group = append->group,
-		.source = append->group,
+		.source = append->upload_group,
 		.count = append_ask(&op->op)->count,
 		.kind = MAILGROUP_APPEND,
 		.version = MAILGROUP_COMMAND_VERSION,
-		.targets = &append->targets,
+		.targets = first ? &append->targets : NULL,
 		.hash_at = hash_at,
 		.encode = encode,
 	};
-	find_holders(op, &op->offer.holders);
+	if (first)
+		find_holders(op, &op->offer.holders);
 	append->reserved = false; /* the slot goes with the offer */
 	imap_link_expects(op->op.link);
 	offer_submit(&op->offer, append_answered);
+}
+
+static void reserved_again(struct proposal *proposal)
+{
+	struct append_op *op = proposal->owner;
+
+	if (proposal->err)
+		imap_op_end(&op->op, proposal->err);
+	else
+		append_offer(op, false);
+}
+
+static void reserve_again(struct append_op *op)
+{
+	struct server_loop *loop = op->op.link->loop;
+	struct proposer *proposer = node_proposer(loop->node, op->found.group);
+	struct append *append = op->append;
+
+	if (!proposer) {
+		imap_op_end(&op->op, ERR_UNAVAILABLE);
+		return;
+	}
+	if (append->reserved)
+		proposer_release(append->proposer, &append->proposal);
+	append->reserved = false;
+	append->proposer = proposer;
+	append->group = op->found.group;
+	proposal_fini(&append->proposal);
+	proposal_init(&append->proposal, loop->executor, op);
+	proposer_reserve(proposer, &append->proposal, reserved_again);
 }
 
 static void append_find(struct imap_op *base)
@@ -460,14 +501,15 @@ static void append_find(struct imap_op *base)
 		return;
 	if (!err)
 		err = imap_found_needs(&op->found, RIGHT_INSERT);
-	if (!err && op->found.group != append->group)
-		err = ERR_BUSY;
 	if (err) {
 		imap_op_end(base, err);
 		return;
 	}
 	strip_flags(op);
-	append_offer(op);
+	if (append->reserved && op->found.group == append->group)
+		append_offer(op, true);
+	else
+		reserve_again(op);
 }
 
 void op_append_begin(struct imap_link *link, struct imap_ask *ask)

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "server/imap/imap_op.h"
 #include "node/core/node.h"
+#include "server/imap/imap_reroute.h"
 
 static void copy_fini(struct imap_op *base)
 {
@@ -264,6 +265,7 @@ static void copy_find(struct imap_op *base)
 {
 	struct copy_op *op = (struct copy_op *)base;
 	struct imap_ask_copy *ask = copy_ask(op);
+	struct directory_mailbox source;
 	struct store_txn *txn;
 	enum err err;
 
@@ -274,10 +276,18 @@ static void copy_find(struct imap_op *base)
 	if (!err)
 		imap_find_quota(txn, &op->found, &op->quota_octets,
 				&op->quota_messages);
+	if (directory_mailbox_find_id(txn, ask->mailbox_id, &source))
+		imap_link_saw_mailbox(base->link, &source);
 	if (!imap_op_read_end(base, &txn))
 		return;
 	if (!err)
 		err = imap_found_needs(&op->found, RIGHT_INSERT);
+	if (!err && base->link->moved)
+		err = ERR_MOVED;
+	/* A MOVE that goes on after a reroute keeps its target. */
+	if (!err && ask->source.count > 0 && ask->uidvalidity != 0 &&
+	    ask->uidvalidity != op->found.uidvalidity)
+		err = ERR_NOTFOUND;
 	if (err)
 		imap_op_end(base, err);
 	else
@@ -287,9 +297,12 @@ static void copy_find(struct imap_op *base)
 void op_copy_begin(struct imap_link *link, struct imap_ask *ask)
 {
 	struct copy_op *op = imap_op_new(link, ask, sizeof(*op));
+	const struct uidset *done = &copy_ask(op)->source;
 
 	op->op.fini = copy_fini;
 	uidset_copy(&op->rest, copy_ask(op)->uids);
+	if (done->count > 0) /* the chunks of a MOVE before a reroute */
+		uidset_remove(&op->rest, 1, done->ranges[done->count - 1].last);
 	imap_op_read_index(&op->op, node_directory(link->loop->node),
 			   copy_find);
 }

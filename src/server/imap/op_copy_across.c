@@ -18,6 +18,7 @@
 #include "node/core/node.h"
 #include "node/bodies/offer.h"
 #include "server/imap/op_copy.h"
+#include "server/imap/imap_reroute.h"
 
 struct copy_across {
 	struct copy_op *op;
@@ -213,7 +214,8 @@ static void rows_work(struct imap_op *base)
 	struct store_env *env = imap_op_env(base, source);
 	struct store_txn *txn;
 
-	across->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	across->err = imap_op_read_begin(
+		base, env, copy_ask(across->op)->mailbox_id, &txn);
 	if (across->err)
 		return;
 	read_rows(across, txn);

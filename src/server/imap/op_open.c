@@ -13,6 +13,7 @@
 #include "server/imap/imap_copy.h"
 #include "server/imap/mailbox_view.h"
 #include "node/core/node.h"
+#include "server/imap/imap_reroute.h"
 
 struct open_op {
 	struct imap_op op;
@@ -85,8 +86,9 @@ static void open_here(struct imap_op *base)
 	struct store_txn *txn;
 
 	if (!err)
-		err = env && !store_read_begin(env, &txn) ? ERR_NONE
-							  : ERR_UNAVAILABLE;
+		err = imap_op_read_begin(base, env, op->found.id, &txn)
+			      ? ERR_UNAVAILABLE
+			      : ERR_NONE;
 	if (!err) {
 		err = take_picture(op, txn);
 		store_end(&txn);
@@ -141,6 +143,7 @@ static void open_find(struct imap_op *base)
 		return;
 	}
 	open_ask(base)->mailbox_id = op->found.id;
+	link->mailbox_group = op->found.group;
 	server_loop_watch(link->loop, &link->watcher, op->found.id);
 	imap_op_choose_copy(base, op->found.group, op->found.id, open_here,
 			    open_there);

@@ -7,6 +7,7 @@
 #include "server/imap/imap_op.h"
 #include "server/imap/mailbox_view.h"
 #include "node/core/node.h"
+#include "server/imap/imap_reroute.h"
 
 #define ROWS_ON_LOOP 64 /* messages (architecture.md 3) */
 
@@ -115,7 +116,8 @@ static void rows_work(struct imap_op *base)
 	struct store_env *env = imap_op_env(base, op->replica);
 	struct store_txn *txn;
 
-	op->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	op->err =
+		imap_op_read_begin(base, env, rows_ask(base)->mailbox_id, &txn);
 	if (op->err)
 		return;
 	fill(op, txn);

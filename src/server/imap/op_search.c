@@ -18,6 +18,7 @@
 #include "server/imap/mailbox_view.h"
 #include "node/core/node.h"
 #include "server/imap/op_read.h"
+#include "server/imap/imap_reroute.h"
 
 #define SLICE_ROWS 2048
 
@@ -224,7 +225,8 @@ static void search_slice(struct imap_op *base)
 	if (op->paused && (!judge(op) || op->from == 0))
 		return;
 	env = imap_op_env(base, op->replica);
-	op->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	op->err = imap_op_read_begin(base, env,
+				     search_ask(base)->view->mailbox_id, &txn);
 	if (op->err)
 		return;
 	name_keywords(op, txn);

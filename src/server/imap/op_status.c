@@ -9,6 +9,7 @@
  */
 #include "server/imap/imap_copy.h"
 #include "node/core/node.h"
+#include "server/imap/imap_reroute.h"
 
 struct status_op {
 	struct imap_op op;
@@ -36,7 +37,7 @@ static void status_count(struct imap_op *base)
 	struct mailgroup_status status;
 	struct store_txn *txn;
 
-	if (!imap_op_read(base, replica, &txn))
+	if (!imap_op_read_mailbox(base, replica, op->found.id, &txn))
 		return;
 	mailgroup_status_get(txn, op->found.id, base->link->user.id, &status);
 	if (!imap_op_read_end(base, &txn))

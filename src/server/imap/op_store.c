@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "server/imap/imap_op.h"
 #include "node/core/node.h"
+#include "server/imap/imap_reroute.h"
 
 /*
  * Messages that a MOVE has claimed are soon somewhere else, or here as they
@@ -22,8 +23,7 @@
 struct store_op {
 	struct imap_op op;
 	uint64_t patient_until_ms; /* 0: nothing was in use yet */
-	uint32_t group;
-	struct uidset rest; /* UIDs not proposed yet */
+	struct uidset rest;        /* UIDs not proposed yet */
 	struct uidset chunk;
 };
 
@@ -42,14 +42,29 @@ static struct store_op *store_op_new(struct imap_link *link,
 	struct store_op *op = imap_op_new(link, ask, sizeof(*op));
 
 	op->op.fini = store_fini;
-	op->group = link->mailbox_group;
 	uidset_copy(&op->rest, uids);
 	return op;
 }
 
+static void store_chunk(struct store_op *op);
+static void expunge_chunk(struct store_op *op);
+
+/* The chunk was refused with ERR_MOVED, and the link has been rerouted. */
+static void repeat_chunk(struct imap_op *base)
+{
+	struct store_op *op = (struct store_op *)base;
+
+	uidset_add_set(&op->rest, &op->chunk);
+	if (base->link->mailbox_gone)
+		imap_op_end(base, ERR_GONE);
+	else if (base->ask->kind == IMAP_ASK_STORE)
+		store_chunk(op);
+	else
+		expunge_chunk(op);
+}
+
 /* ---- STORE ---- */
 
-static void store_chunk(struct store_op *op);
 static void store_propose(struct imap_op *base);
 
 /* True: asked again later. */
@@ -107,7 +122,9 @@ static void store_answered(struct imap_op *base)
 	uidset_fini(&result.missing);
 	if (store_waits(op, err))
 		return;
-	if (err)
+	if (err == ERR_MOVED)
+		imap_op_reroute(base, repeat_chunk);
+	else if (err)
 		imap_op_end(base, err);
 	else
 		store_chunk(op);
@@ -151,8 +168,8 @@ static void store_propose(struct imap_op *base)
 	if (err)
 		imap_op_end(&op->op, err);
 	else
-		imap_op_propose(&op->op, op->group, MAILGROUP_STORE,
-				store_answered);
+		imap_op_propose(base, base->link->mailbox_group,
+				MAILGROUP_STORE, store_answered);
 }
 
 static void store_chunk(struct store_op *op)
@@ -172,8 +189,6 @@ void op_store_begin(struct imap_link *link, struct imap_ask *ask)
 
 /* ---- EXPUNGE ---- */
 
-static void expunge_chunk(struct store_op *op);
-
 static void expunge_answered(struct imap_op *base)
 {
 	struct imap_ask_expunge *ask =
@@ -187,7 +202,9 @@ static void expunge_answered(struct imap_op *base)
 	if (!err && result.modseq)
 		ask->modseq = result.modseq;
 	uidset_fini(&result.expunged);
-	if (err)
+	if (err == ERR_MOVED)
+		imap_op_reroute(base, repeat_chunk);
+	else if (err)
 		imap_op_end(base, err);
 	else
 		expunge_chunk((struct store_op *)base);
@@ -212,8 +229,8 @@ static void expunge_chunk(struct store_op *op)
 	if (err)
 		imap_op_end(&op->op, err);
 	else
-		imap_op_propose(&op->op, op->group, MAILGROUP_EXPUNGE,
-				expunge_answered);
+		imap_op_propose(&op->op, op->op.link->mailbox_group,
+				MAILGROUP_EXPUNGE, expunge_answered);
 }
 
 void op_expunge_begin(struct imap_link *link, struct imap_ask *ask)

@@ -11,6 +11,7 @@
 #include "server/imap/imap_copy.h"
 #include "server/imap/mailbox_view.h"
 #include "node/core/node.h"
+#include "server/imap/imap_reroute.h"
 
 /* Changed rows that are read on the loop: some 100 us of work. */
 #define SYNC_ON_LOOP 128
@@ -70,7 +71,7 @@ static void sync_rows(struct imap_op *base)
 	struct store_env *env = imap_op_env(base, op->replica);
 	struct store_txn *txn;
 
-	op->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	op->err = imap_op_read_begin(base, env, ask->view->mailbox_id, &txn);
 	if (op->err)
 		return;
 	/* Numbers of keywords are good for one transaction only. */
@@ -130,7 +131,7 @@ static void sync_picture(struct imap_op *base)
 		return;
 	}
 	op->replica = selected(base);
-	if (!imap_op_read(base, op->replica, &txn))
+	if (!imap_op_read_mailbox(base, op->replica, mailbox, &txn))
 		return;
 	mailgroup_status_get(txn, mailbox, link->user.id, &status);
 	if (!store_txn_error(txn) && !status.sealed) {
@@ -196,7 +197,7 @@ void op_changes_begin(struct imap_link *link, struct imap_ask *ask)
 		container_of(ask, struct imap_ask_changes, ask);
 	struct store_txn *txn;
 
-	if (!imap_op_read(op, selected(op), &txn))
+	if (!imap_op_read_mailbox(op, selected(op), changes->mailbox_id, &txn))
 		return;
 	if (!mailgroup_vanished(txn, changes->mailbox_id, changes->since,
 				&changes->vanished))

@@ -25,6 +25,7 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "server/conn/server.h"
 #include "server/lmtp/deliver_log.h"
@@ -33,6 +34,7 @@
 #include "node/bodies/offer.h"
 #include "node/bodies/upload.h"
 #include "server/conn/upload_shares.h"
+#include "node/jobs/user_moves.h"
 
 /* One message on its way. */
 struct lmtp_upload {
@@ -65,6 +67,11 @@ struct deliver {
 	struct lmtp_ask_deliver *ask;
 	struct task begin; /* of DELIVER, after the call */
 	bool *done;        /* per delivery: its group was done */
+
+	/* A recipient's mailbox is moving to another group. */
+	uint64_t moved_until_ms;
+	struct timer moved;
+	struct read_index read;
 };
 
 static struct deliver *deliver_of(struct lmtp_upload *upload)
@@ -342,11 +349,69 @@ static void group_failed(struct deliver *deliver, enum err err)
 	next_group(deliver);
 }
 
+/* Points the recipients without an answer to the groups they are in now. */
+static void directory_is_current(struct read_index *read)
+{
+	struct deliver *deliver = read->owner;
+	struct store_env *env = replica_env(node_directory(node_of(deliver)));
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+
+	if (read->err || !env || store_read_begin(env, &txn)) {
+		group_failed(deliver, ERR_UNAVAILABLE);
+		return;
+	}
+	for (size_t i = 0; i < deliver->ask->count; i++) {
+		struct deliver_target *target = target_at(deliver, i);
+
+		if (deliver->done[i] || target->group != deliver->group)
+			continue;
+		deliver->done[i] = !directory_mailbox_find_id(
+			txn, target->mailbox, &mailbox);
+		if (deliver->done[i])
+			deliver->ask->deliveries[i].err = ERR_BUSY;
+		else if (node_proposer(node_of(deliver), mailbox.group))
+			target->group = mailbox.group;
+	}
+	store_end(&txn);
+	next_group(deliver);
+}
+
+static void moved_fired(struct timer *timer)
+{
+	struct deliver *deliver = container_of(timer, struct deliver, moved);
+
+	deliver->read = (struct read_index){
+		.home = deliver->link->loop->executor,
+		.owner = deliver,
+	};
+	replica_read_index(node_directory(node_of(deliver)), &deliver->read,
+			   directory_is_current);
+}
+
+/* Some recipients were refused with ERR_MOVED: they are tried again soon. */
+static void reroute(struct deliver *deliver)
+{
+	struct server_loop *loop = deliver->link->loop;
+	uint64_t now_ms = clock_mono_ms(io_loop_clock(loop->io));
+
+	if (deliver->moved_until_ms == 0)
+		deliver->moved_until_ms = now_ms + NODE_MOVED_WAIT_MS;
+	if (now_ms >= deliver->moved_until_ms || loop->stop) {
+		group_failed(deliver, ERR_UNAVAILABLE);
+		return;
+	}
+	timer_init(&deliver->moved, moved_fired);
+	timer_set(io_loop_timers(loop->io), &deliver->moved,
+		  NODE_MOVED_AGAIN_MS);
+}
+
 static void group_answered(struct offer *offer)
 {
 	struct deliver *deliver = offer->owner;
 	struct mailgroup_deliver_result result;
 	enum err err = offer->err;
+	bool moved = false;
 	size_t n = 0;
 
 	if (!err)
@@ -362,8 +427,9 @@ static void group_answered(struct offer *offer)
 			continue;
 		if (n == result.count)
 			break;
-		deliver->done[i] = true;
 		err = result.deliveries[n].err;
+		deliver->done[i] = err != ERR_MOVED;
+		moved |= err == ERR_MOVED;
 		if (!err)
 			deliver_log(deliver->link, deliver->ask, i,
 				    &result.deliveries[n], deliver->body.size);
@@ -375,7 +441,10 @@ static void group_answered(struct offer *offer)
 		deliver->ask->deliveries[i].err =
 			err == ERR_GONE ? ERR_BUSY : err;
 	}
-	next_group(deliver);
+	if (moved)
+		reroute(deliver);
+	else
+		next_group(deliver);
 }
 
 /* Would the same bytes, sent before, mean that this is a retry? */

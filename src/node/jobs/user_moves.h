@@ -1,0 +1,23 @@
+/*
+ * The service that gives each user move in the directory a runner
+ * (user_move_run.h), on the node that leads the move's source group.
+ */
+#ifndef NODE_USER_MOVES_H
+#define NODE_USER_MOVES_H
+
+#include <stdbool.h>
+
+/* A request that gets ERR_MOVED is repeated this often, for this long. */
+#define NODE_MOVED_AGAIN_MS 20
+#define NODE_MOVED_WAIT_MS 30000
+
+struct node;
+struct user_moves;
+
+/* All on the main loop. */
+struct user_moves *user_moves_new(struct node *node);
+void user_moves_stop(struct user_moves *moves);
+bool user_moves_are_busy(const struct user_moves *moves);
+void user_moves_free(struct user_moves **movesp);
+
+#endif
