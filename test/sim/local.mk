@@ -48,6 +48,7 @@ test_sim_murdersim_SOURCES = \
 	test/sim/judge_reads.c \
 	test/sim/ledger.c test/sim/ledger.h \
 	test/sim/main.c \
+	test/sim/mover.c test/sim/mover.h \
 	test/sim/nemesis.c test/sim/nemesis.h \
 	test/sim/net.c test/sim/net.h \
 	test/sim/odd.c test/sim/odd.h \

@@ -19,6 +19,7 @@
 #include "disk.h"
 #include "fail.h"
 #include "judge.h"
+#include "mover.h"
 #include "nemesis.h"
 #include "odd.h"
 #include "steward.h"
@@ -116,7 +117,7 @@ static void draw_disks(const struct world *world)
  * Times and sizes behind which things lie that a short life does not see: now
  * one is small, now it is what users have.
  */
-static void draw_tuning(struct buf *tune, struct slice script)
+static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 {
 	static const struct {
 		const char *name;
@@ -149,6 +150,7 @@ static void draw_tuning(struct buf *tune, struct slice script)
 		if (sim_percent(SIM_FAULT, 50))
 			buf_printf(tune, ",%s=%" PRIu64, knobs[i].name,
 				   draw_size(knobs[i].min, knobs[i].max));
+	mover_tune(seed, tune);
 	while (script.len > 0) { /* what it says comes last, and counts */
 		struct slice line = slice_cut(&script, '\n');
 
@@ -288,7 +290,7 @@ void run_seed(uint64_t seed, const char *dir, struct slice script,
 	uint32_t storm_ms;
 
 	sim_begin(seed);
-	draw_tuning(&tune, script);
+	draw_tuning(&tune, seed, script);
 	draw_storm(&storm, &tune);
 	world_begin(world, dir, &shapes[run_shape(seed)], draw_delay());
 	storm_ms = draw_length();
@@ -302,8 +304,10 @@ void run_seed(uint64_t seed, const char *dir, struct slice script,
 		world_start(world, i);
 	crowd = crowd_begin(world, ledger, storm_ms);
 	nemesis_begin(nemesis);
+	mover_begin(world);
 	odd_begin(seed);
 	(void)world_await(world, storm_ms, is_done, crowd);
+	mover_pause();
 	nemesis_end(nemesis);
 	steward_look_again();
 	odd_end();
@@ -317,9 +321,13 @@ void run_seed(uint64_t seed, const char *dir, struct slice script,
 	}
 	world_restore(world);
 	world_settle(world, CALM_MS);
+	mover_settle(CALM_MS);
 	if (sim_percent(SIM_FAULT, LESS_PERCENT))
 		prove_life_without_one(world, crowd);
+	mover_resume();
 	prove_life(world, crowd);
+	mover_pause();
+	mover_settle(CALM_MS);
 	judge(world, ledger, crowd);
 	result_r->hash = sim_hash();
 	result_r->events = sim_events();
