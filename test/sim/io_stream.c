@@ -665,6 +665,13 @@ void io_stream_move(struct io_stream *stream, struct io_loop *loop,
 
 /* ---- what it is ---- */
 
+void io_stream_set_owner(struct io_stream *stream,
+			 const struct io_stream_ops *ops, void *owner)
+{
+	stream->ops = ops;
+	stream->owner = owner;
+}
+
 void *io_stream_owner(const struct io_stream *stream)
 {
 	return stream->owner;
