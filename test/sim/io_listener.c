@@ -117,7 +117,7 @@ void io_accepted_drop(struct io_accepted *accepted)
 {
 	struct io_listener *listener;
 
-	wire_close(accepted_take(accepted, &listener), false);
+	net_wire_close(accepted_take(accepted, &listener), false);
 	listener_done(listener);
 }
 

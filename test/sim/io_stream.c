@@ -105,7 +105,7 @@ static void finish(struct io_stream *stream, enum err err, const char *why)
 	io_hook_cancel(&stream->flush);
 	outq_fini(&stream->out);
 	if (stream->end)
-		wire_close(stream->end, stream->in.len > 0);
+		net_wire_close(stream->end, stream->in.len > 0);
 	stream->end = NULL;
 	loop_at_next_turn(stream->loop, &stream->more);
 }
@@ -358,7 +358,7 @@ static void send_some(struct io_stream *stream)
 			finish(stream, ERR_IO, "file to send is too short");
 			return;
 		}
-		wire_send(wire_other(stream->end), PACKET_DATA, run);
+		net_wire_send(wire_other(stream->end), PACKET_DATA, run);
 		outq_sent(&stream->out, run.len);
 	}
 	stream->blocked = stream->out.queued > 0;
@@ -400,7 +400,7 @@ static void flush(struct io_hook *hook)
 	if (stream->state != FLUSHING || stream->out.queued > 0)
 		return;
 	stream->state = DRAINING;
-	wire_send(wire_other(stream->end), PACKET_END, SLICE_NONE);
+	net_wire_send(wire_other(stream->end), PACKET_END, SLICE_NONE);
 	loop_at_next_turn(stream->loop, &stream->more);
 }
 
@@ -559,7 +559,7 @@ struct io_stream *io_stream_accept(struct io_loop *loop,
 	stream->end = accepted_take(accepted, &stream->listener);
 	stream->end->stream = stream;
 	stream->serves = true;
-	wire_send(wire_other(stream->end), PACKET_OPEN, SLICE_NONE);
+	net_wire_send(wire_other(stream->end), PACKET_OPEN, SLICE_NONE);
 	if (tls)
 		set_handshake(stream);
 	else

@@ -92,7 +92,7 @@ static bool is_over(const struct wire *wire)
 static void refuse(struct wire_end *end, const struct packet *packet)
 {
 	if (packet->kind != PACKET_RESET && packet->kind != PACKET_END)
-		wire_send(wire_other(end), PACKET_RESET, SLICE_NONE);
+		net_wire_send(wire_other(end), PACKET_RESET, SLICE_NONE);
 }
 
 static void arrive(struct sim_event *event);
@@ -174,7 +174,8 @@ static struct packet *packet_new(enum packet_kind kind, struct slice data)
 	return packet;
 }
 
-void wire_send(struct wire_end *end, enum packet_kind kind, struct slice data)
+void net_wire_send(struct wire_end *end, enum packet_kind kind,
+		   struct slice data)
 {
 	if (end->ended)
 		return;
@@ -211,11 +212,11 @@ struct wire *wire_new(struct sim_process *from, struct sim_process *to,
 	return wire;
 }
 
-void wire_close(struct wire_end *end, bool reset)
+void net_wire_close(struct wire_end *end, bool reset)
 {
 	end->stream = NULL;
-	wire_send(wire_other(end), reset ? PACKET_RESET : PACKET_END,
-		  SLICE_NONE);
+	net_wire_send(wire_other(end), reset ? PACKET_RESET : PACKET_END,
+		      SLICE_NONE);
 }
 
 bool wire_is_alive(struct wire_end *end)
@@ -242,7 +243,7 @@ void net_process_died(struct sim_process *process, bool dark)
 				continue;
 			end->waits = false;
 			if (!dark || wire->local) /* who asks sits there */
-				wire_close(end, true);
+				net_wire_close(end, true);
 			end->stream = NULL;
 		}
 		if (is_over(wire))
@@ -271,7 +272,7 @@ void net_reset(unsigned a, unsigned b)
 		if (wire->local ||
 		    !((from == a && to == b) || (from == b && to == a)))
 			continue;
-		wire_send(&wire->ends[0], PACKET_RESET, SLICE_NONE);
-		wire_send(&wire->ends[1], PACKET_RESET, SLICE_NONE);
+		net_wire_send(&wire->ends[0], PACKET_RESET, SLICE_NONE);
+		net_wire_send(&wire->ends[1], PACKET_RESET, SLICE_NONE);
 	}
 }

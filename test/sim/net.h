@@ -101,11 +101,12 @@ static inline struct wire_end *wire_other(struct wire_end *end)
 }
 
 /* Sends to `end`; `data` is copied. */
-void wire_send(struct wire_end *end, enum packet_kind kind, struct slice data);
+void net_wire_send(struct wire_end *end, enum packet_kind kind,
+		   struct slice data);
 void wire_hello(struct wire_end *end, const struct sha256 *key);
 
 /* This side is closed; `reset`: with input that nobody has read. */
-void wire_close(struct wire_end *end, bool reset);
+void net_wire_close(struct wire_end *end, bool reset);
 
 /* Could something sent now arrive, and its receipt come back? */
 bool wire_is_alive(struct wire_end *end);

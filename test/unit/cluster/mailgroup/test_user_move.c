@@ -2,6 +2,7 @@
  * Moving mailboxes between two mail groups: the copy, and the markers.
  */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "../group.h"
 #include "cluster/mailgroup/mailgroup_export.h"
