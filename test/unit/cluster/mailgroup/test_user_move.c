@@ -6,6 +6,7 @@
 
 #include "../group.h"
 #include "cluster/mailgroup/mailgroup_export.h"
+#include "store/checkpoint.h"
 
 #define BOXES 3
 
@@ -131,6 +132,14 @@ static enum err send(const struct moving *m,
 			   MAILGROUP_MOVE_ROWS);
 }
 
+/* Pages are reused only after a checkpoint. */
+static void checkpoint(struct group *g)
+{
+	(void)machine_ask(&g->m);
+	cr_assert_eq(store_checkpoint_begin(g->m.env, g->m.index, 1), ERR_NONE);
+	cr_assert_eq(store_checkpoint_sync(g->m.env), ERR_NONE);
+}
+
 /* The source changes between the batches, and some batches are lost. */
 static void pass(struct moving *m, const uint64_t *ids, size_t count)
 {
@@ -158,6 +167,8 @@ static void pass(struct moving *m, const uint64_t *ids, size_t count)
 		mailgroup_export_commit(m->export);
 	} while (!batch.last);
 	mailgroup_batch_fini(&batch);
+	checkpoint(m->source);
+	checkpoint(m->target);
 }
 
 static void begin(struct moving *m, unsigned batch_items)
