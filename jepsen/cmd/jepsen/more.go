@@ -35,7 +35,7 @@ var gate = []plan{
 	{"member", []string{"member", "kill"}},
 	{"expunge", []string{"packet", "kill"}},
 	{"move", []string{"crash", "power"}},
-	{"usermove", []string{"crash"}},
+	{"usermove", []string{"kill"}},
 	{"conns", []string{"stop", "partition"}},
 	{"tree", []string{"partition"}},
 	{"feed", []string{"power"}}, // with all that dir has

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"murder/jepsen/internal/check"
+	"murder/jepsen/internal/cluster"
 	"murder/jepsen/internal/gen"
 )
 
@@ -43,6 +44,7 @@ func (userMoveLoad) crashPoints() []string {
 // operate ignores errors: the node may be down, or the user already moving.
 // Naming the group that a moving user is still in cancels the move.
 func (userMoveLoad) operate(ctx context.Context, e *Env, draws *gen.Stream, users int) {
+	var groups []cluster.Spread // the directory is the first
 	for {
 		select {
 		case <-ctx.Done():
@@ -52,11 +54,16 @@ func (userMoveLoad) operate(ctx context.Context, e *Env, draws *gen.Stream, user
 		nodes := e.Cluster.Members()
 		node := nodes[draws.Intn(len(nodes))]
 		user, pick := draws.Intn(users), draws.Intn(1<<20)
-		status, err := node.Status(ctx)
-		if err != nil || len(status.Spreads) < 2 {
+		if draws.Chance(0.5) { // so that every group's leader reaches the crash points
+			user = draws.Intn(UsersMax)
+		}
+		if len(groups) < 2 {
+			if status, err := node.Status(ctx); err == nil {
+				groups = status.Spreads
+			}
 			continue
 		}
-		group := status.Spreads[1+pick%(len(status.Spreads)-1)].Group
+		group := groups[1+pick%(len(groups)-1)].Group
 		_, _ = node.Ctl(ctx, "", "user", "move", "--no-wait", fmt.Sprintf("u%d", user),
 			strconv.Itoa(group))
 	}
