@@ -171,7 +171,7 @@ def a_move_finishes_after_a_crash_at_each_step():
             target = 2 - number % 2
             crash_in_move(node, point if ":" in point else point + ":1", target)
             assert everything(node) == before, point
-            wait_until(lambda: group_of(node, "john") == target
+            wait_until(lambda target=target: group_of(node, "john") == target
                        and not moves(node), point)
             assert everything(node) == before, point
             assert node.verify()["messages"] == 10 + 12 + 3, point
@@ -273,13 +273,14 @@ def work_while_moving(nodes, groups):
                for number in range(len(steps))]
     with concurrent.futures.ThreadPoolExecutor(len(steps)) as pool:
         running = [pool.submit(client.run, step)
-                   for client, step in zip(clients, steps)]
+                   for client, step in zip(clients, steps, strict=True)]
         try:
             for group in groups:
-                seen = [client.steps for client in clients]
+                seen = [(client, client.steps) for client in clients]
                 nodes[0].ctl("user", "move", "john", str(group))
-                wait_until(lambda: any(one.done() for one in running) or all(
-                    client.steps > old for client, old in zip(clients, seen)),
+                wait_until(
+                    lambda seen=seen: any(one.done() for one in running)
+                    or all(client.steps > old for client, old in seen),
                     "a client hangs")
         finally:
             over.set()
