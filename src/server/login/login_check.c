@@ -672,14 +672,13 @@ static void admit(struct check *check)
 
 	if (check->target.id != 0)
 		become_target(check);
-	if (request->login->role == LOGIN_ROLE_DELIVERY) {
-		bind_user(check);
-	} else if (request->login->role == LOGIN_ROLE_SERVER) {
+	if (request->login->role == LOGIN_ROLE_SERVER) {
 		if (find_grant(check) == ERR_NONE)
 			bind_user(check);
 		else
 			login_request_refresh(request, grant_refreshed);
-	} else if (dialog_limits_login(
+	} else if (request->login->role == LOGIN_ROLE_DELIVERY ||
+		   dialog_limits_login(
 			   container_of(link_of(check), struct dialog, head),
 			   check->user.id)) {
 		bind_user(check);
