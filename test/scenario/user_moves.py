@@ -185,6 +185,14 @@ class Apart(cluster.Cluster):
 
     def __enter__(self):
         super().__enter__()
+        try:
+            self.separate()
+        except BaseException as error:
+            self.__exit__(type(error), error, None)
+            raise
+        return self
+
+    def separate(self):
         first = self.nodes[0]
         two_users(first)
         for number in (1, 2):
@@ -194,7 +202,6 @@ class Apart(cluster.Cluster):
         first.ctl("group", "set", "1", "--zones", "z1")
         wait_until(self.is_apart, "the groups share a node")
         self.settle()
-        return self
 
     def is_apart(self):
         held = [{group["group"] for group in node.status()["groups"]}
