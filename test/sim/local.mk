@@ -98,3 +98,6 @@ sim-shrink: test/sim/murdersim
 	@$(SIM) --shrink $(sim_seed)
 sim-mutants: test/sim/murdersim
 	@MURDER_BUILD=$(abs_builddir) $(top_srcdir)/test/sim/mutants
+
+# A script. Without this rule make compiles it from run.c, if that is newer.
+test/sim/run: ;
