@@ -91,7 +91,7 @@ enum err directory_move_user_decode(struct slice body,
 {
 	struct codec codec = codec_decoder(body, NULL);
 
-	*command_r = (struct directory_move_user){ 0 };
+	*command_r = (struct directory_move_user){ .group = 0 };
 	command_fields(&codec, command_r);
 	return codec_end(&codec);
 }

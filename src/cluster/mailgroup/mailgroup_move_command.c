@@ -190,7 +190,7 @@ bool mailgroup_item_next(struct slice *items, struct mailgroup_item *item_r)
 {
 	struct codec codec = codec_decoder(*items, NULL);
 
-	*item_r = (struct mailgroup_item){ 0 };
+	*item_r = (struct mailgroup_item){ .uid = 0 };
 	if (items->len == 0)
 		return false;
 	item_fields(&codec, item_r);

@@ -49,7 +49,8 @@ static void assign(const char *user, const char *backend)
 {
 	struct directory_account_set set = {
 		.fields = DIRECTORY_ACCOUNT_BACKEND | DIRECTORY_ACCOUNT_HIDE,
-		.account = { slice_str(user), slice_str(backend) },
+		.account = { .user = slice_str(user),
+			     .backend = slice_str(backend) },
 	};
 
 	cr_assert_eq(run(directory_account_set_encode(&set, &d.m.body),
