@@ -32,6 +32,7 @@ STAGES = {
 THREADED = ("io", "node", "server")  # their code runs in several threads
 JEPSEN_SAMPLE = "append"  # the workload of the default run
 LONG_S = 10 * 60
+COMPILES = {"timeout": LONG_S, "slots": CORES}  # a test that builds the product
 
 DAEMON = ["build/shim"]  # it needs build/asan: murderd and murderctl
 
@@ -122,8 +123,9 @@ def daemon_tests():
         # The scenes are exported by the unit tests of imap/.
         scenes = stem(path) == "scenes" or re.search(
             r"^(import|from) scenes\b", read(os.path.join(ROOT, path)), re.M)
+        limits = COMPILES if stem(path) == "quickstart" else {}
         yield Script("scenario/" + stem(path), [path],
-                     DAEMON + (["build/unit-imap"] if scenes else []))
+                     DAEMON + (["build/unit-imap"] if scenes else []), **limits)
 
 
 def computing_tests():
