@@ -17,8 +17,9 @@ struct user_moves {
 	struct node *node;
 	struct executor *home;
 	struct timer timer;
+	/* Apart from the plain flags: GCC reads those as one word. */
+	atomic_bool waking; /* `wake` is posted */
 	struct task wake;
-	atomic_bool waking; /* that task is posted */
 	bool looking;
 	bool again; /* woken meanwhile */
 	bool stopped;
