@@ -45,11 +45,11 @@ struct neighbour {
 struct topology {
 	struct node *node;
 	struct timer timer;
-	struct task wake;
 	atomic_bool woken;
 	atomic_bool outdated; /* `cluster` is older than the directory */
-	bool polling;         /* `status` is with the mesh */
-	bool again;           /* woken meanwhile */
+	struct task wake;
+	bool polling; /* `status` is with the mesh */
+	bool again;   /* woken meanwhile */
 	bool stopped;
 	struct peers_status status;
 

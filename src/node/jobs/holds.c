@@ -20,8 +20,8 @@ struct seen_hold {
 struct holds {
 	struct node *node;
 	struct timer timer;
-	struct task wake;
 	atomic_bool woken;
+	struct task wake;
 	bool busy;
 	bool stopped;
 	struct buf seen; /* struct seen_hold */
