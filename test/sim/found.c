@@ -326,9 +326,6 @@ void world_found(struct world *world)
 		sim_pass(LOOK_MS * SIM_MS);
 	world_settle(world, SETTLE_MS);
 	took_ms = (sim_now_us() - began_us) / SIM_MS;
-	printf("formed %u x %u: %d\n", world->count, world->groups,
-	       (int)took_ms),
-		fflush(stdout);
 	if (took_ms > (world->count == REPLICAS ? FORM_MS : SETTLE_MS))
 		fail("a new cluster of %u took %" PRIu64 " ms to settle",
 		     world->count, took_ms);
