@@ -236,6 +236,25 @@ def a_backend_that_hangs_is_given_up():
 
 
 @test
+def one_backend_cannot_take_all_connections():
+    if not murder.has_faults():
+        return
+    with murder.Node(env={"MURDER_TUNE": "forward_connections=8"}) as node:
+        Backend(node, "a", "--default")
+        Backend(node, "b")
+        node.ctl("user", "set", "john", "--backend", "b")
+        waiting = [begin(node, "jane") for _ in range(4)]
+        [(code, text)] = deliver(node, "jane")
+        assert code == 451 and "too many deliveries" in text, text
+        assert codes(node, "john") == [250]
+        with waiting.pop() as lmtp:
+            lmtp.expect(250, "RSET")
+            assert codes(node, "jane") == [250]
+        for lmtp in waiting:
+            lmtp.sock.close()
+
+
+@test
 def a_slow_backend_slows_the_sender_down():
     with murder.Node() as node:
         backend = Backend(node, "a", "--default")

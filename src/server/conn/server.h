@@ -37,7 +37,7 @@ struct server {
 	/* Each belongs to the folder of its protocol */
 	struct imap_service *imap;
 	struct lmtp_config *lmtp;
-	unsigned forwards; /* LMTP connections to backends (atomic) */
+	struct forward_share *forwards; /* LMTP connections to backends */
 	struct mupdate_service *mupdate;
 	struct admin *admin;
 	struct monitor *monitor;

@@ -15,6 +15,7 @@
 #include "node/core/node.h"
 #include "server/conn/server.h"
 #include "server/lmtp/forward_impl.h"
+#include "server/lmtp/forward_share.h"
 
 static struct timers *timers_of(const struct forward *forward)
 {
@@ -92,8 +93,8 @@ static void hop_close(struct hop *hop, const char *reply)
 	if (hop->state == HOP_CLOSED)
 		return;
 	if (hop->dial)
-		__atomic_fetch_sub(&forward->link->loop->node->server->forwards,
-				   1, __ATOMIC_RELAXED);
+		forward_share_return(
+			forward->link->loop->node->server->forwards, hop->name);
 	lmtp_dial_close(&hop->dial);
 	timer_stop(timers_of(forward), &hop->grace);
 	buf_fini(&hop->early);
@@ -260,7 +261,6 @@ static void hop_connect(struct hop *hop,
 {
 	struct lmtp_link *link = hop->forward->link;
 	struct node *node = link->loop->node;
-	unsigned *count = &node->server->forwards;
 	const struct lmtp_dial_options options = {
 		.backend = backend,
 		.hostname = node->settings->hostname,
@@ -275,9 +275,7 @@ static void hop_connect(struct hop *hop,
 		hop_fail(hop, "it has no LMTP address");
 	} else if (hop->forward->envelope.ttl <= 1) {
 		hop_fail(hop, "the mail has passed too many proxies (a loop)");
-	} else if (__atomic_add_fetch(count, 1, __ATOMIC_RELAXED) >
-		   FORWARD_CONNECTIONS_MAX) {
-		__atomic_fetch_sub(count, 1, __ATOMIC_RELAXED);
+	} else if (!forward_share_take(node->server->forwards, hop->name)) {
 		hop_fail(hop, "too many deliveries are being forwarded");
 	} else {
 		hop->dial = lmtp_dial_open(link->loop->io, &options);

@@ -14,8 +14,7 @@
 #include "server/lmtp/forward_route.h"
 #include "server/lmtp/lmtp_link.h"
 
-#define FORWARD_BACKENDS_MAX 16     /* of one transaction */
-#define FORWARD_CONNECTIONS_MAX 256 /* of a node */
+#define FORWARD_BACKENDS_MAX 16 /* of one transaction */
 
 /*
  * How long a transaction may go on when a migration waits for one of its

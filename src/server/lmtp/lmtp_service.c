@@ -6,12 +6,14 @@
 #include "base/mem.h"
 #include "lmtp/session.h"
 #include "node/core/node.h"
+#include "server/lmtp/forward_share.h"
 #include "server/lmtp/lmtp_link.h"
 
 void lmtp_service_open(struct server *server)
 {
 	const struct settings *settings = server->node->settings;
 
+	server->forwards = mem_zalloc(1, sizeof(*server->forwards));
 	server->lmtp = mem_alloc(sizeof(*server->lmtp));
 	*server->lmtp = (struct lmtp_config){
 		.hostname = settings->hostname,
@@ -26,6 +28,8 @@ void lmtp_service_close(struct server *server)
 {
 	mem_free(server->lmtp);
 	server->lmtp = NULL;
+	mem_free(server->forwards);
+	server->forwards = NULL;
 }
 
 void lmtp_service_accept(void *arg, struct io_loop *loop,

@@ -5,6 +5,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/lmtp/forward.c src/server/lmtp/forward.h \
 	src/server/lmtp/forward_impl.h src/server/lmtp/forward_message.c \
 	src/server/lmtp/forward_route.c src/server/lmtp/forward_route.h \
+	src/server/lmtp/forward_share.c src/server/lmtp/forward_share.h \
 	src/server/lmtp/lmtp_link.c src/server/lmtp/lmtp_link.h \
 	src/server/lmtp/lmtp_service.c src/server/lmtp/lmtp_service.h \
 	src/server/lmtp/op_deliver.c src/server/lmtp/op_deliver.h \
