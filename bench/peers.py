@@ -18,7 +18,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 PACKAGES = {"dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd"),
-            "nginx": ("nginx", "libnginx-mod-mail")}
+            "nginx": ("nginx", "libnginx-mod-mail"),
+            "slapd": ("slapd",)}
 START_S = 30
 STOP_S = 60
 MAIL_UID = 5000
