@@ -25,6 +25,8 @@
 #include "io/network.h"
 #include "io/tls.h"
 #include "server/outbound/master_link.h"
+#include "cmd/config_listen.h"
+#include "cmd/config_schema.h"
 #include "cmd/config_text.h"
 #include "cmd/edit_distance.h"
 
@@ -40,122 +42,6 @@ struct config_reader {
 	const config_setting_t *
 		*found;  /* by row of the schema; NULL: not set */
 	const char *key; /* of the setting that is being read */
-};
-
-enum config_type {
-	CONFIG_TEXT,
-	CONFIG_PATH, /* absolute */
-	CONFIG_BOOL,
-	CONFIG_COUNT,    /* unsigned number */
-	CONFIG_SIZE,     /* "64M" -> uint64_t octets */
-	CONFIG_DURATION, /* "30s" -> uint64_t ms */
-	CONFIG_LISTEN,   /* "host:port" or a list of them */
-	CONFIG_OCTET,    /* one character of `from` */
-	CONFIG_NETWORKS, /* "192.0.2.0/24" or a list of them */
-	CONFIG_DOMAINS,  /* "example.org" or a list of them */
-	CONFIG_PAIRS,    /* a list of { certificate = ...; key = ...; } */
-	CONFIG_LEVEL,
-};
-
-struct config_row {
-	const char *key; /* dotted path */
-	enum config_type type;
-	size_t offset;    /* in struct settings */
-	const char *from; /* the least number, size or duration */
-	const char *to;   /* the greatest */
-};
-
-#define AT(member) offsetof(struct settings, member)
-
-static const struct config_row schema[] = {
-	{ "data", CONFIG_PATH, AT(data), NULL, NULL },
-	{ "admin_socket", CONFIG_PATH, AT(admin_socket), NULL, NULL },
-	{ "hostname", CONFIG_TEXT, AT(hostname), NULL, NULL },
-	{ "listen.imap", CONFIG_LISTEN, AT(imap), NULL, NULL },
-	{ "listen.imaps", CONFIG_LISTEN, AT(imaps), NULL, NULL },
-	{ "listen.lmtp", CONFIG_LISTEN, AT(lmtp), NULL, NULL },
-	{ "listen.mupdate", CONFIG_LISTEN, AT(mupdate), NULL, NULL },
-	{ "listen.cluster", CONFIG_LISTEN, AT(cluster), NULL, NULL },
-	{ "listen.monitor", CONFIG_LISTEN, AT(monitor), NULL, NULL },
-	{ "proxy.trusted_networks", CONFIG_NETWORKS, AT(proxy.trusted), NULL,
-	  NULL },
-	{ "proxy.id_networks", CONFIG_NETWORKS, AT(proxy.id_networks), NULL,
-	  NULL },
-	{ "proxy.timeout", CONFIG_DURATION, AT(proxy.timeout_ms), "1s", "1m" },
-	{ "nginx.secret_file", CONFIG_PATH, AT(nginx_secret_file), NULL, NULL },
-	{ "nginx.imap_address", CONFIG_TEXT, AT(nginx_imap_address), NULL,
-	  NULL },
-	{ "cluster_address", CONFIG_TEXT, AT(cluster_address), NULL, NULL },
-	{ "tls.certificate", CONFIG_TEXT, AT(tls_certificate), NULL, NULL },
-	{ "tls.key", CONFIG_TEXT, AT(tls_key), NULL, NULL },
-	{ "tls.certificates", CONFIG_PAIRS, AT(tls_more), NULL, NULL },
-	{ "tls.client_ca", CONFIG_PATH, AT(tls_client_ca), NULL, NULL },
-	{ "message_max", CONFIG_SIZE, AT(message_max), "1K", "1G" },
-	{ "login.plain_without_tls", CONFIG_BOOL, AT(plain_without_tls), NULL,
-	  NULL },
-	{ "login.timeout", CONFIG_DURATION, AT(login_timeout_ms), "1s", "1d" },
-	{ "login.delay", CONFIG_DURATION, AT(login_delay_ms), "0s", "1m" },
-	{ "login.remember", CONFIG_DURATION, AT(login_remember_ms), "0s",
-	  "1h" },
-	{ "login.failures_per_connection", CONFIG_COUNT,
-	  AT(login_failures_per_connection), "0", "1000" },
-	{ "login.failures_per_user", CONFIG_COUNT, AT(login_failures_per_user),
-	  "0", "100000" },
-	{ "login.failures_per_address", CONFIG_COUNT,
-	  AT(login_failures_per_address), "0", "100000" },
-	{ "login.learn", CONFIG_BOOL, AT(login_learn), NULL, NULL },
-	{ "login.scram_with_backends", CONFIG_BOOL,
-	  AT(login_scram_with_backends), NULL, NULL },
-	{ "login.stale_max", CONFIG_DURATION, AT(login_stale_max_ms), "0s",
-	  "30d" },
-	{ "idle_timeout", CONFIG_DURATION, AT(idle_timeout_ms), "1s", "7d" },
-	{ "idle_notify", CONFIG_DURATION, AT(idle_notify_ms), "0s", "1h" },
-	{ "namespace.altnamespace", CONFIG_BOOL, AT(altnamespace), NULL, NULL },
-	{ "namespace.separator", CONFIG_OCTET, AT(separator), "/.", NULL },
-	{ "namespace.others", CONFIG_TEXT, AT(others_prefix), NULL, NULL },
-	{ "namespace.shared", CONFIG_TEXT, AT(shared_prefix), NULL, NULL },
-	{ "default_domain", CONFIG_TEXT, AT(default_domain), NULL, NULL },
-	{ "stale_sharing", CONFIG_BOOL, AT(stale_sharing), NULL, NULL },
-	{ "lmtp.detail_separator", CONFIG_OCTET, AT(detail_separator), "+-=#",
-	  NULL },
-	{ "lmtp.domains", CONFIG_DOMAINS, AT(lmtp_domains), NULL, NULL },
-	{ "lmtp.duplicate_window", CONFIG_DURATION, AT(duplicate_window_ms),
-	  "0s", "7d" },
-	{ "master.address", CONFIG_TEXT, AT(master_address), NULL, NULL },
-	{ "master.user", CONFIG_TEXT, AT(master_user), NULL, NULL },
-	{ "master.password_file", CONFIG_PATH, AT(master_password_file), NULL,
-	  NULL },
-	{ "master.tls", CONFIG_BOOL, AT(master_tls), NULL, NULL },
-	{ "master.interval", CONFIG_DURATION, AT(master_interval_ms), "0s",
-	  "365d" },
-	{ "master.imap_port", CONFIG_COUNT, AT(master_imap_port), "1",
-	  "65535" },
-	{ "limits.connections", CONFIG_COUNT, AT(limits.connections), "1",
-	  "10000000" },
-	{ "limits.connections_per_address", CONFIG_COUNT,
-	  AT(limits.connections_per_address), "1", "10000000" },
-	{ "limits.connections_per_user", CONFIG_COUNT,
-	  AT(limits.connections_per_user), "1", "10000000" },
-	{ "limits.uploads", CONFIG_COUNT, AT(limits.uploads), "1", "896" },
-	{ "limits.uploads_per_user", CONFIG_COUNT, AT(limits.uploads_per_user),
-	  "1", "896" },
-	{ "limits.upload_timeout", CONFIG_DURATION,
-	  AT(limits.upload_timeout_ms), "1s", "1d" },
-	{ "limits.trusted_networks", CONFIG_NETWORKS, AT(limits.trusted), NULL,
-	  NULL },
-	{ "threads.sessions", CONFIG_COUNT, AT(session_loops), "0", "256" },
-	{ "threads.workers", CONFIG_COUNT, AT(workers), "0", "256" },
-	{ "store.map_size", CONFIG_SIZE, AT(map_size), "16M", "16T" },
-	{ "store.wal_segment", CONFIG_SIZE, AT(wal_segment), "64K", "1G" },
-	{ "store.wal_keep", CONFIG_SIZE, AT(wal_keep), "0", "16T" },
-	{ "store.fill_limit", CONFIG_COUNT, AT(fill_limit), "10", "99" },
-	{ "store.space_min", CONFIG_SIZE, AT(space_min), "1M", "16T" },
-	{ "store.scrub", CONFIG_DURATION, AT(scrub_ms), "1h", "365d" },
-	{ "store.keep_deleted", CONFIG_DURATION, AT(keep_deleted_ms), "0s",
-	  "365d" },
-	{ "store.import_rate", CONFIG_SIZE, AT(import_rate), "0", "16T" },
-	{ "mail_groups", CONFIG_COUNT, AT(mail_groups), "1", "1023" },
-	{ "log_level", CONFIG_LEVEL, AT(log_level), NULL, NULL },
 };
 
 static void __attribute__((format(printf, 3, 4)))
@@ -309,35 +195,14 @@ static bool address_ok(const char *text)
 	       slice_to_u64(slice_str(colon + 1), 65535, &port);
 }
 
-/* Takes the options off the end of a listen address. */
-static unsigned cut_options(struct slice *text)
-{
-	static const struct {
-		const char *word;
-		unsigned option;
-	} words[] = {
-		{ " proxy_protocol", SETTINGS_PROXY_PROTOCOL },
-		{ " tls_offloaded", SETTINGS_TLS_OFFLOADED },
-	};
-	unsigned options = 0;
-
-	for (size_t i = 0; i < 2 * ARRAY_LEN(words); i++) { /* in any order */
-		struct slice word = slice_str(words[i % ARRAY_LEN(words)].word);
-
-		if (!slice_has_suffix(*text, word))
-			continue;
-		options |= words[i % ARRAY_LEN(words)].option;
-		*text = slice_trim(slice_first(*text, text->len - word.len));
-	}
-	return options;
-}
-
 static void read_address(const struct config_reader *reader,
 			 const config_setting_t *at, const char *text,
 			 struct settings_listen *listen)
 {
 	struct slice rest = slice_str(text ? text : "");
-	unsigned options = cut_options(&rest);
+	struct settings_socket socket = { 0 };
+	struct buf why = { 0 };
+	unsigned options = config_listen_cut(&rest, &socket, &why);
 	char *address = mem_dup(rest.data, rest.len);
 
 	if (!address_ok(address)) {
@@ -346,15 +211,19 @@ static void read_address(const struct config_reader *reader,
 		      strchr(address, ' ') ? ", then only proxy_protocol and "
 					     "tls_offloaded"
 					   : "");
+	} else if (why.len > 0) {
+		problem(reader, at, "%s: %s", reader->key, buf_cstr(&why));
 	} else if (listen->count == SETTINGS_LISTEN_MAX) {
 		problem(reader, at, "more than %d addresses",
 			SETTINGS_LISTEN_MAX);
 	} else {
 		listen->options[listen->count] = options;
+		listen->sockets[listen->count] = socket;
 		listen->addresses[listen->count++] = address;
-		return;
+		address = NULL;
 	}
 	mem_free(address);
+	buf_fini(&why);
 }
 
 static void read_listen(const struct config_reader *reader,
@@ -532,7 +401,7 @@ static void read_row(struct config_reader *reader, const struct config_row *row,
 		     const config_setting_t *at)
 {
 	void *to = (char *)reader->settings + row->offset;
-	const config_setting_t **found = &reader->found[row - schema];
+	const config_setting_t **found = &reader->found[row - config_schema];
 
 	if (*found) {
 		problem(reader, at, "%s is already set in line %u", row->key,
@@ -579,9 +448,9 @@ static void read_row(struct config_reader *reader, const struct config_row *row,
 
 static const struct config_row *row_find(const char *key)
 {
-	for (size_t i = 0; i < ARRAY_LEN(schema); i++)
-		if (strcmp(schema[i].key, key) == 0)
-			return &schema[i];
+	for (size_t i = 0; i < config_schema_count; i++)
+		if (strcmp(config_schema[i].key, key) == 0)
+			return &config_schema[i];
 	return NULL;
 }
 
@@ -590,9 +459,9 @@ static bool group_known(const char *key)
 {
 	size_t len = strlen(key);
 
-	for (size_t i = 0; i < ARRAY_LEN(schema); i++)
-		if (strncmp(schema[i].key, key, len) == 0 &&
-		    schema[i].key[len] == '.')
+	for (size_t i = 0; i < config_schema_count; i++)
+		if (strncmp(config_schema[i].key, key, len) == 0 &&
+		    config_schema[i].key[len] == '.')
 			return true;
 	return false;
 }
@@ -620,12 +489,12 @@ static void unknown_setting(const struct config_reader *reader,
 			key);
 		return;
 	}
-	for (size_t i = 0; i < ARRAY_LEN(schema); i++) {
-		struct slice known = slice_str(schema[i].key);
+	for (size_t i = 0; i < config_schema_count; i++) {
+		struct slice known = slice_str(config_schema[i].key);
 		unsigned distance = edit_distance(slice_str(key), known);
 
 		if (distance < least && resembles(slice_str(key), known)) {
-			best = schema[i].key;
+			best = config_schema[i].key;
 			least = distance;
 		}
 	}
@@ -680,9 +549,9 @@ static void on_fault(void *arg, const char *key, const char *text)
 	const struct config_reader *reader = arg;
 	const struct config_row *row = row_find(key);
 
-	if (row && reader->found[row - schema])
-		problem(reader, reader->found[row - schema], "%s %s", key,
-			text);
+	if (row && reader->found[row - config_schema])
+		problem(reader, reader->found[row - config_schema], "%s %s",
+			key, text);
 }
 
 static enum err read_text_file(const char *path, struct buf *text,
@@ -765,7 +634,7 @@ static void read_settings(struct config_reader *reader, struct slice text)
 enum err config_file_read(const char *path, struct settings *settings,
 			  struct buf *problems)
 {
-	const config_setting_t *found[ARRAY_LEN(schema)] = { 0 };
+	const config_setting_t *found[CONFIG_ROWS_MAX] = { 0 };
 	struct config_reader reader = { path, settings, problems, found, NULL };
 	struct buf text = { 0 };
 	enum err err = read_text_file(path, &text, problems);

@@ -245,6 +245,8 @@ static void probe_listeners(struct probe *probe)
 	probe_service(probe, "listen.mupdate", &settings->mupdate);
 	probe_service(probe, "listen.cluster", &settings->cluster);
 	probe_service(probe, "listen.monitor", &settings->monitor);
+	probe_service(probe, "listen.auth", &settings->auth);
+	probe_service(probe, "listen.socketmap", &settings->socketmap);
 	io_loop_stop(probe->loop);
 	io_loop_run(probe->loop);
 	for (size_t at = 0; at < probe->listeners.len; at += size) {

@@ -364,6 +364,23 @@ static bool listener_file_is_stale(const union sockaddr_any *addr,
 	return stale;
 }
 
+static enum err listener_chown(const struct io_listener_config *config,
+			       struct buf *why)
+{
+	enum err err;
+
+	if ((!config->has_owner && !config->has_group) ||
+	    lchown(config->place.host,
+		   config->has_owner ? config->owner : (uid_t)-1,
+		   config->has_group ? config->group : (gid_t)-1) == 0)
+		return ERR_NONE;
+	err = listener_failed("set the owner and group of", &config->place,
+			      errno, why);
+	buf_add_str(why, "; start murderd as root, or name only a group that "
+			 "its user is in");
+	return err;
+}
+
 static enum err listener_open_local(struct io_listener *listener,
 				    struct buf *why)
 {
@@ -372,6 +389,7 @@ static enum err listener_open_local(struct io_listener *listener,
 	union sockaddr_any addr;
 	socklen_t len = sockaddr_unix(path, &addr);
 	int fd = listener_socket(listener, &addr, len, false, config->mode);
+	enum err err;
 
 	if (fd < 0 && errno == EADDRINUSE &&
 	    listener_file_is_stale(&addr, len)) {
@@ -383,6 +401,12 @@ static enum err listener_open_local(struct io_listener *listener,
 	/* The umask may have narrowed it. */
 	if (chmod(path, config->mode) < 0)
 		LOG_WARN("%s: cannot set mode: %s", path, sys_text(errno));
+	err = listener_chown(config, why);
+	if (err) {
+		(void)unlink(path);
+		(void)close(fd);
+		return err;
+	}
 	listener->owns_file = true;
 	listener_add(listener, fd);
 	return ERR_NONE;

@@ -76,6 +76,11 @@ struct io_listener_config {
 	int fd;         /* a listening socket to take over, or -1 */
 	mode_t mode;    /* of a Unix socket; 0: 0600 */
 	uint32_t limit; /* connections; 0: IO_LISTENER_CONNECTIONS */
+	/* Of a Unix socket; without them, those of the process */
+	bool has_owner;
+	bool has_group;
+	uid_t owner;
+	gid_t group;
 	/* Sent to a connection above the limit, then it is closed; borrowed */
 	struct slice busy;
 	/* Starts as after io_listener_refuse, without ever having listened */

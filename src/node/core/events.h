@@ -13,10 +13,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct buf;
 struct directory_event;
 struct directory_member;
 struct replica;
 struct replica_want;
+struct settings;
 
 /* Each kind names its thread and the member of struct node_event it fills. */
 enum node_event_kind {
@@ -44,6 +46,11 @@ enum node_event_kind {
 	NODE_EVENT_REPORT_WANTED,
 	/* Any thread: a link to another node has come up or gone down. */
 	NODE_EVENT_LINKS_CHANGED,
+	/*
+	 * Main loop, `reload`: node->settings may be new. Read files again, and
+	 * update what was copied from the settings.
+	 */
+	NODE_EVENT_RELOADED,
 	NODE_EVENT_KINDS
 };
 
@@ -67,12 +74,17 @@ struct node_event {
 			struct replica *replica;
 			const struct replica_want *want;
 		} catch_up;
+		struct {
+			const struct settings *before;
+			/* Add a line for a file that keeps its old content. */
+			struct buf *problems;
+		} reload;
 	};
 };
 
 typedef void node_event_handler(void *arg, const struct node_event *event);
 
-#define NODE_SUBSCRIBERS_MAX 8 /* of one kind */
+#define NODE_SUBSCRIBERS_MAX 24 /* of one kind */
 
 /* Zeroed: it has no subscribers. */
 struct node_events {

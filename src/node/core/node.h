@@ -103,7 +103,8 @@ struct remotes;
 struct server;
 
 struct node {
-	const struct settings *settings;
+	/* A reload replaces it. Earlier ones stay valid until the node ends. */
+	const struct settings *_Atomic settings;
 	const struct node_hooks *hooks;
 	struct server *server;
 	struct node_events events;

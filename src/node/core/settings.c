@@ -109,6 +109,9 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->mupdate);
 	listen_fini(&settings->cluster);
 	listen_fini(&settings->monitor);
+	listen_fini(&settings->auth);
+	listen_fini(&settings->socketmap);
+	mem_free(settings->mta.trusted.at);
 	mem_free(settings->proxy.trusted.at);
 	mem_free(settings->proxy.id_networks.at);
 	mem_free(settings->nginx_secret_file);
@@ -342,6 +345,9 @@ static void check_proxies(const struct settings *settings,
 	check_proxied(settings, "listen.mupdate", &settings->mupdate, fault,
 		      arg);
 	check_proxied(settings, "listen.monitor", &settings->monitor, fault,
+		      arg);
+	check_proxied(settings, "listen.auth", &settings->auth, fault, arg);
+	check_proxied(settings, "listen.socketmap", &settings->socketmap, fault,
 		      arg);
 	check_proxied(settings, "listen.cluster", &settings->cluster, fault,
 		      arg);

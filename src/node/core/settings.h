@@ -1,6 +1,7 @@
 /*
  * What an operator can set: filled by cmd/config from file and command line,
- * read by everybody below, never changed while the daemon runs.
+ * read by everybody below. A struct settings never changes: a reload makes a
+ * new one (node->settings).
  */
 #ifndef SERVER_SETTINGS_H
 #define SERVER_SETTINGS_H
@@ -20,10 +21,20 @@ enum settings_listen_option {
 	SETTINGS_TLS_OFFLOADED = 1 << 1, /* only with the one above */
 };
 
+/* The file of a Unix socket. Zeroed: the daemon's user and group, 0660. */
+struct settings_socket {
+	bool has_owner;
+	bool has_group;
+	uint32_t owner;
+	uint32_t group;
+	unsigned mode;
+};
+
 /* "127.0.0.1:143", "[::1]:143", "*:143", "unix:/run/murder/lmtp.sock". */
 struct settings_listen {
 	char *addresses[SETTINGS_LISTEN_MAX]; /* owned */
 	unsigned options[SETTINGS_LISTEN_MAX];
+	struct settings_socket sockets[SETTINGS_LISTEN_MAX];
 	unsigned count;
 };
 
@@ -42,6 +53,12 @@ struct settings_proxy {
 	struct settings_networks trusted;     /* may send a PROXY header */
 	struct settings_networks id_networks; /* may name their client by ID */
 	uint64_t timeout_ms;                  /* for a PROXY header */
+};
+
+/* TCP clients of listen.auth and listen.socketmap. */
+struct settings_mta {
+	struct settings_networks trusted; /* none: loopback */
+	bool tls;                         /* implicit TLS */
 };
 
 /* Certificates with their keys. */
@@ -85,6 +102,10 @@ struct settings {
 	struct settings_listen mupdate; /* STARTTLS offered */
 	struct settings_listen cluster; /* other nodes (peers.h) */
 	struct settings_listen monitor; /* HTTP */
+
+	struct settings_listen auth; /* Dovecot's authentication protocol */
+	struct settings_listen socketmap; /* Postfix's table lookups */
+	struct settings_mta mta;
 
 	struct settings_proxy proxy;
 	char *nginx_secret_file;  /* NULL: /nginx/auth refuses everything */

@@ -12,6 +12,7 @@ enum err listen_open(const struct node *node,
 {
 	const struct settings_proxy *proxies = &node->settings->proxy;
 	const char *address = service->listen->addresses[index];
+	const struct settings_socket *file = &service->listen->sockets[index];
 	unsigned options = service->listen->options[index];
 	const struct io_proxy_config proxy = {
 		.name = service->name,
@@ -22,7 +23,11 @@ enum err listen_open(const struct node *node,
 	};
 	struct io_listener_config config = {
 		.fd = -1,
-		.mode = 0660,
+		.mode = file->mode ? file->mode : 0660,
+		.has_owner = file->has_owner,
+		.has_group = file->has_group,
+		.owner = file->owner,
+		.group = file->group,
 		.gate = service->gate,
 		.refuses = service->refuses,
 		.proxy = options & SETTINGS_PROXY_PROTOCOL ? &proxy : NULL,

@@ -1,0 +1,123 @@
+/*
+ * The table of settings (config_schema.h). A new setting is one row.
+ *
+ * The third column names the member of struct settings:
+ *
+ *   LIVE     A reload applies it. Its users read node->settings each time, or
+ *            subscribe to NODE_EVENT_RELOADED.
+ *   RESTART  A reload keeps the old value, and reports that.
+ */
+#include "cmd/config_schema.h"
+
+#include "base/attr.h"
+#include "node/core/settings.h"
+
+#define LIVE(member) offsetof(struct settings, member), CONFIG_LIVE
+#define RESTART(member) offsetof(struct settings, member), CONFIG_RESTART
+
+const struct config_row config_schema[] = {
+	{ "data", CONFIG_PATH, RESTART(data), NULL, NULL },
+	{ "admin_socket", CONFIG_PATH, RESTART(admin_socket), NULL, NULL },
+	{ "hostname", CONFIG_TEXT, RESTART(hostname), NULL, NULL },
+	{ "listen.imap", CONFIG_LISTEN, RESTART(imap), NULL, NULL },
+	{ "listen.imaps", CONFIG_LISTEN, RESTART(imaps), NULL, NULL },
+	{ "listen.lmtp", CONFIG_LISTEN, RESTART(lmtp), NULL, NULL },
+	{ "listen.mupdate", CONFIG_LISTEN, RESTART(mupdate), NULL, NULL },
+	{ "listen.cluster", CONFIG_LISTEN, RESTART(cluster), NULL, NULL },
+	{ "listen.monitor", CONFIG_LISTEN, RESTART(monitor), NULL, NULL },
+	{ "listen.auth", CONFIG_LISTEN, RESTART(auth), NULL, NULL },
+	{ "listen.socketmap", CONFIG_LISTEN, RESTART(socketmap), NULL, NULL },
+	{ "mta.trusted_networks", CONFIG_NETWORKS, LIVE(mta.trusted), NULL,
+	  NULL },
+	{ "mta.tls", CONFIG_BOOL, LIVE(mta.tls), NULL, NULL },
+	{ "proxy.trusted_networks", CONFIG_NETWORKS, RESTART(proxy.trusted),
+	  NULL, NULL },
+	{ "proxy.id_networks", CONFIG_NETWORKS, LIVE(proxy.id_networks), NULL,
+	  NULL },
+	{ "proxy.timeout", CONFIG_DURATION, RESTART(proxy.timeout_ms), "1s",
+	  "1m" },
+	{ "nginx.secret_file", CONFIG_PATH, LIVE(nginx_secret_file), NULL,
+	  NULL },
+	{ "nginx.imap_address", CONFIG_TEXT, RESTART(nginx_imap_address), NULL,
+	  NULL },
+	{ "cluster_address", CONFIG_TEXT, RESTART(cluster_address), NULL,
+	  NULL },
+	{ "tls.certificate", CONFIG_TEXT, LIVE(tls_certificate), NULL, NULL },
+	{ "tls.key", CONFIG_TEXT, LIVE(tls_key), NULL, NULL },
+	{ "tls.certificates", CONFIG_PAIRS, LIVE(tls_more), NULL, NULL },
+	{ "tls.client_ca", CONFIG_PATH, RESTART(tls_client_ca), NULL, NULL },
+	{ "message_max", CONFIG_SIZE, LIVE(message_max), "1K", "1G" },
+	{ "login.plain_without_tls", CONFIG_BOOL, LIVE(plain_without_tls), NULL,
+	  NULL },
+	{ "login.timeout", CONFIG_DURATION, LIVE(login_timeout_ms), "1s",
+	  "1d" },
+	{ "login.delay", CONFIG_DURATION, LIVE(login_delay_ms), "0s", "1m" },
+	{ "login.remember", CONFIG_DURATION, LIVE(login_remember_ms), "0s",
+	  "1h" },
+	{ "login.failures_per_connection", CONFIG_COUNT,
+	  LIVE(login_failures_per_connection), "0", "1000" },
+	{ "login.failures_per_user", CONFIG_COUNT,
+	  LIVE(login_failures_per_user), "0", "100000" },
+	{ "login.failures_per_address", CONFIG_COUNT,
+	  LIVE(login_failures_per_address), "0", "100000" },
+	{ "login.learn", CONFIG_BOOL, LIVE(login_learn), NULL, NULL },
+	{ "login.scram_with_backends", CONFIG_BOOL,
+	  LIVE(login_scram_with_backends), NULL, NULL },
+	{ "login.stale_max", CONFIG_DURATION, LIVE(login_stale_max_ms), "0s",
+	  "30d" },
+	{ "idle_timeout", CONFIG_DURATION, LIVE(idle_timeout_ms), "1s", "7d" },
+	{ "idle_notify", CONFIG_DURATION, LIVE(idle_notify_ms), "0s", "1h" },
+	{ "namespace.altnamespace", CONFIG_BOOL, RESTART(altnamespace), NULL,
+	  NULL },
+	{ "namespace.separator", CONFIG_OCTET, RESTART(separator), "/.", NULL },
+	{ "namespace.others", CONFIG_TEXT, RESTART(others_prefix), NULL, NULL },
+	{ "namespace.shared", CONFIG_TEXT, RESTART(shared_prefix), NULL, NULL },
+	{ "default_domain", CONFIG_TEXT, RESTART(default_domain), NULL, NULL },
+	{ "stale_sharing", CONFIG_BOOL, LIVE(stale_sharing), NULL, NULL },
+	{ "lmtp.detail_separator", CONFIG_OCTET, LIVE(detail_separator), "+-=#",
+	  NULL },
+	{ "lmtp.domains", CONFIG_DOMAINS, LIVE(lmtp_domains), NULL, NULL },
+	{ "lmtp.duplicate_window", CONFIG_DURATION, LIVE(duplicate_window_ms),
+	  "0s", "7d" },
+	{ "master.address", CONFIG_TEXT, LIVE(master_address), NULL, NULL },
+	{ "master.user", CONFIG_TEXT, LIVE(master_user), NULL, NULL },
+	{ "master.password_file", CONFIG_PATH, LIVE(master_password_file), NULL,
+	  NULL },
+	{ "master.tls", CONFIG_BOOL, LIVE(master_tls), NULL, NULL },
+	{ "master.interval", CONFIG_DURATION, LIVE(master_interval_ms), "0s",
+	  "365d" },
+	{ "master.imap_port", CONFIG_COUNT, LIVE(master_imap_port), "1",
+	  "65535" },
+	{ "limits.connections", CONFIG_COUNT, LIVE(limits.connections), "1",
+	  "10000000" },
+	{ "limits.connections_per_address", CONFIG_COUNT,
+	  LIVE(limits.connections_per_address), "1", "10000000" },
+	{ "limits.connections_per_user", CONFIG_COUNT,
+	  LIVE(limits.connections_per_user), "1", "10000000" },
+	{ "limits.uploads", CONFIG_COUNT, LIVE(limits.uploads), "1", "896" },
+	{ "limits.uploads_per_user", CONFIG_COUNT,
+	  LIVE(limits.uploads_per_user), "1", "896" },
+	{ "limits.upload_timeout", CONFIG_DURATION,
+	  LIVE(limits.upload_timeout_ms), "1s", "1d" },
+	{ "limits.trusted_networks", CONFIG_NETWORKS, LIVE(limits.trusted),
+	  NULL, NULL },
+	{ "threads.sessions", CONFIG_COUNT, RESTART(session_loops), "0",
+	  "256" },
+	{ "threads.workers", CONFIG_COUNT, RESTART(workers), "0", "256" },
+	{ "store.map_size", CONFIG_SIZE, RESTART(map_size), "16M", "16T" },
+	{ "store.wal_segment", CONFIG_SIZE, RESTART(wal_segment), "64K", "1G" },
+	{ "store.wal_keep", CONFIG_SIZE, RESTART(wal_keep), "0", "16T" },
+	{ "store.fill_limit", CONFIG_COUNT, RESTART(fill_limit), "10", "99" },
+	{ "store.space_min", CONFIG_SIZE, RESTART(space_min), "1M", "16T" },
+	{ "store.scrub", CONFIG_DURATION, RESTART(scrub_ms), "1h", "365d" },
+	{ "store.keep_deleted", CONFIG_DURATION, LIVE(keep_deleted_ms), "0s",
+	  "365d" },
+	{ "store.import_rate", CONFIG_SIZE, RESTART(import_rate), "0", "16T" },
+	{ "mail_groups", CONFIG_COUNT, RESTART(mail_groups), "1", "1023" },
+	{ "log_level", CONFIG_LEVEL, LIVE(log_level), NULL, NULL },
+};
+
+const size_t config_schema_count = ARRAY_LEN(config_schema);
+
+_Static_assert(ARRAY_LEN(config_schema) <= CONFIG_ROWS_MAX,
+	       "raise CONFIG_ROWS_MAX");
