@@ -6,4 +6,5 @@ src_cluster_libcluster_a_SOURCES =
 
 include $(srcdir)/src/cluster/mailgroup/local.mk
 include $(srcdir)/src/cluster/directory/local.mk
+include $(srcdir)/src/cluster/access/local.mk
 include $(srcdir)/src/cluster/plan/local.mk

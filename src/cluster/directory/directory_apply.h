@@ -66,6 +66,11 @@ void directory_apply_migration_stage(struct directory_apply *a);
 void directory_apply_migration_hold(struct directory_apply *a);
 void directory_apply_migration_switch(struct directory_apply *a);
 void directory_apply_migration_abort(struct directory_apply *a);
+void directory_apply_roster_edit(struct directory_apply *a);
+void directory_apply_roster_sync(struct directory_apply *a);
+void directory_apply_domain_set(struct directory_apply *a);
+void directory_apply_user_rename(struct directory_apply *a);
+void directory_apply_logins_note(struct directory_apply *a);
 
 /* ---- directory_fsm.c ---- */
 
@@ -130,6 +135,13 @@ void directory_member_insert(struct directory_apply *a,
 must_use enum err
 directory_login_insert(struct directory_apply *a,
 		       const struct directory_user_add *login);
+
+/*
+ * Removes from all ACLs what is left of a removed user of this name. INUSE: it
+ * is too much for one command, and nothing was written.
+ */
+must_use enum err directory_forget_before(struct directory_apply *a,
+					  struct slice name);
 
 /* ---- directory_tree.c ---- */
 
@@ -219,6 +231,11 @@ void directory_mailbox_insert(struct directory_apply *a,
 			      const struct directory_mailbox *mailbox);
 void directory_mailbox_remove(struct directory_apply *a,
 			      const struct directory_mailbox *mailbox);
+
+/* Replaces the ACL of a local mailbox, and its index rows. */
+void directory_mailbox_set_acl(struct directory_apply *a,
+			       struct directory_mailbox *mailbox,
+			       struct slice acl);
 
 /* Special uses of a user's mailbox, on and off. */
 void directory_uses_set(struct directory_user *user, uint8_t uses,

@@ -10,11 +10,13 @@
 
 #include "base/panic.h"
 #include "cluster/directory/backend_row.h"
+#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/directory_result.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/directory_move.h"
+#include "cluster/directory/people.h"
 
 /* ---- fields that several have ---- */
 
@@ -459,33 +461,15 @@ static void migration_abort_fields(struct codec *codec,
 	codec_var64(codec, &command->token);
 }
 
-#define COMMAND_DEFINE(x)                                                    \
-	enum err directory_##x##_encode(const struct directory_##x *command, \
-					struct buf *out)                     \
-	{                                                                    \
-		struct directory_##x fields = *command;                      \
-		struct codec codec = codec_encoder(out, COMMAND_MAX);        \
-                                                                             \
-		x##_fields(&codec, &fields);                                 \
-		return codec_end(&codec);                                    \
-	}                                                                    \
-                                                                             \
-	enum err directory_##x##_decode(struct slice body,                   \
-					struct directory_##x *command_r)     \
-	{                                                                    \
-		struct codec codec = codec_decoder(body, NULL);              \
-                                                                             \
-		memset(command_r, 0, sizeof(*command_r));                    \
-		x##_fields(&codec, command_r);                               \
-		return codec_end(&codec);                                    \
-	}                                                                    \
-                                                                             \
-	static enum err x##_check(struct slice body)                         \
-	{                                                                    \
-		struct directory_##x command;                                \
-                                                                             \
-		return directory_##x##_decode(body, &command);               \
+#define CHECK_DEFINE(x)                                        \
+	static enum err x##_check(struct slice body)           \
+	{                                                      \
+		struct directory_##x command;                  \
+                                                               \
+		return directory_##x##_decode(body, &command); \
 	}
+
+#define COMMAND_DEFINE(x) DIRECTORY_CODEC_DEFINE(x) CHECK_DEFINE(x)
 
 COMMAND_DEFINE(create)
 COMMAND_DEFINE(delete)
@@ -523,12 +507,13 @@ COMMAND_DEFINE(migration_hold)
 COMMAND_DEFINE(migration_switch)
 COMMAND_DEFINE(migration_abort)
 
-static enum err move_user_check(struct slice body)
-{
-	struct directory_move_user command;
-
-	return directory_move_user_decode(body, &command);
-}
+/* Commands whose fields are in other files. */
+CHECK_DEFINE(move_user)
+CHECK_DEFINE(roster_edit)
+CHECK_DEFINE(roster_sync)
+CHECK_DEFINE(domain_set)
+CHECK_DEFINE(user_rename)
+CHECK_DEFINE(logins_note)
 
 static const struct {
 	const char *name;

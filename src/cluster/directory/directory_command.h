@@ -96,7 +96,17 @@ enum directory_space {
 	  describe_migration_switch, "MIGRATION_SWITCH")                      \
 	X(MIGRATION_ABORT, 99, 6, FREES, migration_abort,                     \
 	  describe_migration_abort, "MIGRATION_ABORT")                        \
-	X(MOVE_USER, 100, 6, FREES, move_user, move_user, "MOVE_USER")
+	X(MOVE_USER, 100, 6, FREES, move_user, move_user, "MOVE_USER")        \
+	X(ROSTER_EDIT, 101, 7, KEEPS, roster_edit,                            \
+	  describe_roster_edit, "ROSTER_EDIT")                                \
+	X(ROSTER_SYNC, 102, 7, KEEPS, roster_sync,                            \
+	  describe_roster_sync, "ROSTER_SYNC")                                \
+	X(DOMAIN_SET, 103, 7, KEEPS, domain_set,                              \
+	  describe_domain_set, "DOMAIN_SET")                                  \
+	X(USER_RENAME, 104, 7, KEEPS, user_rename,                            \
+	  describe_user_rename, "USER_RENAME")                                \
+	X(LOGINS_NOTE, 105, 7, GROWS, logins_note,                            \
+	  describe_logins_note, "LOGINS_NOTE")
 /* clang-format on */
 
 enum directory_command_kind {

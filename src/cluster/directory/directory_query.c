@@ -35,6 +35,18 @@ static bool walk_next(struct directory_walk *walk)
 	return store_cursor_in(&walk->cursor, store_key_slice(&walk->prefix));
 }
 
+void directory_walk_begin(struct directory_walk *walk, struct store_txn *txn,
+			  unsigned table, struct slice prefix,
+			  struct slice from)
+{
+	walk_begin(walk, txn, table, prefix, from);
+}
+
+bool directory_walk_step(struct directory_walk *walk)
+{
+	return walk_next(walk);
+}
+
 void directory_walk_end(struct directory_walk *walk)
 {
 	store_cursor_fini(&walk->cursor);

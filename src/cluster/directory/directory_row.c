@@ -14,6 +14,7 @@ const char *const directory_table_names[DIRECTORY_TABLES] = {
 	"counter", "member",       "group",   "mailbox",   "by_id",   "by_acl",
 	"user",    "subscription", "intent",  "change",    "setting", "token",
 	"grant",   "backend",      "account", "migration", "staged",  "adopted",
+	"roster",  "by_user",      "domain",  "history",
 };
 
 /* ---- keys ---- */

@@ -29,6 +29,10 @@ enum directory_table {
 	DIRECTORY_TABLE_MIGRATION,    /* top name */
 	DIRECTORY_TABLE_STAGED,       /* migration id, name */
 	DIRECTORY_TABLE_ADOPTED,      /* UIDVALIDITY, name -> mailbox id */
+	DIRECTORY_TABLE_ROSTER,       /* kind, domain, local part, user */
+	DIRECTORY_TABLE_BY_USER,      /* kind, user, roster */
+	DIRECTORY_TABLE_DOMAIN,       /* name */
+	DIRECTORY_TABLE_HISTORY,      /* user id */
 	DIRECTORY_TABLE_END,
 };
 
@@ -79,6 +83,14 @@ directory_mailbox_is_indexed(const struct directory_mailbox *mailbox)
 {
 	return mailbox->group != 0;
 }
+
+/* Walks the rows whose key begins with `prefix`, from `from` on. */
+void directory_walk_begin(struct directory_walk *walk, struct store_txn *txn,
+			  unsigned table, struct slice prefix,
+			  struct slice from);
+
+/* Moves walk->cursor to the next such row; false: there is none. */
+bool directory_walk_step(struct directory_walk *walk);
 
 /* A row under the cursor: for walks and verify. */
 bool directory_mailbox_of_row(struct store_txn *txn,

@@ -285,6 +285,16 @@ void directory_mailbox_remove(struct directory_apply *a,
 	directory_mailbox_gone(a, mailbox->name, mailbox->id);
 }
 
+void directory_mailbox_set_acl(struct directory_apply *a,
+			       struct directory_mailbox *mailbox,
+			       struct slice acl)
+{
+	by_acl_del(a, mailbox);
+	mailbox->acl = acl;
+	mailbox->changed_index = a->at->index;
+	directory_mailbox_insert(a, mailbox);
+}
+
 struct directory_mailbox
 directory_mailbox_make(struct directory_apply *a,
 		       const struct directory_place *place, struct slice name,

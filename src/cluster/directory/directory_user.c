@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/people_row.h"
 #include "cluster/directory/user_lookup.h"
 
 /* ---- the lists of others ---- */
@@ -91,7 +92,7 @@ static bool is_being_forgotten(struct directory_apply *a, struct slice name)
  * of that one must not take what is given to him: so it is done now. Rights
  * that were given to a name before it is anybody's stay.
  */
-static enum err forget_before(struct directory_apply *a, struct slice name)
+enum err directory_forget_before(struct directory_apply *a, struct slice name)
 {
 	uint64_t *ids = arena_zalloc(a->arena, COMMAND_ROWS_MAX, sizeof(*ids));
 	bool more;
@@ -187,7 +188,7 @@ void directory_apply_user_add(struct directory_apply *a)
 	if (err == ERR_NONE)
 		err = user_add_look(a, &command, buf_slice(&inbox), &place);
 	if (err == ERR_NONE)
-		err = forget_before(a, command.name);
+		err = directory_forget_before(a, command.name);
 	if (err != ERR_NONE)
 		directory_refuse(a, err);
 	else
@@ -204,7 +205,7 @@ enum err directory_login_insert(struct directory_apply *a,
 	MUST(!wants_inbox(a));
 	err = user_add_look(a, login, SLICE_NONE, &place);
 	if (err == ERR_NONE)
-		err = forget_before(a, login->name);
+		err = directory_forget_before(a, login->name);
 	if (err == ERR_NONE)
 		user_add_write(a, login, SLICE_NONE, &place);
 	return err;
@@ -341,6 +342,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 		.name = r->user.name,
 	};
 	struct store_key key = directory_name_key(r->user.name);
+	struct store_key id = directory_number_key(r->user.id);
 
 	for (uint32_t i = 0; i < r->count; i++)
 		directory_mailbox_remove(a, &r->mailboxes[i]);
@@ -349,6 +351,8 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	store_del(a->txn, DIRECTORY_TABLE_USER, store_key_slice(&key));
 	store_del(a->txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key));
 	store_del(a->txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key));
+	store_del(a->txn, DIRECTORY_TABLE_HISTORY, store_key_slice(&id));
+	directory_rosters_follow(a, r->user.name, SLICE_NONE);
 	directory_homes_add(a, r->user.group, -1);
 	removal_purge(a, r);
 	(void)directory_new_intent(a, &forget);

@@ -8,6 +8,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory.h \
 	src/cluster/directory/directory_apply.h \
 	src/cluster/directory/directory_backend.c \
+	src/cluster/directory/directory_codec.h \
 	src/cluster/directory/directory_command.c \
 	src/cluster/directory/directory_command.h \
 	src/cluster/directory/directory_deleted.c \
@@ -24,6 +25,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_query.c \
 	src/cluster/directory/directory_rename.c \
 	src/cluster/directory/directory_result.h \
+	src/cluster/directory/directory_roster.c \
 	src/cluster/directory/directory_row.c \
 	src/cluster/directory/directory_row.h \
 	src/cluster/directory/directory_row_node.c \
@@ -31,6 +33,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_switch.c \
 	src/cluster/directory/directory_tree.c \
 	src/cluster/directory/directory_user.c \
+	src/cluster/directory/directory_user_rename.c \
 	src/cluster/directory/directory_verify.c \
 	src/cluster/directory/directory_verify.h \
 	src/cluster/directory/directory_verify_node.c \
@@ -45,8 +48,12 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/names_verify.c \
 	src/cluster/directory/names_verify.h \
 	src/cluster/directory/namespace.c src/cluster/directory/namespace.h \
+	src/cluster/directory/people.h \
+	src/cluster/directory/people_command.c \
+	src/cluster/directory/people_row.c src/cluster/directory/people_row.h \
 	src/cluster/directory/rights.c src/cluster/directory/rights.h \
 	src/cluster/directory/roles.c src/cluster/directory/roles.h \
+	src/cluster/directory/roster.h \
 	src/cluster/directory/spelling.c src/cluster/directory/spelling.h \
 	src/cluster/directory/uidvalidity.c \
 	src/cluster/directory/user_lookup.c \

@@ -12,6 +12,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/plan/describe_adopt.h"
+#include "cluster/plan/describe_people.h"
 #include "cluster/directory/directory_move.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 

@@ -3,6 +3,8 @@
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/describe.c src/cluster/plan/describe.h \
 	src/cluster/plan/describe_adopt.c src/cluster/plan/describe_adopt.h \
+	src/cluster/plan/describe_people.c \
+	src/cluster/plan/describe_people.h \
 	src/cluster/plan/order.c src/cluster/plan/order.h \
 	src/cluster/plan/overview.c src/cluster/plan/overview.h \
 	src/cluster/plan/overview_advice.c \

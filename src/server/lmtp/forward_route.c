@@ -6,7 +6,7 @@
 #include "server/lmtp/forward_route.h"
 
 #include "server/foreign/route.h"
-#include "server/lmtp/op_deliver.h"
+#include "server/recipient/recipient.h"
 
 struct lookup {
 	const struct settings *settings;
@@ -66,8 +66,8 @@ static bool find_recorded(struct lookup *lookup, struct slice address)
 	struct directory_user user;
 	struct slice detail;
 
-	if (!deliver_find_user(lookup->settings, lookup->txn, address, &user,
-			       &detail))
+	if (!recipient_find_user(lookup->settings, lookup->txn, address, &user,
+				 &detail))
 		return false;
 	if (user.enabled)
 		route->home = directory_user_home(lookup->txn, user.name,
@@ -105,7 +105,8 @@ static bool find_inbox(struct lookup *lookup)
 	uint8_t separator = (uint8_t)lookup->settings->detail_separator;
 	struct slice local = lookup->local;
 	bool bare = lookup->domain.len > 0 &&
-		    deliver_accepts_domain(lookup->settings, lookup->domain);
+		    recipient_accepts_domain(lookup->settings, lookup->txn,
+					     lookup->domain);
 
 	if (slice_find(local, '@') < local.len)
 		return false;
@@ -123,8 +124,8 @@ static bool find_shared(struct lookup *lookup, struct slice address)
 	struct forward_route *route = lookup->route;
 	struct directory_mailbox mailbox;
 
-	if (!deliver_find_shared(lookup->settings, lookup->txn, address,
-				 lookup->arena, &mailbox))
+	if (!recipient_find_shared(lookup->settings, lookup->txn, address,
+				   lookup->arena, &mailbox))
 		return false;
 	route->home =
 		directory_mailbox_home(lookup->txn, &mailbox, &route->backend);

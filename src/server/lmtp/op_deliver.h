@@ -34,22 +34,4 @@ struct deliver_target {
 /* The ask RECIPIENT, on its own (op_recipient.c). */
 void deliver_recipient(struct lmtp_link *link, struct lmtp_ask *ask);
 
-/* The user with a record whom an address means, and its detail. */
-bool deliver_find_user(const struct settings *settings, struct store_txn *txn,
-		       struct slice address, struct directory_user *user_r,
-		       struct slice *detail_r);
-
-/*
- * The shared folder, local or foreign, that an address means in the form of
- * Cyrus: +news.local@example.org or +news/local@example.org. Its name is in
- * `arena`.
- */
-bool deliver_find_shared(const struct settings *settings, struct store_txn *txn,
-			 struct slice address, struct arena *arena,
-			 struct directory_mailbox *mailbox_r);
-
-/* Do users without a domain get mail for this one? */
-bool deliver_accepts_domain(const struct settings *settings,
-			    struct slice domain);
-
 #endif

@@ -9,15 +9,13 @@
  * has his INBOX in quarantine gets his mail when it is back: the sender keeps
  * it.
  */
-#include "base/letter_case.h"
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
-#include "cluster/directory/user_lookup.h"
 #include "imap/utf7.h"
-#include "lmtp/idn.h"
 #include "node/core/node.h"
 #include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
+#include "server/recipient/recipient.h"
 #include "node/core/user_names.h"
 
 struct recipient_op {
@@ -35,92 +33,6 @@ static void recipient_answer(struct task *task)
 
 	mem_free(op);
 	lmtp_link_answer(link, ask);
-}
-
-/* ---- the user ---- */
-
-bool deliver_accepts_domain(const struct settings *settings,
-			    struct slice domain)
-{
-	const struct settings_domains *domains = &settings->lmtp_domains;
-
-	for (unsigned i = 0; i < domains->count; i++)
-		if (letter_case_eq(domain, slice_str(domains->at[i])))
-			return true;
-	return domains->count == 0;
-}
-
-static bool find_qualified(const struct settings *settings,
-			   struct store_txn *txn, struct slice local,
-			   struct slice domain, struct directory_user *user_r)
-{
-	struct buf name = { 0 };
-	bool found;
-
-	buf_add_slice(&name, local);
-	if (domain.len > 0) {
-		buf_add_octet(&name, '@');
-		buf_add_slice(&name, domain);
-	}
-	found = user_names_resolve(settings, txn, buf_slice(&name), user_r);
-	buf_fini(&name);
-	return found;
-}
-
-/*
- * `john@example.org`, else `john`. The domain is empty for <Postmaster>. An
- * internationalized domain is tried in both of its forms.
- */
-static bool find_in_domain(const struct settings *settings,
-			   struct store_txn *txn, struct slice local,
-			   struct slice domain, struct directory_user *user_r)
-{
-	struct buf other = { 0 };
-	bool accepted;
-	bool found;
-
-	/* A quoted "john@example.org"@example.net is not john@example.org. */
-	if (slice_find(local, '@') < local.len)
-		return false;
-	found = find_qualified(settings, txn, local, domain, user_r);
-	accepted = domain.len > 0 && deliver_accepts_domain(settings, domain);
-	if (!found && idn_add_other_form(domain, &other)) {
-		found = find_qualified(settings, txn, local, buf_slice(&other),
-				       user_r);
-		accepted |= deliver_accepts_domain(settings, buf_slice(&other));
-	}
-	buf_fini(&other);
-	return found || (accepted && directory_user_resolve(
-					     txn, local, SLICE_NONE, user_r));
-}
-
-/*
- * A user's name may contain the detail separator, so the longest name wins: the
- * whole local part, then what precedes each separator from the right.
- */
-bool deliver_find_user(const struct settings *settings, struct store_txn *txn,
-		       struct slice address, struct directory_user *user_r,
-		       struct slice *detail_r)
-{
-	uint8_t separator = (uint8_t)settings->detail_separator;
-	struct slice local;
-	struct slice domain;
-
-	names_split_user(address, &local, &domain);
-	if (domain.len > 1)
-		(void)slice_cut_end(&domain, '.'); /* the root of the DNS */
-	for (size_t len = slice_first(local, NAMES_USER_MAX).len; len > 0;
-	     len--) {
-		bool whole = len == local.len;
-
-		if (!whole && local.data[len] != separator)
-			continue;
-		*detail_r = whole ? SLICE_NONE : slice_from(local, len + 1);
-		if (find_in_domain(settings, txn, slice_first(local, len),
-				   domain, user_r))
-			return true;
-	}
-	return false;
 }
 
 /* ---- the folder ---- */
@@ -193,46 +105,6 @@ static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
 
 /* ---- shared folders ---- */
 
-static bool find_shared_in(struct store_txn *txn, struct slice folder,
-			   struct slice domain, struct arena *arena,
-			   struct directory_mailbox *mailbox_r)
-{
-	bool has_slash = slice_find(folder, '/') < folder.len;
-	struct buf text = { 0 };
-	struct slice name;
-
-	if (domain.len > 0)
-		buf_printf(&text, "%.*s!", SLICE_FMT(domain));
-	for (size_t i = 0; i < folder.len; i++) {
-		uint8_t c = folder.data[i];
-
-		if (has_slash && (c == '.' || c == '/'))
-			c = c == '.' ? '^' : '.';
-		buf_add_octet(&text, c);
-	}
-	name = arena_slice(arena, buf_slice(&text));
-	buf_fini(&text);
-	return !names_is_personal(name) &&
-	       directory_mailbox_find(txn, name, mailbox_r);
-}
-
-bool deliver_find_shared(const struct settings *settings, struct store_txn *txn,
-			 struct slice address, struct arena *arena,
-			 struct directory_mailbox *mailbox_r)
-{
-	struct slice folder;
-	struct slice domain;
-
-	if (!slice_has_prefix(address, SLICE_LIT("+")))
-		return false;
-	names_split_user(slice_from(address, 1), &folder, &domain);
-	if (folder.len == 0 || slice_find(folder, '!') < folder.len)
-		return false;
-	return find_shared_in(txn, folder, domain, arena, mailbox_r) ||
-	       (deliver_accepts_domain(settings, domain) &&
-		find_shared_in(txn, folder, SLICE_NONE, arena, mailbox_r));
-}
-
 /* As in Cyrus, a folder takes mail if anyone has the right to post. */
 static enum err find_shared_target(struct recipient_op *op,
 				   struct store_txn *txn)
@@ -242,8 +114,8 @@ static enum err find_shared_target(struct recipient_op *op,
 	struct directory_mailbox mailbox;
 	struct deliver_target *target;
 
-	if (!deliver_find_shared(op->link->loop->node->settings, txn,
-				 ask->address, ask->ask.arena, &mailbox) ||
+	if (!recipient_find_shared(op->link->loop->node->settings, txn,
+				   ask->address, ask->ask.arena, &mailbox) ||
 	    mailbox.group == 0 ||
 	    !(directory_rights(&mailbox, &anonymous) & RIGHT_POST))
 		return ERR_NOTFOUND;
@@ -268,7 +140,7 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 	struct deliver_target *target;
 	struct slice detail;
 
-	if (!deliver_find_user(settings, txn, ask->address, &user, &detail))
+	if (!recipient_find_user(settings, txn, ask->address, &user, &detail))
 		return find_shared_target(op, txn);
 	if (!user.enabled)
 		return ERR_DISABLED;
@@ -305,7 +177,7 @@ static bool try_forward(struct recipient_op *op, struct store_txn *txn,
 	return false;
 }
 
-static void recipient_find(struct read_index *read)
+static void recipient_look_up(struct read_index *read)
 {
 	struct recipient_op *op = read->owner;
 	struct replica *directory = node_directory(op->link->loop->node);
@@ -338,5 +210,5 @@ void deliver_recipient(struct lmtp_link *link, struct lmtp_ask *ask)
 	op->read.home = link->loop->executor;
 	op->read.owner = op;
 	replica_read_index(node_directory(link->loop->node), &op->read,
-			   recipient_find);
+			   recipient_look_up);
 }

@@ -1,0 +1,66 @@
+/*
+ * The questions of domains.h.
+ */
+#include "cluster/access/domains.h"
+
+#include "base/letter_case.h"
+#include "cluster/directory/backends.h"
+#include "cluster/directory/directory_row.h"
+#include "cluster/directory/spelling.h"
+
+bool domain_is_separate(struct store_txn *txn, struct slice domain)
+{
+	struct buf name = { 0 };
+	bool added;
+
+	if (domain.len == 0 || !directory_has_domains(txn))
+		return false;
+	letter_case_fold(domain, &name);
+	added = directory_domain_is_added(txn, buf_slice(&name));
+	buf_fini(&name);
+	return added;
+}
+
+static void note_found(void *arg, struct slice spelling unused_arg)
+{
+	*(bool *)arg = true;
+}
+
+bool domain_is_in_use(struct store_txn *txn, struct slice domain)
+{
+	struct buf name = { 0 };
+	bool found;
+	const struct spelling_search search = {
+		.table = DIRECTORY_TABLE_MAILBOX,
+		.name = domain,
+		.end = '!',
+		.found = note_found,
+		.arg = &found,
+	};
+
+	if (domain.len == 0 || domain.len > ROSTER_NAME_MAX)
+		return false;
+	letter_case_fold(domain, &name);
+	found = roster_domain_has_alias(txn, buf_slice(&name));
+	buf_fini(&name);
+	if (!found)
+		(void)spelling_search(txn, &search);
+	return found;
+}
+
+bool domain_is_administered_by(struct store_txn *txn, struct slice domain,
+			       struct slice default_domain, struct slice user)
+{
+	struct directory_account account;
+	struct buf name = { 0 };
+	bool administers;
+
+	directory_account_get(txn, user, &account);
+	if (account.admin || !directory_has_domains(txn))
+		return account.admin;
+	letter_case_fold(domain.len > 0 ? domain : default_domain, &name);
+	administers =
+		roster_sources(txn, ROSTER_DOMAIN, buf_slice(&name), user) != 0;
+	buf_fini(&name);
+	return administers;
+}

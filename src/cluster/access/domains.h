@@ -1,0 +1,22 @@
+/*
+ * Questions about domains as they are typed or appear in names, in any case.
+ */
+#ifndef CLUSTER_ACCESS_DOMAINS_H
+#define CLUSTER_ACCESS_DOMAINS_H
+
+#include "cluster/directory/roster.h"
+
+/* Was it added? "anyone" in an ACL then stops at its border. */
+bool domain_is_separate(struct store_txn *txn, struct slice domain);
+
+/* Has it a mailbox, here or on another server, or an alias? */
+bool domain_is_in_use(struct store_txn *txn, struct slice domain);
+
+/*
+ * Does `user` administer the domain: as an administrator of the cluster, or of
+ * this domain? An empty domain is the default domain.
+ */
+bool domain_is_administered_by(struct store_txn *txn, struct slice domain,
+			       struct slice default_domain, struct slice user);
+
+#endif

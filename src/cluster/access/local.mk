@@ -1,0 +1,6 @@
+# Who may do what: ACL groups, domains and administrators. It reads the
+# directory, and depends on a node's settings, so apply must not use it.
+
+src_cluster_libcluster_a_SOURCES += \
+	src/cluster/access/domains.c src/cluster/access/domains.h \
+	src/cluster/access/roster_name.c src/cluster/access/roster_name.h

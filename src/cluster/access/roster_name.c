@@ -1,0 +1,85 @@
+/*
+ * Normalises and checks the names of rosters.
+ */
+#include "cluster/access/roster_name.h"
+
+#include "base/letter_case.h"
+#include "base/printable.h"
+#include "base/unicode.h"
+#include "cluster/directory/name_rules.h"
+
+#define GROUP_PREFIX_LEN (sizeof(ROSTER_GROUP_PREFIX) - 1)
+
+static enum err check_domain(struct slice domain, struct buf *why)
+{
+	size_t start = why->len;
+	enum err err;
+
+	buf_add_str(why, "has a domain that ");
+	err = name_rules_domain(domain, why);
+	if (!err)
+		why->len = start;
+	return err;
+}
+
+static enum err check_alias(struct slice name, struct buf *why)
+{
+	enum err err = name_rules_identifier(name, why);
+	struct slice local;
+	struct slice domain;
+
+	if (err)
+		return err;
+	names_split_user(name, &local, &domain);
+	for (const char *c = " <>,;:\"\\@*"; *c != '\0'; c++) {
+		if (slice_find(local, (uint8_t)*c) == local.len)
+			continue;
+		buf_printf(why, "contains '%c'; write %s", *c,
+			   *c == '*' ? "@DOMAIN to catch all mail of a domain"
+				     : "a plain address");
+		return ERR_INVALID;
+	}
+	return local.len < name.len ? check_domain(domain, why) : ERR_NONE;
+}
+
+static enum err check_group(struct slice name, struct buf *why)
+{
+	if (name.len > NAMES_IDENTIFIER_MAX - GROUP_PREFIX_LEN) {
+		buf_printf(why, "is too long: %zu bytes; the limit is %zu",
+			   name.len, NAMES_IDENTIFIER_MAX - GROUP_PREFIX_LEN);
+		return ERR_LIMIT;
+	}
+	return name_rules_identifier(name, why);
+}
+
+static enum err check(enum roster_kind kind, struct slice name, struct buf *why)
+{
+	if (kind == ROSTER_ALIAS)
+		return check_alias(name, why);
+	return kind == ROSTER_GROUP ? check_group(name, why)
+				    : name_rules_domain(name, why);
+}
+
+enum err roster_name_prepare(enum roster_kind kind, struct slice typed,
+			     struct buf *out, struct buf *why)
+{
+	struct buf normal = { 0 };
+	size_t start = out->len;
+	enum err err;
+
+	if (kind == ROSTER_GROUP &&
+	    slice_has_prefix_nocase(typed, SLICE_LIT(ROSTER_GROUP_PREFIX)))
+		typed = slice_from(typed, GROUP_PREFIX_LEN);
+	if (unicode_nfkc(typed, &normal)) {
+		buf_add_str(why, "contains ");
+		(void)printable_add_fault(typed, why);
+		err = ERR_INVALID;
+	} else {
+		letter_case_fold(buf_slice(&normal), out);
+		err = check(kind, slice_from(buf_slice(out), start), why);
+	}
+	if (err)
+		out->len = start;
+	buf_fini(&normal);
+	return err;
+}

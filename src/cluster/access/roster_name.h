@@ -1,0 +1,17 @@
+/*
+ * The stored form of the names of aliases, ACL groups and domains. Pure.
+ */
+#ifndef CLUSTER_ACCESS_ROSTER_NAME_H
+#define CLUSTER_ACCESS_ROSTER_NAME_H
+
+#include "cluster/directory/roster.h"
+
+/*
+ * Appends the stored form of a typed name: normalised, in lower case, and for a
+ * group without "group:". On a refusal `out` is unchanged and the reason is
+ * appended to `why`, to follow "the name".
+ */
+must_use enum err roster_name_prepare(enum roster_kind kind, struct slice typed,
+				      struct buf *out, struct buf *why);
+
+#endif

@@ -1,0 +1,431 @@
+/*
+ * Applies USER_RENAME. It first collects every row that changes, in its new
+ * form, and refuses if one is not possible. Only then does it write.
+ */
+#include "cluster/directory/backend_row.h"
+#include "cluster/directory/directory_apply.h"
+#include "cluster/directory/directory_move.h"
+#include "cluster/directory/migration_row.h"
+#include "cluster/directory/people_row.h"
+#include "cluster/directory/user_lookup.h"
+
+struct subscription {
+	uint64_t user_id;
+	struct slice name;
+};
+
+struct user_renaming {
+	struct directory_user_rename command;
+	struct directory_user user;
+	struct slice old_inbox;
+	struct slice new_inbox;
+	struct slice identifiers; /* a list: all that mean the user */
+	struct buf mailboxes;     /* uint64_t ids; may repeat */
+	struct buf subscriptions; /* struct subscription */
+	struct buf acl;           /* scratch */
+};
+
+static struct slice inbox_of(struct directory_apply *a, struct slice user)
+{
+	struct buf name = { 0 };
+	struct slice inbox;
+
+	names_add_inbox(user, &name);
+	inbox = arena_slice(a->arena, buf_slice(&name));
+	buf_fini(&name);
+	return inbox;
+}
+
+static bool is_in_tree(const struct user_renaming *r, struct slice name)
+{
+	return slice_eq(name, r->old_inbox) ||
+	       names_is_below(name, r->old_inbox);
+}
+
+static bool name_fits(const struct user_renaming *r, struct slice name)
+{
+	return !is_in_tree(r, name) ||
+	       name.len - r->old_inbox.len + r->new_inbox.len <=
+		       NAMES_MAILBOX_MAX;
+}
+
+/* In the arena. */
+static struct slice new_name(struct directory_apply *a,
+			     const struct user_renaming *r, struct slice name)
+{
+	if (!is_in_tree(r, name))
+		return arena_slice(a->arena, name);
+	name = slice_from(name, r->old_inbox.len);
+	return slice_str(arena_printf(a->arena, "%.*s%.*s",
+				      SLICE_FMT(r->new_inbox),
+				      SLICE_FMT(name)));
+}
+
+static bool means_user(const struct user_renaming *r, struct slice identifier)
+{
+	struct slice list = r->identifiers;
+	struct slice name;
+
+	while (people_list_next(&list, &name))
+		if (slice_eq(name, identifier))
+			return true;
+	return false;
+}
+
+/* Sets r->acl. Entries that the new name has already are merged. */
+static enum err new_acl(struct user_renaming *r, struct slice acl)
+{
+	struct buf merged = { 0 };
+	struct acl_entry entry;
+	enum err err = ERR_NONE;
+
+	buf_clear(&r->acl);
+	while (!err && acl_next(&acl, &entry)) {
+		if (means_user(r, entry.identifier))
+			entry.identifier = r->command.to;
+		if (!slice_eq(entry.identifier, r->command.to)) {
+			acl_add_entry(&entry, &r->acl);
+			continue;
+		}
+		buf_clear(&merged);
+		err = acl_set(buf_slice(&r->acl), &entry, ACL_ADD, &merged);
+		buf_clear(&r->acl);
+		buf_add_slice(&r->acl, buf_slice(&merged));
+	}
+	buf_fini(&merged);
+	return r->acl.len > ACL_MAX ? ERR_LIMIT : err;
+}
+
+/* ---- collecting ---- */
+
+static enum err add_mailbox(struct user_renaming *r,
+			    const struct directory_mailbox *mailbox)
+{
+	if (mailbox->group == 0)
+		return ERR_CANNOT;
+	if (!name_fits(r, mailbox->name) ||
+	    r->mailboxes.len == PEOPLE_RENAME_ROWS_MAX * sizeof(uint64_t))
+		return ERR_LIMIT;
+	buf_add(&r->mailboxes, &mailbox->id, sizeof(mailbox->id));
+	return new_acl(r, mailbox->acl);
+}
+
+static enum err collect_tree(struct directory_apply *a, struct user_renaming *r)
+{
+	const char *prefix =
+		arena_printf(a->arena, "%.*s.", SLICE_FMT(r->old_inbox));
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	enum err err = ERR_NONE;
+
+	if (directory_mailbox_find(a->txn, r->old_inbox, &mailbox))
+		err = add_mailbox(r, &mailbox);
+	directory_mailbox_walk(&walk, a->txn, slice_str(prefix), SLICE_NONE);
+	while (!err && directory_mailbox_next(&walk, &mailbox))
+		err = add_mailbox(r, &mailbox);
+	directory_walk_end(&walk);
+	return err;
+}
+
+/* The mailboxes of others whose ACL has the identifier. */
+static enum err collect_shared(struct directory_apply *a,
+			       struct user_renaming *r, struct slice identifier)
+{
+	struct store_key prefix = directory_name_key(identifier);
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	enum err err = ERR_NONE;
+
+	directory_walk_begin(&walk, a->txn, DIRECTORY_TABLE_BY_ACL,
+			     store_key_slice(&prefix),
+			     store_key_slice(&prefix));
+	while (!err && directory_walk_step(&walk)) {
+		struct slice key = slice_from(walk.cursor.key, prefix.len);
+		uint64_t id = 0;
+
+		if (row_want(a->txn, store_key_take_u64(&key, &id)) &&
+		    directory_mailbox_find_id(a->txn, id, &mailbox) &&
+		    !is_in_tree(r, mailbox.name))
+			err = add_mailbox(r, &mailbox);
+	}
+	directory_walk_end(&walk);
+	return err;
+}
+
+static enum err add_subscription(struct directory_apply *a,
+				 struct user_renaming *r, uint64_t user_id,
+				 struct slice name)
+{
+	struct subscription found = { user_id, arena_slice(a->arena, name) };
+
+	if (!name_fits(r, name) ||
+	    r->subscriptions.len == PEOPLE_RENAME_ROWS_MAX * sizeof(found))
+		return ERR_LIMIT;
+	buf_add(&r->subscriptions, &found, sizeof(found));
+	return ERR_NONE;
+}
+
+/* Skips from subscriber to subscriber: two seeks for each. */
+static enum err collect_subscriptions(struct directory_apply *a,
+				      struct user_renaming *r)
+{
+	struct store_cursor cursor;
+	enum err err = ERR_NONE;
+	bool on;
+
+	store_cursor_init(&cursor, a->txn, DIRECTORY_TABLE_SUBSCRIPTION);
+	on = store_cursor_seek(&cursor, SLICE_NONE);
+	while (on && !err) {
+		struct slice key = cursor.key;
+		struct slice name = SLICE_NONE;
+		struct store_key next;
+		uint64_t id = 0;
+
+		if (!row_want(a->txn, store_key_take_u64(&key, &id) &&
+					      store_key_take_str(&key, &name) &&
+					      id < UINT64_MAX))
+			break;
+		if (slice_has_prefix(name, r->old_inbox)) {
+			if (is_in_tree(r, name))
+				err = add_subscription(a, r, id, name);
+			on = store_cursor_next(&cursor);
+			continue;
+		}
+		next = directory_subscription_key(
+			slice_cmp(name, r->old_inbox) < 0 ? id : id + 1,
+			r->old_inbox);
+		on = store_cursor_seek(&cursor, store_key_slice(&next));
+	}
+	store_cursor_fini(&cursor);
+	return err;
+}
+
+/* Deleted mailboxes keep their name and ACL in an intent. */
+static enum err check_intents(struct directory_apply *a,
+			      struct user_renaming *r)
+{
+	struct directory_intent intent;
+	struct directory_move move;
+	struct directory_walk walk;
+	enum err err = ERR_NONE;
+
+	directory_intent_walk(&walk, a->txn, 0);
+	while (!err && directory_intent_next(&walk, &intent)) {
+		if (intent.kind == DIRECTORY_INTENT_PURGE)
+			err = name_fits(r, intent.name) ? new_acl(r, intent.acl)
+							: ERR_LIMIT;
+		else if (intent.kind == DIRECTORY_INTENT_MOVE &&
+			 directory_move_find(a->txn, intent.id, &move) &&
+			 move.user_id == r->user.id)
+			err = ERR_INUSE;
+	}
+	directory_walk_end(&walk);
+	return err;
+}
+
+static enum err check_users(struct directory_apply *a, struct user_renaming *r)
+{
+	struct slice from = r->command.from;
+	struct slice to = r->command.to;
+	struct directory_account account;
+	struct directory_mailbox mailbox;
+	struct directory_user other;
+
+	if (!directory_take_user(a, from, &r->user))
+		return ERR_NOTFOUND;
+	if (r->user.id != r->command.id)
+		return ERR_STALE;
+	if (directory_user_find(a->txn, to, &other) ||
+	    (!slice_eq_nocase(from, to) &&
+	     directory_user_has_twin(a->txn, to)) ||
+	    directory_tree_first(a->txn, r->new_inbox, &mailbox))
+		return ERR_EXISTS;
+	if (directory_user_is_migrating(a->txn, from))
+		return ERR_INUSE;
+	directory_account_get(a->txn, from, &account);
+	if (account.backend.len > 0)
+		return ERR_CANNOT;
+	return directory_uidvalidity_left(a, 2 * r->user.mailboxes) ? ERR_NONE
+								    : ERR_LIMIT;
+}
+
+static enum err collect(struct directory_apply *a, struct user_renaming *r)
+{
+	struct slice identifiers = r->identifiers;
+	struct slice identifier;
+	enum err err = check_users(a, r);
+
+	if (!err)
+		err = collect_tree(a, r);
+	while (!err && people_list_next(&identifiers, &identifier))
+		err = collect_shared(a, r, identifier);
+	if (!err)
+		err = collect_subscriptions(a, r);
+	return err ? err : check_intents(a, r);
+}
+
+/* ---- writing ---- */
+
+static void write_mailbox(struct directory_apply *a, struct user_renaming *r,
+			  uint64_t id)
+{
+	struct directory_mailbox mailbox;
+	bool own;
+
+	if (!directory_mailbox_find_id(a->txn, id, &mailbox))
+		return;
+	directory_keep_mailbox(a, &mailbox);
+	own = is_in_tree(r, mailbox.name);
+	row_want(a->txn, new_acl(r, mailbox.acl) == ERR_NONE);
+	if (!own) {
+		directory_mailbox_set_acl(a, &mailbox, buf_slice(&r->acl));
+		return;
+	}
+	directory_mailbox_remove(a, &mailbox);
+	mailbox.name = new_name(a, r, mailbox.name);
+	mailbox.acl = buf_slice(&r->acl);
+	mailbox.changed_index = a->at->index;
+	directory_uidvalidity_arrive(a, &mailbox);
+	directory_mailbox_insert(a, &mailbox);
+}
+
+/* A subscriber who had both names has one subscription less. */
+static void drop_subscription(struct directory_apply *a, uint64_t user_id)
+{
+	struct directory_walk walk;
+	struct directory_user user;
+	struct slice name = SLICE_NONE;
+
+	directory_user_walk(&walk, a->txn, SLICE_NONE);
+	while (name.len == 0 && directory_user_next(&walk, &user))
+		if (user.id == user_id)
+			name = arena_slice(a->arena, user.name);
+	directory_walk_end(&walk);
+	if (!directory_take_user(a, name, &user))
+		return;
+	user.subscriptions--;
+	directory_user_put(a->txn, a->scratch, &user);
+}
+
+static void write_subscription(struct directory_apply *a,
+			       const struct user_renaming *r,
+			       const struct subscription *old)
+{
+	struct slice name = new_name(a, r, old->name);
+	struct store_key key =
+		directory_subscription_key(old->user_id, old->name);
+
+	store_del(a->txn, DIRECTORY_TABLE_SUBSCRIPTION, store_key_slice(&key));
+	if (directory_is_subscribed(a->txn, old->user_id, name))
+		drop_subscription(a, old->user_id);
+	key = directory_subscription_key(old->user_id, name);
+	store_put(a->txn, DIRECTORY_TABLE_SUBSCRIPTION, store_key_slice(&key),
+		  ROW_VERSION, SLICE_NONE);
+	directory_event(a, DIRECTORY_EVENT_SUBSCRIPTION, old->user_id, name);
+}
+
+static void write_intents(struct directory_apply *a, struct user_renaming *r)
+{
+	struct directory_intent intent;
+	struct directory_walk walk;
+
+	directory_intent_walk(&walk, a->txn, 0);
+	while (directory_intent_next(&walk, &intent)) {
+		if (intent.kind != DIRECTORY_INTENT_PURGE ||
+		    new_acl(r, intent.acl) != ERR_NONE ||
+		    (!is_in_tree(r, intent.name) &&
+		     slice_eq(intent.acl, buf_slice(&r->acl))))
+			continue;
+		intent.name = new_name(a, r, intent.name);
+		intent.acl = buf_slice(&r->acl);
+		directory_intent_put(a->txn, a->scratch, &intent);
+	}
+	directory_walk_end(&walk);
+}
+
+/* For the tables whose key is a user's name, and whose value has none. */
+static void move_row(struct directory_apply *a, const struct user_renaming *r,
+		     unsigned table)
+{
+	struct store_key from = directory_name_key(r->command.from);
+	struct store_key to = directory_name_key(r->command.to);
+	struct store_value value;
+
+	if (!store_get(a->txn, table, store_key_slice(&from), &value))
+		return;
+	store_put(a->txn, table, store_key_slice(&to), value.version,
+		  value.fields);
+	store_del(a->txn, table, store_key_slice(&from));
+}
+
+static void write_user(struct directory_apply *a, const struct user_renaming *r)
+{
+	struct directory_history history;
+
+	move_row(a, r, DIRECTORY_TABLE_USER);
+	move_row(a, r, DIRECTORY_TABLE_ACCOUNT);
+	move_row(a, r, DIRECTORY_TABLE_GRANT);
+	directory_rosters_follow(a, r->command.from, r->command.to);
+	directory_history_get(a->txn, r->user.id, &history);
+	history.former_name = r->command.from;
+	directory_history_put(a->txn, a->scratch, r->user.id, &history);
+	directory_event(a, DIRECTORY_EVENT_USER, r->user.id, r->command.from);
+	directory_event(a, DIRECTORY_EVENT_USER, r->user.id, r->command.to);
+}
+
+static void write_all(struct directory_apply *a, struct user_renaming *r)
+{
+	struct subscription subscription;
+	uint64_t id;
+
+	for (size_t at = 0; at < r->mailboxes.len; at += sizeof(id)) {
+		memcpy(&id, r->mailboxes.data + at, sizeof(id));
+		write_mailbox(a, r, id);
+	}
+	for (size_t at = 0; at < r->subscriptions.len;
+	     at += sizeof(subscription)) {
+		memcpy(&subscription, r->subscriptions.data + at,
+		       sizeof(subscription));
+		write_subscription(a, r, &subscription);
+	}
+	write_intents(a, r);
+	write_user(a, r);
+}
+
+/* A user called like a word of rights.h does not own that word's entries. */
+static struct slice identifiers_of(struct directory_apply *a,
+				   const struct directory_user_rename *command)
+{
+	struct buf list = { 0 };
+	struct slice kept;
+
+	if (!acl_is_word(command->from))
+		people_list_add(&list, command->from);
+	buf_add_slice(&list, command->spellings);
+	kept = arena_slice(a->arena, buf_slice(&list));
+	buf_fini(&list);
+	return kept;
+}
+
+void directory_apply_user_rename(struct directory_apply *a)
+{
+	struct user_renaming r = { 0 };
+	enum err err =
+		directory_user_rename_decode(a->command->body, &r.command);
+
+	if (!err) {
+		r.old_inbox = inbox_of(a, r.command.from);
+		r.new_inbox = inbox_of(a, r.command.to);
+		r.identifiers = identifiers_of(a, &r.command);
+		err = collect(a, &r);
+	}
+	if (!err)
+		err = directory_forget_before(a, r.command.to);
+	if (err)
+		directory_refuse(a, err);
+	else
+		write_all(a, &r);
+	buf_fini(&r.mailboxes);
+	buf_fini(&r.subscriptions);
+	buf_fini(&r.acl);
+}

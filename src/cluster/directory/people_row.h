@@ -1,0 +1,40 @@
+/*
+ * Rows of the tables of rosters, domains and histories. For the directory's own
+ * files. Slices that are written must not be borrowed from the transaction.
+ */
+#ifndef CLUSTER_DIRECTORY_PEOPLE_ROW_H
+#define CLUSTER_DIRECTORY_PEOPLE_ROW_H
+
+#include "cluster/directory/people.h"
+#include "raft/apply/findings.h"
+
+struct directory_apply;
+
+/* What the tables need: not empty, within the limit, no control character. */
+bool roster_name_ok(struct slice name);
+
+/* Writes the entry and its index row, or deletes both if it has no source. */
+void roster_row_put(struct store_txn *txn, struct buf *scratch,
+		    const struct roster_entry *entry);
+
+/* Does the index by user have the entry, with the same sources? */
+bool roster_row_is_indexed(struct store_txn *txn,
+			   const struct roster_entry *entry);
+
+/* Writes the row of a domain, or deletes it. */
+void directory_domain_row_set(struct store_txn *txn, struct slice name,
+			      bool added);
+
+/* `scratch` is overwritten. */
+void directory_history_put(struct store_txn *txn, struct buf *scratch,
+			   uint64_t user_id,
+			   const struct directory_history *history);
+
+/* Gives the memberships of `from` to `to`; if that is empty, ends them. */
+void directory_rosters_follow(struct directory_apply *a, struct slice from,
+			      struct slice to);
+
+/* Checks these tables, as a part of directory_verify. */
+void directory_verify_people(struct store_txn *txn, struct findings *findings);
+
+#endif

@@ -1,0 +1,81 @@
+/*
+ * The commands of people.h as JSON.
+ */
+#include "cluster/plan/describe_people.h"
+
+#include "base/json.h"
+#include "cluster/directory/people.h"
+
+static void put_list(struct buf *out, const char *key, struct slice list)
+{
+	struct slice name;
+
+	json_array_begin(out, key);
+	while (people_list_next(&list, &name))
+		json_text(out, NULL, name);
+	json_array_end(out);
+}
+
+enum err describe_roster_edit(struct slice body, struct arena *arena unused_arg,
+			      struct buf *out)
+{
+	struct directory_roster_edit command;
+	enum err err = directory_roster_edit_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, roster_kind_name(command.kind), command.name);
+	put_list(out, command.add ? "add" : "remove", command.users);
+	return ERR_NONE;
+}
+
+enum err describe_roster_sync(struct slice body, struct arena *arena unused_arg,
+			      struct buf *out)
+{
+	struct directory_roster_sync command;
+	enum err err = directory_roster_sync_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "name", command.user);
+	put_list(out, command.kind == ROSTER_ALIAS ? "aliases" : "groups",
+		 command.names);
+	return ERR_NONE;
+}
+
+enum err describe_domain_set(struct slice body, struct arena *arena unused_arg,
+			     struct buf *out)
+{
+	struct directory_domain_set command;
+	enum err err = directory_domain_set_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, command.add ? "add" : "remove", command.name);
+	return ERR_NONE;
+}
+
+enum err describe_user_rename(struct slice body, struct arena *arena unused_arg,
+			      struct buf *out)
+{
+	struct directory_user_rename command;
+	enum err err = directory_user_rename_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "from", command.from);
+	json_text(out, "to", command.to);
+	return ERR_NONE;
+}
+
+enum err describe_logins_note(struct slice body, struct arena *arena unused_arg,
+			      struct buf *out)
+{
+	struct directory_logins_note command;
+	enum err err = directory_logins_note_decode(body, &command);
+
+	if (err)
+		return err;
+	put_list(out, "users", command.users);
+	return ERR_NONE;
+}

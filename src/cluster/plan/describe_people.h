@@ -1,0 +1,16 @@
+/*
+ * The fields of the commands of people.h as JSON, for the table of describe.c.
+ */
+#ifndef CLUSTER_DESCRIBE_PEOPLE_H
+#define CLUSTER_DESCRIBE_PEOPLE_H
+
+#include "cluster/plan/describe_adopt.h"
+
+/* Each appends the fields of one command. An error: the body is damaged. */
+DESCRIBE_ADOPT(roster_edit);
+DESCRIBE_ADOPT(roster_sync);
+DESCRIBE_ADOPT(domain_set);
+DESCRIBE_ADOPT(user_rename);
+DESCRIBE_ADOPT(logins_note);
+
+#endif

@@ -1,0 +1,4 @@
+# What a mail address means: a user, an alias or a shared folder.
+
+src_server_libserver_a_SOURCES += \
+	src/server/recipient/recipient.c src/server/recipient/recipient.h

@@ -1,0 +1,60 @@
+/*
+ * What a mail address means in the directory: a user with a record, an alias or
+ * a shared folder. Addresses have no <> and no quotes.
+ *
+ * `txn` is a read transaction of the directory, from which all slices are
+ * borrowed. Its failure looks like an unknown address, so check
+ * store_txn_error before refusing one. Any thread.
+ */
+#ifndef SERVER_RECIPIENT_H
+#define SERVER_RECIPIENT_H
+
+#include "base/arena.h"
+#include "cluster/directory/roster.h"
+#include "node/core/settings.h"
+
+struct recipient {
+	struct slice alias;         /* its stored name; empty for a user */
+	struct directory_user user; /* unless it is an alias; may be disabled */
+	struct slice detail; /* after the '+'; borrowed from the address */
+};
+
+/*
+ * The user or the alias that an address means. A name with the domain wins over
+ * one without, and a user over an alias. The members of an alias come from
+ * roster_walk_members with ROSTER_ALIAS.
+ */
+bool recipient_find(const struct settings *settings, struct store_txn *txn,
+		    struct slice address, struct recipient *recipient_r);
+
+/* The same without aliases. */
+bool recipient_find_user(const struct settings *settings, struct store_txn *txn,
+			 struct slice address, struct directory_user *user_r,
+			 struct slice *detail_r);
+
+/* The alias "@domain" of the address. Ask only when nothing else matches. */
+bool recipient_find_catch_all(struct store_txn *txn, struct slice address,
+			      struct recipient *recipient_r);
+
+/*
+ * The shared folder, local or foreign, that an address means in the form of
+ * Cyrus: +news.local@example.org or +news/local@example.org. Its name is in
+ * `arena`.
+ */
+bool recipient_find_shared(const struct settings *settings,
+			   struct store_txn *txn, struct slice address,
+			   struct arena *arena,
+			   struct directory_mailbox *mailbox_r);
+
+/* Do users without a domain get mail for this one? */
+bool recipient_accepts_domain(const struct settings *settings,
+			      struct store_txn *txn, struct slice domain);
+
+/*
+ * Is the domain one of this cluster's? It is if it was added, is in the
+ * settings, or has a mailbox or an alias. An empty lmtp.domains names none.
+ */
+bool recipient_domain_exists(const struct settings *settings,
+			     struct store_txn *txn, struct slice domain);
+
+#endif
