@@ -301,6 +301,28 @@ than INBOX are case-sensitive. *murderctl*(8) has the rules for names.
 	separator, and must differ from *namespace.others* by more than case.
 	Default: "Shared Folders".
 
+# DEFAULT FOLDERS
+
+A new user gets these folders beside INBOX, each with its special use (RFC 6154),
+and is subscribed to them. The values on the node that creates the user apply.
+Existing users are not changed. Each value is the name of a top-level folder,
+without the characters ". / ! ^ % \*". Default: none; the folder is not created.
+
+*default_folders.sent*
+	The folder with the special use \\Sent, such as "Sent".
+
+*default_folders.drafts*
+	The folder with the special use \\Drafts, such as "Drafts".
+
+*default_folders.trash*
+	The folder with the special use \\Trash, such as "Trash".
+
+*default_folders.junk*
+	The folder with the special use \\Junk, such as "Junk".
+
+*default_folders.archive*
+	The folder with the special use \\Archive, such as "Archive".
+
 # EXTERNAL MUPDATE MASTER
 
 A cluster can be a backend in a murder whose MUPDATE master is a Cyrus server or

@@ -143,6 +143,7 @@ static void user_add_fields(struct codec *codec,
 	codec_var32(codec, &command->group);
 	codec_var64(codec, &command->quota_octets);
 	codec_var64(codec, &command->quota_messages);
+	default_folders_field(codec, &command->folders);
 }
 
 static void user_set_fields(struct codec *codec,

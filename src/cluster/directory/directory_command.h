@@ -23,6 +23,7 @@
 #include "base/err.h"
 #include "base/exhaustive.h"
 #include "cluster/directory/backends.h"
+#include "cluster/directory/default_folders.h"
 #include "cluster/directory/directory.h"
 #include "raft/apply/command.h"
 
@@ -395,9 +396,10 @@ struct directory_user_add {
 	struct slice name;
 	struct directory_keys keys; /* their version is not looked at */
 	bool enabled;
-	uint32_t group; /* 0: the one with the least weight */
-	uint64_t quota_octets;
+	uint32_t group;        /* 0: the one with the least weight */
+	uint64_t quota_octets; /* quota.h */
 	uint64_t quota_messages;
+	struct default_folders folders;
 };
 
 struct directory_user_add_result {

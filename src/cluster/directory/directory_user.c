@@ -122,6 +122,10 @@ static enum err user_add_look(struct directory_apply *a,
 	struct directory_user user;
 	struct directory_mailbox mailbox;
 
+	/* An older release finds bytes after the end of the command. */
+	if (a->counters.feature_level < DIRECTORY_LEVEL_DEFAULT_FOLDERS &&
+	    !default_folders_none(&command->folders))
+		return ERR_SYNTAX;
 	if (directory_user_find(a->txn, command->name, &user) ||
 	    (wants_inbox(a) &&
 	     (directory_mailbox_find(a->txn, inbox, &mailbox) ||
@@ -167,6 +171,7 @@ static void user_add_write(struct directory_apply *a,
 		mailbox = directory_mailbox_make(a, place, inbox,
 						 buf_slice(&acl));
 	buf_fini(&acl);
+	default_folders_make(a, user.name, &command->folders);
 	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
 	result = (struct directory_user_add_result){
 		.id = user.id,

@@ -5,6 +5,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/backend_row.c \
 	src/cluster/directory/backend_row.h \
 	src/cluster/directory/backends.c src/cluster/directory/backends.h \
+	src/cluster/directory/default_folders.c \
+	src/cluster/directory/default_folders.h \
 	src/cluster/directory/directory.h \
 	src/cluster/directory/directory_apply.h \
 	src/cluster/directory/directory_backend.c \
@@ -51,6 +53,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/people.h \
 	src/cluster/directory/people_command.c \
 	src/cluster/directory/people_row.c src/cluster/directory/people_row.h \
+	src/cluster/directory/quota.c \
+	src/cluster/directory/quota.h \
 	src/cluster/directory/rights.c src/cluster/directory/rights.h \
 	src/cluster/directory/roles.c src/cluster/directory/roles.h \
 	src/cluster/directory/roster.h \

@@ -33,4 +33,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_row.c \
 	src/cluster/mailgroup/mailgroup_row.h \
 	src/cluster/mailgroup/mailgroup_store.c \
+	src/cluster/mailgroup/mailgroup_usage.c \
+	src/cluster/mailgroup/mailgroup_usage.h \
 	src/cluster/mailgroup/mailgroup_verify.c

@@ -52,6 +52,7 @@ void mailgroup_apply_adopt_sync(struct mailgroup_apply *a);
 void mailgroup_apply_adopt_mark(struct mailgroup_apply *a);
 void mailgroup_apply_move_step(struct mailgroup_apply *a);
 void mailgroup_apply_move_rows(struct mailgroup_apply *a);
+void mailgroup_apply_read_usage(struct mailgroup_apply *a);
 
 /* Deletes up to *rows rows of a mailbox, its record last; true: that's all. */
 bool mailgroup_purge_rows(struct mailgroup_apply *a, uint64_t mailbox,

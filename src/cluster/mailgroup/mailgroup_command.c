@@ -12,6 +12,7 @@
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_result.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/mailgroup_usage.h"
 
 /* ---- fields that several have ---- */
 
@@ -566,6 +567,7 @@ CHECK_DEFINE_BODIES(adopt_add)
 CHECK_DEFINE(adopt_sync)
 CHECK_DEFINE(adopt_mark)
 CHECK_DEFINE(move_step)
+CHECK_DEFINE(read_usage)
 #define move_rows_check mailgroup_move_rows_check
 
 static enum err deliver_window_check(struct slice body, struct arena *arena,

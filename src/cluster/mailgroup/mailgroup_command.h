@@ -74,7 +74,8 @@ enum mailgroup_space {
 	  adopt_mark, describe_adopt_mark, no_bodies)                        \
 	X(MOVE_STEP, 148, 6, FREES, move_step, move_step, no_bodies)         \
 	X(MOVE_ROWS, 149, 6, GROWS,                                          \
-	  move_rows, move_rows, mailgroup_move_rows_bodies)
+	  move_rows, move_rows, mailgroup_move_rows_bodies)                  \
+	X(USAGE, 150, 7, FREES, read_usage, no_fields, no_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

@@ -7,6 +7,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/identity.c src/node/core/identity.h \
 	src/node/core/keeper.c src/node/core/keeper.h \
 	src/node/core/log_end.c src/node/core/log_end.h \
+	src/node/core/new_folders.c \
+	src/node/core/new_folders.h \
 	src/node/core/node.c src/node/core/node.h \
 	src/node/core/node_courier.c src/node/core/node_courier.h \
 	src/node/core/node_groups.c src/node/core/node_groups.h \
@@ -16,4 +18,6 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/roster.c src/node/core/roster.h \
 	src/node/core/settings.c src/node/core/settings.h \
 	src/node/core/small_file.c src/node/core/small_file.h \
+	src/node/core/usage_read.c \
+	src/node/core/usage_read.h \
 	src/node/core/user_names.c src/node/core/user_names.h

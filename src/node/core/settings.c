@@ -19,6 +19,7 @@
 #include "io/addr.h"
 #include "io/network.h"
 #include "io/tls.h"
+#include "node/core/new_folders.h"
 #include "node/mesh/peers.h"
 
 #define MINUTE_MS (60u * 1000u)
@@ -126,6 +127,8 @@ void settings_fini(struct settings *settings)
 		mem_free(settings->lmtp_domains.at[i]);
 	mem_free(settings->lmtp_domains.at);
 	mem_free(settings->default_domain);
+	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++)
+		mem_free(settings->default_folders[i]);
 	mem_free(settings->data);
 	mem_free(settings->admin_socket);
 	mem_free(settings->hostname);
@@ -392,6 +395,7 @@ void settings_check(const struct settings *settings,
 	check_proxies(settings, fault, arg);
 	check_master(settings, is_master, fault, arg);
 	check_domains(settings, fault, arg);
+	new_folders_check(settings, fault, arg);
 	check_prefix(settings, others, settings->others_prefix, fault, arg);
 	check_prefix(settings, shared, settings->shared_prefix, fault, arg);
 	/* People take names that differ only in case for one. */

@@ -14,6 +14,7 @@
 
 #define SETTINGS_LISTEN_MAX 16 /* addresses of one service */
 #define SETTINGS_IMAP_PORT 143 /* default for the backends of a murder */
+#define SETTINGS_FOLDERS 5     /* default folders */
 
 /* Words that may follow a listen address. */
 enum settings_listen_option {
@@ -147,6 +148,10 @@ struct settings {
 
 	/* How long LMTP recognises a retried message; 0: not at all. */
 	uint64_t duplicate_window_ms;
+	bool lmtp_bounce_over_quota; /* reply 552 instead of 452 */
+
+	/* Sent, Drafts, Trash, Junk and Archive of new users; NULL: none. */
+	char *default_folders[SETTINGS_FOLDERS];
 
 	/*
 	 * The master of the murder in which this cluster is a backend, "host"
@@ -173,7 +178,8 @@ struct settings {
 				 * are brought up; 0: as many as can */
 	unsigned mail_groups;   /* made by init */
 
-	uint64_t keep_deleted_ms; /* the mail of a deleted mailbox */
+	uint64_t keep_deleted_ms;  /* the mail of a deleted mailbox */
+	uint64_t keep_expunged_ms; /* expunged messages; 0: not kept */
 
 	int log_level; /* enum log_level */
 };

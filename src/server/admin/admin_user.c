@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/rights.h"
+#include "node/core/new_folders.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_user_name.h"
 
@@ -109,6 +110,7 @@ static void add(struct admin_call *call)
 	struct directory_user_add command = {
 		.name = admin_text_or_none(call, "name"),
 		.enabled = true,
+		.folders = new_folders(call->node),
 	};
 	enum err err = state->err;
 
