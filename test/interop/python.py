@@ -233,11 +233,14 @@ def a_session_that_does_not_look_keeps_its_numbers():
         ok(other.expunge())
         time.sleep(0.05)
         # FETCH by number never tells an EXPUNGE (RFC 9051 section 7.5.1)
-        assert ok(imap.fetch("5", "(UID)")) == [b"5 (UID 5)"]
+        # Other servers add the flags that have changed.
+        data = ok(imap.fetch("5", "(UID)"))
+        assert [one for one in data if b"FLAGS" not in one] == [
+            b"5 (UID 5)"], data
         assert gone(imap, 5) == []
         ok(imap.noop())
         assert gone(imap, 5) == [1, 2]
-        assert ok(imap.fetch("3", "(UID)")) == [b"3 (UID 5)"]
+        assert ok(imap.fetch("3", "(UID)"))[-1] == b"3 (UID 5)"
         other.logout()
 
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """The programs here that test a client, run against a node in front of Dovecot.
 
-Tests that expect Murder's own texts, limits or extensions are left out.
+Some of their tests expect what only Murder does. Those are run against Dovecot
+itself and must fail there, which shows that the relay is not the reason.
 """
 
 import os
@@ -20,12 +21,22 @@ PROGRAMS = {
              "an_upload_is_appended_and_found"],
     "imapflow": ["connects_with_tls_and_lists", "starttls_is_used",
                  "a_wrong_password_is_told", "downloads_parts", "searches",
+                 "changes_flags",
                  "copies_moves_and_deletes", "is_notified_while_idle",
                  "resynchronises_quickly"],
     "mbsync": [],
     "neomutt": [],
     "python": ["move_and_uidplus_tell_the_uids",
+               "search_reads_charsets_and_all_its_keys",
+               "a_session_that_does_not_look_keeps_its_numbers",
                "many_messages_and_large_ones"],
+}
+NOT_DOVECOT = {
+    "imapflow": ["appends_and_fetches_everything",  # OBJECTID
+                 "fetches_what_has_changed"],  # UNCHANGEDSINCE after the flags
+    "python": ["every_command_of_imaplib",  # the names of the namespaces
+               "names_are_utf7_or_utf8",  # UTF8=ACCEPT
+               "idle_tells_what_others_do"],  # no RECENT after an EXPUNGE
 }
 
 
@@ -50,22 +61,46 @@ class Frontend(murder.Node):
             self.old.__exit__(kind, value, trace)
 
 
-def run_inside(name):
-    murder.Node = Frontend
+class Bypassed(Frontend):
+    """Sends the clients straight to Dovecot."""
+
+    def start(self, env=None, init=True):
+        super().start(env, init)
+        self.imap_port = self.old.imap_port
+        self.imaps_port = self.old.imaps_port
+        interop.certificate = lambda _: self.old.ca
+        return self
+
+
+def run_inside(name, *direct):
+    murder.Node = Bypassed if direct else Frontend
     path = os.path.join(interop.HERE, name + ".py")
-    sys.argv = [path, *PROGRAMS[name]]
+    sys.argv = [path, *(direct or PROGRAMS[name])]
     runpy.run_path(path, run_name="__main__")
+
+
+def dovecot_fails(name, tests):
+    done = subprocess.run([sys.executable, __file__, name, *tests], text=True,
+                          capture_output=True)
+    failed = [line.split()[2] for line in done.stdout.splitlines()
+              if line.startswith("not ok ")]
+    good = sorted(failed) == sorted(tests)
+    print("ok" if good else "not ok", name + "_differs_without_the_relay_too",
+          flush=True)
+    return good
 
 
 def main():
     if len(sys.argv) > 1:
-        return run_inside(sys.argv[1])
+        return run_inside(*sys.argv[1:])
     reason = dovecot_server.missing()
     if reason:
         print("ok all # SKIP " + reason)
         return 0
-    return max(subprocess.run([sys.executable, __file__, name]).returncode != 0
-               for name in PROGRAMS)
+    good = [subprocess.run([sys.executable, __file__, name]).returncode == 0
+            for name in PROGRAMS]
+    good += [dovecot_fails(*item) for item in NOT_DOVECOT.items()]
+    return 0 if all(good) else 1
 
 
 sys.exit(main())
