@@ -6,7 +6,7 @@ murderd - IMAP, LMTP and MUPDATE server of a Murder cluster
 
 # SYNOPSIS
 
-*murderd* [*--config* _file_] [*--data* _dir_] [*--check*]
+*murderd* [*--config* _file_] [*--data* _dir_] [*--user* _name_] [*--check*]
 
 *murderd* *--help* | *--version*
 
@@ -35,11 +35,16 @@ log before it accepts connections.
 *-d*, *--data* _dir_
 	Absolute path of the data directory. Overrides the setting *data*.
 
+*--user* _name_
+	The user to run as, unless the setting *user* names another. See
+	PRIVILEGES.
+
 *--check*
 	Check the configuration and exit, with status 1 if it is wrong. The check
 	covers the syntax, the data directory, the certificates and keys,
 	*master.password_file*, *nginx.secret_file* and every listen address. A permission that the current
-	user lacks is a warning, so run the check as the daemon's user. An address in
+	user lacks is a warning, so run the check as the daemon's user, or as root
+	with a *user* to change to. An address in
 	use is a warning too, and is not reported while a *murderd* is running on the
 	data directory.
 
@@ -48,6 +53,22 @@ log before it accepts connections.
 
 *--version*
 	Print the version.
+
+# PRIVILEGES
+
+Started as root with a *user*, *murderd* creates the data directory, binds every
+listen address and gives Unix sockets their owners. It then takes the user's ids
+and supplementary groups, and keeps no capability. Without a *user* it stays
+root.
+
+TLS certificates and keys may be readable by root only. A child process,
+_murderd-keys_, keeps root and does nothing but open these files, at the start
+and at each reload. It opens only the paths that were configured at the start,
+and refuses a path of which the user could replace a part. The user must be able
+to read all other files, including the configuration file.
+
+With _NOTIFY_SOCKET_ set, *murderd* reports that it is ready once *murderctl*(8)
+can reach it and, if it is a member of a cluster, its listeners are open.
 
 # LOGINS
 

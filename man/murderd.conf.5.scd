@@ -52,6 +52,11 @@ of libconfig: sections in braces and strings in quotes.
 	Absolute path of the Unix socket for *murderctl*(8). Default:
 	_admin.sock_ in the data directory.
 
+*user*
+	The user that *murderd* becomes after it has bound its sockets, if it is
+	started as root; see PRIVILEGES in *murderd*(8). Default: the option
+	*--user*, or else none.
+
 *hostname*
 	The name used in greetings and Received fields. Default: the host name
 	of the machine.

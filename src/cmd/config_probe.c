@@ -11,7 +11,9 @@
 
 #include "base/buf.h"
 #include "cmd/admin_client.h"
+#include "cmd/privileges.h"
 #include "io/listener.h"
+#include "io/root_files.h"
 #include "io/tls.h"
 #include "server/monitor/nginx_auth.h"
 
@@ -23,6 +25,7 @@ struct probe {
 	settings_fault *warn;
 	void *arg;
 	struct buf why;
+	bool as_user; /* this process has become the user of the settings */
 	bool running; /* a murderd answers on the admin socket */
 	struct io_loop *loop;
 	struct buf places;    /* struct io_place, of the addresses so far */
@@ -49,7 +52,9 @@ static void report_errno(struct probe *probe, const char *key,
 
 	buf_printf(&probe->why, "cannot %s %s: %s", action, path,
 		   strerror(errnum));
-	if (errnum == EACCES || errnum == EPERM)
+	if (probe->as_user)
+		buf_printf(&probe->why, " (as user %s)", probe->settings->user);
+	if ((errnum == EACCES || errnum == EPERM) && !probe->as_user)
 		warn_of(probe, key, NOT_THIS_USER);
 	else
 		report(probe, key);
@@ -57,10 +62,16 @@ static void report_errno(struct probe *probe, const char *key,
 
 static bool probe_file(struct probe *probe, const char *key, const char *path)
 {
-	if (!path || access(path, R_OK) == 0)
+	int fd;
+
+	if (!path)
 		return true;
-	report_errno(probe, key, "read", path);
-	return false;
+	fd = io_root_files_open(path);
+	if (fd < 0)
+		report_errno(probe, key, "read", path);
+	else
+		(void)close(fd);
+	return fd >= 0;
 }
 
 /* murderd creates the directory, but not its parent. */
@@ -256,19 +267,40 @@ static void probe_listeners(struct probe *probe)
 	io_loop_free(&probe->loop);
 }
 
+/* Does as root what murderd does as root, and then becomes its user. */
+static void probe_as_root(struct probe *probe)
+{
+	bool has_data = access(probe->settings->data, F_OK) == 0;
+
+	if (!has_data)
+		probe_data(probe);
+	probe_listeners(probe);
+	if (privileges_drop(probe->settings, &probe->why))
+		report(probe, "user");
+	else
+		probe->as_user = true;
+	if (has_data)
+		probe_data(probe);
+}
+
 void config_probe(const struct settings *settings, settings_fault *fault,
 		  settings_fault *warn, void *arg)
 {
 	struct probe probe = {
 		.settings = settings, .fault = fault, .warn = warn, .arg = arg
 	};
+	bool as_root = privileges_to_drop(settings);
 
-	probe_data(&probe);
+	if (as_root)
+		probe_as_root(&probe);
+	else
+		probe_data(&probe);
 	probe_tls(&probe);
 	probe_nginx(&probe);
 	probe_file(&probe, "master.password_file",
 		   settings->master_password_file);
-	probe_listeners(&probe);
+	if (!as_root)
+		probe_listeners(&probe);
 	buf_fini(&probe.why);
 	buf_fini(&probe.places);
 	buf_fini(&probe.listeners);

@@ -18,6 +18,7 @@
 const struct config_row config_schema[] = {
 	{ "data", CONFIG_PATH, RESTART(data), NULL, NULL },
 	{ "admin_socket", CONFIG_PATH, RESTART(admin_socket), NULL, NULL },
+	{ "user", CONFIG_TEXT, RESTART(user), NULL, NULL },
 	{ "hostname", CONFIG_TEXT, RESTART(hostname), NULL, NULL },
 	{ "listen.imap", CONFIG_LISTEN, RESTART(imap), NULL, NULL },
 	{ "listen.imaps", CONFIG_LISTEN, RESTART(imaps), NULL, NULL },

@@ -58,7 +58,9 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/import_source.h \
 	src/cmd/import_unpack.c \
 	src/cmd/import_unpack.h \
-	src/cmd/import_walk.c
+	src/cmd/import_walk.c \
+	src/cmd/privileges.c \
+	src/cmd/privileges.h
 
 sbin_PROGRAMS += murderd murderctl
 murderd_SOURCES = src/cmd/murderd.c

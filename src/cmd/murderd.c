@@ -13,8 +13,10 @@
 #include "base/mem.h"
 #include "cmd/config.h"
 #include "cmd/config_probe.h"
+#include "cmd/privileges.h"
 #include "io/disk.h"
 #include "io/loop.h"
+#include "io/notify.h"
 #include "io/process.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
@@ -27,12 +29,14 @@
 struct options {
 	const char *config; /* NULL: the default, which may be absent */
 	const char *data;
+	const char *user;
 	bool check; /* only check the configuration */
 };
 
 static void usage(FILE *to)
 {
-	fputs("usage: murderd [--config FILE] [--data DIR] [--check]\n"
+	fputs("usage: murderd [--config FILE] [--data DIR] [--user NAME] "
+	      "[--check]\n"
 	      "       murderd --version | --help\n",
 	      to);
 }
@@ -43,6 +47,7 @@ static int read_options(int argc, char **argv, struct options *options)
 	static const struct option known[] = {
 		{ "config", required_argument, NULL, 'c' },
 		{ "data", required_argument, NULL, 'd' },
+		{ "user", required_argument, NULL, 'u' },
 		{ "check", no_argument, NULL, 'k' },
 		{ "version", no_argument, NULL, 'V' },
 		{ "help", no_argument, NULL, 'h' },
@@ -62,6 +67,9 @@ static int read_options(int argc, char **argv, struct options *options)
 				return 2;
 			}
 			options->data = optarg;
+			break;
+		case 'u':
+			options->user = optarg;
 			break;
 		case 'k':
 			options->check = true;
@@ -115,6 +123,8 @@ static bool load(const struct options *options, struct settings *settings)
 		mem_free(settings->data);
 		settings->data = mem_dup(options->data, strlen(options->data));
 	}
+	if (options->user && !settings->user)
+		settings->user = mem_dup(options->user, strlen(options->user));
 	settings_complete(settings);
 	default_listeners(settings);
 	log_set_level((enum log_level)settings->log_level);
@@ -195,6 +205,9 @@ static int serve(const struct settings *settings)
 			  why.len ? buf_cstr(&why) : err_text(err));
 	} else {
 		io_disk_wait_for_descriptors();
+		/* Also without a cluster: init and join come after the start.
+		 */
+		io_notify(IO_NOTIFY_READY);
 		io_loop_run(loop);
 		node_fini(node);
 	}
@@ -202,6 +215,19 @@ static int serve(const struct settings *settings)
 	mem_free(node);
 	buf_fini(&why);
 	return err ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
+static bool change_user(const struct settings *settings)
+{
+	struct buf why = { 0 };
+	enum err err = privileges_use(settings, &why);
+
+	if (!err)
+		err = privileges_drop(settings, &why);
+	if (err)
+		LOG_ERROR("cannot start: %s", buf_cstr(&why));
+	buf_fini(&why);
+	return !err;
 }
 
 int main(int argc, char **argv)
@@ -217,9 +243,11 @@ int main(int argc, char **argv)
 	settings_init(&settings);
 	if (!load(&options, &settings))
 		status = EXIT_FAILURE;
+	else if (options.check)
+		status = run_check(&options, &settings);
 	else
-		status = options.check ? run_check(&options, &settings)
-				       : serve(&settings);
+		status = change_user(&settings) ? serve(&settings)
+						: EXIT_FAILURE;
 	settings_fini(&settings);
 	return status;
 }

@@ -42,6 +42,7 @@ struct listener_socket {
 };
 
 struct io_listener {
+	struct io_listener *next_reserved;
 	struct io_loop *loop;
 	struct io_loop **loops;
 	size_t loop_count;
@@ -59,6 +60,10 @@ struct io_listener {
 	atomic_uint connections;
 	atomic_uint arriving; /* of them: on the way to their loop */
 };
+
+/* What io_listener_reserve has bound. */
+/* tidy: allow globals: privileges belong to the whole process */
+static struct io_listener *reserved;
 
 /* ---- accepting ---- */
 
@@ -506,11 +511,47 @@ static enum err listener_open_fd(struct io_listener *listener)
 	return ERR_NONE;
 }
 
+/* The link to the reservation of that place, or the end of the list. */
+static struct io_listener **
+listener_find_reserved(const struct io_listener_config *config)
+{
+	struct io_listener **link = &reserved;
+
+	while (*link &&
+	       ((*link)->config.place.port != config->place.port ||
+		strcmp((*link)->config.place.host, config->place.host) != 0))
+		link = &(*link)->next_reserved;
+	return link;
+}
+
+static bool listener_listen(const struct io_listener *listener);
+
+static enum err listener_open_reserved(struct io_listener *listener,
+				       struct io_listener **link,
+				       struct buf *why)
+{
+	struct io_listener *bound = *link;
+
+	*link = bound->next_reserved;
+	for (size_t i = 0; i < bound->count; i++)
+		listener_add(listener, bound->sockets[i].fd);
+	listener->owns_file = bound->owns_file;
+	mem_free(bound);
+	if (!listener->refuses && !listener_listen(listener))
+		return listener_failed("listen on", &listener->config.place,
+				       errno, why);
+	return ERR_NONE;
+}
+
 static enum err listener_open_sockets(struct io_listener *listener,
 				      struct buf *why)
 {
+	struct io_listener **link = listener_find_reserved(&listener->config);
+
 	if (listener->config.fd >= 0)
 		return listener_open_fd(listener);
+	if (*link && listener->loop)
+		return listener_open_reserved(listener, link, why);
 	if (listener->config.place.local)
 		return listener_open_local(listener, why);
 	if (listener->config.place.host[0] == '\0')
@@ -573,6 +614,27 @@ enum err io_listener_open(struct io_loop *loop, struct io_loop *const *loops,
 	}
 	listener_begin(listener);
 	*listener_r = listener;
+	return ERR_NONE;
+}
+
+enum err io_listener_reserve(const struct io_listener_config *config,
+			     struct buf *why)
+{
+	struct io_listener *bound = mem_zalloc(1, sizeof(*bound));
+	enum err err;
+
+	bound->config = *config;
+	/* A Unix socket that refuses would look stale to another process. */
+	bound->refuses = !config->place.local;
+	err = listener_open_sockets(bound, why);
+	if (err) {
+		for (size_t i = 0; i < bound->count; i++)
+			(void)close(bound->sockets[i].fd);
+		mem_free(bound);
+		return err;
+	}
+	bound->next_reserved = reserved;
+	reserved = bound;
 	return ERR_NONE;
 }
 

@@ -105,6 +105,14 @@ must_use enum err io_listener_open(struct io_loop *loop,
 				   struct buf *why,
 				   struct io_listener **listener_r);
 
+/*
+ * Before any thread: binds `config->place` now, while the process has the
+ * privileges for it. A later io_listener_open of that place takes the sockets
+ * over. Until then TCP connections are refused. Errors as io_listener_open.
+ */
+must_use enum err io_listener_reserve(const struct io_listener_config *config,
+				      struct buf *why);
+
 /* The port in use, also if port 0 was asked for; 0 for a Unix socket. */
 uint16_t io_listener_port(const struct io_listener *listener);
 

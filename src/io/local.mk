@@ -18,6 +18,7 @@ src_io_libio_a_SOURCES = \
 	src/io/proxy_header.c src/io/proxy_header.h \
 	src/io/network.c \
 	src/io/network.h \
+	src/io/root_files.c src/io/root_files.h \
 	src/io/sockaddr.h \
 	src/io/stream_peer.c \
 	src/io/stream.c src/io/stream.h src/io/stream_uv.h \
@@ -30,5 +31,7 @@ src_io_libio_a_SOURCES = \
 	src/io/thread.c src/io/thread.h \
 	src/io/tls.c src/io/tls.h src/io/tls_ssl.h \
 	src/io/tls_ca.c src/io/tls_ca.h \
+	src/io/tls_file.c src/io/tls_file.h \
 	src/io/tls_make.c \
-	src/io/tls_ticket.c
+	src/io/tls_ticket.c \
+	src/io/user.c src/io/user.h

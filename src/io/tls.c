@@ -23,6 +23,7 @@
 #include "base/panic.h"
 #include "io/clock.h"
 #include "io/sys.h"
+#include "io/tls_file.h"
 #include "io/tls_ssl.h"
 
 /*
@@ -72,6 +73,8 @@ void tls_error_text(struct buf *out)
 	const char *reason = ERR_reason_error_string(code);
 	char number[32];
 
+	if (ERR_SYSTEM_ERROR(code))
+		reason = sys_text(ERR_GET_REASON(code));
 	if (code != 0 && !reason) {
 		ERR_error_string_n(code, number, sizeof(number));
 		reason = number;
@@ -176,9 +179,9 @@ static enum err tls_ctx_load(SSL_CTX *ctx, const char *cert, const char *key,
 			     struct buf *why)
 {
 	ERR_clear_error();
-	if (SSL_CTX_use_certificate_chain_file(ctx, cert) != 1)
+	if (!tls_file_use_chain(ctx, cert))
 		return tls_file_failed("certificate", cert, why);
-	if (SSL_CTX_use_PrivateKey_file(ctx, key, SSL_FILETYPE_PEM) != 1)
+	if (!tls_file_use_key(ctx, key))
 		return tls_file_failed("key", key, why);
 	if (SSL_CTX_check_private_key(ctx) != 1) { /* it is of another kind */
 		buf_printf(why,

@@ -131,6 +131,7 @@ void settings_fini(struct settings *settings)
 		mem_free(settings->default_folders[i]);
 	mem_free(settings->data);
 	mem_free(settings->admin_socket);
+	mem_free(settings->user);
 	mem_free(settings->hostname);
 	mem_free(settings->cluster_address);
 	mem_free(settings->tls_certificate);

@@ -92,6 +92,7 @@ struct settings {
 	/* all strings are owned; settings_fini frees them */
 	char *data;            /* directory of this node's data */
 	char *admin_socket;    /* path; default <data>/admin.sock */
+	char *user;            /* to run as; NULL: whoever started murderd */
 	char *hostname;        /* default: the machine's */
 	char *cluster_address; /* where other nodes reach this one, "host:port";
 				* default: hostname and the port that it listens

@@ -4,15 +4,54 @@
 #include "server/conn/listen.h"
 
 #include "base/log.h"
+#include "io/user.h"
 #include "node/core/node.h"
+
+/* Fills in the place, and the owner and mode of a Unix socket. */
+static enum err locate(const struct settings_listen *listen, unsigned index,
+		       struct buf *why, struct io_listener_config *config)
+{
+	const struct settings_socket *file = &listen->sockets[index];
+	const char *address = listen->addresses[index];
+	enum err err = settings_place(address, &config->place);
+
+	if (err)
+		buf_printf(why, "listen address \"%s\": %s", address,
+			   err_text(err));
+	config->fd = -1;
+	config->mode = file->mode ? file->mode : 0660;
+	config->has_owner = file->has_owner;
+	config->has_group = file->has_group;
+	config->owner = file->owner;
+	config->group = file->group;
+	return err;
+}
+
+enum err listen_reserve(const struct settings_listen *listen,
+			const struct io_user *user, struct buf *why)
+{
+	for (unsigned i = 0; i < listen->count; i++) {
+		struct io_listener_config config = { 0 };
+		enum err err = locate(listen, i, why, &config);
+
+		if (!config.has_owner)
+			config.owner = user->uid;
+		if (!config.has_group)
+			config.group = user->gid;
+		config.has_owner = config.has_group = true;
+		if (!err)
+			err = io_listener_reserve(&config, why);
+		if (err)
+			return err;
+	}
+	return ERR_NONE;
+}
 
 enum err listen_open(const struct node *node,
 		     const struct listen_service *service, unsigned index,
 		     struct buf *why, struct io_listener **listener_r)
 {
 	const struct settings_proxy *proxies = &node->settings->proxy;
-	const char *address = service->listen->addresses[index];
-	const struct settings_socket *file = &service->listen->sockets[index];
 	unsigned options = service->listen->options[index];
 	const struct io_proxy_config proxy = {
 		.name = service->name,
@@ -22,12 +61,6 @@ enum err listen_open(const struct node *node,
 		.tls_offloaded = options & SETTINGS_TLS_OFFLOADED,
 	};
 	struct io_listener_config config = {
-		.fd = -1,
-		.mode = file->mode ? file->mode : 0660,
-		.has_owner = file->has_owner,
-		.has_group = file->has_group,
-		.owner = file->owner,
-		.group = file->group,
 		.gate = service->gate,
 		.refuses = service->refuses,
 		.proxy = options & SETTINGS_PROXY_PROTOCOL ? &proxy : NULL,
@@ -35,13 +68,10 @@ enum err listen_open(const struct node *node,
 		.arg = service->arg,
 	};
 	const char *note = config.proxy ? " (PROXY protocol)" : "";
-	enum err err = settings_place(address, &config.place);
+	enum err err = locate(service->listen, index, why, &config);
 
-	if (err) {
-		buf_printf(why, "listen address \"%s\": %s", address,
-			   err_text(err));
+	if (err)
 		return err;
-	}
 	err = io_listener_open(node->main, service->loops, service->loop_count,
 			       &config, why, listener_r);
 	if (err)

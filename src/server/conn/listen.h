@@ -21,6 +21,15 @@ struct listen_service {
 	bool refuses; /* at first */
 };
 
+struct io_user;
+
+/*
+ * As root, before any thread: binds all addresses for a later listen_open. Unix
+ * sockets belong to `user` unless their options say otherwise.
+ */
+must_use enum err listen_reserve(const struct settings_listen *listen,
+				 const struct io_user *user, struct buf *why);
+
 /* On the main loop; logs the address. Errors as io_listener_open. */
 must_use enum err listen_open(const struct node *node,
 			      const struct listen_service *service,

@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "io/notify.h"
 #include "node/core/node_peers.h"
 #include "server/conn/capacity.h"
 #include "server/conn/listen.h"
@@ -193,8 +192,6 @@ enum err node_listen_clients(struct node *node, struct buf *why)
 		err = listen_protocol(node, &protocols[i], why);
 	if (err)
 		node_unlisten(node);
-	else
-		io_notify(IO_NOTIFY_READY);
 	node->server->listening = !err;
 	return err;
 }
