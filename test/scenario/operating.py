@@ -93,7 +93,7 @@ def nodes_are_what_they_are_told_to_be():
         first.ctl("demote", "n1")
         until(lambda: len(masters(nodes) - {"n1"}), 1)
         first.ctl("promote", "n1")
-        for words, why in ((("--roles", "cook"), "--roles needs"),
+        for words, why in ((("--roles", "cook"), "roles must be"),
                            (("--zone", "a b"), "--zone needs"),
                            (("--weight", "x"), "--weight needs"),
                            ((), "nothing to set")):

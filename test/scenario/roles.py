@@ -45,7 +45,7 @@ def roles_change_while_clients_work():
             ["john"], ["john", "root"], ["root"]))
         assert for_john.command("SELECT INBOX").startswith("OK")
 
-        first.ctl("node", "set-roles", "n3", "master,backend")
+        first.ctl("node", "set-roles", "n3", "master, backend")
         assert "BYE" in john.rest(60)
         assert not is_admitted(node, "john") and is_admitted(node, "root")
         assert events(node, event="login_failed", reason="not_frontend")

@@ -40,7 +40,7 @@ static bool roles_of_text(struct slice text, uint8_t *roles_r)
 	*roles_r = 0;
 	while (text.len) {
 		size_t len = slice_find(text, ',');
-		struct slice word = slice_first(text, len);
+		struct slice word = slice_trim(slice_first(text, len));
 		uint8_t role = 0;
 
 		for (size_t i = 0; i < ARRAY_LEN(role_names); i++)
@@ -75,8 +75,8 @@ static bool take_roles(struct admin_call *call, uint8_t otherwise,
 	if (text.len == 0 || roles_of_text(text, roles_r))
 		return true;
 	admin_fail(call, ERR_INVALID,
-		   "--roles needs a comma-separated list of master, frontend "
-		   "and backend");
+		   "the roles must be a comma-separated list of master, "
+		   "frontend and backend");
 	return false;
 }
 
