@@ -90,9 +90,19 @@ too.
 	The command is refused on a node that is already a member. A new node serves
 	no clients until *init* or *join* has been run.
 
-*status* [*--watch*]
+*status* [*--watch* | *--check*]
 	Show the state of the cluster; see *STATUS OUTPUT*. *--watch* refreshes it
 	every second.
+
+	*--check* prints one line with performance data and exits as a Nagios plugin:
+
+	- 0, OK: the state is _well_ or _changing_.
+	- 1, WARNING: the state is _trouble_; or this node has found damaged data, has
+	  a stuck MOVE, or has a certificate that expires within 14 days.
+	- 2, CRITICAL: the state is _stopped_; or this node does not answer within 8
+	  seconds, is in no cluster, has a trouble other than _links_, or has an
+	  expired certificate.
+	- 3, UNKNOWN: the check cannot be made, as without access to the socket.
 
 *verify*
 	Read all data stored on this node and check it against its checksums. The
@@ -879,8 +889,8 @@ join again with an empty data directory.
 *status --json* includes these keys:
 
 _health_
-	For monitoring. _may_fail_ is the number of nodes that can fail. _state_ is one
-	of:
+	For monitoring. _verdict_ is the first line of the text output. _may_fail_ is
+	the number of nodes that can fail. _state_ is one of:
 
 	- _well_: nothing needs to change, or nothing more can be done
 	- _changing_: replicas or votes are being moved
@@ -907,6 +917,18 @@ _troubles_
 	- _connections_: logged-in clients have reached *limits.connections*
 	- _full_: the disk or a map of another node is full; used only below feature
 	  level 5
+
+_members_
+	Each has _reachable_, which is true if this node hears from it.
+
+_disk_
+	The bytes that are _free_ in the data directory, and those _reserved_ by
+	*store.space_min*.
+
+_certificate_expires_ms_, _last_backup_ms_
+	When the first certificate for clients expires, and when the last complete
+	backup began, in milliseconds since 1970. The second is missing if there was
+	no backup.
 
 _reconcile_
 	The result of the last run against another master (*master.address* in

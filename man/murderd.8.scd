@@ -143,6 +143,13 @@ for 24 hours.
 *listen.monitor* serves these paths, for GET and HEAD. It is open from the start of
 the process to its end, and its connections do not count for *limits.connections*.
 
+*/*
+	The status page. It loads */status.css* and */status.js*, and polls
+	*/status.json*, whose format may change.
+
+*/metrics*
+	Metrics in the text format of Prometheus.
+
 */health/live*
 	Always 200.
 
@@ -157,6 +164,14 @@ the process to its end, and its connections do not count for *limits.connections
 	The server for *auth_http* of NGINX's mail proxy. It needs
 	*nginx.secret_file*. The status is 200 for a right or wrong password, and 503
 	if another node should be asked.
+
+*/*, */status.json* and */metrics* need the login of an administrator, by Basic
+authentication. Without TLS they answer 403, unless *login.plain_without_tls* is
+set. Two kinds of client need no login:
+
+- One on this machine that names localhost or a loopback address in the Host
+  field and shows no sign of a proxy, unless *monitor.always_login* is set.
+- For */metrics*, one in *monitor.metrics_networks*.
 
 # LOG
 
@@ -185,6 +200,7 @@ tokens are never logged.
 	  does not exist
 	- *not_frontend*: the node admits only proxies and administrators
 	- *not_proxy*: only proxies and administrators may log in to LMTP
+	- *not_admin*: only administrators may see the status page
 	- *no_grant*: the user may not use MUPDATE; see *murderctl mupdate allow*
 	- *no_majority*: the node's copy of the password may be out of date
 

@@ -102,8 +102,10 @@ MUPDATE on "\*:3905".
 	cluster as their master. The standard port is 3905.
 
 *listen.monitor*
-	HTTP, for health checks and NGINX; see HTTP in *murderd*(8). It has no TLS,
-	so use a private address. Default: none.
+	HTTP, for the status page, metrics, health checks and NGINX; see HTTP in
+	*murderd*(8). With the option *tls*, as in "\*:8443 tls", an address serves
+	HTTPS with the certificate of IMAP. Keep other addresses private. Default:
+	none.
 
 *listen.cluster*
 	Connections from the other nodes, over TLS. Unix sockets are not allowed.
@@ -116,11 +118,24 @@ MUPDATE on "\*:3905".
 	*hostname* with the port of the first *listen.cluster* address, or with
 	port 2005.
 
+# MONITORING
+
+*monitor.metrics_networks*
+	The addresses or networks that may read */metrics* without a login:
+	["10.0.0.5"]. Default: none.
+
+*monitor.always_login*
+	Clients on this machine must log in too. Set it if other people can use
+	the machine, or if a reverse proxy or a TCP forwarder on it does not name
+	its clients. Default: false.
+
 # PROXIES
 
 *proxy.trusted_networks*
 	The addresses or networks that may connect to listeners with
-	*proxy_protocol*: ["10.0.0.1", "2001:db8::/64"]. Default: none.
+	*proxy_protocol*: ["10.0.0.1", "2001:db8::/64"]. From a loopback address in
+	this list, *listen.monitor* also believes the fields X-Forwarded-For and
+	X-Forwarded-Proto. Default: none.
 
 *proxy.timeout*
 	How long a proxy may take to send its header. Range: "1s" to "1m". Default:

@@ -6,6 +6,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/arena.c src/base/arena.h \
 	src/base/attr.h \
 	src/base/exhaustive.h \
+	src/base/histogram.c src/base/histogram.h \
 	src/base/letter_case.c \
 	src/base/letter_case.h \
 	src/base/log_event.c \

@@ -112,6 +112,8 @@ unsigned config_listen_cut(struct slice *text, struct settings_socket *socket,
 		word = slice_from(*text, len + 1);
 		if (slice_eq(word, SLICE_LIT("proxy_protocol")))
 			options |= SETTINGS_PROXY_PROTOCOL;
+		else if (slice_eq(word, SLICE_LIT("tls")))
+			options |= SETTINGS_TLS;
 		else if (slice_eq(word, SLICE_LIT("tls_offloaded")))
 			options |= SETTINGS_TLS_OFFLOADED;
 		else if (slice_find(word, '/') < word.len ||

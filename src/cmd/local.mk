@@ -16,6 +16,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl.h \
 	src/cmd/ctl_backend.c \
 	src/cmd/ctl_call.c \
+	src/cmd/ctl_check.c src/cmd/ctl_check.h \
 	src/cmd/ctl_cluster.c \
 	src/cmd/ctl_command.c \
 	src/cmd/ctl_command.h \

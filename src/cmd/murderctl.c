@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "cmd/config.h"
+#include "cmd/ctl_check.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_help.h"
 #include "cmd/ctl_suggest.h"
@@ -27,6 +28,7 @@
 /* Abbreviations that scripts may use, which newer options made ambiguous. */
 static const struct option abbreviations[] = {
 	{ "a", no_argument, NULL, LONG_OPTION_BASE + OPT_AUTHORITATIVE },
+	{ "c", required_argument, NULL, LONG_OPTION_BASE + OPT_CONFIG },
 	{ "fol", no_argument, NULL, LONG_OPTION_BASE + OPT_FOLLOW },
 	{ "j", no_argument, NULL, LONG_OPTION_BASE + OPT_JSON },
 };
@@ -250,6 +252,26 @@ static enum ctl_status run(const struct ctl_invocation *line)
 	return status;
 }
 
+/* A plugin has its own exit statuses, also when it cannot connect. */
+static int run_check(int count, char *const *words, struct ctl_invocation *line)
+{
+	struct settings settings;
+	int status;
+
+	if (!read_command(count, words, line) || line->options[OPT_WATCH] ||
+	    line->options[OPT_JSON])
+		return ctl_check_unknown("--check takes no arguments, and "
+					 "neither --watch nor --json");
+	if (line->options[OPT_SOCKET])
+		return ctl_check(line->options[OPT_SOCKET]);
+	settings_init(&settings);
+	status = load(line, &settings)
+			 ? ctl_check(settings.admin_socket)
+			 : ctl_check_unknown("cannot read the configuration");
+	settings_fini(&settings);
+	return status;
+}
+
 /* The program's name, without its folder. */
 static bool is_called(const char *path, const char *name)
 {
@@ -286,6 +308,8 @@ int main(int argc, char **argv)
 		ctl_help_overview(stderr);
 		return CTL_USAGE;
 	}
+	if (line.options[OPT_STATUS_CHECK])
+		return run_check(argc - optind, argv + optind, &line);
 	if (!read_command(argc - optind, argv + optind, &line))
 		return CTL_USAGE;
 	return (int)run(&line);

@@ -15,12 +15,14 @@ static const char *phrase_of(unsigned status)
 	} phrases[] = {
 		{ 200, "OK" },
 		{ 400, "Bad Request" },
+		{ 401, "Unauthorized" },
 		{ 403, "Forbidden" },
 		{ 404, "Not Found" },
 		{ 405, "Method Not Allowed" },
 		{ 408, "Request Timeout" },
 		{ 413, "Content Too Large" },
 		{ 414, "URI Too Long" },
+		{ 429, "Too Many Requests" },
 		{ 431, "Request Header Fields Too Large" },
 		{ 503, "Service Unavailable" },
 		{ 505, "HTTP Version Not Supported" },
@@ -80,9 +82,11 @@ void http_response_write(const struct http_response *response,
 		add_field(&response->fields[i], out);
 	buf_printf(out,
 		   "Cache-Control: no-store\r\n"
-		   "Content-Type: text/plain; charset=utf-8\r\n"
+		   "Content-Type: %s\r\n"
 		   "Content-Length: %zu\r\n"
 		   "Connection: %s\r\n\r\n",
+		   response->type ? response->type
+				  : "text/plain; charset=utf-8",
 		   body.len, framing->keep_alive ? "keep-alive" : "close");
 	if (!framing->head_only)
 		buf_add_slice(out, body);

@@ -16,7 +16,8 @@ struct http_response {
 	/* In a value, each byte that is not printable ASCII is sent as %XX. */
 	const struct http_field *fields;
 	size_t field_count;
-	/* UTF-8 text. If it is empty, the status and its phrase are sent. */
+	const char *type; /* of the body; NULL: plain text in UTF-8 */
+	/* If it is empty, the status and its phrase are sent. */
 	struct slice body;
 };
 

@@ -32,8 +32,10 @@
 #include "base/exhaustive.h"
 #include "base/slice.h"
 #include "base/uidset.h"
+#include "imap/command.h"
 #include "imap/view.h"
 #include "imap/words.h"
+#include "imap/writer.h"
 
 struct imap_command; /* imap/command.h */
 struct imap_pass;    /* imap/pass.h */
@@ -577,6 +579,14 @@ struct imap_port {
 	void (*finished)(struct imap_port *port, const char *command,
 			 struct slice refusal);
 	void (*bye)(struct imap_port *port, const char *why);
+
+	/*
+	 * For metrics; both may be NULL. A whole command has been read. A
+	 * command gets its tagged response; a refused APPEND was never whole.
+	 */
+	void (*began)(struct imap_port *port);
+	void (*responded)(struct imap_port *port, enum imap_kind kind,
+			  enum imap_status_word word);
 
 	/* An ID command before the login; borrowed. May be NULL. */
 	void (*id)(struct imap_port *port, const struct imap_id *id);

@@ -220,6 +220,14 @@ void session_log_command(struct imap_session *session, const char *command,
 		session->port->finished(session->port, command, refusal);
 }
 
+void session_count_command(struct imap_session *session,
+			   enum imap_status_word word)
+{
+	if (session->port->responded)
+		session->port->responded(session->port, session->command->kind,
+					 word);
+}
+
 void session_log_bye(struct imap_session *session, const char *why)
 {
 	if (session->port->bye)
@@ -235,6 +243,7 @@ void session_finish(struct imap_session *session)
 	session_log_command(session, imap_kind_name(session->command->kind),
 			    refused ? slice_trim(buf_slice(&session->end.line))
 				    : SLICE_NONE);
+	session_count_command(session, session->end.word);
 	imap_begin_tagged(&session->out, session->command->tag,
 			  session->end.word);
 	if (session->end.modseq)
@@ -276,6 +285,8 @@ static void take_command(struct imap_session *session)
 {
 	session->command = imap_parser_command(session->parser);
 	session->phase = PHASE_RUN;
+	if (session->port->began)
+		session->port->began(session->port);
 	session_run(session);
 }
 

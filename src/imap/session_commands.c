@@ -188,6 +188,7 @@ static void run_logout(struct imap_session *session)
 	imap_write_tagged(&session->out, session->command->tag, IMAP_OK,
 			  IMAP_CODE_NONE, "LOGOUT completed");
 	session_log_command(session, "LOGOUT", SLICE_NONE);
+	session_count_command(session, IMAP_OK);
 	session_log_bye(session, "logout");
 	session_drop(session);
 }
@@ -201,6 +202,7 @@ static void run_starttls(struct imap_session *session)
 	}
 	imap_write_tagged(&session->out, session->command->tag, IMAP_OK,
 			  IMAP_CODE_NONE, "begin TLS now");
+	session_count_command(session, IMAP_OK);
 	session->phase = PHASE_TLS;
 	session->port->starttls(session->port);
 }

@@ -274,6 +274,8 @@ void session_bye(struct imap_session *session, enum imap_code code,
 /* Tell the port, for the log. */
 void session_log_command(struct imap_session *session, const char *command,
 			 struct slice refusal);
+void session_count_command(struct imap_session *session,
+			   enum imap_status_word word);
 void session_log_bye(struct imap_session *session, const char *why);
 
 /* Closes without a word: the outcome of a write is unknown. */

@@ -27,6 +27,14 @@ static uint64_t clock_system_wall_ms(unused_arg struct clock *clock)
 	return clock_read_ms(CLOCK_REALTIME);
 }
 
+uint64_t io_clock_us(void)
+{
+	struct timespec now;
+
+	MUST(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
+	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
 struct clock *io_clock(void)
 {
 	/* tidy: allow globals: never written to, only called */

@@ -10,4 +10,7 @@
 /* Safe from any thread. */
 struct clock *io_clock(void);
 
+/* Monotonic microseconds, to measure how long something took. Any thread. */
+uint64_t io_clock_us(void);
+
 #endif

@@ -17,6 +17,7 @@
 #include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <time.h>
 
 #include "base/attr.h"
 #include "base/mem.h"
@@ -473,6 +474,34 @@ enum err io_tls_reload(struct io_tls *tls, struct buf *why)
 	MUST(pthread_mutex_unlock(&tls->lock) == 0);
 	tls_set_unref(&old);
 	return ERR_NONE;
+}
+
+/* A date that is malformed or before 1970 has passed. */
+static uint64_t tls_x509_expires_ms(const X509 *cert)
+{
+	struct tm utc;
+	time_t seconds;
+
+	if (ASN1_TIME_to_tm(X509_get0_notAfter(cert), &utc) != 1)
+		return 1;
+	seconds = timegm(&utc);
+	return seconds > 0 ? (uint64_t)seconds * 1000 : 1;
+}
+
+uint64_t io_tls_expires_ms(struct io_tls *tls)
+{
+	uint64_t first_ms = UINT64_MAX;
+
+	MUST(tls->server);
+	MUST(pthread_mutex_lock(&tls->lock) == 0);
+	for (size_t i = 0; i < tls->set->count; i++) {
+		uint64_t ms = tls_x509_expires_ms(tls->set->identities[i].cert);
+
+		if (ms < first_ms)
+			first_ms = ms;
+	}
+	MUST(pthread_mutex_unlock(&tls->lock) == 0);
+	return first_ms;
 }
 
 void io_tls_export_tickets(struct io_tls *tls, struct buf *out)

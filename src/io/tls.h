@@ -71,6 +71,12 @@ must_use enum err io_tls_server_new(const struct io_tls_server_config *config,
 must_use enum err io_tls_reload(struct io_tls *tls, struct buf *why);
 
 /*
+ * When the first of a server's loaded certificates expires, in milliseconds
+ * since 1970. Those of their chains do not count. Any thread.
+ */
+uint64_t io_tls_expires_ms(struct io_tls *tls);
+
+/*
  * Appends the keys with which this server encrypts session tickets. They are
  * secrets: wipe `out`. They change, so export them regularly. Any thread.
  */

@@ -424,6 +424,11 @@ struct lmtp_session *lmtp_session_new(const struct lmtp_config *config,
 	return session;
 }
 
+struct lmtp_port *lmtp_session_port(const struct lmtp_session *session)
+{
+	return session->port;
+}
+
 void lmtp_session_free(struct lmtp_session **sessionp)
 {
 	struct lmtp_session *session = *sessionp;

@@ -161,6 +161,9 @@ struct lmtp_session *lmtp_session_new(const struct lmtp_config *config,
 				      bool can_starttls, const char *peer,
 				      uint64_t now_ms);
 
+/* The one that lmtp_session_new was given. */
+struct lmtp_port *lmtp_session_port(const struct lmtp_session *session);
+
 /* No ask may be outstanding (lmtp_session_busy). */
 void lmtp_session_free(struct lmtp_session **sessionp);
 

@@ -58,7 +58,7 @@ def a_node_is_live_from_its_start_and_ready_after_init():
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
         sockets = set()
         for method, path, status in (("HEAD", "/health/ready", 200),
-                                     ("GET", "/", 404),
+                                     ("GET", "/nothing", 404),
                                      ("DELETE", "/health/live", 405),
                                      ("GET", "/health/live", 200)):
             connection.request(method, path)

@@ -37,6 +37,11 @@ static uint64_t wall_ms(struct clock *clock unused_arg)
 	       (uint64_t)(process ? process->wall_ms : 0);
 }
 
+uint64_t io_clock_us(void)
+{
+	return sim_now_us();
+}
+
 struct clock *io_clock(void)
 {
 	static struct clock clock = { mono_ms, wall_ms };

@@ -137,6 +137,11 @@ enum err io_tls_reload(struct io_tls *tls, struct buf *why)
 			    : ERR_NONE;
 }
 
+uint64_t io_tls_expires_ms(struct io_tls *tls unused_arg)
+{
+	return INT64_MAX;
+}
+
 /* There are no tickets. */
 void io_tls_export_tickets(struct io_tls *tls unused_arg,
 			   struct buf *out unused_arg)

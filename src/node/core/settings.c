@@ -115,6 +115,7 @@ void settings_fini(struct settings *settings)
 	mem_free(settings->mta.trusted.at);
 	mem_free(settings->proxy.trusted.at);
 	mem_free(settings->proxy.id_networks.at);
+	mem_free(settings->metrics_networks.at);
 	mem_free(settings->nginx_secret_file);
 	mem_free(settings->nginx_imap_address);
 	for (unsigned i = 0; i < settings->tls_more.count; i++) {
@@ -322,7 +323,12 @@ static void check_proxied(const struct settings *settings, const char *key,
 			  settings_fault *fault, void *arg)
 {
 	for (unsigned i = 0; i < listen->count; i++) {
-		if (!listen->options[i])
+		if ((listen->options[i] & SETTINGS_TLS) &&
+		    listen != &settings->monitor)
+			fault(arg, key,
+			      "has the option tls, which is only for "
+			      "listen.monitor");
+		if (!(listen->options[i] & ~(unsigned)SETTINGS_TLS))
 			continue;
 		if (listen == &settings->cluster)
 			fault(arg, key, "cannot use the PROXY protocol");

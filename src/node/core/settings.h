@@ -20,6 +20,7 @@
 enum settings_listen_option {
 	SETTINGS_PROXY_PROTOCOL = 1 << 0,
 	SETTINGS_TLS_OFFLOADED = 1 << 1, /* only with the one above */
+	SETTINGS_TLS = 1 << 2,           /* HTTPS; only in listen.monitor */
 };
 
 /* The file of a Unix socket. Zeroed: the daemon's user and group, 0660. */
@@ -112,6 +113,9 @@ struct settings {
 	struct settings_proxy proxy;
 	char *nginx_secret_file;  /* NULL: /nginx/auth refuses everything */
 	char *nginx_imap_address; /* see settings_nginx_address */
+
+	struct settings_networks metrics_networks; /* /metrics without login */
+	bool monitor_always_login;                 /* also on the loopback */
 
 	char *tls_certificate; /* PEM; default <data>/tls/cert.pem, made at
 				* the first start */

@@ -48,6 +48,8 @@ struct admin_link {
 	const struct admin_command *command; /* of the call */
 	struct client client;
 	admin_raw *raw;
+	admin_answer *answer; /* instead of a stream: admin_ask */
+	void *answer_arg;
 	bool refused; /* a request failed: nothing more is read */
 	bool used;    /* it has sent a request */
 	bool unknown; /* the request that failed may have been carried out */
@@ -62,14 +64,17 @@ static const struct admin_command commands[] = {
 
 static void send_line(struct admin_link *link, json_t *object)
 {
-	char *text = json_dumps(object, JSON_COMPACT);
-
-	MUST(text);
 	if (link->stream) {
+		char *text = json_dumps(object, JSON_COMPACT);
+
+		MUST(text);
 		io_stream_write(link->stream, slice_str(text));
 		io_stream_write(link->stream, SLICE_LIT("\n"));
+		free(text); /* tidy: allow free: jansson's memory */
+	} else if (link->answer && json_object_get(object, "ok")) {
+		link->answer(link->answer_arg,
+			     json_incref(json_object_get(object, "result")));
 	}
-	free(text); /* tidy: allow free: jansson's memory */
 	json_decref(object);
 }
 
@@ -437,6 +442,26 @@ static void run(struct admin_link *link, const char *name, json_t *args)
 		admin_folder_resolve(call, command->handler);
 	else
 		command->handler(call);
+}
+
+void admin_ask(struct admin *admin, const char *name, admin_answer *answer,
+	       void *arg)
+{
+	const struct admin_command *command = find_command(name);
+	struct admin_link *link;
+
+	MUST(command && (command->flags & ADMIN_READS));
+	if (admin->stopped || (!(command->flags & ADMIN_BEFORE_INIT) &&
+			       !admin->node->identity.ready)) {
+		answer(arg, NULL);
+		return;
+	}
+	link = mem_zalloc(1, sizeof(*link));
+	link->admin = admin;
+	link->answer = answer;
+	link->answer_arg = arg;
+	list_append(&admin->links, &link->link);
+	run(link, name, NULL); /* the end of the call frees the link */
 }
 
 static void take_line(struct admin_link *link)

@@ -17,6 +17,7 @@
 #ifndef SERVER_ADMIN_H
 #define SERVER_ADMIN_H
 
+#include <jansson.h>
 #include <stdbool.h>
 
 #include "base/buf.h"
@@ -30,6 +31,16 @@ struct node;
 
 /* On the main loop. `why` names the path and what is wrong with it. */
 must_use enum err admin_open(struct node *node, struct buf *why);
+
+/* `result` is the callee's to free; NULL: the request has failed. */
+typedef void admin_answer(void *arg, json_t *result);
+
+/*
+ * Runs a request that only reads and has no arguments, for the daemon itself.
+ * On the main loop. `answer` is called once, possibly before this returns.
+ */
+void admin_ask(struct admin *admin, const char *name, admin_answer *answer,
+	       void *arg);
 
 /* Refuses new commands and closes idle connections; on the main loop. */
 void admin_stop(struct admin *admin);

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "cluster/plan/overview.h"
+#include "cluster/plan/plan_rules.h"
 #include "cluster/plan/sameness.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_troubles.h"
@@ -92,6 +93,7 @@ static const char *member_state_text(enum directory_member_state state)
 }
 
 static json_t *member_json(const struct node *node,
+			   const struct plan_cluster *cluster,
 			   const struct plan_member *member)
 {
 	uint64_t age = reports_age_ms(node->reports, member->node);
@@ -104,6 +106,8 @@ static json_t *member_json(const struct node *node,
 				 (json_int_t)member->weight);
 
 	json_object_set_new(item, "address", admin_string(member->address));
+	json_object_set_new(item, "reachable",
+			    json_boolean(plan_is_heard(cluster, member->node)));
 	if (age != UINT64_MAX)
 		json_object_set_new(item, "heard_ms",
 				    json_integer((json_int_t)age));
@@ -119,7 +123,8 @@ static json_t *members_json(const struct node *node,
 		const struct plan_member *member = &cluster->members[i];
 
 		if (member->state != DIRECTORY_MEMBER_REMOVED)
-			json_array_append_new(items, member_json(node, member));
+			json_array_append_new(
+				items, member_json(node, cluster, member));
 	}
 	return items;
 }
@@ -301,6 +306,24 @@ static bool is_unreconciled(const struct node *node, const json_t *last)
 		json_integer_value(json_object_get(last, "refused")) > 0);
 }
 
+static json_t *health_json(const struct plan_cluster *cluster,
+			   const struct overview_health *health)
+{
+	struct buf line = { 0 };
+	struct slice verdict;
+	json_t *json;
+
+	overview_verdict(cluster, health, &line);
+	verdict = buf_slice(&line);
+	(void)slice_cut_end(&verdict, '\n');
+	json = json_pack("{s:s, s:I, s:o}", "state",
+			 overview_state_name(health->state), "may_fail",
+			 (json_int_t)health->may_fail, "verdict",
+			 admin_string(verdict));
+	buf_fini(&line);
+	return json;
+}
+
 static void add_health(const struct admin_call *call,
 		       const struct cluster_state *state)
 {
@@ -319,9 +342,7 @@ static void add_health(const struct admin_call *call,
 			    json_object_get(state->result, "reconcile")))
 		overview_add_unreconciled(&health);
 	json_object_set_new(state->result, "health",
-			    json_pack("{s:s, s:I}", "state",
-				      overview_state_name(health.state),
-				      "may_fail", (json_int_t)health.may_fail));
+			    health_json(&view->cluster, &health));
 	if (json_is_true(json_object_get(call->args, "page")))
 		json_object_set_new(state->result, "page",
 				    page_json(view, &health, troubles));

@@ -19,6 +19,7 @@
 #include "node/core/user_names.h"
 #include "server/imap/imap_service.h"
 #include "server/admin/admin_user_move.h"
+#include "server/admin/troubles.h"
 
 /* ---- init, stop ---- */
 
@@ -267,6 +268,35 @@ static json_t *migrations_json(const struct node *node)
 			 "imports", imports);
 }
 
+static void add_disk(json_t *result, const struct node *node)
+{
+	uint64_t free_bytes = troubles_disk_free(node->server->troubles);
+
+	if (free_bytes <= INT64_MAX)
+		json_object_set_new(
+			result, "disk",
+			json_pack("{s:I, s:I}", "free", (json_int_t)free_bytes,
+				  "reserved",
+				  (json_int_t)node->settings->space_min));
+}
+
+/* When the last complete backup began; nothing if there was none. */
+static void add_last_backup(json_t *result, const struct node *node)
+{
+	struct store_env *env = replica_env(node_directory(node));
+	struct store_txn *txn;
+	struct slice value;
+	uint64_t seconds;
+
+	if (!env || store_read_begin(env, &txn))
+		return;
+	if (directory_setting_find(txn, SLICE_LIT("backup.last"), &value) &&
+	    slice_to_u64(value, INT64_MAX / 1000, &seconds))
+		json_object_set_new(result, "last_backup_ms",
+				    json_integer((json_int_t)seconds * 1000));
+	store_end(&txn);
+}
+
 void admin_status(struct admin_call *call)
 {
 	const struct node *node = call->node;
@@ -291,6 +321,9 @@ void admin_status(struct admin_call *call)
 			(json_int_t)atomic_load(&node->server->imap->channels),
 			"seats",
 			(json_int_t)atomic_load(&node->server->imap->seats)));
+	json_object_set_new(
+		result, "certificate_expires_ms",
+		json_integer((json_int_t)io_tls_expires_ms(node->server->tls)));
 	if (!node->serving) {
 		admin_ok(call, result);
 		return;
@@ -298,6 +331,8 @@ void admin_status(struct admin_call *call)
 	json_object_set_new(result, "bodies", bodies_json(node->bodies));
 	add_repair(result, node->repair);
 	add_log_end(result, node->log_end);
+	add_disk(result, node);
+	add_last_backup(result, node);
 	reconciled = reconciler_last(node->server->reconciler);
 	if (reconciled)
 		json_object_set_new(result, "reconcile", reconciled);

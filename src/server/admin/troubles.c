@@ -146,6 +146,11 @@ void troubles_cannot_listen(struct troubles *troubles, const char *why)
 	buf_add_str(&troubles->facts.listen_error, why);
 }
 
+uint64_t troubles_disk_free(const struct troubles *troubles)
+{
+	return troubles->facts.disk_free;
+}
+
 /* ---- other nodes ---- */
 
 /* The node's entry, or else the one that was updated longest ago. */

@@ -31,6 +31,9 @@ void troubles_free(struct troubles **troublesp);
 /* The listeners could not be opened. `why` is copied. */
 void troubles_cannot_listen(struct troubles *troubles, const char *why);
 
+/* Free bytes in the data directory, as last measured; UINT64_MAX: unknown. */
+uint64_t troubles_disk_free(const struct troubles *troubles);
+
 /* A report has arrived from `node`. */
 void troubles_take(struct troubles *troubles, uint32_t node, struct slice in);
 

@@ -12,6 +12,7 @@
 
 #include "base/fault.h"
 #include "server/conn/dialog_limits.h"
+#include "server/conn/meters.h"
 #include "node/core/node.h"
 
 static struct timers *timers_of(const struct dialog *dialog)
@@ -210,6 +211,17 @@ void dialog_expects(struct dialog *dialog)
 
 /* ---- the stream's events ---- */
 
+/* `change` is 1 when it is accepted, and -1 when it closes. */
+static void count_connection(const struct dialog *dialog, int change)
+{
+	struct meters *meters = dialog->head.loop->meters;
+	enum meters_protocol protocol =
+		meters_protocol_of(dialog->head.client.protocol);
+
+	meter_add(&meters->accepted[protocol], change > 0);
+	meter_add(&meters->open[protocol], change);
+}
+
 static void stream_up(struct io_stream *stream)
 {
 	struct dialog *dialog = io_stream_owner(stream);
@@ -261,6 +273,7 @@ static void stream_closed(struct io_stream *stream, enum err err)
 	struct dialog *dialog = io_stream_owner(stream);
 
 	dialog_limits_close(dialog);
+	count_connection(dialog, -1);
 	pacer_cancel(&dialog->more);
 	dialog->head.stream = NULL;
 	dialog->head.client.closed = err;
@@ -320,6 +333,7 @@ void dialog_accept(struct dialog *dialog, const struct dialog_core *core,
 	client_init(&dialog->head.client, loop, core->protocol,
 		    io_accepted_peer(accepted));
 	dialog->head.client.proxied = io_accepted_proxied(accepted);
+	count_connection(dialog, 1);
 	dialog->head.stream =
 		io_stream_accept(loop->io, accepted, tls, &stream_ops, dialog);
 	io_stream_set_stall(dialog->head.stream,

@@ -9,6 +9,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/conn/listen.c src/server/conn/listen.h \
 	src/server/conn/loop.c src/server/conn/loop.h \
 	src/server/conn/memory_shares.c src/server/conn/memory_shares.h \
+	src/server/conn/meters.c src/server/conn/meters.h \
 	src/server/conn/pacer.c src/server/conn/pacer.h \
 	src/server/conn/server.c src/server/conn/server.h \
 	src/server/conn/ticket_keys.c src/server/conn/ticket_keys.h \

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "server/conn/capacity.h"
+#include "server/conn/meters.h"
 #include "node/core/node.h"
 
 /* The node stands first in its mailbox. */
@@ -39,6 +40,7 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	loop->node = node;
 	loop->number = number;
 	loop->capacity = capacity_of(node);
+	loop->meters = mem_zalloc(1, sizeof(*loop->meters));
 	loop->io = io_loop_new(buf_cstr(&name));
 	loop->executor = io_loop_executor(loop->io);
 	loop->remember =
@@ -63,6 +65,7 @@ void server_loop_free(struct server_loop **loopp)
 	remember_free(&loop->remember);
 	pacer_fini(&loop->pacer);
 	io_loop_free(&loop->io);
+	mem_free(loop->meters);
 	mem_free(loop);
 }
 

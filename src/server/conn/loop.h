@@ -23,6 +23,7 @@
 struct capacity;
 struct io_stream;
 struct loop_stop;
+struct meters;
 struct node;
 struct remember;
 
@@ -38,6 +39,7 @@ struct server_loop {
 	struct client_refusals refusals;
 	struct list dials; /* struct login_foreign: waiting for a backend */
 	struct pacer pacer;
+	struct meters *meters; /* meters.h; any thread may read them */
 	atomic_uint logins; /* connections with a user; the applier reads it */
 	struct tree mailboxes; /* struct watched_mailbox by id */
 	unsigned watched;      /* how many; appliers look at it (atomic) */

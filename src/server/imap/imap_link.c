@@ -6,7 +6,9 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/clock.h"
 #include "server/conn/capacity.h"
+#include "server/conn/meters.h"
 #include "server/imap/channel_near.h"
 #include "server/imap/foreign_pass.h"
 #include "server/imap/imap_cancel.h"
@@ -355,6 +357,34 @@ static void port_finished(struct imap_port *port, const char *command,
 	client_log_refusal(conn->loop, &event);
 }
 
+static void port_began(struct imap_port *port)
+{
+	link_of(port)->began_us = io_clock_us();
+}
+
+/* The client ends an IDLE, and a failed login is delayed on purpose. */
+static bool is_timed(enum imap_kind kind, enum imap_status_word word)
+{
+	if (kind == IMAP_LOGIN || kind == IMAP_AUTHENTICATE)
+		return word == IMAP_OK;
+	return kind != IMAP_IDLE;
+}
+
+static void port_responded(struct imap_port *port, enum imap_kind kind,
+			   enum imap_status_word word)
+{
+	struct imap_link *link = link_of(port);
+	struct meters *meters = link->loop->meters;
+	enum meters_result result = METERS_BAD;
+
+	if (word != IMAP_BAD)
+		result = word == IMAP_OK ? METERS_OK : METERS_NO;
+	meter_add(&meters->commands[kind][result], 1);
+	if (link->began_us && is_timed(kind, word))
+		meter_time(&meters->command_time[kind], link->began_us);
+	link->began_us = 0;
+}
+
 /* A session whose connection is gone does not know why. */
 static void port_bye(struct imap_port *port, const char *why)
 {
@@ -382,6 +412,8 @@ static const struct imap_port port_table = {
 	.withholds = foreign_withholds,
 	.starttls = port_starttls,
 	.finished = port_finished,
+	.began = port_began,
+	.responded = port_responded,
 	.bye = port_bye,
 	.id = port_id,
 };

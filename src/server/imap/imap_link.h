@@ -53,6 +53,7 @@ struct imap_link {
 	struct imap_user user;
 	struct login login;        /* unused by a seat */
 	struct watcher watcher;    /* the selected mailbox */
+	uint64_t began_us;         /* of the command; 0: it is not timed */
 	uint32_t mailbox_group;    /* where it lives */
 	bool mailbox_gone;         /* the directory has it no more */
 	bool moved;                /* to another group (imap_reroute.h) */

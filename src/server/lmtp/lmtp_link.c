@@ -4,7 +4,9 @@
 #include "server/lmtp/lmtp_link.h"
 
 #include "base/mem.h"
+#include "io/clock.h"
 #include "node/core/node.h"
+#include "server/conn/meters.h"
 #include "server/conn/server.h"
 #include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
@@ -37,6 +39,38 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 
 DIALOG_SESSION(lmtp)
 
+/* Refusals are counted in port_refused. */
+static void count_deliveries(const struct lmtp_link *link,
+			     const struct lmtp_ask_deliver *ask)
+{
+	struct meters *meters = link->loop->meters;
+
+	meter_time(&meters->delivery_time, link->began_us);
+	for (size_t i = 0; i < ask->count; i++) {
+		enum err err =
+			ask->ask.err ? ask->ask.err : ask->deliveries[i].err;
+
+		if (err_outcome(err) == OUTCOME_UNKNOWN) {
+			meter_add(&meters->deliveries[METERS_UNKNOWN],
+				  (int64_t)(ask->count - i));
+			return;
+		}
+		meter_add(&meters->deliveries[METERS_DELIVERED], !err);
+	}
+}
+
+static void count_and_answer(void *session, uint64_t now_ms, void *arg)
+{
+	struct lmtp_ask *ask = arg;
+
+	if (ask->kind == LMTP_ASK_DELIVER)
+		count_deliveries(
+			container_of(lmtp_session_port(session),
+				     struct lmtp_link, port),
+			container_of(ask, struct lmtp_ask_deliver, ask));
+	core_answer(session, now_ms, ask);
+}
+
 static void core_shutdown(void *session, uint64_t now_ms,
 			  const char *why unused_arg)
 {
@@ -64,7 +98,7 @@ static const struct dialog_core core = {
 	.up = core_up,
 	.feed = core_feed,
 	.wants_input = core_wants_input,
-	.answer = core_answer,
+	.answer = count_and_answer,
 	.tick = core_tick,
 	.output = core_output,
 	.closing = core_closing,
@@ -76,6 +110,14 @@ static const struct dialog_core core = {
 };
 
 /* ---- the port ---- */
+
+static void port_ask(struct lmtp_port *port, struct lmtp_ask *ask)
+{
+	if (ask->kind == LMTP_ASK_DELIVER)
+		container_of(port, struct lmtp_link, port)->began_us =
+			io_clock_us();
+	forward_ask(port, ask);
+}
 
 static void port_starttls(struct lmtp_port *port)
 {
@@ -89,8 +131,11 @@ static void port_refused(struct lmtp_port *port,
 			 const struct lmtp_refusal *refusal)
 {
 	struct lmtp_link *link = container_of(port, struct lmtp_link, port);
+	enum meters_delivery result =
+		refusal->reply[0] == '4' ? METERS_DEFERRED : METERS_REJECTED;
 	struct log_event event;
 
+	meter_add(&link->loop->meters->deliveries[result], 1);
 	client_event(&link->dialog.head.client, "refused", &event);
 	log_event_str(&event, "command", refusal->command);
 	log_event_str(&event, "reason", refusal->reply);
@@ -117,7 +162,7 @@ static void port_login(struct lmtp_port *port, const struct auth_login *login)
 }
 
 static const struct lmtp_port port_table = {
-	.ask = forward_ask,
+	.ask = port_ask,
 	.upload_begin = forward_upload_begin,
 	.upload_add = forward_upload_add,
 	.upload_abort = forward_upload_abort,

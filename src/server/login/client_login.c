@@ -12,6 +12,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/directory/roles.h"
 #include "server/conn/dialog.h"
+#include "server/conn/meters.h"
 #include "server/login/login_actor.h"
 #include "server/login/login_backend.h"
 #include "server/login/login_guard.h"
@@ -167,11 +168,18 @@ static void login_event(const struct server_link *link, const char *name,
 	}
 }
 
+static void count_login(const struct server_link *link,
+			enum meters_login result)
+{
+	meter_add(&link->loop->meters->logins[result], 1);
+}
+
 void client_login_failed(const struct server_link *link, struct slice name,
 			 enum auth_mechanism mechanism, const char *reason)
 {
 	struct log_event event;
 
+	count_login(link, METERS_LOGIN_FAILED);
 	login_event(link, "login_failed", reason, name, mechanism, &event);
 	log_event_write(&event, LOG_LEVEL_WARN);
 }
@@ -182,6 +190,7 @@ void client_login_forbidden(const struct server_link *link, struct slice name,
 {
 	struct log_event event;
 
+	count_login(link, METERS_LOGIN_FAILED);
 	login_event(link, "login_failed", reason, name, mechanism, &event);
 	if (target.len > 0)
 		log_event_text(&event, "for", target);
@@ -193,6 +202,7 @@ void client_login_refused(const struct server_link *link, struct slice name,
 {
 	struct log_event event;
 
+	count_login(link, METERS_LOGIN_REFUSED);
 	login_event(link, "refused", reason, name, mechanism, &event);
 	client_log_refusal(link->loop, &event);
 }
@@ -268,6 +278,7 @@ enum err client_login_begin(const struct login *login,
 						     : "no_majority");
 		return err;
 	}
+	count_login(link, METERS_LOGIN_OK);
 	login_event(link, "login", NULL, name, mechanism, &event);
 	add_actor(&event, client);
 	if (login->backend)

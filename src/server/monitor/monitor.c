@@ -11,6 +11,7 @@
 #include "server/conn/server.h"
 #include "server/monitor/monitor_link.h"
 #include "server/monitor/nginx_auth.h"
+#include "server/monitor/observer.h"
 
 enum err monitor_reload(struct monitor *monitor, struct buf *why)
 {
@@ -29,11 +30,10 @@ enum err monitor_open(struct node *node, struct buf *why)
 		.connections = files / 2,
 		.per_address = files,
 	};
-	const struct listen_service service = {
+	struct listen_service service = {
 		.name = "monitor",
 		.listen = &node->settings->monitor,
 		.accept = monitor_link_accept,
-		.arg = monitor,
 		.gate = &monitor->gate,
 		.loops = &node->main,
 		.loop_count = 1,
@@ -47,10 +47,17 @@ enum err monitor_open(struct node *node, struct buf *why)
 	list_init(&monitor->links);
 	err = monitor_reload(monitor, why);
 	for (unsigned i = 0; i < service.listen->count && !err; i++) {
+		monitor->addresses[i] = (struct monitor_address){
+			.monitor = monitor,
+			.options = service.listen->options[i],
+		};
+		service.arg = &monitor->addresses[i];
 		err = listen_open(node, &service, i, why,
 				  &monitor->listeners[i]);
 		monitor->listener_count += !err;
 	}
+	if (monitor->listener_count > 0)
+		monitor->observer = observer_new(node);
 	return err;
 }
 
@@ -62,6 +69,7 @@ bool monitor_drain(struct monitor *monitor)
 		return atomic_load(&monitor->gate.open) == 0 &&
 		       monitor->logins == 0;
 	monitor->closed = true;
+	observer_stop(monitor->observer);
 	for (unsigned i = 0; i < monitor->listener_count; i++)
 		io_listener_close(monitor->listeners[i]);
 	LIST_FOREACH (&monitor->links, it)
@@ -79,6 +87,8 @@ void monitor_free(struct monitor **monitorp)
 	MUST(list_empty(&monitor->links) && monitor->logins == 0);
 	for (unsigned i = 0; i < monitor->listener_count; i++)
 		io_listener_free(&monitor->listeners[i]);
+	if (monitor->observer)
+		observer_free(&monitor->observer);
 	admission_free(&monitor->connections);
 	mem_free(monitor);
 }

@@ -18,21 +18,31 @@
 
 struct node;
 
+/* An address of listen.monitor. */
+struct monitor_address {
+	struct monitor *monitor;
+	unsigned options; /* enum settings_listen_option */
+};
+
 /* For the files of this folder. */
 struct monitor {
 	struct node *node;
 	struct io_listener *listeners[SETTINGS_LISTEN_MAX];
+	struct monitor_address addresses[SETTINGS_LISTEN_MAX];
 	unsigned listener_count;
 	struct io_gate gate;
 	struct admission *connections;
 	struct list links; /* struct monitor_link */
 	bool closed;
+	struct observer *observer; /* NULL: there is no listener */
+
+	/* monitor_login.c */
+	unsigned logins; /* that session loops are checking */
+	unsigned next_loop;
 
 	/* nginx_auth.c */
 	struct sha256 secret_hash; /* if nginx.secret_file is set */
-	unsigned logins;           /* that session loops are checking */
-	unsigned next_loop;
-	uint64_t quiet_until_ms; /* no warning is logged before */
+	uint64_t quiet_until_ms;   /* no warning is logged before */
 };
 
 /* Sets server->monitor, also after an error, and opens its listeners. */

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "node/core/node.h"
+#include "server/conn/server.h"
 #include "server/monitor/routes.h"
 
 static struct io_loop *loop_of(const struct monitor_link *link)
@@ -59,6 +60,15 @@ void monitor_link_respond(struct monitor_link *link,
 	admission_touch(link->monitor->connections, &link->ticket,
 			now_ms(link));
 	settle_soon(link);
+}
+
+void monitor_link_respond_text(struct monitor_link *link, unsigned status,
+			       const char *text)
+{
+	monitor_link_respond(link, &(struct http_response){
+					   .status = status,
+					   .body = slice_str(text),
+				   });
 }
 
 static void on_up(struct io_stream *stream)
@@ -134,10 +144,16 @@ static void evict(struct admission_ticket *ticket,
 void monitor_link_accept(void *arg, struct io_loop *loop,
 			 struct io_accepted *accepted)
 {
-	struct monitor *monitor = arg;
+	const struct monitor_address *address = arg;
+	struct monitor *monitor = address->monitor;
+	struct io_tls *tls = address->options & SETTINGS_TLS
+				     ? monitor->node->server->tls
+				     : NULL;
 	struct monitor_link *link = mem_zalloc(1, sizeof(*link));
 
 	link->monitor = monitor;
+	link->options = address->options;
+	link->proxied = io_accepted_proxied(accepted);
 	link->ticket.evict = evict;
 	if (monitor->closed ||
 	    admission_enter(monitor->connections, &link->ticket,
@@ -151,7 +167,6 @@ void monitor_link_accept(void *arg, struct io_loop *loop,
 	timer_init(&link->tick, on_tick);
 	link->session =
 		http_session_new(monitor_routes, link, io_loop_clock(loop));
-	link->stream =
-		io_stream_accept(loop, accepted, NULL, &stream_ops, link);
+	link->stream = io_stream_accept(loop, accepted, tls, &stream_ops, link);
 	io_stream_set_stall(link->stream, HTTP_HEAD_MS);
 }

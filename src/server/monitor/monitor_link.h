@@ -10,6 +10,11 @@
 #include "server/conn/admission.h"
 #include "server/monitor/monitor.h"
 
+struct monitor_link;
+
+/* Continues a request that had to wait. It responds, now or later. */
+typedef void monitor_link_step(struct monitor_link *link);
+
 /* The `owner` of every handler in routes.h. */
 struct monitor_link {
 	struct list link; /* in monitor->links */
@@ -18,19 +23,29 @@ struct monitor_link {
 	struct http_session *session;
 	struct admission_ticket ticket;
 	struct timer tick;
-	bool above; /* the client is behind with reading */
+	bool above;       /* the client is behind with reading */
+	unsigned options; /* of its listener: enum settings_listen_option */
+	struct io_proxied proxied;
 
 	/* Set by a handler that responds later: the connection has closed. */
 	void (*abandon)(void *arg);
 	void *abandon_arg;
+
+	monitor_link_step *granted;  /* access.c */
+	monitor_link_step *observed; /* observer.c */
+	struct list waiting;         /* likewise */
 };
 
-/* An io_listener_accept; `arg` is the monitor. */
+/* An io_listener_accept; `arg` is a struct monitor_address. */
 void monitor_link_accept(void *arg, struct io_loop *loop,
 			 struct io_accepted *accepted);
 
 /* Answers the current request, from its handler or later. */
 void monitor_link_respond(struct monitor_link *link,
 			  const struct http_response *response);
+
+/* The same with plain text. */
+void monitor_link_respond_text(struct monitor_link *link, unsigned status,
+			       const char *text);
 
 #endif

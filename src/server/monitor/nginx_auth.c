@@ -2,7 +2,7 @@
  * The steps of a request from NGINX, in this order below:
  *
  *   READ    main loop: the shared secret, and the fields of the login
- *   CHECK   a session loop: the login service judges the password
+ *   CHECK   a session loop: the password is judged (monitor_login.h)
  *   ANSWER  main loop: a frontend, or a refusal
  *
  * NGINX sends Auth-Status to its client after "NO", and ignores the HTTP
@@ -17,43 +17,16 @@
 #include "cluster/directory/directory.h"
 #include "io/network.h"
 #include "node/core/node.h"
-#include "server/conn/loop.h"
 #include "server/federation/reconciler.h"
-#include "server/login/login.h"
 #include "server/monitor/frontends.h"
-#include "server/monitor/monitor_link.h"
+#include "server/monitor/monitor_login.h"
 #include "server/monitor/readiness.h"
 
 #define WARNING_MS 1000 /* between two lines in the log */
 #define UNAVAILABLE "[UNAVAILABLE] service unavailable, try again later"
 
-struct attempt {
-	struct task task;
-	struct monitor *monitor;
-	struct monitor_link *link; /* NULL: closed; the main loop's */
-	struct io_addr client;
-	struct io_proxied proxied;
-	uint64_t number; /* of the attempt on the client's connection */
-	struct buf user;
-	struct buf password;
-	struct auth_login credentials;
-
-	struct server_link head; /* stands for NGINX's client on the loop */
-	struct login login;
-	enum err err;
-};
-
-static void check_begin(struct task *task);
-static void check_done(void *owner, enum err err,
-		       const struct login_user *user);
-static void answer(struct task *task);
-
-static void attempt_free(struct attempt *attempt)
-{
-	buf_fini(&attempt->user);
-	secret_fini(&attempt->password);
-	mem_free(attempt);
-}
+static void send_verdict(struct monitor_link *link,
+			 const struct monitor_login *attempt, enum err err);
 
 /* Without a wait, NGINX closes the client's connection. */
 static void refuse(struct monitor_link *link, unsigned status, const char *text,
@@ -153,32 +126,9 @@ static const char *secret_fault(const struct monitor *monitor,
 	return NULL;
 }
 
-/* A name that SASLprep refuses is a wrong one, as in IMAP's LOGIN. */
-static bool read_credentials(const struct http_request *request,
-			     struct attempt *attempt)
-{
-	struct auth_login *credentials = &attempt->credentials;
-	struct buf name = { 0 };
-	bool ok = http_percent_decode(field(request, "Auth-User"), &name) &&
-		  http_percent_decode(field(request, "Auth-Pass"),
-				      &attempt->password);
-
-	credentials->wrong =
-		auth_user_prepare(buf_slice(&name), &attempt->user) != ERR_NONE;
-	if (credentials->wrong)
-		buf_add_slice(&attempt->user,
-			      slice_first(buf_slice(&name), AUTH_USER_MAX));
-	credentials->authcid = buf_slice(&attempt->user);
-	credentials->password = buf_slice(&attempt->password);
-	credentials->mechanism = AUTH_PLAIN;
-	credentials->early = true; /* the login itself is NGINX's next step */
-	buf_fini(&name);
-	return ok;
-}
-
 /* NULL: `attempt` is filled. Else what is wrong with the request. */
 static const char *read_attempt(const struct http_request *request,
-				struct attempt *attempt)
+				struct monitor_login *attempt)
 {
 	if (!field_is(request, "Auth-Protocol", "imap"))
 		return "Auth-Protocol is not imap";
@@ -187,7 +137,10 @@ static const char *read_attempt(const struct http_request *request,
 		       "login only";
 	if (!io_addr_parse(field(request, "Client-IP"), &attempt->client))
 		return "Client-IP is not an IP address";
-	if (!read_credentials(request, attempt))
+	if (!http_percent_decode(field(request, "Auth-User"),
+				 &attempt->typed_user) ||
+	    !http_percent_decode(field(request, "Auth-Pass"),
+				 &attempt->password))
 		return "Auth-User or Auth-Pass has a % without two hex digits";
 	attempt->proxied.tls = field_is(request, "Auth-SSL", "on");
 	if (!slice_to_u64(field(request, "Auth-Login-Attempt"), UINT32_MAX,
@@ -196,99 +149,32 @@ static const char *read_attempt(const struct http_request *request,
 	return NULL;
 }
 
-static void abandon(void *arg)
-{
-	struct attempt *attempt = arg;
-
-	attempt->link = NULL;
-	atomic_store(&attempt->head.awaited, false);
-}
-
-static void send_to_loop(struct monitor_link *link, struct attempt *attempt)
-{
-	struct monitor *monitor = link->monitor;
-	const struct server *server = monitor->node->server;
-	struct server_loop *loop =
-		server->loops[monitor->next_loop++ % server->loop_count];
-
-	attempt->monitor = monitor;
-	attempt->link = link;
-	attempt->proxied.via = *io_stream_peer(link->stream);
-	attempt->head.loop = loop;
-	atomic_store(&attempt->head.awaited, true);
-	link->abandon = abandon;
-	link->abandon_arg = attempt;
-	monitor->logins++;
-	task_post(loop->executor, &attempt->task, check_begin);
-}
-
 void nginx_auth(void *owner, const struct http_request *request)
 {
 	struct monitor_link *link = owner;
 	const struct node *node = link->monitor->node;
 	const char *fault = secret_fault(link->monitor, request);
-	struct attempt *attempt;
+	struct monitor_login *attempt;
 
 	if (fault) {
 		refuse_setup(link, 403, "secret", fault);
 		return;
 	}
 	attempt = mem_zalloc(1, sizeof(*attempt));
+	attempt->protocol = "nginx";
+	attempt->proxied.via = *io_stream_peer(link->stream);
 	fault = read_attempt(request, attempt);
 	if (fault) {
 		refuse_setup(link, 400, "request", fault);
 	} else if (!attempt->proxied.tls &&
 		   !node->settings->plain_without_tls) {
 		refuse(link, 200, "[PRIVACYREQUIRED] use STARTTLS first", 0);
-	} else if (!node->server->listening ||
-		   link->monitor->logins >=
-			   atomic_load(&link->monitor->gate.max)) {
-		refuse(link, 503, UNAVAILABLE, 0);
 	} else {
-		send_to_loop(link, attempt);
+		if (!monitor_login_start(link, attempt, send_verdict))
+			refuse(link, 503, UNAVAILABLE, 0);
 		return;
 	}
-	attempt_free(attempt);
-}
-
-/* ---- CHECK ---- */
-
-/* The login service ends its waits by itself when the node stops. */
-static void head_shutdown(struct server_link *head unused_arg)
-{
-}
-
-static bool head_is_busy(struct server_link *head unused_arg)
-{
-	return true;
-}
-
-/* The node was not stopping when this was posted, so the loop is not yet. */
-static void check_begin(struct task *task)
-{
-	struct attempt *attempt = container_of(task, struct attempt, task);
-	struct server_link *head = &attempt->head;
-
-	head->shutdown = head_shutdown;
-	head->is_busy = head_is_busy;
-	server_link_enter(head, head->loop);
-	client_init(&head->client, head->loop, "nginx", &attempt->client);
-	head->client.proxied = attempt->proxied;
-	login_init(&attempt->login, head, LOGIN_ROLE_USER);
-	attempt->login.elsewhere = true;
-	login_check(&attempt->login, &attempt->credentials, check_done,
-		    attempt);
-}
-
-static void check_done(void *owner, enum err err,
-		       const struct login_user *user unused_arg)
-{
-	struct attempt *attempt = owner;
-
-	attempt->err = err;
-	server_link_leave(&attempt->head);
-	task_post(io_loop_executor(attempt->monitor->node->main),
-		  &attempt->task, answer);
+	monitor_login_free(attempt);
 }
 
 /* ---- ANSWER ---- */
@@ -325,7 +211,7 @@ static void name_frontend(struct monitor_link *link)
 }
 
 /* login.delay in whole seconds; 0 after login.failures_per_connection. */
-static uint64_t wait_s(const struct attempt *attempt)
+static uint64_t wait_s(const struct monitor_login *attempt)
 {
 	const struct settings *settings = attempt->monitor->node->settings;
 	unsigned limit = settings->login_failures_per_connection;
@@ -347,34 +233,24 @@ static bool is_unready(const struct monitor_link *link)
 }
 
 static void send_verdict(struct monitor_link *link,
-			 const struct attempt *attempt)
+			 const struct monitor_login *attempt, enum err err)
 {
-	if (!attempt->err)
+	if (!err)
 		name_frontend(link);
-	else if (attempt->err == ERR_AUTH)
+	else if (err == ERR_AUTH)
 		refuse(link, 200,
 		       "[AUTHENTICATIONFAILED] wrong user or password",
 		       wait_s(attempt));
-	else if (attempt->err == ERR_DISABLED)
+	else if (err == ERR_DISABLED)
 		refuse(link, 200, "[CONTACTADMIN] account is disabled",
 		       wait_s(attempt));
-	else if (attempt->err == ERR_DENIED)
+	else if (err == ERR_DENIED)
 		refuse(link, 200, "[AUTHORIZATIONFAILED] permission denied",
 		       wait_s(attempt));
-	else if (attempt->err == ERR_LOCKED)
+	else if (err == ERR_LOCKED)
 		refuse(link, 200,
 		       "[UNAVAILABLE] too many failed logins, try again later",
 		       0);
 	else
 		refuse(link, is_unready(link) ? 503 : 200, UNAVAILABLE, 0);
-}
-
-static void answer(struct task *task)
-{
-	struct attempt *attempt = container_of(task, struct attempt, task);
-
-	attempt->monitor->logins--;
-	if (attempt->link)
-		send_verdict(attempt->link, attempt);
-	attempt_free(attempt);
 }

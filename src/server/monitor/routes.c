@@ -4,23 +4,16 @@
 #include "server/monitor/routes.h"
 
 #include "cluster/directory/directory.h"
+#include "server/monitor/metrics.h"
 #include "server/monitor/monitor_link.h"
 #include "server/monitor/nginx_auth.h"
 #include "server/monitor/readiness.h"
-
-static void respond_text(struct monitor_link *link, unsigned status,
-			 const char *text)
-{
-	monitor_link_respond(link, &(struct http_response){
-					   .status = status,
-					   .body = slice_str(text),
-				   });
-}
+#include "server/monitor/status_page.h"
 
 static void health_live(void *owner,
 			const struct http_request *request unused_arg)
 {
-	respond_text(owner, 200, "live\n");
+	monitor_link_respond_text(owner, 200, "live\n");
 }
 
 /* The role that the query names; by default frontend. 0: an unknown one. */
@@ -49,19 +42,25 @@ static void health_ready(void *owner, const struct http_request *request)
 	struct buf text = { 0 };
 
 	if (!role) {
-		respond_text(link, 400,
-			     "role must be frontend, backend or master\n");
+		monitor_link_respond_text(
+			link, 400,
+			"role must be frontend, backend or master\n");
 		return;
 	}
 	unready = readiness_check(link->monitor->node, role);
 	if (unready)
 		buf_printf(&text, "%s: %s\n", unready->reason, unready->text);
-	respond_text(link, unready ? 503 : 200,
-		     unready ? buf_cstr(&text) : "ready\n");
+	monitor_link_respond_text(link, unready ? 503 : 200,
+				  unready ? buf_cstr(&text) : "ready\n");
 	buf_fini(&text);
 }
 
 const struct http_route monitor_routes[] = {
+	{ "GET", "/", status_page_html },
+	{ "GET", "/status.css", status_page_css },
+	{ "GET", "/status.js", status_page_js },
+	{ "GET", "/status.json", status_page_data },
+	{ "GET", "/metrics", metrics_get },
 	{ "GET", "/health/live", health_live },
 	{ "GET", "/health/ready", health_ready },
 	{ "GET", "/nginx/auth", nginx_auth },

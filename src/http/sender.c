@@ -1,0 +1,76 @@
+/*
+ * Reads the fields that describe the sender of a request (sender.h).
+ */
+#include "http/sender.h"
+
+#include "base/base64.h"
+#include "base/digest.h"
+
+bool http_sender_basic(const struct http_request *request, struct buf *user,
+		       struct buf *password)
+{
+	struct buf pair = { 0 };
+	struct slice value;
+	struct slice rest;
+	bool ok;
+
+	if (!http_request_field(request, "Authorization", &value) ||
+	    !slice_eq_nocase(slice_cut(&value, ' '), SLICE_LIT("Basic")))
+		return false;
+	ok = base64_decode(slice_trim(value), &pair) == ERR_NONE;
+	rest = buf_slice(&pair);
+	ok = ok && slice_find(rest, ':') < rest.len;
+	if (ok) {
+		buf_add_slice(user, slice_cut(&rest, ':'));
+		buf_add_slice(password, rest);
+	}
+	secret_fini(&pair);
+	return ok;
+}
+
+struct slice http_sender_host(const struct http_request *request)
+{
+	struct slice rest;
+	struct slice host;
+	uint64_t port;
+
+	(void)http_request_field(request, "Host", &rest);
+	if (slice_has_prefix(rest, SLICE_LIT("[")) &&
+	    slice_find(rest, ']') < rest.len) {
+		host = slice_from(slice_cut(&rest, ']'), 1);
+		if (slice_cut(&rest, ':').len > 0)
+			return SLICE_NONE;
+	} else {
+		host = slice_cut(&rest, ':');
+	}
+	if (rest.len > 0 && !slice_to_u64(rest, UINT16_MAX, &port))
+		return SLICE_NONE;
+	return host;
+}
+
+bool http_sender_is_proxy(const struct http_request *request)
+{
+	for (size_t i = 0; i < request->field_count; i++) {
+		struct slice name = request->fields[i].name;
+
+		if (slice_has_prefix_nocase(name, SLICE_LIT("X-Forwarded-")) ||
+		    slice_eq_nocase(name, SLICE_LIT("Forwarded")) ||
+		    slice_eq_nocase(name, SLICE_LIT("X-Real-IP")) ||
+		    slice_eq_nocase(name, SLICE_LIT("Via")))
+			return true;
+	}
+	return request->minor == 0;
+}
+
+struct slice http_sender_last_item(const struct http_request *request,
+				   const char *name)
+{
+	struct slice list = SLICE_NONE;
+
+	for (size_t i = 0; i < request->field_count; i++)
+		if (slice_eq_nocase(request->fields[i].name, slice_str(name)))
+			list = request->fields[i].value;
+	while (slice_find(list, ',') < list.len)
+		(void)slice_cut(&list, ',');
+	return slice_trim(list);
+}

@@ -1,0 +1,36 @@
+/*
+ * What a request says about its sender: credentials, and signs of a proxy. The
+ * client chooses all of it.
+ */
+#ifndef HTTP_SENDER_H
+#define HTTP_SENDER_H
+
+#include "http/request.h"
+
+/*
+ * Appends the credentials of Basic authentication (RFC 7617). False: the
+ * request has none, or they are malformed.
+ */
+must_use bool http_sender_basic(const struct http_request *request,
+				struct buf *user, struct buf *password);
+
+/*
+ * The Host field without its port, and without the brackets of an IPv6 address.
+ * Empty if it is missing or malformed.
+ */
+struct slice http_sender_host(const struct http_request *request);
+
+/*
+ * The request has a field that proxies add, or it is of HTTP/1.0, which NGINX
+ * uses as a proxy and no browser does.
+ */
+bool http_sender_is_proxy(const struct http_request *request);
+
+/*
+ * The last item of a list such as X-Forwarded-For, which the nearest proxy has
+ * added. The field may be repeated. Empty if it is missing.
+ */
+struct slice http_sender_last_item(const struct http_request *request,
+				   const char *name);
+
+#endif

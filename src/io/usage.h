@@ -1,0 +1,17 @@
+/*
+ * The resources that this process uses.
+ */
+#ifndef IO_USAGE_H
+#define IO_USAGE_H
+
+#include <stdint.h>
+
+struct io_usage {
+	uint64_t cpu_us;         /* user and system time of all threads */
+	uint64_t resident_bytes; /* with mapped files; 0 without /proc */
+};
+
+/* Does not wait for a disk. Any thread. */
+struct io_usage io_usage_now(void);
+
+#endif

@@ -1,0 +1,74 @@
+/*
+ * Counts durations, and adds up the meters of all session loops (meters.h).
+ */
+#include "server/conn/meters.h"
+
+#include <string.h>
+
+#include "io/clock.h"
+#include "server/conn/loop.h"
+
+static const char *const protocol_names[METERS_PROTOCOLS] = {
+	[METERS_IMAP] = "imap",
+	[METERS_LMTP] = "lmtp",
+	[METERS_MUPDATE] = "mupdate",
+	[METERS_OTHER] = "other",
+};
+
+enum meters_protocol meters_protocol_of(const char *name)
+{
+	enum meters_protocol protocol = METERS_IMAP;
+
+	while (protocol < METERS_OTHER &&
+	       strcmp(protocol_names[protocol], name) != 0)
+		protocol++;
+	return protocol;
+}
+
+const char *meters_protocol_name(enum meters_protocol protocol)
+{
+	return protocol_names[protocol];
+}
+
+void meter_time(struct meters_histogram *histogram, uint64_t began_us)
+{
+	uint64_t us = io_clock_us() - began_us;
+
+	meter_add(&histogram->buckets[histogram_bucket(us)], 1);
+	meter_add(&histogram->sum_us, (int64_t)us);
+}
+
+static void sum(uint64_t *totals, const _Atomic uint64_t *meters, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		totals[i] +=
+			atomic_load_explicit(&meters[i], memory_order_relaxed);
+}
+
+static void sum_histogram(struct histogram *total,
+			  const struct meters_histogram *meter)
+{
+	sum(total->buckets, meter->buckets, HISTOGRAM_BUCKETS);
+	sum(&total->sum_us, &meter->sum_us, 1);
+}
+
+static void sum_loop(struct meters_totals *totals, const struct meters *meters)
+{
+	sum(totals->accepted, meters->accepted, METERS_PROTOCOLS);
+	sum(totals->open, meters->open, METERS_PROTOCOLS);
+	sum(totals->logins, meters->logins, METERS_LOGINS);
+	sum(totals->deliveries, meters->deliveries, METERS_DELIVERIES);
+	sum_histogram(&totals->delivery_time, &meters->delivery_time);
+	for (unsigned i = 0; i < METERS_COMMANDS; i++) {
+		sum(totals->commands[i], meters->commands[i], METERS_RESULTS);
+		sum_histogram(&totals->command_time[i],
+			      &meters->command_time[i]);
+	}
+}
+
+void meters_sum(const struct server *server, struct meters_totals *totals_r)
+{
+	memset(totals_r, 0, sizeof(*totals_r));
+	for (unsigned i = 0; i < server->loop_count; i++)
+		sum_loop(totals_r, server->loops[i]->meters);
+}

@@ -1,0 +1,358 @@
+/*
+ * The metrics of a node. Those about clients come from the meters of the
+ * session loops. The others come from the result of `status`, so the two always
+ * agree.
+ *
+ * A label's value is a word of the program, a member or a group, and never
+ * anything that a client has sent.
+ */
+#include "server/monitor/metrics.h"
+
+#include <string.h>
+
+#include "cluster/directory/directory.h"
+#include "io/process.h"
+#include "io/usage.h"
+#include "node/core/node.h"
+#include "server/admin/trouble_checks.h"
+#include "server/conn/meters.h"
+#include "server/monitor/access.h"
+#include "server/monitor/exposition.h"
+#include "server/monitor/observer.h"
+#include "server/monitor/readiness.h"
+#include "server/monitor/status_json.h"
+
+/* ---- clients ---- */
+
+/* A sample for each of `count` values of one label. */
+static void add_each(struct exposition *text, const char *key,
+		     const char *const *labels, const uint64_t *values,
+		     size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		exposition_label(text, key, labels[i]);
+		exposition_number(text, values[i]);
+	}
+}
+
+static void add_connections(struct exposition *text,
+			    const struct meters_totals *meters)
+{
+	static const char *const results[METERS_LOGINS] = { "ok", "failed",
+							    "refused" };
+	const char *protocols[METERS_PROTOCOLS];
+
+	for (enum meters_protocol i = METERS_IMAP; i < METERS_PROTOCOLS; i++)
+		protocols[i] = meters_protocol_name(i);
+	exposition_family(text, "murder_connections", "gauge",
+			  "Open client connections.");
+	add_each(text, "protocol", protocols, meters->open, METERS_PROTOCOLS);
+	exposition_family(text, "murder_connections_accepted_total", "counter",
+			  "Client connections that were accepted.");
+	add_each(text, "protocol", protocols, meters->accepted,
+		 METERS_PROTOCOLS);
+	exposition_family(text, "murder_logins_total", "counter",
+			  "Login attempts.");
+	add_each(text, "result", results, meters->logins, METERS_LOGINS);
+}
+
+static void add_commands(struct exposition *text,
+			 const struct meters_totals *meters)
+{
+	static const char *const results[METERS_RESULTS] = { "ok", "no",
+							     "bad" };
+
+	exposition_family(text, "murder_imap_commands_total", "counter",
+			  "IMAP commands that were answered.");
+	for (unsigned i = 0; i < METERS_COMMANDS; i++) {
+		for (unsigned result = 0; result < METERS_RESULTS; result++) {
+			exposition_label(text, "command",
+					 imap_kind_name((enum imap_kind)i));
+			exposition_label(text, "result", results[result]);
+			exposition_number(text, meters->commands[i][result]);
+		}
+	}
+	exposition_family(text, "murder_imap_command_duration_seconds",
+			  "histogram",
+			  "Time from a whole IMAP command to its tagged "
+			  "response.");
+	for (unsigned i = 0; i < METERS_COMMANDS; i++) {
+		if (histogram_count(&meters->command_time[i]) == 0)
+			continue;
+		exposition_label(text, "command",
+				 imap_kind_name((enum imap_kind)i));
+		exposition_histogram(text, &meters->command_time[i]);
+	}
+}
+
+static void add_deliveries(struct exposition *text,
+			   const struct meters_totals *meters)
+{
+	static const char *const results[METERS_DELIVERIES] = {
+		"delivered", "deferred", "rejected", "unknown"
+	};
+
+	exposition_family(text, "murder_lmtp_deliveries_total", "counter",
+			  "LMTP recipients by the outcome of their delivery.");
+	add_each(text, "result", results, meters->deliveries,
+		 METERS_DELIVERIES);
+	exposition_family(text, "murder_lmtp_delivery_duration_seconds",
+			  "histogram",
+			  "Time from the end of a message to its replies.");
+	exposition_histogram(text, &meters->delivery_time);
+}
+
+/* ---- the cluster ---- */
+
+static void add_health(struct exposition *text, const json_t *status)
+{
+	static const char *const states[] = { "well", "changing", "trouble",
+					      "stopped" };
+	const json_t *health = json_object_get(status, "health");
+	const json_t *member;
+
+	exposition_family(text, "murder_cluster_state", "gauge",
+			  "1 for the cluster's state as this node sees it.");
+	for (size_t i = 0; i < ARRAY_LEN(states); i++) {
+		exposition_label(text, "state", states[i]);
+		exposition_number(text, strcmp(status_text(health, "state"),
+					       states[i]) == 0);
+	}
+	exposition_gauge(text, "murder_cluster_may_fail_nodes",
+			 "Nodes that can fail now without an outage.",
+			 status_number(health, "may_fail"));
+	exposition_gauge(text, "murder_cluster_feature_level",
+			 "The feature level of the cluster.",
+			 status_number(status, "feature_level"));
+	exposition_family(text, "murder_member_up", "gauge",
+			  "1 if this node hears from the member.");
+	for (size_t i = 0; (member = status_item(status, "members", i)); i++) {
+		exposition_label(text, "member", status_text(member, "name"));
+		exposition_number(text, status_flag(member, "reachable"));
+	}
+}
+
+static bool has_trouble(const json_t *status, const char *kind)
+{
+	const json_t *one;
+
+	for (size_t i = 0; (one = status_item(status, "troubles", i)); i++)
+		if (status_number(one, "node") ==
+			    status_number(status, "node") &&
+		    strcmp(status_text(one, "kind"), kind) == 0)
+			return true;
+	return false;
+}
+
+static void add_troubles(struct exposition *text, const json_t *status)
+{
+	exposition_family(text, "murder_trouble", "gauge",
+			  "1 if this node has the trouble.");
+	for (size_t i = 0; i < trouble_check_count; i++) {
+		exposition_label(text, "kind", trouble_checks[i].kind);
+		exposition_number(text,
+				  has_trouble(status, trouble_checks[i].kind));
+	}
+}
+
+/* ---- replicas ---- */
+
+struct replica_metric {
+	const char *name;
+	const char *type;
+	const char *key; /* of a number or a boolean */
+	const char *help;
+};
+
+static void add_replica_sample(struct exposition *text, const json_t *group,
+			       const json_t *value)
+{
+	if (!value)
+		return;
+	exposition_label_number(text, "group", status_number(group, "group"));
+	exposition_number(text, json_is_true(value)
+					? 1
+					: (uint64_t)json_integer_value(value));
+}
+
+/* What the replicas on this node know of themselves. */
+static void add_replicas(struct exposition *text, const json_t *status)
+{
+	static const struct replica_metric metrics[] = {
+		{ "murder_raft_leader", "gauge", "leader",
+		  "1 if this node leads the group." },
+		{ "murder_raft_elections_total", "counter", "term",
+		  "Elections in the group: its Raft term." },
+		{ "murder_raft_applied_entries_total", "counter",
+		  "applied_index",
+		  "Log entries that the replica has applied." },
+		{ "murder_replica_parked", "gauge", "parked",
+		  "1 if the replica is out of service." },
+		{ "murder_replica_damaged_rows_total", "counter", "damaged",
+		  "Reads that found a damaged row." },
+		{ "murder_replica_map_used_bytes", "gauge", "map_used",
+		  "The size of the replica's database." },
+	};
+	const json_t *group;
+
+	for (size_t m = 0; m < ARRAY_LEN(metrics); m++) {
+		exposition_family(text, metrics[m].name, metrics[m].type,
+				  metrics[m].help);
+		for (size_t i = 0; (group = status_item(status, "groups", i));
+		     i++)
+			add_replica_sample(
+				text, group,
+				json_object_get(group, metrics[m].key));
+	}
+}
+
+static const json_t *own_replica(const json_t *status, const json_t *group)
+{
+	const json_t *one;
+
+	for (size_t i = 0; (one = status_item(group, "replicas", i)); i++)
+		if (status_number(one, "node") == status_number(status, "node"))
+			return one;
+	return NULL;
+}
+
+/* How they compare with their leaders. */
+static void add_lag(struct exposition *text, const json_t *status)
+{
+	static const struct replica_metric metrics[] = {
+		{ "murder_raft_lag_entries", "gauge", "lag",
+		  "Entries of the leader's log that the replica has not "
+		  "applied." },
+		{ "murder_replica_missing_bodies", "gauge", "missing_bodies",
+		  "Message bodies that the replica has yet to fetch." },
+	};
+	const json_t *group;
+
+	for (size_t m = 0; m < ARRAY_LEN(metrics); m++) {
+		exposition_family(text, metrics[m].name, metrics[m].type,
+				  metrics[m].help);
+		for (size_t i = 0;
+		     (group = status_item(status, "cluster_groups", i)); i++)
+			add_replica_sample(
+				text, group,
+				json_object_get(own_replica(status, group),
+						metrics[m].key));
+	}
+}
+
+/* ---- this node ---- */
+
+static void add_storage(struct exposition *text, const json_t *status,
+			const struct settings *settings)
+{
+	const json_t *bodies = json_object_get(status, "bodies");
+	const json_t *disk = json_object_get(status, "disk");
+
+	if (disk) {
+		exposition_gauge(text, "murder_disk_free_bytes",
+				 "Free space in the data directory.",
+				 status_number(disk, "free"));
+		exposition_gauge(text, "murder_disk_reserved_bytes",
+				 "Free space below which new mail is refused.",
+				 status_number(disk, "reserved"));
+	}
+	exposition_gauge(text, "murder_replica_map_limit_bytes",
+			 "The size of a database at which additions are "
+			 "refused.",
+			 settings->map_size / 100 * settings->fill_limit);
+	exposition_gauge(text, "murder_bodies", "Message bodies on this node.",
+			 status_number(bodies, "bodies"));
+	exposition_gauge(text, "murder_bodies_bytes",
+			 "The size of the message bodies on this node.",
+			 status_number(bodies, "octets"));
+	exposition_family(text, "murder_bodies_damaged_total", "counter",
+			  "Reads that found a damaged body.");
+	exposition_number(text, status_number(bodies, "damaged"));
+}
+
+static void add_backup(struct exposition *text, const json_t *status)
+{
+	exposition_gauge(text, "murder_backup_last_success_timestamp_seconds",
+			 "When the last complete backup began, in Unix time; 0 "
+			 "if there was none.",
+			 status_number(status, "last_backup_ms") / 1000);
+}
+
+static void add_process(struct exposition *text,
+			const struct observer *observer)
+{
+	struct io_usage usage = io_usage_now();
+
+	exposition_family(text, "process_cpu_seconds_total", "counter",
+			  "User and system CPU time.");
+	exposition_seconds(text, usage.cpu_us);
+	exposition_gauge(text, "process_resident_memory_bytes",
+			 "Resident memory, with the mapped databases.",
+			 usage.resident_bytes);
+	exposition_gauge(text, "process_max_fds", "The limit of open files.",
+			 io_process_files());
+	exposition_gauge(text, "process_start_time_seconds",
+			 "The start of the process, in Unix time.",
+			 observer->started_ms / 1000);
+}
+
+static void add_node(struct exposition *text, const struct observer *observer)
+{
+	const json_t *status = observer->status;
+
+	exposition_family(text, "murder_info", "gauge",
+			  "The release of this node, and its name.");
+	exposition_label(text, "version", status_text(status, "version"));
+	exposition_label(text, "member", status_text(status, "name"));
+	exposition_number(text, 1);
+	exposition_gauge(text, "murder_ready",
+			 "1 if the node should get new work in any role.",
+			 !readiness_check(observer->node, DIRECTORY_ROLES_ALL));
+	exposition_gauge(text, "murder_connections_limit",
+			 "The setting limits.connections.",
+			 observer->node->settings->limits.connections);
+	exposition_gauge(text, "murder_certificate_expiry_timestamp_seconds",
+			 "When the first certificate for clients expires, in "
+			 "Unix time.",
+			 status_number(status, "certificate_expires_ms") /
+				 1000);
+	add_process(text, observer);
+}
+
+static void respond(struct monitor_link *link)
+{
+	const struct observer *observer = link->monitor->observer;
+	const json_t *status = observer->status;
+	struct exposition text = { 0 };
+	struct meters_totals meters;
+
+	meters_sum(observer->node->server, &meters);
+	add_node(&text, observer);
+	add_connections(&text, &meters);
+	add_commands(&text, &meters);
+	add_deliveries(&text, &meters);
+	if (json_object_get(status, "health")) { /* it is in a cluster */
+		add_health(&text, status);
+		add_backup(&text, status);
+		add_troubles(&text, status);
+		add_replicas(&text, status);
+		add_lag(&text, status);
+		add_storage(&text, status, observer->node->settings);
+	}
+	monitor_link_respond(link, &(struct http_response){
+					   .status = 200,
+					   .type = EXPOSITION_TYPE,
+					   .body = buf_slice(&text.out),
+				   });
+	exposition_fini(&text);
+}
+
+static void granted(struct monitor_link *link)
+{
+	observer_await(link->monitor->observer, link, respond);
+}
+
+void metrics_get(void *owner, const struct http_request *request)
+{
+	access_check(owner, request, ACCESS_METRICS, granted);
+}
