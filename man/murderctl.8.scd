@@ -597,7 +597,8 @@ use. The backend needs a proxy user, and is only read.
 
 *migrate shared* _folder_... | *--all* [*--user* _name_] [_option_...]
 	The same for top-level shared folders and their subfolders. _folder_ is
-	the internal name, without the prefix of a namespace. The folders are read
+	the internal name, without the prefix of a namespace; in a virtual domain,
+	_example.org!news_ or _news@example.org_. The folders are read
 	as the proxy user, or as the user _name_. *--all* takes the shared folders
 	that MUPDATE lists on a backend. *--from*, *--dry-run*, *--jobs*,
 	*--accept-loss* and *--reuse-uidvalidity* work as above.

@@ -75,16 +75,35 @@ static enum err locate_user(struct migrator *migrator, struct store_txn *txn,
 	return err;
 }
 
+/* Cyrus's tools write `example.org!news` as "news@example.org". */
+static struct slice internal_name(struct migrator *migrator,
+				  struct store_txn *txn)
+{
+	struct slice typed = migrator->request.name;
+	struct directory_mailbox mailbox;
+	struct slice domain;
+	struct slice local;
+	struct slice name;
+
+	names_split_user(typed, &local, &domain);
+	if (domain.len == 0)
+		return typed;
+	name = slice_str(arena_printf(&migrator->arena, "%.*s!%.*s",
+				      SLICE_FMT(domain), SLICE_FMT(local)));
+	return directory_mailbox_find(txn, name, &mailbox) ? name : typed;
+}
+
 static enum err locate_shared(struct migrator *migrator, struct store_txn *txn,
 			      enum directory_home *home_r, struct buf *why)
 {
-	struct slice top = migrator->request.name;
+	struct slice top = internal_name(migrator, txn);
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
 
 	if (names_check(top) || names_is_personal(top) || !names_is_root(top)) {
 		buf_add_str(why, "this is not the internal name of a top-level "
-				 "shared folder, such as news");
+				 "shared folder, such as news or "
+				 "example.org!news");
 		return ERR_INVALID;
 	}
 	migrator->top = top;
@@ -136,6 +155,34 @@ static enum err choose_backend(struct migrator *migrator, struct store_txn *txn,
 	return ERR_NONE;
 }
 
+/*
+ * Cyrus shows a user of a domain the shared folders of that domain, without the
+ * domain. They must not be taken for another domain's folders of the same name.
+ */
+static enum err check_reader(struct migrator *migrator, struct buf *why)
+{
+	struct slice reader = migrator->request.reader.len > 0
+				      ? migrator->request.reader
+				      : migrator->backend.user;
+	struct slice domain;
+	struct slice local;
+
+	names_split_user(reader, &local, &domain);
+	if (domain.len > 0 &&
+	    slice_eq_nocase(domain, names_domain(migrator->top)))
+		return ERR_NONE;
+	migrator->all_domains = true;
+	if (domain.len == 0 ||
+	    slice_eq_nocase(domain, user_names_default_domain(
+					    migrator->node->settings)))
+		return ERR_NONE;
+	buf_printf(why,
+		   "%.*s is in another domain than the folder; name a user of "
+		   "the folder's domain with --user",
+		   SLICE_FMT(reader));
+	return ERR_INVALID;
+}
+
 enum err migrator_locate(struct migrator *migrator, struct store_txn *txn,
 			 struct buf *why)
 {
@@ -153,7 +200,9 @@ enum err migrator_locate(struct migrator *migrator, struct store_txn *txn,
 	directory_backend_keep(&migrator->backend, &migrator->arena);
 	migrator->located = home == DIRECTORY_HOME_LOCATED;
 	if (migrator->backend.user.len > 0)
-		return ERR_NONE;
+		return migrator->located && migrator->request.shared
+			       ? check_reader(migrator, why)
+			       : ERR_NONE;
 	buf_printf(why,
 		   "the backend %.*s has no proxy user; give it one with "
 		   "`murderctl backend set --user`",
@@ -186,16 +235,57 @@ static enum err check_relayed(struct migrator *migrator, struct store_txn *txn,
 	return found ? ERR_INUSE : ERR_NONE;
 }
 
+static bool is_on_source(const struct migrator *migrator, struct store_txn *txn,
+			 const struct directory_mailbox *mailbox)
+{
+	struct directory_backend backend;
+
+	return directory_mailbox_home(txn, mailbox, &backend) ==
+		       DIRECTORY_HOME_LOCATED &&
+	       slice_eq(backend.name, migrator->backend.name);
+}
+
+/*
+ * Cyrus hides folders from a reader without the lookup right, and some from an
+ * administrator if another domain has the same name. After the switch they
+ * could not follow. Folders are counted, because a copy may have another name.
+ */
+static enum err check_all_listed(struct migrator *migrator,
+				 struct store_txn *txn, struct buf *why)
+{
+	uint64_t copied = pull_report(migrator->pull, NULL, NULL).folders;
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	uint64_t count = directory_mailbox_find(txn, migrator->top, &mailbox);
+
+	/* Until the hold, folders come and go. */
+	if (migrator->hold == 0 && !migrator->request.dry_run)
+		return ERR_NONE;
+	walk_tree(migrator, txn, &walk);
+	while (directory_mailbox_next(&walk, &mailbox))
+		count += is_on_source(migrator, txn, &mailbox);
+	directory_walk_end(&walk);
+	if (count <= copied)
+		return ERR_NONE;
+	buf_printf(why,
+		   "%.*s shows only %llu of its %llu folders; --user names a "
+		   "user who can read them all",
+		   SLICE_FMT(migrator->backend.name),
+		   (unsigned long long)copied, (unsigned long long)count);
+	return ERR_CANNOT;
+}
+
 enum err migrator_check_switch(struct migrator *migrator, struct store_txn *txn,
 			       struct buf *why)
 {
 	const struct migrator_request *request = &migrator->request;
 	struct directory_user user;
 
+	if (request->shared && request->accept_loss)
+		return ERR_NONE;
 	if (request->shared)
-		return migrator->located || request->accept_loss
-			       ? ERR_NONE
-			       : check_relayed(migrator, txn, why);
+		return migrator->located ? check_all_listed(migrator, txn, why)
+					 : check_relayed(migrator, txn, why);
 	if (request->no_password ||
 	    (directory_user_find(txn, migrator->user, &user) &&
 	     user.keys.iterations > 0))

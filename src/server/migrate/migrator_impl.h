@@ -37,7 +37,8 @@ struct migrator {
 	struct slice user; /* empty: a shared tree */
 	struct slice top;
 	struct directory_backend backend;
-	bool located; /* by MUPDATE: the backend is a Cyrus */
+	bool located;     /* by MUPDATE: the backend is a Cyrus */
+	bool all_domains; /* see pull_config */
 
 	/* The next step, which waits for `busy` and for the timer. */
 	migrator_step *next;

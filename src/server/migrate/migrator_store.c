@@ -182,6 +182,7 @@ void migrator_open_store(struct migrator *migrator)
 		.top = migrator->top,
 		.user = migrator->user,
 		.cyrus = migrator->located,
+		.all_domains = migrator->all_domains,
 		.dry_run = migrator->request.dry_run,
 		.accept_loss = migrator->request.accept_loss,
 		.message_max = node->settings->message_max,

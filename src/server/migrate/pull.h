@@ -28,6 +28,7 @@ struct pull_config {
 	struct slice top;  /* `user.john`, `news` */
 	struct slice user; /* as whom it is logged in; empty: the proxy user */
 	bool cyrus;        /* a backend of a Cyrus murder */
+	bool all_domains;  /* it lists other domains' folders as NAME@DOMAIN */
 	bool dry_run;      /* only the port's `pass_done` and `known_acl` run */
 	bool accept_loss;  /* unreadable folders are left out */
 	uint64_t message_max;

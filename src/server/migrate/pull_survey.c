@@ -223,6 +223,42 @@ static bool is_in_tree(const struct pull *pull, struct slice name)
 	       names_is_below(name, pull->config.top);
 }
 
+static bool cut_domain(struct slice *name, struct slice domain)
+{
+	if (name->len <= domain.len ||
+	    !slice_eq_nocase(slice_from(*name, name->len - domain.len), domain))
+		return false;
+	name->len -= domain.len;
+	return slice_cut_end(name, '@');
+}
+
+/*
+ * Cyrus shows its administrators `example.org!news.old` as
+ * "news/old@example.org", beside "news/old" of the default domain. In the
+ * default domain an '@' may also be part of a name, which only MUPDATE can
+ * tell.
+ */
+static bool map_listed(struct pull *pull, const struct imap_listed *listed,
+		       struct buf *name, bool *altered_r)
+{
+	struct slice domain = names_domain(pull->config.top);
+	struct imap_listed local = *listed;
+	struct buf acl = { 0 };
+	bool ok;
+
+	if (pull->config.all_domains && domain.len > 0 &&
+	    !(cut_domain(&local.mailbox.raw, domain) &&
+	      (!local.mailbox.valid ||
+	       cut_domain(&local.mailbox.name, domain))))
+		return false;
+	ok = source_name_map(&pull->view, &local, name, altered_r);
+	if (ok && pull->config.all_domains && domain.len == 0 &&
+	    slice_find(local.mailbox.raw, '@') < local.mailbox.raw.len)
+		ok = pull->port->known_acl(pull->port, buf_slice(name), &acl);
+	buf_fini(&acl);
+	return ok;
+}
+
 static void take_list(struct pull *pull, const struct imap_response *response)
 {
 	struct imap_listed listed;
@@ -239,7 +275,7 @@ static void take_list(struct pull *pull, const struct imap_response *response)
 	if (listed.attrs & (IMAP_ATTR_NOSELECT | IMAP_ATTR_NONEXISTENT) ||
 	    find_listed(pull, &listed.mailbox))
 		return;
-	if (source_name_map(&pull->view, &listed, &name, &altered) &&
+	if (map_listed(pull, &listed, &name, &altered) &&
 	    is_in_tree(pull, buf_slice(&name)) && has_room_for_folder(pull)) {
 		if (altered || pull_has_folder(pull, buf_slice(&name)))
 			defer_altered(pull, &listed, buf_slice(&name));
