@@ -300,6 +300,7 @@ static void hook_end(struct imap_pass *hook)
 	struct pass *pass = pass_of(hook);
 
 	pass_copy_free(pass);
+	pass_upload_end(pass);
 	for (size_t i = pass->wire_count; i-- > 0;)
 		if (pass->wires[i]->busy || !pass->wires[i]->has_space)
 			wire_close(pass, pass->wires[i]);

@@ -106,6 +106,10 @@ struct pass_port {
 	bool (*name_in)(struct pass_port *port, const struct pass_space *space,
 			struct slice name, struct buf *out);
 
+	/* Around a client's APPEND to a backend. False: it is above a limit. */
+	bool (*upload_begin)(struct pass_port *port);
+	void (*upload_end)(struct pass_port *port);
+
 	struct pass_socket *(*connect)(struct pass_port *port,
 				       struct slice backend);
 	/* May take the memory of `bytes`. */

@@ -71,7 +71,17 @@ static enum imap_pass_next route(struct pass *pass)
 	err = pass_check(&pass->place, IMAP_RIGHT_INSERT);
 	if (err)
 		return pass_refuse_target(pass, err);
+	if (!pass->port->upload_begin(pass->port))
+		return pass_refuse(pass, ERR_LIMIT);
+	pass->uploading = true;
 	return pass_dial(pass, pass->place.backend, announce);
+}
+
+void pass_upload_end(struct pass *pass)
+{
+	if (pass->uploading)
+		pass->port->upload_end(pass->port);
+	pass->uploading = false;
 }
 
 static enum imap_pass_next commit(struct pass *pass)
@@ -80,6 +90,8 @@ static enum imap_pass_next commit(struct pass *pass)
 
 	if (!pass->wire)
 		return pass_answer(pass);
+	/* An eviction from now on would leave the outcome unknown. */
+	pass_upload_end(pass);
 	buf_add_str(&end, "\r\n");
 	wire_send(pass, pass->wire, &end);
 	pass->wrote = true;

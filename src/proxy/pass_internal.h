@@ -116,6 +116,7 @@ struct pass {
 	bool wrote;               /* a lost wire leaves its outcome unknown */
 	bool passed;              /* the client's own command has been sent */
 	bool answering;           /* and its responses have begun */
+	bool uploading;           /* it counts for the limits on uploads */
 	bool idling;
 	bool idle_ended;
 	uint64_t until_ms;   /* how long it waits for the directory */
@@ -287,6 +288,9 @@ void pass_write_status(struct pass *pass, struct imap_status_line *line,
 
 /* The first step for each event of an APPEND. */
 enum imap_pass_next pass_append(struct pass *pass, enum imap_pass_event event);
+
+/* The APPEND, if there is one, no longer counts as an upload. */
+void pass_upload_end(struct pass *pass);
 
 /*
  * Announces a message on the wire. With `stored`, the target's internal name,

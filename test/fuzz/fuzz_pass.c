@@ -108,6 +108,15 @@ static void port_leave_gates(struct pass_port *port)
 	fuzz_of(port)->inside = false;
 }
 
+static bool port_upload_begin(struct pass_port *port unused_arg)
+{
+	return true;
+}
+
+static void port_upload_end(struct pass_port *port unused_arg)
+{
+}
+
 static bool port_name(struct pass_port *port unused_arg,
 		      const struct pass_space *space unused_arg,
 		      struct slice name, struct buf *out)
@@ -292,6 +301,8 @@ static void begin(struct fuzz *fuzz, struct fake_store *store,
 		.refresh = port_refresh,
 		.locate = port_locate,
 		.leave_gates = port_leave_gates,
+		.upload_begin = port_upload_begin,
+		.upload_end = port_upload_end,
 		.name_out = port_name,
 		.name_in = port_name,
 		.connect = port_connect,

@@ -25,6 +25,7 @@
 #include "server/daemon/daemon_impl.h"
 #include "server/federation/reconciler.h"
 #include "server/foreign/gate.h"
+#include "server/imap/foreign_capabilities.h"
 #include "server/imap/imap_service.h"
 #include "server/login/client_login.h"
 #include "server/login/login_guard.h"
@@ -36,8 +37,9 @@
  * so a row may use the rows above it. A stopping node waits until none is busy.
  * The courier is stopped later, by node_stop.c: running commands still need it.
  *
- * Columns: the struct that points to the service (node, server or daemon), the
- * name of that pointer, and the functions to start, stop, poll and free it.
+ * Columns: the struct that points to the service (node, server, imap or
+ * daemon), the name of that pointer, and the functions to start, stop, poll and
+ * free it.
  */
 /* clang-format off */
 #define SERVICES(X) \
@@ -85,6 +87,9 @@
 	  never_busy, frontends_free) \
 	X(server, ticket_keys, ticket_keys_new, ticket_keys_stop, \
 	  never_busy, ticket_keys_free) \
+	X(imap, foreign_capabilities, foreign_capabilities_new, \
+	  foreign_capabilities_stop, foreign_capabilities_is_busy, \
+	  foreign_capabilities_free) \
 	X(server, loopback, imap_service_loop_back, no_stop, \
 	  never_busy, loopback_free)
 /* clang-format on */
@@ -107,6 +112,7 @@ struct service {
 
 #define OWNER_node(node) (node)
 #define OWNER_server(node) ((node)->server)
+#define OWNER_imap(node) ((node)->server->imap)
 #define OWNER_daemon(node) daemon_of(node)
 
 /* Adapters, so that the compiler checks the types of each row. */

@@ -6,15 +6,16 @@
  */
 #include "server/imap/foreign_pass.h"
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "cluster/directory/backends.h"
 #include "node/core/node.h"
+#include "server/conn/dialog_limits.h"
 #include "server/foreign/gate.h"
+#include "server/imap/foreign_capabilities.h"
 #include "server/imap/foreign_names.h"
 #include "server/imap/foreign_socket.h"
 #include "server/imap/imap_op.h"
+#include "server/imap/imap_service.h"
 
 /* How long a migration waits for a command that waits for its client. */
 #define FOREIGN_HURRY_MS 5000
@@ -212,6 +213,20 @@ static bool port_name_in(struct pass_port *port, const struct pass_space *space,
 	       !names_check_foreign(buf_slice(out));
 }
 
+/* ---- limits on uploads ---- */
+
+static bool port_upload_begin(struct pass_port *port)
+{
+	struct imap_link *link = foreign_of(port)->sockets.link;
+
+	return dialog_limits_upload_begin(&link->dialog, link->user.id);
+}
+
+static void port_upload_end(struct pass_port *port)
+{
+	dialog_limits_upload_end(&foreign_of(port)->sockets.link->dialog);
+}
+
 /* ---- life ---- */
 
 static struct pass_socket *port_connect(struct pass_port *port,
@@ -260,6 +275,8 @@ static struct foreign_pass *foreign_new(struct imap_link *link)
 		.leave_gates = port_leave_gates,
 		.name_out = port_name_out,
 		.name_in = port_name_in,
+		.upload_begin = port_upload_begin,
+		.upload_end = port_upload_end,
 		.connect = port_connect,
 		.send = foreign_socket_send,
 		.consume = foreign_socket_consume,
@@ -326,16 +343,14 @@ struct imap_pass *foreign_passes(struct imap_port *port,
 	return pass_hook(link->foreign->pass);
 }
 
-/* Of our capabilities, Cyrus 3.6 lacks these. */
 bool foreign_withholds(struct imap_port *port, const char *capability)
 {
 	struct imap_link *link = container_of(port, struct imap_link, port);
+	const struct imap_service *imap = link->loop->node->server->imap;
 	struct store_txn *txn;
 	bool in_use;
 
-	if (strcmp(capability, "IMAP4rev2") != 0 &&
-	    strcmp(capability, "UTF8=ACCEPT") != 0 &&
-	    strcmp(capability, "SEARCHRES") != 0)
+	if (!foreign_capabilities_lack(imap->foreign_capabilities, capability))
 		return false;
 	txn = read_directory(link);
 	if (!txn)

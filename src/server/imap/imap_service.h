@@ -20,6 +20,7 @@ struct imap_service {
 	atomic_uint seats;           /* channels served so far */
 	unsigned moves;              /* running MOVEs between groups (atomic) */
 	struct foreign_shares *foreign_shares;
+	struct foreign_capabilities *foreign_capabilities;
 };
 
 /* The callbacks of its rows in the table of listeners (node_serve.c). */

@@ -5,6 +5,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/channel_route.c src/server/imap/channel_route.h \
 	src/server/imap/channel_seat.c src/server/imap/channel_seat.h \
 	src/server/imap/channel_wire.c src/server/imap/channel_wire.h \
+	src/server/imap/foreign_capabilities.c \
+	src/server/imap/foreign_capabilities.h \
 	src/server/imap/foreign_names.c src/server/imap/foreign_names.h \
 	src/server/imap/foreign_pass.c src/server/imap/foreign_pass.h \
 	src/server/imap/foreign_shares.c src/server/imap/foreign_shares.h \
