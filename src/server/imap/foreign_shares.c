@@ -18,6 +18,7 @@ struct foreign_shares {
 	const struct settings *settings;
 	struct tree entries;
 	uint64_t index; /* of the directory's log; 0: not built */
+	bool building;  /* one worker owns the entries, without the lock */
 };
 
 struct entry {
@@ -98,6 +99,34 @@ static void drop_all(struct foreign_shares *shares)
 		drop(shares, tree_first(&shares->entries));
 }
 
+static void lock(struct foreign_shares *shares)
+{
+	/* tidy: allow pthread_mutex_lock: only workers take it */
+	MUST(pthread_mutex_lock(&shares->lock) == 0);
+}
+
+static void unlock(struct foreign_shares *shares)
+{
+	MUST(pthread_mutex_unlock(&shares->lock) == 0);
+}
+
+/* This can take seconds, so other workers must not wait for the lock. */
+static void build(struct foreign_shares *shares, struct store_txn *txn)
+{
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+
+	shares->building = true;
+	unlock(shares);
+	drop_all(shares);
+	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
+	while (directory_mailbox_next(&walk, &mailbox))
+		add_mailbox(shares, &mailbox);
+	directory_walk_end(&walk);
+	lock(shares);
+	shares->building = false;
+}
+
 static void catch_up(struct foreign_shares *shares, struct store_txn *txn,
 		     uint64_t index)
 {
@@ -108,17 +137,14 @@ static void catch_up(struct foreign_shares *shares, struct store_txn *txn,
 
 	directory_counters_get(txn, &counters);
 	if (shares->index == 0 || shares->index < counters.change_floor) {
-		drop_all(shares);
-		directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
-		while (directory_mailbox_next(&walk, &mailbox))
-			add_mailbox(shares, &mailbox);
+		build(shares, txn);
 	} else {
 		directory_change_walk(&walk, txn, shares->index);
 		while (directory_change_next(&walk, &change))
 			if (directory_mailbox_find(txn, change.name, &mailbox))
 				add_mailbox(shares, &mailbox);
+		directory_walk_end(&walk);
 	}
-	directory_walk_end(&walk);
 	shares->index = store_txn_error(txn) ? 0 : index;
 }
 
@@ -163,21 +189,25 @@ static void search(struct foreign_shares *shares, struct store_txn *txn,
 	buf_fini(&text);
 }
 
-void foreign_shares_find(struct foreign_shares *shares, struct store_txn *txn,
+bool foreign_shares_find(struct foreign_shares *shares, struct store_txn *txn,
 			 struct slice user, struct buf *names)
 {
 	struct meta meta;
 
 	meta_get(txn, &meta);
-	/* tidy: allow pthread_mutex_lock: only workers take it */
-	MUST(pthread_mutex_lock(&shares->lock) == 0);
+	lock(shares);
+	if (shares->building) {
+		unlock(shares);
+		return false;
+	}
 	if (meta.applied_index > shares->index)
 		catch_up(shares, txn, meta.applied_index);
 	if (meta.applied_index != shares->index)
 		txn = NULL;
 	search(shares, txn, user, names);
 	search(shares, txn, SLICE_LIT("anyone"), names);
-	MUST(pthread_mutex_unlock(&shares->lock) == 0);
+	unlock(shares);
+	return true;
 }
 
 struct foreign_shares *foreign_shares_new(const struct settings *settings)

@@ -20,9 +20,11 @@ void foreign_shares_free(struct foreign_shares **sharesp);
 /*
  * Appends the internal names, each ended by a 0 byte, of the foreign mailboxes
  * that give `user` or "anyone" the lookup right and belong to somebody else.
- * Others may be among them: check the rights. For a worker: it may block.
+ * Others may be among them: check the rights. For a worker: it may scan the
+ * directory. False: another worker is doing that; try again later.
  */
-void foreign_shares_find(struct foreign_shares *shares, struct store_txn *txn,
-			 struct slice user, struct buf *names);
+must_use bool foreign_shares_find(struct foreign_shares *shares,
+				  struct store_txn *txn, struct slice user,
+				  struct buf *names);
 
 #endif

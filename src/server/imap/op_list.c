@@ -34,6 +34,8 @@
 #include "node/core/node.h"
 #include "node/core/user_names.h"
 
+#define LIST_AGAIN_MS 100
+
 struct listed {
 	struct slice name; /* client's, in the arena */
 	bool exists;
@@ -61,6 +63,7 @@ struct list_op {
 	bool exact;
 	size_t depth;
 	struct buf scratch;
+	bool again; /* the index of foreign mailboxes is being built */
 	enum err err;
 };
 
@@ -244,8 +247,9 @@ static void collect_foreign(struct list_op *op, struct store_txn *txn)
 
 	if (!op->scope.shared || !foreign_is_in_use(txn))
 		return;
-	foreign_shares_find(link->loop->node->server->imap->foreign_shares, txn,
-			    user, &names);
+	op->again = !foreign_shares_find(
+		link->loop->node->server->imap->foreign_shares, txn, user,
+		&names);
 	rest = buf_slice(&names);
 	while (wants_more(op) && rest.len > 0) {
 		struct slice name = slice_cut(&rest, 0);
@@ -495,6 +499,8 @@ static void give_slice(struct imap_op *base)
 	imap_op_end(base, ERR_NONE);
 }
 
+static void collect_again(struct imap_op *base);
+
 static void collected(struct imap_op *base)
 {
 	struct list_op *op = (struct list_op *)base;
@@ -503,9 +509,22 @@ static void collected(struct imap_op *base)
 		imap_op_end(base, ERR_UNAVAILABLE);
 		return;
 	}
+	if (op->again) {
+		imap_op_wait(base, LIST_AGAIN_MS, collect_again);
+		return;
+	}
 	base->link->list = op->list;
 	op->list = NULL;
 	give_slice(base);
+}
+
+static void collect_again(struct imap_op *base)
+{
+	struct list_op *op = (struct list_op *)base;
+
+	op->again = false;
+	list_names_free(&op->list);
+	imap_op_on_pool(base, collect, collected);
 }
 
 static void list_fini(struct imap_op *base)
