@@ -19,6 +19,7 @@ from interop import HERE, murder, run
 
 # The tests of each program; none: all of them.
 PROGRAMS = {
+    # Not the test of the quickstart's sample, which needs `murderctl import`.
     "curl": ["a_wrong_password_and_a_foreign_certificate_are_told",
              "starttls_is_used_when_it_is_asked_for",
              "an_upload_is_appended_and_found"],
@@ -30,8 +31,11 @@ PROGRAMS = {
                  "resynchronises_quickly"],
     "mbsync": [],
     "neomutt": [],
+    # Not "every_command_of_imaplib": it expects Murder's order of FETCH items,
+    # and no \Recent. Not "names_are_utf7_or_utf8": it needs UTF8=ACCEPT.
     "python": ["search_reads_charsets_and_all_its_keys",
                "move_and_uidplus_tell_the_uids", "idle_tells_what_others_do",
+               "a_session_that_does_not_look_keeps_its_numbers",
                "many_messages_and_large_ones"],
 }
 TURNS = itertools.cycle((0, 1))

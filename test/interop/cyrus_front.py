@@ -181,6 +181,8 @@ class Backend(stock.Cyrus):
 
 
 class Site:
+    backend = Backend
+
     def __init__(self, count=1, alternate=True, **options):
         self.alternate = alternate
         self.count, self.options = count, options
@@ -218,8 +220,9 @@ class Site:
             self.nodes = stack.enter_context(
                 masters.Masters(count=self.count, **self.options))
             self.node = self.nodes[0]
-            self.first = stack.enter_context(Backend("be1", False))
-            self.second = stack.enter_context(Backend("be2", self.alternate))
+            self.first = stack.enter_context(self.backend("be1", False))
+            self.second = stack.enter_context(
+                self.backend("be2", self.alternate))
             for backend in (self.first, self.second):
                 backend.register(self.node)
             status = 0

@@ -45,7 +45,7 @@ BACKEND = "127.0.2.1"
 HOSTS = [(BACKEND, "n1")]
 MORE = """altnamespace: yes
 unixhierarchysep: yes
-virtdomains: off
+virtdomains: {virtdomains}
 tls_server_cert: {home}/cert.pem
 tls_server_key: {home}/key.pem
 tls_server_ca_file: {home}/cert.pem
@@ -70,7 +70,8 @@ class Cyrus(stock.Cyrus):
             kept = [line for line in file if not line.startswith((
                 "altnamespace", "unixhierarchysep", "serverlist",
                 "defaultserver"))]
-        self.write("imapd.conf", "".join(kept) + MORE.format(home=self.home))
+        self.write("imapd.conf", "".join(kept) + MORE.format(
+            home=self.home, virtdomains=self.node.virtdomains))
         for name in ("cert.pem", "key.pem"):
             shutil.copy(os.path.join(self.node.data, "tls", name), self.home)
 
@@ -95,15 +96,17 @@ class Frontend(Cyrus):
         return self
 
     def user(self, name):
+        local, _, domain = name.partition("@")
         stock.run("saslpasswd2", "-p", "-c", "-f", stock.HOME + "/sasldb2",
-                  "-u", self.name, name, input=PASSWORD % name)
+                  "-u", domain or self.name, local, input=PASSWORD % name)
 
 
 class Behind(murder.Node):
     """A node whose client ports are those of a Cyrus frontend."""
 
-    def __init__(self):
+    def __init__(self, virtdomains="off"):
         super().__init__(login="")
+        self.virtdomains = virtdomains
         self.front = None
         with open(self.config, encoding="utf-8") as file:
             text = file.read()
@@ -164,6 +167,29 @@ def mail_arrives_by_lmtp_and_is_read_by_imap():
         assert events(node, event="login", proto="lmtp", user="murder",
                       tls="yes")
         imap.logout()
+
+
+@test
+def users_of_virtual_domains_are_kept_apart():
+    john, jane, other = ("john.doe@example.org", "jane@example.org",
+                         "jane@example.net")
+    with Behind(virtdomains="userid") as node:
+        for number, name in enumerate((john, jane, other)):
+            node.user(name)
+            node.imap(name).logout()
+            with node.lmtp() as lmtp:
+                answers = lmtp.deliver("a@example.com", [name], message(number))
+            assert answers[name][0] == 250, answers
+        node.ctl("mailbox", "acl", "example.org!user.jane", john, "lrs")
+        imap = node.imap(john)
+        ok(imap.create("v1.2/Entw&APw-rfe"))
+        ok(imap.select("v1.2/Entw&APw-rfe"))
+        for client, box, number in ((imap, "INBOX", 0),
+                                    (imap, '"Other Users/jane"', 1),
+                                    (node.imap(other), "INBOX", 2)):
+            assert ok(client.select(box, readonly=True)) == [b"1"], box
+            assert ok(client.fetch("1", "(BODY[])"))[0][1].endswith(
+                message(number))
 
 
 @test
