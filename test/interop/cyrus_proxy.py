@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """One connection works with mailboxes here and on two stock Cyrus backends."""
 
+import concurrent.futures
 import itertools
 import re
 import subprocess
 
-from cyrus_front import Client, Site, await_that, literal, stock, text
+from cyrus_front import Client, Site, await_that, literal, masters, stock, text
 from interop import murder
 from murder import ok
 
@@ -31,6 +32,22 @@ def describe(client, mailbox):
              re.search(r'INTERNALDATE (".*?")', line)[1],
              line.split("}\r\n", 1)[1][:-1])
             for line in client.ok("UID FETCH 1:* (FLAGS INTERNALDATE BODY[])")]
+
+
+@test
+def lists_during_the_first_scan_are_complete():
+    """It must run first: only the first LIST scans the directory."""
+    site.user("crowd")
+    with stock.mupdate(masters.NAME) as master:
+        for first in range(0, 5000, 500):
+            for tag in [master.begin("ACTIVATE", "many.%d" % number,
+                                     site.first.name + "!default", "crowd\tl\t")
+                        for number in range(first, first + 500)]:
+                master.end(tag)
+    clients = [site.login("crowd") for _ in range(6)]
+    with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+        for names in pool.map(Client.listed, clients):
+            assert len(names) == 5001, len(names)
 
 
 @test

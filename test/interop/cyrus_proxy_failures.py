@@ -65,7 +65,11 @@ class Tap:
         with self.listener, contextlib.suppress(OSError):
             while True:
                 near, _ = self.listener.accept()
-                far = socket.create_connection((self.backend.address, 143))
+                try:
+                    far = socket.create_connection((self.backend.address, 143))
+                except ConnectionError:  # a probe of the capabilities, too late
+                    near.close()
+                    continue
                 for pair in ((near, far), (far, near)):
                     threading.Thread(target=self.pump, args=pair,
                                      daemon=True).start()
