@@ -169,6 +169,9 @@ struct imap_resume {
 	struct slice input;    /* the start of the client's next line; no LF */
 };
 
+/* NAMESPACE shows the view of an administrator: "user/" and no INBOX. */
+void imap_session_administer(struct imap_session *session);
+
 /*
  * Makes a new session continue that state for `user`, without a greeting. If
  * the mailbox here is not the one that the client knows, it says BYE.

@@ -168,6 +168,11 @@ static void run_id(struct imap_session *session)
 	session_end_text(session, "this is your own cluster");
 }
 
+void imap_session_administer(struct imap_session *session)
+{
+	session->administers = true;
+}
+
 static void run_namespace(struct imap_session *session)
 {
 	const struct imap_config *config = session->config;
@@ -177,6 +182,11 @@ static void run_namespace(struct imap_session *session)
 		{ config->prefix_shared, config->separator },
 	};
 
+	if (session->administers) {
+		spaces[0].prefix = NULL;
+		spaces[1].prefix = config->separator == '/' ? "user/" : "user.";
+		spaces[2].prefix = "";
+	}
 	imap_write_namespace(&session->out, session_utf8(session), spaces);
 	session_ok(session);
 }

@@ -130,6 +130,7 @@ struct imap_session {
 	bool qresync;
 	bool utf8_accept;
 	bool rev2;
+	bool administers; /* imap_session_administer */
 
 	struct fetch_memory *fetch_memory; /* may be NULL */
 	struct session_mailbox mailbox;

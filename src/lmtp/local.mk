@@ -13,4 +13,5 @@ src_lmtp_liblmtp_a_SOURCES = \
 	src/lmtp/session_auth.c \
 	src/lmtp/session_internal.h \
 	src/lmtp/session_message.c \
+	src/lmtp/session_recipient.c \
 	src/lmtp/session_xclient.c

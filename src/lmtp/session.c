@@ -13,9 +13,6 @@
 #include "lmtp/command.h"
 #include "lmtp/session_internal.h"
 
-/* Recipients of one message that the port is asked for: most are refused. */
-#define LMTP_ASKED_MAX (2 * LMTP_RECIPIENTS_MAX)
-
 void lmtp_reply(struct lmtp_session *session, const char *text)
 {
 	buf_add_str(&session->out, text);
@@ -170,35 +167,6 @@ static void do_mail(struct lmtp_session *session,
 	}
 }
 
-static void do_rcpt(struct lmtp_session *session,
-		    const struct lmtp_command *command)
-{
-	struct lmtp_ask_recipient *recipient = &session->ask.recipient;
-
-	if (!session->mail.open || session->mail.begun) {
-		lmtp_reply_mail_first(session);
-		return;
-	}
-	if (session->mail.count == LMTP_RECIPIENTS_MAX ||
-	    session->mail.asked == LMTP_ASKED_MAX) {
-		refuse_rcpt(session, command->path.address,
-			    "452 4.5.3 too many recipients");
-		return;
-	}
-	session->mail.asked++;
-	if (session->mail.count == 0)
-		session->mail.delivered_to =
-			arena_slice(&session->arena, command->path.written);
-	recipient->address =
-		arena_slice(&session->arena, command->path.address);
-	recipient->written =
-		arena_slice(&session->arena, command->path.written);
-	recipient->envelope = &session->mail.envelope;
-	recipient->target = NULL;
-	recipient->reply = NULL;
-	lmtp_ask_port(session, LMTP_ASK_RECIPIENT);
-}
-
 static void do_starttls(struct lmtp_session *session)
 {
 	if (session->tls || !session->can_starttls) {
@@ -224,7 +192,7 @@ static void do_command(struct lmtp_session *session,
 		do_mail(session, command);
 		break;
 	case LMTP_RCPT:
-		do_rcpt(session, command);
+		lmtp_do_rcpt(session, command);
 		break;
 	case LMTP_DATA:
 		lmtp_do_data(session);
@@ -362,26 +330,6 @@ bool lmtp_session_wants_input(const struct lmtp_session *session)
 
 /* ---- answers ---- */
 
-static void answer_recipient(struct lmtp_session *session)
-{
-	const struct lmtp_ask_recipient *recipient = &session->ask.recipient;
-	struct lmtp_transaction *mail = &session->mail;
-
-	session->state = LMTP_STATE_COMMAND;
-	if (recipient->ask.err) {
-		refuse_rcpt(session, recipient->address,
-			    recipient->reply
-				    ? recipient->reply
-				    : lmtp_refusal_text(recipient->ask.err));
-		return;
-	}
-	mail->recipients[mail->count++] = (struct lmtp_recipient){
-		recipient->address,
-		recipient->target,
-	};
-	lmtp_reply(session, "250 2.1.5 recipient ok");
-}
-
 void lmtp_session_answer(struct lmtp_session *session, uint64_t now_ms,
 			 struct lmtp_ask *answered)
 {
@@ -391,7 +339,7 @@ void lmtp_session_answer(struct lmtp_session *session, uint64_t now_ms,
 	session->deadline_ms = now_ms + session->config->timeout_ms;
 	switch (answered->kind) {
 	case LMTP_ASK_RECIPIENT:
-		answer_recipient(session);
+		lmtp_answer_recipient(session);
 		break;
 	case LMTP_ASK_UPLOAD:
 		lmtp_answer_upload(session);

@@ -58,7 +58,11 @@ struct lmtp_ask_recipient {
 	struct slice address; /* without <>, local part unquoted */
 	struct slice written; /* without <>, as it was sent */
 	const struct lmtp_envelope *envelope;
+	bool is_member; /* of an alias; it is no alias itself */
 	/* answer */
+	const struct slice
+		*members; /* an alias has these instead of a target */
+	size_t member_count;
 	void *target;      /* the port's handle, arena-allocated */
 	const char *reply; /* for an error; NULL: the usual text */
 };

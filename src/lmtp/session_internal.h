@@ -23,6 +23,17 @@ enum lmtp_state {
 struct lmtp_recipient {
 	struct slice address;
 	void *target;
+	bool shares_reply;    /* with the one before: members of an alias */
+	const char *deferred; /* another member's 4xx; or NULL */
+};
+
+/* The RCPT command that is being answered. */
+struct lmtp_rcpt {
+	struct slice address;
+	size_t first;                /* its first place in `recipients` */
+	const struct slice *members; /* NULL: it is no alias */
+	size_t left;                 /* members still to ask for */
+	const char *refusal;         /* the worst so far; or NULL */
 };
 
 /* What MAIL began; cleared by RSET, by the end of a message, by LHLO. */
@@ -35,6 +46,7 @@ struct lmtp_transaction {
 	struct lmtp_recipient *recipients;
 	size_t count;
 	size_t asked; /* recipients, also those that were refused */
+	struct lmtp_rcpt rcpt;
 	struct lmtp_upload *upload;
 	bool begun;                  /* DATA or the first BDAT was seen */
 	enum err refuse;             /* why the message will be refused */
@@ -128,6 +140,16 @@ void lmtp_feed_chunk(struct lmtp_session *session, struct slice *in);
 /* The port has answered `session->ask`. */
 void lmtp_answer_upload(struct lmtp_session *session);
 void lmtp_answer_deliver(struct lmtp_session *session);
+
+/* ---- session_recipient.c ---- */
+
+/* The command, and the port's answer to `session->ask`. */
+void lmtp_do_rcpt(struct lmtp_session *session,
+		  const struct lmtp_command *command);
+void lmtp_answer_recipient(struct lmtp_session *session);
+
+/* Of two refusals, a temporary one, else the first. NULL is none. */
+const char *lmtp_worse_refusal(const char *first, const char *second);
 
 /* ---- session_xclient.c ---- */
 

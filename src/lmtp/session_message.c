@@ -15,14 +15,13 @@
 
 /* The reply after the data for the n-th accepted recipient. */
 static void reply_recipient(struct lmtp_session *session, size_t n,
-			    enum err err, const char *reply)
+			    const char *refusal)
 {
 	const char *id = session->port->connection_id;
 
-	if (err) {
+	if (refusal) {
 		lmtp_refuse(session, "DATA", session->mail.mail_from,
-			    session->mail.recipients[n].address,
-			    reply ? reply : lmtp_refusal_text(err));
+			    session->mail.recipients[n].address, refusal);
 		return;
 	}
 	session->bad = 0;
@@ -33,7 +32,8 @@ static void reply_recipient(struct lmtp_session *session, size_t n,
 static void reply_all(struct lmtp_session *session, enum err err)
 {
 	for (size_t i = 0; i < session->mail.count; i++)
-		reply_recipient(session, i, err, NULL);
+		if (!session->mail.recipients[i].shares_reply)
+			reply_recipient(session, i, lmtp_refusal_text(err));
 }
 
 /*
@@ -263,23 +263,44 @@ void lmtp_answer_upload(struct lmtp_session *session)
 		chunk_end(session);
 }
 
-void lmtp_answer_deliver(struct lmtp_session *session)
+/*
+ * Replies for the RCPT that begins at recipient `*n`, and moves `*n` past it.
+ * The members of an alias who refuse for good do not count if another took the
+ * message. False: the outcome is unknown.
+ */
+static bool reply_rcpt(struct lmtp_session *session, size_t *n)
 {
 	const struct lmtp_ask_deliver *ended = &session->ask.deliver;
+	const struct lmtp_recipient *recipients = session->mail.recipients;
+	const char *refusal = recipients[*n].deferred;
+	size_t first = *n;
+	bool delivered = false;
 
-	if (err_outcome(ended->ask.err) == OUTCOME_UNKNOWN) {
-		session->state = LMTP_STATE_CLOSED;
-		return;
-	}
-	for (size_t i = 0; i < ended->count; i++) {
-		enum err err = ended->ask.err ? ended->ask.err
-					      : ended->deliveries[i].err;
+	do {
+		const struct lmtp_delivery *one = &ended->deliveries[*n];
+		enum err err = ended->ask.err ? ended->ask.err : one->err;
 
-		if (err_outcome(err) == OUTCOME_UNKNOWN) {
+		if (err_outcome(err) == OUTCOME_UNKNOWN)
+			return false;
+		if (err)
+			refusal = lmtp_worse_refusal(
+				refusal, one->reply ? one->reply
+						    : lmtp_refusal_text(err));
+		delivered |= !err;
+	} while (++*n < ended->count && recipients[*n].shares_reply);
+	if (delivered && refusal && refusal[0] != '4')
+		refusal = NULL;
+	reply_recipient(session, first, refusal);
+	return true;
+}
+
+void lmtp_answer_deliver(struct lmtp_session *session)
+{
+	for (size_t n = 0; n < session->ask.deliver.count;) {
+		if (!reply_rcpt(session, &n)) {
 			session->state = LMTP_STATE_CLOSED;
 			return;
 		}
-		reply_recipient(session, i, err, ended->deliveries[i].reply);
 	}
 	lmtp_transaction_reset(session);
 	session->state = LMTP_STATE_COMMAND;

@@ -279,6 +279,8 @@ static enum err from_admin(const struct namespace_view *ns, struct slice client,
 	    slice_find(domain, '^') < domain.len ||
 	    slice_find(domain, '!') < domain.len)
 		return ERR_INVALID;
+	if (client.len == rest.len)
+		domain = ns->admin_domain;
 	rest = client;
 	head = slice_cut(&rest, (uint8_t)ns->separator);
 	if (!slice_eq(head, PERSONAL))
@@ -458,9 +460,16 @@ static bool show_admin(const struct namespace_view *ns, struct slice name,
 
 	if (!names_is_personal(name) && !is_shared(name))
 		return false;
+	if (domain.len == 0 && ns->admin_domain.len > 0) {
+		domain = ns->default_domain;
+		if (domain.len == 0)
+			return false;
+	}
 	add_client(ns, local, out);
-	if (domain.len > 0 || slice_find(local, '@') < local.len)
-		buf_add_octet(out, '@');
+	if (slice_eq(domain, ns->admin_domain) &&
+	    slice_find(local, '@') == local.len)
+		return true;
+	buf_add_octet(out, '@');
 	buf_add_slice(out, domain);
 	return true;
 }

@@ -42,8 +42,10 @@ struct namespace_view {
 	bool admin;        /* no INBOX of one's own: the administrator's view */
 	struct slice user; /* whose view; unused if `admin` */
 	struct slice default_domain; /* of users without one; may be empty */
-	struct slice others;         /* "Other Users": alternate only */
-	struct slice shared;         /* "Shared Folders": alternate only */
+	struct slice
+		admin_domain; /* `admin`: left out of names; may be empty */
+	struct slice others;  /* "Other Users": alternate only */
+	struct slice shared;  /* "Shared Folders": alternate only */
 	struct slice clash; /* "Alt Folders": own names that look like these */
 };
 

@@ -6,7 +6,7 @@
 
 #include "base/printable.h"
 #include "base/unicode.h"
-#include "cluster/directory/acl_lookup.h"
+#include "cluster/access/access.h"
 #include "cluster/directory/user_lookup.h"
 
 struct slice user_names_default_domain(const struct settings *settings)
@@ -78,6 +78,8 @@ uint32_t user_names_rights(const struct settings *settings,
 			   const struct directory_mailbox *mailbox,
 			   const struct identity *who)
 {
-	return acl_user_rights(txn, mailbox, who,
-			       user_names_default_domain(settings));
+	const struct access access = { txn, who->user,
+				       user_names_default_domain(settings) };
+
+	return access_rights(&access, mailbox);
 }

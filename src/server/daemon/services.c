@@ -28,6 +28,7 @@
 #include "server/imap/foreign_capabilities.h"
 #include "server/imap/imap_service.h"
 #include "server/login/client_login.h"
+#include "server/login/last_logins.h"
 #include "server/login/login_guard.h"
 #include "server/monitor/frontends.h"
 #include "server/monitor/readiness.h"
@@ -64,6 +65,8 @@
 	  own_row_is_busy, own_row_free) \
 	X(server, login_guard, login_guard_new, login_guard_stop, \
 	  login_guard_is_busy, login_guard_free) \
+	X(server, last_logins, last_logins_new, last_logins_stop, \
+	  last_logins_are_busy, last_logins_free) \
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(node, roster, roster_new, roster_stop, roster_is_busy, roster_free) \
 	X(node, reports, reports_new, reports_stop, never_busy, reports_free) \

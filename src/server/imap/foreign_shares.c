@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/tree.h"
-#include "cluster/directory/directory.h"
+#include "cluster/directory/roster.h"
 #include "node/core/user_names.h"
 #include "raft/apply/meta.h"
 
@@ -189,9 +189,30 @@ static void search(struct foreign_shares *shares, struct store_txn *txn,
 	buf_fini(&text);
 }
 
+/* `judge` is the `txn` of search. */
+static void search_groups(struct foreign_shares *shares, struct store_txn *txn,
+			  struct store_txn *judge, struct slice user,
+			  struct buf *names)
+{
+	struct buf identifier = { 0 };
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	roster_walk_user(&walk, txn, ROSTER_GROUP, user);
+	while (roster_next(&walk, &entry)) {
+		buf_clear(&identifier);
+		buf_add_str(&identifier, ROSTER_GROUP_PREFIX);
+		buf_add_slice(&identifier, entry.name);
+		search(shares, judge, buf_slice(&identifier), names);
+	}
+	directory_walk_end(&walk);
+	buf_fini(&identifier);
+}
+
 bool foreign_shares_find(struct foreign_shares *shares, struct store_txn *txn,
 			 struct slice user, struct buf *names)
 {
+	struct store_txn *judge;
 	struct meta meta;
 
 	meta_get(txn, &meta);
@@ -202,10 +223,10 @@ bool foreign_shares_find(struct foreign_shares *shares, struct store_txn *txn,
 	}
 	if (meta.applied_index > shares->index)
 		catch_up(shares, txn, meta.applied_index);
-	if (meta.applied_index != shares->index)
-		txn = NULL;
-	search(shares, txn, user, names);
-	search(shares, txn, SLICE_LIT("anyone"), names);
+	judge = meta.applied_index == shares->index ? txn : NULL;
+	search(shares, judge, user, names);
+	search(shares, judge, SLICE_LIT("anyone"), names);
+	search_groups(shares, txn, judge, user, names);
 	unlock(shares);
 	return true;
 }

@@ -19,9 +19,9 @@ void foreign_shares_free(struct foreign_shares **sharesp);
 
 /*
  * Appends the internal names, each ended by a 0 byte, of the foreign mailboxes
- * that give `user` or "anyone" the lookup right and belong to somebody else.
- * Others may be among them: check the rights. For a worker: it may scan the
- * directory. False: another worker is doing that; try again later.
+ * that give `user`, its groups or "anyone" the lookup right and belong to
+ * somebody else. Others may be among them: check the rights. For a worker: it
+ * may scan the directory. False: another worker is doing that; try again later.
  */
 must_use bool foreign_shares_find(struct foreign_shares *shares,
 				  struct store_txn *txn, struct slice user,

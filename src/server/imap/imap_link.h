@@ -27,6 +27,8 @@ struct imap_user {
 	uint32_t group;           /* home */
 	struct identity identity; /* borrows name */
 	struct namespace_view ns; /* borrows name and settings */
+	bool administers;         /* at login: see administration.h */
+	bool sees_users;          /* if so: "user/" is no folder of its own */
 };
 
 /* login_user_owns_name for the user of a session. */

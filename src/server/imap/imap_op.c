@@ -1,6 +1,7 @@
 /*
  * What all ops share: their life, their requests, names and flags.
  */
+#include "server/imap/administration.h"
 #include "server/imap/imap_op.h"
 
 #include "base/fault.h"
@@ -375,9 +376,11 @@ static enum err internal_name(struct imap_link *link, struct store_txn *txn,
 {
 	struct buf name = { 0 };
 	struct buf why = { 0 };
-	enum err err =
-		user_names_folder(&link->user.ns, txn, client, &name, &why);
+	struct namespace_view view;
+	enum err err;
 
+	(void)administration_view(link, client, &view);
+	err = user_names_folder(&view, txn, client, &name, &why);
 	if (!err)
 		*name_r = arena_slice(arena, buf_slice(&name));
 	buf_fini(&name);
@@ -415,7 +418,8 @@ enum err imap_find_new(struct imap_link *link, struct store_txn *txn,
 	found_r->special_use = mailbox.special_use;
 	found_r->acl = arena_slice(arena, mailbox.acl);
 	found_r->rights = user_names_rights(link->loop->node->settings, txn,
-					    &mailbox, &link->user.identity);
+					    &mailbox, &link->user.identity) |
+			  administration_rights(link, txn, mailbox.name);
 	return found_r->rights & RIGHTS_TO_KNOW ? ERR_NONE : ERR_NOTFOUND;
 }
 
@@ -461,14 +465,16 @@ void imap_find_quota(struct store_txn *txn, const struct imap_found *found,
 uint32_t imap_parent_rights(struct imap_link *link, struct store_txn *txn,
 			    struct slice name)
 {
+	uint32_t more = administration_rights(link, txn, name);
 	struct directory_mailbox mailbox;
 
 	while (names_parent(name, &name))
 		if (directory_mailbox_find(txn, name, &mailbox))
 			return user_names_rights(link->loop->node->settings,
 						 txn, &mailbox,
-						 &link->user.identity);
-	return 0;
+						 &link->user.identity) |
+			       more;
+	return more;
 }
 
 struct slice imap_mailbox_id_text(struct arena *arena, uint64_t id)

@@ -7,6 +7,7 @@
  * also lacks "l" is told that the mailbox does not exist (RFC 4314 section 6).
  */
 #include "cluster/directory/acl_lookup.h"
+#include "server/imap/administration.h"
 #include "server/imap/imap_op.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
@@ -27,6 +28,14 @@ static struct slice default_domain(const struct acl_op *op)
 	return user_names_default_domain(op->op.link->loop->node->settings);
 }
 
+static struct slice qualify(const struct acl_op *op, struct store_txn *txn,
+			    struct slice typed)
+{
+	const struct access access = administration_access(op->op.link, txn);
+
+	return access_qualify(&access, op->found.acl, typed, op->op.ask->arena);
+}
+
 static enum err set_plan(struct acl_op *op, struct store_txn *txn)
 {
 	const struct imap_ask_set_acl *ask =
@@ -35,7 +44,8 @@ static enum err set_plan(struct acl_op *op, struct store_txn *txn)
 	struct directory_set_acl typed = {
 		.id = op->found.id,
 		.entry = {
-			.identifier = slice_from(ask->identifier, negative),
+			.identifier = qualify(
+				op, txn, slice_from(ask->identifier, negative)),
 			.negative = negative,
 			.rights = imap_rights_to(ask->rights),
 		},
@@ -70,7 +80,8 @@ static enum err find_identifier(struct acl_op *op, struct store_txn *txn)
 	if (typed.len)
 		op->identifier = arena_slice(
 			ask->arena,
-			acl_identifier_resolve(txn, typed, default_domain(op)));
+			acl_identifier_resolve(txn, qualify(op, txn, typed),
+					       default_domain(op)));
 	return ERR_NONE;
 }
 

@@ -25,6 +25,7 @@
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/user_lookup.h"
 #include "server/login/client_login.h"
+#include "server/imap/administration.h"
 #include "server/imap/foreign_names.h"
 #include "server/imap/foreign_pass.h"
 #include "server/imap/foreign_shares.h"
@@ -60,6 +61,8 @@ struct list_op {
 	struct list_names *list; /* being collected */
 	struct buf prefix;       /* of the client's names that are collected */
 	struct list_scope scope; /* where those are */
+	struct namespace_view ns;
+	bool administers; /* the view shows administered mailboxes */
 	bool exact;
 	size_t depth;
 	struct buf scratch;
@@ -86,8 +89,7 @@ static struct imap_ask_list *list_ask(struct imap_op *op)
 static bool has_prefix(struct list_op *op, struct slice internal)
 {
 	buf_clear(&op->scratch);
-	return namespace_to_client(&op->op.link->user.ns, internal,
-				   &op->scratch) &&
+	return namespace_to_client(&op->ns, internal, &op->scratch) &&
 	       slice_has_prefix(buf_slice(&op->scratch),
 				buf_slice(&op->prefix));
 }
@@ -120,6 +122,8 @@ static bool add_mailbox(struct list_op *op, struct store_txn *txn,
 					    mailbox, &link->user.identity);
 	struct listed *listed;
 
+	if (op->administers)
+		rights |= administration_rights(link, txn, mailbox->name);
 	if (!(rights & RIGHT_LOOKUP) ||
 	    !(directory_is_served(mailbox) || foreign_is_served(txn, mailbox)))
 		return false;
@@ -130,6 +134,10 @@ static bool add_mailbox(struct list_op *op, struct store_txn *txn,
 	listed->foreign = mailbox->group == 0;
 	listed->rights = rights;
 	listed->special_use = mailbox->special_use;
+	/* user/jane@example.org does not begin the names below it. */
+	if (op->ns.admin && administration_rights(link, txn, mailbox->name))
+		listed->has_children =
+			directory_has_children(txn, mailbox->name);
 	return true;
 }
 
@@ -150,8 +158,7 @@ static bool skip_deep(struct list_op *op, struct slice name,
 	struct slice ancestor;
 
 	return op->depth > 0 &&
-	       list_scope_ancestor(&op->op.link->user.ns, name, op->depth,
-				   &ancestor) &&
+	       list_scope_ancestor(&op->ns, name, op->depth, &ancestor) &&
 	       skip_below(op, ancestor, name, after_r);
 }
 
@@ -174,7 +181,7 @@ static void collect_name(struct list_op *op, struct store_txn *txn,
 static void resolve(struct list_op *op, struct store_txn *txn,
 		    struct buf *internal)
 {
-	const struct namespace_view *ns = &op->op.link->user.ns;
+	const struct namespace_view *ns = &op->ns;
 	struct slice typed = buf_slice(internal);
 	struct buf stored = { 0 };
 	struct slice root;
@@ -203,7 +210,7 @@ static void collect_tree(struct list_op *op, struct store_txn *txn)
 	names_add_inbox(buf_slice(&op->op.link->user.name), &inbox);
 	collect_name(op, txn, buf_slice(&inbox));
 	buf_fini(&inbox);
-	if (start.len == 0)
+	if (start.len == 0 || op->administers)
 		return;
 	directory_mailbox_walk(&walk, txn, start, SLICE_NONE);
 	while (wants_more(op) && directory_mailbox_next(&walk, &mailbox)) {
@@ -216,25 +223,67 @@ static void collect_tree(struct list_op *op, struct store_txn *txn)
 	directory_walk_end(&walk);
 }
 
-/* What others share with the user, under any spelling of the name. */
-static void collect_shared(struct list_op *op, struct store_txn *txn)
+/* Is the name too deep for the pattern, and is its parent listed anyway? */
+static bool is_below_listed(struct list_op *op, struct store_txn *txn,
+			    struct slice name)
 {
-	struct slice user = buf_slice(&op->op.link->user.name);
-	struct slice spellings[IDENTITY_GROUPS_MAX];
-	struct identity listed_as = { .user = user, .groups = spellings };
+	struct directory_mailbox parent;
+	struct slice ancestor;
+
+	return op->depth > 0 &&
+	       list_scope_ancestor(&op->ns, name, op->depth, &ancestor) &&
+	       directory_mailbox_find(txn, ancestor, &parent) && op->ns.admin;
+}
+
+/* An administrator's prefix may match in any domain, so all names are read. */
+static void collect_all(struct list_op *op, struct store_txn *txn)
+{
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+
+	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
+	while (wants_more(op) && directory_mailbox_next(&walk, &mailbox))
+		if (has_prefix(op, mailbox.name) &&
+		    !is_below_listed(op, txn, mailbox.name))
+			add_mailbox(op, txn, &mailbox);
+	directory_walk_end(&walk);
+}
+
+static void collect_shared_with(struct list_op *op, struct store_txn *txn,
+				const struct identity *who)
+{
 	struct directory_shared_walk walk;
 	struct slice name;
 
-	if (!op->scope.shared)
-		return;
-	listed_as.group_count = acl_other_spellings(
-		txn, user, op->op.link->user.ns.default_domain,
-		&op->list->arena, spellings);
-	directory_shared_walk(&walk, txn, &listed_as, 0);
+	directory_shared_walk(&walk, txn, who, 0);
 	while (wants_more(op) && directory_shared_next(&walk, &name))
-		if (!names_is_owner(name, user) && has_prefix(op, name))
+		if (!names_is_owner(name, who->user) && has_prefix(op, name))
 			collect_name(op, txn, name);
 	directory_shared_walk_end(&walk);
+}
+
+/* What others share with the user, in any spelling, or with its groups. */
+static void collect_shared(struct list_op *op, struct store_txn *txn)
+{
+	const struct access access = administration_access(op->op.link, txn);
+	struct slice others[IDENTITY_GROUPS_MAX];
+	struct identity who = { .user = access.user, .groups = others };
+	struct buf groups = { 0 };
+	struct slice rest;
+
+	if (!op->scope.shared)
+		return;
+	who.group_count = acl_other_spellings(
+		txn, who.user, access.default_domain, &op->list->arena, others);
+	access_add_group_identifiers(&access, &groups);
+	rest = buf_slice(&groups);
+	do {
+		while (rest.len > 0 && who.group_count < IDENTITY_GROUPS_MAX)
+			others[who.group_count++] = slice_cut(&rest, 0);
+		collect_shared_with(op, txn, &who);
+		who.group_count = 0;
+	} while (rest.len > 0);
+	buf_fini(&groups);
 }
 
 /* The same on backends. */
@@ -327,8 +376,8 @@ static void collect_exact(struct list_op *op, struct store_txn *txn)
 	struct buf internal = { 0 };
 
 	op->prefix.len--; /* the separator */
-	if (!namespace_to_internal(&op->op.link->user.ns,
-				   buf_slice(&op->prefix), &internal) &&
+	if (!namespace_to_internal(&op->ns, buf_slice(&op->prefix),
+				   &internal) &&
 	    !names_check_foreign(buf_slice(&internal))) {
 		resolve(op, txn, &internal);
 		collect_name(op, txn, buf_slice(&internal));
@@ -376,6 +425,7 @@ static void merge(struct list_names *list)
 		}
 		last->exists |= listed->exists;
 		last->foreign |= listed->foreign;
+		last->has_children |= listed->has_children;
 		last->subscribed |= listed->subscribed;
 		last->special_use |= listed->special_use;
 		last->rights |= listed->rights;
@@ -428,8 +478,12 @@ static void collect(struct imap_op *base)
 			return;
 		collect_tree(op, txn);
 	}
-	collect_shared(op, txn);
-	collect_foreign(op, txn);
+	if (op->administers) {
+		collect_all(op, txn);
+	} else {
+		collect_shared(op, txn);
+		collect_foreign(op, txn);
+	}
 	if (op->exact)
 		collect_exact(op, txn);
 	else
@@ -542,13 +596,15 @@ static void list_start(struct imap_op *base)
 {
 	struct list_op *op = (struct list_op *)base;
 	const struct imap_ask_list *ask = list_ask(base);
-	const struct namespace_view *ns = &base->link->user.ns;
+	const struct namespace_view *ns = &op->ns;
 
 	op->exact = ask->exact;
 	op->depth = ask->depth;
 	buf_add_slice(&op->prefix, ask->prefix);
 	if (op->exact)
-		buf_add_octet(&op->prefix, (uint8_t)ns->separator);
+		buf_add_octet(&op->prefix,
+			      (uint8_t)base->link->user.ns.separator);
+	op->administers = administration_view(base->link, ask->prefix, &op->ns);
 	list_scope_init(&op->scope, ns, buf_slice(&op->prefix));
 	imap_op_on_pool(base, collect, collected);
 }

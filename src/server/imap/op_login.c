@@ -4,6 +4,7 @@
  */
 #include "node/core/node.h"
 #include "node/core/user_names.h"
+#include "server/imap/administration.h"
 #include "server/imap/imap_op.h"
 #include "server/login/login.h"
 
@@ -44,6 +45,7 @@ void imap_link_set_user(struct imap_link *link, const struct login_user *from)
 	user->identity = (struct identity){ .user = buf_slice(&user->name) };
 	user_names_view(link->loop->node->settings, buf_slice(&user->name),
 			&user->ns);
+	administration_begin(link);
 }
 
 static void password_done(void *owner, enum err err,
@@ -56,6 +58,8 @@ static void password_done(void *owner, enum err err,
 			true;
 	} else if (user) {
 		imap_link_set_user(op->link, user);
+		if (op->link->user.ns.admin)
+			imap_session_administer(op->link->dialog.session);
 		container_of(op->ask, struct imap_ask_password, ask)->user =
 			buf_slice(&op->link->user.name);
 	}

@@ -7,7 +7,9 @@
  * A command names the id whose rights were checked; if another mailbox has
  * the name by the time it is applied (ERR_STALE), the op starts again.
  */
+#include "cluster/access/user_rename.h"
 #include "cluster/directory/name_rules.h"
+#include "server/imap/administration.h"
 #include "server/imap/foreign_names.h"
 #include "server/imap/imap_op.h"
 #include "node/core/node.h"
@@ -54,6 +56,8 @@ static void names_answered(struct imap_op *base)
 
 	if (err == ERR_LIMIT)
 		base->ask->why = limit_text(op);
+	if (op->kind == DIRECTORY_USER_RENAME)
+		base->ask->why = user_rename_refusal(err);
 	if (err == ERR_STALE && ++op->tries < STALE_TRIES)
 		imap_op_read_index(base, node_directory(base->link->loop->node),
 				   names_find);
@@ -92,6 +96,11 @@ static void names_begin(struct imap_link *link, struct imap_ask *ask,
 			   names_find);
 }
 
+static bool is_inbox(struct slice name)
+{
+	return names_is_personal(name) && names_is_root(name);
+}
+
 /*
  * May a mailbox of this internal name be made? A name that the client may not
  * know of answers as if the right were missing above it.
@@ -105,6 +114,9 @@ static enum err may_create(struct imap_link *link, struct store_txn *txn,
 		return ERR_EXISTS;
 	if (!found->name.len)
 		return ERR_CANNOT; /* the prefix of a namespace */
+	if (link->user.administers && is_inbox(found->name) &&
+	    !administration_manages(link, txn, found->name))
+		return ERR_DENIED;
 	if (!(imap_parent_rights(link, txn, found->name) & RIGHT_CREATE))
 		return ERR_DENIED;
 	return found->exists ? ERR_DENIED : ERR_NONE;
@@ -119,11 +131,13 @@ static enum err find_new_name(struct names_op *op, struct store_txn *txn,
 	struct buf name = { 0 };
 	struct buf why = { 0 };
 	enum err err = imap_find_new(link, txn, client, ask->arena, found_r);
+	struct namespace_view view;
 
+	(void)administration_view(link, client, &view);
 	err = may_create(link, txn, found_r, err);
 	if (!err)
 		err = name_rules_mailbox(txn, found_r->name, &why);
-	else if (!user_names_folder(&link->user.ns, txn, client, &name, &why))
+	else if (!user_names_folder(&view, txn, client, &name, &why))
 		buf_clear(&why); /* the name is not what was refused */
 	if (why.len > 0)
 		ask->why =
@@ -131,6 +145,55 @@ static enum err find_new_name(struct names_op *op, struct store_txn *txn,
 	buf_fini(&name);
 	buf_fini(&why);
 	return err;
+}
+
+/* ---- an administrator's commands on the INBOX of a user ---- */
+
+static void user_changed(struct imap_op *base)
+{
+	struct names_op *op = (struct names_op *)base;
+	struct directory_user_add_result added;
+
+	if (op->kind == DIRECTORY_USER_ADD &&
+	    !directory_user_add_result(buf_slice(&base->proposal.result),
+				       &added))
+		container_of(base->ask, struct imap_ask_create, ask)
+			->mailbox_id =
+			imap_mailbox_id_text(base->ask->arena, added.inbox_id);
+	if (op->kind == DIRECTORY_USER_REMOVE)
+		container_of(base->ask, struct imap_ask_delete, ask)
+			->mailbox_id = op->found.id;
+	administration_log(base->link, op->kind, op->found.name,
+			   op->target.name);
+	node_run_intents(base->link->loop->node);
+	imap_op_end(base, ERR_NONE);
+}
+
+/* False: the command is about a mailbox. Otherwise it ends `*txnp`. */
+static bool change_user(struct names_op *op, struct store_txn **txnp)
+{
+	struct imap_op *base = &op->op;
+	struct administration_command out = { base->link, *txnp, base->ask,
+					      NULL, 0 };
+	enum err err;
+
+	if (!administration_manages(base->link, *txnp, op->found.name) ||
+	    (base->ask->kind == IMAP_ASK_RENAME && !is_inbox(op->target.name)))
+		return false;
+	out.body = imap_op_body(base);
+	if (base->ask->kind == IMAP_ASK_CREATE)
+		err = administration_add_user(&out, op->found.name);
+	else if (base->ask->kind == IMAP_ASK_DELETE)
+		err = administration_remove_user(&out, op->found.name);
+	else
+		err = administration_rename_user(&out, op->found.name,
+						 op->target.name);
+	op->kind = out.kind;
+	if (out.kind != DIRECTORY_CREATE)
+		op->applied = user_changed;
+	if (imap_op_read_end(base, txnp))
+		names_propose(op, err);
+	return true;
 }
 
 /* ---- CREATE ---- */
@@ -147,7 +210,7 @@ static void create_encode(struct imap_op *base)
 	if (!imap_op_read(base, node_directory(base->link->loop->node), &txn))
 		return;
 	err = find_new_name(op, txn, ask->name, &op->found);
-	if (!imap_op_read_end(base, &txn))
+	if ((!err && change_user(op, &txn)) || !imap_op_read_end(base, &txn))
 		return;
 	command.name = op->found.name;
 	command.special_use = (uint8_t)ask->special_use;
@@ -206,10 +269,11 @@ static void delete_encode(struct imap_op *base)
 	if (!imap_op_read(base, node_directory(base->link->loop->node), &txn))
 		return;
 	err = imap_find(base->link, txn, ask->name, ask->ask.arena, &op->found);
+	if (!err && change_user(op, &txn))
+		return;
 	if (err == ERR_NOTFOUND)
 		err = absent(base->link, txn, &op->found);
-	else if (!err && names_is_root(op->found.name) &&
-		 names_is_personal(op->found.name))
+	else if (!err && is_inbox(op->found.name))
 		err = ERR_CANNOT; /* INBOX (RFC 9051 section 6.3.5) */
 	else if (!err)
 		err = imap_found_needs(&op->found, RIGHT_DELETE_MAILBOX);
@@ -261,6 +325,12 @@ static enum err rename_check(struct names_op *op, struct store_txn *txn)
 	return find_new_name(op, txn, ask->to, &op->target);
 }
 
+static void rename_applied(struct imap_op *base)
+{
+	node_run_intents(base->link->loop->node);
+	imap_op_end(base, ERR_NONE);
+}
+
 static void rename_encode(struct imap_op *base)
 {
 	struct names_op *op = (struct names_op *)base;
@@ -270,8 +340,10 @@ static void rename_encode(struct imap_op *base)
 
 	if (!imap_op_read(base, node_directory(base->link->loop->node), &txn))
 		return;
+	op->kind = DIRECTORY_RENAME;
+	op->applied = rename_applied;
 	err = rename_check(op, txn);
-	if (!imap_op_read_end(base, &txn))
+	if ((!err && change_user(op, &txn)) || !imap_op_read_end(base, &txn))
 		return;
 	command.from = op->found.name;
 	command.to = op->target.name;
@@ -279,12 +351,6 @@ static void rename_encode(struct imap_op *base)
 	if (!err)
 		err = directory_rename_encode(&command, imap_op_body(base));
 	names_propose(op, err);
-}
-
-static void rename_applied(struct imap_op *base)
-{
-	node_run_intents(base->link->loop->node);
-	imap_op_end(base, ERR_NONE);
 }
 
 void op_rename_begin(struct imap_link *link, struct imap_ask *ask)

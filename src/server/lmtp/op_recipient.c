@@ -3,7 +3,8 @@
  *
  * DIRECTORY (read index) -> FIND the user and his folder -> answer
  *
- * A recipient on a foreign backend goes to forward.h instead.
+ * A recipient on a foreign backend goes to forward.h instead. An alias is
+ * answered with its members.
  *
  * Failures: no such user, a disabled one, a directory that cannot be read. Who
  * has his INBOX in quarantine gets his mail when it is back: the sender keeps
@@ -129,6 +130,67 @@ static enum err find_shared_target(struct recipient_op *op,
 	return ERR_NONE;
 }
 
+/* ---- aliases ---- */
+
+/* The member's name with the detail, unless that is the name of another. */
+static struct slice member_address(struct recipient_op *op,
+				   struct store_txn *txn, struct slice member,
+				   struct slice detail)
+{
+	const struct settings *settings = op->link->loop->node->settings;
+	struct buf address = { 0 };
+	struct directory_user user;
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(member, &local, &domain);
+	buf_add_slice(&address, local);
+	buf_add_octet(&address, (uint8_t)settings->detail_separator);
+	buf_add_slice(&address, detail);
+	buf_add_slice(&address, slice_from(member, local.len));
+	if (detail.len > 0 &&
+	    recipient_find_user(settings, txn, buf_slice(&address), &user,
+				&detail) &&
+	    slice_eq(user.name, member))
+		member = buf_slice(&address);
+	member = arena_slice(op->ask->ask.arena, member);
+	buf_fini(&address);
+	return member;
+}
+
+/* The session asks again for each member. */
+static enum err expand(struct recipient_op *op, struct store_txn *txn,
+		       const struct recipient *alias)
+{
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct slice *members = arena_zalloc(ask->ask.arena, ROSTER_MEMBERS_MAX,
+					     sizeof(*members));
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	roster_walk_members(&walk, txn, ROSTER_ALIAS, alias->alias);
+	while (ask->member_count < ROSTER_MEMBERS_MAX &&
+	       roster_next(&walk, &entry))
+		members[ask->member_count++] =
+			member_address(op, txn, entry.user, alias->detail);
+	directory_walk_end(&walk);
+	ask->members = members;
+	return ask->member_count > 0 ? ERR_NONE : ERR_UNAVAILABLE;
+}
+
+/* For an address that is neither a user nor an alias. */
+static enum err find_other_target(struct recipient_op *op,
+				  struct store_txn *txn)
+{
+	enum err err = find_shared_target(op, txn);
+	struct recipient alias;
+
+	if (err == ERR_NOTFOUND && !op->ask->is_member &&
+	    recipient_find_catch_all(txn, op->ask->address, &alias))
+		return expand(op, txn, &alias);
+	return err;
+}
+
 /* ---- the request ---- */
 
 static enum err find_target(struct recipient_op *op, struct store_txn *txn)
@@ -141,7 +203,7 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 	struct slice detail;
 
 	if (!recipient_find_user(settings, txn, ask->address, &user, &detail))
-		return find_shared_target(op, txn);
+		return find_other_target(op, txn);
 	if (!user.enabled)
 		return ERR_DISABLED;
 	if (!find_mailbox(settings, txn, user.name, detail, &mailbox))
@@ -165,7 +227,15 @@ static bool try_forward(struct recipient_op *op, struct store_txn *txn,
 			enum err *err_r)
 {
 	struct forward_route route;
+	struct recipient found;
 
+	if (!op->ask->is_member &&
+	    recipient_find(op->link->loop->node->settings, txn,
+			   op->ask->address, &found) &&
+	    found.alias.len > 0) {
+		*err_r = expand(op, txn, &found);
+		return false;
+	}
 	forward_route_find(op->link->loop->node->settings, txn,
 			   op->ask->address, op->ask->ask.arena, &route);
 	if (directory_home_has_backend(route.home) && !store_txn_error(txn)) {

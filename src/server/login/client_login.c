@@ -9,10 +9,12 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cluster/directory/directory.h"
+#include "cluster/access/access.h"
+#include "cluster/directory/people.h"
 #include "cluster/directory/roles.h"
 #include "server/conn/dialog.h"
 #include "server/conn/meters.h"
+#include "server/login/last_logins.h"
 #include "server/login/login_actor.h"
 #include "server/login/login_backend.h"
 #include "server/login/login_guard.h"
@@ -41,7 +43,8 @@ bool login_user_owns_name(struct store_txn *txn, struct slice name,
 	return directory_user_find(txn, name, &row) && row.id == user_id;
 }
 
-static bool actor_is_valid(struct store_txn *txn, const struct client *client)
+static bool actor_is_valid(const struct node *node, struct store_txn *txn,
+			   const struct client *client)
 {
 	struct slice name = buf_slice(&client->actor->name);
 	struct directory_user row;
@@ -49,7 +52,7 @@ static bool actor_is_valid(struct store_txn *txn, const struct client *client)
 	return directory_user_find(txn, name, &row) &&
 	       row.id == client->actor->id && row.enabled &&
 	       row.keys.version == client->actor->key_version &&
-	       login_may_act_for(txn, name, buf_slice(&client->user));
+	       login_may_act_for(node, txn, name, buf_slice(&client->user));
 }
 
 /* Why the client may no longer be logged in at this node; or NULL. */
@@ -57,7 +60,7 @@ static const char *why_forbidden(const struct node *node, struct store_txn *txn,
 				 const struct client *client)
 {
 	if (client->actor)
-		return actor_is_valid(txn, client)
+		return actor_is_valid(node, txn, client)
 			       ? NULL
 			       : "the login for another user was revoked";
 	if (client->needs_grant ||
@@ -66,6 +69,14 @@ static const char *why_forbidden(const struct node *node, struct store_txn *txn,
 		return NULL;
 	return client->needs_proxy ? "the proxy right was revoked"
 				   : "this server is not a frontend";
+}
+
+static bool was_renamed(struct store_txn *txn, uint64_t user_id)
+{
+	struct directory_history history;
+
+	directory_history_get(txn, user_id, &history);
+	return history.former_name.len > 0;
 }
 
 /* Why the login is no longer valid; NULL: it is, or the row is unreadable. */
@@ -85,7 +96,9 @@ static const char *why_invalid(const struct node *node, struct store_txn *txn,
 	if (login_id_is_unrecorded(client->user_id))
 		return forbidden;
 	if (!found || row.id != client->user_id)
-		return "the user was removed";
+		return was_renamed(txn, client->user_id)
+			       ? "the user was renamed"
+			       : "the user was removed";
 	if (!row.enabled)
 		return "the account was disabled";
 	if (row.keys.version != client->key_version && !client->by_backend)
@@ -232,6 +245,19 @@ static void unbind(struct server_link *link)
 	atomic_fetch_sub(&link->loop->logins, 1);
 }
 
+/* A proxy's login counts for the user; an administrator's does not. */
+static void note_login(const struct server_link *link, struct store_txn *txn)
+{
+	const struct client *client = &link->client;
+	struct slice user = buf_slice(&client->user);
+
+	if (client->actor &&
+	    access_is_administrator(txn, buf_slice(&client->actor->name)))
+		user = buf_slice(&client->actor->name);
+	last_logins_note(link->loop->node->server->last_logins, txn, user,
+			 clock_wall_ms(io_loop_clock(link->loop->io)));
+}
+
 static enum err check_now(const struct server_link *link)
 {
 	const struct node *node = link->loop->node;
@@ -244,6 +270,8 @@ static enum err check_now(const struct server_link *link)
 	err = why_invalid(node, txn, &link->client) ? ERR_AUTH : ERR_NONE;
 	if (store_txn_error(txn))
 		err = ERR_UNAVAILABLE;
+	if (!err)
+		note_login(link, txn);
 	store_end(&txn);
 	return err;
 }

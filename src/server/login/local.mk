@@ -2,6 +2,7 @@
 
 src_server_libserver_a_SOURCES += \
 	src/server/login/client_login.c src/server/login/client_login.h \
+	src/server/login/last_logins.c src/server/login/last_logins.h \
 	src/server/login/login.h \
 	src/server/login/login_actor.c src/server/login/login_actor.h \
 	src/server/login/login_backend.c src/server/login/login_backend.h \

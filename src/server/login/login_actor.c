@@ -3,9 +3,11 @@
  */
 #include "server/login/login_actor.h"
 
+#include "cluster/access/access.h"
 #include "cluster/directory/backends.h"
 #include "cluster/directory/roles.h"
 #include "node/core/node.h"
+#include "node/core/user_names.h"
 #include "server/login/login_request.h"
 
 #define ACTOR_SEPARATOR '*' /* as in Dovecot's auth_master_user_separator */
@@ -35,15 +37,19 @@ bool login_is_privileged(struct store_txn *txn, struct slice user)
 	return account.proxy || account.admin;
 }
 
-bool login_may_act_for(struct store_txn *txn, struct slice actor,
-		       struct slice target)
+bool login_may_act_for(const struct node *node, struct store_txn *txn,
+		       struct slice actor, struct slice target)
 {
+	const struct access access = {
+		txn, actor, user_names_default_domain(node->settings)
+	};
 	struct directory_account acting;
 	struct directory_account served;
 
 	directory_account_get(txn, actor, &acting);
 	directory_account_get(txn, target, &served);
-	return acting.admin || (acting.proxy && !served.admin);
+	return (acting.proxy && !served.admin) ||
+	       access_manages_user(&access, target);
 }
 
 bool login_node_is_open(const struct node *node, struct store_txn *txn)

@@ -33,9 +33,12 @@ struct login_names login_names_split(const struct node *node,
 /* Is the user a proxy or an administrator? */
 bool login_is_privileged(struct store_txn *txn, struct slice user);
 
-/* An administrator may act for any user, a proxy for all but administrators. */
-bool login_may_act_for(struct store_txn *txn, struct slice actor,
-		       struct slice target);
+/*
+ * An administrator may act for any user, a proxy for all but administrators,
+ * and the administrator of a domain for its ordinary users.
+ */
+bool login_may_act_for(const struct node *node, struct store_txn *txn,
+		       struct slice actor, struct slice target);
 
 /* Does this node admit users who are neither proxies nor administrators? */
 bool login_node_is_open(const struct node *node, struct store_txn *txn);

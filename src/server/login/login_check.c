@@ -267,7 +267,7 @@ static void load_target(struct check *check, struct store_txn *txn,
 	if (self)
 		return;
 	if (!found || check->request.login->role != LOGIN_ROLE_USER ||
-	    !login_may_act_for(txn, check->user.name,
+	    !login_may_act_for(node_of(check), txn, check->user.name,
 			       buf_slice(&check->target_name)))
 		forbid(check, ERR_DENIED, "authzid");
 	else if (!row.enabled)

@@ -1,0 +1,259 @@
+/*
+ * Rights with groups and domains. An ACL that involves either is rewritten to
+ * what holds for the user, and then judged like any other (acl_lookup.h).
+ */
+#include "cluster/access/access.h"
+
+#include "base/letter_case.h"
+#include "cluster/access/domains.h"
+#include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/backends.h"
+#include "cluster/directory/directory_row.h"
+#include "cluster/directory/people.h"
+#include "cluster/directory/spelling.h"
+
+#define GROUP SLICE_LIT(ROSTER_GROUP_PREFIX)
+#define ANYONE SLICE_LIT("anyone")
+
+static struct slice domain_of_user(struct slice user)
+{
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(user, &local, &domain);
+	return domain;
+}
+
+/* ---- entries ---- */
+
+static bool is_group(const struct acl_entry *entry)
+{
+	return slice_has_prefix_nocase(entry->identifier, GROUP);
+}
+
+static void add_group_name(const struct acl_entry *entry, struct buf *out)
+{
+	letter_case_fold(slice_from(entry->identifier, GROUP.len), out);
+}
+
+static bool is_member(const struct access *access,
+		      const struct acl_entry *entry)
+{
+	struct buf name = { 0 };
+	bool member;
+
+	add_group_name(entry, &name);
+	member = roster_sources(access->txn, ROSTER_GROUP, buf_slice(&name),
+				access->user) != 0;
+	buf_fini(&name);
+	return member;
+}
+
+/* Is it an "anyone" whose mailbox is across a border from the user? */
+static bool stops_at_border(const struct access *access, struct slice mailbox,
+			    const struct acl_entry *entry)
+{
+	struct slice theirs;
+	struct slice ours;
+
+	if (entry->negative || !slice_eq(entry->identifier, ANYONE))
+		return false;
+	theirs = names_domain(mailbox);
+	ours = domain_of_user(access->user);
+	if (theirs.len == 0)
+		theirs = access->default_domain;
+	if (ours.len == 0)
+		ours = access->default_domain;
+	return !letter_case_eq(ours, theirs) &&
+	       (domain_is_separate(access->txn, ours) ||
+		domain_is_separate(access->txn, theirs));
+}
+
+static bool needs_rewriting(const struct access *access,
+			    const struct directory_mailbox *mailbox)
+{
+	struct slice acl = mailbox->acl;
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry))
+		if (is_group(&entry) ||
+		    stops_at_border(access, mailbox->name, &entry))
+			return true;
+	return false;
+}
+
+/* The user's groups all become the one identifier GROUP; others are dropped. */
+static void rewrite(const struct access *access,
+		    const struct directory_mailbox *mailbox, struct buf *out)
+{
+	struct slice acl = mailbox->acl;
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry)) {
+		if (stops_at_border(access, mailbox->name, &entry))
+			continue;
+		/* An earlier release let users have such names. */
+		if (is_group(&entry) &&
+		    !slice_eq(entry.identifier, access->user)) {
+			if (!is_member(access, &entry))
+				continue;
+			entry.identifier = GROUP;
+		}
+		acl_add_entry(&entry, out);
+	}
+}
+
+uint32_t access_rights(const struct access *access,
+		       const struct directory_mailbox *mailbox)
+{
+	const struct slice group = GROUP;
+	const struct identity who = { access->user, &group, 1 };
+	struct directory_mailbox rewritten = *mailbox;
+	struct buf acl = { 0 };
+	uint32_t rights;
+
+	if (needs_rewriting(access, mailbox)) {
+		rewrite(access, mailbox, &acl);
+		rewritten.acl = buf_slice(&acl);
+	}
+	rights = acl_user_rights(access->txn, &rewritten, &who,
+				 access->default_domain);
+	buf_fini(&acl);
+	return rights;
+}
+
+/* Tries the identifier alone, with a right that ownership does not give. */
+static bool identifier_matches(const struct access *access,
+			       const struct directory_mailbox *mailbox,
+			       struct slice identifier)
+{
+	const struct acl_entry entry = { identifier, false, RIGHT_READ };
+	const struct identity who = { .user = access->user };
+	struct directory_mailbox trial = *mailbox;
+	struct buf acl = { 0 };
+	uint32_t rights;
+
+	acl_add_entry(&entry, &acl);
+	trial.acl = buf_slice(&acl);
+	rights = acl_user_rights(access->txn, &trial, &who,
+				 access->default_domain);
+	buf_fini(&acl);
+	return (rights & RIGHT_READ) != 0;
+}
+
+static enum access_match match_group(const struct access *access,
+				     const struct acl_entry *entry)
+{
+	struct buf name = { 0 };
+	bool exists;
+
+	if (is_member(access, entry))
+		return ACCESS_BY_GROUP;
+	add_group_name(entry, &name);
+	exists = roster_exists(access->txn, ROSTER_GROUP, buf_slice(&name));
+	buf_fini(&name);
+	return exists ? ACCESS_NOT_MEMBER : ACCESS_NO_GROUP;
+}
+
+enum access_match access_match(const struct access *access,
+			       const struct directory_mailbox *mailbox,
+			       const struct acl_entry *entry)
+{
+	if (stops_at_border(access, mailbox->name, entry))
+		return ACCESS_OTHER_DOMAIN;
+	if (!identifier_matches(access, mailbox, entry->identifier))
+		return is_group(entry) ? match_group(access, entry)
+				       : ACCESS_OTHER_USER;
+	if (slice_eq(entry->identifier, ANYONE))
+		return ACCESS_BY_ANYONE;
+	return acl_is_word(entry->identifier) ? ACCESS_BY_OWNER
+					      : ACCESS_BY_NAME;
+}
+
+/* ---- administrators ---- */
+
+bool access_is_administrator(struct store_txn *txn, struct slice user)
+{
+	struct directory_account account;
+	struct directory_walk walk;
+	struct roster_entry entry;
+	bool found;
+
+	directory_account_get(txn, user, &account);
+	if (account.admin || !directory_has_domains(txn))
+		return account.admin;
+	roster_walk_user(&walk, txn, ROSTER_DOMAIN, user);
+	found = roster_next(&walk, &entry);
+	directory_walk_end(&walk);
+	return found;
+}
+
+bool access_administers(const struct access *access, struct slice mailbox)
+{
+	return domain_is_administered_by(access->txn, names_domain(mailbox),
+					 access->default_domain, access->user);
+}
+
+bool access_manages_user(const struct access *access, struct slice target)
+{
+	struct directory_account account;
+	struct directory_grant grant;
+
+	directory_account_get(access->txn, access->user, &account);
+	if (account.admin)
+		return true;
+	directory_account_get(access->txn, target, &account);
+	return !account.proxy &&
+	       !directory_grant_find(access->txn, target, &grant) &&
+	       !access_is_administrator(access->txn, target) &&
+	       domain_is_administered_by(access->txn, domain_of_user(target),
+					 access->default_domain, access->user);
+}
+
+/* ---- identifiers ---- */
+
+static void add_spelling(void *arg, struct slice spelling)
+{
+	people_list_add(arg, spelling);
+}
+
+void access_add_group_identifiers(const struct access *access, struct buf *out)
+{
+	struct spelling_search search = {
+		.table = DIRECTORY_TABLE_BY_ACL,
+		.found = add_spelling,
+		.arg = out,
+	};
+	struct buf identifier = { 0 };
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	roster_walk_user(&walk, access->txn, ROSTER_GROUP, access->user);
+	while (roster_next(&walk, &entry)) {
+		buf_clear(&identifier);
+		buf_add_slice(&identifier, GROUP);
+		buf_add_slice(&identifier, entry.name);
+		search.name = buf_slice(&identifier);
+		(void)spelling_search(access->txn, &search);
+	}
+	directory_walk_end(&walk);
+	buf_fini(&identifier);
+}
+
+struct slice access_qualify(const struct access *access, struct slice acl,
+			    struct slice typed, struct arena *arena)
+{
+	struct slice domain = domain_of_user(access->user);
+	struct acl_entry entry;
+
+	if (typed.len == 0 || slice_find(typed, '@') < typed.len ||
+	    slice_find(typed, 0) < typed.len || acl_word(typed).len > 0 ||
+	    letter_case_eq(domain, access->default_domain) ||
+	    !domain_is_separate(access->txn, domain))
+		return typed;
+	while (acl_next(&acl, &entry))
+		if (slice_eq(entry.identifier, typed))
+			return typed;
+	return slice_str(arena_printf(arena, "%.*s@%.*s", SLICE_FMT(typed),
+				      SLICE_FMT(domain)));
+}

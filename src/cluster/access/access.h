@@ -1,0 +1,76 @@
+/*
+ * The rights of a user in a mailbox, with ACL groups and domains.
+ *
+ * "group:NAME" matches the members of that group. A positive "anyone" does not
+ * cross the border of a domain that was added. Names without a domain are in
+ * the default domain, which may be empty. `txn` is a read transaction of the
+ * directory.
+ */
+#ifndef CLUSTER_ACCESS_H
+#define CLUSTER_ACCESS_H
+
+#include "base/arena.h"
+#include "cluster/directory/directory.h"
+
+/* What administrators may do with the mailboxes of others: not read them. */
+#define RIGHTS_ADMINISTRATOR \
+	(RIGHT_LOOKUP | RIGHT_CREATE | RIGHT_DELETE_MAILBOX | RIGHT_ADMIN)
+
+struct access {
+	struct store_txn *txn;
+	struct slice user; /* the stored spelling */
+	struct slice default_domain;
+};
+
+/* The rights that the ACL and ownership give. */
+uint32_t access_rights(const struct access *access,
+		       const struct directory_mailbox *mailbox);
+
+/* Why an entry of an ACL applies to the user, or why not. */
+enum access_match {
+	ACCESS_BY_NAME,
+	ACCESS_BY_GROUP,
+	ACCESS_BY_ANYONE,
+	ACCESS_BY_OWNER,
+	ACCESS_OTHER_USER,
+	ACCESS_NOT_MEMBER,
+	ACCESS_NO_GROUP, /* the group has no members */
+	ACCESS_OTHER_DOMAIN,
+};
+
+static inline bool access_applies(enum access_match match)
+{
+	return match <= ACCESS_BY_OWNER;
+}
+
+enum access_match access_match(const struct access *access,
+			       const struct directory_mailbox *mailbox,
+			       const struct acl_entry *entry);
+
+/* Does the user administer the cluster, or at least one domain? */
+bool access_is_administrator(struct store_txn *txn, struct slice user);
+
+/* Does the user administer the domain of this internal name? */
+bool access_administers(const struct access *access, struct slice mailbox);
+
+/*
+ * May the user rename, remove or log in for `target`, who need not exist? The
+ * administrator of a domain may not if `target` is a proxy or an administrator.
+ */
+bool access_manages_user(const struct access *access, struct slice target);
+
+/*
+ * Appends the identifiers of the user's groups that are in the ACL of a local
+ * mailbox, in each spelling that is used. Each is ended by a 0 byte.
+ */
+void access_add_group_identifiers(const struct access *access, struct buf *out);
+
+/*
+ * The identifier that the user means by `typed` in the ACL `acl`. In a domain
+ * that was added, "bob" is bob of that domain, unless the ACL has a "bob". The
+ * result is `typed`, or is in the arena.
+ */
+struct slice access_qualify(const struct access *access, struct slice acl,
+			    struct slice typed, struct arena *arena);
+
+#endif

@@ -1,0 +1,62 @@
+/*
+ * Apply cannot resolve names, so the command lists the other spellings that the
+ * user has in ACLs.
+ */
+#include "cluster/access/user_rename.h"
+
+#include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/user_lookup.h"
+
+static void add_spellings(struct store_txn *txn, struct slice user,
+			  struct slice default_domain, struct buf *list)
+{
+	struct slice spellings[IDENTITY_GROUPS_MAX];
+	struct arena arena = { 0 };
+	size_t count = acl_other_spellings(txn, user, default_domain, &arena,
+					   spellings);
+
+	for (size_t i = 0; i < count; i++)
+		if (slice_eq(acl_identifier_resolve(txn, spellings[i],
+						    default_domain),
+			     user))
+			people_list_add(list, spellings[i]);
+	arena_fini(&arena);
+}
+
+enum err user_rename_encode(struct store_txn *txn,
+			    const struct directory_user *user, struct slice to,
+			    struct slice default_domain, struct buf *out)
+{
+	struct directory_user_rename command = {
+		.from = user->name,
+		.to = to,
+		.id = user->id,
+	};
+	struct buf spellings = { 0 };
+	struct directory_user other;
+	enum err err;
+
+	if (directory_user_resolve(txn, to, default_domain, &other) &&
+	    other.id != user->id)
+		return ERR_EXISTS;
+	add_spellings(txn, user->name, default_domain, &spellings);
+	command.spellings = buf_slice(&spellings);
+	err = directory_user_rename_encode(&command, out);
+	buf_fini(&spellings);
+	return err;
+}
+
+const char *user_rename_refusal(enum err err)
+{
+	if (err == ERR_EXISTS)
+		return "a user or a mailbox already has the new name";
+	if (err == ERR_CANNOT)
+		return "the user has mail on another server; migrate it first";
+	if (err == ERR_INUSE)
+		return "the user is being moved or migrated, or a user with "
+		       "the new name is still being removed; try again later";
+	if (err == ERR_LIMIT)
+		return "a folder name or an ACL would become too long, or too "
+		       "many ACLs or subscriptions would change";
+	return NULL;
+}

@@ -1,0 +1,30 @@
+/*
+ * Records in the directory when users last logged in.
+ *
+ * A login is recorded only if the user's stored one is older than
+ * LAST_LOGIN_STEP_S. A node collects those and proposes one command a second at
+ * most. No login waits for it, and a failure is not retried: the user's next
+ * login is then recorded.
+ */
+#ifndef SERVER_LAST_LOGINS_H
+#define SERVER_LAST_LOGINS_H
+
+#include "base/slice.h"
+#include "store/env.h"
+
+#define LAST_LOGIN_STEP_S 3600
+
+struct node;
+struct last_logins;
+
+/* A service of the main loop (services.c). */
+struct last_logins *last_logins_new(struct node *node);
+void last_logins_stop(struct last_logins *logins);
+bool last_logins_are_busy(const struct last_logins *logins);
+void last_logins_free(struct last_logins **loginsp);
+
+/* `user` has logged in. `txn` reads the directory. Any thread. */
+void last_logins_note(struct last_logins *logins, struct store_txn *txn,
+		      struct slice user, uint64_t now_ms);
+
+#endif
