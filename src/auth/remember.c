@@ -1,5 +1,5 @@
 /*
- * Verified passwords, remembered: a table of MACs with an end each.
+ * Verified passwords, remembered: a table of MACs with a time each.
  *
  * The MAC is over user, key version and password under a key that only this
  * process has, so the table holds nothing that helps whoever reads it. The
@@ -18,12 +18,12 @@
 
 struct remember_entry {
 	struct sha256 mac;
-	uint64_t end_ms; /* monotonic; 0: free */
+	uint64_t added_ms; /* monotonic */
 };
 
 struct remember {
 	uint8_t key[SHA256_SIZE];
-	uint64_t keep_ms;
+	_Atomic uint64_t keep_ms;
 	struct remember_entry *entries[REMEMBER_SETS]; /* NULL until used */
 };
 
@@ -34,6 +34,11 @@ struct remember *remember_new(struct random *random, uint64_t keep_ms)
 	remember->keep_ms = keep_ms;
 	random->fill(random, remember->key, sizeof(remember->key));
 	return remember;
+}
+
+void remember_set_keep(struct remember *remember, uint64_t keep_ms)
+{
+	remember->keep_ms = keep_ms;
 }
 
 void remember_free(struct remember **rememberp)
@@ -79,7 +84,7 @@ static struct remember_entry *place_of(struct remember_entry *set,
 	for (size_t i = 0; i < REMEMBER_WAYS; i++) {
 		if (sha256_eq(&set[i].mac, mac))
 			return &set[i];
-		if (set[i].end_ms < place->end_ms)
+		if (set[i].added_ms < place->added_ms)
 			place = &set[i];
 	}
 	return place;
@@ -94,7 +99,8 @@ bool remember_has(struct remember *remember, uint64_t now_ms, struct slice user,
 	mac_of(remember, user, key_version, password, &mac);
 	set = *set_of(remember, &mac);
 	for (size_t i = 0; set && i < REMEMBER_WAYS; i++)
-		if (set[i].end_ms > now_ms && sha256_eq(&set[i].mac, &mac))
+		if (set[i].added_ms + remember->keep_ms > now_ms &&
+		    sha256_eq(&set[i].mac, &mac))
 			return true;
 	return false;
 }
@@ -111,6 +117,5 @@ void remember_add(struct remember *remember, uint64_t now_ms, struct slice user,
 	setp = set_of(remember, &mac);
 	if (!*setp)
 		*setp = mem_zalloc(REMEMBER_WAYS, sizeof(**setp));
-	*place_of(*setp, &mac) =
-		(struct remember_entry){ mac, now_ms + remember->keep_ms };
+	*place_of(*setp, &mac) = (struct remember_entry){ mac, now_ms };
 }

@@ -25,6 +25,9 @@ struct remember;
  */
 struct remember *remember_new(struct random *random, uint64_t keep_ms);
 
+/* From any thread. It also holds for what is remembered already. */
+void remember_set_keep(struct remember *remember, uint64_t keep_ms);
+
 /* Wipes it; *rememberp becomes NULL. */
 void remember_free(struct remember **rememberp);
 

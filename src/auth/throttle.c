@@ -54,6 +54,12 @@ struct throttle *throttle_new(const struct throttle_config *config,
 	return throttle;
 }
 
+void throttle_configure(struct throttle *throttle,
+			const struct throttle_config *config)
+{
+	throttle->config = *config;
+}
+
 void throttle_free(struct throttle **throttlep)
 {
 	struct throttle *throttle = *throttlep;

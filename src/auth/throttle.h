@@ -56,6 +56,10 @@ struct throttle *throttle_new(const struct throttle_config *config,
 			      struct slice secret);
 void throttle_free(struct throttle **throttlep);
 
+/* The counts stay. */
+void throttle_configure(struct throttle *throttle,
+			const struct throttle_config *config);
+
 /*
  * How long the attempt must wait before its result may be revealed; 0: not at
  * all. A wait reserves a turn: do not ask again after it. THROTTLE_REFUSED: no

@@ -9,6 +9,8 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/config_listen.h \
 	src/cmd/config_probe.c \
 	src/cmd/config_probe.h \
+	src/cmd/config_reload.c \
+	src/cmd/config_reload.h \
 	src/cmd/config_schema.c \
 	src/cmd/config_schema.h \
 	src/cmd/config_text.c \
@@ -35,8 +37,10 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_printable.h \
 	src/cmd/ctl_reconcile.c \
 	src/cmd/ctl_recover.c \
+	src/cmd/ctl_reload.c \
 	src/cmd/ctl_remove.c \
 	src/cmd/ctl_run.c \
+	src/cmd/ctl_sessions.c \
 	src/cmd/ctl_status.c \
 	src/cmd/ctl_suggest.c \
 	src/cmd/ctl_suggest.h \

@@ -7,12 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cmd/config.h"
 #include "cmd/config_probe.h"
+#include "cmd/config_reload.h"
 #include "cmd/privileges.h"
 #include "io/disk.h"
 #include "io/loop.h"
@@ -21,8 +23,6 @@
 #include "node/core/node.h"
 #include "server/conn/server.h"
 #include "server/daemon/daemon.h"
-#include "server/daemon/node_serve.h"
-#include "server/monitor/monitor.h"
 
 #define DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
@@ -30,7 +30,8 @@ struct options {
 	const char *config; /* NULL: the default, which may be absent */
 	const char *data;
 	const char *user;
-	bool check; /* only check the configuration */
+	bool has_file; /* a reload must find it too */
+	bool check;    /* only check the configuration */
 };
 
 static void usage(FILE *to)
@@ -108,17 +109,23 @@ static void default_listeners(struct settings *settings)
 			mem_dup(addresses[i], strlen(addresses[i]));
 }
 
-static bool load(const struct options *options, struct settings *settings)
+static const char *config_path(const struct options *options)
 {
-	const char *path = options->config ? options->config : DEFAULT_CONFIG;
-	struct buf problems = { 0 };
-	enum err err = config_file_read(path, settings, &problems);
+	return options->config ? options->config : DEFAULT_CONFIG;
+}
 
-	if (err == ERR_NOTFOUND && !options->config)
+/* A config_load; `arg` are the options. */
+static enum err read_settings(const void *arg, struct settings *settings,
+			      struct buf *problems)
+{
+	const struct options *options = arg;
+	enum err err =
+		config_file_read(config_path(options), settings, problems);
+
+	if (err == ERR_NOTFOUND && !options->has_file) {
+		buf_clear(problems);
 		err = ERR_NONE;
-	if (err)
-		fputs(buf_cstr(&problems), stderr);
-	buf_fini(&problems);
+	}
 	if (options->data) {
 		mem_free(settings->data);
 		settings->data = mem_dup(options->data, strlen(options->data));
@@ -127,6 +134,20 @@ static bool load(const struct options *options, struct settings *settings)
 		settings->user = mem_dup(options->user, strlen(options->user));
 	settings_complete(settings);
 	default_listeners(settings);
+	return err;
+}
+
+static bool load(struct options *options, struct settings *settings)
+{
+	struct buf problems = { 0 };
+	enum err err;
+
+	options->has_file =
+		options->config || access(DEFAULT_CONFIG, F_OK) == 0;
+	err = read_settings(options, settings, &problems);
+	if (err)
+		fputs(buf_cstr(&problems), stderr);
+	buf_fini(&problems);
 	log_set_level((enum log_level)settings->log_level);
 	return err == ERR_NONE;
 }
@@ -154,10 +175,7 @@ static void on_check_warning(void *arg, const char *key, const char *text)
 static int run_check(const struct options *options,
 		     const struct settings *settings)
 {
-	struct check check = {
-		options->config ? options->config : DEFAULT_CONFIG,
-		EXIT_SUCCESS,
-	};
+	struct check check = { config_path(options), EXIT_SUCCESS };
 
 	config_probe(settings, on_check_fault, on_check_warning, &check);
 	return check.status;
@@ -170,27 +188,21 @@ static void on_signal(void *arg, int signum)
 	node_stop(arg);
 }
 
-/* New certificates; connections that are up keep theirs. */
 static void on_hangup(void *arg, int signum unused_arg)
 {
 	struct node *node = arg;
-	struct buf why = { 0 };
 
-	if (node->start_failed)
-		return;
-	if (node_tls_reload(node, &why))
-		LOG_ERROR("certificates were not reloaded: %s", buf_cstr(&why));
-	else
-		LOG_INFO("certificates reloaded");
-	buf_clear(&why);
-	if (monitor_reload(node->server->monitor, &why))
-		LOG_ERROR("nginx.secret_file was not reloaded: %s",
-			  buf_cstr(&why));
-	buf_fini(&why);
+	if (!node->start_failed)
+		reloader_start(node->server->reloader, NULL, NULL);
 }
 
-static int serve(const struct settings *settings)
+static int serve(const struct options *options, const struct settings *settings)
 {
+	struct config_reload reload = {
+		.load = read_settings,
+		.arg = options,
+		.path = config_path(options),
+	};
 	struct io_loop *loop = io_loop_new("main");
 	struct node *node = mem_zalloc(1, sizeof(*node));
 	struct buf why = { 0 };
@@ -204,6 +216,8 @@ static int serve(const struct settings *settings)
 		LOG_ERROR("cannot start: %s",
 			  why.len ? buf_cstr(&why) : err_text(err));
 	} else {
+		reloader_set_source(node->server->reloader, config_reload_read,
+				    &reload);
 		io_disk_wait_for_descriptors();
 		/* Also without a cluster: init and join come after the start.
 		 */
@@ -213,6 +227,7 @@ static int serve(const struct settings *settings)
 	}
 	io_loop_free(&loop);
 	mem_free(node);
+	config_reload_fini(&reload);
 	buf_fini(&why);
 	return err ? EXIT_FAILURE : EXIT_SUCCESS;
 }
@@ -246,7 +261,7 @@ int main(int argc, char **argv)
 	else if (options.check)
 		status = run_check(&options, &settings);
 	else
-		status = change_user(&settings) ? serve(&settings)
+		status = change_user(&settings) ? serve(&options, &settings)
 						: EXIT_FAILURE;
 	settings_fini(&settings);
 	return status;

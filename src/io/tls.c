@@ -414,14 +414,14 @@ static enum err tls_client_read(const struct io_tls *tls, struct buf *why,
 
 /* ---- io_tls ---- */
 
-static struct io_tls *tls_new(bool server, const struct io_tls_pair *pairs,
-			      size_t count)
+static void tls_set_paths(struct io_tls *tls, const struct io_tls_pair *pairs,
+			  size_t count)
 {
-	struct io_tls *tls = mem_zalloc(1, sizeof(*tls));
-
 	MUST(count <= IO_TLS_PAIRS_MAX);
-	atomic_init(&tls->refs, 1);
-	tls->server = server;
+	for (size_t i = 0; i < tls->count; i++) {
+		mem_free(tls->cert_path[i]);
+		mem_free(tls->key_path[i]);
+	}
 	tls->count = count;
 	for (size_t i = 0; i < count; i++) {
 		const char *cert = pairs[i].cert_path;
@@ -430,6 +430,16 @@ static struct io_tls *tls_new(bool server, const struct io_tls_pair *pairs,
 		tls->cert_path[i] = mem_dup(cert, strlen(cert));
 		tls->key_path[i] = mem_dup(key, strlen(key));
 	}
+}
+
+static struct io_tls *tls_new(bool server, const struct io_tls_pair *pairs,
+			      size_t count)
+{
+	struct io_tls *tls = mem_zalloc(1, sizeof(*tls));
+
+	atomic_init(&tls->refs, 1);
+	tls->server = server;
+	tls_set_paths(tls, pairs, count);
 	tls->tickets = tls_tickets_new();
 	MUST(pthread_mutex_init(&tls->lock, NULL) == 0);
 	return tls;
@@ -450,10 +460,7 @@ void io_tls_unref(struct io_tls **tlsp)
 		return;
 	tls_set_unref(&tls->set);
 	tls_tickets_unref(&tls->tickets);
-	for (size_t i = 0; i < tls->count; i++) {
-		mem_free(tls->cert_path[i]);
-		mem_free(tls->key_path[i]);
-	}
+	tls_set_paths(tls, NULL, 0);
 	mem_free(tls->alpn);
 	mem_free(tls->client_ca);
 	MUST(pthread_mutex_destroy(&tls->lock) == 0);
@@ -502,6 +509,14 @@ uint64_t io_tls_expires_ms(struct io_tls *tls)
 	}
 	MUST(pthread_mutex_unlock(&tls->lock) == 0);
 	return first_ms;
+}
+
+enum err io_tls_reload_pairs(struct io_tls *tls,
+			     const struct io_tls_pair *pairs, size_t count,
+			     struct buf *why)
+{
+	tls_set_paths(tls, pairs, count);
+	return io_tls_reload(tls, why);
 }
 
 void io_tls_export_tickets(struct io_tls *tls, struct buf *out)

@@ -36,18 +36,20 @@ void node_peers_raised(struct node *node);
 
 /* What one node tells another, outside of all groups. */
 enum told_kind {
-	TOLD_REPORT = 1,       /* report.h */
-	TOLD_ORDER = 2,        /* order.h */
-	TOLD_CLAIM = 3,        /* claims.h; nothing follows */
-	TOLD_KEY_ASKED = 4,    /* roster.h; the hash of a key follows */
-	TOLD_KEY_KNOWN = 5,    /* the answer, likewise */
-	TOLD_TROUBLES = 16,    /* trouble.h */
-	TOLD_SWEEP = 17,       /* mailboxes were purged; nothing follows */
-	TOLD_LINKS = 20,       /* wiring.h */
-	TOLD_GATE_ASKED = 24,  /* gate_drain.c */
-	TOLD_GATE_ANSWER = 25, /* likewise */
-	TOLD_TICKET_KEYS = 40, /* ticket_keys.h */
-	TOLD_FRONTEND = 41,    /* frontends.h */
+	TOLD_REPORT = 1,           /* report.h */
+	TOLD_ORDER = 2,            /* order.h */
+	TOLD_CLAIM = 3,            /* claims.h; nothing follows */
+	TOLD_KEY_ASKED = 4,        /* roster.h; the hash of a key follows */
+	TOLD_KEY_KNOWN = 5,        /* the answer, likewise */
+	TOLD_TROUBLES = 16,        /* trouble.h */
+	TOLD_SWEEP = 17,           /* mailboxes were purged; nothing follows */
+	TOLD_LINKS = 20,           /* wiring.h */
+	TOLD_GATE_ASKED = 24,      /* gate_drain.c */
+	TOLD_GATE_ANSWER = 25,     /* likewise */
+	TOLD_SESSIONS_ASKED = 32,  /* sessions.h */
+	TOLD_SESSIONS_ANSWER = 33, /* likewise */
+	TOLD_TICKET_KEYS = 40,     /* ticket_keys.h */
+	TOLD_FRONTEND = 41,        /* frontends.h */
 };
 
 /*

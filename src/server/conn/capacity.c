@@ -162,6 +162,17 @@ void capacity_start(struct capacity *capacity)
 	update(&capacity->timer);
 }
 
+void capacity_reload(struct capacity *capacity)
+{
+	const struct settings_limits *wanted =
+		&capacity->node->settings->limits;
+
+	upload_shares_set_limits(capacity->uploads, wanted->uploads,
+				 wanted->uploads_per_user);
+	if (timer_is_set(&capacity->timer))
+		update(&capacity->timer);
+}
+
 void capacity_stop(struct capacity *capacity)
 {
 	timer_stop(io_loop_timers(capacity->node->main), &capacity->timer);

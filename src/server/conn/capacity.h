@@ -52,6 +52,9 @@ struct capacity *capacity_of(const struct node *node);
 void capacity_start(struct capacity *capacity);
 void capacity_stop(struct capacity *capacity);
 
+/* On the main loop: the limits in the settings may have changed. */
+void capacity_reload(struct capacity *capacity);
+
 /* Stopped, and no connection is left. *capacityp becomes NULL. */
 void capacity_free(struct capacity **capacityp);
 

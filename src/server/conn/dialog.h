@@ -52,6 +52,8 @@ struct dialog_core {
 	 * NULL. The link may be gone after it.
 	 */
 	void (*review)(struct dialog *dialog);
+	/* The name of the backend to which it is relayed. NULL: it is not. */
+	struct slice (*backend)(const void *session);
 	void (*free)(void *session);
 	/*
 	 * The connection is closed, the session is freed: the link leaves its

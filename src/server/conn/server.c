@@ -3,6 +3,7 @@
  */
 #include "server/conn/server.h"
 
+#include "auth/remember.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "node/core/node.h"
@@ -40,6 +41,16 @@ static void on_names_changed(void *arg, const struct node_event *event)
 	}
 }
 
+static void on_reloaded(void *arg, const struct node_event *event unused_arg)
+{
+	const struct server *server = arg;
+
+	capacity_reload(server->capacity);
+	for (unsigned i = 0; i < server->loop_count; i++)
+		remember_set_keep(server->loops[i]->remember,
+				  server->node->settings->login_remember_ms);
+}
+
 void server_init(struct server *server, struct node *node, unsigned loop_count)
 {
 	struct node_events *events = &node->events;
@@ -57,6 +68,7 @@ void server_init(struct server *server, struct node *node, unsigned loop_count)
 		server->loops[i] = server_loop_new(node, i);
 		server->io_loops[i] = server->loops[i]->io;
 	}
+	node_subscribe(events, NODE_EVENT_RELOADED, on_reloaded, server);
 	node_subscribe(events, NODE_EVENT_MAIL_APPLIED, on_mail_applied,
 		       server);
 	node_subscribe(events, NODE_EVENT_REPLICA_LOST, on_replica_lost,
@@ -70,6 +82,7 @@ void server_fini(struct server *server)
 	for (unsigned i = 0; i < server->loop_count; i++)
 		server_loop_free(&server->loops[i]);
 	capacity_free(&server->capacity);
+	arena_fini(&server->configs);
 	mem_free(server->listeners);
 	server->node->server = NULL;
 }

@@ -7,6 +7,7 @@
 
 #include <stdint.h>
 
+#include "base/arena.h"
 #include "base/digest.h"
 #include "io/listener.h"
 #include "io/loop.h"
@@ -36,11 +37,18 @@ struct server {
 
 	/* Each belongs to the folder of its protocol */
 	struct imap_service *imap;
-	struct lmtp_config *lmtp;
+	const struct lmtp_config *_Atomic lmtp;
 	struct forward_share *forwards; /* LMTP connections to backends */
 	struct mupdate_service *mupdate;
 	struct admin *admin;
 	struct monitor *monitor;
+	struct reloader *reloader;
+
+	/*
+	 * The main loop's. A reload gives each protocol a new configuration,
+	 * and sessions keep the one with which they began.
+	 */
+	struct arena configs;
 
 	/* Services; NULL until the groups are open */
 	struct login_guard *login_guard;
@@ -49,6 +57,7 @@ struct server {
 	struct reconciler *reconciler; /* with the master of a murder */
 	struct troubles *troubles;     /* why nodes refuse work, for status */
 	struct readiness *readiness;
+	struct sessions *sessions;
 	struct frontends *frontends;
 	struct ticket_keys *ticket_keys;
 	struct loopback *loopback; /* tests: channels lead to this node */

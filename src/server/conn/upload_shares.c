@@ -199,6 +199,15 @@ struct upload_shares *upload_shares_new(unsigned max, unsigned per_user)
 	return shares;
 }
 
+void upload_shares_set_limits(struct upload_shares *shares, unsigned max,
+			      unsigned per_user)
+{
+	lock(shares);
+	shares->max = max;
+	shares->per_user = per_user;
+	unlock(shares);
+}
+
 void upload_shares_free(struct upload_shares **sharesp)
 {
 	struct upload_shares *shares = *sharesp;

@@ -47,6 +47,10 @@ struct upload_ticket {
 
 struct upload_shares *upload_shares_new(unsigned max, unsigned per_user);
 
+/* Uploads that are under way go on. */
+void upload_shares_set_limits(struct upload_shares *shares, unsigned max,
+			      unsigned per_user);
+
 /* Every ticket has left. *sharesp becomes NULL. */
 void upload_shares_free(struct upload_shares **sharesp);
 

@@ -15,6 +15,7 @@
 #include "server/daemon/daemon_impl.h"
 #include "server/monitor/frontends.h"
 #include "server/foreign/gate.h"
+#include "server/runtime/sessions.h"
 
 static void on_report(struct node *node, uint32_t from, struct slice payload)
 {
@@ -69,6 +70,8 @@ static node_message_handler *const messages[] = {
 	[TOLD_TROUBLES] = on_troubles,
 	[TOLD_SWEEP] = on_sweep,
 	[TOLD_LINKS] = on_links,
+	[TOLD_SESSIONS_ASKED] = sessions_on_question,
+	[TOLD_SESSIONS_ANSWER] = sessions_on_answer,
 	[TOLD_GATE_ASKED] = gate_on_question,
 	[TOLD_GATE_ANSWER] = gate_on_answer,
 };

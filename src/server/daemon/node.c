@@ -21,6 +21,7 @@
 #include "server/daemon/node_serve.h"
 #include "server/imap/channel_seat.h"
 #include "server/monitor/monitor.h"
+#include "server/runtime/reloader.h"
 
 /* Tasks that may wait for a worker before new work is refused. */
 #define POOL_BACKLOG 100000
@@ -143,6 +144,21 @@ static void start_failed(struct node *node)
 	node_fini(node);
 }
 
+static void reload_monitor(void *arg, const struct node_event *event)
+{
+	const struct node *node = arg;
+	struct buf why = { 0 };
+	enum err err = monitor_reload(node->server->monitor, &why);
+
+	if (err == ERR_DENIED)
+		reload_explain_denied(&why);
+	if (err)
+		buf_printf(event->reload.problems,
+			   "nginx.secret_file was not reloaded: %s\n",
+			   buf_cstr(&why));
+	buf_fini(&why);
+}
+
 enum err node_start(struct node *node, const struct settings *settings,
 		    struct io_loop *main_loop, struct buf *why)
 {
@@ -165,6 +181,9 @@ enum err node_start(struct node *node, const struct settings *settings,
 	daemon->lock = lock;
 	make_threads(node, &daemon->server);
 	node_protocols_open(node);
+	daemon->server.reloader = reloader_new(node);
+	node_subscribe(&node->events, NODE_EVENT_RELOADED, reload_monitor,
+		       node);
 	err = identity_read(io_disk(), settings->data, &node->identity, why);
 	if (!err)
 		err = open_groups(node, why);
@@ -227,6 +246,7 @@ void node_fini(struct node *node)
 	io_pool_free(&node->pool);
 	node_groups_close(node);
 	node_protocols_close(node);
+	reloader_free(&server->reloader);
 	server_fini(server);
 	io_loop_free(&node->log);
 	io_tls_unref(&server->tls);

@@ -24,6 +24,7 @@ struct protocol {
 
 	/* Its state, which exists even if it has no address. */
 	void (*open)(struct server *server);
+	void (*configure)(struct server *server); /* also after a reload */
 	void (*stop)(struct server *server);
 	bool (*is_busy)(const struct server *server); /* delays the stop */
 	void (*close)(struct server *server);
@@ -42,6 +43,7 @@ static const struct protocol protocols[] = {
 		.setting = offsetof(struct settings, imap),
 		.accept = imap_service_accept,
 		.open = imap_service_open,
+		.configure = imap_service_configure,
 		.stop = imap_service_stop,
 		.is_busy = imap_service_is_busy,
 		.close = imap_service_close,
@@ -56,6 +58,7 @@ static const struct protocol protocols[] = {
 		.setting = offsetof(struct settings, lmtp),
 		.accept = lmtp_service_accept,
 		.open = lmtp_service_open,
+		.configure = lmtp_service_configure,
 		.close = lmtp_service_close,
 	},
 	{
@@ -63,6 +66,7 @@ static const struct protocol protocols[] = {
 		.setting = offsetof(struct settings, mupdate),
 		.accept = mupdate_service_accept,
 		.open = mupdate_service_open,
+		.configure = mupdate_service_configure,
 		.close = mupdate_service_close,
 		.starts_closed = mupdate_gate_starts_closed,
 		.bound = mupdate_gate_begin,
@@ -87,11 +91,28 @@ unsigned node_address_count(const struct settings *settings)
 
 /* ---- the state of the protocols ---- */
 
+static void configure_protocols(struct node *node)
+{
+	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
+		if (protocols[i].configure)
+			protocols[i].configure(node->server);
+}
+
+static void on_reloaded(void *arg, const struct node_event *event)
+{
+	struct node *node = arg;
+
+	if (node->settings != event->reload.before)
+		configure_protocols(node);
+}
+
 void node_protocols_open(struct node *node)
 {
 	for (size_t i = 0; i < ARRAY_LEN(protocols); i++)
 		if (protocols[i].open)
 			protocols[i].open(node->server);
+	configure_protocols(node);
+	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded, node);
 }
 
 void node_protocols_stop(struct node *node)

@@ -13,9 +13,6 @@
  */
 must_use enum err node_tls_open(struct node *node, struct buf *why);
 
-/* Reads them again; on an error some of it stays as it was. */
-must_use enum err node_tls_reload(struct node *node, struct buf *why);
-
 /* The number of listen addresses, for clients and for other nodes. */
 unsigned node_address_count(const struct settings *settings);
 

@@ -16,6 +16,7 @@
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
 #include "server/monitor/monitor.h"
+#include "server/runtime/reloader.h"
 
 #define DRAIN_MS 20
 
@@ -52,6 +53,7 @@ static void drain_admin(struct timer *timer)
 	if (!admin_drain(node->server->admin) ||
 	    __atomic_load_n(&node->server->uploads, __ATOMIC_SEQ_CST) > 0 ||
 	    node_protocols_are_busy(node) || services_are_busy(node) ||
+	    reloader_is_busy(node->server->reloader) ||
 	    !monitor_drain(node->server->monitor)) {
 		timer_set(io_loop_timers(node->main), timer, DRAIN_MS);
 		return;

@@ -72,12 +72,3 @@ enum err node_tls_open(struct node *node, struct buf *why)
 	config.client_ca = settings->tls_client_ca;
 	return io_tls_server_new(&config, why, &node->server->mupdate_tls);
 }
-
-enum err node_tls_reload(struct node *node, struct buf *why)
-{
-	enum err err = io_tls_reload(node->server->tls, why);
-
-	if (err || node->server->mupdate_tls == node->server->tls)
-		return err;
-	return io_tls_reload(node->server->mupdate_tls, why);
-}

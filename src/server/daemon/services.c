@@ -32,6 +32,7 @@
 #include "server/login/login_guard.h"
 #include "server/monitor/frontends.h"
 #include "server/monitor/readiness.h"
+#include "server/runtime/sessions.h"
 
 /*
  * Services start and stop from top to bottom and are freed from bottom to top,
@@ -86,6 +87,8 @@
 	  troubles_is_busy, troubles_free) \
 	X(server, readiness, readiness_new, readiness_stop, \
 	  readiness_is_busy, readiness_free) \
+	X(server, sessions, sessions_new, no_stop, \
+	  sessions_are_busy, sessions_free) \
 	X(server, frontends, frontends_new, frontends_stop, \
 	  never_busy, frontends_free) \
 	X(server, ticket_keys, ticket_keys_new, ticket_keys_stop, \

@@ -194,7 +194,7 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 		imap_session_tls_up(dialog->session, now_ms, &transport);
 	else
 		dialog->session = imap_session_new(
-			&link->loop->node->server->imap->config, &link->port,
+			link->loop->node->server->imap->config, &link->port,
 			link->loop->node->random, &transport, now_ms);
 }
 

@@ -348,6 +348,11 @@ static void core_review(struct dialog *dialog)
 	dialog_settle(dialog);
 }
 
+static struct slice core_backend(const void *session)
+{
+	return buf_slice(&((const struct imap_relay *)session)->backend);
+}
+
 /* It has no `up` and no `answer`: there is no STARTTLS, and no request. */
 static const struct dialog_core core = {
 	.protocol = "imap",
@@ -362,6 +367,7 @@ static const struct dialog_core core = {
 	.end = core_end,
 	.memory = core_memory,
 	.review = core_review,
+	.backend = core_backend,
 	.free = core_free,
 	.ended = imap_link_ended,
 };
@@ -395,7 +401,7 @@ void imap_relay_start(struct imap_link *link, uint64_t now_ms)
 		.bye = port_bye,
 	};
 	gate_pass_init(&relay->pass, link->loop, gate_woke);
-	relay->core = relay_new(&link->loop->node->server->imap->relay,
+	relay->core = relay_new(link->loop->node->server->imap->relay,
 				&relay->port, imap_session_relayed_tag(session),
 				buf_slice(&link->login.backend->capabilities),
 				now_ms);

@@ -34,7 +34,22 @@ void imap_service_open(struct server *server)
 	imap->prefixes[1] =
 		alternate ? with_separator(settings->shared_prefix, separator)
 			  : mem_dup("", 0);
-	imap->config = (struct imap_config){
+	imap->foreign_shares = foreign_shares_new(settings);
+	server->imap = imap;
+}
+
+void imap_service_configure(struct server *server)
+{
+	const struct settings *settings = server->node->settings;
+	struct imap_service *imap = server->imap;
+	struct imap_config *config =
+		ARENA_NEW(&server->configs, struct imap_config);
+	struct relay_config *relay =
+		ARENA_NEW(&server->configs, struct relay_config);
+	bool alternate = settings->altnamespace;
+	char separator = settings->separator;
+
+	*config = (struct imap_config){
 		.hostname = settings->hostname,
 		.software = SERVER_SOFTWARE,
 		.version = PACKAGE_VERSION,
@@ -53,13 +68,13 @@ void imap_service_open(struct server *server)
 		.login_failures = settings->login_failures_per_connection,
 		.plain_without_tls = settings->plain_without_tls,
 	};
-	imap->foreign_shares = foreign_shares_new(settings);
-	imap->relay = (struct relay_config){
-		.imap = &imap->config,
+	*relay = (struct relay_config){
+		.imap = config,
 		.stall_ms = (uint32_t)settings->limits.upload_timeout_ms,
 		.silence_ms = (uint32_t)TUNED(silence_ms, RELAY_SILENCE_MS),
 	};
-	server->imap = imap;
+	imap->config = config;
+	imap->relay = relay;
 }
 
 void imap_service_stop(struct server *server)

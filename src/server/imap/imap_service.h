@@ -12,8 +12,8 @@
 #include "server/conn/server.h"
 
 struct imap_service {
-	struct imap_config config;
-	struct relay_config relay;
+	const struct imap_config *_Atomic config; /* in server->configs */
+	const struct relay_config *_Atomic relay;
 	char *prefixes[2];           /* of other users' and shared mailboxes */
 	atomic_uint channels;        /* open ends of channels */
 	atomic_bool channels_closed; /* new channels are refused */
@@ -25,6 +25,7 @@ struct imap_service {
 
 /* The callbacks of its rows in the table of listeners (node_serve.c). */
 void imap_service_open(struct server *server);
+void imap_service_configure(struct server *server);
 void imap_service_stop(struct server *server);
 bool imap_service_is_busy(const struct server *server);
 void imap_service_close(struct server *server);

@@ -11,23 +11,27 @@
 
 void lmtp_service_open(struct server *server)
 {
-	const struct settings *settings = server->node->settings;
-
 	server->forwards = mem_zalloc(1, sizeof(*server->forwards));
-	server->lmtp = mem_alloc(sizeof(*server->lmtp));
-	*server->lmtp = (struct lmtp_config){
+}
+
+void lmtp_service_configure(struct server *server)
+{
+	const struct settings *settings = server->node->settings;
+	struct lmtp_config *config =
+		ARENA_NEW(&server->configs, struct lmtp_config);
+
+	*config = (struct lmtp_config){
 		.hostname = settings->hostname,
 		.message_max = settings->message_max,
 		.timeout_ms = (uint32_t)settings->idle_timeout_ms,
 		.login_timeout_ms = (uint32_t)settings->login_timeout_ms,
 		.cluster = server->node->identity.cluster,
 	};
+	server->lmtp = config;
 }
 
 void lmtp_service_close(struct server *server)
 {
-	mem_free(server->lmtp);
-	server->lmtp = NULL;
 	mem_free(server->forwards);
 	server->forwards = NULL;
 }

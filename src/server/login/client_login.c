@@ -226,6 +226,12 @@ static void add_actor(struct log_event *event, const struct client *client)
 		log_event_text(event, "by", buf_slice(&client->actor->name));
 }
 
+uint64_t client_login_actor(const struct client *client, struct slice *name_r)
+{
+	*name_r = client->actor ? buf_slice(&client->actor->name) : SLICE_NONE;
+	return client->actor ? client->actor->id : 0;
+}
+
 static void bind_actor(struct client *client, const struct login_user *user)
 {
 	client->actor = mem_zalloc(1, sizeof(*client->actor));

@@ -16,6 +16,7 @@
 #include "base/attr.h"
 #include "server/login/login.h"
 
+struct client;
 struct directory_event;
 struct node;
 struct store_txn;
@@ -66,6 +67,9 @@ const char *client_login_follow(struct server_link *link,
 must_use bool client_login_make_local(struct server_link *link,
 				      struct store_txn *txn,
 				      struct login_user *user_r);
+
+/* The id and the name of who has logged in for the client's user; or 0. */
+uint64_t client_login_actor(const struct client *client, struct slice *name_r);
 
 /* From the directory's applier: closes the connections of changed users. */
 void client_logins_review(const struct node *node,

@@ -33,6 +33,7 @@ struct login_guard {
 	struct read_index read;
 	bool reading;
 	bool was_stale;
+	bool is_new_limit; /* no read has ended since a reload changed it */
 };
 
 /* ---- the throttle ---- */
@@ -117,6 +118,7 @@ static void read_done(struct read_index *read)
 	struct login_guard *guard = read->owner;
 
 	guard->reading = false;
+	guard->is_new_limit = false;
 }
 
 static void check(struct timer *timer)
@@ -126,7 +128,7 @@ static void check(struct timer *timer)
 	struct node *node = guard->node;
 	uint64_t next_ms =
 		node->settings->login_stale_max_ms / CHECKS_PER_LIMIT;
-	bool stale = login_guard_is_stale(guard);
+	bool stale = !guard->is_new_limit && login_guard_is_stale(guard);
 
 	if (stale && !guard->was_stale)
 		LOG_WARN("no majority for longer than login.stale_max: users "
@@ -153,13 +155,32 @@ static void check(struct timer *timer)
 
 /* ---- life ---- */
 
-struct login_guard *login_guard_new(struct node *node)
+/* `event` is NULL at the start. */
+static void configure(void *arg, const struct node_event *event)
 {
-	const struct settings *settings = node->settings;
+	struct login_guard *guard = arg;
+	const struct settings *settings = guard->node->settings;
+	struct timers *timers = io_loop_timers(guard->node->main);
 	const struct throttle_config config = {
 		.per_user = settings->login_failures_per_user,
 		.per_address = settings->login_failures_per_address,
 	};
+
+	lock(guard);
+	throttle_configure(guard->throttle, &config);
+	unlock(guard);
+	if (event && event->reload.before->login_stale_max_ms !=
+			     settings->login_stale_max_ms)
+		guard->is_new_limit = true;
+	if (settings->login_stale_max_ms > 0)
+		timer_set(timers, &guard->timer, CHECK_MIN_MS);
+	else
+		timer_stop(timers, &guard->timer);
+}
+
+struct login_guard *login_guard_new(struct node *node)
+{
+	const struct throttle_config config = { 0 };
 	struct login_guard *guard = mem_zalloc(1, sizeof(*guard));
 
 	guard->node = node;
@@ -169,9 +190,8 @@ struct login_guard *login_guard_new(struct node *node)
 				  sizeof(node->server->fake_secret)));
 	guard->was_stale = true; /* every node starts so: no warning */
 	timer_init(&guard->timer, check);
-	if (settings->login_stale_max_ms > 0)
-		timer_set(io_loop_timers(node->main), &guard->timer,
-			  CHECK_MIN_MS);
+	configure(guard, NULL);
+	node_subscribe(&node->events, NODE_EVENT_RELOADED, configure, guard);
 	return guard;
 }
 

@@ -73,7 +73,7 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 		mupdate_session_tls_up(dialog->session, now_ms, &transport);
 	else
 		dialog->session = mupdate_session_new(
-			&node->server->mupdate->config,
+			node->server->mupdate->config,
 			&link_of_dialog(dialog)->client.port, &transport,
 			now_ms);
 }

@@ -10,10 +10,24 @@
 
 void mupdate_service_open(struct server *server)
 {
-	const struct settings *settings = server->node->settings;
 	struct mupdate_service *mupdate = mem_zalloc(1, sizeof(*mupdate));
 
-	mupdate->config = (struct mupdate_config){
+	mupdate->moments =
+		mem_zalloc(server->loop_count, sizeof(*mupdate->moments));
+	for (unsigned i = 0; i < server->loop_count; i++)
+		moments_init(&mupdate->moments[i], server->loops[i]);
+	server->node->budget.directory_readers +=
+		server->loop_count * MOMENTS_MAX;
+	server->mupdate = mupdate;
+}
+
+void mupdate_service_configure(struct server *server)
+{
+	const struct settings *settings = server->node->settings;
+	struct mupdate_config *config =
+		ARENA_NEW(&server->configs, struct mupdate_config);
+
+	*config = (struct mupdate_config){
 		.hostname = settings->hostname,
 		.software = SERVER_SOFTWARE,
 		.version = PACKAGE_VERSION,
@@ -24,13 +38,7 @@ void mupdate_service_open(struct server *server)
 		.plain_without_tls = settings->plain_without_tls,
 		.compress = true,
 	};
-	mupdate->moments =
-		mem_zalloc(server->loop_count, sizeof(*mupdate->moments));
-	for (unsigned i = 0; i < server->loop_count; i++)
-		moments_init(&mupdate->moments[i], server->loops[i]);
-	server->node->budget.directory_readers +=
-		server->loop_count * MOMENTS_MAX;
-	server->mupdate = mupdate;
+	server->mupdate->config = config;
 }
 
 void mupdate_service_close(struct server *server)

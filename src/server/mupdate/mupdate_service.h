@@ -10,13 +10,14 @@
 #include "server/mupdate/mupdate_gate.h"
 
 struct mupdate_service {
-	struct mupdate_config config;
+	const struct mupdate_config *_Atomic config; /* in server->configs */
 	struct mupdate_gate gate;
 	struct moments *moments; /* one for each session loop */
 };
 
 /* The callbacks of its row in the table of listeners (node_serve.c). */
 void mupdate_service_open(struct server *server);
+void mupdate_service_configure(struct server *server);
 void mupdate_service_close(struct server *server);
 io_listener_accept mupdate_service_accept;
 

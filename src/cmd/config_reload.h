@@ -1,0 +1,30 @@
+/*
+ * The daemon's settings over its life: those of the start, and those that each
+ * reload makes from the file (server/runtime/reloader.h).
+ */
+#ifndef CMD_CONFIG_RELOAD_H
+#define CMD_CONFIG_RELOAD_H
+
+#include "base/err.h"
+#include "node/core/settings.h"
+#include "server/runtime/reloader.h"
+
+/* Fills initialised settings and completes them. Errors as config_file_read. */
+typedef enum err config_load(const void *arg, struct settings *settings,
+			     struct buf *problems);
+
+/* Zeroed but for the first three. */
+struct config_reload {
+	config_load *load;
+	const void *arg;
+	const char *path; /* of the file that it reads */
+	struct config_version *newest;
+};
+
+/* A reload_source; `arg` is a struct config_reload. */
+reload_source config_reload_read;
+
+/* After the node has ended. */
+void config_reload_fini(struct config_reload *reload);
+
+#endif
