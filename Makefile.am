@@ -79,6 +79,7 @@ STORE_STACK = $(LIB_STORE) $(STORE_LIBS) $(BASE_STACK)
 MAIL_STACK = $(LIB_MAIL) $(MAIL_LIBS) $(BASE_STACK)
 AUTH_STACK = $(LIB_AUTH) $(AUTH_LIBS) $(BASE_STACK)
 LMTP_STACK = $(LIB_LMTP) $(LIB_AUTH) $(AUTH_LIBS) $(MAIL_STACK)
+MTA_STACK = $(LIB_MTA) $(AUTH_STACK)
 PEER_STACK = $(LIB_PEER) $(BASE_STACK)
 HTTP_STACK = $(LIB_HTTP) $(HTTP_LIBS) $(BASE_STACK)
 MUPDATE_STACK = $(LIB_MUPDATE) $(AUTH_STACK)
@@ -90,12 +91,12 @@ CLUSTER_STACK = $(LIB_CLUSTER) $(RAFT_STACK)
 NODE_STACK = $(LIB_NODE) $(NODE_LIBS) $(LIB_PEER) $(LIB_MAIL) $(MAIL_LIBS) \
 	$(CLUSTER_STACK)
 SERVER_STACK = $(LIB_SERVER) $(SERVER_LIBS) $(LIB_LMTP) $(LIB_MUPDATE) \
-	$(LIB_HTTP) $(HTTP_LIBS) $(PROXY_STACK) $(NODE_STACK)
+	$(LIB_MTA) $(LIB_HTTP) $(HTTP_LIBS) $(PROXY_STACK) $(NODE_STACK)
 CMD_STACK = $(LIB_CMD) $(LIB_FORMATS) $(CMD_LIBS) $(SERVER_STACK)
 
 # All of it: for the daemon, scenarios and fuzz targets.
 MURDER_LIBS = $(LIB_CMD) $(LIB_FORMATS) $(LIB_SERVER) $(LIB_NODE) \
-	$(LIB_CLUSTER) $(LIB_RAFT) $(LIB_HTTP) $(HTTP_LIBS) \
+	$(LIB_CLUSTER) $(LIB_RAFT) $(LIB_MTA) $(LIB_HTTP) $(HTTP_LIBS) \
 	$(LIB_STORE) $(LIB_IO) $(LIB_LMTP) $(LIB_MUPDATE) $(LIB_PEER) \
 	$(LIB_PROXY) $(LIB_IMAP) $(LIB_AUTH) $(LIB_MAIL) $(LIB_BASE) \
 	$(CMD_LIBS) $(SERVER_LIBS) $(RAFT_LIBS) $(STORE_LIBS) $(IO_LIBS) \
@@ -107,6 +108,7 @@ include $(srcdir)/src/store/local.mk
 include $(srcdir)/src/mail/local.mk
 include $(srcdir)/src/auth/local.mk
 include $(srcdir)/src/lmtp/local.mk
+include $(srcdir)/src/mta/local.mk
 include $(srcdir)/src/peer/local.mk
 include $(srcdir)/src/http/local.mk
 include $(srcdir)/src/imap/local.mk

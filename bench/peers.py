@@ -19,6 +19,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 PACKAGES = {"dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd"),
             "nginx": ("nginx", "libnginx-mod-mail"),
+            "postfix": ("postfix",),
             "slapd": ("slapd",)}
 START_S = 30
 STOP_S = 60

@@ -11,6 +11,7 @@ include $(srcdir)/src/server/foreign/local.mk
 include $(srcdir)/src/server/login/local.mk
 include $(srcdir)/src/server/imap/local.mk
 include $(srcdir)/src/server/lmtp/local.mk
+include $(srcdir)/src/server/mta/local.mk
 include $(srcdir)/src/server/mupdate/local.mk
 include $(srcdir)/src/server/federation/local.mk
 include $(srcdir)/src/server/migrate/local.mk

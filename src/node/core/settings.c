@@ -112,7 +112,7 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->monitor);
 	listen_fini(&settings->auth);
 	listen_fini(&settings->socketmap);
-	mem_free(settings->mta.trusted.at);
+	mem_free(settings->mta_networks.at);
 	mem_free(settings->proxy.trusted.at);
 	mem_free(settings->proxy.id_networks.at);
 	mem_free(settings->metrics_networks.at);
@@ -324,10 +324,12 @@ static void check_proxied(const struct settings *settings, const char *key,
 {
 	for (unsigned i = 0; i < listen->count; i++) {
 		if ((listen->options[i] & SETTINGS_TLS) &&
-		    listen != &settings->monitor)
+		    listen != &settings->monitor && listen != &settings->auth &&
+		    listen != &settings->socketmap)
 			fault(arg, key,
 			      "has the option tls, which is only for "
-			      "listen.monitor");
+			      "listen.monitor, listen.auth and "
+			      "listen.socketmap");
 		if (!(listen->options[i] & ~(unsigned)SETTINGS_TLS))
 			continue;
 		if (listen == &settings->cluster)

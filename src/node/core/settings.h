@@ -20,7 +20,7 @@
 enum settings_listen_option {
 	SETTINGS_PROXY_PROTOCOL = 1 << 0,
 	SETTINGS_TLS_OFFLOADED = 1 << 1, /* only with the one above */
-	SETTINGS_TLS = 1 << 2,           /* HTTPS; only in listen.monitor */
+	SETTINGS_TLS = 1 << 2,           /* implicit TLS, for some services */
 };
 
 /* The file of a Unix socket. Zeroed: the daemon's user and group, 0660. */
@@ -55,12 +55,6 @@ struct settings_proxy {
 	struct settings_networks trusted;     /* may send a PROXY header */
 	struct settings_networks id_networks; /* may name their client by ID */
 	uint64_t timeout_ms;                  /* for a PROXY header */
-};
-
-/* TCP clients of listen.auth and listen.socketmap. */
-struct settings_mta {
-	struct settings_networks trusted; /* none: loopback */
-	bool tls;                         /* implicit TLS */
 };
 
 /* Certificates with their keys. */
@@ -107,8 +101,8 @@ struct settings {
 	struct settings_listen monitor; /* HTTP */
 
 	struct settings_listen auth; /* Dovecot's authentication protocol */
-	struct settings_listen socketmap; /* Postfix's table lookups */
-	struct settings_mta mta;
+	struct settings_listen socketmap;      /* Postfix's table lookups */
+	struct settings_networks mta_networks; /* for both; none: loopback */
 
 	struct settings_proxy proxy;
 	char *nginx_secret_file;  /* NULL: /nginx/auth refuses everything */

@@ -28,6 +28,8 @@ struct dialog_limits;
 /* The functions of a session, as its header has them. */
 struct dialog_core {
 	const char *protocol; /* for the log: "imap" */
+	/* An MTA's questions: it counts as LMTP does, and has no last line. */
+	bool is_lookup;
 	/*
 	 * Connected: makes dialog->session. Or TLS is up after STARTTLS: tells
 	 * it.

@@ -111,6 +111,11 @@ static bool is_lmtp(const struct dialog *dialog)
 	return strcmp(dialog->core->protocol, "lmtp") == 0;
 }
 
+static bool is_of_mta(const struct dialog *dialog)
+{
+	return dialog->core->is_lookup || is_lmtp(dialog);
+}
+
 /* ---- closing ---- */
 
 static void add_last_line(const struct dialog *dialog, const char *why,
@@ -127,8 +132,9 @@ static void add_last_line(const struct dialog *dialog, const char *why,
 /* A 421 must not stand for a delivery that may yet happen. */
 static bool may_explain(const struct dialog *dialog)
 {
-	return !dialog->closing && !(is_lmtp(dialog) && dialog->session &&
-				     dialog->core->busy(dialog->session));
+	return !dialog->closing && !dialog->core->is_lookup &&
+	       !(is_lmtp(dialog) && dialog->session &&
+		 dialog->core->busy(dialog->session));
 }
 
 static void dismiss(struct dialog_limits *limits, enum reason reason)
@@ -312,7 +318,7 @@ void dialog_limits_open(struct dialog *dialog, bool tls)
 	limits->capacity = dialog->head.loop->capacity;
 	limits->home = dialog->head.loop->executor;
 	limits->connection.kind =
-		is_lmtp(dialog) ? ADMISSION_LMTP : ADMISSION_LOGIN;
+		is_of_mta(dialog) ? ADMISSION_LMTP : ADMISSION_LOGIN;
 	limits->connection.trusted = settings_trusts(settings_of(dialog), addr);
 	limits->connection.evict = evict_connection;
 	limits->upload.evict = evict_upload;
@@ -362,7 +368,7 @@ void dialog_limits_active(struct dialog *dialog)
 		return;
 	if (limits->uploading)
 		atomic_store(&limits->upload.active_ms, dialog_now_ms(dialog));
-	if (!limits->talked || is_lmtp(dialog))
+	if (!limits->talked || is_of_mta(dialog))
 		admission_touch(limits->capacity->connections,
 				&limits->connection, dialog_now_ms(dialog));
 	limits->talked = true;

@@ -64,7 +64,9 @@ enum err listen_open(const struct node *node,
 		.gate = service->gate,
 		.refuses = service->refuses,
 		.proxy = options & SETTINGS_PROXY_PROTOCOL ? &proxy : NULL,
-		.accept = service->accept,
+		.accept = (options & SETTINGS_TLS) && service->accept_tls
+				  ? service->accept_tls
+				  : service->accept,
 		.arg = service->arg,
 	};
 	const char *note = config.proxy ? " (PROXY protocol)" : "";

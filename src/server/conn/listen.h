@@ -14,6 +14,7 @@ struct listen_service {
 	const char *name; /* static */
 	const struct settings_listen *listen;
 	io_listener_accept *accept;
+	io_listener_accept *accept_tls; /* for the option tls; or NULL */
 	void *arg;
 	struct io_gate *gate; /* NULL: it bounds its connections itself */
 	struct io_loop *const *loops;

@@ -14,6 +14,7 @@
 #include "server/daemon/daemon_impl.h"
 #include "server/imap/imap_service.h"
 #include "server/lmtp/lmtp_service.h"
+#include "server/mta/mta_service.h"
 #include "server/mupdate/mupdate_service.h"
 
 /* A protocol on the addresses of one setting. Only `accept` is required. */
@@ -21,6 +22,7 @@ struct protocol {
 	const char *name;
 	size_t setting;             /* offset of its struct settings_listen */
 	io_listener_accept *accept; /* `arg` is the server */
+	io_listener_accept *accept_tls; /* for addresses with the option tls */
 
 	/* Its state, which exists even if it has no address. */
 	void (*open)(struct server *server);
@@ -60,6 +62,12 @@ static const struct protocol protocols[] = {
 		.open = lmtp_service_open,
 		.configure = lmtp_service_configure,
 		.close = lmtp_service_close,
+	},
+	{
+		.name = "auth",
+		.setting = offsetof(struct settings, auth),
+		.accept = mta_auth_accept,
+		.accept_tls = mta_auth_accept_tls,
 	},
 	{
 		.name = "mupdate",
@@ -185,6 +193,7 @@ static enum err listen_protocol(struct node *node,
 		.name = protocol->name,
 		.listen = addresses_of(protocol, node->settings),
 		.accept = protocol->accept,
+		.accept_tls = protocol->accept_tls,
 		.arg = server,
 		.gate = &server->capacity->gate,
 		.loops = server->io_loops,

@@ -187,6 +187,16 @@ static void count_login(const struct server_link *link,
 	meter_add(&link->loop->meters->logins[result], 1);
 }
 
+void client_login_accepted(const struct server_link *link, struct slice name,
+			   enum auth_mechanism mechanism)
+{
+	struct log_event event;
+
+	count_login(link, METERS_LOGIN_OK);
+	login_event(link, "login", NULL, name, mechanism, &event);
+	log_event_write(&event, LOG_LEVEL_INFO);
+}
+
 void client_login_failed(const struct server_link *link, struct slice name,
 			 enum auth_mechanism mechanism, const char *reason)
 {

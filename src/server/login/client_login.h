@@ -32,6 +32,10 @@ must_use enum err client_login_begin(const struct login *login,
 				     const struct login_user *user,
 				     enum auth_mechanism mechanism);
 
+/* Logs a login that binds no connection. */
+void client_login_accepted(const struct server_link *link, struct slice name,
+			   enum auth_mechanism mechanism);
+
 /* Logs a failed login; `reason` is one word from the table in murderd(8). */
 void client_login_failed(const struct server_link *link, struct slice name,
 			 enum auth_mechanism mechanism, const char *reason);

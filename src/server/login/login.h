@@ -36,6 +36,11 @@ enum login_role {
 	/* An LMTP client: must be a proxy or an administrator; no such limit.
 	 */
 	LOGIN_ROLE_DELIVERY,
+	/*
+	 * A user who sends mail through an MTA, and acts for no other. The
+	 * login is logged, but binds no connection: login_fini is not needed.
+	 */
+	LOGIN_ROLE_SUBMISSION,
 };
 
 /* The login state of one connection. */

@@ -672,7 +672,11 @@ static void admit(struct check *check)
 
 	if (check->target.id != 0)
 		become_target(check);
-	if (request->login->role == LOGIN_ROLE_SERVER) {
+	if (request->login->role == LOGIN_ROLE_SUBMISSION) {
+		client_login_accepted(link_of(check), check->user.name,
+				      check->credentials.mechanism);
+		login_request_end(request, ERR_NONE);
+	} else if (request->login->role == LOGIN_ROLE_SERVER) {
 		if (find_grant(check) == ERR_NONE)
 			bind_user(check);
 		else

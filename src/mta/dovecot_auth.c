@@ -1,0 +1,385 @@
+/*
+ * Dovecot's authentication protocol (dovecot_auth.h).
+ */
+#include "mta/dovecot_auth.h"
+
+#include <inttypes.h>
+
+#include "base/digest.h"
+#include "base/mem.h"
+#include "base/panic.h"
+
+#define ESCAPE '\001'
+
+enum state {
+	STATE_VERSION, /* expects the client's VERSION */
+	STATE_READY,   /* expects AUTH, or CONT if there is an exchange */
+	STATE_ASKING,  /* waits for the driver */
+	STATE_DELAY,   /* waits to report a wrong password */
+};
+
+struct dovecot_auth_session {
+	struct dovecot_auth_config config;
+	dovecot_auth_ask *ask;
+	void *owner;
+	enum state state;
+	bool closing;
+	const char *error;
+	uint64_t deadline_ms; /* of the delay, or else of the idle time */
+	struct buf line;      /* incomplete; may contain a password */
+	struct buf out;
+
+	uint64_t id;
+	struct auth_exchange *exchange; /* NULL: none is under way */
+	struct dovecot_auth_request request;
+};
+
+/* ---- replies ---- */
+
+static void add_user(struct buf *out, struct slice user)
+{
+	static const char special[] = { ESCAPE, '\t', '\r', '\n', '\0' };
+
+	user = slice_first(user, AUTH_USER_MAX);
+	buf_add_str(out, "\tuser=");
+	for (size_t i = 0; i < user.len; i++) {
+		const char *at = memchr(special, user.data[i], sizeof(special));
+
+		if (at)
+			buf_printf(out, "%c%c", ESCAPE, "1trn0"[at - special]);
+		else
+			buf_add_octet(out, user.data[i]);
+	}
+}
+
+static void end_exchange(struct dovecot_auth_session *session)
+{
+	auth_exchange_free(&session->exchange);
+	session->state = STATE_READY;
+}
+
+/* Postfix shows `reason`, which may be NULL, to its client. */
+static void reply_fail(struct dovecot_auth_session *session, const char *reason)
+{
+	struct slice user = session->exchange
+				    ? auth_exchange_user(session->exchange)
+				    : SLICE_NONE;
+
+	buf_printf(&session->out, "FAIL\t%" PRIu64, session->id);
+	if (user.len > 0)
+		add_user(&session->out, user);
+	if (reason)
+		buf_printf(&session->out, "\treason=%s", reason);
+	buf_add_octet(&session->out, '\n');
+	end_exchange(session);
+}
+
+static void reply_ok(struct dovecot_auth_session *session, struct slice user)
+{
+	MUST(user.len > 0);
+	buf_printf(&session->out, "OK\t%" PRIu64, session->id);
+	add_user(&session->out, user);
+	buf_add_octet(&session->out, '\n');
+	end_exchange(session);
+}
+
+static void reply_challenge(struct dovecot_auth_session *session)
+{
+	buf_printf(&session->out, "CONT\t%" PRIu64 "\t", session->id);
+	buf_add_slice(&session->out, auth_exchange_line(session->exchange));
+	buf_add_octet(&session->out, '\n');
+}
+
+static void refuse(struct dovecot_auth_session *session, const char *error)
+{
+	session->error = error;
+	session->closing = true;
+}
+
+/* ---- the exchange ---- */
+
+static void ask_driver(struct dovecot_auth_session *session,
+		       const struct auth_login *login)
+{
+	session->request = (struct dovecot_auth_request){
+		.client = session->request.client,
+		.login = login,
+		.name = auth_exchange_user(session->exchange),
+	};
+	session->state = STATE_ASKING;
+	session->ask(session->owner, &session->request);
+}
+
+static void advance(struct dovecot_auth_session *session, enum auth_next next)
+{
+	const struct auth_login *login = auth_exchange_login(session->exchange);
+
+	switch (next) {
+	case AUTH_NEXT_LINE:
+		if (login->early)
+			ask_driver(session, login);
+		else
+			reply_challenge(session);
+		break;
+	case AUTH_NEXT_KEYS:
+		ask_driver(session, NULL);
+		break;
+	case AUTH_NEXT_LOGIN:
+	case AUTH_NEXT_REFUSE:
+		ask_driver(session, login);
+		break;
+	case AUTH_NEXT_BAD:
+		reply_fail(session, auth_exchange_error(session->exchange));
+		break;
+	}
+}
+
+void dovecot_auth_session_answer(struct dovecot_auth_session *session,
+				 uint64_t now_ms,
+				 struct dovecot_auth_request *request)
+{
+	enum err err = request->err;
+
+	MUST(session->state == STATE_ASKING && request == &session->request);
+	session->state = STATE_READY;
+	session->deadline_ms = now_ms + session->config.idle_timeout_ms;
+	if (session->closing)
+		return;
+	if (err == ERR_DISABLED) {
+		reply_fail(session, "account is disabled");
+	} else if (err == ERR_DENIED) {
+		reply_fail(session, "permission denied");
+	} else if (err && err != ERR_AUTH) {
+		session->closing = true;
+	} else if (err || (request->login && request->login->wrong)) {
+		session->state = STATE_DELAY;
+		session->deadline_ms = now_ms + session->config.delay_ms;
+	} else if (!request->login) {
+		advance(session,
+			auth_exchange_keys(session->exchange, request->keys));
+	} else if (request->login->early) {
+		reply_challenge(session);
+	} else {
+		reply_ok(session, request->user);
+	}
+}
+
+/* ---- commands ---- */
+
+static bool cut_name(struct slice *field, const char *name)
+{
+	if (!slice_has_prefix(*field, slice_str(name)))
+		return false;
+	*field = slice_from(*field, strlen(name));
+	return true;
+}
+
+/* Returns the initial response. What follows it may be the SMTP client's. */
+static struct slice read_fields(struct slice fields,
+				struct dovecot_auth_client *client_r)
+{
+	*client_r = (struct dovecot_auth_client){ 0 };
+	while (fields.len > 0) {
+		struct slice field = slice_cut(&fields, '\t');
+		uint64_t port;
+
+		if (cut_name(&field, "resp="))
+			return field;
+		if (cut_name(&field, "rip=")) {
+			field = slice_first(field, DOVECOT_AUTH_ADDRESS_MAX);
+			memcpy(client_r->address, field.data, field.len);
+			client_r->address[field.len] = '\0';
+		} else if (cut_name(&field, "rport=")) {
+			if (slice_to_u64(field, UINT16_MAX, &port))
+				client_r->port = (uint16_t)port;
+		} else if (slice_eq(field, SLICE_LIT("secured")) ||
+			   cut_name(&field, "secured=")) {
+			client_r->secured = true;
+		}
+	}
+	return SLICE_NONE;
+}
+
+static void run_auth(struct dovecot_auth_session *session, uint64_t id,
+		     struct slice fields)
+{
+	enum auth_mechanism mechanism =
+		auth_mechanism_find(slice_cut(&fields, '\t'));
+	struct slice initial = read_fields(fields, &session->request.client);
+
+	end_exchange(session);
+	session->id = id;
+	if (!(mechanism & session->config.mechanisms)) {
+		reply_fail(session, "unsupported mechanism");
+		return;
+	}
+	session->exchange =
+		auth_exchange_new(mechanism, SLICE_NONE, SLICE_NONE);
+	/* Exim sends an empty resp= if there is no initial response. */
+	advance(session, auth_exchange_begin(session->exchange, initial,
+					     initial.len > 0));
+}
+
+static void run_cont(struct dovecot_auth_session *session, uint64_t id,
+		     struct slice fields)
+{
+	if (session->exchange && id == session->id)
+		advance(session, auth_exchange_feed(session->exchange,
+						    slice_cut(&fields, '\t')));
+	else
+		buf_printf(&session->out,
+			   "FAIL\t%" PRIu64 "\treason=no such request\n", id);
+}
+
+static void run_line(struct dovecot_auth_session *session, struct slice line)
+{
+	struct slice command = slice_cut(&line, '\t');
+	uint64_t number = 0;
+
+	if (!slice_to_u64(slice_cut(&line, '\t'), UINT32_MAX, &number))
+		refuse(session, "not Dovecot's authentication protocol");
+	else if (session->state == STATE_VERSION &&
+		 slice_eq(command, SLICE_LIT("VERSION")) && number == 1)
+		session->state = STATE_READY;
+	else if (session->state == STATE_VERSION)
+		refuse(session, "expected VERSION 1");
+	else if (slice_eq(command, SLICE_LIT("AUTH")))
+		run_auth(session, number, line);
+	else if (slice_eq(command, SLICE_LIT("CONT")))
+		run_cont(session, number, line);
+	else if (slice_eq(command, SLICE_LIT("CANCEL")) &&
+		 number == session->id)
+		end_exchange(session);
+	else if (!slice_eq(command, SLICE_LIT("CANCEL")) &&
+		 !slice_eq(command, SLICE_LIT("CPID")))
+		refuse(session, "unknown command");
+}
+
+size_t dovecot_auth_session_feed(struct dovecot_auth_session *session,
+				 uint64_t now_ms, struct slice in)
+{
+	size_t taken = 0;
+
+	while (taken < in.len && dovecot_auth_session_wants_input(session)) {
+		struct slice rest = slice_from(in, taken);
+		size_t len = slice_find(rest, '\n');
+		struct slice line;
+
+		if (session->line.len + len > DOVECOT_AUTH_LINE_MAX) {
+			refuse(session, "line too long");
+			return in.len;
+		}
+		buf_add_slice(&session->line, slice_first(rest, len));
+		if (len == rest.len)
+			return in.len;
+		taken += len + 1;
+		session->deadline_ms = now_ms + session->config.idle_timeout_ms;
+		line = buf_slice(&session->line);
+		(void)slice_cut_end(&line, '\r');
+		run_line(session, line);
+		secret_fini(&session->line);
+	}
+	return taken;
+}
+
+/* ---- the session ---- */
+
+/* Postfix and Exim insist on a MECH line before SPID. */
+static void write_handshake(struct dovecot_auth_session *session)
+{
+	const struct dovecot_auth_config *config = &session->config;
+
+	buf_add_str(&session->out, "VERSION\t1\t2\n");
+	for (unsigned bit = 1; bit && bit <= config->mechanisms; bit <<= 1)
+		if (config->mechanisms & bit)
+			buf_printf(
+				&session->out, "MECH\t%s\t%s\n",
+				auth_mechanism_name((enum auth_mechanism)bit),
+				bit == AUTH_SCRAM_SHA_256 ? "mutual-auth"
+							  : "plaintext");
+	/* The cookie is for Dovecot's own login processes. */
+	buf_printf(&session->out,
+		   "SPID\t%" PRIu32 "\nCUID\t%" PRIu32
+		   "\nCOOKIE\t%032d\nDONE\n",
+		   config->pid, config->connection, 0);
+}
+
+struct dovecot_auth_session *
+dovecot_auth_session_new(const struct dovecot_auth_config *config,
+			 dovecot_auth_ask *ask, void *owner, uint64_t now_ms)
+{
+	struct dovecot_auth_session *session = mem_zalloc(1, sizeof(*session));
+
+	session->config = *config;
+	session->ask = ask;
+	session->owner = owner;
+	session->deadline_ms = now_ms + config->idle_timeout_ms;
+	write_handshake(session);
+	return session;
+}
+
+void dovecot_auth_session_free(struct dovecot_auth_session **sessionp)
+{
+	struct dovecot_auth_session *session = *sessionp;
+
+	*sessionp = NULL;
+	MUST(session->state != STATE_ASKING);
+	auth_exchange_free(&session->exchange);
+	secret_fini(&session->line);
+	buf_fini(&session->out);
+	mem_free(session);
+}
+
+bool dovecot_auth_session_wants_input(
+	const struct dovecot_auth_session *session)
+{
+	return !session->closing && (session->state == STATE_VERSION ||
+				     session->state == STATE_READY);
+}
+
+uint64_t dovecot_auth_session_tick(struct dovecot_auth_session *session,
+				   uint64_t now_ms)
+{
+	if (session->closing || session->state == STATE_ASKING)
+		return UINT64_MAX;
+	if (now_ms < session->deadline_ms)
+		return session->deadline_ms;
+	if (session->state != STATE_DELAY) {
+		session->closing = true;
+		return UINT64_MAX;
+	}
+	reply_fail(session, NULL);
+	session->deadline_ms = now_ms + session->config.idle_timeout_ms;
+	return session->deadline_ms;
+}
+
+void *dovecot_auth_session_owner(const struct dovecot_auth_session *session)
+{
+	return session->owner;
+}
+
+struct buf *dovecot_auth_session_output(struct dovecot_auth_session *session)
+{
+	return &session->out;
+}
+
+bool dovecot_auth_session_closing(const struct dovecot_auth_session *session)
+{
+	return session->closing;
+}
+
+const char *
+dovecot_auth_session_error(const struct dovecot_auth_session *session)
+{
+	return session->error;
+}
+
+bool dovecot_auth_session_busy(const struct dovecot_auth_session *session)
+{
+	return session->state == STATE_ASKING;
+}
+
+void dovecot_auth_session_shutdown(struct dovecot_auth_session *session)
+{
+	session->closing = true;
+}

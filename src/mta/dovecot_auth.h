@@ -1,0 +1,107 @@
+/*
+ * The server side of Dovecot's authentication protocol, in which an MTA passes
+ * on the SASL exchanges of its SMTP clients. Pure; server/mta drives it.
+ *
+ *   server  VERSION, MECH ..., SPID, CUID, COOKIE, DONE
+ *   client  VERSION, CPID
+ *   client  AUTH id mechanism rip=ADDRESS [secured] [resp=BASE64]
+ *   both    CONT id BASE64
+ *   server  OK id user=NAME, or FAIL id
+ *
+ * A line has fields separated by tabs. One exchange is under way at a time:
+ * Postfix starts the next one without a word when its client has given up.
+ *
+ * A temporary failure closes the connection. The protocol has `FAIL id temp`
+ * for it, but Postfix 3.7 and Exim 4.96 turn every FAIL into 535, at which mail
+ * programs ask for a new password. A lost connection gives 454 and 435.
+ */
+#ifndef MTA_DOVECOT_AUTH_H
+#define MTA_DOVECOT_AUTH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "auth/exchange.h"
+#include "base/buf.h"
+#include "base/err.h"
+
+/* More than any SMTP line that Postfix or Exim accepts, with the fields. */
+#define DOVECOT_AUTH_LINE_MAX 32768
+
+#define DOVECOT_AUTH_ADDRESS_MAX 64 /* bytes of rip= that are kept */
+
+struct dovecot_auth_config {
+	unsigned mechanisms; /* enum auth_mechanism */
+	uint32_t pid;
+	uint32_t connection;
+	uint64_t delay_ms; /* before a wrong password is reported */
+	uint64_t idle_timeout_ms;
+};
+
+/* The SMTP client, as the MTA describes it. */
+struct dovecot_auth_client {
+	char address[DOVECOT_AUTH_ADDRESS_MAX + 1]; /* unchecked, or empty */
+	uint16_t port;                              /* or 0 */
+	bool secured;
+};
+
+/* What the session asks its driver. It stays valid until it is answered. */
+struct dovecot_auth_request {
+	struct dovecot_auth_client client;
+	/* To be judged. NULL: the SCRAM keys of `name` are wanted. */
+	const struct auth_login *login;
+	struct slice name;
+
+	/* The answer; borrowed during dovecot_auth_session_answer */
+	enum err err; /* as in server/login/login.h */
+	const struct auth_keys *keys;
+	struct slice user; /* as stored; not after an `early` login */
+};
+
+/* The answer comes later, never inside this call. */
+typedef void dovecot_auth_ask(void *owner,
+			      struct dovecot_auth_request *request);
+
+struct dovecot_auth_session;
+
+/* Copies `config`, and writes the handshake. */
+struct dovecot_auth_session *
+dovecot_auth_session_new(const struct dovecot_auth_config *config,
+			 dovecot_auth_ask *ask, void *owner, uint64_t now_ms);
+
+/* It is not busy. Wipes secrets; *sessionp becomes NULL. */
+void dovecot_auth_session_free(struct dovecot_auth_session **sessionp);
+
+void *dovecot_auth_session_owner(const struct dovecot_auth_session *session);
+
+/* Returns how many bytes it has taken. */
+size_t dovecot_auth_session_feed(struct dovecot_auth_session *session,
+				 uint64_t now_ms, struct slice in);
+bool dovecot_auth_session_wants_input(
+	const struct dovecot_auth_session *session);
+
+void dovecot_auth_session_answer(struct dovecot_auth_session *session,
+				 uint64_t now_ms,
+				 struct dovecot_auth_request *request);
+
+/* Does what is due. Returns when to call again; UINT64_MAX: no need. */
+uint64_t dovecot_auth_session_tick(struct dovecot_auth_session *session,
+				   uint64_t now_ms);
+
+/* The driver sends it, and drops what it has sent. */
+struct buf *dovecot_auth_session_output(struct dovecot_auth_session *session);
+
+/* Close the connection once the output is sent. */
+bool dovecot_auth_session_closing(const struct dovecot_auth_session *session);
+
+/* Static text, if the client has broken the protocol; else NULL. */
+const char *
+dovecot_auth_session_error(const struct dovecot_auth_session *session);
+
+/* A request waits for its answer. */
+bool dovecot_auth_session_busy(const struct dovecot_auth_session *session);
+
+/* Closes at once; a request must still be answered. */
+void dovecot_auth_session_shutdown(struct dovecot_auth_session *session);
+
+#endif

@@ -1,0 +1,161 @@
+#!/usr/bin/env python3
+"""murderctl reload and SIGHUP."""
+
+import os
+import signal
+import ssl
+import subprocess
+from pathlib import Path
+
+import murder
+import perimeter
+from login_client import Client, await_events
+
+test = murder.Tests()
+
+
+def edit(node: murder.Node, old: str, new: str) -> None:
+    text = Path(node.config).read_text()
+    assert old in text, text
+    Path(node.config).write_text(text.replace(old, new))
+
+
+def append_limit(node: murder.Node) -> int:
+    client = Client(node)
+    reply = client.login("jane", murder.PASSWORD % "jane")
+    return int(reply.split("APPENDLIMIT=")[1].split()[0].rstrip("]"))
+
+
+def make_pair(node: murder.Node, name: str) -> str:
+    """Gives the settings for it."""
+    path = f"{node.folder}/{name}"
+    subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+         "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=" + name,
+         "-keyout", path + ".key", "-out", path], capture_output=True,
+        check=True)
+    return f'tls.certificate = "{path}"; tls.key = "{path}.key";'
+
+
+def serves(node: murder.Node, name: str) -> bool:
+    return ssl.get_server_certificate(("127.0.0.1", node.imaps_port)) == Path(
+        node.folder, name).read_text()
+
+
+@test
+def live_settings_apply_and_the_others_are_named() -> None:
+    with murder.Node(settings='message_max = "1M";') as node:
+        node.user("jane")
+        before = node.imap("jane")
+        assert node.ctl_text("reload") == "the settings are unchanged\n"
+        edit(node, 'max = "1M"', 'max = "2M"')
+        perimeter.configure(node, 'lmtp.domains = "example.org";'
+                            "threads.workers = 7;")
+        assert node.ctl_text("reload") == (
+            "applied: message_max, lmtp.domains\n"
+            "needs a restart: threads.workers\n")
+        assert append_limit(node) == 2 << 20
+        with node.lmtp() as lmtp:
+            replies = lmtp.deliver("a@example.org",
+                                   ["jane@example.org", "jane@example.net"],
+                                   murder.message(1, 3 << 19))
+        assert [code for code, _ in replies.values()] == [250, 550]
+        assert murder.ok(before.select()) == [b"1"]
+
+        again = node.ctl("reload")
+        assert again["applied"] == []
+        assert again["needs_restart"] == ["threads.workers"]
+        edit(node, 'message_max = "2M";', "")
+        node.process.send_signal(signal.SIGHUP)
+        node.await_log("threads.workers keeps its old value until a restart")
+        perimeter.wait_for("the default", lambda: append_limit(node) == 64 << 20)
+
+
+@test
+def limits_and_login_settings_apply() -> None:
+    with murder.Node() as node:
+        node.user("jane")
+        password = murder.PASSWORD % "jane"
+        first = node.imap("jane")
+        perimeter.configure(node, "limits.connections_per_user = 1;"
+                            'login.stale_max = "20s"; log_level = "debug";'
+                            "login.failures_per_connection = 1;")
+        assert len(node.ctl("reload")["applied"]) == 4
+        assert "UNAVAILABLE" in Client(node).login("jane", password)
+        client = Client(node)
+        assert client.login("jane", "wrong").startswith("NO")
+        assert "too many failed logins" in client.rest(60)
+        await_events(node, 1, event="disconnect")  # only at level debug
+        murder.ok(first.noop())
+
+
+@test
+def a_bad_file_changes_nothing() -> None:
+    with murder.Node(settings='message_max = "8M";') as node:
+        node.user("jane")
+        edit(node, '"8M"', '"2M"')
+        good = Path(node.config).read_text()
+        for bad, words in (
+                ("idle_timeuot = 1;", 'conf:12: unknown setting "idle_timeuot'),
+                ("login = {", "murderd.conf:"),
+                ('tls.certificate = "/nowhere";', "certificate /nowhere"),
+                ('nginx.secret_file = "/nowhere"; listen.monitor = "127.0.0.1:1";',
+                 "nginx.secret_file: cannot read /nowhere"),
+                (None, "No such file")):
+            if bad:
+                Path(node.config).write_text(good + bad)
+            else:
+                os.remove(node.config)
+            done = node.run_ctl("reload")
+            assert (done.returncode, done.stdout) == (1, ""), done
+            assert words in done.stderr, done.stderr
+            assert done.stderr.endswith("no setting was changed\n")
+            assert append_limit(node) == 8 << 20
+        Path(node.config).write_text(good)
+        assert node.ctl("reload")["applied"] == ["message_max"]
+
+
+@test
+def certificates_are_read_whatever_the_file_says() -> None:
+    with murder.Node() as node:
+        perimeter.configure(node, make_pair(node, "new"))
+        assert node.ctl("reload")["applied"] == ["tls.certificate", "tls.key"]
+        assert serves(node, "new")
+        make_pair(node, "new")
+        perimeter.configure(node, "}")
+        assert node.run_ctl("reload").returncode == 1
+        assert serves(node, "new")
+
+
+@test
+def a_file_that_only_root_can_read_is_explained() -> None:
+    if os.getuid() != 0:
+        return
+    node = murder.Node(settings='user = "nobody";')
+    os.chmod(node.folder, 0o755)
+    perimeter.configure(node, make_pair(node, "first"))
+    with node:
+        make_pair(node, "first")
+        node.ctl("reload")
+        assert serves(node, "first")
+        make_pair(node, "second")
+        edit(node, "/first", "/second")
+        for name in ("second.key", "murderd.conf"):
+            os.chmod(f"{node.folder}/{name}", 0o600)
+            done = node.run_ctl("reload")
+            assert done.returncode == 1
+            assert (f"{name}: Permission denied; murderd runs as uid 65534"
+                    in done.stderr), done.stderr
+            assert serves(node, "first")
+
+
+@test
+def a_burst_of_signals_does_not_hold_up_a_stop() -> None:
+    with murder.Node(init=False) as node:
+        perimeter.configure(node, 'idle_notify = "1m";')
+        assert node.ctl("reload")["applied"] == ["idle_notify"]
+        for _ in range(50):
+            node.process.send_signal(signal.SIGHUP)
+
+
+test.run()
