@@ -132,6 +132,24 @@ too.
 	  named mailbox, the selected mailbox or several mailboxes. If this node has no
 	  such replica, it reads from another node over a channel.
 
+*sessions* [_user_]
+	List the logged-in connections of all nodes, or those of one user: node,
+	protocol, address, TLS, time connected, and the id that the log has as
+	*conn*. Sessions that are relayed to a foreign backend are included. *--json*
+	adds the numbers of commands and bytes. At most 50,000 are listed.
+
+*kick* _user_
+	Close the user's connections on all nodes, and those in which the user acts
+	for another. The user can log in again.
+
+	Both commands work without a majority. They name each node that does not
+	answer or runs an older release, and the exit status is then 1.
+
+*reload*
+	Read this node's configuration file and certificates again, and name the
+	settings that were applied and those that need a restart; see RELOADING in
+	*murderd.conf*(5). The exit status is 1 if a file could not be used.
+
 *stop*
 	Stop the daemon cleanly.
 

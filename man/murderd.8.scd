@@ -77,8 +77,8 @@ user passwd* and *user remove* close that user's IMAP and MUPDATE connections on
 every node that can reach a majority. A node without a majority keeps accepting
 the old password and the removed user until *login.stale_max* expires.
 
-Each node counts failed logins, for IMAP and MUPDATE together. An IPv6 /64 counts
-as one address.
+Each node counts failed logins, for all protocols together. An IPv6 /64 counts as
+one address.
 
 - After *login.failures_per_connection*, the connection is closed.
 - Above *login.failures_per_user*, the address gets one attempt for that user
@@ -189,7 +189,8 @@ tokens are never logged.
 	A successful login. Fields: *user*, *mech*, *tls*. After a login for another
 	user, *by* is the proxy or administrator, here and in *event=logout*. Behind
 	a load balancer or an IMAP proxy, *via* is its address.
-	A relayed session has *backend*.
+	A relayed session has *backend*. SMTP AUTH at *listen.auth* has *proto=smtp*,
+	the SMTP client in *ip* and the MTA in *via*, and no *event=logout*.
 
 *event=login_failed*
 	A failed login, at level "warn". The *reason* is one of:
@@ -292,7 +293,7 @@ configuration directory (configure's *--sysconfdir*). It matches lines as
 ```
 [murder]
 enabled = true
-port = imap,imaps,3905
+port = imap,imaps,submission,3905
 logpath = /var/log/murderd.log
 ```
 
@@ -303,8 +304,8 @@ logpath = /var/log/murderd.log
 	all data to disk and create the file _clean_.
 
 *SIGHUP*
-	Reload the certificates, their keys, the client CAs and *nginx.secret_file*.
-	Established connections are not affected. The configuration file is not reloaded.
+	Read the configuration file and the certificates again, and log the result;
+	see RELOADING in *murderd.conf*(5). Connections stay open.
 
 # EXIT STATUS
 

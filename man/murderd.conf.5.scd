@@ -6,9 +6,9 @@ murderd.conf - configuration file of murderd
 
 # DESCRIPTION
 
-*murderd*(8) reads _/etc/murder/murderd.conf_ once, at startup. Every setting has
-a default, so the file may be empty or missing. It is UTF-8 text of at most
-1 MiB.
+*murderd*(8) reads _/etc/murder/murderd.conf_ at startup and at each reload.
+Every setting has a default, so the file may be empty or missing. It is UTF-8
+text of at most 1 MiB.
 
 Unknown settings, wrong types, bad units and values out of range are errors.
 *murderd* reports each with its line number and does not start.
@@ -42,6 +42,26 @@ Durations
 
 _@include "file"_ reads another file. An included file must use the strict syntax
 of libconfig: sections in braces and strings in quotes.
+
+# RELOADING
+
+*murderctl reload* and SIGHUP apply a changed file to the running node. No
+connection is closed. Connections that are open keep their old timeouts, login
+settings and advertised message size.
+
+These settings need a restart, and a reload names those that differ: *data*,
+*admin_socket*, *user*, *hostname*, *cluster_address*, *default_domain*,
+*mail_groups*, *nginx.imap_address*, *proxy.trusted_networks*, *proxy.timeout*,
+*tls.client_ca*, the sections *listen*, *namespace* and *threads*, the section
+*master* except *tls* and *imap_port*, and the section *store* except
+*keep_deleted*.
+
+If the file has an error, or a changed setting names a file that cannot be used,
+no setting changes. Certificates and other files that the running settings name
+are read again in any case; one that cannot be read keeps its old content.
+
+With the setting *user*, that user must be able to read the configuration file,
+and every file whose path is new.
 
 # GENERAL
 
@@ -84,6 +104,15 @@ Option *tls_offloaded*
 	its header does not say so. Passwords are allowed, and STARTTLS is not
 	offered.
 
+Option *tls*
+	Only in *listen.monitor*, *listen.auth* and *listen.socketmap*: connections
+	begin with TLS, with the certificate of IMAP.
+
+Options *owner=*_user_, *group=*_group_, *mode=*_octal_
+	The file of a Unix socket, as in "unix:/run/murder/lmtp group=postfix
+	mode=0660". Users and groups are names or numbers. Another owner needs a
+	start as root. Default: the user and group of *murderd*, and mode 0660.
+
 A service without an address is disabled. If none of the four client services
 has an address, IMAP listens on "\*:143" and "\*:993", LMTP on "127.0.0.1:24" and
 MUPDATE on "\*:3905".
@@ -100,6 +129,20 @@ MUPDATE on "\*:3905".
 *listen.mupdate*
 	MUPDATE with STARTTLS, for Cyrus frontends and backends that use this
 	cluster as their master. The standard port is 3905.
+
+*listen.auth*
+	Dovecot's authentication protocol, with which Postfix or Exim checks SMTP
+	AUTH. Default: none.
+
+*listen.socketmap*
+	Postfix's socketmap protocol, with the maps *recipients*, *senders*,
+	*aliases* and *domains*. Default: none.
+
+*mta.trusted_networks*
+	The addresses or networks that may connect to *listen.auth* and
+	*listen.socketmap* over TCP. These protocols have no login: a client can
+	list users, and try passwords under any address that it names. Default:
+	loopback only.
 
 *listen.monitor*
 	HTTP, for the status page, metrics, health checks and NGINX; see HTTP in

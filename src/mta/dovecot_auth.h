@@ -72,6 +72,7 @@ dovecot_auth_session_new(const struct dovecot_auth_config *config,
 /* It is not busy. Wipes secrets; *sessionp becomes NULL. */
 void dovecot_auth_session_free(struct dovecot_auth_session **sessionp);
 
+/* As given to dovecot_auth_session_new. */
 void *dovecot_auth_session_owner(const struct dovecot_auth_session *session);
 
 /* Returns how many bytes it has taken. */
@@ -80,6 +81,7 @@ size_t dovecot_auth_session_feed(struct dovecot_auth_session *session,
 bool dovecot_auth_session_wants_input(
 	const struct dovecot_auth_session *session);
 
+/* The driver has filled in the answer. */
 void dovecot_auth_session_answer(struct dovecot_auth_session *session,
 				 uint64_t now_ms,
 				 struct dovecot_auth_request *request);

@@ -43,6 +43,7 @@ typedef void socketmap_ask(void *owner, struct socketmap_request *request);
 
 struct socketmap_session;
 
+/* It closes after `idle_timeout_ms` without a request. */
 struct socketmap_session *socketmap_session_new(uint64_t idle_timeout_ms,
 						socketmap_ask *ask, void *owner,
 						uint64_t now_ms);
@@ -50,9 +51,8 @@ struct socketmap_session *socketmap_session_new(uint64_t idle_timeout_ms,
 /* It is not busy. *sessionp becomes NULL. */
 void socketmap_session_free(struct socketmap_session **sessionp);
 
-void *socketmap_session_owner(const struct socketmap_session *session);
-
 /* These are like the functions of dovecot_auth.h. */
+void *socketmap_session_owner(const struct socketmap_session *session);
 size_t socketmap_session_feed(struct socketmap_session *session,
 			      uint64_t now_ms, struct slice in);
 bool socketmap_session_wants_input(const struct socketmap_session *session);

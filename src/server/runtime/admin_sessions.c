@@ -14,9 +14,6 @@
 #define RESEND_MS 1000
 #define SILENCE_MS 10000 /* for one page, while the link is up */
 
-/* In one result. A list stops there; a kick goes on and counts. */
-#define SESSIONS_LISTED_MAX 50000
-
 struct asked {
 	uint32_t node;
 	json_t *name;

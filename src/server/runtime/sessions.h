@@ -22,6 +22,9 @@
 
 #define SESSIONS_LEVEL 7 /* the feature level of members that answer */
 
+/* In one result. A list stops there; a kick goes on and counts. */
+#define SESSIONS_LISTED_MAX 50000
+
 struct node;
 
 struct sessions {
