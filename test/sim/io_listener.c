@@ -191,6 +191,12 @@ enum err io_listener_open(struct io_loop *loop, struct io_loop *const *loops,
 	return ERR_NONE;
 }
 
+enum err io_listener_reserve(const struct io_listener_config *config unused_arg,
+			     struct buf *why unused_arg)
+{
+	PANIC("simulated nodes have no privileges to drop");
+}
+
 uint16_t io_listener_port(const struct io_listener *listener)
 {
 	return listener->config.place.port;
