@@ -92,10 +92,10 @@ NODE_STACK = $(LIB_NODE) $(NODE_LIBS) $(LIB_PEER) $(LIB_MAIL) $(MAIL_LIBS) \
 	$(CLUSTER_STACK)
 SERVER_STACK = $(LIB_SERVER) $(SERVER_LIBS) $(LIB_LMTP) $(LIB_MUPDATE) \
 	$(LIB_MTA) $(LIB_HTTP) $(HTTP_LIBS) $(PROXY_STACK) $(NODE_STACK)
-CMD_STACK = $(LIB_CMD) $(LIB_FORMATS) $(CMD_LIBS) $(SERVER_STACK)
+CMD_STACK = $(LIB_CMD) $(LIB_SETUP) $(LIB_FORMATS) $(CMD_LIBS) $(SERVER_STACK)
 
 # All of it: for the daemon, scenarios and fuzz targets.
-MURDER_LIBS = $(LIB_CMD) $(LIB_FORMATS) $(LIB_SERVER) $(LIB_NODE) \
+MURDER_LIBS = $(LIB_CMD) $(LIB_SETUP) $(LIB_FORMATS) $(LIB_SERVER) $(LIB_NODE) \
 	$(LIB_CLUSTER) $(LIB_RAFT) $(LIB_MTA) $(LIB_HTTP) $(HTTP_LIBS) \
 	$(LIB_STORE) $(LIB_IO) $(LIB_LMTP) $(LIB_MUPDATE) $(LIB_PEER) \
 	$(LIB_PROXY) $(LIB_IMAP) $(LIB_AUTH) $(LIB_MAIL) $(LIB_BASE) \
@@ -115,6 +115,7 @@ include $(srcdir)/src/imap/local.mk
 include $(srcdir)/src/mupdate/local.mk
 include $(srcdir)/src/proxy/local.mk
 include $(srcdir)/src/formats/local.mk
+include $(srcdir)/src/setup/local.mk
 include $(srcdir)/src/raft/local.mk
 include $(srcdir)/src/cluster/local.mk
 include $(srcdir)/src/node/local.mk

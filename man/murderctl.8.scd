@@ -82,6 +82,55 @@ too.
 	word alone, such as *user*, lists the commands that start with it. Without
 	_command_, list all commands. The exit status is 2 for an unknown command.
 
+## Configuration
+
+These commands need no running daemon.
+
+*setup* [_options_]
+	Write the configuration of a new node to _/etc/murder/murderd.conf_, or to
+	the file of *--config*, and print the commands that start the node. At a
+	terminal, it asks for what the options leave open. Nothing is written unless
+	the result passes the checks of *murderd --check*. The old file is kept as
+	_murderd.conf.old_. *--data* sets the data directory.
+
+	*--cluster* none|first|join
+		A single node (the default), the first node of a cluster, or one that
+		joins.
+
+	*--hostname* _name_, *--cluster-address* _host_[:_port_]
+		The node's name, and where the other nodes reach it. The defaults are
+		the machine's name and port 2005.
+
+	*--domain* _domain_,...
+		The mail domains. The first becomes *default_domain*.
+
+	*--certificate* _file_, *--key* _file_
+		The TLS certificate chain and its key. The default is a self-signed
+		certificate.
+
+	*--ldap* _url_,..., *--ldap-base* _dn_, *--pam* _service_
+		Where passwords are checked, if Murder does not store them.
+
+	*--mta* _address_,..., *--private-address* _address_
+		The IP addresses or networks of MTAs on other machines, and the IP
+		address at which they reach this node. By default only an MTA on this
+		machine can connect.
+
+	*--dry-run*
+		Print the configuration and write nothing.
+
+	*--yes*
+		Ask nothing, and replace an existing file.
+
+*import-config* _file_...
+	Convert the configuration of Dovecot 2.3 or 2.4, or of Cyrus 3, and print a
+	*murderd.conf*(5). A _file_ is the output of *doveconf -nP*,
+	_dovecot-ldap.conf.ext_, _imapd.conf_, _cyrus.conf_ or _saslauthd.conf_; *-* is
+	standard input. Standard error lists each setting that was not mapped, with
+	its line and the reason, and what is left to do. A setting that *murderd*
+	would refuse is commented out. Passwords are never printed. With *--json*,
+	the result has the keys _config_, _not_mapped_ and _steps_.
+
 ## Status and maintenance
 
 *init* [_name_] [*--replicas* _n_]

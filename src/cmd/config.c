@@ -631,16 +631,25 @@ static void read_settings(struct config_reader *reader, struct slice text)
 	buf_fini(&rewritten);
 }
 
+enum err config_string_read(const char *name, struct slice text,
+			    struct settings *settings, struct buf *problems)
+{
+	const config_setting_t *found[CONFIG_ROWS_MAX] = { 0 };
+	struct config_reader reader = { name, settings, problems, found, NULL };
+
+	read_settings(&reader, text);
+	return problems->len ? ERR_INVALID : ERR_NONE;
+}
+
 enum err config_file_read(const char *path, struct settings *settings,
 			  struct buf *problems)
 {
-	const config_setting_t *found[CONFIG_ROWS_MAX] = { 0 };
-	struct config_reader reader = { path, settings, problems, found, NULL };
 	struct buf text = { 0 };
 	enum err err = read_text_file(path, &text, problems);
 
 	if (!err)
-		read_settings(&reader, buf_slice(&text));
+		err = config_string_read(path, buf_slice(&text), settings,
+					 problems);
 	buf_fini(&text);
-	return !err && problems->len ? ERR_INVALID : err;
+	return err;
 }

@@ -18,4 +18,9 @@
 must_use enum err config_file_read(const char *path, struct settings *settings,
 				   struct buf *problems);
 
+/* The same for text without NUL bytes; `name` stands for the file. */
+must_use enum err config_string_read(const char *name, struct slice text,
+				     struct settings *settings,
+				     struct buf *problems);
+
 #endif

@@ -67,6 +67,11 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/privileges.c \
 	src/cmd/privileges.h
 
+src_cmd_libcmd_a_SOURCES += \
+	src/cmd/setup/ctl_import_config.c \
+	src/cmd/setup/ctl_setup.c src/cmd/setup/ctl_setup.h \
+	src/cmd/setup/ctl_setup_ask.c
+
 sbin_PROGRAMS += murderd murderctl
 murderd_SOURCES = src/cmd/murderd.c
 murderd_LDADD = $(MURDER_LIBS)

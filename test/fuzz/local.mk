@@ -31,6 +31,11 @@ test_fuzz_fuzz_config_text_SOURCES = test/fuzz/fuzz_config_text.c
 test_fuzz_fuzz_config_text_LDADD = $(LIB_CMD) $(BASE_STACK)
 test_fuzz_fuzz_config_text_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_convert_config
+test_fuzz_fuzz_convert_config_SOURCES = test/fuzz/fuzz_convert_config.c
+test_fuzz_fuzz_convert_config_LDADD = $(LIB_SETUP) $(BASE_STACK)
+test_fuzz_fuzz_convert_config_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # store and raft
 
 fuzz_programs += test/fuzz/fuzz_checkpoint

@@ -1,0 +1,255 @@
+/*
+ * `murderctl setup`: asks, checks the result as murderd would, writes it, and
+ * prints the next commands. The old file is kept, and stays in place if any
+ * step fails.
+ */
+#include "cmd/setup/ctl_setup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "cmd/config.h"
+#include "cmd/config_probe.h"
+
+#define SERVICE_USER "murder"
+#define OLD_FILES_MAX 1000
+#define HEADER                                                             \
+	"# Written by `murderctl setup`. murderd.conf(5) describes every " \
+	"setting;\n# `murderd --check` tests this file.\n\n"
+
+struct setup {
+	const struct ctl_invocation *line;
+	const char *path;
+	bool asks;
+	struct arena arena;
+	struct answers answers;
+	struct buf text;
+	const char *old_path; /* where the old file was kept; or NULL */
+};
+
+/* ---- checking ---- */
+
+static void on_fault(void *arg, const char *key, const char *text)
+{
+	bool *ok = arg;
+
+	fprintf(stderr, "murderctl: %s: %s\n", key, text);
+	*ok = false;
+}
+
+static void on_warning(void *arg unused_arg, const char *key, const char *text)
+{
+	fprintf(stderr, "murderctl: warning: %s: %s\n", key, text);
+}
+
+/* With `probes`, also against this machine's files and addresses. */
+static bool is_valid(struct slice text, bool probes)
+{
+	struct buf problems = { 0 };
+	struct settings settings;
+	struct slice rest;
+	bool ok;
+
+	settings_init(&settings);
+	ok = config_string_read("", text, &settings, &problems) == ERR_NONE;
+	for (rest = buf_slice(&problems); rest.len > 0;) {
+		struct slice problem = slice_cut(&rest, '\n');
+
+		(void)slice_cut(&problem, ' '); /* the line of no file */
+		fprintf(stderr, "murderctl: %.*s\n", SLICE_FMT(problem));
+	}
+	if (ok && probes) {
+		/* The probe would become that user, who cannot write here. */
+		mem_free(settings.user);
+		settings.user = NULL;
+		settings_complete(&settings);
+		config_probe(&settings, on_fault, on_warning, &ok);
+	}
+	settings_fini(&settings);
+	buf_fini(&problems);
+	return ok;
+}
+
+/* ---- writing ---- */
+
+static bool failed(const char *action, const char *path)
+{
+	fprintf(stderr, "murderctl: cannot %s %s: %s\n", action, path,
+		strerror(errno));
+	return false;
+}
+
+/* It has no secrets, and murderd reads it again as its user. */
+static bool write_file(const char *path, struct slice text)
+{
+	int fd = open(path,
+		      O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW,
+		      0644);
+	bool ok;
+
+	if (fd < 0)
+		return failed("write", path);
+	errno = ENOSPC; /* the cause of a short write */
+	ok = fchmod(fd, 0644) == 0 &&
+	     write(fd, text.data, text.len) == (ssize_t)text.len &&
+	     fsync(fd) == 0;
+	if (!ok)
+		(void)failed("write", path);
+	(void)close(fd);
+	return ok;
+}
+
+/* As FILE.old, or FILE.old.2 and so on: no earlier copy is replaced. */
+static bool keep_old_file(struct setup *setup)
+{
+	const char *name = arena_printf(&setup->arena, "%s.old", setup->path);
+
+	for (unsigned i = 2; link(setup->path, name) != 0; i++) {
+		if (errno == ENOENT)
+			return true;
+		if (errno != EEXIST || i > OLD_FILES_MAX)
+			return failed("keep the old file as", name);
+		name = arena_printf(&setup->arena, "%s.old.%u", setup->path, i);
+	}
+	setup->old_path = name;
+	return true;
+}
+
+static bool install(struct setup *setup)
+{
+	const char *fresh = arena_printf(&setup->arena, "%s.new", setup->path);
+	const char *slash = strrchr(setup->path, '/');
+	const char *folder =
+		arena_dup(&setup->arena, setup->path,
+			  slash ? (size_t)(slash - setup->path) : 0);
+	bool ok;
+
+	if (mkdir(folder, 0755) == 0)
+		(void)chmod(folder, 0755);
+	ok = write_file(fresh, buf_slice(&setup->text)) &&
+	     keep_old_file(setup) &&
+	     (rename(fresh, setup->path) == 0 ||
+	      failed("replace", setup->path));
+	if (!ok)
+		(void)unlink(fresh);
+	return ok;
+}
+
+static bool may_replace(struct setup *setup)
+{
+	if (setup->line->options[OPT_YES] || access(setup->path, F_OK) != 0)
+		return true;
+	if (setup->asks)
+		return ctl_setup_confirm(arena_printf(
+			&setup->arena, "Replace %s, and keep a copy of it",
+			setup->path));
+	fprintf(stderr,
+		"murderctl: %s exists; --yes replaces it and keeps a "
+		"copy\n",
+		setup->path);
+	return false;
+}
+
+/* ---- what comes next ---- */
+
+static void print_next_steps(struct setup *setup)
+{
+	const struct answers *answers = &setup->answers;
+	struct slice host = slice_str(answers->hostname);
+	struct slice name = slice_cut(&host, '.');
+	const char *config = "";
+	struct buf options = { 0 };
+
+	printf("Wrote %s.\n", setup->path);
+	if (setup->old_path)
+		printf("The old file is now %s.\n", setup->old_path);
+	if (strcmp(setup->path, CTL_DEFAULT_CONFIG) == 0) {
+		puts("\nStart the node:\n    systemctl enable murderd\n"
+		     "    systemctl restart murderd");
+	} else {
+		config = arena_printf(&setup->arena, " --config %s",
+				      setup->path);
+		printf("\nStart the node:\n    murderd%s\n", config);
+	}
+	if (strcmp(answers->cluster, "join") == 0) {
+		printf("On a node of the cluster, run:\n"
+		       "    murderctl token create %.*s\n"
+		       "Then run the `murderctl join` line that it prints "
+		       "here.\n",
+		       SLICE_FMT(name));
+		return;
+	}
+	printf("Unless it has mail already, create its cluster:\n"
+	       "    murderctl%s init %.*s\n",
+	       config, SLICE_FMT(name));
+	ctl_setup_shared_options(answers, &options);
+	if (answers_have_cluster(answers))
+		printf("On each of the other machines, run:\n"
+		       "    murderctl setup --cluster join%s\n",
+		       buf_cstr(&options));
+	buf_fini(&options);
+}
+
+static void print_result(const struct ctl *ctl, struct setup *setup)
+{
+	bool written = !setup->line->options[OPT_DRY_RUN];
+	json_t *result;
+
+	if (!ctl->json) {
+		if (written)
+			print_next_steps(setup);
+		else
+			fputs(buf_cstr(&setup->text), stdout);
+		return;
+	}
+	result = json_pack("{s:s, s:b}", "config", buf_cstr(&setup->text),
+			   "written", written);
+	ctl_print_json(result);
+	json_decref(result);
+}
+
+static bool carry_out(struct setup *setup)
+{
+	const char *data = setup->line->options[OPT_DATA];
+	bool dry = setup->line->options[OPT_DRY_RUN] != NULL;
+	struct draft draft = { 0 };
+
+	setup->answers.data = data ? data : "";
+	setup->answers.user =
+		geteuid() == 0 && getpwnam(SERVICE_USER) ? SERVICE_USER : "";
+	answers_draft(&setup->answers, &draft);
+	buf_add_str(&setup->text, HEADER);
+	draft_write(&draft, &setup->text);
+	draft_fini(&draft);
+	if (is_valid(buf_slice(&setup->text), !dry) &&
+	    (dry || (may_replace(setup) && install(setup))))
+		return true;
+	fputs("murderctl: nothing was changed\n", stderr);
+	return false;
+}
+
+enum ctl_status ctl_run_setup(struct ctl *ctl,
+			      const struct ctl_invocation *line)
+{
+	const char *config = line->options[OPT_CONFIG];
+	struct setup setup = {
+		.line = line,
+		.path = config ? config : CTL_DEFAULT_CONFIG,
+		.asks = isatty(STDIN_FILENO) && !line->options[OPT_YES],
+	};
+	enum ctl_status status =
+		ctl_setup_ask(line, setup.asks, &setup.arena, &setup.answers);
+
+	if (status == CTL_DONE && !carry_out(&setup))
+		status = CTL_NOT_DONE;
+	if (status == CTL_DONE)
+		print_result(ctl, &setup);
+	buf_fini(&setup.text);
+	arena_fini(&setup.arena);
+	return status;
+}

@@ -1,0 +1,32 @@
+/*
+ * The configuration that follows from the answers to `murderctl setup`. Pure.
+ */
+#ifndef SETUP_ANSWERS_H
+#define SETUP_ANSWERS_H
+
+#include "setup/draft.h"
+
+/* An answer that was not given is "". Lists have commas or spaces. */
+struct answers {
+	const char *cluster; /* "none", "first" or "join" */
+	const char *hostname;
+	const char *cluster_address; /* a host, perhaps with a port */
+	const char *domains;
+	const char *certificate;
+	const char *key;
+	const char *ldap; /* URLs */
+	const char *ldap_base;
+	const char *pam;  /* a service */
+	const char *mtas; /* addresses or networks; "": on this machine */
+	const char *private_address; /* at which those reach this node */
+	const char *user;
+	const char *data;
+};
+
+/* Whether the node listens for other nodes. */
+bool answers_have_cluster(const struct answers *answers);
+
+/* Adds the settings. Whether their values are valid is not checked. */
+void answers_draft(const struct answers *answers, struct draft *draft);
+
+#endif
