@@ -376,8 +376,11 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 *user passwd* _name_
 	Set a new password and close the user's connections on all nodes.
 
-*user set* _name_ [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*]
+*user set* _name_ [*--disable* | *--enable*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*]
 	Change where a user's mail is, or the user's privileges. No mail is copied.
+
+	*--disable* closes the user's connections on all nodes. Logins are refused, and
+	so is new mail, with "550 5.2.1". Stored mail is kept. *--enable* undoes it.
 
 	*--backend* says that the mail is on a foreign backend. An unknown user is
 	created, without a password or mailboxes. If the user has mail in this
@@ -387,7 +390,23 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	there is none.
 
 	*--proxy* and *--admin* let the user log in for other users. *--no-proxy*
-	and *--no-admin* revoke that.
+	and *--no-admin* revoke that. An administrator can also manage all mailboxes
+	over IMAP, as _user/NAME_.
+
+*user show* _name_
+	Show a user's state, location, aliases, ACL groups, size and last login. Logins
+	are recorded at most once an hour.
+
+	JSON keys: *name*, *former_name*, *enabled*, *proxy*, *admin*, *admin_of*,
+	*aliases*, *acl_groups*, *local*, *backend*, *migrating*, *group*, *nodes*,
+	*mailboxes*, *messages*, *bytes*, *limit_messages*, *limit_bytes* and
+	*last_login* (seconds since 1970). What is unknown or not set is null.
+
+*user rename* _name_ _new-name_ [*--keep-address*]
+	Rename a user and close the user's connections. The password, mailboxes, UIDs,
+	subscriptions, rights, aliases and ACL groups stay with the user.
+	*--keep-address* makes the old name an alias. A user who has mail on a foreign
+	backend, or is being moved, cannot be renamed. Needs feature level 7.
 
 *user list*
 	List the users, sorted by name.
@@ -403,9 +422,59 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	group is full, or after 10 minutes of failures. To cancel it, name the group
 	that the user is still in. *--no-wait* returns once the move has started.
 
-*user remove* _name_
+*user remove* _name_ [*--yes*]
 	Remove a user with all mailboxes and close the user's connections. The mail
-	stays on disk for *store.keep_deleted*; see *mailbox deleted*.
+	stays on disk for *store.keep_deleted*; see *mailbox deleted*. At a terminal
+	the command asks first, unless *--yes* is given.
+
+*explain* _user_ [_mailbox_]
+	Show where a user is stored. _user_ may also be an alias or a mail address.
+	With _mailbox_, show where that is stored, why each entry of its ACL applies to
+	the user or not, and the resulting rights. Give the name that the user's client
+	shows, an internal name, or _user/NAME/FOLDER_.
+
+## Aliases, ACL groups and domains
+
+These commands need feature level 7. Names are stored in lower case. An alias or a
+group exists while it has users.
+
+*alias add* _alias_ _user_...
+	Deliver the mail for _alias_ to these users, too. _alias_ is an address; a name
+	without a domain, which is valid in all domains; or _@DOMAIN_, which gets the
+	domain's mail for unknown addresses.
+
+*alias remove* _alias_ [_user_...]
+	Remove these users from the alias, or all.
+
+*alias list* [_alias_]
+	List the aliases with their users.
+
+*acl-group add* _group_ _user_...
+	Give these users the rights that ACLs give to _group:GROUP_.
+
+*acl-group remove* _group_ [_user_...]
+	Remove these users from the group, or all. ACL entries for the group stay.
+
+*acl-group list* [_group_]
+	List the groups with their members.
+
+*domain add* _domain_
+	Separate a domain from the others. Rights of _anyone_ no longer cross its
+	border. Its mail no longer goes to users without a domain, unless it is the
+	*default_domain* or is in *lmtp.domains*.
+
+*domain remove* _domain_
+	Undo *domain add* and *domain grant*. The domain's users and aliases stay.
+
+*domain grant* _domain_ _user_...
+	Make these users administrators of an added domain. They can manage its users
+	and mailboxes over IMAP, and log in for its ordinary users.
+
+*domain revoke* _domain_ _user_...
+	Undo *domain grant*.
+
+*domain list*
+	List the added domains with their administrators.
 
 ## Mailboxes
 

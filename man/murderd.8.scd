@@ -253,6 +253,10 @@ tokens are never logged.
 	A *murderctl* command that changes something. Fields: *command*, *result*
 	and the command's arguments.
 
+*event=user_add*, *event=user_rename*, *event=user_remove*
+	An administrator has changed a user over IMAP. Fields: *user*, *by*, and *to*
+	for a rename.
+
 *event=migrated*
 	A user or shared folder was switched from a foreign backend. Fields: *name*,
 	*from*, *folders*, *messages*, *bytes*, *losses* (errors accepted with

@@ -45,6 +45,9 @@ must_use enum err ctl_reconnect(struct ctl *ctl);
 enum ctl_status ctl_call(struct ctl *ctl, const char *command, json_t *args,
 			 json_t **result_r);
 
+/* Prints the question with "? [y/N]"; only "y" and "yes" are a yes. */
+bool ctl_ask(const struct ctl *ctl, const char *question);
+
 /* Prints what a failed answer says, as text or JSON. */
 void ctl_print_failure(const struct ctl *ctl, const json_t *answer);
 

@@ -113,8 +113,7 @@ static void print_lines(const struct ctl *ctl, const char *text, json_t *told)
 	}
 }
 
-/* "y" and "yes" are a yes. */
-static bool ask(const struct ctl *ctl, const char *question)
+bool ctl_ask(const struct ctl *ctl, const char *question)
 {
 	char answer[ANSWER_MAX] = "";
 
@@ -138,8 +137,8 @@ static enum err take_progress(struct ctl *ctl, const json_t *progress,
 		print_lines(ctl, ctl_text(progress, "text"), told);
 		answer = "more\n";
 	} else if (json_object_get(progress, "question")) {
-		answer = ask(ctl, ctl_text(progress, "question")) ? "yes\n"
-								  : "no\n";
+		answer = ctl_ask(ctl, ctl_text(progress, "question")) ? "yes\n"
+								      : "no\n";
 	} else {
 		print_lines(ctl, ctl_text(progress, "rest"), told);
 	}

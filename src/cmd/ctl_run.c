@@ -155,6 +155,25 @@ enum ctl_status ctl_run_with_options(struct ctl *ctl,
 	return send_request(ctl, line->command, args);
 }
 
+/* The first argument is "name"; the others are the array "users". */
+enum ctl_status ctl_run_with_users(struct ctl *ctl,
+				   const struct ctl_invocation *line)
+{
+	json_t *args = json_pack("{s:[]}", "users");
+	json_t *users = json_object_get(args, "users");
+
+	for (int i = line->count - 1; i >= 0; i--) {
+		if (!add_arg(args, "name", line->args[i])) {
+			json_decref(args);
+			return CTL_USAGE;
+		}
+		if (i > 0)
+			json_array_insert(users, 0,
+					  json_object_get(args, "name"));
+	}
+	return send_request(ctl, line->command, args);
+}
+
 /* ---- commands that do more ---- */
 
 enum ctl_status ctl_run_status(struct ctl *ctl,

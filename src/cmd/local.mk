@@ -45,6 +45,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_suggest.c \
 	src/cmd/ctl_suggest.h \
 	src/cmd/ctl_user_move.c \
+	src/cmd/ctl_users.c \
 	src/cmd/ctl_visit.c \
 	src/cmd/edit_distance.c \
 	src/cmd/edit_distance.h \

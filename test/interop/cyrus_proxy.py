@@ -51,6 +51,19 @@ def lists_during_the_first_scan_are_complete():
 
 
 @test
+def a_group_opens_a_mailbox_on_cyrus():
+    """Cyrus takes its groups from the system, where games is in games."""
+    site.user("games")
+    shared = site.share(site.user("referee", site.first), site.first,
+                        "group:games", "lr")
+    client = site.login("games")
+    assert set(client.listed()) == {"INBOX"}
+    site.node.ctl("acl-group", "add", "games", "games")
+    assert set(client.listed()) == {"INBOX", "Other Users/referee"}
+    client.ok("EXAMINE " + shared)
+
+
+@test
 def john_moves_a_message_to_jane_and_back():
     site.user("john")
     jane = site.share(site.user("jane", site.first), site.first, "john")

@@ -84,7 +84,7 @@ struct directory_user_rename {
 	struct slice spellings; /* a list: other ACL identifiers of the user */
 };
 
-#define PEOPLE_RENAME_ROWS_MAX (2 * DIRECTORY_TREE_MAX)
+#define PEOPLE_RENAME_ROWS_MAX 40000 /* twice DIRECTORY_TREE_MAX */
 
 /* Raises the last login of each user to `at_s`. Unknown users are skipped. */
 struct directory_logins_note {

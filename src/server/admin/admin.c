@@ -241,6 +241,7 @@ struct buf *admin_body(struct admin_call *call)
 static void fail_proposal(struct admin_call *call, enum err err)
 {
 	static const char *const objects[] = { "name", "to" };
+	const char *reason = call->explain ? call->explain(err) : NULL;
 	struct buf text = { 0 };
 
 	buf_add_str(&text, call->what);
@@ -250,7 +251,7 @@ static void fail_proposal(struct admin_call *call, enum err err)
 		if (name.len > 0)
 			buf_printf(&text, " \"%.*s\"", SLICE_FMT(name));
 	}
-	buf_printf(&text, ": %s", err_text(err));
+	buf_printf(&text, ": %s", reason ? reason : err_text(err));
 	call->link->unknown = err_outcome(err) == OUTCOME_UNKNOWN;
 	if (call->link->unknown)
 		buf_add_str(&text, "; whether it was done is unknown");
@@ -309,6 +310,19 @@ bool admin_read(struct admin_call *call, uint32_t group,
 		   "cannot read group %u on this node; see `murderctl status`",
 		   group);
 	return false;
+}
+
+bool admin_read_end(struct admin_call *call, struct store_txn **txnp)
+{
+	enum err err = store_txn_error(*txnp);
+
+	store_end(txnp);
+	if (err)
+		admin_fail(
+			call, ERR_UNAVAILABLE,
+			"cannot read on this node: %s; see `murderctl status`",
+			err_text(err));
+	return !err;
 }
 
 /* ---- lists: there may be a million rows ---- */

@@ -190,6 +190,35 @@ static void assign(struct admin_call *call)
 		admin_user_name_find(call, await_group);
 }
 
+static bool changes_account(const struct admin_call *call)
+{
+	return is_given(call, "backend") || is_given(call, "local") ||
+	       is_given(call, "proxy") || is_given(call, "admin");
+}
+
+static void set_account(struct admin_call *call)
+{
+	if (is_given(call, "backend"))
+		admin_read_index(call, 0, assign);
+	else if (changes_account(call))
+		admin_user_name_find(call, propose);
+	else
+		done(call);
+}
+
+static void set_enabled(struct admin_call *call)
+{
+	const struct directory_user_set command = {
+		.name = admin_text_or_none(call, "name"),
+		.fields = DIRECTORY_USER_ENABLED,
+		.enabled = is_yes(call, "enabled"),
+	};
+
+	admin_propose(call, 0, DIRECTORY_USER_SET,
+		      directory_user_set_encode(&command, admin_body(call)),
+		      "user set", set_account);
+}
+
 void admin_user_set(struct admin_call *call)
 {
 	struct slice name;
@@ -200,13 +229,13 @@ void admin_user_set(struct admin_call *call)
 	if (is_given(call, "backend") && is_given(call, "local"))
 		admin_fail(call, ERR_INVALID,
 			   "give either --backend or --local, not both");
-	else if (is_given(call, "backend"))
-		admin_read_index(call, 0, assign);
-	else if (is_given(call, "local") || is_given(call, "proxy") ||
-		 is_given(call, "admin"))
-		admin_user_name_find(call, propose);
+	else if (is_given(call, "enabled"))
+		admin_user_name_find(call, set_enabled);
+	else if (changes_account(call))
+		set_account(call);
 	else
 		admin_fail(call, ERR_INVALID,
-			   "nothing to change: give --backend, --local, "
+			   "nothing to change: give --disable, --enable, "
+			   "--backend, --local, "
 			   "--proxy, --no-proxy, --admin or --no-admin");
 }

@@ -13,12 +13,12 @@
 
 /* The most telling ones first: a line has limited room. */
 static const char *const public_args[] = {
-	"name",    "user",    "to",    "identifier",    "rights", "by",
-	"mailbox", "folder",  "id",    "group",         "roles",  "zone",
-	"zones",   "weight",  "life",  "replicas",      "mode",   "server",
-	"servers", "follow",  "drop",  "authoritative", "all",    "address",
-	"backend", "local",   "proxy", "admin",         "imap",   "lmtp",
-	"tls",     "default",
+	"name",    "user",    "to",      "identifier",    "rights", "by",
+	"mailbox", "folder",  "id",      "group",         "roles",  "zone",
+	"zones",   "weight",  "life",    "replicas",      "mode",   "server",
+	"servers", "follow",  "drop",    "authoritative", "all",    "address",
+	"backend", "local",   "proxy",   "admin",         "imap",   "lmtp",
+	"tls",     "default", "enabled", "alias",         "users",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,
@@ -40,6 +40,21 @@ static bool only_reads(const struct admin_command *command, const json_t *args)
 	return json_string_length(json_object_get(args, "dry")) > 0;
 }
 
+/* An array of strings, joined by commas. */
+static void add_array(struct log_event *event, const char *key,
+		      const json_t *array)
+{
+	struct buf text = { 0 };
+
+	for (size_t i = 0; i < json_array_size(array); i++) {
+		const char *one = json_string_value(json_array_get(array, i));
+
+		buf_printf(&text, "%s%s", i > 0 ? "," : "", one ? one : "");
+	}
+	log_event_text(event, key, buf_slice(&text));
+	buf_fini(&text);
+}
+
 static void add_arg(struct log_event *event, const char *key,
 		    const json_t *value)
 {
@@ -48,6 +63,8 @@ static void add_arg(struct log_event *event, const char *key,
 	if (json_is_integer(value) && json_integer_value(value) >= 0)
 		log_event_number(event, key,
 				 (uint64_t)json_integer_value(value));
+	if (json_array_size(value) > 0)
+		add_array(event, key, value);
 	if (!json_is_string(value))
 		return;
 	text = slice_of(json_string_value(value), json_string_length(value));

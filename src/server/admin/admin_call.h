@@ -52,7 +52,9 @@ struct admin_call {
 	admin_step *next;
 	admin_step *work;
 	const char *what; /* for the text of a refusal; static */
-	void *state;      /* the handler's, freed by `fini` */
+	/* Words for a refusal of the proposal; it or its result may be NULL. */
+	const char *(*explain)(enum err err);
+	void *state; /* the handler's, freed by `fini` */
 	struct admin_view *view;
 	struct admin_hunt *hunt;
 	admin_step *fini; /* may be NULL */
@@ -111,6 +113,9 @@ must_use bool admin_all_know(struct admin_call *call, uint16_t kind);
 /* A read transaction of a group; fails the call on an error (false). */
 must_use bool admin_read(struct admin_call *call, uint32_t group,
 			 struct store_txn **txn_r);
+
+/* Ends it. False: it had failed, and so has the call. */
+must_use bool admin_read_end(struct admin_call *call, struct store_txn **txnp);
 
 /* Adds an object for each row; on a worker. */
 typedef void admin_list_walk(struct admin_call *call, struct store_txn *txn,

@@ -101,8 +101,8 @@ void admin_user_name_find(struct admin_call *call, admin_step *next)
 /* ---- a new one ---- */
 
 /* The rules judge the prepared name: SASLprep may turn it into "anyone". */
-static enum err prepare(struct slice typed, struct buf *prepared,
-			struct buf *why)
+enum err admin_user_name_prepare(struct slice typed, struct buf *prepared,
+				 struct buf *why)
 {
 	if (printable_span(typed) == typed.len &&
 	    !auth_user_prepare(typed, prepared))
@@ -121,7 +121,7 @@ static enum err check_new(const struct settings *settings,
 
 	buf_printf(why, "cannot add user \"%.*s\": ", SLICE_FMT(typed));
 	buf_add_str(why, "the name ");
-	if (prepare(typed, stored, why))
+	if (admin_user_name_prepare(typed, stored, why))
 		return ERR_INVALID;
 	if (!user_names_resolve(settings, txn, buf_slice(stored), &user))
 		return ERR_NONE;

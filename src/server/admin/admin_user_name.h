@@ -20,4 +20,12 @@ void admin_user_name_find(struct admin_call *call, admin_step *next);
  */
 void admin_user_name_new(struct admin_call *call, admin_step *next);
 
+/*
+ * Appends the prepared form of a new user's name. If no user can have the name,
+ * the reason is appended to `why`, to follow "the name".
+ */
+must_use enum err admin_user_name_prepare(struct slice typed,
+					  struct buf *prepared,
+					  struct buf *why);
+
 #endif

@@ -1,0 +1,320 @@
+/*
+ * murderctl's commands on users, aliases, ACL groups and domains: the question
+ * of `user remove`, and results as text.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/units.h"
+#include "cmd/ctl_command.h"
+
+#define LABEL "%-13s"
+
+static bool is_true(const json_t *object, const char *key)
+{
+	return json_is_true(json_object_get(object, key));
+}
+
+static bool is_number(const json_t *object, const char *key)
+{
+	return json_is_integer(json_object_get(object, key));
+}
+
+/* The strings of an array, with commas, and a newline. */
+static void print_names(const json_t *object, const char *key)
+{
+	const json_t *names = json_object_get(object, key);
+
+	for (size_t i = 0; i < json_array_size(names); i++)
+		printf("%s%s", i > 0 ? ", " : "",
+		       json_string_value(json_array_get(names, i)));
+	printf("\n");
+}
+
+/* ---- user remove ---- */
+
+static void add_question(const json_t *user, struct buf *out)
+{
+	uint64_t messages = ctl_number(user, "messages");
+
+	buf_printf(out, "Remove user %s with ", ctl_text(user, "name"));
+	if (!is_number(user, "messages")) {
+		buf_add_str(out, "all mail");
+		return;
+	}
+	buf_printf(out, "%" PRIu64 " message%s (", messages,
+		   messages == 1 ? "" : "s");
+	units_format_size(ctl_number(user, "bytes"), out);
+	buf_add_str(out, ")");
+}
+
+static enum ctl_status confirm_removal(struct ctl *ctl, json_t *args)
+{
+	struct buf question = { 0 };
+	json_t *user;
+	enum ctl_status status = ctl_call(ctl, "user.show", args, &user);
+
+	if (status != CTL_DONE)
+		return CTL_NOT_DONE;
+	add_question(user, &question);
+	if (!ctl_ask(ctl, buf_cstr(&question))) {
+		fputs("murderctl: nothing was removed\n", stderr);
+		status = CTL_NOT_DONE;
+	}
+	json_decref(user);
+	buf_fini(&question);
+	return status;
+}
+
+enum ctl_status ctl_run_user_remove(struct ctl *ctl,
+				    const struct ctl_invocation *line)
+{
+	json_t *args = NULL;
+
+	if (!line->options[OPT_YES] && ctl->terminal && isatty(STDIN_FILENO))
+		args = json_pack("{s:s}", "name", line->args[0]);
+	if (args && confirm_removal(ctl, args) != CTL_DONE)
+		return CTL_NOT_DONE;
+	return ctl_run_request(ctl, line);
+}
+
+/* ---- lists ---- */
+
+static void print_rosters(const json_t *result, const char *key,
+			  const char *members)
+{
+	const json_t *items = json_object_get(result, key);
+
+	if (json_array_size(items) == 0)
+		printf("no %s\n", key);
+	for (size_t i = 0; i < json_array_size(items); i++) {
+		const json_t *item = json_array_get(items, i);
+
+		if (json_array_size(json_object_get(item, members)) > 0)
+			printf("%-32s  ", ctl_text(item, "name"));
+		else
+			printf("%s", ctl_text(item, "name"));
+		print_names(item, members);
+	}
+}
+
+void ctl_print_aliases(const json_t *result)
+{
+	print_rosters(result, "aliases", "users");
+}
+
+void ctl_print_acl_groups(const json_t *result)
+{
+	print_rosters(result, "groups", "users");
+}
+
+void ctl_print_domains(const json_t *result)
+{
+	print_rosters(result, "domains", "administrators");
+}
+
+/* ---- user show ---- */
+
+static void print_list_line(const char *label, const json_t *user,
+			    const char *key)
+{
+	if (json_array_size(json_object_get(user, key)) == 0)
+		return;
+	printf(LABEL, label);
+	print_names(user, key);
+}
+
+static void print_group(const json_t *object)
+{
+	printf("mail group %" PRIu64 " on ", ctl_number(object, "group"));
+	print_names(object, "nodes");
+}
+
+static void print_identity(const json_t *user)
+{
+	printf(LABEL "%s\n", "user:", ctl_text(user, "name"));
+	if (*ctl_text(user, "former_name"))
+		printf(LABEL "%s\n",
+		       "formerly:", ctl_text(user, "former_name"));
+	printf(LABEL "%s%s%s%s\n", "state:",
+	       is_true(user, "enabled") ? "enabled"
+					: "disabled: cannot log in or get mail",
+	       is_true(user, "admin") ? ", administrator" : "",
+	       is_true(user, "proxy") ? ", proxy" : "",
+	       is_true(user, "migrating") ? ", being migrated" : "");
+	printf(LABEL, "stored in:");
+	if (is_true(user, "local"))
+		print_group(user);
+	else if (*ctl_text(user, "backend"))
+		printf("backend %s\n", ctl_text(user, "backend"));
+	else
+		printf("a server that is not in `murderctl backend list`\n");
+	print_list_line("aliases:", user, "aliases");
+	print_list_line("ACL groups:", user, "acl_groups");
+	print_list_line("admin of:", user, "admin_of");
+}
+
+static void print_usage(const json_t *user)
+{
+	printf(LABEL "%" PRIu64 "\n",
+	       "mailboxes:", ctl_number(user, "mailboxes"));
+	printf(LABEL, "messages:");
+	if (!is_number(user, "messages")) {
+		printf("unknown: the mail group does not answer\n");
+		return;
+	}
+	printf("%" PRIu64, ctl_number(user, "messages"));
+	if (is_number(user, "limit_messages"))
+		printf(" of %" PRIu64, ctl_number(user, "limit_messages"));
+	printf("\n" LABEL, "size:");
+	ctl_print_size("", ctl_number(user, "bytes"), "");
+	if (is_number(user, "limit_bytes"))
+		ctl_print_size(" of ", ctl_number(user, "limit_bytes"), "");
+	printf("\n");
+}
+
+void ctl_print_user(const json_t *result)
+{
+	time_t at = (time_t)ctl_number(result, "last_login");
+	char text[48] = "none recorded";
+	struct tm local;
+
+	print_identity(result);
+	if (is_true(result, "local"))
+		print_usage(result);
+	if (at > 0 && localtime_r(&at, &local))
+		(void)strftime(text, sizeof(text), "%Y-%m-%d %H:%M %Z", &local);
+	printf(LABEL "%s\n", "last login:", text);
+}
+
+/* ---- explain ---- */
+
+static const char *reason_text(const json_t *entry)
+{
+	static const char *const texts[][2] = {
+		{ "name", "names the user" },
+		{ "group", "the user is a member" },
+		{ "anyone", "includes the user" },
+		{ "owner", "the user is the owner" },
+		{ "other_user", "means somebody else" },
+		{ "not_member", "the user is not a member" },
+		{ "no_group", "there is no such group" },
+		{ "other_domain", "the user is in another domain" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		if (strcmp(ctl_text(entry, "reason"), texts[i][0]) == 0)
+			return texts[i][1];
+	return ctl_text(entry, "reason");
+}
+
+static void print_row(const char *sign, const char *who, const char *rights,
+		      const char *verdict, const char *reason)
+{
+	printf("  %s%-*s  %-12s  %s: %s\n", sign, 24 - (int)strlen(sign), who,
+	       rights, verdict, reason);
+}
+
+static void print_entries(const json_t *mailbox)
+{
+	const json_t *acl = json_object_get(mailbox, "acl");
+
+	printf("ACL:%s\n", json_array_size(acl) == 0 ? "         empty" : "");
+	for (size_t i = 0; i < json_array_size(acl); i++) {
+		const json_t *entry = json_array_get(acl, i);
+		bool negative = is_true(entry, "negative");
+		const char *verdict = negative ? "denied" : "granted";
+
+		print_row(negative ? "-" : "", ctl_text(entry, "identifier"),
+			  ctl_text(entry, "rights"),
+			  is_true(entry, "applies") ? verdict : "ignored",
+			  reason_text(entry));
+	}
+	if (*ctl_text(mailbox, "owner_rights"))
+		print_row("", "(owner)", ctl_text(mailbox, "owner_rights"),
+			  "granted", "whatever the ACL says");
+	if (*ctl_text(mailbox, "admin_rights"))
+		print_row("", "(administrator)",
+			  ctl_text(mailbox, "admin_rights"), "granted",
+			  "whatever the ACL says");
+}
+
+static void print_abilities(const char *label, const char *rights, bool held)
+{
+	static const char *const abilities[] = {
+		"l list",
+		"r read",
+		"s mark as seen",
+		"w set flags",
+		"i add messages",
+		"p post",
+		"k create folders",
+		"x delete the folder",
+		"t delete messages",
+		"e expunge",
+		"a change the ACL",
+	};
+	size_t count = 0;
+
+	for (size_t i = 0; i < ARRAY_LEN(abilities); i++) {
+		if ((strchr(rights, abilities[i][0]) != NULL) != held)
+			continue;
+		if (count++ == 0)
+			printf(LABEL, label);
+		else
+			printf(", ");
+		printf("%s (%c)", abilities[i] + 2, abilities[i][0]);
+	}
+	if (count > 0)
+		printf("\n");
+}
+
+static void print_mailbox(const json_t *mailbox)
+{
+	const char *rights = ctl_text(mailbox, "rights");
+	const char *folder = ctl_text(mailbox, "folder");
+
+	printf("\n" LABEL "%s\n", "mailbox:", ctl_text(mailbox, "name"));
+	printf(LABEL "%s\n", "seen as:",
+	       *folder ? folder
+		       : "nothing: this user's namespace lacks its domain");
+	printf(LABEL, "stored in:");
+	if (is_number(mailbox, "group"))
+		print_group(mailbox);
+	else if (*ctl_text(mailbox, "backend"))
+		printf("backend %s, which checks the rights again\n",
+		       ctl_text(mailbox, "backend"));
+	else
+		printf("%s, which is not in `murderctl backend list`\n",
+		       ctl_text(mailbox, "location"));
+	if (is_true(mailbox, "quarantined"))
+		printf(LABEL "in quarantine: no user sees it\n", "state:");
+	print_entries(mailbox);
+	printf(LABEL "%s\n", "rights:", *rights ? rights : "none");
+	print_abilities("may:", rights, true);
+	if (*rights)
+		print_abilities("may not:", rights, false);
+}
+
+void ctl_print_explanation(const json_t *result)
+{
+	const json_t *alias = json_object_get(result, "alias");
+	const json_t *user = json_object_get(result, "user");
+	const json_t *mailbox = json_object_get(result, "mailbox");
+
+	if (alias) {
+		printf(LABEL "%s\n", "alias:", ctl_text(alias, "name"));
+		print_list_line("delivers to:", alias, "users");
+	} else if (user) {
+		print_identity(user);
+	} else {
+		printf("This cluster has no such user; logins and mail go to "
+		       "backend %s.\n",
+		       ctl_text(result, "backend"));
+	}
+	if (mailbox)
+		print_mailbox(mailbox);
+}

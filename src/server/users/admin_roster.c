@@ -1,0 +1,365 @@
+/*
+ * alias, acl-group and domain: add, remove, list; domain grant and revoke.
+ *
+ * All users of a request are looked up before anything is proposed. A long list
+ * takes several commands; after a failure, repeating the request is safe.
+ */
+#include "base/mem.h"
+#include "cluster/access/domains.h"
+#include "cluster/access/roster_name.h"
+#include "cluster/directory/people.h"
+#include "node/core/user_names.h"
+#include "server/admin/admin_call.h"
+#include "server/users/user_report.h"
+
+struct edit {
+	enum roster_kind kind;
+	bool add;
+	struct buf name;
+	struct buf users; /* a list of people.h */
+	size_t proposed;  /* bytes of it */
+	struct buf why;
+	const char *warning;
+};
+
+static void edit_fini(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+
+	buf_fini(&edit->name);
+	buf_fini(&edit->users);
+	buf_fini(&edit->why);
+	mem_free(edit);
+}
+
+/* False: the call has failed. */
+static bool prepare_name(struct admin_call *call, enum roster_kind kind,
+			 struct buf *name)
+{
+	struct buf why = { 0 };
+	struct slice typed;
+	enum err err;
+
+	if (!admin_text(call, "name", &typed))
+		return false;
+	err = roster_name_prepare(kind, typed, name, &why);
+	if (err)
+		admin_fail(call, err, "the %s name \"%.*s\" %s",
+			   roster_kind_name(kind), SLICE_FMT(typed),
+			   buf_cstr(&why));
+	buf_fini(&why);
+	return !err;
+}
+
+static void begin(struct admin_call *call, enum roster_kind kind, bool add,
+		  admin_step *next)
+{
+	struct edit *edit = mem_zalloc(1, sizeof(*edit));
+
+	edit->kind = kind;
+	edit->add = add;
+	call->state = edit;
+	call->fini = edit_fini;
+	if (admin_all_know(call, DIRECTORY_ROSTER_EDIT) &&
+	    prepare_name(call, kind, &edit->name))
+		admin_read_index(call, 0, next);
+}
+
+/* ---- members ---- */
+
+static enum err check_member(struct edit *edit, struct store_txn *txn,
+			     struct slice user)
+{
+	struct slice name = buf_slice(&edit->name);
+
+	if (edit->add || roster_sources(txn, edit->kind, name, user))
+		return ERR_NONE;
+	buf_printf(&edit->why, "user \"%.*s\" is not %s %s \"%.*s\"",
+		   SLICE_FMT(user),
+		   edit->kind == ROSTER_DOMAIN ? "an administrator of" : "in",
+		   roster_kind_name(edit->kind), SLICE_FMT(name));
+	return ERR_NOTFOUND;
+}
+
+static enum err add_user(struct admin_call *call, struct store_txn *txn,
+			 struct slice typed)
+{
+	struct edit *edit = call->state;
+	struct directory_user user;
+
+	if (!user_names_resolve(call->node->settings, txn, typed, &user)) {
+		buf_printf(&edit->why, "user \"%.*s\" does not exist%s",
+			   SLICE_FMT(typed),
+			   edit->kind == ROSTER_ALIAS && edit->add
+				   ? "; an alias delivers only to users of "
+				     "this cluster"
+				   : "");
+		return ERR_NOTFOUND;
+	}
+	people_list_add(&edit->users, user.name);
+	return check_member(edit, txn, user.name);
+}
+
+static void add_all_members(struct edit *edit, struct store_txn *txn)
+{
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	roster_walk_members(&walk, txn, edit->kind, buf_slice(&edit->name));
+	while (roster_next(&walk, &entry))
+		people_list_add(&edit->users, entry.user);
+	directory_walk_end(&walk);
+}
+
+static enum err check_roster(struct admin_call *call, struct store_txn *txn)
+{
+	struct edit *edit = call->state;
+	struct slice name = buf_slice(&edit->name);
+	struct directory_user user;
+
+	if (edit->kind == ROSTER_DOMAIN
+		    ? !directory_domain_is_added(txn, name)
+		    : !edit->add && !roster_exists(txn, edit->kind, name)) {
+		buf_printf(&edit->why, "%s \"%.*s\" does not exist%s",
+			   roster_kind_name(edit->kind), SLICE_FMT(name),
+			   edit->add ? "; run `murderctl domain add` first"
+				     : "");
+		return ERR_NOTFOUND;
+	}
+	if (edit->kind == ROSTER_ALIAS && edit->add &&
+	    user_names_resolve(call->node->settings, txn, name, &user)) {
+		buf_printf(&edit->why,
+			   "\"%.*s\" is a user, so it cannot be an alias",
+			   SLICE_FMT(user.name));
+		return ERR_EXISTS;
+	}
+	return ERR_NONE;
+}
+
+static enum err collect(struct admin_call *call, struct store_txn *txn)
+{
+	const json_t *users = json_object_get(call->args, "users");
+	struct edit *edit = call->state;
+	enum err err = check_roster(call, txn);
+
+	for (size_t i = 0; !err && i < json_array_size(users); i++) {
+		const char *typed = json_string_value(json_array_get(users, i));
+
+		err = add_user(call, txn, slice_str(typed ? typed : ""));
+	}
+	if (!err && !edit->add && json_array_size(users) == 0)
+		add_all_members(edit, txn);
+	return err;
+}
+
+static const char *explain_refusal(enum err err)
+{
+	return err == ERR_LIMIT
+		       ? "an alias has at most 100 users, a domain 100 "
+			 "administrators, and a user 500 aliases and "
+			 "500 groups"
+		       : NULL;
+}
+
+_Static_assert(ROSTER_MEMBERS_MAX == 100 && ROSTERS_OF_USER_MAX == 500,
+	       "explain_refusal names the limits");
+
+static void propose_next(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+	struct slice rest = slice_from(buf_slice(&edit->users), edit->proposed);
+	struct directory_roster_edit command = {
+		.kind = edit->kind,
+		.name = buf_slice(&edit->name),
+		.add = edit->add,
+		.users = rest,
+	};
+
+	if (rest.len == 0) {
+		admin_ok(call, NULL);
+		return;
+	}
+	for (unsigned i = 0; i < PEOPLE_LIST_MAX; i++)
+		(void)slice_cut(&rest, 0);
+	command.users.len -= rest.len;
+	edit->proposed += command.users.len;
+	call->explain = explain_refusal;
+	admin_propose(call, 0, DIRECTORY_ROSTER_EDIT,
+		      directory_roster_edit_encode(&command, admin_body(call)),
+		      roster_kind_name(edit->kind), propose_next);
+}
+
+static void edit_members(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+	struct store_txn *txn;
+	enum err err;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	err = collect(call, txn);
+	if (!admin_read_end(call, &txn))
+		return;
+	if (err)
+		admin_fail(call, err, "%s", buf_cstr(&edit->why));
+	else
+		propose_next(call);
+}
+
+void admin_alias_add(struct admin_call *call)
+{
+	begin(call, ROSTER_ALIAS, true, edit_members);
+}
+
+void admin_alias_remove(struct admin_call *call)
+{
+	begin(call, ROSTER_ALIAS, false, edit_members);
+}
+
+void admin_acl_group_add(struct admin_call *call)
+{
+	begin(call, ROSTER_GROUP, true, edit_members);
+}
+
+void admin_acl_group_remove(struct admin_call *call)
+{
+	begin(call, ROSTER_GROUP, false, edit_members);
+}
+
+void admin_domain_grant(struct admin_call *call)
+{
+	begin(call, ROSTER_DOMAIN, true, edit_members);
+}
+
+void admin_domain_revoke(struct admin_call *call)
+{
+	begin(call, ROSTER_DOMAIN, false, edit_members);
+}
+
+/* ---- domains ---- */
+
+static void domain_was_set(struct admin_call *call)
+{
+	const struct edit *edit = call->state;
+
+	admin_ok(call, json_pack("{s:s*}", "warning", edit->warning));
+}
+
+static void set_domain(struct admin_call *call)
+{
+	struct edit *edit = call->state;
+	const struct directory_domain_set command = { buf_slice(&edit->name),
+						      edit->add };
+	struct store_txn *txn;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	if (!edit->add && domain_is_in_use(txn, command.name))
+		edit->warning = "the domain still has users or aliases; they "
+				"stay, and are no longer separate from other "
+				"domains";
+	store_end(&txn);
+	admin_propose(call, 0, DIRECTORY_DOMAIN_SET,
+		      directory_domain_set_encode(&command, admin_body(call)),
+		      "domain", domain_was_set);
+}
+
+void admin_domain_add(struct admin_call *call)
+{
+	begin(call, ROSTER_DOMAIN, true, set_domain);
+}
+
+void admin_domain_remove(struct admin_call *call)
+{
+	begin(call, ROSTER_DOMAIN, false, set_domain);
+}
+
+/* ---- lists ---- */
+
+static void list_rosters(const struct admin_call *call, struct store_txn *txn,
+			 enum roster_kind kind, json_t *items)
+{
+	struct slice only = admin_text_or_none(call, "name");
+	struct slice name = SLICE_NONE;
+	struct directory_walk walk;
+	struct roster_entry entry;
+	json_t *users = NULL;
+
+	if (only.len > 0)
+		roster_walk_members(&walk, txn, kind, only);
+	else
+		roster_walk(&walk, txn, kind, NULL);
+	while (roster_next(&walk, &entry)) {
+		if (!slice_eq(entry.name, name)) {
+			users = json_array();
+			json_array_append_new(
+				items, json_pack("{s:o, s:o}", "name",
+						 admin_string(entry.name),
+						 "users", users));
+		}
+		name = entry.name;
+		json_array_append_new(users, admin_string(entry.user));
+	}
+	directory_walk_end(&walk);
+}
+
+static void list_aliases(struct admin_call *call, struct store_txn *txn,
+			 json_t *items)
+{
+	list_rosters(call, txn, ROSTER_ALIAS, items);
+}
+
+static void list_groups(struct admin_call *call, struct store_txn *txn,
+			json_t *items)
+{
+	list_rosters(call, txn, ROSTER_GROUP, items);
+}
+
+static void list_domains(struct admin_call *call unused_arg,
+			 struct store_txn *txn, json_t *items)
+{
+	struct directory_walk domains;
+	struct slice name;
+
+	directory_domain_walk(&domains, txn, SLICE_NONE);
+	while (directory_domain_next(&domains, &name))
+		json_array_append_new(
+			items, json_pack("{s:o, s:o}", "name",
+					 admin_string(name), "administrators",
+					 user_report_members(txn, ROSTER_DOMAIN,
+							     name)));
+	directory_walk_end(&domains);
+}
+
+/* Gives the argument "name", if any, its stored form. */
+static bool prepare_filter(struct admin_call *call, enum roster_kind kind)
+{
+	struct buf name = { 0 };
+	bool good;
+
+	if (!admin_text_or_none(call, "name").data)
+		return true;
+	good = prepare_name(call, kind, &name);
+	if (good)
+		json_object_set_new(call->args, "name",
+				    admin_string(buf_slice(&name)));
+	buf_fini(&name);
+	return good;
+}
+
+void admin_alias_list(struct admin_call *call)
+{
+	if (prepare_filter(call, ROSTER_ALIAS))
+		admin_list(call, "aliases", list_aliases);
+}
+
+void admin_acl_group_list(struct admin_call *call)
+{
+	if (prepare_filter(call, ROSTER_GROUP))
+		admin_list(call, "groups", list_groups);
+}
+
+void admin_domain_list(struct admin_call *call)
+{
+	admin_list(call, "domains", list_domains);
+}

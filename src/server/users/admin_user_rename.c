@@ -1,0 +1,121 @@
+/*
+ * user rename. With "alias", a second command makes the old name an alias.
+ */
+#include "cluster/access/roster_name.h"
+#include "cluster/access/user_rename.h"
+#include "cluster/directory/user_lookup.h"
+#include "node/core/user_names.h"
+#include "server/admin/admin_user_name.h"
+
+static bool wants_alias(const struct admin_call *call)
+{
+	return admin_text_or_none(call, "alias").len > 0;
+}
+
+static bool keeps_address(const struct admin_call *call)
+{
+	return user_names_are_alike(
+		admin_text_or_none(call, "name"),
+		admin_text_or_none(call, "to"),
+		user_names_default_domain(call->node->settings));
+}
+
+static void done(struct admin_call *call)
+{
+	bool bounces = !wants_alias(call) && !keeps_address(call);
+
+	admin_ok(call,
+		 json_pack("{s:O, s:s*}", "name",
+			   json_object_get(call->args, "to"), "warning",
+			   bounces ? "mail to the old name no longer reaches "
+				     "the user; see `murderctl alias add`"
+				   : NULL));
+}
+
+static void renamed(struct admin_call *call)
+{
+	struct directory_roster_edit command = {
+		.kind = ROSTER_ALIAS,
+		.name = admin_text_or_none(call, "alias"),
+		.add = true,
+	};
+	struct buf users = { 0 };
+	enum err err;
+
+	if (!wants_alias(call) || keeps_address(call)) {
+		done(call);
+		return;
+	}
+	people_list_add(&users, admin_text_or_none(call, "to"));
+	command.users = buf_slice(&users);
+	err = directory_roster_edit_encode(&command, admin_body(call));
+	buf_fini(&users);
+	call->explain = NULL;
+	admin_propose(call, 0, DIRECTORY_ROSTER_EDIT, err,
+		      "the user was renamed, but the alias failed:", done);
+}
+
+/* Gives the arguments "to" and "alias" their stored forms, or appends why not.
+ */
+static enum err prepare_names(struct admin_call *call, struct buf *why)
+{
+	struct buf stored = { 0 };
+	enum err err;
+
+	buf_add_str(why, "the new name ");
+	err = admin_user_name_prepare(admin_text_or_none(call, "to"), &stored,
+				      why);
+	if (!err)
+		json_object_set_new(call->args, "to",
+				    admin_string(buf_slice(&stored)));
+	if (!err && wants_alias(call)) {
+		buf_clear(&stored);
+		buf_clear(why);
+		buf_add_str(why, "the old name cannot be an alias: it ");
+		err = roster_name_prepare(ROSTER_ALIAS,
+					  admin_text_or_none(call, "name"),
+					  &stored, why);
+		json_object_set_new(call->args, "alias",
+				    admin_string(buf_slice(&stored)));
+	}
+	buf_fini(&stored);
+	return err;
+}
+
+static void propose(struct admin_call *call)
+{
+	struct directory_user user;
+	struct store_txn *txn;
+	enum err err = ERR_NOTFOUND;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	if (directory_user_find(txn, admin_text_or_none(call, "name"), &user))
+		err = user_rename_encode(
+			txn, &user, admin_text_or_none(call, "to"),
+			user_names_default_domain(call->node->settings),
+			admin_body(call));
+	if (!admin_read_end(call, &txn))
+		return;
+	call->explain = user_rename_refusal;
+	admin_propose(call, 0, DIRECTORY_USER_RENAME, err, "user rename",
+		      renamed);
+}
+
+static void rename_named(struct admin_call *call)
+{
+	struct buf why = { 0 };
+	enum err err = prepare_names(call, &why);
+
+	if (err)
+		admin_fail(call, err, "%s", buf_cstr(&why));
+	else
+		propose(call);
+	buf_fini(&why);
+}
+
+void admin_user_rename(struct admin_call *call)
+{
+	if (admin_all_know(call, DIRECTORY_USER_RENAME))
+		admin_user_name_find(call, rename_named);
+}

@@ -1,0 +1,288 @@
+#!/usr/bin/env python3
+"""Users are shown, disabled, renamed and removed; domains are separate;
+administrators manage both over IMAP."""
+
+import os
+import pty
+import re
+import subprocess
+
+import cluster
+import murder
+from login_client import Client, await_events
+from murder import PASSWORD
+from users_site import (Session, add_administrator, add_users, await_true,
+                        counts, deliver, refused)
+
+test = murder.Tests()
+
+
+def notes(node):
+    return node.ctl_text("log", "dump").count("LOGINS_NOTE")
+
+
+def last_login(node, user):
+    return node.ctl("user", "show", user)["last_login"]
+
+
+@test
+def show_has_the_size_and_many_logins_cost_one_write():
+    with murder.Node() as node:
+        add_users(node, "jane", "bob")
+        deliver(node, 1, "jane")
+        shown = node.ctl("user", "show", "JANE")
+        assert (shown["name"], shown["messages"], shown["last_login"],
+                shown["nodes"]) == ("jane", 1, None, ["n1"])
+        size = Session(node, "jane").ok("STATUS INBOX (SIZE)")
+        assert "SIZE %d)" % shown["bytes"] in size
+        await_true(lambda: last_login(node, "jane"))
+        for _ in range(5):
+            Session(node, "jane")
+        Session(node, "bob")
+        await_true(lambda: last_login(node, "bob"))
+        assert notes(node) == 2
+        assert node.ctl_text("log", "dump").count('"users":["jane"]') == 1
+        assert re.search(r"last login: +20\d\d-",
+                         node.ctl_text("user", "show", "jane"))
+        refused(node, "does not exist", "user", "show", "nobody")
+
+
+@test
+def disabling_and_renaming_end_sessions_on_every_node():
+    with cluster.Cluster(3) as nodes:
+        nodes.user("jane")
+        sessions = [Session(node, "jane") for node in nodes.nodes]
+        nodes[1].ctl("user", "set", "jane", "--disable")
+        for session in sessions:
+            assert "the account was disabled" in session.rest(60)
+        assert Client(nodes[2]).login("jane", PASSWORD % "jane")[:2] == "NO"
+        assert deliver(nodes[0], 1, "jane") == [550]
+        nodes[2].ctl("user", "set", "jane", "--enable")
+        assert deliver(nodes[0], 1, "jane") == [250]
+
+        sessions = [Session(node, "jane") for node in nodes.nodes]
+        nodes[2].ctl("user", "rename", "jane", "kim")
+        for session in sessions:
+            assert "the user was renamed" in session.rest(60)
+        for node in nodes.nodes:
+            assert node.ctl("user", "show", "kim")["messages"] == 1
+            assert Session(node, "kim", PASSWORD % "jane").count() == 1
+            node.verify()
+
+
+@test
+def all_that_a_user_has_follows_a_rename():
+    new = "jane.doe@example.org"
+    with murder.Node() as node:
+        add_users(node, "bob")
+        bob = Session(node, "bob")
+        bob.ok("CREATE Notes")
+        bob.ok("SETACL Notes JANE lr")
+        add_users(node, "jane", "janet")
+        jane = Session(node, "jane")
+        for command in ("CREATE Sent (USE (\\Sent))", "CREATE Old",
+                        "SUBSCRIBE Sent", "SETACL Sent bob lr",
+                        'SUBSCRIBE "Other Users/bob/Notes"'):
+            jane.ok(command)
+        bob.ok('SUBSCRIBE "Other Users/jane/Sent"')
+        deliver(node, 1, "jane", "jane+Sent", "jane+Old")
+        for command in ("SELECT INBOX", "STORE 1 +FLAGS (\\Seen)", "UNSELECT",
+                        "DELETE Old"):
+            jane.ok(command)
+        status = "STATUS INBOX (UIDVALIDITY UIDNEXT UNSEEN MAILBOXID)"
+        before = jane.ok(status)
+        node.ctl("alias", "add", "info", "jane")
+        node.ctl("acl-group", "add", "staff", "jane")
+        node.ctl("user", "set", "jane", "--proxy")
+
+        refused(node, "already has the new name", "user", "rename", "jane",
+                "Janet")
+        refused(node, "contains '/'", "user", "rename", "jane", "a/b")
+        node.ctl("user", "rename", "jane", new, "--keep-address")
+
+        jane = Session(node, new, PASSWORD % "jane")
+        assert jane.ok(status) == before
+        assert "\\Sent" in jane.ok('LIST "" Sent')
+        assert "Sent" in jane.names(command="LSUB")
+        assert "Other Users/%s/Sent" % new in bob.names(command="LSUB")
+        assert bob.count("Other Users/%s/Sent" % new) == 1
+        assert bob.ok("GETACL Notes").endswith(" %s lr" % new)
+        shown = node.ctl("user", "show", new)
+        assert (shown["aliases"], shown["acl_groups"], shown["proxy"],
+                shown["former_name"]) == (["info", "jane"], ["staff"], True,
+                                          "jane")
+        assert deliver(node, 2, "jane@example.net") == [250]
+        assert jane.count() == 2
+        node.ctl("mailbox", "undelete", "--user", new, "Old")
+        assert jane.count("Old") == 1
+
+        node.user("jane")
+        assert Session(node, "jane").names() == ["INBOX"]
+        node.ctl("user", "rename", "janet", "Janet")
+        node.verify()
+
+
+def at_terminal(node, typed, *words):
+    """The exit status of murderctl, and what it has asked."""
+    ours, its = pty.openpty()
+    os.write(ours, typed.encode())
+    status = subprocess.run(
+        [os.path.join(murder.BUILD, "murderctl"), "--data", node.data, *words],
+        stdin=its, stderr=its, timeout=120, check=False).returncode
+    os.write(its, b"\n")
+    shown = os.read(ours, 4096).decode()
+    os.close(ours)
+    os.close(its)
+    return status, shown
+
+
+@test
+def remove_asks_at_a_terminal():
+    with murder.Node() as node:
+        add_users(node, "jane", "bob")
+        deliver(node, 1, "jane")
+        assert at_terminal(node, "\n", "user", "remove", "jane")[0] == 1
+        assert counts(node, "jane") == [1]
+        status, shown = at_terminal(node, "y\n", "user", "remove", "jane")
+        assert status == 0 and "Remove user jane with 1 message (" in shown
+        assert at_terminal(node, "", "user", "remove", "bob", "--yes")[0] == 0
+        assert node.ctl("user", "list")["users"] == []
+
+
+@test
+def an_added_domain_is_separate_unless_rights_are_granted():
+    with murder.Node() as node:
+        add_users(node, "ann@a.org", "bob@a.org", "eve@b.org", "bob")
+        ann, bob, eve, bare = (Session(node, user) for user in (
+            "ann@a.org", "bob@a.org", "eve@b.org", "bob"))
+        ann.ok("SETACL INBOX anyone lr")
+        eve.ok("SETACL INBOX anyone lr")
+        assert "Other Users/ann@a.org" in eve.names()
+        assert "Other Users/eve@b.org" in ann.names()
+        node.user("carl")
+        assert deliver(node, 1, "carl@a.org") == [250]
+
+        node.ctl("domain", "add", "A.org")
+        assert eve.names() == ann.names() == ["INBOX"]
+        eve.no('SELECT "Other Users/ann@a.org"', "NONEXISTENT")
+        assert bob.names() == ["INBOX", "Other Users/ann"]
+        assert bare.names() == ["INBOX", "Other Users/eve@b.org"]
+        assert deliver(node, 2, "carl@a.org", "carl@b.org") == [550, 250]
+        assert "the user is in another domain" in node.ctl_text(
+            "explain", "eve@b.org", "user/ann@a.org")
+
+        ann.ok("SETACL INBOX eve@b.org lr")
+        assert eve.count("Other Users/ann@a.org") == 0
+        ann.ok("SETACL INBOX bob i")
+        assert bob.rights("Other Users/ann") == "lri"
+        bare.no('MYRIGHTS "Other Users/ann@a.org"')
+
+        refused(node, "already exists", "domain", "add", "a.org")
+        assert "still has users" in node.ctl("domain", "remove",
+                                             "a.org")["warning"]
+        assert "Other Users/eve@b.org" in ann.names()
+
+
+@test
+def an_administrator_manages_mailboxes_but_does_not_read_them():
+    with murder.Node() as node:
+        add_users(node, "jane", "bob@a.org")
+        add_administrator(node, "root")
+        root = Session(node, "root")
+        assert root.ok("NAMESPACE") == (
+            '* NAMESPACE NIL (("user/" "/")) (("" "/"))')
+        for name in ("user/jane/Lists", "user/bob/Sent@a.org", "news",
+                     "user/kim"):
+            root.ok("CREATE " + name)
+        assert root.names() == [
+            "news", "user/bob/Sent@a.org", "user/bob@a.org", "user/jane",
+            "user/jane/Lists", "user/kim"]
+        assert root.names("user/%") == ["user/bob@a.org", "user/jane",
+                                        "user/kim"]
+        assert root.names("%") == ["news", "user"]
+        assert "\\HasChildren" in root.ok('LIST "" user/bob@a.org')
+        root.no("SELECT user/jane", "NOPERM")
+        root.ok("SETACL user/jane root lr")
+        root.ok("EXAMINE user/jane")
+
+        assert Client(node).login("kim", "x").startswith("NO")
+        root.no("CREATE user/KIM", "ALREADYEXISTS")
+        root.no("CREATE user/anyone", "reserved")
+        root.no("RENAME user/kim user/jane", "ALREADYEXISTS")
+        root.ok("RENAME user/kim user/lee@a.org")
+        assert deliver(node, 1, "lee@a.org", "kim") == [250, 550]
+        root.ok("DELETE user/lee@a.org")
+        refused(node, "does not exist", "user", "show", "lee@a.org")
+        await_events(node, 1, event="user_remove", user="lee@a.org", by="root")
+
+        node.ctl("user", "set", "root", "--no-admin")
+        assert root.names() == ["user/jane"]
+        root.no("CREATE user/max")
+        root.no("DELETE user/jane/Lists")
+        node.verify()
+
+
+@test
+def an_administrator_with_an_inbox_keeps_it():
+    for settings in ("", "namespace = { altnamespace = false; };"):
+        with murder.Node(settings=settings) as node:
+            add_users(node, "jane", "boss")
+            node.ctl("user", "set", "boss", "--admin")
+            boss = Session(node, "boss")
+            boss.ok("CREATE user/jane/Lists")
+            assert boss.names() == ["INBOX"]
+            assert boss.names("user/j*") == ["user/jane", "user/jane/Lists"]
+            boss.no("DELETE INBOX", "CANNOT")
+            boss.no("DELETE user/boss", "CANNOT")
+            boss.ok("RENAME user/jane user/kim")
+            assert node.ctl("user", "show", "kim")["mailboxes"] == 2
+
+
+@test
+def the_administrator_of_a_domain_stays_inside_it():
+    with murder.Node() as node:
+        add_users(node, "ann@a.org", "eve@b.org", "root@a.org", "bare")
+        node.ctl("user", "set", "root@a.org", "--admin")
+        refused(node, "domain add", "domain", "grant", "a.org", "ann@a.org")
+        node.ctl("domain", "add", "a.org")
+        add_administrator(node, "boss@a.org", "a.org")
+        password = PASSWORD % "boss@a.org"
+        boss = Session(node, "boss@a.org")
+        boss.ok("CREATE news")
+        boss.ok("SETACL news anyone lr")
+        boss.ok("CREATE user/kim")
+        assert boss.names() == ["news", "user/ann", "user/kim", "user/root"]
+        assert "Shared Folders/news" in Session(node, "ann@a.org").names()
+        node.ctl("user", "show", "kim@a.org")
+        for command in ("GETACL user/eve@b.org", "CREATE user/max@b.org",
+                        "CREATE news@b.org", "DELETE user/eve@b.org",
+                        "RENAME user/kim user/kim@b.org", "DELETE user/root",
+                        "RENAME user/root user/x", "GETACL user/bare"):
+            boss.no(command)
+        for target in ("eve@b.org", "root@a.org", "bare"):
+            assert Client(node).login(target + "*boss@a.org",
+                                      password).startswith("NO")
+        acting = Session(node, "ann@a.org*boss@a.org", password)
+        node.ctl("domain", "revoke", "a.org", "boss@a.org")
+        assert "revoked" in acting.rest(60)
+        boss.no("GETACL user/ann")
+        node.verify()
+
+
+@test
+def the_commands_wait_for_the_feature_level():
+    if not murder.has_faults():
+        return
+    with murder.Node(env={"MURDER_TUNE": "feature_level=6"}) as node:
+        add_users(node, "jane")
+        add_administrator(node, "root")
+        for command in (("alias", "add", "a", "jane"), ("domain", "add", "a"),
+                        ("acl-group", "add", "a", "jane"),
+                        ("user", "rename", "jane", "kim")):
+            refused(node, "older release", *command)
+        Session(node, "root").no("RENAME user/jane user/kim", "older release")
+        assert node.ctl("user", "show", "jane")["messages"] == 0
+        node.ctl("user", "set", "jane", "--disable")
+
+
+test.run()
