@@ -84,9 +84,28 @@ def a_folder_that_the_reader_cannot_see_is_not_left_behind():
     for folder in ("desk@example.info", "desk/secret@example.info"):
         site.second.admin("CREATE", folder)
     site.second.admin("DELETEACL", "desk/secret@example.info", "anyone")
-    refused("shows only 1 of its 2 folders", "desk@example.info", "--user", name)
+    refused("shows only 1 of its 2 folders", "desk@example.info", "--user",
+            name)
     site.second.admin("SETACL", "desk/secret@example.info", name, "lr")
     migrate("shared", "desk@example.info", "--user", name)
+
+
+@test
+def anyone_means_the_users_of_an_added_domain():
+    owner, friend, stranger = (site.login(site.user(name, site.first))
+                               for name in ("kim@one.test", "lee@one.test",
+                                            "lee@two.test"))
+    owner.ok("SETACL INBOX anyone lr")
+    answer = site.node.ctl("migrate", "user", "kim@one.test", "--dry-run")
+    assert "murderctl domain add one.test" in str(answer), answer
+    site.node.ctl("domain", "add", "one.test")
+    for _ in ("on Cyrus", "here"):
+        friend.ok('EXAMINE "Other Users/kim"')
+        assert set(stranger.listed()) == {"INBOX"}
+        stranger.no("NONEXISTENT", 'EXAMINE "Other Users/kim@one.test"')
+        answer = site.node.ctl("migrate", "user", "kim@one.test")
+        assert "domain add" not in str(answer), answer
+    site.node.ctl("domain", "remove", "one.test")
 
 
 @test

@@ -4,6 +4,7 @@
  */
 #include "auth/keys.h"
 #include "cluster/directory/name_rules.h"
+#include "cluster/directory/roster.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
 #include "server/migrate/migrator_impl.h"
@@ -414,12 +415,45 @@ static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
 	directory_walk_end(&walk);
 }
 
+static void find_anyone(void *arg, struct slice name unused_arg,
+			struct slice acl)
+{
+	struct search *search = arg;
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry))
+		search->anyone |=
+			!entry.negative &&
+			slice_eq(entry.identifier, SLICE_LIT("anyone"));
+}
+
+/* In Cyrus, "anyone" means the users of the mailbox's domain. */
+static void report_open_domain(struct search *search)
+{
+	struct migrator *migrator = search->migrator;
+	struct slice domain = names_domain(migrator->top);
+
+	/* Other domains cannot name a domain's shared folders. */
+	if (migrator->request.shared || domain.len == 0 ||
+	    directory_domain_is_added(search->txn, domain))
+		return;
+	pull_each_acl(migrator->pull, find_anyone, search);
+	if (search->anyone)
+		migrator_note(migrator, SLICE_NONE,
+			      "folders shared with \"anyone\" are open to all "
+			      "domains until you run `murderctl domain add "
+			      "%.*s`",
+			      SLICE_FMT(domain));
+}
+
 void migrator_report_directory(struct migrator *migrator, struct store_txn *txn)
 {
 	struct search search = { .migrator = migrator, .txn = txn };
 
-	if (migrator->located)
+	if (migrator->located) {
 		report_left_behind(migrator, txn);
-	else if (!migrator->request.shared)
+		report_open_domain(&search);
+	} else if (!migrator->request.shared) {
 		pull_each_acl(migrator->pull, report_sharing, &search);
+	}
 }
