@@ -140,6 +140,7 @@ include $(srcdir)/test/unit/store/local.mk
 include $(srcdir)/test/unit/mail/local.mk
 include $(srcdir)/test/unit/auth/local.mk
 include $(srcdir)/test/unit/lmtp/local.mk
+include $(srcdir)/test/unit/mta/local.mk
 include $(srcdir)/test/unit/peer/local.mk
 include $(srcdir)/test/unit/http/local.mk
 include $(srcdir)/test/unit/imap/local.mk

@@ -22,14 +22,15 @@ bool bucket_waits(struct bucket *bucket, struct bucket_taker *taker,
 {
 	uint64_t now_ns = clock_mono_ms(bucket->timers->clock) * MS_NS;
 	uint64_t from_ns = bucket->due_ns > now_ns ? bucket->due_ns : now_ns;
+	/* Another thread may store a new one. */
+	uint64_t rate = __atomic_load_n(&bucket->rate, __ATOMIC_RELAXED);
 
 	MUST(octets <= ASK_MAX);
 	if (timer_is_set(&taker->timer))
 		return true;
-	if (bucket->rate == 0 || octets <= taker->granted)
+	if (rate == 0 || octets <= taker->granted)
 		return false;
-	bucket->due_ns =
-		from_ns + (octets - taker->granted) * SECOND_NS / bucket->rate;
+	bucket->due_ns = from_ns + (octets - taker->granted) * SECOND_NS / rate;
 	taker->granted = octets;
 	if (from_ns <= now_ns + BURST_NS)
 		return false;

@@ -126,7 +126,7 @@ const struct config_row config_schema[] = {
 	{ "store.scrub", CONFIG_DURATION, RESTART(scrub_ms), "1h", "365d" },
 	{ "store.keep_deleted", CONFIG_DURATION, LIVE(keep_deleted_ms), "0s",
 	  "365d" },
-	{ "store.import_rate", CONFIG_SIZE, RESTART(import_rate), "0", "16T" },
+	{ "store.import_rate", CONFIG_SIZE, LIVE(import_rate), "0", "16T" },
 	{ "mail_groups", CONFIG_COUNT, RESTART(mail_groups), "1", "1023" },
 	{ "log_level", CONFIG_LEVEL, LIVE(log_level), NULL, NULL },
 };

@@ -36,6 +36,18 @@ test_fuzz_fuzz_convert_config_SOURCES = test/fuzz/fuzz_convert_config.c
 test_fuzz_fuzz_convert_config_LDADD = $(LIB_SETUP) $(BASE_STACK)
 test_fuzz_fuzz_convert_config_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+# the protocols of MTAs
+
+fuzz_programs += test/fuzz/fuzz_dovecot_auth
+test_fuzz_fuzz_dovecot_auth_SOURCES = test/fuzz/fuzz_dovecot_auth.c
+test_fuzz_fuzz_dovecot_auth_LDADD = $(MTA_STACK)
+test_fuzz_fuzz_dovecot_auth_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_socketmap
+test_fuzz_fuzz_socketmap_SOURCES = test/fuzz/fuzz_socketmap.c
+test_fuzz_fuzz_socketmap_LDADD = $(MTA_STACK)
+test_fuzz_fuzz_socketmap_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # store and raft
 
 fuzz_programs += test/fuzz/fuzz_checkpoint

@@ -119,13 +119,12 @@ class Postfix:
             shutil.copy("/etc/hosts", folder)
             (folder / "host.conf").write_text("multi on\n")
             (folder / "nsswitch.conf").write_text(
-                "passwd: files\ngroup: files\nhosts: files\nservices: files\n")
-            (folder / "services").write_text(
-                f"smtp {self.smtp_port}/tcp\n"
-                f"submission {self.submission_port}/tcp\n")
+                "passwd: files\ngroup: files\nhosts: files\n")
         shared = self.files / "usr/share/postfix"
         shutil.copy(shared / "dynamicmaps.cf", self.config)
-        (self.config / "main.cf").write_text(MAIN + main + "\n")
+        (self.config / "main.cf").write_text(
+            f"{MAIN}known_tcp_ports = smtp={self.smtp_port}, "
+            f"submission={self.submission_port}\n{main}\n")
         (self.config / "master.cf").write_text(
             (shared / "master.cf.dist").read_text() + master + "\n")
         interop.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",

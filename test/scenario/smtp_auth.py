@@ -60,6 +60,8 @@ def every_mechanism_gives_the_stored_name() -> None:
         assert auth.plain("root", target="jane").endswith("permission denied")
         assert auth.plain("jane*root", murder.PASSWORD % "root").startswith(
             "FAIL")
+        node.ctl("user", "set", "jane", "--disable")
+        assert auth.plain("jane").endswith("reason=account is disabled")
 
 
 @test

@@ -289,6 +289,14 @@ void node_run_repair(struct node *node)
 			  repair_run);
 }
 
+static void on_reloaded(void *arg, const struct node_event *event unused_arg)
+{
+	struct node *node = arg;
+
+	__atomic_store_n(&node->import_bucket.rate, node->settings->import_rate,
+			 __ATOMIC_RELAXED);
+}
+
 struct courier *node_courier_new(struct node *node)
 {
 	struct io_loop *bulk = peers_bulk_loop(node->peers);
@@ -306,5 +314,6 @@ struct courier *node_courier_new(struct node *node)
 
 	bucket_init(&node->import_bucket, io_loop_timers(bulk),
 		    node->settings->import_rate);
+	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded, node);
 	return courier_new(&config);
 }
