@@ -364,8 +364,9 @@ exact spelling selects that user. Any other spelling selects the lower-case name
 or the older user if neither is lower-case. For such a pair, *user passwd* and
 *user remove* require the exact spelling.
 
-*user add* _name_ [*--no-mailbox*]
-	Create a user with a password and an INBOX.
+*user add* _name_ [*--no-mailbox*] [*--quota* _size_] [*--quota-messages* _n_]
+	Create a user with a password, an INBOX and the *default_folders* of
+	*murderd.conf*(5). The quota options are those of *user set*.
 
 	*--no-mailbox* creates an account without an INBOX, for example for the
 	servers of a murder. Over IMAP it sees only what others share with it. SELECT
@@ -376,8 +377,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 *user passwd* _name_
 	Set a new password and close the user's connections on all nodes.
 
-*user set* _name_ [*--disable* | *--enable*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*]
-	Change where a user's mail is, or the user's privileges. No mail is copied.
+*user set* _name_ [*--disable* | *--enable*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--quota* _size_] [*--quota-messages* _n_]
+	Change where a user's mail is, or the user's quota or privileges. No mail is copied.
 
 	*--disable* closes the user's connections on all nodes. Logins are refused, and
 	so is new mail, with "550 5.2.1". Stored mail is kept. *--enable* undoes it.
@@ -392,6 +393,11 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	*--proxy* and *--admin* let the user log in for other users. *--no-proxy*
 	and *--no-admin* revoke that. An administrator can also manage all mailboxes
 	over IMAP, as _user/NAME_.
+
+	*--quota* limits the total size of the user's mail, and *--quota-messages* the
+	number of messages. _size_ has a unit (K, M, G or T; powers of 1024) and may
+	have a fraction, as in _1.5G_. For either option, _none_ or _0_ is no limit,
+	and _default_ is the value of *quota default*. Needs feature level 7.
 
 *user show* _name_
 	Show a user's state, location, aliases, ACL groups, size and last login. Logins
@@ -426,6 +432,16 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Remove a user with all mailboxes and close the user's connections. The mail
 	stays on disk for *store.keep_deleted*; see *mailbox deleted*. At a terminal
 	the command asks first, unless *--yes* is given.
+
+*quota list* [_name_] [*--over* _percent_]
+	Show the usage and the limits of one user, or of all users with mailboxes in
+	this cluster. *--over* shows only those who have used at least _percent_ of a
+	limit. The exit status is 1 if a user's mail group is unavailable. In JSON,
+	null stands for no limit, or for an unknown usage.
+
+*quota default* [_size_] [*--messages* _n_]
+	Show or set the limits of all users who have none of their own, including
+	existing users. _none_ removes a limit. Needs feature level 7.
 
 *explain* _user_ [_mailbox_]
 	Show where a user is stored. _user_ may also be an alias or a mail address.
@@ -538,6 +554,21 @@ shared mailbox of that name exists.
 	_name_ selects all deleted mailboxes of that name; the INBOX of a removed user
 	includes its folders. *--id* selects one mailbox. *--all* selects all, or with
 	*--user* all of that user.
+
+*unexpunge* [*--user* _name_] [*--mailbox* _name_] [*--since* _time_] [*--id* _ids_] [*--list* | *--purge*]
+	Bring back messages that were expunged within *store.keep_expunged*. They
+	return to their mailboxes with their dates and flags, without \\Deleted, and
+	with new UIDs. The quota does not stop them. Run the command on a node with a
+	replica of the mailbox's group. It is safe to repeat.
+
+	*--user* selects all of a user's folders. *--mailbox* selects one of them, or
+	without *--user* a mailbox by its internal name. *--since* selects by the time
+	of the expunge: an age such as _2h_, or _YYYY-MM-DD_ with an optional
+	_HH:MM_[_:SS_], in local time unless it ends with _Z_. *--id* selects messages
+	of *--mailbox* by the ids that *--list* shows, such as _3,10:20_.
+
+	*--list* describes up to 10,000 messages and changes nothing. *--purge*
+	destroys the messages instead.
 
 *mailbox rename* _name_ _new-name_
 	Rename a mailbox and all mailboxes below it.

@@ -121,6 +121,9 @@ the MTA to send one recipient at a time (Postfix:
 As in Cyrus, the address _+news.local@example.org_ means the shared mailbox
 _news.local_. It takes mail only if _anyone_ has the right _p_ in it.
 
+A message that does not fit in a recipient's quota gets 452 after DATA, or 552 with
+*lmtp.bounce_over_quota*.
+
 An MTA that misses the 250 reply sends the message again. The node replies 250
 without storing a second copy if all of these are true:
 
@@ -370,7 +373,8 @@ AUTH=SCRAM-SHA-256 and -PLUS (7677),
 BINARY (3516), CHILDREN (3348), CONDSTORE and QRESYNC (7162), CREATE-SPECIAL-USE
 and SPECIAL-USE (6154), ENABLE (5161), ESEARCH (4731), ID (2971), IDLE (2177),
 LIST-EXTENDED (5258), LIST-STATUS (5819), LITERAL+ and LITERAL- (7888), MOVE
-(6851), MULTIAPPEND (3502), NAMESPACE (2342), OBJECTID (8474), SASL-IR (4959),
+(6851), MULTIAPPEND (3502), NAMESPACE (2342), OBJECTID (8474), QUOTA with
+QUOTASET and the resources STORAGE and MESSAGE (9208), SASL-IR (4959),
 SEARCHRES (5182), STATUS=SIZE (8438), UIDPLUS (4315), UNSELECT (3691),
 UTF8=ACCEPT (6855), WITHIN (5032).
 

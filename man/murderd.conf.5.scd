@@ -337,6 +337,11 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 	stored again. See DELIVERY in *murderd*(8). Range: "0s" (store every
 	message) to "7d". Default: "7d".
 
+*lmtp.bounce_over_quota*
+	The reply when a message does not fit in the recipient's quota. With false
+	it is 452, and the MTA tries again later. With true it is 552, and the MTA
+	returns the message to its sender. Default: false.
+
 # NAMES
 
 User names, domains and ACL identifiers are case-insensitive. Folder names other
@@ -530,9 +535,15 @@ Limits apply to each node separately. A client over a limit gets
 
 *store.keep_deleted*
 	How long the mail of a deleted mailbox or a removed user stays on disk, so
-	that *murderctl mailbox undelete* can restore it. Expunged messages are
-	not kept. The value on the node that performs the deletion applies. Range: "0s" (keep nothing) to "365d".
+	that *murderctl mailbox undelete* can restore it. The value on the node that
+	performs the deletion applies. Range: "0s" (keep nothing) to "365d".
 	Default: "7d".
+
+*store.keep_expunged*
+	How long expunged messages stay on disk, so that *murderctl unexpunge* can
+	bring them back. They count to no quota, and are destroyed early when a node
+	runs out of space. Use the same value on all nodes. Range: "0s" (keep
+	nothing) to "365d". Default: "0s".
 
 *store.import_rate*
 	Maximum bytes per second that this node fetches from other nodes for

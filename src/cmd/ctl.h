@@ -96,6 +96,9 @@ typedef void ctl_printer(const json_t *result);
 #include "server/admin/admin_commands.def"
 #pragma GCC diagnostic pop
 
+/* The printer of a command that has a runner of its own. */
+ctl_printer ctl_print_unexpunged;
+
 struct ctl_remove_options {
 	bool lose_bodies; /* though messages lose their text */
 	bool list;        /* names their mailboxes; alone: and does no more */

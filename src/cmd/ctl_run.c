@@ -7,6 +7,7 @@
 
 #include "base/digest.h"
 #include "cmd/ctl_command.h"
+#include "cmd/ctl_time.h"
 #include "server/admin/admin_command.h"
 
 static bool has(const struct ctl_invocation *line, enum ctl_option_id id)
@@ -180,6 +181,33 @@ enum ctl_status ctl_run_status(struct ctl *ctl,
 			       const struct ctl_invocation *line)
 {
 	return ctl_status(ctl, has(line, OPT_WATCH));
+}
+
+enum ctl_status ctl_run_unexpunge(struct ctl *ctl,
+				  const struct ctl_invocation *line)
+{
+	const char *since = line->options[OPT_KEPT_SINCE];
+	const char *mailbox = line->options[OPT_KEPT_MAILBOX];
+	enum ctl_status status;
+	uint64_t since_ms = 0;
+	json_t *args;
+
+	if (since && !ctl_time_parse(since, &since_ms)) {
+		fputs("murderctl: --since takes " CTL_TIME_FORMS "\n", stderr);
+		return CTL_USAGE;
+	}
+	/* An unset variable in a script must not select all mailboxes. */
+	if (mailbox && !*mailbox) {
+		fputs("murderctl: --mailbox needs a name\n", stderr);
+		return CTL_USAGE;
+	}
+	status = make_args(line, false, &args);
+	if (status != CTL_DONE)
+		return status;
+	if (since)
+		json_object_set_new(args, "since_ms",
+				    json_integer((json_int_t)since_ms));
+	return send_request(ctl, line->command, args);
 }
 
 enum ctl_status ctl_run_log_dump(struct ctl *ctl,

@@ -35,6 +35,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_print.c \
 	src/cmd/ctl_printable.c \
 	src/cmd/ctl_printable.h \
+	src/cmd/ctl_quota.c \
 	src/cmd/ctl_reconcile.c \
 	src/cmd/ctl_recover.c \
 	src/cmd/ctl_reload.c \
@@ -44,6 +45,9 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_status.c \
 	src/cmd/ctl_suggest.c \
 	src/cmd/ctl_suggest.h \
+	src/cmd/ctl_time.c \
+	src/cmd/ctl_time.h \
+	src/cmd/ctl_unexpunge.c \
 	src/cmd/ctl_user_move.c \
 	src/cmd/ctl_users.c \
 	src/cmd/ctl_visit.c \

@@ -10,7 +10,7 @@
  * (WITHIN), 5161 (ENABLE), 5182 (SEARCHRES), 5258 (LIST-EXTENDED), 5819
  * (LIST-STATUS), 6154 (SPECIAL-USE), 6851 (MOVE), 6855 (UTF8=ACCEPT), 7162
  * (CONDSTORE, QRESYNC), 7889 (APPENDLIMIT), 8438 (STATUS=SIZE), 8474
- * (OBJECTID).
+ * (OBJECTID), 9208 (QUOTA).
  */
 #ifndef IMAP_COMMAND_H
 #define IMAP_COMMAND_H
@@ -100,6 +100,10 @@ enum imap_updates {
 	  SELECTED, LITERALS, UID, EXPUNGE_IF_UID, ABANDON, SELECTED)   \
 	X(GETACL, args_mailbox, session_run_getacl,                     \
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(GETQUOTA, args_mailbox, session_run_getquota,                 \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, MAILBOX)                 \
+	X(GETQUOTAROOT, args_mailbox, session_run_getquota,             \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, MAILBOX)                 \
 	X(ID, args_id, run_id,                                          \
 	  ANY, LITERALS, NO_UID, ALL, FINISH, HERE)                     \
 	X(IDLE, args_none, session_run_idle,                            \
@@ -130,6 +134,8 @@ enum imap_updates {
 	  AUTH, LITERALS, NO_UID, NONE, FINISH, MAILBOX)                \
 	X(SETACL, args_setacl, session_run_setacl,                      \
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(SETQUOTA, imap_grammar_setquota, session_run_setquota,        \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, FLOW)                    \
 	X(STARTTLS, args_none, run_starttls,                            \
 	  NONAUTH, NO_LITERALS, NO_UID, ALL, FINISH, HERE)              \
 	X(STATUS, imap_grammar_status, session_run_status,              \
@@ -338,6 +344,15 @@ struct imap_acl {
 	struct slice rights;     /* SETACL: letters; imap_rights_parse */
 };
 
+struct imap_setquota {
+	struct imap_mailbox root;
+	bool has_storage;
+	uint64_t storage; /* units of 1,024 bytes */
+	bool has_messages;
+	uint64_t messages;
+	bool unknown_resource;
+};
+
 struct imap_command {
 	struct slice tag;
 	enum imap_kind kind;
@@ -354,12 +369,13 @@ struct imap_command {
 		struct imap_id id;
 		struct imap_list list; /* LIST, LSUB */
 		struct imap_login login;
-		/* DELETE SUBSCRIBE UNSUBSCRIBE GETACL MYRIGHTS */
+		/* DELETE (UN)SUBSCRIBE GETACL MYRIGHTS GETQUOTA(ROOT) */
 		struct imap_mailbox mailbox;
 		struct imap_rename rename;
 		struct imap_search_args search;
 		struct imap_select select; /* SELECT, EXAMINE */
 		struct imap_acl acl;       /* SETACL DELETEACL LISTRIGHTS */
+		struct imap_setquota setquota;
 		struct imap_status status;
 		struct imap_store store;
 	};

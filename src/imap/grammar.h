@@ -51,6 +51,8 @@ bool imap_grammar_create(struct imap_scan *scan, struct imap_command *command);
 bool imap_grammar_list(struct imap_scan *scan, struct imap_command *command);
 bool imap_grammar_lsub(struct imap_scan *scan, struct imap_command *command);
 bool imap_grammar_select(struct imap_scan *scan, struct imap_command *command);
+bool imap_grammar_setquota(struct imap_scan *scan,
+			   struct imap_command *command);
 bool imap_grammar_status(struct imap_scan *scan, struct imap_command *command);
 
 /* grammar_fetch.c */

@@ -1,5 +1,6 @@
 /*
- * Commands about mailboxes: SELECT, EXAMINE, CREATE, LIST, LSUB, STATUS.
+ * Commands about mailboxes: SELECT, EXAMINE, CREATE, LIST, LSUB, STATUS,
+ * SETQUOTA.
  */
 #include "imap/grammar.h"
 
@@ -167,6 +168,46 @@ bool imap_grammar_status(struct imap_scan *scan, struct imap_command *command)
 	return imap_scan_sp(scan) &&
 	       imap_scan_mailbox(scan, &command->status.mailbox) &&
 	       status_items(scan, &command->status.items);
+}
+
+/* ---- SETQUOTA (RFC 9208 section 4.1.3) ---- */
+
+static bool quota_resource(struct imap_scan *scan, struct imap_setquota *args)
+{
+	struct slice name;
+	uint64_t limit;
+
+	if (!imap_scan_atom(scan, &name) || !imap_scan_sp(scan) ||
+	    !imap_scan_number(scan, 0, INT64_MAX, &limit))
+		return false;
+	if (slice_eq_nocase(name, SLICE_LIT("STORAGE"))) {
+		args->has_storage = true;
+		args->storage = limit;
+	} else if (slice_eq_nocase(name, SLICE_LIT("MESSAGE"))) {
+		args->has_messages = true;
+		args->messages = limit;
+	} else {
+		args->unknown_resource = true;
+	}
+	return true;
+}
+
+bool imap_grammar_setquota(struct imap_scan *scan, struct imap_command *command)
+{
+	struct imap_setquota *args = &command->setquota;
+	bool more;
+
+	if (!imap_scan_sp(scan) || !imap_scan_mailbox(scan, &args->root) ||
+	    !imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
+		return false;
+	for (bool first = true;; first = false) {
+		if (!imap_scan_list_next(scan, first, &more))
+			return false;
+		if (!more)
+			return true;
+		if (!quota_resource(scan, args))
+			return false;
+	}
 }
 
 /* ---- LIST (RFC 5258 section 6, RFC 5819, RFC 6154) ---- */

@@ -47,6 +47,7 @@ imap_session = \
 	src/imap/session_list.c \
 	src/imap/session_names.c \
 	src/imap/session_pass.c src/imap/pass.h \
+	src/imap/session_quota.c \
 	src/imap/session_resume.c \
 	src/imap/session_search.c \
 	src/imap/session_select.c \

@@ -84,6 +84,8 @@ enum imap_ask_subject {
 	X(GET_ACL,   DIRECTORY, NAME,     NO_RETRY,    op_get_acl_begin)   \
 	X(SET_ACL,   LOG,       NAME,     NO_RETRY,    op_set_acl_begin)   \
 	X(RIGHTS,    DIRECTORY, NAME,     NO_RETRY,    op_rights_begin)    \
+	X(QUOTA,     COPY,      NAME,     STALE_RETRY, op_quota_begin)     \
+	X(SET_QUOTA, LOG,       NAME,     NO_RETRY,    op_set_quota_begin) \
 	X(CHANGES,   COPY,      SELECTED, NO_RETRY,    op_changes_begin)   \
 	X(TURN,      DIRECTORY, SESSION,  NO_RETRY,    turn_begin)         \
 	X(BACKEND,   DIRECTORY, SESSION,  NO_RETRY,    op_backend_begin)
@@ -109,7 +111,7 @@ struct imap_ask {
 	enum imap_ask_kind kind;
 	struct arena *arena; /* for what the answer points at */
 	enum err err;        /* the answer */
-	const char *why;     /* CREATE, RENAME, SET_ACL: the reason for `err`,
+	const char *why;     /* CREATE, RENAME, SET_*: the reason for `err`,
 			      * printable ASCII in the arena; may be NULL */
 	void *owner;         /* the port's own, while it works */
 	/*
@@ -262,6 +264,35 @@ struct imap_ask_rights {
 	uint32_t optional; /* LISTRIGHTS: may be granted or not */
 };
 
+/* ---- quotas (RFC 9208) ---- */
+
+#define IMAP_QUOTA_UNLIMITED UINT64_MAX
+
+struct imap_quota {
+	uint64_t bytes;
+	uint64_t messages;
+};
+
+struct imap_ask_quota {
+	struct imap_ask ask;
+	struct slice name; /* of a mailbox, which need not exist */
+	bool is_root;      /* the name must be that of a quota root */
+	uint64_t root_id;  /* the port's own, for a channel */
+	/*
+	 * answer. `root` is empty if there is none that the user may see, or,
+	 * without `is_root`, if it has no limits.
+	 */
+	struct slice root;
+	struct imap_quota limits; /* below INT64_MAX, or IMAP_QUOTA_UNLIMITED */
+	struct imap_quota usage;
+};
+
+struct imap_ask_set_quota {
+	struct imap_ask ask;
+	struct slice root;
+	struct imap_quota limits;
+};
+
 /* ---- a mailbox ---- */
 
 /* SELECT and EXAMINE: opens; the port watches it until imap_port.close. */
@@ -351,6 +382,7 @@ struct imap_ask_status {
 	uint64_t unseen;
 	uint64_t deleted;
 	uint64_t size; /* octets */
+	uint64_t deleted_size;
 	uint64_t highestmodseq;
 	uint32_t uidnext;
 	uint32_t uidvalidity;

@@ -448,6 +448,8 @@ static void forget_answer(struct imap_session *session,
 	case IMAP_ASK_GET_ACL:
 	case IMAP_ASK_SET_ACL:
 	case IMAP_ASK_RIGHTS:
+	case IMAP_ASK_QUOTA:
+	case IMAP_ASK_SET_QUOTA:
 	case IMAP_ASK_TURN:
 	case IMAP_ASK_BACKEND:
 		break; /* the answer owns nothing outside the arena */

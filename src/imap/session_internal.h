@@ -187,6 +187,8 @@ struct imap_session {
 		struct imap_ask_get_acl get_acl;
 		struct imap_ask_set_acl set_acl;
 		struct imap_ask_rights rights;
+		struct imap_ask_quota quota;
+		struct imap_ask_set_quota set_quota;
 		struct imap_ask_changes changes;
 	} ask;
 	struct imap_ask_sync sync; /* beside another ask's answer */
@@ -330,6 +332,10 @@ void session_run_subscribe(struct imap_session *session);
 void session_run_getacl(struct imap_session *session);
 void session_run_setacl(struct imap_session *session);
 void session_run_myrights(struct imap_session *session);
+
+/* ---- session_quota.c ---- */
+void session_run_getquota(struct imap_session *session);
+void session_run_setquota(struct imap_session *session);
 
 /* ---- session_select.c ---- */
 void session_run_select(struct imap_session *session);

@@ -36,7 +36,8 @@ struct lmtp_config {
 	uint64_t message_max; /* octets; SIZE */
 	uint32_t timeout_ms;  /* idle client */
 	uint32_t login_timeout_ms;
-	const char *cluster; /* its id, for XCLIENT; NULL: not offered */
+	const char *cluster;    /* its id, for XCLIENT; NULL: not offered */
+	bool bounce_over_quota; /* a full mailbox gets 552, not 452 */
 };
 
 enum lmtp_ask_kind {

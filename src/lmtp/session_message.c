@@ -29,6 +29,13 @@ static void reply_recipient(struct lmtp_session *session, size_t n,
 		   id ? " id=" : "", id ? id : "");
 }
 
+static const char *refusal_of(const struct lmtp_session *session, enum err err)
+{
+	if (err == ERR_OVERQUOTA && session->config->bounce_over_quota)
+		return "552 5.2.2 mailbox is full";
+	return lmtp_refusal_text(err);
+}
+
 static void reply_all(struct lmtp_session *session, enum err err)
 {
 	for (size_t i = 0; i < session->mail.count; i++)
@@ -285,7 +292,7 @@ static bool reply_rcpt(struct lmtp_session *session, size_t *n)
 		if (err)
 			refusal = lmtp_worse_refusal(
 				refusal, one->reply ? one->reply
-						    : lmtp_refusal_text(err));
+						    : refusal_of(session, err));
 		delivered |= !err;
 	} while (++*n < ended->count && recipients[*n].shares_reply);
 	if (delivered && refusal && refusal[0] != '4')

@@ -148,6 +148,7 @@ struct channel_asked {
 		struct imap_ask_structure structure;
 		struct imap_ask_search search;
 		struct imap_ask_changes changes;
+		struct imap_ask_quota quota;
 	} ask;
 	/* owned: what the ask borrows */
 	struct uidset uids;

@@ -65,6 +65,8 @@ static void pack_status(const struct imap_ask_status *status, struct buf *out)
 	pack_var(out, status->size);
 	pack_var(out, status->highestmodseq);
 	pack_var(out, status->uidnext);
+	if (status->items & IMAP_STATUS_DELETED_STORAGE)
+		pack_var(out, status->deleted_size);
 }
 
 static void pack_read(const struct imap_ask_read *read, struct buf *out)
@@ -97,6 +99,10 @@ static void pack_kind(struct imap_ask *ask, struct buf *out)
 		break;
 	case CHANNEL_STATUS:
 		pack_status(AS(ask, imap_ask_status), out);
+		break;
+	case CHANNEL_QUOTA:
+		pack_var(out, AS(ask, imap_ask_quota)->usage.bytes);
+		pack_var(out, AS(ask, imap_ask_quota)->usage.messages);
 		break;
 	case CHANNEL_ROWS:
 		rows = AS(ask, imap_ask_rows);
@@ -216,6 +222,14 @@ static void unpack_status(struct unpack *in, struct imap_ask_status *status)
 	status->size = unpack_var(in, UINT64_MAX);
 	status->highestmodseq = unpack_var(in, UINT64_MAX);
 	status->uidnext = (uint32_t)unpack_var(in, UINT32_MAX);
+	if (status->items & IMAP_STATUS_DELETED_STORAGE)
+		status->deleted_size = unpack_var(in, UINT64_MAX);
+}
+
+static void unpack_usage(struct unpack *in, struct imap_quota *usage)
+{
+	usage->bytes = unpack_var(in, UINT64_MAX);
+	usage->messages = unpack_var(in, UINT64_MAX);
 }
 
 /* An error of a later release is one that is not understood here. */
@@ -268,6 +282,9 @@ static void unpack_kind(struct unpack *in, struct imap_ask *ask)
 		break;
 	case CHANNEL_STATUS:
 		unpack_status(in, AS(ask, imap_ask_status));
+		break;
+	case CHANNEL_QUOTA:
+		unpack_usage(in, &AS(ask, imap_ask_quota)->usage);
 		break;
 	case CHANNEL_ROWS:
 		rows = AS(ask, imap_ask_rows);

@@ -5,7 +5,8 @@
  *   kind
  *
  * A SYNC names the view from which changes are wanted: 1 for the one that the
- * far end holds, else the view itself.
+ * far end holds, else the view itself. From feature level 7 on, a STATUS ends
+ * with a 1 if the size of the \Deleted messages is wanted too.
  */
 #include "proxy/channel.h"
 
@@ -71,7 +72,14 @@ static void pack_kind(struct imap_ask *ask, const struct imap_view *base,
 {
 	switch (channel_kind_of(ask->kind)) {
 	case CHANNEL_OPEN:
+		break;
 	case CHANNEL_STATUS:
+		if (AS(ask, imap_ask_status)->items &
+		    IMAP_STATUS_DELETED_STORAGE)
+			pack_u8(out, true);
+		break;
+	case CHANNEL_QUOTA:
+		pack_var(out, AS(ask, imap_ask_quota)->root_id);
 		break;
 	case CHANNEL_SYNC:
 		pack_sync(AS(ask, imap_ask_sync), base, out);
@@ -201,7 +209,13 @@ static void unpack_kind(struct unpack *in, struct arena *arena,
 {
 	switch (channel_kind_of(asked->ask.head.kind)) {
 	case CHANNEL_OPEN:
+		break;
 	case CHANNEL_STATUS:
+		if (in->rest.len > 0 && channel_unpack_bool(in))
+			asked->ask.status.items = IMAP_STATUS_DELETED_STORAGE;
+		break;
+	case CHANNEL_QUOTA:
+		asked->ask.quota.root_id = unpack_var(in, UINT64_MAX);
 		break;
 	case CHANNEL_SYNC:
 		unpack_sync(in, base, asked);
@@ -266,6 +280,7 @@ static void answer_fini(struct channel_asked *asked)
 		uidset_fini(&asked->ask.changes.vanished);
 		break;
 	case CHANNEL_STATUS:
+	case CHANNEL_QUOTA:
 	case CHANNEL_ROWS:
 	case CHANNEL_READ:
 	case CHANNEL_STRUCTURE:

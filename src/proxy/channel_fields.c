@@ -50,6 +50,7 @@ struct imap_view **channel_answer_view(struct imap_ask *ask)
 	case CHANNEL_SYNC:
 		return &container_of(ask, struct imap_ask_sync, ask)->now;
 	case CHANNEL_STATUS:
+	case CHANNEL_QUOTA:
 	case CHANNEL_ROWS:
 	case CHANNEL_READ:
 	case CHANNEL_STRUCTURE:
@@ -72,6 +73,7 @@ bool channel_ask_watches(enum imap_ask_kind kind)
 	case CHANNEL_CHANGES:
 		return true;
 	case CHANNEL_STATUS:
+	case CHANNEL_QUOTA:
 		break;
 	}
 	return false;

@@ -19,6 +19,7 @@ enum channel_kind {
 	CHANNEL_STRUCTURE = 6,
 	CHANNEL_SEARCH = 7,
 	CHANNEL_CHANGES = 8,
+	CHANNEL_QUOTA = 9, /* from feature level 7 */
 };
 
 /* Octets of a keyword's name and of MAILBOXID's text; both are far shorter. */

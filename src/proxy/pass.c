@@ -140,6 +140,8 @@ const struct imap_mailbox *pass_subject(const struct imap_command *command)
 	case IMAP_ENABLE:
 	case IMAP_EXPUNGE:
 	case IMAP_FETCH:
+	case IMAP_GETQUOTA:
+	case IMAP_GETQUOTAROOT:
 	case IMAP_ID:
 	case IMAP_IDLE:
 	case IMAP_LOGIN:
@@ -147,6 +149,7 @@ const struct imap_mailbox *pass_subject(const struct imap_command *command)
 	case IMAP_NAMESPACE:
 	case IMAP_NOOP:
 	case IMAP_SEARCH:
+	case IMAP_SETQUOTA:
 	case IMAP_STARTTLS:
 	case IMAP_STORE:
 	case IMAP_UNSELECT:

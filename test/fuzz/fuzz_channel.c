@@ -124,8 +124,9 @@ static void answer(struct slice in, enum imap_ask_kind kind,
 }
 
 static const enum imap_ask_kind kinds[] = {
-	IMAP_ASK_OPEN, IMAP_ASK_SYNC,      IMAP_ASK_STATUS, IMAP_ASK_ROWS,
-	IMAP_ASK_READ, IMAP_ASK_STRUCTURE, IMAP_ASK_SEARCH, IMAP_ASK_CHANGES,
+	IMAP_ASK_OPEN,   IMAP_ASK_SYNC,    IMAP_ASK_STATUS,
+	IMAP_ASK_ROWS,   IMAP_ASK_READ,    IMAP_ASK_STRUCTURE,
+	IMAP_ASK_SEARCH, IMAP_ASK_CHANGES, IMAP_ASK_QUOTA,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -26,8 +26,8 @@ TUNE = {"MURDER_TUNE": "body_segment=1000000,wal_space_ms=200,upkeep_ms=500"}
 
 
 class SmallDisk(murder.Node):
-    def __init__(self):
-        super().__init__(settings=SETTINGS, env=TUNE)
+    def __init__(self, settings=SETTINGS):
+        super().__init__(settings=settings, env=TUNE)
         os.mkdir(self.data)
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%dm" % SIZE_MIB,
                         "murder-test", self.data], check=True)
@@ -236,6 +236,23 @@ def a_disk_without_an_octet_left_loses_nothing():
         assert [item[1] for item in data[::2]] == [
             message(number, size) for number in taken]
         imap.logout()
+        node.verify()
+
+
+@test
+def kept_expunged_mail_gives_way_to_new_mail():
+    size = 500000
+    with SmallDisk(SETTINGS.replace("{", '{ keep_expunged = "7d";')) as node:
+        node.user("john")
+        imap = node.imap("john")
+        for number in range(20):
+            ok(imap.append("INBOX", r"(\Deleted)", None, message(number, size)))
+        ok(imap.select("INBOX"))
+        ok(imap.expunge())
+        assert node.ctl("unexpunge", "--user", "john", "--list")["count"] == 20
+        node.fill(leave=3 << 20)
+        node.await_log("destroyed 20 expunged messages")
+        expect_mail(node, [append_until_taken(imap, 100, size)], size)
         node.verify()
 
 

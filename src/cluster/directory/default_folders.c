@@ -57,6 +57,38 @@ void default_folders_field(struct codec *codec, struct default_folders *folders)
 
 /* ---- apply ---- */
 
+enum err default_folders_check(const struct directory_apply *a,
+			       const struct default_folders *folders)
+{
+	if (a->counters.feature_level < DIRECTORY_LEVEL_DEFAULT_FOLDERS &&
+	    !default_folders_none(folders))
+		return ERR_SYNTAX;
+	return ERR_NONE;
+}
+
+/* A default folder is known by having been created in the user's log entry. */
+void default_folders_yield(struct directory_apply *a,
+			   struct directory_user *user, uint8_t uses)
+{
+	struct directory_mailbox folder;
+
+	if (a->counters.feature_level < DIRECTORY_LEVEL_DEFAULT_FOLDERS)
+		return;
+	for (unsigned i = 0; i < DIRECTORY_USES; i++) {
+		if (!(uses >> i & 1) || user->special_use[i] == 0 ||
+		    !directory_mailbox_find_id(a->txn, user->special_use[i],
+					       &folder) ||
+		    folder.created_index != user->created_index)
+			continue;
+		directory_keep_mailbox(a, &folder);
+		folder.special_use &= (uint8_t) ~(1u << i);
+		folder.changed_index = a->at->index;
+		directory_mailbox_put(a->txn, a->scratch, &folder);
+		directory_mailbox_changed(a, folder.name, folder.id);
+		user->special_use[i] = 0;
+	}
+}
+
 static void subscribe(struct directory_apply *a, struct directory_user *user,
 		      struct slice name)
 {

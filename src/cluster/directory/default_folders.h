@@ -37,6 +37,20 @@ void default_folders_field(struct codec *codec,
 			   struct default_folders *folders);
 
 /*
+ * For apply, before it writes. ERR_SYNTAX below DIRECTORY_LEVEL_DEFAULT_FOLDERS
+ * if there are folders, because that is how an older release refuses them.
+ */
+must_use enum err default_folders_check(const struct directory_apply *a,
+					const struct default_folders *folders);
+
+/*
+ * For apply: takes `uses` (enum directory_use) away from the user's default
+ * folders, so that migrated folders can have them. The caller writes `user`.
+ */
+void default_folders_yield(struct directory_apply *a,
+			   struct directory_user *user, uint8_t uses);
+
+/*
  * For apply, after the user and the INBOX are written: creates the folders and
  * subscribes to them and to INBOX. It skips a folder whose name or special use
  * is taken, and does nothing for a user without a local INBOX.

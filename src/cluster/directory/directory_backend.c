@@ -121,7 +121,8 @@ static enum err account_edit(struct directory_apply *a,
 
 /* Gives a user who returns from a backend an INBOX, unless one exists. */
 static enum err add_inbox(struct directory_apply *a,
-			  struct directory_user *user)
+			  struct directory_user *user,
+			  const struct default_folders *folders)
 {
 	const struct directory_place place = { .personal = true,
 					       .group = user->group,
@@ -144,6 +145,7 @@ static enum err add_inbox(struct directory_apply *a,
 					     buf_slice(&acl));
 		user->mailboxes++;
 		directory_user_put(a->txn, a->scratch, user);
+		default_folders_make(a, user->name, folders);
 	}
 	buf_fini(&inbox);
 	buf_fini(&acl);
@@ -172,7 +174,7 @@ static enum err change_account(struct directory_apply *a,
 	    !has(command, DIRECTORY_ACCOUNT_HIDE))
 		return ERR_HASCHILDREN;
 	if (was_assigned && account.backend.len == 0)
-		err = add_inbox(a, user);
+		err = add_inbox(a, user, &command->folders);
 	if (err)
 		return err;
 	directory_account_row_put(a->txn, a->scratch, &account);
@@ -229,6 +231,8 @@ void directory_apply_account_set(struct directory_apply *a)
 	struct directory_user user;
 	enum err err = directory_account_set_decode(a->command->body, &command);
 
+	if (!err)
+		err = default_folders_check(a, &command.folders);
 	if (err)
 		directory_refuse(a, err);
 	else if (!directory_take_user(a, command.account.user, &user))

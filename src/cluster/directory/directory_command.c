@@ -404,6 +404,7 @@ static void account_set_fields(struct codec *codec,
 	codec_bool(codec, &command->account.admin);
 	if ((command->fields & DIRECTORY_ACCOUNT_LEARN) != 0)
 		directory_keys_fields(codec, &command->keys);
+	default_folders_field(codec, &command->folders);
 }
 
 static void migration_begin_fields(struct codec *codec,

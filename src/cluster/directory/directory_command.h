@@ -499,6 +499,7 @@ struct directory_account_set {
 	uint8_t fields; /* enum directory_account_field */
 	struct directory_account account;
 	struct directory_keys keys;
+	struct default_folders folders; /* made with an INBOX */
 };
 
 /* ---- members ---- */

@@ -257,6 +257,10 @@ static void switch_write(struct switching *s)
 
 	if (s->result.mailboxes > 0)
 		directory_place_begin(a, &s->place, s->migration.root);
+	for (uint32_t i = 0; s->place.personal && i < s->migration.staged; i++)
+		if (s->staged[i].id != 0)
+			default_folders_yield(a, &s->place.user,
+					      s->staged[i].special_use);
 	for (uint32_t i = 0; i < s->migration.staged; i++) {
 		if (s->staged[i].id != 0)
 			name_mailbox(s, &s->staged[i]);

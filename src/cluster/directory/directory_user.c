@@ -122,9 +122,7 @@ static enum err user_add_look(struct directory_apply *a,
 	struct directory_user user;
 	struct directory_mailbox mailbox;
 
-	/* An older release finds bytes after the end of the command. */
-	if (a->counters.feature_level < DIRECTORY_LEVEL_DEFAULT_FOLDERS &&
-	    !default_folders_none(&command->folders))
+	if (default_folders_check(a, &command->folders))
 		return ERR_SYNTAX;
 	if (directory_user_find(a->txn, command->name, &user) ||
 	    (wants_inbox(a) &&

@@ -20,6 +20,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_export.h \
 	src/cluster/mailgroup/mailgroup_fsm.c \
 	src/cluster/mailgroup/mailgroup_fsm.h \
+	src/cluster/mailgroup/mailgroup_kept.c \
+	src/cluster/mailgroup/mailgroup_kept.h \
 	src/cluster/mailgroup/mailgroup_keyword.c \
 	src/cluster/mailgroup/mailgroup_move.h \
 	src/cluster/mailgroup/mailgroup_move_command.c \

@@ -36,6 +36,7 @@ void mailgroup_apply_deliver(struct mailgroup_apply *a);
 void mailgroup_apply_deliver_window(struct mailgroup_apply *a);
 void mailgroup_apply_store(struct mailgroup_apply *a);
 void mailgroup_apply_expunge(struct mailgroup_apply *a);
+void mailgroup_apply_expunge_keep(struct mailgroup_apply *a);
 void mailgroup_apply_copy(struct mailgroup_apply *a);
 void mailgroup_apply_copy_stage(struct mailgroup_apply *a);
 void mailgroup_apply_copy_reveal(struct mailgroup_apply *a);
@@ -137,6 +138,7 @@ struct mailgroup_box {
 	struct mailgroup_names names;
 	struct mailgroup_usage gained; /* by the root, not yet written */
 	struct mailgroup_usage lost;
+	struct mailgroup_usage rootless; /* was counted to root 0 so far */
 	uint64_t modseq; /* of this command; 0: it changed nothing yet */
 	bool sealed;     /* its usage is no root's any more */
 	bool adopting;   /* the command has a token (mailgroup_adopt.h) */

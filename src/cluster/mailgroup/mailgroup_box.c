@@ -8,6 +8,13 @@
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "raft/apply/meta.h"
+
+/*
+ * A user move gives an empty mailbox a record without a root. From this level
+ * of the group, it gets that of the next command that names one.
+ */
+#define LEVEL_LATE_ROOT 7
 
 /* RFC 7162 section 7: 63 bit. */
 #define MODSEQ_MAX ((uint64_t)INT64_MAX)
@@ -23,8 +30,15 @@ void mailgroup_box_open_sealed(struct mailgroup_box *box,
 	box->id = mailbox;
 	mailgroup_bits_init(&box->uids, a->txn, mailgroup_bits_uids(mailbox));
 	box->sealed = mailgroup_sealed_get(a->txn, mailbox, &sealed);
-	if (!mailgroup_mailbox_get(a->txn, mailbox, &box->row))
+	if (!mailgroup_mailbox_get(a->txn, mailbox, &box->row)) {
 		box->row.root = root;
+	} else if (box->row.root == 0 && root != 0 &&
+		   meta_feature_level(a->txn) >= LEVEL_LATE_ROOT) {
+		box->row.root = root;
+		box->rootless = (struct mailgroup_usage){ box->row.size,
+							  box->row.exists };
+		box->gained = box->rootless;
+	}
 }
 
 enum err mailgroup_box_open(struct mailgroup_box *box,
@@ -45,8 +59,11 @@ void mailgroup_box_close(struct mailgroup_box *box)
 
 	mailgroup_bits_flush(&box->uids);
 	mailgroup_names_store(a, &box->names, box->id);
-	if (!box->sealed) /* else SEAL has given its usage back */
+	if (!box->sealed) { /* else SEAL has given its usage back */
+		mailgroup_usage_add(a, 0, &(struct mailgroup_usage){ 0 },
+				    &box->rootless);
 		mailgroup_usage_add(a, box->row.root, &box->gained, &box->lost);
+	}
 	if (box->row.adoption.token != 0 && box->modseq != 0 && !box->adopting)
 		box->row.adoption.in_use = true;
 	mailgroup_mailbox_put(a->txn, a->scratch, box->id, &box->row);

@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "raft/apply/codec.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_result.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_usage.h"
@@ -231,6 +232,15 @@ static void expunge_fields(struct codec *codec,
 	mailbox_id(codec, &command->mailbox);
 	codec_bool(codec, &command->only_deleted);
 	uids_field(codec, &command->uids);
+}
+
+static void expunge_keep_fields(struct codec *codec,
+				struct mailgroup_expunge_keep *command)
+{
+	codec_var64(codec, &command->keep_ms);
+	expunge_fields(codec, &command->expunge);
+	if (mailgroup_is_kept_id(command->expunge.mailbox))
+		codec_fail(codec, ERR_INVALID);
 }
 
 /* Nothing stands for nothing, at the end of a command. */
@@ -487,6 +497,7 @@ COMMAND_DEFINE(deliver)
 COMMAND_DEFINE(deliver_window)
 COMMAND_DEFINE(store)
 COMMAND_DEFINE(expunge)
+COMMAND_DEFINE(expunge_keep)
 COMMAND_DEFINE(copy)
 COMMAND_DEFINE(copy_stage)
 COMMAND_DEFINE(copy_reveal)
@@ -578,6 +589,16 @@ static enum err deliver_window_check(struct slice body, struct arena *arena,
 
 	if (err == ERR_NONE)
 		give_holders(&command.deliver.holders, holders_r);
+	return err;
+}
+
+static enum err expunge_keep_check(struct slice body, struct arena *arena,
+				   struct command_holders *none unused_arg)
+{
+	struct mailgroup_expunge_keep command;
+	enum err err = mailgroup_expunge_keep_decode(body, arena, &command);
+
+	uidset_fini(&command.expunge.uids);
 	return err;
 }
 

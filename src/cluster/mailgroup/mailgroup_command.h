@@ -75,7 +75,8 @@ enum mailgroup_space {
 	X(MOVE_STEP, 148, 6, FREES, move_step, move_step, no_bodies)         \
 	X(MOVE_ROWS, 149, 6, GROWS,                                          \
 	  move_rows, move_rows, mailgroup_move_rows_bodies)                  \
-	X(USAGE, 150, 7, FREES, read_usage, no_fields, no_bodies)
+	X(USAGE, 150, 7, FREES, read_usage, no_fields, no_bodies)            \
+	X(EXPUNGE_KEEP, 151, 7, FREES, expunge_keep, expunge_keep, no_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

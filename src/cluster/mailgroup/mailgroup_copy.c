@@ -10,6 +10,7 @@
  * Failures are refusals before anything is written.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 
 #define MODSEQ_MAX ((uint64_t)INT64_MAX)
@@ -27,6 +28,7 @@ struct copying {
 	uint64_t octets;
 	struct mailgroup_left_out left_out;
 	bool move;
+	bool same_time;    /* the copies keep their saved_ms */
 	bool left_claimed; /* MOVE has left some that others have claimed */
 	uint64_t heir; /* RESTORE: gets the \Seen of the source's owner; 0: none
 			*/
@@ -146,7 +148,8 @@ static uint32_t write_messages(struct mailgroup_apply *a, struct copying *c,
 
 		row_want(a->txn, mailgroup_fixed_get(a->txn, c->source.id,
 						     message->uid, &fixed));
-		fixed.saved_ms = a->command->proposed_at_ms;
+		if (!c->same_time)
+			fixed.saved_ms = a->command->proposed_at_ms;
 		uid = staged ? mailgroup_box_stage(&c->target, &message->state,
 						   &fixed)
 			     : mailgroup_box_add(&c->target, &message->state,
@@ -277,6 +280,40 @@ void mailgroup_apply_copy(struct mailgroup_apply *a)
 	uidset_fini(&command.uids);
 }
 
+/* ---- kept messages (mailgroup_kept.h) ---- */
+
+/* Prepares the copies. Keywords that do not fit are left out. */
+static enum err keep_look(struct mailgroup_apply *a, struct copying *c)
+{
+	enum err err = mailgroup_box_has_room(&c->target, c->count);
+
+	if (err == ERR_NONE && map_keywords(a, c) != ERR_NONE) {
+		c->target.names = (struct mailgroup_names){ .loaded = false };
+		for (uint32_t i = 0; i < c->count; i++)
+			c->messages[i].state.keywords =
+				(struct mailgroup_keyword_bits){ 0 };
+	}
+	return err;
+}
+
+void mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
+			   const struct uidset *uids)
+{
+	const struct mailgroup_target kept = {
+		.mailbox = mailgroup_kept_id(mailbox),
+		.root = MAILGROUP_KEPT_ROOT,
+	};
+	struct copying *c = ARENA_NEW(a->arena, struct copying);
+	struct mailgroup_copy_result result = { 0 };
+
+	if (open_both(a, c, mailbox, &kept) != ERR_NONE)
+		return;
+	choose(a, c, uids);
+	if (c->count > 0 && keep_look(a, c) == ERR_NONE)
+		copy_write(a, false, c, &result);
+	uidset_fini(&result.copied);
+}
+
 /* ---- RESTORE ---- */
 
 static bool is_purging(struct mailgroup_apply *a, uint64_t mailbox)
@@ -344,6 +381,33 @@ static enum err restore_look(struct mailgroup_apply *a,
 	return err == ERR_NONE ? map_keywords(a, c) : err;
 }
 
+/* After the messages, the kept ones follow. True: some are left. */
+static bool restore_kept(struct mailgroup_apply *a,
+			 const struct mailgroup_restore *command)
+{
+	const struct mailgroup_target kept = {
+		.mailbox = mailgroup_kept_id(command->target),
+		.root = MAILGROUP_KEPT_ROOT,
+	};
+	struct copying *c = ARENA_NEW(a->arena, struct copying);
+	struct mailgroup_copy_result moved = { 0 };
+
+	if (!mailgroup_kept_exists(a->txn, command->source) ||
+	    is_purging(a, command->source) || is_purging(a, command->target) ||
+	    open_both(a, c, mailgroup_kept_id(command->source), &kept) ||
+	    c->source.id == c->target.id ||
+	    mailgroup_box_may_change(&c->source))
+		return false;
+	c->move = true;
+	c->same_time = true;
+	choose_first(a, c);
+	if (c->count == 0 || keep_look(a, c) != ERR_NONE)
+		return false;
+	copy_write(a, true, c, &moved);
+	uidset_fini(&moved.copied);
+	return c->source.row.exists > 0;
+}
+
 void mailgroup_apply_restore(struct mailgroup_apply *a)
 {
 	struct mailgroup_restore command;
@@ -361,7 +425,10 @@ void mailgroup_apply_restore(struct mailgroup_apply *a)
 	}
 	if (c->count > 0) {
 		copy_write(a, true, c, &moved);
-		result.more = c->source.row.exists > 0;
+		result.more = c->source.row.exists > 0 ||
+			      mailgroup_kept_exists(a->txn, command.source);
+	} else {
+		result.more = restore_kept(a, &command);
 	}
 	mailgroup_more_result_encode(&result, &a->result->payload);
 	uidset_fini(&moved.copied);

@@ -7,16 +7,32 @@
  * refusals before anything is written.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 
 /* ---- SEAL ---- */
 
-void mailgroup_apply_seal(struct mailgroup_apply *a)
+static void seal(struct mailgroup_apply *a, uint64_t mailbox)
 {
 	static const struct mailgroup_usage none = { 0 };
 	struct mailgroup_sealed sealed;
 	struct mailgroup_mailbox row;
 	struct mailgroup_usage lost;
+
+	if (mailgroup_sealed_get(a->txn, mailbox, &sealed))
+		return;
+	sealed.since_ms = a->command->proposed_at_ms;
+	mailgroup_sealed_put(a->txn, a->scratch, mailbox, &sealed);
+	if (mailgroup_mailbox_get(a->txn, mailbox, &row)) {
+		lost.octets = row.size;
+		lost.messages = row.exists;
+		mailgroup_usage_add(a, row.root, &none, &lost);
+	}
+	mailgroup_touched(a, mailbox);
+}
+
+void mailgroup_apply_seal(struct mailgroup_apply *a)
+{
 	struct mailgroup_seal command;
 	enum err err =
 		mailgroup_seal_decode(a->command->body, a->arena, &command);
@@ -27,16 +43,7 @@ void mailgroup_apply_seal(struct mailgroup_apply *a)
 		mailgroup_refuse(a, err);
 		return;
 	}
-	if (mailgroup_sealed_get(a->txn, command.mailbox, &sealed))
-		return;
-	sealed.since_ms = a->command->proposed_at_ms;
-	mailgroup_sealed_put(a->txn, a->scratch, command.mailbox, &sealed);
-	if (mailgroup_mailbox_get(a->txn, command.mailbox, &row)) {
-		lost.octets = row.size;
-		lost.messages = row.exists;
-		mailgroup_usage_add(a, row.root, &none, &lost);
-	}
-	mailgroup_touched(a, command.mailbox);
+	seal(a, command.mailbox);
 }
 
 /* ---- PURGE ---- */
@@ -86,6 +93,23 @@ static bool has_claims(struct mailgroup_apply *a, uint64_t mailbox)
 	return mailgroup_mailbox_get(a->txn, mailbox, &row) && row.claimed > 0;
 }
 
+/* Its kept messages go with a mailbox. True: none is left. */
+static bool purge_kept(struct mailgroup_apply *a, uint64_t mailbox,
+		       unsigned *rows)
+{
+	uint64_t kept = mailgroup_kept_id(mailbox);
+	struct mailgroup_sealed sealed;
+
+	if (!mailgroup_kept_exists(a->txn, mailbox) ||
+	    mailgroup_is_blocked(a->txn, kept) || has_claims(a, kept))
+		return true;
+	seal(a, kept);
+	(void)mailgroup_sealed_get(a->txn, kept, &sealed);
+	sealed.purging = true;
+	mailgroup_sealed_put(a->txn, a->scratch, kept, &sealed);
+	return mailgroup_purge_rows(a, kept, rows);
+}
+
 void mailgroup_apply_purge(struct mailgroup_apply *a)
 {
 	struct mailgroup_sealed sealed;
@@ -111,7 +135,8 @@ void mailgroup_apply_purge(struct mailgroup_apply *a)
 		mailgroup_sealed_put(a->txn, a->scratch, command.mailbox,
 				     &sealed);
 	}
-	result.more = !mailgroup_purge_rows(a, command.mailbox, &rows);
+	result.more = !purge_kept(a, command.mailbox, &rows) ||
+		      !mailgroup_purge_rows(a, command.mailbox, &rows);
 	mailgroup_more_result_encode(&result, &a->result->payload);
 }
 

@@ -79,7 +79,7 @@ enum mailgroup_move_action {
 	MAILGROUP_MOVE_LEAVE = 4,
 	/*
 	 * Target, after LEAVE: the attempt's complete copies live here. STALE:
-	 * there are not `expected` of them.
+	 * there are not `expected` of them, kept mailboxes aside.
 	 */
 	MAILGROUP_MOVE_ARRIVE = 5,
 	/* After a rollback: thaws, and refuses every attempt. */

@@ -3,6 +3,7 @@
  * at the target (mailgroup_move.h). Each checks first, and then either refuses
  * or writes.
  */
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move_row.h"
 
 struct stepping {
@@ -198,7 +199,7 @@ static enum err step_arrive(struct stepping *s)
 	if (s->row.ended)
 		return ERR_NONE;
 	for (uint64_t id = 0; (id = next_member(s, id)) != 0;)
-		complete += is_complete(s, id);
+		complete += is_complete(s, id) && !mailgroup_is_kept_id(id);
 	if (complete != s->command.expected)
 		return ERR_STALE;
 	for (uint64_t id = 0; (id = next_member(s, id)) != 0;) {

@@ -6,6 +6,7 @@
  * anything is written.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 
 /* ---- STORE ---- */
 
@@ -201,11 +202,15 @@ static void expunge_choose(const struct mailgroup_box *box,
 
 static void expunge_write(struct mailgroup_apply *a,
 			  const struct mailgroup_expunge *command,
-			  struct mailgroup_box *box)
+			  uint64_t keep_ms, struct mailgroup_box *box)
 {
 	struct mailgroup_expunge_result result = { 0 };
 
 	expunge_choose(box, command, &result.expunged);
+	if (result.expunged.count > 0 && keep_ms > 0) {
+		mailgroup_keep_copies(a, box->id, &result.expunged);
+		mailgroup_kept_period_put(a, keep_ms);
+	}
 	if (result.expunged.count > 0) {
 		mailgroup_box_expunge(box, &result.expunged);
 		mailgroup_box_close(box);
@@ -215,20 +220,37 @@ static void expunge_write(struct mailgroup_apply *a,
 	uidset_fini(&result.expunged);
 }
 
-void mailgroup_apply_expunge(struct mailgroup_apply *a)
+/* `err` is the decoder's. Frees the command's UIDs. */
+static void expunge(struct mailgroup_apply *a, enum err err,
+		    struct mailgroup_expunge *command, uint64_t keep_ms)
 {
-	struct mailgroup_expunge command;
 	struct mailgroup_box box;
-	enum err err =
-		mailgroup_expunge_decode(a->command->body, a->arena, &command);
 
 	if (err == ERR_NONE)
-		err = mailgroup_box_open(&box, a, command.mailbox, 0);
+		err = mailgroup_box_open(&box, a, command->mailbox, 0);
 	if (err == ERR_NONE)
 		err = mailgroup_box_may_change(&box);
 	if (err != ERR_NONE)
 		mailgroup_refuse(a, err);
 	else
-		expunge_write(a, &command, &box);
-	uidset_fini(&command.uids);
+		expunge_write(a, command, keep_ms, &box);
+	uidset_fini(&command->uids);
+}
+
+void mailgroup_apply_expunge(struct mailgroup_apply *a)
+{
+	struct mailgroup_expunge command;
+	enum err err =
+		mailgroup_expunge_decode(a->command->body, a->arena, &command);
+
+	expunge(a, err, &command, 0);
+}
+
+void mailgroup_apply_expunge_keep(struct mailgroup_apply *a)
+{
+	struct mailgroup_expunge_keep command;
+	enum err err = mailgroup_expunge_keep_decode(a->command->body, a->arena,
+						     &command);
+
+	expunge(a, err, &command.expunge, command.keep_ms);
 }

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/plan/describe_adopt.h"
 #include "cluster/plan/describe_people.h"
 #include "cluster/directory/directory_move.h"
@@ -175,17 +176,34 @@ static enum err store(struct slice body, struct arena *arena, struct buf *out)
 	return err;
 }
 
+static void put_expunge(struct buf *out,
+			const struct mailgroup_expunge *command)
+{
+	json_number(out, "mailbox", command->mailbox);
+	put_uids(out, "uids", &command->uids);
+	json_flag(out, "only_deleted", command->only_deleted);
+}
+
 static enum err expunge(struct slice body, struct arena *arena, struct buf *out)
 {
 	struct mailgroup_expunge command = { 0 };
 	enum err err = mailgroup_expunge_decode(body, arena, &command);
 
-	if (!err) {
-		json_number(out, "mailbox", command.mailbox);
-		put_uids(out, "uids", &command.uids);
-		json_flag(out, "only_deleted", command.only_deleted);
-	}
+	if (!err)
+		put_expunge(out, &command);
 	uidset_fini(&command.uids);
+	return err;
+}
+
+static enum err expunge_keep(struct slice body, struct arena *arena,
+			     struct buf *out)
+{
+	struct mailgroup_expunge_keep command;
+	enum err err = mailgroup_expunge_keep_decode(body, arena, &command);
+
+	if (!err)
+		put_expunge(out, &command.expunge);
+	uidset_fini(&command.expunge.uids);
 	return err;
 }
 

@@ -6,6 +6,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/claim_run.c src/node/jobs/claim_run.h \
 	src/node/jobs/claims.c src/node/jobs/claims.h \
 	src/node/jobs/copies.c src/node/jobs/copies.h \
+	src/node/jobs/expiry.c \
+	src/node/jobs/expiry.h \
 	src/node/jobs/holds.c src/node/jobs/holds.h \
 	src/node/jobs/intents.c src/node/jobs/intents.h \
 	src/node/jobs/marks.c src/node/jobs/marks.h \

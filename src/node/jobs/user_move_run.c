@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_export.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/bodies/offer.h"
 #include "node/core/node.h"
 
@@ -30,6 +31,12 @@
 
 /* A move is rolled back when no rows could be copied for this long. */
 #define USER_MOVE_STUCK_MS (10 * 60 * 1000)
+
+/*
+ * Kept mailboxes move too, until the set has this size. Their ids take nine
+ * bytes each, and FREEZE must name all in one command.
+ */
+#define USER_MOVE_WITH_KEPT_MAX 14000
 
 #define BATCH_ITEMS 500
 #define QUIET_BATCHES 2   /* a pass this short is followed by the freeze */
@@ -67,7 +74,9 @@ struct user_move_run {
 	run_step *after_report;
 
 	/* Copying. */
-	struct directory_move_set set;
+	struct directory_move_set set; /* the kept mailboxes are appended */
+	size_t named;   /* of the set: those that the directory knows */
+	bool last_pass; /* `frozen` when the batch was asked for */
 	struct mailgroup_export *export;
 	struct mailgroup_batch batch;
 	unsigned batches; /* of this pass */
@@ -498,7 +507,7 @@ static void switched(struct user_move_run *run)
 	}
 	CRASH_POINT("user_move_switched");
 	run->move.step = DIRECTORY_MOVE_SWITCHED;
-	run->move.mailboxes = (uint32_t)run->set.count;
+	run->move.mailboxes = (uint32_t)run->named;
 	run->retry_ms = RETRY_FIRST_MS;
 	end_next(run);
 }
@@ -712,21 +721,35 @@ static void end_read(struct user_move_run *run, struct store_txn **txnp)
 	store_end(txnp);
 }
 
+/* Whether a first expunge between LIST and FREEZE has made a kept mailbox. */
+static bool has_unlisted(const struct user_move_run *run, struct store_txn *txn)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < run->named; i++)
+		kept += mailgroup_kept_exists(txn, run->set.ids[i]);
+	return run->named + kept > run->set.count &&
+	       run->set.count < USER_MOVE_WITH_KEPT_MAX;
+}
+
 static void read_work(struct user_move_run *run)
 {
 	struct store_txn *txn;
 
 	if (!begin_read(run, run->source, &txn))
 		return;
-	if (mailgroup_move_is_open(txn, run->move.id, run->move.attempt))
-		mailgroup_export_read(run->export, txn, &run->batch);
-	else
+	if (!mailgroup_move_is_open(txn, run->move.id, run->move.attempt))
 		run->err = ERR_STALE;
+	else if (run->last_pass && run->batches == 0 && has_unlisted(run, txn))
+		run->err = ERR_INUSE;
+	else
+		mailgroup_export_read(run->export, txn, &run->batch);
 	end_read(run, &txn);
 }
 
 static void read_batch(struct user_move_run *run)
 {
+	run->last_pass = run->frozen;
 	on_pool(run, read_work, send_batch);
 }
 
@@ -775,6 +798,24 @@ static void count_messages(struct user_move_run *run)
 	end_read(run, &txn);
 }
 
+/* Their ids are above all others, so the set stays in order. */
+static void add_kept(struct user_move_run *run)
+{
+	struct directory_move_set *set = &run->set;
+	struct store_txn *txn;
+
+	run->named = set->count;
+	if (!begin_read(run, run->source, &txn))
+		return;
+	set->ids =
+		mem_realloc(set->ids, (2 * set->count + 1) * sizeof(uint64_t));
+	for (size_t i = 0;
+	     i < run->named && set->count < USER_MOVE_WITH_KEPT_MAX; i++)
+		if (mailgroup_kept_exists(txn, set->ids[i]))
+			set->ids[set->count++] = mailgroup_kept_id(set->ids[i]);
+	end_read(run, &txn);
+}
+
 static void list_work(struct user_move_run *run)
 {
 	struct directory_move now;
@@ -791,6 +832,8 @@ static void list_work(struct user_move_run *run)
 	end_read(run, &txn);
 	if (!run->err && run->set.count > MAILGROUP_MOVE_MAILBOXES_MAX)
 		run->err = ERR_LIMIT;
+	if (!run->err)
+		add_kept(run);
 	if (!run->err && run->move.total == 0)
 		count_messages(run);
 }

@@ -5,8 +5,10 @@
 
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup.h"
+#include "node/core/new_folders.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_quota.h"
 #include "server/admin/admin_user_name.h"
 
 /* What the directory says before the change. */
@@ -135,6 +137,8 @@ static void propose(struct admin_call *call)
 	if (is_given(call, "local") && before.assigned)
 		warn(call, "the user's mail stays on the backend; `migrate "
 			   "user` would have copied it");
+	if (is_given(call, "local"))
+		command.folders = new_folders(call->node);
 	if (is_given(call, "backend") || is_given(call, "local"))
 		command.fields |= DIRECTORY_ACCOUNT_BACKEND;
 	if (is_given(call, "proxy"))
@@ -219,6 +223,14 @@ static void set_enabled(struct admin_call *call)
 		      "user set", set_account);
 }
 
+static void set_all_but_quota(struct admin_call *call)
+{
+	if (is_given(call, "enabled"))
+		admin_user_name_find(call, set_enabled);
+	else
+		set_account(call);
+}
+
 void admin_user_set(struct admin_call *call)
 {
 	struct slice name;
@@ -229,13 +241,13 @@ void admin_user_set(struct admin_call *call)
 	if (is_given(call, "backend") && is_given(call, "local"))
 		admin_fail(call, ERR_INVALID,
 			   "give either --backend or --local, not both");
-	else if (is_given(call, "enabled"))
-		admin_user_name_find(call, set_enabled);
-	else if (changes_account(call))
-		set_account(call);
+	else if (admin_quota_is_given(call))
+		admin_quota_set(call, set_all_but_quota);
+	else if (is_given(call, "enabled") || changes_account(call))
+		set_all_but_quota(call);
 	else
 		admin_fail(call, ERR_INVALID,
 			   "nothing to change: give --disable, --enable, "
-			   "--backend, --local, "
+			   "--quota, --quota-messages, --backend, --local, "
 			   "--proxy, --no-proxy, --admin or --no-admin");
 }

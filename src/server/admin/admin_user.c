@@ -7,9 +7,11 @@
 #include "auth/keys.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/quota.h"
 #include "cluster/directory/rights.h"
 #include "node/core/new_folders.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_quota.h"
 #include "server/admin/admin_user_name.h"
 
 struct user_state {
@@ -119,6 +121,9 @@ static void add(struct admin_call *call)
 			   auth_password_fault(state->password));
 		return;
 	}
+	if (!admin_quota_options(call, &command.quota_octets,
+				 &command.quota_messages))
+		return;
 	command.keys = keys_of(state);
 	err = directory_user_add_encode(&command, admin_body(call));
 	admin_propose(call, 0, kind_of_add(call), err, "user add", added);
@@ -208,13 +213,17 @@ void admin_user_remove(struct admin_call *call)
 
 /* ---- list ---- */
 
+/* "quota" is the user's own limit; 0 if there is none. */
 static json_t *user_json(const struct directory_user *user)
 {
+	uint64_t quota =
+		user->quota_octets <= QUOTA_MAX ? user->quota_octets : 0;
+
 	return json_pack("{s:o, s:I, s:b, s:I, s:I}", "name",
 			 admin_string(user->name), "group",
 			 (json_int_t)user->group, "enabled", (int)user->enabled,
 			 "mailboxes", (json_int_t)user->mailboxes, "quota",
-			 (json_int_t)user->quota_octets);
+			 (json_int_t)quota);
 }
 
 /* These keys appear only where they are set. */

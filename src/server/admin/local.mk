@@ -26,6 +26,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_migrate.c src/server/admin/admin_migrate.h \
 	src/server/admin/admin_mupdate.c \
 	src/server/admin/admin_pull.c \
+	src/server/admin/admin_quota.c \
+	src/server/admin/admin_quota.h \
 	src/server/admin/admin_reconcile.c \
 	src/server/admin/admin_recover.c \
 	src/server/admin/admin_remove.c \
@@ -35,6 +37,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_status.c \
 	src/server/admin/admin_tell.c src/server/admin/admin_tell.h \
 	src/server/admin/admin_troubles.c src/server/admin/admin_troubles.h \
+	src/server/admin/admin_unexpunge.c \
 	src/server/admin/admin_user.c \
 	src/server/admin/admin_user_move.c \
 	src/server/admin/admin_user_move.h \

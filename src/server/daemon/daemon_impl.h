@@ -20,6 +20,7 @@ struct daemon {
 	struct intents *intents;   /* work that follows a directory change */
 	struct holds *holds;       /* frees the users of dead migrators */
 	struct copies *copies;     /* drops abandoned mailbox copies */
+	struct expiry *expiry;     /* destroys kept expunged messages */
 	struct user_moves *moves;  /* moves users between groups */
 	struct replicas *replicas; /* opens replicas assigned to this node */
 	struct own_row *own_row;   /* updates this node's member row */

@@ -15,6 +15,7 @@
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
 #include "node/jobs/copies.h"
+#include "node/jobs/expiry.h"
 #include "node/jobs/holds.h"
 #include "node/jobs/intents.h"
 #include "node/jobs/upkeep.h"
@@ -56,6 +57,8 @@
 	X(node, upkeep, upkeep_new, upkeep_stop, upkeep_is_busy, upkeep_free) \
 	X(daemon, copies, copies_new, copies_stop, \
 	  copies_is_busy, copies_free) \
+	X(daemon, expiry, expiry_new, expiry_stop, \
+	  expiry_is_busy, expiry_free) \
 	X(node, claims, claims_new, claims_stop, claims_is_busy, claims_free) \
 	X(daemon, moves, user_moves_new, user_moves_stop, \
 	  user_moves_are_busy, user_moves_free) \

@@ -242,6 +242,9 @@ static enum err look(struct channel_seat *seat, struct store_txn *txn)
 			       : ERR_GONE;
 	if (mailbox.group != seat->group)
 		return ERR_MOVED;
+	/* The mailbox only locates the root, which the near end has judged. */
+	if (seat->asked.ask.head.kind == IMAP_ASK_QUOTA)
+		return ERR_NONE;
 	return user_names_rights(seat->link.loop->node->settings, txn, &mailbox,
 				 &seat->link.user.identity) &
 			       RIGHT_READ

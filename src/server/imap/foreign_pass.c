@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/backends.h"
+#include "cluster/directory/quota.h"
 #include "node/core/node.h"
 #include "server/conn/dialog_limits.h"
 #include "server/foreign/gate.h"
@@ -350,6 +351,9 @@ bool foreign_withholds(struct imap_port *port, const char *capability)
 	struct store_txn *txn;
 	bool in_use;
 
+	if (slice_has_prefix(slice_str(capability), SLICE_LIT("QUOTA")))
+		return node_feature_level(link->loop->node) <
+		       DIRECTORY_LEVEL_QUOTA;
 	if (!foreign_capabilities_lack(imap->foreign_capabilities, capability))
 		return false;
 	txn = read_directory(link);

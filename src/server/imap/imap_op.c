@@ -7,6 +7,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/quota.h"
 #include "proxy/channel_fields.h"
 #include "proxy/routes.h"
 #include "server/login/client_login.h"
@@ -90,6 +91,9 @@ void imap_op_start_found(struct imap_link *link, struct imap_ask *ask,
 		break;
 	case CHANNEL_STATUS:
 		op_status_found_begin(link, ask, group, mailbox);
+		break;
+	case CHANNEL_QUOTA:
+		op_quota_found_begin(link, ask, group, mailbox);
 		break;
 	case CHANNEL_SYNC:
 	case CHANNEL_ROWS:
@@ -455,10 +459,9 @@ void imap_find_quota(struct store_txn *txn, const struct imap_found *found,
 	*octets_r = 0;
 	*messages_r = 0;
 	if (names_add_owner(found->name, &owner) &&
-	    directory_user_find(txn, buf_slice(&owner), &user)) {
-		*octets_r = user.quota_octets;
-		*messages_r = user.quota_messages;
-	}
+	    directory_user_find(txn, buf_slice(&owner), &user))
+		quota_for_command(quota_of_user(txn, &user), octets_r,
+				  messages_r);
 	buf_fini(&owner);
 }
 

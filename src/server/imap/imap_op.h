@@ -214,13 +214,17 @@ imap_op_begin op_subscribe_begin;
 imap_op_begin op_get_acl_begin;
 imap_op_begin op_set_acl_begin;
 imap_op_begin op_rights_begin;
+imap_op_begin op_quota_begin;
+imap_op_begin op_set_quota_begin;
 imap_op_begin op_changes_begin;
 imap_op_begin op_backend_begin;
 
-/* The halves of OPEN and STATUS that need a copy of the group. */
+/* The halves of OPEN, STATUS and QUOTA that need a copy of the group. */
 void op_open_found_begin(struct imap_link *link, struct imap_ask *ask,
 			 uint32_t group, uint64_t mailbox);
 void op_status_found_begin(struct imap_link *link, struct imap_ask *ask,
 			   uint32_t group, uint64_t mailbox);
+void op_quota_found_begin(struct imap_link *link, struct imap_ask *ask,
+			  uint32_t group, uint64_t mailbox);
 
 #endif

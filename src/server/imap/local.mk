@@ -32,6 +32,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/op_move.c \
 	src/server/imap/op_names.c \
 	src/server/imap/op_open.c \
+	src/server/imap/op_quota.c \
 	src/server/imap/op_read.c src/server/imap/op_read.h \
 	src/server/imap/op_rows.c \
 	src/server/imap/op_search.c \

@@ -247,10 +247,15 @@ static void copy_go(struct copy_op *op)
 	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
 		ask->uidvalidity = op->found.uidvalidity;
 	op->proposer = node_proposer(link->loop->node, op->found.group);
-	if (!ask->move && op->found.group == link->mailbox_group &&
-	    op->found.id != ask->mailbox_id &&
-	    directory_is_trash(op->found.name, op->found.special_use))
-		op->quota_messages = MAILGROUP_QUOTA_TRASH;
+	if (op->found.id != ask->mailbox_id &&
+	    directory_is_trash(op->found.name, op->found.special_use)) {
+		/* This is how clients delete, so no quota may refuse it. */
+		op->quota_octets = 0;
+		op->quota_messages =
+			!ask->move && op->found.group == link->mailbox_group
+				? MAILGROUP_QUOTA_TRASH
+				: 0;
+	}
 	if (op->found.group != link->mailbox_group && ask->move)
 		move_across(op);
 	else if (op->found.group != link->mailbox_group)

@@ -7,6 +7,7 @@
  * Without a majority old numbers are told, as if nothing had happened: clients
  * take a refusal for a mailbox that is no more.
  */
+#include "cluster/directory/quota.h"
 #include "server/imap/imap_copy.h"
 #include "node/core/node.h"
 #include "server/imap/imap_reroute.h"
@@ -46,6 +47,7 @@ static void status_count(struct imap_op *base)
 	ask->unseen = status.unseen;
 	ask->deleted = status.deleted;
 	ask->size = status.size;
+	ask->deleted_size = status.deleted_size;
 	ask->highestmodseq = status.highestmodseq;
 	ask->uidnext = status.uidnext;
 	base->ask->err = status.sealed ? ERR_NOTFOUND : ERR_NONE;
@@ -56,11 +58,14 @@ static void status_find(struct imap_op *base)
 {
 	struct status_op *op = (struct status_op *)base;
 	struct node *node = base->link->loop->node;
-	const struct imap_ask_status *ask =
+	struct imap_ask_status *ask =
 		container_of(base->ask, struct imap_ask_status, ask);
 	struct store_txn *txn;
 	enum err err;
 
+	/* An older node would close the channel on this item. */
+	if (node_feature_level(node) < DIRECTORY_LEVEL_QUOTA)
+		ask->items &= ~(uint32_t)IMAP_STATUS_DELETED_STORAGE;
 	if (!imap_op_read(base, node_directory(node), &txn))
 		return;
 	err = imap_find(base->link, txn, ask->name, ask->ask.arena, &op->found);

@@ -7,6 +7,8 @@
  * the op with its error; what the earlier ones did is done, and the session
  * shows it before the NO (architecture.md 7).
  */
+#include "cluster/mailgroup/mailgroup_kept.h"
+
 #include "base/fault.h"
 #include "base/mem.h"
 #include "server/imap/imap_op.h"
@@ -214,23 +216,32 @@ static void expunge_chunk(struct store_op *op)
 {
 	const struct imap_ask_expunge *ask =
 		container_of(op->op.ask, struct imap_ask_expunge, ask);
-	struct mailgroup_expunge command = {
-		.mailbox = ask->mailbox_id,
-		.only_deleted = true,
+	const struct node *node = op->op.link->loop->node;
+	struct mailgroup_expunge_keep command = {
+		.keep_ms = node->settings->keep_expunged_ms,
+		.expunge = { .mailbox = ask->mailbox_id, .only_deleted = true },
 	};
+	bool keeps = command.keep_ms > 0 &&
+		     node_feature_level(node) >=
+			     mailgroup_command_level(MAILGROUP_EXPUNGE_KEEP);
+	struct buf *body;
 	enum err err;
 
 	if (!imap_op_next_chunk(&op->rest, &op->chunk)) {
 		imap_op_end(&op->op, ERR_NONE);
 		return;
 	}
-	command.uids = op->chunk;
-	err = mailgroup_expunge_encode(&command, imap_op_body(&op->op));
+	command.expunge.uids = op->chunk;
+	body = imap_op_body(&op->op);
+	err = keeps ? mailgroup_expunge_keep_encode(&command, body)
+		    : mailgroup_expunge_encode(&command.expunge, body);
 	if (err)
 		imap_op_end(&op->op, err);
 	else
 		imap_op_propose(&op->op, op->op.link->mailbox_group,
-				MAILGROUP_EXPUNGE, expunge_answered);
+				keeps ? MAILGROUP_EXPUNGE_KEEP
+				      : MAILGROUP_EXPUNGE,
+				expunge_answered);
 }
 
 void op_expunge_begin(struct imap_link *link, struct imap_ask *ask)

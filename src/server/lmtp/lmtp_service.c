@@ -23,6 +23,7 @@ void lmtp_service_configure(struct server *server)
 	*config = (struct lmtp_config){
 		.hostname = settings->hostname,
 		.message_max = settings->message_max,
+		.bounce_over_quota = settings->lmtp_bounce_over_quota,
 		.timeout_ms = (uint32_t)settings->idle_timeout_ms,
 		.login_timeout_ms = (uint32_t)settings->login_timeout_ms,
 		.cluster = server->node->identity.cluster,

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "imap/utf7.h"
+#include "cluster/directory/quota.h"
 #include "node/core/node.h"
 #include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
@@ -216,8 +217,8 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 	target->mailbox = mailbox.id;
 	target->root = mailbox.root;
 	target->group = mailbox.group;
-	target->quota_octets = user.quota_octets;
-	target->quota_messages = user.quota_messages;
+	quota_for_command(quota_of_user(txn, &user), &target->quota_octets,
+			  &target->quota_messages);
 	ask->target = target;
 	return ERR_NONE;
 }

@@ -17,6 +17,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/directory/test_namespace.c \
 	test/unit/cluster/directory/test_backends.c \
 	test/unit/cluster/directory/test_quarantine.c \
+	test/unit/cluster/directory/test_quota.c \
 	test/unit/cluster/directory/test_rights.c \
 	test/unit/cluster/directory/test_user_lookup.c \
 	test/unit/cluster/group.c test/unit/cluster/group.h \
@@ -24,6 +25,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/machine.c test/unit/cluster/machine.h \
 	test/unit/cluster/mailgroup/test_adopt.c \
 	test/unit/cluster/mailgroup/test_deliver_window.c \
+	test/unit/cluster/mailgroup/test_kept.c \
 	test/unit/cluster/mailgroup/test_mailgroup.c \
 	test/unit/cluster/mailgroup/test_mailgroup_claim.c \
 	test/unit/cluster/mailgroup/test_mailgroup_copy.c \

@@ -212,6 +212,17 @@ void fake_port_fini(struct fake_port *port)
 
 #define ASK(type) container_of(ask, struct type, ask)
 
+/* One root for all names, with the limits that were set last. */
+static enum err quota(const struct fake_port *port, struct imap_ask_quota *ask)
+{
+	if (!port->has_quota)
+		return ERR_NONE;
+	ask->root = SLICE_LIT("INBOX");
+	ask->limits = port->quota;
+	ask->usage = (struct imap_quota){ .bytes = 1025, .messages = 3 };
+	return ERR_NONE;
+}
+
 static enum err answer_names(struct fake_port *port, struct imap_ask *ask)
 {
 	switch ((int)ask->kind) {
@@ -229,6 +240,12 @@ static enum err answer_names(struct fake_port *port, struct imap_ask *ask)
 		return fake_get_acl(port, ASK(imap_ask_get_acl));
 	case IMAP_ASK_SET_ACL:
 		return fake_set_acl(port, ASK(imap_ask_set_acl));
+	case IMAP_ASK_QUOTA:
+		return quota(port, ASK(imap_ask_quota));
+	case IMAP_ASK_SET_QUOTA:
+		port->has_quota = true;
+		port->quota = ASK(imap_ask_set_quota)->limits;
+		return ERR_NONE;
 	case IMAP_ASK_RIGHTS:
 		port->store->is_behind = false;
 		return fake_rights_ask(port, ASK(imap_ask_rights));

@@ -45,6 +45,8 @@ struct fake_port {
 	uint64_t now_ms;
 	struct fake_fault fault;
 	enum err begin_err; /* of upload_begin */
+	bool has_quota;
+	struct imap_quota quota;
 };
 
 void fake_port_init(struct fake_port *port, struct fake_store *store);

@@ -263,6 +263,8 @@ static bool add_mailbox_args(struct buf *out,
 		add_create(out, &command->create);
 	} else if (command->kind == IMAP_DELETE ||
 		   command->kind == IMAP_GETACL ||
+		   command->kind == IMAP_GETQUOTA ||
+		   command->kind == IMAP_GETQUOTAROOT ||
 		   command->kind == IMAP_MYRIGHTS ||
 		   command->kind == IMAP_SUBSCRIBE ||
 		   command->kind == IMAP_UNSUBSCRIBE) {

@@ -1,0 +1,61 @@
+/*
+ * Expunged messages that are kept for `murderctl unexpunge`.
+ *
+ * They are moved to a second mailbox of the group, the kept mailbox, which the
+ * directory does not know. It is an ordinary mailbox in every other respect, so
+ * the sweep, the scrub, snapshots and verify need no special case. A message's
+ * `saved_ms` there is the time of its expunge. An ordinary MOVE brings messages
+ * back, and an ordinary EXPUNGE destroys them. See docs/design/expunged.md.
+ */
+#ifndef CLUSTER_MAILGROUP_KEPT_H
+#define CLUSTER_MAILGROUP_KEPT_H
+
+#include "cluster/mailgroup/mailgroup_command.h"
+
+struct mailgroup_apply;
+
+/* Set in the id of a kept mailbox. The directory's ids stay far below it. */
+#define MAILGROUP_KEPT_BIT (1ull << 62)
+
+/* The root of all kept mailboxes. No user has it. */
+#define MAILGROUP_KEPT_ROOT 0
+
+/* Messages that `murderctl unexpunge --list` describes. */
+#define UNEXPUNGE_LIST_MAX 10000
+
+static inline uint64_t mailgroup_kept_id(uint64_t mailbox)
+{
+	return mailbox | MAILGROUP_KEPT_BIT;
+}
+
+static inline bool mailgroup_is_kept_id(uint64_t mailbox)
+{
+	return (mailbox & MAILGROUP_KEPT_BIT) != 0;
+}
+
+/* Whether this group has a kept mailbox for `mailbox`, even an empty one. */
+bool mailgroup_kept_exists(struct store_txn *txn, uint64_t mailbox);
+
+/* The `keep_ms` of the group's latest EXPUNGE_KEEP; 0 if there was none. */
+uint64_t mailgroup_kept_period(struct store_txn *txn);
+
+/*
+ * EXPUNGE_KEEP: an EXPUNGE, with the same refusals and result, that keeps the
+ * messages. If the kept mailbox has no room for their keywords, they are kept
+ * without; if it cannot take them at all, they are only expunged.
+ */
+struct mailgroup_expunge_keep {
+	uint64_t keep_ms;
+	struct mailgroup_expunge expunge;
+};
+
+MAILGROUP_CODEC(expunge_keep);
+
+/* For apply. */
+void mailgroup_kept_period_put(struct mailgroup_apply *a, uint64_t keep_ms);
+
+/* For apply, before they are expunged: copies messages (mailgroup_copy.c). */
+void mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
+			   const struct uidset *uids);
+
+#endif

@@ -1,0 +1,279 @@
+/*
+ * Destroys kept expunged messages (expiry.h).
+ *
+ * For each group that is due: FIND a batch on a worker -> EXPUNGE it -> FIND
+ * ...
+ *
+ * The leader handles expiry. Any replica handles a lack of space, because the
+ * leader may have enough. UIDs are never reused, so a batch from a stale
+ * replica does no harm. After a failure the next round tries again.
+ */
+#include "node/jobs/expiry.h"
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
+#include "cluster/mailgroup/mailgroup_move.h"
+#include "node/core/node.h"
+
+#define EXPIRY_SPACE_MS 2000        /* between checks for a lack of space */
+#define EXPIRY_ROUND_MS (60 * 1000) /* between searches for expired mail */
+#define EXPIRY_VISITS_MAX 5000      /* mailboxes of one transaction */
+
+/* A later time comes from a wrong clock, and must not hold up other messages.
+ */
+#define EXPIRY_SKEW_MS (3600 * 1000)
+
+struct expiry {
+	struct node *node;
+	struct executor *home;
+	struct timer timer;
+	struct task task;
+	struct proposal proposal;
+	bool busy;
+	bool stopped;
+	uint64_t next_round_ms; /* monotonic */
+
+	/* this pass over the groups */
+	bool expires;
+	uint64_t now_ms; /* wall clock */
+	unsigned place;  /* of the next group in node->groups */
+
+	/* this group */
+	struct node_group *group;
+	bool full;
+	bool ended;
+	uint64_t mailbox;
+	uint32_t uid; /* the first one not yet seen; 0: the mailbox is done */
+	struct uidset batch;
+	uint64_t destroyed;
+};
+
+static void next_group(struct expiry *expiry);
+static void find_batch(struct expiry *expiry);
+
+/* ---- FIND ---- */
+
+/* The longer period wins, so that a node that lacks the setting destroys none.
+ */
+static uint64_t period_ms(const struct expiry *expiry, struct store_txn *txn)
+{
+	uint64_t own = expiry->node->settings->keep_expunged_ms;
+	uint64_t latest = mailgroup_kept_period(txn);
+
+	return own > latest ? own : latest;
+}
+
+/* Messages are in the order of their expunges. */
+static void find_in_mailbox(struct expiry *expiry, struct store_txn *txn)
+{
+	uint64_t keep_ms = period_ms(expiry, txn);
+	uint64_t now_ms = expiry->now_ms;
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+	unsigned rows = 0;
+
+	mailgroup_walk_begin(&walk, txn, expiry->mailbox, 0, expiry->uid,
+			     UINT32_MAX, MAILGROUP_FIXED);
+	expiry->uid = 0;
+	while (mailgroup_walk_next(&walk, &row)) {
+		if (rows++ == MAILGROUP_ROWS_MAX) {
+			expiry->uid = row.uid;
+			break;
+		}
+		if (expiry->full || (row.saved_ms <= now_ms &&
+				     now_ms - row.saved_ms >= keep_ms))
+			uidset_add(&expiry->batch, row.uid, row.uid);
+		else if (row.saved_ms < now_ms + EXPIRY_SKEW_MS)
+			break;
+	}
+	mailgroup_walk_end(&walk);
+}
+
+static void find_in_group(struct expiry *expiry, struct store_txn *txn)
+{
+	struct mailgroup_usage usage;
+
+	mailgroup_usage_get(txn, MAILGROUP_KEPT_ROOT, &usage);
+	expiry->ended = usage.messages == 0;
+	for (unsigned i = 0; i < EXPIRY_VISITS_MAX && !expiry->ended; i++) {
+		if (expiry->uid == 0) {
+			expiry->mailbox =
+				mailgroup_mailbox_next(txn, expiry->mailbox);
+			expiry->uid = 1;
+		}
+		expiry->ended = !mailgroup_is_kept_id(expiry->mailbox);
+		if (expiry->ended || mailgroup_is_blocked(txn, expiry->mailbox))
+			expiry->uid = 0;
+		else
+			find_in_mailbox(expiry, txn);
+		if (expiry->batch.count > 0)
+			break;
+	}
+}
+
+static void found(struct task *task);
+
+/* On a worker. */
+static void find(struct task *task)
+{
+	struct expiry *expiry = container_of(task, struct expiry, task);
+	struct store_env *env = replica_env(expiry->group->replica);
+	struct store_txn *txn;
+
+	uidset_clear(&expiry->batch);
+	expiry->ended = true;
+	if (env && !store_read_begin(env, &txn)) {
+		find_in_group(expiry, txn);
+		expiry->ended |= store_txn_error(txn) != ERR_NONE;
+		store_end(&txn);
+	}
+	task_post(expiry->home, task, found);
+}
+
+static void find_batch(struct expiry *expiry)
+{
+	task_post(io_pool_executor(expiry->node->pool), &expiry->task, find);
+}
+
+/* ---- EXPUNGE ---- */
+
+static void end_group(struct expiry *expiry)
+{
+	if (expiry->full && expiry->destroyed > 0)
+		LOG_WARN("group %u: destroyed %llu expunged messages before "
+			 "store.keep_expunged was over, because this node has "
+			 "no space left",
+			 expiry->group->number,
+			 (unsigned long long)expiry->destroyed);
+	next_group(expiry);
+}
+
+static void expunged(struct proposal *proposal)
+{
+	struct expiry *expiry = proposal->owner;
+	struct mailgroup_expunge_result result = { 0 };
+
+	if (!proposal->err &&
+	    !mailgroup_expunge_result(buf_slice(&proposal->result), &result))
+		expiry->destroyed += uidset_size(&result.expunged);
+	uidset_fini(&result.expunged);
+	/* A refusal concerns one mailbox; other failures, the whole group. */
+	if (expiry->stopped || (proposal->err && !proposal->recorded))
+		end_group(expiry);
+	else
+		find_batch(expiry);
+}
+
+static void found(struct task *task)
+{
+	struct expiry *expiry = container_of(task, struct expiry, task);
+	struct mailgroup_expunge command = { .mailbox = expiry->mailbox,
+					     .uids = expiry->batch };
+	enum err err;
+
+	if (expiry->ended || expiry->stopped) {
+		end_group(expiry);
+		return;
+	}
+	if (expiry->batch.count == 0) {
+		find_batch(expiry);
+		return;
+	}
+	proposal_fini(&expiry->proposal);
+	proposal_init(&expiry->proposal, expiry->home, expiry);
+	err = mailgroup_expunge_encode(&command, &expiry->proposal.body);
+	MUST(!err);
+	expiry->proposal.kind = MAILGROUP_EXPUNGE;
+	expiry->proposal.version = MAILGROUP_COMMAND_VERSION;
+	replica_propose(expiry->group->replica, &expiry->proposal, expunged);
+}
+
+/* ---- groups ---- */
+
+static bool begin_group(struct expiry *expiry, struct node_group *group)
+{
+	struct replica_status status;
+	struct body_stats bodies;
+
+	if (!group->replica || !replica_is_whole(group->replica))
+		return false;
+	replica_get_status(group->replica, &status);
+	body_store_get_stats(expiry->node->bodies, &bodies);
+	expiry->full = status.full || bodies.full;
+	expiry->group = group;
+	expiry->mailbox = MAILGROUP_KEPT_BIT;
+	expiry->uid = 0;
+	expiry->destroyed = 0;
+	return expiry->full || (expiry->expires && status.leader);
+}
+
+static void next_group(struct expiry *expiry)
+{
+	struct node *node = expiry->node;
+
+	while (!expiry->stopped && expiry->place < node->group_count) {
+		if (begin_group(expiry, node_group(node, expiry->place++))) {
+			find_batch(expiry);
+			return;
+		}
+	}
+	expiry->busy = false;
+	if (!expiry->stopped)
+		timer_set(io_loop_timers(node->main), &expiry->timer,
+			  EXPIRY_SPACE_MS);
+}
+
+static void fired(struct timer *timer)
+{
+	struct expiry *expiry = container_of(timer, struct expiry, timer);
+	struct clock *clock = io_loop_clock(expiry->node->main);
+	uint64_t mono_ms = clock_mono_ms(clock);
+
+	expiry->busy = true;
+	expiry->expires = mono_ms >= expiry->next_round_ms;
+	if (expiry->expires)
+		expiry->next_round_ms =
+			mono_ms + TUNED(expiry_round_ms, EXPIRY_ROUND_MS);
+	expiry->now_ms = clock_wall_ms(clock);
+	expiry->place = 1; /* after the directory */
+	next_group(expiry);
+}
+
+/* ---- life ---- */
+
+struct expiry *expiry_new(struct node *node)
+{
+	struct expiry *expiry = mem_zalloc(1, sizeof(*expiry));
+
+	expiry->node = node;
+	expiry->home = io_loop_executor(node->main);
+	proposal_init(&expiry->proposal, expiry->home, expiry);
+	timer_init(&expiry->timer, fired);
+	timer_set(io_loop_timers(node->main), &expiry->timer, EXPIRY_SPACE_MS);
+	return expiry;
+}
+
+void expiry_stop(struct expiry *expiry)
+{
+	expiry->stopped = true;
+	timer_stop(io_loop_timers(expiry->node->main), &expiry->timer);
+}
+
+bool expiry_is_busy(const struct expiry *expiry)
+{
+	return expiry->busy;
+}
+
+void expiry_free(struct expiry **expiryp)
+{
+	struct expiry *expiry = *expiryp;
+
+	*expiryp = NULL;
+	expiry_stop(expiry);
+	proposal_fini(&expiry->proposal);
+	uidset_fini(&expiry->batch);
+	mem_free(expiry);
+}

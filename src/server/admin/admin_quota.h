@@ -1,0 +1,26 @@
+/*
+ * The options --quota and --quota-messages of the commands on users.
+ */
+#ifndef SERVER_ADMIN_QUOTA_H
+#define SERVER_ADMIN_QUOTA_H
+
+#include "server/admin/admin_call.h"
+
+/* Whether the request has either option. */
+bool admin_quota_is_given(const struct admin_call *call);
+
+/*
+ * Replaces each value whose option is given by the value to store (quota.h).
+ * False: the call has failed.
+ */
+must_use bool admin_quota_options(struct admin_call *call, uint64_t *bytes,
+				  uint64_t *messages);
+
+/*
+ * Sets the limits of the user "name", then continues at `next`. If the user is
+ * above them, the request gets the argument "warning". It uses call->state
+ * until then.
+ */
+void admin_quota_set(struct admin_call *call, admin_step *next);
+
+#endif

@@ -1,0 +1,113 @@
+/*
+ * EXPUNGE_KEEP, USAGE, and the root of a mailbox that moved while empty.
+ */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "../group.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
+#include "cluster/mailgroup/mailgroup_usage.h"
+#include "raft/apply/meta.h"
+
+#define BOX 1
+#define KEPT (BOX | MAILGROUP_KEPT_BIT)
+
+static struct group g;
+
+static uint32_t level_7(void *arg unused_arg)
+{
+	return 7;
+}
+
+static void setup(void)
+{
+	group_open(&g);
+	g.fsm.cluster_level = level_7;
+}
+
+static void teardown(void)
+{
+	group_close(&g);
+}
+
+TestSuite(kept, .init = setup, .fini = teardown);
+
+static void expunge_keep(const char *uids)
+{
+	struct mailgroup_expunge_keep command = {
+		.keep_ms = 5000,
+		.expunge = { BOX, true, group_uids(uids) },
+	};
+	enum err err = mailgroup_expunge_keep_encode(&command, &g.m.body);
+
+	cr_assert_eq(group_apply(&g, err, MAILGROUP_EXPUNGE_KEEP), ERR_NONE);
+	uidset_fini(&command.expunge.uids);
+}
+
+Test(kept, only_expunged_messages_are_kept_and_count_to_no_user)
+{
+	uint64_t roots[] = { group_target(BOX).root, MAILGROUP_KEPT_ROOT, 77 };
+	const struct mailgroup_read_usage command = { roots, ARRAY_LEN(roots) };
+	struct mailgroup_usage usages[ARRAY_LEN(roots)];
+	enum err err;
+
+	group_append(&g, BOX, 2, MAILGROUP_DELETED);
+	group_append(&g, BOX, 1, 0);
+	g.m.now_ms = 123456;
+	expunge_keep("1:9");
+	group_expect_uids(&g, BOX, "3");
+	group_expect_uids(&g, KEPT, "1:2");
+	cr_assert_eq(group_row(&g, KEPT, 1, 2).saved_ms, 123456);
+	cr_assert_eq(mailgroup_kept_period(machine_ask(&g.m)), 5000);
+
+	err = mailgroup_read_usage_encode(&command, &g.m.body);
+	cr_assert_eq(group_apply(&g, err, MAILGROUP_USAGE), ERR_NONE);
+	cr_assert_eq(mailgroup_read_usage_result(machine_payload(&g.m), usages,
+						 ARRAY_LEN(usages)),
+		     ERR_NONE);
+	cr_assert_eq(usages[0].messages, 1);
+	cr_assert_eq(usages[1].messages, 2);
+	cr_assert_eq(usages[2].messages, 0);
+}
+
+Test(kept, a_message_is_kept_even_if_its_keyword_does_not_fit)
+{
+	for (unsigned n = 1; n <= MAILGROUP_KEYWORDS_MAX + 1; n++) {
+		struct mailgroup_store_result stored;
+		char keyword[16];
+		char uid[16];
+
+		snprintf(keyword, sizeof(keyword), "k%u", n);
+		snprintf(uid, sizeof(uid), "%u",
+			 group_append(&g, BOX, 1, MAILGROUP_DELETED));
+		cr_assert_eq(group_store(&g, BOX, 1, uid, MAILGROUP_STORE_ADD,
+					 0, keyword, &stored),
+			     ERR_NONE);
+		group_store_done(&stored);
+		expunge_keep(uid);
+	}
+	group_expect_uids(&g, KEPT, "1:129");
+	cr_assert_neq(group_row(&g, KEPT, 1, 128).keywords.words[1], 0);
+	cr_assert_eq(group_row(&g, KEPT, 1, 129).keywords.words[1], 0);
+}
+
+/* Level 6 leaves such records, and must go on writing the same rows. */
+Test(kept, a_mailbox_without_a_root_gets_one_at_level_7)
+{
+	const struct mailgroup_message message = group_message(1, 0);
+	const struct mailgroup_append rootless = {
+		.target = { .mailbox = BOX },
+		.messages = &message,
+		.count = 1,
+	};
+	enum err err = mailgroup_append_encode(&rootless, &g.m.body);
+
+	cr_assert_eq(group_apply(&g, err, MAILGROUP_APPEND), ERR_NONE);
+	group_append(&g, BOX, 1, 0);
+	cr_assert_eq(group_usage(&g, 0).messages, 2);
+	machine_begin(&g.m);
+	meta_set_feature_level(g.m.write, 7);
+	group_append(&g, BOX, 1, 0);
+	cr_assert_eq(group_usage(&g, 0).messages, 0);
+	cr_assert_eq(group_usage(&g, group_target(BOX).root).messages, 3);
+}
