@@ -42,6 +42,8 @@ def an_alias_delivers_once_to_each_of_its_users():
         refused(node, "is not in alias", "alias", "remove", "postmaster",
                 "info")
         refused(node, "does not exist", "alias", "remove", "a")
+        assert "an alias has the same name" in node.ctl(
+            "user", "add", "Postmaster", stdin="secret")["warning"]
         node.verify()
 
 
@@ -59,6 +61,7 @@ def a_group_gives_and_denies_rights_at_once():
         node.ctl("acl-group", "add", "group:STAFF", "bob")
         assert bob.names() == ["INBOX", shared]
         assert bob.rights(shared) == "lrsi"
+        assert node.ctl("mailbox", "acl", "user.bob", "group:staff", "p") == {}
         node.ctl("acl-group", "add", "temps", "bob")
         assert bob.rights(shared) == "lrs"
         mailbox = node.ctl("explain", "bob", shared)["mailbox"]

@@ -141,18 +141,28 @@ static bool identifier_matches(const struct access *access,
 	return (rights & RIGHT_READ) != 0;
 }
 
-static enum access_match match_group(const struct access *access,
-				     const struct acl_entry *entry)
+bool access_is_group(struct store_txn *txn, struct slice identifier)
 {
+	const struct acl_entry entry = { .identifier = identifier };
 	struct buf name = { 0 };
 	bool exists;
 
+	if (!is_group(&entry))
+		return false;
+	add_group_name(&entry, &name);
+	exists = roster_exists(txn, ROSTER_GROUP, buf_slice(&name));
+	buf_fini(&name);
+	return exists;
+}
+
+static enum access_match match_group(const struct access *access,
+				     const struct acl_entry *entry)
+{
 	if (is_member(access, entry))
 		return ACCESS_BY_GROUP;
-	add_group_name(entry, &name);
-	exists = roster_exists(access->txn, ROSTER_GROUP, buf_slice(&name));
-	buf_fini(&name);
-	return exists ? ACCESS_NOT_MEMBER : ACCESS_NO_GROUP;
+	return access_is_group(access->txn, entry->identifier)
+		       ? ACCESS_NOT_MEMBER
+		       : ACCESS_NO_GROUP;
 }
 
 enum access_match access_match(const struct access *access,

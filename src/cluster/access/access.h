@@ -47,6 +47,9 @@ enum access_match access_match(const struct access *access,
 			       const struct directory_mailbox *mailbox,
 			       const struct acl_entry *entry);
 
+/* Is the identifier that of a group with members? */
+bool access_is_group(struct store_txn *txn, struct slice identifier);
+
 /* Does the user administer the cluster, or at least one domain? */
 bool access_is_administrator(struct store_txn *txn, struct slice user);
 

@@ -50,6 +50,8 @@ const char *user_rename_refusal(enum err err)
 {
 	if (err == ERR_EXISTS)
 		return "a user or a mailbox already has the new name";
+	if (err == ERR_INVALID)
+		return "the new name has another meaning in ACLs";
 	if (err == ERR_CANNOT)
 		return "the user has mail on another server; migrate it first";
 	if (err == ERR_INUSE)

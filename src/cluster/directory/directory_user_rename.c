@@ -235,6 +235,8 @@ static enum err check_users(struct directory_apply *a, struct user_renaming *r)
 		return ERR_NOTFOUND;
 	if (r->user.id != r->command.id)
 		return ERR_STALE;
+	if (acl_is_word(to))
+		return ERR_INVALID;
 	if (directory_user_find(a->txn, to, &other) ||
 	    (!slice_eq_nocase(from, to) &&
 	     directory_user_has_twin(a->txn, to)) ||

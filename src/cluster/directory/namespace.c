@@ -329,6 +329,9 @@ void namespace_explain(const struct namespace_view *ns, struct slice client,
 	head = slice_cut(&client, (uint8_t)ns->separator);
 	if (fault)
 		buf_add_str(why, fault);
+	else if (ns->admin && is_inbox(head))
+		buf_add_str(why, "begins with INBOX; administrators name the "
+				 "user, as in user/jane");
 	else if (slice_eq(head, ns->clash))
 		buf_printf(
 			why,

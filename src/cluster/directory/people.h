@@ -72,10 +72,11 @@ struct directory_domain_set {
  * the entries in local ACLs, the rosters, the account and the MUPDATE grant.
  * Ids stay, so no mail group takes part.
  *
- * NOTFOUND; STALE: `from` has another id; EXISTS: a user or a mailbox has the
- * new name; CANNOT: the user has mail on another server; INUSE: the user is
- * being moved or migrated; LIMIT: a name or an ACL would be too long, or more
- * than PEOPLE_RENAME_ROWS_MAX ACLs or subscriptions would change.
+ * NOTFOUND; STALE: `from` has another id; INVALID: `to` is a word of rights.h;
+ * EXISTS: a user or a mailbox has the new name; CANNOT: the user has mail on
+ * another server; INUSE: the user is being moved or migrated; LIMIT: a name or
+ * an ACL would be too long, or more than PEOPLE_RENAME_ROWS_MAX ACLs or
+ * subscriptions would change.
  */
 struct directory_user_rename {
 	struct slice from;

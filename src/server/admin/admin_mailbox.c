@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/printable.h"
 #include "base/unicode.h"
+#include "cluster/access/access.h"
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/name_rules.h"
@@ -229,13 +230,15 @@ static void acl_fini(struct admin_call *call)
 	mem_free(state);
 }
 
-/* A group or a user of another server is possible, but a typo is likelier. */
+/* A future group or a user of another server is possible, but a typo is
+ * likelier. */
 static bool is_stranger(const struct admin_call *call, struct store_txn *txn,
 			const struct acl_entry *entry)
 {
 	struct directory_user user;
 
 	return entry->rights != 0 && acl_word(entry->identifier).len == 0 &&
+	       !access_is_group(txn, entry->identifier) &&
 	       !user_names_resolve(call->node->settings, txn, entry->identifier,
 				   &user);
 }

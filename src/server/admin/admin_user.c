@@ -81,7 +81,8 @@ static bool has_default_backend(const struct node *node)
 static void added(struct admin_call *call)
 {
 	struct directory_user_add_result result;
-	const char *warning = NULL;
+	const char *warning = admin_user_name_warning(
+		call->node, admin_text_or_none(call, "name"));
 
 	if (has_default_backend(call->node))
 		warning = "the user lives in this cluster, and no longer sees "

@@ -28,4 +28,7 @@ must_use enum err admin_user_name_prepare(struct slice typed,
 					  struct buf *prepared,
 					  struct buf *why);
 
+/* A warning if the user of this name takes the mail of an alias; else NULL. */
+const char *admin_user_name_warning(const struct node *node, struct slice name);
+
 #endif

@@ -22,14 +22,15 @@ static bool keeps_address(const struct admin_call *call)
 
 static void done(struct admin_call *call)
 {
-	bool bounces = !wants_alias(call) && !keeps_address(call);
+	const char *warning = admin_user_name_warning(
+		call->node, admin_text_or_none(call, "to"));
 
-	admin_ok(call,
-		 json_pack("{s:O, s:s*}", "name",
-			   json_object_get(call->args, "to"), "warning",
-			   bounces ? "mail to the old name no longer reaches "
-				     "the user; see `murderctl alias add`"
-				   : NULL));
+	if (!warning && !wants_alias(call) && !keeps_address(call))
+		warning = "mail to the old name no longer reaches the user; "
+			  "see `murderctl alias add`";
+	admin_ok(call, json_pack("{s:O, s:s*}", "name",
+				 json_object_get(call->args, "to"), "warning",
+				 warning));
 }
 
 static void renamed(struct admin_call *call)

@@ -135,14 +135,30 @@ static void talk_free(struct talk *t)
 	mem_free(t);
 }
 
+/* The address "a=b=c" is an alias of b and c. */
+static void answer_alias(struct lmtp_ask_recipient *recipient)
+{
+	struct slice *members =
+		arena_zalloc(recipient->ask.arena, 8, sizeof(*members));
+	struct slice rest = slice_from(recipient->address, 2);
+
+	while (rest.len > 0)
+		members[recipient->member_count++] = slice_cut(&rest, '=');
+	recipient->members = members;
+}
+
 static void answer_recipient(struct lmtp_ask *ask)
 {
 	struct lmtp_ask_recipient *recipient =
 		container_of(ask, struct lmtp_ask_recipient, ask);
 
-	if (slice_has_prefix(recipient->address, SLICE_LIT("john")) ||
-	    slice_has_prefix(recipient->address, SLICE_LIT("jane")) ||
-	    slice_has_prefix(recipient->address, SLICE_LIT("full"))) {
+	if (slice_has_prefix(recipient->address, SLICE_LIT("a="))) {
+		answer_alias(recipient);
+	} else if (slice_eq(recipient->address, SLICE_LIT("busy"))) {
+		ask->err = ERR_BUSY;
+	} else if (slice_has_prefix(recipient->address, SLICE_LIT("john")) ||
+		   slice_has_prefix(recipient->address, SLICE_LIT("jane")) ||
+		   slice_has_prefix(recipient->address, SLICE_LIT("full"))) {
 		recipient->target = arena_printf(ask->arena, "%.*s",
 						 SLICE_FMT(recipient->address));
 		ask->err = ERR_NONE;
@@ -272,6 +288,43 @@ Test(lmtp_session, each_recipient_gets_an_answer_after_the_commit)
 			 "john:" MESSAGE "|jane+lists@example.org:" MESSAGE
 			 "|");
 	talk_free(t);
+}
+
+Test(lmtp_session, the_members_of_an_alias_share_one_reply)
+{
+	static const struct {
+		const char *alias;
+		const char *replies; /* to RCPT, and after the data */
+	} cases[] = {
+		{ "a=john=jane", "250 250" },   { "a=nobody=jane", "250 250" },
+		{ "a=john=full", "250 452" },   { "a=full=john", "250 452" },
+		{ "a=busy=jane", "250 451" },   { "a=jane=busy", "250 451" },
+		{ "a=nobody=gone", "550 250" }, { "a=busy=nobody", "451 250" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct talk *t = greeted();
+		struct buf *out = lmtp_session_output(t->session);
+		const char *replies = cases[i].replies;
+		struct slice rest;
+
+		say(t, "MAIL FROM:<a@example.org>\r\n");
+		skip(t);
+		say(t, "RCPT TO:<");
+		say(t, cases[i].alias);
+		say(t, ">\r\n");
+		cr_expect_eq(strncmp(buf_cstr(out), replies, 3), 0, "%zu", i);
+		say(t, "RCPT TO:<john>\r\nDATA\r\n");
+		skip(t);
+		say(t, MESSAGE ".\r\n");
+		cr_expect_eq(strncmp(buf_cstr(out), replies + 4, 3), 0, "%zu",
+			     i);
+		rest = buf_slice(out);
+		if (replies[0] == '2')
+			(void)slice_cut(&rest, '\n');
+		cr_expect(slice_eq(rest, SLICE_LIT("250 2.1.5 delivered\r\n")));
+		talk_free(t);
+	}
 }
 
 Test(lmtp_session, the_trace_header_is_told_apart_from_the_data)

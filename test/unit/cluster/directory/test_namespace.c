@@ -280,6 +280,23 @@ Test(namespace, the_administrators_view)
 	refused(&ns, "@d.org", ERR_INVALID);
 }
 
+Test(namespace, the_administrator_of_a_domain_leaves_it_out)
+{
+	static const struct pair pairs[] = {
+		{ "user/john/Sent", "d.org!user.john.Sent" },
+		{ "user/john/a@b@d.org", "d.org!user.john.a@b" },
+		{ "user/john@e.org", "e.org!user.john" },
+		{ "news", "d.org!news" },
+	};
+	struct namespace_view ns = view("boss@d.org");
+	struct buf out = { 0 };
+
+	ns.admin = true;
+	ns.admin_domain = SLICE_LIT("d.org");
+	both_ways(&ns, pairs, ARRAY_LEN(pairs));
+	cr_assert_not(namespace_to_client(&ns, SLICE_LIT("user.john"), &out));
+}
+
 Test(namespace, what_no_client_can_mean)
 {
 	struct namespace_view ns = view("john");
