@@ -1,3 +1,6 @@
+/*
+ * Counts the connections to each backend (forward_share.h).
+ */
 #include "server/lmtp/forward_share.h"
 
 #include "base/digest.h"
