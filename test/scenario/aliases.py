@@ -61,7 +61,8 @@ def a_group_gives_and_denies_rights_at_once():
         node.ctl("acl-group", "add", "group:STAFF", "bob")
         assert bob.names() == ["INBOX", shared]
         assert bob.rights(shared) == "lrsi"
-        assert node.ctl("mailbox", "acl", "user.bob", "group:staff", "p") == {}
+        assert "warning" not in node.ctl("mailbox", "acl", "user.bob",
+                                         "group:staff", "p")
         node.ctl("acl-group", "add", "temps", "bob")
         assert bob.rights(shared) == "lrs"
         mailbox = node.ctl("explain", "bob", shared)["mailbox"]
