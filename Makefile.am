@@ -37,6 +37,10 @@ dist-hook:
 	find $(distdir) \( -name node_modules -o -name __pycache__ -o -name .deps \
 		-o -name .dirstamp -o -name '*.o' \) -prune -exec rm -rf {} +
 
+monitoringdir = $(pkgdatadir)/monitoring
+dist_monitoring_DATA = share/monitoring/alerts.yml \
+	share/monitoring/dashboard.json
+
 fail2bandir = $(sysconfdir)/fail2ban/filter.d
 dist_fail2ban_DATA = etc/fail2ban/filter.d/murder.conf
 

@@ -1089,6 +1089,10 @@ _troubles_
 _members_
 	Each has _reachable_, which is true if this node hears from it.
 
+_network_
+	_clients_ counts the connections of clients, and _connections_ also those that
+	other nodes have opened.
+
 _disk_
 	The bytes that are _free_ in the data directory, and those _reserved_ by
 	*store.space_min*.

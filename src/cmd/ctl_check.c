@@ -134,13 +134,12 @@ static void add_figures(struct buf *out, const json_t *status)
 	for (size_t i = 0; i < json_array_size(members); i++)
 		unreachable += json_is_false(json_object_get(
 			json_array_get(members, i), "reachable"));
-	buf_printf(
-		out,
-		" may_fail=%" PRIu64
-		" nodes=%zu unreachable=%u connections=%" PRIu64,
-		ctl_number(json_object_get(status, "health"), "may_fail"),
-		json_array_size(members), unreachable,
-		ctl_number(json_object_get(status, "network"), "connections"));
+	buf_printf(out,
+		   " may_fail=%" PRIu64
+		   " nodes=%zu unreachable=%u clients=%" PRIu64,
+		   ctl_number(json_object_get(status, "health"), "may_fail"),
+		   json_array_size(members), unreachable,
+		   ctl_number(json_object_get(status, "network"), "clients"));
 	if (disk)
 		buf_printf(out, " disk_free=%" PRIu64 "B",
 			   ctl_number(disk, "free"));

@@ -5,9 +5,27 @@
 #include <stdint.h>
 
 #include "base/panic.h"
+#include "http/sender.h"
 #include "http/session.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void read_sender(const struct http_request *request)
+{
+	struct slice item = http_sender_last_item(request, "X-Forwarded-For");
+	struct buf password = { 0 };
+	struct buf user = { 0 };
+
+	MUST(slice_find(item, ',') == item.len);
+	MUST(item.len == 0 || http_sender_is_proxy(request));
+	MUST(http_sender_host(request).len < HTTP_HEAD_MAX);
+	if (http_sender_basic(request, &user, &password))
+		MUST(slice_find(buf_slice(&user), ':') == user.len);
+	else
+		MUST(user.len == 0 && password.len == 0);
+	buf_fini(&user);
+	buf_fini(&password);
+}
 
 static void echo(void *owner, const struct http_request *request)
 {
@@ -19,6 +37,7 @@ static void echo(void *owner, const struct http_request *request)
 	unsigned lines = 0;
 	struct slice say;
 
+	read_sender(request);
 	(void)http_request_field(request, "Say", &say);
 	if (!http_percent_decode(say, &said))
 		buf_clear(&said);

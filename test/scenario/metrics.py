@@ -89,7 +89,7 @@ def a_node_reports_from_before_init_until_its_disk_is_full():
         code, line = check(node)
         assert code == 0 and re.fullmatch(
             r"MURDER OK - all is well; no node may fail \(no failover\) \| "
-            r"may_fail=0 nodes=1 unreachable=0 connections=\d+ "
+            r"may_fail=0 nodes=1 unreachable=0 clients=\d+ "
             r"disk_free=\d+B\n", line), line
         assert check(node, "--watch")[0] == 3
         assert check(node, "extra")[0] == 3

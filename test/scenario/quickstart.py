@@ -21,7 +21,7 @@ test = murder.Tests()
 
 NODES = ("n1", "n2", "n3", "f1", "f2")
 OTHERS = {"replicated": 6, "discrete": 7}  # topologies, and their nodes
-PORTS = ("IMAP", "IMAPS", "LMTP", "MUPDATE", "CLUSTER")
+PORTS = ("IMAP", "IMAPS", "LMTP", "MUPDATE", "CLUSTER", "MONITOR")
 SAMPLE = os.path.join(murder.ROOT, "share/sample/plain.eml")
 
 
@@ -99,6 +99,8 @@ def a_clone_becomes_a_cluster_in_one_command():
             assert tree.shell(there) == sample, there
         for name in NODES:
             assert re.search(r"\b%s\b" % name, tree.shell(status).decode())
+        page = told(text, "status page").split()[0]
+        assert b"<title>Murder" in tree.shell("curl --noproxy '*' -f " + page)
         first = tree.daemons()
         assert len(first) == len(NODES), first
 

@@ -20,6 +20,7 @@
 #include "server/imap/imap_service.h"
 #include "server/admin/admin_user_move.h"
 #include "server/admin/troubles.h"
+#include "server/conn/meters.h"
 
 /* ---- init, stop ---- */
 
@@ -231,14 +232,17 @@ static void add_log_end(json_t *result, const struct log_end *end)
 
 static json_t *listeners_json(const struct node *node)
 {
-	uint32_t connections = 0;
+	struct meters_totals meters;
+	uint32_t connections = 0; /* with those of other nodes */
 
+	meters_sum(node->server, &meters);
 	for (unsigned i = 0; i < node->server->listener_count; i++)
 		connections +=
 			io_listener_connections(node->server->listeners[i]);
-	return json_pack("{s:I, s:I}", "listeners",
+	return json_pack("{s:I, s:I, s:I}", "listeners",
 			 (json_int_t)node->server->listener_count,
-			 "connections", (json_int_t)connections);
+			 "connections", (json_int_t)connections, "clients",
+			 (json_int_t)meters_clients(&meters));
 }
 
 /* Unfinished migrations and imports; the trees that are held, by name. */

@@ -72,3 +72,12 @@ void meters_sum(const struct server *server, struct meters_totals *totals_r)
 	for (unsigned i = 0; i < server->loop_count; i++)
 		sum_loop(totals_r, server->loops[i]->meters);
 }
+
+uint64_t meters_clients(const struct meters_totals *totals)
+{
+	uint64_t count = 0;
+
+	for (unsigned i = 0; i < METERS_PROTOCOLS; i++)
+		count += totals->open[i];
+	return count;
+}

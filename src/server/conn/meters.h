@@ -96,4 +96,7 @@ const char *meters_protocol_name(enum meters_protocol protocol);
 /* From any thread. */
 void meters_sum(const struct server *server, struct meters_totals *totals_r);
 
+/* The open connections of all protocols. */
+uint64_t meters_clients(const struct meters_totals *totals);
+
 #endif

@@ -46,9 +46,8 @@ static bool is_trusted_proxy(const struct monitor_link *link)
 
 	if (link->options & SETTINGS_PROXY_PROTOCOL)
 		return false;
-	return peer->kind == IO_ADDR_UNIX ||
-	       (io_addr_is_local(peer) &&
-		io_networks_contain(trusted->at, trusted->count, peer));
+	return io_addr_is_local(peer) &&
+	       io_networks_contain(trusted->at, trusted->count, peer);
 }
 
 static void believe_proxy(const struct http_request *request,

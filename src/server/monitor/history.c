@@ -39,11 +39,10 @@ void history_sample(struct history *history, const struct server *server,
 		.span_ms = now_ms - history->last.at_ms,
 		.commands = totals.commands - history->last.commands,
 		.deliveries = totals.deliveries - history->last.deliveries,
+		.connections = meters_clients(&meters),
 		.median_us = histogram_percentile_us(&recent, 50),
 		.p99_us = histogram_percentile_us(&recent, 99),
 	};
-	for (unsigned i = 0; i < METERS_PROTOCOLS; i++)
-		point->connections += meters.open[i];
 	history->last = totals;
 }
 

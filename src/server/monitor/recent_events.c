@@ -51,15 +51,28 @@ void recent_events_fini(struct recent_events *events)
 	events->list = NULL;
 }
 
-/* The item of a list whose `key` is that of `like`; NULL if there is none. */
+/*
+ * The item whose `key` is that of `like`; NULL if there is none. Members and
+ * groups are sorted by their numbers.
+ */
 static const json_t *find(const json_t *status, const char *list,
 			  const char *key, const json_t *like)
 {
-	const json_t *item;
+	uint64_t wanted = status_number(like, key);
+	size_t end = json_array_size(json_object_get(status, list));
+	size_t first = 0;
 
-	for (size_t i = 0; (item = status_item(status, list, i)); i++)
-		if (status_number(item, key) == status_number(like, key))
+	while (first < end) {
+		size_t middle = first + (end - first) / 2;
+		const json_t *item = status_item(status, list, middle);
+
+		if (status_number(item, key) == wanted)
 			return item;
+		if (status_number(item, key) < wanted)
+			first = middle + 1;
+		else
+			end = middle;
+	}
 	return NULL;
 }
 

@@ -6,13 +6,17 @@ const POLL_MS = 2000;
 const TIMEOUT_MS = 20000; // longer than the login throttle makes anyone wait
 const MINUTE_MS = 60 * 1000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
+const RATE_POINTS = 5; // a rate is the mean over this many points
+const COLUMNS_NARROW = 17; // groups that fit beside the events
+const COLUMNS_MAX = 100; // groups in the grid
 const LAG_NOTABLE = 1000; // entries; less is normal under load
+const STEPS_WITHOUT_GROUP = ["GROUP_NEW", "MEMBER_REMOVED", "FEATURE_RAISE"];
 const SVG = "http://www.w3.org/2000/svg";
 
 const STATES = {
   well: { tone: "good", colour: "#1a7f4e", sign: "M7 12.5l3.5 3.5L17 9" },
   changing: { tone: "info", colour: "#3564c9", sign: "M12 7v5l3.5 2" },
-  trouble: { tone: "warning", colour: "#d98a00", sign: "M12 7v6m0 4v0" },
+  trouble: { tone: "warning", colour: "#e0900b", sign: "M12 7v6m0 4v0" },
   stopped: { tone: "critical", colour: "#c2302f", sign: "M8 8l8 8m0-8l-8 8" },
 };
 
@@ -121,16 +125,17 @@ function showVerdict(status) {
 // Each fact is [id, label, text, tone].
 function share(id, label, items, test, tone) {
   const count = items.filter(test).length;
-  const text = `${count} of ${items.length}`;
+  const text = items.length ? `${count} of ${items.length}` : "Unknown";
   return [id, label, text, count < items.length && tone];
 }
 
-function diskFact({ disk }) {
-  if (!disk) return ["disk", "Free disk", "Unknown"];
+function diskFact({ disk, name }) {
+  const label = `Free disk on ${name}`;
+  if (!disk) return ["disk", label, "Unknown"];
   const tone =
     (disk.free < disk.reserved && "critical") ||
     (disk.free < 4 * disk.reserved && "warning");
-  return ["disk", "Free disk", size(disk.free), tone];
+  return ["disk", label, size(disk.free), tone];
 }
 
 function backupFact(status, now) {
@@ -138,7 +143,7 @@ function backupFact(status, now) {
   return status.last_backup_ms
     ? ["backup", "Last backup", `${duration(age)} ago`,
        age > 2 * DAY_MS && "warning"]
-    : ["backup", "Last backup", "Never"];
+    : ["backup", "Last backup", "Never", "warning"];
 }
 
 function certificateFact(status, now) {
@@ -153,9 +158,9 @@ function showFacts(status, now) {
   const facts = [
     share("nodes", "Nodes up", status.members ?? [],
           (member) => member.reachable, "warning"),
-    share("groups", "Groups led", status.cluster_groups ?? [],
+    share("groups", "Groups served", status.cluster_groups ?? [],
           (group) => group.leader, "critical"),
-    ["mail", "Mail here", size(status.bodies?.octets ?? 0)],
+    ["mail", `Mail on ${status.name}`, size(status.bodies?.octets ?? 0)],
     diskFact(status),
     backupFact(status, now),
     certificateFact(status, now),
@@ -174,8 +179,10 @@ function problemsOf(status) {
     problems.push(["warning", `${status.name}: damaged data was found`,
                    "Run `murderctl verify`"]);
   const groupsByReason = new Map();
-  for (const { why, group } of status.managers ?? [])
-    groupsByReason.set(why, [...(groupsByReason.get(why) ?? []), group]);
+  for (const { step, why, group } of status.managers ?? []) {
+    if (STEPS_WITHOUT_GROUP.includes(step)) problems.push(["info", why]);
+    else groupsByReason.set(why, [...(groupsByReason.get(why) ?? []), group]);
+  }
   for (const [why, groups] of groupsByReason) {
     const which = groups.length > 1
       ? `${groups.length} groups` : capital(groupName(groups[0]));
@@ -194,7 +201,11 @@ function showProblems(status) {
 
 // ---- charts ----
 
-const rate = (key) => (point) => (1000 * point[key]) / (point.span_ms || 1);
+const rate = (key) => (_, i, points) => {
+  const recent = points.slice(Math.max(i + 1 - RATE_POINTS, 0), i + 1);
+  const sum = (name) => recent.reduce((all, point) => all + point[name], 0);
+  return (1000 * sum(key)) / (sum("span_ms") || 1);
+};
 
 // A series has no value (null) where nothing was measured. `least` is the top
 // of the scale while the node is quiet.
@@ -206,7 +217,7 @@ const CHARTS = [
              { unit: "p99", value: (point) => point.p99_us || null }] },
   { id: "deliveries", title: "Deliveries", format: number, least: 1,
     series: [{ unit: "per second", value: rate("deliveries") }] },
-  { id: "connections", title: "Connections", format: number, least: 1,
+  { id: "connections", title: "Client connections", format: number, least: 1,
     series: [{ unit: "open", value: (point) => point.connections }] },
 ];
 
@@ -217,15 +228,15 @@ function roundUp(value) {
 }
 
 // The paths of one series in a box of 100 by 100, with gaps where it has none.
-function curve(points, value, span, top) {
+function curve(points, values, span, top) {
   const runs = [[]];
-  for (const point of points) {
-    if (value(point) === null) {
+  for (const [i, point] of points.entries()) {
+    if (values[i] === null) {
       runs.push([]);
       continue;
     }
     const x = 100 - (100 * (point.age_ms - points.at(-1).age_ms)) / span;
-    const y = 100 - (100 * value(point)) / top;
+    const y = 100 - (100 * values[i]) / top;
     runs.at(-1).push([x.toFixed(2), y.toFixed(2)]);
   }
   const path = (draw) => runs.filter((run) => run.length).map(draw).join("");
@@ -237,10 +248,11 @@ function curve(points, value, span, top) {
 }
 
 function chart({ id, title, format, least, series }, points, span) {
-  const values = series.flatMap(({ value }) => points.map(value));
-  const top = roundUp(Math.max(least, ...values));
-  const readings = series.map(({ unit, value }, i) => {
-    const last = points.length ? value(points.at(-1)) : null;
+  const values = series.map(({ value }) => points.map(value));
+  const top = roundUp(Math.max(least, ...values.flat()));
+  const readings = series.map(({ unit }, i) => {
+    const last = values[i].slice(-RATE_POINTS)
+      .findLast((value) => value !== null) ?? null;
     return html("span", { class: `series${i} ${series[1] ? "keyed" : ""}` },
                 html("b", {}, last === null ? "–" : format(last)),
                 html("small", {}, unit));
@@ -254,8 +266,8 @@ function chart({ id, title, format, least, series }, points, span) {
         { viewBox: "0 0 100 100", preserveAspectRatio: "none",
           "aria-hidden": true },
         svg("path", { class: "rule", d: "M0,0H100M0,50H100M0,100H100" }),
-        series.map(({ value }, i) => svg("g", { class: `series${i}` },
-                                         curve(points, value, span, top)))),
+        values.map((one, i) => svg("g", { class: `series${i}` },
+                                   curve(points, one, span, top)))),
     html("div", { class: "scale" },
          html("span", {}, `${span / MINUTE_MS} min ago`),
          html("span", {}, "now")),
@@ -290,28 +302,45 @@ function replicaState(member, replica) {
   ];
 }
 
-function memberHead(member) {
+// [tone, note]
+function memberState(member, troubles) {
+  const trouble = troubles.find(({ node }) => node === member.node);
+  if (!member.reachable) return ["critical", "unreachable"];
+  if (trouble) return ["warning", trouble.kind.replaceAll("_", " ")];
+  return member.state === "active" ? ["good", ""] : ["info", member.state];
+}
+
+function memberHead(member, troubles) {
   const silent = member.heard_ms && ` for ${duration(member.heard_ms)}`;
-  const [tone, note] = !member.reachable
-    ? ["critical", "unreachable"]
-    : member.state === "active" ? ["good", ""] : ["info", member.state];
+  const [tone, note] = memberState(member, troubles);
   const about = [...member.roles, member.zone && `zone ${member.zone}`];
   return html(
     "th", { scope: "row", class: tone },
-    html("span", { class: "dot" }, member.name),
+    html("span", { class: "dot", title: member.name }, member.name),
     note && html("em", {}, note),
     html("small", {}, member.reachable || !silent
       ? about.filter(Boolean).join(", ") : `silent${silent}`),
   );
 }
 
-function memberRow(member, groups) {
-  const replicas = groups.map((group) =>
-    group.replicas.find((replica) => replica.node === member.node));
-  const lags = replicas.map((replica) => replica?.lag)
+// Of too many groups: the directory, those without a leader, those that lag.
+function columnsOf(groups) {
+  const rank = ({ group, leader, replicas }) => {
+    if (group === 0) return 0;
+    if (!leader) return 1;
+    return replicas.some((one) => !one.open || one.lag >= LAG_NOTABLE) ? 2 : 3;
+  };
+  return [...groups].sort((a, b) => rank(a) - rank(b)).slice(0, COLUMNS_MAX)
+    .sort((a, b) => a.group - b.group);
+}
+
+function memberRow(member, columns, { cluster_groups: groups, troubles }) {
+  const own = ({ replicas }) => replicas.find(({ node }) => node === member.node);
+  const lags = groups.map((group) => own(group)?.lag)
     .filter((lag) => member.reachable && lag !== undefined);
-  const cells = groups.map(({ group }, i) => {
-    const [kind, sign, text] = replicaState(member, replicas[i]);
+  const cells = columns.map((column) => {
+    const { group } = column;
+    const [kind, sign, text] = replicaState(member, own(column));
     const title = `${capital(groupName(group))} on ${member.name}: ${text}`;
     return html("td", {}, html("i", {
       class: `cell ${kind}`, role: "img", title, "data-group": group,
@@ -320,26 +349,33 @@ function memberRow(member, groups) {
   // As in `murderctl status`, the directory does not count.
   const leads = groups.filter((one) => one.group && one.leader === member.node);
   return html(
-    "tr", { "data-node": member.node }, memberHead(member), cells,
+    "tr", { "data-node": member.node }, memberHead(member, troubles),
     html("td", { class: "figure leads" }, leads.length),
     html("td", { class: "figure lag" },
          lags.length ? number(Math.max(...lags)) : "–"),
+    cells,
   );
 }
 
-function showGrid({ members = [], cluster_groups: groups = [] }) {
+function showGrid(status) {
+  const { members = [], cluster_groups: groups = [] } = status;
+  const columns = columnsOf(groups);
+  $("main").classList.toggle("wide", groups.length > COLUMNS_NARROW);
+  show("#cluster h2", "Nodes and groups", columns.length < groups.length &&
+       html("span", {}, `${columns.length} of ${groups.length} groups shown`));
   const head = (text, attributes) =>
     html("th", { scope: "col", ...attributes }, text);
   show(
     "#grid",
     html("thead", {}, html(
       "tr", {}, head("Node"),
-      groups.map(({ group, leader }) => head(group || "Dir", {
+      head("Leads", { class: "figure", title: "Mail groups that it leads" }),
+      head("Lag", { class: "figure lag", title: "Entries behind, at most" }),
+      columns.map(({ group, leader }) => head(group || "Dir", {
         class: leader ? "" : "critical",
         title: capital(groupName(group)) + (leader ? "" : ": no leader"),
-      })),
-      head("Leads", { class: "figure" }), head("Lag", { class: "figure" }))),
-    html("tbody", {}, members.map((member) => memberRow(member, groups))),
+      })))),
+    html("tbody", {}, members.map((one) => memberRow(one, columns, status))),
   );
 }
 
@@ -372,6 +408,7 @@ function showAll(data) {
   showCharts(data);
   showGrid(status);
   showEvents(data.events, now);
+  $("#facts").hidden = !status.health;
   $("#cluster").hidden = !status.members;
   $("main").hidden = false;
 }
