@@ -137,6 +137,14 @@ enum err io_tls_reload(struct io_tls *tls, struct buf *why)
 			    : ERR_NONE;
 }
 
+/* A simulated node is never reloaded with other files. */
+enum err io_tls_reload_pairs(struct io_tls *tls,
+			     const struct io_tls_pair *pairs unused_arg,
+			     size_t count unused_arg, struct buf *why)
+{
+	return io_tls_reload(tls, why);
+}
+
 uint64_t io_tls_expires_ms(struct io_tls *tls unused_arg)
 {
 	return INT64_MAX;
