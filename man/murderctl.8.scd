@@ -364,9 +364,23 @@ exact spelling selects that user. Any other spelling selects the lower-case name
 or the older user if neither is lower-case. For such a pair, *user passwd* and
 *user remove* require the exact spelling.
 
-*user add* _name_ [*--no-mailbox*] [*--quota* _size_] [*--quota-messages* _n_]
+*user add* _name_ [*--hash* [*--scheme* _name_] | *--external*] [*--no-mailbox*] [*--quota* _size_] [*--quota-messages* _n_]
 	Create a user with a password, an INBOX and the *default_folders* of
 	*murderd.conf*(5). The quota options are those of *user set*.
+
+	*--hash* reads a password hash instead of the password. The first login
+	replaces it by SCRAM keys. These are accepted:
+
+	- The crypt formats $1$, $2a$, $2b$, $2y$, $5$, $6$, $7$, $y$, $gy$ and DES,
+	  alone or after a scheme such as {CRYPT} or {SHA512-CRYPT}
+	- {ARGON2}, {ARGON2I} and {ARGON2ID}
+	- {SHA}, {SHA256}, {SHA384}, {SHA512}, {MD5}, their salted forms {SSHA} to
+	  {SMD5}, {PLAIN-MD5} and {LDAP-MD5}, each also with .HEX or .B64
+	- {SCRAM-SHA-256} and {PLAIN}
+
+	*--scheme* names the scheme of a hash that has none; the default is CRYPT.
+
+	*--external* stores no password: the user logs in through LDAP, PAM or OAuth.
 
 	*--no-mailbox* creates an account without an INBOX, for example for the
 	servers of a murder. Over IMAP it sees only what others share with it. SELECT
@@ -374,8 +388,25 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	another server of the murder; if it exists nowhere, *mailbox create* creates
 	it here.
 
-*user passwd* _name_
-	Set a new password and close the user's connections on all nodes.
+*user passwd* _name_ [*--hash* [*--scheme* _name_] | *--external*]
+	Set a new password and close the user's connections on all nodes. The options
+	are those of *user add*.
+
+*user import* _file_ [*--dry-run*] [*--format* *passwd-file*|*shadow*|*csv*] [*--scheme* _name_] [*--update*] [*--yes*]
+	Create the users of a Dovecot passwd-file, a *shadow*(5) file or a CSV file,
+	with their passwords. _file_ may be - for standard input. Each bad line is
+	named on standard error and makes the exit status 1; the other lines are
+	imported. Users who exist are left alone, so the command can be repeated.
+
+	CSV needs a header with the column _user_, and may have _password_, _hash_,
+	_quota_ and _enabled_. With *--format csv* and no header, the columns are
+	name, password and quota.
+
+	*--dry-run* checks the file and changes nothing. *--scheme* is that of *user
+	add*; it makes all passwords in a CSV file count as hashes. *--update* sets the
+	passwords of users who exist, and disables those whom the file locks. While
+	there is a default backend, adding users needs *--yes*, as they would no
+	longer see their mail there.
 
 *user set* _name_ [*--disable* | *--enable*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--quota* _size_] [*--quota-messages* _n_]
 	Change where a user's mail is, or the user's quota or privileges. No mail is copied.

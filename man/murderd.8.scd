@@ -212,6 +212,10 @@ tokens are never logged.
 	The end of an authenticated connection. Fields: *reason*, *user*,
 	*duration_ms*, *commands*, *bytes_in*, *bytes_out*.
 
+*event=account*, *event=account_failed*
+	A login or delivery has changed the account of *user*, or could not, for a
+	*reason*. *change* is _created_, _quota_, _groups_ or _hash_upgraded_.
+
 *event=learned*, *event=learn_failed*
 	*login.learn* has stored the password of *user* that *backend* accepted, or
 	could not, for a *reason*. The login goes on in both cases.
@@ -234,6 +238,8 @@ tokens are never logged.
 	- *proxy_user*: the login needs a proxy user, and there is none or the
 	  backend refuses it
 	- *no_record*: a user of a Cyrus backend could not be added to the directory
+	- *source_unavailable*: LDAP, PAM or the OAuth keys gave no answer about a
+	  login or a recipient; *error* says why
 	- *proxy_loop*: the login has passed through too many proxies, or too many
 	  logins of the user wait for the backend
 
@@ -369,7 +375,8 @@ IMAP4rev1 (RFC 3501) and IMAP4rev2 (RFC 9051), with these extensions (RFC number
 in parentheses):
 
 ACL and RIGHTS= (4314), APPENDLIMIT (7889), AUTH=PLAIN (4616), AUTH=LOGIN,
-AUTH=SCRAM-SHA-256 and -PLUS (7677),
+AUTH=SCRAM-SHA-256 and -PLUS (7677), AUTH=OAUTHBEARER (7628) and AUTH=XOAUTH2 (with
+*oauth.keys_file*),
 BINARY (3516), CHILDREN (3348), CONDSTORE and QRESYNC (7162), CREATE-SPECIAL-USE
 and SPECIAL-USE (6154), ENABLE (5161), ESEARCH (4731), ID (2971), IDLE (2177),
 LIST-EXTENDED (5258), LIST-STATUS (5819), LITERAL+ and LITERAL- (7888), MOVE

@@ -276,6 +276,10 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 	recorded, because SCRAM fails for a user without stored keys. It is accepted
 	either way. Default: false.
 
+*login.always_scram*
+	Advertise SCRAM in every case. If false, it is also hidden while LDAP or PAM
+	is configured, and once a password hash has been imported. Default: false.
+
 *login.stale_max*
 	How long a node accepts logins while it cannot reach a majority of the
 	directory's voters. Range: "0s" (no limit) to "30d". Default: "0s".
@@ -287,6 +291,101 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 
 	With a limit, a node that starts without a majority refuses logins
 	immediately. An election takes a few seconds, so use "30s" or more.
+
+# LDAP
+
+LDAP checks the passwords of users who have none in the cluster, and is asked about
+unknown recipients. The account is created at the first login or delivery. Use the
+same settings on all nodes.
+
+*ldap.servers*
+	Up to 8 URLs, each _ldap://host[:port]_, _ldaps://host[:port]_ or
+	_ldapi:///_. A node keeps to the last one that answered, and tries the others
+	when it fails. Default: none, which turns LDAP off.
+
+*ldap.tls*
+	Require STARTTLS on _ldap://_ connections. If false, passwords travel in the
+	clear. Default: true.
+
+*ldap.ca*
+	A PEM file of the authorities that may sign the servers' certificates. The
+	certificate and its host name are always verified. Default: *TLS_CACERT* of
+	*ldap.conf*(5), or else the system's.
+
+*ldap.bind_dn*
+	The account for searches. Default: none; searches are anonymous.
+
+*ldap.bind_password_file*
+	A file whose first line is that account's password. It is read at each bind.
+
+*ldap.base*
+	The entry below which users are searched. Required.
+
+*ldap.filter*
+	Finds a user's entry. *%u* is the name, *%n* its part before the @, *%d* its
+	domain, and *%%* a percent sign. The values are escaped. A name is tried with
+	and without *default_domain*. Default: "(uid=%u)".
+
+*ldap.name_attribute*
+	The attribute whose first value names the account. Default: "uid".
+
+*ldap.alias_attributes*
+	Up to 8 attributes with full addresses at which a user gets mail, such as
+	"mail". The entry must also match *ldap.filter*, with any name. Default: none.
+
+*ldap.quota_attribute*
+	The attribute with the user's quota, in bytes or as a size like 5G. A user
+	without it gets the default quota. Default: none; *murderctl* sets quotas.
+
+*ldap.group_attribute*
+	The attribute with the user's groups for ACLs, such as "memberOf". Of a DN the
+	first value counts: _cn=staff,ou=groups_ is _group:staff_. Default: none.
+
+*ldap.timeout*
+	How long to wait for each answer of a server. Range: "100ms" to "1m". Default:
+	"5s".
+
+# PAM
+
+PAM checks the passwords of users who have none in the cluster and are not in LDAP.
+
+*pam.service*
+	The service whose _auth_ and _account_ stacks run. Default: none, which turns
+	PAM off.
+
+*pam.config_dir*
+	The directory of the service's file. Default: PAM's own, _/etc/pam.d_.
+
+*pam.first_uid*
+	System users with a lower UID, and UID 65534, neither log in nor get mail.
+	Default: 1000.
+
+*pam.threads*
+	How many logins PAM checks at once. Raise it only if all modules are
+	thread-safe. Range: 1 to 64. Default: 1.
+
+# OAUTH
+
+IMAP and *listen.auth* accept OAUTHBEARER and XOAUTH2 with a JWT that is signed with
+RSA or ECDSA and has an expiry. Clocks may differ by a minute.
+
+*oauth.keys_file*
+	The provider's public keys, as a JWK set. The file is read at each login.
+	Default: none, which turns OAuth off.
+
+*oauth.issuer*
+	The exact value of the claim _iss_. Required.
+
+*oauth.audience*
+	Up to 8 values, of which the claim _aud_ must have one. Required.
+
+*oauth.user_claim*
+	The claim with the user's name. Users must not be able to choose its value.
+	With "email", a token whose _email_verified_ is false is refused. Default:
+	"email".
+
+*oauth.scope*
+	A scope that the claim _scope_ or _scp_ must have. Default: none.
 
 # SESSIONS
 

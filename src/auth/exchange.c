@@ -9,7 +9,8 @@
 
 struct auth_exchange {
 	struct auth_server *server;
-	bool proved; /* the last word was sent: expects an empty line */
+	bool proved;  /* the last word was sent: expects an empty line */
+	bool refused; /* auth_exchange_refuse_token has made a line */
 	struct buf line;
 	struct buf user; /* SASLprepped */
 	struct auth_login login;
@@ -66,7 +67,7 @@ static bool take_user(struct auth_exchange *exchange)
 	struct slice name = auth_server_authcid(exchange->server);
 
 	buf_clear(&exchange->user);
-	if (!auth_user_prepare(name, &exchange->user))
+	if (name.len == 0 || !auth_user_prepare(name, &exchange->user))
 		return true;
 	buf_clear(&exchange->user);
 	buf_add_slice(&exchange->user, name);
@@ -167,6 +168,26 @@ enum auth_next auth_exchange_keys(struct auth_exchange *exchange,
 				  const struct auth_keys *keys)
 {
 	return next(exchange, auth_server_keys(exchange->server, keys));
+}
+
+bool auth_exchange_refuse_token(struct auth_exchange *exchange)
+{
+	if (exchange->refused ||
+	    !auth_mechanism_has_token(exchange->login.mechanism))
+		return false;
+	exchange->refused = true;
+	buf_clear(&exchange->line);
+	base64_encode(exchange->login.mechanism == AUTH_XOAUTH2
+			      ? SLICE_LIT("{\"status\":\"401\","
+					  "\"schemes\":\"bearer\"}")
+			      : SLICE_LIT("{\"status\":\"invalid_token\"}"),
+		      &exchange->line);
+	return true;
+}
+
+bool auth_exchange_has_refused(const struct auth_exchange *exchange)
+{
+	return exchange->refused;
 }
 
 struct slice auth_exchange_line(const struct auth_exchange *exchange)

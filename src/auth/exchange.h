@@ -66,6 +66,14 @@ enum auth_next auth_exchange_feed(struct auth_exchange *exchange,
 enum auth_next auth_exchange_keys(struct auth_exchange *exchange,
 				  const struct auth_keys *keys);
 
+/*
+ * After a wrong login. True: it had a token, and the client expects the error
+ * as one more line (RFC 7628 section 3.2.2). Send auth_exchange_line, do not
+ * feed the answer, and then refuse the login.
+ */
+bool auth_exchange_refuse_token(struct auth_exchange *exchange);
+bool auth_exchange_has_refused(const struct auth_exchange *exchange);
+
 /* Borrowed until the next call that changes the exchange. */
 struct slice auth_exchange_line(const struct auth_exchange *exchange);
 struct slice auth_exchange_user(const struct auth_exchange *exchange);

@@ -14,6 +14,7 @@
 #include <gsasl.h>
 #include <string.h>
 
+#include "auth/bearer.h"
 #include "base/base64.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -51,6 +52,8 @@ static const struct {
 	{ AUTH_SCRAM_SHA_256, "SCRAM-SHA-256" },
 	{ AUTH_SCRAM_SHA_256_PLUS, "SCRAM-SHA-256-PLUS" },
 	{ AUTH_EXTERNAL, "EXTERNAL" },
+	{ AUTH_OAUTHBEARER, "OAUTHBEARER" },
+	{ AUTH_XOAUTH2, "XOAUTH2" },
 };
 
 enum auth_mechanism auth_mechanism_find(struct slice name)
@@ -200,6 +203,25 @@ static bool saslname_decode(struct slice name, struct buf *out)
 	return true;
 }
 
+static enum auth_step bearer_first(struct auth_server *server,
+				   struct slice message)
+{
+	bool is_xoauth2 = server->mechanism == AUTH_XOAUTH2;
+	struct auth_bearer bearer;
+
+	if (!auth_bearer_parse(message, is_xoauth2, &bearer))
+		return end(server, AUTH_STEP_BAD);
+	if (is_xoauth2)
+		buf_add_slice(&server->authcid, bearer.user);
+	else if (!saslname_decode(bearer.user, &server->authcid))
+		return end(server, AUTH_STEP_BAD);
+	if (!is_name(buf_slice(&server->authcid), true))
+		return end(server, AUTH_STEP_BAD);
+	buf_add_slice(&server->password, bearer.token);
+	return end(server,
+		   bearer.token.len > 0 ? AUTH_STEP_PASSWORD : AUTH_STEP_FAIL);
+}
+
 /*
  * client-first-message = gs2-cbind-flag "," [authzid] "," client-first-bare
  * (RFC 5802 section 7). Only the names and the flag are read here.
@@ -347,6 +369,9 @@ static enum auth_step feed_first(struct auth_server *server,
 		return login_first(server, response);
 	case AUTH_EXTERNAL:
 		return external_first(server, response);
+	case AUTH_OAUTHBEARER:
+	case AUTH_XOAUTH2:
+		return bearer_first(server, response);
 	case AUTH_SCRAM_SHA_256:
 	case AUTH_SCRAM_SHA_256_PLUS:
 		return scram_first(server, response);

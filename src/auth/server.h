@@ -2,7 +2,8 @@
  * The server side of one SASL exchange (RFC 4422): octets in, verdict out.
  *
  * PLAIN (RFC 4616), LOGIN (for old clients), EXTERNAL (RFC 4422 appendix A),
- * SCRAM-SHA-256 and SCRAM-SHA-256-PLUS (RFC 5802, 7677; gsasl inside). Pure:
+ * OAUTHBEARER (RFC 7628), XOAUTH2, SCRAM-SHA-256 and SCRAM-SHA-256-PLUS (RFC
+ * 5802, 7677; gsasl inside). Pure:
  * what must be looked up is asked of the caller by a step's result. Base64 and
  * the protocol's framing are the caller's.
  */
@@ -22,7 +23,18 @@ enum auth_mechanism {
 	AUTH_SCRAM_SHA_256 = 1 << 2,
 	AUTH_SCRAM_SHA_256_PLUS = 1 << 3,
 	AUTH_EXTERNAL = 1 << 4,
+	AUTH_OAUTHBEARER = 1 << 5,
+	AUTH_XOAUTH2 = 1 << 6,
 };
+
+/*
+ * With these the "password" is an OAuth token, and the name is that of the user
+ * whom the client expects to be. It may be empty.
+ */
+static inline bool auth_mechanism_has_token(enum auth_mechanism mechanism)
+{
+	return mechanism == AUTH_OAUTHBEARER || mechanism == AUTH_XOAUTH2;
+}
 
 /* 0: unknown name. Case-insensitive. */
 enum auth_mechanism auth_mechanism_find(struct slice name);

@@ -302,6 +302,25 @@ static void read_domains(const struct config_reader *reader,
 			    domains);
 }
 
+static void read_texts(const struct config_reader *reader,
+		       const struct config_row *row, const config_setting_t *at,
+		       struct settings_texts *texts)
+{
+	bool is_list = config_setting_is_aggregate(at);
+	int count = is_list ? config_setting_length(at) : 1;
+
+	if (count > SETTINGS_TEXTS_MAX)
+		problem(reader, at, "%s has more than %d values", row->key,
+			SETTINGS_TEXTS_MAX);
+	for (int i = 0; i < count && i < SETTINGS_TEXTS_MAX; i++) {
+		read_text(reader, row,
+			  is_list ? config_setting_get_elem(at, (unsigned)i)
+				  : at,
+			  &texts->at[texts->count]);
+		texts->count += texts->at[texts->count] != NULL;
+	}
+}
+
 static void read_pair(const struct config_reader *reader,
 		      const config_setting_t *at,
 		      struct settings_certificates *pairs)
@@ -433,6 +452,9 @@ static void read_row(struct config_reader *reader, const struct config_row *row,
 		break;
 	case CONFIG_DOMAINS:
 		read_domains(reader, at, to);
+		break;
+	case CONFIG_TEXTS:
+		read_texts(reader, row, at, to);
 		break;
 	case CONFIG_PAIRS:
 		read_pairs(reader, at, to);

@@ -299,6 +299,10 @@ void config_probe(const struct settings *settings, settings_fault *fault,
 	probe_nginx(&probe);
 	probe_file(&probe, "master.password_file",
 		   settings->master_password_file);
+	probe_file(&probe, "ldap.ca", settings->ldap.ca);
+	probe_file(&probe, "ldap.bind_password_file",
+		   settings->ldap.bind_password_file);
+	probe_file(&probe, "oauth.keys_file", settings->oauth.keys_file);
 	if (!as_root)
 		probe_listeners(&probe);
 	buf_fini(&probe.why);

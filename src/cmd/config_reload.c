@@ -66,6 +66,15 @@ static bool same_texts(const struct settings_domains *a,
 	return a->count == b->count;
 }
 
+static bool same_few_texts(const struct settings_texts *a,
+			   const struct settings_texts *b)
+{
+	for (unsigned i = 0; i < a->count && i < b->count; i++)
+		if (!same_text(a->at[i], b->at[i]))
+			return false;
+	return a->count == b->count;
+}
+
 static bool same_pairs(const struct settings_certificates *a,
 		       const struct settings_certificates *b)
 {
@@ -107,6 +116,8 @@ static size_t difference(enum config_type type, const void *a, const void *b)
 					   : sizeof(struct settings_networks);
 	case CONFIG_DOMAINS:
 		return same_texts(a, b) ? 0 : sizeof(struct settings_domains);
+	case CONFIG_TEXTS:
+		return same_few_texts(a, b) ? 0 : sizeof(struct settings_texts);
 	case CONFIG_PAIRS:
 		return same_pairs(a, b) ? 0
 					: sizeof(struct settings_certificates);

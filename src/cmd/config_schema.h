@@ -19,6 +19,7 @@ enum config_type {
 	CONFIG_OCTET,    /* one character of `from` */
 	CONFIG_NETWORKS, /* "192.0.2.0/24" or a list of them */
 	CONFIG_DOMAINS,  /* "example.org" or a list of them */
+	CONFIG_TEXTS,    /* a string, or a list of a few */
 	CONFIG_PAIRS,    /* a list of { certificate = ...; key = ...; } */
 	CONFIG_LEVEL,
 };

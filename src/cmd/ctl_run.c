@@ -4,6 +4,7 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/digest.h"
 #include "cmd/ctl_command.h"
@@ -33,6 +34,20 @@ static bool add_password(json_t *args)
 	if (ok)
 		json_object_set_new(args, "password", json_string(password));
 	secret_wipe(password, sizeof(password));
+	return ok;
+}
+
+static bool add_hash(json_t *args)
+{
+	char hash[CTL_PASSWORD_SIZE];
+	bool ok;
+
+	if (isatty(STDIN_FILENO))
+		fputs("Enter the hash as the password.\n", stderr);
+	ok = ctl_read_password(hash, false);
+	if (ok)
+		json_object_set_new(args, "hash", json_string(hash));
+	secret_wipe(hash, sizeof(hash));
 	return ok;
 }
 
@@ -80,12 +95,18 @@ static bool add_args(json_t *args, const struct ctl_invocation *line)
 static enum ctl_status make_args(const struct ctl_invocation *line,
 				 bool password, json_t **args_r)
 {
+	bool is_hash = has(line, OPT_HASH) || has(line, OPT_SCHEME);
 	enum ctl_status status = CTL_DONE;
 
+	if (is_hash && has(line, OPT_EXTERNAL)) {
+		fputs("murderctl: --external takes no hash\n", stderr);
+		return CTL_USAGE;
+	}
 	*args_r = json_object();
 	if (!add_args(*args_r, line))
 		status = CTL_USAGE;
-	else if (password && !add_password(*args_r))
+	else if (password && !has(line, OPT_EXTERNAL) &&
+		 !(is_hash ? add_hash(*args_r) : add_password(*args_r)))
 		status = CTL_NOT_DONE;
 	if (status != CTL_DONE)
 		json_decref(*args_r);

@@ -48,6 +48,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/ctl_time.c \
 	src/cmd/ctl_time.h \
 	src/cmd/ctl_unexpunge.c \
+	src/cmd/ctl_user_import.c \
 	src/cmd/ctl_user_move.c \
 	src/cmd/ctl_users.c \
 	src/cmd/ctl_visit.c \

@@ -519,6 +519,7 @@ static void set_transport(struct imap_session *session,
 	session->local = transport->local;
 	session->can_starttls = transport->can_starttls;
 	session->hides_scram = transport->hides_scram;
+	session->offers_oauth = transport->offers_oauth;
 	buf_clear(&session->tls_unique);
 	buf_add_slice(&session->tls_unique, transport->tls_unique);
 	buf_clear(&session->exporter);

@@ -60,6 +60,7 @@ struct imap_transport {
 	bool local; /* Unix socket or loopback channel: counts as secure */
 	bool can_starttls;
 	bool hides_scram;          /* it is accepted, but not advertised */
+	bool offers_oauth;         /* OAUTHBEARER and XOAUTH2 */
 	const char *peer;          /* for log lines */
 	struct slice tls_exporter; /* RFC 9266 channel binding; empty: none */
 	struct slice tls_unique;   /* RFC 5929 channel binding; empty: none */

@@ -90,7 +90,10 @@ static void password_answered(struct imap_session *session)
 {
 	const struct imap_ask_password *answer = &session->ask.password;
 
-	if (answer->ask.err)
+	if (answer->ask.err == ERR_AUTH && session->auth &&
+	    auth_exchange_refuse_token(session->auth))
+		write_challenge(session);
+	else if (answer->ask.err)
 		refuse(session, answer->ask.err);
 	else if (answer->wrong)
 		refuse(session, ERR_AUTH);
@@ -201,7 +204,10 @@ static void go_on(struct imap_session *session, enum auth_next next)
 void session_auth_line(struct imap_session *session, struct slice line)
 {
 	session->phase = PHASE_RUN;
-	go_on(session, auth_exchange_feed(session->auth, line));
+	if (auth_exchange_has_refused(session->auth))
+		refuse(session, ERR_AUTH);
+	else
+		go_on(session, auth_exchange_feed(session->auth, line));
 }
 
 /* The mechanism, if it may be used on this connection. */
@@ -211,6 +217,7 @@ static enum auth_mechanism mechanism(const struct imap_session *session)
 		auth_mechanism_find(session->command->authenticate.mechanism);
 
 	if (found == AUTH_EXTERNAL ||
+	    (auth_mechanism_has_token(found) && !session->offers_oauth) ||
 	    (found == AUTH_SCRAM_SHA_256_PLUS && !session->exporter.len))
 		return (enum auth_mechanism)0;
 	return found;

@@ -79,6 +79,10 @@ size_t session_capabilities(const struct imap_session *session,
 			if (!session->hides_scram)
 				names[count++] = "AUTH=SCRAM-SHA-256";
 			names[count++] = "AUTH=LOGIN";
+			if (session->offers_oauth) {
+				names[count++] = "AUTH=OAUTHBEARER";
+				names[count++] = "AUTH=XOAUTH2";
+			}
 		}
 		return count;
 	}

@@ -105,6 +105,7 @@ struct imap_session {
 	bool local;
 	bool can_starttls;
 	bool hides_scram;
+	bool offers_oauth;
 	bool relayed; /* imap_session_relayed_tag */
 	char *peer;
 	struct buf exporter;

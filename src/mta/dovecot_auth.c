@@ -151,6 +151,8 @@ void dovecot_auth_session_answer(struct dovecot_auth_session *session,
 		reply_fail(session, "permission denied");
 	} else if (err && err != ERR_AUTH) {
 		session->closing = true;
+	} else if (err && auth_exchange_refuse_token(session->exchange)) {
+		reply_challenge(session);
 	} else if (err || (request->login && request->login->wrong)) {
 		session->state = STATE_DELAY;
 		session->deadline_ms = now_ms + session->config.delay_ms;
@@ -223,7 +225,11 @@ static void run_auth(struct dovecot_auth_session *session, uint64_t id,
 static void run_cont(struct dovecot_auth_session *session, uint64_t id,
 		     struct slice fields)
 {
-	if (session->exchange && id == session->id)
+	bool is_current = session->exchange && id == session->id;
+
+	if (is_current && auth_exchange_has_refused(session->exchange))
+		reply_fail(session, NULL);
+	else if (is_current)
 		advance(session, auth_exchange_feed(session->exchange,
 						    slice_cut(&fields, '\t')));
 	else

@@ -30,6 +30,9 @@ static bool is_offered(const struct mupdate_session *session,
 	case AUTH_PLAIN:
 	case AUTH_LOGIN:
 		return session->tls || session->config->plain_without_tls;
+	case AUTH_OAUTHBEARER:
+	case AUTH_XOAUTH2:
+		break;
 	}
 	return false;
 }

@@ -8,6 +8,7 @@ include $(srcdir)/src/server/outbound/local.mk
 include $(srcdir)/src/server/conn/local.mk
 include $(srcdir)/src/server/recipient/local.mk
 include $(srcdir)/src/server/foreign/local.mk
+include $(srcdir)/src/server/external/local.mk
 include $(srcdir)/src/server/login/local.mk
 include $(srcdir)/src/server/imap/local.mk
 include $(srcdir)/src/server/lmtp/local.mk

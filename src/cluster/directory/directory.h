@@ -140,7 +140,15 @@ struct directory_keys {
 	struct slice salt;
 	struct slice stored_key; /* SHA256_SIZE octets */
 	struct slice server_key; /* SHA256_SIZE octets */
+	struct slice hash; /* in place of keys: an imported one (auth/hash.h) */
 };
+
+/* From this feature level an account may have a hash. */
+#define DIRECTORY_LEVEL_HASHES 7
+#define DIRECTORY_HASH_MAX 512 /* bytes */
+
+/* This setting of the directory exists once any account has had a hash. */
+#define DIRECTORY_SETTING_HASHES "login.hashes"
 
 struct directory_user {
 	struct slice name;

@@ -152,7 +152,7 @@ static void user_set_fields(struct codec *codec,
 	user_name(codec, &command->name);
 	codec_bits(codec, &command->fields,
 		   DIRECTORY_USER_KEYS | DIRECTORY_USER_ENABLED |
-			   DIRECTORY_USER_QUOTA);
+			   DIRECTORY_USER_QUOTA | DIRECTORY_USER_UPGRADE);
 	directory_keys_fields(codec, &command->keys);
 	codec_bool(codec, &command->enabled);
 	codec_var64(codec, &command->quota_octets);

@@ -413,6 +413,11 @@ enum directory_user_field {
 	DIRECTORY_USER_KEYS = 1 << 0,
 	DIRECTORY_USER_ENABLED = 1 << 1,
 	DIRECTORY_USER_QUOTA = 1 << 2,
+	/*
+	 * From DIRECTORY_LEVEL_HASHES: `keys` replace the hash of their
+	 * version, which stays, as the password is the same. Else STALE.
+	 */
+	DIRECTORY_USER_UPGRADE = 1 << 3,
 };
 
 /* Changes the named fields. NOTFOUND. The key version grows by one. */

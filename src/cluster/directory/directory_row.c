@@ -198,10 +198,24 @@ void directory_key_hash_field(struct codec *codec, struct slice *hash)
 
 void directory_keys_fields(struct codec *codec, struct directory_keys *keys)
 {
+	/* This count, which no keys have, says that a hash follows. */
+	const uint64_t is_hash = DIRECTORY_ITERATIONS_MAX + 1;
 	uint64_t iterations = keys->iterations;
 
 	codec_var32(codec, &keys->version);
-	codec_var(codec, &iterations, DIRECTORY_ITERATIONS_MAX);
+	if (!codec_decodes(codec) && iterations >= is_hash)
+		codec_fail(codec, ERR_LIMIT);
+	if (!codec_decodes(codec) && iterations == 0 && keys->hash.len > 0)
+		iterations = is_hash;
+	codec_var(codec, &iterations, is_hash);
+	if (iterations == is_hash) {
+		keys->iterations = 0;
+		codec_bytes(codec, &keys->hash, DIRECTORY_HASH_MAX);
+		if (keys->hash.len == 0)
+			codec_fail(codec, ERR_INVALID);
+		return;
+	}
+	keys->hash = SLICE_NONE;
 	keys->iterations = (uint32_t)iterations;
 	if (iterations == 0)
 		return;

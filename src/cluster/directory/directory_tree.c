@@ -34,6 +34,7 @@ bool directory_take_user(struct directory_apply *a, struct slice name,
 	if (!directory_user_find(a->txn, name, user_r))
 		return false;
 	user_r->name = arena_slice(a->arena, user_r->name);
+	keys->hash = arena_slice(a->arena, keys->hash);
 	keys->salt = arena_slice(a->arena, keys->salt);
 	keys->stored_key = arena_slice(a->arena, keys->stored_key);
 	keys->server_key = arena_slice(a->arena, keys->server_key);

@@ -107,6 +107,29 @@ enum err directory_forget_before(struct directory_apply *a, struct slice name)
 	return ERR_NONE;
 }
 
+/* ---- imported hashes ---- */
+
+static bool knows_hashes(const struct directory_apply *a)
+{
+	return a->counters.feature_level >= DIRECTORY_LEVEL_HASHES;
+}
+
+static void note_hash(struct directory_apply *a,
+		      const struct directory_keys *keys)
+{
+	const struct slice name = SLICE_LIT(DIRECTORY_SETTING_HASHES);
+	struct store_key key = directory_name_key(name);
+	struct slice value;
+	struct codec codec;
+
+	if (keys->hash.len == 0 || directory_setting_find(a->txn, name, &value))
+		return;
+	value = SLICE_LIT("yes");
+	codec = row_begin(a->scratch);
+	codec_bytes(&codec, &value, DIRECTORY_SETTING_VALUE_MAX);
+	row_put(a->txn, DIRECTORY_TABLE_SETTING, store_key_slice(&key), &codec);
+}
+
 /* ---- USER_ADD, LOGIN_ADD ---- */
 
 static bool wants_inbox(const struct directory_apply *a)
@@ -124,6 +147,8 @@ static enum err user_add_look(struct directory_apply *a,
 
 	if (default_folders_check(a, &command->folders))
 		return ERR_SYNTAX;
+	if (command->keys.hash.len > 0 && !knows_hashes(a))
+		return ERR_LIMIT; /* as an older release reads it */
 	if (directory_user_find(a->txn, command->name, &user) ||
 	    (wants_inbox(a) &&
 	     (directory_mailbox_find(a->txn, inbox, &mailbox) ||
@@ -159,7 +184,8 @@ static void user_add_write(struct directory_apply *a,
 	struct directory_mailbox mailbox = { 0 };
 	struct buf acl = { 0 };
 
-	user.keys.version = user.keys.iterations > 0 ? 1 : 0;
+	user.keys.version = user.keys.iterations > 0 || user.keys.hash.len > 0;
+	note_hash(a, &user.keys);
 	directory_place_begin(a, place, 0);
 	user.id = place->root;
 	user.group = place->group;
@@ -216,14 +242,33 @@ enum err directory_login_insert(struct directory_apply *a,
 
 /* ---- USER_SET ---- */
 
+static enum err user_set_look(struct directory_apply *a,
+			      const struct directory_user_set *command,
+			      struct directory_user *user_r)
+{
+	bool upgrades = (command->fields & DIRECTORY_USER_UPGRADE) != 0;
+
+	/* The errors of an older release's decoder. */
+	if (upgrades && !knows_hashes(a))
+		return ERR_INVALID;
+	if (command->keys.hash.len > 0 && !knows_hashes(a))
+		return ERR_LIMIT;
+	if (!directory_take_user(a, command->name, user_r))
+		return ERR_NOTFOUND;
+	if (upgrades && (user_r->keys.hash.len == 0 ||
+			 user_r->keys.version != command->keys.version))
+		return ERR_STALE;
+	return ERR_NONE;
+}
+
 void directory_apply_user_set(struct directory_apply *a)
 {
 	struct directory_user_set command;
 	struct directory_user user;
 	enum err err = directory_user_set_decode(a->command->body, &command);
 
-	if (err == ERR_NONE && !directory_take_user(a, command.name, &user))
-		err = ERR_NOTFOUND;
+	if (err == ERR_NONE)
+		err = user_set_look(a, &command, &user);
 	if (err != ERR_NONE) {
 		directory_refuse(a, err);
 		return;
@@ -233,6 +278,9 @@ void directory_apply_user_set(struct directory_apply *a)
 
 		user.keys = command.keys;
 		user.keys.version = version;
+		note_hash(a, &user.keys);
+	} else if ((command.fields & DIRECTORY_USER_UPGRADE) != 0) {
+		user.keys = command.keys;
 	}
 	if ((command.fields & DIRECTORY_USER_ENABLED) != 0)
 		user.enabled = command.enabled;

@@ -6,6 +6,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/id_set.h \
 	src/node/core/identity.c src/node/core/identity.h \
 	src/node/core/keeper.c src/node/core/keeper.h \
+	src/node/core/login_settings.c src/node/core/login_settings.h \
 	src/node/core/log_end.c src/node/core/log_end.h \
 	src/node/core/new_folders.c \
 	src/node/core/new_folders.h \

@@ -11,6 +11,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "node/core/login_settings.h"
 
 #define SETTINGS_LISTEN_MAX 16 /* addresses of one service */
 #define SETTINGS_IMAP_PORT 143 /* default for the backends of a murder */
@@ -131,6 +132,10 @@ struct settings {
 	uint64_t login_stale_max_ms; /* without a majority; 0: no limit */
 	bool login_learn; /* store passwords that a foreign backend accepts */
 	bool login_scram_with_backends; /* advertise SCRAM all the same */
+	bool login_always_scram; /* also with LDAP, PAM or imported hashes */
+	struct settings_ldap ldap;
+	struct settings_pam pam;
+	struct settings_oauth oauth;
 
 	bool altnamespace;     /* personal folders beside INBOX, not below */
 	char separator;        /* '/' or '.' */

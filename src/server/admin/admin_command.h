@@ -6,6 +6,9 @@
 
 struct admin_call;
 
+/* In one request of `user import`: each takes one of 1024 proposal slots. */
+#define ADMIN_IMPORT_USERS_MAX 500
+
 /* By default a request is written to the audit log, and needs `init`. */
 enum admin_flag {
 	ADMIN_WRITES = 0,

@@ -4,62 +4,52 @@
  * A password becomes SCRAM keys on a worker, then a command of the directory;
  * it is wiped with the request.
  */
-#include "auth/keys.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/quota.h"
 #include "cluster/directory/rights.h"
 #include "node/core/new_folders.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/admin_password.h"
 #include "server/admin/admin_quota.h"
 #include "server/admin/admin_user_name.h"
 
-struct user_state {
-	struct auth_keys keys;
-	struct slice password;
-	enum err err;
-};
-
 static void user_fini(struct admin_call *call)
 {
-	struct user_state *state = call->state;
-
-	/* It lies in the request, which nobody reads any more. */
-	secret_wipe((void *)(uintptr_t)state->password.data,
-		    state->password.len);
-	secret_wipe(state, sizeof(*state));
-	mem_free(state);
+	admin_password_fini(call->state);
+	mem_free(call->state);
 }
 
 static void make_keys(struct admin_call *call)
 {
-	struct user_state *state = call->state;
-
-	state->err = auth_keys_make(&state->keys, state->password,
-				    call->node->random);
+	admin_password_make(call->state, call->node, false);
 }
 
-/* The password of the request; false: the call has failed. */
+/* The password or hash of the request; false: the call has failed. */
 static bool user_begin(struct admin_call *call)
 {
-	struct user_state *state = mem_zalloc(1, sizeof(*state));
+	struct admin_password *password = mem_zalloc(1, sizeof(*password));
 
-	call->state = state;
+	call->state = password;
 	call->fini = user_fini;
-	return admin_text(call, "password", &state->password);
+	if (admin_text_or_none(call, "external").len > 0)
+		return true;
+	password->is_hash = admin_text_or_none(call, "hash").len > 0;
+	password->scheme = admin_text_or_none(call, "scheme");
+	return admin_text(call, password->is_hash ? "hash" : "password",
+			  &password->text);
 }
 
-static struct directory_keys keys_of(const struct user_state *state)
+/* After make_keys; false: the call has failed. */
+static bool take_keys(struct admin_call *call, struct directory_keys *keys_r)
 {
-	const struct auth_keys *keys = &state->keys;
+	struct admin_password *password = call->state;
 
-	return (struct directory_keys){
-		.version = 1,
-		.iterations = keys->iterations,
-		.salt = slice_of(keys->salt, keys->salt_len),
-		.stored_key = slice_of(keys->stored_key.octets, SHA256_SIZE),
-		.server_key = slice_of(keys->server_key.octets, SHA256_SIZE),
-	};
+	*keys_r = admin_password_keys(password);
+	if (!password->err)
+		return true;
+	admin_fail(call, password->err, "%s", buf_cstr(&password->why));
+	return false;
 }
 
 /* ---- add ---- */
@@ -109,23 +99,18 @@ static uint16_t kind_of_add(const struct admin_call *call)
 
 static void add(struct admin_call *call)
 {
-	struct user_state *state = call->state;
 	struct directory_user_add command = {
 		.name = admin_text_or_none(call, "name"),
 		.enabled = true,
 		.folders = new_folders(call->node),
 	};
-	enum err err = state->err;
+	enum err err;
 
-	if (err) {
-		admin_fail(call, err, "the password %s",
-			   auth_password_fault(state->password));
+	if (!take_keys(call, &command.keys))
 		return;
-	}
 	if (!admin_quota_options(call, &command.quota_octets,
 				 &command.quota_messages))
 		return;
-	command.keys = keys_of(state);
 	err = directory_user_add_encode(&command, admin_body(call));
 	admin_propose(call, 0, kind_of_add(call), err, "user add", added);
 }
@@ -150,19 +135,14 @@ static void done(struct admin_call *call)
 
 static void set(struct admin_call *call)
 {
-	struct user_state *state = call->state;
 	struct directory_user_set command = {
 		.name = admin_text_or_none(call, "name"),
 		.fields = DIRECTORY_USER_KEYS,
 	};
-	enum err err = state->err;
+	enum err err;
 
-	if (err) {
-		admin_fail(call, err, "the password %s",
-			   auth_password_fault(state->password));
+	if (!take_keys(call, &command.keys))
 		return;
-	}
-	command.keys = keys_of(state);
 	err = directory_user_set_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_USER_SET, err, "user passwd", done);
 }

@@ -39,6 +39,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_troubles.c src/server/admin/admin_troubles.h \
 	src/server/admin/admin_unexpunge.c \
 	src/server/admin/admin_user.c \
+	src/server/admin/admin_user_import.c \
+	src/server/admin/admin_password.c src/server/admin/admin_password.h \
 	src/server/admin/admin_user_move.c \
 	src/server/admin/admin_user_move.h \
 	src/server/admin/admin_user_name.c src/server/admin/admin_user_name.h \

@@ -53,6 +53,7 @@ struct server {
 	/* Services; NULL until the groups are open */
 	struct login_guard *login_guard;
 	struct last_logins *last_logins;
+	struct external *external;     /* LDAP and PAM */
 	struct gate *gate;             /* in front of foreign servers */
 	struct reconciler *reconciler; /* with the master of a murder */
 	struct troubles *troubles;     /* why nodes refuse work, for status */

@@ -24,6 +24,7 @@
 #include "server/admin/troubles.h"
 #include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/external/external.h"
 #include "server/federation/reconciler.h"
 #include "server/foreign/gate.h"
 #include "server/imap/foreign_capabilities.h"
@@ -71,6 +72,8 @@
 	  login_guard_is_busy, login_guard_free) \
 	X(server, last_logins, last_logins_new, last_logins_stop, \
 	  last_logins_are_busy, last_logins_free) \
+	X(server, external, external_new, external_stop, \
+	  external_is_busy, external_free) \
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(node, roster, roster_new, roster_stop, roster_is_busy, roster_free) \
 	X(node, reports, reports_new, reports_stop, never_busy, reports_free) \

@@ -172,6 +172,7 @@ static void fill_transport(const struct imap_link *link,
 		.can_starttls =
 			!tls && !offloaded && link->loop->node->server->tls,
 		.hides_scram = !login_offers_scram(link->loop->node),
+		.offers_oauth = login_offers_oauth(link->loop->node),
 		.peer = peer,
 	};
 	if (tls)

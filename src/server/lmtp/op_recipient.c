@@ -4,19 +4,20 @@
  * DIRECTORY (read index) -> FIND the user and his folder -> answer
  *
  * A recipient on a foreign backend goes to forward.h instead. An alias is
- * answered with its members.
+ * answered with its members, and so is an address that only LDAP or PAM knows.
  *
  * Failures: no such user, a disabled one, a directory that cannot be read. Who
  * has his INBOX in quarantine gets his mail when it is back: the sender keeps
  * it.
  */
 #include "base/mem.h"
-#include "cluster/directory/directory.h"
+#include "cluster/directory/people.h"
 #include "imap/utf7.h"
 #include "cluster/directory/quota.h"
 #include "node/core/node.h"
 #include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
+#include "server/login/login_recipient.h"
 #include "server/recipient/recipient.h"
 #include "node/core/user_names.h"
 
@@ -25,6 +26,7 @@ struct recipient_op {
 	struct lmtp_ask_recipient *ask;
 	struct read_index read;
 	struct task task;
+	bool asked_outside; /* LDAP and PAM do not know the address */
 };
 
 static void recipient_answer(struct task *task)
@@ -192,6 +194,65 @@ static enum err find_other_target(struct recipient_op *op,
 	return err;
 }
 
+/* ---- LDAP and PAM ---- */
+
+static void recipient_look_up(struct read_index *read);
+
+static bool must_ask_outside(struct recipient_op *op, struct store_txn *txn)
+{
+	const struct settings *settings = op->link->loop->node->settings;
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct directory_mailbox folder;
+	struct forward_route route;
+	struct recipient found;
+
+	if (!login_settings_are_external(settings) || op->asked_outside ||
+	    ask->is_member ||
+	    recipient_find(settings, txn, ask->address, &found) ||
+	    recipient_find_shared(settings, txn, ask->address, ask->ask.arena,
+				  &folder))
+		return false;
+	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
+	return !store_txn_error(txn) && (route.home == DIRECTORY_HOME_LOCAL ||
+					 route.home == DIRECTORY_HOME_DEFAULT);
+}
+
+static enum err take_members(struct recipient_op *op, struct slice users,
+			     struct slice detail)
+{
+	struct store_env *env =
+		replica_env(node_directory(op->link->loop->node));
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct slice *members = arena_zalloc(ask->ask.arena, ROSTER_MEMBERS_MAX,
+					     sizeof(*members));
+	struct store_txn *txn;
+	struct slice user;
+
+	if (!env || store_read_begin(env, &txn))
+		return ERR_UNAVAILABLE;
+	while (ask->member_count < ROSTER_MEMBERS_MAX &&
+	       people_list_next(&users, &user))
+		members[ask->member_count++] =
+			member_address(op, txn, user, detail);
+	store_end(&txn);
+	ask->members = members;
+	return ERR_NONE;
+}
+
+static void outside_answered(void *owner, enum err err, struct slice users,
+			     struct slice detail)
+{
+	struct recipient_op *op = owner;
+
+	op->asked_outside = true;
+	if (err == ERR_NOTFOUND) {
+		recipient_look_up(&op->read);
+		return;
+	}
+	op->ask->ask.err = err ? err : take_members(op, users, detail);
+	recipient_answer(&op->task);
+}
+
 /* ---- the request ---- */
 
 static enum err find_target(struct recipient_op *op, struct store_txn *txn)
@@ -258,6 +319,12 @@ static void recipient_look_up(struct read_index *read)
 
 	if (!err && (!env || store_read_begin(env, &txn)))
 		err = ERR_UNAVAILABLE;
+	if (!err && must_ask_outside(op, txn)) {
+		store_end(&txn);
+		login_recipient_provide(op->link->loop, op->ask->address,
+					outside_answered, op);
+		return;
+	}
 	if (!err) {
 		if (try_forward(op, txn, &err)) {
 			store_end(&txn);

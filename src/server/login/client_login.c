@@ -197,14 +197,35 @@ void client_login_accepted(const struct server_link *link, struct slice name,
 	log_event_write(&event, LOG_LEVEL_INFO);
 }
 
-void client_login_failed(const struct server_link *link, struct slice name,
-			 enum auth_mechanism mechanism, const char *reason)
+void client_login_failed_by(const struct server_link *link, struct slice name,
+			    enum auth_mechanism mechanism, const char *reason,
+			    const char *why)
 {
 	struct log_event event;
 
 	count_login(link, METERS_LOGIN_FAILED);
 	login_event(link, "login_failed", reason, name, mechanism, &event);
+	if (why)
+		log_event_str(&event, "error", why);
 	log_event_write(&event, LOG_LEVEL_WARN);
+}
+
+void client_login_failed(const struct server_link *link, struct slice name,
+			 enum auth_mechanism mechanism, const char *reason)
+{
+	client_login_failed_by(link, name, mechanism, reason, NULL);
+}
+
+void client_login_unavailable(const struct server_link *link, struct slice name,
+			      enum auth_mechanism mechanism, const char *why)
+{
+	struct log_event event;
+
+	count_login(link, METERS_LOGIN_REFUSED);
+	login_event(link, "refused", "source_unavailable", name, mechanism,
+		    &event);
+	log_event_str(&event, "error", why);
+	client_log_refusal(link->loop, &event);
 }
 
 void client_login_forbidden(const struct server_link *link, struct slice name,

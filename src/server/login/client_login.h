@@ -40,6 +40,11 @@ void client_login_accepted(const struct server_link *link, struct slice name,
 void client_login_failed(const struct server_link *link, struct slice name,
 			 enum auth_mechanism mechanism, const char *reason);
 
+/* The same with a sentence that says more, unless `why` is NULL. */
+void client_login_failed_by(const struct server_link *link, struct slice name,
+			    enum auth_mechanism mechanism, const char *reason,
+			    const char *why);
+
 /* The same after a right password; `target` is for whom it was, or empty. */
 void client_login_forbidden(const struct server_link *link, struct slice name,
 			    struct slice target, enum auth_mechanism mechanism,
@@ -48,6 +53,10 @@ void client_login_forbidden(const struct server_link *link, struct slice name,
 /* Logs that a login was refused, whatever its password was. */
 void client_login_refused(const struct server_link *link, struct slice name,
 			  enum auth_mechanism mechanism, const char *reason);
+
+/* Logs that LDAP, PAM, the OAuth keys or a hash have given no verdict. */
+void client_login_unavailable(const struct server_link *link, struct slice name,
+			      enum auth_mechanism mechanism, const char *why);
 
 /*
  * Whether the name still belongs to this user in the directory's `txn`. Check

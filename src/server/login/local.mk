@@ -4,6 +4,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/login/client_login.c src/server/login/client_login.h \
 	src/server/login/last_logins.c src/server/login/last_logins.h \
 	src/server/login/login.h \
+	src/server/login/login_account.c src/server/login/login_account.h \
+	src/server/login/login_external.c src/server/login/login_external.h \
+	src/server/login/login_hash.c src/server/login/login_hash.h \
+	src/server/login/login_recipient.c src/server/login/login_recipient.h \
 	src/server/login/login_actor.c src/server/login/login_actor.h \
 	src/server/login/login_backend.c src/server/login/login_backend.h \
 	src/server/login/login_check.c \

@@ -100,7 +100,7 @@ void login_keys(struct login *login, struct slice name, login_keys_done *done,
  *   ERR_CANNOT       this node is no frontend, and the user is no proxy
  *   ERR_LOCKED       too many failed logins; the password is not judged
  *   ERR_UNAVAILABLE  no majority, a connection limit, the node is stopping, or
- *                    the user's foreign backend fails
+ *                    the user's foreign backend, LDAP or PAM fails
  */
 typedef void login_check_done(void *owner, enum err err,
 			      const struct login_user *user);

@@ -2,10 +2,13 @@
  * The verdict on a login attempt of any mechanism (login_check). The steps are
  * in this order below:
  *
+ *   TOKEN   check an OAuth token, which names the user
  *   LOOK    read the user; wait for the throttle, then LOOK again
  *   VERIFY  check the proof or the password, if need be on a worker
- *           (ask the user's foreign backend, if it has the last word)
+ *           (ask LDAP or PAM, if the user has no password here; ask the user's
+ *           foreign backend, if it has the last word)
  *   JUDGE   the throttle counts the result, or drops it: wait, then LOOK
+ *   UPDATE  create the account of a user from elsewhere; replace a hash by keys
  *   DECIDE  before a refusal, refresh the directory; with new keys, VERIFY
  *   ROUTE   for a user of a foreign backend: record the user, log in there
  *   ADMIT   check the grant or the connection limit, and bind the connection
@@ -20,15 +23,19 @@
 #include "auth/remember.h"
 #include "base/mem.h"
 #include "base/timer.h"
+#include "cluster/access/access.h"
 #include "io/pool.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/login/client_login.h"
+#include "server/login/login_account.h"
 #include "server/login/login_actor.h"
+#include "server/login/login_external.h"
 #include "server/login/login_foreign.h"
 #include "server/login/login_guard.h"
+#include "server/login/login_hash.h"
 #include "server/login/login_request.h"
 
 /* How often a waiting attempt checks whether its client or the node is gone. */
@@ -46,11 +53,19 @@ struct check {
 	bool right;                   /* the password or the proof */
 
 	/* the user's row */
-	bool known; /* there is such a user, with keys */
+	bool has_password; /* login_has_password */
+	bool known;        /* the user has one, or is vouched for */
+	bool privileged;
 	bool enabled;
 	struct buf name;
 	struct login_user user; /* borrows `name` */
 	struct auth_keys keys;
+	struct buf hash;   /* an imported one, in place of `keys` */
+	enum err hash_err; /* of checking it */
+	bool upgrades;     /* `keys` are to replace it */
+
+	struct login_external external;
+	struct buf actor; /* the name that LDAP or PAM is asked about */
 
 	/* what the user may do here */
 	enum err forbidden;       /* ERR_NONE: the login is allowed */
@@ -74,6 +89,7 @@ static void hash_done(struct task *task);
 static void verified(struct check *check);
 static void backend_answered(struct login_request *request);
 static void judge(struct check *check);
+static void update(struct check *check);
 static void decide(struct check *check);
 static void decide_refreshed(struct login_request *request);
 static void route(struct check *check);
@@ -112,6 +128,11 @@ static bool is_scram(const struct auth_login *credentials)
 {
 	return credentials->mechanism &
 	       (AUTH_SCRAM_SHA_256 | AUTH_SCRAM_SHA_256_PLUS);
+}
+
+static bool has_token(const struct check *check)
+{
+	return auth_mechanism_has_token(check->credentials.mechanism);
 }
 
 /* ---- delays and refusals ---- */
@@ -164,10 +185,19 @@ static void hold_back(struct check *check, uint64_t wait_ms)
 
 static void fail(struct check *check, enum err err, const char *reason)
 {
-	client_login_failed(link_of(check), check->attempt.user,
-			    check->credentials.mechanism, reason);
+	client_login_failed_by(link_of(check), check->attempt.user,
+			       check->credentials.mechanism, reason,
+			       check->external.why);
 	check->refusal = err;
 	wait_for(check, check->attempt.delay_ms, end_refused);
+}
+
+/* The password was not judged, so the throttle does not count it. */
+static void fail_unavailable(struct check *check, const char *why)
+{
+	client_login_unavailable(link_of(check), check->credentials.authcid,
+				 check->credentials.mechanism, why);
+	login_request_end(&check->request, ERR_UNAVAILABLE);
 }
 
 static void fail_forbidden(struct check *check)
@@ -189,6 +219,9 @@ static void finish(struct login_request *request)
 		login_backend_drop(&request->login->backend);
 	check->done(check->owner, request->err, bound ? &check->user : NULL);
 	login_foreign_fini(&check->foreign);
+	login_external_fini(&check->external);
+	secret_fini(&check->hash);
+	buf_fini(&check->actor);
 	buf_fini(&check->key);
 	buf_fini(&check->name);
 	buf_fini(&check->target_name);
@@ -208,6 +241,33 @@ static void look_unless_stale(struct login_request *request)
 	login_request_end(request, ERR_UNAVAILABLE);
 }
 
+static void begin(struct check *check)
+{
+	if (login_guard_is_stale(guard_of(check)))
+		login_request_refresh(&check->request, look_unless_stale);
+	else
+		look(&check->request);
+}
+
+/* The token says who the client is, and the client for whom it asks. */
+static void token_checked(struct login_request *request)
+{
+	struct check *check = check_of(request);
+	struct auth_login *credentials = &check->credentials;
+
+	if (check->external.unavailable) {
+		fail_unavailable(check, check->external.why);
+		return;
+	}
+	credentials->password = SLICE_NONE;
+	credentials->wrong = !check->external.vouches;
+	if (check->external.vouches) {
+		credentials->authzid = credentials->authcid;
+		credentials->authcid = check->external.user;
+	}
+	begin(check);
+}
+
 void login_check(struct login *login, const struct auth_login *credentials,
 		 login_check_done *done, void *owner)
 {
@@ -216,16 +276,18 @@ void login_check(struct login *login, const struct auth_login *credentials,
 	login_request_init(&check->request, login, finish);
 	check->credentials = *credentials;
 	check->foreign.request = &check->request;
+	check->external.request = &check->request;
 	check->done = done;
 	check->owner = owner;
 	check->attempt.from = &login->link->client.addr;
 	/* The end of a SCRAM exchange has had its turn with the proof. */
 	check->attempt.has_turn = is_scram(credentials) &&
 				  credentials->proved && !credentials->early;
-	if (login_guard_is_stale(guard_of(check)))
-		login_request_refresh(&check->request, look_unless_stale);
+	if (has_token(check) && !credentials->wrong)
+		login_external_token(&check->external, credentials->password,
+				     token_checked);
 	else
-		look(&check->request);
+		begin(check);
 }
 
 /* ---- LOOK ---- */
@@ -321,18 +383,21 @@ static void take_foreign_user(struct check *check)
 }
 
 /* A user of a foreign backend may have no keys here, and no record. */
-static void load_route(struct check *check, struct store_txn *txn)
+static void load_route(struct check *check, struct store_txn *txn,
+		       struct slice target)
 {
 	enum login_role role = check->request.login->role;
 	struct login_route *route = &check->foreign.route;
 	const struct node *node = node_of(check);
+	struct slice name = check->external.user.len > 0
+				    ? check->external.user
+				    : check->credentials.authcid;
 
 	if (role == LOGIN_ROLE_SERVER || role == LOGIN_ROLE_DELIVERY)
 		return;
 	login_route_find(node, txn,
-			 check->known && check->target.id
-				 ? check->target.name
-				 : check->credentials.authcid,
+			 check->known && check->target.id ? check->target.name
+							  : name,
 			 route);
 	if (route->way == LOGIN_WAY_LOCAL || check->known)
 		return;
@@ -341,7 +406,17 @@ static void load_route(struct check *check, struct store_txn *txn)
 	user_names_add_key(node->settings, route->user, &check->key);
 	check->attempt.user =
 		route->recorded ? check->user.name : buf_slice(&check->key);
-	load_rights(check, txn, SLICE_NONE);
+	load_rights(check, txn, target);
+}
+
+/* False: the user has none, or its keys are damaged. */
+static bool load_password(struct check *check, struct store_txn *txn,
+			  const struct directory_user *row)
+{
+	if (!login_has_password(node_of(check), txn, row))
+		return false;
+	buf_add_slice(&check->hash, row->keys.hash);
+	return check->hash.len > 0 || login_copy_keys(row, &check->keys);
 }
 
 /* Reads the user's row. False: the directory cannot be read. */
@@ -352,12 +427,21 @@ static bool load_user(struct check *check)
 	struct directory_user row;
 	struct login_names names;
 	struct store_txn *txn;
+	bool found;
 
 	if (!login_read_begin(node, &txn))
 		return false;
 	names = login_names_split(node, txn, credentials->authcid);
-	check->known = login_find_user(node, txn, names.actor, &row) &&
-		       login_copy_keys(&row, &check->keys);
+	names.actor = login_external_actor(&check->external, txn, names.actor);
+	found = login_find_user(node, txn, names.actor, &row);
+	buf_clear(&check->hash);
+	check->has_password = found && load_password(check, txn, &row);
+	check->known =
+		check->has_password || (found && check->external.vouches);
+	check->privileged = found && (login_is_privileged(txn, row.name) ||
+				      access_is_administrator(txn, row.name));
+	buf_clear(&check->actor);
+	buf_add_slice(&check->actor, found ? row.name : names.actor);
 	check->user = (struct login_user){ 0 };
 	check->attempt.user = names.actor;
 	if (check->known) {
@@ -373,7 +457,7 @@ static bool load_user(struct check *check)
 		check->enabled = row.enabled;
 		load_rights(check, txn, names.target);
 	}
-	load_route(check, txn);
+	load_route(check, txn, names.target);
 	return login_read_end(&txn);
 }
 
@@ -415,13 +499,62 @@ static bool is_proved(const struct check *check)
 		login->scram.key_version == check->user.key_version);
 }
 
+/* With a token, LDAP still says whether the user exists, and by which name. */
+static bool must_ask(const struct check *check)
+{
+	const struct settings *settings = node_of(check)->settings;
+	const struct auth_login *credentials = &check->credentials;
+
+	if (check->external.asked || check->has_password ||
+	    credentials->wrong || credentials->proved)
+		return false;
+	if (has_token(check))
+		return settings->ldap.servers.count > 0;
+	return login_settings_are_external(settings) &&
+	       credentials->password.len > 0 &&
+	       check->foreign.route.way == LOGIN_WAY_LOCAL;
+}
+
+/*
+ * An account with a password of its own is not the namesake in LDAP or PAM. A
+ * token is good for it, unless it is an administrator or a proxy.
+ */
+static bool is_vouched_for(const struct check *check)
+{
+	return check->external.vouches &&
+	       (!check->has_password ||
+		(has_token(check) && !check->privileged));
+}
+
+/* The user may have another name by now, or have got an account. */
+static void verify_again(struct login_request *request)
+{
+	struct check *check = check_of(request);
+
+	if (check->external.unavailable)
+		fail_unavailable(check, check->external.why);
+	else if (!load_user(check))
+		login_request_end(request, ERR_UNAVAILABLE);
+	else
+		verify(check);
+}
+
 static void verify(struct check *check)
 {
 	const struct auth_login *credentials = &check->credentials;
-	bool has_password = !credentials->proved && !credentials->wrong;
+	bool has_password = !credentials->proved && !credentials->wrong &&
+			    !has_token(check);
 
-	if (has_password)
-		check->right = check->known &&
+	check->upgrades = false;
+	if (must_ask(check)) {
+		login_external_ask(&check->external, buf_slice(&check->actor),
+				   credentials->password, verify_again);
+		return;
+	}
+	if (is_vouched_for(check))
+		check->right = true;
+	else if (has_password)
+		check->right = check->has_password &&
 			       remember_has(check->request.loop->remember,
 					    now_ms(check), remember_key(check),
 					    check->user.key_version,
@@ -432,7 +565,7 @@ static void verify(struct check *check)
 		verified(check);
 		return;
 	}
-	if (!check->known)
+	if (!check->has_password)
 		login_fake_keys(node_of(check), credentials->authcid,
 				&check->keys);
 	io_pool_post_login(node_of(check)->pool, &check->request.task,
@@ -443,10 +576,16 @@ static void verify(struct check *check)
 static void hash_run(struct task *task)
 {
 	struct check *check = container_of(task, struct check, request.task);
+	struct slice password = check->credentials.password;
 
-	check->right =
-		!auth_keys_check(&check->keys, check->credentials.password) &&
-		check->known;
+	if (check->hash.len > 0)
+		check->hash_err =
+			login_hash_check(buf_slice(&check->hash), password,
+					 node_of(check)->random, &check->keys);
+	else
+		check->hash_err = auth_keys_check(&check->keys, password);
+	check->right = !check->hash_err && check->has_password;
+	check->upgrades = check->hash.len > 0 && check->keys.iterations > 0;
 	task_post(check->request.loop->executor, task, hash_done);
 }
 
@@ -454,6 +593,10 @@ static void hash_done(struct task *task)
 {
 	struct check *check = container_of(task, struct check, request.task);
 
+	if (check->hash_err == ERR_UNAVAILABLE) {
+		fail_unavailable(check, "the imported hash cannot be computed");
+		return;
+	}
 	if (check->right)
 		remember_add(check->request.loop->remember, now_ms(check),
 			     remember_key(check), check->user.key_version,
@@ -516,7 +659,31 @@ static void judge(struct check *check)
 		return;
 	}
 	check->judged = true;
-	decide(check);
+	update(check);
+}
+
+/* ---- UPDATE ---- */
+
+static void upgraded(void *owner)
+{
+	decide(owner);
+}
+
+static void update(struct check *check)
+{
+	bool is_new = check->right && !check->known &&
+		      check->foreign.route.way == LOGIN_WAY_LOCAL;
+
+	if (check->right && is_vouched_for(check) && !check->external.provided)
+		login_external_provide(&check->external, verify_again);
+	else if (is_new)
+		fail_unavailable(check, "the account cannot be created now");
+	else if (check->right && check->upgrades)
+		login_account_upgrade(check->request.loop, check->user.name,
+				      check->user.key_version, &check->keys,
+				      upgraded, check);
+	else
+		decide(check);
 }
 
 /* ---- DECIDE ---- */

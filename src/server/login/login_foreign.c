@@ -191,19 +191,13 @@ static enum err encode_learn(const struct login_foreign *foreign,
 			     struct buf *out)
 {
 	const struct login_route *route = &foreign->route;
-	const struct auth_keys *keys = &foreign->keys;
 	struct directory_account_set set = {
 		.fields = DIRECTORY_ACCOUNT_LEARN,
 		.account.user = route->user,
-		.keys = {
-			.version = route->key_version,
-			.iterations = keys->iterations,
-			.salt = slice_of(keys->salt, keys->salt_len),
-			.stored_key = sha256_slice(&keys->stored_key),
-			.server_key = sha256_slice(&keys->server_key),
-		},
+		.keys = login_stored_keys(&foreign->keys),
 	};
 
+	set.keys.version = route->key_version;
 	if (route->home != DIRECTORY_HOME_LOCATED) {
 		set.fields |= DIRECTORY_ACCOUNT_BACKEND;
 		set.account.backend = route->backend.name;

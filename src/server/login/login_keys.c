@@ -41,6 +41,7 @@ static void look(struct login_request *request)
 	}
 	name = login_names_split(node, txn, lookup->name).actor;
 	found = login_find_user(node, txn, name, &user) &&
+		login_has_password(node, txn, &user) &&
 		login_copy_keys(&user, &lookup->keys);
 	request->login->scram.user_id = found ? user.id : 0;
 	request->login->scram.key_version = found ? user.keys.version : 0;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "cluster/directory/backends.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
 
@@ -81,6 +82,32 @@ bool login_find_user(const struct node *node, struct store_txn *txn,
 {
 	return name.len > 0 && slice_find(name, '\0') == name.len &&
 	       user_names_resolve(node->settings, txn, name, user_r);
+}
+
+bool login_has_password(const struct node *node, struct store_txn *txn,
+			const struct directory_user *user)
+{
+	struct directory_account account;
+	struct directory_backend backend;
+
+	if (user->keys.iterations == 0)
+		return user->keys.hash.len > 0;
+	if (!login_settings_are_external(node->settings))
+		return true;
+	directory_account_get(txn, user->name, &account);
+	return account.learned != user->keys.version ||
+	       directory_user_home(txn, user->name, &backend) !=
+		       DIRECTORY_HOME_LOCAL;
+}
+
+struct directory_keys login_stored_keys(const struct auth_keys *keys)
+{
+	return (struct directory_keys){
+		.iterations = keys->iterations,
+		.salt = slice_of(keys->salt, keys->salt_len),
+		.stored_key = sha256_slice(&keys->stored_key),
+		.server_key = sha256_slice(&keys->server_key),
+	};
 }
 
 bool login_copy_keys(const struct directory_user *user,

@@ -50,6 +50,17 @@ must_use bool login_read_end(struct store_txn **txnp);
 must_use bool login_find_user(const struct node *node, struct store_txn *txn,
 			      struct slice name, struct directory_user *user_r);
 
+/*
+ * Does the account have a password of its own, as keys or as a hash? If not,
+ * LDAP or PAM checks it. They also replace one that a backend has taught a user
+ * who lives here by now, as that would not follow a change.
+ */
+bool login_has_password(const struct node *node, struct store_txn *txn,
+			const struct directory_user *user);
+
+/* The keys as a command takes them. It borrows from `keys`. */
+struct directory_keys login_stored_keys(const struct auth_keys *keys);
+
 /* False: the user has no keys, or they are damaged. */
 must_use bool login_copy_keys(const struct directory_user *user,
 			      struct auth_keys *keys_r);

@@ -114,13 +114,26 @@ bool login_is_relayed(const struct node *node, struct slice user)
 
 bool login_offers_scram(const struct node *node)
 {
+	const struct settings *settings = node->settings;
 	struct store_txn *txn;
-	bool has_backends;
+	struct slice value;
+	bool hidden;
 
-	if (node->settings->login_scram_with_backends ||
-	    !login_read_begin(node, &txn))
+	if (settings->login_always_scram)
 		return true;
-	has_backends = directory_has_backends(txn);
+	if (login_settings_are_external(settings))
+		return false;
+	if (!login_read_begin(node, &txn))
+		return true;
+	hidden = (!settings->login_scram_with_backends &&
+		  directory_has_backends(txn)) ||
+		 directory_setting_find(
+			 txn, SLICE_LIT(DIRECTORY_SETTING_HASHES), &value);
 	store_end(&txn);
-	return !has_backends;
+	return !hidden;
+}
+
+bool login_offers_oauth(const struct node *node)
+{
+	return node->settings->oauth.keys_file != NULL;
 }

@@ -51,9 +51,13 @@ uint64_t login_unrecorded_id(const struct node *node, struct slice name);
 bool login_id_is_unrecorded(uint64_t id);
 
 /*
- * Whether SCRAM is advertised. Users of a backend may have no keys here, and
- * many clients choose the strongest mechanism and try no other.
+ * Whether SCRAM is advertised. Users of a backend, of LDAP or PAM, or with an
+ * imported hash have no keys here, and many clients choose the strongest
+ * mechanism and try no other.
  */
 bool login_offers_scram(const struct node *node);
+
+/* Whether OAUTHBEARER and XOAUTH2 are advertised and accepted. */
+bool login_offers_oauth(const struct node *node);
 
 #endif

@@ -288,8 +288,9 @@ enum err migrator_check_switch(struct migrator *migrator, struct store_txn *txn,
 		return migrator->located ? check_all_listed(migrator, txn, why)
 					 : check_relayed(migrator, txn, why);
 	if (request->no_password ||
+	    login_settings_are_external(migrator->node->settings) ||
 	    (directory_user_find(txn, migrator->user, &user) &&
-	     user.keys.iterations > 0))
+	     (user.keys.iterations > 0 || user.keys.hash.len > 0)))
 		return ERR_NONE;
 	buf_add_str(why, "the user has no password here and could not log in; "
 			 "wait for login.learn, run `murderctl user passwd`, "

@@ -89,6 +89,8 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 		.idle_timeout_ms = settings->idle_timeout_ms,
 	};
 
+	if (login_offers_oauth(loop->node))
+		config.mechanisms |= AUTH_OAUTHBEARER | AUTH_XOAUTH2;
 	if (login_offers_scram(loop->node))
 		config.mechanisms |= AUTH_SCRAM_SHA_256;
 	dialog->session = dovecot_auth_session_new(&config, ask, link, now_ms);

@@ -1,0 +1,26 @@
+/*
+ * Salted digests by OpenSSL (hash_digest.h).
+ */
+#include "base/hash_digest.h"
+
+#include <openssl/evp.h>
+
+#include "base/digest.h"
+
+bool hash_digest(const char *algorithm, struct slice password,
+		 struct slice salt, struct buf *out)
+{
+	struct buf text = { 0 };
+	size_t len = 0;
+	bool done;
+
+	(void)buf_reserve(&text, password.len + salt.len + 1);
+	buf_add_slice(&text, password);
+	buf_add_slice(&text, salt);
+	done = EVP_Q_digest(NULL, algorithm, NULL, text.data, text.len,
+			    buf_reserve(out, EVP_MAX_MD_SIZE), &len) == 1;
+	if (done)
+		out->len += len;
+	secret_fini(&text);
+	return done;
+}

@@ -1,0 +1,17 @@
+/*
+ * The digests that password hashes of other servers are made with.
+ */
+#ifndef BASE_HASH_DIGEST_H
+#define BASE_HASH_DIGEST_H
+
+#include "base/buf.h"
+#include "base/slice.h"
+
+/*
+ * Appends the digest of `password` followed by `salt`. `algorithm` is OpenSSL's
+ * name, such as "SHA512". False: this system forbids it, as FIPS mode does MD5.
+ */
+must_use bool hash_digest(const char *algorithm, struct slice password,
+			  struct slice salt, struct buf *out);
+
+#endif

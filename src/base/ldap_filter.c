@@ -1,0 +1,106 @@
+/*
+ * Checks and expands the patterns of ldap_filter.h.
+ */
+#include "base/ldap_filter.h"
+
+static bool is_one_of(uint8_t c, const char *set)
+{
+	return c != '\0' && strchr(set, c);
+}
+
+static bool is_alphanumeric(uint8_t c)
+{
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+	       (c >= '0' && c <= '9');
+}
+
+static bool is_one_filter(struct slice pattern)
+{
+	size_t depth = 0;
+
+	for (size_t i = 0; i < pattern.len; i++) {
+		if (depth == 0 && (i > 0 || pattern.data[i] != '('))
+			return false;
+		depth += pattern.data[i] == '(';
+		depth -= pattern.data[i] == ')';
+	}
+	return depth == 0;
+}
+
+const char *ldap_filter_fault(struct slice pattern)
+{
+	bool has_user = false;
+
+	if (!is_one_filter(pattern))
+		return "needs matching parentheses, as in "
+		       "\"(&(objectClass=person)(uid=%u))\"";
+	for (size_t i = 0; i + 1 < pattern.len; i++) {
+		if (pattern.data[i] != '%')
+			continue;
+		if (!is_one_of(pattern.data[++i], "und%"))
+			return "may have only %u, %n, %d and %%";
+		has_user |= is_one_of(pattern.data[i], "un");
+	}
+	return has_user ? NULL : "needs %u or %n, for the user's name";
+}
+
+bool ldap_filter_is_attribute(struct slice name)
+{
+	for (size_t i = 0; i < name.len; i++)
+		if (!is_alphanumeric(name.data[i]) &&
+		    !is_one_of(name.data[i], "-.;_"))
+			return false;
+	return name.len > 0;
+}
+
+void ldap_filter_escape(struct slice value, struct buf *out)
+{
+	for (size_t i = 0; i < value.len; i++) {
+		uint8_t c = value.data[i];
+
+		if (is_alphanumeric(c) || is_one_of(c, "-.@_"))
+			buf_add_octet(out, c);
+		else
+			buf_printf(out, "\\%02x", c);
+	}
+}
+
+static struct slice part_of(struct slice user, uint8_t letter)
+{
+	struct slice domain = user;
+	struct slice local = slice_cut(&domain, '@');
+
+	if (letter == 'u')
+		return user;
+	return letter == 'n' ? local : domain;
+}
+
+/* `user` is NULL for any user. */
+static void expand(struct slice pattern, const struct slice *user,
+		   struct buf *out)
+{
+	for (size_t i = 0; i < pattern.len; i++) {
+		uint8_t c = pattern.data[i];
+		bool is_variable = c == '%' && i + 1 < pattern.len &&
+				   pattern.data[++i] != '%';
+
+		if (is_variable && user)
+			ldap_filter_escape(part_of(*user, pattern.data[i]),
+					   out);
+		else if (!is_variable && c != '*')
+			buf_add_octet(out, c);
+		else if (!slice_has_suffix(buf_slice(out), SLICE_LIT("*")))
+			buf_add_octet(out, '*'); /* "**" is an error */
+	}
+}
+
+void ldap_filter_for_user(struct slice pattern, struct slice user,
+			  struct buf *out)
+{
+	expand(pattern, &user, out);
+}
+
+void ldap_filter_for_all(struct slice pattern, struct buf *out)
+{
+	expand(pattern, NULL, out);
+}

@@ -1,0 +1,531 @@
+/*
+ * Reads lists of users (user_file.h). The whole file becomes UTF-8 with LF
+ * first; then each call takes one record off it.
+ */
+#include "formats/user_file.h"
+
+#include "base/digest.h"
+#include "base/unicode.h"
+#include "mail/charset.h"
+
+#define ABSENT USER_FILE_COLUMNS_MAX
+#define SHADOW_FIELDS 9
+#define TITLE_ROWS_MAX 10 /* above the header of a CSV file */
+
+struct record {
+	struct slice fields[USER_FILE_COLUMNS_MAX + 1]; /* [ABSENT] is empty */
+	size_t count; /* without empty fields at the end */
+	const char *error;
+};
+
+static bool is(struct slice text, const char *word)
+{
+	return slice_eq_nocase(text, slice_str(word));
+}
+
+/* `words` are separated by spaces. Returns the position from 1, or 0. */
+static unsigned rank_in(struct slice text, const char *words)
+{
+	struct slice rest = slice_str(words);
+
+	for (unsigned rank = 1; rest.len > 0; rank++)
+		if (slice_eq_nocase(text, slice_cut(&rest, ' ')))
+			return rank;
+	return 0;
+}
+
+static bool is_blank(struct slice line)
+{
+	line = slice_trim(line);
+	return line.len == 0 || line.data[0] == '#';
+}
+
+/* ---- the text ---- */
+
+static void add_utf8(struct slice bytes, struct buf *out)
+{
+	struct mail_charsets charsets = { 0 };
+	const char *charset = utf8_valid(bytes) ? NULL : "windows-1252";
+
+	if (slice_has_prefix(bytes, SLICE_LIT("\xff\xfe")))
+		charset = "UTF-16LE";
+	if (slice_has_prefix(bytes, SLICE_LIT("\xfe\xff")))
+		charset = "UTF-16BE";
+	if (!charset) {
+		buf_add_slice(out, bytes);
+	} else if (charset[0] == 'U') {
+		(void)!mail_charset_decode(&charsets, slice_str(charset), bytes,
+					   out);
+	} else {
+		/* Line by line: files that have grown mix their charsets. */
+		while (bytes.len > 0) {
+			struct slice line = slice_cut(&bytes, '\n');
+
+			if (utf8_valid(line))
+				buf_add_slice(out, line);
+			else
+				(void)!mail_charset_decode(&charsets,
+							   slice_str(charset),
+							   line, out);
+			buf_add_octet(out, '\n');
+		}
+	}
+	mail_charsets_fini(&charsets);
+}
+
+static void normalise(struct slice bytes, struct buf *text)
+{
+	size_t len = 0;
+
+	add_utf8(bytes, text);
+	if (slice_has_prefix(buf_slice(text), SLICE_LIT("\xef\xbb\xbf")))
+		buf_drop(text, 3);
+	for (size_t i = 0; i < text->len; i++) {
+		uint8_t c = text->data[i];
+
+		if (c != '\r' || i + 1 == text->len ||
+		    text->data[i + 1] != '\n')
+			text->data[len++] = c == '\r' ? '\n' : c;
+	}
+	text->len = len;
+}
+
+/* ---- passwd-file and shadow ---- */
+
+static bool is_number_or_empty(struct slice field)
+{
+	uint64_t number;
+
+	return field.len == 0 || is(field, "-1") ||
+	       slice_to_u64(field, UINT32_MAX, &number);
+}
+
+static bool looks_like_shadow(struct slice line)
+{
+	unsigned colons = 0;
+
+	for (size_t i = 0; i < line.len; i++)
+		colons += line.data[i] == ':';
+	(void)slice_cut(&line, ':');
+	(void)slice_cut(&line, ':');
+	while (line.len > 0)
+		if (!is_number_or_empty(slice_cut(&line, ':')))
+			return false;
+	return colons == SHADOW_FIELDS - 1;
+}
+
+/* A '!' before the hash locks the account. */
+static void take_locked(struct slice hash, struct user_line *line)
+{
+	while (slice_has_prefix(hash, SLICE_LIT("!"))) {
+		hash = slice_from(hash, 1);
+		line->disabled = true;
+	}
+	line->disabled |= is(hash, "*");
+	line->hash = is(hash, "*") ? SLICE_NONE : hash;
+	if (is(hash, "x"))
+		line->error = "the password is in the shadow file: import that";
+}
+
+static void read_shadow(struct slice text, uint64_t today,
+			struct user_line *line)
+{
+	uint64_t expiry;
+
+	take_locked(slice_cut(&text, ':'), line);
+	for (unsigned i = 0; i < 5; i++)
+		(void)slice_cut(&text, ':');
+	if (slice_to_u64(slice_cut(&text, ':'), UINT32_MAX, &expiry) &&
+	    expiry > 0 && expiry <= today)
+		line->disabled = true;
+	if (is(line->name, "root"))
+		line->skipped = "root is not imported";
+	else if (line->hash.len == 0)
+		line->skipped = "it has no password";
+}
+
+/* "*:storage=5G:messages=1000". A bare number after storage= counts KiB. */
+static void read_quota_rule(struct user_file *file, struct slice rule,
+			    struct user_line *line)
+{
+	if (!is(slice_cut(&rule, ':'), "*"))
+		return;
+	while (rule.len > 0) {
+		struct slice value = slice_cut(&rule, ':');
+		struct slice key = slice_cut(&value, '=');
+
+		if (is(key, "storage") && value.len > 0 &&
+		    is_number_or_empty(value) && !is(value, "0"))
+			line->quota = slice_str(arena_printf(
+				&file->arena, "%.*sK", SLICE_FMT(value)));
+		else if (is(key, "storage") || is(key, "bytes"))
+			line->quota = value;
+	}
+}
+
+/* user:password:uid:gid:gecos:home:shell:extra fields */
+static void read_passwd(struct user_file *file, struct slice text,
+			struct user_line *line)
+{
+	take_locked(slice_cut(&text, ':'), line);
+	for (unsigned i = 0; i < 5; i++)
+		(void)slice_cut(&text, ':');
+	while (text.len > 0) {
+		struct slice value = slice_cut(&text, ' ');
+		struct slice key = slice_cut(&value, '=');
+
+		if (is(key, "userdb_quota_rule"))
+			read_quota_rule(file, value, line);
+		else if (is(key, "userdb_quota_storage_size"))
+			line->quota = value;
+		else if (is(key, "nologin") || is(key, "fail"))
+			line->disabled = true;
+		else if (is(key, "allow_nets") || is(key, "allow_real_nets"))
+			line->error = "allow_nets is not supported: remove it "
+				      "to let the user log in from anywhere";
+	}
+}
+
+static bool next_colon_line(struct user_file *file, uint64_t today,
+			    struct user_line *line)
+{
+	struct slice text = SLICE_NONE;
+
+	while (is_blank(text) && file->rest.len > 0) {
+		text = slice_trim(slice_cut(&file->rest, '\n'));
+		line->number = ++file->number;
+	}
+	if (is_blank(text))
+		return false;
+	if (slice_find(text, ':') == text.len) {
+		line->error = "expected NAME:HASH";
+		return true;
+	}
+	line->name = slice_trim(slice_cut(&text, ':'));
+	if (file->format == USER_FILE_SHADOW)
+		read_shadow(text, today, line);
+	else
+		read_passwd(file, text, line);
+	return true;
+}
+
+/* ---- CSV ---- */
+
+/* `rest` is after the opening quote. Returns false if none closes it. */
+static bool take_quoted(struct user_file *file, struct slice *field_r)
+{
+	struct slice rest = file->rest;
+	struct buf field = { 0 };
+	bool closed = false;
+
+	while (!closed && slice_find(rest, '"') < rest.len) {
+		buf_add_slice(&field, slice_cut(&rest, '"'));
+		closed = !slice_has_prefix(rest, SLICE_LIT("\""));
+		if (!closed) {
+			buf_add_octet(&field, '"');
+			rest = slice_from(rest, 1);
+		}
+	}
+	if (closed) {
+		for (size_t i = 0; i < field.len; i++)
+			file->number += field.data[i] == '\n';
+		*field_r = arena_slice(&file->arena, buf_slice(&field));
+		file->rest = rest;
+	}
+	secret_fini(&field);
+	return closed;
+}
+
+/* Up to the delimiter or the end of the line, which stay. */
+static struct slice take_bare(struct user_file *file)
+{
+	struct slice field = file->rest;
+
+	for (field.len = 0; field.len < file->rest.len; field.len++)
+		if (field.data[field.len] == file->delimiter ||
+		    field.data[field.len] == '\n')
+			break;
+	file->rest = slice_from(file->rest, field.len);
+	return field;
+}
+
+/* Spaces around a field are not part of it, unless it is in quotes. */
+static struct slice take_field(struct user_file *file, struct record *record)
+{
+	struct slice field = SLICE_NONE;
+
+	while (slice_has_prefix(file->rest, SLICE_LIT(" ")))
+		file->rest = slice_from(file->rest, 1);
+	if (!slice_has_prefix(file->rest, SLICE_LIT("\"")))
+		return slice_trim(take_bare(file));
+	file->rest = slice_from(file->rest, 1);
+	if (!take_quoted(file, &field))
+		record->error = "a quote is not closed";
+	if (slice_trim(take_bare(file)).len > 0 && !record->error)
+		record->error = "text follows a closing quote";
+	return field;
+}
+
+static void take_record(struct user_file *file, struct record *record)
+{
+	bool more = true;
+
+	*record = (struct record){ .count = 0 };
+	file->number++;
+	if (slice_has_prefix(file->rest, SLICE_LIT("#"))) {
+		(void)slice_cut(&file->rest, '\n');
+		return;
+	}
+	for (size_t i = 0; more; i++) {
+		struct slice field = take_field(file, record);
+
+		if (i < USER_FILE_COLUMNS_MAX && field.len > 0) {
+			record->fields[i] = field;
+			record->count = i + 1;
+		}
+		more = file->rest.len > 0 && file->rest.data[0] != '\n';
+		file->rest = slice_from(file->rest, file->rest.len > 0);
+	}
+}
+
+/* The titles of each column, the best first: "name" may be the full name. */
+static const char *const titles[USER_COLUMNS] = {
+	[USER_COLUMN_NAME] = "username user login loginname userid account uid "
+			     "email emailaddress mail address name",
+	[USER_COLUMN_PASSWORD] = "password passwd pass pw",
+	[USER_COLUMN_HASH] = "hash passwordhash",
+	[USER_COLUMN_QUOTA] = "quota",
+	[USER_COLUMN_ENABLED] = "enabled active",
+	[USER_COLUMN_DISABLED] = "disabled locked",
+};
+
+/* "User name" and "e-mail" count as "username" and "email". */
+static unsigned rank_of_title(struct slice title, enum user_column column)
+{
+	struct buf letters = { 0 };
+	unsigned rank;
+
+	for (size_t i = 0; i < title.len; i++)
+		if (!strchr(" -_", title.data[i]))
+			buf_add_octet(&letters, title.data[i]);
+	rank = rank_in(buf_slice(&letters), titles[column]);
+	buf_fini(&letters);
+	return rank;
+}
+
+static size_t find_column(const struct record *header, enum user_column column)
+{
+	size_t found = ABSENT;
+	unsigned best = UINT32_MAX;
+
+	for (size_t i = 0; i < header->count; i++) {
+		unsigned rank = rank_of_title(header->fields[i], column);
+
+		if (rank > 0 && rank < best) {
+			best = rank;
+			found = i;
+		}
+	}
+	return found;
+}
+
+/* A header names the users' column, and another known one or no other. */
+static bool take_header(struct user_file *file, const struct record *header)
+{
+	unsigned known = 0;
+
+	for (unsigned i = 0; i < USER_COLUMNS; i++) {
+		file->columns[i] = find_column(header, (enum user_column)i);
+		known += file->columns[i] != ABSENT;
+	}
+	if (file->columns[USER_COLUMN_NAME] == ABSENT ||
+	    (known == 1 && header->count > 1))
+		return false;
+	file->width = header->count;
+	for (size_t i = 0; i < header->count; i++) {
+		bool used = header->fields[i].len == 0;
+
+		for (unsigned k = 0; k < USER_COLUMNS; k++)
+			used |= file->columns[k] == i;
+		if (!used)
+			buf_printf(&file->ignored, "%s%.*s",
+				   file->ignored.len ? ", " : "",
+				   SLICE_FMT(header->fields[i]));
+	}
+	return true;
+}
+
+/* The first of `choices` outside quotes, in the first lines; 0: none. */
+static uint8_t first_of(struct slice text, const char *choices)
+{
+	for (unsigned i = 0; i < TITLE_ROWS_MAX && text.len > 0;) {
+		struct slice line = slice_cut(&text, '\n');
+		bool quoted = false;
+
+		if (is_blank(line))
+			continue;
+		for (size_t k = 0; k < line.len; k++) {
+			quoted ^= line.data[k] == '"';
+			if (!quoted && strchr(choices, line.data[k]))
+				return line.data[k];
+		}
+		i++;
+	}
+	return 0;
+}
+
+/* Leaves the file after its header; false: it has none, and is unchanged. */
+static bool find_header(struct user_file *file)
+{
+	const struct slice start = file->rest;
+	struct record record;
+
+	for (const char *delimiter = ",;\t|"; *delimiter; delimiter++) {
+		unsigned rows = 0;
+
+		file->delimiter = (uint8_t)*delimiter;
+		while (rows < TITLE_ROWS_MAX && file->rest.len > 0) {
+			take_record(file, &record);
+			rows += record.count > 0;
+			/* Lower down, a lone "admin" or "user" is a user. */
+			if ((rows == 1 || record.count > 1) &&
+			    take_header(file, &record)) {
+				file->dropped = rows - 1;
+				return true;
+			}
+		}
+		file->rest = start;
+		file->number = 0;
+	}
+	return false;
+}
+
+/* Without a header the columns are name, password and quota. */
+static void assume_columns(struct user_file *file)
+{
+	uint8_t delimiter = first_of(file->rest, ",;\t");
+
+	file->delimiter = delimiter ? delimiter : ',';
+	for (unsigned i = 0; i < USER_COLUMNS; i++)
+		file->columns[i] = ABSENT;
+	file->columns[USER_COLUMN_NAME] = 0;
+	file->columns[USER_COLUMN_PASSWORD] = 1;
+	file->columns[USER_COLUMN_QUOTA] = 2;
+}
+
+static bool read_flag(struct slice text, bool otherwise, struct user_line *line)
+{
+	if (rank_in(text, "1 y yes t true on x"))
+		return true;
+	if (rank_in(text, "0 n no f false off"))
+		return false;
+	if (text.len > 0)
+		line->error = "enabled and disabled need yes or no";
+	return otherwise;
+}
+
+static void read_record(const struct user_file *file,
+			const struct record *record, struct user_line *line)
+{
+	const struct slice *fields = record->fields;
+
+	line->name = fields[file->columns[USER_COLUMN_NAME]];
+	line->password = fields[file->columns[USER_COLUMN_PASSWORD]];
+	line->hash = fields[file->columns[USER_COLUMN_HASH]];
+	line->quota = fields[file->columns[USER_COLUMN_QUOTA]];
+	line->disabled = !read_flag(fields[file->columns[USER_COLUMN_ENABLED]],
+				    true, line) ||
+			 read_flag(fields[file->columns[USER_COLUMN_DISABLED]],
+				   false, line);
+	if (line->password.len > 0 && line->hash.len > 0)
+		line->error = "it has both a password and a hash";
+	if (record->count > (file->width ? file->width : 3))
+		line->error = "it has too many fields; a value that contains "
+			      "the separator needs quotes";
+	if (rank_of_title(line->name, USER_COLUMN_NAME) &&
+	    (rank_of_title(line->password, USER_COLUMN_PASSWORD) ||
+	     rank_of_title(line->hash, USER_COLUMN_HASH)))
+		line->skipped = "it repeats the header";
+	if (record->error)
+		line->error = record->error;
+}
+
+static bool next_csv_line(struct user_file *file, struct user_line *line)
+{
+	struct record record = { .count = 0 };
+
+	while (record.count == 0 && !record.error && file->rest.len > 0) {
+		line->number = file->number + 1;
+		take_record(file, &record);
+	}
+	if (record.count == 0 && !record.error)
+		return false;
+	read_record(file, &record, line);
+	return true;
+}
+
+/* ---- files ---- */
+
+static enum user_file_format guess_format(struct slice text)
+{
+	struct slice line = SLICE_NONE;
+
+	if (first_of(text, ":,;\t") != ':')
+		return USER_FILE_CSV;
+	while (is_blank(line) && text.len > 0)
+		line = slice_trim(slice_cut(&text, '\n'));
+	return looks_like_shadow(line) ? USER_FILE_SHADOW : USER_FILE_PASSWD;
+}
+
+const char *user_file_open(struct user_file *file, struct slice bytes,
+			   enum user_file_format format)
+{
+	*file = (struct user_file){ .format = format };
+	normalise(bytes, &file->text);
+	if (slice_find(buf_slice(&file->text), '\0') < file->text.len)
+		return "this is not a text file; save a spreadsheet as CSV";
+	file->rest = buf_slice(&file->text);
+	if ((format == USER_FILE_AUTO || format == USER_FILE_CSV) &&
+	    find_header(file)) {
+		file->format = USER_FILE_CSV;
+		return NULL;
+	}
+	if (format == USER_FILE_CSV) {
+		assume_columns(file);
+	} else if (format == USER_FILE_AUTO) {
+		file->format = guess_format(file->rest);
+		if (file->format == USER_FILE_CSV)
+			return "no header found: CSV needs one like "
+			       "\"user,password\", or --format csv for the "
+			       "columns name, password and quota";
+	}
+	return NULL;
+}
+
+bool user_file_next(struct user_file *file, uint64_t today,
+		    struct user_line *line_r)
+{
+	*line_r = (struct user_line){ .number = 0 };
+	arena_clear(&file->arena);
+	if (file->format == USER_FILE_CSV
+		    ? !next_csv_line(file, line_r)
+		    : !next_colon_line(file, today, line_r))
+		return false;
+	if (line_r->name.len == 0 && !line_r->error)
+		line_r->error = "the name is missing";
+	if (line_r->name.len > USER_FILE_FIELD_MAX ||
+	    line_r->hash.len > USER_FILE_FIELD_MAX ||
+	    line_r->password.len > USER_FILE_FIELD_MAX ||
+	    line_r->quota.len > USER_FILE_FIELD_MAX) {
+		line_r->error = "a field is too long";
+		line_r->name = SLICE_NONE;
+	}
+	return true;
+}
+
+void user_file_close(struct user_file *file)
+{
+	secret_fini(&file->text);
+	buf_fini(&file->ignored);
+	arena_fini(&file->arena);
+}

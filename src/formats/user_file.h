@@ -1,0 +1,76 @@
+/*
+ * Lists of users: Dovecot's passwd-file, shadow(5), and CSV (RFC 4180) as
+ * spreadsheets save it. Names, hashes and quotas are passed on unjudged.
+ */
+#ifndef FORMATS_USER_FILE_H
+#define FORMATS_USER_FILE_H
+
+#include "base/arena.h"
+#include "base/buf.h"
+
+#define USER_FILE_FIELD_MAX 1024 /* bytes of a name, a password or a quota */
+#define USER_FILE_COLUMNS_MAX 64 /* later ones are ignored */
+
+enum user_file_format {
+	USER_FILE_AUTO,
+	USER_FILE_PASSWD,
+	USER_FILE_SHADOW,
+	USER_FILE_CSV,
+};
+
+/* The slices are UTF-8, and borrowed until the next call. */
+struct user_line {
+	unsigned number;     /* of the line on which it starts */
+	const char *error;   /* a sentence; only `name` may be set then */
+	const char *skipped; /* why it is no user of mail; likewise */
+	struct slice name;
+	struct slice hash;
+	struct slice password; /* from CSV; it may be a hash all the same */
+	struct slice quota;
+	bool disabled;
+};
+
+enum user_column {
+	USER_COLUMN_NAME,
+	USER_COLUMN_PASSWORD,
+	USER_COLUMN_HASH,
+	USER_COLUMN_QUOTA,
+	USER_COLUMN_ENABLED,
+	USER_COLUMN_DISABLED,
+	USER_COLUMNS,
+};
+
+struct user_file {
+	enum user_file_format format; /* never AUTO */
+	struct buf text;              /* in UTF-8, with LF */
+	struct slice rest;
+	struct buf ignored; /* the titles of unused columns, with commas */
+
+	unsigned dropped; /* lines with text above the header */
+
+	/* private */
+	unsigned number;
+	uint8_t delimiter;
+	size_t width;                 /* of the header; 0: there is none */
+	size_t columns[USER_COLUMNS]; /* USER_FILE_COLUMNS_MAX: absent */
+	struct arena arena;
+};
+
+/*
+ * `bytes` is the whole file: UTF-8, UTF-16 with a byte order mark, or else
+ * Windows-1252. Returns NULL, or a sentence on why no line of it can be read.
+ * Call user_file_close in either case.
+ */
+const char *user_file_open(struct user_file *file, struct slice bytes,
+			   enum user_file_format format);
+
+/*
+ * False: the file has ended. Empty lines and comments are passed over. `today`
+ * counts days since 1970, for the expiry of accounts in a shadow file.
+ */
+bool user_file_next(struct user_file *file, uint64_t today,
+		    struct user_line *line_r);
+
+void user_file_close(struct user_file *file);
+
+#endif

@@ -1,0 +1,130 @@
+/*
+ * Defaults and checks of the settings of LDAP, PAM and OAuth.
+ */
+#include "node/core/login_settings.h"
+
+#include <string.h>
+
+#include "base/ldap_filter.h"
+#include "base/mem.h"
+#include "node/core/settings.h"
+
+static char *copy(const char *text)
+{
+	return mem_dup(text, strlen(text));
+}
+
+void login_settings_init(struct settings *settings)
+{
+	settings->ldap = (struct settings_ldap){
+		.tls = true,
+		.filter = copy("(uid=%u)"),
+		.name_attribute = copy("uid"),
+		.timeout_ms = 5000,
+	};
+	/* Not every PAM module is safe in threads. */
+	settings->pam =
+		(struct settings_pam){ .first_uid = 1000, .threads = 1 };
+	settings->oauth =
+		(struct settings_oauth){ .user_claim = copy("email") };
+}
+
+static void texts_fini(struct settings_texts *texts)
+{
+	while (texts->count > 0)
+		mem_free(texts->at[--texts->count]);
+}
+
+void login_settings_fini(struct settings *settings)
+{
+	texts_fini(&settings->ldap.servers);
+	mem_free(settings->ldap.ca);
+	mem_free(settings->ldap.bind_dn);
+	mem_free(settings->ldap.bind_password_file);
+	mem_free(settings->ldap.base);
+	mem_free(settings->ldap.filter);
+	mem_free(settings->ldap.name_attribute);
+	texts_fini(&settings->ldap.alias_attributes);
+	mem_free(settings->ldap.quota_attribute);
+	mem_free(settings->ldap.group_attribute);
+	mem_free(settings->pam.service);
+	mem_free(settings->pam.config_dir);
+	mem_free(settings->oauth.keys_file);
+	mem_free(settings->oauth.issuer);
+	texts_fini(&settings->oauth.audience);
+	mem_free(settings->oauth.user_claim);
+	mem_free(settings->oauth.scope);
+}
+
+bool login_settings_are_external(const struct settings *settings)
+{
+	return settings->ldap.servers.count > 0 || settings->pam.service;
+}
+
+/* libldap would read a space or a comma as the start of another URL. */
+static bool is_ldap_url(const char *url)
+{
+	const char *host = strstr(url, "://");
+
+	if (!host || strpbrk(url, " ,?@"))
+		return false;
+	return strncmp(url, "ldapi://", 8) == 0 ||
+	       ((strncmp(url, "ldap://", 7) == 0 ||
+		 strncmp(url, "ldaps://", 8) == 0) &&
+		host[3] != '\0' && host[3] != '/');
+}
+
+static void check_attribute(const char *key, const char *name,
+			    settings_fault *fault, void *arg)
+{
+	if (name && !ldap_filter_is_attribute(slice_str(name)))
+		fault(arg, key, "needs the name of an attribute");
+}
+
+static void check_ldap(const struct settings_ldap *ldap, settings_fault *fault,
+		       void *arg)
+{
+	const char *filter_fault = ldap_filter_fault(slice_str(ldap->filter));
+
+	for (unsigned i = 0; i < ldap->servers.count; i++)
+		if (!is_ldap_url(ldap->servers.at[i]))
+			fault(arg, "ldap.servers",
+			      "needs URLs like \"ldap://host\" or "
+			      "\"ldaps://host:636\", each in its own quotes");
+	if (ldap->servers.count > 0 && !ldap->base)
+		fault(arg, "ldap.servers", "needs ldap.base");
+	if (ldap->servers.count == 0 && ldap->base)
+		fault(arg, "ldap.base", "needs ldap.servers");
+	if (ldap->bind_dn && !ldap->bind_password_file)
+		fault(arg, "ldap.bind_dn", "needs ldap.bind_password_file");
+	if (!ldap->bind_dn && ldap->bind_password_file)
+		fault(arg, "ldap.bind_password_file", "needs ldap.bind_dn");
+	if (filter_fault)
+		fault(arg, "ldap.filter", filter_fault);
+	check_attribute("ldap.name_attribute", ldap->name_attribute, fault,
+			arg);
+	check_attribute("ldap.quota_attribute", ldap->quota_attribute, fault,
+			arg);
+	check_attribute("ldap.group_attribute", ldap->group_attribute, fault,
+			arg);
+	for (unsigned i = 0; i < ldap->alias_attributes.count; i++)
+		check_attribute("ldap.alias_attributes",
+				ldap->alias_attributes.at[i], fault, arg);
+}
+
+void login_settings_check(const struct settings *settings,
+			  settings_fault *fault, void *arg)
+{
+	const struct settings_oauth *oauth = &settings->oauth;
+
+	check_ldap(&settings->ldap, fault, arg);
+	if (settings->pam.config_dir && !settings->pam.service)
+		fault(arg, "pam.config_dir", "needs pam.service");
+	if (settings->pam.service && strchr(settings->pam.service, '/'))
+		fault(arg, "pam.service", "needs a name, not a path");
+	if (oauth->keys_file && (!oauth->issuer || !oauth->audience.count))
+		fault(arg, "oauth.keys_file",
+		      "needs oauth.issuer and oauth.audience");
+	if (!oauth->keys_file && oauth->issuer)
+		fault(arg, "oauth.issuer", "needs oauth.keys_file");
+}

@@ -1,0 +1,168 @@
+/*
+ * Logins by LDAP, PAM and OAuth (login_external.h). Nothing is remembered, so a
+ * change there counts from the next login.
+ */
+#include "server/login/login_external.h"
+
+#include "cluster/directory/user_lookup.h"
+#include "io/pool.h"
+#include "node/core/node.h"
+#include "node/core/user_names.h"
+#include "server/external/external_job.h"
+#include "server/external/token.h"
+#include "server/login/login_account.h"
+
+static struct login_external *external_of(struct task *task)
+{
+	return container_of(task, struct login_external, ask.task);
+}
+
+static void go_on(void *owner)
+{
+	struct login_external *external = owner;
+
+	external->request->next(external->request);
+}
+
+void login_external_fini(struct login_external *external)
+{
+	arena_fini(&external->ask.answer.arena);
+	buf_fini(&external->claim);
+	buf_fini(&external->text);
+}
+
+/* ---- tokens ---- */
+
+static void token_done(struct task *task)
+{
+	go_on(external_of(task));
+}
+
+/* On a worker. The keys are read each time, so new ones need no reload. */
+static void token_run(struct task *task)
+{
+	struct login_external *external = external_of(task);
+	const struct server_loop *loop = external->request->loop;
+	const struct settings_oauth *oauth = &loop->node->settings->oauth;
+	const char *path = oauth->keys_file ? oauth->keys_file : "";
+	struct buf keys = { 0 };
+	int errnum = external_read_file(path, &keys);
+	enum err err = errnum ? ERR_UNAVAILABLE
+			      : token_check(oauth, buf_slice(&keys),
+					    external->token, external->now_s,
+					    &external->claim, &external->why);
+
+	external->vouches = err == ERR_NONE;
+	external->unavailable = err == ERR_UNAVAILABLE;
+	if (external->vouches)
+		external->user = buf_slice(&external->claim);
+	if (external->unavailable) {
+		buf_printf(&external->text, "%s: %s", path,
+			   errnum ? strerror(errnum) : external->why);
+		external->why = buf_cstr(&external->text);
+	}
+	buf_fini(&keys);
+	task_post(loop->executor, task, token_done);
+}
+
+void login_external_token(struct login_external *external, struct slice token,
+			  login_step *next)
+{
+	struct server_loop *loop = external->request->loop;
+
+	external->request->next = next;
+	external->token = token;
+	external->now_s = clock_wall_ms(io_loop_clock(loop->io)) / 1000;
+	io_pool_post_login(loop->node->pool, &external->ask.task, token_run);
+}
+
+/* ---- LDAP and PAM ---- */
+
+static void answered(struct task *task)
+{
+	struct login_external *external = external_of(task);
+	const struct external_answer *answer = &external->ask.answer;
+
+	external->asked = true;
+	external->vouches = answer->err == ERR_NONE;
+	external->unavailable = answer->err == ERR_UNAVAILABLE;
+	external->why = external->unavailable ? answer->why : NULL;
+	if (answer->err == ERR_NOTFOUND && external->ask.question.only_ldap)
+		external->why = "the token's user is not in LDAP";
+	if (answer->count > 0)
+		external->user = answer->users[0].name;
+	go_on(external);
+}
+
+static bool is_account_name(struct slice name)
+{
+	struct buf prepared = { 0 };
+	bool valid = external_account_name(name, &prepared);
+
+	buf_fini(&prepared);
+	return valid;
+}
+
+void login_external_ask(struct login_external *external, struct slice name,
+			struct slice password, login_step *next)
+{
+	struct login_request *request = external->request;
+	struct node *node = request->loop->node;
+	struct external_ask *ask = &external->ask;
+	const struct io_addr *from = &request->login->link->client.addr;
+
+	request->next = next;
+	ask->home = request->loop->executor;
+	ask->done = answered;
+	/* A C library would check a password only up to a 0 byte. */
+	if (!is_account_name(name) || password.len > AUTH_PASSWORD_MAX ||
+	    slice_find(password, '\0') < password.len) {
+		ask->answer.err = ERR_NOTFOUND;
+		task_post(ask->home, &ask->task, answered);
+		return;
+	}
+	if (from->kind != IO_ADDR_NONE && from->kind != IO_ADDR_UNIX)
+		io_addr_host(from, external->client);
+	ask->question = (struct external_question){
+		.names[0].text = name,
+		.count = 1,
+		.password = password,
+		.client = slice_str(external->client),
+		.only_ldap = password.len == 0,
+	};
+	if (user_name_add_other_form(name,
+				     user_names_default_domain(node->settings),
+				     &external->text))
+		ask->question.names[ask->question.count++].text =
+			buf_slice(&external->text);
+	external_ask(node, ask);
+}
+
+struct slice login_external_actor(struct login_external *external,
+				  struct store_txn *txn, struct slice typed)
+{
+	const struct node *node = external->request->loop->node;
+	struct directory_user meant;
+	struct directory_user found;
+
+	if (external->user.len > 0 &&
+	    login_find_user(node, txn, typed, &meant) &&
+	    (!login_find_user(node, txn, external->user, &found) ||
+	     found.id != meant.id)) {
+		external->vouches = false;
+		external->user = SLICE_NONE;
+		external->why = "the account has another name in LDAP or PAM";
+	}
+	return external->user.len > 0 ? external->user : typed;
+}
+
+void login_external_provide(struct login_external *external, login_step *next)
+{
+	external->request->next = next;
+	external->provided = true;
+	external->token_user.name = external->user;
+	login_accounts_provide(external->request->loop,
+			       external->asked ? external->ask.answer.users
+					       : &external->token_user,
+			       1, go_on, external);
+}

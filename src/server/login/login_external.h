@@ -1,0 +1,58 @@
+/*
+ * The steps of a login in which LDAP, PAM or an OAuth provider says who the
+ * client is. Private to this folder.
+ */
+#ifndef SERVER_LOGIN_EXTERNAL_H
+#define SERVER_LOGIN_EXTERNAL_H
+
+#include "server/external/external.h"
+#include "server/login/login_request.h"
+
+/* Zeroed, with `request` set. Each step runs `next` in a later turn. */
+struct login_external {
+	struct login_request *request;
+
+	/* The result of the last step. */
+	bool vouches;      /* the client is `user` */
+	bool unavailable;  /* nothing is known */
+	const char *why;   /* of a failure, for the log; may be NULL */
+	struct slice user; /* the account's name; empty: none was found */
+
+	bool asked;    /* LDAP or PAM has answered */
+	bool provided; /* login_external_provide has run */
+
+	/* private */
+	struct external_ask ask;
+	struct external_user token_user;
+	struct buf claim;
+	struct buf text;
+	struct slice token;
+	uint64_t now_s;
+	char client[IO_ADDR_TEXT_MAX];
+};
+
+/* No step is under way. */
+void login_external_fini(struct login_external *external);
+
+/* Checks an OAuth token, which is borrowed. */
+void login_external_token(struct login_external *external, struct slice token,
+			  login_step *next);
+
+/*
+ * Asks LDAP and PAM about the password. Without one, after a token, asks LDAP
+ * for the user's entry. Both slices are borrowed.
+ */
+void login_external_ask(struct login_external *external, struct slice name,
+			struct slice password, login_step *next);
+
+/*
+ * The name of the account to log in to: `user`, or else `typed`. The name of
+ * one account never leads to another: that ends `vouches`.
+ */
+struct slice login_external_actor(struct login_external *external,
+				  struct store_txn *txn, struct slice typed);
+
+/* Creates or updates the account of the user who was vouched for. */
+void login_external_provide(struct login_external *external, login_step *next);
+
+#endif

@@ -1,0 +1,93 @@
+/*
+ * Imported hashes, computed by libxcrypt, libargon2 and OpenSSL.
+ */
+#include "server/login/login_hash.h"
+
+#include <argon2.h>
+#include <crypt.h>
+
+#include "auth/hash.h"
+#include "base/hash_digest.h"
+#include "base/mem.h"
+
+static enum err check_crypt(struct auth_hash *hash, struct slice password)
+{
+	struct crypt_data *data = mem_zalloc(1, sizeof(*data));
+	char *phrase = mem_dup(password.data, password.len);
+	const char *result = crypt_rn(phrase, buf_cstr(&hash->text), data,
+				      (int)sizeof(*data));
+	enum err err = ERR_AUTH;
+
+	if (result && secret_eq(slice_str(result), buf_slice(&hash->text)))
+		err = ERR_NONE;
+	else if (!result && password.len < CRYPT_MAX_PASSPHRASE_SIZE)
+		err = ERR_UNAVAILABLE;
+	secret_wipe(phrase, password.len);
+	secret_wipe(data, sizeof(*data));
+	mem_free(phrase);
+	mem_free(data);
+	return err;
+}
+
+static enum err check_argon2(struct auth_hash *hash, struct slice password)
+{
+	bool is_id = slice_has_prefix(buf_slice(&hash->text),
+				      SLICE_LIT("$argon2id$"));
+	int rc = argon2_verify(buf_cstr(&hash->text), password.data,
+			       password.len, is_id ? Argon2_id : Argon2_i);
+
+	if (rc == ARGON2_OK)
+		return ERR_NONE;
+	return rc == ARGON2_VERIFY_MISMATCH ? ERR_AUTH : ERR_UNAVAILABLE;
+}
+
+static enum err check_digest(const struct auth_hash *hash,
+			     struct slice password)
+{
+	struct slice bytes = buf_slice(&hash->bytes);
+	struct buf digest = { 0 };
+	enum err err = ERR_UNAVAILABLE;
+
+	if (hash_digest(hash->algorithm, password,
+			slice_from(bytes, hash->digest_len), &digest))
+		err = secret_eq(buf_slice(&digest),
+				slice_first(bytes, hash->digest_len))
+			      ? ERR_NONE
+			      : ERR_AUTH;
+	secret_fini(&digest);
+	return err;
+}
+
+static enum err check(struct auth_hash *hash, struct slice password)
+{
+	if (password.len == 0 || slice_find(password, '\0') < password.len)
+		return ERR_AUTH;
+	switch (hash->kind) {
+	case AUTH_HASH_CRYPT:
+		return check_crypt(hash, password);
+	case AUTH_HASH_ARGON2:
+		return check_argon2(hash, password);
+	case AUTH_HASH_DIGEST:
+		return check_digest(hash, password);
+	case AUTH_HASH_PLAIN:
+	case AUTH_HASH_SCRAM:
+		break; /* these are stored as keys */
+	}
+	return ERR_UNAVAILABLE;
+}
+
+enum err login_hash_check(struct slice stored, struct slice password,
+			  struct random *random, struct auth_keys *keys_r)
+{
+	struct auth_hash hash = { 0 };
+	enum err err = auth_hash_parse(stored, SLICE_NONE, &hash)
+			       ? ERR_UNAVAILABLE
+			       : check(&hash, password);
+
+	/* Made for a wrong password too: a fast hash must not stand out. */
+	if (auth_keys_make(keys_r, password, random) || err ||
+	    !auth_hash_proves_all(&hash, password))
+		*keys_r = (struct auth_keys){ 0 };
+	auth_hash_fini(&hash);
+	return err;
+}

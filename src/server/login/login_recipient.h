@@ -1,0 +1,44 @@
+/*
+ * Does a recipient exist: as a user, as an alias, or in LDAP or PAM's user
+ * database? For LMTP's RCPT and for the MTA's lookups.
+ *
+ * Call on a session loop. The callback runs exactly once, on that loop, and
+ * never before the call has returned. The address is copied.
+ */
+#ifndef SERVER_LOGIN_RECIPIENT_H
+#define SERVER_LOGIN_RECIPIENT_H
+
+#include "base/err.h"
+#include "base/slice.h"
+
+struct server_loop;
+
+/*
+ *   ERR_NONE         yes
+ *   ERR_NOTFOUND     no
+ *   ERR_DISABLED     no: the account is disabled
+ *   ERR_UNAVAILABLE  unknown: no majority, or no answer from LDAP
+ *
+ * `users` is borrowed for the call: the names of those who get the mail, each
+ * ended by a 0 byte. It is empty for a shared folder and the default backend.
+ */
+typedef void login_recipient_done(void *owner, enum err err,
+				  struct slice users);
+
+/* `address` has no <> and no quotes. It creates no account. */
+void login_recipient_exists(struct server_loop *loop, struct slice address,
+			    login_recipient_done *done, void *owner);
+
+/* `detail` is what followed the user's name and a '+'; it is borrowed too. */
+typedef void login_recipient_provided(void *owner, enum err err,
+				      struct slice users, struct slice detail);
+
+/*
+ * For an address that the directory does not know: asks only LDAP and PAM, and
+ * creates the accounts that are missing. ERR_NOTFOUND also means that the users
+ * live on the default backend.
+ */
+void login_recipient_provide(struct server_loop *loop, struct slice address,
+			     login_recipient_provided *done, void *owner);
+
+#endif

@@ -1,0 +1,150 @@
+#!/usr/bin/env python3
+"""OAUTHBEARER and XOAUTH2 with tokens that another library has signed."""
+
+import base64
+import contextlib
+import json
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import murder
+from login_client import Client, encode, events
+from oauth_provider import Provider
+
+test = murder.Tests()
+
+JANE = "jane@example.org"
+LOGIN = ('plain_without_tls = true; delay = "0s"; failures_per_user = 0; '
+         "failures_per_address = 0;")
+WRONG = "NO [AUTHENTICATIONFAILED]"
+
+
+@contextlib.contextmanager
+def site(more: str = "") -> Iterator[tuple[Provider, murder.Node]]:
+    with (tempfile.TemporaryDirectory() as folder,
+          Provider(Path(folder, "jwks.json")) as provider,
+          murder.Node(settings=provider.settings(more), login=LOGIN) as node):
+        yield provider, node
+
+
+def login(node: murder.Node, token: str, user: str = JANE,
+          mechanism: str = "OAUTHBEARER") -> str:
+    client = Client(node)
+    client.authenticate(mechanism, "%s\1auth=Bearer %s\1\1" % (
+        "user=" + user if mechanism == "XOAUTH2"
+        else "n,%s," % (user and "a=" + user), token))
+    line: str = client.line()
+    if line.startswith("+"):
+        assert json.loads(base64.b64decode(line[2:]))["status"]
+        client.send("" if mechanism == "XOAUTH2" else encode("\1"))
+        line = client.line()
+        assert line.startswith("a " + WRONG), line
+    client.close()
+    return "OK" if line.startswith("a OK") else " ".join(line.split()[1:3])
+
+
+@test
+def it_is_off_by_default() -> None:
+    with murder.Node() as node:
+        assert "AUTH=XOAUTH2" not in node.imap().capabilities
+        assert login(node, "a.b.c") == "NO [CANNOT]"
+
+
+@test
+def a_token_logs_in_and_creates_the_account() -> None:
+    with site() as (provider, node):
+        assert {"AUTH=OAUTHBEARER", "AUTH=XOAUTH2", "AUTH=SCRAM-SHA-256"
+                } <= set(node.imap().capabilities)
+        token = provider.token(JANE)
+        assert login(node, token, mechanism="XOAUTH2") == "OK"
+        assert login(node, token, user="") == "OK"
+        for other in (provider.token(JANE, "ec", "ES256"),
+                      provider.token(JANE, "rsa", "PS512", header={}),
+                      provider.token(JANE.upper(), aud=["web", "imap"]),
+                      provider.token(JANE, groups=["x" * 36] * 130)):
+            assert login(node, other) == "OK"
+        assert [user["name"] for user in node.ctl("user", "list")["users"]
+                ] == [JANE]
+        assert b"INBOX" in subprocess.run(
+            ["curl", "-sS", "-u", JANE + ":", "--oauth2-bearer", token,
+             "imap://127.0.0.1:%d/" % node.imap_port],
+            check=True, capture_output=True).stdout
+        assert Client(node).login(JANE, token).startswith(WRONG)
+        assert token[-40:] not in Path(node.log).read_text()
+        node.ctl("user", "set", JANE, "--disable")
+        assert login(node, token) == "NO [CONTACTADMIN]"
+
+
+@test
+def bad_tokens_are_refused_with_a_reason() -> None:
+    with site('scope = "mail";') as (provider, node):
+        def token(**changes: object) -> str:
+            return provider.token(**{  # type: ignore[arg-type]
+                "email": JANE, "scope": "openid mail", **changes})
+
+        head, claims, signature = token().split(".")
+        now = int(time.time())
+        ec = token(key="ec", algorithm="ES256")
+        for bad, reason in (
+                (token(exp=now - 300), "expired"),
+                (token(exp=None), "no expiry"),
+                (token(nbf=now + 3000), "not valid yet"),
+                (token(iss="https://login.example.org.test"), "issuer"),
+                (token(aud="web"), "audience"),
+                (token(aud=None), "audience"),
+                (token(scope="email"), "scope"),
+                (token(email_verified=False), "not verified"),
+                (token(email=None), "user name"),
+                (token(email="john*jane"), "user name"),
+                (token(key="next"), "key is not"),
+                (token(key="next", header={"kid": "rsa"}), "signature"),
+                (token(key="next", header={"jwk": provider.keys["next"]}),
+                 "signature"),
+                (token(key=None, algorithm="none", header={}), "not a JWT"),
+                (token(key=provider.keys["rsa"]["n"], algorithm="HS256",
+                       header={"kid": "rsa"}), "not a JWT"),
+                (token(header={"crit": ["x"]}), "not a JWT"),
+                (".".join((head, token(email="john").split(".")[1], signature)),
+                 "signature"),
+                (head + "." + claims + ".", ""),
+                (ec[:ec.rindex(".") + 1] + "A" * 86, "signature"),
+                (ec[:ec.rindex(".") + 3], "signature"),
+                ("opaque", "not a JWT"), ("..", "not a JWT")):
+            assert login(node, bad) == WRONG, reason
+            assert reason in events(node, event="login_failed")[-1]["error"]
+        assert login(node, "") == WRONG
+        assert node.ctl("user", "list")["users"] == []
+        assert login(node, token(scope=None, scp=["mail"])) == "OK"
+
+
+@test
+def a_token_is_good_for_its_own_user_only() -> None:
+    with site() as (provider, node):
+        node.user("john")
+        assert login(node, provider.token(JANE), "john"
+                     ) == "NO [AUTHORIZATIONFAILED]"
+        assert login(node, provider.token("john"), "john") == "OK"
+        node.ctl("user", "set", "john", "--admin")
+        assert login(node, provider.token("john"), "john") == WRONG
+        node.ctl("user", "set", JANE, "--admin")
+        assert login(node, provider.token(JANE), "john") == "OK"
+
+
+@test
+def new_keys_count_at_once() -> None:
+    with site('user_claim = "sub";') as (provider, node):
+        old, new = (provider.token("", key, sub="jane")
+                    for key in ("rsa", "next"))
+        provider.publish("next")
+        assert [login(node, old, "jane"), login(node, new, "jane")] == [
+            WRONG, "OK"]
+        provider.path.write_text("<html>Bad gateway</html>")
+        assert login(node, new, "jane") == "NO [UNAVAILABLE]"
+        provider.path.unlink()
+        assert login(node, new, "jane") == "NO [UNAVAILABLE]"
+
+
+test.run()

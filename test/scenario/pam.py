@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+"""Logins through real PAM modules, from a configuration of the test's own."""
+
+import contextlib
+import os
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import murder
+from login_client import Client, events
+from murder import PASSWORD, message
+
+test = murder.Tests()
+
+WRONG = "NO [AUTHENTICATIONFAILED]"
+LATER = "NO [UNAVAILABLE]"
+# In a mount namespace, where the system's users are those of the test.
+ENTER = ('mount --bind "$0/passwd" /etc/passwd && '
+         'mount --bind "$0/shadow" /etc/shadow && exec "$@"')
+
+
+@contextlib.contextmanager
+def site(stack: str, tune: str = "") -> Iterator[tuple[Path, murder.Node]]:
+    """The node is not started yet. {0} in the stack is the folder."""
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "mail").write_text(stack.format(folder))
+        yield Path(folder), murder.Node(
+            settings='pam = { service = "mail"; config_dir = "%s"; };' % folder,
+            env={"MURDER_TUNE": tune} if tune else None)
+
+
+def script(path: Path, text: str) -> None:
+    path.write_text("#!/bin/sh\nPATH=/usr/bin:/bin\n" + text + "\n")
+    path.chmod(0o755)
+
+
+def login(node: murder.Node, user: str, password: str | None = None) -> str:
+    reply: str = Client(node).login(
+        user, PASSWORD % user if password is None else password)
+    return "OK" if reply.startswith("OK") else " ".join(reply.split()[:2])
+
+
+def deliver(node: murder.Node, address: str) -> int:
+    with node.lmtp() as lmtp:
+        code: int = lmtp.deliver("a@b.test", [address], message(1))[address][0]
+    return code
+
+
+def write_users(folder: Path, **users: tuple[int, str]) -> None:
+    """Each user has a UID and the day on which the account expires."""
+    passwd = shadow = ""
+    for name, (uid, expiry) in users.items():
+        hashed = subprocess.run(
+            ["openssl", "passwd", "-6", PASSWORD % name], check=True,
+            capture_output=True, text=True).stdout.strip()
+        passwd += "%s:x:%d:%d::/:/bin/false\n" % (name, uid, uid)
+        shadow += "%s:%s:20000:0:99999:7::%s:\n" % (name, hashed, expiry)
+    (folder / "passwd").write_text(passwd)
+    (folder / "shadow").write_text(shadow)
+
+
+@test
+def system_users_log_in_and_get_mail() -> None:
+    if os.getuid() != 0 or subprocess.run(
+            ["unshare", "--mount", "true"], check=False).returncode:
+        print("ok system_users # SKIP only root makes namespaces")
+        return
+    with site("auth required pam_unix.so\n"
+              "account required pam_unix.so\n") as (folder, node):
+        write_users(folder, root=(0, ""), daemon=(1, ""), jane=(1000, ""),
+                    john=(1001, ""), left=(1002, "1"), nobody=(65534, ""))
+        node.program = ["unshare", "--mount", "sh", "-c", ENTER, str(folder),
+                        *node.program]
+        with node:
+            assert login(node, "jane", "wrong") == WRONG
+            assert login(node, "jane", "") == WRONG
+            assert login(node, "jane") == "OK"
+            assert login(node, "Jane", PASSWORD % "jane") == "OK"
+            for name in ("root", "daemon", "nobody", "left", "unknown"):
+                assert login(node, name) == WRONG, name
+            assert deliver(node, "John+x@example.org") == 250
+            for name in ("daemon", "unknown"):
+                assert deliver(node, name + "@example.org") == 550
+            assert [user["name"] for user in node.ctl("user", "list")["users"]
+                    ] == ["jane", "john"]
+            write_users(folder, root=(0, ""))
+            assert login(node, "jane") == WRONG
+
+
+@test
+def modules_get_the_password_and_the_address() -> None:
+    with site("auth [success=done default=ignore] pam_exec.so expose_authtok "
+              "quiet {0}/check\nauth requisite pam_deny.so\n"
+              "account required pam_permit.so\n") as (folder, node), node:
+        script(folder / "check", '[ "$PAM_RHOST $(tr -d \\\\0)" = '
+               '"127.0.0.1 pass-$PAM_USER-word" ]')
+        assert login(node, "virtual@example.org") == "OK"
+        assert login(node, "virtual@example.org", "wrong") == WRONG
+        for name in ("root", "anyone", "a/b"):
+            assert login(node, name) == WRONG
+
+
+@test
+def a_failing_stack_is_a_temporary_failure() -> None:
+    with site("auth required pam_debug.so auth=authinfo_unavail\n") as (
+            folder, node), node:
+        assert login(node, "jane") == LATER
+        (folder / "mail").write_text("auth required pam_missing.so\n")
+        assert login(node, "jane") == LATER
+        assert len(events(node, reason="source_unavailable")) == 2
+
+
+@test
+def a_hung_module_delays_only_its_users() -> None:
+    if not murder.has_faults():
+        return
+    with site("auth required pam_exec.so {0}/wait\n"
+              "account required pam_permit.so\n",
+              tune="pam_ms=500") as (folder, node), node:
+        script(folder / "wait",
+               "while [ -e %s/wait ]; do sleep 0.1; done" % folder)
+        node.user("local")
+        assert [login(node, name) for name in ("jane", "john", "local")] == [
+            LATER, LATER, "OK"]
+        (folder / "wait").unlink()
+
+
+test.run()

@@ -1,0 +1,197 @@
+#!/usr/bin/env python3
+"""`user add --hash` and `user import`, and the upgrade to SCRAM keys."""
+
+import base64
+import hashlib
+from pathlib import Path
+from typing import Any
+
+import murder
+from login_client import Client, await_events, events
+
+test = murder.Tests()
+
+LOGIN = ('plain_without_tls = true; delay = "0s"; remember = "0s"; '
+         "failures_per_user = 0; failures_per_address = 0;")
+SECRET = "sécret"
+# Of SECRET, as doveadm pw, mkpasswd and slappasswd have printed them.
+HASHES = """
+{SHA512-CRYPT}$6$axOFhL75ZFWZ8iD2$ppw./RKiN159YAkROOZNA0ehn7BVS8fKvwlz9irkt02G9XJHARo5qrEV.AazFeeJW8oI9RmpxwMYS8i0AzP5z0
+{SHA256-CRYPT}$5$WgVDgRgmv3AuQ1r6$utoIkVltml7/rlshSRQHwlyKdqn8ATIlfflQq6kxmxB
+{MD5-CRYPT}$1$xfcQLs/X$u8edO/GwWlfMavqNjo24C.
+{BLF-CRYPT}$2y$05$fI1LlbqmTJ725upwkcA6YOuA6eP38SZMLrz/oqHEBF2Af4ERZ0ndS
+{MD5}$1$5/p3rA4b$zCKJMzl9EG9lUmnIZmz/d0
+{SSHA}EPsaLPqMChWFs5iv/J9Wib8L+FwWuAuL
+{SSHA256}0tLBwr6rE5YrM9QTvHN36fI4bPy4B9CFlkTT0q+y/gXd9vBS
+{SSHA512}JVVLk6ljCoEdWQOD4DBPIp9lQUOzh4GXsVTjMcWsCWo5Pv8BJFhtTgN1almtlhVVx+KkvWVmRiAFadc6Lxaadmvsrx4=
+{SSHA256.HEX}b5c35872bedfcea53281b04a57fbf2e2aebf5fe4c328a9830155ff59f07a190184e9156d
+{SMD5}hpIevTghRS7ZWdvQH5//AuFOKxg=
+{SHA}4NPDM/3N1xhO4z/lGdXdb9NzViA=
+{SHA512}oEMGAZ++NNVVtXqk7aZy59nyknw+nvtjMrtlgEbrM78DKoj8fZ3BUMGTd7X9eVQPBQgyUqI4K7fg226MclNYuA==
+{PLAIN-MD5}e6a0d5dd68c8cad86d2b5deffcf914de
+{LDAP-MD5}5qDV3WjIythtK13v/PkU3g==
+{SCRAM-SHA-256}4096,r6ExDjlDx6Fs8hYpMbDcpQ==,apcpY659jTAao6e9Fzhjw9524WwpWI42mnORhczlrRw=,uSjKHcSju1v8YqadoGyK1XtslIr5f13EWYP4MSrSkfs=
+{ARGON2I}$argon2i$v=19$m=32768,t=4,p=1$dkiOVo2Ebj7LDKxmwM134g$HlUXhS2LpuvS2nDZcBSgfz1Tq4MH1QH16MFprf4fRkM
+{ARGON2ID}$argon2id$v=19$m=65536,t=3,p=1$L4BJYaawYyvjVViy7ggNXA$3UQiQ++4XtFyyTMOg0huWsKkYzlvm6BSlnNqJ99KthE
+$y$j9T$tvZL134.JPiicbEEMCrnK/$3/IcbWBGEDPzlr8dIzwiaF0tEGj7qmf9DfX2jGy8O5/
+$7$CU..../....dEu1kee3M/qj/nEzmXKsO1$0FeER8IkQpA.pm0WLdKNye5p6rE6BRHbXtE8ADGkpA4
+$gy$j9T$4/T08tuQ.Nk/Hkmrs3NRj/$AD/PvxFntTbXVGmKB/yGf5mO2gq.VreEg89K187BnHA
+{ARGON2}$argon2i$v=19$m=4096,t=3,p=1$cbCPWDmqffns6G/srUi/UA$IVlq/pN2crXINfelDeboXmtBGcHnk2IQGzsA9PWk0pY
+""".split()
+SHA512 = next(text for text in HASHES if "$6$" in text).split("}")[1]
+DES_OF_PASSWORD = "dNQmxZbDJyHZI"
+
+
+def works(node: murder.Node, user: str, password: str = SECRET,
+          mechanism: str | None = None) -> bool:
+    client = Client(node)
+    reply: str = client.login(user, password, mechanism)
+    client.close()
+    assert reply.startswith(("OK", "NO [AUTHENTICATIONFAILED]")), reply
+    return reply.startswith("OK")
+
+
+def load(node: murder.Node, content: str | bytes, *options: str) -> Any:
+    path = Path(node.folder, "users")
+    path.write_bytes(content.encode() if isinstance(content, str) else content)
+    status, answer = node.try_ctl("user", "import", str(path), *options)
+    assert status == (1 if answer.get("bad", 1) else 0), answer
+    return answer
+
+
+def users(node: murder.Node) -> dict[str, Any]:
+    return {user["name"]: user for user in node.ctl("user", "list")["users"]}
+
+
+def salted(password: str, salt: bytes = b"salt") -> str:
+    return "{SSHA}" + base64.b64encode(
+        hashlib.sha1(password.encode() + salt).digest() + salt).decode()
+
+
+@test
+def every_scheme_logs_in_and_becomes_keys() -> None:
+    with murder.Node(login=LOGIN) as node:
+        assert "AUTH=SCRAM-SHA-256" in node.imap().capabilities
+        answer = load(node, "".join("u%d:%s\n" % item
+                                    for item in enumerate(HASHES)))
+        assert answer["added"] == len(HASHES), answer
+        assert "AUTH=SCRAM-SHA-256" not in node.imap().capabilities
+        node.stop()
+        node.start()
+        for number, text in enumerate(HASHES):
+            user = "u%d" % number
+            assert not works(node, user, "secret"), text
+            assert not works(node, user, text), text
+            assert works(node, user), text
+            assert works(node, user, mechanism="SCRAM-SHA-256"), text
+        node.verify()
+        assert SHA512 not in Path(node.log).read_text() + node.ctl_text(
+            "log", "dump")
+
+
+@test
+def the_upgrade_keeps_sessions_and_whole_passwords() -> None:
+    with murder.Node(login=LOGIN) as node:
+        node.ctl("user", "add", "jane", "--hash", stdin=SHA512 + "\r\n")
+        assert not works(node, "jane", mechanism="SCRAM-SHA-256")
+        clients = [Client(node) for _ in range(4)]
+        for client in clients:
+            client.offer("jane", SECRET)
+        assert {client.verdict()[:2] for client in clients} == {"OK"}
+        assert len(await_events(node, 1, change="hash_upgraded")) == 1
+        assert {client.command("NOOP")[:2] for client in clients} == {"OK"}
+        # DES reads 8 bytes, so this typo must not become the password.
+        node.ctl("user", "passwd", "jane", "--hash", stdin=DES_OF_PASSWORD)
+        assert "BYE" in clients[0].rest(30)
+        assert works(node, "jane", "password-typo")
+        assert works(node, "jane", "password-real")
+        # SASLprep refuses this one, so it cannot become keys.
+        node.ctl("user", "passwd", "jane", "--hash", stdin=salted("a\tb"))
+        assert works(node, "jane", "a\tb")
+        assert len(events(node, change="hash_upgraded")) == 1
+        status, answer = node.try_ctl("user", "add", "john", "--hash",
+                                      stdin=SHA512[:-1])
+        assert status == 1 and "incomplete" in answer["text"], answer
+
+
+@test
+def bad_lines_are_named_and_the_rest_is_imported() -> None:
+    text = "\n".join((
+        "# users",
+        "jane:{PLAIN}sécret:1000:1000::/srv/jane::"
+        "userdb_quota_rule=*:storage=2G",
+        "john:{CRAM-MD5}0123",
+        "",
+        "JANE:" + SHA512,
+        "a/b:" + SHA512,
+        "no colon",
+        "slow:$2y$31$" + "a" * 53,
+        "gone:" + SHA512 + "::::::nologin",
+        "much:" + SHA512 + "::::::userdb_quota_rule=*:bytes=lots",
+        "jane@example.org:" + SHA512))
+    with murder.Node(settings='default_domain = "example.org";') as node:
+        dry = load(node, text, "--dry-run")
+        assert users(node) == {}
+        assert load(node, text) == dry
+        assert [line["line"] for line in dry["lines"]] == [3, 5, 6, 7, 8, 10,
+                                                           11]
+        assert [(name, user["enabled"], user["quota"])
+                for name, user in users(node).items()] == [
+                    ("gone", False, 0), ("jane", True, 2 << 30)]
+        done = node.run_ctl("user", "import", "-", stdin=text)
+        assert "-:3: john: the hash has a scheme that is not" in done.stderr
+        assert done.stdout == "0 users added, 2 exist already, 7 bad lines.\n"
+        assert load(node, "Jane:" + salted("new"), "--update")["updated"] == 1
+        assert works(node, "jane", "new")
+
+
+@test
+def shadow_and_csv_files_are_recognised() -> None:
+    with murder.Node() as node:
+        answer = load(node, "".join("%s:%s:19000:0:99999:7::%s:\n" % row for row in (
+            ("root", SHA512, ""), ("daemon", "*", ""), ("jane", SHA512, ""),
+            ("locked", "!" + SHA512, ""), ("expired", SHA512, "19001"))))
+        assert (answer["added"], answer["skipped"]) == (3, 2)
+        assert [name for name, user in users(node).items()
+                if user["enabled"]] == ["jane"]
+        for number, encoding in enumerate(("utf-8-sig", "utf-16", "cp1252")):
+            load(node, ('Name;User name;Password\r\nJ. Ö;jö%d;"é;""x"\r\n;;'
+                        % number).encode(encoding))
+            assert works(node, "jö%d" % number, 'é;"x')
+        assert "no header" in load(node, "joe,secret\n")["stderr"]
+        load(node, "joe," + hashlib.md5(b"old").hexdigest(), "--format", "csv",
+             "--scheme", "plain-md5")
+        assert works(node, "joe", "old")
+
+
+@test
+def a_long_file_is_sent_in_batches() -> None:
+    with murder.Node() as node:
+        lines = ["u%d:%s" % (i, salted(str(i))) for i in range(1100)]
+        lines[700] = "u700:{SSHA}short"
+        answer = load(node, "\n".join(lines))
+        assert [line["line"] for line in answer["lines"]] == [701]
+        assert len(users(node)) == answer["added"] == 1099
+        assert works(node, "u1099", "1099")
+
+
+@test
+def it_does_not_hide_mail_on_the_default_backend() -> None:
+    with murder.Node() as node:
+        node.ctl("backend", "add", "old", "--default", "--imap",
+                 "127.0.0.1:%d" % murder.free_port())
+        assert "default backend" in load(node, "jane:" + SHA512)["text"]
+        assert load(node, "jane:" + SHA512, "--yes")["added"] == 1
+
+
+@test
+def hashes_wait_for_the_feature_level() -> None:
+    if not murder.has_faults():
+        return
+    with murder.Node(env={"MURDER_TUNE": "feature_level=6"}) as node:
+        answer = load(node, "jane:%s\njohn:{PLAIN}x" % SHA512)
+        assert "older release" in answer["lines"][0]["error"]
+        assert list(users(node)) == ["john"]
+
+
+test.run()
