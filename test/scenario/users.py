@@ -56,6 +56,8 @@ def disabling_and_renaming_end_sessions_on_every_node():
         for session in sessions:
             assert "the account was disabled" in session.rest(60)
         assert Client(nodes[2]).login("jane", PASSWORD % "jane")[:2] == "NO"
+        refused(nodes[0], "not both", "user", "set", "jane", "--disable",
+                "--enable")
         assert deliver(nodes[0], 1, "jane") == [550]
         nodes[2].ctl("user", "set", "jane", "--enable")
         assert deliver(nodes[0], 1, "jane") == [250]

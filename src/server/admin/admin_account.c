@@ -210,12 +210,17 @@ static void set_account(struct admin_call *call)
 		done(call);
 }
 
+static bool changes_state(const struct admin_call *call)
+{
+	return is_given(call, "disable") || is_given(call, "enable");
+}
+
 static void set_enabled(struct admin_call *call)
 {
 	const struct directory_user_set command = {
 		.name = admin_text_or_none(call, "name"),
 		.fields = DIRECTORY_USER_ENABLED,
-		.enabled = is_yes(call, "enabled"),
+		.enabled = is_given(call, "enable"),
 	};
 
 	admin_propose(call, 0, DIRECTORY_USER_SET,
@@ -225,7 +230,7 @@ static void set_enabled(struct admin_call *call)
 
 static void set_all_but_quota(struct admin_call *call)
 {
-	if (is_given(call, "enabled"))
+	if (changes_state(call))
 		admin_user_name_find(call, set_enabled);
 	else
 		set_account(call);
@@ -241,9 +246,12 @@ void admin_user_set(struct admin_call *call)
 	if (is_given(call, "backend") && is_given(call, "local"))
 		admin_fail(call, ERR_INVALID,
 			   "give either --backend or --local, not both");
+	else if (is_given(call, "disable") && is_given(call, "enable"))
+		admin_fail(call, ERR_INVALID,
+			   "give either --disable or --enable, not both");
 	else if (admin_quota_is_given(call))
 		admin_quota_set(call, set_all_but_quota);
-	else if (is_given(call, "enabled") || changes_account(call))
+	else if (changes_state(call) || changes_account(call))
 		set_all_but_quota(call);
 	else
 		admin_fail(call, ERR_INVALID,

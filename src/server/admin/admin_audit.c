@@ -18,7 +18,7 @@ static const char *const public_args[] = {
 	"zones",   "weight",  "life",    "replicas",      "mode",   "server",
 	"servers", "follow",  "drop",    "authoritative", "all",    "address",
 	"backend", "local",   "proxy",   "admin",         "imap",   "lmtp",
-	"tls",     "default", "enabled", "alias",         "users",
+	"tls",     "default", "disable", "enable",        "alias",  "users",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,

@@ -122,7 +122,7 @@ static bool add_mailbox(struct list_op *op, struct store_txn *txn,
 					    mailbox, &link->user.identity);
 	struct listed *listed;
 
-	if (op->administers)
+	if (op->administers && mailbox->group != 0)
 		rights |= administration_rights(link, txn, mailbox->name);
 	if (!(rights & RIGHT_LOOKUP) ||
 	    !(directory_is_served(mailbox) || foreign_is_served(txn, mailbox)))
@@ -230,9 +230,9 @@ static bool is_below_listed(struct list_op *op, struct store_txn *txn,
 	struct directory_mailbox parent;
 	struct slice ancestor;
 
-	return op->depth > 0 &&
+	return op->ns.admin && op->depth > 0 &&
 	       list_scope_ancestor(&op->ns, name, op->depth, &ancestor) &&
-	       directory_mailbox_find(txn, ancestor, &parent) && op->ns.admin;
+	       directory_mailbox_find(txn, ancestor, &parent);
 }
 
 /* An administrator's prefix may match in any domain, so all names are read. */

@@ -12,6 +12,7 @@
 #include "cluster/directory/quota.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
+#include "server/imap/administration.h"
 #include "server/imap/imap_copy.h"
 #include "server/imap/imap_reroute.h"
 
@@ -114,6 +115,7 @@ static uint64_t limit_to_port(uint64_t limit)
 static bool describe_root(struct quota_op *op, struct store_txn *txn)
 {
 	struct imap_ask_quota *ask = quota_ask(&op->op);
+	struct namespace_view view;
 	struct quota_limits limits;
 	struct buf name = { 0 };
 	struct root root;
@@ -126,8 +128,9 @@ static bool describe_root(struct quota_op *op, struct store_txn *txn)
 	limits = quota_of_user(txn, &root.user);
 	limited = limits.bytes != QUOTA_UNLIMITED ||
 		  limits.messages != QUOTA_UNLIMITED;
+	(void)administration_view(op->op.link, ask->name, &view);
 	if ((limited || ask->is_root) &&
-	    namespace_to_client(&op->op.link->user.ns, root.inbox.name, &name))
+	    namespace_to_client(&view, root.inbox.name, &name))
 		ask->root = arena_slice(ask->ask.arena, buf_slice(&name));
 	buf_fini(&name);
 	ask->limits = (struct imap_quota){ limit_to_port(limits.bytes),

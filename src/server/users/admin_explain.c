@@ -95,9 +95,10 @@ static json_t *mailbox_json(const struct question *q,
 	uint32_t as_owner = names_is_owner(mailbox->name, access->user)
 				    ? RIGHTS_OWNER_ALWAYS
 				    : 0;
-	uint32_t as_admin = access_administers(access, mailbox->name)
-				    ? RIGHTS_ADMINISTRATOR
-				    : 0;
+	uint32_t as_admin =
+		mailbox->group != 0 && access_administers(access, mailbox->name)
+			? RIGHTS_ADMINISTRATOR
+			: 0;
 	struct buf folder = { 0 };
 	json_t *object = json_pack(
 		"{s:o, s:o, s:o, s:o, s:o}", "name",
