@@ -705,6 +705,47 @@ The options of *import* are:
 	*message* stores each file as one message, all in one mailbox. *mbox* and
 	*tar* refuse files of other formats. *maildir* is the same as no *--format*.
 
+## Backup and export
+
+murderctl itself reads and writes _dir_. The _backup_ page of the manual has the
+details.
+
+*backup* _dir_
+	Add a snapshot of the running cluster to _dir_, which is created if
+	necessary. It works on any node, and writes only what _dir_ lacks. The
+	backup is compressed but not encrypted. If a message cannot be read, the
+	snapshot is written without it and the exit status is 1.
+
+*backup list* _dir_
+	List the snapshots. This and the next two commands need no daemon.
+
+*backup verify* _dir_
+	Read all files and name what is damaged or missing. The exit status is 1
+	if anything is.
+
+*backup prune* [*--keep* _n_] [*--keep-within* _time_] [*--compact*] [*--dry-run*] _dir_
+	Delete the snapshots that are neither among the newest _n_ nor younger than
+	_time_, such as _30d_. The newest one always stays. A file is rewritten if
+	more than a fifth of it is unused; with *--compact*, if any of it is.
+
+*restore* [*--at* _time_] [*--merge*] [*--skip-damaged*] _dir_
+	Restore the newest snapshot into a new cluster that has no users. With
+	*--merge*, add what is missing to a cluster that has some. Nothing is
+	changed if the snapshot is damaged, unless *--skip-damaged* is given. A
+	restore never deletes mail. If it is interrupted, run it again.
+
+	*--at* selects the newest snapshot up to _time_: an age such as _2d_, a
+	date with an optional time of day and zone, or a snapshot's name.
+
+*restore* [*--user* _user_] [*--mailbox* _name_] [*--at* _time_] _dir_
+	Restore one user, one of the user's folders, or a mailbox with this internal
+	name. A missing folder comes back with its UIDs. A folder in use gets the
+	messages that it lacks, with new UIDs.
+
+*export* *--user* _user_ [*--format* _maildir_|_mbox_] _dir_
+	Write the user's folders to _dir_, which must be new or empty. Dovecot opens
+	them with the same UIDs. The default format is _maildir_.
+
 ## Foreign backends
 
 A foreign backend is another IMAP server, such as Dovecot or Cyrus, whose users

@@ -132,3 +132,19 @@ enum err admin_client_read(struct admin_client *client, bool wait,
 	buf_drop(&client->in, len + 1);
 	return json_is_object(*line_r) ? ERR_NONE : ERR_SYNTAX;
 }
+
+enum err admin_client_read_data(struct admin_client *client, size_t size,
+				struct buf *out)
+{
+	while (size > 0) {
+		struct slice part;
+
+		if (client->in.len == 0 && read_more(client))
+			return ERR_CLOSED;
+		part = slice_first(buf_slice(&client->in), size);
+		buf_add_slice(out, part);
+		size -= part.len;
+		buf_drop(&client->in, part.len);
+	}
+	return ERR_NONE;
+}

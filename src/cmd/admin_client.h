@@ -46,4 +46,8 @@ bool admin_client_is_readable(const struct admin_client *client, int wait_ms);
 must_use enum err admin_client_read(struct admin_client *client, bool wait,
 				    json_t **line_r);
 
+/* Appends the `size` bytes that follow an answer. ERR_CLOSED. */
+must_use enum err admin_client_read_data(struct admin_client *client,
+					 size_t size, struct buf *out);
+
 #endif

@@ -78,6 +78,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/setup/ctl_setup.c src/cmd/setup/ctl_setup.h \
 	src/cmd/setup/ctl_setup_ask.c
 
+include $(srcdir)/src/cmd/backup/local.mk
+
 sbin_PROGRAMS += murderd murderctl
 murderd_SOURCES = src/cmd/murderd.c
 murderd_LDADD = $(MURDER_LIBS)

@@ -24,6 +24,14 @@ test_fuzz_fuzz_uidset_unpack_SOURCES = test/fuzz/fuzz_uidset_unpack.c
 test_fuzz_fuzz_uidset_unpack_LDADD = $(BASE_STACK)
 test_fuzz_fuzz_uidset_unpack_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+# backups
+
+fuzz_programs += test/fuzz/fuzz_backup
+test_fuzz_fuzz_backup_SOURCES = test/fuzz/fuzz_backup.c
+test_fuzz_fuzz_backup_LDADD = $(LIB_CMD) $(LIB_SERVER) $(JANSSON_LIBS) \
+	$(BASE_STACK)
+test_fuzz_fuzz_backup_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # the configuration file
 
 fuzz_programs += test/fuzz/fuzz_config_text

@@ -6,6 +6,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_adopt.h \
 	src/cluster/mailgroup/mailgroup_append.c \
 	src/cluster/mailgroup/mailgroup_apply.h \
+	src/cluster/mailgroup/mailgroup_backup.c \
+	src/cluster/mailgroup/mailgroup_backup.h \
 	src/cluster/mailgroup/mailgroup_bits.c \
 	src/cluster/mailgroup/mailgroup_bits.h \
 	src/cluster/mailgroup/mailgroup_box.c \

@@ -105,13 +105,26 @@ static void call_free(struct admin_call *call)
 		io_stream_resume(link->stream);
 }
 
-void admin_ok(struct admin_call *call, json_t *result)
+static void send_result(struct admin_call *call, json_t *result)
 {
 	admin_audit(&call->link->client, call->link->command, call->args,
 		    ERR_NONE);
 	send_line(call->link,
 		  json_pack("{s:i, s:b, s:o}", "v", ADMIN_VERSION, "ok", 1,
 			    "result", result ? result : json_object()));
+}
+
+void admin_ok(struct admin_call *call, json_t *result)
+{
+	send_result(call, result);
+	call_free(call);
+}
+
+void admin_ok_data(struct admin_call *call, struct buf *data)
+{
+	send_result(call, json_pack("{s:I}", "size", (json_int_t)data->len));
+	if (call->link->stream && data->len > 0)
+		io_stream_write_buf(call->link->stream, data);
 	call_free(call);
 }
 

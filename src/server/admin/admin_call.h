@@ -74,6 +74,9 @@ void admin_ok(struct admin_call *call, json_t *result);
 void admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
 	printf_like(3, 4);
 
+/* Ends the call with {"size":n}, followed by these n bytes, which it takes. */
+void admin_ok_data(struct admin_call *call, struct buf *data);
+
 /* A line {"v":1,"progress":{...}}; `progress` is taken over. */
 void admin_progress(struct admin_call *call, json_t *progress);
 

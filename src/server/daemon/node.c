@@ -16,6 +16,7 @@
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
 #include "server/admin/admin.h"
+#include "server/backup/mail_query.h"
 #include "server/conn/capacity.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
@@ -101,9 +102,11 @@ enum err daemon_open_links(struct node *node, struct buf *why)
 {
 	enum err err = node_peers_open(node, why);
 
-	if (!err)
-		channel_seats_begin(node);
-	return err;
+	if (err)
+		return err;
+	channel_seats_begin(node);
+	mail_queries_serve(node);
+	return ERR_NONE;
 }
 
 static enum err open_groups(struct node *node, struct buf *why)

@@ -1,0 +1,60 @@
+/*
+ * Queries for backups (mailgroup_backup.h).
+ */
+#include "cluster/mailgroup/mailgroup_backup.h"
+
+#include "cluster/mailgroup/mailgroup_bits.h"
+#include "cluster/mailgroup/mailgroup_row.h"
+#include "raft/apply/row.h"
+
+uint64_t mailgroup_saved_below(struct store_txn *txn, uint64_t mailbox,
+			       uint32_t uid)
+{
+	struct store_key prefix = mailgroup_number_key(mailbox);
+	struct store_key key = mailgroup_message_key(mailbox, uid);
+	struct mailgroup_fixed fixed;
+	struct store_cursor cursor;
+	bool found;
+
+	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_FIXED);
+	found = store_cursor_seek_before(&cursor, store_key_slice(&key)) &&
+		store_cursor_in(&cursor, store_key_slice(&prefix)) &&
+		mailgroup_fixed_of_value(txn, &cursor.value, &fixed);
+	store_cursor_fini(&cursor);
+	return found ? fixed.saved_ms : 0;
+}
+
+bool mailgroup_reader_seek(struct store_txn *txn, uint64_t mailbox,
+			   uint64_t *user)
+{
+	struct store_key prefix = mailgroup_number_key(mailbox);
+	struct store_key from = mailgroup_seen_count_key(mailbox, *user);
+	struct store_cursor cursor;
+	bool found;
+
+	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_SEEN_COUNT);
+	found = store_cursor_seek(&cursor, store_key_slice(&from)) &&
+		store_cursor_in(&cursor, store_key_slice(&prefix));
+	if (found) {
+		struct slice key = slice_from(cursor.key, prefix.len);
+
+		found = row_want(txn, store_key_take_u64(&key, user));
+	}
+	store_cursor_fini(&cursor);
+	return found;
+}
+
+void mailgroup_seen_among(struct store_txn *txn, uint64_t mailbox,
+			  uint64_t user, const struct uidset *uids,
+			  struct uidset *seen_r)
+{
+	struct mailgroup_bits bits;
+
+	mailgroup_bits_init(&bits, txn, mailgroup_bits_seen(mailbox, user));
+	for (size_t i = 0; i < uids->count; i++)
+		for (uint64_t uid = uids->ranges[i].first;
+		     uid <= uids->ranges[i].last; uid++)
+			if (mailgroup_bits_has(&bits, (uint32_t)uid))
+				uidset_add(seen_r, (uint32_t)uid,
+					   (uint32_t)uid);
+}

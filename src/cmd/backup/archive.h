@@ -1,0 +1,55 @@
+/*
+ * A backup directory: its lock, its snapshots and its inventory
+ * (docs/design/backup.md). Failures are printed.
+ */
+#ifndef CMD_BACKUP_ARCHIVE_H
+#define CMD_BACKUP_ARCHIVE_H
+
+#include "base/arena.h"
+#include "cmd/backup/blobs.h"
+
+enum archive_use {
+	ARCHIVE_LIST, /* without the blobs */
+	ARCHIVE_READ,
+	ARCHIVE_RESTORE, /* of a whole cluster; one at a time */
+	ARCHIVE_ADD,     /* creates the directory; one at a time */
+	ARCHIVE_PRUNE,   /* excludes all others */
+};
+
+struct archive {
+	const char *path;
+	struct blobs blobs;
+	json_t *snapshots; /* their names, oldest first; missing ones too */
+	bool complete;     /* all files of the inventory are there */
+
+	/* private */
+	struct arena paths;
+	int lock;
+};
+
+/* Close it after a failure too. Missing files are named. */
+must_use bool archive_open(struct archive *archive, const char *path,
+			   enum archive_use use);
+void archive_close(struct archive *archive);
+
+/* The name of snapshot `n`. */
+const char *archive_name(const struct archive *archive, size_t n);
+
+/* The newest snapshot at the time `at`, or now if it is NULL; NULL: none. */
+const char *archive_choose(const struct archive *archive, const char *at);
+
+/* The snapshot's file; NULL: it is missing or damaged. */
+json_t *archive_summary(struct archive *archive, const char *name);
+
+/* The root document that the file names; NULL likewise. */
+json_t *archive_root(struct archive *archive, const char *name);
+
+/* Seals the packs, and then writes the snapshot's file and the inventory. */
+must_use bool archive_add(struct archive *archive, const char *name,
+			  const json_t *summary);
+
+/* Deletes the `oldest` snapshots, and the packs that are keys of `packs`. */
+must_use bool archive_drop(struct archive *archive, size_t oldest,
+			   json_t *packs);
+
+#endif

@@ -1,0 +1,408 @@
+/*
+ * Finding and reading blobs (blobs.h).
+ *
+ * The index in memory is a hash table with open addressing. A slot holds only a
+ * part of the blob's hash and the place of its entry; the entry is read from
+ * the pack to confirm a match.
+ */
+#include "cmd/backup/blobs.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/base64.h"
+#include "base/mem.h"
+#include "base/pack.h"
+#include "base/panic.h"
+#include "cmd/backup/files.h"
+#include "cmd/backup/tell.h"
+#include "server/backup/fields.h"
+
+#define PACK_BITS 19
+#define PLACE_BITS (PACK_BITS + PACK_BLOB_BITS)
+#define SLOTS_FIRST 1024
+#define OPEN_FILES_MAX 256
+
+/* ---- files ---- */
+
+struct pack *blobs_new_pack(struct blobs *blobs, const char *name)
+{
+	struct pack *pack = mem_zalloc(1, sizeof(*pack));
+
+	MUST(blobs->pack_count + 1 < 1u << PACK_BITS);
+	pack->number = blobs->pack_count++;
+	pack->fd = -1;
+	buf_printf(&pack->path, "%s/%s", buf_cstr(&blobs->path), name);
+	blobs->packs = mem_realloc(blobs->packs,
+				   blobs->pack_count * sizeof(struct pack *));
+	blobs->packs[pack->number] = pack;
+	return pack;
+}
+
+static void pack_free(struct pack *pack)
+{
+	if (pack->writer) {
+		(void)unlink(buf_cstr(&pack->path));
+		pack_writer_free(pack);
+	}
+	if (pack->fd >= 0)
+		close(pack->fd);
+	buf_fini(&pack->path);
+	buf_fini(&pack->ends);
+	mem_free(pack->marks);
+	mem_free(pack);
+}
+
+const char *pack_name(struct pack *pack)
+{
+	return strrchr(buf_cstr(&pack->path), '/') + 1;
+}
+
+static void close_files(struct blobs *blobs)
+{
+	for (uint32_t i = 0; i < blobs->pack_count; i++) {
+		struct pack *pack = blobs->packs[i];
+
+		if (pack->fd >= 0 && !pack->writer) {
+			close(pack->fd);
+			pack->fd = -1;
+		}
+	}
+	blobs->open_files = 0;
+}
+
+static bool pack_open(struct blobs *blobs, struct pack *pack)
+{
+	if (pack->fd >= 0)
+		return true;
+	if (blobs->open_files >= OPEN_FILES_MAX)
+		close_files(blobs);
+	blobs->open_files++;
+	pack->fd = open(buf_cstr(&pack->path), O_RDONLY | O_CLOEXEC);
+	return pack->fd >= 0;
+}
+
+/* Replaces the contents of `out`. */
+static bool pack_read(struct blobs *blobs, struct pack *pack, uint64_t offset,
+		      size_t len, struct buf *out)
+{
+	buf_clear(out);
+	if (!pack_open(blobs, pack) ||
+	    !file_read_at(pack->fd, offset, buf_reserve(out, len + 1), len))
+		return false;
+	out->len = len;
+	return true;
+}
+
+bool pack_is_intact(struct blobs *blobs, struct pack *pack)
+{
+	struct sha256_state *state = sha256_new();
+	struct buf name = { 0 };
+	struct sha256 hash;
+	bool good = true;
+
+	for (uint64_t at = 0; good && at < pack->size; at += PACK_BLOCK) {
+		uint64_t left = pack->size - at;
+
+		good = pack_read(blobs, pack, at,
+				 left < PACK_BLOCK ? (size_t)left : PACK_BLOCK,
+				 &blobs->frame);
+		sha256_add(state, buf_slice(&blobs->frame));
+	}
+	sha256_finish(&state, &hash);
+	hex_encode(sha256_slice(&hash), &name);
+	buf_add_str(&name, BLOBS_SUFFIX);
+	good = good && strcmp(buf_cstr(&name), pack_name(pack)) == 0;
+	buf_fini(&name);
+	return good;
+}
+
+/* ---- the index in memory ---- */
+
+static uint64_t tag_of(const struct sha256 *hash)
+{
+	uint64_t word;
+
+	memcpy(&word, hash->octets, sizeof(word));
+	return word >> PLACE_BITS;
+}
+
+static void slot_insert(struct blobs *blobs, uint64_t slot)
+{
+	size_t mask = blobs->slot_count - 1;
+	size_t at = (size_t)(slot >> PLACE_BITS) & mask;
+
+	while (blobs->slots[at] != 0)
+		at = (at + 1) & mask;
+	blobs->slots[at] = slot;
+}
+
+static void slots_grow(struct blobs *blobs)
+{
+	uint64_t *old = blobs->slots;
+	size_t count = blobs->slot_count;
+
+	blobs->slot_count = count ? 2 * count : SLOTS_FIRST;
+	blobs->slots = mem_zalloc(blobs->slot_count, sizeof(*old));
+	for (size_t i = 0; i < count; i++)
+		if (old[i] != 0)
+			slot_insert(blobs, old[i]);
+	mem_free(old);
+}
+
+void blobs_index(struct blobs *blobs, const struct blob *blob)
+{
+	if (++blobs->slots_used > blobs->slot_count / 4 * 3)
+		slots_grow(blobs);
+	slot_insert(blobs, tag_of(&blob->entry.hash) << PLACE_BITS |
+				   (uint64_t)(blob->pack->number + 1)
+					   << PACK_BLOB_BITS |
+				   blob->number);
+}
+
+bool blob_at(struct blobs *blobs, struct pack *pack, uint32_t number,
+	     struct blob *blob_r)
+{
+	size_t at = (size_t)number * PACK_ENTRY_SIZE;
+	uint8_t bytes[PACK_ENTRY_SIZE];
+
+	if (pack->writer)
+		memcpy(bytes, pack->writer->entries.data + at, sizeof(bytes));
+	else if (!pack_open(blobs, pack) ||
+		 !file_read_at(pack->fd, pack->entries_at + at, bytes,
+			       sizeof(bytes)))
+		return false;
+	*blob_r = (struct blob){ pack, number, pack_entry_decode(bytes) };
+	return true;
+}
+
+bool blob_find(struct blobs *blobs, const struct sha256 *hash,
+	       struct blob *blob_r)
+{
+	size_t mask = blobs->slot_count - 1;
+	uint64_t tag = tag_of(hash);
+
+	for (size_t at = (size_t)tag & mask; blobs->slots[at] != 0;
+	     at = (at + 1) & mask) {
+		uint64_t slot = blobs->slots[at];
+		uint64_t pack = (slot >> PACK_BLOB_BITS) % (1u << PACK_BITS);
+
+		if (slot >> PLACE_BITS == tag &&
+		    blob_at(blobs, blobs->packs[pack - 1],
+			    (uint32_t)(slot % PACK_BLOBS_MAX), blob_r) &&
+		    sha256_eq(&blob_r->entry.hash, hash))
+			return true;
+	}
+	return false;
+}
+
+uint8_t *blob_marks(const struct blob *blob)
+{
+	struct pack *pack = blob->pack;
+
+	MUST(!pack->writer);
+	if (!pack->marks)
+		pack->marks = mem_zalloc(pack->count, 1);
+	return &pack->marks[blob->number];
+}
+
+/* ---- opening ---- */
+
+/* False with errno 0: the index is damaged. */
+static bool read_index(struct blobs *blobs, struct pack *pack,
+		       struct buf *bytes, struct pack_index *index_r)
+{
+	struct stat info;
+	uint64_t size;
+
+	if (!pack_open(blobs, pack) || fstat(pack->fd, &info) != 0)
+		return false;
+	pack->size = (uint64_t)info.st_size;
+	errno = 0;
+	if (pack->size < PACK_FOOTER_SIZE ||
+	    !pack_read(blobs, pack, pack->size - PACK_FOOTER_SIZE,
+		       PACK_FOOTER_SIZE, bytes))
+		return false;
+	size = pack_index_size(buf_slice(bytes));
+	return size > 0 && size <= pack->size &&
+	       pack_read(blobs, pack, pack->size - size, (size_t)size, bytes) &&
+	       pack_index_decode(buf_slice(bytes), pack->size - size, index_r);
+}
+
+static void take_index(struct blobs *blobs, struct pack *pack,
+		       const struct pack_index *index)
+{
+	struct unpack frames = unpack_of(index->frames);
+	uint64_t end = 0;
+
+	while (frames.rest.len > 0) {
+		end += unpack_u32(&frames);
+		buf_add(&pack->ends, &end, sizeof(end));
+	}
+	pack->content = index->content;
+	pack->entries_at = pack->size - PACK_FOOTER_SIZE - index->entries.len;
+	for (size_t at = 0; at < index->entries.len; at += PACK_ENTRY_SIZE) {
+		struct blob blob = { pack, pack->count++,
+				     pack_entry_decode(index->entries.data +
+						       at) };
+
+		blobs_index(blobs, &blob);
+	}
+}
+
+static void load_pack(struct blobs *blobs, const char *name, struct buf *bytes)
+{
+	struct pack *pack = blobs_new_pack(blobs, name);
+	struct pack_index index;
+
+	if (read_index(blobs, pack, bytes, &index)) {
+		take_index(blobs, pack, &index);
+		return;
+	}
+	if (errno != 0)
+		(void)tell_errno("read", buf_cstr(&pack->path));
+	else
+		(void)tell("%s is damaged or incomplete",
+			   buf_cstr(&pack->path));
+	blobs->unreadable++;
+	blobs->pack_count--;
+	pack_free(pack);
+}
+
+bool blobs_open(struct blobs *blobs, const char *path)
+{
+	json_t *names = directory_list(path, BLOBS_SUFFIX);
+	struct buf bytes = { 0 };
+	const json_t *name;
+
+	*blobs = (struct blobs){ .decompressor = ZSTD_createDCtx() };
+	MUST(blobs->decompressor);
+	buf_add_str(&blobs->path, path);
+	slots_grow(blobs);
+	if (!names)
+		return false;
+	FIELD_EACH (names, name)
+		if (json_string_value(name)[0] != '.')
+			load_pack(blobs, json_string_value(name), &bytes);
+	buf_fini(&bytes);
+	json_decref(names);
+	return true;
+}
+
+void blobs_close(struct blobs *blobs)
+{
+	for (uint32_t i = 0; i < blobs->pack_count; i++)
+		pack_free(blobs->packs[i]);
+	for (size_t i = 0; i < BLOBS_CACHED; i++)
+		buf_fini(&blobs->cache[i].bytes);
+	mem_free(blobs->packs);
+	mem_free(blobs->slots);
+	buf_fini(&blobs->frame);
+	buf_fini(&blobs->path);
+	ZSTD_freeCCtx(blobs->compressor);
+	ZSTD_freeDCtx(blobs->decompressor);
+}
+
+/* ---- reading ---- */
+
+static uint64_t frame_start(const struct pack *pack, uint64_t number)
+{
+	uint64_t start = 0;
+
+	if (number > 0)
+		memcpy(&start, pack->ends.data + (number - 1) * sizeof(start),
+		       sizeof(start));
+	return start;
+}
+
+/* A damaged block comes out empty. */
+static void decompress(struct blobs *blobs, struct pack *pack, uint64_t number,
+		       struct buf *out)
+{
+	uint64_t start = frame_start(pack, number);
+	size_t size;
+
+	buf_clear(out);
+	if (!pack_read(blobs, pack, start,
+		       (size_t)(frame_start(pack, number + 1) - start),
+		       &blobs->frame))
+		return;
+	size = ZSTD_decompressDCtx(blobs->decompressor,
+				   buf_reserve(out, PACK_BLOCK), PACK_BLOCK,
+				   blobs->frame.data, blobs->frame.len);
+	if (!ZSTD_isError(size))
+		out->len = size;
+}
+
+/* Valid until the next call. */
+static struct slice block_of(struct blobs *blobs, struct pack *pack,
+			     uint64_t number)
+{
+	struct cached_block *block = &blobs->cache[0];
+
+	if (number >= pack->ends.len / sizeof(uint64_t))
+		return pack->writer ? buf_slice(&pack->writer->block)
+				    : SLICE_NONE;
+	for (size_t i = 0; i < BLOBS_CACHED; i++) {
+		struct cached_block *other = &blobs->cache[i];
+
+		if (other->pack == pack && other->number == number) {
+			other->used = ++blobs->uses;
+			return buf_slice(&other->bytes);
+		}
+		if (other->used < block->used)
+			block = other;
+	}
+	block->pack = pack;
+	block->number = number;
+	block->used = ++blobs->uses;
+	decompress(blobs, pack, number, &block->bytes);
+	return buf_slice(&block->bytes);
+}
+
+bool blob_read(struct blobs *blobs, const struct blob *blob, blob_sink *sink,
+	       void *arg)
+{
+	struct sha256_state *state = sha256_new();
+	uint64_t end = blob->entry.offset + blob->entry.size;
+	uint64_t at = blob->entry.offset;
+	struct sha256 hash;
+
+	while (at < end) {
+		struct slice bytes =
+			block_of(blobs, blob->pack, at / PACK_BLOCK);
+
+		if (bytes.len <= at % PACK_BLOCK)
+			break;
+		bytes = slice_first(slice_from(bytes, at % PACK_BLOCK),
+				    (size_t)(end - at));
+		sha256_add(state, bytes);
+		if (sink)
+			sink(arg, bytes);
+		at += bytes.len;
+	}
+	sha256_finish(&state, &hash);
+	return at == end && sha256_eq(&hash, &blob->entry.hash);
+}
+
+static void collect(void *text, struct slice bytes)
+{
+	buf_add_slice(text, bytes);
+}
+
+json_t *blobs_get(struct blobs *blobs, const json_t *hash)
+{
+	json_t *document = NULL;
+	struct buf text = { 0 };
+	struct sha256 name;
+	struct blob blob;
+
+	if (field_to_hash(hash, &name) && blob_find(blobs, &name, &blob) &&
+	    blob.entry.size <= BACKUP_DOCUMENT_MAX &&
+	    blob_read(blobs, &blob, collect, &text))
+		document = field_parse(buf_slice(&text));
+	buf_fini(&text);
+	return document;
+}

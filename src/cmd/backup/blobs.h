@@ -1,0 +1,134 @@
+/*
+ * The blobs of a backup: bytes named by their SHA-256, in compressed pack files
+ * that never change (docs/design/backup.md).
+ *
+ * Memory: 11 to 21 bytes for each blob, and a few blocks. A failed write is
+ * printed and sets `failed`; later writes do nothing.
+ */
+#ifndef CMD_BACKUP_BLOBS_H
+#define CMD_BACKUP_BLOBS_H
+
+#include <jansson.h>
+#include <zstd.h>
+
+#include "base/err.h"
+#include "cmd/backup/pack_index.h"
+
+#define BLOBS_SUFFIX ".pack"
+#define BLOBS_CACHED 8 /* blocks */
+
+/* Documents have packs of their own: they are read and dropped together. */
+enum blob_kind {
+	BLOB_BODY,
+	BLOB_DOCUMENT,
+	BLOB_KINDS
+};
+
+struct pack {
+	uint32_t number; /* its place in blobs->packs */
+	struct buf path;
+	int fd;        /* -1: closed */
+	uint64_t size; /* of the file */
+	uint64_t content;
+	uint32_t count; /* of blobs */
+	uint64_t entries_at;
+	struct buf ends; /* uint64_t: where each frame ends in the file */
+	uint8_t *marks;  /* one for each blob; see blob_marks */
+	struct pack_writer *writer; /* NULL: the file is complete */
+};
+
+struct blob {
+	struct pack *pack;
+	uint32_t number;
+	struct pack_entry entry;
+};
+
+struct blobs {
+	struct buf path;
+	struct pack **packs;
+	uint32_t pack_count;
+	unsigned unreadable; /* packs that were left out */
+	uint64_t written;    /* bytes */
+	bool failed;
+
+	/* private */
+	uint64_t *slots;
+	size_t slot_count;
+	size_t slots_used;
+	unsigned open_files;
+	struct pack *writing[BLOB_KINDS];
+	ZSTD_CCtx *compressor;
+	ZSTD_DCtx *decompressor;
+	struct buf frame;
+	struct cached_block {
+		const struct pack *pack;
+		uint64_t number;
+		uint64_t used;
+		struct buf bytes;
+	} cache[BLOBS_CACHED];
+	uint64_t uses;
+};
+
+/* ---- blobs.c: reading ---- */
+
+/* Reads the index of each pack in the directory, and names damaged ones. */
+must_use bool blobs_open(struct blobs *blobs, const char *path);
+
+/* Also of a zeroed one. Unfinished packs are deleted. */
+void blobs_close(struct blobs *blobs);
+
+/* The file's name without its directory. */
+const char *pack_name(struct pack *pack);
+
+/* Does the SHA-256 of the file equal its name? */
+bool pack_is_intact(struct blobs *blobs, struct pack *pack);
+
+must_use bool blob_at(struct blobs *blobs, struct pack *pack, uint32_t number,
+		      struct blob *blob_r);
+must_use bool blob_find(struct blobs *blobs, const struct sha256 *hash,
+			struct blob *blob_r);
+
+/* A byte for the caller's own use, 0 at first. Not of blobs being written. */
+uint8_t *blob_marks(const struct blob *blob);
+
+typedef void blob_sink(void *arg, struct slice bytes);
+
+/*
+ * Gives the bytes to `sink`, which may be NULL. False: they are damaged, which
+ * may be known only after the last of them.
+ */
+must_use bool blob_read(struct blobs *blobs, const struct blob *blob,
+			blob_sink *sink, void *arg);
+
+/* The document with this hash; NULL if it is missing or damaged. */
+json_t *blobs_get(struct blobs *blobs, const json_t *hash);
+
+/* ---- blobs_write.c ---- */
+
+/* One blob of each kind at a time. A blob that is not ended takes no part. */
+void blobs_begin(struct blobs *blobs, enum blob_kind kind);
+void blobs_add(struct blobs *blobs, enum blob_kind kind, struct slice bytes);
+void blobs_end(struct blobs *blobs, enum blob_kind kind,
+	       const struct sha256 *hash);
+
+/* Stores a document unless it is there already, and returns its hash. */
+json_t *blobs_put(struct blobs *blobs, const json_t *document);
+
+/* Completes the unfinished packs. True: all that was written is durable. */
+must_use bool blobs_seal(struct blobs *blobs);
+
+/* ---- between these two files ---- */
+
+struct pack_writer {
+	struct buf block; /* content that is not in a frame yet */
+	struct buf frames;
+	struct buf entries;
+	struct sha256_state *hash; /* of the file */
+	uint64_t begun;            /* offset of the current blob */
+};
+
+struct pack *blobs_new_pack(struct blobs *blobs, const char *name);
+void blobs_index(struct blobs *blobs, const struct blob *blob);
+void pack_writer_free(struct pack *pack);
+
+#endif

@@ -1,0 +1,197 @@
+/*
+ * Writing blobs (blobs.h). A pack gets its name when it is complete and synced.
+ */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/base64.h"
+#include "base/fault.h"
+#include "base/mem.h"
+#include "base/pack.h"
+#include "base/panic.h"
+#include "cmd/backup/blobs.h"
+#include "cmd/backup/files.h"
+#include "cmd/backup/tell.h"
+#include "server/backup/fields.h"
+
+/* A pack ends with the blob that reaches this size. */
+#define PACK_BYTES (64u << 20)
+#define COMPRESSION_LEVEL 3
+
+void pack_writer_free(struct pack *pack)
+{
+	struct pack_writer *writer = pack->writer;
+
+	buf_fini(&writer->block);
+	buf_fini(&writer->frames);
+	buf_fini(&writer->entries);
+	if (writer->hash)
+		sha256_free(&writer->hash);
+	mem_free(writer);
+	pack->writer = NULL;
+}
+
+static void write_bytes(struct blobs *blobs, struct pack *pack,
+			struct slice bytes)
+{
+	if (!blobs->failed)
+		blobs->failed =
+			!file_write(pack->fd, bytes, buf_cstr(&pack->path));
+	sha256_add(pack->writer->hash, bytes);
+	pack->size += bytes.len;
+	blobs->written += bytes.len;
+}
+
+static void write_frame(struct blobs *blobs, struct pack *pack)
+{
+	struct pack_writer *writer = pack->writer;
+	uint8_t *frame;
+	size_t size;
+
+	if (!blobs->compressor)
+		blobs->compressor = ZSTD_createCCtx();
+	MUST(blobs->compressor);
+	buf_clear(&blobs->frame);
+	frame = buf_reserve(&blobs->frame, PACK_FRAME_MAX);
+	size = ZSTD_compressCCtx(blobs->compressor, frame, PACK_FRAME_MAX,
+				 writer->block.data, writer->block.len,
+				 COMPRESSION_LEVEL);
+	MUST(!ZSTD_isError(size));
+	write_bytes(blobs, pack, slice_of(frame, size));
+	pack_u32(&writer->frames, (uint32_t)size);
+	buf_add(&pack->ends, &pack->size, sizeof(pack->size));
+	buf_clear(&writer->block);
+}
+
+static void write_index(struct blobs *blobs, struct pack *pack)
+{
+	struct pack_writer *writer = pack->writer;
+	struct pack_index index = { pack->content, buf_slice(&writer->frames),
+				    buf_slice(&writer->entries) };
+	struct buf bytes = { 0 };
+
+	pack_index_encode(&index, &bytes);
+	write_bytes(blobs, pack, buf_slice(&bytes));
+	buf_fini(&bytes);
+	pack->entries_at = pack->size - PACK_FOOTER_SIZE - index.entries.len;
+}
+
+static void seal(struct blobs *blobs, enum blob_kind kind)
+{
+	struct pack *pack = blobs->writing[kind];
+	struct buf path = { 0 };
+	struct sha256 hash;
+
+	if (!pack || blobs->failed)
+		return;
+	if (pack->writer->block.len > 0)
+		write_frame(blobs, pack);
+	write_index(blobs, pack);
+	if (blobs->failed)
+		return;
+	sha256_finish(&pack->writer->hash, &hash);
+	buf_printf(&path, "%s/", buf_cstr(&blobs->path));
+	hex_encode(sha256_slice(&hash), &path);
+	buf_add_str(&path, BLOBS_SUFFIX);
+	blobs->failed =
+		!file_commit(pack->fd, buf_cstr(&pack->path), buf_cstr(&path));
+	pack->fd = -1;
+	if (blobs->failed) {
+		buf_fini(&path);
+		return;
+	}
+	buf_fini(&pack->path);
+	pack->path = path;
+	pack_writer_free(pack);
+	blobs->writing[kind] = NULL;
+	CRASH_POINT("backup_pack_sealed");
+}
+
+static void pack_begin(struct blobs *blobs, enum blob_kind kind)
+{
+	struct pack *pack = blobs_new_pack(
+		blobs, kind == BLOB_BODY ? "bodies" FILE_PARTIAL
+					 : "documents" FILE_PARTIAL);
+	const char *path = buf_cstr(&pack->path);
+
+	pack->writer = mem_zalloc(1, sizeof(*pack->writer));
+	pack->writer->hash = sha256_new();
+	pack->fd =
+		open(path, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
+		     0600);
+	if (pack->fd < 0)
+		blobs->failed = !tell_errno("create", path);
+	blobs->writing[kind] = pack;
+}
+
+void blobs_begin(struct blobs *blobs, enum blob_kind kind)
+{
+	if (blobs->failed)
+		return;
+	if (!blobs->writing[kind])
+		pack_begin(blobs, kind);
+	blobs->writing[kind]->writer->begun = blobs->writing[kind]->content;
+}
+
+void blobs_add(struct blobs *blobs, enum blob_kind kind, struct slice bytes)
+{
+	struct pack *pack = blobs->writing[kind];
+
+	while (bytes.len > 0 && !blobs->failed) {
+		struct buf *block = &pack->writer->block;
+		struct slice part = slice_first(bytes, PACK_BLOCK - block->len);
+
+		buf_add_slice(block, part);
+		pack->content += part.len;
+		bytes = slice_from(bytes, part.len);
+		if (block->len == PACK_BLOCK)
+			write_frame(blobs, pack);
+	}
+}
+
+void blobs_end(struct blobs *blobs, enum blob_kind kind,
+	       const struct sha256 *hash)
+{
+	struct pack *pack = blobs->writing[kind];
+	struct blob blob = { .pack = pack, .entry.hash = *hash };
+
+	if (blobs->failed)
+		return;
+	blob.number = pack->count++;
+	blob.entry.offset = pack->writer->begun;
+	blob.entry.size = pack->content - pack->writer->begun;
+	pack_entry_encode(&blob.entry, &pack->writer->entries);
+	blobs_index(blobs, &blob);
+	if (pack->count == PACK_BLOBS_MAX ||
+	    pack->size >= TUNED(pack_bytes, PACK_BYTES) ||
+	    pack->writer->frames.len / 4 >= PACK_FRAMES_MAX / 2)
+		seal(blobs, kind);
+}
+
+json_t *blobs_put(struct blobs *blobs, const json_t *document)
+{
+	struct buf text = { 0 };
+	struct sha256 hash;
+	struct blob blob;
+
+	field_dump(document, &text);
+	buf_add_octet(&text, '\n');
+	sha256(buf_slice(&text), &hash);
+	if (text.len > BACKUP_DOCUMENT_MAX && !blobs->failed)
+		blobs->failed = !tell("the list of users is too large for a "
+				      "backup");
+	if (!blob_find(blobs, &hash, &blob)) {
+		blobs_begin(blobs, BLOB_DOCUMENT);
+		blobs_add(blobs, BLOB_DOCUMENT, buf_slice(&text));
+		blobs_end(blobs, BLOB_DOCUMENT, &hash);
+	}
+	buf_fini(&text);
+	return field_of_hash(&hash);
+}
+
+bool blobs_seal(struct blobs *blobs)
+{
+	seal(blobs, BLOB_BODY);
+	seal(blobs, BLOB_DOCUMENT);
+	return !blobs->failed;
+}

@@ -1,0 +1,155 @@
+/*
+ * Checks of snapshots (check.h).
+ */
+#include "cmd/backup/check.h"
+
+#include <inttypes.h>
+
+#include "cmd/backup/stored.h"
+
+bool check_blob(struct blobs *blobs, const struct blob *blob)
+{
+	uint8_t *marks = blob_marks(blob);
+
+	if (!(*marks & (CHECK_GOOD | CHECK_BAD)))
+		*marks |= blob_read(blobs, blob, NULL, NULL) ? CHECK_GOOD
+							     : CHECK_BAD;
+	return (*marks & CHECK_GOOD) != 0;
+}
+
+static bool find_body(struct blobs *blobs, const struct row *row,
+		      struct blob *blob_r)
+{
+	if (!blob_find(blobs, &row->hash, blob_r))
+		return false;
+	*blob_marks(blob_r) |= CHECK_USED;
+	return blob_r->entry.size == row->size;
+}
+
+bool check_body(struct blobs *blobs, const struct row *row, struct blob *blob_r)
+{
+	return find_body(blobs, row, blob_r) && check_blob(blobs, blob_r);
+}
+
+/* Its marks; NULL: it is missing or damaged. */
+static uint8_t *check_document(struct check *check, const json_t *hash)
+{
+	struct blobs *blobs = &check->archive->blobs;
+	struct sha256 name;
+	struct blob blob;
+
+	if (!field_to_hash(hash, &name) || !blob_find(blobs, &name, &blob))
+		return NULL;
+	*blob_marks(&blob) |= CHECK_USED | CHECK_DOCUMENT;
+	return check_blob(blobs, &blob) ? blob_marks(&blob) : NULL;
+}
+
+/* Items are hashes, or objects with one. */
+static bool check_documents(struct check *check, const json_t *items)
+{
+	const json_t *item;
+	bool good = json_is_array(items);
+
+	FIELD_EACH (items, item)
+		if (!check_document(check,
+				    json_is_object(item)
+					    ? json_object_get(item, "blob")
+					    : item))
+			good = false;
+	return good;
+}
+
+static uint64_t count_messages(struct check *check, const json_t *record)
+{
+	struct blobs *blobs = &check->archive->blobs;
+	struct stored *stored =
+		stored_begin(blobs, json_object_get(record, "mail"));
+	const struct row *row;
+	uint64_t count = 0;
+	struct blob blob;
+
+	while ((row = stored_next(stored))) {
+		count += check->reads ? check_body(blobs, row, &blob)
+				      : find_body(blobs, row, &blob);
+		progress_add(&check->progress, 1, "checking");
+	}
+	stored_end(&stored);
+	return count;
+}
+
+bool check_mailbox(struct check *check, const json_t *record)
+{
+	const json_t *mail = json_object_get(record, "mail");
+	uint64_t expected = field_number(mail, "messages");
+	bool has_pages = check_documents(check, json_object_get(mail, "pages"));
+	bool has_rows = check_documents(check, json_object_get(mail, "rows"));
+	uint64_t found = count_messages(check, record);
+
+	if (has_pages && has_rows && found == expected)
+		return true;
+	return tell("snapshot %s: %s is damaged or incomplete: %" PRIu64
+		    " of %" PRIu64 " messages can be read",
+		    check->snapshot, field_string(record, "name"), found,
+		    expected);
+}
+
+json_t *check_get_tree(struct check *check, const char *name,
+		       const json_t *entry)
+{
+	json_t *tree = blobs_get(&check->archive->blobs,
+				 json_object_get(entry, "blob"));
+
+	if (!tree)
+		(void)tell("snapshot %s: all of %s is missing or damaged",
+			   check->snapshot, name);
+	return tree;
+}
+
+bool check_tree(struct check *check, const char *name, const json_t *entry)
+{
+	uint8_t *marks = check_document(check, json_object_get(entry, "blob"));
+	const json_t *record;
+	json_t *tree;
+	bool good;
+
+	if (marks && (*marks & CHECK_WHOLE))
+		return true;
+	tree = check_get_tree(check, name, entry);
+	good = tree != NULL;
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record)
+		if (!check_mailbox(check, record))
+			good = false;
+	json_decref(tree);
+	if (good && marks)
+		*marks |= CHECK_WHOLE;
+	return good;
+}
+
+bool check_snapshot(struct check *check, const char *name)
+{
+	json_t *root = archive_root(check->archive, name);
+	json_t *trees = json_object_get(root, "trees");
+	json_t *summary;
+	bool good;
+
+	if (!root)
+		return false;
+	check->snapshot = name;
+	summary = archive_summary(check->archive, name);
+	check->progress.done = 0;
+	check->progress.all = field_number(summary, "messages");
+	good = check_document(check, json_object_get(summary, "root")) &&
+	       check_documents(check, json_object_get(root, "before")) &&
+	       check_documents(check, json_object_get(root, "after"));
+	if (!good)
+		(void)tell("snapshot %s: the cluster's settings or foreign "
+			   "mailboxes are missing or damaged",
+			   name);
+	FIELD_EACH_KEY (trees, it)
+		if (!check_tree(check, json_object_iter_key(it),
+				json_object_iter_value(it)))
+			good = false;
+	json_decref(summary);
+	json_decref(root);
+	return good;
+}

@@ -1,0 +1,44 @@
+/*
+ * Checks that a snapshot has all it refers to, and marks those blobs. What is
+ * missing or damaged is printed by mailbox.
+ */
+#ifndef CMD_BACKUP_CHECK_H
+#define CMD_BACKUP_CHECK_H
+
+#include "cmd/backup/archive.h"
+#include "cmd/backup/pages.h"
+#include "cmd/backup/tell.h"
+
+/* Bits of blob_marks. */
+enum check_mark {
+	CHECK_USED = 1 << 0,
+	CHECK_DOCUMENT = 1 << 1,
+	CHECK_GOOD = 1 << 2, /* it was read */
+	CHECK_BAD = 1 << 3,
+	CHECK_WHOLE = 1 << 4, /* a tree that has passed with all it refers to */
+};
+
+struct check {
+	struct archive *archive;
+	const char *snapshot; /* for messages */
+	bool reads;           /* bodies too; else they only have to be there */
+	struct progress progress;
+};
+
+/* Reads the blob unless that was done before. */
+bool check_blob(struct blobs *blobs, const struct blob *blob);
+
+/* False: the message's body is missing or damaged. */
+bool check_body(struct blobs *blobs, const struct row *row,
+		struct blob *blob_r);
+
+bool check_mailbox(struct check *check, const json_t *record);
+
+/* The tree of an entry in the root; NULL if it is missing or damaged. */
+json_t *check_get_tree(struct check *check, const char *name,
+		       const json_t *entry);
+
+bool check_tree(struct check *check, const char *name, const json_t *entry);
+bool check_snapshot(struct check *check, const char *name);
+
+#endif

@@ -1,0 +1,165 @@
+/*
+ * `murderctl backup list` and `backup verify`. Neither needs a daemon.
+ */
+#include "cmd/backup/check.h"
+#include "cmd/backup/moment.h"
+#include "cmd/ctl_command.h"
+
+/* ---- list ---- */
+
+/* A snapshot whose file cannot be read is "damaged". */
+static json_t *describe(struct archive *archive, const char *name)
+{
+	json_t *item = archive_summary(archive, name);
+	uint64_t time_ms = 0;
+
+	if (!item)
+		item = json_pack("{s:b}", "damaged", 1);
+	(void)moment_of_name(name, &time_ms);
+	json_object_del(item, "root");
+	json_object_set_new(item, "snapshot", json_string(name));
+	field_set_number(item, "time", time_ms / 1000);
+	return item;
+}
+
+static void print_item(const json_t *item)
+{
+	struct buf time = { 0 };
+
+	moment_format(field_number(item, "time") * 1000, &time);
+	printf("%s  %s  ", field_string(item, "snapshot"), buf_cstr(&time));
+	buf_fini(&time);
+	if (field_flag(item, "damaged")) {
+		puts("damaged");
+		return;
+	}
+	tell_counts(item);
+	if (field_number(item, "lost") > 0) {
+		fputs(" (lacks ", stdout);
+		ctl_print_count(field_number(item, "lost"), "message)",
+				"messages)");
+	}
+	ctl_print_size("; wrote ", field_number(item, "written"), "\n");
+}
+
+enum ctl_status ctl_run_backup_list(struct ctl *ctl,
+				    const struct ctl_invocation *line)
+{
+	struct archive archive;
+	bool good = archive_open(&archive, line->args[0], ARCHIVE_LIST);
+	json_t *items = json_array();
+	json_t *result = json_pack("{s:o}", "snapshots", items);
+	const json_t *item;
+
+	FIELD_EACH (archive.snapshots, item)
+		json_array_append_new(
+			items, describe(&archive, json_string_value(item)));
+	if (good && ctl->json)
+		ctl_print_json(result);
+	FIELD_EACH (items, item)
+		if (!ctl->json)
+			print_item(item);
+	json_decref(result);
+	archive_close(&archive);
+	return good ? CTL_DONE : CTL_NOT_DONE;
+}
+
+/* ---- verify ---- */
+
+/* Reads the blobs in the order of the file, which is the fastest. */
+static bool verify_pack(struct blobs *blobs, struct pack *pack)
+{
+	bool good = pack_is_intact(blobs, pack);
+	struct blob blob;
+
+	for (uint32_t i = 0; i < pack->count; i++)
+		if (!blob_at(blobs, pack, i, &blob) ||
+		    !check_blob(blobs, &blob))
+			good = false;
+	return good || tell("%s is damaged", buf_cstr(&pack->path));
+}
+
+static bool verify_packs(const struct ctl *ctl, struct blobs *blobs,
+			 json_t *result)
+{
+	uint64_t damaged = blobs->unreadable;
+	uint64_t bytes = 0;
+
+	for (uint32_t i = 0; i < blobs->pack_count; i++) {
+		ctl_draw_progress(ctl, i, blobs->pack_count, "reading packs");
+		damaged += !verify_pack(blobs, blobs->packs[i]);
+		bytes += blobs->packs[i]->size;
+	}
+	field_set_number(result, "packs",
+			 blobs->pack_count + blobs->unreadable);
+	field_set_number(result, "damaged_packs", damaged);
+	field_set_number(result, "bytes", bytes);
+	return damaged == 0;
+}
+
+static bool verify_snapshots(struct check *check, json_t *result)
+{
+	json_t *good = json_array();
+	json_t *bad = json_array();
+	json_t *name;
+
+	FIELD_EACH (check->archive->snapshots, name)
+		json_array_append(check_snapshot(check, json_string_value(name))
+					  ? good
+					  : bad,
+				  name);
+	json_object_set_new(result, "intact", good);
+	json_object_set_new(result, "damaged", bad);
+	return json_array_size(bad) == 0;
+}
+
+static void print_verdict(const json_t *result)
+{
+	const json_t *intact = json_object_get(result, "intact");
+	const json_t *damaged = json_object_get(result, "damaged");
+	const json_t *name;
+
+	if (field_flag(result, "ok")) {
+		fputs("the backup is intact: ", stdout);
+		ctl_print_count(json_array_size(intact), "snapshot",
+				"snapshots");
+		ctl_print_size(", ", field_number(result, "bytes"), "\n");
+		return;
+	}
+	puts("the backup is damaged or incomplete");
+	FIELD_EACH (damaged, name)
+		printf("%s  damaged\n", json_string_value(name));
+	FIELD_EACH (intact, name)
+		printf("%s  can be restored\n", json_string_value(name));
+}
+
+static bool verify(const struct ctl *ctl, struct archive *archive)
+{
+	struct check check = { .archive = archive,
+			       .reads = true,
+			       .progress.ctl = ctl };
+	json_t *result = json_object();
+	bool packs = verify_packs(ctl, &archive->blobs, result);
+	bool good = verify_snapshots(&check, result) && packs &&
+		    archive->complete && archive_choose(archive, NULL);
+
+	json_object_set_new(result, "ok", json_boolean(good));
+	ctl_end_progress(ctl);
+	if (ctl->json)
+		ctl_print_json(result);
+	else
+		print_verdict(result);
+	json_decref(result);
+	return good;
+}
+
+enum ctl_status ctl_run_backup_verify(struct ctl *ctl,
+				      const struct ctl_invocation *line)
+{
+	struct archive archive;
+	bool good = archive_open(&archive, line->args[0], ARCHIVE_READ) &&
+		    verify(ctl, &archive);
+
+	archive_close(&archive);
+	return good ? CTL_DONE : CTL_NOT_DONE;
+}

@@ -1,0 +1,344 @@
+/*
+ * Requests to the daemon (requests.h).
+ */
+#include "cmd/backup/requests.h"
+
+#include <poll.h>
+
+#include "base/fault.h"
+#include "base/mem.h"
+#include "cmd/backup/tell.h"
+#include "io/clock.h"
+
+#define PAUSE_MS 100
+
+/* ---- one request ---- */
+
+static enum err err_named(const char *name)
+{
+	static const enum err all[] = {
+#define X(name, ...) ERR_##name,
+		ERR_LIST(X)
+#undef X
+	};
+
+	for (size_t i = 1; i < ARRAY_LEN(all); i++)
+		if (strcmp(err_name(all[i]), name) == 0)
+			return all[i];
+	return ERR_CANNOT;
+}
+
+enum err request_answer(struct ctl *ctl, json_t **answer_r)
+{
+	*answer_r = NULL;
+	if (admin_client_read(&ctl->client, true, answer_r)) {
+		json_decref(*answer_r);
+		*answer_r = NULL;
+		return ERR_CLOSED;
+	}
+	if (field_flag(*answer_r, "ok"))
+		return ERR_NONE;
+	/* The daemon closes the connection. The next request finds out. */
+	if (ctl_reconnect(ctl))
+		admin_client_close(&ctl->client);
+	return err_named(field_string(*answer_r, "error"));
+}
+
+static bool is_temporary(enum err err)
+{
+	return err == ERR_UNAVAILABLE || err == ERR_MOVED || err == ERR_BUSY ||
+	       err == ERR_INUSE || err == ERR_TIMEOUT ||
+	       err == ERR_LEADER_LOST || err == ERR_NOT_LEADER ||
+	       err == ERR_CANCELLED;
+}
+
+bool request_may_repeat(struct ctl *ctl, enum err err, const json_t *answer,
+			uint64_t *since_ms)
+{
+	uint64_t now_ms = clock_mono_ms(io_clock());
+
+	if (!answer)
+		return tell("lost the connection to murderd");
+	if (*since_ms == 0)
+		*since_ms = now_ms;
+	if (is_temporary(err) &&
+	    now_ms - *since_ms < TUNED(patience_ms, REQUEST_PATIENCE_MS)) {
+		ctl_draw_progress(ctl, 0, 0, field_string(answer, "text"));
+		(void)poll(NULL, 0, PAUSE_MS);
+		return true;
+	}
+	ctl_end_progress(ctl);
+	ctl_print_failure(ctl, answer);
+	return false;
+}
+
+enum err request(struct ctl *ctl, const char *command, json_t *args,
+		 json_t **result_r)
+{
+	json_t *answer = NULL;
+	uint64_t since_ms = 0;
+	enum err err;
+
+	do {
+		json_decref(answer);
+		answer = NULL;
+		err = admin_client_request(&ctl->client, command,
+					   json_incref(args));
+		if (!err)
+			err = request_answer(ctl, &answer);
+	} while (err && err != ERR_GONE &&
+		 request_may_repeat(ctl, err, answer, &since_ms));
+	if (result_r)
+		*result_r = json_incref(json_object_get(answer, "result"));
+	json_decref(answer);
+	json_decref(args);
+	return err;
+}
+
+/* Replaces the contents of `data`. */
+static enum err request_data(struct ctl *ctl, const char *command, json_t *args,
+			     struct buf *data)
+{
+	json_t *result;
+	enum err err = request(ctl, command, args, &result);
+	uint64_t size = field_number(result, "size");
+
+	json_decref(result);
+	buf_clear(data);
+	if (err)
+		return err;
+	if (size <= BACKUP_DOCUMENT_MAX &&
+	    !admin_client_read_data(&ctl->client, (size_t)size, data))
+		return ERR_NONE;
+	(void)tell("lost the connection to murderd");
+	return ERR_CLOSED;
+}
+
+enum err request_malformed(void)
+{
+	(void)tell("cannot understand the answer of murderd");
+	return ERR_SYNTAX;
+}
+
+enum err request_document(struct ctl *ctl, const char *command, json_t *args,
+			  json_t **document_r)
+{
+	struct buf text = { 0 };
+	enum err err = request_data(ctl, command, args, &text);
+
+	*document_r = err ? NULL : field_parse(buf_slice(&text));
+	buf_fini(&text);
+	return err || *document_r ? err : request_malformed();
+}
+
+/* ---- state and rows ---- */
+
+static json_t *range_args(const char *what, uint64_t mailbox,
+			  struct uid_range range)
+{
+	return json_pack("{s:s, s:I, s:I, s:I}", "what", what, "mailbox",
+			 (json_int_t)mailbox, "first", (json_int_t)range.first,
+			 "last", (json_int_t)range.last);
+}
+
+enum err request_state(struct ctl *ctl, uint64_t mailbox,
+		       struct uid_range range, uint32_t below,
+		       json_t **answer_r)
+{
+	json_t *args = range_args("state", mailbox, range);
+
+	field_set_number(args, "below", below);
+	return request_document(ctl, "backup.read", args, answer_r);
+}
+
+enum err request_rows(struct ctl *ctl, uint64_t mailbox, struct uid_range range,
+		      struct rows *rows_r)
+{
+	json_t *document;
+	enum err err =
+		request_document(ctl, "backup.read",
+				 range_args("rows", mailbox, range), &document);
+
+	if (!rows_decode(rows_r, document) && !err)
+		err = request_malformed();
+	json_decref(document);
+	return err;
+}
+
+/* ---- bodies ---- */
+
+struct body_reader {
+	struct ctl *ctl;
+	uint64_t mailbox;
+	struct body_sink *sink;
+	struct buf batch; /* the answer for several small bodies */
+	struct slice rest;
+	bool batched[BACKUP_ROWS_MAX];
+	struct buf piece;
+};
+
+static json_t *piece_of(const struct row *row, uint64_t offset, uint64_t len)
+{
+	return json_pack("[o, I, I]", field_of_hash(&row->hash),
+			 (json_int_t)offset, (json_int_t)len);
+}
+
+/* `fetch`: a body that the replica should get from the others first. */
+static enum err read_pieces(struct body_reader *reader, json_t *pieces,
+			    const struct row *fetch, struct buf *out)
+{
+	return request_data(
+		reader->ctl, "backup.read",
+		json_pack("{s:s, s:I, s:o, s:o*}", "what", "bodies", "mailbox",
+			  (json_int_t)reader->mailbox, "pieces", pieces,
+			  "fetch", fetch ? field_of_hash(&fetch->hash) : NULL),
+		out);
+}
+
+/* False: the daemon does not have this piece. */
+static bool take_piece(struct slice *answer, uint64_t len,
+		       struct slice *bytes_r)
+{
+	bool present = answer->len > len && answer->data[0] == 1;
+
+	if (answer->len > 0)
+		*answer = slice_from(*answer, 1);
+	if (present) {
+		*bytes_r = slice_first(*answer, (size_t)len);
+		*answer = slice_from(*answer, (size_t)len);
+	}
+	return present;
+}
+
+/* Reads the wanted bodies from row `first` on that fit one request. */
+static enum err read_batch(struct body_reader *reader, const struct rows *rows,
+			   size_t first, size_t *end_r)
+{
+	json_t *pieces = json_array();
+	uint64_t bytes = 0;
+	enum err err = ERR_NONE;
+
+	for (*end_r = first; *end_r < rows->count; ++*end_r) {
+		const struct row *row = &rows->at[*end_r];
+		bool batched = row->size <= BACKUP_BODY_BYTES_MAX &&
+			       reader->sink->wants(reader->sink, row);
+
+		if (batched && bytes + row->size > BACKUP_BODY_BYTES_MAX)
+			break;
+		reader->batched[*end_r] = batched;
+		if (!batched)
+			continue;
+		bytes += row->size;
+		json_array_append_new(pieces, piece_of(row, 0, row->size));
+	}
+	if (json_array_size(pieces) > 0)
+		err = read_pieces(reader, json_incref(pieces), NULL,
+				  &reader->batch);
+	reader->rest = buf_slice(&reader->batch);
+	json_decref(pieces);
+	return err;
+}
+
+/* ERR_MISSING_BODY, which is not printed: no replica gave it. */
+static enum err read_piece(struct body_reader *reader, const struct row *row,
+			   uint64_t offset, struct slice *bytes_r)
+{
+	uint64_t len = row->size - offset;
+
+	if (len > BACKUP_BODY_BYTES_MAX)
+		len = BACKUP_BODY_BYTES_MAX;
+	for (int fetches = 0; fetches <= 1; fetches++) {
+		json_t *pieces = json_pack("[o]", piece_of(row, offset, len));
+		enum err err = read_pieces(reader, pieces, fetches ? row : NULL,
+					   &reader->piece);
+		struct slice answer = buf_slice(&reader->piece);
+
+		if (err || take_piece(&answer, len, bytes_r))
+			return err;
+	}
+	return ERR_MISSING_BODY;
+}
+
+/* `bytes` are the first of the body, if any were read. */
+static enum err read_body(struct body_reader *reader, const struct row *row,
+			  struct slice bytes)
+{
+	struct sha256_state *state = sha256_new();
+	enum err err = ERR_NONE;
+	uint64_t offset = 0;
+	struct sha256 hash;
+
+	while (offset < row->size) {
+		if (bytes.len == 0)
+			err = read_piece(reader, row, offset, &bytes);
+		if (err)
+			break;
+		sha256_add(state, bytes);
+		reader->sink->add(reader->sink, bytes);
+		offset += bytes.len;
+		bytes = SLICE_NONE;
+	}
+	sha256_finish(&state, &hash);
+	return err || sha256_eq(&hash, &row->hash) ? err : ERR_MISSING_BODY;
+}
+
+static enum err why_missing(struct body_reader *reader, const struct row *row,
+			    enum body_end *how_r)
+{
+	struct rows *rows = mem_zalloc(1, sizeof(*rows));
+	enum err err =
+		request_rows(reader->ctl, reader->mailbox,
+			     (struct uid_range){ row->uid, row->uid }, rows);
+
+	*how_r = rows->count > 0 ? BODY_LOST : BODY_EXPUNGED;
+	mem_free(rows);
+	return err;
+}
+
+static enum err give_body(struct body_reader *reader, const struct row *row,
+			  bool batched, enum body_end *how_r)
+{
+	struct body_sink *sink = reader->sink;
+	struct slice bytes = SLICE_NONE;
+	enum err err;
+
+	*how_r = BODY_READ;
+	if (batched)
+		(void)take_piece(&reader->rest, row->size, &bytes);
+	if (!sink->wants(sink, row))
+		return ERR_NONE;
+	sink->begin(sink, row);
+	err = read_body(reader, row, bytes);
+	if (err == ERR_MISSING_BODY)
+		err = why_missing(reader, row, how_r);
+	if (err)
+		*how_r = BODY_EXPUNGED;
+	return sink->end(sink, row, *how_r) || err ? err : ERR_IO;
+}
+
+enum err request_bodies(struct ctl *ctl, uint64_t mailbox, struct rows *rows,
+			struct body_sink *sink)
+{
+	struct body_reader reader = { .ctl = ctl,
+				      .mailbox = mailbox,
+				      .sink = sink };
+	enum err err = ERR_NONE;
+	size_t kept = 0;
+	size_t end = 0;
+
+	for (size_t i = 0; !err && i < rows->count; i++) {
+		enum body_end how = BODY_EXPUNGED;
+
+		if (i == end)
+			err = read_batch(&reader, rows, i, &end);
+		if (!err)
+			err = give_body(&reader, &rows->at[i],
+					reader.batched[i], &how);
+		if (how == BODY_READ)
+			rows->at[kept++] = rows->at[i];
+	}
+	rows->count = kept;
+	buf_fini(&reader.batch);
+	buf_fini(&reader.piece);
+	return err;
+}

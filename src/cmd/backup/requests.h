@@ -1,0 +1,74 @@
+/*
+ * The requests of backup, restore and export to the daemon.
+ *
+ * All of them can be repeated, so one that fails during an election or a user's
+ * move is sent again, for up to REQUEST_PATIENCE_MS. Failures are printed,
+ * except for ERR_GONE from a read: the mailbox was deleted.
+ */
+#ifndef CMD_BACKUP_REQUESTS_H
+#define CMD_BACKUP_REQUESTS_H
+
+#include "cmd/backup/pages.h"
+#include "cmd/ctl.h"
+
+#define REQUEST_PATIENCE_MS 60000
+
+/* Takes over `args`. `result_r` may be NULL; *result_r is after a failure. */
+must_use enum err request(struct ctl *ctl, const char *command, json_t *args,
+			  json_t **result_r);
+
+/* The same for a request that answers with a document. */
+must_use enum err request_document(struct ctl *ctl, const char *command,
+				   json_t *args, json_t **document_r);
+
+/*
+ * Reads the answer to a request that the caller has sent, and prints nothing.
+ * *answer_r is NULL if the connection is lost.
+ */
+must_use enum err request_answer(struct ctl *ctl, json_t **answer_r);
+
+/*
+ * After a failure: waits a little if another try may help, and otherwise prints
+ * the answer and returns false. *since_ms is 0 before the first call.
+ */
+bool request_may_repeat(struct ctl *ctl, enum err err, const json_t *answer,
+			uint64_t *since_ms);
+
+/* Prints that an answer cannot be understood, and returns ERR_SYNTAX. */
+enum err request_malformed(void);
+
+/* ---- reading a mailbox ---- */
+
+/*
+ * The first page of the messages in `range`, with the mailbox's status. See
+ * mail_read.c for `below`.
+ */
+must_use enum err request_state(struct ctl *ctl, uint64_t mailbox,
+				struct uid_range range, uint32_t below,
+				json_t **answer_r);
+
+/* The first rows in `range`. */
+must_use enum err request_rows(struct ctl *ctl, uint64_t mailbox,
+			       struct uid_range range, struct rows *rows_r);
+
+enum body_end {
+	BODY_READ,     /* and it has the right hash */
+	BODY_EXPUNGED, /* meanwhile */
+	BODY_LOST,     /* no replica could give it */
+};
+
+struct body_sink {
+	/* Is the body of this row needed? It may be asked twice. */
+	bool (*wants)(struct body_sink *sink, const struct row *row);
+	void (*begin)(struct body_sink *sink, const struct row *row);
+	void (*add)(struct body_sink *sink, struct slice bytes);
+	/* False: stop, with ERR_IO. */
+	bool (*end)(struct body_sink *sink, const struct row *row,
+		    enum body_end how);
+};
+
+/* Gives the bodies to the sink in order, and drops rows that have none. */
+must_use enum err request_bodies(struct ctl *ctl, uint64_t mailbox,
+				 struct rows *rows, struct body_sink *sink);
+
+#endif

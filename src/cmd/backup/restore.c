@@ -1,0 +1,447 @@
+/*
+ * `murderctl restore`: brings back a cluster, a user or a mailbox.
+ *
+ *   choose -> check all that is needed -> settings -> users -> mail -> the rest
+ *
+ * All users come before any mail, so that deliveries are accepted early and
+ * each reader's \Seen has an owner.
+ */
+#include "cmd/backup/restore.h"
+
+#include <inttypes.h>
+
+#include "base/unicode.h"
+#include "cmd/backup/moment.h"
+#include "cmd/ctl_command.h"
+
+/* Of the records in one request; far below ADMIN_LINE_MAX. */
+#define REQUEST_BYTES (256 * 1024)
+
+/* What the command line selects. */
+struct choice {
+	const char *user;
+	const char *folder;
+	bool merge;
+	bool skips_damaged;
+	json_t *trees;   /* entries of the root, by name */
+	json_t *mailbox; /* a record; NULL: all of those trees */
+	bool damaged;
+	enum err err; /* of the restore itself */
+};
+
+static bool is_partial(const struct choice *choice)
+{
+	return choice->user || choice->folder;
+}
+
+static json_t *get_tree(struct restore *restore, void *it)
+{
+	return blobs_get(&restore->archive.blobs,
+			 json_object_get(json_object_iter_value(it), "blob"));
+}
+
+/* ---- choosing ---- */
+
+/* The exact spelling, or else the one in any case. */
+static bool choose_user(struct restore *restore, struct choice *choice)
+{
+	json_t *trees = json_object_get(restore->root, "trees");
+	void *found = NULL;
+
+	FIELD_EACH_KEY (trees, it) {
+		const char *user =
+			field_string(json_object_iter_value(it), "user");
+
+		if (*user &&
+		    (strcmp(user, choice->user) == 0 ||
+		     (!found && slice_eq_nocase(slice_str(user),
+						slice_str(choice->user)))))
+			found = it;
+	}
+	if (!found)
+		return tell("snapshot %s has no user \"%s\"; --at chooses an "
+			    "earlier one",
+			    restore->snapshot, choice->user);
+	choice->user = field_string(json_object_iter_value(found), "user");
+	json_object_set(choice->trees, json_object_iter_key(found),
+			json_object_iter_value(found));
+	return true;
+}
+
+/* The tree of an internal name. */
+static void choose_root(struct restore *restore, struct choice *choice)
+{
+	json_t *trees = json_object_get(restore->root, "trees");
+
+	FIELD_EACH_KEY (trees, it) {
+		const char *root = json_object_iter_key(it);
+		size_t len = strlen(root);
+
+		if (strncmp(choice->folder, root, len) == 0 &&
+		    (choice->folder[len] == '\0' || choice->folder[len] == '.'))
+			json_object_set(choice->trees, root,
+					json_object_iter_value(it));
+	}
+}
+
+static bool is_called(const json_t *record, struct slice name)
+{
+	struct slice folder = slice_str(field_string(record, "folder"));
+
+	return slice_eq(slice_str(field_string(record, "name")), name) ||
+	       (folder.len > 0 && slice_eq(folder, name)) ||
+	       (slice_eq(folder, SLICE_LIT("INBOX")) &&
+		slice_eq_nocase(folder, name));
+}
+
+static bool choose_mailbox(struct restore *restore, struct choice *choice,
+			   struct check *check)
+{
+	void *it = json_object_iter(choice->trees);
+	json_t *tree = it ? check_get_tree(check, json_object_iter_key(it),
+					   json_object_iter_value(it))
+			  : NULL;
+	struct buf name = { 0 };
+	json_t *record;
+
+	if (it && !tree)
+		return false;
+	if (!unicode_nfc(slice_str(choice->folder), &name))
+		FIELD_EACH (json_object_get(tree, "mailboxes"), record)
+			if (!choice->mailbox &&
+			    is_called(record, buf_slice(&name)))
+				choice->mailbox = json_incref(record);
+	buf_fini(&name);
+	json_decref(tree);
+	return choice->mailbox ||
+	       tell("snapshot %s has no mailbox \"%s\"; %s", restore->snapshot,
+		    choice->folder,
+		    choice->user ? "--at chooses an earlier one"
+				 : "for a user's folder, add --user");
+}
+
+/* Also reads all that was chosen. */
+static bool choose(struct restore *restore, struct choice *choice)
+{
+	struct check check = { .archive = &restore->archive,
+			       .snapshot = restore->snapshot,
+			       .reads = true,
+			       .progress.ctl = restore->ctl };
+
+	if (choice->user && !choose_user(restore, choice))
+		return false;
+	if (!choice->user && choice->folder)
+		choose_root(restore, choice);
+	if (choice->folder && !choose_mailbox(restore, choice, &check))
+		return false;
+	if (!is_partial(choice))
+		json_object_update(choice->trees,
+				   json_object_get(restore->root, "trees"));
+	FIELD_EACH_KEY (choice->trees, it)
+		restore->progress.all +=
+			field_number(json_object_iter_value(it), "messages");
+	if (choice->mailbox) {
+		restore->progress.all = field_number(
+			json_object_get(choice->mailbox, "mail"), "messages");
+		choice->damaged = !check_mailbox(&check, choice->mailbox);
+	} else if (choice->user) {
+		void *it = json_object_iter(choice->trees);
+
+		choice->damaged = !check_tree(&check, json_object_iter_key(it),
+					      json_object_iter_value(it));
+	} else {
+		choice->damaged = !check_snapshot(&check, restore->snapshot);
+	}
+	return !choice->damaged || choice->skips_damaged ||
+	       tell("the backup is damaged or incomplete; nothing was changed. "
+		    "Use another copy, an earlier snapshot (--at), or "
+		    "--skip-damaged");
+}
+
+/* ---- is the cluster ready? ---- */
+
+static bool knows_kinds(const struct restore *restore, const json_t *info)
+{
+	json_t *kinds = json_object_get(restore->root, "kinds");
+
+	FIELD_EACH_KEY (kinds, it) {
+		const char *kind = json_object_iter_key(it);
+		const json_t *known;
+		bool found = false;
+
+		FIELD_EACH (json_object_get(info, "kinds"), known)
+			found |= json_is_string(known) &&
+				 strcmp(json_string_value(known), kind) == 0;
+		if (!found)
+			return tell("the snapshot has records of the kind "
+				    "\"%s\", which this release does not know; "
+				    "nothing was changed",
+				    kind);
+	}
+	return true;
+}
+
+static bool cluster_is_ready(const struct restore *restore)
+{
+	json_t *info;
+	bool good = !request(restore->ctl, "backup.info", json_object(), &info);
+	const char *restoring = field_string(info, "restoring");
+
+	if (good && !field_flag(info, "can_restore"))
+		good = tell("some nodes run an older release: upgrade them "
+			    "first");
+	else if (good && restore->whole && *restoring &&
+		 strcmp(restoring, restore->snapshot) != 0)
+		good = tell("the restore of snapshot %s has not finished; "
+			    "continue it with --at %s, or add this one with "
+			    "--merge",
+			    restoring, restoring);
+	else if (good && restore->whole && !*restoring &&
+		 field_flag(info, "has_users"))
+		good = tell("the cluster has users; nothing was changed. "
+			    "Restore one with --user, or add all that is "
+			    "missing with --merge");
+	good = good && knows_kinds(restore, info);
+	json_decref(info);
+	return good;
+}
+
+/* ---- records ---- */
+
+enum err restore_records(struct restore *restore, const json_t *records,
+			 bool overwrite)
+{
+	size_t count = json_array_size(records);
+	enum err err = ERR_NONE;
+
+	for (size_t at = 0; !err && at < count;) {
+		json_t *part = json_array();
+
+		for (size_t bytes = 0; at < count && bytes < REQUEST_BYTES;) {
+			json_t *record = json_array_get(records, at++);
+
+			bytes += json_dumpb(record, NULL, 0, JSON_COMPACT);
+			json_array_append(part, record);
+		}
+		err = request(restore->ctl, "restore.records",
+			      json_pack("{s:o, s:b}", "records", part,
+					"overwrite", overwrite),
+			      NULL);
+	}
+	return err;
+}
+
+/* An empty value deletes it. */
+static enum err set_setting(struct restore *restore, const char *name,
+			    const char *value)
+{
+	json_t *records = json_pack("[{s:s, s:s, s:s}]", "kind", "setting",
+				    "name", name, "value", value);
+	enum err err = restore_records(restore, records, true);
+
+	json_decref(records);
+	return err;
+}
+
+/* "before" or "after". */
+static enum err restore_part(struct restore *restore, const char *part)
+{
+	const json_t *hash;
+
+	FIELD_EACH (json_object_get(restore->root, part), hash) {
+		json_t *records = blobs_get(&restore->archive.blobs, hash);
+		enum err err =
+			restore_records(restore, records, restore->whole);
+
+		json_decref(records);
+		if (err)
+			return err;
+	}
+	return ERR_NONE;
+}
+
+/* ---- trees ---- */
+
+/* The account of a user who exists stays as it is. */
+static enum err restore_user(struct restore *restore,
+			     const struct choice *choice, const json_t *tree)
+{
+	const char *user = field_string(tree, "user");
+	json_t *now;
+	enum err err = request(restore->ctl, "restore.look",
+			       json_pack("{s:s}", "user", user), &now);
+	bool exists = field_flag(now, "has_user");
+
+	json_decref(now);
+	if (err || (exists && !restore->whole))
+		return err;
+	if (choice->mailbox) {
+		(void)tell("the user %s does not exist; add the user, or leave "
+			   "out --mailbox",
+			   user);
+		return ERR_NOTFOUND;
+	}
+	restore->users += !exists;
+	progress_add(&restore->progress, 0, user);
+	return restore_records(restore, json_object_get(tree, "records"), true);
+}
+
+static enum err restore_tree(struct restore *restore,
+			     const struct choice *choice, const json_t *tree)
+{
+	const json_t *record;
+
+	if (choice->mailbox)
+		return restore_mailbox(restore, tree, choice->mailbox);
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		enum err err = restore_mailbox(restore, tree, record);
+
+		if (err)
+			return err;
+	}
+	return ERR_NONE;
+}
+
+static enum err restore_trees(struct restore *restore,
+			      const struct choice *choice, bool mail)
+{
+	FIELD_EACH_KEY (choice->trees, it) {
+		json_t *tree = get_tree(restore, it);
+		enum err err = ERR_NONE;
+
+		if (mail)
+			err = restore_tree(restore, choice, tree);
+		else if (json_object_get(tree, "user"))
+			err = restore_user(restore, choice, tree);
+		json_decref(tree);
+		if (err)
+			return err;
+	}
+	return ERR_NONE;
+}
+
+static void list_readers(struct restore *restore)
+{
+	json_t *trees = json_object_get(restore->root, "trees");
+
+	restore->readers = json_object();
+	FIELD_EACH_KEY (trees, it) {
+		const json_t *entry = json_object_iter_value(it);
+		struct id_key id = id_key_of(field_number(entry, "id"));
+
+		json_object_set(restore->readers, id.text,
+				json_object_get(entry, "user"));
+	}
+}
+
+/* ---- the command ---- */
+
+static enum err restore_chosen(struct restore *restore,
+			       const struct choice *choice)
+{
+	bool all = !is_partial(choice);
+	enum err err = ERR_NONE;
+
+	list_readers(restore);
+	if (restore->whole)
+		err = set_setting(restore, BACKUP_SETTING_RESTORING,
+				  restore->snapshot);
+	if (!err && all)
+		err = restore_part(restore, "before");
+	if (!err)
+		err = restore_trees(restore, choice, false);
+	if (!err)
+		err = restore_trees(restore, choice, true);
+	if (err || !all)
+		return err;
+	err = restore_part(restore, "after");
+	if (!err)
+		err = set_setting(restore, BACKUP_SETTING_ORIGIN,
+				  field_string(restore->root, "cluster"));
+	return err ? err : set_setting(restore, BACKUP_SETTING_RESTORING, "");
+}
+
+static void report(const struct restore *restore)
+{
+	json_t *result = json_pack("{s:s}", "snapshot", restore->snapshot);
+
+	field_set_number(result, "users", restore->users);
+	field_set_number(result, "mailboxes", restore->mailboxes);
+	field_set_number(result, "messages", restore->messages);
+	field_set_number(result, "new_uids", restore->renumbered);
+	field_set_number(result, "new_uidvalidity", restore->renewed);
+	ctl_end_progress(restore->ctl);
+	if (restore->ctl->json) {
+		ctl_print_json(result);
+	} else if (restore->users + restore->mailboxes == 0) {
+		printf("nothing of snapshot %s is missing; --at chooses an "
+		       "earlier one\n",
+		       restore->snapshot);
+	} else {
+		printf("restored from snapshot %s: ", restore->snapshot);
+		tell_counts(result);
+		if (restore->renumbered > 0)
+			printf(" (%" PRIu64 " with new UIDs)",
+			       restore->renumbered);
+		putchar('\n');
+	}
+	json_decref(result);
+}
+
+static bool run(struct restore *restore, struct choice *choice, const char *at)
+{
+	restore->snapshot = archive_choose(&restore->archive, at);
+	if (!restore->snapshot)
+		return false;
+	restore->root = archive_root(&restore->archive, restore->snapshot);
+	if (!restore->root)
+		return tell("the backup is damaged or incomplete; nothing was "
+			    "changed. Use another copy, or an earlier snapshot "
+			    "(--at)");
+	if (!cluster_is_ready(restore) || !choose(restore, choice))
+		return false;
+	choice->err = restore_chosen(restore, choice);
+	if (choice->err)
+		return tell("the restore is incomplete; run it again to "
+			    "continue");
+	report(restore);
+	return !choice->damaged || tell("what is damaged was left out");
+}
+
+enum ctl_status ctl_run_restore(struct ctl *ctl,
+				const struct ctl_invocation *line)
+{
+	struct choice choice = {
+		.user = line->options[OPT_USER],
+		.folder = line->options[OPT_RESTORE_MAILBOX],
+		.merge = line->options[OPT_MERGE] != NULL,
+		.skips_damaged = line->options[OPT_SKIP_DAMAGED] != NULL,
+	};
+	struct restore restore = {
+		.ctl = ctl,
+		.whole = !is_partial(&choice) && !choice.merge,
+		.progress.ctl = ctl,
+	};
+	const char *at = line->options[OPT_AT];
+	uint64_t time_ms;
+	bool good;
+
+	if (at && !moment_parse(at, 0, &time_ms)) {
+		(void)tell("--at \"%s\": give a time such as 2026-12-24, "
+			   "\"2026-12-24 18:00\" or 2d, or a snapshot's name",
+			   at);
+		return CTL_USAGE;
+	}
+	choice.trees = json_object();
+	good = archive_open(&restore.archive, line->args[0],
+			    restore.whole ? ARCHIVE_RESTORE : ARCHIVE_READ) &&
+	       run(&restore, &choice, at);
+	archive_close(&restore.archive);
+	json_decref(choice.trees);
+	json_decref(choice.mailbox);
+	json_decref(restore.root);
+	json_decref(restore.readers);
+	if (err_outcome(choice.err) == OUTCOME_UNKNOWN)
+		return CTL_UNKNOWN;
+	return good ? CTL_DONE : CTL_NOT_DONE;
+}

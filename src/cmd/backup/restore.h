@@ -1,0 +1,35 @@
+/*
+ * `murderctl restore`: what restore.c and restore_mailbox.c share.
+ */
+#ifndef CMD_BACKUP_RESTORE_H
+#define CMD_BACKUP_RESTORE_H
+
+#include "cmd/backup/check.h"
+#include "cmd/backup/requests.h"
+
+struct restore {
+	struct ctl *ctl;
+	struct archive archive;
+	const char *snapshot;
+	json_t *root;
+	json_t *readers; /* names of users by their id in the snapshot */
+	bool whole; /* into a new cluster: the snapshot has the last word */
+	struct progress progress;
+
+	/* for the report */
+	uint64_t users;
+	uint64_t mailboxes;
+	uint64_t messages;
+	uint64_t renumbered; /* of those messages: got new UIDs */
+	uint64_t renewed;    /* mailboxes that got a new UIDVALIDITY */
+};
+
+/* Sends records to the daemon; see server/backup/records.h for `overwrite`. */
+must_use enum err restore_records(struct restore *restore,
+				  const json_t *records, bool overwrite);
+
+/* Restores one mailbox of the tree, whose owner exists. */
+must_use enum err restore_mailbox(struct restore *restore, const json_t *tree,
+				  const json_t *record);
+
+#endif

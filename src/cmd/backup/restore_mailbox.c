@@ -1,0 +1,460 @@
+/*
+ * Restores one mailbox, in one of two ways. Neither removes a message.
+ *
+ * replace  The mailbox is missing or was never used. It gets the UIDVALIDITY
+ *          and the UIDs of the snapshot, and appears whole or not at all.
+ * merge    It is in use. The messages that it lacks are added under new UIDs,
+ *          as IMAP never lets a UID return.
+ *
+ * The way is chosen from what the cluster has, so a restore can be repeated.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/fault.h"
+#include "base/mem.h"
+#include "cmd/backup/moment.h"
+#include "cmd/backup/restore.h"
+#include "cmd/backup/stored.h"
+#include "io/clock.h"
+
+/*
+ * Clients may know UIDs that were given out after the snapshot. UIDNEXT skips
+ * this many, and one more for each second of the snapshot's age.
+ */
+#define UID_GAP 10000
+
+#define SEND_BYTES 65536
+#define SEEN_LINE_MAX 1000 /* UIDs: the rows of one command */
+#define CONFLICTS_MAX 1000 /* times that a delivery takes a UID of a merge */
+#define PRESENT_BYTES 16   /* of a hash: enough to tell messages apart */
+
+struct job {
+	struct restore *restore;
+	const json_t *tree;
+	const json_t *record;
+	const json_t *mail;
+	const char *name;
+
+	/* of the mailbox in the cluster */
+	uint64_t id; /* 0: there is none */
+	uint32_t uidnext;
+	bool merges;
+	struct uidset missing; /* merge: by their UIDs in the snapshot */
+
+	/* sending */
+	struct buf out;
+	enum err err;
+	uint64_t sent;
+	json_t *readers;     /* of the current page */
+	struct uidset *seen; /* by each of them, and not sent yet */
+};
+
+/* ---- which messages are missing ---- */
+
+struct present {
+	uint8_t hash[PRESENT_BYTES];
+	uint32_t matched; /* in the first of equal entries: how many were */
+};
+
+static int by_hash(const void *a, const void *b)
+{
+	return memcmp(a, b, PRESENT_BYTES);
+}
+
+static enum err list_present(struct job *job, struct buf *all)
+{
+	struct uid_range range = { 1, job->uidnext - 1 };
+	struct rows *rows = mem_zalloc(1, sizeof(*rows));
+	enum err err;
+
+	do {
+		err = request_rows(job->restore->ctl, job->id, range, rows);
+		for (size_t i = 0; i < rows->count; i++) {
+			struct present one = { 0 };
+
+			memcpy(one.hash, rows->at[i].hash.octets,
+			       PRESENT_BYTES);
+			buf_add(all, &one, sizeof(one));
+			range.first = rows->at[i].uid + 1;
+		}
+	} while (rows->count == BACKUP_ROWS_MAX);
+	mem_free(rows);
+	return err;
+}
+
+/* Each message in the mailbox stands for one equal message of the snapshot. */
+static bool match(struct present *all, size_t count, const struct row *row)
+{
+	size_t low = 0;
+	size_t high = count;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (by_hash(&all[middle], row->hash.octets) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	if (low == count || low + all[low].matched >= count ||
+	    by_hash(&all[low + all[low].matched], row->hash.octets) != 0 ||
+	    by_hash(&all[low], row->hash.octets) != 0)
+		return false;
+	all[low].matched++;
+	return true;
+}
+
+static enum err find_missing(struct job *job)
+{
+	struct stored *stored =
+		stored_begin(&job->restore->archive.blobs, job->mail);
+	struct buf bytes = { 0 };
+	enum err err = list_present(job, &bytes);
+	struct present *all = (void *)bytes.data;
+	size_t count = bytes.len / sizeof(*all);
+	const struct row *row;
+
+	uidset_clear(&job->missing);
+	if (count > 0)
+		qsort(all, count, sizeof(*all), by_hash);
+	while (!err && (row = stored_next(stored)))
+		if (!match(all, count, row))
+			uidset_add(&job->missing, row->uid, row->uid);
+	stored_end(&stored);
+	buf_fini(&bytes);
+	return err;
+}
+
+/* ---- sending (server/backup/restore_mail.c) ---- */
+
+static void flush(struct job *job)
+{
+	if (!job->err)
+		job->err = admin_client_send(&job->restore->ctl->client,
+					     buf_slice(&job->out));
+	buf_clear(&job->out);
+}
+
+static void send_bytes(void *arg, struct slice bytes)
+{
+	struct job *job = arg;
+
+	buf_add_slice(&job->out, bytes);
+	if (job->out.len >= SEND_BYTES)
+		flush(job);
+}
+
+/* Takes over the line. */
+static void send_line(struct job *job, json_t *line)
+{
+	field_dump(line, &job->out);
+	send_bytes(job, SLICE_LIT("\n"));
+	json_decref(line);
+}
+
+static void send_seen(struct job *job, size_t reader)
+{
+	if (job->seen[reader].count > 0)
+		send_line(job,
+			  json_pack("{s:O, s:o}", "seen",
+				    json_array_get(job->readers, reader),
+				    "uids", field_of_uids(&job->seen[reader])));
+	uidset_fini(&job->seen[reader]);
+}
+
+static void end_page(struct job *job)
+{
+	for (size_t i = 0; i < json_array_size(job->readers); i++)
+		send_seen(job, i);
+	json_array_clear(job->readers);
+	mem_free(job->seen);
+	job->seen = NULL;
+}
+
+/* A reader's name is null for the owner, and for users who were removed. */
+static void begin_page(struct job *job, const struct page *page)
+{
+	end_page(job);
+	job->seen = mem_zalloc(page->reader_count + 1, sizeof(*job->seen));
+	for (size_t i = 0; i < page->reader_count; i++) {
+		uint64_t id =
+			(uint64_t)json_integer_value(page->readers[i].name);
+		struct id_key key = id_key_of(id);
+		json_t *name = json_object_get(job->restore->readers, key.text);
+
+		if (!name || id == field_number(job->tree, "id"))
+			name = json_null();
+		json_array_append(job->readers, name);
+	}
+}
+
+static void note_seen(struct job *job, const struct page *page, uint32_t uid,
+		      uint32_t new_uid)
+{
+	for (size_t i = 0; i < page->reader_count; i++) {
+		if (json_is_null(json_array_get(job->readers, i)) ||
+		    !uidset_has(&page->readers[i].uids, uid))
+			continue;
+		uidset_add(&job->seen[i], new_uid, new_uid);
+		if (uidset_size(&job->seen[i]) == SEEN_LINE_MAX)
+			send_seen(job, i);
+	}
+}
+
+/* A damaged message gets here only with --skip-damaged. */
+static bool send_message(struct job *job, const struct page *page,
+			 const struct row *row)
+{
+	struct blobs *blobs = &job->restore->archive.blobs;
+	uint32_t uid =
+		job->merges ? job->uidnext + (uint32_t)job->sent : row->uid;
+	struct blob blob;
+
+	if (!check_body(blobs, row, &blob))
+		return true;
+	send_line(job, json_pack("{s:I, s:I, s:I, s:i, s:o}", "uid",
+				 (json_int_t)uid, "size", (json_int_t)row->size,
+				 "date", (json_int_t)row->date_s, "zone",
+				 (int)row->zone_min, "flags",
+				 page_flags(page, row->uid,
+					    field_number(job->tree, "id"))));
+	if (!blob_read(blobs, &blob, send_bytes, job))
+		return tell("%s can no longer be read",
+			    buf_cstr(&blob.pack->path));
+	note_seen(job, page, row->uid, uid);
+	job->sent++;
+	CRASH_POINT("restore_message_sent");
+	return true;
+}
+
+static bool send_messages(struct job *job)
+{
+	struct restore *restore = job->restore;
+	struct stored *stored =
+		stored_begin(&restore->archive.blobs, job->mail);
+	const struct row *row;
+	size_t page = 0;
+	bool good = true;
+
+	while (good && !job->err && (row = stored_next(stored))) {
+		if (page != stored->pages_read)
+			begin_page(job, &stored->page);
+		page = stored->pages_read;
+		if (!job->merges || uidset_has(&job->missing, row->uid))
+			good = send_message(job, &stored->page, row);
+		progress_add(&restore->progress, 1, job->name);
+	}
+	stored_end(&stored);
+	if (!good)
+		job->err = ERR_CORRUPT; /* sends no more */
+	end_page(job);
+	send_line(job, json_pack("{s:b}", "end", 1));
+	flush(job);
+	return good;
+}
+
+static json_t *replace_args(const struct job *job)
+{
+	uint64_t now_s = clock_wall_ms(io_clock()) / 1000;
+	uint64_t uidnext = field_number(job->mail, "uidnext");
+	uint64_t room = (UINT32_MAX - uidnext) / 2;
+	uint64_t gap = UID_GAP;
+	uint64_t time_ms;
+	json_t *args = json_object();
+
+	if (moment_of_name(job->restore->snapshot, &time_ms) &&
+	    now_s > time_ms / 1000)
+		gap += now_s - time_ms / 1000;
+	field_set_number(args, "uidvalidity",
+			 field_number(job->record, "uidvalidity"));
+	field_set_number(args, "uidnext", uidnext + (gap < room ? gap : room));
+	/* Above what clients know, so that they fetch all flags again. */
+	field_set_number(
+		args, "modseq",
+		field_number(json_object_get(job->mail, "status"), "modseq") +
+			now_s);
+	return args;
+}
+
+/* ERR_CORRUPT is printed; other failures are in *answer_r. */
+static enum err send_mail(struct job *job, json_t **answer_r)
+{
+	struct ctl *ctl = job->restore->ctl;
+	json_t *args =
+		job->merges ? json_pack("{s:I}", "merge", (json_int_t)job->id)
+			    : replace_args(job);
+
+	json_object_set(args, "name", json_object_get(job->record, "name"));
+	job->sent = 0;
+	job->err = admin_client_request(&ctl->client, "restore.mail", args);
+	if (!send_messages(job))
+		return ERR_CORRUPT;
+	return request_answer(ctl, answer_r);
+}
+
+/* ---- choosing the way ---- */
+
+enum way {
+	WAY_REPLACE,
+	WAY_MERGE,
+	WAY_NONE
+};
+
+static enum way way_for(const struct job *job, const json_t *now)
+{
+	bool used = job->uidnext > 1;
+	bool same = field_number(now, "uidvalidity") ==
+			    field_number(job->record, "uidvalidity") &&
+		    job->uidnext >= field_number(job->mail, "uidnext");
+
+	if (job->id == 0)
+		return WAY_REPLACE;
+	if (!field_flag(now, "served"))
+		return WAY_NONE;
+	if (!job->restore->whole)
+		return same || used ? WAY_MERGE : WAY_REPLACE;
+	/* What was delivered during the restore moves into the replacement. */
+	if (!used || (!same && !field_flag(now, "value_used")))
+		return WAY_REPLACE;
+	return same ? WAY_NONE : WAY_MERGE;
+}
+
+static enum err look(struct job *job, enum way *way_r)
+{
+	struct ctl *ctl = job->restore->ctl;
+	json_t *status = NULL;
+	json_t *now;
+	enum err err = request(
+		ctl, "restore.look",
+		json_pack("{s:s, s:I}", "name", job->name, "uidvalidity",
+			  (json_int_t)field_number(job->record, "uidvalidity")),
+		&now);
+
+	job->id = field_number(now, "id");
+	if (field_flag(now, "served"))
+		err = request_state(ctl, job->id, (struct uid_range){ 0, 0 }, 0,
+				    &status);
+	job->uidnext = (uint32_t)field_number(status, "uidnext");
+	*way_r = way_for(job, now);
+	if (*way_r == WAY_NONE && !field_flag(now, "served") &&
+	    !field_flag(job->record, "quarantined"))
+		(void)tell("warning: %s is %s, and was skipped", job->name,
+			   field_flag(now, "foreign") ? "on another server"
+						      : "in quarantine");
+	json_decref(status);
+	json_decref(now);
+	return err;
+}
+
+/* The name with its ACL and special use, and the owner's subscription. */
+static enum err create(struct job *job)
+{
+	json_t *records = json_pack("[o]", json_deep_copy(job->record));
+	json_t *record;
+	enum err err;
+
+	json_object_del(json_array_get(records, 0), "mail");
+	if (!job->restore->whole)
+		FIELD_EACH (json_object_get(job->tree, "records"), record)
+			if (!strcmp(field_string(record, "kind"),
+				    "subscription") &&
+			    !strcmp(field_string(record, "name"), job->name))
+				json_array_append(records, record);
+	err = restore_records(job->restore, records, true);
+	json_decref(records);
+	return err;
+}
+
+static enum err quarantine(struct job *job)
+{
+	json_t *records = json_pack("[{s:s, s:s}]", "kind", "quarantine",
+				    "name", job->name);
+	enum err err = restore_records(job->restore, records, true);
+
+	json_decref(records);
+	return err;
+}
+
+/* Prepares the sending. ERR_END: there is nothing to send. */
+static enum err prepare(struct job *job)
+{
+	enum way way = WAY_NONE;
+	enum err err = look(job, &way);
+
+	job->merges = way == WAY_MERGE;
+	if (err || way == WAY_NONE)
+		return err ? err : ERR_END;
+	if (!job->merges)
+		return create(job);
+	err = find_missing(job);
+	return !err && job->missing.count == 0 ? ERR_END : err;
+}
+
+static void count(struct job *job, uint64_t messages, const json_t *answer)
+{
+	struct restore *restore = job->restore;
+
+	restore->mailboxes++;
+	restore->messages += messages;
+	if (job->merges)
+		restore->renumbered += messages;
+	restore->renewed +=
+		field_flag(json_object_get(answer, "result"), "renewed");
+}
+
+static enum err transfer(struct job *job)
+{
+	struct restore *restore = job->restore;
+	uint64_t first_missing = 0; /* a merge may take several tries */
+	uint64_t done = restore->progress.done;
+	uint64_t since_ms = 0;
+	unsigned conflicts = 0;
+	bool again = true;
+	enum err err;
+
+	while (again) {
+		json_t *answer = NULL;
+
+		restore->progress.done = done;
+		err = prepare(job);
+		if (err)
+			break;
+		if (first_missing == 0)
+			first_missing = uidset_size(&job->missing);
+		err = send_mail(job, &answer);
+		if (!err)
+			count(job,
+			      job->sent + first_missing -
+				      uidset_size(&job->missing),
+			      answer);
+		again = err && job->err != ERR_CORRUPT &&
+			((err == ERR_EXISTS && ++conflicts < CONFLICTS_MAX) ||
+			 request_may_repeat(restore->ctl, err, answer,
+					    &since_ms));
+		json_decref(answer);
+	}
+	restore->progress.done = done + field_number(job->mail, "messages");
+	return err == ERR_END ? ERR_NONE : err;
+}
+
+enum err restore_mailbox(struct restore *restore, const json_t *tree,
+			 const json_t *record)
+{
+	struct job job = { .restore = restore,
+			   .tree = tree,
+			   .record = record,
+			   .mail = json_object_get(record, "mail"),
+			   .name = field_string(record, "name"),
+			   .readers = json_array() };
+	enum err err = transfer(&job);
+
+	if (!err && !job.merges && field_flag(record, "quarantined"))
+		err = quarantine(&job);
+	if (err == ERR_GONE)
+		(void)tell("%s was deleted during the restore", job.name);
+	uidset_fini(&job.missing);
+	buf_fini(&job.out);
+	json_decref(job.readers);
+	return err;
+}

@@ -1,0 +1,449 @@
+/*
+ * `murderctl backup DIR`: adds a snapshot of the running cluster.
+ *
+ * Mailboxes are read one after another, so a message can move from one that is
+ * still to be read into one that was. Further passes therefore add what has
+ * arrived since, until one of them has missed no arrival. See "Consistency" in
+ * docs/design/backup.md.
+ */
+#include "cmd/backup/take.h"
+
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "cmd/backup/archive.h"
+#include "cmd/backup/moment.h"
+#include "cmd/ctl_command.h"
+#include "io/clock.h"
+
+#define PASSES_MAX 10
+
+/* Trees are objects by name, with the entries of a snapshot's root. */
+struct backup {
+	struct taker taker;
+	struct archive archive;
+	json_t *old_trees; /* of the last snapshot, if it can be built on */
+
+	/* of the pass before; NULL during the first */
+	json_t *last_trees;
+	uint64_t last_mailboxes;
+
+	/* of this pass */
+	json_t *trees;
+	json_t *before; /* hashes of the records that precede the trees */
+	json_t *after;
+	json_t *kinds;    /* as keys */
+	json_t *statuses; /* by mailbox id, of one page of the directory */
+	uint64_t users;
+	uint64_t mailboxes;
+	uint64_t found_again; /* mailboxes of the pass before */
+	uint64_t messages;
+	uint64_t lost;
+	bool missed; /* a message came and went */
+};
+
+static struct id_key key_of(const json_t *object, const char *field)
+{
+	return id_key_of(field_number(object, field));
+}
+
+/* ---- the status of many mailboxes at once ---- */
+
+static enum err read_statuses(struct backup *backup, json_t *records)
+{
+	json_t *ids = json_array();
+	const json_t *record;
+	json_t *answer;
+	enum err err;
+
+	FIELD_EACH (records, record)
+		json_array_append(ids, json_object_get(record, "id"));
+	err = request_document(
+		backup->taker.ctl, "backup.read",
+		json_pack("{s:s, s:O, s:o}", "what", "status", "group",
+			  json_object_get(json_array_get(records, 0), "group"),
+			  "mailboxes", ids),
+		&answer);
+	FIELD_EACH (records, record) {
+		struct id_key id = key_of(record, "id");
+
+		json_object_set(backup->statuses, id.text,
+				json_array_get(answer, record_at));
+	}
+	json_decref(answer);
+	json_array_clear(records);
+	return err;
+}
+
+/* Collects the record under its group, and asks when there are enough. */
+static enum err queue_status(struct backup *backup, json_t *groups,
+			     json_t *record)
+{
+	struct id_key group = key_of(record, "group");
+	json_t *queue = json_object_get(groups, group.text);
+
+	if (!queue) {
+		queue = json_array();
+		json_object_set_new(groups, group.text, queue);
+	}
+	json_array_append(queue, record);
+	return json_array_size(queue) == BACKUP_STATUS_MAX
+		       ? read_statuses(backup, queue)
+		       : ERR_NONE;
+}
+
+static enum err read_page_statuses(struct backup *backup, const json_t *trees)
+{
+	json_t *groups = json_object();
+	enum err err = ERR_NONE;
+	const json_t *tree;
+	json_t *record;
+
+	json_object_clear(backup->statuses);
+	FIELD_EACH (trees, tree)
+		FIELD_EACH (json_object_get(tree, "mailboxes"), record)
+			if (!err)
+				err = queue_status(backup, groups, record);
+	for (void *it = json_object_iter(groups); it && !err;
+	     it = json_object_iter_next(groups, it))
+		if (json_array_size(json_object_iter_value(it)) > 0)
+			err = read_statuses(backup, json_object_iter_value(it));
+	json_decref(groups);
+	return err;
+}
+
+/* ---- trees ---- */
+
+/* The stored mailbox records of a tree by id; empty if there is no such tree.
+ */
+static json_t *stored_mailboxes(struct backup *backup, const json_t *trees,
+				const char *name)
+{
+	const json_t *entry = json_object_get(trees, name);
+	json_t *tree =
+		blobs_get(backup->taker.blobs, json_object_get(entry, "blob"));
+	json_t *by_id = json_object();
+	json_t *record;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		struct id_key id = key_of(record, "id");
+
+		json_object_set(by_id, id.text, record);
+	}
+	json_decref(tree);
+	return by_id;
+}
+
+/* UIDs below UIDNEXT for which the backup has no message. */
+static uint64_t unused_uids(const json_t *mail)
+{
+	return field_number(mail, "uidnext") - 1 -
+	       field_number(mail, "messages") - field_number(mail, "lost");
+}
+
+/* `stored` is its record in the pass before, or else in the last snapshot. */
+static enum err take_mailbox(struct backup *backup, json_t *record,
+			     const json_t *stored)
+{
+	struct id_key id = key_of(record, "id");
+	const json_t *status = json_object_get(backup->statuses, id.text);
+	json_t *mail = json_object_get(stored, "mail");
+	uint64_t unused = 0;
+	enum err err = ERR_NONE;
+
+	if (backup->last_trees && mail) {
+		backup->found_again++;
+		unused = unused_uids(json_incref(mail));
+		if (field_number(status, "uidnext") !=
+		    field_number(mail, "uidnext"))
+			err = take_arrivals(&backup->taker, record, mail);
+	} else {
+		if (field_number(stored, "uidvalidity") !=
+		    field_number(record, "uidvalidity"))
+			mail = NULL;
+		err = take_mail(&backup->taker, record, mail, status, &mail);
+	}
+	backup->missed |= err || unused_uids(mail) != unused;
+	json_object_del(record, "group");
+	json_object_set_new(record, "mail", mail);
+	CRASH_POINT("backup_mailbox_read");
+	return err;
+}
+
+static void note_kinds(struct backup *backup, const json_t *records)
+{
+	const json_t *record;
+
+	FIELD_EACH (records, record)
+		json_object_set_new(backup->kinds, field_string(record, "kind"),
+				    json_true());
+}
+
+static void store_tree(struct backup *backup, const json_t *tree)
+{
+	const json_t *mailboxes = json_object_get(tree, "mailboxes");
+	const json_t *record;
+	uint64_t messages = 0;
+
+	FIELD_EACH (mailboxes, record) {
+		const json_t *mail = json_object_get(record, "mail");
+
+		messages += field_number(mail, "messages");
+		backup->lost += field_number(mail, "lost");
+	}
+	backup->users += json_object_get(tree, "user") != NULL;
+	backup->mailboxes += json_array_size(mailboxes);
+	backup->messages += messages;
+	note_kinds(backup, mailboxes);
+	note_kinds(backup, json_object_get(tree, "records"));
+	json_object_set_new(backup->trees, field_string(tree, "name"),
+			    json_pack("{s:o, s:O*, s:O*, s:I}", "blob",
+				      blobs_put(backup->taker.blobs, tree),
+				      "user", json_object_get(tree, "user"),
+				      "id", json_object_get(tree, "id"),
+				      "messages", (json_int_t)messages));
+}
+
+static enum err take_tree(struct backup *backup, json_t *tree)
+{
+	json_t *stored = stored_mailboxes(
+		backup,
+		backup->last_trees ? backup->last_trees : backup->old_trees,
+		field_string(tree, "name"));
+	json_t *kept = json_array();
+	enum err err = ERR_NONE;
+	json_t *record;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		struct id_key id = key_of(record, "id");
+
+		err = take_mailbox(backup, record,
+				   json_object_get(stored, id.text));
+		if (!err)
+			json_array_append(kept, record);
+		else if (err == ERR_GONE)
+			err = ERR_NONE;
+		else
+			break;
+	}
+	json_decref(stored);
+	json_object_set_new(tree, "mailboxes", kept);
+	if (!err)
+		store_tree(backup, tree);
+	return !err && backup->taker.blobs->failed ? ERR_IO : err;
+}
+
+/* ---- passes ---- */
+
+static enum err take_page(struct backup *backup, const json_t *page,
+			  json_t *hashes)
+{
+	const json_t *records = json_object_get(page, "records");
+	const json_t *trees = json_object_get(page, "trees");
+	enum err err = read_page_statuses(backup, trees);
+	json_t *tree;
+
+	note_kinds(backup, records);
+	if (json_array_size(records) > 0)
+		json_array_append_new(hashes,
+				      blobs_put(backup->taker.blobs, records));
+	FIELD_EACH (trees, tree)
+		if (!err)
+			err = take_tree(backup, tree);
+	return err;
+}
+
+static enum err take_pass(struct backup *backup)
+{
+	json_t *args = json_pack("{s:s}", "part", "cluster");
+	json_t *hashes = backup->before;
+	enum err err = ERR_NONE;
+
+	json_decref(backup->last_trees);
+	backup->last_trees = backup->trees;
+	backup->last_mailboxes = backup->mailboxes;
+	backup->trees = json_object();
+	json_array_clear(backup->before);
+	json_array_clear(backup->after);
+	backup->users = backup->mailboxes = backup->found_again = 0;
+	backup->messages = backup->lost = 0;
+	backup->missed = false;
+	while (args) {
+		json_t *page;
+
+		err = request_document(backup->taker.ctl, "backup.directory",
+				       args, &page);
+		if (!err)
+			err = take_page(backup, page, hashes);
+		args = err ? NULL : json_incref(json_object_get(page, "next"));
+		hashes = backup->after;
+		json_decref(page);
+	}
+	backup->missed |= !backup->last_trees ||
+			  backup->found_again < backup->last_mailboxes;
+	json_object_clear(backup->old_trees);
+	return err;
+}
+
+/* ---- the snapshot ---- */
+
+/* A new cluster must not bury the backups that it is to be restored from. */
+static bool may_continue(const struct backup *backup, const json_t *info,
+			 const json_t *root)
+{
+	const char *last = field_string(root, "cluster");
+
+	if (!root || strcmp(last, field_string(info, "cluster")) == 0 ||
+	    strcmp(last, field_string(info, "origin")) == 0)
+		return true;
+	return tell("%s has the backups of another cluster; restore them "
+		    "first, or choose another directory",
+		    backup->archive.path);
+}
+
+/* Finds what the new snapshot can build on, and a time that follows it. */
+static bool read_last(struct backup *backup, const json_t *info,
+		      uint64_t *time_ms)
+{
+	struct archive *archive = &backup->archive;
+	size_t count = json_array_size(archive->snapshots);
+	uint64_t last_ms = 0;
+	json_t *root;
+	bool good;
+
+	if (count == 0)
+		return true;
+	if (moment_of_name(archive_name(archive, count - 1), &last_ms) &&
+	    *time_ms <= last_ms)
+		*time_ms = last_ms + 1;
+	root = archive_root(archive, archive_name(archive, count - 1));
+	good = may_continue(backup, info, root);
+	if (!archive->complete)
+		(void)tell("warning: the backup is incomplete; this run stores "
+			   "again what the cluster still has");
+	else if (json_equal(json_object_get(root, "cluster"),
+			    json_object_get(info, "cluster")))
+		backup->old_trees = json_incref(json_object_get(root, "trees"));
+	json_decref(root);
+	return good;
+}
+
+static json_t *summary_of(struct backup *backup, const json_t *info)
+{
+	json_t *root = json_pack(
+		"{s:s, s:O, s:O, s:O, s:O}", "cluster",
+		field_string(info, "cluster"), "kinds", backup->kinds, "before",
+		backup->before, "trees", backup->trees, "after", backup->after);
+	json_t *summary = json_pack("{s:o}", "root",
+				    blobs_put(backup->taker.blobs, root));
+
+	json_decref(root);
+	field_set_number(summary, "users", backup->users);
+	field_set_number(summary, "mailboxes", backup->mailboxes);
+	field_set_number(summary, "messages", backup->messages);
+	field_set_number(summary, "lost", backup->lost);
+	json_object_set_new(summary, "settled", json_boolean(!backup->missed));
+	if (blobs_seal(backup->taker.blobs))
+		field_set_number(summary, "written",
+				 backup->taker.blobs->written);
+	return summary;
+}
+
+static void report(const struct ctl *ctl, const char *name, json_t *summary)
+{
+	ctl_end_progress(ctl);
+	if (!field_flag(summary, "settled"))
+		(void)tell("warning: messages were being moved all the time; "
+			   "one that was moved during each of %d passes may be "
+			   "missing",
+			   PASSES_MAX);
+	json_object_set_new(summary, "snapshot", json_string(name));
+	json_object_del(summary, "root");
+	if (ctl->json) {
+		ctl_print_json(summary);
+		return;
+	}
+	printf("snapshot %s: ", name);
+	tell_counts(summary);
+	ctl_print_size("; wrote ", field_number(summary, "written"), "\n");
+}
+
+static bool finish(struct backup *backup, const json_t *info, uint64_t name_ms,
+		   uint64_t began_ms)
+{
+	json_t *summary = summary_of(backup, info);
+	struct buf name = { 0 };
+	bool good;
+
+	moment_name(name_ms, &name);
+	good = archive_add(&backup->archive, buf_cstr(&name), summary);
+	if (good)
+		report(backup->taker.ctl, buf_cstr(&name), summary);
+	json_decref(summary);
+	buf_fini(&name);
+	if (good && backup->lost > 0)
+		return tell("the snapshot lacks %" PRIu64 " unreadable "
+			    "message(s); see `murderctl status`",
+			    backup->lost);
+	if (good &&
+	    request(backup->taker.ctl, "backup.done",
+		    json_pack("{s:I}", "time", (json_int_t)(began_ms / 1000)),
+		    NULL))
+		(void)tell("warning: the snapshot is complete, but monitoring "
+			   "does not know of it");
+	return good;
+}
+
+static bool run(struct backup *backup, const json_t *info)
+{
+	uint64_t began_ms = clock_wall_ms(io_clock());
+	uint64_t name_ms = began_ms;
+	unsigned passes = 0;
+	enum err err;
+
+	if (!read_last(backup, info, &name_ms))
+		return false;
+	do
+		err = take_pass(backup);
+	while (!err && backup->missed && ++passes < PASSES_MAX);
+	if (!err)
+		return finish(backup, info, name_ms, began_ms);
+	return tell("the backup is incomplete; run it again to %s",
+		    blobs_seal(backup->taker.blobs)
+			    ? "continue"
+			    : "continue, once the files can be written");
+}
+
+enum ctl_status ctl_run_backup(struct ctl *ctl,
+			       const struct ctl_invocation *line)
+{
+	struct backup backup = {
+		.taker = { ctl, &backup.archive.blobs, { .ctl = ctl } },
+	};
+	json_t *info;
+	bool good = !request(ctl, "backup.info", json_object(), &info);
+
+	if (good && json_object_get(info, "restoring"))
+		good = tell("the restore of snapshot %s has not finished; run "
+			    "`murderctl restore` again first",
+			    field_string(info, "restoring"));
+	if (good) {
+		backup.before = json_array();
+		backup.after = json_array();
+		backup.kinds = json_object();
+		backup.statuses = json_object();
+		good = archive_open(&backup.archive, line->args[0],
+				    ARCHIVE_ADD) &&
+		       run(&backup, info);
+		archive_close(&backup.archive);
+	}
+	json_decref(backup.before);
+	json_decref(backup.after);
+	json_decref(backup.kinds);
+	json_decref(backup.statuses);
+	json_decref(backup.trees);
+	json_decref(backup.last_trees);
+	json_decref(backup.old_trees);
+	json_decref(info);
+	return good ? CTL_DONE : CTL_NOT_DONE;
+}

@@ -1,0 +1,28 @@
+/*
+ * `murderctl backup`: what take.c and take_mail.c share.
+ */
+#ifndef CMD_BACKUP_TAKE_H
+#define CMD_BACKUP_TAKE_H
+
+#include "cmd/backup/blobs.h"
+#include "cmd/backup/requests.h"
+#include "cmd/backup/tell.h"
+
+struct taker {
+	struct ctl *ctl;
+	struct blobs *blobs;
+	struct progress progress;
+};
+
+/*
+ * Stores a mailbox's messages, and returns the "mail" object for its record.
+ * `old` is that of the last snapshot, or NULL. `status` is recent, or NULL.
+ */
+must_use enum err take_mail(struct taker *taker, const json_t *record,
+			    json_t *old, const json_t *status, json_t **mail_r);
+
+/* Adds the messages that have arrived since `mail` was made. */
+must_use enum err take_arrivals(struct taker *taker, const json_t *record,
+				json_t *mail);
+
+#endif

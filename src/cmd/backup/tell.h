@@ -1,0 +1,29 @@
+/*
+ * What backup, restore and export tell the person who runs them.
+ */
+#ifndef CMD_BACKUP_TELL_H
+#define CMD_BACKUP_TELL_H
+
+#include "cmd/ctl.h"
+
+/* A line on standard error; control characters are escaped. Returns false. */
+bool tell(const char *fmt, ...) printf_like(1, 2);
+
+/* The same for a failed call: "cannot VERB PATH: " and the text of errno. */
+bool tell_errno(const char *verb, const char *path);
+
+struct progress {
+	const struct ctl *ctl;
+	uint64_t done; /* messages */
+	uint64_t all;  /* 0: unknown */
+	uint64_t drawn_ms;
+};
+
+/* Counts messages, and redraws the bar a few times a second. */
+void progress_add(struct progress *progress, uint64_t messages,
+		  const char *where);
+
+/* Prints "2 users, 5 mailboxes, 9 messages" from the keys of these names. */
+void tell_counts(const json_t *counts);
+
+#endif

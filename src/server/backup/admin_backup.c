@@ -1,0 +1,179 @@
+/*
+ * The small requests of backup, restore and export. murderctl directs the work
+ * and owns the files; no request depends on an earlier one.
+ */
+#include "base/mem.h"
+#include "cluster/directory/migration.h"
+#include "server/admin/admin_call.h"
+#include "server/backup/mail_query.h"
+#include "server/backup/records.h"
+
+/* ---- backup.info ---- */
+
+static void add_setting(json_t *result, const char *key, struct store_txn *txn,
+			const char *name)
+{
+	struct slice value;
+
+	if (directory_setting_find(txn, slice_str(name), &value))
+		field_set_text(result, key, value);
+}
+
+static void info_read(struct admin_call *call)
+{
+	struct directory_walk walk;
+	struct directory_user user;
+	struct store_txn *txn;
+	json_t *result;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	result = json_pack("{s:s, s:b, s:b, s:o}", "cluster",
+			   call->node->identity.cluster, "has_users",
+			   directory_user_next(&walk, &user), "can_restore",
+			   node_feature_level(call->node) >= BACKUP_LEVEL,
+			   "kinds", record_kinds());
+	directory_walk_end(&walk);
+	add_setting(result, "origin", txn, BACKUP_SETTING_ORIGIN);
+	add_setting(result, "restoring", txn, BACKUP_SETTING_RESTORING);
+	store_end(&txn);
+	admin_ok(call, result);
+}
+
+void admin_backup_info(struct admin_call *call)
+{
+	admin_read_index(call, 0, info_read);
+}
+
+/* ---- backup.done ---- */
+
+static void done_recorded(struct admin_call *call)
+{
+	admin_ok(call, NULL);
+}
+
+void admin_backup_done(struct admin_call *call)
+{
+	struct directory_setting_put put = {
+		.name = SLICE_LIT(BACKUP_SETTING_LAST),
+	};
+	struct buf time = { 0 };
+	enum err err;
+
+	buf_add_u64(&time, field_number(call->args, "time"));
+	put.value = buf_slice(&time);
+	err = directory_setting_put_encode(&put, admin_body(call));
+	buf_fini(&time);
+	admin_propose(call, 0, DIRECTORY_SETTING_PUT, err,
+		      "record the time of the backup", done_recorded);
+}
+
+/* ---- backup.read ---- */
+
+static void read_fini(struct admin_call *call)
+{
+	struct mail_query *query = call->state;
+
+	buf_fini(&query->answer);
+	mem_free(query);
+}
+
+static void read_answered(struct mail_query *query)
+{
+	struct admin_call *call = query->owner;
+
+	if (query->err == ERR_VERSION)
+		admin_fail(call, query->err,
+			   "this node has no replica of group %u; upgrade all "
+			   "nodes, or use a node that has every group",
+			   query->group);
+	else if (query->err)
+		admin_fail(call, query->err,
+			   "cannot read group %u: %s; see `murderctl status`",
+			   query->group, err_text(query->err));
+	else
+		admin_ok_data(call, &query->answer);
+}
+
+static void read_group(struct admin_call *call, uint32_t group)
+{
+	struct mail_query *query = mem_zalloc(1, sizeof(*query));
+
+	query->node = call->node;
+	query->home = io_loop_executor(call->node->main);
+	query->owner = call;
+	query->group = group;
+	query->request = call->args;
+	call->state = query;
+	call->fini = read_fini;
+	mail_query_start(query, read_answered);
+}
+
+/* An outdated directory leads to ERR_MOVED, and murderctl asks again. */
+void admin_backup_read(struct admin_call *call)
+{
+	uint64_t id = field_number(call->args, "mailbox");
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+	enum err err;
+
+	if (id == 0) {
+		read_group(call, (uint32_t)field_number(call->args, "group"));
+		return;
+	}
+	if (!admin_read(call, 0, &txn))
+		return;
+	err = directory_mailbox_find_id(txn, id, &mailbox) ? ERR_NONE
+							   : ERR_GONE;
+	if (store_txn_error(txn))
+		err = store_txn_error(txn);
+	store_end(&txn);
+	if (err)
+		admin_fail(call, err, "%s", err_text(err));
+	else
+		read_group(call, mailbox.group);
+}
+
+/* ---- restore.look ---- */
+
+static json_t *describe(struct store_txn *txn, const json_t *args)
+{
+	struct slice name = slice_str(field_string(args, "name"));
+	uint32_t value = (uint32_t)field_number(args, "uidvalidity");
+	struct directory_mailbox mailbox;
+	struct directory_user user;
+	json_t *result = json_object();
+
+	if (directory_user_find(txn, slice_str(field_string(args, "user")),
+				&user))
+		json_object_set_new(result, "has_user", json_true());
+	if (directory_uidvalidity_was_used(txn, name, value, 0))
+		json_object_set_new(result, "value_used", json_true());
+	if (!directory_mailbox_find(txn, name, &mailbox))
+		return result;
+	json_object_set_new(result, "served",
+			    json_boolean(directory_is_served(&mailbox)));
+	json_object_set_new(result, "foreign",
+			    json_boolean(mailbox.group == 0));
+	field_set_number(result, "id", mailbox.id);
+	field_set_number(result, "uidvalidity", mailbox.uidvalidity);
+	return result;
+}
+
+static void look(struct admin_call *call)
+{
+	struct store_txn *txn;
+	json_t *result;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	result = describe(txn, call->args);
+	store_end(&txn);
+	admin_ok(call, result);
+}
+
+void admin_restore_look(struct admin_call *call)
+{
+	admin_read_index(call, 0, look);
+}

@@ -1,0 +1,18 @@
+# The daemon's part of backup, restore and export.
+
+src_server_libserver_a_SOURCES += \
+	src/server/backup/admin_backup.c \
+	src/server/backup/catalog.c \
+	src/server/backup/fields.c \
+	src/server/backup/fields.h \
+	src/server/backup/mail_query.c \
+	src/server/backup/mail_query.h \
+	src/server/backup/mail_read.c \
+	src/server/backup/mail_read.h \
+	src/server/backup/records.c \
+	src/server/backup/records.h \
+	src/server/backup/records_mailbox.c \
+	src/server/backup/records_roster.c \
+	src/server/backup/records_user.c \
+	src/server/backup/restore_mail.c \
+	src/server/backup/restore_records.c

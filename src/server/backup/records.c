@@ -1,0 +1,159 @@
+/*
+ * The table of record kinds, and the records of the cluster as a whole.
+ */
+#include "server/backup/records.h"
+
+#include "base/mem.h"
+#include "cluster/directory/roles.h"
+#include "cluster/plan/plan.h"
+
+json_t *record_add(json_t *records, const char *kind, struct slice name)
+{
+	json_t *record = json_pack("{s:s, s:o}", "kind", kind, "name",
+				   field_of_text(name));
+
+	json_array_append_new(records, record);
+	return record;
+}
+
+/* ---- settings ---- */
+
+static void add_settings(struct store_txn *txn, json_t *records)
+{
+	struct directory_walk walk;
+	struct slice value;
+	struct slice name;
+
+	directory_setting_walk(&walk, txn);
+	while (directory_setting_next(&walk, &name, &value))
+		if (!slice_has_prefix(name, SLICE_LIT("backup.")))
+			field_set_text(record_add(records, "setting", name),
+				       "value", value);
+	directory_walk_end(&walk);
+}
+
+/* The new cluster has nodes and groups of its own. */
+static bool describes_layout(struct slice name)
+{
+	static const char *const names[] = {
+		PLAN_SETTING_GROUPS, PLAN_SETTING_WANTED, PLAN_SETTING_ZONES,
+		PLAN_SETTING_WEIGHT, ROLES_SETTING,
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (slice_eq(name, slice_str(names[i])))
+			return true;
+	return false;
+}
+
+static enum err plan_setting(struct record_step *step)
+{
+	struct directory_setting_put put = { record_text(step, "name"),
+					     record_text(step, "value") };
+	struct slice now = SLICE_NONE;
+
+	if ((directory_setting_find(step->txn, put.name, &now) &&
+	     !step->overwrite) ||
+	    slice_eq(now, put.value) || describes_layout(put.name))
+		return ERR_END;
+	return RECORD_PROPOSE(step, SETTING_PUT, setting_put, &put);
+}
+
+/* ---- backends ---- */
+
+static void add_backends(struct store_txn *txn, json_t *records)
+{
+	struct directory_backend backend;
+	struct directory_walk walk;
+
+	directory_backend_walk(&walk, txn);
+	while (directory_backend_next(&walk, &backend)) {
+		json_t *record = record_add(records, "backend", backend.name);
+
+		field_set_text(record, "imap", backend.imap);
+		field_set_text(record, "lmtp", backend.lmtp);
+		field_set_number(record, "tls", backend.tls);
+		field_set_number(record, "lmtp_tls", backend.lmtp_tls);
+		field_set_text(record, "ca", backend.ca);
+		field_set_text(record, "user", backend.user);
+		field_set_text(record, "password", backend.password);
+		json_object_set_new(record, "default",
+				    json_boolean(backend.is_default));
+	}
+	directory_walk_end(&walk);
+}
+
+static enum directory_backend_tls tls_of(const json_t *record, const char *key)
+{
+	uint64_t number = field_number(record, key);
+
+	if (number == DIRECTORY_BACKEND_TLS_NONE)
+		return DIRECTORY_BACKEND_TLS_NONE;
+	return number == DIRECTORY_BACKEND_TLS_IMPLICIT
+		       ? DIRECTORY_BACKEND_TLS_IMPLICIT
+		       : DIRECTORY_BACKEND_TLS_STARTTLS;
+}
+
+static enum err plan_backend(struct record_step *step)
+{
+	struct directory_backend other;
+	struct directory_backend_put put = { {
+		.name = record_text(step, "name"),
+		.imap = record_text(step, "imap"),
+		.lmtp = record_text(step, "lmtp"),
+		.tls = tls_of(step->record, "tls"),
+		.lmtp_tls = tls_of(step->record, "lmtp_tls"),
+		.ca = record_text(step, "ca"),
+		.user = record_text(step, "user"),
+		.password = record_text(step, "password"),
+		.is_default = field_flag(step->record, "default") &&
+			      !directory_backend_default(step->txn, &other),
+	} };
+
+	if (directory_backend_find(step->txn, put.backend.name, &other))
+		return ERR_END;
+	return RECORD_PROPOSE(step, BACKEND_PUT, backend_put, &put);
+}
+
+void records_of_cluster(struct store_txn *txn, json_t *records)
+{
+	add_settings(txn, records);
+	add_backends(txn, records);
+	records_of_domains(txn, records);
+}
+
+/* ---- the table ---- */
+
+static const struct {
+	const char *kind;
+	record_plan *plan;
+} kinds[] = {
+	{ "setting", plan_setting },
+	{ "backend", plan_backend },
+	{ "domain", record_plan_domain },
+	{ "user", record_plan_user },
+	{ "memberships", record_plan_memberships },
+	{ "login", record_plan_login },
+	{ "grant", record_plan_grant },
+	{ "subscription", record_plan_subscription },
+	{ "mailbox", record_plan_mailbox },
+	{ "quarantine", record_plan_quarantine },
+	{ "foreign", record_plan_foreign },
+};
+
+record_plan *record_plan_of(const char *kind)
+{
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		if (strcmp(kinds[i].kind, kind) == 0)
+			return kinds[i].plan;
+	return NULL;
+}
+
+json_t *record_kinds(void)
+{
+	json_t *names = json_array();
+
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		json_array_append_new(names, json_string(kinds[i].kind));
+	return names;
+}

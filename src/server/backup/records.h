@@ -1,0 +1,94 @@
+/*
+ * The directory's contents as a backup's records, and back
+ * (docs/design/backup.md).
+ *
+ * A record is a JSON object with a "kind". To add a kind, write a function that
+ * makes its records, call it from catalog.c or records_of_user, write a plan
+ * that restores one, and add a row to the table in records.c.
+ */
+#ifndef SERVER_BACKUP_RECORDS_H
+#define SERVER_BACKUP_RECORDS_H
+
+#include "cluster/directory/directory_command.h"
+#include "server/backup/fields.h"
+
+/* The restore of one record. */
+struct record_step {
+	struct store_txn *txn; /* of the directory as it is now */
+	const json_t *records; /* of the request */
+	size_t at;
+	const json_t *record; /* records[at] */
+	struct arena *arena;
+	unsigned done; /* commands so far */
+	/* Change what exists. A plan sets it when it creates the object. */
+	bool overwrite;
+
+	/* The next command */
+	uint16_t kind;
+	struct buf *body;
+};
+
+/*
+ * Compares the record with the directory and encodes the next command that is
+ * needed. ERR_END: none is. A plan can therefore be repeated from any point.
+ */
+typedef enum err record_plan(struct record_step *step);
+
+/* Returns from a plan with this command. */
+#define RECORD_PROPOSE(step, NAME, name, command) \
+	((step)->kind = DIRECTORY_##NAME,         \
+	 directory_##name##_encode((command), (step)->body))
+
+static inline struct slice record_text(struct record_step *step,
+				       const char *key)
+{
+	return field_text(step->record, key, step->arena);
+}
+
+/* ---- records.c ---- */
+
+/* Appends a record with a kind and a name to `records`, and lends it. */
+json_t *record_add(json_t *records, const char *kind, struct slice name);
+
+/* NULL: this release does not know the kind. */
+record_plan *record_plan_of(const char *kind);
+
+/* The names of the kinds that it knows. */
+json_t *record_kinds(void);
+
+/* Settings, backends and whatever else must exist before users. */
+void records_of_cluster(struct store_txn *txn, json_t *records);
+
+/* ---- records_user.c ---- */
+
+/* The "user" record, and then all others that belong to the user. */
+void records_of_user(struct store_txn *txn, const struct directory_user *user,
+		     json_t *records);
+
+record_plan record_plan_user;
+record_plan record_plan_grant;
+record_plan record_plan_subscription;
+
+/* ---- records_roster.c ---- */
+
+void records_of_domains(struct store_txn *txn, json_t *records);
+void records_of_memberships(struct store_txn *txn, struct slice user,
+			    json_t *records);
+void record_of_login(struct store_txn *txn, const struct directory_user *user,
+		     json_t *records);
+
+record_plan record_plan_domain;
+record_plan record_plan_memberships;
+record_plan record_plan_login;
+
+/* ---- records_mailbox.c ---- */
+
+/* Of a local or a foreign mailbox; lends the record. */
+json_t *record_of_mailbox(const struct directory_mailbox *mailbox,
+			  json_t *records);
+
+record_plan record_plan_mailbox;
+record_plan record_plan_quarantine;
+record_plan record_plan_foreign;
+
+#endif

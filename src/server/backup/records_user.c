@@ -1,0 +1,186 @@
+/*
+ * The records of a user: the account, its MUPDATE grant and its subscriptions.
+ */
+#include "server/backup/records.h"
+
+/* ---- the account ---- */
+
+static json_t *keys_json(const struct directory_keys *keys, bool learned)
+{
+	return json_pack("{s:I, s:o, s:o, s:o, s:b}", "iterations",
+			 (json_int_t)keys->iterations, "salt",
+			 field_of_text(keys->salt), "stored_key",
+			 field_of_text(keys->stored_key), "server_key",
+			 field_of_text(keys->server_key), "learned", learned);
+}
+
+static struct directory_keys keys_of(struct record_step *step)
+{
+	const json_t *keys = json_object_get(step->record, "scram");
+
+	return (struct directory_keys){
+		.iterations = (uint32_t)field_number(keys, "iterations"),
+		.salt = field_text(keys, "salt", step->arena),
+		.stored_key = field_text(keys, "stored_key", step->arena),
+		.server_key = field_text(keys, "server_key", step->arena),
+	};
+}
+
+static bool has_local_inbox(struct store_txn *txn, struct slice user)
+{
+	struct directory_mailbox mailbox;
+	struct buf inbox = { 0 };
+	bool found;
+
+	names_add_inbox(user, &inbox);
+	found = directory_mailbox_find(txn, buf_slice(&inbox), &mailbox) &&
+		mailbox.group != 0;
+	buf_fini(&inbox);
+	return found;
+}
+
+static void add_account(struct store_txn *txn,
+			const struct directory_user *user, json_t *records)
+{
+	json_t *record = record_add(records, "user", user->name);
+	struct directory_account account;
+
+	directory_account_get(txn, user->name, &account);
+	json_object_set_new(record, "enabled", json_boolean(user->enabled));
+	json_object_set_new(record, "inbox",
+			    json_boolean(has_local_inbox(txn, user->name)));
+	if (user->keys.iterations > 0)
+		json_object_set_new(
+			record, "scram",
+			keys_json(&user->keys,
+				  account.learned == user->keys.version));
+	field_set_number(record, "quota_bytes", user->quota_octets);
+	field_set_number(record, "quota_messages", user->quota_messages);
+	field_set_text(record, "backend", account.backend);
+	json_object_set_new(record, "proxy", json_boolean(account.proxy));
+	json_object_set_new(record, "admin", json_boolean(account.admin));
+}
+
+/* Keys learned from a backend are set by a command that marks them so. */
+static bool keys_were_learned(const struct record_step *step)
+{
+	return field_flag(json_object_get(step->record, "scram"), "learned");
+}
+
+static enum err plan_user_add(struct record_step *step)
+{
+	struct directory_user_add add = {
+		.name = record_text(step, "name"),
+		.enabled = field_flag(step->record, "enabled"),
+		.quota_octets = field_number(step->record, "quota_bytes"),
+		.quota_messages = field_number(step->record, "quota_messages"),
+	};
+
+	if (!keys_were_learned(step))
+		add.keys = keys_of(step);
+	step->overwrite = true;
+	step->kind = field_flag(step->record, "inbox") ? DIRECTORY_USER_ADD
+						       : DIRECTORY_LOGIN_ADD;
+	return directory_user_add_encode(&add, step->body);
+}
+
+/* A user's present password always stays. */
+enum err record_plan_user(struct record_step *step)
+{
+	struct directory_account_set set = {
+		.fields = DIRECTORY_ACCOUNT_BACKEND | DIRECTORY_ACCOUNT_PROXY |
+			  DIRECTORY_ACCOUNT_ADMIN | DIRECTORY_ACCOUNT_HIDE,
+		.account = { .user = record_text(step, "name"),
+			     .backend = record_text(step, "backend"),
+			     .proxy = field_flag(step->record, "proxy"),
+			     .admin = field_flag(step->record, "admin") },
+	};
+	struct directory_account now;
+	struct directory_user user;
+
+	if (!directory_user_find(step->txn, set.account.user, &user))
+		return plan_user_add(step);
+	if (!step->overwrite)
+		return ERR_END;
+	directory_account_get(step->txn, user.name, &now);
+	if (!slice_eq_nocase(now.backend, set.account.backend) ||
+	    now.proxy != set.account.proxy || now.admin != set.account.admin)
+		return RECORD_PROPOSE(step, ACCOUNT_SET, account_set, &set);
+	if (user.keys.version != 0 || !keys_were_learned(step))
+		return ERR_END;
+	set.fields = DIRECTORY_ACCOUNT_LEARN;
+	set.keys = keys_of(step);
+	return RECORD_PROPOSE(step, ACCOUNT_SET, account_set, &set);
+}
+
+/* ---- the grant ---- */
+
+static void add_grant(struct store_txn *txn, struct slice user, json_t *records)
+{
+	struct directory_grant grant;
+	json_t *record;
+
+	if (!directory_grant_find(txn, user, &grant))
+		return;
+	record = record_add(records, "grant", user);
+	field_set_text(record, "servers", grant.servers);
+	json_object_set_new(record, "authoritative",
+			    json_boolean(grant.authoritative));
+}
+
+enum err record_plan_grant(struct record_step *step)
+{
+	struct directory_grant_put put = { {
+		.user = record_text(step, "name"),
+		.servers = record_text(step, "servers"),
+		.authoritative = field_flag(step->record, "authoritative"),
+	} };
+	struct directory_grant now;
+
+	if (!step->overwrite ||
+	    directory_grant_find(step->txn, put.grant.user, &now))
+		return ERR_END;
+	return RECORD_PROPOSE(step, GRANT_PUT, grant_put, &put);
+}
+
+/* ---- subscriptions ---- */
+
+static void add_subscriptions(struct store_txn *txn,
+			      const struct directory_user *user,
+			      json_t *records)
+{
+	struct directory_walk walk;
+	struct slice name;
+
+	directory_subscription_walk(&walk, txn, user->id, SLICE_NONE);
+	while (directory_subscription_next(&walk, &name))
+		field_set_text(record_add(records, "subscription", name),
+			       "user", user->name);
+	directory_walk_end(&walk);
+}
+
+enum err record_plan_subscription(struct record_step *step)
+{
+	struct directory_subscribe subscribe = {
+		.user = record_text(step, "user"),
+		.name = record_text(step, "name"),
+		.subscribed = true,
+	};
+	struct directory_user user;
+
+	if (!step->overwrite || names_check_foreign(subscribe.name) ||
+	    !directory_user_find(step->txn, subscribe.user, &user) ||
+	    directory_is_subscribed(step->txn, user.id, subscribe.name))
+		return ERR_END;
+	return RECORD_PROPOSE(step, SUBSCRIBE, subscribe, &subscribe);
+}
+
+void records_of_user(struct store_txn *txn, const struct directory_user *user,
+		     json_t *records)
+{
+	add_account(txn, user, records);
+	records_of_memberships(txn, user->name, records);
+	record_of_login(txn, user, records);
+	add_grant(txn, user->name, records);
+	add_subscriptions(txn, user, records);
+}

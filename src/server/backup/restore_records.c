@@ -1,0 +1,102 @@
+/*
+ * restore.records: proposes what the plan of each record asks for (records.h).
+ *
+ *   {"records":[...], "overwrite":bool}
+ */
+#include "base/mem.h"
+#include "server/admin/admin_call.h"
+#include "server/backup/mail_query.h"
+#include "server/backup/records.h"
+
+/* Commands for one record; the longest ACL needs fewer. */
+#define STEPS_MAX 5000
+
+#define WHAT_MAX (NAMES_MAILBOX_MAX + 64)
+
+struct restoring {
+	struct record_step step;
+	struct arena arena;
+	char what[WHAT_MAX]; /* for the text of a failure */
+};
+
+static void fini(struct admin_call *call)
+{
+	struct restoring *restoring = call->state;
+
+	arena_fini(&restoring->arena);
+	mem_free(restoring);
+}
+
+static void go_to(struct admin_call *call, size_t at)
+{
+	struct restoring *restoring = call->state;
+	const json_t *records = json_object_get(call->args, "records");
+
+	arena_clear(&restoring->arena);
+	restoring->step = (struct record_step){
+		.txn = restoring->step.txn,
+		.records = records,
+		.at = at,
+		.record = json_array_get(records, at),
+		.arena = &restoring->arena,
+		.overwrite = field_flag(call->args, "overwrite"),
+	};
+}
+
+/* ERR_END: all records are restored. */
+static enum err plan_next(struct admin_call *call, struct record_step *step)
+{
+	for (; step->record; go_to(call, step->at + 1)) {
+		record_plan *plan =
+			record_plan_of(field_string(step->record, "kind"));
+		enum err err;
+
+		if (!plan)
+			return ERR_VERSION;
+		if (step->done == STEPS_MAX)
+			return ERR_LIMIT;
+		step->body = admin_body(call);
+		err = plan(step);
+		if (err != ERR_END)
+			return err;
+	}
+	return ERR_END;
+}
+
+static void advance(struct admin_call *call)
+{
+	struct restoring *restoring = call->state;
+	struct record_step *step = &restoring->step;
+	enum err err;
+
+	if (!admin_read(call, 0, &step->txn))
+		return;
+	err = plan_next(call, step);
+	if (store_txn_error(step->txn))
+		err = store_txn_error(step->txn);
+	store_end(&step->txn);
+	if (err == ERR_END) {
+		admin_ok(call, NULL);
+		return;
+	}
+	step->done++;
+	(void)snprintf(restoring->what, sizeof(restoring->what),
+		       "cannot restore the %s \"%s\"",
+		       field_string(step->record, "kind"),
+		       field_string(step->record, "name"));
+	admin_propose(call, 0, step->kind, err, restoring->what, advance);
+}
+
+void admin_restore_records(struct admin_call *call)
+{
+	if (node_feature_level(call->node) < BACKUP_LEVEL) {
+		admin_fail(
+			call, ERR_VERSION,
+			"some nodes run an older release: upgrade them first");
+		return;
+	}
+	call->state = mem_zalloc(1, sizeof(struct restoring));
+	call->fini = fini;
+	go_to(call, 0);
+	admin_read_index(call, 0, advance);
+}

@@ -1,0 +1,61 @@
+/*
+ * Any bytes as a pack's index, a page and a list of rows. What is accepted can
+ * be encoded and decoded again.
+ */
+#include "base/mem.h"
+#include "base/pack.h"
+#include "base/panic.h"
+#include "cmd/backup/pack_index.h"
+#include "cmd/backup/pages.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* The encoder makes the checksum, so that the checks behind it are reached. */
+static void try_index(struct slice bytes)
+{
+	struct unpack in = unpack_of(bytes);
+	uint64_t before = unpack_u32(&in);
+	struct pack_index index = { .content = unpack_u32(&in) };
+	struct pack_index again;
+	struct buf out = { 0 };
+
+	MUST(!pack_index_decode(bytes, before, &again) ||
+	     pack_index_size(slice_from(bytes, bytes.len - PACK_FOOTER_SIZE)));
+	index.frames = unpack_raw(&in, (size_t)unpack_u8(&in) % 4 * 4);
+	index.entries = slice_first(in.rest, in.rest.len / PACK_ENTRY_SIZE *
+						     PACK_ENTRY_SIZE);
+	pack_index_encode(&index, &out);
+	if (pack_index_decode(buf_slice(&out), before, &again)) {
+		MUST(slice_eq(again.entries, index.entries));
+		MUST(again.content <= again.frames.len / 4 * PACK_BLOCK);
+	}
+	buf_fini(&out);
+}
+
+static void try_document(const json_t *document)
+{
+	struct rows *rows = mem_zalloc(1, sizeof(*rows));
+	struct page page = { 0 };
+
+	if (page_decode(&page, document))
+		json_decref(page_flags(&page, page_last(&page), 1));
+	if (rows_decode(rows, document)) {
+		json_t *again = rows_encode(rows);
+
+		MUST(rows_decode(rows, again));
+		MUST(rows->count == json_array_size(document));
+		json_decref(again);
+	}
+	page_fini(&page);
+	mem_free(rows);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	json_t *document = field_parse(slice_of(data, size));
+
+	try_index(slice_of(data, size));
+	try_document(document);
+	json_decref(document);
+	return 0;
+}
