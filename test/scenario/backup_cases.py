@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Backup and restore: changes meanwhile, interruptions, damage, mistakes."""
 
+import base64
 import concurrent.futures
 import hashlib
 import json
@@ -75,9 +76,12 @@ def administration(node):
 
 @test
 def accounts_and_settings_come_back():
+    salted = "{SSHA}" + base64.b64encode(hashlib.sha1(
+        (murder.PASSWORD % "old" + "salt").encode()).digest() + b"salt").decode()
     with site.directory() as path, murder.Node() as old, murder.Node() as new:
         site.fill(old)
         old.user("ann@example.org")
+        old.ctl("user", "add", "old", "--hash", stdin=salted + "\n")
         old.cyrus_user("cyrus")
         old.mupdate("cyrus").activate("user.far", "be1!default", "far\tlr\t")
         old.ctl("backend", "add", "be", "--imap", "127.0.0.1:1", "--user",
@@ -95,6 +99,7 @@ def accounts_and_settings_come_back():
         run(new, "restore", path)
         assert administration(new) == administration(old)
         assert site.everything(new) == site.everything(old)
+        new.imap("old").logout()
         new.ctl("mailbox", "restore", "user.jane.Work.2026")
         assert texts(new.imap("jane"), "Work/2026") == [message(11)]
         new.verify()

@@ -23,6 +23,7 @@ static struct directory_keys keys_of(struct record_step *step)
 		.salt = field_text(keys, "salt", step->arena),
 		.stored_key = field_text(keys, "stored_key", step->arena),
 		.server_key = field_text(keys, "server_key", step->arena),
+		.hash = record_text(step, "hash"),
 	};
 }
 
@@ -54,6 +55,8 @@ static void add_account(struct store_txn *txn,
 			record, "scram",
 			keys_json(&user->keys,
 				  account.learned == user->keys.version));
+	if (user->keys.hash.len > 0)
+		field_set_text(record, "hash", user->keys.hash);
 	field_set_number(record, "quota_bytes", user->quota_octets);
 	field_set_number(record, "quota_messages", user->quota_messages);
 	field_set_text(record, "backend", account.backend);
