@@ -195,19 +195,17 @@ static bool quota_resource(struct imap_scan *scan, struct imap_setquota *args)
 bool imap_grammar_setquota(struct imap_scan *scan, struct imap_command *command)
 {
 	struct imap_setquota *args = &command->setquota;
-	bool more;
 
 	if (!imap_scan_sp(scan) || !imap_scan_mailbox(scan, &args->root) ||
 	    !imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
 		return false;
-	for (bool first = true;; first = false) {
-		if (!imap_scan_list_next(scan, first, &more))
-			return false;
-		if (!more)
-			return true;
+	/* cyradm misplaces a space: "(STORAGE 100MESSAGE 5 )". */
+	while (!imap_scan_try(scan, ')')) {
 		if (!quota_resource(scan, args))
 			return false;
+		(void)imap_scan_try(scan, ' ');
 	}
+	return true;
 }
 
 /* ---- LIST (RFC 5258 section 6, RFC 5819, RFC 6154) ---- */

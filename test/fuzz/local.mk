@@ -253,6 +253,11 @@ test_fuzz_fuzz_names_SOURCES = test/fuzz/fuzz_names.c
 test_fuzz_fuzz_names_LDADD = $(CLUSTER_STACK)
 test_fuzz_fuzz_names_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_quota
+test_fuzz_fuzz_quota_SOURCES = test/fuzz/fuzz_quota.c
+test_fuzz_fuzz_quota_LDADD = $(CLUSTER_STACK)
+test_fuzz_fuzz_quota_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_cluster_command
 test_fuzz_fuzz_cluster_command_SOURCES = test/fuzz/fuzz_cluster_command.c
 test_fuzz_fuzz_cluster_command_LDADD = $(CLUSTER_STACK)

@@ -15,7 +15,7 @@ test = murder.Tests()
 @test
 def a_frontend_without_mail_enforces_and_reports_across_a_move():
     with layouts.Site(WITH_FRONTEND, settings=FOLDERS) as site:
-        back, front = site[0], site[1]
+        front, back = site[0], site[1]
         group = front.user("john")
         assert len(front.status()["groups"]) == 1
         imap = front.imap("john")
@@ -37,6 +37,10 @@ def a_frontend_without_mail_enforces_and_reports_across_a_move():
         ok(imap.expunge())
         assert deliver(front, ["john"], 3) == [250]
         back.verify()
+
+        back.stop()
+        status, answer = front.try_ctl("quota", "list")
+        assert status == 1 and answer["users"][0]["bytes"] is None, answer
 
 
 @test

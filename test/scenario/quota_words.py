@@ -9,7 +9,7 @@ FOLDERS = """default_folders = { sent = "Sent"; drafts = "Drafts";
 trash = "Trash"; junk = "Junk"; archive = "Archive"; };
 """
 WITH_FRONTEND = layouts.Layout(
-    "frontend", {"b1": "master,frontend,backend", "f1": "frontend"}, "1")
+    "frontend", {"f1": "master,frontend", "b1": "backend"}, "1")
 
 
 def exchange(imap, command):

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Expunged mail is kept, listed, brought back, and destroyed in time."""
 
+import concurrent.futures
 import re
 import time
 
@@ -138,6 +139,27 @@ def kept_mail_follows_its_mailbox():
 
 
 @test
+def nothing_is_lost_of_first_expunges_during_moves():
+    """Each makes a kept mailbox that the move has not listed yet."""
+    folders = ["F%d" % number for number in range(150)]
+    with murder.Node(settings=keep("1d")) as node:
+        group = node.user("john")
+        imap = node.imap("john")
+        for number, folder in enumerate(folders):
+            ok(imap.create(folder))
+            fill(imap, folder, [number])
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            done = pool.submit(lambda: [expunge(imap, f) for f in folders])
+            while not done.done():
+                group = group % 4 + 1
+                node.ctl("user", "move", "john", str(group))
+            done.result()
+        assert unexpunge(node)["count"] == len(folders)
+        assert usage(node, "john")["messages"] == len(folders)
+        node.verify()
+
+
+@test
 def kept_mail_expires_and_nothing_is_kept_by_default():
     if not murder.has_faults():
         return
@@ -174,7 +196,7 @@ def a_new_replica_gets_kept_mail_and_serves_it_alone():
 @test
 def a_frontend_keeps_mail_and_names_the_nodes_that_have_it():
     with layouts.Site(WITH_FRONTEND, settings=keep("1d")) as site:
-        back, front = site[0], site[1]
+        front, back = site[0], site[1]
         front.user("john")
         imap = front.imap("john")
         fill(imap, "INBOX", [1], flags=r"(\Deleted)")

@@ -260,6 +260,13 @@ struct proposer *remotes_proposer(struct remotes *remotes, uint32_t group)
 	return found ? remote_proposer(found->remote) : NULL;
 }
 
+struct remote *remotes_group(struct remotes *remotes, uint32_t group)
+{
+	struct remote_group *found = find(remotes, group);
+
+	return found ? found->remote : NULL;
+}
+
 struct proposer *remotes_proposer_at(struct remotes *remotes, unsigned n)
 {
 	if (n >= atomic_load(&remotes->count))

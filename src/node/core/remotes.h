@@ -14,6 +14,7 @@
 
 struct node;
 struct proposer;
+struct remote;
 struct remotes;
 
 /* Looks at the directory when it is woken. */
@@ -46,6 +47,9 @@ void remotes_free(struct remotes **remotesp);
 
 /* Any thread; valid until the node ends. NULL: the group is not known here. */
 struct proposer *remotes_proposer(struct remotes *remotes, uint32_t group);
+
+/* The same for the group itself, as reached through its leader. */
+struct remote *remotes_group(struct remotes *remotes, uint32_t group);
 
 /* Any thread: the n-th of all proposers; NULL after the last. */
 struct proposer *remotes_proposer_at(struct remotes *remotes, unsigned n);

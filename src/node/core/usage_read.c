@@ -4,6 +4,8 @@
 #include "node/core/usage_read.h"
 
 #include "base/panic.h"
+#include "node/core/remotes.h"
+#include "raft/replica/remote.h"
 
 static void finish(struct usage_read *read, enum err err)
 {
@@ -46,15 +48,21 @@ static void read_result(struct proposal *proposal)
 	finish(read, err);
 }
 
-static void propose(struct usage_read *read, struct proposer *proposer)
+/* A proposal waits as long as its group is down, but a read index times out. */
+static void propose_if_available(struct read_index *index)
 {
+	struct usage_read *read = index->owner;
 	struct mailgroup_read_usage command = { read->roots, read->count };
+	struct proposer *proposer = node_proposer(read->node, read->group);
 	enum err err;
 
+	if (index->err || !proposer) {
+		finish(read, ERR_UNAVAILABLE);
+		return;
+	}
 	proposal_init(&read->proposal, read->home, read);
 	read->proposal.kind = MAILGROUP_USAGE;
 	read->proposal.version = MAILGROUP_COMMAND_VERSION;
-	read->proposal.deadline_ms = REPLICA_READ_MS;
 	err = mailgroup_read_usage_encode(&command, &read->proposal.body);
 	MUST(!err);
 	proposer_propose(proposer, &read->proposal, read_result);
@@ -63,19 +71,18 @@ static void propose(struct usage_read *read, struct proposer *proposer)
 void usage_read_start(struct usage_read *read, usage_read_done *done)
 {
 	struct replica *replica = node_replica(read->node, read->group);
-	struct proposer *proposer = node_proposer(read->node, read->group);
+	struct remotes *remotes = atomic_load(&read->node->remotes);
+	struct remote *remote =
+		remotes ? remotes_group(remotes, read->group) : NULL;
 
 	MUST(read->count <= MAILGROUP_USAGE_ROOTS_MAX);
 	read->done = done;
-	if (replica && replica_is_whole(replica)) {
-		read->read = (struct read_index){ .home = read->home,
-						  .owner = read };
+	read->read = (struct read_index){ .home = read->home, .owner = read };
+	if (replica && replica_is_whole(replica))
 		replica_read_index(replica, &read->read, read_replica);
-	} else if (proposer &&
-		   node_feature_level(read->node) >=
-			   mailgroup_command_level(MAILGROUP_USAGE)) {
-		propose(read, proposer);
-	} else {
+	else if (remote && node_feature_level(read->node) >=
+				   mailgroup_command_level(MAILGROUP_USAGE))
+		remote_read_index(remote, &read->read, propose_if_available);
+	else
 		task_post(read->home, &read->task, finish_unavailable);
-	}
 }

@@ -27,6 +27,9 @@ Test(session_quota, set_and_get)
 	"S: A5 OK GETQUOTAROOT completed\n"
 	"C: A6 SETQUOTA INBOX (STORAGE 1 MAILBOX 5)\n"
 	"S: A6 NO [CANNOT] only STORAGE and MESSAGE can be limited\n"
+	"C: B1 SETQUOTA INBOX (STORAGE 100MESSAGE 5 )\n"
+	"S: * QUOTA INBOX (STORAGE 2 100 MESSAGE 3 5)\n"
+	"S: B1 OK SETQUOTA completed\n"
 	"C: A7 SETQUOTA INBOX ()\n"
 	"S: * QUOTA INBOX ()\n"
 	"S: A7 OK SETQUOTA completed\n");

@@ -369,6 +369,24 @@ Test(channel, status_brings_counts)
 	converse(status_talk);
 }
 
+static void quota_talk(struct pair *pair)
+{
+	struct imap_ask_quota quota = { .ask.kind = IMAP_ASK_QUOTA,
+					.root_id = 77 };
+
+	ask(pair, &quota.ask);
+	cr_assert_eq(pair->asked.ask.quota.root_id, 77);
+	pair->asked.ask.quota.usage = (struct imap_quota){ UINT64_MAX, 3 };
+	answer(pair, &quota.ask);
+	cr_assert_eq(quota.usage.bytes, UINT64_MAX);
+	cr_assert_eq(quota.usage.messages, 3);
+}
+
+Test(channel, quota_brings_the_usage_of_a_root)
+{
+	converse(quota_talk);
+}
+
 static void structure_talk(struct pair *pair)
 {
 	struct imap_ask_structure structure = { .ask.kind = IMAP_ASK_STRUCTURE,
