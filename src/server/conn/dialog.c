@@ -84,6 +84,21 @@ static bool may_read(const struct dialog *dialog)
 	       dialog->core->wants_input(dialog->session);
 }
 
+/*
+ * Postfix reconnects only if a write fails. A stream that lingers would take
+ * the login of its next client, and drop it.
+ */
+static void close_stream(struct dialog *dialog)
+{
+	struct io_stream *stream = dialog->head.stream;
+
+	dialog->closing = true;
+	if (dialog->core->is_lookup && io_stream_queued(stream) == 0)
+		io_stream_abort(stream, ERR_CLOSED);
+	else
+		io_stream_close(stream);
+}
+
 void dialog_settle(struct dialog *dialog)
 {
 	const struct dialog_core *core = dialog->core;
@@ -99,10 +114,8 @@ void dialog_settle(struct dialog *dialog)
 	if (core->memory && !core->busy(dialog->session))
 		dialog_limits_memory(dialog);
 	if (core->closing(dialog->session) && !dialog->closing &&
-	    !core->output(dialog->session)->len) {
-		dialog->closing = true;
-		io_stream_close(dialog->head.stream);
-	}
+	    !core->output(dialog->session)->len)
+		close_stream(dialog);
 	if (dialog->paused && may_read(dialog)) {
 		dialog->paused = false;
 		io_stream_resume(dialog->head.stream);

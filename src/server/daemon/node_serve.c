@@ -70,6 +70,12 @@ static const struct protocol protocols[] = {
 		.accept_tls = mta_auth_accept_tls,
 	},
 	{
+		.name = "socketmap",
+		.setting = offsetof(struct settings, socketmap),
+		.accept = mta_socketmap_accept,
+		.accept_tls = mta_socketmap_accept_tls,
+	},
+	{
 		.name = "mupdate",
 		.setting = offsetof(struct settings, mupdate),
 		.accept = mupdate_service_accept,

@@ -1,0 +1,123 @@
+/*
+ * The values of the socketmap tables (maps.h).
+ */
+#include "server/mta/maps.h"
+
+#include "server/recipient/recipient.h"
+
+#define NO_OWNER "*"
+
+/* Postfix takes it for one item of a list. */
+static bool is_plain(struct slice text)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if (text.data[i] <= ' ' ||
+		    strchr("<>\"\\,;()[]:{}", text.data[i]))
+			return false;
+	return text.len > 0;
+}
+
+static void add_item(struct slice item, struct buf *value)
+{
+	if (value->len > 0)
+		buf_add_str(value, ", ");
+	buf_add_slice(value, item);
+}
+
+bool maps_is_address(struct slice key)
+{
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(key, &local, &domain);
+	return local.len > 0 && local.data[0] != '"' && is_plain(domain);
+}
+
+bool maps_is_own_address(const struct settings *settings, struct store_txn *txn,
+			 struct slice key)
+{
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(key, &local, &domain);
+	return maps_is_address(key) &&
+	       recipient_domain_exists(settings, txn, domain);
+}
+
+void maps_add_users(struct slice users, struct buf *value)
+{
+	while (users.len > 0) {
+		struct slice name = slice_cut(&users, 0);
+
+		if (is_plain(name))
+			add_item(name, value);
+	}
+	if (value->len == 0)
+		buf_add_str(value, NO_OWNER);
+}
+
+/* A backend's user may log in with the domain or without it. */
+void maps_add_route(const struct settings *settings, struct store_txn *txn,
+		    const struct forward_route *route, struct slice address,
+		    struct buf *value)
+{
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(address, &local, &domain);
+	for (size_t i = 0; i < FORWARD_OWNERS_MAX && !route->shared; i++) {
+		struct slice name = route->owners[i];
+
+		if (is_plain(name) &&
+		    (slice_find(name, '@') < name.len ||
+		     recipient_accepts_domain(settings, txn, domain)))
+			add_item(name, value);
+	}
+	if (value->len == 0)
+		buf_add_str(value, NO_OWNER);
+}
+
+/* Adds `name` or `name@domain`, if mail to that reaches the user. */
+static bool add_address(const struct settings *settings, struct store_txn *txn,
+			struct slice name, struct slice domain,
+			struct buf *value)
+{
+	struct buf address = { 0 };
+	struct recipient found;
+	bool ok;
+
+	buf_add_slice(&address, name);
+	if (slice_find(name, '@') == name.len)
+		buf_printf(&address, "@%.*s", SLICE_FMT(domain));
+	ok = is_plain(buf_slice(&address)) &&
+	     maps_is_own_address(settings, txn, buf_slice(&address)) &&
+	     recipient_find(settings, txn, buf_slice(&address), &found) &&
+	     found.alias.len == 0 && slice_eq(found.user.name, name);
+	if (ok && found.user.enabled)
+		add_item(buf_slice(&address), value);
+	buf_fini(&address);
+	return ok;
+}
+
+bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
+		     struct slice address, struct buf *value)
+{
+	struct directory_walk walk;
+	struct roster_entry member;
+	struct recipient alias;
+	struct slice local;
+	struct slice domain;
+	bool ok = true;
+
+	/* Postfix asks again without the detail, and passes that on. */
+	if (!maps_is_own_address(settings, txn, address) ||
+	    !recipient_find(settings, txn, address, &alias) ||
+	    alias.alias.len == 0 || alias.detail.len > 0)
+		return false;
+	names_split_user(address, &local, &domain);
+	roster_walk_members(&walk, txn, ROSTER_ALIAS, alias.alias);
+	while (ok && roster_next(&walk, &member))
+		ok = add_address(settings, txn, member.user, domain, value);
+	directory_walk_end(&walk);
+	return ok && value->len > 0;
+}
