@@ -51,10 +51,10 @@ settings and advertised message size.
 
 These settings need a restart, and a reload names those that differ: *data*,
 *admin_socket*, *user*, *hostname*, *cluster_address*, *default_domain*,
-*mail_groups*, *nginx.imap_address*, *proxy.trusted_networks*, *proxy.timeout*,
-*tls.client_ca*, the sections *listen*, *namespace* and *threads*, the section
-*master* except *tls* and *imap_port*, and the section *store* except
-*keep_deleted* and *import_rate*.
+*mail_groups*, *nginx.imap_address*, *pam.threads*, *proxy.trusted_networks*,
+*proxy.timeout*, *tls.client_ca*, the sections *listen*, *namespace* and
+*threads*, the section *master* except *tls* and *imap_port*, and the section
+*store* except *keep_deleted*, *keep_expunged* and *import_rate*.
 
 If the file has an error, or a changed setting names a file that cannot be used,
 no setting changes. Certificates and other files that the running settings name

@@ -65,7 +65,7 @@ def skip(reason):
     sys.exit()
 
 
-def enter(packages):
+def enter(packages, npm=True):
     """Runs this program again in its namespaces; returns only there."""
     if TOP in os.environ:
         interop.run("sh", "-ec", PRIVATE, "sh", os.environ[TOP])
@@ -81,7 +81,8 @@ def enter(packages):
                         *packages)
         except (AssertionError, subprocess.TimeoutExpired):
             skip("apt-get cannot download " + packages[0])
-        if not sys.argv[1:] or any("imapflow" in word for word in sys.argv):
+        if npm and (not sys.argv[1:]
+                    or any("imapflow" in word for word in sys.argv)):
             fill_npm_cache(top)
         sys.exit(subprocess.run([*UNSHARE, sys.executable, *sys.argv],
                                 env={**os.environ, TOP: top},

@@ -285,11 +285,10 @@ def main() -> None:
                       or slapd_server.missing()):
             balancer.skip(reason)
         packages = ["haproxy", "exim4-daemon-heavy"]
-        for package in packages:  # it grows
-            packages += balancer.dependencies(
-                package, "lib(?:lua|opentracing|jemalloc|mariadb|spf|pq|"
-                "gnutls-dane|unbound|event-|idn1|perl5)")
-    balancer.enter(packages)
+        packages += re.findall(r"^Inst (lib\S+)", interop.run(
+            "apt-get", "--simulate", "--no-install-recommends", "install",
+            *packages).decode(), re.M)
+    balancer.enter(packages, npm=False)
     postfix_server.add_accounts(Path("/etc"))
     interop.run("sh", "-c", "id Debian-exim || useradd --system Debian-exim")
     interop.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",

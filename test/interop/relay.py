@@ -339,6 +339,22 @@ def sessions_end_when_the_user_lives_elsewhere():
         assert b"BYE [UNAVAILABLE] the mailbox has moved" in jane.rest()
 
 
+@test
+def relayed_sessions_are_listed_and_kicked():
+    with site("jane", "john") as (node, old):
+        jane, john = Talk(node.imap_port, "jane"), Talk(node.imap_port, "john")
+        jane.ok("SELECT INBOX")
+        jane.send("i IDLE\r\n")
+        assert jane.response().startswith("+")
+        [row] = node.ctl("sessions", "JANE")["sessions"]
+        assert (row["user"], row["backend"]) == ("jane", "old")
+        assert "relayed to old" in node.ctl_text("sessions")
+        assert node.ctl("kick", "jane")["count"] == 1
+        assert b"disconnected by an administrator" in jane.rest()
+        until(lambda: b"jane" not in old.doveadm("who"), "Dovecot's logout")
+        john.ok("NOOP")
+
+
 REASON = dovecot_server.missing()
 if REASON:
     print("ok all # SKIP " + REASON)
