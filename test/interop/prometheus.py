@@ -138,9 +138,14 @@ def prometheus_scrapes_a_cluster_and_notices_a_dead_node():
         for query in dashboard_queries():
             prometheus.await_result(query)
 
+        stale = 'ALERTS{alertname="MurderBackupStale"}'
+        prometheus.await_result(stale)
+        murders[1].ctl("backup", os.path.join(murders[1].folder, "backup"))
+        prometheus.await_result("absent(%s)" % stale)
+
         murders[2].kill()
         for alert in ('MurderNodeDown",member="n3', "MurderScrapeFailed",
-                      "MurderNoFailover", "MurderBackupStale"):
+                      "MurderNoFailover"):
             prometheus.await_result('ALERTS{alertname="%s"}' % alert)
         for group in prometheus.api("rules")["groups"]:
             for rule in group["rules"]:

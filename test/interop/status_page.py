@@ -174,6 +174,11 @@ def an_administrator_logs_in_over_https():
         page.open("https://root:%s@localhost:%d/" % (PASSWORD % "root", port))
         await_status(page, node, "All is well")
         assert not page.errors()
+        page.await_text("#fact-backup", "Never")
+        node.ctl("backup", os.path.join(node.folder, "backup"))
+        page.await_text("#fact-backup", " ago")
+        node.ctl("user", "set", "root", "--no-admin")
+        page.await_text("#offline", "Reload the page to log in")
 
 
 test.run()

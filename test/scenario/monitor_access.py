@@ -81,13 +81,16 @@ def others_log_in_as_an_administrator_over_tls():
     secure = v2("192.0.2.1", tlvs=perimeter.TLS_TLV)
     with node:
         add_users(node)
+        node.ctl("domain", "add", "example.com")
+        node.user("boss@example.com")
+        node.ctl("domain", "grant", "example.com", "boss@example.com")
         assert statuses(node.monitor_port, root) == 403
         assert statuses(https, FOREIGN, tls=True) == 401
         assert statuses(https, root, tls=True) == 200
         assert statuses(proxied, root, header=v2("192.0.2.1")) == 403
         assert statuses(proxied, root, header=secure) == 200
         for fields in (basic("john"), basic("relay"), basic("root", "wrong"),
-                       basic("nobody"),
+                       basic("nobody"), basic("boss@example.com"),
                        basic("root*relay", murder.PASSWORD % "relay"),
                        {"Authorization": "Basic !"},
                        {"Authorization": "Bearer cm9vdDp4"}):
@@ -95,7 +98,8 @@ def others_log_in_as_an_administrator_over_tls():
         await_event(node, r"event=login_failed \S+ proto=http ip=192.0.2.1 "
                     r"\S+ reason=not_admin user=john")
         node.ctl("user", "set", "root", "--no-admin")
-        assert statuses(https, root, tls=True) == 401
+        assert [status(https, path, root, tls=True)
+                for path in GUARDED] == [401, 403, 401]
         assert murder.PASSWORD % "root" not in perimeter.log_of(node)
 
 

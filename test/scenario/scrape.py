@@ -52,5 +52,5 @@ def page_data(node):
 
 def basic(user, password=None):
     """The field that logs in."""
-    pair = "%s:%s" % (user, password or murder.PASSWORD % user)
-    return {"Authorization": "Basic " + base64.b64encode(pair.encode()).decode()}
+    pair = ("%s:%s" % (user, password or murder.PASSWORD % user)).encode()
+    return {"Authorization": "Basic " + base64.b64encode(pair).decode()}

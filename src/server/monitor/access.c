@@ -134,13 +134,18 @@ static void respond_unavailable(struct monitor_link *link)
 				  "later, or ask another node.\n");
 }
 
+static bool is_refusal(enum err err)
+{
+	return err == ERR_AUTH || err == ERR_DISABLED || err == ERR_DENIED;
+}
+
 static void checked(struct monitor_link *link,
 		    const struct monitor_login *attempt unused_arg,
 		    enum err err)
 {
 	if (!err)
 		link->granted(link);
-	else if (err == ERR_AUTH || err == ERR_DISABLED || err == ERR_DENIED)
+	else if (is_refusal(err))
 		challenge(link);
 	else if (err == ERR_LOCKED)
 		monitor_link_respond_text(
@@ -150,9 +155,20 @@ static void checked(struct monitor_link *link,
 		respond_unavailable(link);
 }
 
+/* A challenge would open the browser's dialog again with every poll. */
+static void data_checked(struct monitor_link *link,
+			 const struct monitor_login *attempt, enum err err)
+{
+	if (is_refusal(err))
+		monitor_link_respond_text(link, 403,
+					  "The login was refused.\n");
+	else
+		checked(link, attempt, err);
+}
+
 static void log_in(struct monitor_link *link,
 		   const struct http_request *request,
-		   const struct origin *origin)
+		   const struct origin *origin, monitor_login_done *done)
 {
 	struct monitor_login *attempt = mem_zalloc(1, sizeof(*attempt));
 
@@ -164,7 +180,7 @@ static void log_in(struct monitor_link *link,
 			       &attempt->password)) {
 		monitor_login_free(attempt);
 		challenge(link);
-	} else if (!monitor_login_start(link, attempt, checked)) {
+	} else if (!monitor_login_start(link, attempt, done)) {
 		respond_unavailable(link);
 	}
 }
@@ -180,7 +196,8 @@ void access_check(struct monitor_link *link, const struct http_request *request,
 		granted(link);
 	else if (origin.proxied.tls || origin.is_local ||
 		 settings->plain_without_tls)
-		log_in(link, request, &origin);
+		log_in(link, request, &origin,
+		       resource == ACCESS_PAGE_DATA ? data_checked : checked);
 	else
 		refuse_cleartext(link, resource);
 }

@@ -11,7 +11,8 @@
 #include "server/monitor/monitor_link.h"
 
 enum access_resource {
-	ACCESS_STATUS,
+	ACCESS_PAGE,
+	ACCESS_PAGE_DATA,
 	ACCESS_METRICS,
 };
 

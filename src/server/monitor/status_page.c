@@ -39,7 +39,7 @@ static void respond_html(struct monitor_link *link)
 /* It holds no data, but the browser asks for the login here. */
 void status_page_html(void *owner, const struct http_request *request)
 {
-	access_check(owner, request, ACCESS_STATUS, respond_html);
+	access_check(owner, request, ACCESS_PAGE, respond_html);
 }
 
 void status_page_css(void *owner, const struct http_request *request unused_arg)
@@ -85,5 +85,5 @@ static void data_granted(struct monitor_link *link)
 
 void status_page_data(void *owner, const struct http_request *request)
 {
-	access_check(owner, request, ACCESS_STATUS, data_granted);
+	access_check(owner, request, ACCESS_PAGE_DATA, data_granted);
 }
