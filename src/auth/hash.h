@@ -11,12 +11,10 @@
 #define AUTH_HASH_MAX 512 /* bytes of a hash, as text */
 
 /* The most that checking one password may cost. Anybody can ask for that. */
-#define AUTH_HASH_MEMORY_MAX                                            \
-	(256u << 20)                 /* Argon2, scrypt, yescrypt: bytes \
-				      */
-#define AUTH_HASH_PASSES_MAX 16      /* Argon2: passes, and lanes */
-#define AUTH_HASH_BCRYPT_MAX 15      /* bcrypt: the cost */
-#define AUTH_HASH_ROUNDS_MAX 1000000 /* SHA-crypt */
+#define AUTH_HASH_MEMORY_MAX (256u << 20) /* Argon2, scrypt, yescrypt */
+#define AUTH_HASH_PASSES_MAX 16           /* Argon2: passes, and lanes */
+#define AUTH_HASH_BCRYPT_MAX 15           /* bcrypt: the cost */
+#define AUTH_HASH_ROUNDS_MAX 1000000      /* SHA-crypt */
 
 enum auth_hash_kind {
 	AUTH_HASH_PLAIN,  /* `text` is the password itself */

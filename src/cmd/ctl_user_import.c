@@ -17,7 +17,6 @@
 #include "server/admin/admin.h"
 #include "server/admin/admin_command.h"
 
-#define USER_FILE_MAX (256u << 20) /* bytes */
 #define READ_STEP 65536
 #define DAY_MS (24 * 60 * 60 * 1000)
 

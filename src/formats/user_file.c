@@ -290,8 +290,8 @@ static void take_record(struct user_file *file, struct record *record)
 
 /* The titles of each column, the best first: "name" may be the full name. */
 static const char *const titles[USER_COLUMNS] = {
-	[USER_COLUMN_NAME] = "username user login loginname userid account uid "
-			     "email emailaddress mail address name",
+	[USER_COLUMN_NAME] = ("username user login loginname userid account "
+			      "uid email emailaddress mail address name"),
 	[USER_COLUMN_PASSWORD] = "password passwd pass pw",
 	[USER_COLUMN_HASH] = "hash passwordhash",
 	[USER_COLUMN_QUOTA] = "quota",

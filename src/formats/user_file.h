@@ -8,8 +8,9 @@
 #include "base/arena.h"
 #include "base/buf.h"
 
-#define USER_FILE_FIELD_MAX 1024 /* bytes of a name, a password or a quota */
-#define USER_FILE_COLUMNS_MAX 64 /* later ones are ignored */
+#define USER_FILE_MAX (256u << 20) /* bytes */
+#define USER_FILE_FIELD_MAX 1024   /* bytes of a name, a password or a quota */
+#define USER_FILE_COLUMNS_MAX 64   /* later ones are ignored */
 
 enum user_file_format {
 	USER_FILE_AUTO,

@@ -15,8 +15,10 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static const enum auth_mechanism mechanisms[] = {
-	AUTH_PLAIN,    AUTH_LOGIN, AUTH_SCRAM_SHA_256, AUTH_SCRAM_SHA_256_PLUS,
-	AUTH_EXTERNAL,
+	AUTH_PLAIN,         AUTH_LOGIN,
+	AUTH_SCRAM_SHA_256, AUTH_SCRAM_SHA_256_PLUS,
+	AUTH_EXTERNAL,      AUTH_OAUTHBEARER,
+	AUTH_XOAUTH2,
 };
 
 /* Made once: a millisecond each would be most of the time. */
@@ -47,6 +49,8 @@ static bool check_step(struct auth_server *server,
 		       enum auth_mechanism mechanism, bool external,
 		       enum auth_step step)
 {
+	bool has_token = auth_mechanism_has_token(mechanism);
+
 	switch (step) {
 	case AUTH_STEP_CHALLENGE:
 		return true;
@@ -56,11 +60,13 @@ static bool check_step(struct auth_server *server,
 		return check_step(server, mechanism, external,
 				  auth_server_keys(server, some_keys()));
 	case AUTH_STEP_PASSWORD:
-		MUST(mechanism == AUTH_PLAIN || mechanism == AUTH_LOGIN);
-		check_name(auth_server_authcid(server), false);
+		MUST(mechanism == AUTH_PLAIN || mechanism == AUTH_LOGIN ||
+		     has_token);
+		check_name(auth_server_authcid(server), has_token);
 		check_name(auth_server_authzid(server), true);
 		MUST(auth_server_password(server).len > 0);
-		MUST(auth_server_password(server).len <= AUTH_PASSWORD_MAX);
+		MUST(has_token ||
+		     auth_server_password(server).len <= AUTH_PASSWORD_MAX);
 		return false;
 	case AUTH_STEP_PROVED:
 		MUST(mechanism == AUTH_EXTERNAL && external);

@@ -9,6 +9,11 @@
 
 # base
 
+fuzz_programs += test/fuzz/fuzz_ldap_filter
+test_fuzz_fuzz_ldap_filter_SOURCES = test/fuzz/fuzz_ldap_filter.c
+test_fuzz_fuzz_ldap_filter_LDADD = $(BASE_STACK)
+test_fuzz_fuzz_ldap_filter_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_base64
 test_fuzz_fuzz_base64_SOURCES = test/fuzz/fuzz_base64.c
 test_fuzz_fuzz_base64_LDADD = $(BASE_STACK)
@@ -138,6 +143,11 @@ test_fuzz_fuzz_text_search_LDADD = $(MAIL_STACK)
 test_fuzz_fuzz_text_search_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # auth
+
+fuzz_programs += test/fuzz/fuzz_password_hash
+test_fuzz_fuzz_password_hash_SOURCES = test/fuzz/fuzz_password_hash.c
+test_fuzz_fuzz_password_hash_LDADD = $(AUTH_STACK)
+test_fuzz_fuzz_password_hash_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_sasl
 test_fuzz_fuzz_sasl_SOURCES = test/fuzz/fuzz_sasl.c
@@ -271,6 +281,11 @@ test_fuzz_fuzz_cluster_apply_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # formats
 
+fuzz_programs += test/fuzz/fuzz_user_file
+test_fuzz_fuzz_user_file_SOURCES = test/fuzz/fuzz_user_file.c
+test_fuzz_fuzz_user_file_LDADD = $(FORMATS_STACK)
+test_fuzz_fuzz_user_file_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_mbox
 test_fuzz_fuzz_mbox_SOURCES = test/fuzz/fuzz_mbox.c
 test_fuzz_fuzz_mbox_LDADD = $(FORMATS_STACK)
@@ -314,6 +329,11 @@ fuzz_programs += test/fuzz/fuzz_courier_wire
 test_fuzz_fuzz_courier_wire_SOURCES = test/fuzz/fuzz_courier_wire.c
 test_fuzz_fuzz_courier_wire_LDADD = $(NODE_STACK)
 test_fuzz_fuzz_courier_wire_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_token
+test_fuzz_fuzz_token_SOURCES = test/fuzz/fuzz_token.c
+test_fuzz_fuzz_token_LDADD = $(SERVER_STACK)
+test_fuzz_fuzz_token_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_pull
 test_fuzz_fuzz_pull_SOURCES = test/fuzz/fuzz_pull.c

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import murder
 from login_client import Client, encode, events
+from mta_client import Auth
 from oauth_provider import Provider
 
 test = murder.Tests()
@@ -112,6 +113,8 @@ def bad_tokens_are_refused_with_a_reason() -> None:
                 (head + "." + claims + ".", ""),
                 (ec[:ec.rindex(".") + 1] + "A" * 86, "signature"),
                 (ec[:ec.rindex(".") + 3], "signature"),
+                (head + "." + claims + ".A===", "not a JWT"),
+                ("A=AA." + claims + "." + signature, "not a JWT"),
                 ("opaque", "not a JWT"), ("..", "not a JWT")):
             assert login(node, bad) == WRONG, reason
             assert reason in events(node, event="login_failed")[-1]["error"]
@@ -131,6 +134,25 @@ def a_token_is_good_for_its_own_user_only() -> None:
         assert login(node, provider.token("john"), "john") == WRONG
         node.ctl("user", "set", JANE, "--admin")
         assert login(node, provider.token(JANE), "john") == "OK"
+
+
+@test
+def the_mta_passes_tokens_on() -> None:
+    port = murder.free_port()
+    with site() as (provider, node):
+        node.stop()
+        config = Path(node.config)
+        config.write_text(config.read_text().replace(
+            "listen = {", 'listen = { auth = "127.0.0.1:%d";' % port))
+        node.start()
+        mta = Auth(port)
+        assert "MECH\tXOAUTH2\tplaintext" in mta.handshake
+        for token, expected in (("a.b.c", "CONT\t1"),
+                                (provider.token(JANE), "OK\t1\tuser=" + JANE)):
+            assert mta.ask("AUTH", "1", "OAUTHBEARER", "service=smtp", "resp="
+                           + encode("n,,\1auth=Bearer %s\1\1" % token)
+                           ).startswith(expected)
+            assert mta.ask("CONT", "1", encode("\1")).startswith("FAIL\t1")
 
 
 @test

@@ -1,0 +1,33 @@
+/*
+ * A JWK set, a newline and an OAuth token. The seeds are tokens for jane that
+ * their keys have signed, and no change of them logs in as another user.
+ */
+#include "base/panic.h"
+#include "server/external/token.h"
+
+#define NOW_S 1700000000
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	char issuer[] = "https://login.example.org";
+	char audience[] = "imap";
+	char claim[] = "email";
+	const struct settings_oauth settings = {
+		.issuer = issuer,
+		.audience = { { audience }, 1 },
+		.user_claim = claim,
+	};
+	struct slice token = slice_of(data, size);
+	struct slice keys = slice_cut(&token, '\n');
+	struct buf user = { 0 };
+	const char *why;
+
+	if (token_check(&settings, keys, token, NOW_S, &user, &why))
+		MUST(why);
+	else
+		MUST(slice_eq(buf_slice(&user), SLICE_LIT("jane")));
+	buf_fini(&user);
+	return 0;
+}
