@@ -17,6 +17,8 @@ from slapd_server import Slapd
 
 import cluster  # isort: skip
 from login_client import Client, await_events, events  # isort: skip
+from mta_client import Auth, Socketmap  # isort: skip
+from oauth_provider import Provider  # isort: skip
 from murder import PASSWORD, message, ok  # isort: skip
 
 test = murder.Tests()
@@ -24,6 +26,7 @@ test = murder.Tests()
 LOGIN = ('plain_without_tls = true; delay = "0s"; failures_per_user = 0; '
          "failures_per_address = 0;")
 WRONG = "NO [AUTHENTICATIONFAILED]"
+DENIED = "NO [AUTHORIZATIONFAILED]"
 LATER = "NO [UNAVAILABLE]"
 STARTTLS_OK = bytes.fromhex("300c02010178070a010004000400")
 
@@ -77,13 +80,15 @@ def the_first_login_creates_the_account() -> None:
 
 
 @test
-def servers_log_in_with_ldap_too() -> None:
-    with site() as (_, node):
-        assert login(node, "jane") == "OK"
+def servers_and_administrators_log_in_with_ldap_too() -> None:
+    with site() as (ldap, node):
+        ldap.user("john")
+        assert login(node, "john*jane", PASSWORD % "jane") == DENIED
+        assert list(users(node)) == ["jane"]
         node.ctl("mupdate", "allow", "jane", "*")
         node.ctl("user", "set", "jane", "--admin")
         node.mupdate("jane")
-        node.user("john")
+        assert login(node, "joe*jane", PASSWORD % "jane") == DENIED
         assert login(node, "john*jane", PASSWORD % "jane") == "OK"
         assert events(node, event="login", user="john", by="jane")
 
@@ -157,6 +162,7 @@ def delivery_creates_accounts_and_follows_aliases() -> None:
               filter="(&(uid=%u)(!(title=gone)))") as (ldap, node):
         ldap.user("john", mailAlternateAddress="info@example.net")
         ldap.user("joe", mailAlternateAddress="info@example.net")
+        ldap.change("joe", mail="jane@example.org")  # the name wins
         ldap.user("left", mail="left@example.net", title="gone")
         for address in ("nobody@example.org", "jane@example.net",
                         "left@example.net", "left@example.org"):
@@ -256,6 +262,62 @@ def the_next_server_takes_over_from_a_hung_one() -> None:
             assert login(node, "jane") == "OK"
             ldap.hang()
             assert login(node, "jane") == LATER
+
+
+@test
+def a_node_stops_while_ldap_hangs() -> None:
+    with site(timeout="2s") as (ldap, node):
+        node.user("local")
+        ldap.hang()
+        waiting = [Client(node) for _ in range(20)]
+        for client in waiting:
+            client.offer("jane", PASSWORD % "jane")
+        assert login(node, "local") == "OK"
+        node.stop()
+        assert not [client for client in waiting if WRONG in client.rest(30)]
+
+
+@test
+def the_mta_and_a_reload_reach_ldap() -> None:
+    auth, table = murder.free_port(), murder.free_port()
+    with Slapd() as ldap:
+        ldap.user("jane", mail="doe@example.org")
+        node = murder.Node(settings='default_domain = "example.org";')
+        config = Path(node.config)
+        config.write_text(config.read_text().replace(
+            "listen = {", 'listen = { auth = "127.0.0.1:%d"; '
+            'socketmap = "127.0.0.1:%d";' % (auth, table)))
+        with node:
+            maps = Socketmap(table)
+            assert maps.ask("recipients", "doe@example.org") == "NOTFOUND "
+            config.write_text(config.read_text() + ldap.settings())
+            node.ctl("reload")
+            assert maps.ask("recipients", "doe+x@example.org")[:2] == "OK"
+            assert maps.ask("recipients", "none@example.org") == "NOTFOUND "
+            assert users(node) == {}
+            assert Auth(auth).plain("jane") == "OK\t1\tuser=jane"
+            ldap.kill()
+            assert maps.ask("recipients", "none@example.org")[:4] == "TEMP"
+            assert Auth(auth).plain("jane") == ""
+
+
+@test
+def a_token_finds_its_account_through_ldap() -> None:
+    with Slapd() as ldap, Provider(ldap.folder / "jwks.json") as provider:
+        ldap.user("jane", mail="doe@example.org", mailQuota="1024")
+        with murder.Node(settings=provider.settings() + ldap.settings(
+                filter="(|(uid=%u)(mail=%u))")) as node:
+            def accepted(address: str) -> bool:
+                client = Client(node)
+                client.authenticate(
+                    "XOAUTH2", "user=%s\1auth=Bearer %s\1\1"
+                    % (address, provider.token(address)))
+                return bool(client.verdict().startswith("OK"))
+
+            assert accepted("doe@example.org")
+            assert not accepted("other@example.org")
+            assert [(name, user["quota"])
+                    for name, user in users(node).items()] == [("jane", 1024)]
 
 
 @test

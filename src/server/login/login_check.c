@@ -72,6 +72,8 @@ struct check {
 	const char *why;          /* of `forbidden`, for the log */
 	struct buf target_name;   /* as stored, or as typed if unknown */
 	struct login_user target; /* id 0: the user acts for no other */
+	bool target_is_new; /* a proxy asks for a user who has no account */
+	struct login_external external_target;
 	struct login_foreign foreign;
 	struct buf key;  /* the throttle's name of a user without a record */
 	bool by_backend; /* the backend has accepted the password */
@@ -220,6 +222,7 @@ static void finish(struct login_request *request)
 	check->done(check->owner, request->err, bound ? &check->user : NULL);
 	login_foreign_fini(&check->foreign);
 	login_external_fini(&check->external);
+	login_external_fini(&check->external_target);
 	secret_fini(&check->hash);
 	buf_fini(&check->actor);
 	buf_fini(&check->key);
@@ -277,6 +280,7 @@ void login_check(struct login *login, const struct auth_login *credentials,
 	check->credentials = *credentials;
 	check->foreign.request = &check->request;
 	check->external.request = &check->request;
+	check->external_target.request = &check->request;
 	check->done = done;
 	check->owner = owner;
 	check->attempt.from = &login->link->client.addr;
@@ -328,6 +332,9 @@ static void load_target(struct check *check, struct store_txn *txn,
 	login_route_fini(&route);
 	if (self)
 		return;
+	check->target_is_new = !found &&
+			       check->request.login->role == LOGIN_ROLE_USER &&
+			       login_is_privileged(txn, check->user.name);
 	if (!found || check->request.login->role != LOGIN_ROLE_USER ||
 	    !login_may_act_for(node_of(check), txn, check->user.name,
 			       buf_slice(&check->target_name)))
@@ -353,6 +360,7 @@ static void load_rights(struct check *check, struct store_txn *txn,
 
 	check->forbidden = ERR_NONE;
 	check->target = (struct login_user){ 0 };
+	check->target_is_new = false;
 	buf_clear(&check->target_name);
 	if (slice_eq(authzid, credentials->authcid))
 		authzid = SLICE_NONE;
@@ -669,6 +677,26 @@ static void upgraded(void *owner)
 	decide(owner);
 }
 
+static void target_answered(struct login_request *request)
+{
+	struct check *check = check_of(request);
+	struct login_external *target = &check->external_target;
+
+	if (target->unavailable)
+		fail_unavailable(check, target->why);
+	else if (target->vouches)
+		login_external_provide(target, verify_again);
+	else
+		update(check);
+}
+
+static bool must_ask_for_target(const struct check *check)
+{
+	return check->right && check->enabled && check->target_is_new &&
+	       !check->external_target.asked &&
+	       login_settings_are_external(node_of(check)->settings);
+}
+
 static void update(struct check *check)
 {
 	bool is_new = check->right && !check->known &&
@@ -678,6 +706,10 @@ static void update(struct check *check)
 		login_external_provide(&check->external, verify_again);
 	else if (is_new)
 		fail_unavailable(check, "the account cannot be created now");
+	else if (must_ask_for_target(check))
+		login_external_ask(&check->external_target,
+				   buf_slice(&check->target_name), SLICE_NONE,
+				   target_answered);
 	else if (check->right && check->upgrades)
 		login_account_upgrade(check->request.loop, check->user.name,
 				      check->user.key_version, &check->keys,

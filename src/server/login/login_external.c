@@ -128,7 +128,7 @@ void login_external_ask(struct login_external *external, struct slice name,
 		.count = 1,
 		.password = password,
 		.client = slice_str(external->client),
-		.only_ldap = password.len == 0,
+		.only_ldap = external->token.len > 0,
 	};
 	if (user_name_add_other_form(name,
 				     user_names_default_domain(node->settings),

@@ -39,8 +39,8 @@ void login_external_token(struct login_external *external, struct slice token,
 			  login_step *next);
 
 /*
- * Asks LDAP and PAM about the password. Without one, after a token, asks LDAP
- * for the user's entry. Both slices are borrowed.
+ * Asks LDAP and PAM about the password, or without one, whether the user
+ * exists. After a token only LDAP is asked. Both slices are borrowed.
  */
 void login_external_ask(struct login_external *external, struct slice name,
 			struct slice password, login_step *next);

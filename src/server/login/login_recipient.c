@@ -92,13 +92,12 @@ static void add_names(struct lookup *lookup, struct store_txn *txn,
 		slice_str(arena_printf(&lookup->arena, "%.*s@%.*s",
 				       SLICE_FMT(local), SLICE_FMT(domain)));
 	add_name(lookup, qualified, false);
-	/* An entry that has the very address wins over a name without domain.
-	 */
-	add_name(lookup, qualified, true);
 	if (recipient_accepts_domain(settings, txn, domain) ||
 	    user_names_are_alike(local, qualified,
 				 user_names_default_domain(settings)))
 		add_name(lookup, local, false);
+	/* Last, as a name also wins once its account exists here. */
+	add_name(lookup, qualified, true);
 }
 
 static void make_question(struct lookup *lookup, struct store_txn *txn)
