@@ -435,6 +435,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	are recorded at most once an hour.
 
 	JSON keys: *name*, *former_name*, *enabled*, *proxy*, *admin*, *admin_of*,
+	*password* (_keys_, _learned_, _hash_ or _none_),
 	*aliases*, *acl_groups*, *local*, *backend*, *migrating*, *group*, *nodes*,
 	*mailboxes*, *messages*, *bytes*, *limit_messages*, *limit_bytes* and
 	*last_login* (seconds since 1970). What is unknown or not set is null.

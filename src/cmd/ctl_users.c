@@ -133,6 +133,15 @@ static void print_group(const json_t *object)
 	print_names(object, "nodes");
 }
 
+static const char *describe_password(const char *kind)
+{
+	if (strcmp(kind, "keys") == 0)
+		return "SCRAM keys";
+	if (strcmp(kind, "learned") == 0)
+		return "SCRAM keys, learned from a backend";
+	return strcmp(kind, "hash") == 0 ? "imported hash" : "none stored here";
+}
+
 static void print_identity(const json_t *user)
 {
 	printf(LABEL "%s\n", "user:", ctl_text(user, "name"));
@@ -145,6 +154,8 @@ static void print_identity(const json_t *user)
 	       is_true(user, "admin") ? ", administrator" : "",
 	       is_true(user, "proxy") ? ", proxy" : "",
 	       is_true(user, "migrating") ? ", being migrated" : "");
+	printf(LABEL "%s\n",
+	       "password:", describe_password(ctl_text(user, "password")));
 	printf(LABEL, "stored in:");
 	if (is_true(user, "local"))
 		print_group(user);

@@ -94,12 +94,14 @@ def the_upgrade_keeps_sessions_and_whole_passwords() -> None:
     with murder.Node(login=LOGIN) as node:
         node.ctl("user", "add", "jane", "--hash", stdin=SHA512 + "\r\n")
         assert not works(node, "jane", mechanism="SCRAM-SHA-256")
+        assert node.ctl("user", "show", "jane")["password"] == "hash"
         clients = [Client(node) for _ in range(4)]
         for client in clients:
             client.offer("jane", SECRET)
         assert {client.verdict()[:2] for client in clients} == {"OK"}
         assert len(await_events(node, 1, change="hash_upgraded")) == 1
         assert {client.command("NOOP")[:2] for client in clients} == {"OK"}
+        assert node.ctl("user", "show", "jane")["password"] == "keys"
         # DES reads 8 bytes, so this typo must not become the password.
         node.ctl("user", "passwd", "jane", "--hash", stdin=DES_OF_PASSWORD)
         assert "BYE" in clients[0].rest(30)

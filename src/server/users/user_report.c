@@ -91,6 +91,14 @@ static void add_history(json_t *report, struct store_txn *txn, uint64_t id)
 				    : json_null());
 }
 
+static const char *password_kind(const struct directory_user *user,
+				 const struct directory_account *account)
+{
+	if (user->keys.iterations == 0)
+		return user->keys.hash.len > 0 ? "hash" : "none";
+	return account->learned == user->keys.version ? "learned" : "keys";
+}
+
 json_t *user_report(struct store_txn *txn, const struct directory_user *user)
 {
 	struct quota_limits limits = quota_of_user(txn, user);
@@ -110,6 +118,8 @@ json_t *user_report(struct store_txn *txn, const struct directory_user *user)
 		rosters_of(txn, ROSTER_ALIAS, user->name), "acl_groups",
 		rosters_of(txn, ROSTER_GROUP, user->name), "admin_of",
 		rosters_of(txn, ROSTER_DOMAIN, user->name));
+	json_object_set_new(report, "password",
+			    json_string(password_kind(user, &account)));
 	add_home(report, txn, user);
 	add_history(report, txn, user->id);
 	return report;
