@@ -4,6 +4,7 @@
  */
 #include "cluster/access/access.h"
 #include "cluster/directory/backends.h"
+#include "node/core/login_settings.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
 #include "server/foreign/route.h"
@@ -187,8 +188,12 @@ static enum err explain_unknown(struct question *q, struct slice typed)
 	} else if (recipient_find_catch_all(txn, typed, &recipient)) {
 		explain_alias(q, recipient.alias);
 	} else {
-		buf_printf(&q->why, "\"%.*s\" is neither a user nor an alias",
-			   SLICE_FMT(typed));
+		buf_printf(
+			&q->why, "\"%.*s\" is neither a user nor an alias%s",
+			SLICE_FMT(typed),
+			login_settings_are_external(q->settings)
+				? " in the cluster; LDAP and PAM were not asked"
+				: "");
 		return ERR_NOTFOUND;
 	}
 	return ERR_NONE;
