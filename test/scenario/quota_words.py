@@ -56,6 +56,6 @@ def usage(node, user):
 
 def uses(imap):
     """The special use of each folder that has one."""
-    found = (re.search(r'(\\(?:Archive|Drafts|Junk|Sent|Trash)).*"/" (.*)', line)
-             for line in talk(imap, 'LIST "" *'))
+    pattern = r'(\\(?:Archive|Drafts|Junk|Sent|Trash)).*"/" (.*)'
+    found = (re.search(pattern, line) for line in talk(imap, 'LIST "" *'))
     return {match[2]: match[1] for match in found if match}

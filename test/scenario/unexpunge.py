@@ -90,7 +90,8 @@ def messages_are_selected_by_mailbox_time_and_id():
         expunge(imap, "INBOX")
 
         text = node.ctl_text("unexpunge", "--user", "john", "--list")
-        assert re.search(r"Old:\n.*\n +1 .* john@example.org +message 1\n", text)
+        assert re.search(r"Old:\n.*\n +1 .* john@example.org +message 1\n",
+                         text)
         assert "Grüße" in text and "\x1b" not in text, text
         assert [kept(node), kept(node, "--mailbox", "Old"),
                 kept(node, "--since", since), kept(node, "--since", "1h"),
