@@ -63,6 +63,9 @@ struct manager {
 	bool stopped;
 	bool leads;
 	uint64_t leads_since_ms;
+	uint64_t term;         /* of the directory, when the round began */
+	uint64_t current_term; /* the last in which the tables were confirmed */
+	struct read_index read;
 	bool hurried; /* the next round does not wait for MANAGER_MS */
 	uint64_t ended_ms;
 	uint64_t alert_until_ms;
@@ -478,7 +481,38 @@ static bool leads_directory(struct manager *manager)
 	if (status.leader && !manager->leads)
 		manager->leads_since_ms = now_ms(manager);
 	manager->leads = status.leader;
+	manager->term = status.term;
 	return manager->leads;
+}
+
+static void look(struct manager *manager)
+{
+	arena_clear(&manager->arena);
+	task_post(io_pool_executor(manager->node->pool), &manager->task, load);
+}
+
+static void confirmed(struct read_index *read)
+{
+	struct manager *manager = read->owner;
+
+	if (read->err || manager->stopped) {
+		round_end(manager);
+		return;
+	}
+	manager->current_term = manager->term;
+	look(manager);
+}
+
+/*
+ * A new leader may not have applied the entries of earlier terms yet. After a
+ * crash its tables can be as old as the last checkpoint.
+ */
+static void confirm(struct manager *manager)
+{
+	manager->read =
+		(struct read_index){ .home = manager->home, .owner = manager };
+	replica_read_index(node_directory(manager->node), &manager->read,
+			   confirmed);
 }
 
 static void fired(struct timer *timer)
@@ -492,8 +526,10 @@ static void fired(struct timer *timer)
 		return;
 	}
 	manager->busy = true;
-	arena_clear(&manager->arena);
-	task_post(io_pool_executor(manager->node->pool), &manager->task, load);
+	if (manager->current_term == manager->term)
+		look(manager);
+	else
+		confirm(manager);
 }
 
 /* ---- life ---- */
