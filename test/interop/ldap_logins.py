@@ -16,6 +16,8 @@ from interop import murder
 from slapd_server import Slapd
 
 import cluster  # isort: skip
+import perimeter  # isort: skip
+import scrape  # isort: skip
 from login_client import Client, await_events, events  # isort: skip
 from mta_client import Auth, Socketmap  # isort: skip
 from oauth_provider import Provider  # isort: skip
@@ -91,6 +93,23 @@ def servers_and_administrators_log_in_with_ldap_too() -> None:
         assert login(node, "joe*jane", PASSWORD % "jane") == DENIED
         assert login(node, "john*jane", PASSWORD % "jane") == "OK"
         assert events(node, event="login", user="john", by="jane")
+
+
+@test
+def an_administrator_in_ldap_sees_the_status_page() -> None:
+    with Slapd() as ldap:
+        ldap.user("jane")
+        node = scrape.monitored(murder.Node(
+            settings=ldap.settings() + "monitor.always_login = true;",
+            login=LOGIN))
+        with node:
+            def status(password: str | None = None) -> Any:
+                return perimeter.get(node.monitor_port, "/",
+                                     scrape.basic("jane", password))[0]
+            assert login(node, "jane") == "OK"
+            assert status() == 401
+            node.ctl("user", "set", "jane", "--admin")
+            assert (status(), status("wrong")) == (200, 401)
 
 
 @test
