@@ -155,7 +155,8 @@ def status_and_usage():
         ok(imap.append("INBOX", None, None, message(1)))
         answer = node.ctl("status")
         assert answer["initialised"] and answer["name"] == "n1", answer
-        assert answer["network"] == {"listeners": 4, "connections": 1}, answer
+        assert answer["network"] == {"listeners": 4, "connections": 1,
+                                     "clients": 1}, answer
         assert len(answer["groups"]) == 5, answer
         assert all(group["leader"] and not group["parked"]
                    for group in answer["groups"]), answer
