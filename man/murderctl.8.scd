@@ -406,7 +406,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	add*; it makes all passwords in a CSV file count as hashes. *--update* sets the
 	passwords of users who exist, and disables those whom the file locks. While
 	there is a default backend, adding users needs *--yes*, as they would no
-	longer see their mail there.
+	longer see their mail there; *--update* alone skips them.
 
 *user set* _name_ [*--disable* | *--enable*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--quota* _size_] [*--quota-messages* _n_]
 	Change where a user's mail is, or the user's quota or privileges. No mail is copied.

@@ -74,18 +74,18 @@ static void take_results(struct import *import, const json_t *results)
 
 	for (size_t i = 0; i < json_array_size(import->lines); i++) {
 		json_t *line = json_array_get(import->lines, i);
-		const json_t *result = NULL;
+		json_t *result = NULL;
 
 		if (!json_object_get(line, "error") &&
 		    !json_object_get(line, "skipped"))
 			result = json_array_get(results, sent++);
-		if (json_object_get(result, "error"))
-			json_object_set(line, "error",
-					json_object_get(result, "error"));
-		if (json_object_get(result, "done"))
+		if (json_object_get(result, "done")) {
 			count(import, ctl_text(result, "done"));
-		else
-			report(import, line);
+			continue;
+		}
+		if (result)
+			json_object_update(line, result);
+		report(import, line);
 	}
 }
 

@@ -439,6 +439,10 @@ static void read_record(const struct user_file *file,
 				   false, line);
 	if (line->password.len > 0 && line->hash.len > 0)
 		line->error = "it has both a password and a hash";
+	if (line->password.len == 0 && line->hash.len == 0 && file->width &&
+	    (file->columns[USER_COLUMN_PASSWORD] != ABSENT ||
+	     file->columns[USER_COLUMN_HASH] != ABSENT))
+		line->error = "the password is missing";
 	if (record->count > (file->width ? file->width : 3))
 		line->error = "it has too many fields; a value that contains "
 			      "the separator needs quotes";
@@ -485,6 +489,8 @@ const char *user_file_open(struct user_file *file, struct slice bytes,
 	if (slice_find(buf_slice(&file->text), '\0') < file->text.len)
 		return "this is not a text file; save a spreadsheet as CSV";
 	file->rest = buf_slice(&file->text);
+	if (slice_trim(file->rest).len == 0)
+		return "the file is empty";
 	if ((format == USER_FILE_AUTO || format == USER_FILE_CSV) &&
 	    find_header(file)) {
 		file->format = USER_FILE_CSV;

@@ -298,15 +298,14 @@ def a_node_stops_while_ldap_hangs() -> None:
 
 @test
 def the_mta_and_a_reload_reach_ldap() -> None:
-    auth, table = murder.free_port(), murder.free_port()
     with Slapd() as ldap:
         ldap.user("jane", mail="doe@example.org")
         node = murder.Node(settings='default_domain = "example.org";')
         config = Path(node.config)
-        config.write_text(config.read_text().replace(
-            "listen = {", 'listen = { auth = "127.0.0.1:%d"; '
-            'socketmap = "127.0.0.1:%d";' % (auth, table)))
+        auth = perimeter.listen(node, "auth")
+        table = perimeter.listen(node, "socketmap")
         with node:
+            assert node.await_port(auth) and node.await_port(table)
             maps = Socketmap(table)
             assert maps.ask("recipients", "doe@example.org") == "NOTFOUND "
             config.write_text(config.read_text() + ldap.settings())

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import murder
+import perimeter
 from login_client import Client, encode, events
 from mta_client import Auth
 from oauth_provider import Provider
@@ -138,13 +139,10 @@ def a_token_is_good_for_its_own_user_only() -> None:
 
 @test
 def the_mta_passes_tokens_on() -> None:
-    port = murder.free_port()
     with site() as (provider, node):
         node.stop()
-        config = Path(node.config)
-        config.write_text(config.read_text().replace(
-            "listen = {", 'listen = { auth = "127.0.0.1:%d";' % port))
-        node.start()
+        port = perimeter.listen(node, "auth")
+        assert node.start().await_port(port)
         mta = Auth(port)
         assert "MECH\tXOAUTH2\tplaintext" in mta.handshake
         for token, expected in (("a.b.c", "CONT\t1"),

@@ -160,6 +160,8 @@ def shadow_and_csv_files_are_recognised() -> None:
             load(node, ('Name;User name;Password\r\nJ. Ö;jö%d;"é;""x"\r\n;;'
                         % number).encode(encoding))
             assert works(node, "jö%d" % number, 'é;"x')
+        assert load(node, "user,password\n3 users in total")["bad"] == 1
+        assert load(node, "user\nfrom-ldap")["without_password"] == 1
         assert "no header" in load(node, "joe,secret\n")["stderr"]
         load(node, "joe," + hashlib.md5(b"old").hexdigest(), "--format", "csv",
              "--scheme", "plain-md5")
@@ -184,6 +186,9 @@ def it_does_not_hide_mail_on_the_default_backend() -> None:
                  "127.0.0.1:%d" % murder.free_port())
         assert "default backend" in load(node, "jane:" + SHA512)["text"]
         assert load(node, "jane:" + SHA512, "--yes")["added"] == 1
+        answer = load(node, "jane:{PLAIN}x\njohn:{PLAIN}x", "--update")
+        assert (answer["updated"], answer["skipped"]) == (1, 1)
+        assert list(users(node)) == ["jane"]
 
 
 @test

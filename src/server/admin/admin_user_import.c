@@ -26,7 +26,7 @@ struct row {
 	uint64_t quota;
 	bool enabled;
 	bool exists;
-	bool skipped;     /* it exists, and stays as it is */
+	bool skipped; /* it exists, or else is left to the default backend */
 	struct buf error; /* a sentence; empty: there is none */
 	struct task task;
 	struct proposal proposal;
@@ -70,6 +70,9 @@ static json_t *result_of(const struct row *row)
 	if (row->error.len > 0)
 		return json_pack("{s:o}", "error",
 				 admin_string(buf_slice(&row->error)));
+	if (row->skipped && !row->exists)
+		return json_pack("{s:s}", "skipped",
+				 "it lives on the default backend");
 	if (row->skipped)
 		return json_pack("{s:s}", "done", "existing");
 	return json_pack("{s:s}", "done", row->exists ? "updated" : "added");
@@ -241,6 +244,8 @@ static bool read_rows(struct admin_call *call, struct store_txn *txn)
 	struct batch *batch = call->state;
 	struct directory_backend backend;
 	json_t *seen = json_object();
+	bool hides = !has_flag(call, "yes") &&
+		     directory_backend_default(txn, &backend);
 	bool adds = false;
 
 	for (size_t i = 0; i < batch->count; i++) {
@@ -252,11 +257,12 @@ static bool read_rows(struct admin_call *call, struct store_txn *txn)
 		read_name(row, txn, text_in(user, "name"), seen);
 		if (row->error.len == 0)
 			read_quota(row, text_in(user, "quota"));
+		row->skipped |=
+			hides && !row->exists && has_flag(call, "update");
 		adds |= is_wanted(row) && !row->exists;
 	}
 	json_decref(seen);
-	return !adds || has_flag(call, "yes") ||
-	       !directory_backend_default(txn, &backend);
+	return !adds || !hides;
 }
 
 static void look_up(struct admin_call *call)
