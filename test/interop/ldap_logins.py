@@ -276,8 +276,8 @@ def the_next_server_takes_over_from_a_hung_one() -> None:
         silent = "://127.0.0.1:%d" % mute.getsockname()[1]
         servers = ["ldap://127.0.0.1:%d" % murder.free_port(), "ldap" + silent,
                    "ldaps" + silent, before_tls, midway, ldap.tls_url]
-        with murder.Node(settings=ldap.settings(servers=servers, timeout="1500ms"),
-                         login=LOGIN) as node:
+        settings = ldap.settings(servers=servers, timeout="1500ms")
+        with murder.Node(settings=settings, login=LOGIN) as node:
             assert login(node, "jane") == "OK"
             ldap.hang()
             assert login(node, "jane") == LATER

@@ -3,6 +3,8 @@
 
 import base64
 import hashlib
+import shutil
+import subprocess
 from pathlib import Path
 from typing import Any
 
@@ -150,7 +152,8 @@ def bad_lines_are_named_and_the_rest_is_imported() -> None:
 @test
 def shadow_and_csv_files_are_recognised() -> None:
     with murder.Node() as node:
-        answer = load(node, "".join("%s:%s:19000:0:99999:7::%s:\n" % row for row in (
+        line = "%s:%s:19000:0:99999:7::%s:\n"
+        answer = load(node, "".join(line % row for row in (
             ("root", SHA512, ""), ("daemon", "*", ""), ("jane", SHA512, ""),
             ("locked", "!" + SHA512, ""), ("expired", SHA512, "19001"))))
         assert (answer["added"], answer["skipped"]) == (3, 2)
@@ -189,6 +192,28 @@ def it_does_not_hide_mail_on_the_default_backend() -> None:
         answer = load(node, "jane:{PLAIN}x\njohn:{PLAIN}x", "--update")
         assert (answer["updated"], answer["skipped"]) == (1, 1)
         assert list(users(node)) == ["jane"]
+
+
+@test
+def wrong_login_settings_are_named() -> None:
+    for settings, text in (
+            ('ldap.servers = "ldap.example.org"; ldap.base = "o=x";', "URLs"),
+            ('ldap.servers = "ldap://127.0.0.1";', "needs ldap.base"),
+            ('ldap.filter = "uid=%u";', "parentheses"),
+            ('ldap.filter = "(uid=%s)";', "only %u"),
+            ('ldap.filter = "(uid=jane)";', "needs %u"),
+            ('ldap.bind_dn = "cn=x";', "needs ldap.bind_password_file"),
+            ('ldap.alias_attributes = "mail=*";', "name of an attribute"),
+            ('pam.service = "../x";', "not a path"),
+            ('oauth.keys_file = "/none";', "oauth.issuer and oauth.audience"),
+            ('oauth = { keys_file = "/none"; issuer = "i"; audience = "a"; };',
+             "/none")):
+        node = murder.Node(settings=settings)
+        done = subprocess.run([*node.program, "--config", node.config,
+                               "--check"], capture_output=True, text=True,
+                              check=False)
+        shutil.rmtree(node.folder)
+        assert done.returncode != 0 and text in done.stderr, done.stderr
 
 
 @test
