@@ -25,8 +25,8 @@
 #include "io/network.h"
 #include "io/tls.h"
 #include "server/outbound/master_link.h"
-#include "cmd/config_listen.h"
-#include "cmd/config_schema.h"
+#include "cmd/settings/config_listen.h"
+#include "cmd/settings/config_schema.h"
 #include "cmd/config_text.h"
 #include "cmd/edit_distance.h"
 

@@ -5,14 +5,8 @@ noinst_LIBRARIES += $(LIB_CMD)
 src_cmd_libcmd_a_SOURCES = \
 	src/cmd/admin_client.c src/cmd/admin_client.h \
 	src/cmd/config.c src/cmd/config.h \
-	src/cmd/config_listen.c \
-	src/cmd/config_listen.h \
 	src/cmd/config_probe.c \
 	src/cmd/config_probe.h \
-	src/cmd/config_reload.c \
-	src/cmd/config_reload.h \
-	src/cmd/config_schema.c \
-	src/cmd/config_schema.h \
 	src/cmd/config_text.c \
 	src/cmd/config_text.h \
 	src/cmd/ctl.h \
@@ -79,6 +73,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/setup/ctl_setup_ask.c
 
 include $(srcdir)/src/cmd/backup/local.mk
+include $(srcdir)/src/cmd/settings/local.mk
 
 sbin_PROGRAMS += murderd murderctl
 murderd_SOURCES = src/cmd/murderd.c

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "cmd/config.h"
 #include "cmd/config_probe.h"
-#include "cmd/config_reload.h"
+#include "cmd/settings/config_reload.h"
 #include "cmd/privileges.h"
 #include "io/disk.h"
 #include "io/loop.h"

@@ -134,6 +134,18 @@ static void advance(struct dovecot_auth_session *session, enum auth_next next)
 	}
 }
 
+/* A wrong token gets a challenge with the error first (RFC 7628). */
+static void reject(struct dovecot_auth_session *session, uint64_t now_ms)
+{
+	if (session->request.err &&
+	    auth_exchange_refuse_token(session->exchange)) {
+		reply_challenge(session);
+		return;
+	}
+	session->state = STATE_DELAY;
+	session->deadline_ms = now_ms + session->config.delay_ms;
+}
+
 void dovecot_auth_session_answer(struct dovecot_auth_session *session,
 				 uint64_t now_ms,
 				 struct dovecot_auth_request *request)
@@ -151,11 +163,8 @@ void dovecot_auth_session_answer(struct dovecot_auth_session *session,
 		reply_fail(session, "permission denied");
 	} else if (err && err != ERR_AUTH) {
 		session->closing = true;
-	} else if (err && auth_exchange_refuse_token(session->exchange)) {
-		reply_challenge(session);
 	} else if (err || (request->login && request->login->wrong)) {
-		session->state = STATE_DELAY;
-		session->deadline_ms = now_ms + session->config.delay_ms;
+		reject(session, now_ms);
 	} else if (!request->login) {
 		advance(session,
 			auth_exchange_keys(session->exchange, request->keys));

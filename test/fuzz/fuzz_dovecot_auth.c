@@ -31,7 +31,7 @@ static bool judge(struct dovecot_auth_request *request)
 		return false;
 	}
 	request->err = errs[request->name.len % ARRAY_LEN(errs)];
-	request->user = request->name;
+	request->user = request->name.len ? request->name : SLICE_LIT("token");
 	return !request->err && !request->login->wrong &&
 	       !request->login->early;
 }
@@ -56,7 +56,8 @@ static unsigned add_lines(struct slice text, struct buf *out)
 static void run(struct slice in, size_t step, struct buf *out)
 {
 	const struct dovecot_auth_config config = {
-		.mechanisms = AUTH_PLAIN | AUTH_LOGIN | AUTH_SCRAM_SHA_256,
+		.mechanisms = AUTH_PLAIN | AUTH_LOGIN | AUTH_SCRAM_SHA_256 |
+			      AUTH_OAUTHBEARER | AUTH_XOAUTH2,
 		.delay_ms = DELAY_MS,
 		.idle_timeout_ms = IDLE_MS,
 	};

@@ -140,7 +140,8 @@ def one_node_answers_every_question() -> None:
             "jane@example.net")] == [250, 250, 250, 550, 550, 550, 454]
         assert [login_code(postfix, *login) for login in (
             ["jane"], ["jane@example.org", murder.PASSWORD % "jane"],
-            ["jane", "wrong"], ["nobody"], ["gone"])] == [235, 235, 535, 535, 535]
+            ["jane", "wrong"], ["nobody"], ["gone"])] == [
+                235, 235, 535, 535, 535]
         await_events(node, 2, event="login_failed", proto="smtp",
                      ip="127.0.0.77", reason="credentials", tls="yes")
         with postfix.submission() as client:

@@ -68,7 +68,8 @@ def live_settings_apply_and_the_others_are_named() -> None:
         edit(node, 'message_max = "2M";', "")
         node.process.send_signal(signal.SIGHUP)
         node.await_log("threads.workers keeps its old value until a restart")
-        perimeter.wait_for("the default", lambda: append_limit(node) == 64 << 20)
+        perimeter.wait_for("the default",
+                           lambda: append_limit(node) == 64 << 20)
 
 
 @test
@@ -99,7 +100,8 @@ def a_bad_file_changes_nothing() -> None:
                 ("idle_timeuot = 1;", 'conf:12: unknown setting "idle_timeuot'),
                 ("login = {", "murderd.conf:"),
                 ('tls.certificate = "/nowhere";', "certificate /nowhere"),
-                ('nginx.secret_file = "/nowhere"; listen.monitor = "127.0.0.1:1";',
+                ('nginx.secret_file = "/nowhere";'
+                 'listen.monitor = "127.0.0.1:1";',
                  "nginx.secret_file: cannot read /nowhere"),
                 (None, "No such file")):
             if bad:
@@ -127,10 +129,7 @@ def certificates_are_read_whatever_the_file_says() -> None:
         assert serves(node, "new")
 
 
-@test
-def a_file_that_only_root_can_read_is_explained() -> None:
-    if os.getuid() != 0:
-        return
+def files_of_root_are_explained() -> None:
     node = murder.Node(settings='user = "nobody";')
     os.chmod(node.folder, 0o755)
     perimeter.configure(node, make_pair(node, "first"))
@@ -158,4 +157,8 @@ def a_burst_of_signals_does_not_hold_up_a_stop() -> None:
             node.process.send_signal(signal.SIGHUP)
 
 
+if os.getuid() == 0:
+    test(files_of_root_are_explained)
+else:
+    print("ok files_of_root_are_explained # SKIP only root changes the user")
 test.run()

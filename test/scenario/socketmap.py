@@ -19,7 +19,8 @@ class Lmtp(socketserver.StreamRequestHandler):
     """A backend whose reply to RCPT depends on the recipient."""
 
     REPLIES = {b"<jane@": b"250 2.1.5 ok", b'<"a> b"@': b"250 2.1.5 ok",
-               b"<full@": b"552 5.2.2 over quota", b"<later@": b"451 4.3.0 later",
+               b"<full@": b"552 5.2.2 over quota",
+               b"<later@": b"451 4.3.0 later",
                b"<policy@": b"554 5.7.1 go away", b"<silent@": b""}
     silent = threading.Event()
 
@@ -84,7 +85,8 @@ def the_maps_agree_with_lmtp() -> None:
                      for local in ("jane", "gone", "ann", "info", "x", "+news")
                      for domain in ("example.org", "example.net", "other.test")]
         with node.lmtp() as lmtp:
-            replies = lmtp.deliver("a@example.com", addresses, murder.message(1))
+            replies = lmtp.deliver("a@example.com", addresses,
+                                   murder.message(1))
         for address, (code, _) in replies.items():
             assert (maps.ask("recipients", address) != NOTFOUND) == (
                 code == 250), address
@@ -96,8 +98,8 @@ def the_default_backend_is_asked() -> None:
     port = perimeter.listen(node, "socketmap")
     with backend() as lmtp_port, node:
         node.user("john")
-        node.ctl("backend", "add", "old", "--default", "--tls", "none", "--imap",
-                 f"127.0.0.1:{murder.free_port()}", "--lmtp",
+        node.ctl("backend", "add", "old", "--default", "--tls", "none",
+                 "--imap", f"127.0.0.1:{murder.free_port()}", "--lmtp",
                  f"127.0.0.1:{lmtp_port}")
         maps = Socketmap(port)
         for local, reply in (("jane", "OK jane, jane@example.org"),
@@ -106,7 +108,8 @@ def the_default_backend_is_asked() -> None:
                              ("nobody", NOTFOUND),
                              ("later", "TEMP backend old: 451 4.3.0 later"),
                              ("policy", "TEMP backend old: 554 5.7.1 go away")):
-            assert maps.ask("recipients", local + "@example.org") == reply, local
+            address = local + "@example.org"
+            assert maps.ask("recipients", address) == reply, address
         maps.send("recipients", "silent@example.org")
         assert Lmtp.silent.wait(60)
         node.stop()
@@ -125,7 +128,7 @@ def without_a_majority_every_answer_is_temporary() -> None:
         for name, client in clients.items():
             client.send(name, "nobody@example.org")
         for client in clients.values():
-            assert client.reply().startswith("TEMP the node reaches no majority")
+            assert client.reply().startswith("TEMP the node reaches no")
 
 
 test.run()

@@ -6,13 +6,17 @@
 #include "io/network.h"
 #include "node/core/node.h"
 
+/* The loopback of a proxy on another machine is not ours. */
 static bool is_trusted(const struct settings *settings,
-		       const struct io_addr *addr)
+		       const struct io_accepted *accepted)
 {
+	const struct io_addr *addr = io_accepted_peer(accepted);
+	struct io_addr via = io_accepted_proxied(accepted).via;
 	const struct settings_networks *trusted = &settings->mta_networks;
 
 	if (addr->kind == IO_ADDR_UNIX || trusted->count == 0)
-		return io_addr_is_local(addr);
+		return io_addr_is_local(addr) &&
+		       (via.kind == IO_ADDR_NONE || io_addr_is_local(&via));
 	return io_networks_contain(trusted->at, trusted->count, addr);
 }
 
@@ -31,7 +35,7 @@ bool mta_admit(struct server_loop *loop, const char *protocol,
 	       struct io_accepted *accepted)
 {
 	const struct io_addr *addr = io_accepted_peer(accepted);
-	bool trusted = is_trusted(loop->node->settings, addr);
+	bool trusted = is_trusted(loop->node->settings, accepted);
 	struct client client;
 
 	if (trusted && !loop->stop)

@@ -126,6 +126,8 @@ static void read_run(struct task *task)
 		report->refused = true;
 		buf_clear(&report->applied);
 		buf_clear(&report->restart);
+		(void)read_certificates(node->server, current,
+					&report->problems);
 	}
 	task_post(io_loop_executor(node->main), task, apply_run);
 }

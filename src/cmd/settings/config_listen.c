@@ -1,7 +1,7 @@
 /*
  * The options after a listen address (config_listen.h).
  */
-#include "cmd/config_listen.h"
+#include "cmd/settings/config_listen.h"
 
 #include <grp.h>
 #include <pwd.h>

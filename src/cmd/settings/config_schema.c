@@ -7,7 +7,7 @@
  *            subscribe to NODE_EVENT_RELOADED.
  *   RESTART  A reload keeps the old value, and reports that.
  */
-#include "cmd/config_schema.h"
+#include "cmd/settings/config_schema.h"
 
 #include "base/attr.h"
 #include "node/core/settings.h"

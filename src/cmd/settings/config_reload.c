@@ -5,7 +5,7 @@
  * that have changed are those of the file. So an unchanged string or list keeps
  * its address, and every version is kept until the daemon ends.
  */
-#include "cmd/config_reload.h"
+#include "cmd/settings/config_reload.h"
 
 #include <errno.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
-#include "cmd/config_schema.h"
+#include "cmd/settings/config_schema.h"
 #include "io/network.h"
 
 struct config_version {
