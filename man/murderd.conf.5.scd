@@ -97,7 +97,8 @@ Option *proxy_protocol*
 	PROXY protocol header, version 1 or 2. On a Unix socket the file's mode
 	decides who may connect. The client counts as encrypted if the header says
 	that it uses TLS, and never as local. With a header that names no client
-	(LOCAL or UNKNOWN), the proxy's own IP address counts.
+	(LOCAL or UNKNOWN), the proxy's own IP address counts. If a version 2
+	header names a client and has a CRC32C checksum, that must be right.
 
 Option *tls_offloaded*
 	With *proxy_protocol*: the proxy requires TLS of all its clients, although

@@ -1,6 +1,7 @@
 /*
- * Parses PROXY protocol headers. Of the TLVs only PP2_TYPE_SSL has a meaning
- * here; the others are checked for their length and skipped.
+ * Parses PROXY protocol headers. Of the TLVs only PP2_TYPE_CRC32C and
+ * PP2_TYPE_SSL have a meaning here; the others are checked for their length and
+ * skipped.
  */
 #include "io/proxy_header.h"
 
@@ -16,9 +17,13 @@
 #define V2_DGRAM 2
 
 #define TLV_FIXED 3 /* type, length */
+#define TLV_CRC32C 0x03
+#define TLV_CRC32C_SIZE 4
 #define TLV_SSL 0x20
 #define TLV_SSL_FIXED 5 /* flags, result of the verification */
 #define TLV_SSL_FLAG_TLS 0x01
+
+#define CRC32C_POLYNOMIAL 0x82f63b78U /* reflected */
 
 #define TLS_HANDSHAKE 0x16 /* first byte of a ClientHello */
 
@@ -101,7 +106,26 @@ static uint16_t big_endian(const uint8_t *at)
 	return (uint16_t)(at[0] << 8 | at[1]);
 }
 
-static enum proxy_header_result v2_tlvs(struct slice rest,
+/* The checksum covers the whole header, with zeros in place of `value`. */
+static bool v2_checksum_matches(struct slice whole, struct slice value)
+{
+	size_t at = (size_t)(value.data - whole.data);
+	uint32_t crc = UINT32_MAX;
+
+	if (value.len != TLV_CRC32C_SIZE)
+		return false;
+	for (size_t i = 0; i < whole.len; i++) {
+		if (i < at || i >= at + value.len)
+			crc ^= whole.data[i];
+		for (int bit = 0; bit < 8; bit++)
+			crc = (crc >> 1) ^ ((crc & 1) ? CRC32C_POLYNOMIAL : 0);
+	}
+	return ~crc == ((uint32_t)big_endian(value.data) << 16 |
+			big_endian(value.data + 2));
+}
+
+/* `rest` is the end of the header `whole`. */
+static enum proxy_header_result v2_tlvs(struct slice whole, struct slice rest,
 					struct proxy_header *header)
 {
 	while (rest.len > 0) {
@@ -113,6 +137,10 @@ static enum proxy_header_result v2_tlvs(struct slice rest,
 		if (len > rest.len - TLV_FIXED ||
 		    (rest.data[0] == TLV_SSL && len < TLV_SSL_FIXED))
 			return bad(header, "a TLV is cut short");
+		if (rest.data[0] == TLV_CRC32C &&
+		    !v2_checksum_matches(whole,
+					 slice_of(rest.data + TLV_FIXED, len)))
+			return bad(header, "the CRC32C checksum is wrong");
 		if (rest.data[0] == TLV_SSL)
 			header->tls = rest.data[TLV_FIXED] & TLV_SSL_FLAG_TLS;
 		rest = slice_from(rest, TLV_FIXED + len);
@@ -120,13 +148,14 @@ static enum proxy_header_result v2_tlvs(struct slice rest,
 	return PROXY_HEADER_DONE;
 }
 
-/* `body` has the source and destination addresses, their ports, and TLVs. */
-static enum proxy_header_result v2_body(uint8_t kind, struct slice body,
+/* The body has the source and destination addresses, their ports, and TLVs. */
+static enum proxy_header_result v2_body(uint8_t kind, struct slice whole,
 					struct proxy_header *header)
 {
 	static const size_t sizes[] = {
 		[V2_INET] = 12, [V2_INET6] = 36, [V2_UNIX] = 216
 	};
+	struct slice body = slice_from(whole, V2_FIXED);
 	unsigned family = kind >> 4;
 	unsigned transport = kind & 0xfU;
 	size_t size;
@@ -144,7 +173,7 @@ static enum proxy_header_result v2_body(uint8_t kind, struct slice body,
 		header->client = io_addr_of_ip(slice_first(body, ports / 2));
 		header->client.port = big_endian(body.data + ports);
 	}
-	return v2_tlvs(slice_from(body, size), header);
+	return v2_tlvs(whole, slice_from(body, size), header);
 }
 
 static enum proxy_header_result v2_parse(struct slice in,
@@ -164,9 +193,7 @@ static enum proxy_header_result v2_parse(struct slice in,
 		return PROXY_HEADER_MORE;
 	if (fixed[0] == V2_LOCAL)
 		return PROXY_HEADER_DONE;
-	return v2_body(fixed[1],
-		       slice_from(slice_first(in, header->len), V2_FIXED),
-		       header);
+	return v2_body(fixed[1], slice_first(in, header->len), header);
 }
 
 /* ---- either ---- */

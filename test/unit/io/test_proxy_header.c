@@ -101,6 +101,26 @@ Test(proxy_header, the_ssl_tlv_is_found_among_others)
 	       "192.0.2.7:12345", false);
 }
 
+Test(proxy_header, the_checksum_is_verified)
+{
+	struct slice good =
+		SLICE_LIT(V2 "\x21\x11\0\x1b" IPV4 "\3\0\4\xe9\x86\x22\xd3"
+			     "\x20\0\5\1\0\0\0\1");
+	/* In the address, in the checksum, and in the TLV behind it. */
+	static const size_t places[] = { 19, 32, 38 };
+	struct buf changed = { 0 };
+
+	expect(good, "192.0.2.7:12345", true);
+	for (size_t i = 0; i < ARRAY_LEN(places); i++) {
+		buf_clear(&changed);
+		buf_add_slice(&changed, good);
+		changed.data[places[i]] ^= 1;
+		expect_fault(buf_slice(&changed), "CRC32C");
+	}
+	expect_fault(SLICE_LIT(V2 "\x21\x11\0\x10" IPV4 "\3\0\1x"), "CRC32C");
+	buf_fini(&changed);
+}
+
 Test(proxy_header, faults_of_version_2)
 {
 	expect_fault(SLICE_LIT(V2 "\x11\x11\0\x0c"), "version");
