@@ -166,7 +166,8 @@ def maps_names_and_rights():
         names = {b"a.b": "a/b", b"x/y": None, b"x_y": "x_y", b"R&D": "R&-D",
                  b"&AOQ-": "&AOQ-", b"a&Awg-": None, b"caf\xe9": "caf_",
                  b"line\r\nend": "line__end", b"50% *!": "50% *!",
-                 b"l" * 600: None, b"e..f": "e/_/f", b"INBOX": "INBOX_"}
+                 b"l" * 600: None, b"e..f": "e/_/f", b"INBOX": "INBOX_",
+                 b"Inbox.Sent": "Inbox_/Sent", b"INBOX.Sent": "INBOX/Sent"}
         for number, name in enumerate(names):
             old.folder(b"INBOX." + name).add(message(number))
         old.folder(b"INBOX.a").attributes = b"\\Noselect"
@@ -177,7 +178,7 @@ def maps_names_and_rights():
         old.subscribed = [b"INBOX.a.b", b"INBOX.x/y", b"INBOX.missing"]
         entry = migrate(node)
         assert len([one for one in entry["findings"]
-                    if one["text"].startswith("renamed")]) == 8, entry
+                    if one["text"].startswith("renamed")]) == 9, entry
         client = node.imap("jane")
         found = account.folders(client)
         where = {folder.messages[1].text: name

@@ -101,7 +101,7 @@ static bool add_personal(const struct source_view *view, struct slice path,
 			 char separator, struct buf *out)
 {
 	struct slice rest = path;
-	bool altered;
+	struct slice first;
 
 	if (view->cyrus &&
 	    slice_eq(slice_cut(&rest, (uint8_t)separator),
@@ -109,10 +109,16 @@ static bool add_personal(const struct source_view *view, struct slice path,
 	    rest.len > 0)
 		path = rest;
 	buf_add_slice(out, INBOX);
-	altered = add_path(path, separator, out);
-	if (!slice_eq_nocase(buf_slice(out), SLICE_LIT("INBOX/INBOX")))
-		return altered;
+	rest = path;
+	first = separator != '\0' ? slice_cut(&rest, (uint8_t)separator) : path;
+	/* Only "INBOX/x" can be told from the INBOX itself (names.h). */
+	if (!slice_eq_nocase(first, INBOX) ||
+	    (slice_eq(first, INBOX) && separator != '\0' && rest.len > 0))
+		return add_path(path, separator, out);
+	(void)add_component(first, separator, out);
 	buf_add_octet(out, '_');
+	if (separator != '\0')
+		(void)add_path(rest, separator, out);
 	return true;
 }
 
