@@ -223,6 +223,14 @@ json_t *plan_text(struct slice text)
 	return string;
 }
 
+static bool is_reported(const struct plan *plan, const json_t *problem)
+{
+	for (size_t i = 0; i < json_array_size(plan->problems); i++)
+		if (json_equal(json_array_get(plan->problems, i), problem))
+			return true;
+	return false;
+}
+
 void plan_warn(struct plan *plan, const struct source_file *file, bool serious,
 	       const char *fmt, ...)
 {
@@ -237,10 +245,13 @@ void plan_warn(struct plan *plan, const struct source_file *file, bool serious,
 	va_end(args);
 	problem = json_pack("{s:o, s:o}", "path", plan_text(buf_slice(&path)),
 			    "text", plan_text(buf_slice(&text)));
-	ctl_end_progress(plan->ctl);
-	fprintf(stderr, "murderctl: %s: %s\n", ctl_text(problem, "path"),
-		ctl_text(problem, "text"));
-	json_array_append_new(plan->problems, problem);
+	if (!plan->restarted || !is_reported(plan, problem)) {
+		ctl_end_progress(plan->ctl);
+		fprintf(stderr, "murderctl: %s: %s\n",
+			ctl_text(problem, "path"), ctl_text(problem, "text"));
+		json_array_append(plan->problems, problem);
+	}
+	json_decref(problem);
 	plan->failed |= serious;
 	buf_fini(&path);
 	buf_fini(&text);

@@ -105,7 +105,8 @@ struct plan {
 	bool dates_doubted; /* the warning about copied files was given */
 
 	json_t *problems; /* array of {"path","text"} */
-	bool failed;      /* the exit status is 1 */
+	bool restarted; /* a folder is read again: no problem is named twice */
+	bool failed;    /* the exit status is 1 */
 };
 
 #define PLAN_FOREACH(plan, folder)                                            \

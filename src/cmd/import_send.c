@@ -9,7 +9,8 @@
  * keep theirs go first, and the others follow in a second request.
  *
  * Failures: a message that cannot be read or is too large is named and counted.
- * So is a folder that the daemon refuses. Any other refusal ends the import.
+ * So is a folder that the daemon refuses. If the user moves to another group,
+ * the folder begins again. Any other refusal ends the import.
  */
 #include "cmd/import_plan.h"
 
@@ -33,12 +34,15 @@
 
 #define HASH_CHUNK 65536
 #define MESSAGES_PER_DRAW 16
+#define MOVED_PAUSE_NS 100000000 /* while a `user move` switches */
+#define MOVED_TRIES_MAX 300      /* in a row that import nothing */
 
 struct sender {
 	struct plan *plan;
 	struct plan_folder *folder;
 	bool sends; /* false in a dry run, and for a folder that is refused */
 	uint64_t message_max;
+	bool may_repeat; /* ERR_MOVED is not reported */
 
 	struct buf held;  /* sorted hashes */
 	uint32_t *used;   /* of equal hashes, at the index of the first */
@@ -717,6 +721,11 @@ static void open_folder(struct sender *sender)
 	sort_held(sender);
 }
 
+static bool must_repeat(const struct sender *sender)
+{
+	return sender->may_repeat && has_error(sender, ERR_MOVED);
+}
+
 static enum ctl_status conclude(struct sender *sender)
 {
 	struct ctl *ctl = sender->plan->ctl;
@@ -726,6 +735,8 @@ static enum ctl_status conclude(struct sender *sender)
 		return CTL_DONE;
 	if (!sender->answer && !sender->err)
 		return CTL_DONE;
+	if (must_repeat(sender))
+		return CTL_NOT_DONE;
 	ctl_end_progress(ctl);
 	if (sender->answer) {
 		ctl_print_failure(ctl, sender->answer);
@@ -781,11 +792,14 @@ static enum ctl_status send_unnumbered(struct sender *sender)
 	return send_request(sender);
 }
 
-enum ctl_status import_send(struct plan *plan, struct plan_folder *folder)
+/* `*repeat` says whether another try is allowed, and then whether it is due. */
+static enum ctl_status try_folder(struct plan *plan, struct plan_folder *folder,
+				  bool *repeat)
 {
 	struct sender sender = {
 		.plan = plan,
 		.folder = folder,
+		.may_repeat = *repeat,
 		.keywords = json_object(),
 	};
 	enum ctl_status status;
@@ -795,6 +809,7 @@ enum ctl_status import_send(struct plan *plan, struct plan_folder *folder)
 	status = send_request(&sender);
 	if (status == CTL_DONE && has_unnumbered(&sender))
 		status = send_unnumbered(&sender);
+	*repeat = must_repeat(&sender);
 	uidset_fini(&sender.held_uids);
 	buf_fini(&sender.by_uid);
 	buf_fini(&sender.held);
@@ -806,5 +821,48 @@ enum ctl_status import_send(struct plan *plan, struct plan_folder *folder)
 	buf_fini(&sender.former);
 	buf_fini(&sender.scratch);
 	format_flags_fini(&sender.flags);
+	return status;
+}
+
+/* Each try finds what the earlier ones have imported, as a second run would. */
+enum ctl_status import_send(struct plan *plan, struct plan_folder *folder)
+{
+	const struct timespec pause = { .tv_nsec = MOVED_PAUSE_NS };
+	const struct plan_folder before = *folder;
+	uint64_t messages_done = plan->messages_done;
+	uint64_t bytes_done = plan->bytes_done;
+	uint64_t imported = 0;
+	unsigned tries = 0;
+	enum ctl_status status;
+
+	for (;;) {
+		bool repeat = ++tries < MOVED_TRIES_MAX;
+
+		status = try_folder(plan, folder, &repeat);
+		if (!repeat)
+			break;
+		/* tidy: allow nanosleep: nothing else happens meanwhile */
+		nanosleep(&pause, NULL);
+		if (ctl_reconnect(plan->ctl)) {
+			ctl_end_progress(plan->ctl);
+			fprintf(stderr,
+				"murderctl: lost the connection to murderd\n");
+			break;
+		}
+		if (folder->imported > 0)
+			tries = 0;
+		imported += folder->imported;
+		folder->imported = 0;
+		folder->present = 0;
+		folder->opened = false;
+		memcpy(folder->skipped, before.skipped, sizeof(before.skipped));
+		plan->restarted = true;
+		plan->messages_done = messages_done;
+		plan->bytes_done = bytes_done;
+	}
+	plan->restarted = false;
+	folder->imported += imported;
+	folder->present -=
+		imported < folder->present ? imported : folder->present;
 	return status;
 }

@@ -1,10 +1,14 @@
 #!/usr/bin/env python3
 """murderctl import keeps the UIDs and the UIDVALIDITY of a Maildir."""
 
+import concurrent.futures
+import fcntl
 import json
 import os
 import re
 import socket
+import subprocess
+import threading
 
 import cluster
 import murder
@@ -20,7 +24,8 @@ def maildir(node, uidlist, numbers, name="Maildir"):
     top = os.path.join(node.folder, name)
     write(top, "dovecot-uidlist", uidlist)
     for n in numbers:
-        write(top, "cur/%d.x:2,S" % (1583323200 + n), message(n))
+        time = 1583323200 + n
+        os.utime(write(top, "cur/%d.x:2,S" % time, message(n)), (time, time))
     return top
 
 
@@ -40,7 +45,7 @@ def shown(node, name="INBOX"):
     ok(imap.select(name, readonly=True))
     numbers = [int(imap.response(code)[1][0])
                for code in ("UIDVALIDITY", "UIDNEXT")]
-    known = {message(n): n for n in range(100)}
+    known = {message(n): n for n in range(401)}
     rows = ok(imap.uid("FETCH", "1:*", "(BODY.PEEK[])"))
     imap.logout()
     return (*numbers,
@@ -227,6 +232,82 @@ def an_interrupted_folder_begins_again():
         run(node, maildir(node, b"3 V77 N6\n" + lines((5, 1)), (1,)))
         assert shown(node) == (77, 6, {5: 1})
         node.verify()
+
+
+def import_across_a_move(node, top, group):
+    """murderctl stands still at its first warning, since the pipe is full."""
+    def count():
+        return int(ok(imap.select("INBOX", readonly=True))[-1])
+
+    imap = node.imap("jane")
+    before = count()
+    out, into = os.pipe()
+    os.write(into, b"\n" * fcntl.fcntl(into, fcntl.F_GETPIPE_SZ))
+    with subprocess.Popen(
+            [os.path.join(murder.BUILD, "murderctl"), "--data", node.data,
+             "--json", "import", "--user", "jane", top],
+            stdout=subprocess.PIPE, stderr=into) as ctl, open(out) as errors:
+        os.close(into)
+        await_true(lambda: count() > before)
+        node.ctl("user", "move", "jane", str(group))
+        warnings = errors.read().strip()
+        answer = json.load(ctl.stdout)
+    assert ctl.returncode == 0 and warnings.count("empty") == 1, warnings
+    row = answer["folders"][0]
+    assert (row["present"], row["why"]) == (before, {"empty": 1}), row
+    assert before + row["imported"] == count() == 399, row
+    return row
+
+
+@test
+def an_import_goes_on_when_the_user_moves():
+    for keeps in (True, False):
+        with murder.Node(settings="mail_groups = 2;") as node:
+            group = node.user("jane")
+            head = b"3 V77 N2\n"
+            numbers = range(1, 401)
+            if keeps:
+                run(node, maildir(node, head + lines((2, 1)), (1,)))
+            else:
+                ok(node.imap("jane").append("INBOX", None, None, message(1)))
+            top = maildir(node, head + lines(*((2 * n, n) for n in numbers)),
+                          numbers)
+            write(top, "cur/%d.x:2,S" % (1583323200 + 350), b"")
+            assert import_across_a_move(node, top, 3 - group)[
+                "uids_kept"] == keeps
+            assert list(shown(node)[2].items()) == [
+                (2 * n if keeps else n - (n > 350), n)
+                for n in numbers if n != 350]
+            node.verify()
+
+
+@test
+def imports_go_on_at_every_step_of_a_move():
+    """On a node with the mail, and on one that reads it over a channel."""
+    def import_again(node):
+        while not done.is_set():
+            assert run(node, top)["present"] == 2
+
+    with cluster.Cluster(1, settings="mail_groups = 2;") as nodes:
+        front = nodes.new_node()
+        token = nodes[0].ctl("token", "create", "n2", "--roles", "frontend")
+        front.start(init=False).ctl("join", token["token"])
+        front.await_port(front.imap_port)
+        group = nodes[0].user("jane")
+        top = maildir(front, b"3 V77 N2\n" + lines((3, 1), (9, 2)), (1, 2))
+        run(nodes[0], top)
+        done = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            jobs = [pool.submit(import_again, node) for node in nodes.nodes]
+            try:
+                for _ in range(20):
+                    group = 3 - group
+                    nodes[0].ctl("user", "move", "jane", str(group))
+            finally:
+                done.set()
+        for job in jobs:
+            job.result()
+        assert shown(front) == (77, 10, {3: 1, 9: 2})
 
 
 @test

@@ -97,6 +97,8 @@ static void listed(void *owner, enum err err)
 		     "this node has no replica of it, and can read it only for "
 		     "a user with the right \"r\"; grant that with `mailbox "
 		     "acl`, or import on a node with a replica");
+	else if (err == ERR_MOVED)
+		fail(owner, err, "its owner is being moved to another group");
 	else if (err)
 		fail(owner, err, "its group does not answer");
 	else

@@ -71,6 +71,13 @@ static void finish(struct inventory *inventory, enum err err)
 	ops->done(owner, err);
 }
 
+/* During a user's move the caller can try again at once. */
+static void give_up(struct inventory *inventory)
+{
+	finish(inventory,
+	       inventory->err == ERR_MOVED ? ERR_MOVED : ERR_UNAVAILABLE);
+}
+
 static void add_row(struct inventory *inventory, uint32_t uid,
 		    const struct sha256 *hash)
 {
@@ -153,7 +160,7 @@ static void page_read(struct task *task)
 		container_of(task, struct inventory, task);
 
 	if (inventory->err) {
-		finish(inventory, ERR_UNAVAILABLE);
+		give_up(inventory);
 		return;
 	}
 	report_page(inventory, inventory->keywords, inventory->keyword_count);
@@ -227,6 +234,8 @@ static void wire_frame(void *owner, enum channel_type type, struct buf *body)
 	if (type != CHANNEL_ANSWER ||
 	    channel_answer_decode(buf_slice(body), inventory->ask, &with) ||
 	    inventory->ask->err) {
+		if (inventory->ask->err == ERR_MOVED)
+			inventory->err = ERR_MOVED;
 		channel_wire_close(inventory->wire);
 		return;
 	}
@@ -274,7 +283,7 @@ static void try_next_node(struct inventory *inventory)
 		timer_set(io_loop_timers(node->main), &inventory->again,
 			  LINKS_WAIT_MS);
 	} else {
-		finish(inventory, ERR_UNAVAILABLE);
+		give_up(inventory);
 	}
 }
 

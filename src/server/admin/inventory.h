@@ -24,7 +24,8 @@ struct inventory_ops {
 	/*
 	 * The last call, never inside inventory_start. ERR_UNAVAILABLE: no
 	 * current replica answers. ERR_DENIED: this node has no replica, and a
-	 * channel needs a user with the right to read the mailbox.
+	 * channel needs a user with the right to read the mailbox. ERR_MOVED:
+	 * its owner is changing groups.
 	 */
 	void (*done)(void *owner, enum err err);
 };
