@@ -202,7 +202,8 @@ MUPDATE on "\*:3905".
 
 # TLS
 
-SIGHUP reloads these files.
+SIGHUP reloads these files. If one of them cannot be used, all certificates stay
+as they were.
 
 *tls.certificate*
 	Certificate chain in PEM format. Default: _tls/cert.pem_ in the data
@@ -455,7 +456,9 @@ than INBOX are case-sensitive. *murderctl*(8) has the rules for names.
 
 *namespace.altnamespace*
 	With true, personal folders appear beside INBOX (_Sent_). With false, they
-	appear below it (_INBOX/Sent_). Default: true.
+	appear below it (_INBOX/Sent_), other users' mailboxes below _user_, and shared
+	mailboxes without a prefix; the settings *namespace.others* and
+	*namespace.shared* then have no effect. Default: true.
 
 *namespace.separator*
 	The hierarchy separator that clients see: "/" or ".". Default: "/".

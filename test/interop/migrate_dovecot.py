@@ -49,6 +49,8 @@ def keeps_everything_and_leaves_the_old_server_unchanged():
         node.ctl("migrate", "user", "john")
         assert "--user" in node.run_ctl("migrate", "shared", "News").stderr
         node.ctl("migrate", "shared", "News", "Lists", "--user", "jane")
+        node.ctl("migrate", "user", "-",
+                 stdin=old.doveadm("user", "*").decode())
         assert node.ctl_text("migrate", "list") == ""
         node.ctl("backend", "remove", "old")
 
