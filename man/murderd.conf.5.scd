@@ -166,7 +166,7 @@ MUPDATE on "\*:3905".
 
 *monitor.metrics_networks*
 	The addresses or networks that may read */metrics* without a login:
-	["10.0.0.5"]. Default: none.
+	\["10.0.0.5"]. Default: none.
 
 *monitor.always_login*
 	Clients on this machine must log in too. Set it if other people can use
