@@ -7,9 +7,8 @@
 
 #define LOOPBACK "127.0.0.1"
 #define CLUSTER_PORT "2005"
-#define LMTP_PORT "24"
-#define AUTH_PORT "12345"
-#define SOCKETMAP_PORT "12346"
+#define POSTFIX_SOCKET(name) \
+	"unix:" ANSWERS_POSTFIX_FOLDER "/" name " owner=postfix mode=0600"
 
 bool answers_have_cluster(const struct answers *answers)
 {
@@ -36,31 +35,47 @@ static void draft_clients(const struct answers *answers, struct draft *draft)
 	set_if_given(draft, "tls.key", answers->key);
 }
 
+/* These are the addresses that docs/postfix.md expects. */
+static const struct service {
+	const char *key;
+	const char *port;
+	const char *options; /* at the private address */
+	const char *socket;  /* for Postfix on this machine; or NULL */
+} services[] = {
+	{ "listen.lmtp", "24", "", POSTFIX_SOCKET("murder-lmtp") },
+	{ "listen.auth", "12345", " tls", POSTFIX_SOCKET("murder-auth") },
+	{ "listen.socketmap", "12346", " tls", POSTFIX_SOCKET("murder-map") },
+	{ "listen.monitor", "8080", "", NULL },
+};
+
 static void draft_mta(const struct answers *answers, struct draft *draft)
 {
-	static const char *const services[][2] = {
-		{ "listen.lmtp", LMTP_PORT },
-		{ "listen.auth", AUTH_PORT },
-		{ "listen.socketmap", SOCKETMAP_PORT },
-	};
+	struct slice address = slice_str(answers->private_address);
 
-	for (size_t i = 0; i < ARRAY_LEN(services); i++) {
-		draft_add_address(draft, services[i][0], SLICE_LIT(LOOPBACK),
-				  services[i][1], "");
-		if (answers->mtas[0])
-			draft_add_address(draft, services[i][0],
-					  slice_str(answers->private_address),
-					  services[i][1], "");
-	}
-	draft_comment(draft, "listen.lmtp",
-		      "The MTA. LMTP asks for no login: let only your MTAs "
-		      "reach it.");
 	if (answers->mtas[0]) {
 		draft_add(draft, "mta.trusted_networks", SLICE_LIT(LOOPBACK));
 		draft_add_words(draft, "mta.trusted_networks",
 				slice_str(answers->mtas));
+		draft_comment(draft, "mta.trusted_networks",
+			      "Who may use listen.auth and listen.socketmap.");
 	}
-	draft_add(draft, "listen.monitor", SLICE_LIT(LOOPBACK ":8080"));
+	for (size_t i = 0; i < ARRAY_LEN(services); i++) {
+		const struct service *service = &services[i];
+
+		draft_add_address(draft, service->key, SLICE_LIT(LOOPBACK),
+				  service->port, "");
+		if (address.len > 0)
+			draft_add_address(draft, service->key, address,
+					  service->port, service->options);
+		/* In a cluster, HAProxy makes these sockets. */
+		if (service->socket && answers->has_postfix &&
+		    !answers_have_cluster(answers))
+			draft_add(draft, service->key,
+				  slice_str(service->socket));
+	}
+	draft_comment(draft, "listen.lmtp",
+		      "The MTA. LMTP asks for no login: let only your MTAs "
+		      "reach it.");
 	draft_comment(draft, "listen.monitor",
 		      "The status page, metrics and health checks.");
 }

@@ -6,6 +6,8 @@
 
 #include "setup/draft.h"
 
+#define ANSWERS_POSTFIX_FOLDER "/var/spool/postfix/private"
+
 /* An answer that was not given is "". Lists have commas or spaces. */
 struct answers {
 	const char *cluster; /* "none", "first" or "join" */
@@ -21,6 +23,7 @@ struct answers {
 	const char *private_address; /* at which those reach this node */
 	const char *user;
 	const char *data;
+	bool has_postfix; /* murderd can make sockets in its folder */
 };
 
 /* Whether the node listens for other nodes. */

@@ -226,7 +226,7 @@ static const char *parse_lines(struct parser *parser)
 		parse == dovecot_line ? CONF_DOVECOT : CONF_CYRUS;
 
 	if (line.len == 0)
-		return "the file has no settings";
+		return NULL;
 	if (conf->server != CONF_NONE && conf->server != server)
 		return "files of Dovecot and of Cyrus cannot be mixed";
 	conf->server = server;

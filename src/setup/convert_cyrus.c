@@ -22,7 +22,8 @@ const struct convert_reason convert_cyrus_reasons[] = {
 	{ "sync_*", "the nodes of a cluster replicate by themselves" },
 	{ "search_* squat*", "SEARCH needs no index" },
 	{ "configdirectory *partition partition-* metapartition* archive* *_db "
-	  "*_db_path *_path *lockpath hashimapspool fulldirhash umask "
+	  "*_db_path proc_path temp_path *lockpath hashimapspool fulldirhash "
+	  "umask "
 	  "singleinstancestore improved_mboxlist_sort",
 	  WHY_STORE },
 	{ "expunge_mode delete_mode deletedprefix",

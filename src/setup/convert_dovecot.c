@@ -75,10 +75,13 @@ static struct conf_entry *take_section(struct dovecot *old,
 {
 	struct conf_entry *found = &old->none;
 
-	CONF_FOREACH (entry, parent)
-		if (conf_is_section(entry, key) &&
-		    strcmp(entry->value, name) == 0)
-			found = entry;
+	CONF_FOREACH (entry, parent) {
+		if (!conf_is_section(entry, key) ||
+		    strcmp(entry->value, name) != 0)
+			continue;
+		found->reason = "it is repeated; `doveconf -nP` merges the two";
+		found = entry;
+	}
 	found->mapped = true;
 	return found;
 }

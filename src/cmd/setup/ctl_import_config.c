@@ -150,6 +150,10 @@ enum ctl_status ctl_run_import_config(struct ctl *ctl,
 
 	for (int i = 0; i < line->count && ok; i++)
 		ok = add_file(&conf, line->args[i]);
+	if (ok && conf.server == CONF_NONE) {
+		fputs("murderctl: the input has no settings\n", stderr);
+		ok = false;
+	}
 	if (ok) {
 		json_t *result = result_of(&conf);
 

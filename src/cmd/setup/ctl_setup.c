@@ -222,6 +222,9 @@ static bool carry_out(struct setup *setup)
 	setup->answers.data = data ? data : "";
 	setup->answers.user =
 		geteuid() == 0 && getpwnam(SERVICE_USER) ? SERVICE_USER : "";
+	setup->answers.has_postfix = setup->answers.user[0] &&
+				     getpwnam("postfix") &&
+				     access(ANSWERS_POSTFIX_FOLDER, F_OK) == 0;
 	answers_draft(&setup->answers, &draft);
 	buf_add_str(&setup->text, HEADER);
 	draft_write(&draft, &setup->text);

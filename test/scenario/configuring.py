@@ -1,0 +1,269 @@
+#!/usr/bin/env python3
+"""`murderctl setup` and `murderctl import-config`. They start no daemon."""
+
+import json
+import os
+import pty
+import subprocess
+import tempfile
+from typing import Any
+
+import murder
+
+SAMPLES = os.path.join(murder.ROOT, "test/fuzz/corpus/convert_config")
+# `setup` tries out its ports, so it gets a network of its own.
+ALONE = ("unshare", "--map-root-user", "--net", "sh", "-ec",
+         'ip link set lo up; exec "$@"', "sh")
+test = murder.Tests()
+
+
+def ctl(*words: str, stdin: Any = subprocess.DEVNULL,
+        cwd: str = "/") -> subprocess.CompletedProcess[str]:
+    alone = ALONE if words[0] == "setup" and "--dry-run" not in words else ()
+    return subprocess.run(
+        [*alone, os.path.abspath(murder.BUILD) + "/murderctl", *words],
+        stdin=stdin, cwd=cwd, capture_output=True, text=True, timeout=120,
+        check=False)
+
+
+def read(path: str) -> str:
+    with open(path, encoding="utf-8") as file:
+        return file.read()
+
+
+def settings_in(text: str) -> dict[str, str]:
+    """One that is commented out has a # before its name."""
+    return dict(line.removesuffix(";").split(" = ", 1)
+                for line in text.splitlines()
+                if line and not line.startswith("# "))
+
+
+def expect(text: str, wanted: str) -> None:
+    """`text` has exactly the settings of `wanted`, in any order."""
+    found = settings_in(text)
+    found.pop("user", None)
+    expected = settings_in("\n".join(map(str.strip, wanted.splitlines())))
+    assert found == expected, set(found.items()) ^ set(expected.items())
+
+
+def convert(*files: bytes, options: tuple[str, ...] = ("--json",)) -> Any:
+    """The files are called 1, 2 and so on."""
+    with tempfile.TemporaryDirectory() as folder:
+        for number, content in enumerate(files, 1):
+            with open(f"{folder}/{number}", "wb") as file:
+                file.write(content)
+        done = ctl("import-config", *options, *sorted(os.listdir(folder)),
+                   cwd=folder)
+    assert "secret-" not in done.stdout + done.stderr
+    if "--json" not in options:
+        return done
+    assert done.returncode == 0, done
+    return json.loads(done.stdout)
+
+
+def sample(name: str) -> list[bytes]:
+    return read(f"{SAMPLES}/{name}").encode().split(b"\f")
+
+
+def skipped(result: Any) -> list[str]:
+    return [entry["setting"] for entry in result["not_mapped"]]
+
+
+@test
+def dovecot_2_3_with_its_ldap_file() -> None:
+    result = convert(*sample("dovecot-2.3"))
+    expect(result["config"], """
+        hostname = "mail.example.org"
+        listen.imaps = [ "*:993", "192.0.2.1:10993 proxy_protocol", \
+"[2001:db8::1]:10993 proxy_protocol" ]
+        listen.lmtp = [ "127.0.0.1:2424" ]
+        listen.auth = [ "unix:/var/spool/postfix/private/auth owner=daemon \
+group=daemon mode=0660" ]
+        tls.certificate = "/etc/ssl/a.pem"
+        tls.key = "/etc/ssl/a.key"
+        tls.certificates = ( { certificate = "/etc/ssl/b.pem"; \
+key = "/etc/ssl/b.key"; } )
+        proxy.trusted_networks = [ "192.0.2.10", "192.0.2.11" ]
+        login.delay = "3 secs"
+        default_domain = "example.org"
+        namespace.others = "Team"
+        namespace.separator = "."
+        namespace.altnamespace = false
+        default_folders.drafts = "Entwürfe"
+        default_folders.sent = "Sent Messages"
+        lmtp.bounce_over_quota = true
+        #lmtp.detail_separator = "+_"
+        ldap.servers = [ "ldap://ldap1.example.org", \
+"ldap://ldap2.example.org:1389" ]
+        ldap.base = "ou=people,dc=example,dc=org"
+        ldap.filter = "(&(objectClass=inetOrgPerson)(mail=%u))"
+        ldap.name_attribute = "mail"
+        ldap.bind_dn = "cn=dovecot,dc=example,dc=org"
+        ldap.bind_password_file = "/etc/murder/ldap.password"
+        ldap.quota_attribute = "mailQuota"
+        """)
+    assert skipped(result) == [
+        "auth_mechanisms", "doveadm_password", "mail_location",
+        "namespace inbox > mailbox Trash", "passdb", "plugin > sieve",
+        "protocols", "service imap-login > process_min_avail", "user_attrs"]
+    assert result["not_mapped"][5] == {
+        "file": "1", "line": 46, "setting": "plugin > sieve",
+        "reason": "Murder has no Sieve"}
+    for step in ("quota default 2G", "user import /etc/dovecot/users",
+                 "Correct lmtp.detail_separator"):
+        assert step in "\n".join(result["steps"]), result["steps"]
+
+
+@test
+def dovecot_2_4_with_a_hidden_key() -> None:
+    done = convert(*sample("dovecot-2.4"), options=())
+    expect(done.stdout, """
+        listen.imap = [ "192.0.2.1:143" ]
+        listen.imaps = [ "192.0.2.1:993" ]
+        listen.lmtp = [ "127.0.0.1:24" ]
+        login.plain_without_tls = true
+        namespace.separator = "/"
+        lmtp.bounce_over_quota = true
+        ldap.servers = [ "ldaps://ldap.example.org" ]
+        ldap.base = "dc=example,dc=org"
+        ldap.filter = "(uid=%n)"
+        ldap.name_attribute = "uid"
+        pam.service = "dovecot"
+        """)
+    for line in ("1:9: protocols > sieve: Murder has no Sieve",
+                 "1:25: ssl_server > key_file: ", "doveconf -nP",
+                 "quota default 500M", "Remove login.plain_without_tls"):
+        assert line in done.stderr, done.stderr
+
+
+@test
+def cyrus_with_cyrus_conf_and_saslauthd_conf() -> None:
+    result = convert(*sample("cyrus"))
+    expect(result["config"], """
+        hostname = "imap.example.org"
+        listen.imap = [ "[::1]:143" ]
+        listen.imaps = [ "*:993" ]
+        listen.lmtp = [ "localhost:2003" ]
+        store.keep_expunged = "28d"
+        store.keep_deleted = "12h"
+        tls.certificate = "/etc/ssl/a.pem"
+        tls.key = "/etc/ssl/a.key"
+        namespace.altnamespace = false
+        namespace.separator = "."
+        default_domain = "example.org"
+        default_folders.sent = "Gesendet"
+        default_folders.trash = "Trash"
+        message_max = "52428800"
+        idle_timeout = "45m"
+        ldap.servers = [ "ldap://ldap.example.org/" ]
+        ldap.base = "dc=example,dc=org"
+        ldap.filter = "(uid=%n)"
+        ldap.name_attribute = "uid"
+        ldap.tls = false
+        ldap.bind_dn = "cn=mail,dc=example,dc=org"
+        ldap.bind_password_file = "/etc/murder/ldap.password"
+        """)
+    assert skipped(result) == [
+        "partition-default", "mupdate_password", "SERVICES > imap > prefork",
+        "SERVICES > pop3", "EVENTS > checkpoint"]
+    for step in ("quota default 1048576K", "user add cyrus --admin"):
+        assert step in "\n".join(result["steps"]), result["steps"]
+
+
+@test
+def a_filter_that_cannot_be_mapped_turns_ldap_off() -> None:
+    result = convert(b"ldap_servers: ldaps://a\nldap_search_base: dc=a\n"
+                     b"ldap_filter: (&(uid=%u)(ou=%r))")
+    assert {"#ldap.filter", "#ldap.servers"} <= set(
+        settings_in(result["config"])), result
+
+
+@test
+def files_are_read_as_people_save_them() -> None:
+    for name in ("dovecot-2.3", "cyrus"):
+        assert convert(*sample(name)) == convert(*(
+            b"\xef\xbb\xbf" + file.rstrip().replace(b"\n", b" \r\n")
+            for file in sample(name)))
+    result = convert(b'userprefix: a"; data = "\\x\x1b\xe9\n')
+    assert "data" not in settings_in(result["config"])
+    assert "\x1b" not in result["config"] + "".join(result["steps"])
+
+
+@test
+def a_wrong_file_is_named_with_its_line() -> None:
+    for files, message in (
+            ([b"a = b\n\nservice x {\n c = d\n"], "1:3: this section has no }"),
+            ([b"a: b\nsecret-word\n"], "1:2: expected name: value"),
+            ([b"a: b\n", b"c = d\n"], "2:1: files of Dovecot and of Cyrus"),
+            ([b"# nothing\n"], "has no settings"),
+            (["a: b".encode("utf-16")], "UTF-16"),
+            ([b"a {\n" * 100], "1:9: too many sections"),
+            ([b"a = b\n" * 30000], "too many settings")):
+        done = convert(*files, options=())
+        assert (done.returncode, done.stdout) == (1, ""), done
+        assert message in done.stderr, done.stderr
+
+
+def setup_at_terminal(typed: str, *words: str) -> Any:
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, typed.encode())
+    try:
+        return ctl("setup", *words, stdin=terminal)
+    finally:
+        os.close(keyboard)
+        os.close(terminal)
+
+
+@test
+def setup_gives_the_same_for_answers_and_options() -> None:
+    asked = setup_at_terminal(
+        "second\nfirst\nn1.example.org\n2001:db8::1\nexample.org, example.net"
+        "\n\nldaps://a ldaps://b\n\ndc=example\n192.0.2.25\n192.0.2.1\n",
+        "--dry-run")
+    assert "The answer needs none, first or join" in asked.stderr, asked
+    assert "The answer is needed" in asked.stderr, asked
+    assert asked.stdout == ctl(
+        "setup", "--dry-run", "--cluster", "first", "--hostname",
+        "n1.example.org", "--cluster-address", "[2001:db8::1]:2005", "--domain",
+        "example.org,example.net", "--ldap", "ldaps://a,ldaps://b",
+        "--ldap-base", "dc=example", "--mta", "192.0.2.25",
+        "--private-address", "192.0.2.1").stdout
+    found = settings_in(asked.stdout)
+    assert found["cluster_address"] == '"[2001:db8::1]:2005"'
+    assert found["default_domain"] == '"example.org"'
+    assert found["listen.lmtp"] == '[ "127.0.0.1:24", "192.0.2.1:24" ]'
+
+
+def setup_never_loses_the_old_file() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        path = folder + "/murderd.conf"
+        place = ("--config", path, "--data", folder + "/data")
+        with open(path, "w", encoding="ascii") as file:
+            file.write("old")
+        for words, status, message in (
+                ("", 1, "--yes replaces it"),
+                ("--yes --domain exa_mple..org", 1, "is not a domain"),
+                ("--yes --certificate /no/c --key /no/k", 1, "cannot read"),
+                ("--yes --certificate /no/c", 2, "--key is needed"),
+                ("--yes --ldap-base dc=a", 2, "needs --ldap"),
+                ("--yes --mta mx.example.org", 2, "needs IP addresses")):
+            done = ctl("setup", *place, *words.split())
+            assert done.returncode == status and message in done.stderr, done
+        for typed in ("\n" * 6 + "no\n", "\n\x04"):
+            assert setup_at_terminal(typed, *place).returncode == 1
+        assert os.listdir(folder) == ["murderd.conf"] and read(path) == "old"
+
+        assert setup_at_terminal("\n" * 6 + "y\n", *place).returncode == 0
+        first = read(path)
+        done = ctl("setup", *place, "--yes", "--cluster", "first", "--domain",
+                   "example.org")
+        assert "setup --cluster join --domain 'example.org'" in done.stdout
+        assert (read(path + ".old"), read(path + ".old.2")) == ("old", first)
+        assert "listen.cluster" in settings_in(read(path))
+
+
+if subprocess.run([*ALONE, "true"], check=False).returncode == 0:
+    test(setup_never_loses_the_old_file)
+else:
+    print("ok setup_never_loses_the_old_file # SKIP no network namespace")
+test.run()
