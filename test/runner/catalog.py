@@ -23,6 +23,7 @@ STAGES = {
     "corpus": "the MIME parser against GMime, over real mail",
     "interop": "real clients, stock Cyrus and Dovecot",
     "docs": "the manual: links resolve, commands work as written",
+    "package": "the Debian package, on machines that run systemd",
     "upgrade": "from the oldest supported release: data, commands, settings",
     "model": "the models of the protocols hold, and broken variants fail",
     "sim": "the whole cluster in one process, with faults",
@@ -32,6 +33,7 @@ STAGES = {
 THREADED = ("io", "node", "server")  # their code runs in several threads
 JEPSEN_SAMPLE = "append"  # the workload of the default run
 LONG_S = 10 * 60
+PACKAGE_S = 40 * 60  # a release build, debootstrap and five machines
 COMPILES = {"timeout": LONG_S, "slots": CORES}  # a test that builds the product
 
 DAEMON = ["build/shim"]  # it needs build/asan: murderd and murderctl
@@ -141,6 +143,8 @@ def computing_tests():
                            read(os.path.join(ROOT, "test/dist")), re.M):
         yield Script("dist/" + test, ["test/dist", folder("dist"), test],
                      ["build/configure-dist"], LONG_S, lock="dist")
+    yield Script("package", ["test/package/run", "--make", folder("dist")],
+                 ["build/configure-dist"], PACKAGE_S, lock="dist", slots=CORES)
     for name in THREADED:
         yield Unit("tsan/" + name, "tsan", units[name], ["build/tsan"])
     for path in find("test/fuzz/fuzz_*.c"):
