@@ -102,4 +102,4 @@ def missing_packages():
     """Those that ./check could not install, because the user is not root."""
     if os.getuid() == 0:
         return set()
-    return set(output("tools/install", "--missing", "test"))
+    return set(output("tools/install", "--missing", "test", "test-slow"))
