@@ -58,7 +58,8 @@ These settings need a restart, and a reload names those that differ: *data*,
 
 If the file has an error, or a changed setting names a file that cannot be used,
 no setting changes. Certificates and other files that the running settings name
-are read again in any case; one that cannot be read keeps its old content.
+are read again in any case; each one that cannot be read is reported, and
+certificates then stay as they are.
 
 With the setting *user*, that user must be able to read the configuration file,
 and every file whose path is new.

@@ -137,6 +137,16 @@ def files_of_root_are_explained() -> None:
         make_pair(node, "first")
         node.ctl("reload")
         assert serves(node, "first")
+        folder = Path(node.folder, "pam.d")
+        folder.mkdir()
+        perimeter.configure(
+            node, f'pam.service = "murder"; pam.config_dir = "{folder}";')
+        node.ctl("reload")
+        folder.chmod(0o700)
+        perimeter.configure(node, 'message_max = "1M";')
+        status, result = node.try_ctl("reload")
+        assert (status, result["applied"]) == (1, ["message_max"])
+        assert result["problems"][0].startswith("pam.config_dir: cannot read")
         make_pair(node, "second")
         edit(node, "/first", "/second")
         for name in ("second.key", "murderd.conf"):

@@ -173,6 +173,22 @@ static void merge_row(const struct config_row *row,
 			       &report->problems);
 }
 
+/* These are read at each use, so nothing else would report them now. */
+static void check_files(const struct settings *settings, struct buf *problems)
+{
+	for (size_t i = 0; i < config_schema_count; i++) {
+		const struct config_row *row = &config_schema[i];
+		const void *path = (const char *)settings + row->offset;
+
+		if (row->type == CONFIG_PATH && row->change == CONFIG_LIVE &&
+		    path != &settings->nginx_secret_file)
+			check_readable(row->key, *(char *const *)path,
+				       problems);
+	}
+	check_readable("master.password_file", settings->master_password_file,
+		       problems);
+}
+
 static bool any_master(const char *address unused_arg)
 {
 	return true; /* it was checked with its file */
@@ -213,6 +229,8 @@ const struct settings *config_reload_read(void *arg,
 	if (report->refused) {
 		buf_clear(&report->applied);
 		buf_clear(&report->restart);
+	} else {
+		check_files(&version->merged, &report->problems);
 	}
 	if (report->applied.len == 0) {
 		settings_fini(&version->file);

@@ -68,8 +68,7 @@ void reloader_start(struct reloader *reloader, reload_done *done, void *owner)
 void reload_explain_denied(struct buf *text)
 {
 	buf_printf(text,
-		   "; murderd runs as uid %u: let that user read the file, or "
-		   "restart the node",
+		   "; murderd runs as uid %u: let that user read the file",
 		   (unsigned)geteuid());
 }
 
