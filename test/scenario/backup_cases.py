@@ -76,8 +76,8 @@ def administration(node):
 
 @test
 def accounts_and_settings_come_back():
-    salted = "{SSHA}" + base64.b64encode(hashlib.sha1(
-        (murder.PASSWORD % "old" + "salt").encode()).digest() + b"salt").decode()
+    digest = hashlib.sha1((murder.PASSWORD % "old" + "salt").encode()).digest()
+    salted = "{SSHA}" + base64.b64encode(digest + b"salt").decode()
     with site.directory() as path, murder.Node() as old, murder.Node() as new:
         site.fill(old)
         old.user("ann@example.org")
@@ -232,6 +232,20 @@ def a_mailbox_in_use_gets_only_what_it_lacks():
         node.verify()
 
 
+@test
+def a_refused_user_does_not_keep_the_others_away():
+    with site.directory() as path, murder.Node() as old, murder.Node() as new:
+        site.fill(old)
+        run(old, "backup", path)
+        new.user("Jane")
+        text = fails(new, "restore", path, "--merge")
+        assert re.search("cannot restore the user .*jane.*: already", text)
+        assert len(texts(new.imap("john"), site.NEWS)) == 2
+        new.ctl("user", "remove", "Jane")
+        run(new, "restore", path, "--merge")
+        assert site.everything(new) == site.everything(old)
+
+
 # ---- changes during a backup ----
 
 @needs_faults
@@ -295,6 +309,16 @@ def reused_uids_are_noticed():
         assert inbox[1].text == message(2)
 
 
+def add_frontend(nodes):
+    """A node that stores no mail."""
+    front = nodes.new_node()
+    token = nodes[0].ctl("token", "create", front.name, "--roles",
+                         "frontend")["token"]
+    front.start(init=False).ctl("join", token)
+    nodes.settle()
+    return front
+
+
 def churn(node, user, stop, acknowledged):
     """Appends, and moves each message on, also to the other user."""
     client = node.imap(user)
@@ -315,11 +339,7 @@ def churn(node, user, stop, acknowledged):
 def a_busy_cluster_is_backed_up_at_a_frontend_and_restored_into_another():
     with site.directory() as path:
         with cluster.Cluster(3, settings="mail_groups = 1;") as nodes:
-            front = nodes.new_node()
-            token = nodes[0].ctl("token", "create", front.name, "--roles",
-                                 "frontend")["token"]
-            front.start(init=False).ctl("join", token)
-            nodes.settle()
+            front = add_frontend(nodes)
             site.fill(nodes[0])
             ok(nodes[0].imap("john").setacl("INBOX", "jane", "lri"))
             for user, folder in ("jane", "Zoo"), ("john", "Zoo"), \
@@ -345,7 +365,7 @@ def a_busy_cluster_is_backed_up_at_a_frontend_and_restored_into_another():
             nodes[2].kill()
             run(front, "export", "--user", "jane", path.parent / "export")
         with cluster.Cluster(3) as nodes:
-            run(nodes[1], "restore", path)
+            run(add_frontend(nodes), "restore", path)
             after = site.everything(nodes[2])
             for node in nodes:
                 node.verify()
@@ -374,6 +394,26 @@ def an_interrupted_backup_is_continued():
         assert run(node, "backup", path)["written"] < 100000
         assert not list(path.rglob("*.partial"))
         assert restored(path) == site.everything(node)
+
+
+@test
+def a_failed_write_is_reported_and_leaves_nothing_behind():
+    with site.directory() as path, murder.Node() as node:
+        site.fill(node)
+        run(node, "backup", path)
+        append_all(node.imap("jane"), "INBOX", [noise(7, 2000000)])
+        for words in (("backup", path),
+                      ("export", "--user", "jane", path.parent / "a"),
+                      ("export", "--user", "jane", "--format", "mbox",
+                       path.parent / "b")):
+            done = subprocess.run(
+                ["prlimit", "--fsize=700000",
+                 os.path.join(murder.BUILD, "murderctl"), "--data", node.data,
+                 *words],
+                capture_output=True, text=True, restore_signals=False)
+            assert done.returncode == 1 and "too large" in done.stderr, done
+        assert not list(path.rglob("*.partial"))
+        assert len(run(node, "backup", "verify", path)["intact"]) == 1
 
 
 @needs_faults

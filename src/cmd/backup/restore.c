@@ -208,6 +208,18 @@ static bool cluster_is_ready(const struct restore *restore)
 
 /* ---- records ---- */
 
+/* One user or mailbox that the cluster refuses must not keep the others away.
+ */
+static enum err pass_refusal(struct restore *restore, enum err err)
+{
+	if (err != ERR_EXISTS && err != ERR_NOTFOUND && err != ERR_INVALID &&
+	    err != ERR_LIMIT && err != ERR_CANNOT && err != ERR_GONE &&
+	    err != ERR_NONEXISTENT_PARENT)
+		return err;
+	restore->refused++;
+	return ERR_NONE;
+}
+
 enum err restore_records(struct restore *restore, const json_t *records,
 			 bool overwrite)
 {
@@ -254,7 +266,7 @@ static enum err restore_part(struct restore *restore, const char *part)
 			restore_records(restore, records, restore->whole);
 
 		json_decref(records);
-		if (err)
+		if (pass_refusal(restore, err))
 			return err;
 	}
 	return ERR_NONE;
@@ -281,9 +293,10 @@ static enum err restore_user(struct restore *restore,
 			   user);
 		return ERR_NOTFOUND;
 	}
-	restore->users += !exists;
 	progress_add(&restore->progress, 0, user);
-	return restore_records(restore, json_object_get(tree, "records"), true);
+	err = restore_records(restore, json_object_get(tree, "records"), true);
+	restore->users += !exists && !err;
+	return err;
 }
 
 static enum err restore_tree(struct restore *restore,
@@ -296,7 +309,7 @@ static enum err restore_tree(struct restore *restore,
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
 		enum err err = restore_mailbox(restore, tree, record);
 
-		if (err)
+		if (pass_refusal(restore, err))
 			return err;
 	}
 	return ERR_NONE;
@@ -314,7 +327,7 @@ static enum err restore_trees(struct restore *restore,
 		else if (json_object_get(tree, "user"))
 			err = restore_user(restore, choice, tree);
 		json_decref(tree);
-		if (err)
+		if (is_partial(choice) ? err : pass_refusal(restore, err))
 			return err;
 	}
 	return ERR_NONE;
@@ -373,7 +386,8 @@ static void report(const struct restore *restore)
 	ctl_end_progress(restore->ctl);
 	if (restore->ctl->json) {
 		ctl_print_json(result);
-	} else if (restore->users + restore->mailboxes == 0) {
+	} else if (restore->users + restore->mailboxes + restore->refused ==
+		   0) {
 		printf("nothing of snapshot %s is missing; --at chooses an "
 		       "earlier one\n",
 		       restore->snapshot);
@@ -405,6 +419,10 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 		return tell("the restore is incomplete; run it again to "
 			    "continue");
 	report(restore);
+	if (restore->refused > 0)
+		return tell("what is named above was not restored; remove the "
+			    "cause and repeat the command%s",
+			    restore->whole ? " with --merge" : "");
 	return !choice->damaged || tell("what is damaged was left out");
 }
 

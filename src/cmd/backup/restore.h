@@ -21,6 +21,7 @@ struct restore {
 	uint64_t mailboxes;
 	uint64_t messages;
 	uint64_t renumbered; /* of those messages: got new UIDs */
+	uint64_t refused;    /* users, mailboxes and other records */
 	uint64_t renewed;    /* mailboxes that got a new UIDVALIDITY */
 };
 

@@ -314,8 +314,11 @@ static enum way way_for(const struct job *job, const json_t *now)
 		return WAY_NONE;
 	if (!job->restore->whole)
 		return same || used ? WAY_MERGE : WAY_REPLACE;
-	/* What was delivered during the restore moves into the replacement. */
-	if (!used || (!same && !field_flag(now, "value_used")))
+	/*
+	 * Only a finished replacement has used the value. Mail that was
+	 * delivered before moves into it.
+	 */
+	if (!used || !field_flag(now, "value_used"))
 		return WAY_REPLACE;
 	return same ? WAY_NONE : WAY_MERGE;
 }
