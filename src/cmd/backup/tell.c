@@ -55,7 +55,7 @@ void progress_add(struct progress *progress, uint64_t messages,
 
 void tell_counts(const json_t *counts)
 {
-	if (json_object_get(counts, "users")) {
+	if (ctl_number(counts, "users") > 0) {
 		ctl_print_count(ctl_number(counts, "users"), "user", "users");
 		fputs(", ", stdout);
 	}
