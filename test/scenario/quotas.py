@@ -104,6 +104,33 @@ def only_administrators_set_and_see(node):
 
 
 @test
+def trash_is_no_way_around_the_quota():
+    with murder.Node(settings=FOLDERS) as node:
+        node.user("john")
+        node.user("jane")
+        john, jane = node.imap("john"), node.imap("jane")
+        fill(jane, "INBOX", [1, 2], 4000)
+        node.ctl("user", "set", "john", "--quota", "1K")
+        ok(john.setacl("Trash", "jane", "lri"))
+        ok(jane.select("INBOX"))
+        for command in ("COPY", "MOVE"):
+            assert "[OVERQUOTA]" in refused(
+                jane, command + ' 1 "Other Users/john/Trash"')
+        ok(jane.setacl("INBOX", "john", "lrs"))
+        ok(john.select('"Other Users/jane"'))
+        assert "[OVERQUOTA]" in refused(john, "COPY 1 Trash")
+
+        # Deleting in the folder of another works, into either Trash.
+        ok(jane.setacl("INBOX", "john", "lrste"))
+        ok(jane.setacl("Trash", "john", "lri"))
+        node.ctl("user", "set", "jane", "--quota", "1K")
+        ok(john.select('"Other Users/jane"'))
+        talk(john, 'COPY 1 "Other Users/jane/Trash"')
+        talk(john, "MOVE 1 Trash")
+        assert usage(node, "john")["messages"] == 1
+
+
+@test
 def quotas_limit_new_mail_only():
     with murder.Node(settings=FOLDERS) as node:
         node.user("john")

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "server/imap/imap_op.h"
 #include "node/core/node.h"
+#include "server/imap/administration.h"
 #include "server/imap/imap_reroute.h"
 
 static void copy_fini(struct imap_op *base)
@@ -239,15 +240,31 @@ static void stage(struct copy_op *op)
 
 /* ---- the target ---- */
 
-static void copy_go(struct copy_op *op)
+/*
+ * Can the user be deleting, by a copy to the Trash of the source's owner or to
+ * the user's own? Anything else brings new mail to the target's owner.
+ */
+static bool may_be_deleting(const struct copy_op *op, struct store_txn *txn,
+			    const struct directory_mailbox *source)
+{
+	const struct imap_link *link = op->op.link;
+	const struct access access = administration_access(link, txn);
+
+	return source->root == op->found.root ||
+	       (op->found.root == link->user.id &&
+		(access_rights(&access, source) & RIGHT_DELETE_MESSAGE) != 0);
+}
+
+static void copy_go(struct copy_op *op, bool deletes)
 {
 	struct imap_ask_copy *ask = copy_ask(op);
 	struct imap_link *link = op->op.link;
+	bool has_quota = op->quota_octets > 0 || op->quota_messages > 0;
 
 	if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
 		ask->uidvalidity = op->found.uidvalidity;
 	op->proposer = node_proposer(link->loop->node, op->found.group);
-	if (op->found.id != ask->mailbox_id &&
+	if ((deletes || !has_quota) && op->found.id != ask->mailbox_id &&
 	    directory_is_trash(op->found.name, op->found.special_use)) {
 		/* This is how clients delete, so no quota may refuse it. */
 		op->quota_octets = 0;
@@ -272,6 +289,7 @@ static void copy_find(struct imap_op *base)
 	struct imap_ask_copy *ask = copy_ask(op);
 	struct directory_mailbox source;
 	struct store_txn *txn;
+	bool deletes = false;
 	enum err err;
 
 	if (!imap_op_read(base, node_directory(base->link->loop->node), &txn))
@@ -281,8 +299,10 @@ static void copy_find(struct imap_op *base)
 	if (!err)
 		imap_find_quota(txn, &op->found, &op->quota_octets,
 				&op->quota_messages);
-	if (directory_mailbox_find_id(txn, ask->mailbox_id, &source))
+	if (directory_mailbox_find_id(txn, ask->mailbox_id, &source)) {
 		imap_link_saw_mailbox(base->link, &source);
+		deletes = !err && may_be_deleting(op, txn, &source);
+	}
 	if (!imap_op_read_end(base, &txn))
 		return;
 	if (!err)
@@ -296,7 +316,7 @@ static void copy_find(struct imap_op *base)
 	if (err)
 		imap_op_end(base, err);
 	else
-		copy_go(op);
+		copy_go(op, deletes);
 }
 
 void op_copy_begin(struct imap_link *link, struct imap_ask *ask)
