@@ -60,8 +60,13 @@ def the_maps_agree_with_lmtp() -> None:
             "alias", "add", "info", "jane", "john", "gone")[0] == 0)
         node.ctl("alias", "add", "@example.net", "ann@example.net")
         node.ctl("user", "set", "gone", "--disable")
+        node.ctl("user", "add", "--no-mailbox", "printer", stdin="secret")
+        node.ctl("alias", "add", "office", "jane", "printer")
         maps = Socketmap(port)
         for name, key, reply in (
+                ("recipients", "printer@example.org", NOTFOUND),
+                ("senders", "printer@example.org", "OK printer"),
+                ("aliases", "office@example.org", "OK jane@example.org"),
                 ("domains", "example.org", "OK example.org"),
                 ("domains", "EXAMPLE.net", "OK EXAMPLE.net"),
                 ("domains", "example.com", NOTFOUND),

@@ -44,6 +44,24 @@ bool maps_is_own_address(const struct settings *settings, struct store_txn *txn,
 	       recipient_domain_exists(settings, txn, domain);
 }
 
+/* False for an account that only logs in, such as an administrator's. */
+static bool takes_mail(struct store_txn *txn, struct slice name)
+{
+	struct directory_backend backend;
+	struct directory_user user;
+
+	return !directory_user_find(txn, name, &user) || user.mailboxes > 0 ||
+	       directory_user_home(txn, name, &backend) != DIRECTORY_HOME_LOCAL;
+}
+
+bool maps_any_takes_mail(struct store_txn *txn, struct slice users)
+{
+	while (users.len > 0)
+		if (takes_mail(txn, slice_cut(&users, 0)))
+			return true;
+	return false;
+}
+
 void maps_add_users(struct slice users, struct buf *value)
 {
 	while (users.len > 0) {
@@ -93,7 +111,7 @@ static bool add_address(const struct settings *settings, struct store_txn *txn,
 	     maps_is_own_address(settings, txn, buf_slice(&address)) &&
 	     recipient_find(settings, txn, buf_slice(&address), &found) &&
 	     found.alias.len == 0 && slice_eq(found.user.name, name);
-	if (ok && found.user.enabled)
+	if (ok && found.user.enabled && takes_mail(txn, name))
 		add_item(buf_slice(&address), value);
 	buf_fini(&address);
 	return ok;

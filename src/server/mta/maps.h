@@ -20,6 +20,9 @@ bool maps_is_address(struct slice key);
 bool maps_is_own_address(const struct settings *settings, struct store_txn *txn,
 			 struct slice key);
 
+/* Has one of them a mailbox? In `users` each name ends with a 0 byte. */
+bool maps_any_takes_mail(struct store_txn *txn, struct slice users);
+
 /*
  * The value for a recipient or a sender: the login names of those who get the
  * mail, or "*" if there is none. In `users` each name ends

@@ -93,6 +93,19 @@ static void find_owners(struct socketmap_link *link)
 	arena_fini(&arena);
 }
 
+/* A user without a mailbox may send, but LMTP would refuse mail for it. */
+static void answer_users(struct socketmap_link *link, struct slice users)
+{
+	struct store_txn *txn;
+
+	if (!read_begin(link, &txn))
+		return;
+	maps_add_users(users, &link->request->value);
+	answer_from(link, &txn,
+		    link->request->map == SOCKETMAP_SENDERS ||
+			    maps_any_takes_mail(txn, users));
+}
+
 static void recipient_found(void *owner, enum err err, struct slice users)
 {
 	struct socketmap_link *link = owner;
@@ -103,8 +116,7 @@ static void recipient_found(void *owner, enum err err, struct slice users)
 		answer(link, err,
 		       "the node reaches no majority, or no LDAP server");
 	} else if (users.len > 0) {
-		maps_add_users(users, &link->request->value);
-		answer(link, ERR_NONE, "");
+		answer_users(link, users);
 	} else {
 		find_owners(link);
 	}
