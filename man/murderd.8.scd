@@ -238,6 +238,8 @@ tokens are never logged.
 	- *proxy_user*: the login needs a proxy user, and there is none or the
 	  backend refuses it
 	- *no_record*: a user of a Cyrus backend could not be added to the directory
+	- *name_is_alias*: a user of LDAP, PAM or OAuth gets no account, because
+	  an alias has the name;
 	- *source_unavailable*: LDAP, PAM or the OAuth keys gave no answer about a
 	  login or a recipient; *error* says why
 	- *proxy_loop*: the login has passed through too many proxies, or too many

@@ -342,7 +342,9 @@ same settings on all nodes.
 
 *ldap.group_attribute*
 	The attribute with the user's groups for ACLs, such as "memberOf". Of a DN the
-	first value counts: _cn=staff,ou=groups_ is _group:staff_. Default: none.
+	first value counts: _cn=staff,ou=groups_ is _group:staff_. For a user of
+	a domain from *murderctl domain add*, other than the default domain, it is
+	_group:staff@domain_. Default: none.
 
 *ldap.timeout*
 	How long to wait for each answer of a server. Range: "100ms" to "1m". Default:

@@ -218,6 +218,35 @@ def quota_and_groups_follow_ldap() -> None:
 
 
 @test
+def groups_stay_inside_a_domain_that_was_added() -> None:
+    with site() as (ldap, node):
+        for name in ("john@example.org", "ann@example.com"):
+            node.user(name)
+        node.ctl("domain", "add", "example.com")
+        for name in ("john@example.org", "ann@example.com"):
+            ok(node.imap(name).setacl("INBOX", "group:staff", "lr"))
+        ldap.user("kim@example.com", memberOf="cn=staff,dc=example,dc=com")
+        listed = str(ok(node.imap("kim@example.com").list()))
+        assert "Users/ann" in listed and "john" not in listed, listed
+
+
+@test
+def a_login_does_not_take_the_mail_of_an_alias() -> None:
+    with site('default_domain = "example.org";') as (ldap, node):
+        assert login(node, "jane") == "OK"
+        node.ctl("user", "rename", "jane", "doe", "--keep-address")
+        node.ctl("alias", "add", "info@example.org", "doe")
+        ldap.user("info")
+        assert (login(node, "jane"), login(node, "info")) == (LATER, LATER)
+        await_events(node, 1, reason="name_is_alias", user="jane")
+        assert deliver(node, "jane@example.org") == 250
+        assert deliver(node, "jane.doe@example.org") == 451
+        assert list(users(node)) == ["doe"]
+        node.ctl("user", "add", "info", "--external")
+        assert login(node, "info") == "OK"
+
+
+@test
 def an_outage_is_a_temporary_failure() -> None:
     with site() as (ldap, node):
         ldap.user("john")

@@ -7,6 +7,7 @@
 #include "base/printable.h"
 #include "base/unicode.h"
 #include "cluster/directory/name_rules.h"
+#include "cluster/directory/user_lookup.h"
 
 #define GROUP_PREFIX_LEN (sizeof(ROSTER_GROUP_PREFIX) - 1)
 
@@ -82,4 +83,33 @@ enum err roster_name_prepare(enum roster_kind kind, struct slice typed,
 		out->len = start;
 	buf_fini(&normal);
 	return err;
+}
+
+static bool alias_has_other(struct store_txn *txn, struct slice name,
+			    struct slice user)
+{
+	struct directory_walk walk;
+	struct roster_entry entry;
+	struct buf alias = { 0 };
+	bool found = false;
+
+	letter_case_fold(name, &alias);
+	roster_walk_members(&walk, txn, ROSTER_ALIAS, buf_slice(&alias));
+	while (!found && roster_next(&walk, &entry))
+		found = !slice_eq(entry.user, user);
+	directory_walk_end(&walk);
+	buf_fini(&alias);
+	return found;
+}
+
+bool roster_name_hides_alias(struct store_txn *txn, struct slice name,
+			     struct slice default_domain, struct slice user)
+{
+	struct buf other = { 0 };
+	bool hides = alias_has_other(txn, name, user) ||
+		     (user_name_add_other_form(name, default_domain, &other) &&
+		      alias_has_other(txn, buf_slice(&other), user));
+
+	buf_fini(&other);
+	return hides;
 }

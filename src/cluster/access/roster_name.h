@@ -1,5 +1,5 @@
 /*
- * The stored form of the names of aliases, ACL groups and domains. Pure.
+ * The names of aliases, ACL groups and domains.
  */
 #ifndef CLUSTER_ACCESS_ROSTER_NAME_H
 #define CLUSTER_ACCESS_ROSTER_NAME_H
@@ -13,5 +13,12 @@
  */
 must_use enum err roster_name_prepare(enum roster_kind kind, struct slice typed,
 				      struct buf *out, struct buf *why);
+
+/*
+ * Would a user called `name` take the mail of an alias from a member other than
+ * `user`? `user` and `default_domain` may be empty.
+ */
+bool roster_name_hides_alias(struct store_txn *txn, struct slice name,
+			     struct slice default_domain, struct slice user);
 
 #endif

@@ -6,10 +6,9 @@
 #include "server/admin/admin_user_name.h"
 
 #include "auth/keys.h"
-#include "base/letter_case.h"
 #include "base/printable.h"
+#include "cluster/access/roster_name.h"
 #include "cluster/directory/name_rules.h"
-#include "cluster/directory/roster.h"
 #include "cluster/directory/user_lookup.h"
 #include "node/core/user_names.h"
 
@@ -143,23 +142,6 @@ void admin_user_name_new(struct admin_call *call, admin_step *next)
 	begin(call, new_step, next);
 }
 
-/* Has the alias a member other than the user? */
-static bool hides_alias(struct store_txn *txn, struct slice user)
-{
-	struct directory_walk walk;
-	struct roster_entry entry;
-	struct buf alias = { 0 };
-	bool hides = false;
-
-	letter_case_fold(user, &alias);
-	roster_walk_members(&walk, txn, ROSTER_ALIAS, buf_slice(&alias));
-	while (!hides && roster_next(&walk, &entry))
-		hides = !slice_eq(entry.user, user);
-	directory_walk_end(&walk);
-	buf_fini(&alias);
-	return hides;
-}
-
 const char *admin_user_name_warning(const struct node *node, struct slice name)
 {
 	struct store_env *env = replica_env(node_directory(node));
@@ -168,7 +150,8 @@ const char *admin_user_name_warning(const struct node *node, struct slice name)
 
 	if (!env || store_read_begin(env, &txn))
 		return NULL;
-	hides = hides_alias(txn, name);
+	hides = roster_name_hides_alias(
+		txn, name, user_names_default_domain(node->settings), name);
 	store_end(&txn);
 	return hides ? "an alias has the same name; its mail now goes only to "
 		       "this user"

@@ -9,10 +9,14 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
+#include "cluster/access/access.h"
+#include "cluster/access/roster_name.h"
 #include "cluster/directory/people.h"
 #include "cluster/directory/quota.h"
 #include "node/core/new_folders.h"
 #include "node/core/node.h"
+#include "node/core/user_names.h"
+#include "server/conn/client.h"
 #include "server/foreign/route.h"
 #include "server/login/login_request.h"
 
@@ -54,6 +58,27 @@ static const struct node *node_of(const struct update *update)
 	return update->loop->node;
 }
 
+static struct slice default_domain(const struct update *update)
+{
+	return user_names_default_domain(node_of(update)->settings);
+}
+
+/* The account would take the alias's mail, so only an administrator adds it. */
+static bool is_alias(const struct update *update, struct store_txn *txn,
+		     struct slice name)
+{
+	struct log_event event;
+
+	if (!roster_name_hides_alias(txn, name, default_domain(update),
+				     SLICE_NONE))
+		return false;
+	log_event_begin(&event, "refused");
+	log_event_str(&event, "reason", "name_is_alias");
+	log_event_text(&event, "user", name);
+	client_log_refusal(update->loop, &event);
+	return true;
+}
+
 /* A user who lives on a foreign backend must not get an INBOX here. */
 static bool plan_create(struct update *update, struct store_txn *txn,
 			const struct external_user *user)
@@ -71,6 +96,7 @@ static bool plan_create(struct update *update, struct store_txn *txn,
 	buf_fini(&stored);
 	update->proposal.kind = DIRECTORY_USER_ADD;
 	return home == DIRECTORY_HOME_NONE &&
+	       !is_alias(update, txn, user->name) &&
 	       !directory_user_add_encode(&add, &update->proposal.body);
 }
 
@@ -100,21 +126,47 @@ static bool plan_quota(struct update *update, struct store_txn *txn,
 	return !directory_user_set_encode(&set, &update->proposal.body);
 }
 
+/* In a domain that was added, "staff" is that domain's group, as in SETACL. */
+static void add_groups(const struct access *access, struct slice groups,
+		       struct buf *list)
+{
+	struct arena arena = { 0 };
+	struct buf why = { 0 };
+	struct slice name;
+
+	while (people_list_next(&groups, &name)) {
+		name = slice_str(arena_printf(
+			&arena, ROSTER_GROUP_PREFIX "%.*s", SLICE_FMT(name)));
+		name = access_qualify(access, SLICE_NONE, name, &arena);
+		if (!roster_name_prepare(ROSTER_GROUP, name, list, &why))
+			buf_add_octet(list, 0);
+	}
+	buf_fini(&why);
+	arena_fini(&arena);
+}
+
 static bool plan_groups(struct update *update, struct store_txn *txn,
 			const struct external_user *user)
 {
-	struct directory_roster_sync sync = { .kind = ROSTER_GROUP,
-					      .names = user->groups };
+	struct directory_roster_sync sync = { .kind = ROSTER_GROUP };
+	struct access access = { txn, SLICE_NONE, default_domain(update) };
+	struct buf groups = { 0 };
 	struct directory_user row;
+	bool needed;
 
 	if (!user->has_groups ||
 	    node_feature_level(node_of(update)) < DIRECTORY_LEVEL_PEOPLE ||
 	    !find_external(update, txn, user->name, &row))
 		return false;
+	access.user = row.name;
+	add_groups(&access, user->groups, &groups);
 	sync.user = row.name;
+	sync.names = buf_slice(&groups);
 	update->proposal.kind = DIRECTORY_ROSTER_SYNC;
-	return roster_sync_is_needed(txn, &sync) &&
-	       !directory_roster_sync_encode(&sync, &update->proposal.body);
+	needed = roster_sync_is_needed(txn, &sync) &&
+		 !directory_roster_sync_encode(&sync, &update->proposal.body);
+	buf_fini(&groups);
+	return needed;
 }
 
 static bool plan_upgrade(struct update *update,
