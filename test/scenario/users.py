@@ -124,6 +124,56 @@ def all_that_a_user_has_follows_a_rename():
         node.verify()
 
 
+@test
+def a_rename_takes_nothing_from_a_removed_user():
+    with murder.Node() as node:
+        add_users(node, "bob", "kim", "lee", "tom")
+        bob = Session(node, "bob")
+        for command in ("CREATE Plans", "SETACL Plans lee lr", "DELETE Plans"):
+            bob.ok(command)
+        for name in ("lee", "tom"):
+            node.ctl("user", "remove", name)
+        node.user("tom")
+        node.ctl("user", "rename", "tom", "thomas")
+        deleted = node.ctl_text("mailbox", "deleted")
+        assert "user.tom" in deleted and "thomas" not in deleted, deleted
+
+        node.ctl("user", "rename", "kim", "lee")
+        node.ctl("mailbox", "undelete", "--user", "bob", "Plans")
+        assert "lee" not in bob.ok("GETACL Plans")
+        node.verify()
+
+
+@test
+def a_new_name_does_not_take_the_mail_of_others_unnoticed():
+    with murder.Node(settings='default_domain = "a.org";') as node:
+        add_users(node, "jane", "kim")
+        add_administrator(node, "root")
+        root = Session(node, "root")
+        node.ctl("alias", "add", "info@a.org", "jane")
+        root.no("CREATE user/info", "an alias has this name")
+        root.no("RENAME user/kim user/Info", "an alias has this name")
+        root.ok("RENAME user/jane user/info")
+        assert "an alias has the same name" not in str(
+            node.ctl("user", "rename", "info", "jane"))
+        assert "an alias has the same name" in node.ctl(
+            "user", "add", "info", stdin="secret")["warning"]
+
+        node.ctl("domain", "add", "b.org")
+        assert "in every domain" in node.ctl(
+            "user", "rename", "kim", "lee", "--keep-address")["warning"]
+
+        address = "127.0.0.1:%d" % murder.free_port()
+        node.ctl("backend", "add", "old", "--imap", address, "--lmtp", address,
+                 "--tls", "none", "--default", stdin="secret")
+        node.ctl("user", "set", "far", "--backend", "old")
+        for command in ("CREATE user/far", "CREATE user/unknown",
+                        "RENAME user/lee user/unknown"):
+            root.no(command, "foreign backend")
+        assert "default backend" in node.ctl("user", "rename", "lee",
+                                             "max")["warning"]
+
+
 def at_terminal(node, typed, *words):
     """The exit status of murderctl, and what it has asked."""
     ours, its = pty.openpty()
@@ -264,6 +314,9 @@ def the_administrator_of_a_domain_stays_inside_it():
         for target in ("eve@b.org", "root@a.org", "bare"):
             assert Client(node).login(target + "*boss@a.org",
                                       password).startswith("NO")
+        node.ctl("user", "set", "bare", "--proxy")
+        assert Client(node).login("boss@a.org*bare",
+                                  PASSWORD % "bare").startswith("NO")
         acting = Session(node, "ann@a.org*boss@a.org", password)
         node.ctl("domain", "revoke", "a.org", "boss@a.org")
         assert "revoked" in acting.rest(60)

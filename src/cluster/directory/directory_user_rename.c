@@ -200,6 +200,33 @@ static enum err collect_subscriptions(struct directory_apply *a,
 	return err;
 }
 
+/* In an older one, the user's name is that of somebody who was removed. */
+static bool is_deleted_in_lifetime(const struct user_renaming *r,
+				   const struct directory_intent *intent)
+{
+	return intent->kind == DIRECTORY_INTENT_PURGE &&
+	       intent->since_index >= r->user.created_index;
+}
+
+/*
+ * As new_acl. Removing a user leaves the ACLs of deleted mailboxes as they are,
+ * so what they grant to the new name may have been another user's.
+ */
+static enum err new_deleted_acl(struct user_renaming *r, struct slice acl)
+{
+	struct buf kept = { 0 };
+	struct acl_entry entry;
+	enum err err;
+
+	while (acl_next(&acl, &entry))
+		if (entry.negative || means_user(r, entry.identifier) ||
+		    !slice_eq(entry.identifier, r->command.to))
+			acl_add_entry(&entry, &kept);
+	err = new_acl(r, buf_slice(&kept));
+	buf_fini(&kept);
+	return err;
+}
+
 /* Deleted mailboxes keep their name and ACL in an intent. */
 static enum err check_intents(struct directory_apply *a,
 			      struct user_renaming *r)
@@ -211,9 +238,10 @@ static enum err check_intents(struct directory_apply *a,
 
 	directory_intent_walk(&walk, a->txn, 0);
 	while (!err && directory_intent_next(&walk, &intent)) {
-		if (intent.kind == DIRECTORY_INTENT_PURGE)
-			err = name_fits(r, intent.name) ? new_acl(r, intent.acl)
-							: ERR_LIMIT;
+		if (is_deleted_in_lifetime(r, &intent))
+			err = name_fits(r, intent.name)
+				      ? new_deleted_acl(r, intent.acl)
+				      : ERR_LIMIT;
 		else if (intent.kind == DIRECTORY_INTENT_MOVE &&
 			 directory_move_find(a->txn, intent.id, &move) &&
 			 move.user_id == r->user.id)
@@ -333,8 +361,8 @@ static void write_intents(struct directory_apply *a, struct user_renaming *r)
 
 	directory_intent_walk(&walk, a->txn, 0);
 	while (directory_intent_next(&walk, &intent)) {
-		if (intent.kind != DIRECTORY_INTENT_PURGE ||
-		    new_acl(r, intent.acl) != ERR_NONE ||
+		if (!is_deleted_in_lifetime(r, &intent) ||
+		    new_deleted_acl(r, intent.acl) != ERR_NONE ||
 		    (!is_in_tree(r, intent.name) &&
 		     slice_eq(intent.acl, buf_slice(&r->acl))))
 			continue;

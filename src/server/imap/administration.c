@@ -6,11 +6,13 @@
 
 #include "auth/keys.h"
 #include "base/log_event.h"
+#include "cluster/access/roster_name.h"
 #include "cluster/access/user_rename.h"
 #include "cluster/directory/name_rules.h"
 #include "node/core/new_folders.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
+#include "server/foreign/route.h"
 #include "server/login/login_request.h"
 
 /* ---- views ---- */
@@ -142,6 +144,32 @@ static enum err check_new_user(const struct administration_command *out,
 	return err;
 }
 
+/*
+ * An INBOX of this name must not take the mail of someone else. murderctl warns
+ * of that; IMAP cannot. `user` is the one who is renamed, or empty.
+ */
+static enum err check_name_is_free(const struct administration_command *out,
+				   struct slice name, struct slice user)
+{
+	struct directory_backend backend;
+	struct buf stored = { 0 };
+	enum directory_home home =
+		foreign_route_user(out->link->loop->node->settings, out->txn,
+				   name, &stored, &backend);
+
+	buf_fini(&stored);
+	if (home != DIRECTORY_HOME_NONE && home != DIRECTORY_HOME_LOCAL)
+		out->ask->why = "the name belongs to a foreign backend; use "
+				"murderctl";
+	else if (roster_name_hides_alias(out->txn, name,
+					 out->link->user.ns.default_domain,
+					 user))
+		out->ask->why = "an alias has this name; use murderctl";
+	else
+		return ERR_NONE;
+	return ERR_CANNOT;
+}
+
 enum err administration_add_user(struct administration_command *out,
 				 struct slice inbox)
 {
@@ -152,8 +180,10 @@ enum err administration_add_user(struct administration_command *out,
 	};
 	const struct directory_create create = { .name = inbox };
 	struct directory_user user;
-	enum err err;
+	enum err err = check_name_is_free(out, command.name, SLICE_NONE);
 
+	if (err)
+		return err;
 	if (directory_user_find(out->txn, command.name, &user)) {
 		out->kind = DIRECTORY_CREATE;
 		return directory_create_encode(&create, out->body);
@@ -192,6 +222,8 @@ enum err administration_rename_user(struct administration_command *out,
 	if (!directory_user_find(out->txn, owner_of(out, from), &user))
 		return ERR_NOTFOUND;
 	err = check_new_user(out, name);
+	if (!err)
+		err = check_name_is_free(out, name, user.name);
 	if (err)
 		return err;
 	return user_rename_encode(out->txn, &user, name,

@@ -44,11 +44,9 @@ bool login_may_act_for(const struct node *node, struct store_txn *txn,
 		txn, actor, user_names_default_domain(node->settings)
 	};
 	struct directory_account acting;
-	struct directory_account served;
 
 	directory_account_get(txn, actor, &acting);
-	directory_account_get(txn, target, &served);
-	return (acting.proxy && !served.admin) ||
+	return (acting.proxy && !access_is_administrator(txn, target)) ||
 	       access_manages_user(&access, target);
 }
 

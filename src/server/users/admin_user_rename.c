@@ -3,6 +3,7 @@
  */
 #include "cluster/access/roster_name.h"
 #include "cluster/access/user_rename.h"
+#include "cluster/directory/backends.h"
 #include "cluster/directory/user_lookup.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_user_name.h"
@@ -20,11 +21,36 @@ static bool keeps_address(const struct admin_call *call)
 		user_names_default_domain(call->node->settings));
 }
 
+/* What else the two names reach now; or NULL. */
+static const char *side_effect(const struct admin_call *call)
+{
+	struct store_env *env = replica_env(node_directory(call->node));
+	struct slice alias = admin_text_or_none(call, "alias");
+	struct directory_backend backend;
+	const char *warning = NULL;
+	struct store_txn *txn;
+
+	if (keeps_address(call) || !env || store_read_begin(env, &txn))
+		return NULL;
+	if (directory_backend_default(txn, &backend))
+		warning = "the new name hides any user of that name on the "
+			  "default backend, which now checks logins for the "
+			  "old name, and gets its mail unless it is an alias";
+	else if (alias.len > 0 && slice_find(alias, '@') == alias.len &&
+		 directory_has_domains(txn))
+		warning = "the old name is now an alias in every domain, also "
+			  "in those that were added; see `murderctl alias`";
+	store_end(&txn);
+	return warning;
+}
+
 static void done(struct admin_call *call)
 {
 	const char *warning = admin_user_name_warning(
 		call->node, admin_text_or_none(call, "to"));
 
+	if (!warning)
+		warning = side_effect(call);
 	if (!warning && !wants_alias(call) && !keeps_address(call))
 		warning = "mail to the old name no longer reaches the user; "
 			  "see `murderctl alias add`";
