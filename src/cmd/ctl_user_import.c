@@ -227,7 +227,8 @@ static void print_result(const struct import *import)
 /* Returns NULL, or why the file cannot be read. */
 static const char *read_file(const char *path, struct buf *bytes)
 {
-	FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "rb");
+	bool is_stdin = strcmp(path, "-") == 0;
+	FILE *file = is_stdin ? stdin : fopen(path, "rb");
 	const char *why = NULL;
 
 	if (!file)
@@ -240,7 +241,7 @@ static const char *read_file(const char *path, struct buf *bytes)
 		else if (bytes->len > USER_FILE_MAX)
 			why = "the file is larger than 256 MiB";
 	}
-	if (file != stdin)
+	if (!is_stdin)
 		(void)fclose(file);
 	return why;
 }

@@ -113,6 +113,29 @@ def an_administrator_in_ldap_sees_the_status_page() -> None:
 
 
 @test
+def nginx_gets_the_verdict_of_ldap() -> None:
+    with Slapd() as ldap:
+        ldap.user("jane")
+        node = scrape.monitored(murder.Node(settings=ldap.settings()))
+        perimeter.listen(node, "imap", "proxy_protocol tls_offloaded")
+        perimeter.configure(node, 'proxy.trusted_networks = "127.0.0.1";')
+        perimeter.with_secret(node)
+        with node:
+            def verdict(password: str | None = None) -> tuple[int, str]:
+                status, fields, _ = perimeter.get(
+                    node.monitor_port, "/nginx/auth",
+                    perimeter.nginx_fields("jane", password))
+                return status, fields["Auth-Status"].split()[0]
+
+            assert node.await_port(node.monitor_port)
+            perimeter.await_readiness(node.monitor_port, "ready")
+            assert verdict() == (200, "OK")
+            assert verdict("wrong") == (200, "[AUTHENTICATIONFAILED]")
+            ldap.kill()
+            assert verdict() == (200, "[UNAVAILABLE]")
+
+
+@test
 def changes_count_at_once() -> None:
     with site() as (ldap, node):
         assert login(node, "jane") == "OK"
@@ -415,13 +438,19 @@ def ldap_takes_over_when_a_user_leaves_the_backend() -> None:
     if reason := dovecot_server.missing():
         print("ok backend # SKIP " + reason)
         return
-    with Slapd() as ldap, dovecot_server.Dovecot() as old:
+    with (Slapd() as ldap, dovecot_server.Dovecot() as old,
+          Provider(ldap.folder / "jwks.json") as provider):
         ldap.user("jane", mail="doe@example.org", userPassword="in ldap")
         old.user("jane")
-        with murder.Node(settings=ldap.settings(),
+        with murder.Node(settings=ldap.settings() + provider.settings(),
                          login=LOGIN + "learn = true;") as node:
             old.register(node, "old", "--default")
             assert deliver(node, "jane") == 250
+            relayed = node.imap()
+            relayed.authenticate("XOAUTH2", lambda _: (
+                "user=jane\1auth=Bearer %s\1\1" % provider.token("jane")))
+            assert ok(relayed.select("INBOX")) == [b"1"]
+            relayed.logout()
             assert users(node) == {}
             assert login(node, "jane", "in ldap") == WRONG
             assert login(node, "jane") == "OK"
