@@ -18,7 +18,7 @@
 
 struct remember_entry {
 	struct sha256 mac;
-	uint64_t added_ms; /* monotonic */
+	uint64_t added_ms; /* monotonic, plus 1; 0: free */
 };
 
 struct remember {
@@ -99,7 +99,7 @@ bool remember_has(struct remember *remember, uint64_t now_ms, struct slice user,
 	mac_of(remember, user, key_version, password, &mac);
 	set = *set_of(remember, &mac);
 	for (size_t i = 0; set && i < REMEMBER_WAYS; i++)
-		if (set[i].added_ms + remember->keep_ms > now_ms &&
+		if (set[i].added_ms + remember->keep_ms > now_ms + 1 &&
 		    sha256_eq(&set[i].mac, &mac))
 			return true;
 	return false;
@@ -117,5 +117,5 @@ void remember_add(struct remember *remember, uint64_t now_ms, struct slice user,
 	setp = set_of(remember, &mac);
 	if (!*setp)
 		*setp = mem_zalloc(REMEMBER_WAYS, sizeof(**setp));
-	*place_of(*setp, &mac) = (struct remember_entry){ mac, now_ms };
+	*place_of(*setp, &mac) = (struct remember_entry){ mac, now_ms + 1 };
 }
