@@ -10,7 +10,7 @@ import subprocess
 
 # What the site of the test needs besides Murder.
 PACKAGES = """systemd systemd-sysv dbus ca-certificates curl iproute2 jq man-db
-    procps openssl swaks libnet-ssleay-perl slapd ldap-utils postfix haproxy php-cli
+    openssl swaks libnet-ssleay-perl slapd ldap-utils postfix haproxy php-cli
     php-sqlite3 roundcube-sqlite3 roundcube-core""".split()
 
 # The test configures these programs itself.

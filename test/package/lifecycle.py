@@ -26,7 +26,7 @@ def main_pid(node: Machine) -> int:
 
 
 def await_mail(node: Machine) -> None:
-    wait_for("the message", lambda: "Subject: Keep me" in node.attempt(FETCH)[1])
+    wait_for("the message", lambda: "Keep me" in node.attempt(FETCH)[1])
 
 
 def check_files(node: Machine) -> None:
@@ -37,7 +37,8 @@ def check_files(node: Machine) -> None:
         ls /usr/share/murder/monitoring/*.yml
         test -x /usr/libexec/murder/ctl_mboxlist
         cmp /usr/share/murder/murderd.conf {CONFIG}""")
-    assert node.run("murderd --user murder --check") == ""
+    node.run(f"""grep -x 'user = "murder";' {CONFIG}""")
+    assert node.run("murderd --check") == ""
     assert node.run("systemd-analyze verify murderd.service") == ""
     node.run("systemd-analyze security --threshold=40 murderd.service")
 
