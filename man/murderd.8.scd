@@ -128,7 +128,8 @@ An MTA that misses the 250 reply sends the message again. The node replies 250
 without storing a second copy if all of these are true:
 
 - The message arrives with a Message-ID or Received field.
-- Its bytes, its envelope sender and the mailbox are the same as before.
+- Its bytes, its envelope sender, the mailbox and its owner's name are the same as
+  before.
 - The first copy is still in that mailbox and is not marked \\Deleted.
 - The first copy is younger than *lmtp.duplicate_window*.
 
@@ -231,6 +232,10 @@ tokens are never logged.
 	too many failed logins. Each thread logs at most 100 such lines per second;
 	*left_out* counts the suppressed lines.
 
+	*source_unavailable* means that LDAP, PAM or the OAuth keys gave no answer
+	about a login or a recipient; *error* says why. *name_is_alias* means that one
+	of their users gets no account, because an alias has the name.
+
 	A login on a foreign *backend* is refused with one of these reasons, and
 	*error* has the details:
 
@@ -238,10 +243,6 @@ tokens are never logged.
 	- *proxy_user*: the login needs a proxy user, and there is none or the
 	  backend refuses it
 	- *no_record*: a user of a Cyrus backend could not be added to the directory
-	- *name_is_alias*: a user of LDAP, PAM or OAuth gets no account, because
-	  an alias has the name;
-	- *source_unavailable*: LDAP, PAM or the OAuth keys gave no answer about a
-	  login or a recipient; *error* says why
 	- *proxy_loop*: the login has passed through too many proxies, or too many
 	  logins of the user wait for the backend
 

@@ -62,8 +62,10 @@ def the_maps_agree_with_lmtp() -> None:
         node.ctl("user", "set", "gone", "--disable")
         node.ctl("user", "add", "--no-mailbox", "printer", stdin="secret")
         node.ctl("alias", "add", "office", "jane", "printer")
+        node.ctl("domain", "add", "example.edu")
         maps = Socketmap(port)
         for name, key, reply in (
+                ("aliases", "office@example.edu", "OK jane@example.org"),
                 ("recipients", "printer@example.org", NOTFOUND),
                 ("senders", "printer@example.org", "OK printer"),
                 ("aliases", "office@example.org", "OK jane@example.org"),

@@ -3,6 +3,7 @@
  */
 #include "server/mta/maps.h"
 
+#include "node/core/user_names.h"
 #include "server/recipient/recipient.h"
 
 #define NO_OWNER "*"
@@ -135,7 +136,9 @@ bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
 	names_split_user(address, &local, &domain);
 	roster_walk_members(&walk, txn, ROSTER_ALIAS, alias.alias);
 	while (ok && roster_next(&walk, &member))
-		ok = add_address(settings, txn, member.user, domain, value);
+		ok = add_address(settings, txn, member.user, domain, value) ||
+		     add_address(settings, txn, member.user,
+				 user_names_default_domain(settings), value);
 	directory_walk_end(&walk);
 	return ok && value->len > 0;
 }
