@@ -55,7 +55,9 @@ MURDER_PKG([ZLIB], [zlib >= 1.2], [zlib1g-dev])
 MURDER_PKG([ZSTD], [libzstd >= 1.5], [libzstd-dev])
 MURDER_PKG([ARGON2], [libargon2], [libargon2-dev])
 MURDER_PKG([LDAP], [ldap >= 2.5], [libldap-dev])
-MURDER_PKG([PAM], [pam >= 1.4], [libpam0g-dev])
+# pam.pc of Debian 13 requires audit.pc, which its package does not depend on.
+MURDER_LIB([PAM], [security/pam_appl.h], [pam], [pam_start_confdir],
+	[libpam0g-dev])
 MURDER_PKG([CJOSE], [cjose >= 0.6], [libcjose-dev])
 MURDER_LIB([UNISTRING], [uninorm.h], [unistring], [u8_normalize],
 	[libunistring-dev])
