@@ -263,7 +263,8 @@ tokens are never logged.
 
 *event=admin*
 	A *murderctl* command that changes something. Fields: *command*, *result*
-	and the command's arguments.
+	and the command's arguments. The result is _ok_, the name of an error, or
+	_failed_ for a *reload* or *kick* that did not succeed in full.
 
 *event=user_add*, *event=user_rename*, *event=user_remove*
 	An administrator has changed a user over IMAP. Fields: *user*, *by*, and *to*

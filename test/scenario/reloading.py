@@ -129,6 +129,17 @@ def certificates_are_read_whatever_the_file_says() -> None:
         assert serves(node, "new")
 
 
+@test
+def the_audit_line_of_a_failed_reload_says_so() -> None:
+    with murder.Node() as node:
+        perimeter.configure(node, make_pair(node, "new"))
+        node.ctl("reload")
+        Path(node.folder, "new").write_text("no certificate")
+        assert node.run_ctl("reload").returncode == 1
+        lines = await_events(node, 2, event="admin", command="reload")
+        assert [line["result"] for line in lines] == ["ok", "failed"]
+
+
 def files_of_root_are_explained() -> None:
     node = murder.Node(settings='user = "nobody";')
     os.chmod(node.folder, 0o755)

@@ -108,7 +108,7 @@ static void call_free(struct admin_call *call)
 static void send_result(struct admin_call *call, json_t *result)
 {
 	admin_audit(&call->link->client, call->link->command, call->args,
-		    ERR_NONE);
+		    result, ERR_NONE);
 	send_line(call->link,
 		  json_pack("{s:i, s:b, s:o}", "v", ADMIN_VERSION, "ok", 1,
 			    "result", result ? result : json_object()));
@@ -150,7 +150,8 @@ void admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
 	va_start(args, fmt);
 	buf_vprintf(&text, fmt, args);
 	va_end(args);
-	admin_audit(&call->link->client, call->link->command, call->args, err);
+	admin_audit(&call->link->client, call->link->command, call->args, NULL,
+		    err);
 	send_failure(call->link, err, buf_slice(&text));
 	buf_fini(&text);
 	call_free(call);

@@ -74,9 +74,20 @@ static void add_arg(struct log_event *event, const char *key,
 	log_event_text(event, key, text);
 }
 
+/* `reload` and `kick` report failures in their result; see `fails_if`. */
+static const char *outcome_of(const json_t *result, enum err err)
+{
+	if (err)
+		return err_name(err);
+	if (json_integer_value(json_object_get(result, "problem_count")) > 0 ||
+	    json_integer_value(json_object_get(result, "missing_count")) > 0)
+		return "failed";
+	return "ok";
+}
+
 void admin_audit(const struct client *client,
 		 const struct admin_command *command, const json_t *args,
-		 enum err err)
+		 const json_t *result, enum err err)
 {
 	bool hidden = err && (command->flags & ADMIN_HIDE_FAILED_ARGS);
 	struct log_event event;
@@ -85,7 +96,7 @@ void admin_audit(const struct client *client,
 		return;
 	client_event(client, "admin", &event);
 	log_event_str(&event, "command", command->name);
-	log_event_str(&event, "result", err ? err_name(err) : "ok");
+	log_event_str(&event, "result", outcome_of(result, err));
 	/* `join` with its two arguments swapped has the token as address. */
 	for (size_t i = 0; i < ARRAY_LEN(public_args) && !hidden; i++)
 		add_arg(&event, public_args[i],

@@ -17,10 +17,10 @@ void admin_audit_init(struct client *client, const struct node *node,
 
 /*
  * Logs the request unless it only reads. Of `args` only those are logged that
- * are known to hold no secret.
+ * are known to hold no secret. `result` is NULL after an error.
  */
 void admin_audit(const struct client *client,
 		 const struct admin_command *command, const json_t *args,
-		 enum err err);
+		 const json_t *result, enum err err);
 
 #endif
