@@ -246,6 +246,30 @@ def a_refused_user_does_not_keep_the_others_away():
         assert site.everything(new) == site.everything(old)
 
 
+@test
+def a_renamed_user_gets_the_mail_and_not_the_heir_of_the_name():
+    with site.directory() as path, murder.Node() as node:
+        site.fill(node)
+        run(node, "backup", path)
+        node.ctl("user", "rename", "jane", "j.doe")
+        node.ctl("user", "passwd", "j.doe",
+                 stdin=murder.PASSWORD % "j.doe" + "\n")
+        before = site.everything(node, ("j.doe", "john"))
+        assert run(node, "restore", path, "--merge")["users"] == 0
+        node.user("jane")
+        doe = node.imap("j.doe")
+        for folder in ("v1.2", "Work/2026"):
+            ok(doe.unsubscribe(folder))
+            ok(doe.delete(folder))
+        assert run(node, "restore", path, "--user", "jane", "--mailbox",
+                   "v1.2")["mailboxes"] == 1
+        assert run(node, "restore", path, "--user", "jane")["mailboxes"] == 1
+        assert site.everything(node, ("j.doe", "john")) == before
+        assert set(site.mail(node.imap("jane"), "Shared")) == {"INBOX"}
+        assert not texts(node.imap("jane"), "INBOX")
+        node.verify()
+
+
 # ---- changes during a backup ----
 
 @needs_faults
@@ -517,6 +541,53 @@ def damage_is_named_before_anything_is_changed():
 
 
 @test
+def a_copy_that_was_made_during_a_backup_is_not_built_on():
+    with site.directory() as path, murder.Node() as node:
+        node.user("jane")
+        run(node, "backup", path)
+        inventory = (path / "inventory.json").read_bytes()
+        append_all(node.imap("jane"), "INBOX", [noise(1, 90000)])
+        run(node, "backup", path)
+        (path / "inventory.json").write_bytes(inventory)
+        packs(path)[0].unlink()
+        run(node, "backup", path)
+        assert run(node, "backup", "verify", path)["ok"]
+
+
+@test
+def of_two_copies_of_a_body_the_intact_one_is_kept():
+    with site.directory() as path, murder.Node() as node:
+        node.user("jane")
+        jane = node.imap("jane")
+        append_all(jane, "INBOX", [noise(1, 90000), noise(2, 90000)])
+        run(node, "backup", path)
+        mirror = shutil.copytree(path, path.parent / "mirror")
+        expunge(jane, "INBOX", "2")
+        run(node, "backup", path)
+        run(node, "backup", "prune", path, "--keep", "1")
+        # like rsync without --delete
+        shutil.copytree(path, mirror, dirs_exist_ok=True)
+        for number in (0, 1):
+            copy = shutil.copytree(mirror, path.parent / str(number))
+            flip(packs(copy)[number], 0.2)
+            run(node, "backup", "prune", copy, "--keep", "1")
+            assert run(node, "backup", "verify", copy)["ok"]
+
+
+@test
+def an_export_names_what_it_leaves_out():
+    with site.directory() as path, murder.Node() as node:
+        node.user("jane")
+        for folder in ("a/b", "a.mbox", "Bad"):
+            ok(node.imap("jane").create(folder))
+        assert run(node, "export", "--user", "jane", "--format", "mbox",
+                   path)["mailboxes"] == 5
+        node.ctl("mailbox", "quarantine", "user.jane.Bad")
+        assert "user.jane.Bad was left out" in fails(
+            node, "export", "--user", "jane", path.parent / "second")
+
+
+@test
 def an_unreadable_message_is_reported_and_the_rest_is_saved():
     with site.directory() as path, murder.Node() as node:
         site.fill(node)
@@ -545,6 +616,7 @@ def mistakes_are_explained():
                 (("backup", "verify", path.parent), 1, "not a backup"),
                 (("backup", "prune", path), 2, "say what to keep"),
                 (("backup", "prune", path, "--keep", "0"), 2, "at least 1"),
+                (("backup", "prune", path, "--keep-within", "6m"), 2, "months"),
                 (("restore", path, "--at", "2026-02-30"), 2, "give a time"),
                 (("restore", path, "--at", "2d"), 1, "has no snapshot"),
                 (("restore", path, "--at", "2001-01-01 10:00+0100"), 1,

@@ -21,6 +21,7 @@ struct archive {
 	struct blobs blobs;
 	json_t *snapshots; /* their names, oldest first; missing ones too */
 	bool complete;     /* all files of the inventory are there */
+	bool last_listed;  /* the inventory has the newest snapshot */
 
 	/* private */
 	struct arena paths;

@@ -183,19 +183,25 @@ bool blob_find(struct blobs *blobs, const struct sha256 *hash,
 {
 	size_t mask = blobs->slot_count - 1;
 	uint64_t tag = tag_of(hash);
+	bool found = false;
+	struct blob copy;
 
 	for (size_t at = (size_t)tag & mask; blobs->slots[at] != 0;
 	     at = (at + 1) & mask) {
 		uint64_t slot = blobs->slots[at];
 		uint64_t pack = (slot >> PACK_BLOB_BITS) % (1u << PACK_BITS);
 
-		if (slot >> PLACE_BITS == tag &&
-		    blob_at(blobs, blobs->packs[pack - 1],
-			    (uint32_t)(slot % PACK_BLOBS_MAX), blob_r) &&
-		    sha256_eq(&blob_r->entry.hash, hash))
-			return true;
+		if (slot >> PLACE_BITS != tag ||
+		    !blob_at(blobs, blobs->packs[pack - 1],
+			     (uint32_t)(slot % PACK_BLOBS_MAX), &copy) ||
+		    !sha256_eq(&copy.entry.hash, hash))
+			continue;
+		if (found && blob_read(blobs, blob_r, NULL, NULL))
+			break;
+		*blob_r = copy;
+		found = true;
 	}
-	return false;
+	return found;
 }
 
 uint8_t *blob_marks(const struct blob *blob)

@@ -85,6 +85,8 @@ bool pack_is_intact(struct blobs *blobs, struct pack *pack);
 
 must_use bool blob_at(struct blobs *blobs, struct pack *pack, uint32_t number,
 		      struct blob *blob_r);
+
+/* Of several copies, an intact one: `prune` deletes the others. */
 must_use bool blob_find(struct blobs *blobs, const struct sha256 *hash,
 			struct blob *blob_r);
 

@@ -43,7 +43,10 @@ void export_add_path(const char *name, char separator, struct buf *out)
 		if (imap_utf7_encode(slice_cut(&rest, '/'), &text))
 			buf_add_octet(&text, '_');
 		for (size_t i = 0; i < text.len; i++)
-			if (text.data[i] == '.' && (i == 0 || separator == '.'))
+			if (text.data[i] == '.' &&
+			    (i == 0 || separator == '.' ||
+			     slice_eq(slice_from(buf_slice(&text), i),
+				      SLICE_LIT(".mbox"))))
 				buf_add_str(out, "\\2e");
 			else if (text.data[i] == '\\')
 				buf_add_str(out, "\\5c");
@@ -211,8 +214,13 @@ static enum err export_mailbox(struct export *export, const json_t *record)
 	folder->name = field_string(record, "folder");
 	folder->has_children = json_object_get(export->parents, folder->name);
 	folder->uidvalidity = (uint32_t)field_number(record, "uidvalidity");
-	if (!*folder->name || field_flag(record, "quarantined"))
+	if (!*folder->name || field_flag(record, "quarantined")) {
+		export->incomplete = !tell(
+			"%s was left out: %s", field_string(record, "name"),
+			*folder->name ? "it is in quarantine"
+				      : "clients have no name for it");
 		return ERR_NONE;
+	}
 	if (json_object_get(export->subscribed, field_string(record, "name"))) {
 		export->format->add_name(folder, &export->subscriptions);
 		buf_add_octet(&export->subscriptions, '\n');

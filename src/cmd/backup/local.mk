@@ -27,6 +27,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore.c \
 	src/cmd/backup/restore.h \
 	src/cmd/backup/restore_mailbox.c \
+	src/cmd/backup/restore_renamed.c \
 	src/cmd/backup/stored.c \
 	src/cmd/backup/stored.h \
 	src/cmd/backup/take.c \

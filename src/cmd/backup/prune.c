@@ -49,6 +49,11 @@ static bool read_options(struct prune *prune, const struct ctl_invocation *line)
 		return tell("--keep-within \"%s\": give a time such as 36h or "
 			    "30d",
 			    age);
+	if (age && slice_has_suffix(slice_str(age), SLICE_LIT("m")))
+		return tell(
+			"--keep-within \"%s\" could mean minutes or months; "
+			"give hours or days, such as 36h or 180d",
+			age);
 	return true;
 }
 

@@ -304,11 +304,14 @@ static enum err restore_tree(struct restore *restore,
 {
 	const json_t *record;
 
-	if (choice->mailbox)
-		return restore_mailbox(restore, tree, choice->mailbox);
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
-		enum err err = restore_mailbox(restore, tree, record);
+		enum err err;
 
+		if (choice->mailbox &&
+		    field_number(record, "id") !=
+			    field_number(choice->mailbox, "id"))
+			continue;
+		err = restore_mailbox(restore, tree, record);
 		if (pass_refusal(restore, err))
 			return err;
 	}
@@ -320,11 +323,11 @@ static enum err restore_trees(struct restore *restore,
 {
 	FIELD_EACH_KEY (choice->trees, it) {
 		json_t *tree = get_tree(restore, it);
-		enum err err = ERR_NONE;
+		enum err err = restore_follow_rename(restore, tree, !mail);
 
-		if (mail)
+		if (!err && mail)
 			err = restore_tree(restore, choice, tree);
-		else if (json_object_get(tree, "user"))
+		else if (!err && json_object_get(tree, "user"))
 			err = restore_user(restore, choice, tree);
 		json_decref(tree);
 		if (is_partial(choice) ? err : pass_refusal(restore, err))

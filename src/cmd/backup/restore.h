@@ -1,5 +1,5 @@
 /*
- * `murderctl restore`: what restore.c and restore_mailbox.c share.
+ * `murderctl restore`: what its files share.
  */
 #ifndef CMD_BACKUP_RESTORE_H
 #define CMD_BACKUP_RESTORE_H
@@ -32,5 +32,9 @@ must_use enum err restore_records(struct restore *restore,
 /* Restores one mailbox of the tree, whose owner exists. */
 must_use enum err restore_mailbox(struct restore *restore, const json_t *tree,
 				  const json_t *record);
+
+/* Gives the tree its user's present name, if that has changed. */
+must_use enum err restore_follow_rename(struct restore *restore, json_t *tree,
+					bool tells);
 
 #endif

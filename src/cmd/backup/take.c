@@ -301,7 +301,11 @@ static bool may_continue(const struct backup *backup, const json_t *info,
 		    backup->archive.path);
 }
 
-/* Finds what the new snapshot can build on, and a time that follows it. */
+/*
+ * Finds what the new snapshot can build on, and a time that follows it. A copy
+ * that was made during a backup can have the last snapshot without all its
+ * packs; its inventory then has neither.
+ */
 static bool read_last(struct backup *backup, const json_t *info,
 		      uint64_t *time_ms)
 {
@@ -321,7 +325,8 @@ static bool read_last(struct backup *backup, const json_t *info,
 	if (!archive->complete)
 		(void)tell("warning: the backup is incomplete; this run stores "
 			   "again what the cluster still has");
-	else if (json_equal(json_object_get(root, "cluster"),
+	else if (archive->last_listed &&
+		 json_equal(json_object_get(root, "cluster"),
 			    json_object_get(info, "cluster")))
 		backup->old_trees = json_incref(json_object_get(root, "trees"));
 	json_decref(root);

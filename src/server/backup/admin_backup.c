@@ -161,6 +161,26 @@ static json_t *describe(struct store_txn *txn, const json_t *args)
 	return result;
 }
 
+/* The present name of the user with the id "root", by one of "mailboxes". */
+static void add_owner(json_t *result, struct store_txn *txn, const json_t *args)
+{
+	struct directory_mailbox mailbox;
+	struct buf text = { 0 };
+	const json_t *id;
+
+	FIELD_EACH (json_object_get(args, "mailboxes"), id)
+		if (directory_mailbox_find_id(
+			    txn, (uint64_t)json_integer_value(id), &mailbox) &&
+		    mailbox.root == field_number(args, "root") &&
+		    names_add_owner(mailbox.name, &text)) {
+			field_set_text(result, "owner", buf_slice(&text));
+			field_set_text(result, "inbox",
+				       names_root(mailbox.name));
+			break;
+		}
+	buf_fini(&text);
+}
+
 static void look(struct admin_call *call)
 {
 	struct store_txn *txn;
@@ -169,6 +189,10 @@ static void look(struct admin_call *call)
 	if (!admin_read(call, 0, &txn))
 		return;
 	result = describe(txn, call->args);
+	/* Ids mean nothing in another cluster. */
+	if (strcmp(field_string(call->args, "cluster"),
+		   call->node->identity.cluster) == 0)
+		add_owner(result, txn, call->args);
 	store_end(&txn);
 	admin_ok(call, result);
 }
