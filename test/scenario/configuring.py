@@ -258,6 +258,7 @@ def setup_never_loses_the_old_file() -> None:
         done = ctl("setup", *place, "--yes", "--cluster", "first", "--domain",
                    "example.org")
         assert "setup --cluster join --domain 'example.org'" in done.stdout
+        assert f"murderd --config '{path}'\n" in done.stdout
         assert (read(path + ".old"), read(path + ".old.2")) == ("old", first)
         assert "listen.cluster" in settings_in(read(path))
 

@@ -172,8 +172,10 @@ static void print_next_steps(struct setup *setup)
 		puts("\nStart the node:\n    systemctl enable murderd\n"
 		     "    systemctl restart murderd");
 	} else {
+		ctl_setup_add_quoted(setup->path, &options);
 		config = arena_printf(&setup->arena, " --config %s",
-				      setup->path);
+				      buf_cstr(&options));
+		buf_fini(&options);
 		printf("\nStart the node:\n    murderd%s\n", config);
 	}
 	if (strcmp(answers->cluster, "join") == 0) {

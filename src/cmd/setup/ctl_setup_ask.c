@@ -241,6 +241,17 @@ bool ctl_setup_confirm(const char *question)
 	return yes;
 }
 
+void ctl_setup_add_quoted(const char *word, struct buf *out)
+{
+	buf_add_octet(out, '\'');
+	for (const char *c = word; *c; c++) {
+		if (*c == '\'')
+			buf_add_str(out, "'\\'");
+		buf_add_octet(out, (uint8_t)*c);
+	}
+	buf_add_octet(out, '\'');
+}
+
 void ctl_setup_shared_options(const struct answers *answers, struct buf *out)
 {
 	for (size_t i = 0; i < ARRAY_LEN(questions); i++) {
@@ -250,13 +261,8 @@ void ctl_setup_shared_options(const struct answers *answers, struct buf *out)
 
 		if (!questions[i].shared || !(*value)[0])
 			continue;
-		buf_printf(out, " --%s '",
+		buf_printf(out, " --%s ",
 			   ctl_options[questions[i].option].name);
-		for (const char *c = *value; *c; c++) {
-			if (*c == '\'')
-				buf_add_str(out, "'\\'");
-			buf_add_octet(out, (uint8_t)*c);
-		}
-		buf_add_octet(out, '\'');
+		ctl_setup_add_quoted(*value, out);
 	}
 }
