@@ -47,7 +47,10 @@ def filled(node):
 @test
 def maildir():
     with murder.Node() as node:
-        wanted = filled(node)
+        filled(node)
+        jane = node.imap("jane")
+        ok(jane.create('"~old/~er"'))
+        wanted = account.folders(jane, OTHERS)
         folders, subscribed = exported(node, "maildir", "maildir:~/export",
                                        LISTESCAPE)
         assert folders == wanted

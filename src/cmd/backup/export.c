@@ -48,6 +48,9 @@ void export_add_path(const char *name, char separator, struct buf *out)
 			     slice_eq(slice_from(buf_slice(&text), i),
 				      SLICE_LIT(".mbox"))))
 				buf_add_str(out, "\\2e");
+			else if (text.data[i] == '~' && i == 0)
+				buf_add_str(out,
+					    "\\7e"); /* no home directory */
 			else if (text.data[i] == '\\')
 				buf_add_str(out, "\\5c");
 			else

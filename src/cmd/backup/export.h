@@ -41,7 +41,8 @@ extern const struct export_format export_mbox;
 
 /*
  * Appends the folder's components in modified UTF-7, joined by `separator`. A
- * dot becomes \2e if it is the separator or begins a component.
+ * dot becomes \2e if it is the separator, begins a component or begins a final
+ * ".mbox". A tilde that begins a component becomes \7e.
  */
 void export_add_path(const char *name, char separator, struct buf *out);
 
