@@ -112,7 +112,8 @@ def start_postfix(mx: Machine) -> None:
         postconf myhostname=mx.example.org mydestination= mynetworks= \
             inet_protocols=ipv4 smtpd_peername_lookup=no \
             smtpd_tls_cert_file={CERTIFICATE} smtpd_tls_key_file={KEY}
-        systemctl start postfix@-
+        systemctl daemon-reload
+        systemctl start postfix
         systemctl start haproxy""")
 
 
