@@ -266,7 +266,8 @@ def only_what_all_can_do_is_offered():
     assert ours - offered == extra
     theirs = set(ok(site.first.imap("u2").capability())[0].decode().split())
     assert {name.split("=")[0] for name in offered - theirs} <= {
-        "CAPABILITY", "APPENDLIMIT", "RIGHTS", "SASL-IR"}
+        "CAPABILITY", "APPENDLIMIT", "RIGHTS", "SASL-IR",
+        "QUOTA", "QUOTASET"}  # the frontend answers for these itself
     assert client.ok("ENABLE IMAP4rev2 QRESYNC") == ["ENABLED QRESYNC"]
     local.no("UNAVAILABLE", "SELECT " + site.share("u2", site.first, "alone"))
 

@@ -180,7 +180,7 @@ def a_command_without_a_dry_run_is_not_run_instead():
         assert node.ctl("mailbox", "deleted") == deleted
         done = node.run_ctl("mailbox", "list", "--user", "jane")
         assert "INBOX" in done.stdout and done.stderr == "", done
-        done = node.run_ctl("user", "remove", "--yes", "jane")
+        done = node.run_ctl("user", "list", "--yes")
         assert done.returncode == 0, done
         assert "warning: this command has no option --yes" in done.stderr
 
