@@ -43,7 +43,7 @@ LEFT_OUT = (
      lambda scene: re.search("^2?# fail ", scene["script"], re.M)),
     ("much time would have to pass",
      lambda scene: re.search("^2?# wait [0-9]{5}", scene["script"], re.M)),
-    ("no command disables a user yet",
+    ("a user is disabled (users.py)",
      lambda scene: any(user["disabled"] for user in scene["users"])),
     ("a body is damaged",
      lambda scene: any(message["err"] for mailbox in scene["mailboxes"]
@@ -53,8 +53,10 @@ LEFT_OUT = (
      or re.search("^2?# cut ", scene["script"], re.M)),
     ("io/ cuts off who talks during a handshake (tls.py)",
      lambda scene: "P: a002 STARTTLS" in scene["script"]),
-    ("nobody acts for others yet",
+    ("a user acts for another (acting.py)",
      lambda scene: scene["test"] == "admin_acts_for_john"),
+    ("only an administrator sets quotas (quotas.py)",
+     lambda scene: "SETQUOTA" in scene["script"]),
 )
 
 
