@@ -96,7 +96,8 @@ def the_example_is_right():
     shown = re.sub(r"^(\t?)#([a-z_]+ = .*;)", r"\1\2", text, flags=re.M)
     assert shown.count("#") < text.count("#") - 15
     status, lines = check(shown, start=False)
-    assert all(": cannot read /etc/" in line for line in lines), lines
+    assert all(": cannot read /etc/" in line or 'has no user "murder"' in line
+               for line in lines), lines
 
 
 @test

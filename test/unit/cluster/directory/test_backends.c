@@ -41,7 +41,7 @@ static enum err set(struct dir *d, const char *user, const char *backend,
 			     .backend = slice_str(backend) },
 		.keys = { version, 4096, SLICE_LIT("salt"),
 			  slice_of(key, sizeof(key)),
-			  slice_of(key, sizeof(key)) },
+			  slice_of(key, sizeof(key)), SLICE_NONE },
 	};
 
 	cr_assert_eq(directory_account_set_encode(&command, &d->m.body),
