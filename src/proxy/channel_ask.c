@@ -211,8 +211,10 @@ static void unpack_kind(struct unpack *in, struct arena *arena,
 	case CHANNEL_OPEN:
 		break;
 	case CHANNEL_STATUS:
-		if (in->rest.len > 0 && channel_unpack_bool(in))
+		if (in->rest.len > 0) {
+			in->bad |= !channel_unpack_bool(in);
 			asked->ask.status.items = IMAP_STATUS_DELETED_STORAGE;
+		}
 		break;
 	case CHANNEL_QUOTA:
 		asked->ask.quota.root_id = unpack_var(in, UINT64_MAX);
