@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/directory_move.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "raft/apply/meta.h"
@@ -42,6 +43,10 @@ struct marks {
 	struct seen_group *groups;
 	unsigned group_count;
 	unsigned changes; /* of the node's groups, before the scan began */
+
+	uint64_t directory_applied; /* at which `user_leaves` was read */
+	uint64_t intents_after;     /* for directory_moves */
+	bool user_leaves;
 };
 
 /* ---- the set ---- */
@@ -229,10 +234,39 @@ static bool catch_up(struct marks *marks, struct seen_group *seen)
 	return err == ERR_NONE;
 }
 
+/*
+ * A write that a frozen mailbox refuses has ended its hold, but is repeated in
+ * the user's new group with the same body. True also if it cannot be known.
+ */
+static bool user_leaves_a_local_group(struct marks *marks)
+{
+	struct replica *directory = node_directory(marks->node);
+	uint64_t applied = replica_applied(directory);
+	struct store_env *env = replica_env(directory);
+	struct directory_move moves[DIRECTORY_MOVES_MAX];
+	struct store_txn *txn;
+	unsigned count;
+
+	if (applied == marks->directory_applied)
+		return marks->user_leaves;
+	if (!env || store_read_begin(env, &txn))
+		return true;
+	count = directory_moves(txn, &marks->intents_after, moves);
+	marks->user_leaves = store_txn_error(txn) != ERR_NONE;
+	store_end(&txn);
+	for (unsigned i = 0; i < count; i++)
+		if (node_replica(marks->node, moves[i].source))
+			marks->user_leaves = true;
+	marks->directory_applied = applied;
+	return marks->user_leaves;
+}
+
 bool marks_has(struct marks *marks, const struct sha256 *hash)
 {
 	/* A group that came meanwhile was not looked at. */
 	if (atomic_load(&marks->node->group_changes) != marks->changes)
+		return true;
+	if (user_leaves_a_local_group(marks))
 		return true;
 	for (unsigned i = 0; i < marks->group_count; i++)
 		if (!catch_up(marks, &marks->groups[i]))
