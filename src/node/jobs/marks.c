@@ -241,14 +241,15 @@ static bool catch_up(struct marks *marks, struct seen_group *seen)
 static bool user_leaves_a_local_group(struct marks *marks)
 {
 	struct replica *directory = node_directory(marks->node);
-	uint64_t applied = replica_applied(directory);
-	struct store_env *env = replica_env(directory);
+	uint64_t applied = directory ? replica_applied(directory) : 0;
 	struct directory_move moves[DIRECTORY_MOVES_MAX];
+	struct store_env *env;
 	struct store_txn *txn;
 	unsigned count;
 
 	if (applied == marks->directory_applied)
 		return marks->user_leaves;
+	env = replica_env(directory);
 	if (!env || store_read_begin(env, &txn))
 		return true;
 	count = directory_moves(txn, &marks->intents_after, moves);
