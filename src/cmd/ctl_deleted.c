@@ -3,20 +3,15 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "base/units.h"
 #include "cmd/ctl.h"
+#include "cmd/ctl_time.h"
 
 static void print_time(uint64_t ms)
 {
-	time_t at = (time_t)(ms / 1000);
-	char text[32] = "";
-	struct tm local;
-
-	if (localtime_r(&at, &local))
-		strftime(text, sizeof(text), "%Y-%m-%d %H:%M", &local);
-	printf("%-16s  ", text);
+	ctl_time_print_minute(ms);
+	printf("  ");
 }
 
 static void print_sizes(const json_t *mailbox)

@@ -46,7 +46,7 @@ bool ctl_time_parse(const char *text, uint64_t *ms_r)
 	return false;
 }
 
-void ctl_time_print(uint64_t ms)
+static void print_local(uint64_t ms, int width)
 {
 	time_t at = (time_t)(ms / 1000);
 	char text[32] = "";
@@ -54,5 +54,15 @@ void ctl_time_print(uint64_t ms)
 
 	if (localtime_r(&at, &local))
 		strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &local);
-	printf("%-19s", text);
+	printf("%-*.*s", width, width, text);
+}
+
+void ctl_time_print(uint64_t ms)
+{
+	print_local(ms, (int)strlen("2026-12-24 18:00:00"));
+}
+
+void ctl_time_print_minute(uint64_t ms)
+{
+	print_local(ms, (int)strlen("2026-12-24 18:00"));
 }

@@ -24,4 +24,7 @@ must_use bool ctl_time_parse(const char *text, uint64_t *ms_r);
 /* Prints "YYYY-MM-DD HH:MM:SS" in local time. */
 void ctl_time_print(uint64_t ms);
 
+/* The same without the seconds. */
+void ctl_time_print_minute(uint64_t ms);
+
 #endif
