@@ -58,6 +58,7 @@ AM_CPPFLAGS = -include $(top_builddir)/config.h -iquote $(top_srcdir)/src \
 	$(LMDB_CFLAGS) $(GSASL_CFLAGS) $(LIBCONFIG_CFLAGS) $(JANSSON_CFLAGS) \
 	$(XXHASH_CFLAGS) $(ZLIB_CFLAGS) $(ZSTD_CFLAGS) \
 	$(ARGON2_CFLAGS) $(LDAP_CFLAGS) $(CJOSE_CFLAGS) \
+	$(ICAL_CFLAGS) $(XML_CFLAGS) $(PCRE_CFLAGS) \
 	$(HTTP_CFLAGS) $(LIBCRITERION_CFLAGS)
 AM_CFLAGS = -std=gnu11 -pthread -fmacro-prefix-map=$(top_srcdir)/= \
 	$(WARN_CFLAGS) $(HARDEN_CFLAGS) $(SANITIZE_FLAGS)
@@ -90,16 +91,26 @@ MUPDATE_STACK = $(LIB_MUPDATE) $(AUTH_STACK)
 IMAP_STACK = $(LIB_IMAP) $(LIB_AUTH) $(AUTH_LIBS) $(MAIL_STACK)
 FORMATS_STACK = $(LIB_FORMATS) $(FORMATS_LIBS) $(IMAP_STACK)
 PROXY_STACK = $(LIB_PROXY) $(IMAP_STACK)
+VOBJECT_STACK = $(LIB_VOBJECT) $(ICAL_LIBS) $(MAIL_STACK)
+DAV_STACK = $(LIB_DAV) $(XML_LIBS) $(LIB_HTTP) $(HTTP_LIBS) $(LIB_AUTH) \
+	$(AUTH_LIBS) $(VOBJECT_STACK)
+SIEVE_STACK = $(LIB_SIEVE) $(PCRE_LIBS) $(MAIL_STACK)
+MANAGESIEVE_STACK = $(LIB_MANAGESIEVE) $(LIB_AUTH) $(AUTH_LIBS) $(SIEVE_STACK)
+POP3_STACK = $(LIB_POP3) $(LIB_AUTH) $(AUTH_LIBS) $(MAIL_STACK)
 RAFT_STACK = $(LIB_RAFT) $(RAFT_LIBS) $(LIB_STORE) $(STORE_LIBS) $(IO_STACK)
 CLUSTER_STACK = $(LIB_CLUSTER) $(RAFT_STACK)
 NODE_STACK = $(LIB_NODE) $(NODE_LIBS) $(LIB_PEER) $(LIB_MAIL) $(MAIL_LIBS) \
 	$(CLUSTER_STACK)
 SERVER_STACK = $(LIB_SERVER) $(SERVER_LIBS) $(LIB_LMTP) $(LIB_MUPDATE) \
+	$(LIB_DAV) $(XML_LIBS) $(LIB_VOBJECT) $(ICAL_LIBS) \
+	$(LIB_MANAGESIEVE) $(LIB_SIEVE) $(PCRE_LIBS) $(LIB_POP3) \
 	$(LIB_MTA) $(LIB_HTTP) $(HTTP_LIBS) $(PROXY_STACK) $(NODE_STACK)
 CMD_STACK = $(LIB_CMD) $(LIB_SETUP) $(LIB_FORMATS) $(CMD_LIBS) $(SERVER_STACK)
 
 # All of it: for the daemon, scenarios and fuzz targets.
 MURDER_LIBS = $(LIB_CMD) $(LIB_SETUP) $(LIB_FORMATS) $(LIB_SERVER) $(LIB_NODE) \
+	$(LIB_DAV) $(XML_LIBS) $(LIB_VOBJECT) $(ICAL_LIBS) \
+	$(LIB_MANAGESIEVE) $(LIB_SIEVE) $(PCRE_LIBS) $(LIB_POP3) \
 	$(LIB_CLUSTER) $(LIB_RAFT) $(LIB_MTA) $(LIB_HTTP) $(HTTP_LIBS) \
 	$(LIB_STORE) $(LIB_IO) $(LIB_LMTP) $(LIB_MUPDATE) $(LIB_PEER) \
 	$(LIB_PROXY) $(LIB_IMAP) $(LIB_AUTH) $(LIB_MAIL) $(LIB_BASE) \
@@ -115,6 +126,11 @@ include $(srcdir)/src/lmtp/local.mk
 include $(srcdir)/src/mta/local.mk
 include $(srcdir)/src/peer/local.mk
 include $(srcdir)/src/http/local.mk
+include $(srcdir)/src/vobject/local.mk
+include $(srcdir)/src/dav/local.mk
+include $(srcdir)/src/sieve/local.mk
+include $(srcdir)/src/managesieve/local.mk
+include $(srcdir)/src/pop3/local.mk
 include $(srcdir)/src/imap/local.mk
 include $(srcdir)/src/mupdate/local.mk
 include $(srcdir)/src/proxy/local.mk
@@ -148,6 +164,11 @@ include $(srcdir)/test/unit/lmtp/local.mk
 include $(srcdir)/test/unit/mta/local.mk
 include $(srcdir)/test/unit/peer/local.mk
 include $(srcdir)/test/unit/http/local.mk
+include $(srcdir)/test/unit/vobject/local.mk
+include $(srcdir)/test/unit/dav/local.mk
+include $(srcdir)/test/unit/sieve/local.mk
+include $(srcdir)/test/unit/managesieve/local.mk
+include $(srcdir)/test/unit/pop3/local.mk
 include $(srcdir)/test/unit/imap/local.mk
 include $(srcdir)/test/unit/mupdate/local.mk
 include $(srcdir)/test/unit/proxy/local.mk

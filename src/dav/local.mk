@@ -1,0 +1,3 @@
+LIB_DAV = src/dav/libdav.a
+noinst_LIBRARIES += $(LIB_DAV)
+src_dav_libdav_a_SOURCES =
