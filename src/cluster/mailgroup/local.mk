@@ -14,6 +14,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_claim.c \
 	src/cluster/mailgroup/mailgroup_claim.h \
 	src/cluster/mailgroup/mailgroup_claim_query.c \
+	src/cluster/mailgroup/mailgroup_codec.h \
 	src/cluster/mailgroup/mailgroup_command.c \
 	src/cluster/mailgroup/mailgroup_command.h \
 	src/cluster/mailgroup/mailgroup_copy.c \
@@ -33,6 +34,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_move_step.c \
 	src/cluster/mailgroup/mailgroup_query.c \
 	src/cluster/mailgroup/mailgroup_recover.c \
+	src/cluster/mailgroup/mailgroup_result.c \
 	src/cluster/mailgroup/mailgroup_result.h \
 	src/cluster/mailgroup/mailgroup_row.c \
 	src/cluster/mailgroup/mailgroup_row.h \

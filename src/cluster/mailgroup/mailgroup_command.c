@@ -1,5 +1,5 @@
 /*
- * A mail group's commands and results as octets.
+ * A mail group's commands as octets.
  *
  * One function a command names its fields and limits for both directions
  * (codec.h); the macros below make encoders, decoders and checks. Failures: a
@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "raft/apply/codec.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
+#include "cluster/mailgroup/mailgroup_codec.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_result.h"
 #include "cluster/mailgroup/mailgroup_move.h"
@@ -17,16 +18,17 @@
 
 /* ---- fields that several have ---- */
 
-static void mailbox_id(struct codec *codec, uint64_t *mailbox)
+void mailgroup_mailbox_field(struct codec *codec, uint64_t *mailbox)
 {
 	codec_var64(codec, mailbox);
 	if (*mailbox == 0)
 		codec_fail(codec, ERR_INVALID);
 }
 
-static void target_fields(struct codec *codec, struct mailgroup_target *target)
+void mailgroup_target_fields(struct codec *codec,
+			     struct mailgroup_target *target)
 {
-	mailbox_id(codec, &target->mailbox);
+	mailgroup_mailbox_field(codec, &target->mailbox);
 	codec_var64(codec, &target->root);
 	codec_var64(codec, &target->quota_octets);
 	codec_var64(codec, &target->quota_messages);
@@ -48,8 +50,8 @@ static void keyword_name(struct codec *codec, struct slice *name)
 			codec_fail(codec, ERR_INVALID);
 }
 
-static void keyword_list(struct codec *codec,
-			 struct mailgroup_keyword_list *list)
+void mailgroup_keyword_list_fields(struct codec *codec,
+				   struct mailgroup_keyword_list *list)
 {
 	void *array = NULL;
 	size_t count = codec_array(codec, &list->count, MAILGROUP_KEYWORDS_MAX,
@@ -116,14 +118,14 @@ static void structure_field(struct codec *codec, struct slice *structure)
 
 /* ---- commands ---- */
 
-static void message_fields(struct codec *codec,
-			   struct mailgroup_message *message)
+void mailgroup_message_fields(struct codec *codec,
+			      struct mailgroup_message *message)
 {
 	codec_hash(codec, &message->hash);
 	size_field(codec, &message->size);
 	date_fields(codec, &message->date_s, &message->zone_min);
 	flags_field(codec, &message->flags);
-	keyword_list(codec, &message->keywords);
+	mailgroup_keyword_list_fields(codec, &message->keywords);
 	structure_field(codec, &message->structure);
 }
 
@@ -145,7 +147,7 @@ static void messages_fields(struct codec *codec,
 
 		if (!codec_decodes(codec))
 			message = (*messages_p)[i];
-		message_fields(codec, &message);
+		mailgroup_message_fields(codec, &message);
 		if (messages)
 			messages[i] = message;
 	}
@@ -153,9 +155,10 @@ static void messages_fields(struct codec *codec,
 		*messages_p = messages;
 }
 
-static void append_fields(struct codec *codec, struct mailgroup_append *command)
+void mailgroup_append_fields(struct codec *codec,
+			     struct mailgroup_append *command)
 {
-	target_fields(codec, &command->target);
+	mailgroup_target_fields(codec, &command->target);
 	codec_var64(codec, &command->user);
 	mailgroup_holders_fields(codec, &command->holders);
 	messages_fields(codec, &command->messages, &command->count);
@@ -164,15 +167,15 @@ static void append_fields(struct codec *codec, struct mailgroup_append *command)
 static void delivery_fields(struct codec *codec,
 			    struct mailgroup_delivery *delivery)
 {
-	target_fields(codec, &delivery->target);
+	mailgroup_target_fields(codec, &delivery->target);
 	codec_var64(codec, &delivery->user);
 	codec_hash(codec, &delivery->key);
 	flags_field(codec, &delivery->flags);
-	keyword_list(codec, &delivery->keywords);
+	mailgroup_keyword_list_fields(codec, &delivery->keywords);
 }
 
-static void deliver_fields(struct codec *codec,
-			   struct mailgroup_deliver *command)
+void mailgroup_deliver_fields(struct codec *codec,
+			      struct mailgroup_deliver *command)
 {
 	struct mailgroup_delivery *deliveries;
 	void *array = NULL;
@@ -205,14 +208,14 @@ static void deliver_window_fields(struct codec *codec,
 				  struct mailgroup_deliver_window *command)
 {
 	codec_var(codec, &command->window_ms, MAILGROUP_DELIVERED_MS);
-	deliver_fields(codec, &command->deliver);
+	mailgroup_deliver_fields(codec, &command->deliver);
 }
 
 static void store_fields(struct codec *codec, struct mailgroup_store *command)
 {
 	unsigned mode = command->mode;
 
-	mailbox_id(codec, &command->mailbox);
+	mailgroup_mailbox_field(codec, &command->mailbox);
 	codec_var64(codec, &command->user);
 	codec_choice(codec, &mode, MAILGROUP_STORE_REPLACE,
 		     MAILGROUP_STORE_REMOVE);
@@ -222,14 +225,14 @@ static void store_fields(struct codec *codec, struct mailgroup_store *command)
 	codec_bool(codec, &command->may_keywords);
 	codec_bool(codec, &command->conditional);
 	codec_var64(codec, &command->unchangedsince);
-	keyword_list(codec, &command->keywords);
+	mailgroup_keyword_list_fields(codec, &command->keywords);
 	uids_field(codec, &command->uids);
 }
 
 static void expunge_fields(struct codec *codec,
 			   struct mailgroup_expunge *command)
 {
-	mailbox_id(codec, &command->mailbox);
+	mailgroup_mailbox_field(codec, &command->mailbox);
 	codec_bool(codec, &command->only_deleted);
 	uids_field(codec, &command->uids);
 }
@@ -259,8 +262,8 @@ static void left_out_field(struct codec *codec, struct mailgroup_left_out *left)
 
 static void copy_fields(struct codec *codec, struct mailgroup_copy *command)
 {
-	mailbox_id(codec, &command->source);
-	target_fields(codec, &command->target);
+	mailgroup_mailbox_field(codec, &command->source);
+	mailgroup_target_fields(codec, &command->target);
 	codec_bool(codec, &command->move);
 	uids_field(codec, &command->uids);
 	left_out_field(codec, &command->left_out);
@@ -270,8 +273,8 @@ static void copy_stage_fields(struct codec *codec,
 			      struct mailgroup_copy_stage *command)
 {
 	codec_op(codec, &command->copy);
-	mailbox_id(codec, &command->source);
-	target_fields(codec, &command->target);
+	mailgroup_mailbox_field(codec, &command->source);
+	mailgroup_target_fields(codec, &command->target);
 	codec_var32(codec, &command->staged);
 	uids_field(codec, &command->uids);
 	left_out_field(codec, &command->left_out);
@@ -281,7 +284,7 @@ static void copy_reveal_fields(struct codec *codec,
 			       struct mailgroup_copy_reveal *command)
 {
 	codec_op(codec, &command->copy);
-	target_fields(codec, &command->target);
+	mailgroup_target_fields(codec, &command->target);
 	codec_var32(codec, &command->staged);
 }
 
@@ -289,17 +292,17 @@ static void copy_drop_fields(struct codec *codec,
 			     struct mailgroup_copy_drop *command)
 {
 	codec_op(codec, &command->copy);
-	mailbox_id(codec, &command->mailbox);
+	mailgroup_mailbox_field(codec, &command->mailbox);
 }
 
 static void seal_fields(struct codec *codec, struct mailgroup_seal *command)
 {
-	mailbox_id(codec, &command->mailbox);
+	mailgroup_mailbox_field(codec, &command->mailbox);
 }
 
 static void purge_fields(struct codec *codec, struct mailgroup_purge *command)
 {
-	mailbox_id(codec, &command->mailbox);
+	mailgroup_mailbox_field(codec, &command->mailbox);
 }
 
 static void restore_fields(struct codec *codec,
@@ -326,7 +329,7 @@ static void reroot_fields(struct codec *codec, struct mailgroup_reroot *command)
 		uint64_t mailbox =
 			codec_decodes(codec) ? 0 : command->mailboxes[i];
 
-		mailbox_id(codec, &mailbox);
+		mailgroup_mailbox_field(codec, &mailbox);
 		if (mailboxes)
 			mailboxes[i] = mailbox;
 	}
@@ -344,9 +347,9 @@ static void group_field(struct codec *codec, uint32_t *group)
 
 static void claim_fields(struct codec *codec, struct mailgroup_claim *command)
 {
-	mailbox_id(codec, &command->source);
+	mailgroup_mailbox_field(codec, &command->source);
 	group_field(codec, &command->group);
-	target_fields(codec, &command->target);
+	mailgroup_target_fields(codec, &command->target);
 	codec_var64(codec, &command->user);
 	uids_field(codec, &command->uids);
 	left_out_field(codec, &command->left_out);
@@ -371,7 +374,7 @@ static void append_stage_fields(struct codec *codec,
 				struct mailgroup_append_stage *command)
 {
 	codec_op(codec, &command->copy);
-	target_fields(codec, &command->target);
+	mailgroup_target_fields(codec, &command->target);
 	codec_var64(codec, &command->user);
 	codec_var32(codec, &command->staged);
 	mailgroup_holders_fields(codec, &command->holders);
@@ -381,7 +384,7 @@ static void append_stage_fields(struct codec *codec,
 static void adopt_target_fields(struct codec *codec,
 				struct mailgroup_adopt_target *target)
 {
-	mailbox_id(codec, &target->mailbox);
+	mailgroup_mailbox_field(codec, &target->mailbox);
 	codec_var64(codec, &target->root);
 	codec_var64(codec, &target->token);
 }
@@ -419,7 +422,7 @@ static void adopt_add_fields(struct codec *codec,
 		if (!codec_decodes(codec))
 			one = command->messages[i];
 		adopt_number_fields(codec, &one.uid, &one.modseq, &last);
-		message_fields(codec, &one.message);
+		mailgroup_message_fields(codec, &one.message);
 		if (one.modseq != 0 && command->target.token == 0)
 			codec_fail(codec, ERR_INVALID);
 		if (messages)
@@ -454,7 +457,7 @@ static void adopt_sync_fields(struct codec *codec,
 			one = command->messages[i];
 		adopt_number_fields(codec, &one.uid, &one.modseq, &last);
 		flags_field(codec, &one.flags);
-		keyword_list(codec, &one.keywords);
+		mailgroup_keyword_list_fields(codec, &one.keywords);
 		if (messages)
 			messages[i] = one;
 	}
@@ -470,51 +473,31 @@ static void adopt_mark_fields(struct codec *codec,
 	codec_var(codec, &command->modseq, MAILGROUP_ADOPT_MODSEQ_MAX);
 }
 
-#define COMMAND_DEFINE(x)                                                    \
-	enum err mailgroup_##x##_encode(const struct mailgroup_##x *command, \
-					struct buf *out)                     \
-	{                                                                    \
-		struct mailgroup_##x fields = *command;                      \
-		struct codec codec = codec_encoder(out, COMMAND_MAX);        \
-                                                                             \
-		x##_fields(&codec, &fields);                                 \
-		return codec_end(&codec);                                    \
-	}                                                                    \
-                                                                             \
-	enum err mailgroup_##x##_decode(struct slice body,                   \
-					struct arena *arena,                 \
-					struct mailgroup_##x *command_r)     \
-	{                                                                    \
-		struct codec codec = codec_decoder(body, arena);             \
-                                                                             \
-		memset(command_r, 0, sizeof(*command_r));                    \
-		x##_fields(&codec, command_r);                               \
-		return codec_end(&codec);                                    \
-	}
+#define append_fields mailgroup_append_fields
+#define deliver_fields mailgroup_deliver_fields
+MAILGROUP_CODEC_DEFINE(append)
+MAILGROUP_CODEC_DEFINE(deliver)
+MAILGROUP_CODEC_DEFINE(deliver_window)
+MAILGROUP_CODEC_DEFINE(store)
+MAILGROUP_CODEC_DEFINE(expunge)
+MAILGROUP_CODEC_DEFINE(expunge_keep)
+MAILGROUP_CODEC_DEFINE(copy)
+MAILGROUP_CODEC_DEFINE(copy_stage)
+MAILGROUP_CODEC_DEFINE(copy_reveal)
+MAILGROUP_CODEC_DEFINE(copy_drop)
+MAILGROUP_CODEC_DEFINE(seal)
+MAILGROUP_CODEC_DEFINE(purge)
+MAILGROUP_CODEC_DEFINE(restore)
+MAILGROUP_CODEC_DEFINE(reroot)
+MAILGROUP_CODEC_DEFINE(claim)
+MAILGROUP_CODEC_DEFINE(claim_end)
+MAILGROUP_CODEC_DEFINE(append_stage)
+MAILGROUP_CODEC_DEFINE(adopt_add)
+MAILGROUP_CODEC_DEFINE(adopt_sync)
+MAILGROUP_CODEC_DEFINE(adopt_mark)
 
-COMMAND_DEFINE(append)
-COMMAND_DEFINE(deliver)
-COMMAND_DEFINE(deliver_window)
-COMMAND_DEFINE(store)
-COMMAND_DEFINE(expunge)
-COMMAND_DEFINE(expunge_keep)
-COMMAND_DEFINE(copy)
-COMMAND_DEFINE(copy_stage)
-COMMAND_DEFINE(copy_reveal)
-COMMAND_DEFINE(copy_drop)
-COMMAND_DEFINE(seal)
-COMMAND_DEFINE(purge)
-COMMAND_DEFINE(restore)
-COMMAND_DEFINE(reroot)
-COMMAND_DEFINE(claim)
-COMMAND_DEFINE(claim_end)
-COMMAND_DEFINE(append_stage)
-COMMAND_DEFINE(adopt_add)
-COMMAND_DEFINE(adopt_sync)
-COMMAND_DEFINE(adopt_mark)
-
-static void give_holders(const struct mailgroup_holders *holders,
-			 struct command_holders *holders_r)
+void mailgroup_give_holders(const struct mailgroup_holders *holders,
+			    struct command_holders *holders_r)
 {
 	MUST(holders->count <= COMMAND_HOLDERS_MAX);
 	holders_r->needed = true;
@@ -542,7 +525,7 @@ static void give_holders(const struct mailgroup_holders *holders,
 		enum err err = mailgroup_##x##_decode(body, arena, &command); \
                                                                               \
 		if (err == ERR_NONE)                                          \
-			give_holders(&command.holders, holders_r);            \
+			mailgroup_give_holders(&command.holders, holders_r);  \
 		return err;                                                   \
 	}
 
@@ -588,7 +571,7 @@ static enum err deliver_window_check(struct slice body, struct arena *arena,
 	enum err err = mailgroup_deliver_window_decode(body, arena, &command);
 
 	if (err == ERR_NONE)
-		give_holders(&command.deliver.holders, holders_r);
+		mailgroup_give_holders(&command.deliver.holders, holders_r);
 	return err;
 }
 
@@ -743,139 +726,3 @@ enum err mailgroup_command_bodies(uint16_t kind, struct slice body,
 	arena_fini(&arena);
 	return err;
 }
-
-/* ---- results ---- */
-
-static void any_uids(struct codec *codec, struct uidset *uids)
-{
-	codec_uids_any(codec, uids, MAILGROUP_ROWS_MAX);
-}
-
-static void append_result_fields(struct codec *codec,
-				 struct mailgroup_append_result *result)
-{
-	codec_var32(codec, &result->first_uid);
-	codec_var32(codec, &result->count);
-	codec_var64(codec, &result->modseq);
-}
-
-/* ERR_NONE and refusals are small numbers (base/err.h). */
-static void delivered_fields(struct codec *codec,
-			     struct mailgroup_delivered *delivered)
-{
-	unsigned err = delivered->err;
-
-	codec_choice(codec, &err, 0, UINT8_MAX);
-	delivered->err = (enum err)err;
-	codec_var32(codec, &delivered->uid);
-	codec_bool(codec, &delivered->duplicate);
-}
-
-static void deliver_result_fields(struct codec *codec,
-				  struct mailgroup_deliver_result *result)
-{
-	uint64_t count = result->count;
-
-	codec_var(codec, &count, MAILGROUP_TARGETS_MAX);
-	if (codec->err != ERR_NONE)
-		return;
-	result->count = (size_t)count;
-	for (size_t i = 0; i < result->count; i++)
-		delivered_fields(codec, &result->deliveries[i]);
-}
-
-static void store_result_fields(struct codec *codec,
-				struct mailgroup_store_result *result)
-{
-	codec_var64(codec, &result->modseq);
-	any_uids(codec, &result->modified);
-	any_uids(codec, &result->missing);
-}
-
-static void expunge_result_fields(struct codec *codec,
-				  struct mailgroup_expunge_result *result)
-{
-	codec_var64(codec, &result->modseq);
-	any_uids(codec, &result->expunged);
-}
-
-static void copy_result_fields(struct codec *codec,
-			       struct mailgroup_copy_result *result)
-{
-	codec_var32(codec, &result->first_uid);
-	codec_var64(codec, &result->modseq);
-	codec_var64(codec, &result->source_modseq);
-	any_uids(codec, &result->copied);
-}
-
-static void copy_stage_result_fields(struct codec *codec,
-				     struct mailgroup_copy_stage_result *result)
-{
-	codec_var32(codec, &result->first_uid);
-	codec_var32(codec, &result->staged);
-	any_uids(codec, &result->copied);
-}
-
-static void more_result_fields(struct codec *codec,
-			       struct mailgroup_more_result *result)
-{
-	codec_bool(codec, &result->more);
-}
-
-static void claim_result_fields(struct codec *codec,
-				struct mailgroup_claim_result *result)
-{
-	codec_var32(codec, &result->slot);
-	codec_var64(codec, &result->turn);
-	codec_bool(codec, &result->ended);
-	codec_var32(codec, &result->first_uid);
-	codec_var64(codec, &result->source_modseq);
-	codec_var32(codec, &result->last);
-	any_uids(codec, &result->uids);
-}
-
-static void adopt_result_fields(struct codec *codec,
-				struct mailgroup_adopt_result *result)
-{
-	codec_var32(codec, &result->exists);
-	codec_var64(codec, &result->size);
-	codec_var32(codec, &result->uidnext);
-	codec_var64(codec, &result->highestmodseq);
-	codec_bool(codec, &result->used);
-	codec_var32(codec, &result->changed);
-	codec_bool(codec, &result->more);
-	any_uids(codec, &result->missing);
-}
-
-#define RESULT_DEFINE(x)                                                       \
-	void mailgroup_##x##_result_encode(                                    \
-		const struct mailgroup_##x##_result *result,                   \
-		struct buf *payload)                                           \
-	{                                                                      \
-		struct mailgroup_##x##_result fields = *result;                \
-		struct codec codec =                                           \
-			codec_encoder(payload, COMMAND_RESULT_MAX);            \
-                                                                               \
-		x##_result_fields(&codec, &fields);                            \
-		MUST(codec_end(&codec) == ERR_NONE);                           \
-	}                                                                      \
-                                                                               \
-	enum err mailgroup_##x##_result(                                       \
-		struct slice payload, struct mailgroup_##x##_result *result_r) \
-	{                                                                      \
-		struct codec codec = codec_decoder(payload, NULL);             \
-                                                                               \
-		memset(result_r, 0, sizeof(*result_r));                        \
-		x##_result_fields(&codec, result_r);                           \
-		return codec_end(&codec);                                      \
-	}
-
-RESULT_DEFINE(append)
-RESULT_DEFINE(deliver)
-RESULT_DEFINE(store)
-RESULT_DEFINE(expunge)
-RESULT_DEFINE(copy)
-RESULT_DEFINE(copy_stage)
-RESULT_DEFINE(more)
-RESULT_DEFINE(claim)
-RESULT_DEFINE(adopt)
