@@ -1,0 +1,283 @@
+/*
+ * Sieve (RFC 5228): a compiler and an interpreter. Neither does I/O or reads a
+ * clock. A run only decides; the caller carries out the actions.
+ *
+ * All text is UTF-8, mailbox names included.
+ */
+#ifndef SIEVE_SIEVE_H
+#define SIEVE_SIEVE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/arena.h"
+#include "base/attr.h"
+#include "base/buf.h"
+#include "base/digest.h"
+#include "base/err.h"
+#include "base/slice.h"
+#include "mail/date.h"
+
+/* The extensions, as the SIEVE capability of ManageSieve lists them. */
+#define SIEVE_EXTENSIONS                                                  \
+	"body comparator-i;ascii-numeric copy date duplicate "            \
+	"encoded-character envelope ereject fileinto imap4flags include " \
+	"index mailbox regex reject relational special-use subaddress "   \
+	"vacation vacation-seconds variables"
+
+/* Limits of a script; the compiler refuses more. */
+#define SIEVE_SCRIPT_MAX (1024 * 1024)        /* bytes of source */
+#define SIEVE_NESTING_MAX 32                  /* of blocks, and of tests */
+#define SIEVE_VARIABLES_MAX 255               /* names in one script */
+#define SIEVE_COMPILED_MAX (16 * 1024 * 1024) /* bytes, with its regexes */
+
+/* Limits of a run; a script that exceeds one fails. */
+#define SIEVE_ACTIONS_MAX 32
+#define SIEVE_REDIRECTS_DEFAULT 4 /* for sieve_env.redirects_max */
+#define SIEVE_DUPLICATES_MAX 32   /* ids that "duplicate" tests */
+#define SIEVE_INCLUDES_MAX 255
+#define SIEVE_INCLUDE_DEPTH_MAX 10
+#define SIEVE_WORK_MAX 500000000 /* of each script; about a byte compared */
+
+/* Longer values are cut off. */
+#define SIEVE_VALUE_MAX 4096 /* bytes of a variable */
+#define SIEVE_VACATION_SECONDS_MAX (90 * 86400)
+#define SIEVE_DUPLICATE_SECONDS_MAX (7 * 86400)
+
+/* Compiling */
+
+/* Immutable: any number of threads may run it at once. */
+struct sieve_script;
+
+#define SIEVE_ERROR_MAX 256
+
+struct sieve_error {
+	uint32_t line; /* from 1; 0 if the error is not on a line */
+	char text[SIEVE_ERROR_MAX]; /* one line of printable UTF-8, no "line 3"
+				     */
+};
+
+/*
+ * Compiles `source`, which is not needed afterwards. `name` appears in results.
+ * Scripts that it includes are not looked at. Large scripts take milliseconds.
+ *
+ * ERR_SYNTAX, ERR_LIMIT: see *error_r.
+ */
+must_use enum err sieve_compile(struct slice name, struct slice source,
+				struct sieve_script **script_r,
+				struct sieve_error *error_r);
+
+/* A script starts with one reference. Any thread may take or drop one. */
+struct sieve_script *sieve_script_ref(struct sieve_script *script);
+void sieve_script_unref(struct sieve_script **scriptp); /* NULL is allowed */
+
+/* Bytes that it occupies, for the limit of a cache. */
+size_t sieve_script_memory(const struct sieve_script *script);
+
+/* What a script may call for. An included script may call for anything. */
+enum sieve_need {
+	SIEVE_NEEDS_BODY = 1 << 0,
+	SIEVE_NEEDS_INCLUDE = 1 << 1,
+	SIEVE_NEEDS_MAILBOXES = 1 << 2, /* mailbox_exists, special_use_exists */
+	SIEVE_NEEDS_DUPLICATE = 1 << 3,
+	SIEVE_NEEDS_ADDRESSES = 1 << 4, /* sieve_env.addresses, for vacation */
+};
+unsigned sieve_script_needs(const struct sieve_script *script);
+
+/* Running */
+
+struct sieve_message {
+	struct slice header;    /* as stored; more may follow the empty line */
+	uint64_t size;          /* of the whole message */
+	struct slice sender;    /* MAIL FROM without <>; empty: the null path */
+	struct slice recipient; /* RCPT TO without <>, with its +detail */
+};
+
+/*
+ * What a script can find out. A NULL function means "there is none".
+ *
+ * An error other than those named ends the whole run, and sieve_run returns
+ * it. Runs have no side effects, so the caller may fetch what was missing and
+ * run again, or defer the message.
+ */
+struct sieve_host {
+	/* The whole message with its header, valid until sieve_run returns. */
+	enum err (*read_message)(void *arg, struct slice *message_r);
+
+	/*
+	 * Gives the run a reference to a script of the user, or of the site if
+	 * `global`. ERR_NOTFOUND. ERR_SYNTAX: it does not compile, see
+	 * *error_r.
+	 */
+	enum err (*include)(void *arg, struct slice name, bool global,
+			    struct sieve_script **script_r,
+			    struct sieve_error *error_r);
+
+	/* The mailbox exists, and the user may file messages into it. */
+	enum err (*mailbox_exists)(void *arg, struct slice mailbox,
+				   bool *exists_r);
+
+	/*
+	 * Likewise, and it has the attribute `use`, such as "\Junk" in any
+	 * case. If `mailbox` is empty, any of the user's own mailboxes counts.
+	 */
+	enum err (*special_use_exists)(void *arg, struct slice mailbox,
+				       struct slice use, bool *exists_r);
+
+	/* An earlier delivery recorded `key`, and the record has not expired.
+	 */
+	enum err (*duplicate)(void *arg, const struct sha256 *key,
+			      bool *seen_r);
+};
+
+struct sieve_env {
+	const struct sieve_host *host; /* NULL is allowed */
+	void *arg;
+	struct mail_date now; /* its zone is the local one */
+
+	/* The user's addresses besides the recipient, for vacation. */
+	const struct slice *addresses;
+	size_t address_count;
+
+	struct slice default_mailbox; /* where "keep" files; empty: INBOX */
+	struct slice separators;      /* of user+detail; empty: "+" */
+	unsigned redirects_max;       /* 0 makes "redirect" an error */
+
+	/*
+	 * 0: each script may use SIEVE_WORK_MAX, which takes up to a second or
+	 * so. Otherwise sieve_run returns ERR_BUSY once all scripts together
+	 * have used this much. An event loop can try with SIEVE_WORK_BRIEF and
+	 * leave the rare long run to a worker.
+	 */
+	uint64_t work_trial;
+};
+
+#define SIEVE_WORK_BRIEF 500000 /* under a millisecond */
+
+enum sieve_action_kind {
+	SIEVE_STORE, /* keep or fileinto */
+	SIEVE_REDIRECT,
+	SIEVE_REJECT,
+	SIEVE_VACATION,
+};
+
+struct sieve_store {
+	bool keep;            /* into the default mailbox, not `mailbox` */
+	struct slice mailbox; /* as the user names it in IMAP */
+	bool create;
+	struct slice special_use; /* RFC 8579: try this first; or empty */
+	/* Valid IMAP flags, each once. System flags are spelled "\Seen". */
+	const struct slice *flags;
+	size_t flag_count;
+};
+
+struct sieve_redirect {
+	struct slice address; /* local@domain, safe between < and > */
+};
+
+struct sieve_reject {
+	struct slice reason;
+	bool extended; /* ereject */
+};
+
+/* Present only if a reply is due, provided that `key` has no record. */
+struct sieve_vacation {
+	struct sha256 key; /* of the handle and the sender; not of the user */
+	uint32_t seconds;  /* how long to keep the record; 0: always reply */
+	struct slice to;   /* safe between < and >; send with a null path */
+	struct slice from; /* the rest is for sieve_compose_vacation */
+	struct slice subject;
+	struct slice reason;
+	bool mime;
+};
+
+struct sieve_action {
+	enum sieve_action_kind kind;
+	struct slice script; /* its name; empty for the implicit keep */
+	uint32_t line;
+	union {
+		struct sieve_store store;
+		struct sieve_redirect redirect;
+		struct sieve_reject reject;
+		struct sieve_vacation vacation;
+	};
+};
+
+/* An id to record once the delivery has succeeded (RFC 7352). */
+struct sieve_duplicate {
+	struct sha256 key; /* of the handle and the id; not of the user */
+	uint32_t seconds;  /* the record expires this long after now */
+};
+
+/*
+ * Without a STORE, REDIRECT or REJECT the message is discarded. There is at
+ * most one STORE for each name, one REJECT and one VACATION. A REJECT is alone.
+ * The result borrows nothing.
+ */
+struct sieve_result {
+	struct sieve_action *actions;
+	size_t action_count;
+	struct sieve_duplicate *duplicates;
+	size_t duplicate_count;
+
+	/* Why "vacation" gave no action, as a static string; or NULL. */
+	const char *no_reply;
+
+	/* A script failed: its actions are left out, and there is a keep. */
+	bool failed;
+	struct slice failed_script;
+	struct sieve_error error;
+
+	uint64_t work;
+	struct arena arena;
+};
+
+/*
+ * Runs the scripts in order: the site's "before" scripts, the user's, and the
+ * site's "after" scripts. NULL entries are skipped. As in Pigeonhole, the next
+ * script runs only while the message is still kept, and only the last keep
+ * stores it. The flags of imap4flags carry over; variables do not.
+ *
+ * A failing script is not an error: see sieve_result.failed. Errors are those
+ * of the host, and ERR_BUSY. Call sieve_result_fini in either case.
+ */
+must_use enum err sieve_run(struct sieve_script *const *scripts, size_t count,
+			    const struct sieve_message *message,
+			    const struct sieve_env *env,
+			    struct sieve_result *result_r);
+void sieve_result_fini(struct sieve_result *result);
+
+/* Appends one line of printable text for each action, and for a failure. */
+void sieve_describe(const struct sieve_result *result, struct buf *out);
+
+/* Replies. Whatever the input, lines end in CRLF and no header is broken. */
+
+struct sieve_reply_env {
+	struct mail_date now;
+	struct slice host;   /* this server's name */
+	struct slice unique; /* the Message-ID is <unique@host> */
+	struct slice
+		postmaster; /* sends reject notices; empty: postmaster@host */
+};
+
+/* Appends the whole reply (RFC 5230 section 5). */
+void sieve_compose_vacation(const struct sieve_vacation *vacation,
+			    const struct sieve_message *message,
+			    const struct sieve_reply_env *env, struct buf *out);
+
+/*
+ * Appends a notice for message->sender (RFC 5429 section 2.1.1), to send with
+ * a null path. False, and nothing is appended: the sender is null or invalid.
+ */
+bool sieve_compose_reject(const struct sieve_reject *reject,
+			  const struct sieve_message *message,
+			  const struct sieve_reply_env *env, struct buf *out);
+
+/*
+ * Appends the reason as one line of printable ASCII, at most 400 bytes, to
+ * follow "550 5.7.1 ". False if characters had to be replaced or cut off: RFC
+ * 5429 then wants a notice for "reject", but still the reply for "ereject".
+ */
+bool sieve_reject_text(const struct sieve_reject *reject, struct buf *out);
+
+#endif
