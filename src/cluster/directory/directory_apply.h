@@ -71,6 +71,11 @@ void directory_apply_roster_sync(struct directory_apply *a);
 void directory_apply_domain_set(struct directory_apply *a);
 void directory_apply_user_rename(struct directory_apply *a);
 void directory_apply_logins_note(struct directory_apply *a);
+void directory_apply_script_put(struct directory_apply *a);
+void directory_apply_script_delete(struct directory_apply *a);
+void directory_apply_script_rename(struct directory_apply *a);
+void directory_apply_script_activate(struct directory_apply *a);
+void directory_apply_uidls_put(struct directory_apply *a);
 
 /* ---- directory_fsm.c ---- */
 

@@ -17,6 +17,7 @@
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/directory_move.h"
 #include "cluster/directory/people.h"
+#include "cluster/directory/uidls.h"
 
 /* ---- fields that several have ---- */
 
@@ -515,6 +516,11 @@ CHECK_DEFINE(roster_edit)
 CHECK_DEFINE(roster_sync)
 CHECK_DEFINE(domain_set)
 CHECK_DEFINE(user_rename)
+CHECK_DEFINE(script_put)
+CHECK_DEFINE(script_delete)
+CHECK_DEFINE(script_rename)
+CHECK_DEFINE(script_activate)
+CHECK_DEFINE(uidls_put)
 CHECK_DEFINE(logins_note)
 
 static const struct {

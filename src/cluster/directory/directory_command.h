@@ -107,7 +107,17 @@ enum directory_space {
 	X(USER_RENAME, 104, 7, KEEPS, user_rename,                            \
 	  describe_user_rename, "USER_RENAME")                                \
 	X(LOGINS_NOTE, 105, 7, GROWS, logins_note,                            \
-	  describe_logins_note, "LOGINS_NOTE")
+	  describe_logins_note, "LOGINS_NOTE")                                \
+	X(SCRIPT_PUT, 106, 8, GROWS, script_put,                              \
+	  describe_script_put, "SCRIPT_PUT")                                  \
+	X(SCRIPT_DELETE, 107, 8, FREES, script_delete,                        \
+	  describe_script_delete, "SCRIPT_DELETE")                            \
+	X(SCRIPT_RENAME, 108, 8, KEEPS, script_rename,                        \
+	  describe_script_rename, "SCRIPT_RENAME")                            \
+	X(SCRIPT_ACTIVATE, 109, 8, KEEPS, script_activate,                    \
+	  describe_script_activate, "SCRIPT_ACTIVATE")                        \
+	X(UIDLS_PUT, 110, 8, GROWS, uidls_put,                                \
+	  describe_uidls_put, "UIDLS_PUT")
 /* clang-format on */
 
 enum directory_command_kind {

@@ -14,7 +14,7 @@ const char *const directory_table_names[DIRECTORY_TABLES] = {
 	"counter", "member",       "group",   "mailbox",   "by_id",   "by_acl",
 	"user",    "subscription", "intent",  "change",    "setting", "token",
 	"grant",   "backend",      "account", "migration", "staged",  "adopted",
-	"roster",  "by_user",      "domain",  "history",
+	"roster",  "by_user",      "domain",  "history",   "script",  "uidls",
 };
 
 /* ---- keys ---- */

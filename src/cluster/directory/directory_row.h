@@ -33,6 +33,8 @@ enum directory_table {
 	DIRECTORY_TABLE_BY_USER,      /* kind, user, roster */
 	DIRECTORY_TABLE_DOMAIN,       /* name */
 	DIRECTORY_TABLE_HISTORY,      /* user id */
+	DIRECTORY_TABLE_SCRIPT,       /* user id, kind, name */
+	DIRECTORY_TABLE_UIDLS,        /* user id, part number */
 	DIRECTORY_TABLE_END,
 };
 

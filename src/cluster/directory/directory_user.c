@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/owned_row.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/user_lookup.h"
 
@@ -398,6 +399,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	for (uint32_t i = 0; i < r->count; i++)
 		directory_mailbox_remove(a, &r->mailboxes[i]);
 	removal_subscriptions(a, r);
+	directory_owned_drop(a->txn, r->user.id);
 	directory_migrations_drop(a, r->user.name);
 	store_del(a->txn, DIRECTORY_TABLE_USER, store_key_slice(&key));
 	store_del(a->txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key));

@@ -17,6 +17,7 @@
 #include "raft/apply/findings.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/owned_row.h"
 #include "cluster/directory/people_row.h"
 #include "raft/apply/row.h"
 
@@ -449,6 +450,7 @@ uint64_t directory_verify(struct store_txn *txn, directory_finding *finding,
 	directory_verify_backends(txn, &v.findings);
 	directory_verify_migrations(txn, &v.findings);
 	directory_verify_people(txn, &v.findings);
+	directory_verify_owned(txn, &v.findings);
 	check_intents(&v);
 	check_changes(&v);
 	buf_fini(&v.homes);

@@ -5,6 +5,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/describe_adopt.c src/cluster/plan/describe_adopt.h \
 	src/cluster/plan/describe_people.c \
 	src/cluster/plan/describe_people.h \
+	src/cluster/plan/describe_scripts.c \
+	src/cluster/plan/describe_scripts.h \
 	src/cluster/plan/order.c src/cluster/plan/order.h \
 	src/cluster/plan/overview.c src/cluster/plan/overview.h \
 	src/cluster/plan/overview_advice.c \

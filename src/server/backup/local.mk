@@ -13,6 +13,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/backup/records.h \
 	src/server/backup/records_mailbox.c \
 	src/server/backup/records_roster.c \
+	src/server/backup/records_scripts.c \
 	src/server/backup/records_user.c \
 	src/server/backup/restore_mail.c \
 	src/server/backup/restore_records.c

@@ -136,6 +136,8 @@ static const struct {
 	{ "login", record_plan_login },
 	{ "grant", record_plan_grant },
 	{ "subscription", record_plan_subscription },
+	{ "script", record_plan_script },
+	{ "uidls", record_plan_uidls },
 	{ "mailbox", record_plan_mailbox },
 	{ "quarantine", record_plan_quarantine },
 	{ "foreign", record_plan_foreign },

@@ -81,6 +81,15 @@ record_plan record_plan_domain;
 record_plan record_plan_memberships;
 record_plan record_plan_login;
 
+/* ---- records_scripts.c ---- */
+
+/* The user's Sieve scripts and carried POP3 UIDLs. */
+void records_of_scripts(struct store_txn *txn,
+			const struct directory_user *user, json_t *records);
+
+record_plan record_plan_script;
+record_plan record_plan_uidls;
+
 /* ---- records_mailbox.c ---- */
 
 /* Of a local or a foreign mailbox; lends the record. */

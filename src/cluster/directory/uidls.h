@@ -1,0 +1,33 @@
+/*
+ * The POP3 UIDLs that a user's INBOX had on its former server. The directory
+ * stores them as numbered parts and does not interpret them (pop3/uidl.h does).
+ * They are keyed by user id, follow a rename and go with a removal.
+ */
+#ifndef CLUSTER_DIRECTORY_UIDLS_H
+#define CLUSTER_DIRECTORY_UIDLS_H
+
+#include "cluster/directory/scripts.h"
+
+#define DIRECTORY_LEVEL_UIDLS 8
+
+#define UIDLS_PART_MAX (48 * 1024) /* bytes */
+#define UIDLS_PARTS_MAX 512        /* of a user */
+
+/* Parts are numbered from 0, without gaps. Borrowed from the transaction. */
+bool uidls_find(struct store_txn *txn, uint64_t user_id, uint32_t number,
+		struct slice *part_r);
+
+/*
+ * Writes a part and deletes all later ones. An empty part is deleted too.
+ * NONEXISTENT_PARENT: no such user; NOTFOUND: the part before it is missing.
+ */
+struct directory_uidls_put {
+	struct script_owner owner;
+	uint32_t number;
+	struct slice part;
+};
+
+/* Its encoder and decoder. */
+DIRECTORY_CODEC(uidls_put);
+
+#endif

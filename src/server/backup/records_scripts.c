@@ -1,0 +1,71 @@
+/*
+ * The records of a user's Sieve scripts and carried POP3 UIDLs.
+ */
+#include "cluster/directory/uidls.h"
+#include "server/backup/records.h"
+
+void records_of_scripts(struct store_txn *txn,
+			const struct directory_user *user, json_t *records)
+{
+	struct directory_walk walk;
+	struct script script;
+	struct slice part;
+
+	script_walk(&walk, txn, user->id);
+	while (script_next(&walk, &script)) {
+		json_t *record = record_add(records, "script", script.name);
+
+		field_set_text(record, "user", user->name);
+		field_set_text(record, "text", script.text);
+		json_object_set_new(record, "active",
+				    json_boolean(script.active));
+	}
+	directory_walk_end(&walk);
+	for (uint32_t i = 0; uidls_find(txn, user->id, i, &part); i++) {
+		json_t *record = record_add(records, "uidls", user->name);
+
+		field_set_number(record, "number", i);
+		field_set_text(record, "part", part);
+	}
+}
+
+static bool find_owner(struct record_step *step, const char *key,
+		       struct script_owner *owner_r)
+{
+	struct directory_user user;
+
+	owner_r->name = record_text(step, key);
+	if (!directory_user_find(step->txn, owner_r->name, &user))
+		return false;
+	owner_r->id = user.id;
+	return true;
+}
+
+/* A script that exists is kept, and so is the user's choice of the active. */
+enum err record_plan_script(struct record_step *step)
+{
+	struct directory_script_put put = { .name = record_text(step, "name"),
+					    .text = record_text(step, "text") };
+	struct script now;
+
+	if (!find_owner(step, "user", &put.owner) ||
+	    script_find(step->txn, put.owner.id, put.name, &now))
+		return ERR_END;
+	put.activate = step->overwrite && field_flag(step->record, "active") &&
+		       !script_find_active(step->txn, put.owner.id, &now);
+	return RECORD_PROPOSE(step, SCRIPT_PUT, script_put, &put);
+}
+
+enum err record_plan_uidls(struct record_step *step)
+{
+	struct directory_uidls_put put = {
+		.number = (uint32_t)field_number(step->record, "number"),
+		.part = record_text(step, "part"),
+	};
+	struct slice now;
+
+	if (put.part.len == 0 || !find_owner(step, "name", &put.owner) ||
+	    uidls_find(step->txn, put.owner.id, put.number, &now))
+		return ERR_END;
+	return RECORD_PROPOSE(step, UIDLS_PUT, uidls_put, &put);
+}
