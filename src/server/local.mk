@@ -6,6 +6,7 @@ src_server_libserver_a_SOURCES =
 
 include $(srcdir)/src/server/outbound/local.mk
 include $(srcdir)/src/server/conn/local.mk
+include $(srcdir)/src/server/query/local.mk
 include $(srcdir)/src/server/recipient/local.mk
 include $(srcdir)/src/server/foreign/local.mk
 include $(srcdir)/src/server/external/local.mk

@@ -11,7 +11,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "server/imap/channel_near.h"
-#include "server/imap/channel_route.h"
+#include "server/query/channel_route.h"
 #include "server/imap/channel_wire.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"

@@ -71,15 +71,21 @@ void admin_backup_done(struct admin_call *call)
 
 /* ---- backup.read ---- */
 
+struct group_read {
+	struct query query;
+	struct buf request;
+};
+
 static void read_fini(struct admin_call *call)
 {
-	struct mail_query *query = call->state;
+	struct group_read *read = call->state;
 
-	buf_fini(&query->answer);
-	mem_free(query);
+	buf_fini(&read->query.answer);
+	buf_fini(&read->request);
+	mem_free(read);
 }
 
-static void read_answered(struct mail_query *query)
+static void read_answered(struct query *query)
 {
 	struct admin_call *call = query->owner;
 
@@ -98,16 +104,19 @@ static void read_answered(struct mail_query *query)
 
 static void read_group(struct admin_call *call, uint32_t group)
 {
-	struct mail_query *query = mem_zalloc(1, sizeof(*query));
+	struct group_read *read = mem_zalloc(1, sizeof(*read));
+	struct query *query = &read->query;
 
+	field_dump(call->args, &read->request);
 	query->node = call->node;
 	query->home = io_loop_executor(call->node->main);
 	query->owner = call;
 	query->group = group;
-	query->request = call->args;
-	call->state = query;
+	query->request = buf_slice(&read->request);
+	query->handler = &backup_query;
+	call->state = read;
 	call->fini = read_fini;
-	mail_query_start(query, read_answered);
+	query_start(query, read_answered);
 }
 
 /* An outdated directory leads to ERR_MOVED, and murderctl asks again. */

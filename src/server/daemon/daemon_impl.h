@@ -55,4 +55,7 @@ void services_stop(struct node *node);
 bool services_are_busy(const struct node *node);
 void services_free(struct node *node); /* after the loops have ended */
 
+/* Answers other nodes' queries from now on. Before the links are up. */
+void daemon_serve_queries(struct node *node);
+
 #endif

@@ -10,4 +10,5 @@ src_server_libserver_a_SOURCES += \
 	src/server/daemon/node_serve.c src/server/daemon/node_serve.h \
 	src/server/daemon/node_stop.c \
 	src/server/daemon/node_tls.c \
+	src/server/daemon/queries.c \
 	src/server/daemon/services.c

@@ -16,7 +16,6 @@
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
 #include "server/admin/admin.h"
-#include "server/backup/mail_query.h"
 #include "server/conn/capacity.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
@@ -105,7 +104,7 @@ enum err daemon_open_links(struct node *node, struct buf *why)
 	if (err)
 		return err;
 	channel_seats_begin(node);
-	mail_queries_serve(node);
+	daemon_serve_queries(node);
 	return ERR_NONE;
 }
 

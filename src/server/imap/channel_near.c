@@ -19,7 +19,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "proxy/channel_fields.h"
-#include "server/imap/channel_route.h"
+#include "server/query/channel_route.h"
 #include "server/imap/channel_wire.h"
 #include "server/imap/imap_copy.h"
 #include "node/core/node.h"

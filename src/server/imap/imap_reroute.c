@@ -12,7 +12,7 @@
 #include "node/core/node.h"
 #include "node/jobs/user_moves.h"
 #include "server/imap/channel_near.h"
-#include "server/imap/channel_route.h"
+#include "server/query/channel_route.h"
 
 void imap_link_saw_mailbox(struct imap_link *link,
 			   const struct directory_mailbox *mailbox)

@@ -3,7 +3,6 @@
 src_server_libserver_a_SOURCES += \
 	src/server/imap/administration.c src/server/imap/administration.h \
 	src/server/imap/channel_near.c src/server/imap/channel_near.h \
-	src/server/imap/channel_route.c src/server/imap/channel_route.h \
 	src/server/imap/channel_seat.c src/server/imap/channel_seat.h \
 	src/server/imap/channel_wire.c src/server/imap/channel_wire.h \
 	src/server/imap/foreign_capabilities.c \

@@ -5,7 +5,7 @@
  * another voter, so that the sessions of all frontends are not served by one:
  * any replica answers as well as the leader, after a read-index round.
  */
-#include "server/imap/channel_route.h"
+#include "server/query/channel_route.h"
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"

@@ -1,0 +1,29 @@
+/*
+ * The queries that a node answers for other nodes (server/query/query.h).
+ */
+#include "server/backup/mail_query.h"
+#include "server/conn/server.h"
+#include "server/daemon/daemon_impl.h"
+#include "server/imap/imap_service.h"
+#include "server/query/query_bodies.h"
+
+static const struct query_handler *const handlers[] = {
+	&backup_query,
+	&bodies_query,
+};
+
+static bool is_closed(const struct node *node)
+{
+	return atomic_load(&node->server->imap->channels_closed);
+}
+
+void daemon_serve_queries(struct node *node)
+{
+	static const struct query_service service = {
+		.handlers = handlers,
+		.count = sizeof(handlers) / sizeof(handlers[0]),
+		.is_closed = is_closed,
+	};
+
+	queries_serve(node, &service);
+}

@@ -1,0 +1,140 @@
+/*
+ * Starting a query (query.h): this node's replica first, then each other
+ * replica in turn until one answers.
+ *
+ * A stream's head is the group (u32), the kind (u8) and the user (u64); for a
+ * backup it is only the group. The opener sends the request and finishes. The
+ * other end sends the answer and finishes, or closes the stream with an error.
+ */
+#include "server/query/query.h"
+
+#include "base/pack.h"
+#include "node/mesh/streams.h"
+#include "server/conn/server.h"
+#include "server/query/channel_route.h"
+#include "server/query/query_local.h"
+
+static struct query *query_of(struct task *task)
+{
+	return container_of(task, struct query, task);
+}
+
+/* ---- asking other nodes, on the bulk loop ---- */
+
+static void remote_next(struct query *query);
+
+static void remote_ended(struct task *task)
+{
+	query_of(task)->done(query_of(task));
+}
+
+static void remote_end(struct query *query, enum err err)
+{
+	query->err = err;
+	task_post(query->home, &query->task, remote_ended);
+}
+
+static size_t remote_input(struct peer_stream *stream, struct slice in)
+{
+	struct query *query = peer_stream_owner(stream);
+
+	if (query->answer.len + in.len > query->handler->answer_max) {
+		peer_stream_close(stream, ERR_LIMIT, err_text(ERR_LIMIT));
+		remote_end(query, ERR_LIMIT);
+	} else {
+		buf_add_slice(&query->answer, in);
+	}
+	return in.len;
+}
+
+static void remote_closed(struct peer_stream *stream, enum err err,
+			  struct slice text unused_arg)
+{
+	struct query *query = peer_stream_owner(stream);
+
+	if (err == ERR_UNAVAILABLE || err_outcome(err) == OUTCOME_UNKNOWN)
+		remote_next(query);
+	else
+		remote_end(query, err);
+}
+
+static struct peer_stream *remote_open(struct query *query, uint32_t node)
+{
+	static const struct peer_stream_ops ops = { .octets = remote_input,
+						    .closed = remote_closed };
+	bool is_backup = query->handler->kind == QUERY_BACKUP;
+	struct peer_stream *stream;
+	struct buf head = { 0 };
+
+	pack_u32(&head, query->group);
+	if (!is_backup) {
+		pack_u8(&head, (uint8_t)query->handler->kind);
+		pack_u64(&head, query->user);
+	}
+	stream = peer_stream_open(query->node->bulk, node,
+				  is_backup ? PEER_STREAM_BACKUP
+					    : PEER_STREAM_QUERY,
+				  buf_slice(&head), &ops, query);
+	buf_fini(&head);
+	return stream;
+}
+
+static void remote_next(struct query *query)
+{
+	struct peer_stream *stream = NULL;
+
+	buf_clear(&query->answer);
+	while (!stream && query->tried < query->node_count)
+		stream = remote_open(query, query->nodes[query->tried++]);
+	if (!stream) {
+		remote_end(query, ERR_UNAVAILABLE);
+	} else if (peer_stream_write(stream, query->request) ==
+		   query->request.len) {
+		peer_stream_finish(stream);
+	} else {
+		peer_stream_close(stream, ERR_LIMIT, err_text(ERR_LIMIT));
+		remote_end(query, ERR_LIMIT);
+	}
+}
+
+static void remote_start(struct task *task)
+{
+	remote_next(query_of(task));
+}
+
+static void go_remote(struct query *query)
+{
+	query->tried = 0;
+	query->node_count = channel_route(query->node, query->group,
+					  query->nodes, QUERY_NODES_MAX);
+	task_post(query->node->bulk_loop, &query->task, remote_start);
+}
+
+static void tried_here(struct query *query)
+{
+	struct node *node = query->node;
+
+	if (query->err != ERR_UNAVAILABLE || !node->bulk || node->stopping) {
+		query->done(query);
+	} else if (node_feature_level(node) < query->handler->level) {
+		if (!node_replica(node, query->group))
+			query->err = ERR_VERSION;
+		query->done(query);
+	} else {
+		go_remote(query);
+	}
+}
+
+void query_start(struct query *query, query_done *done)
+{
+	struct node *node = query->node;
+
+	query->done = done;
+	if (query->request.len > QUERY_REQUEST_MAX)
+		remote_end(query, ERR_LIMIT);
+	else if (node->server->loopback && node->bulk &&
+		 query->handler->kind != QUERY_BACKUP)
+		go_remote(query);
+	else
+		query_local_start(query, tried_here);
+}

@@ -1,0 +1,128 @@
+/*
+ * Queries: reads of a mail group that work on every node.
+ *
+ * A query is a handler and request bytes. The handler runs on a worker, after a
+ * read index, at a replica of the group: this node's if it has one, and
+ * otherwise another node's, over a stream of the bulk link. It may run more
+ * than once, so it must not write.
+ *
+ * To add a kind, define its handler and list it in server/daemon/queries.c.
+ */
+#ifndef SERVER_QUERY_QUERY_H
+#define SERVER_QUERY_QUERY_H
+
+#include "node/core/node.h"
+#include "peer/mux.h"
+
+#define QUERY_LEVEL 8               /* the feature level of PEER_STREAM_QUERY */
+#define QUERY_REQUEST_MAX PEER_ROOM /* bytes */
+#define QUERY_NODES_MAX 16          /* replicas that are tried */
+#define QUERY_FETCHES_MAX 1024      /* missing bodies fetched for one query */
+
+/* On the wire: a number is never reused. */
+enum query_kind {
+	QUERY_BACKUP = 0, /* uses PEER_STREAM_BACKUP */
+	QUERY_BODIES = 1,
+	QUERY_DAV = 2,
+	QUERY_DELIVERY = 3,
+	QUERY_POP3 = 4,
+	QUERY_METADATA = 5,
+	QUERY_SIEVE = 6,
+};
+
+/* What a handler works with. */
+struct query_run {
+	struct node *node;
+	uint32_t group;
+	struct store_txn *txn; /* of the group; the service checks its error */
+	struct slice request;  /* may come from another node: validate it */
+	struct buf *answer;    /* empty at first */
+
+	struct query *query; /* private */
+};
+
+struct query_handler {
+	enum query_kind kind;
+	uint32_t level;    /* from which other nodes know this kind */
+	size_t answer_max; /* bytes; a longer answer becomes ERR_LIMIT */
+
+	/*
+	 * On a worker; it should take milliseconds. An error goes to the caller
+	 * without the answer. After ERR_UNAVAILABLE the next replica is tried.
+	 */
+	enum err (*run)(struct query_run *run);
+
+	/* True if the request needs no read index. May be NULL. */
+	bool (*skips_index)(struct slice request);
+};
+
+/*
+ * For handlers: appends exactly `len` bytes of a body to `out`, or nothing.
+ *
+ * If the body is missing or damaged here, the error is returned and the handler
+ * should go on to the other bodies that it needs. The service then discards the
+ * result, fetches them from other replicas, and runs the handler again. In the
+ * last run ERR_MISSING_BODY means that no replica has the body, and
+ * ERR_UNAVAILABLE that one could not be reached.
+ */
+must_use enum err query_read_body(struct query_run *run,
+				  const struct sha256 *hash, uint64_t offset,
+				  size_t len, struct buf *out);
+
+/*
+ * For handlers: has the body fetched and the handler run again. False if that
+ * was already tried.
+ */
+bool query_fetch_body(struct query_run *run, const struct sha256 *hash);
+
+typedef void query_done(struct query *query);
+
+/*
+ * Zero it and set the first fields. It stays in place until `done` has run, and
+ * may then be started again. It cannot be cancelled, but always ends.
+ */
+struct query {
+	struct node *node;
+	struct executor *home; /* where `done` runs, from a later turn */
+	void *owner;
+	const struct query_handler *handler;
+	uint32_t group;
+	uint64_t user;        /* whose share of the workers it uses; 0: none */
+	struct slice request; /* borrowed until `done` */
+
+	/*
+	 * The handler's error, or ERR_UNAVAILABLE: no replica could answer;
+	 * ERR_VERSION: only other nodes could, and the feature level is too
+	 * low; ERR_LIMIT: the request or the answer is too long.
+	 */
+	enum err err;
+	struct buf answer; /* the caller's to free, also after an error */
+
+	/* private */
+	query_done *done;
+	query_done *local_done;
+	struct task task;
+	struct read_index read;
+	struct courier_fetch *fetches;
+	unsigned fetch_count;
+	unsigned fetches_started;
+	unsigned fetches_ended;
+	uint32_t nodes[QUERY_NODES_MAX];
+	unsigned node_count;
+	unsigned tried;
+};
+
+/* On the thread of `query->home`. */
+void query_start(struct query *query, query_done *done);
+
+/* What a node answers for other nodes. */
+struct query_service {
+	const struct query_handler *const *handlers;
+	size_t count;
+	bool (*is_closed)(const struct node *node); /* it is stopping */
+};
+
+/* Before the links are up. `service` is static. */
+void queries_serve(struct node *node, const struct query_service *service);
+
+#endif
