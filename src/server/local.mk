@@ -13,6 +13,7 @@ include $(srcdir)/src/server/external/local.mk
 include $(srcdir)/src/server/login/local.mk
 include $(srcdir)/src/server/imap/local.mk
 include $(srcdir)/src/server/lmtp/local.mk
+include $(srcdir)/src/server/dav/local.mk
 include $(srcdir)/src/server/mta/local.mk
 include $(srcdir)/src/server/mupdate/local.mk
 include $(srcdir)/src/server/federation/local.mk

@@ -1,0 +1,40 @@
+/*
+ * Carries out the requests of dav/port.h, for DAV sessions and for admin
+ * commands. They work on any node. See docs/design/dav.md.
+ */
+#ifndef SERVER_DAV_DAV_OP_H
+#define SERVER_DAV_DAV_OP_H
+
+#include "dav/port.h"
+
+struct io_loop;
+struct node;
+
+struct dav_caller {
+	struct node *node;
+	struct io_loop *loop; /* a session loop or the main loop */
+	struct slice user;    /* the stored spelling */
+	uint64_t user_id;
+	/*
+	 * An admin command. It acts as the owner of each request's place, with
+	 * all rights. `user` and `user_id` are ignored.
+	 */
+	bool admin;
+};
+
+typedef void dav_op_done(void *owner);
+
+/*
+ * On the caller's loop, for any request but PRINCIPALS. `done` runs there once,
+ * from a later turn; the caller and the request must live until then. Any
+ * number may be under way, each with an arena of its own, because workers
+ * allocate from it.
+ *
+ * ERR_UNAVAILABLE with `why`: below feature level 8. ERR_CANNOT with `why`: the
+ * owner is on a foreign backend. ERR_AUTH: the user was removed, renamed or
+ * disabled.
+ */
+void dav_op_begin(const struct dav_caller *caller, struct dav_ask *ask,
+		  dav_op_done *done, void *owner);
+
+#endif

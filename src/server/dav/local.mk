@@ -1,0 +1,4 @@
+# The driver of CalDAV and CardDAV.
+
+src_server_libserver_a_SOURCES += \
+	src/server/dav/dav_op.h
