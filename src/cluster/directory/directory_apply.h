@@ -71,6 +71,7 @@ void directory_apply_roster_sync(struct directory_apply *a);
 void directory_apply_domain_set(struct directory_apply *a);
 void directory_apply_user_rename(struct directory_apply *a);
 void directory_apply_logins_note(struct directory_apply *a);
+void directory_apply_annotate(struct directory_apply *a);
 void directory_apply_script_put(struct directory_apply *a);
 void directory_apply_script_delete(struct directory_apply *a);
 void directory_apply_script_rename(struct directory_apply *a);
@@ -123,6 +124,13 @@ uint64_t directory_new_intent(struct directory_apply *a,
 
 /* Is mail still moving into this mailbox, by a RESTORE intent? */
 bool directory_is_being_restored(struct directory_apply *a, uint64_t mailbox);
+
+/* ---- directory_mailbox.c ---- */
+
+/* Does what SET_USE does, or returns its refusal and writes nothing. */
+must_use enum err
+directory_use_replace(struct directory_apply *a,
+		      const struct directory_set_use *command);
 
 /* ---- directory_member.c ---- */
 

@@ -9,6 +9,7 @@
 #include "cluster/directory/directory_command.h"
 
 #include "base/panic.h"
+#include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/directory_result.h"
@@ -522,6 +523,7 @@ CHECK_DEFINE(script_rename)
 CHECK_DEFINE(script_activate)
 CHECK_DEFINE(uidls_put)
 CHECK_DEFINE(logins_note)
+CHECK_DEFINE(annotate)
 
 static const struct {
 	const char *name;

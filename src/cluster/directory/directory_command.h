@@ -34,6 +34,7 @@ enum directory_space {
 	DIRECTORY_SPACE_KEEPS,             /* small, and needed to make room */
 	DIRECTORY_SPACE_KEEPS_IF_TRASH,    /* CREATE of a Trash; else GROWS */
 	DIRECTORY_SPACE_KEEPS_IF_REVOKING, /* SET_ACL likewise */
+	DIRECTORY_SPACE_KEEPS_IF_REMOVING, /* ANNOTATE likewise */
 };
 
 /*
@@ -117,7 +118,9 @@ enum directory_space {
 	X(SCRIPT_ACTIVATE, 109, 8, KEEPS, script_activate,                    \
 	  describe_script_activate, "SCRIPT_ACTIVATE")                        \
 	X(UIDLS_PUT, 110, 8, GROWS, uidls_put,                                \
-	  describe_uidls_put, "UIDLS_PUT")
+	  describe_uidls_put, "UIDLS_PUT")                                    \
+	X(ANNOTATE, 111, 8, KEEPS_IF_REMOVING, annotate,                      \
+	  describe_annotate, "ANNOTATE")
 /* clang-format on */
 
 enum directory_command_kind {

@@ -7,6 +7,7 @@
  */
 #include <inttypes.h>
 
+#include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 
 /* Copies the slices to the arena, so that writing may begin. */
@@ -225,6 +226,7 @@ static void undelete_write(struct directory_apply *a, struct undeletion *u)
 		};
 
 		restore_use(a, u, &mailbox);
+		annotations_move(a, u->ids[i], mailbox.id);
 		buf_clear(&ids);
 		pack_var(&ids, u->ids[i]);
 		pack_var(&ids, mailbox.id);

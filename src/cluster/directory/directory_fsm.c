@@ -12,6 +12,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
@@ -381,6 +382,8 @@ static bool keeps_size(uint16_t kind, struct slice body)
 		return creates_trash(body);
 	case DIRECTORY_SPACE_KEEPS_IF_REVOKING:
 		return revokes_rights(body);
+	case DIRECTORY_SPACE_KEEPS_IF_REMOVING:
+		return annotation_only_removes(body);
 	case DIRECTORY_SPACE_GROWS:
 	case DIRECTORY_SPACE_FREES:
 		break;

@@ -19,6 +19,7 @@ enum directory_event_kind {
 	DIRECTORY_EVENT_SETTING,      /* name */
 	DIRECTORY_EVENT_INTENT,       /* id */
 	DIRECTORY_EVENT_MIGRATION,    /* name: its top; begun, held or ended */
+	DIRECTORY_EVENT_ANNOTATION,   /* id: mailbox; annotation_of_event */
 	DIRECTORY_EVENT_MANY,         /* too many to tell: anything may have */
 };
 

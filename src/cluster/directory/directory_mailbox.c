@@ -247,25 +247,33 @@ static enum err set_use_look(struct directory_apply *a,
 	return err;
 }
 
+enum err directory_use_replace(struct directory_apply *a,
+			       const struct directory_set_use *command)
+{
+	struct directory_mailbox mailbox;
+	struct directory_place place;
+	enum err err = set_use_look(a, command, &mailbox, &place);
+
+	if (err != ERR_NONE)
+		return err;
+	mailbox.special_use = command->special_use;
+	mailbox.changed_index = a->at->index;
+	directory_mailbox_put(a->txn, a->scratch, &mailbox);
+	directory_uses_set(&place.user, command->special_use, mailbox.id);
+	directory_user_put(a->txn, a->scratch, &place.user);
+	directory_mailbox_changed(a, mailbox.name, mailbox.id);
+	return ERR_NONE;
+}
+
 void directory_apply_set_use(struct directory_apply *a)
 {
 	struct directory_set_use command;
-	struct directory_mailbox mailbox;
-	struct directory_place place;
 	enum err err = directory_set_use_decode(a->command->body, &command);
 
 	if (err == ERR_NONE)
-		err = set_use_look(a, &command, &mailbox, &place);
-	if (err != ERR_NONE) {
+		err = directory_use_replace(a, &command);
+	if (err != ERR_NONE)
 		directory_refuse(a, err);
-		return;
-	}
-	mailbox.special_use = command.special_use;
-	mailbox.changed_index = a->at->index;
-	directory_mailbox_put(a->txn, a->scratch, &mailbox);
-	directory_uses_set(&place.user, command.special_use, mailbox.id);
-	directory_user_put(a->txn, a->scratch, &place.user);
-	directory_mailbox_changed(a, mailbox.name, mailbox.id);
 }
 
 /* ---- QUARANTINE ---- */

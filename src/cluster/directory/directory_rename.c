@@ -8,6 +8,7 @@
  * Failures are refusals; what is refused has written nothing. The number of
  * mailboxes is bounded by DIRECTORY_TREE_MAX.
  */
+#include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration_row.h"
 
@@ -335,6 +336,7 @@ static void inbox_write(struct directory_apply *a, struct renaming *r)
 	inbox.changed_index = a->at->index;
 	directory_uidvalidity_arrive(a, &inbox);
 	directory_mailbox_insert(a, &inbox);
+	annotations_keep_on_inbox(a, inbox.id, result.inbox_id, user->id);
 	user->mailboxes += r->superiors.count + 1;
 	directory_user_put(a->txn, a->scratch, user);
 	directory_rename_result_encode(&result, &a->result->payload);

@@ -35,6 +35,8 @@ enum directory_table {
 	DIRECTORY_TABLE_HISTORY,      /* user id */
 	DIRECTORY_TABLE_SCRIPT,       /* user id, kind, name */
 	DIRECTORY_TABLE_UIDLS,        /* user id, part number */
+	DIRECTORY_TABLE_ANNOTATION,   /* mailbox id, user id, name */
+	DIRECTORY_TABLE_ANNOTATED,    /* writer, and the above */
 	DIRECTORY_TABLE_END,
 };
 

@@ -3,6 +3,7 @@
  *
  * Failures are refusals, before anything is written.
  */
+#include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 
 /* ---- SETTING_PUT ---- */
@@ -34,6 +35,17 @@ void directory_apply_setting_put(struct directory_apply *a)
 
 /* ---- INTENT_STEP ---- */
 
+/* The mailboxes of a finished PURGE are gone for good. */
+static void drop_annotations(struct directory_apply *a,
+			     struct directory_intent *intent)
+{
+	uint64_t id;
+
+	intent->ids = arena_slice(a->arena, intent->ids);
+	while (directory_intent_next_id(intent, &id))
+		annotations_drop_mailbox(a, id);
+}
+
 static void intent_write(struct directory_apply *a,
 			 const struct directory_intent_step *command,
 			 struct directory_intent *intent)
@@ -41,6 +53,8 @@ static void intent_write(struct directory_apply *a,
 	struct store_key key = directory_number_key(intent->id);
 
 	if (command->end) {
+		if (intent->kind == DIRECTORY_INTENT_PURGE)
+			drop_annotations(a, intent);
 		store_del(a->txn, DIRECTORY_TABLE_INTENT,
 			  store_key_slice(&key));
 	} else {

@@ -1,6 +1,7 @@
 /*
  * MIGRATION_SWITCH: staged mailboxes get their names, all in one entry.
  */
+#include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/migration_row.h"
 
@@ -155,6 +156,7 @@ static void replace_local(struct switching *s,
 
 	directory_mailbox_remove(s->apply, old);
 	directory_uses_clear(&s->place.user, old->id);
+	annotations_move(s->apply, old->id, mailbox->id);
 	mailbox->special_use |= old->special_use;
 	if (is_folder(s))
 		mailbox->acl = old->acl;

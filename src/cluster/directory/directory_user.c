@@ -8,6 +8,7 @@
  */
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned_row.h"
@@ -399,6 +400,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	for (uint32_t i = 0; i < r->count; i++)
 		directory_mailbox_remove(a, &r->mailboxes[i]);
 	removal_subscriptions(a, r);
+	annotations_drop_user(a, r->user.id);
 	directory_owned_drop(a->txn, r->user.id);
 	directory_migrations_drop(a, r->user.name);
 	store_del(a->txn, DIRECTORY_TABLE_USER, store_key_slice(&key));

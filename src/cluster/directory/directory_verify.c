@@ -5,6 +5,7 @@
  * groups once against what was counted meanwhile. Failures are findings; one
  * of the transaction is told at the end.
  */
+#include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory.h"
 
 #include <inttypes.h>
@@ -450,6 +451,7 @@ uint64_t directory_verify(struct store_txn *txn, directory_finding *finding,
 	directory_verify_backends(txn, &v.findings);
 	directory_verify_migrations(txn, &v.findings);
 	directory_verify_people(txn, &v.findings);
+	annotations_verify(txn, &v.findings);
 	directory_verify_owned(txn, &v.findings);
 	check_intents(&v);
 	check_changes(&v);

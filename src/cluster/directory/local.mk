@@ -2,6 +2,10 @@
 
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/acl_lookup.c src/cluster/directory/acl_lookup.h \
+	src/cluster/directory/annotation/annotate.c \
+	src/cluster/directory/annotation/annotation.h \
+	src/cluster/directory/annotation/annotation_row.c \
+	src/cluster/directory/annotation/annotation_row.h \
 	src/cluster/directory/backend_row.c \
 	src/cluster/directory/backend_row.h \
 	src/cluster/directory/backends.c src/cluster/directory/backends.h \

@@ -358,6 +358,7 @@ static enum err create(struct job *job)
 	enum err err;
 
 	json_object_del(json_array_get(records, 0), "mail");
+	json_object_del(json_array_get(records, 0), "annotations");
 	if (!job->restore->whole)
 		FIELD_EACH (json_object_get(job->tree, "records"), record)
 			if (!strcmp(field_string(record, "kind"),
@@ -365,6 +366,33 @@ static enum err create(struct job *job)
 			    !strcmp(field_string(record, "name"), job->name))
 				json_array_append(records, record);
 	err = restore_records(job->restore, records, true);
+	json_decref(records);
+	return err;
+}
+
+/* Adds the missing ones. Those of users who are unknown are left out. */
+static enum err annotate(struct job *job)
+{
+	json_t *records = json_array();
+	json_t *record;
+	enum err err;
+
+	FIELD_EACH (json_object_get(job->record, "annotations"), record) {
+		uint64_t id = field_number(record, "user_id");
+		struct id_key key = id_key_of(id);
+		json_t *user = id == field_number(job->tree, "id")
+				       ? json_object_get(job->tree, "user")
+				       : json_object_get(job->restore->readers,
+							 key.text);
+
+		if (id != 0 && !user)
+			continue;
+		json_object_set_new(record, "mailbox", json_string(job->name));
+		if (id != 0)
+			json_object_set(record, "user", user);
+		json_array_append(records, record);
+	}
+	err = restore_records(job->restore, records, false);
 	json_decref(records);
 	return err;
 }
@@ -452,6 +480,8 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 			   .readers = json_array() };
 	enum err err = transfer(&job);
 
+	if (!err)
+		err = annotate(&job);
 	if (!err && !job.merges && field_flag(record, "quarantined"))
 		err = quarantine(&job);
 	if (err == ERR_GONE)

@@ -190,6 +190,7 @@ static void store_tree(struct backup *backup, const json_t *tree)
 
 		messages += field_number(mail, "messages");
 		backup->lost += field_number(mail, "lost");
+		note_kinds(backup, json_object_get(record, "annotations"));
 	}
 	backup->users += json_object_get(tree, "user") != NULL;
 	backup->mailboxes += json_array_size(mailboxes);

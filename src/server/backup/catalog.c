@@ -36,7 +36,8 @@ static void set_next(struct catalog *catalog, const char *part,
 
 /* ---- trees ---- */
 
-static void add_mailbox(const struct directory_mailbox *mailbox,
+static void add_mailbox(struct catalog *catalog,
+			const struct directory_mailbox *mailbox,
 			const struct namespace_view *view, json_t *mailboxes)
 {
 	struct buf folder = { 0 };
@@ -45,6 +46,8 @@ static void add_mailbox(const struct directory_mailbox *mailbox,
 	if (mailbox->group == 0)
 		return;
 	record = record_of_mailbox(mailbox, mailboxes);
+	catalog->count +=
+		record_add_annotations(catalog->txn, mailbox->id, record);
 	if (view && namespace_to_client(view, mailbox->name, &folder))
 		field_set_text(record, "folder", buf_slice(&folder));
 	buf_fini(&folder);
@@ -72,10 +75,10 @@ static json_t *add_tree(struct catalog *catalog, struct slice root,
 	struct directory_walk walk;
 
 	if (directory_mailbox_find(catalog->txn, root, &mailbox))
-		add_mailbox(&mailbox, view, mailboxes);
+		add_mailbox(catalog, &mailbox, view, mailboxes);
 	below_walk(&walk, catalog->txn, root);
 	while (directory_mailbox_next(&walk, &mailbox))
-		add_mailbox(&mailbox, view, mailboxes);
+		add_mailbox(catalog, &mailbox, view, mailboxes);
 	directory_walk_end(&walk);
 	catalog->count += json_array_size(mailboxes);
 	json_array_append_new(catalog->trees, tree);

@@ -120,6 +120,7 @@ void records_of_cluster(struct store_txn *txn, json_t *records)
 	add_settings(txn, records);
 	add_backends(txn, records);
 	records_of_domains(txn, records);
+	records_of_server_annotations(txn, NULL, records);
 }
 
 /* ---- the table ---- */
@@ -141,6 +142,7 @@ static const struct {
 	{ "mailbox", record_plan_mailbox },
 	{ "quarantine", record_plan_quarantine },
 	{ "foreign", record_plan_foreign },
+	{ "annotation", record_plan_annotation },
 };
 
 record_plan *record_plan_of(const char *kind)

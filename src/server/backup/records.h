@@ -90,6 +90,19 @@ void records_of_scripts(struct store_txn *txn,
 record_plan record_plan_script;
 record_plan record_plan_uidls;
 
+/* ---- records_annotation.c ---- */
+
+/* The user's private entries of the server; NULL: the shared ones. */
+void records_of_server_annotations(struct store_txn *txn,
+				   const struct directory_user *user,
+				   json_t *records);
+
+/* Adds a mailbox's entries to its record, and returns their number. */
+size_t record_add_annotations(struct store_txn *txn, uint64_t mailbox,
+			      json_t *record);
+
+record_plan record_plan_annotation;
+
 /* ---- records_mailbox.c ---- */
 
 /* Of a local or a foreign mailbox; lends the record. */

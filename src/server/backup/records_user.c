@@ -186,5 +186,6 @@ void records_of_user(struct store_txn *txn, const struct directory_user *user,
 	record_of_login(txn, user, records);
 	add_grant(txn, user->name, records);
 	add_subscriptions(txn, user, records);
+	records_of_server_annotations(txn, user, records);
 	records_of_scripts(txn, user, records);
 }

@@ -4,6 +4,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/dir_model.c test/unit/cluster/dir_model.h \
 	test/unit/cluster/directory/member_model.c \
 	test/unit/cluster/directory/member_model.h \
+	test/unit/cluster/directory/test_annotation.c \
 	test/unit/cluster/directory/test_directory.c \
 	test/unit/cluster/directory/test_directory_model.c \
 	test/unit/cluster/directory/test_directory_rename.c \
