@@ -21,6 +21,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_end.c \
 	src/cluster/mailgroup/mailgroup_export.c \
 	src/cluster/mailgroup/mailgroup_export.h \
+	src/cluster/mailgroup/mailgroup_filter.c \
+	src/cluster/mailgroup/mailgroup_filter.h \
 	src/cluster/mailgroup/mailgroup_fsm.c \
 	src/cluster/mailgroup/mailgroup_fsm.h \
 	src/cluster/mailgroup/mailgroup_kept.c \
@@ -32,7 +34,11 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_move_row.h \
 	src/cluster/mailgroup/mailgroup_move_rows.c \
 	src/cluster/mailgroup/mailgroup_move_step.c \
+	src/cluster/mailgroup/mailgroup_outbox.c \
+	src/cluster/mailgroup/mailgroup_outbox.h \
 	src/cluster/mailgroup/mailgroup_query.c \
+	src/cluster/mailgroup/mailgroup_record.c \
+	src/cluster/mailgroup/mailgroup_record.h \
 	src/cluster/mailgroup/mailgroup_recover.c \
 	src/cluster/mailgroup/mailgroup_result.c \
 	src/cluster/mailgroup/mailgroup_result.h \

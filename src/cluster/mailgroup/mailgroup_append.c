@@ -7,6 +7,7 @@
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/mailgroup_record.h"
 
 /* The group's time goes no faster by one command: a clock may be wrong. */
 #define TIME_STEP_MAX_MS (3600ull * 1000)
@@ -54,10 +55,11 @@ typedef uint32_t box_put(struct mailgroup_box *box,
 			 const struct mailgroup_state *state,
 			 const struct mailgroup_fixed *fixed);
 
-static void append_one(struct mailgroup_box *box, struct mailgroup_bits *seen,
-		       const struct mailgroup_message *message,
-		       const struct mailgroup_keyword_bits *keywords,
-		       box_put *put)
+static uint32_t append_one(struct mailgroup_box *box,
+			   struct mailgroup_bits *seen,
+			   const struct mailgroup_message *message,
+			   const struct mailgroup_keyword_bits *keywords,
+			   box_put *put)
 {
 	struct mailgroup_state state = new_state(message->flags, keywords);
 	struct mailgroup_fixed fixed = {
@@ -72,6 +74,7 @@ static void append_one(struct mailgroup_box *box, struct mailgroup_bits *seen,
 
 	if ((message->flags & MAILGROUP_SEEN) != 0)
 		mailgroup_bits_set(seen, uid);
+	return uid;
 }
 
 static void append_write(struct mailgroup_apply *a,
@@ -225,7 +228,7 @@ static bool is_known(struct mailgroup_apply *a, const struct sha256 *key,
  * to, is stored again: a duplicate is better than a loss.
  */
 static bool is_stored(struct mailgroup_apply *a, const struct sha256 *key,
-		      uint64_t window_ms, uint32_t *uid_r)
+		      uint64_t window_ms, struct mailgroup_delivered_row *row_r)
 {
 	uint64_t now_ms = a->command->proposed_at_ms;
 	struct mailgroup_delivered_row row;
@@ -246,8 +249,20 @@ static bool is_stored(struct mailgroup_apply *a, const struct sha256 *key,
 					 : fixed.saved_ms - now_ms;
 	if (age_ms >= window_ms)
 		return false;
-	*uid_r = row.uid;
+	*row_r = row;
 	return true;
+}
+
+/* Only FILTER writes records, so there are none below feature level 8. */
+bool mailgroup_is_retry(struct mailgroup_apply *a, const struct sha256 *key,
+			uint64_t mailbox, uint64_t window_ms,
+			struct mailgroup_delivered_row *first_r)
+{
+	*first_r = (struct mailgroup_delivered_row){ 0 };
+	return is_stored(a, key, window_ms, first_r) ||
+	       (mailgroup_record_exists(a->txn, mailbox, MAILGROUP_RECORD_RETRY,
+					key, a->command->proposed_at_ms) &&
+		!mailgroup_is_absent(a->txn, mailbox));
 }
 
 /*
@@ -328,32 +343,19 @@ static enum err deliver_look(struct mailgroup_apply *a,
 	return err;
 }
 
-static uint32_t deliver_write(struct mailgroup_apply *a,
-			      const struct mailgroup_deliver *command,
-			      const struct mailgroup_delivery *delivery,
-			      struct mailgroup_box *box,
-			      const struct mailgroup_keyword_bits *keywords)
+uint32_t mailgroup_box_deliver(struct mailgroup_box *box, uint64_t user,
+			       const struct mailgroup_message *message,
+			       const struct mailgroup_keyword_bits *keywords)
 {
-	struct mailgroup_state state = new_state(delivery->flags, keywords);
-	struct mailgroup_fixed fixed = {
-		.date_s = command->date_s,
-		.zone_min = command->zone_min,
-		.saved_ms = a->command->proposed_at_ms,
-		.size = command->size,
-		.hash = command->hash,
-		.structure = command->structure,
-	};
-	uint32_t uid = mailgroup_box_add(box, &state, &fixed);
+	struct mailgroup_bits seen;
+	uint32_t uid;
 
-	if ((delivery->flags & MAILGROUP_SEEN) != 0) {
-		struct mailgroup_bits seen;
-
-		mailgroup_bits_init(
-			&seen, a->txn,
-			mailgroup_bits_seen(box->id, delivery->user));
-		mailgroup_bits_set(&seen, uid);
+	mailgroup_bits_init(&seen, box->apply->txn,
+			    mailgroup_bits_seen(box->id, user));
+	uid = append_one(box, &seen, message, keywords, mailgroup_box_add);
+	if ((message->flags & MAILGROUP_SEEN) != 0) {
 		mailgroup_bits_flush(&seen);
-		mailgroup_seen_add(a, box->id, delivery->user, 1);
+		mailgroup_seen_add(box->apply, box->id, user, 1);
 	}
 	mailgroup_box_close(box);
 	return uid;
@@ -364,13 +366,22 @@ deliver_one(struct mailgroup_apply *a, const struct mailgroup_deliver *command,
 	    const struct mailgroup_delivery *delivery, uint64_t now_ms)
 {
 	struct mailgroup_delivered answer = { .err = ERR_NONE };
+	const struct mailgroup_message message = {
+		.hash = command->hash,
+		.size = command->size,
+		.date_s = command->date_s,
+		.zone_min = command->zone_min,
+		.flags = delivery->flags,
+		.structure = command->structure,
+	};
 	struct mailgroup_keyword_bits keywords;
 	struct mailgroup_box box;
 
 	answer.err = deliver_look(a, command, delivery, &box, &keywords);
 	if (answer.err != ERR_NONE)
 		return answer;
-	answer.uid = deliver_write(a, command, delivery, &box, &keywords);
+	answer.uid = mailgroup_box_deliver(&box, delivery->user, &message,
+					   &keywords);
 	remember(a, &delivery->key, box.id, answer.uid, now_ms);
 	return answer;
 }
@@ -387,11 +398,14 @@ static void deliver_all(struct mailgroup_apply *a,
 	for (size_t i = 0; i < command->count; i++) {
 		const struct mailgroup_delivery *to = &command->deliveries[i];
 		struct mailgroup_delivered first = { .err = ERR_NONE };
+		struct mailgroup_delivered_row row = { 0 };
 
 		first.duplicate =
-			window_ms
-				? is_stored(a, &to->key, *window_ms, &first.uid)
-				: is_known(a, &to->key, now_ms, &first.uid);
+			window_ms ? mailgroup_is_retry(a, &to->key,
+						       to->target.mailbox,
+						       *window_ms, &row)
+				  : is_known(a, &to->key, now_ms, &row.uid);
+		first.uid = row.uid;
 		result.deliveries[i] =
 			first.duplicate ? first
 					: deliver_one(a, command, to, now_ms);

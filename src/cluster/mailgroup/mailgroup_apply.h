@@ -54,6 +54,9 @@ void mailgroup_apply_adopt_mark(struct mailgroup_apply *a);
 void mailgroup_apply_move_step(struct mailgroup_apply *a);
 void mailgroup_apply_move_rows(struct mailgroup_apply *a);
 void mailgroup_apply_read_usage(struct mailgroup_apply *a);
+void mailgroup_apply_filter(struct mailgroup_apply *a);
+void mailgroup_apply_outbox(struct mailgroup_apply *a);
+void mailgroup_apply_records(struct mailgroup_apply *a);
 
 /* Deletes up to *rows rows of a mailbox, its record last; true: that's all. */
 bool mailgroup_purge_rows(struct mailgroup_apply *a, uint64_t mailbox,
@@ -63,6 +66,14 @@ bool mailgroup_purge_rows(struct mailgroup_apply *a, uint64_t mailbox,
 void mailgroup_remember_delivery(struct mailgroup_apply *a,
 				 const struct sha256 *key, uint64_t mailbox,
 				 uint32_t uid);
+
+/*
+ * Was the delivery `key` to `mailbox` made less than `window_ms` ago? Gives its
+ * first copy; all zeroes if a script left none.
+ */
+bool mailgroup_is_retry(struct mailgroup_apply *a, const struct sha256 *key,
+			uint64_t mailbox, uint64_t window_ms,
+			struct mailgroup_delivered_row *first_r);
 
 /* ---- RECOVER (fsm.h): what may have been given out is passed by ---- */
 
@@ -184,6 +195,11 @@ uint32_t mailgroup_box_add(struct mailgroup_box *box,
 void mailgroup_box_add_at(struct mailgroup_box *box, uint32_t uid,
 			  const struct mailgroup_state *state,
 			  const struct mailgroup_fixed *fixed);
+
+/* Adds a message, with `user`'s \Seen, and closes the box. Gives the UID. */
+uint32_t mailgroup_box_deliver(struct mailgroup_box *box, uint64_t user,
+			       const struct mailgroup_message *message,
+			       const struct mailgroup_keyword_bits *keywords);
 
 /*
  * A chunk of a COPY in the making: begins it (copy's turn 0) or finds it, in

@@ -27,6 +27,24 @@ void mailgroup_deliver_fields(struct codec *codec,
 void mailgroup_give_holders(const struct mailgroup_holders *holders,
 			    struct command_holders *holders_r);
 
+/* The `count` elements of `array`, each of which `fields` describes. */
+#define MAILGROUP_ARRAY_FIELDS(codec, type, array, count, max, fields)    \
+	do {                                                              \
+		void *made = NULL;                                        \
+		size_t length = codec_array((codec), &(count), (max),     \
+					    sizeof(type), &made);         \
+                                                                          \
+		if (codec_decodes(codec))                                 \
+			(array) = made;                                   \
+		for (size_t at = 0; at < length && !(codec)->err; at++) { \
+			type element = (array)[at];                       \
+                                                                          \
+			fields((codec), &element);                        \
+			if (made)                                         \
+				((type *)made)[at] = element;             \
+		}                                                         \
+	} while (0)
+
 /* Defines the encoder and decoder of a command `x` from x_fields. */
 #define MAILGROUP_CODEC_DEFINE(x)                                            \
 	enum err mailgroup_##x##_encode(const struct mailgroup_##x *command, \

@@ -11,6 +11,7 @@
 #include "raft/apply/codec.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
+#include "cluster/mailgroup/mailgroup_filter.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_result.h"
 #include "cluster/mailgroup/mailgroup_move.h"
@@ -562,6 +563,9 @@ CHECK_DEFINE(adopt_sync)
 CHECK_DEFINE(adopt_mark)
 CHECK_DEFINE(move_step)
 CHECK_DEFINE(read_usage)
+CHECK_DEFINE(outbox)
+CHECK_DEFINE(records)
+#define filter_check mailgroup_filter_check
 #define move_rows_check mailgroup_move_rows_check
 
 static enum err deliver_window_check(struct slice body, struct arena *arena,

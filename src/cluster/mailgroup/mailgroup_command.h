@@ -76,7 +76,11 @@ enum mailgroup_space {
 	X(MOVE_ROWS, 149, 6, GROWS,                                          \
 	  move_rows, move_rows, mailgroup_move_rows_bodies)                  \
 	X(USAGE, 150, 7, FREES, read_usage, no_fields, no_bodies)            \
-	X(EXPUNGE_KEEP, 151, 7, FREES, expunge_keep, expunge_keep, no_bodies)
+	X(EXPUNGE_KEEP, 151, 7, FREES, expunge_keep, expunge_keep, no_bodies) \
+	X(FILTER, 152, 8, GROWS,                                             \
+	  filter, describe_filter, mailgroup_filter_bodies)                  \
+	X(OUTBOX, 153, 8, FREES, outbox, describe_outbox, no_bodies)         \
+	X(RECORDS, 154, 8, GROWS, records, describe_records, no_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

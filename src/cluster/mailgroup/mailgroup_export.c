@@ -1,9 +1,10 @@
 /*
  * The passes over a moving user's mailboxes (mailgroup_export.h).
  *
- * For each mailbox: START -> MESSAGES -> SEEN -> VANISHED -> HEADER. Then the
- * group's delivery records. The position is a plain value, so that a batch can
- * be read again; the UIDs to send are computed anew in each transaction.
+ * For each mailbox: START -> MESSAGES -> SEEN -> VANISHED -> RECORDS -> HEADER.
+ * Then the group's delivery records. The position is a plain value, so that a
+ * batch can be read again; the UIDs to send are computed anew in each
+ * transaction.
  */
 #include "cluster/mailgroup/mailgroup_export.h"
 
@@ -21,8 +22,9 @@
 
 /* What the target has of a mailbox. */
 struct progress {
-	uint64_t since; /* all changes up to this MODSEQ; 0: nothing */
-	uint32_t known; /* the immutable rows below this UID */
+	uint64_t since;  /* all changes up to this MODSEQ; 0: nothing */
+	uint32_t known;  /* the immutable rows below this UID */
+	uint64_t serial; /* Sieve's records up to this serial number */
 	uint64_t fingerprint;
 	bool exact; /* it equals the mailbox with that fingerprint */
 };
@@ -40,6 +42,7 @@ enum stage {
 	STAGE_MESSAGES,
 	STAGE_SEEN,
 	STAGE_VANISHED,
+	STAGE_RECORDS,
 	STAGE_HEADER,
 	STAGE_END,
 };
@@ -49,6 +52,9 @@ struct position {
 	enum stage stage;
 	struct mailgroup_mailbox row; /* at STAGE_START */
 	uint64_t fingerprint;         /* likewise */
+	uint64_t last_serial;         /* likewise */
+	unsigned record_kind;
+	uint64_t serial;
 	uint32_t uid;
 	uint64_t user;
 	uint32_t chunk;
@@ -210,7 +216,7 @@ static uint64_t fingerprint(const struct reading *r)
 {
 	struct mailgroup_sealed sealed;
 	struct mailgroup_mailbox row;
-	uint64_t numbers[6];
+	uint64_t numbers[7];
 
 	(void)mailgroup_mailbox_get(r->txn, r->box->id, &row);
 	numbers[0] = row.highestmodseq;
@@ -219,6 +225,7 @@ static uint64_t fingerprint(const struct reading *r)
 	numbers[3] = mailgroup_sealed_get(r->txn, r->box->id, &sealed);
 	numbers[4] = sealed.purging;
 	numbers[5] = xxh3(keyword_row(r));
+	numbers[6] = mailgroup_record_serial(r->txn, r->box->id);
 	return xxh3(slice_of(numbers, sizeof(numbers)));
 }
 
@@ -249,6 +256,8 @@ static bool stage_start(struct reading *r)
 	(void)mailgroup_mailbox_get(r->txn, box->id, &at->row);
 	at->fingerprint = fingerprint(r);
 	at->modseq = box->now.since + 1;
+	at->last_serial = mailgroup_record_serial(r->txn, box->id);
+	at->serial = box->now.serial;
 	box->next = box->now;
 	if (box->now.exact && box->now.fingerprint == at->fingerprint)
 		at->stage = STAGE_HEADER; /* unchanged: all stages are done */
@@ -388,6 +397,28 @@ static bool stage_vanished(struct reading *r)
 	return complete;
 }
 
+/* The target deletes expired and surplus records by itself. */
+static bool stage_records(struct reading *r)
+{
+	struct position *at = r->at;
+	struct mailgroup_item item = { .uid = 0 };
+
+	while (at->last_serial > r->box->now.serial &&
+	       at->record_kind < MAILGROUP_RECORD_KINDS) {
+		if (is_full(r))
+			return false;
+		if (mailgroup_record_next(r->txn, r->box->id, at->record_kind,
+					  &at->serial, &item.record) &&
+		    at->serial <= at->last_serial) {
+			add(r, MAILGROUP_ITEM_RECORD, &item);
+		} else {
+			at->record_kind++;
+			at->serial = r->box->now.serial;
+		}
+	}
+	return true;
+}
+
 static bool stage_header(struct reading *r)
 {
 	const struct position *at = r->at;
@@ -405,6 +436,7 @@ static bool stage_header(struct reading *r)
 	r->box->next = (struct progress){
 		.since = at->row.highestmodseq,
 		.known = at->row.uidnext,
+		.serial = at->last_serial,
 		.fingerprint = at->fingerprint,
 		.exact = item.exact,
 	};
@@ -427,6 +459,7 @@ static void read_mailboxes(struct reading *r)
 		[STAGE_MESSAGES] = stage_messages,
 		[STAGE_SEEN] = stage_seen,
 		[STAGE_VANISHED] = stage_vanished,
+		[STAGE_RECORDS] = stage_records,
 		[STAGE_HEADER] = stage_header,
 	};
 	struct position *at = r->at;

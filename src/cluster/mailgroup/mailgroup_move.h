@@ -9,6 +9,7 @@
 #ifndef CLUSTER_MAILGROUP_MOVE_H
 #define CLUSTER_MAILGROUP_MOVE_H
 
+#include "cluster/mailgroup/mailgroup_record.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 
 #define MAILGROUP_MOVE_MAILBOXES_MAX 25000 /* of a move, deleted ones too */
@@ -114,6 +115,7 @@ enum mailgroup_item_kind {
 	MAILGROUP_ITEM_KEYWORDS = 7,   /* bytes */
 	MAILGROUP_ITEM_DELIVERED = 8,  /* key, uid */
 	MAILGROUP_ITEM_HEADER = 9,     /* row, sealed, sealed_ms, exact */
+	MAILGROUP_ITEM_RECORD = 10,    /* record; from feature level 8 */
 };
 
 /* One row for the target. `bytes` are a row's fields as the source has them. */
@@ -128,6 +130,7 @@ struct mailgroup_item {
 	uint64_t modseq;
 	struct slice bytes;
 	struct sha256 key;
+	struct mailgroup_record record;
 	struct mailgroup_mailbox row;
 	bool sealed;
 	uint64_t sealed_ms;

@@ -131,7 +131,7 @@ static void item_fields(struct codec *codec, struct mailgroup_item *item)
 	unsigned kind = item->kind;
 
 	codec_choice(codec, &kind, MAILGROUP_ITEM_MESSAGE,
-		     MAILGROUP_ITEM_HEADER);
+		     MAILGROUP_ITEM_RECORD);
 	item->kind = (enum mailgroup_item_kind)kind;
 	codec_var64(codec, &item->mailbox);
 	want(codec, item->mailbox > 0);
@@ -169,6 +169,9 @@ static void item_fields(struct codec *codec, struct mailgroup_item *item)
 	case MAILGROUP_ITEM_DELIVERED:
 		codec_hash(codec, &item->key);
 		uid_field(codec, &item->uid);
+		break;
+	case MAILGROUP_ITEM_RECORD:
+		mailgroup_record_fields(codec, &item->record);
 		break;
 	case MAILGROUP_ITEM_HEADER:
 		header_fields(codec, item);

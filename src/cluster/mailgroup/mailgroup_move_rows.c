@@ -180,6 +180,9 @@ static void put_item(struct receiving *r, const struct mailgroup_item *item)
 		mailgroup_remember_delivery(a, &item->key, r->mailbox,
 					    item->uid);
 		break;
+	case MAILGROUP_ITEM_RECORD:
+		mailgroup_record_put(a, r->mailbox, &item->record);
+		break;
 	case MAILGROUP_ITEM_HEADER:
 		put_header(r, item);
 		break;

@@ -11,10 +11,10 @@
 #include "raft/apply/row.h"
 
 const char *const mailgroup_table_names[MAILGROUP_TABLES] = {
-	"mailbox",        "sealed",   "message_fixed", "message",
-	"by_modseq",      "vanished", "uids",          "seen",
-	"unseen",         "keyword",  "quota",         "delivered",
-	"delivered_time", "time",     "claim",         "annotation",
+	"mailbox",    "sealed",    "message_fixed",  "message", "by_modseq",
+	"vanished",   "uids",      "seen",           "unseen",  "keyword",
+	"quota",      "delivered", "delivered_time", "time",    "claim",
+	"annotation", "record",    "outbox",
 };
 
 /* ---- keys ---- */

@@ -26,6 +26,8 @@ enum mailgroup_table {
 	MAILGROUP_TABLE_TIME,  /* the group's time; where new mailboxes begin */
 	MAILGROUP_TABLE_CLAIM, /* target group, slot */
 	MAILGROUP_TABLE_ANNOTATION, /* METADATA */
+	MAILGROUP_TABLE_RECORD,     /* mailgroup_record.c */
+	MAILGROUP_TABLE_OUTBOX,     /* mailgroup_outbox.c */
 	MAILGROUP_TABLE_END,
 };
 

@@ -17,6 +17,7 @@
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/mailgroup_outbox.h"
 
 /* What was counted of one mailbox; [1]: of its COPY in the making. */
 struct counted {
@@ -523,6 +524,8 @@ uint64_t mailgroup_verify(struct store_txn *txn, mailgroup_finding *finding,
 		check_mailbox(v);
 	check_usage(v);
 	check_claims(v);
+	mailgroup_records_verify(&v->findings);
+	outbox_verify(&v->findings);
 	FINDINGS_WANT(&v->findings,
 		      store_count(txn, MAILGROUP_TABLE_STATE) == v->rows,
 		      "some messages belong to no mailbox");

@@ -1,0 +1,389 @@
+/*
+ * The outgoing queue (mailgroup_outbox.h). The rows of the table OUTBOX:
+ *
+ *   'D', due, id   the order of sending
+ *   'E', id        an entry
+ *   'N', 0         the last id, as a count of messages
+ *   'T', 0         messages and bytes in all
+ *   'U', user      the same of one user
+ */
+#include "cluster/mailgroup/mailgroup_outbox.h"
+
+#include <inttypes.h>
+
+#include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_codec.h"
+#include "raft/apply/findings.h"
+
+#define OWNER_NAME_MAX 512
+#define FLUSH_MAX 200 /* entries of one FLUSH */
+
+const char *outbox_kind_name(enum outbox_kind kind)
+{
+	static const char *const names[OUTBOX_KINDS] = { "redirect", "vacation",
+							 "reject" };
+
+	return names[kind];
+}
+
+/* ---- layouts ---- */
+
+static void address_field(struct codec *codec, struct slice *address)
+{
+	codec_bytes(codec, address, OUTBOX_ADDRESS_MAX);
+	for (size_t i = 0; i < address->len && !codec->err; i++)
+		if (address->data[i] < ' ' || address->data[i] == 0x7f)
+			codec_fail(codec, ERR_INVALID);
+}
+
+void outbox_mail_fields(struct codec *codec, struct outbox_mail *mail)
+{
+	unsigned kind = mail->kind;
+
+	codec_choice(codec, &kind, 0, OUTBOX_KINDS - 1);
+	mail->kind = (enum outbox_kind)kind;
+	address_field(codec, &mail->sender);
+	address_field(codec, &mail->recipient);
+	codec_bytes(codec, &mail->text, OUTBOX_TEXT_MAX);
+}
+
+void outbox_owner_fields(struct codec *codec, struct outbox_owner *owner)
+{
+	codec_var64(codec, &owner->id);
+	mailgroup_mailbox_field(codec, &owner->inbox);
+	codec_bytes(codec, &owner->name, OWNER_NAME_MAX);
+}
+
+static void entry_fields(struct codec *codec, struct outbox_entry *entry)
+{
+	outbox_mail_fields(codec, &entry->mail);
+	outbox_owner_fields(codec, &entry->owner);
+	codec_var32(codec, &entry->uid);
+	codec_var64(codec, &entry->size);
+	codec_bool(codec, &entry->has_copy);
+	codec_var64(codec, &entry->queued_ms);
+	codec_var64(codec, &entry->due_ms);
+	codec_var32(codec, &entry->attempts);
+	codec_var32(codec, &entry->version);
+	codec_bool(codec, &entry->taken);
+	codec_bytes(codec, &entry->error, OUTBOX_ERROR_MAX);
+}
+
+static void outbox_fields(struct codec *codec, struct mailgroup_outbox *command)
+{
+	unsigned action = command->action;
+
+	codec_choice(codec, &action, OUTBOX_TAKE, OUTBOX_FLUSH);
+	command->action = (enum outbox_action)action;
+	codec_var64(codec, &command->id);
+	codec_var32(codec, &command->version);
+	codec_var32(codec, &command->delay_ms);
+	codec_bytes(codec, &command->error, OUTBOX_ERROR_MAX);
+}
+
+MAILGROUP_CODEC_DEFINE(outbox)
+
+static struct store_key key_of(uint8_t letter, uint64_t number)
+{
+	struct store_key key;
+
+	store_key_init(&key);
+	store_key_u8(&key, letter);
+	store_key_u64(&key, number);
+	return key;
+}
+
+static struct store_key due_key(const struct outbox_entry *entry)
+{
+	struct store_key key = key_of('D', entry->due_ms);
+
+	store_key_u64(&key, entry->id);
+	return key;
+}
+
+/* ---- reading ---- */
+
+static struct mailgroup_usage count_get(struct store_txn *txn, uint8_t letter,
+					uint64_t number)
+{
+	struct store_key key = key_of(letter, number);
+	struct mailgroup_usage count = { 0 };
+	struct codec codec;
+
+	if (row_find(txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
+		     &codec)) {
+		codec_var64(&codec, &count.messages);
+		codec_var64(&codec, &count.octets);
+		(void)row_end(txn, &codec);
+	}
+	return count;
+}
+
+struct mailgroup_usage outbox_totals(struct store_txn *txn)
+{
+	return count_get(txn, 'T', 0);
+}
+
+bool outbox_find(struct store_txn *txn, uint64_t id,
+		 struct outbox_entry *entry_r)
+{
+	struct store_key key = key_of('E', id);
+	struct codec codec;
+
+	*entry_r = (struct outbox_entry){ .id = id };
+	if (!row_find(txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
+		      &codec))
+		return false;
+	entry_fields(&codec, entry_r);
+	return row_end(txn, &codec);
+}
+
+/* Keys with the letters 'D' and 'E' end with the id of an entry. */
+static bool entry_at(struct store_cursor *cursor, uint8_t letter,
+		     struct outbox_entry *entry_r)
+{
+	struct slice key;
+	uint64_t id;
+
+	if (!store_cursor_in(cursor, slice_of(&letter, 1)))
+		return false;
+	key = slice_from(cursor->key, cursor->key.len - sizeof(id));
+	return row_want(cursor->txn,
+			store_key_take_u64(&key, &id) &&
+				outbox_find(cursor->txn, id, entry_r));
+}
+
+static bool seek_entry(struct store_txn *txn, uint8_t letter, uint64_t from,
+		       struct outbox_entry *entry_r)
+{
+	struct store_key key = key_of(letter, from);
+	struct store_cursor cursor;
+	bool found;
+
+	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_OUTBOX);
+	found = store_cursor_seek(&cursor, store_key_slice(&key)) &&
+		entry_at(&cursor, letter, entry_r);
+	store_cursor_fini(&cursor);
+	return found;
+}
+
+bool outbox_next(struct store_txn *txn, uint64_t after,
+		 struct outbox_entry *entry_r)
+{
+	return after < UINT64_MAX && seek_entry(txn, 'E', after + 1, entry_r);
+}
+
+bool outbox_first_due(struct store_txn *txn, struct outbox_entry *entry_r)
+{
+	return seek_entry(txn, 'D', 0, entry_r);
+}
+
+/* ---- writing ---- */
+
+static uint64_t count_add(struct mailgroup_apply *a, uint8_t letter,
+			  uint64_t number, int64_t messages, int64_t bytes)
+{
+	struct mailgroup_usage count = count_get(a->txn, letter, number);
+	struct store_key key = key_of(letter, number);
+	struct codec codec = row_begin(a->scratch);
+
+	count.messages += (uint64_t)messages;
+	count.octets += (uint64_t)bytes;
+	codec_var64(&codec, &count.messages);
+	codec_var64(&codec, &count.octets);
+	if (count.messages > 0)
+		row_put(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key),
+			&codec);
+	else
+		store_del(a->txn, MAILGROUP_TABLE_OUTBOX,
+			  store_key_slice(&key));
+	return count.messages;
+}
+
+static void count_entry(struct mailgroup_apply *a,
+			const struct outbox_entry *entry, int64_t sign)
+{
+	(void)count_add(a, 'T', 0, sign, sign * (int64_t)entry->size);
+	(void)count_add(a, 'U', entry->owner.id, sign,
+			sign * (int64_t)entry->size);
+}
+
+/* The entry's slices may be borrowed from its row, so that is written first. */
+static void entry_put(struct mailgroup_apply *a, struct outbox_entry *entry,
+		      uint64_t due_ms)
+{
+	struct store_key old = due_key(entry);
+	struct store_key key = key_of('E', entry->id);
+	struct codec codec = row_begin(a->scratch);
+
+	entry->due_ms = due_ms;
+	entry_fields(&codec, entry);
+	row_put(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key), &codec);
+	store_del(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&old));
+	key = due_key(entry);
+	mailgroup_mark(a->txn, MAILGROUP_TABLE_OUTBOX, &key);
+}
+
+bool outbox_has_room(struct mailgroup_apply *a, uint64_t user,
+		     const struct mailgroup_usage *more)
+{
+	struct mailgroup_usage used = count_get(a->txn, 'U', user);
+	struct mailgroup_box box;
+
+	mailgroup_box_open_sealed(&box, a, OUTBOX_MAILBOX, OUTBOX_MAILBOX);
+	used.messages += more->messages;
+	used.octets += more->octets;
+	return !mailgroup_box_has_room(&box, more->messages) &&
+	       used.messages <= OUTBOX_USER_MESSAGES_MAX &&
+	       (used.octets <= OUTBOX_USER_BYTES_MAX || used.messages == 1);
+}
+
+uint64_t outbox_add(struct mailgroup_apply *a, const struct outbox_entry *entry,
+		    const struct mailgroup_message *message)
+{
+	struct outbox_entry added = {
+		.id = count_add(a, 'N', 0, 1, 0),
+		.mail = entry->mail,
+		.owner = entry->owner,
+		.size = entry->mail.text.len,
+		.has_copy = entry->has_copy,
+		.queued_ms = a->command->proposed_at_ms,
+	};
+	const struct mailgroup_state state = { 0 };
+	const struct mailgroup_fixed fixed = {
+		.date_s = message->date_s,
+		.saved_ms = added.queued_ms,
+		.size = message->size,
+		.hash = message->hash,
+	};
+	struct mailgroup_box box;
+
+	if (added.mail.kind == OUTBOX_REDIRECT) {
+		mailgroup_box_open_sealed(&box, a, OUTBOX_MAILBOX,
+					  OUTBOX_MAILBOX);
+		added.uid = mailgroup_box_add(&box, &state, &fixed);
+		added.size += message->size;
+		mailgroup_box_close(&box);
+	}
+	entry_put(a, &added, 0);
+	count_entry(a, &added, 1);
+	return added.id;
+}
+
+static void remove_entry(struct mailgroup_apply *a,
+			 const struct outbox_entry *entry)
+{
+	struct store_key key = key_of('E', entry->id);
+	struct uidset uids = { 0 };
+	struct mailgroup_box box;
+
+	store_del(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key));
+	key = due_key(entry);
+	store_del(a->txn, MAILGROUP_TABLE_OUTBOX, store_key_slice(&key));
+	count_entry(a, entry, -1);
+	if (entry->uid == 0)
+		return;
+	uidset_add(&uids, entry->uid, entry->uid);
+	mailgroup_box_open_sealed(&box, a, OUTBOX_MAILBOX, OUTBOX_MAILBOX);
+	mailgroup_box_remove(&box, &uids);
+	mailgroup_box_close(&box);
+	uidset_fini(&uids);
+}
+
+/* True: there are more. */
+static bool flush(struct mailgroup_apply *a)
+{
+	struct store_key from = key_of('D', 1);
+	struct outbox_entry entry;
+	struct store_cursor cursor;
+	unsigned count = 0;
+
+	store_cursor_init(&cursor, a->txn, MAILGROUP_TABLE_OUTBOX);
+	for (bool on = store_cursor_seek(&cursor, store_key_slice(&from));
+	     on && count < FLUSH_MAX && entry_at(&cursor, 'D', &entry);
+	     on = store_cursor_next(&cursor)) {
+		if (entry.taken)
+			continue;
+		entry_put(a, &entry, 0);
+		count++;
+	}
+	store_cursor_fini(&cursor);
+	return count == FLUSH_MAX;
+}
+
+static enum err change_entry(struct mailgroup_apply *a,
+			     const struct mailgroup_outbox *command)
+{
+	bool take = command->action == OUTBOX_TAKE;
+	struct outbox_entry entry;
+
+	if (!outbox_find(a->txn, command->id, &entry))
+		return ERR_NOTFOUND;
+	if (command->action == OUTBOX_REMOVE) {
+		remove_entry(a, &entry);
+		return ERR_NONE;
+	}
+	if (entry.version != command->version || (take && entry.taken))
+		return ERR_STALE;
+	entry.version++;
+	entry.taken = take;
+	if (!take) {
+		entry.attempts++;
+		entry.error = command->error;
+	}
+	entry_put(a, &entry, a->command->proposed_at_ms + command->delay_ms);
+	return ERR_NONE;
+}
+
+void mailgroup_apply_outbox(struct mailgroup_apply *a)
+{
+	struct mailgroup_more_result result = { 0 };
+	struct mailgroup_outbox command;
+	enum err err =
+		mailgroup_outbox_decode(a->command->body, a->arena, &command);
+
+	if (!err && command.action == OUTBOX_FLUSH)
+		result.more = flush(a);
+	else if (!err)
+		err = change_entry(a, &command);
+	if (err)
+		mailgroup_refuse(a, err);
+	else
+		mailgroup_more_result_encode(&result, &a->result->payload);
+}
+
+/* ---- verify ---- */
+
+void outbox_verify(struct findings *findings)
+{
+	struct store_txn *txn = findings->txn;
+	struct mailgroup_usage totals = outbox_totals(txn);
+	struct mailgroup_usage counted = { 0 };
+	struct outbox_entry entry = { 0 };
+	struct mailgroup_fixed fixed;
+	struct store_value value;
+
+	while (outbox_next(txn, entry.id, &entry)) {
+		struct store_key key = due_key(&entry);
+
+		counted.messages++;
+		counted.octets += entry.size;
+		(void)FINDINGS_WANT(findings,
+				    store_get(txn, MAILGROUP_TABLE_OUTBOX,
+					      store_key_slice(&key), &value),
+				    "outgoing message %" PRIu64
+				    " is not scheduled",
+				    entry.id);
+		(void)FINDINGS_WANT(
+			findings,
+			entry.uid == 0 ||
+				mailgroup_fixed_get(txn, OUTBOX_MAILBOX,
+						    entry.uid, &fixed),
+			"outgoing message %" PRIu64 " has no body", entry.id);
+	}
+	(void)FINDINGS_WANT(findings,
+			    counted.messages == totals.messages &&
+				    counted.octets == totals.octets,
+			    "%" PRIu64 " outgoing messages, counted %" PRIu64,
+			    totals.messages, counted.messages);
+}

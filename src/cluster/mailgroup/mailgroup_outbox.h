@@ -1,0 +1,131 @@
+/*
+ * A mail group's outgoing queue: redirects, vacation replies and reject notices
+ * that wait for the SMTP relay (docs/design/sieve.md).
+ *
+ * FILTER adds entries, and the sender on the group's leader changes them with
+ * OUTBOX. An entry stays in its group when the user moves. A reply or notice is
+ * stored in the entry. The body of a redirect is a message of a mailbox that
+ * the directory does not know, so the sweep, the scrub and the repair of bodies
+ * need no special case.
+ */
+#ifndef CLUSTER_MAILGROUP_OUTBOX_H
+#define CLUSTER_MAILGROUP_OUTBOX_H
+
+#include "cluster/mailgroup/mailgroup_command.h"
+#include "raft/apply/codec.h"
+
+struct findings;
+struct mailgroup_apply;
+
+/* That mailbox, and its root. The directory's ids stay far below it. */
+#define OUTBOX_MAILBOX (1ull << 61)
+
+#define OUTBOX_TEXT_MAX (48 * 1024) /* bytes of a reply or notice */
+#define OUTBOX_ADDRESS_MAX 1024     /* bytes */
+#define OUTBOX_ERROR_MAX 400        /* bytes */
+
+/* What one user may have in the queue. A single message always fits. */
+#define OUTBOX_USER_MESSAGES_MAX 1000
+#define OUTBOX_USER_BYTES_MAX (1024ull * 1024 * 1024)
+
+/* Stored in rows and logs. */
+enum outbox_kind {
+	OUTBOX_REDIRECT = 0,
+	OUTBOX_VACATION = 1,
+	OUTBOX_NOTICE = 2,
+};
+
+#define OUTBOX_KINDS 3
+
+/* "redirect", "vacation" or "reject". */
+const char *outbox_kind_name(enum outbox_kind kind);
+
+/* Addresses have no <> and no control characters. */
+struct outbox_mail {
+	enum outbox_kind kind;
+	struct slice sender; /* empty: the null path */
+	struct slice recipient;
+	/* The whole reply or notice, or the fields that a redirect adds. */
+	struct slice text;
+};
+
+/* Whose script made an entry. */
+struct outbox_owner {
+	uint64_t id;
+	uint64_t inbox;
+	struct slice name; /* at that time */
+};
+
+struct outbox_entry {
+	uint64_t id;
+	struct outbox_mail mail;
+	struct outbox_owner owner;
+	uint32_t uid;  /* of a redirect's body in OUTBOX_MAILBOX; else 0 */
+	uint64_t size; /* bytes of the text and the body */
+	bool has_copy; /* the delivery has also stored the message */
+	uint64_t queued_ms;
+	uint64_t due_ms;
+	uint32_t attempts;  /* that have failed */
+	uint32_t version;   /* rises with each TAKE and DEFER */
+	bool taken;         /* the relay may have it already */
+	struct slice error; /* of the last attempt */
+};
+
+/* ---- reading; slices are borrowed from the transaction ---- */
+
+struct mailgroup_usage outbox_totals(struct store_txn *txn);
+
+bool outbox_find(struct store_txn *txn, uint64_t id,
+		 struct outbox_entry *entry_r);
+
+/* The entry with the lowest id above `after`. */
+bool outbox_next(struct store_txn *txn, uint64_t after,
+		 struct outbox_entry *entry_r);
+
+/* The entry that is due first. */
+bool outbox_first_due(struct store_txn *txn, struct outbox_entry *entry_r);
+
+/* ---- OUTBOX ---- */
+
+/* Stored in logs. */
+enum outbox_action {
+	/* Marks the entry as taken. STALE if it is taken already. */
+	OUTBOX_TAKE = 1,
+	/* The relay does not have the message: clears the mark. */
+	OUTBOX_DEFER = 2,
+	/* Deletes the entry, whatever its version. */
+	OUTBOX_REMOVE = 3,
+	/* Makes entries that are not taken due. Repeat while there is more. */
+	OUTBOX_FLUSH = 4,
+};
+
+/*
+ * NOTFOUND. STALE: the entry has another version. The result is a
+ * mailgroup_more_result.
+ */
+struct mailgroup_outbox {
+	enum outbox_action action;
+	uint64_t id;
+	uint32_t version;
+	uint32_t delay_ms;  /* TAKE, DEFER: until it is due again */
+	struct slice error; /* DEFER */
+};
+
+MAILGROUP_CODEC(outbox);
+
+/* ---- for the mail group's own files ---- */
+
+void outbox_mail_fields(struct codec *codec, struct outbox_mail *mail);
+void outbox_owner_fields(struct codec *codec, struct outbox_owner *owner);
+
+/* Whether `user` may add this much. */
+bool outbox_has_room(struct mailgroup_apply *a, uint64_t user,
+		     const struct mailgroup_usage *more);
+
+/* Of `entry`, only mail, owner and has_copy are read. Returns the id. */
+uint64_t outbox_add(struct mailgroup_apply *a, const struct outbox_entry *entry,
+		    const struct mailgroup_message *message);
+
+void outbox_verify(struct findings *findings);
+
+#endif
