@@ -1,5 +1,26 @@
 LIB_VOBJECT = src/vobject/libvobject.a
 noinst_LIBRARIES += $(LIB_VOBJECT)
 src_vobject_libvobject_a_SOURCES = \
+	src/vobject/calendar.c \
+	src/vobject/calendar.h \
+	src/vobject/check.c \
+	src/vobject/check.h \
+	src/vobject/content.c \
+	src/vobject/content.h \
+	src/vobject/freebusy.c \
+	src/vobject/instances.c \
+	src/vobject/match.c \
+	src/vobject/query.c \
 	src/vobject/query.h \
-	src/vobject/vobject.h
+	src/vobject/query_state.h \
+	src/vobject/render.c \
+	src/vobject/rule.c \
+	src/vobject/rule.h \
+	src/vobject/rule_parse.c \
+	src/vobject/vobject.h \
+	src/vobject/vtime.c \
+	src/vobject/vtime.h \
+	src/vobject/zone.c \
+	src/vobject/zone.h \
+	src/vobject/zone_system.c \
+	src/vobject/zone_windows.c

@@ -1,0 +1,168 @@
+/*
+ * The free-busy-query report (RFC 4791 7.10).
+ */
+#include "vobject/query_state.h"
+
+#include <stdlib.h>
+
+#include "base/digest.h"
+
+enum busy {
+	BUSY,
+	BUSY_TENTATIVE,
+	BUSY_UNAVAILABLE,
+};
+
+static const char *const busy_names[] = { "BUSY", "BUSY-TENTATIVE",
+					  "BUSY-UNAVAILABLE" };
+
+struct period {
+	struct vobject_range time;
+	int64_t type; /* enum busy; no padding, since the list is hashed */
+};
+
+struct collector {
+	struct buf *periods;
+	struct vobject_range range;
+	enum busy type;
+};
+
+static bool add_period(struct collector *c, struct vobject_range time)
+{
+	struct period period = { { vmax(time.start, c->range.start),
+				   vmin(time.end, c->range.end) },
+				 c->type };
+
+	if (period.time.start >= period.time.end)
+		return true;
+	if (c->periods->len / sizeof(period) == VOBJECT_PERIODS_MAX)
+		return false;
+	buf_add(c->periods, &period, sizeof(period));
+	return true;
+}
+
+static bool add_instance(void *arg, const struct vinstance *instance)
+{
+	return add_period(arg, instance->time);
+}
+
+static bool add_event(struct collector *c, struct vcal *cal,
+		      const struct vitem *item)
+{
+	struct slice status = vcomp_value(item->comp, "STATUS");
+
+	if (VNAME_IS(vcomp_value(item->comp, "TRANSP"), "TRANSPARENT") ||
+	    VNAME_IS(status, "CANCELLED"))
+		return true;
+	c->type = VNAME_IS(status, "TENTATIVE") ? BUSY_TENTATIVE : BUSY;
+	return vcal_walk(cal, item, c->range, add_instance, c);
+}
+
+static bool add_published(struct collector *c, struct vcal *cal,
+			  const struct vitem *item)
+{
+	for (const struct vprop *p = item->comp->props; p != NULL;
+	     p = p->next) {
+		struct slice type = vprop_param(p, "FBTYPE"), list = p->value;
+		struct vobject_range time;
+		struct vtime start;
+
+		if (!VNAME_IS(p->name, "FREEBUSY") || VNAME_IS(type, "FREE"))
+			continue;
+		c->type = VNAME_IS(type, "BUSY-TENTATIVE") ? BUSY_TENTATIVE
+			  : VNAME_IS(type, "BUSY-UNAVAILABLE")
+				  ? BUSY_UNAVAILABLE
+				  : BUSY;
+		while (list.len > 0) {
+			if (vcal_period(cal, p, slice_cut(&list, ','), &start,
+					&time) &&
+			    !add_period(c, time))
+				return false;
+		}
+	}
+	return true;
+}
+
+enum err vobject_freebusy_add(struct vobject_query *query,
+			      struct vobject_range range, struct slice text)
+{
+	struct collector c = { .periods = &query->periods, .range = range };
+	struct vcal cal;
+	enum err err = vquery_open(query, text, &cal);
+
+	for (const struct vitem *i = cal.items; i != NULL && err == ERR_NONE;
+	     i = i->next) {
+		if ((i->kind == VOBJECT_EVENT && !add_event(&c, &cal, i)) ||
+		    (i->kind == VOBJECT_FREEBUSY &&
+		     !add_published(&c, &cal, i)) ||
+		    cal.work.left < 0)
+			err = ERR_LIMIT;
+	}
+	return vquery_close(query, &cal, err);
+}
+
+static int compare_periods(const void *a, const void *b)
+{
+	const struct period *x = a, *y = b;
+
+	if (x->time.start != y->time.start)
+		return x->time.start < y->time.start ? -1 : 1;
+	return (x->type > y->type) - (x->type < y->type);
+}
+
+/* Sorts, and joins periods of one type that touch. Returns how many remain. */
+static size_t merge(struct period *periods, size_t count)
+{
+	struct period *last[BUSY_UNAVAILABLE + 1] = { 0 };
+	size_t kept = 0;
+
+	if (count > 1)
+		qsort(periods, count, sizeof(*periods), compare_periods);
+	for (size_t i = 0; i < count; i++) {
+		struct period period = periods[i], *open = last[period.type];
+
+		if (open != NULL && period.time.start <= open->time.end) {
+			open->time.end = vmax(open->time.end, period.time.end);
+		} else {
+			periods[kept] = period;
+			last[period.type] = &periods[kept++];
+		}
+	}
+	return kept;
+}
+
+static void write_utc(const char *name, int64_t time, struct buf *out)
+{
+	buf_printf(out, "%s:", name);
+	vtime_write(VTIME_UTC, time, out);
+	buf_add_str(out, "\r\n");
+}
+
+void vobject_freebusy_write(struct vobject_query *query,
+			    struct vobject_range range, int64_t now_s,
+			    struct buf *out)
+{
+	struct period *periods = (void *)query->periods.data;
+	size_t count = merge(periods, query->periods.len / sizeof(*periods));
+
+	query->periods.len = count * sizeof(*periods);
+	buf_printf(out,
+		   "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:" VOBJECT_PRODID
+		   "\r\nBEGIN:VFREEBUSY\r\nUID:%llx-%llx\r\n",
+		   (unsigned long long)now_s,
+		   (unsigned long long)xxh3(buf_slice(&query->periods)));
+	write_utc("DTSTAMP", now_s, out);
+	if (range.start != VOBJECT_TIME_MIN)
+		write_utc("DTSTART", range.start, out);
+	if (range.end != VOBJECT_TIME_MAX)
+		write_utc("DTEND", range.end, out);
+	for (size_t i = 0; i < count; i++) {
+		buf_printf(out,
+			   "FREEBUSY;FBTYPE=%s:", busy_names[periods[i].type]);
+		vtime_write(VTIME_UTC, periods[i].time.start, out);
+		buf_add_octet(out, '/');
+		vtime_write(VTIME_UTC, periods[i].time.end, out);
+		buf_add_str(out, "\r\n");
+	}
+	buf_add_str(out, "END:VFREEBUSY\r\nEND:VCALENDAR\r\n");
+}

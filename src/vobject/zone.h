@@ -1,0 +1,36 @@
+/*
+ * Time zones: from a VTIMEZONE, or by name from the system's database.
+ *
+ * Only the changes of offset around a requested time are computed, so a zone is
+ * cheap enough to parse with each object, even if its rules start in 1601.
+ */
+#ifndef VOBJECT_ZONE_H
+#define VOBJECT_ZONE_H
+
+#include "vobject/content.h"
+#include "vobject/vtime.h"
+
+/* NULL with a problem: malformed. NULL without: it has no observances. */
+struct vzone *vzone_parse(struct arena *arena, const struct vcomp *vtimezone,
+			  struct vwork *work, struct vobject_problem *problem);
+
+/*
+ * The Unix time of a local time. One that occurs twice or not at all has the
+ * offset from before the change (RFC 5545 3.3.5). A NULL zone is UTC.
+ */
+int64_t vzone_to_utc(struct vzone *zone, int64_t local, struct vwork *work);
+
+/* The least and the greatest offset that the zone ever has. */
+void vzone_offsets(const struct vzone *zone, int64_t *least_r, int64_t *most_r);
+
+/*
+ * The system's VTIMEZONE for a TZID, or NULL. The TZID may be a name of the tz
+ * database, one with a vendor's prefix, or a Windows name. The result has no
+ * TZID property and lives as long as the process.
+ */
+const struct vcomp *vzone_system(struct slice tzid);
+
+/* The tz name for a Windows name, or NULL. */
+const char *vzone_windows(struct slice name);
+
+#endif

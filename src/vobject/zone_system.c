@@ -1,0 +1,115 @@
+/*
+ * Time zones that an object names but does not define, from the tz database.
+ *
+ * This is the folder's only I/O: libical reads a zone's file the first time it
+ * is needed. Its built-in zones are shared objects that change when they are
+ * read, so they are not used, and neither is its ring of temporary strings.
+ * Each zone is kept in a list that only grows, which threads read without
+ * locks.
+ */
+#include <libical/ical.h>
+#include <libical/icaltz-util.h>
+#include <stdatomic.h>
+
+#include "base/mem.h"
+#include "vobject/zone.h"
+
+#define ZONE_NAME_MAX 64 /* bytes; the longest in the database has 32 */
+#define NAME_PARTS_MAX 3 /* America/Argentina/Salta */
+
+struct system_zone {
+	struct system_zone *next;
+	struct arena arena;
+	struct slice name;
+	struct vcomp *comp;
+};
+
+static _Atomic(struct system_zone *) loaded;
+
+/*
+ * Every part of a zone's name starts with a capital letter. That keeps the name
+ * inside the database, and away from its copies in posix/ and right/.
+ */
+static bool is_zone_name(struct slice name)
+{
+	unsigned parts = 1;
+
+	if (name.len == 0 || name.len > ZONE_NAME_MAX)
+		return false;
+	for (size_t i = 0; i < name.len; i++) {
+		uint8_t c = name.data[i];
+
+		if (c >= 'A' && c <= 'Z')
+			continue;
+		if (i == 0 || name.data[i - 1] == '/')
+			return false;
+		if (c == '/' && i + 1 < name.len)
+			parts++;
+		else if ((c < 'a' || c > 'z') && (c < '0' || c > '9') &&
+			 c != '_' && c != '-' && c != '+')
+			return false;
+	}
+	return parts <= NAME_PARTS_MAX;
+}
+
+static struct system_zone *load(struct slice name)
+{
+	struct vobject_problem problem = { 0 };
+	char *location = mem_dup(name.data, name.len), *text;
+	icalcomponent *comp = icaltzutil_fetch_timezone(location);
+	struct system_zone *zone;
+
+	mem_free(location);
+	if (comp == NULL)
+		return NULL;
+	text = icalcomponent_as_ical_string_r(comp);
+	icalcomponent_free(comp);
+	if (text == NULL)
+		return NULL;
+	zone = mem_zalloc(1, sizeof(*zone));
+	zone->name = arena_slice(&zone->arena, name);
+	zone->comp = vcomp_parse(&zone->arena,
+				 arena_slice(&zone->arena, slice_str(text)), 1,
+				 "valid-calendar-data", &problem);
+	icalmemory_free_buffer(text);
+	if (zone->comp != NULL)
+		zone->comp->props = NULL;
+	return zone;
+}
+
+/* Two threads may load one zone at once. Both copies then stay. */
+static const struct vcomp *find(struct slice name)
+{
+	struct system_zone *zone;
+
+	if (!is_zone_name(name))
+		return NULL;
+	for (zone = atomic_load(&loaded); zone != NULL; zone = zone->next) {
+		if (slice_eq(zone->name, name))
+			return zone->comp;
+	}
+	zone = load(name);
+	if (zone == NULL)
+		return NULL;
+	zone->next = atomic_load(&loaded);
+	while (!atomic_compare_exchange_weak(&loaded, &zone->next, zone))
+		continue;
+	return zone->comp;
+}
+
+const struct vcomp *vzone_system(struct slice tzid)
+{
+	const char *name = vzone_windows(tzid);
+
+	if (name != NULL)
+		return find(slice_str(name));
+	/* Without a prefix such as /mozilla.org/20050126_1/. */
+	while (tzid.len > 0) {
+		const struct vcomp *comp = find(tzid);
+
+		if (comp != NULL)
+			return comp;
+		slice_cut(&tzid, '/');
+	}
+	return NULL;
+}
