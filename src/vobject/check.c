@@ -67,7 +67,7 @@ static struct vcomp *parse_checked(struct arena *arena, struct slice text,
 			return NULL;
 		}
 	}
-	return vcomp_parse(arena, text, 1, invalid, problem);
+	return vcomp_parse(arena, text, invalid, problem);
 }
 
 static bool take_uid(const struct vcomp *comp, const char *invalid,

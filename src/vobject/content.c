@@ -123,19 +123,7 @@ bool vprop_parse(struct slice text, struct vprop *prop_r)
 	return true;
 }
 
-struct parser {
-	struct arena *arena;
-	const char *invalid;
-	struct vobject_problem *problem;
-	struct vcomp *root;
-	unsigned depth;
-	struct open_comp {
-		struct vcomp *comp, **comps_end;
-		struct vprop **props_end;
-	} open[VOBJECT_DEPTH_MAX];
-};
-
-static bool parse_begin(struct parser *p, const struct vprop *prop)
+static bool parse_begin(struct vparser *p, const struct vprop *prop)
 {
 	struct vcomp *comp;
 
@@ -153,14 +141,14 @@ static bool parse_begin(struct parser *p, const struct vprop *prop)
 		p->open[p->depth - 1].comps_end = &comp->next;
 	}
 	p->open[p->depth++] =
-		(struct open_comp){ comp, &comp->comps, &comp->props };
+		(struct vparser_open){ comp, &comp->comps, &comp->props };
 	return true;
 }
 
-static bool parse_line(struct parser *p, struct slice text, unsigned line)
+bool vparser_line(struct vparser *p, struct slice text, unsigned line)
 {
 	struct vprop prop, *copy;
-	struct open_comp *top;
+	struct vparser_open *top;
 
 	if (p->depth == 0 && p->root != NULL)
 		return vproblem(p->problem, p->invalid, line,
@@ -193,24 +181,22 @@ static bool parse_line(struct parser *p, struct slice text, unsigned line)
 }
 
 struct vcomp *vcomp_parse(struct arena *arena, struct slice text,
-			  unsigned first_line, const char *invalid,
-			  struct vobject_problem *problem)
+			  const char *invalid, struct vobject_problem *problem)
 {
-	struct parser p = { .arena = arena,
-			    .invalid = invalid,
-			    .problem = problem };
+	struct vparser p = { .arena = arena,
+			     .invalid = invalid,
+			     .problem = problem };
 	struct vreader reader = vreader_of(text);
 	struct slice folded;
 	unsigned line, count = 0;
 
-	reader.lines = first_line - 1;
 	while (vreader_next(&reader, &folded, &line)) {
 		if (++count > VOBJECT_LINES_MAX) {
 			vproblem(problem, "max-resource-size", line,
 				 "more than %d properties", VOBJECT_LINES_MAX);
 			return NULL;
 		}
-		if (!parse_line(&p, vline_unfold(arena, folded), line))
+		if (!vparser_line(&p, vline_unfold(arena, folded), line))
 			return NULL;
 	}
 	if (p.depth > 0) {
@@ -271,6 +257,18 @@ struct slice vprop_param(const struct vprop *prop, const char *name)
 		return value;
 	}
 	return SLICE_LIT("");
+}
+
+void vcomp_each_tzid(const struct vcomp *comp, vcomp_tzid_fn *visit, void *arg)
+{
+	for (struct vprop *p = comp->props; p != NULL; p = p->next) {
+		struct slice tzid = vprop_param(p, "TZID");
+
+		if (tzid.len > 0)
+			visit(arg, p, tzid);
+	}
+	for (const struct vcomp *c = comp->comps; c != NULL; c = c->next)
+		vcomp_each_tzid(c, visit, arg);
 }
 
 void vtext_unescape(struct slice value, struct buf *out)

@@ -56,13 +56,28 @@ struct slice vline_unfold(struct arena *arena, struct slice folded);
 /* Splits an unfolded line. False: it is not a content line. */
 bool vprop_parse(struct slice text, struct vprop *prop_r);
 
+/* Builds one component. Set the first three members, and zero the rest. */
+struct vparser {
+	struct arena *arena;
+	const char *invalid;
+	struct vobject_problem *problem;
+	struct vcomp *root;
+	unsigned depth;
+	struct vparser_open {
+		struct vcomp *comp, **comps_end;
+		struct vprop **props_end;
+	} open[VOBJECT_DEPTH_MAX];
+};
+
+/* Takes an unfolded line. `depth` is 0 again after the last. */
+bool vparser_line(struct vparser *p, struct slice text, unsigned line);
+
 /*
- * Parses exactly one component, whose first line has the number `first_line`.
- * NULL with a problem: `invalid` is the precondition for bad syntax.
+ * Parses exactly one component. NULL with a problem: `invalid` is the
+ * precondition for bad syntax.
  */
 struct vcomp *vcomp_parse(struct arena *arena, struct slice text,
-			  unsigned first_line, const char *invalid,
-			  struct vobject_problem *problem);
+			  const char *invalid, struct vobject_problem *problem);
 
 /* The first property of that name, or NULL. */
 const struct vprop *vcomp_prop(const struct vcomp *comp, const char *name);
@@ -76,6 +91,11 @@ bool vparam_next(struct slice *params, struct slice *name_r,
 
 /* The first parameter of that name, without quotes; else empty. */
 struct slice vprop_param(const struct vprop *prop, const char *name);
+
+typedef void vcomp_tzid_fn(void *arg, struct vprop *prop, struct slice tzid);
+
+/* Visits each property with a TZID parameter, also in nested components. */
+void vcomp_each_tzid(const struct vcomp *comp, vcomp_tzid_fn *visit, void *arg);
 
 /* Appends a TEXT value without its backslash escapes, or with them. */
 void vtext_unescape(struct slice value, struct buf *out);

@@ -7,16 +7,21 @@ src_vobject_libvobject_a_SOURCES = \
 	src/vobject/check.h \
 	src/vobject/content.c \
 	src/vobject/content.h \
+	src/vobject/file.h \
 	src/vobject/freebusy.c \
 	src/vobject/instances.c \
+	src/vobject/join.c \
 	src/vobject/match.c \
 	src/vobject/query.c \
 	src/vobject/query.h \
 	src/vobject/query_state.h \
 	src/vobject/render.c \
+	src/vobject/repair.c \
+	src/vobject/repair.h \
 	src/vobject/rule.c \
 	src/vobject/rule.h \
 	src/vobject/rule_parse.c \
+	src/vobject/split.c \
 	src/vobject/vobject.h \
 	src/vobject/vtime.c \
 	src/vobject/vtime.h \

@@ -41,8 +41,7 @@ enum err vquery_open(struct vobject_query *query, struct slice text,
 	vcal_init(cal_r, query->floating);
 	if (query->work.left < 0)
 		return ERR_LIMIT;
-	root = vcomp_parse(&cal_r->arena, text, 1, VCAL_INVALID,
-			   &cal_r->problem);
+	root = vcomp_parse(&cal_r->arena, text, VCAL_INVALID, &cal_r->problem);
 	return root != NULL && vcal_load(cal_r, root) ? ERR_NONE : ERR_INVALID;
 }
 

@@ -233,3 +233,18 @@ void vzone_offsets(const struct vzone *zone, int64_t *least_r, int64_t *most_r)
 	*least_r = zone != NULL ? zone->least : 0;
 	*most_r = zone != NULL ? zone->most : 0;
 }
+
+void vzone_write(const struct vcomp *vtimezone, struct slice tzid,
+		 struct buf *out)
+{
+	struct buf line = { 0 };
+
+	buf_add_str(&line, "TZID:");
+	vtext_escape(tzid, &line);
+	vcomp_write_begin(vtimezone, out);
+	vline_write(buf_slice(&line), out);
+	for (const struct vcomp *c = vtimezone->comps; c != NULL; c = c->next)
+		vcomp_write(c, out);
+	vcomp_write_end(vtimezone, out);
+	buf_fini(&line);
+}

@@ -30,6 +30,10 @@ void vzone_offsets(const struct vzone *zone, int64_t *least_r, int64_t *most_r);
  */
 const struct vcomp *vzone_system(struct slice tzid);
 
+/* Appends the observances of `vtimezone` as a VTIMEZONE with this TZID. */
+void vzone_write(const struct vcomp *vtimezone, struct slice tzid,
+		 struct buf *out);
+
 /* The tz name for a Windows name, or NULL. */
 const char *vzone_windows(struct slice name);
 

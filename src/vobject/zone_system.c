@@ -69,7 +69,7 @@ static struct system_zone *load(struct slice name)
 	zone = mem_zalloc(1, sizeof(*zone));
 	zone->name = arena_slice(&zone->arena, name);
 	zone->comp = vcomp_parse(&zone->arena,
-				 arena_slice(&zone->arena, slice_str(text)), 1,
+				 arena_slice(&zone->arena, slice_str(text)),
 				 "valid-calendar-data", &problem);
 	icalmemory_free_buffer(text);
 	if (zone->comp != NULL)

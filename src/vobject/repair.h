@@ -1,0 +1,29 @@
+/*
+ * Reads the lines of an exported file and brings them into today's syntax.
+ */
+#ifndef VOBJECT_REPAIR_H
+#define VOBJECT_REPAIR_H
+
+#include "mail/charset.h"
+#include "vobject/content.h"
+
+struct vrepair {
+	struct vreader reader;
+	struct arena *arena;
+	bool old_card; /* the caller sets it within a vCard 2.1 */
+	struct mail_charsets charsets;
+	struct buf file, raw, line, value;
+};
+
+void vrepair_init(struct vrepair *repair, struct arena *arena,
+		  struct slice file);
+void vrepair_fini(struct vrepair *repair);
+
+/*
+ * The next line, unfolded, in UTF-8 and without quoted-printable. It lives as
+ * long as the arena, the file and `repair`. False at the end.
+ */
+bool vrepair_next(struct vrepair *repair, struct slice *text_r,
+		  unsigned *line_r);
+
+#endif
