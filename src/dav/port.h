@@ -258,6 +258,7 @@ struct dav_ask_set_acl {
 struct dav_resource {
 	struct slice name;
 	bool missing; /* GET: not found; CHANGES: deleted. No more is set. */
+	struct slice uid;  /* of the iCalendar object or vCard */
 	struct slice etag; /* without quotes; differs if the bytes do */
 	uint64_t size;
 	int64_t modified_s; /* since 1970 */

@@ -103,13 +103,17 @@ directory_is_quarantined(const struct directory_mailbox *mailbox)
 	       mailbox->state == DIRECTORY_HIDDEN;
 }
 
-/*
- * Do clients of this cluster see it? Not what a foreign server has, and nothing
- * in quarantine: for them there is no such mailbox.
- */
-static inline bool directory_is_served(const struct directory_mailbox *mailbox)
+/* Is it stored in this cluster, and not in quarantine? */
+static inline bool directory_is_live(const struct directory_mailbox *mailbox)
 {
 	return mailbox->group != 0 && !directory_is_quarantined(mailbox);
+}
+
+/* Do the mail protocols see it? A calendar or address book is hidden. */
+static inline bool directory_is_served(const struct directory_mailbox *mailbox)
+{
+	return directory_is_live(mailbox) &&
+	       !names_is_collection(mailbox->name);
 }
 
 /* By internal name, and, if it is ours, by id. False: there is none. */

@@ -71,6 +71,8 @@ void directory_apply_roster_sync(struct directory_apply *a);
 void directory_apply_domain_set(struct directory_apply *a);
 void directory_apply_user_rename(struct directory_apply *a);
 void directory_apply_logins_note(struct directory_apply *a);
+void directory_apply_collection_create(struct directory_apply *a);
+void directory_apply_acl_put(struct directory_apply *a);
 void directory_apply_annotate(struct directory_apply *a);
 void directory_apply_script_put(struct directory_apply *a);
 void directory_apply_script_delete(struct directory_apply *a);

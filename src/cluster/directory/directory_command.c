@@ -11,6 +11,7 @@
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/backend_row.h"
+#include "cluster/directory/collection/collection.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/directory_result.h"
 #include "cluster/directory/directory_row.h"
@@ -522,6 +523,8 @@ CHECK_DEFINE(script_delete)
 CHECK_DEFINE(script_rename)
 CHECK_DEFINE(script_activate)
 CHECK_DEFINE(uidls_put)
+CHECK_DEFINE(collection_create)
+CHECK_DEFINE(acl_put)
 CHECK_DEFINE(logins_note)
 CHECK_DEFINE(annotate)
 

@@ -120,7 +120,11 @@ enum directory_space {
 	X(UIDLS_PUT, 110, 8, GROWS, uidls_put,                                \
 	  describe_uidls_put, "UIDLS_PUT")                                    \
 	X(ANNOTATE, 111, 8, KEEPS_IF_REMOVING, annotate,                      \
-	  describe_annotate, "ANNOTATE")
+	  describe_annotate, "ANNOTATE")                                     \
+	X(COLLECTION_CREATE, 112, 8, GROWS, collection_create,               \
+	  describe_collection_create, "COLLECTION_CREATE")                   \
+	X(ACL_PUT, 113, 8, KEEPS, acl_put,                                   \
+	  describe_acl_put, "ACL_PUT")
 /* clang-format on */
 
 enum directory_command_kind {

@@ -128,6 +128,9 @@ static enum err undelete_look(struct directory_apply *a, struct undeletion *u)
 		return err;
 	if (!directory_intent_keeps(&u->intent, a->command->proposed_at_ms))
 		return ERR_EXPIRED;
+	if (names_collection_of(u->intent.name) !=
+	    names_collection_of(u->command.name))
+		return ERR_CANNOT;
 	err = choose_names(a, u);
 	if (err == ERR_NONE)
 		err = choose_place(a, u);

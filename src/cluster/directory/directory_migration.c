@@ -180,7 +180,7 @@ static enum err place_folder(struct directory_apply *a,
 	struct directory_mailbox mailbox;
 
 	if (!directory_mailbox_find(a->txn, now->top, &mailbox) ||
-	    !directory_is_served(&mailbox))
+	    !directory_is_live(&mailbox))
 		return ERR_NOTFOUND;
 	now->group = mailbox.group;
 	now->root = mailbox.root;

@@ -97,8 +97,11 @@ bool directory_has_children(struct store_txn *txn, struct slice name)
 	store_key_raw(&prefix, name);
 	store_key_u8(&prefix, '.');
 	store_cursor_init(&cursor, txn, DIRECTORY_TABLE_MAILBOX);
-	found = store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
-		store_cursor_in(&cursor, store_key_slice(&prefix));
+	found = store_cursor_seek(&cursor, store_key_slice(&prefix));
+	while (found && store_cursor_in(&cursor, store_key_slice(&prefix)) &&
+	       names_is_collection(cursor.key))
+		found = store_cursor_next(&cursor);
+	found = found && store_cursor_in(&cursor, store_key_slice(&prefix));
 	store_cursor_fini(&cursor);
 	return found;
 }

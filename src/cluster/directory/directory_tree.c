@@ -190,7 +190,8 @@ enum err directory_superiors_find(struct directory_apply *a, struct slice name,
 		.names = arena_zalloc(a->arena, DIRECTORY_DEPTH_MAX,
 				      sizeof(*sup_r->names)),
 	};
-	while (names_parent(name, &name)) {
+	/* Sharing an INBOX must not share its owner's calendars. */
+	while (!names_is_collection(name) && names_parent(name, &name)) {
 		if (directory_mailbox_find(a->txn, name, &above)) {
 			sup_r->acl = arena_slice(a->arena, above.acl);
 			return above.group == 0 ? ERR_CANNOT : ERR_NONE;

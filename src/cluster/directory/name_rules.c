@@ -156,6 +156,8 @@ enum err name_rules_mailbox(struct store_txn *txn, struct slice name,
 	enum err err = names_explain(name, why);
 
 	if (!err)
+		err = check_without(name, "/", why); /* a collection's */
+	if (!err)
 		err = check_printable(new_part(txn, name), why);
 	if (err)
 		return err;

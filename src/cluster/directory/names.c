@@ -178,6 +178,32 @@ bool names_is_inbox_shadow(struct slice name)
 	       names_is_root(parent);
 }
 
+struct slice names_collection_prefix(enum names_collection kind)
+{
+	return kind == NAMES_CALENDAR ? SLICE_LIT(".#calendars/")
+				      : SLICE_LIT(".#addressbooks/");
+}
+
+enum names_collection names_collection_of(struct slice name)
+{
+	size_t slash = slice_find(name, '/');
+	struct slice prefix;
+	struct slice leaf;
+
+	if (slash == name.len || !names_is_personal(name))
+		return NAMES_MAIL;
+	prefix = slice_from(slice_first(name, slash + 1), names_root(name).len);
+	leaf = slice_from(name, slash + 1);
+	if (slice_find(leaf, '/') < leaf.len ||
+	    slice_find(leaf, '.') < leaf.len)
+		return NAMES_MAIL;
+	if (slice_eq(prefix, names_collection_prefix(NAMES_CALENDAR)))
+		return NAMES_CALENDAR;
+	return slice_eq(prefix, names_collection_prefix(NAMES_ADDRESSBOOK))
+		       ? NAMES_ADDRESSBOOK
+		       : NAMES_MAIL;
+}
+
 /* ---- checks ---- */
 
 /*
@@ -252,7 +278,8 @@ static bool has_bad_character(struct slice name, struct buf *why)
 		buf_add_str(why, "contains ");
 		return printable_add_fault(control, why);
 	}
-	return has_forbidden(local, "/", "", why) ||
+	return (!names_is_collection(name) &&
+		has_forbidden(local, "/", "", why)) ||
 	       has_forbidden(local, "!", ", which is written %21", why) ||
 	       has_forbidden(names_domain(name), "/%*@^", " in its domain",
 			     why) ||
@@ -310,6 +337,8 @@ enum err names_check(struct slice name)
 
 uint32_t names_level(struct slice name)
 {
+	if (names_is_collection(name))
+		return NAMES_LEVEL_COLLECTIONS;
 	return has_none(name, "%*") ? 0 : NAMES_LEVEL_PUNCTUATION;
 }
 

@@ -108,4 +108,27 @@ bool names_is_below(struct slice name, struct slice top);
  */
 bool names_is_inbox_shadow(struct slice name);
 
+/*
+ * A calendar is `user.john.#calendars/Work`, and `user.john.#calendars/` is the
+ * home set. No other name has a '/', and no IMAP name maps to one, so a mail
+ * folder called "#calendars" stays a mail folder.
+ */
+enum names_collection {
+	NAMES_MAIL, /* not a collection */
+	NAMES_CALENDAR,
+	NAMES_ADDRESSBOOK,
+};
+
+#define NAMES_LEVEL_COLLECTIONS 8
+
+enum names_collection names_collection_of(struct slice name);
+
+static inline bool names_is_collection(struct slice name)
+{
+	return names_collection_of(name) != NAMES_MAIL;
+}
+
+/* What follows the owner's INBOX: ".#calendars/". */
+struct slice names_collection_prefix(enum names_collection kind);
+
 #endif

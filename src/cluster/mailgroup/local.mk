@@ -47,4 +47,10 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_store.c \
 	src/cluster/mailgroup/mailgroup_usage.c \
 	src/cluster/mailgroup/mailgroup_usage.h \
-	src/cluster/mailgroup/mailgroup_verify.c
+	src/cluster/mailgroup/mailgroup_verify.c \
+	src/cluster/mailgroup/resource/resource.h \
+	src/cluster/mailgroup/resource/resource_apply.c \
+	src/cluster/mailgroup/resource/resource_command.c \
+	src/cluster/mailgroup/resource/resource_index.c \
+	src/cluster/mailgroup/resource/resource_index.h \
+	src/cluster/mailgroup/resource/resource_read.c

@@ -54,6 +54,9 @@ void mailgroup_apply_adopt_mark(struct mailgroup_apply *a);
 void mailgroup_apply_move_step(struct mailgroup_apply *a);
 void mailgroup_apply_move_rows(struct mailgroup_apply *a);
 void mailgroup_apply_read_usage(struct mailgroup_apply *a);
+void mailgroup_apply_resource_put(struct mailgroup_apply *a);
+void mailgroup_apply_resource_delete(struct mailgroup_apply *a);
+void mailgroup_apply_resource_copy(struct mailgroup_apply *a);
 void mailgroup_apply_filter(struct mailgroup_apply *a);
 void mailgroup_apply_outbox(struct mailgroup_apply *a);
 void mailgroup_apply_records(struct mailgroup_apply *a);
@@ -150,6 +153,7 @@ struct mailgroup_box {
 	struct mailgroup_usage gained; /* by the root, not yet written */
 	struct mailgroup_usage lost;
 	struct mailgroup_usage rootless; /* was counted to root 0 so far */
+	struct uidset displaced; /* resources to remove when it is closed */
 	uint64_t modseq; /* of this command; 0: it changed nothing yet */
 	bool sealed;     /* its usage is no root's any more */
 	bool adopting;   /* the command has a token (mailgroup_adopt.h) */
@@ -236,6 +240,10 @@ void mailgroup_box_forget_vanished(struct mailgroup_box *box);
 /* Takes messages away, and what users have seen of them. */
 void mailgroup_box_expunge(struct mailgroup_box *box,
 			   const struct uidset *uids);
+
+/* The same for a resource. A name that is not empty is recorded as deleted. */
+void mailgroup_box_expunge_named(struct mailgroup_box *box,
+				 const struct uidset *uids, struct slice name);
 
 /* Takes the newest staged copy away; there is one. */
 void mailgroup_box_unstage(struct mailgroup_box *box);

@@ -8,6 +8,7 @@
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/resource/resource_index.h"
 #include "raft/apply/meta.h"
 
 /*
@@ -53,10 +54,21 @@ enum err mailgroup_box_open(struct mailgroup_box *box,
 	return box->sealed ? ERR_GONE : ERR_NONE;
 }
 
+/* Their names are not recorded, so earlier sync tokens become invalid. */
+static void remove_displaced(struct mailgroup_box *box)
+{
+	(void)mailgroup_box_modseq(box);
+	mailgroup_box_remove(box, &box->displaced);
+	mailgroup_box_forget_vanished(box);
+	uidset_fini(&box->displaced);
+}
+
 void mailgroup_box_close(struct mailgroup_box *box)
 {
 	struct mailgroup_apply *a = box->apply;
 
+	if (box->displaced.count > 0)
+		remove_displaced(box);
 	mailgroup_bits_flush(&box->uids);
 	mailgroup_names_store(a, &box->names, box->id);
 	if (!box->sealed) { /* else SEAL has given its usage back */
@@ -159,10 +171,15 @@ void mailgroup_box_add_at(struct mailgroup_box *box, uint32_t uid,
 			  const struct mailgroup_state *state,
 			  const struct mailgroup_fixed *fixed)
 {
+	struct resource_record record;
+	bool is_resource = resource_record_decode(fixed->structure, &record);
+
 	if (uid >= box->row.uidnext)
 		box->row.uidnext = uid + 1;
 	raise_modseq(box, state->modseq);
 	put_message(box, uid, state, fixed);
+	if (is_resource)
+		resource_index_merge(box, uid);
 	box->row.exists++;
 	box->row.size += fixed->size;
 	if ((state->flags & MAILGROUP_DELETED) != 0) {
@@ -280,6 +297,7 @@ static uint64_t remove_message(struct mailgroup_box *box, uint32_t uid,
 
 	row_want(a->txn, mailgroup_state_get(a->txn, box->id, uid, &state));
 	unindex(box, uid, state.modseq);
+	resource_index_remove(a, box->id, uid);
 	store_del(a->txn, MAILGROUP_TABLE_STATE, store_key_slice(&key));
 	store_del(a->txn, MAILGROUP_TABLE_FIXED, store_key_slice(&key));
 	mailgroup_names_count(a, &box->names, box->id, &state.keywords, &none);
@@ -325,6 +343,7 @@ static void trim_vanished(struct mailgroup_box *box)
 						     &box->row.vanished_floor)))
 			box->row.vanished -= (uint32_t)uidset_size(&uids);
 		uidset_fini(&uids);
+		resource_deletion_remove(txn, &cursor);
 		store_cursor_del(&cursor);
 	}
 	store_cursor_fini(&cursor);
@@ -337,8 +356,10 @@ void mailgroup_box_forget_vanished(struct mailgroup_box *box)
 
 	store_cursor_init(&cursor, box->apply->txn, MAILGROUP_TABLE_VANISHED);
 	while (store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
-	       store_cursor_in(&cursor, store_key_slice(&prefix)))
+	       store_cursor_in(&cursor, store_key_slice(&prefix))) {
+		resource_deletion_remove(box->apply->txn, &cursor);
 		store_cursor_del(&cursor);
+	}
 	store_cursor_fini(&cursor);
 	box->row.vanished = 0;
 	box->row.vanished_floor = box->row.highestmodseq;
@@ -353,15 +374,24 @@ void mailgroup_box_remove(struct mailgroup_box *box, const struct uidset *uids)
 	mailgroup_box_forget_seen(box, uids, true);
 }
 
-void mailgroup_box_expunge(struct mailgroup_box *box, const struct uidset *uids)
+void mailgroup_box_expunge_named(struct mailgroup_box *box,
+				 const struct uidset *uids, struct slice name)
 {
 	struct mailgroup_apply *a = box->apply;
 	uint64_t modseq = mailgroup_box_modseq(box);
 
 	mailgroup_box_remove(box, uids);
-	mailgroup_vanished_put(a->txn, a->scratch, box->id, modseq, uids);
+	mailgroup_vanished_named_put(a->txn, a->scratch, box->id, modseq, uids,
+				     name);
+	if (name.len > 0)
+		resource_deletion_add(a, box->id, modseq);
 	box->row.vanished += (uint32_t)uidset_size(uids);
 	trim_vanished(box);
+}
+
+void mailgroup_box_expunge(struct mailgroup_box *box, const struct uidset *uids)
+{
+	mailgroup_box_expunge_named(box, uids, SLICE_NONE);
 }
 
 void mailgroup_box_unstage(struct mailgroup_box *box)

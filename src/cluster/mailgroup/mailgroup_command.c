@@ -8,6 +8,7 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 
 #include "base/panic.h"
+#include "cluster/mailgroup/resource/resource.h"
 #include "raft/apply/codec.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
@@ -563,6 +564,9 @@ CHECK_DEFINE(adopt_sync)
 CHECK_DEFINE(adopt_mark)
 CHECK_DEFINE(move_step)
 CHECK_DEFINE(read_usage)
+CHECK_DEFINE_BODIES(resource_put)
+CHECK_DEFINE(resource_delete)
+CHECK_DEFINE(resource_copy)
 CHECK_DEFINE(outbox)
 CHECK_DEFINE(records)
 #define filter_check mailgroup_filter_check

@@ -80,7 +80,13 @@ enum mailgroup_space {
 	X(FILTER, 152, 8, GROWS,                                             \
 	  filter, describe_filter, mailgroup_filter_bodies)                  \
 	X(OUTBOX, 153, 8, FREES, outbox, describe_outbox, no_bodies)         \
-	X(RECORDS, 154, 8, GROWS, records, describe_records, no_bodies)
+	X(RECORDS, 154, 8, GROWS, records, describe_records, no_bodies)      \
+	X(RESOURCE_PUT, 155, 8, GROWS, resource_put,                         \
+	  describe_resource_put, mailgroup_resource_put_bodies)              \
+	X(RESOURCE_DELETE, 156, 8, FREES, resource_delete,                   \
+	  describe_resource_delete, no_bodies)                               \
+	X(RESOURCE_COPY, 157, 8, GROWS, resource_copy,                       \
+	  describe_resource_copy, no_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

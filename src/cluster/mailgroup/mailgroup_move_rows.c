@@ -5,6 +5,7 @@
  * copy fits together only after an exact header, which makes it COMPLETE.
  */
 #include "cluster/mailgroup/mailgroup_move_row.h"
+#include "cluster/mailgroup/resource/resource_index.h"
 
 /* The mailbox that the current run of items belongs to. */
 struct receiving {
@@ -77,9 +78,11 @@ static void put_message(struct receiving *r, const struct mailgroup_item *item)
 		r->differs = true;
 		return;
 	}
-	if (item->kind == MAILGROUP_ITEM_MESSAGE)
+	if (item->kind == MAILGROUP_ITEM_MESSAGE) {
 		mailgroup_fixed_put(a->txn, a->scratch, r->mailbox, item->uid,
 				    &item->fixed);
+		resource_index_add(a, r->mailbox, item->uid);
+	}
 	mailgroup_state_put(a->txn, a->scratch, r->mailbox, item->uid,
 			    &item->state);
 	mailgroup_mark(a->txn, MAILGROUP_TABLE_BY_MODSEQ, &index);
@@ -93,6 +96,7 @@ static void remove_message(struct receiving *r, uint32_t uid)
 
 	if (!unindex(r, uid))
 		return;
+	resource_index_remove(r->apply, r->mailbox, uid);
 	store_del(r->apply->txn, MAILGROUP_TABLE_STATE, store_key_slice(&key));
 	store_del(r->apply->txn, MAILGROUP_TABLE_FIXED, store_key_slice(&key));
 	(void)mailgroup_bits_clear(&r->uids, uid);
@@ -124,6 +128,7 @@ static void trim_vanished(struct receiving *r, uint64_t floor)
 
 		if (!store_key_take_u64(&key, &modseq) || modseq > floor)
 			break;
+		resource_deletion_remove(r->apply->txn, &cursor);
 		store_cursor_del(&cursor);
 	}
 	store_cursor_fini(&cursor);
@@ -171,6 +176,7 @@ static void put_item(struct receiving *r, const struct mailgroup_item *item)
 	case MAILGROUP_ITEM_VANISHED:
 		key = mailgroup_vanished_key(r->mailbox, item->modseq);
 		put_bytes(r, MAILGROUP_TABLE_VANISHED, &key, item->bytes);
+		resource_deletion_add(a, r->mailbox, item->modseq);
 		break;
 	case MAILGROUP_ITEM_KEYWORDS:
 		key = mailgroup_number_key(r->mailbox);

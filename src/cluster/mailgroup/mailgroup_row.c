@@ -8,13 +8,14 @@
  */
 #include "cluster/mailgroup/mailgroup_row.h"
 
+#include "cluster/mailgroup/resource/resource.h"
 #include "raft/apply/row.h"
 
 const char *const mailgroup_table_names[MAILGROUP_TABLES] = {
-	"mailbox",    "sealed",    "message_fixed",  "message", "by_modseq",
-	"vanished",   "uids",      "seen",           "unseen",  "keyword",
-	"quota",      "delivered", "delivered_time", "time",    "claim",
-	"annotation", "record",    "outbox",
+	"mailbox",    "sealed",    "message_fixed",  "message",  "by_modseq",
+	"vanished",   "uids",      "seen",           "unseen",   "keyword",
+	"quota",      "delivered", "delivered_time", "time",     "claim",
+	"annotation", "record",    "outbox",         "resource",
 };
 
 /* ---- keys ---- */
@@ -615,29 +616,52 @@ void mailgroup_time_put(struct store_txn *txn, struct buf *scratch,
 
 /* ---- vanished ---- */
 
-void mailgroup_vanished_put(struct store_txn *txn, struct buf *scratch,
-			    uint64_t mailbox, uint64_t modseq,
-			    const struct uidset *uids)
+void mailgroup_vanished_named_put(struct store_txn *txn, struct buf *scratch,
+				  uint64_t mailbox, uint64_t modseq,
+				  const struct uidset *uids, struct slice name)
 {
 	struct store_key key = mailgroup_vanished_key(mailbox, modseq);
 	struct uidset fields = *uids;
 	struct codec codec = row_begin(scratch);
 
 	codec_uids(&codec, &fields, MAILGROUP_ROWS_MAX);
+	if (name.len > 0)
+		codec_bytes(&codec, &name, RESOURCE_NAME_MAX);
 	row_put(txn, MAILGROUP_TABLE_VANISHED, store_key_slice(&key), &codec);
+}
+
+bool mailgroup_vanished_named_of_value(struct store_txn *txn,
+				       const struct store_value *value,
+				       struct uidset *uids_r,
+				       struct slice *name_r)
+{
+	struct codec codec;
+
+	*uids_r = (struct uidset){ 0 };
+	*name_r = SLICE_NONE;
+	if (!row_of_value(txn, value, &codec))
+		return false;
+	codec_uids(&codec, uids_r, MAILGROUP_ROWS_MAX);
+	if (codec.in.rest.len > 0)
+		codec_bytes(&codec, name_r, RESOURCE_NAME_MAX);
+	return row_end(txn, &codec);
+}
+
+void mailgroup_vanished_put(struct store_txn *txn, struct buf *scratch,
+			    uint64_t mailbox, uint64_t modseq,
+			    const struct uidset *uids)
+{
+	mailgroup_vanished_named_put(txn, scratch, mailbox, modseq, uids,
+				     SLICE_NONE);
 }
 
 bool mailgroup_vanished_of_value(struct store_txn *txn,
 				 const struct store_value *value,
 				 struct uidset *uids_r)
 {
-	struct codec codec;
+	struct slice name;
 
-	*uids_r = (struct uidset){ 0 };
-	if (!row_of_value(txn, value, &codec))
-		return false;
-	codec_uids(&codec, uids_r, MAILGROUP_ROWS_MAX);
-	return row_end(txn, &codec);
+	return mailgroup_vanished_named_of_value(txn, value, uids_r, &name);
 }
 
 void mailgroup_mark(struct store_txn *txn, unsigned table,

@@ -28,6 +28,7 @@ enum mailgroup_table {
 	MAILGROUP_TABLE_ANNOTATION, /* METADATA */
 	MAILGROUP_TABLE_RECORD,     /* mailgroup_record.c */
 	MAILGROUP_TABLE_OUTBOX,     /* mailgroup_outbox.c */
+	MAILGROUP_TABLE_RESOURCE,   /* resource_index.h */
 	MAILGROUP_TABLE_END,
 };
 
@@ -239,6 +240,15 @@ void mailgroup_vanished_put(struct store_txn *txn, struct buf *scratch,
 bool mailgroup_vanished_of_value(struct store_txn *txn,
 				 const struct store_value *value,
 				 struct uidset *uids_r);
+
+/* The same with the name of a deleted resource; for mail it is empty. */
+void mailgroup_vanished_named_put(struct store_txn *txn, struct buf *scratch,
+				  uint64_t mailbox, uint64_t modseq,
+				  const struct uidset *uids, struct slice name);
+bool mailgroup_vanished_named_of_value(struct store_txn *txn,
+				       const struct store_value *value,
+				       struct uidset *uids_r,
+				       struct slice *name_r);
 
 /* An index's row: only its key counts. */
 void mailgroup_mark(struct store_txn *txn, unsigned table,

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "cluster/mailgroup/resource/resource_index.h"
 #include "raft/apply/findings.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_row.h"
@@ -504,6 +505,7 @@ static void check_mailbox(struct verify *v)
 	check_users(v);
 	check_seen_counts(v);
 	check_vanished(v);
+	resource_verify(v->txn, v->mailbox, &v->findings);
 	if (!sealed)
 		add_usage(v);
 }

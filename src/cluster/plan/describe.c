@@ -14,6 +14,7 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/plan/describe_adopt.h"
 #include "cluster/plan/describe_annotate.h"
+#include "cluster/plan/describe_dav.h"
 #include "cluster/plan/describe_filter.h"
 #include "cluster/plan/describe_people.h"
 #include "cluster/plan/describe_scripts.h"

@@ -5,6 +5,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/describe_adopt.c src/cluster/plan/describe_adopt.h \
 	src/cluster/plan/describe_annotate.c \
 	src/cluster/plan/describe_annotate.h \
+	src/cluster/plan/describe_dav.c \
+	src/cluster/plan/describe_dav.h \
 	src/cluster/plan/describe_filter.c \
 	src/cluster/plan/describe_filter.h \
 	src/cluster/plan/describe_people.c \

@@ -382,7 +382,8 @@ static void add_tree(struct job *job, struct store_txn *txn, struct slice user)
 	buf_add_octet(&name, '.');
 	directory_mailbox_walk(&walk, txn, buf_slice(&name), SLICE_NONE);
 	while (directory_mailbox_next(&walk, &mailbox))
-		add_box(job, &mailbox);
+		if (!names_is_collection(mailbox.name))
+			add_box(job, &mailbox);
 	directory_walk_end(&walk);
 	buf_fini(&name);
 }

@@ -162,7 +162,7 @@ static json_t *describe(struct store_txn *txn, const json_t *args)
 	if (!directory_mailbox_find(txn, name, &mailbox))
 		return result;
 	json_object_set_new(result, "served",
-			    json_boolean(directory_is_served(&mailbox)));
+			    json_boolean(directory_is_live(&mailbox)));
 	json_object_set_new(result, "foreign",
 			    json_boolean(mailbox.group == 0));
 	field_set_number(result, "id", mailbox.id);

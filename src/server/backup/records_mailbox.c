@@ -103,7 +103,7 @@ enum err record_plan_quarantine(struct record_step *step)
 
 	if (!directory_mailbox_find(step->txn, record_text(step, "name"),
 				    &now) ||
-	    !directory_is_served(&now))
+	    !directory_is_live(&now))
 		return ERR_END;
 	command.id = now.id;
 	return RECORD_PROPOSE(step, QUARANTINE, quarantine, &command);

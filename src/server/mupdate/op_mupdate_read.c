@@ -142,10 +142,13 @@ static bool is_full(struct read_op *op)
 	       op->octets >= MUPDATE_CHUNK_OCTETS;
 }
 
-/* What is in quarantine is told as if it had been deleted. */
+/*
+ * What is in quarantine is told as if it had been deleted. Collections are left
+ * out: other servers cannot proxy to them.
+ */
 static bool is_told(const struct directory_mailbox *mailbox)
 {
-	return !directory_is_quarantined(mailbox);
+	return mailbox->group == 0 || directory_is_served(mailbox);
 }
 
 /* ---- FIND ---- */
@@ -304,6 +307,8 @@ static bool tell_change(struct read_op *op, struct store_txn *txn,
 	bool found = directory_mailbox_find(txn, change->name, &mailbox);
 
 	if (found ? mailbox.changed_index > change->index : !change->gone)
+		return false;
+	if (names_is_collection(change->name))
 		return false;
 	if (found && is_told(&mailbox)) {
 		take_record(op, txn, &mailbox, add_record(op));
