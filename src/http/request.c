@@ -196,7 +196,7 @@ bool http_request_field(const struct http_request *request, const char *name,
 	return found == 1;
 }
 
-static int hex_value(uint8_t digit)
+int http_hex_value(uint8_t digit)
 {
 	unsigned lower = digit | 0x20U;
 
@@ -217,8 +217,8 @@ bool http_percent_decode(struct slice text, struct buf *out)
 		}
 		if (text.len - i < 3)
 			return false;
-		high = hex_value(text.data[i + 1]);
-		low = hex_value(text.data[i + 2]);
+		high = http_hex_value(text.data[i + 1]);
+		low = http_hex_value(text.data[i + 2]);
 		if (high < 0 || low < 0)
 			return false;
 		buf_add_octet(out, (uint8_t)(high * 16 + low));

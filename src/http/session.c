@@ -150,52 +150,23 @@ static void dispatch(struct http_session *session)
 
 /* ---- input ---- */
 
-static void refuse_long_head(struct http_session *session)
-{
-	struct slice head = buf_slice(&session->head);
-
-	refuse(session, slice_find(head, '\n') < head.len ? 431 : 414);
-}
-
-/* A line of the head is complete. True: it was the last one. */
-static bool end_line(struct http_session *session)
-{
-	struct slice head = buf_slice(&session->head);
-
-	if (!slice_has_suffix(head, SLICE_LIT("\r\n"))) {
-		refuse(session, 400);
-	} else if (head.len == 2) { /* RFC 9112 section 2.2 */
-		buf_clear(&session->head);
-		return false;
-	} else if (slice_has_suffix(head, SLICE_LIT("\r\n\r\n"))) {
-		dispatch(session);
-	} else {
-		return false;
-	}
-	secret_fini(&session->head);
-	return true;
-}
-
 size_t http_session_feed(struct http_session *session, struct slice in)
 {
-	size_t taken = 0;
+	struct slice rest = in;
+	unsigned status;
 
 	if (session->state == IDLE && in.len > 0)
 		enter(session, HEAD, HTTP_HEAD_MS);
-	while (session->state == HEAD && taken < in.len) {
-		size_t room = HTTP_HEAD_MAX - session->head.len;
-		struct slice rest = slice_first(slice_from(in, taken), room);
-		size_t end = slice_find(rest, '\n');
-		struct slice piece = slice_first(rest, end + 1);
-
-		buf_add_slice(&session->head, piece);
-		taken += piece.len;
-		if (end < rest.len && end_line(session))
-			break;
-		if (session->head.len == HTTP_HEAD_MAX)
-			refuse_long_head(session);
-	}
-	return taken;
+	if (session->state != HEAD)
+		return 0;
+	status = http_head_collect(&session->head, &rest);
+	if (status == 200)
+		dispatch(session);
+	else if (status)
+		refuse(session, status);
+	if (status)
+		secret_fini(&session->head);
+	return in.len - rest.len;
 }
 
 bool http_session_wants_input(const struct http_session *session)

@@ -13,11 +13,8 @@
 #include <stdint.h>
 
 #include "base/clock.h"
-#include "http/request.h"
+#include "http/head.h"
 #include "http/response.h"
-
-#define HTTP_HEAD_MS 10000 /* for a whole head, however it trickles in */
-#define HTTP_IDLE_MS 75000 /* between requests; NGINX reuses for 60 s */
 
 struct http_session;
 
