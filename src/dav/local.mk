@@ -3,4 +3,20 @@
 LIB_DAV = src/dav/libdav.a
 noinst_LIBRARIES += $(LIB_DAV)
 src_dav_libdav_a_SOURCES = \
-	src/dav/port.h
+	src/dav/acl.c \
+	src/dav/filter.c src/dav/filter.h \
+	src/dav/listing.c \
+	src/dav/live.c \
+	src/dav/port.h \
+	src/dav/properties.c src/dav/properties.h \
+	src/dav/propfind.c \
+	src/dav/proppatch.c \
+	src/dav/reply.c \
+	src/dav/report.c \
+	src/dav/report_principals.c \
+	src/dav/request.c src/dav/request.h \
+	src/dav/resource.c \
+	src/dav/session.c src/dav/session.h \
+	src/dav/url.c src/dav/url.h \
+	src/dav/xml.c src/dav/xml.h \
+	src/dav/xml_write.c src/dav/xml_write.h

@@ -1,0 +1,104 @@
+/*
+ * Sends requests to the port, and finds out what a URL names (request.h).
+ */
+#include "dav/request.h"
+
+struct slice dav_field(const struct dav_request *request, const char *name)
+{
+	for (size_t i = 0; i < request->http->field_count; i++)
+		if (slice_eq_nocase(request->http->fields[i].name,
+				    slice_str(name)))
+			return request->http->fields[i].value;
+	return SLICE_LIT("");
+}
+
+/* A session that is ending sends none, and then replies with 503. */
+static void send_ask(struct dav_request *request, const struct dav_ask *head,
+		     dav_step *next)
+{
+	if (request->ending)
+		return;
+	request->ask.head = *head;
+	request->next = next;
+	request->index = 0;
+	request->busy = true;
+	request->port->ask(request->port, &request->ask.head);
+}
+
+void dav_ask(struct dav_request *request, enum dav_ask_kind kind,
+	     const struct dav_place *place, dav_step *next)
+{
+	const struct dav_ask head = {
+		.kind = kind,
+		.arena = &request->arena,
+		.place = *place,
+	};
+
+	send_ask(request, &head, next);
+}
+
+void dav_ask_page(struct dav_request *request, enum dav_ask_kind kind,
+		  const struct dav_place *place, dav_step *next)
+{
+	const struct dav_ask head = {
+		.kind = kind,
+		.arena = &request->page,
+		.place = *place,
+	};
+
+	arena_clear(&request->page);
+	send_ask(request, &head, next);
+}
+
+struct slice dav_keep_cursor(struct dav_request *request, struct slice cursor)
+{
+	struct buf copy = { 0 };
+
+	buf_add_slice(&copy, cursor);
+	buf_fini(&request->cursor);
+	request->cursor = copy;
+	return buf_slice(&copy);
+}
+
+/* ---- the target ---- */
+
+static void resolved(struct dav_request *request)
+{
+	const struct dav_ask *head = &request->ask.head;
+	struct dav_subject *target = &request->target;
+	struct arena *arena = &request->arena;
+
+	if (dav_failed(request))
+		return;
+	if (head->kind == DAV_ASK_PRINCIPALS) {
+		target->principal = request->ask.principals.principals;
+	} else if (head->kind == DAV_ASK_COLLECTION) {
+		struct dav_collection *copy =
+			ARENA_NEW(arena, struct dav_collection);
+
+		*copy = request->ask.collection.collection;
+		target->collection = copy;
+	}
+	request->resolved(request);
+}
+
+void dav_resolve(struct dav_request *request, dav_step *next)
+{
+	const struct dav_url *url = &request->url;
+
+	request->target = (struct dav_subject){ .url = *url };
+	request->resolved = next;
+	if (url->type == DAV_FOLDER) {
+		next(request);
+	} else if (url->type & DAV_PRINCIPAL) {
+		request->ask.principals = (struct dav_ask_principals){
+			.text = url->user,
+			.exact = true,
+			.group = url->type == DAV_GROUP,
+		};
+		dav_ask(request, DAV_ASK_PRINCIPALS, &url->place, resolved);
+	} else {
+		request->ask.collection = (struct dav_ask_collection){ 0 };
+		dav_ask(request, DAV_ASK_COLLECTION, &url->place, resolved);
+	}
+}

@@ -1,0 +1,98 @@
+/*
+ * The server side of one CalDAV and CardDAV connection (RFC 4791, RFC 6352). It
+ * does no I/O: the driver feeds it input, sends its output, and carries out the
+ * requests of port.h. Call xml_init before the first session.
+ */
+#ifndef DAV_SESSION_H
+#define DAV_SESSION_H
+
+#include "base/clock.h"
+#include "dav/port.h"
+#include "http/request.h"
+
+#define DAV_METHOD_TABLE(X)                                         \
+	X(OPTIONS)                                                  \
+	X(GET) X(HEAD) X(PUT) X(DELETE) X(COPY) X(MOVE) X(PROPFIND) \
+		X(PROPPATCH) X(MKCOL) X(MKCALENDAR) X(REPORT) X(ACL) X(OTHER)
+
+enum dav_method {
+#define X(name) DAV_##name,
+	DAV_METHOD_TABLE(X)
+#undef X
+	DAV_METHODS
+};
+
+/* "PROPFIND" and so on. */
+const char *dav_method_name(enum dav_method method);
+
+/* Who has sent a request. */
+struct dav_login {
+	const struct http_request *request;
+	/*
+	 * answer. ERR_AUTH: no or wrong credentials. ERR_LOCKED: throttled.
+	 * ERR_CANNOT: no login is possible here. ERR_UNAVAILABLE.
+	 */
+	enum err err;
+	const char *why;   /* static, for ERR_CANNOT */
+	struct slice user; /* as stored; it is copied */
+	bool offers_bearer;
+};
+
+/* A request that has ended, for logs and metrics. */
+struct dav_outcome {
+	enum dav_method method;
+	struct slice path;
+	unsigned status; /* 0: the connection is closed without an answer */
+	const char *why; /* of an error, or NULL */
+};
+
+struct dav_port {
+	/* True: it has answered. False: it will call dav_session_logged_in. */
+	bool (*login)(struct dav_port *port, struct dav_login *login);
+	/* The answer comes through dav_session_answer. */
+	void (*ask)(struct dav_port *port, struct dav_ask *ask);
+	void (*ended)(struct dav_port *port, const struct dav_outcome *outcome);
+};
+
+/* Whether the request may change stored data. */
+bool dav_ask_writes(enum dav_ask_kind kind);
+
+struct dav_session;
+
+/* `port` and `clock` outlive the session. */
+struct dav_session *dav_session_new(struct dav_port *port, struct clock *clock);
+
+/* Not while it is busy. *sessionp becomes NULL. */
+void dav_session_free(struct dav_session **sessionp);
+
+/* Takes input up to the end of one request; returns how many bytes. */
+size_t dav_session_feed(struct dav_session *session, struct slice in);
+bool dav_session_wants_input(const struct dav_session *session);
+
+/* The port has filled in the answer. */
+void dav_session_logged_in(struct dav_session *session);
+void dav_session_answer(struct dav_session *session);
+
+/* What is to be sent; the driver empties it and calls dav_session_sent. */
+struct buf *dav_session_output(struct dav_session *session);
+void dav_session_sent(struct dav_session *session);
+
+/* Acts on a deadline that has passed; returns the next one, or UINT64_MAX. */
+uint64_t dav_session_tick(struct dav_session *session);
+
+/* It waits for an answer of the port. */
+bool dav_session_busy(const struct dav_session *session);
+
+/* The connection is to be closed once the output is sent. */
+bool dav_session_closing(const struct dav_session *session);
+
+/* Bytes that the current request holds. Not while it is busy. */
+size_t dav_session_memory(const struct dav_session *session);
+
+/*
+ * Closes the connection as soon as the port has answered. A write that is under
+ * way still gets its response; an unfinished request gets 503.
+ */
+void dav_session_end(struct dav_session *session);
+
+#endif

@@ -1,0 +1,63 @@
+/*
+ * The URLs of the service:
+ *
+ *   /dav/principals/user/NAME/          /dav/principals/group/NAME/
+ *   /dav/calendars/user/NAME/COLLECTION/RESOURCE
+ *   /dav/addressbooks/user/NAME/COLLECTION/RESOURCE
+ *
+ * In a home set, OWNER~COLLECTION is another name for a shared collection.
+ */
+#ifndef DAV_URL_H
+#define DAV_URL_H
+
+#include "base/buf.h"
+#include "dav/port.h"
+
+#define DAV_ROOT "/dav/"
+#define DAV_PRINCIPALS DAV_ROOT "principals/"
+
+/* Bits, so that tables can name several. */
+enum dav_type {
+	DAV_NOWHERE = 0,
+	DAV_FOLDER = 1 << 0, /* a level above principals and home sets */
+	DAV_USER = 1 << 1,
+	DAV_GROUP = 1 << 2,
+	DAV_HOME = 1 << 3,
+	DAV_COLLECTION = 1 << 4,
+	DAV_RESOURCE = 1 << 5,
+};
+
+#define DAV_PRINCIPAL (DAV_USER | DAV_GROUP)
+#define DAV_ANYWHERE 0x3f
+
+struct dav_url {
+	enum dav_type type;
+	const char *folder; /* the folder's path, or that of the one above */
+	struct slice user;  /* the principal, or whose home set it is in */
+	struct dav_place place; /* from DAV_HOME on */
+	bool is_alias;          /* OWNER~COLLECTION */
+	struct slice name;      /* of the resource */
+	/* DAV_NOWHERE: why no such URL can exist, or NULL if it is unknown. */
+	const char *fault;
+};
+
+/* Parses a path, or the path of a whole URL. Names are put into `arena`. */
+struct dav_url dav_url_parse(struct slice text, struct arena *arena);
+
+/* The URL of a principal, and of a user's home set. */
+struct dav_url dav_url_principal(struct slice name, bool is_group);
+struct dav_url dav_url_home(enum dav_kind kind, struct slice user);
+
+/* The path of the `index`-th folder directly in `folder`, or NULL. */
+const char *dav_url_subfolder(const char *folder, size_t index);
+
+/* Appends the path. It has no character that XML would have to escape. */
+void dav_url_add(const struct dav_url *url, struct buf *out);
+
+/* Appends one percent-encoded segment of a path. */
+void dav_url_add_name(struct slice name, struct buf *out);
+
+/* Whether the two are the same place, as far as their spelling shows. */
+bool dav_place_eq(const struct dav_place *a, const struct dav_place *b);
+
+#endif
