@@ -4,12 +4,14 @@
 #include "server/backup/mail_query.h"
 #include "server/conn/server.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/dav/store_query.h"
 #include "server/imap/imap_service.h"
 #include "server/query/query_bodies.h"
 
 static const struct query_handler *const handlers[] = {
 	&backup_query,
 	&bodies_query,
+	&dav_store_query,
 };
 
 static bool is_closed(const struct node *node)

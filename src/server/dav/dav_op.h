@@ -9,12 +9,15 @@
 
 struct io_loop;
 struct node;
+struct server_link;
 
 struct dav_caller {
 	struct node *node;
 	struct io_loop *loop; /* a session loop or the main loop */
 	struct slice user;    /* the stored spelling */
 	uint64_t user_id;
+	struct server_link
+		*link; /* whose login is checked again; may be NULL */
 	/*
 	 * An admin command. It acts as the owner of each request's place, with
 	 * all rights. `user` and `user_id` are ignored.
@@ -31,8 +34,8 @@ typedef void dav_op_done(void *owner);
  * allocate from it.
  *
  * ERR_UNAVAILABLE with `why`: below feature level 8. ERR_CANNOT with `why`: the
- * owner is on a foreign backend. ERR_AUTH: the user was removed, renamed or
- * disabled.
+ * owner is on a foreign backend. ERR_AUTH: the link's login is no longer
+ * valid.
  */
 void dav_op_begin(const struct dav_caller *caller, struct dav_ask *ask,
 		  dav_op_done *done, void *owner);

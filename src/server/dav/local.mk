@@ -1,4 +1,15 @@
 # The driver of CalDAV and CardDAV.
 
 src_server_libserver_a_SOURCES += \
-	src/server/dav/dav_op.h
+	src/server/dav/dav_op.h \
+	src/server/dav/op.c \
+	src/server/dav/op.h \
+	src/server/dav/op_collection.c \
+	src/server/dav/op_find.c \
+	src/server/dav/op_home.c \
+	src/server/dav/op_read.c \
+	src/server/dav/op_tags.c \
+	src/server/dav/op_tags.h \
+	src/server/dav/op_write.c \
+	src/server/dav/store_query.c \
+	src/server/dav/store_query.h

@@ -1,0 +1,130 @@
+/*
+ * What the storage operations share. Private to op*.c.
+ *
+ *   read index of the directory -> the user's default collection, on first use
+ *   -> the request's own first step, with the directory open -> ...
+ *
+ * An operation that meets a moving user or a changed name starts again.
+ */
+#ifndef SERVER_DAV_OP_H
+#define SERVER_DAV_OP_H
+
+#include "base/pack.h"
+#include "cluster/access/access.h"
+#include "cluster/directory/collection/collection.h"
+#include "server/dav/dav_op.h"
+#include "server/dav/op_tags.h"
+#include "server/dav/store_query.h"
+
+struct dav_op;
+
+typedef void dav_step(struct dav_op *op);
+
+/* A collection or a home set. Slices are in the request's arena. */
+struct dav_found {
+	struct slice owner; /* as stored */
+	uint64_t owner_id;
+	bool is_own;       /* the caller is its owner, or acts as that */
+	struct slice name; /* internal */
+	uint32_t group;
+	/* if it exists */
+	struct mailgroup_target target;
+	uint32_t rights;
+	uint64_t incarnation;
+};
+
+struct dav_op_kind {
+	size_t size; /* of a struct that begins with struct dav_op */
+	/*
+	 * Reads the directory, on the loop. It returns an error, or `start`
+	 * runs after the transaction has ended. Both may run again.
+	 */
+	enum err (*look)(struct dav_op *op, struct store_txn *txn);
+	dav_step *start;
+	dav_step *fini; /* may be NULL */
+};
+
+struct dav_op {
+	const struct dav_op_kind *kind;
+	const struct dav_caller *caller;
+	struct node *node;
+	struct dav_ask *ask;
+	struct arena *arena;    /* the request's */
+	struct dav_found found; /* of `ask->place` */
+	bool partly_done; /* an error now means that the outcome is unknown */
+
+	struct query query;
+	struct proposal proposal;
+
+	/* private to op.c */
+	dav_op_done *done;
+	void *owner;
+	dav_step *work;
+	dav_step *next;
+	struct task task;
+	struct timer timer;
+	struct read_index read;
+	struct buf request;
+	uint64_t give_up_ms;
+	unsigned delay_ms;
+	unsigned defaults_tried;
+};
+
+#define DAV_ASK_OF(op, type) container_of((op)->ask, struct dav_ask_##type, ask)
+
+extern const struct dav_op_kind dav_op_home, dav_op_collection, dav_op_quota,
+	dav_op_get, dav_op_list, dav_op_changes, dav_op_free_busy, dav_op_put,
+	dav_op_delete, dav_op_copy, dav_op_create, dav_op_destroy,
+	dav_op_rename, dav_op_set_properties, dav_op_set_acl;
+
+/* ---- op.c ---- */
+
+/* After ERR_MOVED, ERR_INUSE and ERR_STALE the operation starts again. */
+void dav_op_end(struct dav_op *op, enum err err);
+
+/* Sets the refusal and the reason, which may be NULL. Returns `err`. */
+enum err dav_op_refuse(struct dav_op *op, enum err err,
+		       enum dav_refusal refusal, const char *why);
+
+/* Runs `work` on a worker, and then `next` on the loop. */
+void dav_op_on_pool(struct dav_op *op, dav_step *work, dav_step *next);
+
+/* `next` finds the outcome in `op->query`. */
+void dav_op_query(struct dav_op *op, uint32_t group,
+		  const struct store_request *request, dav_step *next);
+
+/* Resets `op->proposal`, and returns its body. */
+struct buf *dav_op_body(struct dav_op *op);
+
+/* `next` finds the outcome in `op->proposal`. */
+void dav_op_propose(struct dav_op *op, uint32_t group, uint16_t kind,
+		    dav_step *next);
+
+/* ---- op_find.c ---- */
+
+struct access dav_op_access(const struct dav_op *op, struct store_txn *txn);
+
+/* Fills in what does not depend on the collection's existence. */
+must_use enum err dav_find_owner(struct dav_op *op, struct store_txn *txn,
+				 const struct dav_place *place,
+				 struct dav_found *found_r);
+
+/* Fills in the rest from the collection's record, but for the quota. */
+void dav_found_take(const struct dav_op *op, struct store_txn *txn,
+		    const struct directory_mailbox *mailbox,
+		    struct dav_found *found);
+
+/* The collection or home set, if the user has one of `rights`. */
+must_use enum err dav_find(struct dav_op *op, struct store_txn *txn,
+			   const struct dav_place *place, uint32_t rights,
+			   struct dav_found *found_r);
+
+/* The same for `ask->place` into `op->found`, but never a home set. */
+must_use enum err dav_op_find(struct dav_op *op, struct store_txn *txn,
+			      uint32_t rights);
+
+/* The internal name of a collection, in the arena. */
+struct slice dav_mailbox_name(struct dav_op *op, struct slice owner,
+			      enum dav_kind kind, struct slice name);
+
+#endif

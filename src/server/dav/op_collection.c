@@ -1,0 +1,330 @@
+/*
+ * CREATE, DESTROY, RENAME, SET_PROPERTIES and SET_ACL. Each is one command of
+ * the directory, which its first step encodes.
+ */
+#include "base/printable.h"
+#include "cluster/directory/acl_lookup.h"
+#include "cluster/directory/annotation/annotation.h"
+#include "server/dav/op.h"
+
+struct change_op {
+	struct dav_op op;
+	uint16_t command;
+	struct slice timezone; /* to validate first */
+	enum err err;
+};
+
+static enum err explain(struct dav_op *op, enum err err, const char *why)
+{
+	return dav_op_refuse(op, err, DAV_REFUSED_NONE, why);
+}
+
+static void change_answered(struct dav_op *op)
+{
+	uint16_t command = ((struct change_op *)op)->command;
+	enum err err = op->proposal.err;
+
+	if (!err && command == DIRECTORY_DELETE)
+		node_run_intents(op->node);
+	if (err == ERR_LIMIT && command != DIRECTORY_RENAME)
+		op->ask->why = arena_printf(
+			op->arena,
+			"The limits are %d collections in a home set, and %d "
+			"properties of each.",
+			COLLECTIONS_MAX, ANNOTATION_SCOPE_COUNT_MAX);
+	if (err == ERR_OVERQUOTA)
+		op->ask->why = "The user's properties and annotations have "
+			       "reached their total limit.";
+	dav_op_end(op, err == ERR_NONEXISTENT_PARENT ? ERR_NOTFOUND : err);
+}
+
+static void validate_timezone(struct dav_op *op)
+{
+	struct change_op *change = (struct change_op *)op;
+	struct vobject_problem problem;
+
+	if (vobject_check_timezone(change->timezone, &problem))
+		change->err = dav_op_refuse(
+			op, ERR_INVALID, DAV_REFUSED_TIMEZONE,
+			arena_printf(op->arena, "%s", problem.text));
+	change->timezone = SLICE_NONE;
+}
+
+static void change_start(struct dav_op *op)
+{
+	struct change_op *change = (struct change_op *)op;
+
+	if (change->timezone.len > 0)
+		dav_op_on_pool(op, validate_timezone, change_start);
+	else if (change->err)
+		dav_op_end(op, change->err);
+	else
+		dav_op_propose(op, 0, change->command, change_answered);
+}
+
+/* Returns the buffer for the command's body. */
+static struct buf *body_of(struct dav_op *op, uint16_t command)
+{
+	((struct change_op *)op)->command = command;
+	return dav_op_body(op);
+}
+
+#define CHANGE_OP(name)                            \
+	const struct dav_op_kind dav_op_##name = { \
+		.size = sizeof(struct change_op),  \
+		.look = name##_look,               \
+		.start = change_start,             \
+	}
+
+/* ---- properties ---- */
+
+static enum err add_changes(struct dav_op *op, struct buf *changes)
+{
+	const struct dav_ask_properties *ask = DAV_ASK_OF(op, properties);
+
+	for (size_t i = 0; i < ask->count; i++) {
+		const struct dav_property *property = &ask->properties[i];
+		struct annotation_change change = {
+			.is_private = ask->personal,
+			.removes = property->remove,
+			.name = property->name,
+			.value = property->value,
+		};
+
+		if (annotation_change_add(&change, changes))
+			return explain(
+				op, ERR_LIMIT,
+				arena_printf(op->arena,
+					     "A property's name may have %d "
+					     "bytes, and its value %d.",
+					     ANNOTATION_NAME_MAX,
+					     ANNOTATION_VALUE_MAX));
+	}
+	((struct change_op *)op)->timezone = ask->timezone;
+	return ERR_NONE;
+}
+
+/* `mailbox` is 0 for a new collection. */
+static enum err check_total(struct dav_op *op, struct store_txn *txn,
+			    uint64_t mailbox, uint64_t user)
+{
+	const struct dav_ask_properties *ask = DAV_ASK_OF(op, properties);
+	struct directory_walk walk;
+	struct annotation entry;
+	size_t added = 0;
+	size_t removed = 0;
+	size_t stored = 0;
+
+	for (size_t i = 0; i < ask->count; i++) {
+		const struct dav_property *property = &ask->properties[i];
+		struct slice old;
+
+		if (!property->remove)
+			added += property->name.len + property->value.len;
+		if (mailbox != 0 &&
+		    annotation_find(txn, mailbox, user, property->name, &old))
+			removed += property->name.len + old.len;
+	}
+	if (mailbox != 0) {
+		annotation_walk(&walk, txn, mailbox, user, SLICE_NONE);
+		while (annotation_next(&walk, &entry))
+			stored += entry.name.len + entry.value.len;
+		directory_walk_end(&walk);
+	}
+	if (added <= removed || stored + added - removed <= DAV_PROPERTIES_MAX)
+		return ERR_NONE;
+	return explain(
+		op, ERR_LIMIT,
+		arena_printf(op->arena,
+			     "The properties of a collection may have %d "
+			     "bytes.",
+			     DAV_PROPERTIES_MAX));
+}
+
+static enum err set_properties_look(struct dav_op *op, struct store_txn *txn)
+{
+	const struct dav_caller *caller = op->caller;
+	bool personal = DAV_ASK_OF(op, properties)->personal;
+	struct directory_annotate command = { 0 };
+	struct buf changes = { 0 };
+	enum err err =
+		dav_find(op, txn, &op->ask->place,
+			 personal ? RIGHT_LOOKUP : RIGHT_WRITE, &op->found);
+
+	command.mailbox = op->found.target.mailbox;
+	command.user = caller->admin ? op->found.owner : caller->user;
+	command.user_id = caller->admin ? op->found.owner_id : caller->user_id;
+	if (!err)
+		err = add_changes(op, &changes);
+	if (!err)
+		err = check_total(op, txn, command.mailbox,
+				  personal ? command.user_id
+					   : ANNOTATION_SHARED);
+	command.changes = buf_slice(&changes);
+	if (!err)
+		err = directory_annotate_encode(
+			&command, body_of(op, DIRECTORY_ANNOTATE));
+	buf_fini(&changes);
+	return err;
+}
+
+CHANGE_OP(set_properties);
+
+/* ---- names ---- */
+
+static enum err check_name(struct dav_op *op, struct slice name,
+			   struct slice internal)
+{
+	if (name.len == 0 || name.len > DAV_COLLECTION_MAX ||
+	    internal.len > NAMES_MAILBOX_MAX)
+		return explain(op, ERR_INVALID,
+			       "The collection's name is empty or too long.");
+	if (slice_find(name, DAV_SHARED_MARK) < name.len ||
+	    printable_span(name) < name.len || names_check(internal))
+		return explain(op, ERR_INVALID,
+			       "A collection's name cannot contain '~', '/' or "
+			       "control characters.");
+	return ERR_NONE;
+}
+
+static enum err create_look(struct dav_op *op, struct store_txn *txn)
+{
+	struct directory_collection_create command = { .name = op->found.name };
+	struct buf changes = { 0 };
+	enum err err = op->found.is_own ? ERR_NONE : ERR_DENIED;
+
+	if (!err)
+		err = check_name(op, op->ask->place.name, command.name);
+	if (!err)
+		err = add_changes(op, &changes);
+	if (!err)
+		err = check_total(op, txn, 0, ANNOTATION_SHARED);
+	command.properties = buf_slice(&changes);
+	if (!err)
+		err = directory_collection_create_encode(
+			&command, body_of(op, DIRECTORY_COLLECTION_CREATE));
+	buf_fini(&changes);
+	return err;
+}
+
+CHANGE_OP(create);
+
+static enum err destroy_look(struct dav_op *op, struct store_txn *txn)
+{
+	enum err err = dav_op_find(op, txn, RIGHT_DELETE_MAILBOX);
+	struct directory_delete command = {
+		.name = op->found.name,
+		.id = op->found.target.mailbox,
+		.keep_ms = op->node->settings->keep_deleted_ms,
+	};
+
+	return err ? err
+		   : directory_delete_encode(&command,
+					     body_of(op, DIRECTORY_DELETE));
+}
+
+CHANGE_OP(destroy);
+
+static enum err rename_look(struct dav_op *op, struct store_txn *txn)
+{
+	struct slice name = DAV_ASK_OF(op, rename)->name;
+	enum err err = dav_op_find(op, txn, RIGHT_DELETE_MAILBOX);
+	struct directory_rename command = {
+		.from = op->found.name,
+		.to = dav_mailbox_name(op, op->found.owner, op->ask->place.kind,
+				       name),
+		.id = op->found.target.mailbox,
+	};
+
+	if (!err)
+		err = check_name(op, name, command.to);
+	return err ? err
+		   : directory_rename_encode(&command,
+					     body_of(op, DIRECTORY_RENAME));
+}
+
+CHANGE_OP(rename);
+
+/* ---- SET_ACL ---- */
+
+static bool is_listed(struct slice acl, struct slice identifier)
+{
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry))
+		if (slice_eq(entry.identifier, identifier))
+			return true;
+	return false;
+}
+
+/* The stored spelling. An entry that is in the ACL already may stay. */
+static enum err resolve(struct dav_op *op, struct store_txn *txn,
+			struct slice acl, struct slice *identifier)
+{
+	struct slice domain = dav_op_access(op, txn).default_domain;
+	struct slice name = acl_identifier_resolve(txn, *identifier, domain);
+	struct directory_user user;
+
+	*identifier = name;
+	if (!acl_check_identifier(name) &&
+	    (slice_eq(name, SLICE_LIT("anyone")) || is_listed(acl, name) ||
+	     access_is_group(txn, name) ||
+	     directory_user_find(txn, name, &user)))
+		return ERR_NONE;
+	return dav_op_refuse(op, ERR_INVALID, DAV_REFUSED_PRINCIPAL,
+			     "There is no such user or group.");
+}
+
+static enum err acl_add(struct dav_op *op, const struct acl_entry *entry,
+			struct buf *acl)
+{
+	struct buf longer = { 0 };
+	enum err err = acl_set(buf_slice(acl), entry, ACL_ADD, &longer);
+
+	buf_fini(acl);
+	*acl = longer;
+	return err ? explain(op, err, "The ACL has too many entries.") : err;
+}
+
+static enum err build_acl(struct dav_op *op, struct store_txn *txn,
+			  struct slice old, struct buf *acl)
+{
+	const struct dav_ask_set_acl *ask = DAV_ASK_OF(op, set_acl);
+	struct acl_entry entry;
+	enum err err = ERR_NONE;
+
+	for (struct slice rest = old; acl_next(&rest, &entry);)
+		if (slice_eq(entry.identifier, op->found.owner))
+			acl_add_entry(&entry, acl);
+	for (size_t i = 0; !err && i < ask->count; i++) {
+		entry = (struct acl_entry){ ask->acl[i].identifier,
+					    ask->acl[i].negative,
+					    ask->acl[i].rights & RIGHTS_ALL };
+		err = resolve(op, txn, old, &entry.identifier);
+		if (!err && !slice_eq(entry.identifier, op->found.owner))
+			err = acl_add(op, &entry, acl);
+	}
+	return err;
+}
+
+static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
+{
+	struct directory_mailbox mailbox;
+	struct buf acl = { 0 };
+	enum err err = dav_op_find(op, txn, RIGHT_ADMIN);
+
+	if (err)
+		return err;
+	if (!directory_mailbox_find(txn, op->found.name, &mailbox))
+		return ERR_NOTFOUND;
+	err = build_acl(op, txn, mailbox.acl, &acl);
+	if (!err)
+		err = directory_acl_put_encode(
+			&(struct directory_acl_put){ mailbox.id,
+						     buf_slice(&acl) },
+			body_of(op, DIRECTORY_ACL_PUT));
+	buf_fini(&acl);
+	return err;
+}
+
+CHANGE_OP(set_acl);

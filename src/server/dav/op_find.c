@@ -1,0 +1,133 @@
+/*
+ * From the place of a request to a mailbox, its group and the user's rights.
+ */
+#include "cluster/directory/backends.h"
+#include "cluster/directory/quota.h"
+#include "node/core/user_names.h"
+#include "server/dav/op.h"
+
+#define SAME_RIGHT(dav, mail) ((unsigned)DAV_RIGHT_##dav == RIGHT_##mail)
+
+_Static_assert(SAME_RIGHT(LOOKUP, LOOKUP) && SAME_RIGHT(READ, READ) &&
+		       SAME_RIGHT(WRITE, WRITE) && SAME_RIGHT(INSERT, INSERT) &&
+		       SAME_RIGHT(DESTROY, DELETE_MAILBOX) &&
+		       SAME_RIGHT(DELETE, DELETE_MESSAGE) &&
+		       SAME_RIGHT(ADMIN, ADMIN),
+	       "the core's rights are the directory's");
+_Static_assert(DAV_NAME_MAX == RESOURCE_NAME_MAX &&
+		       VOBJECT_UID_MAX == RESOURCE_UID_MAX,
+	       "a record takes every name and UID");
+
+struct access dav_op_access(const struct dav_op *op, struct store_txn *txn)
+{
+	return (struct access){ txn,
+				op->caller->admin ? op->found.owner
+						  : op->caller->user,
+				user_names_default_domain(op->node->settings) };
+}
+
+struct slice dav_mailbox_name(struct dav_op *op, struct slice owner,
+			      enum dav_kind kind, struct slice name)
+{
+	struct buf internal = { 0 };
+
+	collection_add_mailbox(owner,
+			       kind == DAV_CALENDAR ? NAMES_CALENDAR
+						    : NAMES_ADDRESSBOOK,
+			       name, &internal);
+	name = arena_slice(op->arena, buf_slice(&internal));
+	buf_fini(&internal);
+	return name;
+}
+
+enum err dav_find_owner(struct dav_op *op, struct store_txn *txn,
+			const struct dav_place *place,
+			struct dav_found *found_r)
+{
+	const struct dav_caller *caller = op->caller;
+	struct directory_backend backend;
+	struct directory_user owner;
+	bool known = user_names_resolve(op->node->settings, txn, place->owner,
+					&owner);
+	bool is_own =
+		known ? caller->admin || owner.id == caller->user_id
+		      : !caller->admin && slice_eq(place->owner, caller->user);
+
+	if (!known || directory_user_home(txn, owner.name, &backend) !=
+			      DIRECTORY_HOME_LOCAL)
+		return is_own ? dav_op_refuse(op, ERR_CANNOT, DAV_REFUSED_NONE,
+					      "This user's data is on another "
+					      "server, not in this cluster.")
+			      : ERR_NOTFOUND;
+	*found_r = (struct dav_found){
+		.owner = arena_slice(op->arena, owner.name),
+		.owner_id = owner.id,
+		.is_own = is_own,
+		.name = dav_mailbox_name(op, owner.name, place->kind,
+					 place->name),
+		.group = owner.group,
+	};
+	quota_for_command(quota_of_user(txn, &owner),
+			  &found_r->target.quota_octets,
+			  &found_r->target.quota_messages);
+	return ERR_NONE;
+}
+
+/* A cluster that is restored from a backup gives out the same ids again. */
+static uint64_t incarnation_of(const struct node *node,
+			       const struct directory_mailbox *mailbox)
+{
+	struct buf all = { 0 };
+	uint64_t incarnation;
+
+	buf_add_str(&all, node->identity.cluster);
+	pack_u64(&all, mailbox->id);
+	pack_u32(&all, mailbox->uidvalidity);
+	incarnation = xxh3(buf_slice(&all));
+	buf_fini(&all);
+	return incarnation;
+}
+
+void dav_found_take(const struct dav_op *op, struct store_txn *txn,
+		    const struct directory_mailbox *mailbox,
+		    struct dav_found *found)
+{
+	struct access access = dav_op_access(op, txn);
+
+	found->group = mailbox->group;
+	found->target.mailbox = mailbox->id;
+	found->target.root = mailbox->root;
+	found->incarnation = incarnation_of(op->node, mailbox);
+	found->rights = op->caller->admin ? RIGHTS_ALL
+					  : access_rights(&access, mailbox);
+}
+
+static enum err find_mailbox(struct dav_op *op, struct store_txn *txn,
+			     uint32_t rights, struct dav_found *found)
+{
+	struct directory_mailbox mailbox;
+
+	if (!directory_mailbox_find(txn, found->name, &mailbox) ||
+	    !directory_is_live(&mailbox))
+		return ERR_NOTFOUND;
+	dav_found_take(op, txn, &mailbox, found);
+	if (found->rights & rights)
+		return ERR_NONE;
+	return found->rights & RIGHT_LOOKUP ? ERR_DENIED : ERR_NOTFOUND;
+}
+
+enum err dav_find(struct dav_op *op, struct store_txn *txn,
+		  const struct dav_place *place, uint32_t rights,
+		  struct dav_found *found_r)
+{
+	enum err err = dav_find_owner(op, txn, place, found_r);
+
+	return err ? err : find_mailbox(op, txn, rights, found_r);
+}
+
+enum err dav_op_find(struct dav_op *op, struct store_txn *txn, uint32_t rights)
+{
+	if (op->ask->place.name.len == 0)
+		return op->found.is_own ? ERR_DENIED : ERR_NOTFOUND;
+	return find_mailbox(op, txn, rights, &op->found);
+}

@@ -1,0 +1,379 @@
+/*
+ * GET, LIST, CHANGES and FREE_BUSY.
+ *
+ *   query a page -> take its items -> the request's own end
+ *
+ * Items are taken on a worker, a few milliseconds at a time, if their bodies
+ * must be parsed.
+ */
+#include "io/clock.h"
+#include "server/dav/op.h"
+
+#define SLICE_MS 5 /* of a worker */
+
+/* Bytes of events that one free-busy report may parse. */
+#define FREE_BUSY_BYTES_MAX ((uint64_t)256 << 20)
+
+struct read_op {
+	struct dav_op op;
+	struct dav_page *page; /* NULL: FREE_BUSY */
+	const struct vobject_filter *filter;
+	struct vobject_query *parser;
+	dav_step *taken; /* runs when the page is */
+
+	struct store_request request;
+	struct store_page stored; /* its items are those still to take */
+	struct store_item last;   /* that was taken */
+	uint64_t bytes;           /* of data in the answer */
+	struct buf scratch;
+	enum err err;
+};
+
+static void read_fini(struct dav_op *op)
+{
+	struct read_op *read = (struct read_op *)op;
+
+	if (read->parser)
+		vobject_query_free(&read->parser);
+	buf_fini(&read->scratch);
+}
+
+/* ---- taking items ---- */
+
+static struct vobject_query *parser_of(struct read_op *read)
+{
+	if (!read->parser)
+		read->parser = vobject_query_new(
+			read->page
+				? read->page->timezone
+				: DAV_ASK_OF(&read->op, free_busy)->timezone);
+	return read->parser;
+}
+
+/* A resource whose body is lost counts as a match, and so is reported. */
+static void apply_filter(struct read_op *read, struct store_item *item)
+{
+	bool matches = true;
+
+	if (!item->missing && item->undecided && !item->data_err)
+		item->data_err = vobject_match(parser_of(read), read->filter,
+					       item->data, &matches);
+	if (!matches && !item->data_err)
+		item->missing = true;
+}
+
+static void take_data(struct read_op *read, const struct store_item *item,
+		      struct dav_resource *to)
+{
+	struct slice data = item->data;
+
+	if (read->page->select) {
+		buf_clear(&read->scratch);
+		to->data_err =
+			vobject_render(parser_of(read), read->page->select,
+				       data, &read->scratch);
+		data = buf_slice(&read->scratch);
+	}
+	to->data = arena_slice(read->op.arena, data);
+	read->bytes += data.len;
+}
+
+static void take_resource(struct read_op *read, struct store_item *item)
+{
+	const struct resource *from = &item->resource;
+	struct arena *arena = read->op.arena;
+	struct dav_page *page = read->page;
+	struct dav_resource *to;
+
+	apply_filter(read, item);
+	if (item->missing && read->request.what == STORE_LIST)
+		return;
+	to = &page->resources[page->count++];
+	to->name = arena_slice(arena, from->record.name);
+	to->missing = item->missing;
+	if (item->missing)
+		return;
+	to->uid = arena_slice(arena, from->record.uid);
+	to->etag = dav_etag_of(arena, &from->hash);
+	to->size = from->size;
+	to->modified_s = from->modified_s;
+	to->data_err = item->data_err;
+	if (page->with_data && !item->data_err)
+		take_data(read, item, to);
+}
+
+static enum err take_busy_time(struct read_op *read,
+			       const struct store_item *item)
+{
+	read->bytes += item->data.len;
+	if (read->bytes > FREE_BUSY_BYTES_MAX)
+		return ERR_LIMIT;
+	if (item->data_err)
+		return item->data_err;
+	return vobject_freebusy_add(parser_of(read), read->request.scope.range,
+				    item->data);
+}
+
+/* An expansion can fill the page before its items are used up. */
+static bool has_items(const struct read_op *read)
+{
+	return !read->err && read->stored.items.len > 0 &&
+	       (!read->page || (read->bytes <= DAV_PAGE_BYTES &&
+				read->page->count < read->request.max));
+}
+
+static void take_items(struct dav_op *op)
+{
+	struct read_op *read = (struct read_op *)op;
+	uint64_t end_ms = clock_mono_ms(io_clock()) + SLICE_MS;
+
+	while (has_items(read)) {
+		read->err = store_item_next(&read->stored.items, &read->last);
+		if (read->err)
+			return;
+		if (read->page)
+			take_resource(read, &read->last);
+		else
+			read->err = take_busy_time(read, &read->last);
+		if (read->parser && clock_mono_ms(io_clock()) >= end_ms)
+			return;
+	}
+}
+
+static void items_taken(struct dav_op *op)
+{
+	struct read_op *read = (struct read_op *)op;
+
+	if (has_items(read)) {
+		dav_op_on_pool(op, take_items, items_taken);
+		return;
+	}
+	if (read->stored.items.len > 0) {
+		read->stored.more = true;
+		read->stored.after = read->last.resource.record.name;
+	}
+	if (read->err)
+		dav_op_end(op, read->err);
+	else
+		read->taken(op);
+}
+
+static void page_read(struct dav_op *op)
+{
+	struct read_op *read = (struct read_op *)op;
+	struct dav_page *page = read->page;
+	enum err err = op->query.err;
+
+	if (!err)
+		err = store_page_decode(buf_slice(&op->query.answer),
+					&read->stored);
+	if (err == ERR_EXPIRED)
+		op->ask->refusal = DAV_REFUSED_TOKEN;
+	if (err) {
+		dav_op_end(op, err);
+		return;
+	}
+	if (page) {
+		page->count = 0;
+		if (read->stored.items.len > 0)
+			page->resources =
+				arena_zalloc(op->arena, read->request.max,
+					     sizeof(*page->resources));
+	}
+	if (page && !page->select && !read->filter)
+		take_items(op);
+	items_taken(op);
+}
+
+static void read_start(struct dav_op *op)
+{
+	struct read_op *read = (struct read_op *)op;
+
+	read->request.changes.mailbox = op->found.target.mailbox;
+	dav_op_query(op, op->found.group, &read->request, page_read);
+}
+
+static struct store_request *prepare(struct dav_op *op, enum store_what what,
+				     struct dav_page *page,
+				     const struct vobject_filter *filter)
+{
+	struct read_op *read = (struct read_op *)op;
+
+	read->page = page;
+	read->filter = filter;
+	read->request = (struct store_request){
+		.what = what,
+		.scope = { .range = VOBJECT_ALWAYS, .complete = !filter },
+		.with_data = !page || page->with_data,
+		.max = DAV_PAGE_COUNT,
+	};
+	if (filter && op->ask->place.kind == DAV_CALENDAR)
+		read->request.scope = vobject_filter_scope(filter);
+	return &read->request;
+}
+
+/* ---- GET ---- */
+
+static void get_taken(struct dav_op *op)
+{
+	dav_op_end(op, ERR_NONE);
+}
+
+static enum err get_look(struct dav_op *op, struct store_txn *txn)
+{
+	struct read_op *read = (struct read_op *)op;
+	struct dav_ask_get *ask = DAV_ASK_OF(op, get);
+	struct store_request *request =
+		prepare(op, STORE_GET, &ask->page, ask->filter);
+
+	if (ask->count < request->max)
+		request->max = (uint32_t)ask->count;
+	buf_clear(&read->scratch);
+	for (size_t i = 0; i < request->max; i++)
+		pack_bytes(&read->scratch, ask->names[i].len <= DAV_NAME_MAX
+						   ? ask->names[i]
+						   : SLICE_NONE);
+	request->list = buf_slice(&read->scratch);
+	read->taken = get_taken;
+	return dav_op_find(op, txn, RIGHT_READ);
+}
+
+const struct dav_op_kind dav_op_get = {
+	.size = sizeof(struct read_op),
+	.look = get_look,
+	.start = read_start,
+	.fini = read_fini,
+};
+
+/* ---- LIST ---- */
+
+static void list_taken(struct dav_op *op)
+{
+	struct read_op *read = (struct read_op *)op;
+
+	read->page->more = read->stored.more;
+	DAV_ASK_OF(op, list)->cursor =
+		arena_slice(op->arena, read->stored.after);
+	dav_op_end(op, ERR_NONE);
+}
+
+static enum err list_look(struct dav_op *op, struct store_txn *txn)
+{
+	struct dav_ask_list *ask = DAV_ASK_OF(op, list);
+
+	prepare(op, STORE_LIST, &ask->page, ask->filter)->after = ask->cursor;
+	((struct read_op *)op)->taken = list_taken;
+	return dav_op_find(op, txn, RIGHT_READ);
+}
+
+const struct dav_op_kind dav_op_list = {
+	.size = sizeof(struct read_op),
+	.look = list_look,
+	.start = read_start,
+	.fini = read_fini,
+};
+
+/* ---- CHANGES: the cursor is the report's last MODSEQ (u64) and a token ----
+ */
+
+static void changes_taken(struct dav_op *op)
+{
+	struct read_op *read = (struct read_op *)op;
+	struct dav_ask_changes *ask = DAV_ASK_OF(op, changes);
+	struct sync_token token = { op->found.incarnation,
+				    { read->stored.until, RESOURCE_ALL },
+				    read->stored.deleted_after };
+
+	ask->page.more = read->stored.more;
+	if (ask->page.more)
+		token.at = read->last.at;
+	ask->token = sync_token_write(op->arena, token);
+	buf_clear(&read->scratch);
+	pack_u64(&read->scratch, read->stored.until);
+	buf_add_slice(&read->scratch, ask->token);
+	ask->cursor = arena_slice(op->arena, buf_slice(&read->scratch));
+	dav_op_end(op, ERR_NONE);
+}
+
+static enum err changes_look(struct dav_op *op, struct store_txn *txn)
+{
+	struct dav_ask_changes *ask = DAV_ASK_OF(op, changes);
+	struct store_request *request =
+		prepare(op, STORE_CHANGES, &ask->page, NULL);
+	struct unpack cursor = unpack_of(ask->cursor);
+	struct slice since = ask->since;
+	struct sync_token token;
+	enum err err = dav_op_find(op, txn, RIGHT_READ);
+
+	((struct read_op *)op)->taken = changes_taken;
+	if (ask->max > 0 && ask->max < request->max)
+		request->max = (uint32_t)ask->max;
+	if (ask->cursor.len > 0) {
+		request->changes.until = unpack_u64(&cursor);
+		since = cursor.rest;
+	}
+	request->initial = since.len == 0;
+	if (err || request->initial)
+		return err;
+	if (!sync_token_read(since, &token) ||
+	    token.incarnation != op->found.incarnation)
+		return dav_op_refuse(op, ERR_EXPIRED, DAV_REFUSED_TOKEN, NULL);
+	request->changes.after = token.at;
+	request->changes.deleted_after = token.deleted_after;
+	return ERR_NONE;
+}
+
+const struct dav_op_kind dav_op_changes = {
+	.size = sizeof(struct read_op),
+	.look = changes_look,
+	.start = read_start,
+	.fini = read_fini,
+};
+
+/* ---- FREE_BUSY ---- */
+
+static void write_busy_time(struct dav_op *op)
+{
+	struct read_op *read = (struct read_op *)op;
+
+	buf_clear(&read->scratch);
+	vobject_freebusy_write(parser_of(read), read->request.scope.range,
+			       (int64_t)(clock_wall_ms(io_clock()) / 1000),
+			       &read->scratch);
+	DAV_ASK_OF(op, free_busy)->data =
+		arena_slice(op->arena, buf_slice(&read->scratch));
+}
+
+static void free_busy_taken(struct dav_op *op)
+{
+	struct read_op *read = (struct read_op *)op;
+
+	read->request.after = read->stored.after;
+	if (read->stored.more)
+		read_start(op);
+	else
+		dav_op_on_pool(op, write_busy_time, get_taken);
+}
+
+static enum err free_busy_look(struct dav_op *op, struct store_txn *txn)
+{
+	const struct dav_ask_free_busy *ask = DAV_ASK_OF(op, free_busy);
+	struct store_request *request = prepare(op, STORE_LIST, NULL, NULL);
+	struct read_op *read = (struct read_op *)op;
+
+	request->scope.has_range = true;
+	request->scope.range =
+		(struct vobject_range){ ask->start_s, ask->end_s };
+	if (read->parser)
+		vobject_query_free(&read->parser);
+	read->bytes = 0;
+	read->taken = free_busy_taken;
+	return dav_op_find(op, txn, RIGHT_LOOKUP | RIGHT_READ);
+}
+
+const struct dav_op_kind dav_op_free_busy = {
+	.size = sizeof(struct read_op),
+	.look = free_busy_look,
+	.start = read_start,
+	.fini = read_fini,
+};
