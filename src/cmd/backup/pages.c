@@ -3,6 +3,7 @@
  */
 #include "cmd/backup/pages.h"
 
+#include "base/base64.h"
 #include "base/mem.h"
 
 #define ROW_FIELDS 5
@@ -102,16 +103,57 @@ static bool row_decode(const json_t *fields, uint32_t after, struct row *row_r)
 	       field_to_hash(json_array_get(fields, 1), &row_r->hash);
 }
 
+static bool bytes_decode(const json_t *hex, struct arena *arena,
+			 struct slice *bytes_r)
+{
+	struct buf bytes = { 0 };
+	bool good = json_is_string(hex) &&
+		    !hex_decode(slice_str(json_string_value(hex)), &bytes) &&
+		    bytes.len > 0;
+
+	*bytes_r = arena_slice(arena, buf_slice(&bytes));
+	buf_fini(&bytes);
+	return good;
+}
+
+static bool resource_decode(const json_t *fields, struct rows *rows, size_t i)
+{
+	return json_array_size(fields) < ROW_FIELDS + 2 ||
+	       (bytes_decode(json_array_get(fields, ROW_FIELDS), &rows->arena,
+			     &rows->at[i].name) &&
+		bytes_decode(json_array_get(fields, ROW_FIELDS + 1),
+			     &rows->arena, &rows->at[i].record));
+}
+
+void rows_fini(struct rows *rows)
+{
+	rows->count = 0;
+	arena_fini(&rows->arena);
+}
+
+json_t *row_bytes_encode(struct slice bytes)
+{
+	struct buf hex = { 0 };
+	json_t *string;
+
+	hex_encode(bytes, &hex);
+	string = json_string(buf_cstr(&hex));
+	buf_fini(&hex);
+	return string;
+}
+
 bool rows_decode(struct rows *rows, const json_t *document)
 {
 	size_t count = json_array_size(document);
 
-	rows->count = 0;
+	rows_fini(rows);
 	if (!json_is_array(document) || count > BACKUP_ROWS_MAX)
 		return false;
 	for (size_t i = 0; i < count; i++)
 		if (!row_decode(json_array_get(document, i),
-				i > 0 ? rows->at[i - 1].uid : 0, &rows->at[i]))
+				i > 0 ? rows->at[i - 1].uid : 0,
+				&rows->at[i]) ||
+		    !resource_decode(json_array_get(document, i), rows, i))
 			return false;
 	rows->count = count;
 	return true;
@@ -123,13 +165,18 @@ json_t *rows_encode(const struct rows *rows)
 
 	for (size_t i = 0; i < rows->count; i++) {
 		const struct row *row = &rows->at[i];
+		json_t *fields = json_pack(
+			"[I, o, I, I, i]", (json_int_t)row->uid,
+			field_of_hash(&row->hash), (json_int_t)row->size,
+			(json_int_t)row->date_s, (int)row->zone_min);
 
-		json_array_append_new(
-			document,
-			json_pack("[I, o, I, I, i]", (json_int_t)row->uid,
-				  field_of_hash(&row->hash),
-				  (json_int_t)row->size,
-				  (json_int_t)row->date_s, (int)row->zone_min));
+		if (row->record.len > 0) {
+			json_array_append_new(fields,
+					      row_bytes_encode(row->name));
+			json_array_append_new(fields,
+					      row_bytes_encode(row->record));
+		}
+		json_array_append_new(document, fields);
 	}
 	return document;
 }

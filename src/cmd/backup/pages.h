@@ -37,16 +37,24 @@ struct row {
 	struct sha256 hash;
 	uint64_t size;
 	int64_t date_s;
+	/* Of an event or a contact, in `struct rows`; empty for mail. */
+	struct slice name;
+	struct slice record;
 };
 
-/* By rising UID. */
+/* By rising UID. Zeroed: there is no row. */
 struct rows {
 	size_t count;
 	struct row at[BACKUP_ROWS_MAX];
+	struct arena arena; /* the names and records of resources */
 };
 
 /* False: malformed; there is no row then. */
 must_use bool rows_decode(struct rows *rows, const json_t *document);
 json_t *rows_encode(const struct rows *rows);
+void rows_fini(struct rows *rows);
+
+/* A name or a record, in hexadecimal. */
+json_t *row_bytes_encode(struct slice bytes);
 
 #endif

@@ -291,6 +291,7 @@ static enum err why_missing(struct body_reader *reader, const struct row *row,
 			     (struct uid_range){ row->uid, row->uid }, rows);
 
 	*how_r = rows->count > 0 ? BODY_LOST : BODY_EXPUNGED;
+	rows_fini(rows);
 	mem_free(rows);
 	return err;
 }

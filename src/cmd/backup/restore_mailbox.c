@@ -62,6 +62,16 @@ static int by_hash(const void *a, const void *b)
 	return memcmp(a, b, PRESENT_BYTES);
 }
 
+/* A resource is known by its name, so that one that was edited stays so. */
+static struct sha256 identity_of(const struct row *row)
+{
+	struct sha256 hash = row->hash;
+
+	if (row->name.len > 0)
+		sha256(row->name, &hash);
+	return hash;
+}
+
 static enum err list_present(struct job *job, struct buf *all)
 {
 	struct uid_range range = { 1, job->uidnext - 1 };
@@ -71,14 +81,15 @@ static enum err list_present(struct job *job, struct buf *all)
 	do {
 		err = request_rows(job->restore->ctl, job->id, range, rows);
 		for (size_t i = 0; i < rows->count; i++) {
+			struct sha256 hash = identity_of(&rows->at[i]);
 			struct present one = { 0 };
 
-			memcpy(one.hash, rows->at[i].hash.octets,
-			       PRESENT_BYTES);
+			memcpy(one.hash, hash.octets, PRESENT_BYTES);
 			buf_add(all, &one, sizeof(one));
 			range.first = rows->at[i].uid + 1;
 		}
 	} while (rows->count == BACKUP_ROWS_MAX);
+	rows_fini(rows);
 	mem_free(rows);
 	return err;
 }
@@ -86,20 +97,21 @@ static enum err list_present(struct job *job, struct buf *all)
 /* Each message in the mailbox stands for one equal message of the snapshot. */
 static bool match(struct present *all, size_t count, const struct row *row)
 {
+	struct sha256 hash = identity_of(row);
 	size_t low = 0;
 	size_t high = count;
 
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 
-		if (by_hash(&all[middle], row->hash.octets) < 0)
+		if (by_hash(&all[middle], hash.octets) < 0)
 			low = middle + 1;
 		else
 			high = middle;
 	}
 	if (low == count || low + all[low].matched >= count ||
-	    by_hash(&all[low + all[low].matched], row->hash.octets) != 0 ||
-	    by_hash(&all[low], row->hash.octets) != 0)
+	    by_hash(&all[low + all[low].matched], hash.octets) != 0 ||
+	    by_hash(&all[low], hash.octets) != 0)
 		return false;
 	all[low].matched++;
 	return true;
@@ -210,15 +222,19 @@ static bool send_message(struct job *job, const struct page *page,
 	uint32_t uid =
 		job->merges ? job->uidnext + (uint32_t)job->sent : row->uid;
 	struct blob blob;
+	json_t *line;
 
 	if (!check_body(blobs, row, &blob))
 		return true;
-	send_line(job, json_pack("{s:I, s:I, s:I, s:i, s:o}", "uid",
-				 (json_int_t)uid, "size", (json_int_t)row->size,
-				 "date", (json_int_t)row->date_s, "zone",
-				 (int)row->zone_min, "flags",
-				 page_flags(page, row->uid,
-					    field_number(job->tree, "id"))));
+	line = json_pack(
+		"{s:I, s:I, s:I, s:i, s:o}", "uid", (json_int_t)uid, "size",
+		(json_int_t)row->size, "date", (json_int_t)row->date_s, "zone",
+		(int)row->zone_min, "flags",
+		page_flags(page, row->uid, field_number(job->tree, "id")));
+	if (row->record.len > 0)
+		json_object_set_new(line, "resource",
+				    row_bytes_encode(row->record));
+	send_line(job, line);
 	if (!blob_read(blobs, &blob, send_bytes, job))
 		return tell("%s can no longer be read",
 			    buf_cstr(&blob.pack->path));

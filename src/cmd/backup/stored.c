@@ -17,6 +17,7 @@ struct stored *stored_begin(struct blobs *blobs, const json_t *mail)
 void stored_end(struct stored **storedp)
 {
 	page_fini(&(*storedp)->page);
+	rows_fini(&(*storedp)->rows);
 	mem_free(*storedp);
 	*storedp = NULL;
 }

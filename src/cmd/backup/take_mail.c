@@ -247,6 +247,7 @@ static struct job *job_new(struct taker *taker, const json_t *record,
 static void job_free(struct job *job)
 {
 	uidset_fini(&job->uids);
+	rows_fini(&job->rows);
 	mem_free(job);
 }
 

@@ -13,6 +13,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/mailgroup/resource/resource.h"
 #include "node/bodies/offer.h"
 #include "node/bodies/upload.h"
 #include "node/core/node.h"
@@ -47,7 +48,7 @@ struct batch {
 	struct entry entries[ADOPT_BATCH_MESSAGES];
 	size_t count; /* of ended messages */
 	uint64_t octets;
-	size_t keyword_octets;
+	size_t keyword_octets; /* with the records of resources */
 };
 
 struct adopt_writer {
@@ -184,7 +185,9 @@ static struct mailgroup_adopted adopted_at(const struct batch *batch, size_t n)
 			     .zone_min = message->zone_min,
 			     .flags = message->flags,
 			     .keywords = message->keywords,
-			     .structure = body.structure },
+			     .structure = message->resource.len > 0
+						  ? message->resource
+						  : body.structure },
 	};
 }
 
@@ -192,7 +195,10 @@ static struct mailgroup_adopted adopted_at(const struct batch *batch, size_t n)
 static bool drop_largest_structure(struct mailgroup_adopted *all, size_t count)
 {
 	struct slice *largest = &all[0].message.structure;
+	struct resource_record record;
 
+	if (resource_record_decode(*largest, &record))
+		return false;
 	for (size_t i = 1; i < count; i++)
 		if (all[i].message.structure.len > largest->len)
 			largest = &all[i].message.structure;
@@ -400,6 +406,8 @@ void adopt_writer_end(struct adopt_writer *writer,
 	entry = &batch->entries[batch->count++];
 	*entry = (struct entry){ writer->current, *message };
 	entry->message.keywords.names = names;
+	entry->message.resource = arena_slice(&batch->arena, message->resource);
+	batch->keyword_octets += message->resource.len;
 	writer->current = NULL;
 	upload_finish(entry->upload);
 	if (batch->count == ADOPT_BATCH_MESSAGES ||

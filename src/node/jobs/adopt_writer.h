@@ -34,6 +34,7 @@ struct adopt_message {
 	int16_t zone_min;
 	uint8_t flags;                          /* enum mailgroup_flag */
 	struct mailgroup_keyword_list keywords; /* copied */
+	struct slice resource; /* its record (resource.h), copied; or empty */
 };
 
 struct adopt_progress {

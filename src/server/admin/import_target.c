@@ -245,6 +245,8 @@ static void find(struct admin_call *call)
 	store_end(&txn);
 	if (err)
 		refuse_name(call, err, buf_slice(&target->name), &why);
+	else if (found && names_is_collection(buf_slice(&target->name)))
+		fail(call, ERR_CANNOT, "it is a calendar or an address book");
 	else if (found && !directory_is_served(&target->mailbox))
 		fail(call, ERR_CANNOT,
 		     target->mailbox.group == 0 ? "it is on a foreign server"

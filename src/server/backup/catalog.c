@@ -23,6 +23,7 @@ struct catalog {
 	size_t count; /* of records, in all */
 	json_t *next; /* the arguments of the next request; NULL: none */
 	struct buf answer;
+	bool mail_only; /* for an export */
 	enum err err;
 };
 
@@ -43,7 +44,8 @@ static void add_mailbox(struct catalog *catalog,
 	struct buf folder = { 0 };
 	json_t *record;
 
-	if (mailbox->group == 0)
+	if (mailbox->group == 0 ||
+	    (catalog->mail_only && names_is_collection(mailbox->name)))
 		return;
 	record = record_of_mailbox(mailbox, mailboxes);
 	catalog->count +=
@@ -98,6 +100,8 @@ static void add_user(struct catalog *catalog, const struct directory_user *user,
 	field_set_text(tree, "user", user->name);
 	field_set_number(tree, "id", user->id);
 	records_of_user(catalog->txn, user, records);
+	record_of_collections(user->name, json_object_get(tree, "mailboxes"),
+			      records);
 	catalog->count += json_array_size(records);
 	json_object_set_new(tree, "records", records);
 }
@@ -173,6 +177,7 @@ static enum err read_one_user(struct catalog *catalog, struct slice typed)
 	if (!user_names_resolve(catalog->settings, catalog->txn, typed, &user))
 		return ERR_NOTFOUND;
 	namespace_init(&view, user.name);
+	catalog->mail_only = true;
 	add_user(catalog, &user, &view);
 	return ERR_NONE;
 }

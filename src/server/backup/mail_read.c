@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/resource/resource.h"
 #include "server/backup/fields.h"
 
 static uint32_t uid_field(const json_t *request, const char *key)
@@ -168,6 +169,20 @@ static void read_state(struct store_txn *txn, const json_t *request,
 
 /* ---- rows ---- */
 
+/* An event or a contact has its name and its record; mail has neither. */
+static void add_resource(struct slice structure, struct buf *out)
+{
+	struct resource_record record;
+
+	if (!resource_record_decode(structure, &record))
+		return;
+	buf_add_str(out, ",\"");
+	hex_encode(record.name, out);
+	buf_add_str(out, "\",\"");
+	hex_encode(structure, out);
+	buf_add_octet(out, '"');
+}
+
 static void read_rows(struct store_txn *txn, const json_t *request,
 		      const struct mailgroup_status *status, struct buf *out)
 {
@@ -189,8 +204,10 @@ static void read_rows(struct store_txn *txn, const json_t *request,
 	     n < BACKUP_ROWS_MAX && mailgroup_walk_next(&walk, &row); n++) {
 		buf_printf(out, "%s[%" PRIu32 ",\"", n ? "," : "", row.uid);
 		hex_encode(sha256_slice(&row.hash), out);
-		buf_printf(out, "\",%" PRIu64 ",%" PRId64 ",%d]", row.size,
+		buf_printf(out, "\",%" PRIu64 ",%" PRId64 ",%d", row.size,
 			   row.date_s, row.zone_min);
+		add_resource(row.structure, out);
+		buf_add_octet(out, ']');
 	}
 	mailgroup_walk_end(&walk);
 	buf_add_octet(out, ']');

@@ -140,6 +140,7 @@ static const struct {
 	{ "script", record_plan_script },
 	{ "uidls", record_plan_uidls },
 	{ "mailbox", record_plan_mailbox },
+	{ "collections", record_plan_collections },
 	{ "quarantine", record_plan_quarantine },
 	{ "foreign", record_plan_foreign },
 	{ "annotation", record_plan_annotation },

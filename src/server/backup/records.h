@@ -109,7 +109,15 @@ record_plan record_plan_annotation;
 json_t *record_of_mailbox(const struct directory_mailbox *mailbox,
 			  json_t *records);
 
+/*
+ * Notes that there are calendars or address books among a user's `mailboxes`,
+ * so that a release that does not know them refuses the snapshot.
+ */
+void record_of_collections(struct slice user, const json_t *mailboxes,
+			   json_t *records);
+
 record_plan record_plan_mailbox;
+record_plan record_plan_collections;
 record_plan record_plan_quarantine;
 record_plan record_plan_foreign;
 

@@ -109,6 +109,30 @@ enum err record_plan_quarantine(struct record_step *step)
 	return RECORD_PROPOSE(step, QUARANTINE, quarantine, &command);
 }
 
+/* ---- calendars and address books ---- */
+
+void record_of_collections(struct slice user, const json_t *mailboxes,
+			   json_t *records)
+{
+	const json_t *record;
+
+	FIELD_EACH (mailboxes, record)
+		if (names_is_collection(
+			    slice_str(field_string(record, "name")))) {
+			(void)record_add(records, "collections", user);
+			return;
+		}
+}
+
+enum err record_plan_collections(struct record_step *step)
+{
+	struct directory_counters counters;
+
+	directory_counters_get(step->txn, &counters);
+	return counters.feature_level < NAMES_LEVEL_COLLECTIONS ? ERR_VERSION
+								: ERR_END;
+}
+
 /* ---- foreign mailboxes ---- */
 
 static enum err add_foreign_row(struct record_step *step, const json_t *record,

@@ -8,13 +8,16 @@
  * "uidnext" and "modseq". The input is made of these lines:
  *
  *   {"uid","size","date","zone","flags":[...]}, followed by `size` bytes
+ *     and with "resource", its record in hexadecimal, in a collection
  *   {"seen":USER,"uids":"1:5"}, for readers other than the owner
  *   {"end":true}
  *
  * Clients see a replacement only after the switch; one that fails is aborted.
  * The call never ends while a command is under way.
  */
+#include "base/base64.h"
 #include "base/mem.h"
+#include "cluster/mailgroup/resource/resource.h"
 #include "node/jobs/adopt.h"
 #include "node/jobs/adopt_writer.h"
 #include "server/admin/admin_call.h"
@@ -35,10 +38,11 @@ struct mail_restore {
 	mail_step *then; /* NULL: no command is under way */
 	struct adopt_writer *writer;
 	struct buf text;
-	json_t *line;      /* the one being carried out */
-	mail_step *idle;   /* runs when the writer has committed all */
-	uint64_t left;     /* bytes of the message still to come */
-	uint64_t messages; /* received */
+	struct buf resource; /* the current message's record, if it is one */
+	json_t *line;        /* the one being carried out */
+	mail_step *idle;     /* runs when the writer has committed all */
+	uint64_t left;       /* bytes of the message still to come */
+	uint64_t messages;   /* received */
 	enum err err;
 };
 
@@ -52,6 +56,7 @@ static void fini(struct admin_call *call)
 		adopt_writer_free(&r->writer);
 	adopt_op_fini(&r->op);
 	buf_fini(&r->text);
+	buf_fini(&r->resource);
 	json_decref(r->line);
 	mem_free(r);
 }
@@ -124,7 +129,9 @@ static void marked(struct mail_restore *r)
 		.token = r->place.target.token,
 	};
 
-	if (r->op.mail.exists != r->messages) {
+	/* A snapshot can have two versions of a resource; the newer one stays.
+	 */
+	if (r->op.mail.exists != r->messages && !names_is_collection(r->name)) {
 		fail(r, ERR_CORRUPT);
 		return;
 	}
@@ -281,9 +288,22 @@ static void end_message(struct mail_restore *r)
 		    message.keywords.count < MAILGROUP_KEYWORDS_MAX)
 			keywords[message.keywords.count++] = name;
 	}
+	message.resource = buf_slice(&r->resource);
 	adopt_writer_end(r->writer, &message);
 	arena_fini(&arena);
 	r->messages++;
+}
+
+/* Collections have only resources, and other mailboxes have none. */
+static bool take_resource(struct mail_restore *r)
+{
+	struct resource_record record;
+
+	buf_clear(&r->resource);
+	return !names_is_collection(r->name) ||
+	       (!hex_decode(slice_str(field_string(r->line, "resource")),
+			    &r->resource) &&
+		resource_record_decode(buf_slice(&r->resource), &record));
 }
 
 static void take_line(struct mail_restore *r)
@@ -291,7 +311,7 @@ static void take_line(struct mail_restore *r)
 	json_decref(r->line);
 	r->line = field_parse(buf_slice(&r->text));
 	buf_clear(&r->text);
-	if (field_number(r->line, "uid") != 0) {
+	if (field_number(r->line, "uid") != 0 && take_resource(r)) {
 		r->left = field_number(r->line, "size");
 		adopt_writer_begin(r->writer, &r->place);
 		if (r->left == 0)
