@@ -1,3 +1,30 @@
+# The Sieve compiler and interpreter. Pure: no I/O, no clock.
+
 LIB_SIEVE = src/sieve/libsieve.a
 noinst_LIBRARIES += $(LIB_SIEVE)
-src_sieve_libsieve_a_SOURCES = src/sieve/sieve.h
+src_sieve_libsieve_a_SOURCES = \
+	src/sieve/actions.c \
+	src/sieve/body.c \
+	src/sieve/check.c \
+	src/sieve/compare.c src/sieve/compare.h \
+	src/sieve/compiler.h \
+	src/sieve/compose.c \
+	src/sieve/date.c src/sieve/date.h \
+	src/sieve/describe.c \
+	src/sieve/duplicate.c \
+	src/sieve/fields.c \
+	src/sieve/flags.c \
+	src/sieve/html.c src/sieve/html.h \
+	src/sieve/lexer.c \
+	src/sieve/matcher.c \
+	src/sieve/parser.c \
+	src/sieve/regex.c src/sieve/regex.h \
+	src/sieve/run.c src/sieve/run.h \
+	src/sieve/script.c src/sieve/script.h \
+	src/sieve/sieve.h \
+	src/sieve/syntax.c src/sieve/syntax.h \
+	src/sieve/template.c \
+	src/sieve/tests.c \
+	src/sieve/text.c src/sieve/text.h \
+	src/sieve/vacation.c \
+	src/sieve/variables.c

@@ -37,6 +37,9 @@
 #define SIEVE_DUPLICATES_MAX 32   /* ids that "duplicate" tests */
 #define SIEVE_INCLUDES_MAX 255
 #define SIEVE_INCLUDE_DEPTH_MAX 10
+#define SIEVE_EXPANDED_MAX                                       \
+	(8 * 1024 * 1024)        /* bytes of a command's strings \
+				  */
 #define SIEVE_WORK_MAX 500000000 /* of each script; about a byte compared */
 
 /* Longer values are cut off. */
@@ -211,8 +214,9 @@ struct sieve_duplicate {
 
 /*
  * Without a STORE, REDIRECT or REJECT the message is discarded. There is at
- * most one STORE for each name, one REJECT and one VACATION. A REJECT is alone.
- * The result borrows nothing.
+ * most one STORE for each name, one REJECT and one VACATION. A REJECT is the
+ * last action; any before it are from earlier scripts, such as a site's archive
+ * copy. The result borrows nothing.
  */
 struct sieve_result {
 	struct sieve_action *actions;
@@ -267,7 +271,8 @@ void sieve_compose_vacation(const struct sieve_vacation *vacation,
 
 /*
  * Appends a notice for message->sender (RFC 5429 section 2.1.1), to send with
- * a null path. False, and nothing is appended: the sender is null or invalid.
+ * a null path. It is under 48 KiB. False, and nothing is appended: the sender
+ * is null or invalid.
  */
 bool sieve_compose_reject(const struct sieve_reject *reject,
 			  const struct sieve_message *message,

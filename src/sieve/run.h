@@ -1,0 +1,254 @@
+/*
+ * The state of one sieve_run, shared by the files of the interpreter.
+ *
+ * Nothing returns an error: a failure halts the run, and loops end when they
+ * see that. What a function returns after a halt means nothing.
+ */
+#ifndef SIEVE_RUN_H
+#define SIEVE_RUN_H
+
+#include "mail/address.h"
+#include "mail/charset.h"
+#include "sieve/script.h"
+
+enum sieve_state {
+	SIEVE_RUNNING,
+	SIEVE_RETURNED, /* from the innermost script */
+	SIEVE_STOPPED,
+	SIEVE_FAILED,  /* the script's fault: result->error */
+	SIEVE_ABORTED, /* the host's: run->err */
+};
+
+/* A header field, and what has been derived from it. */
+struct sieve_field {
+	struct slice name;
+	struct slice raw;
+	struct slice text; /* decoded; its data is NULL until then */
+	bool parsed;
+	struct mail_address *addresses;
+};
+
+/* A script that is running, at the top or included. */
+struct sieve_frame {
+	struct sieve_frame *parent;
+	const struct sieve_script *script;
+	bool global;
+	unsigned depth;
+	struct buf *locals;
+	struct buf **variables; /* by number: a local, or a global */
+	struct buf matched;     /* the match variables, one after another */
+	size_t match_ends[SIEVE_CAPTURES_MAX];
+	size_t match_count;
+};
+
+struct sieve_global {
+	struct sieve_global *next;
+	struct slice name;
+	struct buf value;
+};
+
+struct sieve_included {
+	struct sieve_included *next;
+	struct slice name;
+	bool global;
+};
+
+/* An id that "duplicate" has tested. */
+struct sieve_tracked {
+	struct sieve_tracked *next;
+	struct sha256 key;
+	bool seen;
+	uint32_t seconds; /* 0: nothing is to be recorded */
+};
+
+/* What starts afresh with each script of the sequence. */
+struct sieve_stage {
+	size_t first_action;
+	bool keep_cancelled;
+	bool kept; /* by an explicit "keep", which `keep` describes */
+	struct sieve_action keep;
+	size_t keep_position; /* the number of actions before it */
+	bool vacation;        /* was run, whether or not a reply is due */
+	bool rejected;
+	unsigned includes;
+	struct sieve_included *included;
+	struct sieve_global *globals;
+	size_t global_count;
+	struct sieve_tracked *tracked;
+	size_t tracked_count;
+};
+
+struct sieve_body;
+
+struct sieve_run {
+	const struct sieve_message *message;
+	const struct sieve_env *env;
+	const struct sieve_host *host; /* never NULL */
+	struct sieve_result *result;
+
+	enum sieve_state state;
+	enum err err;
+	struct sieve_work work;
+	struct sieve_stage stage;
+	struct sieve_frame *frame;
+	uint32_t line;
+	struct buf flags;      /* the internal variable of imap4flags */
+	struct buf actions;    /* struct sieve_action */
+	struct buf duplicates; /* struct sieve_duplicate */
+
+	bool indexed;
+	struct buf fields; /* struct sieve_field */
+	struct sieve_body *body;
+	struct mail_charsets charsets;
+
+	struct arena arena;   /* lasts for the run */
+	struct arena scratch; /* lasts for one command or test */
+	struct buf text;      /* lasts until the next call */
+};
+
+struct sieve_slices {
+	struct slice *items;
+	size_t count;
+};
+
+/* run.c */
+
+static inline bool sieve_running(const struct sieve_run *run)
+{
+	return run->state == SIEVE_RUNNING;
+}
+
+/* Fails the script at the current line, unless the run has halted already. */
+void sieve_fail(struct sieve_run *run, const char *fmt, ...) printf_like(2, 3);
+
+/* Ends the run if `err`, the answer of the host, is an error. */
+bool sieve_host_ok(struct sieve_run *run, enum err err);
+
+void sieve_out_of_work(struct sieve_run *run);
+
+/* Charges the budget. False: the run has halted, for this or another reason. */
+static inline bool sieve_spend(struct sieve_run *run, uint64_t amount)
+{
+	if (!sieve_work_spend(&run->work, amount))
+		sieve_out_of_work(run);
+	return sieve_running(run);
+}
+
+/* variables.c */
+
+void sieve_frame_enter(struct sieve_run *run, struct sieve_frame *frame);
+void sieve_frame_leave(struct sieve_run *run);
+
+/* The string with its variables expanded, until the next command or test. */
+struct slice sieve_expand(struct sieve_run *run,
+			  const struct sieve_string *string);
+struct sieve_slices sieve_expand_list(struct sieve_run *run,
+				      const struct sieve_list *list);
+
+/* Likewise the string of a tag. Its data is NULL if the node lacks the tag. */
+struct slice sieve_expand_option(struct sieve_run *run,
+				 const struct sieve_node *node,
+				 enum sieve_tag tag);
+
+void sieve_set(struct sieve_run *run, const struct sieve_node *node);
+void sieve_set_matched(struct sieve_run *run,
+		       const struct sieve_captures *captures);
+
+/* flags.c */
+
+/* setflag, addflag, removeflag, mark and unmark. */
+void sieve_change_flags(struct sieve_run *run, const struct sieve_node *node);
+
+/* Sets the flags of a keep or fileinto. `node` is NULL for the implicit keep.
+ */
+void sieve_store_flags(struct sieve_run *run, const struct sieve_node *node,
+		       struct sieve_store *store);
+
+bool sieve_test_hasflag(struct sieve_run *run, const struct sieve_node *node);
+
+/* fields.c */
+
+/* The next field of that name after `field`, or the first if that is NULL. */
+struct sieve_field *sieve_field_next(struct sieve_run *run, struct slice name,
+				     struct sieve_field *field);
+
+/* Its value as UTF-8, trimmed, without line ends or NUL. */
+struct slice sieve_field_text(struct sieve_run *run, struct sieve_field *field);
+const struct mail_address *sieve_field_addresses(struct sieve_run *run,
+						 struct sieve_field *field);
+
+/* Appends a raw value in the form of sieve_field_text, but not trimmed. */
+void sieve_decode_value(struct slice raw, struct mail_charsets *charsets,
+			struct buf *out);
+
+/* The user of "user+detail". The detail's data is NULL if there is none. */
+struct slice sieve_split_detail(const struct sieve_run *run, struct slice local,
+				struct slice *detail_r);
+
+/* matcher.c: compares the values of a test with its keys. */
+
+struct sieve_matcher {
+	struct sieve_run *run;
+	const struct sieve_node *node;
+	const struct sieve_list *source; /* of the keys, for their regexes */
+	struct sieve_slices keys;
+	uint64_t count;
+	bool hit;
+};
+
+struct sieve_matcher sieve_matcher(struct sieve_run *run,
+				   const struct sieve_node *node,
+				   const struct sieve_list *keys);
+
+/* More values can still change the result. */
+static inline bool sieve_matcher_open(const struct sieve_matcher *matcher)
+{
+	return !matcher->hit && sieve_running(matcher->run);
+}
+
+void sieve_matcher_feed(struct sieve_matcher *matcher, struct slice value);
+bool sieve_matcher_result(struct sieve_matcher *matcher);
+
+/* tests.c, body.c, duplicate.c */
+
+bool sieve_test(struct sieve_run *run, const struct sieve_node *node);
+bool sieve_test_body(struct sieve_run *run, const struct sieve_node *node);
+void sieve_body_free(struct sieve_body **bodyp);
+bool sieve_test_duplicate(struct sieve_run *run, const struct sieve_node *node);
+
+/* The script has succeeded: adds the ids that it tested to the result. */
+void sieve_commit_duplicates(struct sieve_run *run);
+
+/* The digest of a list of strings, in which no two lists look alike. */
+void sieve_digest(const struct slice *parts, size_t count,
+		  struct sha256 *key_r);
+
+/* actions.c, vacation.c */
+
+void sieve_store(struct sieve_run *run, const struct sieve_node *node);
+void sieve_redirect(struct sieve_run *run, const struct sieve_node *node);
+void sieve_reject(struct sieve_run *run, const struct sieve_node *node);
+void sieve_vacation(struct sieve_run *run, const struct sieve_node *node);
+
+/* Adds the keep that ends the sequence, explicit or implicit. */
+void sieve_final_keep(struct sieve_run *run);
+
+/* A new action of the current command; NULL if there are too many. */
+struct sieve_action *sieve_action_add(struct sieve_run *run,
+				      enum sieve_action_kind kind);
+size_t sieve_actions_of_kind(const struct sieve_run *run,
+			     enum sieve_action_kind kind);
+
+static inline size_t sieve_action_count(const struct sieve_run *run)
+{
+	return run->actions.len / sizeof(struct sieve_action);
+}
+
+/* A copy that lives as long as the result. */
+static inline struct slice sieve_retain(struct sieve_run *run,
+					struct slice text)
+{
+	return arena_slice(&run->result->arena, text);
+}
+
+#endif

@@ -1,0 +1,98 @@
+/*
+ * A compiled script: a tree of checked commands and tests. Internal to sieve/.
+ */
+#ifndef SIEVE_SCRIPT_H
+#define SIEVE_SCRIPT_H
+
+#include <stdatomic.h>
+
+#include "sieve/compare.h"
+#include "sieve/regex.h"
+#include "sieve/sieve.h"
+#include "sieve/syntax.h"
+
+/* A part of a string that has references to variables. */
+struct sieve_piece {
+	struct sieve_piece *next;
+	enum {
+		SIEVE_LITERAL,
+		SIEVE_VARIABLE,
+		SIEVE_MATCH_VARIABLE
+	} kind;
+	uint32_t number;   /* of the variable */
+	struct slice text; /* of a literal */
+};
+
+struct sieve_string {
+	struct slice text;          /* with references not expanded */
+	struct sieve_piece *pieces; /* NULL if it is constant */
+	struct sieve_regex *regex;  /* of a constant key of :regex */
+	uint32_t variable;          /* its number, if it names a variable */
+	uint32_t line;
+};
+
+/* A single string is a list of one. An absent argument has count 0. */
+struct sieve_list {
+	struct sieve_string *items;
+	size_t count;
+};
+
+/* The value of a tagged argument. */
+struct sieve_option {
+	struct sieve_option *next;
+	enum sieve_tag tag;
+	uint64_t number;
+	struct sieve_list list;
+};
+
+/* A command or a test. */
+struct sieve_node {
+	struct sieve_node *next;
+	enum sieve_op op;
+	uint32_t line;
+	uint64_t tags; /* SIEVE_BIT of each that is present */
+	struct sieve_option *options;
+	struct sieve_list args[SIEVE_ARGS_MAX];
+	uint64_t number; /* the argument of "size" */
+	enum sieve_comparator comparator;
+	enum sieve_relation relation;
+	struct sieve_node *tests;
+	struct sieve_node *block;
+};
+
+struct sieve_variable {
+	struct slice name;
+	bool global;
+	bool prefixed; /* written as global.name */
+};
+
+struct sieve_script {
+	atomic_uint refs;
+	struct arena arena;
+	struct slice name;
+	struct sieve_node *commands;
+	struct sieve_variable *variables;
+	size_t variable_count;
+	bool match_variables; /* it refers to one */
+	unsigned needs;
+	struct buf regexes; /* pointers, to free them */
+	size_t regex_memory;
+};
+
+static inline bool sieve_has(const struct sieve_node *node, enum sieve_tag tag)
+{
+	return (node->tags & (UINT64_C(1) << tag)) != 0;
+}
+
+/* The value of a tag that takes one; NULL if the node does not have it. */
+const struct sieve_option *sieve_option(const struct sieve_node *node,
+					enum sieve_tag tag);
+
+/* Sets the error. What is not printable in the text is escaped. */
+void sieve_error_set(struct sieve_error *error, uint32_t line, const char *fmt,
+		     va_list args) printf_like(3, 0);
+
+/* printf("%.*s", SIEVE_QUOTE(s)): as much of a script's text as errors show. */
+#define SIEVE_QUOTE(s) SLICE_FMT(slice_first(s, 60))
+
+#endif

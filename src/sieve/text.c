@@ -1,0 +1,180 @@
+/*
+ * Small operations on text and addresses.
+ */
+#include "sieve/text.h"
+
+#include "base/printable.h"
+#include "mail/lex.h"
+
+size_t sieve_lookup(struct slice word, const char *const *words, size_t count)
+{
+	size_t i = 0;
+
+	while (i < count && !slice_eq_nocase(word, slice_str(words[i])))
+		i++;
+	return i;
+}
+
+size_t sieve_identifier_len(struct slice text)
+{
+	size_t len = 0;
+
+	while (len < text.len &&
+	       (sieve_is_letter(text.data[len]) || text.data[len] == '_' ||
+		(len > 0 && sieve_is_digit(text.data[len]))))
+		len++;
+	return len;
+}
+
+struct slice sieve_cut(struct slice text, size_t max)
+{
+	size_t len = max;
+
+	if (text.len <= max)
+		return text;
+	while (len > 0 && max - len < 3 && (text.data[len] & 0xc0) == 0x80)
+		len--;
+	return slice_first(text, len);
+}
+
+struct slice sieve_address_split(struct slice address, struct slice *domain_r)
+{
+	for (size_t i = address.len; i > 0; i--) {
+		if (address.data[i - 1] == '@') {
+			*domain_r = slice_of(address.data + i, address.len - i);
+			return slice_first(address, i - 1);
+		}
+	}
+	*domain_r = SLICE_NONE;
+	return address;
+}
+
+/* Dots may be anywhere, because such addresses exist. */
+static bool is_plain_local(struct slice local)
+{
+	for (size_t i = 0; i < local.len; i++) {
+		if (local.data[i] != '.' && !mail_lex_is_atext(local.data[i]))
+			return false;
+	}
+	return local.len > 0;
+}
+
+static bool is_quoted_local(struct slice local)
+{
+	size_t i = 1;
+
+	if (local.len < 3 || local.data[0] != '"')
+		return false;
+	while (i < local.len && local.data[i] != '"')
+		i += local.data[i] == '\\' ? 2 : 1;
+	return i == local.len - 1;
+}
+
+static bool is_domain(struct slice domain)
+{
+	const char *others = "-_.";
+
+	if (slice_has_prefix(domain, SLICE_LIT("[")) &&
+	    slice_cut_end(&domain, ']')) {
+		domain = slice_from(domain, 1);
+		others = ".:";
+	}
+	for (size_t i = 0; i < domain.len; i++) {
+		uint8_t c = domain.data[i];
+
+		if (c == '.' && (i == 0 || domain.data[i - 1] == '.'))
+			return false;
+		if (c < 0x80 && !sieve_is_letter(c) && !sieve_is_digit(c) &&
+		    !sieve_among(c, others))
+			return false;
+	}
+	return domain.len > 0;
+}
+
+bool sieve_address_valid(struct slice address)
+{
+	struct slice domain;
+	struct slice local = sieve_address_split(address, &domain);
+
+	return address.len <= SIEVE_ADDRESS_MAX &&
+	       printable_span(address) == address.len &&
+	       slice_find(address, '<') == address.len &&
+	       slice_find(address, '>') == address.len &&
+	       (is_plain_local(local) || is_quoted_local(local)) &&
+	       is_domain(domain);
+}
+
+bool sieve_address_extract(struct slice text, struct slice *address_r)
+{
+	text = slice_trim(text);
+	if (slice_cut_end(&text, '>'))
+		slice_cut(&text, '<');
+	*address_r = text;
+	return sieve_address_valid(text);
+}
+
+bool sieve_address_complete(const struct mail_address *address)
+{
+	return address->mailbox.len > 0 && address->host.len > 0 &&
+	       !slice_eq(address->mailbox, SLICE_LIT(MAIL_MISSING_MAILBOX)) &&
+	       !slice_eq(address->host, SLICE_LIT(MAIL_MISSING_HOST));
+}
+
+void sieve_address_add(const struct mail_address *address, struct buf *out)
+{
+	struct slice local = address->mailbox;
+
+	if (is_plain_local(local)) {
+		buf_add_slice(out, local);
+	} else {
+		buf_add_octet(out, '"');
+		for (size_t i = 0; i < local.len; i++) {
+			if (sieve_among(local.data[i], "\"\\"))
+				buf_add_octet(out, '\\');
+			buf_add_octet(out, local.data[i]);
+		}
+		buf_add_octet(out, '"');
+	}
+	buf_add_octet(out, '@');
+	buf_add_slice(out, address->host);
+}
+
+struct mail_address *sieve_mailbox_list(struct slice text, struct arena *arena)
+{
+	struct mail_address *list = NULL;
+	struct buf address = { 0 };
+	bool valid = printable_span(text) == text.len;
+
+	if (valid)
+		mail_address_parse(text, arena, &list);
+	for (struct mail_address *a = list; a != NULL && valid; a = a->next) {
+		buf_clear(&address);
+		sieve_address_add(a, &address);
+		valid = sieve_address_complete(a) &&
+			sieve_address_valid(buf_slice(&address));
+	}
+	buf_fini(&address);
+	return valid ? list : NULL;
+}
+
+bool sieve_mailbox_name_valid(struct slice name)
+{
+	return name.len > 0 && printable_span(name) == name.len;
+}
+
+bool sieve_atom_valid(struct slice atom)
+{
+	for (size_t i = 0; i < atom.len; i++) {
+		uint8_t c = atom.data[i];
+
+		if (c <= ' ' || c >= 0x7f || sieve_among(c, "(){%*\"\\]"))
+			return false;
+	}
+	return atom.len > 0;
+}
+
+bool sieve_special_use_valid(struct slice use)
+{
+	return slice_has_prefix(use, SLICE_LIT("\\")) &&
+	       sieve_atom_valid(slice_from(use, 1));
+}

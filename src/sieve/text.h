@@ -1,0 +1,74 @@
+/*
+ * Small operations on text and addresses that the files of sieve/ share.
+ */
+#ifndef SIEVE_TEXT_H
+#define SIEVE_TEXT_H
+
+#include "base/buf.h"
+#include "base/slice.h"
+#include "mail/address.h"
+
+/* Bytes of an address that mail is sent to (RFC 5321 section 4.5.3.1.3). */
+#define SIEVE_ADDRESS_MAX 254
+
+static inline uint8_t sieve_lower(uint8_t c)
+{
+	return c >= 'A' && c <= 'Z' ? (uint8_t)(c + ('a' - 'A')) : c;
+}
+
+static inline uint8_t sieve_upper(uint8_t c)
+{
+	return c >= 'a' && c <= 'z' ? (uint8_t)(c - ('a' - 'A')) : c;
+}
+
+static inline bool sieve_is_digit(uint8_t c)
+{
+	return c >= '0' && c <= '9';
+}
+
+static inline bool sieve_is_letter(uint8_t c)
+{
+	return sieve_lower(c) != sieve_upper(c);
+}
+
+/* `c` is in `set` and is not NUL. */
+static inline bool sieve_among(uint8_t c, const char *set)
+{
+	return c != 0 && strchr(set, c) != NULL;
+}
+
+/* The position of `word`, in any case, among `count` words; or `count`. */
+size_t sieve_lookup(struct slice word, const char *const *words, size_t count);
+
+/* The length of the identifier that `text` starts with; 0 if there is none. */
+size_t sieve_identifier_len(struct slice text);
+
+/* At most `max` bytes, without splitting a UTF-8 character. */
+struct slice sieve_cut(struct slice text, size_t max);
+
+/* Splits at the last @. Without one, the domain's data is NULL. */
+struct slice sieve_address_split(struct slice address, struct slice *domain_r);
+
+/* It is local@domain, and safe in an SMTP command and in a header. */
+bool sieve_address_valid(struct slice address);
+
+/* The valid address of "local@domain" or "Name <local@domain>"; or false. */
+bool sieve_address_extract(struct slice text, struct slice *address_r);
+
+/* An entry of a parsed header field that has both of its parts. */
+bool sieve_address_complete(const struct mail_address *address);
+
+/* Appends local@domain, with quotes if the local part needs them. */
+void sieve_address_add(const struct mail_address *address, struct buf *out);
+
+/* A list of one or more valid mailboxes, in `arena`; or NULL. */
+struct mail_address *sieve_mailbox_list(struct slice text, struct arena *arena);
+
+/* Not empty, and printable. */
+bool sieve_mailbox_name_valid(struct slice name);
+
+/* An IMAP atom: a keyword, or what follows the \ of an attribute. */
+bool sieve_atom_valid(struct slice atom);
+bool sieve_special_use_valid(struct slice use);
+
+#endif
