@@ -5,6 +5,7 @@ noinst_LIBRARIES += $(LIB_AUTH)
 src_auth_libauth_a_SOURCES = \
 	src/auth/bearer.c src/auth/bearer.h \
 	src/auth/client.c src/auth/client.h \
+	src/auth/conversation.c src/auth/conversation.h \
 	src/auth/exchange.c src/auth/exchange.h \
 	src/auth/hash.c src/auth/hash.h \
 	src/auth/keys.c src/auth/keys.h \

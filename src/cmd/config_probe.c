@@ -252,6 +252,9 @@ static void probe_listeners(struct probe *probe)
 	probe_address(probe, "admin_socket", settings->admin_socket);
 	probe_service(probe, "listen.imap", &settings->imap);
 	probe_service(probe, "listen.imaps", &settings->imaps);
+	probe_service(probe, "listen.pop3", &settings->pop3);
+	probe_service(probe, "listen.pop3s", &settings->pop3s);
+	probe_service(probe, "listen.sieve", &settings->managesieve);
 	probe_service(probe, "listen.lmtp", &settings->lmtp);
 	probe_service(probe, "listen.mupdate", &settings->mupdate);
 	probe_service(probe, "listen.cluster", &settings->cluster);

@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "imap/loop_id.h"
 #include "imap/writer.h"
+#include "proxy/backend_login_line.h"
 
 enum step {
 	STEP_GREETING,
@@ -147,7 +148,10 @@ void backend_login_tls_up(struct backend_login *login)
 	login->state = BACKEND_LOGIN_BUSY;
 	login->needs_tls = false;
 	buf_clear(&login->capabilities);
-	next_step(login);
+	if (login->dialect == BACKEND_LOGIN_IMAP)
+		next_step(login);
+	else
+		line_login_tls_up(login);
 }
 
 /* ---- responses ---- */
@@ -268,6 +272,8 @@ size_t backend_login_feed(struct backend_login *login, struct slice in)
 {
 	size_t before = in.len;
 
+	if (login->dialect != BACKEND_LOGIN_IMAP)
+		return line_login_feed(login, in);
 	while (in.len > 0 && login->state == BACKEND_LOGIN_BUSY) {
 		enum literal_feed event = literal_frame_feed(
 			&login->frame, &in, BACKEND_LOGIN_RESPONSE_MAX);
@@ -284,6 +290,8 @@ size_t backend_login_feed(struct backend_login *login, struct slice in)
 
 bool backend_login_was_refused(const struct backend_login *login)
 {
+	if (login->dialect != BACKEND_LOGIN_IMAP)
+		return login->err == ERR_AUTH;
 	return login->state == BACKEND_LOGIN_FAILED &&
 	       login->step == STEP_LOGIN && login->text.len > 0;
 }
@@ -315,6 +323,7 @@ void backend_login_init(struct backend_login *login,
 			const struct backend_login_config *config)
 {
 	*login = (struct backend_login){
+		.dialect = config->dialect,
 		.needs_tls = config->starttls,
 		.needs_id = config->id_count > 0,
 		.skips_login = config->skips_login,
@@ -326,6 +335,8 @@ void backend_login_init(struct backend_login *login,
 		imap_write_string(&login->id, false,
 				  slice_str(config->id[i].value));
 	}
+	if (config->dialect != BACKEND_LOGIN_IMAP)
+		line_login_init(login, config);
 	buf_add_slice(&login->user, config->user);
 	buf_add_slice(&login->password, config->password);
 	encode_plain(config, &login->plain);

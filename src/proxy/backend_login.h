@@ -24,6 +24,13 @@ struct backend_login_field {
 	const char *value; /* printable ASCII */
 };
 
+/* The others than IMAP are in backend_login_line.c. */
+enum backend_login_dialect {
+	BACKEND_LOGIN_IMAP,
+	BACKEND_LOGIN_POP3,
+	BACKEND_LOGIN_SIEVE,
+};
+
 struct backend_login_config {
 	struct slice authzid; /* empty: `user` logs in as itself */
 	struct slice user;
@@ -32,6 +39,7 @@ struct backend_login_config {
 	bool skips_login; /* done after ID */
 	const struct backend_login_field *id; /* sent if the server has ID */
 	size_t id_count;
+	enum backend_login_dialect dialect;
 };
 
 enum backend_login_state {
@@ -55,6 +63,7 @@ struct backend_login {
 	struct buf text; /* likewise; both are printable ASCII */
 
 	/* private */
+	enum backend_login_dialect dialect;
 	unsigned step;
 	unsigned tag;
 	bool needs_tls;

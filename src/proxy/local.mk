@@ -4,6 +4,7 @@ LIB_PROXY = src/proxy/libproxy.a
 noinst_LIBRARIES += $(LIB_PROXY)
 src_proxy_libproxy_a_SOURCES = \
 	src/proxy/backend_login.c src/proxy/backend_login.h \
+	src/proxy/backend_login_line.c src/proxy/backend_login_line.h \
 	src/proxy/channel.c src/proxy/channel.h \
 	src/proxy/channel_answer.c \
 	src/proxy/channel_ask.c \

@@ -14,6 +14,9 @@ include $(srcdir)/src/server/login/local.mk
 include $(srcdir)/src/server/imap/local.mk
 include $(srcdir)/src/server/lmtp/local.mk
 include $(srcdir)/src/server/dav/local.mk
+include $(srcdir)/src/server/conversation/local.mk
+include $(srcdir)/src/server/pop3/local.mk
+include $(srcdir)/src/server/managesieve/local.mk
 include $(srcdir)/src/server/mta/local.mk
 include $(srcdir)/src/server/mupdate/local.mk
 include $(srcdir)/src/server/federation/local.mk

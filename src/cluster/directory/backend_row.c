@@ -64,6 +64,18 @@ static void tls_field(struct codec *codec, enum directory_backend_tls *tls)
 	*tls = (enum directory_backend_tls)value;
 }
 
+/* Left out if both are empty, so that older releases can read the rest. */
+static void port_fields(struct codec *codec, struct directory_backend *backend)
+{
+	if (codec_decodes(codec) ? codec->in.rest.len == 0
+				 : backend->pop3.len + backend->sieve.len == 0)
+		return;
+	text_field(codec, &backend->pop3, DIRECTORY_ADDRESS_MAX);
+	text_field(codec, &backend->sieve, DIRECTORY_ADDRESS_MAX);
+	if (backend->pop3.len + backend->sieve.len == 0)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
 void directory_backend_fields(struct codec *codec,
 			      struct directory_backend *backend)
 {
@@ -77,6 +89,7 @@ void directory_backend_fields(struct codec *codec,
 	text_field(codec, &backend->password, DIRECTORY_BACKEND_PASSWORD_MAX);
 	codec_bool(codec, &backend->is_default);
 	codec_var64(codec, &backend->epoch);
+	port_fields(codec, backend);
 	if (backend->name.len == 0 || backend->imap.len == 0 ||
 	    (backend->user.len == 0) != (backend->password.len == 0))
 		codec_fail(codec, ERR_INVALID);

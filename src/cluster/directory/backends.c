@@ -35,6 +35,8 @@ void directory_backend_keep(struct directory_backend *backend,
 	backend->name = arena_slice(arena, backend->name);
 	backend->imap = arena_slice(arena, backend->imap);
 	backend->lmtp = arena_slice(arena, backend->lmtp);
+	backend->pop3 = arena_slice(arena, backend->pop3);
+	backend->sieve = arena_slice(arena, backend->sieve);
 	backend->ca = arena_slice(arena, backend->ca);
 	backend->user = arena_slice(arena, backend->user);
 	backend->password = arena_slice(arena, backend->password);

@@ -12,6 +12,9 @@
 #include "cluster/directory/directory.h"
 
 #define DIRECTORY_LEVEL_BACKENDS 6
+#define DIRECTORY_LEVEL_BACKEND_PORTS 8
+
+#define DIRECTORY_BACKEND_NONE "none" /* it has no such service */
 
 #define DIRECTORY_BACKENDS_MAX 256
 #define DIRECTORY_BACKEND_NAME_MAX 255 /* bytes; it may be a host name */
@@ -38,6 +41,12 @@ struct directory_backend {
 	struct slice password; /* of the proxy user; never print it */
 	bool is_default;       /* unknown users live here */
 	uint64_t epoch;        /* log index of the last change */
+	/*
+	 * From DIRECTORY_LEVEL_BACKEND_PORTS: "host:port" of POP3 and of
+	 * ManageSieve, or DIRECTORY_BACKEND_NONE. Empty: it is not known.
+	 */
+	struct slice pop3;
+	struct slice sieve;
 };
 
 /* Letters, digits, '.', '-' and '_', starting with a letter or digit. */

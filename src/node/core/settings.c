@@ -107,6 +107,9 @@ void settings_fini(struct settings *settings)
 {
 	listen_fini(&settings->imap);
 	listen_fini(&settings->imaps);
+	listen_fini(&settings->pop3);
+	listen_fini(&settings->pop3s);
+	listen_fini(&settings->managesieve);
 	listen_fini(&settings->lmtp);
 	listen_fini(&settings->mupdate);
 	listen_fini(&settings->cluster);
@@ -119,6 +122,7 @@ void settings_fini(struct settings *settings)
 	mem_free(settings->metrics_networks.at);
 	mem_free(settings->nginx_secret_file);
 	mem_free(settings->nginx_imap_address);
+	mem_free(settings->nginx_pop3_address);
 	for (unsigned i = 0; i < settings->tls_more.count; i++) {
 		mem_free(settings->tls_more.at[i].certificate);
 		mem_free(settings->tls_more.at[i].key);
@@ -211,22 +215,35 @@ enum err settings_place(const char *address, struct io_place *place_r)
 	return io_place_parse(text, place_r);
 }
 
-bool settings_nginx_address(const struct settings *settings,
-			    struct io_addr *address_r)
+static bool nginx_address(const char *setting,
+			  const struct settings_listen *listen,
+			  struct io_addr *address_r)
 {
 	static const uint8_t any[sizeof(address_r->ip)] = { 0 };
-	const struct settings_listen *imap = &settings->imap;
 
-	if (settings->nginx_imap_address)
-		return io_addr_parse_with_port(
-			slice_str(settings->nginx_imap_address), address_r);
-	for (unsigned i = 0; i < imap->count; i++)
-		if ((imap->options[i] & SETTINGS_TLS_OFFLOADED) &&
-		    io_addr_parse_with_port(slice_str(imap->addresses[i]),
+	if (setting)
+		return io_addr_parse_with_port(slice_str(setting), address_r);
+	for (unsigned i = 0; i < listen->count; i++)
+		if ((listen->options[i] & SETTINGS_TLS_OFFLOADED) &&
+		    io_addr_parse_with_port(slice_str(listen->addresses[i]),
 					    address_r) &&
 		    memcmp(address_r->ip, any, sizeof(any)) != 0)
 			return true;
 	return false;
+}
+
+bool settings_nginx_address(const struct settings *settings,
+			    struct io_addr *address_r)
+{
+	return nginx_address(settings->nginx_imap_address, &settings->imap,
+			     address_r);
+}
+
+bool settings_nginx_pop3_address(const struct settings *settings,
+				 struct io_addr *address_r)
+{
+	return nginx_address(settings->nginx_pop3_address, &settings->pop3,
+			     address_r);
 }
 
 unsigned settings_tls_pairs(const struct settings *settings,
@@ -355,6 +372,10 @@ static void check_proxies(const struct settings *settings,
 
 	check_proxied(settings, "listen.imap", &settings->imap, fault, arg);
 	check_proxied(settings, "listen.imaps", &settings->imaps, fault, arg);
+	check_proxied(settings, "listen.pop3", &settings->pop3, fault, arg);
+	check_proxied(settings, "listen.pop3s", &settings->pop3s, fault, arg);
+	check_proxied(settings, "listen.sieve", &settings->managesieve, fault,
+		      arg);
 	check_proxied(settings, "listen.lmtp", &settings->lmtp, fault, arg);
 	check_proxied(settings, "listen.mupdate", &settings->mupdate, fault,
 		      arg);
@@ -367,6 +388,11 @@ static void check_proxies(const struct settings *settings,
 		      arg);
 	if (settings->nginx_secret_file && settings->monitor.count == 0)
 		fault(arg, "nginx.secret_file", "also needs listen.monitor");
+	if (settings->nginx_pop3_address &&
+	    !settings_nginx_pop3_address(settings, &address))
+		fault(arg, "nginx.pop3_address",
+		      "needs an IP address and a port, like "
+		      "\"192.0.2.1:10110\": NGINX does not resolve names");
 	if (settings->nginx_imap_address &&
 	    !settings_nginx_address(settings, &address))
 		fault(arg, "nginx.imap_address",

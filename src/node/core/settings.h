@@ -94,12 +94,15 @@ struct settings {
 				* default: hostname and the port that it listens
 				* on for them */
 
-	struct settings_listen imap;    /* STARTTLS offered */
-	struct settings_listen imaps;   /* implicit TLS */
-	struct settings_listen lmtp;    /* STARTTLS offered on TCP */
-	struct settings_listen mupdate; /* STARTTLS offered */
-	struct settings_listen cluster; /* other nodes (peers.h) */
-	struct settings_listen monitor; /* HTTP */
+	struct settings_listen imap;        /* STARTTLS offered */
+	struct settings_listen imaps;       /* implicit TLS */
+	struct settings_listen pop3;        /* STLS offered */
+	struct settings_listen pop3s;       /* implicit TLS */
+	struct settings_listen managesieve; /* STARTTLS offered */
+	struct settings_listen lmtp;        /* STARTTLS offered on TCP */
+	struct settings_listen mupdate;     /* STARTTLS offered */
+	struct settings_listen cluster;     /* other nodes (peers.h) */
+	struct settings_listen monitor;     /* HTTP */
 
 	struct settings_listen auth; /* Dovecot's authentication protocol */
 	struct settings_listen socketmap;      /* Postfix's table lookups */
@@ -108,6 +111,7 @@ struct settings {
 	struct settings_proxy proxy;
 	char *nginx_secret_file;  /* NULL: /nginx/auth refuses everything */
 	char *nginx_imap_address; /* see settings_nginx_address */
+	char *nginx_pop3_address;
 
 	struct settings_networks metrics_networks; /* /metrics without login */
 	bool monitor_always_login;                 /* also on the loopback */
@@ -221,6 +225,10 @@ must_use enum err settings_place(const char *address, struct io_place *place_r);
  */
 must_use bool settings_nginx_address(const struct settings *settings,
 				     struct io_addr *address_r);
+
+/* The same for POP3, by nginx.pop3_address and listen.pop3. */
+must_use bool settings_nginx_pop3_address(const struct settings *settings,
+					  struct io_addr *address_r);
 
 /* Fills at most IO_TLS_PAIRS_MAX, the default first; returns how many. */
 unsigned settings_tls_pairs(const struct settings *settings,

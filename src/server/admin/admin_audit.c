@@ -19,6 +19,7 @@ static const char *const public_args[] = {
 	"servers", "follow",  "drop",    "authoritative", "all",    "address",
 	"backend", "local",   "proxy",   "admin",         "imap",   "lmtp",
 	"tls",     "default", "disable", "enable",        "alias",  "users",
+	"pop3",    "sieve",   "script",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,

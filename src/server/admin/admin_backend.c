@@ -63,6 +63,12 @@ static bool is_address(struct slice address, bool may_be_path)
 	       !strpbrk(place.host, " /@");
 }
 
+static bool is_optional_address(struct slice address)
+{
+	return address.len == 0 || is_address(address, false) ||
+	       slice_eq(address, SLICE_LIT(DIRECTORY_BACKEND_NONE));
+}
+
 /* What is wrong with the record, or NULL. */
 static const char *fault_of(const struct directory_backend *backend)
 {
@@ -75,6 +81,12 @@ static const char *fault_of(const struct directory_backend *backend)
 	if (slice_has_prefix(backend->lmtp, SLICE_LIT("/")) &&
 	    backend->lmtp_tls != DIRECTORY_BACKEND_TLS_NONE)
 		return "LMTP on a Unix socket needs --lmtp-tls none";
+	if (!is_optional_address(backend->pop3))
+		return "--pop3 needs HOST:PORT, as in imap.example.org:110, or "
+		       "none";
+	if (!is_optional_address(backend->sieve))
+		return "--sieve needs HOST:PORT, as in imap.example.org:4190, "
+		       "or none";
 	if (backend->ca.len > DIRECTORY_BACKEND_CA_MAX)
 		return "--ca: the file is larger than 32 KiB; give only the CA "
 		       "that signed the backend's certificate";
@@ -110,6 +122,8 @@ static bool take_options(struct admin_call *call,
 
 	take(call, "imap", &backend->imap);
 	take(call, "lmtp", &backend->lmtp);
+	take(call, "pop3", &backend->pop3);
+	take(call, "sieve", &backend->sieve);
 	take(call, "ca", &backend->ca);
 	take(call, "user", &backend->user);
 	if (is_given(call, "user"))
@@ -129,6 +143,10 @@ static bool take_options(struct admin_call *call,
 	if (!take_tls(call, "lmtp-tls", &backend->lmtp_tls))
 		return false;
 	fault = fault_of(backend);
+	if (!fault && backend->pop3.len + backend->sieve.len > 0 &&
+	    node_feature_level(call->node) < DIRECTORY_LEVEL_BACKEND_PORTS)
+		fault = "--pop3 and --sieve can be set once all nodes are "
+			"upgraded";
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
 	return !fault;
@@ -293,16 +311,18 @@ static json_t *backend_json(struct store_txn *txn,
 
 	count_users(txn, backend->name, &usage);
 	buf_fini(&usage.example);
-	return json_pack("{s:o, s:o, s:o, s:s, s:s, s:b, s:o, s:b, s:I}",
-			 "name", admin_string(backend->name), "imap",
-			 admin_string(backend->imap), "lmtp",
-			 admin_string(backend->lmtp), "tls",
-			 directory_backend_tls_name(backend->tls), "lmtp_tls",
-			 directory_backend_tls_name(backend->lmtp_tls), "ca",
-			 backend->ca.len > 0, "user",
-			 admin_string(backend->user), "default",
-			 (int)backend->is_default, "users",
-			 (json_int_t)usage.users);
+	return json_pack(
+		"{s:o, s:o, s:o, s:o, s:o, s:s, s:s, s:b, s:o, s:b, s:I}",
+		"name", admin_string(backend->name), "imap",
+		admin_string(backend->imap), "lmtp",
+		admin_string(backend->lmtp), "pop3",
+		admin_string(backend->pop3), "sieve",
+		admin_string(backend->sieve), "tls",
+		directory_backend_tls_name(backend->tls), "lmtp_tls",
+		directory_backend_tls_name(backend->lmtp_tls), "ca",
+		backend->ca.len > 0, "user", admin_string(backend->user),
+		"default", (int)backend->is_default, "users",
+		(json_int_t)usage.users);
 }
 
 static void list(struct admin_call *call unused_arg, struct store_txn *txn,

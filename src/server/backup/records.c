@@ -72,6 +72,8 @@ static void add_backends(struct store_txn *txn, json_t *records)
 
 		field_set_text(record, "imap", backend.imap);
 		field_set_text(record, "lmtp", backend.lmtp);
+		field_set_text(record, "pop3", backend.pop3);
+		field_set_text(record, "sieve", backend.sieve);
 		field_set_number(record, "tls", backend.tls);
 		field_set_number(record, "lmtp_tls", backend.lmtp_tls);
 		field_set_text(record, "ca", backend.ca);
@@ -97,6 +99,7 @@ static enum directory_backend_tls tls_of(const json_t *record, const char *key)
 static enum err plan_backend(struct record_step *step)
 {
 	struct directory_backend other;
+	struct directory_counters counters;
 	struct directory_backend_put put = { {
 		.name = record_text(step, "name"),
 		.imap = record_text(step, "imap"),
@@ -112,6 +115,11 @@ static enum err plan_backend(struct record_step *step)
 
 	if (directory_backend_find(step->txn, put.backend.name, &other))
 		return ERR_END;
+	directory_counters_get(step->txn, &counters);
+	if (counters.feature_level >= DIRECTORY_LEVEL_BACKEND_PORTS) {
+		put.backend.pop3 = record_text(step, "pop3");
+		put.backend.sieve = record_text(step, "sieve");
+	}
 	return RECORD_PROPOSE(step, BACKEND_PUT, backend_put, &put);
 }
 

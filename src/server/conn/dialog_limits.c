@@ -111,6 +111,11 @@ static bool is_lmtp(const struct dialog *dialog)
 	return strcmp(dialog->core->protocol, "lmtp") == 0;
 }
 
+static bool is_pop3(const struct dialog *dialog)
+{
+	return strcmp(dialog->core->protocol, "pop3") == 0;
+}
+
 static bool is_of_mta(const struct dialog *dialog)
 {
 	return dialog->core->is_lookup || is_lmtp(dialog);
@@ -123,6 +128,10 @@ static void add_last_line(const struct dialog *dialog, const char *why,
 {
 	if (is_lmtp(dialog))
 		buf_printf(out, "421 4.3.2 %s\r\n", why);
+	else if (is_pop3(dialog))
+		buf_printf(out, "-ERR [SYS/TEMP] %s\r\n", why);
+	else if (strcmp(dialog->core->protocol, "sieve") == 0)
+		buf_printf(out, "BYE (TRYLATER) \"%s\"\r\n", why);
 	else if (strcmp(dialog->core->protocol, "mupdate") == 0)
 		buf_printf(out, "* BYE \"%s\"\r\n", why);
 	else

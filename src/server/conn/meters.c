@@ -9,10 +9,9 @@
 #include "server/conn/loop.h"
 
 static const char *const protocol_names[METERS_PROTOCOLS] = {
-	[METERS_IMAP] = "imap",
-	[METERS_LMTP] = "lmtp",
-	[METERS_MUPDATE] = "mupdate",
-	[METERS_OTHER] = "other",
+	[METERS_IMAP] = "imap",       [METERS_LMTP] = "lmtp",
+	[METERS_MUPDATE] = "mupdate", [METERS_POP3] = "pop3",
+	[METERS_SIEVE] = "sieve",     [METERS_OTHER] = "other",
 };
 
 enum meters_protocol meters_protocol_of(const char *name)
@@ -56,6 +55,8 @@ static void sum_loop(struct meters_totals *totals, const struct meters *meters)
 {
 	sum(totals->accepted, meters->accepted, METERS_PROTOCOLS);
 	sum(totals->open, meters->open, METERS_PROTOCOLS);
+	for (unsigned i = 0; i < METERS_PROTOCOLS; i++)
+		sum(totals->replies[i], meters->replies[i], 2);
 	sum(totals->logins, meters->logins, METERS_LOGINS);
 	sum(totals->deliveries, meters->deliveries, METERS_DELIVERIES);
 	sum_histogram(&totals->delivery_time, &meters->delivery_time);

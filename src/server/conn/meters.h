@@ -20,6 +20,8 @@ enum meters_protocol {
 	METERS_IMAP,
 	METERS_LMTP,
 	METERS_MUPDATE,
+	METERS_POP3,
+	METERS_SIEVE,
 	METERS_OTHER,
 	METERS_PROTOCOLS
 };
@@ -59,13 +61,14 @@ struct meters_histogram {
 	_Atomic uint64_t sum_us;
 };
 
-#define METERS_FIELDS(number, histogram)                  \
-	number accepted[METERS_PROTOCOLS];                \
-	number open[METERS_PROTOCOLS];                    \
-	number logins[METERS_LOGINS];                     \
-	number commands[METERS_COMMANDS][METERS_RESULTS]; \
-	number deliveries[METERS_DELIVERIES];             \
-	histogram command_time[METERS_COMMANDS];          \
+#define METERS_FIELDS(number, histogram)                               \
+	number accepted[METERS_PROTOCOLS];                             \
+	number open[METERS_PROTOCOLS];                                 \
+	number logins[METERS_LOGINS];                                  \
+	number commands[METERS_COMMANDS][METERS_RESULTS];              \
+	number replies[METERS_PROTOCOLS][2]; /* POP3, Sieve: ok, no */ \
+	number deliveries[METERS_DELIVERIES];                          \
+	histogram command_time[METERS_COMMANDS];                       \
 	histogram delivery_time;
 
 struct meters {

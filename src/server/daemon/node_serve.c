@@ -14,8 +14,10 @@
 #include "server/daemon/daemon_impl.h"
 #include "server/imap/imap_service.h"
 #include "server/lmtp/lmtp_service.h"
+#include "server/managesieve/managesieve_link.h"
 #include "server/mta/mta_service.h"
 #include "server/mupdate/mupdate_service.h"
+#include "server/pop3/pop3_link.h"
 
 /* A protocol on the addresses of one setting. Only `accept` is required. */
 struct protocol {
@@ -54,6 +56,21 @@ static const struct protocol protocols[] = {
 		.name = "imaps",
 		.setting = offsetof(struct settings, imaps),
 		.accept = imap_service_accept_tls,
+	},
+	{
+		.name = "pop3",
+		.setting = offsetof(struct settings, pop3),
+		.accept = pop3_accept,
+	},
+	{
+		.name = "pop3s",
+		.setting = offsetof(struct settings, pop3s),
+		.accept = pop3_accept_tls,
+	},
+	{
+		.name = "sieve",
+		.setting = offsetof(struct settings, managesieve),
+		.accept = managesieve_accept,
 	},
 	{
 		.name = "lmtp",

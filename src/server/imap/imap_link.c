@@ -54,6 +54,8 @@ void imap_link_answer(struct imap_link *link, struct imap_ask *ask)
 {
 	if (link->answered) {
 		link->answered(link, ask);
+	} else if (link->guest) {
+		link->guest(link, ask);
 	} else if (imap_session_only_reads(link->dialog.session)) {
 		link->paced.run = paced_run;
 		link->paced_ask = ask;
@@ -71,6 +73,8 @@ void imap_link_changed(struct imap_link *link)
 
 void imap_link_is_behind(struct imap_link *link)
 {
+	if (link->guest)
+		return;
 	imap_session_changed(link->dialog.session,
 			     dialog_now_ms(&link->dialog));
 }
@@ -137,7 +141,7 @@ static void rights_changed(struct watcher *watcher)
 		container_of(watcher, struct imap_link, watcher);
 	uint32_t rights;
 
-	if (!imap_link_rights(link, &rights))
+	if (!imap_link_rights(link, &rights) || link->guest)
 		return;
 	if (link->mailbox_gone || link->moved)
 		imap_link_is_behind(link);
@@ -419,6 +423,18 @@ static const struct imap_port port_table = {
 	.id = port_id,
 };
 
+void imap_link_init(struct imap_link *link, struct server_loop *loop)
+{
+	link->port = port_table;
+	link->loop = loop;
+	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
+	link->watcher.changed = mailbox_changed;
+	link->watcher.rights = rights_changed;
+	list_init(&link->watcher.link);
+	list_init(&link->channels);
+	imap_cancel_init(link);
+}
+
 void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 		      bool implicit_tls)
 {
@@ -429,14 +445,7 @@ void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 		return;
 	}
 	link = mem_zalloc(1, sizeof(*link));
-	link->port = port_table;
-	link->loop = loop;
-	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
-	link->watcher.changed = mailbox_changed;
-	link->watcher.rights = rights_changed;
-	list_init(&link->watcher.link);
-	list_init(&link->channels);
-	imap_cancel_init(link);
+	imap_link_init(link, loop);
 	dialog_accept(&link->dialog, &core, loop, accepted,
 		      implicit_tls ? loop->node->server->tls : NULL);
 }

@@ -70,6 +70,9 @@ struct imap_link {
 	bool ending;          /* all else is freed, channels are left */
 	void (*answered)(struct imap_link *link,
 			 struct imap_ask *ask); /* of a seat; else NULL */
+	/* Takes the answers if the session is not of IMAP; else NULL. */
+	void (*guest)(struct imap_link *link, struct imap_ask *ask);
+	bool expunges_unmarked; /* EXPUNGE needs no \Deleted flag */
 	bool deserted;  /* nobody is at the other end of the seat any more */
 	bool takes_old; /* the seat's ask: nobody has a copy that is not */
 	struct timer cancel; /* imap_cancel.c */
@@ -82,6 +85,9 @@ struct imap_link {
 	struct imap_op *starting;       /* begun inside the session's call */
 	struct foreign_pass *foreign;   /* foreign_pass.h; may be NULL */
 };
+
+/* Prepares a zeroed link, apart from its dialog. */
+void imap_link_init(struct imap_link *link, struct server_loop *loop);
 
 /* A client has arrived; `implicit_tls`: on a port where TLS comes first. */
 void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,

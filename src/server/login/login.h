@@ -21,6 +21,7 @@
 #include "auth/keys.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "server/outbound/backend_stream.h"
 
 struct login_backend;
 struct server_link;
@@ -47,6 +48,7 @@ enum login_role {
 struct login {
 	struct server_link *link;
 	enum login_role role;
+	enum backend_protocol protocol; /* of a relay; zeroed: IMAP */
 	bool elsewhere; /* any frontend may serve it: this node need be none */
 	struct { /* whose keys login_keys has returned last; 0: fake keys */
 		uint64_t user_id;

@@ -407,6 +407,10 @@ static void load_route(struct check *check, struct store_txn *txn,
 			 check->known && check->target.id ? check->target.name
 							  : name,
 			 route);
+	/* Only IMAP can pass single commands to a backend. */
+	if (route->way == LOGIN_WAY_BY_COMMAND &&
+	    check->request.login->protocol != BACKEND_IMAP)
+		route->way = LOGIN_WAY_RELAY;
 	if (route->way == LOGIN_WAY_LOCAL || check->known)
 		return;
 	take_foreign_user(check);

@@ -118,6 +118,7 @@ void login_foreign_dial(struct login_foreign *foreign, struct slice password,
 	const struct client *client = &link_of(foreign)->client;
 	const struct imap_dial_options options = {
 		.backend = &foreign->route.backend,
+		.protocol = foreign->request->login->protocol,
 		.login = password.len ? IMAP_DIAL_PASSWORD
 				      : IMAP_DIAL_PROXY_USER,
 		.user = foreign->route.user,
@@ -144,6 +145,11 @@ void login_foreign_dial(struct login_foreign *foreign, struct slice password,
 		log_unavailable(foreign, "proxy_loop",
 				"too many logins of this user wait for the "
 				"backend; does it lead back here?");
+	else if (backend_address(options.backend, options.protocol).len == 0)
+		log_unavailable(
+			foreign, "backend_unavailable",
+			"it has no address for this protocol; give one "
+			"with `murderctl backend set --pop3` or `--sieve`");
 	else if (!password.len && !options.backend->user.len)
 		log_unavailable(foreign, "proxy_user",
 				"this login needs the backend's proxy user; "

@@ -1,6 +1,7 @@
 # Live migration from foreign backends: a pure core, pull*, and its driver.
 
 src_server_libserver_a_SOURCES += $(migrate_core) \
+	src/server/migrate/extras.c src/server/migrate/extras.h \
 	src/server/migrate/migrator.c src/server/migrate/migrator.h \
 	src/server/migrate/migrator_directory.c \
 	src/server/migrate/migrator_impl.h \

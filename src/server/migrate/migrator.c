@@ -3,7 +3,7 @@
  *
  *   locate -> connect -> BEGIN -> passes, until one is small
  *   -> HOLD -> drain the gates -> passes, until one finds nothing
- *   -> the \Seen flags of other readers -> SWITCH
+ *   -> the \Seen flags of other readers -> scripts and UIDLs -> SWITCH
  *
  * A lost connection starts the pass again. A hold that does not lead to the
  * switch is released, and tried again after more passes. If the cluster fails
@@ -38,6 +38,10 @@
 #define HELD_READERS_MAX 10 /* more are read before the hold */
 #define PROGRESS_MS 500
 
+#define NOT_ALL_COPIED                                                   \
+	"not everything can be copied; repair what is reported, or use " \
+	"--accept-loss"
+
 static void locate(struct migrator *migrator);
 static void connect_source(struct migrator *migrator);
 static void begin(struct migrator *migrator);
@@ -45,6 +49,7 @@ static void begin_pass(struct migrator *migrator);
 static void judge_pass(struct migrator *migrator);
 static void hold(struct migrator *migrator);
 static void next_reader(struct migrator *migrator);
+static void copy_extras(struct migrator *migrator);
 static void switch_over(struct migrator *migrator);
 static void release(struct migrator *migrator);
 static void finish(struct migrator *migrator);
@@ -104,6 +109,8 @@ static void end(struct migrator *migrator, enum migrator_outcome outcome)
 	migrator->ending = true;
 	migrator->awaits_writer = false;
 	migrator->result.outcome = outcome;
+	if (migrator->extras)
+		extras_stop(migrator->extras);
 	migrator_disconnect(migrator);
 	go(migrator, release, 0);
 }
@@ -439,9 +446,7 @@ static bool may_switch(struct migrator *migrator)
 		migrator_find_readers(migrator, txn);
 	store_end(&txn);
 	if (totals.losses > 0 && !migrator->request.accept_loss)
-		migrator_fail(migrator, ERR_CANNOT,
-			      "not everything can be copied; repair what is "
-			      "reported, or use --accept-loss");
+		migrator_fail(migrator, ERR_CANNOT, NOT_ALL_COPIED);
 	else if (err)
 		migrator_fail(migrator, err, "%s", buf_cstr(&why));
 	buf_fini(&why);
@@ -519,7 +524,7 @@ static void judge_pass(struct migrator *migrator)
 	else if (!may_switch(migrator))
 		return;
 	else if (migrator->request.dry_run)
-		end(migrator, MIGRATOR_WOULD_SWITCH);
+		copy_extras(migrator);
 	else if (migrator->reader_count > HELD_READERS_MAX &&
 		 migrator->readers_done < migrator->reader_count)
 		next_reader(migrator);
@@ -587,10 +592,56 @@ static void next_reader(struct migrator *migrator)
 			migrator,
 			migrator->readers[migrator->readers_done].name);
 	} else if (migrator->hold != 0) {
-		switch_over(migrator);
+		copy_extras(migrator);
 	} else {
 		begin_pass(migrator);
 	}
+}
+
+/* ---- scripts and UIDLs ---- */
+
+static void complete(struct migrator *migrator)
+{
+	if (migrator->request.dry_run)
+		end(migrator, MIGRATOR_WOULD_SWITCH);
+	else
+		switch_over(migrator);
+}
+
+/* Cyrus admits one POP3 session at a time, so another try may succeed. */
+static void extras_copied(void *arg)
+{
+	struct migrator *migrator = arg;
+
+	if (!migrator_resumes(migrator))
+		return;
+	if (migrator->request.accept_loss ||
+	    extras_report(migrator->extras, NULL, NULL) == 0)
+		complete(migrator);
+	else if (extras_failure(migrator->extras) && migrator->hold != 0)
+		hold_failed(migrator, NOT_ALL_COPIED);
+	else
+		migrator_fail(migrator, ERR_CANNOT, NOT_ALL_COPIED);
+}
+
+static void copy_extras(struct migrator *migrator)
+{
+	const struct extras_request request = {
+		.backend = &migrator->backend,
+		.owner = { migrator->user, migrator->begun.user },
+		.pull = migrator->pull,
+		.dry_run = migrator->request.dry_run,
+		.done = extras_copied,
+		.arg = migrator,
+	};
+
+	if (migrator->request.shared) {
+		complete(migrator);
+		return;
+	}
+	extras_free(&migrator->extras);
+	migrator->busy = true;
+	migrator->extras = extras_start(migrator->node, &request);
 }
 
 /* ---- SWITCH ---- */
@@ -661,6 +712,10 @@ static void report(struct migrator *migrator)
 
 	migrator->result.totals = pull_report(
 		migrator->pull, migrator->events->finding, migrator->owner);
+	if (migrator->extras)
+		migrator->result.totals.losses += extras_report(
+			migrator->extras, migrator->events->finding,
+			migrator->owner);
 	if (migrator_read(migrator, &txn)) {
 		migrator_report_directory(migrator, txn);
 		store_end(&txn);
@@ -711,6 +766,7 @@ static void finish(struct migrator *migrator)
 	timer_stop(timers, &migrator->timer);
 	timer_stop(timers, &migrator->progress_timer);
 	migrator->events->done(migrator->owner, result);
+	extras_free(&migrator->extras);
 	adopt_op_fini(&migrator->op);
 	buf_fini(&migrator->staging);
 	buf_fini(&migrator->reader_failure);

@@ -12,6 +12,7 @@
 #include "cluster/directory/backends.h"
 #include "node/core/node.h"
 #include "node/jobs/adopt.h"
+#include "server/migrate/extras.h"
 #include "server/migrate/migrator.h"
 
 /* Other users whose \Seen flags are copied with one tree. */
@@ -82,6 +83,8 @@ struct migrator {
 	bool too_many_readers;
 	size_t readers_failed;
 	struct buf reader_failure; /* the first one */
+
+	struct extras *extras; /* of the last try; NULL: none yet */
 
 	bool ending;
 	bool settled; /* the last pass is complete, so there is a report */

@@ -22,6 +22,7 @@
 #define PULL_RESPONSE_MAX ((size_t)64 * 1024 * 1024)
 
 struct pull;
+struct message_list;
 
 /* The slices must outlive the core. */
 struct pull_config {
@@ -147,6 +148,10 @@ struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
 
 /* Whether the old server has listed a mailbox with this internal name. */
 bool pull_has_folder(const struct pull *pull, struct slice name);
+
+/* The old server's list of the top folder, with its UIDVALIDITY; or NULL. */
+const struct message_list *pull_top_messages(const struct pull *pull,
+					     uint32_t *uidvalidity_r);
 
 /* Calls `visit` with the name and ACL of each copied mailbox. */
 typedef void pull_acl_visit(void *arg, struct slice name, struct slice acl);

@@ -232,6 +232,17 @@ bool pull_has_folder(const struct pull *pull, struct slice name)
 	return folder && folder->listed;
 }
 
+const struct message_list *pull_top_messages(const struct pull *pull,
+					     uint32_t *uidvalidity_r)
+{
+	const struct folder *folder = pull_folder_find(pull, pull->config.top);
+
+	if (!folder || !folder->listed)
+		return NULL;
+	*uidvalidity_r = folder->status.uidvalidity;
+	return &folder->messages;
+}
+
 void pull_each_acl(const struct pull *pull, pull_acl_visit *visit, void *arg)
 {
 	for (const struct folder *folder = pull_folder_after(pull, NULL);

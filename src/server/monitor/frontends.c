@@ -1,6 +1,7 @@
 /*
  * Reports of ready frontends (frontends.h). A report is the address as text,
- * "192.0.2.1:10143", or empty if the node is no longer ready.
+ * "192.0.2.1:10143", or empty if the node is no longer ready. From LEVEL_POP3
+ * on, a space and the address for POP3 may follow.
  */
 #include "server/monitor/frontends.h"
 
@@ -15,18 +16,18 @@
 #define REPORT_MS 500
 #define REPORT_VALID_MS 2000
 #define LEVEL_FRONTENDS 6
+#define LEVEL_POP3 8
 
 struct frontend {
 	uint32_t node;
 	uint64_t valid_until_ms;
-	struct io_addr address;
+	struct io_addr addresses[FRONTEND_PROTOCOLS]; /* zeroed: none */
 };
 
 struct frontends {
 	struct node *node;
 	struct timer timer;
-	bool has_address;
-	struct io_addr address;
+	struct io_addr addresses[FRONTEND_PROTOCOLS];
 	bool reported; /* the last report had the address */
 	struct frontend others[PEERS_MAX];
 	size_t next; /* in `others` */
@@ -41,15 +42,23 @@ static void report(struct frontends *frontends)
 {
 	struct node *node = frontends->node;
 	bool ready = !readiness_check(node, DIRECTORY_ROLE_FRONTEND);
-	char text[IO_ADDR_TEXT_MAX] = "";
+	unsigned count =
+		node_feature_level(node) < LEVEL_POP3 ? 1 : FRONTEND_PROTOCOLS;
+	char text[IO_ADDR_TEXT_MAX];
+	struct buf all = { 0 };
 
 	if ((!ready && !frontends->reported) ||
 	    node_feature_level(node) < LEVEL_FRONTENDS)
 		return;
-	if (ready)
-		io_addr_text(&frontends->address, text);
+	for (unsigned i = 0; ready && i < count; i++) {
+		if (frontends->addresses[i].kind == IO_ADDR_NONE)
+			continue;
+		io_addr_text(&frontends->addresses[i], text);
+		buf_printf(&all, "%s%s", i > 0 ? " " : "", text);
+	}
 	frontends->reported = ready;
-	node_peers_tell(node, 0, TOLD_FRONTEND, slice_str(text));
+	node_peers_tell(node, 0, TOLD_FRONTEND, buf_slice(&all));
+	buf_fini(&all);
 }
 
 static void on_timer(struct timer *timer)
@@ -83,11 +92,18 @@ void frontends_take(struct node *node, uint32_t from, struct slice payload)
 	struct frontend *entry = entry_for(frontends, from);
 
 	*entry = (struct frontend){ .node = from };
-	if (io_addr_parse_with_port(payload, &entry->address))
-		entry->valid_until_ms = now_ms(frontends) + REPORT_VALID_MS;
+	for (unsigned i = 0; i < FRONTEND_PROTOCOLS; i++)
+		if (io_addr_parse_with_port(slice_cut(&payload, ' '),
+					    &entry->addresses[i]))
+			entry->valid_until_ms =
+				now_ms(frontends) + REPORT_VALID_MS;
+		else
+			entry->addresses[i].kind = IO_ADDR_NONE;
 }
 
-static bool choose_other(struct frontends *frontends, struct io_addr *address_r)
+static bool choose_other(struct frontends *frontends,
+			 enum frontend_protocol protocol,
+			 struct io_addr *address_r)
 {
 	for (size_t i = 0; i < PEERS_MAX; i++) {
 		const struct frontend *entry =
@@ -95,35 +111,43 @@ static bool choose_other(struct frontends *frontends, struct io_addr *address_r)
 
 		frontends->next = (frontends->next + 1) % PEERS_MAX;
 		if (entry->valid_until_ms > now_ms(frontends) &&
+		    entry->addresses[protocol].kind != IO_ADDR_NONE &&
 		    peers_may_reach(frontends->node->peers, entry->node)) {
-			*address_r = entry->address;
+			*address_r = entry->addresses[protocol];
 			return true;
 		}
 	}
 	return false;
 }
 
-bool frontends_choose(struct frontends *frontends, struct io_addr *address_r)
+bool frontends_choose(struct frontends *frontends,
+		      enum frontend_protocol protocol,
+		      struct io_addr *address_r)
 {
 	const struct unready *unready =
 		readiness_check(frontends->node, DIRECTORY_ROLE_FRONTEND);
+	bool has_address = frontends->addresses[protocol].kind != IO_ADDR_NONE;
 
-	*address_r = frontends->address;
-	if (frontends->has_address && !unready)
+	*address_r = frontends->addresses[protocol];
+	if (has_address && !unready)
 		return true;
-	return choose_other(frontends, address_r) ||
-	       (frontends->has_address && unready->last_resort);
+	return choose_other(frontends, protocol, address_r) ||
+	       (has_address && unready->last_resort);
 }
 
 struct frontends *frontends_new(struct node *node)
 {
 	struct frontends *frontends = mem_zalloc(1, sizeof(*frontends));
+	struct io_addr address;
 
 	frontends->node = node;
-	frontends->has_address =
-		settings_nginx_address(node->settings, &frontends->address);
+	if (settings_nginx_address(node->settings, &address))
+		frontends->addresses[FRONTEND_IMAP] = address;
+	if (settings_nginx_pop3_address(node->settings, &address))
+		frontends->addresses[FRONTEND_POP3] = address;
 	timer_init(&frontends->timer, on_timer);
-	if (frontends->has_address)
+	if (frontends->addresses[FRONTEND_IMAP].kind != IO_ADDR_NONE ||
+	    frontends->addresses[FRONTEND_POP3].kind != IO_ADDR_NONE)
 		timer_set(io_loop_timers(node->main), &frontends->timer,
 			  REPORT_MS);
 	return frontends;

@@ -16,6 +16,12 @@
 struct frontends;
 struct node;
 
+enum frontend_protocol {
+	FRONTEND_IMAP,
+	FRONTEND_POP3,
+	FRONTEND_PROTOCOLS
+};
+
 /* A service. When it stops, it withdraws this node's address. */
 struct frontends *frontends_new(struct node *node);
 void frontends_stop(struct frontends *frontends);
@@ -29,6 +35,7 @@ void frontends_take(struct node *node, uint32_t from, struct slice payload);
  * turn; else this node if it can serve at all. False: there is none.
  */
 must_use bool frontends_choose(struct frontends *frontends,
+			       enum frontend_protocol protocol,
 			       struct io_addr *address_r);
 
 #endif

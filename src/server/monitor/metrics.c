@@ -62,6 +62,12 @@ static void add_commands(struct exposition *text,
 	static const char *const results[METERS_RESULTS] = { "ok", "no",
 							     "bad" };
 
+	exposition_family(text, "murder_pop3_commands_total", "counter",
+			  "POP3 commands that were answered.");
+	add_each(text, "result", results, meters->replies[METERS_POP3], 2);
+	exposition_family(text, "murder_managesieve_commands_total", "counter",
+			  "ManageSieve commands that were answered.");
+	add_each(text, "result", results, meters->replies[METERS_SIEVE], 2);
 	exposition_family(text, "murder_imap_commands_total", "counter",
 			  "IMAP commands that were answered.");
 	for (unsigned i = 0; i < METERS_COMMANDS; i++) {

@@ -20,6 +20,7 @@ typedef void monitor_login_done(struct monitor_link *link,
 struct monitor_login {
 	/* set by the caller */
 	const char *protocol; /* for the log; static */
+	bool pop3;            /* NGINX asks for a POP3 client */
 	bool needs_admin;     /* else ERR_DENIED */
 	struct io_addr client;
 	struct io_proxied proxied;

@@ -48,6 +48,20 @@ static void refuse(struct monitor_link *link, unsigned status, const char *text,
 	buf_fini(&wait);
 }
 
+/* The texts have IMAP's response codes; POP3 has two of its own (RFC 3206). */
+static void refuse_login(struct monitor_link *link, bool pop3, unsigned status,
+			 const char *text, uint64_t wait_s)
+{
+	struct buf line = { 0 };
+
+	if (pop3)
+		buf_printf(&line, "[%s%s",
+			   strstr(text, "[UNAVAILABLE]") ? "SYS/TEMP" : "AUTH",
+			   strchr(text, ']'));
+	refuse(link, status, pop3 ? buf_cstr(&line) : text, wait_s);
+	buf_fini(&line);
+}
+
 /* A fault of the setup: the administrator gets the cause, the user does not. */
 static void refuse_setup(struct monitor_link *link, unsigned status,
 			 const char *reason, const char *detail)
@@ -130,11 +144,12 @@ static const char *secret_fault(const struct monitor *monitor,
 static const char *read_attempt(const struct http_request *request,
 				struct monitor_login *attempt)
 {
-	if (!field_is(request, "Auth-Protocol", "imap"))
-		return "Auth-Protocol is not imap";
+	attempt->pop3 = field_is(request, "Auth-Protocol", "pop3");
+	if (!attempt->pop3 && !field_is(request, "Auth-Protocol", "imap"))
+		return "Auth-Protocol is not imap or pop3";
 	if (!field_is(request, "Auth-Method", "plain"))
 		return "Auth-Method is not plain; set imap_auth to plain and "
-		       "login only";
+		       "login only, and pop3_auth to plain";
 	if (!io_addr_parse(field(request, "Client-IP"), &attempt->client))
 		return "Client-IP is not an IP address";
 	if (!http_percent_decode(field(request, "Auth-User"),
@@ -168,7 +183,8 @@ void nginx_auth(void *owner, const struct http_request *request)
 		refuse_setup(link, 400, "request", fault);
 	} else if (!attempt->proxied.tls &&
 		   !node->settings->plain_without_tls) {
-		refuse(link, 200, "[PRIVACYREQUIRED] use STARTTLS first", 0);
+		refuse_login(link, attempt->pop3, 200,
+			     "[PRIVACYREQUIRED] use STARTTLS first", 0);
 	} else {
 		if (!monitor_login_start(link, attempt, send_verdict))
 			refuse(link, 503, UNAVAILABLE, 0);
@@ -180,7 +196,7 @@ void nginx_auth(void *owner, const struct http_request *request)
 /* ---- ANSWER ---- */
 
 /* NGINX logs in with the name and password that it has, so neither is sent. */
-static void name_frontend(struct monitor_link *link)
+static void name_frontend(struct monitor_link *link, bool pop3)
 {
 	struct http_field fields[] = {
 		{ SLICE_LIT("Auth-Status"), SLICE_LIT("OK") },
@@ -192,10 +208,11 @@ static void name_frontend(struct monitor_link *link)
 	struct io_addr address;
 
 	if (!frontends_choose(link->monitor->node->server->frontends,
-			      &address)) {
+			      pop3 ? FRONTEND_POP3 : FRONTEND_IMAP, &address)) {
 		refuse_setup(link, 503, "no_frontend",
 			     "no ready frontend has an address for NGINX; see "
-			     "/health/ready and nginx.imap_address");
+			     "/health/ready, nginx.imap_address and "
+			     "nginx.pop3_address");
 		return;
 	}
 	io_addr_host(&address, host);
@@ -236,21 +253,25 @@ static void send_verdict(struct monitor_link *link,
 			 const struct monitor_login *attempt, enum err err)
 {
 	if (!err)
-		name_frontend(link);
+		name_frontend(link, attempt->pop3);
 	else if (err == ERR_AUTH)
-		refuse(link, 200,
-		       "[AUTHENTICATIONFAILED] wrong user or password",
-		       wait_s(attempt));
+		refuse_login(link, attempt->pop3, 200,
+			     "[AUTHENTICATIONFAILED] wrong user or password",
+			     wait_s(attempt));
 	else if (err == ERR_DISABLED)
-		refuse(link, 200, "[CONTACTADMIN] account is disabled",
-		       wait_s(attempt));
+		refuse_login(link, attempt->pop3, 200,
+			     "[CONTACTADMIN] account is disabled",
+			     wait_s(attempt));
 	else if (err == ERR_DENIED)
-		refuse(link, 200, "[AUTHORIZATIONFAILED] permission denied",
-		       wait_s(attempt));
+		refuse_login(link, attempt->pop3, 200,
+			     "[AUTHORIZATIONFAILED] permission denied",
+			     wait_s(attempt));
 	else if (err == ERR_LOCKED)
-		refuse(link, 200,
-		       "[UNAVAILABLE] too many failed logins, try again later",
-		       0);
+		refuse_login(
+			link, attempt->pop3, 200,
+			"[UNAVAILABLE] too many failed logins, try again later",
+			0);
 	else
-		refuse(link, is_unready(link) ? 503 : 200, UNAVAILABLE, 0);
+		refuse_login(link, attempt->pop3, is_unready(link) ? 503 : 200,
+			     UNAVAILABLE, 0);
 }

@@ -10,20 +10,45 @@
 #include "base/mem.h"
 #include "io/tls_ca.h"
 
+struct slice backend_address(const struct directory_backend *backend,
+			     enum backend_protocol protocol)
+{
+	struct slice address =
+		protocol == BACKEND_POP3 ? backend->pop3 : backend->sieve;
+
+	if (protocol == BACKEND_IMAP || protocol == BACKEND_LMTP)
+		return protocol == BACKEND_IMAP ? backend->imap : backend->lmtp;
+	return slice_eq(address, SLICE_LIT(DIRECTORY_BACKEND_NONE)) ? SLICE_NONE
+								    : address;
+}
+
+enum directory_backend_tls backend_tls(const struct directory_backend *backend,
+				       enum backend_protocol protocol)
+{
+	if (protocol == BACKEND_LMTP)
+		return backend->lmtp_tls;
+	if (protocol == BACKEND_POP3 &&
+	    slice_has_suffix(backend->pop3, SLICE_LIT(":995")))
+		return DIRECTORY_BACKEND_TLS_IMPLICIT;
+	if (protocol == BACKEND_IMAP ||
+	    backend->tls == DIRECTORY_BACKEND_TLS_NONE)
+		return backend->tls;
+	return DIRECTORY_BACKEND_TLS_STARTTLS;
+}
+
 void backend_stream_open(struct backend_stream *link, struct io_loop *loop,
 			 const struct directory_backend *backend,
 			 enum backend_protocol protocol,
 			 const struct io_stream_ops *ops, void *owner)
 {
-	bool imap = protocol == BACKEND_IMAP;
 	const struct io_tls_peer peer = { .name = link->place.host };
 	bool valid;
 
 	*link = (struct backend_stream){
 		.protocol = protocol,
-		.mode = imap ? backend->tls : backend->lmtp_tls,
+		.mode = backend_tls(backend, protocol),
 	};
-	buf_add_slice(&link->address, imap ? backend->imap : backend->lmtp);
+	buf_add_slice(&link->address, backend_address(backend, protocol));
 	valid = !io_place_parse(buf_slice(&link->address), &link->place);
 	if (!valid) /* a socket that cannot exist, so that `closed` follows */
 		link->place = (struct io_place){ .local = true, .host = "/" };
@@ -75,7 +100,7 @@ static bool is_resolver_text(const char *why)
 
 static const char *tls_option(const struct backend_stream *link)
 {
-	return link->protocol == BACKEND_IMAP ? "--tls" : "--lmtp-tls";
+	return link->protocol == BACKEND_LMTP ? "--lmtp-tls" : "--tls";
 }
 
 static void explain_tls(const struct backend_stream *link, const char *why,
@@ -122,6 +147,7 @@ void backend_stream_explain(const struct backend_stream *link, enum err err,
 		buf_printf(out, "the connection to %.*s failed: %s",
 			   SLICE_FMT(address), why);
 	if (err != ERR_UNAVAILABLE && !link->heard &&
+	    link->protocol <= BACKEND_LMTP &&
 	    link->mode != DIRECTORY_BACKEND_TLS_IMPLICIT)
 		buf_printf(out,
 			   " (no greeting; if the port starts with TLS, use %s "

@@ -1,6 +1,6 @@
 /*
  * A stream to a foreign backend with verified TLS, and texts for people about
- * its failures. Shared by the IMAP and LMTP connections.
+ * its failures. Shared by the connections of all protocols.
  */
 #ifndef SERVER_BACKEND_STREAM_H
 #define SERVER_BACKEND_STREAM_H
@@ -11,7 +11,17 @@
 enum backend_protocol {
 	BACKEND_IMAP,
 	BACKEND_LMTP,
+	BACKEND_POP3,
+	BACKEND_SIEVE,
 };
+
+/* The backend's address for a protocol; empty if it has none. */
+struct slice backend_address(const struct directory_backend *backend,
+			     enum backend_protocol protocol);
+
+/* POP3 and ManageSieve use TLS if IMAP does; only port 995 starts with it. */
+enum directory_backend_tls backend_tls(const struct directory_backend *backend,
+				       enum backend_protocol protocol);
 
 struct backend_stream {
 	struct io_stream *stream; /* the owner clears it in `closed` */

@@ -168,11 +168,16 @@ static void login_init(struct backend_login *login,
 		.authzid = proxied ? options->user : options->authzid,
 		.user = proxied ? backend->user : options->user,
 		.password = proxied ? backend->password : options->password,
-		.starttls = backend->tls == DIRECTORY_BACKEND_TLS_STARTTLS,
+		.starttls = backend_tls(backend, options->protocol) ==
+			    DIRECTORY_BACKEND_TLS_STARTTLS,
 		.skips_login = options->login == IMAP_DIAL_NO_LOGIN,
 		.id = id.list,
 	};
 
+	if (options->protocol != BACKEND_IMAP)
+		config.dialect = options->protocol == BACKEND_POP3
+					 ? BACKEND_LOGIN_POP3
+					 : BACKEND_LOGIN_SIEVE;
 	make_id(options, &id);
 	config.id_count = id.count;
 	backend_login_init(login, &config);
@@ -200,8 +205,8 @@ struct imap_dial *imap_dial_start(struct io_loop *loop,
 	timer_set(dial->timers, &dial->timer,
 		  options->timeout_ms ? options->timeout_ms
 				      : IMAP_DIAL_TIMEOUT_MS);
-	backend_stream_open(&dial->link, loop, options->backend, BACKEND_IMAP,
-			    &stream_ops, dial);
+	backend_stream_open(&dial->link, loop, options->backend,
+			    options->protocol, &stream_ops, dial);
 	advance(dial);
 	return dial;
 }

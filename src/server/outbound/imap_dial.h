@@ -1,6 +1,7 @@
 /*
- * Opens a logged-in IMAP connection to a foreign backend, then hands the stream
- * to its owner and frees itself. Everything happens on one loop.
+ * Opens a logged-in IMAP, POP3 or ManageSieve connection to a foreign backend,
+ * then hands the stream to its owner and frees itself. Everything happens on
+ * one loop.
  */
 #ifndef SERVER_IMAP_DIAL_H
 #define SERVER_IMAP_DIAL_H
@@ -8,6 +9,7 @@
 #include "cluster/directory/backends.h"
 #include "io/stream.h"
 #include "proxy/backend_login.h" /* backend_capabilities_have */
+#include "server/outbound/backend_stream.h"
 
 #define IMAP_DIAL_TIMEOUT_MS 30000 /* from the start to the login */
 
@@ -50,6 +52,7 @@ typedef void imap_dial_done(void *owner, const struct imap_dial_result *result);
 
 struct imap_dial_options {
 	const struct directory_backend *backend;
+	enum backend_protocol protocol; /* not BACKEND_LMTP */
 	enum imap_dial_login login;
 	struct slice user;
 	struct slice password;

@@ -1,0 +1,152 @@
+/*
+ * Strings and replies (wire.h).
+ */
+#include "managesieve/wire.h"
+
+#include "base/unicode.h"
+
+#define QUOTED_MAX 1024 /* bytes between the quotes */
+
+static void skip_spaces(struct slice *text)
+{
+	while (text->len > 0 && text->data[0] == ' ')
+		*text = slice_from(*text, 1);
+}
+
+struct slice managesieve_take_word(struct slice *text)
+{
+	struct slice word = slice_cut(text, ' ');
+
+	skip_spaces(text);
+	return word;
+}
+
+static bool take_quoted(struct slice *text, struct arena *arena,
+			struct slice *string_r)
+{
+	size_t end = 1;
+	size_t len = 0;
+	uint8_t *string;
+
+	while (end < text->len && text->data[end] != '"')
+		end += text->data[end] == '\\' ? 2 : 1;
+	if (end >= text->len)
+		return false;
+	string = arena_alloc(arena, end);
+	for (size_t i = 1; i < end; i++) {
+		if (text->data[i] == '\\')
+			i++;
+		if (text->data[i] == '\n' || text->data[i] == '\r' ||
+		    text->data[i] == '\0')
+			return false;
+		string[len++] = text->data[i];
+	}
+	*string_r = slice_of(string, len);
+	*text = slice_from(*text, end + 1);
+	return true;
+}
+
+static bool take_literal(struct slice *text, struct slice *string_r)
+{
+	struct slice marker = slice_cut(text, '\n');
+	struct literal literal;
+
+	if (!literal_cut(&marker, &literal) || marker.len > 0 ||
+	    literal.size > text->len)
+		return false;
+	*string_r = slice_first(*text, (size_t)literal.size);
+	*text = slice_from(*text, string_r->len);
+	return true;
+}
+
+bool managesieve_take_string(struct slice *text, struct arena *arena,
+			     struct slice *string_r)
+{
+	bool taken = text->len > 0 &&
+		     (text->data[0] == '"' ? take_quoted(text, arena, string_r)
+					   : take_literal(text, string_r));
+
+	skip_spaces(text);
+	return taken;
+}
+
+static bool can_quote(struct slice string)
+{
+	size_t len = string.len;
+
+	for (size_t i = 0; i < string.len && len <= QUOTED_MAX; i++) {
+		if (string.data[i] < ' ')
+			return false;
+		len += string.data[i] == '"' || string.data[i] == '\\';
+	}
+	return len <= QUOTED_MAX && utf8_valid(string);
+}
+
+void managesieve_add_string(struct buf *out, struct slice string, bool client)
+{
+	if (!can_quote(string)) {
+		buf_printf(out, "{%zu%s}\r\n", string.len, client ? "+" : "");
+		buf_add_slice(out, string);
+		return;
+	}
+	buf_add_octet(out, '"');
+	for (size_t i = 0; i < string.len; i++) {
+		if (string.data[i] == '"' || string.data[i] == '\\')
+			buf_add_octet(out, '\\');
+		buf_add_octet(out, string.data[i]);
+	}
+	buf_add_octet(out, '"');
+}
+
+bool managesieve_is_status(struct slice line)
+{
+	struct slice word = slice_trim(slice_cut(&line, ' '));
+
+	return slice_eq_nocase(word, SLICE_LIT("OK")) ||
+	       slice_eq_nocase(word, SLICE_LIT("NO")) ||
+	       slice_eq_nocase(word, SLICE_LIT("BYE"));
+}
+
+static void scan_byte(struct managesieve_scanner *scanner, uint8_t byte)
+{
+	if (scanner->column < sizeof(scanner->start))
+		scanner->start[scanner->column++] = byte;
+	if (scanner->tail_len == sizeof(scanner->tail))
+		memmove(scanner->tail, scanner->tail + 1, --scanner->tail_len);
+	scanner->tail[scanner->tail_len++] = byte;
+}
+
+/* True: the reply has ended with this line. */
+static bool scan_line_end(struct managesieve_scanner *scanner)
+{
+	struct slice tail = slice_of(scanner->tail, scanner->tail_len);
+	struct slice start = slice_of(scanner->start, scanner->column);
+	struct literal literal;
+
+	scanner->tail_len = 0;
+	(void)slice_cut_end(&tail, '\r');
+	if (literal_cut(&tail, &literal)) {
+		scanner->left = literal.size;
+		return false;
+	}
+	scanner->column = 0;
+	return managesieve_is_status(start);
+}
+
+bool managesieve_scan(struct managesieve_scanner *scanner, struct slice *in)
+{
+	while (in->len > 0) {
+		uint8_t byte = in->data[0];
+		size_t len = scanner->left < in->len ? (size_t)scanner->left
+						     : in->len;
+
+		*in = slice_from(*in, len > 0 ? len : 1);
+		if (len > 0)
+			scanner->left -= len;
+		else if (byte != '\n')
+			scan_byte(scanner, byte);
+		else if (scan_line_end(scanner))
+			return true;
+	}
+	return false;
+}

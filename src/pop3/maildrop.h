@@ -1,0 +1,51 @@
+/*
+ * The messages of a POP3 session, and their UIDLs.
+ */
+#ifndef POP3_MAILDROP_H
+#define POP3_MAILDROP_H
+
+#include "base/digest.h"
+#include "pop3/uidl.h"
+
+/* Each takes 56 bytes of the user's memory while a session lasts. */
+#define POP3_MESSAGES_MAX 1000000
+
+struct pop3_message {
+	struct sha256 body;
+	int64_t date_s; /* INTERNALDATE */
+	uint32_t uid;
+	uint32_t size;
+	bool deleted; /* by DELE */
+};
+
+/* Zeroed: empty. */
+struct pop3_maildrop {
+	struct pop3_message *messages; /* in the order of their UIDs */
+	size_t count;
+	size_t room;
+	uint32_t uidvalidity;
+	struct uidl_map carried;
+};
+
+/* Makes room for `count` messages, once. ERR_LIMIT: POP3_MESSAGES_MAX. */
+must_use enum err pop3_maildrop_reserve(struct pop3_maildrop *maildrop,
+					uint64_t count);
+
+/* Appends a copy, if there is room. */
+void pop3_maildrop_add(struct pop3_maildrop *maildrop,
+		       const struct pop3_message *message);
+
+/*
+ * Appends the UIDL that the former server gave the message. Without one it is
+ * made of the body's hash and the date, which no move or restore changes.
+ */
+void pop3_maildrop_uidl(const struct pop3_maildrop *maildrop,
+			const struct pop3_message *message, struct buf *out);
+
+/* The bytes that it occupies. */
+size_t pop3_maildrop_memory(const struct pop3_maildrop *maildrop);
+
+/* Frees its memory and leaves it empty. */
+void pop3_maildrop_fini(struct pop3_maildrop *maildrop);
+
+#endif

@@ -1,0 +1,206 @@
+/*
+ * The client side of POP3 and ManageSieve up to the login.
+ *
+ *   greeting -> [STLS, STARTTLS] -> [XCLIENT] -> USER and PASS, or PLAIN
+ *
+ * Dovecot offers XCLIENT to the proxies that it trusts.
+ */
+#include "proxy/backend_login_line.h"
+
+enum step {
+	STEP_GREETING, /* also the capabilities after STARTTLS */
+	STEP_STARTTLS,
+	STEP_XCLIENT,
+	STEP_USER,
+	STEP_AUTH,
+	STEP_LOGIN,
+};
+
+static bool is_pop3(const struct backend_login *login)
+{
+	return login->dialect == BACKEND_LOGIN_POP3;
+}
+
+static void fail(struct backend_login *login, enum err err, const char *why)
+{
+	login->state = BACKEND_LOGIN_FAILED;
+	login->err = err;
+	login->why = why;
+}
+
+void line_login_init(struct backend_login *login,
+		     const struct backend_login_config *config)
+{
+	static const char *const names[][2] = {
+		{ "x-originating-ip", "ADDR" },
+		{ "x-originating-port", "PORT" },
+		{ "x-session-id", "SESSION" },
+		{ "x-proxy-ttl", "TTL" },
+	};
+
+	buf_clear(&login->id);
+	login->needs_id = false;
+	for (size_t i = 0; i < config->id_count; i++)
+		for (size_t n = 0; n < ARRAY_LEN(names); n++)
+			if (strcmp(config->id[i].name, names[n][0]) == 0)
+				buf_printf(&login->id, " %s=%s", names[n][1],
+					   config->id[i].value);
+}
+
+/* ---- commands ---- */
+
+static void send_line(struct backend_login *login, enum step step,
+		      const char *start, const struct buf *argument,
+		      const char *end)
+{
+	login->step = step;
+	buf_add_str(&login->out, start);
+	if (argument)
+		buf_add_slice(&login->out, buf_slice(argument));
+	buf_printf(&login->out, "%s\r\n", end);
+}
+
+static bool fits_line(const struct buf *text)
+{
+	for (size_t i = 0; i < text->len; i++)
+		if (text->data[i] < ' ')
+			return false;
+	return true;
+}
+
+static void next_step(struct backend_login *login)
+{
+	if (login->needs_tls) {
+		send_line(login, STEP_STARTTLS,
+			  is_pop3(login) ? "STLS" : "STARTTLS", NULL, "");
+	} else if (login->needs_id && login->id.len > 0) {
+		login->needs_id = false;
+		send_line(login, STEP_XCLIENT, "XCLIENT", &login->id, "");
+	} else if (login->skips_login) {
+		login->state = BACKEND_LOGIN_DONE;
+	} else if (!is_pop3(login)) {
+		buf_printf(&login->out, "AUTHENTICATE \"PLAIN\" {%zu+}\r\n",
+			   login->plain.len);
+		send_line(login, STEP_LOGIN, "", &login->plain, "");
+	} else if (!login->acts_for_other && fits_line(&login->user) &&
+		   fits_line(&login->password)) {
+		send_line(login, STEP_USER, "USER ", &login->user, "");
+	} else {
+		send_line(login, STEP_AUTH, "AUTH PLAIN", NULL, "");
+	}
+}
+
+void line_login_tls_up(struct backend_login *login)
+{
+	login->step = STEP_GREETING;
+	if (is_pop3(login))
+		next_step(login);
+}
+
+/* ---- replies ---- */
+
+static bool has_text(struct slice line, const char *text)
+{
+	for (; line.len > 0; line = slice_from(line, 1))
+		if (slice_has_prefix_nocase(line, slice_str(text)))
+			return true;
+	return false;
+}
+
+static void accepted(struct backend_login *login)
+{
+	switch ((enum step)login->step) {
+	case STEP_GREETING:
+	case STEP_XCLIENT:
+		next_step(login);
+		break;
+	case STEP_STARTTLS:
+		login->state = BACKEND_LOGIN_TLS;
+		break;
+	case STEP_USER:
+		send_line(login, STEP_LOGIN, "PASS ", &login->password, "");
+		break;
+	case STEP_AUTH:
+		send_line(login, STEP_LOGIN, "", &login->plain, "");
+		break;
+	case STEP_LOGIN:
+		login->state = BACKEND_LOGIN_DONE;
+		break;
+	}
+}
+
+/* A refusal without a response code is about the password. */
+static void refused(struct backend_login *login, struct slice word,
+		    struct slice text)
+{
+	bool has_code = slice_has_prefix(text, is_pop3(login) ? SLICE_LIT("[")
+							      : SLICE_LIT("("));
+	bool temporary =
+		slice_eq_nocase(word, SLICE_LIT("BYE")) ||
+		(has_code &&
+		 !slice_has_prefix_nocase(text, SLICE_LIT("[AUTH]")));
+
+	for (size_t i = 0; i < text.len && i < BACKEND_LOGIN_TEXT_MAX; i++)
+		buf_add_octet(&login->text,
+			      text.data[i] < ' ' || text.data[i] > '~'
+				      ? '?'
+				      : text.data[i]);
+	if (login->step == STEP_STARTTLS)
+		fail(login, ERR_UNAVAILABLE, "the server does not start TLS");
+	else if (login->step != STEP_USER && login->step != STEP_LOGIN)
+		fail(login, ERR_UNAVAILABLE, "the server refuses the session");
+	else
+		fail(login, temporary ? ERR_UNAVAILABLE : ERR_AUTH,
+		     "the server refuses the login");
+}
+
+static void take_line(struct backend_login *login, struct slice text)
+{
+	struct slice word = slice_cut(&text, ' ');
+	const char *yes = login->step == STEP_AUTH ? "+" : "+OK";
+
+	if (login->step == STEP_GREETING)
+		login->needs_id |= is_pop3(login)
+					   ? has_text(text, "[XCLIENT]")
+					   : has_text(word, "\"XCLIENT\"");
+	if (slice_eq_nocase(word, slice_str(is_pop3(login) ? yes : "OK")))
+		accepted(login);
+	else if (is_pop3(login) || login->step != STEP_GREETING ||
+		 !slice_has_prefix(word, SLICE_LIT("\"")))
+		refused(login, word, text);
+}
+
+/* POP3 has no literals. */
+static enum literal_feed feed_line(struct literal_frame *frame,
+				   struct slice *in)
+{
+	size_t len = slice_find(*in, '\n');
+	bool whole = len < in->len;
+
+	if (frame->text.len + len > BACKEND_LOGIN_RESPONSE_MAX)
+		return LITERAL_FEED_TOO_LONG;
+	buf_add_slice(&frame->text, slice_first(*in, len));
+	*in = slice_from(*in, whole ? len + 1 : len);
+	return whole ? LITERAL_FEED_DONE : LITERAL_FEED_MORE;
+}
+
+size_t line_login_feed(struct backend_login *login, struct slice in)
+{
+	size_t before = in.len;
+
+	while (in.len > 0 && login->state == BACKEND_LOGIN_BUSY) {
+		enum literal_feed event =
+			is_pop3(login) ? feed_line(&login->frame, &in)
+				       : literal_frame_feed(
+						 &login->frame, &in,
+						 BACKEND_LOGIN_RESPONSE_MAX);
+
+		if (event == LITERAL_FEED_TOO_LONG)
+			fail(login, ERR_UNAVAILABLE, "response is too long");
+		if (event != LITERAL_FEED_DONE)
+			continue;
+		take_line(login, slice_trim(buf_slice(&login->frame.text)));
+		literal_frame_clear(&login->frame);
+	}
+	return before - in.len;
+}

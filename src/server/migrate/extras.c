@@ -1,0 +1,445 @@
+/*
+ * The steps of extras.h:
+ *
+ *   download the scripts -> list the maildrop -> compile and match, on a worker
+ *   -> propose each script, the active one, and each part of the UIDLs
+ */
+#include "server/migrate/extras.h"
+
+#include "base/mem.h"
+#include "cluster/directory/uidls.h"
+#include "io/pool.h"
+#include "managesieve/download.h"
+#include "node/core/node.h"
+#include "pop3/listing.h"
+#include "server/managesieve/script_check.h"
+#include "server/migrate/message_list.h"
+#include "server/outbound/imap_dial.h"
+
+#define SILENCE_MS 30000
+
+struct finding {
+	struct finding *next;
+	enum pull_severity severity;
+	const char *text;
+};
+
+struct extras {
+	struct node *node;
+	struct extras_request request;
+	struct arena arena;
+	struct finding *findings;
+	struct finding **last_finding;
+	const char *failure;
+	bool stopped;
+	struct task task;
+
+	enum backend_protocol protocol; /* of the connection */
+	struct imap_dial *dial;
+	struct io_stream *stream;
+	struct download download;
+	struct pop3_listing listing;
+	struct pop3_listed *inbox;
+	size_t inbox_count;
+	struct uidl_writer uidls;
+
+	struct proposal proposal;
+	size_t step; /* of the proposals */
+};
+
+static void connect_next(struct task *task);
+static void store_next(struct extras *extras);
+
+static struct executor *home_of(const struct extras *extras)
+{
+	return io_loop_executor(extras->node->main);
+}
+
+/* ---- findings ---- */
+
+static const char *report(struct extras *extras, enum pull_severity severity,
+			  const char *format, ...) printf_like(3, 4);
+
+static const char *report(struct extras *extras, enum pull_severity severity,
+			  const char *format, ...)
+{
+	struct finding *finding = ARENA_NEW(&extras->arena, struct finding);
+	struct buf text = { 0 };
+	va_list args;
+
+	va_start(args, format);
+	buf_vprintf(&text, format, args);
+	va_end(args);
+	finding->severity = severity;
+	finding->text = arena_dup(&extras->arena, text.data, text.len);
+	buf_fini(&text);
+	*extras->last_finding = finding;
+	extras->last_finding = &finding->next;
+	return finding->text;
+}
+
+static void fail(struct extras *extras, const char *why)
+{
+	bool sieve = extras->protocol == BACKEND_SIEVE;
+
+	extras->failure = report(extras, PULL_LOSS, "cannot read the %s: %s",
+				 sieve ? "Sieve scripts" : "POP3 UIDLs", why);
+	if (sieve)
+		extras->download.count = 0;
+	else
+		extras->listing.count = 0;
+}
+
+const char *extras_failure(const struct extras *extras)
+{
+	return extras->failure;
+}
+
+uint64_t extras_report(const struct extras *extras, pull_finding *finding,
+		       void *arg)
+{
+	uint64_t losses = 0;
+
+	for (const struct finding *it = extras->findings; it; it = it->next) {
+		losses += it->severity == PULL_LOSS;
+		if (finding)
+			finding(arg, it->severity, SLICE_NONE,
+				slice_str(it->text));
+	}
+	return losses;
+}
+
+/* ---- storing ---- */
+
+static void lose_script(struct extras *extras, struct downloaded_script *script,
+			const char *why)
+{
+	script->refused = true;
+	report(extras, PULL_LOSS, "Sieve script \"%.*s\" is not copied: %s",
+	       SLICE_FMT(script->name), why);
+}
+
+static enum err encode_active(struct extras *extras)
+{
+	struct directory_script_activate command = {
+		.owner = extras->request.owner
+	};
+
+	for (size_t i = 0; i < extras->download.count; i++) {
+		const struct downloaded_script *script =
+			&extras->download.scripts[i];
+
+		if (script->active && !script->refused)
+			command.name = script->name;
+	}
+	extras->proposal.kind = DIRECTORY_SCRIPT_ACTIVATE;
+	return directory_script_activate_encode(&command,
+						&extras->proposal.body);
+}
+
+/* ERR_END: this step has no command. */
+static enum err encode_step(struct extras *extras)
+{
+	size_t scripts = extras->download.count;
+	struct proposal *proposal = &extras->proposal;
+
+	if (extras->step < scripts) {
+		const struct downloaded_script *script =
+			&extras->download.scripts[extras->step];
+		const struct directory_script_put put = { extras->request.owner,
+							  script->name,
+							  script->text, false };
+
+		proposal->kind = DIRECTORY_SCRIPT_PUT;
+		return script->refused ? ERR_END
+				       : directory_script_put_encode(
+						 &put, &proposal->body);
+	}
+	if (extras->step > scripts) {
+		uint32_t number = (uint32_t)(extras->step - scripts - 1);
+		const struct directory_uidls_put put = {
+			extras->request.owner, number,
+			buf_slice(&extras->uidls.parts[number])
+		};
+
+		proposal->kind = DIRECTORY_UIDLS_PUT;
+		return directory_uidls_put_encode(&put, &proposal->body);
+	}
+	return scripts > 0 ? encode_active(extras) : ERR_END;
+}
+
+static void stored(struct proposal *proposal)
+{
+	struct extras *extras = proposal->owner;
+	enum err err = proposal->err;
+
+	proposal_fini(proposal);
+	if (extras->step < extras->download.count &&
+	    (err == ERR_LIMIT || err == ERR_OVERQUOTA)) {
+		lose_script(extras, &extras->download.scripts[extras->step],
+			    script_refusal(err));
+	} else if (err && err != ERR_END) {
+		extras->failure = report(
+			extras, PULL_LOSS,
+			"cannot store the Sieve scripts and POP3 UIDLs: %s",
+			err_text(err));
+		extras->stopped = true;
+	}
+	extras->step++;
+	store_next(extras);
+}
+
+static void store_next(struct extras *extras)
+{
+	struct proposal *proposal = &extras->proposal;
+
+	if (extras->stopped || extras->request.dry_run ||
+	    extras->step > extras->download.count + extras->uidls.count) {
+		extras->request.done(extras->request.arg);
+		return;
+	}
+	proposal_init(proposal, home_of(extras), extras);
+	proposal->version = DIRECTORY_COMMAND_VERSION;
+	proposal->err = encode_step(extras);
+	if (proposal->err)
+		stored(proposal);
+	else
+		replica_propose(node_directory(extras->node), proposal, stored);
+}
+
+/* ---- on a worker ---- */
+
+static void check_script(struct extras *extras,
+			 struct downloaded_script *script)
+{
+	const char *fault;
+
+	if (script->refused) {
+		lose_script(extras, script, "the old server does not give it");
+	} else if (script_name_check(script->name)) {
+		lose_script(extras, script, script_refusal(ERR_INVALID));
+	} else if (script->text.len > SCRIPT_SIZE_MAX) {
+		lose_script(extras, script, script_refusal(ERR_TOO_BIG));
+	} else if ((fault = script_fault(script->text, &extras->arena))) {
+		report(extras, PULL_NOTE,
+		       "Sieve script \"%.*s\" is kept, but does not compile "
+		       "here%s: %s",
+		       SLICE_FMT(script->name),
+		       script->active ? ", so all mail stays in INBOX" : "",
+		       fault);
+	}
+}
+
+/* The active script is stored first, in case not all of them fit. */
+static void put_active_first(struct download *download)
+{
+	for (size_t i = 1; i < download->count; i++)
+		if (download->scripts[i].active) {
+			struct downloaded_script first = download->scripts[0];
+
+			download->scripts[0] = download->scripts[i];
+			download->scripts[i] = first;
+		}
+}
+
+static void checked(struct task *task)
+{
+	store_next(container_of(task, struct extras, task));
+}
+
+static void check(struct task *task)
+{
+	struct extras *extras = container_of(task, struct extras, task);
+	size_t left = pop3_listing_match(&extras->listing, extras->inbox,
+					 extras->inbox_count, &extras->uidls);
+
+	uidl_writer_end(&extras->uidls);
+	if (left > 0)
+		report(extras, PULL_NOTE,
+		       "the POP3 UIDLs of %zu of %zu messages cannot be kept; "
+		       "POP3 clients download those again",
+		       left, extras->listing.count);
+	put_active_first(&extras->download);
+	for (size_t i = 0; i < extras->download.count; i++)
+		check_script(extras, &extras->download.scripts[i]);
+	task_post(home_of(extras), task, checked);
+}
+
+/* ---- the connections ---- */
+
+static bool is_done(const struct extras *extras)
+{
+	return extras->protocol == BACKEND_SIEVE ? extras->download.done
+						 : extras->listing.done;
+}
+
+static void send_output(struct extras *extras)
+{
+	io_stream_write_buf(extras->stream, extras->protocol == BACKEND_SIEVE
+						    ? &extras->download.out
+						    : &extras->listing.out);
+	if (is_done(extras))
+		io_stream_close(extras->stream);
+}
+
+static size_t stream_input(struct io_stream *stream, struct slice in)
+{
+	struct extras *extras = io_stream_owner(stream);
+
+	if (extras->protocol == BACKEND_SIEVE)
+		download_feed(&extras->download, in);
+	else
+		pop3_listing_feed(&extras->listing, in);
+	send_output(extras);
+	return in.len;
+}
+
+static void stream_idle(struct io_stream *stream)
+{
+	io_stream_abort(stream, ERR_TIMEOUT);
+}
+
+static void stream_closed(struct io_stream *stream, enum err err)
+{
+	struct extras *extras = io_stream_owner(stream);
+	const char *error = extras->protocol == BACKEND_SIEVE
+				    ? extras->download.error
+				    : extras->listing.error;
+
+	extras->stream = NULL;
+	if (error || !is_done(extras))
+		fail(extras, error ? error : err_text(err ? err : ERR_CLOSED));
+	connect_next(&extras->task);
+}
+
+static const struct io_stream_ops stream_ops = {
+	.input = stream_input,
+	.idle = stream_idle,
+	.closed = stream_closed,
+};
+
+static void dialed(void *owner, const struct imap_dial_result *result)
+{
+	struct extras *extras = owner;
+
+	extras->dial = NULL;
+	if (result->err) {
+		fail(extras, result->why);
+		task_post(home_of(extras), &extras->task, connect_next);
+		return;
+	}
+	extras->stream = result->stream;
+	io_stream_set_idle(extras->stream, SILENCE_MS);
+	send_output(extras);
+}
+
+/* False: the backend has no address for it. */
+static bool dial(struct extras *extras, enum backend_protocol protocol)
+{
+	const struct imap_dial_options options = {
+		.backend = extras->request.backend,
+		.protocol = protocol,
+		.login = IMAP_DIAL_PROXY_USER,
+		.user = extras->request.owner.name,
+		.done = dialed,
+		.ops = &stream_ops,
+		.owner = extras,
+	};
+
+	extras->protocol = protocol;
+	if (extras->stopped ||
+	    backend_address(options.backend, protocol).len == 0)
+		return false;
+	extras->dial = imap_dial_start(extras->node->main, &options);
+	return true;
+}
+
+static void connect_next(struct task *task)
+{
+	struct extras *extras = container_of(task, struct extras, task);
+
+	if ((extras->protocol == BACKEND_IMAP && dial(extras, BACKEND_SIEVE)) ||
+	    (extras->protocol == BACKEND_SIEVE && dial(extras, BACKEND_POP3)))
+		return;
+	io_pool_post_bulk(extras->node->pool, extras->request.owner.id, task,
+			  check);
+}
+
+/* ---- life ---- */
+
+static void copy_inbox(struct extras *extras)
+{
+	const struct message_list *list = pull_top_messages(
+		extras->request.pull, &extras->uidls.uidvalidity);
+
+	if (!list || extras->request.backend->pop3.len == 0)
+		return;
+	extras->inbox_count = list->count;
+	extras->inbox = arena_zalloc(&extras->arena, list->count,
+				     sizeof(*extras->inbox));
+	for (size_t i = 0; i < list->count; i++) {
+		extras->inbox[i].uid = list->items[i].uid;
+		extras->inbox[i].size = list->items[i].size;
+	}
+}
+
+/* A backend that says "none" has nothing to copy. */
+static void report_missing(struct extras *extras)
+{
+	const struct directory_backend *backend = extras->request.backend;
+	const struct settings *settings = extras->node->settings;
+
+	if (backend->sieve.len == 0)
+		report(extras, PULL_NOTE,
+		       "Sieve scripts are not copied; see `murderctl backend "
+		       "set --sieve`");
+	if (backend->pop3.len == 0 &&
+	    settings->pop3.count + settings->pop3s.count > 0)
+		report(extras, PULL_NOTE,
+		       "POP3 UIDLs are not copied; see `murderctl backend set "
+		       "--pop3`");
+}
+
+struct extras *extras_start(struct node *node,
+			    const struct extras_request *request)
+{
+	struct extras *extras = mem_zalloc(1, sizeof(*extras));
+
+	extras->node = node;
+	extras->request = *request;
+	extras->last_finding = &extras->findings;
+	extras->uidls.now_s =
+		(int64_t)(clock_wall_ms(io_loop_clock(node->main)) / 1000);
+	extras->uidls.part_max = UIDLS_PART_MAX;
+	copy_inbox(extras);
+	report_missing(extras);
+	download_start(&extras->download);
+	pop3_listing_start(&extras->listing);
+	task_post(home_of(extras), &extras->task, connect_next);
+	return extras;
+}
+
+void extras_stop(struct extras *extras)
+{
+	extras->stopped = true;
+	if (extras->stream)
+		io_stream_abort(extras->stream, ERR_CANCELLED);
+	if (!extras->dial)
+		return;
+	imap_dial_cancel(&extras->dial);
+	task_post(home_of(extras), &extras->task, connect_next);
+}
+
+void extras_free(struct extras **extrasp)
+{
+	struct extras *extras = *extrasp;
+
+	*extrasp = NULL;
+	if (!extras)
+		return;
+	download_fini(&extras->download);
+	pop3_listing_fini(&extras->listing);
+	uidl_writer_fini(&extras->uidls);
+	arena_fini(&extras->arena);
+	mem_free(extras);
+}

@@ -1,0 +1,45 @@
+/*
+ * Copies what IMAP does not show of a user: the Sieve scripts, by ManageSieve,
+ * and the POP3 UIDLs of INBOX. Both go into the directory, where they have no
+ * effect until the switch. Everything happens on the main loop.
+ */
+#ifndef SERVER_MIGRATE_EXTRAS_H
+#define SERVER_MIGRATE_EXTRAS_H
+
+#include "cluster/directory/backends.h"
+#include "cluster/directory/scripts.h"
+#include "server/migrate/pull.h"
+
+struct extras;
+struct node;
+
+/* Its pointers and slices must stay valid until `done`. */
+struct extras_request {
+	const struct directory_backend *backend;
+	struct script_owner owner;
+	const struct pull *pull; /* between passes; only read at the start */
+	bool dry_run;
+	void (*done)(void *arg); /* once, from a later turn */
+	void *arg;
+};
+
+struct extras *extras_start(struct node *node,
+			    const struct extras_request *request);
+
+/* Makes `done` come soon. Allowed after it too. */
+void extras_stop(struct extras *extras);
+
+/*
+ * After `done`: why another try may copy more, or NULL. It is also among the
+ * findings.
+ */
+const char *extras_failure(const struct extras *extras);
+
+/* After `done`. Returns the number of losses. `finding` may be NULL. */
+uint64_t extras_report(const struct extras *extras, pull_finding *finding,
+		       void *arg);
+
+/* After `done`. *extrasp may be NULL, and becomes NULL. */
+void extras_free(struct extras **extrasp);
+
+#endif

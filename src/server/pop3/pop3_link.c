@@ -1,0 +1,290 @@
+/*
+ * Answers a POP3 session's requests with the operations of IMAP, which find a
+ * replica on any node and follow a user who is moved.
+ *
+ *   POP3_OPEN    OPEN -> ROWS, until all are read
+ *   POP3_READ    READ
+ *   POP3_DELETE  EXPUNGE
+ */
+#include "server/pop3/pop3_link.h"
+
+#include "base/mem.h"
+#include "cluster/directory/uidls.h"
+#include "node/core/node.h"
+#include "pop3/session.h"
+#include "server/conversation/driver.h"
+#include "server/imap/imap_op.h"
+
+struct pop3_link {
+	struct imap_link imap; /* first: imap_link_ended frees it */
+	struct driver driver;
+	struct pop3_request *request;
+	void (*next)(struct pop3_link *link);
+	struct pacer_step paced;
+
+	struct imap_view *view; /* while the rows are read */
+	uint64_t mailbox_id;
+
+	struct arena arena; /* of one request to the operations */
+	union {
+		struct imap_ask head;
+		struct imap_ask_open open;
+		struct imap_ask_rows rows;
+		struct imap_ask_read read;
+		struct imap_ask_expunge expunge;
+		struct imap_ask_turn turn;
+	} ask;
+	struct imap_read_piece piece;
+};
+
+/* ---- operations ---- */
+
+static void prepare(struct pop3_link *link, enum imap_ask_kind kind)
+{
+	arena_fini(&link->arena);
+	memset(&link->ask, 0, sizeof(link->ask));
+	link->ask.head.kind = kind;
+	link->ask.head.arena = &link->arena;
+}
+
+static void start(struct pop3_link *link, void (*next)(struct pop3_link *link))
+{
+	link->next = next;
+	imap_op_start(&link->imap, &link->ask.head);
+}
+
+static void go_on(struct pacer_step *step)
+{
+	struct pop3_link *link = container_of(step, struct pop3_link, paced);
+
+	link->next(link);
+}
+
+/* Users take turns, however fast one of them reads. */
+static void op_answered(struct imap_link *imap, struct imap_ask *ask unused_arg)
+{
+	struct pop3_link *link = container_of(imap, struct pop3_link, imap);
+
+	link->paced.run = go_on;
+	pacer_run(&imap->loop->pacer, &link->paced, imap->user.id);
+}
+
+/* The link may be gone after it. */
+static void answer(struct pop3_link *link, enum err err)
+{
+	struct arena arena = link->arena;
+
+	link->arena = (struct arena){ 0 };
+	if (link->view)
+		imap_view_unref(&link->view);
+	link->request->err = err;
+	driver_answer(&link->driver);
+	arena_fini(&arena);
+}
+
+/* ---- POP3_OPEN ---- */
+
+static void rows_answered(struct pop3_link *link);
+
+static void read_rows(struct pop3_link *link, uint32_t from)
+{
+	prepare(link, IMAP_ASK_ROWS);
+	link->ask.rows.mailbox_id = link->mailbox_id;
+	link->ask.rows.uids = &link->view->uids;
+	link->ask.rows.from = from;
+	link->ask.rows.want = IMAP_ROWS_FIXED;
+	start(link, rows_answered);
+}
+
+static void rows_answered(struct pop3_link *link)
+{
+	const struct imap_ask_rows *rows = &link->ask.rows;
+
+	for (size_t i = 0; !rows->ask.err && i < rows->count; i++) {
+		const struct pop3_message message = {
+			.body = rows->rows[i].body,
+			.date_s = rows->rows[i].internal_date_s,
+			.uid = rows->rows[i].uid,
+			.size = (uint32_t)rows->rows[i].size,
+		};
+
+		pop3_maildrop_add(link->request->maildrop, &message);
+	}
+	if (rows->ask.err || imap_link_is_deserted(&link->imap))
+		answer(link, ERR_UNAVAILABLE);
+	else if (rows->next != 0)
+		read_rows(link, rows->next);
+	else
+		answer(link, ERR_NONE);
+}
+
+/* With other UIDLs than before, clients would download all mail again. */
+static enum err read_carried(struct pop3_link *link, struct uidl_map *map)
+{
+	struct store_env *env =
+		replica_env(node_directory(link->imap.loop->node));
+	enum err err = ERR_NONE;
+	struct store_txn *txn;
+	struct slice part;
+
+	if (!env || store_read_begin(env, &txn))
+		return ERR_UNAVAILABLE;
+	for (uint32_t i = 0;
+	     !err && uidls_find(txn, link->imap.user.id, i, &part); i++)
+		err = uidl_map_add(map, part);
+	if (store_txn_error(txn))
+		err = ERR_UNAVAILABLE;
+	store_end(&txn);
+	return err;
+}
+
+/*
+ * A replica that may be stale is refused: a client forgets the UIDLs that it
+ * does not see, and downloads those messages again later.
+ */
+static void open_answered(struct pop3_link *link)
+{
+	struct pop3_maildrop *maildrop = link->request->maildrop;
+	const struct imap_ask_open *open = &link->ask.open;
+	enum err err = open->ask.err;
+
+	link->view = open->view;
+	link->mailbox_id = open->mailbox_id;
+	maildrop->uidvalidity = open->uidvalidity;
+	if (!err && open->degraded)
+		err = ERR_UNAVAILABLE;
+	if (!err)
+		err = read_carried(link, &maildrop->carried);
+	if (!err)
+		err = pop3_maildrop_reserve(maildrop,
+					    uidset_size(&link->view->uids));
+	if (err || maildrop->room == 0)
+		answer(link, err);
+	else
+		read_rows(link, 1);
+}
+
+/* ---- POP3_READ, POP3_DELETE ---- */
+
+static void read_answered(struct pop3_link *link)
+{
+	link->request->bytes = link->piece.octets;
+	answer(link, link->ask.head.err ? link->ask.head.err : link->piece.err);
+}
+
+static void expunge_answered(struct pop3_link *link)
+{
+	enum err err = link->ask.head.err;
+
+	answer(link, err == ERR_GONE ? ERR_NONE : err);
+}
+
+static void delete_denied(struct pop3_link *link)
+{
+	answer(link, ERR_DENIED);
+}
+
+static void delete_messages(struct pop3_link *link)
+{
+	const uint32_t needed = IMAP_RIGHT_DELETE_MESSAGE | IMAP_RIGHT_EXPUNGE;
+	uint32_t rights;
+
+	if (!imap_link_rights(&link->imap, &rights) ||
+	    (!link->imap.mailbox_gone && (rights & needed) != needed)) {
+		prepare(link, IMAP_ASK_TURN);
+		start(link, delete_denied);
+		return;
+	}
+	prepare(link, IMAP_ASK_EXPUNGE);
+	link->ask.expunge.mailbox_id = link->mailbox_id;
+	link->ask.expunge.uids = link->request->uids;
+	start(link, expunge_answered);
+}
+
+static void port_ask(struct conversation_port *port, void *request)
+{
+	struct pop3_link *link =
+		container_of(port, struct pop3_link, driver.port);
+
+	link->request = request;
+	switch (link->request->kind) {
+	case POP3_OPEN:
+		prepare(link, IMAP_ASK_OPEN);
+		link->ask.open.name = SLICE_LIT("INBOX");
+		start(link, open_answered);
+		break;
+	case POP3_READ:
+		prepare(link, IMAP_ASK_READ);
+		link->piece = (struct imap_read_piece){
+			.body = link->request->message->body,
+			.offset = link->request->offset,
+			.len = link->request->len,
+		};
+		link->ask.read.pieces = &link->piece;
+		link->ask.read.count = 1;
+		start(link, read_answered);
+		break;
+	case POP3_DELETE:
+		delete_messages(link);
+		break;
+	}
+}
+
+/* ---- the connection ---- */
+
+static void logged_in(struct driver *driver, const struct login_user *user)
+{
+	imap_link_set_user(
+		&container_of(driver, struct pop3_link, driver)->imap, user);
+}
+
+static void core_up(struct dialog *dialog, uint64_t now_ms)
+{
+	struct driver *driver =
+		&container_of(dialog, struct pop3_link, imap.dialog)->driver;
+	struct driver_start with;
+
+	if (driver_up(driver, now_ms, &with))
+		dialog->session = pop3_session_new(&driver->port, &with.config,
+						   &with.transport, now_ms);
+}
+
+static const struct dialog_core core = {
+	.protocol = "pop3",
+	.up = core_up,
+	.ended = imap_link_ended,
+	DRIVER_CORE,
+};
+
+static void accept_client(struct server_loop *loop,
+			  struct io_accepted *accepted, struct io_tls *tls)
+{
+	struct pop3_link *link;
+
+	if (loop->stop) {
+		io_accepted_drop(accepted);
+		return;
+	}
+	link = mem_zalloc(1, sizeof(*link));
+	imap_link_init(&link->imap, loop);
+	link->imap.guest = op_answered;
+	link->imap.expunges_unmarked = true;
+	link->imap.login.protocol = BACKEND_POP3;
+	driver_init(&link->driver, &link->imap.dialog, &link->imap.login);
+	link->driver.port.ask = port_ask;
+	link->driver.logged_in = logged_in;
+	dialog_accept(&link->imap.dialog, &core, loop, accepted, tls);
+}
+
+void pop3_accept(void *arg, struct io_loop *loop, struct io_accepted *accepted)
+{
+	accept_client(server_loop_of(arg, loop), accepted, NULL);
+}
+
+void pop3_accept_tls(void *arg, struct io_loop *loop,
+		     struct io_accepted *accepted)
+{
+	const struct server *server = arg;
+
+	accept_client(server_loop_of(server, loop), accepted, server->tls);
+}
