@@ -22,8 +22,11 @@
 #include "base/slice.h"
 #include "imap/fetch_items.h"
 #include "imap/seqset.h"
+#include "imap/sort/order.h"
+#include "imap/sort/partial.h"
 #include "imap/words.h"
 
+struct imap_filter; /* imap/sort/mailbox_filter.h */
 struct imap_search; /* imap/search.h */
 
 /* Arguments in lists, where nothing else says how many. */
@@ -76,6 +79,9 @@ enum imap_updates {
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, FLOW)                    \
 	X(AUTHENTICATE, args_authenticate, session_run_authenticate,    \
 	  NONAUTH, NO_LITERALS, NO_UID, ALL, FINISH, HERE)              \
+	X(CANCELUPDATE, imap_grammar_cancelupdate,                      \
+	  session_run_cancelupdate,                                     \
+	  SELECTED, NO_LITERALS, NO_UID, ALL, FINISH, HERE)             \
 	X(CAPABILITY, args_none, run_capability,                        \
 	  ANY, NO_LITERALS, NO_UID, ALL, FINISH, HERE)                  \
 	X(CHECK, args_none, session_run_noop,                           \
@@ -92,6 +98,8 @@ enum imap_updates {
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
 	X(ENABLE, args_enable, run_enable,                              \
 	  AUTH, NO_LITERALS, NO_UID, ALL, FINISH, HERE)                 \
+	X(ESEARCH, imap_grammar_esearch, session_run_esearch,           \
+	  AUTH, LITERALS, UID, NO_EXPUNGE, ABANDON, SEVERAL)            \
 	X(EXAMINE, imap_grammar_select, session_run_select,             \
 	  AUTH, LITERALS, NO_UID, NONE, FINISH, MAILBOX)                \
 	X(EXPUNGE, args_expunge, session_run_expunge,                   \
@@ -136,6 +144,8 @@ enum imap_updates {
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
 	X(SETQUOTA, imap_grammar_setquota, session_run_setquota,        \
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, FLOW)                    \
+	X(SORT, imap_grammar_sort, session_run_search,                  \
+	  SELECTED, LITERALS, UID, NO_EXPUNGE, ABANDON, SELECTED)       \
 	X(STARTTLS, args_none, run_starttls,                            \
 	  NONAUTH, NO_LITERALS, NO_UID, ALL, FINISH, HERE)              \
 	X(STATUS, imap_grammar_status, session_run_status,              \
@@ -144,6 +154,8 @@ enum imap_updates {
 	  SELECTED, NO_LITERALS, UID, EXPUNGE_IF_UID, FINISH, SELECTED) \
 	X(SUBSCRIBE, args_mailbox, session_run_subscribe,               \
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(THREAD, imap_grammar_thread, session_run_search,              \
+	  SELECTED, LITERALS, UID, NO_EXPUNGE, ABANDON, SELECTED)       \
 	X(UNSELECT, args_none, session_run_unselect,                    \
 	  SELECTED, NO_LITERALS, NO_UID, ALL, FINISH, HERE)             \
 	X(UNSUBSCRIBE, args_mailbox, session_run_subscribe,             \
@@ -298,8 +310,9 @@ struct imap_fetch {
 	const struct imap_fetch_item *items; /* ALL, FAST, FULL are expanded */
 	size_t count;
 	bool has_changedsince;
-	uint64_t changedsince; /* RFC 7162 section 3.1.4.1; > 0 */
-	bool vanished;         /* section 3.2.6; only UID FETCH */
+	uint64_t changedsince;       /* RFC 7162 section 3.1.4.1; > 0 */
+	bool vanished;               /* section 3.2.6; only UID FETCH */
+	struct imap_partial partial; /* only UID FETCH */
 };
 
 struct imap_store {
@@ -317,15 +330,24 @@ struct imap_copy {
 	struct imap_mailbox mailbox;
 };
 
-/* RETURN options of SEARCH (RFC 4731, 5182). */
+/* RETURN options of SEARCH and SORT (RFC 4731, 5182, 5267, 9394). */
 enum imap_search_return {
 	IMAP_SEARCH_MIN = 1 << 0,
 	IMAP_SEARCH_MAX = 1 << 1,
 	IMAP_SEARCH_ALL = 1 << 2,
 	IMAP_SEARCH_COUNT = 1 << 3,
 	IMAP_SEARCH_SAVE = 1 << 4,
+	IMAP_SEARCH_PARTIAL = 1 << 5,
+	IMAP_SEARCH_UPDATE = 1 << 6,
 };
 
+/* A search program as it was written, to be parsed again. */
+struct imap_search_text {
+	struct slice charset; /* empty: UTF-8 */
+	struct slice keys;
+};
+
+/* SEARCH, SORT, THREAD and ESEARCH. */
 struct imap_search_args {
 	bool has_return;  /* answer with ESEARCH; "RETURN ()" means ALL */
 	uint32_t returns; /* enum imap_search_return; 0 without RETURN */
@@ -334,6 +356,17 @@ struct imap_search_args {
 	 * NO [BADCHARSET].
 	 */
 	struct imap_search *program;
+	struct imap_search_text text;
+	struct imap_partial partial;
+	struct sort_order order;
+	const struct imap_filter *sources; /* of ESEARCH: at least one */
+	size_t source_count;
+};
+
+/* CANCELUPDATE. */
+struct imap_cancel {
+	const struct slice *tags;
+	size_t count;
 };
 
 /* SETACL, DELETEACL, LISTRIGHTS; GETACL and MYRIGHTS have only a mailbox. */
@@ -356,11 +389,12 @@ struct imap_setquota {
 struct imap_command {
 	struct slice tag;
 	enum imap_kind kind;
-	bool uid; /* UID was in front: FETCH STORE SEARCH COPY MOVE EXPUNGE */
+	bool uid;          /* UID was in front */
 	struct slice text; /* as sent, after the name; empty for APPEND */
 	union {
 		struct imap_append append;
 		struct imap_authenticate authenticate;
+		struct imap_cancel cancel;
 		struct imap_copy copy; /* COPY, MOVE */
 		struct imap_create create;
 		struct imap_enable enable;
@@ -398,6 +432,13 @@ enum imap_updates imap_kind_updates(enum imap_kind kind);
 
 /* Whether the command may be dropped when its client disconnects. */
 bool imap_kind_may_be_abandoned(enum imap_kind kind);
+
+/* Whether its arguments are a struct imap_search_args. */
+static inline bool imap_kind_searches(enum imap_kind kind)
+{
+	return kind == IMAP_SEARCH || kind == IMAP_SORT ||
+	       kind == IMAP_THREAD || kind == IMAP_ESEARCH;
+}
 
 /* False: there is no such command. The name may be in any case. */
 bool imap_kind_find(struct slice name, enum imap_kind *kind_r);

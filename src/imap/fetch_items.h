@@ -36,6 +36,7 @@ enum imap_fetch_kind {
 	IMAP_FETCH_MODSEQ,        /* RFC 7162 */
 	IMAP_FETCH_EMAILID,       /* RFC 8474 */
 	IMAP_FETCH_THREADID,
+	IMAP_FETCH_PREVIEW,       /* RFC 8970 */
 	IMAP_FETCH_SECTION,       /* BODY[...], BODY.PEEK[...] */
 	IMAP_FETCH_BINARY,        /* BINARY[...], BINARY.PEEK[...] */
 	IMAP_FETCH_BINARY_SIZE,   /* BINARY.SIZE[...] */
@@ -65,6 +66,7 @@ struct imap_section {
 struct imap_fetch_item {
 	enum imap_fetch_kind kind;
 	bool peek; /* the form that does not set \Seen was asked for */
+	bool lazy; /* PREVIEW (LAZY) */
 	struct imap_section section;
 	bool partial; /* "<offset.length>" was given */
 	uint64_t offset;

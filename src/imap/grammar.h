@@ -62,4 +62,19 @@ bool imap_grammar_store(struct imap_scan *scan, struct imap_command *command);
 /* grammar_search.c */
 bool imap_grammar_search(struct imap_scan *scan, struct imap_command *command);
 
+/* "RETURN (MIN MAX) ", if it is there. */
+bool imap_grammar_returns(struct imap_scan *scan,
+			  struct imap_search_args *args);
+
+/* The charset and the keys. `bare`: the charset has no "CHARSET" before it. */
+bool imap_grammar_keys(struct imap_scan *scan, bool bare,
+		       struct imap_search_args *args);
+
+/* grammar_sort.c */
+bool imap_grammar_cancelupdate(struct imap_scan *scan,
+			       struct imap_command *command);
+bool imap_grammar_esearch(struct imap_scan *scan, struct imap_command *command);
+bool imap_grammar_sort(struct imap_scan *scan, struct imap_command *command);
+bool imap_grammar_thread(struct imap_scan *scan, struct imap_command *command);
+
 #endif

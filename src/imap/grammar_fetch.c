@@ -121,6 +121,7 @@ enum item_form {
 	ITEM_SECTION, /* a section and perhaps a partial */
 	ITEM_BINARY,  /* a part and perhaps a partial */
 	ITEM_SIZE,    /* a part */
+	ITEM_PREVIEW, /* may have modifiers */
 };
 
 static const struct item_rule {
@@ -143,12 +144,31 @@ static const struct item_rule {
 	{ "BINARY.SIZE", IMAP_FETCH_BINARY_SIZE, ITEM_SIZE, false },
 	{ "EMAILID", IMAP_FETCH_EMAILID, ITEM_PLAIN, false },
 	{ "THREADID", IMAP_FETCH_THREADID, ITEM_PLAIN, false },
+	{ "PREVIEW", IMAP_FETCH_PREVIEW, ITEM_PREVIEW, false },
 	{ "RFC822", IMAP_FETCH_RFC822, ITEM_PLAIN, false },
 	/* RFC 1730; a Cyrus frontend copies between servers with it. */
 	{ "RFC822.PEEK", IMAP_FETCH_RFC822, ITEM_PLAIN, true },
 	{ "RFC822.HEADER", IMAP_FETCH_RFC822_HEADER, ITEM_PLAIN, false },
 	{ "RFC822.TEXT", IMAP_FETCH_RFC822_TEXT, ITEM_PLAIN, false },
 };
+
+/* A list after PREVIEW may also hold the modifiers of the command. */
+static bool preview_modifiers(struct imap_scan *scan,
+			      struct imap_fetch_item *item)
+{
+	const uint8_t *begin = scan->pos;
+
+	item->lazy = imap_scan_try(scan, ' ') && imap_scan_try(scan, '(') &&
+		     imap_scan_try_word(scan, "LAZY");
+	if (!item->lazy) {
+		scan->pos = begin;
+		return true;
+	}
+	while (imap_scan_try(scan, ' '))
+		if (!imap_scan_try_word(scan, "LAZY"))
+			return imap_scan_fail(scan, "Unknown PREVIEW modifier");
+	return imap_scan_octet(scan, ')', "\")\" expected");
+}
 
 static bool item_rest(struct imap_scan *scan, enum item_form form,
 		      struct imap_fetch_item *item)
@@ -168,6 +188,8 @@ static bool item_rest(struct imap_scan *scan, enum item_form form,
 	case ITEM_BINARY:
 		return section(scan, true, &item->section) &&
 		       partial(scan, item);
+	case ITEM_PREVIEW:
+		return preview_modifiers(scan, item);
 	case ITEM_SIZE:
 		return section(scan, true, &item->section);
 	}
@@ -258,6 +280,8 @@ static bool fetch_modifier(struct imap_scan *scan, struct imap_fetch *fetch,
 		fetch->vanished = true;
 		return true;
 	}
+	if (uid && imap_scan_try_word(scan, "PARTIAL"))
+		return imap_scan_partial(scan, &fetch->partial);
 	return imap_scan_fail(scan, "Unknown modifier");
 }
 

@@ -326,6 +326,7 @@ static bool parse_set(struct search_parse *parse, struct search_node *node)
 	if (!imap_scan_set(parse->scan, &node->set.written))
 		return false;
 	parse->search->has_saved |= node->set.written.saved;
+	parse->search->has_last_uid |= search_names_last_uid(node);
 	return true;
 }
 
@@ -356,6 +357,7 @@ static bool parse_argument(struct search_parse *parse,
 		return imap_scan_sp(scan) &&
 		       imap_scan_number(scan, 0, INT64_MAX, &node->number);
 	case FORM_INTERVAL:
+		parse->search->has_age = true;
 		return imap_scan_sp(scan) &&
 		       imap_scan_number(scan, 1, UINT32_MAX, &node->number);
 	case FORM_UID:
@@ -434,35 +436,77 @@ static bool is_utf8_name(struct slice charset)
 }
 
 /*
- * "CHARSET name SP", if it is there. With UTF8=ACCEPT another one than UTF-8
- * contradicts what quoted strings are (RFC 6855 section 3).
+ * With UTF8=ACCEPT another charset than UTF-8 contradicts what quoted strings
+ * are (RFC 6855 section 3).
  */
-static bool parse_charset(struct search_parse *parse)
+static bool parse_charset(struct imap_scan *scan, bool bare,
+			  struct slice *charset_r)
 {
-	struct imap_scan *scan = parse->scan;
 	struct slice charset;
 
-	if (!imap_scan_try_word(scan, "CHARSET"))
+	if (!bare && !imap_scan_try_word(scan, "CHARSET"))
 		return true;
-	if (!imap_scan_sp(scan) || !imap_scan_astring(scan, &charset) ||
-	    !imap_scan_sp(scan))
+	if ((!bare && !imap_scan_sp(scan)) ||
+	    !imap_scan_astring(scan, &charset) || !imap_scan_sp(scan))
 		return false;
 	if (is_utf8_name(charset))
 		return true;
 	if (scan->utf8)
 		return imap_scan_fail(scan, "CHARSET contradicts UTF8=ACCEPT");
-	parse->charset = charset;
-	parse->bad_charset = !mail_charsets_known(&parse->charsets, charset);
+	*charset_r = charset.len > 0 ? charset : SLICE_LIT("?");
 	return true;
 }
 
+/* *search_r is NULL if the charset is unknown. */
+static bool parse_program(struct imap_scan *scan, struct slice charset,
+			  struct imap_search **search_r)
+{
+	struct search_parse parse = {
+		.scan = scan,
+		.search = ARENA_NEW(scan->arena, struct imap_search),
+		.charset = charset,
+	};
+
+	parse.bad_charset = charset.len > 0 &&
+			    !mail_charsets_known(&parse.charsets, charset);
+	parse.search->root = parse_and(&parse);
+	mail_charsets_fini(&parse.charsets);
+	*search_r = parse.bad_charset ? NULL : parse.search;
+	return parse.search->root != NULL;
+}
+
+bool imap_grammar_keys(struct imap_scan *scan, bool bare,
+		       struct imap_search_args *args)
+{
+	if (!parse_charset(scan, bare, &args->text.charset))
+		return false;
+	args->text.keys = slice_of(scan->pos, (size_t)(scan->end - scan->pos));
+	return parse_program(scan, args->text.charset, &args->program);
+}
+
+enum err imap_search_parse(const struct imap_search_text *text,
+			   struct arena *arena, struct imap_search **search_r)
+{
+	struct imap_scan scan = { .pos = text->keys.data, .arena = arena };
+
+	if (text->keys.len == 0)
+		return ERR_SYNTAX;
+	scan.end = scan.pos + text->keys.len;
+	if (!parse_program(&scan, text->charset, search_r) ||
+	    !imap_scan_end(&scan))
+		return ERR_SYNTAX;
+	return *search_r ? ERR_NONE : ERR_CHARSET;
+}
+
+/* CONTEXT is a hint that we do not need (RFC 5267 section 4.2). */
 static const struct {
 	const char *name;
-	enum imap_search_return bit;
+	uint32_t bit; /* enum imap_search_return */
 } search_returns[] = {
-	{ "MIN", IMAP_SEARCH_MIN },   { "MAX", IMAP_SEARCH_MAX },
-	{ "ALL", IMAP_SEARCH_ALL },   { "COUNT", IMAP_SEARCH_COUNT },
-	{ "SAVE", IMAP_SEARCH_SAVE },
+	{ "MIN", IMAP_SEARCH_MIN },       { "MAX", IMAP_SEARCH_MAX },
+	{ "ALL", IMAP_SEARCH_ALL },       { "COUNT", IMAP_SEARCH_COUNT },
+	{ "SAVE", IMAP_SEARCH_SAVE },     { "PARTIAL", IMAP_SEARCH_PARTIAL },
+	{ "UPDATE", IMAP_SEARCH_UPDATE }, { "CONTEXT", 0 },
 };
 
 static bool search_return(struct imap_scan *scan, struct imap_search_args *args)
@@ -473,13 +517,14 @@ static bool search_return(struct imap_scan *scan, struct imap_search_args *args)
 		if (!slice_eq_nocase(name, slice_str(search_returns[i].name)))
 			continue;
 		args->returns |= search_returns[i].bit;
-		return true;
+		return search_returns[i].bit != IMAP_SEARCH_PARTIAL ||
+		       imap_scan_partial(scan, &args->partial);
 	}
 	return imap_scan_fail(scan, "Unknown RETURN option");
 }
 
-/* "RETURN (MIN MAX) ", if it is there; without options it means ALL. */
-static bool parse_returns(struct imap_scan *scan, struct imap_search_args *args)
+/* Without options it means ALL. */
+bool imap_grammar_returns(struct imap_scan *scan, struct imap_search_args *args)
 {
 	bool more;
 
@@ -496,6 +541,9 @@ static bool parse_returns(struct imap_scan *scan, struct imap_search_args *args)
 		if (!search_return(scan, args))
 			return false;
 	}
+	if ((args->returns & IMAP_SEARCH_ALL) &&
+	    (args->returns & IMAP_SEARCH_PARTIAL))
+		return imap_scan_fail(scan, "PARTIAL excludes ALL");
 	if (args->returns == 0)
 		args->returns = IMAP_SEARCH_ALL;
 	return imap_scan_sp(scan);
@@ -503,18 +551,7 @@ static bool parse_returns(struct imap_scan *scan, struct imap_search_args *args)
 
 bool imap_grammar_search(struct imap_scan *scan, struct imap_command *command)
 {
-	struct search_parse parse = { .scan = scan };
-	struct imap_search *search;
-
-	if (!imap_scan_sp(scan) || !parse_returns(scan, &command->search))
-		return false;
-	search = ARENA_NEW(scan->arena, struct imap_search);
-	parse.search = search;
-	if (parse_charset(&parse))
-		search->root = parse_and(&parse);
-	mail_charsets_fini(&parse.charsets);
-	if (search->root == NULL)
-		return false;
-	command->search.program = parse.bad_charset ? NULL : search;
-	return true;
+	return imap_scan_sp(scan) &&
+	       imap_grammar_returns(scan, &command->search) &&
+	       imap_grammar_keys(scan, false, &command->search);
 }

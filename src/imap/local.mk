@@ -2,7 +2,8 @@
 
 LIB_IMAP = src/imap/libimap.a
 noinst_LIBRARIES += $(LIB_IMAP)
-src_imap_libimap_a_SOURCES = $(imap_syntax) $(imap_session) $(imap_caller)
+src_imap_libimap_a_SOURCES = $(imap_sort) $(imap_syntax) \
+	$(imap_session) $(imap_caller)
 
 imap_caller = src/imap/caller.c src/imap/caller.h
 
@@ -54,3 +55,20 @@ imap_session = \
 	src/imap/session_store.c \
 	src/imap/session_sync.c \
 	src/imap/view.c src/imap/view.h
+
+imap_sort = \
+	src/imap/sort/fields.c src/imap/sort/fields.h \
+	src/imap/sort/forest.c src/imap/sort/forest.h \
+	src/imap/sort/job.c src/imap/sort/job.h \
+	src/imap/sort/keys.c src/imap/sort/keys.h \
+	src/imap/sort/mailbox_filter.c src/imap/sort/mailbox_filter.h \
+	src/imap/sort/merge.c src/imap/sort/merge.h \
+	src/imap/sort/numbering.c src/imap/sort/numbering.h \
+	src/imap/sort/order.c src/imap/sort/order.h \
+	src/imap/sort/partial.c src/imap/sort/partial.h \
+	src/imap/sort/result_writer.c src/imap/sort/result_writer.h \
+	src/imap/sort/threads.c src/imap/sort/threads.h \
+	src/imap/sort/grammar_sort.c \
+	src/imap/sort/session_context.c \
+	src/imap/sort/session_fetch_preview.c \
+	src/imap/sort/session_multisearch.c

@@ -72,6 +72,8 @@ enum imap_ask_subject {
 	X(READ,      COPY,      BODY,     NO_RETRY,    op_read_begin)      \
 	X(STRUCTURE, COPY,      BODY,     NO_RETRY,    op_structure_begin) \
 	X(SEARCH,    COPY,      SELECTED, STALE_RETRY, op_search_begin)    \
+	X(SEARCH_IN, COPY,      NAME,     STALE_RETRY, op_search_in_begin) \
+	X(SORT,      COPY,      SELECTED, STALE_RETRY, op_sort_begin)      \
 	X(STORE,     LOG,       SELECTED, NO_RETRY,    op_store_begin)     \
 	X(EXPUNGE,   LOG,       SELECTED, NO_RETRY,    op_expunge_begin)   \
 	X(COPY,      LOG,       SELECTED, NO_RETRY,    op_copy_begin)      \
@@ -446,17 +448,43 @@ struct imap_ask_structure {
 	struct slice structure;
 };
 
-/* Runs the program over `uids` in slices on workers. */
+/*
+ * Runs the program over `uids` in slices on workers.
+ *
+ * SEARCH_IN is the same in the mailbox `name`, which needs the read right. The
+ * port makes the first three fields itself, from that mailbox and `text`.
+ */
 struct imap_ask_search {
 	struct imap_ask ask;
 	const struct imap_search *program; /* borrowed, only read */
 	struct imap_view *view;            /* for sequence numbers */
 	const struct uidset *uids;         /* candidates */
+	/* SEARCH_IN */
+	struct slice name;
+	struct imap_search_text text;
+	int64_t now_s;
+	const struct uidset *within; /* NULL: all UIDs */
+	uint64_t except_id;          /* this mailbox is not searched */
 	/* answer */
+	bool excepted;
+	uint32_t uidvalidity;
 	struct uidset matches; /* memory owned by the ask: uidset_fini */
 	uint64_t max_modseq;   /* of the matches; for SEARCH with MODSEQ */
 	uint64_t first_modseq; /* of the lowest and highest match: MIN, MAX */
 	uint64_t last_modseq;
+};
+
+/*
+ * Sorts or threads those of `uids` that still exist. ERR_LIMIT: their keys are
+ * too large. ERR_VERSION: the cluster's feature level is too low.
+ */
+struct imap_ask_sort {
+	struct imap_ask ask;
+	uint64_t mailbox_id;
+	struct sort_order order;
+	const struct uidset *uids;
+	/* answer */
+	struct sort_result result;
 };
 
 /*

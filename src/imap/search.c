@@ -146,6 +146,48 @@ enum err imap_search_bind(struct imap_search *search, struct arena *arena,
 	return err;
 }
 
+bool search_names_last_uid(const struct search_node *node)
+{
+	return node->key == SEARCH_UIDS && !node->set.written.saved &&
+	       !imap_seqset_is_plain(&node->set.written);
+}
+
+/* Depth: SEARCH_DEPTH_MAX. */
+static void advance_node(struct binder *binder, struct search_node *node)
+{
+	if (node->key == SEARCH_UIDS && !node->set.written.saved)
+		(void)bind_set(binder, node); /* no larger than its text */
+	for (struct search_node *child = node->child; child != NULL;
+	     child = child->next)
+		advance_node(binder, child);
+}
+
+void imap_search_advance(struct imap_search *search, struct arena *arena,
+			 const struct uidset *view, int64_t now_s)
+{
+	struct imap_search_bind bind = { .view = view };
+	struct binder binder = { .bind = &bind, .arena = arena };
+
+	MUST(search->bound);
+	advance_node(&binder, search->root);
+	search->now_s = now_s;
+}
+
+bool imap_search_has_age(const struct imap_search *search)
+{
+	return search->has_age;
+}
+
+bool imap_search_has_last_uid(const struct imap_search *search)
+{
+	return search->has_last_uid;
+}
+
+bool imap_search_is_all(const struct imap_search *search)
+{
+	return search->root->key == SEARCH_TRUE;
+}
+
 uint32_t imap_search_wants(const struct imap_search *search)
 {
 	return search->wants;

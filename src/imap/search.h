@@ -35,6 +35,13 @@
 
 struct imap_search;
 
+/*
+ * Makes a program in `arena`; it borrows from `text`. ERR_SYNTAX, ERR_CHARSET.
+ */
+must_use enum err imap_search_parse(const struct imap_search_text *text,
+				    struct arena *arena,
+				    struct imap_search **search_r);
+
 /* What the symbols of a program mean at the moment of the command. */
 struct imap_search_bind {
 	const struct uidset *view;  /* UIDs in the order of the session */
@@ -51,6 +58,21 @@ struct imap_search_bind {
 must_use enum err imap_search_bind(struct imap_search *search,
 				   struct arena *arena,
 				   const struct imap_search_bind *bind);
+
+/*
+ * Binds the time and the UID keys again. Sequence numbers and "$" keep
+ * their meaning (RFC 5267 section 4.3). What an earlier call has put into
+ * `arena` may have been freed.
+ */
+void imap_search_advance(struct imap_search *search, struct arena *arena,
+			 const struct uidset *view, int64_t now_s);
+
+/* Whether it has YOUNGER or OLDER; a UID key with "*". */
+bool imap_search_has_age(const struct imap_search *search);
+bool imap_search_has_last_uid(const struct imap_search *search);
+
+/* The program is just ALL. */
+bool imap_search_is_all(const struct imap_search *search);
 
 /* What rows must carry: enum imap_rows_want. */
 uint32_t imap_search_wants(const struct imap_search *search);

@@ -99,6 +99,8 @@ struct imap_search {
 	uint32_t wants;  /* enum imap_rows_want */
 	bool has_modseq;
 	bool has_saved;
+	bool has_last_uid; /* these two are not sent to other nodes */
+	bool has_age;
 	bool bound;
 	int64_t now_s; /* bound */
 };
@@ -106,5 +108,8 @@ struct imap_search {
 /* What is needed to decide a key, and what its rows must carry. */
 enum search_grade search_grade_of(enum search_key key);
 uint32_t search_wants_of(enum search_key key); /* enum imap_rows_want */
+
+/* It is a UID key with "*". */
+bool search_names_last_uid(const struct search_node *node);
 
 #endif

@@ -168,6 +168,7 @@ static void command_free(struct imap_session *session)
 	buf_fini(&session->list_after);
 	uidset_fini(&session->echo);
 	session_search_free(session);
+	session->multisearch = NULL;
 	uidset_fini(&session->store_uids);
 	mem_free(session->own.modseqs);
 	session->own = (struct session_own){ 0 };
@@ -416,6 +417,7 @@ static void forget_answer(struct imap_session *session,
 		imap_view_unref(&session->ask.open.view);
 		break;
 	case IMAP_ASK_SEARCH:
+	case IMAP_ASK_SEARCH_IN:
 		uidset_fini(&session->ask.search.matches);
 		break;
 	case IMAP_ASK_STORE:
@@ -439,6 +441,7 @@ static void forget_answer(struct imap_session *session,
 	case IMAP_ASK_ROWS:
 	case IMAP_ASK_READ:
 	case IMAP_ASK_STRUCTURE:
+	case IMAP_ASK_SORT:
 	case IMAP_ASK_EXPUNGE:
 	case IMAP_ASK_UPLOAD:
 	case IMAP_ASK_CREATE:
@@ -653,12 +656,14 @@ size_t imap_session_memory(const struct imap_session *session)
 {
 	size_t ranges = session->echo.count + session->search_uids.count +
 			session->store_uids.count + session->report.gone.count +
-			session->results.numbers.count;
+			session->results.numbers.count +
+			session->results.matches.count;
 
 	return imap_parser_memory(session->parser) + session->out.len +
 	       arena_used(&session->arena) + arena_used(&session->slice_arena) +
 	       arena_used(&session->report.arena) +
-	       ranges * sizeof(struct uid_range) + session_fetch_bytes(session);
+	       ranges * sizeof(struct uid_range) +
+	       session_fetch_bytes(session) + session_contexts_bytes(session);
 }
 
 bool imap_session_busy(const struct imap_session *session)

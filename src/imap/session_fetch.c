@@ -165,6 +165,8 @@ static bool write_item(struct imap_session *session,
 	case IMAP_FETCH_BODY:
 	case IMAP_FETCH_BODYSTRUCTURE:
 		return write_structure(session, item);
+	case IMAP_FETCH_PREVIEW:
+		return fetch_write_preview(session, item);
 	case IMAP_FETCH_SECTION:
 	case IMAP_FETCH_BINARY:
 	case IMAP_FETCH_BINARY_SIZE:
@@ -495,6 +497,8 @@ void session_run_fetch(struct imap_session *session)
 	}
 	if (!session_resolve(session, &args->set, &uids))
 		return;
+	if (args->partial.first > 0)
+		imap_partial_narrow(&args->partial, &uids);
 	session->fetch = mem_zalloc(1, sizeof(*session->fetch));
 	session->fetch->uids = uids;
 	if (args->has_changedsince)

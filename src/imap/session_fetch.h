@@ -115,6 +115,10 @@ must_use bool fetch_binary_count(struct imap_session *session,
 				 const struct imap_fetch_item *item);
 must_use bool fetch_binary_decode(struct imap_session *session);
 
+/* PREVIEW, with the same result. */
+must_use bool fetch_write_preview(struct imap_session *session,
+				  const struct imap_fetch_item *item);
+
 /* The session's, made when it is first needed. */
 struct fetch_memory *fetch_memory(struct imap_session *session);
 

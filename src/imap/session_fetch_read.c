@@ -9,6 +9,7 @@
  */
 #include "base/panic.h"
 #include "imap/session_fetch.h"
+#include "mail/preview.h"
 
 /* For session_spend: decoding a structure, per byte of it. */
 #define DECODE_COST 4
@@ -41,7 +42,9 @@ bool fetch_item_is_binary(const struct imap_fetch_item *item)
 /* A part number is found by a walk over the parts before it. */
 size_t fetch_item_cost(const struct imap_fetch_item *item, size_t root_size)
 {
-	return ITEM_COST + (item->section.depth ? root_size / 2 : 0);
+	bool walks = item->section.depth || item->kind == IMAP_FETCH_PREVIEW;
+
+	return ITEM_COST + (walks ? root_size / 2 : 0);
 }
 
 /* What an item means, under whatever name. */
@@ -266,6 +269,11 @@ static bool range_of(const struct imap_row *row, const struct mime_part *root,
 {
 	struct wanted wanted = wanted_of(item);
 
+	if (item->kind == IMAP_FETCH_PREVIEW) {
+		if (root)
+			*range_r = mail_preview_range(root);
+		return root != NULL;
+	}
 	*range_r = (struct mail_range){ 0, row->size };
 	if (!is_whole(&wanted) &&
 	    (!root || mail_section_find(root, wanted.part, wanted.depth,

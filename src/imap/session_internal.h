@@ -44,7 +44,9 @@ struct session_mailbox {
 	struct slice *keywords; /* owned; the names are in keyword_text */
 	struct buf keyword_text;
 	size_t keyword_count;
-	struct uidset saved; /* "$" (RFC 5182) */
+	struct buf name;                   /* under which it was selected */
+	struct session_contexts *contexts; /* may be NULL */
+	struct uidset saved;               /* "$" (RFC 5182) */
 	bool dirty;          /* the local copy has changed since `view` */
 	bool rights_changed; /* and PERMANENTFLAGS with them */
 	/*
@@ -92,7 +94,13 @@ struct session_report {
 
 /* The results of a SEARCH while they are being written. */
 struct session_results {
+	struct slice mailbox; /* of ESEARCH, with the next two */
+	uint32_t uidvalidity;
+	bool elsewhere; /* it is not the selected one */
+	struct uidset matches;
+	struct sort_result sorted; /* of SORT and THREAD */
 	struct uidset numbers;
+	struct uidset window; /* of `numbers`, for PARTIAL */
 	uint64_t modseq;
 	struct imap_results_cursor cursor;
 };
@@ -154,6 +162,7 @@ struct imap_session {
 	struct auth_exchange *auth;
 	struct session_fetch *fetch;
 	struct session_append *append;
+	struct session_multisearch *multisearch; /* in the arena */
 	struct session_select *select;
 	struct imap_list_walk *list_walk;
 	struct buf list_after;           /* the last name that came */
@@ -176,6 +185,7 @@ struct imap_session {
 		struct imap_ask_read read;
 		struct imap_ask_structure structure;
 		struct imap_ask_search search;
+		struct imap_ask_sort sort;
 		struct imap_ask_store store;
 		struct imap_ask_expunge expunge;
 		struct imap_ask_copy copy;
@@ -430,6 +440,49 @@ bool session_fetch_in_line(const struct imap_session *session);
 /* ---- session_search.c ---- */
 void session_run_search(struct imap_session *session);
 void session_search_free(struct imap_session *session);
+
+/* What all searching commands start with. False: it has been refused. */
+must_use bool session_search_check(struct imap_session *session);
+
+/* Searches the selected mailbox and ends the command. */
+void session_search_selected(struct imap_session *session);
+
+/* Takes the answer in session->ask.search and writes the response. */
+void session_search_found(struct imap_session *session);
+
+/* Binds a program to the view. */
+must_use enum err session_search_bind(struct imap_session *session,
+				      struct imap_search *program,
+				      struct arena *arena);
+
+/* ---- session_multisearch.c ---- */
+void session_run_esearch(struct imap_session *session);
+
+/* Sends SEARCH_IN for results.mailbox. */
+void session_multisearch_ask(struct imap_session *session,
+			     const struct uidset *within,
+			     session_resume *resume);
+
+/* Goes on with the next mailbox. */
+void session_multisearch_next(struct imap_session *session);
+
+/* ---- session_context.c ---- */
+void session_run_cancelupdate(struct imap_session *session);
+bool session_context_exists(const struct imap_session *session,
+			    struct slice tag);
+
+/* Keeps session->results up to date from now on, or says NOUPDATE. */
+void session_context_add(struct imap_session *session,
+			 const struct imap_esearch *head);
+
+/* Steps of a report: before the first EXPUNGE, and after everything else. */
+void session_contexts_expunge(struct imap_session *session,
+			      session_resume *then);
+void session_contexts_refresh(struct imap_session *session,
+			      session_resume *then);
+
+size_t session_contexts_bytes(const struct imap_session *session);
+void session_contexts_free(struct imap_session *session);
 
 /* ---- session_store.c ---- */
 void session_run_store(struct imap_session *session);

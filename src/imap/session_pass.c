@@ -215,7 +215,7 @@ static bool needs_selected(enum imap_kind kind)
 {
 	return kind == IMAP_NOOP || kind == IMAP_IDLE ||
 	       (imap_kind_states(kind) == IMAP_STATE_SELECTED &&
-		kind != IMAP_UNSELECT);
+		kind != IMAP_UNSELECT && kind != IMAP_CANCELUPDATE);
 }
 
 /* RFC 7162 section 3.1. */
@@ -227,7 +227,7 @@ static bool enables_condstore(const struct imap_command *command)
 		return command->status.items & IMAP_STATUS_HIGHESTMODSEQ;
 	if (command->kind == IMAP_STORE)
 		return command->store.has_unchangedsince;
-	if (command->kind == IMAP_SEARCH)
+	if (imap_kind_searches(command->kind))
 		return command->search.program &&
 		       imap_search_has_modseq(command->search.program);
 	if (command->kind != IMAP_FETCH)

@@ -125,6 +125,8 @@ void session_unselect(struct imap_session *session)
 		return;
 	session->port->close(session->port, mailbox->id);
 	free_keywords(mailbox);
+	session_contexts_free(session);
+	buf_fini(&mailbox->name);
 	uidset_fini(&mailbox->saved);
 	imap_view_unref(&mailbox->view);
 	*mailbox = (struct session_mailbox){ 0 };
@@ -366,6 +368,7 @@ void session_take_mailbox(struct imap_session *session)
 
 	mailbox->open = true;
 	mailbox->id = open->mailbox_id;
+	buf_add_slice(&mailbox->name, open->name);
 	mailbox->uidvalidity = open->uidvalidity;
 	mailbox->rights = open->rights;
 	mailbox->view = open->view;

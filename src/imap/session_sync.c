@@ -268,7 +268,7 @@ static void tell_rest(struct imap_session *session)
 	if (report->from == 0) {
 		arena_fini(&report->arena); /* IDLE may go on for days */
 		set_told_modseq(session, report->view_modseq, report->held);
-		report->then(session);
+		session_contexts_refresh(session, report->then);
 		return;
 	}
 	if (session_wait_output(session, tell_rest))
@@ -344,7 +344,7 @@ static void tell(struct imap_session *session, bool may_expunge,
 	uidset_remove_set(&mailbox->saved, &report->gone);
 	report->exists =
 		uidset_size(&mailbox->view->uids) - uidset_size(&report->gone);
-	tell_expunged(session);
+	session_contexts_expunge(session, tell_expunged);
 }
 
 static void ask_sync(struct imap_session *session, bool read_index,

@@ -23,6 +23,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/uidset.h"
+#include "imap/sort/partial.h"
 #include "imap/words.h"
 
 /* Strings longer than this are sent as literals, not quoted. */
@@ -218,7 +219,22 @@ struct imap_esearch {
 	uint32_t returns; /* enum imap_search_return; MIN.. only with matches */
 	const struct uidset *numbers; /* UIDs or sequence numbers */
 	uint64_t modseq;              /* 0: none */
+	struct imap_partial partial;
+	const struct uidset *window; /* the part of `numbers` for PARTIAL */
+	struct slice mailbox;        /* RFC 7377; empty: none, nor the rest */
+	bool utf8;
+	uint32_t uidvalidity;
 };
+
+/* The parts of an ESEARCH response: up to "UID"; the start of ALL or PARTIAL.
+ */
+void imap_begin_esearch(struct buf *out, const struct imap_esearch *esearch);
+void imap_begin_esearch_set(struct buf *out, const struct imap_esearch *esearch,
+			    bool is_empty);
+
+/* All that follows that set, for `count` matches. */
+void imap_end_esearch(struct buf *out, const struct imap_esearch *esearch,
+		      uint64_t count);
 
 must_use bool imap_write_esearch(struct buf *out,
 				 const struct imap_esearch *esearch,

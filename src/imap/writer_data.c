@@ -74,18 +74,51 @@ static void write_labelled(struct buf *out, const char *label, uint64_t number)
 	buf_add_u64(out, number);
 }
 
-/* RFC 4731 section 3.1: nothing but COUNT is there without a match. */
-static void begin_esearch(struct buf *out, const struct imap_esearch *esearch)
+void imap_begin_esearch(struct buf *out, const struct imap_esearch *esearch)
+{
+	imap_begin_data(out, "ESEARCH (TAG ");
+	/* tag-string is an astring; quoted for clients that know only that */
+	imap_write_string(out, false, esearch->tag);
+	if (esearch->mailbox.len > 0) {
+		buf_add_str(out, " MAILBOX ");
+		imap_write_mailbox(out, esearch->utf8, esearch->mailbox);
+		write_labelled(out, " UIDVALIDITY ", esearch->uidvalidity);
+	}
+	buf_add_octet(out, ')');
+	if (esearch->uid)
+		buf_add_str(out, " UID");
+}
+
+void imap_begin_esearch_set(struct buf *out, const struct imap_esearch *esearch,
+			    bool is_empty)
+{
+	if ((esearch->returns & IMAP_SEARCH_PARTIAL) != 0) {
+		buf_add_str(out, " PARTIAL (");
+		imap_partial_format(&esearch->partial, out);
+		buf_add_str(out, is_empty ? " NIL" : " ");
+	} else if (!is_empty) {
+		buf_add_str(out, " ALL ");
+	}
+}
+
+void imap_end_esearch(struct buf *out, const struct imap_esearch *esearch,
+		      uint64_t count)
+{
+	if ((esearch->returns & IMAP_SEARCH_PARTIAL) != 0)
+		buf_add_octet(out, ')');
+	if ((esearch->returns & IMAP_SEARCH_COUNT) != 0)
+		write_labelled(out, " COUNT ", count);
+	if (esearch->modseq > 0 && count > 0)
+		write_labelled(out, " MODSEQ ", esearch->modseq);
+	imap_end_data(out);
+}
+
+/* RFC 4731 section 3.1: there is no MIN or MAX without a match. */
+static void write_ends(struct buf *out, const struct imap_esearch *esearch)
 {
 	const struct uidset *numbers = esearch->numbers;
 	size_t last = numbers->count - 1;
 
-	imap_begin_data(out, "ESEARCH (TAG ");
-	/* tag-string is an astring; quoted for clients that know only that */
-	imap_write_string(out, false, esearch->tag);
-	buf_add_octet(out, ')');
-	if (esearch->uid)
-		buf_add_str(out, " UID");
 	if (numbers->count == 0)
 		return;
 	if ((esearch->returns & IMAP_SEARCH_MIN) != 0)
@@ -97,27 +130,29 @@ static void begin_esearch(struct buf *out, const struct imap_esearch *esearch)
 bool imap_write_esearch(struct buf *out, const struct imap_esearch *esearch,
 			struct imap_results_cursor *cursor, size_t max)
 {
-	const struct uidset *numbers = esearch->numbers;
-	bool all = (esearch->returns & IMAP_SEARCH_ALL) != 0;
+	const struct uidset none = { 0 };
+	const struct uidset *set = &none;
 
-	if (!cursor->begun)
-		begin_esearch(out, esearch);
+	if ((esearch->returns & IMAP_SEARCH_PARTIAL) != 0)
+		set = esearch->window;
+	else if ((esearch->returns & IMAP_SEARCH_ALL) != 0)
+		set = esearch->numbers;
+	if (!cursor->begun) {
+		imap_begin_esearch(out, esearch);
+		write_ends(out, esearch);
+		imap_begin_esearch_set(out, esearch, set->count == 0);
+	}
 	cursor->begun = true;
-	for (; all && cursor->range < numbers->count; cursor->range++) {
-		const struct uid_range *range = &numbers->ranges[cursor->range];
+	for (; cursor->range < set->count; cursor->range++) {
+		const struct uid_range *range = &set->ranges[cursor->range];
 
 		if (out->len >= max)
 			return false;
-		write_labelled(out, cursor->range ? "," : " ALL ",
-			       range->first);
+		write_labelled(out, cursor->range ? "," : "", range->first);
 		if (range->last > range->first)
 			write_labelled(out, ":", range->last);
 	}
-	if ((esearch->returns & IMAP_SEARCH_COUNT) != 0)
-		write_labelled(out, " COUNT ", uidset_size(esearch->numbers));
-	if (esearch->modseq > 0 && esearch->numbers->count > 0)
-		write_labelled(out, " MODSEQ ", esearch->modseq);
-	imap_end_data(out);
+	imap_end_esearch(out, esearch, uidset_size(esearch->numbers));
 	return true;
 }
 

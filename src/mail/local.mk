@@ -15,6 +15,7 @@ src_mail_libmail_a_SOURCES = \
 	src/mail/match.c src/mail/match.h \
 	src/mail/mime.c src/mail/mime.h \
 	src/mail/param.c src/mail/param.h \
+	src/mail/preview.c src/mail/preview.h \
 	src/mail/section.c \
 	src/mail/strip.c src/mail/strip.h \
 	src/mail/structure.c src/mail/structure.h \

@@ -147,6 +147,7 @@ struct channel_asked {
 		struct imap_ask_read read;
 		struct imap_ask_structure structure;
 		struct imap_ask_search search;
+		struct imap_ask_sort sort;
 		struct imap_ask_changes changes;
 		struct imap_ask_quota quota;
 	} ask;

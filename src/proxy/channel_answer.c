@@ -116,7 +116,11 @@ static void pack_kind(struct imap_ask *ask, struct buf *out)
 	case CHANNEL_STRUCTURE:
 		pack_bytes(out, AS(ask, imap_ask_structure)->structure);
 		break;
+	case CHANNEL_SORT:
+		sort_result_pack(&AS(ask, imap_ask_sort)->result, out);
+		break;
 	case CHANNEL_SEARCH:
+	case CHANNEL_SEARCH_IN:
 		pack_search(AS(ask, imap_ask_search), out);
 		break;
 	case CHANNEL_CHANGES:
@@ -262,6 +266,12 @@ static void unpack_search(struct unpack *in, struct imap_ask_search *search)
 		uidset_fini(&search->matches);
 }
 
+static void unpack_sort(struct unpack *in, struct imap_ask_sort *sort)
+{
+	sort_result_unpack(in, &sort->order, sort->uids, sort->ask.arena,
+			   &sort->result);
+}
+
 static void unpack_changes(struct unpack *in, struct imap_ask_changes *changes)
 {
 	channel_unpack_uids(in, &changes->vanished);
@@ -301,7 +311,11 @@ static void unpack_kind(struct unpack *in, struct imap_ask *ask)
 		AS(ask, imap_ask_structure)->structure = arena_slice(
 			ask->arena, unpack_bytes(in, CHANNEL_FRAME_MAX));
 		break;
+	case CHANNEL_SORT:
+		unpack_sort(in, AS(ask, imap_ask_sort));
+		break;
 	case CHANNEL_SEARCH:
+	case CHANNEL_SEARCH_IN:
 		unpack_search(in, AS(ask, imap_ask_search));
 		break;
 	case CHANNEL_CHANGES:

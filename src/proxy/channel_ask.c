@@ -11,6 +11,7 @@
 #include "proxy/channel.h"
 
 #include "base/panic.h"
+#include "imap/parser.h"
 #include "imap/search_codec.h"
 #include "proxy/channel_fields.h"
 
@@ -58,6 +59,17 @@ static void pack_search(const struct imap_ask_search *search, struct buf *out)
 	channel_pack_uids(out, search->uids);
 }
 
+static void pack_search_in(const struct imap_ask_search *search,
+			   struct buf *out)
+{
+	pack_bytes(out, search->text.charset);
+	pack_bytes(out, search->text.keys);
+	pack_u64(out, (uint64_t)search->now_s);
+	pack_u8(out, search->within != NULL);
+	if (search->within)
+		channel_pack_uids(out, search->within);
+}
+
 static void pack_changes(const struct imap_ask_changes *changes,
 			 struct buf *out)
 {
@@ -95,6 +107,13 @@ static void pack_kind(struct imap_ask *ask, const struct imap_view *base,
 		break;
 	case CHANNEL_SEARCH:
 		pack_search(AS(ask, imap_ask_search), out);
+		break;
+	case CHANNEL_SEARCH_IN:
+		pack_search_in(AS(ask, imap_ask_search), out);
+		break;
+	case CHANNEL_SORT:
+		sort_order_pack(&AS(ask, imap_ask_sort)->order, out);
+		channel_pack_uids(out, AS(ask, imap_ask_sort)->uids);
 		break;
 	case CHANNEL_CHANGES:
 		pack_changes(AS(ask, imap_ask_changes), out);
@@ -192,6 +211,29 @@ static void unpack_search(struct unpack *in, struct arena *arena,
 	search->view = asked->view;
 }
 
+static void unpack_search_in(struct unpack *in, struct channel_asked *asked)
+{
+	struct imap_ask_search *search = &asked->ask.search;
+
+	search->text.charset = unpack_bytes(in, CHANNEL_TEXT_MAX);
+	search->text.keys = unpack_bytes(in, IMAP_COMMAND_MAX);
+	search->now_s = (int64_t)unpack_u64(in);
+	if (!channel_unpack_bool(in))
+		return;
+	channel_unpack_uids(in, &asked->uids);
+	search->within = &asked->uids;
+}
+
+static void unpack_sort(struct unpack *in, struct channel_asked *asked)
+{
+	struct imap_ask_sort *sort = &asked->ask.sort;
+
+	sort->mailbox_id = asked->mailbox;
+	sort_order_unpack(in, &sort->order);
+	channel_unpack_uids(in, &asked->uids);
+	sort->uids = &asked->uids;
+}
+
 static void unpack_changes(struct unpack *in, struct channel_asked *asked)
 {
 	struct imap_ask_changes *changes = &asked->ask.changes;
@@ -233,6 +275,12 @@ static void unpack_kind(struct unpack *in, struct arena *arena,
 		break;
 	case CHANNEL_SEARCH:
 		unpack_search(in, arena, asked);
+		break;
+	case CHANNEL_SEARCH_IN:
+		unpack_search_in(in, asked);
+		break;
+	case CHANNEL_SORT:
+		unpack_sort(in, asked);
 		break;
 	case CHANNEL_CHANGES:
 		unpack_changes(in, asked);
@@ -276,6 +324,7 @@ static void answer_fini(struct channel_asked *asked)
 			imap_view_unref(&asked->ask.sync.now);
 		break;
 	case CHANNEL_SEARCH:
+	case CHANNEL_SEARCH_IN:
 		uidset_fini(&asked->ask.search.matches);
 		break;
 	case CHANNEL_CHANGES:
@@ -286,6 +335,7 @@ static void answer_fini(struct channel_asked *asked)
 	case CHANNEL_ROWS:
 	case CHANNEL_READ:
 	case CHANNEL_STRUCTURE:
+	case CHANNEL_SORT:
 		break;
 	}
 }

@@ -55,6 +55,8 @@ struct imap_view **channel_answer_view(struct imap_ask *ask)
 	case CHANNEL_READ:
 	case CHANNEL_STRUCTURE:
 	case CHANNEL_SEARCH:
+	case CHANNEL_SEARCH_IN:
+	case CHANNEL_SORT:
 	case CHANNEL_CHANGES:
 		break;
 	}
@@ -70,8 +72,10 @@ bool channel_ask_watches(enum imap_ask_kind kind)
 	case CHANNEL_READ:
 	case CHANNEL_STRUCTURE:
 	case CHANNEL_SEARCH:
+	case CHANNEL_SORT:
 	case CHANNEL_CHANGES:
 		return true;
+	case CHANNEL_SEARCH_IN:
 	case CHANNEL_STATUS:
 	case CHANNEL_QUOTA:
 		break;

@@ -19,7 +19,9 @@ enum channel_kind {
 	CHANNEL_STRUCTURE = 6,
 	CHANNEL_SEARCH = 7,
 	CHANNEL_CHANGES = 8,
-	CHANNEL_QUOTA = 9, /* from feature level 7 */
+	CHANNEL_QUOTA = 9,      /* from feature level 7 */
+	CHANNEL_SORT = 10,      /* from feature level 8 */
+	CHANNEL_SEARCH_IN = 11, /* likewise */
 };
 
 /* Octets of a keyword's name and of MAILBOXID's text; both are far shorter. */

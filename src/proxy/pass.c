@@ -134,10 +134,12 @@ const struct imap_mailbox *pass_subject(const struct imap_command *command)
 	case IMAP_UNSUBSCRIBE:
 		return &inbox;
 	case IMAP_AUTHENTICATE:
+	case IMAP_CANCELUPDATE:
 	case IMAP_CAPABILITY:
 	case IMAP_CHECK:
 	case IMAP_CLOSE:
 	case IMAP_ENABLE:
+	case IMAP_ESEARCH:
 	case IMAP_EXPUNGE:
 	case IMAP_FETCH:
 	case IMAP_GETQUOTA:
@@ -150,8 +152,10 @@ const struct imap_mailbox *pass_subject(const struct imap_command *command)
 	case IMAP_NOOP:
 	case IMAP_SEARCH:
 	case IMAP_SETQUOTA:
+	case IMAP_SORT:
 	case IMAP_STARTTLS:
 	case IMAP_STORE:
+	case IMAP_THREAD:
 	case IMAP_UNSELECT:
 		break;
 	}

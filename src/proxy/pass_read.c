@@ -1,7 +1,7 @@
 /*
  * Reading from a backend.
  *
- * FETCH, SEARCH and ESEARCH responses have no bound and are relayed as they
+ * FETCH responses and search results have no bound and are relayed as they
  * come. The start of each is held back, so that the death of a backend rarely
  * leaves the client in the middle of one. All others are collected and parsed.
  */
@@ -55,7 +55,9 @@ static bool classify(struct pass *pass, struct wire *wire, struct slice in,
 	if (imap_response_is(&response, "FETCH"))
 		wire->relaying = mode != WIRE_MESSAGES;
 	else if (imap_response_is(&response, "SEARCH") ||
-		 imap_response_is(&response, "ESEARCH"))
+		 imap_response_is(&response, "ESEARCH") ||
+		 imap_response_is(&response, "SORT") ||
+		 imap_response_is(&response, "THREAD"))
 		wire->relaying = mode == WIRE_RELAY;
 	return true;
 }
@@ -223,7 +225,7 @@ static enum imap_pass_next await_client(struct pass *pass)
 {
 	enum imap_kind kind = pass->hook.command->kind;
 
-	if (pass->answering && (kind == IMAP_FETCH || kind == IMAP_SEARCH))
+	if (pass->answering && (kind == IMAP_FETCH || imap_kind_searches(kind)))
 		pass->port->leave_gates(pass->port);
 	return IMAP_PASS_OUTPUT;
 }

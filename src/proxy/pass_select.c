@@ -401,6 +401,8 @@ static bool lacks_right(const struct pass *pass)
 
 enum imap_pass_next pass_selected_command(struct pass *pass)
 {
+	const struct imap_command *command = pass->hook.command;
+	bool searches = imap_kind_searches(command->kind);
 	enum err err;
 
 	if (pass->hook.command->kind == IMAP_CLOSE &&
@@ -408,10 +410,12 @@ enum imap_pass_next pass_selected_command(struct pass *pass)
 		pass_unselect(pass);
 		return pass_ok(pass);
 	}
-	if (pass->hook.command->kind == IMAP_SEARCH &&
-	    !pass->hook.command->search.program)
+	if (searches && !command->search.program)
 		return pass_no(pass, IMAP_CODE_BADCHARSET,
 			       "unknown character set");
+	if (searches && (command->search.returns & IMAP_SEARCH_UPDATE))
+		return pass_no(pass, IMAP_CODE_CANNOT,
+			       "UPDATE is not available in this mailbox");
 	err = pass_locate_selected(pass);
 	if (err)
 		return pass_selected_failed(pass, err);

@@ -55,12 +55,13 @@ void relay_track_literal(struct relay_command *command, struct slice bytes)
 static bool only_reads(struct slice verb)
 {
 	static const char *const names[] = {
-		"CAPABILITY",   "CHECK",  "ENABLE",      "EXAMINE",
-		"FETCH",        "GETACL", "GETMETADATA", "GETQUOTA",
-		"GETQUOTAROOT", "ID",     "IDLE",        "LIST",
-		"LISTRIGHTS",   "LSUB",   "MYRIGHTS",    "NAMESPACE",
-		"NOOP",         "SEARCH", "SELECT",      "SORT",
-		"STATUS",       "THREAD", "UNSELECT",    "XLIST",
+		"CAPABILITY", "CHECK",        "ENABLE", "ESEARCH",
+		"EXAMINE",    "FETCH",        "GETACL", "GETMETADATA",
+		"GETQUOTA",   "GETQUOTAROOT", "ID",     "IDLE",
+		"LIST",       "LISTRIGHTS",   "LSUB",   "MYRIGHTS",
+		"NAMESPACE",  "NOOP",         "SEARCH", "SELECT",
+		"SORT",       "STATUS",       "THREAD", "UNSELECT",
+		"XLIST",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
@@ -112,7 +113,7 @@ void relay_track_command(struct relay *relay, struct relay_command *command,
 	    command->effect == RELAY_EFFECT_EXAMINE) {
 		keep_mailbox(command, args);
 		keep_mailbox(command, SLICE_LIT("\r\n"));
-	} else if (kind == IMAP_SEARCH && has_word(args, "RETURN") &&
+	} else if (imap_kind_searches(kind) && has_word(args, "RETURN") &&
 		   (has_word(args, "SAVE") || has_word(args, "UPDATE"))) {
 		command->effect = RELAY_EFFECT_SAVED_SEARCH;
 	}

@@ -114,6 +114,10 @@ static void answer(struct slice in, enum imap_ask_kind kind,
 		asked.ask.sync.view = base;
 	if (kind == IMAP_ASK_ROWS)
 		asked.ask.rows.want = IMAP_ROWS_FIXED | IMAP_ROWS_STRUCTURE;
+	if (kind == IMAP_ASK_SORT) {
+		asked.ask.sort.order.method = SORT_REFERENCES;
+		asked.ask.sort.uids = &base->uids;
+	}
 	if (kind == IMAP_ASK_READ) {
 		asked.ask.read.pieces = pieces;
 		asked.ask.read.count = 2;
@@ -124,9 +128,10 @@ static void answer(struct slice in, enum imap_ask_kind kind,
 }
 
 static const enum imap_ask_kind kinds[] = {
-	IMAP_ASK_OPEN,   IMAP_ASK_SYNC,    IMAP_ASK_STATUS,
-	IMAP_ASK_ROWS,   IMAP_ASK_READ,    IMAP_ASK_STRUCTURE,
-	IMAP_ASK_SEARCH, IMAP_ASK_CHANGES, IMAP_ASK_QUOTA,
+	IMAP_ASK_OPEN,   IMAP_ASK_SYNC,      IMAP_ASK_STATUS,
+	IMAP_ASK_ROWS,   IMAP_ASK_READ,      IMAP_ASK_STRUCTURE,
+	IMAP_ASK_SEARCH, IMAP_ASK_CHANGES,   IMAP_ASK_QUOTA,
+	IMAP_ASK_SORT,   IMAP_ASK_SEARCH_IN,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

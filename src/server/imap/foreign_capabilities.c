@@ -21,7 +21,9 @@
 #define REFRESH_MS TUNED(capabilities_ms, (uint64_t)10 * 60 * 1000)
 
 /* The proxy cannot pass these on, whatever the backends have. */
-static const char *const never[] = { "IMAP4rev2", "SEARCHRES", "UTF8=ACCEPT" };
+static const char *const never[] = { "CONTEXT=SEARCH", "CONTEXT=SORT",
+				     "IMAP4rev2",      "MULTISEARCH",
+				     "SEARCHRES",      "UTF8=ACCEPT" };
 
 /*
  * The extensions that backends carry out. The others are provided by the
@@ -37,10 +39,17 @@ static const struct {
 	{ "QRESYNC", "CONDSTORE" },
 	{ "QRESYNC", "QRESYNC" },
 	{ "CREATE-SPECIAL-USE", "CREATE-SPECIAL-USE" },
+	{ "ESORT", "ESORT" },
 	{ "MOVE", "MOVE" },
 	{ "OBJECTID", "OBJECTID" },
+	{ "PARTIAL", "PARTIAL" },
+	{ "PREVIEW", "PREVIEW" },
+	{ "SORT", "SORT" },
+	{ "SORT=DISPLAY", "SORT=DISPLAY" },
 	{ "SPECIAL-USE", "SPECIAL-USE" },
 	{ "STATUS=SIZE", "STATUS=SIZE" },
+	{ "THREAD=ORDEREDSUBJECT", "THREAD=ORDEREDSUBJECT" },
+	{ "THREAD=REFERENCES", "THREAD=REFERENCES" },
 	{ "WITHIN", "WITHIN" },
 };
 

@@ -344,6 +344,13 @@ struct imap_pass *foreign_passes(struct imap_port *port,
 	return pass_hook(link->foreign->pass);
 }
 
+/* These send requests that older nodes do not know. */
+static bool needs_sort_level(const char *capability)
+{
+	return strstr(capability, "SORT") || strstr(capability, "THREAD=") ||
+	       strcmp(capability, "MULTISEARCH") == 0;
+}
+
 bool foreign_withholds(struct imap_port *port, const char *capability)
 {
 	struct imap_link *link = container_of(port, struct imap_link, port);
@@ -354,6 +361,9 @@ bool foreign_withholds(struct imap_port *port, const char *capability)
 	if (slice_has_prefix(slice_str(capability), SLICE_LIT("QUOTA")))
 		return node_feature_level(link->loop->node) <
 		       DIRECTORY_LEVEL_QUOTA;
+	if (needs_sort_level(capability) &&
+	    node_feature_level(link->loop->node) < IMAP_LEVEL_SORT)
+		return true;
 	if (!foreign_capabilities_lack(imap->foreign_capabilities, capability))
 		return false;
 	txn = read_directory(link);

@@ -15,6 +15,9 @@
 #include "server/conn/memory_shares.h"
 #include "server/login/client_login.h"
 
+/* The feature level of the requests SORT and SEARCH_IN. */
+#define IMAP_LEVEL_SORT 8
+
 struct imap_op;
 struct append; /* op_append.c: uploads of the APPEND under way */
 struct list_names;

@@ -43,11 +43,11 @@ static bool is_far(struct imap_link *link, enum imap_ask_kind kind)
 	       proxy_way_of(kind) == PROXY_WAY_COPY && imap_link_is_away(link);
 }
 
-static void gone_begin(struct imap_link *link, struct imap_ask *ask)
+static void refuse(struct imap_link *link, struct imap_ask *ask, enum err err)
 {
 	struct imap_op *op = imap_op_new(link, ask, sizeof(*op));
 
-	imap_op_end(op, ERR_GONE);
+	imap_op_end(op, err);
 }
 
 /* ---- life ---- */
@@ -70,7 +70,10 @@ void imap_op_start(struct imap_link *link, struct imap_ask *ask)
 	MUST(ask->kind < ARRAY_LEN(begins));
 	if (link->mailbox_gone &&
 	    imap_ask_subject(ask->kind) == IMAP_SUBJECT_SELECTED)
-		gone_begin(link, ask);
+		refuse(link, ask, ERR_GONE);
+	else if (ask->kind == IMAP_ASK_SORT &&
+		 node_feature_level(link->loop->node) < IMAP_LEVEL_SORT)
+		refuse(link, ask, ERR_VERSION);
 	else if (link->moved &&
 		 imap_ask_subject(ask->kind) == IMAP_SUBJECT_SELECTED)
 		op_reroute_begin(link, ask);
@@ -95,11 +98,15 @@ void imap_op_start_found(struct imap_link *link, struct imap_ask *ask,
 	case CHANNEL_QUOTA:
 		op_quota_found_begin(link, ask, group, mailbox);
 		break;
+	case CHANNEL_SEARCH_IN:
+		op_search_found_begin(link, ask, group, mailbox);
+		break;
 	case CHANNEL_SYNC:
 	case CHANNEL_ROWS:
 	case CHANNEL_READ:
 	case CHANNEL_STRUCTURE:
 	case CHANNEL_SEARCH:
+	case CHANNEL_SORT:
 	case CHANNEL_CHANGES:
 		begins[ask->kind](link, ask);
 		break;

@@ -202,6 +202,8 @@ imap_op_begin op_rows_begin;
 imap_op_begin op_read_begin;
 imap_op_begin op_structure_begin;
 imap_op_begin op_search_begin;
+imap_op_begin op_search_in_begin;
+imap_op_begin op_sort_begin;
 imap_op_begin op_store_begin;
 imap_op_begin op_expunge_begin;
 imap_op_begin op_copy_begin;
@@ -219,7 +221,9 @@ imap_op_begin op_set_quota_begin;
 imap_op_begin op_changes_begin;
 imap_op_begin op_backend_begin;
 
-/* The halves of OPEN, STATUS and QUOTA that need a copy of the group. */
+/* The halves of requests by name that need a copy of the group. */
+void op_search_found_begin(struct imap_link *link, struct imap_ask *ask,
+			   uint32_t group, uint64_t mailbox);
 void op_open_found_begin(struct imap_link *link, struct imap_ask *ask,
 			 uint32_t group, uint64_t mailbox);
 void op_status_found_begin(struct imap_link *link, struct imap_ask *ask,

@@ -10,6 +10,7 @@
 #include "server/imap/channel_seat.h"
 #include "server/imap/foreign_shares.h"
 #include "server/imap/imap_link.h"
+#include "server/imap/sort_cache.h"
 
 static char *with_separator(const char *prefix, char separator)
 {
@@ -35,6 +36,7 @@ void imap_service_open(struct server *server)
 		alternate ? with_separator(settings->shared_prefix, separator)
 			  : mem_dup("", 0);
 	imap->foreign_shares = foreign_shares_new(settings);
+	imap->sort_cache = sort_cache_new();
 	server->imap = imap;
 }
 
@@ -89,6 +91,7 @@ bool imap_service_is_busy(const struct server *server)
 
 void imap_service_close(struct server *server)
 {
+	sort_cache_free(&server->imap->sort_cache);
 	foreign_shares_free(&server->imap->foreign_shares);
 	mem_free(server->imap->prefixes[0]);
 	mem_free(server->imap->prefixes[1]);

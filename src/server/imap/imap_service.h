@@ -19,6 +19,7 @@ struct imap_service {
 	atomic_bool channels_closed; /* new channels are refused */
 	atomic_uint seats;           /* channels served so far */
 	unsigned moves;              /* running MOVEs between groups (atomic) */
+	struct sort_cache *sort_cache;
 	struct foreign_shares *foreign_shares;
 	struct foreign_capabilities *foreign_capabilities;
 };

@@ -35,6 +35,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/op_read.c src/server/imap/op_read.h \
 	src/server/imap/op_rows.c \
 	src/server/imap/op_search.c \
+	src/server/imap/op_sort.c \
+	src/server/imap/sort_cache.c src/server/imap/sort_cache.h \
 	src/server/imap/op_status.c \
 	src/server/imap/op_store.c \
 	src/server/imap/op_sync.c

@@ -24,6 +24,10 @@
 
 struct search_op {
 	struct imap_op op;
+	uint32_t group;
+	uint64_t mailbox; /* SEARCH_IN, with the next two */
+	struct imap_view *view;
+	struct uidset uids;
 	struct replica *replica;
 	struct imap_search_run *run;
 	struct imap_search_reader reader;
@@ -259,7 +263,7 @@ static void search_fetch(struct search_op *op)
 
 	op->fetch.home = link->loop->executor;
 	op->fetch.owner = op;
-	op->fetch.group = link->mailbox_group;
+	op->fetch.group = op->group;
 	courier_fetch(link->loop->node->courier, &op->fetch, search_fetched);
 }
 
@@ -286,24 +290,140 @@ static void search_fini(struct imap_op *base)
 	struct search_op *op = (struct search_op *)base;
 
 	imap_search_run_free(&op->run);
+	imap_view_unref(&op->view);
+	uidset_fini(&op->uids);
 	arena_fini(&op->arena);
 	structure_maker_reset(&op->maker);
 	buf_fini(&op->structure);
 	memory_shares_drop_structure(shares_of(op), &op->share);
 }
 
-void op_search_begin(struct imap_link *link, struct imap_ask *ask)
+static struct search_op *search_new(struct imap_link *link,
+				    struct imap_ask *ask)
 {
 	struct search_op *op = imap_op_new(link, ask, sizeof(*op));
 
 	op->op.fini = search_fini;
 	uidset_clear(&search_ask(&op->op)->matches); /* of an earlier try */
 	op->from = 1;
-	op->many_keys = imap_search_run_size_max(search_ask(&op->op)->program) >
-			MEMORY_ALLOWANCE;
-	op->replica = node_replica(link->loop->node, link->mailbox_group);
 	op->reader.read = read_body;
 	op->reader.structure = make_structure;
+	return op;
+}
+
+static void search_here(struct imap_op *base)
+{
+	struct search_op *op = (struct search_op *)base;
+
+	op->many_keys = imap_search_run_size_max(search_ask(base)->program) >
+			MEMORY_ALLOWANCE;
+	op->replica = node_replica(base->link->loop->node, op->group);
+	search_start(base);
+}
+
+void op_search_begin(struct imap_link *link, struct imap_ask *ask)
+{
+	struct search_op *op = search_new(link, ask);
+
+	op->group = link->mailbox_group;
 	imap_op_choose_selected(&op->op, search_ask(&op->op)->view->mailbox_id,
-				search_start);
+				search_here);
+}
+
+/* ---- SEARCH_IN: DIRECTORY -> FIND -> COPY (imap_copy.h) -> BIND ---- */
+
+static enum err bind_text(struct search_op *op)
+{
+	struct imap_ask_search *ask = search_ask(&op->op);
+	struct imap_search_bind binding = { .view = &op->view->uids,
+					    .now_s = ask->now_s };
+	struct imap_search *program;
+	enum err err = imap_search_parse(&ask->text, ask->ask.arena, &program);
+
+	if (!err)
+		err = imap_search_bind(program, ask->ask.arena, &binding);
+	if (err)
+		return err;
+	uidset_copy(&op->uids, &op->view->uids);
+	if (ask->within)
+		uidset_intersect(&op->uids, ask->within);
+	imap_search_narrow(program, &op->uids);
+	ask->program = program;
+	ask->view = op->view;
+	ask->uids = &op->uids;
+	return ERR_NONE;
+}
+
+static void search_in_bind(struct imap_op *base)
+{
+	struct search_op *op = (struct search_op *)base;
+	struct replica *replica =
+		node_replica(base->link->loop->node, op->group);
+	struct store_txn *txn;
+	enum err err;
+
+	if (!imap_op_read_mailbox(base, replica, op->mailbox, &txn))
+		return;
+	mailgroup_uids(txn, op->mailbox, &op->uids);
+	op->view = imap_view_new(op->mailbox, 0, 0, &op->uids);
+	if (!imap_op_read_end(base, &txn))
+		return;
+	err = bind_text(op);
+	if (err)
+		imap_op_end(base, err);
+	else
+		search_here(base);
+}
+
+static void search_in_answered(struct imap_op *op)
+{
+	imap_op_end(op, op->ask->err);
+}
+
+static void search_in_choose(struct search_op *op, uint32_t group,
+			     uint64_t mailbox)
+{
+	op->group = group;
+	op->mailbox = mailbox;
+	imap_op_choose_copy(&op->op, group, mailbox, search_in_bind,
+			    search_in_answered);
+}
+
+static void search_in_find(struct imap_op *base)
+{
+	struct imap_ask_search *ask = search_ask(base);
+	struct node *node = base->link->loop->node;
+	struct imap_found found;
+	struct store_txn *txn;
+	enum err err;
+
+	if (!imap_op_read(base, node_directory(node), &txn))
+		return;
+	err = imap_find(base->link, txn, ask->name, ask->ask.arena, &found);
+	if (!imap_op_read_end(base, &txn))
+		return;
+	if (!err)
+		err = imap_found_needs(&found, RIGHT_READ);
+	if (!err && imap_rights_are_old(base, &found) &&
+	    !node->settings->stale_sharing)
+		err = ERR_UNAVAILABLE;
+	ask->uidvalidity = found.uidvalidity;
+	ask->excepted = !err && found.id == ask->except_id;
+	if (err || ask->excepted)
+		imap_op_end(base, err);
+	else
+		search_in_choose((struct search_op *)base, found.group,
+				 found.id);
+}
+
+void op_search_in_begin(struct imap_link *link, struct imap_ask *ask)
+{
+	imap_op_refresh(&search_new(link, ask)->op,
+			node_directory(link->loop->node), search_in_find);
+}
+
+void op_search_found_begin(struct imap_link *link, struct imap_ask *ask,
+			   uint32_t group, uint64_t mailbox)
+{
+	search_in_choose(search_new(link, ask), group, mailbox);
 }

@@ -4,6 +4,7 @@
 #include "base/panic.h"
 #include "fake_port.h"
 #include "imap/search.h"
+#include "imap/sort/job.h"
 
 enum err fake_selected(struct fake_port *port, uint64_t id,
 		       struct fake_mailbox **mailbox_r)
@@ -270,7 +271,8 @@ static void add_match(struct imap_ask_search *ask, const struct imap_row *row)
 		ask->max_modseq = row->modseq;
 }
 
-enum err fake_search(struct fake_port *port, struct imap_ask_search *ask)
+static enum err search(struct fake_port *port, struct fake_mailbox *mailbox,
+		       struct imap_ask_search *ask)
 {
 	struct reader reader = {
 		.reader = { .read = reader_read,
@@ -278,11 +280,8 @@ enum err fake_search(struct fake_port *port, struct imap_ask_search *ask)
 		.port = port,
 	};
 	struct imap_search_run *run;
-	struct fake_mailbox *mailbox;
-	enum err err = fake_selected(port, ask->view->mailbox_id, &mailbox);
+	enum err err = ERR_NONE;
 
-	if (err)
-		return err;
 	run = imap_search_run_new(ask->program, &reader.reader);
 	imap_search_run_keywords(run, mailbox->keywords,
 				 mailbox->keyword_count);
@@ -302,4 +301,98 @@ enum err fake_search(struct fake_port *port, struct imap_ask_search *ask)
 	if (err)
 		uidset_fini(&ask->matches);
 	return err;
+}
+
+enum err fake_search(struct fake_port *port, struct imap_ask_search *ask)
+{
+	struct fake_mailbox *mailbox;
+	enum err err = fake_selected(port, ask->view->mailbox_id, &mailbox);
+
+	return err ? err : search(port, mailbox, ask);
+}
+
+enum err fake_search_in(struct fake_port *port, struct imap_ask_search *ask)
+{
+	struct uidset uids = { 0 };
+	struct imap_search_bind bind = { .view = &uids, .now_s = ask->now_s };
+	struct imap_search *program;
+	struct fake_mailbox *mailbox;
+	enum err err = find(port, ask->name, IMAP_RIGHT_READ, &mailbox);
+
+	if (err)
+		return err;
+	ask->uidvalidity = mailbox->uidvalidity;
+	ask->excepted = mailbox->id == ask->except_id;
+	if (ask->excepted)
+		return ERR_NONE;
+	fake_mailbox_uids(mailbox, &uids);
+	MUST(!imap_search_parse(&ask->text, ask->ask.arena, &program));
+	MUST(!imap_search_bind(program, ask->ask.arena, &bind));
+	ask->program = program;
+	ask->uids = ask->within ? ask->within : &uids;
+	err = search(port, mailbox, ask);
+	ask->uids = NULL;
+	uidset_fini(&uids);
+	return err;
+}
+
+/* ---- SORT, THREAD ---- */
+
+static enum err read_start(void *arg, size_t len, struct buf *out)
+{
+	const struct fake_body *body = arg;
+
+	MUST(len <= body->octets.len);
+	buf_add(out, body->octets.data, len);
+	return ERR_NONE;
+}
+
+static void give_row(struct sort_job *job, const struct fake_mailbox *mailbox,
+		     size_t *at)
+{
+	const struct fake_message *message;
+	struct sort_row row;
+
+	while (*at < mailbox->count &&
+	       mailbox->messages[*at].uid < sort_job_wanted(job))
+		++*at;
+	if (*at == mailbox->count ||
+	    mailbox->messages[*at].uid != sort_job_wanted(job)) {
+		sort_job_skip(job);
+		return;
+	}
+	message = &mailbox->messages[*at];
+	row = (struct sort_row){
+		.arrival_s = message->date_s,
+		.size = message->body->octets.len,
+		.read = message->body->err ? NULL : read_start,
+		.arg = message->body,
+	};
+	if (!mailbox->store->no_structures)
+		row.structure = buf_slice(&message->body->structure);
+	MUST(!sort_job_give(job, &row));
+}
+
+enum err fake_sort(struct fake_port *port, struct imap_ask_sort *ask)
+{
+	struct fake_mailbox *mailbox;
+	enum err err = fake_selected(port, ask->mailbox_id, &mailbox);
+	struct sort_keys *keys;
+	struct sort_job *job;
+	enum sort_state state;
+	size_t at = 0;
+
+	if (err)
+		return err;
+	keys = sort_keys_new(&(struct sort_secret){ { 1, 2 } });
+	job = sort_job_new(keys, &ask->order, ask->uids);
+	while ((state = sort_job_step(job)) != SORT_DONE) {
+		MUST(state != SORT_TOO_LARGE);
+		if (state == SORT_NEEDS_ROW)
+			give_row(job, mailbox, &at);
+	}
+	ask->result = sort_job_result(job, ask->ask.arena);
+	sort_job_free(&job);
+	sort_keys_free(&keys);
+	return ERR_NONE;
 }

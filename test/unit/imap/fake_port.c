@@ -274,6 +274,10 @@ static enum err answer(struct fake_port *port, struct imap_ask *ask)
 		return fake_structure(port, ASK(imap_ask_structure));
 	case IMAP_ASK_SEARCH:
 		return fake_search(port, ASK(imap_ask_search));
+	case IMAP_ASK_SEARCH_IN:
+		return fake_search_in(port, ASK(imap_ask_search));
+	case IMAP_ASK_SORT:
+		return fake_sort(port, ASK(imap_ask_sort));
 	case IMAP_ASK_STORE:
 		return fake_store_ask(port, ASK(imap_ask_store));
 	case IMAP_ASK_EXPUNGE:

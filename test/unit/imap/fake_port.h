@@ -79,6 +79,8 @@ enum err fake_rows(struct fake_port *port, struct imap_ask_rows *ask);
 enum err fake_read(struct fake_port *port, struct imap_ask_read *ask);
 enum err fake_structure(struct fake_port *port, struct imap_ask_structure *ask);
 enum err fake_search(struct fake_port *port, struct imap_ask_search *ask);
+enum err fake_search_in(struct fake_port *port, struct imap_ask_search *ask);
+enum err fake_sort(struct fake_port *port, struct imap_ask_sort *ask);
 enum err fake_changes(struct fake_port *port, struct imap_ask_changes *ask);
 enum err fake_store_ask(struct fake_port *port, struct imap_ask_store *ask);
 enum err fake_expunge(struct fake_port *port, struct imap_ask_expunge *ask);

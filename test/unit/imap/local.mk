@@ -11,6 +11,7 @@ unit_imap_syntax = \
 	test/unit/imap/test_rfc_examples.c \
 	test/unit/imap/test_search.c \
 	test/unit/imap/test_seqset.c \
+	test/unit/imap/test_sort.c \
 	test/unit/imap/test_session_fetch_bounds.c \
 	test/unit/imap/test_utf7.c \
 	test/unit/imap/test_words.c \
@@ -46,4 +47,5 @@ unit_imap_session = \
 	test/unit/imap/test_session_rfc_mail.c \
 	test/unit/imap/test_session_rfc_names.c \
 	test/unit/imap/test_session_scram.c \
+	test/unit/imap/test_session_sort.c \
 	test/unit/imap/test_session_search.c

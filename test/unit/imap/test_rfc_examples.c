@@ -416,7 +416,7 @@ static const struct {
 	{ WIRE("a SEARCH RETURN (ALL) MODSEQ 1234\r\n"),
 	  "DONE a SEARCH return ALL (modseq 1234)\n" },
 	{ WIRE("a SORT RETURN (ALL) (DATE) UTF-8 MODSEQ 1234\r\n"),
-	  "BAD a Unknown command\n" },
+	  "DONE a SORT\n" },
 	{ WIRE("a107 NOOP\r\n"),
 	  "DONE a107 NOOP\n" },
 	{ WIRE("b003 STORE 2 (UNCHANGEDSINCE 320172340) +FLAGS (\\Seen)\r\n"),

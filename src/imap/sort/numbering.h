@@ -1,0 +1,35 @@
+/*
+ * Gives distinct values the numbers 1, 2, 3, ...: a hash table.
+ *
+ * Senders choose subjects and message IDs, so the hash has a secret key. A
+ * string is identified by its 64-bit hash alone.
+ */
+#ifndef IMAP_SORT_NUMBERING_H
+#define IMAP_SORT_NUMBERING_H
+
+#include <stdint.h>
+
+#include "base/slice.h"
+
+struct sort_secret {
+	uint64_t words[2];
+};
+
+/* Zeroed: empty. */
+struct numbering {
+	uint64_t *hashes; /* by number */
+	uint32_t *slots;  /* numbers; 0: free */
+	unsigned bits;    /* there are 2^bits slots */
+	uint32_t count;
+};
+
+void numbering_fini(struct numbering *table);
+size_t numbering_bytes(const struct numbering *table);
+
+/* The value's number. It is new if it is above the count before the call. */
+uint32_t numbering_of_text(struct numbering *table,
+			   const struct sort_secret *secret, struct slice text);
+uint32_t numbering_of_uid(struct numbering *table,
+			  const struct sort_secret *secret, uint32_t uid);
+
+#endif

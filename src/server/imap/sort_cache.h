@@ -1,0 +1,44 @@
+/*
+ * The sort keys of the mailboxes that were sorted last on this node, in memory.
+ *
+ * A command takes its mailbox's table out, extends it, and puts it back, so no
+ * table is ever shared between threads. All functions may be called from any
+ * thread.
+ */
+#ifndef SERVER_IMAP_SORT_CACHE_H
+#define SERVER_IMAP_SORT_CACHE_H
+
+#include "imap/sort/keys.h"
+
+/* Bytes of all tables that are not in use. */
+#define SORT_CACHE_BYTES SORT_KEYS_BYTES_MAX
+
+/* Mailboxes that have a table. */
+#define SORT_CACHE_MAILBOXES 4096
+
+/* Under one such name a UID always means the same message (invariant 8). */
+struct sort_cache_name {
+	uint64_t mailbox;
+	uint32_t uidvalidity;
+};
+
+struct sort_cache;
+
+struct sort_cache *sort_cache_new(void);
+
+/* Nothing may be taken out. */
+void sort_cache_free(struct sort_cache **cachep);
+
+/*
+ * True: the caller must call sort_cache_put; *keys_r is NULL if there is no
+ * table yet. False: another command has it.
+ */
+must_use bool sort_cache_take(struct sort_cache *cache,
+			      struct sort_cache_name name,
+			      struct sort_keys **keys_r);
+
+/* Takes over `keys`, which may be another table than was taken, or NULL. */
+void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
+		    struct sort_keys *keys);
+
+#endif
