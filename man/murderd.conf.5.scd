@@ -125,6 +125,18 @@ MUPDATE on "\*:3905".
 *listen.imaps*
 	IMAP with implicit TLS. The standard port is 993.
 
+*listen.davs*
+	CalDAV and CardDAV over HTTPS, with the certificate of IMAP. The standard
+	port is 443. Default: none.
+
+*listen.dav*
+	CalDAV and CardDAV over plain HTTP, for a proxy that terminates TLS. Logins
+	are accepted if a proxy in *proxy.trusted_networks* or on a Unix socket
+	sends *X-Forwarded-Proto: https*, if the address has the option
+	*tls_offloaded*, from a client on this machine that is no proxy, or with
+	*login.plain_without_tls*. Only such a proxy's *X-Forwarded-For* is taken as
+	the client's address. Default: none.
+
 *listen.lmtp*
 	LMTP, for delivery from the MTA. The usual port is 24.
 

@@ -255,6 +255,8 @@ static void probe_listeners(struct probe *probe)
 	probe_service(probe, "listen.pop3", &settings->pop3);
 	probe_service(probe, "listen.pop3s", &settings->pop3s);
 	probe_service(probe, "listen.sieve", &settings->managesieve);
+	probe_service(probe, "listen.dav", &settings->dav);
+	probe_service(probe, "listen.davs", &settings->davs);
 	probe_service(probe, "listen.lmtp", &settings->lmtp);
 	probe_service(probe, "listen.mupdate", &settings->mupdate);
 	probe_service(probe, "listen.cluster", &settings->cluster);

@@ -242,6 +242,11 @@ struct dav_session *dav_session_new(struct dav_port *port, struct clock *clock)
 	return session;
 }
 
+struct dav_port *dav_session_port(const struct dav_session *session)
+{
+	return session->port;
+}
+
 static void free_request(struct dav_session *session)
 {
 	struct dav_request *request = session->request;

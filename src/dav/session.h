@@ -65,6 +65,9 @@ struct dav_session *dav_session_new(struct dav_port *port, struct clock *clock);
 /* Not while it is busy. *sessionp becomes NULL. */
 void dav_session_free(struct dav_session **sessionp);
 
+/* The port that it was made with. */
+struct dav_port *dav_session_port(const struct dav_session *session);
+
 /* Takes input up to the end of one request; returns how many bytes. */
 size_t dav_session_feed(struct dav_session *session, struct slice in);
 bool dav_session_wants_input(const struct dav_session *session);

@@ -25,6 +25,8 @@ const struct config_row config_schema[] = {
 	{ "listen.pop3", CONFIG_LISTEN, RESTART(pop3), NULL, NULL },
 	{ "listen.pop3s", CONFIG_LISTEN, RESTART(pop3s), NULL, NULL },
 	{ "listen.sieve", CONFIG_LISTEN, RESTART(managesieve), NULL, NULL },
+	{ "listen.dav", CONFIG_LISTEN, RESTART(dav), NULL, NULL },
+	{ "listen.davs", CONFIG_LISTEN, RESTART(davs), NULL, NULL },
 	{ "listen.lmtp", CONFIG_LISTEN, RESTART(lmtp), NULL, NULL },
 	{ "listen.mupdate", CONFIG_LISTEN, RESTART(mupdate), NULL, NULL },
 	{ "listen.cluster", CONFIG_LISTEN, RESTART(cluster), NULL, NULL },

@@ -110,6 +110,8 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->pop3);
 	listen_fini(&settings->pop3s);
 	listen_fini(&settings->managesieve);
+	listen_fini(&settings->dav);
+	listen_fini(&settings->davs);
 	listen_fini(&settings->lmtp);
 	listen_fini(&settings->mupdate);
 	listen_fini(&settings->cluster);
@@ -376,6 +378,8 @@ static void check_proxies(const struct settings *settings,
 	check_proxied(settings, "listen.pop3s", &settings->pop3s, fault, arg);
 	check_proxied(settings, "listen.sieve", &settings->managesieve, fault,
 		      arg);
+	check_proxied(settings, "listen.dav", &settings->dav, fault, arg);
+	check_proxied(settings, "listen.davs", &settings->davs, fault, arg);
 	check_proxied(settings, "listen.lmtp", &settings->lmtp, fault, arg);
 	check_proxied(settings, "listen.mupdate", &settings->mupdate, fault,
 		      arg);

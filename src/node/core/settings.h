@@ -99,6 +99,8 @@ struct settings {
 	struct settings_listen pop3;        /* STLS offered */
 	struct settings_listen pop3s;       /* implicit TLS */
 	struct settings_listen managesieve; /* STARTTLS offered */
+	struct settings_listen dav;         /* HTTP, behind a proxy */
+	struct settings_listen davs;        /* HTTPS */
 	struct settings_listen lmtp;        /* STARTTLS offered on TCP */
 	struct settings_listen mupdate;     /* STARTTLS offered */
 	struct settings_listen cluster;     /* other nodes (peers.h) */

@@ -132,6 +132,13 @@ static void add_last_line(const struct dialog *dialog, const char *why,
 		buf_printf(out, "-ERR [SYS/TEMP] %s\r\n", why);
 	else if (strcmp(dialog->core->protocol, "sieve") == 0)
 		buf_printf(out, "BYE (TRYLATER) \"%s\"\r\n", why);
+	else if (strcmp(dialog->core->protocol, "dav") == 0)
+		buf_printf(out,
+			   "HTTP/1.1 503 Service Unavailable\r\n"
+			   "Content-Type: text/plain\r\n"
+			   "Content-Length: %zu\r\n"
+			   "Connection: close\r\n\r\n%s\n",
+			   strlen(why) + 1, why);
 	else if (strcmp(dialog->core->protocol, "mupdate") == 0)
 		buf_printf(out, "* BYE \"%s\"\r\n", why);
 	else

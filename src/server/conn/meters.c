@@ -11,7 +11,8 @@
 static const char *const protocol_names[METERS_PROTOCOLS] = {
 	[METERS_IMAP] = "imap",       [METERS_LMTP] = "lmtp",
 	[METERS_MUPDATE] = "mupdate", [METERS_POP3] = "pop3",
-	[METERS_SIEVE] = "sieve",     [METERS_OTHER] = "other",
+	[METERS_SIEVE] = "sieve",     [METERS_DAV] = "dav",
+	[METERS_OTHER] = "other",
 };
 
 enum meters_protocol meters_protocol_of(const char *name)
@@ -60,6 +61,11 @@ static void sum_loop(struct meters_totals *totals, const struct meters *meters)
 	sum(totals->logins, meters->logins, METERS_LOGINS);
 	sum(totals->deliveries, meters->deliveries, METERS_DELIVERIES);
 	sum_histogram(&totals->delivery_time, &meters->delivery_time);
+	for (unsigned i = 0; i < METERS_DAV_METHODS; i++) {
+		sum(totals->dav_requests[i], meters->dav_requests[i],
+		    METERS_DAV_RESULTS);
+		sum_histogram(&totals->dav_time[i], &meters->dav_time[i]);
+	}
 	for (unsigned i = 0; i < METERS_COMMANDS; i++) {
 		sum(totals->commands[i], meters->commands[i], METERS_RESULTS);
 		sum_histogram(&totals->command_time[i],

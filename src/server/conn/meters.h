@@ -22,6 +22,7 @@ enum meters_protocol {
 	METERS_MUPDATE,
 	METERS_POP3,
 	METERS_SIEVE,
+	METERS_DAV,
 	METERS_OTHER,
 	METERS_PROTOCOLS
 };
@@ -48,6 +49,16 @@ enum meters_delivery {
 	METERS_DELIVERIES
 };
 
+enum meters_dav {
+	METERS_DAV_OK,
+	METERS_DAV_REFUSED, /* 4xx */
+	METERS_DAV_FAILED,  /* 5xx */
+	METERS_DAV_UNKNOWN, /* closed without a complete response */
+	METERS_DAV_RESULTS
+};
+
+#define METERS_DAV_METHODS 14 /* the values of enum dav_method */
+
 /* An enum imap_kind is an index too. */
 enum {
 #define X(name, ...) METERS_COMMAND_##name,
@@ -69,6 +80,8 @@ struct meters_histogram {
 	number replies[METERS_PROTOCOLS][2]; /* POP3, Sieve: ok, no */ \
 	number deliveries[METERS_DELIVERIES];                          \
 	histogram command_time[METERS_COMMANDS];                       \
+	number dav_requests[METERS_DAV_METHODS][METERS_DAV_RESULTS];   \
+	histogram dav_time[METERS_DAV_METHODS];                        \
 	histogram delivery_time;
 
 struct meters {

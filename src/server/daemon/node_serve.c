@@ -12,6 +12,7 @@
 #include "server/conn/capacity.h"
 #include "server/conn/listen.h"
 #include "server/daemon/daemon_impl.h"
+#include "server/dav/dav_link.h"
 #include "server/imap/imap_service.h"
 #include "server/lmtp/lmtp_service.h"
 #include "server/managesieve/managesieve_link.h"
@@ -71,6 +72,17 @@ static const struct protocol protocols[] = {
 		.name = "sieve",
 		.setting = offsetof(struct settings, managesieve),
 		.accept = managesieve_accept,
+	},
+	{
+		.name = "dav",
+		.setting = offsetof(struct settings, dav),
+		.accept = dav_accept,
+		.open = dav_service_open,
+	},
+	{
+		.name = "davs",
+		.setting = offsetof(struct settings, davs),
+		.accept = dav_accept_tls,
 	},
 	{
 		.name = "lmtp",

@@ -1,6 +1,12 @@
 # The driver of CalDAV and CardDAV.
 
 src_server_libserver_a_SOURCES += \
+	src/server/dav/dav_link.c \
+	src/server/dav/dav_link.h \
+	src/server/dav/dav_login.c \
+	src/server/dav/dav_login.h \
+	src/server/dav/dav_principals.c \
+	src/server/dav/dav_principals.h \
 	src/server/dav/dav_op.h \
 	src/server/dav/op.c \
 	src/server/dav/op.h \

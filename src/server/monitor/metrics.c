@@ -13,6 +13,7 @@
 #include "cluster/directory/directory.h"
 #include "io/process.h"
 #include "io/usage.h"
+#include "dav/session.h"
 #include "node/core/node.h"
 #include "server/admin/trouble_checks.h"
 #include "server/conn/meters.h"
@@ -88,6 +89,35 @@ static void add_commands(struct exposition *text,
 		exposition_label(text, "command",
 				 imap_kind_name((enum imap_kind)i));
 		exposition_histogram(text, &meters->command_time[i]);
+	}
+}
+
+static void add_dav(struct exposition *text, const struct meters_totals *meters)
+{
+	static const char *const results[METERS_DAV_RESULTS] = {
+		"ok", "refused", "failed", "unknown"
+	};
+
+	exposition_family(text, "murder_dav_requests_total", "counter",
+			  "CalDAV and CardDAV requests.");
+	for (enum dav_method i = 0; i < DAV_METHODS; i++) {
+		for (unsigned result = 0; result < METERS_DAV_RESULTS;
+		     result++) {
+			exposition_label(text, "method", dav_method_name(i));
+			exposition_label(text, "result", results[result]);
+			exposition_number(text,
+					  meters->dav_requests[i][result]);
+		}
+	}
+	exposition_family(
+		text, "murder_dav_request_duration_seconds", "histogram",
+		"Time from the head of a DAV request to the end of its "
+		"response.");
+	for (enum dav_method i = 0; i < DAV_METHODS; i++) {
+		if (histogram_count(&meters->dav_time[i]) == 0)
+			continue;
+		exposition_label(text, "method", dav_method_name(i));
+		exposition_histogram(text, &meters->dav_time[i]);
 	}
 }
 
@@ -336,6 +366,7 @@ static void respond(struct monitor_link *link)
 	add_node(&text, observer);
 	add_connections(&text, &meters);
 	add_commands(&text, &meters);
+	add_dav(&text, &meters);
 	add_deliveries(&text, &meters);
 	if (json_object_get(status, "health")) { /* it is in a cluster */
 		add_health(&text, status);

@@ -1,0 +1,260 @@
+/*
+ * DAV on a connection: the session's functions for the driver, and its port
+ * (dav_link.h).
+ */
+#include "server/dav/dav_link.h"
+
+#include "base/mem.h"
+#include "dav/xml.h"
+#include "io/clock.h"
+#include "node/core/node.h"
+#include "server/conn/meters.h"
+#include "server/dav/dav_login.h"
+#include "server/dav/dav_op.h"
+#include "server/dav/dav_principals.h"
+
+struct dav_link {
+	struct dialog dialog;
+	struct dav_port port;
+	struct dav_gate gate;
+	struct dav_caller caller;
+	uint64_t began_us; /* the current request; 0: it needs no login */
+};
+
+_Static_assert(DAV_METHODS == METERS_DAV_METHODS, "one meter for each method");
+
+static struct dav_link *link_of(struct dav_port *port)
+{
+	return container_of(port, struct dav_link, port);
+}
+
+/* ---- the session, for the driver ---- */
+
+static void core_up(struct dialog *dialog, uint64_t now_ms unused_arg)
+{
+	struct dav_link *link = container_of(dialog, struct dav_link, dialog);
+
+	dav_gate_up(&link->gate);
+	dialog->session = dav_session_new(&link->port,
+					  io_loop_clock(dialog->head.loop->io));
+}
+
+static size_t core_feed(void *session, uint64_t now_ms unused_arg,
+			struct slice in)
+{
+	return dav_session_feed(session, in);
+}
+
+static bool core_wants_input(const void *session)
+{
+	return dav_session_wants_input(session);
+}
+
+/* Without a request it is the answer to a login. */
+static void core_answer(void *session, uint64_t now_ms unused_arg, void *ask)
+{
+	if (ask)
+		dav_session_answer(session);
+	else
+		dav_session_logged_in(session);
+}
+
+static void core_sent(void *session, uint64_t now_ms unused_arg)
+{
+	dav_session_sent(session);
+}
+
+static uint64_t core_tick(void *session, uint64_t now_ms unused_arg)
+{
+	return dav_session_tick(session);
+}
+
+static struct buf *core_output(void *session)
+{
+	return dav_session_output(session);
+}
+
+static bool core_closing(const void *session)
+{
+	return dav_session_closing(session);
+}
+
+static bool core_busy(const void *session)
+{
+	return dav_session_busy(session);
+}
+
+static void core_end(void *session, uint64_t now_ms unused_arg, const char *why)
+{
+	struct dav_link *link = link_of(dav_session_port(session));
+
+	if (link->dialog.head.stream)
+		client_set_bye(&link->dialog.head.client, why);
+	dav_session_end(session);
+}
+
+static size_t core_memory(const void *session)
+{
+	return dav_session_memory(session);
+}
+
+static void core_free(void *session)
+{
+	struct dav_session *freed = session;
+
+	dav_session_free(&freed);
+}
+
+static void core_ended(struct dialog *dialog)
+{
+	struct dav_link *link = container_of(dialog, struct dav_link, dialog);
+
+	dav_gate_fini(&link->gate);
+	server_link_leave(&dialog->head);
+	mem_free(link);
+}
+
+static const struct dialog_core core = {
+	.protocol = "dav",
+	.up = core_up,
+	.feed = core_feed,
+	.wants_input = core_wants_input,
+	.answer = core_answer,
+	.sent = core_sent,
+	.tick = core_tick,
+	.output = core_output,
+	.closing = core_closing,
+	.busy = core_busy,
+	.shutdown = core_end,
+	.end = core_end,
+	.memory = core_memory,
+	.free = core_free,
+	.ended = core_ended,
+};
+
+/* ---- the port ---- */
+
+static bool port_login(struct dav_port *port, struct dav_login *login)
+{
+	struct dav_link *link = link_of(port);
+
+	link->began_us = io_clock_us();
+	return dav_gate_check(&link->gate, login);
+}
+
+static void answered(void *owner)
+{
+	struct dav_link *link = owner;
+
+	dialog_answer(&link->dialog, &link->caller);
+}
+
+static void port_ask(struct dav_port *port, struct dav_ask *ask)
+{
+	struct dav_link *link = link_of(port);
+	struct server_link *head = &link->dialog.head;
+
+	link->caller = (struct dav_caller){
+		.node = head->loop->node,
+		.loop = head->loop->io,
+		.user = buf_slice(&head->client.user),
+		.user_id = head->client.user_id,
+		.link = head,
+	};
+	if (dav_ask_writes(ask->kind))
+		dialog_expects(&link->dialog);
+	if (ask->kind == DAV_ASK_PRINCIPALS)
+		dav_principals_find(
+			&link->caller,
+			container_of(ask, struct dav_ask_principals, ask),
+			answered, link);
+	else
+		dav_op_begin(&link->caller, ask, answered, link);
+}
+
+/* Clients get 401, 404, 405 and 412 in the ordinary course of things. */
+static bool is_refusal(unsigned status)
+{
+	return status == 0 || (status >= 400 && status != 401 &&
+			       status != 404 && status != 405 && status != 412);
+}
+
+static void log_request(const struct server_link *head,
+			const struct dav_outcome *outcome)
+{
+	bool refused = is_refusal(outcome->status);
+	struct log_event event;
+
+	client_event(&head->client, refused ? "refused" : "request", &event);
+	log_event_str(&event, "command", dav_method_name(outcome->method));
+	log_event_number(&event, "status", outcome->status);
+	if (outcome->why)
+		log_event_text(&event, "reason", slice_str(outcome->why));
+	if (head->client.user_id)
+		log_event_text(&event, "user", buf_slice(&head->client.user));
+	log_event_text(&event, "path", outcome->path);
+	if (refused)
+		client_log_refusal(head->loop, &event);
+	else
+		log_event_write(&event, LOG_LEVEL_DEBUG);
+}
+
+static void port_ended(struct dav_port *port, const struct dav_outcome *outcome)
+{
+	struct dav_link *link = link_of(port);
+	struct server_link *head = &link->dialog.head;
+	struct meters *meters = head->loop->meters;
+	enum meters_dav result = METERS_DAV_OK;
+
+	if (outcome->status == 0)
+		result = METERS_DAV_UNKNOWN;
+	else if (outcome->status >= 400)
+		result = outcome->status < 500 ? METERS_DAV_REFUSED
+					       : METERS_DAV_FAILED;
+	head->client.commands++;
+	meter_add(&meters->dav_requests[outcome->method][result], 1);
+	if (link->began_us)
+		meter_time(&meters->dav_time[outcome->method], link->began_us);
+	link->began_us = 0;
+	log_request(head, outcome);
+}
+
+/* ---- listeners ---- */
+
+void dav_service_open(struct server *server unused_arg)
+{
+	xml_init();
+}
+
+static void accept_with(struct server *server, struct io_loop *io,
+			struct io_accepted *accepted, struct io_tls *tls)
+{
+	struct server_loop *loop = server_loop_of(server, io);
+	struct dav_link *link;
+
+	if (loop->stop) {
+		io_accepted_drop(accepted);
+		return;
+	}
+	link = mem_zalloc(1, sizeof(*link));
+	link->port = (struct dav_port){
+		.login = port_login,
+		.ask = port_ask,
+		.ended = port_ended,
+	};
+	dav_gate_init(&link->gate, &link->dialog);
+	dialog_accept(&link->dialog, &core, loop, accepted, tls);
+}
+
+void dav_accept(void *arg, struct io_loop *loop, struct io_accepted *accepted)
+{
+	accept_with(arg, loop, accepted, NULL);
+}
+
+void dav_accept_tls(void *arg, struct io_loop *loop,
+		    struct io_accepted *accepted)
+{
+	struct server *server = arg;
+
+	accept_with(server, loop, accepted, server->tls);
+}

@@ -1,0 +1,257 @@
+/*
+ * The steps of a request's login (dav_login.h):
+ *
+ *   ORIGIN   find the client's address, and whether its password was encrypted
+ *   REFRESH  wait for a read index of the directory, so that a password that
+ *            was changed at any node no longer works here
+ *   CHECK    ask the login service, unless the connection has this login
+ */
+#include "server/dav/dav_login.h"
+
+#include "http/sender.h"
+#include "io/network.h"
+#include "node/core/node.h"
+#include "server/conn/dialog_limits.h"
+#include "server/login/client_login.h"
+#include "server/login/login_backend.h"
+#include "server/login/login_guard.h"
+#include "server/login/login_route.h"
+
+/* Without a majority the local replica decides, as for other logins. */
+#define REFRESH_MS 1000
+
+#define NOT_ENCRYPTED                                                       \
+	"Logins need HTTPS. A proxy that terminates TLS must be in "        \
+	"proxy.trusted_networks and send X-Forwarded-Proto: https, or use " \
+	"the "                                                              \
+	"PROXY protocol with tls_offloaded."
+
+static const struct node *node_of(const struct dav_gate *gate)
+{
+	return gate->dialog->head.loop->node;
+}
+
+void dav_gate_init(struct dav_gate *gate, struct dialog *dialog)
+{
+	gate->dialog = dialog;
+	login_init(&gate->login, &dialog->head, LOGIN_ROLE_USER);
+}
+
+void dav_gate_up(struct dav_gate *gate)
+{
+	const struct server_link *head = &gate->dialog->head;
+	struct io_tls_info info;
+
+	gate->peer = head->client.addr;
+	gate->proxied = head->client.proxied;
+	gate->has_tls = io_stream_tls(head->stream, &info);
+}
+
+void dav_gate_fini(struct dav_gate *gate)
+{
+	login_fini(&gate->login);
+	secret_fini(&gate->accepted);
+}
+
+/* The connection stays open, and counts as one without a login again. */
+static void log_out(struct dav_gate *gate)
+{
+	struct client *client = &gate->dialog->head.client;
+
+	secret_fini(&gate->accepted);
+	if (!client->user_id)
+		return;
+	client_set_bye(client, "another login");
+	login_fini(&gate->login);
+	client->bye[0] = 0;
+	dav_gate_init(gate, gate->dialog);
+	dialog_limits_readmit(gate->dialog);
+}
+
+/* ---- ORIGIN ---- */
+
+/* Only who may open a Unix socket can connect to it. */
+static bool is_trusted_proxy(const struct dav_gate *gate)
+{
+	const struct settings_networks *trusted =
+		&node_of(gate)->settings->proxy.trusted;
+
+	return gate->proxied.via.kind == IO_ADDR_NONE &&
+	       (gate->peer.kind == IO_ADDR_UNIX ||
+		io_networks_contain(trusted->at, trusted->count, &gate->peer));
+}
+
+static void set_address(struct dav_gate *gate, const struct io_addr *addr)
+{
+	struct client *client = &gate->dialog->head.client;
+	char before[IO_ADDR_TEXT_MAX];
+	char now[IO_ADDR_TEXT_MAX];
+
+	io_addr_host(&client->addr, before);
+	io_addr_host(addr, now);
+	if (strcmp(before, now) == 0)
+		return;
+	log_out(gate);
+	client->addr = *addr;
+	dialog_limits_readmit(gate->dialog);
+}
+
+/* Returns whether a password may be sent this way. */
+static bool take_origin(struct dav_gate *gate, const struct http_request *http)
+{
+	struct slice scheme = http_sender_last_item(http, "X-Forwarded-Proto");
+	struct slice sender = http_sender_last_item(http, "X-Forwarded-For");
+	struct io_proxied proxied = gate->proxied;
+	struct io_addr addr = gate->peer;
+	bool is_private = gate->has_tls || proxied.tls;
+	struct io_addr named;
+
+	if (is_trusted_proxy(gate) && io_addr_parse(sender, &named)) {
+		proxied.via = gate->peer;
+		addr = named;
+	}
+	if (is_trusted_proxy(gate) && scheme.len > 0)
+		is_private = proxied.tls =
+			slice_eq_nocase(scheme, SLICE_LIT("https"));
+	else if (proxied.via.kind == IO_ADDR_NONE &&
+		 !http_sender_is_proxy(http))
+		is_private |= io_addr_is_local(&addr);
+	set_address(gate, &addr);
+	gate->dialog->head.client.proxied = proxied;
+	return is_private || node_of(gate)->settings->plain_without_tls;
+}
+
+/* ---- CHECK ---- */
+
+static struct slice authorization_of(const struct dav_gate *gate)
+{
+	struct slice value;
+
+	(void)http_request_field(gate->request->request, "Authorization",
+				 &value);
+	return value;
+}
+
+static void answer(struct dav_gate *gate, enum err err)
+{
+	gate->request->err = err;
+	gate->request->user = buf_slice(&gate->dialog->head.client.user);
+	buf_fini(&gate->user);
+	secret_fini(&gate->secret);
+	dialog_answer(gate->dialog, NULL);
+}
+
+static void checked(void *owner, enum err err,
+		    const struct login_user *user unused_arg)
+{
+	struct dav_gate *gate = owner;
+	uint64_t max = node_of(gate)->settings->login_failures_per_connection;
+
+	/* The session is not relayed: storage will say where the user lives. */
+	login_backend_drop(&gate->login.backend);
+	if (err) {
+		log_out(gate);
+	} else {
+		secret_fini(&gate->accepted);
+		buf_add_slice(&gate->accepted, authorization_of(gate));
+		gate->accepted_until_ms =
+			dialog_now_ms(gate->dialog) + DAV_LOGIN_MS;
+	}
+	if (err == ERR_DISABLED || err == ERR_DENIED)
+		err = ERR_AUTH;
+	if (err == ERR_CANNOT)
+		gate->request->why = "This server is not a frontend.";
+	if (err == ERR_UNAVAILABLE || err == ERR_LOCKED ||
+	    (err == ERR_AUTH && ++gate->failures == max))
+		dav_session_end(gate->dialog->session);
+	answer(gate, err);
+}
+
+/* False: the request has no credentials that could be checked. */
+static bool read_credentials(struct dav_gate *gate,
+			     struct auth_login *credentials)
+{
+	struct slice value = authorization_of(gate);
+	struct buf typed = { 0 };
+
+	if (gate->request->offers_bearer &&
+	    slice_eq_nocase(slice_cut(&value, ' '), SLICE_LIT("Bearer"))) {
+		credentials->mechanism = AUTH_OAUTHBEARER;
+		credentials->password = slice_trim(value);
+		return true;
+	}
+	if (!http_sender_basic(gate->request->request, &typed, &gate->secret))
+		return false;
+	credentials->wrong =
+		auth_user_prepare(buf_slice(&typed), &gate->user) != ERR_NONE;
+	if (credentials->wrong)
+		buf_add_slice(&gate->user,
+			      slice_first(buf_slice(&typed), AUTH_USER_MAX));
+	credentials->mechanism = AUTH_PLAIN;
+	credentials->authcid = buf_slice(&gate->user);
+	credentials->password = buf_slice(&gate->secret);
+	buf_fini(&typed);
+	return true;
+}
+
+static bool login_is_valid(struct dav_gate *gate)
+{
+	const struct node *node = node_of(gate);
+	struct store_env *env = replica_env(node_directory(node));
+	struct store_txn *txn;
+	bool valid;
+
+	if (dialog_now_ms(gate->dialog) >= gate->accepted_until_ms ||
+	    login_guard_is_stale(node->server->login_guard) || !env ||
+	    store_read_begin(env, &txn))
+		return false;
+	valid = !client_login_follow(&gate->dialog->head, txn) &&
+		!store_txn_error(txn);
+	store_end(&txn);
+	return valid;
+}
+
+static void refreshed(struct read_index *read)
+{
+	struct dav_gate *gate = read->owner;
+	struct auth_login credentials = { 0 };
+
+	if (!secret_eq(authorization_of(gate), buf_slice(&gate->accepted))) {
+		log_out(gate);
+	} else if (login_is_valid(gate)) {
+		answer(gate, ERR_NONE);
+		return;
+	}
+	if (read_credentials(gate, &credentials))
+		login_check(&gate->login, &credentials, checked, gate);
+	else
+		answer(gate, ERR_AUTH);
+}
+
+/* ---- the start ---- */
+
+bool dav_gate_check(struct dav_gate *gate, struct dav_login *request)
+{
+	struct replica *directory = node_directory(node_of(gate));
+
+	gate->request = request;
+	request->offers_bearer = login_offers_oauth(node_of(gate));
+	if (!take_origin(gate, request->request)) {
+		/* Without a challenge, so that no client sends its password. */
+		request->err = ERR_CANNOT;
+		request->why = NOT_ENCRYPTED;
+	} else if (authorization_of(gate).len == 0) {
+		request->err = ERR_AUTH;
+	} else if (!directory) {
+		request->err = ERR_UNAVAILABLE;
+	} else {
+		gate->read = (struct read_index){
+			.home = gate->dialog->head.loop->executor,
+			.owner = gate,
+			.deadline_ms = REFRESH_MS,
+		};
+		replica_read_index(directory, &gate->read, refreshed);
+		return false;
+	}
+	return true;
+}

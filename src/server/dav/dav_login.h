@@ -1,0 +1,53 @@
+/*
+ * Decides who has sent each request of a DAV connection.
+ *
+ * The connection stays logged in between requests, so the same credentials are
+ * not checked and logged again. A reverse proxy may send the requests of
+ * different users and addresses on one connection.
+ */
+#ifndef SERVER_DAV_LOGIN_H
+#define SERVER_DAV_LOGIN_H
+
+#include "dav/session.h"
+#include "raft/replica/replica.h"
+#include "server/conn/dialog.h"
+#include "server/login/login.h"
+
+/* Then LDAP, PAM or the token's expiry is consulted again. */
+#define DAV_LOGIN_MS 60000
+
+struct dav_gate {
+	struct dialog *dialog;
+	struct login login;
+	struct dav_login *request; /* that is being decided */
+
+	/* the connection itself, without what a proxy's fields say */
+	struct io_addr peer;
+	struct io_proxied proxied;
+	bool has_tls;
+
+	struct buf accepted; /* the Authorization field of the login */
+	uint64_t accepted_until_ms;
+	unsigned failures;
+
+	struct read_index read;
+	struct buf user;
+	struct buf secret;
+};
+
+void dav_gate_init(struct dav_gate *gate, struct dialog *dialog);
+
+/* The connection is established, with TLS if it has it. */
+void dav_gate_up(struct dav_gate *gate);
+
+/* Logs the end of the connection. No check is under way. */
+void dav_gate_fini(struct dav_gate *gate);
+
+/*
+ * The `login` of struct dav_port. A late answer is given by dialog_answer with
+ * NULL. After a success the local directory is up to date, if it has a
+ * majority.
+ */
+must_use bool dav_gate_check(struct dav_gate *gate, struct dav_login *request);
+
+#endif
