@@ -20,6 +20,7 @@ ROOT = Path(__file__).resolve().parent.parent
 PACKAGES = {"dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd"),
             "nginx": ("nginx", "libnginx-mod-mail"),
             "postfix": ("postfix",),
+            "radicale": ("python3-radicale",),
             "slapd": ("slapd",)}
 START_S = 30
 STOP_S = 60
