@@ -16,6 +16,7 @@
 #include "io/root_files.h"
 #include "io/tls.h"
 #include "server/monitor/nginx_auth.h"
+#include "server/sieve/site.h"
 
 #define NOT_THIS_USER "murderd must run as a user with this permission"
 
@@ -145,6 +146,17 @@ static void probe_nginx(struct probe *probe)
 	if (path && probe_file(probe, "nginx.secret_file", path) &&
 	    nginx_secret_read(path, &probe->why, &hash))
 		report(probe, "nginx.secret_file");
+}
+
+static void probe_sieve(struct probe *probe)
+{
+	const struct settings *settings = probe->settings;
+	struct sieve_site *site =
+		sieve_site_load(settings, probe->fault, probe->arg);
+
+	sieve_site_free(&site);
+	probe_file(probe, "smtp.ca", settings->smtp.ca);
+	probe_file(probe, "smtp.password_file", settings->smtp.password_file);
 }
 
 static bool overlap(const struct io_place *a, const struct io_place *b)
@@ -302,6 +314,7 @@ void config_probe(const struct settings *settings, settings_fault *fault,
 		probe_data(&probe);
 	probe_tls(&probe);
 	probe_nginx(&probe);
+	probe_sieve(&probe);
 	probe_file(&probe, "master.password_file",
 		   settings->master_password_file);
 	probe_file(&probe, "ldap.ca", settings->ldap.ca);

@@ -33,6 +33,12 @@ static void print_group(const json_t *group)
 				"MOVEs to other groups have");
 		printf(" been open for more than a minute\n");
 	}
+	if (ctl_number(group, "outgoing")) {
+		printf("  group %" PRIu64 ": ", name);
+		ctl_print_count(ctl_number(group, "outgoing"), "message waits",
+				"messages wait");
+		printf(" for the SMTP relay: see `murderctl queue list`\n");
+	}
 	if (ctl_number(group, "damaged")) {
 		printf("  group %" PRIu64 ": damaged rows were found ", name);
 		ctl_print_count(ctl_number(group, "damaged"), "time", "times");

@@ -66,7 +66,8 @@ static enum lmtp_client_event send_lhlo(struct lmtp_client *client)
 	client->step = STEP_LHLO;
 	client->extensions = 0;
 	buf_clear(&client->offered);
-	buf_printf(&client->out, "LHLO %s\r\n", buf_cstr(&client->hostname));
+	buf_printf(&client->out, "%s %s\r\n", client->smtp ? "EHLO" : "LHLO",
+		   buf_cstr(&client->hostname));
 	return LMTP_CLIENT_MORE;
 }
 
@@ -129,6 +130,8 @@ static enum lmtp_client_event after_lhlo(struct lmtp_client *client)
 		client->step = STEP_AUTH;
 		buf_printf(&client->out, "AUTH PLAIN %.*s\r\n",
 			   SLICE_FMT(buf_slice(&client->plain)));
+	} else if (client->plain.len > 0 && client->smtp) {
+		return fail(client, "the server does not offer AUTH PLAIN");
 	} else {
 		return ready(client);
 	}
@@ -168,7 +171,7 @@ static enum lmtp_client_event owner_reply(struct lmtp_client *client)
 		client->step = STEP_MESSAGE;
 		client->at_line_start = true;
 	}
-	if (step == STEP_DELIVERY && --client->accepted > 0)
+	if (step == STEP_DELIVERY && !client->smtp && --client->accepted > 0)
 		client->step = STEP_DELIVERY;
 	return LMTP_CLIENT_REPLY;
 }
@@ -185,7 +188,8 @@ static enum lmtp_client_event take_reply(struct lmtp_client *client)
 			  : refused(client, "the server refuses to talk");
 	case STEP_LHLO:
 		return ok ? after_lhlo(client)
-			  : refused(client, "LHLO was refused");
+			  : refused(client, client->smtp ? "EHLO was refused"
+							 : "LHLO was refused");
 	case STEP_STARTTLS:
 		if (!ok)
 			return refused(client, "STARTTLS was refused");
@@ -195,7 +199,10 @@ static enum lmtp_client_event take_reply(struct lmtp_client *client)
 		return after_xclient(client);
 	case STEP_AUTH:
 		return ok ? ready(client)
-			  : refused(client, "AUTH as the proxy user failed");
+			  : refused(client,
+				    client->smtp
+					    ? "AUTH failed"
+					    : "AUTH as the proxy user failed");
 	case STEP_MAIL:
 	case STEP_RCPT:
 	case STEP_DATA:
@@ -236,7 +243,9 @@ static enum lmtp_client_event take_line(struct lmtp_client *client,
 
 	if (!slice_to_u64(slice_first(line, 3), 599, &code) || code < 200 ||
 	    (mark != ' ' && mark != '-'))
-		return fail(client, "the server does not speak LMTP");
+		return fail(client, client->smtp
+					    ? "the server does not speak SMTP"
+					    : "the server does not speak LMTP");
 	if (++client->lines > LMTP_CLIENT_LINES_MAX)
 		return fail(client, "reply is too long");
 	if (client->step == STEP_LHLO && client->lines > 1)
@@ -360,7 +369,8 @@ void lmtp_client_init(struct lmtp_client *client,
 	struct buf *xclient = &client->xclient;
 	struct buf plain = { 0 };
 
-	*client = (struct lmtp_client){ .needs_tls = config->starttls };
+	*client = (struct lmtp_client){ .needs_tls = config->starttls,
+					.smtp = config->smtp };
 	buf_add_str(&client->hostname, config->hostname);
 	if (config->address)
 		buf_printf(xclient, "ADDR=%s%s PORT=%u ",

@@ -5,7 +5,8 @@
  *   greeting -> LHLO -> [STARTTLS] -> [XCLIENT] -> [AUTH PLAIN] -> ready
  *   MAIL -> RCPT ... -> DATA -> the message -> one reply for each recipient
  *
- * One command is under way at a time.
+ * One command is under way at a time. With `smtp` it speaks SMTP (RFC 5321) to
+ * a relay instead: EHLO, and one reply after the message.
  */
 #ifndef LMTP_CLIENT_H
 #define LMTP_CLIENT_H
@@ -24,6 +25,7 @@
 struct lmtp_client_config {
 	const char *hostname; /* for LHLO */
 	bool starttls;        /* required before anything else */
+	bool smtp;            /* AUTH is then required if there is a user */
 	/* For AUTH PLAIN, if the server offers it; empty: never. */
 	struct slice user;
 	struct slice password;
@@ -58,6 +60,7 @@ struct lmtp_client {
 	unsigned extensions; /* of the last LHLO */
 	size_t accepted;     /* recipients without a final reply */
 	bool needs_tls;
+	bool smtp;
 	bool sent_xclient;
 	bool at_line_start;
 	struct buf line;

@@ -12,6 +12,7 @@ include $(srcdir)/src/server/foreign/local.mk
 include $(srcdir)/src/server/external/local.mk
 include $(srcdir)/src/server/login/local.mk
 include $(srcdir)/src/server/imap/local.mk
+include $(srcdir)/src/server/sieve/local.mk
 include $(srcdir)/src/server/lmtp/local.mk
 include $(srcdir)/src/server/dav/local.mk
 include $(srcdir)/src/server/conversation/local.mk

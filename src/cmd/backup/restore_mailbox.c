@@ -375,6 +375,7 @@ static enum err create(struct job *job)
 
 	json_object_del(json_array_get(records, 0), "mail");
 	json_object_del(json_array_get(records, 0), "annotations");
+	json_object_del(json_array_get(records, 0), "vacation");
 	if (!job->restore->whole)
 		FIELD_EACH (json_object_get(job->tree, "records"), record)
 			if (!strcmp(field_string(record, "kind"),
@@ -410,6 +411,25 @@ static enum err annotate(struct job *job)
 	}
 	err = restore_records(job->restore, records, false);
 	json_decref(records);
+	return err;
+}
+
+static enum err restore_vacation(struct job *job)
+{
+	const json_t *all = json_object_get(job->record, "vacation");
+	enum err err = ERR_NONE;
+
+	for (size_t at = 0; !err && at < json_array_size(all);) {
+		json_t *some = json_array();
+
+		while (at < json_array_size(all) &&
+		       json_array_size(some) < BACKUP_VACATION_MAX)
+			json_array_append(some, json_array_get(all, at++));
+		err = request(job->restore->ctl, "restore.vacation",
+			      json_pack("{s:s, s:o}", "name", job->name,
+					"records", some),
+			      NULL);
+	}
 	return err;
 }
 
@@ -498,6 +518,8 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 
 	if (!err)
 		err = annotate(&job);
+	if (!err)
+		err = restore_vacation(&job);
 	if (!err && !job.merges && field_flag(record, "quarantined"))
 		err = quarantine(&job);
 	if (err == ERR_GONE)

@@ -141,16 +141,39 @@ static uint64_t unused_uids(const json_t *mail)
 	       field_number(mail, "messages") - field_number(mail, "lost");
 }
 
+static enum err take_vacation(struct backup *backup, json_t *record,
+			      json_t *status)
+{
+	json_t *records;
+	enum err err;
+
+	if (json_object_del(status, "vacation") != 0)
+		return ERR_NONE;
+	err = request_document(backup->taker.ctl, "backup.read",
+			       json_pack("{s:s, s:O}", "what", "vacation",
+					 "mailbox",
+					 json_object_get(record, "id")),
+			       &records);
+	if (json_array_size(records) > 0)
+		json_object_set(record, "vacation", records);
+	json_decref(records);
+	return err;
+}
+
 /* `stored` is its record in the pass before, or else in the last snapshot. */
 static enum err take_mailbox(struct backup *backup, json_t *record,
 			     const json_t *stored)
 {
 	struct id_key id = key_of(record, "id");
-	const json_t *status = json_object_get(backup->statuses, id.text);
+	json_t *status = json_object_get(backup->statuses, id.text);
 	json_t *mail = json_object_get(stored, "mail");
 	uint64_t unused = 0;
-	enum err err = ERR_NONE;
+	enum err err = take_vacation(backup, record, status);
 
+	if (err) {
+		backup->missed = true;
+		return err;
+	}
 	if (backup->last_trees && mail) {
 		backup->found_again++;
 		unused = unused_uids(json_incref(mail));

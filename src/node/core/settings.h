@@ -12,6 +12,7 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "node/core/login_settings.h"
+#include "node/core/sieve_settings.h"
 
 #define SETTINGS_LISTEN_MAX 16 /* addresses of one service */
 #define SETTINGS_IMAP_PORT 143 /* default for the backends of a murder */
@@ -159,6 +160,9 @@ struct settings {
 	/* How long LMTP recognises a retried message; 0: not at all. */
 	uint64_t duplicate_window_ms;
 	bool lmtp_bounce_over_quota; /* reply 552 instead of 452 */
+
+	struct settings_sieve sieve;
+	struct settings_smtp smtp;
 
 	/* Sent, Drafts, Trash, Junk and Archive of new users; NULL: none. */
 	char *default_folders[SETTINGS_FOLDERS];

@@ -11,6 +11,7 @@
 #include "cluster/directory/names_verify.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/queue/admin_queue.h"
 #include "node/jobs/claims.h"
 #include "node/core/log_end.h"
 #include "server/federation/reconciler.h"
@@ -157,6 +158,8 @@ static json_t *group_json(const struct node_group *group)
 	if (env) {
 		add_damage(json, env);
 		add_claims(json, group, env);
+		if (group->number != 0)
+			admin_queue_add_status(json, env);
 	}
 	if (status.abstains && !status.parked)
 		json_object_set_new(json, "abstains", json_true());

@@ -1,6 +1,8 @@
 # The commands of the admin socket.
 
 src_server_libserver_a_SOURCES += \
+	src/server/admin/queue/admin_queue.c \
+	src/server/admin/queue/admin_queue.h \
 	src/server/admin/admin.c src/server/admin/admin.h \
 	src/server/admin/admin_account.c \
 	src/server/admin/admin_address.c src/server/admin/admin_address.h \

@@ -13,6 +13,8 @@
 #include "node/core/node.h"
 #include "node/core/remotes.h"
 #include "server/conn/server.h"
+#include "server/sieve/sender.h"
+#include "server/sieve/sieve_service.h"
 
 /* Groups that one text names; the rest is counted. */
 #define GROUPS_NAMED_MAX 8
@@ -320,6 +322,24 @@ static void check_links(const struct node *node,
 	topology_describe_missing(node->topology, out);
 }
 
+/* ---- Sieve ---- */
+
+static void check_relay(const struct node *node,
+			const struct trouble_facts *facts unused_arg,
+			struct buf *out)
+{
+	sender_describe_trouble(node->server->sender, out);
+}
+
+static void check_site_scripts(const struct node *node,
+			       const struct trouble_facts *facts unused_arg,
+			       struct buf *out)
+{
+	if (sieve_site_waits(node))
+		buf_add_str(out, "sieve.before and sieve.after do not run, "
+				 "because some nodes run an older release");
+}
+
 const struct trouble_check trouble_checks[] = {
 	{ "listeners", check_listeners,
 	  "free the address or correct the listen settings, then restart "
@@ -359,6 +379,10 @@ const struct trouble_check trouble_checks[] = {
 	{ "links", check_links,
 	  "check the firewall, and cluster_address and listen.cluster on both "
 	  "nodes; restart a node after you correct its settings" },
+	{ "smtp_relay", check_relay,
+	  "start the relay, or correct the smtp settings and reload; "
+	  "`murderctl queue list` shows the messages" },
+	{ "sieve_waits", check_site_scripts, "upgrade all nodes" },
 };
 
 const size_t trouble_check_count = ARRAY_LEN(trouble_checks);

@@ -17,4 +17,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/backup/records_scripts.c \
 	src/server/backup/records_user.c \
 	src/server/backup/restore_mail.c \
-	src/server/backup/restore_records.c
+	src/server/backup/restore_records.c \
+	src/server/backup/vacation.c \
+	src/server/backup/vacation.h

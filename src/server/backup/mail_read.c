@@ -11,6 +11,7 @@
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource.h"
 #include "server/backup/fields.h"
+#include "server/backup/vacation.h"
 
 static uint32_t uid_field(const json_t *request, const char *key)
 {
@@ -60,6 +61,8 @@ static enum err read_status(struct store_txn *txn, const json_t *request,
 				      ? json_null()
 				      : status_json(txn, mailbox, &status);
 
+		if (json_is_object(one) && vacation_records_exist(txn, mailbox))
+			json_object_set_new(one, "vacation", json_true());
 		json_array_append_new(all, one);
 	}
 	field_dump(all, out);
@@ -230,6 +233,8 @@ enum err mail_read_tables(struct store_txn *txn, const json_t *request,
 		read_state(txn, request, &status, out);
 	else if (strcmp(what, "rows") == 0)
 		read_rows(txn, request, &status, out);
+	else if (strcmp(what, "vacation") == 0)
+		vacation_records_dump(txn, mailbox, out);
 	else
 		return ERR_SYNTAX;
 	return ERR_NONE;

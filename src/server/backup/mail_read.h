@@ -11,8 +11,8 @@
 #include "store/env.h"
 
 /*
- * "status", "state" and "rows"; appends JSON. ERR_MOVED: the mailbox is in
- * another group; ERR_GONE: it was deleted; ERR_SYNTAX.
+ * "status", "state", "rows" and "vacation"; appends JSON. ERR_MOVED: the
+ * mailbox is in another group; ERR_GONE: it was deleted; ERR_SYNTAX.
  */
 must_use enum err mail_read_tables(struct store_txn *txn, const json_t *request,
 				   struct buf *out);

@@ -39,6 +39,7 @@ struct server {
 	struct imap_service *imap;
 	const struct lmtp_config *_Atomic lmtp;
 	struct forward_share *forwards; /* LMTP connections to backends */
+	struct sieve_service *sieve;
 	struct mupdate_service *mupdate;
 	struct admin *admin;
 	struct monitor *monitor;
@@ -59,13 +60,18 @@ struct server {
 	struct troubles *troubles;     /* why nodes refuse work, for status */
 	struct readiness *readiness;
 	struct sessions *sessions;
+	struct sender *sender; /* of the outgoing queues */
 	struct frontends *frontends;
 	struct ticket_keys *ticket_keys;
 	struct loopback *loopback; /* tests: channels lead to this node */
 
 	/* Work for which a stopping node waits */
 	unsigned uploads; /* bodies being written (atomic) */
-	unsigned hiding;  /* mailboxes that a reconciliation has hidden */
+	/*
+	 * Work that needs one more command: mailboxes that a reconciliation has
+	 * hidden, and outgoing messages at their final dot
+	 */
+	unsigned hiding;
 
 	uint8_t fake_secret[SHA256_SIZE]; /* for the keys of unknown users */
 };

@@ -22,6 +22,7 @@
 #include "server/imap/channel_seat.h"
 #include "server/monitor/monitor.h"
 #include "server/runtime/reloader.h"
+#include "server/sieve/sieve_service.h"
 
 /* Tasks that may wait for a worker before new work is refused. */
 #define POOL_BACKLOG 100000
@@ -186,7 +187,10 @@ enum err node_start(struct node *node, const struct settings *settings,
 	daemon->server.reloader = reloader_new(node);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, reload_monitor,
 		       node);
-	err = identity_read(io_disk(), settings->data, &node->identity, why);
+	err = sieve_service_open(node, why);
+	if (!err)
+		err = identity_read(io_disk(), settings->data, &node->identity,
+				    why);
 	if (!err)
 		err = open_groups(node, why);
 	else if (err == ERR_NOTFOUND)
@@ -248,6 +252,7 @@ void node_fini(struct node *node)
 	io_pool_free(&node->pool);
 	node_groups_close(node);
 	node_protocols_close(node);
+	sieve_service_close(server);
 	reloader_free(&server->reloader);
 	server_fini(server);
 	io_loop_free(&node->log);

@@ -35,6 +35,7 @@
 #include "server/monitor/frontends.h"
 #include "server/monitor/readiness.h"
 #include "server/runtime/sessions.h"
+#include "server/sieve/sender.h"
 
 /*
  * Services start and stop from top to bottom and are freed from bottom to top,
@@ -89,6 +90,8 @@
 	  reconciler_is_busy, reconciler_free) \
 	X(daemon, scrubber, scrubber_new, scrubber_stop, \
 	  scrubber_is_busy, scrubber_free) \
+	X(server, sender, sender_new, sender_stop, \
+	  sender_is_busy, sender_free) \
 	X(server, troubles, troubles_new, troubles_stop, \
 	  troubles_is_busy, troubles_free) \
 	X(server, readiness, readiness_new, readiness_stop, \

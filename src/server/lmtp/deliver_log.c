@@ -11,7 +11,7 @@
 #include "node/core/user_names.h"
 
 static void add_mailbox_name(const struct node *node,
-			     const struct deliver_target *target,
+			     const struct deliver_target *target, uint64_t id,
 			     struct buf *out)
 {
 	struct store_env *env = replica_env(node_directory(node));
@@ -22,33 +22,36 @@ static void add_mailbox_name(const struct node *node,
 
 	user_names_view(node->settings, target->user, &view);
 	if (env && store_read_begin(env, &txn) == ERR_NONE) {
-		named = directory_mailbox_find_id(txn, target->mailbox,
-						  &mailbox) &&
+		named = directory_mailbox_find_id(txn, id, &mailbox) &&
 			namespace_to_client(&view, mailbox.name, out);
 		store_end(&txn);
 	}
 	if (!named)
-		buf_printf(out, "M%llx", (unsigned long long)target->mailbox);
+		buf_printf(out, "M%llx", (unsigned long long)id);
 }
 
 void deliver_log(const struct lmtp_link *link,
 		 const struct lmtp_ask_deliver *ask, size_t n,
-		 const struct mailgroup_delivered *result, uint64_t size)
+		 const struct deliver_copy *copy)
 {
 	const struct deliver_target *target = ask->deliveries[n].target;
 	struct log_event event;
 	struct buf mailbox = { 0 };
 
-	add_mailbox_name(link->loop->node, target, &mailbox);
+	if (copy->mailbox != 0)
+		add_mailbox_name(link->loop->node, target, copy->mailbox,
+				 &mailbox);
 	client_event(&link->dialog.head.client,
-		     result->duplicate ? "duplicate" : "delivery", &event);
+		     copy->duplicate ? "duplicate" : "delivery", &event);
 	log_event_text(&event, "recipient", ask->deliveries[n].address);
 	log_event_text(&event, "user", target->user);
 	log_event_text(&event, "mailbox", buf_slice(&mailbox));
-	log_event_number(&event, "uid", result->uid);
-	log_event_number(&event, "size", size);
+	log_event_number(&event, "uid", copy->uid);
+	log_event_number(&event, "size", copy->size);
 	log_event_text(&event, "message_id", ask->message_id);
 	log_event_text(&event, "sender", ask->mail_from);
+	if (copy->action)
+		log_event_str(&event, "sieve", copy->action);
 	log_event_write(&event, LOG_LEVEL_INFO);
 	buf_fini(&mailbox);
 }

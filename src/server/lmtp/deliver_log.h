@@ -8,13 +8,21 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "server/lmtp/lmtp_link.h"
 
+struct deliver_copy {
+	uint64_t mailbox; /* 0: the first delivery left no copy */
+	uint32_t uid;
+	uint64_t size; /* bytes */
+	bool duplicate;
+	const char *action; /* of a Sieve script; or NULL */
+};
+
 /*
  * `event=delivery`, or `event=duplicate` with the UID of the first copy, for
- * the n-th recipient of `ask`. `size` is in bytes.
+ * the n-th recipient of `ask`.
  */
 void deliver_log(const struct lmtp_link *link,
 		 const struct lmtp_ask_deliver *ask, size_t n,
-		 const struct mailgroup_delivered *result, uint64_t size);
+		 const struct deliver_copy *copy);
 
 /* `event=delivery_unknown`: the connection closes without a reply. */
 void deliver_log_unknown(const struct lmtp_link *link,

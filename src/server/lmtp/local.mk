@@ -1,7 +1,9 @@
 # The LMTP driver.
 
 src_server_libserver_a_SOURCES += \
+	src/server/lmtp/deliver_impl.h \
 	src/server/lmtp/deliver_log.c src/server/lmtp/deliver_log.h \
+	src/server/lmtp/filter_log.c src/server/lmtp/filter_log.h \
 	src/server/lmtp/forward.c src/server/lmtp/forward.h \
 	src/server/lmtp/forward_impl.h src/server/lmtp/forward_message.c \
 	src/server/lmtp/forward_route.c src/server/lmtp/forward_route.h \
@@ -9,4 +11,5 @@ src_server_libserver_a_SOURCES += \
 	src/server/lmtp/lmtp_link.c src/server/lmtp/lmtp_link.h \
 	src/server/lmtp/lmtp_service.c src/server/lmtp/lmtp_service.h \
 	src/server/lmtp/op_deliver.c src/server/lmtp/op_deliver.h \
+	src/server/lmtp/op_filter.c \
 	src/server/lmtp/op_recipient.c

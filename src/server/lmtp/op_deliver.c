@@ -16,6 +16,8 @@
  *
  * An unknown outcome of one group's command ends the ask as unknown: the
  * session closes without replies, and the retry finds what was done.
+ *
+ * If Sieve scripts apply to a recipient, op_filter.c carries out DELIVER.
  */
 #include "server/lmtp/op_deliver.h"
 
@@ -28,6 +30,7 @@
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "server/conn/server.h"
+#include "server/lmtp/deliver_impl.h"
 #include "server/lmtp/deliver_log.h"
 #include "server/conn/dialog_limits.h"
 #include "node/core/node.h"
@@ -35,44 +38,7 @@
 #include "node/bodies/upload.h"
 #include "server/conn/upload_shares.h"
 #include "node/jobs/user_moves.h"
-
-/* One message on its way. */
-struct lmtp_upload {
-	struct deliver *deliver;
-};
-
-struct deliver {
-	struct lmtp_link *link; /* NULL: abandoned, waits for its slot */
-	struct lmtp_upload handle;
-	struct upload *upload;
-	struct sha256_state *received; /* octets as received */
-	struct sha256 received_hash;
-	struct upload_result body;
-
-	struct proposal proposal;
-	struct proposer *proposer; /* of the group being done */
-	uint32_t group;
-	bool reserving;
-	bool reserved;
-	enum err reserve_err;
-	size_t tried; /* recipients whose group was asked for the first slot */
-	struct op_id first_op; /* of the first slot: no other message has it */
-	uint32_t first_group;  /* to which the body went while it came */
-	struct courier_targets targets; /* of that group */
-	struct offer offer;
-
-	struct lmtp_ask_upload *waiting;
-	struct task check; /* looks at `waiting` after the call */
-	bool checking;
-	struct lmtp_ask_deliver *ask;
-	struct task begin; /* of DELIVER, after the call */
-	bool *done;        /* per delivery: its group was done */
-
-	/* A recipient's mailbox is moving to another group. */
-	uint64_t moved_until_ms;
-	struct timer moved;
-	struct read_index read;
-};
+#include "server/sieve/user_run.h"
 
 static struct deliver *deliver_of(struct lmtp_upload *upload)
 {
@@ -95,6 +61,7 @@ static void deliver_free(struct deliver *deliver)
 	if (deliver->reserved)
 		proposer_release(deliver->proposer, &deliver->proposal);
 	proposal_fini(&deliver->proposal);
+	buf_fini(&deliver->text);
 	mem_free(deliver);
 }
 
@@ -169,8 +136,8 @@ static void first_reserved(struct proposal *proposal)
 	check_waiting(deliver);
 }
 
-static void reserve(struct deliver *deliver, uint32_t group,
-		    proposal_done *done)
+void deliver_reserve(struct deliver *deliver, uint32_t group,
+		     proposal_done *done)
 {
 	deliver->group = group;
 	deliver->proposer = node_proposer(node_of(deliver), group);
@@ -244,7 +211,7 @@ static bool reserve_first(struct deliver *deliver)
 		    !is_candidate(deliver, n))
 			continue;
 		deliver->first_group = target->group;
-		reserve(deliver, target->group, first_reserved);
+		deliver_reserve(deliver, target->group, first_reserved);
 		return true;
 	}
 	return false;
@@ -253,6 +220,16 @@ static bool reserve_first(struct deliver *deliver)
 static struct lmtp_link *link_of(struct lmtp_port *port)
 {
 	return container_of(port, struct lmtp_link, port);
+}
+
+static bool has_scripts(const struct lmtp_session *session)
+{
+	const struct deliver_target *target;
+
+	for (size_t i = 0; (target = lmtp_session_target(session, i)); i++)
+		if (target->has_scripts)
+			return true;
+	return false;
 }
 
 enum err deliver_upload_begin(struct lmtp_port *port,
@@ -268,6 +245,7 @@ enum err deliver_upload_begin(struct lmtp_port *port,
 	deliver = mem_zalloc(1, sizeof(*deliver));
 	deliver->link = link;
 	deliver->handle.deliver = deliver;
+	deliver->has_scripts = has_scripts(link->dialog.session);
 	deliver->received = sha256_new();
 	deliver->upload =
 		upload_new(node->bodies, &node->server->uploads,
@@ -289,6 +267,10 @@ bool deliver_upload_add(struct lmtp_port *port unused_arg,
 
 	if (!trace)
 		sha256_add(deliver->received, octets);
+	if (deliver->has_scripts)
+		buf_add_slice(&deliver->text,
+			      slice_first(octets, USER_RUN_TEXT_MAX -
+							  deliver->text.len));
 	return upload_add(deliver->upload, octets);
 }
 
@@ -319,7 +301,7 @@ static struct deliver_target *target_at(const struct deliver *deliver, size_t i)
 	return deliver->ask->deliveries[i].target;
 }
 
-static void end(struct deliver *deliver, enum err err)
+void deliver_end(struct deliver *deliver, enum err err)
 {
 	struct lmtp_link *link = deliver->link;
 	struct lmtp_ask *ask = &deliver->ask->ask;
@@ -337,7 +319,7 @@ static void next_group(struct deliver *deliver);
 static void group_failed(struct deliver *deliver, enum err err)
 {
 	if (err_outcome(err) == OUTCOME_UNKNOWN) {
-		end(deliver, err);
+		deliver_end(deliver, err);
 		return;
 	}
 	for (size_t i = 0; i < deliver->ask->count; i++)
@@ -406,6 +388,19 @@ static void reroute(struct deliver *deliver)
 		  NODE_MOVED_AGAIN_MS);
 }
 
+static void log_delivered(const struct deliver *deliver, size_t i,
+			  const struct mailgroup_delivered *result)
+{
+	const struct deliver_copy copy = {
+		.mailbox = result->uid ? target_at(deliver, i)->mailbox : 0,
+		.uid = result->uid,
+		.size = deliver->body.size,
+		.duplicate = result->duplicate,
+	};
+
+	deliver_log(deliver->link, deliver->ask, i, &copy);
+}
+
 static void group_answered(struct offer *offer)
 {
 	struct deliver *deliver = offer->owner;
@@ -431,8 +426,7 @@ static void group_answered(struct offer *offer)
 		deliver->done[i] = err != ERR_MOVED;
 		moved |= err == ERR_MOVED;
 		if (!err)
-			deliver_log(deliver->link, deliver->ask, i,
-				    &result.deliveries[n], deliver->body.size);
+			log_delivered(deliver, i, &result.deliveries[n]);
 		n++;
 		/*
 		 * The folder went after RCPT had found it. Not 550: the sender
@@ -454,9 +448,16 @@ static bool may_be_retry(const struct deliver *deliver)
 	       node_of(deliver)->settings->duplicate_window_ms > 0;
 }
 
+uint64_t deliver_window_ms(const struct deliver *deliver)
+{
+	return may_be_retry(deliver)
+		       ? node_of(deliver)->settings->duplicate_window_ms
+		       : MAILGROUP_DELIVERED_MS;
+}
+
 /* SHA-256(owner, MAIL FROM, octets as received); lengths keep them apart. */
-static void key_of(const struct deliver *deliver,
-		   const struct deliver_target *target, struct sha256 *key_r)
+void deliver_key(const struct deliver *deliver,
+		 const struct deliver_target *target, struct sha256 *key_r)
 {
 	struct buf text = { 0 };
 
@@ -495,7 +496,7 @@ static size_t fill_deliveries(const struct deliver *deliver,
 			target->quota_messages,
 		};
 		to->user = target->user_id;
-		key_of(deliver, target, &to->key);
+		deliver_key(deliver, target, &to->key);
 	}
 	return count;
 }
@@ -505,15 +506,12 @@ static enum err encode_kind(const struct deliver *deliver,
 			    struct buf *out)
 {
 	struct mailgroup_deliver_window windowed = {
-		.window_ms = MAILGROUP_DELIVERED_MS,
+		.window_ms = deliver_window_ms(deliver),
 		.deliver = *command,
 	};
 
 	if (deliver->offer.kind == MAILGROUP_DELIVER)
 		return mailgroup_deliver_encode(command, out);
-	if (may_be_retry(deliver))
-		windowed.window_ms =
-			node_of(deliver)->settings->duplicate_window_ms;
 	return mailgroup_deliver_window_encode(&windowed, out);
 }
 
@@ -551,11 +549,11 @@ static void hash_at(const struct offer *offer, size_t n unused_arg,
 }
 
 /* The first group's replicas have the body under the slot's hold already. */
-static void group_offer(struct deliver *deliver, bool first)
+void deliver_offer(struct deliver *deliver, bool first, uint16_t kind,
+		   enum err (*encoder)(struct offer *offer, struct buf *out),
+		   offer_done *done)
 {
 	struct server_loop *loop = deliver->link->loop;
-	bool windowed = node_feature_level(loop->node) >=
-			mailgroup_command_level(MAILGROUP_DELIVER_WINDOW);
 
 	deliver->offer = (struct offer){
 		.courier = loop->node->courier,
@@ -567,17 +565,27 @@ static void group_offer(struct deliver *deliver, bool first)
 		.group = deliver->group,
 		.source = deliver->first_group,
 		.count = 1,
-		.kind = windowed ? MAILGROUP_DELIVER_WINDOW : MAILGROUP_DELIVER,
+		.kind = kind,
 		.version = MAILGROUP_COMMAND_VERSION,
 		.hash_at = hash_at,
-		.encode = encode,
+		.encode = encoder,
 	};
 	if (first) {
 		deliver->offer.targets = &deliver->targets;
 		upload_holders(deliver->upload, &deliver->offer.holders);
 	}
 	deliver->reserved = false; /* the slot goes with the offer */
-	offer_submit(&deliver->offer, group_answered);
+	offer_submit(&deliver->offer, done);
+}
+
+static void group_offer(struct deliver *deliver, bool first)
+{
+	bool windowed = node_feature_level(node_of(deliver)) >=
+			mailgroup_command_level(MAILGROUP_DELIVER_WINDOW);
+
+	deliver_offer(deliver, first,
+		      windowed ? MAILGROUP_DELIVER_WINDOW : MAILGROUP_DELIVER,
+		      encode, group_answered);
 }
 
 static void group_reserved(struct proposal *proposal)
@@ -604,15 +612,21 @@ static void next_group(struct deliver *deliver)
 		deliver->reserved = false;
 	}
 	if (i == deliver->ask->count)
-		end(deliver, ERR_NONE);
+		deliver_end(deliver, ERR_NONE);
 	else
-		reserve(deliver, target_at(deliver, i)->group, group_reserved);
+		deliver_reserve(deliver, target_at(deliver, i)->group,
+				group_reserved);
 }
 
 /* The slot of the upload belongs to `first_group`. */
 static void first_group(struct task *task)
 {
-	group_offer(container_of(task, struct deliver, begin), true);
+	struct deliver *deliver = container_of(task, struct deliver, begin);
+
+	if (deliver->has_scripts)
+		filter_begin(deliver);
+	else
+		group_offer(deliver, true);
 }
 
 static void deliver_begin(struct lmtp_ask *ask)

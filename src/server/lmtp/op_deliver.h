@@ -29,6 +29,9 @@ struct deliver_target {
 	uint32_t group; /* 0: on a foreign backend (forward.h) */
 	uint64_t quota_octets;
 	uint64_t quota_messages;
+	bool has_scripts;         /* Sieve applies */
+	bool is_member;           /* of an alias */
+	struct slice return_path; /* MAIL FROM as it was written */
 };
 
 /* The ask RECIPIENT, on its own (op_recipient.c). */

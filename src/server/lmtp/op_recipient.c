@@ -19,6 +19,7 @@
 #include "server/lmtp/op_deliver.h"
 #include "server/login/login_recipient.h"
 #include "server/recipient/recipient.h"
+#include "server/sieve/sieve_service.h"
 #include "node/core/user_names.h"
 
 struct recipient_op {
@@ -275,6 +276,9 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 	target = ARENA_NEW(ask->ask.arena, struct deliver_target);
 	target->user = arena_slice(ask->ask.arena, user.name);
 	target->user_id = user.id;
+	target->has_scripts = sieve_applies(op->link->loop->node, txn, user.id);
+	target->is_member = ask->is_member;
+	target->return_path = ask->envelope->sender;
 	target->mailbox = mailbox.id;
 	target->root = mailbox.root;
 	target->group = mailbox.group;

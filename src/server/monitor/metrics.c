@@ -22,6 +22,8 @@
 #include "server/monitor/observer.h"
 #include "server/monitor/readiness.h"
 #include "server/monitor/status_json.h"
+#include "server/sieve/sender.h"
+#include "server/sieve/sieve_service.h"
 
 /* ---- clients ---- */
 
@@ -138,6 +140,29 @@ static void add_deliveries(struct exposition *text,
 	exposition_histogram(text, &meters->delivery_time);
 }
 
+static void add_sieve(struct exposition *text, const struct node *node)
+{
+	const struct sieve_service *sieve = sieve_service_of(node);
+	const struct sieve_site *site = sieve->site;
+
+	exposition_family(text, "murder_sieve_actions_total", "counter",
+			  "Actions and errors of Sieve scripts.");
+	for (enum sieve_count i = 0; i < SIEVE_COUNTS; i++) {
+		exposition_label(text, "action", sieve_count_name(i));
+		exposition_number(text, atomic_load(&sieve->counts[i]));
+	}
+	exposition_family(text, "murder_sieve_site_info", "gauge",
+			  "The digest of the site's Sieve scripts.");
+	exposition_label(text, "digest", site->digest);
+	exposition_number(text, 1);
+	exposition_family(text, "murder_outgoing_attempts_total", "counter",
+			  "Outgoing messages by the result of an attempt.");
+	for (enum sender_count i = 0; i < SENDER_COUNTS; i++) {
+		exposition_label(text, "result", sender_count_name(i));
+		exposition_number(text, sender_count(node->server->sender, i));
+	}
+}
+
 /* ---- the cluster ---- */
 
 static void add_health(struct exposition *text, const json_t *status)
@@ -228,6 +253,8 @@ static void add_replicas(struct exposition *text, const json_t *status)
 		  "Reads that found a damaged row." },
 		{ "murder_replica_map_used_bytes", "gauge", "map_used",
 		  "The size of the replica's database." },
+		{ "murder_outgoing_queue_messages", "gauge", "outgoing",
+		  "Messages of the group that wait for the SMTP relay." },
 	};
 	const json_t *group;
 
@@ -371,6 +398,7 @@ static void respond(struct monitor_link *link)
 	if (json_object_get(status, "health")) { /* it is in a cluster */
 		add_health(&text, status);
 		add_backup(&text, status);
+		add_sieve(&text, observer->node);
 		add_troubles(&text, status);
 		add_replicas(&text, status);
 		add_lag(&text, status);

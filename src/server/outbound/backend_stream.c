@@ -16,8 +16,10 @@ struct slice backend_address(const struct directory_backend *backend,
 	struct slice address =
 		protocol == BACKEND_POP3 ? backend->pop3 : backend->sieve;
 
-	if (protocol == BACKEND_IMAP || protocol == BACKEND_LMTP)
-		return protocol == BACKEND_IMAP ? backend->imap : backend->lmtp;
+	if (protocol == BACKEND_IMAP)
+		return backend->imap;
+	if (protocol == BACKEND_LMTP || protocol == BACKEND_SMTP)
+		return backend->lmtp;
 	return slice_eq(address, SLICE_LIT(DIRECTORY_BACKEND_NONE)) ? SLICE_NONE
 								    : address;
 }
@@ -25,7 +27,7 @@ struct slice backend_address(const struct directory_backend *backend,
 enum directory_backend_tls backend_tls(const struct directory_backend *backend,
 				       enum backend_protocol protocol)
 {
-	if (protocol == BACKEND_LMTP)
+	if (protocol == BACKEND_LMTP || protocol == BACKEND_SMTP)
 		return backend->lmtp_tls;
 	if (protocol == BACKEND_POP3 &&
 	    slice_has_suffix(backend->pop3, SLICE_LIT(":995")))
@@ -100,6 +102,8 @@ static bool is_resolver_text(const char *why)
 
 static const char *tls_option(const struct backend_stream *link)
 {
+	if (link->protocol == BACKEND_SMTP)
+		return "smtp.tls";
 	return link->protocol == BACKEND_LMTP ? "--lmtp-tls" : "--tls";
 }
 
@@ -115,8 +119,10 @@ static void explain_tls(const struct backend_stream *link, const char *why,
 			   link->place.host);
 	else if (strstr(why, "issuer") || strstr(why, "signed") ||
 		 strstr(why, "signature"))
-		buf_add_str(out, "; the certificate is not from a trusted CA, "
-				 "so give its CA with --ca");
+		buf_printf(out,
+			   "; the certificate is not from a trusted CA, "
+			   "so give its CA with %s",
+			   link->protocol == BACKEND_SMTP ? "smtp.ca" : "--ca");
 	else if (strstr(why, "wrong version") && !link->heard)
 		buf_printf(out,
 			   "; the port does not start with TLS, so try %s "

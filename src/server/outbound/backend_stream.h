@@ -13,6 +13,7 @@ enum backend_protocol {
 	BACKEND_LMTP,
 	BACKEND_POP3,
 	BACKEND_SIEVE,
+	BACKEND_SMTP, /* the relay, described like an LMTP server */
 };
 
 /* The backend's address for a protocol; empty if it has none. */

@@ -189,6 +189,7 @@ struct lmtp_dial *lmtp_dial_open(struct io_loop *loop,
 	char address[IO_ADDR_TEXT_MAX];
 	struct lmtp_client_config config = {
 		.hostname = options->hostname,
+		.smtp = options->smtp,
 		.starttls = backend->lmtp_tls == DIRECTORY_BACKEND_TLS_STARTTLS,
 		.user = backend->user,
 		.password = backend->password,
@@ -209,7 +210,8 @@ struct lmtp_dial *lmtp_dial_open(struct io_loop *loop,
 	timer_init(&dial->deadline, deadline_passed);
 	timer_init(&dial->flushed, flushed);
 	expect_reply(dial);
-	backend_stream_open(&dial->link, loop, backend, BACKEND_LMTP,
+	backend_stream_open(&dial->link, loop, backend,
+			    options->smtp ? BACKEND_SMTP : BACKEND_LMTP,
 			    &stream_ops, dial);
 	io_stream_set_stall(dial->link.stream,
 			    (uint32_t)TUNED(lmtp_stall_ms, LMTP_DIAL_STALL_MS));

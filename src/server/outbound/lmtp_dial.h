@@ -1,6 +1,6 @@
 /*
- * An LMTP connection to a foreign backend: lmtp/client.h on a stream, with
- * timeouts. Everything happens on one loop.
+ * An LMTP connection to a foreign backend, or an SMTP one to the relay:
+ * lmtp/client.h on a stream, with timeouts. Everything happens on one loop.
  */
 #ifndef SERVER_LMTP_DIAL_H
 #define SERVER_LMTP_DIAL_H
@@ -28,6 +28,7 @@ typedef void lmtp_dial_notify(void *owner, enum lmtp_dial_event event,
 
 struct lmtp_dial_options {
 	const struct directory_backend *backend; /* with an LMTP address */
+	bool smtp; /* that address is of the SMTP relay */
 	const char *hostname;
 	const struct io_addr *client; /* may be NULL */
 	unsigned ttl;

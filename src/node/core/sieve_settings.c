@@ -1,0 +1,88 @@
+/*
+ * Defaults and checks of the settings of Sieve and of the SMTP relay.
+ */
+#include "node/core/sieve_settings.h"
+
+#include "base/mem.h"
+#include "cluster/directory/backends.h"
+#include "io/addr.h"
+#include "node/core/settings.h"
+
+void sieve_settings_init(struct settings *settings)
+{
+	settings->sieve = (struct settings_sieve){ .max_redirects = 4 };
+	/* RFC 5321 section 4.5.4.1 */
+	settings->smtp = (struct settings_smtp){ .lifetime_ms = 5ULL * 24 *
+								3600 * 1000 };
+}
+
+void sieve_settings_fini(struct settings *settings)
+{
+	for (unsigned i = 0; i < settings->sieve.before.count; i++)
+		mem_free(settings->sieve.before.at[i]);
+	for (unsigned i = 0; i < settings->sieve.after.count; i++)
+		mem_free(settings->sieve.after.at[i]);
+	mem_free(settings->sieve.global_directory);
+	mem_free(settings->sieve.postmaster);
+	mem_free(settings->smtp.relay);
+	mem_free(settings->smtp.tls);
+	mem_free(settings->smtp.ca);
+	mem_free(settings->smtp.user);
+	mem_free(settings->smtp.password_file);
+}
+
+unsigned smtp_settings_tls(const struct settings_smtp *smtp)
+{
+	enum directory_backend_tls tls = DIRECTORY_BACKEND_TLS_IMPLICIT;
+
+	if (!smtp->tls)
+		return smtp->user || smtp->ca ? DIRECTORY_BACKEND_TLS_STARTTLS
+					      : DIRECTORY_BACKEND_TLS_NONE;
+	while (tls > DIRECTORY_BACKEND_TLS_NONE &&
+	       strcmp(smtp->tls, directory_backend_tls_name(tls)) != 0)
+		tls--;
+	return tls;
+}
+
+static void check_paths(const char *key, const struct settings_texts *paths,
+			settings_fault *fault, void *arg)
+{
+	for (unsigned i = 0; i < paths->count; i++)
+		if (paths->at[i][0] != '/')
+			fault(arg, key, "needs absolute paths");
+}
+
+static bool is_address(const char *text)
+{
+	for (const char *at = text; *at; at++)
+		if (*at <= ' ' || *at > '~' || strchr("<>(),;:\"\\", *at))
+			return false;
+	return text[0] != '@' && strchr(text, '@');
+}
+
+void sieve_settings_check(const struct settings *settings,
+			  settings_fault *fault, void *arg)
+{
+	const struct settings_smtp *smtp = &settings->smtp;
+	struct io_place place;
+
+	check_paths("sieve.before", &settings->sieve.before, fault, arg);
+	check_paths("sieve.after", &settings->sieve.after, fault, arg);
+	if (settings->sieve.postmaster &&
+	    !is_address(settings->sieve.postmaster))
+		fault(arg, "sieve.postmaster",
+		      "needs an address like \"postmaster@example.org\"");
+	if (smtp->relay && (io_place_parse(slice_str(smtp->relay), &place) ||
+			    !place.host[0] || (!place.local && !place.port)))
+		fault(arg, "smtp.relay",
+		      "needs \"host:port\", like \"127.0.0.1:25\"");
+	if (smtp->tls &&
+	    strcmp(smtp->tls,
+		   directory_backend_tls_name(smtp_settings_tls(smtp))) != 0)
+		fault(arg, "smtp.tls",
+		      "must be \"none\", \"starttls\" or \"implicit\"");
+	if (smtp->user && !smtp->password_file)
+		fault(arg, "smtp.user", "needs smtp.password_file");
+	if (!smtp->user && smtp->password_file)
+		fault(arg, "smtp.password_file", "needs smtp.user");
+}

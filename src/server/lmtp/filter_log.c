@@ -1,0 +1,142 @@
+/*
+ * Logs and counts what scripts have done (filter_log.h).
+ */
+#include "server/lmtp/filter_log.h"
+
+#include "server/lmtp/deliver_log.h"
+#include "server/sieve/sieve_service.h"
+
+struct logging {
+	const struct lmtp_link *link;
+	const struct lmtp_ask_deliver *ask;
+	size_t n;
+	const struct filing *filing;
+	const struct mailgroup_outcome_result *result;
+};
+
+static void begin(const struct logging *l, const char *name,
+		  struct log_event *event_r)
+{
+	client_event(&l->link->dialog.head.client, name, event_r);
+	log_event_text(event_r, "recipient", l->ask->deliveries[l->n].address);
+	log_event_text(event_r, "user", l->filing->run.user);
+}
+
+static void end(const struct logging *l, struct log_event *event,
+		enum log_level level)
+{
+	log_event_text(event, "message_id", l->ask->message_id);
+	log_event_text(event, "sender", l->ask->mail_from);
+	log_event_write(event, level);
+}
+
+/* With `skipped`, the action has had no effect for that reason. */
+static void log_action(const struct logging *l, enum sieve_count action,
+		       struct slice to, const char *skipped)
+{
+	struct log_event event;
+
+	begin(l, "sieve", &event);
+	log_event_str(&event, "action", sieve_count_name(action));
+	if (to.len > 0)
+		log_event_text(&event, "to", to);
+	if (skipped)
+		log_event_str(&event, "skipped", skipped);
+	else
+		sieve_count(l->link->loop->node, action);
+	end(l, &event, LOG_LEVEL_INFO);
+}
+
+static void log_copy(const struct logging *l, size_t i)
+{
+	const struct filing *filing = l->filing;
+	size_t action = filing->copy_actions[i];
+	struct deliver_copy copy = {
+		.mailbox = filing->outcome.copies[i].target.mailbox,
+		.uid = l->result->uids[i],
+		.size = filing->run.message.size,
+	};
+	enum sieve_count kind =
+		action == FILING_FALLBACK ||
+				filing->run.result.actions[action].store.keep
+			? SIEVE_COUNT_KEEP
+			: SIEVE_COUNT_FILEINTO;
+
+	if (filing->has_scripts) {
+		copy.action = sieve_count_name(kind);
+		sieve_count(l->link->loop->node, kind);
+	}
+	deliver_log(l->link, l->ask, l->n, &copy);
+}
+
+static void log_sends(const struct logging *l)
+{
+	static const enum sieve_count kinds[OUTBOX_KINDS] = {
+		[OUTBOX_REDIRECT] = SIEVE_COUNT_REDIRECT,
+		[OUTBOX_VACATION] = SIEVE_COUNT_VACATION,
+		[OUTBOX_NOTICE] = SIEVE_COUNT_REJECT,
+	};
+	const struct mailgroup_outcome *outcome = &l->filing->outcome;
+	const char *no_reply = l->filing->run.result.no_reply;
+
+	for (size_t i = 0; i < outcome->send_count; i++)
+		log_action(l, kinds[outcome->sends[i].mail.kind],
+			   outcome->sends[i].mail.recipient,
+			   l->result->queued >> i & 1
+				   ? NULL
+				   : "the sender has had a reply");
+	if (no_reply)
+		log_action(l, SIEVE_COUNT_VACATION, SLICE_NONE, no_reply);
+}
+
+static void log_problems(const struct logging *l)
+{
+	for (size_t i = 0; i < l->filing->problem_count; i++) {
+		const struct filing_problem *problem = &l->filing->problems[i];
+		struct log_event event;
+
+		begin(l, "sieve_error", &event);
+		log_event_text(&event, "script", problem->script);
+		log_event_number(&event, "line", problem->line);
+		log_event_str(&event, "reason", problem->reason);
+		end(l, &event, LOG_LEVEL_WARN);
+		sieve_count(l->link->loop->node, SIEVE_COUNT_ERROR);
+	}
+}
+
+static bool is_discarded(const struct mailgroup_outcome *outcome)
+{
+	for (size_t i = 0; i < outcome->send_count; i++)
+		if (outcome->sends[i].mail.kind != OUTBOX_VACATION)
+			return false;
+	return outcome->copy_count == 0 && !outcome->has_copy;
+}
+
+void filter_log(const struct lmtp_link *link,
+		const struct lmtp_ask_deliver *ask, size_t n,
+		const struct filing *filing,
+		const struct mailgroup_outcome_result *result)
+{
+	const struct logging l = { link, ask, n, filing, result };
+	const struct deliver_copy first = {
+		.mailbox = result->first_mailbox,
+		.uid = result->uids[0],
+		.size = filing->run.message.size,
+		.duplicate = true,
+	};
+
+	if (result->verdict == MAILGROUP_OUTCOME_RETRY)
+		deliver_log(link, ask, n, &first);
+	if (result->verdict != MAILGROUP_OUTCOME_DONE)
+		return;
+	for (size_t i = 0; i < filing->outcome.copy_count; i++)
+		log_copy(&l, i);
+	if (filing->step != FILING_HOME && !filing_only_refuses(filing))
+		return;
+	log_problems(&l);
+	log_sends(&l);
+	if (filing->refusal)
+		log_action(&l, SIEVE_COUNT_REJECT, SLICE_NONE, NULL);
+	else if (is_discarded(&filing->outcome))
+		log_action(&l, SIEVE_COUNT_DISCARD, SLICE_NONE, NULL);
+}

@@ -1,0 +1,20 @@
+/*
+ * The log lines and counters of deliveries through Sieve.
+ */
+#ifndef SERVER_LMTP_FILTER_LOG_H
+#define SERVER_LMTP_FILTER_LOG_H
+
+#include "server/lmtp/lmtp_link.h"
+#include "server/sieve/filing.h"
+
+/*
+ * Logs what the current step of the n-th recipient has done; call it before
+ * filing_take. A copy is an `event=delivery`, another action an `event=sieve`,
+ * and a failure an `event=sieve_error`.
+ */
+void filter_log(const struct lmtp_link *link,
+		const struct lmtp_ask_deliver *ask, size_t n,
+		const struct filing *filing,
+		const struct mailgroup_outcome_result *result);
+
+#endif

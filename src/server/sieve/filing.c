@@ -1,0 +1,192 @@
+/*
+ * The results of a filing's steps (filing.h).
+ */
+#include "server/sieve/filing.h"
+
+static void add_problem(struct filing *filing, struct slice script,
+			uint32_t line, const char *reason)
+{
+	if (filing->problem_count < ARRAY_LEN(filing->problems))
+		filing->problems[filing->problem_count++] =
+			(struct filing_problem){ script, line, reason };
+}
+
+void filing_fail(struct filing *filing, size_t action, const char *fmt, ...)
+{
+	const struct sieve_action *failed = &filing->run.result.actions[action];
+	struct buf text = { 0 };
+	va_list args;
+
+	va_start(args, fmt);
+	buf_vprintf(&text, fmt, args);
+	va_end(args);
+	add_problem(filing, failed->script, failed->line,
+		    arena_dup(&filing->arena, text.data, text.len));
+	buf_fini(&text);
+	filing->failed |= 1ull << action;
+	filing->falls_back |= failed->kind != SIEVE_VACATION;
+}
+
+void filing_end(struct filing *filing, enum err err)
+{
+	filing->step = FILING_DONE;
+	filing->err = err;
+	if (err)
+		filing->refusal = NULL;
+}
+
+void filing_simplify(struct filing *filing)
+{
+	if (filing->failed == UINT64_MAX) {
+		filing_end(filing, ERR_LIMIT);
+		return;
+	}
+	add_problem(filing, SLICE_NONE, 0,
+		    "the scripts have too many actions, flags or tests for one "
+		    "delivery");
+	filing->run.assumed_count = 0;
+	filing->run.result.duplicate_count = 0;
+	filing->failed = UINT64_MAX;
+	filing->falls_back = true;
+}
+
+void filing_fini(struct filing *filing)
+{
+	user_run_fini(&filing->run);
+	arena_fini(&filing->arena);
+	arena_fini(&filing->step_arena);
+}
+
+/* ---- RUN ---- */
+
+void filing_run(struct filing *filing)
+{
+	struct user_run *run = &filing->run;
+	struct store_env *env = replica_env(node_directory(run->node));
+	const struct sieve_result *result = &run->result;
+	enum err err = ERR_UNAVAILABLE;
+
+	user_run_fini(run);
+	filing->step = FILING_CHECK;
+	filing->problem_count = 0;
+	filing->checked = filing->falls_back = false;
+	filing->failed = filing->stored = filing->created = 0;
+	if (env && !store_read_begin(env, &run->txn)) {
+		err = user_run(run);
+		store_end(&run->txn);
+	}
+	if (err == ERR_UNAVAILABLE) {
+		filing_end(filing, err);
+		return;
+	}
+	if (run->broken.len > 0)
+		add_problem(filing, run->broken, run->broken_error.line,
+			    run->broken_error.text);
+	if (!err && result->failed)
+		add_problem(filing, result->failed_script, result->error.line,
+			    result->error.text);
+	if (err || result->action_count > FILING_ACTIONS_MAX ||
+	    result->duplicate_count > MAILGROUP_OUTCOME_IDS_MAX) {
+		run->result.action_count = 0;
+		filing_simplify(filing);
+	}
+}
+
+/* ---- the other steps ---- */
+
+void filing_created(struct filing *filing, enum err refusal)
+{
+	size_t action = filing->create_action;
+
+	filing->created |= 1ull << action;
+	if (refusal && refusal != ERR_EXISTS)
+		filing_fail(filing, action,
+			    "cannot create the folder \"%.*s\": %s",
+			    SLICE_FMT(filing->run.result.actions[action]
+					      .store.mailbox),
+			    err_text(refusal));
+}
+
+static void run_again(struct filing *filing, uint64_t seen)
+{
+	struct user_run *run = &filing->run;
+	struct mailgroup_assumed *known = arena_zalloc(
+		&filing->arena, run->assumed_count, sizeof(*known));
+
+	for (size_t i = 0; i < run->assumed_count; i++)
+		known[i] = (struct mailgroup_assumed){ run->assumed[i].key,
+						       (seen >> i & 1) != 0 };
+	run->known = known;
+	run->known_count = run->assumed_count;
+	filing->step = FILING_RUN;
+	if (++filing->runs == FILING_RUNS_MAX)
+		filing_end(filing, ERR_BUSY);
+}
+
+/*
+ * The MTA tries again after a temporary failure, and if the user's quota has no
+ * room for even one copy. After GONE its next RCPT finds another mailbox.
+ */
+static void copy_failed(struct filing *filing, size_t copy, enum err err)
+{
+	size_t action = filing->copy_actions[copy];
+	const struct sieve_store *store;
+
+	if (action == FILING_FALLBACK || err == ERR_INUSE ||
+	    (err == ERR_OVERQUOTA && copy == 0 &&
+	     filing->step == FILING_HOME)) {
+		filing_end(filing, err == ERR_GONE ? ERR_BUSY : err);
+		return;
+	}
+	store = &filing->run.result.actions[action].store;
+	filing_fail(
+		filing, action, "cannot store in \"%.*s\": %s",
+		SLICE_FMT(store->keep ? SLICE_LIT("INBOX") : store->mailbox),
+		err == ERR_LIMIT ? "the folder has too many keywords"
+				 : err_text(err));
+}
+
+static void succeeded(struct filing *filing, bool retry)
+{
+	if (retry)
+		filing->refusal = NULL;
+	if (filing->step == FILING_SHARED)
+		filing->stored |= 1ull << filing->copy_actions[0];
+	else if (filing->step == FILING_CHECK && !retry &&
+		 !filing_only_refuses(filing))
+		filing->checked = true;
+	else
+		filing_end(filing, ERR_NONE);
+}
+
+bool filing_take(struct filing *filing,
+		 const struct mailgroup_outcome_result *result)
+{
+	if (result->err == ERR_MOVED)
+		return false;
+	switch (result->verdict) {
+	case MAILGROUP_OUTCOME_DONE:
+	case MAILGROUP_OUTCOME_RETRY:
+		succeeded(filing, result->verdict == MAILGROUP_OUTCOME_RETRY);
+		break;
+	case MAILGROUP_OUTCOME_RERUN:
+		run_again(filing, result->seen);
+		break;
+	case MAILGROUP_OUTCOME_REFUSED:
+		if (filing->step == FILING_SHARED)
+			copy_failed(filing, 0, result->err);
+		else
+			filing_end(filing, ERR_BUSY);
+		break;
+	case MAILGROUP_OUTCOME_COPY_FAILED:
+		copy_failed(filing, result->failed, result->err);
+		break;
+	case MAILGROUP_OUTCOME_SEND_FAILED:
+		filing_fail(filing, filing->send_actions[result->failed],
+			    "the user has reached the limit of %d messages or "
+			    "%llu bytes in the outgoing queue",
+			    OUTBOX_USER_MESSAGES_MAX, OUTBOX_USER_BYTES_MAX);
+		break;
+	}
+	return true;
+}

@@ -1,0 +1,305 @@
+/*
+ * Finds the next step of a filing (filing.h). Names are resolved again for each
+ * step, because folders may have been created, deleted or moved since the last.
+ */
+#include "base/pack.h"
+#include "cluster/directory/quota.h"
+#include "server/sieve/filing.h"
+#include "server/sieve/folders.h"
+
+/* A copy, while flags are added to it. */
+struct copy {
+	struct mailgroup_filed filed;
+	struct slice *keywords;
+	uint32_t group;
+};
+
+struct planning {
+	struct filing *filing;
+	struct folders folders;
+	struct directory_mailbox mailbox; /* the default one */
+	struct copy copies[MAILGROUP_OUTCOME_COPIES_MAX];
+	size_t copy_count;
+	struct mailgroup_send *sends;
+	size_t send_count;
+
+	/* The first action that needs a step of its own. */
+	enum filing_step step; /* CREATE, SHARED; or HOME: none does */
+	size_t action;
+	struct copy shared;
+};
+
+/* ---- flags ---- */
+
+static const struct {
+	const char *name;
+	uint8_t flag;
+	uint32_t right;
+} system_flags[] = {
+	{ "\\Seen", MAILGROUP_SEEN, RIGHT_SEEN },
+	{ "\\Answered", MAILGROUP_ANSWERED, RIGHT_WRITE },
+	{ "\\Flagged", MAILGROUP_FLAGGED, RIGHT_WRITE },
+	{ "\\Deleted", MAILGROUP_DELETED, RIGHT_DELETE_MESSAGE },
+	{ "\\Draft", MAILGROUP_DRAFT, RIGHT_WRITE },
+};
+
+static void add_keyword(struct planning *p, struct copy *copy,
+			struct slice name)
+{
+	struct mailgroup_keyword_list *list = &copy->filed.keywords;
+
+	if (name.len > MAILGROUP_KEYWORD_NAME_MAX ||
+	    list->count == MAILGROUP_KEYWORDS_MAX)
+		return;
+	for (size_t i = 0; i < list->count; i++)
+		if (slice_eq_nocase(list->names[i], name))
+			return;
+	if (!copy->keywords)
+		copy->keywords = arena_zalloc(
+			p->folders.arena, MAILGROUP_KEYWORDS_MAX, sizeof(name));
+	list->names = copy->keywords;
+	copy->keywords[list->count++] = name;
+}
+
+/* Flags that cannot be stored are ignored (RFC 5232 section 5). */
+static void add_flags(struct planning *p, struct copy *copy,
+		      const struct sieve_store *store, uint32_t rights)
+{
+	for (size_t i = 0; i < store->flag_count; i++) {
+		struct slice name = store->flags[i];
+
+		for (size_t j = 0; j < ARRAY_LEN(system_flags); j++)
+			if ((rights & system_flags[j].right) != 0 &&
+			    slice_eq(name, slice_str(system_flags[j].name)))
+				copy->filed.flags |= system_flags[j].flag;
+		if ((rights & RIGHT_WRITE) != 0 &&
+		    !slice_has_prefix(name, SLICE_LIT("\\")))
+			add_keyword(p, copy, name);
+	}
+}
+
+/* ---- copies ---- */
+
+/* Each mailbox gets one copy, however many actions name it. */
+static struct copy *own_copy(struct planning *p, uint64_t mailbox,
+			     size_t action)
+{
+	struct copy *copy = p->copies;
+
+	while (copy < p->copies + p->copy_count &&
+	       copy->filed.target.mailbox != mailbox)
+		copy++;
+	if (copy == p->copies + p->copy_count) {
+		p->filing->copy_actions[p->copy_count++] = (uint8_t)action;
+		copy->filed.target = p->filing->target;
+		copy->filed.target.mailbox = mailbox;
+	}
+	return copy;
+}
+
+static void plan_shared(struct planning *p, size_t action,
+			const struct folder *folder)
+{
+	struct mailgroup_target *target = &p->shared.filed.target;
+	struct store_txn *txn = p->folders.txn;
+	struct directory_user owner;
+	struct buf name = { 0 };
+
+	p->step = FILING_SHARED;
+	p->action = action;
+	p->shared.group = folder->mailbox.group;
+	target->mailbox = folder->mailbox.id;
+	target->root = folder->mailbox.root;
+	if (names_add_owner(folder->name, &name) &&
+	    directory_user_find(txn, buf_slice(&name), &owner))
+		quota_for_command(quota_of_user(txn, &owner),
+				  &target->quota_octets,
+				  &target->quota_messages);
+	buf_fini(&name);
+	add_flags(p, &p->shared, &p->filing->run.result.actions[action].store,
+		  folder->rights);
+}
+
+static void plan_create(struct planning *p, size_t action,
+			const struct folder *folder, struct slice use)
+{
+	struct filing *filing = p->filing;
+
+	p->step = FILING_CREATE;
+	filing->create_action = (uint8_t)action;
+	filing->create_name = folder->name;
+	filing->create_use = names_is_owner(folder->name, filing->run.user)
+				     ? folders_use_bit(use)
+				     : 0;
+}
+
+static void plan_fileinto(struct planning *p, size_t action,
+			  const struct sieve_store *store)
+{
+	struct filing *filing = p->filing;
+	struct folder folder;
+	enum err err =
+		folders_find_use(&p->folders, store->special_use, &folder);
+	bool use_is_free = err == ERR_NOTFOUND;
+
+	if (err)
+		err = folders_find(&p->folders, store->mailbox, &folder);
+	if (err == ERR_NOTFOUND && store->create &&
+	    (filing->created >> action & 1) == 0 &&
+	    folders_may_create(&p->folders, &folder)) {
+		if (p->step == FILING_HOME)
+			plan_create(p, action, &folder,
+				    use_is_free ? store->special_use
+						: SLICE_NONE);
+	} else if (err == ERR_UNAVAILABLE) {
+		filing_end(filing, err);
+	} else if (err) {
+		filing_fail(filing, action, "the folder \"%.*s\" %s",
+			    SLICE_FMT(store->mailbox), folder.why);
+	} else if (names_is_owner(folder.name, filing->run.user)) {
+		add_flags(p, own_copy(p, folder.mailbox.id, action), store,
+			  folder.rights);
+	} else if (p->step == FILING_HOME) {
+		plan_shared(p, action, &folder);
+	}
+}
+
+static void plan_actions(struct planning *p)
+{
+	struct filing *filing = p->filing;
+	const struct sieve_result *result = &filing->run.result;
+
+	for (size_t i = 0; i < result->action_count; i++) {
+		const struct sieve_action *action = &result->actions[i];
+
+		if (((filing->failed | filing->stored) >> i & 1) != 0)
+			continue;
+		if (action->kind == SIEVE_STORE && action->store.keep)
+			add_flags(p, own_copy(p, p->mailbox.id, i),
+				  &action->store, RIGHTS_ALL);
+		else if (action->kind == SIEVE_STORE)
+			plan_fileinto(p, i, &action->store);
+		else if (filing_prepare_send(filing, i,
+					     &p->sends[p->send_count]))
+			filing->send_actions[p->send_count++] = (uint8_t)i;
+	}
+	if (filing->falls_back || !filing->has_scripts)
+		(void)own_copy(p, p->mailbox.id, FILING_FALLBACK);
+}
+
+/* ---- outcomes ---- */
+
+static void set_copies(struct planning *p, const struct copy *copies,
+		       size_t count)
+{
+	struct mailgroup_filed *filed =
+		arena_zalloc(p->folders.arena, count + 1, sizeof(*filed));
+
+	for (size_t i = 0; i < count; i++)
+		filed[i] = copies[i].filed;
+	p->filing->outcome.copies = filed;
+	p->filing->outcome.copy_count = count;
+}
+
+static void shared_outcome(struct planning *p)
+{
+	struct filing *filing = p->filing;
+	struct mailgroup_outcome *outcome = &filing->outcome;
+	uint64_t mailbox = p->shared.filed.target.mailbox;
+	struct buf text = { 0 };
+
+	buf_add_slice(&text, sha256_slice(&filing->key));
+	pack_u64(&text, mailbox);
+	*outcome = (struct mailgroup_outcome){
+		.mailbox = mailbox,
+		.owner = { .id = filing->run.user_id, .inbox = mailbox },
+	};
+	sha256(buf_slice(&text), &outcome->key);
+	buf_fini(&text);
+	set_copies(p, &p->shared, 1);
+	filing->copy_actions[0] = (uint8_t)p->action;
+	filing->group = p->shared.group;
+}
+
+static void home_outcome(struct planning *p)
+{
+	struct filing *filing = p->filing;
+	struct mailgroup_outcome *outcome = &filing->outcome;
+	const struct sieve_result *result = &filing->run.result;
+	struct mailgroup_tracked *tracked =
+		arena_zalloc(p->folders.arena, result->duplicate_count + 1,
+			     sizeof(*tracked));
+
+	for (size_t i = 0; i < result->duplicate_count; i++)
+		tracked[i] = (struct mailgroup_tracked){
+			result->duplicates[i].key, result->duplicates[i].seconds
+		};
+	outcome->tracked = tracked;
+	outcome->tracked_count = result->duplicate_count;
+	outcome->sends = p->sends;
+	outcome->send_count = p->send_count;
+	outcome->has_copy = filing->stored != 0;
+	set_copies(p, p->copies, p->copy_count);
+}
+
+/* False: the default mailbox was deleted, or its user renamed, since RCPT. */
+static bool begin_outcome(struct planning *p)
+{
+	struct filing *filing = p->filing;
+	const struct user_run *run = &filing->run;
+	struct directory_mailbox inbox;
+
+	if (!directory_mailbox_find_id(p->folders.txn, filing->target.mailbox,
+				       &p->mailbox))
+		return false;
+	inbox = p->mailbox;
+	if (filing->has_scripts &&
+	    (!names_is_owner(inbox.name, run->user) ||
+	     (!names_is_root(inbox.name) &&
+	      !directory_mailbox_find(p->folders.txn, names_root(inbox.name),
+				      &inbox))))
+		return false;
+	filing->group = p->mailbox.group;
+	filing->outcome = (struct mailgroup_outcome){
+		.key = filing->key,
+		.mailbox = p->mailbox.id,
+		.owner = { run->user_id, inbox.id, run->user },
+		.assumed = run->assumed,
+		.assumed_count = run->assumed_count,
+	};
+	return true;
+}
+
+void filing_plan(struct filing *filing, struct store_txn *txn)
+{
+	struct planning p = {
+		.filing = filing,
+		.folders = { filing->run.node->settings, txn, filing->run.user,
+			     &filing->step_arena },
+		.step = FILING_HOME,
+	};
+
+	arena_clear(&filing->step_arena);
+	filing->refusal = NULL;
+	p.sends = arena_zalloc(&filing->step_arena,
+			       filing->run.result.action_count + 1,
+			       sizeof(*p.sends));
+	if (begin_outcome(&p))
+		plan_actions(&p);
+	else
+		filing_end(filing, ERR_BUSY);
+	if (store_txn_error(txn))
+		filing_end(filing, ERR_UNAVAILABLE);
+	if (filing->step == FILING_DONE)
+		return;
+	filing->step = p.step;
+	if (filing_only_refuses(filing) ||
+	    (p.step != FILING_HOME && !filing->checked)) {
+		filing->step = FILING_CHECK;
+		filing->outcome.check_only = true;
+	} else if (p.step == FILING_SHARED) {
+		shared_outcome(&p);
+	} else if (p.step == FILING_HOME) {
+		home_outcome(&p);
+	}
+}

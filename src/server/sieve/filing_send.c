@@ -1,0 +1,162 @@
+/*
+ * The actions that send mail: redirect, vacation and reject (filing.h).
+ */
+#include "base/base64.h"
+#include "mail/header.h"
+#include "server/sieve/filing.h"
+
+/* Dovecot adds the same field, so loops through both servers are found. */
+#define REDIRECTED_FROM "X-Sieve-Redirected-From"
+
+#define NO_RELAY "smtp.relay is not set"
+
+static bool has_relay(const struct filing *filing)
+{
+	return filing->run.node->settings->smtp.relay != NULL;
+}
+
+/* ---- redirect ---- */
+
+/* Why the message is in a loop; NULL if it is not. */
+static const char *find_loop(struct slice header, struct slice address)
+{
+	struct mail_header_field field;
+	unsigned hops = 0;
+
+	while (mail_header_next(&header, &field)) {
+		if (slice_eq_nocase(field.name, SLICE_LIT(REDIRECTED_FROM)) &&
+		    slice_eq_nocase(slice_trim(field.value), address))
+			return "this user has redirected the message before "
+			       "(a mail loop)";
+		if (slice_eq_nocase(field.name, SLICE_LIT("Received")) &&
+		    ++hops == FILING_HOPS_MAX)
+			return "the message has too many Received fields (a "
+			       "mail loop)";
+	}
+	return NULL;
+}
+
+static bool prepare_redirect(struct filing *filing, size_t action,
+			     struct outbox_mail *mail_r)
+{
+	struct slice to = filing->run.result.actions[action].redirect.address;
+	struct slice own = user_run_address(&filing->run, &filing->step_arena);
+	const char *why = has_relay(filing)
+				  ? find_loop(filing->run.message.header, own)
+				  : NO_RELAY;
+
+	if (!why && (to.len > OUTBOX_ADDRESS_MAX ||
+		     filing->return_path.len > OUTBOX_ADDRESS_MAX))
+		why = "an address is too long";
+	if (why) {
+		filing_fail(filing, action, "cannot redirect to %.*s: %s",
+			    SLICE_FMT(to), why);
+		return false;
+	}
+	*mail_r = (struct outbox_mail){
+		.kind = OUTBOX_REDIRECT,
+		.sender = filing->return_path,
+		.recipient = to,
+		.text = slice_str(arena_printf(&filing->step_arena,
+					       REDIRECTED_FROM ": %.*s\r\n",
+					       SLICE_FMT(own))),
+	};
+	return true;
+}
+
+/* ---- replies ---- */
+
+/* False: there is nothing to send, or it is too large. */
+static bool compose(struct filing *filing, const struct sieve_action *action,
+		    struct outbox_mail *mail)
+{
+	const struct settings *settings = filing->run.node->settings;
+	struct sieve_reply_env env = {
+		.now = user_run_now(),
+		.host = slice_str(settings->hostname),
+	};
+	struct buf unique = { 0 };
+	struct buf text = { 0 };
+
+	buf_printf(&unique, "sieve.%lld.", (long long)env.now.unix_s);
+	hex_encode(slice_of(filing->key.octets, SHA256_SIZE / 2), &unique);
+	env.unique = buf_slice(&unique);
+	if (settings->sieve.postmaster)
+		env.postmaster = slice_str(settings->sieve.postmaster);
+	if (action->kind == SIEVE_VACATION)
+		sieve_compose_vacation(&action->vacation, &filing->run.message,
+				       &env, &text);
+	else
+		(void)sieve_compose_reject(&action->reject,
+					   &filing->run.message, &env, &text);
+	if (text.len <= OUTBOX_TEXT_MAX &&
+	    mail->recipient.len <= OUTBOX_ADDRESS_MAX)
+		mail->text = arena_slice(&filing->step_arena, buf_slice(&text));
+	buf_fini(&unique);
+	buf_fini(&text);
+	return mail->text.len > 0;
+}
+
+static bool prepare_vacation(struct filing *filing, size_t action,
+			     struct mailgroup_send *send_r)
+{
+	const struct sieve_action *vacation =
+		&filing->run.result.actions[action];
+
+	*send_r = (struct mailgroup_send){
+		.mail = { .kind = OUTBOX_VACATION,
+			  .recipient = vacation->vacation.to },
+		.key = vacation->vacation.key,
+		.seconds = vacation->vacation.seconds,
+	};
+	if (!has_relay(filing))
+		filing_fail(filing, action,
+			    "cannot send a vacation reply: " NO_RELAY);
+	else if (!compose(filing, vacation, &send_r->mail))
+		filing_fail(filing, action,
+			    "cannot send a vacation reply: it is larger than "
+			    "%d bytes",
+			    OUTBOX_TEXT_MAX);
+	return send_r->mail.text.len > 0;
+}
+
+/*
+ * A refusal in LMTP is preferred (RFC 5429). But it cannot carry every reason,
+ * is lost if another member of an alias takes the message, and is untrue if an
+ * earlier script has stored it.
+ */
+static bool prepare_reject(struct filing *filing, size_t action,
+			   struct outbox_mail *mail_r)
+{
+	const struct sieve_action *reject = &filing->run.result.actions[action];
+	struct buf text = { 0 };
+	bool fits = sieve_reject_text(&reject->reject, &text) ||
+		    reject->reject.extended;
+
+	*mail_r = (struct outbox_mail){ .kind = OUTBOX_NOTICE,
+					.recipient = filing->return_path };
+	if ((fits && !filing->is_member &&
+	     filing->run.result.action_count == 1) ||
+	    !has_relay(filing) || !compose(filing, reject, mail_r))
+		filing->refusal = arena_printf(&filing->step_arena,
+					       "550 5.7.1 %s", buf_cstr(&text));
+	buf_fini(&text);
+	return !filing->refusal;
+}
+
+bool filing_prepare_send(struct filing *filing, size_t action,
+			 struct mailgroup_send *send_r)
+{
+	*send_r = (struct mailgroup_send){ .seconds = 0 };
+	switch (filing->run.result.actions[action].kind) {
+	case SIEVE_REDIRECT:
+		return prepare_redirect(filing, action, &send_r->mail);
+	case SIEVE_VACATION:
+		return prepare_vacation(filing, action, send_r);
+	case SIEVE_REJECT:
+		return prepare_reject(filing, action, &send_r->mail);
+	case SIEVE_STORE:
+		break;
+	}
+	return false;
+}

@@ -1,0 +1,125 @@
+/*
+ * From a script's folder names to mailboxes (folders.h).
+ */
+#include "server/sieve/folders.h"
+
+#include "cluster/directory/name_rules.h"
+#include "node/core/user_names.h"
+
+#define NO_SUCH_FOLDER "does not exist"
+
+static uint32_t rights_in(const struct folders *folders,
+			  const struct directory_mailbox *mailbox)
+{
+	const struct identity who = { .user = folders->user };
+
+	return user_names_rights(folders->settings, folders->txn, mailbox,
+				 &who);
+}
+
+static enum err refuse(struct folder *folder, enum err err, const char *why)
+{
+	folder->why = why;
+	return err;
+}
+
+static enum err check_access(const struct folders *folders,
+			     struct folder *folder)
+{
+	const struct directory_mailbox *mailbox = &folder->mailbox;
+
+	if (mailbox->group == 0)
+		return refuse(folder, ERR_CANNOT, "is on a foreign backend");
+	if (!directory_is_served(mailbox))
+		return refuse(folder,
+			      names_is_owner(mailbox->name, folders->user)
+				      ? ERR_UNAVAILABLE
+				      : ERR_CANNOT,
+			      "is in quarantine");
+	folder->rights = rights_in(folders, mailbox);
+	if (!(folder->rights & (RIGHT_INSERT | RIGHT_POST)))
+		return refuse(
+			folder, ERR_DENIED,
+			"does not give the user the right \"i\" or \"p\"");
+	return ERR_NONE;
+}
+
+enum err folders_find(const struct folders *folders, struct slice name,
+		      struct folder *folder_r)
+{
+	struct namespace_view view;
+	struct buf internal = { 0 };
+	struct buf why = { 0 };
+	enum err err;
+
+	*folder_r = (struct folder){ .why = NO_SUCH_FOLDER };
+	user_names_view(folders->settings, folders->user, &view);
+	err = user_names_folder(&view, folders->txn, name, &internal, &why);
+	if (err)
+		folder_r->why = arena_printf(
+			folders->arena, "has a name that %s", buf_cstr(&why));
+	else
+		folder_r->name =
+			arena_slice(folders->arena, buf_slice(&internal));
+	buf_fini(&internal);
+	buf_fini(&why);
+	if (err)
+		return ERR_INVALID;
+	if (!directory_mailbox_find(folders->txn, folder_r->name,
+				    &folder_r->mailbox))
+		return ERR_NOTFOUND;
+	return check_access(folders, folder_r);
+}
+
+uint8_t folders_use_bit(struct slice use)
+{
+	static const char *const names[DIRECTORY_USES] = {
+		"\\All",  "\\Archive", "\\Drafts", "\\Flagged",
+		"\\Junk", "\\Sent",    "\\Trash",  "\\Important",
+	};
+
+	for (unsigned i = 0; i < DIRECTORY_USES; i++)
+		if (slice_eq_nocase(use, slice_str(names[i])))
+			return (uint8_t)(1U << i);
+	return 0;
+}
+
+enum err folders_find_use(const struct folders *folders, struct slice use,
+			  struct folder *folder_r)
+{
+	uint8_t bit = folders_use_bit(use);
+	struct directory_user user;
+
+	*folder_r = (struct folder){ .why = NO_SUCH_FOLDER };
+	if (bit == 0 ||
+	    !directory_user_find(folders->txn, folders->user, &user) ||
+	    !directory_mailbox_find_id(folders->txn,
+				       user.special_use[__builtin_ctz(bit)],
+				       &folder_r->mailbox))
+		return ERR_NOTFOUND;
+	folder_r->name = arena_slice(folders->arena, folder_r->mailbox.name);
+	return check_access(folders, folder_r);
+}
+
+/* As for CREATE, the nearest folder above it decides (RFC 4314 section 4). */
+bool folders_may_create(const struct folders *folders, struct folder *folder)
+{
+	struct directory_mailbox parent;
+	struct slice name = folder->name;
+	struct buf why = { 0 };
+	bool found = false;
+
+	while (!found && names_parent(name, &name))
+		found = directory_mailbox_find(folders->txn, name, &parent);
+	if (!found || !directory_is_served(&parent) ||
+	    !(rights_in(folders, &parent) & RIGHT_CREATE)) {
+		folder->why = "does not exist, and the user may not create it";
+		return false;
+	}
+	if (!name_rules_mailbox(folders->txn, folder->name, &why))
+		return true;
+	folder->why = arena_printf(folders->arena, "has a name that %s",
+				   buf_cstr(&why));
+	buf_fini(&why);
+	return false;
+}

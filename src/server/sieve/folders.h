@@ -1,0 +1,44 @@
+/*
+ * The folders that a user's script names, and what it may do with them. Names
+ * are those that the user's IMAP clients see. Any thread.
+ */
+#ifndef SERVER_SIEVE_FOLDERS_H
+#define SERVER_SIEVE_FOLDERS_H
+
+#include "base/arena.h"
+#include "cluster/directory/directory.h"
+#include "node/core/settings.h"
+
+struct folders {
+	const struct settings *settings;
+	struct store_txn *txn; /* of the directory */
+	struct slice user;     /* the stored spelling */
+	struct arena *arena;   /* for names and reasons */
+};
+
+struct folder {
+	struct slice name; /* internal; empty if the name is not valid */
+	struct directory_mailbox mailbox; /* borrowed from the transaction */
+	uint32_t rights;
+	const char *why; /* after an error: "does not exist" */
+};
+
+/*
+ * Finds a folder into which the user may file: with the right "i" or "p".
+ * ERR_NOTFOUND: there is none by that name. ERR_UNAVAILABLE: it is one of the
+ * user's and in quarantine. ERR_INVALID, ERR_DENIED, ERR_CANNOT.
+ */
+must_use enum err folders_find(const struct folders *folders, struct slice name,
+			       struct folder *folder_r);
+
+/* The same for the user's own folder with a special use, such as "\Junk". */
+must_use enum err folders_find_use(const struct folders *folders,
+				   struct slice use, struct folder *folder_r);
+
+/* After ERR_NOTFOUND from folders_find. Sets `why` if the user may not. */
+bool folders_may_create(const struct folders *folders, struct folder *folder);
+
+/* The bit of enum directory_use; 0 for an unknown attribute. */
+uint8_t folders_use_bit(struct slice use);
+
+#endif

@@ -1,0 +1,45 @@
+/*
+ * One attempt to hand an entry of the outgoing queue to the SMTP relay, on a
+ * connection of its own. On the main loop.
+ */
+#ifndef SERVER_SIEVE_RELAY_SEND_H
+#define SERVER_SIEVE_RELAY_SEND_H
+
+#include "cluster/mailgroup/mailgroup_outbox.h"
+#include "node/core/node.h"
+
+enum relay_result {
+	RELAY_ENDING,   /* all but the final dot was sent: relay_send_end */
+	RELAY_SENT,     /* 2xx */
+	RELAY_REFUSED,  /* 5xx */
+	RELAY_DEFERRED, /* the relay does not have this message */
+	RELAY_UNKNOWN,  /* there was no reply to the final dot */
+	RELAY_DOWN,     /* no message can be sent now */
+};
+
+struct relay_send;
+
+/* `text` is borrowed. After any result but ENDING the attempt is freed. */
+typedef void relay_notify(void *owner, enum relay_result result,
+			  const char *text);
+
+/* Borrowed until the last result. */
+struct relay_order {
+	struct node *node;
+	uint32_t group;
+	const struct outbox_entry *entry;
+	struct sha256 body; /* of a redirect */
+	relay_notify *notify;
+	void *owner;
+};
+
+/* `notify` is never called inside these functions. */
+struct relay_send *relay_send_start(const struct relay_order *order);
+
+/* After ENDING: sends the final dot. */
+void relay_send_end(struct relay_send *send);
+
+/* Closes the connection. A last result follows. */
+void relay_send_cancel(struct relay_send *send, const char *why);
+
+#endif

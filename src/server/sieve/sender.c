@@ -1,0 +1,495 @@
+/*
+ * The sender of outgoing mail (sender.h). A job handles one entry:
+ *
+ *   read index -> LOAD -> SEND -> TAKE, for a reply or notice -> final dot ->
+ *   REMOVE; or DEFER; or RETURN a redirect to its INBOX -> REMOVE
+ *
+ * A job that fails in between changes nothing more, and the entry is found
+ * again. A redirect may then be sent twice. A reply is not, as it is taken.
+ */
+#include "server/sieve/sender.h"
+
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "base/log_event.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "server/conn/server.h"
+#include "server/sieve/redirect_return.h"
+#include "server/sieve/relay_send.h"
+
+#define SCAN_MS 500
+#define STOP_MS 4000             /* for the reply to a final dot */
+#define TAKEN_MS (5 * 60 * 1000) /* until its sender counts as dead */
+
+/* Delays double from the first to the last. */
+#define RELAY_FIRST_MS 1000 /* the relay is down */
+#define RELAY_LAST_MS (60 * 1000)
+#define ENTRY_FIRST_MS (60 * 1000) /* it has deferred one message */
+#define ENTRY_LAST_MS (60 * 60 * 1000)
+
+struct job {
+	struct sender *sender; /* NULL: not in use */
+	struct node_group *group;
+	struct replica *replica;
+	struct arena arena;
+	struct outbox_entry entry;
+	struct sha256 body;
+	struct relay_send *send;
+	bool ending;  /* TAKE or the final dot is under way, or past */
+	bool taking;  /* TAKE is under way */
+	bool outdone; /* the entry is not this job's to change */
+	enum sender_count result;
+	const char *reason;
+
+	struct read_index read;
+	struct proposal proposal;
+	struct redirect_return back;
+};
+
+struct sender {
+	struct node *node;
+	struct timer timer;
+	bool stopped;
+	unsigned place; /* in node->groups, of the group that was served last */
+	struct job jobs[SENDER_JOBS_MAX];
+
+	uint64_t waiting;       /* in the groups that this node leads */
+	struct buf relay_error; /* empty: it was reached last time */
+	uint64_t relay_delay_ms;
+	uint64_t relay_next_ms; /* monotonic */
+	_Atomic uint64_t counts[SENDER_COUNTS];
+};
+
+static void scan(struct sender *sender);
+
+static uint64_t wall_ms(const struct sender *sender)
+{
+	return clock_wall_ms(io_loop_clock(sender->node->main));
+}
+
+static uint64_t mono_ms(const struct sender *sender)
+{
+	return clock_mono_ms(io_loop_clock(sender->node->main));
+}
+
+static bool is_expired(const struct sender *sender,
+		       const struct outbox_entry *entry)
+{
+	return wall_ms(sender) >=
+	       entry->queued_ms + sender->node->settings->smtp.lifetime_ms;
+}
+
+/* Is there something to do for the entry now? */
+static bool is_ready(const struct sender *sender,
+		     const struct outbox_entry *entry)
+{
+	return !sender->stopped && entry->due_ms <= wall_ms(sender) &&
+	       (entry->taken || is_expired(sender, entry) ||
+		(sender->node->settings->smtp.relay &&
+		 mono_ms(sender) >= sender->relay_next_ms));
+}
+
+/* ---- the end of a job ---- */
+
+/* Without progress, the next attempt waits for the timer. */
+static void job_end(struct job *job, bool progress)
+{
+	struct sender *sender = job->sender;
+
+	sender->node->server->hiding -= job->ending;
+	proposal_fini(&job->proposal);
+	arena_fini(&job->arena);
+	*job = (struct job){ .sender = NULL };
+	if (progress)
+		scan(sender);
+}
+
+static void log_result(struct job *job, bool returned)
+{
+	const struct outbox_entry *entry = &job->entry;
+	struct log_event event;
+
+	log_event_begin(&event, "outgoing");
+	log_event_str(&event, "id",
+		      arena_printf(&job->arena, "%" PRIu32 "-%" PRIu64,
+				   job->group->number, entry->id));
+	log_event_str(&event, "kind", outbox_kind_name(entry->mail.kind));
+	log_event_str(&event, "result", sender_count_name(job->result));
+	log_event_text(&event, "user", entry->owner.name);
+	log_event_text(&event, "to", entry->mail.recipient);
+	if (returned)
+		log_event_str(&event, "stored", "INBOX");
+	log_event_str(&event, "reason", job->reason);
+	log_event_write(&event, job->result == SENDER_SENT ? LOG_LEVEL_INFO
+							   : LOG_LEVEL_WARN);
+	atomic_fetch_add(&job->sender->counts[job->result], 1);
+}
+
+static void propose(struct job *job, enum outbox_action action,
+		    uint64_t delay_ms, proposal_done *done)
+{
+	struct mailgroup_outbox command = {
+		.action = action,
+		.id = job->entry.id,
+		.version = job->entry.version,
+		.delay_ms = (uint32_t)delay_ms,
+	};
+	enum err err;
+
+	if (action == OUTBOX_DEFER)
+		command.error =
+			slice_first(slice_str(job->reason), OUTBOX_ERROR_MAX);
+	proposal_fini(&job->proposal);
+	proposal_init(&job->proposal, job->read.home, job);
+	job->proposal.kind = MAILGROUP_OUTBOX;
+	job->proposal.version = MAILGROUP_COMMAND_VERSION;
+	err = mailgroup_outbox_encode(&command, &job->proposal.body);
+	MUST(!err);
+	replica_propose(job->replica, &job->proposal, done);
+}
+
+static void changed(struct proposal *proposal)
+{
+	job_end(proposal->owner, proposal->recorded);
+}
+
+static void defer(struct job *job)
+{
+	uint64_t delay_ms = TUNED(outgoing_retry_ms, ENTRY_FIRST_MS);
+
+	for (uint32_t i = 0;
+	     i < job->entry.attempts && delay_ms < ENTRY_LAST_MS; i++)
+		delay_ms *= 2;
+	job->result = SENDER_DEFERRED;
+	log_result(job, false);
+	propose(job, OUTBOX_DEFER,
+		delay_ms < ENTRY_LAST_MS ? delay_ms : ENTRY_LAST_MS, changed);
+}
+
+static void returned(struct redirect_return *back)
+{
+	struct job *job = back->owner;
+
+	if (back->err && back->err != ERR_NOTFOUND) {
+		job->reason = arena_printf(
+			&job->arena,
+			"%s; cannot store the message in INBOX: %s",
+			job->reason, err_text(back->err));
+		defer(job);
+		return;
+	}
+	CRASH_POINT("outgoing_returned");
+	log_result(job, !back->err);
+	propose(job, OUTBOX_REMOVE, 0, changed);
+}
+
+/* There will be no further attempt. */
+static void settle(struct job *job, enum sender_count result)
+{
+	job->result = result;
+	if (result == SENDER_SENT || job->entry.uid == 0 ||
+	    job->entry.has_copy) {
+		log_result(job, false);
+		propose(job, OUTBOX_REMOVE, 0, changed);
+		return;
+	}
+	job->back = (struct redirect_return){
+		.node = job->sender->node,
+		.owner = job,
+		.group = job->group->number,
+		.entry = &job->entry,
+		.body = job->body,
+	};
+	redirect_return_start(&job->back, returned);
+}
+
+/* ---- SEND ---- */
+
+static void taken(struct proposal *proposal)
+{
+	struct job *job = proposal->owner;
+
+	job->taking = false;
+	if (proposal->err) {
+		job->outdone = true;
+		relay_send_cancel(job->send, err_text(proposal->err));
+		return;
+	}
+	CRASH_POINT("outgoing_taken");
+	job->entry.version++;
+	job->entry.taken = true;
+	relay_send_end(job->send);
+}
+
+static void end_message(struct job *job)
+{
+	CRASH_POINT("outgoing_before_dot");
+	job->ending = true;
+	job->sender->node->server->hiding++;
+	if (job->entry.mail.kind == OUTBOX_REDIRECT) {
+		relay_send_end(job->send);
+		return;
+	}
+	job->taking = true;
+	propose(job, OUTBOX_TAKE, TUNED(outgoing_taken_ms, TAKEN_MS), taken);
+}
+
+static void note_relay(struct sender *sender, const char *error)
+{
+	uint64_t now_ms = mono_ms(sender);
+
+	buf_clear(&sender->relay_error);
+	if (!error) {
+		sender->relay_delay_ms = 0;
+		sender->relay_next_ms = 0;
+		return;
+	}
+	buf_add_str(&sender->relay_error, error);
+	if (now_ms < sender->relay_next_ms)
+		return; /* another job has just failed too */
+	sender->relay_delay_ms = sender->relay_delay_ms
+					 ? 2 * sender->relay_delay_ms
+					 : RELAY_FIRST_MS;
+	if (sender->relay_delay_ms > RELAY_LAST_MS)
+		sender->relay_delay_ms = RELAY_LAST_MS;
+	sender->relay_next_ms = now_ms + sender->relay_delay_ms;
+}
+
+static void on_relay(void *owner, enum relay_result result, const char *text)
+{
+	struct job *job = owner;
+	bool stopping = job->sender->stopped && !job->ending;
+
+	if (result == RELAY_ENDING) {
+		end_message(job);
+		return;
+	}
+	job->send = NULL;
+	job->reason = arena_printf(&job->arena, "%s", text);
+	note_relay(job->sender, result == RELAY_DOWN ? text : NULL);
+	if (result == RELAY_DOWN || job->outdone || stopping) {
+		job_end(job, false);
+	} else if (result == RELAY_SENT) {
+		CRASH_POINT("outgoing_sent");
+		settle(job, SENDER_SENT);
+	} else if (result == RELAY_REFUSED) {
+		settle(job, SENDER_REFUSED);
+	} else if (result == RELAY_UNKNOWN && job->entry.taken) {
+		settle(job, SENDER_UNKNOWN);
+	} else {
+		defer(job);
+	}
+}
+
+/* ---- LOAD ---- */
+
+static bool load(struct job *job, struct store_txn *txn)
+{
+	struct outbox_entry *entry = &job->entry;
+	struct slice *const texts[] = { &entry->mail.sender,
+					&entry->mail.recipient,
+					&entry->mail.text, &entry->owner.name,
+					&entry->error };
+	struct mailgroup_row row;
+
+	if (!outbox_first_due(txn, entry) || !is_ready(job->sender, entry))
+		return false;
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		*texts[i] = arena_slice(&job->arena, *texts[i]);
+	if (entry->uid != 0 &&
+	    mailgroup_row_find(txn, OUTBOX_MAILBOX, 0, entry->uid,
+			       MAILGROUP_FIXED, &row))
+		job->body = row.hash;
+	return !store_txn_error(txn);
+}
+
+static void group_is_current(struct read_index *read)
+{
+	struct job *job = read->owner;
+	struct store_env *env = replica_env(job->replica);
+	struct store_txn *txn;
+	bool loaded = false;
+
+	if (!read->err && env && !store_read_begin(env, &txn)) {
+		loaded = load(job, txn);
+		store_end(&txn);
+	}
+	if (!loaded) {
+		job_end(job, false);
+	} else if (job->entry.taken) {
+		job->reason = "the node that was sending it has failed";
+		settle(job, SENDER_UNKNOWN);
+	} else if (is_expired(job->sender, &job->entry)) {
+		job->reason = "it was not sent within smtp.queue_lifetime";
+		settle(job, SENDER_EXPIRED);
+	} else {
+		job->send = relay_send_start(&(struct relay_order){
+			job->sender->node, job->group->number, &job->entry,
+			job->body, on_relay, job });
+	}
+}
+
+/* ---- finding work ---- */
+
+static void start_job(struct sender *sender, struct node_group *group,
+		      struct replica *replica)
+{
+	struct job *job = NULL;
+
+	for (size_t i = 0; i < SENDER_JOBS_MAX; i++) {
+		if (sender->jobs[i].group == group)
+			return;
+		if (!sender->jobs[i].sender)
+			job = &sender->jobs[i];
+	}
+	if (!job)
+		return;
+	job->sender = sender;
+	job->group = group;
+	job->replica = replica;
+	job->read.home = io_loop_executor(sender->node->main);
+	job->read.owner = job;
+	proposal_init(&job->proposal, job->read.home, job);
+	replica_read_index(replica, &job->read, group_is_current);
+}
+
+static void scan_group(struct sender *sender, struct node_group *group)
+{
+	struct replica *replica = group->replica;
+	struct replica_status status;
+	struct outbox_entry entry;
+	struct store_env *env;
+	struct store_txn *txn;
+	bool ready;
+
+	if (group->number == 0 || !replica || !replica_is_whole(replica))
+		return;
+	replica_get_status(replica, &status);
+	env = replica_env(replica);
+	if (!status.leader || !env || store_read_begin(env, &txn))
+		return;
+	sender->waiting += outbox_totals(txn).messages;
+	ready = outbox_first_due(txn, &entry) && is_ready(sender, &entry);
+	store_end(&txn);
+	if (ready)
+		start_job(sender, group, replica);
+}
+
+/* Each scan begins at another group, so that none can take all jobs. */
+static void scan(struct sender *sender)
+{
+	unsigned count = sender->node->group_count;
+
+	if (sender->stopped)
+		return;
+	sender->waiting = 0;
+	sender->place++;
+	for (unsigned i = 0; i < count; i++)
+		scan_group(sender, node_group(sender->node,
+					      (sender->place + i) % count));
+}
+
+static void cancel_jobs(struct sender *sender, bool all)
+{
+	for (size_t i = 0; i < SENDER_JOBS_MAX; i++) {
+		struct job *job = &sender->jobs[i];
+
+		if (job->send && !job->taking && (all || !job->ending))
+			relay_send_cancel(job->send, "the node is stopping");
+	}
+}
+
+static void fired(struct timer *timer)
+{
+	struct sender *sender = container_of(timer, struct sender, timer);
+
+	if (sender->stopped)
+		cancel_jobs(sender, true);
+	else if (node_feature_level(sender->node) >=
+		 mailgroup_command_level(MAILGROUP_OUTBOX))
+		scan(sender);
+	if (!sender->stopped || sender_is_busy(sender))
+		timer_set(io_loop_timers(sender->node->main), timer, SCAN_MS);
+}
+
+/* ---- life ---- */
+
+/* New settings deserve an attempt at once. */
+static void on_reloaded(void *arg, const struct node_event *event unused_arg)
+{
+	struct sender *sender = arg;
+
+	sender->relay_delay_ms = 0;
+	sender->relay_next_ms = 0;
+}
+
+struct sender *sender_new(struct node *node)
+{
+	struct sender *sender = mem_zalloc(1, sizeof(*sender));
+
+	sender->node = node;
+	timer_init(&sender->timer, fired);
+	timer_set(io_loop_timers(node->main), &sender->timer, SCAN_MS);
+	node_subscribe(&node->events, NODE_EVENT_RELOADED, on_reloaded, sender);
+	return sender;
+}
+
+void sender_stop(struct sender *sender)
+{
+	struct timers *timers = io_loop_timers(sender->node->main);
+
+	sender->stopped = true;
+	cancel_jobs(sender, false);
+	if (sender_is_busy(sender))
+		timer_set(timers, &sender->timer, STOP_MS);
+	else
+		timer_stop(timers, &sender->timer);
+}
+
+bool sender_is_busy(const struct sender *sender)
+{
+	for (size_t i = 0; i < SENDER_JOBS_MAX; i++)
+		if (sender->jobs[i].sender)
+			return true;
+	return false;
+}
+
+void sender_free(struct sender **senderp)
+{
+	struct sender *sender = *senderp;
+
+	*senderp = NULL;
+	timer_stop(io_loop_timers(sender->node->main), &sender->timer);
+	buf_fini(&sender->relay_error);
+	mem_free(sender);
+}
+
+void sender_describe_trouble(const struct sender *sender, struct buf *out)
+{
+	bool has_relay = sender->node->settings->smtp.relay != NULL;
+
+	if (sender->waiting == 0 || (has_relay && sender->relay_error.len == 0))
+		return;
+	buf_printf(out, "outgoing mail cannot be sent (%" PRIu64 " queued): ",
+		   sender->waiting);
+	buf_add_slice(out, has_relay ? buf_slice(&sender->relay_error)
+				     : SLICE_LIT("smtp.relay is not set"));
+}
+
+const char *sender_count_name(enum sender_count what)
+{
+	static const char *const names[] = {
+#define X(name, label) label,
+		SENDER_COUNT_LIST(X)
+#undef X
+	};
+
+	return names[what];
+}
+
+uint64_t sender_count(const struct sender *sender, enum sender_count what)
+{
+	return atomic_load(&sender->counts[what]);
+}

@@ -1,0 +1,47 @@
+/*
+ * Sends the outgoing queues of the groups that this node leads to the SMTP
+ * relay (docs/design/sieve.md). It is node->server->sender. On the main loop.
+ */
+#ifndef SERVER_SIEVE_SENDER_H
+#define SERVER_SIEVE_SENDER_H
+
+#include "node/core/node.h"
+
+#define SENDER_JOBS_MAX 8 /* connections to the relay; one for each group */
+
+/* What has become of attempts. */
+#define SENDER_COUNT_LIST(X)    \
+	X(SENT, "sent")         \
+	X(DEFERRED, "deferred") \
+	X(REFUSED, "refused")   \
+	X(EXPIRED, "expired")   \
+	X(UNKNOWN, "unknown")
+
+enum sender_count {
+#define X(name, label) SENDER_##name,
+	SENDER_COUNT_LIST(X)
+#undef X
+	SENDER_COUNTS
+};
+
+struct sender;
+
+/* The work begins by itself. */
+struct sender *sender_new(struct node *node);
+
+/* Attempts end, but one that is at its final dot gets a few seconds. */
+void sender_stop(struct sender *sender);
+bool sender_is_busy(const struct sender *sender);
+
+/* After the main loop has ended. */
+void sender_free(struct sender **senderp);
+
+/* Appends why queued mail cannot leave this node, or nothing. */
+void sender_describe_trouble(const struct sender *sender, struct buf *out);
+
+const char *sender_count_name(enum sender_count what);
+
+/* Any thread. */
+uint64_t sender_count(const struct sender *sender, enum sender_count what);
+
+#endif

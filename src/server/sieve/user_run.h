@@ -1,0 +1,54 @@
+/*
+ * Runs the site's scripts and one user's script on a message. A run changes
+ * nothing. It may take a second or more: call it on a worker.
+ */
+#ifndef SERVER_SIEVE_USER_RUN_H
+#define SERVER_SIEVE_USER_RUN_H
+
+#include "cluster/mailgroup/mailgroup_filter.h"
+#include "node/core/node.h"
+#include "sieve/sieve.h"
+
+/* Scripts see this many bytes from the start of a message. */
+#define USER_RUN_TEXT_MAX (1024 * 1024)
+
+struct user_run {
+	/* set by the caller */
+	const struct node *node;
+	struct store_txn *txn; /* of the directory */
+	struct slice user;     /* the stored spelling */
+	uint64_t user_id;
+	uint64_t default_mailbox;     /* where "keep" files; 0: INBOX */
+	struct sieve_message message; /* `header` has the body too */
+	struct sieve_script *script;  /* instead of the active one; or NULL */
+	/* Answers for "duplicate". Other ids count as not seen. */
+	const struct mailgroup_assumed *known;
+	size_t known_count;
+
+	/* the results; free them with user_run_fini, also after an error */
+	struct sieve_result result;
+	struct mailgroup_assumed *assumed; /* what "duplicate" was told */
+	size_t assumed_count;
+	/* The active script does not compile, and was left out. Or empty. */
+	struct slice broken;
+	struct sieve_error broken_error;
+
+	struct arena arena; /* private */
+};
+
+/*
+ * A failing script is no error: see result.failed. ERR_UNAVAILABLE: the
+ * directory cannot be read. ERR_LIMIT: too many "duplicate" tests.
+ */
+must_use enum err user_run(struct user_run *run);
+
+/* The same struct may then be run again. */
+void user_run_fini(struct user_run *run);
+
+/* The time in this node's zone. */
+struct mail_date user_run_now(void);
+
+/* The user's own address: the name, with a domain if it has none. */
+struct slice user_run_address(const struct user_run *run, struct arena *arena);
+
+#endif
