@@ -706,6 +706,56 @@ The options of *import* are:
 	*message* stores each file as one message, all in one mailbox. *mbox* and
 	*tar* refuse files of other formats. *maildir* is the same as no *--format*.
 
+## Calendars and address books
+
+These commands need feature level 8. Each *calendar* command has an *addressbook*
+command with the same arguments. Every user has a calendar and an address book
+named _Default_. The _calendars_ page of the manual has examples.
+
+*calendar list* _user_++
+*addressbook list* _user_
+	List the user's own collections: name, title, and who has access.
+
+*calendar create* [*--title* _text_] [*--color* _#rrggbb_] _user_ _name_++
+*addressbook create* [*--title* _text_] _user_ _name_
+	Create one. _name_ becomes part of its URL and cannot contain */* or *~*.
+
+*calendar delete* _user_ _name_++
+*addressbook delete* _user_ _name_
+	Delete one. It stays on disk for *store.keep_deleted*, like a mailbox.
+
+*calendar share* _user_ _name_ _who_ _access_++
+*addressbook share* _user_ _name_ _who_ _access_
+	Give access to a user, to *group:*_name_ or to *anyone*. _access_ is *read*,
+	*write*, *admin* (may also change who has access) or, for calendars,
+	*free-busy* (sees only when the owner is busy).
+
+*calendar unshare* _user_ _name_ _who_++
+*addressbook unshare* _user_ _name_ _who_
+	Remove that entry. Access through a group remains.
+
+*import* *--user* _user_ [*--calendar* _name_] [*--addressbook* _name_] [*--update*] [*--dry-run*] _path_...
+	Import _.ics_ and _.vcf_ files, and folders and archives of them. If the
+	paths also have mail, give one of the first two options, or *--format* with
+	*ics*, *vcf* or *dav* (both).
+
+	Without a _name_, a file that is given as _path_ goes into _Default_. Within
+	a folder or an archive, a file with several objects becomes a collection of
+	its own, as does a folder with a file for each object. Missing collections
+	are created.
+
+	An object whose UID the collection has is left as it is, or replaced with
+	*--update*. An invalid object is reported with its file and line, the others
+	are imported, and the exit status is 1. *--dry-run* only checks and counts.
+
+*export* *--user* _user_ [*--calendar* _name_ | *--addressbook* _name_] _file_
+	Write one collection to a new _file_, or with *-* to standard output. Without
+	a _name_, a _file_ that ends in _.ics_ or _.vcf_ gets _Default_.
+
+*export* *--user* _user_ *--format* _ics_|_vcf_|_dav_ _dir_
+	Write all calendars, all address books or both, one file each, to
+	_dir_/calendars and _dir_/addressbooks. _dir_ must be new or empty.
+
 ## Backup and export
 
 murderctl itself reads and writes _dir_. The _backup_ page of the manual has the

@@ -175,7 +175,21 @@ enum ctl_format {
 	CTL_FORMAT_MAILDIR,
 };
 
+struct ctl_invocation;
+struct source;
+struct source_file;
+
+/* Sees the scanned paths first. True: it has imported them, as *status_r says.
+ */
+typedef bool ctl_import_divert(struct ctl *ctl,
+			       const struct ctl_invocation *line,
+			       struct source *source,
+			       struct source_file **roots,
+			       enum ctl_status *status_r);
+
 struct ctl_import_options {
+	ctl_import_divert *divert;         /* may be NULL */
+	const struct ctl_invocation *line; /* for `divert` */
 	enum ctl_format format;
 	bool no_folders; /* no mailbox but the top one is filled */
 	bool dry_run;

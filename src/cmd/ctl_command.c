@@ -142,3 +142,9 @@ bool ctl_format_parse(const char *text, enum ctl_format *format_r)
 			*format_r = known[i].format;
 	return !text || *format_r != CTL_FORMAT_AUTO;
 }
+
+bool ctl_format_is_dav(const char *text)
+{
+	return strcmp(text, "ics") == 0 || strcmp(text, "vcf") == 0 ||
+	       strcmp(text, "dav") == 0;
+}

@@ -14,7 +14,7 @@
 
 #define CTL_DEFAULT_CONFIG "/etc/murder/murderd.conf"
 
-#define CTL_KEYS_MAX 3       /* arguments that go into a request */
+#define CTL_KEYS_MAX 4       /* arguments that go into a request */
 #define CTL_USES_MAX 16      /* options of one command */
 #define CTL_LETTERS_MAX 2    /* short spellings of one option */
 #define CTL_ARGS_ANY INT_MAX /* as `max`: no limit */
@@ -103,6 +103,11 @@ extern const struct ctl_command ctl_commands[];
 #include "server/admin/admin_commands.def"
 #pragma GCC diagnostic pop
 
+/* The runner of `import` for mail. `divert` may be NULL. */
+enum ctl_status ctl_import_mail(struct ctl *ctl,
+				const struct ctl_invocation *line,
+				ctl_import_divert *divert);
+
 /* The words of its name: "user" and "add". The verb may be empty. */
 struct slice ctl_command_noun(const struct ctl_command *command);
 struct slice ctl_command_verb(const struct ctl_command *command);
@@ -134,5 +139,8 @@ void ctl_command_usage(const struct ctl_command *command, struct buf *out);
 
 /* Reads the value of --format; NULL is CTL_FORMAT_AUTO. False: unknown. */
 must_use bool ctl_format_parse(const char *text, enum ctl_format *format_r);
+
+/* The other values of --format: those for calendars and address books. */
+bool ctl_format_is_dav(const char *text);
 
 #endif

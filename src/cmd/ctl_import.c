@@ -21,17 +21,25 @@ static bool is_text(const char *name)
 	return false;
 }
 
-static void make_plan(struct plan *plan, char *const *paths, int count)
+/* False: the paths were diverted, with the result *status_r. */
+static bool make_plan(struct plan *plan, char *const *paths, int count,
+		      enum ctl_status *status_r)
 {
+	const struct ctl_import_options *options = plan->options;
 	struct source_file **roots = mem_zalloc((size_t)count, sizeof(*roots));
+	bool mail;
 
-	for (int i = 0; i < count; i++) {
-		roots[i] = source_scan(&plan->source, paths[i]);
-		import_walk(plan, roots[i]);
-	}
 	for (int i = 0; i < count; i++)
+		roots[i] = source_scan(&plan->source, paths[i]);
+	mail = !options->divert ||
+	       !options->divert(plan->ctl, options->line, &plan->source, roots,
+				status_r);
+	for (int i = 0; mail && i < count; i++)
+		import_walk(plan, roots[i]);
+	for (int i = 0; mail && i < count; i++)
 		import_cyrus_subscriptions(plan, roots[i]);
 	mem_free(roots);
+	return mail;
 }
 
 /* Refuses a wrong user or mailbox before a large archive is unpacked. */
@@ -66,7 +74,10 @@ enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 	if (status != CTL_DONE)
 		return status;
 	plan_init(&plan, ctl, mailbox, options);
-	make_plan(&plan, paths, count);
+	if (!make_plan(&plan, paths, count, &status)) {
+		plan_fini(&plan);
+		return status;
+	}
 	PLAN_FOREACH (&plan, folder) {
 		if (folder->wanted && status == CTL_DONE)
 			status = import_send(&plan, folder);

@@ -260,10 +260,13 @@ enum ctl_status ctl_run_recover_bodies(struct ctl *ctl,
 	return ctl_recover_bodies(ctl, has(line, OPT_YES));
 }
 
-enum ctl_status ctl_run_import(struct ctl *ctl,
-			       const struct ctl_invocation *line)
+enum ctl_status ctl_import_mail(struct ctl *ctl,
+				const struct ctl_invocation *line,
+				ctl_import_divert *divert)
 {
 	struct ctl_import_options options = {
+		.divert = has(line, OPT_USER) ? divert : NULL,
+		.line = line,
 		.no_folders = has(line, OPT_NO_FOLDERS),
 		.dry_run = has(line, OPT_DRY_RUN),
 		.reuse_uidvalidity = has(line, OPT_IMPORT_REUSE),

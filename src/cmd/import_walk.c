@@ -169,6 +169,12 @@ static void skip_file(struct plan *plan, const struct source_file *file,
 		plan_skip(plan, folder, file, SKIP_UNKNOWN,
 			  "an Outlook data file, not imported; convert it to "
 			  "mbox with readpst");
+	else if (text && !place->in_maildir && !place->hidden &&
+		 (import_has_suffix(file->name, ".ics") ||
+		  import_has_suffix(file->name, ".vcf")))
+		plan_skip(plan, folder, file, SKIP_UNKNOWN,
+			  "a calendar or contacts, not imported with mail; use "
+			  "--user NAME --format dav");
 	else if (file->parent && !expected &&
 		 (file->kind == SNIFF_NOT_MAIL ||
 		  (text && (place->in_maildir || place->hidden))))

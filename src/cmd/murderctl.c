@@ -105,7 +105,8 @@ static int take_option(struct ctl_invocation *line, int id)
 		printf("murderctl %s\n", PACKAGE_VERSION);
 		return CTL_DONE;
 	}
-	if (id == OPT_FORMAT && !ctl_format_parse(optarg, &format)) {
+	if (id == OPT_FORMAT && !ctl_format_parse(optarg, &format) &&
+	    !ctl_format_is_dav(optarg)) {
 		fprintf(stderr,
 			"murderctl: unknown format \"%s\"; use one of: %s\n",
 			optarg, option->choices);

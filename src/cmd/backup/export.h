@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 
+#include "cmd/ctl_command.h"
 #include "cmd/backup/requests.h"
 
 struct export_folder {
@@ -51,5 +52,8 @@ FILE *export_create(const char *path);
 
 /* Closes it, and prints any failure of the writes. */
 must_use bool export_close(FILE **filep, const char *path);
+
+/* The runner of `export` for mail. */
+ctl_runner ctl_run_export;
 
 #endif

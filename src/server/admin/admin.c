@@ -157,6 +157,11 @@ void admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
 	call_free(call);
 }
 
+void admin_outcome_unknown(struct admin_call *call)
+{
+	call->link->unknown = true;
+}
+
 void admin_progress(struct admin_call *call, json_t *progress)
 {
 	send_line(call->link, json_pack("{s:i, s:o}", "v", ADMIN_VERSION,

@@ -74,6 +74,9 @@ void admin_ok(struct admin_call *call, json_t *result);
 void admin_fail(struct admin_call *call, enum err err, const char *fmt, ...)
 	printf_like(3, 4);
 
+/* Before admin_fail: the command may have taken effect all the same. */
+void admin_outcome_unknown(struct admin_call *call);
+
 /* Ends the call with {"size":n}, followed by these n bytes, which it takes. */
 void admin_ok_data(struct admin_call *call, struct buf *data);
 

@@ -49,6 +49,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_wait.c \
 	src/server/admin/import_target.c src/server/admin/import_target.h \
 	src/server/admin/import_uids.c src/server/admin/import_uids.h \
+	src/server/admin/dav/admin_dav.c src/server/admin/dav/admin_dav.h \
+	src/server/admin/dav/admin_dav_data.c src/server/admin/dav/batch.h \
 	src/server/admin/inventory.c src/server/admin/inventory.h \
 	src/server/admin/maildir_name.c src/server/admin/maildir_name.h \
 	src/server/admin/token_target.c src/server/admin/token_target.h \

@@ -1,0 +1,121 @@
+/*
+ * Options and requests of the commands for calendars and address books, and
+ * their list.
+ */
+#include "cmd/dav/ctl_dav.h"
+
+#include "base/unicode.h"
+#include "cmd/backup/tell.h"
+
+const struct ctl_dav_kind ctl_dav_kinds[CTL_DAV_KINDS] = {
+	[DAV_CALENDAR] = { "calendar", "calendar", "calendar.list", "calendars",
+			   "ics", OPT_CALENDAR },
+	[DAV_ADDRESSBOOK] = { "addressbook", "address book", "addressbook.list",
+			      "addressbooks", "vcf", OPT_ADDRESSBOOK },
+};
+
+static bool is_format(const struct ctl_invocation *line, const char *name)
+{
+	return line->options[OPT_FORMAT] != NULL &&
+	       strcmp(line->options[OPT_FORMAT], name) == 0;
+}
+
+bool ctl_dav_asks_for(const struct ctl_invocation *line, enum dav_kind kind)
+{
+	return line->options[ctl_dav_kinds[kind].option] != NULL ||
+	       is_format(line, ctl_dav_kinds[kind].format) ||
+	       is_format(line, "dav");
+}
+
+bool ctl_dav_check_options(const struct ctl_invocation *line)
+{
+	static const enum ctl_option_id for_mail[] = { OPT_FOLDER, OPT_OWNER,
+						       OPT_NO_FOLDERS,
+						       OPT_IMPORT_REUSE };
+
+	if (line->options[OPT_USER] == NULL)
+		return tell("calendars and address books need --user");
+	for (size_t i = 0; i < sizeof(for_mail) / sizeof(*for_mail); i++) {
+		if (line->options[for_mail[i]] != NULL)
+			return tell("--%s is for mail; use --calendar NAME or "
+				    "--addressbook NAME",
+				    ctl_options[for_mail[i]].name);
+	}
+	if (line->options[OPT_FORMAT] != NULL &&
+	    !ctl_format_is_dav(line->options[OPT_FORMAT]))
+		return tell("the format of calendars and address books is ics, "
+			    "vcf or dav");
+	for (int id = OPT_NONE + 1; id < OPT_COUNT; id++) {
+		if ((id == OPT_USER || id == OPT_CALENDAR ||
+		     id == OPT_ADDRESSBOOK) &&
+		    line->options[id] != NULL &&
+		    !utf8_valid(slice_str(line->options[id])))
+			return tell("the value of --%s is not UTF-8",
+				    ctl_options[id].name);
+	}
+	return true;
+}
+
+bool ctl_dav_has_extension(struct slice name, enum dav_kind kind)
+{
+	return name.len >= 4 && name.data[name.len - 4] == '.' &&
+	       slice_eq_nocase(slice_from(name, name.len - 3),
+			       slice_str(ctl_dav_kinds[kind].format));
+}
+
+json_t *ctl_dav_args(const struct ctl_invocation *line, enum dav_kind kind,
+		     const char *name)
+{
+	return json_pack("{s:s, s:s, s:s*}", "user", line->options[OPT_USER],
+			 "kind", ctl_dav_kinds[kind].word, "name", name);
+}
+
+enum ctl_status ctl_dav_call(struct ctl *ctl, const char *command, json_t *args,
+			     struct slice data, json_t **result_r)
+{
+	enum err err = admin_client_request(&ctl->client, command, args);
+	enum ctl_status status = CTL_DONE;
+	json_t *answer = NULL;
+
+	*result_r = NULL;
+	if (err == ERR_NONE && data.len > 0)
+		err = admin_client_send(&ctl->client, data);
+	/* A daemon that refuses the request closes after it has answered. */
+	if (err == ERR_NONE || err == ERR_CLOSED)
+		err = admin_client_read(&ctl->client, true, &answer);
+	if (err != ERR_NONE) {
+		tell("lost the connection to murderd");
+		status = CTL_UNKNOWN;
+	} else if (json_is_true(json_object_get(answer, "ok"))) {
+		*result_r = json_incref(json_object_get(answer, "result"));
+	} else {
+		ctl_end_progress(ctl);
+		ctl_print_failure(ctl, answer);
+		status = strcmp(ctl_text(answer, "outcome"), "unknown") == 0
+				 ? CTL_UNKNOWN
+				 : CTL_NOT_DONE;
+	}
+	json_decref(answer);
+	return status;
+}
+
+void ctl_print_collections(const json_t *result)
+{
+	const json_t *items = json_object_get(result, "collections");
+
+	printf("%-24s  %-24s  shared with\n", "name", "title");
+	for (size_t i = 0; i < json_array_size(items); i++) {
+		const json_t *item = json_array_get(items, i);
+		const json_t *shares = json_object_get(item, "shares");
+		const char *title = ctl_text(item, "title");
+
+		printf("%-24s  %-24s  %s", ctl_text(item, "name"),
+		       *title != '\0' ? title : "-",
+		       json_array_size(shares) == 0 ? "-" : "");
+		for (size_t k = 0; k < json_array_size(shares); k++)
+			printf("%s%s (%s)", k > 0 ? ", " : "",
+			       ctl_text(json_array_get(shares, k), "with"),
+			       ctl_text(json_array_get(shares, k), "access"));
+		putchar('\n');
+	}
+}

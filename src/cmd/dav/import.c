@@ -1,0 +1,441 @@
+/*
+ * `murderctl import` of .ics and .vcf files.
+ *
+ * murderctl cuts the files into objects and sends them in batches. What cannot
+ * be imported is named with its file and line, and the rest goes on. An object
+ * whose UID the collection has is not added again, so an import can be
+ * repeated.
+ */
+#include <inttypes.h>
+
+#include "base/mem.h"
+#include "base/pack.h"
+#include "cmd/backup/tell.h"
+#include "cmd/dav/layout.h"
+#include "cmd/import_plan.h"
+#include "cmd/import_unpack.h"
+#include "server/admin/dav/batch.h"
+#include "vobject/file.h"
+
+#define FILE_MAX ((uint64_t)1 << 30) /* bytes; a file is held in memory */
+
+struct import {
+	struct ctl *ctl;
+	const struct ctl_invocation *line;
+	struct source *source;
+	bool wanted[CTL_DAV_KINDS];
+	enum ctl_status status; /* not CTL_DONE: the import has stopped */
+	json_t *collections;    /* the rows of the report, by kind and name */
+	json_t *problems;
+	uint64_t lost, ignored, bytes, bytes_done, objects;
+
+	/* The file that is being read. */
+	const struct source_file *file;
+	struct slice text;
+	json_t *rows[CTL_DAV_KINDS]; /* its collections, once they are known */
+	size_t file_objects;
+
+	/* The batch, which is for one collection. */
+	json_t *row;
+	enum dav_kind kind;
+	struct buf data;
+	size_t count;
+	struct {
+		const struct source_file *file;
+		unsigned line;
+	} origins[ADMIN_DAV_BATCH_COUNT];
+};
+
+static void add_count(json_t *row, const char *key, uint64_t count)
+{
+	json_object_set_new(
+		row, key,
+		json_integer((json_int_t)(ctl_number(row, key) + count)));
+}
+
+static void note(struct import *import, const struct source_file *file,
+		 unsigned line, const char *text, bool lost)
+{
+	struct buf path = { 0 };
+
+	source_path(file, &path);
+	json_array_append_new(
+		import->problems,
+		json_pack("{s:o, s:I, s:o, s:b}", "path",
+			  plan_text(buf_slice(&path)), "line", (json_int_t)line,
+			  "text", plan_text(slice_str(text)), "skipped", lost));
+	if (line > 0)
+		buf_printf(&path, ":%u", line);
+	if (!import->ctl->json)
+		tell("%s%s: %s", lost ? "" : "warning: ", buf_cstr(&path),
+		     text);
+	import->lost += lost;
+	buf_fini(&path);
+}
+
+static void send_batch(struct import *import)
+{
+	json_t *args, *result;
+	const json_t *results;
+
+	if (import->count == 0 || import->status != CTL_DONE)
+		return;
+	args = ctl_dav_args(import->line, import->kind,
+			    ctl_text(import->row, "name"));
+	json_object_set_new(args, "size",
+			    json_integer((json_int_t)import->data.len));
+	json_object_set_new(
+		args, "update",
+		json_boolean(import->line->options[OPT_IMPORT_UPDATE]));
+	import->status = ctl_dav_call(import->ctl, "dav.put", args,
+				      buf_slice(&import->data), &result);
+	results = json_object_get(result, "results");
+	for (size_t i = 0; i < json_array_size(results) && i < import->count;
+	     i++) {
+		const json_t *one = json_array_get(results, i);
+		const char *word = json_string_value(one);
+
+		if (word != NULL)
+			add_count(import->row,
+				  strcmp(word, "new") == 0 ? "imported" : word,
+				  1);
+		else
+			note(import, import->origins[i].file,
+			     import->origins[i].line, ctl_text(one, "refused"),
+			     true);
+	}
+	json_decref(result);
+	buf_clear(&import->data);
+	import->count = 0;
+}
+
+/* The row of the file's collection, which is created if it is missing. */
+static json_t *open_collection(struct import *import, enum dav_kind kind,
+			       size_t objects)
+{
+	const char *name = import->line->options[ctl_dav_kinds[kind].option];
+	json_t *args = ctl_dav_args(import->line, kind, name), *row, *result;
+	struct buf key = { 0 };
+
+	if (name == NULL) {
+		layout_choose(import->source, import->file, kind, import->text,
+			      objects, args);
+	} else {
+		vobject_file_title(import->text, &key);
+		json_object_set_new(args, "title", json_string(buf_cstr(&key)));
+		buf_clear(&key);
+	}
+	buf_printf(&key, "%d%s", kind, ctl_text(args, "name"));
+	row = json_object_get(import->collections, buf_cstr(&key));
+	if (row == NULL) {
+		row = json_pack("{s:s, s:s, s:i, s:i, s:i}", "kind",
+				ctl_dav_kinds[kind].word, "name",
+				ctl_text(args, "name"), "imported", 0,
+				"updated", 0, "present", 0);
+		json_object_set_new(import->collections, buf_cstr(&key), row);
+		if (import->line->options[OPT_DRY_RUN] == NULL) {
+			import->status = ctl_dav_call(
+				import->ctl, "dav.prepare", json_incref(args),
+				SLICE_NONE, &result);
+			json_decref(result);
+		}
+	}
+	json_decref(args);
+	buf_fini(&key);
+	return row;
+}
+
+static void show_progress(struct import *import, size_t total)
+{
+	char what[48];
+
+	import->file_objects++;
+	if (import->objects++ % 128 != 0)
+		return;
+	snprintf(what, sizeof(what), "%" PRIu64 " objects", import->objects);
+	ctl_draw_progress(import->ctl,
+			  import->bytes_done + import->text.len *
+						       import->file_objects /
+						       total,
+			  import->bytes, what);
+}
+
+static bool take_object(void *arg, struct slice text,
+			const struct vobject_summary *summary, unsigned line,
+			size_t total)
+{
+	struct import *import = arg;
+	enum dav_kind kind =
+		summary->kind == VOBJECT_CARD ? DAV_ADDRESSBOOK : DAV_CALENDAR;
+
+	show_progress(import, total);
+	if (!import->wanted[kind] || text.len > DAV_RESOURCE_MAX) {
+		note(import, import->file, line,
+		     import->wanted[kind] ? "the object is larger than 10 MiB"
+		     : kind == DAV_CALENDAR
+			     ? "an address book cannot hold a calendar object"
+			     : "a calendar cannot hold a contact",
+		     true);
+		return true;
+	}
+	if (import->rows[kind] == NULL)
+		import->rows[kind] = open_collection(import, kind, total);
+	if (import->line->options[OPT_DRY_RUN] != NULL) {
+		add_count(import->rows[kind], "imported", 1);
+		return true;
+	}
+	if (import->row != import->rows[kind])
+		send_batch(import);
+	if (import->status != CTL_DONE)
+		return false;
+	import->row = import->rows[kind];
+	import->kind = kind;
+	import->origins[import->count].file = import->file;
+	import->origins[import->count++].line = line;
+	pack_bytes(&import->data, text);
+	if (import->count == ADMIN_DAV_BATCH_COUNT ||
+	    import->data.len >= ADMIN_DAV_BATCH_BYTES)
+		send_batch(import);
+	return import->status == CTL_DONE;
+}
+
+static void take_problem(void *arg, unsigned line, const char *text, bool lost)
+{
+	struct import *import = arg;
+
+	note(import, import->file, line, text, lost);
+}
+
+/* ---- the files ---- */
+
+/* Such as .Radicale.cache and .git. */
+static bool is_hidden(const struct source_file *file)
+{
+	return file->parent != NULL &&
+	       (slice_has_prefix(file->name, SLICE_LIT(".")) ||
+		slice_eq(file->name, SLICE_LIT("__MACOSX")));
+}
+
+/* By its content, else by its name. False: it is something else. */
+static bool kind_of_file(const struct source *source,
+			 const struct source_file *file, enum dav_kind *kind_r)
+{
+	enum vobject_kind found = VOBJECT_NONE;
+	struct source_view view = { 0 };
+
+	if (file->type == SOURCE_FILE && !source_read(source, file, 512, &view))
+		found = vobject_file_kind(view.bytes);
+	source_view_fini(&view);
+	*kind_r = found == VOBJECT_CARD ||
+				  (found == VOBJECT_NONE &&
+				   ctl_dav_has_extension(file->name,
+							 DAV_ADDRESSBOOK))
+			  ? DAV_ADDRESSBOOK
+			  : DAV_CALENDAR;
+	return found != VOBJECT_NONE ||
+	       ctl_dav_has_extension(file->name, *kind_r);
+}
+
+/* Unpacks archives and adds up the data. With `mail_r`, stops at mail. */
+static void survey(struct source *source, struct source_file *file,
+		   uint64_t *bytes, bool *mail_r)
+{
+	enum dav_kind kind;
+
+	if (mail_r != NULL ? *mail_r : is_hidden(file))
+		return;
+	if (file->type == SOURCE_FILE && !file->packed)
+		source_inspect(source, file);
+	if (file->type == SOURCE_DIRECTORY) {
+		if (mail_r != NULL && import_is_maildir(file))
+			*mail_r = true;
+		SOURCE_FOREACH (file, inner)
+			survey(source, inner, bytes, mail_r);
+	} else if (mail_r != NULL &&
+		   (file->kind == SNIFF_MESSAGE || file->kind == SNIFF_MBOX)) {
+		*mail_r = true;
+	} else if (kind_of_file(source, file, &kind)) {
+		*bytes += file->size + 1;
+	}
+}
+
+static void import_file(struct import *import, const struct source_file *file)
+{
+	const struct vobject_file_handler handler = { take_object, take_problem,
+						      import };
+	struct source_view view = { 0 };
+	const char *error =
+		file->size > FILE_MAX
+			? "the file is larger than 1 GiB; split it"
+			: source_read(import->source, file, SIZE_MAX, &view);
+
+	if (error != NULL) {
+		note(import, file, 0, error, true);
+	} else if (slice_trim(view.bytes).len == 0) {
+		note(import, file, 0, "the file is empty",
+		     file->parent == NULL);
+	} else {
+		import->file = file;
+		import->text = view.bytes;
+		import->file_objects = 0;
+		import->rows[DAV_CALENDAR] = import->rows[DAV_ADDRESSBOOK] =
+			NULL;
+		vobject_file_split(view.bytes, &handler);
+		import->bytes_done += file->size;
+	}
+	source_view_fini(&view);
+}
+
+static void walk(struct import *import, const struct source_file *file)
+{
+	enum dav_kind kind;
+
+	if (import->status != CTL_DONE || is_hidden(file))
+		return;
+	if (file->error != NULL)
+		note(import, file, 0, file->error, true);
+	if (file->type == SOURCE_DIRECTORY) {
+		SOURCE_FOREACH (file, inner)
+			walk(import, inner);
+	} else if (file->type == SOURCE_FILE &&
+		   (file->parent == NULL ||
+		    (kind_of_file(import->source, file, &kind) &&
+		     import->wanted[kind]))) {
+		import_file(import, file);
+	} else if (file->error == NULL &&
+		   !slice_eq(file->name, SLICE_LIT("displayname")) &&
+		   !slice_eq(file->name, SLICE_LIT("color"))) {
+		import->ignored++;
+	}
+}
+
+/* ---- the command ---- */
+
+static void print_report(const json_t *result)
+{
+	const json_t *rows = json_object_get(result, "collections");
+	bool dry_run = json_is_true(json_object_get(result, "dry_run"));
+
+	for (size_t i = 0; i < json_array_size(rows); i++) {
+		const json_t *row = json_array_get(rows, i);
+
+		printf("%s %s: %" PRIu64 " %s", ctl_text(row, "kind"),
+		       ctl_text(row, "name"), ctl_number(row, "imported"),
+		       dry_run ? "found" : "imported");
+		if (ctl_number(row, "updated") > 0)
+			printf(", %" PRIu64 " updated",
+			       ctl_number(row, "updated"));
+		if (ctl_number(row, "present") > 0)
+			printf(", %" PRIu64 " already there",
+			       ctl_number(row, "present"));
+		putchar('\n');
+	}
+	if (json_array_size(rows) == 0)
+		puts("no calendar objects or contacts were imported");
+	if (ctl_number(result, "ignored_files") > 0) {
+		ctl_print_count(ctl_number(result, "ignored_files"),
+				"other file was", "other files were");
+		puts(" ignored");
+	}
+	if (ctl_number(result, "skipped") > 0)
+		printf("%" PRIu64 " skipped because of errors\n",
+		       ctl_number(result, "skipped"));
+}
+
+static void report(const struct import *import)
+{
+	json_t *rows = json_array(), *result, *row;
+	const char *key;
+
+	json_object_foreach(import->collections, key, row)
+		json_array_append(rows, row);
+	result = json_pack("{s:o, s:O, s:I, s:I, s:b}", "collections", rows,
+			   "problems", import->problems, "skipped",
+			   (json_int_t)import->lost, "ignored_files",
+			   (json_int_t)import->ignored, "dry_run",
+			   import->line->options[OPT_DRY_RUN] != NULL);
+	ctl_end_progress(import->ctl);
+	if (!import->ctl->json)
+		print_report(result);
+	else if (import->status == CTL_DONE)
+		ctl_print_json(result);
+	json_decref(result);
+}
+
+static enum ctl_status run(struct ctl *ctl, const struct ctl_invocation *line,
+			   struct source *source, struct source_file **roots)
+{
+	struct import import = { .ctl = ctl, .line = line, .source = source };
+	bool calendars = ctl_dav_asks_for(line, DAV_CALENDAR);
+	bool cards = ctl_dav_asks_for(line, DAV_ADDRESSBOOK);
+
+	import.wanted[DAV_CALENDAR] = calendars || !cards;
+	import.wanted[DAV_ADDRESSBOOK] = cards || !calendars;
+	import.collections = json_object();
+	import.problems = json_array();
+	for (int i = 0; i < line->count; i++)
+		survey(source, roots[i], &import.bytes, NULL);
+	for (int i = 0; i < line->count; i++)
+		walk(&import, roots[i]);
+	send_batch(&import);
+	report(&import);
+	if (import.status != CTL_DONE)
+		tell("the import is incomplete; run it again to add what is "
+		     "missing");
+	else if (import.lost > 0 || (import.objects == 0 && import.ignored > 0))
+		import.status = CTL_NOT_DONE;
+	json_decref(import.collections);
+	json_decref(import.problems);
+	buf_fini(&import.data);
+	return import.status;
+}
+
+/* Takes over from the import of mail if the files have no mail, but ours. */
+static bool divert(struct ctl *ctl, const struct ctl_invocation *line,
+		   struct source *source, struct source_file **roots,
+		   enum ctl_status *status_r)
+{
+	uint64_t bytes = 0;
+	bool mail = false;
+
+	for (int i = 0; i < line->count; i++)
+		survey(source, roots[i], &bytes, &mail);
+	if (mail || bytes == 0)
+		return false;
+	*status_r = ctl_dav_check_options(line) ? run(ctl, line, source, roots)
+						: CTL_USAGE;
+	return true;
+}
+
+enum ctl_status ctl_run_import_any(struct ctl *ctl,
+				   const struct ctl_invocation *line)
+{
+	struct source_file **roots;
+	enum ctl_status status;
+	struct source source;
+	json_t *result;
+
+	if (!ctl_dav_asks_for(line, DAV_CALENDAR) &&
+	    !ctl_dav_asks_for(line, DAV_ADDRESSBOOK) &&
+	    line->options[OPT_IMPORT_UPDATE] == NULL)
+		return ctl_import_mail(
+			ctl, line,
+			line->options[OPT_FORMAT] == NULL ? divert : NULL);
+	if (!ctl_dav_check_options(line))
+		return CTL_USAGE;
+	/* A wrong user is refused before a large archive is unpacked. */
+	status = ctl_dav_call(ctl, "calendar.list",
+			      ctl_dav_args(line, DAV_CALENDAR, NULL),
+			      SLICE_NONE, &result);
+	json_decref(result);
+	if (status != CTL_DONE)
+		return status;
+	roots = mem_zalloc((size_t)line->count, sizeof(*roots));
+	source_init(&source, ctl);
+	for (int i = 0; i < line->count; i++)
+		roots[i] = source_scan(&source, line->args[i]);
+	status = run(ctl, line, &source, roots);
+	source_fini(&source);
+	mem_free(roots);
+	return status;
+}

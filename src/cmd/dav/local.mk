@@ -1,0 +1,9 @@
+# murderctl's part of calendars and address books.
+
+src_cmd_libcmd_a_SOURCES += \
+	src/cmd/dav/ctl_dav.c \
+	src/cmd/dav/ctl_dav.h \
+	src/cmd/dav/export.c \
+	src/cmd/dav/import.c \
+	src/cmd/dav/layout.c \
+	src/cmd/dav/layout.h

@@ -1,0 +1,472 @@
+/*
+ * `murderctl calendar` and `murderctl addressbook`: list, create, delete, share
+ * and unshare. They make the same requests as a DAV session.
+ */
+#include "server/admin/dav/admin_dav.h"
+
+#include "base/letter_case.h"
+#include "base/mem.h"
+
+#define CALENDAR_COLOR "{http://apple.com/ns/ical/}calendar-color"
+
+#define SHARE_READ (DAV_RIGHT_LOOKUP | DAV_RIGHT_READ)
+#define SHARE_WRITE \
+	(SHARE_READ | DAV_RIGHT_WRITE | DAV_RIGHT_INSERT | DAV_RIGHT_DELETE)
+#define UNUSED_RIGHTS ((uint32_t)(DAV_RIGHT_SEEN | DAV_RIGHT_EXPUNGE))
+
+static const struct {
+	const char *word;
+	uint32_t rights;
+} levels[] = {
+	{ "free-busy", DAV_RIGHT_LOOKUP },
+	{ "read", SHARE_READ | DAV_RIGHT_SEEN },
+	{ "write", SHARE_WRITE | UNUSED_RIGHTS },
+	{ "admin", SHARE_WRITE | UNUSED_RIGHTS | DAV_RIGHT_ADMIN },
+};
+
+struct collection_call {
+	struct admin_dav dav;
+	json_t *items;   /* list */
+	uint32_t rights; /* share; 0: unshare */
+	struct slice who;
+};
+
+static const char *noun_of(enum dav_kind kind)
+{
+	return kind == DAV_CALENDAR ? "calendar" : "address book";
+}
+
+/* ---- shared with admin_dav_data.c ---- */
+
+static bool is_plain(struct slice text)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.data[i] < ' ' || text.data[i] == 0x7f)
+			return false;
+	}
+	return true;
+}
+
+static bool is_name(struct slice text)
+{
+	return text.len > 0 && is_plain(text) &&
+	       slice_find(text, '/') == text.len;
+}
+
+void *admin_dav_begin(struct admin_call *call, size_t size, enum dav_kind kind,
+		      const char *verb, bool named)
+{
+	struct dav_place place = { .kind = kind };
+	struct admin_dav *dav;
+
+	if (!admin_text(call, "user", &place.owner) ||
+	    (named && !admin_text(call, "name", &place.name)))
+		return NULL;
+	if (!is_name(place.owner) || (named && !is_name(place.name))) {
+		admin_fail(
+			call, ERR_INVALID,
+			"the name of a user or %s cannot be empty or contain "
+			"\"/\" or a control character",
+			noun_of(kind));
+		return NULL;
+	}
+	dav = call->state = mem_zalloc(1, size);
+	call->fini = admin_dav_fini;
+	dav->caller = (struct dav_caller){ .node = call->node,
+					   .loop = call->node->main,
+					   .admin = true };
+	dav->place = place;
+	dav->verb = verb;
+	return dav;
+}
+
+void admin_dav_fini(struct admin_call *call)
+{
+	struct admin_dav *dav = call->state;
+
+	arena_fini(&dav->arena);
+	mem_free(dav);
+}
+
+enum dav_kind admin_dav_kind(const struct admin_call *call)
+{
+	return slice_eq(admin_text_or_none(call, "kind"),
+			SLICE_LIT("addressbook"))
+		       ? DAV_ADDRESSBOOK
+		       : DAV_CALENDAR;
+}
+
+void *admin_dav_ask(struct admin_call *call, enum dav_ask_kind kind,
+		    size_t size)
+{
+	struct admin_dav *dav = call->state;
+
+	dav->ask = arena_zalloc(&dav->arena, 1, size);
+	dav->ask->kind = kind;
+	dav->ask->arena = &dav->arena;
+	dav->ask->place = dav->place;
+	return dav->ask;
+}
+
+static void answered(void *owner)
+{
+	struct admin_call *call = owner;
+	struct admin_dav *dav = call->state;
+
+	dav->next(call);
+}
+
+void admin_dav_run(struct admin_call *call, admin_step *next)
+{
+	struct admin_dav *dav = call->state;
+
+	dav->next = next;
+	dav_op_begin(&dav->caller, dav->ask, answered, call);
+}
+
+static const char *reason_of(const struct dav_ask *ask)
+{
+	if (ask->refusal == DAV_REFUSED_PRINCIPAL)
+		return "no such user or group; a group is written group:NAME";
+	if (ask->why != NULL)
+		return ask->why;
+	if (ask->err == ERR_NOTFOUND || ask->err == ERR_AUTH)
+		return ask->place.name.len == 0 || ask->kind == DAV_ASK_CREATE
+			       ? "no such user"
+			       : "it or the user does not exist";
+	return err_text(ask->err);
+}
+
+bool admin_dav_failed(struct admin_call *call, const struct dav_ask *ask)
+{
+	const struct admin_dav *dav = call->state;
+	bool writes = ask->kind >= DAV_ASK_PUT;
+	struct buf text = { 0 };
+
+	if (ask->err == ERR_NONE)
+		return false;
+	buf_printf(&text, "cannot %s the %s", dav->verb,
+		   noun_of(dav->place.kind));
+	if (dav->place.name.len > 0)
+		buf_printf(&text, " \"%.*s\"", SLICE_FMT(dav->place.name));
+	else
+		buf_add_octet(&text, 's');
+	buf_printf(&text, " of %.*s: %s", SLICE_FMT(dav->place.owner),
+		   reason_of(ask));
+	if (writes && err_outcome(ask->err) == OUTCOME_UNKNOWN) {
+		admin_outcome_unknown(call);
+		buf_add_str(&text, "; whether it was done is unknown");
+	}
+	admin_fail(call, ask->err, "%s", buf_cstr(&text));
+	buf_fini(&text);
+	return true;
+}
+
+static void finish(struct admin_call *call)
+{
+	struct admin_dav *dav = call->state;
+
+	if (!admin_dav_failed(call, dav->ask))
+		admin_ok(call, NULL);
+}
+
+/* ---- stored properties are XML content ---- */
+
+static const struct {
+	uint8_t plain;
+	const char *escaped;
+} entities[] = {
+	{ '&', "&amp;" },  { '<', "&lt;" },   { '>', "&gt;" },
+	{ '"', "&quot;" }, { '\r', "&#13;" },
+};
+
+#define ENTITY_COUNT (sizeof(entities) / sizeof(*entities))
+
+static struct slice to_xml(struct arena *arena, struct slice text)
+{
+	struct buf xml = { 0 };
+
+	for (size_t i = 0; i < text.len; i++) {
+		size_t e = 0;
+
+		while (e < ENTITY_COUNT && entities[e].plain != text.data[i])
+			e++;
+		if (e < ENTITY_COUNT)
+			buf_add_str(&xml, entities[e].escaped);
+		else
+			buf_add_octet(&xml, text.data[i]);
+	}
+	text = arena_slice(arena, buf_slice(&xml));
+	buf_fini(&xml);
+	return text;
+}
+
+static json_t *property_text(const struct dav_collection *c, const char *name)
+{
+	struct slice xml = SLICE_NONE;
+	struct buf text = { 0 };
+	json_t *string;
+
+	for (size_t i = 0; i < c->property_count; i++) {
+		if (slice_eq(c->properties[i].name, slice_str(name)))
+			xml = c->properties[i].value;
+	}
+	while (xml.len > 0) {
+		size_t e = 0;
+
+		while (e < ENTITY_COUNT &&
+		       !slice_has_prefix(xml, slice_str(entities[e].escaped)))
+			e++;
+		buf_add_octet(&text, e < ENTITY_COUNT ? entities[e].plain
+						      : xml.data[0]);
+		xml = slice_from(xml, e < ENTITY_COUNT
+					      ? strlen(entities[e].escaped)
+					      : 1);
+	}
+	string = admin_string(slice_str(buf_cstr(&text)));
+	buf_fini(&text);
+	return string;
+}
+
+/* ---- list ---- */
+
+static bool is_owners(const struct dav_collection *c, const struct dav_ace *ace)
+{
+	return !ace->negative && slice_eq(ace->identifier, c->place.owner);
+}
+
+static const char *level_of(const struct dav_ace *ace)
+{
+	if (ace->negative)
+		return "denied";
+	for (size_t i = 0; i < sizeof(levels) / sizeof(*levels); i++) {
+		if (((ace->rights ^ levels[i].rights) & ~UNUSED_RIGHTS) == 0)
+			return levels[i].word;
+	}
+	return "custom";
+}
+
+static json_t *describe(const struct dav_collection *c)
+{
+	json_t *shares = json_array();
+
+	for (size_t i = 0; i < c->ace_count; i++) {
+		if (!is_owners(c, &c->acl[i]))
+			json_array_append_new(
+				shares,
+				json_pack("{s:o, s:s}", "with",
+					  admin_string(c->acl[i].identifier),
+					  "access", level_of(&c->acl[i])));
+	}
+	return json_pack("{s:o, s:o, s:o, s:o}", "name",
+			 admin_string(c->place.name), "title",
+			 property_text(c, DAV_DISPLAYNAME), "color",
+			 property_text(c, CALENDAR_COLOR), "shares", shares);
+}
+
+static void listed(struct admin_call *call)
+{
+	struct collection_call *state = call->state;
+	const struct dav_ask_home *home = (const void *)state->dav.ask;
+	struct dav_ask_home *next;
+
+	if (admin_dav_failed(call, &home->ask))
+		return;
+	for (size_t i = 0; i < home->count; i++)
+		json_array_append_new(state->items,
+				      describe(&home->collections[i]));
+	if (!home->more) {
+		admin_ok(call, json_pack("{s:O}", "collections", state->items));
+		return;
+	}
+	next = admin_dav_ask(call, DAV_ASK_HOME, sizeof(*next));
+	next->cursor = home->cursor;
+	admin_dav_run(call, listed);
+}
+
+static void list_fini(struct admin_call *call)
+{
+	struct collection_call *state = call->state;
+
+	json_decref(state->items);
+	admin_dav_fini(call);
+}
+
+static void list(struct admin_call *call, enum dav_kind kind)
+{
+	struct collection_call *state =
+		admin_dav_begin(call, sizeof(*state), kind, "list", false);
+
+	if (state == NULL)
+		return;
+	state->items = json_array();
+	call->fini = list_fini;
+	admin_dav_ask(call, DAV_ASK_HOME, sizeof(struct dav_ask_home));
+	admin_dav_run(call, listed);
+}
+
+/* ---- create and delete ---- */
+
+static bool is_color(struct slice text)
+{
+	return (text.len == 7 || text.len == 9) && text.data[0] == '#' &&
+	       strspn((const char *)text.data + 1, "0123456789abcdefABCDEF") ==
+		       text.len - 1;
+}
+
+static void send_create(struct admin_call *call)
+{
+	struct slice title = admin_text_or_none(call, "title");
+	struct slice color = admin_text_or_none(call, "color");
+	struct dav_ask_properties *ask =
+		admin_dav_ask(call, DAV_ASK_CREATE, sizeof(*ask));
+	struct dav_property *properties =
+		arena_zalloc(ask->ask.arena, 2, sizeof(*properties));
+
+	if (title.len == 0 || !is_plain(title))
+		title = ask->ask.place.name;
+	properties[ask->count].name = SLICE_LIT(DAV_DISPLAYNAME);
+	properties[ask->count++].value = to_xml(ask->ask.arena, title);
+	if (is_color(color)) {
+		properties[ask->count].name = SLICE_LIT(CALENDAR_COLOR);
+		properties[ask->count++].value = color;
+	}
+	ask->properties = properties;
+	admin_dav_run(call, finish);
+}
+
+static void create(struct admin_call *call, enum dav_kind kind)
+{
+	struct slice color = admin_text_or_none(call, "color");
+
+	if (color.data != NULL && !is_color(color))
+		admin_fail(call, ERR_INVALID,
+			   "--color takes a value such as "
+			   "#3a87ad");
+	else if (!is_plain(admin_text_or_none(call, "title")))
+		admin_fail(call, ERR_INVALID,
+			   "--title has a control character");
+	else if (admin_dav_begin(call, sizeof(struct admin_dav), kind, "create",
+				 true) != NULL)
+		send_create(call);
+}
+
+static void create_if_missing(struct admin_call *call)
+{
+	struct admin_dav *dav = call->state;
+
+	if (dav->ask->err == ERR_NOTFOUND)
+		send_create(call);
+	else
+		finish(call);
+}
+
+/* For imports. A title or color from a file that is not valid is ignored. */
+void admin_dav_prepare(struct admin_call *call)
+{
+	if (admin_dav_begin(call, sizeof(struct admin_dav),
+			    admin_dav_kind(call), "import into", true) == NULL)
+		return;
+	admin_dav_ask(call, DAV_ASK_COLLECTION,
+		      sizeof(struct dav_ask_collection));
+	admin_dav_run(call, create_if_missing);
+}
+
+static void destroy(struct admin_call *call, enum dav_kind kind)
+{
+	if (admin_dav_begin(call, sizeof(struct admin_dav), kind, "delete",
+			    true) == NULL)
+		return;
+	admin_dav_ask(call, DAV_ASK_DESTROY, sizeof(struct dav_ask));
+	admin_dav_run(call, finish);
+}
+
+/* ---- share and unshare ---- */
+
+static void change_acl(struct admin_call *call)
+{
+	struct collection_call *state = call->state;
+	const struct dav_ask_collection *read = (const void *)state->dav.ask;
+	const struct dav_collection *c = &read->collection;
+	struct dav_ask_set_acl *ask;
+	struct dav_ace *acl;
+	bool found = false;
+
+	if (admin_dav_failed(call, &read->ask))
+		return;
+	ask = admin_dav_ask(call, DAV_ASK_SET_ACL, sizeof(*ask));
+	ask->acl = acl =
+		arena_zalloc(ask->ask.arena, c->ace_count + 1, sizeof(*acl));
+	for (size_t i = 0; i < c->ace_count; i++) {
+		if (letter_case_eq(c->acl[i].identifier, state->who))
+			found = true;
+		else if (!is_owners(c, &c->acl[i]))
+			acl[ask->count++] = c->acl[i];
+	}
+	if (state->rights != 0)
+		acl[ask->count++] = (struct dav_ace){ .identifier = state->who,
+						      .rights = state->rights };
+	if (letter_case_eq(state->who, c->place.owner))
+		admin_fail(call, ERR_INVALID,
+			   "%.*s is the owner, and always has all rights",
+			   SLICE_FMT(state->who));
+	else if (state->rights == 0 && !found)
+		admin_fail(call, ERR_NOTFOUND,
+			   "the %s \"%.*s\" is not shared with %.*s",
+			   noun_of(c->place.kind), SLICE_FMT(c->place.name),
+			   SLICE_FMT(state->who));
+	else
+		admin_dav_run(call, finish);
+}
+
+static void set_rights(struct admin_call *call, enum dav_kind kind,
+		       uint32_t rights)
+{
+	struct collection_call *state =
+		admin_dav_begin(call, sizeof(*state), kind,
+				rights != 0 ? "share" : "unshare", true);
+
+	if (state == NULL || !admin_text(call, "identifier", &state->who))
+		return;
+	state->rights = rights;
+	admin_dav_ask(call, DAV_ASK_COLLECTION,
+		      sizeof(struct dav_ask_collection));
+	admin_dav_run(call, change_acl);
+}
+
+static void share(struct admin_call *call, enum dav_kind kind)
+{
+	struct slice word = admin_text_or_none(call, "rights");
+
+	for (size_t i = kind == DAV_CALENDAR ? 0 : 1;
+	     i < sizeof(levels) / sizeof(*levels); i++) {
+		if (slice_eq_nocase(word, slice_str(levels[i].word))) {
+			set_rights(call, kind, levels[i].rights);
+			return;
+		}
+	}
+	admin_fail(call, ERR_INVALID,
+		   "the access must be %sread, write or admin, not \"%.*s\"",
+		   kind == DAV_CALENDAR ? "free-busy, " : "", SLICE_FMT(word));
+}
+
+static void unshare_with(struct admin_call *call, enum dav_kind kind)
+{
+	set_rights(call, kind, 0);
+}
+
+#define FOR_BOTH_KINDS(verb, function)                         \
+	void admin_calendar_##verb(struct admin_call *call)    \
+	{                                                      \
+		function(call, DAV_CALENDAR);                  \
+	}                                                      \
+	void admin_addressbook_##verb(struct admin_call *call) \
+	{                                                      \
+		function(call, DAV_ADDRESSBOOK);               \
+	}
+
+FOR_BOTH_KINDS(list, list)
+FOR_BOTH_KINDS(create, create)
+FOR_BOTH_KINDS(delete, destroy)
+FOR_BOTH_KINDS(share, share)
+FOR_BOTH_KINDS(unshare, unshare_with)

@@ -1,0 +1,41 @@
+/*
+ * What the admin commands for calendars and address books share. Each has the
+ * arguments "user" and, but for the lists, "name".
+ */
+#ifndef SERVER_ADMIN_DAV_ADMIN_DAV_H
+#define SERVER_ADMIN_DAV_ADMIN_DAV_H
+
+#include "server/admin/admin_call.h"
+#include "server/dav/dav_op.h"
+
+/* The first member of a call's state. */
+struct admin_dav {
+	struct dav_caller caller;
+	struct dav_place place;
+	struct arena arena;
+	const char *verb; /* for errors: "create" */
+	struct dav_ask *ask;
+	admin_step *next;
+};
+
+/* Allocates `size` zeroed bytes of state. NULL: the call has failed. */
+void *admin_dav_begin(struct admin_call *call, size_t size, enum dav_kind kind,
+		      const char *verb, bool named);
+
+/* call->fini, unless the command has one that ends by calling it. */
+admin_step admin_dav_fini;
+
+/* From the argument "kind". */
+enum dav_kind admin_dav_kind(const struct admin_call *call);
+
+/* A zeroed request of `size` bytes about the call's place. */
+void *admin_dav_ask(struct admin_call *call, enum dav_ask_kind kind,
+		    size_t size);
+
+/* Runs the newest request, and goes on at `next` whatever its result. */
+void admin_dav_run(struct admin_call *call, admin_step *next);
+
+/* If the request has failed, so has the call, and the result is true. */
+bool admin_dav_failed(struct admin_call *call, const struct dav_ask *ask);
+
+#endif
