@@ -37,6 +37,18 @@ test_fuzz_fuzz_backup_LDADD = $(LIB_CMD) $(LIB_SERVER) $(JANSSON_LIBS) \
 	$(BASE_STACK)
 test_fuzz_fuzz_backup_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+# calendar objects and cards
+
+fuzz_programs += test/fuzz/fuzz_vobject
+test_fuzz_fuzz_vobject_SOURCES = test/fuzz/fuzz_vobject.c
+test_fuzz_fuzz_vobject_LDADD = $(VOBJECT_STACK)
+test_fuzz_fuzz_vobject_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_vobject_file
+test_fuzz_fuzz_vobject_file_SOURCES = test/fuzz/fuzz_vobject_file.c
+test_fuzz_fuzz_vobject_file_LDADD = $(VOBJECT_STACK)
+test_fuzz_fuzz_vobject_file_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # the configuration file
 
 fuzz_programs += test/fuzz/fuzz_config_text

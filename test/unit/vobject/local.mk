@@ -1,0 +1,9 @@
+check_PROGRAMS += test/unit/vobject/unit_vobject
+test_unit_vobject_unit_vobject_SOURCES = \
+	test/unit/vobject/samples.c \
+	test/unit/vobject/samples.h \
+	test/unit/vobject/test_check.c \
+	test/unit/vobject/test_file.c \
+	test/unit/vobject/test_query.c \
+	test/unit/vobject/test_recurrence.c
+test_unit_vobject_unit_vobject_LDADD = $(VOBJECT_STACK) $(CRITERION_LIBS)

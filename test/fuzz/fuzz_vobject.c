@@ -1,0 +1,70 @@
+/*
+ * Calendar objects and cards. What validation accepts can be queried, and its
+ * stored span never contradicts a query of its body.
+ */
+#include "base/digest.h"
+#include "base/panic.h"
+#include "vobject/query.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_reports(struct vobject_query *query, struct slice text,
+			  const struct vobject_summary *summary,
+			  struct vobject_range range)
+{
+	struct vobject_text_match word = { .text = SLICE_LIT("a") };
+	struct vobject_filter param = { .name = SLICE_LIT("TYPE"),
+					.texts = &word };
+	struct vobject_filter prop = { .name = SLICE_LIT("EMAIL"),
+				       .any_of = true,
+				       .texts = &word,
+				       .params = &param };
+	struct vobject_filter alarm = { .name = SLICE_LIT("VALARM"),
+					.has_range = true,
+					.range = range };
+	struct vobject_filter comp = alarm;
+	struct vobject_filter root = { .name = SLICE_LIT("VCALENDAR"),
+				       .comps = &comp };
+	struct vobject_select select = { .expand = true, .range = range };
+	struct buf out = { 0 };
+	bool match;
+
+	comp.name = slice_str(vobject_kind_name(summary->kind));
+	MUST(vobject_match(query, &root, text, &match) == ERR_NONE);
+	if (summary->kind != VOBJECT_CARD &&
+	    vobject_render(query, &select, text, &out) == ERR_NONE)
+		MUST(vobject_span_decide(summary->span, range) !=
+		     (match ? VOBJECT_NO : VOBJECT_YES));
+	comp.comps = &alarm;
+	root.props = &prop;
+	root.any_of = true;
+	MUST(vobject_match(query, &root, text, &match) == ERR_NONE);
+	select.expand = false;
+	select.limit_recurrences = select.limit_freebusy = true;
+	select.freebusy_range = range;
+	MUST(vobject_render(query, &select, text, &out) == ERR_NONE);
+	MUST(vobject_freebusy_add(query, range, text) != ERR_INVALID);
+	vobject_freebusy_write(query, range, 0, &out);
+	buf_fini(&out);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct slice text = slice_of(data, size);
+	struct vobject_query *query = vobject_query_new(text);
+	struct vobject_summary summary;
+	struct vobject_problem problem;
+	uint64_t hash = xxh3(text);
+	/* Up to 48 days that start in 2026, the year of the seeds. */
+	struct vobject_range range = { 1767225600 + (int64_t)(hash % 31536000),
+				       0 };
+
+	range.end = range.start + 1 + (int64_t)(hash >> 42);
+	if (vobject_check_calendar(text, &summary, &problem) == ERR_NONE ||
+	    vobject_check_card(text, &summary, &problem) == ERR_NONE)
+		check_reports(query, text, &summary, range);
+	else
+		MUST(problem.precondition != NULL && problem.text[0] != '\0');
+	vobject_query_free(&query);
+	return 0;
+}
