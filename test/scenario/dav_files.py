@@ -1,0 +1,187 @@
+#!/usr/bin/env python3
+"""murderctl's commands for calendars and address books: import, export, share."""
+
+import json
+import os
+import zipfile
+
+import murder
+
+tests = murder.Tests()
+
+
+def calendar(*parts):
+    return "BEGIN:VCALENDAR\nVERSION:2.0\n%sEND:VCALENDAR\n" % "".join(parts)
+
+
+def event(uid, summary="Meeting", start="DTSTART:20270104T100000Z"):
+    return "BEGIN:VEVENT\nUID:%s\n%s\nSUMMARY:%s\nEND:VEVENT\n" % (
+        uid, start, summary)
+
+
+def card(name):
+    return "BEGIN:VCARD\r\nVERSION:2.1\r\nN:%s\r\nEND:VCARD\r\n" % name
+
+
+def write(node, name, text, encoding="utf-8"):
+    path = os.path.join(node.folder, name)
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path, "wb") as file:
+        file.write(text.encode(encoding))
+    return path
+
+
+def counts(answer, key="imported"):
+    return {(row["kind"], row["name"]): row[key]
+            for row in answer["collections"]}
+
+
+def load(node, *words, key="imported", user="jane"):
+    return counts(node.ctl("import", "--user", user, *words), key)
+
+
+def exported(node, *words):
+    return node.ctl_text("export", "--user", "jane", *words, "-")
+
+
+def listed(node, kind="calendar", user="jane"):
+    return {row["name"]: row
+            for row in node.ctl(kind, "list", user)["collections"]}
+
+
+def refused(node, text, *words, status=1):
+    done = node.run_ctl(*words)
+    assert done.returncode == status and text in done.stderr, done
+    return done
+
+
+DEFAULT = ("calendar", "Default")
+
+
+@tests
+def an_import_can_be_repeated_and_names_what_it_skips():
+    with murder.Node() as node:
+        node.user("jane")
+        many = [event("u%d" % i) for i in range(600)]
+        path = write(node, "a.ics", calendar(
+            "METHOD:PUBLISH\n", event("bad", start="DTSTART:soon"), *many))
+        assert counts(node.try_ctl("import", "--user", "jane", "--dry-run",
+                                   path)[1]) == {DEFAULT: 600}
+        done = refused(node, path + ":6: DTSTART has the invalid value",
+                       "import", "--user", "jane", path)
+        assert "Default: 600 imported" in done.stdout, done
+
+        path = write(node, "a.ics", calendar(event("u1", "Café"), event("new")),
+                     "utf-16")
+        assert load(node, path, key="present") == {DEFAULT: 1}
+        assert "Café" not in exported(node, "--format", "ics")
+        assert load(node, "--update", path, key="updated") == {DEFAULT: 2}
+        text = exported(node, "--calendar", "Default")
+        assert text.count("BEGIN:VEVENT") == 601 and "Café" in text
+
+        path = write(node, "b.vcf", card("Müller") + card("Doe"), "cp1252")
+        book = ("addressbook", "Default")
+        assert load(node, path) == {book: 2}
+        assert load(node, path, key="present") == {book: 2}
+        assert "FN:Müller" in exported(node, "--format", "vcf")
+        refused(node, "a calendar cannot hold a contact",
+                "import", "--user", "jane", "--calendar", "Default", path)
+        refused(node, "nobody", "import", "--user", "nobody", "--format", "dav",
+                path)
+
+
+@tests
+def folders_and_archives_become_collections_and_come_back():
+    with murder.Node() as node:
+        node.user("jane")
+        node.user("john")
+        google = os.path.join(node.folder, "google.zip")
+        with zipfile.ZipFile(google, "w") as archive:
+            archive.writestr("Team_x@group.calendar.google.com.ics", calendar(
+                "X-WR-CALNAME:R&D\n", event("g")))
+        write(node, "radicale/work/.Radicale.props", json.dumps(
+            {"D:displayname": "Work", "ICAL:calendar-color": "#112233ff"}))
+        write(node, "radicale/work/.Radicale.cache/item/1.ics", "pickled")
+        write(node, "radicale/work/1.ics", calendar(event("w1")))
+        write(node, "radicale/work/2.ics", calendar(event("w2")))
+        write(node, "radicale/friends/displayname", "Friends\n")
+        write(node, "radicale/friends/1.vcf", card("Doe"))
+        team = "Team_x@group.calendar.google.com"
+        expected = {("calendar", team): 1, ("calendar", "work"): 2,
+                    ("addressbook", "friends"): 1}
+        assert load(node, google, node.folder + "/radicale") == expected
+        assert listed(node)["work"]["color"] == "#112233ff"
+        assert listed(node, "addressbook")["friends"]["title"] == "Friends"
+
+        out = node.folder + "/out"
+        node.ctl("export", "--user", "jane", "--format", "dav", out)
+        refused(node, "not an empty directory",
+                "export", "--user", "jane", "--format", "dav", out)
+        refused(node, "exists",
+                "export", "--user", "jane", out + "/calendars/work.ics")
+        assert load(node, out, user="john") == expected
+        assert listed(node, user="john")[team]["title"] == "R&D"
+
+        write(node, "mixed/a.eml", murder.message(1).decode())
+        write(node, "mixed/a.ics", calendar(event("m")))
+        done = refused(node, "--format dav",
+                       "import", "--user", "jane", node.folder + "/mixed")
+        assert "1 message imported" in done.stdout, done
+        assert load(node, "--format", "dav", node.folder + "/mixed") == {DEFAULT: 1}
+
+
+@tests
+def collections_are_created_shared_and_deleted():
+    with murder.Node() as node:
+        for name in ("jane", "john"):
+            node.user(name)
+        node.ctl("acl-group", "add", "staff", "john")
+        work = ("jane", "Wörk v1.2")
+        node.ctl("calendar", "create", *work, "--title", "<Work>")
+        refused(node, "exist", "calendar", "create", *work)
+        refused(node, '"a~b"', "calendar", "create", "jane", "a~b")
+        refused(node, "--color", "calendar", "create", "jane", "x", "--color", "red")
+        node.ctl("calendar", "share", *work, "john", "read")
+        node.ctl("calendar", "share", *work, "john", "write")
+        node.ctl("calendar", "share", *work, "group:staff", "free-busy")
+        assert {s["with"]: s["access"] for s in listed(node)[work[1]]["shares"]
+                } == {"john": "write", "group:staff": "free-busy"}
+        assert "<Work>" in node.ctl_text("calendar", "list", "jane")
+        refused(node, "no such user or group",
+                "calendar", "share", *work, "staff", "read")
+        refused(node, "read, write or admin", "calendar", "share", *work, "john", "lrs")
+        refused(node, "owner", "calendar", "unshare", *work, "jane")
+        node.ctl("calendar", "unshare", *work, "john")
+        refused(node, "not shared", "calendar", "unshare", *work, "john")
+        node.ctl("addressbook", "share", "jane", "Default", "anyone", "read")
+        assert "anyone (read)" in node.ctl_text("addressbook", "list", "jane")
+        node.ctl("calendar", "delete", *work)
+        assert list(listed(node)) == ["Default"]
+        refused(node, "exist", "calendar", "delete", *work)
+
+
+@tests
+def an_import_stops_at_the_quota():
+    with murder.Node() as node:
+        node.user("jane")
+        node.ctl("user", "set", "jane", "--quota", "10K")
+        path = write(node, "a.ics", calendar(
+            *(event("u%d" % i, "x" * 1000) for i in range(30))))
+        refused(node, "quota", "import", "--user", "jane", path)
+        node.ctl("user", "set", "jane", "--quota", "none")
+        load(node, path)
+        assert exported(node, "--format", "ics").count("BEGIN:VEVENT") == 30
+
+
+@tests
+def the_commands_wait_for_the_feature_level():
+    if not murder.has_faults():
+        return
+    with murder.Node(env={"MURDER_TUNE": "feature_level=7"}) as node:
+        node.user("jane")
+        refused(node, "level", "calendar", "list", "jane")
+        refused(node, "level", "import", "--user", "jane",
+                write(node, "a.ics", calendar(event("a"))))
+
+
+tests.run()
