@@ -99,6 +99,10 @@ static enum sniff_kind sniff_text(struct slice head)
 		return SNIFF_CR_ONLY;
 	if (mbox_begins(text))
 		return SNIFF_MBOX;
+	/* Their X- properties would pass for header fields of mail. */
+	if (slice_has_prefix_nocase(text, SLICE_LIT("BEGIN:VCALENDAR")) ||
+	    slice_has_prefix_nocase(text, SLICE_LIT("BEGIN:VCARD")))
+		return SNIFF_FIELDS;
 	if (sniff_mail_fields(text) > 0)
 		return SNIFF_MESSAGE;
 	/* One damaged line, such as ">From ...", may precede a header. */

@@ -15,6 +15,7 @@ Test(sniff, mail_is_known_by_its_header)
 	EXPECT(">From a\nTo: b\nSubject: c\n", SNIFF_MESSAGE);
 	EXPECT("From a\nTo: b\n", SNIFF_MBOX);
 	EXPECT("unseen: 1-3\n", SNIFF_FIELDS);
+	EXPECT("BEGIN:VCALENDAR\nX-WR-CALNAME:a\n", SNIFF_FIELDS);
 }
 
 Test(sniff, other_files_are_not_mail)
