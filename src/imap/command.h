@@ -88,6 +88,8 @@ enum imap_updates {
 	  SELECTED, NO_LITERALS, NO_UID, ALL, FINISH, SELECTED)         \
 	X(CLOSE, args_none, session_run_close,                          \
 	  SELECTED, NO_LITERALS, NO_UID, ALL, FINISH, SELECTED)         \
+	X(COMPRESS, args_compress, session_run_compress,                \
+	  AUTH, NO_LITERALS, NO_UID, ALL, FINISH, HERE)                 \
 	X(COPY, args_copy, session_run_copy,                            \
 	  SELECTED, LITERALS, UID, ALL, FINISH, SELECTED)               \
 	X(CREATE, imap_grammar_create, session_run_create,              \
@@ -107,6 +109,9 @@ enum imap_updates {
 	X(FETCH, imap_grammar_fetch, session_run_fetch,                 \
 	  SELECTED, LITERALS, UID, EXPUNGE_IF_UID, ABANDON, SELECTED)   \
 	X(GETACL, args_mailbox, session_run_getacl,                     \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(GETMETADATA, imap_grammar_getmetadata,                        \
+	  session_run_getmetadata,                                      \
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
 	X(GETQUOTA, args_mailbox, session_run_getquota,                 \
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, MAILBOX)                 \
@@ -136,11 +141,16 @@ enum imap_updates {
 	  ANY, NO_LITERALS, NO_UID, ALL, FINISH, SELECTED)              \
 	X(RENAME, args_rename, session_run_rename,                      \
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, FLOW)                    \
+	X(REPLACE, NULL, session_run_append,                            \
+	  SELECTED, LITERALS, UID, ALL, FINISH, FLOW)                   \
 	X(SEARCH, imap_grammar_search, session_run_search,              \
 	  SELECTED, LITERALS, UID, NO_EXPUNGE, ABANDON, SELECTED)       \
 	X(SELECT, imap_grammar_select, session_run_select,              \
 	  AUTH, LITERALS, NO_UID, NONE, FINISH, MAILBOX)                \
 	X(SETACL, args_setacl, session_run_setacl,                      \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(SETMETADATA, imap_grammar_setmetadata,                        \
+	  session_run_setmetadata,                                      \
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
 	X(SETQUOTA, imap_grammar_setquota, session_run_setquota,        \
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, FLOW)                    \
@@ -156,10 +166,14 @@ enum imap_updates {
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
 	X(THREAD, imap_grammar_thread, session_run_search,              \
 	  SELECTED, LITERALS, UID, NO_EXPUNGE, ABANDON, SELECTED)       \
+	X(UNAUTHENTICATE, args_none, session_run_unauthenticate,        \
+	  AUTH, NO_LITERALS, NO_UID, NONE, FINISH, HERE)                \
 	X(UNSELECT, args_none, session_run_unselect,                    \
 	  SELECTED, NO_LITERALS, NO_UID, ALL, FINISH, HERE)             \
 	X(UNSUBSCRIBE, args_mailbox, session_run_subscribe,             \
-	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, HERE)                    \
+	X(XLIST, imap_grammar_lsub, session_run_list,                   \
+	  AUTH, LITERALS, NO_UID, ALL, ABANDON, HERE)
 /* clang-format on */
 
 enum imap_kind {
@@ -218,6 +232,27 @@ struct imap_rename {
 	struct imap_mailbox to;
 };
 
+/* Of one value; a longer one gets the response code METADATA MAXSIZE. */
+#define IMAP_METADATA_VALUE_MAX 32768
+
+/* Entries that one command names. */
+#define IMAP_METADATA_ENTRIES_MAX 256
+
+struct imap_metadata_entry {
+	struct slice name;  /* in lower case */
+	struct slice value; /* data == NULL: NIL, or there is no value */
+};
+
+/* GETMETADATA and SETMETADATA (RFC 5464). */
+struct imap_metadata {
+	struct imap_mailbox mailbox; /* empty: the server */
+	const struct imap_metadata_entry *entries;
+	size_t count;
+	uint32_t depth; /* 0, 1, or UINT32_MAX for infinity */
+	bool has_max_size;
+	uint64_t max_size;
+};
+
 /* Selection options of LIST (RFC 5258 section 3.1). */
 enum imap_list_select {
 	IMAP_LIST_SUBSCRIBED = 1 << 0,
@@ -231,16 +266,19 @@ enum imap_list_return {
 	IMAP_LIST_RETURN_SUBSCRIBED = 1 << 0,
 	IMAP_LIST_RETURN_CHILDREN = 1 << 1,
 	IMAP_LIST_RETURN_SPECIAL_USE = 1 << 2,
-	IMAP_LIST_RETURN_STATUS = 1 << 3, /* RFC 5819 */
+	IMAP_LIST_RETURN_STATUS = 1 << 3,   /* RFC 5819 */
+	IMAP_LIST_RETURN_MYRIGHTS = 1 << 4, /* RFC 8440 */
+	IMAP_LIST_RETURN_METADATA = 1 << 5, /* RFC 9590 */
 };
 
-/* LIST and LSUB. */
+/* LIST, LSUB and XLIST. */
 struct imap_list {
 	/* Options or several patterns: LIST "" "" has no special meaning. */
 	bool extended;
-	uint32_t select;  /* enum imap_list_select */
-	uint32_t returns; /* enum imap_list_return */
-	uint32_t status;  /* enum imap_status_item */
+	uint32_t select;               /* enum imap_list_select */
+	uint32_t returns;              /* enum imap_list_return */
+	uint32_t status;               /* enum imap_status_item */
+	struct imap_metadata metadata; /* the entries to return */
 	struct imap_mailbox reference;
 	const struct imap_mailbox *patterns; /* at least one */
 	size_t pattern_count;
@@ -264,9 +302,27 @@ struct imap_append_item {
 	bool has_date;
 	int64_t internal_date_s; /* seconds since 1970 UTC */
 	int32_t internal_zone_min;
-	enum imap_append_form form;
-	uint64_t size; /* octets announced */
+	bool catenates; /* it is made of literals and URLs (RFC 4469) */
+	enum imap_append_form form; /* of its last literal */
+	uint64_t size;              /* likewise: octets announced */
 	struct imap_append_item *next;
+};
+
+/* TEXT and URL parts of one command, and the bytes of one URL. */
+#define IMAP_CATENATE_PARTS_MAX 1000
+#define IMAP_URL_MAX 4096
+
+enum imap_append_step_kind {
+	IMAP_APPEND_STEP_BEGIN, /* of the message `item` */
+	IMAP_APPEND_STEP_URL,   /* a part of it */
+	IMAP_APPEND_STEP_END,   /* of its CATENATE list */
+};
+
+struct imap_append_step {
+	enum imap_append_step_kind kind;
+	const struct imap_append_item *item;
+	struct slice url;
+	const struct imap_append_step *next;
 };
 
 /* Grows while the parser reads: the last item is the one on its way. */
@@ -276,6 +332,10 @@ struct imap_append {
 	struct imap_append_item *first;
 	struct imap_append_item *last;
 	size_t count;
+	size_t part_count; /* of all its CATENATE lists */
+	/* What has come since the last literal of a message. */
+	const struct imap_append_step *steps;
+	uint32_t replaces; /* REPLACE: a sequence number or UID; 0 is "*" */
 };
 
 struct imap_authenticate {
@@ -392,7 +452,9 @@ struct imap_command {
 	bool uid;          /* UID was in front */
 	struct slice text; /* as sent, after the name; empty for APPEND */
 	union {
-		struct imap_append append;
+		struct imap_append append; /* APPEND, REPLACE */
+		struct slice compress;     /* the algorithm */
+		struct imap_metadata metadata;
 		struct imap_authenticate authenticate;
 		struct imap_cancel cancel;
 		struct imap_copy copy; /* COPY, MOVE */
@@ -414,6 +476,17 @@ struct imap_command {
 		struct imap_store store;
 	};
 };
+
+/* APPEND and REPLACE: their messages pass through the parser in pieces. */
+static inline bool imap_kind_appends(enum imap_kind kind)
+{
+	return kind == IMAP_APPEND || kind == IMAP_REPLACE;
+}
+
+static inline bool imap_kind_lists(enum imap_kind kind)
+{
+	return kind == IMAP_LIST || kind == IMAP_LSUB || kind == IMAP_XLIST;
+}
 
 /* "FETCH": for replies ("FETCH completed") and logs. */
 const char *imap_kind_name(enum imap_kind kind);

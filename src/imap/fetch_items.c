@@ -25,6 +25,7 @@ static const struct {
 	[IMAP_FETCH_EMAILID] = { "EMAILID", false, false, false },
 	[IMAP_FETCH_THREADID] = { "THREADID", false, false, false },
 	[IMAP_FETCH_PREVIEW] = { "PREVIEW", false, true, true },
+	[IMAP_FETCH_SAVEDATE] = { "SAVEDATE", false, false, false },
 	[IMAP_FETCH_SECTION] = { "BODY", true, true, true },
 	[IMAP_FETCH_BINARY] = { "BINARY", true, true, true },
 	[IMAP_FETCH_BINARY_SIZE] = { "BINARY.SIZE", false, true, true },

@@ -37,6 +37,7 @@ enum imap_fetch_kind {
 	IMAP_FETCH_EMAILID,       /* RFC 8474 */
 	IMAP_FETCH_THREADID,
 	IMAP_FETCH_PREVIEW,       /* RFC 8970 */
+	IMAP_FETCH_SAVEDATE,      /* RFC 8514 */
 	IMAP_FETCH_SECTION,       /* BODY[...], BODY.PEEK[...] */
 	IMAP_FETCH_BINARY,        /* BINARY[...], BINARY.PEEK[...] */
 	IMAP_FETCH_BINARY_SIZE,   /* BINARY.SIZE[...] */

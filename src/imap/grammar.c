@@ -103,6 +103,11 @@ static bool args_authenticate(struct imap_scan *scan,
 	return !args->has_initial || imap_scan_atom(scan, &args->initial);
 }
 
+static bool args_compress(struct imap_scan *scan, struct imap_command *command)
+{
+	return imap_scan_sp(scan) && imap_scan_atom(scan, &command->compress);
+}
+
 static bool args_enable(struct imap_scan *scan, struct imap_command *command)
 {
 	struct imap_vec names = { 0 };

@@ -25,7 +25,7 @@ bool imap_grammar_args(struct imap_scan *scan, struct imap_command *command);
 /* What an APPEND waits for behind a piece of its text. */
 enum imap_append_piece {
 	IMAP_PIECE_BAD,
-	IMAP_PIECE_ARGUMENT, /* the literal is the mailbox name */
+	IMAP_PIECE_ARGUMENT, /* the literal is a mailbox name or a URL */
 	IMAP_PIECE_MESSAGE,  /* the literal is a message: `last` is its item */
 	IMAP_PIECE_DONE,     /* the command has ended */
 };
@@ -37,11 +37,11 @@ enum imap_append_piece {
  *   marker  the literal that ends the piece (not part of the text), or NULL at
  *           the end of the command
  *
- * A piece that waits for its mailbox name leaves nothing in `append`: it is
- * given again with the literal in it.
+ * A piece that waits for an argument leaves nothing in `command`: it is given
+ * again with the literal in it.
  */
 enum imap_append_piece imap_grammar_append(struct imap_scan *scan,
-					   struct imap_append *append,
+					   struct imap_command *command,
 					   const struct literal *marker);
 
 /* ---- one function a command, by file ---- */
@@ -55,9 +55,23 @@ bool imap_grammar_setquota(struct imap_scan *scan,
 			   struct imap_command *command);
 bool imap_grammar_status(struct imap_scan *scan, struct imap_command *command);
 
+/* metadata/grammar_metadata.c */
+bool imap_grammar_getmetadata(struct imap_scan *scan,
+			      struct imap_command *command);
+bool imap_grammar_setmetadata(struct imap_scan *scan,
+			      struct imap_command *command);
+
+/* One entry name, or a list of them. */
+bool imap_grammar_metadata_names(struct imap_scan *scan,
+				 struct imap_metadata *args);
+
 /* grammar_fetch.c */
 bool imap_grammar_fetch(struct imap_scan *scan, struct imap_command *command);
 bool imap_grammar_store(struct imap_scan *scan, struct imap_command *command);
+
+/* A section with its brackets, as behind BODY. */
+bool imap_grammar_section(struct imap_scan *scan,
+			  struct imap_section *section_r);
 
 /* grammar_search.c */
 bool imap_grammar_search(struct imap_scan *scan, struct imap_command *command);

@@ -102,6 +102,12 @@ static bool section(struct imap_scan *scan, bool binary,
 	       imap_scan_octet(scan, ']', "\"]\" expected");
 }
 
+bool imap_grammar_section(struct imap_scan *scan,
+			  struct imap_section *section_r)
+{
+	return section(scan, false, section_r);
+}
+
 /* "<0.1024>", or nothing. */
 static bool partial(struct imap_scan *scan, struct imap_fetch_item *item)
 {
@@ -142,6 +148,7 @@ static const struct item_rule {
 	{ "BINARY", IMAP_FETCH_BINARY, ITEM_BINARY, false },
 	{ "BINARY.PEEK", IMAP_FETCH_BINARY, ITEM_BINARY, true },
 	{ "BINARY.SIZE", IMAP_FETCH_BINARY_SIZE, ITEM_SIZE, false },
+	{ "SAVEDATE", IMAP_FETCH_SAVEDATE, ITEM_PLAIN, false },
 	{ "EMAILID", IMAP_FETCH_EMAILID, ITEM_PLAIN, false },
 	{ "THREADID", IMAP_FETCH_THREADID, ITEM_PLAIN, false },
 	{ "PREVIEW", IMAP_FETCH_PREVIEW, ITEM_PREVIEW, false },

@@ -227,6 +227,8 @@ static const struct option return_options[] = {
 	{ "CHILDREN", IMAP_LIST_RETURN_CHILDREN },
 	{ "SPECIAL-USE", IMAP_LIST_RETURN_SPECIAL_USE },
 	{ "STATUS", IMAP_LIST_RETURN_STATUS },
+	{ "MYRIGHTS", IMAP_LIST_RETURN_MYRIGHTS },
+	{ "METADATA", IMAP_LIST_RETURN_METADATA },
 };
 
 /* RFC 5258 section 3: an option that we do not know is a BAD. */
@@ -268,6 +270,14 @@ static bool list_select(struct imap_scan *scan, struct imap_list *list)
 	return imap_scan_sp(scan);
 }
 
+static bool metadata_names(struct imap_scan *scan, struct imap_metadata *args)
+{
+	return imap_scan_sp(scan) &&
+	       (imap_scan_peek(scan) == '(' ||
+		imap_scan_fail(scan, "List expected")) &&
+	       imap_grammar_metadata_names(scan, args);
+}
+
 static bool list_returns(struct imap_scan *scan, struct imap_list *list)
 {
 	uint32_t option = 0;
@@ -291,6 +301,9 @@ static bool list_returns(struct imap_scan *scan, struct imap_list *list)
 		list->returns |= option;
 		if (option == IMAP_LIST_RETURN_STATUS &&
 		    !status_items(scan, &list->status))
+			return false;
+		if (option == IMAP_LIST_RETURN_METADATA &&
+		    !metadata_names(scan, &list->metadata))
 			return false;
 	}
 }

@@ -14,6 +14,10 @@ imap_syntax = \
 	src/imap/grammar.c src/imap/grammar.h \
 	src/imap/binary_index.c \
 	src/imap/binary_index.h \
+	src/imap/append/url.c \
+	src/imap/append/url.h \
+	src/imap/metadata/grammar_metadata.c \
+	src/imap/metadata/metadata.h \
 	src/imap/grammar_append.c \
 	src/imap/grammar_fetch.c \
 	src/imap/grammar_mailbox.c \
@@ -39,6 +43,11 @@ imap_syntax = \
 imap_session = \
 	src/imap/port.c src/imap/port.h \
 	src/imap/session.c src/imap/session.h src/imap/session_internal.h \
+	src/imap/append/session_append.h \
+	src/imap/append/session_catenate.c \
+	src/imap/append/session_replace.c \
+	src/imap/metadata/session_metadata.c \
+	src/imap/session_layers.c \
 	src/imap/session_append.c \
 	src/imap/session_auth.c \
 	src/imap/session_commands.c \

@@ -64,6 +64,7 @@ struct imap_parser {
 	size_t args_at;    /* in text: behind the head; 0 without one */
 	unsigned literals; /* arguments that were literals */
 	uint64_t left;     /* octets of a literal that are still to come */
+	bool binary;       /* that argument is a literal8 */
 	struct imap_command *command; /* NULL: the head was not read yet */
 
 	/* SKIP_LINE: the end of the line so far */
@@ -245,7 +246,7 @@ static size_t command_max(const struct imap_parser *parser)
 /* Limits that depend on the kind of command; `len` bytes of it have come. */
 static bool is_too_long(const struct imap_parser *parser, size_t len)
 {
-	if (parser->command->kind == IMAP_APPEND &&
+	if (imap_kind_appends(parser->command->kind) &&
 	    len - parser->line_at > IMAP_APPEND_LINE_MAX)
 		return true;
 	return len > command_max(parser);
@@ -256,10 +257,16 @@ static enum imap_feed announce_argument(struct imap_parser *parser,
 					const struct literal *marker)
 {
 	const struct parser_limits *limits = parser->limits;
+	bool has_values = parser->command->kind == IMAP_SETMETADATA &&
+			  parser->mode.authenticated;
 
 	if (!imap_kind_takes_literals(parser->command->kind) ||
-	    marker->literal8)
+	    (marker->literal8 && !has_values))
 		return refuse_line(parser, marker, "Unexpected literal");
+	if (has_values && marker->size > IMAP_METADATA_VALUE_MAX)
+		return refuse_literal(parser, marker,
+				      IMAP_CODE_METADATA_MAXSIZE,
+				      "the value is too long");
 	if (marker->size > limits->literal ||
 	    (!marker->sync && !parser->mode.literal_plus &&
 	     marker->size > IMAP_LITERAL_MINUS_MAX))
@@ -271,6 +278,7 @@ static enum imap_feed announce_argument(struct imap_parser *parser,
 		return refuse_literal(parser, marker, IMAP_CODE_TOOBIG,
 				      "Command too long");
 	parser->literals++;
+	parser->binary = marker->literal8;
 	buf_add_str(&parser->text, "\r\n");
 	parser->literal = (struct imap_literal){
 		.size = marker->size,
@@ -313,7 +321,7 @@ static enum imap_feed read_append(struct imap_parser *parser, struct slice args,
 	struct imap_scan scan;
 
 	scan_init(parser, &scan, arena_slice(parser->arena, args));
-	switch (imap_grammar_append(&scan, &parser->command->append, marker)) {
+	switch (imap_grammar_append(&scan, parser->command, marker)) {
 	case IMAP_PIECE_ARGUMENT:
 		MUST(marker != NULL);
 		return announce_argument(parser, marker);
@@ -345,7 +353,7 @@ static enum imap_feed read_text(struct imap_parser *parser, struct slice text,
 		return refuse_line(parser, marker, error);
 	if (is_too_long(parser, len))
 		return refuse_line(parser, marker, "Line too long");
-	if (parser->command->kind == IMAP_APPEND)
+	if (imap_kind_appends(parser->command->kind))
 		return read_append(parser, text, marker);
 	if (marker != NULL)
 		return announce_argument(parser, marker);
@@ -474,7 +482,7 @@ static enum imap_feed step_literal(struct imap_parser *parser, struct slice *in)
 {
 	struct slice piece = take_left(parser, in);
 
-	if (slice_find(piece, '\0') < piece.len)
+	if (!parser->binary && slice_find(piece, '\0') < piece.len)
 		return refuse_nul(parser);
 	if (piece.len > 0)
 		buf_add_slice(&parser->text, piece);

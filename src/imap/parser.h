@@ -107,7 +107,7 @@ struct imap_literal {
 /* How to answer BAD and FATAL. */
 struct imap_bad {
 	struct slice tag;    /* empty: untagged BAD; lives in the arena */
-	enum imap_code code; /* IMAP_CODE_NONE or TOOBIG */
+	enum imap_code code; /* NONE, TOOBIG, or METADATA_MAXSIZE for a NO */
 	const char *text;    /* static, for people */
 };
 

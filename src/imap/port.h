@@ -90,7 +90,11 @@ enum imap_ask_subject {
 	X(SET_QUOTA, LOG,       NAME,     NO_RETRY,    op_set_quota_begin) \
 	X(CHANGES,   COPY,      SELECTED, NO_RETRY,    op_changes_begin)   \
 	X(TURN,      DIRECTORY, SESSION,  NO_RETRY,    turn_begin)         \
-	X(BACKEND,   DIRECTORY, SESSION,  NO_RETRY,    op_backend_begin)
+	X(BACKEND,   DIRECTORY, SESSION,  NO_RETRY,    op_backend_begin)   \
+	X(GET_METADATA, DIRECTORY, NAME, NO_RETRY, op_get_metadata_begin)  \
+	X(SET_METADATA, LOG,    NAME,     NO_RETRY, op_set_metadata_begin) \
+	X(LOCATE,    DIRECTORY, NAME,     NO_RETRY,    op_locate_begin)    \
+	X(STRETCH,   DIRECTORY, BODY,     NO_RETRY,    op_stretch_begin)
 /* clang-format on */
 
 enum imap_ask_kind {
@@ -323,6 +327,7 @@ struct imap_row {
 	/* below: only if asked for (IMAP_ROWS_FIXED) */
 	int64_t internal_date_s;   /* seconds since 1970 UTC */
 	int32_t internal_zone_min; /* offset of the zone it was given in */
+	int64_t save_date_s;       /* only with IMAP_ROWS_SAVED */
 	uint64_t size;             /* RFC822.SIZE */
 	struct sha256 body;        /* name of the body */
 	struct slice structure; /* mail/structure.h; empty: too large to keep */
@@ -396,6 +401,7 @@ struct imap_ask_status {
 enum imap_rows_want {
 	IMAP_ROWS_FIXED = 1 << 0,     /* date, size, body */
 	IMAP_ROWS_STRUCTURE = 1 << 1, /* the cached structure too */
+	IMAP_ROWS_SAVED = 1 << 2,     /* the save date too; feature level 8 */
 };
 
 #define IMAP_ROWS_CHUNK 512                /* rows of one answer */
@@ -516,6 +522,7 @@ struct imap_ask_expunge {
 	struct imap_ask ask;
 	uint64_t mailbox_id;
 	const struct uidset *uids;
+	bool unflagged; /* also those without \Deleted */
 	/* answer */
 	uint64_t modseq; /* of the expunge; 0 if there was nothing */
 };
@@ -564,7 +571,13 @@ struct imap_ask_append {
 	struct slice name;
 	const struct imap_append_message *messages;
 	size_t count;
+	/*
+	 * Not 0: expunges this UID of the selected mailbox in the same step, if
+	 * the port can. ERR_EXPUNGED: that message is gone.
+	 */
+	uint32_t replaced;
 	/* answer */
+	bool has_replaced;
 	uint32_t uidvalidity; /* 0: the user may not read the mailbox */
 	struct uidset uids;   /* uidset_fini */
 };
@@ -585,7 +598,8 @@ struct imap_port {
 	 * of size and of a name that can be seen to be wrong from the local
 	 * copy. ERR_NONE: *upload_r takes octets; else the literal is refused
 	 * (ERR_TOO_BIG, ERR_FULL, ERR_BUSY), but for ERR_NOTFOUND and
-	 * ERR_DENIED only when the copy has caught up (IMAP_ASK_RIGHTS).
+	 * ERR_DENIED only when the copy has caught up (IMAP_ASK_RIGHTS). A
+	 * `size` of 0 is not known yet.
 	 */
 	must_use enum err (*upload_begin)(struct imap_port *port,
 					  struct slice name, uint64_t size,
@@ -624,13 +638,26 @@ struct imap_port {
 				    const struct imap_command *command);
 
 	/*
-	 * After login: whether another server that has mailboxes lacks the
-	 * capability. May be NULL.
+	 * After login: whether an older node, or another server that has
+	 * mailboxes, lacks the capability. May be NULL.
 	 */
 	bool (*withholds)(struct imap_port *port, const char *capability);
 
 	/* Octet stream: TLS handshake after the output so far was sent. */
 	void (*starttls)(struct imap_port *port);
+
+	/*
+	 * Within a feed. The first takes the memory for compression, unless the
+	 * user has too much. The second begins it, behind the output so far.
+	 */
+	bool (*reserve_compression)(struct imap_port *port);
+	void (*compress)(struct imap_port *port);
+
+	/*
+	 * Within a feed: forgets the user, and ends compression behind the
+	 * output so far. No mailbox is selected.
+	 */
+	void (*unauthenticate)(struct imap_port *port);
 
 	/*
 	 * For the log; both may be NULL. A command has ended: `refusal` is the

@@ -30,6 +30,8 @@ uint32_t search_wants_of(enum search_key key)
 {
 	if (search_grade_of(key) >= SEARCH_GRADE_STRUCTURE)
 		return IMAP_ROWS_FIXED | IMAP_ROWS_STRUCTURE;
+	if (key >= SEARCH_SAVEDBEFORE && key <= SEARCH_SAVEDSINCE)
+		return IMAP_ROWS_FIXED | IMAP_ROWS_SAVED;
 	/* Keys of the row that the immutable half of it decides. */
 	if (key >= SEARCH_LARGER && key <= SEARCH_EMAILID)
 		return IMAP_ROWS_FIXED;

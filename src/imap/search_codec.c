@@ -47,6 +47,10 @@ enum wire_key {
 	WIRE_BODY = 27,
 	WIRE_TEXT = 28,
 	WIRE_KEYWORD = 29, /* 7 was one by its number in the mailbox */
+	/* From feature level 8 on. */
+	WIRE_SAVEDBEFORE = 30,
+	WIRE_SAVEDON = 31,
+	WIRE_SAVEDSINCE = 32,
 };
 
 /* What follows a key. */
@@ -97,6 +101,9 @@ static const struct {
 	{ WIRE_HEADER, SEARCH_HEADER, FORM_HEADER },
 	{ WIRE_BODY, SEARCH_BODY, FORM_TEXT },
 	{ WIRE_TEXT, SEARCH_TEXT, FORM_TEXT },
+	{ WIRE_SAVEDBEFORE, SEARCH_SAVEDBEFORE, FORM_DAY },
+	{ WIRE_SAVEDON, SEARCH_SAVEDON, FORM_DAY },
+	{ WIRE_SAVEDSINCE, SEARCH_SAVEDSINCE, FORM_DAY },
 };
 
 /*

@@ -229,6 +229,12 @@ static int32_t internal_day(const struct imap_row *row)
 	});
 }
 
+/* Save dates are shown in UTC. */
+static int32_t save_day(const struct imap_row *row)
+{
+	return mail_date_day((struct mail_date){ .unix_s = row->save_date_s });
+}
+
 static bool has_keyword(const struct imap_search_run *run, size_t index)
 {
 	uint32_t bit = run->keywords[index];
@@ -272,6 +278,12 @@ static bool match_row(const struct imap_search_run *run,
 		return internal_day(row) == node->day;
 	case SEARCH_SINCE:
 		return internal_day(row) >= node->day;
+	case SEARCH_SAVEDBEFORE:
+		return save_day(row) < node->day;
+	case SEARCH_SAVEDON:
+		return save_day(row) == node->day;
+	case SEARCH_SAVEDSINCE:
+		return save_day(row) >= node->day;
 	case SEARCH_OLDER:
 		return age_s(run) >= (int64_t)node->number;
 	case SEARCH_YOUNGER:

@@ -308,14 +308,16 @@ static void take_literal(struct imap_session *session)
 static void take_bad(struct imap_session *session)
 {
 	const struct imap_bad *bad = imap_parser_bad(session->parser);
+	bool is_no = bad->code == IMAP_CODE_METADATA_MAXSIZE;
 
 	session_log_command(session, "", SLICE_NONE);
 	/* A bad line of an exchange ends the command that it belongs to. */
 	imap_write_tagged(&session->out,
 			  session->command ? session->command->tag : bad->tag,
-			  IMAP_BAD, bad->code, bad->text);
+			  is_no ? IMAP_NO : IMAP_BAD, bad->code, bad->text);
 	next_command(session);
-	count_bad(session);
+	if (!is_no)
+		count_bad(session);
 }
 
 static void take_line(struct imap_session *session)
@@ -392,7 +394,9 @@ size_t imap_session_feed(struct imap_session *session, uint64_t now_ms,
 	if (session->state != IMAP_STATE_NONAUTH && !session->shutdown)
 		session->deadline_ms =
 			now_ms + session->config->idle_timeout_ms;
-	while (in.len && imap_session_wants_input(session))
+	session->feed_ends = false;
+	while (in.len && !session->feed_ends &&
+	       imap_session_wants_input(session))
 		take_event(session, imap_parser_feed(session->parser, &in));
 	stop_if_idle(session);
 	return before - in.len;
@@ -453,6 +457,10 @@ static void forget_answer(struct imap_session *session,
 	case IMAP_ASK_RIGHTS:
 	case IMAP_ASK_QUOTA:
 	case IMAP_ASK_SET_QUOTA:
+	case IMAP_ASK_GET_METADATA:
+	case IMAP_ASK_SET_METADATA:
+	case IMAP_ASK_LOCATE:
+	case IMAP_ASK_STRETCH:
 	case IMAP_ASK_TURN:
 	case IMAP_ASK_BACKEND:
 		break; /* the answer owns nothing outside the arena */
@@ -569,24 +577,62 @@ struct imap_session *imap_session_new(const struct imap_config *config,
 	return session;
 }
 
-void imap_session_free(struct imap_session **sessionp)
+/* Frees all but the output and what describes the transport. */
+static void session_clear(struct imap_session *session)
 {
-	struct imap_session *session = *sessionp;
-
-	*sessionp = NULL;
 	MUST(!session->asking);
 	command_free(session);
 	session_unselect(session);
 	session_fetch_forget(session);
 	imap_parser_free(&session->parser);
 	arena_fini(&session->arena);
-	buf_fini(&session->out);
 	buf_fini(&session->user);
+	buf_fini(&session->end.line);
+}
+
+void imap_session_free(struct imap_session **sessionp)
+{
+	struct imap_session *session = *sessionp;
+
+	*sessionp = NULL;
+	session_clear(session);
+	buf_fini(&session->out);
 	buf_fini(&session->exporter);
 	buf_fini(&session->tls_unique);
-	buf_fini(&session->end.line);
 	mem_free(session->peer);
 	mem_free(session);
+}
+
+/* Failed logins still count: a good one in between must not reset them. */
+void session_reset(struct imap_session *session)
+{
+	struct imap_session old;
+
+	session_clear(session);
+	old = *session;
+	*session = (struct imap_session){
+		.config = old.config,
+		.port = old.port,
+		.random = old.random,
+		.tls = old.tls,
+		.local = old.local,
+		.can_starttls = old.can_starttls,
+		.hides_scram = old.hides_scram,
+		.offers_oauth = old.offers_oauth,
+		.peer = old.peer,
+		.exporter = old.exporter,
+		.tls_unique = old.tls_unique,
+		.state = IMAP_STATE_NONAUTH,
+		.parser = imap_parser_new(),
+		.out = old.out,
+		.failed_logins = old.failed_logins,
+		.shutdown = old.shutdown,
+		.now_ms = old.now_ms,
+		.login_deadline_ms = old.now_ms + old.config->login_timeout_ms,
+	};
+	memcpy(session->append_limit, old.append_limit,
+	       sizeof(old.append_limit));
+	next_command(session);
 }
 
 void imap_session_tls_up(struct imap_session *session, uint64_t now_ms,

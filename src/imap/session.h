@@ -29,6 +29,9 @@
 /* So long a server that stops waits for the rest of an APPEND. */
 #define IMAP_REST_MS 500
 
+#define IMAP_COMPRESS_LIMIT_TEXT \
+	"the connections of this user take too much memory"
+
 /* Bad commands in a row before the connection is closed. */
 #define IMAP_BAD_MAX 10
 
@@ -49,7 +52,6 @@ struct imap_config {
 	uint32_t login_delay_ms;   /* before the answer to a wrong password */
 	unsigned login_failures;   /* until the connection is closed; 0: any */
 	bool plain_without_tls; /* LOGINDISABLED is not shown (tests, bench) */
-	bool compress;          /* later */
 };
 
 struct imap_session;
@@ -155,6 +157,7 @@ struct imap_enabled {
 	bool qresync;
 	bool utf8_accept;
 	bool rev2;
+	bool compressed;
 };
 
 /* The state of a session on another server, between two commands or in IDLE. */

@@ -18,7 +18,9 @@ static const char *const after_login[] = {
 	"ACL",
 	"RIGHTS=kxte",
 	"BINARY",
+	"CATENATE",
 	"CHILDREN",
+	"COMPRESS=DEFLATE",
 	"CONDSTORE",
 	"CONTEXT=SEARCH",
 	"CONTEXT=SORT",
@@ -27,7 +29,10 @@ static const char *const after_login[] = {
 	"ESORT",
 	"IDLE",
 	"LIST-EXTENDED",
+	"LIST-METADATA",
+	"LIST-MYRIGHTS",
 	"LIST-STATUS",
+	"METADATA",
 	"MOVE",
 	"MULTIAPPEND",
 	"MULTISEARCH",
@@ -40,6 +45,8 @@ static const char *const after_login[] = {
 	"QUOTA=RES-MESSAGE",
 	"QUOTA=RES-STORAGE",
 	"QUOTASET",
+	"REPLACE",
+	"SAVEDATE",
 	"SEARCHRES",
 	"SORT",
 	"SORT=DISPLAY",
@@ -48,9 +55,11 @@ static const char *const after_login[] = {
 	"THREAD=ORDEREDSUBJECT",
 	"THREAD=REFERENCES",
 	"UIDPLUS",
+	"UNAUTHENTICATE",
 	"UNSELECT",
 	"UTF8=ACCEPT",
 	"WITHIN",
+	"XLIST",
 };
 
 bool session_is_private(const struct imap_session *session)
@@ -65,6 +74,25 @@ static bool is_withheld(const struct imap_session *session, const char *name)
 
 	return session->state != IMAP_STATE_NONAUTH && port->withholds &&
 	       port->withholds(port, name);
+}
+
+const char *session_why_withheld(struct imap_session *session, const char *name)
+{
+	if (!is_withheld(session, name))
+		return NULL;
+	return arena_printf(&session->arena,
+			    "%s is not available while a node runs an older "
+			    "release or mailboxes are on other servers",
+			    name);
+}
+
+bool session_refuse_withheld(struct imap_session *session, const char *name)
+{
+	const char *why = session_why_withheld(session, name);
+
+	if (why)
+		session_no(session, IMAP_CODE_CANNOT, why);
+	return why != NULL;
 }
 
 size_t session_capabilities(const struct imap_session *session,

@@ -149,6 +149,10 @@ static bool write_item(struct imap_session *session,
 		imap_write_date_time(out, row->internal_date_s,
 				     row->internal_zone_min);
 		return true;
+	case IMAP_FETCH_SAVEDATE:
+		buf_add_str(out, "SAVEDATE ");
+		imap_write_date_time(out, row->save_date_s, 0);
+		return true;
 	case IMAP_FETCH_RFC822_SIZE:
 		write_number(out, "RFC822.SIZE", row->size);
 		return true;
@@ -438,6 +442,8 @@ static void fill_wants(struct imap_session *session)
 		if (kind != IMAP_FETCH_FLAGS && kind != IMAP_FETCH_UID &&
 		    kind != IMAP_FETCH_MODSEQ)
 			fetch->want |= IMAP_ROWS_FIXED;
+		if (kind == IMAP_FETCH_SAVEDATE)
+			fetch->want |= IMAP_ROWS_SAVED;
 		if (imap_fetch_item_needs_structure(item))
 			fetch->want |= IMAP_ROWS_FIXED | IMAP_ROWS_STRUCTURE;
 		fetch->sets_seen |= may_see && imap_fetch_item_sets_seen(item);
@@ -505,6 +511,9 @@ void session_run_fetch(struct imap_session *session)
 		session_enable_condstore(session);
 	fill_items(session);
 	fill_wants(session);
+	if ((session->fetch->want & IMAP_ROWS_SAVED) &&
+	    session_refuse_withheld(session, "SAVEDATE"))
+		return;
 	if (args->vanished)
 		ask_vanished(session);
 	else

@@ -11,7 +11,9 @@
 #define IMAP_SESSION_INTERNAL_H
 
 #include "auth/exchange.h"
+#include "imap/append/url.h"
 #include "imap/command.h"
+#include "imap/metadata/metadata.h"
 #include "imap/parser.h"
 #include "imap/pass.h"
 #include "imap/search.h"
@@ -140,6 +142,8 @@ struct imap_session {
 	bool utf8_accept;
 	bool rev2;
 	bool administers; /* imap_session_administer */
+	bool compressed;
+	bool feed_ends; /* the following bytes belong to another layer */
 
 	struct fetch_memory *fetch_memory; /* may be NULL */
 	struct session_mailbox mailbox;
@@ -201,6 +205,10 @@ struct imap_session {
 		struct imap_ask_quota quota;
 		struct imap_ask_set_quota set_quota;
 		struct imap_ask_changes changes;
+		struct imap_ask_get_metadata get_metadata;
+		struct imap_ask_set_metadata set_metadata;
+		struct imap_ask_locate locate;
+		struct imap_ask_stretch stretch;
 	} ask;
 	struct imap_ask_sync sync; /* beside another ask's answer */
 	struct imap_ask_turn turn; /* likewise */
@@ -281,6 +289,9 @@ void session_finish(struct imap_session *session);
 /* Ready for a command in the present state. */
 void session_next_command(struct imap_session *session);
 
+/* Drops all that the session has gained since its greeting, except TLS. */
+void session_reset(struct imap_session *session);
+
 /* BYE and close. */
 void session_bye(struct imap_session *session, enum imap_code code,
 		 const char *text);
@@ -308,6 +319,14 @@ void session_run_here(struct imap_session *session);
 size_t session_capabilities(const struct imap_session *session,
 			    const char **names);
 
+/* Why a capability is not offered now, in the command's arena; or NULL. */
+const char *session_why_withheld(struct imap_session *session,
+				 const char *name);
+
+/* The same, and then ends the command with a NO. */
+must_use bool session_refuse_withheld(struct imap_session *session,
+				      const char *name);
+
 /* Passwords may be sent: TLS, a local connection, or the operator says so. */
 bool session_is_private(const struct imap_session *session);
 
@@ -319,6 +338,21 @@ void session_run_login(struct imap_session *session);
 void session_run_authenticate(struct imap_session *session);
 void session_auth_line(struct imap_session *session, struct slice line);
 void session_auth_delayed(struct imap_session *session);
+
+/* ---- session_layers.c ---- */
+void session_run_compress(struct imap_session *session);
+void session_run_unauthenticate(struct imap_session *session);
+
+/* ---- metadata/session_metadata.c ---- */
+void session_run_getmetadata(struct imap_session *session);
+void session_run_setmetadata(struct imap_session *session);
+
+/*
+ * Writes the wanted entries of the answer in session->ask. Returns the size of
+ * the longest value that MAXSIZE has left out, or 0.
+ */
+size_t session_write_metadata(struct imap_session *session,
+			      const struct imap_metadata *wanted);
 
 /* ---- session_list.c ---- */
 void session_run_list(struct imap_session *session);

@@ -1,8 +1,9 @@
 /*
- * LIST, LSUB and STATUS (RFC 9051 sections 6.3.9, 6.3.11; RFC 5258, 5819).
+ * LIST, LSUB, XLIST and STATUS (RFC 9051 sections 6.3.9, 6.3.11; RFC 5258,
+ * 5819, 8440, 9590).
  *
  * LIST: ask for names, slice by slice -> the walk tells which -> with RETURN
- * (STATUS) a STATUS ask for each selectable one that was told -> done
+ * (STATUS) or (METADATA) an ask for each one that was told -> done
  */
 #include "base/mem.h"
 #include "imap/list_match.h"
@@ -68,9 +69,10 @@ void session_run_status(struct imap_session *session)
 
 /* ---- LIST ---- */
 
-/* Names whose STATUS is still to be told; in the arena. */
+/* Names whose STATUS or METADATA is still to be told; in the arena. */
 struct list_status {
 	struct slice name;
+	bool is_metadata;
 	struct list_status *next;
 };
 
@@ -89,47 +91,88 @@ static void add_foreign_status(struct imap_session *session, struct slice name)
 	session->foreign_statuses = status;
 }
 
-static void told(void *arg, const struct imap_list_entry *entry,
-		 const struct imap_list_line *line)
+static void tell_later(struct imap_session *session, struct slice name,
+		       bool is_metadata)
 {
-	struct imap_session *session = arg;
-	struct list_status *status;
+	struct list_status *status =
+		ARENA_NEW(&session->arena, struct list_status);
 
-	imap_write_list(&session->out, session_utf8(session), line);
-	if (!(args_of(session)->returns & IMAP_LIST_RETURN_STATUS) ||
-	    !entry->exists || !entry->selectable ||
-	    !(entry->rights & IMAP_RIGHT_READ))
-		return;
-	if (entry->foreign) {
-		add_foreign_status(session, entry->name);
-		return;
-	}
-	status = ARENA_NEW(&session->arena, struct list_status);
-	status->name = arena_slice(&session->arena, entry->name);
+	status->name = arena_slice(&session->arena, name);
+	status->is_metadata = is_metadata;
 	*session->list_status_end = status;
 	session->list_status_end = &status->next;
 }
 
+/* False for a name that is listed only because of those below it. */
+static bool is_selected(const struct imap_list *args,
+			const struct imap_list_entry *entry)
+{
+	return entry->exists &&
+	       (entry->subscribed || !(args->select & IMAP_LIST_SUBSCRIBED));
+}
+
+static void told(void *arg, const struct imap_list_entry *entry,
+		 const struct imap_list_line *line)
+{
+	struct imap_session *session = arg;
+	const struct imap_list *args = args_of(session);
+	struct imap_list_line shown = *line;
+
+	shown.xlist = session->command->kind == IMAP_XLIST;
+	imap_write_list(&session->out, session_utf8(session), &shown);
+	if ((args->returns & IMAP_LIST_RETURN_MYRIGHTS) &&
+	    is_selected(args, entry))
+		imap_write_myrights(&session->out, session_utf8(session),
+				    entry->name, entry->rights);
+	if ((args->returns & IMAP_LIST_RETURN_METADATA) &&
+	    is_selected(args, entry))
+		tell_later(session, entry->name, true);
+	if (!(args->returns & IMAP_LIST_RETURN_STATUS) || !entry->exists ||
+	    !entry->selectable || !(entry->rights & IMAP_RIGHT_READ))
+		return;
+	if (entry->foreign)
+		add_foreign_status(session, entry->name);
+	else
+		tell_later(session, entry->name, false);
+}
+
 static void next_status(struct imap_session *session);
 
-/* A mailbox that went meanwhile has no STATUS line (RFC 5819 section 2). */
+/* A mailbox that went meanwhile has no such line (RFC 5819 section 2). */
 static void list_status_answered(struct imap_session *session)
 {
 	struct list_status *status = session->list_status;
 
-	if (!session->ask.head.err)
+	if (!session->ask.head.err && status->is_metadata)
+		(void)session_write_metadata(session,
+					     &args_of(session)->metadata);
+	else if (!session->ask.head.err)
 		write_status(session, status->name, args_of(session)->status);
 	session->list_status = status->next;
 	next_status(session);
 }
 
+static void ask_metadata(struct imap_session *session, struct slice name)
+{
+	arena_clear(&session->slice_arena);
+	session_ask_new(session, IMAP_ASK_GET_METADATA);
+	session->ask.head.arena = &session->slice_arena;
+	session->ask.get_metadata.name = name;
+	session->ask.get_metadata.listed = true;
+	session_ask(session, list_status_answered);
+}
+
 static void next_status(struct imap_session *session)
 {
+	const struct list_status *status = session->list_status;
+
 	if (session_wait_output(session, next_status))
 		return;
-	if (session->list_status)
-		ask_status(session, session->list_status->name,
-			   args_of(session)->status, list_status_answered);
+	if (status && status->is_metadata)
+		ask_metadata(session, status->name);
+	else if (status)
+		ask_status(session, status->name, args_of(session)->status,
+			   list_status_answered);
 	else if (!session_pass_statuses(session))
 		session_ok(session);
 }
@@ -176,7 +219,7 @@ static bool asks_for_separator(const struct imap_session *session)
 {
 	const struct imap_list *args = args_of(session);
 
-	return session->command->kind == IMAP_LIST && !args->extended &&
+	return session->command->kind != IMAP_LSUB && !args->extended &&
 	       args->pattern_count == 1 && args->patterns[0].raw.len == 0;
 }
 
@@ -184,6 +227,7 @@ static void tell_separator(struct imap_session *session)
 {
 	struct imap_list_line line = {
 		.attrs = IMAP_ATTR_NOSELECT,
+		.xlist = session->command->kind == IMAP_XLIST,
 		.separator = session->config->separator,
 	};
 
@@ -219,6 +263,9 @@ void session_run_list(struct imap_session *session)
 			   "the patterns have more than 65536 bytes");
 		return;
 	}
+	if ((args_of(session)->returns & IMAP_LIST_RETURN_METADATA) &&
+	    session_refuse_withheld(session, "METADATA"))
+		return;
 	session->list_status = NULL;
 	session->list_status_end = &session->list_status;
 	if (args_of(session)->status & IMAP_STATUS_HIGHESTMODSEQ)

@@ -244,11 +244,13 @@ bool session_pass_command(struct imap_session *session)
 	enum imap_kind kind = command->kind;
 	bool selects = kind == IMAP_SELECT || kind == IMAP_EXAMINE;
 
-	if (session->passing) { /* the end of an APPEND */
+	if (session->passing && command->append.part_count > 0)
+		session_pass_end(session); /* CATENATE is refused here */
+	if (session->passing) {            /* the end of an APPEND */
 		step(session, IMAP_PASS_COMMAND);
 		return true;
 	}
-	if (kind == IMAP_APPEND ||
+	if (imap_kind_appends(kind) ||
 	    (selects && command->select.qresync && !session->qresync))
 		return false;
 	if (needs_selected(kind) ? !session_pass_is_selected(session)

@@ -135,6 +135,7 @@ void imap_session_resume(struct imap_session *session, struct slice user,
 	session->qresync = resume->enabled.qresync;
 	session->utf8_accept = resume->enabled.utf8_accept;
 	session->rev2 = resume->enabled.rev2;
+	session->compressed = resume->enabled.compressed;
 	/* A parser changes its mode only after a command. */
 	imap_parser_free(&session->parser);
 	session->parser = imap_parser_new();

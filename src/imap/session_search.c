@@ -341,6 +341,7 @@ void session_search_selected(struct imap_session *session)
 bool session_search_check(struct imap_session *session)
 {
 	const struct imap_search_args *args = args_of(session);
+	const char *why = NULL;
 
 	if ((args->returns & IMAP_SEARCH_UPDATE) &&
 	    session_context_exists(session, session->command->tag)) {
@@ -349,6 +350,12 @@ bool session_search_check(struct imap_session *session)
 	}
 	if (!args->program) {
 		refuse(session, IMAP_CODE_BADCHARSET, "unknown character set");
+		return false;
+	}
+	if (imap_search_wants(args->program) & IMAP_ROWS_SAVED)
+		why = session_why_withheld(session, "SAVEDATE");
+	if (why) {
+		refuse(session, IMAP_CODE_CANNOT, why);
 		return false;
 	}
 	if (imap_search_has_modseq(args->program))

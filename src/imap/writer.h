@@ -55,6 +55,8 @@ enum imap_status_word {
 	X(HASCHILDREN, "HASCHILDREN")                   \
 	X(INUSE, "INUSE")                               \
 	X(LIMIT, "LIMIT")                               \
+	X(METADATA_MAXSIZE, "METADATA MAXSIZE 32768")   \
+	X(METADATA_TOOMANY, "METADATA TOOMANY")         \
 	X(NOMODSEQ, "NOMODSEQ")                         \
 	X(NONEXISTENT, "NONEXISTENT")                   \
 	X(NOPERM, "NOPERM")                             \
@@ -256,6 +258,7 @@ enum imap_list_attr {
 
 struct imap_list_line {
 	bool lsub;
+	bool xlist;           /* with the attribute names of that command */
 	uint32_t attrs;       /* enum imap_list_attr */
 	uint32_t special_use; /* enum imap_special_use */
 	char separator;       /* 0: NIL */

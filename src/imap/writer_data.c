@@ -171,6 +171,18 @@ static void begin_item(struct buf *out, bool *first)
 	*first = false;
 }
 
+/* XLIST is older than RFC 6154, and has three names of its own. */
+static const char *use_name(uint32_t use, bool xlist)
+{
+	if (xlist && use == IMAP_USE_ALL)
+		return "\\AllMail";
+	if (xlist && use == IMAP_USE_FLAGGED)
+		return "\\Starred";
+	if (xlist && use == IMAP_USE_JUNK)
+		return "\\Spam";
+	return imap_special_use_name((enum imap_special_use)use);
+}
+
 static void write_attrs(struct buf *out, const struct imap_list_line *line)
 {
 	uint32_t uses = line->special_use;
@@ -185,8 +197,11 @@ static void write_attrs(struct buf *out, const struct imap_list_line *line)
 	}
 	for (; uses != 0; uses &= uses - 1) {
 		begin_item(out, &first);
-		buf_add_str(out, imap_special_use_name((enum imap_special_use)(
-					 uses & -uses)));
+		buf_add_str(out, use_name(uses & -uses, line->xlist));
+	}
+	if (line->xlist && slice_eq(line->name, SLICE_LIT("INBOX"))) {
+		begin_item(out, &first);
+		buf_add_str(out, "\\Inbox");
 	}
 }
 
@@ -226,7 +241,9 @@ static void write_extended(struct buf *out, bool utf8,
 void imap_write_list(struct buf *out, bool utf8,
 		     const struct imap_list_line *line)
 {
-	imap_begin_data(out, line->lsub ? "LSUB (" : "LIST (");
+	const char *name = line->xlist ? "XLIST (" : "LIST (";
+
+	imap_begin_data(out, line->lsub ? "LSUB (" : name);
 	write_attrs(out, line);
 	buf_add_str(out, ") ");
 	write_separator(out, line->separator);

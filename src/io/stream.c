@@ -342,6 +342,10 @@ static void stream_deliver(struct io_stream *stream, struct slice in)
 		stream_zip_begin(stream, slice_from(in, took));
 		took = in.len;
 	}
+	if (stream_zip_is_ending(stream) && took < in.len) {
+		io_stream_abort(stream, ERR_SYNTAX);
+		return;
+	}
 	stream_keep(stream, in, took);
 	stream_try_upgrade(stream);
 }

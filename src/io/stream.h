@@ -182,10 +182,19 @@ bool io_stream_tls(const struct io_stream *stream, struct io_tls_info *info_r);
 
 /*
  * Raw deflate (RFC 1951) both ways, from inside `input`: behind the octets that
- * it takes, and behind what was written so far. Costs some 300 KiB. TLS cannot
- * begin after it, nor can files be written.
+ * it takes, and behind what was written so far. TLS cannot begin during it,
+ * nor can files be written.
  */
 void io_stream_compress(struct io_stream *stream);
+
+/* The memory that it takes. */
+#define IO_STREAM_COMPRESS_BYTES (192 * 1024)
+
+/*
+ * Ends it likewise, if it is on. The peer must have flushed or ended its
+ * deflate stream behind the octets that `input` takes.
+ */
+void io_stream_uncompress(struct io_stream *stream);
 
 /* ---- the end ---- */
 

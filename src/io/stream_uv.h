@@ -183,6 +183,9 @@ void stream_tls_fini(struct io_stream *stream);
 /* What came behind the octets that were taken before compression. */
 void stream_zip_begin(struct io_stream *stream, struct slice in);
 
+/* Has io_stream_uncompress been called, and are there octets left of it? */
+bool stream_zip_is_ending(const struct io_stream *stream);
+
 /* As stream_recv, inflated. */
 enum stream_io stream_zip_recv(struct io_stream *stream, uint8_t *out,
 			       size_t size, size_t *len_r);

@@ -165,8 +165,8 @@ static void unpack_rows_ask(struct unpack *in, struct channel_asked *asked)
 	rows->mailbox_id = asked->mailbox;
 	rows->from = (uint32_t)unpack_var(in, UINT32_MAX);
 	rows->changed_since = unpack_var(in, UINT64_MAX);
-	rows->want =
-		(uint32_t)unpack_var(in, IMAP_ROWS_FIXED | IMAP_ROWS_STRUCTURE);
+	rows->want = (uint32_t)unpack_var(
+		in, IMAP_ROWS_FIXED | IMAP_ROWS_STRUCTURE | IMAP_ROWS_SAVED);
 	channel_unpack_uids(in, &asked->uids);
 	rows->uids = &asked->uids;
 }

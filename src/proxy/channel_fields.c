@@ -164,6 +164,8 @@ static void pack_row(struct buf *out, const struct imap_row *row, uint32_t want)
 	pack_u32(out, (uint32_t)row->internal_zone_min);
 	pack_var(out, row->size);
 	channel_pack_sha256(out, &row->body);
+	if (want & IMAP_ROWS_SAVED)
+		pack_u64(out, (uint64_t)row->save_date_s);
 	if (want & IMAP_ROWS_STRUCTURE)
 		pack_bytes(out, row->structure);
 }
@@ -182,6 +184,8 @@ static void unpack_row(struct unpack *in, struct arena *arena, uint32_t want,
 	row->internal_zone_min = (int32_t)unpack_u32(in);
 	row->size = unpack_var(in, UINT64_MAX);
 	channel_unpack_sha256(in, &row->body);
+	if (want & IMAP_ROWS_SAVED)
+		row->save_date_s = (int64_t)unpack_u64(in);
 	if (want & IMAP_ROWS_STRUCTURE)
 		row->structure = arena_slice(
 			arena, unpack_bytes(in, IMAP_ROWS_OCTETS_MAX));

@@ -131,6 +131,7 @@ const struct imap_mailbox *pass_subject(const struct imap_command *command)
 		return &command->status.mailbox;
 	case IMAP_LIST: /* the home backend has the subscriptions */
 	case IMAP_LSUB:
+	case IMAP_XLIST:
 	case IMAP_UNSUBSCRIBE:
 		return &inbox;
 	case IMAP_AUTHENTICATE:
@@ -138,10 +139,12 @@ const struct imap_mailbox *pass_subject(const struct imap_command *command)
 	case IMAP_CAPABILITY:
 	case IMAP_CHECK:
 	case IMAP_CLOSE:
+	case IMAP_COMPRESS:
 	case IMAP_ENABLE:
 	case IMAP_ESEARCH:
 	case IMAP_EXPUNGE:
 	case IMAP_FETCH:
+	case IMAP_GETMETADATA:
 	case IMAP_GETQUOTA:
 	case IMAP_GETQUOTAROOT:
 	case IMAP_ID:
@@ -150,12 +153,15 @@ const struct imap_mailbox *pass_subject(const struct imap_command *command)
 	case IMAP_LOGOUT:
 	case IMAP_NAMESPACE:
 	case IMAP_NOOP:
+	case IMAP_REPLACE:
 	case IMAP_SEARCH:
+	case IMAP_SETMETADATA:
 	case IMAP_SETQUOTA:
 	case IMAP_SORT:
 	case IMAP_STARTTLS:
 	case IMAP_STORE:
 	case IMAP_THREAD:
+	case IMAP_UNAUTHENTICATE:
 	case IMAP_UNSELECT:
 		break;
 	}
@@ -250,7 +256,7 @@ static enum imap_pass_next begin(struct pass *pass)
 		return pass_refresh(pass, pass_select);
 	if (kind == IMAP_COPY || kind == IMAP_MOVE)
 		return pass_refresh(pass, pass_copy);
-	if (kind == IMAP_LIST || kind == IMAP_LSUB)
+	if (imap_kind_lists(kind))
 		return pass_refresh(pass, pass_list);
 	if (kind == IMAP_SUBSCRIBE || kind == IMAP_UNSUBSCRIBE)
 		return pass_refresh(pass, pass_subscribe);

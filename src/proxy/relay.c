@@ -39,6 +39,7 @@ void relay_filter_capabilities(struct slice words, struct buf *out)
 		buf_add_octet(out, ' ');
 		buf_add_slice(out, word);
 	}
+	buf_add_str(out, " COMPRESS=DEFLATE");
 }
 
 /* ---- start and end ---- */

@@ -46,6 +46,10 @@ struct relay_port {
 	void (*finished)(struct relay_port *port, const char *command,
 			 struct slice refusal);
 	void (*bye)(struct relay_port *port, const char *why);
+
+	/* As in struct imap_port: only the client's side is compressed. */
+	bool (*reserve_compression)(struct relay_port *port);
+	void (*compress)(struct relay_port *port);
 };
 
 struct relay;
@@ -59,7 +63,10 @@ struct relay *relay_new(const struct relay_config *config,
 			struct slice capabilities, uint64_t now_ms);
 void relay_free(struct relay **relayp);
 
-/* Appends the capabilities that work through a relay, each after a space. */
+/*
+ * Appends the capabilities that work through a relay, each after a space, and
+ * the relay's own.
+ */
 void relay_filter_capabilities(struct slice words, struct buf *out);
 
 /* ---- bytes ---- */

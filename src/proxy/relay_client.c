@@ -44,7 +44,7 @@ static const char *why_bad(struct slice tag, struct slice verb)
 	if (is_word(verb, "LOGIN") || is_word(verb, "AUTHENTICATE") ||
 	    is_word(verb, "STARTTLS"))
 		return "already logged in";
-	if (is_word(verb, "COMPRESS") || is_word(verb, "UNAUTHENTICATE"))
+	if (is_word(verb, "UNAUTHENTICATE"))
 		return "unknown command";
 	return NULL;
 }
@@ -76,6 +76,52 @@ static bool is_admitted(struct relay *relay, struct slice verb)
 	return !relay->blocked;
 }
 
+/* ---- COMPRESS (RFC 4978) ---- */
+
+/* All that the client is owed so far is in `to_client`. */
+static bool is_quiet(const struct relay *relay)
+{
+	return relay->pending_count == 0 &&
+	       imap_framer_at_boundary(&relay->framer);
+}
+
+static void refuse_compress(struct relay *relay, struct slice tag,
+			    enum imap_code code, const char *why)
+{
+	imap_write_tagged(&relay->to_client, tag, IMAP_NO, code, why);
+	relay->port->finished(relay->port, "COMPRESS", slice_str(why));
+}
+
+/* The backend never hears of it. False: the command has to wait. */
+static bool run_compress(struct relay *relay, struct slice tag,
+			 struct slice args)
+{
+	relay->blocked = relay->stage != RELAY_STAGE_OPEN;
+	relay->awaits_quiet = !is_quiet(relay);
+	if (relay->blocked || relay->awaits_quiet)
+		return false;
+	relay->dropping = true;
+	if (!is_word(args, "DEFLATE")) {
+		reject(relay, tag, IMAP_BAD, "unknown compression algorithm");
+	} else if (relay->enabled.compressed) {
+		refuse_compress(relay, tag, IMAP_CODE_COMPRESSIONACTIVE,
+				"DEFLATE is active already");
+	} else if (!relay->port->reserve_compression(relay->port)) {
+		refuse_compress(relay, tag, IMAP_CODE_LIMIT,
+				IMAP_COMPRESS_LIMIT_TEXT);
+	} else {
+		imap_write_tagged(&relay->to_client, tag, IMAP_OK,
+				  IMAP_CODE_NONE, "DEFLATE active");
+		relay->port->finished(relay->port, "COMPRESS", SLICE_NONE);
+		relay->port->compress(relay->port);
+		relay->enabled.compressed = true;
+		relay->feed_ends = true;
+	}
+	return true;
+}
+
+/* ---- other commands ---- */
+
 /* False: the command has to wait. */
 static bool begin_command(struct relay *relay, struct slice line)
 {
@@ -92,6 +138,8 @@ static bool begin_command(struct relay *relay, struct slice line)
 	} else if (refuse) {
 		reject(relay, tag, IMAP_NO,
 		       "the mail server cannot be used now, try again later");
+	} else if (is_word(verb, "COMPRESS")) {
+		return run_compress(relay, tag, args);
 	} else if (is_admitted(relay, verb)) {
 		relay->bad = 0;
 		relay->current = relay_command_add(relay, tag);
@@ -214,6 +262,8 @@ bool relay_wants_input(const struct relay *relay)
 		return false;
 	if (relay->input != RELAY_INPUT_COMMAND)
 		return true;
+	if (relay->awaits_quiet && !is_quiet(relay))
+		return false;
 	return !relay->blocked && !relay->logging_out && relay->own.len == 0 &&
 	       relay->pending_count < RELAY_PENDING_MAX;
 }
@@ -224,7 +274,8 @@ size_t relay_from_client(struct relay *relay, uint64_t now_ms, struct slice in)
 
 	relay->now_ms = now_ms;
 	relay->client_ms = now_ms;
-	while (in.len > 0 && relay_wants_input(relay)) {
+	relay->feed_ends = false;
+	while (in.len > 0 && !relay->feed_ends && relay_wants_input(relay)) {
 		if (relay->input == RELAY_INPUT_LITERAL)
 			take_literal(relay, &in);
 		else

@@ -100,7 +100,9 @@ struct relay {
 	bool blocked;                  /* `line` is whole and waits */
 	bool refuse;
 	bool logging_out;
-	unsigned bad; /* commands in a row that the relay has rejected */
+	bool awaits_quiet; /* `line` is a COMPRESS behind other commands */
+	bool feed_ends;    /* the following bytes are compressed */
+	unsigned bad;      /* commands in a row that the relay has rejected */
 	struct list pending;
 	unsigned pending_count;
 

@@ -31,6 +31,15 @@ struct world {
 	uint64_t now_ms;
 };
 
+static bool reserve_compression(struct relay_port *port)
+{
+	return !container_of(port, struct world, port)->held;
+}
+
+static void compress(struct relay_port *port unused_arg)
+{
+}
+
 static bool admit(struct relay_port *port)
 {
 	return !container_of(port, struct world, port)->held;
@@ -110,7 +119,8 @@ static void step(struct world *world, struct slice text)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct world world = { .port = { admit, finished, bye } };
+	struct world world = { .port = { admit, finished, bye,
+					 reserve_compression, compress } };
 	struct slice script = slice_of(data, size);
 
 	world.relay = relay_new(&config, &world.port, SLICE_LIT("l"),

@@ -201,6 +201,7 @@ test_fuzz_fuzz_imap_response_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_imap_session
 test_fuzz_fuzz_imap_session_SOURCES = test/fuzz/fuzz_imap_session.c \
+	test/unit/imap/fake_extensions.c test/unit/imap/fake_extensions.h \
 	test/unit/imap/fake_mail.c \
 	test/unit/imap/fake_names.c \
 	test/unit/imap/fake_port.c test/unit/imap/fake_port.h \
@@ -322,6 +323,7 @@ test_fuzz_fuzz_channel_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_pass
 test_fuzz_fuzz_pass_SOURCES = test/fuzz/fuzz_pass.c \
+	test/unit/imap/fake_extensions.c test/unit/imap/fake_extensions.h \
 	test/unit/imap/fake_mail.c \
 	test/unit/imap/fake_names.c \
 	test/unit/imap/fake_port.c test/unit/imap/fake_port.h \

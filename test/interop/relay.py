@@ -90,7 +90,7 @@ def literals_and_pipelines_pass_unchanged():
         assert sum(text.split()[1] == "OK" for text in found) == 600
         assert big.decode() in jane.ok("FETCH 2 BODY.PEEK[]")[0]
 
-        for text in ("COMPRESS DEFLATE", "UNAUTHENTICATE", "STARTTLS",
+        for text in ("COMPRESS ZSTD", "UNAUTHENTICATE", "STARTTLS",
                      "LOGIN {4+}\r\njohn {1}", "AUTHENTICATE PLAIN", ""):
             assert jane.command(text)[-1].split()[1] == "BAD", text
         jane.send("\r\n")
@@ -278,7 +278,7 @@ def a_dying_backend_gives_no_or_a_clean_cut():
         for talk, text in ((reader, "r UID SEARCH ALL"),
                            (writer, r"w STORE 1 +FLAGS \Seen")):
             talk.send(text + "\r\n")
-            talk.command("COMPRESS DEFLATE")
+            talk.command("UNAUTHENTICATE")
         old.kill()
 
         bye = rb"\* BYE \[UNAVAILABLE\] [^\r]*\r\n"
@@ -317,7 +317,7 @@ def a_stopping_node_passes_the_last_reply_on():
         idler.idle()
         old.signal(signal.SIGSTOP)
         writer.send("w CREATE Last\r\n")
-        writer.command("COMPRESS DEFLATE")
+        writer.command("UNAUTHENTICATE")
         node.process.send_signal(signal.SIGTERM)
         assert b"* BYE [UNAVAILABLE] server is stopping" in idler.rest()
         old.signal(signal.SIGCONT)

@@ -55,6 +55,8 @@ LEFT_OUT = (
      lambda scene: "P: a002 STARTTLS" in scene["script"]),
     ("a user acts for another (acting.py)",
      lambda scene: scene["test"] == "admin_acts_for_john"),
+    ("save dates are those of the server's clock (extensions.py)",
+     lambda scene: scene["suite"] == "session_savedate"),
     ("only an administrator sets quotas (quotas.py)",
      lambda scene: "SETQUOTA" in scene["script"]),
 )

@@ -724,6 +724,10 @@ void io_stream_starttls_client(struct io_stream *stream unused_arg,
 	PANIC("a foreign master is not simulated");
 }
 
+void io_stream_uncompress(struct io_stream *stream unused_arg)
+{
+}
+
 void io_stream_compress(struct io_stream *stream unused_arg)
 {
 	PANIC("compression is not simulated");

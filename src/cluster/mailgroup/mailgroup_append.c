@@ -77,10 +77,10 @@ static uint32_t append_one(struct mailgroup_box *box,
 	return uid;
 }
 
-static void append_write(struct mailgroup_apply *a,
-			 const struct mailgroup_append *command,
-			 struct mailgroup_box *box,
-			 const struct mailgroup_keyword_bits *keywords)
+void mailgroup_append_write(struct mailgroup_apply *a,
+			    const struct mailgroup_append *command,
+			    struct mailgroup_box *box,
+			    const struct mailgroup_keyword_bits *keywords)
 {
 	struct mailgroup_append_result result = {
 		.first_uid = box->row.uidnext,
@@ -121,7 +121,7 @@ void mailgroup_apply_append(struct mailgroup_apply *a)
 	if (err != ERR_NONE)
 		mailgroup_refuse(a, err);
 	else
-		append_write(a, &command, &box, keywords);
+		mailgroup_append_write(a, &command, &box, keywords);
 }
 
 /* ---- APPEND_STAGE ---- */

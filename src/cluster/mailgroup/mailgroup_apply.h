@@ -17,6 +17,8 @@
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
 
+struct mailgroup_box;
+
 /* One command being applied. */
 struct mailgroup_apply {
 	struct store_txn *txn;
@@ -54,6 +56,13 @@ void mailgroup_apply_adopt_mark(struct mailgroup_apply *a);
 void mailgroup_apply_move_step(struct mailgroup_apply *a);
 void mailgroup_apply_move_rows(struct mailgroup_apply *a);
 void mailgroup_apply_read_usage(struct mailgroup_apply *a);
+void mailgroup_apply_replace(struct mailgroup_apply *a);
+
+/* Adds the messages, with their keywords, closes the box, sets the result. */
+void mailgroup_append_write(struct mailgroup_apply *a,
+			    const struct mailgroup_append *command,
+			    struct mailgroup_box *box,
+			    const struct mailgroup_keyword_bits *keywords);
 void mailgroup_apply_resource_put(struct mailgroup_apply *a);
 void mailgroup_apply_resource_delete(struct mailgroup_apply *a);
 void mailgroup_apply_resource_copy(struct mailgroup_apply *a);

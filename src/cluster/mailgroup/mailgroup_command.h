@@ -65,7 +65,7 @@ enum mailgroup_space {
 	  append_stage, no_fields, append_stage_bodies)                      \
 	X(DELIVER_WINDOW, 143, 5, GROWS,                                     \
 	  deliver_window, deliver_window, deliver_window_bodies)             \
-	X(RESTORE, 144, 5, KEEPS, restore, restore, no_bodies)         \
+	X(RESTORE, 144, 5, KEEPS, restore, restore, no_bodies)               \
 	X(ADOPT_ADD, 145, 6, GROWS,                                          \
 	  adopt_add, describe_adopt_add, adopt_add_bodies)                   \
 	X(ADOPT_SYNC, 146, 6, KEEPS,                                         \
@@ -86,7 +86,9 @@ enum mailgroup_space {
 	X(RESOURCE_DELETE, 156, 8, FREES, resource_delete,                   \
 	  describe_resource_delete, no_bodies)                               \
 	X(RESOURCE_COPY, 157, 8, GROWS, resource_copy,                       \
-	  describe_resource_copy, no_bodies)
+	  describe_resource_copy, no_bodies)                                 \
+	X(REPLACE, 158, 8, GROWS,                                            \
+	  replace, replace, mailgroup_replace_bodies)
 /* clang-format on */
 
 enum mailgroup_command_kind {

@@ -12,6 +12,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
+#include "cluster/mailgroup/mailgroup_replace.h"
 #include "cluster/plan/describe_adopt.h"
 #include "cluster/plan/describe_annotate.h"
 #include "cluster/plan/describe_dav.h"
@@ -209,6 +210,19 @@ static enum err expunge_keep(struct slice body, struct arena *arena,
 		put_expunge(out, &command.expunge);
 	uidset_fini(&command.expunge.uids);
 	return err;
+}
+
+static enum err replace(struct slice body, struct arena *arena, struct buf *out)
+{
+	struct mailgroup_replace command;
+	enum err err = mailgroup_replace_decode(body, arena, &command);
+
+	if (err)
+		return err;
+	json_number(out, "mailbox", command.source);
+	json_number(out, "uid", command.uid);
+	json_number(out, "target", command.append.target.mailbox);
+	return ERR_NONE;
 }
 
 static enum err copy(struct slice body, struct arena *arena, struct buf *out)

@@ -52,11 +52,14 @@ static void tell_sent(struct dialog *dialog)
 static void send_output(struct dialog *dialog)
 {
 	struct buf *out = dialog->core->output(dialog->session);
+	size_t written = 0; /* compression takes time, and may queue little */
 
 	while (out->len && !dialog->above && !dialog->full) {
 		dialog->head.client.bytes_out += out->len;
+		written += out->len;
 		io_stream_write_buf(dialog->head.stream, out);
-		if (io_stream_queued(dialog->head.stream) < IO_STREAM_HIGH) {
+		if (written < IO_STREAM_HIGH &&
+		    io_stream_queued(dialog->head.stream) < IO_STREAM_HIGH) {
 			tell_sent(dialog);
 			continue;
 		}
@@ -166,6 +169,12 @@ void dialog_compress(struct dialog *dialog)
 {
 	send_rest(dialog);
 	io_stream_compress(dialog->head.stream);
+}
+
+void dialog_uncompress(struct dialog *dialog)
+{
+	send_rest(dialog);
+	io_stream_uncompress(dialog->head.stream);
 }
 
 /* ---- time ---- */

@@ -162,4 +162,7 @@ void dialog_starttls(struct dialog *dialog, struct io_tls *tls);
 /* The same for compression; inside the session's `feed`, which then returns. */
 void dialog_compress(struct dialog *dialog);
 
+/* Ends compression in the same way, if it is on. */
+void dialog_uncompress(struct dialog *dialog);
+
 #endif

@@ -68,6 +68,7 @@ struct dialog_limits {
 	bool dismissed;
 	bool talked;
 	bool uploading;
+	bool compressed;
 };
 
 static struct timers *timers_of(const struct dialog_limits *limits)
@@ -299,16 +300,37 @@ static void excess_fired(struct timer *timer)
 	io_loop_at_turn_end(dialog->head.loop->io, &limits->cut);
 }
 
+/* Compression lasts, so it does not come out of the allowance for commands. */
+static bool count_memory(struct dialog_limits *limits)
+{
+	const struct dialog *dialog = limits->dialog;
+	size_t bytes = dialog->core->memory(dialog->session);
+
+	if (limits->compressed)
+		bytes = (bytes > MEMORY_ALLOWANCE ? bytes : MEMORY_ALLOWANCE) +
+			IO_STREAM_COMPRESS_BYTES;
+	return memory_shares_set_bytes(limits->capacity->memory,
+				       &limits->memory, limits->user_id, bytes);
+}
+
 void dialog_limits_memory(struct dialog *dialog)
 {
 	struct dialog_limits *limits = dialog->limits;
 
-	if (!limits || !limits->user_id)
-		return;
-	if (!memory_shares_set_bytes(limits->capacity->memory, &limits->memory,
-				     limits->user_id,
-				     dialog->core->memory(dialog->session)))
+	if (limits && limits->user_id && !count_memory(limits))
 		timer_set(timers_of(limits), &limits->excess, 0);
+}
+
+bool dialog_limits_compress(struct dialog *dialog)
+{
+	struct dialog_limits *limits = dialog->limits;
+
+	limits->compressed = true;
+	if (!limits->user_id || count_memory(limits))
+		return true;
+	limits->compressed = false;
+	(void)count_memory(limits);
+	return false;
 }
 
 /* ---- the connection ---- */
@@ -402,6 +424,17 @@ bool dialog_limits_login(struct dialog *dialog, uint64_t user_id)
 	limits->refusal = reason_of(admission_login(
 		limits->capacity->connections, &limits->connection, user_id));
 	return limits->refusal == REASON_NONE;
+}
+
+void dialog_limits_logout(struct dialog *dialog)
+{
+	struct dialog_limits *limits = dialog->limits;
+
+	memory_shares_set_bytes(limits->capacity->memory, &limits->memory,
+				limits->user_id, 0);
+	limits->user_id = 0;
+	limits->compressed = false;
+	dialog_limits_readmit(dialog);
 }
 
 /* The timer fires after the session has written its reply. */

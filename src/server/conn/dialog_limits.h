@@ -47,6 +47,15 @@ void dialog_limits_readmit(struct dialog *dialog);
  */
 must_use bool dialog_limits_login(struct dialog *dialog, uint64_t user_id);
 
+/* The user has left: the connection counts as a new one of its address. */
+void dialog_limits_logout(struct dialog *dialog);
+
+/*
+ * Counts the memory of compression to the user, until the logout. False: the
+ * user has too much, and nothing was counted.
+ */
+must_use bool dialog_limits_compress(struct dialog *dialog);
+
 /*
  * Counts what the session holds now (memory_shares.h). If that is too much, the
  * connection is closed in a later turn. No operation may be under way.

@@ -5,12 +5,14 @@
 #include "server/conn/server.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/dav/store_query.h"
+#include "server/imap/append/op_locate.h"
 #include "server/imap/imap_service.h"
 #include "server/query/query_bodies.h"
 
 static const struct query_handler *const handlers[] = {
 	&backup_query,
 	&bodies_query,
+	&locate_query,
 	&dav_store_query,
 };
 

@@ -21,7 +21,9 @@
 #define REFRESH_MS TUNED(capabilities_ms, (uint64_t)10 * 60 * 1000)
 
 /* The proxy cannot pass these on, whatever the backends have. */
-static const char *const never[] = { "CONTEXT=SEARCH", "CONTEXT=SORT",
+static const char *const never[] = { "CATENATE",       "LIST-METADATA",
+				     "METADATA",       "REPLACE",
+				     "CONTEXT=SEARCH", "CONTEXT=SORT",
 				     "IMAP4rev2",      "MULTISEARCH",
 				     "SEARCHRES",      "UTF8=ACCEPT" };
 
@@ -42,6 +44,7 @@ static const struct {
 	{ "ESORT", "ESORT" },
 	{ "MOVE", "MOVE" },
 	{ "OBJECTID", "OBJECTID" },
+	{ "SAVEDATE", "SAVEDATE" },
 	{ "PARTIAL", "PARTIAL" },
 	{ "PREVIEW", "PREVIEW" },
 	{ "SORT", "SORT" },

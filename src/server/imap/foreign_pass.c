@@ -7,6 +7,7 @@
 #include "server/imap/foreign_pass.h"
 
 #include "base/mem.h"
+#include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/backends.h"
 #include "cluster/directory/quota.h"
 #include "node/core/node.h"
@@ -264,6 +265,16 @@ void foreign_pass_end(struct imap_link *link)
 	(void)free_if_done(link);
 }
 
+void foreign_pass_forget(struct imap_link *link)
+{
+	struct foreign_pass *foreign = link->foreign;
+
+	if (!foreign)
+		return;
+	pass_free(&foreign->pass);
+	foreign->pass = pass_new(&foreign->port);
+}
+
 static struct foreign_pass *foreign_new(struct imap_link *link)
 {
 	struct foreign_pass *foreign = mem_zalloc(1, sizeof(*foreign));
@@ -334,8 +345,7 @@ struct imap_pass *foreign_passes(struct imap_port *port,
 	struct imap_link *link = container_of(port, struct imap_link, port);
 
 	if (command && !may_be_foreign(link, command)) {
-		if (link->foreign &&
-		    (command->kind == IMAP_LIST || command->kind == IMAP_LSUB))
+		if (link->foreign && imap_kind_lists(command->kind))
 			pass_forget_marks(link->foreign->pass);
 		return NULL;
 	}
@@ -351,6 +361,20 @@ static bool needs_sort_level(const char *capability)
 	       strcmp(capability, "MULTISEARCH") == 0;
 }
 
+/* Those that need replicated commands or requests of feature level 8. */
+static bool waits_for_upgrade(const struct node *node, const char *capability)
+{
+	static const char *const names[] = { "CATENATE", "LIST-METADATA",
+					     "METADATA", "REPLACE",
+					     "SAVEDATE" };
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (strcmp(names[i], capability) == 0)
+			return node_feature_level(node) <
+			       DIRECTORY_LEVEL_ANNOTATIONS;
+	return false;
+}
+
 bool foreign_withholds(struct imap_port *port, const char *capability)
 {
 	struct imap_link *link = container_of(port, struct imap_link, port);
@@ -363,6 +387,8 @@ bool foreign_withholds(struct imap_port *port, const char *capability)
 		       DIRECTORY_LEVEL_QUOTA;
 	if (needs_sort_level(capability) &&
 	    node_feature_level(link->loop->node) < IMAP_LEVEL_SORT)
+		return true;
+	if (waits_for_upgrade(link->loop->node, capability))
 		return true;
 	if (!foreign_capabilities_lack(imap->foreign_capabilities, capability))
 		return false;

@@ -23,4 +23,7 @@ size_t foreign_marks(const struct imap_link *link,
  */
 void foreign_pass_end(struct imap_link *link);
 
+/* The user has left: closes all connections to backends. */
+void foreign_pass_forget(struct imap_link *link);
+
 #endif

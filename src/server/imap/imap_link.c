@@ -338,6 +338,32 @@ static void port_starttls(struct imap_port *port)
 	dialog_starttls(&link->dialog, link->loop->node->server->tls);
 }
 
+static bool port_reserve_compression(struct imap_port *port)
+{
+	return dialog_limits_compress(&link_of(port)->dialog);
+}
+
+static void port_compress(struct imap_port *port)
+{
+	dialog_compress(&link_of(port)->dialog);
+}
+
+/* Channels and connections to backends were opened for the user. */
+static void port_unauthenticate(struct imap_port *port)
+{
+	struct imap_link *link = link_of(port);
+
+	dialog_uncompress(&link->dialog);
+	if (link->list)
+		list_names_free(&link->list);
+	foreign_pass_forget(link);
+	channels_close(link);
+	login_leave(&link->login);
+	buf_fini(&link->user.name);
+	link->user = (struct imap_user){ 0 };
+	dialog_limits_logout(&link->dialog);
+}
+
 static int64_t port_now_s(struct imap_port *port)
 {
 	const struct imap_link *link = link_of(port);
@@ -416,6 +442,9 @@ static const struct imap_port port_table = {
 	.passes = foreign_passes,
 	.withholds = foreign_withholds,
 	.starttls = port_starttls,
+	.reserve_compression = port_reserve_compression,
+	.compress = port_compress,
+	.unauthenticate = port_unauthenticate,
 	.finished = port_finished,
 	.began = port_began,
 	.responded = port_responded,

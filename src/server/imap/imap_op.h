@@ -220,6 +220,10 @@ imap_op_begin op_quota_begin;
 imap_op_begin op_set_quota_begin;
 imap_op_begin op_changes_begin;
 imap_op_begin op_backend_begin;
+imap_op_begin op_get_metadata_begin;
+imap_op_begin op_set_metadata_begin;
+imap_op_begin op_locate_begin;
+imap_op_begin op_stretch_begin;
 
 /* The halves of requests by name that need a copy of the group. */
 void op_search_found_begin(struct imap_link *link, struct imap_ask *ask,

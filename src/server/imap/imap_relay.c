@@ -159,6 +159,20 @@ static void port_bye(struct relay_port *port, const char *why)
 	link->port.bye(&link->port, why);
 }
 
+/* ---- compression ---- */
+
+static bool port_reserve_compression(struct relay_port *port)
+{
+	return dialog_limits_compress(
+		&container_of(port, struct imap_relay, port)->link->dialog);
+}
+
+static void port_compress(struct relay_port *port)
+{
+	dialog_compress(
+		&container_of(port, struct imap_relay, port)->link->dialog);
+}
+
 /* ---- the end ---- */
 
 static void relay_release(struct imap_relay *relay)
@@ -399,6 +413,8 @@ void imap_relay_start(struct imap_link *link, uint64_t now_ms)
 		.admit = port_admit,
 		.finished = port_finished,
 		.bye = port_bye,
+		.reserve_compression = port_reserve_compression,
+		.compress = port_compress,
 	};
 	gate_pass_init(&relay->pass, link->loop, gate_woke);
 	relay->core = relay_new(link->loop->node->server->imap->relay,

@@ -2,6 +2,9 @@
 
 src_server_libserver_a_SOURCES += \
 	src/server/imap/administration.c src/server/imap/administration.h \
+	src/server/imap/append/op_locate.c \
+	src/server/imap/append/op_locate.h \
+	src/server/imap/metadata/op_metadata.c \
 	src/server/imap/channel_near.c src/server/imap/channel_near.h \
 	src/server/imap/channel_seat.c src/server/imap/channel_seat.h \
 	src/server/imap/channel_wire.c src/server/imap/channel_wire.h \

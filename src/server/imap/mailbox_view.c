@@ -59,6 +59,7 @@ void mailbox_row_copy(const struct mailgroup_row *from, struct arena *arena,
 		.modseq = from->modseq,
 		.internal_date_s = from->date_s,
 		.internal_zone_min = from->zone_min,
+		.save_date_s = (int64_t)(from->saved_ms / 1000),
 		.size = from->size,
 		.body = from->hash,
 	};

@@ -18,6 +18,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/mailgroup/mailgroup_replace.h"
 #include "server/conn/dialog_limits.h"
 #include "server/conn/server.h"
 #include "server/imap/imap_copy.h"
@@ -293,6 +294,7 @@ struct append_op {
 	struct imap_found found;
 	uint64_t quota_octets;
 	uint64_t quota_messages;
+	uint64_t source; /* REPLACE within the group: the selected mailbox */
 	struct offer offer;
 };
 
@@ -324,6 +326,7 @@ static void append_answered(struct offer *offer)
 			buf_slice(&offer->proposal->result), &result));
 	imap_link_wrote(op->op.link, op->found.group, offer->proposal->index);
 	if (!err) {
+		ask->has_replaced = op->source != 0;
 		if (op->found.rights & RIGHT_READ) /* RFC 4315 section 5 */
 			ask->uidvalidity = op->found.uidvalidity;
 		uidset_add(&ask->uids, result.first_uid,
@@ -353,6 +356,22 @@ static void fill_message(const struct imap_append_message *from,
 	};
 }
 
+static enum err encode_command(const struct append_op *op,
+			       const struct mailgroup_append *append,
+			       struct buf *out)
+{
+	const struct mailgroup_replace replace = {
+		.source = op->source,
+		.uid = container_of(op->op.ask, struct imap_ask_append, ask)
+			       ->replaced,
+		.keep_ms = op->op.link->loop->node->settings->keep_expunged_ms,
+		.append = *append,
+	};
+
+	return op->source ? mailgroup_replace_encode(&replace, out)
+			  : mailgroup_append_encode(append, out);
+}
+
 /* With structures if they fit, else without: they are made when asked for. */
 static enum err encode(struct offer *offer, struct buf *out)
 {
@@ -373,12 +392,12 @@ static enum err encode(struct offer *offer, struct buf *out)
 
 	for (size_t i = 0; i < ask->count; i++)
 		fill_message(&ask->messages[i], now_ms, &messages[i]);
-	err = mailgroup_append_encode(&command, out);
+	err = encode_command(op, &command, out);
 	if (err != ERR_LIMIT)
 		return err;
 	for (size_t i = 0; i < ask->count; i++)
 		messages[i].structure = SLICE_NONE;
-	return mailgroup_append_encode(&command, out);
+	return encode_command(op, &command, out);
 }
 
 /* Flags that the user may not set are left out (RFC 4314 section 4). */
@@ -439,7 +458,7 @@ static void append_offer(struct append_op *op, bool first)
 		.group = append->group,
 		.source = append->upload_group,
 		.count = append_ask(&op->op)->count,
-		.kind = MAILGROUP_APPEND,
+		.kind = op->source ? MAILGROUP_REPLACE : MAILGROUP_APPEND,
 		.version = MAILGROUP_COMMAND_VERSION,
 		.targets = first ? &append->targets : NULL,
 		.hash_at = hash_at,
@@ -482,6 +501,19 @@ static void reserve_again(struct append_op *op)
 	proposer_reserve(proposer, &append->proposal, reserved_again);
 }
 
+/* REPLACE: is the selected mailbox in the group of the new message? */
+static enum err find_source(struct append_op *op, struct store_txn *txn)
+{
+	struct directory_mailbox mailbox;
+
+	if (!directory_mailbox_find_id(txn, op->op.link->watcher.mailbox->id,
+				       &mailbox))
+		return ERR_EXPUNGED;
+	imap_link_saw_mailbox(op->op.link, &mailbox);
+	op->source = mailbox.group == op->found.group ? mailbox.id : 0;
+	return ERR_NONE;
+}
+
 static void append_find(struct imap_op *base)
 {
 	struct append_op *op = (struct append_op *)base;
@@ -497,6 +529,8 @@ static void append_find(struct imap_op *base)
 	if (!err)
 		imap_find_quota(txn, &op->found, &op->quota_octets,
 				&op->quota_messages);
+	if (!err && ask->replaced)
+		err = find_source(op, txn);
 	if (!imap_op_read_end(base, &txn))
 		return;
 	if (!err)

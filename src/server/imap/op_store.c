@@ -220,7 +220,8 @@ static void expunge_chunk(struct store_op *op)
 	struct mailgroup_expunge_keep command = {
 		.keep_ms = node->settings->keep_expunged_ms,
 		.expunge = { .mailbox = ask->mailbox_id,
-			     .only_deleted = !op->op.link->expunges_unmarked },
+			     .only_deleted = !op->op.link->expunges_unmarked &&
+					     !ask->unflagged },
 	};
 	bool keeps = command.keep_ms > 0 &&
 		     node_feature_level(node) >=

@@ -362,7 +362,7 @@ static const char *why_ended(const struct client *client)
 		       : "connection closed";
 }
 
-void login_fini(struct login *login)
+static void login_end(struct login *login, const char *why)
 {
 	struct server_link *link = login->link;
 	const struct client *client = &link->client;
@@ -371,7 +371,7 @@ void login_fini(struct login *login)
 
 	login_backend_drop(&login->backend);
 	client_event(client, client->user_id ? "logout" : "disconnect", &event);
-	log_event_str(&event, "reason", why_ended(client));
+	log_event_str(&event, "reason", why);
 	if (client->user_id)
 		log_event_text(&event, "user", buf_slice(&client->user));
 	add_actor(&event, client);
@@ -384,6 +384,17 @@ void login_fini(struct login *login)
 			client->user_id ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG);
 	if (client->user_id)
 		unbind(link);
+}
+
+void login_fini(struct login *login)
+{
+	login_end(login, why_ended(&login->link->client));
+}
+
+void login_leave(struct login *login)
+{
+	login_end(login, "unauthenticate");
+	login_init(login, login->link, login->role);
 }
 
 /* ---- reviews ---- */

@@ -81,6 +81,9 @@ void login_init(struct login *login, struct server_link *link,
 /* The connection has ended: logs that and unbinds it. No request is pending. */
 void login_fini(struct login *login);
 
+/* The same for a connection that stays, and may log in again. */
+void login_leave(struct login *login);
+
 /* `keys` is borrowed for the call, and NULL after ERR_UNAVAILABLE. */
 typedef void login_keys_done(void *owner, enum err err,
 			     const struct auth_keys *keys);

@@ -26,7 +26,7 @@ enum query_kind {
 	QUERY_DAV = 2,
 	QUERY_DELIVERY = 3,
 	QUERY_POP3 = 4,
-	QUERY_METADATA = 5,
+	QUERY_LOCATE = 5,
 	QUERY_SIEVE = 6,
 };
 

@@ -6,6 +6,7 @@
 #include "auth/keys.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "fake_extensions.h"
 
 static struct fake_port *port_of(struct imap_port *port)
 {
@@ -94,7 +95,8 @@ static bool upload_add(struct imap_port *base, struct imap_upload *upload,
 	MUST(!upload->finished);
 	MUST(octets.len > 0);
 	buf_add_slice(&upload->octets, octets);
-	MUST(upload->octets.len <= 2 * upload->size); /* LF may become CRLF */
+	/* LF may become CRLF; the size of a CATENATE is not known. */
+	MUST(upload->size == 0 || upload->octets.len <= 2 * upload->size);
 	upload->full = before / port->room != upload->octets.len / port->room;
 	return !upload->full;
 }
@@ -163,6 +165,26 @@ static void port_starttls(struct imap_port *base)
 	port_of(base)->starttls = true;
 }
 
+static bool port_reserve_compression(struct imap_port *base unused_arg)
+{
+	return true;
+}
+
+static void port_compress(struct imap_port *base)
+{
+	MUST(!port_of(base)->compressed);
+	port_of(base)->compressed = true;
+}
+
+static void port_unauthenticate(struct imap_port *base)
+{
+	struct fake_port *port = port_of(base);
+
+	MUST(!port->watcher.mailbox && list_empty(&port->uploads));
+	port->user = NULL;
+	port->compressed = false;
+}
+
 static void changed(struct fake_watcher *watcher)
 {
 	struct fake_port *port =
@@ -191,6 +213,9 @@ void fake_port_init(struct fake_port *port, struct fake_store *store)
 			.upload_abort = upload_abort,
 			.now_s = port_now_s,
 			.starttls = port_starttls,
+			.reserve_compression = port_reserve_compression,
+			.compress = port_compress,
+			.unauthenticate = port_unauthenticate,
 		},
 		.store = store,
 		.watcher = { .changed = changed, .rights = rights },
@@ -246,6 +271,11 @@ static enum err answer_names(struct fake_port *port, struct imap_ask *ask)
 		port->has_quota = true;
 		port->quota = ASK(imap_ask_set_quota)->limits;
 		return ERR_NONE;
+	case IMAP_ASK_GET_METADATA:
+	case IMAP_ASK_SET_METADATA:
+	case IMAP_ASK_LOCATE:
+	case IMAP_ASK_STRETCH:
+		return fake_extension(port, ask);
 	case IMAP_ASK_RIGHTS:
 		port->store->is_behind = false;
 		return fake_rights_ask(port, ASK(imap_ask_rights));

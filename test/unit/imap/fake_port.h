@@ -42,6 +42,7 @@ struct fake_port {
 	size_t list_max; /* entries of one LIST answer */
 	size_t rows_max; /* of one ROWS answer */
 	bool starttls;   /* asked for */
+	bool compressed;
 	uint64_t now_ms;
 	struct fake_fault fault;
 	enum err begin_err; /* of upload_begin */

@@ -362,6 +362,7 @@ void fake_row(const struct fake_message *message, const struct fake_user *user,
 	if (!(want & IMAP_ROWS_FIXED))
 		return;
 	row_r->internal_date_s = message->date_s;
+	row_r->save_date_s = FAKE_SAVE_DATE_S;
 	row_r->internal_zone_min = message->zone_min;
 	row_r->size = message->body->octets.len;
 	row_r->body = message->body->hash;

@@ -25,6 +25,9 @@
 	(IMAP_RIGHT_LOOKUP | IMAP_RIGHT_CREATE | IMAP_RIGHT_DELETE_MAILBOX | \
 	 IMAP_RIGHT_ADMIN)
 
+/* Of every message: 1-Jan-2015 00:05:00 UTC. */
+#define FAKE_SAVE_DATE_S 1420070700
+
 /* The octets of messages, by their hash. */
 struct fake_body {
 	struct list link;
@@ -108,6 +111,7 @@ struct fake_store {
 	struct list mailboxes;
 	struct list bodies;
 	struct list watchers;
+	struct fake_entry *entries; /* of METADATA (fake_extensions.c) */
 	unsigned user_count;
 	uint64_t last_id;
 	uint32_t last_uidvalidity;

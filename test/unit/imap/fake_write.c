@@ -72,7 +72,7 @@ enum err fake_expunge(struct fake_port *port, struct imap_ask_expunge *ask)
 	for (size_t i = mailbox->count; i-- > 0;) {
 		const struct fake_message *message = &mailbox->messages[i];
 
-		if (!(message->flags & IMAP_FLAG_DELETED) ||
+		if (!(ask->unflagged || (message->flags & IMAP_FLAG_DELETED)) ||
 		    !uidset_has(ask->uids, message->uid))
 			continue;
 		fake_message_expunge(mailbox, message->uid, modseq);

@@ -20,6 +20,8 @@ unit_imap_syntax = \
 
 unit_imap_session = \
 	test/unit/auth/scram_client.c test/unit/auth/scram_client.h \
+	test/unit/imap/fake_extensions.c \
+	test/unit/imap/fake_extensions.h \
 	test/unit/imap/fake_mail.c \
 	test/unit/imap/fake_names.c \
 	test/unit/imap/fake_port.c test/unit/imap/fake_port.h \
@@ -41,6 +43,8 @@ unit_imap_session = \
 	test/unit/imap/test_session_idle.c \
 	test/unit/imap/test_session_life.c \
 	test/unit/imap/test_session_list.c \
+	test/unit/imap/test_session_metadata.c \
+	test/unit/imap/test_session_replace.c \
 	test/unit/imap/test_session_output.c \
 	test/unit/imap/test_session_qresync.c \
 	test/unit/imap/test_session_quota.c \

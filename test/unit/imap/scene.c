@@ -62,10 +62,10 @@ static void step(struct play *play)
 static bool is_write(enum imap_ask_kind kind)
 {
 	static const enum imap_ask_kind writes[] = {
-		IMAP_ASK_STORE,     IMAP_ASK_EXPUNGE, IMAP_ASK_COPY,
-		IMAP_ASK_APPEND,    IMAP_ASK_CREATE,  IMAP_ASK_DELETE,
-		IMAP_ASK_RENAME,    IMAP_ASK_SET_ACL, IMAP_ASK_UPLOAD,
-		IMAP_ASK_SUBSCRIBE,
+		IMAP_ASK_STORE,        IMAP_ASK_EXPUNGE,   IMAP_ASK_COPY,
+		IMAP_ASK_APPEND,       IMAP_ASK_CREATE,    IMAP_ASK_DELETE,
+		IMAP_ASK_RENAME,       IMAP_ASK_SET_ACL,   IMAP_ASK_UPLOAD,
+		IMAP_ASK_SET_METADATA, IMAP_ASK_SUBSCRIBE,
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(writes); i++)
@@ -241,6 +241,7 @@ static const struct {
 	{ "SUBSCRIBE", IMAP_ASK_SUBSCRIBE },
 	{ "CHANGES", IMAP_ASK_CHANGES },
 	{ "SET_ACL", IMAP_ASK_SET_ACL },
+	{ "SET_METADATA", IMAP_ASK_SET_METADATA },
 };
 
 static enum err err_of(struct slice name)

@@ -476,7 +476,7 @@ static const struct {
 	{ WIRE("t2 CREATE MySpecial (USE (\\Drafts \\Sent))\r\n"),
 	  "DONE t2 CREATE \"MySpecial\" \\Drafts \\Sent\n" },
 	{ WIRE("t2 GETMETADATA \"MyDrafts\" /private/specialuse\r\n"),
-	  "BAD t2 Unknown command\n" },
+	  "DONE t2 GETMETADATA\n" },
 	{ WIRE("t2 LIST \"\" \"%\" RETURN (SPECIAL-USE)\r\n"),
 	  "DONE t2 LIST extended \"\" \"%\" return SPECIAL-USE\n" },
 	{ WIRE("t3 CREATE Everything (USE (\\All))\r\n"),
@@ -485,9 +485,9 @@ static const struct {
 	  "DONE t3 LIST extended select SPECIAL-USE \"\" \"*\"\n" },
 	{ WIRE("t3 SETMETADATA \"SavedDrafts\" (/private/specialuse "
 		"\"\\\\Drafts\")\r\n"),
-	  "BAD t3 Unknown command\n" },
+	  "DONE t3 SETMETADATA\n" },
 	{ WIRE("t4 SETMETADATA \"SentMail\" (/private/specialuse NIL)\r\n"),
-	  "BAD t4 Unknown command\n" },
+	  "DONE t4 SETMETADATA\n" },
 	{ WIRE("t5 LIST \"\" \"%\" RETURN (SPECIAL-USE)\r\n"),
 	  "DONE t5 LIST extended \"\" \"%\" return SPECIAL-USE\n" },
 	/* RFC 5182 */

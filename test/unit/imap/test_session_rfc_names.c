@@ -810,12 +810,21 @@ Test(session_rfc_names, special_use)
 	"S: t3 OK LIST completed\n");
 }
 
-Test(session_rfc_names, special_use_is_no_metadata)
+Test(session_rfc_names, special_use_as_metadata)
 {
 	/* section 5.4 */
 	scene_play(given_special_use,
 	"C: t2 GETMETADATA \"MyDrafts\" /private/specialuse\n"
-	"S: t2 BAD Unknown command\n");
+	"S: * METADATA MyDrafts (/private/specialuse \"\\\\Drafts\")\n"
+	"S: t2 OK GETMETADATA completed\n"
+	"C: t3 SETMETADATA \"MyDrafts\" (/private/specialuse \"\\\\Junk\")\n"
+	"S: t3 OK SETMETADATA completed\n"
+	"C: t4 SETMETADATA \"SentMail\" (/private/specialuse NIL)\n"
+	"S: t4 OK SETMETADATA completed\n"
+	"C: t5 LIST (SPECIAL-USE) \"\" \"*\"\n"
+	"S: * LIST (\\Junk) \"/\" MyDrafts\n"
+	"S: * LIST (\\Trash) \"/\" Trash\n"
+	"S: t5 OK LIST completed\n");
 }
 
 /* ---- RFC 8474: OBJECTID ---- */

@@ -41,7 +41,20 @@ static void bye(struct relay_port *port unused_arg, const char *why unused_arg)
 {
 }
 
-static struct relay_port port = { admit, finished, bye };
+static bool reserve_compression(struct relay_port *port unused_arg)
+{
+	return true;
+}
+
+static unsigned compressions;
+
+static void compress(struct relay_port *port unused_arg)
+{
+	compressions++;
+}
+
+static struct relay_port port = { admit, finished, bye, reserve_compression,
+				  compress };
 
 static void offer(void)
 {
@@ -83,7 +96,9 @@ static void start(void)
 {
 	relay = relay_new(&config, &port, SLICE_LIT("l"),
 			  SLICE_LIT(CAPABILITIES), now);
-	CLIENT_GETS("l OK [CAPABILITY IMAP4rev1 CONDSTORE IDLE] logged in\r\n");
+	CLIENT_GETS(
+		"l OK [CAPABILITY IMAP4rev1 CONDSTORE IDLE COMPRESS=DEFLATE] "
+		"logged in\r\n");
 }
 
 static void stop(void)
@@ -106,15 +121,30 @@ Test(relay, capabilities_are_filtered_everywhere_but_in_literals)
 	backend("* CAPABILITY " CAPABILITIES " UNAUTHENTICATE\r\n"
 		"* 1 FETCH (BODY[] {23}\r\n* CAPABILITY STARTTLS\r\n)\r\n"
 		"a OK [CAPABILITY STARTTLS X] done\r\n");
-	CLIENT_GETS("* CAPABILITY IMAP4rev1 CONDSTORE IDLE\r\n"
+	CLIENT_GETS("* CAPABILITY IMAP4rev1 CONDSTORE IDLE COMPRESS=DEFLATE\r\n"
 		    "* 1 FETCH (BODY[] {23}\r\n* CAPABILITY STARTTLS\r\n)\r\n"
-		    "a OK [CAPABILITY X] done\r\n");
+		    "a OK [CAPABILITY X COMPRESS=DEFLATE] done\r\n");
 	cr_assert_not(relay_is_working(relay));
+}
+
+Test(relay, compression_begins_behind_all_earlier_responses)
+{
+	client("a NOOP\r\nb COMPRESS DEFLATE\r\n");
+	BACKEND_GETS("a NOOP\r\n");
+	cr_assert_not(relay_wants_input(relay));
+	backend("a OK\r\n* 1 EXI");
+	cr_assert_eq(compressions, 0);
+	backend("STS\r\n");
+	CLIENT_GETS("a OK\r\n* 1 EXISTS\r\nb OK DEFLATE active\r\n");
+	cr_assert_eq(compressions, 1);
+	client("c COMPRESS DEFLATE\r\n");
+	CLIENT_GETS("c NO [COMPRESSIONACTIVE] DEFLATE is active already\r\n");
+	BACKEND_GETS("");
 }
 
 Test(relay, a_refused_literal_is_not_expected)
 {
-	client("a APPEND x {12}\r\nb COMPRESS x\r\n");
+	client("a APPEND x {12}\r\nb UNAUTHENTICATE\r\n");
 	BACKEND_GETS("a APPEND x {12}\r\n");
 	backend("a NO full {3}\r\n");
 	BACKEND_GETS("");

@@ -37,7 +37,7 @@ Test(routes, the_table_has_a_line_for_each_command)
 	proxy_routes_print(&text);
 	for (size_t i = 0; i < text.len; i++)
 		lines += text.data[i] == '\n';
-	cr_assert_eq(lines, IMAP_UNSUBSCRIBE + 1);
+	cr_assert_eq(lines, IMAP_XLIST + 1);
 	cr_assert_not_null(strstr(buf_cstr(&text), "FETCH         selected\n"));
 	buf_fini(&text);
 }

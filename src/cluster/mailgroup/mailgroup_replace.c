@@ -1,0 +1,147 @@
+/*
+ * REPLACE: its bytes, and its apply. Failures are refusals, before anything is
+ * written.
+ */
+#include "cluster/mailgroup/mailgroup_replace.h"
+
+#include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_codec.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
+
+/* ---- bytes ---- */
+
+static void replace_fields(struct codec *codec,
+			   struct mailgroup_replace *command)
+{
+	mailgroup_mailbox_field(codec, &command->source);
+	codec_var32(codec, &command->uid);
+	codec_var64(codec, &command->keep_ms);
+	mailgroup_append_fields(codec, &command->append);
+	if (command->uid == 0 || command->append.count != 1 ||
+	    mailgroup_is_kept_id(command->source) ||
+	    mailgroup_is_kept_id(command->append.target.mailbox))
+		codec_fail(codec, ERR_INVALID);
+}
+
+MAILGROUP_CODEC_DEFINE(replace)
+
+enum err mailgroup_replace_check(struct slice body, struct arena *arena,
+				 struct command_holders *holders_r)
+{
+	struct mailgroup_replace command;
+	enum err err = mailgroup_replace_decode(body, arena, &command);
+
+	if (err == ERR_NONE)
+		mailgroup_give_holders(&command.append.holders, holders_r);
+	return err;
+}
+
+enum err mailgroup_replace_bodies(struct slice body, struct arena *arena,
+				  void (*each)(void *arg,
+					       const struct sha256 *),
+				  void *arg)
+{
+	struct mailgroup_replace command;
+	enum err err = mailgroup_replace_decode(body, arena, &command);
+
+	if (err == ERR_NONE)
+		each(arg, &command.append.messages[0].hash);
+	return err;
+}
+
+/* ---- apply ---- */
+
+struct replacing {
+	struct mailgroup_replace command;
+	struct mailgroup_box target;
+	struct mailgroup_box other;
+	struct mailgroup_box *source; /* one of the two */
+	struct mailgroup_keyword_bits keywords;
+	uint64_t old_size;
+};
+
+static enum err look_at_source(struct mailgroup_apply *a, struct replacing *r)
+{
+	const struct mailgroup_replace *command = &r->command;
+	struct mailgroup_state state;
+	struct mailgroup_fixed fixed;
+	enum err err = ERR_NONE;
+
+	r->source = command->source == r->target.id ? &r->target : &r->other;
+	if (r->source == &r->other)
+		err = mailgroup_box_open(r->source, a, command->source, 0);
+	if (err != ERR_NONE)
+		return err == ERR_GONE ? ERR_EXPUNGED : err;
+	if (command->uid >= r->source->row.uidnext ||
+	    !mailgroup_state_get(a->txn, command->source, command->uid,
+				 &state) ||
+	    !mailgroup_fixed_get(a->txn, command->source, command->uid, &fixed))
+		return ERR_EXPUNGED;
+	r->old_size = fixed.size;
+	return state.claim != 0 ? ERR_INUSE
+				: mailgroup_box_may_change(r->source);
+}
+
+/* A root that is over its quota may still replace a message by a smaller one.
+ */
+static enum err look_at_quota(const struct replacing *r)
+{
+	struct mailgroup_target limits = r->command.append.target;
+	uint64_t size = r->command.append.messages[0].size;
+
+	if (r->source->row.root != r->target.row.root)
+		return mailgroup_box_quota(&r->target, &limits, size, 1);
+	if (size <= r->old_size)
+		return ERR_NONE;
+	limits.quota_messages = 0;
+	return mailgroup_box_quota(&r->target, &limits, size - r->old_size, 0);
+}
+
+static enum err replace_look(struct mailgroup_apply *a, struct replacing *r)
+{
+	const struct mailgroup_append *append = &r->command.append;
+	enum err err = mailgroup_box_open(&r->target, a, append->target.mailbox,
+					  append->target.root);
+
+	if (err == ERR_NONE)
+		err = look_at_source(a, r);
+	if (err == ERR_NONE)
+		err = mailgroup_box_has_room(&r->target, 1);
+	if (err == ERR_NONE)
+		err = look_at_quota(r);
+	if (err == ERR_NONE)
+		err = mailgroup_names_intern(a, &r->target.names, r->target.id,
+					     &append->messages[0].keywords,
+					     &r->keywords);
+	return err;
+}
+
+static void replace_write(struct mailgroup_apply *a, struct replacing *r)
+{
+	struct uidset uids = { 0 };
+
+	uidset_add(&uids, r->command.uid, r->command.uid);
+	if (r->command.keep_ms > 0) {
+		mailgroup_keep_copies(a, r->source->id, &uids);
+		mailgroup_kept_period_put(a, r->command.keep_ms);
+	}
+	mailgroup_box_expunge(r->source, &uids);
+	if (r->source != &r->target)
+		mailgroup_box_close(r->source);
+	mailgroup_append_write(a, &r->command.append, &r->target, &r->keywords);
+	uidset_fini(&uids);
+}
+
+void mailgroup_apply_replace(struct mailgroup_apply *a)
+{
+	struct replacing r = { 0 };
+	enum err err = mailgroup_replace_decode(a->command->body, a->arena,
+						&r.command);
+
+	if (err == ERR_NONE)
+		err = replace_look(a, &r);
+	if (err != ERR_NONE)
+		mailgroup_refuse(a, err);
+	else
+		replace_write(a, &r);
+}
