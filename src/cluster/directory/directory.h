@@ -94,6 +94,8 @@ struct directory_mailbox {
 	uint32_t uidvalidity;   /* 0: foreign */
 	uint64_t created_index; /* log indexes; 0: foreign */
 	uint64_t changed_index;
+	/* Set when it is read: `name` may be that of a caller, and freed. */
+	bool is_collection;
 };
 
 static inline bool
@@ -112,8 +114,7 @@ static inline bool directory_is_live(const struct directory_mailbox *mailbox)
 /* Do the mail protocols see it? A calendar or address book is hidden. */
 static inline bool directory_is_served(const struct directory_mailbox *mailbox)
 {
-	return directory_is_live(mailbox) &&
-	       !names_is_collection(mailbox->name);
+	return directory_is_live(mailbox) && !mailbox->is_collection;
 }
 
 /* By internal name, and, if it is ours, by id. False: there is none. */

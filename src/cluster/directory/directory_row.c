@@ -122,7 +122,10 @@ static void mailbox_fields(struct codec *codec,
 static bool mailbox_end(struct store_txn *txn, struct codec *codec,
 			struct slice name, struct directory_mailbox *mailbox_r)
 {
-	*mailbox_r = (struct directory_mailbox){ .name = name };
+	*mailbox_r = (struct directory_mailbox){
+		.name = name,
+		.is_collection = names_is_collection(name),
+	};
 	mailbox_fields(codec, mailbox_r);
 	return row_end(txn, codec);
 }
