@@ -33,7 +33,7 @@ class Murder:
 
     name = "murder"
 
-    def __init__(self, port, login=""):
+    def __init__(self, port, login="", listen=""):
         self.ports = {"imap": port, "imaps": port + 1, "lmtp": port + 2}
         self.folder = tempfile.mkdtemp(prefix="bench-", dir=ROOT)
         self.data = os.path.join(self.folder, "data")
@@ -41,9 +41,9 @@ class Murder:
         with open(config, "w") as out:
             out.write("""data = "%s"; hostname = "localhost";
 listen = { imap = "127.0.0.1:%d"; imaps = "127.0.0.1:%d";
-           lmtp = "127.0.0.1:%d"; };
+           lmtp = "127.0.0.1:%d"; %s };
 login = { plain_without_tls = true; %s };
-""" % (self.data, *self.ports.values(), login))
+""" % (self.data, *self.ports.values(), listen, login))
         self.log = open(os.path.join(self.folder, "log"), "w")
         self.process = subprocess.Popen(
             [os.path.join(BUILD, "murderd"), "--config", config],
