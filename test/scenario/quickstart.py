@@ -21,7 +21,8 @@ test = murder.Tests()
 
 NODES = ("n1", "n2", "n3", "f1", "f2")
 OTHERS = {"replicated": 6, "discrete": 7}  # topologies, and their nodes
-PORTS = ("IMAP", "IMAPS", "LMTP", "MUPDATE", "CLUSTER", "MONITOR")
+PORTS = ("IMAP", "IMAPS", "POP3", "POP3S", "SIEVE", "DAVS", "LMTP",
+         "MUPDATE", "CLUSTER", "MONITOR")
 SAMPLE = os.path.join(murder.ROOT, "share/sample/plain.eml")
 
 
@@ -99,6 +100,8 @@ def a_clone_becomes_a_cluster_in_one_command():
             assert tree.shell(there) == sample, there
         for name in NODES:
             assert re.search(r"\b%s\b" % name, tree.shell(status).decode())
+        events = told(text, "list its events")
+        assert tree.shell(events).count(b".ics<") == 4
         page = told(text, "status page").split()[0]
         assert b"<title>Murder" in tree.shell("curl --noproxy '*' -f " + page)
         first = tree.daemons()
@@ -121,6 +124,7 @@ def a_clone_becomes_a_cluster_in_one_command():
             assert "all is well" in text and "not enforced" not in text, text
             tree.shell(told(text, "kill a node").split(",")[0])
             assert tree.shell(fetch) == sample
+            assert tree.shell(events).count(b".ics<") == 4
             tree.shell("! " + fetch.replace("127.0.0.1", "127.0.0.4"))
             assert "A %s cluster" % topology in tree.shell(
                 "./quickstart").decode()

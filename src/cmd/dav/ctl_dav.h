@@ -8,6 +8,7 @@
 #include "dav/port.h"
 
 #define CTL_DAV_KINDS 2
+#define CTL_DAV_FILE_MAX (1u << 30) /* bytes; a file is held in memory */
 
 /* Indexed by enum dav_kind. */
 extern const struct ctl_dav_kind {

@@ -17,8 +17,6 @@
 #include "server/admin/dav/batch.h"
 #include "vobject/file.h"
 
-#define FILE_MAX ((uint64_t)1 << 30) /* bytes; a file is held in memory */
-
 struct import {
 	struct ctl *ctl;
 	const struct ctl_invocation *line;
@@ -265,7 +263,7 @@ static void import_file(struct import *import, const struct source_file *file)
 						      import };
 	struct source_view view = { 0 };
 	const char *error =
-		file->size > FILE_MAX
+		file->size > CTL_DAV_FILE_MAX
 			? "the file is larger than 1 GiB; split it"
 			: source_read(import->source, file, SIZE_MAX, &view);
 
