@@ -17,10 +17,13 @@ from collections.abc import Sequence
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-PACKAGES = {"dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd"),
+PACKAGES = {"dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd",
+                        "dovecot-managesieved", "dovecot-pop3d",
+                        "dovecot-sieve"),
             "nginx": ("nginx", "libnginx-mod-mail"),
             "postfix": ("postfix",),
             "radicale": ("python3-radicale",),
+            "roundcube": ("roundcube-core", "roundcube-plugins"),
             "slapd": ("slapd",)}
 START_S = 30
 STOP_S = 60
@@ -36,11 +39,12 @@ def unpacked(program: str) -> Path:
     folder.parent.mkdir(exist_ok=True)
     with open(folder.parent / "lock", "wb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # tests start servers side by side
-        if not done.exists():
+        wanted = " ".join(PACKAGES[program])
+        if not done.exists() or done.read_text() != wanted:
             shutil.rmtree(folder, ignore_errors=True)
             subprocess.run([ROOT / "tools/unpack", folder, *PACKAGES[program]],
                            check=True)
-            done.touch()
+            done.write_text(wanted)
     return folder
 
 

@@ -194,8 +194,9 @@ struct ctl_import_options {
 	bool no_folders; /* no mailbox but the top one is filled */
 	bool dry_run;
 	bool reuse_uidvalidity;
-	const char *user;   /* whose folders are filled; or NULL */
-	const char *folder; /* the top one of them; NULL: INBOX */
+	const char *uidl_format; /* of the old server; NULL: its default */
+	const char *user;        /* whose folders are filled; or NULL */
+	const char *folder;      /* the top one of them; NULL: INBOX */
 	const char *owner; /* whose mail is taken from a Cyrus spool; or NULL */
 };
 

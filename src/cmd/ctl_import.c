@@ -11,6 +11,7 @@
 #include "base/unicode.h"
 #include "cmd/ctl.h"
 #include "cmd/import_plan.h"
+#include "cmd/pop3/import_uidls.h"
 
 static bool is_text(const char *name)
 {
@@ -68,7 +69,7 @@ enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 		return CTL_USAGE;
 	}
 	if (!is_text(mailbox) || !is_text(options->user) ||
-	    !is_text(options->folder))
+	    !is_text(options->folder) || !import_uidls_check(options))
 		return CTL_USAGE;
 	status = check_target(ctl, mailbox, options);
 	if (status != CTL_DONE)
@@ -84,6 +85,8 @@ enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 		plan.failed |= folder->wanted && folder->refusal;
 	}
 	ctl_end_progress(ctl);
+	if (status == CTL_DONE)
+		import_uidls(&plan);
 	if (status == CTL_DONE || !ctl->json)
 		import_report(&plan);
 	if (status != CTL_DONE)

@@ -273,6 +273,7 @@ enum ctl_status ctl_import_mail(struct ctl *ctl,
 		.user = line->options[OPT_USER],
 		.folder = line->options[OPT_FOLDER],
 		.owner = line->options[OPT_OWNER],
+		.uidl_format = line->options[OPT_UIDL_FORMAT],
 	};
 
 	if (!ctl_format_parse(line->options[OPT_FORMAT], &options.format))

@@ -72,6 +72,10 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/setup/ctl_setup.c src/cmd/setup/ctl_setup.h \
 	src/cmd/setup/ctl_setup_ask.c
 
+src_cmd_libcmd_a_SOURCES += \
+	src/cmd/pop3/import_uidls.c src/cmd/pop3/import_uidls.h \
+	src/cmd/scripts/ctl_sieve.c
+
 include $(srcdir)/src/cmd/backup/local.mk
 include $(srcdir)/src/cmd/dav/local.mk
 include $(srcdir)/src/cmd/settings/local.mk

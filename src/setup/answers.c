@@ -31,6 +31,12 @@ static void draft_clients(const struct answers *answers, struct draft *draft)
 			      : "Mail clients. Until tls.certificate and "
 				"tls.key are set, the certificate is\n"
 				"# self-signed.");
+	if (answers->pop3) {
+		draft_add(draft, "listen.pop3", SLICE_LIT("*:110"));
+		draft_add(draft, "listen.pop3s", SLICE_LIT("*:995"));
+	}
+	if (answers->sieve)
+		draft_add(draft, "listen.sieve", SLICE_LIT("*:4190"));
 	set_if_given(draft, "tls.certificate", answers->certificate);
 	set_if_given(draft, "tls.key", answers->key);
 }

@@ -23,6 +23,8 @@ struct answers {
 	const char *private_address; /* at which those reach this node */
 	const char *user;
 	const char *data;
+	bool pop3;
+	bool sieve;       /* ManageSieve */
 	bool has_postfix; /* murderd can make sockets in its folder */
 };
 

@@ -37,6 +37,8 @@ static struct buf run(uint8_t choice, struct slice in, size_t piece)
 		.password = slice_str(choice & 8 ? "a\r\nb" : "a\"b"),
 		.id = &id,
 		.id_count = choice & 16 ? 1 : 0,
+		.dialect = (enum backend_login_dialect)(
+			choice & 128 ? 1 + (choice >> 6 & 1) : 0),
 	};
 	bool needs_tls = config.starttls;
 	struct backend_login login;

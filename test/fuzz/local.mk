@@ -231,6 +231,18 @@ test_fuzz_fuzz_lmtp_client_SOURCES = test/fuzz/fuzz_lmtp_client.c
 test_fuzz_fuzz_lmtp_client_LDADD = $(LMTP_STACK)
 test_fuzz_fuzz_lmtp_client_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_pop3
+test_fuzz_fuzz_pop3_SOURCES = test/fuzz/fuzz_pop3.c \
+	test/fuzz/conversation_rig.c test/fuzz/conversation_rig.h
+test_fuzz_fuzz_pop3_LDADD = $(POP3_STACK)
+test_fuzz_fuzz_pop3_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_managesieve
+test_fuzz_fuzz_managesieve_SOURCES = test/fuzz/fuzz_managesieve.c \
+	test/fuzz/conversation_rig.c test/fuzz/conversation_rig.h
+test_fuzz_fuzz_managesieve_LDADD = $(MANAGESIEVE_STACK)
+test_fuzz_fuzz_managesieve_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_mupdate_caller
 test_fuzz_fuzz_mupdate_caller_SOURCES = test/fuzz/fuzz_mupdate_caller.c
 test_fuzz_fuzz_mupdate_caller_LDADD = $(MUPDATE_STACK)

@@ -274,6 +274,21 @@ static enum err restore_part(struct restore *restore, const char *part)
 
 /* ---- trees ---- */
 
+/* Adds the Sieve scripts that a user lacks. None becomes active. */
+static enum err restore_scripts(struct restore *restore, const json_t *tree)
+{
+	json_t *scripts = json_array();
+	json_t *record;
+	enum err err;
+
+	FIELD_EACH (json_object_get(tree, "records"), record)
+		if (strcmp(field_string(record, "kind"), "script") == 0)
+			json_array_append(scripts, record);
+	err = restore_records(restore, scripts, false);
+	json_decref(scripts);
+	return err;
+}
+
 /* The account of a user who exists stays as it is. */
 static enum err restore_user(struct restore *restore,
 			     const struct choice *choice, const json_t *tree)
@@ -285,6 +300,8 @@ static enum err restore_user(struct restore *restore,
 	bool exists = field_flag(now, "has_user");
 
 	json_decref(now);
+	if (!err && exists && !restore->whole && !choice->mailbox)
+		return restore_scripts(restore, tree);
 	if (err || (exists && !restore->whole))
 		return err;
 	if (choice->mailbox) {

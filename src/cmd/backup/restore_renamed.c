@@ -56,7 +56,7 @@ static void rename_in_acl(const struct renaming *renaming, json_t *record)
 	buf_fini(&text);
 }
 
-/* The account exists, so of its records only subscriptions are used. */
+/* The account exists, so only its subscriptions and scripts are used. */
 static void rename_tree(const struct renaming *renaming, json_t *tree)
 {
 	json_t *record;
@@ -68,6 +68,9 @@ static void rename_tree(const struct renaming *renaming, json_t *tree)
 	FIELD_EACH (json_object_get(tree, "records"), record)
 		if (strcmp(field_string(record, "kind"), "subscription") == 0) {
 			rename_mailbox(renaming, record);
+			field_set_text(record, "user", renaming->new_user);
+		} else if (strcmp(field_string(record, "kind"), "script") ==
+			   0) {
 			field_set_text(record, "user", renaming->new_user);
 		}
 	field_set_text(tree, "user", renaming->new_user); /* frees old_user */

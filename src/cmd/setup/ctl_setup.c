@@ -227,6 +227,8 @@ static bool carry_out(struct setup *setup)
 	setup->answers.has_postfix = setup->answers.user[0] &&
 				     getpwnam("postfix") &&
 				     access(ANSWERS_POSTFIX_FOLDER, F_OK) == 0;
+	setup->answers.pop3 = setup->line->options[OPT_SETUP_POP3] != NULL;
+	setup->answers.sieve = setup->line->options[OPT_SETUP_SIEVE] != NULL;
 	answers_draft(&setup->answers, &draft);
 	buf_add_str(&setup->text, HEADER);
 	draft_write(&draft, &setup->text);

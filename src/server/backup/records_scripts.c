@@ -51,6 +51,8 @@ enum err record_plan_script(struct record_step *step)
 	if (!find_owner(step, "user", &put.owner) ||
 	    script_find(step->txn, put.owner.id, put.name, &now))
 		return ERR_END;
+	if (script_check_space(step->txn, put.owner.id, put.name, put.text.len))
+		return ERR_LIMIT; /* the restore reports it and goes on */
 	put.activate = step->overwrite && field_flag(step->record, "active") &&
 		       !script_find_active(step->txn, put.owner.id, &now);
 	return RECORD_PROPOSE(step, SCRIPT_PUT, script_put, &put);

@@ -1,4 +1,4 @@
-# The driver of ManageSieve, and the admin commands for Sieve scripts.
+# The driver of ManageSieve.
 
 src_server_libserver_a_SOURCES += \
 	src/server/managesieve/managesieve_link.c \

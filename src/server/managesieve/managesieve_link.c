@@ -13,7 +13,6 @@
 #include "server/conversation/driver.h"
 #include "server/login/client_login.h"
 #include "server/managesieve/script_check.h"
-#include "sieve/sieve.h"
 
 struct link {
 	struct dialog dialog;
@@ -62,16 +61,16 @@ static void list_scripts(struct managesieve_request *request,
 	while (request->count < SCRIPTS_COUNT_MAX &&
 	       script_next(&walk, &script))
 		request->scripts[request->count++] =
-			(struct managesieve_listed){
-				arena_slice(request->arena, script.name),
-				script.active
-			};
+			(struct managesieve_listed){ arena_slice(request->arena,
+								 script.name),
+						     script.active };
 	directory_walk_end(&walk);
 }
 
 static enum err read_scripts(struct link *link)
 {
-	struct store_env *env = replica_env(node_directory(loop_of(link)->node));
+	struct store_env *env =
+		replica_env(node_directory(loop_of(link)->node));
 	struct managesieve_request *request = link->request;
 	uint64_t user_id = owner_of(link).id;
 	enum err err = ERR_NONE;
@@ -97,11 +96,10 @@ static enum err read_scripts(struct link *link)
 
 /* ---- writing ---- */
 
-#define ENCODE(NAME, name, ...)                                   \
-	(link->proposal.kind = DIRECTORY_##NAME,                  \
-	 directory_##name##_encode(                               \
-		 &(struct directory_##name){ owner_of(link),      \
-					     __VA_ARGS__ },       \
+#define ENCODE(NAME, name, ...)                                             \
+	(link->proposal.kind = DIRECTORY_##NAME,                            \
+	 directory_##name##_encode(                                         \
+		 &(struct directory_##name){ owner_of(link), __VA_ARGS__ }, \
 		 &link->proposal.body))
 
 /* ERR_END: the request only reads. */
@@ -264,6 +262,6 @@ void managesieve_accept(void *arg, struct io_loop *io,
 	driver_init(&link->driver, &link->dialog, &link->login);
 	link->driver.port.ask = port_ask;
 	link->facts.owner = &link->dialog.head.client.user;
-	link->facts.redirects_max = SIEVE_REDIRECTS_DEFAULT;
+	link->facts.redirects_max = loop->node->settings->sieve.max_redirects;
 	dialog_accept(&link->dialog, &core, loop, accepted, NULL);
 }

@@ -1,0 +1,401 @@
+/*
+ * murderctl sieve: reads scripts and messages from files, and prints results.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/base64.h"
+#include "base/unicode.h"
+#include "cmd/ctl_command.h"
+#include "cmd/ctl_printable.h"
+#include "mail/strip.h"
+
+/* In base64 both must fit one request. The daemon takes smaller scripts. */
+#define SCRIPT_FILE_MAX (200 * 1024)
+#define MESSAGE_MAX (500 * 1024)
+
+#define CHUNK 65536
+
+/* ---- files ---- */
+
+struct text {
+	struct buf start; /* at most `max` bytes */
+	uint64_t size;    /* of all of it */
+};
+
+/* "-" is standard input. `crlf` converts line ends. False: why was printed. */
+static bool read_text(const char *path, size_t max, bool crlf,
+		      struct text *text)
+{
+	FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+	int error = file ? 0 : errno;
+	struct mail_strip strip = { 0 };
+	struct buf converted = { 0 };
+	struct buf chunk = { 0 };
+
+	while (file && (chunk.len = fread(buf_reserve(&chunk, CHUNK), 1, CHUNK,
+					  file)) > 0) {
+		struct slice piece = buf_slice(&chunk);
+
+		if (crlf) {
+			mail_strip_feed(&strip, piece, &converted);
+			piece = buf_slice(&converted);
+		}
+		text->size += piece.len;
+		buf_add_slice(&text->start,
+			      slice_first(piece, max - text->start.len));
+		buf_clear(&chunk);
+		buf_clear(&converted);
+	}
+	if (file && ferror(file))
+		error = errno;
+	if (file && file != stdin)
+		(void)fclose(file);
+	buf_fini(&chunk);
+	buf_fini(&converted);
+	if (error)
+		fprintf(stderr, "murderctl: %s: %s\n", path, strerror(error));
+	return !error;
+}
+
+static void set_base64(json_t *args, const char *key, struct buf *bytes)
+{
+	struct buf text = { 0 };
+
+	base64_encode(buf_slice(bytes), &text);
+	json_object_set_new(args, key, json_string(buf_cstr(&text)));
+	buf_fini(&text);
+}
+
+static bool add_script(json_t *args, const char *path)
+{
+	struct text text = { 0 };
+	bool good = read_text(path, SCRIPT_FILE_MAX, false, &text);
+
+	if (good && text.size > SCRIPT_FILE_MAX) {
+		fprintf(stderr,
+			"murderctl: %s: a script may have at most 120 KiB\n",
+			path);
+		good = false;
+	}
+	set_base64(args, "text", &text.start);
+	buf_fini(&text.start);
+	return good;
+}
+
+/* `text` may be NULL. */
+static bool add_text(json_t *args, const char *key, const char *text)
+{
+	if (text && !utf8_valid(slice_str(text))) {
+		fprintf(stderr, "murderctl: \"%s\" is not UTF-8\n", text);
+		return false;
+	}
+	if (text)
+		json_object_set_new(args, key, json_string(text));
+	return true;
+}
+
+/* ---- put, import ---- */
+
+struct put {
+	const char *user;
+	const char *script;
+	const char *path;
+	const char *activate; /* "yes" or NULL */
+	const char *force;
+};
+
+/* Appends {"name", "active", "warning"} to `stored`. */
+static enum ctl_status put_file(struct ctl *ctl, const struct put *put,
+				json_t *stored)
+{
+	json_t *args = json_object();
+	enum ctl_status status;
+	json_t *result;
+
+	if (!add_text(args, "name", put->user) ||
+	    !add_text(args, "script", put->script) ||
+	    !add_text(args, "activate", put->activate) ||
+	    !add_text(args, "force", put->force) ||
+	    !add_script(args, put->path)) {
+		json_decref(args);
+		return CTL_NOT_DONE;
+	}
+	status = ctl_call(ctl, "sieve.put", args, &result);
+	if (status == CTL_DONE && !ctl->json && *ctl_text(result, "warning")) {
+		fputs("murderctl: warning: ", stderr);
+		ctl_printable_put(slice_str(ctl_text(result, "warning")),
+				  stderr);
+		fputc('\n', stderr);
+	}
+	if (status == CTL_DONE)
+		json_array_append_new(
+			stored, json_pack("{s:s, s:b, s:O*}", "name",
+					  put->script, "active",
+					  put->activate != NULL, "warning",
+					  json_object_get(result, "warning")));
+	json_decref(result);
+	return status;
+}
+
+enum ctl_status ctl_run_sieve_put(struct ctl *ctl,
+				  const struct ctl_invocation *line)
+{
+	const struct put put = { line->args[0], line->args[1], line->args[2],
+				 line->options[OPT_SIEVE_ACTIVATE],
+				 line->options[OPT_SIEVE_FORCE] };
+	json_t *stored = json_array();
+	enum ctl_status status = put_file(ctl, &put, stored);
+
+	if (status == CTL_DONE && ctl->json)
+		ctl_print_json(json_array_get(stored, 0));
+	json_decref(stored);
+	return status;
+}
+
+/* A file's name without directory and suffix; empty if it has no such one. */
+static struct slice stem_of(const char *path, const char *suffix)
+{
+	const char *slash = strrchr(path, '/');
+	struct slice name = slice_str(slash ? slash + 1 : path);
+
+	return slice_has_suffix(name, slice_str(suffix))
+		       ? slice_first(name, name.len - strlen(suffix))
+		       : SLICE_NONE;
+}
+
+struct import {
+	struct ctl *ctl;
+	const char *user;
+	struct buf directory;
+	struct buf active; /* its name */
+	struct buf plain;  /* the path of an active script that is no link */
+	json_t *stored;
+	enum ctl_status status;
+};
+
+/* Dovecot and Cyrus point to the active script with a link. */
+static void find_active(struct import *import)
+{
+	static const char *const links[][2] = {
+		{ ".dovecot.sieve", ".sieve" },
+		{ "../.dovecot.sieve", ".sieve" },
+		{ "defaultbc", ".bc" },
+	};
+	struct buf *path = &import->plain;
+
+	for (size_t i = 0; i < ARRAY_LEN(links); i++) {
+		char target[PATH_MAX] = "";
+
+		buf_printf(path, "%s/%s", buf_cstr(&import->directory),
+			   links[i][0]);
+		if (readlink(buf_cstr(path), target, sizeof(target) - 1) < 0 &&
+		    errno == EINVAL && strcmp(links[i][1], ".sieve") == 0)
+			return;
+		buf_clear(path);
+		buf_add_slice(&import->active, stem_of(target, links[i][1]));
+		if (import->active.len > 0)
+			return;
+	}
+}
+
+/* After a refusal the daemon closes the connection. */
+static void import_file(struct import *import, const char *path,
+			struct slice name, bool active)
+{
+	struct buf script = { 0 };
+	struct put put = { import->user, NULL, path, active ? "yes" : NULL,
+			   "yes" };
+	enum ctl_status status;
+
+	buf_add_slice(&script, name);
+	put.script = buf_cstr(&script);
+	status = put_file(import->ctl, &put, import->stored);
+	if (status == CTL_DONE && !import->ctl->json) {
+		ctl_printable_put(name, stdout);
+		puts(active ? " (active)" : "");
+	}
+	if (status != CTL_DONE)
+		import->status = ctl_reconnect(import->ctl) ? CTL_UNKNOWN : status;
+	buf_fini(&script);
+}
+
+static void import_directory(struct import *import, DIR *directory)
+{
+	const struct dirent *entry;
+	struct buf path = { 0 };
+
+	while (import->status != CTL_UNKNOWN && (entry = readdir(directory))) {
+		struct slice name = stem_of(entry->d_name, ".sieve");
+
+		if (name.len == 0)
+			name = stem_of(entry->d_name, ".script");
+		if (name.len == 0 ||
+		    strcmp(entry->d_name, ".dovecot.sieve") == 0)
+			continue;
+		buf_clear(&path);
+		buf_printf(&path, "%s/%s", buf_cstr(&import->directory),
+			   entry->d_name);
+		import_file(import, buf_cstr(&path), name,
+			    slice_eq(name, buf_slice(&import->active)));
+	}
+	buf_fini(&path);
+}
+
+enum ctl_status ctl_run_sieve_import(struct ctl *ctl,
+				     const struct ctl_invocation *line)
+{
+	struct import import = { .ctl = ctl,
+				 .user = line->args[0],
+				 .stored = json_array() };
+	json_t *result = json_pack("{s:o}", "scripts", import.stored);
+	DIR *directory;
+
+	buf_printf(&import.directory, "%s/sieve", line->args[1]);
+	directory = opendir(buf_cstr(&import.directory));
+	if (!directory && errno == ENOENT) {
+		import.directory.len = strlen(line->args[1]);
+		directory = opendir(buf_cstr(&import.directory));
+	}
+	if (directory) {
+		find_active(&import);
+		if (import.plain.len > 0)
+			import_file(&import, buf_cstr(&import.plain),
+				    SLICE_LIT("dovecot.orig"), true);
+		import_directory(&import, directory);
+		(void)closedir(directory);
+	} else {
+		fprintf(stderr, "murderctl: %s: %s\n",
+			buf_cstr(&import.directory), strerror(errno));
+		import.status = CTL_NOT_DONE;
+	}
+	if (import.status == CTL_DONE && ctl->json)
+		ctl_print_json(result);
+	else if (import.status == CTL_DONE && !json_array_size(import.stored))
+		puts("no scripts found");
+	json_decref(result);
+	buf_fini(&import.directory);
+	buf_fini(&import.active);
+	buf_fini(&import.plain);
+	return import.status;
+}
+
+/* ---- test ---- */
+
+/* The address of the first Return-Path field, or else of From. */
+static void guess_sender(struct slice message, json_t *args)
+{
+	struct slice found = SLICE_NONE;
+
+	while (message.len > 0) {
+		struct slice line = slice_trim(slice_cut(&message, '\n'));
+		struct slice name = slice_cut(&line, ':');
+		bool exact = slice_eq_nocase(name, SLICE_LIT("Return-Path"));
+
+		if (exact || slice_eq_nocase(name, SLICE_LIT("From"))) {
+			if (slice_find(line, '<') < line.len)
+				(void)slice_cut(&line, '<');
+			found = slice_trim(slice_cut(&line, '>'));
+		}
+		if (exact || name.len == 0)
+			break;
+	}
+	if (found.len > 0 && utf8_valid(found))
+		json_object_set_new(
+			args, "from",
+			json_stringn((const char *)found.data, found.len));
+}
+
+static bool add_message(json_t *args, const char *path)
+{
+	struct text text = { 0 };
+	bool good = read_text(path, MESSAGE_MAX, true, &text);
+
+	if (text.size > MESSAGE_MAX)
+		fprintf(stderr, "murderctl: warning: the script sees only the "
+				"first 500 KiB of the message\n");
+	guess_sender(buf_slice(&text.start), args);
+	set_base64(args, "message", &text.start);
+	json_object_set_new(args, "size", json_integer((json_int_t)text.size));
+	buf_fini(&text.start);
+	return good;
+}
+
+enum ctl_status ctl_run_sieve_test(struct ctl *ctl,
+				   const struct ctl_invocation *line)
+{
+	const char *script = line->options[OPT_SIEVE_SCRIPT];
+	json_t *args = json_object();
+	enum ctl_status status;
+	const json_t *lines;
+	json_t *result;
+
+	if (!add_text(args, "name", line->args[0]) ||
+	    !add_message(args, line->args[1]) ||
+	    !add_text(args, "from", line->options[OPT_SIEVE_FROM]) ||
+	    !add_text(args, "to", line->options[OPT_SIEVE_TO]) ||
+	    (script && !add_script(args, script))) {
+		json_decref(args);
+		return CTL_NOT_DONE;
+	}
+	status = ctl_call(ctl, "sieve.test", args, &result);
+	lines = json_object_get(result, "lines");
+	if (status == CTL_DONE && ctl->json)
+		ctl_print_json(result);
+	for (size_t i = 0; !ctl->json && i < json_array_size(lines); i++) {
+		ctl_printable_put(
+			slice_str(json_string_value(json_array_get(lines, i))),
+			stdout);
+		putchar('\n');
+	}
+	if (status == CTL_DONE && ctl_number(result, "failed") > 0)
+		status = CTL_NOT_DONE;
+	json_decref(result);
+	return status;
+}
+
+/* ---- get, list ---- */
+
+/* A file gets the script as it is; a terminal gets no control characters. */
+void ctl_print_script(const json_t *result)
+{
+	struct buf text = { 0 };
+
+	if (base64_decode(slice_str(ctl_text(result, "base64")), &text))
+		buf_clear(&text);
+	for (struct slice rest = buf_slice(&text); rest.len > 0;) {
+		size_t len = 0;
+
+		if (!isatty(STDOUT_FILENO)) {
+			(void)fwrite(rest.data, 1, rest.len, stdout);
+			break;
+		}
+		while (len < rest.len && !memchr("\t\r\n", rest.data[len], 3))
+			len++;
+		ctl_printable_put(slice_first(rest, len), stdout);
+		if (len < rest.len && rest.data[len] != '\r')
+			putchar(rest.data[len]);
+		rest = slice_from(rest, len < rest.len ? len + 1 : len);
+	}
+	buf_fini(&text);
+}
+
+void ctl_print_scripts(const json_t *result)
+{
+	const json_t *scripts = json_object_get(result, "scripts");
+
+	if (json_array_size(scripts) == 0)
+		puts("no scripts");
+	for (size_t i = 0; i < json_array_size(scripts); i++) {
+		const json_t *script = json_array_get(scripts, i);
+
+		printf("%-6s  %6" PRIu64 " bytes  %s\n",
+		       json_is_true(json_object_get(script, "active"))
+			       ? "active"
+			       : "",
+		       ctl_number(script, "bytes"), ctl_text(script, "name"));
+	}
+}

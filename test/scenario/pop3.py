@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+"""POP3 and ManageSieve on one node."""
+
+import murder
+from line_clients import Pop3, Sieve, listening, plain, uidls
+from murder import message, ok
+
+test = murder.Tests()
+node = listening(murder.Node())
+
+DOTS = b"Subject: dots\r\n\r\n.\r\n..\r\n.x\r\nlast\r\n"
+SCRIPT = 'require "fileinto";\r\nif size :over 9 { fileinto "Große"; }\r\n'
+
+
+def fill(user, *texts):
+    node.user(user)
+    imap = node.imap(user)
+    for text in texts:
+        ok(imap.append("INBOX", None, None, text))
+    return imap
+
+
+@test
+def messages_arrive_exactly():
+    texts = [DOTS, message(2, 3_000_000), message(3)]
+    fill("jane", *texts)
+    pop = Pop3(node.pop3s_port, "jane", tls=True)
+    assert pop.ok("STAT") == "3 %d" % sum(map(len, texts))
+    assert pop.column("LIST") == [str(len(text)) for text in texts]
+    pop.send("RETR 1\r\nRETR 2\r\nRETR 4\r\nRETR 3\r\nTOP 1 2")
+    for text in (*texts[:2], None, texts[2], DOTS[:-10]):
+        assert pop.line().startswith(b"+OK" if text else b"-ERR")
+        assert text is None or pop.data() == text
+    assert pop.get("TOP 2 0") == texts[1].split(b"\r\n\r\n")[0] + b"\r\n\r\n"
+    pop.quit()
+
+
+@test
+def delivered_mail_has_its_announced_size():
+    node.user("lisa")
+    with node.lmtp() as lmtp:
+        lmtp.deliver("a@example.org", ["lisa"], b"Subject: x\n\nbare\nends\r\n")
+    pop = Pop3(node.pop3_port, "lisa")
+    assert pop.column("LIST") == [str(len(pop.get("RETR 1")))]
+
+
+@test
+def only_quit_deletes():
+    imap = fill("john", *map(message, range(3)))
+    before = uidls(node.pop3_port, "john")
+    assert len(set(before)) == 3
+    pop = Pop3(node.pop3_port, "john")
+    pop.ok("DELE 1")
+    pop.close()
+    ok(imap.select("INBOX"))
+    ok(imap.store("3", "+FLAGS", r"(\Deleted)"))
+    pop = Pop3(node.pop3_port, "john")
+    for command in ("DELE 1", "RSET", "DELE 2"):
+        pop.ok(command)
+    assert pop.command("RETR 2").startswith("-ERR")
+    pop.quit()
+    assert uidls(node.pop3_port, "john") == [before[0], before[2]]
+
+
+@test
+def logins_are_those_of_imap():
+    fill("mary", message(1)).logout()
+    node.user("boss")
+    node.ctl("user", "set", "boss", "--admin")
+    pop = Pop3(node.pop3_port)
+    assert b"STLS" in pop.get("CAPA")
+    pop.ok("STLS")
+    pop.start_tls()
+    assert b"STLS" not in pop.get("CAPA")
+    assert pop.command("AUTH PLAIN " + plain("mary", "no")).startswith(
+        "-ERR [AUTH]")
+    node.await_log("event=login_failed")
+    assert pop.command("AUTH PLAIN") == "+ "
+    pop.ok(plain("boss", target="mary"))
+    assert pop.ok("STAT").startswith("1 ")
+    sieve = Sieve(node.sieve_port, "mary")
+    assert sorted(one["protocol"] for one in node.ctl(
+        "sessions", "mary")["sessions"]) == ["pop3", "sieve"]
+    node.ctl("kick", "mary")
+    assert pop.line().startswith(b"-ERR") and pop.line() is None
+    assert sieve.reply()[1].startswith("BYE")
+
+
+@test
+def scripts_are_managed():
+    node.user("mike")
+    sieve = Sieve(node.sieve_port)
+    sieve.ok("STARTTLS")
+    sieve.start_tls()
+    assert '"STARTTLS"' not in sieve.reply()[0]
+    sieve.ok('AUTHENTICATE "PLAIN" "%s"' % plain("mike"))
+    assert '"OWNER" "mike"' in sieve.ok("CAPABILITY")
+    sieve.ok('PUTSCRIPT "a \\"b\\""', SCRIPT)
+    sieve.ok('SETACTIVE "a \\"b\\""')
+    sieve.ok('RENAMESCRIPT "a \\"b\\"" "Grüße"')
+    assert sieve.ok("LISTSCRIPTS") == ['"Grüße" ACTIVE']
+    for command, script, status in (
+            ('PUTSCRIPT "Grüße"', "keep;\nfrob;", 'NO "line 2: '),
+            ("CHECKSCRIPT", 'fileinto "x";', 'NO "line 1: '),
+            ('PUTSCRIPT "big"', "#" * 200_000, "NO (QUOTA/MAXSIZE)"),
+            ('HAVESPACE "big" 200000', None, "NO (QUOTA/MAXSIZE)"),
+            ('HAVESPACE "big" 2000', None, "OK"),
+            ('PUTSCRIPT ""', "keep;", "NO \"a script's name"),
+            ('DELETESCRIPT "Grüße"', None, "NO (ACTIVE)"),
+            ('GETSCRIPT "x"', None, "NO (NONEXISTENT)"),
+            ('RENAMESCRIPT "Grüße" "Grüße"', None, "NO (ALREADYEXISTS)"),
+            ('NOOP "t"', None, 'OK (TAG "t")')):
+        assert sieve.status(command, script).startswith(status), command
+    assert sieve.ok('GETSCRIPT "Grüße"') == [SCRIPT]
+    sieve.ok('SETACTIVE ""')
+    sieve.ok('DELETESCRIPT "Grüße"')
+    assert sieve.ok("LISTSCRIPTS") == []
+    sieve.ok("LOGOUT")
+    assert sieve.line() is None
+
+
+with node:
+    try:
+        test.run()
+    except SystemExit as end:
+        status = end.code
+raise SystemExit(status)
