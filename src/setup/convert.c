@@ -148,9 +148,11 @@ void convert(struct conf *conf, struct draft *draft, convert_skipped *skipped,
 		report.reasons = convert_dovecot_reasons;
 		convert_dovecot(conf, draft);
 		convert_dovecot_logins(conf, draft);
+		convert_dovecot_sieve(conf, draft);
 	} else {
 		convert_cyrus(conf, draft);
 		convert_cyrus_logins(conf, draft);
+		convert_cyrus_sieve(conf, draft);
 	}
 	if (!draft_find(draft, "listen.lmtp")) {
 		draft_add(draft, "listen.lmtp", SLICE_LIT("127.0.0.1:24"));

@@ -11,9 +11,11 @@
 const struct convert_reason convert_cyrus_reasons[] = {
 	{ "@include", "other files are not read; name that file as well" },
 	{ "pop* allowapop", WHY_POP3 },
-	{ "sieve* autocreate_sieve* autosieve* anysievefolder sendmail "
-	  "postmaster",
-	  WHY_SIEVE },
+	{ "sievedir sieveusehomedir", WHY_SCRIPTS },
+	{ "autocreate_sieve* autosieve*", WHY_DEFAULT_SCRIPT },
+	{ "anysievefolder", "only `fileinto :create` creates a folder" },
+	{ "sieve*", WHY_SIEVE },
+	{ "sendmail* smtp_*", WHY_SENDMAIL },
 	{ "http* caldav* carddav* jmap* dav*", WHY_DAV },
 	{ "news* nntp* allownewnews partition-news", WHY_NEWS },
 	{ "mupdate_* proxy_authname proxy_password *_authname *_password "
@@ -85,8 +87,6 @@ static struct slice program_of(const char *command)
 static const char *listen_key(const char *command, const char **reason_r)
 {
 	static const char *const others[][2] = {
-		{ "pop3d pop3proxyd", WHY_POP3 },
-		{ "timsieved", WHY_SIEVE },
 		{ "httpd", WHY_DAV },
 		{ "nntpd", WHY_NEWS },
 		{ "mupdate", WHY_MURDER },
@@ -95,6 +95,10 @@ static const char *listen_key(const char *command, const char **reason_r)
 
 	if (conf_is_one_of(program, "imapd proxyd"))
 		return has_word(command, "-s") ? "listen.imaps" : "listen.imap";
+	if (conf_is_one_of(program, "pop3d pop3proxyd"))
+		return has_word(command, "-s") ? "listen.pop3s" : "listen.pop3";
+	if (conf_is_one_of(program, "timsieved"))
+		return "listen.sieve";
 	if (conf_is_one_of(program, "lmtpd lmtpproxyd"))
 		return "listen.lmtp";
 	if (conf_is_one_of(program, "mupdate") && has_word(command, "-m"))
@@ -108,10 +112,12 @@ static const char *listen_key(const char *command, const char **reason_r)
 
 static const char *port_number(const char *service)
 {
-	static const char *const ports[][2] = { { "imap imap2", "143" },
-						{ "imaps", "993" },
-						{ "lmtp", "24" },
-						{ "mupdate", "3905" } };
+	static const char *const ports[][2] = {
+		{ "imap imap2", "143" }, { "imaps", "993" },
+		{ "pop3 pop-3", "110" }, { "pop3s", "995" },
+		{ "sieve", "4190" },     { "lmtp", "24" },
+		{ "mupdate", "3905" }
+	};
 
 	for (size_t i = 0; i < ARRAY_LEN(ports); i++)
 		if (conf_is_one_of(slice_str(service), ports[i][0]))

@@ -10,9 +10,15 @@ const struct convert_reason convert_dovecot_reasons[] = {
 	{ "!include*", "other files are not read; use the output of "
 		       "`doveconf -nP`" },
 	{ "pop3*", WHY_POP3 },
-	{ "sieve* managesieve* imapsieve*", WHY_SIEVE },
-	{ "submission* lda* sendmail_path postmaster_address rejection_*",
-	  "this is left to the MTA" },
+	{ "sieve sieve_dir", WHY_SCRIPTS },
+	{ "sieve_default* sieve_global_path", WHY_DEFAULT_SCRIPT },
+	{ "sieve_script",
+	  "only scripts of the types before, after and global are mapped" },
+	{ "imapsieve* sieve_plugins sieve_pipe* sieve_filter* sieve_execute*",
+	  "scripts run only at delivery, and start no programs" },
+	{ "sieve* managesieve* rejection_*", WHY_SIEVE },
+	{ "sendmail_path", WHY_SENDMAIL },
+	{ "submission* lda*", "this is left to the MTA" },
 	{ "fts*", "SEARCH needs no index" },
 	{ "replicat* aggregator mail_replica director* dsync* doveadm*",
 	  "the nodes of a cluster replicate and route by themselves" },
@@ -58,6 +64,8 @@ const struct convert_reason convert_dovecot_reasons[] = {
 	{ "userdb", "Murder keeps its own list of users" },
 	{ NULL, NULL },
 };
+
+#define PROTOCOLS "imap lmtp pop3 sieve"
 
 struct dovecot {
 	struct conf_entry *top;
@@ -156,37 +164,67 @@ static void convert_service(struct dovecot *old, const char *name,
 	}
 }
 
-static void add_imap(struct dovecot *old, struct conf_entry *listener,
-		     const char *name)
+/* A login service, with its standard listeners. */
+struct login_service {
+	const char *service;
+	struct {
+		const char *name; /* NULL: there is none */
+		const char *key;
+		const char *port;
+	} plain, tls;
+};
+
+static const struct login_service login_services[] = {
+	{ "imap-login",
+	  { "imap", "listen.imap", "143" },
+	  { "imaps", "listen.imaps", "993" } },
+	{ "pop3-login",
+	  { "pop3", "listen.pop3", "110" },
+	  { "pop3s", "listen.pop3s", "995" } },
+	{ "managesieve-login",
+	  { "sieve", "listen.sieve", "4190" },
+	  { NULL, NULL, NULL } },
+};
+
+static void add_login(struct dovecot *old, const struct login_service *kind,
+		      struct conf_entry *listener, const char *name)
 {
-	bool imaps = strcmp(name, "imaps") == 0;
+	bool tls = kind->tls.name && strcmp(name, kind->tls.name) == 0;
 	bool implicit =
-		conf_is_true(conf_take(listener, "ssl", imaps ? "yes" : ""));
-	const char *port = strcmp(name, "imap") == 0 ? "143" : "0";
+		conf_is_true(conf_take(listener, "ssl", tls ? "yes" : ""));
+	const char *port =
+		strcmp(name, kind->plain.name) == 0 ? kind->plain.port : "0";
 
 	listener->mapped = true;
-	if (old->has_tls || !implicit)
+	if (implicit && !kind->tls.name)
+		listener->reason = "ManageSieve uses STARTTLS";
+	else if (old->has_tls || !implicit)
 		add_inet(old, listener,
-			 implicit ? "listen.imaps" : "listen.imap",
-			 imaps ? "993" : port);
+			 implicit ? kind->tls.key : kind->plain.key,
+			 tls ? kind->tls.port : port);
+}
+
+static void convert_login(struct dovecot *old, const struct login_service *kind)
+{
+	const char *const names[] = { kind->plain.name, kind->tls.name };
+	struct conf_entry *login =
+		take_section(old, old->top, "service", kind->service);
+
+	for (size_t i = 0; i < ARRAY_LEN(names) && names[i]; i++)
+		add_login(old, kind,
+			  take_section(old, login, "inet_listener", names[i]),
+			  names[i]);
+	CONF_FOREACH (entry, login)
+		if (conf_is_section(entry, "inet_listener") && !entry->mapped)
+			add_login(old, kind, entry, entry->value);
 }
 
 static void convert_listeners(struct dovecot *old)
 {
-	struct conf_entry *login;
-
-	if (conf_is_one_of(SLICE_LIT("imap"), old->protocols)) {
-		login = take_section(old, old->top, "service", "imap-login");
-		add_imap(old, take_section(old, login, "inet_listener", "imap"),
-			 "imap");
-		add_imap(old,
-			 take_section(old, login, "inet_listener", "imaps"),
-			 "imaps");
-		CONF_FOREACH (entry, login)
-			if (conf_is_section(entry, "inet_listener") &&
-			    !entry->mapped)
-				add_imap(old, entry, entry->value);
-	}
+	for (size_t i = 0; i < ARRAY_LEN(login_services); i++)
+		if (conf_is_one_of(slice_str(login_services[i].plain.name),
+				   old->protocols))
+			convert_login(old, &login_services[i]);
 	if (conf_is_one_of(SLICE_LIT("lmtp"), old->protocols))
 		convert_service(old, "lmtp", "listen.lmtp");
 	convert_service(old, "auth", "listen.auth");
@@ -202,17 +240,18 @@ static void read_protocols(struct dovecot *old, struct arena *arena)
 
 	old->protocols = conf_take(old->top, "protocols", "imap lmtp");
 	if (section != &old->none)
-		old->protocols = arena_printf(
-			arena, "%s %s",
-			conf_is_true(conf_take(section, "imap", "")) ? "imap"
-								     : "",
-			conf_is_true(conf_take(section, "lmtp", "")) ? "lmtp"
-								     : "");
+		old->protocols = "";
+	CONF_FOREACH (entry, section) {
+		entry->mapped =
+			conf_is_one_of(slice_str(entry->key), PROTOCOLS);
+		if (conf_is_true(entry->value) && entry->mapped)
+			old->protocols = arena_printf(
+				arena, "%s %s", old->protocols, entry->key);
+	}
 	rest = slice_str(old->protocols);
 	while (list && (word = conf_next_word(&rest)).len > 0)
-		if (!conf_is_one_of(word, "imap lmtp"))
-			list->reason = "only imap and lmtp are mapped: Murder "
-				       "has no POP3, Sieve or submission";
+		if (!conf_is_one_of(word, PROTOCOLS))
+			list->reason = "only these are mapped: " PROTOCOLS;
 }
 
 /* ---- TLS ---- */

@@ -7,8 +7,13 @@
 #include "setup/convert.h"
 
 /* Reasons that both servers need. */
-#define WHY_POP3 "Murder has no POP3"
-#define WHY_SIEVE "Murder has no Sieve"
+#define WHY_POP3 "POP3 has no settings besides its listeners"
+#define WHY_SCRIPTS                                                      \
+	"users' scripts are stored in the cluster; `murderctl migrate` " \
+	"brings them along"
+#define WHY_SIEVE "Sieve has fixed extensions and limits; see docs/sieve.md"
+#define WHY_DEFAULT_SCRIPT "there is no default script; see sieve.after"
+#define WHY_SENDMAIL "Murder sends mail only to smtp.relay"
 #define WHY_PROCESSES "Murder is one process and sizes itself; see limits.*"
 #define WHY_LOG "Murder logs to standard error; see log_level"
 #define WHY_TLS "Murder always uses TLS 1.2 or later, with modern ciphers"
@@ -31,6 +36,10 @@ void convert_dovecot(struct conf *conf, struct draft *draft);
 void convert_dovecot_logins(struct conf *conf, struct draft *draft);
 void convert_cyrus(struct conf *conf, struct draft *draft);
 void convert_cyrus_logins(struct conf *conf, struct draft *draft);
+
+/* After the listeners and sections are mapped. */
+void convert_dovecot_sieve(struct conf *conf, struct draft *draft);
+void convert_cyrus_sieve(struct conf *conf, struct draft *draft);
 
 /* Copies a value that is set and not empty to the setting `to`. */
 void convert_text(const struct conf_entry *section, const char *keys,

@@ -73,6 +73,14 @@ void draft_set_bool(struct draft *draft, const char *key, bool value)
 	buf_add_str(&setting->value, value ? "true" : "false");
 }
 
+void draft_set_number(struct draft *draft, const char *key, uint64_t value)
+{
+	struct draft_setting *setting = find_or_add(draft, key);
+
+	buf_clear(&setting->value);
+	buf_add_u64(&setting->value, value);
+}
+
 /* Takes `item` over. */
 static void add_item(struct draft *draft, const char *key, const char *open,
 		     struct buf *item)

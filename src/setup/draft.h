@@ -45,6 +45,7 @@ void draft_comment(struct draft *draft, const char *key, const char *comment);
 /* These replace an earlier value. */
 void draft_set(struct draft *draft, const char *key, struct slice text);
 void draft_set_bool(struct draft *draft, const char *key, bool value);
+void draft_set_number(struct draft *draft, const char *key, uint64_t value);
 
 /* Adds to a list, unless it has that text. */
 void draft_add(struct draft *draft, const char *key, struct slice text);

@@ -9,4 +9,5 @@ src_setup_libsetup_a_SOURCES = \
 	src/setup/convert_cyrus.c \
 	src/setup/convert_dovecot.c \
 	src/setup/convert_logins.c \
+	src/setup/convert_sieve.c \
 	src/setup/draft.c src/setup/draft.h

@@ -76,6 +76,8 @@ def dovecot_2_3_with_its_ldap_file() -> None:
         hostname = "mail.example.org"
         listen.imaps = [ "*:993", "192.0.2.1:10993 proxy_protocol", \
 "[2001:db8::1]:10993 proxy_protocol" ]
+        listen.pop3 = [ "*:110" ]
+        listen.pop3s = [ "*:995" ]
         listen.lmtp = [ "127.0.0.1:2424" ]
         listen.auth = [ "unix:/var/spool/postfix/private/auth owner=daemon \
 group=daemon mode=0660" ]
@@ -105,10 +107,11 @@ key = "/etc/ssl/b.key"; } )
     assert skipped(result) == [
         "auth_mechanisms", "doveadm_password", "mail_location",
         "namespace inbox > mailbox Trash", "passdb", "plugin > sieve",
-        "protocols", "service imap-login > process_min_avail", "user_attrs"]
+        "service imap-login > process_min_avail", "user_attrs"]
     assert result["not_mapped"][5] == {
         "file": "1", "line": 46, "setting": "plugin > sieve",
-        "reason": "Murder has no Sieve"}
+        "reason": "users' scripts are stored in the cluster; "
+                  "`murderctl migrate` brings them along"}
     for step in ("quota default 2G", "user import /etc/dovecot/users",
                  "Correct lmtp.detail_separator"):
         assert step in "\n".join(result["steps"]), result["steps"]
@@ -120,6 +123,8 @@ def dovecot_2_4_with_a_hidden_key() -> None:
     expect(done.stdout, """
         listen.imap = [ "192.0.2.1:143" ]
         listen.imaps = [ "192.0.2.1:993" ]
+        listen.sieve = [ "192.0.2.1:4190" ]
+        smtp.relay = "127.0.0.1:25"
         listen.lmtp = [ "127.0.0.1:24" ]
         login.plain_without_tls = true
         namespace.separator = "/"
@@ -130,7 +135,7 @@ def dovecot_2_4_with_a_hidden_key() -> None:
         ldap.name_attribute = "uid"
         pam.service = "dovecot"
         """)
-    for line in ("1:9: protocols > sieve: Murder has no Sieve",
+    for line in ("Check smtp.relay",
                  "1:25: ssl_server > key_file: ", "doveconf -nP",
                  "quota default 500M", "Remove login.plain_without_tls"):
         assert line in done.stderr, done.stderr
@@ -144,6 +149,7 @@ def cyrus_with_cyrus_conf_and_saslauthd_conf() -> None:
         listen.imap = [ "[::1]:143" ]
         listen.imaps = [ "*:993" ]
         listen.lmtp = [ "localhost:2003" ]
+        listen.pop3 = [ "*:110" ]
         store.keep_expunged = "28d"
         store.keep_deleted = "12h"
         tls.certificate = "/etc/ssl/a.pem"
@@ -165,9 +171,66 @@ def cyrus_with_cyrus_conf_and_saslauthd_conf() -> None:
         """)
     assert skipped(result) == [
         "partition-default", "mupdate_password", "SERVICES > imap > prefork",
-        "SERVICES > pop3", "EVENTS > checkpoint"]
+        "EVENTS > checkpoint"]
     for step in ("quota default 1048576K", "user add cyrus --admin"):
         assert step in "\n".join(result["steps"]), result["steps"]
+
+
+def sieve_settings(result: Any) -> str:
+    return "\n".join(line for line in result["config"].splitlines()
+                     if line.startswith(("sieve.", "smtp.", "listen.sieve")))
+
+
+@test
+def sieve_and_its_relay() -> None:
+    result = convert(b"""protocols = imap sieve
+        postmaster_address = root@example.org
+        submission_host = smtp.example.org
+        submission_ssl = starttls
+        plugin {
+          sieve_before = file:/etc/sieve/spam.sieve;bindir=/tmp
+          sieve_before2 = /etc/sieve/before.d
+          sieve_after = ~/after.sieve
+          sieve_global = /etc/sieve/global
+          sieve_max_redirects = 8
+        }""")
+    expect(sieve_settings(result), """
+        listen.sieve = [ "*:4190" ]
+        sieve.before = [ "/etc/sieve/spam.sieve", "/etc/sieve/before.d" ]
+        sieve.global_directory = "/etc/sieve/global"
+        sieve.max_redirects = 8
+        sieve.postmaster = "root@example.org"
+        smtp.relay = "smtp.example.org:25"
+        smtp.tls = "starttls"
+        """)
+    assert skipped(result) == ["plugin > sieve_after"]
+
+    result = convert(b"""dovecot_config_version = 2.4.0
+        sieve_script last {
+          type = after
+          path = /etc/sieve/last.sieve
+        }
+        sieve_script learn {
+          type = before
+          cause = copy
+          path = /etc/sieve/learn.sieve
+        }""")
+    expect(sieve_settings(result), """
+        sieve.after = [ "/etc/sieve/last.sieve" ]
+        smtp.relay = "127.0.0.1:25"
+        """)
+    assert skipped(result) == ["sieve_script learn"]
+
+    result = convert(b"smtp_backend: host\nsmtp_host: smtp.example.org/tls\n"
+                     b"smtp_auth_authname: cyrus\nsmtp_auth_password: secret-1",
+                     b'SERVICES {\nsieve cmd="timsieved" listen="sieve"\n}')
+    expect(sieve_settings(result), """
+        listen.sieve = [ "*:4190" ]
+        smtp.relay = "smtp.example.org:587"
+        smtp.tls = "starttls"
+        smtp.user = "cyrus"
+        smtp.password_file = "/etc/murder/smtp.password"
+        """)
 
 
 @test
