@@ -65,7 +65,8 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/import_unpack.h \
 	src/cmd/import_walk.c \
 	src/cmd/privileges.c \
-	src/cmd/privileges.h
+	src/cmd/privileges.h \
+	src/cmd/queue/ctl_queue.c
 
 src_cmd_libcmd_a_SOURCES += \
 	src/cmd/setup/ctl_import_config.c \

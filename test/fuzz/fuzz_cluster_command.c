@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "cluster/mailgroup/mailgroup_filter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -79,6 +80,9 @@ DIRECTORY(quarantine)
 MAILGROUP(append, (void)0)
 MAILGROUP(deliver, (void)0)
 MAILGROUP(deliver_window, (void)0)
+MAILGROUP(filter, (void)0)
+MAILGROUP(outbox, (void)0)
+MAILGROUP(records, (void)0)
 MAILGROUP(store, uidset_fini(&command.uids))
 MAILGROUP(expunge, uidset_fini(&command.uids))
 MAILGROUP(copy, uidset_fini(&command.uids))
@@ -152,6 +156,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fuzz_directory_foreign_drop,  fuzz_directory_grant_put,
 		fuzz_directory_grant_drop,    fuzz_directory_foreign_load,
 		fuzz_directory_quarantine,    fuzz_mailgroup_deliver_window,
+		fuzz_mailgroup_filter,        fuzz_mailgroup_outbox,
+		fuzz_mailgroup_records,
 	};
 
 	if (size > 0)

@@ -1,6 +1,7 @@
 /*
  * The queries that a node answers for other nodes (server/query/query.h).
  */
+#include "server/admin/queue/admin_queue.h"
 #include "server/backup/mail_query.h"
 #include "server/conn/server.h"
 #include "server/daemon/daemon_impl.h"
@@ -10,10 +11,8 @@
 #include "server/query/query_bodies.h"
 
 static const struct query_handler *const handlers[] = {
-	&backup_query,
-	&bodies_query,
-	&locate_query,
-	&dav_store_query,
+	&backup_query, &bodies_query,    &queue_query,
+	&locate_query, &dav_store_query,
 };
 
 static bool is_closed(const struct node *node)
