@@ -47,6 +47,7 @@ static void try_document(const json_t *document)
 		json_decref(again);
 	}
 	page_fini(&page);
+	rows_fini(rows);
 	mem_free(rows);
 }
 

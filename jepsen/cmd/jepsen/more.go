@@ -39,6 +39,7 @@ var gate = []plan{
 	{"conns", []string{"stop", "partition"}},
 	{"tree", []string{"partition"}},
 	{"feed", []string{"power"}}, // with all that dir has
+	{"dav", []string{"kill", "partition"}},
 	{"compat", []string{"kill"}},
 }
 
@@ -239,7 +240,7 @@ func ran(o *run.Options, v *run.Verdict) report.Run {
 // pairsOf gives each workload with each nemesis, and with all of them at once.
 func pairsOf(o *run.Options) []plan {
 	workloads := []string{"append", "flags", "expunge", "conns", "move", "tree", "dir",
-		"feed", "backend", "usermove", "usermove-expunge"}
+		"feed", "backend", "usermove", "usermove-expunge", "dav"}
 	if workload.Missing("compat") == "" {
 		workloads = append(workloads, "compat")
 	}

@@ -30,6 +30,7 @@ const (
 	LMTPPort    = 24
 	MUPDATEPort = 3905
 	LinkPort    = 2005
+	DAVPort     = 8008
 )
 
 // StartTimeout is how long a node may take to answer after its start.
@@ -87,6 +88,7 @@ listen = {
 	imap = [ "%[3]s:%[4]d" ];
 	lmtp = [ "%[3]s:%[5]d" ];
 	mupdate = [ "%[3]s:%[7]d" ];
+	dav = [ "%[3]s:%[9]d" ];
 	cluster = [ "%[3]s:%[6]d" ];
 };
 login = { plain_without_tls = true; delay = "10ms"; };
@@ -95,7 +97,7 @@ store = { wal_segment = "1M"; wal_keep = "1T"; };
 
 func (n *Node) writeConfig() error {
 	text := fmt.Sprintf(configuration, n.Data(), n.Name, n.Addr, IMAPPort, LMTPPort,
-		LinkPort, MUPDATEPort, n.options.Settings)
+		LinkPort, MUPDATEPort, n.options.Settings, DAVPort)
 	return os.WriteFile(filepath.Join(n.Dir, "murderd.conf"), []byte(text), 0o600)
 }
 

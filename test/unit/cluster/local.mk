@@ -5,6 +5,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/directory/member_model.c \
 	test/unit/cluster/directory/member_model.h \
 	test/unit/cluster/directory/test_annotation.c \
+	test/unit/cluster/directory/test_collection.c \
 	test/unit/cluster/directory/test_directory.c \
 	test/unit/cluster/directory/test_directory_model.c \
 	test/unit/cluster/directory/test_directory_rename.c \
@@ -36,6 +37,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/mailgroup/test_mailgroup_model.c \
 	test/unit/cluster/mailgroup/test_mailgroup_moves.c \
 	test/unit/cluster/mailgroup/test_mailgroup_mutants.c \
+	test/unit/cluster/mailgroup/test_resource.c \
 	test/unit/cluster/mailgroup/test_user_move.c \
 	test/unit/cluster/move.c test/unit/cluster/move.h \
 	test/unit/cluster/plan/plan_world.c \

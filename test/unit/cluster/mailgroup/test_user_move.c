@@ -6,11 +6,13 @@
 
 #include "../group.h"
 #include "cluster/mailgroup/mailgroup_export.h"
+#include "cluster/mailgroup/resource/resource.h"
 #include "store/checkpoint.h"
 
-#define BOXES 3
+#define BOXES 4
+#define CALENDAR 4
 
-static const uint64_t all_boxes[BOXES] = { 1, 2, 3 };
+static const uint64_t all_boxes[BOXES] = { 1, 2, 3, CALENDAR };
 
 struct moving {
 	struct group *source;
@@ -22,17 +24,17 @@ struct moving {
 	unsigned changes; /* that the source may still get during passes */
 };
 
-static uint32_t level_6(void *arg unused_arg)
+static uint32_t level_8(void *arg unused_arg)
 {
-	return 6;
+	return 8;
 }
 
 static void open_groups(struct group *a, struct group *b)
 {
 	group_open(a);
 	group_open(b);
-	a->fsm.cluster_level = level_6;
-	b->fsm.cluster_level = level_6;
+	a->fsm.cluster_level = level_8;
+	b->fsm.cluster_level = level_8;
 	a->m.commits = true;
 	b->m.commits = true;
 }
@@ -90,6 +92,36 @@ static enum err store(struct group *g, uint64_t box, uint64_t user,
 	return err;
 }
 
+static void change_resource(struct moving *m)
+{
+	const uint8_t letter = (uint8_t)('a' + draw(m, 5));
+	const struct slice name = slice_of(&letter, 1);
+	const struct mailgroup_resource_delete remove = { .mailbox = CALENDAR,
+							  .name = name };
+	const struct mailgroup_resource_put put = {
+		.target = { .mailbox = group_target(CALENDAR),
+			    .may_add = true,
+			    .may_replace = true,
+			    .kinds = 1 },
+		.record = { .name = name,
+			    .uid = name,
+			    .end_s = draw(m, 99999) },
+	};
+	struct group *g = m->source;
+
+	if (draw(m, 2))
+		cr_assert_eq(group_apply(g,
+					 mailgroup_resource_put_encode(
+						 &put, &g->m.body),
+					 MAILGROUP_RESOURCE_PUT),
+			     ERR_NONE);
+	else
+		(void)group_apply(
+			g,
+			mailgroup_resource_delete_encode(&remove, &g->m.body),
+			MAILGROUP_RESOURCE_DELETE);
+}
+
 static void change(struct moving *m)
 {
 	static const char *const keywords[] = { NULL, "a", "b", "c" };
@@ -100,6 +132,10 @@ static void change(struct moving *m)
 	struct uidset gone = { 0 };
 	char uids[32];
 
+	if (box == CALENDAR) {
+		change_resource(m);
+		return;
+	}
 	(void)snprintf(uids, sizeof(uids), "%u:%u", uid, uid + draw(m, 5));
 	switch (draw(m, 4)) {
 	case 0:
@@ -189,9 +225,12 @@ static struct sha256 digest(struct group *g)
 	struct sha256 hash;
 
 	for (unsigned table = MAILGROUP_TABLE_FIXED;
-	     table <= MAILGROUP_TABLE_QUOTA; table++) {
+	     table <= MAILGROUP_TABLE_RESOURCE; table++) {
 		struct store_cursor cursor;
 
+		if (table > MAILGROUP_TABLE_QUOTA &&
+		    table < MAILGROUP_TABLE_RESOURCE)
+			continue;
 		store_cursor_init(&cursor, txn, table);
 		for (bool on = store_cursor_seek(&cursor, SLICE_NONE); on;
 		     on = store_cursor_next(&cursor)) {
