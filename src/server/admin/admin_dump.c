@@ -249,7 +249,7 @@ static void write_mailboxes(struct dump_export *export, struct store_txn *txn)
 			       buf_slice(&export->after));
 	while (export->text.len < PIECE_OCTETS &&
 	       (more = directory_mailbox_next(&walk, &mailbox)))
-		if (!directory_is_quarantined(&mailbox))
+		if (mailbox.group == 0 || directory_is_served(&mailbox))
 			write_mailbox(export, txn, &arena, &mailbox);
 	export->whole = !more;
 	buf_clear(&export->after);

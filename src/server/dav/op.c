@@ -94,7 +94,8 @@ void dav_op_end(struct dav_op *op, enum err err)
 				    "The owner is being moved; try again.");
 	else if (err == ERR_GONE)
 		err = ERR_NOTFOUND;
-	else if (err == ERR_CANCELLED || err == ERR_NOT_LEADER)
+	else if (err == ERR_CANCELLED || err == ERR_NOT_LEADER ||
+		 err == ERR_VERSION)
 		err = ERR_UNAVAILABLE;
 	op->ask->err = err && op->partly_done ? ERR_TIMEOUT : err;
 	task_post(home_of(op), &op->task, answer);

@@ -100,6 +100,11 @@ struct buf *dav_op_body(struct dav_op *op);
 void dav_op_propose(struct dav_op *op, uint32_t group, uint16_t kind,
 		    dav_step *next);
 
+/* ---- op_collection.c ---- */
+
+/* On a worker. */
+must_use enum err dav_check_timezone(struct dav_op *op, struct slice text);
+
 /* ---- op_find.c ---- */
 
 struct access dav_op_access(const struct dav_op *op, struct store_txn *txn);

@@ -38,15 +38,21 @@ static void change_answered(struct dav_op *op)
 	dav_op_end(op, err == ERR_NONEXISTENT_PARENT ? ERR_NOTFOUND : err);
 }
 
+enum err dav_check_timezone(struct dav_op *op, struct slice text)
+{
+	struct vobject_problem problem;
+
+	if (!vobject_check_timezone(text, &problem))
+		return ERR_NONE;
+	return dav_op_refuse(op, ERR_INVALID, DAV_REFUSED_TIMEZONE,
+			     arena_printf(op->arena, "%s", problem.text));
+}
+
 static void validate_timezone(struct dav_op *op)
 {
 	struct change_op *change = (struct change_op *)op;
-	struct vobject_problem problem;
 
-	if (vobject_check_timezone(change->timezone, &problem))
-		change->err = dav_op_refuse(
-			op, ERR_INVALID, DAV_REFUSED_TIMEZONE,
-			arena_printf(op->arena, "%s", problem.text));
+	change->err = dav_check_timezone(op, change->timezone);
 	change->timezone = SLICE_NONE;
 }
 

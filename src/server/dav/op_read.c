@@ -266,10 +266,38 @@ static enum err list_look(struct dav_op *op, struct store_txn *txn)
 	return dav_op_find(op, txn, RIGHT_READ);
 }
 
+static void check_timezone(struct dav_op *op)
+{
+	struct read_op *read = (struct read_op *)op;
+
+	read->err = dav_check_timezone(op, read->page->timezone);
+}
+
+static void timezone_checked(struct dav_op *op)
+{
+	enum err err = ((struct read_op *)op)->err;
+
+	if (err)
+		dav_op_end(op, err);
+	else
+		read_start(op);
+}
+
+/* RFC 4791 section 7.8: a query with an invalid time zone is refused. */
+static void list_start(struct dav_op *op)
+{
+	const struct dav_ask_list *ask = DAV_ASK_OF(op, list);
+
+	if (ask->page.timezone.len > 0 && ask->cursor.len == 0)
+		dav_op_on_pool(op, check_timezone, timezone_checked);
+	else
+		read_start(op);
+}
+
 const struct dav_op_kind dav_op_list = {
 	.size = sizeof(struct read_op),
 	.look = list_look,
-	.start = read_start,
+	.start = list_start,
 	.fini = read_fini,
 };
 

@@ -42,6 +42,23 @@ void dir_open(struct dir *d)
 	dir_open_as(d, "n1");
 }
 
+void dir_raise_level(struct dir *d, uint32_t level)
+{
+	const struct directory_feature_raise raise = { level };
+	struct directory_member_set set = {
+		.fields = DIRECTORY_MEMBER_FEATURE_LEVEL,
+		.member = dir_member(d, 1),
+	};
+
+	set.member.feature_level = level;
+	cr_assert_eq(directory_member_set_encode(&set, &d->m.body), ERR_NONE);
+	cr_assert_eq(machine_apply(&d->m, DIRECTORY_MEMBER_SET, 1), ERR_NONE);
+	cr_assert_eq(directory_feature_raise_encode(&raise, &d->m.body),
+		     ERR_NONE);
+	cr_assert_eq(machine_apply(&d->m, DIRECTORY_FEATURE_RAISE, 1),
+		     ERR_NONE);
+}
+
 static void finding(void *arg, const char *text)
 {
 	(void)arg;

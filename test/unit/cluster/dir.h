@@ -36,6 +36,7 @@ enum err dir_member_add(struct dir *d, const struct directory_member *member);
 struct directory_member dir_member(struct dir *d, uint32_t node);
 
 /* Commands; each gives the refusal. */
+void dir_raise_level(struct dir *d, uint32_t level);
 enum err dir_create(struct dir *d, const char *name);
 enum err dir_create_use(struct dir *d, const char *name, uint8_t uses);
 enum err dir_delete(struct dir *d, const char *name, uint64_t id);

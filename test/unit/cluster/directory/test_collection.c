@@ -16,6 +16,7 @@ static struct dir d;
 static void begin(void)
 {
 	dir_open(&d);
+	dir_raise_level(&d, NAMES_LEVEL_COLLECTIONS);
 	cr_assert_eq(dir_user(&d, "jane", 1), ERR_NONE);
 }
 

@@ -54,30 +54,13 @@ static enum err add_with_trash(struct dir *d, const char *trash)
 	return err ? err : machine_apply(&d->m, DIRECTORY_USER_ADD, 1);
 }
 
-static void raise_level(struct dir *d, uint32_t level)
-{
-	const struct directory_feature_raise raise = { level };
-	struct directory_member_set set = {
-		.fields = DIRECTORY_MEMBER_FEATURE_LEVEL,
-		.member = dir_member(d, 1),
-	};
-
-	set.member.feature_level = level;
-	cr_assert_eq(directory_member_set_encode(&set, &d->m.body), ERR_NONE);
-	cr_assert_eq(machine_apply(&d->m, DIRECTORY_MEMBER_SET, 1), ERR_NONE);
-	cr_assert_eq(directory_feature_raise_encode(&raise, &d->m.body),
-		     ERR_NONE);
-	cr_assert_eq(machine_apply(&d->m, DIRECTORY_FEATURE_RAISE, 1),
-		     ERR_NONE);
-}
-
 Test(quota, default_folders_wait_for_their_level)
 {
 	struct dir d;
 
 	dir_open(&d);
 	cr_assert_eq(add_with_trash(&d, "Bin"), ERR_SYNTAX);
-	raise_level(&d, DIRECTORY_LEVEL_DEFAULT_FOLDERS);
+	dir_raise_level(&d, DIRECTORY_LEVEL_DEFAULT_FOLDERS);
 	cr_assert_eq(add_with_trash(&d, "a.b"), ERR_INVALID);
 	cr_assert_eq(add_with_trash(&d, "inbox"), ERR_INVALID);
 	cr_assert_eq(add_with_trash(&d, "Bin"), ERR_NONE);
