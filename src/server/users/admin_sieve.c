@@ -49,17 +49,14 @@ static void fail(struct admin_call *call, enum err err, const char *why)
 
 static void user_found(struct admin_call *call)
 {
-	struct state *state = mem_zalloc(1, sizeof(*state));
+	struct state *state = call->state;
 	struct directory_backend backend;
 	struct directory_user user;
 	struct store_txn *txn;
 	bool foreign;
 
-	state->next = call->work;
 	state->owner.name = admin_text_or_none(call, "name");
 	state->script = admin_text_or_none(call, "script");
-	call->state = state;
-	call->fini = state_fini;
 	if (!admin_read(call, 0, &txn))
 		return;
 	if (directory_user_find(txn, state->owner.name, &user))
@@ -87,7 +84,11 @@ static void user_found(struct admin_call *call)
 
 static void begin(struct admin_call *call, admin_step *next)
 {
-	call->work = next;
+	struct state *state = mem_zalloc(1, sizeof(*state));
+
+	state->next = next;
+	call->state = state;
+	call->fini = state_fini;
 	admin_user_name_find(call, user_found);
 }
 
