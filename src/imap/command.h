@@ -26,8 +26,9 @@
 #include "imap/sort/partial.h"
 #include "imap/words.h"
 
-struct imap_filter; /* imap/sort/mailbox_filter.h */
-struct imap_search; /* imap/search.h */
+struct imap_filter;    /* imap/sort/mailbox_filter.h */
+struct notify_request; /* imap/notify/request.h */
+struct imap_search;    /* imap/search.h */
 
 /* Arguments in lists, where nothing else says how many. */
 #define IMAP_ARGS_MAX 1000
@@ -139,6 +140,8 @@ enum imap_updates {
 	  AUTH, NO_LITERALS, NO_UID, ALL, FINISH, HERE)                 \
 	X(NOOP, args_none, session_run_noop,                            \
 	  ANY, NO_LITERALS, NO_UID, ALL, FINISH, SELECTED)              \
+	X(NOTIFY, imap_grammar_notify, session_run_notify,              \
+	  AUTH, LITERALS, NO_UID, ALL, FINISH, SEVERAL)                 \
 	X(RENAME, args_rename, session_run_rename,                      \
 	  AUTH, LITERALS, NO_UID, ALL, FINISH, FLOW)                    \
 	X(REPLACE, NULL, session_run_append,                            \
@@ -417,10 +420,17 @@ struct imap_search_args {
 	 */
 	struct imap_search *program;
 	struct imap_search_text text;
+	struct slice update_items; /* of UPDATE, as written; may be empty */
 	struct imap_partial partial;
 	struct sort_order order;
 	const struct imap_filter *sources; /* of ESEARCH: at least one */
 	size_t source_count;
+};
+
+struct imap_notify {
+	bool none;
+	const struct notify_request *request;
+	struct slice text; /* the arguments, to be parsed again */
 };
 
 /* CANCELUPDATE. */
@@ -467,6 +477,7 @@ struct imap_command {
 		struct imap_login login;
 		/* DELETE (UN)SUBSCRIBE GETACL MYRIGHTS GETQUOTA(ROOT) */
 		struct imap_mailbox mailbox;
+		struct imap_notify notify;
 		struct imap_rename rename;
 		struct imap_search_args search;
 		struct imap_select select; /* SELECT, EXAMINE */

@@ -8,6 +8,7 @@
 
 #include "base/attr.h"
 #include "base/panic.h"
+#include "imap/notify/request.h"
 #include "imap/parser.h"
 
 typedef bool args_parse(struct imap_scan *scan, struct imap_command *command);

@@ -69,6 +69,11 @@ bool imap_grammar_metadata_names(struct imap_scan *scan,
 bool imap_grammar_fetch(struct imap_scan *scan, struct imap_command *command);
 bool imap_grammar_store(struct imap_scan *scan, struct imap_command *command);
 
+/* What follows the set of a FETCH, without modifiers. */
+bool imap_grammar_fetch_items(struct imap_scan *scan,
+			      const struct imap_fetch_item **items_r,
+			      size_t *count_r);
+
 /* A section with its brackets, as behind BODY. */
 bool imap_grammar_section(struct imap_scan *scan,
 			  struct imap_section *section_r);

@@ -272,6 +272,19 @@ static bool fetch_items(struct imap_scan *scan, struct imap_vec *items)
 			: fetch_item(scan, name, items);
 }
 
+bool imap_grammar_fetch_items(struct imap_scan *scan,
+			      const struct imap_fetch_item **items_r,
+			      size_t *count_r)
+{
+	struct imap_vec items = { 0 };
+
+	if (!fetch_items(scan, &items))
+		return false;
+	*items_r = items.items;
+	*count_r = items.count;
+	return true;
+}
+
 /* ---- FETCH ---- */
 
 static bool fetch_modifier(struct imap_scan *scan, struct imap_fetch *fetch,
@@ -310,13 +323,11 @@ static bool fetch_modifiers(struct imap_scan *scan, struct imap_fetch *fetch,
 bool imap_grammar_fetch(struct imap_scan *scan, struct imap_command *command)
 {
 	struct imap_fetch *fetch = &command->fetch;
-	struct imap_vec items = { 0 };
 
 	if (!imap_scan_sp(scan) || !imap_scan_set(scan, &fetch->set) ||
-	    !imap_scan_sp(scan) || !fetch_items(scan, &items))
+	    !imap_scan_sp(scan) ||
+	    !imap_grammar_fetch_items(scan, &fetch->items, &fetch->count))
 		return false;
-	fetch->items = (const struct imap_fetch_item *)items.items;
-	fetch->count = items.count;
 	return imap_scan_at_end(scan) ||
 	       fetch_modifiers(scan, fetch, command->uid);
 }

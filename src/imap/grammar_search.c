@@ -513,6 +513,24 @@ static const struct {
 	{ "UPDATE", IMAP_SEARCH_UPDATE }, { "CONTEXT", 0 },
 };
 
+/* RFC 5465 section 7. Its grammar has no space here, but its example has. */
+static bool update_items(struct imap_scan *scan, struct imap_search_args *args)
+{
+	const struct imap_fetch_item *items;
+	const uint8_t *start;
+	size_t count;
+
+	if (scan->end - scan->pos > 1 && memcmp(scan->pos, " (", 2) == 0)
+		scan->pos++;
+	if (imap_scan_peek(scan) != '(')
+		return true;
+	start = scan->pos;
+	if (!imap_grammar_fetch_items(scan, &items, &count))
+		return false;
+	args->update_items = slice_of(start, (size_t)(scan->pos - start));
+	return true;
+}
+
 static bool search_return(struct imap_scan *scan, struct imap_search_args *args)
 {
 	struct slice name = imap_scan_word(scan);
@@ -521,6 +539,8 @@ static bool search_return(struct imap_scan *scan, struct imap_search_args *args)
 		if (!slice_eq_nocase(name, slice_str(search_returns[i].name)))
 			continue;
 		args->returns |= search_returns[i].bit;
+		if (search_returns[i].bit == IMAP_SEARCH_UPDATE)
+			return update_items(scan, args);
 		return search_returns[i].bit != IMAP_SEARCH_PARTIAL ||
 		       imap_scan_partial(scan, &args->partial);
 	}

@@ -3,7 +3,17 @@
 LIB_IMAP = src/imap/libimap.a
 noinst_LIBRARIES += $(LIB_IMAP)
 src_imap_libimap_a_SOURCES = $(imap_sort) $(imap_syntax) \
-	$(imap_session) $(imap_caller)
+	$(imap_session) $(imap_caller) $(imap_notify)
+
+imap_notify = \
+	src/imap/notify/notify_port.h \
+	src/imap/notify/report.c \
+	src/imap/notify/request.c \
+	src/imap/notify/request.h \
+	src/imap/notify/session_notify.c \
+	src/imap/notify/session_notify.h \
+	src/imap/notify/tracker.c \
+	src/imap/notify/tracker.h
 
 imap_caller = src/imap/caller.c src/imap/caller.h
 

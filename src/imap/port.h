@@ -91,6 +91,7 @@ enum imap_ask_subject {
 	X(CHANGES,   COPY,      SELECTED, NO_RETRY,    op_changes_begin)   \
 	X(TURN,      DIRECTORY, SESSION,  NO_RETRY,    turn_begin)         \
 	X(BACKEND,   DIRECTORY, SESSION,  NO_RETRY,    op_backend_begin)   \
+	X(NOTIFY,    DIRECTORY, SESSION,  NO_RETRY,    op_notify_begin)    \
 	X(GET_METADATA, DIRECTORY, NAME, NO_RETRY, op_get_metadata_begin)  \
 	X(SET_METADATA, LOG,    NAME,     NO_RETRY, op_set_metadata_begin) \
 	X(LOCATE,    DIRECTORY, NAME,     NO_RETRY,    op_locate_begin)    \
@@ -175,6 +176,10 @@ struct imap_list_entry {
 				    icons */
 	uint32_t special_use;    /* enum imap_special_use */
 	uint32_t rights;         /* the user's */
+	/* Of one that exists and is not foreign. */
+	uint64_t id;
+	uint32_t group;
+	uint32_t uidvalidity;
 };
 
 /*
@@ -585,6 +590,7 @@ struct imap_ask_append {
 /* ---- the port ---- */
 
 struct imap_id;
+struct notify_reader; /* imap/notify/notify_port.h */
 
 struct imap_port {
 	/* Starts it; imap_session_answer(session, ask) gives it back. */
@@ -642,6 +648,16 @@ struct imap_port {
 	 * mailboxes, lacks the capability. May be NULL.
 	 */
 	bool (*withholds)(struct imap_port *port, const char *capability);
+
+	/*
+	 * After IMAP_ASK_NOTIFY has started a watch: appends the responses that
+	 * are due (false: they end with an overflow), or ends the watch. Both
+	 * may be NULL.
+	 */
+	bool (*notify_take)(struct imap_port *port,
+			    const struct notify_reader *reader,
+			    struct buf *out);
+	void (*notify_stop)(struct imap_port *port);
 
 	/* Octet stream: TLS handshake after the output so far was sent. */
 	void (*starttls)(struct imap_port *port);

@@ -461,6 +461,7 @@ static void forget_answer(struct imap_session *session,
 	case IMAP_ASK_SET_METADATA:
 	case IMAP_ASK_LOCATE:
 	case IMAP_ASK_STRETCH:
+	case IMAP_ASK_NOTIFY:
 	case IMAP_ASK_TURN:
 	case IMAP_ASK_BACKEND:
 		break; /* the answer owns nothing outside the arena */
@@ -486,6 +487,7 @@ void imap_session_changed(struct imap_session *session, uint64_t now_ms)
 {
 	session->now_ms = now_ms;
 	session->mailbox.dirty = true; /* also while it is being opened */
+	session_notify_changed(session);
 	if (session->phase == PHASE_IDLE && !session->asking &&
 	    !session->stopped_by_output)
 		session_idle_changed(session);
@@ -583,6 +585,7 @@ static void session_clear(struct imap_session *session)
 	MUST(!session->asking);
 	command_free(session);
 	session_unselect(session);
+	session_notify_free(session);
 	session_fetch_forget(session);
 	imap_parser_free(&session->parser);
 	arena_fini(&session->arena);
@@ -665,8 +668,12 @@ uint64_t imap_session_tick(struct imap_session *session, uint64_t now_ms)
 	session->now_ms = now_ms;
 	if (!has_deadline(session))
 		return UINT64_MAX;
-	if (now_ms < session->deadline_ms)
-		return session_idle_tick(session);
+	if (now_ms < session->deadline_ms) {
+		uint64_t notify_ms = session_notify_tick(session);
+		uint64_t idle_ms = session_idle_tick(session);
+
+		return notify_ms < idle_ms ? notify_ms : idle_ms;
+	}
 	if (session->phase == PHASE_DELAY) {
 		session_auth_delayed(session);
 		return session->deadline_ms;

@@ -37,6 +37,7 @@ static const char *const after_login[] = {
 	"MULTIAPPEND",
 	"MULTISEARCH",
 	"NAMESPACE",
+	"NOTIFY",
 	"OBJECTID",
 	"PARTIAL",
 	"PREVIEW",

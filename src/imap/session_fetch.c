@@ -312,11 +312,23 @@ static void mark_seen(struct imap_session *session)
 	session_ask(session, marked);
 }
 
+static void end_unasked(struct imap_session *session)
+{
+	session_resume *then = session->fetch->then;
+
+	session_fetch_free(session);
+	then(session);
+}
+
 static void rows_answered(struct imap_session *session)
 {
 	const struct imap_ask_rows *answer = &session->ask.rows;
 	struct session_fetch *fetch = session->fetch;
 
+	if (answer->ask.err && fetch->then) {
+		end_unasked(session);
+		return;
+	}
 	if (answer->ask.err) {
 		session->own.count = 0; /* \Seen was set and not shown: news */
 		session_err(session, answer->ask.err, false);
@@ -352,7 +364,7 @@ static void ask_rows(struct imap_session *session, uint32_t from)
 	session->ask.rows.uids = &fetch->uids;
 	session->ask.rows.from = from;
 	session->ask.rows.changed_since =
-		args->has_changedsince ? args->changedsince : 0;
+		!fetch->then && args->has_changedsince ? args->changedsince : 0;
 	session->ask.rows.want = fetch->want;
 	session_ask(session, rows_answered);
 }
@@ -396,6 +408,8 @@ void fetch_run(struct imap_session *session)
 		uidset_clear(&fetch->unseen);
 		if (fetch->next)
 			ask_rows(session, fetch->next);
+		else if (fetch->then)
+			end_unasked(session);
 		else
 			finish(session);
 		return;
@@ -518,4 +532,26 @@ void session_run_fetch(struct imap_session *session)
 		ask_vanished(session);
 	else
 		start(session);
+}
+
+void session_fetch_unasked(struct imap_session *session,
+			   const struct imap_fetch_item *items, size_t count,
+			   struct uidset *uids, session_resume *then)
+{
+	struct session_fetch *fetch;
+
+	if (uids->count == 0) {
+		uidset_fini(uids);
+		then(session);
+		return;
+	}
+	session_fetch_free(session); /* of a FETCH that has ended */
+	fetch = session->fetch = mem_zalloc(1, sizeof(*fetch));
+	fetch->uids = *uids;
+	fetch->items = items;
+	fetch->item_count = count;
+	fetch->then = then;
+	fill_wants(session);
+	fetch->sets_seen = false;
+	ask_rows(session, 1);
 }

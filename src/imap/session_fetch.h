@@ -58,6 +58,8 @@ struct session_fetch {
 	uint32_t want;  /* enum imap_rows_want */
 	bool sets_seen; /* an item without .PEEK, and the right is there */
 
+	session_resume *then; /* of session_fetch_unasked; else NULL */
+
 	struct uidset uids;   /* of the command, in the view */
 	struct uidset asked;  /* VANISHED: numbers as the client wrote them */
 	struct uidset unseen; /* of the slice: \Seen is set on them */

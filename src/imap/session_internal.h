@@ -14,6 +14,7 @@
 #include "imap/append/url.h"
 #include "imap/command.h"
 #include "imap/metadata/metadata.h"
+#include "imap/notify/session_notify.h"
 #include "imap/parser.h"
 #include "imap/pass.h"
 #include "imap/search.h"
@@ -87,6 +88,7 @@ struct session_report {
 	struct arena arena;    /* of the answer */
 	struct imap_view *now; /* the next view, until expunges are reported */
 	struct uidset gone;    /* UIDs whose expunge is still to be reported */
+	struct uidset arrived; /* UIDs that are new in the view */
 	uint64_t exists;       /* messages that are left after that */
 	uint64_t view_modseq;  /* of the view before it */
 	bool held;             /* expunges are held back */
@@ -147,6 +149,7 @@ struct imap_session {
 
 	struct fetch_memory *fetch_memory; /* may be NULL */
 	struct session_mailbox mailbox;
+	struct session_notify *notify; /* NULL until NOTIFY is used */
 	bool left;              /* another one; the client is to hear of it */
 	struct imap_pass *pass; /* the port's; NULL until it is needed */
 
@@ -205,6 +208,7 @@ struct imap_session {
 		struct imap_ask_quota quota;
 		struct imap_ask_set_quota set_quota;
 		struct imap_ask_changes changes;
+		struct imap_ask_notify notify;
 		struct imap_ask_get_metadata get_metadata;
 		struct imap_ask_set_metadata set_metadata;
 		struct imap_ask_locate locate;
@@ -315,7 +319,7 @@ void session_run(struct imap_session *session);
 void session_run_here(struct imap_session *session);
 
 /* Capabilities in the present state; for greeting, CAPABILITY and codes. */
-#define SESSION_CAPABILITIES_MAX 64
+#define SESSION_CAPABILITIES_MAX 96
 size_t session_capabilities(const struct imap_session *session,
 			    const char **names);
 
@@ -420,6 +424,9 @@ void session_set_degraded(struct imap_session *session, bool degraded);
 /* Says what happened (without a read index), then session_finish. */
 void session_sync_end(struct imap_session *session);
 
+/* Reports what has happened, outside of any command's end. */
+void session_sync_now(struct imap_session *session, session_resume *then);
+
 /* Drops a report that is not complete. */
 void session_report_free(struct imap_session *session);
 
@@ -461,6 +468,14 @@ void session_write_row(struct imap_session *session, const struct imap_row *row,
 /* ---- session_fetch.c ---- */
 void session_run_fetch(struct imap_session *session);
 void session_fetch_free(struct imap_session *session);
+
+/*
+ * Writes FETCH responses that no command has asked for, and goes on at `then`.
+ * It sets no \Seen, and skips what cannot be read. Takes `uids` over.
+ */
+void session_fetch_unasked(struct imap_session *session,
+			   const struct imap_fetch_item *items, size_t count,
+			   struct uidset *uids, session_resume *then);
 
 /* Frees what FETCH keeps between commands. */
 void session_fetch_forget(struct imap_session *session);

@@ -128,6 +128,9 @@ static void tell_changed_row(struct imap_session *session,
 
 	if (!uidset_has(&session->mailbox.view->uids, row->uid))
 		return;
+	if (!own && session_notify_mutes_flags(session) &&
+	    !uidset_has(&session->echo, row->uid))
+		return;
 	/* FETCH has shown what \Seen made of it, with its MODSEQ. */
 	if (own && session->command->kind == IMAP_FETCH)
 		return;
@@ -259,6 +262,11 @@ static void rest_answered(struct imap_session *session)
 	tell_rest(session);
 }
 
+static void tell_contexts(struct imap_session *session)
+{
+	session_contexts_refresh(session, session->report.then);
+}
+
 /* The rows of sync.changed_uids, slice by slice; then the report ends. */
 static void tell_rest(struct imap_session *session)
 {
@@ -268,7 +276,7 @@ static void tell_rest(struct imap_session *session)
 	if (report->from == 0) {
 		arena_fini(&report->arena); /* IDLE may go on for days */
 		set_told_modseq(session, report->view_modseq, report->held);
-		session_contexts_refresh(session, report->then);
+		session_notify_fetch(session, tell_contexts);
 		return;
 	}
 	if (session_wait_output(session, tell_rest))
@@ -307,6 +315,7 @@ void session_report_free(struct imap_session *session)
 
 	arena_fini(&report->arena);
 	uidset_fini(&report->gone);
+	uidset_fini(&report->arrived);
 	if (report->now)
 		imap_view_unref(&report->now);
 }
@@ -339,6 +348,10 @@ static void tell(struct imap_session *session, bool may_expunge,
 		now = grown_view;
 	}
 	report->now = now;
+	if (session->notify || mailbox->contexts) {
+		uidset_copy(&report->arrived, &now->uids);
+		uidset_remove_set(&report->arrived, &mailbox->view->uids);
+	}
 	uidset_copy(&report->gone, &mailbox->view->uids);
 	uidset_remove_set(&report->gone, &now->uids);
 	uidset_remove_set(&mailbox->saved, &report->gone);
@@ -466,10 +479,10 @@ static bool selects(const struct imap_command *command)
 
 void session_sync_end(struct imap_session *session)
 {
-	if (session->phase == PHASE_CLOSED)
+	if (session->phase == PHASE_CLOSED || session_notify_ending(session))
 		return;
 	if (session->mailbox.open && session->mailbox.dirty &&
-	    !selects(session->command))
+	    !selects(session->command) && !session_notify_mutes(session))
 		ask_sync(session, false, end_synced);
 	else
 		told(session);
@@ -501,11 +514,25 @@ static void synced(struct imap_session *session, session_resume *then)
 		mailbox->look_ms = session->now_ms + IDLE_LOOK_MS;
 	}
 	if (!err) {
-		tell(session, may_expunge(session->command), then);
+		tell(session,
+		     may_expunge(session->command) &&
+			     !session_notify_delays(session),
+		     then);
 		return;
 	}
 	mailbox->dirty = true;
 	then(session);
+}
+
+static void synced_now(struct imap_session *session)
+{
+	synced(session, session->report.then);
+}
+
+void session_sync_now(struct imap_session *session, session_resume *then)
+{
+	session->report.then = then;
+	ask_sync(session, false, synced_now);
 }
 
 /* ---- a write without a majority ---- */
@@ -540,7 +567,7 @@ static void noop_synced(struct imap_session *session)
 
 void session_run_noop(struct imap_session *session)
 {
-	if (session->mailbox.open)
+	if (session->mailbox.open && !session_notify_mutes(session))
 		ask_sync(session, true, noop_synced);
 	else
 		session_ok(session);
@@ -571,6 +598,7 @@ void session_idle_changed(struct imap_session *session)
 	if (session->passing)
 		session_pass_resume(session);
 	else if (session->mailbox.open && session->mailbox.dirty &&
+		 !session_notify_mutes(session) &&
 		 !session_wait_output(session, session_idle_changed))
 		ask_sync(session, false, idle_synced);
 }
@@ -605,7 +633,7 @@ uint64_t session_idle_tick(struct imap_session *session)
 	notify_ms = idle_notify(session);
 	if (notify_ms < deadline)
 		deadline = notify_ms;
-	if (!mailbox->degraded)
+	if (!mailbox->degraded || session_notify_mutes(session))
 		return deadline;
 	if (session->now_ms >= mailbox->look_ms)
 		ask_sync(session, true, idle_synced);
@@ -626,7 +654,7 @@ void session_begin_idle(struct imap_session *session)
 void session_run_idle(struct imap_session *session)
 {
 	session_begin_idle(session);
-	if (session->mailbox.open)
+	if (session->mailbox.open && !session_notify_mutes(session))
 		ask_sync(session, true, idle_synced);
 }
 

@@ -60,6 +60,7 @@ enum imap_status_word {
 	X(NOMODSEQ, "NOMODSEQ")                         \
 	X(NONEXISTENT, "NONEXISTENT")                   \
 	X(NOPERM, "NOPERM")                             \
+	X(NOTIFICATIONOVERFLOW, "NOTIFICATIONOVERFLOW") \
 	X(NOTSAVED, "NOTSAVED")                         \
 	X(OVERQUOTA, "OVERQUOTA")                       \
 	X(PARSE, "PARSE")                               \
@@ -254,6 +255,7 @@ enum imap_list_attr {
 	IMAP_ATTR_REMOTE = 1 << 6,
 	IMAP_ATTR_MARKED = 1 << 7,
 	IMAP_ATTR_UNMARKED = 1 << 8,
+	IMAP_ATTR_NOACCESS = 1 << 9, /* RFC 5465 */
 };
 
 struct imap_list_line {

@@ -159,9 +159,9 @@ bool imap_write_esearch(struct buf *out, const struct imap_esearch *esearch,
 /* ---- LIST, LSUB ---- */
 
 static const char *const list_attrs[] = {
-	"\\NonExistent", "\\Noselect",      "\\Noinferiors",
-	"\\HasChildren", "\\HasNoChildren", "\\Subscribed",
-	"\\Remote",      "\\Marked",        "\\Unmarked",
+	"\\NonExistent",   "\\Noselect",   "\\Noinferiors", "\\HasChildren",
+	"\\HasNoChildren", "\\Subscribed", "\\Remote",      "\\Marked",
+	"\\Unmarked",      "\\NoAccess",
 };
 
 static void begin_item(struct buf *out, bool *first)

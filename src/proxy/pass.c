@@ -153,6 +153,7 @@ const struct imap_mailbox *pass_subject(const struct imap_command *command)
 	case IMAP_LOGOUT:
 	case IMAP_NAMESPACE:
 	case IMAP_NOOP:
+	case IMAP_NOTIFY:
 	case IMAP_REPLACE:
 	case IMAP_SEARCH:
 	case IMAP_SETMETADATA:

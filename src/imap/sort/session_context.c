@@ -11,6 +11,7 @@
  * If a request fails, its messages stay noted until the next report.
  */
 #include "base/mem.h"
+#include "imap/grammar.h"
 #include "imap/session_internal.h"
 #include "imap/sort/result_writer.h"
 
@@ -21,9 +22,11 @@
 #define RESULT_COST 8
 
 struct context {
-	struct arena arena; /* of the next two */
+	struct arena arena; /* of the next three */
 	struct imap_esearch head;
 	struct imap_search *program;
+	const struct imap_fetch_item *items; /* for new messages that match */
+	size_t item_count;
 	struct arena bound; /* what "*" means at present */
 	struct sort_order order;
 	struct uidset matches; /* as the client knows them */
@@ -259,11 +262,26 @@ static void ask_sort(struct imap_session *session, struct context *context)
 	session_ask(session, sorted);
 }
 
+static void add_matches(struct imap_session *session)
+{
+	struct session_contexts *all = session->mailbox.contexts;
+	struct context *context = all->list[all->at];
+
+	if (context->sorted && all->added.count > 0) {
+		ask_sort(session, context);
+		return;
+	}
+	uidset_add_set(&context->matches, &all->added);
+	write_update(session, context, &all->added, false);
+	next_context(session, ERR_NONE);
+}
+
 static void searched(struct imap_session *session)
 {
 	struct session_contexts *all = session->mailbox.contexts;
 	struct context *context = all->list[all->at];
 	struct imap_ask_search *answer = &session->ask.search;
+	struct uidset arrived = { 0 };
 
 	all->added = answer->matches;
 	answer->matches = (struct uidset){ 0 };
@@ -276,13 +294,12 @@ static void searched(struct imap_session *session)
 	remove_from(session, context, &context->pending);
 	uidset_remove_set(&all->added, &context->matches);
 	uidset_copy(&context->pending, &all->added);
-	if (context->sorted && all->added.count > 0) {
-		ask_sort(session, context);
-		return;
+	if (context->item_count > 0) {
+		uidset_copy(&arrived, &all->added);
+		uidset_intersect(&arrived, &session->report.arrived);
 	}
-	uidset_add_set(&context->matches, &all->added);
-	write_update(session, context, &all->added, false);
-	next_context(session, ERR_NONE);
+	session_fetch_unasked(session, context->items, context->item_count,
+			      &arrived, add_matches);
 }
 
 static void refresh(struct imap_session *session)
@@ -417,6 +434,19 @@ static bool copy_program(struct imap_session *session, struct context *context)
 	       !session_search_bind(session, context->program, &context->arena);
 }
 
+/* The same for the fetch items of RFC 5465 section 7. */
+static bool copy_items(struct imap_session *session, struct context *context)
+{
+	struct slice text = arena_slice(&context->arena,
+					session->command->search.update_items);
+	struct imap_scan scan = { .pos = text.data,
+				  .end = text.data + text.len,
+				  .arena = &context->arena };
+
+	return text.len == 0 || imap_grammar_fetch_items(&scan, &context->items,
+							 &context->item_count);
+}
+
 void session_context_add(struct imap_session *session,
 			 const struct imap_esearch *head)
 {
@@ -426,7 +456,8 @@ void session_context_add(struct imap_session *session,
 
 	if (!all)
 		all = session->mailbox.contexts = mem_zalloc(1, sizeof(*all));
-	if (all->count == CONTEXTS_MAX || !copy_program(session, context)) {
+	if (all->count == CONTEXTS_MAX || !copy_program(session, context) ||
+	    !copy_items(session, context)) {
 		write_no_update(session, head->tag,
 				"too many results are being updated");
 		context_free(context);

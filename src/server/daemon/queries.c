@@ -8,11 +8,13 @@
 #include "server/dav/store_query.h"
 #include "server/imap/append/op_locate.h"
 #include "server/imap/imap_service.h"
+#include "server/imap/notify/counts.h"
+#include "server/imap/notify/feeds.h"
 #include "server/query/query_bodies.h"
 
 static const struct query_handler *const handlers[] = {
-	&backup_query, &bodies_query,    &queue_query,
-	&locate_query, &dav_store_query,
+	&backup_query, &bodies_query,        &queue_query,  &backup_query,
+	&bodies_query, &notify_counts_query, &locate_query, &dav_store_query,
 };
 
 static bool is_closed(const struct node *node)
@@ -29,4 +31,5 @@ void daemon_serve_queries(struct node *node)
 	};
 
 	queries_serve(node, &service);
+	notify_feeds_serve(node);
 }

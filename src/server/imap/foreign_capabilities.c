@@ -21,11 +21,11 @@
 #define REFRESH_MS TUNED(capabilities_ms, (uint64_t)10 * 60 * 1000)
 
 /* The proxy cannot pass these on, whatever the backends have. */
-static const char *const never[] = { "CATENATE",       "LIST-METADATA",
-				     "METADATA",       "REPLACE",
-				     "CONTEXT=SEARCH", "CONTEXT=SORT",
-				     "IMAP4rev2",      "MULTISEARCH",
-				     "SEARCHRES",      "UTF8=ACCEPT" };
+static const char *const never[] = {
+	"CATENATE",       "LIST-METADATA", "METADATA",  "REPLACE",
+	"CONTEXT=SEARCH", "CONTEXT=SORT",  "IMAP4rev2", "MULTISEARCH",
+	"SEARCHRES",      "UTF8=ACCEPT",   "NOTIFY"
+};
 
 /*
  * The extensions that backends carry out. The others are provided by the

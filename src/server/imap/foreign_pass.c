@@ -366,7 +366,7 @@ static bool waits_for_upgrade(const struct node *node, const char *capability)
 {
 	static const char *const names[] = { "CATENATE", "LIST-METADATA",
 					     "METADATA", "REPLACE",
-					     "SAVEDATE" };
+					     "SAVEDATE", "NOTIFY" };
 
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
 		if (strcmp(names[i], capability) == 0)

@@ -18,6 +18,7 @@
 #include "node/core/node.h"
 #include "server/imap/imap_relay.h"
 #include "server/imap/imap_service.h"
+#include "server/imap/notify/watch.h"
 #include "server/imap/op_append.h"
 #include "server/imap/op_list.h"
 #include "node/core/user_names.h"
@@ -32,7 +33,8 @@ static void link_end(struct imap_link *link)
 
 void imap_link_channels_ended(struct imap_link *link)
 {
-	if (link->ending && list_empty(&link->channels) && !link->foreign)
+	if (link->ending && list_empty(&link->channels) && !link->foreign &&
+	    link->watches == 0)
 		link_end(link);
 }
 
@@ -242,7 +244,10 @@ static void core_end(void *session, uint64_t now_ms, const char *why)
 
 static size_t core_memory(const void *session)
 {
-	return imap_session_memory(session);
+	const struct imap_link *link = container_of(imap_session_port(session),
+						    struct imap_link, port);
+
+	return imap_session_memory(session) + notify_watch_memory(link);
 }
 
 /* Channels are told to end, and do so later. */
@@ -252,6 +257,7 @@ void imap_link_ended(struct dialog *dialog)
 
 	server_loop_unwatch(link->loop, &link->watcher);
 	imap_cancel_fini(link);
+	notify_port_stop(&link->port); /* one that the session never got */
 	/* The session has given its uploads back, which are the append's. */
 	if (link->append)
 		append_abandon(&link->append);
@@ -441,6 +447,8 @@ static const struct imap_port port_table = {
 	.now_s = port_now_s,
 	.passes = foreign_passes,
 	.withholds = foreign_withholds,
+	.notify_take = notify_port_take,
+	.notify_stop = notify_port_stop,
 	.starttls = port_starttls,
 	.reserve_compression = port_reserve_compression,
 	.compress = port_compress,

@@ -22,6 +22,7 @@ struct imap_op;
 struct append; /* op_append.c: uploads of the APPEND under way */
 struct list_names;
 struct foreign_pass;
+struct notify_watch;
 
 /* Whom the session serves; filled at login. */
 struct imap_user {
@@ -87,6 +88,8 @@ struct imap_link {
 	struct list_names *list;        /* of a LIST that has more slices */
 	struct imap_op *starting;       /* begun inside the session's call */
 	struct foreign_pass *foreign;   /* foreign_pass.h; may be NULL */
+	struct notify_watch *notify;    /* notify/watch.h; may be NULL */
+	unsigned watches; /* that one, and those that have not ended yet */
 };
 
 /* Prepares a zeroed link, apart from its dialog. */
@@ -124,7 +127,7 @@ void imap_link_is_behind(struct imap_link *link);
 /* The session has seen the group at this log index. */
 void imap_link_saw(struct imap_link *link, uint32_t group, uint64_t index);
 
-/* The last channel, or the last connection to a backend, has ended. */
+/* The last channel, connection to a backend or watch has ended. */
 void imap_link_channels_ended(struct imap_link *link);
 
 /* The mailbox is not selected any more, or was not in the end. */

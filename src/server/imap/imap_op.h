@@ -220,6 +220,7 @@ imap_op_begin op_quota_begin;
 imap_op_begin op_set_quota_begin;
 imap_op_begin op_changes_begin;
 imap_op_begin op_backend_begin;
+imap_op_begin op_notify_begin;
 imap_op_begin op_get_metadata_begin;
 imap_op_begin op_set_metadata_begin;
 imap_op_begin op_locate_begin;

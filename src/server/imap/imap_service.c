@@ -10,6 +10,8 @@
 #include "server/imap/channel_seat.h"
 #include "server/imap/foreign_shares.h"
 #include "server/imap/imap_link.h"
+#include "server/imap/notify/feeds.h"
+#include "server/imap/notify/hub.h"
 #include "server/imap/sort_cache.h"
 
 static char *with_separator(const char *prefix, char separator)
@@ -37,6 +39,7 @@ void imap_service_open(struct server *server)
 			  : mem_dup("", 0);
 	imap->foreign_shares = foreign_shares_new(settings);
 	imap->sort_cache = sort_cache_new();
+	imap->notify = notify_service_new(server->node);
 	server->imap = imap;
 }
 
@@ -82,16 +85,20 @@ void imap_service_configure(struct server *server)
 void imap_service_stop(struct server *server)
 {
 	atomic_store(&server->imap->channels_closed, true);
+	notify_feeds_stop(notify_service_feeds(server->imap->notify));
 }
 
 bool imap_service_is_busy(const struct server *server)
 {
-	return atomic_load(&server->imap->channels) > 0;
+	return atomic_load(&server->imap->channels) > 0 ||
+	       notify_feeds_are_busy(
+		       notify_service_feeds(server->imap->notify));
 }
 
 void imap_service_close(struct server *server)
 {
 	sort_cache_free(&server->imap->sort_cache);
+	notify_service_free(&server->imap->notify);
 	foreign_shares_free(&server->imap->foreign_shares);
 	mem_free(server->imap->prefixes[0]);
 	mem_free(server->imap->prefixes[1]);

@@ -43,3 +43,15 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/op_status.c \
 	src/server/imap/op_store.c \
 	src/server/imap/op_sync.c
+
+# NOTIFY
+src_server_libserver_a_SOURCES += \
+	src/server/imap/notify/counts.c \
+	src/server/imap/notify/counts.h \
+	src/server/imap/notify/feeds.c \
+	src/server/imap/notify/feeds.h \
+	src/server/imap/notify/hub.c \
+	src/server/imap/notify/hub.h \
+	src/server/imap/notify/watch.c \
+	src/server/imap/notify/watch.h \
+	src/server/imap/notify/watch_impl.h

@@ -45,6 +45,9 @@ struct listed {
 	bool has_children;
 	uint8_t special_use;
 	uint32_t rights;
+	uint64_t id;
+	uint32_t group;
+	uint32_t uidvalidity;
 };
 
 struct list_names {
@@ -134,6 +137,9 @@ static bool add_mailbox(struct list_op *op, struct store_txn *txn,
 	listed->foreign = mailbox->group == 0;
 	listed->rights = rights;
 	listed->special_use = mailbox->special_use;
+	listed->id = mailbox->id;
+	listed->group = mailbox->group;
+	listed->uidvalidity = mailbox->uidvalidity;
 	/* user/jane@example.org does not begin the names below it. */
 	if (op->ns.admin && administration_rights(link, txn, mailbox->name))
 		listed->has_children =
@@ -429,6 +435,11 @@ static void merge(struct list_names *list)
 		last->subscribed |= listed->subscribed;
 		last->special_use |= listed->special_use;
 		last->rights |= listed->rights;
+		if (listed->exists) {
+			last->id = listed->id;
+			last->group = listed->group;
+			last->uidvalidity = listed->uidvalidity;
+		}
 	}
 	list->count = kept;
 }
@@ -514,6 +525,9 @@ static void give(struct imap_ask_list *ask, const struct listed *listed)
 		.foreign = listed->foreign,
 		.special_use = listed->special_use,
 		.rights = imap_rights_of(listed->rights),
+		.id = listed->id,
+		.group = listed->group,
+		.uidvalidity = listed->uidvalidity,
 	};
 }
 

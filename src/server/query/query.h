@@ -28,6 +28,7 @@ enum query_kind {
 	QUERY_POP3 = 4,
 	QUERY_LOCATE = 5,
 	QUERY_SIEVE = 6,
+	QUERY_COUNTS = 9,
 };
 
 /* What a handler works with. */
