@@ -94,7 +94,18 @@ struct slice sort_texts_get(const struct sort_texts *texts, uint32_t number)
 	return slice_of(texts->bytes.data + start, ends[number - 1] - start);
 }
 
-/* Text that is not UTF-8 sorts last, by its bytes (RFC 5255 section 4.6). */
+/* Whether it has 8-bit bytes or an encoded word that could not be decoded. */
+static bool is_undecoded(struct slice text)
+{
+	const uint8_t *word = memmem(text.data, text.len, "=?", 2);
+
+	if (word &&
+	    memmem(word, text.len - (size_t)(word - text.data), "?=", 2))
+		return true;
+	return !utf8_valid(text);
+}
+
+/* Such text sorts last, by its bytes (RFC 5255 section 4.6). */
 static uint32_t add_text(struct sort_keys *keys, enum sort_key key,
 			 struct slice text, struct buf *folded)
 {
@@ -106,7 +117,7 @@ static uint32_t add_text(struct sort_keys *keys, enum sort_key key,
 	if (text.len == 0)
 		return 0;
 	buf_clear(folded);
-	if (utf8_valid(text)) {
+	if (!is_undecoded(text)) {
 		unicode_casemap(text, folded);
 	} else {
 		buf_add_octet(folded, 0xff);
@@ -125,6 +136,10 @@ static uint32_t add_text(struct sort_keys *keys, enum sort_key key,
 static void decode(struct slice value, struct sort_scratch *scratch)
 {
 	buf_clear(&scratch->text);
+	/* Decoding trims spaces, but in a quoted name they count. */
+	for (size_t i = 0;
+	     i < value.len && i < SORT_TEXT_MAX && value.data[i] == ' '; i++)
+		buf_add_octet(&scratch->text, ' ');
 	mail_word_decode(slice_first(value, FIELD_MAX), &scratch->charsets,
 			 &scratch->text);
 }
@@ -264,6 +279,18 @@ static const struct mail_envelope *parse_envelope(struct sort_scratch *scratch)
 	return mail_envelope_finish(&maker);
 }
 
+/* RFC 5256 section 2.2. A year before 1900 is not valid (RFC 5322). */
+static int64_t sent_date(const struct mail_envelope *envelope,
+			 const struct sort_row *row)
+{
+	const int64_t year_1900_s = INT64_C(-2208988800);
+	struct mail_date date;
+
+	if (mail_date_parse(envelope->date, &date) || date.unix_s < year_1900_s)
+		return row->arrival_s;
+	return date.unix_s;
+}
+
 static enum err read_header(const struct sort_row *row,
 			    const struct mime_part *root, struct buf *header)
 {
@@ -282,7 +309,6 @@ enum err sort_keys_fill(struct sort_keys *keys, struct sort_entry *entry,
 {
 	const struct mail_envelope *envelope;
 	const struct mime_part *root = NULL;
-	struct mail_date date;
 	unsigned from_header;
 	enum err err;
 
@@ -303,9 +329,7 @@ enum err sort_keys_fill(struct sort_keys *keys, struct sort_entry *entry,
 	envelope = root ? root->envelope : parse_envelope(scratch);
 	fill_texts(keys, entry, fields, envelope, scratch);
 	if (fields >> SORT_DATE & 1)
-		entry->date_s = mail_date_parse(envelope->date, &date)
-					? row->arrival_s
-					: date.unix_s;
+		entry->date_s = sent_date(envelope, row);
 	if (fields & SORT_FIELD_REFERENCES)
 		fill_references(keys, entry, envelope, scratch);
 	entry->fields |= (uint16_t)(row->read ? fields : fields & ~from_header);
