@@ -45,17 +45,30 @@ listen = { imap = "127.0.0.1:%d"; imaps = "127.0.0.1:%d";
 login = { plain_without_tls = true; %s };
 """ % (self.data, *self.ports.values(), listen, login))
         self.log = open(os.path.join(self.folder, "log"), "w")
+        self.config = config
+        self.launch()
+        self.ctl("init", "bench")
+        for i in range(1, USERS + 1):
+            self.ctl("user", "add", "user%d" % i, stdin="pass\n")
+
+    def start(self):
+        """Starts it again after its process has ended."""
+        self.launch()
+        end = time.monotonic() + START_S
+        while not self.try_ctl("user", "show", "user1"):
+            if time.monotonic() > end:
+                sys.exit("murderd does not serve")
+            time.sleep(0.1)
+
+    def launch(self):
         self.process = subprocess.Popen(
-            [os.path.join(BUILD, "murderd"), "--config", config],
+            [os.path.join(BUILD, "murderd"), "--config", self.config],
             stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log)
         end = time.monotonic() + START_S
         while not self.try_ctl("status"):
             if time.monotonic() > end:
                 sys.exit("murderd does not start")
             time.sleep(0.1)
-        self.ctl("init", "bench")
-        for i in range(1, USERS + 1):
-            self.ctl("user", "add", "user%d" % i, stdin="pass\n")
 
     def try_ctl(self, *words, stdin=""):
         return subprocess.run(
