@@ -2,6 +2,7 @@
 """SORT, THREAD, updated results and ESEARCH: on random mail, through a frontend
 without a replica, and while backends die. The scenes have the RFCs' examples."""
 
+import glob
 import random
 import re
 import signal
@@ -166,6 +167,44 @@ def threads_follow_the_rfc():
                 for first in (rng.randrange(1, len(mails)), 1):
                     assert client.result(THREAD + "%d:*" % first) == threads(
                         mails, first), (ids, first)
+
+
+@test
+def saved_keys_are_only_a_cache():
+    if not murder.has_faults():
+        return
+    rng = random.Random(4)
+    tune = "sort_save_min=10,sort_sweep_ms=100"
+    with murder.Node(env={"MURDER_TUNE": tune}) as node:
+        node.user("john")
+        login(node, "john").ok("CREATE Box")
+        mails = []
+        # At which byte the file is damaged, or where it is cut off.
+        for flip, cut in ((None, None), (20, None), (900, None), (None, 700),
+                          (None, 0), (None, None)):
+            with login(node, "john", "Box") as client:
+                mails += fill(client, "Box", rng, 20)
+                assert client.result(THREAD + "ALL") == threads(mails)
+                by_subject = client.numbers("SORT (SUBJECT) UTF-8 ALL")
+                assert by_subject == sorted(
+                    range(1, len(mails) + 1), key=lambda n: mails[n - 1].subject)
+            node.stop()
+            for path in glob.glob(node.data + "/sort/*"):
+                with open(path, "r+b") as file:
+                    data = bytearray(file.read())
+                    if flip:
+                        data[flip] ^= 0x10
+                    file.seek(0)
+                    file.write(data)
+                    file.truncate(len(data) if cut is None else cut)
+            node.start()
+        with login(node, "john", "Box") as client:
+            mails += fill(client, "Box", rng, 20)
+            layouts.until(lambda: client.result(THREAD + "ALL") == threads(mails)
+                          and glob.glob(node.data + "/sort/*"), "a file")
+            client.ok("UNSELECT")
+            client.ok("DELETE Box")
+        layouts.until(lambda: not glob.glob(node.data + "/sort/*"), "the sweep")
 
 
 # ---- updates ----

@@ -31,7 +31,7 @@ struct sort_job {
 	uint32_t count;
 	struct merge messages; /* the values index `entries` */
 	struct merge texts;    /* the values are numbers of strings */
-	uint32_t *ranks;       /* being made */
+	struct buf ranks;      /* being made */
 	struct threads *threads;
 	struct sort_result result;
 };
@@ -106,6 +106,16 @@ static enum sort_state sort_messages(struct sort_job *job)
 	return go(job, next_criterion);
 }
 
+static size_t ranked(const struct sort_texts *texts)
+{
+	return texts->ranks.len / sizeof(uint32_t);
+}
+
+static uint32_t *rank_of(const struct buf *ranks, uint32_t number)
+{
+	return (uint32_t *)(void *)ranks->data + (number - 1);
+}
+
 static uint64_t number_of(const struct sort_keys *keys,
 			  const struct sort_entry *entry, enum sort_key key)
 {
@@ -117,8 +127,9 @@ static uint64_t number_of(const struct sort_keys *keys,
 		return (uint64_t)entry->arrival_s ^ sign;
 	if (key == SORT_SIZE)
 		return entry->size;
-	return entry->texts[key] ? keys->texts[key].ranks[entry->texts[key]]
-				 : 0;
+	return entry->texts[key]
+		       ? *rank_of(&keys->texts[key].ranks, entry->texts[key])
+		       : 0;
 }
 
 static enum sort_state number_messages(struct sort_job *job)
@@ -154,14 +165,14 @@ static enum sort_state store_ranks(struct sort_job *job)
 	size_t count = job->texts.count;
 
 	for (size_t end = step_end(job, count); job->at < end; job->at++)
-		job->ranks[job->texts.items[job->at].value] =
+		*rank_of(&job->ranks, job->texts.items[job->at].value) =
 			(uint32_t)job->at + 1;
 	if (job->at < count)
 		return SORT_WORKING;
-	mem_free(texts->ranks);
+	buf_fini(&texts->ranks);
 	texts->ranks = job->ranks;
-	texts->ranked = (uint32_t)count;
-	job->ranks = NULL;
+	texts->ranks.len = count * sizeof(uint32_t);
+	job->ranks = (struct buf){ 0 };
 	merge_fini(&job->texts);
 	return go(job, number_messages);
 }
@@ -170,7 +181,7 @@ static enum sort_state sort_texts(struct sort_job *job)
 {
 	if (!merge_run(&job->texts, STEP_ITEMS))
 		return SORT_WORKING;
-	job->ranks = mem_zalloc(job->texts.count + 1, sizeof(*job->ranks));
+	(void)buf_reserve(&job->ranks, job->texts.count * sizeof(uint32_t));
 	return go(job, store_ranks);
 }
 
@@ -196,8 +207,9 @@ static enum sort_state list_texts(struct sort_job *job)
 
 	for (size_t end = step_end(job, count); job->at < end; job->at++) {
 		uint32_t number = (uint32_t)job->at + 1;
-		uint32_t place =
-			number <= texts->ranked ? texts->ranks[number] : number;
+		uint32_t place = number <= ranked(texts)
+					 ? *rank_of(&texts->ranks, number)
+					 : number;
 
 		job->texts.items[place - 1] = (struct merge_item){
 			prefix_of(sort_texts_get(texts, number)), number
@@ -216,7 +228,7 @@ static enum sort_state next_criterion(struct sort_job *job)
 	if (job->order.count == 0)
 		return begin_result(job);
 	if (criterion_of(job).key >= SORT_TEXT_KEYS ||
-	    texts_of(job)->ranked == texts_of(job)->numbers.count)
+	    ranked(texts_of(job)) == texts_of(job)->numbers.count)
 		return go(job, number_messages);
 	merge_init(&job->texts, texts_of(job)->numbers.count);
 	return go(job, list_texts);
@@ -322,7 +334,7 @@ void sort_job_free(struct sort_job **jobp)
 	mem_free(job->entries);
 	merge_fini(&job->messages);
 	merge_fini(&job->texts);
-	mem_free(job->ranks);
+	buf_fini(&job->ranks);
 	threads_free(&job->threads);
 	mem_free(job->result.uids);
 	mem_free(job->result.nesting);

@@ -36,38 +36,52 @@ struct sort_keys *sort_keys_new(const struct sort_secret *secret)
 	return keys;
 }
 
-void sort_keys_free(struct sort_keys **keysp)
+void sort_keys_parts(struct sort_keys *keys, struct buf *parts[SORT_KEYS_PARTS])
 {
-	struct sort_keys *keys = *keysp;
-
-	if (!keys)
-		return;
-	*keysp = NULL;
+	*parts++ = &keys->uids.hashes;
+	*parts++ = &keys->uids.slots;
+	*parts++ = &keys->entries;
+	*parts++ = &keys->ids.hashes;
+	*parts++ = &keys->ids.slots;
+	*parts++ = &keys->references;
 	for (unsigned key = 0; key < SORT_TEXT_KEYS; key++) {
-		numbering_fini(&keys->texts[key].numbers);
-		buf_fini(&keys->texts[key].bytes);
-		buf_fini(&keys->texts[key].ends);
-		mem_free(keys->texts[key].ranks);
+		*parts++ = &keys->texts[key].numbers.hashes;
+		*parts++ = &keys->texts[key].numbers.slots;
+		*parts++ = &keys->texts[key].bytes;
+		*parts++ = &keys->texts[key].ends;
+		*parts++ = &keys->texts[key].ranks;
 	}
-	numbering_fini(&keys->uids);
-	buf_fini(&keys->entries);
-	numbering_fini(&keys->ids);
-	buf_fini(&keys->references);
-	mem_free(keys);
 }
 
-size_t sort_keys_bytes(const struct sort_keys *keys)
+void sort_keys_recount(struct sort_keys *keys)
 {
-	size_t bytes = sizeof(*keys) + numbering_bytes(&keys->uids) +
-		       keys->entries.len + numbering_bytes(&keys->ids) +
-		       keys->references.len;
+	numbering_recount(&keys->uids);
+	numbering_recount(&keys->ids);
+	for (unsigned key = 0; key < SORT_TEXT_KEYS; key++)
+		numbering_recount(&keys->texts[key].numbers);
+}
 
-	for (unsigned key = 0; key < SORT_TEXT_KEYS; key++) {
-		const struct sort_texts *texts = &keys->texts[key];
+void sort_keys_free(struct sort_keys **keysp)
+{
+	struct buf *parts[SORT_KEYS_PARTS];
 
-		bytes += numbering_bytes(&texts->numbers) + texts->bytes.len +
-			 texts->ends.len + texts->ranked * sizeof(uint32_t);
-	}
+	if (!*keysp)
+		return;
+	sort_keys_parts(*keysp, parts);
+	for (size_t i = 0; i < SORT_KEYS_PARTS; i++)
+		buf_fini(parts[i]);
+	mem_free(*keysp);
+	*keysp = NULL;
+}
+
+size_t sort_keys_bytes(struct sort_keys *keys)
+{
+	struct buf *parts[SORT_KEYS_PARTS];
+	size_t bytes = sizeof(*keys);
+
+	sort_keys_parts(keys, parts);
+	for (size_t i = 0; i < SORT_KEYS_PARTS; i++)
+		bytes += parts[i]->len;
 	return bytes;
 }
 
@@ -312,6 +326,7 @@ enum err sort_keys_fill(struct sort_keys *keys, struct sort_entry *entry,
 	unsigned from_header;
 	enum err err;
 
+	keys->unsaved++;
 	entry->arrival_s = row->arrival_s;
 	entry->size = row->size;
 	entry->fields |= ROW_FIELDS;

@@ -45,8 +45,8 @@ struct sort_texts {
 	struct numbering numbers;
 	struct buf bytes;
 	struct buf ends; /* uint32_t for each: its end in `bytes` */
-	uint32_t ranked; /* the strings up to this number are in `ranks` */
-	uint32_t *ranks; /* by number: its place in the collation, from 1 */
+	/* uint32_t for the first ones: its place in the collation, from 1 */
+	struct buf ranks;
 };
 
 struct sort_keys {
@@ -56,7 +56,14 @@ struct sort_keys {
 	struct sort_texts texts[SORT_TEXT_KEYS];
 	struct numbering ids;
 	struct buf references; /* uint32_t: numbers of `ids` */
+	size_t unsaved; /* entries that were filled since the owner reset it */
 };
+
+/* Raise it when the layout or the meaning of a table changes. */
+#define SORT_KEYS_VERSION 1
+
+/* The buffers of a table. */
+#define SORT_KEYS_PARTS (6 + 5 * SORT_TEXT_KEYS)
 
 /* Appends the first `len` bytes of a message. */
 typedef enum err sort_read(void *arg, size_t len, struct buf *out);
@@ -87,7 +94,15 @@ void sort_scratch_fini(struct sort_scratch *scratch);
 
 struct sort_keys *sort_keys_new(const struct sort_secret *secret);
 void sort_keys_free(struct sort_keys **keysp);
-size_t sort_keys_bytes(const struct sort_keys *keys);
+size_t sort_keys_bytes(struct sort_keys *keys);
+
+/*
+ * A table is its secret and these buffers. After they were filled from a copy,
+ * sort_keys_recount makes it usable.
+ */
+void sort_keys_parts(struct sort_keys *keys,
+		     struct buf *parts[SORT_KEYS_PARTS]);
+void sort_keys_recount(struct sort_keys *keys);
 
 /* The number of the message's entry, which is made if it is missing. */
 uint32_t sort_keys_find(struct sort_keys *keys, uint32_t uid);

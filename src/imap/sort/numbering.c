@@ -3,31 +3,30 @@
  */
 #include "imap/sort/numbering.h"
 
-#include "base/mem.h"
-
 #define FIRST_BITS 6
 
-void numbering_fini(struct numbering *table)
+void numbering_recount(struct numbering *table)
 {
-	mem_free(table->hashes);
-	mem_free(table->slots);
-	*table = (struct numbering){ 0 };
+	table->count = (uint32_t)(table->hashes.len / sizeof(uint64_t));
+	table->bits = 0;
+	while (sizeof(uint32_t) << table->bits < table->slots.len)
+		table->bits++;
 }
 
-size_t numbering_bytes(const struct numbering *table)
+static uint64_t hash_of(const struct numbering *table, uint32_t number)
 {
-	return (sizeof(*table->slots) + sizeof(*table->hashes) / 2)
-	       << table->bits;
+	return ((const uint64_t *)(const void *)table->hashes.data)[number - 1];
 }
 
 static uint32_t *slot_of(const struct numbering *table, uint64_t hash)
 {
+	uint32_t *slots = (void *)table->slots.data;
 	size_t mask = ((size_t)1 << table->bits) - 1;
 	size_t at = (size_t)(hash >> (64 - table->bits));
 
-	while (table->slots[at] && table->hashes[table->slots[at]] != hash)
+	while (slots[at] && hash_of(table, slots[at]) != hash)
 		at = (at + 1) & mask;
-	return &table->slots[at];
+	return &slots[at];
 }
 
 static void grow(struct numbering *table)
@@ -35,13 +34,12 @@ static void grow(struct numbering *table)
 	size_t size;
 
 	table->bits = table->bits ? table->bits + 1 : FIRST_BITS;
-	size = (size_t)1 << table->bits;
-	mem_free(table->slots);
-	table->slots = mem_zalloc(size, sizeof(*table->slots));
-	table->hashes = mem_realloc(table->hashes,
-				    (size / 2 + 1) * sizeof(*table->hashes));
+	size = sizeof(uint32_t) << table->bits;
+	buf_fini(&table->slots);
+	memset(buf_reserve(&table->slots, size), 0, size);
+	table->slots.len = size;
 	for (uint32_t number = 1; number <= table->count; number++)
-		*slot_of(table, table->hashes[number]) = number;
+		*slot_of(table, hash_of(table, number)) = number;
 }
 
 static uint32_t number_of(struct numbering *table, uint64_t hash)
@@ -53,7 +51,7 @@ static uint32_t number_of(struct numbering *table, uint64_t hash)
 	slot = slot_of(table, hash);
 	if (!*slot) {
 		*slot = ++table->count;
-		table->hashes[*slot] = hash;
+		buf_add(&table->hashes, &hash, sizeof(hash));
 	}
 	return *slot;
 }

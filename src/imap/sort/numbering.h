@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "base/slice.h"
+#include "base/buf.h"
 
 struct sort_secret {
 	uint64_t words[2];
@@ -17,14 +17,14 @@ struct sort_secret {
 
 /* Zeroed: empty. */
 struct numbering {
-	uint64_t *hashes; /* by number */
-	uint32_t *slots;  /* numbers; 0: free */
-	unsigned bits;    /* there are 2^bits slots */
+	struct buf hashes; /* uint64_t, by number - 1 */
+	struct buf slots;  /* uint32_t: numbers; 0: free */
+	unsigned bits;     /* there are 2^bits slots */
 	uint32_t count;
 };
 
-void numbering_fini(struct numbering *table);
-size_t numbering_bytes(const struct numbering *table);
+/* Sets `bits` and `count` from the two buffers. */
+void numbering_recount(struct numbering *table);
 
 /* The value's number. It is new if it is above the count before the call. */
 uint32_t numbering_of_text(struct numbering *table,

@@ -29,6 +29,7 @@
 #include "server/foreign/gate.h"
 #include "server/imap/foreign_capabilities.h"
 #include "server/imap/imap_service.h"
+#include "server/imap/sort_file.h"
 #include "server/login/client_login.h"
 #include "server/login/last_logins.h"
 #include "server/login/login_guard.h"
@@ -105,6 +106,8 @@
 	X(imap, foreign_capabilities, foreign_capabilities_new, \
 	  foreign_capabilities_stop, foreign_capabilities_is_busy, \
 	  foreign_capabilities_free) \
+	X(imap, sort_sweeper, sort_sweeper_new, sort_sweeper_stop, \
+	  sort_sweeper_is_busy, sort_sweeper_free) \
 	X(server, loopback, imap_service_loop_back, no_stop, \
 	  never_busy, loopback_free)
 /* clang-format on */

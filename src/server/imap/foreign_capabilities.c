@@ -22,9 +22,9 @@
 
 /* The proxy cannot pass these on, whatever the backends have. */
 static const char *const never[] = {
-	"CATENATE",       "LIST-METADATA", "METADATA",  "REPLACE",
-	"CONTEXT=SEARCH", "CONTEXT=SORT",  "IMAP4rev2", "MULTISEARCH",
-	"SEARCHRES",      "UTF8=ACCEPT",   "NOTIFY"
+	"CATENATE",       "LIST-METADATA", "METADATA",    "REPLACE",
+	"CONTEXT=SEARCH", "CONTEXT=SORT",  "IMAP4rev2",   "MULTISEARCH",
+	"PARTIAL",        "SEARCHRES",     "UTF8=ACCEPT", "NOTIFY"
 };
 
 /*
@@ -45,7 +45,6 @@ static const struct {
 	{ "MOVE", "MOVE" },
 	{ "OBJECTID", "OBJECTID" },
 	{ "SAVEDATE", "SAVEDATE" },
-	{ "PARTIAL", "PARTIAL" },
 	{ "PREVIEW", "PREVIEW" },
 	{ "SORT", "SORT" },
 	{ "SORT=DISPLAY", "SORT=DISPLAY" },

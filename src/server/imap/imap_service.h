@@ -20,6 +20,7 @@ struct imap_service {
 	atomic_uint seats;           /* channels served so far */
 	unsigned moves;              /* running MOVEs between groups (atomic) */
 	struct sort_cache *sort_cache;
+	struct sort_sweeper *sort_sweeper;
 	struct foreign_shares *foreign_shares;
 	struct notify_service *notify;
 	struct foreign_capabilities *foreign_capabilities;

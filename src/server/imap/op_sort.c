@@ -2,7 +2,8 @@
  * SORT and THREAD, in slices on workers.
  *
  * COPY (imap_copy.h) -> NAME of the table -> PREPARE: one of the user's shares,
- * the table (sort_cache.h) -> the steps of the job, with rows for it -> done
+ * the table (sort_cache.h) -> (LOAD it, sort_file.h) -> the steps of the job,
+ * with rows for it -> (SAVE the table) -> done
  *
  * A body that is not here is fetched. If that fails, the message is placed by
  * its stored envelope alone.
@@ -15,7 +16,7 @@
 #include "server/imap/imap_reroute.h"
 #include "server/imap/imap_service.h"
 #include "server/imap/op_read.h"
-#include "server/imap/sort_cache.h"
+#include "server/imap/sort_file.h"
 
 #define RETRY_MS 5
 
@@ -36,6 +37,8 @@ struct sort_op {
 	struct sort_keys *keys;
 	struct uidset uids; /* those of the request that still exist */
 	struct sort_job *job;
+	struct sort_file *file; /* being loaded or saved */
+	bool prepared;
 	bool done;
 	enum err err;
 
@@ -86,11 +89,9 @@ static void begin_job(struct sort_op *op, bool afresh)
 	op->job = sort_job_new(op->keys, &sort_ask(op)->order, &op->uids);
 }
 
-/* Without a job afterwards, it has to wait. */
-static void prepare(struct sort_op *op, struct store_txn *txn)
+/* If it is not prepared afterwards, it has to wait. */
+static void prepare(struct sort_op *op)
 {
-	uint64_t exists;
-
 	if (!memory_shares_take_structure(shares_of(op), &op->share,
 					  op->op.link->user.id))
 		return;
@@ -99,6 +100,15 @@ static void prepare(struct sort_op *op, struct store_txn *txn)
 		memory_shares_drop_structure(shares_of(op), &op->share);
 		return;
 	}
+	op->prepared = true;
+	if (!op->keys)
+		op->file = sort_file_load(node_of(op), op->name);
+}
+
+static void begin(struct sort_op *op, struct store_txn *txn)
+{
+	uint64_t exists;
+
 	mailgroup_uids(txn, op->name.mailbox, &op->uids);
 	exists = uidset_size(&op->uids);
 	uidset_intersect(&op->uids, sort_ask(op)->uids);
@@ -164,7 +174,7 @@ static void give_row(struct sort_op *op, struct store_txn *txn)
 	}
 }
 
-static void step(struct sort_op *op, struct store_txn *txn)
+static void step_job(struct sort_op *op, struct store_txn *txn)
 {
 	switch (sort_job_step(op->job)) {
 	case SORT_WORKING:
@@ -177,6 +187,9 @@ static void step(struct sort_op *op, struct store_txn *txn)
 			sort_job_result(op->job, op->op.ask->arena);
 		sort_job_free(&op->job);
 		op->done = true;
+		if (op->taken && sort_file_is_due(op->keys))
+			op->file =
+				sort_file_save(node_of(op), op->name, op->keys);
 		break;
 	case SORT_TOO_LARGE:
 		if (op->inherited)
@@ -185,6 +198,25 @@ static void step(struct sort_op *op, struct store_txn *txn)
 			op->err = ERR_LIMIT;
 		break;
 	}
+}
+
+static void step(struct sort_op *op, struct store_txn *txn)
+{
+	struct sort_keys *loaded;
+
+	if (op->file && sort_file_step(op->file)) {
+		loaded = sort_file_close(&op->file);
+		op->keys = loaded ? loaded : op->keys;
+	} else if (op->job) {
+		step_job(op, txn);
+	} else if (!op->file) {
+		begin(op, txn);
+	}
+}
+
+static bool is_finished(const struct sort_op *op)
+{
+	return op->done && !op->file;
 }
 
 static void sort_slice(struct imap_op *base)
@@ -197,9 +229,9 @@ static void sort_slice(struct imap_op *base)
 				     op->name.mailbox, &txn);
 	if (op->err)
 		return;
-	if (!op->job)
-		prepare(op, txn);
-	while (op->job && !op->err && !op->missing) {
+	if (!op->prepared)
+		prepare(op);
+	while (op->prepared && !is_finished(op) && !op->err && !op->missing) {
 		step(op, txn);
 		if (clock_mono_ms(io_clock()) >= end_ms)
 			break;
@@ -234,12 +266,12 @@ static void sort_next(struct imap_op *base)
 	struct sort_op *op = (struct sort_op *)base;
 	struct imap_link *link = base->link;
 
-	if (op->err == ERR_LIMIT || (op->done && !op->err)) {
+	if (op->err == ERR_LIMIT || (is_finished(op) && !op->err)) {
 		imap_op_end(base, op->err);
 	} else if (op->err || imap_link_is_deserted(link) ||
-		   (!op->job && link->loop->stop)) {
+		   (!op->prepared && link->loop->stop)) {
 		imap_op_end(base, ERR_UNAVAILABLE);
-	} else if (!op->job) {
+	} else if (!op->prepared) {
 		imap_op_wait(base, RETRY_MS, sort_continue);
 	} else if (op->missing) {
 		op->fetch.home = link->loop->executor;
@@ -277,6 +309,7 @@ static void sort_fini(struct imap_op *base)
 {
 	struct sort_op *op = (struct sort_op *)base;
 
+	(void)sort_file_close(&op->file); /* it has not ended */
 	sort_job_free(&op->job);
 	if (op->taken)
 		sort_cache_put(cache_of(op), op->name, op->keys);
