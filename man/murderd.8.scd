@@ -367,6 +367,7 @@ _/var/lib/murder_
 	- _directory/_: the database of the directory (group 0)
 	- _g1/_, _g2/_, ...: the databases of the mail groups
 	- _bodies/_: message bodies
+	- _sort/_: a cache for SORT and THREAD, which may be deleted at any time
 	- _quarantine/_: the databases of discarded replicas
 	- _tls/_: the default certificate and key for clients
 	- _admin.sock_: the default admin socket
@@ -388,6 +389,11 @@ LIST-EXTENDED (5258), LIST-STATUS (5819), LITERAL+ and LITERAL- (7888), MOVE
 QUOTASET and the resources STORAGE and MESSAGE (9208), SASL-IR (4959),
 SEARCHRES (5182), STATUS=SIZE (8438), UIDPLUS (4315), UNSELECT (3691),
 UTF8=ACCEPT (6855), WITHIN (5032).
+
+For sorting and searching: SORT, THREAD=ORDEREDSUBJECT and THREAD=REFERENCES
+(5256), SORT=DISPLAY (5957), ESORT, CONTEXT=SEARCH and CONTEXT=SORT (5267),
+MULTISEARCH (7377), PARTIAL (9394), PREVIEW (8970). Sorting, threads and
+MULTISEARCH are offered once all nodes run a release that has them.
 
 Behaviour and limits that clients can notice:
 

@@ -189,6 +189,11 @@ test_fuzz_fuzz_search_SOURCES = test/fuzz/fuzz_search.c
 test_fuzz_fuzz_search_LDADD = $(IMAP_STACK)
 test_fuzz_fuzz_search_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_sort
+test_fuzz_fuzz_sort_SOURCES = test/fuzz/fuzz_sort.c
+test_fuzz_fuzz_sort_LDADD = $(IMAP_STACK)
+test_fuzz_fuzz_sort_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_imap_caller
 test_fuzz_fuzz_imap_caller_SOURCES = test/fuzz/fuzz_imap_caller.c
 test_fuzz_fuzz_imap_caller_LDADD = $(IMAP_STACK)

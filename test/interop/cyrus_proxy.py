@@ -251,8 +251,24 @@ def list_status_asks_every_server():
 
 
 @test
+def sorting_works_on_each_server():
+    client, boxes = three_servers("sorter")
+    for box in boxes:
+        client.append(box, 3, 1, 2)
+        client.ok("SELECT " + box)
+        assert client.ok("SORT (SUBJECT) UTF-8 ALL") == ["SORT 2 3 1"]
+        assert client.ok("UID THREAD REFERENCES UTF-8 2:3") == ["THREAD (2)(3)"]
+        assert client.ok("SORT RETURN (MIN) (SUBJECT) UTF-8 ALL") == [
+            'ESEARCH (TAG "tag") MIN 2']
+        assert "line of message 3" in client.ok("FETCH 1 (PREVIEW)")[0]
+    client.no("CANNOT", "SEARCH RETURN (UPDATE) ALL")
+    client.no("CANNOT", "ESEARCH IN (personal) ALL")
+
+
+@test
 def only_what_all_can_do_is_offered():
-    extra = {"IMAP4rev2", "UTF8=ACCEPT", "SEARCHRES"}
+    extra = {"IMAP4rev2", "UTF8=ACCEPT", "SEARCHRES", "CONTEXT=SEARCH",
+             "CONTEXT=SORT", "MULTISEARCH", "PARTIAL"}
     backends = (site.first, site.second)
     for backend in backends:
         site.node.ctl("backend", "remove", backend.name, "--yes")

@@ -90,7 +90,7 @@ def a_session_that_cannot_go_on_gets_bye():
         fill(old, "INBOX", 2)
         sorter, saver, sharer = (Talk(node.imap_port, "jane") for _ in range(3))
         sorter.ok("SELECT INBOX")
-        sorter.ok("SORT (DATE) UTF-8 ALL")
+        sorter.ok("THREAD REFS UTF-8 ALL")
         saver.ok("SELECT INBOX")
         saver.ok("SEARCH RETURN (SAVE) 1")
         sharer.ok("CREATE Shared/News")

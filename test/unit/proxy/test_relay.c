@@ -295,7 +295,7 @@ Test(relay, other_mailbox_names_end_in_bye)
 Test(relay, an_extension_in_use_ends_in_bye)
 {
 	select_three();
-	exchange("a UID SORT (DATE) UTF-8 ALL\r\n", "a OK\r\n");
+	exchange("a UID THREAD REFS UTF-8 ALL\r\n", "a OK\r\n");
 	held = true;
 	client("b NOOP\r\n");
 	relay_move(relay);
