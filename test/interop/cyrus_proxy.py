@@ -268,7 +268,8 @@ def sorting_works_on_each_server():
 @test
 def only_what_all_can_do_is_offered():
     extra = {"IMAP4rev2", "UTF8=ACCEPT", "SEARCHRES", "CONTEXT=SEARCH",
-             "CONTEXT=SORT", "MULTISEARCH", "PARTIAL"}
+             "CONTEXT=SORT", "MULTISEARCH", "PARTIAL", "CATENATE", "REPLACE",
+             "METADATA", "LIST-METADATA", "NOTIFY"}
     backends = (site.first, site.second)
     for backend in backends:
         site.node.ctl("backend", "remove", backend.name, "--yes")
@@ -279,7 +280,7 @@ def only_what_all_can_do_is_offered():
         backend.register(site.node)
     client = site.login(site.user("u2", site.first))
     offered = set(client.ok("CAPABILITY")[0].split())
-    assert ours - offered == extra
+    assert ours - offered == extra, ours - offered
     theirs = set(ok(site.first.imap("u2").capability())[0].decode().split())
     assert {name.split("=")[0] for name in offered - theirs} <= {
         "CAPABILITY", "APPENDLIMIT", "RIGHTS", "SASL-IR",
