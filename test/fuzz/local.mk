@@ -384,3 +384,15 @@ fuzz_programs += test/fuzz/fuzz_http_session
 test_fuzz_fuzz_http_session_SOURCES = test/fuzz/fuzz_http_session.c
 test_fuzz_fuzz_http_session_LDADD = $(HTTP_STACK)
 test_fuzz_fuzz_http_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+# Sieve
+
+fuzz_programs += test/fuzz/fuzz_sieve_compile
+test_fuzz_fuzz_sieve_compile_SOURCES = test/fuzz/fuzz_sieve_compile.c
+test_fuzz_fuzz_sieve_compile_LDADD = $(SIEVE_STACK)
+test_fuzz_fuzz_sieve_compile_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
+fuzz_programs += test/fuzz/fuzz_sieve_run
+test_fuzz_fuzz_sieve_run_SOURCES = test/fuzz/fuzz_sieve_run.c
+test_fuzz_fuzz_sieve_run_LDADD = $(SIEVE_STACK)
+test_fuzz_fuzz_sieve_run_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)

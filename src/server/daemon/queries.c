@@ -13,8 +13,8 @@
 #include "server/query/query_bodies.h"
 
 static const struct query_handler *const handlers[] = {
-	&backup_query, &bodies_query,        &queue_query,  &backup_query,
-	&bodies_query, &notify_counts_query, &locate_query, &dav_store_query,
+	&backup_query,        &bodies_query, &queue_query,
+	&notify_counts_query, &locate_query, &dav_store_query,
 };
 
 static bool is_closed(const struct node *node)

@@ -1,0 +1,127 @@
+/*
+ * A script, a sender and a message, separated by form feeds. The script runs
+ * twice in a sequence, and is also what it includes. A failure keeps the
+ * message, and a reply has only well-formed lines and the expected fields.
+ */
+#include "base/panic.h"
+#include "base/printable.h"
+#include "mail/header.h"
+#include "sieve/sieve.h"
+#include "sieve/text.h"
+
+#define WORK 2000000
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static enum err include(void *arg, struct slice name unused_arg, bool global,
+			struct sieve_script **script_r,
+			struct sieve_error *error_r unused_arg)
+{
+	if (!global)
+		return ERR_NOTFOUND;
+	*script_r = sieve_script_ref(arg);
+	return ERR_NONE;
+}
+
+static enum err duplicate(void *arg unused_arg, const struct sha256 *key,
+			  bool *seen_r)
+{
+	*seen_r = key->octets[0] & 1;
+	return ERR_NONE;
+}
+
+static void check_reply(struct slice reply)
+{
+	static const char *const names[] = {
+		"From",       "Subject",        "To",
+		"Date",       "Message-ID",     "In-Reply-To",
+		"References", "Auto-Submitted", "X-Auto-Response-Suppress",
+		"Precedence", "MIME-Version",
+	};
+	struct mail_header_field field;
+	unsigned seen = 0;
+
+	for (struct slice rest = reply; rest.len > 0;) {
+		struct slice line = slice_cut(&rest, '\n');
+
+		MUST(slice_cut_end(&line, '\r') && line.len <= 998);
+		MUST(slice_find(line, '\r') == line.len &&
+		     slice_find(line, 0) == line.len);
+	}
+	while (mail_header_next(&reply, &field)) {
+		size_t i = sieve_lookup(field.name, names, ARRAY_LEN(names));
+
+		if (slice_has_prefix_nocase(field.name, SLICE_LIT("Content-")))
+			continue;
+		MUST(i < ARRAY_LEN(names) && !(seen & 1U << i));
+		seen |= 1U << i;
+	}
+	MUST(seen & 1U << (ARRAY_LEN(names) - 1));
+}
+
+static void check_result(const struct sieve_result *result,
+			 const struct sieve_message *message)
+{
+	const struct sieve_reply_env env = { .host = SLICE_LIT("mx") };
+	struct buf out = { 0 };
+	bool stored = false;
+
+	MUST(result->action_count <= SIEVE_ACTIONS_MAX + 1);
+	for (size_t i = 0; i < result->action_count; i++) {
+		const struct sieve_action *action = &result->actions[i];
+
+		buf_clear(&out);
+		stored |= action->kind == SIEVE_STORE;
+		if (action->kind == SIEVE_REDIRECT)
+			MUST(sieve_address_valid(action->redirect.address));
+		if (action->kind == SIEVE_VACATION)
+			sieve_compose_vacation(&action->vacation, message, &env,
+					       &out);
+		if (action->kind == SIEVE_REJECT &&
+		    sieve_compose_reject(&action->reject, message, &env, &out))
+			MUST(out.len < (size_t)48 * 1024);
+		if (out.len > 0)
+			check_reply(buf_slice(&out));
+	}
+	MUST(stored || !result->failed);
+	buf_clear(&out);
+	sieve_describe(result, &out);
+	for (struct slice rest = buf_slice(&out); rest.len > 0;) {
+		struct slice line = slice_cut(&rest, '\n');
+
+		MUST(printable_span(line) == line.len);
+	}
+	buf_fini(&out);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	static const struct sieve_host host = { .include = include,
+						.duplicate = duplicate };
+	struct slice in = slice_of(data, size);
+	struct sieve_script *script;
+	struct sieve_result result;
+	struct sieve_error error;
+
+	if (sieve_compile(SLICE_LIT("main"), slice_cut(&in, '\f'), &script,
+			  &error) != ERR_NONE)
+		return 0;
+
+	struct slice sender = slice_cut(&in, '\f');
+	struct sieve_script *const scripts[] = { script, script };
+	const struct sieve_message message = { in, in.len, sender,
+					       SLICE_LIT("me+x@example.org") };
+	const struct sieve_env env = { .host = &host,
+				       .arg = script,
+				       .redirects_max = SIEVE_REDIRECTS_DEFAULT,
+				       .work_trial = WORK };
+	enum err err =
+		sieve_run(scripts, ARRAY_LEN(scripts), &message, &env, &result);
+
+	sieve_script_unref(&script);
+	MUST(err == ERR_NONE || err == ERR_BUSY);
+	if (err == ERR_NONE)
+		check_result(&result, &message);
+	sieve_result_fini(&result);
+	return 0;
+}
