@@ -34,53 +34,57 @@ bool vcal_defines(const struct vcomp *vtimezone, struct slice tzid)
 	return same;
 }
 
-static struct vzone *load_zone(struct vcal *cal, struct slice tzid)
+static struct vzone *own_zone(struct vcal *cal, struct slice tzid)
 {
-	const struct vcomp *comp;
-	struct vzone *zone = NULL;
-
-	for (comp = cal->root->comps; comp != NULL; comp = comp->next) {
-		if (VNAME_IS(comp->name, "VTIMEZONE") &&
-		    vcal_defines(comp, tzid)) {
-			zone = vzone_parse(&cal->arena, comp, &cal->work,
+	for (const struct vcomp *c = cal->root->comps; c != NULL; c = c->next) {
+		if (VNAME_IS(c->name, "VTIMEZONE") && vcal_defines(c, tzid))
+			return vzone_parse(&cal->arena, c, &cal->work,
 					   &cal->problem);
-			break;
-		}
 	}
-	if (zone != NULL || cal->problem.precondition != NULL)
-		return zone;
-	cal->approximate = true;
-	cal->work.left -= 1000;
-	comp = vzone_system(tzid);
-	if (comp != NULL) {
-		struct vobject_problem not_the_clients = { 0 };
-
-		zone = vzone_parse(&cal->arena, comp, &cal->work,
-				   &not_the_clients);
-	}
-	return zone;
+	return NULL;
 }
 
-/* NULL if the zone is unknown: the time then counts as floating. */
-static struct vzone *find_zone(struct vcal *cal, const struct vprop *prop)
+static struct vzone *system_zone(struct vcal *cal, struct slice tzid)
+{
+	const struct vcomp *comp = vzone_system(tzid);
+	struct vobject_problem not_the_clients = { 0 };
+
+	cal->approximate = true;
+	cal->work.left -= 1000;
+	return comp != NULL ? vzone_parse(&cal->arena, comp, &cal->work,
+					  &not_the_clients)
+			    : NULL;
+}
+
+/*
+ * The system's zone stands in for a VTIMEZONE that is missing or that starts
+ * too late. NULL if there is neither: the time then counts as floating.
+ */
+static struct vzone *find_zone(struct vcal *cal, const struct vprop *prop,
+			       int64_t local)
 {
 	struct slice tzid = vprop_param(prop, "TZID");
-	struct vcal_zone *known;
+	struct vcal_zone *known = cal->zones, *end = known + cal->zone_count;
 
 	if (tzid.len == 0)
 		return NULL;
-	for (unsigned i = 0; i < cal->zone_count; i++) {
-		if (slice_eq(cal->zones[i].tzid, tzid))
-			return cal->zones[i].zone;
-	}
-	if (cal->zone_count == VOBJECT_ZONES_MAX) {
+	while (known < end && !slice_eq(known->tzid, tzid))
+		known++;
+	if (known == end && cal->zone_count == VOBJECT_ZONES_MAX) {
 		vproblem(&cal->problem, VCAL_INVALID, prop->line,
 			 "more than %d time zones", VOBJECT_ZONES_MAX);
 		return NULL;
 	}
-	known = &cal->zones[cal->zone_count++];
-	*known = (struct vcal_zone){ tzid, load_zone(cal, tzid) };
-	return known->zone;
+	if (known == end)
+		cal->zones[cal->zone_count++] =
+			(struct vcal_zone){ .tzid = tzid,
+					    .own = own_zone(cal, tzid) };
+	if (known->own != NULL && vzone_covers(known->own, local))
+		return known->own;
+	if (!known->has_system)
+		known->system = system_zone(cal, tzid);
+	known->has_system = true;
+	return known->system != NULL ? known->system : known->own;
 }
 
 bool vcal_time(struct vcal *cal, const struct vprop *prop, struct slice value,
@@ -91,7 +95,7 @@ bool vcal_time(struct vcal *cal, const struct vprop *prop, struct slice value,
 	/* The parameters are read again for each value of a list. */
 	if (time_r->form == VTIME_LOCAL &&
 	    vwork_spend(&cal->work, (int64_t)prop->params.len / 32))
-		time_r->zone = find_zone(cal, prop);
+		time_r->zone = find_zone(cal, prop, time_r->local);
 	return true;
 }
 

@@ -43,7 +43,8 @@ struct vcal {
 	bool approximate;
 	struct vcal_zone {
 		struct slice tzid;
-		struct vzone *zone;
+		struct vzone *own, *system; /* either may be NULL */
+		bool has_system;            /* it was looked up */
 	} zones[VOBJECT_ZONES_MAX];
 	unsigned zone_count;
 

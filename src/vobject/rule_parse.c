@@ -23,7 +23,7 @@ static size_t list_length(const short *list, size_t size)
 
 /*
  * Takes out the parts that libical would cut to 16 bits or refuse although
- * clients send them: COUNT beside UNTIL, COUNT=0, X- names, empty parts.
+ * clients send them: COUNT beside UNTIL, COUNT=0 or -1, X- names, empty parts.
  */
 static bool take_bounds(struct vrule *rule, struct slice text, struct buf *rest)
 {
@@ -32,7 +32,7 @@ static bool take_bounds(struct vrule *rule, struct slice text, struct buf *rest)
 		struct slice value = part, name = slice_cut(&value, '=');
 		uint64_t number;
 
-		if (value.len == 0 ||
+		if (value.len == 0 || VNAME_IS(part, "COUNT=-1") ||
 		    slice_has_prefix_nocase(name, SLICE_LIT("X-")))
 			continue;
 		if (VNAME_IS(name, "UNTIL")) {

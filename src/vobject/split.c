@@ -28,6 +28,7 @@ struct entry {
 	struct vcomp *comp;
 	const struct container *container; /* NULL: a card */
 	struct slice uid, recurrence;
+	uint64_t sequence;
 	struct entry *next; /* with the same UID */
 	bool leads;         /* it is the first with its UID */
 };
@@ -100,7 +101,7 @@ static struct sha256 fingerprint(const struct vcomp *comp)
 		    VNAME_IS(p->name, "CREATED") ||
 		    VNAME_IS(p->name, "LAST-MODIFIED"))
 			continue;
-		sha256_add(state, p->text);
+		sha256_add(state, slice_trim(p->text));
 		sha256_add(state, SLICE_LIT("\n"));
 	}
 	sha256_finish(&state, &hash);
@@ -183,6 +184,9 @@ static void keep(struct split *s, struct vcomp *comp)
 		add_uid(s, comp);
 	entry.uid = vcomp_value(comp, "UID");
 	entry.recurrence = vcomp_value(comp, "RECURRENCE-ID");
+	if (!slice_to_u64(vcomp_value(comp, "SEQUENCE"), INT32_MAX,
+			  &entry.sequence))
+		entry.sequence = 0;
 	buf_add(&s->entries, &entry, sizeof(entry));
 }
 
@@ -310,6 +314,9 @@ static int compare_entries(const void *a, const void *b)
 
 	if (order == 0)
 		order = slice_cmp(x->recurrence, y->recurrence);
+	if (order == 0)
+		order = (x->sequence < y->sequence) -
+			(x->sequence > y->sequence);
 	return order != 0 ? order : (x > y) - (x < y);
 }
 
@@ -332,6 +339,12 @@ static size_t link_entries(struct split *s, struct entry *entries, size_t count)
 			chains++;
 		} else if (!slice_eq(last->recurrence, e->recurrence)) {
 			last->next = e;
+		} else if (e->sequence < last->sequence) {
+			REPORT(s, false, e->comp->line,
+			       "left out: line %u has a later revision of this "
+			       "%.*s",
+			       last->comp->line, VQUOTE(e->comp->name));
+			continue;
 		} else {
 			struct sha256 a = fingerprint(last->comp);
 			struct sha256 b = fingerprint(e->comp);

@@ -25,7 +25,7 @@ struct stretch {
 
 struct vzone {
 	struct observance *observances;
-	int64_t first_offset; /* before any onset */
+	int64_t first, first_offset; /* onset, and the offset before it */
 	int64_t least, most;
 	struct stretch known[KNOWN_MAX];
 	unsigned known_count;
@@ -115,9 +115,9 @@ struct vzone *vzone_parse(struct arena *arena, const struct vcomp *vtimezone,
 			  struct vwork *work, struct vobject_problem *problem)
 {
 	struct vzone *zone = ARENA_NEW(arena, struct vzone);
-	int64_t first = VOBJECT_TIME_MAX;
 	unsigned count = 0;
 
+	zone->first = VOBJECT_TIME_MAX;
 	zone->least = VDAY;
 	zone->most = -VDAY;
 	for (const struct vcomp *c = vtimezone->comps; c != NULL; c = c->next) {
@@ -140,8 +140,8 @@ struct vzone *vzone_parse(struct arena *arena, const struct vcomp *vtimezone,
 		zone->observances = o;
 		zone->least = vmin(zone->least, vmin(o->from, o->to));
 		zone->most = vmax(zone->most, vmax(o->from, o->to));
-		if (o->start < first) {
-			first = o->start;
+		if (o->start < zone->first) {
+			zone->first = o->start;
 			zone->first_offset = o->from;
 		}
 	}
@@ -226,6 +226,11 @@ int64_t vzone_to_utc(struct vzone *zone, int64_t local, struct vwork *work)
 	if (work->left >= 0)
 		zone->known[zone->known_count++ % KNOWN_MAX] = s;
 	return local - s.offset;
+}
+
+bool vzone_covers(const struct vzone *zone, int64_t local)
+{
+	return local >= zone->first;
 }
 
 void vzone_offsets(const struct vzone *zone, int64_t *least_r, int64_t *most_r)

@@ -20,6 +20,9 @@ struct vzone *vzone_parse(struct arena *arena, const struct vcomp *vtimezone,
  */
 int64_t vzone_to_utc(struct vzone *zone, int64_t local, struct vwork *work);
 
+/* False before its first onset, where its offset is only a guess. */
+bool vzone_covers(const struct vzone *zone, int64_t local);
+
 /* The least and the greatest offset that the zone ever has. */
 void vzone_offsets(const struct vzone *zone, int64_t *least_r, int64_t *most_r);
 

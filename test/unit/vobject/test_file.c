@@ -87,6 +87,14 @@ Test(file, a_broken_object_costs_only_itself)
 		"15: DTSTART has the invalid value \"tomorrow\"\n");
 }
 
+Test(file, the_latest_revision_wins)
+{
+	cr_assert_str_eq(
+		split(SLICE_LIT(CALENDAR(HEAD TODO("") TODO("SEQUENCE:1\n")))),
+		CALENDAR(HEAD TODO("SEQUENCE:1\n")));
+	cr_assert(strstr(buf_cstr(&problems), "4: warning: left out: line 7"));
+}
+
 Test(file, a_missing_uid_depends_only_on_the_content)
 {
 	const char *text = split(SLICE_LIT(CALENDAR(

@@ -44,6 +44,7 @@ static const char *const examples[][3] = {
 	{ "20260107", "WEEKLY;BYDAY=MO,TU,WE;BYSETPOS=-1;COUNT=2",
 	  "20260107 20260114" },
 	{ "20260106", "WEEKLY;BYDAY=MO;COUNT=2;", "20260106 20260112" },
+	{ "20260101", "DAILY;UNTIL=20260102;COUNT=-1", "20260101 20260102" },
 	{ "20260101", "DAILY;INTERVAL=70000;COUNT=2", "20260101 22170828" },
 };
 
@@ -113,6 +114,18 @@ Test(recurrence, zones_by_name)
 				 "DTSTART;TZID=Europe/..:20260701T120000\n")),
 			 "DTSTART", ALWAYS),
 		"20260701T120000");
+}
+
+Test(recurrence, a_zone_that_starts_too_late)
+{
+	cr_assert(occurs(
+		CALENDAR(
+			"BEGIN:VTIMEZONE\nTZID:Europe/Berlin\nBEGIN:STANDARD\n"
+			"DTSTART:20181028T030000\nTZOFFSETFROM:+0200\n"
+			"TZOFFSETTO:+0100\nEND:STANDARD\nEND:VTIMEZONE\n" EVENT(
+				"DTSTART;TZID=Europe/"
+				"Berlin:20161203T140000\n")),
+		"20161203T13", "20161203T14"));
 }
 
 Test(recurrence, exceptions_in_any_form)

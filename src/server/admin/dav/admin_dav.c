@@ -6,6 +6,7 @@
 
 #include "base/letter_case.h"
 #include "base/mem.h"
+#include "dav/xml_write.h"
 
 #define CALENDAR_COLOR "{http://apple.com/ns/ical/}calendar-color"
 
@@ -172,30 +173,11 @@ static void finish(struct admin_call *call)
 
 /* ---- stored properties are XML content ---- */
 
-static const struct {
-	uint8_t plain;
-	const char *escaped;
-} entities[] = {
-	{ '&', "&amp;" },  { '<', "&lt;" },   { '>', "&gt;" },
-	{ '"', "&quot;" }, { '\r', "&#13;" },
-};
-
-#define ENTITY_COUNT (sizeof(entities) / sizeof(*entities))
-
 static struct slice to_xml(struct arena *arena, struct slice text)
 {
 	struct buf xml = { 0 };
 
-	for (size_t i = 0; i < text.len; i++) {
-		size_t e = 0;
-
-		while (e < ENTITY_COUNT && entities[e].plain != text.data[i])
-			e++;
-		if (e < ENTITY_COUNT)
-			buf_add_str(&xml, entities[e].escaped);
-		else
-			buf_add_octet(&xml, text.data[i]);
-	}
+	xml_add_text(text, &xml);
 	text = arena_slice(arena, buf_slice(&xml));
 	buf_fini(&xml);
 	return text;
@@ -211,18 +193,7 @@ static json_t *property_text(const struct dav_collection *c, const char *name)
 		if (slice_eq(c->properties[i].name, slice_str(name)))
 			xml = c->properties[i].value;
 	}
-	while (xml.len > 0) {
-		size_t e = 0;
-
-		while (e < ENTITY_COUNT &&
-		       !slice_has_prefix(xml, slice_str(entities[e].escaped)))
-			e++;
-		buf_add_octet(&text, e < ENTITY_COUNT ? entities[e].plain
-						      : xml.data[0]);
-		xml = slice_from(xml, e < ENTITY_COUNT
-					      ? strlen(entities[e].escaped)
-					      : 1);
-	}
+	xml_unescape(xml, &text);
 	string = admin_string(slice_str(buf_cstr(&text)));
 	buf_fini(&text);
 	return string;
