@@ -4,7 +4,6 @@
  */
 #include "dav/request.h"
 
-#define ACES_MAX 256
 #define GROUP_PREFIX "group:"
 
 #define READ (DAV_RIGHT_LOOKUP | DAV_RIGHT_READ)
@@ -258,7 +257,7 @@ static const char *read_acl(struct dav_request *request,
 	size_t count = xml_count(request->xml);
 	struct dav_ace *acl;
 
-	if (count > ACES_MAX)
+	if (count > DAV_ACES_MAX)
 		return "D:limited-number-of-aces";
 	acl = arena_zalloc(&request->arena, count + 1, sizeof(*acl));
 	*ask = (struct dav_ask_set_acl){ .acl = acl };

@@ -33,7 +33,7 @@
 struct vobject_filter; /* which resources a query matches */
 struct vobject_select; /* the parts to return, and expansion */
 
-#define DAV_RESOURCE_MAX ((size_t)10 << 20) /* bytes of an event or a card */
+#define DAV_RESOURCE_MAX (10ul << 20) /* bytes of an event or a card */
 #define DAV_NAME_MAX 255                    /* bytes of a resource's name */
 #define DAV_COLLECTION_MAX 200              /* bytes of a collection's name */
 #define DAV_PROPERTIES_MAX 65536 /* bytes of all properties of a collection */

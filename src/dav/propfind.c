@@ -51,7 +51,10 @@ static void write_home(struct dav_request *request)
 		member.url.type = DAV_COLLECTION;
 		member.url.place = member.collection->place;
 		member.url.is_alias = !slice_eq(member.url.place.owner, owner);
-		add(request, &member);
+		/* Clients would try to sync one that shows only free-busy. */
+		if (!member.url.is_alias ||
+		    (member.collection->rights & DAV_RIGHT_READ))
+			add(request, &member);
 	}
 	if (ask->more)
 		ask_home(request, ask->cursor);

@@ -256,13 +256,34 @@ static void store(struct dav_request *request)
 
 /* ---- the methods ---- */
 
+static void found_resource(struct dav_request *request)
+{
+	if (dav_failed(request))
+		return;
+	if (request->ask.get.page.resources->missing)
+		dav_refuse(request, 404, NULL);
+	else
+		store(request);
+}
+
+static void find_target(struct dav_request *request)
+{
+	if (request->url.type != DAV_RESOURCE) {
+		dav_resolve(request, store);
+		return;
+	}
+	request->ask.get =
+		(struct dav_ask_get){ .names = &request->url.name, .count = 1 };
+	dav_ask(request, DAV_ASK_GET, &request->url.place, found_resource);
+}
+
 void dav_proppatch(struct dav_request *request)
 {
 	if (!xml_is(request->xml, NS_DAV, "propertyupdate"))
 		dav_refuse(request, 400,
 			   "The body must be a DAV:propertyupdate element.");
 	else if (read_patch(request))
-		dav_resolve(request, store);
+		find_target(request);
 }
 
 void dav_mkcol(struct dav_request *request)

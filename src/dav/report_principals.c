@@ -7,7 +7,6 @@
 #include "base/unicode.h"
 #include "dav/request.h"
 
-#define TERMS_MAX 8
 #define TERM_MAX 256 /* bytes */
 
 /* Principals that are still to be written. */
@@ -143,9 +142,24 @@ static struct slice common_text(const struct dav_request *request)
 	return common;
 }
 
+/* The Python caldav library puts the properties after an empty prop element. */
+static void adopt_stray_properties(struct dav_request *request)
+{
+	struct xml_node *list = request->xml->children;
+
+	while (list && !xml_is(list, NS_DAV, "prop"))
+		list = list->next;
+	if (list && !list->children &&
+	    !xml_is(list->next, NS_DAV, "property-search")) {
+		list->children = list->next;
+		list->next = NULL;
+	}
+}
+
 void dav_report_principal_search(struct dav_request *request)
 {
-	if (xml_count(request->xml) > TERMS_MAX + 2) {
+	adopt_stray_properties(request);
+	if (xml_count(request->xml) > DAV_TERMS_MAX + 2) {
 		dav_refuse(request, 413, "The search has too many terms.");
 	} else if (dav_read_selection(request)) {
 		request->ask.principals = (struct dav_ask_principals){

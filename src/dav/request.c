@@ -62,24 +62,39 @@ struct slice dav_keep_cursor(struct dav_request *request, struct slice cursor)
 
 /* ---- the target ---- */
 
-static void resolved(struct dav_request *request)
+static void got_principal(struct dav_request *request)
 {
-	const struct dav_ask *head = &request->ask.head;
-	struct dav_subject *target = &request->target;
-	struct arena *arena = &request->arena;
+	if (dav_failed(request))
+		return;
+	request->target.principal = request->ask.principals.principals;
+	request->resolved(request);
+}
+
+static void ask_principal(struct dav_request *request)
+{
+	request->ask.principals = (struct dav_ask_principals){
+		.text = request->url.user,
+		.exact = true,
+		.group = request->url.type == DAV_GROUP,
+	};
+	dav_ask(request, DAV_ASK_PRINCIPALS, &request->url.place,
+		got_principal);
+}
+
+static void got_collection(struct dav_request *request)
+{
+	struct dav_collection *copy;
 
 	if (dav_failed(request))
 		return;
-	if (head->kind == DAV_ASK_PRINCIPALS) {
-		target->principal = request->ask.principals.principals;
-	} else if (head->kind == DAV_ASK_COLLECTION) {
-		struct dav_collection *copy =
-			ARENA_NEW(arena, struct dav_collection);
-
-		*copy = request->ask.collection.collection;
-		target->collection = copy;
-	}
-	request->resolved(request);
+	copy = ARENA_NEW(&request->arena, struct dav_collection);
+	*copy = request->ask.collection.collection;
+	request->target.collection = copy;
+	/* Another's home set is as visible as its owner. */
+	if (request->url.type == DAV_HOME && !dav_is_own(copy, request->user))
+		ask_principal(request);
+	else
+		request->resolved(request);
 }
 
 void dav_resolve(struct dav_request *request, dav_step *next)
@@ -91,14 +106,10 @@ void dav_resolve(struct dav_request *request, dav_step *next)
 	if (url->type == DAV_FOLDER) {
 		next(request);
 	} else if (url->type & DAV_PRINCIPAL) {
-		request->ask.principals = (struct dav_ask_principals){
-			.text = url->user,
-			.exact = true,
-			.group = url->type == DAV_GROUP,
-		};
-		dav_ask(request, DAV_ASK_PRINCIPALS, &url->place, resolved);
+		ask_principal(request);
 	} else {
 		request->ask.collection = (struct dav_ask_collection){ 0 };
-		dav_ask(request, DAV_ASK_COLLECTION, &url->place, resolved);
+		dav_ask(request, DAV_ASK_COLLECTION, &url->place,
+			got_collection);
 	}
 }

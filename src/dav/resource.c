@@ -4,9 +4,9 @@
  */
 #include "dav/request.h"
 
-#define NOT_YOURS                                                           \
-	"This collection is shared with you. Only its owner can remove it " \
-	"here."
+#define NOT_YOURS                                                    \
+	"This collection is shared with you. Ask its owner to stop " \
+	"sharing it."
 
 /* ---- conditions ---- */
 

@@ -79,6 +79,7 @@ def collections_keep_their_properties_and_exchange_resources():
     bob.request("MOVE", work + "a.ics",
                 Destination="https://elsewhere" + there).expect(204)
     bob.get(work + "a.ics").expect(404)
+    bob.proppatch(work + "a.ics", "<A:x/>").expect(404)
     bob.request("MOVE", work, Destination=moved).expect(201)
     assert set(bob.propfind(bob.calendars, "D:displayname", depth=1).responses()
                ) == {bob.calendars, bob.calendar, moved}
@@ -128,6 +129,9 @@ def a_shared_calendar_appears_and_stays_the_owners():
                                                     "D:recognized-principal")
     jane.share(jane.calendar, john="C:read-free-busy").expect(200)
     john.get(alias + "a.ics").expect(403, "D:need-privileges")
+    assert alias not in john.propfind(john.calendars, depth=1).responses()
+    john.report(jane.calendar, "C:free-busy-query",
+                "<C:time-range %s/>" % JANUARY).expect(200)
     jane.share(jane.calendar, john="read").expect(200)
     assert "read" in privileges(john, alias)
     assert "write" not in privileges(john, alias)
@@ -151,6 +155,10 @@ def a_shared_calendar_appears_and_stays_the_owners():
         "<D:property-search>%s<D:match>DOE</D:match></D:property-search>%s"
         % (prop("D:displayname"), prop("C:calendar-home-set"))))
     assert found.texts(".//D:href") == {jane.principal: jane.calendars}
+    # The form that the Python caldav library sends.
+    assert john.report("/", "D:principal-property-search", "<D:prop/>"
+                       "<C:calendar-home-set/>").texts(".//D:href")[
+        john.principal] == john.calendars
     jane.share(jane.calendar).expect(200)
     john.get(alias + "a.ics").expect(404)
     assert alias not in john.propfind(john.calendars, depth=1).responses()

@@ -114,6 +114,8 @@ static void find_exact(struct search *search)
 		add(search, user.name, false);
 		if (user.id == caller->user_id)
 			add_related(search, ask->principals);
+	} else if (!ask->group && slice_eq(ask->text, caller->user)) {
+		add(search, caller->user, false); /* of a foreign backend */
 	} else {
 		ask->ask.err = ERR_NOTFOUND;
 	}

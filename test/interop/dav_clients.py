@@ -1,0 +1,216 @@
+#!/usr/bin/env python3
+"""vdirsyncer, the caldav library, caldav-server-tester and litmus, through a
+frontend that holds no data.
+
+pip installs the first three, as dav_requirements.txt pins them, in build-peers.
+"""
+
+import ast
+import concurrent.futures
+import contextlib
+import json
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import dav_site
+import dav_client as dav
+import interop
+import layouts
+from interop import murder
+
+sys.path.insert(0, os.path.join(murder.ROOT, "bench"))
+import peers  # noqa: E402
+
+test = murder.Tests()
+VENV = Path(murder.ROOT, "build-peers", "dav-clients")
+REQUIREMENTS = Path(interop.HERE, "dav_requirements.txt")
+
+PAIR = """
+[pair {kind}]
+a = "{kind}_here"
+b = "{kind}_there"
+collections = ["from a", "from b"]
+metadata = {metadata}
+conflict_resolution = {resolution}
+[storage {kind}_here]
+type = "filesystem"
+path = "{folder}/{kind}"
+fileext = "{suffix}"
+[storage {kind}_there]
+type = "{kind}"
+url = "{url}"
+username = "{user}"
+password = "{password}"
+"""
+
+
+def install():
+    seal = VENV / "installed"
+    if seal.exists() and seal.read_text() == REQUIREMENTS.read_text():
+        return
+    interop.run(sys.executable, "-m", "venv", "--clear", str(VENV))
+    interop.run(str(VENV / "bin/python"), "-m", "pip", "install", "--quiet",
+                "--no-compile", "-r", str(REQUIREMENTS), timeout=200)
+    seal.write_text(REQUIREMENTS.read_text())
+
+
+def tool(name, *words, **options):
+    """Away from this folder, whose modules would hide the tool's."""
+    return interop.run(str(VENV / "bin/python"), "-I", str(name), *words,
+                       cwd=NODE.folder, **options)
+
+
+# ---- vdirsyncer ----
+
+class Device:
+    def __init__(self, name, user, kind):
+        self.folder = Path(NODE.folder, name + kind)
+        self.user, self.kind = user, kind
+        self.suffix = ".ics" if kind == "caldav" else ".vcf"
+        self.root = self.folder / kind
+        self.root.mkdir(parents=True)
+
+    def run(self, *words, resolution=None, status=0):
+        config = self.folder / "config"
+        config.write_text('[general]\nstatus_path = "%s/status"' % self.folder
+                          + PAIR.format(
+            kind=self.kind, folder=self.folder, suffix=self.suffix,
+            url=NODE.url, user=self.user, password=murder.PASSWORD % self.user,
+            resolution=json.dumps(resolution), metadata=json.dumps(
+                ["displayname"] + ["color"] * (self.kind == "caldav"))))
+        tool(VENV / "bin/vdirsyncer", "-c", str(config), *words,
+             input=b"y\n" * 9, status=status)
+
+    def write(self, uid, text, collection="Default"):
+        make = dav.event if self.kind == "caldav" else dav.card
+        (self.root / collection).mkdir(exist_ok=True)
+        (self.root / collection / (uid + self.suffix)).write_bytes(
+            make(uid, text))
+
+    def texts(self, collection="Default"):
+        return {path.stem: re.search("(?:SUMMARY|FN):(.*)",
+                                     path.read_text(encoding="utf-8"))[1]
+                for path in (self.root / collection).glob("*" + self.suffix)}
+
+
+def sync_two_devices(kind):
+    user = kind + "@example.org"
+    NODE.user(user)
+    one, two = Device("one", user, kind), Device("two", user, kind)
+    for uid in "abc":
+        one.write(uid, "Zoë " + uid)
+    one.write("d", "Other", "New")
+    for device in one, two:
+        device.run("discover")
+        device.run("sync")
+    assert two.texts() == {uid: "Zoë " + uid for uid in "abc"}, two.texts()
+    assert two.texts("New") == {"d": "Other"}
+
+    (two.root / "Default" / ("c" + two.suffix)).unlink()
+    two.write("b", "Changed")
+    two.write("a", "Two says")
+    one.write("a", "One says")
+    two.run("sync")
+    one.run("sync", status=1)
+    assert one.texts() == {"a": "One says", "b": "Changed"}, one.texts()
+    one.run("sync", resolution="a wins")
+    two.run("sync")
+    assert two.texts() == one.texts() == {"a": "One says", "b": "Changed"}
+
+    (one.root / "New" / "displayname").write_text("R&D")
+    one.run("metasync", resolution="a wins")
+    two.run("metasync")
+    assert (two.root / "New" / "displayname").read_text() == "R&D"
+
+
+@test
+def vdirsyncer_syncs_calendars():
+    sync_two_devices("caldav")
+
+
+@test
+def vdirsyncer_syncs_address_books():
+    sync_two_devices("carddav")
+
+
+# ---- the caldav library and its tester ----
+
+@test
+def the_caldav_library_works():
+    NODE.user("library")
+    tool(Path(interop.HERE, "dav_library.py"), NODE.url, "library",
+         murder.PASSWORD % "library")
+
+
+@contextlib.contextmanager
+def radicale():
+    folder, port = Path(NODE.folder, "radicale"), murder.free_port()
+    folder.mkdir()
+    (folder / "users").write_text("tester:" + murder.PASSWORD % "tester")
+    with open(folder / "log", "wb") as log, subprocess.Popen(
+            ["/usr/bin/python3", "-m", "radicale", "--config", "",
+             "--server-hosts", "127.0.0.1:%d" % port, "--auth-type", "htpasswd",
+             "--auth-htpasswd-filename", folder / "users",
+             "--auth-htpasswd-encryption", "plain",
+             "--storage-filesystem-folder", folder / "data"],
+            cwd=peers.unpacked("radicale") / "usr/lib/python3/dist-packages",
+            stdout=log, stderr=log) as process:
+        try:
+            layouts.until(lambda: peers.listens(port), "Radicale listens")
+            yield "http://127.0.0.1:%d/" % port
+        finally:
+            process.terminate()
+
+
+def features(url):
+    """name: support, of each feature that the tester has checked."""
+    report = ast.literal_eval(tool(
+        VENV / "bin/caldav-server-tester", "--caldav-url", url,
+        "--caldav-username", "tester", "--caldav-password",
+        murder.PASSWORD % "tester", "--format", "hints", timeout=200).decode())
+    return {name: found["support"] for name, found in report.items()
+            if "support" in found and not name.startswith("scheduling")}
+
+
+@test
+def the_tester_finds_all_that_radicale_has():
+    NODE.user("tester")
+    with radicale() as url, concurrent.futures.ThreadPoolExecutor() as pool:
+        theirs, ours = pool.map(features, (url, NODE.url))
+    wanted = {name for name, support in theirs.items()
+              if support not in ("unsupported", "unknown", "ungraceful",
+                                 "broken")}
+    lacking = {name: support for name, support in ours.items()
+               if support != "full"}
+    print("# Radicale has %d features; Murder has %d, and lacks %r"
+          % (len(wanted), len(ours) - len(lacking), lacking))
+    assert len(wanted) > 40, theirs
+    missing = {name: (theirs[name], ours.get(name)) for name in wanted
+               if ours.get(name) not in ("full", theirs[name])}
+    assert not missing, missing
+
+
+# ---- litmus ----
+
+@test
+def litmus_passes_what_applies():
+    """Its other tests need plain files, nested collections or locks."""
+    NODE.user("litmus")
+    text = interop.run("litmus", "-k", NODE.url + "dav/calendars/user/litmus/",
+                       "litmus", murder.PASSWORD % "litmus", cwd=NODE.folder,
+                       status=None).decode(errors="replace")
+    failed = set(re.findall(r"\. (\w+)\.+ FAIL", text))
+    passed = set(re.findall(r"\. (\w+)\.+ pass", text)) - failed
+    assert passed >= {
+        "begin", "put_no_parent", "delete_null", "mkcol_no_parent",
+        "mkcol_with_body", "propfind_invalid", "propfind_invalid2",
+        "propfind_d0", "propextended", "propwformed", "expect100"}, text
+
+
+install()
+with dav_site.frontend() as NODE:
+    STATUS = dav.run_all(test)
+raise SystemExit(STATUS)
