@@ -177,6 +177,20 @@ set. Two kinds of client need no login:
   field and shows no sign of a proxy, unless *monitor.always_login* is set.
 - For */metrics*, one in *monitor.metrics_networks*.
 
+# CALDAV AND CARDDAV
+
+*listen.dav* and *listen.davs* serve calendars and address books under */dav/*, to
+which */.well-known/caldav* and */.well-known/carddav* redirect. Every request needs
+Basic authentication, or a Bearer token if OAuth is set up. A changed password or a
+disabled account counts from the next request; a change in LDAP or PAM, and the expiry
+of a token, within a minute.
+
+A connection counts for the same limits as one of IMAP. Its log lines have
+*proto=dav*. A request that fails with a status other than 401, 404, 405 or 412 is
+logged as *event=refused*, with *command*, *status*, *reason* and *path*. All others
+are *event=request*, at level "debug". If the outcome of a write is unknown, the
+connection is closed without a response, and the status in the log is 0.
+
 # LOG
 
 Log lines about clients consist of _key=value_ fields. They start with *event*,
@@ -310,7 +324,7 @@ configuration directory (configure's *--sysconfdir*). It matches lines as
 ```
 [murder]
 enabled = true
-port = imap,imaps,submission,3905
+port = imap,imaps,https,submission,3905
 logpath = /var/log/murderd.log
 ```
 
@@ -427,6 +441,13 @@ LMTP (RFC 2033) with PIPELINING (2920), SIZE (1870), 8BITMIME (6152), SMTPUTF8
 as Dovecot sends it, and X-MURDER-CLUSTER.
 
 Mail for users on foreign backends is forwarded; see _docs/backends.md_.
+
+## CalDAV and CardDAV
+
+CalDAV (RFC 4791), CardDAV (RFC 6352), WebDAV without locks (RFC 4918), access control
+(RFC 3744), quotas (RFC 4331), current-user-principal (RFC 5397), extended MKCOL
+(RFC 5689), sync-collection (RFC 6578), well-known URLs (RFC 6764) and getctag. There
+is no scheduling (RFC 6638).
 
 ## MUPDATE
 

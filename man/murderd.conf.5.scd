@@ -192,7 +192,8 @@ MUPDATE on "\*:3905".
 	The addresses or networks that may connect to listeners with
 	*proxy_protocol*: ["10.0.0.1", "2001:db8::/64"]. From a loopback address in
 	this list, *listen.monitor* also believes the fields X-Forwarded-For and
-	X-Forwarded-Proto. Default: none.
+	X-Forwarded-Proto; *listen.dav* believes them from any address in it.
+	Default: none.
 
 *proxy.timeout*
 	How long a proxy may take to send its header. Range: "1s" to "1m". Default:

@@ -34,8 +34,8 @@ struct vobject_filter; /* which resources a query matches */
 struct vobject_select; /* the parts to return, and expansion */
 
 #define DAV_RESOURCE_MAX (10ul << 20) /* bytes of an event or a card */
-#define DAV_NAME_MAX 255                    /* bytes of a resource's name */
-#define DAV_COLLECTION_MAX 200              /* bytes of a collection's name */
+#define DAV_NAME_MAX 255              /* bytes of a resource's name */
+#define DAV_COLLECTION_MAX 200        /* bytes of a collection's name */
 #define DAV_PROPERTIES_MAX 65536 /* bytes of all properties of a collection */
 #define DAV_PAGE_COUNT 500       /* items in one answer */
 /* A page ends with the resource that takes its data beyond this size. */

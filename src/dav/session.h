@@ -10,11 +10,12 @@
 #include "dav/port.h"
 #include "http/request.h"
 
-#define DAV_METHOD_TABLE(X)                                               \
-	X(OPTIONS)                                                        \
-	X(GET)                                                            \
-	X(HEAD) X(PUT) X(DELETE) X(COPY) X(MOVE) X(PROPFIND) X(PROPPATCH) \
-		X(MKCOL) X(MKCALENDAR) X(REPORT) X(ACL) X(OTHER)
+/* clang-format off */
+#define DAV_METHOD_TABLE(X)                                                \
+	X(OPTIONS) X(GET) X(HEAD) X(PUT) X(DELETE) X(COPY) X(MOVE)         \
+	X(PROPFIND) X(PROPPATCH) X(MKCOL) X(MKCALENDAR) X(REPORT) X(ACL)   \
+	X(OTHER)
+/* clang-format on */
 
 enum dav_method {
 #define X(name) DAV_##name,

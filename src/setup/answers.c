@@ -37,6 +37,8 @@ static void draft_clients(const struct answers *answers, struct draft *draft)
 	}
 	if (answers->sieve)
 		draft_add(draft, "listen.sieve", SLICE_LIT("*:4190"));
+	if (answers->dav)
+		draft_add(draft, "listen.davs", SLICE_LIT("*:443"));
 	set_if_given(draft, "tls.certificate", answers->certificate);
 	set_if_given(draft, "tls.key", answers->key);
 }

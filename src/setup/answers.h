@@ -25,6 +25,7 @@ struct answers {
 	const char *data;
 	bool pop3;
 	bool sieve;       /* ManageSieve */
+	bool dav;         /* serve CalDAV and CardDAV */
 	bool has_postfix; /* murderd can make sockets in its folder */
 };
 

@@ -5,7 +5,7 @@
 #include "setup/convert_impl.h"
 
 #define WHY_MURDER "see docs/topologies.md for Murder's place in a Cyrus murder"
-#define WHY_DAV "Murder has no CalDAV, CardDAV or JMAP"
+#define WHY_DAV "Murder has no JMAP, and DAV needs no setting but listen.davs"
 #define WHY_NEWS "Murder has no NNTP"
 
 const struct convert_reason convert_cyrus_reasons[] = {
@@ -87,7 +87,6 @@ static struct slice program_of(const char *command)
 static const char *listen_key(const char *command, const char **reason_r)
 {
 	static const char *const others[][2] = {
-		{ "httpd", WHY_DAV },
 		{ "nntpd", WHY_NEWS },
 		{ "mupdate", WHY_MURDER },
 	};
@@ -97,6 +96,8 @@ static const char *listen_key(const char *command, const char **reason_r)
 		return has_word(command, "-s") ? "listen.imaps" : "listen.imap";
 	if (conf_is_one_of(program, "pop3d pop3proxyd"))
 		return has_word(command, "-s") ? "listen.pop3s" : "listen.pop3";
+	if (conf_is_one_of(program, "httpd"))
+		return has_word(command, "-s") ? "listen.davs" : "listen.dav";
 	if (conf_is_one_of(program, "timsieved"))
 		return "listen.sieve";
 	if (conf_is_one_of(program, "lmtpd lmtpproxyd"))
@@ -116,7 +117,8 @@ static const char *port_number(const char *service)
 		{ "imap imap2", "143" }, { "imaps", "993" },
 		{ "pop3 pop-3", "110" }, { "pop3s", "995" },
 		{ "sieve", "4190" },     { "lmtp", "24" },
-		{ "mupdate", "3905" }
+		{ "http www", "80" },    { "https", "443" },
+		{ "http-alt", "8080" },  { "mupdate", "3905" }
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(ports); i++)

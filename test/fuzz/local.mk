@@ -385,6 +385,12 @@ test_fuzz_fuzz_http_session_SOURCES = test/fuzz/fuzz_http_session.c
 test_fuzz_fuzz_http_session_LDADD = $(HTTP_STACK)
 test_fuzz_fuzz_http_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_dav_session
+test_fuzz_fuzz_dav_session_SOURCES = test/fuzz/fuzz_dav_session.c \
+	test/unit/dav/fake_port.c test/unit/dav/fake_port.h
+test_fuzz_fuzz_dav_session_LDADD = $(DAV_STACK)
+test_fuzz_fuzz_dav_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 # Sieve
 
 fuzz_programs += test/fuzz/fuzz_sieve_compile

@@ -229,6 +229,7 @@ static bool carry_out(struct setup *setup)
 				     access(ANSWERS_POSTFIX_FOLDER, F_OK) == 0;
 	setup->answers.pop3 = setup->line->options[OPT_SETUP_POP3] != NULL;
 	setup->answers.sieve = setup->line->options[OPT_SETUP_SIEVE] != NULL;
+	setup->answers.dav = setup->line->options[OPT_SETUP_DAV] != NULL;
 	answers_draft(&setup->answers, &draft);
 	buf_add_str(&setup->text, HEADER);
 	draft_write(&draft, &setup->text);
