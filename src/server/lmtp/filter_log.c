@@ -89,6 +89,17 @@ static void log_sends(const struct logging *l)
 		log_action(l, SIEVE_COUNT_VACATION, SLICE_NONE, no_reply);
 }
 
+/* Double quotes would be escaped, which is hard to read. */
+static void add_reason(struct log_event *event, const char *reason)
+{
+	struct buf text = { 0 };
+
+	for (; *reason; reason++)
+		buf_add_octet(&text, *reason == '"' ? '\'' : (uint8_t)*reason);
+	log_event_text(event, "reason", buf_slice(&text));
+	buf_fini(&text);
+}
+
 static void log_problems(const struct logging *l)
 {
 	for (size_t i = 0; i < l->filing->problem_count; i++) {
@@ -98,7 +109,7 @@ static void log_problems(const struct logging *l)
 		begin(l, "sieve_error", &event);
 		log_event_text(&event, "script", problem->script);
 		log_event_number(&event, "line", problem->line);
-		log_event_str(&event, "reason", problem->reason);
+		add_reason(&event, problem->reason);
 		end(l, &event, LOG_LEVEL_WARN);
 		sieve_count(l->link->loop->node, SIEVE_COUNT_ERROR);
 	}

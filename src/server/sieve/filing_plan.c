@@ -22,6 +22,7 @@ struct planning {
 	size_t copy_count;
 	struct mailgroup_send *sends;
 	size_t send_count;
+	bool creates; /* a folder that later actions may find by its use */
 
 	/* The first action that needs a step of its own. */
 	enum filing_step step; /* CREATE, SHARED; or HOME: none does */
@@ -147,6 +148,7 @@ static void plan_fileinto(struct planning *p, size_t action,
 	if (err == ERR_NOTFOUND && store->create &&
 	    (filing->created >> action & 1) == 0 &&
 	    folders_may_create(&p->folders, &folder)) {
+		p->creates = true;
 		if (p->step == FILING_HOME)
 			plan_create(p, action, &folder,
 				    use_is_free ? store->special_use
@@ -154,8 +156,9 @@ static void plan_fileinto(struct planning *p, size_t action,
 	} else if (err == ERR_UNAVAILABLE) {
 		filing_end(filing, err);
 	} else if (err) {
-		filing_fail(filing, action, "the folder \"%.*s\" %s",
-			    SLICE_FMT(store->mailbox), folder.why);
+		if (!p->creates)
+			filing_fail(filing, action, "the folder \"%.*s\" %s",
+				    SLICE_FMT(store->mailbox), folder.why);
 	} else if (names_is_owner(folder.name, filing->run.user)) {
 		add_flags(p, own_copy(p, folder.mailbox.id, action), store,
 			  folder.rights);

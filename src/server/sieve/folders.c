@@ -56,8 +56,9 @@ enum err folders_find(const struct folders *folders, struct slice name,
 	user_names_view(folders->settings, folders->user, &view);
 	err = user_names_folder(&view, folders->txn, name, &internal, &why);
 	if (err)
-		folder_r->why = arena_printf(
-			folders->arena, "has a name that %s", buf_cstr(&why));
+		folder_r->why = arena_printf(folders->arena,
+					     "cannot exist: the name %s",
+					     buf_cstr(&why));
 	else
 		folder_r->name =
 			arena_slice(folders->arena, buf_slice(&internal));
@@ -118,7 +119,7 @@ bool folders_may_create(const struct folders *folders, struct folder *folder)
 	}
 	if (!name_rules_mailbox(folders->txn, folder->name, &why))
 		return true;
-	folder->why = arena_printf(folders->arena, "has a name that %s",
+	folder->why = arena_printf(folders->arena, "cannot exist: the name %s",
 				   buf_cstr(&why));
 	buf_fini(&why);
 	return false;
