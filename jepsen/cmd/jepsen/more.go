@@ -36,6 +36,7 @@ var gate = []plan{
 	{"expunge", []string{"packet", "kill"}},
 	{"move", []string{"crash", "power"}},
 	{"usermove", []string{"kill"}},
+	{"sieve", []string{"kill"}},
 	{"conns", []string{"stop", "partition"}},
 	{"tree", []string{"partition"}},
 	{"feed", []string{"power"}}, // with all that dir has
@@ -240,7 +241,7 @@ func ran(o *run.Options, v *run.Verdict) report.Run {
 // pairsOf gives each workload with each nemesis, and with all of them at once.
 func pairsOf(o *run.Options) []plan {
 	workloads := []string{"append", "flags", "expunge", "conns", "move", "tree", "dir",
-		"feed", "backend", "usermove", "usermove-expunge", "dav"}
+		"feed", "backend", "usermove", "usermove-expunge", "sieve", "dav"}
 	if workload.Missing("compat") == "" {
 		workloads = append(workloads, "compat")
 	}

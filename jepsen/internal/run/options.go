@@ -38,7 +38,7 @@ type Options struct {
 
 // Quick has what nodes do each minute by themselves done each second: a run does
 // not wait for it.
-const Quick = "repair_again_ms=1000,repair_retry_ms=1000"
+const Quick = "repair_again_ms=1000,repair_retry_ms=1000,outgoing_taken_ms=5000"
 
 // Scripted is a fault and when it was injected.
 type Scripted struct {

@@ -115,6 +115,7 @@ func (s *state) open(ctx context.Context) error {
 	if s.o.Groups > 0 {
 		options.Settings = fmt.Sprintf("mail_groups = %d;\n", s.o.Groups)
 	}
+	options.Settings += workload.Settings(s.o.Workload)
 	if s.o.needs("member") {
 		options.Spares = 1
 	}
@@ -141,6 +142,7 @@ func (s *state) open(ctx context.Context) error {
 // drive is setup, load with faults, healing, final reads.
 func (s *state) drive(ctx context.Context) error {
 	env := workload.NewEnv(s.cluster)
+	defer env.Close()
 	env.Root, env.GoIMAP = s.o.Root, s.o.GoIMAP
 	s.step("mailboxes")
 	if err := s.work.Setup(ctx, env); err != nil {

@@ -54,6 +54,7 @@ type Env struct {
 	made    map[string]*once
 	notes   map[string]uint32
 	cyrus   *cyrus // of compat
+	relay   *relay // of sieve
 }
 
 // once is something that must be there before the first operation of a key.
@@ -65,6 +66,13 @@ type once struct {
 // NewEnv is for one run.
 func NewEnv(c *cluster.Cluster) *Env {
 	return &Env{Cluster: c, made: map[string]*once{}, notes: map[string]uint32{}}
+}
+
+// Close ends what Setup has started in this process.
+func (e *Env) Close() {
+	if e.relay != nil {
+		e.relay.listener.Close()
+	}
 }
 
 // ensure runs f until it has once returned nil; one caller at a time.
@@ -125,6 +133,14 @@ func CrashPoints(name string) []string {
 		return own.crashPoints()
 	}
 	return crashPoints
+}
+
+// Settings gives the lines that the workload needs in murderd.conf.
+func Settings(name string) string {
+	if w, ok := all[name].(interface{ settings() string }); ok {
+		return w.settings()
+	}
+	return ""
 }
 
 // Missing says what the machine lacks for that workload; "": nothing.
