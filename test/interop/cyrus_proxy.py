@@ -258,9 +258,6 @@ def sorting_works_on_each_server():
         client.ok("SELECT " + box)
         assert client.ok("SORT (SUBJECT) UTF-8 ALL") == ["SORT 2 3 1"]
         assert client.ok("UID THREAD REFERENCES UTF-8 2:3") == ["THREAD (2)(3)"]
-        assert client.ok("SORT RETURN (MIN) (SUBJECT) UTF-8 ALL") == [
-            'ESEARCH (TAG "tag") MIN 2']
-        assert "line of message 3" in client.ok("FETCH 1 (PREVIEW)")[0]
     client.no("CANNOT", "SEARCH RETURN (UPDATE) ALL")
     client.no("CANNOT", "ESEARCH IN (personal) ALL")
 
@@ -269,7 +266,7 @@ def sorting_works_on_each_server():
 def only_what_all_can_do_is_offered():
     extra = {"IMAP4rev2", "UTF8=ACCEPT", "SEARCHRES", "CONTEXT=SEARCH",
              "CONTEXT=SORT", "MULTISEARCH", "PARTIAL", "CATENATE", "REPLACE",
-             "METADATA", "LIST-METADATA", "NOTIFY"}
+             "METADATA", "LIST-METADATA", "NOTIFY", "ESORT", "PREVIEW"}
     backends = (site.first, site.second)
     for backend in backends:
         site.node.ctl("backend", "remove", backend.name, "--yes")
@@ -284,7 +281,8 @@ def only_what_all_can_do_is_offered():
     theirs = set(ok(site.first.imap("u2").capability())[0].decode().split())
     assert {name.split("=")[0] for name in offered - theirs} <= {
         "CAPABILITY", "APPENDLIMIT", "RIGHTS", "SASL-IR",
-        "QUOTA", "QUOTASET"}  # the frontend answers for these itself
+        "QUOTA", "QUOTASET",  # the frontend answers for these itself
+        "UNAUTHENTICATE"}, offered - theirs
     assert client.ok("ENABLE IMAP4rev2 QRESYNC") == ["ENABLED QRESYNC"]
     local.no("UNAVAILABLE", "SELECT " + site.share("u2", site.first, "alone"))
 

@@ -20,11 +20,15 @@
 #define RETRY_MS TUNED(capabilities_ms, 30000)
 #define REFRESH_MS TUNED(capabilities_ms, (uint64_t)10 * 60 * 1000)
 
-/* The proxy cannot pass these on, whatever the backends have. */
+/*
+ * The proxy cannot pass these on, whatever the backends have. Cyrus 3.6 answers
+ * ESORT's MIN with the lowest number, and PREVIEW with NIL.
+ */
 static const char *const never[] = {
-	"CATENATE",       "LIST-METADATA", "METADATA",    "REPLACE",
-	"CONTEXT=SEARCH", "CONTEXT=SORT",  "IMAP4rev2",   "MULTISEARCH",
-	"PARTIAL",        "SEARCHRES",     "UTF8=ACCEPT", "NOTIFY"
+	"CATENATE",       "LIST-METADATA", "METADATA",  "REPLACE",
+	"CONTEXT=SEARCH", "CONTEXT=SORT",  "IMAP4rev2", "MULTISEARCH",
+	"PARTIAL",        "ESORT",         "PREVIEW",   "SEARCHRES",
+	"UTF8=ACCEPT",    "NOTIFY"
 };
 
 /*
@@ -41,11 +45,9 @@ static const struct {
 	{ "QRESYNC", "CONDSTORE" },
 	{ "QRESYNC", "QRESYNC" },
 	{ "CREATE-SPECIAL-USE", "CREATE-SPECIAL-USE" },
-	{ "ESORT", "ESORT" },
 	{ "MOVE", "MOVE" },
 	{ "OBJECTID", "OBJECTID" },
 	{ "SAVEDATE", "SAVEDATE" },
-	{ "PREVIEW", "PREVIEW" },
 	{ "SORT", "SORT" },
 	{ "SORT=DISPLAY", "SORT=DISPLAY" },
 	{ "SPECIAL-USE", "SPECIAL-USE" },
