@@ -66,6 +66,11 @@ class Fetchmail:
         return out.read_bytes().count(b"Subject: message")
 
 
+def learning():
+    return listening(murder.Node(
+        login='plain_without_tls = true; delay = "10ms"; learn = true;'))
+
+
 def verified(node):
     return 'sslproto "TLS1.2+" sslcertck sslcertfile "%s"' % (
         interop.certificate(node))
@@ -146,7 +151,7 @@ def from_dovecot(uidl_format, *options):
     ports = {"pop3": murder.free_port(), "sieve": murder.free_port()}
     password = murder.PASSWORD % "jane"
     with dovecot_server.Dovecot(DOVECOT % {"format": uidl_format, **ports}
-                                ) as old, listening(murder.Node()) as node:
+                                ) as old, learning() as node:
         old.user("jane")
         old.register(node, "old", "--default",
                      "--pop3", "127.0.0.1:%d" % ports["pop3"],
@@ -180,7 +185,7 @@ def dovecot_with_hashed_file_names():
 def what_cannot_be_copied_stops_the_switch():
     ports = {"pop3": murder.free_port(), "sieve": murder.free_port()}
     with dovecot_server.Dovecot(DOVECOT % {"format": "%u", **ports}
-                                ) as old, listening(murder.Node()) as node:
+                                ) as old, learning() as node:
         old.user("jane")
         old.register(node, "old", "--default")
         node.imap("jane").logout()
@@ -206,7 +211,7 @@ sieve cmd="timsieved {c}" listen="{at}:4190" prefork=0"""
     stock.MORE["be"] += "sasl_mech_list: PLAIN DIGEST-MD5\n"
     with stock.Cyrus("mu") as master, \
             stock.Cyrus("be1", master.name) as old, \
-            listening(murder.Node()) as node:
+            learning() as node:
         ok(old.imap("cyrus").create("user.jane"))
         node.ctl("backend", "add", "old", "--default", "--tls", "none",
                  "--user", "murder", "--imap", old.address + ":143",
