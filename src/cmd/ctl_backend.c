@@ -98,6 +98,8 @@ static void print_verdict(const json_t *backend, const char *key,
 {
 	const json_t *verdict = json_object_get(backend, key);
 
+	if (!verdict)
+		return;
 	printf("  %s: %s: ", label,
 	       json_is_true(json_object_get(verdict, "ok")) ? "ok" : "FAILED");
 	ctl_printable_put(slice_str(ctl_text(verdict, "text")), stdout);
@@ -117,5 +119,7 @@ void ctl_print_backend_check(const json_t *result)
 		printf("backend %s\n", ctl_text(backend, "name"));
 		print_verdict(backend, "imap", "IMAP");
 		print_verdict(backend, "lmtp", "LMTP");
+		print_verdict(backend, "pop3", "POP3");
+		print_verdict(backend, "sieve", "ManageSieve");
 	}
 }

@@ -145,6 +145,8 @@ def imports_unnoticed(client, password, mail, scripts, *options):
         node.ctl("sieve", "import", "jane", scripts)
         assert Sieve(node.sieve_port, "jane", password).ok("LISTSCRIPTS") == [
             '"main" ACTIVE', '"notify"']
+        assert Sieve(node.sieve_port, "jane", password).ok(
+            'GETSCRIPT "main"') == [SCRIPT]
 
 
 def from_dovecot(uidl_format, *options):
@@ -156,6 +158,8 @@ def from_dovecot(uidl_format, *options):
         old.register(node, "old", "--default",
                      "--pop3", "127.0.0.1:%d" % ports["pop3"],
                      "--sieve", "127.0.0.1:%d" % ports["sieve"])
+        checked, = node.ctl("backend", "check")["backends"]
+        assert checked["pop3"]["ok"] and checked["sieve"]["ok"], checked
         wrong = Pop3(node.pop3_port)
         wrong.ok("USER jane")
         assert wrong.command("PASS no").startswith("-ERR [AUTH]")
@@ -219,7 +223,7 @@ sieve cmd="timsieved {c}" listen="{at}:4190" prefork=0"""
                  "--sieve", old.address + ":4190", stdin=stock.PASSWORD + "\n")
         client = moves_unnoticed(node, 110, old.imap("jane"), stock.PASSWORD)
         imports_unnoticed(client, stock.PASSWORD, old.home + "/spool",
-                          old.tool("mbpath", "-S", "-u", "jane").strip())
+                          old.tool("mbpath", "user.jane.#sieve").strip())
 
 
 @test

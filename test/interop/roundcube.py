@@ -144,7 +144,9 @@ def threads_a_filter_and_a_vacation_reply():
         with node, browser.Browser() as page, roundcube(node, page) as url:
             node.user("jane")
             node.user("john")
-            ok(node.imap("jane").create("Bills"))
+            imap = node.imap("jane")
+            ok(imap.create("Bills"))
+            ok(imap.subscribe("Bills"))
             send(postfix, 1, "Lunch")
             send(postfix, 2, "Other")
             send(postfix, 3, "Re: Lunch", "References: <1@example.org>\r\n")

@@ -1,7 +1,8 @@
 /*
  * murderctl sieve: reads scripts and messages from files, and prints results.
  */
-#include <dirent.h>
+#include "cmd/scripts/ctl_sieve.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -61,11 +62,11 @@ static bool read_text(const char *path, size_t max, bool crlf,
 	return !error;
 }
 
-static void set_base64(json_t *args, const char *key, struct buf *bytes)
+static void set_base64(json_t *args, const char *key, struct slice bytes)
 {
 	struct buf text = { 0 };
 
-	base64_encode(buf_slice(bytes), &text);
+	base64_encode(bytes, &text);
 	json_object_set_new(args, key, json_string(buf_cstr(&text)));
 	buf_fini(&text);
 }
@@ -81,7 +82,7 @@ static bool add_script(json_t *args, const char *path)
 			path);
 		good = false;
 	}
-	set_base64(args, "text", &text.start);
+	set_base64(args, "text", buf_slice(&text.start));
 	buf_fini(&text.start);
 	return good;
 }
@@ -98,19 +99,20 @@ static bool add_text(json_t *args, const char *key, const char *text)
 	return true;
 }
 
-/* ---- put, import ---- */
+bool ctl_sieve_read(const char *path, struct buf *out)
+{
+	struct text text = { 0 };
+	bool good = read_text(path, SIZE_MAX, false, &text);
 
-struct put {
-	const char *user;
-	const char *script;
-	const char *path;
-	const char *activate; /* "yes" or NULL */
-	const char *force;
-};
+	buf_fini(out);
+	*out = text.start;
+	return good;
+}
 
-/* Appends {"name", "active", "warning"} to `stored`. */
-static enum ctl_status put_file(struct ctl *ctl, const struct put *put,
-				json_t *stored)
+/* ---- put ---- */
+
+enum ctl_status ctl_sieve_put(struct ctl *ctl, const struct script_upload *put,
+			      json_t *stored)
 {
 	json_t *args = json_object();
 	enum ctl_status status;
@@ -120,10 +122,13 @@ static enum ctl_status put_file(struct ctl *ctl, const struct put *put,
 	    !add_text(args, "script", put->script) ||
 	    !add_text(args, "activate", put->activate) ||
 	    !add_text(args, "force", put->force) ||
-	    !add_script(args, put->path)) {
+	    (put->path && !add_script(args, put->path))) {
 		json_decref(args);
 		return CTL_NOT_DONE;
 	}
+	if (!put->path)
+		set_base64(args, "text",
+			   slice_first(put->text, SCRIPT_FILE_MAX));
 	status = ctl_call(ctl, "sieve.put", args, &result);
 	if (status == CTL_DONE && !ctl->json && *ctl_text(result, "warning")) {
 		fputs("murderctl: warning: ", stderr);
@@ -133,10 +138,10 @@ static enum ctl_status put_file(struct ctl *ctl, const struct put *put,
 	}
 	if (status == CTL_DONE)
 		json_array_append_new(
-			stored, json_pack("{s:s, s:b, s:O*}", "name",
-					  put->script, "active",
-					  put->activate != NULL, "warning",
-					  json_object_get(result, "warning")));
+			stored,
+			json_pack("{s:s, s:b, s:O*}", "name", put->script,
+				  "active", put->activate != NULL, "warning",
+				  json_object_get(result, "warning")));
 	json_decref(result);
 	return status;
 }
@@ -144,143 +149,20 @@ static enum ctl_status put_file(struct ctl *ctl, const struct put *put,
 enum ctl_status ctl_run_sieve_put(struct ctl *ctl,
 				  const struct ctl_invocation *line)
 {
-	const struct put put = { line->args[0], line->args[1], line->args[2],
-				 line->options[OPT_SIEVE_ACTIVATE],
-				 line->options[OPT_SIEVE_FORCE] };
+	const struct script_upload put = {
+		.user = line->args[0],
+		.script = line->args[1],
+		.path = line->args[2],
+		.activate = line->options[OPT_SIEVE_ACTIVATE],
+		.force = line->options[OPT_SIEVE_FORCE]
+	};
 	json_t *stored = json_array();
-	enum ctl_status status = put_file(ctl, &put, stored);
+	enum ctl_status status = ctl_sieve_put(ctl, &put, stored);
 
 	if (status == CTL_DONE && ctl->json)
 		ctl_print_json(json_array_get(stored, 0));
 	json_decref(stored);
 	return status;
-}
-
-/* A file's name without directory and suffix; empty if it has no such one. */
-static struct slice stem_of(const char *path, const char *suffix)
-{
-	const char *slash = strrchr(path, '/');
-	struct slice name = slice_str(slash ? slash + 1 : path);
-
-	return slice_has_suffix(name, slice_str(suffix))
-		       ? slice_first(name, name.len - strlen(suffix))
-		       : SLICE_NONE;
-}
-
-struct import {
-	struct ctl *ctl;
-	const char *user;
-	struct buf directory;
-	struct buf active; /* its name */
-	struct buf plain;  /* the path of an active script that is no link */
-	json_t *stored;
-	enum ctl_status status;
-};
-
-/* Dovecot and Cyrus point to the active script with a link. */
-static void find_active(struct import *import)
-{
-	static const char *const links[][2] = {
-		{ ".dovecot.sieve", ".sieve" },
-		{ "../.dovecot.sieve", ".sieve" },
-		{ "defaultbc", ".bc" },
-	};
-	struct buf *path = &import->plain;
-
-	for (size_t i = 0; i < ARRAY_LEN(links); i++) {
-		char target[PATH_MAX] = "";
-
-		buf_printf(path, "%s/%s", buf_cstr(&import->directory),
-			   links[i][0]);
-		if (readlink(buf_cstr(path), target, sizeof(target) - 1) < 0 &&
-		    errno == EINVAL && strcmp(links[i][1], ".sieve") == 0)
-			return;
-		buf_clear(path);
-		buf_add_slice(&import->active, stem_of(target, links[i][1]));
-		if (import->active.len > 0)
-			return;
-	}
-}
-
-/* After a refusal the daemon closes the connection. */
-static void import_file(struct import *import, const char *path,
-			struct slice name, bool active)
-{
-	struct buf script = { 0 };
-	struct put put = { import->user, NULL, path, active ? "yes" : NULL,
-			   "yes" };
-	enum ctl_status status;
-
-	buf_add_slice(&script, name);
-	put.script = buf_cstr(&script);
-	status = put_file(import->ctl, &put, import->stored);
-	if (status == CTL_DONE && !import->ctl->json) {
-		ctl_printable_put(name, stdout);
-		puts(active ? " (active)" : "");
-	}
-	if (status != CTL_DONE)
-		import->status = ctl_reconnect(import->ctl) ? CTL_UNKNOWN : status;
-	buf_fini(&script);
-}
-
-static void import_directory(struct import *import, DIR *directory)
-{
-	const struct dirent *entry;
-	struct buf path = { 0 };
-
-	while (import->status != CTL_UNKNOWN && (entry = readdir(directory))) {
-		struct slice name = stem_of(entry->d_name, ".sieve");
-
-		if (name.len == 0)
-			name = stem_of(entry->d_name, ".script");
-		if (name.len == 0 ||
-		    strcmp(entry->d_name, ".dovecot.sieve") == 0)
-			continue;
-		buf_clear(&path);
-		buf_printf(&path, "%s/%s", buf_cstr(&import->directory),
-			   entry->d_name);
-		import_file(import, buf_cstr(&path), name,
-			    slice_eq(name, buf_slice(&import->active)));
-	}
-	buf_fini(&path);
-}
-
-enum ctl_status ctl_run_sieve_import(struct ctl *ctl,
-				     const struct ctl_invocation *line)
-{
-	struct import import = { .ctl = ctl,
-				 .user = line->args[0],
-				 .stored = json_array() };
-	json_t *result = json_pack("{s:o}", "scripts", import.stored);
-	DIR *directory;
-
-	buf_printf(&import.directory, "%s/sieve", line->args[1]);
-	directory = opendir(buf_cstr(&import.directory));
-	if (!directory && errno == ENOENT) {
-		import.directory.len = strlen(line->args[1]);
-		directory = opendir(buf_cstr(&import.directory));
-	}
-	if (directory) {
-		find_active(&import);
-		if (import.plain.len > 0)
-			import_file(&import, buf_cstr(&import.plain),
-				    SLICE_LIT("dovecot.orig"), true);
-		import_directory(&import, directory);
-		(void)closedir(directory);
-	} else {
-		fprintf(stderr, "murderctl: %s: %s\n",
-			buf_cstr(&import.directory), strerror(errno));
-		import.status = CTL_NOT_DONE;
-	}
-	if (import.status == CTL_DONE && ctl->json)
-		ctl_print_json(result);
-	else if (import.status == CTL_DONE && !json_array_size(import.stored))
-		puts("no scripts found");
-	json_decref(result);
-	buf_fini(&import.directory);
-	buf_fini(&import.active);
-	buf_fini(&import.plain);
-	return import.status;
 }
 
 /* ---- test ---- */
@@ -318,7 +200,7 @@ static bool add_message(json_t *args, const char *path)
 		fprintf(stderr, "murderctl: warning: the script sees only the "
 				"first 500 KiB of the message\n");
 	guess_sender(buf_slice(&text.start), args);
-	set_base64(args, "message", &text.start);
+	set_base64(args, "message", buf_slice(&text.start));
 	json_object_set_new(args, "size", json_integer((json_int_t)text.size));
 	buf_fini(&text.start);
 	return good;

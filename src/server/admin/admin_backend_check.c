@@ -1,10 +1,11 @@
 /*
- * backend check: tries IMAP and LMTP of each backend from this node, all at the
+ * backend check: tries each protocol of each backend from this node, all at the
  * same time.
  *
  * IMAP logs in through the proxy user for a user of the backend. Servers give
  * one answer for a wrong password and for a missing privilege, so after a
  * refusal the proxy user tries to log in as itself. LMTP goes as far as MAIL.
+ * POP3 and ManageSieve stop before the login, which could lock a maildrop.
  */
 #include "base/mem.h"
 #include "server/admin/admin_call.h"
@@ -20,6 +21,13 @@ struct verdict {
 	struct buf text;
 };
 
+/* Of POP3 or ManageSieve. Without an address its text stays empty. */
+struct greeting {
+	struct probe *probe;
+	struct imap_dial *dial;
+	struct verdict verdict;
+};
+
 struct probe {
 	struct admin_call *call;
 	struct directory_backend backend;
@@ -28,6 +36,8 @@ struct probe {
 	struct lmtp_dial *lmtp_dial;
 	struct verdict imap;
 	struct verdict lmtp;
+	struct greeting pop3;
+	struct greeting sieve;
 };
 
 struct check {
@@ -48,6 +58,10 @@ static void check_fini(struct admin_call *call)
 		lmtp_dial_close(&probe->lmtp_dial);
 		buf_fini(&probe->imap.text);
 		buf_fini(&probe->lmtp.text);
+		imap_dial_cancel(&probe->pop3.dial);
+		imap_dial_cancel(&probe->sieve.dial);
+		buf_fini(&probe->pop3.verdict.text);
+		buf_fini(&probe->sieve.verdict.text);
 	}
 	arena_fini(&check->arena);
 	mem_free(check);
@@ -61,6 +75,12 @@ static json_t *verdict_json(const struct verdict *verdict)
 			 admin_string(buf_slice(&verdict->text)));
 }
 
+static json_t *greeting_json(const struct greeting *greeting)
+{
+	return greeting->verdict.text.len > 0 ? verdict_json(&greeting->verdict)
+					      : NULL;
+}
+
 static void end_if_done(struct admin_call *call)
 {
 	const struct check *check = call->state;
@@ -68,20 +88,25 @@ static void end_if_done(struct admin_call *call)
 	json_t *items;
 
 	for (size_t i = 0; i < check->count; i++)
-		if (!check->probes[i].imap.done || !check->probes[i].lmtp.done)
+		if (!check->probes[i].imap.done ||
+		    !check->probes[i].lmtp.done || check->probes[i].pop3.dial ||
+		    check->probes[i].sieve.dial)
 			return;
 	items = json_array();
 	for (size_t i = 0; i < check->count; i++) {
 		const struct probe *probe = &check->probes[i];
-		bool ok = probe->imap.ok && probe->lmtp.ok;
+		bool ok = probe->imap.ok && probe->lmtp.ok &&
+			  probe->pop3.verdict.ok && probe->sieve.verdict.ok;
 
 		failed += !ok;
 		json_array_append_new(
 			items,
-			json_pack("{s:o, s:b, s:o, s:o}", "name",
+			json_pack("{s:o, s:b, s:o, s:o, s:o*, s:o*}", "name",
 				  admin_string(probe->backend.name), "ok",
 				  (int)ok, "imap", verdict_json(&probe->imap),
-				  "lmtp", verdict_json(&probe->lmtp)));
+				  "lmtp", verdict_json(&probe->lmtp), "pop3",
+				  greeting_json(&probe->pop3), "sieve",
+				  greeting_json(&probe->sieve)));
 	}
 	admin_ok(call,
 		 json_pack("{s:o, s:I}", "backends", items, "failed", failed));
@@ -107,11 +132,12 @@ static void ignore_closed(struct io_stream *stream unused_arg,
 {
 }
 
+static const struct io_stream_ops ops = { .input = drop_input,
+					  .closed = ignore_closed };
+
 static void start_imap(struct probe *probe, struct slice user,
 		       imap_dial_done *done)
 {
-	static const struct io_stream_ops ops = { .input = drop_input,
-						  .closed = ignore_closed };
 	const struct node *node = probe->call->node;
 	const struct imap_dial_options options = {
 		.backend = &probe->backend,
@@ -258,6 +284,39 @@ static void start_lmtp(struct probe *probe)
 				       "users is deferred; see --lmtp");
 }
 
+/* ---- POP3 and ManageSieve ---- */
+
+static void greeted(void *owner, const struct imap_dial_result *result)
+{
+	struct greeting *greeting = owner;
+
+	greeting->dial = NULL;
+	if (!result->err)
+		io_stream_close(result->stream);
+	buf_add_str(&greeting->verdict.text,
+		    result->err ? reason(result) : "ready for a login");
+	conclude(greeting->probe, &greeting->verdict, !result->err);
+}
+
+static void start_greeting(struct probe *probe, struct greeting *greeting,
+			   enum backend_protocol protocol)
+{
+	const struct imap_dial_options options = {
+		.backend = &probe->backend,
+		.protocol = protocol,
+		.login = IMAP_DIAL_NO_LOGIN,
+		.done = greeted,
+		.ops = &ops,
+		.owner = greeting,
+	};
+
+	greeting->probe = probe;
+	greeting->verdict.ok = true;
+	if (backend_address(&probe->backend, protocol).len > 0)
+		greeting->dial =
+			imap_dial_start(probe->call->node->main, &options);
+}
+
 /* ---- the backends and their users; on a worker ---- */
 
 static void add_assigned_user(struct store_txn *txn, struct slice name,
@@ -361,6 +420,8 @@ static void start(struct admin_call *call)
 						       : SLICE_LIT(PROBE_USER),
 				   imap_done);
 			start_lmtp(probe);
+			start_greeting(probe, &probe->pop3, BACKEND_POP3);
+			start_greeting(probe, &probe->sieve, BACKEND_SIEVE);
 		}
 		end_if_done(call);
 	}
