@@ -111,6 +111,9 @@ These commands need no running daemon.
 	*--ldap* _url_,..., *--ldap-base* _dn_, *--pam* _service_
 		Where passwords are checked, if Murder does not store them.
 
+	*--pop3*, *--sieve*
+		Also serve POP3, on ports 110 and 995, or ManageSieve, on port 4190.
+
 	*--mta* _address_,..., *--private-address* _address_
 		The IP addresses or networks of MTAs on other machines, and the IP
 		address at which they reach this node. By default only an MTA on this
@@ -702,6 +705,12 @@ The options of *import* are:
 	Keep a folder's UIDVALIDITY even if a deleted or renamed mailbox had the same
 	name and value. This is safe if no mail was added to that mailbox here.
 
+*--uidl-format* _format_
+	The old server's format of POP3 UIDLs, in the notation of Dovecot's
+	_pop3_uidl_format_, for an import into the INBOX of *--user*. The default is
+	that of Dovecot or Cyrus. With this option, the exit status is 1 if the UIDLs
+	cannot be kept. See _docs/pop3.md_.
+
 *-f*, *--format* _format_
 	*message* stores each file as one message, all in one mailbox. *mbox* and
 	*tar* refuse files of other formats. *maildir* is the same as no *--format*.
@@ -756,6 +765,45 @@ named _Default_. The _calendars_ page of the manual has examples.
 	Write all calendars, all address books or both, one file each, to
 	_dir_/calendars and _dir_/addressbooks. _dir_ must be new or empty.
 
+## Sieve scripts
+
+These commands are refused for a user on a foreign backend.
+
+*sieve list* _user_
+	List the user's scripts with their sizes, and mark the active one.
+
+*sieve get* _user_ [_script_]
+	Print a script; without _script_, the active one. With *--json*, its text is
+	in _base64_.
+
+*sieve put* _user_ _script_ _file_ [*--activate*] [*--force*]
+	Add or replace a script. _file_ may be *-* for standard input. A script that
+	does not compile is refused with its line and the cause, unless *--force* is
+	given. *--activate* also makes it the active script.
+
+*sieve activate* _user_ _script_
+	Make it the script that filters the user's mail.
+
+*sieve deactivate* _user_
+	Leave no script active. The site's scripts still run.
+
+*sieve delete* _user_ _script_
+	Delete a script that is not active.
+
+*sieve test* _user_ _message_ [*--script* _file_] [*--from* _address_] [*--to* _address_]
+	Run the site's scripts and the user's active one, or _file_, on the first
+	500 KiB of the file _message_, and print the actions. Nothing is stored or
+	sent, and earlier vacation replies and duplicates are not considered. The
+	envelope sender defaults to the message's Return-Path or From, and the
+	recipient to the user's address. The exit status is 1 if a script fails.
+
+*sieve import* _user_ _dir_
+	Store the scripts of a stopped Dovecot or Cyrus, and activate the one that
+	was active. _dir_ is a Dovecot home or its _sieve_ directory, the user's
+	directory in Cyrus's _sievedir_, or since Cyrus 3.6 the directory of the
+	user's mailbox _#sieve_. A script that does not compile is stored with a
+	warning.
+
 ## Backup and export
 
 murderctl itself reads and writes _dir_. The _backup_ page of the manual has the
@@ -809,6 +857,10 @@ are served through this cluster. These commands need feature level 6.
 	*--lmtp* _host_:_port_ is its LMTP address; the absolute path of a socket
 	works too. Without it, mail for the backend's users is deferred.
 
+	*--pop3* and *--sieve* are its POP3 and ManageSieve addresses, or _none_.
+	Sessions are relayed there, and *migrate user* copies UIDLs and scripts from
+	there. Both use STARTTLS unless *--tls* is _none_; port 995 uses implicit TLS.
+
 	*--tls* is _none_, _starttls_ or _implicit_. The default is _starttls_, or
 	_implicit_ on port 993. *--lmtp-tls* is the same for LMTP; its default is
 	_starttls_, or _none_ for a socket and with *--tls* _none_. Certificates are
@@ -823,8 +875,8 @@ are served through this cluster. These commands need feature level 6.
 	one backend can be the default.
 
 *backend set* _name_ [_option_...]
-	Change *--imap*, *--lmtp*, *--tls*, *--lmtp-tls*, *--ca*, *--user* or
-	*--default*. An empty value clears *--lmtp*, *--ca* or *--user*, and
+	Change any option of *backend add*. An empty value clears *--lmtp*,
+	*--pop3*, *--sieve*, *--ca* or *--user*, and
 	*--no-default* revokes *--default*. Open connections are not affected.
 
 *backend list*
@@ -834,7 +886,7 @@ are served through this cluster. These commands need feature level 6.
 	Connect from this node to IMAP and LMTP of one backend, or of all, and say
 	what is wrong. The proxy user logs in for _user_; the default is a user who
 	is known to live there, or else _murder-backend-check_, who need not exist.
-	No mail is sent. The exit status is 1 if anything fails.
+	POP3 and ManageSieve are tried up to the login. No mail is sent. The exit status is 1 if anything fails.
 
 *backend remove* _name_ [*--yes*]
 	Remove a backend. This is refused while users are assigned to it, and,

@@ -324,7 +324,7 @@ configuration directory (configure's *--sysconfdir*). It matches lines as
 ```
 [murder]
 enabled = true
-port = imap,imaps,https,submission,3905
+port = imap,imaps,pop3,pop3s,sieve,https,submission,3905
 logpath = /var/log/murderd.log
 ```
 
@@ -432,6 +432,13 @@ Behaviour and limits that clients can notice:
   work.
 - SEARCH, FETCH and LIST are cancelled when their client disconnects. A client
   that has closed only its sending side may get an untagged OK before the result.
+
+## POP3 and ManageSieve
+
+POP3 (RFC 1939) without APOP, with CAPA, TOP, UIDL, PIPELINING and RESP-CODES
+(2449), STLS (2595), AUTH-RESP-CODE (3206) and SASL (5034); see _docs/pop3.md_.
+ManageSieve (RFC 5804) without UNAUTHENTICATE; see _docs/sieve.md_. Both have the
+SASL mechanisms of IMAP, and are logged with *proto=pop3* and *proto=sieve*.
 
 ## LMTP
 

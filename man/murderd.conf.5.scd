@@ -51,7 +51,8 @@ settings and advertised message size.
 
 These settings need a restart, and a reload names those that differ: *data*,
 *admin_socket*, *user*, *hostname*, *cluster_address*, *default_domain*,
-*mail_groups*, *nginx.imap_address*, *pam.threads*, *proxy.trusted_networks*,
+*mail_groups*, *nginx.imap_address*, *nginx.pop3_address*,
+*pam.threads*, *proxy.trusted_networks*,
 *proxy.timeout*, *tls.client_ca*, the sections *listen*, *namespace* and
 *threads*, the section *master* except *tls* and *imap_port*, and the section
 *store* except *keep_deleted*, *keep_expunged* and *import_rate*.
@@ -137,6 +138,15 @@ MUPDATE on "\*:3905".
 	*login.plain_without_tls*. Only such a proxy's *X-Forwarded-For* is taken as
 	the client's address. Default: none.
 
+*listen.pop3*
+	POP3 with STLS. The standard port is 110. Default: none.
+
+*listen.pop3s*
+	POP3 with implicit TLS. The standard port is 995. Default: none.
+
+*listen.sieve*
+	ManageSieve with STARTTLS. The standard port is 4190. Default: none.
+
 *listen.lmtp*
 	LMTP, for delivery from the MTA. The usual port is 24.
 
@@ -213,6 +223,9 @@ MUPDATE on "\*:3905".
 	The IP address and port at which NGINX reaches IMAP on this node. Default:
 	the first address in *listen.imap* that is numeric and has *tls_offloaded*.
 	A node without such an address is never named to NGINX.
+
+*nginx.pop3_address*
+	The same for POP3 and *listen.pop3*.
 
 # TLS
 
@@ -549,7 +562,7 @@ Limits apply to each node separately. A client over a limit gets
 *BYE [UNAVAILABLE]* in IMAP, *BYE* in MUPDATE and *421* in LMTP.
 
 *limits.connections*
-	Maximum number of IMAP and MUPDATE connections. Range: 1 to 10000000.
+	Maximum number of IMAP, POP3, ManageSieve and MUPDATE connections. Range: 1 to 10000000.
 	Default: 100000.
 
 	The node raises its soft limit of open files to the hard limit and reserves

@@ -105,9 +105,9 @@ static struct buf run(const struct rig_protocol *protocol, uint8_t choice,
 	const struct conversation_config config = {
 		"Murder", 1, 1, 0, 3, choice & 1,
 	};
-	const struct conversation_transport transport = {
-		.can_starttls = true, .offers_oauth = true
-	};
+	const struct conversation_transport transport = { .can_starttls = true,
+							  .offers_oauth =
+								  true };
 	struct rig rig = { .port = { find_keys, check, ask, relay, starttls,
 				     finished, bye },
 			   .relays = choice & 2 };

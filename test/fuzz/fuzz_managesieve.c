@@ -21,9 +21,9 @@ static void answer(void *asked)
 	request->count = request->kind == MANAGESIEVE_LIST;
 }
 
-static struct conversation *start(struct conversation_port *port,
-				  const struct conversation_config *config,
-				  const struct conversation_transport *transport)
+static struct conversation *
+start(struct conversation_port *port, const struct conversation_config *config,
+      const struct conversation_transport *transport)
 {
 	static const struct buf owner = { 0 };
 	static const struct managesieve_facts facts = { &owner, 4 };

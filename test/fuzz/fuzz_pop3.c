@@ -31,9 +31,9 @@ static void answer(void *asked)
 	}
 }
 
-static struct conversation *start(struct conversation_port *port,
-				  const struct conversation_config *config,
-				  const struct conversation_transport *transport)
+static struct conversation *
+start(struct conversation_port *port, const struct conversation_config *config,
+      const struct conversation_transport *transport)
 {
 	return pop3_session_new(port, config, transport, 0);
 }
@@ -91,7 +91,8 @@ static void as_uidls(struct slice in)
 	struct buf out = { 0 };
 
 	if (!uidl_map_add(&map, in) && uidl_map_find(&map, 0, 1, -1, &out))
-		MUST(out.len > 0 && slice_find(buf_slice(&out), '\n') == out.len);
+		MUST(out.len > 0 &&
+		     slice_find(buf_slice(&out), '\n') == out.len);
 	if (uidl_format(in, &facts, &out))
 		MUST(out.len > 0);
 	buf_fini(&out);

@@ -42,7 +42,8 @@ static void round_trip(const char *format, size_t bytes_max)
 	for (int pass = 0; pass < 2; pass++) {
 		for (facts.uid = 7; facts.uid < 3000; facts.uid += 3) {
 			buf_clear(&text);
-			cr_assert(uidl_format(slice_str(format), &facts, &text));
+			cr_assert(
+				uidl_format(slice_str(format), &facts, &text));
 			if (pass == 0)
 				cr_assert(uidl_writer_add(&writer, facts.uid,
 							  buf_slice(&text)));
