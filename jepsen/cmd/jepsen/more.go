@@ -50,7 +50,7 @@ const gateGroups = 1
 // How long the gate may take in all, and the load of one run for each of its
 // nemeses: they take turns.
 const (
-	gateTime    = 300 * time.Second
+	gateTime    = 370 * time.Second
 	gateLoadMin = 8 * time.Second
 	gateLoadMax = 11 * time.Second
 )

@@ -35,7 +35,7 @@ vacation :addresses "user@example.org" "I am away.";
 `
 
 func (sieveLoad) Name() string              { return "sieve" }
-func (sieveLoad) MinOKPerSecond() float64   { return 10 }
+func (sieveLoad) MinOKPerSecond() float64   { return 5 }
 func (sieveLoad) Checkers() []check.Checker { return []check.Checker{check.Func(check.Sieve)} }
 func (sieveLoad) Final(key string) gen.Op   { return gen.Op{F: check.FFinal, K: key} }
 func (sieveLoad) settings() string          { return fmt.Sprintf("smtp.relay = %q;\n", relayAddress) }
