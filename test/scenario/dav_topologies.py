@@ -63,7 +63,7 @@ class Shared:
         assert john.sync(self.path)[0] == self.etags
 
 
-def survives_each_node(site, collections):
+def survives_each_node(site, group, collections):
     for victim in site.nodes:
         before, after = (next(node for node in nodes if node is not victim)
                          for nodes in (site.frontends, site.frontends[1::-1]))
@@ -72,13 +72,21 @@ def survives_each_node(site, collections):
             shared.put(john, "doomed-" + victim.name, "soon gone")
             shared.expect_changes(john)
             shared.put(john, "before-" + victim.name, "new")
+        fails_over = site.replicas(group, "voter") != [victim]
         victim.kill()
         john = Client(after, "john")
+        if not fails_over:  # with two backends, a group has one voter
+            for shared in collections:
+                john.get(shared.path + "edited").expect(503)
+            assert collections[0].path in john.propfind(
+                john.calendars, "D:resourcetype", depth=1).responses()
+            victim.start(init=False)
         for shared in collections:
             shared.put(john, "edited", "without " + victim.name)
             shared.delete(john, "doomed-" + victim.name)
             shared.expect_changes(john)
-        victim.start(init=False)
+        if fails_over:
+            victim.start(init=False)
         site.settle(layouts.WAIT_S)
         if victim in site.frontends:
             for shared in collections:
@@ -96,14 +104,15 @@ def run(layout):
             jane.share(path, john="read write").expect(200)
         collections = [Shared(john, john.calendars, event),
                        Shared(john, john.addressbooks, card)]
-        survives_each_node(site, collections)
+        survives_each_node(site, janes, collections)
         john.close()
         jane.close()
 
         # To john's own calendar, in another group, and large enough to stream.
         large = event("large", more=["COMMENT:" + "x" * 60] * 20000)
         source, target = jane.calendar + "large", john.calendar + "large"
-        jane.put(source, large).expect(201)
+        for status in (201, 204, 204, 204):  # uploads end in many ways
+            jane.put(source, large).expect(status)
         john.request("MOVE", source, Destination=target).expect(201)
         assert john.get(target).expect(200).body == large
         jane.get(source).expect(404)

@@ -331,6 +331,7 @@ void upload_finish(struct upload *upload)
 {
 	MUST(!upload->last);
 	upload->last = true;
+	upload->starved = false; /* or an event for room could follow the end */
 	if (upload->mime)
 		parser_finish(upload);
 	if (upload->spread)
