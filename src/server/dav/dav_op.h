@@ -7,6 +7,9 @@
 
 #include "dav/port.h"
 
+/* Bytes of events that one free-busy report may parse. */
+#define FREE_BUSY_BYTES_MAX (256 * 1024 * 1024)
+
 struct io_loop;
 struct node;
 struct server_link;

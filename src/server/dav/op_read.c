@@ -11,9 +11,6 @@
 
 #define SLICE_MS 5 /* of a worker */
 
-/* Bytes of events that one free-busy report may parse. */
-#define FREE_BUSY_BYTES_MAX ((uint64_t)256 << 20)
-
 struct read_op {
 	struct dav_op op;
 	struct dav_page *page; /* NULL: FREE_BUSY */

@@ -123,7 +123,7 @@ struct query_service {
 	bool (*is_closed)(const struct node *node); /* it is stopping */
 };
 
-/* Before the links are up. `service` is static. */
+/* On the main loop, before the links are up. `service` is static. */
 void queries_serve(struct node *node, const struct query_service *service);
 
 #endif

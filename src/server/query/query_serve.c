@@ -9,10 +9,14 @@
 #include "server/conn/server.h"
 #include "server/query/query_local.h"
 
-static const struct query_service *served;
+struct served {
+	struct node *node;
+	const struct query_service *service;
+};
 
 struct guest {
 	struct query query;
+	const struct query_service *service;
 	struct peer_stream *stream; /* NULL: closed */
 	struct buf text;
 	size_t sent;
@@ -86,7 +90,7 @@ static void guest_finished(struct peer_stream *stream)
 	guest->state = GUEST_WAITS;
 	guest->query.request = buf_slice(&guest->text);
 	__atomic_add_fetch(&server->uploads, 1, __ATOMIC_SEQ_CST);
-	if (served->is_closed(guest->query.node)) {
+	if (guest->service->is_closed(guest->query.node)) {
 		guest->query.err = ERR_UNAVAILABLE;
 		guest_answered(&guest->query);
 	} else {
@@ -104,16 +108,18 @@ static void guest_closed(struct peer_stream *stream, enum err err unused_arg,
 		guest_free(guest);
 }
 
-static const struct query_handler *handler_find(unsigned kind)
+static const struct query_handler *
+handler_find(const struct query_service *service, unsigned kind)
 {
-	for (size_t i = 0; i < served->count; i++)
-		if (served->handlers[i]->kind == kind)
-			return served->handlers[i];
+	for (size_t i = 0; i < service->count; i++)
+		if (service->handlers[i]->kind == kind)
+			return service->handlers[i];
 	return NULL;
 }
 
-static void guest_accept(struct node *node, struct peer_stream *stream,
-			 struct slice head, bool is_backup)
+static void guest_accept(const struct served *served,
+			 struct peer_stream *stream, struct slice head,
+			 bool is_backup)
 {
 	static const struct peer_stream_ops ops = { .octets = guest_input,
 						    .room = guest_write,
@@ -124,12 +130,13 @@ static void guest_accept(struct node *node, struct peer_stream *stream,
 	struct unpack in = unpack_of(head);
 
 	guest->stream = stream;
-	query->node = node;
-	query->home = node->bulk_loop;
+	guest->service = served->service;
+	query->node = served->node;
+	query->home = served->node->bulk_loop;
 	query->owner = guest;
 	query->group = unpack_u32(&in);
-	query->handler =
-		handler_find(is_backup ? QUERY_BACKUP : unpack_u8(&in));
+	query->handler = handler_find(
+		served->service, is_backup ? QUERY_BACKUP : unpack_u8(&in));
 	query->user = is_backup ? 0 : unpack_u64(&in);
 	if (!unpack_end(&in))
 		guest_refuse(guest, ERR_SYNTAX);
@@ -153,7 +160,11 @@ static void accept_query(void *arg, struct peer_stream *stream,
 
 void queries_serve(struct node *node, const struct query_service *service)
 {
-	served = service;
-	node->bulk->accept(node->bulk, PEER_STREAM_BACKUP, accept_backup, node);
-	node->bulk->accept(node->bulk, PEER_STREAM_QUERY, accept_query, node);
+	struct served *served =
+		ARENA_NEW(&node->server->configs, struct served);
+
+	*served = (struct served){ node, service };
+	node->bulk->accept(node->bulk, PEER_STREAM_BACKUP, accept_backup,
+			   served);
+	node->bulk->accept(node->bulk, PEER_STREAM_QUERY, accept_query, served);
 }
