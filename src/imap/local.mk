@@ -86,6 +86,7 @@ imap_sort = \
 	src/imap/sort/order.c src/imap/sort/order.h \
 	src/imap/sort/partial.c src/imap/sort/partial.h \
 	src/imap/sort/result_writer.c src/imap/sort/result_writer.h \
+	src/imap/sort/search_limits.h \
 	src/imap/sort/threads.c src/imap/sort/threads.h \
 	src/imap/sort/grammar_sort.c \
 	src/imap/sort/session_context.c \

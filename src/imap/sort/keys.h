@@ -22,7 +22,7 @@
 #define SORT_REFERENCES_MAX 256
 
 /* Bytes of one table: enough for a million messages. */
-#define SORT_KEYS_BYTES_MAX ((size_t)256 * 1024 * 1024)
+#define SORT_KEYS_BYTES_MAX (256ul * 1024 * 1024)
 
 /* A set of fields has the bit 1 << key for each enum sort_key, and this. */
 #define SORT_FIELD_REFERENCES (1u << SORT_KEYS)

@@ -5,6 +5,11 @@
 
 #include "imap/scan.h"
 
+static size_t lower_of(size_t a, size_t b)
+{
+	return a < b ? a : b;
+}
+
 bool imap_scan_partial(struct imap_scan *scan, struct imap_partial *partial_r)
 {
 	uint64_t first;
@@ -21,8 +26,9 @@ bool imap_scan_partial(struct imap_scan *scan, struct imap_partial *partial_r)
 	    (from_end && !imap_scan_octet(scan, '-', "\"-\" expected")) ||
 	    !imap_scan_number(scan, 1, UINT32_MAX, &last))
 		return false;
-	*partial_r = (struct imap_partial){ (uint32_t)first, (uint32_t)last,
-					    from_end };
+	partial_r->first = (uint32_t)(first < last ? first : last);
+	partial_r->last = (uint32_t)(first < last ? last : first);
+	partial_r->from_end = from_end;
 	return true;
 }
 
@@ -33,20 +39,12 @@ void imap_partial_format(const struct imap_partial *partial, struct buf *out)
 	buf_printf(out, "%s%u:%s%u", sign, partial->first, sign, partial->last);
 }
 
-static size_t lower_of(size_t a, size_t b)
-{
-	return a < b ? a : b;
-}
-
 struct imap_window imap_partial_window(const struct imap_partial *partial,
 				       size_t count)
 {
-	bool rising = partial->first <= partial->last;
-	size_t near = (rising ? partial->first : partial->last) - 1;
-	size_t far = rising ? partial->last : partial->first;
+	size_t near = lower_of(partial->first - 1, count);
+	size_t far = lower_of(partial->last, count);
 
-	near = lower_of(near, count);
-	far = lower_of(far, count);
 	if (partial->from_end)
 		return (struct imap_window){ count - far, count - near };
 	return (struct imap_window){ near, far };

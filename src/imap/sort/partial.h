@@ -12,7 +12,7 @@
 
 struct imap_scan;
 
-/* As written: `first` may be above `last`. Zeroed: there is no window. */
+/* first <= last. Zeroed: there is no window. */
 struct imap_partial {
 	uint32_t first;
 	uint32_t last;

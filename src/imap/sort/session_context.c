@@ -14,9 +14,7 @@
 #include "imap/grammar.h"
 #include "imap/session_internal.h"
 #include "imap/sort/result_writer.h"
-
-/* Results that one session can have updated. */
-#define CONTEXTS_MAX 16
+#include "imap/sort/search_limits.h"
 
 /* For session_spend: looking at one result. */
 #define RESULT_COST 8

@@ -11,9 +11,7 @@
 
 #include "imap/session_internal.h"
 #include "imap/sort/mailbox_filter.h"
-
-/* Mailboxes of one ESEARCH. */
-#define MULTISEARCH_MAILBOXES_MAX 10000
+#include "imap/sort/search_limits.h"
 
 /* For session_spend: comparing a mailbox's name with one of a source. */
 #define NAME_COST 16

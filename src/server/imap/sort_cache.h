@@ -11,7 +11,7 @@
 #include "imap/sort/keys.h"
 
 /* Bytes of all tables that are not in use. */
-#define SORT_CACHE_BYTES SORT_KEYS_BYTES_MAX
+#define SORT_CACHE_BYTES (256ul * 1024 * 1024)
 
 /* Mailboxes that have a table. */
 #define SORT_CACHE_MAILBOXES 4096
