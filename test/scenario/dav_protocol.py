@@ -18,7 +18,7 @@ def client(name):
     return Client(NODE, name)
 
 
-def query(who, path, inner, wanted=prop("D:getetag")):
+def query(who, path, inner, wanted="<D:prop><D:getetag/></D:prop>"):
     return who.report(path, "C:calendar-query", wanted + (
         '<C:filter><C:comp-filter name="VCALENDAR"><C:comp-filter '
         'name="VEVENT">%s</C:comp-filter></C:comp-filter></C:filter>' % inner))
@@ -169,7 +169,8 @@ def bad_requests_get_their_preconditions():
     kim = client("kim")
     path = kim.calendar + "a.ics"
     kim.put(path, b"hello").expect(403, "C:valid-calendar-data")
-    kim.put(kim.addressbook + "a", b"hello").expect(403, "CR:valid-address-data")
+    kim.put(kim.addressbook + "a", b"hello").expect(
+        403, "CR:valid-address-data")
     kim.put(path, event("a"), Content_Type="image/png").expect(
         403, "C:supported-calendar-data")
     kim.put(path, event("a", more=["RRULE:FREQ=SECONDLY"])).expect(
