@@ -114,6 +114,9 @@ These commands need no running daemon.
 	*--pop3*, *--sieve*
 		Also serve POP3, on ports 110 and 995, or ManageSieve, on port 4190.
 
+	*--dav*
+		Also serve CalDAV and CardDAV over HTTPS, on port 443.
+
 	*--mta* _address_,..., *--private-address* _address_
 		The IP addresses or networks of MTAs on other machines, and the IP
 		address at which they reach this node. By default only an MTA on this
