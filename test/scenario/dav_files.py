@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""murderctl's commands for calendars and address books: import, export, share."""
+"""murderctl for calendars and address books: import, export and share."""
 
 import json
 import os
@@ -127,7 +127,8 @@ def folders_and_archives_become_collections_and_come_back():
         done = refused(node, "--format dav",
                        "import", "--user", "jane", node.folder + "/mixed")
         assert "1 message imported" in done.stdout, done
-        assert load(node, "--format", "dav", node.folder + "/mixed") == {DEFAULT: 1}
+        assert load(node, "--format", "dav",
+                    node.folder + "/mixed") == {DEFAULT: 1}
 
 
 @tests
@@ -140,7 +141,8 @@ def collections_are_created_shared_and_deleted():
         node.ctl("calendar", "create", *work, "--title", "<Work>")
         refused(node, "exist", "calendar", "create", *work)
         refused(node, '"a~b"', "calendar", "create", "jane", "a~b")
-        refused(node, "--color", "calendar", "create", "jane", "x", "--color", "red")
+        refused(node, "--color",
+                "calendar", "create", "jane", "x", "--color", "red")
         node.ctl("calendar", "share", *work, "john", "read")
         node.ctl("calendar", "share", *work, "john", "write")
         node.ctl("calendar", "share", *work, "group:staff", "free-busy")
@@ -149,7 +151,8 @@ def collections_are_created_shared_and_deleted():
         assert "<Work>" in node.ctl_text("calendar", "list", "jane")
         refused(node, "no such user or group",
                 "calendar", "share", *work, "staff", "read")
-        refused(node, "read, write or admin", "calendar", "share", *work, "john", "lrs")
+        refused(node, "read, write or admin",
+                "calendar", "share", *work, "john", "lrs")
         refused(node, "owner", "calendar", "unshare", *work, "jane")
         node.ctl("calendar", "unshare", *work, "john")
         refused(node, "not shared", "calendar", "unshare", *work, "john")
@@ -158,6 +161,26 @@ def collections_are_created_shared_and_deleted():
         node.ctl("calendar", "delete", *work)
         assert list(listed(node)) == ["Default"]
         refused(node, "exist", "calendar", "delete", *work)
+
+
+@tests
+def names_with_domains_and_a_deleted_calendar():
+    with murder.Node() as node:
+        node.ctl("domain", "add", "example.org")
+        jane, joerg = "jane.doe@example.org", "jörg@example.org"
+        node.user(jane)
+        node.user(joerg)
+        path = write(node, "a.ics", calendar(event("a")))
+        load(node, "--calendar", "Work", path, user=jane)
+        node.ctl("calendar", "share", jane, "Work", "Jörg@Example.org", "read")
+        node.ctl("calendar", "share", jane, "Work", joerg, "write")
+        assert listed(node, user=jane)["Work"]["shares"] == [
+            {"with": joerg, "access": "write"}]
+        node.ctl("calendar", "delete", jane, "Work")
+        deleted, = node.ctl("mailbox", "deleted")["mailboxes"]
+        node.ctl("mailbox", "undelete", deleted["name"])
+        assert load(node, "--calendar", "Work", path, user=jane,
+                    key="present") == {("calendar", "Work"): 1}
 
 
 @tests

@@ -44,11 +44,11 @@ struct import {
 	} origins[ADMIN_DAV_BATCH_COUNT];
 };
 
-static void add_count(json_t *row, const char *key, uint64_t count)
+static void count_in(json_t *row, const char *key)
 {
-	json_object_set_new(
-		row, key,
-		json_integer((json_int_t)(ctl_number(row, key) + count)));
+	json_t *number = json_object_get(row, key);
+
+	json_integer_set(number, json_integer_value(number) + 1);
 }
 
 static void note(struct import *import, const struct source_file *file,
@@ -94,9 +94,8 @@ static void send_batch(struct import *import)
 		const char *word = json_string_value(one);
 
 		if (word != NULL)
-			add_count(import->row,
-				  strcmp(word, "new") == 0 ? "imported" : word,
-				  1);
+			count_in(import->row,
+				 strcmp(word, "new") == 0 ? "imported" : word);
 		else
 			note(import, import->origins[i].file,
 			     import->origins[i].line, ctl_text(one, "refused"),
@@ -179,7 +178,7 @@ static bool take_object(void *arg, struct slice text,
 	if (import->rows[kind] == NULL)
 		import->rows[kind] = open_collection(import, kind, total);
 	if (import->line->options[OPT_DRY_RUN] != NULL) {
-		add_count(import->rows[kind], "imported", 1);
+		count_in(import->rows[kind], "imported");
 		return true;
 	}
 	if (import->row != import->rows[kind])

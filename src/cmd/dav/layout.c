@@ -95,6 +95,8 @@ void layout_choose(const struct source *source, const struct source_file *file,
 	const struct source_file *folder = file->parent;
 	struct buf title = { 0 };
 	struct slice stem = file->name;
+	bool marked; /* the folder is a collection */
+	bool whole;  /* the file is one */
 
 	json_object_set_new(args, "name", json_string("Default"));
 	if (folder == NULL)
@@ -102,16 +104,14 @@ void layout_choose(const struct source *source, const struct source_file *file,
 	if (ctl_dav_has_extension(stem, kind))
 		stem.len -= 4;
 	vobject_file_title(text, &title);
-	if (child(folder, ".Radicale.props") != NULL ||
-	    child(folder, "displayname") != NULL) {
-		set_name(args, folder->name);
-		read_metadata(source, folder, args);
-	} else if (objects > 1 || (title.len > 0 && is_in_archive(file)) ||
-		   slice_eq(folder->name,
-			    slice_str(ctl_dav_kinds[kind].folder))) {
+	marked = child(folder, ".Radicale.props") != NULL ||
+		 child(folder, "displayname") != NULL;
+	whole = objects > 1 || (title.len > 0 && is_in_archive(file)) ||
+		slice_eq(folder->name, slice_str(ctl_dav_kinds[kind].folder));
+	if (whole && !marked) {
 		set_name(args, stem);
 		set_text(args, "title", buf_slice(&title));
-	} else if (folder->parent != NULL) {
+	} else if (marked || folder->parent != NULL) {
 		set_name(args, folder->name);
 		read_metadata(source, folder, args);
 	}

@@ -3,6 +3,9 @@
  */
 #include "samples.h"
 
+#include <pthread.h>
+#include <stdio.h>
+
 #define START "DTSTART:20260101T100000Z\n"
 #define DATA "valid-calendar-data"
 #define RESOURCE "valid-calendar-object-resource"
@@ -119,6 +122,46 @@ Test(check, a_series_without_instances_matches_no_range)
 
 	cr_assert_eq(vobject_span_decide(summary_of(text).span, VOBJECT_ALWAYS),
 		     VOBJECT_NO);
+}
+
+static void *check_in_zones(void *starts)
+{
+	static const char *const zones[] = { "Europe/Rome", "Asia/Tokyo",
+					     "Europe", "No/Such" };
+
+	for (size_t i = 0; i < 4; i++) {
+		struct vobject_summary summary;
+		struct vobject_problem problem;
+		char text[200];
+
+		snprintf(text, sizeof(text),
+			 CALENDAR(EVENT("DTSTART;TZID=%s:"
+					"20260102T100000\nRRULE:FREQ=DAILY\n")),
+			 zones[i]);
+		if (vobject_check_calendar(slice_str(text), &summary,
+					   &problem) == ERR_NONE)
+			((int64_t *)starts)[i] = summary.span.range.start;
+	}
+	return NULL;
+}
+
+Test(check, threads_load_the_same_zones)
+{
+	static const char *const starts[] = { "20260101T09", "20260101T01",
+					      "20260101T10", "20260101T10" };
+	int64_t found[4][4] = { { 0 } };
+	pthread_t threads[4];
+
+	for (size_t i = 0; i < 4; i++)
+		cr_assert_eq(pthread_create(&threads[i], NULL, check_in_zones,
+					    found[i]),
+			     0);
+	for (size_t i = 0; i < 4; i++) {
+		pthread_join(threads[i], NULL);
+		for (size_t k = 0; k < 4; k++)
+			cr_expect_eq(found[i][k],
+				     range_of(starts[k], NULL).start);
+	}
 }
 
 Test(check, cards)
