@@ -135,15 +135,21 @@ Test(filter, a_discarded_message_is_a_retry_within_the_window)
 	cr_assert_eq(verdict(&outcome), MAILGROUP_OUTCOME_DONE);
 	g.m.now_ms += WINDOW_MS - 1;
 	cr_assert_eq(verdict(&outcome), MAILGROUP_OUTCOME_RETRY);
-#ifdef ENABLE_FAULTS
-	outcome.check_only = true;
-	fault_set_mutant("M63");
-	cr_assert_eq(verdict(&outcome), MAILGROUP_OUTCOME_DONE);
-	fault_set_mutant(NULL);
-#endif
 	g.m.now_ms++;
 	cr_assert_eq(verdict(&outcome), MAILGROUP_OUTCOME_DONE);
 }
+
+#ifdef ENABLE_FAULTS
+Test(filter, M63_applies_a_retry_again)
+{
+	const struct mailgroup_outcome outcome = outcome_of(1);
+
+	cr_assert_eq(verdict(&outcome), MAILGROUP_OUTCOME_DONE);
+	fault_set_mutant("M63");
+	cr_assert_eq(verdict(&outcome), MAILGROUP_OUTCOME_DONE);
+	fault_set_mutant(NULL);
+}
+#endif
 
 Test(filter, a_sender_gets_one_reply_in_a_period)
 {
