@@ -137,6 +137,18 @@ These commands need no running daemon.
 	would refuse is commented out. Passwords are never printed. With *--json*,
 	the result has the keys _config_, _not_mapped_ and _steps_.
 
+*metadata set* _entry_ _value_
+	Set an entry of the server that all users can read with IMAP GETMETADATA
+	(RFC 5464), for the whole cluster. _entry_ begins with _/shared/_:
+	_/shared/comment_ is a note, and _/shared/admin_ is the URI of the
+	administrator, such as _mailto:postmaster@example.org_.
+
+*metadata remove* _entry_
+	Undo *metadata set*.
+
+*metadata list*
+	List the server's shared entries with their values.
+
 ## Status and maintenance
 
 *init* [_name_] [*--replicas* _n_]

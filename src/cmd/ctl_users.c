@@ -116,6 +116,23 @@ void ctl_print_domains(const json_t *result)
 	print_rosters(result, "domains", "administrators");
 }
 
+/* Values are quoted, as they may have several lines. */
+void ctl_print_metadata(const json_t *result)
+{
+	const json_t *items = json_object_get(result, "entries");
+
+	if (json_array_size(items) == 0)
+		puts("no entries");
+	for (size_t i = 0; i < json_array_size(items); i++) {
+		const json_t *item = json_array_get(items, i);
+
+		printf("%-32s  ", ctl_text(item, "entry"));
+		(void)json_dumpf(json_object_get(item, "value"), stdout,
+				 JSON_ENCODE_ANY);
+		putchar('\n');
+	}
+}
+
 /* ---- user show ---- */
 
 static void print_list_line(const char *label, const json_t *user,

@@ -9,6 +9,8 @@ import interop
 from interop import murder
 from murder import message, ok
 
+import cluster  # of the scenarios
+
 test = murder.Tests()
 
 CONFIG = """
@@ -210,6 +212,25 @@ def both_sides_are_equal_after_each_round():
         expect_equal(node, other)
         imap.logout()
         node.verify()
+
+
+@test
+def it_compresses_through_a_frontend_without_replicas():
+    with cluster.Cluster(1) as nodes:
+        token = nodes[0].ctl("token", "create", "--roles", "frontend", "front")
+        with murder.Node(name="front", cluster=True, init=False) as front:
+            front.ctl("join", token["token"])
+            front.await_port(front.imaps_port)
+            front.user("john")
+            side = Side(front, "mail")
+            for number in range(20):
+                side.add("Work", message(number, 100000), "S")
+            for one in (side, Side(front, "other")):
+                said = interop.run("mbsync", "-Dn", "-c", one.config, "-a",
+                                   env={"HOME": front.folder})
+                assert b"OK DEFLATE active" in said, said[:2000]
+                assert len(one.messages("Work")) == 20
+                expect_equal(nodes[0], one)
 
 
 @test

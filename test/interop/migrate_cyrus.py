@@ -60,14 +60,19 @@ def shared_folders_move_and_cyrus_keeps_its_copies():
         ok(client.select(name))
         ok(client.uid("STORE", str(uid), "+FLAGS", "(\\Seen)"))
         ok(client.close())
+    ok(jane.xatom("SETMETADATA", 'INBOX.Team (/private/comment "mine" '
+                  '/shared/comment "ours")'))
     before = account.folders(jane)
     acl = account.acl(jane, "INBOX.Team")
     for client in (jane, john, admin):
         client.logout()
 
     answer = node.ctl("migrate", "user", "--all")
-    assert [(one["name"], one["outcome"], one["findings"]) for one in sorted(
-        answer["migrations"], key=lambda one: one["name"])] == [
+    # The backends have no ManageSieve address.
+    assert [(one["name"], one["outcome"],
+             [note for note in one["findings"] if "Sieve" not in note["text"]])
+            for one in sorted(answer["migrations"],
+                              key=lambda one: one["name"])] == [
         (name, "switched", []) for name in ("jane", "john", "news")], answer
 
     def check():
@@ -77,6 +82,10 @@ def shared_folders_move_and_cyrus_keeps_its_copies():
             else name.removeprefix("INBOX."): folder
             for name, folder in before.items()}
         assert account.acl(jane, "Team") == acl
+        ok(jane.xatom("GETMETADATA",
+                      "(DEPTH infinity) Team (/private /shared)"))
+        assert jane.response("METADATA")[1] == [
+            b'Team (/private/comment "mine" /shared/comment "ours")']
         assert "\\Sent" in account.listed(ok(jane.list()))["Out"]
         assert "Shared Folders/news" in account.listed(ok(jane.lsub()))
         assert seen(john, "Shared Folders/news") == {2}

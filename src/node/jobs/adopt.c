@@ -103,6 +103,22 @@ void adopt_begin(struct adopt_op *op,
 		answered);
 }
 
+static void annotated(struct proposal *proposal)
+{
+	struct adopt_op *op = proposal->owner;
+
+	op->err = proposal->err;
+	op->done(op);
+}
+
+void adopt_annotate(struct adopt_op *op,
+		    const struct directory_annotate *command, adopt_done *done)
+{
+	propose(op, DIRECTORY_ANNOTATE,
+		directory_annotate_encode(command, start(op, 0, done)),
+		annotated);
+}
+
 static void replaced_seen(struct proposal *proposal)
 {
 	struct adopt_op *op = proposal->owner;

@@ -19,6 +19,7 @@
 #ifndef NODE_ADOPT_H
 #define NODE_ADOPT_H
 
+#include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/migration.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "raft/replica/proposer.h"
@@ -78,6 +79,10 @@ void adopt_switch(struct adopt_op *op,
 void adopt_abort(struct adopt_op *op,
 		 const struct directory_migration_abort *command,
 		 adopt_done *done);
+
+/* It has no result. */
+void adopt_annotate(struct adopt_op *op,
+		    const struct directory_annotate *command, adopt_done *done);
 
 /* ---- a mail group; the result is in op->mail ---- */
 

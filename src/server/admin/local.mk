@@ -3,6 +3,7 @@
 src_server_libserver_a_SOURCES += \
 	src/server/admin/queue/admin_queue.c \
 	src/server/admin/queue/admin_queue.h \
+	src/server/admin/metadata/admin_metadata.c \
 	src/server/admin/admin.c src/server/admin/admin.h \
 	src/server/admin/admin_account.c \
 	src/server/admin/admin_address.c src/server/admin/admin_address.h \

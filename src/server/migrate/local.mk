@@ -6,6 +6,7 @@ src_server_libserver_a_SOURCES += $(migrate_core) \
 	src/server/migrate/migrator_directory.c \
 	src/server/migrate/migrator_impl.h \
 	src/server/migrate/migrator_link.c \
+	src/server/migrate/migrator_metadata.c \
 	src/server/migrate/migrator_store.c
 
 migrate_core = \
@@ -14,6 +15,7 @@ migrate_core = \
 	src/server/migrate/pull_fetch.c \
 	src/server/migrate/pull_folder.c \
 	src/server/migrate/pull_impl.h \
+	src/server/migrate/pull_metadata.c \
 	src/server/migrate/pull_report.c \
 	src/server/migrate/pull_seen.c \
 	src/server/migrate/pull_survey.c \

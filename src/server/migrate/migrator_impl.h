@@ -56,7 +56,8 @@ struct migrator {
 	struct buf staging;               /* the name that is being staged */
 	struct mailgroup_adopt_mark mark; /* waits for the writer */
 	bool marking;
-	bool awaits_writer; /* `next` does */
+	bool awaits_writer;    /* `next` does */
+	bool metadata_refused; /* the last ANNOTATE was above a limit */
 
 	struct source_link *link; /* NULL: not connected */
 	unsigned open_streams;    /* also those that are closing */
@@ -141,6 +142,12 @@ void migrator_open_store(struct migrator *migrator);
 
 /* Frees them, if they exist. */
 void migrator_close_store(struct migrator *migrator);
+
+/* ---- migrator_metadata.c ---- */
+
+/* The port's `annotate`. */
+enum err migrator_annotate(struct pull_port *port, uint64_t mailbox,
+			   struct slice name, struct slice entries);
 
 /* ---- migrator_directory.c ---- */
 

@@ -185,6 +185,8 @@ void migrator_open_store(struct migrator *migrator)
 		.all_domains = migrator->all_domains,
 		.dry_run = migrator->request.dry_run,
 		.accept_loss = migrator->request.accept_loss,
+		.copies_metadata =
+			node_feature_level(node) >= DIRECTORY_LEVEL_ANNOTATIONS,
 		.message_max = node->settings->message_max,
 	};
 
@@ -200,6 +202,7 @@ void migrator_open_store(struct migrator *migrator)
 		.message_add = message_add,
 		.message_end = message_end,
 		.has_room = has_room,
+		.annotate = migrator_annotate,
 		.known_acl = known_acl,
 		.pass_done = pass_done,
 	};

@@ -32,6 +32,7 @@ struct pull_config {
 	bool all_domains;  /* it lists other domains' folders as NAME@DOMAIN */
 	bool dry_run;      /* only the port's `pass_done` and `known_acl` run */
 	bool accept_loss;  /* unreadable folders are left out */
+	bool copies_metadata;
 	uint64_t message_max;
 	struct namespace_view view; /* of clients here, to report new names */
 };
@@ -51,6 +52,14 @@ struct pull_port {
 	void (*message_end)(struct pull_port *port,
 			    const struct adopt_message *message);
 	bool (*has_room)(struct pull_port *port);
+
+	/*
+	 * Makes `entries`, a list of annotation.h, the METADATA of a staged
+	 * mailbox, or the user's private entries of the server. ERR_BUSY: call
+	 * it again after pull_stored. After other errors they are incomplete.
+	 */
+	enum err (*annotate)(struct pull_port *port, uint64_t mailbox,
+			     struct slice name, struct slice entries);
 
 	/* Appends the ACL that MUPDATE has for a mailbox; false: none. */
 	bool (*known_acl)(struct pull_port *port, struct slice name,

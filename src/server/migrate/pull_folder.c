@@ -125,7 +125,7 @@ static void continue_pass(struct pull *pull)
 			return;
 		advance(pull);
 	}
-	pull_end_pass(pull);
+	pull_copy_metadata(pull);
 }
 
 /* First of all: once a departed folder is dropped, a crash loses the clue. */

@@ -4,6 +4,7 @@
  *   pull_survey.c   NAMESPACE, LIST, LSUB, STATUS, GETACL
  *   pull_folder.c   for each folder: EXAMINE, stage, list, sync
  *   pull_fetch.c    its missing messages; then back for the comparison
+ *   pull_metadata.c for each folder: GETMETADATA
  *
  * Each step sends commands or calls the port, and names the next step.
  */
@@ -28,6 +29,12 @@ struct folder_state {
 	uint32_t uidnext;
 	uint32_t exists;
 	uint64_t modseq;
+};
+
+/* Of the last pass. */
+struct metadata_outcome {
+	bool unreadable; /* the old server has refused GETMETADATA */
+	bool lost;       /* not all entries could be stored */
 };
 
 struct folder {
@@ -63,6 +70,7 @@ struct folder {
 	unsigned miscounts; /* lists in a row that differ from EXISTS */
 	struct buf why;     /* the server's last complaint */
 
+	struct metadata_outcome metadata;
 	struct buf reader_raw; /* its name in a reader's view */
 };
 
@@ -113,6 +121,8 @@ struct pull {
 	size_t to;
 	uint64_t checked_before; /* counts.checked before this folder */
 	uint64_t reader_id;
+	struct buf entries; /* pull_metadata.c: of the current folder */
+	struct metadata_outcome server_metadata;
 
 	/* The message under way. */
 	bool writing;
@@ -167,6 +177,9 @@ void pull_greet(struct pull *pull, struct slice user, pull_step *next);
 
 /* After the survey. */
 void pull_copy_folders(struct pull *pull);
+
+/* After all folders; it ends the pass. */
+void pull_copy_metadata(struct pull *pull);
 
 /* After the sync of the current folder. */
 void pull_fetch_missing(struct pull *pull);

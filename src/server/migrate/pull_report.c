@@ -181,6 +181,24 @@ static void report_name(struct report *report, const struct folder *folder)
 	buf_fini(&after);
 }
 
+/* `folder` is NULL for the user's entries of the server. */
+static void report_metadata(struct report *report, const struct folder *folder)
+{
+	const struct metadata_outcome *outcome =
+		folder ? &folder->metadata : &report->pull->server_metadata;
+
+	if (outcome->unreadable) {
+		buf_add_str(&report->text,
+			    "the old server refuses to show its METADATA");
+		emit(report, PULL_NOTE, folder);
+	} else if (outcome->lost) {
+		buf_add_str(&report->text,
+			    "some METADATA entries are too large, too many or "
+			    "not valid; remove them on the old server");
+		emit(report, PULL_LOSS, folder);
+	}
+}
+
 static void report_folder(struct report *report, const struct folder *folder)
 {
 	if (folder->failures >= PULL_FAILURES_MAX) {
@@ -198,6 +216,7 @@ static void report_folder(struct report *report, const struct folder *folder)
 	}
 	report_name(report, folder);
 	report_acl(report, folder);
+	report_metadata(report, folder);
 	report_messages(report, folder);
 }
 
@@ -211,6 +230,7 @@ struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
 		if (folder->listed)
 			report_folder(&report, folder);
 	}
+	report_metadata(&report, NULL);
 	if (report.renamed > 0) {
 		buf_printf(&report.text,
 			   "clients will see new names for %llu %s (%s) and "
