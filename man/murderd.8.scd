@@ -409,6 +409,20 @@ For sorting and searching: SORT, THREAD=ORDEREDSUBJECT and THREAD=REFERENCES
 MULTISEARCH (7377), PARTIAL (9394), PREVIEW (8970). Sorting, threads and
 MULTISEARCH are offered once all nodes run a release that has them.
 
+NOTIFY (5465) has all events except AnnotationChange, for mailboxes in any mail
+group. It goes on when a node dies that stores them.
+
+- *inboxes* is the same as *personal*. A group with NONE overrides the others.
+- Fetch items of MessageNew never set \\Seen.
+- Without a *selected* group, as after NOTIFY NONE, changes of the selected
+  mailbox are reported only by NOTIFY SET and by commands that write to it.
+- A mailbox whose group has no majority is reported when the group is back.
+- Above a limit of _docs/limits.md_, the client gets NOTIFICATIONOVERFLOW.
+- Mailboxes on other servers cannot be watched. NOTIFY is not offered while
+  Cyrus backends hold mailboxes, and a client that already uses it gets
+  NOTIFICATIONOVERFLOW when it would need one of them. A relayed user has the
+  NOTIFY of the backend, if any.
+
 Behaviour and limits that clients can notice:
 
 - The \\Recent flag, which IMAP4rev2 dropped, is not supported. No message has it,

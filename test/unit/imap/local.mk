@@ -35,6 +35,7 @@ unit_imap_session = \
 	test/unit/imap/test_session_9051_auth.c \
 	test/unit/imap/test_session_9051_selected.c \
 	test/unit/imap/test_session_acl.c \
+	test/unit/imap/test_notify.c \
 	test/unit/imap/test_session_append.c \
 	test/unit/imap/test_session_bad.c \
 	test/unit/imap/test_session_condstore.c \
