@@ -819,6 +819,24 @@ These commands are refused for a user on a foreign backend.
 	user's mailbox _#sieve_. A script that does not compile is stored with a
 	warning.
 
+## Outgoing mail
+
+Redirects, vacation replies and reject notices of Sieve scripts wait in a queue
+until *smtp.relay* takes them. These commands work on any node.
+
+*queue list*
+	List the messages of the whole cluster, up to 1,000 of each mail group, with
+	the last error of each. The exit status is 1 if a group is unavailable. With
+	*--json*, the result has _total_, _messages_ and _unavailable_groups_.
+
+*queue flush*
+	Try the messages that the relay has deferred again now. A relay that is down
+	is tried at least once a minute, and after *reload*.
+
+*queue remove* _id_
+	Delete a message without sending it. A redirected message is lost unless the
+	script has also kept a copy.
+
 ## Backup and export
 
 murderctl itself reads and writes _dir_. The _backup_ page of the manual has the
@@ -1273,6 +1291,8 @@ _troubles_
 	- _slots_: a group has no free proposal slots
 	- _descriptors_: the limit of open files leaves no room for new clients
 	- _connections_: logged-in clients have reached *limits.connections*
+	- _smtp_relay_: outgoing mail waits, because the relay cannot be used
+	- _sieve_waits_: the site's Sieve scripts wait for feature level 8
 	- _full_: the disk or a map of another node is full; used only below feature
 	  level 5
 

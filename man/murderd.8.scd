@@ -135,6 +135,10 @@ without storing a second copy if all of these are true:
 
 The last two conditions are checked only when the cluster is at feature level 5.
 
+Sieve scripts run at delivery; see _docs/sieve.md_. For a message that a script has
+filed elsewhere, the first copy is the one in that folder. If the script has left
+the user no copy, the third condition does not apply.
+
 # TLS
 
 Clients can resume a TLS session for 12 hours, on any node of the cluster. Each
@@ -291,15 +295,31 @@ tokens are never logged.
 
 ## Deliveries
 
-Each LMTP recipient gets one line. Its *conn* equals the *id* in the 250 reply.
+Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
+*conn* equals the *id* in the 250 reply.
 
 *event=delivery*
 	The message was stored. Fields: *recipient*, *user*, *mailbox*, *uid*,
-	*size*, *message_id*, *sender*.
+	*size*, *message_id*, *sender*. After a script, *sieve* is _keep_ or
+	_fileinto_.
 
 *event=duplicate*
 	The message was a retry and was not stored again. *uid* is the UID of the
-	first copy.
+	first copy, or 0 if a script has left none.
+
+*event=sieve*
+	A script has taken the *action* _discard_, _redirect_, _vacation_ or _reject_.
+	*to* is the recipient of the mail that was queued. *skipped* says why no
+	vacation reply is sent.
+
+*event=sieve_error*
+	A script or one of its actions has failed. Fields: *script*, *line*, *reason*.
+
+*event=outgoing*
+	An attempt to send a queued message, on the leader of its group. Fields: *id*,
+	*kind*, *user*, *to*, *reason*, and *result*: _sent_, _deferred_, _refused_,
+	_expired_, or _unknown_ for a reply that may not have been sent. With
+	*stored=INBOX*, a redirect has gone back to its user.
 
 *event=refused*
 	The *command* (MAIL, RCPT or DATA) was refused. *reason* is the reply.

@@ -472,6 +472,47 @@ RSA or ECDSA and has an expiry. Clocks may differ by a minute.
 	it is 452, and the MTA tries again later. With true it is 552, and the MTA
 	returns the message to its sender. Default: false.
 
+# SIEVE
+
+See _docs/sieve.md_. Use the same values and files on all nodes.
+
+*sieve.before*, *sieve.after*
+	Scripts that run before and after each user's: up to 8 absolute paths. A
+	directory stands for its files that end with _.sieve_, in the order of their
+	names. A script that does not compile stops the start; a reload then keeps
+	the old scripts. Default: none.
+
+*sieve.global_directory*
+	The directory in which *include :global* finds _name.sieve_. Default: none.
+
+*sieve.max_redirects*
+	The addresses to which one message may be redirected. Range: 0 (*redirect*
+	is an error) to 32. Default: 4.
+
+*sieve.postmaster*
+	The From address of reject notices. Default: _postmaster@_ and *hostname*.
+
+*smtp.relay*
+	The SMTP server, "host:port", that takes redirects, vacation replies and
+	reject notices. Without it, a redirected message is kept, no reply is sent,
+	and *reject* refuses in LMTP. Default: none.
+
+*smtp.tls*
+	"none", "starttls" or "implicit". The certificate must be valid for the host
+	in *smtp.relay*. Default: "starttls" if *smtp.user* or *smtp.ca* is set,
+	otherwise "none".
+
+*smtp.ca*
+	A PEM file with the CAs to trust for the relay. Default: the system's.
+
+*smtp.user*, *smtp.password_file*
+	The login at the relay, with AUTH PLAIN. The password is the first line of
+	the file, which is read for each connection. Default: no login.
+
+*smtp.queue_lifetime*
+	How long a message may wait for the relay. A redirect is then stored in its
+	user's INBOX, and a reply is dropped. Range: "1s" to "30d". Default: "5d".
+
 # NAMES
 
 User names, domains and ACL identifiers are case-insensitive. Folder names other

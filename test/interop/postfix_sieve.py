@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Debian's Postfix delivers mail to Sieve scripts, and relays what they send."""
+"""Debian's Postfix delivers to Sieve scripts, and relays what they send."""
 
 import email
 from pathlib import Path
@@ -21,7 +21,8 @@ virtual_mailbox_domains = example.org
 virtual_transport = lmtp:inet:127.0.0.1:%d
 smtpd_sasl_type = dovecot
 smtpd_sasl_path = inet:127.0.0.1:%d
-smtpd_recipient_restrictions = check_recipient_access inline:{gone@example.com=REJECT}
+smtpd_recipient_restrictions =
+  check_recipient_access inline:{gone@example.com=REJECT}
 """
 
 
@@ -45,8 +46,9 @@ def exercise(node: murder.Node, postfix: postfix_server.Postfix,
             fileinto :create "Work"; redirect "{BOB}"; redirect "a@example.com";
             vacation :subject "Away" "Back on Monday.";
         }} elsif header :is "subject" "message 2" {{ redirect "{BOB}"; }}
-        elsif header :is "subject" "message 3" {{ redirect "gone@example.com"; }}
-        else {{ ereject "No, thanks."; }}""")
+        elsif header :is "subject" "message 3" {{
+            redirect "gone@example.com";
+        }} else {{ ereject "No, thanks."; }}""")
     mail(1)
     assert "AUTH failed: 535" in await_true(
         lambda: node.status()["troubles"])[0]["problem"]
@@ -66,7 +68,8 @@ def exercise(node: murder.Node, postfix: postfix_server.Postfix,
     await_true(lambda: events(node, event="outgoing", stored="INBOX"))
     assert numbers(node, user=JANE) == [2, 3]
     mail(4)
-    assert inbox(node, ANN, 2) == ["Away", "Undelivered Mail Returned to Sender"]
+    assert inbox(node, ANN, 2) == [
+        "Away", "Undelivered Mail Returned to Sender"]
     assert "No, thanks." in fetch(node, ANN, "INBOX", "BODY.PEEK[]")
     drain(node)
 

@@ -73,7 +73,8 @@ def a_failure_keeps_the_message_and_spares_other_recipients() -> None:
         assert numbers(node) == numbers(node, "Sorted", "eve") == every
         assert numbers(node, "Full", "bob") == []
 
-        put(node, "bob", 'if size :over 1K { discard; } else { fileinto "Full"; }')
+        put(node, "bob",
+            'if size :over 1K { discard; } else { fileinto "Full"; }')
         assert send(node, letter(8), "bob")[0].startswith("452 4.2.2")
         assert send(node, letter(9, size=2000), "bob") == ["250"]
         node.verify()

@@ -1,4 +1,4 @@
-"""What the tests of Sieve at delivery share: scripts, mail and an SMTP relay."""
+"""What the tests of Sieve at delivery share: scripts, mail and a relay."""
 
 import base64
 import email.message
