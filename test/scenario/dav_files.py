@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """murderctl for calendars and address books: import, export and share."""
 
+import contextlib
 import json
 import os
 import zipfile
@@ -119,6 +120,9 @@ def folders_and_archives_become_collections_and_come_back():
                 "export", "--user", "jane", "--format", "dav", out)
         refused(node, "exists",
                 "export", "--user", "jane", out + "/calendars/work.ics")
+        with contextlib.chdir(node.folder):
+            node.ctl("export", "--user", "jane", "here.vcf")
+            assert os.path.exists("here.vcf")
         assert load(node, out, user="john") == expected
         assert listed(node, user="john")[team]["title"] == "R&D"
 

@@ -76,13 +76,17 @@ bool directory_sync(const char *path)
 bool file_commit(int fd, const char *from, const char *to)
 {
 	bool good = fsync(fd) == 0 || tell_errno("write", from);
+	const char *slash = strrchr(to, '/');
 	struct buf parent = { 0 };
 
 	if (close(fd) != 0 && good)
 		good = tell_errno("write", from);
 	if (good && rename(from, to) != 0)
 		good = tell_errno("rename", from);
-	buf_add(&parent, to, (size_t)(strrchr(to, '/') + 1 - to));
+	if (slash)
+		buf_add(&parent, to, (size_t)(slash + 1 - to));
+	else
+		buf_add_str(&parent, ".");
 	good = good && directory_sync(buf_cstr(&parent));
 	buf_fini(&parent);
 	return good;
