@@ -101,7 +101,7 @@ void relay_track_command(struct relay *relay, struct relay_command *command,
 	for (size_t i = 0; i < verb.len && i < RELAY_VERB_MAX; i++)
 		command->verb[i] = (char)verb.data[i];
 	command->reads = only_reads(verb);
-	if (!imap_kind_find(verb, &kind) ||
+	if (!imap_kind_find(verb, &kind) || kind == IMAP_NOTIFY ||
 	    (kind == IMAP_THREAD && has_word(args, "REFS"))) {
 		command->effect = RELAY_EFFECT_EXTENSION;
 		return;

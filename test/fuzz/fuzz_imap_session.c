@@ -346,13 +346,15 @@ static void count_messages(struct fuzz *fuzz, struct slice command)
 	const struct session_mailbox *mailbox = &fuzz->session->mailbox;
 	struct slice said = buf_slice(&fuzz->said);
 	struct slice word = slice_cut(&command, ' ');
+	/* After NOTIFY, expunges may come just before or after any command. */
+	bool no_expunge = is_one_of(word, counts) && !fuzz->session->notify;
 
 	fuzz->opening = is_one_of(word, opens);
 	while (said.len) {
 		struct slice line = next_response(&said);
 
 		if (slice_eq(slice_cut(&line, ' '), SLICE_LIT("*")))
-			count_response(fuzz, line, is_one_of(word, counts));
+			count_response(fuzz, line, no_expunge);
 	}
 	if (!mailbox->open)
 		fuzz->messages = 0;

@@ -292,6 +292,17 @@ Test(relay, other_mailbox_names_end_in_bye)
 	CLIENT_GETS("* BYE " MOVED);
 }
 
+/* A local session would not know what the client waits for. */
+Test(relay, notify_in_use_ends_in_bye)
+{
+	select_three();
+	exchange("a NOTIFY SET (personal (MailboxName))\r\n", "a OK\r\n");
+	held = true;
+	client("b NOOP\r\n");
+	relay_move(relay);
+	CLIENT_GETS("b NO " MOVED "* BYE " MOVED);
+}
+
 Test(relay, an_extension_in_use_ends_in_bye)
 {
 	select_three();
