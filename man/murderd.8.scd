@@ -229,7 +229,8 @@ tokens are never logged.
 
 *event=logout*
 	The end of an authenticated connection. Fields: *reason*, *user*,
-	*duration_ms*, *commands*, *bytes_in*, *bytes_out*.
+	*duration_ms*, *commands*, *bytes_in*, *bytes_out*. With
+	*reason=unauthenticate* the connection stays open, and the counts go on.
 
 *event=account*, *event=account_failed*
 	A login or delivery has changed the account of *user*, or could not, for a
@@ -423,6 +424,24 @@ LIST-EXTENDED (5258), LIST-STATUS (5819), LITERAL+ and LITERAL- (7888), MOVE
 QUOTASET and the resources STORAGE and MESSAGE (9208), SASL-IR (4959),
 SEARCHRES (5182), STATUS=SIZE (8438), UIDPLUS (4315), UNSELECT (3691),
 UTF8=ACCEPT (6855), WITHIN (5032).
+
+Also CATENATE (4469), COMPRESS=DEFLATE (4978), LIST-METADATA (9590),
+LIST-MYRIGHTS (8440), METADATA (5464), REPLACE (8508), SAVEDATE (8514),
+UNAUTHENTICATE (8437) and XLIST. CATENATE, METADATA, REPLACE and SAVEDATE are
+offered once all nodes run a release that has them.
+
+- METADATA needs the right *l* and one of *r s w i p*. Setting a shared entry
+  needs *w*; for the server it needs an administrator or *murderctl metadata set*.
+  The owner of a mailbox sets its special use with _/private/specialuse_. Changes
+  are reported by NOTIFY, not after ENABLE METADATA.
+- CATENATE takes URLs without a server name, of any mailbox that the user may
+  read. The URLs of one command may add up to four times *message_max*.
+- REPLACE is atomic within one user's mailboxes. Otherwise a failure may leave
+  both messages, and closes the connection.
+- SAVEDATE is the time of the APPEND, COPY, MOVE, delivery, migration or restore
+  that put the message into its mailbox, in UTC.
+- XLIST shows \\Inbox, and has \\AllMail, \\Spam and \\Starred for \\All, \\Junk and
+  \\Flagged.
 
 For sorting and searching: SORT, THREAD=ORDEREDSUBJECT and THREAD=REFERENCES
 (5256), SORT=DISPLAY (5957), ESORT, CONTEXT=SEARCH and CONTEXT=SORT (5267),

@@ -10,8 +10,10 @@
 
 #include "base/arena.h"
 #include "base/panic.h"
+#include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "cluster/mailgroup/mailgroup_replace.h"
 #include "cluster/mailgroup/mailgroup_filter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -59,6 +61,7 @@ DIRECTORY(grant_put)
 DIRECTORY(grant_drop)
 DIRECTORY(foreign_load)
 DIRECTORY(quarantine)
+DIRECTORY(annotate)
 
 #define MAILGROUP(x, end)                                                \
 	static void fuzz_mailgroup_##x(struct slice body)                \
@@ -95,6 +98,7 @@ MAILGROUP(reroot, (void)0)
 MAILGROUP(claim, uidset_fini(&command.uids))
 MAILGROUP(claim_end, (void)0)
 MAILGROUP(append_stage, (void)0)
+MAILGROUP(replace, (void)0)
 
 static void fuzz_store_result(struct slice body)
 {
@@ -157,7 +161,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fuzz_directory_grant_drop,    fuzz_directory_foreign_load,
 		fuzz_directory_quarantine,    fuzz_mailgroup_deliver_window,
 		fuzz_mailgroup_filter,        fuzz_mailgroup_outbox,
-		fuzz_mailgroup_records,
+		fuzz_mailgroup_records,       fuzz_directory_annotate,
+		fuzz_mailgroup_replace,
 	};
 
 	if (size > 0)

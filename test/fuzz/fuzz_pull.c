@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
+#include "cluster/directory/annotation/annotation.h"
 #include "server/migrate/pull.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -85,6 +86,18 @@ static bool has_room(struct pull_port *port unused_arg)
 	return true;
 }
 
+static enum err annotate(struct pull_port *port unused_arg,
+			 uint64_t mailbox unused_arg,
+			 struct slice name unused_arg, struct slice entries)
+{
+	struct annotation_change change;
+
+	while (annotation_change_next(&entries, &change))
+		MUST(change.name.data[0] == '/' && !change.removes);
+	MUST(entries.len == 0);
+	return ERR_NONE;
+}
+
 static bool known_acl(struct pull_port *port unused_arg,
 		      struct slice name unused_arg, struct buf *acl unused_arg)
 {
@@ -118,18 +131,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		.top = SLICE_LIT("user.jane"),
 		.user = SLICE_LIT("jane"),
 		.accept_loss = true,
+		/* A first line of "!" is harmless, and turns it on. */
+		.copies_metadata = size > 0 && data[0] == '!',
 		.message_max = 100,
 	};
 	struct fake fake = {
 		.port = { stage, sync_flags, mark, message_begin, message_add,
-			  message_end, has_room, known_acl, pass_done },
+			  message_end, has_room, annotate, known_acl,
+			  pass_done },
 		.pass_done = true,
 	};
 	struct slice text = slice_of(data, size);
 
 	namespace_init(&config.view, config.user);
 	fake.pull = pull_new(&config, &fake.port);
-	pull_connected(fake.pull, SLICE_LIT("NAMESPACE ACL CONDSTORE"));
+	pull_connected(fake.pull,
+		       SLICE_LIT("NAMESPACE ACL CONDSTORE METADATA"));
 	for (run_driver(&fake); text.len > 0 && !fake.failed;
 	     run_driver(&fake)) {
 		struct slice line =
