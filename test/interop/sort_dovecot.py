@@ -37,7 +37,7 @@ RULES = {
         (rb" [-+]\d\d[6-9]\d",
          "an invalid zone counts as UTC (RFC 5256 2.2); Dovecot applies it")),
     "Subject": (
-        NOT_UTF8, KOREAN,
+        NOT_UTF8,
         (rb"[ \t]\r\n[ \t]|\r\n[ \t]{2}",
          "spaces around a fold become one (RFC 5256 2.1); Dovecot may keep two"),
         (rb"=C2=A0", "U+00A0 is not WSP (RFC 5256 5); Dovecot strips it")),
@@ -91,11 +91,12 @@ def left_out(messages, name):
     return numbers
 
 
-def compare(clients, command):
+def differences(clients, command):
     ours, theirs = (client.result(command) for client in clients)
     at = len(os.path.commonprefix([ours, theirs]))
     near = slice(max(at - 40, 0), at + 40)
-    assert ours and ours == theirs, (command[:60], ours[near], theirs[near])
+    assert ours, command
+    return [(command[:60], ours[near], theirs[near])] if ours != theirs else []
 
 
 @test
@@ -113,15 +114,17 @@ def every_key_and_algorithm():
                                     for number, text in enumerate(messages)))
             client.ok("NOOP")
         odd = {name: left_out(messages, name) for name in RULES}
+        found = []
         for command, names in COMMANDS.items():
             numbers = set().union(*(odd[name] for name in names))
             assert len(numbers) < len(messages) / 20, command
             keys = "NOT " + ",".join(map(str, sorted(numbers))) if numbers \
                 else "ALL"
-            compare(clients, "%s UTF-8 %s" % (command, keys))
-            compare(clients, "UID %s UTF-8 LARGER 4000 %s" % (command, keys))
-            print("# the same for %d of %d messages: %s" % (
+            for form in ("%s UTF-8 %s", "UID %s UTF-8 LARGER 4000 %s"):
+                found += differences(clients, form % (command, keys))
+            print("# compared for %d of %d messages: %s" % (
                 len(messages) - len(numbers), len(messages), command))
+        assert not found, found
 
 
 if not (ARCHIVES or os.environ.get("MURDER_CORPUS")):

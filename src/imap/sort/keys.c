@@ -108,21 +108,21 @@ struct slice sort_texts_get(const struct sort_texts *texts, uint32_t number)
 	return slice_of(texts->bytes.data + start, ends[number - 1] - start);
 }
 
-/* Whether it has 8-bit bytes or an encoded word that could not be decoded. */
-static bool is_undecoded(struct slice text)
+/* Whether decoding has left an encoded word in it. */
+static bool has_encoded_word(struct slice text)
 {
-	const uint8_t *word = memmem(text.data, text.len, "=?", 2);
+	const uint8_t *word =
+		text.len ? memmem(text.data, text.len, "=?", 2) : NULL;
 
-	if (word &&
-	    memmem(word, text.len - (size_t)(word - text.data), "?=", 2))
-		return true;
-	return !utf8_valid(text);
+	return word &&
+	       memmem(word, text.len - (size_t)(word - text.data), "?=", 2);
 }
 
-/* Such text sorts last, by its bytes (RFC 5255 section 4.6). */
+/* What cannot be decoded sorts last, by its bytes (RFC 5255 section 4.6). */
 static uint32_t add_text(struct sort_keys *keys, enum sort_key key,
-			 struct slice text, struct buf *folded)
+			 struct slice text, struct sort_scratch *scratch)
 {
+	struct buf *folded = &scratch->folded;
 	struct sort_texts *texts = &keys->texts[key];
 	uint32_t known = texts->numbers.count;
 	uint32_t number;
@@ -131,7 +131,7 @@ static uint32_t add_text(struct sort_keys *keys, enum sort_key key,
 	if (text.len == 0)
 		return 0;
 	buf_clear(folded);
-	if (!is_undecoded(text)) {
+	if (!scratch->undecoded && utf8_valid(text)) {
 		unicode_casemap(text, folded);
 	} else {
 		buf_add_octet(folded, 0xff);
@@ -156,6 +156,7 @@ static void decode(struct slice value, struct sort_scratch *scratch)
 		buf_add_octet(&scratch->text, ' ');
 	mail_word_decode(slice_first(value, FIELD_MAX), &scratch->charsets,
 			 &scratch->text);
+	scratch->undecoded = has_encoded_word(buf_slice(&scratch->text));
 }
 
 /* RFC 5957 section 3. */
@@ -201,6 +202,7 @@ static void fill_texts(struct sort_keys *keys, struct sort_entry *entry,
 
 		if (!(fields >> key & 1))
 			continue;
+		scratch->undecoded = false;
 		if (key == SORT_SUBJECT) {
 			decode(envelope->subject, scratch);
 			text = sort_base_subject(&scratch->text,
@@ -208,7 +210,7 @@ static void fill_texts(struct sort_keys *keys, struct sort_entry *entry,
 		} else {
 			text = address_text(envelope, key, scratch);
 		}
-		entry->texts[key] = add_text(keys, key, text, &scratch->folded);
+		entry->texts[key] = add_text(keys, key, text, scratch);
 	}
 }
 

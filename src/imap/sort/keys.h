@@ -87,6 +87,7 @@ struct sort_scratch {
 	struct mail_charsets charsets;
 	struct buf header;
 	struct buf text;
+	bool undecoded; /* `text` has an encoded word in an unknown charset */
 	struct buf folded;
 };
 
