@@ -72,7 +72,8 @@ def mail_protocols_do_not_see_collections():
         with node.mupdate("cyrus") as mupdate:
             listed = str(mupdate.list())
         assert "#calendars.Default" in listed and "#calendars/" not in listed
-        assert "user.jane.#calendars/Default" in node.ctl_text("mailbox", "list")
+        assert "user.jane.#calendars/Default" in node.ctl_text("mailbox",
+                                                               "list")
         with backup_site.directory() as path:
             done = node.run_ctl("export", "--user", "jane", str(path))
             assert (done.returncode, done.stderr) == (0, ""), done
@@ -154,7 +155,8 @@ def large_collections_come_in_pages():
         for href in (min(known), min(etags.keys() - known.keys())):
             jane.delete(href).expect(204)
             del etags[href]
-        known.update(jane.sync(jane.calendar, reply.find("D:sync-token").text)[0])
+        token = reply.find("D:sync-token").text
+        known.update(jane.sync(jane.calendar, token)[0])
         assert {href: etag for href, etag in known.items() if etag} == etags
 
 
@@ -233,7 +235,8 @@ def a_backup_brings_collections_back():
             for restored in (1, 0):
                 assert backup_site.run(old, "restore", path, "--user",
                                        "jane")["messages"] == restored
-            assert jane.sync(home, tokens[1])[0] == {home + "a": etags[home + "a"]}
+            assert jane.sync(home, tokens[1])[0] == {
+                home + "a": etags[home + "a"]}
             assert jane.get(home + "b").etag == edited
         with started() as new:
             backup_site.run(new, "restore", path)
@@ -265,7 +268,8 @@ def a_crash_loses_nothing():
                        lambda jane: jane.get(jane.calendar + "a"))
         assert collections(jane) == ["Default/"]
         path = jane.calendar + "a"
-        for point, status in (("dav_put_uploaded", 404), ("dav_put_applied", 200)):
+        for point, status in (("dav_put_uploaded", 404),
+                              ("dav_put_applied", 200)):
             jane = crashes(node, point, lambda jane: jane.put(path, event("a")))
             jane.get(path).expect(status)
         john = Client(node, "john")
