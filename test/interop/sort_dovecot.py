@@ -10,7 +10,6 @@ import glob
 import os
 import re
 import subprocess
-import sys
 
 import dovecot_server
 from interop import murder
@@ -39,7 +38,7 @@ RULES = {
     "Subject": (
         NOT_UTF8,
         (rb"[ \t]\r\n[ \t]|\r\n[ \t]{2}",
-         "spaces around a fold become one (RFC 5256 2.1); Dovecot may keep two"),
+         "spaces at a fold become one (RFC 5256 2.1); Dovecot may keep two"),
         (rb"=C2=A0", "U+00A0 is not WSP (RFC 5256 5); Dovecot strips it")),
     "From": (NOT_UTF8, KOREAN, ADDRESS),
     "To": (NOT_UTF8, KOREAN, ADDRESS),

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """SORT, THREAD, updated results and ESEARCH: on random mail, through a frontend
-without a replica, and while backends die. The scenes have the RFCs' examples."""
+without a replica, and while backends die. The RFCs' examples are scenes."""
 
 import glob
 import random
@@ -103,7 +103,7 @@ def link_messages(mails):
             node = Node()
         node.number, node.mail = number, mail
         chain = [by_id.setdefault(id, Node()) for id in mail.references]
-        for parent, child in zip(chain, chain[1:]):
+        for parent, child in zip(chain, chain[1:], strict=False):
             if not child.parent:
                 child.link_to(parent)
         node.move_to(None)
@@ -174,7 +174,7 @@ def saved_keys_are_only_a_cache():
     if not murder.has_faults():
         return
     rng = random.Random(4)
-    tune = "sort_save_min=10,sort_sweep_ms=100"
+    tune = "sort_save_min=10"
     with murder.Node(env={"MURDER_TUNE": tune}) as node:
         node.user("john")
         login(node, "john").ok("CREATE Box")
@@ -186,8 +186,8 @@ def saved_keys_are_only_a_cache():
                 mails += fill(client, "Box", rng, 20)
                 assert client.result(THREAD + "ALL") == threads(mails)
                 by_subject = client.numbers("SORT (SUBJECT) UTF-8 ALL")
-                assert by_subject == sorted(
-                    range(1, len(mails) + 1), key=lambda n: mails[n - 1].subject)
+                assert by_subject == [number for _, number in sorted(
+                    (mail.subject, n) for n, mail in enumerate(mails, 1))]
             node.stop()
             for path in glob.glob(node.data + "/sort/*"):
                 with open(path, "r+b") as file:
@@ -200,10 +200,12 @@ def saved_keys_are_only_a_cache():
             node.start()
         with login(node, "john", "Box") as client:
             mails += fill(client, "Box", rng, 20)
-            layouts.until(lambda: client.result(THREAD + "ALL") == threads(mails)
-                          and glob.glob(node.data + "/sort/*"), "a file")
+            assert client.result(THREAD + "ALL") == threads(mails)
+            assert glob.glob(node.data + "/sort/*")
             client.ok("UNSELECT")
             client.ok("DELETE Box")
+        node.stop()
+        node.start({"MURDER_TUNE": "sort_sweep_ms=100"})
         layouts.until(lambda: not glob.glob(node.data + "/sort/*"), "the sweep")
 
 
@@ -225,7 +227,7 @@ def apply_updates(results, lines):
                 r'ESEARCH \(TAG "(\w+)"\)(?: UID)? (\w+) \((.*)\)', line):
             result, words = results[found[1]], found[3].split()
             for at, numbers in zip(map(int, words[::2]),
-                                   map(expand, words[1::2])):
+                                   map(expand, words[1::2]), strict=True):
                 if at == 0:
                     assert all((n in result) == (found[2] == "REMOVEFROM")
                                for n in numbers), line

@@ -72,7 +72,8 @@ static size_t inbox_len(struct slice name, char separator)
 	const struct slice inbox = SLICE_LIT("INBOX");
 
 	if (!slice_has_prefix_nocase(name, inbox) ||
-	    (name.len > inbox.len && name.data[inbox.len] != separator))
+	    (name.len > inbox.len &&
+	     name.data[inbox.len] != (uint8_t)separator))
 		return 0;
 	return inbox.len;
 }
