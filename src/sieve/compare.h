@@ -50,6 +50,7 @@ bool sieve_relates(enum sieve_comparator comparator,
 		   enum sieve_relation relation, struct slice value,
 		   struct slice key, struct sieve_work *work);
 
+/* Every value contains the empty key. */
 bool sieve_contains(enum sieve_comparator comparator, struct slice value,
 		    struct slice key, struct sieve_work *work);
 

@@ -9,6 +9,9 @@
 #define EPOCH_JULIAN_DAY 40587
 #define EPOCH_WEEKDAY 4
 
+/* 1900-01-01 (RFC 5322 section 3.3), in days since 1970. */
+#define FIRST_DAY (-25567)
+
 enum part {
 	YEAR,
 	MONTH,
@@ -40,6 +43,34 @@ static const struct {
 	[SECOND] = { 17, 2 },  [TIME] = { 11, 8 }, [ZONE] = { 19, 5 },
 	[ISO8601] = { 0, 22 },
 };
+
+/* mail_date_parse guesses at "Wed 29 May" and "23:9:53"; Sieve may not. */
+static bool is_well_formed(struct slice text)
+{
+	struct slice time = slice_from(text, slice_find(text, ':'));
+
+	if (sieve_is_letter(text.data[0]) && slice_find(text, ',') == text.len)
+		return false;
+	for (; slice_has_prefix(time, SLICE_LIT(":"));
+	     time = slice_from(time, 3)) {
+		if (time.len < 3 || (sieve_is_digit(time.data[1]) &&
+				     !sieve_is_digit(time.data[2])))
+			return false;
+	}
+	return true;
+}
+
+bool sieve_date_of_field(struct slice value, struct mail_date *date_r)
+{
+	size_t start = value.len;
+
+	while (start > 0 && value.data[start - 1] != ';')
+		start--;
+	value = slice_trim(slice_from(value, start));
+	return value.len > 0 && is_well_formed(value) &&
+	       mail_date_parse(value, date_r) == ERR_NONE &&
+	       mail_date_day(*date_r) >= FIRST_DAY;
+}
 
 bool sieve_date_part_valid(struct slice part)
 {

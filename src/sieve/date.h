@@ -8,6 +8,13 @@
 
 #include "mail/date.h"
 
+/*
+ * The date of a header field: all of it, or what follows the last semicolon as
+ * in Received. False: it is not valid (RFC 5260 section 4).
+ */
+bool sieve_date_of_field(struct slice value, struct mail_date *date_r);
+
+/* "year", "weekday" and so on, in any case. */
 bool sieve_date_part_valid(struct slice part);
 
 /* Appends a valid part of the date, in the date's zone. */

@@ -3,6 +3,7 @@
  * field is decoded at most once.
  */
 #include "mail/header.h"
+#include "mail/lex.h"
 #include "mail/mime.h"
 #include "mail/word.h"
 #include "sieve/run.h"
@@ -102,12 +103,39 @@ struct slice sieve_field_text(struct sieve_run *run, struct sieve_field *field)
 	return value;
 }
 
+/*
+ * "Jane Doe jane@example.org" is no address (RFC 5228 section 2.7.4), but the
+ * parser, which is made for showing fields, would make one of it.
+ */
+static bool is_bare_words(struct slice value)
+{
+	bool gap = false;
+	bool found = false;
+	uint8_t last = '@';
+
+	for (size_t i = 0; i < value.len; i++) {
+		uint8_t c = value.data[i];
+
+		if (sieve_among(c, "<\"(:,"))
+			return false;
+		if (!mail_lex_is_blank(c)) {
+			found |= gap && !sieve_among(last, "@.") &&
+				 !sieve_among(c, "@.");
+			last = c;
+		}
+		gap = mail_lex_is_blank(c);
+	}
+	return found;
+}
+
 const struct mail_address *sieve_field_addresses(struct sieve_run *run,
 						 struct sieve_field *field)
 {
 	if (!field->parsed && sieve_spend(run, DECODE_WORK * field->raw.len)) {
 		field->parsed = true;
-		mail_address_parse(field->raw, &run->arena, &field->addresses);
+		if (!is_bare_words(field->raw))
+			mail_address_parse(field->raw, &run->arena,
+					   &field->addresses);
 	}
 	return field->addresses;
 }

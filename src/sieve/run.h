@@ -124,6 +124,7 @@ void sieve_fail(struct sieve_run *run, const char *fmt, ...) printf_like(2, 3);
 /* Ends the run if `err`, the answer of the host, is an error. */
 bool sieve_host_ok(struct sieve_run *run, enum err err);
 
+/* Fails the script, or ends a trial with ERR_BUSY. */
 void sieve_out_of_work(struct sieve_run *run);
 
 /* Charges the budget. False: the run has halted, for this or another reason. */
@@ -136,6 +137,7 @@ static inline bool sieve_spend(struct sieve_run *run, uint64_t amount)
 
 /* variables.c */
 
+/* Makes `frame`, whose script is set, the current one; and ends that. */
 void sieve_frame_enter(struct sieve_run *run, struct sieve_frame *frame);
 void sieve_frame_leave(struct sieve_run *run);
 
@@ -150,6 +152,7 @@ struct slice sieve_expand_option(struct sieve_run *run,
 				 const struct sieve_node *node,
 				 enum sieve_tag tag);
 
+/* The command "set", and the match variables of a test that succeeds. */
 void sieve_set(struct sieve_run *run, const struct sieve_node *node);
 void sieve_set_matched(struct sieve_run *run,
 		       const struct sieve_captures *captures);
@@ -164,6 +167,7 @@ void sieve_change_flags(struct sieve_run *run, const struct sieve_node *node);
 void sieve_store_flags(struct sieve_run *run, const struct sieve_node *node,
 		       struct sieve_store *store);
 
+/* Tests the variables that the node names, or the internal one. */
 bool sieve_test_hasflag(struct sieve_run *run, const struct sieve_node *node);
 
 /* fields.c */
@@ -196,6 +200,7 @@ struct sieve_matcher {
 	bool hit;
 };
 
+/* Begins a test: expands its keys. */
 struct sieve_matcher sieve_matcher(struct sieve_run *run,
 				   const struct sieve_node *node,
 				   const struct sieve_list *keys);
@@ -206,11 +211,13 @@ static inline bool sieve_matcher_open(const struct sieve_matcher *matcher)
 	return !matcher->hit && sieve_running(matcher->run);
 }
 
+/* Takes each value, which is not kept; then gives the result. */
 void sieve_matcher_feed(struct sieve_matcher *matcher, struct slice value);
 bool sieve_matcher_result(struct sieve_matcher *matcher);
 
 /* tests.c, body.c, duplicate.c */
 
+/* Evaluates any test; the next ones evaluate one kind. */
 bool sieve_test(struct sieve_run *run, const struct sieve_node *node);
 bool sieve_test_body(struct sieve_run *run, const struct sieve_node *node);
 void sieve_body_free(struct sieve_body **bodyp);
@@ -225,6 +232,7 @@ void sieve_digest(const struct slice *parts, size_t count,
 
 /* actions.c, vacation.c */
 
+/* Each runs the commands of its kind; sieve_store is keep and fileinto. */
 void sieve_store(struct sieve_run *run, const struct sieve_node *node);
 void sieve_redirect(struct sieve_run *run, const struct sieve_node *node);
 void sieve_reject(struct sieve_run *run, const struct sieve_node *node);

@@ -192,21 +192,13 @@ static bool test_envelope(struct sieve_run *run, const struct sieve_node *node)
 
 /* Dates */
 
-/* The date is the whole field, or follows the last semicolon as in Received. */
 static bool field_date(struct sieve_run *run, const struct sieve_node *node,
 		       struct mail_date *date_r)
 {
 	const struct sieve_field *field = indexed_field(run, node);
 
-	if (field == NULL || !sieve_spend(run, 4 * field->raw.len))
-		return false;
-
-	size_t start = field->raw.len;
-
-	while (start > 0 && field->raw.data[start - 1] != ';')
-		start--;
-	return mail_date_parse(slice_from(field->raw, start), date_r) ==
-	       ERR_NONE;
+	return field != NULL && sieve_spend(run, 4 * field->raw.len) &&
+	       sieve_date_of_field(field->raw, date_r);
 }
 
 static bool test_date(struct sieve_run *run, const struct sieve_node *node)

@@ -131,7 +131,8 @@ def names_and_subscriptions():
     two.ok("CREATE a")
     one.expect('* LIST (\\HasNoChildren) "/" a')
     two.ok("CREATE a/b")
-    one.expect('* LIST (\\HasNoChildren) "/" a/b', '* LIST (\\HasChildren) "/" a')
+    one.expect('* LIST (\\HasNoChildren) "/" a/b',
+               '* LIST (\\HasChildren) "/" a')
     two.ok("RENAME a c")
     one.expect('* LIST (\\HasChildren) "/" c ("OLDNAME" (a))')
     two.ok("SUBSCRIBE c")

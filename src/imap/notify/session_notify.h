@@ -2,8 +2,8 @@
  * NOTIFY in the session: what the other session_*.c files call. A session that
  * has never used the command behaves as if none of this existed.
  */
-#ifndef IMAP_NOTIFY_SESSION_H
-#define IMAP_NOTIFY_SESSION_H
+#ifndef IMAP_SESSION_NOTIFY_H
+#define IMAP_SESSION_NOTIFY_H
 
 #include "imap/notify/notify_port.h"
 

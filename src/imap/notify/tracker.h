@@ -13,10 +13,8 @@
 
 /* Above any of these, notifications end with NOTIFICATIONOVERFLOW. */
 #define NOTIFY_WATCHED_MAX 10000 /* mailboxes with message events */
-#define NOTIFY_NAMES_MAX \
-	20000 /* mailboxes and subscriptions that are followed */
-#define NOTIFY_METADATA_MAX 1024 /* changed entries that wait to be reported \
-				  */
+#define NOTIFY_NAMES_MAX 20000   /* names that are followed */
+#define NOTIFY_METADATA_MAX 1024 /* changed entries that wait */
 
 struct notify_counts {
 	uint32_t uidvalidity; /* 0: the counts are not known */

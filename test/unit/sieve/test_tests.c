@@ -58,6 +58,26 @@ Test(tests, addresses)
 	HOLDS("address :count 'eq' ['to', 'cc'] '3'");
 }
 
+Test(tests, malformed_addresses_have_no_parts)
+{
+	trial.text =
+		"From: Big Bug bb@bug.example\r\nTo: a @ b.example\r\n\r\n";
+	FAILS("address :domain :contains 'from' ''");
+	HOLDS("address :all :contains 'from' 'bb@bug'");
+	HOLDS("address :domain 'to' 'b.example'");
+}
+
+Test(tests, malformed_dates_do_not_match)
+{
+	trial.text = "A: Tue, 18 Sep 2001 23:9:53 +0800\r\n"
+		     "B: Wed 29 May 2019 06:09:22 PM EDT\r\n"
+		     "C: Thu, 22 Aug 0102 12:07:35 +0800\r\n"
+		     "D: 22 Aug 02 2:07 EDT\r\n\r\n";
+	FAILS("anyof (date :matches 'a' 'year' '*', date :matches 'b' 'year' "
+	      "'*', date :matches 'c' 'year' '*')");
+	HOLDS("date 'd' 'year' '2002'");
+}
+
 Test(tests, envelope)
 {
 	trial.message.recipient = SLICE_LIT("ken-mta+filters@example.com");

@@ -1,0 +1,34 @@
+"""Where Sieve may differ from Pigeonhole, and why (pigeonhole.py)."""
+
+import re
+
+KNOWN_ENCODINGS = rb"(?:7bit|8bit|binary|base64|quoted-printable)\s"
+
+# The scripts, whether only Murder may find something, what the message must
+# have, and the reason.
+DIFFERENCES = [
+    ("body_", True,
+     rb"^Content-Transfer-Encoding:(?![ \t]*" + KNOWN_ENCODINGS + b")",
+     "Pigeonhole omits a part with an unknown transfer encoding, and Murder "
+     "searches it as it is; RFC 5173 section 5.2 allows both"),
+    ("body_(text|non_ascii|patterns)", True, rb"^Content-Type:\s*text/html",
+     "Pigeonhole loses part of the text of some HTML; how :text is extracted "
+     "is left open by RFC 5173 section 5.3"),
+    ("count_addresses", False, rb"^(To|Cc):[^@\r\n]*:\s*;",
+     "Pigeonhole counts an empty group as an address; RFC 5231 section 4.2 "
+     "says that group names are ignored"),
+    ("text_values|address_", True, rb"^From:[^\r\n]*<[^>]*[\x80-\xff]",
+     "Pigeonhole has no addresses with UTF-8, which RFC 6532 allows"),
+    ("special_use|wildcards", True, rb"^Subject: =\?NONE\?",
+     "Murder leaves a word in an unknown charset encoded, as RFC 5228 section "
+     "2.7.2 allows"),
+]
+
+
+def explain(script, what, text):
+    """The reason for a difference in that script; None if there is none."""
+    for scripts, finds_more, sign, why in DIFFERENCES:
+        if (re.match(scripts, script) and re.search(sign, text, re.I | re.M)
+                and not (finds_more and what.endswith("only in Dovecot"))):
+            return why
+    return None
