@@ -31,7 +31,8 @@ struct filter_op {
 	size_t active_count;
 	struct recipient *batch[MAILGROUP_OUTCOMES_MAX]; /* of this step */
 	size_t batch_count;
-	bool too_large; /* the batch's only outcome fits no command */
+	bool too_large;   /* the batch's only outcome fits no command */
+	bool ran_briefly; /* only one run may skip the worker */
 
 	struct task task;
 	struct proposal proposal; /* for the directory */
@@ -148,7 +149,7 @@ static void run(struct task *task)
 {
 	struct filter_op *op = container_of(task, struct filter_op, task);
 
-	filing_run(&op->batch[0]->filing);
+	filing_run(&op->batch[0]->filing, false);
 	task_post(op->deliver->link->loop->executor, task, ran);
 }
 
@@ -404,7 +405,7 @@ static void plan(struct filter_op *op)
 	store_end(&txn);
 }
 
-/* False: nothing was started, because recipients have ended. */
+/* False: nothing is under way; call it again. */
 static bool start_step(struct filter_op *op)
 {
 	if (select_one(op, FILING_RUN)) {
@@ -412,6 +413,11 @@ static bool start_step(struct filter_op *op)
 
 		if (op->deliver->link->loop->stop) {
 			filing_end(filing, ERR_UNAVAILABLE);
+			return false;
+		}
+		if (!op->ran_briefly) {
+			op->ran_briefly = true;
+			filing_run(filing, true);
 			return false;
 		}
 		io_pool_post_bulk(op->node->pool, filing->run.user_id,

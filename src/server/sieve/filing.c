@@ -59,7 +59,7 @@ void filing_fini(struct filing *filing)
 
 /* ---- RUN ---- */
 
-void filing_run(struct filing *filing)
+void filing_run(struct filing *filing, bool brief)
 {
 	struct user_run *run = &filing->run;
 	struct store_env *env = replica_env(node_directory(run->node));
@@ -67,7 +67,7 @@ void filing_run(struct filing *filing)
 	enum err err = ERR_UNAVAILABLE;
 
 	user_run_fini(run);
-	filing->step = FILING_CHECK;
+	run->brief = brief;
 	filing->problem_count = 0;
 	filing->checked = filing->falls_back = false;
 	filing->failed = filing->stored = filing->created = 0;
@@ -75,6 +75,9 @@ void filing_run(struct filing *filing)
 		err = user_run(run);
 		store_end(&run->txn);
 	}
+	if (err == ERR_BUSY && brief)
+		return;
+	filing->step = FILING_CHECK;
 	if (err == ERR_UNAVAILABLE) {
 		filing_end(filing, err);
 		return;

@@ -78,8 +78,8 @@ struct filing {
 
 void filing_fini(struct filing *filing);
 
-/* RUN, on a worker. */
-void filing_run(struct filing *filing);
+/* RUN, on a worker. A `brief` one may run on a loop, and may stay at RUN. */
+void filing_run(struct filing *filing, bool brief);
 
 /* Finds the next step, by the directory's transaction `txn`. */
 void filing_plan(struct filing *filing, struct store_txn *txn);

@@ -49,34 +49,47 @@ static void add(struct script_cache *cache, size_t slot, struct entry *entry)
 	replace(cache, slot, entry);
 }
 
+static size_t slot_of(const struct script *stored)
+{
+	return (xxh3(sha256_slice(&stored->hash)) ^ xxh3(stored->name)) %
+	       SCRIPT_CACHE_SLOTS;
+}
+
+struct sieve_script *script_cache_find(struct script_cache *cache,
+				       const struct script *stored)
+{
+	size_t slot = slot_of(stored);
+	struct entry *entry = atomic_exchange(&cache->slots[slot], NULL);
+	struct sieve_script *script = NULL;
+
+	if (!entry)
+		return NULL;
+	if (entry->name == xxh3(stored->name) &&
+	    sha256_eq(&entry->text, &stored->hash))
+		script = sieve_script_ref(entry->script);
+	replace(cache, slot, entry);
+	return script;
+}
+
 enum err script_cache_get(struct script_cache *cache,
 			  const struct script *stored,
 			  struct sieve_script **script_r,
 			  struct sieve_error *error_r)
 {
-	uint64_t name = xxh3(stored->name);
-	size_t slot =
-		(xxh3(sha256_slice(&stored->hash)) ^ name) % SCRIPT_CACHE_SLOTS;
-	struct entry *entry = atomic_exchange(&cache->slots[slot], NULL);
+	struct entry *entry;
 	enum err err;
 
-	*script_r = NULL;
-	if (entry) {
-		if (entry->name == name &&
-		    sha256_eq(&entry->text, &stored->hash))
-			*script_r = sieve_script_ref(entry->script);
-		replace(cache, slot, entry);
-	}
+	*script_r = script_cache_find(cache, stored);
 	if (*script_r)
 		return ERR_NONE;
 	err = sieve_compile(stored->name, stored->text, script_r, error_r);
 	if (err)
 		return err;
 	entry = mem_alloc(sizeof(*entry));
-	*entry =
-		(struct entry){ stored->hash, name, sieve_script_ref(*script_r),
-				sieve_script_memory(*script_r) };
-	add(cache, slot, entry);
+	*entry = (struct entry){ stored->hash, xxh3(stored->name),
+				 sieve_script_ref(*script_r),
+				 sieve_script_memory(*script_r) };
+	add(cache, slot_of(stored), entry);
 	return ERR_NONE;
 }
 

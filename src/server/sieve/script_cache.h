@@ -16,9 +16,13 @@ struct script_cache;
 struct script_cache *script_cache_new(void);
 void script_cache_free(struct script_cache **cachep);
 
+/* A reference to the compiled script; NULL if it is not cached. */
+struct sieve_script *script_cache_find(struct script_cache *cache,
+				       const struct script *stored);
+
 /*
- * Gives a reference to the compiled script. It is compiled if it is not cached,
- * which takes milliseconds. Errors are those of sieve_compile.
+ * The same, but a script that is not cached is compiled, which takes
+ * milliseconds. Errors are those of sieve_compile.
  */
 must_use enum err script_cache_get(struct script_cache *cache,
 				   const struct script *stored,

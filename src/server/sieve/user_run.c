@@ -14,6 +14,10 @@
 
 #define ADDRESSES_MAX 256 /* of a user, that vacation recognises */
 
+/* A brief run has a small message, and scripts that look nothing up. */
+#define BRIEF_TEXT_MAX (128 * 1024)
+#define BRIEF_NEEDS (SIEVE_NEEDS_DUPLICATE | SIEVE_NEEDS_ADDRESSES)
+
 struct running {
 	struct user_run *run;
 	const struct sieve_site *site;
@@ -188,27 +192,30 @@ static struct slice default_name(struct user_run *run)
 /* ---- the run ---- */
 
 /* A reference; NULL if there is no active script, or it does not compile. */
-static struct sieve_script *own_script(struct user_run *run)
+static enum err own_script(struct user_run *run, struct sieve_script **script_r)
 {
-	struct sieve_script *script = NULL;
+	struct script_cache *cache = sieve_service_of(run->node)->cache;
 	struct script stored;
 
-	if (run->script)
-		return sieve_script_ref(run->script);
-	if (script_find_active(run->txn, run->user_id, &stored) &&
-	    script_cache_get(sieve_service_of(run->node)->cache, &stored,
-			     &script, &run->broken_error)) {
-		run->broken = arena_slice(&run->arena, stored.name);
-		return NULL;
+	*script_r = run->script ? sieve_script_ref(run->script) : NULL;
+	if (*script_r || !script_find_active(run->txn, run->user_id, &stored))
+		return ERR_NONE;
+	if (run->brief) {
+		*script_r = script_cache_find(cache, &stored);
+		return *script_r ? ERR_NONE : ERR_BUSY;
 	}
-	return script;
+	if (script_cache_get(cache, &stored, script_r, &run->broken_error)) {
+		run->broken = arena_slice(&run->arena, stored.name);
+		*script_r = NULL;
+	}
+	return ERR_NONE;
 }
 
 enum err user_run(struct user_run *run)
 {
 	const struct settings *settings = run->node->settings;
 	struct sieve_script *chain[2 * SITE_CHAIN_MAX + 1];
-	struct sieve_script *own = own_script(run);
+	struct sieve_script *own;
 	struct running r = {
 		.run = run,
 		.site = sieve_service_of(run->node)->site,
@@ -221,10 +228,11 @@ enum err user_run(struct user_run *run)
 		.default_mailbox = default_name(run),
 		.separators = slice_of(&settings->detail_separator, 1),
 		.redirects_max = settings->sieve.max_redirects,
+		.work_trial = run->brief ? SIEVE_WORK_BRIEF : 0,
 	};
 	unsigned needs = 0;
 	size_t count = 0;
-	enum err err;
+	enum err err = own_script(run, &own);
 
 	for (size_t i = 0; i < r.site->before.count; i++)
 		chain[count++] = r.site->before.at[i].script;
@@ -234,9 +242,14 @@ enum err user_run(struct user_run *run)
 		chain[count++] = r.site->after.at[i].script;
 	for (size_t i = 0; i < count; i++)
 		needs |= sieve_script_needs(chain[i]);
-	if (needs & (SIEVE_NEEDS_ADDRESSES | SIEVE_NEEDS_INCLUDE))
+	if (run->brief && ((needs & ~(unsigned)BRIEF_NEEDS) != 0 ||
+			   run->message.header.len > BRIEF_TEXT_MAX))
+		err = ERR_BUSY;
+	if (!err && (needs & (SIEVE_NEEDS_ADDRESSES | SIEVE_NEEDS_INCLUDE)))
 		add_addresses(run, &env);
-	err = sieve_run(chain, count, &run->message, &env, &run->result);
+	if (!err)
+		err = sieve_run(chain, count, &run->message, &env,
+				&run->result);
 	sieve_script_unref(&own);
 	return store_txn_error(run->txn) ? ERR_UNAVAILABLE : err;
 }

@@ -1,6 +1,7 @@
 /*
  * Runs the site's scripts and one user's script on a message. A run changes
- * nothing. It may take a second or more: call it on a worker.
+ * nothing. It may take a second or more: call it on a worker, or
+ * set `brief`.
  */
 #ifndef SERVER_SIEVE_USER_RUN_H
 #define SERVER_SIEVE_USER_RUN_H
@@ -24,6 +25,7 @@ struct user_run {
 	/* Answers for "duplicate". Other ids count as not seen. */
 	const struct mailgroup_assumed *known;
 	size_t known_count;
+	bool brief; /* give up with ERR_BUSY rather than take a millisecond */
 
 	/* the results; free them with user_run_fini, also after an error */
 	struct sieve_result result;
