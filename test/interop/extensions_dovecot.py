@@ -27,7 +27,8 @@ MIXED = (b"Subject: parts\r\nTo: a@example.org\r\n"
          b"Subject: inner\r\n\r\ndeep\r\n--b--\r\n")
 
 COMMANDS = r'''
-SETMETADATA INBOX (/private/a "1" /private/a/b "2" /private/a/b/c "" /shared/x "long value")
+SETMETADATA INBOX (/private/a "1" /private/a/b "2" /private/a/b/c "")
+SETMETADATA INBOX (/shared/x "long value")
 GETMETADATA INBOX (/private/a /PRIVATE/A/b /shared/none)
 GETMETADATA (DEPTH 1) INBOX /private/a
 GETMETADATA (DEPTH infinity) INBOX /private/a

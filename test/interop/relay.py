@@ -334,6 +334,8 @@ def sessions_end_when_the_user_lives_elsewhere():
         john, jane = Talk(node.imap_port, "john"), Talk(node.imap_port, "jane")
         node.ctl("user", "set", "john", "--backend", "old", "--yes")
         assert b"* BYE the mailbox has moved" in john.rest()
+        # Both servers take UIDVALIDITY from the clock, so it may be the same.
+        jane.append("INBOX", murder.message(1))
         jane.ok("SELECT INBOX")
         node.user("jane")  # with another, empty INBOX
         assert b"BYE [UNAVAILABLE] the mailbox has moved" in jane.rest()

@@ -31,8 +31,8 @@ def entries(client, mailbox):
 
 
 def uids(client):
-    return [int(uid) for uid in
-            re.search(rb"\* SEARCH(.*)", client.ok("UID SEARCH ALL"))[1].split()]
+    found = re.search(rb"\* SEARCH(.*)", client.ok("UID SEARCH ALL"))
+    return [int(uid) for uid in found[1].split()]
 
 
 def wait_until(condition, what):
@@ -77,7 +77,8 @@ def metadata_has_rights_and_limits():
             '/private/v%d "%s"' % (n, "x" * 32768) for n in range(5)))
         jane.ok(r"CREATE Out (USE (\Archive))")
         assert "USEATTR" in jane.no(
-            r'SETMETADATA INBOX (/private/c "3" /private/specialuse "\\Archive")')
+            r'SETMETADATA INBOX (/private/c "3" '
+            r'/private/specialuse "\\Archive")')
         assert b"/private/c" not in entries(jane, "INBOX")
 
         assert "administrator" in jane.no('SETMETADATA "" (/shared/motd "x")')
@@ -249,6 +250,22 @@ def compression_works_with_tls_and_idle_and_bounds_its_input():
             raise AssertionError(jane.response())
         except (EOFError, ConnectionError):
             pass
+
+
+@test
+def compression_counts_to_the_memory_of_its_user():
+    with murder.Node() as node:
+        node.user("jane")
+        node.user("john")
+        clients = [connect(node, "jane") for _ in range(128 * 1024 // 192)]
+        for client in clients:
+            client.compress()
+        last = connect(node, "jane")
+        assert last.no("COMPRESS DEFLATE").startswith("[LIMIT]")
+        connect(node, "john").compress()
+        clients[0].unauthenticate()
+        last.compress()
+        last.ok("NOOP")
 
 
 @test

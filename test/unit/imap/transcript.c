@@ -318,35 +318,22 @@ void transcript_command(const struct imap_command *command, struct buf *out)
 /* ---- search programs ---- */
 
 static const char *const key_names[] = {
-	[SEARCH_TRUE] = "true",
-	[SEARCH_FALSE] = "false",
-	[SEARCH_AND] = "and",
-	[SEARCH_OR] = "or",
-	[SEARCH_NOT] = "not",
-	[SEARCH_FLAG] = "flag",
-	[SEARCH_KEYWORD] = "keyword",
-	[SEARCH_SEQS] = "seqs",
-	[SEARCH_UIDS] = "uids",
-	[SEARCH_MODSEQ] = "modseq",
-	[SEARCH_LARGER] = "larger",
-	[SEARCH_SMALLER] = "smaller",
-	[SEARCH_BEFORE] = "before",
-	[SEARCH_ON] = "on",
-	[SEARCH_SINCE] = "since",
-	[SEARCH_OLDER] = "older",
-	[SEARCH_YOUNGER] = "younger",
-	[SEARCH_EMAILID] = "emailid",
-	[SEARCH_SENTBEFORE] = "sentbefore",
-	[SEARCH_SENTON] = "senton",
-	[SEARCH_SENTSINCE] = "sentsince",
-	[SEARCH_SUBJECT] = "subject",
-	[SEARCH_FROM] = "from",
-	[SEARCH_TO] = "to",
-	[SEARCH_CC] = "cc",
-	[SEARCH_BCC] = "bcc",
-	[SEARCH_HEADER] = "header",
-	[SEARCH_BODY] = "body",
-	[SEARCH_TEXT] = "text",
+	[SEARCH_TRUE] = "true",       [SEARCH_FALSE] = "false",
+	[SEARCH_AND] = "and",         [SEARCH_OR] = "or",
+	[SEARCH_NOT] = "not",         [SEARCH_FLAG] = "flag",
+	[SEARCH_KEYWORD] = "keyword", [SEARCH_SEQS] = "seqs",
+	[SEARCH_UIDS] = "uids",       [SEARCH_MODSEQ] = "modseq",
+	[SEARCH_LARGER] = "larger",   [SEARCH_SMALLER] = "smaller",
+	[SEARCH_BEFORE] = "before",   [SEARCH_ON] = "on",
+	[SEARCH_SINCE] = "since",     [SEARCH_OLDER] = "older",
+	[SEARCH_YOUNGER] = "younger", [SEARCH_SAVEDBEFORE] = "savedbefore",
+	[SEARCH_SAVEDON] = "savedon", [SEARCH_SAVEDSINCE] = "savedsince",
+	[SEARCH_EMAILID] = "emailid", [SEARCH_SENTBEFORE] = "sentbefore",
+	[SEARCH_SENTON] = "senton",   [SEARCH_SENTSINCE] = "sentsince",
+	[SEARCH_SUBJECT] = "subject", [SEARCH_FROM] = "from",
+	[SEARCH_TO] = "to",           [SEARCH_CC] = "cc",
+	[SEARCH_BCC] = "bcc",         [SEARCH_HEADER] = "header",
+	[SEARCH_BODY] = "body",       [SEARCH_TEXT] = "text",
 };
 
 static void add_key_args(const struct search_node *node, struct buf *out)
@@ -363,6 +350,8 @@ static void add_key_args(const struct search_node *node, struct buf *out)
 		add_word(out, " ", node->id);
 	else if (node->key == SEARCH_BEFORE || node->key == SEARCH_ON ||
 		 node->key == SEARCH_SINCE ||
+		 (node->key >= SEARCH_SAVEDBEFORE &&
+		  node->key <= SEARCH_SAVEDSINCE) ||
 		 (node->key >= SEARCH_SENTBEFORE &&
 		  node->key <= SEARCH_SENTSINCE))
 		buf_printf(out, " day %d", node->day);
