@@ -269,6 +269,18 @@ enum err sort_job_give(struct sort_job *job, const struct sort_row *row)
 	return err;
 }
 
+/* Entries are mostly in UID order, which saves a cache miss in the hash. */
+static uint32_t find_wanted(struct sort_job *job)
+{
+	uint32_t next = job->count > 0 ? job->entries[job->count - 1] + 1 : 1;
+	uint32_t uid = sort_job_wanted(job);
+
+	if (next <= job->keys->uids.count &&
+	    sort_keys_entry(job->keys, next)->uid == uid)
+		return next;
+	return sort_keys_find(job->keys, uid);
+}
+
 static enum sort_state load_keys(struct sort_job *job)
 {
 	if (sort_keys_bytes(job->keys) > SORT_KEYS_BYTES_MAX)
@@ -278,7 +290,7 @@ static enum sort_state load_keys(struct sort_job *job)
 
 		if (i == STEP_ITEMS)
 			return SORT_WORKING;
-		number = sort_keys_find(job->keys, sort_job_wanted(job));
+		number = find_wanted(job);
 		job->entries[job->count] = number;
 		if (job->fields &
 		    ~(unsigned)sort_keys_entry(job->keys, number)->fields)
