@@ -908,8 +908,9 @@ are served through this cluster. These commands need feature level 6.
 	one backend can be the default.
 
 *backend set* _name_ [_option_...]
-	Change any option of *backend add*. An empty value clears *--lmtp*,
-	*--pop3*, *--sieve*, *--ca* or *--user*, and
+	Change *--imap*, *--lmtp*, *--pop3*, *--sieve*, *--tls*, *--lmtp-tls*,
+	*--ca*, *--user* or *--default*. An empty value clears *--lmtp*, *--pop3*,
+	*--sieve*, *--ca* or *--user*, and
 	*--no-default* revokes *--default*. Open connections are not affected.
 
 *backend list*
@@ -963,6 +964,9 @@ use. The backend needs a proxy user, and is only read.
 	A folder gets a new UIDVALIDITY if an earlier migration brought the same
 	name and value here. *--reuse-uidvalidity* keeps it. This is safe only if
 	no client has seen mail that arrived in that earlier copy.
+
+	Sieve scripts and POP3 UIDLs are copied if the backend has *--sieve* and
+	*--pop3*. Without *--sieve* there is a warning, and _skips_scripts_ in JSON.
 
 	The exit status is 1 if any user was not migrated, and 3 if the outcome for
 	one is unknown. With *--json*, _migrations_ has an object for each, with

@@ -36,6 +36,7 @@ struct run {
 	size_t finished;
 	size_t failed;
 	size_t unknown;
+	bool told_of_scripts;
 	bool lost; /* murderd cannot be reached: start no more */
 };
 
@@ -93,12 +94,18 @@ static void print_success(const json_t *entry, const char *outcome)
 	printf("\n");
 }
 
-static void print_entry(const struct run *run, const json_t *entry)
+static void print_entry(struct run *run, const json_t *entry)
 {
 	const char *outcome = ctl_text(entry, "outcome");
 
 	ctl_end_progress(run->ctl);
 	print_findings(entry);
+	if (json_object_get(entry, "skips_scripts") && !run->told_of_scripts) {
+		run->told_of_scripts = true;
+		(void)fputs("murderctl: warning: Sieve scripts are not copied "
+			    "without `murderctl backend set --sieve`\n",
+			    stderr);
+	}
 	if (json_object_get(entry, "text") == NULL) {
 		print_success(entry, outcome);
 		(void)fflush(stdout);

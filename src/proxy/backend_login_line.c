@@ -135,10 +135,9 @@ static void refused(struct backend_login *login, struct slice word,
 {
 	bool has_code = slice_has_prefix(text, is_pop3(login) ? SLICE_LIT("[")
 							      : SLICE_LIT("("));
-	bool temporary =
-		slice_eq_nocase(word, SLICE_LIT("BYE")) ||
-		(has_code &&
-		 !slice_has_prefix_nocase(text, SLICE_LIT("[AUTH]")));
+	bool temporary = slice_eq_nocase(word, SLICE_LIT("BYE")) ||
+			 (has_code &&
+			  !slice_has_prefix_nocase(text, SLICE_LIT("[AUTH]")));
 
 	for (size_t i = 0; i < text.len && i < BACKEND_LOGIN_TEXT_MAX; i++)
 		buf_add_octet(&login->text,

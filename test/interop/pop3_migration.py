@@ -193,8 +193,9 @@ def what_cannot_be_copied_stops_the_switch():
         old.user("jane")
         old.register(node, "old", "--default")
         node.imap("jane").logout()
-        done, = node.ctl("migrate", "user", "jane", "--dry-run")["migrations"]
-        assert "scripts are not copied" in str(done["findings"]), done
+        done = node.run_ctl("migrate", "user", "jane", "--dry-run")
+        assert "scripts are not copied" in done.stderr, done
+        assert "UIDLs are not copied" in done.stderr, done
         node.ctl("backend", "set", "old", "--pop3", "none",
                  "--sieve", "127.0.0.1:%d" % ports["sieve"])
         big = SCRIPT + "# padding\r\n" * 20000

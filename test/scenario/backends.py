@@ -38,7 +38,7 @@ def a_backend_is_stored_and_its_password_is_never_shown():
         assert backends(node)["Old"] == {
             "name": "Old", "imap": IMAP[1], "lmtp": "[::1]:24", "tls": "none",
             "lmtp_tls": "none", "ca": True, "user": "master", "default": True,
-            "users": 0}
+            "pop3": "", "sieve": "", "users": 0}
         assert backends(node)["b"]["tls"] == "implicit"
         shown = "".join(node.ctl_text(*words) for words in (
             ("backend", "list"), ("--json", "backend", "list"),

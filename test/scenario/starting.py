@@ -15,7 +15,7 @@ BAD = """data = "nowhere";
 hostname = 5;
 listen = {
 	imap = [ "127.0.0.1" ];
-	nntp = [ "127.0.0.1:110" ];
+	gopher = [ "127.0.0.1:110" ];
 };
 message_max = "64X";
 login = { timeout = "soon"; plain_without_tls = "maybe"; };
@@ -63,7 +63,7 @@ def every_mistake_is_told_with_its_line():
     assert sorted(found) == [1, 2, 4, 5, 7, 8, 9, 10, 11, 12, 14, 15,
                              17], found
     assert len(found[8]) == 2, found
-    assert found[5] == ['unknown setting "listen.nntp"'], found
+    assert found[5] == ['unknown setting "listen.gopher"'], found
     assert found[12] == ['unknown setting "colour"'], found
     assert found[14] == [
         'store.wal_segment needs a size from "64K" to "1G", not "1000"',

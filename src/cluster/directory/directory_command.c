@@ -19,7 +19,7 @@
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/directory_move.h"
 #include "cluster/directory/people.h"
-#include "cluster/directory/uidls.h"
+#include "cluster/directory/owned/uidls.h"
 
 /* ---- fields that several have ---- */
 

@@ -11,7 +11,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration_row.h"
-#include "cluster/directory/owned_row.h"
+#include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/user_lookup.h"
 

@@ -18,7 +18,7 @@
 #include "raft/apply/findings.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
-#include "cluster/directory/owned_row.h"
+#include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
 #include "raft/apply/row.h"
 

@@ -56,7 +56,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/names_verify.c \
 	src/cluster/directory/names_verify.h \
 	src/cluster/directory/namespace.c src/cluster/directory/namespace.h \
-	src/cluster/directory/owned_row.c src/cluster/directory/owned_row.h \
+	src/cluster/directory/owned/owned_row.c \
+	src/cluster/directory/owned/owned_row.h \
 	src/cluster/directory/people.h \
 	src/cluster/directory/people_command.c \
 	src/cluster/directory/people_row.c src/cluster/directory/people_row.h \
@@ -65,9 +66,11 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/rights.c src/cluster/directory/rights.h \
 	src/cluster/directory/roles.c src/cluster/directory/roles.h \
 	src/cluster/directory/roster.h \
-	src/cluster/directory/scripts.c src/cluster/directory/scripts.h \
+	src/cluster/directory/owned/scripts.c \
+	src/cluster/directory/owned/scripts.h \
 	src/cluster/directory/spelling.c src/cluster/directory/spelling.h \
-	src/cluster/directory/uidls.c src/cluster/directory/uidls.h \
+	src/cluster/directory/owned/uidls.c \
+	src/cluster/directory/owned/uidls.h \
 	src/cluster/directory/uidvalidity.c \
 	src/cluster/directory/user_lookup.c \
 	src/cluster/directory/user_lookup.h

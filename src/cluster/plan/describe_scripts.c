@@ -4,7 +4,7 @@
 #include "cluster/plan/describe_scripts.h"
 
 #include "base/json.h"
-#include "cluster/directory/uidls.h"
+#include "cluster/directory/owned/uidls.h"
 
 enum err describe_script_put(struct slice body, struct arena *arena unused_arg,
 			     struct buf *out)

@@ -12,20 +12,20 @@
 #include "pop3/uidl.h"
 #include "pop3/uidl_format.h"
 
-
 #define UIDLIST SLICE_LIT("dovecot-uidlist")
 #define PART_MAX (48 * 1024) /* what the directory takes */
 
 static bool is_inbox(const struct ctl_import_options *options)
 {
 	return options->user &&
-	       (!options->folder ||
-		slice_eq_nocase(slice_str(options->folder), SLICE_LIT("INBOX")));
+	       (!options->folder || slice_eq_nocase(slice_str(options->folder),
+						    SLICE_LIT("INBOX")));
 }
 
 bool import_uidls_check(const struct ctl_import_options *options)
 {
-	const struct uidl_facts facts = { 1, 1, SLICE_LIT("f"), SLICE_LIT("g") };
+	const struct uidl_facts facts = { 1, 1, SLICE_LIT("f"),
+					  SLICE_LIT("g") };
 	const char *fault = NULL;
 	struct buf uidl = { 0 };
 
@@ -85,7 +85,8 @@ static void add_uidl(struct slice format, struct uidl_facts *facts,
 static size_t collect(struct plan *plan, const struct plan_folder *inbox,
 		      const char *format, struct uidl_writer *writer)
 {
-	const struct source_file *file = source_child(inbox->filled_by, UIDLIST);
+	const struct source_file *file =
+		source_child(inbox->filled_by, UIDLIST);
 	struct source_view view = { 0 };
 	struct slice list = SLICE_NONE;
 	struct buf uidl = { 0 };

@@ -77,6 +77,8 @@ static void send_result(void *owner, const struct migrator_result *result)
 		"held_ms", (json_int_t)result->held_ms);
 	struct buf why = { 0 };
 
+	if (result->skips_scripts)
+		json_object_set_new(summary, "skips_scripts", json_true());
 	if (result->outcome != MIGRATOR_FAILED &&
 	    result->outcome != MIGRATOR_UNKNOWN) {
 		admin_ok(call, summary);

@@ -46,12 +46,12 @@ must_use bool driver_up(struct driver *driver, uint64_t now_ms,
 void driver_answer(struct driver *driver);
 
 /* The functions of a struct dialog_core, apart from `up` and `ended`. */
-#define DRIVER_CORE                                                         \
-	.feed = driver_feed, .wants_input = driver_wants_input,             \
+#define DRIVER_CORE                                                          \
+	.feed = driver_feed, .wants_input = driver_wants_input,              \
 	.answer = driver_answered, .sent = driver_sent, .tick = driver_tick, \
-	.output = driver_output, .closing = driver_closing,                 \
+	.output = driver_output, .closing = driver_closing,                  \
 	.busy = driver_busy, .shutdown = driver_shutdown, .end = driver_end, \
-	.memory = driver_memory, .review = driver_review,                   \
+	.memory = driver_memory, .review = driver_review,                    \
 	.backend = driver_backend, .free = driver_free
 
 /* Each is described in dialog.h. */

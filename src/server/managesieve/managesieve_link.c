@@ -6,7 +6,7 @@
 #include "server/managesieve/managesieve_link.h"
 
 #include "base/mem.h"
-#include "cluster/directory/scripts.h"
+#include "cluster/directory/owned/scripts.h"
 #include "io/pool.h"
 #include "managesieve/session.h"
 #include "node/core/node.h"

@@ -3,7 +3,7 @@
  */
 #include "server/managesieve/script_check.h"
 
-#include "cluster/directory/scripts.h"
+#include "cluster/directory/owned/scripts.h"
 #include "sieve/sieve.h"
 
 _Static_assert(SCRIPT_SIZE_MAX == 120 * 1024 && SCRIPTS_COUNT_MAX == 64 &&

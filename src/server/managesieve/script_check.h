@@ -14,7 +14,7 @@
  */
 const char *script_fault(struct slice text, struct arena *arena);
 
-/* Explains an error of cluster/directory/scripts.h; static. */
+/* Explains an error of cluster/directory/owned/scripts.h; static. */
 const char *script_refusal(enum err err);
 
 #endif

@@ -7,7 +7,7 @@
 #include "server/migrate/extras.h"
 
 #include "base/mem.h"
-#include "cluster/directory/uidls.h"
+#include "cluster/directory/owned/uidls.h"
 #include "io/pool.h"
 #include "managesieve/download.h"
 #include "node/core/node.h"
@@ -389,10 +389,6 @@ static void report_missing(struct extras *extras)
 	const struct directory_backend *backend = extras->request.backend;
 	const struct settings *settings = extras->node->settings;
 
-	if (backend->sieve.len == 0)
-		report(extras, PULL_NOTE,
-		       "Sieve scripts are not copied; see `murderctl backend "
-		       "set --sieve`");
 	if (backend->pop3.len == 0 &&
 	    settings->pop3.count + settings->pop3s.count > 0)
 		report(extras, PULL_NOTE,

@@ -7,7 +7,7 @@
 #define SERVER_MIGRATE_EXTRAS_H
 
 #include "cluster/directory/backends.h"
-#include "cluster/directory/scripts.h"
+#include "cluster/directory/owned/scripts.h"
 #include "server/migrate/pull.h"
 
 struct extras;

@@ -639,6 +639,9 @@ static void copy_extras(struct migrator *migrator)
 		complete(migrator);
 		return;
 	}
+	if (migrator->reading)
+		migrator_disconnect(migrator); /* the last reader is done */
+	migrator->result.skips_scripts = migrator->backend.sieve.len == 0;
 	extras_free(&migrator->extras);
 	migrator->busy = true;
 	migrator->extras = extras_start(migrator->node, &request);

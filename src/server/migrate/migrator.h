@@ -38,7 +38,8 @@ struct migrator_result {
 	struct pull_totals totals;
 	uint64_t copied; /* messages that this run fetched */
 	unsigned passes;
-	uint64_t held_ms; /* of the last hold */
+	bool skips_scripts; /* the backend has no ManageSieve address */
+	uint64_t held_ms;   /* of the last hold */
 };
 
 struct migrator_progress {

@@ -9,7 +9,7 @@
 #include "server/pop3/pop3_link.h"
 
 #include "base/mem.h"
-#include "cluster/directory/uidls.h"
+#include "cluster/directory/owned/uidls.h"
 #include "node/core/node.h"
 #include "pop3/session.h"
 #include "server/conversation/driver.h"

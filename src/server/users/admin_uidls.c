@@ -4,7 +4,7 @@
  *   {"name": user, "number": n, "part": base64}
  */
 #include "base/base64.h"
-#include "cluster/directory/uidls.h"
+#include "cluster/directory/owned/uidls.h"
 #include "server/admin/admin_user_name.h"
 
 static void stored(struct admin_call *call)

@@ -6,7 +6,7 @@
 #define CLUSTER_DIRECTORY_OWNED_ROW_H
 
 #include "cluster/directory/directory_apply.h"
-#include "cluster/directory/scripts.h"
+#include "cluster/directory/owned/scripts.h"
 #include "raft/apply/findings.h"
 
 /* The layout of an owner in a command. */

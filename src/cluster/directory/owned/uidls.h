@@ -6,7 +6,7 @@
 #ifndef CLUSTER_DIRECTORY_UIDLS_H
 #define CLUSTER_DIRECTORY_UIDLS_H
 
-#include "cluster/directory/scripts.h"
+#include "cluster/directory/owned/scripts.h"
 
 #define DIRECTORY_LEVEL_UIDLS 8
 

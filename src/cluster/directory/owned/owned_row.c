@@ -1,7 +1,7 @@
 /*
  * Rows that belong to a user by id.
  */
-#include "cluster/directory/owned_row.h"
+#include "cluster/directory/owned/owned_row.h"
 
 void owner_fields(struct codec *codec, struct script_owner *owner)
 {

@@ -4,11 +4,11 @@
  *   user id, KEY_ACTIVE        -> the name of the active script
  *   user id, KEY_SCRIPT, name  -> hash, text
  */
-#include "cluster/directory/scripts.h"
+#include "cluster/directory/owned/scripts.h"
 
 #include "base/unicode.h"
 #include "cluster/directory/directory_codec.h"
-#include "cluster/directory/owned_row.h"
+#include "cluster/directory/owned/owned_row.h"
 
 enum {
 	KEY_ACTIVE = 1,

@@ -1,10 +1,10 @@
 /*
  * The table of carried POP3 UIDLs, and its command.
  */
-#include "cluster/directory/uidls.h"
+#include "cluster/directory/owned/uidls.h"
 
 #include "cluster/directory/directory_codec.h"
-#include "cluster/directory/owned_row.h"
+#include "cluster/directory/owned/owned_row.h"
 
 static struct store_key part_key(uint64_t user_id, uint32_t number)
 {
