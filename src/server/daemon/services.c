@@ -108,7 +108,7 @@
 	  foreign_capabilities_free) \
 	X(imap, sort_sweeper, sort_sweeper_new, sort_sweeper_stop, \
 	  sort_sweeper_is_busy, sort_sweeper_free) \
-	X(server, loopback, imap_service_loop_back, no_stop, \
+	X(server, loopback, loop_back, no_stop, \
 	  never_busy, loopback_free)
 /* clang-format on */
 
@@ -119,6 +119,16 @@ static void no_stop(const void *service unused_arg)
 static bool never_busy(const void *service unused_arg)
 {
 	return false;
+}
+
+/* Tests lead channels and queries to this node itself. */
+static struct loopback *loop_back(struct node *node)
+{
+	struct loopback *loopback = imap_service_loop_back(node);
+
+	if (loopback)
+		daemon_serve_queries(node);
+	return loopback;
 }
 
 struct service {
