@@ -208,6 +208,18 @@ def what_cannot_be_copied_stops_the_switch():
         node.ctl("migrate", "user", "jane", "--accept-loss")
 
 
+def is_relayed_by_location(node, old):
+    """IMAP passes single commands for such a user; these protocols cannot."""
+    ok(old.imap("cyrus").create("user.john"))
+    fill(old.imap("john"), (1,))
+    node.ctl("backend", "set", "old", "--no-default")
+    node.ctl("mupdate", "import", "-",
+             stdin="user.john\t1 old!default john\tlrswipkxtecda\t\n")
+    assert Fetchmail("john", stock.PASSWORD).fetch(node.pop3_port) == 1
+    Sieve(node.sieve_port, "john", stock.PASSWORD).ok('PUTSCRIPT "a"', SCRIPT)
+    assert Sieve(4190, "john", stock.PASSWORD).ok("LISTSCRIPTS") == ['"a"']
+
+
 @test
 def cyrus():
     stock.SERVICES["be"] += """
@@ -225,6 +237,7 @@ sieve cmd="timsieved {c}" listen="{at}:4190" prefork=0"""
         client = moves_unnoticed(node, 110, old.imap("jane"), stock.PASSWORD)
         imports_unnoticed(client, stock.PASSWORD, old.home + "/spool",
                           old.tool("mbpath", "user.jane.#sieve").strip())
+        is_relayed_by_location(node, old)
 
 
 @test
@@ -251,7 +264,7 @@ if reason := dovecot_server.missing() or stock.missing():
     print("ok all # SKIP " + reason)
     sys.exit()
 assert shutil.which("fetchmail") and shutil.which("sieve-connect")
-stock.USERS = ("cyrus", "murder", "jane")
+stock.USERS = ("cyrus", "murder", "jane", "john")
 stock.ADDRESSES["be1"] = "127.0.0.1"
 stock.alone()
 test.run()

@@ -216,7 +216,8 @@ def proxies_name_the_client_and_tls_is_required():
                 answer = web.getresponse()
                 answer.read()
                 assert answer.headers["Auth-Status"] == status, answer.headers
-                assert status != "OK" or answer.headers["Auth-Port"] == str(port)
+                if status == "OK":
+                    assert answer.headers["Auth-Port"] == str(port)
             web.request("GET", "/metrics")
             assert b'murder_pop3_commands_total{result="no"} 1' in (
                 web.getresponse().read())

@@ -255,7 +255,8 @@ void ctl_print_script(const json_t *result)
 			(void)fwrite(rest.data, 1, rest.len, stdout);
 			break;
 		}
-		while (len < rest.len && !memchr("\t\r\n", rest.data[len], 3))
+		while (len < rest.len &&
+		       slice_find(SLICE_LIT("\t\r\n"), rest.data[len]) == 3)
 			len++;
 		ctl_printable_put(slice_first(rest, len), stdout);
 		if (len < rest.len && rest.data[len] != '\r')

@@ -6,8 +6,8 @@
 #include "cluster/directory/owned/scripts.h"
 #include "sieve/sieve.h"
 
-_Static_assert(SCRIPT_SIZE_MAX == 120 * 1024 && SCRIPTS_COUNT_MAX == 64 &&
-		       SCRIPTS_TOTAL_MAX == 512 * 1024 &&
+_Static_assert(SCRIPT_SIZE_MAX / 1024 == 120 && SCRIPTS_COUNT_MAX == 64 &&
+		       SCRIPTS_TOTAL_MAX / 1024 == 512 &&
 		       SCRIPT_NAME_MAX == 384,
 	       "script_refusal names the limits");
 
