@@ -297,6 +297,29 @@ static void refuse_error(struct dav_request *request)
 		dav_refuse(request, err == ERR_CORRUPT ? 500 : 503, why);
 }
 
+static bool is_thunderbird(const struct dav_request *request)
+{
+	struct slice products = dav_field(request, "User-Agent");
+
+	while (products.len > 0)
+		if (slice_has_prefix(slice_cut(&products, ' '),
+				     SLICE_LIT("Thunderbird/")))
+			return true;
+	return false;
+}
+
+/*
+ * Thunderbird's address book drops an invalid sync token only after a 400.
+ * After the standard 403 it sends the same token for ever.
+ */
+static unsigned status_of_precondition(const struct dav_request *request)
+{
+	return request->ask.head.refusal == DAV_REFUSED_TOKEN &&
+			       is_thunderbird(request)
+		       ? 400
+		       : 403;
+}
+
 bool dav_failed(struct dav_request *request)
 {
 	const struct dav_ask *ask = &request->ask.head;
@@ -306,7 +329,8 @@ bool dav_failed(struct dav_request *request)
 		return false;
 	element = element_of(request);
 	if (element)
-		dav_refuse_for(request, 403, element, ask->why);
+		dav_refuse_for(request, status_of_precondition(request),
+			       element, ask->why);
 	else if (ask->refusal == DAV_REFUSED_CONDITION)
 		dav_refuse(request, 412, NULL);
 	else if (ask->refusal == DAV_REFUSED_UID)

@@ -120,6 +120,20 @@ def reports_find_what_matches():
 
 
 @test
+def thunderbird_gets_the_status_that_makes_it_sync_again():
+    tom = client("tom")
+    foreign = tom.sync(tom.calendar)[1]
+    for agent, status in (
+            ("Mozilla/5.0 (X11; rv:153.0) Gecko/20100101 Thunderbird/153.9.0",
+             400), ("DAVx5/4.4 (dav4jvm; okhttp/4.12.0) Android/14", 403)):
+        tom.fields["User-Agent"] = agent
+        tom.report(tom.addressbook, "D:sync-collection",
+                   "<D:sync-token>%s</D:sync-token>" % foreign + prop()
+                   ).expect(status, "D:valid-sync-token")
+        tom.put(tom.addressbook + "a", b"hello").expect(403)
+
+
+@test
 def a_shared_calendar_appears_and_stays_the_owners():
     jane, john = client("jane.doe@example.org"), client("john")
     alias = john.calendars + "jane.doe@example.org~Default/"
