@@ -4,6 +4,7 @@
 import http.client
 import os
 import tempfile
+import time
 from pathlib import Path
 
 import cluster
@@ -181,6 +182,19 @@ def murderctl_tests_and_imports_scripts():
                                                      "jane").stderr
 
 
+def await_ready(web):
+    """Only a ready node is named to NGINX."""
+    end = time.monotonic() + murder.START_S
+    while True:
+        web.request("GET", "/health/ready")
+        answer = web.getresponse()
+        text = answer.read()
+        if answer.status == 200:
+            return
+        assert time.monotonic() < end, text
+        time.sleep(0.05)
+
+
 @test
 def proxies_name_the_client_and_tls_is_required():
     port = murder.free_port()
@@ -206,6 +220,7 @@ def proxies_name_the_client_and_tls_is_required():
             assert sieve.status('AUTHENTICATE "PLAIN"').startswith(
                 "NO (ENCRYPT-NEEDED)")
             web = http.client.HTTPConnection("127.0.0.1", monitor)
+            await_ready(web)
             for password, status in ((murder.PASSWORD % "jane", "OK"),
                                      ("no", "[AUTH] wrong user or password")):
                 web.request("GET", "/nginx/auth", headers={
