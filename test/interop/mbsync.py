@@ -214,7 +214,6 @@ def both_sides_are_equal_after_each_round():
         node.verify()
 
 
-@test
 def it_compresses_through_a_frontend_without_replicas():
     with cluster.Cluster(1) as nodes:
         token = nodes[0].ctl("token", "create", "--roles", "frontend", "front")
@@ -253,4 +252,7 @@ def a_folder_that_is_removed_here_goes_there():
         expect_equal(node, side)
 
 
+# Other programs run these tests through a proxy, with a Node of their own.
+if murder.Node.__module__ == "murder":
+    test(it_compresses_through_a_frontend_without_replicas)
 test.run()
