@@ -203,6 +203,21 @@ struct multiget {
 
 static void next_batch(struct dav_request *request);
 
+/*
+ * A multiget repeats each href as the client has encoded it. Thunderbird's
+ * address book stores that text and compares it with the hrefs of later sync
+ * reports, so it gets the encoding of those.
+ */
+static void add_found(struct dav_request *request, struct dav_subject *subject,
+		      struct slice href)
+{
+	subject->url.name = subject->resource->name;
+	if (subject->url.place.kind == DAV_ADDRESSBOOK &&
+	    dav_is_thunderbird(request))
+		href = SLICE_NONE;
+	dav_add_response(&request->selection, subject, href, &request->body);
+}
+
 static void write_batch(struct dav_request *request)
 {
 	const struct dav_ask_get *ask = &request->ask.get;
@@ -220,8 +235,7 @@ static void write_batch(struct dav_request *request)
 		if (!ask->ask.err)
 			subject.resource = &ask->page.resources[request->index];
 		if (subject.resource && !subject.resource->missing)
-			dav_add_response(&request->selection, &subject, href,
-					 &request->body);
+			add_found(request, &subject, href);
 		else
 			add_bare_response(request, NULL, href,
 					  ask->ask.err == ERR_DENIED ? 403

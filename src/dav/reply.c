@@ -297,17 +297,6 @@ static void refuse_error(struct dav_request *request)
 		dav_refuse(request, err == ERR_CORRUPT ? 500 : 503, why);
 }
 
-static bool is_thunderbird(const struct dav_request *request)
-{
-	struct slice products = dav_field(request, "User-Agent");
-
-	while (products.len > 0)
-		if (slice_has_prefix(slice_cut(&products, ' '),
-				     SLICE_LIT("Thunderbird/")))
-			return true;
-	return false;
-}
-
 /*
  * Thunderbird's address book drops an invalid sync token only after a 400.
  * After the standard 403 it sends the same token for ever.
@@ -315,7 +304,7 @@ static bool is_thunderbird(const struct dav_request *request)
 static unsigned status_of_precondition(const struct dav_request *request)
 {
 	return request->ask.head.refusal == DAV_REFUSED_TOKEN &&
-			       is_thunderbird(request)
+			       dav_is_thunderbird(request)
 		       ? 400
 		       : 403;
 }

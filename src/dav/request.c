@@ -12,6 +12,17 @@ struct slice dav_field(const struct dav_request *request, const char *name)
 	return SLICE_LIT("");
 }
 
+bool dav_is_thunderbird(const struct dav_request *request)
+{
+	struct slice products = dav_field(request, "User-Agent");
+
+	while (products.len > 0)
+		if (slice_has_prefix(slice_cut(&products, ' '),
+				     SLICE_LIT("Thunderbird/")))
+			return true;
+	return false;
+}
+
 /* A session that is ending sends none, and then replies with 503. */
 static void send_ask(struct dav_request *request, const struct dav_ask *head,
 		     dav_step *next)

@@ -104,6 +104,9 @@ void dav_resolve(struct dav_request *request, dav_step *next);
 /* A header field of the request; empty if it is missing. */
 struct slice dav_field(const struct dav_request *request, const char *name);
 
+/* By the User-Agent. Its address book needs two workarounds. */
+bool dav_is_thunderbird(const struct dav_request *request);
+
 /* ---- reply.c ---- */
 
 /* Adds a header field to the response; `value` is copied. */

@@ -10,6 +10,7 @@ from dav_client import NS, Client, card, element, event, prop
 
 test = murder.Tests()
 NODE = dav.listening(murder.Node())
+THUNDERBIRD = "Mozilla/5.0 (X11; rv:153.0) Gecko/20100101 Thunderbird/153.9.0"
 JANUARY = 'start="20270101T000000Z" end="20270201T000000Z"'
 
 
@@ -123,14 +124,27 @@ def reports_find_what_matches():
 def thunderbird_gets_the_status_that_makes_it_sync_again():
     tom = client("tom")
     foreign = tom.sync(tom.calendar)[1]
-    for agent, status in (
-            ("Mozilla/5.0 (X11; rv:153.0) Gecko/20100101 Thunderbird/153.9.0",
-             400), ("DAVx5/4.4 (dav4jvm; okhttp/4.12.0) Android/14", 403)):
+    for agent, status in (THUNDERBIRD, 400), ("DAVx5/4.4 Android/14", 403):
         tom.fields["User-Agent"] = agent
         tom.report(tom.addressbook, "D:sync-collection",
                    "<D:sync-token>%s</D:sync-token>" % foreign + prop()
                    ).expect(status, "D:valid-sync-token")
         tom.put(tom.addressbook + "a", b"hello").expect(403)
+
+
+@test
+def thunderbird_gets_one_spelling_of_a_cards_href():
+    tim = client("tim")
+    paths = [tim.addressbook + name for name in ("1:ABPerson.vcf", "a+b.vcf")]
+    for path in paths:
+        tim.put(path, card(path)).expect(201)
+    synced = list(tim.sync(tim.addressbook)[0])
+    assert synced != paths
+    for agent, expected in (THUNDERBIRD, synced), ("vdirsyncer/0.19", paths):
+        tim.fields["User-Agent"] = agent
+        found = tim.report(tim.addressbook, "CR:addressbook-multiget", prop(
+            "D:getetag") + "".join("<D:href>%s</D:href>" % p for p in paths))
+        assert list(found.responses()) == expected
 
 
 @test
