@@ -476,11 +476,14 @@ RSA or ECDSA and has an expiry. Clocks may differ by a minute.
 
 See _docs/sieve.md_. Use the same values and files on all nodes.
 
-*sieve.before*, *sieve.after*
-	Scripts that run before and after each user's: up to 8 absolute paths. A
+*sieve.before*
+	Scripts that run before each user's: up to 8 absolute paths. A
 	directory stands for its files that end with _.sieve_, in the order of their
 	names. A script that does not compile stops the start; a reload then keeps
 	the old scripts. Default: none.
+
+*sieve.after*
+	The same for scripts that run after each user's. Default: none.
 
 *sieve.global_directory*
 	The directory in which *include :global* finds _name.sieve_. Default: none.
@@ -505,9 +508,12 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 *smtp.ca*
 	A PEM file with the CAs to trust for the relay. Default: the system's.
 
-*smtp.user*, *smtp.password_file*
-	The login at the relay, with AUTH PLAIN. The password is the first line of
-	the file, which is read for each connection. Default: no login.
+*smtp.user*
+	The name for a login at the relay, with AUTH PLAIN. Default: no login.
+
+*smtp.password_file*
+	A file whose first line is that user's password. It is read for each
+	connection. Default: none.
 
 *smtp.queue_lifetime*
 	How long a message may wait for the relay. A redirect is then stored in its
