@@ -37,9 +37,7 @@
 #define SIEVE_DUPLICATES_MAX 32   /* ids that "duplicate" tests */
 #define SIEVE_INCLUDES_MAX 255
 #define SIEVE_INCLUDE_DEPTH_MAX 10
-#define SIEVE_EXPANDED_MAX                                       \
-	(8 * 1024 * 1024)        /* bytes of a command's strings \
-				  */
+#define SIEVE_EXPANDED_MAX (8 * 1024 * 1024) /* bytes of one command */
 #define SIEVE_WORK_MAX 500000000 /* of each script; about a byte compared */
 
 /* Longer values are cut off. */
