@@ -64,9 +64,15 @@ static void add_status(struct conversation *talk, const char *status,
 	buf_add_str(&talk->out, "\r\n");
 }
 
-static void ok(struct session *session, const char *text)
+/* Cyrus's sieveshell fails on an OK that has a text. */
+static void add_ok(struct conversation *talk)
 {
-	add_status(&session->talk, "OK", text);
+	buf_add_str(&talk->out, "OK\r\n");
+}
+
+static void ok(struct session *session)
+{
+	add_ok(&session->talk);
 	conversation_finish(&session->talk, NULL);
 }
 
@@ -126,13 +132,13 @@ static void add_capabilities(struct session *session)
 static void greet(struct conversation *talk)
 {
 	add_capabilities(session_of(talk));
-	add_status(talk, "OK", "ready");
+	add_ok(talk);
 }
 
 static void run_capability(struct session *session)
 {
 	add_capabilities(session);
-	ok(session, "done");
+	ok(session);
 }
 
 static void run_starttls(struct session *session)
@@ -150,7 +156,7 @@ static void run_noop(struct session *session)
 	struct buf *out = &session->talk.out;
 
 	if (session->count == 0) {
-		ok(session, "done");
+		ok(session);
 		return;
 	}
 	buf_add_str(out, "OK (TAG ");
@@ -161,7 +167,7 @@ static void run_noop(struct session *session)
 
 static void run_logout(struct session *session)
 {
-	ok(session, "bye");
+	ok(session);
 	conversation_close(&session->talk, "logged out");
 }
 
@@ -182,7 +188,7 @@ static void challenge(struct conversation *talk, struct slice base64)
 
 static void logged_in(struct conversation *talk)
 {
-	ok(session_of(talk), "logged in");
+	ok(session_of(talk));
 }
 
 /* ---- scripts ---- */
@@ -248,7 +254,7 @@ static void answered(struct conversation *talk)
 		buf_add_slice(&talk->out, request->text);
 		buf_add_str(&talk->out, "\r\n");
 	}
-	ok(session, "done");
+	ok(session);
 }
 
 /* ---- relaying ---- */

@@ -260,6 +260,23 @@ def clients_pass_a_frontend_without_replicas():
             "\r", "")
 
 
+@test
+def sieveshell_manages_scripts():
+    with learning() as node:
+        node.user("jane")
+        script = Path(node.folder, "put")
+        script.write_bytes(SCRIPT.encode())
+        commands = Path(node.folder, "commands")
+        commands.write_text(f"put {script} a\nput {script} b\nactivate a\n"
+                            f"delete b\nlist\nget a {script}.got\n")
+        said = interop.run(
+            "sieveshell", "-u", "jane", "-a", "jane", "-p",
+            murder.PASSWORD % "jane", "--execfile", commands,
+            f"127.0.0.1:{node.sieve_port}")
+        assert b"a  <- active script" in said and b"b \n" not in said, said
+        assert Path(f"{script}.got").read_bytes() == SCRIPT.encode()
+
+
 if reason := dovecot_server.missing() or stock.missing():
     print("ok all # SKIP " + reason)
     sys.exit()
