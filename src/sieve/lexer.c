@@ -147,6 +147,14 @@ static bool lex_word(struct sieve_compiler *c)
 			continue;
 		if (c->rest.data[0] == 0)
 			return sieve_refuse(c, c->line, "unexpected NUL byte");
+		if (at(c, "\xc2\xa0"))
+			return sieve_refuse(
+				c, c->line,
+				"unexpected no-break space (U+00A0)");
+		if (at(c, "\xff\xfe") || at(c, "\xfe\xff"))
+			return sieve_refuse(
+				c, c->line,
+				"the script is in UTF-16; save it as UTF-8");
 		return sieve_refuse(c, c->line, "unexpected character '%.*s'",
 				    SLICE_FMT(slice_first(c->rest, len)));
 	}
