@@ -222,6 +222,9 @@ struct sieve_result {
 	struct sieve_duplicate *duplicates;
 	size_t duplicate_count;
 
+	/* The actions may differ for another address of the same user. */
+	bool read_recipient;
+
 	/* Why "vacation" gave no action, as a static string; or NULL. */
 	const char *no_reply;
 

@@ -182,10 +182,12 @@ static bool test_envelope(struct sieve_run *run, const struct sieve_node *node)
 
 	for (size_t i = 0; i < parts.count && sieve_matcher_open(&matcher);
 	     i++) {
-		if (slice_eq_nocase(parts.items[i], SLICE_LIT("from")))
+		if (slice_eq_nocase(parts.items[i], SLICE_LIT("from"))) {
 			feed_path(&matcher, run->message->sender);
-		else if (slice_eq_nocase(parts.items[i], SLICE_LIT("to")))
+		} else if (slice_eq_nocase(parts.items[i], SLICE_LIT("to"))) {
+			run->result->read_recipient = true;
 			feed_path(&matcher, run->message->recipient);
+		}
 	}
 	return sieve_matcher_result(&matcher);
 }

@@ -45,6 +45,51 @@ def folders_have_the_names_that_clients_see() -> None:
 
 
 @test
+def a_folder_name_may_be_in_modified_utf7() -> None:
+    with new_node() as node:
+        node.user("jane")
+        create(node, "jane", "B&APw-ro", "R&-D", "R&--D")
+        put(node, "jane", 'fileinto :create "B&APw-ro"; fileinto "R&-D";')
+        deliver(node, 1)
+        assert [line["mailbox"] for line in events(node, event="delivery")
+                ] == ["Büro", "R&-D"]
+
+
+@test
+def each_address_of_a_user_gets_its_own_actions() -> None:
+    with new_node() as node:
+        node.user("jane")
+        create(node, "jane", "Sales")
+        put(node, "jane", """
+            if envelope :detail "to" "trap" { discard; }
+            if envelope :detail "to" ["a", "b"] { fileinto "Sales"; }""")
+        for number, details in enumerate((
+                ("+trap", ""), ("", "+trap"), ("", "+a"), ("+a", "+b"),
+                ("", "+other"))):
+            for _ in ("delivery", "retry"):
+                assert send(node, letter(number), *(
+                    f"jane{detail}@example.org" for detail in details)) == [
+                        "250", "250"]
+        assert send(node, letter(5), "jane+trap@example.org") == ["250"]
+        deliver(node, 5)
+        assert numbers(node) == [0, 1, 2, 4, 5]
+        assert numbers(node, "Sales") == [2, 3]
+
+
+@test
+def with_room_for_one_of_two_copies_the_message_is_kept() -> None:
+    with new_node() as node:
+        node.user("jane")
+        create(node, "jane", "A", "B")
+        node.ctl("user", "set", "jane", "--quota", "16K")
+        put(node, "jane", 'fileinto "A"; fileinto "B";')
+        assert send(node, letter(1, size=10_000)) == ["250"]
+        assert send(node, letter(2, size=10_000))[0].startswith("452")
+        assert [numbers(node, name) for name in ("INBOX", "A", "B")] == [
+            [1], [], []]
+
+
+@test
 def a_failure_keeps_the_message_and_spares_other_recipients() -> None:
     with new_node("mail_groups = 2;") as node:
         for user in ("jane", "bob", "eve"):

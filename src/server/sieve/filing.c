@@ -3,6 +3,8 @@
  */
 #include "server/sieve/filing.h"
 
+#include "base/pack.h"
+
 static void add_problem(struct filing *filing, struct slice script,
 			uint32_t line, const char *reason)
 {
@@ -59,6 +61,54 @@ void filing_fini(struct filing *filing)
 
 /* ---- RUN ---- */
 
+static bool only_keeps(const struct sieve_result *result)
+{
+	const struct sieve_action *action = result->actions;
+
+	return result->action_count == 1 && action->kind == SIEVE_STORE &&
+	       action->store.keep && action->store.flag_count == 0;
+}
+
+static void pack_action(const struct sieve_action *action, struct buf *out)
+{
+	pack_u8(out, (uint8_t)action->kind);
+	switch (action->kind) {
+	case SIEVE_STORE:
+		pack_bytes(out, action->store.mailbox);
+		pack_bytes(out, action->store.special_use);
+		pack_var(out, action->store.flag_count);
+		for (size_t i = 0; i < action->store.flag_count; i++)
+			pack_bytes(out, action->store.flags[i]);
+		break;
+	case SIEVE_REDIRECT:
+		pack_bytes(out, action->redirect.address);
+		break;
+	case SIEVE_VACATION:
+		buf_add_slice(out, sha256_slice(&action->vacation.key));
+		break;
+	case SIEVE_REJECT:
+		break;
+	}
+}
+
+/*
+ * A message to two addresses of one user has one delivery key. If the scripts
+ * treat them differently, the second must not pass for a retry of the first,
+ * which may have been discarded.
+ */
+static void add_actions_to_key(struct filing *filing)
+{
+	const struct sieve_result *result = &filing->run.result;
+	struct buf text = { 0 };
+
+	buf_add_slice(&text, sha256_slice(&filing->key));
+	pack_bytes(&text, SLICE_LIT("actions"));
+	for (size_t i = 0; i < result->action_count; i++)
+		pack_action(&result->actions[i], &text);
+	sha256(buf_slice(&text), &filing->home_key);
+	buf_fini(&text);
+}
+
 void filing_run(struct filing *filing, bool brief)
 {
 	struct user_run *run = &filing->run;
@@ -68,6 +118,7 @@ void filing_run(struct filing *filing, bool brief)
 
 	user_run_fini(run);
 	run->brief = brief;
+	filing->home_key = filing->key;
 	filing->problem_count = 0;
 	filing->checked = filing->falls_back = false;
 	filing->failed = filing->stored = filing->created = 0;
@@ -92,6 +143,8 @@ void filing_run(struct filing *filing, bool brief)
 	    result->duplicate_count > MAILGROUP_OUTCOME_IDS_MAX) {
 		run->result.action_count = 0;
 		filing_simplify(filing);
+	} else if (result->read_recipient && !only_keeps(result)) {
+		add_actions_to_key(filing);
 	}
 }
 
@@ -135,6 +188,9 @@ static void copy_failed(struct filing *filing, size_t copy, enum err err)
 	size_t action = filing->copy_actions[copy];
 	const struct sieve_store *store;
 
+	/* The kept copy is the last, and takes the room of an earlier one. */
+	if (action == FILING_FALLBACK && err == ERR_OVERQUOTA && copy > 0)
+		action = filing->copy_actions[copy - 1];
 	if (action == FILING_FALLBACK || err == ERR_INUSE ||
 	    (err == ERR_OVERQUOTA && copy == 0 &&
 	     filing->step == FILING_HOME)) {

@@ -66,6 +66,7 @@ struct filing {
 
 	/* private */
 	unsigned runs;
+	struct sha256 home_key; /* of CHECK and HOME, if `has_scripts` */
 	bool checked;
 	bool falls_back; /* an action has failed, so the message is kept */
 	uint64_t failed; /* bit n: action n */

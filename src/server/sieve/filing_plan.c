@@ -264,7 +264,7 @@ static bool begin_outcome(struct planning *p)
 		return false;
 	filing->group = p->mailbox.group;
 	filing->outcome = (struct mailgroup_outcome){
-		.key = filing->key,
+		.key = filing->has_scripts ? filing->home_key : filing->key,
 		.mailbox = p->mailbox.id,
 		.owner = { run->user_id, inbox.id, run->user },
 		.assumed = run->assumed,

@@ -79,7 +79,7 @@ static bool compose(struct filing *filing, const struct sieve_action *action,
 	struct buf text = { 0 };
 
 	buf_printf(&unique, "sieve.%lld.", (long long)env.now.unix_s);
-	hex_encode(slice_of(filing->key.octets, SHA256_SIZE / 2), &unique);
+	hex_encode(slice_of(filing->home_key.octets, SHA256_SIZE / 2), &unique);
 	env.unique = buf_slice(&unique);
 	if (settings->sieve.postmaster)
 		env.postmaster = slice_str(settings->sieve.postmaster);

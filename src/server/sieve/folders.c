@@ -4,6 +4,7 @@
 #include "server/sieve/folders.h"
 
 #include "cluster/directory/name_rules.h"
+#include "imap/utf7.h"
 #include "node/core/user_names.h"
 
 #define NO_SUCH_FOLDER "does not exist"
@@ -44,8 +45,8 @@ static enum err check_access(const struct folders *folders,
 	return ERR_NONE;
 }
 
-enum err folders_find(const struct folders *folders, struct slice name,
-		      struct folder *folder_r)
+static enum err find_utf8(const struct folders *folders, struct slice name,
+			  struct folder *folder_r)
 {
 	struct namespace_view view;
 	struct buf internal = { 0 };
@@ -70,6 +71,28 @@ enum err folders_find(const struct folders *folders, struct slice name,
 				    &folder_r->mailbox))
 		return ERR_NOTFOUND;
 	return check_access(folders, folder_r);
+}
+
+/* By default, scripts for Cyrus have names in modified UTF-7. */
+enum err folders_find(const struct folders *folders, struct slice name,
+		      struct folder *folder_r)
+{
+	enum err err = find_utf8(folders, name, folder_r);
+	struct buf decoded = { 0 };
+	struct folder other;
+
+	if (err == ERR_NOTFOUND && slice_find(name, '&') < name.len &&
+	    !imap_utf7_decode(name, &decoded)) {
+		enum err found =
+			find_utf8(folders, buf_slice(&decoded), &other);
+
+		if (found != ERR_NOTFOUND && found != ERR_INVALID) {
+			*folder_r = other;
+			err = found;
+		}
+	}
+	buf_fini(&decoded);
+	return err;
 }
 
 uint8_t folders_use_bit(struct slice use)
