@@ -170,6 +170,7 @@ static enum lmtp_client_event owner_reply(struct lmtp_client *client)
 	if (step == STEP_DATA && class == 3) {
 		client->step = STEP_MESSAGE;
 		client->at_line_start = true;
+		client->held_cr = false;
 	}
 	if (step == STEP_DELIVERY && !client->smtp && --client->accepted > 0)
 		client->step = STEP_DELIVERY;
@@ -328,6 +329,27 @@ void lmtp_client_data(struct lmtp_client *client)
 	begin(client, STEP_DATA, "DATA\r\n");
 }
 
+/*
+ * SMTP forbids a bare CR or LF (RFC 5321 section 2.3.8). A server that takes
+ * one for a line end could see the final dot, and commands, inside a message.
+ * A bare CR becomes a space, as in Postfix, and a bare LF becomes CRLF.
+ */
+static void add_smtp_line(struct lmtp_client *client, struct slice line)
+{
+	bool ends = slice_cut_end(&line, '\n');
+
+	if (client->held_cr && line.len > 0)
+		buf_add_octet(&client->out, ' ');
+	client->held_cr = slice_cut_end(&line, '\r') && !ends;
+	while (slice_find(line, '\r') < line.len) {
+		buf_add_slice(&client->out, slice_cut(&line, '\r'));
+		buf_add_octet(&client->out, ' ');
+	}
+	buf_add_slice(&client->out, line);
+	if (ends)
+		buf_add_str(&client->out, "\r\n");
+}
+
 void lmtp_client_add(struct lmtp_client *client, struct slice bytes)
 {
 	MUST(client->step == STEP_MESSAGE);
@@ -337,7 +359,10 @@ void lmtp_client_add(struct lmtp_client *client, struct slice bytes)
 
 		if (client->at_line_start && line.data[0] == '.')
 			buf_add_octet(&client->out, '.');
-		buf_add_slice(&client->out, line);
+		if (client->smtp)
+			add_smtp_line(client, line);
+		else
+			buf_add_slice(&client->out, line);
 		client->at_line_start = end < bytes.len;
 		bytes = slice_from(bytes, line.len);
 	}

@@ -63,6 +63,7 @@ struct lmtp_client {
 	bool smtp;
 	bool sent_xclient;
 	bool at_line_start;
+	bool held_cr; /* ended the last piece, and is not sent yet */
 	struct buf line;
 	struct buf hostname;
 	struct buf plain;   /* the SASL response in base64 */

@@ -1,5 +1,6 @@
 check_PROGRAMS += test/unit/lmtp/unit_lmtp
 test_unit_lmtp_unit_lmtp_SOURCES = \
+	test/unit/lmtp/test_client.c \
 	test/unit/lmtp/test_command.c \
 	test/unit/lmtp/test_data.c \
 	test/unit/lmtp/test_idn.c \
