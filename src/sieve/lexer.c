@@ -43,16 +43,30 @@ static bool skip_bracket_comment(struct sieve_compiler *c)
 	return true;
 }
 
+/* In a script whose lines end in CR alone, it would hide all that follows. */
+static bool skip_hash_comment(struct sieve_compiler *c)
+{
+	uint32_t number = c->line;
+	struct slice line = take_line(c);
+
+	while (slice_cut_end(&line, '\r'))
+		continue;
+	if (slice_find(line, '\r') < line.len)
+		return sieve_refuse(c, number,
+				    "a line ends in CR alone; save the script "
+				    "with LF or CRLF");
+	return true;
+}
+
 static bool skip_blanks(struct sieve_compiler *c)
 {
 	while (c->rest.len > 0) {
 		if (sieve_among(c->rest.data[0], " \t\r\n"))
 			advance(c, 1);
-		else if (c->rest.data[0] == '#')
-			take_line(c);
-		else if (!at(c, "/*"))
+		else if (!at(c, "#") && !at(c, "/*"))
 			break;
-		else if (!skip_bracket_comment(c))
+		else if (at(c, "#") ? !skip_hash_comment(c)
+				    : !skip_bracket_comment(c))
 			return false;
 	}
 	return true;

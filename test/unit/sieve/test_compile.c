@@ -55,6 +55,8 @@ static const char *const refused[][2] = {
 	  "1: \"text:\" is not closed by a line with only a dot" },
 	{ "\n/* keep;", "2: the comment is not closed with */" },
 	{ "keep; \xe2\x80\x9c", "1: unexpected character '\xe2\x80\x9c'" },
+	{ "# rule\rdiscard;\r",
+	  "1: a line ends in CR alone; save the script with LF or CRLF" },
 	{ "keep;\xc2\xa0", "1: unexpected no-break space (U+00A0)" },
 	{ "\xff\xfek", "1: the script is in UTF-16; save it as UTF-8" },
 	{ ALL "fileinto '';", "1: fileinto: \"\" is not a valid mailbox name" },
