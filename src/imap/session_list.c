@@ -3,7 +3,7 @@
  * 5819, 8440, 9590).
  *
  * LIST: ask for names, slice by slice -> the walk tells which -> with RETURN
- * (STATUS) or (METADATA) an ask for each one that was told -> done
+ * (STATUS) or (METADATA) for each one: its line, then an ask -> done
  */
 #include "base/mem.h"
 #include "imap/list_match.h"
@@ -69,12 +69,20 @@ void session_run_status(struct imap_session *session)
 
 /* ---- LIST ---- */
 
-/* Names whose STATUS or METADATA is still to be told; in the arena. */
+/*
+ * A listed name and what is still to be written of it; in the arena. Its STATUS
+ * and METADATA come before the next LIST line, since clients such as go-imap
+ * attach them only to the last one.
+ */
 struct list_status {
-	struct slice name;
-	bool is_metadata;
+	struct imap_list_line line;
+	uint32_t rights;
+	uint32_t due; /* enum imap_list_return */
+	bool written;
 	struct list_status *next;
 };
+
+#define RETURNS_ASKED (IMAP_LIST_RETURN_STATUS | IMAP_LIST_RETURN_METADATA)
 
 static const struct imap_list *args_of(const struct imap_session *session)
 {
@@ -91,16 +99,26 @@ static void add_foreign_status(struct imap_session *session, struct slice name)
 	session->foreign_statuses = status;
 }
 
-static void tell_later(struct imap_session *session, struct slice name,
-		       bool is_metadata)
+static void tell_later(struct imap_session *session,
+		       const struct list_status *listed)
 {
 	struct list_status *status =
 		ARENA_NEW(&session->arena, struct list_status);
 
-	status->name = arena_slice(&session->arena, name);
-	status->is_metadata = is_metadata;
+	*status = *listed;
+	status->line.name = arena_slice(&session->arena, listed->line.name);
 	*session->list_status_end = status;
 	session->list_status_end = &status->next;
+}
+
+static void write_listed(struct imap_session *session,
+			 struct list_status *listed)
+{
+	imap_write_list(&session->out, session_utf8(session), &listed->line);
+	if (listed->due & IMAP_LIST_RETURN_MYRIGHTS)
+		imap_write_myrights(&session->out, session_utf8(session),
+				    listed->line.name, listed->rights);
+	listed->written = true;
 }
 
 /* False for a name that is listed only because of those below it. */
@@ -116,24 +134,23 @@ static void told(void *arg, const struct imap_list_entry *entry,
 {
 	struct imap_session *session = arg;
 	const struct imap_list *args = args_of(session);
-	struct imap_list_line shown = *line;
+	struct list_status listed = { .line = *line, .rights = entry->rights };
 
-	shown.xlist = session->command->kind == IMAP_XLIST;
-	imap_write_list(&session->out, session_utf8(session), &shown);
-	if ((args->returns & IMAP_LIST_RETURN_MYRIGHTS) &&
-	    is_selected(args, entry))
-		imap_write_myrights(&session->out, session_utf8(session),
-				    entry->name, entry->rights);
-	if ((args->returns & IMAP_LIST_RETURN_METADATA) &&
-	    is_selected(args, entry))
-		tell_later(session, entry->name, true);
-	if (!(args->returns & IMAP_LIST_RETURN_STATUS) || !entry->exists ||
-	    !entry->selectable || !(entry->rights & IMAP_RIGHT_READ))
-		return;
-	if (entry->foreign)
-		add_foreign_status(session, entry->name);
+	listed.line.xlist = session->command->kind == IMAP_XLIST;
+	if (is_selected(args, entry))
+		listed.due = args->returns & (IMAP_LIST_RETURN_MYRIGHTS |
+					      IMAP_LIST_RETURN_METADATA);
+	if ((args->returns & IMAP_LIST_RETURN_STATUS) && entry->exists &&
+	    entry->selectable && (entry->rights & IMAP_RIGHT_READ)) {
+		if (entry->foreign)
+			add_foreign_status(session, entry->name);
+		else
+			listed.due |= IMAP_LIST_RETURN_STATUS;
+	}
+	if (args->returns & RETURNS_ASKED)
+		tell_later(session, &listed);
 	else
-		tell_later(session, entry->name, false);
+		write_listed(session, &listed);
 }
 
 static void next_status(struct imap_session *session);
@@ -143,12 +160,19 @@ static void list_status_answered(struct imap_session *session)
 {
 	struct list_status *status = session->list_status;
 
-	if (!session->ask.head.err && status->is_metadata)
+	if (!session->ask.head.err)
+		write_status(session, status->line.name,
+			     args_of(session)->status);
+	status->due &= ~(uint32_t)IMAP_LIST_RETURN_STATUS;
+	next_status(session);
+}
+
+static void metadata_answered(struct imap_session *session)
+{
+	if (!session->ask.head.err)
 		(void)session_write_metadata(session,
 					     &args_of(session)->metadata);
-	else if (!session->ask.head.err)
-		write_status(session, status->name, args_of(session)->status);
-	session->list_status = status->next;
+	session->list_status->due &= ~(uint32_t)IMAP_LIST_RETURN_METADATA;
 	next_status(session);
 }
 
@@ -159,21 +183,32 @@ static void ask_metadata(struct imap_session *session, struct slice name)
 	session->ask.head.arena = &session->slice_arena;
 	session->ask.get_metadata.name = name;
 	session->ask.get_metadata.listed = true;
-	session_ask(session, list_status_answered);
+	session_ask(session, metadata_answered);
 }
 
 static void next_status(struct imap_session *session)
 {
-	const struct list_status *status = session->list_status;
+	struct list_status *status;
 
-	if (session_wait_output(session, next_status))
-		return;
-	if (status && status->is_metadata)
-		ask_metadata(session, status->name);
-	else if (status)
-		ask_status(session, status->name, args_of(session)->status,
-			   list_status_answered);
-	else if (!session_pass_statuses(session))
+	for (; (status = session->list_status);
+	     session->list_status = status->next) {
+		if (session_wait_output(session, next_status))
+			return;
+		if (!status->written)
+			write_listed(session, status);
+		if (status->due & IMAP_LIST_RETURN_METADATA) {
+			ask_metadata(session, status->line.name);
+			return;
+		}
+		if (status->due & IMAP_LIST_RETURN_STATUS) {
+			ask_status(session, status->line.name,
+				   args_of(session)->status,
+				   list_status_answered);
+			return;
+		}
+	}
+	if (!session_wait_output(session, next_status) &&
+	    !session_pass_statuses(session))
 		session_ok(session);
 }
 

@@ -143,11 +143,11 @@ Test(session_metadata, returned_by_list)
 	"C: A01 LIST \"\" (INBOX Sent Work) RETURN "
 		"(METADATA (\"/shared/vendor/cmu/cyrus-imapd/color\"))\n"
 	"S: * LIST () \"/\" INBOX\n"
-	"S: * LIST () \"/\" Sent\n"
-	"S: * LIST (\\NonExistent \\HasChildren) \"/\" Work\n"
 	"S: * METADATA INBOX (/shared/vendor/cmu/cyrus-imapd/color "
 		"\"#b71c1c\")\n"
+	"S: * LIST () \"/\" Sent\n"
 	"S: * METADATA Sent (/shared/vendor/cmu/cyrus-imapd/color NIL)\n"
+	"S: * LIST (\\NonExistent \\HasChildren) \"/\" Work\n"
 	"S: A01 OK LIST completed\n");
 }
 
