@@ -5,6 +5,7 @@ import balancer
 import dovecot_server
 import perimeter
 from interop import murder
+from line_clients import Pop3, plain
 
 test = murder.Tests()
 
@@ -39,6 +40,25 @@ def passwords_are_judged_and_failures_name_the_client():
                               + balancer.CLIENT)
         with perimeter.Client(143) as client:
             assert "a OK" not in client.login("jö hn", odd)  # without TLS
+
+
+@test
+def pop3_passes():
+    with balancer.Node() as node, balancer.Nginx(node):
+        node.user("jane")
+        murder.ok(node.imap("jane").append("INBOX", None, None,
+                                           murder.message(1)))
+        pop = Pop3(110)
+        assert pop.command("USER jane").startswith("-ERR")
+        pop.ok("STLS")
+        pop.start_tls()
+        assert pop.command("AUTH PLAIN " + plain("jane", "no")).startswith(
+            "-ERR [AUTH]")
+        pop.ok("AUTH PLAIN " + plain("jane"))
+        assert pop.get("RETR 1") == murder.message(1)
+        pop.ok("DELE 1")
+        pop.quit()
+        assert Pop3(995, "jane", tls=True).ok("STAT") == "0 0"
 
 
 def users_of_a_foreign_backend_pass_and_its_death_is_theirs_alone():
