@@ -966,7 +966,9 @@ use. The backend needs a proxy user, and is only read.
 	no client has seen mail that arrived in that earlier copy.
 
 	Sieve scripts and POP3 UIDLs are copied if the backend has *--sieve* and
-	*--pop3*. Without *--sieve* there is a warning, and _skips_scripts_ in JSON.
+	*--pop3*. If one is not set and this node listens for that protocol, the user
+	is refused unless *--accept-loss* is given. Otherwise there is a warning,
+	and _skips_scripts_ or _skips_uidls_ in JSON.
 
 	The exit status is 1 if any user was not migrated, and 3 if the outcome for
 	one is unknown. With *--json*, _migrations_ has an object for each, with

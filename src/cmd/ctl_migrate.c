@@ -37,6 +37,7 @@ struct run {
 	size_t failed;
 	size_t unknown;
 	bool told_of_scripts;
+	bool told_of_uidls;
 	bool lost; /* murderd cannot be reached: start no more */
 };
 
@@ -104,6 +105,12 @@ static void print_entry(struct run *run, const json_t *entry)
 		run->told_of_scripts = true;
 		(void)fputs("murderctl: warning: Sieve scripts are not copied "
 			    "without `murderctl backend set --sieve`\n",
+			    stderr);
+	}
+	if (json_object_get(entry, "skips_uidls") && !run->told_of_uidls) {
+		run->told_of_uidls = true;
+		(void)fputs("murderctl: warning: POP3 UIDLs are not copied "
+			    "without `murderctl backend set --pop3`\n",
 			    stderr);
 	}
 	if (json_object_get(entry, "text") == NULL) {

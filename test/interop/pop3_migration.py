@@ -193,7 +193,12 @@ def what_cannot_be_copied_stops_the_switch():
         old.user("jane")
         old.register(node, "old", "--default")
         node.imap("jane").logout()
-        done = node.run_ctl("migrate", "user", "jane", "--dry-run")
+        done = node.run_ctl("migrate", "user", "jane")
+        assert done.returncode == 1, done
+        assert "old --sieve HOST:4190 --pop3 HOST:110" in done.stderr, done
+        done = node.run_ctl("migrate", "user", "jane", "--dry-run",
+                            "--accept-loss")
+        assert done.returncode == 0, done
         assert "scripts are not copied" in done.stderr, done
         assert "UIDLs are not copied" in done.stderr, done
         node.ctl("backend", "set", "old", "--pop3", "none",
@@ -205,7 +210,15 @@ def what_cannot_be_copied_stops_the_switch():
         done = node.run_ctl("migrate", "user", "jane")
         assert done.returncode == 1, done
         assert '"big" is not copied' in done.stdout + done.stderr, done
-        node.ctl("migrate", "user", "jane", "--accept-loss")
+        node.ctl("migrate", "user", "jane", "--dry-run", "--accept-loss")
+        for name in "abc":
+            sieve.ok('PUTSCRIPT "%s"' % name, SCRIPT + "# padding\r\n" * 7000)
+        sieve.ok('PUTSCRIPT "big"', 'require "include";' + "".join(
+            'include "%s";' % name for name in "abc"))
+        sieve.ok('SETACTIVE "big"')
+        done, = node.ctl("migrate", "user", "jane")["migrations"]
+        assert done["findings"] == [], done
+        assert len(node.ctl("sieve", "list", "jane")["scripts"]) == 4
 
 
 def is_relayed_by_location(node, old):

@@ -79,6 +79,8 @@ static void send_result(void *owner, const struct migrator_result *result)
 
 	if (result->skips_scripts)
 		json_object_set_new(summary, "skips_scripts", json_true());
+	if (result->skips_uidls)
+		json_object_set_new(summary, "skips_uidls", json_true());
 	if (result->outcome != MIGRATOR_FAILED &&
 	    result->outcome != MIGRATOR_UNKNOWN) {
 		admin_ok(call, summary);

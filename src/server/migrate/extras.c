@@ -384,16 +384,18 @@ static void copy_inbox(struct extras *extras)
 }
 
 /* A backend that says "none" has nothing to copy. */
-static void report_missing(struct extras *extras)
+const char *extras_missing_options(const struct node *node,
+				   const struct directory_backend *backend)
 {
-	const struct directory_backend *backend = extras->request.backend;
-	const struct settings *settings = extras->node->settings;
+	const struct settings *settings = node->settings;
+	bool sieve = backend->sieve.len == 0 && settings->managesieve.count > 0;
+	bool pop3 = backend->pop3.len == 0 &&
+		    settings->pop3.count + settings->pop3s.count > 0;
 
-	if (backend->pop3.len == 0 &&
-	    settings->pop3.count + settings->pop3s.count > 0)
-		report(extras, PULL_NOTE,
-		       "POP3 UIDLs are not copied; see `murderctl backend set "
-		       "--pop3`");
+	if (sieve)
+		return pop3 ? "--sieve HOST:4190 --pop3 HOST:110"
+			    : "--sieve HOST:4190";
+	return pop3 ? "--pop3 HOST:110" : NULL;
 }
 
 struct extras *extras_start(struct node *node,
@@ -408,7 +410,6 @@ struct extras *extras_start(struct node *node,
 		(int64_t)(clock_wall_ms(io_loop_clock(node->main)) / 1000);
 	extras->uidls.part_max = UIDLS_PART_MAX;
 	copy_inbox(extras);
-	report_missing(extras);
 	download_start(&extras->download);
 	pop3_listing_start(&extras->listing);
 	task_post(home_of(extras), &extras->task, connect_next);

@@ -23,6 +23,13 @@ struct extras_request {
 	void *arg;
 };
 
+/*
+ * The options of `backend set` for the services that this node offers and of
+ * which nothing is known at the backend, or NULL.
+ */
+const char *extras_missing_options(const struct node *node,
+				   const struct directory_backend *backend);
+
 struct extras *extras_start(struct node *node,
 			    const struct extras_request *request);
 

@@ -169,6 +169,23 @@ void migrator_store_failed(struct migrator *migrator, enum err err,
 
 /* ---- locate ---- */
 
+/* After the switch, it is too late to copy scripts and UIDLs. */
+static bool may_start(struct migrator *migrator)
+{
+	const char *options =
+		extras_missing_options(migrator->node, &migrator->backend);
+
+	if (!options || migrator->request.shared ||
+	    migrator->request.accept_loss)
+		return true;
+	migrator_fail(migrator, ERR_CANNOT,
+		      "Sieve scripts or POP3 UIDLs would be lost; run "
+		      "`murderctl backend set %.*s %s`, with `none` for a "
+		      "service that it lacks",
+		      SLICE_FMT(migrator->backend.name), options);
+	return false;
+}
+
 static void directory_is_current(struct read_index *read)
 {
 	struct migrator *migrator = read->owner;
@@ -197,7 +214,7 @@ static void directory_is_current(struct read_index *read)
 		end(migrator, MIGRATOR_ALREADY_LOCAL);
 	else if (err)
 		migrator_fail(migrator, err, "%s", buf_cstr(&why));
-	else
+	else if (may_start(migrator))
 		connect_source(migrator);
 	buf_fini(&why);
 }
@@ -642,6 +659,7 @@ static void copy_extras(struct migrator *migrator)
 	if (migrator->reading)
 		migrator_disconnect(migrator); /* the last reader is done */
 	migrator->result.skips_scripts = migrator->backend.sieve.len == 0;
+	migrator->result.skips_uidls = migrator->backend.pop3.len == 0;
 	extras_free(&migrator->extras);
 	migrator->busy = true;
 	migrator->extras = extras_start(migrator->node, &request);

@@ -39,6 +39,7 @@ struct migrator_result {
 	uint64_t copied; /* messages that this run fetched */
 	unsigned passes;
 	bool skips_scripts; /* the backend has no ManageSieve address */
+	bool skips_uidls;   /* or no POP3 address */
 	uint64_t held_ms;   /* of the last hold */
 };
 
