@@ -265,4 +265,7 @@ void ctl_setup_shared_options(const struct answers *answers, struct buf *out)
 			   ctl_options[questions[i].option].name);
 		ctl_setup_add_quoted(*value, out);
 	}
+	buf_printf(out, "%s%s%s", answers->pop3 ? " --pop3" : "",
+		   answers->sieve ? " --sieve" : "",
+		   answers->dav ? " --dav" : "");
 }
