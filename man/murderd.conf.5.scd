@@ -436,6 +436,11 @@ RSA or ECDSA and has an expiry. Clocks may differ by a minute.
 	Every TCP connection also gets keepalive probes after three minutes without
 	traffic.
 
+*pop3.mark_seen*
+	At the QUIT of a POP3 session, set \\Seen on the messages that it has
+	retrieved, as Dovecot does. With false they stay unread in IMAP, as in
+	Cyrus. Default: false.
+
 *stale_sharing*
 	Allow users to open mailboxes that they do not own while the node has no
 	majority. In that state the node serves its local mail read-only. It cannot

@@ -5,6 +5,7 @@
 #define POP3_MAILDROP_H
 
 #include "base/digest.h"
+#include "base/tree.h"
 #include "pop3/uidl.h"
 
 /* Each takes 56 bytes of the user's memory while a session lasts. */
@@ -15,7 +16,9 @@ struct pop3_message {
 	int64_t date_s; /* INTERNALDATE */
 	uint32_t uid;
 	uint32_t size;
-	bool deleted; /* by DELE */
+	uint32_t twins; /* earlier messages with the same body and date */
+	bool deleted;   /* by DELE */
+	bool retrieved; /* by RETR */
 };
 
 /* Zeroed: empty. */
@@ -25,19 +28,27 @@ struct pop3_maildrop {
 	size_t room;
 	uint32_t uidvalidity;
 	struct uidl_map carried;
+
+	/* private: finds twins until pop3_maildrop_end */
+	struct pop3_original *originals;
+	struct tree by_content;
 };
 
 /* Makes room for `count` messages, once. ERR_LIMIT: POP3_MESSAGES_MAX. */
 must_use enum err pop3_maildrop_reserve(struct pop3_maildrop *maildrop,
 					uint64_t count);
 
-/* Appends a copy, if there is room. */
+/* Appends a copy, if there is room. `uidvalidity` and `carried` must be set. */
 void pop3_maildrop_add(struct pop3_maildrop *maildrop,
 		       const struct pop3_message *message);
+
+/* After the last pop3_maildrop_add. */
+void pop3_maildrop_end(struct pop3_maildrop *maildrop);
 
 /*
  * Appends the UIDL that the former server gave the message. Without one it is
  * made of the body's hash and the date, which no move or restore changes.
+ * Twins are numbered, because getmail fetches nothing if a UIDL repeats.
  */
 void pop3_maildrop_uidl(const struct pop3_maildrop *maildrop,
 			const struct pop3_message *message, struct buf *out);

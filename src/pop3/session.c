@@ -44,7 +44,9 @@ struct session {
 	struct pop3_maildrop maildrop;
 	size_t count; /* of messages that are not deleted */
 	uint64_t bytes;
-	struct uidset deleted;
+	bool changed;          /* RSET has something to undo */
+	struct uidset deleted; /* these two are filled at QUIT */
+	struct uidset retrieved;
 };
 
 struct command {
@@ -211,8 +213,10 @@ static void undelete_all(struct session *session)
 {
 	session->count = session->maildrop.count;
 	session->bytes = 0;
+	session->changed = false;
 	for (size_t i = 0; i < session->count; i++) {
 		session->maildrop.messages[i].deleted = false;
+		session->maildrop.messages[i].retrieved = false;
 		session->bytes += session->maildrop.messages[i].size;
 	}
 }
@@ -221,6 +225,7 @@ static void opened(struct session *session)
 {
 	enum err err = session->request.err;
 
+	pop3_maildrop_end(&session->maildrop);
 	if (!err) {
 		undelete_all(session);
 		ok(session, "logged in");
@@ -339,6 +344,8 @@ static void was_read(struct session *session)
 	if (pop3_stuff(&session->stuffer, request->bytes, &talk->out) ||
 	    request->offset == session->message->size) {
 		pop3_stuff_end(&session->stuffer, &talk->out);
+		if (!session->stuffer.top)
+			session->message->retrieved = session->changed = true;
 		conversation_finish(talk, NULL);
 	} else {
 		talk->phase = CONVERSATION_OUTPUT;
@@ -347,7 +354,7 @@ static void was_read(struct session *session)
 
 static void run_dele(struct session *session)
 {
-	session->message->deleted = true;
+	session->message->deleted = session->changed = true;
 	session->count--;
 	session->bytes -= session->message->size;
 	ok(session, "it will be deleted at QUIT");
@@ -355,7 +362,7 @@ static void run_dele(struct session *session)
 
 static void run_rset(struct session *session)
 {
-	if (session->count < session->maildrop.count)
+	if (session->changed)
 		undelete_all(session);
 	ok(session, "nothing is marked as deleted");
 }
@@ -381,19 +388,30 @@ static void quit(struct session *session, enum err err)
 	conversation_close(talk, "logged out");
 }
 
+static void mark_and_quit(struct session *session, enum err err)
+{
+	session->request.uids = &session->retrieved;
+	if (!err && session->retrieved.count > 0)
+		ask(session, POP3_MARK);
+	else
+		quit(session, err);
+}
+
 static void run_quit(struct session *session)
 {
 	for (size_t i = 0; i < session->maildrop.count; i++) {
-		uint32_t uid = session->maildrop.messages[i].uid;
+		const struct pop3_message *it = &session->maildrop.messages[i];
 
-		if (session->maildrop.messages[i].deleted)
-			uidset_add(&session->deleted, uid, uid);
+		if (it->deleted)
+			uidset_add(&session->deleted, it->uid, it->uid);
+		else if (it->retrieved)
+			uidset_add(&session->retrieved, it->uid, it->uid);
 	}
 	session->request.uids = &session->deleted;
 	if (session->deleted.count > 0)
 		ask(session, POP3_DELETE);
 	else
-		quit(session, ERR_NONE);
+		mark_and_quit(session, ERR_NONE);
 }
 
 static void answered(struct conversation *talk)
@@ -408,7 +426,10 @@ static void answered(struct conversation *talk)
 		was_read(session);
 		break;
 	case POP3_DELETE:
-		quit(session, session->request.err);
+		mark_and_quit(session, session->request.err);
+		break;
+	case POP3_MARK:
+		quit(session, ERR_NONE);
 		break;
 	}
 }
@@ -569,6 +590,7 @@ static void session_free(struct conversation *talk)
 	buf_fini(&session->relayed);
 	pop3_maildrop_fini(&session->maildrop);
 	uidset_fini(&session->deleted);
+	uidset_fini(&session->retrieved);
 	mem_free(session);
 }
 

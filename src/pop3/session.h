@@ -18,6 +18,7 @@ enum pop3_request_kind {
 	POP3_OPEN,   /* fill `maildrop`. ERR_NOTFOUND, ERR_DENIED, ERR_LIMIT */
 	POP3_READ,   /* `len` bytes of `message` from `offset`, as `bytes` */
 	POP3_DELETE, /* expunge `uids` */
+	POP3_MARK,   /* `uids` were retrieved; its outcome is ignored */
 };
 
 /* It belongs to the session, and lives until the answer. */

@@ -329,4 +329,6 @@ void convert_cyrus(struct conf *conf, struct draft *draft)
 	convert_names(top, draft);
 	convert_folders(top, draft);
 	convert_limits(top, draft);
+	if (conf_is_true(conf_take(top, "popuseimapflags", "")))
+		draft_set_bool(draft, "pop3.mark_seen", true);
 }

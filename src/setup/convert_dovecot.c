@@ -450,6 +450,20 @@ static void convert_clients(struct dovecot *old)
 		     "default_domain");
 }
 
+/* A value in `protocol pop3` overrides the global one. */
+static void convert_pop3(struct dovecot *old)
+{
+	const char *key = "pop3_no_flag_updates";
+	const char *value;
+
+	if (!conf_is_one_of(SLICE_LIT("pop3"), old->protocols))
+		return;
+	value = conf_take(old->top, key, "no");
+	value = conf_take(take_section(old, old->top, "protocol", "pop3"), key,
+			  value);
+	draft_set_bool(old->draft, "pop3.mark_seen", !conf_is_true(value));
+}
+
 void convert_dovecot(struct conf *conf, struct draft *draft)
 {
 	struct dovecot old = {
@@ -466,6 +480,7 @@ void convert_dovecot(struct conf *conf, struct draft *draft)
 	convert_listeners(&old);
 	convert_tls(&old);
 	convert_clients(&old);
+	convert_pop3(&old);
 	convert_delivery(&old, old.top);
 	CONF_FOREACH (entry, old.top) {
 		if (conf_is_section(entry, "namespace")) {

@@ -7,7 +7,7 @@
 #include "setup/convert.h"
 
 /* Reasons that both servers need. */
-#define WHY_POP3 "POP3 has no settings besides its listeners"
+#define WHY_POP3 "POP3 has no such setting; see docs/pop3.md"
 #define WHY_SCRIPTS                                                      \
 	"users' scripts are stored in the cluster; `murderctl migrate` " \
 	"brings them along"

@@ -78,6 +78,7 @@ def dovecot_2_3_with_its_ldap_file() -> None:
 "[2001:db8::1]:10993 proxy_protocol" ]
         listen.pop3 = [ "*:110" ]
         listen.pop3s = [ "*:995" ]
+        pop3.mark_seen = true
         listen.lmtp = [ "127.0.0.1:2424" ]
         listen.auth = [ "unix:/var/spool/postfix/private/auth owner=daemon \
 group=daemon mode=0660" ]
@@ -319,8 +320,11 @@ def setup_never_loses_the_old_file() -> None:
         assert setup_at_terminal("\n" * 6 + "y\n", *place).returncode == 0
         first = read(path)
         done = ctl("setup", *place, "--yes", "--cluster", "first", "--domain",
-                   "example.org")
-        assert "setup --cluster join --domain 'example.org'" in done.stdout
+                   "example.org", "--pop3", "--sieve")
+        assert ("setup --cluster join --domain 'example.org' --pop3 --sieve\n"
+                in done.stdout)
+        assert {"listen.pop3", "listen.pop3s", "listen.sieve"} <= set(
+            settings_in(read(path)))
         assert f"murderd --config '{path}'\n" in done.stdout
         assert (read(path + ".old"), read(path + ".old.2")) == ("old", first)
         assert "listen.cluster" in settings_in(read(path))

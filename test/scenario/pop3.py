@@ -6,7 +6,7 @@ from line_clients import Pop3, Sieve, listening, plain, uidls
 from murder import message, ok
 
 test = murder.Tests()
-node = listening(murder.Node())
+node = listening(murder.Node(settings="pop3.mark_seen = true;"))
 
 DOTS = b"Subject: dots\r\n\r\n.\r\n..\r\n.x\r\nlast\r\n"
 SCRIPT = 'require "fileinto";\r\nif size :over 9 { fileinto "Große"; }\r\n'
@@ -60,6 +60,38 @@ def only_quit_deletes():
     assert pop.command("RETR 2").startswith("-ERR")
     pop.quit()
     assert uidls(node.pop3_port, "john") == [before[0], before[2]]
+    node.ctl("unexpunge", "--user", "john", "--mailbox", "INBOX", "--since",
+             "1h")
+    assert sorted(uidls(node.pop3_port, "john")) == sorted(before)
+
+
+@test
+def copies_of_a_message_have_different_uidls():
+    imap = fill("tom", message(1), message(2))
+    first, other = uidls(node.pop3_port, "tom")
+    ok(imap.select("INBOX"))
+    for _ in range(2):
+        ok(imap.copy("1", "INBOX"))
+    pop = Pop3(node.pop3_port, "tom")
+    assert pop.column("UIDL") == [first, other, first + ".2", first + ".3"]
+    pop.ok("DELE 1")
+    pop.quit()
+    assert uidls(node.pop3_port, "tom") == [other, first, first + ".2"]
+
+
+@test
+def quit_marks_what_was_retrieved():
+    imap = fill("anna", *map(message, range(5)))
+    pop = Pop3(node.pop3_port, "anna")
+    pop.get("RETR 1")
+    pop.ok("RSET")
+    for command in ("RETR 2", "TOP 3 999", "RETR 4", "RETR 5"):
+        pop.get(command)
+    pop.ok("DELE 4")
+    pop.quit()
+    ok(imap.select("INBOX"))
+    assert ok(imap.uid("SEARCH", "SEEN")) == [b"2 5"]
+    assert ok(imap.uid("SEARCH", "UNSEEN")) == [b"1 3"]
 
 
 @test

@@ -83,10 +83,29 @@ def a_frontend_serves_through_a_move_and_a_death():
         assert pop.get("RETR 1") == texts[0]
         pop.ok("DELE 1")
         pop.quit()
+        imap = front.imap("jane")
+        ok(imap.select("INBOX"))
+        assert ok(imap.search(None, "SEEN")) == [b""]
         for node in nodes.living():
             assert uidls(node.pop3_port, "jane") == before[1:]
             assert Sieve(node.sieve_port, "jane").ok(
                 'GETSCRIPT "a"') == [SCRIPT]
+
+
+@test
+def a_download_outlasts_the_death_of_a_replica():
+    with all_listening(WithFrontend(4)) as nodes:
+        nodes.user("jane")
+        text = message(0, 20_000_000)
+        append(nodes[0], "jane", text)
+        for node in nodes.nodes[:3]:
+            pop = Pop3(nodes[-1].pop3_port, "jane")
+            pop.ok("RETR 1")
+            node.kill()
+            assert pop.data() == text
+            pop.quit()
+            node.start()
+            nodes.settle()
 
 
 @test

@@ -108,6 +108,7 @@ const struct config_row config_schema[] = {
 	{ "oauth.scope", CONFIG_TEXT, LIVE(oauth.scope), NULL, NULL },
 	{ "idle_timeout", CONFIG_DURATION, LIVE(idle_timeout_ms), "1s", "7d" },
 	{ "idle_notify", CONFIG_DURATION, LIVE(idle_notify_ms), "0s", "1h" },
+	{ "pop3.mark_seen", CONFIG_BOOL, LIVE(pop3_mark_seen), NULL, NULL },
 	{ "namespace.altnamespace", CONFIG_BOOL, RESTART(altnamespace), NULL,
 	  NULL },
 	{ "namespace.separator", CONFIG_OCTET, RESTART(separator), "/.", NULL },

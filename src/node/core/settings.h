@@ -127,6 +127,7 @@ struct settings {
 
 	uint64_t message_max;   /* octets of one message: APPENDLIMIT, SIZE */
 	bool plain_without_tls; /* passwords in the clear from anywhere */
+	bool pop3_mark_seen;    /* QUIT sets \Seen on retrieved messages */
 	uint64_t login_timeout_ms;
 	uint64_t idle_timeout_ms;
 	uint64_t idle_notify_ms;    /* untagged OK in IDLE; 0: never */

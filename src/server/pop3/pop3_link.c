@@ -5,6 +5,7 @@
  *   POP3_OPEN    OPEN -> ROWS, until all are read
  *   POP3_READ    READ
  *   POP3_DELETE  EXPUNGE
+ *   POP3_MARK    STORE, with pop3.mark_seen
  */
 #include "server/pop3/pop3_link.h"
 
@@ -32,6 +33,7 @@ struct pop3_link {
 		struct imap_ask_rows rows;
 		struct imap_ask_read read;
 		struct imap_ask_expunge expunge;
+		struct imap_ask_store store;
 		struct imap_ask_turn turn;
 	} ask;
 	struct imap_read_piece piece;
@@ -164,7 +166,7 @@ static void open_answered(struct pop3_link *link)
 		read_rows(link, 1);
 }
 
-/* ---- POP3_READ, POP3_DELETE ---- */
+/* ---- POP3_READ, POP3_DELETE, POP3_MARK ---- */
 
 static void read_answered(struct pop3_link *link)
 {
@@ -179,7 +181,7 @@ static void expunge_answered(struct pop3_link *link)
 	answer(link, err == ERR_GONE ? ERR_NONE : err);
 }
 
-static void delete_denied(struct pop3_link *link)
+static void denied(struct pop3_link *link)
 {
 	answer(link, ERR_DENIED);
 }
@@ -192,13 +194,40 @@ static void delete_messages(struct pop3_link *link)
 	if (!imap_link_rights(&link->imap, &rights) ||
 	    (!link->imap.mailbox_gone && (rights & needed) != needed)) {
 		prepare(link, IMAP_ASK_TURN);
-		start(link, delete_denied);
+		start(link, denied);
 		return;
 	}
 	prepare(link, IMAP_ASK_EXPUNGE);
 	link->ask.expunge.mailbox_id = link->mailbox_id;
 	link->ask.expunge.uids = link->request->uids;
 	start(link, expunge_answered);
+}
+
+static void store_answered(struct pop3_link *link)
+{
+	uidset_fini(&link->ask.store.modified);
+	uidset_fini(&link->ask.store.expunged);
+	answer(link, link->ask.head.err);
+}
+
+static void mark_messages(struct pop3_link *link)
+{
+	uint32_t rights;
+
+	if (!link->imap.loop->node->settings->pop3_mark_seen ||
+	    !imap_link_rights(&link->imap, &rights) ||
+	    !(rights & IMAP_RIGHT_SEEN)) {
+		prepare(link, IMAP_ASK_TURN);
+		start(link, denied);
+		return;
+	}
+	prepare(link, IMAP_ASK_STORE);
+	link->ask.store.mailbox_id = link->mailbox_id;
+	link->ask.store.uids = link->request->uids;
+	link->ask.store.op = IMAP_STORE_ADD;
+	link->ask.store.flags = IMAP_FLAG_SEEN;
+	link->ask.store.implied = true;
+	start(link, store_answered);
 }
 
 static void port_ask(struct conversation_port *port, void *request)
@@ -226,6 +255,9 @@ static void port_ask(struct conversation_port *port, void *request)
 		break;
 	case POP3_DELETE:
 		delete_messages(link);
+		break;
+	case POP3_MARK:
+		mark_messages(link);
 		break;
 	}
 }

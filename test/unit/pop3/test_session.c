@@ -107,6 +107,19 @@ Test(session, a_message_waits_for_the_client_and_may_break_off)
 	cr_assert(talk->closing);
 }
 
+Test(session, quit_succeeds_although_marking_fails)
+{
+	say("RETR 1\r\n");
+	while (!conversation_wants_input(talk)) {
+		(void)answer(ERR_NONE);
+		buf_clear(&talk->out);
+		conversation_sent(talk, 0);
+	}
+	say("QUIT\r\n");
+	cr_assert(request->kind == POP3_MARK && uidset_has(request->uids, 5));
+	cr_assert_str_eq(answer(ERR_TIMEOUT), "+OK bye\r\n");
+}
+
 Test(session, a_missing_message_is_refused)
 {
 	say("RETR 1\r\n");
