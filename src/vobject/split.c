@@ -88,6 +88,24 @@ static void remove_props(struct vcomp *comp, const char *name)
 	}
 }
 
+/* Some programs write "DTEND:" for an event that has no end. */
+static void remove_empty_times(struct vcomp *comp)
+{
+	for (struct vprop **at = &comp->props; *at != NULL;) {
+		struct slice name = (*at)->name;
+
+		if (slice_trim((*at)->value).len == 0 &&
+		    (VNAME_IS(name, "DTSTART") || VNAME_IS(name, "DTEND") ||
+		     VNAME_IS(name, "DUE") || VNAME_IS(name, "DURATION") ||
+		     VNAME_IS(name, "RECURRENCE-ID") ||
+		     VNAME_IS(name, "RRULE") || VNAME_IS(name, "RDATE") ||
+		     VNAME_IS(name, "EXDATE") || VNAME_IS(name, "COMPLETED")))
+			*at = (*at)->next;
+		else
+			at = &(*at)->next;
+	}
+}
+
 /* Of the content, without the properties that change with each export. */
 static struct sha256 fingerprint(const struct vcomp *comp)
 {
@@ -180,6 +198,7 @@ static void keep(struct split *s, struct vcomp *comp)
 		       comp->line, "%.*s is not supported", VQUOTE(comp->name));
 		return;
 	}
+	remove_empty_times(comp);
 	if (vcomp_value(comp, "UID").len == 0)
 		add_uid(s, comp);
 	entry.uid = vcomp_value(comp, "UID");

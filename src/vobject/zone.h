@@ -28,8 +28,8 @@ void vzone_offsets(const struct vzone *zone, int64_t *least_r, int64_t *most_r);
 
 /*
  * The system's VTIMEZONE for a TZID, or NULL. The TZID may be a name of the tz
- * database, one with a vendor's prefix, or a Windows name. The result has no
- * TZID property and lives as long as the process.
+ * database, one with a vendor's prefix, or a Windows name or label. The result
+ * has no TZID property and lives as long as the process.
  */
 const struct vcomp *vzone_system(struct slice tzid);
 
@@ -39,5 +39,8 @@ void vzone_write(const struct vcomp *vtimezone, struct slice tzid,
 
 /* The tz name for a Windows name, or NULL. */
 const char *vzone_windows(struct slice name);
+
+/* The same for one place in a label: "Berlin" or "Eastern Time". */
+const char *vzone_windows_place(struct slice place);
 
 #endif

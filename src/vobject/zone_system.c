@@ -16,6 +16,7 @@
 
 #define ZONE_NAME_MAX 64 /* bytes; the longest in the database has 32 */
 #define NAME_PARTS_MAX 3 /* America/Argentina/Salta */
+#define LABEL_MAX 128    /* bytes of a Windows label */
 
 struct system_zone {
 	struct system_zone *next;
@@ -97,12 +98,53 @@ static const struct vcomp *find(struct slice name)
 	return zone->comp;
 }
 
+/* Whether the zone ever has an offset such as "+01:00". Empty means zero. */
+static bool has_offset(const struct vcomp *zone, struct slice offset)
+{
+	if (offset.len == 0)
+		offset = SLICE_LIT("+00:00");
+	for (const struct vcomp *c = zone->comps; c != NULL; c = c->next) {
+		struct slice to = vcomp_value(c, "TZOFFSETTO");
+
+		if (to.len == 5 && offset.len == 6 &&
+		    memcmp(to.data, offset.data, 3) == 0 &&
+		    memcmp(to.data + 3, offset.data + 4, 2) == 0)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * "(UTC+01:00) Amsterdam, Berlin" or "(GMT-05:00) Eastern Time (US & Canada)":
+ * the first known place with that offset. La Paz is in Bolivia and in Mexico.
+ */
+static const struct vcomp *find_label(struct slice label)
+{
+	struct slice offset = slice_from(slice_cut(&label, ')'), 4);
+
+	while (label.len > 0) {
+		struct slice place = slice_cut(&label, ',');
+		const char *name =
+			vzone_windows_place(slice_trim(slice_cut(&place, '(')));
+		const struct vcomp *zone =
+			name != NULL ? find(slice_str(name)) : NULL;
+
+		if (zone != NULL && has_offset(zone, offset))
+			return zone;
+	}
+	return NULL;
+}
+
 const struct vcomp *vzone_system(struct slice tzid)
 {
 	const char *name = vzone_windows(tzid);
 
 	if (name != NULL)
 		return find(slice_str(name));
+	if (tzid.len <= LABEL_MAX &&
+	    (slice_has_prefix(tzid, SLICE_LIT("(UTC")) ||
+	     slice_has_prefix(tzid, SLICE_LIT("(GMT"))))
+		return find_label(tzid);
 	/* Without a prefix such as /mozilla.org/20050126_1/. */
 	while (tzid.len > 0) {
 		const struct vcomp *comp = find(tzid);

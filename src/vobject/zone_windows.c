@@ -1,6 +1,7 @@
 /*
  * The time zone names of Windows, which Outlook and Exchange use as TZIDs. The
  * mapping is that of the Unicode CLDR (windowsZones.xml, territory 001).
+ * Outlook also writes the labels that Windows shows, which are lists of places.
  */
 #include "vobject/zone.h"
 
@@ -147,6 +148,53 @@ static const struct {
 	{ "Yakutsk Standard Time", "Asia/Yakutsk" },
 	{ "Yukon Standard Time", "America/Whitehorse" },
 };
+
+/* Places in the labels that are not the city of a zone above. */
+static const struct {
+	const char *place, *tz;
+} places[] = {
+	{ "Abu Dhabi", "Asia/Dubai" },
+	{ "Alaska", "America/Anchorage" },
+	{ "Amsterdam", "Europe/Berlin" },
+	{ "Arizona", "America/Phoenix" },
+	{ "Athens", "Europe/Athens" },
+	{ "Atlantic Time", "America/Halifax" },
+	{ "Beijing", "Asia/Shanghai" },
+	{ "Brasilia", "America/Sao_Paulo" },
+	{ "Buenos Aires", "America/Argentina/Buenos_Aires" },
+	{ "Central America", "America/Guatemala" },
+	{ "Central Time", "America/Chicago" },
+	{ "Chennai", "Asia/Kolkata" },
+	{ "Coordinated Universal Time", "Etc/UTC" },
+	{ "Eastern Time", "America/New_York" },
+	{ "Hawaii", "Pacific/Honolulu" },
+	{ "Helsinki", "Europe/Helsinki" },
+	{ "Indiana", "America/Indiana/Indianapolis" },
+	{ "Madrid", "Europe/Paris" },
+	{ "Mexico City", "America/Mexico_City" },
+	{ "Mountain Time", "America/Denver" },
+	{ "Newfoundland", "America/St_Johns" },
+	{ "Pacific Time", "America/Los_Angeles" },
+	{ "Pretoria", "Africa/Johannesburg" },
+	{ "Sarajevo", "Europe/Warsaw" },
+	{ "Saskatchewan", "America/Regina" },
+	{ "West Central Africa", "Africa/Lagos" },
+};
+
+const char *vzone_windows_place(struct slice place)
+{
+	for (size_t i = 0; i < sizeof(places) / sizeof(*places); i++) {
+		if (slice_eq_nocase(place, slice_str(places[i].place)))
+			return places[i].tz;
+	}
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+		const char *city = strrchr(names[i].tz, '/') + 1;
+
+		if (slice_eq_nocase(place, slice_str(city)))
+			return names[i].tz;
+	}
+	return NULL;
+}
 
 const char *vzone_windows(struct slice name)
 {

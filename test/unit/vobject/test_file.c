@@ -4,6 +4,7 @@
 #include "samples.h"
 
 #include "vobject/file.h"
+#include "vobject/zone.h"
 
 static struct buf objects, problems;
 static size_t count;
@@ -66,6 +67,50 @@ Test(file, missing_zones)
 		text,
 		"DTEND;TZID=\"(UTC+09:00) Far, away\":20260101T100000\n"));
 	cr_assert(strstr(buf_cstr(&problems), "6: warning: the time zone"));
+}
+
+Test(file, the_labels_of_windows_name_zones)
+{
+	static const char *const cases[][2] = {
+		{ "(UTC+01:00) Amsterdam, Berlin, Bern, Rome",
+		  "Europe/Berlin" },
+		{ "(UTC+01:00) Brüssel, Kopenhagen, Madrid, Paris",
+		  "Europe/Paris" },
+		{ "(GMT-05:00) Eastern Time (US & Canada)",
+		  "America/New_York" },
+		{ "(UTC) Dublin, Edinburgh, Lisbon, London", "Europe/London" },
+		{ "(UTC) Coordinated Universal Time", "Etc/UTC" },
+		{ "(UTC+05:30) Chennai, Kolkata, Mumbai", "Asia/Kolkata" },
+		{ "(UTC-07:00) La Paz, Mazatlan", "America/Mazatlan" },
+		{ "(UTC+09:00) Osaka, Sapporo, Tokyo", "Asia/Tokyo" },
+		{ "(UTC+03:00) Moscow, St. Petersburg", "Europe/Moscow" },
+		{ "(UTC-03:00) Brasilia", "America/Sao_Paulo" },
+	};
+	const char *text;
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct vcomp *zone = vzone_system(slice_str(cases[i][0]));
+
+		cr_expect(zone && zone == vzone_system(slice_str(cases[i][1])),
+			  "%s", cases[i][0]);
+	}
+	cr_assert_null(vzone_system(SLICE_LIT("(UTC+07:00) Berlin")));
+	cr_assert_null(vzone_system(SLICE_LIT("(UTC")));
+	text = split(SLICE_LIT(CALENDAR(EVENT(
+		"DTSTART;TZID=(UTC+09:00) Osaka, Tokyo:20260101T090000\n"))));
+	cr_assert(strstr(text, "TZID:(UTC+09:00) Osaka\\, Tokyo\n"));
+	cr_assert_str_eq(buf_cstr(&problems), "");
+}
+
+Test(file, empty_times_are_dropped)
+{
+	cr_assert_str_eq(
+		split(SLICE_LIT(CALENDAR(HEAD EVENT(
+			"DTSTART:20260101T090000Z\nDTEND:\n"
+			"RECURRENCE-ID;VALUE=DATE: \nLOCATION:\n")))),
+		CALENDAR(HEAD EVENT("DTSTART:20260101T090000Z\nLOCATION:\n")));
+	split(SLICE_LIT(CALENDAR(EVENT("DTSTART:\n"))));
+	cr_assert(strstr(buf_cstr(&problems), "VEVENT has no DTSTART"));
 }
 
 Test(file, a_broken_object_costs_only_itself)
