@@ -108,6 +108,35 @@ def shared_folders_move_and_cyrus_keeps_its_copies():
 
 
 @test
+def calendars_are_named_and_stay_behind():
+    node = site.nodes[0]
+    register()
+    names = ["#addressbooks.Default", "#calendars.Default", "#calendars.Work"]
+    for user in ("u1", "u2"):
+        add_user(user, site.first).logout()
+        admin = site.first.imap("cyrus")
+        for name in ("#addressbooks", "#calendars", *names):
+            ok(admin.create("user.%s.%s" % (user, name)))
+        admin.logout()
+    # As on a single Cyrus server, of which MUPDATE knows nothing.
+    with stock.mupdate(node.master) as master:
+        for record in cyrus_site.records(master, "u2"):
+            master.delete(record.name)
+    node.ctl("user", "set", "u2", "--backend", site.first.name)
+
+    for user in ("u1", "u2"):
+        done, = node.ctl("migrate", "user", user)["migrations"]
+        notes = [note for note in done["findings"]
+                 if "Sieve" not in note["text"]]
+        assert done["outcome"] == "switched", done
+        assert sorted(note["folder"] for note in notes) == [
+            "user.%s.%s" % (user, name) for name in names], notes
+        assert all("not migrated" in note["text"] for note in notes), notes
+        assert list(account.listed(ok(node.imap(user).list()))) == ["INBOX"]
+        node.ctl("calendar", "create", user, "Work")
+
+
+@test
 def twenty_users_migrate_while_they_work():
     register()
     backends = dict(zip(live_migration.USERS, (site.first, site.second) * 10,

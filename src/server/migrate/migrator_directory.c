@@ -8,6 +8,7 @@
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
 #include "server/migrate/migrator_impl.h"
+#include "server/migrate/source_names.h"
 
 bool migrator_read(struct migrator *migrator, struct store_txn **txn_r)
 {
@@ -405,8 +406,15 @@ static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
 
 	walk_tree(migrator, txn, &walk);
 	while (directory_mailbox_next(&walk, &mailbox)) {
-		if (mailbox.group == 0 &&
-		    !pull_has_folder(migrator->pull, mailbox.name))
+		enum source_dav dav = source_name_dav(mailbox.name);
+
+		if (mailbox.group != 0 ||
+		    pull_has_folder(migrator->pull, mailbox.name))
+			continue;
+		if (dav == SOURCE_DAV_COLLECTION)
+			migrator_note(migrator, mailbox.name,
+				      PULL_COLLECTION_NOTE);
+		else if (dav == SOURCE_DAV_NONE)
 			migrator_note(migrator, mailbox.name,
 				      "not copied and still at %.*s: %.*s does "
 				      "not list it under this name",

@@ -380,6 +380,7 @@ void pull_free(struct pull **pullp)
 	arena_fini(&pull->spaces);
 	arena_fini(&pull->arena);
 	buf_fini(&pull->capabilities);
+	buf_fini(&pull->collections);
 	buf_fini(&pull->entries);
 	buf_fini(&pull->out);
 	buf_fini(&pull->text);

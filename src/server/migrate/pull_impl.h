@@ -112,7 +112,8 @@ struct pull {
 	struct arena arena;
 	struct list altered; /* pull_survey.c: folders to be named last */
 	size_t altered_count;
-	struct folder *folder; /* the current one */
+	struct buf collections; /* Cyrus's; internal names, each ended by 0 */
+	struct folder *folder;  /* the current one */
 	struct folder_state examined;
 	struct message_list rows;
 	struct uidset uids; /* vanished, or seen by a reader */

@@ -220,6 +220,15 @@ static void report_folder(struct report *report, const struct folder *folder)
 	report_messages(report, folder);
 }
 
+static void report_collections(const struct report *report)
+{
+	struct slice names = buf_slice(&report->pull->collections);
+
+	while (report->finding && names.len > 0)
+		report->finding(report->arg, PULL_NOTE, slice_cut(&names, 0),
+				SLICE_LIT(PULL_COLLECTION_NOTE));
+}
+
 struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
 			       void *arg)
 {
@@ -231,6 +240,7 @@ struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
 			report_folder(&report, folder);
 	}
 	report_metadata(&report, NULL);
+	report_collections(&report);
 	if (report.renamed > 0) {
 		buf_printf(&report.text,
 			   "clients will see new names for %llu %s (%s) and "

@@ -1,7 +1,8 @@
 /*
  * The start of a pass: which folders there are, and their state.
  *
- *   NAMESPACE, ENABLE -> leave the mailbox -> LIST -> LSUB -> STATUS, GETACL
+ *   NAMESPACE, ENABLE -> leave the mailbox -> LIST of Cyrus's collections ->
+ *   LIST -> LSUB -> STATUS, GETACL
  */
 #include <ctype.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include "server/migrate/pull_impl.h"
 
 #define SPACES_MAX 64
+#define COLLECTION_NAMES_MAX 65536 /* bytes of those that are reported */
 #define WINDOW 100 /* folders whose commands are sent together */
 
 /* A folder whose name cannot be kept. Those that can have the first choice. */
@@ -20,6 +22,7 @@ struct altered {
 };
 
 static void leave_mailbox(struct pull *pull);
+static void list_collections(struct pull *pull);
 static void list_folders(struct pull *pull);
 static void list_subscriptions(struct pull *pull);
 static void begin_status(struct pull *pull);
@@ -167,7 +170,51 @@ static void leave_mailbox(struct pull *pull)
 		pull_send(pull, "");
 	}
 	pull->selected = false;
-	pull_await(pull, NULL, list_folders);
+	pull_await(pull, NULL, list_collections);
+}
+
+/* ---- calendars and address books, which are only reported ---- */
+
+static void take_collection(struct pull *pull,
+			    const struct imap_response *response)
+{
+	struct imap_listed listed;
+	struct buf name = { 0 };
+	bool altered;
+
+	if (imap_response_is(response, "LIST") &&
+	    imap_response_list(response, &pull->reader.arena, false, &listed) &&
+	    source_name_map(&pull->view, &listed, &name, &altered) &&
+	    source_name_dav(buf_slice(&name)) == SOURCE_DAV_COLLECTION &&
+	    pull->collections.len < COLLECTION_NAMES_MAX) {
+		buf_add_slice(&pull->collections, buf_slice(&name));
+		buf_add_octet(&pull->collections, 0);
+	}
+	buf_fini(&name);
+}
+
+/*
+ * Cyrus, the server with DIGEST=SHA1, lists them only on request, which an old
+ * version refuses. In a murder, MUPDATE has their names.
+ */
+static void list_collections(struct pull *pull)
+{
+	bool wanted = !pull->config.cyrus && pull_can(pull, "DIGEST=SHA1") &&
+		      names_is_personal(pull->config.top);
+
+	buf_clear(&pull->collections);
+	for (size_t i = 0; wanted && i < pull->view.space_count; i++) {
+		const struct imap_space *space = &pull->view.spaces[i];
+
+		if (space->kind != IMAP_SPACE_PERSONAL)
+			continue;
+		pull_command(pull, "LIST (VENDOR.CMU-DAV) \"\" ");
+		pull_add_string(pull, slice_str(arena_printf(
+					      &pull->arena, "%.*s#*",
+					      SLICE_FMT(space->prefix.raw))));
+		pull_send(pull, "");
+	}
+	pull_await(pull, take_collection, list_folders);
 }
 
 /* ---- LIST ---- */

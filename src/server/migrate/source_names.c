@@ -203,3 +203,15 @@ bool source_name_map(const struct source_view *view,
 	buf_fini(&path);
 	return ok;
 }
+
+enum source_dav source_name_dav(struct slice name)
+{
+	struct slice rest = slice_from(name, names_root(name).len + 1);
+	struct slice home = slice_cut(&rest, '.');
+
+	if (!names_is_personal(name) ||
+	    (!slice_eq(home, SLICE_LIT("#calendars")) &&
+	     !slice_eq(home, SLICE_LIT("#addressbooks"))))
+		return SOURCE_DAV_NONE;
+	return rest.len > 0 ? SOURCE_DAV_COLLECTION : SOURCE_DAV_HOME;
+}

@@ -29,4 +29,13 @@ bool source_name_map(const struct source_view *view,
 /* Appends a mark made from `raw`, shortening `name` to make room. */
 void source_name_make_unique(struct buf *name, struct slice raw);
 
+/* What an internal name is to Cyrus's CalDAV and CardDAV. */
+enum source_dav {
+	SOURCE_DAV_NONE,
+	SOURCE_DAV_HOME, /* `user.jane.#calendars`, which has no data */
+	SOURCE_DAV_COLLECTION,
+};
+
+enum source_dav source_name_dav(struct slice name);
+
 #endif
