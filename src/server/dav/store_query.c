@@ -279,16 +279,12 @@ static void read_changes(struct reading *r)
 	struct resource_changes *changes = &r->request.changes;
 	struct resource_history history =
 		resource_history_get(r->run->txn, changes->mailbox);
-	uint64_t known;
 
 	if (changes->until == 0)
 		changes->until = history.newest;
 	if (r->request.initial)
 		changes->deleted_after = changes->until;
-	known = changes->deleted_after > changes->after.modseq
-			? changes->deleted_after
-			: changes->after.modseq;
-	if (known < history.oldest || known > history.newest) {
+	if (!resource_changes_are_known(r->run->txn, changes)) {
 		r->err = ERR_EXPIRED;
 		return;
 	}

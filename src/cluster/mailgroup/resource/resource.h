@@ -87,6 +87,10 @@ struct resource_changes {
 	uint64_t deleted_after; /* deletions up to this MODSEQ are left out */
 };
 
+/* False: deletions in the range are forgotten, or it starts in the future. */
+bool resource_changes_are_known(struct store_txn *txn,
+				const struct resource_changes *changes);
+
 /* For a deletion `resource` has only its name. False ends the walk. */
 typedef bool resource_change_visit(void *arg, struct resource_position at,
 				   const struct resource *resource);

@@ -140,6 +140,24 @@ struct resource_history resource_history_get(struct store_txn *txn,
 					  row.highestmodseq };
 }
 
+/* The deletions to report are those after this MODSEQ. */
+static uint64_t deletions_start(const struct resource_changes *changes)
+{
+	return changes->deleted_after > changes->after.modseq
+		       ? changes->deleted_after
+		       : changes->after.modseq;
+}
+
+bool resource_changes_are_known(struct store_txn *txn,
+				const struct resource_changes *changes)
+{
+	struct resource_history history =
+		resource_history_get(txn, changes->mailbox);
+	uint64_t start = deletions_start(changes);
+
+	return history.oldest <= start && start <= history.newest;
+}
+
 /* A cursor in a table whose keys begin with the mailbox and a MODSEQ. */
 struct change_source {
 	struct store_cursor cursor;
@@ -194,9 +212,7 @@ void resource_walk_changes(struct store_txn *txn,
 {
 	struct resource_position after = changes->after;
 	uint64_t mailbox = changes->mailbox;
-	uint64_t deleted_after = changes->deleted_after > after.modseq
-					 ? changes->deleted_after
-					 : after.modseq;
+	uint64_t deleted_after = deletions_start(changes);
 	struct change_source written;
 	struct change_source deleted;
 

@@ -7,6 +7,7 @@
 
 #include "../group.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
+#include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/resource/resource.h"
 
 #define BOX 1
@@ -325,4 +326,68 @@ Test(resource, a_sync_in_pages_reports_each_changed_name_once)
 				     version_of(BOX, (char[]){ (char)('a' + n),
 							       0 }));
 	}
+}
+
+/* As if so many resources had come and gone, 1,000 in a command. */
+static void given_deletions(uint32_t count)
+{
+	struct mailgroup_mailbox row;
+	struct buf scratch = { 0 };
+
+	cr_assert(mailgroup_mailbox_get(machine_ask(&g.m), BOX, &row));
+	machine_begin(&g.m);
+	row.vanished += count;
+	while (count > 0) {
+		uint32_t some = count < 1000 ? count : 1000;
+		struct uidset uids = { 0 };
+
+		uidset_add(&uids, row.uidnext, row.uidnext + some - 1);
+		mailgroup_vanished_put(g.m.write, &scratch, BOX,
+				       ++row.highestmodseq, &uids);
+		uidset_fini(&uids);
+		row.uidnext += some;
+		count -= some;
+	}
+	mailgroup_mailbox_put(g.m.write, &scratch, BOX, &row);
+	buf_fini(&scratch);
+}
+
+static uint64_t newest(void)
+{
+	return resource_history_get(machine_ask(&g.m), BOX).newest;
+}
+
+/* A bit for each name that has changed; -1: the token is invalid. */
+static int sync_from(uint64_t modseq)
+{
+	struct resource_changes changes = { .mailbox = BOX,
+					    .after = { modseq, RESOURCE_ALL },
+					    .until = newest() };
+	struct syncing client = { .room = NAMES };
+
+	if (!resource_changes_are_known(machine_ask(&g.m), &changes))
+		return -1;
+	resource_walk_changes(machine_ask(&g.m), &changes, take_change,
+			      &client);
+	return (int)client.reported;
+}
+
+Test(resource, a_token_expires_when_a_later_deletion_is_forgotten)
+{
+	const int a = 1 << 0, b = 1 << 1;
+	uint64_t before, after;
+
+	cr_assert_eq(put(put_of(BOX, "a", "x", 1)), RESOURCE_CREATED);
+	cr_assert_eq(put(put_of(BOX, "b", "y", 2)), RESOURCE_CREATED);
+	before = newest();
+	cr_assert_eq(delete_name("a"), RESOURCE_DELETED);
+	after = newest();
+	given_deletions(MAILGROUP_VANISHED_MAX - 1);
+	cr_assert_eq(sync_from(before), a);
+
+	cr_assert_eq(put(put_of(BOX, "b", "y", 3)), RESOURCE_REPLACED);
+	cr_assert_eq(sync_from(before), -1);
+	cr_assert_eq(sync_from(after), b);
+	cr_assert_eq(sync_from(newest()), 0);
+	cr_assert_eq(sync_from(newest() + 1), -1);
 }
