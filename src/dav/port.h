@@ -251,6 +251,8 @@ struct dav_ask_set_acl {
 	struct dav_ask ask;
 	const struct dav_ace *acl;
 	size_t count;
+	/* Replaces only the entries of acl[0]'s identifier; rights 0: none. */
+	bool edits;
 };
 
 /* ---- reading resources: these need the read right ---- */

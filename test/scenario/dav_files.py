@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """murderctl for calendars and address books: import, export and share."""
 
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -165,6 +166,26 @@ def collections_are_created_shared_and_deleted():
         node.ctl("calendar", "delete", *work)
         assert list(listed(node)) == ["Default"]
         refused(node, "exist", "calendar", "delete", *work)
+
+
+@tests
+def simultaneous_shares_all_take_effect():
+    with murder.Node() as node:
+        names = ["u%d" % number for number in range(8)]
+        node.user("jane")
+        for name in names:
+            node.ctl("acl-group", "add", name, "jane")
+        groups = ["group:" + name for name in names]
+        node.ctl("calendar", "share", "jane", "Default", "anyone", "read")
+
+        def change(who):
+            words = ("unshare",) if who == "anyone" else ("share", "read")
+            node.ctl("calendar", words[0], "jane", "Default", who, *words[1:])
+
+        with concurrent.futures.ThreadPoolExecutor(len(groups) + 1) as pool:
+            list(pool.map(change, ["anyone", *groups]))
+        assert sorted(share["with"] for share in
+                      listed(node)["Default"]["shares"]) == groups
 
 
 @tests

@@ -99,6 +99,45 @@ def the_default_is_made_once_and_only_one_writer_wins():
 
 
 @test
+def only_users_with_an_inbox_here_get_collections():
+    with started("jane", "john") as node:
+        node.ctl("user", "add", "--no-mailbox", "guest",
+                 stdin=murder.PASSWORD % "guest")
+        jane, john, guest = (Client(node, name)
+                             for name in ("jane", "john", "guest"))
+        fill(jane, jane.calendar, "a")
+        jane.share(jane.calendar, john="read", guest="read").expect(200)
+        assert collections(guest) == ["jane~Default/"]
+        guest.get(guest.calendars + "jane~Default/a").expect(200)
+        assert b"no INBOX" in guest.request(
+            "MKCALENDAR", guest.calendars + "Work/").expect(403).body
+        assert "user.guest" not in node.ctl_text("mailbox", "list")
+
+        node.ctl("backend", "add", "old", "--tls", "none", "--imap",
+                 "127.0.0.1:%d" % murder.free_port())
+        node.ctl("user", "set", "jane", "--backend", "old", "--yes")
+        assert collections(john) == ["Default/"]
+        node.ctl("user", "set", "jane", "--local")
+        assert collections(john) == ["Default/", "jane~Default/"]
+
+
+@test
+def share_and_unshare_replace_a_denial():
+    with started("jane", "john") as node:
+        jane, john = Client(node, "jane"), Client(node, "john")
+        fill(jane, jane.calendar, "a")
+        for words, status in ((("share", "read"), 200), (("unshare",), 404)):
+            jane.request("ACL", jane.calendar, element(
+                "D:acl", "<D:ace><D:principal><D:href>%s</D:href></D:principal>"
+                "<D:deny><D:privilege><D:read/></D:privilege></D:deny></D:ace>"
+                % john.principal)).expect(200)
+            node.ctl("calendar", words[0], "jane", "Default", "john",
+                     *words[1:])
+            john.get(jane.calendar + "a").expect(status)
+            assert "denied" not in node.ctl_text("calendar", "list", "jane")
+
+
+@test
 def old_versions_take_no_space():
     with started("jane", settings='store = { keep_expunged = "1d"; };') as node:
         jane = Client(node, "jane")

@@ -209,7 +209,8 @@ static struct slice missing_default(struct dav_op *op, struct store_txn *txn)
 	if (!op->found.is_own || op->defaults_tried >= 2)
 		return SLICE_NONE;
 	home = dav_mailbox_name(op, op->found.owner, kind, SLICE_NONE);
-	if (directory_mailbox_find(txn, home, &mailbox))
+	if (directory_mailbox_find(txn, home, &mailbox) ||
+	    !collection_may_exist(txn, op->found.owner))
 		return SLICE_NONE;
 	name = dav_mailbox_name(op, op->found.owner, kind, DEFAULT_NAME);
 	if (op->defaults_tried > 0 ||

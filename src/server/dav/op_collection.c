@@ -1,6 +1,7 @@
 /*
  * CREATE, DESTROY, RENAME, SET_PROPERTIES and SET_ACL. Each is one command of
- * the directory, which its first step encodes.
+ * the directory, which its first step encodes. Only the edit of an ACL can take
+ * more.
  */
 #include "base/printable.h"
 #include "cluster/directory/acl_lookup.h"
@@ -12,6 +13,8 @@ struct change_op {
 	uint16_t command;
 	struct slice timezone; /* to validate first */
 	enum err err;
+	struct directory_set_acl *edits; /* those still to propose */
+	size_t edit_count;
 };
 
 static enum err explain(struct dav_op *op, enum err err, const char *why)
@@ -199,6 +202,10 @@ static enum err create_look(struct dav_op *op, struct store_txn *txn)
 	struct buf changes = { 0 };
 	enum err err = op->found.is_own ? ERR_NONE : ERR_DENIED;
 
+	if (!err && !collection_may_exist(txn, op->found.owner))
+		err = explain(op, ERR_CANNOT,
+			      "An account that has no INBOX in this cluster "
+			      "cannot have calendars or address books.");
 	if (!err)
 		err = check_name(op, op->ask->place.name, command.name);
 	if (!err)
@@ -313,6 +320,93 @@ static enum err build_acl(struct dav_op *op, struct store_txn *txn,
 	return err;
 }
 
+/*
+ * One command for each entry, so that edits for different users cannot undo
+ * each other. Denials go last: no step grants more than the result does.
+ */
+static enum err plan_edits(struct dav_op *op, struct store_txn *txn,
+			   const struct directory_mailbox *mailbox)
+{
+	const struct dav_ace *ace = DAV_ASK_OF(op, set_acl)->acl;
+	struct slice domain = dav_op_access(op, txn).default_domain;
+	struct change_op *change = (struct change_op *)op;
+	struct slice acl = arena_slice(op->arena, mailbox->acl);
+	struct slice who = ace->identifier;
+	enum err err = resolve(op, txn, acl, &who);
+	struct acl_entry entry;
+	size_t count = 1;
+
+	if (err)
+		return err;
+	if (slice_eq(who, op->found.owner))
+		return explain(op, ERR_INVALID,
+			       "the owner always has all rights");
+	for (struct slice rest = acl; acl_next(&rest, &entry);)
+		count++;
+	change->edits = arena_zalloc(op->arena, count, sizeof(*change->edits));
+	count = 0;
+	if (ace->rights != 0)
+		change->edits[count++].entry =
+			(struct acl_entry){ arena_slice(op->arena, who), false,
+					    ace->rights & RIGHTS_ALL };
+	for (int denials = 0; denials < 2; denials++) {
+		for (struct slice rest = acl; acl_next(&rest, &entry);) {
+			bool is_replaced = ace->rights != 0 && !denials &&
+					   slice_eq(entry.identifier, who);
+
+			entry.rights = 0;
+			if (entry.negative == denials && !is_replaced &&
+			    slice_eq(who,
+				     acl_identifier_resolve(
+					     txn, entry.identifier, domain)))
+				change->edits[count++].entry = entry;
+		}
+	}
+	change->edit_count = count;
+	if (count > 0 || op->partly_done)
+		return ERR_NONE;
+	return explain(op, ERR_NOTFOUND,
+		       arena_printf(op->arena, "it is not shared with %.*s",
+				    SLICE_FMT(ace->identifier)));
+}
+
+static void propose_edit(struct dav_op *op);
+
+static void edit_answered(struct dav_op *op)
+{
+	enum err err = op->proposal.err;
+
+	if (err == ERR_LIMIT)
+		op->ask->why = "The ACL has too many entries.";
+	if (err) {
+		dav_op_end(op, err);
+		return;
+	}
+	op->partly_done = true;
+	propose_edit(op);
+}
+
+static void propose_edit(struct dav_op *op)
+{
+	struct change_op *change = (struct change_op *)op;
+	struct directory_set_acl *edit = change->edits;
+	enum err err;
+
+	if (change->edit_count == 0) {
+		dav_op_end(op, ERR_NONE);
+		return;
+	}
+	change->edits++;
+	change->edit_count--;
+	edit->id = op->found.target.mailbox;
+	edit->change = ACL_REPLACE;
+	err = directory_set_acl_encode(edit, dav_op_body(op));
+	if (err)
+		dav_op_end(op, err);
+	else
+		dav_op_propose(op, 0, DIRECTORY_SET_ACL, edit_answered);
+}
+
 static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
 {
 	struct directory_mailbox mailbox;
@@ -323,6 +417,8 @@ static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
 		return err;
 	if (!directory_mailbox_find(txn, op->found.name, &mailbox))
 		return ERR_NOTFOUND;
+	if (DAV_ASK_OF(op, set_acl)->edits)
+		return plan_edits(op, txn, &mailbox);
 	err = build_acl(op, txn, mailbox.acl, &acl);
 	if (!err)
 		err = directory_acl_put_encode(
@@ -333,4 +429,16 @@ static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
 	return err;
 }
 
-CHANGE_OP(set_acl);
+static void set_acl_start(struct dav_op *op)
+{
+	if (DAV_ASK_OF(op, set_acl)->edits)
+		propose_edit(op);
+	else
+		change_start(op);
+}
+
+const struct dav_op_kind dav_op_set_acl = {
+	.size = sizeof(struct change_op),
+	.look = set_acl_look,
+	.start = set_acl_start,
+};

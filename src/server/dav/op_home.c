@@ -6,6 +6,7 @@
 
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/backends.h"
 #include "cluster/directory/quota.h"
 #include "server/dav/op.h"
 
@@ -206,6 +207,19 @@ static void list_own(struct dav_op *op, struct store_txn *txn,
 	directory_walk_end(&walk);
 }
 
+/* The collections of a user who was sent back to a backend are not served. */
+static bool owner_is_local(struct store_txn *txn, struct slice name)
+{
+	struct directory_backend backend;
+	struct buf owner = { 0 };
+	bool is_local = names_add_owner(name, &owner) &&
+			directory_user_home(txn, buf_slice(&owner), &backend) ==
+				DIRECTORY_HOME_LOCAL;
+
+	buf_fini(&owner);
+	return is_local;
+}
+
 static void list_shared_with(struct dav_op *op, struct store_txn *txn,
 			     const struct identity *who, struct buf *names)
 {
@@ -216,7 +230,8 @@ static void list_shared_with(struct dav_op *op, struct store_txn *txn,
 	directory_shared_walk(&walk, txn, who, 0);
 	while (directory_shared_next(&walk, &name))
 		if (names_collection_of(name) == kind &&
-		    !slice_has_suffix(name, SLICE_LIT("/")))
+		    !slice_has_suffix(name, SLICE_LIT("/")) &&
+		    owner_is_local(txn, name))
 			buf_add(names, &name, sizeof(name));
 	directory_shared_walk_end(&walk);
 }

@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/backends.h"
 #include "cluster/directory/directory_codec.h"
 
 /* ---- names ---- */
@@ -82,6 +83,20 @@ DIRECTORY_CODEC_DEFINE(acl_put)
 
 /* ---- COLLECTION_CREATE ---- */
 
+bool collection_may_exist(struct store_txn *txn, struct slice owner)
+{
+	struct directory_backend backend;
+	struct directory_mailbox inbox;
+	struct buf name = { 0 };
+	bool found;
+
+	names_add_inbox(owner, &name);
+	found = directory_mailbox_find(txn, buf_slice(&name), &inbox);
+	buf_fini(&name);
+	return found && directory_user_home(txn, owner, &backend) ==
+				DIRECTORY_HOME_LOCAL;
+}
+
 static bool home_is_full(struct store_txn *txn, struct slice name)
 {
 	struct slice home = slice_first(name, slice_find(name, '/') + 1);
@@ -128,7 +143,8 @@ static enum err create_look(struct directory_apply *a,
 	err = directory_place_find(a, command->name, place_r);
 	if (err)
 		return err;
-	if (place_r->group == 0)
+	if (place_r->group == 0 ||
+	    !collection_may_exist(a->txn, place_r->user.name))
 		return ERR_CANNOT;
 	if (!directory_uidvalidity_left(a, 1) ||
 	    place_r->user.mailboxes >= DIRECTORY_TREE_MAX ||

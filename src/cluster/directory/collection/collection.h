@@ -21,11 +21,17 @@ void collection_add_mailbox(struct slice owner, enum names_collection kind,
 void collection_add_name(struct slice mailbox, struct buf *out);
 
 /*
+ * Whether the user lives here and has an INBOX. Collections of anyone else
+ * would make an account without mail count as a recipient, or block its import.
+ */
+bool collection_may_exist(struct store_txn *txn, struct slice owner);
+
+/*
  * COLLECTION_CREATE makes a collection or a home set with its properties. Only
  * the owner has rights. The result is empty.
  *
- * EXISTS; NONEXISTENT_PARENT: no such user; CANNOT: the user's mail is not in
- * this cluster; INUSE: the user is moving; LIMIT; OVERQUOTA: the properties
+ * EXISTS; NONEXISTENT_PARENT: no such user; CANNOT: by collection_may_exist;
+ * INUSE: the user is moving; LIMIT; OVERQUOTA: the properties
  * exceed the owner's total of annotations.
  */
 struct directory_collection_create {

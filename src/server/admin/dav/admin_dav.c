@@ -4,7 +4,6 @@
  */
 #include "server/admin/dav/admin_dav.h"
 
-#include "base/letter_case.h"
 #include "base/mem.h"
 #include "dav/xml_write.h"
 
@@ -27,9 +26,7 @@ static const struct {
 
 struct collection_call {
 	struct admin_dav dav;
-	json_t *items;   /* list */
-	uint32_t rights; /* share; 0: unshare */
-	struct slice who;
+	json_t *items;
 };
 
 static const char *noun_of(enum dav_kind kind)
@@ -354,55 +351,24 @@ static void destroy(struct admin_call *call, enum dav_kind kind)
 
 /* ---- share and unshare ---- */
 
-static void change_acl(struct admin_call *call)
-{
-	struct collection_call *state = call->state;
-	const struct dav_ask_collection *read = (const void *)state->dav.ask;
-	const struct dav_collection *c = &read->collection;
-	struct dav_ask_set_acl *ask;
-	struct dav_ace *acl;
-	bool found = false;
-
-	if (admin_dav_failed(call, &read->ask))
-		return;
-	ask = admin_dav_ask(call, DAV_ASK_SET_ACL, sizeof(*ask));
-	ask->acl = acl =
-		arena_zalloc(ask->ask.arena, c->ace_count + 1, sizeof(*acl));
-	for (size_t i = 0; i < c->ace_count; i++) {
-		if (letter_case_eq(c->acl[i].identifier, state->who))
-			found = true;
-		else if (!is_owners(c, &c->acl[i]))
-			acl[ask->count++] = c->acl[i];
-	}
-	if (state->rights != 0)
-		acl[ask->count++] = (struct dav_ace){ .identifier = state->who,
-						      .rights = state->rights };
-	if (letter_case_eq(state->who, c->place.owner))
-		admin_fail(call, ERR_INVALID,
-			   "%.*s is the owner, and always has all rights",
-			   SLICE_FMT(state->who));
-	else if (state->rights == 0 && !found)
-		admin_fail(call, ERR_NOTFOUND,
-			   "the %s \"%.*s\" is not shared with %.*s",
-			   noun_of(c->place.kind), SLICE_FMT(c->place.name),
-			   SLICE_FMT(state->who));
-	else
-		admin_dav_run(call, finish);
-}
-
 static void set_rights(struct admin_call *call, enum dav_kind kind,
 		       uint32_t rights)
 {
-	struct collection_call *state =
-		admin_dav_begin(call, sizeof(*state), kind,
-				rights != 0 ? "share" : "unshare", true);
+	struct dav_ask_set_acl *ask;
+	struct dav_ace *ace;
+	struct slice who;
 
-	if (state == NULL || !admin_text(call, "identifier", &state->who))
+	if (!admin_dav_begin(call, sizeof(struct admin_dav), kind,
+			     rights != 0 ? "share" : "unshare", true) ||
+	    !admin_text(call, "identifier", &who))
 		return;
-	state->rights = rights;
-	admin_dav_ask(call, DAV_ASK_COLLECTION,
-		      sizeof(struct dav_ask_collection));
-	admin_dav_run(call, change_acl);
+	ask = admin_dav_ask(call, DAV_ASK_SET_ACL, sizeof(*ask));
+	ace = ARENA_NEW(ask->ask.arena, struct dav_ace);
+	*ace = (struct dav_ace){ .identifier = who, .rights = rights };
+	ask->acl = ace;
+	ask->count = 1;
+	ask->edits = true;
+	admin_dav_run(call, finish);
 }
 
 static void share(struct admin_call *call, enum dav_kind kind)

@@ -102,6 +102,12 @@ Test(collection, mail_neither_sees_it_nor_becomes_one)
 	buf_fini(&text);
 }
 
+Test(collection, its_owner_needs_an_inbox)
+{
+	cr_assert_eq(dir_delete(&d, "user.jane", 0), ERR_NONE);
+	cr_assert_eq(create(WORK), ERR_CANNOT);
+}
+
 Test(collection, a_home_set_has_a_limit)
 {
 	char name[64];
