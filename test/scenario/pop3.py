@@ -6,7 +6,8 @@ from line_clients import Pop3, Sieve, listening, plain, uidls
 from murder import message, ok
 
 test = murder.Tests()
-node = listening(murder.Node(settings="pop3.mark_seen = true;"))
+node = listening(murder.Node(settings="""pop3.mark_seen = true;
+    store = { keep_expunged = "1d"; wal_segment = "1M"; };"""))
 
 DOTS = b"Subject: dots\r\n\r\n.\r\n..\r\n.x\r\nlast\r\n"
 SCRIPT = 'require "fileinto";\r\nif size :over 9 { fileinto "Große"; }\r\n'
