@@ -253,6 +253,30 @@ def a_deleted_collection_comes_back():
 
 
 @test
+def a_removed_user_comes_back_with_or_without_collections():
+    with started("jane", settings="mail_groups = 1;") as node:
+        node.ctl("mailbox", "create", "--user", "jane", "Sub")
+        jane = Client(node, "jane")
+        etags = fill(jane, jane.calendar, "a")
+        node.ctl("user", "remove", "jane")
+        node.ctl("mailbox", "undelete", "user.jane")
+        node.ctl("user", "passwd", "jane", stdin=murder.PASSWORD % "jane")
+        assert Client(node, "jane").sync(jane.calendar)[0] == etags
+
+        node.ctl("user", "remove", "jane")
+        node.user("jane")
+        done = node.ctl("mailbox", "undelete", "user.jane", "user.jane.Old")
+        assert done["undeleted"] == ["user.jane.Old", "user.jane.Old.Sub"], done
+        assert "still deleted" in done["warning"], done
+        home = "user.jane.#calendars/"
+        for name in ("user.jane.Work", home, home + "a~b"):
+            assert "of its own kind" in node.run_ctl(
+                "mailbox", "undelete", home + "Default", name).stderr
+        node.ctl("mailbox", "undelete", home + "Default", home + "Old")
+        Client(node, "jane").get(jane.calendars + "Old/a").expect(200)
+
+
+@test
 def a_backup_brings_collections_back():
     with backup_site.directory() as path:
         with started("jane", "john") as old:

@@ -17,6 +17,7 @@
 #include "base/unicode.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup.h"
+#include "dav/port.h"
 #include "io/clock.h"
 #include "server/admin/admin_folder.h"
 #include "node/core/node_peers.h"
@@ -113,6 +114,7 @@ struct job {
 	struct arena arena;
 	struct chosen *chosen; /* in the order of deletion */
 	size_t count;
+	bool leaves_collections;
 	enum err err; /* of reading the directory */
 
 	size_t at;            /* the next one to propose, or to read */
@@ -151,6 +153,10 @@ static json_t *result_of(struct job *job, const char *warning)
 	if (job->owner.len)
 		json_object_set_new(result, "user_added",
 				    admin_string(buf_slice(&job->owner)));
+	if (!warning && job->leaves_collections)
+		warning = "calendars and address books cannot become mail "
+			  "folders and are still deleted; see `murderctl "
+			  "mailbox deleted`";
 	if (warning)
 		json_object_set_new(result, "warning", json_string(warning));
 	return result;
@@ -190,6 +196,10 @@ static void choose_one(struct job *job, const struct directory_intent *intent)
 			return;
 		if (!job->purges) /* the latest deletion wins */
 			job->count = 0;
+		job->leaves_collections = false;
+	} else if (job->to.len && names_is_collection(intent->name)) {
+		job->leaves_collections = true;
+		return;
 	}
 	if (job->count % 256 == 0)
 		job->chosen = mem_realloc(
@@ -435,6 +445,19 @@ static void add_owner(struct admin_call *call)
 		      "cannot add the mailbox's user again", propose_next);
 }
 
+/* In a URL, '~' marks another user's collection. */
+static bool keeps_its_kind(const struct job *job)
+{
+	struct slice from = job->chosen[0].name;
+	struct slice to = buf_slice(&job->to);
+	struct slice last = slice_from(to, slice_find(to, '/'));
+
+	return to.len == 0 ||
+	       (names_collection_of(from) == names_collection_of(to) &&
+		slice_has_suffix(from, SLICE_LIT("/")) == (last.len == 1) &&
+		slice_find(last, DAV_SHARED_MARK) == last.len);
+}
+
 static void chosen(struct admin_call *call)
 {
 	struct job *job = call->state;
@@ -456,6 +479,11 @@ static void chosen(struct admin_call *call)
 		admin_ok(call, result_of(job, NULL));
 	else if (job->purges)
 		propose_next(call);
+	else if (!keeps_its_kind(job))
+		admin_fail(call, ERR_CANNOT,
+			   "a mail folder, calendar or address book needs a "
+			   "new name of its own kind, such as "
+			   "user.jane.#calendars/Old, without '~'");
 	else
 		add_owner(call);
 }
