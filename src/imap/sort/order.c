@@ -87,13 +87,13 @@ void sort_result_unpack(struct unpack *in, const struct sort_order *order,
 		result.nesting =
 			arena_zalloc(arena, count + 1, sizeof(*result.nesting));
 	for (size_t i = 0; i < count && unpack_ok(in); i++) {
-		uint32_t nesting;
+		uint64_t nesting;
 
 		result.uids[i] = (uint32_t)unpack_var(in, UINT32_MAX);
 		in->bad |= !uidset_has(asked, result.uids[i]);
 		if (!result.nesting)
 			continue;
-		nesting = (uint32_t)unpack_var(in, UINT32_MAX);
+		nesting = unpack_var(in, UINT32_MAX);
 		result.nesting[i].opens = nesting & 3;
 		result.nesting[i].closes = nesting >> 2 & 0x3fffffff;
 	}
