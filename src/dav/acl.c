@@ -180,7 +180,7 @@ static const char *read_principal(struct dav_request *request,
 		*identifier_r = request->target.collection->place.owner;
 		return NULL;
 	}
-	if (!xml_is(who, NS_DAV, "href"))
+	if (!who || !xml_is(who, NS_DAV, "href"))
 		return "D:allowed-principal";
 	url = dav_url_parse(slice_trim(who->text), &request->arena);
 	if (!(url.type & DAV_PRINCIPAL) ||
