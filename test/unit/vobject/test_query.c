@@ -99,7 +99,7 @@ static bool has(struct vobject_filter *prop)
 
 Test(query, properties_and_parameters)
 {
-	cr_assert(has(FILTER("summary", .texts = TEXT("#2, DAILY"))));
+	cr_assert(has(FILTER("summary", .texts = TEXT("#2, DAILY", ))));
 	cr_assert_not(has(FILTER(
 		"SUMMARY",
 		.texts = TEXT("DAILY", .collation = VOBJECT_COLLATE_OCTET))));
@@ -107,10 +107,10 @@ Test(query, properties_and_parameters)
 		has(FILTER("SUMMARY", .texts = TEXT("event", .negate = true))));
 	cr_assert(has(FILTER("COMPLETED", .not_defined = true)));
 	cr_assert_not(has(FILTER("UID", .not_defined = true)));
-	cr_assert(has(
-		FILTER("ATTENDEE", .texts = TEXT("lisa@"),
-		       .params = FILTER("PARTSTAT", .texts = TEXT("needs")))));
-	cr_assert_not(has(FILTER("ATTENDEE", .params = FILTER("ROLE"))));
+	cr_assert(has(FILTER(
+		"ATTENDEE", .texts = TEXT("lisa@", ),
+		.params = FILTER("PARTSTAT", .texts = TEXT("needs", )))));
+	cr_assert_not(has(FILTER("ATTENDEE", .params = FILTER("ROLE", ))));
 	cr_assert(has(FILTER("DTEND", DURING("20060103T18", "20060103T19"))));
 	cr_assert_not(
 		has(FILTER("DTSTART", DURING("20060103T18", "20060103T19"))));
@@ -125,7 +125,7 @@ static bool card_has(bool any_of, struct vobject_filter *props)
 
 Test(query, cards)
 {
-	struct vobject_filter *two = FILTER("FN", .next = FILTER("TEL"));
+	struct vobject_filter *two = FILTER("FN", .next = FILTER("TEL", ));
 
 	cr_assert(card_has(true, two) && !card_has(false, two));
 	cr_assert(card_has(true, NULL));
@@ -146,14 +146,14 @@ Test(query, cards)
 				     "TYPE",
 				     .texts = TEXT("PREF",
 						   .type = VOBJECT_EQUALS)))));
-	cr_assert_not(card_has(true, FILTER("item2.EMAIL")));
+	cr_assert_not(card_has(true, FILTER("item2.EMAIL", )));
 }
 
 Test(query, impossible_filters)
 {
 	const struct vobject_filter *filters[] = {
-		FILTER("VEVENT"),
-		IN_EVENT(.comps = FILTER("VTODO")),
+		FILTER("VEVENT", ),
+		IN_EVENT(.comps = FILTER("VTODO", )),
 		IN_EVENT(.props = FILTER("SUMMARY", DURING("2006", NULL))),
 		IN_EVENT(DURING("2006", "2006")),
 	};
@@ -170,7 +170,7 @@ Test(query, the_scope_says_when_no_body_is_needed)
 {
 	cr_assert(
 		vobject_filter_scope(IN_EVENT(DURING("2006", NULL))).complete);
-	cr_assert_not(vobject_filter_scope(IN_EVENT(.props = FILTER("UID")))
+	cr_assert_not(vobject_filter_scope(IN_EVENT(.props = FILTER("UID", )))
 			      .complete);
 }
 
