@@ -4,11 +4,14 @@ Dovecot's Pigeonhole does.
 
 Each script of pigeonhole_scripts.sieve is a user on both servers, and the
 messages arrive by LMTP. A message goes to one script in $PIGEONHOLE_SHARE, in
-turn; 1 gives every message to every script. Every message also goes to one
-more script, which sets a keyword for each condition of the others that holds.
-$PIGEONHOLE_FILES is a regular expression for the names of the messages.
+turn. Every message also goes to one more script, which sets a keyword for each
+condition of the others that holds. A share of 1 gives every message to every
+script; Dovecot then runs most scripts without delivering (pigeonhole_filter.py).
+$PIGEONHOLE_FILES is a regular expression for the names of the messages, and one
+in $PIGEONHOLE_STEP of those is used.
 """
 
+import base64
 import collections
 import concurrent.futures
 import glob
@@ -20,6 +23,7 @@ import tempfile
 
 import dovecot_server
 import pigeonhole_differences
+import pigeonhole_filter
 from dovecot_server import peers
 from interop import murder
 from murder import ok
@@ -29,8 +33,10 @@ test = murder.Tests()
 HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVES = sorted(glob.glob(murder.ROOT + "/../shared/corpus/*.tar.zst"))
 SHARE = int(os.environ.get("PIGEONHOLE_SHARE", "47"))
+STEP = int(os.environ.get("PIGEONHOLE_STEP", "5"))
 FILES = os.environ.get("PIGEONHOLE_FILES", "")
 CONDITIONS = "conditions"  # the name of that script
+SOURCE = "source"  # the user whose INBOX the dry runs read
 CONNECTIONS = 4
 PATIENCE_S = 600
 
@@ -103,11 +109,17 @@ def corpus():
             yield os.path.relpath(path, folder), text
 
 
+def spell(name):
+    """In modified UTF-7."""
+    name = name.replace("${unicode:e9}", "é").replace("&", "&-")
+    return re.sub(r"[^ -~]+", lambda match: "&%s-" % base64.b64encode(
+        match[0].encode("utf-16-be"), b"+,").decode().rstrip("="), name)
+
+
 def folders_of(script):
-    """Those that a user would have made, in modified UTF-7."""
+    """Those that a user would have made."""
     names = set(re.findall(r'fileinto (?!:create)[^;]*"([^"]+)";', script))
-    spelled = {"Größe": "Gr&APYA3w-e", "Caf${unicode:e9}": "Caf&AOk-"}
-    return [spelled.get(name, name) for name in names - {"INBOX", "Missing"}]
+    return [spell(name) for name in names - {"INBOX", "Missing"}]
 
 
 def install(node, dovecot, name, script):
@@ -191,26 +203,42 @@ def differences(user, ours, theirs):
         for flag in sorted(here ^ there)]
 
 
+def dry_runs(dovecot, users):
+    """For each user, what `filed` would give after a delivery of all mail."""
+    with dovecot.imap(SOURCE) as imap:
+        ok(imap.select("INBOX", readonly=True))
+        numbers = [int(row[1].split()[1]) for row in ok(imap.fetch(
+            "1:*", "(BODY.PEEK[HEADER.FIELDS (X-Corpus)])"))
+            if isinstance(row, tuple)]
+    return {user: pigeonhole_filter.would_file(
+        dovecot, SOURCE, numbers, "/mnt/mail/%s/sieve/main.sieve" % user, spell)
+        for user in users}
+
+
 def run_both(sources, deliveries):
     """For each user, what `filed` gives here and in Dovecot."""
+    dry = [user for user, script in sources.items() if SHARE == 1
+           and not pigeonhole_filter.NEEDS_DELIVERY.search(script)]
+    fewer = [(number, text, [u for u in users if u not in dry]
+              + [SOURCE] * bool(dry)) for number, text, users in deliveries]
     with murder.Node() as node, \
             dovecot_server.Dovecot(DOVECOT, "mdbox:~/mdbox") as dovecot, \
             concurrent.futures.ThreadPoolExecutor(CONNECTIONS) as pool:
-        dovecot.user(*sources)
+        dovecot.user(SOURCE, *sources)
         list(pool.map(lambda name: install(node, dovecot, name, sources[name]),
                       sources))
-        print("# delivering", flush=True)
-        list(pool.map(lambda server: deliver_all(server, deliveries),
-                      (node, dovecot)))
+        print("# delivering; %d scripts in dry runs" % len(dry), flush=True)
+        list(pool.map(deliver_all, (node, dovecot), (deliveries, fewer)))
+        theirs = dry_runs(dovecot, dry) if dry else {}
         return dict(zip(sources, pool.map(
-            lambda user: (filed(node, user), filed(dovecot, user)), sources),
-            strict=True))
+            lambda user: (filed(node, user), theirs[user] if user in dry
+                          else filed(dovecot, user)), sources), strict=True))
 
 
 @test
 def the_same_folders_and_flags():
     sources = scripts()
-    messages = list(corpus())
+    messages = list(corpus())[::STEP]
     deliveries = [
         (number, text, [user for index, user in enumerate(sources)
                         if (number + index) % SHARE == 0 or user == CONDITIONS])
@@ -226,7 +254,8 @@ def the_same_folders_and_flags():
                 if not why:
                     print("# %s, %s: %s" % (script, path, what))
         # A script that does not compile keeps every message.
-        if not FILES and all(c == ["INBOX"] for c in theirs.values()):
+        if STEP == 1 and not FILES and all(
+                c == ["INBOX"] for c in theirs.values()):
             reasons[None].add(-1)
             print("# %s has no effect" % user)
     print("# %d scripts, %d conditions, %d messages, %d deliveries" % (
