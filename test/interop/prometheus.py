@@ -30,7 +30,7 @@ def read(path):
 
 
 def metrics_in(path):
-    names = re.findall(r"\b(?:murder|process)_[a-z_]+", read(path))
+    names = re.findall(r"\b(?:murder|process)_[a-z0-9_]+", read(path))
     return {name.removesuffix("_bucket") for name in names}
 
 
