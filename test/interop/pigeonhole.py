@@ -6,7 +6,7 @@ Each script of pigeonhole_scripts.sieve is a user on both servers, and the
 messages arrive by LMTP. A message goes to one script in $PIGEONHOLE_SHARE, in
 turn. Every message also goes to one more script, which sets a keyword for each
 condition of the others that holds. A share of 1 gives every message to every
-script; Dovecot then runs most scripts without delivering (pigeonhole_filter.py).
+script; Dovecot then makes a dry run of most scripts (pigeonhole_filter.py).
 $PIGEONHOLE_FILES is a regular expression for the names of the messages, and one
 in $PIGEONHOLE_STEP of those is used.
 """
