@@ -62,6 +62,7 @@ MURDER_PKG([CJOSE], [cjose >= 0.6], [libcjose-dev])
 MURDER_PKG([ICAL], [libical >= 3.0], [libical-dev])
 MURDER_PKG([XML], [libxml-2.0 >= 2.9], [libxml2-dev])
 MURDER_PKG([PCRE], [libpcre2-8 >= 10.30], [libpcre2-dev])
+MURDER_PKG([SQLITE], [sqlite3 >= 3.34], [libsqlite3-dev])
 MURDER_LIB([UNISTRING], [uninorm.h], [unistring], [u8_normalize],
 	[libunistring-dev])
 MURDER_LIB([CRYPT], [crypt.h], [crypt], [crypt_rn], [libcrypt-dev])

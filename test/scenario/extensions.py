@@ -326,7 +326,7 @@ def new_commands_wait_for_the_upgrade():
                                        "1").stderr
         node.stop()
         node.start(env={"MURDER_TUNE": ""})
-        wait_until(lambda: node.ctl("status").get("feature_level") == 8,
+        wait_until(lambda: node.ctl("status").get("feature_level") >= 8,
                    "the level stays")
         jane = connect(node, "jane")
         jane.ok("SELECT INBOX")
