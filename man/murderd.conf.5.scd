@@ -736,6 +736,14 @@ Limits apply to each node separately. A client over a limit gets
 	*murderctl import* is not affected. Range: "0" (no limit) to "16T". Default:
 	"64M".
 
+# SEARCH
+
+*search.index*
+	Keep a full-text index of the mail on this node, in _search/_ in the data
+	directory. It makes SEARCH faster and does not change its results. The index
+	is built in the background; see *index status* in *murderctl*(8). Turning the
+	setting off deletes the index. Default: false.
+
 # EXAMPLE
 
 ```

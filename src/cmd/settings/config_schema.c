@@ -184,6 +184,7 @@ const struct config_row config_schema[] = {
 	{ "store.keep_expunged", CONFIG_DURATION, LIVE(keep_expunged_ms), "0s",
 	  "365d" },
 	{ "store.import_rate", CONFIG_SIZE, LIVE(import_rate), "0", "16T" },
+	{ "search.index", CONFIG_BOOL, LIVE(search_index), NULL, NULL },
 	{ "mail_groups", CONFIG_COUNT, RESTART(mail_groups), "1", "1023" },
 	{ "log_level", CONFIG_LEVEL, LIVE(log_level), NULL, NULL },
 };

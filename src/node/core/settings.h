@@ -196,6 +196,8 @@ struct settings {
 	uint64_t keep_deleted_ms;  /* the mail of a deleted mailbox */
 	uint64_t keep_expunged_ms; /* expunged messages; 0: not kept */
 
+	bool search_index; /* keep a full-text index on this node */
+
 	int log_level; /* enum log_level */
 };
 

@@ -21,6 +21,7 @@ struct imap_service {
 	unsigned moves;              /* running MOVEs between groups (atomic) */
 	struct sort_cache *sort_cache;
 	struct sort_sweeper *sort_sweeper;
+	struct search_index *search_index;
 	struct foreign_shares *foreign_shares;
 	struct notify_service *notify;
 	struct foreign_capabilities *foreign_capabilities;
