@@ -117,6 +117,12 @@ class Server:
     def log(self) -> str:
         return (self.folder / "log").read_text(errors="replace")
 
+    def doveadm(self, *words: str) -> None:
+        """Runs Dovecot's admin tool in the server's mount namespace."""
+        subprocess.run(["nsenter", "--mount", "--target", str(self.process.pid),
+                        "/usr/bin/doveadm", "-c", "/mnt/conf", *words],
+                       check=True)
+
     def pids(self) -> list[int]:
         return [self.process.pid]
 
@@ -133,9 +139,9 @@ def start_dovecot(name: str, ports: dict[str, int], text: str) -> Server:
                   ["dovecot", "-F", "-c", "/mnt/conf"])
 
 
-def dovecot(settings: str = "") -> Server:
+def dovecot(settings: str = "", ports: dict[str, int] | None = None) -> Server:
     """A server that stores mail for any user with the password "pass"."""
-    ports = {"imap": BACKEND_PORT, "imaps": 11943, "lmtp": 11024}
+    ports = ports or {"imap": BACKEND_PORT, "imaps": 11943, "lmtp": 11024}
     return start_dovecot("dovecot", ports,
                          config("dovecot-backend", **ports) + settings)
 
@@ -157,8 +163,8 @@ def dovecot_replica(number: int, settings: str = "") -> Server:
         + config("dovecot-replica", peer=other + 345, **ports) + settings)
 
 
-def nginx(backend: int) -> Server:
+def nginx(backend: int, ports: dict[str, int] | None = None) -> Server:
     """A TLS mail proxy in front of the IMAP server on port `backend`."""
-    ports = {"imaps": 12993, "auth": 12080}
+    ports = ports or {"imaps": 12993, "auth": 12080}
     return Server("nginx", ports, config("nginx", backend=backend, **ports),
                   ["nginx", "-c", "/mnt/conf", "-e", "stderr"])

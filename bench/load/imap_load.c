@@ -72,17 +72,23 @@ struct conn {
 	size_t out_len, out_off, out_cap;
 	const char *body;
 	size_t body_len;
+	char *own_body; /* for --distinct */
 	size_t line_len;
 	char line[512]; /* the start of the current line */
 	char tail[24];  /* the end of the current line, for "{123}" */
 	size_t tail_len;
 };
 
+struct address {
+	struct sockaddr_storage addr;
+	socklen_t len;
+};
+
 static struct {
 	int ep;
 	SSL_CTX *ctx;
-	struct sockaddr_storage addr;
-	socklen_t addr_len;
+	struct address *servers;
+	int n_servers;
 	struct conn *conns;
 	int opened, up, busy, failed;
 	bool running;   /* operations may start */
@@ -93,7 +99,7 @@ static struct {
 	struct samples lat, aux;  /* aux: wake, one sample per watcher */
 	struct samples from_send; /* wake: from the start of APPEND */
 	char *body;
-	size_t body_len;
+	size_t body_len, header_len;
 	char cipher[96];
 	/* wake */
 	uint32_t round;
@@ -226,15 +232,16 @@ static void conn_close(struct conn *c)
 
 static void conn_open(struct conn *c)
 {
+	const struct address *to = &g.servers[c->index % g.n_servers];
 	c->opened = now_ns();
-	c->fd = socket(g.addr.ss_family,
+	c->fd = socket(to->addr.ss_family,
 		       SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (c->fd < 0)
 		die("socket: %s", strerror(errno));
 	int one = 1;
 	setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
 	c->step = ST_CONNECT;
-	if (connect(c->fd, (struct sockaddr *)&g.addr, g.addr_len) < 0 &&
+	if (connect(c->fd, (const struct sockaddr *)&to->addr, to->len) < 0 &&
 	    errno != EINPROGRESS)
 		die("connect: %s", strerror(errno));
 	struct epoll_event ev = { .events = EPOLLIN | EPOLLOUT, .data.ptr = c };
@@ -307,6 +314,40 @@ static int message_head(const struct conn *c, char *buf, size_t n)
 			(int)getpid(), c->index, c->ops);
 }
 
+#define LINE_LETTERS 72
+
+/* Lines of random letters, each with CRLF; `len` is a multiple of a line. */
+static void random_lines(char *p, size_t len)
+{
+	static uint64_t x;
+	if (!x)
+		x = now_ns() | 1;
+	for (char *end = p + len; p < end; p += LINE_LETTERS + 2) {
+		for (int i = 0; i < LINE_LETTERS; i += 8) {
+			x ^= x << 13;
+			x ^= x >> 7;
+			x ^= x << 17;
+			/* 32 characters from '?' to '^', eight at a time */
+			uint64_t letters =
+				(x & 0x1f1f1f1f1f1f1f1fu) + 0x3f3f3f3f3f3f3f3fu;
+			memcpy(p + i, &letters, 8);
+		}
+	}
+}
+
+/* With --distinct, a server gains nothing by compressing across messages. */
+static const char *next_body(struct conn *c)
+{
+	if (!opt.distinct)
+		return g.body;
+	if (!c->own_body) {
+		c->own_body = must_calloc(1, g.body_len + 3);
+		memcpy(c->own_body, g.body, g.body_len + 3);
+	}
+	random_lines(c->own_body + g.header_len, g.body_len - g.header_len);
+	return c->own_body;
+}
+
 static void start_op(struct conn *c)
 {
 	char head[160];
@@ -333,7 +374,7 @@ static void start_op(struct conn *c)
 			    (size_t)n + g.body_len, opt.litplus ? "+" : "");
 		if (opt.litplus) {
 			conn_printf(c, "%s", head);
-			c->body = g.body;
+			c->body = next_body(c);
 			c->body_len = g.body_len + 2;
 		} else {
 			c->step = ST_GO_AHEAD;
@@ -357,7 +398,7 @@ static void send_body(struct conn *c)
 	char head[160];
 	message_head(c, head, sizeof head);
 	conn_printf(c, "%s", head);
-	c->body = g.body;
+	c->body = next_body(c);
 	c->body_len = g.body_len + (opt.mode == M_LMTP ? 3 : 2);
 	c->step = ST_OP;
 }
@@ -738,8 +779,7 @@ static void all_up(uint64_t now)
 	if (opt.on_up && system(opt.on_up) != 0)
 		fprintf(stderr, "imap_load: --on-up command failed\n");
 	now = now_ns();
-	g.t_run = now +
-		  (uint64_t)(opt.mode == M_IDLE ? 0 : opt.warmup) * 1000000000u;
+	g.t_run = now + (uint64_t)(opt.mode == M_IDLE ? 0 : opt.warmup * 1e9);
 	g.t_stop = g.t_run + (uint64_t)(opt.seconds * 1e9);
 	if (opt.mode == M_WAKE) {
 		g.t_next = now;
@@ -809,15 +849,20 @@ static double cpu_s(void)
 static void report(double load_before)
 {
 	double secs = (double)(g.t_stop - g.t_run) / 1e9;
-	printf("{\"mode\":\"%s\",\"label\":\"%s\",\"host\":\"%s\",\"port\":%s,"
+	printf("{\"mode\":\"%s\",\"label\":\"%s\",\"host\":\"%s\",\"port\":%d,"
 	       "\"security\":\"%s\"",
-	       mode_names[opt.mode], opt.label, opt.host, opt.port,
+	       mode_names[opt.mode], opt.label, opt.host,
+	       (int)strtol(opt.port, NULL, 10),
 	       g.cipher[0] ? g.cipher : "plain");
 	printf(",\"conns\":%d,\"up\":%d,\"ramp_s\":%.3f,\"seconds\":%.3f",
 	       opt.conns, g.up, (double)(g.t_up - g.t0) / 1e9, secs);
 	if (opt.mode != M_IDLE)
 		printf(",\"ops\":%" PRIu64 ",\"ops_per_s\":%.2f", g.ops,
 		       (double)g.ops / secs);
+	uint64_t all_ops = 0; /* with those of the warm-up */
+	for (int i = 0; i < opt.conns; i++)
+		all_ops += g.conns[i].ops;
+	printf(",\"all_ops\":%" PRIu64, all_ops);
 	if (opt.mode == M_FETCH) {
 		printf(",\"msgs_per_s\":%.1f,\"mb_per_s\":%.2f,\"bytes\":"
 		       "%" PRIu64,
@@ -853,9 +898,10 @@ static void make_body(void)
 	g.body = must_calloc(1, want_len + 128);
 	size_t n = sizeof head - 1;
 	memcpy(g.body, head, n);
+	g.header_len = n;
 	unsigned seed = 1;
 	while (n + 78 < want_len) {
-		for (int i = 0; i < 72; i++) {
+		for (int i = 0; i < LINE_LETTERS; i++) {
 			seed = seed * 1103515245u + 12345u;
 			g.body[n++] = (char)('a' + (seed >> 16) % 26);
 		}
@@ -865,6 +911,25 @@ static void make_body(void)
 	g.body_len = n;
 	memcpy(g.body + n, opt.mode == M_LMTP ? ".\r\n" : "\r\n",
 	       opt.mode == M_LMTP ? 3 : 2);
+}
+
+static void resolve_servers(void)
+{
+	char *ports = must_calloc(1, strlen(opt.port) + 1), *rest = ports;
+	memcpy(ports, opt.port, strlen(opt.port));
+	for (char *port; (port = strsep(&rest, ",")) != NULL;) {
+		struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *ai;
+		int rc = getaddrinfo(opt.host, port, &hints, &ai);
+		if (rc != 0)
+			die("%s:%s: %s", opt.host, port, gai_strerror(rc));
+		g.servers = must_realloc(g.servers, (size_t)(g.n_servers + 1) *
+							    sizeof *g.servers);
+		struct address *to = &g.servers[g.n_servers++];
+		memcpy(&to->addr, ai->ai_addr, ai->ai_addrlen);
+		to->len = ai->ai_addrlen;
+		freeaddrinfo(ai);
+	}
+	free(ports);
 }
 
 int main(int argc, char **argv)
@@ -885,13 +950,7 @@ int main(int argc, char **argv)
 			    strerror(errno));
 	}
 
-	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *ai;
-	int rc = getaddrinfo(opt.host, opt.port, &hints, &ai);
-	if (rc != 0)
-		die("%s: %s", opt.host, gai_strerror(rc));
-	memcpy(&g.addr, ai->ai_addr, ai->ai_addrlen);
-	g.addr_len = ai->ai_addrlen;
-	freeaddrinfo(ai);
+	resolve_servers();
 
 	g.ctx = SSL_CTX_new(TLS_client_method());
 	SSL_CTX_set_mode(g.ctx, SSL_MODE_ENABLE_PARTIAL_WRITE |

@@ -35,7 +35,8 @@ enum {
 	O_STARTTLS,
 	O_PLAIN,
 	O_RESUME,
-	O_LITPLUS
+	O_LITPLUS,
+	O_DISTINCT
 };
 static const struct option longs[] = {
 	{ "host", 1, 0, 'h' },
@@ -58,6 +59,7 @@ static const struct option longs[] = {
 	{ "size", 1, 0, 'b' },
 	{ "count", 1, 0, 'c' },
 	{ "litplus", 0, 0, O_LITPLUS },
+	{ "distinct", 0, 0, O_DISTINCT },
 	{ "set", 1, 0, 'S' },
 	{ "pause-ms", 1, 0, 'W' },
 	{ "on-up", 1, 0, 'x' },
@@ -69,6 +71,7 @@ static void usage(void)
 {
 	fputs("usage: imap_load MODE --port P [options]\n"
 	      "modes: idle login fetch append store select lmtp wake\n"
+	      "  --port P,Q,...    connections take these ports in turn\n"
 	      "  --host H          address or name (127.0.0.1)\n"
 	      "  --plain | --tls | --starttls (--plain)\n"
 	      "  --resume          offer the last TLS session\n"
@@ -87,6 +90,7 @@ static void usage(void)
 	      "  --timeout S       limit for connecting (120)\n"
 	      "  --size B          bytes in a message (4096)\n"
 	      "  --litplus         APPEND with LITERAL+\n"
+	      "  --distinct        each message has a text of its own\n"
 	      "  --set UIDS        fetch: which messages (1:100)\n"
 	      "  --pause-ms MS     wake: pause between rounds (50)\n"
 	      "  --on-up CMD       shell command to run once every\n"
@@ -117,7 +121,7 @@ static void set_number(int o)
 		opt.seconds = parse_seconds("--seconds", optarg);
 		break;
 	case 'w':
-		opt.warmup = (int)parse_integer("--warmup", optarg, 0, INT_MAX);
+		opt.warmup = parse_seconds("--warmup", optarg);
 		break;
 	case 't':
 		opt.timeout =
@@ -156,6 +160,9 @@ static void set_option(int o)
 		break;
 	case O_LITPLUS:
 		opt.litplus = true;
+		break;
+	case O_DISTINCT:
+		opt.distinct = true;
 		break;
 	case 'h':
 		opt.host = optarg;

@@ -28,11 +28,11 @@ struct options {
 	enum security security;
 	const char *host, *port, *user, *pass, *mailbox, *set, *label, *on_up,
 		*domain;
-	int conns, users, first_user, ramp, warmup, pause_ms, timeout;
+	int conns, users, first_user, ramp, pause_ms, timeout;
 	uint64_t count;
-	double seconds;
+	double seconds, warmup;
 	size_t size;
-	bool resume, litplus;
+	bool resume, litplus, distinct;
 };
 
 extern const char *const mode_names[];
