@@ -106,6 +106,48 @@ must_use enum err body_store_close(struct body_store **storep, bool clean);
  */
 void body_store_park(struct body_store *store);
 
+/*
+ * The cluster's feature level allows compression and packed records: use them
+ * from now on. A store that has such records already needs no call. Any thread.
+ */
+void body_store_allow_packing(struct body_store *store);
+
+/* ---- bodies that are durable in the log ---- */
+
+/* Memory of the bodies that were put and are not written yet. */
+#define BODY_PUT_MEMORY_MAX (8u * 1024 * 1024)
+
+/*
+ * Stores a copy of at most BODY_CHUNK bytes, whose SHA-256 the caller has
+ * checked. The body can be read at once, has no hold, and is durable after the
+ * next body_store_sync. Implies body_store_allow_packing. Blocking, but it
+ * waits for no executor: over BODY_PUT_MEMORY_MAX it writes by itself.
+ *
+ * It may use the disk space below min_free; see body_store_is_full.
+ *
+ * ERR_FULL, ERR_UNAVAILABLE, ERR_IO: nothing was stored.
+ */
+must_use enum err body_put(struct body_store *store, const struct sha256 *hash,
+			   struct slice bytes);
+
+/*
+ * These enclose the puts of a transaction and its commit. The sweep drops no
+ * body that was put in between, although no row refers to it yet. Any thread.
+ */
+uint64_t body_puts_begin(struct body_store *store);
+void body_puts_end(struct body_store *store, uint64_t token);
+
+/*
+ * Makes every body durable that was put before the call, also in a parked
+ * store. Blocking, and waits for no executor.
+ *
+ * ERR_FULL: the bodies stay in memory; try again later. ERR_IO.
+ */
+must_use enum err body_store_sync(struct body_store *store);
+
+/* New mail should be refused for lack of disk space. Any thread; cheap. */
+bool body_store_is_full(struct body_store *store);
+
 /* ---- writing ---- */
 
 struct body_write;
@@ -292,6 +334,38 @@ struct body_sweep {
 void body_sweep(struct body_store *store, struct body_sweep *sweep,
 		body_sweep_done *done);
 
+struct body_convert;
+
+typedef void body_convert_done(struct body_convert *convert);
+
+/*
+ * One step of compressing the bodies that were stored before packing was
+ * allowed: about BODY_CONVERT_STEP bytes of them. It may overlap a sweep.
+ */
+#define BODY_CONVERT_STEP (128u * 1024 * 1024)
+
+struct body_convert {
+	struct executor *home;
+	void *owner;
+
+	enum err err; /* valid in `done` */
+
+	/* store/'s own */
+	struct body_store *store;
+	body_convert_done *done;
+	struct task task;
+};
+
+/*
+ * Is there work for a step? What a step cannot convert, because it is damaged
+ * or disk space is short, is tried again after the next sweep. Any thread.
+ */
+bool body_store_convert_due(struct body_store *store);
+
+/* One at a time. `done` runs on the home of the caller. */
+void body_store_convert(struct body_store *store, struct body_convert *convert,
+			body_convert_done *done);
+
 struct body_verify;
 
 typedef void body_verify_event(struct body_verify *verify);
@@ -362,8 +436,10 @@ struct body_stats {
 	uint64_t segments;          /* files */
 	uint64_t segment_octets;    /* written, without what is preallocated */
 	uint64_t pending;           /* rows that are not indexed yet */
-	uint64_t fresh_bodies;      /* durable, not indexed yet */
+	uint64_t fresh_bodies;      /* not indexed yet */
 	uint64_t fresh_octets;      /* their records */
+	uint64_t raw_bytes;         /* of all bodies, uncompressed */
+	uint64_t old_bytes;         /* indexed records that are not converted */
 	uint64_t appended;          /* records since start */
 	uint64_t fsyncs;            /* group commits since start */
 	uint64_t damaged;           /* bodies found so since start */

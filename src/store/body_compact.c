@@ -10,6 +10,9 @@
  * checkpoint has made that durable, the old files are removed. Holds that only
  * an old segment tells of move as well, since the segments are the truth.
  *
+ * From feature level 9 on, copies are compressed. The conversion of old data
+ * is the same work with other sources: those that have uncompressed records.
+ *
  * When disk space is short, nearly every segment with dead bodies counts as
  * thin, and a round takes only as much as the free space can hold.
  *
@@ -22,6 +25,8 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/body_impl.h"
+#include "store/body_packed.h"
+#include "store/body_stream.h"
 
 #define SOURCES_MAX 64        /* segments of one round */
 #define MOVES_MAX 65536       /* bodies of one round: some MiB */
@@ -39,8 +44,10 @@ struct move {
 
 struct body_compact {
 	struct body_store *store;
+	enum body_compact_goal goal;
 	body_compact_done *done;
 	void *arg;
+	uint64_t taken;  /* live bytes of all sources so far */
 	uint64_t octets; /* given back so far */
 	enum err err;
 	uint64_t next; /* segment to look at */
@@ -54,6 +61,7 @@ struct body_compact {
 	uint64_t room; /* then: live bytes that it can still take */
 	struct body_current target;
 	struct buf out; /* goes to target.end */
+	bool fenced;    /* the target has packed records */
 	struct move *moves;
 	size_t move_count;
 	size_t move_cap;
@@ -61,6 +69,8 @@ struct body_compact {
 	/* This segment. */
 	struct body_file *file;
 	struct body_walk walk;
+	struct body_record stream; /* to be converted, if `has_stream` */
+	bool has_stream;
 
 	struct body_checkpoint checkpoint;
 	struct task task;
@@ -81,17 +91,31 @@ static void round_clear(struct body_compact *compact)
 	compact->move_count = 0;
 	compact->move_cap = 0;
 	compact->source_count = 0;
+	compact->fenced = false;
 }
+
+static void compact_begin(struct body_compact *compact);
 
 static void compact_end(struct body_compact *compact, enum err err)
 {
+	struct body_store *store = compact->store;
+	struct body_compact *next = store->next_compact;
 	body_compact_done *done = compact->done;
 	void *arg = compact->arg;
 	uint64_t octets = compact->octets;
 
-	body_current_close(compact->store, &compact->target, false);
+	body_current_close(store, &compact->target, false);
+	/* A sweep lets the conversion retry what it has passed over. */
+	body_lock(store);
+	store->convert_next =
+		compact->goal == BODY_COMPACT_OLD ? compact->next : 0;
+	body_unlock(store);
 	round_clear(compact);
 	mem_free(compact);
+	store->compacting = false;
+	store->next_compact = NULL;
+	if (next)
+		compact_begin(next);
 	done(arg, err, octets);
 }
 
@@ -114,6 +138,14 @@ static bool is_thin(const struct body_compact *compact,
 	       row->end - row->live >= BODY_BATCH_ALIGN;
 }
 
+static bool is_source(const struct body_compact *compact,
+		      const struct body_segment_row *row)
+{
+	if (compact->goal == BODY_COMPACT_THIN)
+		return is_thin(compact, row);
+	return row->closed && row->live > row->packed;
+}
+
 /* A quarter of the free space stays for the log and the tables. */
 static void round_begin(struct body_compact *compact)
 {
@@ -121,12 +153,18 @@ static void round_begin(struct body_compact *compact)
 	compact->room = compact->is_short
 				? body_space_free(compact->store) / 4 * 3
 				: UINT64_MAX;
+	/* The conversion can wait, and never takes the last space. */
+	if (compact->goal == BODY_COMPACT_OLD)
+		compact->room = body_space_room(compact->store) / 2;
 }
 
 static bool round_is_full(const struct body_compact *compact)
 {
 	uint64_t len = compact->target.end + compact->out.len;
 
+	if (compact->goal == BODY_COMPACT_OLD &&
+	    compact->taken >= TUNED(convert_step, BODY_CONVERT_STEP))
+		return true;
 	return compact->source_count == SOURCES_MAX ||
 	       compact->move_count >= MOVES_MAX ||
 	       len >= compact->store->segment_size / 2;
@@ -151,10 +189,12 @@ static bool source_find(struct body_compact *compact, struct store_txn *txn,
 	     body_index_segment_row(&cursor, segment_r, row_r) &&
 	     *segment_r < compact->end;
 	     more = store_cursor_next(&cursor))
-		found = is_thin(compact, row_r) &&
+		found = is_source(compact, row_r) &&
 			(compact->source_count > 0 ||
 			 row_r->live <= compact->room);
 	store_cursor_fini(&cursor);
+	if (!found)
+		compact->next = UINT64_MAX;
 	return found && row_r->live <= compact->room;
 }
 
@@ -212,6 +252,22 @@ static enum err out_write(struct body_compact *compact)
 	return err;
 }
 
+static void target_add_packed(struct body_compact *compact,
+			      struct body_record *record, struct slice octets)
+{
+	struct body_codec *codec = body_codecs_take(&compact->store->codecs);
+	struct buf *out = &compact->out;
+
+	if (!compact->fenced)
+		body_fence_encode(record->segment, record->offset, out);
+	compact->fenced = true;
+	if (record->codec == BODY_CODEC_NONE)
+		octets = body_frame_encode(codec, octets);
+	record->offset = compact->target.end + out->len;
+	body_packed_encode(record, octets, out);
+	body_codecs_give(&compact->store->codecs, &codec);
+}
+
 static enum err target_add(struct body_compact *compact,
 			   struct body_record *record, struct slice octets)
 {
@@ -229,7 +285,12 @@ static enum err target_add(struct body_compact *compact,
 		return err;
 	record->segment = target->segment;
 	record->offset = target->end + compact->out.len;
-	body_record_encode(record, octets, &compact->out);
+	if (record->codec != BODY_CODEC_NONE)
+		body_store_allow_packing(compact->store);
+	if (body_packs(compact->store))
+		target_add_packed(compact, record, octets);
+	else
+		body_record_encode(record, octets, &compact->out);
 	return compact->out.len < OUT_MAX ? ERR_NONE : out_write(compact);
 }
 
@@ -281,8 +342,13 @@ static enum err record_copy(struct body_compact *compact, struct store_txn *txn,
 		copy.kind = BODY_KIND_HOLD;
 		return target_add(compact, &copy, SLICE_NONE);
 	}
-	/* A live stream fills its segment, which is never thin. */
-	MUST(copy.kind == BODY_KIND_BODY);
+	if (copy.kind == BODY_KIND_STREAM) {
+		/* It fills its segment, which is never thin. */
+		MUST(compact->goal == BODY_COMPACT_OLD);
+		compact->stream = copy;
+		compact->has_stream = true;
+		return ERR_NONE;
+	}
 	err = target_add(compact, &copy, octets);
 	to = body_place_of(&copy);
 	move_add(compact, &record->hash, &from, &to);
@@ -322,6 +388,26 @@ static enum err copy_slice(struct body_compact *compact, bool *more_r)
 
 static void choose_run(struct task *task);
 
+/* On the pool: the indexer does not wait for a large body. */
+static void stream_run(struct task *task)
+{
+	struct body_compact *compact =
+		container_of(task, struct body_compact, task);
+	struct body_place from = body_place_of(&compact->stream);
+	struct body_place to;
+	enum err err =
+		body_convert_stream(compact->store, &compact->stream, &to);
+
+	compact->has_stream = false;
+	if (err == ERR_NONE)
+		move_add(compact, &compact->stream.hash, &from, &to);
+	else if (err == ERR_IO)
+		compact->err = err;
+	else
+		compact->source_count--; /* it stays, with its hold */
+	compact_serial(compact, choose_run);
+}
+
 static void copy_run(struct task *task)
 {
 	struct body_compact *compact =
@@ -334,7 +420,9 @@ static void copy_run(struct task *task)
 		return;
 	}
 	source_close(compact);
-	if (err == ERR_NONE)
+	if (err == ERR_NONE && compact->has_stream)
+		task_post(compact->store->pool, task, stream_run);
+	else if (err == ERR_NONE)
 		compact_serial(compact, choose_run);
 	else
 		compact_fail(compact, err);
@@ -379,6 +467,10 @@ static void moves_index(struct body_compact *compact,
 		if (body_index_find(write->txn, &move->hash, &place) &&
 		    body_place_eq(&place, &move->from) && !place.damaged)
 			body_index_put(write, &move->hash, &move->to);
+		if (move->to.codec == BODY_CODEC_FRAMES)
+			body_index_note(write, move->to.segment,
+					body_stream_size(move->to.stored),
+					true);
 	}
 	if (compact->target.open)
 		body_index_note(write, compact->target.segment,
@@ -484,6 +576,7 @@ static enum err look_for_source(struct body_compact *compact, bool *found_r,
 	if (*found_r) {
 		*octets_r = row.end;
 		compact->room -= row.live;
+		compact->taken += row.live;
 	}
 	err = store_txn_error(txn);
 	store_end(&txn);
@@ -527,17 +620,33 @@ static void choose_run(struct task *task)
 		compact_end(compact, ERR_NONE);
 }
 
-void body_compact(struct body_store *store, body_compact_done *done, void *arg)
+static void compact_begin(struct body_compact *compact)
 {
-	struct body_compact *compact = mem_zalloc(1, sizeof(*compact));
+	struct body_store *store = compact->store;
 
-	compact->store = store;
-	compact->done = done;
-	compact->arg = arg;
+	store->compacting = true;
+	if (compact->goal == BODY_COMPACT_OLD)
+		compact->next = store->convert_next;
 	/*
 	 * A new segment may be as thin as the old ones: one that has nothing
 	 * but holds is. Moving those again and again would never end.
 	 */
 	compact->end = atomic_load(&store->next_segment);
 	compact_serial(compact, choose_run);
+}
+
+void body_compact(struct body_store *store, enum body_compact_goal goal,
+		  body_compact_done *done, void *arg)
+{
+	struct body_compact *compact = mem_zalloc(1, sizeof(*compact));
+
+	compact->store = store;
+	compact->goal = goal;
+	compact->done = done;
+	compact->arg = arg;
+	MUST(!store->next_compact);
+	if (store->compacting)
+		store->next_compact = compact;
+	else
+		compact_begin(compact);
 }

@@ -5,9 +5,11 @@
  *   body_scan.c     at the start: segments that the index does not know
  *   body_upload.c   one upload, up to the queue of the writer
  *   body_writer.c   group commit: appends, answers, "have it"
+ *   body_put.c      the write-behind buffer of bodies from the log
  *   body_reader.c   checked reading
  *   body_indexer.c  what is pending goes to the index; checkpoints
  *   body_sweep.c    who is dead; body_compact.c: room back to the disk
+ *   body_convert.c  compressing what was stored before feature level 9
  *   body_verify.c   reading everything
  */
 #ifndef STORE_BODY_IMPL_H
@@ -17,6 +19,8 @@
 
 #include "base/panic.h"
 #include "store/body.h"
+#include "store/body_cache.h"
+#include "store/body_codec.h"
 #include "store/body_files.h"
 #include "store/body_index.h"
 #include "store/body_pending.h"
@@ -40,6 +44,37 @@ struct body_current {
 	uint64_t size; /* preallocated */
 	uint64_t end;  /* of what is durable */
 	bool prepared; /* the next one was asked for */
+	bool has_old;  /* it has records that are to be converted */
+};
+
+/* Where the next batch of a segment begins. */
+static inline uint64_t body_batch_start(const struct body_current *current)
+{
+	return (current->end + BODY_BATCH_ALIGN - 1) / BODY_BATCH_ALIGN *
+	       BODY_BATCH_ALIGN;
+}
+
+/* The write-behind buffer. */
+struct body_puts {
+	/* Held by a flush, and to forget a body. Before the store's lock. */
+	pthread_mutex_t flush_lock;
+	struct body_current segment;
+
+	/* Under the store's lock. */
+	struct tree bodies;
+	struct list waiting; /* oldest first */
+	struct list written; /* but their transactions may be open */
+	size_t count;        /* of `waiting` */
+	uint64_t memory;     /* of `waiting` */
+	uint64_t flush_at;   /* the memory that starts a flush */
+	uint64_t new_bodies; /* waiting, and not stored otherwise */
+	uint64_t new_bytes;
+	uint64_t *tokens; /* of open transactions */
+	size_t token_count;
+	size_t token_cap;
+	uint64_t last_token;
+	bool posted;
+	struct task task;
 };
 
 struct body_store {
@@ -55,6 +90,13 @@ struct body_store {
 	struct store_env *index;
 	struct serial serial; /* index transactions: one after another */
 	struct body_files files;
+	struct body_codecs codecs;
+	struct body_cache *cache;
+	struct body_puts puts;
+
+	/* The serial executor's own. */
+	bool compacting;
+	struct body_compact *next_compact; /* waits for that one */
 
 	/* Any thread. */
 	_Atomic int failed; /* enum err: ERR_IO: nothing is written */
@@ -62,6 +104,7 @@ struct body_store {
 	void *fail_arg;
 	atomic_uint upload_files; /* kept open between flights */
 	atomic_bool parked;
+	atomic_bool packs; /* formats of feature level 9 are written */
 	atomic_bool caught_up;
 	atomic_bool index_bad;
 	_Atomic uint64_t next_segment;
@@ -74,6 +117,7 @@ struct body_store {
 	/* The writer's own. */
 	struct body_current current;
 	struct buf batch;
+	bool batch_packs;
 	struct body_item *items; /* BODY_BATCH_COUNT */
 	struct task writer_task;
 	struct task index_task;
@@ -99,6 +143,7 @@ struct body_store {
 	struct body_place damaged_place;
 	struct body_current spare; /* the next shared segment */
 	bool preparing;
+	uint64_t convert_next;   /* segment; UINT64_MAX: all were tried */
 	struct list checkpoints; /* body_checkpoint.task.link: wait */
 	bool checkpointing;
 	struct body_checkpoint *checkpoint; /* under way */
@@ -114,6 +159,11 @@ static inline void body_lock(struct body_store *store)
 static inline void body_unlock(struct body_store *store)
 {
 	MUST(pthread_mutex_unlock(&store->lock) == 0);
+}
+
+static inline bool body_packs(struct body_store *store)
+{
+	return atomic_load(&store->packs);
 }
 
 /* ---- body_store.c ---- */
@@ -191,13 +241,49 @@ void body_writer_wake(struct body_store *store);
 struct body_item *body_items_new(void);
 
 /*
- * On the writer: closes the shared segment if it stores this body, so that it
- * can be compacted.
+ * On the writer, under the flush lock: closes the open segment that stores this
+ * body, if any, so that it can be compacted.
  */
 void body_writer_release(struct body_store *store, const struct sha256 *hash);
 
+/* On the writer: closes its segment if that has records to be converted. */
+void body_writer_release_old(struct body_store *store);
+
 /* Group commit: on the writer's executor. */
 task_run body_writer_run;
+
+/* ---- body_put.c ---- */
+
+void body_puts_init(struct body_puts *puts);
+void body_puts_fini(struct body_puts *puts);
+
+void body_flush_lock(struct body_store *store);
+void body_flush_unlock(struct body_store *store);
+
+/* Closes the buffer's segment. Under the flush lock. */
+void body_puts_seal(struct body_store *store);
+
+/* A row for this body may be about to be committed. Under the flush lock. */
+bool body_puts_protect(struct body_store *store, const struct sha256 *hash);
+
+/*
+ * False: the body is not in the buffer. Ask here before body_locate, because a
+ * body moves from the one to the other. All pieces are of one body.
+ */
+bool body_puts_length(struct body_store *store, const struct sha256 *hash,
+		      uint64_t *length_r);
+bool body_puts_read(struct body_store *store, struct body_piece *pieces,
+		    size_t count);
+
+/* ---- body_convert.c ---- */
+
+/*
+ * Writes a compressed copy of a large body to a new, durable segment.
+ * ERR_MISSING_BODY: the body cannot be read. ERR_FULL, ERR_IO.
+ */
+must_use enum err body_convert_stream(struct body_store *store,
+				      const struct body_record *old,
+				      struct body_place *place_r);
 
 /* ---- body_indexer.c ---- */
 
@@ -219,7 +305,13 @@ struct body_compact;
 
 typedef void body_compact_done(void *arg, enum err err, uint64_t octets);
 
-/* Gives the room of thin segments back; `done` on the serial executor. */
-void body_compact(struct body_store *store, body_compact_done *done, void *arg);
+enum body_compact_goal {
+	BODY_COMPACT_THIN, /* gives the room of thin segments back */
+	BODY_COMPACT_OLD,  /* one step of the conversion */
+};
+
+/* On the serial executor, like `done`. At most one for each goal at a time. */
+void body_compact(struct body_store *store, enum body_compact_goal goal,
+		  body_compact_done *done, void *arg);
 
 #endif

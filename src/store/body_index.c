@@ -11,6 +11,9 @@
 #include "base/panic.h"
 
 #define ROW_VERSION 1
+#define PACKED_ROW_VERSION 2 /* only for records of feature level 9 */
+
+#define DAMAGED_BIT 0x80 /* in the codec of such a row */
 
 const char *const body_table_names[BODY_TABLE_COUNT] = {
 	[BODY_TABLE_BODY] = "body",
@@ -51,14 +54,38 @@ static bool key_take_hash(struct slice *key, struct sha256 *hash_r)
 	return true;
 }
 
-static void place_pack(const struct body_place *place, struct buf *out)
+/* Returns the version of the row, like segment_pack. */
+static uint8_t place_pack(const struct body_place *place, struct buf *out)
 {
+	if (place->codec != BODY_CODEC_NONE) {
+		pack_var(out, place->segment);
+		pack_var(out, place->offset);
+		pack_var(out, place->stored);
+		pack_var(out, place->length);
+		pack_u8(out, place->codec | (place->damaged ? DAMAGED_BIT : 0));
+		return PACKED_ROW_VERSION;
+	}
 	pack_u64(out, place->segment);
 	pack_u64(out, place->offset);
 	pack_var(out, place->stored);
 	pack_var(out, place->length);
 	pack_u8(out, place->codec);
 	pack_u8(out, place->damaged);
+	return ROW_VERSION;
+}
+
+static bool packed_place_unpack(struct unpack *in, struct body_place *place_r)
+{
+	uint8_t codec;
+
+	place_r->segment = unpack_var(in, UINT64_MAX);
+	place_r->offset = unpack_var(in, UINT64_MAX);
+	place_r->stored = unpack_var(in, BODY_MAX);
+	place_r->length = unpack_var(in, BODY_MAX);
+	codec = unpack_u8(in);
+	place_r->codec = codec & (uint8_t)~DAMAGED_BIT;
+	place_r->damaged = (codec & DAMAGED_BIT) != 0;
+	return unpack_end(in);
 }
 
 static bool place_unpack(const struct store_value *value,
@@ -66,6 +93,8 @@ static bool place_unpack(const struct store_value *value,
 {
 	struct unpack in = unpack_of(value->fields);
 
+	if (value->version == PACKED_ROW_VERSION)
+		return packed_place_unpack(&in, place_r);
 	place_r->segment = unpack_u64(&in);
 	place_r->offset = unpack_u64(&in);
 	place_r->stored = unpack_var(&in, BODY_MAX);
@@ -75,22 +104,30 @@ static bool place_unpack(const struct store_value *value,
 	return value->version == ROW_VERSION && unpack_end(&in);
 }
 
-static void segment_pack(const struct body_segment_row *row, struct buf *out)
+static uint8_t segment_pack(const struct body_segment_row *row, struct buf *out)
 {
 	pack_u64(out, row->end);
 	pack_u64(out, row->live);
 	pack_u8(out, row->closed);
+	if (row->packed == 0)
+		return ROW_VERSION;
+	pack_u64(out, row->packed);
+	pack_u64(out, row->raw);
+	return PACKED_ROW_VERSION;
 }
 
 static bool segment_unpack(const struct store_value *value,
 			   struct body_segment_row *row_r)
 {
 	struct unpack in = unpack_of(value->fields);
+	bool packed = value->version == PACKED_ROW_VERSION;
 
 	row_r->end = unpack_u64(&in);
 	row_r->live = unpack_u64(&in);
 	row_r->closed = unpack_u8(&in) != 0;
-	return value->version == ROW_VERSION && unpack_end(&in);
+	row_r->packed = packed ? unpack_u64(&in) : 0;
+	row_r->raw = packed ? unpack_u64(&in) : 0;
+	return (packed || value->version == ROW_VERSION) && unpack_end(&in);
 }
 
 /* ---- reading ---- */
@@ -172,10 +209,10 @@ bool body_index_segment_row(const struct store_cursor *cursor,
 /* ---- writing ---- */
 
 static void put_row(struct store_txn *txn, unsigned table,
-		    const struct store_key *key, struct buf *fields)
+		    const struct store_key *key, uint8_t version,
+		    struct buf *fields)
 {
-	store_put(txn, table, store_key_slice(key), ROW_VERSION,
-		  buf_slice(fields));
+	store_put(txn, table, store_key_slice(key), version, buf_slice(fields));
 	buf_fini(fields);
 }
 
@@ -196,11 +233,13 @@ static void segment_save(struct body_index_write *write)
 		return;
 	write->loaded = false;
 	write->totals.live += write->row.live - write->before.live;
+	write->totals.packed += write->row.packed - write->before.packed;
+	write->totals.raw += write->row.raw - write->before.raw;
 	write->totals.octets += write->row.end - write->before.end;
 	write->totals.segments += write->existed ? 0 : 1;
 	body_index_segment_key(&key, write->segment);
-	segment_pack(&write->row, &fields);
-	put_row(write->txn, BODY_TABLE_SEGMENT, &key, &fields);
+	put_row(write->txn, BODY_TABLE_SEGMENT, &key,
+		segment_pack(&write->row, &fields), &fields);
 }
 
 static struct body_segment_row *segment_load(struct body_index_write *write,
@@ -236,13 +275,29 @@ enum err body_index_commit(struct body_index_write *write,
 static void live_take(struct body_index_write *write,
 		      const struct body_place *place)
 {
-	uint64_t size = body_record_size(place->stored);
+	uint64_t size = body_place_size(place);
 	struct body_segment_row *row;
 
 	if (place->damaged)
 		return; /* taken when the damage was found */
 	row = segment_load(write, place->segment);
 	row->live -= row->live < size ? row->live : size;
+	if (place->codec == BODY_CODEC_NONE)
+		return;
+	row->packed -= row->packed < size ? row->packed : size;
+	row->raw -= row->raw < place->length ? row->raw : place->length;
+}
+
+static void live_add(struct body_index_write *write,
+		     const struct body_place *place)
+{
+	struct body_segment_row *row = segment_load(write, place->segment);
+
+	row->live += body_place_size(place);
+	if (place->codec == BODY_CODEC_NONE)
+		return;
+	row->packed += body_place_size(place);
+	row->raw += place->length;
 }
 
 void body_index_put(struct body_index_write *write, const struct sha256 *hash,
@@ -259,11 +314,10 @@ void body_index_put(struct body_index_write *write, const struct sha256 *hash,
 		live_take(write, &old);
 	}
 	body_index_body_key(&key, hash);
-	place_pack(place, &fields);
-	put_row(write->txn, BODY_TABLE_BODY, &key, &fields);
+	put_row(write->txn, BODY_TABLE_BODY, &key, place_pack(place, &fields),
+		&fields);
 	if (!place->damaged)
-		segment_load(write, place->segment)->live +=
-			body_record_size(place->stored);
+		live_add(write, place);
 }
 
 void body_index_drop(struct body_index_write *write, const struct sha256 *hash)
@@ -286,7 +340,7 @@ void body_index_put_hold(struct body_index_write *write,
 	struct store_key key;
 
 	body_index_hold_key(&key, hash, hold);
-	put_row(write->txn, BODY_TABLE_HOLD, &key, &fields);
+	put_row(write->txn, BODY_TABLE_HOLD, &key, ROW_VERSION, &fields);
 }
 
 void body_index_drop_hold(struct body_index_write *write,
@@ -324,6 +378,8 @@ void body_index_drop_segment(struct body_index_write *write, uint64_t segment)
 		return;
 	write->totals.segments--;
 	write->totals.live -= row.live;
+	write->totals.packed -= row.packed;
+	write->totals.raw -= row.raw;
 	write->totals.octets -= row.end;
 	body_index_segment_key(&key, segment);
 	store_del(write->txn, BODY_TABLE_SEGMENT, store_key_slice(&key));
@@ -342,6 +398,8 @@ static void count_segments(struct store_txn *txn, struct body_totals *totals)
 	     more = store_cursor_next(&cursor)) {
 		totals->segments++;
 		totals->live += row.live;
+		totals->packed += row.packed;
+		totals->raw += row.raw;
 		totals->octets += row.end;
 	}
 	store_cursor_fini(&cursor);

@@ -32,9 +32,11 @@ struct body_place {
 
 /* What is known of a segment. */
 struct body_segment_row {
-	uint64_t end;  /* everything before is in the index */
-	uint64_t live; /* octets of records that the index points to */
-	bool closed;   /* nothing comes behind `end` */
+	uint64_t end;    /* everything before is in the index */
+	uint64_t live;   /* octets of records that the index points to */
+	uint64_t packed; /* of `live`: in a format of feature level 9 */
+	uint64_t raw;    /* the length of those bodies */
+	bool closed;     /* nothing comes behind `end` */
 };
 
 static inline struct body_place body_place_of(const struct body_record *record)
@@ -46,6 +48,19 @@ static inline struct body_place body_place_of(const struct body_record *record)
 		.length = record->length,
 		.codec = record->codec,
 	};
+}
+
+/* Bytes of its record. */
+static inline uint64_t body_place_size(const struct body_place *place)
+{
+	return body_stored_size(place->codec, place->stored);
+}
+
+/* Its uncompressed size for statistics; an old record counts as a whole. */
+static inline uint64_t body_place_raw(const struct body_place *place)
+{
+	return place->codec == BODY_CODEC_NONE ? body_place_size(place)
+					       : place->length;
 }
 
 static inline bool body_place_eq(const struct body_place *a,
@@ -89,6 +104,8 @@ struct body_totals {
 	uint64_t holds;
 	uint64_t segments;
 	uint64_t live;
+	uint64_t packed;
+	uint64_t raw;
 	uint64_t octets; /* sum of all `end` */
 };
 

@@ -89,6 +89,7 @@ void body_pending_init(struct body_pending *pending)
 	tree_init(&pending->segments, segment_order);
 	pending->here = 0;
 	pending->here_octets = 0;
+	pending->here_raw = 0;
 }
 
 /* The node stands first in each kind of row. */
@@ -139,7 +140,8 @@ static void body_uncount(struct body_pending *pending,
 	if (body->dropped)
 		return;
 	pending->here--;
-	pending->here_octets -= body_record_size(body->place.stored);
+	pending->here_octets -= body_place_size(&body->place);
+	pending->here_raw -= body_place_raw(&body->place);
 }
 
 void body_pending_put(struct body_pending *pending, const struct sha256 *hash,
@@ -151,7 +153,8 @@ void body_pending_put(struct body_pending *pending, const struct sha256 *hash,
 	body->place = *place;
 	body->dropped = false;
 	pending->here++;
-	pending->here_octets += body_record_size(place->stored);
+	pending->here_octets += body_place_size(place);
+	pending->here_raw += body_place_raw(place);
 }
 
 void body_pending_drop(struct body_pending *pending, const struct sha256 *hash)

@@ -40,6 +40,7 @@ struct body_pending {
 	struct tree segments;
 	uint64_t here;        /* bodies that were not dropped */
 	uint64_t here_octets; /* of their records */
+	uint64_t here_raw;    /* uncompressed */
 };
 
 void body_pending_init(struct body_pending *pending);

@@ -4,6 +4,8 @@
  * The happy path of a small body is one read: its octets and the sums behind
  * them. Of a large one, the blocks that are wanted and their sums.
  *
+ * A compressed body is read by frames, which come from the cache if they can.
+ *
  * Failures: a segment that is gone means that the body has moved since it was
  * located, so it is located again. A block that does not fit its sum is read
  * once more, since memory and buses flip bits too, then the body is forgotten.
@@ -13,10 +15,14 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/body_impl.h"
+#include "store/body_packed.h"
+#include "store/body_stream.h"
 
-/* Octets read at once: blocks, and the sums of a small body. */
+/* Octets read at once: blocks and their sums, or a packed record. */
 #define READ_MAX BODY_CHUNK
-#define SCRATCH_SIZE (READ_MAX + READ_MAX / BODY_BLOCK * BODY_SUM_SIZE)
+#define SCRATCH_SIZE (READ_MAX + BODY_PACKED_HEADER)
+_Static_assert(READ_MAX / BODY_BLOCK * BODY_SUM_SIZE <= BODY_PACKED_HEADER,
+	       "the sums fit into the scratch buffer");
 
 /* A body moves once in a sweep: more often is a bug. */
 #define LOCATE_TRIES 8
@@ -27,7 +33,8 @@ struct reading {
 	const struct sha256 *hash;
 	struct body_place place;
 	struct body_file *file;
-	uint8_t *scratch; /* SCRATCH_SIZE */
+	uint8_t *scratch;         /* SCRATCH_SIZE */
+	struct body_codec *codec; /* NULL until it is needed */
 };
 
 static enum err reading_open(struct reading *reading, struct body_store *store,
@@ -44,7 +51,7 @@ static enum err reading_open(struct reading *reading, struct body_store *store,
 		err = body_locate(store, hash, &reading->place);
 		if (err != ERR_NONE)
 			return err;
-		if (reading->place.codec != BODY_CODEC_NONE)
+		if (reading->place.codec > BODY_CODEC_PACKED)
 			return ERR_VERSION;
 		err = body_files_get(&store->files, reading->place.segment,
 				     &reading->file);
@@ -58,6 +65,8 @@ static enum err reading_open(struct reading *reading, struct body_store *store,
 static void reading_close(struct reading *reading)
 {
 	body_files_put(&reading->store->files, reading->file);
+	if (reading->codec)
+		body_codecs_give(&reading->store->codecs, &reading->codec);
 }
 
 /* Blocks [block, block + count) and their sums, in one call or two. */
@@ -127,6 +136,111 @@ static enum err reading_step(struct reading *reading, uint64_t offset,
 	return ERR_NONE;
 }
 
+/* A range of the record's data, as it is stored. */
+static enum err stored_read(void *arg, uint64_t offset, uint8_t *out,
+			    size_t len)
+{
+	while (len > 0) {
+		struct slice octets;
+		enum err err = reading_step(arg, offset, len, &octets);
+
+		if (err != ERR_NONE)
+			return err;
+		memcpy(out, octets.data, octets.len);
+		out += octets.len;
+		offset += octets.len;
+		len -= octets.len;
+	}
+	return ERR_NONE;
+}
+
+/* ---- frames ---- */
+
+static struct body_codec *reading_codec(struct reading *reading)
+{
+	if (!reading->codec)
+		reading->codec = body_codecs_take(&reading->store->codecs);
+	return reading->codec;
+}
+
+static enum err packed_read(struct reading *reading, uint8_t *out)
+{
+	const struct body_place *place = &reading->place;
+	struct disk *disk = reading->store->disk;
+	size_t size = BODY_PACKED_HEADER + (size_t)place->stored;
+	struct body_record record;
+	struct slice frame;
+	enum err err;
+
+	if (place->stored > BODY_CHUNK)
+		return ERR_CORRUPT;
+	err = disk->read(disk, reading->file->fd, place->offset,
+			 reading->scratch, size);
+	if (err != ERR_NONE)
+		return err == ERR_END ? ERR_CORRUPT : err;
+	if (!body_packed_decode(slice_of(reading->scratch, size),
+				place->segment, place->offset, &record,
+				&frame) ||
+	    record.length != place->length ||
+	    !sha256_eq(&record.hash, reading->hash) ||
+	    !body_frame_decode(reading_codec(reading), frame, out,
+			       (size_t)record.length))
+		return ERR_CORRUPT;
+	return ERR_NONE;
+}
+
+/* From the disk: the BODY_CHUNK bytes of the body from `start`, or the rest. */
+static enum err frame_read(struct reading *reading, uint64_t start,
+			   uint8_t *out)
+{
+	const struct body_place *place = &reading->place;
+	struct body_frames frames = { place->stored, place->length, stored_read,
+				      reading };
+	enum err err;
+
+	if (place->codec == BODY_CODEC_NONE)
+		return stored_read(reading, start, out,
+				   body_frame_length(place->length, start));
+	if (place->codec == BODY_CODEC_FRAMES)
+		return body_frames_read(&frames, reading_codec(reading), start,
+					out);
+	err = packed_read(reading, out);
+	return err == ERR_CORRUPT ? packed_read(reading, out) : err;
+}
+
+/* A range inside one frame. */
+static enum err frame_copy(struct reading *reading, uint64_t offset,
+			   uint8_t *out, size_t len)
+{
+	const struct body_place *place = &reading->place;
+	struct body_cache *cache = reading->store->cache;
+	size_t skip = (size_t)(offset % BODY_CHUNK);
+	struct body_cache_key key = { place->segment, place->offset,
+				      offset - skip };
+	size_t length = body_frame_length(place->length, key.frame);
+	bool compressed = place->stored < place->length;
+	uint8_t *frame = out;
+	enum err err;
+
+	if (compressed && body_cache_get(cache, &key, skip, out, len))
+		return ERR_NONE;
+	if (len < length)
+		frame = body_codec_raw_buffer(reading_codec(reading));
+	err = frame_read(reading, key.frame, frame);
+	if (err != ERR_NONE)
+		return err;
+	if (frame != out)
+		memcpy(out, frame + skip, len);
+	/* A large body is read in pieces: the rest of the frame comes next. */
+	if (compressed)
+		body_cache_offer(cache, &key, slice_of(frame, length),
+				 skip + len < length &&
+					 place->codec == BODY_CODEC_FRAMES);
+	return ERR_NONE;
+}
+
+/* ---- bodies ---- */
+
 static enum err reading_failed(struct reading *reading, enum err err)
 {
 	struct body_store *store = reading->store;
@@ -154,15 +268,18 @@ static enum err piece_read(struct reading *reading, struct body_piece *piece)
 	if (left > length - offset)
 		left = (size_t)(length - offset);
 	while (left > 0) {
-		struct slice octets;
-		enum err err = reading_step(reading, offset, left, &octets);
+		size_t room = BODY_CHUNK - (size_t)(offset % BODY_CHUNK);
+		bool raw = reading->place.codec == BODY_CODEC_NONE;
+		size_t len = raw || left < room ? left : room;
+		uint8_t *to = out + piece->got;
+		enum err err = raw ? stored_read(reading, offset, to, len)
+				   : frame_copy(reading, offset, to, len);
 
 		if (err != ERR_NONE)
 			return reading_failed(reading, err);
-		memcpy(out + piece->got, octets.data, octets.len);
-		piece->got += octets.len;
-		offset += octets.len;
-		left -= octets.len;
+		piece->got += len;
+		offset += len;
+		left -= len;
 	}
 	return ERR_NONE;
 }
@@ -203,7 +320,8 @@ void body_read_many(struct body_store *store, struct body_piece *pieces,
 	while (count > 0) {
 		size_t run = run_length(pieces, count);
 
-		run_read(store, pieces, run, scratch);
+		if (!body_puts_read(store, pieces, run))
+			run_read(store, pieces, run, scratch);
 		pieces += run;
 		count -= run;
 	}
@@ -229,8 +347,11 @@ enum err body_length(struct body_store *store, const struct sha256 *hash,
 		     uint64_t *length_r)
 {
 	struct body_place place;
-	enum err err = body_locate(store, hash, &place);
+	enum err err;
 
+	if (body_puts_length(store, hash, length_r))
+		return ERR_NONE;
+	err = body_locate(store, hash, &place);
 	*length_r = err == ERR_NONE ? place.length : 0;
 	return err;
 }
@@ -238,17 +359,17 @@ enum err body_length(struct body_store *store, const struct sha256 *hash,
 static enum err whole_check(struct reading *reading)
 {
 	struct sha256_state *state = sha256_new();
-	uint64_t offset = 0;
+	uint8_t *frame = body_codec_raw_buffer(reading_codec(reading));
+	uint64_t length = reading->place.length;
 	enum err err = ERR_NONE;
 	struct sha256 hash;
 
-	while (err == ERR_NONE && offset < reading->place.length) {
-		struct slice octets = SLICE_NONE;
-
-		err = reading_step(reading, offset, READ_MAX, &octets);
+	for (uint64_t at = 0; err == ERR_NONE && at < length;
+	     at += BODY_CHUNK) {
+		err = frame_read(reading, at, frame);
 		if (err == ERR_NONE)
-			sha256_add(state, octets);
-		offset += octets.len;
+			sha256_add(state, slice_of(frame, body_frame_length(
+								  length, at)));
 	}
 	sha256_finish(&state, &hash);
 	if (err == ERR_NONE && !sha256_eq(&hash, reading->hash))
@@ -260,12 +381,16 @@ enum err body_check(struct body_store *store, const struct sha256 *hash)
 {
 	uint8_t *scratch = mem_alloc(SCRATCH_SIZE);
 	struct reading reading;
+	uint64_t length;
+	bool buffered = body_puts_length(store, hash, &length);
 	enum err err = reading_open(&reading, store, hash, scratch);
 
 	if (err == ERR_NONE) {
 		err = whole_check(&reading);
 		reading_close(&reading);
 	}
+	if (err == ERR_MISSING_BODY && buffered)
+		err = ERR_NONE;
 	mem_free(scratch);
 	return err;
 }

@@ -12,6 +12,7 @@
 #define HEADER_MAGIC 0x64426f42u  /* "BoBd" in the file */
 #define TRAILER_MAGIC 0x64456f42u /* "BoEd" */
 #define RECORD_VERSION 1
+#define FENCE_VERSION 2
 #define HEADER_USED 40 /* octets; the rest is zero */
 
 static const uint8_t zeroes[BODY_ALIGN];
@@ -29,7 +30,8 @@ void body_header_encode(const struct body_record *record, struct buf *out)
 
 	MUST(record->offset % BODY_ALIGN == 0);
 	pack_u32(out, HEADER_MAGIC);
-	pack_u8(out, RECORD_VERSION);
+	pack_u8(out, record->kind == BODY_KIND_FENCE ? FENCE_VERSION
+						     : RECORD_VERSION);
 	pack_u8(out, record->kind);
 	pack_u8(out, record->codec);
 	pack_u8(out, 0);
@@ -38,6 +40,33 @@ void body_header_encode(const struct body_record *record, struct buf *out)
 	pack_u64(out, stream ? 0 : record->stored);
 	pack_u64(out, xxh3(slice_from(buf_slice(out), start)));
 	pack_zeroes(out, BODY_HEADER_SIZE - HEADER_USED);
+}
+
+void body_fence_encode(uint64_t segment, uint64_t offset, struct buf *out)
+{
+	struct body_record fence = {
+		.kind = BODY_KIND_FENCE,
+		.segment = segment,
+		.offset = offset,
+	};
+
+	body_header_encode(&fence, out);
+}
+
+void body_hold_encode(const struct body_hold *hold, struct buf *out)
+{
+	pack_u32(out, hold->group);
+	pack_u32(out, hold->slot);
+	pack_u64(out, hold->proposer);
+	pack_u64(out, hold->turn);
+}
+
+void body_hold_decode(struct unpack *in, struct body_hold *hold_r)
+{
+	hold_r->group = unpack_u32(in);
+	hold_r->slot = unpack_u32(in);
+	hold_r->proposer = unpack_u64(in);
+	hold_r->turn = unpack_u64(in);
 }
 
 /* What a record of this kind may hold. */
@@ -75,7 +104,13 @@ enum err body_header_decode(struct slice octets, uint64_t segment,
 	    record_r->offset != offset ||
 	    sum != xxh3(slice_first(octets, HEADER_USED - BODY_SUM_SIZE)))
 		return ERR_CORRUPT;
+	if (version == FENCE_VERSION && record_r->kind == BODY_KIND_FENCE)
+		return ERR_NONE;
 	if (version != RECORD_VERSION)
+		return ERR_VERSION;
+	if (record_r->codec != BODY_CODEC_NONE &&
+	    (record_r->codec != BODY_CODEC_FRAMES ||
+	     record_r->kind != BODY_KIND_STREAM))
 		return ERR_VERSION;
 	return stored_is_legal(record_r->kind, record_r->stored) ? ERR_NONE
 								 : ERR_CORRUPT;
@@ -135,10 +170,7 @@ void body_trailer_encode(const struct body_record *record, struct slice sums,
 	pack_u64(out, record->length);
 	pack_u64(out, record->stored);
 	buf_add(out, record->hash.octets, SHA256_SIZE);
-	pack_u32(out, record->hold.group);
-	pack_u32(out, record->hold.slot);
-	pack_u64(out, record->hold.proposer);
-	pack_u64(out, record->hold.turn);
+	body_hold_encode(&record->hold, out);
 	pack_u64(out,
 		 record_sum(record, sums, slice_from(buf_slice(out), start)));
 }
@@ -178,10 +210,7 @@ enum err body_trailer_decode(struct slice tail, struct body_record *record)
 	record->length = unpack_u64(&in);
 	fits &= unpack_u64(&in) == record->stored;
 	hash = unpack_raw(&in, SHA256_SIZE);
-	record->hold.group = unpack_u32(&in);
-	record->hold.slot = unpack_u32(&in);
-	record->hold.proposer = unpack_u64(&in);
-	record->hold.turn = unpack_u64(&in);
+	body_hold_decode(&in, &record->hold);
 	sum = unpack_u64(&in);
 	MUST(unpack_end(&in)); /* its length was checked */
 	memcpy(record->hash.octets, hash.data, SHA256_SIZE);

@@ -24,6 +24,7 @@
 #include "base/buf.h"
 #include "base/digest.h"
 #include "base/err.h"
+#include "base/pack.h"
 #include "base/slice.h"
 #include "store/body.h"
 
@@ -35,13 +36,19 @@
 #define BODY_BLOCK (16u * 1024)
 #define BODY_SUM_SIZE 8
 
-/* Only as stored; 1 is reserved for zstd. */
-#define BODY_CODEC_NONE 0
+#define BODY_PACKED_ALIGN 8
+#define BODY_PACKED_HEADER 48
+
+/* How a body is stored. All but the first need feature level 9. */
+#define BODY_CODEC_NONE 0   /* as it is */
+#define BODY_CODEC_FRAMES 1 /* a STREAM of frames: body_stream.h */
+#define BODY_CODEC_PACKED 2 /* in another layout: body_packed.h */
 
 enum body_kind {
 	BODY_KIND_BODY = 1,   /* in a shared segment: at most BODY_CHUNK */
 	BODY_KIND_STREAM = 2, /* the only record of its segment */
 	BODY_KIND_HOLD = 3,
+	BODY_KIND_FENCE = 4, /* a header alone: see body_fence_encode */
 };
 
 struct body_record {
@@ -82,6 +89,15 @@ static inline uint64_t body_record_size(uint64_t stored)
 	return body_align(BODY_HEADER_SIZE + stored + body_tail_size(stored));
 }
 
+/* The same for a record of any codec. */
+static inline uint64_t body_stored_size(uint8_t codec, uint64_t stored)
+{
+	if (codec != BODY_CODEC_PACKED)
+		return body_record_size(stored);
+	return (BODY_PACKED_HEADER + stored + BODY_PACKED_ALIGN - 1) /
+	       BODY_PACKED_ALIGN * BODY_PACKED_ALIGN;
+}
+
 /* Where the octets of the body begin in its segment. */
 static inline uint64_t body_octets_at(const struct body_record *record)
 {
@@ -90,6 +106,16 @@ static inline uint64_t body_octets_at(const struct body_record *record)
 
 /* Appends BODY_HEADER_SIZE octets; `stored` counts except for a STREAM. */
 void body_header_encode(const struct body_record *record, struct buf *out);
+
+/*
+ * Appends the header that precedes each run of packed records. A program that
+ * does not know them stops at its version; otherwise it would take them for a
+ * torn write and cut them off.
+ */
+void body_fence_encode(uint64_t segment, uint64_t offset, struct buf *out);
+
+void body_hold_encode(const struct body_hold *hold, struct buf *out);
+void body_hold_decode(struct unpack *in, struct body_hold *hold_r);
 
 /* ERR_CORRUPT: no header of this place; ERR_VERSION: of a later release. */
 must_use enum err body_header_decode(struct slice octets, uint64_t segment,

@@ -14,6 +14,8 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "store/body_packed.h"
+#include "store/body_stream.h"
 
 #define WINDOW_SIZE (256u * 1024)
 #define NAME_DIGITS 16
@@ -84,7 +86,8 @@ enum err body_walk_init(struct body_walk *walk, struct disk *disk, int fd,
 		.disk = disk,
 		.fd = fd,
 		.segment = segment,
-		.offset = body_align(offset),
+		.offset = (offset + BODY_PACKED_ALIGN - 1) / BODY_PACKED_ALIGN *
+			  BODY_PACKED_ALIGN,
 		.end = offset,
 	};
 	return disk->size(disk, fd, &walk->size);
@@ -93,6 +96,15 @@ enum err body_walk_init(struct body_walk *walk, struct disk *disk, int fd,
 void body_walk_fini(struct body_walk *walk)
 {
 	buf_fini(&walk->window);
+	if (walk->codec)
+		body_codec_free(&walk->codec);
+}
+
+static struct body_codec *walk_codec(struct body_walk *walk)
+{
+	if (!walk->codec)
+		walk->codec = body_codec_new();
+	return walk->codec;
 }
 
 /* `len` octets from `offset`; false with ERR_NONE: the file ends before. */
@@ -127,8 +139,7 @@ static bool name_fits(const struct body_record *record, struct slice octets)
 {
 	struct sha256 hash;
 
-	/* What a codec has changed is named by what comes out of it. */
-	if (record->kind == BODY_KIND_HOLD || record->codec != BODY_CODEC_NONE)
+	if (record->kind == BODY_KIND_HOLD)
 		return true;
 	sha256(octets, &hash);
 	return sha256_eq(&hash, &record->hash);
@@ -156,7 +167,56 @@ static bool shared_get(struct body_walk *walk, struct body_record *record,
 	return true;
 }
 
+/* The packed record at the walk's offset; false: there is none. */
+static bool packed_get(struct body_walk *walk, struct slice header,
+		       struct body_record *record_r, struct slice *frame_r,
+		       enum err *err_r)
+{
+	struct slice bytes;
+	uint8_t *raw;
+	size_t size;
+
+	if (!body_packed_size(header, &size) ||
+	    !window_get(walk, walk->offset, size, &bytes, err_r) ||
+	    !body_packed_decode(bytes, walk->segment, walk->offset, record_r,
+				frame_r))
+		return false;
+	if (record_r->kind == BODY_KIND_HOLD)
+		return true;
+	raw = body_codec_raw_buffer(walk_codec(walk));
+	size = (size_t)record_r->length;
+	return body_frame_decode(walk->codec, *frame_r, raw, size) &&
+	       name_fits(record_r, slice_of(raw, size));
+}
+
 /* ---- streams ---- */
+
+static enum err stream_data_read(void *arg, uint64_t offset, uint8_t *out,
+				 size_t len)
+{
+	struct body_walk *walk = arg;
+
+	return walk->disk->read(walk->disk, walk->fd, BODY_HEADER_SIZE + offset,
+				out, len);
+}
+
+static bool stream_frames_hash(struct body_walk *walk,
+			       const struct body_record *record,
+			       struct sha256_state *state, enum err *err_r)
+{
+	struct body_frames frames = { record->stored, record->length,
+				      stream_data_read, walk };
+	uint8_t *raw = body_codec_raw_buffer(walk_codec(walk));
+
+	for (uint64_t at = 0; at < record->length; at += BODY_CHUNK) {
+		*err_r = body_frames_read(&frames, walk->codec, at, raw);
+		if (*err_r != ERR_NONE)
+			return false;
+		sha256_add(state, slice_of(raw, body_frame_length(
+							record->length, at)));
+	}
+	return true;
+}
 
 static bool stream_octets_fit(struct body_walk *walk,
 			      const struct body_record *record,
@@ -177,14 +237,16 @@ static bool stream_octets_fit(struct body_walk *walk,
 		      body_sums_match(octets, slice_first(sums, sum_len));
 		if (!fit)
 			break;
-		sha256_add(state, octets);
+		if (record->codec == BODY_CODEC_NONE)
+			sha256_add(state, octets);
 		sums = slice_from(sums, sum_len);
 		at += len;
 		left -= len;
 	}
+	if (fit && record->codec == BODY_CODEC_FRAMES)
+		fit = stream_frames_hash(walk, record, state, err_r);
 	sha256_finish(&state, &hash);
-	return fit && (record->codec != BODY_CODEC_NONE ||
-		       sha256_eq(&hash, &record->hash));
+	return fit && sha256_eq(&hash, &record->hash);
 }
 
 static bool stream_get(struct body_walk *walk, struct body_record *record,
@@ -217,18 +279,33 @@ static bool stream_get(struct body_walk *walk, struct body_record *record,
 
 /* ---- walking ---- */
 
-static bool record_get(struct body_walk *walk, struct body_record *record,
-		       struct slice *octets_r, enum err *err_r)
+/* The record at the walk's offset; false: there is none. */
+static bool record_get(struct body_walk *walk, struct slice header,
+		       struct body_record *record, struct slice *octets_r,
+		       enum err *err_r)
 {
-	if (record->kind == BODY_KIND_STREAM)
-		return stream_get(walk, record, err_r);
-	return shared_get(walk, record, octets_r, err_r);
+	if (header.data[0] == BODY_PACKED_MAGIC)
+		return packed_get(walk, header, record, octets_r, err_r);
+	if (header.data[0] == 0 || walk->offset % BODY_ALIGN != 0)
+		return false;
+	*err_r =
+		body_header_decode(header, walk->segment, walk->offset, record);
+	if (*err_r != ERR_NONE || record->kind == BODY_KIND_FENCE)
+		return false;
+	if (record->kind != BODY_KIND_STREAM)
+		return shared_get(walk, record, octets_r, err_r);
+	if (stream_get(walk, record, err_r))
+		return true;
+	if (record->offset == 0)
+		walk->offset = walk->size; /* the rest is a message's text */
+	return false;
 }
 
 static void walk_behind(struct body_walk *walk,
 			const struct body_record *record)
 {
-	walk->end = record->offset + body_record_size(record->stored);
+	walk->end = record->offset +
+		    body_stored_size(record->codec, record->stored);
 	if (walk->end > walk->size)
 		walk->end = walk->size; /* a stream is not filled up */
 	walk->offset =
@@ -241,21 +318,18 @@ enum err body_walk_next(struct body_walk *walk, struct body_record *record_r,
 	struct slice header;
 	enum err err;
 
-	*octets_r = SLICE_NONE;
-	while (window_get(walk, walk->offset, BODY_HEADER_SIZE, &header,
+	/* The shorter header covers the used bytes of the longer one. */
+	while (window_get(walk, walk->offset, BODY_PACKED_HEADER, &header,
 			  &err)) {
-		err = body_header_decode(header, walk->segment, walk->offset,
-					 record_r);
-		if (err == ERR_VERSION)
-			return err;
-		if (err == ERR_NONE &&
-		    record_get(walk, record_r, octets_r, &err)) {
+		*octets_r = SLICE_NONE;
+		if (record_get(walk, header, record_r, octets_r, &err)) {
 			walk_behind(walk, record_r);
 			return ERR_NONE;
 		}
-		if (err == ERR_IO)
+		if (err == ERR_IO || err == ERR_VERSION)
 			return err;
-		walk->offset += BODY_ALIGN;
+		walk->offset += BODY_PACKED_ALIGN;
 	}
+	*octets_r = SLICE_NONE;
 	return err == ERR_NONE ? ERR_END : err;
 }

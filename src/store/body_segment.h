@@ -13,6 +13,7 @@
 
 #include "base/buf.h"
 #include "base/disk.h"
+#include "store/body_codec.h"
 #include "store/body_record.h"
 
 /* The path of a segment, as a C string in `out`. */
@@ -33,7 +34,8 @@ struct body_walk {
 	uint64_t offset; /* where the next record is looked for */
 	uint64_t end;    /* behind the last record found */
 	struct buf window;
-	uint64_t window_at; /* offset of its first octet in the file */
+	uint64_t window_at;       /* offset of its first octet in the file */
+	struct body_codec *codec; /* NULL until it is needed */
 };
 
 /* `fd` is borrowed. ERR_IO. */
@@ -45,7 +47,8 @@ void body_walk_fini(struct body_walk *walk);
  * The next whole record: header, sums, trailer and SHA-256 fit. What lies
  * between records is passed over: filling, torn writes, rotten octets.
  *
- * `octets_r` is borrowed until the next call, and empty for a STREAM.
+ * `octets_r` is borrowed until the next call, and empty for a STREAM. Of a
+ * packed record it is the frame.
  *
  * ERR_END: there is none; ERR_VERSION: of a later release; ERR_IO.
  */

@@ -44,6 +44,11 @@ bool body_space_is_short(struct body_store *store)
 	       bytes < atomic_load(&store->space_wanted);
 }
 
+bool body_store_is_full(struct body_store *store)
+{
+	return atomic_load(&store->space_wanted) != 0;
+}
+
 uint64_t body_store_check_space(struct body_store *store)
 {
 	uint64_t wanted = atomic_load(&store->space_wanted);

@@ -281,6 +281,9 @@ static struct body_store *store_new(const struct body_options *options)
 	body_files_init(&store->files, store->client_disk, store->path,
 			options->read_files ? options->read_files
 					    : FILES_DEFAULT);
+	body_codecs_init(&store->codecs);
+	store->cache = body_cache_new(TUNED(body_cache, BODY_CACHE_MAX));
+	body_puts_init(&store->puts);
 	serial_init(&store->serial, store->pool);
 	MUST(pthread_mutex_init(&store->lock, NULL) == 0);
 	MUST(pthread_cond_init(&store->quiet, NULL) == 0);
@@ -299,6 +302,10 @@ static void store_free(struct body_store **storep)
 	MUST(list_empty(&store->checkpoints));
 	body_current_close(store, &store->current, false);
 	body_current_close(store, &store->spare, false);
+	body_current_close(store, &store->puts.segment, false);
+	body_puts_fini(&store->puts);
+	body_cache_free(&store->cache);
+	body_codecs_fini(&store->codecs);
 	body_files_fini(&store->files);
 	if (store->index)
 		store_env_close(&store->index);
@@ -422,14 +429,21 @@ enum err body_store_open(const struct body_options *options,
 		err = body_index_totals(store->index, &store->totals);
 	if (err != ERR_NONE)
 		store_free(&store);
+	else if (store->totals.packed > 0)
+		body_store_allow_packing(store);
 	*store_r = store;
 	return err;
 }
 
 static enum err close_clean(struct body_store *store)
 {
-	enum err err = body_store_refusal(store);
+	enum err err;
 
+	/* The executors may be gone: the flush must not wake the indexer. */
+	store->index_at = SIZE_MAX;
+	err = body_store_sync(store);
+	if (err == ERR_NONE)
+		err = body_store_refusal(store);
 	if (err == ERR_NONE)
 		err = body_index_flush(store);
 	if (err == ERR_NONE)
@@ -438,6 +452,7 @@ static enum err close_clean(struct body_store *store)
 		err = store_checkpoint_sync(store->index);
 	body_current_close(store, &store->current, true);
 	body_current_close(store, &store->spare, true);
+	body_current_close(store, &store->puts.segment, true);
 	return err;
 }
 
@@ -460,7 +475,7 @@ void body_store_get_stats(struct body_store *store, struct body_stats *stats_r)
 		.fsyncs = atomic_load(&store->fsyncs),
 		.io_errors = atomic_load(&store->io_errors),
 		.full_errors = atomic_load(&store->full_errors),
-		.full = atomic_load(&store->space_wanted) != 0,
+		.full = body_store_is_full(store),
 		.parked = atomic_load(&store->parked),
 	};
 	body_lock(store);
@@ -471,9 +486,15 @@ void body_store_get_stats(struct body_store *store, struct body_stats *stats_r)
 	stats_r->segment_octets = store->totals.octets;
 	stats_r->pending = body_pending_count(&store->fresh) +
 			   body_pending_count(&store->indexing);
-	stats_r->fresh_bodies = store->fresh.here + store->indexing.here;
-	stats_r->fresh_octets =
-		store->fresh.here_octets + store->indexing.here_octets;
+	stats_r->fresh_bodies = store->fresh.here + store->indexing.here +
+				store->puts.new_bodies;
+	stats_r->fresh_octets = store->fresh.here_octets +
+				store->indexing.here_octets +
+				store->puts.new_bytes;
+	stats_r->old_bytes = store->totals.live - store->totals.packed;
+	stats_r->raw_bytes = stats_r->old_bytes + store->totals.raw +
+			     store->fresh.here_raw + store->indexing.here_raw +
+			     store->puts.new_bytes;
 	stats_r->damaged = store->damaged;
 	stats_r->damaged_hash = store->damaged_hash;
 	stats_r->damaged_segment = store->damaged_place.segment;

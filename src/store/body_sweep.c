@@ -265,28 +265,41 @@ static bool is_held(struct body_sweep_run *run, const struct sha256 *hash)
 	return held;
 }
 
+/*
+ * Puts come before rows here, since a put is protected until its row is
+ * committed. A later put waits in memory until the flush lock is free.
+ */
+static bool drop_if_unused(struct body_sweep_run *run,
+			   const struct sha256 *hash)
+{
+	struct body_sweep *sweep = run->sweep;
+	struct body_store *store = run->store;
+	bool unused;
+
+	body_flush_lock(store);
+	unused = !body_puts_protect(store, hash) && !is_held(run, hash) &&
+		 !sweep->is_named(sweep->arg, hash);
+	if (unused) {
+		body_writer_release(store, hash);
+		body_lock(store);
+		body_pending_drop(&store->fresh, hash);
+		body_unlock(store);
+	}
+	body_flush_unlock(store);
+	return unused;
+}
+
 static void second_run(struct task *task)
 {
 	struct body_sweep_run *run =
 		container_of(task, struct body_sweep_run, task);
-	struct body_sweep *sweep = run->sweep;
-	struct body_store *store = run->store;
-	enum err err = sweep_allowed(store);
-	bool is_short = body_space_is_short(store);
+	enum err err = sweep_allowed(run->store);
 
 	for (unsigned i = 0; err == ERR_NONE && i < run->candidate_count; i++) {
-		const struct sha256 *hash = &run->candidates[i];
-
-		if (is_held(run, hash) || sweep->is_named(sweep->arg, hash)) {
+		if (drop_if_unused(run, &run->candidates[i]))
+			run->sweep->bodies++;
+		else
 			PROBE("sweep: a candidate is needed after all");
-			continue;
-		}
-		if (is_short)
-			body_writer_release(store, hash);
-		body_lock(store);
-		body_pending_drop(&store->fresh, hash);
-		body_unlock(store);
-		sweep->bodies++;
 	}
 	CRASH_POINT("sweep_after_drop");
 	if (err != ERR_NONE)
@@ -314,7 +327,7 @@ static void look_run(struct task *task)
 	enum err err = body_index_flush(store);
 
 	if (err == ERR_NONE && !run->more) {
-		body_compact(store, compacted, run);
+		body_compact(store, BODY_COMPACT_THIN, compacted, run);
 		return;
 	}
 	if (err == ERR_NONE)
@@ -335,6 +348,9 @@ static void flush_run(struct task *task)
 		container_of(task, struct body_sweep_run, task);
 	enum err err = sweep_allowed(run->store);
 
+	/* On a full disk the sweep goes on without the buffered bodies. */
+	if (err == ERR_NONE && body_store_sync(run->store) == ERR_IO)
+		err = ERR_IO;
 	if (err == ERR_NONE)
 		err = body_index_flush(run->store);
 	if (err != ERR_NONE)

@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/body_impl.h"
+#include "store/body_stream.h"
 
 struct body_upload {
 	struct body_store *store;
@@ -36,14 +37,12 @@ struct body_upload {
 
 	/* The pool's while it flies. */
 	struct buf flight;
-	struct buf sums;
-	struct body_record record; /* of a segment of its own */
+	struct body_stream stream; /* a segment of its own */
 	bool open;                 /* it has been begun */
 	bool has_fd;
 	bool keeps_fd; /* counted in store->upload_files */
 	bool reopened;
 	int fd;
-	uint64_t size; /* of the segment when it is complete */
 	struct task task;
 };
 
@@ -54,12 +53,12 @@ struct slice body_upload_octets(const struct body_upload *upload)
 
 const struct body_record *body_upload_record(const struct body_upload *upload)
 {
-	return upload->open ? &upload->record : NULL;
+	return upload->open ? &upload->stream.record : NULL;
 }
 
 uint64_t body_upload_size(const struct body_upload *upload)
 {
-	return upload->size;
+	return body_stream_size(upload->stream.record.stored);
 }
 
 static void upload_free(struct body_upload **uploadp)
@@ -71,7 +70,7 @@ static void upload_free(struct body_upload **uploadp)
 		sha256_free(&upload->sha);
 	buf_fini(&upload->fill);
 	buf_fini(&upload->flight);
-	buf_fini(&upload->sums);
+	body_stream_fini(&upload->stream);
 	mem_free(upload);
 }
 
@@ -166,45 +165,24 @@ static enum err stream_open(struct body_upload *upload)
 	if (err != ERR_NONE)
 		return err;
 	upload->open = true;
-	upload->record = (struct body_record){
+	upload->stream.record = (struct body_record){
 		.kind = BODY_KIND_STREAM,
-		.codec = BODY_CODEC_NONE,
+		.codec = body_packs(upload->store) ? BODY_CODEC_FRAMES
+						   : BODY_CODEC_NONE,
 		.segment = segment,
 		.hold = upload->write->hold,
 	};
 	return ERR_NONE;
 }
 
-static enum err stream_header(struct body_upload *upload)
-{
-	struct disk *disk = upload->store->disk;
-	struct buf header = { 0 };
-	struct slice octets;
-	enum err err;
-
-	body_header_encode(&upload->record, &header);
-	octets = buf_slice(&header);
-	err = disk->write(disk, upload->fd, 0, &octets, 1);
-	buf_fini(&header);
-	return err;
-}
-
 static enum err stream_write(struct body_upload *upload)
 {
-	struct disk *disk = upload->store->disk;
+	struct body_store *store = upload->store;
 	struct slice octets = buf_slice(&upload->flight);
-	uint64_t at = BODY_HEADER_SIZE + upload->record.stored;
-	enum err err;
 
-	if (upload->record.stored + octets.len > BODY_MAX)
-		return ERR_TOO_BIG;
-	err = disk->write(disk, upload->fd, at, &octets, 1);
-	if (err != ERR_NONE)
-		return err;
-	body_sums_encode(octets, &upload->sums);
 	sha256_add(upload->sha, octets);
-	upload->record.stored += octets.len;
-	return ERR_NONE;
+	return body_stream_add(&upload->stream, &store->codecs, store->disk,
+			       upload->fd, octets);
 }
 
 /* Carries out what is in `flight`; the file exists from the first one on. */
@@ -214,18 +192,20 @@ static void flight_land(struct body_upload *upload)
 
 	if (err == ERR_NONE &&
 	    body_space_room(upload->store) < upload->flight.len) {
-		body_space_refused(upload->store,
-				   upload->record.stored + upload->flight.len);
+		body_space_refused(upload->store, upload->stream.record.stored +
+							  upload->flight.len);
 		err = ERR_FULL;
 	}
 	if (err == ERR_NONE && !upload->open) {
 		err = stream_open(upload);
 		if (err == ERR_NONE)
-			err = stream_header(upload);
+			err = body_stream_begin(&upload->stream,
+						upload->store->disk,
+						upload->fd);
 	}
 	if (err == ERR_NONE && !upload->has_fd) {
 		upload->reopened = true;
-		err = stream_open_fd(upload, upload->record.segment,
+		err = stream_open_fd(upload, upload->stream.record.segment,
 				     DISK_WRITE);
 		/* The client must not hear that its mailbox does not exist. */
 		if (err == ERR_NOTFOUND)
@@ -236,26 +216,6 @@ static void flight_land(struct body_upload *upload)
 	if (err != upload->err)
 		upload->err = body_store_error(upload->store, err);
 	buf_clear(&upload->flight);
-}
-
-static enum err stream_trailer(struct body_upload *upload)
-{
-	struct disk *disk = upload->store->disk;
-	struct body_record *record = &upload->record;
-	struct slice sums = buf_slice(&upload->sums);
-	struct buf trailer = { 0 };
-	enum err err;
-
-	record->length = record->stored;
-	record->hash = upload->write->hash;
-	body_trailer_encode(record, sums, &trailer);
-	err = disk->write(disk, upload->fd,
-			  body_octets_at(record) + record->stored,
-			  (struct slice[]){ sums, buf_slice(&trailer) }, 2);
-	upload->size = body_octets_at(record) + record->stored + sums.len +
-		       trailer.len;
-	buf_fini(&trailer);
-	return err;
 }
 
 /*
@@ -269,25 +229,28 @@ static enum err stream_read_back(struct body_upload *upload)
 	struct body_walk walk;
 	struct slice octets;
 	enum err err = body_walk_init(&walk, upload->store->disk, upload->fd,
-				      upload->record.segment, 0);
+				      upload->stream.record.segment, 0);
 
 	if (err == ERR_NONE)
 		err = body_walk_next(&walk, &record, &octets);
 	body_walk_fini(&walk);
-	if (err == ERR_NONE && sha256_eq(&record.hash, &upload->record.hash))
+	if (err == ERR_NONE &&
+	    sha256_eq(&record.hash, &upload->stream.record.hash))
 		return ERR_NONE;
 	LOG_ERROR("%s: segment %llu does not read back as it was written; "
 		  "check the disk",
 		  upload->store->path,
-		  (unsigned long long)upload->record.segment);
+		  (unsigned long long)upload->stream.record.segment);
 	return ERR_IO;
 }
 
 static enum err stream_complete(struct body_upload *upload)
 {
 	struct disk *disk = upload->store->client_disk;
-	enum err err = stream_trailer(upload);
+	enum err err;
 
+	upload->stream.record.hash = upload->write->hash;
+	err = body_stream_end(&upload->stream, upload->store->disk, upload->fd);
 	CRASH_POINT("body_stream_before_sync");
 	if (err == ERR_NONE)
 		err = disk->sync(disk, upload->fd);
@@ -305,7 +268,7 @@ static void stream_drop(struct body_upload *upload)
 	if (!upload->open)
 		return;
 	upload->open = false;
-	body_segment_remove(upload->store, upload->record.segment);
+	body_segment_remove(upload->store, upload->stream.record.segment);
 }
 
 static void last_run(struct task *task)

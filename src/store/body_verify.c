@@ -118,6 +118,8 @@ static void flush_run(struct task *task)
 	struct body_verify_run *run =
 		container_of(task, struct body_verify_run, task);
 
+	/* Bodies that a full disk keeps in memory are not checked. */
+	(void)!body_store_sync(run->store);
 	run->err = body_index_flush(run->store);
 	if (run->err == ERR_NONE)
 		task_post(run->store->pool, task, slice_run);

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/body_impl.h"
+#include "store/body_packed.h"
 
 /* Rows that one batch may add to what is pending. */
 #define BATCH_ROWS (2 * BODY_BATCH_COUNT + 2)
@@ -37,8 +38,7 @@ struct body_item {
 
 static uint64_t batch_start(const struct body_store *store)
 {
-	return (store->current.end + BODY_BATCH_ALIGN - 1) / BODY_BATCH_ALIGN *
-	       BODY_BATCH_ALIGN;
+	return body_batch_start(&store->current);
 }
 
 /* ---- the next segment ---- */
@@ -46,13 +46,25 @@ static uint64_t batch_start(const struct body_store *store)
 /* The smallest shared segment: any record fits. */
 #define SEGMENT_MIN (2 * BODY_CHUNK)
 
+/*
+ * The writer's segments are allocated in full, and one more is kept ready, so
+ * they are smaller than those that grow as they are written.
+ */
+#define WRITER_SEGMENT_MAX (4u * 1024 * 1024)
+
+static uint64_t writer_segment_size(const struct body_store *store)
+{
+	return store->segment_size < WRITER_SEGMENT_MAX ? store->segment_size
+							: WRITER_SEGMENT_MAX;
+}
+
 /* Above the free space that others need: tables, the log, compaction. */
 static enum err spare_make(struct body_store *store,
 			   struct body_current *spare_r)
 {
-	if (body_space_room(store) < store->segment_size)
+	if (body_space_room(store) < writer_segment_size(store))
 		return ERR_FULL;
-	return body_current_new(store, store->segment_size, spare_r);
+	return body_current_new(store, writer_segment_size(store), spare_r);
 }
 
 /*
@@ -62,7 +74,7 @@ static enum err spare_make(struct body_store *store,
 static enum err current_make(struct body_store *store)
 {
 	uint64_t room = body_space_room(store);
-	uint64_t size = store->segment_size;
+	uint64_t size = writer_segment_size(store);
 
 	if (room < size) {
 		size = room / 2 / BODY_BATCH_ALIGN * BODY_BATCH_ALIGN;
@@ -205,13 +217,36 @@ static enum err current_next(struct body_store *store)
 	return body_store_error(store, current_make(store));
 }
 
+/* Gives the space of the next segment back too, until it is needed again. */
+static void current_release(struct body_store *store)
+{
+	struct body_current spare;
+
+	current_seal(store);
+	body_lock(store);
+	spare = store->spare;
+	store->spare = (struct body_current){ 0 };
+	body_unlock(store);
+	body_current_close(store, &spare, true);
+}
+
 void body_writer_release(struct body_store *store, const struct sha256 *hash)
 {
+	const struct body_current *puts = &store->puts.segment;
 	struct body_place place;
 
-	if (store->current.open &&
-	    body_locate(store, hash, &place) == ERR_NONE &&
-	    place.segment == store->current.segment)
+	if ((!store->current.open && !puts->open) ||
+	    body_locate(store, hash, &place) != ERR_NONE)
+		return;
+	if (store->current.open && place.segment == store->current.segment)
+		current_release(store);
+	if (puts->open && place.segment == puts->segment)
+		body_puts_seal(store);
+}
+
+void body_writer_release_old(struct body_store *store)
+{
+	if (store->current.has_old)
 		current_seal(store);
 }
 
@@ -225,13 +260,30 @@ static bool batch_has_room(const struct body_store *store, uint64_t size)
 	       batch_start(store) + len + size <= store->current.size;
 }
 
+static void batch_add_packed(struct body_store *store,
+			     struct body_record *record, struct slice octets)
+{
+	struct body_codec *codec = body_codecs_take(&store->codecs);
+	struct buf *batch = &store->batch;
+
+	if (batch->len == 0)
+		body_fence_encode(record->segment, batch_start(store), batch);
+	record->offset = batch_start(store) + batch->len;
+	body_packed_encode(record, body_frame_encode(codec, octets), batch);
+	body_codecs_give(&store->codecs, &codec);
+}
+
 /* False: it does not fit behind the others, and goes into the next batch. */
 static bool batch_add(struct body_store *store, struct body_item *item,
 		      struct slice octets)
 {
 	struct body_record *record = &item->record;
+	uint64_t size =
+		store->batch_packs
+			? BODY_HEADER_SIZE + body_packed_room(octets.len)
+			: body_record_size(octets.len);
 
-	if (!batch_has_room(store, body_record_size(octets.len))) {
+	if (!batch_has_room(store, size)) {
 		if (store->batch.len > 0)
 			return false;
 		item->err = current_next(store);
@@ -239,8 +291,13 @@ static bool batch_add(struct body_store *store, struct body_item *item,
 			return true;
 	}
 	record->segment = store->current.segment;
-	record->offset = batch_start(store) + store->batch.len;
-	body_record_encode(record, octets, &store->batch);
+	if (store->batch_packs) {
+		batch_add_packed(store, record, octets);
+	} else {
+		record->offset = batch_start(store) + store->batch.len;
+		body_record_encode(record, octets, &store->batch);
+		store->current.has_old = true;
+	}
 	item->appended = true;
 	return true;
 }
@@ -304,7 +361,14 @@ static bool write_prepare(struct body_store *store, struct body_item *item)
 
 static bool item_prepare(struct body_store *store, struct body_item *item)
 {
+	const struct sha256 *hash =
+		item->have ? &item->have->hash : &item->write->hash;
+	uint64_t length;
+
 	item->err = body_store_refusal(store);
+	/* The answer promises that the body is durable. */
+	if (item->err == ERR_NONE && body_puts_length(store, hash, &length))
+		item->err = body_store_sync(store);
 	if (item->err != ERR_NONE)
 		return true;
 	return item->have ? have_prepare(store, item)
@@ -443,7 +507,8 @@ static unsigned batch_take(struct body_store *store, bool *room_r)
 	unsigned count = 0;
 
 	body_lock(store);
-	*room_r = pending_has_room(store);
+	/* Puts may have used up the room since the writer was woken. */
+	*room_r = pending_has_room(store) || store->index_err == ERR_NONE;
 	while (count < BODY_BATCH_COUNT) {
 		struct body_item item = item_take(store);
 
@@ -461,6 +526,7 @@ static unsigned batch_fill(struct body_store *store, unsigned count, bool room)
 	unsigned n = 0;
 
 	buf_clear(&store->batch);
+	store->batch_packs = body_packs(store);
 	for (; n < count; n++) {
 		/* The index cannot be written: it is the disk that is full. */
 		if (!room)
@@ -538,6 +604,7 @@ static void damage_run(struct task *task)
 	struct body_store *store = damage->store;
 	struct body_place place;
 
+	body_flush_lock(store);
 	/* It may have been dropped or written again since. */
 	if (body_locate(store, &damage->hash, &place) == ERR_NONE &&
 	    body_place_eq(&place, &damage->place)) {
@@ -549,6 +616,7 @@ static void damage_run(struct task *task)
 		store->damaged_place = place;
 		body_unlock(store);
 	}
+	body_flush_unlock(store);
 	mem_free(damage);
 	body_background_end(store);
 }

@@ -4,17 +4,24 @@ LIB_STORE = src/store/libstore.a
 noinst_LIBRARIES += $(LIB_STORE)
 src_store_libstore_a_SOURCES = \
 	src/store/body.h src/store/body_impl.h \
+	src/store/body_cache.c src/store/body_cache.h \
+	src/store/body_codec.c src/store/body_codec.h \
 	src/store/body_compact.c \
+	src/store/body_convert.c \
+	src/store/body_dictionary.c \
 	src/store/body_space.c \
 	src/store/body_files.c src/store/body_files.h \
 	src/store/body_index.c src/store/body_index.h \
 	src/store/body_indexer.c \
 	src/store/body_pending.c src/store/body_pending.h \
+	src/store/body_packed.c src/store/body_packed.h \
+	src/store/body_put.c \
 	src/store/body_reader.c \
 	src/store/body_record.c src/store/body_record.h \
 	src/store/body_scan.c \
 	src/store/body_segment.c src/store/body_segment.h \
 	src/store/body_store.c \
+	src/store/body_stream.c src/store/body_stream.h \
 	src/store/body_sweep.c \
 	src/store/body_upload.c \
 	src/store/body_verify.c \

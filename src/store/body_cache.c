@@ -1,0 +1,156 @@
+/*
+ * The cache has several shards, each with a lock, a tree and an LRU list.
+ */
+#include "store/body_cache.h"
+
+#include <pthread.h>
+
+#include "base/digest.h"
+#include "base/list.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "base/tree.h"
+
+#define SHARDS 8
+#define OFFERS 2048 /* that a shard remembers */
+
+struct entry {
+	struct tree_node node; /* first */
+	struct list link;
+	struct body_cache_key key;
+	size_t len;
+	uint8_t bytes[];
+};
+
+struct shard {
+	pthread_mutex_t lock;
+	struct tree entries;
+	struct list by_use; /* least recently used first */
+	size_t bytes;
+	uint32_t offers[OFFERS]; /* fingerprints of keys, by their hash */
+};
+
+struct body_cache {
+	size_t shard_max;
+	struct shard shards[SHARDS];
+};
+
+static const struct entry *entry_of(const struct tree_node *node)
+{
+	return (const struct entry *)(const void *)node;
+}
+
+static int entry_seek(const void *key, const struct tree_node *node)
+{
+	return memcmp(key, &entry_of(node)->key, sizeof(struct body_cache_key));
+}
+
+static int entry_order(const struct tree_node *a, const struct tree_node *b)
+{
+	return entry_seek(&entry_of(a)->key, b);
+}
+
+static uint64_t key_hash(const struct body_cache_key *key)
+{
+	return xxh3(slice_of(key, sizeof(*key)));
+}
+
+static struct shard *shard_lock(struct body_cache *cache, uint64_t hash)
+{
+	struct shard *shard = &cache->shards[hash % SHARDS];
+
+	/* tidy: allow pthread_mutex_lock: bodies are read on all threads */
+	MUST(pthread_mutex_lock(&shard->lock) == 0);
+	return shard;
+}
+
+static void shard_trim(struct shard *shard, size_t bytes_max)
+{
+	while (shard->bytes > bytes_max) {
+		struct entry *entry = LIST_ENTRY(list_take(&shard->by_use),
+						 struct entry, link);
+
+		tree_remove(&shard->entries, &entry->node);
+		shard->bytes -= sizeof(*entry) + entry->len;
+		mem_free(entry);
+	}
+}
+
+struct body_cache *body_cache_new(size_t bytes_max)
+{
+	struct body_cache *cache = mem_zalloc(1, sizeof(*cache));
+
+	cache->shard_max = bytes_max / SHARDS;
+	for (unsigned i = 0; i < SHARDS; i++) {
+		struct shard *shard = &cache->shards[i];
+
+		MUST(pthread_mutex_init(&shard->lock, NULL) == 0);
+		tree_init(&shard->entries, entry_order);
+		list_init(&shard->by_use);
+	}
+	return cache;
+}
+
+void body_cache_free(struct body_cache **cachep)
+{
+	struct body_cache *cache = *cachep;
+
+	*cachep = NULL;
+	for (unsigned i = 0; i < SHARDS; i++) {
+		shard_trim(&cache->shards[i], 0);
+		MUST(pthread_mutex_destroy(&cache->shards[i].lock) == 0);
+	}
+	mem_free(cache);
+}
+
+bool body_cache_get(struct body_cache *cache, const struct body_cache_key *key,
+		    size_t offset, uint8_t *out, size_t len)
+{
+	struct shard *shard = shard_lock(cache, key_hash(key));
+	struct tree_node *node = tree_find(&shard->entries, key, entry_seek);
+
+	if (node) {
+		struct entry *entry = TREE_ENTRY(node, struct entry, node);
+
+		MUST(offset + len <= entry->len);
+		memcpy(out, entry->bytes + offset, len);
+		list_remove(&entry->link);
+		list_append(&shard->by_use, &entry->link);
+	}
+	MUST(pthread_mutex_unlock(&shard->lock) == 0);
+	return node != NULL;
+}
+
+static void shard_add(struct shard *shard, const struct body_cache_key *key,
+		      struct slice frame)
+{
+	struct entry *entry = mem_alloc(sizeof(*entry) + frame.len);
+
+	*entry = (struct entry){ .key = *key, .len = frame.len };
+	memcpy(entry->bytes, frame.data, frame.len);
+	if (tree_insert(&shard->entries, &entry->node)) {
+		mem_free(entry); /* another thread was faster */
+		return;
+	}
+	list_init(&entry->link);
+	list_append(&shard->by_use, &entry->link);
+	shard->bytes += sizeof(*entry) + frame.len;
+}
+
+void body_cache_offer(struct body_cache *cache,
+		      const struct body_cache_key *key, struct slice frame,
+		      bool at_once)
+{
+	uint64_t hash = key_hash(key);
+	uint32_t fingerprint = (uint32_t)(hash >> 32);
+	struct shard *shard = shard_lock(cache, hash);
+	uint32_t *offer = &shard->offers[hash / SHARDS % OFFERS];
+
+	if (at_once || *offer == fingerprint) {
+		shard_add(shard, key, frame);
+		shard_trim(shard, cache->shard_max);
+	} else {
+		*offer = fingerprint;
+	}
+	MUST(pthread_mutex_unlock(&shard->lock) == 0);
+}
