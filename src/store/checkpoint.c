@@ -396,19 +396,16 @@ bool store_checkpoint_due(struct store_env *env, uint64_t age_ms)
 
 bool store_checkpoint_presses(struct store_env *env)
 {
-	MDB_envinfo info;
-
-	MUST(mdb_env_info(env->mdb, &info) == 0);
-	return store_checkpoint_dirty(env) >= info.me_mapsize / MAP_PARTS;
+	return store_checkpoint_dirty(env) >= env->map_size / MAP_PARTS;
 }
 
 uint64_t store_checkpoint_dirty(struct store_env *env)
 {
-	return atomic_load(&env->dirty);
+	return atomic_load(&env->dirty) + atomic_load(&env->buffered);
 }
 
-enum err store_checkpoint_begin(struct store_env *env, uint64_t index,
-				uint64_t term)
+static enum err begin_locked(struct store_env *env, uint64_t index,
+			     uint64_t term)
 {
 	struct store_pin *pin = &env->next;
 	enum err err = (enum err)atomic_load(&env->failed);
@@ -416,8 +413,11 @@ enum err store_checkpoint_begin(struct store_env *env, uint64_t index,
 	if (err != ERR_NONE)
 		return err;
 	MUST(!pin->txn);
-	MUST(!env->writer.mdb);
-	err = pin_take(env, pin);
+	err = store_buffer_flush(env);
+	if (err == ERR_CORRUPT) /* the next write transaction reports it */
+		atomic_store(&env->failed, (int)err);
+	if (err == ERR_NONE)
+		err = pin_take(env, pin);
 	if (err != ERR_NONE)
 		return err;
 	store_env_add_tail(env); /* the map has grown into the last one */
@@ -427,6 +427,17 @@ enum err store_checkpoint_begin(struct store_env *env, uint64_t index,
 		mdb_txn_reset(pin->txn);
 	CRASH_POINT("checkpoint_after_pin");
 	return ERR_NONE;
+}
+
+enum err store_checkpoint_begin(struct store_env *env, uint64_t index,
+				uint64_t term)
+{
+	enum err err;
+
+	store_write_lock(env);
+	err = begin_locked(env, index, term);
+	store_write_unlock(env);
+	return err;
 }
 
 enum err store_checkpoint_sync(struct store_env *env)

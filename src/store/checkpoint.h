@@ -36,15 +36,17 @@ bool store_checkpoint_due(struct store_env *env, uint64_t age_ms);
  */
 bool store_checkpoint_presses(struct store_env *env);
 
-/* Octets of pages dirtied since the last one began. Any thread. */
+/* Octets dirtied or buffered since the last one began. Any thread. */
 uint64_t store_checkpoint_dirty(struct store_env *env);
 
 /*
- * Takes the pin and the copy of the metas. On the applier, between two
+ * Flushes the write buffer, and takes the pin and the copy of the metas.
+ * On the applier, between two
  * transactions; `index` and `term` are what that state has applied. One at a
  * time: panics if one has begun and store_checkpoint_sync has not returned.
  *
  * Errors: ERR_IO, also for ever after a failed fsync: no fsync is repeated.
+ * ERR_FULL: try again later. ERR_CORRUPT: write transactions fail from now on.
  */
 must_use enum err store_checkpoint_begin(struct store_env *env, uint64_t index,
 					 uint64_t term);

@@ -21,7 +21,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "store/buffer.h"
 #include "store/env_impl.h"
+#include "store/flush.h"
 
 /* Beside the caller's readers: two pins, the counter, a copy. */
 #define READERS_OWN 4
@@ -160,6 +162,7 @@ static enum err env_map(struct store_env *env,
 			const struct store_env_options *options)
 {
 	unsigned readers = options->max_readers + READERS_OWN;
+	MDB_envinfo info;
 	MDB_stat stat;
 	int dead;
 	int rc;
@@ -188,6 +191,8 @@ static enum err env_map(struct store_env *env,
 	if (rc != 0)
 		return store_env_error(env, rc, "open");
 	env->page_size = stat.ms_psize;
+	MUST(mdb_env_info(env->mdb, &info) == 0);
+	env->map_size = info.me_mapsize;
 	return env_fill_tail(env);
 }
 
@@ -205,24 +210,21 @@ static uint64_t table_pages(MDB_txn *txn, MDB_dbi table)
 static enum err env_open_tables(struct store_env *env,
 				const struct store_env_options *options)
 {
-	struct store_txn *txn;
-	enum err err = store_write_begin(env, &txn);
+	MDB_txn *txn = NULL;
+	enum err err = store_map_begin(env, &txn);
 	int rc = 0;
 
 	if (err != ERR_NONE)
 		return err;
 	for (unsigned i = 0; rc == 0 && i < options->table_count; i++)
-		rc = mdb_dbi_open(txn->mdb, options->tables[i], MDB_CREATE,
+		rc = mdb_dbi_open(txn, options->tables[i], MDB_CREATE,
 				  &env->tables[i]);
-	if (rc != 0)
-		store_txn_fail(txn,
-			       store_env_error(env, rc, "cannot open a table"));
-	else
-		env->table_count = options->table_count;
-	/* Counts all tables at the commit. */
-	for (unsigned i = 0; i < env->table_count; i++)
-		txn->writes[i]++;
-	return store_commit(&txn);
+	if (rc != 0) {
+		mdb_txn_abort(txn);
+		return store_env_error(env, rc, "cannot open a table");
+	}
+	env->table_count = options->table_count;
+	return store_map_commit(env, txn);
 }
 
 static struct store_env *env_new(const struct store_env_options *options)
@@ -239,6 +241,7 @@ static struct store_env *env_new(const struct store_env_options *options)
 	env->synced_arg = options->synced_arg;
 	list_init(&env->idle);
 	MUST(pthread_mutex_init(&env->lock, NULL) == 0);
+	MUST(pthread_mutex_init(&env->write_lock, NULL) == 0);
 	return env;
 }
 
@@ -285,7 +288,9 @@ void store_env_close(struct store_env **envp)
 	store_checkpoint_stop(env);
 	if (env->mdb)
 		mdb_env_close(env->mdb);
-	buf_fini(&env->scratch);
+	buffer_unref(&env->buffer);
+	store_gaps_forget(env);
+	MUST(pthread_mutex_destroy(&env->write_lock) == 0);
 	MUST(pthread_mutex_destroy(&env->lock) == 0);
 	mem_free(env->path);
 	mem_free(env);
@@ -293,11 +298,8 @@ void store_env_close(struct store_env **envp)
 
 void store_env_fill(struct store_env *env, uint64_t *used_r, uint64_t *size_r)
 {
-	MDB_envinfo info;
-
-	MUST(mdb_env_info(env->mdb, &info) == 0);
 	*used_r = atomic_load(&env->used);
-	*size_r = info.me_mapsize;
+	*size_r = env->map_size;
 }
 
 bool store_env_map_is_full(const struct store_env *env)
@@ -314,9 +316,12 @@ void store_env_get_damage(struct store_env *env, struct store_damage *damage_r)
 
 enum err store_env_copy(struct store_env *env, int fd)
 {
-	int rc = mdb_env_copyfd2(env->mdb, fd, MDB_CP_COMPACT);
+	enum err err = store_env_flush(env);
 
-	return store_env_error(env, rc, "copy");
+	if (err != ERR_NONE)
+		return err;
+	return store_env_error(
+		env, mdb_env_copyfd2(env->mdb, fd, MDB_CP_COMPACT), "copy");
 }
 
 /*
@@ -342,7 +347,7 @@ static uint64_t freed_pages(struct store_env *env, uint64_t number)
 	return count;
 }
 
-static int counter_begin(struct store_env *env)
+int store_counter_begin(struct store_env *env)
 {
 	if (env->counter)
 		return mdb_txn_renew(env->counter);
@@ -356,15 +361,11 @@ void store_dirty_count(struct store_env *env, uint64_t number)
 	bool written;
 	uint64_t before = atomic_load(&env->used) / env->page_size;
 
-	if (counter_begin(env) != 0)
+	if (store_counter_begin(env) != 0)
 		return; /* only the moment of the next checkpoint suffers */
 	written = mdb_txn_id(env->counter) == number;
-	for (unsigned i = 0; i < env->table_count; i++) {
-		if (env->writer.writes[i] > 0)
-			env->live[i] =
-				table_pages(env->counter, env->tables[i]);
-		live += env->live[i];
-	}
+	for (unsigned i = 0; i < env->table_count; i++)
+		live += table_pages(env->counter, env->tables[i]);
 	if (written) /* else the transaction changed nothing */
 		pages = freed_pages(env, number) + 1; /* and the meta */
 	if (written && live > before)

@@ -70,7 +70,7 @@ must_use enum err store_env_make_directory(struct disk *disk, const char *path);
 must_use enum err store_env_open(const struct store_env_options *options,
 				 struct store_env **env_r);
 
-/* No transaction may be open. Does not make anything durable. */
+/* No transaction may be open. Drops the write buffer (flush.h). */
 void store_env_close(struct store_env **envp);
 
 /*
@@ -81,7 +81,7 @@ must_use enum err store_env_remove(struct disk *disk, const char *path);
 
 /*
  * Octets of the map that hold data, and of the map: for the fill limit. Freed
- * pages do not count, so deleting brings the fill down. As of the last commit.
+ * pages do not count, so deleting brings the fill down. As of the last flush.
  */
 void store_env_fill(struct store_env *env, uint64_t *used_r, uint64_t *size_r);
 
@@ -214,7 +214,7 @@ uint64_t store_count(struct store_txn *txn, unsigned table);
 struct store_cursor {
 	struct store_txn *txn;
 	unsigned table;
-	void *handle; /* MDB_cursor */
+	void *handle; /* struct merge */
 	/*
 	 * To be set behind _init by who compares whole tables: values come as
 	 * the octets that lie there, checksum and all, and a damaged row is

@@ -1,5 +1,5 @@
 /*
- * Inside of an environment: shared by env.c, txn.c and checkpoint.c only.
+ * Inside of an environment: shared by the files that use LMDB only.
  */
 #ifndef STORE_ENV_IMPL_H
 #define STORE_ENV_IMPL_H
@@ -22,10 +22,18 @@ struct store_pin {
 	struct buf metas; /* the first two pages of the map's file */
 };
 
+/* Keys from `from` to before `to`, which the writer knows to have no row. */
+struct store_gap {
+	struct store_key from;
+	struct store_key to;
+};
+
 struct store_txn {
 	struct store_env *env;
-	MDB_txn *mdb;
-	enum err err; /* the first failure */
+	MDB_txn *mdb;          /* read-only, also in the write transaction */
+	struct buffer *buffer; /* over it; NULL: LMDB has everything */
+	uint64_t as_of;        /* the commit of the buffer that it sees */
+	enum err err;          /* the first failure */
 	bool write;
 	unsigned table;   /* that was read last: where damage was met */
 	unsigned cursors; /* open ones: must be none at the end */
@@ -39,6 +47,7 @@ struct store_env {
 	char *path;
 	struct disk *disk;
 	MDB_env *mdb;
+	uint64_t map_size;
 	size_t page_size;                    /* octets */
 	const char *names[STORE_TABLES_MAX]; /* of the tables, borrowed */
 	MDB_dbi tables[STORE_TABLES_MAX];
@@ -46,26 +55,29 @@ struct store_env {
 	void (*synced)(void *arg, struct store_env *env);
 	void *synced_arg;
 
-	/* The applier's own: one write transaction at a time. */
+	/* Under `write_lock`: one write transaction or flush at a time. */
+	pthread_mutex_t write_lock;
 	struct store_txn writer;
-	struct buf scratch;              /* the value being put */
-	uint64_t live[STORE_TABLES_MAX]; /* pages of each table */
-	MDB_txn *counter;                /* reads what a commit freed */
+	struct store_gap *gaps[STORE_TABLES_MAX]; /* NULL: none is known */
+	MDB_txn *counter; /* the writer's snapshot; reads what a flush freed */
+	struct deaths *deaths; /* of flushes; may be NULL */
 
 	/* Any thread. */
-	_Atomic uint64_t used;    /* octets of live pages */
-	_Atomic uint64_t dirty;   /* octets dirtied since the last checkpoint */
-	_Atomic int failed;       /* enum err; of an fsync or a commit */
-	_Atomic bool map_full;    /* a write found no page left in it */
-	_Atomic bool damage_told; /* logged once */
+	_Atomic uint64_t used;  /* octets of live pages */
+	_Atomic uint64_t dirty; /* octets dirtied since the last checkpoint */
+	_Atomic uint64_t buffered; /* bytes in the write buffer */
+	_Atomic int failed;        /* enum err; of an fsync or a commit */
+	_Atomic bool map_full;     /* a write found no page left in it */
+	_Atomic bool damage_told;  /* logged once */
 
 	/*
 	 * The one lock of the store: snapshots are begun and ended on every
 	 * thread, and a queue to one of them would cost more than the read.
 	 */
 	pthread_mutex_t lock;
-	struct list idle; /* read transactions between two uses */
-	unsigned readers; /* idle and open ones */
+	struct buffer *buffer; /* NULL: empty; changed under both locks */
+	struct list idle;      /* read transactions between two uses */
+	unsigned readers;      /* idle and open ones */
 	unsigned max_readers;
 	struct store_pin durable; /* of the last durable checkpoint */
 	struct store_pin next;    /* of the one under way */
@@ -83,6 +95,29 @@ static inline void store_env_lock(struct store_env *env)
 static inline void store_env_unlock(struct store_env *env)
 {
 	MUST(pthread_mutex_unlock(&env->lock) == 0);
+}
+
+/* Taken before `lock`, and only by threads that may block. */
+static inline void store_write_lock(struct store_env *env)
+{
+	/* tidy: allow pthread_mutex_lock: a snapshot for a peer flushes too */
+	MUST(pthread_mutex_lock(&env->write_lock) == 0);
+}
+
+static inline void store_write_unlock(struct store_env *env)
+{
+	MUST(pthread_mutex_unlock(&env->write_lock) == 0);
+}
+
+static inline MDB_val store_val_of(struct slice s)
+{
+	/* LMDB takes no const, but does not write through what it is given. */
+	union {
+		const uint8_t *in;
+		void *out;
+	} data = { .in = s.data };
+
+	return (MDB_val){ s.len, data.out };
 }
 
 /* Our error for one of LMDB's; own bugs panic. Logs what is not expected. */
@@ -106,7 +141,27 @@ must_use enum err store_checkpoint_start(struct store_env *env);
 /* Lets all pins go. */
 void store_checkpoint_stop(struct store_env *env);
 
+/* ---- under the write lock ---- */
+
 /* Adds the pages of the transaction `number`, just committed. */
 void store_dirty_count(struct store_env *env, uint64_t number);
+
+/* Begins `counter` on the newest state of the map. Returns LMDB's code. */
+int store_counter_begin(struct store_env *env);
+
+/* An LMDB write transaction. Panics unless the last checkpoint is pinned. */
+must_use enum err store_map_begin(struct store_env *env, MDB_txn **txn_r);
+must_use enum err store_map_commit(struct store_env *env, MDB_txn *txn);
+
+/* Writes the buffer to LMDB, with the open transaction, and drops it. */
+must_use enum err store_buffer_flush(struct store_env *env);
+
+/* The buffer has reached one of its limits. */
+bool store_buffer_is_large(struct store_env *env);
+
+/* The map is sure to have room for a flush of the buffer. */
+bool store_buffer_fits(struct store_env *env);
+
+void store_gaps_forget(struct store_env *env);
 
 #endif

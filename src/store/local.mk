@@ -26,11 +26,14 @@ src_store_libstore_a_SOURCES = \
 	src/store/body_upload.c \
 	src/store/body_verify.c \
 	src/store/body_writer.c \
+	src/store/buffer.c src/store/buffer.h \
 	src/store/checkpoint.c src/store/checkpoint.h \
 	src/store/checkpoint_file.c src/store/checkpoint_file.h \
 	src/store/copy.c src/store/copy.h \
 	src/store/deaths.c src/store/deaths.h \
 	src/store/env.c src/store/env.h src/store/env_impl.h \
+	src/store/flush.c src/store/flush.h \
 	src/store/key.c \
+	src/store/merge.c src/store/merge.h \
 	src/store/serial.c src/store/serial.h \
 	src/store/txn.c

@@ -3,7 +3,7 @@
  *
  * The happy path: a snapshot takes a reset reader from the idle list and
  * renews it, which costs no system call; rows are checked against the checksum
- * that stands in front of each value.
+ * that stands in front of each value. Writes go to the write buffer (flush.h).
  *
  * Failures stick to the transaction: the first is kept, reads then find
  * nothing and writes do nothing, and the commit returns it.
@@ -13,29 +13,16 @@
 #include <stdio.h>
 
 #include "base/digest.h"
+#include "base/fault.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "store/buffer.h"
 #include "store/env_impl.h"
+#include "store/merge.h"
 
 /* In front of the fields: version u8, xxh3-64 little-endian. */
 #define VALUE_HEAD 9
-
-static MDB_val val_of(struct slice s)
-{
-	/* LMDB takes no const, but does not write through what it is given. */
-	union {
-		const uint8_t *in;
-		void *out;
-	} data = { .in = s.data };
-
-	return (MDB_val){ s.len, data.out };
-}
-
-static struct slice slice_of_val(const MDB_val *val)
-{
-	return slice_of(val->mv_data, val->mv_size);
-}
 
 /* ---- begin and end ---- */
 
@@ -53,6 +40,11 @@ static struct store_txn *reader_take(struct store_env *env)
 		env->readers++;
 		txn = mem_zalloc(1, sizeof(*txn));
 		txn->env = env;
+	}
+	if (txn && env->buffer) {
+		txn->buffer = env->buffer;
+		txn->as_of = buffer_committed(txn->buffer);
+		buffer_ref(txn->buffer);
 	}
 	store_env_unlock(env);
 	return txn;
@@ -76,6 +68,7 @@ static void reader_drop(struct store_txn *txn)
 	env->readers--;
 	store_env_unlock(env);
 	mdb_txn_abort(txn->mdb);
+	buffer_unref(&txn->buffer);
 	mem_free(txn);
 }
 
@@ -96,39 +89,86 @@ enum err store_read_begin(struct store_env *env, struct store_txn **txn_r)
 		return store_env_error(env, rc,
 				       "cannot begin a read transaction");
 	}
+	/* It was flushed meanwhile: the map has all of it, and newer rows. */
+	if (txn->buffer && buffer_base(txn->buffer) != mdb_txn_id(txn->mdb))
+		buffer_unref(&txn->buffer);
 	txn->err = ERR_NONE;
 	txn->table = 0;
 	*txn_r = txn;
 	return ERR_NONE;
 }
 
-/* F1: what the last durable checkpoint needs must not be written again. */
-static void must_be_pinned(struct store_env *env)
+static enum err writer_begin(struct store_env *env)
 {
+	enum err err = (enum err)atomic_load(&env->failed);
+	struct buffer *buffer;
+
+	/* Transactions that were undone have filled it: they add no more. */
+	if (err == ERR_NONE && store_buffer_is_large(env))
+		err = store_buffer_flush(env);
+	if (err == ERR_NONE)
+		err = store_env_error(env, store_counter_begin(env),
+				      "cannot begin a write transaction");
+	if (err != ERR_NONE || env->buffer)
+		return err;
+	buffer = buffer_new(mdb_txn_id(env->counter), env->table_count);
 	store_env_lock(env);
-	MUST(env->durable.txn);
-	MUST(mdb_txn_id(env->durable.txn) == env->durable.number);
+	env->buffer = buffer;
 	store_env_unlock(env);
+	return ERR_NONE;
 }
 
 enum err store_write_begin(struct store_env *env, struct store_txn **txn_r)
 {
-	struct store_txn *txn = &env->writer;
-	enum err err = (enum err)atomic_load(&env->failed);
-	int rc;
+	enum err err;
 
 	*txn_r = NULL;
-	MUST(!txn->mdb);
-	if (err != ERR_NONE)
+	store_write_lock(env);
+	err = writer_begin(env);
+	if (err != ERR_NONE) {
+		store_write_unlock(env);
 		return err;
-	must_be_pinned(env);
-	*txn = (struct store_txn){ .env = env, .write = true };
-	rc = mdb_txn_begin(env->mdb, NULL, 0, &txn->mdb);
-	if (rc != 0)
-		return store_env_error(env, rc,
-				       "cannot begin a write transaction");
-	*txn_r = txn;
+	}
+	env->writer = (struct store_txn){
+		.env = env,
+		.mdb = env->counter,
+		.buffer = env->buffer,
+		.as_of = BUFFER_NEWEST,
+		.write = true,
+	};
+	*txn_r = &env->writer;
 	return ERR_NONE;
+}
+
+/*
+ * Near the end of the map every commit flushes, so that the transaction that
+ * does not fit is the one that fails.
+ */
+static enum err writer_commit(struct store_env *env)
+{
+	if (store_buffer_is_large(env) || !store_buffer_fits(env) ||
+	    BUGGIFY(store_flush_now))
+		return store_buffer_flush(env);
+	buffer_commit(env->buffer);
+	atomic_store(&env->buffered, buffer_size(env->buffer).bytes);
+	return ERR_NONE;
+}
+
+/* Commits, unless `err` is set. */
+static enum err writer_end(struct store_txn *txn, enum err err)
+{
+	struct store_env *env = txn->env;
+
+	mdb_txn_reset(txn->mdb);
+	txn->mdb = NULL;
+	if (err == ERR_NONE)
+		err = writer_commit(env);
+	if (err != ERR_NONE) {
+		buffer_undo(env->buffer);
+		store_gaps_forget(env);
+	}
+	store_write_unlock(env);
+	return err;
 }
 
 void store_end(struct store_txn **txnp)
@@ -138,36 +178,21 @@ void store_end(struct store_txn **txnp)
 	*txnp = NULL;
 	MUST(txn->cursors == 0);
 	if (txn->write) {
-		mdb_txn_abort(txn->mdb);
-		txn->mdb = NULL;
+		writer_end(txn, ERR_CANCELLED);
 		return;
 	}
 	mdb_txn_reset(txn->mdb);
+	buffer_unref(&txn->buffer);
 	reader_give(txn);
 }
 
 enum err store_commit(struct store_txn **txnp)
 {
 	struct store_txn *txn = *txnp;
-	struct store_env *env = txn->env;
-	enum err err = txn->err;
-	uint64_t number;
 
-	MUST(txn->write);
-	if (err != ERR_NONE) {
-		store_end(txnp);
-		return err;
-	}
 	*txnp = NULL;
-	MUST(txn->cursors == 0);
-	number = mdb_txn_id(txn->mdb);
-	err = store_env_error(env, mdb_txn_commit(txn->mdb), "commit");
-	txn->mdb = NULL;
-	if (err == ERR_NONE)
-		store_dirty_count(env, number);
-	if (err == ERR_IO)
-		atomic_store(&env->failed, (int)err);
-	return err;
+	MUST(txn->write && txn->cursors == 0);
+	return writer_end(txn, txn->err);
 }
 
 enum err store_txn_error(const struct store_txn *txn)
@@ -233,10 +258,10 @@ static void txn_corrupt(struct store_txn *txn, struct slice key)
 }
 
 /* False: damaged. */
-static bool value_read(struct slice key, const MDB_val *data,
+static bool value_read(struct slice key, struct slice data,
 		       struct store_value *value_r)
 {
-	struct unpack in = unpack_of(slice_of_val(data));
+	struct unpack in = unpack_of(data);
 	uint8_t version = unpack_u8(&in);
 	uint64_t sum = unpack_u64(&in);
 
@@ -246,7 +271,7 @@ static bool value_read(struct slice key, const MDB_val *data,
 }
 
 static bool value_open(struct store_txn *txn, struct slice key,
-		       const MDB_val *data, struct store_value *value_r)
+		       struct slice data, struct store_value *value_r)
 {
 	if (value_read(key, data, value_r))
 		return true;
@@ -255,95 +280,54 @@ static bool value_open(struct store_txn *txn, struct slice key,
 }
 
 static void value_raw(struct store_txn *txn, struct slice key,
-		      const MDB_val *data, struct store_value *value_r)
+		      struct slice data, struct store_value *value_r)
 {
 	if (!value_read(key, data, value_r))
 		damage_note(txn, key);
-	*value_r = (struct store_value){ 0, slice_of_val(data) };
-}
-
-/* True: done; false: not found or failed, and then the failure is kept. */
-static bool txn_result(struct store_txn *txn, int rc, const char *what)
-{
-	if (rc == 0)
-		return true;
-	if (rc != MDB_NOTFOUND)
-		store_txn_fail(txn, store_env_error(txn->env, rc, what));
-	return false;
-}
-
-static MDB_dbi table_of(struct store_txn *txn, unsigned table)
-{
-	MUST(table < txn->env->table_count);
-	txn->table = table;
-	return txn->env->tables[table];
+	*value_r = (struct store_value){ 0, data };
 }
 
 bool store_get(struct store_txn *txn, unsigned table, struct slice key,
 	       struct store_value *value_r)
 {
-	MDB_dbi dbi = table_of(txn, table);
-	MDB_val k = val_of(key);
-	MDB_val data;
+	struct slice data;
 
 	MUST(key.len > 0 && key.len <= STORE_KEY_MAX);
-	if (txn->err != ERR_NONE)
-		return false;
-	if (!txn_result(txn, mdb_get(txn->mdb, dbi, &k, &data), "get"))
-		return false;
-	return value_open(txn, key, &data, value_r);
+	return txn->err == ERR_NONE && merge_get(txn, table, key, &data) &&
+	       value_open(txn, key, data, value_r);
 }
 
 void store_put(struct store_txn *txn, unsigned table, struct slice key,
 	       uint8_t version, struct slice fields)
 {
-	struct buf *scratch = &txn->env->scratch;
-	MDB_dbi dbi = table_of(txn, table);
-	MDB_val k;
-	MDB_val data;
+	uint8_t head[VALUE_HEAD] = { version };
+	uint64_t sum;
 
-	MUST(txn->write);
+	MUST(txn->write && table < STORE_TABLES_MAX);
 	MUST(key.len > 0 && key.len <= STORE_KEY_MAX);
 	MUST(fields.len <= STORE_VALUE_MAX);
 	if (txn->err != ERR_NONE)
 		return;
-	/* A copy of both, since LMDB moves what the caller may have borrowed.
-	 */
-	buf_clear(scratch);
-	pack_u8(scratch, version);
-	pack_u64(scratch, value_sum(key, version, fields));
-	buf_add_slice(scratch, fields);
-	buf_add_slice(scratch, key);
-	data = val_of(slice_of(scratch->data, VALUE_HEAD + fields.len));
-	k = val_of(slice_from(buf_slice(scratch), VALUE_HEAD + fields.len));
+	sum = value_sum(key, version, fields);
+	for (unsigned i = 1; i < VALUE_HEAD; i++, sum >>= 8)
+		head[i] = (uint8_t)sum;
 	txn->writes[table]++;
-	txn_result(txn, mdb_put(txn->mdb, dbi, &k, &data, 0), "put");
+	merge_put(txn, table, key, slice_of(head, sizeof(head)), fields);
 }
 
 bool store_del(struct store_txn *txn, unsigned table, struct slice key)
 {
-	MDB_dbi dbi = table_of(txn, table);
-	MDB_val k = val_of(key);
-
-	MUST(txn->write);
+	MUST(txn->write && table < STORE_TABLES_MAX);
 	MUST(key.len > 0 && key.len <= STORE_KEY_MAX);
 	if (txn->err != ERR_NONE)
 		return false;
 	txn->writes[table]++;
-	return txn_result(txn, mdb_del(txn->mdb, dbi, &k, NULL), "delete");
+	return merge_delete(txn, table, key);
 }
 
 uint64_t store_count(struct store_txn *txn, unsigned table)
 {
-	MDB_stat stat = { 0 };
-	int rc;
-
-	if (txn->err != ERR_NONE)
-		return 0;
-	rc = mdb_stat(txn->mdb, table_of(txn, table), &stat);
-	if (!txn_result(txn, rc, "count"))
-		return 0;
-	return stat.ms_entries;
+	return txn->err == ERR_NONE ? merge_count(txn, table) : 0;
 }
 
 /* ---- cursors ---- */
@@ -351,21 +335,13 @@ uint64_t store_count(struct store_txn *txn, unsigned table)
 void store_cursor_init(struct store_cursor *cursor, struct store_txn *txn,
 		       unsigned table)
 {
-	MDB_cursor *handle = NULL;
-	int rc;
-
 	cursor->txn = txn;
 	cursor->table = table;
-	cursor->handle = NULL;
+	cursor->handle = txn->err == ERR_NONE ? merge_open(txn, table) : NULL;
 	cursor->raw = false;
 	cursor->valid = false;
-	if (txn->err != ERR_NONE)
-		return;
-	rc = mdb_cursor_open(txn->mdb, table_of(txn, table), &handle);
-	if (!txn_result(txn, rc, "cannot open a cursor"))
-		return;
-	txn->cursors++;
-	cursor->handle = handle;
+	if (cursor->handle)
+		txn->cursors++;
 }
 
 void store_cursor_fini(struct store_cursor *cursor)
@@ -373,31 +349,31 @@ void store_cursor_fini(struct store_cursor *cursor)
 	cursor->valid = false;
 	if (!cursor->handle)
 		return;
-	mdb_cursor_close(cursor->handle);
+	merge_close(cursor->handle);
 	cursor->handle = NULL;
 	cursor->txn->cursors--;
 }
 
-/* Moves and checks the row; key and value are given for MDB_SET_RANGE. */
-static bool cursor_move(struct store_cursor *cursor, MDB_cursor_op op,
-			struct slice to)
+/* Leaves its row. False: it cannot move to another. */
+static bool cursor_leave(struct store_cursor *cursor)
+{
+	cursor->valid = false;
+	cursor->txn->table = cursor->table;
+	return cursor->txn->err == ERR_NONE && cursor->handle;
+}
+
+/* Checks the row that it has moved to, if there is one. */
+static bool cursor_arrive(struct store_cursor *cursor,
+			  const struct merge_row *row)
 {
 	struct store_txn *txn = cursor->txn;
-	MDB_val key = val_of(to);
-	MDB_val data;
-	int rc;
 
-	cursor->valid = false;
-	if (txn->err != ERR_NONE || !cursor->handle)
+	if (!row)
 		return false;
-	txn->table = cursor->table;
-	rc = mdb_cursor_get(cursor->handle, &key, &data, op);
-	if (!txn_result(txn, rc, "cannot move a cursor"))
-		return false;
-	cursor->key = slice_of_val(&key);
+	cursor->key = row->key;
 	if (cursor->raw)
-		value_raw(txn, cursor->key, &data, &cursor->value);
-	else if (!value_open(txn, cursor->key, &data, &cursor->value))
+		value_raw(txn, row->key, row->value, &cursor->value);
+	else if (!value_open(txn, row->key, row->value, &cursor->value))
 		return false;
 	cursor->valid = true;
 	if (!txn->write)
@@ -409,11 +385,7 @@ static bool cursor_move(struct store_cursor *cursor, MDB_cursor_op op,
 	return true;
 }
 
-/*
- * LMDB corrects the places of other cursors at each write, but a cursor whose
- * row went away has had its share of bugs there. After a write to its table a
- * cursor finds its place again by key instead.
- */
+/* After a write to its table a cursor finds its place again by key. */
 static bool cursor_is_stale(const struct store_cursor *cursor)
 {
 	const struct store_txn *txn = cursor->txn;
@@ -423,32 +395,31 @@ static bool cursor_is_stale(const struct store_cursor *cursor)
 
 bool store_cursor_seek(struct store_cursor *cursor, struct slice key)
 {
-	if (key.len == 0)
-		return cursor_move(cursor, MDB_FIRST, key);
 	MUST(key.len <= STORE_KEY_MAX);
-	return cursor_move(cursor, MDB_SET_RANGE, key);
+	return cursor_leave(cursor) &&
+	       cursor_arrive(cursor, merge_seek(cursor->handle, key));
 }
 
 bool store_cursor_seek_before(struct store_cursor *cursor, struct slice key)
 {
-	if (store_cursor_seek(cursor, key))
-		return cursor_move(cursor, MDB_PREV, SLICE_NONE);
-	return cursor_move(cursor, MDB_LAST, SLICE_NONE);
+	MUST(key.len <= STORE_KEY_MAX);
+	return cursor_leave(cursor) &&
+	       cursor_arrive(cursor, merge_seek_before(cursor->handle, key));
 }
 
 bool store_cursor_next(struct store_cursor *cursor)
 {
-	struct store_key at;
-
 	MUST(cursor->valid);
-	if (!cursor_is_stale(cursor))
-		return cursor_move(cursor, MDB_NEXT, SLICE_NONE);
-	at = cursor->at;
-	if (!store_cursor_seek(cursor, store_key_slice(&at)))
-		return false;
-	if (!slice_eq(cursor->key, store_key_slice(&at)))
-		return true;
-	return cursor_move(cursor, MDB_NEXT, SLICE_NONE);
+	if (cursor_is_stale(cursor)) {
+		struct store_key at = cursor->at;
+
+		if (!store_cursor_seek(cursor, store_key_slice(&at)))
+			return false;
+		if (!slice_eq(cursor->key, store_key_slice(&at)))
+			return true;
+	}
+	return cursor_leave(cursor) &&
+	       cursor_arrive(cursor, merge_next(cursor->handle));
 }
 
 bool store_cursor_prev(struct store_cursor *cursor)
@@ -457,7 +428,8 @@ bool store_cursor_prev(struct store_cursor *cursor)
 
 	MUST(cursor->valid);
 	if (!cursor_is_stale(cursor))
-		return cursor_move(cursor, MDB_PREV, SLICE_NONE);
+		return cursor_leave(cursor) &&
+		       cursor_arrive(cursor, merge_prev(cursor->handle));
 	at = cursor->at;
 	return store_cursor_seek_before(cursor, store_key_slice(&at));
 }

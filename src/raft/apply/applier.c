@@ -19,6 +19,7 @@
 #include "base/panic.h"
 #include "raft/apply/entry.h"
 #include "raft/apply/missing.h"
+#include "store/flush.h"
 
 enum apply_kind {
 	APPLY_ENTRY,
@@ -85,6 +86,11 @@ enum err applier_reopen(struct applier *applier)
 
 	if (err != ERR_NONE)
 		return err;
+	store_env_count_deaths(applier->env, applier->draining);
+	if (store_env_was_recovered(applier->env))
+		applier->watch_until_ms =
+			clock_mono_ms(applier->timers->clock) +
+			APPLIER_WATCH_MS;
 	meta_get(txn, &meta);
 	set_meta(applier, &meta);
 	note_missing(applier, txn);
@@ -211,7 +217,9 @@ static enum err apply_all(struct applier *applier, struct store_txn *txn,
 			continue;
 		if (item->index <= meta_r->applied_index && !MUTANT("M17"))
 			continue;
-		err = deaths_enter(applier->applying, item->index);
+		err = applier->watched
+			      ? deaths_enter(applier->applying, item->index)
+			      : ERR_NONE;
 		if (err != ERR_NONE)
 			return err;
 		CRASH_POINT("apply_entry");
@@ -226,14 +234,22 @@ static enum err apply_all(struct applier *applier, struct store_txn *txn,
 	return ERR_NONE;
 }
 
-static void note_fill(struct applier *applier)
+static bool is_above_limit(const struct applier *applier)
 {
 	uint64_t used;
 	uint64_t size;
 
 	store_env_fill(applier->env, &used, &size);
+	return used > size / 100 * applier->fill_percent;
+}
+
+/* The fill goes down only when the deletions have been flushed. */
+static void note_fill(struct applier *applier)
+{
 	atomic_store(&applier->is_full,
-		     used > size / 100 * applier->fill_percent);
+		     is_above_limit(applier) &&
+			     (store_env_flush(applier->env) != ERR_NONE ||
+			      is_above_limit(applier)));
 }
 
 static enum err drain_commit(struct applier *applier, struct store_txn *txn,
@@ -276,7 +292,7 @@ static enum err drain_transaction(struct applier *applier)
 	return drain_commit(applier, txn, &meta);
 }
 
-static enum err drain(struct applier *applier)
+static enum err drain_watched(struct applier *applier)
 {
 	enum err left;
 	enum err err = deaths_enter(applier->draining,
@@ -304,7 +320,8 @@ static void drain_run(struct task *task)
 {
 	struct applier *applier = container_of(task, struct applier, task);
 
-	applier->err = drain(applier);
+	applier->err = applier->watched ? drain_watched(applier)
+					: drain_transaction(applier);
 	if (applier->err != ERR_NONE)
 		answers_free(&applier->answers); /* nothing of it happened */
 	if (lacks_room(applier)) {
@@ -397,6 +414,8 @@ static void kick_run(struct task *task)
 		return;
 	applier->busy = true;
 	applier->import_pending = applier->import;
+	applier->watched =
+		clock_mono_ms(applier->timers->clock) < applier->watch_until_ms;
 #ifdef ENABLE_FAULTS
 	if (MUTANT("M16")) {
 		task_post(applier->executor, &applier->task, drain_index_first);
@@ -471,6 +490,11 @@ void applier_push_came(struct applier *applier, const struct sha256 *hash,
 void applier_set_import(struct applier *applier, uint64_t marker)
 {
 	applier->import = marker;
+	push(applier, APPLY_NOTE, 0);
+}
+
+void applier_probe(struct applier *applier)
+{
 	push(applier, APPLY_NOTE, 0);
 }
 

@@ -40,6 +40,12 @@
 /* So long after a command or a read somebody waits. */
 #define APPLIER_HURRY_MS 1000
 
+/*
+ * So long after a start that follows a crash, each transaction and entry is
+ * noted in the files that count crashes (store/deaths.h).
+ */
+#define APPLIER_WATCH_MS 600000
+
 /* What the state says to a proposer, on its way to the loop. */
 struct applier_answer {
 	struct list link;
@@ -87,6 +93,7 @@ struct applier {
 	bool kicked;
 	struct task kick_task;
 	uint64_t hurry_until_ms; /* nothing waits for more */
+	uint64_t watch_until_ms; /* see APPLIER_WATCH_MS */
 	struct timer late;       /* what waits has waited long enough */
 
 	/* out while `busy` */
@@ -94,6 +101,7 @@ struct applier {
 	struct list items;
 	struct list answers;
 	uint64_t import_pending; /* `import` as of its beginning */
+	bool watched;            /* it began before `watch_until_ms` */
 	enum err err;
 
 	/* the applier's; others read the atomics */
@@ -133,6 +141,9 @@ void applier_hurry(struct applier *applier);
  * `marker`, though the log has not got it (meta.h); 0: not any more.
  */
 void applier_set_import(struct applier *applier, uint64_t marker);
+
+/* Runs a transaction, so that `drained` hears if the state is damaged. */
+void applier_probe(struct applier *applier);
 
 /* This body is here now; or: no row of a state up to `index` names it. */
 void applier_push_came(struct applier *applier, const struct sha256 *hash,

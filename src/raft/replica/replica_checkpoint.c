@@ -36,6 +36,8 @@ static void checkpoint_done(struct task *task)
 			     position.index);
 		checkpoint_tell(replica, position.index);
 		replica_checkpoint_kick(replica);
+	} else if (replica->checkpoint_err == ERR_CORRUPT) {
+		applier_probe(&replica->applier);
 	} else if (replica->checkpoint_err != ERR_FULL) {
 		replica_die(replica, "cannot write a checkpoint to disk");
 		return;

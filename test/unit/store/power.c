@@ -8,6 +8,7 @@
 #include "base/random.h"
 #include "host_disk.h"
 #include "store/checkpoint.h"
+#include "store/flush.h"
 #include "store/env.h"
 
 #define TABLES 2
@@ -223,6 +224,7 @@ static void commit_some(struct power *p)
 	for (uint64_t i = 0; i <= changes; i++)
 		change_row(p, txn, &fields);
 	MUST(store_commit(&txn) == ERR_NONE);
+	MUST(store_env_flush(p->env) == ERR_NONE);
 	p->writing = false;
 	buf_fini(&fields);
 	pages_look(p);
@@ -440,7 +442,8 @@ static const char *judge(struct power *p)
 		for (unsigned row = 0; row < 8; row++)
 			change_row(p, txn, &fields);
 		buf_fini(&fields);
-		if (store_commit(&txn) != ERR_NONE)
+		if (store_commit(&txn) != ERR_NONE ||
+		    store_env_flush(p->env) != ERR_NONE)
 			return "it cannot be written";
 	}
 	if (!is_model(p, &p->now))

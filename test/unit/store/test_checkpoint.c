@@ -12,6 +12,7 @@
 #include "host_disk.h"
 #include "power.h"
 #include "store/checkpoint.h"
+#include "store/flush.h"
 #include "store/checkpoint_file.h"
 
 #define MUTANT_RUNS 300
@@ -149,7 +150,8 @@ static enum err put(struct fix *f, const char *key)
 	if (err != ERR_NONE)
 		return err;
 	store_put(txn, 0, slice_str(key), 1, slice_str(key));
-	return store_commit(&txn);
+	err = store_commit(&txn);
+	return err == ERR_NONE ? store_env_flush(f->env) : err;
 }
 
 static void put_large(struct fix *f)
@@ -161,6 +163,7 @@ static void put_large(struct fix *f)
 	store_put(txn, 0, SLICE_LIT("large"), 1,
 		  slice_of(fields, sizeof(fields)));
 	cr_assert_eq(store_commit(&txn), ERR_NONE);
+	cr_assert_eq(store_env_flush(f->env), ERR_NONE);
 }
 
 static bool has(struct fix *f, const char *key)

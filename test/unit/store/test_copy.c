@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "host_disk.h"
 #include "store/checkpoint.h"
+#include "store/flush.h"
 #include "store/copy.h"
 #include "store/env.h"
 
@@ -67,6 +68,7 @@ static void write_one(struct store_env *env, const char *key, const char *text)
 	cr_assert_eq(store_write_begin(env, &txn), ERR_NONE);
 	store_put(txn, FRUIT, slice_str(key), 1, slice_str(text));
 	cr_assert_eq(store_commit(&txn), ERR_NONE);
+	cr_assert_eq(store_env_flush(env), ERR_NONE);
 }
 
 static bool reads(struct store_env *env, const char *key, const char *text)

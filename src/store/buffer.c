@@ -1,0 +1,346 @@
+/*
+ * The write buffer (buffer.h).
+ *
+ * The writer fills in a row or version completely and then links it with a
+ * release store. Readers follow links with acquire loads.
+ */
+#include "store/buffer.h"
+
+#include <stdatomic.h>
+#include <string.h>
+
+#include "base/arena.h"
+#include "base/mem.h"
+#include "base/panic.h"
+
+/* A quarter of the rows of each level are also on the next one. */
+#define LEVELS 10
+
+struct version;
+typedef _Atomic(struct version *) version_list;
+
+struct version {
+	struct version *older;
+	uint64_t number; /* of its transaction */
+
+	/* For buffer_undo: where it is linked, and the one written before. */
+	version_list *list;
+	struct version *written_before;
+
+	bool deleted;
+	uint32_t len;
+	uint8_t value[];
+};
+
+struct buffer_row {
+	version_list versions;
+	uint16_t key_len;
+	uint8_t levels;
+	bool in_base;
+	_Atomic(struct buffer_row *) next[]; /* the key follows */
+};
+
+struct buffer_table {
+	_Atomic(struct buffer_row *) first[LEVELS];
+	version_list count_changes; /* each value is an int64_t */
+};
+
+struct buffer {
+	_Atomic unsigned references;
+	_Atomic uint64_t committed;
+	uint64_t base;
+
+	/* The writer's own. */
+	struct arena arena;
+	struct version *written; /* the last of the open transaction */
+	uint64_t rows;
+	uint64_t deletions;
+	uint32_t dice;
+
+	struct buffer_table tables[];
+};
+
+#define FOLLOW(link) atomic_load_explicit(link, memory_order_acquire)
+#define LINK(link, to) atomic_store_explicit(link, to, memory_order_release)
+
+struct buffer *buffer_new(uint64_t base, unsigned table_count)
+{
+	struct buffer *buffer = mem_zalloc(
+		1, sizeof(*buffer) + table_count * sizeof(buffer->tables[0]));
+
+	atomic_init(&buffer->references, 1);
+	buffer->base = base;
+	buffer->dice = 0x9e3779b9;
+	return buffer;
+}
+
+void buffer_ref(struct buffer *buffer)
+{
+	atomic_fetch_add(&buffer->references, 1);
+}
+
+void buffer_unref(struct buffer **bufferp)
+{
+	struct buffer *buffer = *bufferp;
+
+	*bufferp = NULL;
+	if (buffer == NULL || atomic_fetch_sub(&buffer->references, 1) > 1)
+		return;
+	arena_fini(&buffer->arena);
+	mem_free(buffer);
+}
+
+uint64_t buffer_base(const struct buffer *buffer)
+{
+	return buffer->base;
+}
+
+uint64_t buffer_committed(const struct buffer *buffer)
+{
+	return FOLLOW(&buffer->committed);
+}
+
+/* ---- reading ---- */
+
+static size_t key_offset(unsigned levels)
+{
+	return sizeof(struct buffer_row) + levels * sizeof(struct buffer_row *);
+}
+
+struct slice buffer_row_key(const struct buffer_row *row)
+{
+	return slice_of((const uint8_t *)row + key_offset(row->levels),
+			row->key_len);
+}
+
+bool buffer_row_in_base(const struct buffer_row *row)
+{
+	return row->in_base;
+}
+
+struct buffer_row *buffer_row_next(const struct buffer_row *row)
+{
+	return FOLLOW(&row->next[0]);
+}
+
+/*
+ * Sets `before_r` to the last row below `key` on each level, or NULL. Returns
+ * the first row that is not below it. That is not read again from the list,
+ * since the writer may have put a lower one in between.
+ */
+static struct buffer_row *search(const struct buffer_table *table,
+				 struct slice key,
+				 struct buffer_row *before_r[LEVELS])
+{
+	struct buffer_row *before = NULL;
+	struct buffer_row *next = NULL;
+
+	for (unsigned level = LEVELS; level-- > 0;) {
+		const struct buffer_row *not_below = next;
+
+		next = FOLLOW(before ? &before->next[level]
+				     : &table->first[level]);
+		while (next != NULL && next != not_below &&
+		       slice_cmp(buffer_row_key(next), key) < 0) {
+			before = next;
+			next = FOLLOW(&before->next[level]);
+		}
+		before_r[level] = before;
+	}
+	return next;
+}
+
+struct buffer_row *buffer_seek(const struct buffer *buffer, unsigned table,
+			       struct slice key)
+{
+	struct buffer_row *before[LEVELS];
+
+	if (FOLLOW(&buffer->tables[table].first[0]) == NULL)
+		return NULL;
+	return search(&buffer->tables[table], key, before);
+}
+
+struct buffer_row *buffer_seek_before(const struct buffer *buffer,
+				      unsigned table, struct slice key)
+{
+	struct buffer_row *before[LEVELS];
+
+	search(&buffer->tables[table], key, before);
+	return before[0];
+}
+
+struct buffer_row *buffer_find(const struct buffer *buffer, unsigned table,
+			       struct slice key)
+{
+	struct buffer_row *row = buffer_seek(buffer, table, key);
+
+	return row != NULL && slice_eq(buffer_row_key(row), key) ? row : NULL;
+}
+
+static struct version *version_as_of(const version_list *list, uint64_t as_of)
+{
+	struct version *version = FOLLOW(list);
+
+	while (version != NULL && version->number > as_of)
+		version = version->older;
+	return version;
+}
+
+enum buffer_found buffer_row_value(const struct buffer_row *row, uint64_t as_of,
+				   struct slice *value_r)
+{
+	const struct version *version = version_as_of(&row->versions, as_of);
+
+	if (version == NULL)
+		return BUFFER_UNCHANGED;
+	if (version->deleted)
+		return BUFFER_DELETED;
+	*value_r = slice_of(version->value, version->len);
+	return BUFFER_VALUE;
+}
+
+int64_t buffer_count_change(const struct buffer *buffer, unsigned table,
+			    uint64_t as_of)
+{
+	const struct version *version =
+		version_as_of(&buffer->tables[table].count_changes, as_of);
+	int64_t change = 0;
+
+	if (version != NULL)
+		memcpy(&change, version->value, sizeof(change));
+	return change;
+}
+
+/* ---- writing ---- */
+
+/* From a fixed sequence, so that keys cannot steer it and runs repeat. */
+static unsigned pick_levels(struct buffer *buffer)
+{
+	unsigned levels = 1;
+	uint32_t dice = buffer->dice;
+
+	dice ^= dice << 13;
+	dice ^= dice >> 17;
+	dice ^= dice << 5;
+	buffer->dice = dice;
+	for (; levels < LEVELS && (dice & 3) == 0; dice >>= 2)
+		levels++;
+	return levels;
+}
+
+struct buffer_row *buffer_add(struct buffer *buffer, unsigned table,
+			      struct slice key, bool in_base)
+{
+	struct buffer_table *rows = &buffer->tables[table];
+	struct buffer_row *before[LEVELS];
+	unsigned levels = pick_levels(buffer);
+	struct buffer_row *row =
+		arena_alloc(&buffer->arena, key_offset(levels) + key.len);
+
+	MUST(key.len > 0 && key.len <= UINT16_MAX);
+	atomic_init(&row->versions, NULL);
+	row->key_len = (uint16_t)key.len;
+	row->levels = (uint8_t)levels;
+	row->in_base = in_base;
+	memcpy((uint8_t *)row + key_offset(levels), key.data, key.len);
+	search(rows, key, before);
+	for (unsigned level = 0; level < levels; level++) {
+		_Atomic(struct buffer_row *) *link =
+			before[level] ? &before[level]->next[level]
+				      : &rows->first[level];
+
+		atomic_init(&row->next[level], FOLLOW(link));
+		LINK(link, row);
+	}
+	buffer->rows++;
+	return row;
+}
+
+/*
+ * The open transaction's version at the head of `list`, with room for `len`
+ * bytes. Readers look only at its number until the commit.
+ */
+static struct version *version_add(struct buffer *buffer, version_list *list,
+				   size_t len)
+{
+	struct version *version =
+		arena_alloc(&buffer->arena, sizeof(*version) + len);
+
+	version->older = FOLLOW(list);
+	version->number = buffer_committed(buffer) + 1;
+	version->list = list;
+	version->written_before = buffer->written;
+	version->deleted = false;
+	version->len = (uint32_t)len;
+	buffer->written = version;
+	LINK(list, version);
+	return version;
+}
+
+static void count_add(struct buffer *buffer, unsigned table, int64_t rows)
+{
+	version_list *list = &buffer->tables[table].count_changes;
+	struct version *version = FOLLOW(list);
+	int64_t change =
+		buffer_count_change(buffer, table, BUFFER_NEWEST) + rows;
+
+	if (version == NULL || version->number <= buffer_committed(buffer))
+		version = version_add(buffer, list, sizeof(change));
+	memcpy(version->value, &change, sizeof(change));
+}
+
+bool buffer_row_exists(const struct buffer_row *row)
+{
+	const struct version *version = FOLLOW(&row->versions);
+
+	return version != NULL ? !version->deleted : row->in_base;
+}
+
+void buffer_put(struct buffer *buffer, unsigned table, struct buffer_row *row,
+		struct slice head, struct slice rest)
+{
+	struct version *version;
+
+	if (!buffer_row_exists(row))
+		count_add(buffer, table, 1);
+	version = version_add(buffer, &row->versions, head.len + rest.len);
+	memcpy(version->value, head.data, head.len);
+	if (rest.len > 0)
+		memcpy(version->value + head.len, rest.data, rest.len);
+}
+
+void buffer_delete(struct buffer *buffer, unsigned table,
+		   struct buffer_row *row)
+{
+	MUST(buffer_row_exists(row));
+	count_add(buffer, table, -1);
+	version_add(buffer, &row->versions, 0)->deleted = true;
+	buffer->deletions++;
+}
+
+void buffer_commit(struct buffer *buffer)
+{
+	buffer->written = NULL;
+	LINK(&buffer->committed, buffer_committed(buffer) + 1);
+}
+
+/*
+ * A reader may be passing an unlinked version. It began before the next commit,
+ * which reuses the number, so it skips that version.
+ */
+void buffer_undo(struct buffer *buffer)
+{
+	for (const struct version *version = buffer->written; version != NULL;
+	     version = version->written_before)
+		LINK(version->list, version->older);
+	buffer->written = NULL;
+}
+
+struct buffer_size buffer_size(const struct buffer *buffer)
+{
+	return (struct buffer_size){
+		.bytes = arena_used(&buffer->arena),
+		.rows = buffer->rows,
+		.deletions = buffer->deletions,
+	};
+}

@@ -1,0 +1,310 @@
+/*
+ * The write buffer over an LMDB snapshot (merge.h).
+ *
+ * A cursor keeps a position in both. The one that comes first in the direction
+ * of travel is the current row; with equal keys the buffer wins.
+ */
+#include "store/merge.h"
+
+#include "base/mem.h"
+#include "store/buffer.h"
+#include "store/env_impl.h"
+
+/* A seek that passes this many deleted rows leaves a gap for the next one. */
+#define GAP_ROWS 16
+
+struct merge {
+	struct store_txn *txn;
+	unsigned table;
+	bool forward;
+
+	MDB_cursor *cursor;
+	bool has_base;
+	struct merge_row base;
+	const struct buffer_row *buffered; /* NULL: no more */
+
+	bool on_base; /* where the current row is from */
+	struct merge_row current;
+	uint64_t passed; /* deleted rows, since the last seek */
+};
+
+/* True: done; false: not found or failed, and then the failure is kept. */
+static bool succeeded(struct store_txn *txn, int rc, const char *what)
+{
+	if (rc == 0)
+		return true;
+	if (rc != MDB_NOTFOUND)
+		store_txn_fail(txn, store_env_error(txn->env, rc, what));
+	return false;
+}
+
+static MDB_dbi table_of(struct store_txn *txn, unsigned table)
+{
+	MUST(table < txn->env->table_count);
+	txn->table = table;
+	return txn->env->tables[table];
+}
+
+/* ---- single rows ---- */
+
+static bool base_get(struct store_txn *txn, unsigned table, struct slice key,
+		     struct slice *value_r)
+{
+	MDB_val k = store_val_of(key);
+	MDB_val data;
+
+	if (!succeeded(txn, mdb_get(txn->mdb, table_of(txn, table), &k, &data),
+		       "get"))
+		return false;
+	*value_r = slice_of(data.mv_data, data.mv_size);
+	return true;
+}
+
+static struct buffer_row *buffered_row(struct store_txn *txn, unsigned table,
+				       struct slice key)
+{
+	table_of(txn, table);
+	return txn->buffer ? buffer_find(txn->buffer, table, key) : NULL;
+}
+
+bool merge_get(struct store_txn *txn, unsigned table, struct slice key,
+	       struct slice *value_r)
+{
+	const struct buffer_row *row = buffered_row(txn, table, key);
+	enum buffer_found found =
+		row ? buffer_row_value(row, txn->as_of, value_r)
+		    : BUFFER_UNCHANGED;
+
+	if (found != BUFFER_UNCHANGED)
+		return found == BUFFER_VALUE;
+	return base_get(txn, table, key, value_r);
+}
+
+uint64_t merge_count(struct store_txn *txn, unsigned table)
+{
+	MDB_stat stat = { 0 };
+
+	if (!succeeded(txn, mdb_stat(txn->mdb, table_of(txn, table), &stat),
+		       "count"))
+		return 0;
+	if (txn->buffer == NULL)
+		return stat.ms_entries;
+	return stat.ms_entries +
+	       (uint64_t)buffer_count_change(txn->buffer, table, txn->as_of);
+}
+
+static bool gap_has(const struct store_gap *gap, struct slice key)
+{
+	return gap != NULL &&
+	       slice_cmp(store_key_slice(&gap->from), key) <= 0 &&
+	       slice_cmp(key, store_key_slice(&gap->to)) < 0;
+}
+
+void merge_put(struct store_txn *txn, unsigned table, struct slice key,
+	       struct slice head, struct slice rest)
+{
+	struct buffer_row *row = buffered_row(txn, table, key);
+	struct store_gap *gap = txn->env->gaps[table];
+	struct slice old;
+
+	if (row == NULL) {
+		bool in_base = base_get(txn, table, key, &old);
+
+		if (txn->err != ERR_NONE)
+			return;
+		row = buffer_add(txn->buffer, table, key, in_base);
+	}
+	buffer_put(txn->buffer, table, row, head, rest);
+	if (gap_has(gap, key)) {
+		store_key_init(&gap->to);
+		store_key_raw(&gap->to, buffer_row_key(row));
+	}
+}
+
+bool merge_delete(struct store_txn *txn, unsigned table, struct slice key)
+{
+	struct buffer_row *row = buffered_row(txn, table, key);
+	struct slice old;
+
+	if (row == NULL && base_get(txn, table, key, &old))
+		row = buffer_add(txn->buffer, table, key, true);
+	if (row == NULL || !buffer_row_exists(row))
+		return false;
+	buffer_delete(txn->buffer, table, row);
+	return true;
+}
+
+/* ---- cursors ---- */
+
+struct merge *merge_open(struct store_txn *txn, unsigned table)
+{
+	struct merge *merge;
+	MDB_cursor *cursor;
+
+	if (!succeeded(txn,
+		       mdb_cursor_open(txn->mdb, table_of(txn, table), &cursor),
+		       "cannot open a cursor"))
+		return NULL;
+	merge = mem_alloc(sizeof(*merge));
+	*merge = (struct merge){ .txn = txn, .table = table, .cursor = cursor };
+	return merge;
+}
+
+void merge_close(struct merge *merge)
+{
+	mdb_cursor_close(merge->cursor);
+	mem_free(merge);
+}
+
+/* `to` counts only for MDB_SET_RANGE. */
+static void base_move(struct merge *merge, MDB_cursor_op op, struct slice to)
+{
+	MDB_val key = store_val_of(to);
+	MDB_val data = { 0 };
+
+	merge->txn->table = merge->table;
+	merge->has_base =
+		merge->txn->err == ERR_NONE &&
+		succeeded(merge->txn,
+			  mdb_cursor_get(merge->cursor, &key, &data, op),
+			  "cannot move a cursor");
+	merge->base.key = slice_of(key.mv_data, key.mv_size);
+	merge->base.value = slice_of(data.mv_data, data.mv_size);
+}
+
+static void base_step(struct merge *merge)
+{
+	base_move(merge, merge->forward ? MDB_NEXT : MDB_PREV, SLICE_NONE);
+}
+
+static void buffered_step(struct merge *merge)
+{
+	const struct buffer_row *row = merge->buffered;
+
+	merge->buffered =
+		merge->forward
+			? buffer_row_next(row)
+			: buffer_seek_before(merge->txn->buffer, merge->table,
+					     buffer_row_key(row));
+}
+
+/* Below 0: LMDB's row comes first; 0: both have the same key. */
+static int base_order(const struct merge *merge)
+{
+	struct slice key = buffer_row_key(merge->buffered);
+
+	if (!merge->has_base)
+		return 1;
+	return merge->forward ? slice_cmp(merge->base.key, key)
+			      : slice_cmp(key, merge->base.key);
+}
+
+/* Moves on until one of the two positions is a row that exists. */
+static const struct merge_row *settle(struct merge *merge)
+{
+	for (; merge->buffered != NULL; buffered_step(merge)) {
+		int order = base_order(merge);
+		enum buffer_found found;
+
+		if (order < 0)
+			break;
+		found = buffer_row_value(merge->buffered, merge->txn->as_of,
+					 &merge->current.value);
+		if (found == BUFFER_UNCHANGED)
+			continue;
+		if (order == 0)
+			base_step(merge);
+		merge->current.key = buffer_row_key(merge->buffered);
+		if (found == BUFFER_VALUE) {
+			merge->on_base = false;
+			return merge->txn->err ? NULL : &merge->current;
+		}
+		merge->passed++;
+	}
+	if (!merge->has_base)
+		return NULL;
+	merge->on_base = true;
+	merge->current = merge->base;
+	return &merge->current;
+}
+
+static const struct merge_row *seek(struct merge *merge, struct slice key)
+{
+	const struct buffer *buffer = merge->txn->buffer;
+
+	merge->forward = true;
+	merge->passed = 0;
+	base_move(merge, key.len > 0 ? MDB_SET_RANGE : MDB_FIRST, key);
+	merge->buffered =
+		buffer ? buffer_seek(buffer, merge->table, key) : NULL;
+	return settle(merge);
+}
+
+/*
+ * A table that is used as a queue begins with rows that the buffer has deleted.
+ * The writer remembers them as a gap, or each seek would pass them all again.
+ */
+static const struct merge_row *seek_over_gap(struct merge *merge,
+					     struct slice key)
+{
+	struct store_gap **gapp = &merge->txn->env->gaps[merge->table];
+	struct store_gap gap;
+	const struct merge_row *row;
+	bool known = gap_has(*gapp, key);
+
+	row = seek(merge, known ? store_key_slice(&(*gapp)->to) : key);
+	/* Without a row, `current` has the key of the last deleted one. */
+	if (merge->passed < GAP_ROWS || merge->txn->err != ERR_NONE ||
+	    merge->current.key.len > STORE_KEY_MAX)
+		return row;
+	store_key_init(&gap.from);
+	store_key_raw(&gap.from, known ? store_key_slice(&(*gapp)->from) : key);
+	store_key_init(&gap.to);
+	store_key_raw(&gap.to, merge->current.key);
+	if (*gapp == NULL)
+		*gapp = mem_alloc(sizeof(gap));
+	**gapp = gap;
+	return row;
+}
+
+const struct merge_row *merge_seek(struct merge *merge, struct slice key)
+{
+	return merge->txn->write ? seek_over_gap(merge, key) : seek(merge, key);
+}
+
+const struct merge_row *merge_seek_before(struct merge *merge, struct slice key)
+{
+	const struct buffer *buffer = merge->txn->buffer;
+
+	if (key.len == 0)
+		return NULL;
+	merge->forward = false;
+	base_move(merge, MDB_SET_RANGE, key);
+	base_move(merge, merge->has_base ? MDB_PREV : MDB_LAST, SLICE_NONE);
+	merge->buffered =
+		buffer ? buffer_seek_before(buffer, merge->table, key) : NULL;
+	return settle(merge);
+}
+
+static const struct merge_row *step(struct merge *merge)
+{
+	if (merge->on_base)
+		base_step(merge);
+	else
+		buffered_step(merge);
+	return settle(merge);
+}
+
+const struct merge_row *merge_next(struct merge *merge)
+{
+	if (!merge->forward && seek(merge, merge->current.key) == NULL)
+		return NULL;
+	return step(merge);
+}
+
+const struct merge_row *merge_prev(struct merge *merge)
+{
+	if (merge->forward)
+		return merge_seek_before(merge, merge->current.key);
+	return step(merge);
+}

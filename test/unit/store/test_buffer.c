@@ -1,0 +1,293 @@
+#include <criterion/criterion.h>
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "store/checkpoint.h"
+#include "store/env.h"
+#include "store/flush.h"
+#include "host_disk.h"
+
+#define KEYS 200
+#define SNAPSHOTS 3
+
+static const char *const tables[] = { "rows" };
+
+static struct host_disk host;
+static char *dir;
+static struct store_env *env;
+
+static void set_up(void)
+{
+	struct store_env_options options = {
+		.map_size = 1 << 30,
+		.max_readers = 8,
+		.tables = tables,
+		.table_count = 1,
+	};
+
+	host_disk_init(&host);
+	options.path = dir = host_dir_new();
+	options.disk = &host.disk;
+	cr_assert_eq(store_env_open(&options, &env), ERR_NONE);
+}
+
+static void tear_down(void)
+{
+	store_env_close(&env);
+	host_dir_free(&dir);
+}
+
+TestSuite(buffer, .init = set_up, .fini = tear_down);
+
+static struct store_key key_of(uint32_t number)
+{
+	struct store_key key;
+
+	store_key_init(&key);
+	store_key_u32(&key, number);
+	return key;
+}
+
+static void put(struct store_txn *txn, uint32_t number, uint32_t value)
+{
+	struct store_key key = key_of(number);
+
+	store_put(txn, 0, store_key_slice(&key), 1,
+		  slice_of(&value, sizeof(value)));
+}
+
+static bool del(struct store_txn *txn, uint32_t number)
+{
+	struct store_key key = key_of(number);
+
+	return store_del(txn, 0, store_key_slice(&key));
+}
+
+static uint32_t number_in(struct store_value value)
+{
+	uint32_t number;
+
+	memcpy(&number, value.fields.data, sizeof(number));
+	return number;
+}
+
+/* 0: there is no such row. */
+static uint32_t get(struct store_txn *txn, uint32_t number)
+{
+	struct store_key key = key_of(number);
+	struct store_value value;
+
+	return store_get(txn, 0, store_key_slice(&key), &value)
+		       ? number_in(value)
+		       : 0;
+}
+
+static struct store_txn *writer(void)
+{
+	struct store_txn *txn;
+
+	cr_assert_eq(store_write_begin(env, &txn), ERR_NONE);
+	return txn;
+}
+
+static uint32_t roll(uint32_t sides)
+{
+	static uint64_t state = 1;
+
+	state = state * 6364136223846793005u + 1442695040888963407u;
+	return (uint32_t)(state >> 33) % sides;
+}
+
+struct model {
+	uint32_t values[KEYS];
+};
+
+/* The nearest row from `at` on in direction `by`; out of range if none. */
+static int nearest(const struct model *model, int at, int by)
+{
+	while (at >= 0 && at < KEYS && model->values[at] == 0)
+		at += by;
+	return at;
+}
+
+/* Seeks, and then goes a few steps either way. False: they disagree. */
+static bool walk_agrees(struct store_txn *txn, const struct model *model)
+{
+	int at = (int)roll(KEYS);
+	struct store_key key = key_of((uint32_t)at);
+	struct store_cursor cursor;
+	bool forward = roll(3) > 0;
+	bool same = true;
+
+	store_cursor_init(&cursor, txn, 0);
+	if (forward)
+		store_cursor_seek(&cursor, store_key_slice(&key));
+	else
+		store_cursor_seek_before(&cursor, store_key_slice(&key));
+	at = forward ? nearest(model, at, 1) : nearest(model, at - 1, -1);
+	for (int i = 0; i < 12 && same && cursor.valid; i++) {
+		key = key_of((uint32_t)at);
+		same = slice_eq(cursor.key, store_key_slice(&key)) &&
+		       number_in(cursor.value) == model->values[at];
+		forward = roll(4) > 0 ? forward : !forward;
+		if (forward)
+			store_cursor_next(&cursor);
+		else
+			store_cursor_prev(&cursor);
+		at = forward ? nearest(model, at + 1, 1)
+			     : nearest(model, at - 1, -1);
+	}
+	same = same && cursor.valid == (at >= 0 && at < KEYS);
+	store_cursor_fini(&cursor);
+	return same;
+}
+
+static bool agrees(struct store_txn *txn, const struct model *model)
+{
+	uint32_t number = roll(KEYS);
+	uint64_t count = 0;
+
+	for (unsigned i = 0; i < KEYS; i++)
+		count += model->values[i] != 0;
+	return store_count(txn, 0) == count &&
+	       get(txn, number) == model->values[number] &&
+	       walk_agrees(txn, model) && walk_agrees(txn, model);
+}
+
+/* Puts or deletes a run of keys. Long runs of deletions leave gaps. */
+static bool change(struct store_txn *txn, struct model *model)
+{
+	uint32_t at = roll(KEYS);
+	uint32_t end = at + (roll(3) > 0 ? 1 : roll(50));
+	bool deletes = roll(2) > 0;
+
+	for (; at < end && at < KEYS; at++) {
+		if (deletes && del(txn, at) != (model->values[at] != 0))
+			return false;
+		model->values[at] = deletes ? 0 : 1 + roll(1000);
+		if (!deletes)
+			put(txn, at, model->values[at]);
+	}
+	return agrees(txn, model);
+}
+
+Test(buffer, snapshots_agree_with_a_model_across_flushes_and_aborts)
+{
+	struct store_txn *snapshots[SNAPSHOTS] = { 0 };
+	struct model seen[SNAPSHOTS];
+	struct model committed = { 0 };
+
+	for (unsigned round = 0; round < 4000; round++) {
+		struct model open = committed;
+		struct store_txn *txn = writer();
+		unsigned i = roll(SNAPSHOTS);
+
+		for (unsigned n = roll(4); n > 0; n--)
+			cr_assert(change(txn, &open), "round %u", round);
+		if (snapshots[i] && roll(5) == 0)
+			store_end(&snapshots[i]);
+		if (!snapshots[i]) {
+			cr_assert_not(store_read_begin(env, &snapshots[i]));
+			seen[i] = committed;
+		}
+		if (roll(8) == 0) {
+			store_end(&txn);
+		} else {
+			cr_assert_not(store_commit(&txn));
+			committed = open;
+		}
+		if (roll(25) == 0)
+			cr_assert_not(store_env_flush(env));
+		cr_assert(agrees(snapshots[i], &seen[i]), "round %u", round);
+	}
+	for (unsigned i = 0; i < SNAPSHOTS; i++)
+		if (snapshots[i])
+			store_end(&snapshots[i]);
+}
+
+Test(buffer, many_commits_of_one_row_write_few_pages)
+{
+	for (uint32_t i = 1; i <= 1000; i++) {
+		struct store_txn *txn = writer();
+
+		put(txn, i % 10, i);
+		cr_assert_not(store_commit(&txn));
+	}
+	cr_assert_not(store_env_flush(env));
+	cr_assert_lt(store_checkpoint_dirty(env), 20 * 4096);
+}
+
+Test(buffer, is_flushed_when_it_is_large)
+{
+	uint64_t before, after, size;
+
+	store_env_fill(env, &before, &size);
+	for (uint32_t i = 0; i < STORE_BUFFER_MAX / 32; i += 64) {
+		struct store_txn *txn = writer();
+
+		for (uint32_t n = 0; n < 64; n++)
+			put(txn, i + n, 1);
+		cr_assert_not(store_commit(&txn));
+	}
+	store_env_fill(env, &after, &size);
+	cr_assert_gt(after, before);
+}
+
+#define COMMITS 3000
+
+static _Atomic uint32_t acknowledged;
+
+/* Commit n sets the rows 0 and 1 to n, and adds the row n + 1. */
+static void *read_along(void *arg)
+{
+	bool *wrong = arg;
+	uint32_t least = 0;
+
+	while (least < COMMITS && !*wrong) {
+		uint32_t told = atomic_load(&acknowledged);
+		struct store_txn *txn;
+		uint32_t n;
+
+		if (store_read_begin(env, &txn) != ERR_NONE) {
+			*wrong = true;
+			break;
+		}
+		n = get(txn, 0);
+		*wrong = n < least || n < told || get(txn, 1) != n ||
+			 get(txn, n + 2) != 0 ||
+			 store_count(txn, 0) != (n > 0 ? n + 2 : 0);
+		least = n;
+		store_end(&txn);
+	}
+	return NULL;
+}
+
+Test(buffer, readers_on_other_threads_see_whole_commits_in_order)
+{
+	pthread_t threads[2];
+	bool wrong[2] = { false, false };
+
+	for (unsigned i = 0; i < 2; i++)
+		cr_assert_not(pthread_create(&threads[i], NULL, read_along,
+					     &wrong[i]));
+	for (uint32_t n = 1; n <= COMMITS; n++) {
+		struct store_txn *txn = writer();
+
+		put(txn, 0, COMMITS + 1);
+		put(txn, n + 2, 1);
+		store_end(&txn);
+		txn = writer();
+		put(txn, 0, n);
+		put(txn, n + 1, 1);
+		put(txn, 1, n);
+		cr_assert_not(store_commit(&txn));
+		atomic_store(&acknowledged, n);
+		if (n % 7 == 0)
+			cr_assert_not(store_env_flush(env));
+	}
+	for (unsigned i = 0; i < 2; i++) {
+		pthread_join(threads[i], NULL);
+		cr_assert_not(wrong[i]);
+	}
+}
