@@ -30,8 +30,9 @@
 
 struct arena_block {
 	struct arena_block *older;
-	size_t size; /* octets of data */
-	size_t used; /* of them given out, padding included */
+	size_t size;   /* octets of data */
+	size_t used;   /* of them given out, padding included */
+	void *adopted; /* freed with the block; or NULL */
 	_Alignas(max_align_t) uint8_t data[];
 };
 
@@ -40,6 +41,7 @@ static void blocks_free(struct arena_block *block)
 	while (block != NULL) {
 		struct arena_block *older = block->older;
 
+		mem_free(block->adopted);
 		mem_free(block);
 		block = older;
 	}
@@ -55,7 +57,7 @@ void arena_clear(struct arena *arena)
 {
 	struct arena_block *kept = arena->first;
 
-	if (kept == NULL || kept->size > BLOCK_MAX) {
+	if (kept == NULL || kept->size > BLOCK_MAX || kept->adopted) {
 		arena_fini(arena);
 		return;
 	}
@@ -85,8 +87,22 @@ static struct arena_block *block_add(struct arena *arena, size_t need)
 	block->older = arena->first;
 	block->size = size;
 	block->used = 0;
+	block->adopted = NULL;
 	arena->first = block;
 	return block;
+}
+
+/* The block has no data of its own, and goes after the one being filled. */
+void arena_adopt(struct arena *arena, void *memory, size_t size)
+{
+	struct arena_block *block = mem_zalloc(1, sizeof(*block));
+	struct arena_block **at =
+		arena->first ? &arena->first->older : &arena->first;
+
+	block->adopted = memory;
+	block->older = *at;
+	*at = block;
+	arena->used += size;
 }
 
 void *arena_alloc(struct arena *arena, size_t size)

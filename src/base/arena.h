@@ -38,6 +38,9 @@ char *arena_dup(struct arena *arena, const void *data, size_t len);
 struct slice arena_slice(struct arena *arena, struct slice s);
 char *arena_printf(struct arena *arena, const char *fmt, ...) printf_like(2, 3);
 
+/* Takes over `size` bytes from mem_alloc; they are freed with the rest. */
+void arena_adopt(struct arena *arena, void *memory, size_t size);
+
 /* Octets handed out since init or clear: what limits are checked against. */
 static inline size_t arena_used(const struct arena *arena)
 {

@@ -68,6 +68,7 @@ enum imap_ask_subject {
 	X(OPEN,      COPY,      NAME,     STALE_RETRY, op_open_begin)      \
 	X(SYNC,      COPY,      SELECTED, NO_RETRY,    op_sync_begin)      \
 	X(STATUS,    COPY,      NAME,     STALE_RETRY, op_status_begin)    \
+	X(STATUSES,  COPY,      NAME,     STALE_RETRY, op_statuses_begin)  \
 	X(ROWS,      COPY,      SELECTED, NO_RETRY,    op_rows_begin)      \
 	X(READ,      COPY,      BODY,     NO_RETRY,    op_read_begin)      \
 	X(STRUCTURE, COPY,      BODY,     NO_RETRY,    op_structure_begin) \
@@ -311,6 +312,12 @@ struct imap_ask_open {
 	struct imap_ask ask;
 	struct slice name;
 	bool read_only; /* EXAMINE */
+	/*
+	 * The port's own, for a channel: the serving node also takes a read
+	 * index of the directory, and returns it. 0: it could not.
+	 */
+	bool wants_directory_index;
+	uint64_t directory_index;
 	/* answer */
 	struct imap_view *view; /* a reference, taken over */
 	uint64_t mailbox_id;
@@ -399,6 +406,20 @@ struct imap_ask_status {
 	uint32_t uidnext;
 	uint32_t uidvalidity;
 	struct slice mailbox_id;
+};
+
+#define IMAP_STATUSES_MAX 256 /* mailboxes of one request */
+
+/*
+ * STATUS of several mailboxes, for LIST. The port may lower `count`, but not to
+ * 0. Each of the first `count` entries gets its own answer and error. After an
+ * error, of an entry or of the whole request, only a single STATUS tells why.
+ */
+struct imap_ask_statuses {
+	struct imap_ask ask;
+	struct imap_ask_status *entries; /* all with the same items */
+	size_t count;
+	uint64_t *mailboxes; /* the port's own: the id of each entry */
 };
 
 /* ---- messages ---- */

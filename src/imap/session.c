@@ -164,6 +164,7 @@ static void command_free(struct imap_session *session)
 	if (session->list_walk)
 		imap_list_walk_free(&session->list_walk);
 	arena_fini(&session->slice_arena);
+	arena_fini(&session->statuses_arena);
 	session_report_free(session);
 	buf_fini(&session->list_after);
 	uidset_fini(&session->echo);
@@ -442,6 +443,7 @@ static void forget_answer(struct imap_session *session,
 	case IMAP_ASK_PASSWORD:
 	case IMAP_ASK_LIST:
 	case IMAP_ASK_STATUS:
+	case IMAP_ASK_STATUSES:
 	case IMAP_ASK_ROWS:
 	case IMAP_ASK_READ:
 	case IMAP_ASK_STRUCTURE:
@@ -714,6 +716,7 @@ size_t imap_session_memory(const struct imap_session *session)
 
 	return imap_parser_memory(session->parser) + session->out.len +
 	       arena_used(&session->arena) + arena_used(&session->slice_arena) +
+	       arena_used(&session->statuses_arena) +
 	       arena_used(&session->report.arena) +
 	       ranges * sizeof(struct uid_range) +
 	       session_fetch_bytes(session) + session_contexts_bytes(session);

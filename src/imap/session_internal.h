@@ -176,6 +176,8 @@ struct imap_session {
 	struct arena slice_arena;        /* of one answer of LIST or ROWS */
 	struct list_status *list_status; /* session_list.c */
 	struct list_status **list_status_end;
+	struct arena statuses_arena; /* of one STATUSES */
+	size_t statuses_taken;       /* entries of the previous one */
 	struct imap_pass_name *foreign_statuses;
 	bool passing;         /* the pass has the command */
 	bool passing_literal; /* and has not accepted its literal yet */
@@ -188,6 +190,7 @@ struct imap_session {
 		struct imap_ask_list list;
 		struct imap_ask_open open;
 		struct imap_ask_status status;
+		struct imap_ask_statuses statuses;
 		struct imap_ask_rows rows;
 		struct imap_ask_read read;
 		struct imap_ask_structure structure;

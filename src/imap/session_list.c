@@ -4,6 +4,9 @@
  *
  * LIST: ask for names, slice by slice -> the walk tells which -> with RETURN
  * (STATUS) or (METADATA) for each one: its line, then an ask -> done
+ *
+ * The counts are requested ahead, for IMAP_STATUSES_MAX names at a time. A name
+ * for which that fails gets a STATUS of its own.
  */
 #include "base/mem.h"
 #include "imap/list_match.h"
@@ -12,9 +15,8 @@
 /* ---- STATUS ---- */
 
 static void write_status(struct imap_session *session, struct slice name,
-			 uint32_t items)
+			 uint32_t items, const struct imap_ask_status *answer)
 {
-	const struct imap_ask_status *answer = &session->ask.status;
 	struct imap_status_line line = {
 		.items = items,
 		.name = name,
@@ -52,7 +54,8 @@ static void status_answered(struct imap_session *session)
 	}
 	if (args->items & IMAP_STATUS_HIGHESTMODSEQ)
 		session_enable_condstore(session);
-	write_status(session, args->mailbox.name, args->items);
+	write_status(session, args->mailbox.name, args->items,
+		     &session->ask.status);
 	session_ok(session);
 }
 
@@ -79,6 +82,8 @@ struct list_status {
 	uint32_t rights;
 	uint32_t due; /* enum imap_list_return */
 	bool written;
+	bool batched;                         /* it was part of a STATUSES */
+	const struct imap_ask_status *counts; /* from that, or NULL */
 	struct list_status *next;
 };
 
@@ -162,9 +167,70 @@ static void list_status_answered(struct imap_session *session)
 
 	if (!session->ask.head.err)
 		write_status(session, status->line.name,
-			     args_of(session)->status);
+			     args_of(session)->status, &session->ask.status);
 	status->due &= ~(uint32_t)IMAP_LIST_RETURN_STATUS;
 	next_status(session);
+}
+
+static void statuses_answered(struct imap_session *session)
+{
+	const struct imap_ask_statuses *answer = &session->ask.statuses;
+	struct list_status *status = session->list_status;
+
+	for (size_t i = 0; i < answer->count; status = status->next) {
+		if (!(status->due & IMAP_LIST_RETURN_STATUS))
+			continue;
+		status->batched = true;
+		if (!answer->ask.err && !answer->entries[i].ask.err)
+			status->counts = &answer->entries[i];
+		i++;
+	}
+	/* Names of many mail groups: do not prepare more than the port takes.
+	 */
+	session->statuses_taken = answer->count;
+	next_status(session);
+}
+
+/* The counts of the previous batch have all been written. */
+static void ask_statuses(struct imap_session *session)
+{
+	struct imap_ask_statuses *ask = &session->ask.statuses;
+	size_t max = 8 * session->statuses_taken;
+
+	if (max == 0 || max > IMAP_STATUSES_MAX)
+		max = IMAP_STATUSES_MAX;
+	arena_clear(&session->statuses_arena);
+	session_ask_new(session, IMAP_ASK_STATUSES);
+	ask->ask.arena = &session->statuses_arena;
+	ask->entries = arena_alloc(ask->ask.arena, max * sizeof(*ask->entries));
+	for (const struct list_status *status = session->list_status;
+	     status && ask->count < max; status = status->next) {
+		if (!(status->due & IMAP_LIST_RETURN_STATUS))
+			continue;
+		ask->entries[ask->count++] = (struct imap_ask_status){
+			.ask = { .kind = IMAP_ASK_STATUS,
+				 .arena = ask->ask.arena },
+			.name = status->line.name,
+			.items = args_of(session)->status,
+		};
+	}
+	session_ask(session, statuses_answered);
+}
+
+/* False: the counts were requested, and next_status continues later. */
+static bool write_counts(struct imap_session *session,
+			 const struct list_status *status)
+{
+	uint32_t items = args_of(session)->status;
+
+	if (status->counts)
+		write_status(session, status->line.name, items, status->counts);
+	else if (status->batched)
+		ask_status(session, status->line.name, items,
+			   list_status_answered);
+	else
+		ask_statuses(session);
+	return !session->asking;
 }
 
 static void metadata_answered(struct imap_session *session)
@@ -200,12 +266,9 @@ static void next_status(struct imap_session *session)
 			ask_metadata(session, status->line.name);
 			return;
 		}
-		if (status->due & IMAP_LIST_RETURN_STATUS) {
-			ask_status(session, status->line.name,
-				   args_of(session)->status,
-				   list_status_answered);
+		if ((status->due & IMAP_LIST_RETURN_STATUS) &&
+		    !write_counts(session, status))
 			return;
-		}
 	}
 	if (!session_wait_output(session, next_status) &&
 	    !session_pass_statuses(session))
@@ -302,6 +365,7 @@ void session_run_list(struct imap_session *session)
 	    session_refuse_withheld(session, "METADATA"))
 		return;
 	session->list_status = NULL;
+	session->statuses_taken = 0;
 	session->list_status_end = &session->list_status;
 	if (args_of(session)->status & IMAP_STATUS_HIGHESTMODSEQ)
 		session_enable_condstore(session);

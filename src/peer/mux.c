@@ -270,7 +270,7 @@ bool peer_stream_write_buf(struct peer_stream *stream, struct buf *buf)
 {
 	struct stream_piece *piece;
 
-	MUST(!stream->finishing && buf->len <= PEER_ROOM);
+	MUST(!stream->finishing && buf->len <= PEER_BUF_MAX);
 	if (peer_stream_room(stream) == 0) {
 		stream->wants_room = true;
 		return false;

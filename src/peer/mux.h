@@ -42,6 +42,9 @@
 /* Octets that a stream holds for its owner before they are sent. */
 #define PEER_ROOM (256 * 1024)
 
+/* Bytes of one peer_stream_write_buf. */
+#define PEER_BUF_MAX (2 * PEER_ROOM)
+
 /* Open at a time, from each side: channels of all sessions of a frontend. */
 #define PEER_STREAMS_MAX 8192
 
@@ -86,7 +89,7 @@ size_t peer_stream_write(struct peer_stream *stream, struct slice data);
 
 /*
  * Takes the memory whole if there is any room at all (*buf is empty then), at
- * most PEER_ROOM octets; false: wait for `room`.
+ * most PEER_BUF_MAX octets; false: wait for `room`.
  */
 must_use bool peer_stream_write_buf(struct peer_stream *stream,
 				    struct buf *buf);

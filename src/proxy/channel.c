@@ -88,6 +88,10 @@ enum channel_read channel_reader_feed(struct channel_reader *reader,
 			return CHANNEL_READ_BAD;
 	}
 	part = reader->length - reader->body.len;
+	if (reader->body.len == 0 && part > 0)
+		(void)buf_reserve(&reader->body, part < CHANNEL_RESERVE_MAX
+							 ? part
+							 : CHANNEL_RESERVE_MAX);
 	if (part > in->len)
 		part = in->len;
 	buf_add(&reader->body, in->data, part);

@@ -61,6 +61,12 @@
  */
 #define CHANNEL_FRAME_MAX (64 * 1024 * 1024)
 
+/* Bytes that a reader allocates before they have come: a READ's answer. */
+#define CHANNEL_RESERVE_MAX (IMAP_READ_OCTETS_MAX + 4096)
+
+/* The feature level of STATUSES, and of the directory's index in OPEN. */
+#define CHANNEL_LEVEL_BATCHES 9
+
 #define CHANNEL_HEAD 5 /* octets before a frame's own */
 
 /* ---- opening ---- */
@@ -143,6 +149,7 @@ struct channel_asked {
 		struct imap_ask_open open;
 		struct imap_ask_sync sync;
 		struct imap_ask_status status;
+		struct imap_ask_statuses statuses;
 		struct imap_ask_rows rows;
 		struct imap_ask_read read;
 		struct imap_ask_structure structure;
@@ -181,7 +188,8 @@ void channel_answer_encode(struct imap_ask *ask,
 			   const struct channel_answer *with, struct buf *out);
 
 /*
- * Fills the ask that was encoded; what it points at is in its arena.
+ * Fills the ask that was encoded; what it points at is in its arena, except
+ * that the pieces of a READ are borrowed from `in`.
  * ERR_SYNTAX, ERR_LIMIT: no answer to it; nothing to free.
  */
 must_use enum err channel_answer_decode(struct slice in, struct imap_ask *ask,

@@ -26,6 +26,8 @@ static void pack_open(const struct imap_ask_open *open, struct buf *out)
 	pack_u8(out, open->degraded);
 	pack_var(out, open->first_unseen);
 	channel_pack_keywords(out, open->keywords, open->keyword_count);
+	if (open->wants_directory_index)
+		pack_var(out, open->directory_index);
 }
 
 static void pack_difference(struct buf *out, const struct uidset *from,
@@ -69,8 +71,25 @@ static void pack_status(const struct imap_ask_status *status, struct buf *out)
 		pack_var(out, status->deleted_size);
 }
 
+static void pack_statuses(const struct imap_ask_statuses *statuses,
+			  struct buf *out)
+{
+	for (size_t i = 0; i < statuses->count; i++) {
+		pack_u16(out, (uint16_t)statuses->entries[i].ask.err);
+		if (!statuses->entries[i].ask.err)
+			pack_status(&statuses->entries[i], out);
+	}
+}
+
+#define PIECE_HEAD_MAX 7 /* bytes: the error and the length */
+
 static void pack_read(const struct imap_ask_read *read, struct buf *out)
 {
+	size_t size = 0;
+
+	for (size_t i = 0; i < read->count; i++)
+		size += PIECE_HEAD_MAX + read->pieces[i].len;
+	(void)buf_reserve(out, size);
 	for (size_t i = 0; i < read->count; i++) {
 		pack_u16(out, (uint16_t)read->pieces[i].err);
 		if (!read->pieces[i].err)
@@ -99,6 +118,9 @@ static void pack_kind(struct imap_ask *ask, struct buf *out)
 		break;
 	case CHANNEL_STATUS:
 		pack_status(AS(ask, imap_ask_status), out);
+		break;
+	case CHANNEL_STATUSES:
+		pack_statuses(AS(ask, imap_ask_statuses), out);
 		break;
 	case CHANNEL_QUOTA:
 		pack_var(out, AS(ask, imap_ask_quota)->usage.bytes);
@@ -166,6 +188,8 @@ static void unpack_open(struct unpack *in, struct imap_ask_open *open)
 	open->first_unseen = (uint32_t)unpack_var(in, UINT32_MAX);
 	channel_unpack_keywords(in, open->ask.arena, &open->keywords,
 				&open->keyword_count);
+	if (open->wants_directory_index)
+		open->directory_index = unpack_var(in, UINT64_MAX);
 	if (unpack_end(in))
 		open->view =
 			imap_view_new(open->mailbox_id, modseq, uidnext, &uids);
@@ -242,6 +266,16 @@ static enum err unpack_err(struct unpack *in)
 	return (enum err)unpack_u16(in);
 }
 
+static void unpack_statuses(struct unpack *in,
+			    struct imap_ask_statuses *statuses)
+{
+	for (size_t i = 0; i < statuses->count && unpack_ok(in); i++) {
+		statuses->entries[i].ask.err = unpack_err(in);
+		if (!statuses->entries[i].ask.err)
+			unpack_status(in, &statuses->entries[i]);
+	}
+}
+
 static void unpack_read(struct unpack *in, struct imap_ask_read *read)
 {
 	for (size_t i = 0; i < read->count && unpack_ok(in); i++) {
@@ -250,8 +284,7 @@ static void unpack_read(struct unpack *in, struct imap_ask_read *read)
 		piece->err = unpack_err(in);
 		if (piece->err)
 			continue;
-		piece->octets = arena_slice(read->ask.arena,
-					    unpack_bytes(in, piece->len));
+		piece->octets = unpack_bytes(in, piece->len);
 		in->bad |= piece->octets.len != piece->len;
 	}
 }
@@ -292,6 +325,9 @@ static void unpack_kind(struct unpack *in, struct imap_ask *ask)
 		break;
 	case CHANNEL_STATUS:
 		unpack_status(in, AS(ask, imap_ask_status));
+		break;
+	case CHANNEL_STATUSES:
+		unpack_statuses(in, AS(ask, imap_ask_statuses));
 		break;
 	case CHANNEL_QUOTA:
 		unpack_usage(in, &AS(ask, imap_ask_quota)->usage);

@@ -6,7 +6,8 @@
  *
  * A SYNC names the view from which changes are wanted: 1 for the one that the
  * far end holds, else the view itself. From feature level 7 on, a STATUS ends
- * with a 1 if the size of the \Deleted messages is wanted too.
+ * with a 1 if the size of the \Deleted messages is wanted too. From level 9 on,
+ * an OPEN ends with a 1 if a read index of the directory is wanted too.
  */
 #include "proxy/channel.h"
 
@@ -49,6 +50,17 @@ static void pack_read(const struct imap_ask_read *read, struct buf *out)
 	}
 }
 
+static void pack_statuses(const struct imap_ask_statuses *statuses,
+			  struct buf *out)
+{
+	MUST(statuses->count > 0);
+	pack_u8(out,
+		!!(statuses->entries[0].items & IMAP_STATUS_DELETED_STORAGE));
+	pack_var(out, statuses->count);
+	for (size_t i = 0; i < statuses->count; i++)
+		pack_var(out, statuses->mailboxes[i]);
+}
+
 static void pack_search(const struct imap_ask_search *search, struct buf *out)
 {
 	struct buf program = { 0 };
@@ -84,6 +96,11 @@ static void pack_kind(struct imap_ask *ask, const struct imap_view *base,
 {
 	switch (channel_kind_of(ask->kind)) {
 	case CHANNEL_OPEN:
+		if (AS(ask, imap_ask_open)->wants_directory_index)
+			pack_u8(out, true);
+		break;
+	case CHANNEL_STATUSES:
+		pack_statuses(AS(ask, imap_ask_statuses), out);
 		break;
 	case CHANNEL_STATUS:
 		if (AS(ask, imap_ask_status)->items &
@@ -191,6 +208,28 @@ static void unpack_read(struct unpack *in, struct arena *arena,
 	in->bad |= octets > IMAP_READ_OCTETS_MAX;
 }
 
+static void unpack_statuses(struct unpack *in, struct arena *arena,
+			    struct imap_ask_statuses *statuses)
+{
+	bool deleted_size = channel_unpack_bool(in);
+	size_t count = (size_t)unpack_var(in, IMAP_STATUSES_MAX);
+
+	in->bad |= count == 0;
+	if (!unpack_ok(in))
+		return;
+	statuses->count = count;
+	statuses->entries =
+		arena_zalloc(arena, count, sizeof(*statuses->entries));
+	statuses->mailboxes =
+		arena_zalloc(arena, count, sizeof(*statuses->mailboxes));
+	for (size_t i = 0; i < count; i++) {
+		statuses->mailboxes[i] = unpack_var(in, UINT64_MAX);
+		if (deleted_size)
+			statuses->entries[i].items =
+				IMAP_STATUS_DELETED_STORAGE;
+	}
+}
+
 static void unpack_search(struct unpack *in, struct arena *arena,
 			  struct channel_asked *asked)
 {
@@ -251,6 +290,13 @@ static void unpack_kind(struct unpack *in, struct arena *arena,
 {
 	switch (channel_kind_of(asked->ask.head.kind)) {
 	case CHANNEL_OPEN:
+		if (in->rest.len > 0) {
+			in->bad |= !channel_unpack_bool(in);
+			asked->ask.open.wants_directory_index = true;
+		}
+		break;
+	case CHANNEL_STATUSES:
+		unpack_statuses(in, arena, &asked->ask.statuses);
 		break;
 	case CHANNEL_STATUS:
 		if (in->rest.len > 0) {
@@ -331,6 +377,7 @@ static void answer_fini(struct channel_asked *asked)
 		uidset_fini(&asked->ask.changes.vanished);
 		break;
 	case CHANNEL_STATUS:
+	case CHANNEL_STATUSES:
 	case CHANNEL_QUOTA:
 	case CHANNEL_ROWS:
 	case CHANNEL_READ:

@@ -50,6 +50,7 @@ struct imap_view **channel_answer_view(struct imap_ask *ask)
 	case CHANNEL_SYNC:
 		return &container_of(ask, struct imap_ask_sync, ask)->now;
 	case CHANNEL_STATUS:
+	case CHANNEL_STATUSES:
 	case CHANNEL_QUOTA:
 	case CHANNEL_ROWS:
 	case CHANNEL_READ:
@@ -77,6 +78,7 @@ bool channel_ask_watches(enum imap_ask_kind kind)
 		return true;
 	case CHANNEL_SEARCH_IN:
 	case CHANNEL_STATUS:
+	case CHANNEL_STATUSES:
 	case CHANNEL_QUOTA:
 		break;
 	}

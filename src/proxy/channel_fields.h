@@ -22,6 +22,7 @@ enum channel_kind {
 	CHANNEL_QUOTA = 9,      /* from feature level 7 */
 	CHANNEL_SORT = 10,      /* from feature level 8 */
 	CHANNEL_SEARCH_IN = 11, /* likewise */
+	CHANNEL_STATUSES = 12,  /* from feature level 9 */
 };
 
 /* Octets of a keyword's name and of MAILBOXID's text; both are far shorter. */

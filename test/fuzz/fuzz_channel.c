@@ -104,12 +104,22 @@ static void answer(struct slice in, enum imap_ask_kind kind,
 		   struct imap_view *base)
 {
 	struct imap_read_piece pieces[2] = { { .len = 3 }, { .len = 0 } };
+	struct imap_ask_status entries[2] = {
+		{ .items = IMAP_STATUS_DELETED_STORAGE },
+		{ .items = IMAP_STATUS_DELETED_STORAGE },
+	};
 	struct arena arena = { 0 };
 	struct channel_asked asked = { 0 };
 	struct channel_answer with;
 
 	asked.ask.head.kind = kind;
 	asked.ask.head.arena = &arena;
+	if (kind == IMAP_ASK_OPEN)
+		asked.ask.open.wants_directory_index = in.len % 2 == 0;
+	if (kind == IMAP_ASK_STATUSES) {
+		asked.ask.statuses.entries = entries;
+		asked.ask.statuses.count = 2;
+	}
 	if (kind == IMAP_ASK_SYNC)
 		asked.ask.sync.view = base;
 	if (kind == IMAP_ASK_ROWS)
@@ -131,7 +141,7 @@ static const enum imap_ask_kind kinds[] = {
 	IMAP_ASK_OPEN,   IMAP_ASK_SYNC,      IMAP_ASK_STATUS,
 	IMAP_ASK_ROWS,   IMAP_ASK_READ,      IMAP_ASK_STRUCTURE,
 	IMAP_ASK_SEARCH, IMAP_ASK_CHANGES,   IMAP_ASK_QUOTA,
-	IMAP_ASK_SORT,   IMAP_ASK_SEARCH_IN,
+	IMAP_ASK_SORT,   IMAP_ASK_SEARCH_IN, IMAP_ASK_STATUSES,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -37,6 +37,7 @@ struct channel_near {
 	struct channel_wire *wire;
 	uint32_t group;
 	uint64_t watched; /* mailbox that the far end watches; 0: none */
+	bool owes_leave;  /* it still watches one that the session has left */
 	struct imap_view *base;
 	struct far *asking;
 	bool dead; /* nothing is asked over it any more */
@@ -142,7 +143,7 @@ static bool is_selected(const struct imap_link *link, uint64_t mailbox)
 	       link->watcher.mailbox->id == mailbox;
 }
 
-static void answer_came(struct channel_near *near, struct slice body)
+static void answer_came(struct channel_near *near, struct buf *body)
 {
 	struct imap_link *link = near->owner;
 	struct far *far = near->asking;
@@ -154,7 +155,7 @@ static void answer_came(struct channel_near *near, struct slice body)
 		return;
 	}
 	ask = far->op->ask;
-	if (channel_answer_decode(body, ask, &with)) {
+	if (channel_answer_decode(buf_slice(body), ask, &with)) {
 		near_kill(near); /* the ask goes on when it has ended */
 		return;
 	}
@@ -170,6 +171,10 @@ static void answer_came(struct channel_near *near, struct slice body)
 		far_end(far, ERR_MOVED);
 		return;
 	}
+	if (ask->kind == IMAP_ASK_READ) { /* its pieces point into the frame */
+		arena_adopt(ask->arena, body->data, body->len);
+		*body = (struct buf){ 0 };
+	}
 	take_view(near, ask);
 	far->op->applied = with.applied;
 	imap_link_saw(link, far->group, with.applied);
@@ -180,16 +185,27 @@ static void answer_came(struct channel_near *near, struct slice body)
 
 /* ---- the wire ---- */
 
+static void send_leave(struct channel_near *near)
+{
+	struct buf out = { 0 };
+
+	near->owes_leave = false;
+	channel_frame_end(&out, channel_frame_begin(&out, CHANNEL_LEAVE));
+	channel_wire_send(near->wire, &out);
+}
+
 static void wire_frame(void *owner, enum channel_type type, struct buf *body)
 {
 	struct channel_near *near = owner;
 
 	switch (type) {
 	case CHANNEL_ANSWER:
-		answer_came(near, buf_slice(body));
+		answer_came(near, body);
 		return;
 	case CHANNEL_CHANGED:
 		channel_wire_next(near->wire);
+		if (near->owes_leave)
+			send_leave(near);
 		if (near->watched && is_selected(near->owner, near->watched))
 			imap_link_changed(near->owner);
 		return;
@@ -282,19 +298,18 @@ static struct channel_near *near_open(struct imap_link *link, uint32_t group,
 	return near;
 }
 
+/*
+ * Most often an OPEN follows, which replaces the watch. So LEAVE is sent only
+ * when the serving end reports a change that the session no longer needs.
+ */
 void channels_leave(struct imap_link *link)
 {
 	LIST_FOREACH (&link->channels, it) {
 		struct channel_near *near =
 			LIST_ENTRY(it, struct channel_near, link);
-		struct buf out = { 0 };
 
-		if (!near->watched || near->dead)
-			continue;
+		near->owes_leave |= near->watched != 0;
 		near->watched = 0;
-		channel_frame_end(&out,
-				  channel_frame_begin(&out, CHANNEL_LEAVE));
-		channel_wire_send(near->wire, &out);
 	}
 	link->far = false;
 	link->floor = 0;
@@ -336,8 +351,10 @@ static void far_send(struct far *far, struct channel_near *near)
 	struct buf out = { 0 };
 
 	near->asking = far;
-	if (channel_ask_watches(ask->kind))
+	if (channel_ask_watches(ask->kind)) {
 		near->watched = far->mailbox;
+		near->owes_leave = false;
+	}
 	channel_ask_encode(ask, &with, &out);
 	/* From now on both know it. */
 	if (ask->kind == IMAP_ASK_SYNC)

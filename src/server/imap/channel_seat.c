@@ -226,15 +226,12 @@ static void load_user(struct channel_seat *seat, struct store_txn *txn)
 	user->identity = (struct identity){ .user = buf_slice(&user->name) };
 }
 
-static enum err look(struct channel_seat *seat, struct store_txn *txn)
+static enum err check_mailbox(struct channel_seat *seat, struct store_txn *txn,
+			      uint64_t id)
 {
 	struct directory_mailbox mailbox;
 
-	load_user(seat, txn);
-	if (seat->link.user.name.len == 0 ||
-	    !client_login_owns_name(txn, &seat->link.user))
-		return ERR_DENIED;
-	if (!directory_mailbox_find_id(txn, seat->asked.mailbox, &mailbox) ||
+	if (!directory_mailbox_find_id(txn, id, &mailbox) ||
 	    !directory_is_served(&mailbox))
 		return imap_ask_subject(seat->asked.ask.head.kind) ==
 				       IMAP_SUBJECT_NAME
@@ -250,6 +247,23 @@ static enum err look(struct channel_seat *seat, struct store_txn *txn)
 			       RIGHT_READ
 		       ? ERR_NONE
 		       : ERR_DENIED;
+}
+
+static enum err look(struct channel_seat *seat, struct store_txn *txn)
+{
+	struct imap_ask_statuses *statuses = &seat->asked.ask.statuses;
+
+	load_user(seat, txn);
+	if (seat->link.user.name.len == 0 ||
+	    !client_login_owns_name(txn, &seat->link.user))
+		return ERR_DENIED;
+	if (seat->asked.ask.head.kind != IMAP_ASK_STATUSES)
+		return check_mailbox(seat, txn, seat->asked.mailbox);
+	/* An entry that is refused here comes again as a single STATUS. */
+	for (size_t i = 0; i < statuses->count; i++)
+		statuses->entries[i].ask.err =
+			check_mailbox(seat, txn, statuses->mailboxes[i]);
+	return ERR_NONE;
 }
 
 static void seat_look(struct channel_seat *seat);

@@ -5,15 +5,17 @@
  *     open -------- OPEN --------------->  peer_stream_open
  *     send -------- SEND --------------->  queue, peer_stream_write
  *     frame <------ FRAME --------------   a whole frame; then no octets ...
- *     next -------- NEXT --------------->  ... until here
+ *     next -------- (NEXT) ------------->  ... until here
  *           <------ GONE --------------    the stream has ended
  *     close ------- CLOSE -------------->  peer_stream_close if it has not
  *     ended <------ END ----------------   nothing follows: the wire is freed
  *
  * Both executors keep the order of what is posted, so END is the last that
- * either side sees.
+ * either side sees. NEXT is posted only if input waits: see enum wire_input.
  */
 #include "server/imap/channel_wire.h"
+
+#include <stdatomic.h>
 
 #include "base/list.h"
 #include "base/mem.h"
@@ -28,6 +30,13 @@
  */
 #define WIRE_OUT_MAX 8
 
+/* Only the owner returns it to WIRE_OPEN; only the bulk loop leaves that. */
+enum wire_input {
+	WIRE_OPEN,    /* the next frame is being read */
+	WIRE_HELD,    /* the owner has a frame */
+	WIRE_STALLED, /* and the stream is paused, with more input */
+};
+
 struct wire_message {
 	struct task task;
 	struct list link; /* in wire->out */
@@ -41,6 +50,7 @@ struct channel_wire {
 	struct node *node;
 	struct executor *home;
 	struct executor *bulk;
+	_Atomic enum wire_input input;
 
 	/* on the owner's loop */
 	const struct channel_wire_ops *ops;
@@ -53,7 +63,6 @@ struct channel_wire {
 	struct channel_reader reader;
 	struct list out;
 	unsigned out_count;
-	bool holding; /* the owner has a frame */
 };
 
 static struct wire_message *message_new(struct channel_wire *wire)
@@ -129,16 +138,26 @@ static void drop_out(struct channel_wire *wire)
 	wire->out_count = 0;
 }
 
+/* True: the stream has taken all of it. */
+static bool write_message(struct peer_stream *stream,
+			  struct wire_message *message)
+{
+	struct slice rest;
+
+	if (message->octets.len <= PEER_BUF_MAX)
+		return peer_stream_write_buf(stream, &message->octets);
+	rest = slice_from(buf_slice(&message->octets), message->sent);
+	message->sent += peer_stream_write(stream, rest);
+	return message->sent == message->octets.len;
+}
+
 static void write_out(struct channel_wire *wire)
 {
 	while (wire->stream && !list_empty(&wire->out)) {
 		struct wire_message *message =
 			LIST_ENTRY(wire->out.next, struct wire_message, link);
-		struct slice rest =
-			slice_from(buf_slice(&message->octets), message->sent);
 
-		message->sent += peer_stream_write(wire->stream, rest);
-		if (message->sent < message->octets.len)
+		if (!write_message(wire->stream, message))
 			return;
 		list_remove(&message->link);
 		message_free(message);
@@ -160,11 +179,11 @@ static void break_off(struct channel_wire *wire, const char *why)
 	stream_is_gone(wire);
 }
 
-static void give_frame(struct channel_wire *wire)
+static void give_frame(struct channel_wire *wire, bool more)
 {
 	struct wire_message *message = message_new(wire);
 
-	wire->holding = true;
+	atomic_store(&wire->input, more ? WIRE_STALLED : WIRE_HELD);
 	message->type = wire->reader.type;
 	message->octets = wire->reader.body;
 	wire->reader.body = (struct buf){ 0 };
@@ -176,15 +195,18 @@ static void give_frame(struct channel_wire *wire)
 static size_t stream_octets(struct peer_stream *stream, struct slice in)
 {
 	struct channel_wire *wire = peer_stream_owner(stream);
+	enum wire_input input = WIRE_HELD;
 	struct slice rest = in;
 
-	if (wire->holding)
+	if (atomic_compare_exchange_strong(&wire->input, &input,
+					   WIRE_STALLED) ||
+	    input == WIRE_STALLED)
 		return 0;
 	switch (channel_reader_feed(&wire->reader, &rest)) {
 	case CHANNEL_READ_MORE:
 		break;
 	case CHANNEL_READ_DONE:
-		give_frame(wire);
+		give_frame(wire, rest.len > 0);
 		break;
 	case CHANNEL_READ_BAD:
 		break_off(wire, "malformed channel frame");
@@ -253,7 +275,6 @@ static void next_run(struct task *task)
 	struct channel_wire *wire = message_take(task, &message);
 
 	message_free(message);
-	wire->holding = false;
 	if (wire->stream)
 		peer_stream_resume(wire->stream);
 }
@@ -334,7 +355,8 @@ void channel_wire_send(struct channel_wire *wire, struct buf *frames)
 
 void channel_wire_next(struct channel_wire *wire)
 {
-	if (!wire->closed)
+	if (!wire->closed &&
+	    atomic_exchange(&wire->input, WIRE_OPEN) == WIRE_STALLED)
 		post(wire, wire->bulk, next_run);
 }
 

@@ -95,6 +95,9 @@ void imap_op_start_found(struct imap_link *link, struct imap_ask *ask,
 	case CHANNEL_STATUS:
 		op_status_found_begin(link, ask, group, mailbox);
 		break;
+	case CHANNEL_STATUSES:
+		op_statuses_found_begin(link, ask, group, mailbox);
+		break;
 	case CHANNEL_QUOTA:
 		op_quota_found_begin(link, ask, group, mailbox);
 		break;

@@ -198,6 +198,7 @@ imap_op_begin op_list_begin;
 imap_op_begin op_open_begin;
 imap_op_begin op_sync_begin;
 imap_op_begin op_status_begin;
+imap_op_begin op_statuses_begin;
 imap_op_begin op_rows_begin;
 imap_op_begin op_read_begin;
 imap_op_begin op_structure_begin;
@@ -233,6 +234,8 @@ void op_open_found_begin(struct imap_link *link, struct imap_ask *ask,
 			 uint32_t group, uint64_t mailbox);
 void op_status_found_begin(struct imap_link *link, struct imap_ask *ask,
 			   uint32_t group, uint64_t mailbox);
+void op_statuses_found_begin(struct imap_link *link, struct imap_ask *ask,
+			     uint32_t group, uint64_t mailbox);
 void op_quota_found_begin(struct imap_link *link, struct imap_ask *ask,
 			  uint32_t group, uint64_t mailbox);
 

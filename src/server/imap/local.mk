@@ -41,7 +41,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/op_sort.c \
 	src/server/imap/sort_cache.c src/server/imap/sort_cache.h \
 	src/server/imap/sort_file.c src/server/imap/sort_file.h \
-	src/server/imap/op_status.c \
+	src/server/imap/op_status.c src/server/imap/op_status.h \
+	src/server/imap/op_statuses.c \
 	src/server/imap/op_store.c \
 	src/server/imap/op_sync.c
 

@@ -7,6 +7,8 @@
  * Without a majority old numbers are told, as if nothing had happened: clients
  * take a refusal for a mailbox that is no more.
  */
+#include "server/imap/op_status.h"
+
 #include "cluster/directory/quota.h"
 #include "server/imap/imap_copy.h"
 #include "node/core/node.h"
@@ -28,6 +30,19 @@ static void status_answered(struct imap_op *base)
 	imap_op_end(base, ask->ask.err);
 }
 
+void op_status_fill(struct imap_ask_status *ask,
+		    const struct mailgroup_status *status)
+{
+	ask->messages = status->exists;
+	ask->unseen = status->unseen;
+	ask->deleted = status->deleted;
+	ask->size = status->size;
+	ask->deleted_size = status->deleted_size;
+	ask->highestmodseq = status->highestmodseq;
+	ask->uidnext = status->uidnext;
+	ask->ask.err = status->sealed ? ERR_NOTFOUND : ERR_NONE;
+}
+
 static void status_count(struct imap_op *base)
 {
 	struct status_op *op = (struct status_op *)base;
@@ -43,14 +58,7 @@ static void status_count(struct imap_op *base)
 	mailgroup_status_get(txn, op->found.id, base->link->user.id, &status);
 	if (!imap_op_read_end(base, &txn))
 		return;
-	ask->messages = status.exists;
-	ask->unseen = status.unseen;
-	ask->deleted = status.deleted;
-	ask->size = status.size;
-	ask->deleted_size = status.deleted_size;
-	ask->highestmodseq = status.highestmodseq;
-	ask->uidnext = status.uidnext;
-	base->ask->err = status.sealed ? ERR_NOTFOUND : ERR_NONE;
+	op_status_fill(ask, &status);
 	status_answered(base);
 }
 

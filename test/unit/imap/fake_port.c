@@ -283,6 +283,18 @@ static enum err answer_names(struct fake_port *port, struct imap_ask *ask)
 	PANIC("ask %d", (int)ask->kind);
 }
 
+/* Two at a time. A fault that is set for STATUS has to meet single ones. */
+static enum err statuses(struct fake_port *port, struct imap_ask_statuses *ask)
+{
+	if (port->fault.err && port->fault.kind == IMAP_ASK_STATUS)
+		return ERR_UNAVAILABLE;
+	if (ask->count > 2)
+		ask->count = 2;
+	for (size_t i = 0; i < ask->count; i++)
+		ask->entries[i].ask.err = fake_status(port, &ask->entries[i]);
+	return ERR_NONE;
+}
+
 static enum err answer(struct fake_port *port, struct imap_ask *ask)
 {
 	switch ((int)ask->kind) {
@@ -296,6 +308,8 @@ static enum err answer(struct fake_port *port, struct imap_ask *ask)
 		return fake_sync(port, ASK(imap_ask_sync));
 	case IMAP_ASK_STATUS:
 		return fake_status(port, ASK(imap_ask_status));
+	case IMAP_ASK_STATUSES:
+		return statuses(port, ASK(imap_ask_statuses));
 	case IMAP_ASK_ROWS:
 		return fake_rows(port, ASK(imap_ask_rows));
 	case IMAP_ASK_READ:

@@ -369,6 +369,61 @@ Test(channel, status_brings_counts)
 	converse(status_talk);
 }
 
+static void statuses_talk(struct pair *pair)
+{
+	struct imap_ask_status entries[3] = { 0 };
+	uint64_t mailboxes[] = { MAILBOX, UINT64_MAX, 3 };
+	struct imap_ask_statuses statuses = { .ask.kind = IMAP_ASK_STATUSES,
+					      .entries = entries,
+					      .count = 3,
+					      .mailboxes = mailboxes };
+	struct imap_ask_statuses *far = &pair->asked.ask.statuses;
+
+	for (size_t i = 0; i < 3; i++)
+		entries[i].items = IMAP_STATUS_DELETED_STORAGE;
+	ask(pair, &statuses.ask);
+	cr_assert_eq(far->count, 3);
+	cr_assert_arr_eq(far->mailboxes, mailboxes, sizeof(mailboxes));
+	far->entries[0].messages = 7;
+	far->entries[1].ask.err = ERR_DENIED;
+	far->entries[2].deleted_size = 9;
+	answer(pair, &statuses.ask);
+	cr_assert_eq(entries[0].ask.err, ERR_NONE);
+	cr_assert_eq(entries[0].messages, 7);
+	cr_assert_eq(entries[1].ask.err, ERR_DENIED);
+	cr_assert_eq(entries[2].deleted_size, 9);
+}
+
+Test(channel, statuses_bring_counts_or_an_error_for_each_mailbox)
+{
+	converse(statuses_talk);
+}
+
+static enum err decode_statuses(size_t count)
+{
+	struct imap_ask_status entries[IMAP_STATUSES_MAX + 1] = { 0 };
+	uint64_t mailboxes[IMAP_STATUSES_MAX + 1] = { 0 };
+	struct imap_ask_statuses statuses = { .ask.kind = IMAP_ASK_STATUSES,
+					      .entries = entries,
+					      .count = count,
+					      .mailboxes = mailboxes };
+	struct pair *pair = pair_new();
+	enum err err;
+
+	channel_ask_encode(&statuses.ask, &(struct channel_ask){ 0 },
+			   &pair->wire);
+	err = channel_ask_decode(receive(pair, CHANNEL_ASK), &pair->far, NULL,
+				 &pair->asked);
+	pair_free(&pair);
+	return err;
+}
+
+Test(channel, statuses_of_too_many_mailboxes_are_refused)
+{
+	cr_assert_eq(decode_statuses(IMAP_STATUSES_MAX), ERR_NONE);
+	cr_assert_eq(decode_statuses(IMAP_STATUSES_MAX + 1), ERR_SYNTAX);
+}
+
 static void quota_talk(struct pair *pair)
 {
 	struct imap_ask_quota quota = { .ask.kind = IMAP_ASK_QUOTA,

@@ -477,6 +477,42 @@ Test(channels, rights_are_looked_at_where_the_mail_is)
 	far_free(&rig);
 }
 
+/* One request for both INBOXes: only jane's own may be counted for her. */
+Test(channels, rights_are_checked_for_each_mailbox_of_a_batch)
+{
+	struct rig *rig = far_rig();
+	struct imap_ask_status entries[3] = { 0 };
+	uint64_t mailboxes[3] = { [2] = UINT64_MAX };
+	struct imap_ask_statuses statuses = { .ask.kind = IMAP_ASK_STATUSES,
+					      .entries = entries,
+					      .count = 3,
+					      .mailboxes = mailboxes };
+	struct talk john = talk_imap(rig, RIG_JOHN);
+	struct directory_mailbox found;
+	struct channel_ask ask = { 0 };
+	struct channel_answer with;
+	struct peer peer = { 0 };
+
+	talk_say(&john, "a CREATE open\r\nb SETACL open jane lr\r\n");
+	cr_assert(talk_until(&john, "b OK ", "a OK "));
+	find(rig, INBOX ".open", &found);
+	mailboxes[0] = ask.mailbox = found.id;
+	find(rig, INBOX, &found);
+	mailboxes[1] = found.id;
+	channel_ask_encode(&statuses.ask, &ask, &peer.say);
+	peer_say(&peer, rig, RIG_JANE, found.group);
+	cr_assert_eq(channel_answer_decode(buf_slice(&peer.reader.body),
+					   &statuses.ask, &with),
+		     ERR_NONE);
+	cr_expect_eq(entries[0].ask.err, ERR_NONE);
+	cr_expect_eq(entries[0].uidnext, 1);
+	cr_expect_eq(entries[1].ask.err, ERR_DENIED);
+	cr_expect_eq(entries[2].ask.err, ERR_NOTFOUND);
+	peer_end(&peer);
+	talk_logout(&john);
+	far_free(&rig);
+}
+
 Test(channels, what_is_in_quarantine_is_not_served_to_others)
 {
 	struct rig *rig = far_rig();
