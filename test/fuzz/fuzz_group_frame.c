@@ -85,6 +85,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	case FRAME_READ_INDEX:
 	case FRAME_PING:
 	case FRAME_PONG:
+	case FRAME_READ_VOTER:
+	case FRAME_LOG_END:
 	case FRAME_LEADER:
 		note(kind, in, fields);
 		break;

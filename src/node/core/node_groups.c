@@ -26,11 +26,13 @@
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
 #include "node/core/remotes.h"
+#include "raft/replica/read_peers.h"
 
 struct node_storage {
 	bool clean;                     /* the last stop was a clean one */
 	struct replica_turns turns;     /* one checkpoint at a time */
 	struct replica_pace group_pace; /* elections and heartbeats */
+	struct read_peers read_peers;   /* which peer confirms reads */
 	struct node_group *retired;     /* kept until the node ends */
 };
 
@@ -187,6 +189,13 @@ static void hook_parked(void *arg, struct replica *replica unused_arg,
 		  "`murderctl status`",
 		  group->number, why);
 	presence_end(group);
+}
+
+static uint32_t hook_level(void *arg)
+{
+	const struct node_group *group = arg;
+
+	return node_feature_level(group->node);
 }
 
 static void hook_news(void *arg, struct replica *replica unused_arg)
@@ -407,6 +416,7 @@ enum err node_group_open(struct node *node,
 		.random = node->random,
 		.turns = &node->storage->turns,
 		.pace = &node->storage->group_pace,
+		.read_peers = &node->storage->read_peers,
 		.renews = identity->group == 0, /* all ask it */
 		.fill_percent = node->settings->fill_limit,
 		.hooks = {
@@ -418,6 +428,7 @@ enum err node_group_open(struct node *node,
 			.parked = hook_parked,
 			.led = hook_led,
 			.news = hook_news,
+			.level = hook_level,
 		},
 	};
 	struct buf path = { 0 };

@@ -22,7 +22,7 @@ enum err frame_open(struct slice octets, enum frame_kind *kind_r,
 
 	if (!unpack_ok(&in))
 		return ERR_SYNTAX;
-	if (version != FRAME_VERSION || kind > FRAME_LEADER)
+	if (version != FRAME_VERSION || kind > FRAME_LOG_END)
 		return ERR_VERSION;
 	if (kind < FRAME_RAFT)
 		return ERR_SYNTAX;
@@ -165,7 +165,7 @@ enum err frame_next_refused(struct slice *fields,
 
 static bool has_term(enum frame_kind kind)
 {
-	return kind == FRAME_PING || kind == FRAME_PONG || kind == FRAME_LEADER;
+	return kind != FRAME_READ_ASK && kind != FRAME_READ_INDEX;
 }
 
 void frame_put_note(struct buf *out, enum frame_kind kind,
@@ -178,10 +178,10 @@ void frame_put_note(struct buf *out, enum frame_kind kind,
 		pack_u64(out, note->raft_id);
 	else
 		pack_u64(out, note->seq);
-	if (kind != FRAME_READ_INDEX)
-		return;
-	pack_u64(out, note->index);
-	pack_u16(out, (uint16_t)note->err);
+	if (kind == FRAME_READ_INDEX || kind == FRAME_LOG_END)
+		pack_u64(out, note->index);
+	if (kind == FRAME_READ_INDEX)
+		pack_u16(out, (uint16_t)note->err);
 }
 
 enum err frame_get_note(enum frame_kind kind, struct slice fields,
@@ -196,9 +196,9 @@ enum err frame_get_note(enum frame_kind kind, struct slice fields,
 		note_r->raft_id = unpack_u64(&in);
 	else
 		note_r->seq = unpack_u64(&in);
-	if (kind == FRAME_READ_INDEX) {
+	if (kind == FRAME_READ_INDEX || kind == FRAME_LOG_END)
 		note_r->index = unpack_u64(&in);
+	if (kind == FRAME_READ_INDEX)
 		note_r->err = (enum err)unpack_u16(&in);
-	}
 	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
 }

@@ -30,6 +30,10 @@ enum frame_kind {
 	FRAME_PONG = 8,       /* of a voter: for me it does */
 	FRAME_REPORT = 9,     /* of a replica about itself: replica_report.h */
 	FRAME_LEADER = 10,    /* to who asked the wrong one: ask that one */
+
+	/* From feature level 9 on (docs/design/log.md, "Read index"): */
+	FRAME_READ_VOTER = 11, /* of a voter: complete a majority with me */
+	FRAME_LOG_END = 12,    /* of a follower, to that: my last index */
 };
 
 /*
@@ -104,16 +108,16 @@ must_use enum err frame_next_refused(struct slice *fields,
 
 /* ---- the small ones ---- */
 
-/* `term` of PING, PONG and LEADER; else 0. */
+/* `term` of all but READ_ASK and READ_INDEX; else 0. */
 struct frame_note {
 	uint64_t term;
-	uint64_t seq;     /* of READ_ASK, READ_INDEX, PING, PONG */
-	uint64_t index;   /* of READ_INDEX */
+	uint64_t seq;     /* of all but LEADER */
+	uint64_t index;   /* of READ_INDEX and LOG_END */
 	uint64_t raft_id; /* of LEADER: 0: nobody that I know of */
 	enum err err;     /* of READ_INDEX */
 };
 
-/* A whole frame of READ_ASK, READ_INDEX, PING, PONG or LEADER. */
+/* A whole frame of LEADER, or of one of the kinds about reads. */
 void frame_put_note(struct buf *out, enum frame_kind kind,
 		    const struct frame_note *note);
 must_use enum err frame_get_note(enum frame_kind kind, struct slice fields,

@@ -21,6 +21,8 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/replica/proposer_carry.c \
 	src/raft/replica/proposer_claim.c \
 	src/raft/replica/proposer_impl.h \
+	src/raft/replica/read_pair.c src/raft/replica/read_pair.h \
+	src/raft/replica/read_peers.h \
 	src/raft/replica/reader.c src/raft/replica/reader.h \
 	src/raft/replica/remote.c src/raft/replica/remote.h \
 	src/raft/replica/replica.c src/raft/replica/replica.h \

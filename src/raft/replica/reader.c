@@ -90,6 +90,13 @@ void reader_note(struct reader *reader, uint64_t seq, uint64_t index)
 	}
 }
 
+bool reader_waits_for(const struct reader *reader, uint64_t seq)
+{
+	const struct read_index *first = first_of(&reader->asked);
+
+	return first != NULL && first->seq <= seq;
+}
+
 struct read_index *reader_first_noted(const struct reader *reader)
 {
 	return first_of(&reader->noted);

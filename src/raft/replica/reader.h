@@ -83,6 +83,9 @@ void reader_note(struct reader *reader, uint64_t seq, uint64_t index);
 /* The first whose index is known; NULL: none. */
 struct read_index *reader_first_noted(const struct reader *reader);
 
+/* Is a read that was asked for up to `seq` still without an index? */
+bool reader_waits_for(const struct reader *reader, uint64_t seq);
+
 /* Ends one of them; `done` runs later, on its home. */
 void reader_answer(struct read_index *read, enum err err, uint64_t index);
 

@@ -338,6 +338,8 @@ void remote_receive(struct remote *remote, uint64_t from, struct slice frame)
 	case FRAME_READ_ASK:
 	case FRAME_PING:
 	case FRAME_PONG:
+	case FRAME_READ_VOTER:
+	case FRAME_LOG_END:
 	case FRAME_REPORT:
 		return;
 	}

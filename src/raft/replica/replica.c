@@ -239,6 +239,8 @@ static void receive(struct replica *replica, uint64_t from,
 	case FRAME_READ_INDEX:
 	case FRAME_PING:
 	case FRAME_PONG:
+	case FRAME_READ_VOTER:
+	case FRAME_LOG_END:
 		replica_read_receive(replica, from, kind, fields);
 		return;
 	case FRAME_REPORT:

@@ -27,6 +27,7 @@ struct wal;           /* wal.h: one a node */
 struct replica_net;   /* net.h: frames to peers */
 struct replica_turns; /* turns.h: one a node */
 struct replica_pace;  /* pace.h: one a node */
+struct read_peers;    /* read_peers.h: one a node */
 struct replica;       /* one a group and node */
 struct replica_want;  /* replica_import.h */
 
@@ -83,6 +84,9 @@ struct replica_hooks {
 
 	/* Its own health (replica_get_health) changed in a way that matters. */
 	void (*news)(void *arg, struct replica *replica);
+
+	/* The cluster's feature level. NULL: 0. */
+	uint32_t (*level)(void *arg);
 
 	/*
 	 * A write or sync of the environment failed, or the core gave itself
@@ -158,6 +162,7 @@ struct replica_options {
 
 	struct replica_turns *turns;
 	struct replica_pace *pace;
+	struct read_peers *read_peers; /* NULL: every voter is asked */
 	struct replica_hooks hooks;
 
 	/*

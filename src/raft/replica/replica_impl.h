@@ -75,6 +75,11 @@ struct replica_round {
 	unsigned open;    /* questions that are not answered */
 	struct list asks; /* of others (replica_read.c) */
 	unsigned ask_count;
+
+	struct timer hedge; /* set while only one voter has been asked */
+	uint64_t race_seq;  /* unanswered request to two voters; 0: none */
+	uint64_t race_due_ms;
+	uint64_t referred_seq; /* sent to the leader after a LOG_END */
 };
 
 /* For other executors. */
@@ -544,7 +549,10 @@ void replica_read_led_anew(struct replica *replica);
 void replica_read_tick(struct replica *replica);
 void replica_read_end(struct replica *replica);
 
-/* READ_ASK, READ_INDEX, PING, PONG. */
+/* On the log loop: begins a read whose `source` is its replica. */
+void replica_read_add(struct read_index *read);
+
+/* READ_ASK, READ_INDEX, PING, PONG, READ_VOTER, LOG_END. */
 void replica_read_receive(struct replica *replica, uint64_t from,
 			  enum frame_kind kind, struct slice fields);
 

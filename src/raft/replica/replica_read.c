@@ -12,6 +12,11 @@
  * read began has not yet voted in a later one, so all that was acknowledged
  * before was committed by this leader, or before it. No clocks, no leases.
  *
+ * With two or three voters, any two are a majority, and one round trip to one
+ * of them is enough (docs/design/log.md, "Read index"). The leader PINGs one
+ * follower. A follower sends READ_VOTER to either peer: the leader counts that
+ * as a PONG, and another follower replies with the end of its log.
+ *
  * Failures: a lost question is asked again; a deposed leader's numbers are
  * never answered by a majority, and the next leader is asked; in the end comes
  * the deadline.
@@ -27,6 +32,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "raft/replica/read_peers.h"
 
 /* Questions under way: with more, the next one waits for an answer. */
 #define READ_OPEN_MAX 8
@@ -36,6 +42,18 @@
 
 /* Questions of other nodes that wait; they ask again by themselves. */
 #define READ_ASKS_MAX 1024
+
+/* The feature level of READ_VOTER and LOG_END. */
+#define READ_LEVEL_VOTERS 9
+
+/* If the preferred voter has not replied by then, both are asked. */
+#define READ_HEDGE_MS 5
+
+/* Both voters are also asked this often, to find the faster one. */
+#define READ_RACE_MS 1000
+
+/* In LOG_END: the sender cannot vouch for its log. */
+#define LOG_END_UNKNOWN UINT64_MAX
 
 /* Another node's question. */
 struct read_ask {
@@ -59,6 +77,91 @@ static void send_note(struct replica *replica, uint64_t to,
 	frame_put_note(&frame, kind, note);
 	outbox_send(&replica->outbox, to, &frame);
 	buf_fini(&frame);
+}
+
+/* ---- groups of two or three voters ---- */
+
+/*
+ * The other voters, if this replica is a voter and makes a majority with any
+ * one of them. Returns how many; 0: it does not.
+ */
+static unsigned partners_of(const struct replica *replica, uint64_t ids_r[2])
+{
+	uint64_t voters[COMPAT_SERVERS_MAX];
+	unsigned count = compat_voters(&replica->raft, voters);
+	unsigned others = 0;
+
+	for (unsigned i = 0; i < count; i++) {
+		if (voters[i] == replica->options.raft_id)
+			continue;
+		if (others == 2)
+			return 0;
+		ids_r[others++] = voters[i];
+	}
+	return others < count ? others : 0;
+}
+
+static bool is_partner(const struct replica *replica, uint64_t id)
+{
+	uint64_t ids[2];
+	unsigned count = partners_of(replica, ids);
+
+	return (count > 0 && ids[0] == id) || (count > 1 && ids[1] == id);
+}
+
+/* A follower whose log has every entry that it has acknowledged. */
+static bool has_whole_log(const struct replica *replica)
+{
+	return replica_follows(replica) && !replica->loss.abstains &&
+	       !replica->importing && replica->import.state == IMPORT_IDLE;
+}
+
+static bool is_all_committed(const struct compat_view *view)
+{
+	return view->last_index <= view->commit_index || MUTANT("M71");
+}
+
+/* Sends to the preferred partner, or to both in a race. */
+static void send_to_partners(struct replica *replica, const uint64_t *ids,
+			     unsigned count, enum frame_kind kind,
+			     const struct frame_note *note)
+{
+	struct read_peers *peers = replica->options.read_peers;
+	struct replica_round *round = &replica->round;
+	uint64_t now = replica_now(replica);
+
+	if (count == 2 && peers != NULL && round->race_seq == 0 &&
+	    now < round->race_due_ms) {
+		send_note(replica, read_peers_choose(peers, ids[0], ids[1]),
+			  kind, note);
+		if (!timer_is_set(&round->hedge))
+			timer_set(replica->options.timers, &round->hedge,
+				  READ_HEDGE_MS);
+		return;
+	}
+	timer_stop(replica->options.timers, &round->hedge);
+	if (round->race_seq == 0)
+		round->race_seq = note->seq;
+	round->race_due_ms = now + READ_RACE_MS;
+	for (unsigned i = 0; i < count; i++)
+		send_note(replica, ids[i], kind, note);
+}
+
+/* A peer has replied to request `seq`, which this replica has sent. */
+static void note_reply(struct replica *replica, uint64_t from, uint64_t seq)
+{
+	struct replica_round *round = &replica->round;
+
+	if (round->race_seq != 0 && seq >= round->race_seq) {
+		round->race_seq = 0;
+		if (replica->options.read_peers != NULL)
+			read_peers_won(replica->options.read_peers, from);
+	}
+	if (seq == replica->reader.seq)
+		timer_stop(replica->options.timers, &round->hedge);
+	else if (timer_is_set(&round->hedge))
+		timer_set(replica->options.timers, &round->hedge,
+			  READ_HEDGE_MS);
 }
 
 /* ---- rounds of the leader ---- */
@@ -166,13 +269,18 @@ static void round_confirm(struct replica *replica)
 	asks_answer(replica, seq, view.commit_index);
 }
 
-static void ping_all(struct replica *replica, uint64_t seq)
+static void ping_voters(struct replica *replica, uint64_t seq)
 {
 	const struct frame_note note = { .term = replica->leader_term,
 					 .seq = seq };
 	uint64_t voters[COMPAT_SERVERS_MAX];
-	unsigned count = compat_voters(&replica->raft, voters);
+	unsigned count = partners_of(replica, voters);
 
+	if (count > 0) {
+		send_to_partners(replica, voters, count, FRAME_PING, &note);
+		return;
+	}
+	count = compat_voters(&replica->raft, voters);
 	for (unsigned i = 0; i < count; i++)
 		if (voters[i] != replica->options.raft_id)
 			send_note(replica, voters[i], FRAME_PING, &note);
@@ -188,7 +296,7 @@ static void round_begin(struct replica *replica)
 		if (ask->ours == 0)
 			ask->ours = seq;
 	}
-	ping_all(replica, seq);
+	ping_voters(replica, seq);
 	round_confirm(replica);
 }
 
@@ -202,17 +310,61 @@ static bool asks_wait(const struct replica *replica)
 	       LIST_ENTRY(asks->prev, struct read_ask, link)->ours == 0;
 }
 
-static void ask(struct replica *replica)
+static bool may_ask_voters(struct replica *replica)
+{
+	const struct replica_hooks *hooks = &replica->options.hooks;
+
+	return hooks->level != NULL &&
+	       hooks->level(hooks->arg) >= READ_LEVEL_VOTERS &&
+	       has_whole_log(replica);
+}
+
+/* While an entry is in flight, only the leader knows if it is committed. */
+static void ask_as_follower(struct replica *replica, bool only_leader)
 {
 	struct frame_note note = { 0 };
+	struct compat_view view;
+	uint64_t ids[2];
+	unsigned count =
+		may_ask_voters(replica) ? partners_of(replica, ids) : 0;
 
-	replica->round.open++;
-	if (leads(replica)) {
-		round_begin(replica);
-		return;
-	}
+	replica_view(replica, &view);
 	note.seq = reader_ask(&replica->reader, replica_now(replica));
-	send_note(replica, replica->leader, FRAME_READ_ASK, &note);
+	note.term = view.term;
+	if (count == 0)
+		send_note(replica, replica->leader, FRAME_READ_ASK, &note);
+	else if (only_leader || !is_all_committed(&view))
+		send_note(replica, replica->leader, FRAME_READ_VOTER, &note);
+	else
+		send_to_partners(replica, ids, count, FRAME_READ_VOTER, &note);
+}
+
+static void ask(struct replica *replica)
+{
+	replica->round.open++;
+	if (leads(replica))
+		round_begin(replica);
+	else
+		ask_as_follower(replica, false);
+}
+
+/* Repeats what is unanswered, to every peer that can answer it. */
+static void ask_again(struct replica *replica)
+{
+	replica->round.race_due_ms = 0;
+	if (leads(replica) || replica_follows(replica))
+		ask(replica);
+	replica_read_after(replica);
+}
+
+static void hedge_fire(struct timer *timer)
+{
+	struct replica *replica =
+		container_of(timer, struct replica, round.hedge);
+
+	PROBE("read: the preferred voter is slow");
+	if (reader_waits(&replica->reader) || !list_empty(&replica->round.asks))
+		ask_again(replica);
 }
 
 static bool may_ask(struct replica *replica)
@@ -265,18 +417,87 @@ static void receive_ask(struct replica *replica, uint64_t from, uint64_t seq)
 	read_kick(replica);
 }
 
-/* Whoever leads says it: a majority stood behind it after we asked. */
-static void receive_index(struct replica *replica,
-			  const struct frame_note *note)
+/* The reads up to request `seq` have to see the log up to `index`. */
+static void note_index(struct replica *replica, uint64_t seq, uint64_t index)
 {
 	struct reader *reader = &replica->reader;
 
-	if (note->err != ERR_NONE || note->seq > reader->seq)
-		return;
-	if (reader->seq - note->seq < replica->round.open)
-		replica->round.open = (unsigned)(reader->seq - note->seq);
-	reader_note(reader, note->seq, note->index);
+	if (reader->seq - seq < replica->round.open)
+		replica->round.open = (unsigned)(reader->seq - seq);
+	reader_note(reader, seq, index);
 	replica_read_after(replica);
+}
+
+/* Whoever leads says it: a majority stood behind it after we asked. */
+static void receive_index(struct replica *replica, uint64_t from,
+			  const struct frame_note *note)
+{
+	if (note->err != ERR_NONE || note->seq > replica->reader.seq)
+		return;
+	note_reply(replica, from, note->seq);
+	note_index(replica, note->seq, note->index);
+}
+
+/*
+ * The sender was in its term after its reads began. If this replica still leads
+ * that term, the two are the majority that a round of PINGs would find.
+ */
+static void receive_voter(struct replica *replica, uint64_t from,
+			  const struct frame_note *note)
+{
+	struct frame_note reply = { .seq = note->seq };
+	struct compat_view view;
+
+	if (replica->leader != replica->options.raft_id) {
+		reply.term = note->term;
+		reply.index = LOG_END_UNKNOWN;
+		if (has_whole_log(replica) &&
+		    replica->leader_term == note->term) {
+			replica_view(replica, &view);
+			reply.index = view.last_index;
+		}
+		send_note(replica, from, FRAME_LOG_END, &reply);
+		return;
+	}
+	replica_view(replica, &view);
+	if (!leads(replica) || !is_partner(replica, from) ||
+	    (view.term != note->term && !MUTANT("M70"))) {
+		receive_ask(replica, from, note->seq);
+		return;
+	}
+	replica_io_hurry(&replica->io, from);
+	reply.index = view.commit_index;
+	send_note(replica, from, FRAME_READ_INDEX, &reply);
+}
+
+/*
+ * Every committed entry is in the log of this replica or of the sender. If
+ * neither log goes beyond our commit index, nothing else was committed. Model
+ * step Q3 (test/model/read.pml).
+ */
+static void receive_log_end(struct replica *replica, uint64_t from,
+			    const struct frame_note *note)
+{
+	struct reader *reader = &replica->reader;
+	struct compat_view view;
+
+	if (note->seq > reader->seq || !replica_follows(replica) ||
+	    !reader_waits_for(reader, note->seq))
+		return;
+	replica_view(replica, &view);
+	if (has_whole_log(replica) && is_partner(replica, from) &&
+	    is_all_committed(&view) &&
+	    (note->index <= view.commit_index || MUTANT("M72"))) {
+		note_reply(replica, from, note->seq);
+		note_index(replica, note->seq, view.commit_index);
+		return;
+	}
+	/* A former leader is asked again by the tick, not in a loop. */
+	if (from == replica->leader || note->seq <= replica->round.referred_seq)
+		return;
+	PROBE("read: a follower's log end does not settle it");
+	ask_as_follower(replica, true);
+	replica->round.referred_seq = reader->seq;
 }
 
 /* For this voter the term goes on, and it knows its leader. */
@@ -303,6 +524,8 @@ static void receive_pong(struct replica *replica, uint64_t from,
 {
 	if (!leads(replica) || note->term != replica->leader_term)
 		return;
+	if (note->seq <= replica->reader.seq)
+		note_reply(replica, from, note->seq);
 	pong_note(replica, from, note->term, note->seq);
 	round_confirm(replica);
 	replica_read_after(replica);
@@ -318,7 +541,11 @@ void replica_read_receive(struct replica *replica, uint64_t from,
 	if (kind == FRAME_READ_ASK)
 		receive_ask(replica, from, note.seq);
 	else if (kind == FRAME_READ_INDEX)
-		receive_index(replica, &note);
+		receive_index(replica, from, &note);
+	else if (kind == FRAME_READ_VOTER)
+		receive_voter(replica, from, &note);
+	else if (kind == FRAME_LOG_END)
+		receive_log_end(replica, from, &note);
 	else if (kind == FRAME_PING)
 		receive_ping(replica, from, &note);
 	else if (kind == FRAME_PONG)
@@ -401,15 +628,15 @@ void replica_read_led_anew(struct replica *replica)
 {
 	asks_clear(replica, true);
 	replica->round.open = 0;
+	replica->round.race_due_ms = 0;
 	reader_again(&replica->reader);
 	read_kick(replica);
 }
 
 /* ---- reads ---- */
 
-static void read_run(struct task *task)
+void replica_read_add(struct read_index *read)
 {
-	struct read_index *read = container_of(task, struct read_index, task);
 	struct replica *replica = read->source;
 
 	if (replica->state > REPLICA_RUNNING || replica->park_why != NULL) {
@@ -419,6 +646,11 @@ static void read_run(struct task *task)
 	applier_hurry(&replica->applier);
 	reader_add(&replica->reader, read, replica_now(replica));
 	read_kick(replica);
+}
+
+static void read_run(struct task *task)
+{
+	replica_read_add(container_of(task, struct read_index, task));
 }
 
 void replica_read_index(struct replica *replica, struct read_index *read,
@@ -451,16 +683,14 @@ void replica_read_tick(struct replica *replica)
 		read_kick(replica);
 		return;
 	}
-	if (now - replica->reader.asked_at_ms < READ_REPEAT_MS)
-		return;
-	if (leads(replica) || replica_follows(replica))
-		ask(replica);
-	replica_read_after(replica);
+	if (now - replica->reader.asked_at_ms >= READ_REPEAT_MS)
+		ask_again(replica);
 }
 
 void replica_read_end(struct replica *replica)
 {
 	atomic_store(&replica->published.settled, false);
+	timer_stop(replica->options.timers, &replica->round.hedge);
 	reader_end(&replica->reader, ERR_UNAVAILABLE);
 	asks_clear(replica, false);
 }
@@ -469,10 +699,12 @@ void replica_read_init(struct replica *replica)
 {
 	reader_init(&replica->reader, replica->options.boot);
 	list_init(&replica->round.asks);
+	timer_init(&replica->round.hedge, hedge_fire);
 }
 
 void replica_read_fini(struct replica *replica)
 {
+	timer_stop(replica->options.timers, &replica->round.hedge);
 	asks_clear(replica, false);
 	mem_free(replica->round.pongs);
 }

@@ -115,6 +115,17 @@ void imap_op_choose_copy(struct imap_op *op, uint32_t group, uint64_t mailbox,
 		imap_op_refresh(op, replica_of(op->link, group), refreshed);
 }
 
+void imap_op_choose_refreshed(struct imap_op *op, uint32_t group,
+			      uint64_t mailbox, imap_op_step *here,
+			      imap_op_step *there)
+{
+	op->copy.group = group;
+	op->copy.mailbox = mailbox;
+	op->copy.here = here;
+	op->copy.there = there;
+	refreshed(op);
+}
+
 static void selected_there(struct imap_op *op)
 {
 	imap_op_end(op, op->ask->err);

@@ -27,6 +27,11 @@
 void imap_op_choose_copy(struct imap_op *op, uint32_t group, uint64_t mailbox,
 			 imap_op_step *here, imap_op_step *there);
 
+/* The same after this node's read index, whose result is op->stale. */
+void imap_op_choose_refreshed(struct imap_op *op, uint32_t group,
+			      uint64_t mailbox, imap_op_step *here,
+			      imap_op_step *there);
+
 /*
  * The same about the selected mailbox. The session reads on where it was
  * answered; the op ends with what another node has said.

@@ -18,6 +18,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/imap_copy.c src/server/imap/imap_copy.h \
 	src/server/imap/imap_id.c src/server/imap/imap_id.h \
 	src/server/imap/imap_link.c src/server/imap/imap_link.h \
+	src/server/imap/imap_lookup.c src/server/imap/imap_lookup.h \
 	src/server/imap/imap_op.c src/server/imap/imap_op.h \
 	src/server/imap/imap_relay.c src/server/imap/imap_relay.h \
 	src/server/imap/imap_reroute.c \

@@ -1,8 +1,8 @@
 /*
  * SELECT and EXAMINE (architecture.md 7).
  *
- * DIRECTORY (read index) -> FIND -> COPY (imap_copy.h) -> PICTURE -> done
- *                                     '-> answered by another node -> done
+ * FIND (imap_lookup.h) -> COPY (imap_copy.h) -> PICTURE -> done
+ *                           '-> answered by another node -> done
  *
  * The mailbox is watched before its picture is taken, and before the rights are
  * looked at once more, so that no change falls between.
@@ -11,13 +11,14 @@
  * directory, of the group, or of both.
  */
 #include "server/imap/imap_copy.h"
+#include "server/imap/imap_lookup.h"
 #include "server/imap/mailbox_view.h"
 #include "node/core/node.h"
 #include "server/imap/imap_reroute.h"
 
 struct open_op {
 	struct imap_op op;
-	struct imap_found found;
+	struct imap_lookup lookup;
 	bool old_name; /* by now it may be another mailbox's */
 };
 
@@ -36,10 +37,10 @@ static void open_end(struct open_op *op, enum err err)
 			imap_view_unref(&ask->view);
 		imap_link_unwatch(op->op.link);
 	} else {
-		op->op.link->mailbox_group = op->found.group;
-		ask->mailbox_id_text =
-			imap_mailbox_id_text(ask->ask.arena, op->found.id);
-		ask->uidvalidity = op->found.uidvalidity;
+		op->op.link->mailbox_group = op->lookup.found.group;
+		ask->mailbox_id_text = imap_mailbox_id_text(
+			ask->ask.arena, op->lookup.found.id);
+		ask->uidvalidity = op->lookup.found.uidvalidity;
 		ask->degraded |= op->old_name;
 	}
 	imap_op_end(&op->op, err);
@@ -63,11 +64,12 @@ static enum err take_picture(struct open_op *op, struct store_txn *txn)
 	struct imap_link *link = op->op.link;
 	struct mailgroup_status status;
 
-	mailgroup_status_get(txn, op->found.id, link->user.id, &status);
-	ask->view = mailbox_view_get(link->loop, txn, op->found.id, &status);
+	mailgroup_status_get(txn, op->lookup.found.id, link->user.id, &status);
+	ask->view =
+		mailbox_view_get(link->loop, txn, op->lookup.found.id, &status);
 	ask->first_unseen =
-		mailgroup_first_unseen(txn, op->found.id, link->user.id);
-	mailbox_keywords_copy(link->loop->node, txn, op->found.id,
+		mailgroup_first_unseen(txn, op->lookup.found.id, link->user.id);
+	mailbox_keywords_copy(link->loop->node, txn, op->lookup.found.id,
 			      ask->ask.arena, &ask->keywords,
 			      &ask->keyword_count);
 	if (store_txn_error(txn))
@@ -80,13 +82,13 @@ static void open_here(struct imap_op *base)
 	struct open_op *op = (struct open_op *)base;
 	struct imap_ask_open *ask = open_ask(base);
 	struct replica *replica =
-		node_replica(base->link->loop->node, op->found.group);
+		node_replica(base->link->loop->node, op->lookup.found.group);
 	struct store_env *env = imap_op_env(base, replica);
 	enum err err = rights_now(base->link, &ask->rights);
 	struct store_txn *txn;
 
 	if (!err)
-		err = imap_op_read_begin(base, env, op->found.id, &txn)
+		err = imap_op_read_begin(base, env, op->lookup.found.id, &txn)
 			      ? ERR_UNAVAILABLE
 			      : ERR_NONE;
 	if (!err) {
@@ -109,51 +111,34 @@ static void open_there(struct imap_op *base)
 	if (!err)
 		err = rights_now(link, &ask->rights);
 	if (!err) {
-		link->mailbox_group = op->found.group;
+		link->mailbox_group = op->lookup.found.group;
 		link->far = true;
-		imap_link_saw(link, op->found.group, base->applied);
+		imap_link_saw(link, op->lookup.found.group, base->applied);
 	}
 	open_end(op, err);
 }
 
 /* ---- the mailbox ---- */
 
-static void open_find(struct imap_op *base)
+static void open_found(struct imap_op *base)
 {
 	struct open_op *op = (struct open_op *)base;
+	const struct imap_found *found = &op->lookup.found;
 	struct imap_link *link = base->link;
-	struct node *node = link->loop->node;
-	struct store_txn *txn;
-	enum err err;
 
-	if (!imap_op_read(base, node_directory(node), &txn))
-		return;
-	err = imap_find(link, txn, open_ask(base)->name, base->ask->arena,
-			&op->found);
-	if (!imap_op_read_end(base, &txn))
-		return;
-	if (!err)
-		err = imap_found_needs(&op->found, RIGHT_READ);
 	op->old_name = base->stale;
-	if (!err && imap_rights_are_old(base, &op->found) &&
-	    !node->settings->stale_sharing)
-		err = ERR_UNAVAILABLE;
-	if (err) {
-		imap_op_end(base, err);
-		return;
-	}
-	open_ask(base)->mailbox_id = op->found.id;
-	link->mailbox_group = op->found.group;
-	server_loop_watch(link->loop, &link->watcher, op->found.id);
-	imap_op_choose_copy(base, op->found.group, op->found.id, open_here,
-			    open_there);
+	open_ask(base)->mailbox_id = found->id;
+	link->mailbox_group = found->group;
+	server_loop_watch(link->loop, &link->watcher, found->id);
+	imap_lookup_choose_copy(&op->lookup, open_here, open_there);
 }
 
 void op_open_begin(struct imap_link *link, struct imap_ask *ask)
 {
 	struct open_op *op = imap_op_new(link, ask, sizeof(*op));
 
-	imap_op_refresh(&op->op, node_directory(link->loop->node), open_find);
+	imap_lookup_begin(&op->lookup, &op->op, open_ask(&op->op)->name,
+			  open_found);
 }
 
 void op_open_found_begin(struct imap_link *link, struct imap_ask *ask,
@@ -161,8 +146,8 @@ void op_open_found_begin(struct imap_link *link, struct imap_ask *ask,
 {
 	struct open_op *op = imap_op_new(link, ask, sizeof(*op));
 
-	op->found.group = group;
-	op->found.id = mailbox;
+	op->lookup.found.group = group;
+	op->lookup.found.id = mailbox;
 	open_ask(&op->op)->mailbox_id = mailbox;
 	imap_op_choose_copy(&op->op, group, mailbox, open_here, open_there);
 }

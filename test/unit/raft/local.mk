@@ -25,6 +25,7 @@ test_unit_raft_unit_raft_SOURCES = \
 	test/unit/raft/replica/test_member.c \
 	test/unit/raft/replica/test_message.c \
 	test/unit/raft/replica/test_pace.c \
+	test/unit/raft/replica/test_read.c \
 	test/unit/raft/replica/test_reader.c \
 	test/unit/raft/replica/test_recover.c \
 	test/unit/raft/replica/test_renew.c \

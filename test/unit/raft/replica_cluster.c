@@ -252,6 +252,11 @@ static void hook_led(void *arg, struct replica *replica, bool leader)
 	((struct rc_member *)arg)->leads = leader;
 }
 
+static uint32_t hook_level(unused_arg void *arg)
+{
+	return UINT32_MAX;
+}
+
 static void hook_fail(void *arg, const char *text)
 {
 	struct rc_member *member = arg;
@@ -329,12 +334,14 @@ void rc_replica_begin(struct rc_member *member)
 		.fsm = &member->fsm,
 		.turns = &node->turns,
 		.pace = &node->pace,
+		.read_peers = &node->read_peers,
 		.hooks = {
 			.arg = member,
 			.raise = hook_raise,
 			.fenced = hook_fenced,
 			.parked = hook_parked,
 			.led = hook_led,
+			.level = hook_level,
 			.fail = hook_fail,
 		},
 	};

@@ -26,6 +26,7 @@
 #include "base/timer.h"
 #include "raft/replica/net.h"
 #include "raft/replica/pace.h"
+#include "raft/replica/read_peers.h"
 #include "raft/replica/remote.h"
 #include "raft/replica/replica.h"
 #include "raft/replica/turns.h"
@@ -96,6 +97,7 @@ struct rc_node {
 	struct timers timers;
 	struct replica_turns turns;
 	struct replica_pace pace;
+	struct read_peers read_peers;
 	struct replica_net net;
 	struct list sents; /* callbacks of sends, posted */
 	struct wal *wal;

@@ -762,6 +762,7 @@ Test(cluster, questions_that_nobody_heard_keep_no_later_read_waiting)
 	uint64_t version;
 
 	rc_cut(rc, follower, leader, true);
+	rc_cut(rc, follower, 3 - leader - follower, true);
 	cr_expect_eq(read_at(rc, follower, &version), ERR_TIMEOUT);
 	cr_assert_eq(leader_of(rc), leader);
 	rc_heal(rc);

@@ -204,6 +204,11 @@ Test(frame, notes_come_back)
 			    &(struct frame_note){ .term = 5, .seq = 6 });
 	note_there_and_back(FRAME_PONG,
 			    &(struct frame_note){ .term = 7, .seq = 8 });
+	note_there_and_back(FRAME_READ_VOTER,
+			    &(struct frame_note){ .term = 1, .seq = 2 });
+	note_there_and_back(
+		FRAME_LOG_END,
+		&(struct frame_note){ .term = 3, .seq = 4, .index = 5 });
 	note_there_and_back(FRAME_LEADER,
 			    &(struct frame_note){ .term = 9, .raft_id = 10 });
 }
@@ -218,7 +223,7 @@ Test(frame, what_is_of_a_later_release_is_told_from_what_is_none)
 		     ERR_SYNTAX);
 	cr_expect_eq(frame_open(SLICE_LIT("\002\001"), &kind, &fields),
 		     ERR_VERSION);
-	cr_expect_eq(frame_open(SLICE_LIT("\001\013"), &kind, &fields),
+	cr_expect_eq(frame_open(SLICE_LIT("\001\100"), &kind, &fields),
 		     ERR_VERSION);
 	cr_expect_eq(frame_open(SLICE_LIT("\001\011"), &kind, &fields),
 		     ERR_NONE);

@@ -1,0 +1,41 @@
+/*
+ * Finds a mailbox by name for a command that reads it, such as SELECT.
+ *
+ * The command needs a read index of the directory and one of the mailbox's
+ * group. The name is looked up first, so that both can be requested together.
+ * If the directory turns out to have changed, the lookup is repeated and the
+ * group's read index follows it (docs/design/log.md, "Two groups at once").
+ */
+#ifndef SERVER_IMAP_LOOKUP_H
+#define SERVER_IMAP_LOOKUP_H
+
+#include "raft/replica/read_pair.h"
+#include "server/imap/imap_op.h"
+
+struct imap_lookup {
+	struct imap_found found;
+
+	/* private */
+	struct imap_op *op;
+	struct slice name;
+	imap_op_step *next;
+	struct store_env *env; /* of the directory, at the early lookup */
+	uint64_t applied;      /* likewise */
+	struct replica *group; /* of the mailbox that it found */
+	bool has_group;        /* that replica's read index counts */
+	struct read_pair pair;
+	struct read_index read;
+};
+
+/*
+ * Continues at `next` with lookup->found, a mailbox that the user may read.
+ * op->stale is set if the directory has no majority. Otherwise ends the op.
+ */
+void imap_lookup_begin(struct imap_lookup *lookup, struct imap_op *op,
+		       struct slice name, imap_op_step *next);
+
+/* imap_op_choose_copy for the mailbox, without a second read index. */
+void imap_lookup_choose_copy(struct imap_lookup *lookup, imap_op_step *here,
+			     imap_op_step *there);
+
+#endif
