@@ -155,4 +155,9 @@ void ctl_print_sweep(const json_t *result)
 	ctl_print_count(ctl_number(result, "bodies"), "body dropped",
 			"bodies dropped");
 	ctl_print_size(", ", ctl_number(result, "octets"), " freed\n");
+	if (ctl_number(result, "compacted_files") == 0)
+		return;
+	ctl_print_count(ctl_number(result, "compacted_files"),
+			"database file compacted", "database files compacted");
+	ctl_print_size(", ", ctl_number(result, "compacted_bytes"), " freed\n");
 }

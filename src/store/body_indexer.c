@@ -14,6 +14,7 @@
 #include "base/panic.h"
 #include "store/body_impl.h"
 #include "store/checkpoint.h"
+#include "store/compaction.h"
 
 /* Rows that come in before what failed is tried again. */
 #define INDEX_RETRY 2048
@@ -197,6 +198,11 @@ void body_store_checkpoint(struct body_store *store,
 	list_append(&store->checkpoints, &checkpoint->task.link);
 	checkpoint_next(store);
 	body_unlock(store);
+}
+
+struct store_env *body_store_index(struct body_store *store)
+{
+	return store->index;
 }
 
 bool body_store_checkpoint_due(struct body_store *store, uint64_t age_ms)

@@ -90,6 +90,11 @@ void buffer_unref(struct buffer **bufferp)
 	mem_free(buffer);
 }
 
+void buffer_rebase(struct buffer *buffer, uint64_t base)
+{
+	buffer->base = base;
+}
+
 uint64_t buffer_base(const struct buffer *buffer)
 {
 	return buffer->base;

@@ -26,6 +26,9 @@ void buffer_unref(struct buffer **bufferp);
 
 uint64_t buffer_base(const struct buffer *buffer);
 
+/* The same rows are in another file now. Not while buffer_base may run. */
+void buffer_rebase(struct buffer *buffer, uint64_t base);
+
 /* The number of the last commit: what a reader passes as `as_of`. */
 uint64_t buffer_committed(const struct buffer *buffer);
 

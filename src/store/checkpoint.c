@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/checkpoint_file.h"
+#include "store/compaction_impl.h"
 #include "store/env_impl.h"
 
 #define MAP_NAME "data.mdb" /* LMDB's */
@@ -225,7 +226,7 @@ static enum err pin_read_metas(struct store_env *env, struct store_pin *pin)
 	return ERR_NONE;
 }
 
-static void pin_drop(struct store_pin *pin)
+void store_pin_drop(struct store_pin *pin)
 {
 	if (pin->txn)
 		mdb_txn_abort(pin->txn);
@@ -234,7 +235,7 @@ static void pin_drop(struct store_pin *pin)
 }
 
 /* The state as it stands: no transaction may be written meanwhile. */
-static enum err pin_take(struct store_env *env, struct store_pin *pin)
+enum err store_pin_take(struct store_env *env, struct store_pin *pin)
 {
 	int rc = mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &pin->txn);
 	enum err err = store_env_error(env, rc, "pin");
@@ -244,7 +245,7 @@ static enum err pin_take(struct store_env *env, struct store_pin *pin)
 	pin->number = mdb_txn_id(pin->txn);
 	err = pin_read_metas(env, pin);
 	if (err != ERR_NONE)
-		pin_drop(pin);
+		store_pin_drop(pin);
 	return err;
 }
 
@@ -271,7 +272,7 @@ static int pages_write(const struct store_env *env)
 }
 
 /* Steps 2 and 3 of architecture.md 4. */
-static enum err pin_make_durable(struct store_env *env, struct store_pin *pin)
+enum err store_pin_make_durable(struct store_env *env, struct store_pin *pin)
 {
 	struct checkpoint_file file = {
 		.page_size = (uint32_t)env->page_size,
@@ -360,12 +361,12 @@ enum err store_checkpoint_start(struct store_env *env)
 {
 	struct store_pin *pin = &env->durable;
 	uint64_t number = pin->number;
-	enum err err = pin_take(env, pin);
+	enum err err = store_pin_take(env, pin);
 
 	if (err != ERR_NONE)
 		return err;
 	if (!env->put_back)
-		return pin_make_durable(env, pin);
+		return store_pin_make_durable(env, pin);
 	if (pin->number != number)
 		return store_env_error(
 			env, MDB_CORRUPTED,
@@ -375,8 +376,8 @@ enum err store_checkpoint_start(struct store_env *env)
 
 void store_checkpoint_stop(struct store_env *env)
 {
-	pin_drop(&env->next);
-	pin_drop(&env->durable);
+	store_pin_drop(&env->next);
+	store_pin_drop(&env->durable);
 }
 
 /* ---- while it runs ---- */
@@ -417,12 +418,13 @@ static enum err begin_locked(struct store_env *env, uint64_t index,
 	if (err == ERR_CORRUPT) /* the next write transaction reports it */
 		atomic_store(&env->failed, (int)err);
 	if (err == ERR_NONE)
-		err = pin_take(env, pin);
+		err = store_pin_take(env, pin);
 	if (err != ERR_NONE)
 		return err;
 	store_env_add_tail(env); /* the map has grown into the last one */
 	pin->at = (struct store_position){ index, term };
 	env->next_dirty = atomic_exchange(&env->dirty, 0);
+	store_compaction_pinned(env);
 	if (MUTANT("M43"))
 		mdb_txn_reset(pin->txn);
 	CRASH_POINT("checkpoint_after_pin");
@@ -443,13 +445,17 @@ enum err store_checkpoint_begin(struct store_env *env, uint64_t index,
 enum err store_checkpoint_sync(struct store_env *env)
 {
 	struct store_pin older;
+	bool swapped;
 	enum err err;
 
 	MUST(env->next.txn);
-	err = pin_make_durable(env, &env->next);
+	err = store_compaction_swap(env, &swapped);
+	if (err != ERR_NONE || swapped)
+		return err;
+	err = store_pin_make_durable(env, &env->next);
 	if (err == ERR_FULL) {
 		atomic_fetch_add(&env->dirty, env->next_dirty);
-		pin_drop(&env->next);
+		store_pin_drop(&env->next);
 	}
 	if (err != ERR_NONE)
 		return err;
@@ -459,7 +465,7 @@ enum err store_checkpoint_sync(struct store_env *env)
 	env->durable = env->next;
 	env->next = (struct store_pin){ 0 };
 	store_env_unlock(env);
-	pin_drop(&older);
+	store_pin_drop(&older);
 	return ERR_NONE;
 }
 
@@ -478,7 +484,9 @@ enum err store_env_remove(struct disk *disk, const char *path)
 	char *file;
 
 	env.path = mem_dup(path, strlen(path));
-	err = map_remove(&env);
+	err = store_compaction_settle(disk, path);
+	if (err == ERR_NONE)
+		err = map_remove(&env);
 	file = path_in(&env, FILE_NAME);
 	if (err == ERR_NONE)
 		err = disk->unlink(disk, file);

@@ -22,11 +22,12 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/buffer.h"
+#include "store/compaction_impl.h"
 #include "store/env_impl.h"
 #include "store/flush.h"
 
-/* Beside the caller's readers: two pins, the counter, a copy. */
-#define READERS_OWN 4
+/* Beside the caller's readers: two pins, the counter, a copy, a compaction. */
+#define READERS_OWN 5
 
 /* Damage in one environment parks one group: it is logged once, not a row. */
 static enum err env_damaged(struct store_env *env, int rc, const char *what)
@@ -158,23 +159,29 @@ void store_env_add_tail(struct store_env *env)
 		PROBE("store: a map has no tail");
 }
 
+int store_map_open(const struct store_env *env, const char *path,
+		   MDB_env **mdb_r)
+{
+	unsigned readers = env->max_readers + READERS_OWN;
+	int rc = mdb_env_create(mdb_r);
+
+	if (rc != 0)
+		return rc;
+	MUST(mdb_env_set_mapsize(*mdb_r, env->map_size) == 0);
+	MUST(mdb_env_set_maxreaders(*mdb_r, readers) == 0);
+	MUST(mdb_env_set_maxdbs(*mdb_r, env->table_max) == 0);
+	MUST(mdb_env_set_assert(*mdb_r, env_assert) == 0);
+	return mdb_env_open(*mdb_r, path, MDB_NOTLS | MDB_NOSYNC, 0600);
+}
+
 static enum err env_map(struct store_env *env,
 			const struct store_env_options *options)
 {
-	unsigned readers = options->max_readers + READERS_OWN;
 	MDB_envinfo info;
 	MDB_stat stat;
 	int dead;
-	int rc;
+	int rc = store_map_open(env, env->path, &env->mdb);
 
-	rc = mdb_env_create(&env->mdb);
-	if (rc != 0)
-		return store_env_error(env, rc, "create");
-	MUST(mdb_env_set_mapsize(env->mdb, options->map_size) == 0);
-	MUST(mdb_env_set_maxreaders(env->mdb, readers) == 0);
-	MUST(mdb_env_set_maxdbs(env->mdb, options->table_count) == 0);
-	MUST(mdb_env_set_assert(env->mdb, env_assert) == 0);
-	rc = mdb_env_open(env->mdb, env->path, MDB_NOTLS | MDB_NOSYNC, 0600);
 	/* No PANIC: three deaths here would pass for a damaged state. */
 	if (rc == ENOMEM) {
 		LOG_ERROR("store: %s: no address space for a map of %llu MiB; "
@@ -236,12 +243,15 @@ static struct store_env *env_new(const struct store_env_options *options)
 	env->disk = options->disk;
 	for (unsigned i = 0; i < options->table_count; i++)
 		env->names[i] = options->tables[i];
+	env->table_max = options->table_count;
+	env->map_size = options->map_size;
 	env->max_readers = options->max_readers;
 	env->synced = options->synced;
 	env->synced_arg = options->synced_arg;
 	list_init(&env->idle);
 	MUST(pthread_mutex_init(&env->lock, NULL) == 0);
 	MUST(pthread_mutex_init(&env->write_lock, NULL) == 0);
+	MUST(pthread_cond_init(&env->swap_ended, NULL) == 0);
 	return env;
 }
 
@@ -251,6 +261,8 @@ enum err store_env_open(const struct store_env_options *options,
 	struct store_env *env = env_new(options);
 	enum err err = store_env_make_directory(env->disk, env->path);
 
+	if (err == ERR_NONE)
+		err = store_compaction_settle(env->disk, env->path);
 	if (err == ERR_NONE)
 		err = store_checkpoint_recover(env, options->clean);
 	if (err == ERR_NONE)
@@ -270,19 +282,12 @@ enum err store_env_open(const struct store_env_options *options,
 void store_env_close(struct store_env **envp)
 {
 	struct store_env *env = *envp;
-	struct list *link;
 
 	*envp = NULL;
 	MUST(!env->writer.mdb);
-	while ((link = list_take(&env->idle)) != NULL) {
-		struct store_txn *txn =
-			LIST_ENTRY(link, struct store_txn, link);
-
-		mdb_txn_abort(txn->mdb);
-		mem_free(txn);
-		env->readers--;
-	}
+	store_readers_drop_idle(env);
 	MUST(env->readers == 0);
+	MUST(store_env_close_replaced(env));
 	if (env->counter)
 		mdb_txn_abort(env->counter);
 	store_checkpoint_stop(env);
@@ -290,6 +295,7 @@ void store_env_close(struct store_env **envp)
 		mdb_env_close(env->mdb);
 	buffer_unref(&env->buffer);
 	store_gaps_forget(env);
+	MUST(pthread_cond_destroy(&env->swap_ended) == 0);
 	MUST(pthread_mutex_destroy(&env->write_lock) == 0);
 	MUST(pthread_mutex_destroy(&env->lock) == 0);
 	mem_free(env->path);
@@ -317,11 +323,23 @@ void store_env_get_damage(struct store_env *env, struct store_damage *damage_r)
 enum err store_env_copy(struct store_env *env, int fd)
 {
 	enum err err = store_env_flush(env);
+	MDB_env *mdb;
+	int rc;
 
 	if (err != ERR_NONE)
 		return err;
-	return store_env_error(
-		env, mdb_env_copyfd2(env->mdb, fd, MDB_CP_COMPACT), "copy");
+	store_env_lock(env);
+	mdb = env->mdb;
+	env->copies++;
+	store_env_unlock(env);
+	rc = mdb_env_copyfd2(mdb, fd, MDB_CP_COMPACT);
+	store_env_lock(env);
+	if (mdb == env->mdb)
+		env->copies--;
+	else
+		env->replaced_users--;
+	store_env_unlock(env);
+	return store_env_error(env, rc, "copy");
 }
 
 /*

@@ -30,6 +30,7 @@ struct store_gap {
 
 struct store_txn {
 	struct store_env *env;
+	MDB_env *map;          /* of a snapshot: the file that it reads */
 	MDB_txn *mdb;          /* read-only, also in the write transaction */
 	struct buffer *buffer; /* over it; NULL: LMDB has everything */
 	uint64_t as_of;        /* the commit of the buffer that it sees */
@@ -46,12 +47,13 @@ struct store_txn {
 struct store_env {
 	char *path;
 	struct disk *disk;
-	MDB_env *mdb;
+	MDB_env *mdb; /* a compaction replaces it, under both locks */
 	uint64_t map_size;
 	size_t page_size;                    /* octets */
 	const char *names[STORE_TABLES_MAX]; /* of the tables, borrowed */
 	MDB_dbi tables[STORE_TABLES_MAX];
-	unsigned table_count;
+	unsigned table_count; /* 0 until they are open */
+	unsigned table_max;
 	void (*synced)(void *arg, struct store_env *env);
 	void *synced_arg;
 
@@ -60,7 +62,9 @@ struct store_env {
 	struct store_txn writer;
 	struct store_gap *gaps[STORE_TABLES_MAX]; /* NULL: none is known */
 	MDB_txn *counter; /* the writer's snapshot; reads what a flush freed */
-	struct deaths *deaths; /* of flushes; may be NULL */
+	struct deaths *deaths;               /* of flushes; may be NULL */
+	struct store_compaction *compaction; /* that is copying, or NULL */
+	pthread_cond_t swap_ended;
 
 	/* Any thread. */
 	_Atomic uint64_t used;  /* octets of live pages */
@@ -79,6 +83,9 @@ struct store_env {
 	struct list idle;      /* read transactions between two uses */
 	unsigned readers;      /* idle and open ones */
 	unsigned max_readers;
+	unsigned copies;          /* store_env_copy calls that read `mdb` */
+	MDB_env *replaced;        /* the file before the last compaction */
+	unsigned replaced_users;  /* its open snapshots and copies */
 	struct store_pin durable; /* of the last durable checkpoint */
 	struct store_pin next;    /* of the one under way */
 	uint64_t next_dirty;      /* octets that it will make durable */
@@ -137,6 +144,22 @@ must_use enum err store_checkpoint_recover(struct store_env *env, bool clean);
  * it unless it is the one that was put back. Before the first write.
  */
 must_use enum err store_checkpoint_start(struct store_env *env);
+
+/* Opens the map in `path` with the limits of `env`. Returns LMDB's code. */
+int store_map_open(const struct store_env *env, const char *path,
+		   MDB_env **mdb_r);
+
+/* The stored bytes of a value match their checksum. */
+bool store_value_is_whole(struct slice key, struct slice data);
+
+/* Under `lock`: frees the read transactions that are not in use. */
+void store_readers_drop_idle(struct store_env *env);
+
+/* Pins the newest state of the map; writes the checkpoint file of a pin. */
+must_use enum err store_pin_take(struct store_env *env, struct store_pin *pin);
+must_use enum err store_pin_make_durable(struct store_env *env,
+					 struct store_pin *pin);
+void store_pin_drop(struct store_pin *pin);
 
 /* Lets all pins go. */
 void store_checkpoint_stop(struct store_env *env);

@@ -7,6 +7,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "store/buffer.h"
+#include "store/compaction_impl.h"
 #include "store/deaths.h"
 #include "store/env_impl.h"
 
@@ -86,8 +87,10 @@ static int write_table(struct store_env *env, MDB_txn *txn, unsigned table)
 	rc = mdb_cursor_open(txn, env->tables[table], &cursor);
 	if (rc != 0)
 		return rc;
-	for (; row != NULL && rc == 0; row = buffer_row_next(row))
+	for (; row != NULL && rc == 0; row = buffer_row_next(row)) {
+		store_compaction_note(env, table, buffer_row_key(row));
 		rc = write_row(cursor, row);
+	}
 	mdb_cursor_close(cursor);
 	return rc;
 }
@@ -165,6 +168,7 @@ enum err store_env_flush(struct store_env *env)
 	enum err err;
 
 	store_write_lock(env);
+	store_compaction_await_swap(env);
 	err = store_buffer_flush(env);
 	store_write_unlock(env);
 	return err;

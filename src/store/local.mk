@@ -29,6 +29,10 @@ src_store_libstore_a_SOURCES = \
 	src/store/buffer.c src/store/buffer.h \
 	src/store/checkpoint.c src/store/checkpoint.h \
 	src/store/checkpoint_file.c src/store/checkpoint_file.h \
+	src/store/compaction.c src/store/compaction.h \
+	src/store/compaction_impl.h \
+	src/store/compaction_rows.c \
+	src/store/compaction_swap.c \
 	src/store/copy.c src/store/copy.h \
 	src/store/deaths.c src/store/deaths.h \
 	src/store/env.c src/store/env.h src/store/env_impl.h \

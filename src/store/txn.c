@@ -18,6 +18,7 @@
 #include "base/pack.h"
 #include "base/panic.h"
 #include "store/buffer.h"
+#include "store/compaction_impl.h"
 #include "store/env_impl.h"
 #include "store/merge.h"
 
@@ -26,8 +27,11 @@
 
 /* ---- begin and end ---- */
 
-/* An idle reader, or a new one; NULL when all are taken. */
-static struct store_txn *reader_take(struct store_env *env)
+/*
+ * An idle reader, or a new one; NULL when all are taken. `*base_r` is the state
+ * of its map that its buffer adds to.
+ */
+static struct store_txn *reader_take(struct store_env *env, uint64_t *base_r)
 {
 	struct store_txn *txn = NULL;
 	struct list *link;
@@ -40,22 +44,48 @@ static struct store_txn *reader_take(struct store_env *env)
 		env->readers++;
 		txn = mem_zalloc(1, sizeof(*txn));
 		txn->env = env;
+		txn->map = env->mdb;
 	}
 	if (txn && env->buffer) {
 		txn->buffer = env->buffer;
 		txn->as_of = buffer_committed(txn->buffer);
+		*base_r = buffer_base(txn->buffer);
 		buffer_ref(txn->buffer);
 	}
 	store_env_unlock(env);
 	return txn;
 }
 
+/* Under the lock. */
+static void reader_free(struct store_txn *txn)
+{
+	struct store_env *env = txn->env;
+
+	mdb_txn_abort(txn->mdb);
+	env->readers--;
+	if (txn->map != env->mdb)
+		env->replaced_users--;
+	mem_free(txn);
+}
+
+void store_readers_drop_idle(struct store_env *env)
+{
+	struct list *link;
+
+	while ((link = list_take(&env->idle)) != NULL)
+		reader_free(LIST_ENTRY(link, struct store_txn, link));
+}
+
+/* Not kept for reuse if a compaction has replaced its file. */
 static void reader_give(struct store_txn *txn)
 {
 	struct store_env *env = txn->env;
 
 	store_env_lock(env);
-	list_prepend(&env->idle, &txn->link);
+	if (txn->map == env->mdb)
+		list_prepend(&env->idle, &txn->link);
+	else
+		reader_free(txn);
 	store_env_unlock(env);
 }
 
@@ -64,17 +94,16 @@ static void reader_drop(struct store_txn *txn)
 {
 	struct store_env *env = txn->env;
 
-	store_env_lock(env);
-	env->readers--;
-	store_env_unlock(env);
-	mdb_txn_abort(txn->mdb);
 	buffer_unref(&txn->buffer);
-	mem_free(txn);
+	store_env_lock(env);
+	reader_free(txn);
+	store_env_unlock(env);
 }
 
 enum err store_read_begin(struct store_env *env, struct store_txn **txn_r)
 {
-	struct store_txn *txn = reader_take(env);
+	uint64_t base = 0;
+	struct store_txn *txn = reader_take(env, &base);
 	int rc;
 
 	*txn_r = NULL;
@@ -83,14 +112,14 @@ enum err store_read_begin(struct store_env *env, struct store_txn **txn_r)
 	if (txn->mdb)
 		rc = mdb_txn_renew(txn->mdb);
 	else
-		rc = mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &txn->mdb);
+		rc = mdb_txn_begin(txn->map, NULL, MDB_RDONLY, &txn->mdb);
 	if (rc != 0) {
 		reader_drop(txn);
 		return store_env_error(env, rc,
 				       "cannot begin a read transaction");
 	}
 	/* It was flushed meanwhile: the map has all of it, and newer rows. */
-	if (txn->buffer && buffer_base(txn->buffer) != mdb_txn_id(txn->mdb))
+	if (txn->buffer && base != mdb_txn_id(txn->mdb))
 		buffer_unref(&txn->buffer);
 	txn->err = ERR_NONE;
 	txn->table = 0;
@@ -104,8 +133,13 @@ static enum err writer_begin(struct store_env *env)
 	struct buffer *buffer;
 
 	/* Transactions that were undone have filled it: they add no more. */
-	if (err == ERR_NONE && store_buffer_is_large(env))
+	if (err == ERR_NONE && store_buffer_is_large(env) &&
+	    (!store_compaction_holds_flushes(env) ||
+	     buffer_size(env->buffer).bytes >=
+		     TUNED(compaction_buffer, COMPACTION_BUFFER_MAX))) {
+		store_compaction_await_swap(env);
 		err = store_buffer_flush(env);
+	}
 	if (err == ERR_NONE)
 		err = store_env_error(env, store_counter_begin(env),
 				      "cannot begin a write transaction");
@@ -146,8 +180,9 @@ enum err store_write_begin(struct store_env *env, struct store_txn **txn_r)
  */
 static enum err writer_commit(struct store_env *env)
 {
-	if (store_buffer_is_large(env) || !store_buffer_fits(env) ||
-	    BUGGIFY(store_flush_now))
+	if (!store_compaction_holds_flushes(env) &&
+	    (store_buffer_is_large(env) || !store_buffer_fits(env) ||
+	     BUGGIFY(store_flush_now)))
 		return store_buffer_flush(env);
 	buffer_commit(env->buffer);
 	atomic_store(&env->buffered, buffer_size(env->buffer).bytes);
@@ -268,6 +303,13 @@ static bool value_read(struct slice key, struct slice data,
 	*value_r = (struct store_value){ version, in.rest };
 	return unpack_ok(&in) && in.rest.len <= STORE_VALUE_MAX &&
 	       value_sum(key, version, in.rest) == sum;
+}
+
+bool store_value_is_whole(struct slice key, struct slice data)
+{
+	struct store_value value;
+
+	return value_read(key, data, &value);
 }
 
 static bool value_open(struct store_txn *txn, struct slice key,

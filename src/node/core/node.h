@@ -153,6 +153,8 @@ struct node {
 	struct upkeep *upkeep;   /* sweeps and checkpoints of bodies */
 	struct claims *claims;   /* those left open are carried out */
 
+	struct compactor *compactor; /* shrinks the LMDB files */
+
 	struct topology *topology; /* which links this node has */
 
 	/* Posted to the main loop by any thread, even while the node ends */

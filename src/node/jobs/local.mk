@@ -5,6 +5,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/adopt_writer.c src/node/jobs/adopt_writer.h \
 	src/node/jobs/claim_run.c src/node/jobs/claim_run.h \
 	src/node/jobs/claims.c src/node/jobs/claims.h \
+	src/node/jobs/compactor.c src/node/jobs/compactor.h \
 	src/node/jobs/copies.c src/node/jobs/copies.h \
 	src/node/jobs/expiry.c \
 	src/node/jobs/expiry.h \

@@ -9,9 +9,10 @@
  * A full disk: the older checkpoint stands, tried again at the next tick. A
  * failed sync ends the process (R5).
  */
-#include "raft/replica/replica_impl.h"
+#include "raft/replica/replica_checkpoint.h"
 
 #include "base/fault.h"
+#include "raft/replica/replica_impl.h"
 #include "store/checkpoint.h"
 
 /* Raft may cut its log, but not when the state behind it is damaged. */
@@ -22,6 +23,18 @@ static void checkpoint_tell(struct replica *replica, uint64_t index)
 		replica_io_checkpointed(&replica->io, index);
 }
 
+static void request_answer(struct replica *replica, enum err err)
+{
+	struct replica_checkpoint *request = replica->checkpoint_request;
+
+	replica->checkpoint_request = NULL;
+	replica->checkpoint_is_requested = false;
+	request->err = err;
+	task_post(request->home, &request->task, request->done);
+}
+
+static void request_step(struct replica *replica);
+
 static void checkpoint_done(struct task *task)
 {
 	struct replica *replica =
@@ -29,6 +42,8 @@ static void checkpoint_done(struct task *task)
 	struct store_position position;
 
 	replica->checkpointing = false;
+	if (replica->checkpoint_is_requested)
+		request_answer(replica, replica->checkpoint_err);
 	replica_turns_leave(replica->options.turns, &replica->turn);
 	if (replica->checkpoint_err == ERR_NONE) {
 		store_checkpoint_last(replica->env, &position);
@@ -43,6 +58,7 @@ static void checkpoint_done(struct task *task)
 		return;
 	}
 	replica_import_step(replica);
+	request_step(replica);
 	replica_stop_step(replica);
 }
 
@@ -82,6 +98,7 @@ static void checkpoint_granted(struct replica_turn *turn)
 	struct replica *replica = container_of(turn, struct replica, turn);
 
 	replica->checkpoint_begun_ms = replica_now(replica);
+	replica->checkpoint_is_requested = replica->checkpoint_request != NULL;
 	task_post(replica->options.applier, &replica->checkpoint_task,
 		  checkpoint_begin);
 }
@@ -94,6 +111,36 @@ static void checkpoint_ask(struct replica *replica)
 	replica->checkpointing = true;
 	replica_turns_ask(replica->options.turns, &replica->turn,
 			  checkpoint_granted);
+}
+
+/* A request has come, or a checkpoint has ended. */
+static void request_step(struct replica *replica)
+{
+	if (replica->checkpoint_request == NULL)
+		return;
+	if (replica_is_live(replica))
+		checkpoint_ask(replica);
+	if (!replica->checkpointing)
+		request_answer(replica, ERR_UNAVAILABLE);
+}
+
+static void request_run(struct task *task)
+{
+	struct replica_checkpoint *request =
+		container_of(task, struct replica_checkpoint, task);
+
+	MUST(request->replica->checkpoint_request == NULL);
+	request->replica->checkpoint_request = request;
+	request_step(request->replica);
+}
+
+void replica_checkpoint_request(struct replica *replica,
+				struct replica_checkpoint *request,
+				task_run *done)
+{
+	request->replica = replica;
+	request->done = done;
+	task_post(replica->options.log_loop, &request->task, request_run);
 }
 
 void replica_checkpoint_want(struct replica *replica, uint64_t index,

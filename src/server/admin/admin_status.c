@@ -16,7 +16,6 @@
 #include "node/core/log_end.h"
 #include "server/federation/reconciler.h"
 #include "node/bodies/repair.h"
-#include "node/jobs/upkeep.h"
 #include "node/core/user_names.h"
 #include "server/imap/imap_service.h"
 #include "server/admin/admin_user_move.h"
@@ -65,38 +64,6 @@ void admin_stop_node(struct admin_call *call)
 
 	admin_ok(call, NULL);
 	node_stop(node);
-}
-
-/* ---- sweep ---- */
-
-static void swept(void *arg, const struct upkeep_result *result)
-{
-	struct admin_call *call = arg;
-
-	if (result->err == ERR_UNAVAILABLE)
-		admin_fail(call, result->err,
-			   "cannot sweep: some groups cannot be read, so "
-			   "nothing was dropped; see `murderctl status`");
-	else if (result->err)
-		admin_fail(call, result->err, "sweep: %s",
-			   err_text(result->err));
-	else
-		admin_ok(call, json_pack("{s:I, s:I, s:I}", "bodies",
-					 (json_int_t)result->bodies, "holds",
-					 (json_int_t)result->holds, "octets",
-					 (json_int_t)result->octets));
-}
-
-void admin_sweep(struct admin_call *call)
-{
-	enum err err = upkeep_sweep(call->node->upkeep, swept, call);
-
-	if (err == ERR_BUSY)
-		admin_fail(call, err, "a sweep is already running");
-	else if (err)
-		admin_fail(call, err,
-			   "cannot sweep while a group is parked; see "
-			   "`murderctl status`");
 }
 
 /* ---- status ---- */

@@ -38,6 +38,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/admin_routes.c \
 	src/server/admin/admin_scrub.c \
 	src/server/admin/admin_status.c \
+	src/server/admin/admin_sweep.c \
 	src/server/admin/admin_tell.c src/server/admin/admin_tell.h \
 	src/server/admin/admin_troubles.c src/server/admin/admin_troubles.h \
 	src/server/admin/admin_unexpunge.c \

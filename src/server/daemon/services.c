@@ -14,6 +14,7 @@
 #include "node/core/node_courier.h"
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
+#include "node/jobs/compactor.h"
 #include "node/jobs/copies.h"
 #include "node/jobs/expiry.h"
 #include "node/jobs/holds.h"
@@ -58,6 +59,8 @@
 	  never_busy, intents_free) \
 	X(daemon, holds, holds_new, holds_stop, holds_is_busy, holds_free) \
 	X(node, upkeep, upkeep_new, upkeep_stop, upkeep_is_busy, upkeep_free) \
+	X(node, compactor, compactor_new, compactor_stop, \
+	  compactor_is_busy, compactor_free) \
 	X(daemon, copies, copies_new, copies_stop, \
 	  copies_is_busy, copies_free) \
 	X(daemon, expiry, expiry_new, expiry_stop, \

@@ -1,0 +1,57 @@
+/*
+ * Compacts the node's LMDB files, one at a time: the directory, the mail groups
+ * and the body index (store/compaction.h). All calls are on the main loop.
+ */
+#ifndef NODE_JOBS_COMPACTOR_H
+#define NODE_JOBS_COMPACTOR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+/* Earlier programs cannot complete a swap that a crash has interrupted. */
+#define COMPACTOR_LEVEL 9
+
+/* How often the files are checked for free pages. */
+#define COMPACTOR_LOOK_MS (60u * 1000)
+
+/* A busy file grows again, so automatic compactions of it are this far apart.
+ */
+#define COMPACTOR_PAUSE_MS (3600u * 1000)
+
+struct node;
+struct compactor;
+
+struct compactor_result {
+	unsigned files;      /* that were compacted */
+	uint64_t bytes;      /* given back to the disk */
+	unsigned failures;   /* files that should have been */
+	const char *failure; /* the first one's name and reason, or NULL */
+	bool level_too_low;  /* nothing was tried */
+};
+
+struct compactor_client {
+	void *arg;
+	/* About once a second while `file` is copied. */
+	void (*progress)(void *arg, const char *file, uint64_t done,
+			 uint64_t total);
+	void (*done)(void *arg, const struct compactor_result *result);
+};
+
+struct compactor *compactor_new(struct node *node);
+
+/*
+ * Compacts every file that is worth it (a thorough compaction), after the
+ * automatic compaction that may be running. The callbacks run later.
+ * ERR_BUSY: another client is waiting, or the node is stopping.
+ */
+must_use enum err compactor_run(struct compactor *compactor,
+				const struct compactor_client *client);
+
+/* Gives up the current compaction, and begins no more. */
+void compactor_stop(struct compactor *compactor);
+bool compactor_is_busy(const struct compactor *compactor);
+void compactor_free(struct compactor **compactorp);
+
+#endif

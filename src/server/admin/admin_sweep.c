@@ -1,0 +1,107 @@
+/*
+ * `murderctl sweep`: gives this node's unused disk space back.
+ *
+ *   SWEEP the bodies -> COMPACT the LMDB files -> the answer
+ *
+ * The body index comes last, so it is compacted without the dropped bodies. A
+ * file that cannot be compacted is a warning: the sweep itself has succeeded.
+ */
+#include "server/admin/admin_call.h"
+
+#include "base/mem.h"
+#include "node/jobs/compactor.h"
+#include "node/jobs/upkeep.h"
+
+static void progress(void *arg, const char *file, uint64_t done, uint64_t total)
+{
+	struct buf text = { 0 };
+
+	buf_printf(&text, "compacting %s", file);
+	admin_progress_step(arg, buf_slice(&text), done, total);
+	buf_fini(&text);
+}
+
+static void add_warning(json_t *answer, const struct compactor_result *result)
+{
+	struct buf text = { 0 };
+
+	if (result->level_too_low)
+		buf_printf(&text,
+			   "database files are not compacted until the cluster "
+			   "has feature level %u; upgrade all nodes",
+			   COMPACTOR_LEVEL);
+	if (result->failure)
+		buf_add_str(&text, result->failure);
+	if (result->failures > 1)
+		buf_printf(&text, " (%u files in all)", result->failures);
+	if (text.len > 0)
+		json_object_set_new(answer, "warning",
+				    json_string(buf_cstr(&text)));
+	buf_fini(&text);
+}
+
+static void compacted(void *arg, const struct compactor_result *result)
+{
+	struct admin_call *call = arg;
+	const struct upkeep_result *sweep = call->state;
+	json_t *answer = json_pack("{s:I, s:I, s:I, s:I, s:I}", "bodies",
+				   (json_int_t)sweep->bodies, "holds",
+				   (json_int_t)sweep->holds, "octets",
+				   (json_int_t)sweep->octets, "compacted_files",
+				   (json_int_t)result->files, "compacted_bytes",
+				   (json_int_t)result->bytes);
+
+	add_warning(answer, result);
+	admin_ok(call, answer);
+}
+
+static void state_free(struct admin_call *call)
+{
+	mem_free(call->state);
+}
+
+static void compact(struct admin_call *call, const struct upkeep_result *sweep)
+{
+	const struct compactor_client client = { call, progress, compacted };
+	const struct compactor_result refused = {
+		.failures = 1,
+		.failure = call->node->stopping
+				   ? "cannot compact: the node is stopping"
+				   : "another sweep is still compacting the "
+				     "database files",
+	};
+	struct upkeep_result *kept = mem_alloc(sizeof(*kept));
+
+	*kept = *sweep;
+	call->state = kept;
+	call->fini = state_free;
+	if (compactor_run(call->node->compactor, &client) != ERR_NONE)
+		compacted(call, &refused);
+}
+
+static void swept(void *arg, const struct upkeep_result *result)
+{
+	struct admin_call *call = arg;
+
+	if (result->err == ERR_UNAVAILABLE)
+		admin_fail(call, result->err,
+			   "cannot sweep: some groups cannot be read, so "
+			   "nothing was dropped; see `murderctl status`");
+	else if (result->err)
+		admin_fail(call, result->err, "sweep: %s",
+			   err_text(result->err));
+	else
+		compact(call, result);
+}
+
+void admin_sweep(struct admin_call *call)
+{
+	enum err err = upkeep_sweep(call->node->upkeep, swept, call);
+
+	if (err == ERR_BUSY)
+		admin_fail(call, err, "a sweep is already running");
+	else if (err)
+		admin_fail(call, err,
+			   "cannot sweep while a group is parked; see "
+			   "`murderctl status`");
+}
