@@ -819,6 +819,27 @@ These commands are refused for a user on a foreign backend.
 	user's mailbox _#sieve_. A script that does not compile is stored with a
 	warning.
 
+## Search index
+
+These commands concern the node that they run on. See *search.index* in
+*murderd.conf*(5).
+
+*index status*
+	Show the state and size of the index, and the progress of an update. With
+	*--json*, the result has _state_ (off, updating, current, no_space or
+	failing), _messages_, _bytes_, _files_, the counters _searches_, _ruled_out_
+	and _discarded_, and during an update _progress_. *status --json* has the same
+	object as _search_index_.
+
+*index update* [*--no-wait*]
+	Index new mail and remove expunged mail from the index now, and wait until
+	that is done. Up to 127 messages of each mailbox are not indexed; searches
+	read them. The command fails if the index is off or the disk is nearly full.
+
+*index rebuild* [*--no-wait*]
+	Delete the index, then do the same as *index update*. Searches give the same
+	results meanwhile, but are slower.
+
 ## Outgoing mail
 
 Redirects, vacation replies and reject notices of Sieve scripts wait in a queue

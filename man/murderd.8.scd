@@ -402,6 +402,7 @@ _/var/lib/murder_
 	- _directory/_: the database of the directory (group 0)
 	- _g1/_, _g2/_, ...: the databases of the mail groups
 	- _bodies/_: message bodies
+	- _search/_: the search index, which may be deleted at any time
 	- _sort/_: a cache for SORT and THREAD, which may be deleted at any time
 	- _quarantine/_: the databases of discarded replicas
 	- _tls/_: the default certificate and key for clients

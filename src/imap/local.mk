@@ -3,7 +3,11 @@
 LIB_IMAP = src/imap/libimap.a
 noinst_LIBRARIES += $(LIB_IMAP)
 src_imap_libimap_a_SOURCES = $(imap_sort) $(imap_syntax) \
-	$(imap_session) $(imap_caller) $(imap_notify)
+	$(imap_session) $(imap_caller) $(imap_notify) $(imap_index)
+
+imap_index = \
+	src/imap/index/expression.c src/imap/index/expression.h \
+	src/imap/index/trigrams.c src/imap/index/trigrams.h
 
 imap_notify = \
 	src/imap/notify/notify_port.h \

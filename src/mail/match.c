@@ -18,6 +18,8 @@
 #define NEEDLE_SHORT 64
 
 struct mail_needle {
+	mail_needle_tap *tap; /* or NULL */
+	void *tap_arg;
 	size_t len;
 	size_t again;       /* step behind a last octet that led to no hit */
 	uint32_t skip[256]; /* by octet at the end: step, 0 if it may be one */
@@ -64,6 +66,20 @@ struct mail_needle *mail_needle_new(struct slice utf8)
 		needle_compile(needle);
 	buf_fini(&folded);
 	return needle;
+}
+
+struct mail_needle *mail_needle_new_tap(mail_needle_tap *tap, void *arg)
+{
+	struct mail_needle *needle = mem_zalloc(1, sizeof(*needle));
+
+	needle->tap = tap;
+	needle->tap_arg = arg;
+	return needle;
+}
+
+struct slice mail_needle_folded(const struct mail_needle *needle)
+{
+	return slice_of(needle->octets, needle->len);
 }
 
 /* Folding makes 33 bytes of the 3 of U+FDFA (UAX #15 section 9). */
@@ -149,6 +165,10 @@ static void match_folded(struct mail_matcher *m, struct slice folded)
 {
 	size_t before = m->tail.len;
 
+	if (m->needle->tap) {
+		m->needle->tap(m->needle->tap_arg, folded);
+		return;
+	}
 	if (before > 0) {
 		buf_add_slice(&m->tail,
 			      slice_first(folded, m->needle->len - 1));
@@ -248,7 +268,7 @@ void mail_matcher_init(struct mail_matcher *matcher,
 		       const struct mail_needle *needle)
 {
 	matcher->needle = needle;
-	matcher->hit = needle->len == 0;
+	matcher->hit = needle->len == 0 && !needle->tap;
 	buf_clear(&matcher->tail);
 	buf_clear(&matcher->wait);
 }

@@ -23,6 +23,16 @@ struct mail_needle;
 struct mail_needle *mail_needle_new(struct slice utf8);
 void mail_needle_free(struct mail_needle **needlep);
 
+/*
+ * A needle that is never found. Instead, `tap` is shown all folded text in the
+ * order in which it would be searched; ASCII letters are in either case.
+ */
+typedef void mail_needle_tap(void *arg, struct slice folded);
+struct mail_needle *mail_needle_new_tap(mail_needle_tap *tap, void *arg);
+
+/* The bytes that are searched for: folded, with ASCII in capitals. */
+struct slice mail_needle_folded(const struct mail_needle *needle);
+
 /* The most bytes that a needle made from `len` bytes of text takes. */
 size_t mail_needle_size_max(size_t len);
 

@@ -11,6 +11,7 @@ include $(srcdir)/src/server/recipient/local.mk
 include $(srcdir)/src/server/foreign/local.mk
 include $(srcdir)/src/server/external/local.mk
 include $(srcdir)/src/server/login/local.mk
+include $(srcdir)/src/server/search/local.mk
 include $(srcdir)/src/server/imap/local.mk
 include $(srcdir)/src/server/sieve/local.mk
 include $(srcdir)/src/server/lmtp/local.mk

@@ -184,6 +184,11 @@ test_fuzz_fuzz_seqset_SOURCES = test/fuzz/fuzz_seqset.c
 test_fuzz_fuzz_seqset_LDADD = $(IMAP_STACK)
 test_fuzz_fuzz_seqset_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_trigrams
+test_fuzz_fuzz_trigrams_SOURCES = test/fuzz/fuzz_trigrams.c
+test_fuzz_fuzz_trigrams_LDADD = $(IMAP_STACK)
+test_fuzz_fuzz_trigrams_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_search
 test_fuzz_fuzz_search_SOURCES = test/fuzz/fuzz_search.c
 test_fuzz_fuzz_search_LDADD = $(IMAP_STACK)

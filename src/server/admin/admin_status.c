@@ -11,6 +11,7 @@
 #include "cluster/directory/names_verify.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/index/admin_index.h"
 #include "server/admin/queue/admin_queue.h"
 #include "node/jobs/claims.h"
 #include "node/core/log_end.h"
@@ -306,6 +307,7 @@ void admin_status(struct admin_call *call)
 	add_repair(result, node->repair);
 	add_log_end(result, node->log_end);
 	add_disk(result, node);
+	json_object_set_new(result, "search_index", admin_index_json(node));
 	add_last_backup(result, node);
 	reconciled = reconciler_last(node->server->reconciler);
 	if (reconciled)

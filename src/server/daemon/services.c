@@ -37,6 +37,7 @@
 #include "server/monitor/frontends.h"
 #include "server/monitor/readiness.h"
 #include "server/runtime/sessions.h"
+#include "server/search/search_index.h"
 #include "server/sieve/sender.h"
 
 /*
@@ -111,6 +112,8 @@
 	  foreign_capabilities_free) \
 	X(imap, sort_sweeper, sort_sweeper_new, sort_sweeper_stop, \
 	  sort_sweeper_is_busy, sort_sweeper_free) \
+	X(imap, search_index, search_index_new, search_index_stop, \
+	  search_index_is_busy, search_index_free) \
 	X(server, loopback, loop_back, no_stop, \
 	  never_busy, loopback_free)
 /* clang-format on */

@@ -8,6 +8,8 @@
  * slice, is fetched, and its row is judged again. A structure that must be made
  * from its body waits for one of the user's shares (memory_shares.h), and so
  * does a search with a great many text keys.
+ *
+ * The first slices let the search index rule out candidates (narrowing.h).
  */
 #include "base/mem.h"
 #include "imap/search.h"
@@ -19,6 +21,8 @@
 #include "node/core/node.h"
 #include "server/imap/op_read.h"
 #include "server/imap/imap_reroute.h"
+#include "server/imap/imap_service.h"
+#include "server/search/narrowing.h"
 
 #define SLICE_ROWS 2048
 
@@ -28,6 +32,8 @@ struct search_op {
 	uint64_t mailbox; /* SEARCH_IN, with the next two */
 	struct imap_view *view;
 	struct uidset uids;
+	struct narrowing *narrowing;
+	const struct uidset *candidates; /* NULL: still being narrowed */
 	struct replica *replica;
 	struct imap_search_run *run;
 	struct imap_search_reader reader;
@@ -195,9 +201,27 @@ static void name_keywords(struct search_op *op, struct store_txn *txn)
 	imap_search_run_keywords(op->run, keywords.names, keywords.count);
 }
 
+/* False: the slice has ended first. */
+static bool narrow(struct search_op *op, struct store_txn *txn)
+{
+	const struct imap_ask_search *ask = search_ask(&op->op);
+	const struct node *node = op->op.link->loop->node;
+
+	if (!op->narrowing)
+		op->narrowing = narrowing_new(node->server->imap->search_index,
+					      ask->view->mailbox_id,
+					      ask->program, ask->uids);
+	do
+		op->candidates = op->narrowing
+					 ? narrowing_step(op->narrowing, txn)
+					 : ask->uids;
+	while (!op->candidates && !is_slice_over(op));
+	return op->candidates != NULL;
+}
+
 static void search_slice_rows(struct search_op *op, struct store_txn *txn)
 {
-	const struct uidset *uids = search_ask(&op->op)->uids;
+	const struct uidset *uids = op->candidates;
 	unsigned left = SLICE_ROWS;
 
 	for (size_t i = 0; i < uids->count; i++) {
@@ -234,7 +258,8 @@ static void search_slice(struct imap_op *base)
 	if (op->err)
 		return;
 	name_keywords(op, txn);
-	search_slice_rows(op, txn);
+	if (op->candidates || narrow(op, txn))
+		search_slice_rows(op, txn);
 	if (!op->err)
 		op->err = store_txn_error(txn);
 	store_end(&txn);
@@ -290,6 +315,7 @@ static void search_fini(struct imap_op *base)
 	struct search_op *op = (struct search_op *)base;
 
 	imap_search_run_free(&op->run);
+	narrowing_free(&op->narrowing);
 	imap_view_unref(&op->view);
 	uidset_fini(&op->uids);
 	arena_fini(&op->arena);

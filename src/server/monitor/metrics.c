@@ -333,6 +333,38 @@ static void add_storage(struct exposition *text, const json_t *status,
 	exposition_number(text, status_number(bodies, "damaged"));
 }
 
+static void add_search_index(struct exposition *text, const json_t *status)
+{
+	static const char *const states[] = { "off", "updating", "current",
+					      "no_space", "failing" };
+	static const struct replica_metric metrics[] = {
+		{ "murder_search_index_bytes", "gauge", "bytes",
+		  "The size of this node's search index." },
+		{ "murder_search_index_messages", "gauge", "messages",
+		  "Messages in this node's search index." },
+		{ "murder_search_index_searches_total", "counter", "searches",
+		  "Searches of a mailbox that used the index." },
+		{ "murder_search_index_ruled_out_total", "counter", "ruled_out",
+		  "Messages that searches did not have to read." },
+		{ "murder_search_index_discarded_total", "counter", "discarded",
+		  "Files of the index that were damaged or stale." },
+	};
+	const json_t *index = json_object_get(status, "search_index");
+
+	exposition_family(text, "murder_search_index_state", "gauge",
+			  "1 for the state of this node's search index.");
+	for (size_t i = 0; i < ARRAY_LEN(states); i++) {
+		exposition_label(text, "state", states[i]);
+		exposition_number(text, strcmp(status_text(index, "state"),
+					       states[i]) == 0);
+	}
+	for (size_t i = 0; i < ARRAY_LEN(metrics); i++) {
+		exposition_family(text, metrics[i].name, metrics[i].type,
+				  metrics[i].help);
+		exposition_number(text, status_number(index, metrics[i].key));
+	}
+}
+
 static void add_backup(struct exposition *text, const json_t *status)
 {
 	exposition_gauge(text, "murder_backup_last_success_timestamp_seconds",
@@ -403,6 +435,7 @@ static void respond(struct monitor_link *link)
 		add_replicas(&text, status);
 		add_lag(&text, status);
 		add_storage(&text, status, observer->node->settings);
+		add_search_index(&text, status);
 	}
 	monitor_link_respond(link, &(struct http_response){
 					   .status = 200,

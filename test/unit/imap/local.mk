@@ -10,6 +10,7 @@ unit_imap_syntax = \
 	test/unit/imap/test_response.c \
 	test/unit/imap/test_rfc_examples.c \
 	test/unit/imap/test_search.c \
+	test/unit/imap/test_search_index.c \
 	test/unit/imap/test_seqset.c \
 	test/unit/imap/test_sort.c \
 	test/unit/imap/test_session_fetch_bounds.c \

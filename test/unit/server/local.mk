@@ -29,6 +29,7 @@ test_unit_server_unit_server_SOURCES = \
 	test/unit/server/login/test_login.c \
 	test/unit/server/master.c test/unit/server/master.h \
 	test/unit/server/mupdate/test_mupdate.c \
+	test/unit/server/search/test_segment.c \
 	test/unit/server/rig.c test/unit/server/rig.h
 test_unit_server_unit_server_LDADD = \
 	$(LIB_SUPPORT) $(SERVER_STACK) $(CRITERION_LIBS)

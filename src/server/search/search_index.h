@@ -1,0 +1,54 @@
+/*
+ * The optional full-text index of a node (docs/design/search.md).
+ *
+ * It only rules out messages that cannot match, so any part of it may be
+ * missing at any time. A thread of low priority keeps it up to date.
+ */
+#ifndef SERVER_SEARCH_INDEX_H
+#define SERVER_SEARCH_INDEX_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct node;
+struct search_index;
+
+/* The service; the main loop's, as is everything below. */
+struct search_index *search_index_new(struct node *node);
+void search_index_stop(struct search_index *index);
+bool search_index_is_busy(const struct search_index *index);
+void search_index_free(struct search_index **indexp);
+
+enum search_index_state {
+	SEARCH_INDEX_OFF,
+	SEARCH_INDEX_UPDATING, /* a pass over all mailboxes is due or running */
+	SEARCH_INDEX_CURRENT,
+	SEARCH_INDEX_NO_SPACE,
+	SEARCH_INDEX_FAILING, /* the log says why */
+};
+
+struct search_index_status {
+	enum search_index_state state;
+	uint64_t messages; /* that are indexed, expunged ones included */
+	uint64_t bytes;
+	uint64_t files;
+	uint64_t pass_done; /* messages that the current pass has dealt with */
+	uint64_t pass_total;
+
+	/* Since the start */
+	uint64_t searches;  /* that used the index */
+	uint64_t ruled_out; /* messages that they did not have to read */
+	uint64_t discarded; /* files that were damaged or stale */
+};
+
+void search_index_get_status(const struct search_index *index,
+			     struct search_index_status *status_r);
+
+/*
+ * Requests a pass that postpones nothing, and with `rebuild` deletes the index
+ * first. Returns a ticket for search_index_has_served.
+ */
+uint64_t search_index_request(struct search_index *index, bool rebuild);
+bool search_index_has_served(const struct search_index *index, uint64_t ticket);
+
+#endif

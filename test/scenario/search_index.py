@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""The search index follows a mailbox, and searches give what a scan gives.
+Damage, crashes, clusters and real mail are in search_index_cases.py."""
+
+import os
+import random
+import shutil
+
+import layouts
+import murder
+import search_site as site
+
+test = murder.Tests()
+
+
+def it_follows_new_mail(node, client, rng):
+    for first in range(1, 97, 8):
+        site.fill(client, rng, range(first, first + 8))
+        site.await_indexed(node, first + 7)
+    assert len(site.files(node)) <= 6, "small segments are merged"
+    assert site.status(node)["bytes"] == site.bytes_on_disk(node)
+    site.fill(client, rng, (97, 98))  # too few to be indexed
+    client.ok(r"STORE 5:30 +FLAGS.SILENT (\Flagged)")
+    site.check(client, rng, {n: n for n in range(1, 99)}, 150)
+    assert site.ruled_out(node, client, b"BODY absent") == 96
+    assert site.ruled_out(node, client, b"OR FROM absent TEXT absent") == 96
+    assert site.ruled_out(node, client, site.scanned(b"BODY absent")) == 0
+    for command in (b"UID SORT (SUBJECT) UTF-8 ", b"THREAD REFERENCES UTF-8 ",
+                    b"ESEARCH IN (personal) RETURN (ALL) "):
+        before = site.status(node)["searches"]
+        assert site.compare(client, b"BODY apple", command)[0]
+        assert site.status(node)["searches"] == before + 1
+
+
+def it_drops_what_has_gone(node, client, rng):
+    client.ok("CREATE Box")
+    client.ok("UID MOVE 1:10,97:98 Box")
+    assert node.ctl("index", "update")["messages"] == 98
+    site.check(client, rng, {11: 11, 96: 96})
+    assert site.found(client, "mark3z") == []
+    with site.login(node, "Box") as other:
+        site.check(other, rng, {3: 3, 12: 98})
+    client.ok("DELETE Box")
+    site.await_indexed(node, 86)
+    layouts.until(lambda: len(os.listdir(node.data + "/search")) == 1,
+                  "the folder of the deleted mailbox to go")
+
+
+def it_can_be_deleted(node, client, rng):
+    shutil.rmtree(node.data + "/search")
+    site.check(client, rng, {50: 50})
+    layouts.until(lambda: site.ruled_out(node, client, b"BODY absent") == 86,
+                  "the index to come back")
+    assert "86 messages in 3 files" in node.ctl_text("index", "rebuild")
+    site.reload_with(node, "index = true", "index = false")
+    layouts.until(lambda: not os.path.exists(node.data + "/search"),
+                  "the index to be deleted")
+    code, answer = node.try_ctl("index", "update")
+    assert code != 0 and "search.index" in str(answer), answer
+    assert node.ctl("index", "status")["state"] == "off"
+    site.reload_with(node, "index = false", "index = true")
+    site.await_indexed(node, 86)
+    assert site.status(node)["discarded"] == 0
+
+
+@test
+def searches_equal_the_scan():
+    if not murder.has_faults():
+        return
+    rng = random.Random(1)
+    with site.indexing_node() as node:
+        node.user("john")
+        with site.login(node) as client:
+            it_follows_new_mail(node, client, rng)
+            it_drops_what_has_gone(node, client, rng)
+            it_can_be_deleted(node, client, rng)
+
+
+test.run()
