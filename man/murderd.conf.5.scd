@@ -693,6 +693,13 @@ Limits apply to each node separately. A client over a limit gets
 	node that was down can catch up without a snapshot transfer. At most "16T";
 	"0" keeps nothing. Default: "4G".
 
+*store.inline_max*
+	Messages up to this size are replicated inside the log, which saves a round
+	of disk syncs. Such a message remains in the files of _wal/_ after it is
+	expunged, until *store.wal_keep* of newer log has been written. To prevent
+	that, set this to "0" on every node that accepts mail. At most "32K".
+	Default: "16K".
+
 *store.fill_limit*
 	Percentage of *store.map_size* above which a group refuses writes, as
 	described for *store.space_min*. Range: 10 to 99. Default: 90.

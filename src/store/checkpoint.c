@@ -469,6 +469,14 @@ enum err store_checkpoint_sync(struct store_env *env)
 	return ERR_NONE;
 }
 
+void store_checkpoint_cancel(struct store_env *env)
+{
+	MUST(env->next.txn);
+	store_compaction_unpinned(env);
+	atomic_fetch_add(&env->dirty, env->next_dirty);
+	store_pin_drop(&env->next);
+}
+
 void store_checkpoint_last(struct store_env *env,
 			   struct store_position *position_r)
 {

@@ -60,6 +60,9 @@ must_use enum err store_checkpoint_begin(struct store_env *env, uint64_t index,
  */
 must_use enum err store_checkpoint_sync(struct store_env *env);
 
+/* Instead of store_checkpoint_sync: the older checkpoint stands. */
+void store_checkpoint_cancel(struct store_env *env);
+
 /* Where in the log the newest durable checkpoint is. */
 struct store_position {
 	uint64_t index;

@@ -88,6 +88,9 @@ void store_compaction_note(struct store_env *env, unsigned table,
 /* Under the write lock: a checkpoint has taken its pin. */
 void store_compaction_pinned(struct store_env *env);
 
+/* That checkpoint was cancelled. Takes the write lock itself. */
+void store_compaction_unpinned(struct store_env *env);
+
 /* Under the write lock: flushes should wait for a swap. */
 bool store_compaction_holds_flushes(const struct store_env *env);
 

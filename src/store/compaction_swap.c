@@ -367,6 +367,14 @@ enum err store_compaction_swap(struct store_env *env, bool *swapped_r)
 	return lost ? ERR_IO : ERR_NONE;
 }
 
+void store_compaction_unpinned(struct store_env *env)
+{
+	store_write_lock(env);
+	if (env->compaction && env->compaction->state == COMPACTION_PINNED)
+		env->compaction->state = COMPACTION_READY;
+	store_write_unlock(env);
+}
+
 /* ---- holding flushes back; all under the write lock ---- */
 
 void store_compaction_pinned(struct store_env *env)

@@ -31,6 +31,17 @@
  *       applied index
  *   B13 LOST: a body that nobody has holds no frontier back any more
  *
+ * With the option `inlines`, op 0 carries the body in its entry:
+ *
+ *   B14 it is appended without holders, and commits when a majority has the
+ *       entry in its log
+ *   B15 applying it puts the body into the store, unsynced: a crash loses it.
+ *       The entry may also come from a peer's log; the frontier then waits for
+ *       a checkpoint
+ *   B16 a checkpoint syncs the store before the entry may leave the log
+ *   B17 before a snapshot replaces the log, the entry's body is put and synced
+ *   B18 no change of voters is appended until the entry is committed
+ *
  * The adversary rolls uncommitted entries back, kills a replica, which comes
  * back with an older state, gives proposers up, and burns replicas: of the
  * committed configuration's n voters at most (n - 1) / 2.
@@ -78,6 +89,10 @@ static const char *const twin_names[TWINS] = {
 	"sweep_early",
 	"no_lost",
 	"no_fence",
+	"cut_unsynced",
+	"snapshot_unsaved",
+	"frontier_unsynced",
+	"change_overtakes",
 };
 
 /* What must be reached, or the model shows nothing. */
@@ -189,6 +204,8 @@ static void steps_of_log(struct explore *explore, const struct state *state,
 	if (state->len > state->commit) {
 		reached("a_change_is_rolled_back",
 			KIND(state->log[state->len - 1]) >= LOG_PROMOTE);
+		if (inline_index(state) == state->len)
+			next.logged = next.answered[0] = 0;
 		next.len--;
 		next.log[next.len] = 0;
 		STEP("A    index %u is rolled back", state->len);
@@ -225,7 +242,8 @@ static void steps_of_change(struct explore *explore, const struct state *state,
 		     "configuration of index %u",
 		     NAME(r), newest->config);
 	}
-	if (state->len == run.log)
+	if (state->len == run.log || (inline_index(state) > state->commit &&
+				      run.twin != TWIN_CHANGE_OVERTAKES))
 		return;
 	next = *state;
 	if ((state->decided & bit(r)) && (newest->voters & bit(r)) &&
@@ -278,6 +296,7 @@ static void steps_of_sweep(struct explore *explore, const struct state *state,
 		return;
 	reached("a_body_is_dropped", true);
 	next.body &= (uint8_t)~bit(r);
+	next.loose &= (uint8_t)~bit(r);
 	next.candidate &= (uint8_t)~bit(r);
 	fallen = check_drop(state, r);
 	STEP("B8   %c, at index %u, drops the body", NAME(r),
@@ -291,7 +310,7 @@ static void steps_of_body(struct explore *explore, const struct state *state,
 	struct view own = view_of(state, state->applied[r]);
 	struct state next = *state;
 
-	for (unsigned op = 0; op < run.ops; op++) {
+	for (unsigned op = run.inlines; op < run.ops; op++) {
 		uint8_t of = bit(op);
 
 		if (((committed->resolved | state->given_up) & of) ||
@@ -300,6 +319,7 @@ static void steps_of_body(struct explore *explore, const struct state *state,
 		reached("have_it", state->body & bit(r));
 		next = *state;
 		next.body |= bit(r);
+		next.loose &= (uint8_t)~bit(r);
 		next.hold[op] |= bit(r);
 		next.answered[op] |= bit(r);
 		STEP("B1   %c %s the body, with a hold of op %u", NAME(r),
@@ -315,6 +335,56 @@ static void steps_of_body(struct explore *explore, const struct state *state,
 	steps_of_sweep(explore, state, r);
 }
 
+static void steps_of_inline(struct explore *explore, const struct state *state,
+			    unsigned r)
+{
+	const char *fallen = NULL;
+	uint8_t index = inline_index(state);
+	struct state next = *state;
+
+	if (index == 0 || (state->cut & bit(r)))
+		return;
+	if (index > state->commit && !(state->logged & bit(r))) {
+		next.logged |= bit(r);
+		next.answered[0] |= bit(r);
+		STEP("B14  %c syncs the entry with the body", NAME(r));
+	}
+	next = *state;
+	next.logged &= (uint8_t)~bit(r);
+	next.cut |= bit(r);
+	if (state->applied[r] >= index) {
+		if (run.twin != TWIN_CUT_UNSYNCED)
+			next.loose &= (uint8_t)~bit(r);
+		settle(&next);
+		STEP("B16  %c takes a checkpoint and cuts its log", NAME(r));
+	} else if (state->commit >= index) {
+		if (run.twin != TWIN_SNAPSHOT_UNSAVED)
+			next.body |= state->logged & bit(r);
+		next.applied[r] = state->commit;
+		settle(&next);
+		STEP("B17  %c installs a snapshot of index %u", NAME(r),
+		     state->commit);
+	}
+}
+
+/* B15 */
+static void put_inline(struct state *next, unsigned r)
+{
+	if (next->applied[r] != inline_index(next) || (next->body & bit(r)) ||
+	    !(view_of(next, next->applied[r]).effect & bit(0)))
+		return;
+	next->body |= bit(r);
+	next->loose |= bit(r);
+}
+
+/* A checkpoint after the inline entry stays; without one, a put is replayed. */
+static bool may_come_back(const struct state *state, unsigned r, uint8_t index)
+{
+	if (state->cut & bit(r))
+		return index >= inline_index(state);
+	return !(state->loose & bit(r)) || index < inline_index(state);
+}
+
 static void steps_of_replica(struct explore *explore, const struct state *state,
 			     const struct view *committed, unsigned r)
 {
@@ -323,13 +393,18 @@ static void steps_of_replica(struct explore *explore, const struct state *state,
 
 	if (state->applied[r] < state->commit) {
 		next.applied[r]++;
+		put_inline(&next, r);
 		settle(&next);
 		STEP("B5   %c applies index %u", NAME(r),
 		     state->applied[r] + 1);
 	}
 	for (uint8_t i = 0; state->crashes > 0 && i < state->applied[r]; i++) {
+		if (!may_come_back(state, r, i))
+			continue;
 		next = *state;
 		next.crashes--;
+		next.body &= (uint8_t) ~(state->loose & bit(r));
+		next.loose &= (uint8_t)~bit(r);
 		next.applied[r] = i;
 		next.caught_up[r] = state->commit;
 		settle(&next);
@@ -344,6 +419,7 @@ static void steps_of_replica(struct explore *explore, const struct state *state,
 		STEP("A    %c burns", NAME(r));
 	}
 	steps_of_body(explore, state, committed, r);
+	steps_of_inline(explore, state, r);
 }
 
 static void steps_of_disaster(struct explore *explore,
@@ -360,7 +436,7 @@ static void steps_of_disaster(struct explore *explore,
 		if (state->answered[op] && !(committed->resolved & bit(op)))
 			return;
 	next.disasters--;
-	next.body = 0;
+	next.body = next.logged = next.loose = 0;
 	next.excused = state->commit;
 	STEP("A    all copies of the body are lost: more than a minority");
 }
@@ -427,6 +503,7 @@ static void option(const char *name, const char *value)
 	} options[] = {
 		{ "log", &run.log },
 		{ "ops", &run.ops },
+		{ "inlines", &run.inlines },
 		{ "replicas", &run.replicas },
 		{ "crashes", &run.crashes },
 		{ "burns", &run.burns },

@@ -40,11 +40,14 @@ struct state {
 	uint8_t body;
 	uint8_t hold[OPS];
 	uint8_t answered[OPS]; /* who said that he has the body, by op */
-	uint8_t given_up;      /* ops whose proposer is no more */
-	uint8_t decided;       /* of a twin: removals that are to be appended */
-	uint8_t candidate;     /* of a twin: first looks of the sweep */
-	uint8_t excused;       /* rows up to here were lost by a disaster */
-	uint8_t crashes;       /* that may still come */
+	uint8_t logged;   /* have the entry with the inline body in their log */
+	uint8_t loose;    /* have the body in their store, but not synced */
+	uint8_t cut;      /* have a checkpoint at or after that entry */
+	uint8_t given_up; /* ops whose proposer is no more */
+	uint8_t decided;  /* of a twin: removals that are to be appended */
+	uint8_t candidate; /* of a twin: first looks of the sweep */
+	uint8_t excused;   /* rows up to here were lost by a disaster */
+	uint8_t crashes;   /* that may still come */
 	uint8_t burns;
 	uint8_t disasters;
 	uint8_t applied[REPLICAS];
@@ -86,6 +89,10 @@ enum twin {
 	TWIN_SWEEP_EARLY,
 	TWIN_NO_LOST,
 	TWIN_NO_FENCE,
+	TWIN_CUT_UNSYNCED,
+	TWIN_SNAPSHOT_UNSAVED,
+	TWIN_FRONTIER_UNSYNCED,
+	TWIN_CHANGE_OVERTAKES,
 	TWINS,
 };
 
@@ -94,6 +101,7 @@ struct run {
 	enum twin twin;
 	unsigned log; /* entries */
 	unsigned ops;
+	unsigned inlines;  /* 1: op 0 carries the body in its entry */
 	unsigned replicas; /* 4: one standby; 5: two */
 	unsigned crashes;
 	unsigned burns;
@@ -127,6 +135,12 @@ struct view view_of(const struct state *state, uint8_t upto);
 
 bool in_log(const struct state *state, enum kind kind, unsigned of);
 void append(struct state *state, enum kind kind, unsigned of);
+
+/* Index of the entry with the inline body; 0: the log has none. */
+uint8_t inline_index(const struct state *state);
+
+/* Replicas that would have the body after a power cut and the replay. */
+unsigned durable(const struct state *state);
 
 /* B5: what follows at once from a change of indexes or bodies. */
 void settle(struct state *state);

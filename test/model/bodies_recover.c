@@ -15,6 +15,8 @@ static bool recover_log(struct state *state)
 		settle(state);
 	}
 	state->len = state->commit; /* a new leader has no more */
+	state->body |= (uint8_t)durable(state);
+	state->loose = 0;
 	view = view_of(state, state->commit);
 	for (unsigned r = 0; r < run.replicas; r++) {
 		if (!((view.voters | view.standbys) & bit(r)) ||

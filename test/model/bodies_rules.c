@@ -78,14 +78,38 @@ bool in_log(const struct state *state, enum kind kind, unsigned of)
 	return memchr(state->log, ENTRY(kind, of), state->len) != NULL;
 }
 
+uint8_t inline_index(const struct state *state)
+{
+	const uint8_t *entry =
+		memchr(state->log, ENTRY(LOG_APPEND, 0), state->len);
+
+	return run.inlines && entry ? (uint8_t)(entry - state->log + 1) : 0;
+}
+
+unsigned durable(const struct state *state)
+{
+	unsigned have = state->body & (~(unsigned)state->loose | state->logged);
+	uint8_t index = inline_index(state);
+
+	if (index == 0 || !(view_of(state, state->commit).effect & bit(0)))
+		return have;
+	for (unsigned r = 0; r < run.replicas; r++)
+		if (state->applied[r] < index)
+			have |= state->logged & bit(r);
+	return have;
+}
+
 /* B12 */
 static uint8_t frontier(const struct state *state, unsigned replica)
 {
 	uint8_t applied = state->applied[replica];
 	struct view view = view_of(state, applied);
+	unsigned have = state->body;
 
-	if (!view.named || view.first <= view.lost ||
-	    (state->body & bit(replica)))
+	/* Entries that a peer has sent are in no log here. */
+	if (run.twin != TWIN_FRONTIER_UNSYNCED && !(state->cut & bit(replica)))
+		have &= ~(unsigned)state->loose | state->logged;
+	if (!view.named || view.first <= view.lost || (have & bit(replica)))
 		return applied;
 	if (run.twin == TWIN_FRONTIER_OF_ROWS)
 		return view.row - 1;
@@ -141,6 +165,9 @@ void burn(struct state *state, unsigned r)
 
 	state->burnt |= bit(r);
 	state->body &= keep;
+	state->logged &= keep;
+	state->loose &= keep;
+	state->cut &= keep;
 	state->candidate &= keep;
 	for (unsigned op = 0; op < OPS; op++)
 		state->hold[op] &= keep;
@@ -156,6 +183,8 @@ bool has_holders(const struct state *state, unsigned op,
 {
 	unsigned holders = state->answered[op];
 
+	if (run.inlines && op == 0)
+		return true; /* B14 */
 	/* Replica 3 was rebuilt on the node of replica 0. */
 	if (run.twin == TWIN_HOLDERS_BY_NODE && (holders & bit(0)))
 		holders |= bit(3);
@@ -195,11 +224,22 @@ bool may_remove(const struct state *state, const struct view *newest,
 	return is_majority(good, remaining);
 }
 
+/* B14: in the configuration of the entry, or any that the leader has since. */
+static bool is_replicated(const struct state *state)
+{
+	for (uint8_t i = state->commit + 1; i <= state->len; i++)
+		if (is_majority(state->answered[0], view_of(state, i).voters))
+			return true;
+	return false;
+}
+
 bool may_commit(const struct state *state)
 {
 	struct view view;
 
 	if (state->commit == state->len)
+		return false;
+	if (inline_index(state) == state->commit + 1 && !is_replicated(state))
 		return false;
 	view = view_of(state, state->commit + 1);
 	return is_majority(~(unsigned)state->burnt, view.voters);
@@ -235,7 +275,8 @@ bool is_lost(const struct state *state, const struct view *view)
 	unsigned live =
 		(view->voters | view->standbys) & ~(unsigned)state->burnt;
 
-	return view->named && view->first > view->lost && !(state->body & live);
+	return view->named && view->first > view->lost &&
+	       !((state->body | durable(state)) & live);
 }
 
 /* ---- properties ---- */
@@ -246,6 +287,8 @@ const char *check_drop(const struct state *state, unsigned r)
 
 	if (!view.named || view.first <= state->excused)
 		return NULL;
+	if ((state->logged & bit(r)) && state->applied[r] < inline_index(state))
+		return NULL; /* the replay puts it again */
 	for (unsigned op = 0; op < OPS; op++)
 		if ((view.effect & bit(op)) && (state->answered[op] & bit(r)))
 			return "HOLDER";
@@ -256,7 +299,7 @@ unsigned survivors(const struct state *state, const struct view *view)
 {
 	unsigned burnt = size_of(view->voters & state->burnt);
 	unsigned more = (size_of(view->voters) - 1) / 2 - burnt;
-	unsigned have = size_of(view->voters & state->body);
+	unsigned have = size_of(view->voters & durable(state));
 
 	return have > more ? have - more : 0;
 }
@@ -268,12 +311,12 @@ const char *check_bodies(const struct state *state)
 
 	if (!view.named || view.first <= state->excused)
 		return NULL;
-	if (!(members & state->body & ~(unsigned)state->burnt))
+	if (!(members & durable(state) & ~(unsigned)state->burnt))
 		return "SAFE";
 	if (survivors(state, &view) == 0)
 		return "SAFE";
 	for (unsigned r = 0; r < run.replicas; r++)
-		if (!(state->burnt & bit(r)) && !(state->body & bit(r)) &&
+		if (!(state->burnt & bit(r)) && !(durable(state) & bit(r)) &&
 		    state->reported[r] >= view.first && view.first > view.lost)
 			return "FRONTIER";
 	return NULL;

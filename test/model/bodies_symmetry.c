@@ -18,7 +18,8 @@ static uint64_t replica_key(const struct state *state, unsigned r)
 	const uint8_t sets[] = {
 		state->burnt,   state->body,        state->hold[0],
 		state->hold[1], state->answered[0], state->answered[1],
-		state->decided, state->candidate,
+		state->decided, state->candidate,   state->logged,
+		state->loose,   state->cut,
 	};
 	uint64_t key = 0;
 
@@ -51,7 +52,8 @@ static void swap_replicas(struct state *state, unsigned a, unsigned b)
 	uint8_t *const sets[] = {
 		&state->burnt,   &state->body,        &state->hold[0],
 		&state->hold[1], &state->answered[0], &state->answered[1],
-		&state->decided, &state->candidate,
+		&state->decided, &state->candidate,   &state->logged,
+		&state->loose,   &state->cut,
 	};
 
 	for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)

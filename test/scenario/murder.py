@@ -154,7 +154,9 @@ class Lmtp:
 class Node:
     def __init__(self, env=None, settings="", keep=False, shim=False,
                  init=True, hostname="localhost", name="n1", cluster=False,
-                 login='plain_without_tls = true; delay = "10ms";'):
+                 login='plain_without_tls = true; delay = "10ms";',
+                 inline=True):
+        """Without `inline`, small messages are uploaded like large ones."""
         self.folder = tempfile.mkdtemp(prefix="murder-")
         self.data = os.path.join(self.folder, "data")
         self.log = os.path.join(self.folder, "log")
@@ -176,6 +178,9 @@ class Node:
         if "store" not in settings:
             # a start reads a whole file of the log: slow with sanitizers
             settings += 'store = { wal_segment = "1M"; };'
+        if not inline:
+            settings = settings.replace("store = {",
+                                        'store = { inline_max = "0";')
         self.imap_port, self.imaps_port, self.lmtp_port, self.mupdate_port = (
             free_port(), free_port(), free_port(), free_port())
         with open(self.config, "w") as out:

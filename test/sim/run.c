@@ -151,6 +151,11 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 		if (sim_percent(SIM_FAULT, 50))
 			buf_printf(tune, ",%s=%" PRIu64, knobs[i].name,
 				   draw_size(knobs[i].min, knobs[i].max));
+	/* Small messages: all uploaded, all inline, or whatever has room. */
+	if (seed % 3 == 0)
+		buf_add_str(tune, ",inline_max=0");
+	else if (seed % 3 == 1)
+		buf_printf(tune, ",offer_inline_max=%" PRIu64, seed % 7 * 200);
 	mover_tune(seed, tune);
 	while (script.len > 0) { /* what it says comes last, and counts */
 		struct slice line = slice_cut(&script, '\n');

@@ -91,6 +91,9 @@ enum mailgroup_space {
 	  replace, replace, mailgroup_replace_bodies)
 /* clang-format on */
 
+/* From this level a command may carry its one body inline (command.h). */
+#define MAILGROUP_LEVEL_INLINE 9
+
 enum mailgroup_command_kind {
 #define X(kind, number, ...) MAILGROUP_##kind = (number),
 	MAILGROUP_COMMAND_LIST(X)

@@ -203,6 +203,8 @@ static enum err check(struct replica_fsm *replica,
 	/* A replica of an older release would be parked by it. */
 	if (mailgroup_command_level(command->kind) > level)
 		return ERR_VERSION;
+	if (command->inline_body.len > 0 && level < MAILGROUP_LEVEL_INLINE)
+		return ERR_STALE;
 	/* A claim's turn is of nothing but its append (and CANCEL). */
 	if (command_op_is_claim(&command->op) !=
 	    (command->kind == MAILGROUP_APPEND_CLAIMED))

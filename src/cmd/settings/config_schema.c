@@ -176,6 +176,7 @@ const struct config_row config_schema[] = {
 	{ "store.map_size", CONFIG_SIZE, RESTART(map_size), "16M", "16T" },
 	{ "store.wal_segment", CONFIG_SIZE, RESTART(wal_segment), "64K", "1G" },
 	{ "store.wal_keep", CONFIG_SIZE, RESTART(wal_keep), "0", "16T" },
+	{ "store.inline_max", CONFIG_SIZE, LIVE(inline_max), "0", "32K" },
 	{ "store.fill_limit", CONFIG_COUNT, RESTART(fill_limit), "10", "99" },
 	{ "store.space_min", CONFIG_SIZE, RESTART(space_min), "1M", "16T" },
 	{ "store.scrub", CONFIG_DURATION, RESTART(scrub_ms), "1h", "365d" },

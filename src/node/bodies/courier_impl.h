@@ -47,6 +47,7 @@ struct courier {
 	struct courier_config config;
 	_Atomic unsigned busy; /* things under way, anywhere */
 	atomic_bool stopped;
+	_Atomic uint64_t inline_bytes; /* of offers that are under way */
 
 	/* the loop's own */
 	struct timer tick;

@@ -1,10 +1,14 @@
 /*
- * Offer: holders first, then the command.
+ * Offer: holders first, then the command; or the command with its body inside.
  *
  *   held by a majority? -> SUBMIT -> done
  *   else GIVE -> SUBMIT
  *   GIVE reaches no majority: GIVE again, until OFFER_ALONE_MS are over
  *   SUBMIT says ERR_STALE: RESERVE -> GIVE -> SUBMIT, until OFFER_MS are over
+ *
+ *   a kept body: PROPOSE with the bytes inline -> done
+ *   that says ERR_STALE, or too many such bytes are under way:
+ *       RESERVE -> UPLOAD -> as above
  *
  * ERR_STALE: the log has other voters than the directory's row, which is behind
  * it or before it. The quickest majority of the row may be the wrong one again,
@@ -18,6 +22,8 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "node/bodies/courier_impl.h"
+#include "node/bodies/upload.h"
 
 static void offer_submitted(struct proposal *proposal);
 
@@ -104,6 +110,50 @@ static void given(struct courier_give *done)
 	}
 }
 
+/* ---- UPLOAD ---- */
+
+/* As if the caller had uploaded it: later tries fetch it from this group. */
+static void uploaded(struct upload *upload, void *arg)
+{
+	struct offer *offer = arg;
+	struct courier_targets targets;
+	struct upload_result result;
+
+	if (!upload_done(upload, &result))
+		return;
+	if (!result.err)
+		upload_holders(upload, &offer->holders);
+	upload_free(&offer->upload);
+	offer->kept = NULL;
+	offer->source = offer->group;
+	if (result.err)
+		offer_fail(offer, err_outcome(result.err) == OUTCOME_UNKNOWN
+					  ? ERR_UNAVAILABLE
+					  : result.err);
+	else if (!courier_find_targets(offer->courier, offer->group,
+				       &targets) &&
+		 courier_is_held(&targets, &offer->holders))
+		submit(offer);
+	else
+		give(offer, 0, 0);
+}
+
+static void upload_kept(struct offer *offer)
+{
+	struct body_hold hold =
+		upload_hold_of(offer->group, &offer->proposal->op);
+	struct courier_targets targets;
+
+	PROBE("offer: a small body is uploaded after all");
+	if (courier_find_targets(offer->courier, offer->group, &targets)) {
+		offer_fail(offer, ERR_UNAVAILABLE);
+		return;
+	}
+	offer->upload = upload_again(offer->kept, uploaded, offer);
+	upload_spread(offer->upload, offer->courier, &targets);
+	upload_set_hold(offer->upload, &hold);
+}
+
 /* ---- again ---- */
 
 static void reserved_again(struct proposal *proposal)
@@ -115,7 +165,17 @@ static void reserved_again(struct proposal *proposal)
 		offer->done(offer);
 		return;
 	}
-	give(offer, OFFER_AGAIN_MS, OFFER_PATIENCE_MS);
+	if (offer->kept)
+		upload_kept(offer);
+	else
+		give(offer, OFFER_AGAIN_MS, OFFER_PATIENCE_MS);
+}
+
+static void reserve_again(struct offer *offer)
+{
+	proposal_fini(offer->proposal);
+	proposal_init(offer->proposal, offer->home, offer);
+	proposer_reserve(offer->proposer, offer->proposal, reserved_again);
 }
 
 static void offer_submitted(struct proposal *proposal)
@@ -132,9 +192,45 @@ static void offer_submitted(struct proposal *proposal)
 		offer->done(offer);
 		return;
 	}
+	reserve_again(offer);
+}
+
+/* ---- PROPOSE, with the body inline ---- */
+
+static void inline_answered(struct proposal *proposal)
+{
+	struct offer *offer = proposal->owner;
+
+	atomic_fetch_sub(&offer->courier->inline_bytes,
+			 proposal->inline_body.len);
+	offer_submitted(proposal);
+}
+
+/* Model step B14. */
+static void propose_inline(struct offer *offer)
+{
+	struct slice bytes = upload_kept_bytes(offer->kept);
+	_Atomic uint64_t *under_way = &offer->courier->inline_bytes;
+	struct proposal *proposal = offer->proposal;
+
+	if (atomic_load(under_way) + bytes.len >
+	    TUNED(offer_inline_max, OFFER_INLINE_MAX)) {
+		reserve_again(offer);
+		return;
+	}
 	proposal_fini(proposal);
 	proposal_init(proposal, offer->home, offer);
-	proposer_reserve(offer->proposer, proposal, reserved_again);
+	offer->holders.count = 0;
+	offer->err = offer->encode(offer, &proposal->body);
+	if (offer->err) {
+		task_post(offer->home, &offer->task, late_done);
+		return;
+	}
+	atomic_fetch_add(under_way, bytes.len);
+	buf_add_slice(&proposal->inline_body, bytes);
+	proposal->kind = offer->kind;
+	proposal->version = offer->version;
+	proposer_propose(offer->proposer, proposal, inline_answered);
 }
 
 void offer_submit(struct offer *offer, offer_done *done)
@@ -144,7 +240,10 @@ void offer_submit(struct offer *offer, offer_done *done)
 	offer->done = done;
 	offer->until_ms = now_ms + TUNED(offer_ms, OFFER_MS);
 	offer->alone_until_ms = now_ms + TUNED(offer_alone_ms, OFFER_ALONE_MS);
-	if (offer->targets && courier_is_held(offer->targets, &offer->holders))
+	if (offer->kept)
+		propose_inline(offer);
+	else if (offer->targets &&
+		 courier_is_held(offer->targets, &offer->holders))
 		submit(offer);
 	else
 		give(offer, 0, 0);

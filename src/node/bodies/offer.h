@@ -6,6 +6,10 @@
  * offer ends as the proposal does, except that it deals with ERR_STALE itself:
  * the leader knows newer voters than the proposer, so the holders are found
  * anew, under a new reservation.
+ *
+ * A body that was kept in memory (upload.h) travels inside the command instead.
+ * Then the proposal has no slot yet and the command lists no holders. If that
+ * is not possible after all, the offer uploads the body itself.
  */
 #ifndef SERVER_OFFER_H
 #define SERVER_OFFER_H
@@ -29,7 +33,15 @@
 /* All replicas may hold the bodies then, not only the quickest. */
 #define OFFER_PATIENCE_MS 1000
 
+/*
+ * Inline bytes that one node has proposed and that are not answered yet. This
+ * bounds how much mail a flag change or a heartbeat can queue behind; further
+ * messages take the bulk link.
+ */
+#define OFFER_INLINE_MAX ((uint64_t)2 * 1024 * 1024)
+
 struct offer;
+struct upload;
 
 typedef void offer_done(struct offer *offer);
 
@@ -41,6 +53,7 @@ struct offer {
 	void *owner;
 	struct proposer *proposer;
 	struct proposal *proposal; /* reserved; the offer's until `done` */
+	const struct upload *kept; /* or: the one body; `proposal` is idle */
 	uint32_t group;
 	uint32_t source; /* group whose replicas have the bodies already */
 	size_t count;    /* of bodies */
@@ -64,6 +77,7 @@ struct offer {
 	/* own */
 	offer_done *done;
 	struct courier_give give;
+	struct upload *upload; /* of the kept body */
 	struct task task;
 	uint64_t until_ms;
 	uint64_t alone_until_ms;

@@ -47,6 +47,8 @@ struct upload {
 	struct arena arena;
 	struct mime_parser *mime; /* NULL: finished, or given up */
 	struct buf structure;
+	size_t keep_max;         /* 0: it is not kept */
+	struct sha256 kept_hash; /* from upload_finish on */
 
 	struct courier *courier; /* NULL: this node is the only one */
 	uint64_t alone_id;       /* then: its raft id */
@@ -209,6 +211,26 @@ static void write_ready(struct body_write *write)
 
 /* ---- what the owner calls ---- */
 
+void upload_keep(struct upload *upload, size_t max)
+{
+	MUST(upload->size == 0 && max <= COMMAND_INLINE_MAX);
+	upload->keep_max = max;
+}
+
+/* An empty inline body means that there is none. */
+bool upload_is_kept(const struct upload *upload)
+{
+	return upload->keep_max > 0 && !upload->begun &&
+	       upload->size <= upload->keep_max &&
+	       (upload->size > 0 || !upload->last);
+}
+
+struct slice upload_kept_bytes(const struct upload *upload)
+{
+	MUST(upload->last && upload_is_kept(upload));
+	return buf_slice(&upload->waiting);
+}
+
 void upload_spread(struct upload *upload, struct courier *courier,
 		   const struct courier_targets *targets)
 {
@@ -246,7 +268,7 @@ static bool is_starved(struct upload *upload)
 {
 	if (upload->spread)
 		return spread_lag(upload->spread) > SPREAD_ROOM;
-	return upload->waiting.len > 0;
+	return upload->waiting.len > 0 && !upload_is_kept(upload);
 }
 
 /* The owner stands in a callback of its own: it is not called from here. */
@@ -336,13 +358,33 @@ void upload_finish(struct upload *upload)
 		parser_finish(upload);
 	if (upload->spread)
 		spread_finish(upload->spread);
+	if (upload_is_kept(upload))
+		sha256(buf_slice(&upload->waiting), &upload->kept_hash);
 	pump(upload);
+}
+
+struct upload *upload_again(const struct upload *kept, upload_event *event,
+			    void *arg)
+{
+	struct upload *upload =
+		upload_new(kept->bodies, kept->live, kept->home, event, arg);
+
+	parser_end(upload);
+	(void)upload_add(upload, upload_kept_bytes(kept));
+	upload_finish(upload);
+	return upload;
 }
 
 static struct upload_result result_of(const struct upload *upload)
 {
 	struct slice structure = buf_slice(&upload->structure);
 
+	if (upload_is_kept(upload))
+		return (struct upload_result){
+			.hash = upload->kept_hash,
+			.size = upload->size,
+			.structure = structure,
+		};
 	if (upload->spread)
 		return (struct upload_result){
 			.err = upload->verdict.err,
@@ -360,7 +402,9 @@ static struct upload_result result_of(const struct upload *upload)
 
 bool upload_done(const struct upload *upload, struct upload_result *result_r)
 {
-	if (upload->spread ? !upload->decided : !upload->finished)
+	bool done = upload->spread ? upload->decided : upload->finished;
+
+	if (upload_is_kept(upload) ? !upload->last : !done)
 		return false;
 	*result_r = result_of(upload);
 	return true;

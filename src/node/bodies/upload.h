@@ -8,6 +8,9 @@
  * the owner reads the result and calls upload_free. upload_free is allowed at
  * any time: what is still under way ends by itself.
  *
+ * A small message may instead be *kept* in memory (upload_keep), to travel
+ * inside its command (offer.h). It then needs no hold and no disk.
+ *
  * All calls and events are on the home executor.
  */
 #ifndef SERVER_UPLOAD_H
@@ -57,6 +60,22 @@ struct upload_result {
 struct upload *upload_new(struct body_store *bodies, unsigned *live,
 			  struct executor *home, upload_event *event,
 			  void *arg);
+
+/*
+ * Before upload_add: keep a message of up to `max` bytes. While upload_is_kept
+ * is true there are no events, upload_add always has room, and the upload is
+ * done as soon as upload_finish returns. When it turns false, the owner calls
+ * upload_set_hold; it may also do so earlier, which ends the keeping.
+ */
+void upload_keep(struct upload *upload, size_t max);
+bool upload_is_kept(const struct upload *upload);
+
+/* Of a kept upload; borrowed until upload_free. */
+struct slice upload_kept_bytes(const struct upload *upload);
+
+/* A new, finished upload of a kept one's bytes, which waits for its hold. */
+struct upload *upload_again(const struct upload *kept, upload_event *event,
+			    void *arg);
 
 /*
  * The body belongs to these replicas; before upload_set_hold, once. If this

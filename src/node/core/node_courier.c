@@ -8,10 +8,12 @@
  */
 #include "node/core/node_courier.h"
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "cluster/directory/roles.h"
 #include "cluster/mailgroup/mailgroup.h"
+#include "cluster/mailgroup/mailgroup_command.h"
 #include "raft/apply/missing.h"
 #include "node/bodies/courier.h"
 #include "node/core/node.h"
@@ -121,6 +123,36 @@ static bool may(void *arg, uint32_t peer, enum courier_right right)
 		  store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
 	return allowed;
+}
+
+/* ---- small messages ---- */
+
+bool node_reaches_majority(const struct node *node,
+			   const struct courier_targets *targets)
+{
+	unsigned voters = 0;
+
+	for (unsigned i = 0; i < targets->count; i++) {
+		const struct courier_target *at = &targets->at[i];
+
+		voters += at->voter &&
+			  (at->local || peers_may_reach(node->peers, at->node));
+	}
+	return voters >= courier_majority(targets);
+}
+
+/*
+ * Without a majority an upload fails before anything is proposed, so the client
+ * gets a refusal instead of an unknown outcome.
+ */
+size_t node_inline_max(const struct node *node,
+		       const struct courier_targets *targets)
+{
+	if (node_feature_level(node) < MAILGROUP_LEVEL_INLINE ||
+	    !node_reaches_majority(node, targets) ||
+	    body_store_is_full(node->bodies))
+		return 0;
+	return (size_t)TUNED(inline_max, node->settings->inline_max);
 }
 
 /* ---- bodies that came ---- */

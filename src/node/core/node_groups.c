@@ -27,9 +27,11 @@
 #include "node/core/node_peers.h"
 #include "node/core/remotes.h"
 #include "raft/replica/read_peers.h"
+#include "raft/replica/sizes.h"
 
 struct node_storage {
 	bool clean;                     /* the last stop was a clean one */
+	struct sizes_budget log_budget; /* entries in memory */
 	struct replica_turns turns;     /* one checkpoint at a time */
 	struct replica_pace group_pace; /* elections and heartbeats */
 	struct read_peers read_peers;   /* which peer confirms reads */
@@ -409,6 +411,8 @@ enum err node_group_open(struct node *node,
 		.net = peers_net(node->peers),
 		.have = have_body,
 		.have_arg = node,
+		.bodies = identity->group ? node->bodies : NULL,
+		.log_budget = &node->storage->log_budget,
 		.log_loop = io_loop_executor(node->log),
 		.pool = io_pool_executor(node->pool),
 		.timers = io_loop_timers(node->log),

@@ -81,6 +81,7 @@ void settings_init(struct settings *settings)
 		.map_size = 64 * GIB,
 		.wal_segment = 16 * MIB,
 		.wal_keep = 4 * GIB,
+		.inline_max = 16 * 1024,
 		.fill_limit = 90,
 		.space_min = 256 * MIB,
 		.scrub_ms = 7 * 24 * 60 * MINUTE_MS,

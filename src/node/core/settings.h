@@ -186,6 +186,7 @@ struct settings {
 	uint64_t map_size;      /* octets of address space of one group */
 	uint64_t wal_segment;   /* octets of one log file */
 	uint64_t wal_keep;      /* octets of log kept for imports by log */
+	uint64_t inline_max;    /* bytes of a message that goes into the log */
 	unsigned fill_limit;    /* percent of a map above which writes stop */
 	uint64_t space_min;     /* octets free on disk below which they stop */
 	uint64_t scrub_ms;      /* in which each body is read and compared */

@@ -94,6 +94,7 @@ enum err applier_reopen(struct applier *applier)
 	meta_get(txn, &meta);
 	set_meta(applier, &meta);
 	note_missing(applier, txn);
+	inline_bodies_opened(&applier->bodies, txn);
 	if (applier->fsm->opened != NULL)
 		applier->fsm->opened(applier->fsm, txn);
 	err = store_txn_error(txn);
@@ -150,16 +151,20 @@ struct naming {
 	struct applier *applier;
 	struct store_txn *txn;
 	uint64_t index;
+	struct slice inline_body;
 };
 
 /* Model steps B5 and B12 (test/model/bodies.c). */
 static void name_body(void *arg, const struct sha256 *hash)
 {
 	struct naming *naming = arg;
-	const struct applier *applier = naming->applier;
-	bool here =
-		applier->have != NULL && applier->have(applier->have_arg, hash);
+	struct applier *applier = naming->applier;
+	bool here;
 
+	if (inline_bodies_apply(&applier->bodies, naming->txn, hash,
+				naming->inline_body, naming->index))
+		return;
+	here = applier->have != NULL && applier->have(applier->have_arg, hash);
 	if (!here)
 		PROBE("apply: a body is not here");
 	missing_named(naming->txn, hash, naming->index, here);
@@ -170,7 +175,7 @@ static void name_bodies(struct applier *applier, struct store_txn *txn,
 			const struct command *command, uint64_t index)
 {
 	struct replica_fsm *fsm = applier->fsm;
-	struct naming naming = { applier, txn, index };
+	struct naming naming = { applier, txn, index, command->inline_body };
 
 	if (fsm->bodies != NULL && command->kind >= COMMAND_FSM_FIRST)
 		fsm->bodies(fsm, command, name_body, &naming);
@@ -283,6 +288,8 @@ static enum err drain_transaction(struct applier *applier)
 		return err;
 	meta.import_pending = applier->import_pending;
 	err = apply_all(applier, txn, &meta);
+	if (err == ERR_NONE)
+		inline_bodies_retry(&applier->bodies, txn, meta.applied_index);
 	if (err == ERR_NONE && BUGGIFY(apply_no_room))
 		err = ERR_FULL;
 	if (err != ERR_NONE) {
@@ -300,7 +307,9 @@ static enum err drain_watched(struct applier *applier)
 
 	if (err != ERR_NONE)
 		return err;
+	inline_bodies_begin(&applier->bodies);
 	err = drain_transaction(applier);
+	inline_bodies_end(&applier->bodies, err == ERR_NONE);
 	/* It lives, with an error or without. */
 	left = deaths_leave(applier->applying);
 	if (left == ERR_NONE)
@@ -365,8 +374,15 @@ static void put_back(struct applier *applier)
 	applier->err = ERR_NONE;
 }
 
+static struct apply_item *push(struct applier *applier, enum apply_kind kind,
+			       uint64_t index);
+
 void applier_tick(struct applier *applier)
 {
+	if (atomic_load(&applier->bodies.spilled) &&
+	    ++applier->retry_ticks % REST_TICKS == 0 &&
+	    list_empty(&applier->queue))
+		push(applier, APPLY_NOTE, 0);
 	if (applier->rests > 0 && --applier->rests == 0)
 		kick(applier);
 }

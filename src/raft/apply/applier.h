@@ -18,6 +18,7 @@
 #include "base/task.h"
 #include "base/timer.h"
 #include "raft/apply/fsm.h"
+#include "raft/apply/inline_body.h"
 #include "raft/apply/meta.h"
 #include "raft/apply/slots.h"
 #include "store/deaths.h"
@@ -91,6 +92,7 @@ struct applier {
 	bool held;      /* nothing is to be written */
 	unsigned rests; /* ticks until it tries again to find room */
 	bool kicked;
+	unsigned retry_ticks; /* since spilled bodies were last tried */
 	struct task kick_task;
 	uint64_t hurry_until_ms; /* nothing waits for more */
 	uint64_t watch_until_ms; /* see APPLIER_WATCH_MS */
@@ -106,6 +108,7 @@ struct applier {
 
 	/* the applier's; others read the atomics */
 	struct meta meta; /* as of the last commit */
+	struct inline_bodies bodies;
 	_Atomic uint64_t applied;
 	_Atomic bool is_full;            /* above the fill limit */
 	_Atomic uint64_t missing_count;  /* bodies that are not here */

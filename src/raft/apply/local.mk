@@ -7,6 +7,7 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/apply/entry.c src/raft/apply/entry.h \
 	src/raft/apply/findings.c src/raft/apply/findings.h \
 	src/raft/apply/fsm.h \
+	src/raft/apply/inline_body.c src/raft/apply/inline_body.h \
 	src/raft/apply/meta.c src/raft/apply/meta.h \
 	src/raft/apply/missing.c src/raft/apply/missing.h \
 	src/raft/apply/row.c src/raft/apply/row.h \

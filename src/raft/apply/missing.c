@@ -3,7 +3,8 @@
  *
  * Each missing body has two rows, because it is looked for by hash and the
  * lowest index is asked for all the time: {1, hash} -> the indexes that named
- * it first and last, and {2, first index, hash} -> nothing.
+ * it first and last, and {2, first index, hash} -> nothing, or the bytes of a
+ * spilled inline body.
  */
 #include "raft/apply/missing.h"
 
@@ -64,7 +65,6 @@ static bool row_get(struct store_txn *txn, const struct sha256 *hash,
 static void row_put(struct store_txn *txn, const struct sha256 *hash,
 		    const struct missing_row *row)
 {
-	const struct missing_body body = { *hash, row->first };
 	struct store_key key;
 	struct buf fields = { 0 };
 
@@ -73,10 +73,18 @@ static void row_put(struct store_txn *txn, const struct sha256 *hash,
 	key_by_hash(&key, hash);
 	store_put(txn, REPLICA_TABLE_MISSING, store_key_slice(&key),
 		  MISSING_VERSION, buf_slice(&fields));
+	buf_fini(&fields);
+}
+
+static void index_put(struct store_txn *txn, const struct sha256 *hash,
+		      uint64_t first, struct slice bytes)
+{
+	const struct missing_body body = { *hash, first };
+	struct store_key key;
+
 	key_by_index(&key, &body);
 	store_put(txn, REPLICA_TABLE_MISSING, store_key_slice(&key),
-		  MISSING_VERSION, SLICE_NONE);
-	buf_fini(&fields);
+		  MISSING_VERSION, bytes);
 }
 
 static void row_del(struct store_txn *txn, const struct sha256 *hash,
@@ -102,10 +110,21 @@ void missing_named(struct store_txn *txn, const struct sha256 *hash,
 	meta_del_lost(txn, hash);
 	if (here)
 		return;
-	if (!row_get(txn, hash, &row))
+	if (!row_get(txn, hash, &row)) {
 		row.first = index;
+		index_put(txn, hash, index, SLICE_NONE);
+	}
 	row.last = index;
 	row_put(txn, hash, &row);
+}
+
+void missing_spill(struct store_txn *txn, const struct sha256 *hash,
+		   struct slice bytes)
+{
+	struct missing_row row;
+
+	if (row_get(txn, hash, &row))
+		index_put(txn, hash, row.first, bytes);
 }
 
 void missing_imported(struct store_txn *txn, const struct sha256 *hash)
@@ -113,8 +132,10 @@ void missing_imported(struct store_txn *txn, const struct sha256 *hash)
 	const struct missing_row unknown = { 0, 0 };
 	struct missing_row row;
 
-	if (!meta_is_lost(txn, hash) && !row_get(txn, hash, &row))
-		row_put(txn, hash, &unknown);
+	if (meta_is_lost(txn, hash) || row_get(txn, hash, &row))
+		return;
+	row_put(txn, hash, &unknown);
+	index_put(txn, hash, 0, SLICE_NONE);
 }
 
 void missing_came(struct store_txn *txn, const struct sha256 *hash)
@@ -194,6 +215,23 @@ unsigned missing_list(struct store_txn *txn, struct missing_body *after,
 	if (count > 0)
 		*after = list[count - 1];
 	return count;
+}
+
+bool missing_next_spilled(struct store_txn *txn, struct missing_body *after,
+			  struct slice *bytes_r)
+{
+	struct missing_body body;
+	struct store_value value;
+	struct store_key key;
+
+	if (missing_list(txn, after, &body, 1) == 0)
+		return false;
+	key_by_index(&key, &body);
+	if (!store_get(txn, REPLICA_TABLE_MISSING, store_key_slice(&key),
+		       &value))
+		return false;
+	*bytes_r = value.fields;
+	return true;
 }
 
 uint64_t missing_lowest(struct store_txn *txn)

@@ -40,6 +40,10 @@ struct missing_body {
 void missing_named(struct store_txn *txn, const struct sha256 *hash,
 		   uint64_t index, bool here);
 
+/* Keeps the bytes of a missing body in its row (inline_body.h). */
+void missing_spill(struct store_txn *txn, const struct sha256 *hash,
+		   struct slice bytes);
+
 /* The state that was imported names it, and it is not here. */
 void missing_imported(struct store_txn *txn, const struct sha256 *hash);
 
@@ -79,6 +83,13 @@ static inline uint64_t missing_frontier(uint64_t lowest, uint64_t applied)
  */
 unsigned missing_list(struct store_txn *txn, struct missing_body *after,
 		      struct missing_body *list, unsigned max);
+
+/*
+ * One such row, with its spilled bytes: empty if it has none, and valid until
+ * the transaction writes. False: there are no more rows.
+ */
+bool missing_next_spilled(struct store_txn *txn, struct missing_body *after,
+			  struct slice *bytes_r);
 
 /* ---- body of the command LOST ---- */
 

@@ -156,6 +156,7 @@ void replica_io_checkpointed(struct replica_io *io, uint64_t index);
 bool replica_io_is_putting(const struct replica_io *io);
 
 /* How many entries to keep behind a marker at `index`. */
-unsigned replica_io_trailing(const struct replica_io *io, uint64_t index);
+unsigned replica_io_trailing(const struct replica_io *io, uint64_t index,
+			     uint64_t limit);
 
 #endif

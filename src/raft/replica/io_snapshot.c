@@ -14,7 +14,7 @@
 
 /* Entries kept behind a marker: for followers that are a little late. */
 #define TRAILING_MAX 2048
-#define TRAILING_OCTETS (8ull * 1024 * 1024)
+#define TRAILING_PART 4 /* of the bytes that the group may keep */
 
 void replica_io_put_end(struct replica_io_request *request)
 {
@@ -161,9 +161,10 @@ void replica_io_skip_cut(const struct replica_io *io,
 		append->leader_commit = state.marker.index;
 }
 
-unsigned replica_io_trailing(const struct replica_io *io, uint64_t index)
+unsigned replica_io_trailing(const struct replica_io *io, uint64_t index,
+			     uint64_t limit)
 {
-	return sizes_tail(&io->sizes, index, TRAILING_OCTETS,
+	return sizes_tail(&io->sizes, index, limit / TRAILING_PART,
 			  (unsigned)TUNED(trailing_entries, TRAILING_MAX));
 }
 

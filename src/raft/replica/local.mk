@@ -34,6 +34,7 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/replica/replica_impl.h \
 	src/raft/replica/replica_import.c src/raft/replica/replica_import.h \
 	src/raft/replica/replica_import_copy.c \
+	src/raft/replica/replica_inline.c \
 	src/raft/replica/replica_leader.c \
 	src/raft/replica/replica_loss.c \
 	src/raft/replica/replica_marker.c \

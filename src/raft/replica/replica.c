@@ -85,12 +85,21 @@ void replica_park(struct replica *replica, const char *why)
 
 /* ---- what raft and the applier tell ---- */
 
+uint64_t replica_log_limit(const struct replica *replica)
+{
+	return sizes_budget_limit(replica->options.log_budget,
+				  replica->log_counted, REPLICA_LOG_MAX);
+}
+
 /* Memory is counted in octets, raft counts entries: see that it cuts. */
 static void watch_log(struct replica *replica)
 {
-	bool cut = replica->io.sizes.total > REPLICA_LOG_MAX ||
-		   replica_member_wants_cut(replica);
+	bool cut;
 
+	sizes_budget_count(replica->options.log_budget, &replica->log_counted,
+			   replica->io.sizes.total);
+	cut = replica->io.sizes.total > replica_log_limit(replica) ||
+	      replica_member_wants_cut(replica);
 	if (cut == replica->cutting)
 		return;
 	if (cut)
@@ -313,6 +322,7 @@ static void replica_init(struct replica *replica)
 	replica->applier.draining = &replica->draining;
 	replica->applier.have = replica->options.have;
 	replica->applier.have_arg = replica->options.have_arg;
+	replica->applier.bodies.store = replica->options.bodies;
 	replica->applier.fill_percent = replica->options.fill_percent;
 	replica->applier.drained = drained;
 	replica->published.abstains =
@@ -549,6 +559,8 @@ void replica_close(struct replica **replicap)
 		replica_io_fini(&replica->io);
 	replica_import_stop(replica);
 	replica_import_fini(replica);
+	sizes_budget_count(replica->options.log_budget, &replica->log_counted,
+			   0);
 	applier_fini(&replica->applier);
 	entry_builder_fini(&replica->builder);
 	foreign_fini(&replica->foreign);

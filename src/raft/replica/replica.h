@@ -28,6 +28,8 @@ struct replica_net;   /* net.h: frames to peers */
 struct replica_turns; /* turns.h: one a node */
 struct replica_pace;  /* pace.h: one a node */
 struct read_peers;    /* read_peers.h: one a node */
+struct sizes_budget;  /* sizes.h: one a node */
+struct body_store;    /* body.h: one a node */
 struct replica;       /* one a group and node */
 struct replica_want;  /* replica_import.h */
 
@@ -159,6 +161,12 @@ struct replica_options {
 	 */
 	bool (*have)(void *arg, const struct sha256 *hash);
 	void *have_arg;
+
+	/* Takes inline bodies (inline_body.h). NULL: the machine has none. */
+	struct body_store *bodies;
+
+	/* Shared by the node's groups. NULL: only REPLICA_LOG_MAX applies. */
+	struct sizes_budget *log_budget;
 
 	struct replica_turns *turns;
 	struct replica_pace *pace;

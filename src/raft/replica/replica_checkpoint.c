@@ -3,8 +3,8 @@
  *
  * Happy path: much is dirty, the last one is old, or a marker waits; the group
  * gets its turn among those of the node; the applier takes the pin between two
- * transactions, a worker makes it durable, the marker's record may be written
- * and raft cuts its log.
+ * transactions, a worker makes the inline bodies durable and then the state,
+ * the marker's record may be written and raft cuts its log.
  *
  * A full disk: the older checkpoint stands, tried again at the next tick. A
  * failed sync ends the process (R5).
@@ -69,8 +69,13 @@ static void checkpoint_sync(struct task *task)
 	struct replica *replica =
 		container_of(task, struct replica, checkpoint_task);
 
+	CRASH_POINT("checkpoint_before_bodies");
+	replica->checkpoint_err = inline_bodies_sync(&replica->applier.bodies);
 	CRASH_POINT("checkpoint_before_sync");
-	replica->checkpoint_err = store_checkpoint_sync(replica->env);
+	if (replica->checkpoint_err == ERR_NONE)
+		replica->checkpoint_err = store_checkpoint_sync(replica->env);
+	else
+		store_checkpoint_cancel(replica->env);
 	CRASH_POINT("checkpoint_after_sync");
 	task_post(replica->options.log_loop, task, checkpoint_done);
 }

@@ -172,7 +172,15 @@ enum import_state {
 	IMPORT_SWAPPING,
 };
 
+/* Inline bodies are put into the store before a copy replaces the tables. */
+struct replica_saving {
+	bool active;
+	uint64_t bracket;       /* of body_puts_begin */
+	struct wal_reader *log; /* entries that were not applied; or NULL */
+};
+
 struct replica_import {
+	struct replica_saving saving;
 	enum import_state state;
 	struct replica_want want;
 	bool at_start; /* raft has not begun yet */
@@ -232,7 +240,9 @@ struct replica {
 	bool raft_open;
 	bool raft_closed;
 	bool led;
-	bool cutting;         /* the snapshot threshold is 1 */
+	uint64_t inline_index; /* the last entry it led with inline bodies */
+	uint64_t log_counted;  /* its part of options.log_budget */
+	bool cutting;          /* the snapshot threshold is 1 */
 	bool importing;       /* the state stands for a marker it has not got */
 	const char *park_why; /* to be parked when raft has returned */
 	bool park_posted;
@@ -515,7 +525,7 @@ void replica_tell_leader(struct replica *replica, uint64_t to);
 /* ---- replica_leader.c ---- */
 
 /* ERR_NONE: the command may go into the log. Errors as replica_submit's. */
-must_use enum err replica_leader_check(const struct replica *replica,
+must_use enum err replica_leader_check(struct replica *replica,
 				       const struct command *command);
 
 /* Below the limits of disk and map only what frees space goes (R13, F9). */
@@ -574,5 +584,39 @@ void replica_checkpoint_stop(struct replica *replica);
 
 /* The last one of a life: all is applied and nothing more comes. */
 void replica_checkpoint_last(struct replica *replica);
+
+/* ---- replica_inline.c ---- */
+
+/* This node's body store is full or parked. */
+bool replica_refuses_bodies(const struct replica *replica);
+
+/*
+ * The leader's check of a command with an inline body (model step B14).
+ * ERR_STALE: the proposer must upload the body instead; ERR_INVALID.
+ */
+must_use enum err replica_inline_check(struct replica *replica,
+				       const struct command *command);
+
+/*
+ * An entry with inline bodies is not committed yet. A change of voters waits
+ * for it, or it could commit in a configuration that is then rolled back.
+ */
+bool replica_inline_is_pending(struct replica *replica);
+
+/* A checkpoint covers all inline bodies that the applier has put. */
+bool replica_inline_is_durable(struct replica *replica);
+
+/*
+ * Before a copy replaces the tables: begin on the loop, save on a worker, and
+ * end on the loop when the copy is in place or has failed.
+ */
+void replica_inline_save_begin(struct replica *replica);
+must_use enum err replica_inline_save(struct replica *replica);
+void replica_inline_save_end(struct replica *replica);
+
+/* ---- replica.c ---- */
+
+/* Bytes of entries that this group may keep in memory now. */
+uint64_t replica_log_limit(const struct replica *replica);
 
 #endif

@@ -98,6 +98,24 @@ static struct replica_want want_of(const struct raft_message *message)
 }
 
 /*
+ * A marker empties the log, so the inline bodies of its entries must be durable
+ * first (model step B17).
+ */
+static bool marker_must_wait(struct replica *replica)
+{
+	if (replica_io_is_putting(&replica->io))
+		return true;
+	if (replica_inline_is_durable(replica))
+		return false;
+	PROBE("import: a marker waits for inline bodies");
+	if (replica->checkpoint_wanted < replica->applier.done)
+		replica->checkpoint_wanted = replica->applier.done;
+	if (replica->checkpoint_err != ERR_FULL) /* else at the next tick */
+		replica_checkpoint_kick(replica);
+	return true;
+}
+
+/*
  * The newest message is kept, whatever is under way: its leader waits for an
  * answer to this one before it sends entries. So it is while a marker is
  * being written, raft's own or one that it installs: raft would lose the
@@ -116,7 +134,7 @@ bool replica_import_may_install(struct replica *replica,
 	}
 	if (import->state == IMPORT_IDLE &&
 	    (replica->applier.done >= want.index || MUTANT("M18"))) {
-		if (!replica_io_is_putting(&replica->io))
+		if (!marker_must_wait(replica))
 			return true;
 		PROBE("import: a marker waits for one that is being written");
 		message_keep(replica, message);
@@ -289,7 +307,7 @@ void replica_import_step(struct replica *replica)
 	if (is_there(replica))
 		import_finish(replica);
 	if (import->state == IMPORT_IDLE && import->kept &&
-	    !replica_io_is_putting(&replica->io))
+	    !marker_must_wait(replica))
 		message_give_or_go_on(replica);
 }
 

@@ -42,6 +42,7 @@ static void copy_answer(struct replica *replica, enum err err)
 	replica_import_done *done = replica->import.done;
 
 	replica->import.done = NULL;
+	replica_inline_save_end(replica);
 	done(replica->import.done_arg, err);
 }
 
@@ -277,7 +278,11 @@ static enum err side_prepare(struct replica *replica, struct store_env *env)
 	if (err == ERR_NONE)
 		err = clear_missing(env);
 	if (err == ERR_NONE)
+		err = replica_inline_save(replica);
+	if (err == ERR_NONE)
 		err = name_missing(replica, env);
+	if (err == ERR_NONE)
+		err = inline_bodies_sync(&replica->applier.bodies);
 	CRASH_POINT("import_prepared");
 	if (err == ERR_NONE)
 		err = store_checkpoint_begin(env, meta.applied_index,
@@ -360,6 +365,7 @@ void replica_import_copy_end(struct replica *replica, replica_import_done *done,
 	import->state = IMPORT_CHECKING;
 	import->done = done;
 	import->done_arg = arg;
+	replica_inline_save_begin(replica);
 	job_begin(replica, look_run);
 }
 
@@ -380,6 +386,7 @@ void replica_import_fini(struct replica *replica)
 	struct replica_import *import = &replica->import;
 
 	replica_import_copy_drop(replica);
+	replica_inline_save_end(replica);
 	if (import->env != NULL) /* a process that ended in between */
 		store_env_close(&import->env);
 	for (unsigned i = 0; i < import->retired_count; i++)

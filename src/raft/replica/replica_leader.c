@@ -55,7 +55,7 @@ bool replica_is_full_for(const struct replica *replica, uint16_t kind,
 	return fsm->frees_space == NULL || !fsm->frees_space(kind);
 }
 
-enum err replica_leader_check(const struct replica *replica,
+enum err replica_leader_check(struct replica *replica,
 			      const struct command *command)
 {
 	struct replica_fsm *fsm = replica->options.fsm;
@@ -73,6 +73,8 @@ enum err replica_leader_check(const struct replica *replica,
 	if (err == ERR_NONE && command->kind >= COMMAND_FSM_FIRST &&
 	    fsm->check != NULL)
 		err = fsm->check(fsm, command, &holders);
+	if (err == ERR_STALE) /* the leader does not know the new level yet */
+		return err;
 	if (err != ERR_NONE) {
 		MUST(err_outcome(err) == OUTCOME_NOT_DONE);
 		PROBE("propose: a command that no encoder makes");
@@ -81,6 +83,8 @@ enum err replica_leader_check(const struct replica *replica,
 			  replica->options.group, command->kind, err_text(err));
 		return err;
 	}
+	if (command->inline_body.len > 0)
+		return replica_inline_check(replica, command);
 	if (holders.needed && !is_majority(replica, &holders)) {
 		PROBE("propose: the bodies are not with a majority of voters");
 		return ERR_STALE;

@@ -241,6 +241,8 @@ static void change_append(struct replica *replica,
 static bool must_wait(struct replica *replica,
 		      const struct replica_change *change)
 {
+	if (replica_inline_is_pending(replica))
+		return true;
 	return change->kind == REPLICA_ASSIGN &&
 	       change->role == REPLICA_VOTER &&
 	       !has_all_entries(replica, change->raft_id);

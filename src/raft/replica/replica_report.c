@@ -27,6 +27,7 @@ enum report_flag {
 	REPORT_IMPORTING = 2,
 	REPORT_FULL = 4,
 	REPORT_STALLS = 8,
+	REPORT_REFUSES_BODIES = 16, /* older releases ignore it */
 };
 
 void replica_report_encode(const struct replica_report *report, struct buf *out)
@@ -41,6 +42,8 @@ void replica_report_encode(const struct replica_report *report, struct buf *out)
 		flags |= REPORT_FULL;
 	if (report->stalls)
 		flags |= REPORT_STALLS;
+	if (report->refuses_bodies)
+		flags |= REPORT_REFUSES_BODIES;
 	frame_begin(out, FRAME_REPORT);
 	pack_u32(out, report->start_count);
 	pack_u8(out, flags);
@@ -63,6 +66,7 @@ enum err replica_report_decode(struct slice fields,
 	report_r->importing = (flags & REPORT_IMPORTING) != 0;
 	report_r->full = (flags & REPORT_FULL) != 0;
 	report_r->stalls = (flags & REPORT_STALLS) != 0;
+	report_r->refuses_bodies = (flags & REPORT_REFUSES_BODIES) != 0;
 	report_r->applied = unpack_var(&in, UINT64_MAX);
 	report_r->frontier = unpack_var(&in, UINT64_MAX);
 	report_r->missing = unpack_var(&in, UINT64_MAX);
@@ -93,8 +97,16 @@ static uint64_t applied_of(struct replica *replica)
 
 uint64_t replica_frontier(struct replica *replica)
 {
-	return missing_frontier(atomic_load(&replica->applier.missing_lowest),
-				applied_of(replica));
+	uint64_t frontier =
+		missing_frontier(atomic_load(&replica->applier.missing_lowest),
+				 applied_of(replica));
+	uint64_t durable = atomic_load(&replica->published.checkpoint_index);
+
+	/* Entries that a peer has sent are not in this log. */
+	if (replica->importing && frontier > durable &&
+	    !replica_inline_is_durable(replica))
+		return durable;
+	return frontier;
 }
 
 static void report_make(struct replica *replica,
@@ -106,6 +118,7 @@ static void report_make(struct replica *replica,
 		.importing = replica->importing,
 		.full = replica_is_full(replica),
 		.stalls = replica->yield.stalls,
+		.refuses_bodies = replica_refuses_bodies(replica),
 		.applied = applied_of(replica),
 		.missing = atomic_load(&replica->applier.missing_count),
 	};
@@ -204,6 +217,7 @@ static bool is_news(const struct replica_report *before,
 	       before->parked != now->parked ||
 	       before->importing != now->importing ||
 	       before->full != now->full || before->stalls != now->stalls ||
+	       before->refuses_bodies != now->refuses_bodies ||
 	       (before->missing == 0) != (now->missing == 0);
 }
 

@@ -23,11 +23,12 @@ struct replica_report {
 	uint32_t start_count; /* of its node */
 	bool parked;
 	bool importing;
-	bool full;         /* disk or map: only what frees space goes (R13) */
-	bool stalls;       /* its disk does not answer */
-	uint64_t applied;  /* index */
-	uint64_t frontier; /* index: every body named up to it is there */
-	uint64_t missing;  /* bodies that are not */
+	bool full;           /* disk or map: only what frees space goes (R13) */
+	bool stalls;         /* its disk does not answer */
+	bool refuses_bodies; /* its body store is full or parked */
+	uint64_t applied;    /* index */
+	uint64_t frontier;   /* index: every body named up to it is there */
+	uint64_t missing;    /* bodies that are not */
 
 	/* of an import: octets of a copy, else entries; total 0: unknown */
 	uint64_t import_done;

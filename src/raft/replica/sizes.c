@@ -72,3 +72,35 @@ unsigned sizes_tail(const struct sizes *sizes, uint64_t index, uint64_t octets,
 	}
 	return tail > 0 ? tail : 1;
 }
+
+void sizes_budget_count(struct sizes_budget *budget, uint64_t *counted,
+			uint64_t bytes)
+{
+	if (budget == NULL || bytes == *counted)
+		return;
+	if (*counted == 0)
+		atomic_fetch_add(&budget->groups, 1);
+	if (bytes == 0)
+		atomic_fetch_sub(&budget->groups, 1);
+	atomic_fetch_add(&budget->total, bytes - *counted);
+	*counted = bytes;
+}
+
+uint64_t sizes_budget_limit(struct sizes_budget *budget, uint64_t own,
+			    uint64_t max)
+{
+	uint64_t others;
+	uint64_t limit;
+	unsigned groups;
+
+	if (budget == NULL)
+		return max;
+	others = atomic_load(&budget->total) - own;
+	groups = atomic_load(&budget->groups);
+	limit = SIZES_BUDGET / (groups > 0 ? groups : 1);
+	if (others + limit < SIZES_BUDGET)
+		limit = SIZES_BUDGET - others;
+	if (limit < SIZES_SHARE_MIN)
+		limit = SIZES_SHARE_MIN;
+	return limit < max ? limit : max;
+}

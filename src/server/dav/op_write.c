@@ -1,7 +1,8 @@
 /*
  * PUT, DELETE and COPY of resources.
  *
- *   PUT     validate (worker) -> reserve a slot -> upload -> RESOURCE_PUT
+ *   PUT     validate (worker) -> reserve a slot -> upload -> RESOURCE_PUT;
+ *           a small resource goes inside the command instead
  *   DELETE  RESOURCE_DELETE
  *   COPY    RESOURCE_COPY, within a group. Between groups: read the source's
  *           row -> reserve -> RESOURCE_PUT, whose replicas fetch the body ->
@@ -12,6 +13,7 @@
 #include "cluster/directory/annotation/annotation.h"
 #include "node/bodies/offer.h"
 #include "node/bodies/upload.h"
+#include "node/core/node_courier.h"
 #include "server/conn/server.h"
 #include "server/dav/op.h"
 
@@ -179,6 +181,8 @@ static void put_offer(struct write_op *write)
 {
 	prepare_offer(write);
 	write->offer.targets = &write->targets;
+	if (upload_is_kept(write->upload))
+		write->offer.kept = write->upload;
 	upload_holders(write->upload, &write->offer.holders);
 	offer_submit(&write->offer, put_answered);
 }
@@ -275,6 +279,27 @@ static void put_upload(struct dav_op *op)
 	upload_moved(write->upload, write);
 }
 
+/* A small resource travels inside its command, and needs no slot before. */
+static void put_kept(struct write_op *write)
+{
+	struct dav_op *op = &write->op;
+	struct slice data = DAV_ASK_OF(op, put)->data;
+
+	write->proposer = node_proposer(op->node, write->group);
+	if (!write->proposer) {
+		dav_op_end(op, ERR_UNAVAILABLE);
+		return;
+	}
+	(void)dav_op_body(op);
+	write->upload = upload_new(op->node->bodies, &op->node->server->uploads,
+				   io_loop_executor(op->caller->loop),
+				   upload_moved, write);
+	upload_keep(write->upload, data.len);
+	(void)upload_add(write->upload, data);
+	upload_finish(write->upload);
+	upload_moved(write->upload, write);
+}
+
 static enum err refuse_data(struct dav_op *op,
 			    const struct vobject_problem *problem)
 {
@@ -339,6 +364,9 @@ static void put_start(struct dav_op *op)
 	else if (courier_find_targets(op->node->courier, write->group,
 				      &write->targets))
 		dav_op_end(op, ERR_UNAVAILABLE);
+	else if (DAV_ASK_OF(op, put)->data.len <=
+		 node_inline_max(op->node, &write->targets))
+		put_kept(write);
 	else
 		reserve(write, put_upload);
 }

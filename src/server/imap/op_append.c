@@ -8,6 +8,10 @@
  * ASK_APPEND: DIRECTORY (read index) -> FIND again -> OFFER (offer.h): the
  *     command, when a majority of the voters holds all bodies -> done
  *
+ * A single small message is kept in memory instead and travels inside the
+ * command, so it needs no slot before that. The slot is reserved as soon as the
+ * message grows too large, or a second one begins.
+ *
  * One APPEND has one slot, however many messages it brings (MULTIAPPEND). The
  * name is looked up again under a read index before the proposal: what was
  * seen at upload_begin was only good for refusing early. If the mailbox then
@@ -23,6 +27,7 @@
 #include "server/conn/server.h"
 #include "server/imap/imap_copy.h"
 #include "node/core/node.h"
+#include "node/core/node_courier.h"
 #include "node/bodies/offer.h"
 #include "node/bodies/upload.h"
 #include "server/imap/imap_reroute.h"
@@ -41,6 +46,7 @@ struct append {
 	uint32_t upload_group;          /* to which the bodies were sent */
 	struct courier_targets targets; /* where its bodies belong */
 	struct proposal proposal;
+	struct upload *kept; /* its only message, while that has no slot */
 	bool reserving;
 	bool reserved;
 	enum err err; /* of the reservation */
@@ -108,6 +114,20 @@ static void reserved(struct proposal *proposal)
 	check_waiting(append);
 }
 
+/* The bodies are uploaded, which needs a slot. */
+static void reserve(struct append *append)
+{
+	append->kept = NULL;
+	append->reserving = true;
+	proposer_reserve(append->proposer, &append->proposal, reserved);
+}
+
+static void reserve_unless_kept(struct append *append)
+{
+	if (append->kept && !upload_is_kept(append->kept))
+		reserve(append);
+}
+
 /* Sets link->append. ERR_LIMIT: the user has too many uploads. */
 static enum err append_new(struct imap_link *link, uint32_t group,
 			   struct proposer *proposer)
@@ -125,10 +145,8 @@ static enum err append_new(struct imap_link *link, uint32_t group,
 	append->group = group;
 	append->upload_group = group;
 	append->proposer = proposer;
-	append->reserving = true;
 	list_init(&append->uploads);
 	proposal_init(&append->proposal, link->loop->executor, append);
-	proposer_reserve(proposer, &append->proposal, reserved);
 	link->append = append;
 	return ERR_NONE;
 }
@@ -176,6 +194,26 @@ static struct imap_link *link_of(struct imap_port *port)
 	return container_of(port, struct imap_link, port);
 }
 
+/* `size`: as announced, or 0. */
+static void add_upload(struct append *append, struct imap_upload *upload,
+		       uint64_t size)
+{
+	struct node *node = append->link->loop->node;
+	bool first = list_empty(&append->uploads);
+	size_t keep = first ? node_inline_max(node, &append->targets) : 0;
+
+	upload_spread(upload->upload, node->courier, &append->targets);
+	list_append(&append->uploads, &upload->link);
+	if (keep > 0 && size <= keep) {
+		upload_keep(upload->upload, keep);
+		append->kept = upload->upload;
+	} else if (first || append->kept) {
+		reserve(append);
+	} else if (append->reserved) {
+		set_hold(append, upload);
+	}
+}
+
 enum err append_upload_begin(struct imap_port *port, struct slice name,
 			     uint64_t size, struct imap_upload **upload_r)
 {
@@ -206,10 +244,7 @@ enum err append_upload_begin(struct imap_port *port, struct slice name,
 	upload->append = link->append;
 	upload->upload = upload_new(node->bodies, &node->server->uploads,
 				    link->loop->executor, upload_moved, upload);
-	upload_spread(upload->upload, node->courier, &link->append->targets);
-	list_append(&link->append->uploads, &upload->link);
-	if (link->append->reserved)
-		set_hold(link->append, upload);
+	add_upload(link->append, upload, size);
 	*upload_r = upload;
 	return ERR_NONE;
 }
@@ -217,7 +252,10 @@ enum err append_upload_begin(struct imap_port *port, struct slice name,
 bool append_upload_add(struct imap_port *port unused_arg,
 		       struct imap_upload *upload, struct slice octets)
 {
-	return upload_add(upload->upload, octets);
+	bool room = upload_add(upload->upload, octets);
+
+	reserve_unless_kept(upload->append);
+	return room;
 }
 
 void append_upload_abort(struct imap_port *port, struct imap_upload *upload)
@@ -226,6 +264,8 @@ void append_upload_abort(struct imap_port *port, struct imap_upload *upload)
 	struct append *append = upload->append;
 
 	MUST(append == link->append);
+	if (append->kept == upload->upload)
+		append->kept = NULL;
 	list_remove(&upload->link);
 	upload_free(&upload->upload);
 	mem_free(upload);
@@ -245,6 +285,7 @@ static void check_waiting(struct append *append)
 {
 	struct imap_op *op = append->waiting;
 	struct upload_result result;
+	struct upload_result first;
 
 	if (!op)
 		return;
@@ -262,14 +303,19 @@ static void check_waiting(struct append *append)
 		imap_op_end(op, ERR_NONE);
 		return;
 	}
-	if (!upload_done(append->waiting_for->upload, &result))
+	/* The first one may have been kept until the second began. */
+	if (!upload_done(append->waiting_for->upload, &result) ||
+	    !upload_done(
+		    LIST_ENTRY(append->uploads.next, struct imap_upload, link)
+			    ->upload,
+		    &first))
 		return;
 	/* A MULTIAPPEND keeps no more of them than its command can carry. */
 	append->structures += result.structure.len;
 	if (append->structures > COMMAND_MAX)
 		upload_drop_structure(append->waiting_for->upload);
 	append->waiting = NULL;
-	imap_op_end(op, result.err);
+	imap_op_end(op, first.err ? first.err : result.err);
 }
 
 void op_upload_begin(struct imap_link *link, struct imap_ask *ask)
@@ -283,6 +329,7 @@ void op_upload_begin(struct imap_link *link, struct imap_ask *ask)
 	append->waiting_for = upload->upload;
 	if (upload->finish)
 		upload_finish(upload->upload->upload);
+	reserve_unless_kept(append);
 	check_waiting(append);
 }
 
@@ -455,6 +502,7 @@ static void append_offer(struct append_op *op, bool first)
 		.owner = op,
 		.proposer = append->proposer,
 		.proposal = &append->proposal,
+		.kept = append->kept,
 		.group = append->group,
 		.source = append->upload_group,
 		.count = append_ask(&op->op)->count,
@@ -481,7 +529,8 @@ static void reserved_again(struct proposal *proposal)
 		append_offer(op, false);
 }
 
-static void reserve_again(struct append_op *op)
+/* In the group where the mailbox is now; a kept message needs no slot. */
+static void offer_where_found(struct append_op *op)
 {
 	struct server_loop *loop = op->op.link->loop;
 	struct proposer *proposer = node_proposer(loop->node, op->found.group);
@@ -498,7 +547,10 @@ static void reserve_again(struct append_op *op)
 	append->group = op->found.group;
 	proposal_fini(&append->proposal);
 	proposal_init(&append->proposal, loop->executor, op);
-	proposer_reserve(proposer, &append->proposal, reserved_again);
+	if (append->kept)
+		append_offer(op, false);
+	else
+		proposer_reserve(proposer, &append->proposal, reserved_again);
 }
 
 /* REPLACE: is the selected mailbox in the group of the new message? */
@@ -543,14 +595,14 @@ static void append_find(struct imap_op *base)
 	if (append->reserved && op->found.group == append->group)
 		append_offer(op, true);
 	else
-		reserve_again(op);
+		offer_where_found(op);
 }
 
 void op_append_begin(struct imap_link *link, struct imap_ask *ask)
 {
 	struct append_op *op = imap_op_new(link, ask, sizeof(*op));
 
-	MUST(link->append && link->append->reserved);
+	MUST(link->append && (link->append->reserved || link->append->kept));
 	op->op.fini = append_fini;
 	dialog_limits_upload_end(&link->dialog);
 	op->append = link->append;

@@ -23,6 +23,8 @@ struct deliver {
 	struct proposal proposal;
 	struct proposer *proposer; /* of the group being done */
 	uint32_t group;
+	bool kept; /* the message travels inside its commands: no slot before */
+	uint64_t nonce[2]; /* of a kept one, in place of `first_op` */
 	bool reserving;
 	bool reserved;
 	enum err reserve_err;
@@ -55,7 +57,10 @@ void deliver_key(const struct deliver *deliver,
 		 const struct deliver_target *target, struct sha256 *key_r);
 uint64_t deliver_window_ms(const struct deliver *deliver);
 
-/* Reserves a slot in a group that this node knows. */
+/*
+ * Reserves a slot in a group that this node knows. For a kept message it only
+ * selects the group, and `done` runs inside the call.
+ */
 void deliver_reserve(struct deliver *deliver, uint32_t group,
 		     proposal_done *done);
 

@@ -8,6 +8,9 @@
  *     the command, when a majority of the group's voters holds the body ->
  *     answers of its recipients
  *
+ * A small message is kept in memory instead, and each group's command carries
+ * it: there is no RESERVE. The upload begins when it grows too large.
+ *
  * `delivered` in the group's state makes a retry harmless: its key is
  * SHA-256(owner, MAIL FROM, octets as received), so the trace header that
  * differs each time does not count. A message that must not be taken for a
@@ -34,6 +37,7 @@
 #include "server/lmtp/deliver_log.h"
 #include "server/conn/dialog_limits.h"
 #include "node/core/node.h"
+#include "node/core/node_courier.h"
 #include "node/bodies/offer.h"
 #include "node/bodies/upload.h"
 #include "server/conn/upload_shares.h"
@@ -145,22 +149,11 @@ void deliver_reserve(struct deliver *deliver, uint32_t group,
 	proposal_fini(&deliver->proposal);
 	proposal_init(&deliver->proposal, deliver->link->loop->executor,
 		      deliver);
-	deliver->reserving = true;
-	proposer_reserve(deliver->proposer, &deliver->proposal, done);
-}
-
-static bool reaches_majority(const struct node *node,
-			     const struct courier_targets *targets)
-{
-	unsigned voters = 0;
-
-	for (unsigned i = 0; i < targets->count; i++) {
-		const struct courier_target *at = &targets->at[i];
-
-		voters += at->voter &&
-			  (at->local || peers_may_reach(node->peers, at->node));
-	}
-	return voters >= courier_majority(targets);
+	deliver->reserving = !deliver->kept;
+	if (deliver->kept)
+		done(&deliver->proposal);
+	else
+		proposer_reserve(deliver->proposer, &deliver->proposal, done);
 }
 
 /* The group cannot take a message now, as far as this node knows. */
@@ -170,7 +163,7 @@ static bool is_stuck(const struct node *node, uint32_t group,
 	struct proposer *proposer = node_proposer(node, group);
 	struct replica *replica = node_replica(node, group);
 
-	return !proposer || !reaches_majority(node, targets) ||
+	return !proposer || !node_reaches_majority(node, targets) ||
 	       atomic_load(&proposer->slots_taken) == COMMAND_SLOTS ||
 	       (replica && replica_is_leaderless(replica));
 }
@@ -217,6 +210,40 @@ static bool reserve_first(struct deliver *deliver)
 	return false;
 }
 
+/* How large a message all the recipients' groups take inline; 0: none. */
+static size_t find_keep_max(struct deliver *deliver)
+{
+	const struct lmtp_session *session = deliver->link->dialog.session;
+	struct node *node = node_of(deliver);
+	const struct deliver_target *target;
+	uint32_t checked = 0;
+	size_t max = 0;
+
+	for (size_t i = 0; (target = lmtp_session_target(session, i)); i++) {
+		if (target->group == 0 || target->group == checked)
+			continue;
+		checked = target->group;
+		if (courier_find_targets(node->courier, checked,
+					 &deliver->targets) ||
+		    is_stuck(node, checked, &deliver->targets))
+			return 0;
+		max = node_inline_max(node, &deliver->targets);
+		if (max == 0)
+			return 0;
+	}
+	return max;
+}
+
+/* The message has grown too large to be kept, or is empty. */
+static void reserve_unless_kept(struct deliver *deliver)
+{
+	if (!deliver->kept || upload_is_kept(deliver->upload))
+		return;
+	deliver->kept = false;
+	if (!reserve_first(deliver))
+		deliver->reserve_err = ERR_UNAVAILABLE;
+}
+
 static struct lmtp_link *link_of(struct lmtp_port *port)
 {
 	return container_of(port, struct lmtp_link, port);
@@ -238,6 +265,7 @@ enum err deliver_upload_begin(struct lmtp_port *port,
 	struct lmtp_link *link = link_of(port);
 	struct node *node = link->loop->node;
 	struct deliver *deliver;
+	size_t keep_max;
 
 	MUST(!link->deliver);
 	if (!dialog_limits_upload_begin(&link->dialog, UPLOAD_OWNER_LMTP))
@@ -251,7 +279,10 @@ enum err deliver_upload_begin(struct lmtp_port *port,
 		upload_new(node->bodies, &node->server->uploads,
 			   link->loop->executor, upload_moved, deliver);
 	link->deliver = deliver;
-	if (!reserve_first(deliver)) {
+	keep_max = find_keep_max(deliver);
+	upload_keep(deliver->upload, keep_max);
+	deliver->kept = keep_max > 0;
+	if (!deliver->kept && !reserve_first(deliver)) {
 		abandon(deliver);
 		return ERR_UNAVAILABLE;
 	}
@@ -264,6 +295,7 @@ bool deliver_upload_add(struct lmtp_port *port unused_arg,
 			bool trace)
 {
 	struct deliver *deliver = deliver_of(upload);
+	bool room;
 
 	if (!trace)
 		sha256_add(deliver->received, octets);
@@ -271,7 +303,9 @@ bool deliver_upload_add(struct lmtp_port *port unused_arg,
 		buf_add_slice(&deliver->text,
 			      slice_first(octets, USER_RUN_TEXT_MAX -
 							  deliver->text.len));
-	return upload_add(deliver->upload, octets);
+	room = upload_add(deliver->upload, octets);
+	reserve_unless_kept(deliver);
+	return room;
 }
 
 void deliver_upload_abort(struct lmtp_port *port unused_arg,
@@ -292,6 +326,7 @@ static void upload_ask_begin(struct lmtp_ask *ask)
 	dialog_limits_upload_end(&deliver->link->dialog);
 	sha256_finish(&deliver->received, &deliver->received_hash);
 	upload_finish(deliver->upload);
+	reserve_unless_kept(deliver);
 }
 
 /* ---- DELIVER ---- */
@@ -470,6 +505,7 @@ void deliver_key(const struct deliver *deliver,
 		pack_u64(&text, deliver->first_op.proposer);
 		pack_u64(&text, deliver->first_op.slot);
 		pack_u64(&text, deliver->first_op.turn);
+		buf_add(&text, deliver->nonce, sizeof(deliver->nonce));
 	}
 	sha256(buf_slice(&text), key_r);
 	buf_fini(&text);
@@ -562,6 +598,7 @@ void deliver_offer(struct deliver *deliver, bool first, uint16_t kind,
 		.owner = deliver,
 		.proposer = deliver->proposer,
 		.proposal = &deliver->proposal,
+		.kept = deliver->kept ? deliver->upload : NULL,
 		.group = deliver->group,
 		.source = deliver->first_group,
 		.count = 1,
@@ -625,6 +662,8 @@ static void first_group(struct task *task)
 
 	if (deliver->has_scripts)
 		filter_begin(deliver);
+	else if (deliver->kept)
+		next_group(deliver);
 	else
 		group_offer(deliver, true);
 }
@@ -634,8 +673,11 @@ static void deliver_begin(struct lmtp_ask *ask)
 	struct lmtp_ask_deliver *deliver_ask =
 		container_of(ask, struct lmtp_ask_deliver, ask);
 	struct deliver *deliver = deliver_of(deliver_ask->upload);
+	struct random *random = node_of(deliver)->random;
 
 	deliver->ask = deliver_ask;
+	if (deliver->kept && !may_be_retry(deliver))
+		random->fill(random, deliver->nonce, sizeof(deliver->nonce));
 	deliver->done = arena_zalloc(ask->arena, deliver_ask->count,
 				     sizeof(*deliver->done));
 	/* It may fail at once: never answered inside the call. */

@@ -3,6 +3,11 @@
  *
  * DIRECTORY (read index) -> FIND the user and his folder -> answer
  *
+ * One read index serves a whole transaction: once a recipient was accepted, the
+ * local directory has everything that was acknowledged before MAIL FROM.
+ * Further users are accepted from it at once; any other answer gets a new read
+ * index.
+ *
  * A recipient on a foreign backend goes to forward.h instead. An alias is
  * answered with its members, and so is an address that only LDAP or PAM knows.
  *
@@ -343,12 +348,44 @@ static void recipient_look_up(struct read_index *read)
 	recipient_answer(&op->task);
 }
 
+/* True: the address is a local user who can receive, and has its target. */
+static bool accept_at_once(struct recipient_op *op)
+{
+	struct node *node = op->link->loop->node;
+	struct store_env *env = replica_env(node_directory(node));
+	struct lmtp_ask_recipient *ask = op->ask;
+	struct forward_route route;
+	struct recipient found;
+	struct store_txn *txn;
+	bool accepted = false;
+
+	if (!lmtp_session_target(op->link->dialog.session, 0) || !env ||
+	    store_read_begin(env, &txn))
+		return false;
+	if (recipient_find(node->settings, txn, ask->address, &found) &&
+	    found.alias.len == 0) {
+		forward_route_find(node->settings, txn, ask->address,
+				   ask->ask.arena, &route);
+		accepted = route.home == DIRECTORY_HOME_LOCAL &&
+			   !find_target(op, txn) && !store_txn_error(txn);
+	}
+	store_end(&txn);
+	if (!accepted)
+		ask->target = NULL;
+	return accepted;
+}
+
 void deliver_recipient(struct lmtp_link *link, struct lmtp_ask *ask)
 {
 	struct recipient_op *op = mem_zalloc(1, sizeof(*op));
 
 	op->link = link;
 	op->ask = container_of(ask, struct lmtp_ask_recipient, ask);
+	if (accept_at_once(op)) {
+		ask->err = ERR_NONE;
+		task_post(link->loop->executor, &op->task, recipient_answer);
+		return;
+	}
 	op->read.home = link->loop->executor;
 	op->read.owner = op;
 	replica_read_index(node_directory(link->loop->node), &op->read,

@@ -17,6 +17,7 @@ test_unit_raft_unit_raft_SOURCES = \
 	test/unit/raft/replica/test_frame.c \
 	test/unit/raft/replica/test_growth.c \
 	test/unit/raft/replica/test_import_piece.c \
+	test/unit/raft/replica/test_inline.c \
 	test/unit/raft/replica/test_io.c \
 	test/unit/raft/replica/test_leader.c \
 	test/unit/raft/replica/test_lives.c \
@@ -45,6 +46,7 @@ test_unit_raft_unit_raft_SOURCES = \
 	test/unit/raft/wal/test_wal.c \
 	test/unit/raft/wal/test_wal_read.c \
 	test/unit/raft/wal/test_wal_walk.c \
-	test/unit/raft/wal_bench.c test/unit/raft/wal_bench.h
+	test/unit/raft/wal_bench.c test/unit/raft/wal_bench.h \
+	test/unit/store/body_world.c test/unit/store/host_disk.c
 test_unit_raft_unit_raft_LDADD = \
 	$(LIB_SUPPORT) $(RAFT_STACK) $(CRITERION_LIBS)

@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+"""Small messages travel inside their log commands, and nothing else changes."""
+
+import hashlib
+import json
+
+import cluster
+import murder
+from murder import message, ok
+
+test = murder.Tests()
+LIMIT = 16384
+
+
+def sized(number, size):
+    return message(number, size)[:size - 2] + b"\r\n"
+
+
+def inline_sizes(node):
+    """The sizes of the inline bodies in the log."""
+    text = node.ctl_text("--json", "log", "dump")
+    assert "line of message" not in text
+    lines = [json.loads(line) for line in text.splitlines()]
+    return sorted(line["inline_bytes"] for line in lines
+                  if "inline_bytes" in line)
+
+
+def digests(texts):
+    return [hashlib.sha256(text).hexdigest() for text in texts]
+
+
+def mail_of(node, user):
+    with node.imap(user) as imap:
+        ok(imap.select())
+        parts = ok(imap.fetch("1:*", "BODY.PEEK[]"))
+    return [part[1] for part in parts if isinstance(part, tuple)]
+
+
+def append_raw(imap, *texts):
+    """One APPEND; imaplib's would change line ends."""
+    imap.send(b"raw APPEND INBOX" + b"".join(
+        b" {%d+}\r\n%s" % (len(text), text) for text in texts) + b"\r\n")
+    while not (line := imap.readline()).startswith(b"raw "):
+        assert line
+    assert line.startswith(b"raw OK"), line
+
+
+@test
+def the_limit_decides_and_a_power_cut_loses_nothing():
+    grows = b"Subject: bare line ends\n\n" + b"x\n" * 8000
+    with murder.Node(shim=True, settings="mail_groups = 1;") as node:
+        node.user("john")
+        texts = [sized(1, LIMIT), sized(2, LIMIT + 1), grows,
+                 sized(3, 300), sized(4, 400), sized(5, 500)]
+        imap = node.imap("john")
+        for some in ([texts[0]], [texts[1]], [grows], texts[3:5], texts[5:]):
+            append_raw(imap, *some)
+        assert inline_sizes(node) == [500, LIMIT]
+        node.kill()
+        node.power_cut("lose", 0)
+        node.start()
+        texts[2] = grows.replace(b"\n", b"\r\n")
+        assert digests(mail_of(node, "john")) == digests(texts)
+        node.verify()
+
+
+@test
+def they_are_uploaded_when_they_cannot_be_inline():
+    ways = [{"inline": False}]
+    if murder.has_faults():
+        ways += [{"env": {"MURDER_TUNE": tune}}
+                 for tune in ("feature_level=8", "offer_inline_max=1")]
+    for way in ways:
+        with murder.Node(settings="mail_groups = 1;", **way) as node:
+            node.user("john")
+            ok(node.imap("john").append("INBOX", None, None, message(1)))
+            assert mail_of(node, "john") == [message(1)]
+            assert inline_sizes(node) == [], way
+
+
+@test
+def each_group_of_a_delivery_gets_it_on_every_replica():
+    users = ["john", "jane", "joan", "jack"]
+    with cluster.Cluster(3, settings="mail_groups = 2;") as nodes:
+        for user in users:
+            nodes.user(user)
+        with nodes[1].lmtp() as lmtp:
+            for text in (message(1), message(2, 2 * LIMIT)):
+                replies = lmtp.deliver("a@example.org", users, text)
+                assert [replies[u][0] for u in users] == [250] * 4, replies
+        for node in nodes:
+            for user in users:
+                small, large = mail_of(node, user)
+                assert small.endswith(message(1))
+                assert large.endswith(message(2, 2 * LIMIT))
+            sizes = inline_sizes(node)
+            assert len(sizes) > 1 and set(sizes) == {len(small)}, sizes
+
+
+test.run()

@@ -1,0 +1,205 @@
+/*
+ * Inline bodies: a replica that has acknowledged the entry has the body in its
+ * log, its store or its tables at every moment.
+ */
+#include <criterion/criterion.h>
+
+#include "../../store/body_world.h"
+#include "../node_bench.h"
+#include "base/fault.h"
+#include "raft/replica/replica_impl.h"
+
+#define TEXT "Subject: small\r\n\r\n"
+
+static struct body_world world;
+static struct node *node;
+
+static void start(void)
+{
+	cr_assert_eq(body_world_open(&world, false), ERR_NONE);
+	node->options.bodies = world.store;
+	node_start(node);
+	node_serve(node);
+}
+
+static void setup(void)
+{
+	body_world_init(&world);
+	node = node_new(1);
+	node->holders.count = 0; /* no replica has a body beforehand */
+	start();
+}
+
+static void teardown(void)
+{
+	node_free(node);
+	body_world_fini(&world);
+}
+
+TestSuite(inline_body, .init = setup, .fini = teardown);
+
+static void cut_power(void)
+{
+	node_crash(node, DISK_SIM_DROP);
+	body_world_crash(&world, NULL, DISK_SIM_DROP);
+	start();
+}
+
+static void begin(struct ask *ask, const char *named, const char *bytes)
+{
+	ask_init(ask, node, KIND_BODY, named);
+	buf_add_str(&ask->proposal.inline_body, bytes);
+	ask_propose(ask, node);
+	node_drain(node);
+}
+
+static enum err propose(const char *named, const char *bytes)
+{
+	struct ask ask;
+
+	begin(&ask, named, bytes);
+	cr_assert_eq(ask.answers, 1);
+	proposal_fini(&ask.proposal);
+	return ask.err;
+}
+
+static void checkpoint(void)
+{
+	struct replica_status status;
+
+	replica_checkpoint_last(node->replica);
+	node_drain(node);
+	replica_get_status(node->replica, &status);
+	cr_assert_eq(status.checkpoint_index, status.applied_index);
+}
+
+static bool is_stored(void)
+{
+	return body_world_is(&world, SLICE_LIT(TEXT));
+}
+
+Test(inline_body, needs_no_holders)
+{
+	cr_expect_eq(node_do(node, KIND_BODY, TEXT), ERR_STALE);
+	cr_expect_eq(propose(TEXT, TEXT), ERR_NONE);
+	cr_expect(is_stored());
+	cr_expect_eq(replica_missing(node->replica), 0);
+}
+
+Test(inline_body, the_leader_refuses_bytes_with_another_hash)
+{
+	cr_expect_eq(propose("another", TEXT), ERR_INVALID);
+	cr_expect_eq(node_effects(node, "another"), 0);
+	cr_expect_not(is_stored());
+}
+
+Test(inline_body, the_replay_puts_it_again)
+{
+	cr_assert_eq(propose(TEXT, TEXT), ERR_NONE);
+	cut_power();
+	cr_expect_eq(node_effects(node, TEXT), 1);
+	cr_expect(is_stored());
+}
+
+static bool survives_a_checkpoint(void)
+{
+	cr_assert_eq(propose(TEXT, TEXT), ERR_NONE);
+	cr_expect_not(replica_inline_is_durable(node->replica));
+	checkpoint();
+	cr_expect(replica_inline_is_durable(node->replica));
+	cut_power();
+	cr_assert_eq(node_effects(node, TEXT), 1);
+	return is_stored();
+}
+
+Test(inline_body, a_checkpoint_syncs_it)
+{
+	cr_expect(survives_a_checkpoint());
+}
+
+#ifdef ENABLE_FAULTS
+Test(inline_body, M80_a_checkpoint_without_the_sync_loses_it)
+{
+	fault_set_mutant("M80");
+	cr_expect_not(survives_a_checkpoint());
+	fault_set_mutant(NULL);
+}
+#endif
+
+Test(inline_body, a_parked_store_loses_nothing_and_stalls_nothing)
+{
+	body_store_park(world.store); /* the leader has not noticed yet */
+	cr_assert_eq(propose(TEXT, TEXT), ERR_NONE);
+	cr_expect_eq(replica_missing(node->replica), 1);
+	node_wait(node, 1000);
+	cr_expect_eq(propose("next", "next"), ERR_STALE);
+	checkpoint();
+	cut_power();
+	node_wait(node, 5000);
+	cr_expect_eq(replica_missing(node->replica), 0);
+	cr_expect(is_stored());
+}
+
+Test(inline_body, is_saved_from_the_log_before_a_copy_is_installed)
+{
+	struct ask ask;
+
+	node->applier_stalls = true;
+	begin(&ask, TEXT, TEXT);
+	cr_assert_not(is_stored());
+	replica_inline_save_begin(node->replica);
+	cr_expect_eq(replica_inline_save(node->replica), ERR_NONE);
+	replica_inline_save_end(node->replica);
+	cr_expect(is_stored());
+	node->applier_stalls = false;
+	node_drain(node);
+	proposal_fini(&ask.proposal);
+}
+
+static void changed(struct replica_change *change unused_arg)
+{
+}
+
+Test(inline_body, a_membership_change_waits_for_its_commit)
+{
+	struct replica_change change = {
+		.home = &node->queue.executor,
+		.kind = REPLICA_ADD,
+		.raft_id = (uint64_t)8 << 32 | 1,
+		.address = "be2",
+	};
+	struct replica_conf conf;
+	struct ask ask;
+
+	replica_get_conf(node->replica, &conf);
+	change.conf_index = conf.index;
+	node->writer_stalls = true;
+	begin(&ask, TEXT, TEXT);
+	replica_change(node->replica, &change, changed);
+	node_drain(node);
+	replica_get_conf(node->replica, &conf);
+	cr_expect_eq(conf.count, 1);
+	node->writer_stalls = false;
+	node_wait(node, 200);
+	replica_get_conf(node->replica, &conf);
+	cr_expect_eq(conf.count, 2);
+	proposal_fini(&ask.proposal);
+}
+
+Test(log_budget, groups_share_it)
+{
+	struct sizes_budget budget = { 0 };
+	uint64_t counted[4] = { 0 };
+
+	for (unsigned i = 0; i < 4; i++)
+		sizes_budget_count(&budget, &counted[i], 100);
+	cr_expect_eq(sizes_budget_limit(&budget, 100, UINT64_MAX),
+		     SIZES_BUDGET - 300);
+	sizes_budget_count(&budget, &counted[0], SIZES_BUDGET);
+	cr_expect_eq(sizes_budget_limit(&budget, 100, UINT64_MAX),
+		     SIZES_BUDGET / 4);
+	sizes_budget_count(&budget, &counted[0], 0);
+	cr_expect_eq(sizes_budget_limit(&budget, 100, UINT64_MAX),
+		     SIZES_BUDGET - 200);
+	cr_expect_eq(sizes_budget_limit(&budget, 100, 5000), 5000);
+}
