@@ -59,8 +59,18 @@ static void print_repair(const json_t *round, const char *what)
 
 static void print_bodies(const json_t *bodies)
 {
+	uint64_t stored = ctl_number(bodies, "octets");
+	uint64_t raw = ctl_number(bodies, "raw_bytes");
+	uint64_t unconverted = ctl_number(bodies, "unconverted_bytes");
+
 	ctl_print_count(ctl_number(bodies, "bodies"), "body", "bodies");
-	ctl_print_size(" (", ctl_number(bodies, "octets"), ")\n");
+	ctl_print_size(" (", stored, "");
+	if (raw > stored) {
+		ctl_print_size(", compressed from ", raw, "");
+		if (unconverted > 0)
+			ctl_print_size("; ", unconverted, " still to convert");
+	}
+	printf(")\n");
 	if (!ctl_number(bodies, "damaged"))
 		return;
 	printf("  ");

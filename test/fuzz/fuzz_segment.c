@@ -4,13 +4,17 @@
  *
  * Checksums keep a fuzzer out, so the input also says how to spoil a segment
  * of good records: {record length u16 ...} 0xffff {offset u32, octet u8 ...}.
+ * It also goes, without checksums, to the decoders of compressed data.
  */
 #include <stdint.h>
 
 #include "../support/disk_sim.h"
+#include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "store/body_packed.h"
 #include "store/body_segment.h"
+#include "store/body_stream.h"
 
 #define SEGMENT 7
 #define RECORDS_MAX 32
@@ -23,7 +27,7 @@ static void check(const struct body_record *record, struct slice octets)
 	struct sha256 hash;
 
 	MUST(record->segment == SEGMENT);
-	MUST(record->offset % BODY_ALIGN == 0);
+	MUST(record->offset % BODY_PACKED_ALIGN == 0);
 	if (record->kind != BODY_KIND_BODY || record->codec != BODY_CODEC_NONE)
 		return;
 	MUST(record->length == octets.len);
@@ -59,7 +63,8 @@ static unsigned walk(struct slice octets)
 	return count;
 }
 
-static void record_add(struct buf *segment, uint16_t len)
+static void record_add(struct buf *segment, uint16_t len,
+		       struct body_codec *codec)
 {
 	static const uint8_t octets[UINT16_MAX];
 	struct slice body = slice_of(octets, len);
@@ -74,7 +79,58 @@ static void record_add(struct buf *segment, uint16_t len)
 	if (record.kind == BODY_KIND_HOLD)
 		body = SLICE_NONE;
 	sha256(slice_of(octets, len), &record.hash);
-	body_record_encode(&record, body, segment);
+	if (len % 2 == 0 || len % 5 == 4) {
+		while (segment->len % BODY_ALIGN != 0)
+			pack_u8(segment, 0);
+		record.offset = segment->len;
+		body_record_encode(&record, body, segment);
+		return;
+	}
+	record.hold = (struct body_hold){ 0 };
+	body_packed_encode(&record, body_frame_encode(codec, body), segment);
+}
+
+static enum err data_read(void *arg, uint64_t offset, uint8_t *out, size_t len)
+{
+	const struct slice *data = arg;
+
+	MUST(offset + len <= data->len);
+	memcpy(out, data->data + offset, len);
+	return ERR_NONE;
+}
+
+/* {length u32} and a frame, or the frames and table of a large body. */
+static void decode(struct body_codec *codec, struct slice input)
+{
+	struct unpack in = unpack_of(input);
+	uint32_t length = unpack_u32(&in) % (3 * BODY_CHUNK);
+	struct slice data = in.rest;
+	struct body_frames frames = { data.len, length, data_read, &data };
+
+	for (uint64_t at = 0; at < length; at += BODY_CHUNK) {
+		size_t len = body_frame_length(length, at);
+		uint8_t *out = mem_alloc(len); /* exactly, for ASan */
+
+		(void)!body_frame_decode(codec, data, out, len);
+		(void)!body_frames_read(&frames, codec, at, out);
+		mem_free(out);
+	}
+}
+
+/* The input's own frame comes back; a spoilt one stays inside the buffer. */
+static void round_trip(struct body_codec *codec, struct slice input)
+{
+	struct slice raw = slice_first(input, BODY_CHUNK);
+	uint8_t *out = mem_alloc(raw.len);
+	struct buf frame = { 0 };
+
+	buf_add_slice(&frame, body_frame_encode(codec, raw));
+	MUST(body_frame_decode(codec, buf_slice(&frame), out, raw.len));
+	MUST(slice_eq(slice_of(out, raw.len), raw));
+	frame.data[raw.data[0] % frame.len] ^= raw.data[raw.len - 1];
+	(void)!body_frame_decode(codec, buf_slice(&frame), out, raw.len);
+	buf_fini(&frame);
+	mem_free(out);
 }
 
 static void spoil(struct buf *segment, struct unpack *in)
@@ -92,20 +148,25 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct unpack in = unpack_of(slice_of(data, size));
 	struct buf segment = { 0 };
+	struct body_codec *codec = body_codec_new();
 	unsigned records = 0;
 
+	decode(codec, slice_of(data, size));
+	if (size > 0)
+		round_trip(codec, slice_of(data, size));
 	walk(slice_of(data, size));
 	while (records < RECORDS_MAX) {
 		uint16_t len = unpack_u16(&in);
 
 		if (!unpack_ok(&in) || len == LIST_END)
 			break;
-		record_add(&segment, len);
+		record_add(&segment, len, codec);
 		records++;
 	}
 	MUST(walk(buf_slice(&segment)) == records);
 	spoil(&segment, &in);
 	MUST(walk(buf_slice(&segment)) <= records);
 	buf_fini(&segment);
+	body_codec_free(&codec);
 	return 0;
 }

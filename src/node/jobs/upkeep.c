@@ -1,9 +1,10 @@
 /*
  * Upkeep of the bodies, on the main loop.
  *
- * Every UPKEEP_MS: a checkpoint of the index if one is due, a sweep if the
- * last one was long ago. Until it is true: has every local group answered a
- * read-index round begun after the start?
+ * Every UPKEEP_MS: a checkpoint of the index if one is due, a step of
+ * converting old bodies, a sweep if the last one was long ago. Until it is
+ * true: has every local group answered a read-index round begun after the
+ * start?
  *
  * Sweep: WAIT until it is -> SCAN the rows on a worker -> body_sweep -> done
  *
@@ -20,6 +21,8 @@
 #include "node/core/node.h"
 #include "node/bodies/repair.h"
 #include "node/jobs/unnamed.h"
+
+#define PACKED_BODIES_LEVEL 9 /* feature level */
 
 #define UPKEEP_MS 5000
 #define UPKEEP_SWEEP_FIRST_MS (3600ull * 1000) /* after the start */
@@ -39,6 +42,9 @@ struct upkeep {
 	struct body_checkpoint checkpoint;
 	bool checkpointing;
 	uint64_t checkpoint_at_ms; /* when the last one began */
+
+	struct body_convert convert;
+	bool converting;
 
 	struct read_index read;
 	bool reading;
@@ -143,6 +149,41 @@ static void checkpoint_if_due(struct upkeep *upkeep)
 		.owner = upkeep,
 	};
 	body_store_checkpoint(node->bodies, &upkeep->checkpoint, checkpointed);
+}
+
+/* ---- compressing what was stored before the feature level allowed it ---- */
+
+static void allow_packing(void *arg, const struct node_event *event unused_arg)
+{
+	const struct upkeep *upkeep = arg;
+
+	if (node_feature_level(upkeep->node) >= PACKED_BODIES_LEVEL)
+		body_store_allow_packing(upkeep->node->bodies);
+}
+
+static void converted(struct body_convert *convert)
+{
+	struct upkeep *upkeep = convert->owner;
+
+	upkeep->converting = false;
+	if (convert->err)
+		LOG_WARN("cannot compress older bodies: %s",
+			 err_text(convert->err));
+}
+
+static void convert_if_due(struct upkeep *upkeep)
+{
+	struct node *node = upkeep->node;
+
+	allow_packing(upkeep, NULL);
+	if (upkeep->converting || !body_store_convert_due(node->bodies))
+		return;
+	upkeep->converting = true;
+	upkeep->convert = (struct body_convert){
+		.home = upkeep->home,
+		.owner = upkeep,
+	};
+	body_store_convert(node->bodies, &upkeep->convert, converted);
 }
 
 /* ---- the sweep ---- */
@@ -372,7 +413,8 @@ void upkeep_groups_changed(struct upkeep *upkeep)
 
 bool upkeep_is_busy(const struct upkeep *upkeep)
 {
-	return upkeep->marks || upkeep->checkpointing || upkeep->reading;
+	return upkeep->marks || upkeep->checkpointing || upkeep->converting ||
+	       upkeep->reading;
 }
 
 static bool misses_in_vain(const struct upkeep *upkeep)
@@ -398,6 +440,7 @@ static void tick(struct timer *timer)
 	struct upkeep *upkeep = container_of(timer, struct upkeep, timer);
 
 	checkpoint_if_due(upkeep);
+	convert_if_due(upkeep);
 	if (upkeep->caught_up < upkeep->node->group_count)
 		next_group(upkeep);
 	sweep_if_due(upkeep);
@@ -415,6 +458,9 @@ struct upkeep *upkeep_new(struct node *node)
 	upkeep->sweep_at_ms =
 		now + TUNED(sweep_first_ms, UPKEEP_SWEEP_FIRST_MS);
 	upkeep->missed_at_ms = now + TUNED(sweep_missed_ms, UPKEEP_MISSED_MS);
+	allow_packing(upkeep, NULL);
+	node_subscribe(&node->events, NODE_EVENT_DIRECTORY_APPLIED,
+		       allow_packing, upkeep);
 	timer_init(&upkeep->timer, tick);
 	timer_init(&upkeep->patience, waited_enough);
 	again(upkeep);

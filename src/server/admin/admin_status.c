@@ -153,6 +153,10 @@ static json_t *bodies_json(struct body_store *bodies)
 		"segments", (json_int_t)stats.segments, "segment_octets",
 		(json_int_t)stats.segment_octets, "holds",
 		(json_int_t)stats.holds, "damaged", (json_int_t)stats.damaged);
+	json_object_set_new(json, "raw_bytes",
+			    json_integer((json_int_t)stats.raw_bytes));
+	json_object_set_new(json, "unconverted_bytes",
+			    json_integer((json_int_t)stats.old_bytes));
 	if (stats.damaged) {
 		buf_printf(&last, "segment %llu, offset %llu, SHA-256 ",
 			   (unsigned long long)stats.damaged_segment,
@@ -436,7 +440,7 @@ static void bodies_progress(struct body_verify *verify)
 	verify->stop = admin_is_gone(call);
 	body_store_get_stats(call->node->bodies, &stats);
 	admin_progress_step(call, SLICE_LIT("bodies"), verify->octets,
-			    stats.live_octets);
+			    stats.raw_bytes);
 }
 
 static void bodies_done(struct body_verify *verify)

@@ -326,8 +326,15 @@ static void add_storage(struct exposition *text, const json_t *status,
 	exposition_gauge(text, "murder_bodies", "Message bodies on this node.",
 			 status_number(bodies, "bodies"));
 	exposition_gauge(text, "murder_bodies_bytes",
-			 "The size of the message bodies on this node.",
+			 "The stored size of the message bodies on this node.",
 			 status_number(bodies, "octets"));
+	exposition_gauge(text, "murder_bodies_raw_bytes",
+			 "The size of these bodies before compression.",
+			 status_number(bodies, "raw_bytes"));
+	exposition_gauge(text, "murder_bodies_unconverted_bytes",
+			 "The size of the bodies that are stored in the format "
+			 "before feature level 9.",
+			 status_number(bodies, "unconverted_bytes"));
 	exposition_family(text, "murder_bodies_damaged_total", "counter",
 			  "Reads that found a damaged body.");
 	exposition_number(text, status_number(bodies, "damaged"));

@@ -40,6 +40,12 @@ struct life {
 	unsigned asked;
 	struct body_sweep sweep;
 	struct body_checkpoint checkpoint;
+	struct body_convert convert;
+	bool converting;
+	unsigned logged[BODIES]; /* rows that a crash would replay */
+	int putting;             /* body of the open transaction; -1: none */
+	uint64_t token;
+	bool packs;
 	bool dead;
 	bool by_kill; /* else the power fails */
 	bool sweeping;
@@ -67,7 +73,7 @@ static bool is_named(void *arg, const struct sha256 *hash)
 
 	for (unsigned i = 0; i < BODIES; i++)
 		if (sha256_eq(hash, &l->names[i]))
-			return l->rows[i] > 0;
+			return l->rows[i] + l->logged[i] > 0;
 	l->wrong = "the store asks for a body that nobody wrote";
 	return true;
 }
@@ -221,8 +227,68 @@ static void checkpoint_begin(struct life *l)
 	body_store_checkpoint(l->world.store, &l->checkpoint, checkpoint_done);
 }
 
+/* ---- feature level 9 ---- */
+
+/* Opens a transaction that puts a body, or commits the open one. */
+static void put_step(struct life *l)
+{
+	struct body_store *store = l->world.store;
+	unsigned body = (unsigned)draw(l, BODIES - 1);
+	struct slice bytes = buf_slice(&l->bodies[body]);
+
+	if (l->putting >= 0) {
+		l->logged[l->putting]++;
+		l->putting = -1;
+		body_puts_end(store, l->token);
+	} else if (bytes.len <= BODY_CHUNK) {
+		l->token = body_puts_begin(store);
+		if (body_put(store, &l->names[body], bytes) == ERR_NONE)
+			l->putting = (int)body;
+		else
+			body_puts_end(store, l->token);
+	}
+}
+
+/* A group's checkpoint: the log no longer has the bodies of its rows. */
+static void barrier(struct life *l)
+{
+	if (body_store_sync(l->world.store) != ERR_NONE || !is_alive(l))
+		return;
+	for (unsigned i = 0; i < BODIES; i++) {
+		l->rows[i] += l->logged[i];
+		l->logged[i] = 0;
+	}
+}
+
+static void convert_done(struct body_convert *convert)
+{
+	((struct life *)convert->owner)->converting = false;
+}
+
+static void packed_turn(struct life *l)
+{
+	l->packs |= draw(l, 15) == 0;
+	if (!l->packs)
+		return;
+	body_store_allow_packing(l->world.store);
+	if (draw(l, 3) == 0)
+		barrier(l);
+	else
+		put_step(l);
+	if (l->converting || !body_store_convert_due(l->world.store))
+		return;
+	l->converting = true;
+	l->convert = (struct body_convert){
+		.home = &l->world.queue.executor,
+		.owner = l,
+	};
+	body_store_convert(l->world.store, &l->convert, convert_done);
+}
+
 static void turn(struct life *l)
 {
+	if (l->options->packs && draw(l, 7) == 0)
+		packed_turn(l);
 	switch (draw(l, 15)) {
 	case 0:
 	case 1:
@@ -333,6 +399,9 @@ static void die(struct life *l)
 	l->asked = 0;
 	l->sweeping = false;
 	l->checkpointing = false;
+	l->converting = false;
+	l->putting = -1;
+	memset(l->logged, 0, sizeof(l->logged));
 }
 
 static bool start(struct life *l)
@@ -356,13 +425,15 @@ static bool start(struct life *l)
 static void life_init(struct life *l, const struct body_life_options *options)
 {
 	l->options = options;
+	l->putting = -1;
 	random_seeded_init(&l->random, options->seed);
 	body_world_init(&l->world);
 	for (unsigned i = 0; i < BODIES; i++) {
 		size_t len =
 			i % 8 == 7 ? 70000 + i * 1000 : (size_t)draw(l, 9000);
 
-		l->bodies[i] = body_octets(i, len);
+		l->bodies[i] = options->packs && i % 3 ? body_text(i, len)
+						       : body_octets(i, len);
 		sha256(buf_slice(&l->bodies[i]), &l->names[i]);
 	}
 	if (options->full)

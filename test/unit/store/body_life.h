@@ -16,7 +16,8 @@ struct body_life_options {
 	uint64_t seed;
 	unsigned deaths; /* in one run */
 	bool sweeps;
-	bool full; /* the disk is small */
+	bool full;  /* the disk is small */
+	bool packs; /* at some point the feature level reaches 9 */
 };
 
 /* NULL if all was right, else what was not. */

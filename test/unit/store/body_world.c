@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "host_disk.h"
+#include "store/body_segment.h"
 
 #define BODIES "bodies" /* on the simulated disk */
 
@@ -187,6 +188,76 @@ struct buf body_octets(uint64_t number, size_t len)
 	random.random.fill(&random.random, buf_reserve(&out, len), len);
 	out.len = len;
 	return out;
+}
+
+struct buf body_text(uint64_t number, size_t len)
+{
+	struct buf out = body_octets(number, len);
+
+	for (size_t i = 0; i < len; i++)
+		out.data[i] = (uint8_t)('a' + out.data[i] % 4);
+	return out;
+}
+
+static bool all_resolved(void *arg unused_arg,
+			 const struct body_hold *hold unused_arg)
+{
+	return true;
+}
+
+static void sweep_done(struct body_sweep *sweep)
+{
+	*(bool *)sweep->owner = true;
+}
+
+enum err body_world_sweep(struct body_world *world,
+			  bool (*is_named)(void *arg,
+					   const struct sha256 *hash),
+			  void *arg)
+{
+	bool done = false;
+	struct body_sweep sweep = {
+		.home = &world->queue.executor,
+		.owner = &done,
+		.is_resolved = all_resolved,
+		.is_named = is_named,
+		.arg = arg,
+	};
+
+	body_store_caught_up(world->store, true);
+	body_sweep(world->store, &sweep, sweep_done);
+	task_queue_drain(&world->queue);
+	MUST(done);
+	return sweep.err;
+}
+
+struct sizes {
+	struct disk *disk;
+	uint64_t sum;
+};
+
+static void size_add(void *arg, const char *name)
+{
+	struct sizes *sizes = arg;
+	struct disk *disk = sizes->disk;
+	uint64_t segment;
+	uint64_t size;
+	int fd;
+
+	if (!body_segment_number(name, &segment))
+		return;
+	MUST(!disk->open(disk, body_world_segment(segment), DISK_READ, &fd));
+	MUST(!disk->size(disk, fd, &size));
+	disk->close(disk, fd);
+	sizes->sum += size;
+}
+
+uint64_t body_world_size(struct body_world *world)
+{
+	struct sizes sizes = { disk_sim_disk(world->sim), 0 };
+
+	MUST(!sizes.disk->list(sizes.disk, BODIES, size_add, &sizes));
+	return sizes.sum;
 }
 
 struct body_hold body_hold_of(uint64_t number)

@@ -47,6 +47,18 @@ bool body_world_is(struct body_world *world, struct slice octets);
 /* Octets that follow from a number, `len` of them; freed by the caller. */
 struct buf body_octets(uint64_t number, size_t len);
 
+/* The same, but text that can be compressed. */
+struct buf body_text(uint64_t number, size_t len);
+
+/* One sweep after which only the bodies that `is_named` accepts are left. */
+enum err body_world_sweep(struct body_world *world,
+			  bool (*is_named)(void *arg,
+					   const struct sha256 *hash),
+			  void *arg);
+
+/* The sizes of all segment files. */
+uint64_t body_world_size(struct body_world *world);
+
 /* A hold that follows from a number. */
 struct body_hold body_hold_of(uint64_t number);
 

@@ -9,6 +9,8 @@ test_unit_store_unit_store_SOURCES = \
 	test/unit/store/test_body_crash.c \
 	test/unit/store/test_body_descriptors.c \
 	test/unit/store/test_body_faults.c \
+	test/unit/store/test_body_packed.c \
+	test/unit/store/test_body_put.c \
 	test/unit/store/test_body_record.c \
 	test/unit/store/test_body_sweep.c \
 	test/unit/store/test_body_threads.c \

@@ -37,6 +37,19 @@ Test(body_crash, a_sweep_takes_nothing_that_is_needed)
 	survive((struct body_life_options){ .deaths = 4, .sweeps = true }, 30);
 }
 
+Test(body_crash, puts_and_the_conversion_lose_nothing)
+{
+	struct body_life_options options = {
+		.deaths = 5,
+		.sweeps = true,
+		.packs = true,
+	};
+
+	survive(options, 30);
+	options.full = true;
+	survive(options, 15);
+}
+
 Test(body_crash, a_full_disk_loses_nothing)
 {
 	survive((struct body_life_options){ .deaths = 3,
