@@ -274,12 +274,9 @@ static enum err target_add(struct body_compact *compact,
 	struct body_current *target = &compact->target;
 	enum err err = ERR_NONE;
 
-	/* Without preallocation the file grows as it is written. */
+	/* It grows as it is written: after a crash, nothing would trim it. */
 	if (!target->open)
-		err = body_current_new(compact->store,
-				       compact->is_short
-					       ? BODY_BATCH_ALIGN
-					       : compact->store->segment_size,
+		err = body_current_new(compact->store, BODY_BATCH_ALIGN,
 				       target);
 	if (err != ERR_NONE)
 		return err;

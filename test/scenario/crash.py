@@ -50,8 +50,9 @@ KILLED = -9
 PANICKED = -6
 REPORT = "ERROR: (Address|Leak)Sanitizer|runtime error:"
 # Who reaches these: a log is cut only when two nodes have written to it, and a key
-# is renamed when an operator wants a new one.
-ELSEWHERE = {"truncate": "test/sim", "key_half_renamed": "keys.py"}
+# is renamed when an operator wants a new one. Bodies are converted after an upgrade.
+ELSEWHERE = {"truncate": "test/sim", "key_half_renamed": "keys.py",
+             "body_convert_before_sync": "compression.py"}
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--all", action="store_true")

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Damaged tables are parked or made anew, damaged bodies refused."""
 
+import hashlib
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -323,8 +325,13 @@ def a_damaged_body_is_refused_and_told():
     with murder.Node() as node:
         filled(node)
         node.stop()
-        path, at = find(os.path.join(node.data, "bodies"),
-                        b"line of message 4\r\n")
+        # The compressed body follows its hash. The index has the hash too.
+        digest = hashlib.sha256(message(4, 3000)).digest()
+        (path, stored), = [
+            (path, path.read_bytes())
+            for path in pathlib.Path(node.data).glob("bodies/*.seg")
+            if digest in path.read_bytes()]
+        at = stored.index(digest) + len(digest) + 20
         change(path, at, b"LINE")
         node.start()
         imap = node.imap("john")
@@ -347,7 +354,7 @@ def a_damaged_body_is_refused_and_told():
         # mended, as from a backup: the index, which has forgotten it, is
         # a cache that may be removed
         node.stop()
-        change(path, at, b"line")
+        change(path, at, stored[at:at + 4])
         shutil.rmtree(os.path.join(node.data, "bodies", "index"))
         node.start()
         expect_mail(node, "john")

@@ -130,6 +130,8 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 		{ "checkpoint_age_ms", 1, 10000 },
 		{ "store_buffer", 1, 65536 },
 		{ "body_segment", 262144, 1000000 },
+		{ "put_batch", 1, 100000 },
+		{ "body_cache", 1, 1000000 },
 		{ "scan_batch", 1, 100 },
 		{ "sweep_wait_ms", 100, 5000 },
 		{ "offer_ms", 100, 10000 },
