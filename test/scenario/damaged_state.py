@@ -19,6 +19,9 @@ from murder import message, ok
 
 test = murder.Tests()
 
+# Each commit is flushed, so that rows can be damaged in the file.
+os.environ["MURDER_TUNE"] = "store_buffer=1"
+
 
 def damage_pages(folder):
     """All but the two meta pages lost."""

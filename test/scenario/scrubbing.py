@@ -11,7 +11,8 @@ from murder import message, ok
 
 test = murder.Tests()
 
-FAST = {"MURDER_TUNE": "scrub_look_ms=200"}
+# Each commit is flushed, so that rows can be damaged in the file.
+FAST = {"MURDER_TUNE": "scrub_look_ms=200,store_buffer=1"}
 
 def damage(node, folder, text):
     """One letter of it is another one, wherever LMDB has it."""

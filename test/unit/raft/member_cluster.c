@@ -17,6 +17,7 @@
 #include "raft/wal/wal_read.h"
 #include "scratch.h"
 #include "store/copy.h"
+#include "store/flush.h"
 
 #define MANAGER_MS 100
 
@@ -586,7 +587,7 @@ bool mc_damage(struct mc *mc, unsigned node)
 	bool some;
 	int fd;
 
-	if (env == NULL)
+	if (env == NULL || store_env_flush(env) != ERR_NONE)
 		return false;
 	buf_printf(&path, "%s/data.mdb", member->dir);
 	fd = open(buf_cstr(&path), O_RDWR | O_CLOEXEC);
