@@ -81,7 +81,8 @@ class Case:
 
 def points():
     found = set()
-    for path in glob.glob(os.path.join(murder.ROOT, "src/*/*.c")):
+    for path in (glob.glob(os.path.join(murder.ROOT, "src/*/*.c"))
+                 + glob.glob(os.path.join(murder.ROOT, "src/raft/*/*.c"))):
         with open(path, encoding="utf-8") as file:
             found.update(re.findall(r'CRASH_POINT\("(\w+)"\)', file.read()))
     return sorted(found - ELSEWHERE.keys())

@@ -90,7 +90,8 @@ void judge_body(const struct world *world, struct slice text)
 		/* Who knows what is on the disk of one that is down? */
 		having += !own->is_up || !own->node->bodies ||
 			  body_length(own->node->bodies, &hash, &length) ==
-				  ERR_NONE;
+				  ERR_NONE ||
+			  judge_has_logged(own, &hash);
 	}
 	if (having < 2)
 		fail("a message was acknowledged whose text is on %u node",

@@ -75,6 +75,57 @@ static bool is_repetition(unsigned node, const struct replica *replica)
 	       known->index > replica->applier.meta.applied_index;
 }
 
+/* ---- inline bodies ---- */
+
+#define INLINES_MAX 1024 /* the newest ones */
+
+static struct inline_seen {
+	struct sha256 hash;
+	uint32_t group;
+	uint64_t index; /* its entry is not before this one */
+} inlines[INLINES_MAX];
+
+static size_t inline_count;
+
+/* A leader checks the command, or a replica applies it. */
+static void note_inline(const struct replica *replica, struct slice bytes)
+{
+	struct inline_seen *seen = &inlines[inline_count++ % INLINES_MAX];
+
+	sha256(bytes, &seen->hash);
+	seen->group = replica->options.group;
+	seen->index = replica->applier.meta.applied_index + 1;
+}
+
+/* If it has applied the entry, the body must be stored or spilled. */
+static bool is_logged(struct replica *replica, const struct inline_seen *seen)
+{
+	struct wal_state log;
+
+	if (!replica_env(replica) || !replica->io.log)
+		return true; /* nothing can be said about it now */
+	wal_group_get_state(replica->io.log, &log);
+	return log.last >= seen->index &&
+	       (replica_applied(replica) < log.last ||
+		replica_missing(replica) > 0);
+}
+
+bool judge_has_logged(const struct world_node *own, const struct sha256 *hash)
+{
+	for (size_t i = 0; i < inline_count && i < INLINES_MAX; i++) {
+		struct replica *replica;
+
+		if (!sha256_eq(&inlines[i].hash, hash))
+			continue;
+		replica = node_replica(own->node, inlines[i].group);
+		if (replica && is_logged(replica, &inlines[i]))
+			return true;
+	}
+	return false;
+}
+
+/* ---- what a command brings ---- */
+
 static void hear_bodies(struct replica_fsm *fsm, const struct command *command,
 			replica_fsm_body *each, void *arg)
 {
@@ -82,7 +133,10 @@ static void hear_bodies(struct replica_fsm *fsm, const struct command *command,
 	struct replica *replica = replica_of(own, fsm);
 	struct command_holders holders = { 0 };
 
-	if (replica && !own->rotten && !is_repetition(own->number, replica)) {
+	if (replica && command->inline_body.len > 0) {
+		note_inline(replica, command->inline_body);
+	} else if (replica && !own->rotten &&
+		   !is_repetition(own->number, replica)) {
 		MUST(fsm->check(fsm, command, &holders) == ERR_NONE);
 		if (has_promised(replica, &holders))
 			name_bodies(fsm, command, expect_body, replica);

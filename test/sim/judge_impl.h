@@ -19,4 +19,7 @@ void judge_reads(struct world *world, unsigned node, struct replica *replica,
 /* judge_member.c: of a replica that leads. */
 void judge_member(uint32_t group, struct replica *leader);
 
+/* The body is inline, and the node's log reaches its entry. */
+bool judge_has_logged(const struct world_node *own, const struct sha256 *hash);
+
 #endif
