@@ -177,7 +177,8 @@ def short_mail(run: Run) -> None:
     with contextlib.ExitStack() as stack:
         ours = run.murder(stack, 1, len(USERS))
         peers = run.dovecot(stack, PEER_SETTINGS)
-        for site in [ours, *peers]:
+        sites: list[Site] = [ours, *peers]
+        for site in sites:
             load(run, "disk/small", site, USERS[:1] * len(USERS),
                  messages[:searched])
             load(run, "disk/small-rest", site, USERS[1:], messages[searched:])

@@ -64,7 +64,7 @@ class Usage:
                   for line in (process / "io").read_text().splitlines())
         self.dirtied += int(io["write_bytes"])
         for task in (process / "task").iterdir():
-            name = re.sub(r"[-/ ]?\d+$", "", (task / "comm").read_text().strip())
+            name = re.sub(r"-?\d*\n", "", (task / "comm").read_text())
             ns, _, switches = (task / "schedstat").read_text().split()
             self.thread_ns[name] += int(ns)
             self.switches[name] += int(switches)

@@ -39,13 +39,15 @@ def rates(run: Run, mode: str, filled: bool) -> None:
         ours = {count: run.murder(stack, count, users)
                 for count in sorted({count for count, _ in shapes})}
         peers = run.dovecot(stack)
-        for site in [*ours.values(), *peers] if filled else []:
+        stores: list[Site] = [*ours.values(), *peers]
+        for site in stores if filled else []:
             run.drive(site, "append", users, "--count", str(STORED))
         for conns in sorted({conns for _, conns in shapes}):
             sites: dict[str, Site] = {
                 "%s/%d/%d" % (mode, count, conns): site
                 for count, site in ours.items() if (count, conns) in shapes}
-            sites.update({mode: peer for peer in peers})
+            if peers:
+                sites[mode] = peers[0]
             values: Rounds = collections.defaultdict(list)
             for turn in range(run.args.rounds):
                 for name, site in sites.items():
@@ -121,7 +123,8 @@ def frontend(run: Run) -> None:
         peers = run.dovecot(stack)
         sites: list[Site] = [front, *(
             stack.enter_context(cost_sites.nginx(peer)) for peer in peers)]
-        for site in [backend, *peers]:
+        stores: list[Site] = [backend, *peers]
+        for site in stores:
             run.drive(site, "append", FRONT_CONNS, "--size", str(FETCHED_SIZE),
                       "--count", str(run.scaled(FETCHED)))
         turns = range(run.args.rounds)

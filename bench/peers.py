@@ -84,12 +84,14 @@ class Server:
         self.start()
 
     def start(self) -> None:
+        # Not a new session: the scheduler shares CPU between sessions first,
+        # so the server would not compete with the load driver as Murder does.
         with open(self.folder / "log", "ab") as log:
             self.process = subprocess.Popen(
                 ["unshare", "--mount", "sh", "-c", ENTER, self.folder,
                  "/usr/sbin/" + self.command[0], *self.command[1:]],
                 cwd=self.files, stdin=subprocess.DEVNULL, stdout=log,
-                stderr=log, start_new_session=True)
+                stderr=log, process_group=0)
         try:
             self.await_ports()
         except BaseException:
