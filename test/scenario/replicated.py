@@ -2,6 +2,7 @@
 """Three nodes: what one is given all have, and any of them may die."""
 
 import os
+import signal
 import time
 
 import cluster
@@ -48,6 +49,29 @@ def a_session_sees_what_another_node_did():
         ok(one.select("INBOX"))
         ok(one.store("1:3", "+FLAGS", r"(\Flagged)"))
         assert ok(two.search(None, "FLAGGED")) == [b"1 2 3"]
+
+
+@test
+def a_name_that_changed_while_a_node_was_stopped_is_looked_up_again():
+    with cluster.Cluster(3) as nodes:
+        nodes.user("john")
+        paused = next(n for n in nodes if n is not nodes.leader(0))
+        one = nodes.leader(0).imap("john")
+        two = paused.imap("john")
+        ok(one.create("Box"))
+        ok(one.append("Box", None, None, message(1)))
+        assert ok(two.select("Box")) == [b"1"]
+        paused.process.send_signal(signal.SIGSTOP)
+        try:
+            ok(one.rename("Box", "Old"))
+            ok(one.create("Box"))
+            two.send(b"s STATUS Box (MESSAGES)\r\n")
+        finally:
+            paused.process.send_signal(signal.SIGCONT)
+        lines = iter(two.readline, b"")
+        status = next(line for line in lines if line.startswith((b"* STATUS",
+                                                                 b"s ")))
+        assert b"(MESSAGES 0)" in status, status
 
 
 @test

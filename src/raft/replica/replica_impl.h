@@ -76,8 +76,9 @@ struct replica_round {
 	struct list asks; /* of others (replica_read.c) */
 	unsigned ask_count;
 
-	struct timer hedge; /* set while only one voter has been asked */
-	uint64_t race_seq;  /* unanswered request to two voters; 0: none */
+	struct timer hedge;
+	uint64_t hedge_due_ms; /* while only one voter has been asked; or 0 */
+	uint64_t race_seq;     /* unanswered request to two voters; 0: none */
 	uint64_t race_due_ms;
 	uint64_t referred_seq; /* sent to the leader after a LOG_END */
 };

@@ -47,7 +47,7 @@
 #define READ_LEVEL_VOTERS 9
 
 /* If the preferred voter has not replied by then, both are asked. */
-#define READ_HEDGE_MS 5
+#define READ_HEDGE_MS 8
 
 /* Both voters are also asked this often, to find the faster one. */
 #define READ_RACE_MS 1000
@@ -121,6 +121,17 @@ static bool is_all_committed(const struct compat_view *view)
 	return view->last_index <= view->commit_index || MUTANT("M71");
 }
 
+/*
+ * The timers of all groups fire at the same multiples of READ_HEDGE_MS, and a
+ * reply does not stop them. So a busy loop seldom has to move its alarm.
+ */
+static void hedge_arm(struct replica *replica, uint64_t now)
+{
+	if (!timer_is_set(&replica->round.hedge))
+		timer_set(replica->options.timers, &replica->round.hedge,
+			  READ_HEDGE_MS - now % READ_HEDGE_MS);
+}
+
 /* Sends to the preferred partner, or to both in a race. */
 static void send_to_partners(struct replica *replica, const uint64_t *ids,
 			     unsigned count, enum frame_kind kind,
@@ -134,12 +145,12 @@ static void send_to_partners(struct replica *replica, const uint64_t *ids,
 	    now < round->race_due_ms) {
 		send_note(replica, read_peers_choose(peers, ids[0], ids[1]),
 			  kind, note);
-		if (!timer_is_set(&round->hedge))
-			timer_set(replica->options.timers, &round->hedge,
-				  READ_HEDGE_MS);
+		if (round->hedge_due_ms == 0)
+			round->hedge_due_ms = now + READ_HEDGE_MS;
+		hedge_arm(replica, now);
 		return;
 	}
-	timer_stop(replica->options.timers, &round->hedge);
+	round->hedge_due_ms = 0;
 	if (round->race_seq == 0)
 		round->race_seq = note->seq;
 	round->race_due_ms = now + READ_RACE_MS;
@@ -158,10 +169,9 @@ static void note_reply(struct replica *replica, uint64_t from, uint64_t seq)
 			read_peers_won(replica->options.read_peers, from);
 	}
 	if (seq == replica->reader.seq)
-		timer_stop(replica->options.timers, &round->hedge);
-	else if (timer_is_set(&round->hedge))
-		timer_set(replica->options.timers, &round->hedge,
-			  READ_HEDGE_MS);
+		round->hedge_due_ms = 0;
+	else if (round->hedge_due_ms != 0)
+		round->hedge_due_ms = replica_now(replica) + READ_HEDGE_MS;
 }
 
 /* ---- rounds of the leader ---- */
@@ -361,8 +371,17 @@ static void hedge_fire(struct timer *timer)
 {
 	struct replica *replica =
 		container_of(timer, struct replica, round.hedge);
+	uint64_t due_ms = replica->round.hedge_due_ms;
+	uint64_t now = replica_now(replica);
 
+	if (due_ms == 0)
+		return;
+	if (now < due_ms) {
+		hedge_arm(replica, now);
+		return;
+	}
 	PROBE("read: the preferred voter is slow");
+	replica->round.hedge_due_ms = 0;
 	if (reader_waits(&replica->reader) || !list_empty(&replica->round.asks))
 		ask_again(replica);
 }

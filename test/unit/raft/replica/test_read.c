@@ -123,7 +123,7 @@ Test(read, asks_the_other_peer_when_the_preferred_one_is_silent)
 		rc_isolate(trio.rc, trio.other);
 		begun = trio.rc->clock.mono;
 		cr_expect_eq(read_at(&trio, node), 0);
-		cr_expect_lt(trio.rc->clock.mono - begun, 10);
+		cr_expect_lt(trio.rc->clock.mono - begun, 20);
 		memset(trio.frames, 0, sizeof(trio.frames));
 		cr_expect_eq(read_at(&trio, node), 0);
 		cr_expect_eq(read_frames(&trio), 2, "it prefers that one now");
