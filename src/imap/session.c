@@ -179,6 +179,8 @@ static void command_free(struct imap_session *session)
 	session_append_free(session);
 	session_select_free(session);
 	session->command = NULL;
+	mem_free(session->idle_command);
+	session->idle_command = NULL;
 	session->resume = NULL;
 	session->stopped_by_output = false;
 }

@@ -155,6 +155,7 @@ struct imap_session {
 
 	/* the command under way */
 	struct imap_command *command;
+	struct imap_command *idle_command; /* IDLE's, outside the arena */
 	session_resume *resume;
 	bool asking;
 	struct session_end end;

@@ -651,9 +651,25 @@ void session_begin_idle(struct imap_session *session)
 	imap_parser_want_line(session->parser);
 }
 
+/* IDLE lasts long and needs only its tag, not a block of the arena. */
+static void leave_arena(struct imap_session *session)
+{
+	struct slice tag = session->command->tag;
+	struct imap_command *command =
+		mem_zalloc(1, sizeof(*command) + tag.len + 1);
+
+	memcpy(command + 1, tag.data, tag.len);
+	command->tag = slice_of(command + 1, tag.len);
+	command->kind = session->command->kind;
+	session->command = command;
+	session->idle_command = command;
+	arena_fini(&session->arena);
+}
+
 void session_run_idle(struct imap_session *session)
 {
 	session_begin_idle(session);
+	leave_arena(session);
 	if (session->mailbox.open && !session_notify_mutes(session))
 		ask_sync(session, true, idle_synced);
 }

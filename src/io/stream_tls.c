@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/stream_uv.h"
+#include "io/tls_rest.h"
 
 #define RECORD_SIZE SSL3_RT_MAX_PLAIN_LENGTH
 
@@ -96,6 +97,75 @@ static BIO *bio_of_stream(struct io_stream *stream)
 	return bio;
 }
 
+/* ---- at rest ---- */
+
+/* After one to two such periods without use, the SSL object is packed. */
+#define REST_MS 200
+
+struct stream_rest {
+	struct timer timer;
+	struct io_stream *stream;
+	struct tls_packed *packed; /* NULL: the object can be used */
+	bool was_used;             /* since the timer was set */
+};
+
+static void rest_fire(struct timer *timer)
+{
+	struct stream_rest *rest =
+		container_of(timer, struct stream_rest, timer);
+
+	if (rest->was_used)
+		timer_set(&rest->stream->loop->timers, timer, REST_MS);
+	else
+		rest->packed = tls_rest_pack(rest->stream->ssl);
+	rest->was_used = false;
+}
+
+static void rest_begin(struct io_stream *stream)
+{
+	stream->rest = mem_zalloc(1, sizeof(*stream->rest));
+	stream->rest->stream = stream;
+	timer_init(&stream->rest->timer, rest_fire);
+}
+
+/* Precedes each use of stream->ssl after the handshake. */
+static void tls_wake(struct io_stream *stream)
+{
+	struct stream_rest *rest = stream->rest;
+
+	if (!rest)
+		return;
+	if (rest->packed)
+		tls_rest_unpack(stream->ssl, &rest->packed);
+	rest->was_used = timer_is_set(&rest->timer);
+	if (!rest->was_used && stream->state == STREAM_OPEN)
+		timer_set(&stream->loop->timers, &rest->timer, REST_MS);
+}
+
+void stream_tls_leave(struct io_stream *stream)
+{
+	if (stream->rest)
+		timer_stop(&stream->loop->timers, &stream->rest->timer);
+}
+
+/*
+ * OpenSSL keeps both keys of a TLS 1.3 key exchange for the life of the
+ * connection: 5 KB with a NIST curve. Giving a key no type frees its content.
+ */
+static void tls_forget_key_shares(SSL *ssl)
+{
+	EVP_PKEY *keys[2] = { NULL, NULL };
+
+	(void)SSL_get_tmp_key(ssl, &keys[0]);
+	(void)SSL_get_peer_tmp_key(ssl, &keys[1]);
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+		if (keys[i])
+			(void)EVP_PKEY_set_type(keys[i], EVP_PKEY_NONE);
+		EVP_PKEY_free(keys[i]);
+	}
+	ERR_clear_error();
+}
+
 /* ---- the handshake ---- */
 
 static bool tls_is_address(const char *name)
@@ -145,8 +215,11 @@ void stream_tls_start(struct io_stream *stream, struct io_tls *tls,
 		      const struct io_tls_peer *peer)
 {
 	BIO *bio = bio_of_stream(stream);
+	bool packs;
 
-	stream->ssl = tls_ssl_new(tls, &stream->tls_set);
+	stream->ssl = tls_ssl_new(tls, &stream->tls_set, &packs);
+	if (packs)
+		rest_begin(stream);
 	SSL_set_bio(stream->ssl, bio, bio);
 	stream->state = STREAM_HANDSHAKE;
 	stream->unread = false;
@@ -185,6 +258,7 @@ void stream_tls_handshake(struct io_stream *stream)
 	ERR_clear_error();
 	rc = SSL_do_handshake(stream->ssl);
 	if (rc == 1) {
+		tls_forget_key_shares(stream->ssl);
 		stream->tls_write = false;
 		stream->unread = true; /* may have come with the handshake */
 		stream_set_open(stream);
@@ -225,6 +299,7 @@ enum stream_io stream_tls_recv(struct io_stream *stream, uint8_t *out,
 	enum stream_io io;
 	int rc = 1;
 
+	tls_wake(stream);
 	ERR_clear_error();
 	while (rc == 1 && len < size) {
 		rc = SSL_read_ex(stream->ssl, out + len, size - len, &got);
@@ -254,6 +329,7 @@ enum stream_io stream_tls_send(struct io_stream *stream)
 		stream_finish(stream, ERR_IO, "cannot read a file to send");
 		return STREAM_IO_END;
 	}
+	tls_wake(stream);
 	ERR_clear_error();
 	errno = 0;
 	rc = SSL_write_ex(stream->ssl, run.data, run.len, &put);
@@ -271,13 +347,18 @@ void stream_tls_bye(struct io_stream *stream)
 {
 	if (!stream->ssl)
 		return;
+	tls_wake(stream);
 	(void)SSL_shutdown(stream->ssl);
 	ERR_clear_error();
 }
 
 void stream_tls_fini(struct io_stream *stream)
 {
-	SSL_free(stream->ssl);
+	tls_wake(stream);
+	stream_tls_leave(stream);
+	tls_rest_free(stream->ssl, stream->rest != NULL);
+	mem_free(stream->rest);
+	stream->rest = NULL;
 	stream->ssl = NULL;
 	tls_set_unref(&stream->tls_set);
 }
@@ -337,7 +418,8 @@ static void tls_get_client(const struct io_stream *stream, const X509 *cert,
 		info->client[0] = '\0';
 }
 
-bool io_stream_tls(const struct io_stream *stream, struct io_tls_info *info_r)
+static bool tls_get_info(const struct io_stream *stream,
+			 struct io_tls_info *info_r)
 {
 	SSL *ssl = stream->ssl;
 	X509 *cert;
@@ -361,6 +443,20 @@ bool io_stream_tls(const struct io_stream *stream, struct io_tls_info *info_r)
 	tls_x509_key_hash(cert, &info_r->peer_key);
 	tls_get_client(stream, cert, info_r);
 	return true;
+}
+
+/* A listing of all sessions must not leave them all unpacked. */
+bool io_stream_tls(const struct io_stream *stream, struct io_tls_info *info_r)
+{
+	struct stream_rest *rest = stream->rest;
+	bool is_tls;
+
+	if (!rest || !rest->packed)
+		return tls_get_info(stream, info_r);
+	tls_rest_unpack(stream->ssl, &rest->packed);
+	is_tls = tls_get_info(stream, info_r);
+	rest->packed = tls_rest_pack(stream->ssl);
+	return is_tls;
 }
 
 void io_stream_starttls_client(struct io_stream *stream, struct io_tls *tls,

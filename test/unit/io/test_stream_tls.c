@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "io/stream.h"
+#include "io/tls_rest.h"
 #include "io/tls_ssl.h"
 #include "peer.h"
 
@@ -413,11 +414,12 @@ static void only_rsa(struct tls_talk *tt)
 {
 	char rsa[] = "rsa_pss_rsae_sha256"; /* not const for the macro */
 	struct tls_set *set;
-	SSL *ssl = tls_ssl_new(tt->talk.client_tls, &set);
+	bool packs;
+	SSL *ssl = tls_ssl_new(tt->talk.client_tls, &set, &packs);
 	SSL_CTX *ctx = SSL_get_SSL_CTX(ssl); /* that of all its connections */
 
 	cr_assert(SSL_CTX_set1_sigalgs_list(ctx, rsa) == 1);
-	SSL_free(ssl);
+	tls_rest_free(ssl, packs);
 	tls_set_unref(&set);
 }
 
