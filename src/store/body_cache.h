@@ -22,6 +22,7 @@ struct body_cache_key {
 	uint64_t frame;  /* its offset in the body */
 };
 
+/* An empty cache that evicts frames to stay within `bytes_max`. */
 struct body_cache *body_cache_new(size_t bytes_max);
 void body_cache_free(struct body_cache **cachep);
 

@@ -17,6 +17,7 @@
 /* Contexts and buffers, created on first use. For one thread at a time. */
 struct body_codec;
 
+/* Cheap: nothing is allocated until it is used. */
 struct body_codec *body_codec_new(void);
 void body_codec_free(struct body_codec **codecp);
 
@@ -43,8 +44,11 @@ struct body_codecs {
 	struct list idle;
 };
 
+/* At the end, every codec must have been given back. */
 void body_codecs_init(struct body_codecs *codecs);
 void body_codecs_fini(struct body_codecs *codecs);
+
+/* Borrows an idle codec, or a new one, until it is given back. */
 struct body_codec *body_codecs_take(struct body_codecs *codecs);
 void body_codecs_give(struct body_codecs *codecs, struct body_codec **codecp);
 

@@ -148,6 +148,8 @@ struct body_store {
 	bool checkpointing;
 	struct body_checkpoint *checkpoint; /* under way */
 	struct task checkpoint_task;
+	struct body_checkpoint own_checkpoint; /* the serial executor's */
+	bool own_checkpointing;
 };
 
 static inline void body_lock(struct body_store *store)
@@ -254,9 +256,11 @@ task_run body_writer_run;
 
 /* ---- body_put.c ---- */
 
+/* An empty buffer; what still waits at the end is discarded. */
 void body_puts_init(struct body_puts *puts);
 void body_puts_fini(struct body_puts *puts);
 
+/* Waits for a flush that is under way, and keeps others from starting. */
 void body_flush_lock(struct body_store *store);
 void body_flush_unlock(struct body_store *store);
 

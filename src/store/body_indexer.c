@@ -19,6 +19,9 @@
 /* Rows that come in before what failed is tried again. */
 #define INDEX_RETRY 2048
 
+/* Bytes of rewritten pages after which the indexer starts a checkpoint. */
+#define INDEX_DIRTY_MAX (4u * 1024 * 1024)
+
 static bool indexing_begin(struct body_store *store)
 {
 	bool any;
@@ -93,6 +96,33 @@ static size_t next_try(const struct body_store *store, enum err err)
 	return count < BODY_PENDING_MAX / 2 ? count : BODY_PENDING_MAX / 2;
 }
 
+static void own_checkpoint_done(struct body_checkpoint *checkpoint)
+{
+	/* After a failure, the regular checkpoint tries again and reports. */
+	checkpoint->store->own_checkpointing = false;
+	body_background_end(checkpoint->store);
+}
+
+/*
+ * Hashes are random, so each write to LMDB copies pages all over the index, and
+ * only a checkpoint lets it reuse the old ones. Waiting for the regular one
+ * would let the file grow to many times its content.
+ */
+static void checkpoint_if_dirty(struct body_store *store)
+{
+	if (store->own_checkpointing ||
+	    store_checkpoint_dirty(store->index) <
+		    TUNED(body_index_dirty, INDEX_DIRTY_MAX))
+		return;
+	store->own_checkpointing = true;
+	store->own_checkpoint = (struct body_checkpoint){
+		.home = &store->serial.executor,
+	};
+	body_background_begin(store);
+	body_store_checkpoint(store, &store->own_checkpoint,
+			      own_checkpoint_done);
+}
+
 static void index_run(struct task *task)
 {
 	struct body_store *store =
@@ -101,6 +131,8 @@ static void index_run(struct task *task)
 
 	if (indexing_begin(store))
 		err = index_generation(store);
+	if (err == ERR_NONE)
+		checkpoint_if_dirty(store);
 	body_lock(store);
 	store->index_posted = false;
 	store->index_at = next_try(store, err);

@@ -114,6 +114,7 @@ void body_header_encode(const struct body_record *record, struct buf *out);
  */
 void body_fence_encode(uint64_t segment, uint64_t offset, struct buf *out);
 
+/* The 24 bytes of a hold, in both layouts. */
 void body_hold_encode(const struct body_hold *hold, struct buf *out);
 void body_hold_decode(struct unpack *in, struct body_hold *hold_r);
 

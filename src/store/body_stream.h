@@ -20,6 +20,7 @@ struct body_stream {
 	struct buf table;
 };
 
+/* Frees the buffers; `record` stays valid. */
 void body_stream_fini(struct body_stream *stream);
 
 /* Writes the header. */

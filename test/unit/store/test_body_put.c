@@ -4,7 +4,9 @@
 #include <criterion/criterion.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "body_world.h"
+#include "host_disk.h"
 
 static struct body_world world;
 
@@ -125,6 +127,30 @@ Test(body_put, many_bodies_share_a_write_and_are_stored_once)
 	}
 	cr_assert_eq(stats().raw_bytes, 500 * 1100);
 	cr_assert_lt(body_world_size(&world), 500 * 600);
+}
+
+Test(body_put, the_index_does_not_grow_to_many_times_its_content)
+{
+	char *index = host_path(world.dir, "index");
+	const unsigned count = 60000;
+	struct buf file;
+
+	for (unsigned i = 0; i < count; i++) {
+		struct sha256 hash;
+
+		/* The store does not check it, and empty bodies are cheap. */
+		sha256(slice_of(&i, sizeof(i)), &hash);
+		cr_assert_eq(body_put(world.store, &hash, SLICE_NONE),
+			     ERR_NONE);
+		if (i % 1000 == 0) {
+			sync_puts();
+			task_queue_drain(&world.queue);
+		}
+	}
+	file = host_file_get(index, "data.mdb");
+	cr_assert_lt(file.len, (size_t)count * 400);
+	buf_fini(&file);
+	mem_free(index);
 }
 
 Test(body_put, a_sweep_gives_all_space_back)
