@@ -662,7 +662,7 @@ int unlinkat(int dirfd, const char *path, int flags)
 	if (below == 0)
 		return (int)syscall(SYS_unlinkat, dirfd, path, flags);
 	if (flags & AT_REMOVEDIR)
-		shim_die("%s: rmdir", full);
+		return names_rmdir(full);
 	if (fails(RULE_UNLINK, full + below))
 		return -1;
 	return names_unlink(full);

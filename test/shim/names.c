@@ -274,6 +274,45 @@ int names_unlink(const char *full)
 	return (int)rc;
 }
 
+/* 0 for an empty directory, else the errno that rmdir gives. */
+static int check_empty(const char *full)
+{
+	DIR *dir = opendir(full);
+	unsigned entries = 0;
+
+	if (!dir)
+		return errno;
+	while (readdir(dir))
+		entries++;
+	(void)closedir(dir);
+	return entries > 2 ? ENOTEMPTY : 0;
+}
+
+/*
+ * Recorded as an unlink. SEQ.old is never purged, so no other directory gets
+ * the inode that records of operations in this one name.
+ */
+int names_rmdir(const char *full)
+{
+	char old[PATH_MAX];
+	long rc = -1;
+	int errnum;
+
+	names_begin();
+	errnum = check_empty(full);
+	if (errnum == 0) {
+		record_path(next_seq, ".old", old);
+		record_simple("unlink", full);
+		rc = syscall(SYS_rename, full, old);
+		errnum = errno;
+		if (rc != 0)
+			record_drop();
+	}
+	pthread_mutex_unlock(&names_lock);
+	errno = errnum;
+	return (int)rc;
+}
+
 /* Keeps what a rename replaces and notes the rename. */
 static void rename_record(const char *from, const char *to, uint64_t ino)
 {

@@ -152,6 +152,7 @@ void undo_reset(uint64_t ino);
 int names_create(const char *full, size_t below, int flags, mode_t mode);
 int names_mkdir(const char *full, mode_t mode);
 int names_unlink(const char *full);
+int names_rmdir(const char *full);
 int names_rename(const char *from, const char *to, size_t to_below);
 
 /* fsync of a directory. */
