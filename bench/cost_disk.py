@@ -149,7 +149,7 @@ def build_index(site: Murder) -> int:
     if node.try_ctl("index", "status")[0] != 0:
         print("   this build has no search index")
         return 0
-    if "search" not in Path(node.config).read_text():
+    if "search =" not in Path(node.config).read_text():
         with open(node.config, "a", encoding="utf-8") as config:
             config.write("search = { index = true; };\n")
         node.ctl("reload")
