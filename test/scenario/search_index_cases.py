@@ -199,7 +199,7 @@ def an_index_of_other_messages_is_not_used():
         os.rename(node.data + "/search", node.folder + "/old/search")
         shutil.rmtree(node.data)
         os.rename(node.folder + "/old", node.data)
-        node.start({"MURDER_TUNE": "search_index_tick_ms=9999999," + site.TUNE})
+        node.start(site.tuned(tick_ms=site.NEVER_MS))
         client = site.login(node)
         site.check(client, rng, marks(8))
         assert site.status(node)["discarded"] == 0
@@ -214,17 +214,16 @@ def crashes_and_power_cuts():
     rng = random.Random(6)
     with indexed_node(rng, 4, shim=True) as node:
         count = 4
-        for seed, point in enumerate(2 * ["merging", "written", "renamed"]):
+        for seed, point in enumerate(["merging", *2 * ["written", "renamed"]]):
             node.stop()
-            node.start({"MURDER_TUNE": "search_index_tick_ms=9999999,"
-                                       + site.TUNE,
+            node.start({**site.tuned(tick_ms=site.NEVER_MS),
                         "MURDER_CRASH_AT": "search_segment_%s:1" % point})
             site.fill(site.login(node), rng, range(count + 1, count + 33))
             count += 32
             node.try_ctl("index", "update")
             assert node.process.wait(60) == CRASH_STATUS
             node.kill()
-            node.power_cut("torn" if seed % 2 else "lost", seed)
+            node.power_cut("tear" if seed % 2 else "lose", seed)
             node.start()
             site.check(site.login(node), rng, marks(count))
             status = node.ctl("index", "update")
@@ -237,9 +236,7 @@ def expunged_mail_leaves_in_time_even_on_a_full_disk():
     rng = random.Random(7)
     with indexed_node(rng) as node:
         node.stop()
-        node.start({"MURDER_TUNE": "search_index_space=%d,search_index_pass_ms"
-                    "=100,search_index_expunged_ms=500,%s" % (2**60,
-                                                              site.TUNE)})
+        node.start(site.tuned(space=2**60, pass_ms=100, expunged_ms=500))
         client = site.login(node)
         client.ok(r"STORE 3 +FLAGS (\Deleted)")
         client.ok("EXPUNGE")
@@ -279,9 +276,9 @@ def undeleted_and_restored_mail_is_indexed():
 def a_frontend_uses_the_index_of_a_backend():
     rng = random.Random(9)
     layout = layouts.Layout("apart", {"b1": "master,backend",
-                                      "f1": "frontend"})
+                                      "f1": "frontend"}, "1")
     with layouts.Site(layout, "mail_groups = 2;" + site.ON,
-                      env={"MURDER_TUNE": site.TUNE}) as cluster:
+                      env=site.tuned()) as cluster:
         cluster.user_in("john", 1)
         backend, front = cluster.named("b1"), cluster.named("f1")
         client = site.login(front)

@@ -11,8 +11,7 @@ import murder
 from sort_client import Client
 
 ON = "search = { index = true; };"
-TUNE = ("search_index_min=4,search_index_tick_ms=20,search_index_soon_ms=50,"
-        "search_segment_messages=32")
+NEVER_MS = 10**9
 WORDS = ["apple", "Birne", "straße", "STRASSE", "ﬁnal", "Ǆungla", "ΟΔΟΣ",
          "привет", "日本語", "検索", "cafe\u0301", "café", 'say "so"', "a*b",
          "NEAR(x y)", "x AND y", "col:umn", "^top", "100%_", "back\\slash"]
@@ -20,9 +19,15 @@ KEYS = ["BODY", "TEXT", "BODY", "TEXT", "SUBJECT", "FROM", "TO", "CC", "BCC",
         "HEADER Subject", "HEADER Received"]
 
 
-def indexing_node(tune="", **options):
-    return murder.Node(env={"MURDER_TUNE": (tune and tune + ",") + TUNE},
-                       settings=ON, **options)
+def tuned(**values):
+    """The environment of a node. The names lack their "search_index_"."""
+    values = {"min": 4, "tick_ms": 20, "soon_ms": 50, **values}
+    return {"MURDER_TUNE": "search_segment_messages=32" + "".join(
+        ",search_index_%s=%d" % item for item in values.items())}
+
+
+def indexing_node(**options):
+    return murder.Node(env=tuned(), settings=ON, **options)
 
 
 def login(node, mailbox="INBOX", user="john"):

@@ -12,7 +12,7 @@
 
 /* Whatever exceeds one of these limits is left out of the condition. */
 #define EXPRESSION_KEY_TRIGRAMS_MAX 16 /* of one string */
-#define EXPRESSION_BYTES_MAX 8192      /* after which no key is added */
+#define EXPRESSION_BYTES_MAX 2048      /* after which no key is added */
 #define EXPRESSION_DEPTH_MAX 8         /* of parentheses */
 
 /* Appends the condition. False: any message may match; nothing is appended. */

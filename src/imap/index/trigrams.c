@@ -152,6 +152,9 @@ void trigram_word(uint32_t trigram, uint8_t *out)
 {
 	static const uint8_t digits[] = "0123456789abcdefghijklmnopqrstuv";
 
+	/* A permutation. Similar words would collide in FTS5's hash table. */
+	trigram = trigram * 0x3779b1U % TRIGRAMS_POSSIBLE;
+	trigram ^= trigram >> 12;
 	for (size_t i = TRIGRAM_WORD_LEN; i > 0; i--) {
 		out[i - 1] = digits[trigram % 32];
 		trigram /= 32;

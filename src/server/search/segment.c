@@ -13,7 +13,7 @@
 #include "base/panic.h"
 
 /* Raise it when the format changes, or the text that SEARCH matches. */
-#define SEGMENT_VERSION 1
+#define SEGMENT_VERSION 2
 
 #define BLOCKS_MAX 65536
 #define PACKED_UIDS_MAX (10 * SEGMENT_MESSAGES_MAX + 16)

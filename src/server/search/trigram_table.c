@@ -16,7 +16,10 @@
 /* The only word of a message that has too many trigrams. */
 #define OVERFLOW_WORD "x"
 
-/* With this hash size FTS5 writes once, at the commit, and merges nothing. */
+/*
+ * With this hash size FTS5 writes once, at the commit, and merges nothing.
+ * Small FTS5 pages let a query skip most of a common trigram's UIDs.
+ */
 static const char schema[] =
 	"PRAGMA page_size = 4096;"
 	"PRAGMA journal_mode = OFF;"
@@ -24,6 +27,7 @@ static const char schema[] =
 	"CREATE VIRTUAL TABLE t USING fts5(words, content = '', detail = none,"
 	" columnsize = 0, tokenize = ascii);"
 	"INSERT INTO t(t, rank) VALUES ('hashsize', 268435456);"
+	"INSERT INTO t(t, rank) VALUES ('pgsz', 490);"
 	"BEGIN;";
 
 struct trigram_table {

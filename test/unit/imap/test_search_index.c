@@ -8,9 +8,9 @@
 #include "imap/index/trigrams.h"
 
 /* The trigrams ABC, BCD and XYZ. */
-#define ABC "42gi3"
-#define BCD "44gq4"
-#define XYZ "5gmaq"
+#define ABC "datg4"
+#define BCD "3f9bu"
+#define XYZ "aemqf"
 
 static void expression_of(const char *keys, struct buf *out)
 {

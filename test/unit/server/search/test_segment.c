@@ -42,7 +42,7 @@ static void write_segment(const struct segment_folder *folder,
 	trigram_table_free(&table);
 }
 
-/* False: the segment was found to be damaged. */
+/* Looks up the trigrams 9 and 10. False: the segment is damaged. */
 static bool answers(const struct segment_folder *folder)
 {
 	struct uidset uids = { 0 };
@@ -52,7 +52,7 @@ static bool answers(const struct segment_folder *folder)
 
 	if (!err)
 		err = trigram_table_query(&segment,
-					  SLICE_LIT("00009 AND 0000a"), &uids);
+					  SLICE_LIT("f6i0d AND 2lgi6"), &uids);
 	segment_close(&segment);
 	uidset_format(&uids, &text);
 	if (err)
