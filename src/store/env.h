@@ -235,6 +235,12 @@ void store_cursor_init(struct store_cursor *cursor, struct store_txn *txn,
 /* Before its transaction ends. */
 void store_cursor_fini(struct store_cursor *cursor);
 
+/*
+ * Forward moves from within `prefix`, which is borrowed, end with its last row.
+ * Otherwise the last step passes all buffered deletions that follow it.
+ */
+void store_cursor_bound(struct store_cursor *cursor, struct slice prefix);
+
 /* To the first row with key >= `key`; false: none (or failed). */
 bool store_cursor_seek(struct store_cursor *cursor, struct slice key);
 

@@ -17,6 +17,7 @@ struct merge {
 	struct store_txn *txn;
 	unsigned table;
 	bool forward;
+	struct slice bound; /* a prefix; empty: the whole table */
 
 	MDB_cursor *cursor;
 	bool has_base;
@@ -156,6 +157,17 @@ void merge_close(struct merge *merge)
 	mem_free(merge);
 }
 
+void merge_bound(struct merge *merge, struct slice prefix)
+{
+	merge->bound = prefix;
+}
+
+static bool is_beyond(const struct merge *merge, struct slice key)
+{
+	return merge->forward && merge->bound.len > 0 &&
+	       !slice_has_prefix(key, merge->bound);
+}
+
 /* `to` counts only for MDB_SET_RANGE. */
 static void base_move(struct merge *merge, MDB_cursor_op op, struct slice to)
 {
@@ -206,7 +218,8 @@ static const struct merge_row *settle(struct merge *merge)
 		int order = base_order(merge);
 		enum buffer_found found;
 
-		if (order < 0)
+		if (order < 0 ||
+		    is_beyond(merge, buffer_row_key(merge->buffered)))
 			break;
 		found = buffer_row_value(merge->buffered, merge->txn->as_of,
 					 &merge->current.value);
@@ -221,7 +234,7 @@ static const struct merge_row *settle(struct merge *merge)
 		}
 		merge->passed++;
 	}
-	if (!merge->has_base)
+	if (!merge->has_base || is_beyond(merge, merge->base.key))
 		return NULL;
 	merge->on_base = true;
 	merge->current = merge->base;

@@ -31,6 +31,9 @@ bool merge_delete(struct store_txn *txn, unsigned table, struct slice key);
 struct merge *merge_open(struct store_txn *txn, unsigned table);
 void merge_close(struct merge *merge);
 
+/* As store_cursor_bound. */
+void merge_bound(struct merge *merge, struct slice prefix);
+
 /* The first row with a key >= `key`; the last one below it. NULL: none. */
 const struct merge_row *merge_seek(struct merge *merge, struct slice key);
 const struct merge_row *merge_seek_before(struct merge *merge,

@@ -396,6 +396,12 @@ void store_cursor_fini(struct store_cursor *cursor)
 	cursor->txn->cursors--;
 }
 
+void store_cursor_bound(struct store_cursor *cursor, struct slice prefix)
+{
+	if (cursor->handle)
+		merge_bound(cursor->handle, prefix);
+}
+
 /* Leaves its row. False: it cannot move to another. */
 static bool cursor_leave(struct store_cursor *cursor)
 {

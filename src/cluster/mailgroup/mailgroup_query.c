@@ -279,6 +279,7 @@ void mailgroup_changed(struct store_txn *txn, uint64_t mailbox, uint64_t since,
 	if (since >= row.highestmodseq)
 		return;
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_BY_MODSEQ);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&from));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		struct slice key = slice_from(cursor.key, prefix.len);

@@ -206,6 +206,32 @@ Test(buffer, snapshots_agree_with_a_model_across_flushes_and_aborts)
 			store_end(&snapshots[i]);
 }
 
+Test(buffer, a_bound_cursor_ends_with_its_prefix)
+{
+	struct store_key from = key_of(0x100);
+	struct store_txn *txn = writer();
+	struct store_cursor cursor;
+	uint32_t sum = 0;
+
+	put(txn, 0x101, 1);
+	put(txn, 0x200, 100);
+	put(txn, 0x202, 100);
+	cr_assert_eq(store_commit(&txn), ERR_NONE);
+	cr_assert_eq(store_env_flush(env), ERR_NONE);
+	txn = writer();
+	put(txn, 0x102, 2);
+	put(txn, 0x201, 100);
+	cr_assert(del(txn, 0x200));
+	store_cursor_init(&cursor, txn, 0);
+	store_cursor_bound(&cursor, slice_first(store_key_slice(&from), 3));
+	for (bool on = store_cursor_seek(&cursor, store_key_slice(&from)); on;
+	     on = store_cursor_next(&cursor))
+		sum += number_in(cursor.value);
+	store_cursor_fini(&cursor);
+	store_end(&txn);
+	cr_assert_eq(sum, 3);
+}
+
 Test(buffer, many_commits_of_one_row_write_few_pages)
 {
 	for (uint32_t i = 1; i <= 1000; i++) {
