@@ -16,6 +16,8 @@
 #include "base/err.h"
 #include "base/slice.h"
 
+#define DISK_ALIGN 4096 /* bytes */
+
 enum disk_open {
 	DISK_READ,   /* must exist */
 	DISK_WRITE,  /* must exist; read and write */
@@ -72,6 +74,13 @@ struct disk {
 	/* Octets that an unprivileged process may still write. */
 	must_use enum err (*free_space)(struct disk *disk, const char *path,
 					uint64_t *free_r);
+	/*
+	 * Advice, and NULL in tests: writes are to bypass the page cache, or no
+	 * longer. They still need a sync. A write that is not aligned to
+	 * DISK_ALIGN in memory and in the file may end it. Do not read through
+	 * `fd` meanwhile.
+	 */
+	void (*direct)(struct disk *disk, int fd, bool on);
 };
 
 #endif

@@ -187,6 +187,20 @@ static void disk_cursor_advance(struct disk_cursor *cur, size_t len)
 	cur->skip += len;
 }
 
+/* False: nothing has changed. Some file systems have no O_DIRECT. */
+static bool disk_set_direct(int fd, bool on)
+{
+	int flags = fcntl(fd, F_GETFL);
+	int wanted = on ? flags | O_DIRECT : flags & ~O_DIRECT;
+
+	return flags >= 0 && wanted != flags && fcntl(fd, F_SETFL, wanted) == 0;
+}
+
+static void disk_file_direct(unused_arg struct disk *disk, int fd, bool on)
+{
+	(void)disk_set_direct(fd, on);
+}
+
 static enum err disk_file_write(unused_arg struct disk *disk, int fd,
 				uint64_t offset, const struct slice *pieces,
 				size_t count)
@@ -198,11 +212,15 @@ static enum err disk_file_write(unused_arg struct disk *disk, int fd,
 	while (cur.count > 0) {
 		int used = disk_cursor_iov(&cur, iov);
 		ssize_t put = pwritev(fd, iov, used, (off_t)offset);
+		int errnum = put < 0 ? errno : EIO;
 
-		if (put < 0 && errno == EINTR)
+		if (put < 0 && errnum == EINTR)
+			continue;
+		/* Misaligned for this device: nothing was written. */
+		if (put < 0 && errnum == EINVAL && disk_set_direct(fd, false))
 			continue;
 		if (put <= 0) /* 0 of something: a device that takes none */
-			return disk_failed_fd(fd, "write", put ? errno : EIO);
+			return disk_failed_fd(fd, "write", errnum);
 		offset += (uint64_t)put;
 		disk_cursor_advance(&cur, (size_t)put);
 	}
@@ -390,6 +408,7 @@ static enum err disk_path_free_space(unused_arg struct disk *disk,
 		.unlink = disk_path_unlink, .mkdir = disk_path_mkdir,       \
 		.sync_dir = disk_path_sync_dir, .list = disk_path_list,     \
 		.free_space = disk_path_free_space,                         \
+		.direct = disk_file_direct,                                 \
 	}
 
 struct disk *io_disk(void)

@@ -108,16 +108,34 @@ enum err wal_file_remove(const struct wal_place *place, uint64_t start)
 	return unlink_name(place, name);
 }
 
+void wal_file_direct(const struct wal_place *place, int fd, bool on)
+{
+	if (place->disk->direct != NULL)
+		place->disk->direct(place->disk, fd, on);
+}
+
+static uint8_t *aligned(uint8_t *at)
+{
+	return at + (DISK_ALIGN - (uintptr_t)at % DISK_ALIGN) % DISK_ALIGN;
+}
+
+struct slice wal_file_align(struct buf *bytes)
+{
+	(void)buf_reserve(bytes, DISK_ALIGN);
+	return slice_of(memmove(aligned(bytes->data), bytes->data, bytes->len),
+			bytes->len);
+}
+
 enum err wal_file_zero(const struct wal_place *place, int fd, uint64_t from,
 		       uint64_t to)
 {
 	uint64_t chunk = to - from < ZERO_CHUNK ? to - from : ZERO_CHUNK;
-	uint8_t *zeroes = mem_zalloc(1, (size_t)chunk);
+	uint8_t *zeroes = mem_zalloc(1, (size_t)chunk + DISK_ALIGN);
 	enum err err = ERR_NONE;
 
 	while (from < to && err == ERR_NONE) {
 		uint64_t len = to - from < chunk ? to - from : chunk;
-		struct slice piece = slice_of(zeroes, (size_t)len);
+		struct slice piece = slice_of(aligned(zeroes), (size_t)len);
 
 		err = place->disk->write(place->disk, fd, from, &piece, 1);
 		from += len;
@@ -133,6 +151,7 @@ static enum err fresh_zero(const struct wal_place *place, int fd, uint64_t size)
 {
 	enum err err = ERR_NONE;
 
+	wal_file_direct(place, fd, true);
 	for (uint64_t at = 0; err == ERR_NONE && at < size; at += FRESH_PIECE) {
 		uint64_t end =
 			at + FRESH_PIECE < size ? at + FRESH_PIECE : size;
@@ -141,6 +160,7 @@ static enum err fresh_zero(const struct wal_place *place, int fd, uint64_t size)
 		if (err == ERR_NONE)
 			err = place->disk->sync(place->disk, fd);
 	}
+	wal_file_direct(place, fd, false);
 	return err;
 }
 

@@ -35,7 +35,8 @@
 struct wal_segment {
 	struct list link;
 	struct wal_segment_head head;
-	int fd; /* -1: not open */
+	int fd;      /* -1: not open */
+	bool direct; /* the writer's: `fd` bypasses the page cache */
 };
 
 /* Where files are: borrowed by jobs on other executors, never changed. */
@@ -67,6 +68,12 @@ must_use enum err wal_file_read_head(const struct wal_place *place, int fd,
 void wal_file_close(const struct wal_place *place, int *fd);
 must_use enum err wal_file_remove(const struct wal_place *place,
 				  uint64_t start);
+
+/* Writes through `fd` bypass the page cache, if the disk can do that. */
+void wal_file_direct(const struct wal_place *place, int fd, bool on);
+
+/* Moves the contents to an aligned address within `bytes`, for one write. */
+struct slice wal_file_align(struct buf *bytes);
 
 /* Overwrites [from, to) of a file with zeroes; not synced. */
 must_use enum err wal_file_zero(const struct wal_place *place, int fd,

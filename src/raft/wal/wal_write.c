@@ -78,7 +78,8 @@ static void batch_encode(struct wal_batch *batch)
 	struct buf *out = &batch->octets;
 
 	buf_clear(out);
-	(void)buf_reserve(out, (size_t)(batch->end - batch->start));
+	(void)buf_reserve(out,
+			  (size_t)(batch->end - batch->start) + DISK_ALIGN);
 	for (size_t i = 0; i < batch->item_count; i++) {
 		MUST(batch->items[i].record.lsn == batch->start + out->len);
 		item_encode(batch, &batch->items[i]);
@@ -91,10 +92,10 @@ static void batch_encode(struct wal_batch *batch)
 
 static enum err segment_write(const struct wal_batch *batch,
 			      const struct wal_segment *segment, uint64_t lsn,
-			      const struct buf *octets)
+			      struct buf *octets)
 {
 	struct disk *disk = batch->wal->place.disk;
-	struct slice piece = buf_slice(octets);
+	struct slice piece = wal_file_align(octets);
 	enum err err;
 
 	CRASH_POINT("wal_before_write");
@@ -134,10 +135,19 @@ static void segment_spoil(const struct wal_batch *batch,
 		PROBE("wal: a batch that was not synced was spoiled");
 }
 
+/* Only while it is the current file: older ones are read (wal_copy.c). */
+static void segment_set_direct(const struct wal_batch *batch,
+			       struct wal_segment *segment, bool on)
+{
+	if (segment->direct != on)
+		wal_file_direct(&batch->wal->place, segment->fd, on);
+	segment->direct = on;
+}
+
 /* The last block of the file before leads to this batch. */
 static bool batch_jump(struct wal_batch *batch)
 {
-	const struct wal_segment *from = batch->jump_from;
+	struct wal_segment *from = batch->jump_from;
 	struct buf octets = { 0 };
 	enum err err;
 
@@ -146,6 +156,7 @@ static bool batch_jump(struct wal_batch *batch)
 	if (err == ERR_NONE)
 		err = segment_sync(batch, from);
 	buf_fini(&octets);
+	segment_set_direct(batch, from, false);
 	if (err == ERR_NONE)
 		return true;
 	segment_spoil(batch, from, batch->jump_at);
@@ -187,6 +198,7 @@ void wal_batch_write(struct task *task)
 	batch_encode(batch);
 	if (batch->jump_from != NULL && !batch_jump(batch))
 		return;
+	segment_set_direct(batch, batch->segment, true);
 	if (MUTANT("M07") && !batch_sync(batch))
 		return;
 	if (!batch_write(batch))

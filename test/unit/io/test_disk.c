@@ -63,6 +63,34 @@ static void remove_file(struct bench *b, const char *name)
 	cr_assert(b->disk->unlink(b->disk, in(b, name)) == ERR_NONE);
 }
 
+Test(disk, direct_writes_are_read_also_if_they_are_misaligned)
+{
+	static _Alignas(DISK_ALIGN) uint8_t block[DISK_ALIGN] = "aligned";
+	struct slice piece = slice_of(block, sizeof(block));
+	char out[8] = "";
+	struct bench b;
+	int fd, reader;
+
+	bench_init(&b);
+	fd = open_file(&b, "f", DISK_NEW);
+	reader = open_file(&b, "f", DISK_READ);
+	cr_assert(b.disk->allocate(b.disk, fd, DISK_ALIGN) == ERR_NONE);
+	cr_assert(b.disk->read(b.disk, reader, 0, out, 7) == ERR_NONE);
+	b.disk->direct(b.disk, fd, true);
+	cr_assert(b.disk->write(b.disk, fd, 0, &piece, 1) == ERR_NONE);
+	cr_assert(b.disk->read(b.disk, reader, 0, out, 7) == ERR_NONE);
+	cr_assert_str_eq(out, "aligned");
+	piece = SLICE_LIT("odd");
+	cr_assert(b.disk->write(b.disk, fd, 1, &piece, 1) == ERR_NONE);
+	cr_assert(b.disk->read(b.disk, reader, 0, out, 7) == ERR_NONE);
+	cr_assert_str_eq(out, "aoddned");
+	b.disk->close(b.disk, reader);
+	b.disk->close(b.disk, fd);
+	remove_file(&b, "f");
+	cr_assert(b.logged.len == 0);
+	bench_fini(&b);
+}
+
 Test(disk, what_is_written_is_read)
 {
 	struct bench b;
