@@ -5,7 +5,9 @@ noinst_LIBRARIES += $(LIB_IO)
 src_io_libio_a_SOURCES = \
 	src/io/addr.c src/io/addr.h \
 	src/io/clock.c src/io/clock.h \
+	src/io/crew.c src/io/crew.h \
 	src/io/disk.c src/io/disk.h \
+	src/io/handoff.c src/io/handoff.h \
 	src/io/input.c src/io/input.h \
 	src/io/listener.c src/io/listener.h \
 	src/io/listener_proxy.c src/io/listener_uv.h \

@@ -6,6 +6,10 @@
  * list; if it finds nothing it says that it sleeps, and whoever posts the next
  * task wakes it. So what is posted to a loop at work needs no system call.
  *
+ * The loop's thread holds `baton` while it runs. A loop that admits guests
+ * releases it while it waits, and a thread that would otherwise wake it takes
+ * the baton and runs the tasks (handoff.h).
+ *
  * Not uv_async: up to libuv 1.44 a loop that wakes up at once finds the sender
  * still busy with the handle, and gives the processor away for a whole slice.
  *
@@ -14,8 +18,8 @@
  */
 #include "io/loop.h"
 
-#include <sched.h>
 #include <stdio.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -23,14 +27,32 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/clock.h"
+#include "io/crew.h"
 #include "io/loop_uv.h"
 #include "io/sys.h"
+
+/* Rounds of tasks in one turn of a loop that admits guests. */
+#define LOOP_CHAIN_MAX 8
 
 /* ---- tasks ---- */
 
 bool io_loop_here(struct io_loop *loop)
 {
 	return atomic_load(&loop->runner) == (uintptr_t)pthread_self();
+}
+
+static void loop_wake(struct io_sleeper *sleeper)
+{
+	struct io_loop *loop = container_of(sleeper, struct io_loop, sleeper);
+	bool wake;
+
+	MUST(pthread_mutex_lock(&loop->lock) == 0);
+	wake = loop->sleeps && !list_empty(&loop->posted);
+	if (wake)
+		loop->sleeps = false;
+	MUST(pthread_mutex_unlock(&loop->lock) == 0);
+	if (wake)
+		MUST(eventfd_write(loop->wakeup_fd, 1) == 0);
 }
 
 static void loop_post(struct executor *executor, struct task *task)
@@ -40,16 +62,11 @@ static void loop_post(struct executor *executor, struct task *task)
 
 	MUST(pthread_mutex_lock(&loop->lock) == 0);
 	list_append(&loop->posted, &task->link);
-	wake = loop->sleeps && !io_loop_here(loop);
-	if (wake) {
-		loop->sleeps = false;
-		atomic_fetch_add(&loop->wakers, 1);
-	}
+	wake = loop->sleeps && !io_loop_here(loop) &&
+	       !handoff_defer(&loop->sleeper);
 	MUST(pthread_mutex_unlock(&loop->lock) == 0);
-	if (wake) {
-		MUST(eventfd_write(loop->wakeup_fd, 1) == 0);
-		atomic_fetch_sub(&loop->wakers, 1);
-	}
+	if (wake)
+		handoff_wake(&loop->sleeper);
 }
 
 /* Takes all that wait; what they post is for the next turn. */
@@ -58,7 +75,18 @@ static void loop_take_tasks(struct io_loop *loop, struct list *tasks_r)
 	list_init(tasks_r);
 	MUST(pthread_mutex_lock(&loop->lock) == 0);
 	list_splice(tasks_r, &loop->posted);
+	loop->sleeps = false;
 	MUST(pthread_mutex_unlock(&loop->lock) == 0);
+}
+
+static bool loop_has_tasks(struct io_loop *loop)
+{
+	bool tasks;
+
+	MUST(pthread_mutex_lock(&loop->lock) == 0);
+	tasks = !list_empty(&loop->posted);
+	MUST(pthread_mutex_unlock(&loop->lock) == 0);
+	return tasks;
 }
 
 /* False: from now on whoever posts a task wakes the loop. */
@@ -146,11 +174,35 @@ static void loop_set_alarm(struct io_loop *loop)
 				    0) == 0);
 }
 
+/*
+ * Waits outside of libuv, which guests use meanwhile. Its descriptors are level
+ * triggered, so an event that is read here is still there for it.
+ */
+static void loop_vacate(struct io_loop *loop)
+{
+	struct epoll_event event;
+	int fd = uv_backend_fd(&loop->uv);
+	int timeout_ms = uv_backend_timeout(&loop->uv);
+
+	if (timeout_ms == 0)
+		return;
+	loop->vacant = true;
+	MUST(pthread_mutex_unlock(&loop->baton) == 0);
+	(void)epoll_wait(fd, &event, 1, timeout_ms);
+	MUST(pthread_mutex_lock(&loop->baton) == 0);
+	loop->vacant = false;
+	atomic_store(&loop->runner, (uintptr_t)pthread_self());
+}
+
 static void loop_poll(struct io_loop *loop)
 {
 	bool work = loop_has_work(loop);
 
 	loop_set_alarm(loop);
+	if (!work && loop->hosting) {
+		loop_vacate(loop);
+		work = true;
+	}
 	(void)uv_run(&loop->uv, work ? UV_RUN_NOWAIT : UV_RUN_ONCE);
 }
 
@@ -166,6 +218,22 @@ static void loop_run_tasks(struct io_loop *loop)
 	}
 }
 
+/*
+ * A write passes the log loop as a chain of tasks, each of which posts the next
+ * one. A few links run without polling in between, and share their output.
+ */
+static void loop_run_chain(struct io_loop *loop)
+{
+	unsigned rounds = 0;
+
+	do {
+		do
+			loop_run_tasks(loop);
+		while (++rounds < LOOP_CHAIN_MAX && loop_has_tasks(loop));
+		loop_run_hooks(&loop->turn_end);
+	} while (rounds < LOOP_CHAIN_MAX && loop_has_tasks(loop));
+}
+
 void io_loop_turn(struct io_loop *loop)
 {
 	struct list again;
@@ -176,6 +244,10 @@ void io_loop_turn(struct io_loop *loop)
 	list_splice(&again, &loop->turn_next);
 	loop_run_hooks(&again);
 	(void)timers_run(&loop->timers);
+	if (loop->hosting) {
+		loop_run_chain(loop);
+		return;
+	}
 	loop_run_tasks(loop);
 	loop_run_hooks(&loop->turn_end);
 }
@@ -183,10 +255,60 @@ void io_loop_turn(struct io_loop *loop)
 /* An owner that has closed a stream need not wait for it: the loop does. */
 void io_loop_run(struct io_loop *loop)
 {
-	while (!loop->stopping || loop->closing > 0 || loop_has_work(loop))
+	struct handoff handoff = { 0 };
+
+	MUST(pthread_mutex_lock(&loop->baton) == 0);
+	loop->hosting = loop->sleeper.visit != NULL;
+	handoff_collect(loop->sleeper.deferrable ? &handoff : NULL);
+	while (!loop->stopping || loop->closing > 0 || loop_has_work(loop)) {
 		io_loop_turn(loop);
+		if (handoff.count > 0)
+			handoff_settle(&handoff, !loop_has_tasks(loop));
+	}
+	handoff_collect(NULL);
+	loop->hosting = false;
 	atomic_store(&loop->runner, 0);
+	MUST(pthread_mutex_unlock(&loop->baton) == 0);
 }
+
+/* ---- guests ---- */
+
+/* Sockets and timers stay with the loop's thread, which is woken if need be. */
+static bool loop_run_as_guest(struct io_loop *loop)
+{
+	atomic_store(&loop->runner, (uintptr_t)pthread_self());
+	uv_update_time(&loop->uv);
+	loop_run_chain(loop);
+	atomic_store(&loop->runner, 0);
+	return loop_has_work(loop) || loop->stopping ||
+	       timers_next(&loop->timers) < loop->alarm_at_ms ||
+	       uv_backend_timeout(&loop->uv) == 0;
+}
+
+static void loop_visit(struct io_sleeper *sleeper)
+{
+	struct io_loop *loop = container_of(sleeper, struct io_loop, sleeper);
+	bool vacant = false;
+	bool wake = false;
+
+	if (pthread_mutex_trylock(&loop->baton) == 0) {
+		vacant = loop->vacant;
+		wake = vacant && loop_run_as_guest(loop);
+		MUST(pthread_mutex_unlock(&loop->baton) == 0);
+	}
+	if (!vacant)
+		loop_wake(sleeper);
+	else if (wake)
+		MUST(eventfd_write(loop->wakeup_fd, 1) == 0);
+}
+
+void io_loop_share(struct io_loop *loop, enum io_share how)
+{
+	loop->sleeper.deferrable = true;
+	loop->sleeper.visit = how == IO_SHARE_THREAD ? loop_visit : NULL;
+}
+
+/* ---- its own thread ---- */
 
 static void *loop_main(void *arg)
 {
@@ -285,7 +407,9 @@ struct io_loop *io_loop_new(const char *name)
 	list_init(&loop->turn_next);
 	loop->read_buf = mem_alloc(LOOP_READ_SIZE);
 	MUST(pthread_mutex_init(&loop->lock, NULL) == 0);
+	MUST(pthread_mutex_init(&loop->baton, NULL) == 0);
 	list_init(&loop->posted);
+	loop->sleeper.wake = loop_wake;
 	return loop;
 }
 
@@ -307,15 +431,14 @@ void io_loop_free(struct io_loop **loopp)
 	struct io_loop *loop = *loopp;
 
 	*loopp = NULL;
-	/* It may have found the task before it was woken. */
-	while (atomic_load(&loop->wakers) > 0)
-		sched_yield();
+	handoff_await(&loop->sleeper);
 	MUST(list_empty(&loop->posted));
 	MUST(list_empty(&loop->turn_end));
 	MUST(list_empty(&loop->turn_next));
 	loop_close_handles(loop);
 	timers_fini(&loop->timers);
 	MUST(pthread_mutex_destroy(&loop->lock) == 0);
+	MUST(pthread_mutex_destroy(&loop->baton) == 0);
 	mem_free(loop->read_buf);
 	mem_free(loop);
 }

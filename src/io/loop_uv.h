@@ -12,6 +12,7 @@
 
 #include <uv.h>
 
+#include "io/handoff.h"
 #include "io/loop.h"
 
 /* One read: a turn's share of a connection, and the most of `input`. */
@@ -46,8 +47,11 @@ struct io_loop {
 	/* from any thread */
 	atomic_uintptr_t runner; /* pthread_self of who turns it; 0: nobody */
 	atomic_bool stop_asked;
-	atomic_uint load;   /* connections; for the listener's choice */
-	atomic_uint wakers; /* threads that write to `wakeup_fd` */
+	atomic_uint load; /* connections; for the listener's choice */
+	struct io_sleeper sleeper;
+	pthread_mutex_t baton; /* of the thread that runs the loop's code */
+	bool hosting;          /* it runs and admits guests; under `baton` */
+	bool vacant;           /* its own thread waits; under `baton` */
 	pthread_mutex_t lock;
 	struct list posted; /* tasks; under `lock` */
 	bool sleeps;        /* it has found none, and waits; under `lock` */

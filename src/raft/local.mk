@@ -6,4 +6,5 @@ src_raft_libraft_murder_a_SOURCES =
 
 include $(srcdir)/src/raft/wal/local.mk
 include $(srcdir)/src/raft/apply/local.mk
+include $(srcdir)/src/raft/net/local.mk
 include $(srcdir)/src/raft/replica/local.mk

@@ -35,6 +35,7 @@ test_sim_murdersim_SOURCES = \
 	test/sim/fail.c test/sim/fail.h \
 	test/sim/folder.c test/sim/folder.h \
 	test/sim/found.c \
+	test/sim/io_crew.c \
 	test/sim/io_listener.c \
 	test/sim/io_loop.c test/sim/io_loop.h \
 	test/sim/io_process.c \

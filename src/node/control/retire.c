@@ -125,7 +125,7 @@ static void place_run(struct task *task)
 	struct retire *retire = container_of(task, struct retire, task);
 	struct disk *disk = io_disk();
 
-	io_thread_free(&retire->group->applier);
+	io_strand_free(&retire->group->applier);
 	retire->err = disk->mkdir(disk, buf_cstr(&retire->parent));
 	if (!retire->err || retire->err == ERR_EXISTS)
 		retire->err = find_place(retire);

@@ -17,6 +17,7 @@
 #include "base/random.h"
 #include "cluster/directory/directory_fsm.h"
 #include "cluster/mailgroup/mailgroup_fsm.h"
+#include "io/crew.h"
 #include "io/loop.h"
 #include "io/pool.h"
 #include "io/thread.h"
@@ -47,7 +48,7 @@ struct node_group {
 	bool make; /* the identity file may still say so (replicas.c) */
 	struct replica *_Atomic replica; /* NULL: not open */
 	struct presence presence;
-	struct io_thread *applier;
+	struct io_strand *applier;
 	uint64_t missing; /* bodies, when it last published; the applier's */
 	/* of its scrub; the main loop's */
 	uint64_t disputed; /* result that was told */
@@ -118,7 +119,7 @@ struct node {
 
 	/* Storage and groups (node_groups.c) */
 	struct node_storage *storage; /* private to that file */
-	struct io_thread *wal_writer;
+	struct io_strand *wal_writer;
 	struct io_thread *body_writer;
 	struct wal *wal;
 	struct log_end *log_end; /* how far the log was durable */

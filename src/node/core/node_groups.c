@@ -21,12 +21,13 @@
 #include "base/panic.h"
 #include "io/clock.h"
 #include "io/disk.h"
+#include "raft/net/thrift.h"
 #include "raft/wal/wal_record.h"
 #include "node/core/log_end.h"
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
 #include "node/core/remotes.h"
-#include "raft/replica/read_peers.h"
+#include "raft/net/read_peers.h"
 #include "raft/replica/sizes.h"
 
 struct node_storage {
@@ -35,6 +36,8 @@ struct node_storage {
 	struct replica_turns turns;     /* one checkpoint at a time */
 	struct replica_pace group_pace; /* elections and heartbeats */
 	struct read_peers read_peers;   /* which peer confirms reads */
+	struct thrift thrift;           /* in front of the log links */
+	struct io_crew *crew;           /* the WAL writer and the appliers */
 	struct node_group *retired;     /* kept until the node ends */
 };
 
@@ -378,17 +381,13 @@ static bool have_body(void *arg, const struct sha256 *hash)
 static void group_init(struct node_group *group, struct node *node,
 		       const struct identity_replica *identity)
 {
-	struct buf name = { 0 };
-
 	presence_init(group);
 	group->node = node;
 	group->number = identity->group;
 	group->raft_id = identity->raft_id;
 	/* init clears the flag of its own groups. */
 	group->make = identity->make && node->identity.ready;
-	buf_printf(&name, "apply-%u", group->number);
-	group->applier = io_thread_new(buf_cstr(&name));
-	buf_fini(&name);
+	group->applier = io_strand_new(node->storage->crew, IO_STRAND_QUICK);
 }
 
 enum err node_group_open(struct node *node,
@@ -408,7 +407,7 @@ enum err node_group_open(struct node *node,
 		.bootstrap = identity->make,
 		.proposer = proposer,
 		.wal = node->wal,
-		.net = peers_net(node->peers),
+		.net = &node->storage->thrift.net,
 		.have = have_body,
 		.have_arg = node,
 		.bodies = identity->group ? node->bodies : NULL,
@@ -442,7 +441,7 @@ enum err node_group_open(struct node *node,
 	*group_r = group;
 	group_init(group, node, identity);
 	node_group_path(node, group->number, &path);
-	options.applier = io_thread_executor(group->applier);
+	options.applier = io_strand_executor(group->applier);
 	options.env.path = buf_cstr(&path);
 	options.env.map_size = node->settings->map_size;
 	options.env.max_readers = node->budget.readers;
@@ -465,7 +464,7 @@ static enum err wal_begin(struct node *node, struct buf *why)
 	struct wal_options options = {
 		.disk = io_disk(),
 		.loop = io_loop_executor(node->log),
-		.writer = io_thread_executor(node->wal_writer),
+		.writer = io_strand_executor(node->wal_writer),
 		.pool = io_pool_executor(node->pool),
 		.timers = io_loop_timers(node->log),
 		.random = node->random,
@@ -561,6 +560,8 @@ static enum err groups_begin(struct node *node, struct buf *why)
 {
 	const struct identity_file *identity = &node->identity;
 
+	thrift_init(&node->storage->thrift, peers_net(node->peers),
+		    io_loop_timers(node->log));
 	replica_turns_init(&node->storage->turns);
 	replica_pace_init(&node->storage->group_pace,
 			  io_loop_timers(node->log));
@@ -594,7 +595,8 @@ enum err node_groups_open(struct node *node, struct buf *why)
 		return err;
 	}
 	node->remotes = remotes_new(node);
-	node->wal_writer = io_thread_new("wal-writer");
+	node->storage->crew = io_crew_new("storage");
+	node->wal_writer = io_strand_new(node->storage->crew, IO_STRAND_BLOCKS);
 	node->body_writer = io_thread_new("body-writer");
 	err = wal_begin(node, why);
 	if (!err)
@@ -734,7 +736,7 @@ static bool group_close(struct node_group *group)
 	bool whole = false;
 
 	if (group->applier)
-		io_thread_free(&group->applier);
+		io_strand_free(&group->applier);
 	if (replica) {
 		replica_get_status(replica, &status);
 		/* Without one it is parked, or damaged and to be made anew. */
@@ -792,9 +794,12 @@ void node_groups_close(struct node *node)
 	if (node->bodies)
 		clean &= body_store_close(&node->bodies, clean) == ERR_NONE;
 	if (node->wal_writer)
-		io_thread_free(&node->wal_writer);
+		io_strand_free(&node->wal_writer);
+	if (node->storage->crew)
+		io_crew_free(&node->storage->crew);
 	if (node->wal)
 		wal_close(&node->wal);
+	thrift_fini(&node->storage->thrift);
 	log_end_free(&node->log_end);
 	mem_free(node->storage);
 	node->storage = NULL;

@@ -33,7 +33,7 @@
 #include "io/loop.h"
 #include "peer/frame.h"
 #include "peer/mux.h"
-#include "raft/replica/net.h"
+#include "raft/net/net.h"
 
 #define PEERS_MAX 128         /* members: as many as a group has replicas */
 #define PEERS_REMOVED_MAX 128 /* that are told so; others are strangers */

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "raft/replica/outbox.h"
+#include "raft/net/outbox.h"
 #include "raft/replica/proposer.h"
 
 /*

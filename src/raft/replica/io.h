@@ -20,7 +20,7 @@
 #include "base/timer.h"
 #include "raft/replica/compat.h"
 #include "raft/replica/confs.h"
-#include "raft/replica/net.h"
+#include "raft/net/net.h"
 #include "raft/replica/pace.h"
 #include "raft/replica/rules.h"
 #include "raft/replica/sizes.h"
@@ -81,6 +81,16 @@ struct replica_io_peer {
 	uint64_t told;  /* the commit index that it can know */
 
 	uint64_t hurry_until_ms; /* it is told of commits at once */
+	uint64_t needs_until_ms; /* and is sent entries at once */
+	bool spare;              /* not needed to commit the entry of `pick` */
+};
+
+/* The newest entry for which followers were picked (io_thrift.c). */
+struct replica_io_pick {
+	uint64_t term;
+	uint64_t index;
+	unsigned needed; /* acknowledgements of voters that it still lacks */
+	bool race;       /* the spare ones got it at once, too */
 };
 
 struct replica_io {
@@ -109,6 +119,13 @@ struct replica_io {
 	struct task push_task; /* of the commit index */
 	bool push_posted;
 	struct timer push_late; /* to those that have time */
+
+	/* messages that may leave late */
+	struct replica_io_pick pick;
+	uint64_t level_until_ms; /* no entry does */
+	bool in_notice;          /* raft is handling a commit notice */
+	uint64_t replied_term;   /* of the last result that left at once */
+	uint64_t replied_index;
 
 	/* an entry that bootstrap or recover has appended before load */
 	struct buf extra_conf;
@@ -148,6 +165,12 @@ uint64_t replica_io_matched(const struct replica_io *io, uint64_t id);
  * for what is committed, and is not left to wait for the next entry.
  */
 void replica_io_hurry(struct replica_io *io, uint64_t id);
+
+/*
+ * Leadership is to be transferred, which needs a follower that has every entry:
+ * for some seconds all followers get them at once.
+ */
+void replica_io_keep_level(struct replica_io *io);
 
 /* A durable checkpoint has this index. */
 void replica_io_checkpointed(struct replica_io *io, uint64_t index);

@@ -42,7 +42,8 @@ struct replica_io_request {
 	uint64_t octets;           /* of its entries */
 	struct raft_io_send *send; /* NULL: nobody waits */
 	raft_io_send_cb send_cb;
-	bool out; /* with the net, which will call back */
+	bool out;  /* with the net, which will call back */
+	bool late; /* it may wait for other frames */
 
 	/* PUT */
 	struct wal_marker marker;
@@ -108,6 +109,17 @@ void replica_io_push_late(struct timer *timer);
 
 /* A term or vote became durable: what came behind it may leave. */
 void replica_io_gate_open(struct replica_io *io);
+
+/* ---- io_thrift.c ---- */
+
+/* Of each message that raft sends; `peer` is its recipient. */
+bool replica_io_may_wait(struct replica_io *io,
+			 const struct raft_message *message,
+			 const struct replica_io_peer *peer);
+
+/* Before `peer->acked` rises to `acked`. */
+void replica_io_note_speed(struct replica_io *io, struct replica_io_peer *peer,
+			   uint64_t acked);
 
 /* ---- io_snapshot.c ---- */
 

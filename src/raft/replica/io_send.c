@@ -15,6 +15,7 @@
 #include "base/panic.h"
 #include "raft/replica/frame.h"
 #include "raft/replica/message.h"
+#include "raft/net/thrift.h"
 
 /* Peers that are remembered before those that left are forgotten. */
 #define PEERS_MAX (2 * COMPAT_SERVERS_MAX)
@@ -92,6 +93,10 @@ static void send_leave(struct replica_io_request *request)
 	request->out = true;
 	if (net == NULL)
 		task_post(io->options.loop, &request->task, send_nowhere);
+	else if (request->late)
+		thrift_send_late(net->thrift, &request->net);
+	else if (net->thrift != NULL && request->octets > 0)
+		thrift_send_all(net->thrift, &request->net);
 	else
 		net->send(net, &request->net);
 }
@@ -302,6 +307,9 @@ static void push_one(struct replica_io *io, struct replica_io_peer *peer,
 	message.append_entries.prev_log_term = v->term;
 	message.append_entries.leader_commit = commit;
 	peer->told = commit;
+	request->late =
+		io->options.net != NULL && io->options.net->thrift != NULL &&
+		clock_mono_ms(io->options.clock) >= peer->hurry_until_ms;
 	send_encode(request, &message);
 	send_queue(request);
 }
@@ -345,11 +353,14 @@ void replica_io_push_late(struct timer *timer)
 
 void replica_io_hurry(struct replica_io *io, uint64_t id)
 {
-	for (unsigned i = 0; i < io->peer_count; i++)
-		if (io->peers[i].id == id)
-			io->peers[i].hurry_until_ms =
-				clock_mono_ms(io->options.clock) +
-				PUSH_HURRY_MS;
+	uint64_t now = clock_mono_ms(io->options.clock);
+
+	for (unsigned i = 0; i < io->peer_count; i++) {
+		if (io->peers[i].id != id)
+			continue;
+		io->peers[i].hurry_until_ms = now + PUSH_HURRY_MS;
+		io->peers[i].needs_until_ms = now + THRIFT_CLIENT_MS;
+	}
 }
 
 /*
@@ -386,6 +397,7 @@ static void note_acked(struct replica_io *io, uint64_t from,
 		peer->acked = min_of(peer->acked, result->last_log_index);
 		return;
 	}
+	replica_io_note_speed(io, peer, result->last_log_index);
 	if (result->last_log_index > peer->acked)
 		peer->acked = result->last_log_index;
 	replica_io_push(io);
@@ -409,6 +421,8 @@ int replica_io_send(void *arg, struct raft_io_send *req,
 	if (request->octets > 0)
 		peer_get(io, message->server_id)->unsent += request->octets;
 	note_told(io, message);
+	request->late = replica_io_may_wait(io, message,
+					    peer_get(io, message->server_id));
 	send_queue(request);
 	return 0;
 }
@@ -489,7 +503,10 @@ static void recv_entries(struct replica_io *io, struct raft_message *message)
 	if (COMPAT_COWSQL && append->leader_commit > v.last_stored)
 		append->leader_commit = v.last_stored;
 	io->conf_hidden = hidden;
+	io->in_notice = append->n_entries == 0 &&
+			append->leader_commit > v.commit_index;
 	io->recv_cb(&io->raft_io, message);
+	io->in_notice = false;
 	io->conf_hidden = 0;
 	last = confs_last(&io->confs);
 	if (hidden != 0 && last != NULL && last->index == hidden)

@@ -12,17 +12,15 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/replica/io_request.h \
 	src/raft/replica/io_send.c \
 	src/raft/replica/io_snapshot.c \
+	src/raft/replica/io_thrift.c \
 	src/raft/replica/loss.c src/raft/replica/loss.h \
 	src/raft/replica/message.c src/raft/replica/message.h \
-	src/raft/replica/net.h \
-	src/raft/replica/outbox.c src/raft/replica/outbox.h \
 	src/raft/replica/pace.c src/raft/replica/pace.h \
 	src/raft/replica/proposer.c src/raft/replica/proposer.h \
 	src/raft/replica/proposer_carry.c \
 	src/raft/replica/proposer_claim.c \
 	src/raft/replica/proposer_impl.h \
 	src/raft/replica/read_pair.c src/raft/replica/read_pair.h \
-	src/raft/replica/read_peers.h \
 	src/raft/replica/reader.c src/raft/replica/reader.h \
 	src/raft/replica/remote.c src/raft/replica/remote.h \
 	src/raft/replica/replica.c src/raft/replica/replica.h \

@@ -20,7 +20,7 @@
 #include "raft/replica/frame.h"
 #include "raft/replica/io.h"
 #include "raft/replica/loss.h"
-#include "raft/replica/outbox.h"
+#include "raft/net/outbox.h"
 #include "raft/replica/replica.h"
 #include "raft/replica/replica_import.h"
 #include "raft/replica/replica_member.h"

@@ -483,8 +483,10 @@ enum err replica_transfer(struct replica *replica, uint64_t raft_id)
 	if (server == NULL || server->role != RAFT_VOTER ||
 	    raft_id == replica->options.raft_id)
 		return ERR_INVALID;
-	if (!has_all_entries(replica, raft_id) && !MUTANT("M44"))
+	if (!has_all_entries(replica, raft_id) && !MUTANT("M44")) {
+		replica_io_keep_level(&replica->io);
 		return ERR_BUSY;
+	}
 	err = compat_transfer(&replica->raft, &replica->member.transfer,
 			      raft_id);
 	rules_after(&replica->io.rules);

@@ -103,9 +103,16 @@ static bool build_own(struct replica *replica)
 		}
 		if (!entry_builder_add(&replica->builder, &command))
 			return false;
+		applier_hurry(&replica->applier);
 		proposer_pass(proposer);
 	}
 	return true;
+}
+
+/* A node without a replica has no incarnation of one in its raft id. */
+static bool has_no_replica(uint64_t raft_id)
+{
+	return (uint32_t)raft_id == 0;
 }
 
 static bool build_foreign(struct replica *replica)
@@ -123,6 +130,9 @@ static bool build_foreign(struct replica *replica)
 		}
 		if (!entry_builder_add(&replica->builder, &it->command))
 			return false;
+		/* Others read the result from their own replica. */
+		if (has_no_replica(it->from) || replica->options.group == 0)
+			applier_hurry(&replica->applier);
 		foreign_pass(foreign, it);
 	}
 	return true;
@@ -209,7 +219,6 @@ static void propose_run(struct task *task)
 	build(replica);
 	if (replica->builder.count == 0)
 		return;
-	applier_hurry(&replica->applier);
 	replica_view(replica, &view);
 	flight_begin(replica, &view);
 }
@@ -380,12 +389,6 @@ static void answer_put(struct answer_frame *frame, uint64_t to,
 	answer_flush(frame);
 	frame_begin(&frame->octets, FRAME_ANSWER);
 	MUST(frame_add_answer(&frame->octets, &fields));
-}
-
-/* A node without a replica has no incarnation of one in its raft id. */
-static bool has_no_replica(uint64_t raft_id)
-{
-	return (uint32_t)raft_id == 0;
 }
 
 static void answer_foreign(struct replica *replica, struct answer_frame *frame,

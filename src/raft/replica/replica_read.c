@@ -32,7 +32,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "raft/replica/read_peers.h"
+#include "raft/net/read_peers.h"
 
 /* Questions under way: with more, the next one waits for an answer. */
 #define READ_OPEN_MAX 8

@@ -108,6 +108,8 @@ static struct others look_at_others(struct replica *replica,
 		    conf->servers[i].id != replica->options.raft_id)
 			look_at_voter(replica, conf->servers[i].id,
 				      view->last_index, &others);
+	if (others.heir == 0)
+		replica_io_keep_level(&replica->io);
 	return others;
 }
 

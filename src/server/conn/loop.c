@@ -42,6 +42,7 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	loop->capacity = capacity_of(node);
 	loop->meters = mem_zalloc(1, sizeof(*loop->meters));
 	loop->io = io_loop_new(buf_cstr(&name));
+	io_loop_share(loop->io, IO_SHARE_WAKEUPS);
 	loop->executor = io_loop_executor(loop->io);
 	loop->remember =
 		remember_new(node->random, node->settings->login_remember_ms);

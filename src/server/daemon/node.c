@@ -80,6 +80,7 @@ static void make_threads(struct node *node, struct server *server)
 	if (loops > SERVER_LOOPS_MAX)
 		loops = SERVER_LOOPS_MAX;
 	node->log = io_loop_new("log");
+	io_loop_share(node->log, IO_SHARE_THREAD);
 	node->pool = io_pool_new("worker", workers, POOL_BACKLOG);
 	server->address_count = node_address_count(settings);
 	server_init(server, node, loops);

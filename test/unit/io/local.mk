@@ -2,6 +2,7 @@ check_PROGRAMS += test/unit/io/unit_io
 test_unit_io_unit_io_SOURCES = \
 	test/unit/io/peer.c test/unit/io/peer.h \
 	test/unit/io/test_addr.c \
+	test/unit/io/test_crew.c \
 	test/unit/io/test_disk.c \
 	test/unit/io/test_input.c \
 	test/unit/io/test_listener.c \

@@ -318,7 +318,7 @@ void rc_replica_begin(struct rc_member *member)
 		.voters = voters,
 		.voter_count = rc->options.replicas,
 		.wal = node->wal,
-		.net = &node->net,
+		.net = rc->extras.thrifty ? &node->thrift.net : &node->net,
 		.log_loop = &node->queue.executor,
 		.applier = &node->applier.executor,
 		.pool = &node->queue.executor,
@@ -393,6 +393,7 @@ void rc_node_start(struct rc_node *node)
 	node->up = true;
 	replica_turns_init(&node->turns);
 	replica_pace_init(&node->pace, &node->timers);
+	thrift_init(&node->thrift, &node->net, &node->timers);
 	wal_begin(node);
 	for (unsigned i = 0; i < rc->options.groups; i++) {
 		struct rc_member *member = &node->members[i];
@@ -426,6 +427,7 @@ static void node_end(struct rc_node *node)
 			remote_close(&member->remote);
 		member->leads = false;
 	}
+	thrift_fini(&node->thrift);
 	if (node->wal != NULL)
 		wal_close(&node->wal);
 	for (;;) {

@@ -24,11 +24,12 @@
 #include "base/random.h"
 #include "base/task.h"
 #include "base/timer.h"
-#include "raft/replica/net.h"
+#include "raft/net/net.h"
 #include "raft/replica/pace.h"
-#include "raft/replica/read_peers.h"
+#include "raft/net/read_peers.h"
 #include "raft/replica/remote.h"
 #include "raft/replica/replica.h"
+#include "raft/net/thrift.h"
 #include "raft/replica/turns.h"
 #include "raft/wal/wal.h"
 
@@ -61,6 +62,8 @@ struct rc_extras {
 	/* Before a replica is opened. May be NULL. */
 	rc_tailor *tailor;
 	void *owner; /* the user's */
+
+	bool thrifty; /* replicas send through `thrift` */
 };
 
 /* A node's part in one group. */
@@ -99,6 +102,7 @@ struct rc_node {
 	struct replica_pace pace;
 	struct read_peers read_peers;
 	struct replica_net net;
+	struct thrift thrift;
 	struct list sents; /* callbacks of sends, posted */
 	struct wal *wal;
 	struct rc_member members[RC_GROUPS_MAX];

@@ -437,7 +437,7 @@ static bool has_levels(struct rig *rig)
 void rig_stall_wal(struct rig *rig, struct stall *stall)
 {
 	rig_await(rig, has_levels);
-	stall_begin(stall, io_thread_executor(rig->node->wal_writer), 1);
+	stall_begin(stall, io_strand_executor(rig->node->wal_writer), 1);
 }
 
 void rig_stall_bodies(struct rig *rig, struct stall *stall)
@@ -450,7 +450,7 @@ void rig_stall_applier(struct rig *rig, uint32_t group, struct stall *stall)
 	for (unsigned i = 0; i < rig->node->group_count; i++)
 		if (node_group(rig->node, i)->number == group)
 			stall_begin(stall,
-				    io_thread_executor(
+				    io_strand_executor(
 					    node_group(rig->node, i)->applier),
 				    1);
 }

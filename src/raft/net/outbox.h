@@ -13,7 +13,7 @@
 
 #include "base/buf.h"
 #include "base/list.h"
-#include "raft/replica/net.h"
+#include "raft/net/net.h"
 
 /* Octets on their way: some 200 milliseconds of a link of 1 Gbit/s. */
 #define OUTBOX_MAX (24ull * 1024 * 1024)

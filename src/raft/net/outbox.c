@@ -1,7 +1,7 @@
 /*
  * Frames on their way to the net (outbox.h).
  */
-#include "raft/replica/outbox.h"
+#include "raft/net/outbox.h"
 
 #include "base/fault.h"
 #include "base/mem.h"

@@ -20,6 +20,7 @@
 #define NET_FRAME_MAX (64 * 1024 * 1024)
 
 struct net_send;
+struct thrift;
 
 /* On the log loop, once, never inside the send. */
 typedef void net_sent(struct net_send *send, enum err err);
@@ -42,6 +43,9 @@ struct replica_net {
 	 * its back), ERR_UNAVAILABLE when there is no link.
 	 */
 	void (*send)(struct replica_net *net, struct net_send *send);
+
+	/* Holds back frames that are not urgent (thrift.h); may be NULL. */
+	struct thrift *thrift;
 };
 
 #endif

@@ -1,0 +1,81 @@
+/*
+ * Deferred wake-ups (handoff.h): a small set for each thread.
+ *
+ * Each entry of a set counts in its sleeper's `wakers`, which keeps the sleeper
+ * from being freed.
+ */
+#include "io/handoff.h"
+
+#include <sched.h>
+#include <stddef.h>
+
+/* tidy: allow globals: task_post has no argument for the posting thread */
+static _Thread_local struct handoff *collecting;
+
+void handoff_collect(struct handoff *handoff)
+{
+	collecting = handoff;
+}
+
+/* Takes over one count of `wakers`. False: the set is full. */
+static bool add(struct handoff *handoff, struct io_sleeper *sleeper)
+{
+	for (unsigned i = 0; i < handoff->count; i++) {
+		if (handoff->sleepers[i] == sleeper) {
+			atomic_fetch_sub(&sleeper->wakers, 1);
+			return true;
+		}
+	}
+	if (handoff->count == HANDOFF_MAX)
+		return false;
+	handoff->sleepers[handoff->count++] = sleeper;
+	return true;
+}
+
+static struct io_sleeper *take(struct handoff *handoff, unsigned at)
+{
+	struct io_sleeper *sleeper = handoff->sleepers[at];
+
+	handoff->sleepers[at] = handoff->sleepers[--handoff->count];
+	return sleeper;
+}
+
+bool handoff_defer(struct io_sleeper *sleeper)
+{
+	atomic_fetch_add(&sleeper->wakers, 1);
+	return collecting && sleeper->deferrable && add(collecting, sleeper);
+}
+
+void handoff_wake(struct io_sleeper *sleeper)
+{
+	sleeper->wake(sleeper);
+	atomic_fetch_sub(&sleeper->wakers, 1);
+}
+
+void handoff_move(struct handoff *to, struct handoff *from)
+{
+	while (from->count > 0 && add(to, from->sleepers[from->count - 1]))
+		from->count--;
+}
+
+/* Visits come first: they post to the others, which are then woken once. */
+void handoff_settle(struct handoff *handoff, bool idle)
+{
+	for (unsigned i = 0; idle && i < handoff->count; i++) {
+		struct io_sleeper *sleeper = handoff->sleepers[i];
+
+		if (!sleeper->visit)
+			continue;
+		sleeper->visit(take(handoff, i));
+		atomic_fetch_sub(&sleeper->wakers, 1);
+		break;
+	}
+	while (handoff->count > 0)
+		handoff_wake(take(handoff, 0));
+}
+
+void handoff_await(struct io_sleeper *sleeper)
+{
+	while (atomic_load(&sleeper->wakers) > 0)
+		sched_yield();
+}
