@@ -3,7 +3,7 @@
  *
  *   NEW        a thorough one asks for a checkpoint, which flushes all rows
  *   JUDGING    do the free pages alone make it worthwhile?
- *   MEASURING  if not, a thorough one works out the size of the copy
+ *   MEASURING  if not, the size of the copy is worked out, unless it is quick
  *   COPYING    slices of rows, and those that have changed since
  *   READY      the next checkpoint swaps the files (compaction_swap.c), by way
  *              of PINNED and SWAPPING
@@ -59,7 +59,8 @@ static enum err open_deaths(struct store_compaction *compaction)
 	enum err err = deaths_open(&compaction->deaths, env->disk, env->path,
 				   DEATHS_NAME);
 
-	if (err != ERR_NONE || compaction->options.thorough ||
+	if (err != ERR_NONE ||
+	    compaction->options.kind == COMPACTION_THOROUGH ||
 	    !deaths_too_many(&compaction->deaths))
 		return err;
 	LOG_ERROR("store: %s: compacting it has crashed the process %u times; "
@@ -78,17 +79,27 @@ static uint64_t disk_free(const struct store_env *env)
 	return bytes;
 }
 
-static bool gains_enough(const struct store_compaction *compaction)
+/* With a copy of `total` bytes. */
+static bool gains_enough(const struct store_compaction *compaction,
+			 uint64_t total)
 {
+	static const struct {
+		unsigned percent;
+		uint64_t bytes;
+	} least[] = {
+		[COMPACTION_QUICK] = { COMPACTION_QUICK_PERCENT,
+				       COMPACTION_AUTOMATIC_MIN },
+		[COMPACTION_CAREFUL] = { COMPACTION_CAREFUL_PERCENT,
+					 COMPACTION_AUTOMATIC_MIN },
+		[COMPACTION_THOROUGH] = { COMPACTION_THOROUGH_PERCENT,
+					  COMPACTION_THOROUGH_MIN },
+	};
+	enum store_compaction_kind kind = compaction->options.kind;
 	uint64_t size = compaction->file_size;
-	uint64_t total = compaction->status.total;
 	uint64_t gain = size > total ? size - total : 0;
 
-	if (compaction->options.thorough)
-		return gain >= COMPACTION_GAIN_MIN &&
-		       gain >= size / 100 * COMPACTION_GAIN_PERCENT;
-	return gain >= TUNED(compaction_free_min, COMPACTION_FREE_MIN) &&
-	       gain >= total;
+	return gain >= least[kind].bytes &&
+	       gain >= size / 100 * least[kind].percent;
 }
 
 static enum err begin_copying(struct store_compaction *compaction)
@@ -118,7 +129,7 @@ static enum err begin_copying(struct store_compaction *compaction)
 
 static enum err step_new(struct store_compaction *compaction)
 {
-	if (compaction->options.thorough &&
+	if (compaction->options.kind == COMPACTION_THOROUGH &&
 	    store_checkpoint_dirty(compaction->env) > 0)
 		compaction->status.next = COMPACTION_NEXT_CHECKPOINT;
 	compaction->state = COMPACTION_JUDGING;
@@ -141,10 +152,10 @@ static enum err step_judging(struct store_compaction *compaction)
 	MUST(mdb_env_info(env->mdb, &info) == 0);
 	compaction->file_size = (info.me_last_pgno + 1) * env->page_size;
 	compaction->status.total = atomic_load(&env->used) + own;
-	worthwhile = gains_enough(compaction) || TUNED(compaction_always, 0) ||
-		     BUGGIFY(compaction_now);
-	if (!worthwhile && (!compaction->options.thorough ||
-			    compaction->file_size < COMPACTION_GAIN_MIN)) {
+	worthwhile = gains_enough(compaction, compaction->status.total) ||
+		     TUNED(compaction_always, 0) || BUGGIFY(compaction_now);
+	if (!worthwhile && (compaction->options.kind == COMPACTION_QUICK ||
+			    !gains_enough(compaction, own))) {
 		compaction->state = COMPACTION_ENDED;
 		return ERR_NONE;
 	}
@@ -165,7 +176,7 @@ static enum err step_measuring(struct store_compaction *compaction)
 	if (err != ERR_NONE ||
 	    compaction->place.table < compaction->env->table_count)
 		return err;
-	if (gains_enough(compaction))
+	if (gains_enough(compaction, compaction->status.total))
 		return begin_copying(compaction);
 	compaction->state = COMPACTION_ENDED;
 	return ERR_NONE;

@@ -15,12 +15,12 @@
 
 #include "base/err.h"
 
-/* A file is compacted if at least half of it, and this much, is free pages. */
-#define COMPACTION_FREE_MIN (2u * 1024 * 1024)
-
-/* A thorough compaction must save this part of the file, and this much. */
-#define COMPACTION_GAIN_PERCENT 10
-#define COMPACTION_GAIN_MIN (128u * 1024)
+/* What a compaction must save: a part of the file in percent, and bytes. */
+#define COMPACTION_QUICK_PERCENT 50
+#define COMPACTION_CAREFUL_PERCENT 30
+#define COMPACTION_AUTOMATIC_MIN (2u * 1024 * 1024)
+#define COMPACTION_THOROUGH_PERCENT 10
+#define COMPACTION_THOROUGH_MIN (128u * 1024)
 
 /* Bytes of rows that one step reads. */
 #define COMPACTION_SLICE (1024u * 1024)
@@ -38,12 +38,21 @@ struct body_store;
 struct store_env;
 struct store_compaction;
 
-struct store_compaction_options {
+/* How it is decided whether a file is worth compacting. */
+enum store_compaction_kind {
+	/* By its free pages alone, which costs nothing. */
+	COMPACTION_QUICK,
+	/* Reads all rows, to see what half-empty pages waste too. */
+	COMPACTION_CAREFUL,
 	/*
-	 * Reads all rows to see what half-empty pages waste, and settles for a
-	 * smaller gain. Also runs if earlier compactions crashed the process.
+	 * For an administrator: the same after a checkpoint, and even if
+	 * earlier compactions have crashed the process.
 	 */
-	bool thorough;
+	COMPACTION_THOROUGH,
+};
+
+struct store_compaction_options {
+	enum store_compaction_kind kind;
 
 	/*
 	 * Bytes of the disk that the copy leaves free; half of them if the disk

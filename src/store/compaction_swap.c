@@ -395,8 +395,7 @@ void store_compaction_await_swap(struct store_env *env)
 	pthread_mutex_t *lock = &env->write_lock;
 
 	while (env->compaction && env->compaction->state == COMPACTION_SWAPPING)
-		/* tidy: allow pthread_cond_wait: the swap runs, and ends soon
-		 */
+		/* tidy: allow pthread_cond_wait: for a few syncs */
 		MUST(pthread_cond_wait(&env->swap_ended, lock) == 0);
 }
 

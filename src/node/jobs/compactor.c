@@ -39,10 +39,12 @@ struct compactor {
 	struct compactor_client client; /* `done` is NULL if there is none */
 	struct pause *pauses;
 	unsigned pause_count;
+	uint64_t read_at_ms; /* the next careful pass */
 
 	/* The pass. */
 	bool running;
-	bool thorough;
+	bool thorough; /* for the client */
+	bool careful;
 	uint64_t next_file;
 	struct compactor_result result;
 	struct buf failure;
@@ -314,7 +316,7 @@ static bool choose(struct compactor *compactor, uint64_t file)
 {
 	struct node *node = compactor->node;
 
-	if (!compactor->thorough &&
+	if (!compactor->thorough && !compactor->careful &&
 	    now_ms(compactor) < pause_of(compactor, file)->until_ms)
 		return false;
 	compactor->file = file;
@@ -341,6 +343,9 @@ static void pass_run(struct task *task)
 		container_of(task, struct compactor, task);
 
 	compactor->thorough = compactor->client.done != NULL;
+	compactor->careful = now_ms(compactor) >= compactor->read_at_ms;
+	if (compactor->careful)
+		compactor->read_at_ms = now_ms(compactor) + COMPACTOR_READ_MS;
 	compactor->next_file = 0;
 	compactor->result = (struct compactor_result){
 		.level_too_low =
@@ -371,10 +376,19 @@ static void pass_end(struct compactor *compactor)
 		client.done(client.arg, &compactor->result);
 }
 
+static enum store_compaction_kind kind_for(const struct compactor *compactor)
+{
+	if (compactor->thorough)
+		return COMPACTION_THOROUGH;
+	/* The keys of the index are random: full pages would split at once. */
+	if (compactor->careful && compactor->file != BODY_INDEX)
+		return COMPACTION_CAREFUL;
+	return COMPACTION_QUICK;
+}
+
 static void next_file(struct compactor *compactor)
 {
-	const struct store_compaction_options options = {
-		.thorough = compactor->thorough,
+	struct store_compaction_options options = {
 		.reserve = compactor->node->settings->space_min,
 	};
 
@@ -387,6 +401,7 @@ static void next_file(struct compactor *compactor)
 		compactor->next_file = file + 1;
 		if (!choose(compactor, file))
 			continue;
+		options.kind = kind_for(compactor);
 		compactor->compaction =
 			store_compaction_new(compactor->env, &options);
 		compactor->status = (struct store_compaction_status){ 0 };
@@ -430,6 +445,9 @@ struct compactor *compactor_new(struct node *node)
 	struct compactor *compactor = mem_zalloc(1, sizeof(*compactor));
 
 	compactor->node = node;
+	compactor->read_at_ms =
+		now_ms(compactor) +
+		TUNED(compaction_read_ms, COMPACTOR_READ_FIRST_MS);
 	timer_init(&compactor->look, look);
 	timer_init(&compactor->wait, waited);
 	look_later(compactor);

@@ -16,8 +16,11 @@
 /* How often the files are checked for free pages. */
 #define COMPACTOR_LOOK_MS (60u * 1000)
 
-/* A busy file grows again, so automatic compactions of it are this far apart.
- */
+/* How often they are read to find half-empty pages; first after the start. */
+#define COMPACTOR_READ_MS (24u * 3600 * 1000)
+#define COMPACTOR_READ_FIRST_MS (2u * 3600 * 1000)
+
+/* Between automatic compactions of one file, since a busy one grows again. */
 #define COMPACTOR_PAUSE_MS (3600u * 1000)
 
 struct node;

@@ -223,9 +223,9 @@ static bool has_copy(const struct fix *f)
 	return found;
 }
 
-static void begin(struct fix *f, bool thorough, uint64_t reserve)
+static void begin(struct fix *f, enum store_compaction_kind kind)
 {
-	const struct store_compaction_options options = { thorough, reserve };
+	const struct store_compaction_options options = { .kind = kind };
 
 	if (f->compaction)
 		store_compaction_free(&f->compaction);
@@ -260,7 +260,7 @@ static enum err run_to_end(struct fix *f, bool busy)
 
 static void run_until_ready(struct fix *f)
 {
-	begin(f, false, 0);
+	begin(f, COMPACTION_QUICK);
 	cr_assert_eq(run(f, false), ERR_NONE);
 	cr_assert(f->status.copied);
 	cr_assert_eq(f->status.next, COMPACTION_NEXT_CHECKPOINT);
@@ -279,7 +279,7 @@ Test(compaction, gives_free_pages_back_and_keeps_every_row)
 	struct fix f;
 
 	fix_init_hollow(&f);
-	begin(&f, false, 0);
+	begin(&f, COMPACTION_QUICK);
 	cr_assert_eq(run_to_end(&f, false), ERR_NONE);
 	cr_assert(f.status.swapped && f.status.next == COMPACTION_NEXT_END);
 	cr_assert_lt(f.status.after, f.status.before / 6);
@@ -295,7 +295,7 @@ Test(compaction, the_new_file_survives_writes_after_its_checkpoint)
 
 	fix_init_hollow(&f);
 	for (unsigned round = 0; round < 2; round++) {
-		begin(&f, true, 0);
+		begin(&f, COMPACTION_THOROUGH);
 		cr_assert_eq(run_to_end(&f, false), ERR_NONE);
 		cr_assert(f.status.swapped);
 		for (unsigned i = 0; i < 20; i++) {
@@ -313,20 +313,68 @@ Test(compaction, only_a_thorough_one_fills_pages_and_only_once)
 	struct fix f;
 
 	fix_init(&f, 10);
-	begin(&f, true, 0);
+	begin(&f, COMPACTION_THOROUGH);
 	cr_assert_eq(run_to_end(&f, false), ERR_NONE);
 	write_all(&f, 7);
-	begin(&f, false, 0);
+	begin(&f, COMPACTION_QUICK);
 	cr_assert_eq(run_to_end(&f, false), ERR_NONE);
 	cr_assert(!f.status.copied);
-	begin(&f, true, 0);
+	begin(&f, COMPACTION_THOROUGH);
 	cr_assert_eq(run_to_end(&f, false), ERR_NONE);
 	cr_assert(f.status.swapped);
 	cr_assert_lt(f.status.after, f.status.done * 13 / 10 + 64 * KIB);
-	begin(&f, true, 0);
+	begin(&f, COMPACTION_THOROUGH);
 	cr_assert_eq(run_to_end(&f, false), ERR_NONE);
 	cr_assert(!f.status.copied);
 	cr_assert(has(&f, &f.now));
+	fix_fini(&f);
+}
+
+/* Rows of the third table, which the model does not have. */
+static void write_extra(struct fix *f, uint32_t step, bool present)
+{
+	static const uint8_t fields[200];
+	struct store_txn *txn;
+
+	cr_assert_eq(store_write_begin(f->env, &txn), ERR_NONE);
+	for (uint32_t row = 0; row < 30000; row += step) {
+		struct store_key key = key_of(row);
+
+		if (present)
+			store_put(txn, 2, store_key_slice(&key), 1,
+				  slice_of(fields, sizeof(fields)));
+		else
+			store_del(txn, 2, store_key_slice(&key));
+		if (row % 500 > 0)
+			continue;
+		/* Often, so that freed pages are used again. */
+		cr_assert_eq(store_commit(&txn), ERR_NONE);
+		cr_assert_eq(checkpoint(f), ERR_NONE);
+		cr_assert_eq(store_write_begin(f->env, &txn), ERR_NONE);
+	}
+	cr_assert_eq(store_commit(&txn), ERR_NONE);
+	cr_assert_eq(checkpoint(f), ERR_NONE);
+}
+
+Test(compaction, a_careful_one_finds_half_empty_pages)
+{
+	struct fix f;
+
+	fix_init(&f, 10);
+	write_extra(&f, 1, true);
+	begin(&f, COMPACTION_CAREFUL);
+	cr_assert_eq(run_to_end(&f, false), ERR_NONE);
+	cr_assert(!f.status.copied);
+	write_extra(&f, 2, false);
+	begin(&f, COMPACTION_QUICK);
+	cr_assert_eq(run_to_end(&f, false), ERR_NONE);
+	cr_assert(!f.status.copied);
+	begin(&f, COMPACTION_CAREFUL);
+	cr_assert_eq(run_to_end(&f, false), ERR_NONE);
+	cr_assert(f.status.swapped);
+	/* The estimate is within a twentieth. */
+	cr_assert_lt(f.status.after, f.status.total / 20 * 21);
+	cr_assert_gt(f.status.after, f.status.total / 20 * 19);
 	fix_fini(&f);
 }
 
@@ -340,12 +388,12 @@ Test(compaction, an_open_snapshot_keeps_the_old_file)
 	change_some(&f); /* in the buffer only */
 	then = f.now;
 	cr_assert_eq(store_read_begin(f.env, &txn), ERR_NONE);
-	begin(&f, false, 0);
+	begin(&f, COMPACTION_QUICK);
 	cr_assert_eq(run_to_end(&f, true), ERR_NONE);
 	cr_assert(f.status.swapped && f.status.next == COMPACTION_NEXT_WAIT);
 	cr_assert(has(&f, &f.now));
 	/* The next compaction waits for it too. */
-	begin(&f, false, 0);
+	begin(&f, COMPACTION_QUICK);
 	cr_assert_eq(run(&f, false), ERR_NONE);
 	cr_assert_eq(f.status.next, COMPACTION_NEXT_WAIT);
 	cr_assert(shows(txn, &then));
@@ -415,7 +463,7 @@ Test(compaction, needs_room_for_the_copy)
 
 	fix_init_hollow(&f);
 	f.host.disk.free_space = free_64k;
-	begin(&f, false, 0);
+	begin(&f, COMPACTION_QUICK);
 	cr_assert_eq(run(&f, false), ERR_FULL);
 	cr_assert(!has_copy(&f));
 	fix_fini(&f);
@@ -435,7 +483,7 @@ Test(compaction, a_damaged_row_is_not_copied)
 	host_file_put(f.dir, "data.mdb", buf_slice(&map));
 	buf_fini(&map);
 	cr_assert_eq(fix_open(&f), ERR_NONE);
-	begin(&f, false, 0);
+	begin(&f, COMPACTION_QUICK);
 	cr_assert_eq(run_to_end(&f, false), ERR_CORRUPT);
 	store_compaction_free(&f.compaction);
 	cr_assert(!has_copy(&f));
@@ -452,7 +500,7 @@ static bool fail_at(uint64_t nth, enum err with)
 	fix_init_hollow(&f);
 	f.host.fail_at = f.host.calls + nth;
 	f.host.fail_with = with;
-	begin(&f, false, 0);
+	begin(&f, COMPACTION_QUICK);
 	(void)run_to_end(&f, false);
 	store_compaction_free(&f.compaction);
 	hit = f.host.hit;
@@ -563,7 +611,7 @@ Test(compaction, readers_and_a_writer_see_no_swap)
 	while (swaps < 30 || atomic_load(&crowd.committed) < 1000) {
 		enum err err;
 
-		begin(&f, false, 0);
+		begin(&f, COMPACTION_QUICK);
 		err = run_to_end(&f, false);
 		cr_assert(err == ERR_NONE || err == ERR_BUSY);
 		swaps += f.status.swapped;
@@ -587,7 +635,7 @@ static bool catches_up(void)
 
 	fix_init_hollow(&f);
 	fault_set_tune("compaction_slice=5000");
-	begin(&f, false, 0);
+	begin(&f, COMPACTION_QUICK);
 	right = run_to_end(&f, true) == ERR_NONE && f.status.swapped &&
 		has(&f, &f.now);
 	if (right)
@@ -615,7 +663,7 @@ Test(compaction, gives_up_if_it_cannot_catch_up)
 
 	fix_init_hollow(&f);
 	fault_set_tune("compaction_slice=1000,compaction_backlog=200");
-	begin(&f, false, 0);
+	begin(&f, COMPACTION_QUICK);
 	cr_assert_eq(run_to_end(&f, true), ERR_BUSY);
 	store_compaction_free(&f.compaction);
 	cr_assert(!has_copy(&f));
@@ -648,7 +696,7 @@ static enum found die_at(const char *spec)
 		MUST(fix_open(&f) == ERR_NONE);
 		fault_set_crash_at(spec);
 		change_some(&f);
-		begin(&f, false, 0);
+		begin(&f, COMPACTION_QUICK);
 		_exit(run_to_end(&f, false) == ERR_NONE ? 0 : 1);
 	}
 	cr_assert_eq(waitpid(child, &status, 0), child);
@@ -706,16 +754,16 @@ Test(compaction, stops_after_three_crashes_unless_it_is_thorough)
 		if (child == 0) {
 			MUST(fix_open(&f) == ERR_NONE);
 			fault_set_crash_at("compaction_slice:1");
-			begin(&f, false, 0);
+			begin(&f, COMPACTION_QUICK);
 			_exit(run(&f, false) == ERR_NONE ? 0 : 1);
 		}
 		cr_assert_eq(waitpid(child, &status, 0), child);
 		cr_assert_eq(WEXITSTATUS(status), 86);
 	}
 	cr_assert_eq(fix_open(&f), ERR_NONE);
-	begin(&f, false, 0);
+	begin(&f, COMPACTION_QUICK);
 	cr_assert_eq(run(&f, false), ERR_CORRUPT);
-	begin(&f, true, 0);
+	begin(&f, COMPACTION_THOROUGH);
 	cr_assert_eq(run_to_end(&f, false), ERR_NONE);
 	cr_assert(f.status.swapped);
 	fix_fini(&f);
