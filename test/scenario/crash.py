@@ -39,7 +39,8 @@ import murder
 SETTINGS = 'store = { wal_segment = "128K"; wal_keep = "1"; };'
 TUNE = ("checkpoint_age_ms=200,checkpoint_dirty=300000,snapshot_entries=30,"
         "upkeep_ms=200,sweep_ms=1000000,sweep_first_ms=1000000,"
-        "body_segment=262144,scan_batch=2,store_buffer=10000")
+        "body_segment=262144,scan_batch=2,store_buffer=10000,"
+        "compaction_always=1,compaction_look_ms=500,compaction_pause_ms=0")
 PASSES = 3  # of each point
 LOAD_S = 4  # a fault that is not met in this time was not reached
 FELT_S = 1  # nor does one that lives so long with its fault die of it

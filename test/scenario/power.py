@@ -6,8 +6,9 @@
 ROUNDS times murderd is killed and everything that it has not synced is lost,
 and ROUNDS times it is torn: each sector and name is on the disk or not, by
 chance (test/shim/powercut.py). The load and the judge are those of kill.py.
-Files of the log are small, and in every second round checkpoints, snapshots
-and sweeps come often, so that the power goes in the middle of these too.
+Files of the log are small, and in every second round checkpoints, snapshots,
+sweeps and compactions come often, so that the power goes in the middle of these
+too.
 
 Every second time murderd starts again before the power goes: what the first
 process left in the kernel unsynced is read, seen and built upon by the second.
@@ -23,7 +24,8 @@ import murder
 SMALL = """store = { wal_segment = "256K"; wal_keep = "1"; };"""
 OFTEN = ("checkpoint_age_ms=300,checkpoint_dirty=1000000,snapshot_entries=100,"
          "upkeep_ms=500,sweep_ms=1500,sweep_first_ms=1500,"
-         "body_segment=1000000,store_buffer=20000")
+         "body_segment=1000000,store_buffer=20000,"
+         "compaction_always=1,compaction_look_ms=200,compaction_pause_ms=0")
 TUNE = ({"MURDER_TUNE": OFTEN}, {"MURDER_TUNE": ""})
 
 parser = argparse.ArgumentParser()

@@ -148,6 +148,8 @@ static void draw_tuning(struct buf *tune, uint64_t seed, struct slice script)
 			  "repair_again_ms=5000,sweep_missed_ms=8000,"
 			  "scrub_look_ms=500,scrub_first_ms=1000,"
 			  "scrub_every_ms=5000,"
+			  "compaction_look_ms=1500,compaction_pause_ms=0,"
+			  "compaction_slice=500,compaction_read_ms=5000,"
 			  "body_segment=262144"); /* each start reads it */
 	for (size_t i = 0; i < ARRAY_LEN(knobs); i++)
 		if (sim_percent(SIM_FAULT, 50))
