@@ -20,6 +20,7 @@ import murder
 CRASH_STATUS = 86  # base/fault.c
 PATIENCE_S = 90  # for one step, whoever dies meanwhile
 MESSAGES = 5  # each time
+SIZES = (0, 20000)  # inline and uploaded
 # So many STOREs with so long a list are more than a file of the log: who has
 # missed them needs a copy of the state.
 STORES = 100
@@ -68,8 +69,8 @@ class Pair:
             for _ in range(MESSAGES):
                 self.sent += 1
                 number = self.sent
-                ledger.ok(imap.append("INBOX", None, None,
-                                      murder.message(number)))
+                text = murder.message(number, SIZES[number % 2])
+                ledger.ok(imap.append("INBOX", None, None, text))
                 self.told.add(number)
             imap.logout()
             return True

@@ -191,7 +191,7 @@ def three_vote(groups):
 
 @test
 def texts_that_only_the_dead_had_are_given_up():
-    with cluster.Cluster(2, GROUPS) as nodes:
+    with cluster.Cluster(2, GROUPS, inline=False) as nodes:
         group = nodes[0].user("john")
         nodes.settings = FULL
         nodes.join(nodes.new_node())

@@ -151,7 +151,7 @@ ROOM = """store = { wal_segment = "1M"; };"""
 
 @test
 def a_text_that_nobody_has_is_given_up():
-    with cluster.Cluster(2) as nodes:
+    with cluster.Cluster(2, inline=False) as nodes:
         group = nodes[0].user("john")
         nodes.settings = FULL
         left = nodes.new_node()

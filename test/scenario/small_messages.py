@@ -3,6 +3,7 @@
 
 import hashlib
 import json
+import time
 
 import cluster
 import murder
@@ -62,6 +63,27 @@ def the_limit_decides_and_a_power_cut_loses_nothing():
         texts[2] = grows.replace(b"\n", b"\r\n")
         assert digests(mail_of(node, "john")) == digests(texts)
         node.verify()
+
+
+def a_checkpoint_makes_them_durable():
+    """The replay no longer has them. Mutant M80 fails here."""
+    with murder.Node(shim=True, settings="mail_groups = 1;",
+                     env={"MURDER_TUNE": "checkpoint_age_ms=1"}) as node:
+        node.user("john")
+        ok(node.imap("john").append("INBOX", None, None, message(1)))
+        end = time.monotonic() + cluster.SETTLE_S
+        while any(group["checkpoint_index"] < group["applied_index"]
+                  for group in node.status()["groups"] if group["group"]):
+            assert time.monotonic() < end, "no checkpoint"
+            time.sleep(0.05)
+        node.kill()
+        node.power_cut("lose", 0)
+        node.start()
+        assert mail_of(node, "john") == [message(1)]
+
+
+if murder.has_faults():
+    test(a_checkpoint_makes_them_durable)
 
 
 @test

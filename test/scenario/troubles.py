@@ -200,9 +200,14 @@ def a_command_that_waits_says_so_and_its_outcome_stays_unknown():
 
 @test
 def a_damaged_body_index_is_trouble_until_a_restart():
+    append_with_a_damaged_body_index(False, "NO")
+    append_with_a_damaged_body_index(True, "OK")  # it is safe in the log
+
+
+def append_with_a_damaged_body_index(inline, answer):
     text = message(0)
     key = hashlib.sha256(text).digest()
-    with murder.Node(settings=ROOMY) as node:
+    with murder.Node(settings=ROOMY, inline=inline) as node:
         node.user("john")
         imap = node.imap("john")
         ok(imap.append("INBOX", None, None, text))
@@ -218,7 +223,7 @@ def a_damaged_body_index_is_trouble_until_a_restart():
                 file.write(bytes([index[at + len(key)] ^ 0xff]))
                 at = index.find(key, at + 1)
         imap = node.imap("john")
-        assert imap.append("INBOX", None, None, text)[0] == "NO"
+        assert imap.append("INBOX", None, None, text)[0] == answer
         imap.logout()
         assert "restart" in await_trouble(node, "body_index")["remedy"]
         node.stop()
@@ -226,7 +231,8 @@ def a_damaged_body_index_is_trouble_until_a_restart():
         await_well(node)
         imap = node.imap("john")
         ok(imap.select("INBOX"))
-        assert ok(imap.fetch("1", "BODY.PEEK[]"))[0][1] == text
+        last = "2" if inline else "1"
+        assert ok(imap.fetch(last, "BODY.PEEK[]"))[0][1] == text
         imap.logout()
 
 
