@@ -20,6 +20,12 @@
 /* Work that one plan may cost, in the units of session_spend. */
 #define PLAN_WORK_MAX (512 * 1024)
 
+/*
+ * Bytes that a READ of several pieces leaves unused. With its framing, its
+ * answer then fits a channel's window and needs no credit on the way.
+ */
+#define PLAN_SPARE 2048
+
 /* A READ being put together. */
 struct plan {
 	uint64_t octets; /* that it may still ask for */
@@ -238,7 +244,10 @@ static const struct imap_read_piece *at_hand(const struct session_fetch *fetch,
 	return NULL;
 }
 
-/* Adds a piece to the plan; false: the plan is full. */
+/*
+ * Adds a piece to the plan; false: the plan is full. Only the first is cut to
+ * size: the block in which a piece ends is read again for the next.
+ */
 static bool plan_piece(struct session_fetch *fetch, const struct sha256 *body,
 		       uint64_t offset, uint64_t end, uint64_t *budget)
 {
@@ -246,7 +255,8 @@ static bool plan_piece(struct session_fetch *fetch, const struct sha256 *body,
 
 	if (offset >= end)
 		return true;
-	if (fetch->piece_count == IMAP_READ_PIECES_MAX || *budget == 0)
+	if (fetch->piece_count == IMAP_READ_PIECES_MAX ||
+	    (fetch->piece_count > 0 && len + PLAN_SPARE > *budget))
 		return false;
 	if (len > *budget)
 		len = *budget;

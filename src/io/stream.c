@@ -382,7 +382,7 @@ static void stream_end_input(struct io_stream *stream)
 		io_stream_close(stream);
 }
 
-static void stream_read(struct io_stream *stream)
+static void stream_read_once(struct io_stream *stream)
 {
 	uint8_t *buf = stream->loop->read_buf;
 	enum stream_io io;
@@ -407,6 +407,20 @@ static void stream_read(struct io_stream *stream)
 		stream_fail(stream, errnum);
 	else if (stream->unread && stream_wants_input(stream))
 		stream_read_later(stream);
+}
+
+static void stream_read(struct io_stream *stream)
+{
+	stream_read_once(stream);
+	for (unsigned i = 1; i < stream->reads; i++)
+		if (stream->state == STREAM_OPEN && stream->unread &&
+		    stream_may_read(stream))
+			stream_read_once(stream);
+}
+
+void io_stream_set_reads(struct io_stream *stream, uint8_t reads)
+{
+	stream->reads = reads;
 }
 
 /* Input without an event: what was kept, what the TLS half has decoded. */

@@ -160,6 +160,10 @@ uint64_t io_stream_queued(const struct io_stream *stream);
 /* Cuts off a peer that takes nothing for `ms` (IO_STREAM_STALL_MS). */
 void io_stream_set_stall(struct io_stream *stream, uint32_t ms);
 
+/* Calls `input` up to so many times in one turn of the loop, instead of once.
+ */
+void io_stream_set_reads(struct io_stream *stream, uint8_t reads);
+
 /* ---- TLS ---- */
 
 /*

@@ -7,6 +7,7 @@
  * has given less than that it is empty, and is not asked again before the next
  * event (`drained`). Writing: one record of the queue at a time, 16 KiB; what
  * the kernel does not take is repeated with the same length (`record_len`).
+ * All records but the last are sent with MSG_MORE, so they fill TCP segments.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -54,7 +55,8 @@ static int bio_send(BIO *bio, const char *data, int len)
 	ssize_t put;
 
 	BIO_clear_retry_flags(bio);
-	put = send(stream->fd, data, (size_t)len, MSG_NOSIGNAL);
+	put = send(stream->fd, data, (size_t)len,
+		   MSG_NOSIGNAL | (stream->more_records ? MSG_MORE : 0));
 	return put < 0 ? bio_failed(bio, BIO_FLAGS_WRITE) : (int)put;
 }
 
@@ -332,7 +334,9 @@ enum stream_io stream_tls_send(struct io_stream *stream)
 	tls_wake(stream);
 	ERR_clear_error();
 	errno = 0;
+	stream->more_records = stream->out.queued > run.len;
 	rc = SSL_write_ex(stream->ssl, run.data, run.len, &put);
+	stream->more_records = false;
 	if (rc == 1) {
 		stream->record_len = 0;
 		outq_sent(&stream->out, put);

@@ -99,6 +99,9 @@ struct io_stream {
 	bool is_above;    /* of the high-water mark */
 	bool is_up;       /* `up` was called for what is there now */
 
+	bool more_records; /* follow the TLS record that is being written */
+	uint8_t reads;     /* in one turn; 0 means 1 */
+
 	struct stream_move *move; /* to another loop; or NULL */
 
 	enum err err; /* for `closed` */

@@ -34,6 +34,12 @@
  */
 #define TLS12_CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20"
 
+/* Between nodes the fastest comes first. It is as strong as their P-256 keys.
+ */
+#define TLS13_PEER_CIPHERS                               \
+	"TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:" \
+	"TLS_CHACHA20_POLY1305_SHA256"
+
 #define TLS_ALPN_MAX 32 /* octets of our protocol's name */
 
 /* One pair of a server; borrowed from the context that has read it. */
@@ -282,6 +288,8 @@ static SSL_CTX *tls_server_ctx(const struct io_tls *tls, struct tls_set *set)
 	static const unsigned char id[] = "murder";
 	SSL_CTX *ctx = tls_ctx_new(TLS_server_method());
 
+	if (tls->ask == IO_TLS_NEED_CERT)
+		MUST(SSL_CTX_set_ciphersuites(ctx, TLS13_PEER_CIPHERS) == 1);
 	SSL_CTX_set_verify(ctx, tls_verify_mode(tls->ask), NULL);
 	SSL_CTX_set_cert_verify_callback(ctx, tls_accept_any, NULL);
 	MUST(SSL_CTX_set_session_id_context(ctx, id, sizeof(id) - 1) == 1);

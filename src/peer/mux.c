@@ -20,6 +20,9 @@
 /* Octets taken that are not granted yet: CREDIT when it is worth a frame. */
 #define GRANT_MIN (PEER_WINDOW / 4)
 
+/* The same if data is sent anyway: the reply to it gets a full window. */
+#define GRANT_MIN_WITH_DATA 1024
+
 struct stream_piece {
 	struct list link;
 	struct buf octets;
@@ -607,7 +610,10 @@ static bool stream_has_end(const struct peer_stream *stream)
 
 static bool stream_has_credit(const struct peer_stream *stream)
 {
-	return stream->taken >= GRANT_MIN && !stream->ended;
+	uint32_t min =
+		stream_has_data(stream) ? GRANT_MIN_WITH_DATA : GRANT_MIN;
+
+	return stream->taken >= min && !stream->ended;
 }
 
 /* What one stream says in its turn: at most one frame of octets. */
@@ -663,8 +669,16 @@ bool peer_mux_turn(struct peer_mux *mux, struct buf *out, size_t max)
 		return false;
 	mux_enter(mux);
 	mux_deliver(mux);
-	while (out->len < max && (it = list_take(&mux->ready)))
-		mux_say(LIST_ENTRY(it, struct peer_stream, ready), out);
+	while (out->len < max && (it = list_take(&mux->ready))) {
+		struct peer_stream *stream =
+			LIST_ENTRY(it, struct peer_stream, ready);
+		size_t left = max - out->len;
+
+		/* Growing frame by frame would copy the data again. */
+		(void)buf_reserve(out, stream->queued < left ? stream->queued
+							     : left);
+		mux_say(stream, out);
+	}
 	mux_leave(mux);
 	return !list_empty(&mux->ready) || !list_empty(&mux->resumed);
 }

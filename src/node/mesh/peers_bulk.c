@@ -10,8 +10,12 @@
 #include "base/mem.h"
 #include "node/mesh/peers_internal.h"
 
-/* Octets taken from the mux at once; more than fits into a socket is no use. */
-#define PUMP_MAX (128 * 1024)
+/* Bytes taken from the mux at once. With one more frame they fit 256 KiB. */
+#define PUMP_MAX (224 * 1024)
+
+/* A whole window is read in one turn, so that its credit returns in one frame.
+ */
+#define READS_PER_TURN (PEER_WINDOW / IO_STREAM_READ_MAX + 1)
 
 static struct timers *bulk_timers(const struct peers_conn *conn)
 {
@@ -88,6 +92,7 @@ void peers_bulk_up(struct peers_conn *conn)
 		.arg = conn,
 	};
 
+	io_stream_set_reads(conn->stream, READS_PER_TURN);
 	io_hook_init(&conn->pump_soon, pump_soon);
 	timer_init(&conn->pump_next, pump_next);
 	peer_mux_init(&conn->mux, &config);
