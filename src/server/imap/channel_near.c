@@ -51,8 +51,10 @@ struct far {
 	uint64_t mailbox;
 	uint32_t nodes[CHANNEL_NODES_MAX];
 	unsigned count;
+	bool routed; /* `nodes` is filled: not until a new channel is needed */
 	unsigned tried;
 	bool takes_old; /* all were asked; none has a majority */
+	bool sent;      /* at least once */
 	bool cancelled;
 	struct timer again;
 };
@@ -351,6 +353,7 @@ static void far_send(struct far *far, struct channel_near *near)
 	struct buf out = { 0 };
 
 	near->asking = far;
+	far->sent = true;
 	if (channel_ask_watches(ask->kind)) {
 		near->watched = far->mailbox;
 		near->owes_leave = false;
@@ -389,11 +392,32 @@ static bool waits_for_links(struct far *far)
 	return true;
 }
 
+static void find_route(struct far *far)
+{
+	far->routed = true;
+	far->count = channel_route(far->op->link->loop->node, far->group,
+				   far->nodes, CHANNEL_NODES_MAX);
+}
+
+/* An early OPEN (op_open.c) gets one try: the ordinary one follows it. */
+static bool is_early(struct imap_ask *ask)
+{
+	return ask->kind == IMAP_ASK_OPEN &&
+	       container_of(ask, struct imap_ask_open, ask)
+		       ->wants_directory_index;
+}
+
 static void far_try(struct far *far)
 {
 	struct imap_link *link = far->op->link;
 	struct channel_near *near = near_find(link, far->group);
 
+	if (!near && !far->routed)
+		find_route(far);
+	if (far->sent && is_early(far->op->ask)) {
+		far_end(far, ERR_UNAVAILABLE);
+		return;
+	}
 	if (!near && far->tried == far->count && waits_for_links(far))
 		return;
 	if (!near && far->tried == far->count && may_take_old(far)) {
@@ -411,7 +435,7 @@ static void far_try(struct far *far)
 void imap_op_far(struct imap_op *op, uint32_t group, uint64_t mailbox,
 		 imap_op_step *next)
 {
-	struct node *node = op->link->loop->node;
+	bool has_channel = near_find(op->link, group) != NULL;
 	struct far *far = mem_zalloc(1, sizeof(*far));
 
 	far->op = op;
@@ -419,8 +443,9 @@ void imap_op_far(struct imap_op *op, uint32_t group, uint64_t mailbox,
 	far->group = group;
 	far->mailbox = mailbox;
 	timer_init(&far->again, far_again);
-	far->count = channel_route(node, group, far->nodes, CHANNEL_NODES_MAX);
-	if (far->count > 0) {
+	if (!has_channel)
+		find_route(far);
+	if (has_channel || far->count > 0) {
 		far_try(far);
 		return;
 	}

@@ -111,6 +111,28 @@ void imap_lookup_begin(struct imap_lookup *lookup, struct imap_op *op,
 	replica_read_index(directory, &lookup->read, directory_answered);
 }
 
+bool imap_lookup_remote(struct imap_lookup *lookup, struct imap_op *op,
+			struct slice name)
+{
+	struct imap_link *link = op->link;
+	struct replica *directory = node_directory(link->loop->node);
+
+	*lookup = (struct imap_lookup){ .op = op, .name = name };
+	/* The user's own group is a cheap test: it spares a second lookup. */
+	return directory && channel_is_far(link, link->user.group) &&
+	       look_up_early(lookup, directory) &&
+	       channel_is_far(link, lookup->found.group);
+}
+
+bool imap_lookup_is_current(const struct imap_lookup *lookup, uint64_t index)
+{
+	struct replica *directory =
+		node_directory(lookup->op->link->loop->node);
+
+	return index > 0 && index <= lookup->applied && directory &&
+	       replica_env(directory) == lookup->env;
+}
+
 void imap_lookup_choose_copy(struct imap_lookup *lookup, imap_op_step *here,
 			     imap_op_step *there)
 {

@@ -34,6 +34,19 @@ struct imap_lookup {
 void imap_lookup_begin(struct imap_lookup *lookup, struct imap_op *op,
 		       struct slice name, imap_op_step *next);
 
+/*
+ * For a mailbox that is read over a channel, where the serving node can take
+ * both read indexes. True: lookup->found is such a mailbox, according to the
+ * local directory as it is. The caller may use the result only once
+ * imap_lookup_is_current has confirmed it.
+ */
+must_use bool imap_lookup_remote(struct imap_lookup *lookup, struct imap_op *op,
+				 struct slice name);
+
+/* `index`: a read index of the directory, taken after the lookup; 0: none. */
+must_use bool imap_lookup_is_current(const struct imap_lookup *lookup,
+				     uint64_t index);
+
 /* imap_op_choose_copy for the mailbox, without a second read index. */
 void imap_lookup_choose_copy(struct imap_lookup *lookup, imap_op_step *here,
 			     imap_op_step *there);

@@ -4,22 +4,30 @@
  * FIND (imap_lookup.h) -> COPY (imap_copy.h) -> PICTURE -> done
  *                           '-> answered by another node -> done
  *
+ * Without a replica, OPEN is first sent EARLY: the name is looked up without a
+ * read index, and the serving node takes both. If the local directory turns out
+ * to have been behind, or anything fails, the answer is dropped and the command
+ * starts at FIND.
+ *
  * The mailbox is watched before its picture is taken, and before the rights are
  * looked at once more, so that no change falls between.
  *
  * Without a majority an old copy is opened read-only (`degraded`): of the
  * directory, of the group, or of both.
  */
+#include "server/imap/channel_near.h"
 #include "server/imap/imap_copy.h"
 #include "server/imap/imap_lookup.h"
 #include "server/imap/mailbox_view.h"
 #include "node/core/node.h"
+#include "proxy/channel.h"
 #include "server/imap/imap_reroute.h"
 
 struct open_op {
 	struct imap_op op;
 	struct imap_lookup lookup;
-	bool old_name; /* by now it may be another mailbox's */
+	struct read_pair reads; /* of the serving end, for an early OPEN */
+	bool old_name;          /* by now it may be another mailbox's */
 };
 
 static struct imap_ask_open *open_ask(struct imap_op *op)
@@ -120,34 +128,88 @@ static void open_there(struct imap_op *base)
 
 /* ---- the mailbox ---- */
 
+static void watch_found(struct open_op *op)
+{
+	const struct imap_found *found = &op->lookup.found;
+	struct imap_link *link = op->op.link;
+
+	open_ask(&op->op)->mailbox_id = found->id;
+	link->mailbox_group = found->group;
+	server_loop_watch(link->loop, &link->watcher, found->id);
+}
+
 static void open_found(struct imap_op *base)
 {
 	struct open_op *op = (struct open_op *)base;
-	const struct imap_found *found = &op->lookup.found;
-	struct imap_link *link = base->link;
 
 	op->old_name = base->stale;
-	open_ask(base)->mailbox_id = found->id;
-	link->mailbox_group = found->group;
-	server_loop_watch(link->loop, &link->watcher, found->id);
+	watch_found(op);
 	imap_lookup_choose_copy(&op->lookup, open_here, open_there);
+}
+
+static void early_answered(struct imap_op *base)
+{
+	struct open_op *op = (struct open_op *)base;
+	struct imap_ask_open *ask = open_ask(base);
+
+	ask->wants_directory_index = false;
+	if (!ask->ask.err &&
+	    imap_lookup_is_current(&op->lookup, ask->directory_index)) {
+		open_there(base);
+		return;
+	}
+	if (ask->view)
+		imap_view_unref(&ask->view);
+	imap_link_unwatch(base->link);
+	ask->ask.err = ERR_NONE;
+	ask->degraded = false;
+	base->moved = false;
+	imap_lookup_begin(&op->lookup, base, ask->name, open_found);
 }
 
 void op_open_begin(struct imap_link *link, struct imap_ask *ask)
 {
 	struct open_op *op = imap_op_new(link, ask, sizeof(*op));
+	struct imap_ask_open *open = open_ask(&op->op);
 
-	imap_lookup_begin(&op->lookup, &op->op, open_ask(&op->op)->name,
-			  open_found);
+	if (node_feature_level(link->loop->node) < CHANNEL_LEVEL_BATCHES ||
+	    !imap_lookup_remote(&op->lookup, &op->op, open->name)) {
+		imap_lookup_begin(&op->lookup, &op->op, open->name, open_found);
+		return;
+	}
+	watch_found(op);
+	open->wants_directory_index = true;
+	imap_op_far(&op->op, op->lookup.found.group, op->lookup.found.id,
+		    early_answered);
+}
+
+/* ---- the serving end of a channel ---- */
+
+static void both_are_read(struct read_pair *pair)
+{
+	struct open_op *op = pair->owner;
+
+	open_ask(&op->op)->directory_index =
+		pair->reads[0].err ? 0 : pair->reads[0].index;
+	op->op.stale = pair->reads[1].err != ERR_NONE;
+	imap_op_choose_refreshed(&op->op, op->lookup.found.group,
+				 op->lookup.found.id, open_here, open_there);
 }
 
 void op_open_found_begin(struct imap_link *link, struct imap_ask *ask,
 			 uint32_t group, uint64_t mailbox)
 {
 	struct open_op *op = imap_op_new(link, ask, sizeof(*op));
+	struct replica *directory = node_directory(link->loop->node);
+	struct replica *replica = node_replica(link->loop->node, group);
 
 	op->lookup.found.group = group;
 	op->lookup.found.id = mailbox;
 	open_ask(&op->op)->mailbox_id = mailbox;
-	imap_op_choose_copy(&op->op, group, mailbox, open_here, open_there);
+	if (open_ask(&op->op)->wants_directory_index && directory && replica)
+		read_pair_begin(&op->reads, directory, replica,
+				link->loop->executor, op, both_are_read);
+	else
+		imap_op_choose_copy(&op->op, group, mailbox, open_here,
+				    open_there);
 }

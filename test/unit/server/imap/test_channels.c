@@ -2,6 +2,8 @@
  * Sessions that read over channels: on a node that takes itself for another
  * one (node/mesh/loopback.h).
  */
+#include <stdio.h>
+
 #include <criterion/criterion.h>
 
 #include "base/fault.h"
@@ -353,6 +355,96 @@ Test(channels, who_cannot_be_told_his_flags_is_let_go)
 	talk_expect_end(&talk);
 	(void)set_open(rig, open);
 	far_free(&rig);
+}
+
+/* ---- an OPEN that is sent before the directory's read index ---- */
+
+static struct {
+	bulk_open *open;
+	sem_t reached;
+	sem_t released;
+} gate;
+
+/* Holds the bulk loop, and the first request with it. */
+static struct peer_stream *open_late(struct peer_bulk *bulk, uint32_t node,
+				     uint8_t kind, struct slice head,
+				     const struct peer_stream_ops *ops,
+				     void *owner)
+{
+	bulk->open = gate.open;
+	sem_post(&gate.reached);
+	sem_wait(&gate.released);
+	return gate.open(bulk, node, kind, head, ops, owner);
+}
+
+static bool has_batches(struct rig *rig)
+{
+	return node_feature_level(rig->node) >= CHANNEL_LEVEL_BATCHES;
+}
+
+Test(channels, an_early_open_is_dropped_if_the_directory_has_changed)
+{
+	struct rig *rig = far_rig();
+	struct talk reader = talk_imap(rig, RIG_JOHN);
+	struct talk writer = talk_imap(rig, RIG_JOHN);
+
+	rig_await(rig, has_batches);
+	talk_say(&writer, "a CREATE box\r\n");
+	talk_expect(&writer, "a OK ");
+	rig_fill(rig, INBOX ".box", 3);
+	sem_init(&gate.reached, 0, 0);
+	sem_init(&gate.released, 0, 0);
+	gate.open = set_open(rig, open_late);
+	talk_say(&reader, "s SELECT box\r\n");
+	sem_wait(&gate.reached);
+	talk_say(&writer, "b RENAME box old\r\nc CREATE box\r\n");
+	cr_assert(talk_until(&writer, "c OK ", "b OK "));
+	sem_post(&gate.released);
+	cr_assert(talk_until(&reader, "s OK ", "* 0 EXISTS"));
+	talk_logout(&reader);
+	talk_logout(&writer);
+	far_free(&rig);
+}
+
+/* ---- LIST-STATUS ---- */
+
+/* The last of so many folders is the only one with mail. */
+static void expect_list_status(struct rig *rig, unsigned folders)
+{
+	struct talk talk = talk_imap(rig, RIG_JOHN);
+	char line[64];
+
+	for (unsigned i = 1; i <= folders; i++) {
+		snprintf(line, sizeof(line), "c CREATE f%03u\r\n", i);
+		talk_say(&talk, line);
+		talk_expect(&talk, "c OK ");
+	}
+	snprintf(line, sizeof(line), INBOX ".f%03u", folders);
+	rig_fill(rig, line, 2);
+	talk_say(&talk, "l LIST \"\" f* RETURN (STATUS (MESSAGES))\r\n");
+	for (unsigned i = 1; i <= folders; i++) {
+		talk_expect(&talk, "* LIST ");
+		snprintf(line, sizeof(line), "* STATUS f%03u (MESSAGES %u)", i,
+			 i == folders ? 2u : 0u);
+		talk_expect(&talk, line);
+	}
+	talk_expect(&talk, "l OK ");
+	talk_logout(&talk);
+	far_free(&rig);
+}
+
+Test(channels, list_status_continues_after_a_full_batch)
+{
+	struct rig *rig = far_rig();
+
+	rig_await(rig, has_batches);
+	expect_list_status(rig, IMAP_STATUSES_MAX + 2);
+}
+
+Test(channels, list_status_works_at_feature_level_8)
+{
+	fault_set_tune("channels=1,feature_level=8");
+	expect_list_status(rig_new(), 3);
 }
 
 /* ---- what the far end allows ---- */
