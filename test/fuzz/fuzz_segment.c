@@ -4,7 +4,7 @@
  *
  * Checksums keep a fuzzer out, so the input also says how to spoil a segment
  * of good records: {record length u16 ...} 0xffff {offset u32, octet u8 ...}.
- * It also goes, without checksums, to the decoders of compressed data.
+ * An input that begins with DECODE_MARK goes to the decompression instead.
  */
 #include <stdint.h>
 
@@ -19,6 +19,7 @@
 #define SEGMENT 7
 #define RECORDS_MAX 32
 #define LIST_END 0xffff
+#define DECODE_MARK 'Z'
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -148,12 +149,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct unpack in = unpack_of(slice_of(data, size));
 	struct buf segment = { 0 };
-	struct body_codec *codec = body_codec_new();
+	static struct body_codec *codec;
 	unsigned records = 0;
 
-	decode(codec, slice_of(data, size));
-	if (size > 0)
-		round_trip(codec, slice_of(data, size));
+	if (!codec)
+		codec = body_codec_new();
+	if (size > 1 && data[0] == DECODE_MARK) {
+		decode(codec, slice_of(data + 1, size - 1));
+		round_trip(codec, slice_of(data + 1, size - 1));
+		return 0;
+	}
 	walk(slice_of(data, size));
 	while (records < RECORDS_MAX) {
 		uint16_t len = unpack_u16(&in);
@@ -167,6 +172,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	spoil(&segment, &in);
 	MUST(walk(buf_slice(&segment)) <= records);
 	buf_fini(&segment);
-	body_codec_free(&codec);
 	return 0;
 }
