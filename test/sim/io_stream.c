@@ -517,6 +517,12 @@ void io_stream_set_dead(struct io_stream *stream, uint32_t ms)
 	timer_set(timers_of(stream), &stream->dead_timer, ms / 3);
 }
 
+/* The simulated network decides how much input a turn brings. */
+void io_stream_set_reads(struct io_stream *stream unused_arg,
+			 uint8_t reads unused_arg)
+{
+}
+
 void io_stream_set_stall(struct io_stream *stream, uint32_t ms)
 {
 	stream->stall_ms = ms;
