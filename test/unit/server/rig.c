@@ -442,6 +442,7 @@ void rig_stall_wal(struct rig *rig, struct stall *stall)
 
 void rig_stall_bodies(struct rig *rig, struct stall *stall)
 {
+	rig->settings.inline_max = 0; /* small messages wait for it too */
 	stall_begin(stall, io_thread_executor(rig->node->body_writer), 1);
 }
 
