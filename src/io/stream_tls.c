@@ -168,6 +168,17 @@ static void tls_forget_key_shares(SSL *ssl)
 	ERR_clear_error();
 }
 
+/* The client's offer matters only to a renegotiation, which is refused. */
+static void tls_forget_client_ciphers(SSL *ssl)
+{
+	STACK_OF(SSL_CIPHER) *offered = SSL_get_client_ciphers(ssl);
+
+	if (!offered)
+		return;
+	sk_SSL_CIPHER_zero(offered);
+	(void)sk_SSL_CIPHER_reserve(offered, 1); /* shrinks it */
+}
+
 /* ---- the handshake ---- */
 
 static bool tls_is_address(const char *name)
@@ -261,6 +272,7 @@ void stream_tls_handshake(struct io_stream *stream)
 	rc = SSL_do_handshake(stream->ssl);
 	if (rc == 1) {
 		tls_forget_key_shares(stream->ssl);
+		tls_forget_client_ciphers(stream->ssl);
 		stream->tls_write = false;
 		stream->unread = true; /* may have come with the handshake */
 		stream_set_open(stream);
