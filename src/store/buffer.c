@@ -10,11 +10,19 @@
 #include <string.h>
 
 #include "base/arena.h"
+#include "base/digest.h"
 #include "base/mem.h"
 #include "base/panic.h"
 
 /* A quarter of the rows of each level are also on the next one. */
 #define LEVELS 10
+
+/*
+ * A hash table finds single rows. A bucket takes so many; if it is full, the
+ * skip list is searched, so that no choice of keys makes lookups slow.
+ */
+#define BUCKETS 4096
+#define BUCKET_ROWS_MAX 8
 
 struct version;
 typedef _Atomic(struct version *) version_list;
@@ -34,7 +42,10 @@ struct version {
 
 struct buffer_row {
 	version_list versions;
+	struct buffer_row *same_bucket; /* added before it */
 	uint16_t key_len;
+	uint8_t table;
+	uint8_t depth; /* in its bucket: 1 for the first row */
 	uint8_t levels;
 	bool in_base;
 	_Atomic(struct buffer_row *) next[]; /* the key follows */
@@ -57,6 +68,7 @@ struct buffer {
 	uint64_t deletions;
 	uint32_t dice;
 
+	_Atomic(struct buffer_row *) buckets[BUCKETS];
 	struct buffer_table tables[];
 };
 
@@ -174,11 +186,26 @@ struct buffer_row *buffer_seek_before(const struct buffer *buffer,
 	return before[0];
 }
 
+static size_t bucket_of(unsigned table, struct slice key)
+{
+	return (xxh3(key) + table) % BUCKETS;
+}
+
 struct buffer_row *buffer_find(const struct buffer *buffer, unsigned table,
 			       struct slice key)
 {
-	struct buffer_row *row = buffer_seek(buffer, table, key);
+	struct buffer_row *newest;
+	struct buffer_row *row;
 
+	if (FOLLOW(&buffer->tables[table].first[0]) == NULL)
+		return NULL;
+	newest = FOLLOW(&buffer->buckets[bucket_of(table, key)]);
+	for (row = newest; row != NULL; row = row->same_bucket)
+		if (row->table == table && slice_eq(buffer_row_key(row), key))
+			return row;
+	if (newest == NULL || newest->depth < BUCKET_ROWS_MAX)
+		return NULL;
+	row = buffer_seek(buffer, table, key);
 	return row != NULL && slice_eq(buffer_row_key(row), key) ? row : NULL;
 }
 
@@ -233,6 +260,18 @@ static unsigned pick_levels(struct buffer *buffer)
 	return levels;
 }
 
+static void bucket_add(struct buffer *buffer, struct buffer_row *row)
+{
+	_Atomic(struct buffer_row *) *bucket =
+		&buffer->buckets[bucket_of(row->table, buffer_row_key(row))];
+
+	row->same_bucket = FOLLOW(bucket);
+	row->depth =
+		row->same_bucket ? (uint8_t)(row->same_bucket->depth + 1) : 1;
+	if (row->depth <= BUCKET_ROWS_MAX)
+		LINK(bucket, row);
+}
+
 struct buffer_row *buffer_add(struct buffer *buffer, unsigned table,
 			      struct slice key, bool in_base)
 {
@@ -245,6 +284,7 @@ struct buffer_row *buffer_add(struct buffer *buffer, unsigned table,
 	MUST(key.len > 0 && key.len <= UINT16_MAX);
 	atomic_init(&row->versions, NULL);
 	row->key_len = (uint16_t)key.len;
+	row->table = (uint8_t)table;
 	row->levels = (uint8_t)levels;
 	row->in_base = in_base;
 	memcpy((uint8_t *)row + key_offset(levels), key.data, key.len);
@@ -257,6 +297,7 @@ struct buffer_row *buffer_add(struct buffer *buffer, unsigned table,
 		atomic_init(&row->next[level], FOLLOW(link));
 		LINK(link, row);
 	}
+	bucket_add(buffer, row);
 	buffer->rows++;
 	return row;
 }

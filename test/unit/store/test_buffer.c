@@ -260,6 +260,19 @@ Test(buffer, is_flushed_when_it_is_large)
 	cr_assert_gt(after, before);
 }
 
+Test(buffer, finds_more_rows_than_its_hash_table_takes)
+{
+	struct store_txn *txn = writer();
+	unsigned wrong = 0;
+
+	for (uint32_t i = 1; i <= 50000; i++)
+		put(txn, 2 * i, i);
+	for (uint32_t i = 1; i <= 50000; i++)
+		wrong += get(txn, 2 * i) != i || get(txn, 2 * i + 1) != 0;
+	cr_assert_eq(wrong, 0);
+	store_end(&txn);
+}
+
 #define COMMITS 3000
 
 static _Atomic uint32_t acknowledged;
