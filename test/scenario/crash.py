@@ -239,10 +239,9 @@ class Bed:
         """Whether the fault was felt."""
         self.cases += 1
         size = os.path.getsize(self.node.log)
-        status = self.run_to_death(case)
+        status, felt = self.run_to_death(case)
         text = log_from(self.node, size)
         assert not re.search(REPORT, text), text
-        felt = status is not None or was_felt(self.node)
         if felt:
             assert status in case.statuses, "exit status %s; %s" % (
                 status, text[-3000:])
@@ -256,15 +255,18 @@ class Bed:
         return felt
 
     def run_to_death(self, case):
-        """The exit status; None: it had to be killed."""
+        """The exit status, None if it had to be killed; whether it felt it."""
         forget_counts(self.node)
         if self.node.try_start(env=case.env):
             self.load.start(self.node, case.may_be_refused)
             self.wait_for_end(case)
+        felt = was_felt(self.node)  # a fault that comes later does not count
+        if felt and case.statuses == {KILLED}:
+            self.node.process.wait()
         status = self.node.process.poll()
         self.node.kill()
         self.load.join()
-        return status
+        return status, felt or status is not None
 
     def wait_for_end(self, case):
         """It dies, or goes on for a while with the fault behind it."""
