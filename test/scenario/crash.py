@@ -54,6 +54,9 @@ REPORT = "ERROR: (Address|Leak)Sanitizer|runtime error:"
 # is renamed when an operator wants a new one. Bodies are converted after an upgrade.
 ELSEWHERE = {"truncate": "test/sim", "key_half_renamed": "keys.py",
              "body_convert_before_sync": "compression.py"}
+# Crash points elsewhere belong to the scenarios of their features.
+SOURCES = ("store/*.c", "raft/*/*.c", "node/bodies/*.c", "node/control/*.c",
+           "node/core/*.c", "node/mesh/*.c", "server/daemon/*.c")
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--all", action="store_true")
@@ -82,8 +85,8 @@ class Case:
 
 def points():
     found = set()
-    for path in (glob.glob(os.path.join(murder.ROOT, "src/*/*.c"))
-                 + glob.glob(os.path.join(murder.ROOT, "src/raft/*/*.c"))):
+    for path in (path for pattern in SOURCES for path in
+                 glob.glob(os.path.join(murder.ROOT, "src", pattern))):
         with open(path, encoding="utf-8") as file:
             found.update(re.findall(r'CRASH_POINT\("(\w+)"\)', file.read()))
     return sorted(found - ELSEWHERE.keys())
