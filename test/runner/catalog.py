@@ -33,6 +33,7 @@ STAGES = {
 THREADED = ("io", "node", "server")  # their code runs in several threads
 JEPSEN_SAMPLE = "append"  # the workload of the default run
 LONG_S = 10 * 60
+UPGRADE_S = 2 * LONG_S  # every case runs for two old releases
 PACKAGE_S = 40 * 60  # a release build, debootstrap and five machines
 COMPILES = {"timeout": LONG_S, "slots": CORES}  # a test that builds the product
 
@@ -116,7 +117,7 @@ def jepsen_tests():
 
 def daemon_tests():
     yield Script("upgrade", ["test/upgrade"], ["build/old-release", *DAEMON],
-                 LONG_S)
+                 UPGRADE_S)
     yield Script("docs", ["test/docs"], DAEMON, LONG_S, slots=CORES)
     for path in scripts("test/interop"):
         yield Script("interop/" + stem(path), ["test/interop/run", stem(path)],
