@@ -307,9 +307,7 @@ static enum err drain_watched(struct applier *applier)
 
 	if (err != ERR_NONE)
 		return err;
-	inline_bodies_begin(&applier->bodies);
 	err = drain_transaction(applier);
-	inline_bodies_end(&applier->bodies, err == ERR_NONE);
 	/* It lives, with an error or without. */
 	left = deaths_leave(applier->applying);
 	if (left == ERR_NONE)
@@ -329,8 +327,10 @@ static void drain_run(struct task *task)
 {
 	struct applier *applier = container_of(task, struct applier, task);
 
+	inline_bodies_begin(&applier->bodies);
 	applier->err = applier->watched ? drain_watched(applier)
 					: drain_transaction(applier);
+	inline_bodies_end(&applier->bodies, applier->err == ERR_NONE);
 	if (applier->err != ERR_NONE)
 		answers_free(&applier->answers); /* nothing of it happened */
 	if (lacks_room(applier)) {

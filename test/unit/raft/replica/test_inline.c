@@ -124,6 +124,37 @@ Test(inline_body, M80_a_checkpoint_without_the_sync_loses_it)
 	cr_expect_not(survives_a_checkpoint());
 	fault_set_mutant(NULL);
 }
+
+static unsigned sweeps;
+
+static bool has_row(void *arg unused_arg, const struct sha256 *hash unused_arg)
+{
+	return node_effects(node, TEXT) > 0;
+}
+
+static void sweep_after_put(const char *name)
+{
+	if (strcmp(name, "inline_body_put") != 0)
+		return;
+	cr_assert_eq(body_world_sweep(&world, has_row, NULL), ERR_NONE);
+	sweeps++;
+}
+
+static bool never(const char *name unused_arg)
+{
+	return false;
+}
+
+Test(inline_body, a_sweep_between_the_put_and_the_commit_keeps_it)
+{
+	static const struct fault_driver driver = { sweep_after_put, never };
+
+	fault_set_driver(&driver);
+	cr_assert_eq(propose(TEXT, TEXT), ERR_NONE);
+	fault_set_driver(NULL);
+	cr_expect_eq(sweeps, 1);
+	cr_expect(is_stored());
+}
 #endif
 
 Test(inline_body, a_parked_store_loses_nothing_and_stalls_nothing)
