@@ -103,6 +103,7 @@ bool inline_bodies_apply(struct inline_bodies *bodies, struct store_txn *txn,
 	}
 	PROBE("apply: an inline body is spilled");
 	missing_spill(txn, hash, bytes);
+	atomic_store(&bodies->put_index, index);
 	retry_from_start(bodies);
 	return true;
 }

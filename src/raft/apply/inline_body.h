@@ -32,7 +32,7 @@ struct body_store;
 struct inline_bodies {
 	struct body_store *store; /* NULL: the machine has no bodies */
 
-	/* A checkpoint at this index covers every body that was put. */
+	/* A checkpoint at this index covers every body put or spilled. */
 	_Atomic uint64_t put_index;
 
 	_Atomic bool spilled;      /* rows may hold spilled bodies */

@@ -171,6 +171,17 @@ Test(inline_body, a_parked_store_loses_nothing_and_stalls_nothing)
 	cr_expect(is_stored());
 }
 
+/* Its row is lost in a crash like any other, so the log must stay. */
+Test(inline_body, a_spilled_one_is_durable_only_after_a_checkpoint)
+{
+	body_store_park(world.store);
+	cr_assert_eq(propose(TEXT, TEXT), ERR_NONE);
+	cr_assert_eq(replica_missing(node->replica), 1);
+	cr_expect_not(replica_inline_is_durable(node->replica));
+	checkpoint();
+	cr_expect(replica_inline_is_durable(node->replica));
+}
+
 Test(inline_body, is_saved_from_the_log_before_a_copy_is_installed)
 {
 	struct ask ask;
