@@ -28,6 +28,7 @@
 #include "node/core/node_peers.h"
 #include "node/core/remotes.h"
 #include "raft/net/read_peers.h"
+#include "raft/replica/replica_checkpoint.h"
 #include "raft/replica/sizes.h"
 
 struct node_storage {
@@ -732,16 +733,12 @@ void node_groups_abandon(struct node *node)
 static bool group_close(struct node_group *group)
 {
 	struct replica *replica = atomic_load(&group->replica);
-	struct replica_status status;
 	bool whole = false;
 
 	if (group->applier)
 		io_strand_free(&group->applier);
 	if (replica) {
-		replica_get_status(replica, &status);
-		/* Without one it is parked, or damaged and to be made anew. */
-		whole = replica_env(replica) &&
-			status.checkpoint_index == status.applied_index;
+		whole = replica_is_checkpointed(replica);
 		atomic_store(&group->replica, NULL);
 		replica_close(&replica);
 	}

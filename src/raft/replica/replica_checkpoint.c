@@ -209,3 +209,13 @@ void replica_checkpoint_last(struct replica *replica)
 {
 	checkpoint_ask(replica);
 }
+
+bool replica_is_checkpointed(struct replica *replica)
+{
+	struct store_env *env = replica_env(replica);
+
+	/* Some transactions write rows and leave the index as it is. */
+	return env != NULL && store_checkpoint_dirty(env) == 0 &&
+	       atomic_load(&replica->published.checkpoint_index) ==
+		       replica_applied(replica);
+}

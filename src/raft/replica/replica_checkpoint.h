@@ -1,6 +1,6 @@
 /*
- * A checkpoint of a replica on request, for the compaction of its file
- * (store/compaction.h).
+ * A replica's checkpoints as the node sees them: on request, for the compaction
+ * of its file (store/compaction.h), and for a clean stop.
  */
 #ifndef RAFT_REPLICA_CHECKPOINT_H
 #define RAFT_REPLICA_CHECKPOINT_H
@@ -26,5 +26,11 @@ struct replica_checkpoint {
 void replica_checkpoint_request(struct replica *replica,
 				struct replica_checkpoint *request,
 				task_run *done);
+
+/*
+ * The last checkpoint has all of the state, so the files are intact as they
+ * are. False also without a state. Nothing may run on the applier.
+ */
+bool replica_is_checkpointed(struct replica *replica);
 
 #endif

@@ -7,6 +7,7 @@
 #include "../../store/body_world.h"
 #include "../node_bench.h"
 #include "base/fault.h"
+#include "raft/replica/replica_checkpoint.h"
 #include "raft/replica/replica_impl.h"
 
 #define TEXT "Subject: small\r\n\r\n"
@@ -180,6 +181,26 @@ Test(inline_body, a_spilled_one_is_durable_only_after_a_checkpoint)
 	cr_expect_not(replica_inline_is_durable(node->replica));
 	checkpoint();
 	cr_expect(replica_inline_is_durable(node->replica));
+}
+
+/* The map was written but not synced, though no entry was applied. */
+Test(inline_body, a_checkpoint_that_finds_the_disk_full_allows_no_clean_stop)
+{
+	struct sha256 hash;
+
+	checkpoint();
+	cr_expect(replica_is_checkpointed(node->replica));
+	sha256(SLICE_LIT(TEXT), &hash);
+	cr_assert_eq(body_put(world.store, &hash, SLICE_LIT(TEXT)), ERR_NONE);
+	disk_sim_set_space(world.sim, 0);
+	applier_probe(&node->replica->applier);
+	node_wait(node, 200);
+	checkpoint();
+	cr_assert_eq(node->replica->checkpoint_err, ERR_FULL);
+	cr_expect_not(replica_is_checkpointed(node->replica));
+	disk_sim_set_space(world.sim, UINT64_MAX);
+	checkpoint();
+	cr_expect(replica_is_checkpointed(node->replica));
 }
 
 Test(inline_body, is_saved_from_the_log_before_a_copy_is_installed)
