@@ -18,9 +18,6 @@
 #define PAGES_PER_ROW 4
 #define PAGES_PER_FLUSH 256
 
-/* Above every log index, which the applier uses as its place of a crash. */
-#define FLUSH_PLACE ((uint64_t)1 << 63)
-
 /* ---- one LMDB transaction ---- */
 
 /* What the last durable checkpoint needs must not be written again. */
@@ -128,7 +125,7 @@ static enum err write_watched(struct store_env *env)
 	if (env->deaths == NULL)
 		return write_tables(env);
 	store_checkpoint_last(env, &at);
-	if (deaths_enter(env->deaths, FLUSH_PLACE | at.index) != ERR_NONE)
+	if (deaths_enter(env->deaths, STORE_FLUSH_PLACE | at.index) != ERR_NONE)
 		PROBE("store: a flush is not watched");
 	err = write_tables(env);
 	if (deaths_leave(env->deaths) != ERR_NONE)

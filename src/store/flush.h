@@ -26,6 +26,9 @@ struct deaths;
  */
 must_use enum err store_env_flush(struct store_env *env);
 
+/* A flush's place of a crash is this bit and the last checkpoint's index. */
+#define STORE_FLUSH_PLACE ((uint64_t)1 << 63)
+
 /* Crashes during a flush are counted in `deaths`, which is borrowed. */
 void store_env_count_deaths(struct store_env *env, struct deaths *deaths);
 

@@ -39,6 +39,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "store/flush.h"
 
 /* Damage that comes back within this is of the disk, or in all copies. */
 #define RENEW_AGAIN_MS (10u * 60 * 1000)
@@ -145,7 +146,7 @@ static uint64_t first_use(const struct replica *replica,
 	const uint64_t least[] = {
 		replica->applier.handed,
 		replica->applying.place,
-		replica->draining.place,
+		replica->draining.place & ~STORE_FLUSH_PLACE,
 	};
 	uint64_t index = state->marker.index;
 

@@ -8,6 +8,7 @@
 #include "io/disk.h"
 #include "../member_cluster.h"
 #include "raft/replica/replica_impl.h"
+#include "store/flush.h"
 
 #define SOON_MS 30000
 
@@ -532,6 +533,18 @@ Test(renew, a_state_that_has_killed_three_times_is_made_anew)
 		expect_renewed_at_start(&mc, node);
 		end(&mc);
 	}
+}
+
+Test(renew, a_state_whose_flush_has_crashed_three_times_is_rebuilt)
+{
+	struct mc mc;
+	uint64_t place;
+	unsigned node = begin_dead(&mc, 46, &place);
+
+	die_thrice(mc_member(&mc, node)->dir, "draining",
+		   STORE_FLUSH_PLACE | (place - 1));
+	expect_renewed_at_start(&mc, node);
+	end(&mc);
 }
 
 Test(renew, the_only_state_is_kept_though_it_is_unfit)
