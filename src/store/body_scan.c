@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "store/body_impl.h"
+#include "store/flush.h"
 
 #define SCAN_BATCH 256 /* records of one index transaction */
 
@@ -239,6 +240,17 @@ static enum err segment_row(struct body_store *store, uint64_t segment,
 	return err;
 }
 
+/*
+ * If writing to a damaged page crashed the last process, it must do so again
+ * now, while crashes are counted. On a full disk the rows wait in memory.
+ */
+static enum err scan_flush(struct body_store *store)
+{
+	enum err err = store_env_flush(store->index);
+
+	return err == ERR_FULL ? ERR_NONE : err;
+}
+
 enum err body_scan(struct body_store *store)
 {
 	struct scan scan = { .store = store };
@@ -258,5 +270,5 @@ enum err body_scan(struct body_store *store)
 	if (err == ERR_NONE && scan.scanned)
 		err = store->disk->sync_dir(store->disk, store->path);
 	mem_free(scan.segments);
-	return err;
+	return err == ERR_NONE ? scan_flush(store) : err;
 }

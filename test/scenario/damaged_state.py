@@ -75,13 +75,14 @@ def damage_free_list(folder):
         change(path, page + at + 16, struct.pack("<Q", 1 << 22))
 
 
-def starts_die(node):
+def starts_die(node, env=None):
     """Each is killed by a signal; the damage stays as it is."""
     # A sanitizer would tell of it, and end with a status instead.
     options = os.environ.get("ASAN_OPTIONS", "")
     options += ":handle_segv=0:handle_sigbus=0"
     for _ in range(3):
-        node.try_start({"ASAN_OPTIONS": options.lstrip(":")}, init=False)
+        node.try_start({"ASAN_OPTIONS": options.lstrip(":"), **(env or {})},
+                       init=False)
         assert node.process.wait(30) in (-signal.SIGABRT, -signal.SIGBUS)
     node.process = None
 
@@ -125,6 +126,28 @@ def an_index_of_bodies_that_kills_at_its_opening_is_made_again():
         node.start()
         for user in ("john", "jane"):
             expect_mail(node, user)
+        node.verify()
+
+
+@test
+def an_index_of_bodies_that_crashes_when_it_is_written_is_rebuilt():
+    with murder.Node() as node:
+        filled(node)
+        node.stop()
+        folder = os.path.join(node.data, "bodies", "index")
+        # LMDB reads only free pages that are two transactions old.
+        for number in (1000, 1001):
+            shutil.copytree(folder, node.folder + "/older", dirs_exist_ok=True)
+            node.start()
+            ok(node.imap("jane").append("INBOX", None, None, message(number)))
+            node.stop()
+        # As after a crash in a flush: a segment has more than the index.
+        shutil.rmtree(folder)
+        os.rename(node.folder + "/older", folder)
+        damage_free_list(folder)
+        starts_die(node, {"MURDER_TUNE": ""})
+        node.start()
+        expect_mail(node, "john")
         node.verify()
 
 
