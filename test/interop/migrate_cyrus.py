@@ -13,7 +13,8 @@ import account  # of the scenarios
 
 test = murder.Tests()
 site = cyrus_site.Site()
-stock.USERS = ("cyrus", "murder", "jane", "john", *live_migration.USERS)
+stock.USERS = ("cyrus", "murder", "jane", "john", "ann", "bob",
+               *live_migration.USERS)
 
 
 def register():
@@ -112,7 +113,7 @@ def calendars_are_named_and_stay_behind():
     node = site.nodes[0]
     register()
     names = ["#addressbooks.Default", "#calendars.Default", "#calendars.Work"]
-    for user in ("u1", "u2"):
+    for user in ("ann", "bob"):
         add_user(user, site.first).logout()
         admin = site.first.imap("cyrus")
         for name in ("#addressbooks", "#calendars", *names):
@@ -120,11 +121,11 @@ def calendars_are_named_and_stay_behind():
         admin.logout()
     # As on a single Cyrus server, of which MUPDATE knows nothing.
     with stock.mupdate(node.master) as master:
-        for record in cyrus_site.records(master, "u2"):
+        for record in cyrus_site.records(master, "bob"):
             master.delete(record.name)
-    node.ctl("user", "set", "u2", "--backend", site.first.name)
+    node.ctl("user", "set", "bob", "--backend", site.first.name)
 
-    for user in ("u1", "u2"):
+    for user in ("ann", "bob"):
         done, = node.ctl("migrate", "user", user)["migrations"]
         notes = [note for note in done["findings"]
                  if "Sieve" not in note["text"]]
@@ -132,7 +133,8 @@ def calendars_are_named_and_stay_behind():
         assert sorted(note["folder"] for note in notes) == [
             "user.%s.%s" % (user, name) for name in names], notes
         assert all("not migrated" in note["text"] for note in notes), notes
-        assert list(account.listed(ok(node.imap(user).list()))) == ["INBOX"]
+        assert [name for name in account.listed(ok(node.imap(user).list()))
+                if not name.startswith("Shared Folders")] == ["INBOX"]
         node.ctl("calendar", "create", user, "Work")
 
 

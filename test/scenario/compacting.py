@@ -89,8 +89,8 @@ def it_waits_for_the_feature_level():
 
 @test
 def clients_notice_nothing():
-    load = ledger.Load(appenders=4, deliverers=2, tidiers=2, watchers=1,
-                       churners=1)
+    # No churner: while its sweep compacts, another sweep does not.
+    load = ledger.Load(appenders=4, deliverers=2, tidiers=2, watchers=1)
     tune = "compaction_always=1,compaction_slice=4000,store_buffer=4000"
     with murder.Node(env={"MURDER_TUNE": tune}, shim=True) as node:
         load.add_users(node)
