@@ -166,13 +166,21 @@ static void set_attending(struct worker *worker, bool attending)
 	worker->tick = crew->tick;
 }
 
+static struct list *take_first(struct list *list)
+{
+	struct list *link = list_take(list);
+
+	MUST(link != NULL);
+	return link;
+}
+
 static void worker_run(struct worker *worker, struct list *ready)
 {
 	struct io_crew *crew = worker->crew;
 	struct io_strand *strand =
-		LIST_ENTRY(list_take(ready), struct io_strand, link);
+		LIST_ENTRY(take_first(ready), struct io_strand, link);
 	struct task *task =
-		LIST_ENTRY(list_take(&strand->tasks), struct task, link);
+		LIST_ENTRY(take_first(&strand->tasks), struct task, link);
 
 	crew->blocking_count -= strand->kind == IO_STRAND_BLOCKS;
 	set_attending(worker, strand->kind == IO_STRAND_QUICK);

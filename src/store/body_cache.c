@@ -67,9 +67,11 @@ static struct shard *shard_lock(struct body_cache *cache, uint64_t hash)
 static void shard_trim(struct shard *shard, size_t bytes_max)
 {
 	while (shard->bytes > bytes_max) {
-		struct entry *entry = LIST_ENTRY(list_take(&shard->by_use),
-						 struct entry, link);
+		struct list *link = list_take(&shard->by_use);
+		struct entry *entry;
 
+		MUST(link != NULL);
+		entry = LIST_ENTRY(link, struct entry, link);
 		tree_remove(&shard->entries, &entry->node);
 		shard->bytes -= sizeof(*entry) + entry->len;
 		mem_free(entry);

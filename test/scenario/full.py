@@ -6,12 +6,12 @@ Needs root: the data lie on a small tmpfs.
 
 import errno
 import os
-import random
 import subprocess
 import sys
 import time
 
 import murder
+from murder import noise as message
 from murder import ok
 
 test = murder.Tests()
@@ -24,13 +24,6 @@ mail_groups = 1;
 
 
 TUNE = {"MURDER_TUNE": "body_segment=1000000,wal_space_ms=200,upkeep_ms=500"}
-
-
-def message(number, size):
-    """One that takes its size on the disk: it cannot be compressed."""
-    noise = random.Random(number).randbytes(size).translate(None, b"\0\r\n")
-    return murder.message(number) + b"".join(
-        noise[at:at + 900] + b"\r\n" for at in range(0, len(noise), 900))
 
 
 class SmallDisk(murder.Node):

@@ -460,3 +460,10 @@ def message(number, size=0):
     text += line
     text += line * -((len(text) - size) // len(line))  # until it has `size`
     return text.encode()
+
+
+def noise(number, size):
+    """A message that takes its size on the disk: it cannot be compressed."""
+    text = random.Random(number).randbytes(size).translate(None, b"\0\r\n")
+    return message(number) + b"".join(
+        text[at:at + 900] + b"\r\n" for at in range(0, len(text), 900))

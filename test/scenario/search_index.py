@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The search index follows a mailbox, and searches give what a scan gives.
-Damage, crashes, clusters and real mail are in search_index_cases.py."""
+Damage, crashes and clusters are in search_index_cases.py, and real mail in
+search_index_corpus.py."""
 
 import os
 import random

@@ -5,7 +5,7 @@ import time
 
 import cluster
 import murder
-from murder import message, ok
+from murder import ok
 
 test = murder.Tests()
 
@@ -17,7 +17,7 @@ def fill(node, folder, numbers, size=0):
     for number in numbers:
         flags = r"(\Seen work)" if number % 2 else r"(\Flagged)"
         ok(imap.append(folder, flags, 1700000000 + number,
-                       message(number, size)))
+                       murder.noise(number, size)))
     return imap
 
 
@@ -119,7 +119,7 @@ def a_purge_frees_the_space_on_every_node():
         nodes.settle()
         assert "--all" in refusal(nodes[1], "purge")
         answer = nodes[1].ctl("mailbox", "purge", "--user", "john", "Big")
-        assert answer["octets"] > 600000, answer
+        assert answer["octets"] > 590000, answer
         nodes[0].await_log("sweep: 3 bodies dropped")
         assert [row["name"] for row in deleted(nodes[0])] == ["user.john.Kept"]
         assert "is kept" in refusal(nodes[0], "undelete", "user.john.Big")
