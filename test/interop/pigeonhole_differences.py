@@ -3,6 +3,8 @@
 import re
 
 KNOWN_ENCODINGS = rb"(?:7bit|8bit|binary|base64|quoted-printable)\s"
+SMALL = 2048  # the limit in the script "sizes"
+TRACE_BYTES = 256
 
 # The scripts, whether only Murder may find something, what the message must
 # have, and the reason.
@@ -27,6 +29,10 @@ DIFFERENCES = [
 
 def explain(script, what, text):
     """The reason for a difference in that script; None if there is none."""
+    if script == "sizes" and abs(len(text) - SMALL) < TRACE_BYTES:
+        return ("the size is near the script's limit; each server adds its own "
+                "trace fields (RFC 5321 section 4.4), and Pigeonhole counts a "
+                "stored line end as one byte")
     for scripts, finds_more, sign, why in DIFFERENCES:
         if (re.match(scripts, script) and re.search(sign, text, re.I | re.M)
                 and not (finds_more and what.endswith("only in Dovecot"))):

@@ -225,7 +225,9 @@ def a_frontend_uses_the_index_of_a_backend():
         new = cluster.add("b2", "master,backend")
         cluster.join(new)
         backend.ctl("drain")
-        site.await_indexed(new, 40)
+        # Bodies may come after their rows; only an update goes back at once.
+        layouts.until(lambda: new.ctl("index", "update")["messages"] == 40,
+                      "40 indexed messages")
         site.await_indexed(backend, 0)
         site.check(client, rng, marks(40))
         assert site.ruled_out(new, client, b"BODY absent") == 40
