@@ -10,6 +10,7 @@
 #include "raft/replica/message.h"
 #include "raft/replica/replica_impl.h"
 #include "raft/wal/wal_read.h"
+#include "store/copy.h"
 #include "../scratch.h"
 
 static void expect_right(struct mc *mc)
@@ -300,6 +301,62 @@ Test(growth, entries_that_are_still_being_applied_need_no_copy)
 	cr_assert_not(replica_import_needs_copy(replica));
 	rc_run(mc.rc, 1000);
 	expect_right(&mc);
+	mc_fini(&mc);
+	fault_set_tune(NULL);
+}
+
+static void note_answer(void *arg, enum err err)
+{
+	*(int *)arg = (int)err;
+}
+
+static enum err await_answer(struct mc *mc, int *answer)
+{
+	enum err err;
+
+	while (*answer < 0)
+		rc_step(mc->rc);
+	err = (enum err)(*answer);
+	*answer = -1;
+	return err;
+}
+
+/* What was applied meanwhile waits nowhere, so the copy would leave a gap. */
+Test(growth, a_copy_that_was_overtaken_is_not_taken)
+{
+	struct mc mc;
+	unsigned leader;
+	struct replica *replica = leave_one_behind(&mc, 16, &leader);
+	struct replica *source = mc_member(&mc, leader)->replica;
+	uint64_t copied = replica_applied(source);
+	struct store_copy *copy;
+	struct buf all = { 0 };
+	struct rc_op op;
+	int answer = -1;
+	size_t size;
+
+	cr_assert_eq(replica_export_copy(source, &copy), ERR_NONE);
+	size = (size_t)store_copy_size(copy);
+	cr_assert_not(store_copy_read(copy, 0, buf_reserve(&all, size), size,
+				      &all.len));
+	rc_propose(&op, mc.rc, leader, 0, RC_WRITE);
+	rc_wait(mc.rc, &op, 5000);
+	rc_op_fini(&op);
+	applier_hold(&replica->applier, true);
+	bring_entries(source, replica);
+	replica_import_copy_begin(replica, size, note_answer, &answer);
+	cr_assert_eq(await_answer(&mc, &answer), ERR_NONE);
+	cr_assert_not(replica_import_copy_write(replica, buf_slice(&all)));
+	applier_hold(&replica->applier, false);
+	rc_run(mc.rc, 50);
+	cr_assert_gt(replica_applied(replica), copied);
+	replica_import_copy_end(replica, note_answer, &answer);
+	cr_expect_eq(await_answer(&mc, &answer), ERR_STALE);
+	cr_expect_gt(replica_applied(replica), copied);
+	rc_run(mc.rc, 1000);
+	expect_right(&mc);
+	store_copy_close(&copy);
+	buf_fini(&all);
 	mc_fini(&mc);
 	fault_set_tune(NULL);
 }

@@ -588,14 +588,4 @@ Test(renew, two_of_three_that_are_damaged_wait_for_the_third)
 	expect_life(1416);
 }
 
-/* An import that was older than the state by then left a gap behind it. */
-Test(renew, a_copy_that_was_overtaken_is_not_taken)
-{
-	expect_life(1167);
-	/* Of 0.22 this seed makes another life. */
-	cr_expect(COMPAT_COWSQL ||
-		  fault_probe_hits("import: a copy is older than the state "
-				   "by now") > 0);
-}
-
 #endif
