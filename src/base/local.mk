@@ -30,6 +30,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/literal.c src/base/literal.h \
 	src/base/log.c src/base/log.h \
 	src/base/mem.c src/base/mem.h \
+	src/base/mem_large.c src/base/mem_large.h \
 	src/base/pack.c src/base/pack.h \
 	src/base/panic.c src/base/panic.h \
 	src/base/random.c src/base/random.h \

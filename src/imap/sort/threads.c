@@ -11,6 +11,7 @@
 
 #include "base/attr.h"
 #include "base/mem.h"
+#include "base/mem_large.h"
 #include "imap/sort/forest.h"
 
 struct member {
@@ -289,14 +290,15 @@ struct threads *threads_new(const struct threads_input *input,
 	t->result = result;
 	t->member_count = input->count + 1;
 	/* Step 3 makes at most one dummy for each message, step 5 for two. */
-	t->members = mem_zalloc(2 * count + count / 2 + 1, sizeof(*t->members));
-	t->by_subject =
-		mem_zalloc((size_t)keys->texts[SORT_SUBJECT].numbers.count + 1,
-			   sizeof(*t->by_subject));
+	t->members = mem_large_zalloc(2 * count + count / 2 + 1,
+				      sizeof(*t->members));
+	t->by_subject = mem_large_zalloc(
+		(size_t)keys->texts[SORT_SUBJECT].numbers.count + 1,
+		sizeof(*t->by_subject));
 	if (input->method == SORT_REFERENCES) {
-		t->ids = mem_zalloc(ids, sizeof(*t->ids));
-		t->member_of = mem_zalloc(ids, sizeof(*t->member_of));
-		t->tops = mem_zalloc(count + 1, sizeof(*t->tops));
+		t->ids = mem_large_zalloc(ids, sizeof(*t->ids));
+		t->member_of = mem_large_zalloc(ids, sizeof(*t->member_of));
+		t->tops = mem_large_zalloc(count + 1, sizeof(*t->tops));
 	}
 	return t;
 }
@@ -308,10 +310,10 @@ void threads_free(struct threads **threadsp)
 	if (!t)
 		return;
 	*threadsp = NULL;
-	mem_free(t->ids);
-	mem_free(t->member_of);
-	mem_free(t->members);
-	mem_free(t->tops);
-	mem_free(t->by_subject);
+	mem_large_free(t->ids);
+	mem_large_free(t->member_of);
+	mem_large_free(t->members);
+	mem_large_free(t->tops);
+	mem_large_free(t->by_subject);
 	mem_free(t);
 }

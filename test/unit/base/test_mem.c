@@ -8,6 +8,8 @@
 
 #include <criterion/criterion.h>
 
+#include "base/mem_large.h"
+
 Test(mem, no_octets_give_a_pointer_that_may_be_freed)
 {
 	void *a = mem_alloc(0);
@@ -65,3 +67,18 @@ Test(mem, the_nth_allocation_fails, .signal = SIGABRT)
 	raise(SIGKILL);
 }
 #endif
+
+Test(mem, large_arrays_are_zeroed_to_their_last_byte)
+{
+	const size_t page = 2 * 1024 * 1024;
+	const size_t sizes[] = { 0, 100, page - 17, page - 16, 2 * page - 16 };
+
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		uint8_t *bytes = mem_large_zalloc(sizes[i], 1);
+
+		cr_assert_null(memchr(bytes, 1, sizes[i]));
+		memset(bytes, 1, sizes[i]);
+		mem_large_free(bytes);
+	}
+	mem_large_free(NULL);
+}
