@@ -14,6 +14,14 @@
 #include "base/mem_large.h"
 #include "imap/sort/forest.h"
 
+/*
+ * Step n mostly visits messages that arrived near message n, in an order that
+ * the processor cannot predict. So members are prefetched this far ahead; else
+ * each takes twice as long once a mailbox outgrows the cache.
+ */
+#define MEMBERS_AHEAD 2048
+#define TOPS_AHEAD 32
+
 struct member {
 	uint32_t parent;
 	uint32_t first; /* child */
@@ -23,7 +31,11 @@ struct member {
 		uint32_t id;       /* of a message */
 		uint32_t children; /* of a dummy, after step 3 */
 	};
-	uint32_t subject; /* of a child of the root */
+	uint32_t subject; /* of a message, or of a dummy below the root */
+
+	/* Copies, so that the later steps need not jump around in the table. */
+	uint32_t uid;
+	bool is_reply;
 };
 
 struct threads {
@@ -56,12 +68,22 @@ static bool is_dummy(const struct threads *t, uint32_t member)
 
 static bool is_reply(const struct threads *t, uint32_t member)
 {
-	return !is_dummy(t, member) && entry_of(t, member)->is_reply;
+	return t->members[member].is_reply;
 }
 
 static uint32_t nth_by_date(const struct threads *t, uint32_t n)
 {
 	return t->in.by_date[n].value + 1;
+}
+
+static void copy_keys(struct threads *t, uint32_t n)
+{
+	const struct sort_entry *entry = entry_of(t, n + 1);
+	struct member *member = &t->members[n + 1];
+
+	member->subject = entry->texts[SORT_SUBJECT];
+	member->uid = entry->uid;
+	member->is_reply = entry->is_reply;
 }
 
 /* ---- REFERENCES ---- */
@@ -72,6 +94,7 @@ static void claim_id(struct threads *t, uint32_t n)
 	uint32_t message = n + 1;
 	uint32_t id = entry_of(t, message)->id;
 
+	copy_keys(t, n);
 	if (id == 0 || t->member_of[id])
 		id = t->in.keys->ids.count + message;
 	t->member_of[id] = message;
@@ -142,7 +165,7 @@ static void add_top(struct threads *t, uint32_t top, uint32_t subject)
 static void collect_top(struct threads *t, uint32_t n)
 {
 	uint32_t message = nth_by_date(t, n);
-	uint32_t subject = entry_of(t, message)->texts[SORT_SUBJECT];
+	uint32_t subject = t->members[message].subject;
 	uint32_t parent = t->members[message].parent;
 	uint32_t children = 0;
 
@@ -165,6 +188,8 @@ static void merge_top(struct threads *t, uint32_t n)
 	uint32_t subject = t->members[top].subject;
 	uint32_t *known = &t->by_subject[subject];
 
+	if (n + TOPS_AHEAD < t->top_count)
+		__builtin_prefetch(&t->members[t->tops[n + TOPS_AHEAD]]);
 	if (subject == 0 || *known == top)
 		return;
 	if (!is_dummy(t, *known) &&
@@ -180,8 +205,7 @@ static void merge_top(struct threads *t, uint32_t n)
 static void group_by_subject(struct threads *t, uint32_t n)
 {
 	uint32_t message = nth_by_date(t, n);
-	uint32_t *first =
-		&t->by_subject[entry_of(t, message)->texts[SORT_SUBJECT]];
+	uint32_t *first = &t->by_subject[t->members[message].subject];
 
 	t->members[message].parent = *first;
 	if (*first == 0)
@@ -235,7 +259,7 @@ static void write_message(struct threads *t, uint32_t n)
 		at = t->members[at].first;
 		opens += has_parentheses(t, at);
 	}
-	t->result->uids[n] = entry_of(t, at)->uid;
+	t->result->uids[n] = t->members[at].uid;
 	t->writing = t->members[at].first;
 	for (; at && !t->writing; at = t->members[at].parent, t->extra++) {
 		closes += has_parentheses(t, at);
@@ -254,10 +278,7 @@ static phase_step *const references[] = {
 };
 
 static phase_step *const ordered_subject[] = {
-	group_by_subject,
-	order_siblings,
-	write_message,
-	NULL,
+	copy_keys, group_by_subject, order_siblings, write_message, NULL,
 };
 
 bool threads_run(struct threads *t, size_t budget)
@@ -272,6 +293,8 @@ bool threads_run(struct threads *t, size_t budget)
 			continue;
 		}
 		t->extra = 0;
+		if (t->in.count - t->at > MEMBERS_AHEAD)
+			__builtin_prefetch(&t->members[t->at + MEMBERS_AHEAD]);
 		phases[t->phase](t, t->at++);
 		spent += t->extra;
 	}
