@@ -16,8 +16,8 @@ import cluster  # type: ignore[import-not-found]  # noqa: E402
 import murder  # type: ignore[import-not-found]  # noqa: E402
 
 LOGIN = "plain_without_tls = true;"
-# Without a section `store`, the tests' nodes get small log files.
-DEFAULT_STORE = "store = { };"
+# Without these sections, the tests' nodes get settings made for tests.
+DEFAULT_SECTIONS = ("store", "threads")
 
 
 class Murder:
@@ -99,8 +99,8 @@ def free_ports(*services: str) -> dict[str, int]:
 
 @contextlib.contextmanager
 def nodes(count: int, users: int, settings: str) -> Iterator[Murder]:
-    if "store" not in settings:
-        settings += DEFAULT_STORE
+    settings += "".join("%s = { };" % name for name in DEFAULT_SECTIONS
+                        if name not in settings)
     with cluster.Cluster(count, settings=settings, login=LOGIN) as whole:
         site = Murder(whole, list(whole.nodes), "murder%d" % count)
         site.add_users(users)

@@ -24,7 +24,7 @@ PROGRAMS = ("murderd", "murderctl", "test/slow/log_node",
 LOG_NODE = os.path.join(BUILD, "test/slow/log_node")
 LOGIN = "plain_without_tls = true;"
 # Segments as a user's node has them, and imports as fast as they go.
-WHOLE = 'store = { wal_segment = "16M"; import_rate = "0"; };'
+WHOLE = 'store = { wal_segment = "16M"; import_rate = "0"; }; threads = { };'
 MIB = 1 << 20
 START_S = 30
 OFFERED, LOG_S = 20000, 4  # commands a second; seconds

@@ -667,8 +667,8 @@ Limits apply to each node separately. A client over a limit gets
 # THREADS
 
 *threads.sessions*
-	Event loops for client connections. Range: 0 (one per core) to 256.
-	Default: 0.
+	Event loops for client connections. Range: 0 (one fewer than there are
+	cores, at least one) to 256. Default: 0.
 
 *threads.workers*
 	Threads for searches, large reads and password hashing. Range: 0 (one per

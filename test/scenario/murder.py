@@ -178,6 +178,9 @@ class Node:
         if "store" not in settings:
             # a start reads a whole file of the log: slow with sanitizers
             settings += 'store = { wal_segment = "1M"; };'
+        if "threads" not in settings:
+            # two cores would give one loop, and no test of sessions on two
+            settings += "threads = { sessions = 2; };"
         if not inline:
             settings = settings.replace("store = {",
                                         'store = { inline_max = "0";')

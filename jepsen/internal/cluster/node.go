@@ -93,6 +93,7 @@ listen = {
 };
 login = { plain_without_tls = true; delay = "10ms"; };
 store = { wal_segment = "1M"; wal_keep = "1T"; };
+threads = { sessions = 2; };
 %[8]s`
 
 func (n *Node) writeConfig() error {

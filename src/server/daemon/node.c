@@ -65,12 +65,18 @@ static unsigned cores(void)
 	return count < 1 ? 1 : (unsigned)count;
 }
 
+/* One core is left to the log loop and the storage threads. */
+static unsigned default_loops(void)
+{
+	return cores() > 1 ? cores() - 1 : 1;
+}
+
 static void make_threads(struct node *node, struct server *server)
 {
 	const struct settings *settings = node->settings;
 	unsigned workers = settings->workers ? settings->workers : cores();
-	unsigned loops =
-		settings->session_loops ? settings->session_loops : cores();
+	unsigned loops = settings->session_loops ? settings->session_loops
+						 : default_loops();
 
 	if (workers < 2)
 		workers = 2;
