@@ -16,7 +16,7 @@
 #include "base/task.h"
 #include "io/loop.h"
 
-#define CREW_WATCH_MS 2
+#define CREW_WATCH_MS 10
 
 enum io_strand_kind {
 	IO_STRAND_QUICK,  /* most tasks take microseconds */
@@ -30,7 +30,8 @@ enum io_share {
 	/*
 	 * Also, while its thread waits, theirs run its tasks instead of waking
 	 * it, one thread at a time. The tasks that these post may run in the
-	 * same turn. For a loop whose tasks are all short.
+	 * same turn. Its own thread never visits another loop. For a loop whose
+	 * tasks are all short.
 	 */
 	IO_SHARE_THREAD,
 };

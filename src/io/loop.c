@@ -262,8 +262,10 @@ void io_loop_run(struct io_loop *loop)
 	handoff_collect(loop->sleeper.deferrable ? &handoff : NULL);
 	while (!loop->stopping || loop->closing > 0 || loop_has_work(loop)) {
 		io_loop_turn(loop);
+		/* A host stays with its own loop: others' tasks may be long. */
 		if (handoff.count > 0)
-			handoff_settle(&handoff, !loop_has_tasks(loop));
+			handoff_settle(&handoff,
+				       !loop->hosting && !loop_has_tasks(loop));
 	}
 	handoff_collect(NULL);
 	loop->hosting = false;

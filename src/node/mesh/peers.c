@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/crew.h"
 #include "node/mesh/peers_internal.h"
 
 /* ---- new ---- */
@@ -76,6 +77,7 @@ enum err peers_new(const struct peers_options *options, struct buf *why,
 	MUST(strlen(options->software) <= PEER_SOFTWARE_MAX);
 	memcpy(peers->software, options->software, strlen(options->software));
 	peers->bulk_loop = io_loop_new("bulk");
+	io_loop_share(peers->bulk_loop, IO_SHARE_THREAD);
 	side_init(peers, &peers->log, PEER_LOG, options->log);
 	side_init(peers, &peers->bulk, PEER_BULK, peers->bulk_loop);
 	peers_log_init(peers);

@@ -269,3 +269,45 @@ Test(crew, a_timer_that_a_guest_sets_fires_on_the_loop, .timeout = 60)
 	}
 	bench_fini(&b);
 }
+
+struct errand {
+	struct task task;
+	struct bench *bench;
+	struct io_loop *other;
+	pthread_t sender;
+	bool by_sender;
+};
+
+static void errand_arrive(struct task *task)
+{
+	struct errand *errand = container_of(task, struct errand, task);
+
+	errand->by_sender |= pthread_equal(errand->sender, pthread_self()) != 0;
+	(void)sem_post(&errand->bench->done);
+}
+
+static void errand_send(struct task *task)
+{
+	struct errand *errand = container_of(task, struct errand, task);
+
+	errand->sender = pthread_self();
+	task_post(io_loop_executor(errand->other), task, errand_arrive);
+}
+
+/* Else the work of the bulk loop could delay the log loop's heartbeats. */
+Test(crew, the_thread_of_a_host_visits_no_other_loop, .timeout = 60)
+{
+	struct bench b;
+	struct errand errand = { .bench = &b, .other = io_loop_new("other") };
+
+	bench_init(&b);
+	io_loop_share(errand.other, IO_SHARE_THREAD);
+	io_loop_start(errand.other);
+	for (unsigned i = 0; i < 1000; i++) {
+		task_post(io_loop_executor(b.loop), &errand.task, errand_send);
+		await(&b.done);
+	}
+	bench_fini(&b);
+	loop_end(&errand.other);
+	cr_assert_not(errand.by_sender);
+}
