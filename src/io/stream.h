@@ -167,6 +167,12 @@ void io_stream_set_reads(struct io_stream *stream, uint8_t reads);
 /* ---- TLS ---- */
 
 /*
+ * For the few streams that are always busy, after the handshake: keeps the TLS
+ * buffers between records, and reads several records with one system call.
+ */
+void io_stream_keep_buffers(struct io_stream *stream);
+
+/*
  * STARTTLS, server side, from inside `input` or later. What was written before
  * goes out in plain; `up` follows, or `closed`.
  *

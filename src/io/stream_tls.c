@@ -306,22 +306,40 @@ static enum stream_io tls_verdict(struct io_stream *stream, int rc)
 	}
 }
 
+static bool tls_may_have_input(const struct io_stream *stream)
+{
+	return !stream->drained || SSL_has_pending(stream->ssl);
+}
+
+void io_stream_keep_buffers(struct io_stream *stream)
+{
+	if (!stream->ssl)
+		return;
+	tls_wake(stream);
+	(void)SSL_clear_mode(stream->ssl, SSL_MODE_RELEASE_BUFFERS);
+	SSL_set_default_read_buffer_len(stream->ssl, IO_STREAM_READ_MAX);
+}
+
 enum stream_io stream_tls_recv(struct io_stream *stream, uint8_t *out,
 			       size_t size, size_t *len_r)
 {
 	size_t len = 0, got;
 	enum stream_io io;
-	int rc = 1;
+	int rc;
 
 	tls_wake(stream);
 	ERR_clear_error();
-	while (rc == 1 && len < size) {
+	do {
 		rc = SSL_read_ex(stream->ssl, out + len, size - len, &got);
 		len += rc == 1 ? got : 0;
-	}
+	} while (rc == 1 && len < size && tls_may_have_input(stream));
 	*len_r = len;
 	if (len == size)
 		return STREAM_IO_SOME;
+	if (rc == 1) {
+		stream->tls_write = false;
+		return STREAM_IO_BLOCK;
+	}
 	io = tls_verdict(stream, rc);
 	stream->tls_write = SSL_want_write(stream->ssl);
 	/* First what came, then the end: OpenSSL says it again. */

@@ -153,6 +153,7 @@ static void conn_up(struct peers_conn *conn)
 		peers_join_up(conn);
 		return;
 	}
+	io_stream_keep_buffers(conn->stream);
 	conn_status_up(conn);
 	if (conn->core.kind == PEER_BULK)
 		peers_bulk_up(conn);
