@@ -77,8 +77,9 @@ struct imap_link {
 	/* Takes the answers if the session is not of IMAP; else NULL. */
 	void (*guest)(struct imap_link *link, struct imap_ask *ask);
 	bool expunges_unmarked; /* EXPUNGE needs no \Deleted flag */
-	bool deserted;  /* nobody is at the other end of the seat any more */
-	bool takes_old; /* the seat's ask: nobody has a copy that is not */
+	bool deserted;     /* nobody is at the other end of the seat any more */
+	bool takes_old;    /* the seat's ask: nobody has a copy that is not */
+	bool listed_fresh; /* the last LIST had a read index of the directory */
 	struct timer cancel; /* imap_cancel.c */
 	unsigned cancel_checks;
 	struct pacer_step paced; /* gives `paced_ask` back to the session */

@@ -612,6 +612,7 @@ static void list_start(struct imap_op *base)
 	const struct imap_ask_list *ask = list_ask(base);
 	const struct namespace_view *ns = &op->ns;
 
+	base->link->listed_fresh = !base->stale;
 	op->exact = ask->exact;
 	op->depth = ask->depth;
 	buf_add_slice(&op->prefix, ask->prefix);

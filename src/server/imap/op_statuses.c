@@ -1,12 +1,14 @@
 /*
  * STATUS of many mailboxes at once, for LIST (RFC 5819).
  *
- * DIRECTORY (read index) -> FIND -> COPY (imap_copy.h) -> COUNT -> done
- *                                     '-> answered by another node -> done
+ * FIND -> COPY (imap_copy.h) -> COUNT -> done
+ *           '-> answered by another node -> done
  *
- * The request is cut before the first name of a second mail group, so it needs
- * two read indexes and at most one round trip. An entry that fails is not
- * retried here: the session sends a single STATUS for it (op_status.c).
+ * The LIST's read index of the directory serves all its batches; only if that
+ * failed does a batch ask again. The request is cut before the first name of a
+ * second mail group, so it needs one read index and at most one round trip. An
+ * entry that fails is not retried here: the session sends a single STATUS for
+ * it (op_status.c).
  */
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "node/core/node.h"
@@ -128,6 +130,8 @@ void op_statuses_begin(struct imap_link *link, struct imap_ask *ask)
 	 */
 	if (node_feature_level(node) < CHANNEL_LEVEL_BATCHES)
 		imap_op_end(&op->op, ERR_VERSION);
+	else if (link->listed_fresh)
+		find(&op->op);
 	else
 		imap_op_refresh(&op->op, node_directory(node), find);
 }
