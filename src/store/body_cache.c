@@ -1,5 +1,5 @@
 /*
- * The cache has several shards, each with a lock, a tree and an LRU list.
+ * The cache has several shards, each with a lock, a hash table and an LRU list.
  */
 #include "store/body_cache.h"
 
@@ -9,13 +9,13 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "base/tree.h"
 
 #define SHARDS 8
-#define OFFERS 2048 /* that a shard remembers */
+#define OFFERS 2048  /* that a shard remembers */
+#define BUCKETS 4096 /* of a shard */
 
 struct entry {
-	struct tree_node node; /* first */
+	struct entry *same_bucket;
 	struct list link;
 	struct body_cache_key key;
 	size_t len;
@@ -24,7 +24,7 @@ struct entry {
 
 struct shard {
 	pthread_mutex_t lock;
-	struct tree entries;
+	struct entry *buckets[BUCKETS];
 	struct list by_use; /* least recently used first */
 	size_t bytes;
 	uint32_t offers[OFFERS]; /* fingerprints of keys, by their hash */
@@ -34,21 +34,6 @@ struct body_cache {
 	size_t shard_max;
 	struct shard shards[SHARDS];
 };
-
-static const struct entry *entry_of(const struct tree_node *node)
-{
-	return (const struct entry *)(const void *)node;
-}
-
-static int entry_seek(const void *key, const struct tree_node *node)
-{
-	return memcmp(key, &entry_of(node)->key, sizeof(struct body_cache_key));
-}
-
-static int entry_order(const struct tree_node *a, const struct tree_node *b)
-{
-	return entry_seek(&entry_of(a)->key, b);
-}
 
 static uint64_t key_hash(const struct body_cache_key *key)
 {
@@ -64,6 +49,17 @@ static struct shard *shard_lock(struct body_cache *cache, uint64_t hash)
 	return shard;
 }
 
+/* The link to the key's entry, or the NULL that ends its bucket. */
+static struct entry **shard_find(struct shard *shard,
+				 const struct body_cache_key *key)
+{
+	struct entry **at = &shard->buckets[key_hash(key) / SHARDS % BUCKETS];
+
+	while (*at && memcmp(&(*at)->key, key, sizeof(*key)) != 0)
+		at = &(*at)->same_bucket;
+	return at;
+}
+
 static void shard_trim(struct shard *shard, size_t bytes_max)
 {
 	while (shard->bytes > bytes_max) {
@@ -72,7 +68,7 @@ static void shard_trim(struct shard *shard, size_t bytes_max)
 
 		MUST(link != NULL);
 		entry = LIST_ENTRY(link, struct entry, link);
-		tree_remove(&shard->entries, &entry->node);
+		*shard_find(shard, &entry->key) = entry->same_bucket;
 		shard->bytes -= sizeof(*entry) + entry->len;
 		mem_free(entry);
 	}
@@ -87,7 +83,6 @@ struct body_cache *body_cache_new(size_t bytes_max)
 		struct shard *shard = &cache->shards[i];
 
 		MUST(pthread_mutex_init(&shard->lock, NULL) == 0);
-		tree_init(&shard->entries, entry_order);
 		list_init(&shard->by_use);
 	}
 	return cache;
@@ -109,31 +104,29 @@ bool body_cache_get(struct body_cache *cache, const struct body_cache_key *key,
 		    size_t offset, uint8_t *out, size_t len)
 {
 	struct shard *shard = shard_lock(cache, key_hash(key));
-	struct tree_node *node = tree_find(&shard->entries, key, entry_seek);
+	struct entry *entry = *shard_find(shard, key);
 
-	if (node) {
-		struct entry *entry = TREE_ENTRY(node, struct entry, node);
-
+	if (entry) {
 		MUST(offset + len <= entry->len);
 		memcpy(out, entry->bytes + offset, len);
 		list_remove(&entry->link);
 		list_append(&shard->by_use, &entry->link);
 	}
 	MUST(pthread_mutex_unlock(&shard->lock) == 0);
-	return node != NULL;
+	return entry != NULL;
 }
 
 static void shard_add(struct shard *shard, const struct body_cache_key *key,
 		      struct slice frame)
 {
-	struct entry *entry = mem_alloc(sizeof(*entry) + frame.len);
+	struct entry **end = shard_find(shard, key);
+	struct entry *entry;
 
+	if (*end)
+		return; /* another thread was faster */
+	entry = *end = mem_alloc(sizeof(*entry) + frame.len);
 	*entry = (struct entry){ .key = *key, .len = frame.len };
 	memcpy(entry->bytes, frame.data, frame.len);
-	if (tree_insert(&shard->entries, &entry->node)) {
-		mem_free(entry); /* another thread was faster */
-		return;
-	}
 	list_init(&entry->link);
 	list_append(&shard->by_use, &entry->link);
 	shard->bytes += sizeof(*entry) + frame.len;

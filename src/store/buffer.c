@@ -21,7 +21,7 @@
  * A hash table finds single rows. A bucket takes so many; if it is full, the
  * skip list is searched, so that no choice of keys makes lookups slow.
  */
-#define BUCKETS 4096
+#define BUCKETS 16384
 #define BUCKET_ROWS_MAX 8
 
 struct version;
