@@ -18,6 +18,8 @@
 #include "base/mem.h"
 #include "base/panic.h"
 
+#define JOINED_MAX 512 /* bytes; see xxh3_pieces */
+
 struct sha256_state {
 	EVP_MD_CTX *ctx;
 };
@@ -131,7 +133,7 @@ uint64_t xxh3(struct slice data)
 	return XXH3_64bits(data.data, data.len);
 }
 
-uint64_t xxh3_pieces(const struct slice *pieces, size_t count)
+static uint64_t xxh3_streamed(const struct slice *pieces, size_t count)
 {
 	XXH3_state_t state;
 
@@ -142,4 +144,20 @@ uint64_t xxh3_pieces(const struct slice *pieces, size_t count)
 			XXH3_64bits_update(&state, pieces[i].data,
 					   pieces[i].len);
 	return XXH3_64bits_digest(&state);
+}
+
+/* Most rows are short, and joining them is cheaper than a stream's state. */
+uint64_t xxh3_pieces(const struct slice *pieces, size_t count)
+{
+	uint8_t joined[JOINED_MAX];
+	size_t len = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		if (pieces[i].len > sizeof(joined) - len)
+			return xxh3_streamed(pieces, count);
+		if (pieces[i].len > 0)
+			memcpy(joined + len, pieces[i].data, pieces[i].len);
+		len += pieces[i].len;
+	}
+	return XXH3_64bits(joined, len);
 }

@@ -13,6 +13,23 @@
 #include "base/fault.h"
 #include "base/panic.h"
 
+/*
+ * Other heaps keep little. A sanitizer has an allocator of its own, and
+ * glibc's, which nobody has used there, does not survive two first calls at
+ * once.
+ */
+#if defined __GLIBC__ && !defined __SANITIZE_ADDRESS__ && \
+	!defined __SANITIZE_THREAD__
+#define GLIBC_HEAP 1
+#else
+#define GLIBC_HEAP 0
+#endif
+
+/* In bytes, for each of glibc's arenas. */
+#define HEAP_CHUNK_MAX (4 * 1024 * 1024) /* larger ones are mapped singly */
+#define HEAP_KEEP_MAX (16 * 1024 * 1024) /* free at its end */
+#define HEAP_STEP (1024 * 1024)          /* by which it grows */
+
 #ifdef ENABLE_FAULTS
 void mem_fail_at(uint64_t n)
 {
@@ -73,15 +90,18 @@ void mem_free(void *ptr)
 	free(ptr);
 }
 
+void mem_tune(void)
+{
+#if GLIBC_HEAP
+	(void)mallopt(M_MMAP_THRESHOLD, HEAP_CHUNK_MAX);
+	(void)mallopt(M_TRIM_THRESHOLD, HEAP_KEEP_MAX);
+	(void)mallopt(M_TOP_PAD, HEAP_STEP);
+#endif
+}
+
 void mem_trim(void)
 {
-	/*
-	 * Others keep little. A sanitizer has an allocator of its own, and
-	 * glibc's, which nobody has used there, does not survive two first
-	 * calls at once.
-	 */
-#if defined __GLIBC__ && !defined __SANITIZE_ADDRESS__ && \
-	!defined __SANITIZE_THREAD__
+#if GLIBC_HEAP
 	malloc_trim(0);
 #endif
 }

@@ -25,6 +25,13 @@ char *mem_dup(const void *data, size_t len)
 void mem_free(void *ptr);
 
 /*
+ * Call once, before any thread. Lets the heap keep a few freed megabytes: a
+ * server that streams mail would otherwise return its buffers to the kernel
+ * and fault them in again all the time.
+ */
+void mem_tune(void);
+
+/*
  * Gives the system back what was freed: the heap keeps it by itself wherever
  * something lives behind it. Takes milliseconds: on a worker, after much was
  * freed at once.

@@ -253,6 +253,7 @@ int main(int argc, char **argv)
 
 	if (status >= 0)
 		return status;
+	mem_tune();
 	io_process_init();
 	io_process_raise_files();
 	settings_init(&settings);

@@ -111,5 +111,13 @@ Test(digest, xxh3_of_pieces_is_that_of_the_whole)
 		cr_assert_eq(xxh3_pieces(pieces, 4),
 			     xxh3(slice_of(text, sizeof(text))));
 	}
+	for (size_t len = 0; len <= sizeof(text); len++) {
+		struct slice halves[] = {
+			slice_of(text, len / 2),
+			slice_of(text + len / 2, len - len / 2),
+		};
+
+		cr_assert_eq(xxh3_pieces(halves, 2), xxh3(slice_of(text, len)));
+	}
 	cr_assert_eq(xxh3_pieces(NULL, 0), xxh3(SLICE_NONE));
 }
