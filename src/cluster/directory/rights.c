@@ -18,13 +18,17 @@
 
 static uint32_t rights_of_letter(uint8_t letter)
 {
-	const char *at = strchr(LETTERS, letter);
+	static const uint16_t rights[UINT8_MAX + 1] = {
+		['l'] = RIGHT_LOOKUP,         ['r'] = RIGHT_READ,
+		['s'] = RIGHT_SEEN,           ['w'] = RIGHT_WRITE,
+		['i'] = RIGHT_INSERT,         ['p'] = RIGHT_POST,
+		['k'] = RIGHT_CREATE,         ['x'] = RIGHT_DELETE_MAILBOX,
+		['t'] = RIGHT_DELETE_MESSAGE, ['e'] = RIGHT_EXPUNGE,
+		['n'] = RIGHT_ANNOTATE,       ['a'] = RIGHT_ADMIN,
+		['c'] = RIGHTS_OLD_CREATE,    ['d'] = RIGHTS_OLD_DELETE,
+	};
 
-	if (at && letter != '\0')
-		return 1u << (at - LETTERS);
-	if (letter == 'c')
-		return RIGHTS_OLD_CREATE;
-	return letter == 'd' ? RIGHTS_OLD_DELETE : 0;
+	return rights[letter];
 }
 
 bool rights_of_text(struct slice text, uint32_t *rights_r)
