@@ -374,15 +374,12 @@ static void put_back(struct applier *applier)
 	applier->err = ERR_NONE;
 }
 
-static struct apply_item *push(struct applier *applier, enum apply_kind kind,
-			       uint64_t index);
-
 void applier_tick(struct applier *applier)
 {
 	if (atomic_load(&applier->bodies.spilled) &&
 	    ++applier->retry_ticks % REST_TICKS == 0 &&
 	    list_empty(&applier->queue))
-		push(applier, APPLY_NOTE, 0);
+		applier_probe(applier);
 	if (applier->rests > 0 && --applier->rests == 0)
 		kick(applier);
 }
@@ -506,7 +503,7 @@ void applier_push_came(struct applier *applier, const struct sha256 *hash,
 void applier_set_import(struct applier *applier, uint64_t marker)
 {
 	applier->import = marker;
-	push(applier, APPLY_NOTE, 0);
+	applier_probe(applier);
 }
 
 void applier_probe(struct applier *applier)

@@ -22,7 +22,7 @@
 #include "raft/net/net.h"
 
 /* The longest that a frame is held, and the most bytes held for one node. */
-#define THRIFT_LATE_MS 3
+#define THRIFT_LATE_MS 10
 #define THRIFT_HELD_MAX (256u * 1024)
 
 /* So long after a command or a read, a follower has a waiting client. */

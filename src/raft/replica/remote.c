@@ -369,7 +369,9 @@ static void tick_fire(struct timer *timer)
 {
 	struct remote *remote = container_of(timer, struct remote, tick);
 
-	timer_set(remote->options.timers, timer, REMOTE_TICK_MS);
+	/* All groups tick at the same instants, so they share one wake-up. */
+	timer_set(remote->options.timers, timer,
+		  REMOTE_TICK_MS - now_ms(remote) % REMOTE_TICK_MS);
 	remote->was_hinted = false;
 	give_up(remote);
 	if (carries(remote))

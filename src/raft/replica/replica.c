@@ -216,7 +216,9 @@ static void tick_fire(struct timer *timer)
 {
 	struct replica *replica = container_of(timer, struct replica, tick);
 
-	timer_set(replica->options.timers, timer, REPLICA_TICK_MS);
+	/* All groups tick at the same instants, so they share one wake-up. */
+	timer_set(replica->options.timers, timer,
+		  REPLICA_TICK_MS - replica_now(replica) % REPLICA_TICK_MS);
 	if (replica->state == REPLICA_PARKED) {
 		replica_report_tick(replica);
 		return;

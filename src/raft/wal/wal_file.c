@@ -18,9 +18,6 @@
 
 #define ZERO_CHUNK (1024 * 1024)
 
-/* Octets of a new file that are written at once. */
-#define FRESH_PIECE (256 * 1024)
-
 static const char spare_name[] = "spare";
 static const char ballast_name[] = "ballast";
 
@@ -152,9 +149,8 @@ static enum err fresh_zero(const struct wal_place *place, int fd, uint64_t size)
 	enum err err = ERR_NONE;
 
 	wal_file_direct(place, fd, true);
-	for (uint64_t at = 0; err == ERR_NONE && at < size; at += FRESH_PIECE) {
-		uint64_t end =
-			at + FRESH_PIECE < size ? at + FRESH_PIECE : size;
+	for (uint64_t at = 0; err == ERR_NONE && at < size; at += ZERO_CHUNK) {
+		uint64_t end = at + ZERO_CHUNK < size ? at + ZERO_CHUNK : size;
 
 		err = wal_file_zero(place, fd, at, end);
 		if (err == ERR_NONE)
