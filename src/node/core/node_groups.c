@@ -23,6 +23,7 @@
 #include "io/disk.h"
 #include "raft/net/thrift.h"
 #include "raft/wal/wal_record.h"
+#include "node/core/group_hooks.h"
 #include "node/core/log_end.h"
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
@@ -88,253 +89,7 @@ static void leave_clean_mark(struct node *node)
 	buf_fini(&path);
 }
 
-/* ---- what the replicas tell ---- */
-
-/*
- * The log knows a higher start count: a restored or cloned disk. Of the
- * directory alone: proposers of mail groups are in remotes.c.
- */
-static void raised(struct task *task)
-{
-	struct node_group *group =
-		container_of(task, struct node_group, raise.task);
-
-	replica_raised(group->replica, node_start_count(group->node));
-}
-
-static void raise_written(struct keeper_write *write)
-{
-	struct node_group *group = write->owner;
-
-	if (write->err)
-		fail_stop("cannot store the new incarnation number: %s",
-			  err_text(write->err));
-	task_post(io_loop_executor(group->node->log), &group->raise.task,
-		  raised);
-}
-
-static void raise_run(struct task *task)
-{
-	struct node_group *group =
-		container_of(task, struct node_group, raise.task);
-	struct node *node = group->node;
-
-	if (node->identity.start < group->raise.at_least)
-		__atomic_store_n(&node->identity.start, group->raise.at_least,
-				 __ATOMIC_SEQ_CST);
-	node_peers_raised(node);
-	group->raise.write.owner = group;
-	keeper_write(node->keeper, &group->raise.write, raise_written);
-}
-
-static void hook_raise(void *arg, struct replica *replica unused_arg,
-		       uint32_t at_least)
-{
-	struct node_group *group = arg;
-
-	group->raise.at_least = at_least;
-	task_post(io_loop_executor(group->node->main), &group->raise.task,
-		  raise_run);
-}
-
-static void stop_main(struct task *task)
-{
-	struct node *node = container_of(task, struct node, fenced_task);
-
-	node_stop(node);
-}
-
-static void hook_fenced(void *arg, struct replica *replica unused_arg)
-{
-	struct node_group *group = arg;
-
-	node_is_fenced(group->node);
-}
-
-void node_is_fenced(struct node *node)
-{
-	LOG_ERROR("another process is running with this node's id: stopping");
-	if (!node->fenced) {
-		node->fenced = true;
-		task_post(io_loop_executor(node->main), &node->fenced_task,
-			  stop_main);
-	}
-}
-
-static void hook_want_import(void *arg, struct replica *replica,
-			     const struct replica_want *want)
-{
-	struct node_group *group = arg;
-	const struct node_event event = {
-		.kind = NODE_EVENT_CATCH_UP_WANTED,
-		.catch_up = { group->number, replica, want },
-	};
-
-	node_publish(&group->node->events, &event);
-	if (group->number == 0)
-		return;
-	presence_lose(group);
-	presence_seek(group);
-}
-
-static void hook_parked(void *arg, struct replica *replica unused_arg,
-			const char *why)
-{
-	struct node_group *group = arg;
-
-	if (group->number == 0) {
-		LOG_ERROR(
-			"the directory is parked: %s; this node cannot serve "
-			"clients without it. If other nodes are running, "
-			"remove this node with `murderctl remove` on one of "
-			"them, then join it again with an empty data directory",
-			why);
-		return;
-	}
-	LOG_ERROR("group %u is parked: %s; other groups are not affected; see "
-		  "`murderctl status`",
-		  group->number, why);
-	presence_end(group);
-}
-
-static uint32_t hook_level(void *arg)
-{
-	const struct node_group *group = arg;
-
-	return node_feature_level(group->node);
-}
-
-static void hook_news(void *arg, struct replica *replica unused_arg)
-{
-	const struct node_group *group = arg;
-
-	node_announce(&group->node->events, NODE_EVENT_REPORT_WANTED);
-}
-
-/* A new leader goes on with the MOVEs that the old one has left open. */
-static void hook_led(void *arg, struct replica *replica unused_arg, bool leader)
-{
-	const struct node_group *group = arg;
-	const struct node *node = group->node;
-
-	if (leader)
-		node_announce(&node->events, NODE_EVENT_LEADING);
-	node_announce(&node->events, NODE_EVENT_REPORT_WANTED);
-}
-
-/* ---- what the machines publish, on the appliers ---- */
-
-static void mail_published(void *arg, const uint64_t *mailboxes, size_t count,
-			   uint64_t applied_index unused_arg)
-{
-	struct node_group *group = arg;
-	struct node *node = group->node;
-	uint64_t missing = replica_missing(group->replica);
-	const struct node_event event = {
-		.kind = NODE_EVENT_MAIL_APPLIED,
-		.mailboxes = { mailboxes, count },
-	};
-
-	if (missing > group->missing)
-		node_run_repair(node);
-	group->missing = missing;
-	node_publish(&node->events, &event);
-}
-
-/* Names, or their lists, that changed; too many, or an unknown one: all. */
-#define RIGHTS_TOLD 64
-
-static void names_published(const struct node *node,
-			    const struct directory_event *events, size_t count)
-{
-	uint64_t ids[RIGHTS_TOLD];
-	size_t told = 0;
-	bool all = false;
-
-	for (size_t i = 0; i < count && !all; i++) {
-		if (events[i].kind == DIRECTORY_EVENT_MAILBOX && events[i].id &&
-		    told < RIGHTS_TOLD)
-			ids[told++] = events[i].id;
-		else
-			all = events[i].kind == DIRECTORY_EVENT_MAILBOX ||
-			      events[i].kind == DIRECTORY_EVENT_MANY;
-	}
-	if (all || told) {
-		const struct node_event event = {
-			.kind = NODE_EVENT_NAMES_CHANGED,
-			.mailboxes = { ids, all ? 0 : told },
-		};
-
-		node_publish(&node->events, &event);
-	}
-}
-
-static void directory_published(void *arg, const struct directory_event *events,
-				size_t count, uint64_t applied_index unused_arg)
-{
-	const struct node_group *group = arg;
-	const struct node_event event = {
-		.kind = NODE_EVENT_DIRECTORY_APPLIED,
-		.directory = { events, count },
-	};
-	bool intents = false;
-	bool groups = false;
-	bool members = false;
-	bool migrations = false;
-
-	for (size_t i = 0; i < count; i++) {
-		bool many = events[i].kind == DIRECTORY_EVENT_MANY;
-
-		intents |= many || events[i].kind == DIRECTORY_EVENT_INTENT;
-		groups |= many || events[i].kind == DIRECTORY_EVENT_GROUP;
-		migrations |=
-			many || events[i].kind == DIRECTORY_EVENT_MIGRATION;
-		members |= many || events[i].kind == DIRECTORY_EVENT_MEMBER ||
-			   events[i].kind == DIRECTORY_EVENT_SETTING;
-	}
-	if (intents)
-		node_run_intents(group->node);
-	if (groups)
-		node_run_replicas(group->node);
-	if (migrations)
-		node_announce(&group->node->events,
-			      NODE_EVENT_MIGRATIONS_CHANGED);
-	if (members)
-		node_peers_wake(group->node);
-	node_publish(&group->node->events, &event);
-	names_published(group->node, events, count);
-}
-
-/* What the copy has brought was in no event of the directory. */
-static void hook_replaced(void *arg, struct replica *replica)
-{
-	const struct directory_event many = { .kind = DIRECTORY_EVENT_MANY };
-	const struct node_group *group = arg;
-
-	if (group->number == 0)
-		directory_published(arg, &many, 1, replica_applied(replica));
-}
-
-static uint32_t cluster_level(void *arg)
-{
-	const struct node_group *group = arg;
-
-	return node_feature_level(group->node);
-}
-
 /* ---- opening ---- */
-
-static struct replica_fsm *fsm_init(struct node_group *group)
-{
-	if (group->number == 0) {
-		directory_fsm_init(&group->fsm.directory, directory_published,
-				   group);
-		return &group->fsm.directory.fsm;
-	}
-	mailgroup_fsm_init(&group->fsm.mail, mail_published, group);
-	group->fsm.mail.cluster_level = cluster_level;
-	return &group->fsm.mail.fsm;
-}
 
 void node_group_path(const struct node *node, uint32_t number, struct buf *path)
 {
@@ -423,17 +178,7 @@ enum err node_group_open(struct node *node,
 		.read_peers = &node->storage->read_peers,
 		.renews = identity->group == 0, /* all ask it */
 		.fill_percent = node->settings->fill_limit,
-		.hooks = {
-			.arg = group,
-			.raise = hook_raise,
-			.fenced = hook_fenced,
-			.want_import = hook_want_import,
-			.replaced = hook_replaced,
-			.parked = hook_parked,
-			.led = hook_led,
-			.news = hook_news,
-			.level = hook_level,
-		},
+		.hooks = group_hooks_of(group),
 	};
 	struct buf path = { 0 };
 	enum err err;
@@ -450,7 +195,7 @@ enum err node_group_open(struct node *node,
 		options.env.max_readers += node->budget.directory_readers;
 	options.env.disk = io_disk();
 	options.env.clean = node->storage->clean;
-	options.fsm = fsm_init(group);
+	options.fsm = group_hooks_fsm_init(group);
 	if (!node->serving) /* one that is added later has lost nothing */
 		options.log_end = log_end_found(node->log_end);
 	err = replica_open(&options, &replica);
