@@ -35,7 +35,7 @@
  * many writes few pages more than that of one. Until the first one is so old,
  * or they are so many octets.
  */
-#define APPLIER_LATE_MS 25
+#define APPLIER_LATE_MS 10
 #define APPLIER_LATE_OCTETS (256u * 1024)
 
 /* So long after a command or a read somebody waits. */
