@@ -82,6 +82,8 @@ def ctl_mboxlist_brings_the_master_into_line():
         master.activate("user.u6.stale", BE1, "u6\tlr\t")
         site.first.tool("ctl_mboxlist", "-m")
         assert records(master, "u6") == before
+    # An unknown name makes the frontend wait until its list is current.
+    assert user.select("INBOX.unknown")[0] == "NO"
     assert listed(user) == {"INBOX", "INBOX.lost", "INBOX.changed"}
     ok(user.select("INBOX.lost"))
 

@@ -523,6 +523,10 @@ void io_stream_set_reads(struct io_stream *stream unused_arg,
 {
 }
 
+void io_stream_keep_buffers(struct io_stream *stream unused_arg)
+{
+}
+
 void io_stream_set_stall(struct io_stream *stream, uint32_t ms)
 {
 	stream->stall_ms = ms;
