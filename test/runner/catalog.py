@@ -118,7 +118,9 @@ def jepsen_tests():
 def daemon_tests():
     yield Script("upgrade", ["test/upgrade"], ["build/old-release", *DAEMON],
                  UPGRADE_S)
-    yield Script("docs", ["test/docs"], DAEMON, LONG_S, slots=CORES)
+    yield Script("docs/rules", ["test/docs", "rules"], DAEMON)
+    yield Script("docs/guides", ["test/docs", "guides"], DAEMON, LONG_S,
+                 slots=CORES)
     for path in scripts("test/interop"):
         yield Script("interop/" + stem(path), ["test/interop/run", stem(path)],
                      DAEMON)

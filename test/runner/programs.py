@@ -99,6 +99,9 @@ class Unit(Job):
 
     def run(self, runner):
         with sanitizers(self) as env:
+            # Criterion's libraries parse all CA certificates at each start,
+            # which the checked strstr makes quadratic.
+            env["ASAN_OPTIONS"] += ":intercept_strstr=0"
             limit = TSAN_S if self.kind == "tsan" else PROGRAM_S
             status, log = runner.run(self, self.command(), limit, env,
                                      folder(self.kind))
