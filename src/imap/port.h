@@ -414,6 +414,7 @@ struct imap_ask_status {
  * STATUS of several mailboxes, for LIST. The port may lower `count`, but not to
  * 0. Each of the first `count` entries gets its own answer and error. After an
  * error, of an entry or of the whole request, only a single STATUS tells why.
+ * ERR_UNAVAILABLE for the whole request is final: that would fail the same way.
  */
 struct imap_ask_statuses {
 	struct imap_ask ask;

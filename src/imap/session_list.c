@@ -6,7 +6,7 @@
  * (STATUS) or (METADATA) for each one: its line, then an ask -> done
  *
  * The counts are requested ahead, for IMAP_STATUSES_MAX names at a time. A name
- * for which that fails gets a STATUS of its own.
+ * for which that fails gets a STATUS of its own, unless it is unavailable.
  */
 #include "base/mem.h"
 #include "imap/list_match.h"
@@ -181,7 +181,9 @@ static void statuses_answered(struct imap_session *session)
 		if (!(status->due & IMAP_LIST_RETURN_STATUS))
 			continue;
 		status->batched = true;
-		if (!answer->ask.err && !answer->entries[i].ask.err)
+		if (answer->ask.err == ERR_UNAVAILABLE)
+			status->due &= ~(uint32_t)IMAP_LIST_RETURN_STATUS;
+		else if (!answer->ask.err && !answer->entries[i].ask.err)
 			status->counts = &answer->entries[i];
 		i++;
 	}

@@ -12,6 +12,8 @@ from murder import message, ok
 test = murder.Tests()
 
 SOON_S = 10  # an outage is noticed after 3 s, for each of two groups
+FOLDERS = 60  # a failed read index for each would take 18 s
+LIST_STATUS = 'LIST "" * RETURN (STATUS (MESSAGES))'
 
 
 class Talk:
@@ -184,6 +186,49 @@ def rights_that_were_known_last_will_do_if_the_operator_says_so():
         talk = Talk(nodes[2], "john")
         text = talk('SELECT "Other Users/jane"', "OK [READ-ONLY]")
         assert "* 2 EXISTS" in text, text
+        text = talk(LIST_STATUS, "OK")
+        assert '* STATUS "Other Users/jane" (MESSAGES 2)' in text, text
+
+
+def given_folders(nodes):
+    """John has many folders, and may read as many of jane's."""
+    given(nodes)
+    john, jane = nodes[0].imap("john"), nodes[0].imap("jane")
+    for i in range(FOLDERS):
+        ok(john.create("own%d" % i))
+        ok(jane.create("shared%d" % i))
+        ok(jane.setacl("shared%d" % i, "john", "lrs"))
+
+
+@test
+def list_status_does_not_wait_for_each_shared_folder():
+    with cluster.Cluster(3) as nodes:
+        given_folders(nodes)
+        talk = Talk(nodes[2], "john")
+        assert talk(LIST_STATUS, "OK").count("* STATUS") == 2 * FOLDERS + 2
+        nodes[0].kill()
+        nodes[1].kill()
+        text = talk(LIST_STATUS, "OK")
+        assert text.count("* STATUS") == FOLDERS + 1, text
+        assert '* STATUS "Other Users' not in text, text
+
+
+@test
+def list_status_does_not_wait_for_each_folder_without_a_replica():
+    with cluster.Cluster(1) as nodes:
+        front = nodes.new_node()
+        token = nodes[0].ctl("token", "create", "--roles", "frontend",
+                             front.name)["token"]
+        front.start(init=False)
+        front.ctl("join", token)
+        front.await_port(front.imap_port)
+        given_folders(nodes)
+        talk = Talk(front, "john")
+        assert talk(LIST_STATUS, "OK").count("* STATUS") == 2 * FOLDERS + 2
+        nodes[0].kill()
+        text = talk(LIST_STATUS, "OK")
+        assert text.count("* LIST") >= 2 * FOLDERS + 2, text
+        assert "* STATUS" not in text, text
 
 
 test.run()

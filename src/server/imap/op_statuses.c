@@ -4,11 +4,11 @@
  * FIND -> COPY (imap_copy.h) -> COUNT -> done
  *           '-> answered by another node -> done
  *
- * The LIST's read index of the directory serves all its batches; only if that
- * failed does a batch ask again. The request is cut before the first name of a
- * second mail group, so it needs one read index and at most one round trip. An
- * entry that fails is not retried here: the session sends a single STATUS for
- * it (op_status.c).
+ * The LIST's read index of the directory serves all its batches, even if it
+ * failed: each further one would take READER_SHORT_MS to fail. The request is
+ * cut before the first name of a second mail group, so it needs one read index
+ * and at most one round trip. An entry that fails is not retried here: the
+ * session sends a single STATUS for it (op_status.c).
  */
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "node/core/node.h"
@@ -75,7 +75,10 @@ static enum err find_entry(struct imap_op *op, struct store_txn *txn,
 	return err;
 }
 
-/* Returns how many names, from the first on, are readable and in one group. */
+/*
+ * Returns how many names, from the first on, are readable and in one group.
+ * If none is, the first entry has the reason.
+ */
 static size_t find_run(struct statuses_op *op, struct store_txn *txn)
 {
 	struct imap_ask_statuses *ask = statuses_ask(&op->op);
@@ -85,12 +88,11 @@ static size_t find_run(struct statuses_op *op, struct store_txn *txn)
 		struct imap_ask_status *entry = &ask->entries[count];
 		struct imap_found found;
 
-		if (find_entry(&op->op, txn, entry->name, &found) ||
-		    (count > 0 && found.group != op->group))
+		entry->ask.err = find_entry(&op->op, txn, entry->name, &found);
+		if (entry->ask.err || (count > 0 && found.group != op->group))
 			break;
 		op->group = found.group;
 		ask->mailboxes[count] = found.id;
-		entry->ask.err = ERR_NONE;
 		entry->uidvalidity = found.uidvalidity;
 		if (entry->items & IMAP_STATUS_MAILBOXID)
 			entry->mailbox_id =
@@ -115,7 +117,7 @@ static void find(struct imap_op *base)
 		return;
 	ask->count = found > 0 ? found : 1;
 	if (found == 0)
-		imap_op_end(base, ERR_NOTFOUND);
+		imap_op_end(base, ask->entries[0].ask.err);
 	else
 		imap_op_choose_copy(base, op->group, ask->mailboxes[0],
 				    count_here, counted_there);
@@ -126,14 +128,15 @@ void op_statuses_begin(struct imap_link *link, struct imap_ask *ask)
 	struct statuses_op *op = imap_op_new(link, ask, sizeof(*op));
 	struct node *node = link->loop->node;
 
+	op->op.stale = !link->listed_fresh;
 	/* Even a node with a replica may have to send the request to another.
 	 */
 	if (node_feature_level(node) < CHANNEL_LEVEL_BATCHES)
 		imap_op_end(&op->op, ERR_VERSION);
-	else if (link->listed_fresh)
-		find(&op->op);
+	else if (!node_directory(node))
+		imap_op_end(&op->op, ERR_UNAVAILABLE);
 	else
-		imap_op_refresh(&op->op, node_directory(node), find);
+		find(&op->op);
 }
 
 void op_statuses_found_begin(struct imap_link *link, struct imap_ask *ask,

@@ -287,7 +287,7 @@ static enum err answer_names(struct fake_port *port, struct imap_ask *ask)
 static enum err statuses(struct fake_port *port, struct imap_ask_statuses *ask)
 {
 	if (port->fault.err && port->fault.kind == IMAP_ASK_STATUS)
-		return ERR_UNAVAILABLE;
+		return ERR_VERSION; /* single requests follow */
 	if (ask->count > 2)
 		ask->count = 2;
 	for (size_t i = 0; i < ask->count; i++)
