@@ -231,4 +231,20 @@ def list_status_does_not_wait_for_each_folder_without_a_replica():
         assert "* STATUS" not in text, text
 
 
+@test
+def list_withholds_the_metadata_of_other_users():
+    command = 'LIST "" * RETURN (METADATA (/shared/comment))'
+    with cluster.Cluster(3) as nodes:
+        given(nodes)
+        for user in ("john", "jane"):
+            Talk(nodes[0], user)(
+                'SETMETADATA INBOX (/shared/comment "by %s")' % user, "OK")
+        talk = Talk(nodes[2], "john")
+        assert "by jane" in talk(command, "OK")
+        nodes[0].kill()
+        nodes[1].kill()
+        text = talk(command, "OK")
+        assert "by john" in text and "by jane" not in text, text
+
+
 test.run()

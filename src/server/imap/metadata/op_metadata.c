@@ -106,10 +106,12 @@ void op_get_metadata_begin(struct imap_link *link, struct imap_ask *ask)
 {
 	struct imap_op *op = imap_op_new(link, ask, sizeof(*op));
 
-	if (container_of(ask, struct imap_ask_get_metadata, ask)->listed)
+	if (container_of(ask, struct imap_ask_get_metadata, ask)->listed) {
+		op->stale = !link->listed_fresh;
 		get_find(op);
-	else
+	} else {
 		imap_op_refresh(op, node_directory(link->loop->node), get_find);
+	}
 }
 
 /* ---- SET_METADATA ---- */
