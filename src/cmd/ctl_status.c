@@ -65,11 +65,10 @@ static void print_bodies(const json_t *bodies)
 
 	ctl_print_count(ctl_number(bodies, "bodies"), "body", "bodies");
 	ctl_print_size(" (", stored, "");
-	if (raw > stored) {
+	if (raw > stored)
 		ctl_print_size(", compressed from ", raw, "");
-		if (unconverted > 0)
-			ctl_print_size("; ", unconverted, " still to convert");
-	}
+	if (unconverted > 0)
+		ctl_print_size("; ", unconverted, " still to convert");
 	printf(")\n");
 	if (!ctl_number(bodies, "damaged"))
 		return;

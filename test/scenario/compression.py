@@ -77,6 +77,7 @@ def old_mail_is_converted_after_the_upgrade_despite_power_cuts():
         fill(node)
         expect_mail(node)
         assert node.ctl("status")["bodies"]["unconverted_bytes"] > TOTAL
+        assert "still to convert" in node.ctl_text("status")
         node.stop()
         stored = b"".join(path.read_bytes() for path in segments(node))
         assert all(text in stored for text in MESSAGES)
@@ -89,6 +90,7 @@ def old_mail_is_converted_after_the_upgrade_despite_power_cuts():
             node.power_cut("tear" if seed % 2 else "lose", seed)
         node.start(env=NEW)
         await_conversion(node)
+        assert "still to convert" not in node.ctl_text("status")
         node.sweep()
         sizes = {path.name: path.stat().st_size for path in segments(node)}
         assert sum(sizes.values()) < TOTAL / 10, sizes
