@@ -184,9 +184,10 @@ These commands need no running daemon.
 	The command then compacts each database file of this node that would shrink
 	by a tenth, and waits for that. A file that cannot be compacted, for example
 	because the disk has no room for its copy, gives a warning and stays as it
-	is. Files that are half unused are also compacted automatically. Compaction
-	needs feature level 9. With *--json*, *octets* is the space of the bodies,
-	and *compacted_bytes* that of the *compacted_files*.
+	is. Files are also compacted automatically: within an hour if half of the
+	file is unused, and those of groups within a day if they would shrink by 30%.
+	Compaction needs feature level 9. With *--json*, *octets* is the space of the
+	bodies, and *compacted_bytes* that of the *compacted_files*.
 
 *scrub* [_group_]
 	Make the replicas of a group compare their state now. This also happens

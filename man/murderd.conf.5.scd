@@ -55,7 +55,7 @@ These settings need a restart, and a reload names those that differ: *data*,
 *pam.threads*, *proxy.trusted_networks*,
 *proxy.timeout*, *tls.client_ca*, the sections *listen*, *namespace* and
 *threads*, the section *master* except *tls* and *imap_port*, and the section
-*store* except *keep_deleted*, *keep_expunged* and *import_rate*.
+*store* except *keep_deleted*, *keep_expunged*, *import_rate* and *inline_max*.
 
 If the file has an error, or a changed setting names a file that cannot be used,
 no setting changes. Certificates and other files that the running settings name
