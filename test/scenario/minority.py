@@ -214,6 +214,20 @@ def list_status_does_not_wait_for_each_shared_folder():
 
 
 @test
+def a_search_of_many_folders_waits_for_the_outage_once():
+    search = "ESEARCH IN (personal) RETURN (COUNT) ALL"
+    with cluster.Cluster(3) as nodes:
+        given_folders(nodes)
+        ok(nodes[0].imap("john").append("own7", None, None, message(7)))
+        talk = Talk(nodes[2], "john")
+        found = talk(search, "OK").count("* ESEARCH")
+        assert found > 0
+        nodes[0].kill()
+        nodes[1].kill()
+        assert talk(search, "OK").count("* ESEARCH") == found
+
+
+@test
 def list_status_does_not_wait_for_each_folder_without_a_replica():
     with cluster.Cluster(1) as nodes:
         front = nodes.new_node()

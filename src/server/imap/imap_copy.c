@@ -66,6 +66,13 @@ bool imap_link_comes_home(struct imap_link *link)
 
 /* ---- choosing ---- */
 
+/* One command sends these for many mailboxes: it waits for an outage once. */
+static bool is_one_of_many(const struct imap_op *op)
+{
+	return op->ask->kind == IMAP_ASK_SEARCH_IN ||
+	       op->ask->kind == IMAP_ASK_STATUSES;
+}
+
 static void answered_elsewhere(struct imap_op *op)
 {
 	struct imap_link *link = op->link;
@@ -79,6 +86,8 @@ static void answered_elsewhere(struct imap_op *op)
 		op->copy.there(op);
 		return;
 	}
+	if (op->stale && is_one_of_many(op))
+		link->outage.group = op->copy.group;
 	op->ask->err = ERR_NONE;
 	op->copy.here(op);
 }
@@ -109,10 +118,14 @@ void imap_op_choose_copy(struct imap_op *op, uint32_t group, uint64_t mailbox,
 	op->copy.mailbox = mailbox;
 	op->copy.here = here;
 	op->copy.there = there;
-	if (channel_is_far(op->link, group))
+	if (channel_is_far(op->link, group)) {
 		imap_op_far(op, group, mailbox, there);
-	else
+	} else if (is_one_of_many(op) && op->link->outage.group == group) {
+		op->stale = true;
+		here(op);
+	} else {
 		imap_op_refresh(op, replica_of(op->link, group), refreshed);
+	}
 }
 
 void imap_op_choose_refreshed(struct imap_op *op, uint32_t group,

@@ -420,6 +420,8 @@ static void port_responded(struct imap_port *port, enum imap_kind kind,
 	if (link->began_us && is_timed(kind, word))
 		meter_time(&meters->command_time[kind], link->began_us);
 	link->began_us = 0;
+	link->outage.directory = false;
+	link->outage.group = 0;
 }
 
 /* A session whose connection is gone does not know why. */

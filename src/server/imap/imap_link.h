@@ -80,6 +80,10 @@ struct imap_link {
 	bool deserted;     /* nobody is at the other end of the seat any more */
 	bool takes_old;    /* the seat's ask: nobody has a copy that is not */
 	bool listed_fresh; /* the last LIST had a read index of the directory */
+	struct {           /* found without a majority during this command */
+		bool directory;
+		uint32_t group; /* the last mail group; 0: none */
+	} outage;
 	struct timer cancel; /* imap_cancel.c */
 	unsigned cancel_checks;
 	struct pacer_step paced; /* gives `paced_ask` back to the session */

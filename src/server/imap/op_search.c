@@ -423,6 +423,7 @@ static void search_in_find(struct imap_op *base)
 	struct store_txn *txn;
 	enum err err;
 
+	base->link->outage.directory = base->stale;
 	if (!imap_op_read(base, node_directory(node), &txn))
 		return;
 	err = imap_find(base->link, txn, ask->name, ask->ask.arena, &found);
@@ -444,8 +445,14 @@ static void search_in_find(struct imap_op *base)
 
 void op_search_in_begin(struct imap_link *link, struct imap_ask *ask)
 {
-	imap_op_refresh(&search_new(link, ask)->op,
-			node_directory(link->loop->node), search_in_find);
+	struct imap_op *op = &search_new(link, ask)->op;
+
+	op->stale = link->outage.directory;
+	if (op->stale)
+		search_in_find(op);
+	else
+		imap_op_refresh(op, node_directory(link->loop->node),
+				search_in_find);
 }
 
 void op_search_found_begin(struct imap_link *link, struct imap_ask *ask,
