@@ -138,6 +138,13 @@ uint64_t body_puts_begin(struct body_store *store);
 void body_puts_end(struct body_store *store, uint64_t token);
 
 /*
+ * Whether the store has the body, for a transaction that will refer to it. Call
+ * it between the two above: a body that is found is protected as if it had been
+ * put. Blocking.
+ */
+bool body_keep(struct body_store *store, const struct sha256 *hash);
+
+/*
  * Makes every body durable that was put before the call, also in a parked
  * store. Blocking, and waits for no executor.
  *

@@ -36,6 +36,8 @@
 
 #define BODY_BATCH_COUNT 512 /* requests of one group commit */
 
+#define BODY_KEPT_STAMPS 4096
+
 /* The shared segment that is being written. */
 struct body_current {
 	bool open;
@@ -73,6 +75,7 @@ struct body_puts {
 	size_t token_count;
 	size_t token_cap;
 	uint64_t last_token;
+	uint64_t kept[BODY_KEPT_STAMPS]; /* last_token at body_keep, by hash */
 	bool posted;
 	struct task task;
 };
@@ -269,6 +272,9 @@ void body_puts_seal(struct body_store *store);
 
 /* A row for this body may be about to be committed. Under the flush lock. */
 bool body_puts_protect(struct body_store *store, const struct sha256 *hash);
+
+/* body_keep was called since that returned false. Under the store's lock. */
+bool body_puts_was_kept(struct body_store *store, const struct sha256 *hash);
 
 /*
  * False: the body is not in the buffer. Ask here before body_locate, because a

@@ -13,6 +13,10 @@
  *   decides whether to write them, under the lock that a drop also takes.
  * - A written body is remembered, and not dropped, until every transaction
  *   that was open at its put has ended. From then on a row refers to it.
+ *
+ * The same goes for a stored body that a transaction has found (body_keep). A
+ * snapshot finds millions, so bodies share a fixed number of stamps. A shared
+ * stamp only leaves garbage to the next sweep.
  */
 #include "base/fault.h"
 #include "base/mem.h"
@@ -136,15 +140,23 @@ void body_puts_end(struct body_store *store, uint64_t token)
 	body_unlock(store);
 }
 
-/* Forgets the written bodies whose transactions have ended. Under the lock. */
-static void written_forget(struct body_puts *puts)
+/* Under the lock, like written_forget. */
+static uint64_t oldest_token(const struct body_puts *puts)
 {
 	uint64_t oldest = UINT64_MAX;
-	struct list *link = puts->written.next;
 
 	for (size_t i = 0; i < puts->token_count; i++)
 		if (puts->tokens[i] < oldest)
 			oldest = puts->tokens[i];
+	return oldest;
+}
+
+/* Forgets the written bodies whose transactions have ended. */
+static void written_forget(struct body_puts *puts)
+{
+	uint64_t oldest = oldest_token(puts);
+	struct list *link = puts->written.next;
+
 	while (link != &puts->written) {
 		struct put *put = LIST_ENTRY(link, struct put, link);
 
@@ -154,15 +166,42 @@ static void written_forget(struct body_puts *puts)
 	}
 }
 
+static uint64_t *kept_stamp(struct body_puts *puts, const struct sha256 *hash)
+{
+	size_t number = (size_t)hash->octets[0] << 8 | hash->octets[1];
+
+	return &puts->kept[number % ARRAY_LEN(puts->kept)];
+}
+
+bool body_keep(struct body_store *store, const struct sha256 *hash)
+{
+	uint64_t length;
+
+	/* First the stamp: a drop either sees it, or is seen by the lookup. */
+	body_lock(store);
+	*kept_stamp(&store->puts, hash) = store->puts.last_token;
+	body_unlock(store);
+	return body_length(store, hash, &length) == ERR_NONE;
+}
+
 bool body_puts_protect(struct body_store *store, const struct sha256 *hash)
 {
+	struct body_puts *puts = &store->puts;
+	uint64_t *stamp = kept_stamp(puts, hash);
 	bool found;
 
 	body_lock(store);
-	written_forget(&store->puts);
-	found = put_find(&store->puts, hash) != NULL;
+	written_forget(puts);
+	if (*stamp < oldest_token(puts))
+		*stamp = 0;
+	found = *stamp != 0 || put_find(puts, hash) != NULL;
 	body_unlock(store);
 	return found;
+}
+
+bool body_puts_was_kept(struct body_store *store, const struct sha256 *hash)
+{
+	return *kept_stamp(&store->puts, hash) != 0;
 }
 
 /* ---- flushing: under the flush lock ---- */

@@ -267,7 +267,8 @@ static bool is_held(struct body_sweep_run *run, const struct sha256 *hash)
 
 /*
  * Puts come before rows here, since a put is protected until its row is
- * committed. A later put waits in memory until the flush lock is free.
+ * committed. A later put waits in memory until the flush lock is free, and a
+ * later body_keep is checked in one step with the drop.
  */
 static bool drop_if_unused(struct body_sweep_run *run,
 			   const struct sha256 *hash)
@@ -282,7 +283,9 @@ static bool drop_if_unused(struct body_sweep_run *run,
 	if (unused) {
 		body_writer_release(store, hash);
 		body_lock(store);
-		body_pending_drop(&store->fresh, hash);
+		unused = !body_puts_was_kept(store, hash);
+		if (unused)
+			body_pending_drop(&store->fresh, hash);
 		body_unlock(store);
 	}
 	body_flush_unlock(store);

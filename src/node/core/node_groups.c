@@ -129,9 +129,8 @@ void node_group_retire(struct node *node, struct node_group *group)
 static bool have_body(void *arg, const struct sha256 *hash)
 {
 	const struct node *node = arg;
-	uint64_t length;
 
-	return body_length(node->bodies, hash, &length) == ERR_NONE;
+	return body_keep(node->bodies, hash);
 }
 
 static void group_init(struct node_group *group, struct node *node,

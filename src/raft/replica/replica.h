@@ -156,8 +156,9 @@ struct replica_options {
 	struct replica_fsm *fsm; /* lives longer than the replica */
 
 	/*
-	 * Is this body on this node? Cheap; called on the applier and on
-	 * workers. NULL: none is (a machine without bodies).
+	 * Is this body on this node? If so, it stays until the state refers to
+	 * it (body_keep). Cheap; called on the applier and on workers. NULL:
+	 * none is (a machine without bodies).
 	 */
 	bool (*have)(void *arg, const struct sha256 *hash);
 	void *have_arg;

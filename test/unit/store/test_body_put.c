@@ -203,6 +203,53 @@ Test(body_put, a_body_that_is_put_while_it_is_dropped_is_written_again)
 	cr_assert(has(1, 1100));
 }
 
+static bool keep(uint64_t number, size_t len)
+{
+	struct sha256 hash = hash_of(number, len);
+
+	return body_keep(world.store, &hash);
+}
+
+Test(body_put, a_sweep_keeps_a_body_that_an_open_transaction_has_found)
+{
+	uint64_t token;
+
+	cr_assert_eq(put(1, 1100), ERR_NONE);
+	cr_assert_eq(put(2, 1100), ERR_NONE);
+	sync_puts();
+	token = body_puts_begin(world.store);
+	cr_assert(keep(1, 1100));
+	cr_assert_eq(body_world_sweep(&world, none_named, NULL), ERR_NONE);
+	cr_assert(has(1, 1100));
+	cr_assert_not(keep(2, 1100));
+	body_puts_end(world.store, token);
+	cr_assert_eq(body_world_sweep(&world, none_named, NULL), ERR_NONE);
+	cr_assert_not(has(1, 1100));
+}
+
+/* A whole transaction runs between the sweep's last answer and the drop. */
+static bool keep_at_last_look(void *arg, const struct sha256 *hash unused_arg)
+{
+	if (++*(unsigned *)arg == 2) {
+		uint64_t token = body_puts_begin(world.store);
+
+		cr_assert(keep(1, 1100));
+		body_puts_end(world.store, token);
+	}
+	return false;
+}
+
+Test(body_put, a_body_that_is_found_while_it_is_judged_stays)
+{
+	unsigned looks = 0;
+
+	cr_assert_eq(put(1, 1100), ERR_NONE);
+	cr_assert_eq(body_world_sweep(&world, keep_at_last_look, &looks),
+		     ERR_NONE);
+	cr_assert_eq(looks, 2);
+	cr_assert(has(1, 1100));
+}
+
 Test(body_put, a_full_disk_bounds_the_memory_and_loses_nothing)
 {
 	unsigned count = 0;
