@@ -35,6 +35,7 @@
 #define COMPACTION_TRIES_MAX 8
 
 struct body_store;
+struct disk;
 struct store_env;
 struct store_compaction;
 
@@ -100,6 +101,12 @@ store_compaction_step(struct store_compaction *compaction,
  * closed. Blocks.
  */
 void store_compaction_free(struct store_compaction **compactionp);
+
+/*
+ * Before the environment in `path` is opened, or when it is out of service:
+ * completes a swap that a crash has interrupted, or removes an unfinished copy.
+ */
+must_use enum err store_compaction_settle(struct disk *disk, const char *path);
 
 /* The environment of the body index. */
 struct store_env *body_store_index(struct body_store *store);

@@ -110,10 +110,4 @@ bool store_env_close_replaced(struct store_env *env);
  */
 must_use enum err store_compaction_swap(struct store_env *env, bool *swapped_r);
 
-/*
- * Before the environment in `path` is opened: completes a swap that a crash has
- * interrupted, or removes an unfinished copy.
- */
-must_use enum err store_compaction_settle(struct disk *disk, const char *path);
-
 #endif

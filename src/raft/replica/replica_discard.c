@@ -5,6 +5,8 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "store/compaction.h"
+#include "store/copy.h"
 
 static struct replica_discard *discard_of(struct task *task)
 {
@@ -16,6 +18,22 @@ static void discard_end(struct task *task)
 	struct replica_discard *discard = discard_of(task);
 
 	discard->done(discard); /* may free it */
+}
+
+/*
+ * A compaction or a snapshot may have been under way. No start looks into the
+ * quarantine, and a compaction that ends later uses the old path.
+ */
+static void copies_remove(const struct replica_discard *discard)
+{
+	enum err err = store_side_settle(discard->disk, discard->quarantine);
+
+	if (err == ERR_NONE)
+		err = store_compaction_settle(discard->disk,
+					      discard->quarantine);
+	if (err != ERR_NONE)
+		LOG_WARN("%s: cannot remove an unfinished copy: %s",
+			 discard->quarantine, err_text(err));
 }
 
 /* On a worker. */
@@ -30,6 +48,8 @@ static void state_move(struct task *task)
 	CRASH_POINT("discard_moved");
 	for (unsigned i = 0; i < 2 && err == ERR_NONE; i++)
 		err = disk->sync_dir(disk, discard->parents[i]);
+	if (err == ERR_NONE)
+		copies_remove(discard);
 	discard->err = err;
 	task_post(discard->log_loop, task, discard_end);
 }

@@ -3,11 +3,17 @@
  */
 #include <criterion/criterion.h>
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "base/fault.h"
 #include "base/mem.h"
+#include "../../store/host_disk.h"
+#include "io/disk.h"
 #include "../member_cluster.h"
 #include "raft/replica/frame.h"
 #include "raft/replica/message.h"
+#include "raft/replica/replica_discard.h"
 #include "raft/replica/replica_impl.h"
 #include "raft/wal/wal_read.h"
 #include "store/copy.h"
@@ -462,6 +468,55 @@ Test(growth, a_replica_is_thrown_away_and_made_anew)
 	mc_run(&mc, 1000);
 	cr_expect_null(mc_compare(&mc));
 	expect_right(&mc);
+	mc_fini(&mc);
+}
+
+static void discarded(struct replica_discard *discard)
+{
+	discard->path = NULL;
+}
+
+Test(growth, unfinished_copies_do_not_stay_in_quarantine)
+{
+	static const char *const sides[] = { "compact", "import" };
+	char *parent = scratch_new();
+	char *path = host_path(parent, "g7");
+	char *quarantine = host_path(parent, "away");
+	struct replica_discard discard = {
+		.group = 7,
+		.disk = io_disk(),
+		.path = path,
+		.quarantine = quarantine,
+		.parents = { parent, parent },
+	};
+	struct buf name = { 0 };
+	struct mc mc;
+
+	mc_init(&mc, 5, 1, 1);
+	discard.wal = mc.rc->nodes[0].wal;
+	discard.log_loop = discard.pool = &mc.rc->nodes[0].queue.executor;
+	cr_assert_eq(mkdir(path, 0700), 0);
+	for (size_t i = 0; i < ARRAY_LEN(sides); i++) {
+		char *side = host_path(path, sides[i]);
+
+		cr_assert_eq(mkdir(side, 0700), 0);
+		host_file_put(side, "data.mdb", SLICE_LIT("rows"));
+		mem_free(side);
+	}
+	replica_discard(&discard, discarded);
+	while (discard.path != NULL)
+		rc_step(mc.rc);
+	cr_expect_eq(discard.err, ERR_NONE);
+	cr_expect_eq(access(quarantine, F_OK), 0);
+	for (size_t i = 0; i < ARRAY_LEN(sides); i++) {
+		buf_clear(&name);
+		buf_printf(&name, "%s/%s/data.mdb", quarantine, sides[i]);
+		cr_expect_neq(access(buf_cstr(&name), F_OK), 0, "%s", sides[i]);
+	}
+	buf_fini(&name);
+	mem_free(quarantine);
+	mem_free(path);
+	scratch_free(&parent);
 	mc_fini(&mc);
 }
 
