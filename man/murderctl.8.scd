@@ -842,7 +842,8 @@ These commands concern the node that they run on. See *search.index* in
 *index update* [*--no-wait*]
 	Index new mail and remove expunged mail from the index now, and wait until
 	that is done. Up to 127 messages of each mailbox are not indexed; searches
-	read them. The command fails if the index is off or the disk is nearly full.
+	read them. The command fails if the index is off, the disk is nearly full,
+	or a replica on this node still cannot be read after 10 seconds.
 
 *index rebuild* [*--no-wait*]
 	Delete the index, then do the same as *index update*. Searches give the same

@@ -5,6 +5,7 @@ crashes and a return to an old state, and in a cluster.
 
 import base64
 import contextlib
+import glob
 import os
 import random
 import shutil
@@ -139,6 +140,22 @@ def an_index_of_other_messages_is_not_used():
         site.check(client, rng, {n: 100 + n for n in range(9, 41)})
         assert site.status(node)["discarded"] == 2
         assert node.ctl("index", "update")["messages"] == 40
+
+
+@with_faults
+def an_update_fails_while_a_replica_cannot_be_read():
+    with indexed_node(random.Random(9), 8) as node:
+        node.kill()
+        for path in glob.glob(node.data + "/g*/checkpoint"):
+            os.rename(path, path + ".away")
+        node.start(site.tuned(patience_ms=300))
+        code, answer = node.try_ctl("index", "update")
+        assert code != 0 and "cannot be read" in str(answer), answer
+        node.kill()
+        for path in glob.glob(node.data + "/g*/checkpoint.away"):
+            os.rename(path, path.removesuffix(".away"))
+        node.start()
+        assert node.ctl("index", "update")["messages"] == 8
 
 
 @with_faults

@@ -37,6 +37,8 @@ struct search_index {
 	uint64_t pass_end_ms; /* monotonic; 0: there was no pass yet */
 	uint64_t requested;   /* tickets */
 	uint64_t served;
+	uint64_t patience_end_ms; /* of the newest ticket */
+	bool skipped;             /* by the last pass */
 
 	/* The current job: set by the main loop, then the thread's */
 	struct index_job {
@@ -45,6 +47,7 @@ struct search_index {
 		bool eager;      /* postpone nothing */
 		uint64_t ticket; /* that it serves */
 		bool complete;
+		bool skipped; /* a group or mailbox that could not be read */
 		enum err err;
 	} job;
 

@@ -98,7 +98,7 @@ static void list_large_mailboxes(struct search_index *index, uint32_t group,
 		struct store_txn *txn;
 
 		if (index_read_group(index, group, &txn)) {
-			index->pass_wanted = true;
+			index->job.skipped = true;
 			return;
 		}
 		after = list_some_mailboxes(index, txn, after, ids);

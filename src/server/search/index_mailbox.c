@@ -370,6 +370,6 @@ enum err index_visit(struct search_index *index, uint64_t mailbox,
 	/* ERR_NOTFOUND: the folder was deleted while a file was written. */
 	if (err != ERR_UNAVAILABLE && err != ERR_BUSY && err != ERR_NOTFOUND)
 		return err;
-	index->pass_wanted = true;
+	index->job.skipped = true;
 	return ERR_NONE;
 }

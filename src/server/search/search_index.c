@@ -18,6 +18,10 @@
 #define PASS_MS TUNED(search_index_pass_ms, (uint64_t)3600 * 1000)
 #define PASS_SOON_MS TUNED(search_index_soon_ms, (uint64_t)300 * 1000)
 
+/* A requested pass that has skipped something is repeated for so long. */
+#define PATIENCE_MS TUNED(search_index_patience_ms, 10000)
+#define AGAIN_MS 250
+
 /* Not the lowest priority: the thread briefly takes the locks of storage. */
 #define THREAD_NICE 10
 
@@ -100,31 +104,41 @@ static void note_trouble(struct search_index *index, enum err err)
 	index->trouble = err;
 }
 
+static void pass_completed(struct search_index *index)
+{
+	const struct index_job *job = &index->job;
+
+	if (index->pass_end_ms == 0 && !job->err && !job->skipped)
+		LOG_INFO("search index: up to date, with %" PRId64
+			 " messages in %" PRId64 " bytes",
+			 index->totals.messages, index->totals.bytes);
+	index->pass_end_ms = now_ms(index) + 1;
+	index->skipped = job->skipped;
+	if (!job->skipped || now_ms(index) >= index->patience_end_ms)
+		index->served = job->ticket;
+}
+
 static void job_done(struct task *task)
 {
 	struct search_index *index =
 		container_of(task, struct search_index, task);
 	const struct index_job *job = &index->job;
+	uint64_t pause_ms = TICK_MS;
 
 	index->busy = false;
 	if (job->err || (job->pass && job->complete))
 		note_trouble(index, job->err);
-	if (job->err)
+	if (job->err || job->skipped)
 		index->pass_wanted = true;
-	if (job->pass && job->complete) {
-		if (index->pass_end_ms == 0 && !job->err)
-			LOG_INFO("search index: up to date, with %" PRId64
-				 " messages in %" PRId64 " bytes",
-				 index->totals.messages, index->totals.bytes);
-		index->pass_end_ms = now_ms(index) + 1;
-		index->served = job->ticket;
-	} else if (job->pass) {
+	if (job->pass && job->complete)
+		pass_completed(index);
+	else if (job->pass)
 		index->pass_end_ms = 0;
-	}
 	if (index->stopped)
 		return;
-	timer_set(io_loop_timers(index->node->main), &index->timer,
-		  index->served < index->requested ? 0 : TICK_MS);
+	if (index->served < index->requested)
+		pause_ms = job->skipped ? AGAIN_MS : 0;
+	timer_set(io_loop_timers(index->node->main), &index->timer, pause_ms);
 }
 
 static void run_job(struct task *task)
@@ -260,7 +274,9 @@ static enum search_index_state state_of(const struct search_index *index)
 		return SEARCH_INDEX_UPDATING;
 	if (index->trouble == ERR_FULL)
 		return SEARCH_INDEX_NO_SPACE;
-	return index->trouble ? SEARCH_INDEX_FAILING : SEARCH_INDEX_CURRENT;
+	if (index->trouble)
+		return SEARCH_INDEX_FAILING;
+	return index->skipped ? SEARCH_INDEX_UPDATING : SEARCH_INDEX_CURRENT;
 }
 
 static uint64_t at_least_0(int64_t value)
@@ -276,6 +292,7 @@ void search_index_get_status(const struct search_index *index,
 
 	*status_r = (struct search_index_status){
 		.state = state_of(index),
+		.skipped = index->skipped,
 		.messages = at_least_0(index->totals.messages),
 		.bytes = at_least_0(index->totals.bytes),
 		.files = at_least_0(index->totals.files),
@@ -291,6 +308,7 @@ uint64_t search_index_request(struct search_index *index, bool rebuild)
 {
 	uint64_t ticket = ++index->requested;
 
+	index->patience_end_ms = now_ms(index) + PATIENCE_MS;
 	if (rebuild)
 		index->erase_wanted = true;
 	schedule(index);

@@ -29,6 +29,7 @@ enum search_index_state {
 
 struct search_index_status {
 	enum search_index_state state;
+	bool skipped;      /* the last pass could not read every replica */
 	uint64_t messages; /* that are indexed, expunged ones included */
 	uint64_t bytes;
 	uint64_t files;

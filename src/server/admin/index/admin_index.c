@@ -85,6 +85,7 @@ static void watch_look(struct timer *timer)
 	struct watch *watch = container_of(timer, struct watch, timer);
 	struct admin_call *call = watch->call;
 	struct search_index *index = index_of(call->node);
+	bool served = search_index_has_served(index, watch->ticket);
 	struct search_index_status status;
 
 	search_index_get_status(index, &status);
@@ -98,8 +99,11 @@ static void watch_look(struct timer *timer)
 		admin_fail(call, ERR_IO,
 			   "the search index is incomplete: it cannot be "
 			   "written; see the log of murderd");
-	} else if (search_index_has_served(index, watch->ticket) ||
-		   admin_is_gone(call)) {
+	} else if (served && status.skipped) {
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "the search index is incomplete: a replica on this "
+			   "node cannot be read; see `murderctl status`");
+	} else if (served || admin_is_gone(call)) {
 		admin_index_status(call);
 	} else {
 		admin_progress_step(call, SLICE_LIT("indexing messages"),
