@@ -167,6 +167,7 @@ static bool has_any_hold(struct store_txn *txn, const struct sha256 *hash)
 
 	body_index_body_key(&key, hash);
 	store_cursor_init(&cursor, txn, BODY_TABLE_HOLD);
+	store_cursor_bound(&cursor, store_key_slice(&key));
 	any = store_cursor_seek(&cursor, store_key_slice(&key)) &&
 	      store_cursor_in(&cursor, store_key_slice(&key));
 	store_cursor_fini(&cursor);
@@ -234,6 +235,7 @@ static bool holds_are_resolved(struct body_sweep *sweep, struct store_txn *txn,
 
 	body_index_body_key(&key, hash);
 	store_cursor_init(&cursor, txn, BODY_TABLE_HOLD);
+	store_cursor_bound(&cursor, store_key_slice(&key));
 	for (more = store_cursor_seek(&cursor, store_key_slice(&key));
 	     more && resolved &&
 	     store_cursor_in(&cursor, store_key_slice(&key));

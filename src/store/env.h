@@ -236,8 +236,8 @@ void store_cursor_init(struct store_cursor *cursor, struct store_txn *txn,
 void store_cursor_fini(struct store_cursor *cursor);
 
 /*
- * Forward moves from within `prefix`, which is borrowed, end with its last row.
- * Otherwise the last step passes all buffered deletions that follow it.
+ * Forward moves end with the last row of `prefix`. Every scan of a prefix needs
+ * this, or its last step passes all buffered deletions that follow.
  */
 void store_cursor_bound(struct store_cursor *cursor, struct slice prefix);
 

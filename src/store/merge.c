@@ -27,6 +27,8 @@ struct merge {
 	bool on_base; /* where the current row is from */
 	struct merge_row current;
 	uint64_t passed; /* deleted rows, since the last seek */
+
+	uint8_t bound_bytes[]; /* STORE_KEY_MAX */
 };
 
 /* True: done; false: not found or failed, and then the failure is kept. */
@@ -146,7 +148,7 @@ struct merge *merge_open(struct store_txn *txn, unsigned table)
 		       mdb_cursor_open(txn->mdb, table_of(txn, table), &cursor),
 		       "cannot open a cursor"))
 		return NULL;
-	merge = mem_alloc(sizeof(*merge));
+	merge = mem_alloc(sizeof(*merge) + STORE_KEY_MAX);
 	*merge = (struct merge){ .txn = txn, .table = table, .cursor = cursor };
 	return merge;
 }
@@ -159,13 +161,17 @@ void merge_close(struct merge *merge)
 
 void merge_bound(struct merge *merge, struct slice prefix)
 {
-	merge->bound = prefix;
+	MUST(prefix.len <= STORE_KEY_MAX);
+	if (prefix.len > 0)
+		memcpy(merge->bound_bytes, prefix.data, prefix.len);
+	merge->bound = slice_of(merge->bound_bytes, prefix.len);
 }
 
 static bool is_beyond(const struct merge *merge, struct slice key)
 {
 	return merge->forward && merge->bound.len > 0 &&
-	       !slice_has_prefix(key, merge->bound);
+	       !slice_has_prefix(key, merge->bound) &&
+	       slice_cmp(key, merge->bound) > 0;
 }
 
 /* `to` counts only for MDB_SET_RANGE. */

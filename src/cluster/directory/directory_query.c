@@ -24,6 +24,7 @@ static void walk_begin(struct directory_walk *walk, struct store_txn *txn,
 	store_key_init(&walk->prefix);
 	store_key_raw(&walk->prefix, prefix);
 	store_cursor_init(&walk->cursor, txn, table);
+	store_cursor_bound(&walk->cursor, prefix);
 	store_cursor_seek(&walk->cursor, from);
 }
 
@@ -97,6 +98,7 @@ bool directory_has_children(struct store_txn *txn, struct slice name)
 	store_key_raw(&prefix, name);
 	store_key_u8(&prefix, '.');
 	store_cursor_init(&cursor, txn, DIRECTORY_TABLE_MAILBOX);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	found = store_cursor_seek(&cursor, store_key_slice(&prefix));
 	while (found && store_cursor_in(&cursor, store_key_slice(&prefix)) &&
 	       names_is_collection(cursor.key))
@@ -436,6 +438,7 @@ static void source_add(struct directory_shared_walk *walk,
 	source->prefix = directory_name_key(identifier);
 	from = directory_by_acl_key(identifier, after + 1);
 	store_cursor_init(&source->cursor, walk->txn, DIRECTORY_TABLE_BY_ACL);
+	store_cursor_bound(&source->cursor, store_key_slice(&source->prefix));
 	store_cursor_seek(&source->cursor, store_key_slice(&from));
 	source_look(source, walk->txn);
 }

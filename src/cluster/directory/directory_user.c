@@ -28,6 +28,7 @@ static uint32_t find_lists(struct directory_apply *a, struct slice identifier,
 
 	*more_r = false;
 	store_cursor_init(&cursor, a->txn, DIRECTORY_TABLE_BY_ACL);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&prefix));
 	while (on && !*more_r &&
 	       store_cursor_in(&cursor, store_key_slice(&prefix))) {
@@ -377,6 +378,7 @@ static void removal_subscriptions(struct directory_apply *a,
 	struct store_cursor cursor;
 
 	store_cursor_init(&cursor, a->txn, DIRECTORY_TABLE_SUBSCRIPTION);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	while (store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
 	       store_cursor_in(&cursor, store_key_slice(&prefix)))
 		store_cursor_del(&cursor);

@@ -117,6 +117,7 @@ bool directory_tree_is_migrating(struct store_txn *txn, struct slice root)
 	store_key_raw(&prefix, root);
 	store_key_u8(&prefix, '.');
 	store_cursor_init(&cursor, txn, DIRECTORY_TABLE_MIGRATION);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	found = store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
 		store_cursor_in(&cursor, store_key_slice(&prefix));
 	store_cursor_fini(&cursor);

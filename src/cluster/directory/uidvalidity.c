@@ -48,6 +48,7 @@ bool directory_uidvalidity_is_adopted(struct store_txn *txn, uint32_t value)
 	bool found;
 
 	store_cursor_init(&cursor, txn, DIRECTORY_TABLE_ADOPTED);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	found = store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
 		store_cursor_in(&cursor, store_key_slice(&prefix));
 	store_cursor_fini(&cursor);

@@ -73,6 +73,7 @@ static bool find_stored(struct store_txn *txn, struct slice name,
 		return false;
 	key = directory_name_key(name);
 	store_cursor_init(&cursor, txn, DIRECTORY_TABLE_USER);
+	store_cursor_bound(&cursor, store_key_slice(&key));
 	found = store_cursor_seek(&cursor, store_key_slice(&key)) &&
 		slice_eq(cursor.key, store_key_slice(&key)) &&
 		directory_user_of_row(txn, &cursor, user_r);

@@ -33,6 +33,7 @@ bool mailgroup_reader_seek(struct store_txn *txn, uint64_t mailbox,
 	bool found;
 
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_SEEN_COUNT);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	found = store_cursor_seek(&cursor, store_key_slice(&from)) &&
 		store_cursor_in(&cursor, store_key_slice(&prefix));
 	if (found) {

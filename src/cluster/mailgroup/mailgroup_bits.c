@@ -104,6 +104,7 @@ static void each_row(struct store_txn *txn, const struct mailgroup_bits_of *of,
 	bool on;
 
 	store_cursor_init(&cursor, txn, of->table);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&from));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		struct slice key = slice_from(cursor.key, prefix.len);

@@ -355,6 +355,7 @@ void mailgroup_box_forget_vanished(struct mailgroup_box *box)
 	struct store_cursor cursor;
 
 	store_cursor_init(&cursor, box->apply->txn, MAILGROUP_TABLE_VANISHED);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	while (store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
 	       store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		resource_deletion_remove(box->apply->txn, &cursor);
@@ -422,6 +423,7 @@ struct mailgroup_users mailgroup_box_users(const struct mailgroup_box *box)
 	bool on;
 
 	store_cursor_init(&cursor, a->txn, MAILGROUP_TABLE_SEEN_COUNT);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&prefix));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		struct slice key = slice_from(cursor.key, prefix.len);

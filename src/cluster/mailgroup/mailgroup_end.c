@@ -67,6 +67,7 @@ static bool purge_table(struct mailgroup_apply *a, unsigned table,
 	bool on;
 
 	store_cursor_init(&cursor, a->txn, table);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	while ((on = store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
 		     store_cursor_in(&cursor, store_key_slice(&prefix))) &&
 	       *rows > 0) {

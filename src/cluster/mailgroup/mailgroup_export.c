@@ -344,6 +344,7 @@ static bool seek_number(struct reading *r, struct store_cursor *cursor,
 	struct slice key;
 
 	store_key_u64(&from, *number);
+	store_cursor_bound(cursor, store_key_slice(&prefix));
 	if (!store_cursor_seek(cursor, store_key_slice(&from)) ||
 	    !store_cursor_in(cursor, store_key_slice(&prefix)))
 		return false;

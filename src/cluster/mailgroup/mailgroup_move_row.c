@@ -123,6 +123,7 @@ uint64_t mailgroup_member_next(struct store_txn *txn, uint64_t move,
 	if (after == UINT64_MAX)
 		return 0;
 	store_cursor_init(&cursor, txn, TABLE);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	if (store_cursor_seek(&cursor, store_key_slice(&from)) &&
 	    store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		struct slice key = slice_from(cursor.key, prefix.len);

@@ -122,6 +122,7 @@ static void trim_vanished(struct receiving *r, uint64_t floor)
 	uint64_t modseq;
 
 	store_cursor_init(&cursor, r->apply->txn, MAILGROUP_TABLE_VANISHED);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	while (store_cursor_seek(&cursor, store_key_slice(&prefix)) &&
 	       store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		struct slice key = slice_from(cursor.key, prefix.len);

@@ -161,6 +161,7 @@ static bool seek_entry(struct store_txn *txn, uint8_t letter, uint64_t from,
 	bool found;
 
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_OUTBOX);
+	store_cursor_bound(&cursor, slice_of(&letter, 1));
 	found = store_cursor_seek(&cursor, store_key_slice(&key)) &&
 		entry_at(&cursor, letter, entry_r);
 	store_cursor_fini(&cursor);

@@ -89,6 +89,7 @@ uint32_t mailgroup_first_unseen(struct store_txn *txn, uint64_t mailbox,
 
 	(void)mailgroup_mailbox_get(txn, mailbox, &row);
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_UIDS);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&prefix));
 	while (on && uid == 0 &&
 	       store_cursor_in(&cursor, store_key_slice(&prefix))) {
@@ -143,6 +144,8 @@ void mailgroup_walk_begin(struct mailgroup_walk *walk, struct store_txn *txn,
 			  uint32_t last, unsigned parts)
 {
 	struct store_key key = mailgroup_message_key(mailbox, first);
+	struct slice prefix =
+		slice_first(store_key_slice(&key), sizeof(mailbox));
 	struct mailgroup_mailbox row;
 
 	(void)mailgroup_mailbox_get(txn, mailbox, &row);
@@ -156,6 +159,8 @@ void mailgroup_walk_begin(struct mailgroup_walk *walk, struct store_txn *txn,
 	};
 	store_cursor_init(&walk->state, txn, MAILGROUP_TABLE_STATE);
 	store_cursor_init(&walk->fixed, txn, MAILGROUP_TABLE_FIXED);
+	store_cursor_bound(&walk->state, prefix);
+	store_cursor_bound(&walk->fixed, prefix);
 	if ((parts & MAILGROUP_STATE) != 0)
 		store_cursor_seek(&walk->state, store_key_slice(&key));
 	if ((parts & MAILGROUP_FIXED) != 0)
@@ -315,6 +320,7 @@ bool mailgroup_vanished(struct store_txn *txn, uint64_t mailbox, uint64_t since,
 		return true;
 	from = mailgroup_vanished_key(mailbox, since + 1);
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_VANISHED);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&from));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		struct uidset uids;
@@ -384,6 +390,7 @@ void mailgroup_bodies_from(struct store_txn *txn, uint64_t mailbox,
 	bool on;
 
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_FIXED);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&from));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		if (!mailgroup_take_message_key(txn, cursor.key, &mailbox,

@@ -125,6 +125,7 @@ bool mailgroup_record_next(struct store_txn *txn, uint64_t mailbox,
 
 	*record_r = (struct mailgroup_record){ .kind = kind };
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_RECORD);
+	store_cursor_bound(&cursor, prefix);
 	found = *serial < UINT64_MAX &&
 		store_cursor_seek(&cursor, store_key_slice(&key)) &&
 		store_cursor_in(&cursor, prefix) &&

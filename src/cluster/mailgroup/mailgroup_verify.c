@@ -137,6 +137,7 @@ static void check_messages(struct verify *v)
 	bool on;
 
 	store_cursor_init(&cursor, v->txn, MAILGROUP_TABLE_STATE);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&prefix));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		struct mailgroup_state state;
@@ -164,6 +165,7 @@ static uint64_t count_rows(struct verify *v, unsigned table)
 	bool on;
 
 	store_cursor_init(&cursor, v->txn, table);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&prefix));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		rows++;
@@ -284,6 +286,7 @@ static void check_users(struct verify *v)
 	struct store_cursor cursor;
 
 	store_cursor_init(&cursor, v->txn, MAILGROUP_TABLE_SEEN);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	while (store_cursor_seek(&cursor, store_key_slice(&from)) &&
 	       store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		struct slice key = slice_from(cursor.key, prefix.len);
@@ -314,6 +317,7 @@ static void check_seen_counts(struct verify *v)
 	bool on;
 
 	store_cursor_init(&cursor, v->txn, MAILGROUP_TABLE_SEEN_COUNT);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&prefix));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		struct slice key = slice_from(cursor.key, prefix.len);
@@ -336,6 +340,7 @@ static void check_vanished(struct verify *v)
 	bool on;
 
 	store_cursor_init(&cursor, v->txn, MAILGROUP_TABLE_VANISHED);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&prefix));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix))) {
 		struct slice key = slice_from(cursor.key, prefix.len);

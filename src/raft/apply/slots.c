@@ -125,8 +125,8 @@ static void slots_clear(struct store_txn *txn, uint32_t node)
 
 	proposer_key(&key, node);
 	store_cursor_init(&cursor, txn, REPLICA_TABLE_SLOT);
-	while (store_cursor_seek(&cursor, store_key_slice(&key)) &&
-	       slice_has_prefix(cursor.key, store_key_slice(&key)))
+	store_cursor_bound(&cursor, store_key_slice(&key));
+	while (store_cursor_seek(&cursor, store_key_slice(&key)))
 		store_cursor_del(&cursor);
 	store_cursor_fini(&cursor);
 }

@@ -232,6 +232,45 @@ Test(buffer, a_bound_cursor_ends_with_its_prefix)
 	cr_assert_eq(sum, 3);
 }
 
+Test(buffer, a_bound_cursor_and_a_gap_hide_no_later_row)
+{
+	struct store_key from = key_of(0x100);
+	struct store_txn *txn = writer();
+	struct store_cursor cursor;
+
+	for (uint32_t key = 0x100; key < 0x300; key++)
+		put(txn, key, key);
+	for (uint32_t key = 0x100; key < 0x280; key++)
+		cr_assert(del(txn, key));
+	store_cursor_init(&cursor, txn, 0);
+	store_cursor_bound(&cursor, slice_first(store_key_slice(&from), 3));
+	cr_assert_not(store_cursor_seek(&cursor, store_key_slice(&from)));
+	store_cursor_bound(&cursor, SLICE_NONE);
+	cr_assert(store_cursor_seek(&cursor, store_key_slice(&from)));
+	cr_assert_eq(number_in(cursor.value), 0x280);
+	store_cursor_bound(&cursor, slice_first(store_key_slice(&from), 3));
+	cr_assert_not(store_cursor_seek(&cursor, store_key_slice(&from)));
+	store_cursor_fini(&cursor);
+	store_end(&txn);
+}
+
+Test(buffer, a_bound_cursor_may_begin_before_its_prefix)
+{
+	struct store_key prefix = key_of(0x100);
+	struct store_txn *txn = writer();
+	struct store_cursor cursor;
+
+	put(txn, 0x001, 1);
+	put(txn, 0x101, 2);
+	cr_assert(del(txn, 0x001));
+	store_cursor_init(&cursor, txn, 0);
+	store_cursor_bound(&cursor, slice_first(store_key_slice(&prefix), 3));
+	cr_assert(store_cursor_seek(&cursor, SLICE_NONE));
+	cr_assert_eq(number_in(cursor.value), 2);
+	store_cursor_fini(&cursor);
+	store_end(&txn);
+}
+
 Test(buffer, many_commits_of_one_row_write_few_pages)
 {
 	for (uint32_t i = 1; i <= 1000; i++) {

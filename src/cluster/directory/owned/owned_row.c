@@ -31,6 +31,7 @@ void owned_rows_drop(struct store_txn *txn, unsigned table, uint64_t user_id,
 	struct store_cursor cursor;
 
 	store_cursor_init(&cursor, txn, table);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	while (store_cursor_seek(&cursor, from) &&
 	       store_cursor_in(&cursor, store_key_slice(&prefix)))
 		store_cursor_del(&cursor);

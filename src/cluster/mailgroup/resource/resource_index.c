@@ -255,6 +255,7 @@ void resource_verify(struct store_txn *txn, uint64_t mailbox,
 	uint64_t rows = 0;
 
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_RESOURCE);
+	store_cursor_bound(&cursor, store_key_slice(&all));
 	for (bool on = store_cursor_seek(&cursor, store_key_slice(&all));
 	     on && store_cursor_in(&cursor, store_key_slice(&all));
 	     on = store_cursor_next(&cursor))

@@ -61,6 +61,7 @@ void resource_walk(struct store_txn *txn, uint64_t mailbox, struct slice after,
 	if (after.len > 0)
 		store_key_u8(&from, 0);
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_RESOURCE);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&from));
 	while (on && store_cursor_in(&cursor, store_key_slice(&prefix)) &&
 	       visit_row(&cursor, mailbox, visit, arg))
@@ -89,6 +90,7 @@ static bool walk_class(struct span_walk *walk, uint8_t span_class)
 
 	if (span_class < RESOURCE_SPAN_CLASSES - 1 && walk->start > length)
 		store_key_u64(&from, walk->start - length);
+	store_cursor_bound(cursor, store_key_slice(&prefix));
 	for (bool on = store_cursor_seek(cursor, store_key_slice(&from));
 	     on && store_cursor_in(cursor, store_key_slice(&prefix));
 	     on = store_cursor_next(cursor)) {
@@ -183,6 +185,8 @@ static void source_begin(struct change_source *source, struct store_txn *txn,
 {
 	store_key_u8(&after, 0);
 	store_cursor_init(&source->cursor, txn, table);
+	store_cursor_bound(&source->cursor, slice_first(store_key_slice(&after),
+							sizeof(mailbox)));
 	source_note(source,
 		    store_cursor_seek(&source->cursor, store_key_slice(&after)),
 		    mailbox);
