@@ -16,9 +16,10 @@
  * When disk space is short, nearly every segment with dead bodies counts as
  * thin, and a round takes only as much as the free space can hold.
  *
- * Failures: until the removal both copies are there, so whatever fails, the
- * sweep ends and the next start or sweep finds the rest. A record that is not
- * whole is not copied; its segment then stays.
+ * Failures: until the removal both copies are there. No sweep finds a file that
+ * the index does not list, so a round that fails before MOVE removes what it
+ * has written. If the CHECKPOINT fails, the next compaction begins with it. A
+ * record that is not whole is not copied; its segment then stays.
  */
 #include "base/fault.h"
 #include "base/log.h"
@@ -28,7 +29,6 @@
 #include "store/body_packed.h"
 #include "store/body_stream.h"
 
-#define SOURCES_MAX 64        /* segments of one round */
 #define MOVES_MAX 65536       /* bodies of one round: some MiB */
 #define COPY_SLICE 64         /* records of one step */
 #define OUT_MAX (1024 * 1024) /* octets collected before they are written */
@@ -54,9 +54,8 @@ struct body_compact {
 	uint64_t end;  /* what this compaction has made is not looked at */
 
 	/* This round. */
-	uint64_t sources[SOURCES_MAX];
-	uint64_t source_octets[SOURCES_MAX];
-	unsigned source_count;
+	struct body_sources sources;
+	bool indexed;  /* MOVE is done */
 	bool is_short; /* of disk space, when the round began */
 	uint64_t room; /* then: live bytes that it can still take */
 	struct body_current target;
@@ -90,8 +89,22 @@ static void round_clear(struct body_compact *compact)
 	compact->moves = NULL;
 	compact->move_count = 0;
 	compact->move_cap = 0;
-	compact->source_count = 0;
+	compact->sources.count = 0;
 	compact->fenced = false;
+	compact->indexed = false;
+}
+
+/* Removes the files of a round that the index will never list. */
+static void round_undo(struct body_compact *compact)
+{
+	struct body_store *store = compact->store;
+
+	for (size_t i = 0; i < compact->move_count; i++)
+		if (compact->moves[i].to.codec == BODY_CODEC_FRAMES)
+			body_segment_remove(store,
+					    compact->moves[i].to.segment);
+	if (compact->target.open)
+		body_segment_remove(store, compact->target.segment);
 }
 
 static void compact_begin(struct body_compact *compact);
@@ -104,6 +117,11 @@ static void compact_end(struct body_compact *compact, enum err err)
 	void *arg = compact->arg;
 	uint64_t octets = compact->octets;
 
+	/* After ERR_IO it is unknown what the index says; a start finds out. */
+	if (compact->indexed)
+		store->unremoved = compact->sources;
+	else if (err != ERR_IO)
+		round_undo(compact);
 	body_current_close(store, &compact->target, false);
 	/* A sweep lets the conversion retry what it has passed over. */
 	body_lock(store);
@@ -165,7 +183,7 @@ static bool round_is_full(const struct body_compact *compact)
 	if (compact->goal == BODY_COMPACT_OLD &&
 	    compact->taken >= TUNED(convert_step, BODY_CONVERT_STEP))
 		return true;
-	return compact->source_count == SOURCES_MAX ||
+	return compact->sources.count == BODY_SOURCES_MAX ||
 	       compact->move_count >= MOVES_MAX ||
 	       len >= compact->store->segment_size / 2;
 }
@@ -190,7 +208,7 @@ static bool source_find(struct body_compact *compact, struct store_txn *txn,
 	     *segment_r < compact->end;
 	     more = store_cursor_next(&cursor))
 		found = is_source(compact, row_r) &&
-			(compact->source_count > 0 ||
+			(compact->sources.count > 0 ||
 			 row_r->live <= compact->room);
 	store_cursor_fini(&cursor);
 	if (!found)
@@ -213,8 +231,8 @@ static enum err source_open(struct body_compact *compact, uint64_t segment,
 		body_files_put(&store->files, compact->file);
 		return err;
 	}
-	compact->source_octets[compact->source_count] = octets;
-	compact->sources[compact->source_count++] = segment;
+	compact->sources.octets[compact->sources.count] = octets;
+	compact->sources.segments[compact->sources.count++] = segment;
 	return ERR_NONE;
 }
 
@@ -372,7 +390,8 @@ static enum err copy_slice(struct body_compact *compact, bool *more_r)
 		if (err == ERR_IO)
 			source_unreadable(
 				compact,
-				compact->sources[--compact->source_count]);
+				compact->sources
+					.segments[--compact->sources.count]);
 		if (err == ERR_IO || err == ERR_END)
 			err = ERR_NONE;
 		*more_r = false;
@@ -401,7 +420,7 @@ static void stream_run(struct task *task)
 	else if (err == ERR_IO)
 		compact->err = err;
 	else
-		compact->source_count--; /* it stays, with its hold */
+		compact->sources.count--; /* it stays, with its hold */
 	compact_serial(compact, choose_run);
 }
 
@@ -433,9 +452,10 @@ static void remove_run(struct task *task)
 		container_of(task, struct body_compact, task);
 
 	CRASH_POINT("compact_before_remove");
-	for (unsigned i = 0; i < compact->source_count; i++) {
-		body_segment_remove(compact->store, compact->sources[i]);
-		compact->octets += compact->source_octets[i];
+	for (unsigned i = 0; i < compact->sources.count; i++) {
+		body_segment_remove(compact->store,
+				    compact->sources.segments[i]);
+		compact->octets += compact->sources.octets[i];
 	}
 	body_current_close(compact->store, &compact->target, true);
 	compact->target = (struct body_current){ 0 };
@@ -480,18 +500,18 @@ static void sources_index(struct body_compact *compact,
 {
 	unsigned kept = 0;
 
-	for (unsigned i = 0; i < compact->source_count; i++) {
-		uint64_t segment = compact->sources[i];
+	for (unsigned i = 0; i < compact->sources.count; i++) {
+		uint64_t segment = compact->sources.segments[i];
 
 		if (body_index_live(write, segment) > 0) {
 			PROBE("compact: a source stays");
 			continue;
 		}
 		body_index_drop_segment(write, segment);
-		compact->source_octets[kept] = compact->source_octets[i];
-		compact->sources[kept++] = segment;
+		compact->sources.octets[kept] = compact->sources.octets[i];
+		compact->sources.segments[kept++] = segment;
 	}
-	compact->source_count = kept;
+	compact->sources.count = kept;
 }
 
 static enum err round_index(struct body_compact *compact)
@@ -519,23 +539,29 @@ static enum err round_index(struct body_compact *compact)
 	return ERR_NONE;
 }
 
-static void move_run(struct task *task)
+static void checkpoint_begin(struct body_compact *compact)
 {
-	struct body_compact *compact =
-		container_of(task, struct body_compact, task);
 	struct body_checkpoint *checkpoint = &compact->checkpoint;
-	enum err err = round_index(compact);
 
-	if (err != ERR_NONE) {
-		compact_end(compact, err);
-		return;
-	}
+	compact->indexed = true;
 	CRASH_POINT("compact_before_checkpoint");
 	*checkpoint = (struct body_checkpoint){
 		.home = &compact->store->serial.executor,
 		.owner = compact,
 	};
 	body_store_checkpoint(compact->store, checkpoint, checkpointed);
+}
+
+static void move_run(struct task *task)
+{
+	struct body_compact *compact =
+		container_of(task, struct body_compact, task);
+	enum err err = round_index(compact);
+
+	if (err == ERR_NONE)
+		checkpoint_begin(compact);
+	else
+		compact_end(compact, err);
 }
 
 static void sync_run(struct task *task)
@@ -566,7 +592,7 @@ static enum err look_for_source(struct body_compact *compact, bool *found_r,
 	*found_r = false;
 	if (err != ERR_NONE)
 		return err;
-	if (compact->source_count == 0)
+	if (compact->sources.count == 0)
 		round_begin(compact);
 	if (!round_is_full(compact))
 		*found_r = source_find(compact, txn, segment_r, &row);
@@ -611,7 +637,7 @@ static void choose_run(struct task *task)
 		compact_fail(compact, err);
 	else if (found)
 		compact_serial(compact, copy_run);
-	else if (compact->source_count > 0)
+	else if (compact->sources.count > 0)
 		task_post(compact->store->pool, task, sync_run);
 	else
 		compact_end(compact, ERR_NONE);
@@ -629,7 +655,12 @@ static void compact_begin(struct body_compact *compact)
 	 * but holds is. Moving those again and again would never end.
 	 */
 	compact->end = atomic_load(&store->next_segment);
-	compact_serial(compact, choose_run);
+	compact->sources = store->unremoved;
+	store->unremoved.count = 0;
+	if (compact->sources.count > 0)
+		checkpoint_begin(compact);
+	else
+		compact_serial(compact, choose_run);
 }
 
 void body_compact(struct body_store *store, enum body_compact_goal goal,

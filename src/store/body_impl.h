@@ -80,6 +80,15 @@ struct body_puts {
 	struct task task;
 };
 
+#define BODY_SOURCES_MAX 64
+
+/* The segments that one round of compaction empties. */
+struct body_sources {
+	uint64_t segments[BODY_SOURCES_MAX];
+	uint64_t octets[BODY_SOURCES_MAX];
+	unsigned count;
+};
+
 struct body_store {
 	char *path;
 	char *index_path;
@@ -100,6 +109,7 @@ struct body_store {
 	/* The serial executor's own. */
 	bool compacting;
 	struct body_compact *next_compact; /* waits for that one */
+	struct body_sources unremoved; /* empty, but the checkpoint failed */
 
 	/* Any thread. */
 	_Atomic int failed; /* enum err: ERR_IO: nothing is written */

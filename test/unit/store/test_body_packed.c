@@ -298,6 +298,12 @@ static bool all_named(void *arg unused_arg,
 	return true;
 }
 
+static bool none_named(void *arg unused_arg,
+		       const struct sha256 *hash unused_arg)
+{
+	return false;
+}
+
 Test(body_packed, old_bodies_are_converted_once_it_is_allowed)
 {
 	uint64_t before;
@@ -328,6 +334,43 @@ Test(body_packed, the_conversion_waits_for_disk_space)
 	cr_assert_eq(body_world_sweep(&world, all_named, NULL), ERR_NONE);
 	convert_all();
 	cr_assert_eq(stats().old_bytes, 0);
+}
+
+/* False: the conversion has fewer such calls. */
+static bool convert_with_full_disk_at(enum disk_sim_call call, uint64_t nth)
+{
+	uint64_t before;
+	bool hit;
+
+	teardown();
+	setup();
+	samples_write();
+	cr_assert_gt(stats().old_bytes, 0);
+	body_store_allow_packing(world.store);
+	before = disk_sim_calls(world.sim, call);
+	disk_sim_fail(world.sim, call, nth, 1, ERR_FULL);
+	convert_all();
+	hit = disk_sim_calls(world.sim, call) - before >= nth;
+	disk_sim_fail(world.sim, call, 1, 0, ERR_FULL);
+	samples_expect();
+	cr_assert_eq(body_world_sweep(&world, none_named, NULL), ERR_NONE);
+	/* A clean stop removes the writer's spare segment, and no other. */
+	cr_assert_eq(body_store_close(&world.store, true), ERR_NONE);
+	cr_assert_eq(body_world_size(&world), 0, "call %d, number %u", call,
+		     (unsigned)nth);
+	return hit;
+}
+
+Test(body_packed, a_round_that_finds_the_disk_full_leaks_no_file)
+{
+	for (uint64_t n = 1; convert_with_full_disk_at(DISK_SIM_WRITE, n); n++)
+		cr_assert_lt(n, 200);
+}
+
+Test(body_packed, a_failed_checkpoint_leaks_no_source)
+{
+	for (uint64_t n = 1; convert_with_full_disk_at(DISK_SIM_RENAME, n); n++)
+		cr_assert_lt(n, 200);
 }
 
 Test(body_packed, a_damaged_old_body_does_not_stop_the_conversion)
