@@ -152,11 +152,26 @@ void missing_unnamed(struct store_txn *txn, const struct sha256 *hash,
 		row_del(txn, hash, row.first);
 }
 
+static bool is_spilled(struct store_txn *txn, const struct sha256 *hash)
+{
+	struct store_value value;
+	struct missing_row row;
+	struct store_key key;
+
+	if (!row_get(txn, hash, &row))
+		return false;
+	key_by_index(&key, &(struct missing_body){ *hash, row.first });
+	return store_get(txn, REPLICA_TABLE_MISSING, store_key_slice(&key),
+			 &value) &&
+	       value.fields.len > 0;
+}
+
 void missing_lost(struct store_txn *txn, const struct sha256 *hash,
 		  uint64_t index)
 {
 	meta_put_lost(txn, hash, index);
-	missing_unnamed(txn, hash, index);
+	if (!is_spilled(txn, hash))
+		missing_unnamed(txn, hash, index);
 }
 
 bool missing_clear(struct store_txn *txn, unsigned rows)

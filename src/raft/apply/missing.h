@@ -55,7 +55,10 @@ void missing_came(struct store_txn *txn, const struct sha256 *hash);
 void missing_unnamed(struct store_txn *txn, const struct sha256 *hash,
 		     uint64_t index);
 
-/* Nobody has it: rows up to `index` hold no frontier back (model step B13). */
+/*
+ * No store has it: rows up to `index` hold no frontier back (model step B13).
+ * A row with spilled bytes stays, since they may be the last copy.
+ */
 void missing_lost(struct store_txn *txn, const struct sha256 *hash,
 		  uint64_t index);
 

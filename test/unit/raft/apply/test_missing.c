@@ -80,6 +80,23 @@ static uint64_t frontier(struct table *t, uint64_t applied)
 	return missing_frontier(missing_lowest(t->txn), applied);
 }
 
+Test(missing, giving_a_body_up_does_not_delete_its_spilled_bytes)
+{
+	struct sha256 hash = hash_of("spilled");
+	struct missing_body after = { .index = 0 };
+	struct table t = table_new();
+	struct slice bytes;
+
+	named(&t, "spilled", 5, false);
+	missing_spill(t.txn, &hash, SLICE_LIT("spilled"));
+	missing_lost(t.txn, &hash, 9);
+	cr_expect(missing_next_spilled(t.txn, &after, &bytes) &&
+		  slice_eq(bytes, SLICE_LIT("spilled")));
+	came(&t, "spilled");
+	cr_expect_eq(missing_count(t.txn), 0);
+	table_free(&t);
+}
+
 Test(missing, without_any_the_frontier_is_what_was_applied)
 {
 	struct table t = table_new();
