@@ -490,10 +490,10 @@ static bool stop_waits(const struct replica *replica)
 	if (replica->raft_open && !replica->raft_closed)
 		return true;
 	if (replica->checkpointing || replica->rest.trims ||
-	    !outbox_is_empty(&replica->outbox))
+	    replica->import.out || !outbox_is_empty(&replica->outbox))
 		return true;
-	if (replica->import.renews) /* the applier rests; a job may not */
-		return replica->import.out;
+	if (replica->import.renews) /* the applier rests */
+		return false;
 	return replica->park_why == NULL && !applier_is_idle(&replica->applier);
 }
 

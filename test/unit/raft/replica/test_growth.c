@@ -367,6 +367,40 @@ Test(growth, a_copy_that_was_overtaken_is_not_taken)
 	fault_set_tune(NULL);
 }
 
+static void note_stopped(struct replica *replica unused_arg, void *stopped)
+{
+	*(bool *)stopped = true;
+}
+
+/* The folder may go to quarantine, or to a new replica, right afterwards. */
+Test(growth, a_stop_waits_for_the_work_on_a_copy)
+{
+	struct mc mc;
+	unsigned leader;
+	struct replica *replica = leave_one_behind(&mc, 16, &leader);
+	struct executor *pool = replica->options.pool;
+	struct task_queue slow;
+	bool stopped = false;
+	int answer = -1;
+
+	task_queue_init(&slow);
+	replica->options.pool = &slow.executor;
+	replica_import_copy_begin(replica, 4096, note_answer, &answer);
+	replica->options.pool = pool;
+	replica_stop(replica, note_stopped, &stopped);
+	rc_run(mc.rc, 100);
+	cr_expect_not(stopped);
+	cr_assert_eq(task_queue_drain(&slow), 1);
+	rc_run(mc.rc, 100);
+	cr_expect_eq(answer, ERR_CANCELLED);
+	cr_assert(stopped);
+	for (unsigned i = 0; i < 3; i++)
+		if (mc_member(&mc, i)->replica == replica)
+			replica_close(&mc_member(&mc, i)->replica);
+	mc_fini(&mc);
+	fault_set_tune(NULL);
+}
+
 /* Nobody could bring it anything newer, as long as nothing is written. */
 Test(growth, who_has_all_is_brought_up_though_his_helper_has_gone)
 {
