@@ -58,17 +58,24 @@ void handoff_move(struct handoff *to, struct handoff *from)
 		from->count--;
 }
 
-/* Visits come first: they post to the others, which are then woken once. */
+/*
+ * One loop is visited. Others that admit guests are woken first, so that they
+ * do not wait for it. The rest follow: the visit posts to them too.
+ */
 void handoff_settle(struct handoff *handoff, bool idle)
 {
-	for (unsigned i = 0; idle && i < handoff->count; i++) {
-		struct io_sleeper *sleeper = handoff->sleepers[i];
+	struct io_sleeper *host = NULL;
 
-		if (!sleeper->visit)
+	for (unsigned i = handoff->count; idle && i-- > 0;) {
+		if (!handoff->sleepers[i]->visit)
 			continue;
-		sleeper->visit(take(handoff, i));
-		atomic_fetch_sub(&sleeper->wakers, 1);
-		break;
+		if (host)
+			handoff_wake(host);
+		host = take(handoff, i);
+	}
+	if (host) {
+		host->visit(host);
+		atomic_fetch_sub(&host->wakers, 1);
 	}
 	while (handoff->count > 0)
 		handoff_wake(take(handoff, 0));
