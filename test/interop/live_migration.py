@@ -227,7 +227,8 @@ class User:
         client.logout()
         assert set(found) == set(self.folders), (set(found), set(self.folders))
         for name in set(found) - {"INBOX"}:
-            assert found[name] == self.folders[name], (self.name, name)
+            assert found[name] == self.folders[name], (
+                self.name, name, found[name], self.folders[name])
         before, now = self.folders["INBOX"], found["INBOX"]
         assert now.uidvalidity == before.uidvalidity
         assert {uid: one for uid, one in now.messages.items()
