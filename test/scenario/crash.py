@@ -232,6 +232,7 @@ class Bed:
     def open(self):
         self.node.start()
         self.load.add_users(self.node)
+        self.node.user("scanned")
         self.node.stop()
         return self
 
@@ -241,6 +242,8 @@ class Bed:
     def run(self, case, chance):
         """Whether the fault was felt."""
         self.cases += 1
+        if case.what.startswith("body_scan_"):
+            self.leave_bodies_to_scan()
         size = os.path.getsize(self.node.log)
         status, felt = self.run_to_death(case)
         text = log_from(self.node, size)
@@ -256,6 +259,16 @@ class Bed:
         self.node.verify()
         self.prepare_next(chance)
         return felt
+
+    def leave_bodies_to_scan(self):
+        """Too large for the log, and killed before the index is durable."""
+        self.node.start(env={"MURDER_TUNE": "checkpoint_age_ms=1000000"})
+        imap = self.node.imap("scanned")
+        for n in range(4 * PASSES):
+            murder.ok(imap.append("INBOX", None, None, murder.message(
+                100 * self.cases + n, 20000)))
+        imap.logout()
+        self.node.kill()
 
     def run_to_death(self, case):
         """The exit status, None if it had to be killed; whether it felt it."""
