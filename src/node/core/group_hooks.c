@@ -22,39 +22,12 @@ static void raised(struct task *task)
 	replica_raised(group->replica, node_start_count(group->node));
 }
 
-static void raise_written(struct keeper_write *write)
-{
-	struct node_group *group = write->owner;
-
-	if (write->err)
-		fail_stop("cannot store the new incarnation number: %s",
-			  err_text(write->err));
-	task_post(io_loop_executor(group->node->log), &group->raise.task,
-		  raised);
-}
-
-static void raise_run(struct task *task)
-{
-	struct node_group *group =
-		container_of(task, struct node_group, raise.task);
-	struct node *node = group->node;
-
-	if (node->identity.start < group->raise.at_least)
-		__atomic_store_n(&node->identity.start, group->raise.at_least,
-				 __ATOMIC_SEQ_CST);
-	node_peers_raised(node);
-	group->raise.write.owner = group;
-	keeper_write(node->keeper, &group->raise.write, raise_written);
-}
-
 static void hook_raise(void *arg, struct replica *replica unused_arg,
 		       uint32_t at_least)
 {
 	struct node_group *group = arg;
 
-	group->raise.at_least = at_least;
-	task_post(io_loop_executor(group->node->main), &group->raise.task,
-		  raise_run);
+	keeper_raise(group->node, &group->raise, at_least, raised);
 }
 
 static void stop_main(struct task *task)

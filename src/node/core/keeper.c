@@ -12,8 +12,10 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "io/disk.h"
 #include "node/core/node.h"
+#include "node/core/node_peers.h"
 
 struct keeper {
 	struct node *node;
@@ -116,4 +118,40 @@ void keeper_free(struct keeper **keeperp)
 	if (keeper->writing)
 		identity_fini(&keeper->copy);
 	mem_free(keeper);
+}
+
+/* ---- raising the start count ---- */
+
+static void raise_written(struct keeper_write *write)
+{
+	struct keeper_raise *raise = write->owner;
+
+	if (write->err)
+		fail_stop("cannot store the new incarnation number: %s",
+			  err_text(write->err));
+	task_post(io_loop_executor(raise->node->log), &raise->task,
+		  raise->done);
+}
+
+static void raise_run(struct task *task)
+{
+	struct keeper_raise *raise =
+		container_of(task, struct keeper_raise, task);
+	struct node *node = raise->node;
+
+	if (node->identity.start < raise->at_least)
+		__atomic_store_n(&node->identity.start, raise->at_least,
+				 __ATOMIC_SEQ_CST);
+	node_peers_raised(node);
+	raise->write.owner = raise;
+	keeper_write(node->keeper, &raise->write, raise_written);
+}
+
+void keeper_raise(struct node *node, struct keeper_raise *raise,
+		  uint32_t at_least, task_run *done)
+{
+	raise->node = node;
+	raise->at_least = at_least;
+	raise->done = done;
+	task_post(io_loop_executor(node->main), &raise->task, raise_run);
 }

@@ -9,9 +9,11 @@
 #define SERVER_KEEPER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/err.h"
 #include "base/list.h"
+#include "base/task.h"
 
 struct keeper;
 struct keeper_write;
@@ -36,6 +38,21 @@ struct keeper *keeper_new(struct node *node);
 /* node->identity was changed: `done` runs when a file with it is durable. */
 void keeper_write(struct keeper *keeper, struct keeper_write *write,
 		  keeper_done *done);
+
+/* A group knows a higher start count. Storage is the caller's until `done`. */
+struct keeper_raise {
+	struct task task; /* `done` gets it */
+
+	/* the keeper's own */
+	struct node *node;
+	uint32_t at_least;
+	task_run *done;
+	struct keeper_write write;
+};
+
+/* Any thread. `done` runs on the log loop, once the new count is durable. */
+void keeper_raise(struct node *node, struct keeper_raise *raise,
+		  uint32_t at_least, task_run *done);
 
 /* A write is under way or waited for. */
 bool keeper_is_busy(const struct keeper *keeper);

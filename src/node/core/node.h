@@ -57,13 +57,9 @@ struct node_group {
 		struct directory_fsm directory;
 		struct mailgroup_fsm mail;
 	} fsm;
-	struct task task; /* start and stop, on the log loop */
-	struct {          /* the directory's start count is too low */
-		uint32_t at_least;
-		struct task task;
-		struct keeper_write write;
-	} raise;
-	struct node_group *next; /* of the retired ones */
+	struct task task;          /* start and stop, on the log loop */
+	struct keeper_raise raise; /* the directory's start count is too low */
+	struct node_group *next;   /* of the retired ones */
 };
 
 typedef void node_done(void *arg, enum err err, const char *why);

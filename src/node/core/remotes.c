@@ -27,11 +27,7 @@ struct remote_group {
 	struct remotes *remotes;
 	uint32_t number;
 	struct remote *remote;
-	struct { /* the start count is too low */
-		uint32_t at_least;
-		struct task task;
-		struct keeper_write write;
-	} raise;
+	struct keeper_raise raise; /* the start count is too low */
 };
 
 struct remotes {
@@ -88,37 +84,12 @@ static void raised(struct task *task)
 	remote_raised(group->remote, node_start_count(group->remotes->node));
 }
 
-static void raise_written(struct keeper_write *write)
-{
-	struct remote_group *group = write->owner;
-
-	if (write->err)
-		fail_stop("cannot store the new incarnation number: %s",
-			  err_text(write->err));
-	task_post(log_of(group->remotes), &group->raise.task, raised);
-}
-
-static void raise_run(struct task *task)
-{
-	struct remote_group *group =
-		container_of(task, struct remote_group, raise.task);
-	struct node *node = group->remotes->node;
-
-	if (node->identity.start < group->raise.at_least)
-		__atomic_store_n(&node->identity.start, group->raise.at_least,
-				 __ATOMIC_SEQ_CST);
-	node_peers_raised(node);
-	group->raise.write.owner = group;
-	keeper_write(node->keeper, &group->raise.write, raise_written);
-}
-
 static void hook_raise(void *arg, struct remote *remote unused_arg,
 		       uint32_t at_least)
 {
 	struct remote_group *group = arg;
 
-	group->raise.at_least = at_least;
-	task_post(main_of(group->remotes), &group->raise.task, raise_run);
+	keeper_raise(group->remotes->node, &group->raise, at_least, raised);
 }
 
 static void hook_fenced(void *arg, struct remote *remote unused_arg)
