@@ -24,7 +24,7 @@
 #define BLOCK_MIN 0
 #define BLOCK_MAX 0
 #else
-#define BLOCK_MIN 1024        /* octets */
+#define BLOCK_MIN (MEM_CACHED_MAX - sizeof(struct arena_block))
 #define BLOCK_MAX (64 * 1024) /* octets; also the most that clear keeps */
 #endif
 
@@ -151,14 +151,17 @@ struct slice arena_slice(struct arena *arena, struct slice s)
 
 char *arena_printf(struct arena *arena, const char *fmt, ...)
 {
+	char line[128];
 	va_list args;
 	char *text;
 	int len;
 
 	va_start(args, fmt);
-	len = vsnprintf(NULL, 0, fmt, args);
+	len = vsnprintf(line, sizeof(line), fmt, args);
 	va_end(args);
 	MUST(len >= 0);
+	if ((size_t)len < sizeof(line))
+		return arena_dup(arena, line, (size_t)len);
 	text = arena_alloc(arena, (size_t)len + 1);
 	va_start(args, fmt);
 	vsnprintf(text, (size_t)len + 1, fmt, args);

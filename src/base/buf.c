@@ -21,7 +21,7 @@ void buf_clear(struct buf *buf)
 	buf->len = 0;
 }
 
-uint8_t *buf_reserve(struct buf *buf, size_t more)
+static void buf_grow(struct buf *buf, size_t more)
 {
 	size_t cap = buf->cap > 0 ? buf->cap : BUF_CAP_MIN;
 
@@ -32,6 +32,12 @@ uint8_t *buf_reserve(struct buf *buf, size_t more)
 		buf->data = mem_realloc(buf->data, cap);
 		buf->cap = cap;
 	}
+}
+
+uint8_t *buf_reserve(struct buf *buf, size_t more)
+{
+	if (buf->len >= buf->cap || more > buf->cap - buf->len)
+		buf_grow(buf, more);
 	return buf->data + buf->len;
 }
 
@@ -70,16 +76,20 @@ void buf_printf(struct buf *buf, const char *fmt, ...)
 
 void buf_vprintf(struct buf *buf, const char *fmt, va_list args)
 {
+	char line[128];
 	va_list again;
 	char *out;
 	int len;
 
 	va_copy(again, args);
-	len = vsnprintf(NULL, 0, fmt, again);
+	len = vsnprintf(line, sizeof(line), fmt, again);
 	va_end(again);
 	MUST(len >= 0);
 	out = (char *)buf_reserve(buf, (size_t)len + 1);
-	vsnprintf(out, (size_t)len + 1, fmt, args);
+	if ((size_t)len < sizeof(line))
+		memcpy(out, line, (size_t)len + 1);
+	else
+		vsnprintf(out, (size_t)len + 1, fmt, args);
 	buf->len += (size_t)len;
 }
 

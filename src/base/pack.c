@@ -6,12 +6,12 @@
  */
 #include "base/pack.h"
 
+#include <endian.h>
+
 static void pack_le(struct buf *out, uint64_t value, size_t size)
 {
-	uint8_t *octets = buf_reserve(out, size);
-
-	for (size_t i = 0; i < size; i++)
-		octets[i] = (uint8_t)(value >> (8 * i));
+	value = htole64(value);
+	memcpy(buf_reserve(out, size), &value, size);
 	out->len += size;
 }
 
@@ -70,14 +70,17 @@ struct slice unpack_raw(struct unpack *in, size_t len)
 }
 
 /* After a failure there are no octets, which reads as 0. */
-static uint64_t unpack_le(struct unpack *in, size_t size)
+static inline uint64_t unpack_le(struct unpack *in, size_t size)
 {
-	struct slice octets = unpack_raw(in, size);
 	uint64_t value = 0;
 
-	for (size_t i = 0; i < octets.len; i++)
-		value |= (uint64_t)octets.data[i] << (8 * i);
-	return value;
+	if (in->bad || size > in->rest.len) {
+		unpack_fail(in);
+		return 0;
+	}
+	memcpy(&value, in->rest.data, size);
+	in->rest = slice_from(in->rest, size);
+	return le64toh(value);
 }
 
 uint8_t unpack_u8(struct unpack *in)

@@ -6,20 +6,6 @@
  */
 #include "base/slice.h"
 
-struct slice slice_from(struct slice s, size_t from)
-{
-	if (from >= s.len)
-		from = s.len;
-	if (from == 0)
-		return s;
-	return slice_of(s.data + from, s.len - from);
-}
-
-struct slice slice_first(struct slice s, size_t len)
-{
-	return slice_of(s.data, len < s.len ? len : s.len);
-}
-
 bool slice_eq(struct slice a, struct slice b)
 {
 	if (a.len != b.len)

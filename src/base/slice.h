@@ -37,10 +37,20 @@ static inline struct slice slice_str(const char *s)
 }
 
 /* From octet `from` (at most len) to the end. */
-struct slice slice_from(struct slice s, size_t from);
+static inline struct slice slice_from(struct slice s, size_t from)
+{
+	if (from >= s.len)
+		from = s.len;
+	if (from == 0)
+		return s;
+	return slice_of(s.data + from, s.len - from);
+}
 
 /* The first `len` octets, or all if there are fewer. */
-struct slice slice_first(struct slice s, size_t len);
+static inline struct slice slice_first(struct slice s, size_t len)
+{
+	return slice_of(s.data, len < s.len ? len : s.len);
+}
 
 /* Same length and octets. */
 bool slice_eq(struct slice a, struct slice b);

@@ -14,7 +14,7 @@
 #include "io/sys.h"
 
 /* The first copy of a burst: most answers are shorter. */
-#define OUTQ_FIRST_SIZE 1024
+#define OUTQ_FIRST_SIZE (MEM_CACHED_MAX - sizeof(struct out_piece))
 
 struct out_piece {
 	struct list link;

@@ -64,6 +64,9 @@ Test(arena, copies_end_with_a_0_octet)
 	cr_assert_eq(copy.data[3], 0);
 	cr_assert_str_eq(arena_dup(&arena, NULL, 0), "");
 	cr_assert_str_eq(arena_printf(&arena, "%s-%03d", "a", 7), "a-007");
+	for (int len = 1; len < 300; len++)
+		cr_assert_str_eq(arena_printf(&arena, "%0*d", len, 7) + len - 1,
+				 "7");
 	arena_fini(&arena);
 }
 

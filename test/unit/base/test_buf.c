@@ -23,6 +23,18 @@ Test(buf, what_is_added_stands_in_order)
 	cr_assert_null(buf.data);
 }
 
+Test(buf, printf_is_whole_at_every_length)
+{
+	for (int len = 1; len < 300; len++) {
+		struct buf buf = { 0 };
+
+		buf_printf(&buf, "%0*d", len, 7);
+		cr_assert_eq(buf.len, (size_t)len);
+		cr_assert_eq(buf.data[len - 1], '7');
+		buf_fini(&buf);
+	}
+}
+
 Test(buf, growing_keeps_what_is_there)
 {
 	struct buf buf = { 0 };
