@@ -24,6 +24,15 @@
 #define BUCKETS 16384
 #define BUCKET_ROWS_MAX 8
 
+/*
+ * Most new keys follow the previous key of the same mailbox. A finger keeps the
+ * path to the last row that was added with a given table and key prefix, so
+ * that the next one is linked without a search from the top.
+ */
+#define FINGERS 128
+#define FINGER_LEVELS 3
+#define FINGER_STEPS_MAX 4 /* on a level; a search is cheaper than more */
+
 struct version;
 typedef _Atomic(struct version *) version_list;
 
@@ -47,13 +56,18 @@ struct buffer_row {
 	uint8_t table;
 	uint8_t depth; /* in its bucket: 1 for the first row */
 	uint8_t levels;
-	bool in_base;
+	uint8_t place;                       /* enum buffer_place */
 	_Atomic(struct buffer_row *) next[]; /* the key follows */
 };
 
 struct buffer_table {
 	_Atomic(struct buffer_row *) first[LEVELS];
 	version_list count_changes; /* each value is an int64_t */
+};
+
+/* On each level, a row that is not above path[0], or NULL for the head. */
+struct finger {
+	struct buffer_row *path[FINGER_LEVELS];
 };
 
 struct buffer {
@@ -67,6 +81,7 @@ struct buffer {
 	uint64_t rows;
 	uint64_t deletions;
 	uint32_t dice;
+	struct finger fingers[FINGERS];
 
 	_Atomic(struct buffer_row *) buckets[BUCKETS];
 	struct buffer_table tables[];
@@ -132,7 +147,7 @@ struct slice buffer_row_key(const struct buffer_row *row)
 
 bool buffer_row_in_base(const struct buffer_row *row)
 {
-	return row->in_base;
+	return row->place == BUFFER_IN_BASE;
 }
 
 struct buffer_row *buffer_row_next(const struct buffer_row *row)
@@ -272,10 +287,66 @@ static void bucket_add(struct buffer *buffer, struct buffer_row *row)
 		LINK(bucket, row);
 }
 
+static struct finger *finger_of(struct buffer *buffer, unsigned table,
+				struct slice key)
+{
+	return &buffer->fingers[bucket_of(table,
+					  slice_first(key, BUFFER_PREFIX)) %
+				FINGERS];
+}
+
+static bool is_below(const struct buffer_row *row, struct slice key)
+{
+	return row != NULL && slice_cmp(buffer_row_key(row), key) < 0;
+}
+
+/*
+ * Moves the finger to the rows that precede `row` on its levels. False: it is
+ * of another table, or not shortly before `row`.
+ */
+static bool finger_advance(struct finger *finger,
+			   const struct buffer_table *rows,
+			   const struct buffer_row *row)
+{
+	struct slice key = buffer_row_key(row);
+
+	if (row->levels > FINGER_LEVELS || !is_below(finger->path[0], key) ||
+	    finger->path[0]->table != row->table)
+		return false;
+	for (unsigned level = 0; level < row->levels; level++) {
+		struct buffer_row **at = &finger->path[level];
+
+		for (unsigned steps = 0;; steps++) {
+			struct buffer_row *next =
+				FOLLOW(*at ? &(*at)->next[level]
+					   : &rows->first[level]);
+
+			if (!is_below(next, key))
+				break;
+			if (steps == FINGER_STEPS_MAX)
+				return false;
+			*at = next;
+		}
+	}
+	return true;
+}
+
+bool buffer_is_past_base(struct buffer *buffer, unsigned table,
+			 struct slice key)
+{
+	const struct buffer_row *last = finger_of(buffer, table, key)->path[0];
+
+	return is_below(last, key) && last->table == table &&
+	       last->place == BUFFER_PAST_BASE &&
+	       slice_has_prefix(
+		       key, slice_first(buffer_row_key(last), BUFFER_PREFIX));
+}
+
 struct buffer_row *buffer_add(struct buffer *buffer, unsigned table,
-			      struct slice key, bool in_base)
+			      struct slice key, enum buffer_place place)
 {
 	struct buffer_table *rows = &buffer->tables[table];
+	struct finger *finger = finger_of(buffer, table, key);
 	struct buffer_row *before[LEVELS];
 	unsigned levels = pick_levels(buffer);
 	struct buffer_row *row =
@@ -286,9 +357,12 @@ struct buffer_row *buffer_add(struct buffer *buffer, unsigned table,
 	row->key_len = (uint16_t)key.len;
 	row->table = (uint8_t)table;
 	row->levels = (uint8_t)levels;
-	row->in_base = in_base;
+	row->place = (uint8_t)place;
 	memcpy((uint8_t *)row + key_offset(levels), key.data, key.len);
-	search(rows, key, before);
+	if (finger_advance(finger, rows, row))
+		memcpy(before, finger->path, sizeof(finger->path));
+	else
+		search(rows, key, before);
 	for (unsigned level = 0; level < levels; level++) {
 		_Atomic(struct buffer_row *) *link =
 			before[level] ? &before[level]->next[level]
@@ -296,7 +370,9 @@ struct buffer_row *buffer_add(struct buffer *buffer, unsigned table,
 
 		atomic_init(&row->next[level], FOLLOW(link));
 		LINK(link, row);
+		before[level] = row;
 	}
+	memcpy(finger->path, before, sizeof(finger->path));
 	bucket_add(buffer, row);
 	buffer->rows++;
 	return row;
@@ -339,7 +415,7 @@ bool buffer_row_exists(const struct buffer_row *row)
 {
 	const struct version *version = FOLLOW(&row->versions);
 
-	return version != NULL ? !version->deleted : row->in_base;
+	return version != NULL ? !version->deleted : buffer_row_in_base(row);
 }
 
 void buffer_put(struct buffer *buffer, unsigned table, struct buffer_row *row,

@@ -67,9 +67,23 @@ int64_t buffer_count_change(const struct buffer *buffer, unsigned table,
 
 /* ---- writing: one thread at a time ---- */
 
+/* Keys with the same first bytes usually belong to one mailbox. */
+#define BUFFER_PREFIX 8
+
+/* Where a key is among those of LMDB. */
+enum buffer_place {
+	BUFFER_IN_BASE,
+	BUFFER_NOT_IN_BASE,
+	BUFFER_PAST_BASE, /* nor is a higher key with the same prefix */
+};
+
+/* True: it follows a row that is BUFFER_PAST_BASE. False proves nothing. */
+bool buffer_is_past_base(struct buffer *buffer, unsigned table,
+			 struct slice key);
+
 /* A row without a version. The table must not have the key yet. */
 struct buffer_row *buffer_add(struct buffer *buffer, unsigned table,
-			      struct slice key, bool in_base);
+			      struct slice key, enum buffer_place place);
 
 /* The row exists in the writer's view. */
 bool buffer_row_exists(const struct buffer_row *row);

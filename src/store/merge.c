@@ -103,19 +103,44 @@ static bool gap_has(const struct store_gap *gap, struct slice key)
 	       slice_cmp(key, store_key_slice(&gap->to)) < 0;
 }
 
+/* For a key that the buffer does not have. */
+static enum buffer_place base_place(struct store_txn *txn, unsigned table,
+				    struct slice key)
+{
+	MDB_val next = store_val_of(key);
+	MDB_cursor *cursor;
+	struct slice found;
+	MDB_val data;
+	bool has_next;
+
+	if (buffer_is_past_base(txn->buffer, table, key) ||
+	    !succeeded(txn,
+		       mdb_cursor_open(txn->mdb, table_of(txn, table), &cursor),
+		       "cannot open a cursor"))
+		return BUFFER_PAST_BASE;
+	has_next = succeeded(
+		txn, mdb_cursor_get(cursor, &next, &data, MDB_SET_RANGE),
+		"get");
+	mdb_cursor_close(cursor);
+	found = slice_of(next.mv_data, next.mv_size);
+	if (!has_next ||
+	    !slice_has_prefix(found, slice_first(key, BUFFER_PREFIX)))
+		return BUFFER_PAST_BASE;
+	return slice_eq(found, key) ? BUFFER_IN_BASE : BUFFER_NOT_IN_BASE;
+}
+
 void merge_put(struct store_txn *txn, unsigned table, struct slice key,
 	       struct slice head, struct slice rest)
 {
 	struct buffer_row *row = buffered_row(txn, table, key);
 	struct store_gap *gap = txn->env->gaps[table];
-	struct slice old;
 
 	if (row == NULL) {
-		bool in_base = base_get(txn, table, key, &old);
+		enum buffer_place place = base_place(txn, table, key);
 
 		if (txn->err != ERR_NONE)
 			return;
-		row = buffer_add(txn->buffer, table, key, in_base);
+		row = buffer_add(txn->buffer, table, key, place);
 	}
 	buffer_put(txn->buffer, table, row, head, rest);
 	if (gap_has(gap, key)) {
@@ -130,7 +155,7 @@ bool merge_delete(struct store_txn *txn, unsigned table, struct slice key)
 	struct slice old;
 
 	if (row == NULL && base_get(txn, table, key, &old))
-		row = buffer_add(txn->buffer, table, key, true);
+		row = buffer_add(txn->buffer, table, key, BUFFER_IN_BASE);
 	if (row == NULL || !buffer_row_exists(row))
 		return false;
 	buffer_delete(txn->buffer, table, row);

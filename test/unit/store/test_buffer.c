@@ -312,6 +312,83 @@ Test(buffer, finds_more_rows_than_its_hash_table_takes)
 	store_end(&txn);
 }
 
+#define MAILBOXES 300
+#define MESSAGES 20000
+
+static void put_message(struct store_txn *txn, uint64_t mailbox, uint32_t uid)
+{
+	struct store_key key;
+
+	store_key_init(&key);
+	store_key_u64(&key, mailbox);
+	store_key_u32(&key, uid);
+	store_put(txn, 0, store_key_slice(&key), 1, SLICE_NONE);
+}
+
+/* Each row is in order, and a search from the top finds it too. */
+static uint64_t count_sorted_rows(struct store_txn *txn)
+{
+	struct store_cursor walk, search;
+	struct store_key last;
+	uint64_t count = 0;
+
+	store_key_init(&last);
+	store_cursor_init(&walk, txn, 0);
+	store_cursor_init(&search, txn, 0);
+	for (bool more = store_cursor_seek(&walk, SLICE_NONE); more;
+	     more = store_cursor_next(&walk)) {
+		count += slice_cmp(store_key_slice(&last), walk.key) < 0 &&
+			 store_cursor_seek(&search, walk.key) &&
+			 slice_eq(search.key, walk.key);
+		store_key_init(&last);
+		store_key_raw(&last, walk.key);
+	}
+	store_cursor_fini(&search);
+	store_cursor_fini(&walk);
+	return count;
+}
+
+Test(buffer, sorts_and_counts_ascending_keys_and_keys_between_them)
+{
+	struct store_txn *txn = writer();
+	uint32_t uids[MAILBOXES] = { 0 };
+
+	for (unsigned i = 1; i < MESSAGES; i++) {
+		uint32_t mailbox = roll(roll(2) ? 3 : MAILBOXES);
+
+		uids[mailbox] += 4;
+		put_message(txn, mailbox,
+			    roll(4) ? uids[mailbox] : roll(uids[mailbox]));
+		if (i % 4000 != 0)
+			continue;
+		cr_assert_eq(count_sorted_rows(txn), store_count(txn, 0));
+		cr_assert_eq(store_commit(&txn), ERR_NONE);
+		cr_assert_eq(store_env_flush(env), ERR_NONE);
+		txn = writer();
+	}
+	cr_assert_gt(store_count(txn, 0), MESSAGES * 3 / 4);
+	cr_assert_eq(count_sorted_rows(txn), store_count(txn, 0));
+	store_end(&txn);
+}
+
+Test(buffer, a_key_past_those_of_its_mailbox_says_nothing_of_other_mailboxes)
+{
+	struct store_txn *txn = writer();
+
+	for (uint64_t mailbox = 1; mailbox <= MAILBOXES; mailbox++)
+		put_message(txn, mailbox, 1);
+	cr_assert_eq(store_commit(&txn), ERR_NONE);
+	cr_assert_eq(store_env_flush(env), ERR_NONE);
+	txn = writer();
+	for (uint64_t mailbox = 1; mailbox <= MAILBOXES; mailbox++) {
+		put_message(txn, mailbox, 0);
+		put_message(txn, mailbox, 1);
+		put_message(txn, mailbox, 2);
+	}
+	cr_assert_eq(store_count(txn, 0), 3 * MAILBOXES);
+	store_end(&txn);
+}
+
 #define COMMITS 3000
 
 static _Atomic uint32_t acknowledged;
