@@ -160,9 +160,6 @@ static void do_mail(struct lmtp_session *session,
 		};
 		session->mail.mail_from =
 			arena_slice(&session->arena, command->path.address);
-		session->mail.recipients =
-			arena_zalloc(&session->arena, LMTP_RECIPIENTS_MAX,
-				     sizeof(*session->mail.recipients));
 		lmtp_reply(session, "250 2.1.0 sender ok");
 	}
 }

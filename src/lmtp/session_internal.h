@@ -45,6 +45,7 @@ struct lmtp_transaction {
 		delivered_to; /* the first accepted recipient, as written */
 	struct lmtp_recipient *recipients;
 	size_t count;
+	size_t room;  /* of `recipients` */
 	size_t asked; /* recipients, also those that were refused */
 	struct lmtp_rcpt rcpt;
 	struct lmtp_upload *upload;

@@ -67,6 +67,21 @@ void lmtp_do_rcpt(struct lmtp_session *session,
 	ask_for(session, mail->rcpt.address, written);
 }
 
+/* The array doubles: most messages have one recipient. */
+static void make_room(struct lmtp_session *session)
+{
+	struct lmtp_transaction *mail = &session->mail;
+	struct lmtp_recipient *larger;
+
+	if (mail->count < mail->room)
+		return;
+	mail->room = 2 * mail->room + 1;
+	larger = arena_zalloc(&session->arena, mail->room, sizeof(*larger));
+	if (mail->count > 0)
+		memcpy(larger, mail->recipients, mail->count * sizeof(*larger));
+	mail->recipients = larger;
+}
+
 static void take_answer(struct lmtp_session *session)
 {
 	const struct lmtp_ask_recipient *answer = &session->ask.recipient;
@@ -82,6 +97,7 @@ static void take_answer(struct lmtp_session *session)
 			rcpt->refusal,
 			arena_printf(&session->arena, "%s", reply));
 	} else if (answer->member_count == 0) {
+		make_room(session);
 		mail->recipients[mail->count] = (struct lmtp_recipient){
 			.address = rcpt->address,
 			.target = answer->target,

@@ -564,7 +564,7 @@ static enum err encode(struct offer *offer, struct buf *out)
 		.structure = deliver->body.structure,
 	};
 	struct mailgroup_delivery *deliveries =
-		arena_zalloc(arena, MAILGROUP_TARGETS_MAX, sizeof(*deliveries));
+		arena_zalloc(arena, deliver->ask->count, sizeof(*deliveries));
 	enum err err;
 
 	command.deliveries = deliveries;
