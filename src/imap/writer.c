@@ -246,11 +246,13 @@ void imap_end_data(struct buf *out)
 /* resp-text must not be empty, or what stands in it would be read as a code. */
 void imap_end_text(struct buf *out, const char *text)
 {
+	size_t at = out->len;
+
 	MUST(text[0] != '\0' && text[0] != '[');
-	for (; *text != '\0'; text++)
-		buf_add_octet(out, *text == '\r' || *text == '\n'
-					   ? ' '
-					   : (uint8_t)*text);
+	buf_add_str(out, text);
+	for (; at < out->len; at++)
+		if (out->data[at] == '\r' || out->data[at] == '\n')
+			out->data[at] = ' ';
 	imap_end_data(out);
 }
 

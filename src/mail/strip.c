@@ -8,6 +8,8 @@ void mail_strip_feed(struct mail_strip *strip, struct slice in, struct buf *out)
 {
 	size_t before = out->len;
 
+	if (in.len > 0)
+		(void)buf_reserve(out, in.len);
 	while (in.len > 0) {
 		size_t lf = slice_find(in, '\n');
 
