@@ -73,6 +73,7 @@ struct finger {
 struct buffer {
 	_Atomic unsigned references;
 	_Atomic uint64_t committed;
+	_Atomic bool flushed;
 	uint64_t base;
 
 	/* The writer's own. */
@@ -125,6 +126,16 @@ void buffer_rebase(struct buffer *buffer, uint64_t base)
 uint64_t buffer_base(const struct buffer *buffer)
 {
 	return buffer->base;
+}
+
+void buffer_set_flushed(struct buffer *buffer)
+{
+	atomic_store(&buffer->flushed, true);
+}
+
+bool buffer_is_flushed(const struct buffer *buffer)
+{
+	return atomic_load(&buffer->flushed);
 }
 
 uint64_t buffer_committed(const struct buffer *buffer)

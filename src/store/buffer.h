@@ -29,6 +29,10 @@ uint64_t buffer_base(const struct buffer *buffer);
 /* The same rows are in another file now. Not while buffer_base may run. */
 void buffer_rebase(struct buffer *buffer, uint64_t base);
 
+/* Its rows are in LMDB, and later flushes may follow. Any thread may ask. */
+void buffer_set_flushed(struct buffer *buffer);
+bool buffer_is_flushed(const struct buffer *buffer);
+
 /* The number of the last commit: what a reader passes as `as_of`. */
 uint64_t buffer_committed(const struct buffer *buffer);
 

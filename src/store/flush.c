@@ -154,6 +154,7 @@ enum err store_buffer_flush(struct store_env *env)
 	store_env_lock(env);
 	env->buffer = NULL;
 	store_env_unlock(env);
+	buffer_set_flushed(buffer);
 	atomic_store(&env->buffered, 0);
 	buffer_unref(&buffer);
 	store_gaps_forget(env);

@@ -100,7 +100,7 @@ static void reader_drop(struct store_txn *txn)
 	store_env_unlock(env);
 }
 
-enum err store_read_begin(struct store_env *env, struct store_txn **txn_r)
+static enum err reader_begin(struct store_env *env, struct store_txn **txn_r)
 {
 	uint64_t base = 0;
 	struct store_txn *txn = reader_take(env, &base);
@@ -125,6 +125,24 @@ enum err store_read_begin(struct store_env *env, struct store_txn **txn_r)
 	txn->table = 0;
 	*txn_r = txn;
 	return ERR_NONE;
+}
+
+/*
+ * LMDB reads a snapshot's number first and its meta page later. A thread that
+ * stalls in between for two flushes gets the old number with the newest rows,
+ * which the buffer does not add to. So a reader begins again if its buffer was
+ * flushed meanwhile.
+ */
+enum err store_read_begin(struct store_env *env, struct store_txn **txn_r)
+{
+	for (;;) {
+		enum err err = reader_begin(env, txn_r);
+
+		if (err != ERR_NONE || !(*txn_r)->buffer ||
+		    !buffer_is_flushed((*txn_r)->buffer))
+			return err;
+		store_end(txn_r);
+	}
 }
 
 static enum err writer_begin(struct store_env *env)

@@ -1,7 +1,9 @@
 #include <criterion/criterion.h>
 
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
+#include <time.h>
 
 #include "store/checkpoint.h"
 #include "store/env.h"
@@ -445,4 +447,42 @@ Test(buffer, readers_on_other_threads_see_whole_commits_in_order)
 		pthread_join(threads[i], NULL);
 		cr_assert_not(wrong[i]);
 	}
+}
+
+/* As when the scheduler takes the thread's core away. */
+static void stall(int signum)
+{
+	const struct timespec pause = { .tv_nsec = 500 * 1000 };
+
+	(void)signum;
+	/* tidy: allow nanosleep: the stall is what is tested */
+	(void)nanosleep(&pause, NULL);
+}
+
+/* LMDB can give a reader the number of one state and the rows of a later one.
+ */
+Test(buffer, a_reader_that_stalls_across_flushes_sees_one_state)
+{
+	const struct sigaction action = { .sa_handler = stall };
+	pthread_t thread;
+	bool wrong = false;
+
+	cr_assert_not(sigaction(SIGUSR1, &action, NULL));
+	cr_assert_not(pthread_create(&thread, NULL, read_along, &wrong));
+	for (uint32_t n = 1; n <= COMMITS; n++) {
+		struct store_txn *txn = writer();
+
+		put(txn, 0, n);
+		put(txn, n + 1, 1);
+		put(txn, 1, n);
+		cr_assert_not(store_commit(&txn));
+		atomic_store(&acknowledged, n);
+		if (n % 2 == 1) {
+			stall(0); /* the reader runs again meanwhile */
+			(void)pthread_kill(thread, SIGUSR1);
+		}
+		cr_assert_not(store_env_flush(env));
+	}
+	pthread_join(thread, NULL);
+	cr_assert_not(wrong);
 }
