@@ -459,8 +459,7 @@ static void stall(int signum)
 	(void)nanosleep(&pause, NULL);
 }
 
-/* LMDB can give a reader the number of one state and the rows of a later one.
- */
+/* LMDB can return an old transaction id with newer rows. */
 Test(buffer, a_reader_that_stalls_across_flushes_sees_one_state)
 {
 	const struct sigaction action = { .sa_handler = stall };
