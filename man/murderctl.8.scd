@@ -1257,6 +1257,9 @@ permanently, an administrator has to declare that.
 	rebuilt. The last line, _end_, has the number of commands; without it the dump
 	is incomplete. Commands committed during the dump are not included.
 
+	While a dump runs, the node keeps up to 1 GiB more log than *store.wal_keep*.
+	If more is written, or the disk fills up, the dump can fail with BUSY.
+
 # STATUS OUTPUT
 
 *murderctl status* prints, in this order:

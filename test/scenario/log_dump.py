@@ -3,7 +3,9 @@
 
 import hashlib
 import json
+import os
 import socket
+import time
 
 import murder
 from murder import PASSWORD, message, ok
@@ -85,6 +87,44 @@ def wal_keep_0_keeps_no_log_that_is_not_needed():
             node.stop()
             node.start()
         assert len(hashes(dump(node)[1])) < 180
+
+
+@test
+def a_dump_is_whole_although_the_log_is_recycled_meanwhile():
+    def write(count):
+        imap = node.imap("john")
+        ok(imap.select())
+        for number in range(count):
+            flags = ["k%d-%048d" % (number % 2, i) for i in range(30)]
+            ok(imap.store("1", "FLAGS.SILENT", "(%s)" % " ".join(flags)))
+        imap.logout()
+
+    def files():
+        return set(os.listdir(node.data + "/wal")) - {"ballast", "spare"}
+
+    settings = 'store = { wal_segment = "128K"; wal_keep = "1M"; };'
+    tune = {"MURDER_TUNE": "snapshot_entries=10,trailing_entries=5"}
+    with murder.Node(settings=settings, env=tune) as node:
+        node.user("john")
+        ok(node.imap("john").append("INBOX", None, None, message(1)))
+        write(250)  # more than one piece of a dump
+        with socket.socket(socket.AF_UNIX) as sock:
+            sock.connect(node.data + "/admin.sock")
+            sock.sendall(b'{"v":1,"cmd":"log.dump"}\n')
+            answers = map(json.loads, sock.makefile())
+            assert "progress" in next(answers)
+            before = files()
+            write(400)
+            while True:
+                sock.sendall(b"more\n")
+                answer = next(answers)
+                if "progress" not in answer:
+                    break
+            assert answer["ok"], answer
+        end = time.monotonic() + 60
+        while min(before) in files():
+            assert time.monotonic() < end, "the dump still holds the log"
+            write(10)
 
 
 @test

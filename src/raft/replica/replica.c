@@ -118,6 +118,7 @@ static void publish(struct replica *replica, const struct compat_view *view)
 	atomic_store(&replica->published.term, view->term);
 	atomic_store(&replica->published.last_index, view->last_index);
 	atomic_store(&replica->published.last_term, replica->io.last_term);
+	atomic_store(&replica->published.stored_index, view->last_stored);
 	atomic_store(&replica->published.commit_index, view->commit_index);
 	if (leads == replica->led)
 		return;
@@ -646,6 +647,7 @@ void replica_get_status(struct replica *replica,
 		.term = atomic_load(&published->term),
 		.last_index = atomic_load(&published->last_index),
 		.last_term = atomic_load(&published->last_term),
+		.stored_index = atomic_load(&published->stored_index),
 		.commit_index = atomic_load(&published->commit_index),
 		.applied_index = atomic_load(&replica->applier.applied),
 		.checkpoint_index = atomic_load(&published->checkpoint_index),

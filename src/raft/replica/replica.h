@@ -337,7 +337,8 @@ struct replica_status {
 	const char *parked_why; /* static text, or NULL */
 	uint64_t term;
 	uint64_t last_index;
-	uint64_t last_term; /* of that entry */
+	uint64_t last_term;    /* of that entry */
+	uint64_t stored_index; /* durable in this node's log */
 	uint64_t commit_index;
 	uint64_t applied_index;
 	uint64_t checkpoint_index;

@@ -92,6 +92,7 @@ struct replica_published {
 	_Atomic uint64_t term;
 	_Atomic uint64_t last_index;
 	_Atomic uint64_t last_term;
+	_Atomic uint64_t stored_index;
 	_Atomic uint64_t commit_index;
 	_Atomic uint64_t checkpoint_index;
 	_Atomic uint64_t fresh_ms; /* 0: never */

@@ -12,7 +12,8 @@
  * A failed write or fdatasync ends the process (R5): nothing is completed any
  * more, nothing is tried again.
  *
- * All calls but wal_open and wal_close come from the executor `loop`.
+ * All calls but wal_open, wal_close and those for holds come from the executor
+ * `loop`.
  */
 #ifndef RAFT_WAL_H
 #define RAFT_WAL_H
@@ -124,6 +125,17 @@ bool wal_is_full(const struct wal *wal);
 
 /* Half of `min_free` (at most of WAL_MIN_FREE) is free, and a file fits. */
 bool wal_has_reserve(const struct wal *wal);
+
+/* Octets of released files that holds may keep beyond `keep_bytes`. */
+#define WAL_HOLD_MAX (1ull << 30)
+
+/*
+ * From any executor. Until wal_unhold, the files from the returned position on
+ * are neither deleted nor reused. A hold gives way to WAL_HOLD_MAX and to a
+ * full disk.
+ */
+must_use uint64_t wal_hold(struct wal *wal);
+void wal_unhold(struct wal *wal);
 
 struct wal_stats {
 	uint64_t syncs;      /* fdatasync calls of the writer */

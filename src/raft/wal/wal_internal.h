@@ -8,6 +8,7 @@
 #ifndef RAFT_WAL_INTERNAL_H
 #define RAFT_WAL_INTERNAL_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -186,6 +187,8 @@ struct wal {
 
 	struct list kept; /* released files, oldest first */
 	uint64_t kept_bytes;
+	_Atomic unsigned holds;      /* see wal_hold; any executor */
+	_Atomic uint64_t drop_below; /* files below may go despite a hold */
 	struct list segments; /* needed ones, oldest first; `current` last */
 	struct wal_segment *current;
 	struct wal_segment *next; /* made ready, or NULL */

@@ -158,6 +158,29 @@ static uint64_t needed(const struct wal *wal)
 	return lowest;
 }
 
+uint64_t wal_hold(struct wal *wal)
+{
+	atomic_fetch_add(&wal->holds, 1);
+	return atomic_load(&wal->drop_below);
+}
+
+void wal_unhold(struct wal *wal)
+{
+	atomic_fetch_sub(&wal->holds, 1);
+}
+
+/*
+ * The store precedes the load, as in wal_hold: either a new hold is seen here,
+ * or it begins after this file.
+ */
+static bool may_drop(struct wal *wal, const struct wal_segment *segment)
+{
+	atomic_store(&wal->drop_below,
+		     segment->head.start + segment->head.size);
+	return atomic_load(&wal->holds) == 0 || wal->full ||
+	       wal->kept_bytes - wal->keep_bytes > WAL_HOLD_MAX;
+}
+
 /*
  * What is above the limit goes; the oldest of it may become the next file.
  *
@@ -177,6 +200,8 @@ static void drop_kept(struct wal *wal)
 			PROBE("wal: a released file is needed again");
 			return;
 		}
+		if (!may_drop(wal, segment))
+			return;
 		list_remove(&segment->link);
 		wal->kept_bytes -= segment->head.size;
 		list_append(&wal->drop, &segment->link);

@@ -7,8 +7,8 @@
  * ends; the second one gives what then still stands. An entry is out of date
  * if a record behind it says so, which is looked up in the notes from behind.
  *
- * Failures: files are not locked against the writer. One that was given to new
- * records in between no longer holds the lsn that is looked for: ERR_STALE.
+ * Failures: a hold (wal_hold) can give way. A file that was then given to new
+ * records no longer holds the lsn that is looked for: ERR_STALE.
  */
 #include "raft/wal/wal_walk.h"
 
@@ -36,6 +36,7 @@ struct read_group {
 
 struct wal_walk {
 	struct wal_place place;
+	uint64_t from;    /* files before this position are left out */
 	uint64_t *starts; /* of the files, rising, without a gap */
 	size_t file_count;
 	size_t file_cap;
@@ -65,7 +66,7 @@ static void add_name(void *arg, const char *name)
 	struct wal_walk *walk = arg;
 	uint64_t start;
 
-	if (!wal_segment_parse_name(name, &start))
+	if (!wal_segment_parse_name(name, &start) || start < walk->from)
 		return;
 	if (walk->file_count == walk->file_cap) {
 		walk->file_cap = walk->file_cap ? walk->file_cap * 2 : 64;
@@ -323,12 +324,13 @@ static void settle(struct read_group *group)
 			group->rewinds[i - 1].index = group->rewinds[i].index;
 }
 
-enum err wal_walk_open(struct disk *disk, const char *path,
+enum err wal_walk_open(struct disk *disk, const char *path, uint64_t from,
 		       struct wal_walk **walk_r)
 {
 	struct wal_walk *walk = mem_zalloc(1, sizeof(*walk));
 	enum err err;
 
+	walk->from = from;
 	walk->place.disk = disk;
 	walk->place.path = mem_dup(path, strlen(path));
 	err = disk->list(disk, path, add_name, walk);

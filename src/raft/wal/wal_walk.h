@@ -25,12 +25,13 @@
 struct wal_walk;
 
 /*
- * `path` is the log's directory, copied. ERR_NOTFOUND: there is no log;
- * ERR_CORRUPT: a record of it is damaged; ERR_LIMIT: leaders changed more often
- * than WAL_REWINDS_MAX times; ERR_IO.
+ * `path` is the log's directory, copied. `from` is what wal_hold returned, or 0
+ * for all files. ERR_NOTFOUND: there is no log; ERR_CORRUPT: a record of it is
+ * damaged; ERR_LIMIT: leaders changed more often than WAL_REWINDS_MAX times;
+ * ERR_IO.
  */
 must_use enum err wal_walk_open(struct disk *disk, const char *path,
-				struct wal_walk **walk_r);
+				uint64_t from, struct wal_walk **walk_r);
 
 /* Leaders that replaced entries of others, of one group. */
 #define WAL_REWINDS_MAX 65536

@@ -9,10 +9,10 @@
  * So never more than one piece is in memory, however slow the peer is. The log
  * is read while it is written: what is committed when the dump begins is in it.
  *
- * Happy path: the commit indexes are noted; on a worker the log is opened and
- * read piece by piece. Failures: a log that does not hold together, or of which
- * a file was used again in between, ends the call: half a dump would be taken
- * for a whole one by nobody, since the answer is missing.
+ * The log's files are held (wal_hold) and the commit indexes noted; a worker
+ * then reads the log piece by piece. The call fails if the log is inconsistent,
+ * or if the hold gave way and a file was reused. The last line is then missing,
+ * which marks the dump as incomplete.
  */
 #include "base/json.h"
 #include "base/mem.h"
@@ -35,6 +35,7 @@ struct group_dump {
 struct log_dump {
 	struct wal_walk *walk;
 	struct buf path;
+	uint64_t from; /* where the hold on the log's files begins */
 	struct group_dump *groups;
 	unsigned group_count;
 	json_t *lines; /* of the piece */
@@ -50,6 +51,7 @@ static void log_dump_fini(struct admin_call *call)
 	struct log_dump *dump = call->state;
 
 	wal_walk_close(&dump->walk);
+	wal_unhold(call->node->wal);
 	buf_fini(&dump->path);
 	json_decref(dump->lines);
 	mem_free(dump->groups);
@@ -185,7 +187,7 @@ static void read_piece(struct admin_call *call)
 
 	if (!dump->walk)
 		dump->err = wal_walk_open(io_disk(), buf_cstr(&dump->path),
-					  &dump->walk);
+					  dump->from, &dump->walk);
 	while (!dump->err && dump->octets < PIECE_OCTETS) {
 		dump->err = wal_walk_next(dump->walk, &read);
 		if (!dump->err)
@@ -268,6 +270,7 @@ void admin_log_dump(struct admin_call *call)
 
 	call->state = dump;
 	call->fini = log_dump_fini;
+	dump->from = wal_hold(node->wal);
 	dump->lines = json_array();
 	dump->group_count = node->group_count;
 	dump->groups = mem_zalloc(dump->group_count, sizeof(*dump->groups));
@@ -277,7 +280,11 @@ void admin_log_dump(struct admin_call *call)
 
 		replica_get_status(group->replica, &status);
 		dump->groups[i].group = group->number;
-		dump->groups[i].commit = status.commit_index;
+		/* Followers can commit what the leader has yet to write. */
+		dump->groups[i].commit =
+			status.commit_index < status.stored_index
+				? status.commit_index
+				: status.stored_index;
 	}
 	buf_printf(&dump->path, "%s/wal", node->settings->data);
 	admin_set_raw(call, more);

@@ -33,9 +33,9 @@ static struct wal_walk *walk_of(struct wal_bench *bench)
 {
 	struct wal_walk *walk;
 
-	cr_assert_eq(
-		wal_walk_open(bench->options.disk, bench->options.path, &walk),
-		ERR_NONE);
+	cr_assert_eq(wal_walk_open(bench->options.disk, bench->options.path, 0,
+				   &walk),
+		     ERR_NONE);
 	return walk;
 }
 
@@ -160,7 +160,7 @@ Test(wal_walk, without_a_directory_there_is_no_log)
 	struct wal_bench *bench = bench_new(1);
 	struct wal_walk *walk;
 
-	cr_expect_eq(wal_walk_open(bench->options.disk, "data", &walk),
+	cr_expect_eq(wal_walk_open(bench->options.disk, "data", 0, &walk),
 		     ERR_NOTFOUND);
 	cr_expect_null(walk);
 	bench_free(bench);
@@ -224,5 +224,70 @@ Test(wal_walk, a_file_that_is_gone_is_noticed)
 	cr_expect_eq(err, ERR_STALE);
 	wal_walk_close(&walk);
 	buf_fini(&path);
+	bench_free(bench);
+}
+
+static uint64_t kept_bytes(struct wal_bench *bench)
+{
+	struct wal_stats stats;
+
+	wal_get_stats(bench->wal, &stats);
+	return stats.kept_bytes;
+}
+
+/* Each round releases all that was written before it. */
+static void write_and_release(struct wal_bench *bench, unsigned rounds)
+{
+	for (unsigned i = 0; i < rounds; i++) {
+		uint64_t last;
+
+		bench_append(bench, 0, 4, 4000);
+		last = bench->groups[0].last;
+		bench_marker(bench, 0, last, last, false);
+		bench_drain(bench);
+	}
+}
+
+Test(wal_walk, a_hold_keeps_the_files_until_it_ends)
+{
+	struct wal_bench *bench = bench_new(6);
+	struct wal_walk *walk;
+	struct wal_step read;
+	uint64_t from, last;
+	enum err err;
+
+	bench_term(bench, 0, 1);
+	write_and_release(bench, 30);
+	last = bench->groups[0].last;
+	from = wal_hold(bench->wal);
+	cr_expect_gt(from, 0);
+	cr_assert_eq(wal_walk_open(bench->options.disk, bench->options.path,
+				   from, &walk),
+		     ERR_NONE);
+	write_and_release(bench, 30);
+	cr_expect_gt(kept_bytes(bench), bench->options.keep_bytes);
+	do
+		err = wal_walk_next(walk, &read);
+	while (err == ERR_NONE);
+	cr_expect_eq(err, ERR_END);
+	cr_expect_eq(read.index, last);
+	wal_walk_close(&walk);
+
+	wal_unhold(bench->wal);
+	write_and_release(bench, 1);
+	cr_expect_leq(kept_bytes(bench), bench->options.keep_bytes);
+	bench_free(bench);
+}
+
+Test(wal_walk, a_hold_gives_way_to_a_full_disk)
+{
+	struct wal_bench *bench = bench_new(7);
+
+	disk_sim_set_space(bench->disk, 12 * bench->options.segment_size);
+	cr_expect_eq(wal_hold(bench->wal), 0);
+	bench_term(bench, 0, 1);
+	write_and_release(bench, 100); /* twice the size of the disk */
+	cr_expect_eq(bench->heard, bench->issued);
+	cr_expect_eq(bench->failed, 0);
 	bench_free(bench);
 }
