@@ -674,6 +674,12 @@ Limits apply to each node separately. A client over a limit gets
 	Threads for searches, large reads and password hashing. Range: 0 (one per
 	core, at least two) to 256. Default: 0.
 
+*threads.poll*
+	If true, an event loop that has more than about a thousand events a second
+	polls for up to 0.2 ms before it sleeps. Commands are answered sooner, for
+	more CPU time. The loop stops polling while other programs need the core.
+	Turn it off where CPU time is capped or billed. Default: true.
+
 # STORAGE
 
 *mail_groups*

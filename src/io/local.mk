@@ -23,6 +23,7 @@ src_io_libio_a_SOURCES = \
 	src/io/root_files.c src/io/root_files.h \
 	src/io/sockaddr.h \
 	src/io/stream_peer.c \
+	src/io/spin.c src/io/spin.h \
 	src/io/stream.c src/io/stream.h src/io/stream_uv.h \
 	src/io/stream_connect.c \
 	src/io/stream_move.c \

@@ -18,6 +18,7 @@
  */
 #include "io/loop.h"
 
+#include <sched.h>
 #include <stdio.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -174,24 +175,53 @@ static void loop_set_alarm(struct io_loop *loop)
 				    0) == 0);
 }
 
-/*
- * Waits outside of libuv, which guests use meanwhile. Its descriptors are level
- * triggered, so an event that is read here is still there for it.
- */
-static void loop_vacate(struct io_loop *loop)
+/* True: there is an event. libuv's descriptors are level triggered. */
+static bool has_event(int fd, int timeout_ms)
 {
 	struct epoll_event event;
+
+	return epoll_wait(fd, &event, 1, timeout_ms) > 0;
+}
+
+/* True: there is an event. */
+static bool loop_spin(struct io_loop *loop, int fd, uint64_t began_us)
+{
+	uint64_t now_us = began_us;
+
+	do {
+		uint64_t from_us = now_us;
+
+		if (has_event(fd, 0))
+			return true;
+		(void)sched_yield();
+		now_us = io_clock_us();
+		if (!spin_yielded(&loop->spin, from_us, now_us))
+			return false;
+	} while (now_us - began_us < SPIN_US);
+	return false;
+}
+
+/* Waits outside of libuv, which guests may use meanwhile. */
+static void loop_wait(struct io_loop *loop, uint64_t began_us, bool spins)
+{
 	int fd = uv_backend_fd(&loop->uv);
 	int timeout_ms = uv_backend_timeout(&loop->uv);
 
 	if (timeout_ms == 0)
 		return;
-	loop->vacant = true;
-	MUST(pthread_mutex_unlock(&loop->baton) == 0);
-	(void)epoll_wait(fd, &event, 1, timeout_ms);
-	MUST(pthread_mutex_lock(&loop->baton) == 0);
-	loop->vacant = false;
-	atomic_store(&loop->runner, (uintptr_t)pthread_self());
+	if (loop->hosting) {
+		loop->vacant = true;
+		MUST(pthread_mutex_unlock(&loop->baton) == 0);
+	}
+	if (!spins || !loop_spin(loop, fd, began_us))
+		(void)has_event(fd, timeout_ms);
+	if (loop->hosting) {
+		MUST(pthread_mutex_lock(&loop->baton) == 0);
+		loop->vacant = false;
+		atomic_store(&loop->runner, (uintptr_t)pthread_self());
+	}
+	if (loop->may_spin)
+		spin_waited(&loop->spin, io_clock_us() - began_us);
 }
 
 static void loop_poll(struct io_loop *loop)
@@ -199,11 +229,19 @@ static void loop_poll(struct io_loop *loop)
 	bool work = loop_has_work(loop);
 
 	loop_set_alarm(loop);
-	if (!work && loop->hosting) {
-		loop_vacate(loop);
+	if (!work && (loop->hosting || loop->may_spin)) {
+		uint64_t now_us = io_clock_us();
+
+		loop_wait(loop, now_us,
+			  loop->may_spin && spin_is_due(&loop->spin, now_us));
 		work = true;
 	}
 	(void)uv_run(&loop->uv, work ? UV_RUN_NOWAIT : UV_RUN_ONCE);
+}
+
+void io_loop_allow_spin(struct io_loop *loop)
+{
+	loop->may_spin = true;
 }
 
 static void loop_run_tasks(struct io_loop *loop)

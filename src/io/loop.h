@@ -24,6 +24,9 @@ struct io_loop;
 /* `name` is copied; its first 15 octets name the thread. */
 struct io_loop *io_loop_new(const char *name);
 
+/* Before the loop starts: under load it polls before it sleeps (spin.h). */
+void io_loop_allow_spin(struct io_loop *loop);
+
 /*
  * Not running; all streams and listeners of it are closed, no timer is set, no
  * task is queued: what is left behind is a bug and panics. *loopp becomes NULL.

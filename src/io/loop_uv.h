@@ -14,6 +14,7 @@
 
 #include "io/handoff.h"
 #include "io/loop.h"
+#include "io/spin.h"
 
 /* One read: a turn's share of a connection, and the most of `input`. */
 #define LOOP_READ_SIZE (64 * 1024) /* octets */
@@ -41,6 +42,8 @@ struct io_loop {
 	unsigned closing; /* streams that end without their owner's help */
 	struct loop_signal signals[IO_SIGNALS_MAX];
 	size_t signal_count;
+	bool may_spin;
+	struct spin spin; /* of its own thread */
 	char name[16];
 	pthread_t thread; /* of io_loop_start */
 

@@ -25,6 +25,10 @@ void io_loop_share(unused_arg struct io_loop *loop,
 {
 }
 
+void io_loop_allow_spin(unused_arg struct io_loop *loop)
+{
+}
+
 struct io_crew *io_crew_new(unused_arg const char *name)
 {
 	return mem_zalloc(1, sizeof(struct io_crew));

@@ -1,0 +1,68 @@
+/*
+ * When a loop polls before it sleeps.
+ */
+#include <criterion/criterion.h>
+
+#include "io/spin.h"
+
+static struct spin under_load(void)
+{
+	struct spin spin = { 0 };
+
+	for (unsigned i = 0; i < 1000; i++)
+		spin_waited(&spin, SPIN_SHORT_US);
+	return spin;
+}
+
+Test(spin, begins_after_a_run_of_short_waits)
+{
+	struct spin spin = { 0 };
+
+	for (unsigned i = 0; i < SPIN_WAITS; i++) {
+		cr_expect_not(spin_is_due(&spin, 0));
+		spin_waited(&spin, 10);
+	}
+	cr_expect(spin_is_due(&spin, 0));
+}
+
+/* Heartbeats and single commands cause a few short waits, then a long one. */
+Test(spin, an_almost_idle_loop_never_polls)
+{
+	struct spin spin = { 0 };
+
+	for (unsigned i = 0; i < 1000; i++) {
+		spin_waited(&spin, i % 4 ? 10 : 50000);
+		cr_assert_not(spin_is_due(&spin, 0));
+	}
+}
+
+Test(spin, survives_one_long_wait_but_not_three)
+{
+	struct spin spin = under_load();
+
+	spin_waited(&spin, SPIN_SHORT_US + 1);
+	cr_expect(spin_is_due(&spin, 0));
+	spin_waited(&spin, SPIN_SHORT_US + 1);
+	spin_waited(&spin, SPIN_SHORT_US + 1);
+	cr_expect_not(spin_is_due(&spin, 0));
+}
+
+Test(spin, rests_when_another_thread_needs_the_core)
+{
+	struct spin spin = under_load();
+
+	cr_expect(spin_yielded(&spin, 0, SPIN_BUSY_US));
+	cr_expect(spin_is_due(&spin, SPIN_BUSY_US));
+	cr_expect_not(spin_yielded(&spin, 1000, 4000));
+	cr_expect_not(spin_is_due(&spin, 3999 + 3000 * SPIN_REST_TIMES));
+	cr_expect(spin_is_due(&spin, 4000 + 3000 * SPIN_REST_TIMES));
+}
+
+Test(spin, a_suspended_process_rests_for_a_bounded_time)
+{
+	const uint64_t hour_us = UINT64_C(3600000000);
+	struct spin spin = under_load();
+
+	cr_expect_not(spin_yielded(&spin, 0, hour_us));
+	cr_expect(spin_is_due(&spin, hour_us + SPIN_REST_MAX_US));
+}
