@@ -304,6 +304,8 @@ size_t lmtp_session_feed(struct lmtp_session *session, uint64_t now_ms,
 	size_t before = in.len;
 
 	session->deadline_ms = now_ms + session->config->timeout_ms;
+	if (session->out.len == 0)
+		session->gather_until_ms = now_ms + LMTP_GATHER_MS;
 	while (lmtp_session_wants_input(session)) {
 		if (session->state == LMTP_STATE_CHUNK)
 			lmtp_feed_chunk(session, &in);
@@ -314,7 +316,17 @@ size_t lmtp_session_feed(struct lmtp_session *session, uint64_t now_ms,
 		else if (session->state == LMTP_STATE_COMMAND)
 			feed_line(session, &in);
 	}
+	session->input_left = in.len > 0;
 	return before - in.len;
+}
+
+bool lmtp_session_gathers(const struct lmtp_session *session, uint64_t now_ms)
+{
+	if (!session->input_left || now_ms >= session->gather_until_ms)
+		return false;
+	if (session->asking)
+		return session->ask.head.kind == LMTP_ASK_RECIPIENT;
+	return lmtp_session_wants_input(session);
 }
 
 bool lmtp_session_wants_input(const struct lmtp_session *session)

@@ -31,6 +31,9 @@
 /* With this many octets of replies the session waits until some were sent. */
 #define LMTP_OUTPUT_HIGH (64 * 1024)
 
+/* Replies wait for those to further pipelined commands for this long. */
+#define LMTP_GATHER_MS 10
+
 struct lmtp_config {
 	const char *hostname;
 	uint64_t message_max; /* octets; SIZE */
@@ -178,6 +181,12 @@ size_t lmtp_session_feed(struct lmtp_session *session, uint64_t now_ms,
 
 /* It would take octets now; else the driver stops reading. */
 bool lmtp_session_wants_input(const struct lmtp_session *session);
+
+/*
+ * More replies follow without further input from the client, so the driver
+ * should leave the output where it is (RFC 2920 section 3.2).
+ */
+bool lmtp_session_gathers(const struct lmtp_session *session, uint64_t now_ms);
 
 /* Gives an ask back with its answer. */
 void lmtp_session_answer(struct lmtp_session *session, uint64_t now_ms,

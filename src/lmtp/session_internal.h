@@ -68,6 +68,8 @@ struct lmtp_session {
 	unsigned bad;
 	unsigned ttl; /* proxies that mail may still pass (envelope.h) */
 	uint64_t deadline_ms;
+	uint64_t gather_until_ms; /* of the oldest reply in `out` */
+	bool input_left;          /* by the last feed */
 	struct buf line;
 	bool line_too_long;
 	struct buf helo;

@@ -54,6 +54,9 @@ static void send_output(struct dialog *dialog)
 	struct buf *out = dialog->core->output(dialog->session);
 	size_t written = 0; /* compression takes time, and may queue little */
 
+	if (dialog->core->gathers &&
+	    dialog->core->gathers(dialog->session, dialog_now_ms(dialog)))
+		return;
 	while (out->len && !dialog->above && !dialog->full) {
 		dialog->head.client.bytes_out += out->len;
 		written += out->len;

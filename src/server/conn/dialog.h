@@ -41,6 +41,8 @@ struct dialog_core {
 	void (*sent)(void *session, uint64_t now_ms); /* NULL: no matter */
 	uint64_t (*tick)(void *session, uint64_t now_ms);
 	struct buf *(*output)(void *session);
+	/* True: the output waits for more. May be NULL. */
+	bool (*gathers)(const void *session, uint64_t now_ms);
 	bool (*closing)(const void *session);
 	bool (*busy)(const void *session);
 	void (*shutdown)(void *session, uint64_t now_ms, const char *why);

@@ -71,6 +71,11 @@ static void count_and_answer(void *session, uint64_t now_ms, void *arg)
 	core_answer(session, now_ms, ask);
 }
 
+static bool core_gathers(const void *session, uint64_t now_ms)
+{
+	return lmtp_session_gathers(session, now_ms);
+}
+
 static void core_shutdown(void *session, uint64_t now_ms,
 			  const char *why unused_arg)
 {
@@ -101,6 +106,7 @@ static const struct dialog_core core = {
 	.answer = count_and_answer,
 	.tick = core_tick,
 	.output = core_output,
+	.gathers = core_gathers,
 	.closing = core_closing,
 	.busy = core_busy,
 	.shutdown = core_shutdown,

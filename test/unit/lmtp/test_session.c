@@ -270,6 +270,47 @@ Test(lmtp_session, greets_and_tells_what_it_can)
 	talk_free(t);
 }
 
+/* Feeds until the session asks; returns what it has not taken. */
+static struct slice feed(struct talk *t, uint64_t now_ms, struct slice input)
+{
+	return slice_from(input, lmtp_session_feed(t->session, now_ms, input));
+}
+
+Test(lmtp_session, replies_to_pipelined_commands_go_out_together)
+{
+	struct talk *t = greeted();
+	struct slice rest = feed(t, 0,
+				 SLICE_LIT("MAIL FROM:<>\r\nRCPT TO:<john>\r\n"
+					   "RCPT TO:<jane>\r\nNOOP\r\n"));
+
+	while (rest.len > 0) {
+		cr_expect(lmtp_session_gathers(t->session, 0));
+		cr_expect_not(lmtp_session_gathers(t->session, LMTP_GATHER_MS));
+		answer_all(t);
+		cr_expect(lmtp_session_gathers(t->session, 0));
+		rest = feed(t, 0, rest);
+	}
+	cr_expect_not(lmtp_session_gathers(t->session, 0));
+	expect(t, "250 2.1.0 sender ok\r\n250 2.1.5 recipient ok\r\n"
+		  "250 2.1.5 recipient ok\r\n250 2.0.0 ok\r\n");
+	talk_free(t);
+}
+
+/* The client may be waiting for them before it sends the rest. */
+Test(lmtp_session, replies_never_wait_for_more_input)
+{
+	struct talk *t = greeted();
+
+	cr_assert_eq(feed(t, 0, SLICE_LIT("MAIL FROM:<>\r\nRCPT TO")).len, 0);
+	cr_expect_not(lmtp_session_gathers(t->session, 0));
+	cr_assert_eq(feed(t, 0, SLICE_LIT(":<john>\r\n")).len, 0);
+	cr_expect_not(lmtp_session_gathers(t->session, 0));
+	answer_all(t);
+	cr_assert_gt(feed(t, 0, SLICE_LIT("QUIT\r\nNOOP\r\n")).len, 0);
+	cr_expect_not(lmtp_session_gathers(t->session, 0));
+	talk_free(t);
+}
+
 Test(lmtp_session, each_recipient_gets_an_answer_after_the_commit)
 {
 	struct talk *t = greeted();
