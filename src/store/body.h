@@ -130,6 +130,22 @@ void body_store_allow_packing(struct body_store *store);
 must_use enum err body_put(struct body_store *store, const struct sha256 *hash,
 			   struct slice bytes);
 
+/* Likewise for a body of `length` bytes that body_compress has compressed. */
+must_use enum err body_put_compressed(struct body_store *store,
+				      const struct sha256 *hash,
+				      struct slice bytes, size_t length);
+
+/*
+ * Appends the frame in which a store would keep at most BODY_CHUNK bytes.
+ * False: compression saves too little, and nothing is appended. Any thread.
+ */
+bool body_compress(struct body_store *store, struct slice bytes,
+		   struct buf *out);
+
+/* The reverse. False: `frame` does not hold `length` bytes. Any thread. */
+must_use bool body_decompress(struct body_store *store, struct slice frame,
+			      size_t length, struct buf *out);
+
 /*
  * These enclose the puts of a transaction and its commit. The sweep drops no
  * body that was put in between, although no row refers to it yet. Any thread.

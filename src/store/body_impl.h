@@ -71,6 +71,7 @@ struct body_puts {
 	uint64_t flush_at;   /* the memory that starts a flush */
 	uint64_t new_bodies; /* waiting, and not stored otherwise */
 	uint64_t new_bytes;
+	uint64_t new_raw; /* their bytes before compression */
 	uint64_t *tokens; /* of open transactions */
 	size_t token_count;
 	size_t token_cap;

@@ -36,8 +36,9 @@ struct put {
 	struct sha256 hash;
 	uint64_t stamp; /* the newest token at its last put */
 	uint8_t *bytes; /* NULL: it is written */
-	size_t len;
-	bool known; /* the store had it at the put */
+	size_t len;     /* of `bytes` */
+	size_t length;  /* of the body; above `len` if `bytes` is compressed */
+	bool known;     /* the store had it at the put */
 };
 
 /* One body of a flush. */
@@ -263,22 +264,29 @@ static void batch_encode(struct body_store *store, struct flush_item *items,
 {
 	struct body_codec *codec = body_codecs_take(&store->codecs);
 	uint64_t segment = store->puts.segment.segment;
+	size_t size = 0;
 
+	for (size_t i = 0; i < count; i++)
+		size += BODY_PACKED_HEADER + items[i].put->len +
+			BODY_PACKED_ALIGN;
 	body_fence_encode(segment, start, out);
+	(void)buf_reserve(out, size);
 	for (size_t i = 0; i < count; i++) {
 		const struct put *put = items[i].put;
-		struct slice raw = slice_of(put->bytes, put->len);
+		struct slice frame = slice_of(put->bytes, put->len);
 		struct body_record record = {
 			.kind = BODY_KIND_BODY,
 			.segment = segment,
 			.offset = start + out->len,
-			.length = put->len,
+			.length = put->length,
 			.hash = put->hash,
 		};
 
 		if (!items[i].placed)
 			continue;
-		body_packed_encode(&record, body_frame_encode(codec, raw), out);
+		if (put->len == put->length)
+			frame = body_frame_encode(codec, frame);
+		body_packed_encode(&record, frame, out);
 		items[i].place = body_place_of(&record);
 	}
 	body_codecs_give(&store->codecs, &codec);
@@ -337,6 +345,7 @@ static void batch_publish(struct body_store *store,
 		puts->memory -= sizeof(*put) + put->len;
 		puts->new_bodies -= put->known ? 0 : 1;
 		puts->new_bytes -= put->known ? 0 : put->len;
+		puts->new_raw -= put->known ? 0 : put->length;
 		mem_free(put->bytes);
 		put->bytes = NULL;
 		list_remove(&put->link);
@@ -428,7 +437,7 @@ static void flush_run(struct task *task)
 
 /* Under the lock. Takes over `copy`. */
 static void put_add(struct body_puts *puts, const struct sha256 *hash,
-		    uint8_t *copy, size_t len, bool known)
+		    uint8_t *copy, size_t len, size_t length, bool known)
 {
 	struct put *put = put_find(puts, hash);
 
@@ -445,6 +454,7 @@ static void put_add(struct body_puts *puts, const struct sha256 *hash,
 	}
 	put->bytes = copy;
 	put->len = len;
+	put->length = length;
 	put->known = known;
 	list_remove(&put->link);
 	list_append(&puts->waiting, &put->link);
@@ -452,10 +462,12 @@ static void put_add(struct body_puts *puts, const struct sha256 *hash,
 	puts->memory += sizeof(*put) + len;
 	puts->new_bodies += known ? 0 : 1;
 	puts->new_bytes += known ? 0 : len;
+	puts->new_raw += known ? 0 : length;
 }
 
-enum err body_put(struct body_store *store, const struct sha256 *hash,
-		  struct slice bytes)
+enum err body_put_compressed(struct body_store *store,
+			     const struct sha256 *hash, struct slice bytes,
+			     size_t length)
 {
 	struct body_puts *puts = &store->puts;
 	enum err err = body_store_refusal(store);
@@ -464,7 +476,7 @@ enum err body_put(struct body_store *store, const struct sha256 *hash,
 	bool is_over;
 	bool known;
 
-	MUST(bytes.len <= BODY_CHUNK);
+	MUST(bytes.len <= length && length <= BODY_CHUNK);
 	body_lock(store);
 	is_over = puts->memory >= BODY_PUT_MEMORY_MAX;
 	body_unlock(store);
@@ -478,7 +490,7 @@ enum err body_put(struct body_store *store, const struct sha256 *hash,
 	if (bytes.len > 0)
 		memcpy(copy, bytes.data, bytes.len);
 	body_lock(store);
-	put_add(puts, hash, copy, bytes.len, known);
+	put_add(puts, hash, copy, bytes.len, length, known);
 	if (!puts->posted && puts->memory >= puts->flush_at) {
 		puts->posted = true;
 		store->background++;
@@ -486,6 +498,12 @@ enum err body_put(struct body_store *store, const struct sha256 *hash,
 	}
 	body_unlock(store);
 	return ERR_NONE;
+}
+
+enum err body_put(struct body_store *store, const struct sha256 *hash,
+		  struct slice bytes)
+{
+	return body_put_compressed(store, hash, bytes, bytes.len);
 }
 
 bool body_puts_length(struct body_store *store, const struct sha256 *hash,
@@ -497,31 +515,72 @@ bool body_puts_length(struct body_store *store, const struct sha256 *hash,
 	body_lock(store);
 	put = put_find(&store->puts, hash);
 	waits = put && put->bytes;
-	*length_r = waits ? put->len : 0;
+	*length_r = waits ? put->length : 0;
 	body_unlock(store);
 	return waits;
+}
+
+static void piece_fill(struct body_piece *piece, struct slice body)
+{
+	size_t from =
+		piece->offset < body.len ? (size_t)piece->offset : body.len;
+
+	piece->err = ERR_NONE;
+	piece->got =
+		body.len - from < piece->len ? body.len - from : piece->len;
+	if (piece->got > 0)
+		memcpy(piece->out, body.data + from, piece->got);
 }
 
 bool body_puts_read(struct body_store *store, struct body_piece *pieces,
 		    size_t count)
 {
+	struct buf frame = { 0 };
+	struct buf body = { 0 };
 	const struct put *put;
+	size_t length = 0;
 	bool waits;
 
 	body_lock(store);
 	put = put_find(&store->puts, &pieces[0].hash);
 	waits = put && put->bytes;
-	for (size_t i = 0; waits && i < count; i++) {
-		struct body_piece *piece = &pieces[i];
-		size_t from = piece->offset < put->len ? (size_t)piece->offset
-						       : put->len;
-
-		piece->err = ERR_NONE;
-		piece->got = put->len - from < piece->len ? put->len - from
-							  : piece->len;
-		if (piece->got > 0)
-			memcpy(piece->out, put->bytes + from, piece->got);
+	if (waits) {
+		buf_add(&frame, put->bytes, put->len);
+		length = put->length;
 	}
 	body_unlock(store);
+	/* A bad frame is written like any other, then found damaged. */
+	waits = waits &&
+		body_decompress(store, buf_slice(&frame), length, &body);
+	for (size_t i = 0; waits && i < count; i++)
+		piece_fill(&pieces[i], buf_slice(&body));
+	buf_fini(&frame);
+	buf_fini(&body);
 	return waits;
+}
+
+/* ---- frames outside the store ---- */
+
+bool body_compress(struct body_store *store, struct slice bytes,
+		   struct buf *out)
+{
+	struct body_codec *codec = body_codecs_take(&store->codecs);
+	struct slice frame = body_frame_encode(codec, bytes);
+
+	if (frame.len < bytes.len)
+		buf_add_slice(out, frame);
+	body_codecs_give(&store->codecs, &codec);
+	return frame.len < bytes.len;
+}
+
+bool body_decompress(struct body_store *store, struct slice frame,
+		     size_t length, struct buf *out)
+{
+	struct body_codec *codec = body_codecs_take(&store->codecs);
+	bool whole = body_frame_decode(codec, frame, buf_reserve(out, length),
+				       length);
+
+	body_codecs_give(&store->codecs, &codec);
+	out->len += whole ? length : 0;
+	return whole;
 }

@@ -494,7 +494,7 @@ void body_store_get_stats(struct body_store *store, struct body_stats *stats_r)
 	stats_r->old_bytes = store->totals.live - store->totals.packed;
 	stats_r->raw_bytes = stats_r->old_bytes + store->totals.raw +
 			     store->fresh.here_raw + store->indexing.here_raw +
-			     store->puts.new_bytes;
+			     store->puts.new_raw;
 	stats_r->damaged = store->damaged;
 	stats_r->damaged_hash = store->damaged_hash;
 	stats_r->damaged_segment = store->damaged_place.segment;

@@ -3,6 +3,8 @@
 
 import hashlib
 import json
+import os
+import pathlib
 import time
 
 import cluster
@@ -117,6 +119,32 @@ def each_group_of_a_delivery_gets_it_on_every_replica():
                 assert large.endswith(message(2, 2 * LIMIT))
             sizes = inline_sizes(node)
             assert len(sizes) > 1 and set(sizes) == {len(small)}, sizes
+
+
+def is_in_the_log(node, text):
+    files = pathlib.Path(node.data, "wal").iterdir()
+    return any(text in path.read_bytes() for path in files)
+
+
+@test
+def they_are_replicated_compressed_from_level_10():
+    text, noise = sized(1, LIMIT), b"\r\n" + os.urandom(999).hex().encode()
+    ways = [({}, True)]
+    if murder.has_faults():
+        ways.append(({"MURDER_TUNE": "feature_level=9"}, False))
+    for env, compressed in ways:
+        with cluster.Cluster(3, settings="mail_groups = 1;", env=env) as nodes:
+            nodes.user("john")
+            append_raw(nodes[0].imap("john"), text)
+            append_raw(nodes[1].imap("john"), noise)
+            for node in nodes:
+                assert mail_of(node, "john") == [text, noise]
+                assert inline_sizes(node) == [len(noise), LIMIT]
+                assert is_in_the_log(node, text[:1000]) != compressed
+            nodes[2].kill()
+            nodes[2].start()
+            assert mail_of(nodes[2], "john") == [text, noise]
+            nodes[2].verify()
 
 
 test.run()

@@ -88,11 +88,12 @@ static struct inline_seen {
 static size_t inline_count;
 
 /* A leader checks the command, or a replica applies it. */
-static void note_inline(const struct replica *replica, struct slice bytes)
+static void note_inline(const struct replica *replica,
+			const struct command *command)
 {
 	struct inline_seen *seen = &inlines[inline_count++ % INLINES_MAX];
 
-	sha256(bytes, &seen->hash);
+	MUST(inline_body_hash(replica->options.bodies, command, &seen->hash));
 	seen->group = replica->options.group;
 	seen->index = replica->applier.meta.applied_index + 1;
 }
@@ -134,7 +135,7 @@ static void hear_bodies(struct replica_fsm *fsm, const struct command *command,
 	struct command_holders holders = { 0 };
 
 	if (replica && command->inline_body.len > 0) {
-		note_inline(replica, command->inline_body);
+		note_inline(replica, command);
 	} else if (replica && !own->rotten &&
 		   !is_repetition(own->number, replica)) {
 		MUST(fsm->check(fsm, command, &holders) == ERR_NONE);

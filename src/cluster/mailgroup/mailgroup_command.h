@@ -93,6 +93,7 @@ enum mailgroup_space {
 
 /* From this level a command may carry its one body inline (command.h). */
 #define MAILGROUP_LEVEL_INLINE 9
+#define MAILGROUP_LEVEL_COMPRESSED 10 /* inline bodies */
 
 enum mailgroup_command_kind {
 #define X(kind, number, ...) MAILGROUP_##kind = (number),

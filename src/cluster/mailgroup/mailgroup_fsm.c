@@ -205,6 +205,8 @@ static enum err check(struct replica_fsm *replica,
 		return ERR_VERSION;
 	if (command->inline_body.len > 0 && level < MAILGROUP_LEVEL_INLINE)
 		return ERR_STALE;
+	if (command->inline_length > 0 && level < MAILGROUP_LEVEL_COMPRESSED)
+		return ERR_STALE;
 	/* A claim's turn is of nothing but its append (and CANCEL). */
 	if (command_op_is_claim(&command->op) !=
 	    (command->kind == MAILGROUP_APPEND_CLAIMED))

@@ -200,9 +200,10 @@ static void offer_submitted(struct proposal *proposal)
 static void inline_answered(struct proposal *proposal)
 {
 	struct offer *offer = proposal->owner;
+	size_t size = proposal->inline_length > 0 ? proposal->inline_length
+						  : proposal->inline_body.len;
 
-	atomic_fetch_sub(&offer->courier->inline_bytes,
-			 proposal->inline_body.len);
+	atomic_fetch_sub(&offer->courier->inline_bytes, size);
 	offer_submitted(proposal);
 }
 
@@ -227,7 +228,11 @@ static void propose_inline(struct offer *offer)
 		return;
 	}
 	atomic_fetch_add(under_way, bytes.len);
-	buf_add_slice(&proposal->inline_body, bytes);
+	if (offer->compress && body_compress(offer->courier->config.bodies,
+					     bytes, &proposal->inline_body))
+		proposal->inline_length = (uint32_t)bytes.len;
+	else
+		buf_add_slice(&proposal->inline_body, bytes);
 	proposal->kind = offer->kind;
 	proposal->version = offer->version;
 	proposer_propose(offer->proposer, proposal, inline_answered);

@@ -155,6 +155,13 @@ size_t node_inline_max(const struct node *node,
 	return (size_t)TUNED(inline_max, node->settings->inline_max);
 }
 
+bool node_compresses_inline(const struct node *node,
+			    const struct courier_targets *targets)
+{
+	return node_feature_level(node) >= MAILGROUP_LEVEL_COMPRESSED &&
+	       !courier_is_alone(targets);
+}
+
 /* ---- bodies that came ---- */
 
 struct came {

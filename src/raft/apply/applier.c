@@ -151,7 +151,7 @@ struct naming {
 	struct applier *applier;
 	struct store_txn *txn;
 	uint64_t index;
-	struct slice inline_body;
+	const struct command *command;
 };
 
 /* Model steps B5 and B12 (test/model/bodies.c). */
@@ -162,7 +162,7 @@ static void name_body(void *arg, const struct sha256 *hash)
 	bool here;
 
 	if (inline_bodies_apply(&applier->bodies, naming->txn, hash,
-				naming->inline_body, naming->index))
+				naming->command, naming->index))
 		return;
 	here = applier->have != NULL && applier->have(applier->have_arg, hash);
 	if (!here)
@@ -175,7 +175,7 @@ static void name_bodies(struct applier *applier, struct store_txn *txn,
 			const struct command *command, uint64_t index)
 {
 	struct replica_fsm *fsm = applier->fsm;
-	struct naming naming = { applier, txn, index, command->inline_body };
+	struct naming naming = { applier, txn, index, command };
 
 	if (fsm->bodies != NULL && command->kind >= COMMAND_FSM_FIRST)
 		fsm->bodies(fsm, command, name_body, &naming);

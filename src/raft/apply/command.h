@@ -84,7 +84,19 @@ struct command {
 	 * APPEND costs one quorum fsync and not two in a row. Empty: none.
 	 */
 	struct slice inline_body;
+	/*
+	 * Above 0: `inline_body` is a compressed frame (body_codec.h), and
+	 * shorter than this length of the message.
+	 */
+	uint32_t inline_length;
 };
+
+/* The length of the inline message, whether it is compressed or not. */
+static inline size_t command_inline_size(const struct command *command)
+{
+	return command->inline_length > 0 ? command->inline_length
+					  : command->inline_body.len;
+}
 
 /*
  * Which replicas have the bodies that a command brings into the group, by raft

@@ -23,18 +23,51 @@ _Static_assert(COMMAND_MAX + COMMAND_INLINE_MAX + ENTRY_COMMAND_HEAD_MAX <
 		       ENTRY_COMMANDS_MAX,
 	       "an entry holds the largest command");
 
+static bool inline_length_is_valid(const struct command *command)
+{
+	return command->inline_length == 0 ||
+	       (command->inline_length <= COMMAND_INLINE_MAX &&
+		command->inline_body.len > 0 &&
+		command->inline_body.len < command->inline_length);
+}
+
 enum err command_check(const struct command *command)
 {
 	if (MUTANT("M55"))
 		return ERR_NONE;
 	if (command->body.len > COMMAND_MAX ||
 	    command->inline_body.len > COMMAND_INLINE_MAX ||
+	    !inline_length_is_valid(command) ||
 	    command->op.slot >= COMMAND_SLOTS)
 		return ERR_LIMIT;
 	return ERR_NONE;
 }
 
 /* ---- one command ---- */
+
+/*
+ * An inline body is its length and its bytes. A compressed one is preceded by
+ * the message's length plus COMMAND_INLINE_MAX, which no other length can be.
+ */
+static void inline_pack(const struct command *command, struct buf *out)
+{
+	if (command->inline_length > 0)
+		pack_var(out, COMMAND_INLINE_MAX + command->inline_length);
+	pack_bytes(out, command->inline_body);
+}
+
+static bool inline_unpack(struct unpack *in, struct command *command_r)
+{
+	uint64_t len = unpack_var(in, 2 * (uint64_t)COMMAND_INLINE_MAX);
+
+	command_r->inline_length = 0;
+	if (len > COMMAND_INLINE_MAX) {
+		command_r->inline_length = (uint32_t)(len - COMMAND_INLINE_MAX);
+		len = unpack_var(in, COMMAND_INLINE_MAX);
+	}
+	command_r->inline_body = unpack_raw(in, (size_t)len);
+	return unpack_ok(in) && inline_length_is_valid(command_r);
+}
 
 void entry_command_pack(const struct command *command, struct buf *out)
 {
@@ -45,7 +78,7 @@ void entry_command_pack(const struct command *command, struct buf *out)
 	pack_u8(out, command->version);
 	pack_var(out, command->proposed_at_ms);
 	pack_bytes(out, command->body);
-	pack_bytes(out, command->inline_body);
+	inline_pack(command, out);
 }
 
 bool entry_command_unpack(struct unpack *in, struct command *command_r)
@@ -57,8 +90,7 @@ bool entry_command_unpack(struct unpack *in, struct command *command_r)
 	command_r->version = unpack_u8(in);
 	command_r->proposed_at_ms = unpack_var(in, UINT64_MAX);
 	command_r->body = unpack_bytes(in, COMMAND_MAX);
-	command_r->inline_body = unpack_bytes(in, COMMAND_INLINE_MAX);
-	return unpack_ok(in);
+	return inline_unpack(in, command_r);
 }
 
 /* ---- writing ---- */

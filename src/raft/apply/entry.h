@@ -34,7 +34,8 @@
 /*
  * What may not be proposed is found here, before it is in the log for ever.
  *
- * ERR_LIMIT: body, inline body or slot above its limit (command.h).
+ * ERR_LIMIT: body, inline body, inline length or slot outside its limit
+ * (command.h).
  */
 must_use enum err command_check(const struct command *command);
 

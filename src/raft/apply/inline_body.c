@@ -12,6 +12,24 @@
 
 _Static_assert(COMMAND_INLINE_MAX <= BODY_CHUNK, "body_put takes no more");
 
+bool inline_body_hash(struct body_store *store, const struct command *command,
+		      struct sha256 *hash_r)
+{
+	struct buf bytes = { 0 };
+	bool whole;
+
+	if (command->inline_length == 0) {
+		sha256(command->inline_body, hash_r);
+		return true;
+	}
+	whole = store != NULL &&
+		body_decompress(store, command->inline_body,
+				command_inline_size(command), &bytes);
+	sha256(buf_slice(&bytes), hash_r);
+	buf_fini(&bytes);
+	return whole;
+}
+
 /* ---- the leader ---- */
 
 struct comparison {
@@ -30,13 +48,14 @@ static void compare(void *arg, const struct sha256 *hash)
 		comparison->other++;
 }
 
-bool inline_body_matches(struct replica_fsm *fsm, const struct command *command)
+bool inline_body_matches(struct body_store *store, struct replica_fsm *fsm,
+			 const struct command *command)
 {
 	struct comparison comparison = { .equal = 0 };
 
-	if (fsm->bodies == NULL || command->kind < COMMAND_FSM_FIRST)
+	if (fsm->bodies == NULL || command->kind < COMMAND_FSM_FIRST ||
+	    !inline_body_hash(store, command, &comparison.hash))
 		return false;
-	sha256(command->inline_body, &comparison.hash);
 	fsm->bodies(fsm, command, compare, &comparison);
 	return comparison.equal > 0 && comparison.other == 0;
 }
@@ -73,36 +92,45 @@ void inline_bodies_end(struct inline_bodies *bodies, bool committed)
 }
 
 static bool put(struct inline_bodies *bodies, const struct sha256 *hash,
-		struct slice bytes, uint64_t index)
+		struct slice frame, size_t length, uint64_t index)
 {
 	if (BUGGIFY(inline_put_fails) ||
-	    body_put(bodies->store, hash, bytes) != ERR_NONE)
+	    body_put_compressed(bodies->store, hash, frame, length) != ERR_NONE)
 		return false;
 	atomic_store(&bodies->put_index, index);
 	CRASH_POINT("inline_body_put");
 	return true;
 }
 
-bool inline_bodies_apply(struct inline_bodies *bodies, struct store_txn *txn,
-			 const struct sha256 *hash, struct slice bytes,
-			 uint64_t index)
+/* The row holds the message itself. A bad frame leaves the body missing. */
+static void spill(struct inline_bodies *bodies, struct store_txn *txn,
+		  const struct sha256 *hash, const struct command *command)
 {
-	struct sha256 actual;
+	struct buf bytes = { 0 };
+
+	PROBE("apply: an inline body is spilled");
+	if (body_decompress(bodies->store, command->inline_body,
+			    command_inline_size(command), &bytes))
+		missing_spill(txn, hash, buf_slice(&bytes));
+	buf_fini(&bytes);
+}
+
+bool inline_bodies_apply(struct inline_bodies *bodies, struct store_txn *txn,
+			 const struct sha256 *hash,
+			 const struct command *command, uint64_t index)
+{
 	bool stored;
 
-	if (bodies->store == NULL || bytes.len == 0)
+	if (bodies->store == NULL || command->inline_body.len == 0)
 		return false;
-	sha256(bytes, &actual);
-	if (!sha256_eq(&actual, hash))
-		return false;
-	stored = put(bodies, hash, bytes, index);
+	stored = put(bodies, hash, command->inline_body,
+		     command_inline_size(command), index);
 	missing_named(txn, hash, index, stored);
 	if (stored) {
 		missing_came(txn, hash);
 		return true;
 	}
-	PROBE("apply: an inline body is spilled");
-	missing_spill(txn, hash, bytes);
+	spill(bodies, txn, hash, command);
 	atomic_store(&bodies->put_index, index);
 	retry_from_start(bodies);
 	return true;
@@ -123,7 +151,7 @@ void inline_bodies_retry(struct inline_bodies *bodies, struct store_txn *txn,
 			return;
 		}
 		if (bytes.len > 0) {
-			if (!put(bodies, &body.hash, bytes, index))
+			if (!put(bodies, &body.hash, bytes, bytes.len, index))
 				return;
 			missing_came(txn, &body.hash);
 		}
@@ -151,10 +179,11 @@ enum err inline_body_save_entry(struct body_store *store, struct slice octets)
 	while (err == ERR_NONE && entry_next(&entry, &command) == ERR_NONE) {
 		struct sha256 hash;
 
-		if (command.inline_body.len == 0)
-			continue;
-		sha256(command.inline_body, &hash);
-		err = body_put(store, &hash, command.inline_body);
+		if (command.inline_body.len > 0 &&
+		    inline_body_hash(store, &command, &hash))
+			err = body_put_compressed(
+				store, &hash, command.inline_body,
+				command_inline_size(&command));
 	}
 	return err;
 }

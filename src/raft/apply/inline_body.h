@@ -41,11 +41,17 @@ struct inline_bodies {
 	uint64_t bracket;          /* of body_puts_begin */
 };
 
+/* False: the inline body cannot be decompressed. `store` may be NULL. */
+must_use bool inline_body_hash(struct body_store *store,
+			       const struct command *command,
+			       struct sha256 *hash_r);
+
 /*
  * For the leader: the command names no other body than its inline bytes.
- * `fsm->check` has accepted the command. Pure.
+ * `fsm->check` has accepted the command. Replicas rely on this check, since
+ * the entry's checksum protects the bytes from here on.
  */
-bool inline_body_matches(struct replica_fsm *fsm,
+bool inline_body_matches(struct body_store *store, struct replica_fsm *fsm,
 			 const struct command *command);
 
 /* The tables were opened or replaced. */
@@ -59,12 +65,13 @@ void inline_bodies_begin(struct inline_bodies *bodies);
 void inline_bodies_end(struct inline_bodies *bodies, bool committed);
 
 /*
- * Entry `index` names `hash` and carries `bytes`. False: they are not that
- * body, and nothing was done. Model step B15.
+ * A command of entry `index` names `hash`. False: it has no inline body, and
+ * nothing was done. Model step B15.
  */
 must_use bool inline_bodies_apply(struct inline_bodies *bodies,
 				  struct store_txn *txn,
-				  const struct sha256 *hash, struct slice bytes,
+				  const struct sha256 *hash,
+				  const struct command *command,
 				  uint64_t index);
 
 /* Moves some spilled bodies to the store. `index`: the applied one. */

@@ -291,6 +291,7 @@ struct command proposer_command(const struct proposer *proposer,
 		.proposed_at_ms = proposal->proposed_at_ms,
 		.body = buf_slice(&proposal->body),
 		.inline_body = buf_slice(&proposal->inline_body),
+		.inline_length = proposal->inline_length,
 	};
 }
 

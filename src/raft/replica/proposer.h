@@ -56,6 +56,7 @@ struct proposal {
 	uint8_t version;
 	struct buf body;        /* owned by the proposal, freed by its fini */
 	struct buf inline_body; /* likewise; usually empty (command.h) */
+	uint32_t inline_length; /* as in command.h */
 	uint32_t deadline_ms;   /* from submit; 0 = REPLICA_PROPOSE_MS */
 
 	/*

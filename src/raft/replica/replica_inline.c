@@ -52,7 +52,8 @@ enum err replica_inline_check(struct replica *replica,
 {
 	struct compat_view view;
 
-	if (!inline_body_matches(replica->options.fsm, command)) {
+	if (!inline_body_matches(replica->options.bodies, replica->options.fsm,
+				 command)) {
 		LOG_ERROR("group %u: cannot propose a command of kind %u: its "
 			  "inline body is not the one that it names",
 			  replica->options.group, command->kind);

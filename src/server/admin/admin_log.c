@@ -102,7 +102,8 @@ static void add_command(struct log_dump *dump, uint32_t group,
 	if (!describe_command(command, &line))
 		cluster_describe(command, &line);
 	if (command->inline_body.len > 0) /* never the mail itself */
-		json_number(&line, "inline_bytes", command->inline_body.len);
+		json_number(&line, "inline_bytes",
+			    command_inline_size(command));
 	add_line(dump, &line);
 	buf_fini(&line);
 	dump->commands++;

@@ -183,6 +183,8 @@ static void put_offer(struct write_op *write)
 	write->offer.targets = &write->targets;
 	if (upload_is_kept(write->upload))
 		write->offer.kept = write->upload;
+	write->offer.compress =
+		node_compresses_inline(write->op.node, &write->targets);
 	upload_holders(write->upload, &write->offer.holders);
 	offer_submit(&write->offer, put_answered);
 }

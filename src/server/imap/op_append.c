@@ -503,6 +503,8 @@ static void append_offer(struct append_op *op, bool first)
 		.proposer = append->proposer,
 		.proposal = &append->proposal,
 		.kept = append->kept,
+		.compress =
+			node_compresses_inline(loop->node, &append->targets),
 		.group = append->group,
 		.source = append->upload_group,
 		.count = append_ask(&op->op)->count,

@@ -599,6 +599,8 @@ void deliver_offer(struct deliver *deliver, bool first, uint16_t kind,
 		.proposer = deliver->proposer,
 		.proposal = &deliver->proposal,
 		.kept = deliver->kept ? deliver->upload : NULL,
+		.compress =
+			node_compresses_inline(loop->node, &deliver->targets),
 		.group = deliver->group,
 		.source = deliver->first_group,
 		.count = 1,

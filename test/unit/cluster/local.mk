@@ -30,6 +30,7 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/mailgroup/test_adopt.c \
 	test/unit/cluster/mailgroup/test_deliver_window.c \
 	test/unit/cluster/mailgroup/test_filter.c \
+	test/unit/cluster/mailgroup/test_inline_level.c \
 	test/unit/cluster/mailgroup/test_kept.c \
 	test/unit/cluster/mailgroup/test_mailgroup.c \
 	test/unit/cluster/mailgroup/test_mailgroup_claim.c \

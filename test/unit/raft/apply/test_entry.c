@@ -58,6 +58,37 @@ Test(entry, gives_back_what_was_put_in)
 	entry_builder_fini(&builder);
 }
 
+static bool survives_packing(size_t frame, uint32_t length)
+{
+	static const uint8_t bytes[COMMAND_INLINE_MAX];
+	struct command command = a_command(0), got;
+	struct buf packed = { 0 };
+	struct unpack in;
+	bool same;
+
+	command.inline_body = slice_of(bytes, frame);
+	command.inline_length = length;
+	entry_command_pack(&command, &packed);
+	cr_expect_leq(packed.len,
+		      ENTRY_COMMAND_HEAD_MAX + command.body.len + frame);
+	in = unpack_of(buf_slice(&packed));
+	same = entry_command_unpack(&in, &got) && got.inline_length == length &&
+	       got.inline_body.len == frame;
+	cr_expect_eq(command_check(&command) == ERR_NONE, same);
+	buf_fini(&packed);
+	return same;
+}
+
+Test(entry, a_compressed_inline_body_is_shorter_than_its_message)
+{
+	cr_expect(survives_packing(COMMAND_INLINE_MAX, 0));
+	cr_expect(survives_packing(1, 2));
+	cr_expect(survives_packing(COMMAND_INLINE_MAX - 1, COMMAND_INLINE_MAX));
+	cr_expect_not(survives_packing(0, 1));
+	cr_expect_not(survives_packing(100, 100));
+	cr_expect_not(survives_packing(100, COMMAND_INLINE_MAX + 1));
+}
+
 Test(entry, is_a_multiple_of_eight_octets_long)
 {
 	for (unsigned count = 1; count < 9; count++) {

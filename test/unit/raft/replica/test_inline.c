@@ -10,7 +10,16 @@
 #include "raft/replica/replica_checkpoint.h"
 #include "raft/replica/replica_impl.h"
 
-#define TEXT "Subject: small\r\n\r\n"
+#define LINE "A line that is repeated, so that the text can be compressed\r\n"
+#define TEXT "Subject: small\r\n\r\n" LINE LINE LINE
+
+/* How `begin` proposes a body. */
+static enum {
+	RAW,
+	COMPRESSED,
+	CUT_SHORT,
+	WRONG_LENGTH
+} form;
 
 static struct body_world world;
 static struct node *node;
@@ -48,8 +57,17 @@ static void cut_power(void)
 
 static void begin(struct ask *ask, const char *named, const char *bytes)
 {
+	struct buf *body = &ask->proposal.inline_body;
+
 	ask_init(ask, node, KIND_BODY, named);
-	buf_add_str(&ask->proposal.inline_body, bytes);
+	if (form != RAW && body_compress(world.store, slice_str(bytes), body))
+		ask->proposal.inline_length = (uint32_t)strlen(bytes);
+	else
+		buf_add_str(body, bytes);
+	cr_assert(form == RAW || strcmp(bytes, TEXT) != 0 ||
+		  ask->proposal.inline_length > 0);
+	body->len -= form == CUT_SHORT;
+	ask->proposal.inline_length += form == WRONG_LENGTH;
 	ask_propose(ask, node);
 	node_drain(node);
 }
@@ -92,6 +110,29 @@ Test(inline_body, the_leader_refuses_bytes_with_another_hash)
 	cr_expect_eq(propose("another", TEXT), ERR_INVALID);
 	cr_expect_eq(node_effects(node, "another"), 0);
 	cr_expect_not(is_stored());
+}
+
+Test(inline_body, the_leader_refuses_a_frame_that_is_not_the_message)
+{
+	form = COMPRESSED;
+	cr_expect_eq(propose("another", TEXT), ERR_INVALID);
+	form = CUT_SHORT;
+	cr_expect_eq(propose(TEXT, TEXT), ERR_INVALID);
+	form = WRONG_LENGTH;
+	cr_expect_eq(propose(TEXT, TEXT), ERR_INVALID);
+	cr_expect_eq(node_effects(node, TEXT), 0);
+}
+
+Test(inline_body, a_compressed_one_is_read_from_memory_log_and_disk)
+{
+	form = COMPRESSED;
+	cr_assert_eq(propose(TEXT, TEXT), ERR_NONE);
+	cr_expect(is_stored());
+	cut_power();
+	cr_expect(is_stored());
+	checkpoint();
+	cut_power();
+	cr_expect(is_stored());
 }
 
 Test(inline_body, the_replay_puts_it_again)
@@ -158,7 +199,7 @@ Test(inline_body, a_sweep_between_the_put_and_the_commit_keeps_it)
 }
 #endif
 
-Test(inline_body, a_parked_store_loses_nothing_and_stalls_nothing)
+static void survives_a_parked_store(void)
 {
 	body_store_park(world.store); /* the leader has not noticed yet */
 	cr_assert_eq(propose(TEXT, TEXT), ERR_NONE);
@@ -170,6 +211,17 @@ Test(inline_body, a_parked_store_loses_nothing_and_stalls_nothing)
 	node_wait(node, 5000);
 	cr_expect_eq(replica_missing(node->replica), 0);
 	cr_expect(is_stored());
+}
+
+Test(inline_body, a_parked_store_loses_nothing_and_stalls_nothing)
+{
+	survives_a_parked_store();
+}
+
+Test(inline_body, a_parked_store_loses_no_compressed_one)
+{
+	form = COMPRESSED;
+	survives_a_parked_store();
 }
 
 /* Its row is lost in a crash like any other, so the log must stay. */
@@ -203,7 +255,7 @@ Test(inline_body, a_checkpoint_that_finds_the_disk_full_allows_no_clean_stop)
 	cr_expect(replica_is_checkpointed(node->replica));
 }
 
-Test(inline_body, is_saved_from_the_log_before_a_copy_is_installed)
+static void is_saved_from_the_log(void)
 {
 	struct ask ask;
 
@@ -217,6 +269,17 @@ Test(inline_body, is_saved_from_the_log_before_a_copy_is_installed)
 	node->applier_stalls = false;
 	node_drain(node);
 	proposal_fini(&ask.proposal);
+}
+
+Test(inline_body, is_saved_from_the_log_before_a_copy_is_installed)
+{
+	is_saved_from_the_log();
+}
+
+Test(inline_body, a_compressed_one_is_saved_from_the_log)
+{
+	form = COMPRESSED;
+	is_saved_from_the_log();
 }
 
 static void changed(struct replica_change *change unused_arg)
