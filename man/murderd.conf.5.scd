@@ -675,9 +675,9 @@ Limits apply to each node separately. A client over a limit gets
 	core, at least two) to 256. Default: 0.
 
 *threads.poll*
-	If true, an event loop that has more than about a thousand events a second
-	polls for up to 0.2 ms before it sleeps. Commands are answered sooner, for
-	more CPU time. The loop stops polling while other programs need the core.
+	If true, a thread that is woken more than about a thousand times a second
+	polls for up to 0.5 ms before it sleeps. Commands are answered sooner, for
+	more CPU time. The thread stops polling while other programs need the core.
 	Turn it off where CPU time is capped or billed. Default: true.
 
 # STORAGE

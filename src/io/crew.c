@@ -21,7 +21,9 @@
 #include "base/attr.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/clock.h"
 #include "io/handoff.h"
+#include "io/spin.h"
 #include "io/sys.h"
 
 /* Quick tasks in a row whose results share their wake-ups. */
@@ -36,6 +38,8 @@ struct worker {
 	bool attending;
 	uint64_t tick; /* of the watcher, when it began to attend */
 	struct handoff handoff;
+	struct spin spin;
+	bool polled; /* before its last sleep: a core is free */
 };
 
 struct io_strand {
@@ -51,6 +55,7 @@ struct io_strand {
 struct io_crew {
 	struct io_sleeper sleeper;
 	char name[16];
+	bool may_spin;
 	pthread_t watcher;
 	pthread_mutex_t lock; /* of all below, of workers and of strands */
 	pthread_cond_t watch;
@@ -208,7 +213,9 @@ static void worker_settle(struct worker *worker)
 	crew_lock(crew);
 }
 
-/* Between two tasks the crew keeps the wake-ups, where the watcher sees them.
+/*
+ * Between two tasks the crew keeps the wake-ups, where the watcher sees them.
+ * With a free core each result goes on at once, while the next task runs.
  */
 static void worker_run_quick(struct worker *worker)
 {
@@ -218,9 +225,28 @@ static void worker_run_quick(struct worker *worker)
 		worker_run(worker, &crew->quick);
 		handoff_move(&crew->owed, &worker->handoff);
 		if (list_empty(&crew->quick) || !worker->attending ||
-		    worker->handoff.count > 0)
+		    worker->handoff.count > 0 || worker->polled)
 			return;
 	}
+}
+
+static bool take_wakeup(void *worker)
+{
+	return sem_trywait(&((struct worker *)worker)->woken) == 0;
+}
+
+/* Without the lock. */
+static void worker_wait(struct worker *worker)
+{
+	uint64_t began_us = io_clock_us();
+
+	worker->polled =
+		worker->crew->may_spin && spin_is_due(&worker->spin, began_us);
+	if (!worker->polled || !spin_poll(&worker->spin, began_us, SPIN_CREW_US,
+					  take_wakeup, worker))
+		while (sem_wait(&worker->woken) != 0)
+			MUST(errno == EINTR);
+	spin_waited(&worker->spin, io_clock_us() - began_us);
 }
 
 static void worker_sleep(struct worker *worker)
@@ -230,8 +256,7 @@ static void worker_sleep(struct worker *worker)
 	set_attending(worker, false);
 	list_prepend(&crew->idle, &worker->link);
 	crew_unlock(crew);
-	while (sem_wait(&worker->woken) != 0)
-		MUST(errno == EINTR);
+	worker_wait(worker);
 	crew_lock(crew);
 	crew->waking--;
 }
@@ -322,6 +347,11 @@ struct io_crew *io_crew_new(const char *name)
 	list_init(&crew->idle);
 	sys_thread_start(&crew->watcher, name, watcher_main, crew);
 	return crew;
+}
+
+void io_crew_allow_spin(struct io_crew *crew)
+{
+	crew->may_spin = true;
 }
 
 void io_crew_free(struct io_crew **crewp)

@@ -18,7 +18,6 @@
  */
 #include "io/loop.h"
 
-#include <sched.h>
 #include <stdio.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -183,22 +182,9 @@ static bool has_event(int fd, int timeout_ms)
 	return epoll_wait(fd, &event, 1, timeout_ms) > 0;
 }
 
-/* True: there is an event. */
-static bool loop_spin(struct io_loop *loop, int fd, uint64_t began_us)
+static bool has_event_now(void *fd)
 {
-	uint64_t now_us = began_us;
-
-	do {
-		uint64_t from_us = now_us;
-
-		if (has_event(fd, 0))
-			return true;
-		(void)sched_yield();
-		now_us = io_clock_us();
-		if (!spin_yielded(&loop->spin, from_us, now_us))
-			return false;
-	} while (now_us - began_us < SPIN_US);
-	return false;
+	return has_event(*(const int *)fd, 0);
 }
 
 /* Waits outside of libuv, which guests may use meanwhile. */
@@ -213,7 +199,8 @@ static void loop_wait(struct io_loop *loop, uint64_t began_us, bool spins)
 		loop->vacant = true;
 		MUST(pthread_mutex_unlock(&loop->baton) == 0);
 	}
-	if (!spins || !loop_spin(loop, fd, began_us))
+	if (!spins ||
+	    !spin_poll(&loop->spin, began_us, SPIN_LOOP_US, has_event_now, &fd))
 		(void)has_event(fd, timeout_ms);
 	if (loop->hosting) {
 		MUST(pthread_mutex_lock(&loop->baton) == 0);

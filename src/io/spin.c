@@ -1,7 +1,11 @@
 /*
- * When a loop polls (spin.h).
+ * When a thread polls (spin.h).
  */
 #include "io/spin.h"
+
+#include <sched.h>
+
+#include "io/clock.h"
 
 bool spin_is_due(const struct spin *spin, uint64_t now_us)
 {
@@ -26,4 +30,22 @@ void spin_waited(struct spin *spin, uint64_t us)
 		spin->credit = spin->credit * 3 / 4;
 	else if (spin->credit < 2 * SPIN_WAITS)
 		spin->credit++;
+}
+
+bool spin_poll(struct spin *spin, uint64_t began_us, uint64_t max_us,
+	       bool (*ready)(void *arg), void *arg)
+{
+	uint64_t now_us = began_us;
+
+	do {
+		uint64_t from_us = now_us;
+
+		if (ready(arg))
+			return true;
+		(void)sched_yield();
+		now_us = io_clock_us();
+		if (!spin_yielded(spin, from_us, now_us))
+			return false;
+	} while (now_us - began_us < max_us);
+	return false;
 }

@@ -173,7 +173,7 @@ const struct config_row config_schema[] = {
 	{ "threads.sessions", CONFIG_COUNT, RESTART(session_loops), "0",
 	  "256" },
 	{ "threads.workers", CONFIG_COUNT, RESTART(workers), "0", "256" },
-	{ "threads.poll", CONFIG_BOOL, RESTART(loops_poll), NULL, NULL },
+	{ "threads.poll", CONFIG_BOOL, RESTART(threads_poll), NULL, NULL },
 	{ "store.map_size", CONFIG_SIZE, RESTART(map_size), "16M", "16T" },
 	{ "store.wal_segment", CONFIG_SIZE, RESTART(wal_segment), "64K", "1G" },
 	{ "store.wal_keep", CONFIG_SIZE, RESTART(wal_keep), "0", "16T" },

@@ -77,7 +77,7 @@ void settings_init(struct settings *settings)
 			.uploads_per_user = 256,
 			.upload_timeout_ms = MINUTE_MS,
 		},
-		.loops_poll = true,
+		.threads_poll = true,
 		/* address space only: nothing is allocated */
 		.map_size = 64 * GIB,
 		.wal_segment = 16 * MIB,

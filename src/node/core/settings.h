@@ -183,7 +183,7 @@ struct settings {
 
 	unsigned session_loops; /* 0: one per core */
 	unsigned workers;       /* 0: one per core, at least 2 */
-	bool loops_poll;        /* before they sleep (spin.h) */
+	bool threads_poll;      /* before they sleep (spin.h) */
 	uint64_t map_size;      /* octets of address space of one group */
 	uint64_t wal_segment;   /* octets of one log file */
 	uint64_t wal_keep;      /* octets of log kept for imports by log */

@@ -43,7 +43,7 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	loop->meters = mem_zalloc(1, sizeof(*loop->meters));
 	loop->io = io_loop_new(buf_cstr(&name));
 	io_loop_share(loop->io, IO_SHARE_WAKEUPS);
-	if (node->settings->loops_poll)
+	if (node->settings->threads_poll)
 		io_loop_allow_spin(loop->io);
 	loop->executor = io_loop_executor(loop->io);
 	loop->remember =

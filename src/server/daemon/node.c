@@ -87,7 +87,7 @@ static void make_threads(struct node *node, struct server *server)
 		loops = SERVER_LOOPS_MAX;
 	node->log = io_loop_new("log");
 	io_loop_share(node->log, IO_SHARE_THREAD);
-	if (settings->loops_poll)
+	if (settings->threads_poll)
 		io_loop_allow_spin(node->log);
 	node->pool = io_pool_new("worker", workers, POOL_BACKLOG);
 	server->address_count = node_address_count(settings);

@@ -1,8 +1,9 @@
 /*
- * When a loop polls before it sleeps.
+ * When a thread polls before it sleeps.
  */
 #include <criterion/criterion.h>
 
+#include "io/clock.h"
 #include "io/spin.h"
 
 static struct spin under_load(void)
@@ -65,4 +66,21 @@ Test(spin, a_suspended_process_rests_for_a_bounded_time)
 
 	cr_expect_not(spin_yielded(&spin, 0, hour_us));
 	cr_expect(spin_is_due(&spin, hour_us + SPIN_REST_MAX_US));
+}
+
+static bool count_down(void *left)
+{
+	return (*(uint64_t *)left)-- == 0;
+}
+
+Test(spin, polling_ends_when_ready_or_out_of_time)
+{
+	struct spin spin = under_load();
+	uint64_t left = 0;
+
+	cr_expect(spin_poll(&spin, io_clock_us(), SPIN_LOOP_US, count_down,
+			    &left));
+	left = UINT64_MAX;
+	cr_expect_not(spin_poll(&spin, io_clock_us(), SPIN_LOOP_US, count_down,
+				&left));
 }
