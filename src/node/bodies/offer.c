@@ -229,10 +229,12 @@ static void propose_inline(struct offer *offer)
 	}
 	atomic_fetch_add(under_way, bytes.len);
 	if (offer->compress && body_compress(offer->courier->config.bodies,
-					     bytes, &proposal->inline_body))
+					     bytes, &proposal->inline_body)) {
+		PROBE("offer: an inline body is compressed");
 		proposal->inline_length = (uint32_t)bytes.len;
-	else
+	} else {
 		buf_add_slice(&proposal->inline_body, bytes);
+	}
 	proposal->kind = offer->kind;
 	proposal->version = offer->version;
 	proposer_propose(offer->proposer, proposal, inline_answered);
