@@ -535,28 +535,31 @@ static void piece_fill(struct body_piece *piece, struct slice body)
 bool body_puts_read(struct body_store *store, struct body_piece *pieces,
 		    size_t count)
 {
-	struct buf frame = { 0 };
-	struct buf body = { 0 };
+	struct body_codec *codec;
 	const struct put *put;
-	size_t length = 0;
-	bool waits;
+	struct slice frame;
+	size_t length;
+	uint8_t *raw;
+	bool whole;
 
 	body_lock(store);
 	put = put_find(&store->puts, &pieces[0].hash);
-	waits = put && put->bytes;
-	if (waits) {
-		buf_add(&frame, put->bytes, put->len);
-		length = put->length;
+	if (!put || !put->bytes) {
+		body_unlock(store);
+		return false;
 	}
+	codec = body_codecs_take(&store->codecs);
+	memcpy(body_codec_stored_buffer(codec), put->bytes, put->len);
+	frame = slice_of(body_codec_stored_buffer(codec), put->len);
+	length = put->length;
 	body_unlock(store);
 	/* A bad frame is written like any other, then found damaged. */
-	waits = waits &&
-		body_decompress(store, buf_slice(&frame), length, &body);
-	for (size_t i = 0; waits && i < count; i++)
-		piece_fill(&pieces[i], buf_slice(&body));
-	buf_fini(&frame);
-	buf_fini(&body);
-	return waits;
+	raw = body_codec_raw_buffer(codec);
+	whole = body_frame_decode(codec, frame, raw, length);
+	for (size_t i = 0; whole && i < count; i++)
+		piece_fill(&pieces[i], slice_of(raw, length));
+	body_codecs_give(&store->codecs, &codec);
+	return whole;
 }
 
 /* ---- frames outside the store ---- */
