@@ -31,7 +31,7 @@
 /* With this many octets of replies the session waits until some were sent. */
 #define LMTP_OUTPUT_HIGH (64 * 1024)
 
-/* Replies wait for those to further pipelined commands for this long. */
+/* Replies this old go out when the current command has been answered. */
 #define LMTP_GATHER_MS 10
 
 struct lmtp_config {
