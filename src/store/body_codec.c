@@ -10,8 +10,15 @@
 #include "base/panic.h"
 #include "store/body.h"
 
-/* Every replica compresses every message, so the level is a cheap one. */
+/* Every message is compressed before it is acknowledged: the level is cheap. */
 #define COMPRESSION_LEVEL 1
+
+/*
+ * zstd's match table has 2^n entries. The level's own table is four times as
+ * large and seldom in the processor's cache: it takes a third more time, and
+ * saves 0.5 % of the size.
+ */
+#define MATCH_TABLE_BITS 13
 
 /* A frame stays raw unless compression saves 1/n of it. */
 #define SAVING_SHARE 8
@@ -19,7 +26,6 @@
 struct body_codec {
 	struct list link; /* in body_codecs.idle */
 	ZSTD_CCtx *compressor;
-	ZSTD_CDict *compress_dictionary;
 	ZSTD_DCtx *decompressor;
 	ZSTD_DDict *decompress_dictionary;
 	struct buf stored;
@@ -40,7 +46,6 @@ void body_codec_free(struct body_codec **codecp)
 
 	*codecp = NULL;
 	ZSTD_freeCCtx(codec->compressor);
-	ZSTD_freeCDict(codec->compress_dictionary);
 	ZSTD_freeDCtx(codec->decompressor);
 	ZSTD_freeDDict(codec->decompress_dictionary);
 	buf_fini(&codec->stored);
@@ -64,9 +69,14 @@ static void compressor_create(struct body_codec *codec)
 
 	body_dictionary(&dictionary);
 	codec->compressor = ZSTD_createCCtx();
-	codec->compress_dictionary = ZSTD_createCDict(
-		dictionary.data, dictionary.len, COMPRESSION_LEVEL);
-	MUST(codec->compressor && codec->compress_dictionary);
+	MUST(codec->compressor);
+	MUST(!ZSTD_isError(ZSTD_CCtx_setParameter(codec->compressor,
+						  ZSTD_c_compressionLevel,
+						  COMPRESSION_LEVEL)));
+	MUST(!ZSTD_isError(ZSTD_CCtx_setParameter(
+		codec->compressor, ZSTD_c_hashLog, MATCH_TABLE_BITS)));
+	MUST(!ZSTD_isError(ZSTD_CCtx_loadDictionary(
+		codec->compressor, dictionary.data, dictionary.len)));
 	buf_fini(&dictionary);
 }
 
@@ -80,9 +90,9 @@ struct slice body_frame_encode(struct body_codec *codec, struct slice raw)
 		return raw;
 	if (!codec->compressor)
 		compressor_create(codec);
-	size = ZSTD_compress_usingCDict(
-		codec->compressor, out, ZSTD_COMPRESSBOUND(BODY_CHUNK),
-		raw.data, raw.len, codec->compress_dictionary);
+	size = ZSTD_compress2(codec->compressor, out,
+			      ZSTD_COMPRESSBOUND(BODY_CHUNK), raw.data,
+			      raw.len);
 	if (ZSTD_isError(size) || size >= raw.len - raw.len / SAVING_SHARE)
 		return raw;
 	return slice_of(out, size);
