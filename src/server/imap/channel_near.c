@@ -177,6 +177,8 @@ static void answer_came(struct channel_near *near, struct buf *body)
 		arena_adopt(ask->arena, body->data, body->len);
 		*body = (struct buf){ 0 };
 	}
+	if (far->takes_old && ask->kind == IMAP_ASK_SEARCH_IN)
+		link->outage.group = far->group;
 	take_view(near, ask);
 	far->op->applied = with.applied;
 	imap_link_saw(link, far->group, with.applied);
@@ -442,6 +444,9 @@ void imap_op_far(struct imap_op *op, uint32_t group, uint64_t mailbox,
 	far->next = next;
 	far->group = group;
 	far->mailbox = mailbox;
+	/* An ESEARCH waits for an outage once, not for each mailbox. */
+	far->takes_old = op->ask->kind == IMAP_ASK_SEARCH_IN &&
+			 op->link->outage.group == group;
 	timer_init(&far->again, far_again);
 	if (!has_channel)
 		find_route(far);

@@ -73,6 +73,12 @@ static bool is_one_of_many(const struct imap_op *op)
 	       op->ask->kind == IMAP_ASK_STATUSES;
 }
 
+/* Found by this command, here or at the node that has sent the request. */
+static bool outage_is_known(const struct imap_link *link, uint32_t group)
+{
+	return link->outage.group == group || link->takes_old;
+}
+
 static void answered_elsewhere(struct imap_op *op)
 {
 	struct imap_link *link = op->link;
@@ -120,7 +126,7 @@ void imap_op_choose_copy(struct imap_op *op, uint32_t group, uint64_t mailbox,
 	op->copy.there = there;
 	if (channel_is_far(op->link, group)) {
 		imap_op_far(op, group, mailbox, there);
-	} else if (is_one_of_many(op) && op->link->outage.group == group) {
+	} else if (is_one_of_many(op) && outage_is_known(op->link, group)) {
 		op->stale = true;
 		here(op);
 	} else {
