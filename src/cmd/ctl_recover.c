@@ -182,6 +182,10 @@ static void print_bodies(const json_t *result)
 {
 	uint64_t lost = ctl_number(result, "lost");
 
+	if (ctl_number(result, "waiting"))
+		printf("%" PRIu64 " not lost, but waiting for this node's body "
+		       "store to accept writes: check its disk\n",
+		       ctl_number(result, "waiting"));
 	if (!ctl_number(result, "missing")) {
 		printf("no message bodies are missing on this node\n");
 		return;

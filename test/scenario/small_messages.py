@@ -84,8 +84,31 @@ def a_checkpoint_makes_them_durable():
         assert mail_of(node, "john") == [message(1)]
 
 
+def one_that_the_store_refuses_is_not_reported_lost():
+    with murder.Node(settings="mail_groups = 1;",
+                     env={"MURDER_TUNE": "inline_puts_fail=1"}) as node:
+        node.user("john")
+        ok(node.imap("john").append("INBOX", None, None, message(1)))
+        found = node.ctl("recover", "bodies", "--yes")
+        assert (found["lost"], found["declared"]) == (0, 0), found
+        assert (found["missing"], found["waiting"]) == (0, 1), found
+        assert found["unasked"] == 0, found
+        text = node.ctl_text("recover", "bodies")
+        assert "1 not lost, but waiting" in text, text
+        node.kill()
+        node.env.pop("MURDER_TUNE")
+        node.start()
+        end = time.monotonic() + cluster.SETTLE_S
+        while node.ctl("recover", "bodies")["waiting"]:
+            assert time.monotonic() < end, "it is not stored"
+            time.sleep(0.05)
+        assert mail_of(node, "john") == [message(1)]
+        node.verify()
+
+
 if murder.has_faults():
     test(a_checkpoint_makes_them_durable)
+    test(one_that_the_store_refuses_is_not_reported_lost)
 
 
 @test

@@ -94,7 +94,7 @@ void inline_bodies_end(struct inline_bodies *bodies, bool committed)
 static bool put(struct inline_bodies *bodies, const struct sha256 *hash,
 		struct slice frame, size_t length, uint64_t index)
 {
-	if (BUGGIFY(inline_put_fails) ||
+	if (BUGGIFY(inline_put_fails) || TUNED(inline_puts_fail, 0) ||
 	    body_put_compressed(bodies->store, hash, frame, length) != ERR_NONE)
 		return false;
 	atomic_store(&bodies->put_index, index);

@@ -152,7 +152,7 @@ void missing_unnamed(struct store_txn *txn, const struct sha256 *hash,
 		row_del(txn, hash, row.first);
 }
 
-static bool is_spilled(struct store_txn *txn, const struct sha256 *hash)
+bool missing_is_spilled(struct store_txn *txn, const struct sha256 *hash)
 {
 	struct store_value value;
 	struct missing_row row;
@@ -170,7 +170,7 @@ void missing_lost(struct store_txn *txn, const struct sha256 *hash,
 		  uint64_t index)
 {
 	meta_put_lost(txn, hash, index);
-	if (!is_spilled(txn, hash))
+	if (!missing_is_spilled(txn, hash))
 		missing_unnamed(txn, hash, index);
 }
 

@@ -69,6 +69,9 @@ bool missing_clear(struct store_txn *txn, unsigned rows);
 
 uint64_t missing_count(struct store_txn *txn);
 
+/* Its row has its bytes (missing_spill). */
+bool missing_is_spilled(struct store_txn *txn, const struct sha256 *hash);
+
 /* Lowest index that a missing body was named by; MISSING_NONE. */
 uint64_t missing_lowest(struct store_txn *txn);
 

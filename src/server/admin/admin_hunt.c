@@ -28,7 +28,7 @@ static void collect_group(struct admin_hunt *hunt, uint32_t group,
 {
 	struct missing_body *some = mem_zalloc(MISSING_LIST_MAX, sizeof(*some));
 	struct missing_body after = { 0 };
-	size_t before = hunt->missing;
+	uint64_t listed = 0;
 	unsigned count;
 
 	while (hunt->missing < ADMIN_HUNT_MAX &&
@@ -37,13 +37,17 @@ static void collect_group(struct admin_hunt *hunt, uint32_t group,
 		hunt->list =
 			mem_realloc(hunt->list, (hunt->missing + count) *
 							sizeof(*hunt->list));
-		for (unsigned i = 0; i < count; i++)
-			hunt->list[hunt->missing++] = (struct admin_hunt_body){
-				.group = group,
-				.hash = some[i].hash,
-			};
+		for (unsigned i = 0; i < count; i++) {
+			struct admin_hunt_body body = { group, some[i].hash };
+
+			if (missing_is_spilled(txn, &body.hash))
+				hunt->waiting++;
+			else
+				hunt->list[hunt->missing++] = body;
+		}
+		listed += count;
 	}
-	hunt->unasked += missing_count(txn) - (hunt->missing - before);
+	hunt->unasked += missing_count(txn) - listed;
 	mem_free(some);
 }
 

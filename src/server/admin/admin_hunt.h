@@ -26,6 +26,7 @@ struct admin_hunt_body {
 struct admin_hunt {
 	/* results */
 	size_t missing; /* here, in all groups that have a replica here */
+	size_t waiting; /* not among them: spilled here (inline_body.h) */
 	size_t brought;
 	size_t unasked; /* nobody can tell: who may have them does not answer,
 			   or they are too many for one hunt */
