@@ -1235,7 +1235,9 @@ permanently, an administrator has to declare that.
 	Search all nodes for the bodies that are missing on this node. A replica that
 	lacks a body cannot become a voter until the body is found or declared lost.
 	With *--yes*, bodies that no node has are declared lost. Their messages remain
-	without content, and *verify* lists them.
+	without content, and *verify* lists them. Small messages that this node has,
+	but could not write to its body store, are counted as waiting and are not
+	declared lost.
 
 ## The Raft log
 
