@@ -10,7 +10,7 @@
 #include "base/panic.h"
 #include "store/body.h"
 
-/* Every message is compressed before it is acknowledged: the level is cheap. */
+/* Every message is compressed on arrival, so the level is a cheap one. */
 #define COMPRESSION_LEVEL 1
 
 /*
