@@ -61,7 +61,7 @@ AM_CPPFLAGS = -include $(top_builddir)/config.h -iquote $(top_srcdir)/src \
 	$(ICAL_CFLAGS) $(XML_CFLAGS) $(PCRE_CFLAGS) $(SQLITE_CFLAGS) \
 	$(HTTP_CFLAGS) $(LIBCRITERION_CFLAGS)
 AM_CFLAGS = -std=gnu11 -pthread -fmacro-prefix-map=$(top_srcdir)/= \
-	$(WARN_CFLAGS) $(HARDEN_CFLAGS) $(SANITIZE_FLAGS)
+	$(WARN_CFLAGS) $(HARDEN_CFLAGS) $(LTO_FLAGS) $(SANITIZE_FLAGS)
 AM_LDFLAGS = -pthread $(HARDEN_LDFLAGS) $(SANITIZE_FLAGS)
 
 # What each folder needs of the outside; the headers are in src/LAYERS.

@@ -15,6 +15,8 @@ MURDER_ENABLE([tsan], [ThreadSanitizer])
 MURDER_ENABLE([fuzz], [fuzz targets; needs clang])
 MURDER_ENABLE([faults], [crash points, mutants, probes; never in production])
 MURDER_ENABLE([analyzer], [gcc -fanalyzer: slow])
+AC_ARG_ENABLE([lto], [AS_HELP_STRING([--disable-lto],
+	[no link-time optimisation: slower programs, faster rebuilds])])
 
 AS_CASE([$enable_asan$enable_tsan$enable_fuzz],
 	[*yes*yes*], [AC_MSG_ERROR(
@@ -133,6 +135,15 @@ AS_CASE([$enable_asan$enable_tsan$enable_fuzz],
 				[-ftrivial-auto-var-init=pattern])])])
 AC_SUBST([HARDEN_CPPFLAGS])
 AC_SUBST([HARDEN_LDFLAGS])
+
+# Link-time optimisation, by default unless an option is one for developers.
+# Strict aliasing is off, because it would now reach across files.
+
+AS_IF([test "x$enable_lto" = x], [
+	AS_CASE(["$enable_werror$enable_asan$enable_tsan$enable_fuzz$enable_faults$enable_analyzer $CFLAGS"],
+		[*yes* | *\ -O0*], [enable_lto=no], [enable_lto=yes])])
+AS_IF([test "$enable_lto" = yes],
+	[MURDER_LTO([-flto=auto -fno-strict-aliasing -fno-plt])])
 
 # Sanitizers
 

@@ -59,3 +59,17 @@ AC_SUBST([$1])])
 AC_DEFUN([MURDER_ENABLE],
 [AC_ARG_ENABLE([$1], [AS_HELP_STRING([--enable-$1], [$2])],
 	[], [enable_$1=no])])
+
+# MURDER_LTO(FLAGS)
+# Sets LTO_FLAGS if they work through an archive, which needs a plugin of ar.
+AC_DEFUN([MURDER_LTO],
+[AC_MSG_CHECKING([whether $CC and $AR support $1])
+echo 'int part(void); int part(void) { return 0; }' >conftest_part.c
+echo 'int part(void); int main(void) { return part(); }' >conftest.c
+AS_IF([{ $CC $CFLAGS $1 -c conftest_part.c &&
+	$AR cr conftest.a conftest_part.$OBJEXT && $RANLIB conftest.a &&
+	$CC $CFLAGS $1 $LDFLAGS -o conftest conftest.c conftest.a
+	} >&AS_MESSAGE_LOG_FD 2>&1],
+	[LTO_FLAGS="$1"; AC_MSG_RESULT([yes])], [AC_MSG_RESULT([no])])
+rm -f conftest conftest.a conftest.c conftest_part.*
+AC_SUBST([LTO_FLAGS])])
