@@ -676,7 +676,7 @@ Limits apply to each node separately. A client over a limit gets
 
 *threads.poll*
 	If true, a thread that is woken more than about a thousand times a second
-	polls for up to 0.5 ms before it sleeps. Commands are answered sooner, for
+	polls for up to 1 ms before it sleeps. Commands are answered sooner, for
 	more CPU time. The thread stops polling while other programs need the core.
 	Turn it off where CPU time is capped or billed. Default: true.
 

@@ -242,8 +242,8 @@ static void worker_wait(struct worker *worker)
 
 	worker->polled =
 		worker->crew->may_spin && spin_is_due(&worker->spin, began_us);
-	if (!worker->polled || !spin_poll(&worker->spin, began_us, SPIN_CREW_US,
-					  take_wakeup, worker))
+	if (!worker->polled ||
+	    !spin_poll(&worker->spin, began_us, take_wakeup, worker))
 		while (sem_wait(&worker->woken) != 0)
 			MUST(errno == EINTR);
 	spin_waited(&worker->spin, io_clock_us() - began_us);
@@ -387,6 +387,7 @@ static void worker_add(struct io_crew *crew)
 	struct worker *worker = mem_zalloc(1, sizeof(*worker));
 
 	worker->crew = crew;
+	worker->spin.kind = SPIN_LONG;
 	worker->next = crew->workers;
 	crew->workers = worker;
 	crew->worker_count++;

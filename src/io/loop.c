@@ -199,15 +199,14 @@ static void loop_wait(struct io_loop *loop, uint64_t began_us, bool spins)
 		loop->vacant = true;
 		MUST(pthread_mutex_unlock(&loop->baton) == 0);
 	}
-	if (!spins ||
-	    !spin_poll(&loop->spin, began_us, SPIN_LOOP_US, has_event_now, &fd))
+	if (!spins || !spin_poll(&loop->spin, began_us, has_event_now, &fd))
 		(void)has_event(fd, timeout_ms);
 	if (loop->hosting) {
 		MUST(pthread_mutex_lock(&loop->baton) == 0);
 		loop->vacant = false;
 		atomic_store(&loop->runner, (uintptr_t)pthread_self());
 	}
-	if (loop->may_spin)
+	if (loop->spin.kind != SPIN_NEVER)
 		spin_waited(&loop->spin, io_clock_us() - began_us);
 }
 
@@ -216,19 +215,18 @@ static void loop_poll(struct io_loop *loop)
 	bool work = loop_has_work(loop);
 
 	loop_set_alarm(loop);
-	if (!work && (loop->hosting || loop->may_spin)) {
+	if (!work && (loop->hosting || loop->spin.kind != SPIN_NEVER)) {
 		uint64_t now_us = io_clock_us();
 
-		loop_wait(loop, now_us,
-			  loop->may_spin && spin_is_due(&loop->spin, now_us));
+		loop_wait(loop, now_us, spin_is_due(&loop->spin, now_us));
 		work = true;
 	}
 	(void)uv_run(&loop->uv, work ? UV_RUN_NOWAIT : UV_RUN_ONCE);
 }
 
-void io_loop_allow_spin(struct io_loop *loop)
+void io_loop_allow_spin(struct io_loop *loop, enum spin_kind kind)
 {
-	loop->may_spin = true;
+	loop->spin.kind = kind;
 }
 
 static void loop_run_tasks(struct io_loop *loop)

@@ -18,6 +18,7 @@
 #include "base/list.h"
 #include "base/task.h"
 #include "base/timer.h"
+#include "io/spin.h"
 
 struct io_loop;
 
@@ -25,7 +26,7 @@ struct io_loop;
 struct io_loop *io_loop_new(const char *name);
 
 /* Before the loop starts: under load it polls before it sleeps (spin.h). */
-void io_loop_allow_spin(struct io_loop *loop);
+void io_loop_allow_spin(struct io_loop *loop, enum spin_kind kind);
 
 /*
  * Not running; all streams and listeners of it are closed, no timer is set, no

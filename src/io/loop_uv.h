@@ -42,7 +42,6 @@ struct io_loop {
 	unsigned closing; /* streams that end without their owner's help */
 	struct loop_signal signals[IO_SIGNALS_MAX];
 	size_t signal_count;
-	bool may_spin;
 	struct spin spin; /* of its own thread */
 	char name[16];
 	pthread_t thread; /* of io_loop_start */

@@ -16,12 +16,20 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The longest polling before a sleep. A crew waits for whole round trips. */
-#define SPIN_LOOP_US 200
-#define SPIN_CREW_US 500
+enum spin_kind {
+	SPIN_NEVER,
+	SPIN_BRIEFLY, /* for a client's next command */
+	SPIN_LONG,    /* for the next step of a replicated write */
+};
 
-#define SPIN_SHORT_US 800 /* a wait up to this long is short */
-#define SPIN_WAITS 16     /* short waits after which polling begins */
+/* The longest polling before a sleep. */
+#define SPIN_BRIEF_US 200
+#define SPIN_LONG_US 1000
+
+/* A wait is short if it ends no later than this after polling would. */
+#define SPIN_MARGIN_US 400
+
+#define SPIN_WAITS 16 /* short waits after which polling begins */
 
 /*
  * A longer yield gave another thread its whole time slice. A sleeping thread
@@ -31,9 +39,17 @@
 #define SPIN_REST_TIMES 20
 #define SPIN_REST_MAX_US 1000000
 
-/* Of one thread. Zeroed before the first use. */
+/*
+ * A long yield after this many short ones causes no pause. It is usually the
+ * host of a virtual machine that took the core, and then waking is slowest.
+ */
+#define SPIN_CALM_YIELDS 100
+
+/* Of one thread. Zeroed, except for `kind`, before the first use. */
 struct spin {
+	enum spin_kind kind;
 	unsigned credit;
+	uint64_t calm; /* short yields in a row */
 	uint64_t rest_until_us;
 };
 
@@ -45,8 +61,8 @@ bool spin_yielded(struct spin *spin, uint64_t from_us, uint64_t to_us);
 /* After each wait, with or without polling. */
 void spin_waited(struct spin *spin, uint64_t us);
 
-/* Polls for up to `max_us` from `began_us`. True: `ready` returned true. */
-bool spin_poll(struct spin *spin, uint64_t began_us, uint64_t max_us,
-	       bool (*ready)(void *arg), void *arg);
+/* Polls for a while from `began_us`. True: `ready` returned true. */
+bool spin_poll(struct spin *spin, uint64_t began_us, bool (*ready)(void *arg),
+	       void *arg);
 
 #endif

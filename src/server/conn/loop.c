@@ -44,7 +44,7 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	loop->io = io_loop_new(buf_cstr(&name));
 	io_loop_share(loop->io, IO_SHARE_WAKEUPS);
 	if (node->settings->threads_poll)
-		io_loop_allow_spin(loop->io);
+		io_loop_allow_spin(loop->io, SPIN_BRIEFLY);
 	loop->executor = io_loop_executor(loop->io);
 	loop->remember =
 		remember_new(node->random, node->settings->login_remember_ms);

@@ -88,7 +88,7 @@ static void make_threads(struct node *node, struct server *server)
 	node->log = io_loop_new("log");
 	io_loop_share(node->log, IO_SHARE_THREAD);
 	if (settings->threads_poll)
-		io_loop_allow_spin(node->log);
+		io_loop_allow_spin(node->log, SPIN_LONG);
 	node->pool = io_pool_new("worker", workers, POOL_BACKLOG);
 	server->address_count = node_address_count(settings);
 	server_init(server, node, loops);

@@ -31,8 +31,8 @@ static void bench_init(struct bench *b)
 	b->client = io_loop_new("client");
 	io_loop_share(b->loop, IO_SHARE_THREAD);
 	io_loop_share(b->client, IO_SHARE_WAKEUPS);
-	io_loop_allow_spin(b->loop);
-	io_loop_allow_spin(b->client);
+	io_loop_allow_spin(b->loop, SPIN_LONG);
+	io_loop_allow_spin(b->client, SPIN_BRIEFLY);
 	io_loop_start(b->loop);
 	io_loop_start(b->client);
 	cr_assert_eq(sem_init(&b->done, 0, 0), 0);
