@@ -12,5 +12,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/conn/meters.c src/server/conn/meters.h \
 	src/server/conn/pacer.c src/server/conn/pacer.h \
 	src/server/conn/server.c src/server/conn/server.h \
+	src/server/conn/shared_reads.c src/server/conn/shared_reads.h \
 	src/server/conn/ticket_keys.c src/server/conn/ticket_keys.h \
 	src/server/conn/upload_shares.c src/server/conn/upload_shares.h

@@ -31,6 +31,12 @@ static int seek(const void *key, const struct tree_node *node)
 	return id < id_of(node) ? -1 : id > id_of(node);
 }
 
+static void read_directory(void *node, struct read_index *read,
+			   read_index_done *done)
+{
+	replica_read_index(node_directory(node), read, done);
+}
+
 struct server_loop *server_loop_new(struct node *node, unsigned number)
 {
 	struct server_loop *loop = mem_zalloc(1, sizeof(*loop));
@@ -49,6 +55,12 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	loop->remember =
 		remember_new(node->random, node->settings->login_remember_ms);
 	pacer_init(&loop->pacer, loop->io);
+	loop->directory_reads = (struct shared_reads){
+		.home = loop->executor,
+		.clock = io_loop_clock(loop->io),
+		.request = read_directory,
+		.arg = node,
+	};
 	list_init(&loop->links);
 	list_init(&loop->dials);
 	list_init(&loop->names.followers);

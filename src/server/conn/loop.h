@@ -18,6 +18,7 @@
 #include "io/loop.h"
 #include "server/conn/client.h"
 #include "server/conn/pacer.h"
+#include "server/conn/shared_reads.h"
 #include "server/conn/server.h"
 
 struct capacity;
@@ -39,6 +40,7 @@ struct server_loop {
 	struct client_refusals refusals;
 	struct list dials; /* struct login_foreign: waiting for a backend */
 	struct pacer pacer;
+	struct shared_reads directory_reads;
 	struct meters *meters; /* meters.h; any thread may read them */
 	atomic_uint logins; /* connections with a user; the applier reads it */
 	struct tree mailboxes; /* struct watched_mailbox by id */

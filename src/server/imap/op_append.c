@@ -13,10 +13,11 @@
  * message grows too large, or a second one begins.
  *
  * One APPEND has one slot, however many messages it brings (MULTIAPPEND). The
- * name is looked up again under a read index before the proposal: what was
- * seen at upload_begin was only good for refusing early. If the mailbox then
- * lives in another group, or is being moved, the APPEND takes a new slot where
- * it is, and that group's replicas fetch the bodies from the first one's.
+ * name is looked up again under a read index (shared_reads.h) before the
+ * proposal: what was seen at upload_begin was only good for refusing early. If
+ * the mailbox then lives in another group, or is being moved, the APPEND takes
+ * a new slot where it is, and that group's replicas fetch the bodies from the
+ * first one's.
  */
 #include "server/imap/op_append.h"
 
@@ -41,6 +42,7 @@ struct imap_upload {
 /* What the link holds from the first upload_begin to the end of APPEND. */
 struct append {
 	struct imap_link *link; /* NULL: abandoned, waits for its slot */
+	uint64_t began;         /* a mark of the loop's directory_reads */
 	struct proposer *proposer;
 	uint32_t group;
 	uint32_t upload_group;          /* to which the bodies were sent */
@@ -142,6 +144,7 @@ static enum err append_new(struct imap_link *link, uint32_t group,
 	append = mem_zalloc(1, sizeof(*append));
 	append->targets = targets;
 	append->link = link;
+	append->began = shared_reads_mark(&link->loop->directory_reads);
 	append->group = group;
 	append->upload_group = group;
 	append->proposer = proposer;
@@ -338,6 +341,7 @@ void op_upload_begin(struct imap_link *link, struct imap_ask *ask)
 struct append_op {
 	struct imap_op op;
 	struct append *append; /* taken over from the link */
+	struct shared_read directory;
 	struct imap_found found;
 	uint64_t quota_octets;
 	uint64_t quota_messages;
@@ -600,6 +604,17 @@ static void append_find(struct imap_op *base)
 		offer_where_found(op);
 }
 
+static void directory_is_current(struct task *task)
+{
+	struct append_op *op =
+		container_of(task, struct append_op, directory.task);
+
+	if (op->directory.err)
+		imap_op_end(&op->op, ERR_UNAVAILABLE);
+	else
+		append_find(&op->op);
+}
+
 void op_append_begin(struct imap_link *link, struct imap_ask *ask)
 {
 	struct append_op *op = imap_op_new(link, ask, sizeof(*op));
@@ -609,6 +624,6 @@ void op_append_begin(struct imap_link *link, struct imap_ask *ask)
 	dialog_limits_upload_end(&link->dialog);
 	op->append = link->append;
 	link->append = NULL;
-	imap_op_read_index(&op->op, node_directory(link->loop->node),
-			   append_find);
+	shared_reads_await(&link->loop->directory_reads, op->append->began,
+			   &op->directory, directory_is_current);
 }

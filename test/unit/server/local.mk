@@ -10,6 +10,7 @@ test_unit_server_unit_server_SOURCES = \
 	test/unit/server/conn/test_memory_shares.c \
 	test/unit/server/conn/test_meters.c \
 	test/unit/server/conn/test_pacer.c \
+	test/unit/server/conn/test_shared_reads.c \
 	test/unit/server/conn/test_upload_shares.c \
 	test/unit/server/daemon/test_starting.c \
 	test/unit/server/daemon/test_stopping.c \
