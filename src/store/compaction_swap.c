@@ -290,6 +290,7 @@ static void take_over(struct store_compaction *compaction,
 	compaction->status.swapped = true;
 	compaction->status.before = disk_usage(env->mdb);
 	compaction->status.after = disk_usage(compaction->mdb);
+	store_snapshots_reset(env);
 	if (env->counter)
 		mdb_txn_abort(env->counter);
 	env->counter = NULL;

@@ -367,9 +367,21 @@ static uint64_t freed_pages(struct store_env *env, uint64_t number)
 
 int store_counter_begin(struct store_env *env)
 {
+	int rc;
+
+	if (env->counter_is_open)
+		return 0;
 	if (env->counter)
-		return mdb_txn_renew(env->counter);
-	return mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &env->counter);
+		rc = mdb_txn_renew(env->counter);
+	else
+		rc = mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &env->counter);
+	if (rc != 0)
+		return rc;
+	env->counter_is_open = true;
+	store_env_lock(env);
+	env->newest = mdb_txn_id(env->counter);
+	store_env_unlock(env);
+	return 0;
 }
 
 void store_dirty_count(struct store_env *env, uint64_t number)
@@ -388,7 +400,6 @@ void store_dirty_count(struct store_env *env, uint64_t number)
 		pages = freed_pages(env, number) + 1; /* and the meta */
 	if (written && live > before)
 		pages += live - before;
-	mdb_txn_reset(env->counter);
 	atomic_store(&env->used, live * env->page_size);
 	atomic_fetch_add(&env->dirty, pages * env->page_size);
 }

@@ -36,6 +36,7 @@ struct store_txn {
 	uint64_t as_of;        /* the commit of the buffer that it sees */
 	enum err err;          /* the first failure */
 	bool write;
+	bool is_open;     /* `mdb` is not reset, though it may be idle */
 	unsigned table;   /* that was read last: where damage was met */
 	unsigned cursors; /* open ones: must be none at the end */
 	struct list link; /* in env->idle */
@@ -62,6 +63,7 @@ struct store_env {
 	struct store_txn writer;
 	struct store_gap *gaps[STORE_TABLES_MAX]; /* NULL: none is known */
 	MDB_txn *counter; /* the writer's snapshot; reads what a flush freed */
+	bool counter_is_open;
 	struct deaths *deaths;               /* of flushes; may be NULL */
 	struct store_compaction *compaction; /* that is copying, or NULL */
 	pthread_cond_t swap_ended;
@@ -81,7 +83,8 @@ struct store_env {
 	pthread_mutex_t lock;
 	struct buffer *buffer; /* NULL: empty; changed under both locks */
 	struct list idle;      /* read transactions between two uses */
-	unsigned readers;      /* idle and open ones */
+	uint64_t newest;  /* idle snapshots of this number stay open; 0: none */
+	unsigned readers; /* idle and open ones */
 	unsigned max_readers;
 	unsigned copies;          /* store_env_copy calls that read `mdb` */
 	MDB_env *replaced;        /* the file before the last compaction */
@@ -169,8 +172,16 @@ void store_checkpoint_stop(struct store_env *env);
 /* Adds the pages of the transaction `number`, just committed. */
 void store_dirty_count(struct store_env *env, uint64_t number);
 
-/* Begins `counter` on the newest state of the map. Returns LMDB's code. */
+/*
+ * Opens `counter` on the newest state of the map. Returns LMDB's code.
+ *
+ * A new LMDB snapshot has to look up each table again, and the map changes only
+ * with a flush. So `counter` and idle readers stay open until the next one.
+ */
 int store_counter_begin(struct store_env *env);
+
+/* Under the write lock: closes them, so that their pages can be reused. */
+void store_snapshots_reset(struct store_env *env);
 
 /* An LMDB write transaction. Panics unless the last checkpoint is pinned. */
 must_use enum err store_map_begin(struct store_env *env, MDB_txn **txn_r);

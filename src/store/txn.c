@@ -76,12 +76,34 @@ void store_readers_drop_idle(struct store_env *env)
 		reader_free(LIST_ENTRY(link, struct store_txn, link));
 }
 
+/* Under the lock. */
+static void reader_reset(struct store_txn *txn)
+{
+	if (txn->is_open)
+		mdb_txn_reset(txn->mdb);
+	txn->is_open = false;
+}
+
+void store_snapshots_reset(struct store_env *env)
+{
+	if (env->counter_is_open)
+		mdb_txn_reset(env->counter);
+	env->counter_is_open = false;
+	store_env_lock(env);
+	env->newest = 0;
+	LIST_FOREACH (&env->idle, it)
+		reader_reset(LIST_ENTRY(it, struct store_txn, link));
+	store_env_unlock(env);
+}
+
 /* Not kept for reuse if a compaction has replaced its file. */
 static void reader_give(struct store_txn *txn)
 {
 	struct store_env *env = txn->env;
 
 	store_env_lock(env);
+	if (env->newest == 0 || mdb_txn_id(txn->mdb) != env->newest)
+		reader_reset(txn);
 	if (txn->map == env->mdb)
 		list_prepend(&env->idle, &txn->link);
 	else
@@ -104,15 +126,15 @@ static enum err reader_begin(struct store_env *env, struct store_txn **txn_r)
 {
 	uint64_t base = 0;
 	struct store_txn *txn = reader_take(env, &base);
-	int rc;
+	int rc = 0;
 
 	*txn_r = NULL;
 	if (!txn)
 		return ERR_BUSY;
-	if (txn->mdb)
-		rc = mdb_txn_renew(txn->mdb);
-	else
+	if (!txn->mdb)
 		rc = mdb_txn_begin(txn->map, NULL, MDB_RDONLY, &txn->mdb);
+	else if (!txn->is_open)
+		rc = mdb_txn_renew(txn->mdb);
 	if (rc != 0) {
 		reader_drop(txn);
 		return store_env_error(env, rc,
@@ -121,6 +143,7 @@ static enum err reader_begin(struct store_env *env, struct store_txn **txn_r)
 	/* It was flushed meanwhile: the map has all of it, and newer rows. */
 	if (txn->buffer && base != mdb_txn_id(txn->mdb))
 		buffer_unref(&txn->buffer);
+	txn->is_open = true;
 	txn->err = ERR_NONE;
 	txn->table = 0;
 	*txn_r = txn;
@@ -212,7 +235,6 @@ static enum err writer_end(struct store_txn *txn, enum err err)
 {
 	struct store_env *env = txn->env;
 
-	mdb_txn_reset(txn->mdb);
 	txn->mdb = NULL;
 	if (err == ERR_NONE)
 		err = writer_commit(env);
@@ -234,7 +256,6 @@ void store_end(struct store_txn **txnp)
 		writer_end(txn, ERR_CANCELLED);
 		return;
 	}
-	mdb_txn_reset(txn->mdb);
 	buffer_unref(&txn->buffer);
 	reader_give(txn);
 }

@@ -285,6 +285,35 @@ Test(buffer, many_commits_of_one_row_write_few_pages)
 	cr_assert_lt(store_checkpoint_dirty(env), 20 * 4096);
 }
 
+/* An idle reader keeps its LMDB snapshot, but only until the next flush. */
+Test(buffer, reused_readers_see_each_flush)
+{
+	for (uint32_t n = 1; n <= 3; n++) {
+		struct store_txn *txn = writer();
+		struct store_txn *idle, *busy;
+
+		put(txn, 0, n);
+		cr_assert_not(store_commit(&txn));
+		cr_assert_not(store_read_begin(env, &idle));
+		cr_assert_not(store_read_begin(env, &busy));
+		cr_expect_eq(get(idle, 0), n);
+		cr_expect_eq(get(busy, 0), n);
+		store_end(&idle);
+		txn = writer();
+		put(txn, 1, n);
+		cr_assert_not(store_commit(&txn));
+		cr_assert_not(store_env_flush(env));
+		cr_expect_eq(get(busy, 1), n - 1);
+		store_end(&busy);
+		cr_assert_not(store_read_begin(env, &idle));
+		cr_assert_not(store_read_begin(env, &busy));
+		cr_expect_eq(get(idle, 1), n);
+		cr_expect_eq(get(busy, 1), n);
+		store_end(&idle);
+		store_end(&busy);
+	}
+}
+
 Test(buffer, is_flushed_when_it_is_large)
 {
 	uint64_t before, after, size;
