@@ -82,10 +82,12 @@ static size_t outq_room(const struct outq *q)
 	return last->cap == 0 ? 0 : last->cap - last->offset - last->len;
 }
 
-/* A new piece for copies: the first of a burst is small. */
+/* A new piece for copies: small, unless it follows a full one. */
 static void outq_grow(struct outq *q, size_t len)
 {
-	bool small = list_empty(&q->pieces) && len <= OUTQ_FIRST_SIZE;
+	bool first =
+		list_empty(&q->pieces) || outq_piece(q->pieces.prev)->cap == 0;
+	bool small = first && len <= OUTQ_FIRST_SIZE;
 	struct out_piece *piece =
 		outq_add(q, small ? OUTQ_FIRST_SIZE : OUTQ_PIECE_SIZE);
 

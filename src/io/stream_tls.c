@@ -24,6 +24,13 @@
 
 #define RECORD_SIZE SSL3_RT_MAX_PLAIN_LENGTH
 
+/*
+ * Two whole records. OpenSSL moves what is left to the front of its buffer
+ * after each record, so a larger one costs more in copies than it saves in
+ * system calls.
+ */
+#define LINK_READ_SIZE (2 * (RECORD_SIZE + 256))
+
 /* ---- the BIO ---- */
 
 static int bio_failed(BIO *bio, int retry_flags)
@@ -287,6 +294,13 @@ void stream_tls_handshake(struct io_stream *stream)
 
 /* ---- octets ---- */
 
+/* SSL_get_error needs an empty queue. Looking is cheaper than clearing. */
+static void tls_clear_errors(void)
+{
+	if (ERR_peek_error() != 0)
+		ERR_clear_error();
+}
+
 /* What SSL_read_ex or SSL_write_ex means that returned `rc`. */
 static enum stream_io tls_verdict(struct io_stream *stream, int rc)
 {
@@ -317,7 +331,7 @@ void io_stream_keep_buffers(struct io_stream *stream)
 		return;
 	tls_wake(stream);
 	(void)SSL_clear_mode(stream->ssl, SSL_MODE_RELEASE_BUFFERS);
-	SSL_set_default_read_buffer_len(stream->ssl, IO_STREAM_READ_MAX);
+	SSL_set_default_read_buffer_len(stream->ssl, LINK_READ_SIZE);
 }
 
 enum stream_io stream_tls_recv(struct io_stream *stream, uint8_t *out,
@@ -328,7 +342,7 @@ enum stream_io stream_tls_recv(struct io_stream *stream, uint8_t *out,
 	int rc;
 
 	tls_wake(stream);
-	ERR_clear_error();
+	tls_clear_errors();
 	do {
 		rc = SSL_read_ex(stream->ssl, out + len, size - len, &got);
 		len += rc == 1 ? got : 0;
@@ -362,7 +376,7 @@ enum stream_io stream_tls_send(struct io_stream *stream)
 		return STREAM_IO_END;
 	}
 	tls_wake(stream);
-	ERR_clear_error();
+	tls_clear_errors();
 	errno = 0;
 	stream->more_records = stream->out.queued > run.len;
 	rc = SSL_write_ex(stream->ssl, run.data, run.len, &put);
