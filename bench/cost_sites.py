@@ -109,11 +109,7 @@ def nodes(count: int, users: int, settings: str) -> Iterator[Murder]:
 
 def add_frontend(site: Murder) -> Murder:
     """A node that has the directory and no mail."""
-    node = site.cluster.new_node()
-    token = site.cluster[0].ctl("token", "create", node.name, "--roles",
-                                "frontend")["token"]
-    node.start(init=False)
-    node.ctl("join", token)
+    node = site.cluster.add_frontend()
     node.await_port(node.imaps_port)
     return Murder(site.cluster, [node], "frontend")
 

@@ -333,16 +333,6 @@ def reused_uids_are_noticed():
         assert inbox[1].text == message(2)
 
 
-def add_frontend(nodes):
-    """A node that stores no mail."""
-    front = nodes.new_node()
-    token = nodes[0].ctl("token", "create", front.name, "--roles",
-                         "frontend")["token"]
-    front.start(init=False).ctl("join", token)
-    nodes.settle()
-    return front
-
-
 def churn(node, user, stop, acknowledged):
     """Appends, and moves each message on, also to the other user."""
     client = node.imap(user)
@@ -363,7 +353,7 @@ def churn(node, user, stop, acknowledged):
 def a_busy_cluster_is_backed_up_at_a_frontend_and_restored_into_another():
     with site.directory() as path:
         with cluster.Cluster(3, settings="mail_groups = 1;") as nodes:
-            front = add_frontend(nodes)
+            front = nodes.add_frontend()
             site.fill(nodes[0])
             ok(nodes[0].imap("john").setacl("INBOX", "jane", "lri"))
             for user, folder in ("jane", "Zoo"), ("john", "Zoo"), \
@@ -389,7 +379,7 @@ def a_busy_cluster_is_backed_up_at_a_frontend_and_restored_into_another():
             nodes[2].kill()
             run(front, "export", "--user", "jane", path.parent / "export")
         with cluster.Cluster(3) as nodes:
-            run(add_frontend(nodes), "restore", path)
+            run(nodes.add_frontend(), "restore", path)
             after = site.everything(nodes[2])
             for node in nodes:
                 node.verify()

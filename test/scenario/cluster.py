@@ -67,6 +67,17 @@ class Cluster:
         node.ctl("join", token)
         node.await_port(node.imap_port)
 
+    def add_frontend(self):
+        """A new member that has the directory and no mail."""
+        node = self.new_node()
+        token = self.living()[0].ctl("token", "create", node.name, "--roles",
+                                     "frontend")["token"]
+        node.start(init=False)
+        node.ctl("join", token)
+        node.await_port(node.imap_port)
+        self.settle()
+        return node
+
     def leave(self, node):
         """The node gives away what it has, is let go and ends."""
         node.ctl("leave")

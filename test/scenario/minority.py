@@ -227,21 +227,11 @@ def a_search_of_many_folders_waits_for_the_outage_once():
         assert talk(search, "OK").count("* ESEARCH") == found
 
 
-def add_frontend(nodes):
-    front = nodes.new_node()
-    token = nodes[0].ctl("token", "create", "--roles", "frontend",
-                         front.name)["token"]
-    front.start(init=False)
-    front.ctl("join", token)
-    front.await_port(front.imap_port)
-    return front
-
-
 @test
 def a_search_without_a_replica_waits_for_the_outage_once():
     search = "ESEARCH IN (personal) RETURN (COUNT) ALL"
     with cluster.Cluster(3) as nodes:
-        front = add_frontend(nodes)
+        front = nodes.add_frontend()
         given_folders(nodes)
         ok(nodes[0].imap("john").append("own7", None, None, message(7)))
         talk = Talk(front, "john")
@@ -256,7 +246,7 @@ def a_search_without_a_replica_waits_for_the_outage_once():
 @test
 def list_status_does_not_wait_for_each_folder_without_a_replica():
     with cluster.Cluster(1) as nodes:
-        front = add_frontend(nodes)
+        front = nodes.add_frontend()
         given_folders(nodes)
         talk = Talk(front, "john")
         assert talk(LIST_STATUS, "OK").count("* STATUS") == 2 * FOLDERS + 2
