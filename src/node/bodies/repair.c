@@ -164,12 +164,27 @@ static void checked(struct task *task)
 		round_step(round);
 }
 
+/* A slice is checked over hours: its messages may be expunged and swept. */
+static bool is_still_named(const struct repair_config *config,
+			   const struct repair_name *name)
+{
+	struct repair_place place = name->place;
+	struct repair_name now;
+	unsigned count = 0;
+
+	(void)config->names(config->arg, false, &place, &now, 1, &count);
+	return count == 1 && sha256_eq(&now.hash, &name->hash);
+}
+
 static void check_run(struct task *task)
 {
 	struct round *round = container_of(task, struct round, task);
 	const struct repair_config *config = &round->repair->config;
+	const struct repair_name *name = &round->names[round->at];
 
-	round->err = body_check(config->bodies, &round->names[round->at].hash);
+	round->err = body_check(config->bodies, &name->hash);
+	if (round->err && !is_still_named(config, name))
+		round->err = ERR_NONE;
 	task_post(config->home, task, checked);
 }
 

@@ -49,6 +49,7 @@ struct repair_place {
 struct repair_name {
 	uint32_t group;
 	struct sha256 hash;
+	struct repair_place place; /* of its row; only for the scrub */
 };
 
 struct repair_config {

@@ -214,17 +214,21 @@ static const struct courier_ops node_ops = {
 struct names {
 	struct repair_name *list;
 	uint32_t group;
+	unsigned group_place;
 	unsigned count;
 };
 
-static void add_name(void *arg, const struct sha256 *hash,
-		     uint64_t mailbox unused_arg, uint32_t uid unused_arg)
+static void add_name(void *arg, const struct sha256 *hash, uint64_t mailbox,
+		     uint32_t uid)
 {
 	struct names *names = arg;
 
 	names->list[names->count++] = (struct repair_name){
-		names->group,
-		*hash,
+		.group = names->group,
+		.hash = *hash,
+		.place.group = names->group_place,
+		.place.mailbox = mailbox,
+		.place.uid = uid,
 	};
 }
 
@@ -285,6 +289,7 @@ static bool next_names(void *arg, bool missing, struct repair_place *place,
 		struct replica *replica = atomic_load(&group->replica);
 
 		names.group = group->number;
+		names.group_place = place->group;
 		if (group->number != 0 &&
 		    (missing ? group_missing(replica, place, max, &names)
 			     : group_names(replica, place, max, &names)))

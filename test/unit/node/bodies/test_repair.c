@@ -15,8 +15,9 @@
 struct bench {
 	struct town *town;
 	struct repair *repair;
-	unsigned named; /* bodies 0 .. named - 1 */
-	unsigned most;  /* fetches at a time */
+	unsigned named;   /* bodies 0 .. named - 1 */
+	bool none_listed; /* the table of missing bodies is empty */
+	unsigned most;    /* fetches at a time */
 };
 
 static void quiet(void *arg unused_arg, enum log_level level unused_arg,
@@ -24,18 +25,21 @@ static void quiet(void *arg unused_arg, enum log_level level unused_arg,
 {
 }
 
-static bool names(void *arg, bool missing unused_arg,
-		  struct repair_place *place, struct repair_name *list,
-		  unsigned max, unsigned *count_r)
+static bool names(void *arg, bool missing, struct repair_place *place,
+		  struct repair_name *list, unsigned max, unsigned *count_r)
 {
 	struct bench *b = arg;
 
 	*count_r = 0;
+	if (missing && b->none_listed)
+		return false;
 	while (*count_r < max && place->uid < b->named) {
-		struct buf octets = body_octets(place->uid++, SIZE);
+		struct buf octets = body_octets(place->uid, SIZE);
 		struct repair_name *name = &list[(*count_r)++];
 
 		name->group = TOWN_GROUP;
+		name->place = *place;
+		place->uid++;
 		sha256(buf_slice(&octets), &name->hash);
 		buf_fini(&octets);
 	}
@@ -189,6 +193,24 @@ Test(repair, scrub_finds_and_mends_a_flipped_bit)
 	cr_assert_eq(status.scrub.looked, 20);
 	cr_assert_eq(status.scrub.lacked, 1);
 	cr_assert_eq(status.scrub.mended, 1);
+	cr_assert(has_all(b));
+	bench_free(b);
+}
+
+Test(repair, scrub_passes_over_what_was_expunged_and_swept_meanwhile)
+{
+	struct bench *b = bench_new(20, 10, SCRUB_MS);
+	struct repair_status status;
+
+	b->none_listed = true;
+	while (status_of(b).scrub.looked == 0)
+		town_pass(b->town, 1000);
+	b->named = 12; /* of which two are really gone */
+	while (!status_of(b).scrub.rounds)
+		town_pass(b->town, 1000);
+	status = status_of(b);
+	cr_assert_eq(status.scrub.lacked, 2);
+	cr_assert_eq(b->town->nodes[0].fetched, 2);
 	cr_assert(has_all(b));
 	bench_free(b);
 }
