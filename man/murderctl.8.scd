@@ -187,7 +187,8 @@ These commands need no running daemon.
 	is. Files are also compacted automatically: within an hour if half of the
 	file is unused, and those of groups within a day if they would shrink by 30%.
 	Compaction needs feature level 9. With *--json*, *octets* is the space of the
-	bodies, and *compacted_bytes* that of the *compacted_files*.
+	bodies, and *compacted_bytes* that of the *compacted_files*. *holds* counts
+	the released protections of finished uploads.
 
 *scrub* [_group_]
 	Make the replicas of a group compare their state now. This also happens
@@ -1274,6 +1275,8 @@ permanently, an administrator has to declare that.
   32 groups, only those that need attention are shown.
 . One line for each change that is in progress or blocked, and for replicas whose
   states differ.
+. The local node: its release, its connections, including those of other nodes,
+  and its stored bodies.
 . Problems of the local node: parked groups with the reason, damaged rows and
   bodies, and MOVEs that have waited more than a minute for another group. The
   messages of such a MOVE can be read but not changed.

@@ -473,6 +473,8 @@ Behaviour and limits that clients can notice:
 - After login, a command line is limited to 1 MiB and each string in it to
   128 KiB.
 - A mailbox can have 128 different keywords in use at a time.
+- APPEND refuses an empty message, and a NUL unless the literal is binary. LMTP
+  accepts a NUL.
 - BODY[] and its sections return a NUL as the byte 0x80. BINARY returns the NUL.
 - FETCH of a message that another connection has expunged ends with
   OK [EXPUNGEISSUED].

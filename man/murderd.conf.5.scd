@@ -267,8 +267,8 @@ tls.certificates = (
 See LOGINS in *murderd*(8) for how failed logins are throttled.
 
 *login.plain_without_tls*
-	Allow passwords on connections that are neither encrypted nor local.
-	Default: false.
+	Allow passwords on connections without TLS. A Unix socket needs neither TLS
+	nor this setting; IMAP over loopback does need one of them. Default: false.
 
 *login.timeout*
 	How long a client may take to log in. Range: "1s" to "1d". Default: "1m".
