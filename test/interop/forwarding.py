@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """`backend check` and LMTP forwarding with real Dovecot and Cyrus backends."""
 
+import errno
 import itertools
 import os
 import pathlib
 import shutil
 import signal
+import socket
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -246,8 +248,17 @@ class Cyrus(stock.Cyrus):
         os.killpg(self.process.pid, number)
 
     def kill(self):
+        """Its children die later, and keep the port open until then."""
         self.signal(signal.SIGKILL)
         self.process.wait()
+        end = time.monotonic() + PATIENCE_S
+        while self.listens(self.port) or self.listens(24):
+            assert time.monotonic() < end, "the killed server still listens"
+            time.sleep(0.01)
+
+    def listens(self, port):
+        with socket.socket() as probe:
+            return probe.connect_ex((self.address, port)) != errno.ECONNREFUSED
 
 
 def populate():
