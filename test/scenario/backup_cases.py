@@ -354,6 +354,7 @@ def a_busy_cluster_is_backed_up_at_a_frontend_and_restored_into_another():
     with site.directory() as path:
         with cluster.Cluster(3, settings="mail_groups = 1;") as nodes:
             front = nodes.add_frontend()
+            nodes.settle()
             site.fill(nodes[0])
             ok(nodes[0].imap("john").setacl("INBOX", "jane", "lri"))
             for user, folder in ("jane", "Zoo"), ("john", "Zoo"), \
@@ -379,7 +380,9 @@ def a_busy_cluster_is_backed_up_at_a_frontend_and_restored_into_another():
             nodes[2].kill()
             run(front, "export", "--user", "jane", path.parent / "export")
         with cluster.Cluster(3) as nodes:
-            run(nodes.add_frontend(), "restore", path)
+            front = nodes.add_frontend()
+            nodes.settle()
+            run(front, "restore", path)
             after = site.everything(nodes[2])
             for node in nodes:
                 node.verify()

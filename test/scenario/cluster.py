@@ -75,7 +75,6 @@ class Cluster:
         node.start(init=False)
         node.ctl("join", token)
         node.await_port(node.imap_port)
-        self.settle()
         return node
 
     def leave(self, node):
