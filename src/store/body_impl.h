@@ -60,6 +60,8 @@ static inline uint64_t body_batch_start(const struct body_current *current)
 struct body_puts {
 	/* Held by a flush, and to forget a body. Before the store's lock. */
 	pthread_mutex_t flush_lock;
+	atomic_uint flush_waiters; /* for that lock */
+	bool flush_is_urgent;      /* its caller waits for the result */
 	struct body_current segment;
 
 	/* Under the store's lock. */

@@ -18,6 +18,8 @@
  * snapshot finds millions, so bodies share a fixed number of stamps. A shared
  * stamp only leaves garbage to the next sweep.
  */
+#include <sched.h>
+
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -26,6 +28,9 @@
 
 #define PUT_BATCH (1024u * 1024) /* bytes of memory that one write frees */
 #define PUT_BATCH_COUNT 2048
+
+/* Bytes that a flush compresses between two yields: some 150 us of work. */
+#define PUT_YIELD_BYTES (32 * 1024)
 
 /* Rows that may wait for the index before flushes are refused. */
 #define PUT_PENDING_MAX (8 * BODY_PENDING_MAX)
@@ -99,9 +104,11 @@ void body_puts_fini(struct body_puts *puts)
 
 void body_flush_lock(struct body_store *store)
 {
+	atomic_fetch_add(&store->puts.flush_waiters, 1);
 	/* tidy: allow pthread_mutex_lock: a barrier flushes on its own thread
 	 */
 	MUST(pthread_mutex_lock(&store->puts.flush_lock) == 0);
+	atomic_fetch_sub(&store->puts.flush_waiters, 1);
 }
 
 void body_flush_unlock(struct body_store *store)
@@ -259,11 +266,31 @@ static bool batch_decide(struct body_store *store, struct flush_item *items,
 	return any;
 }
 
+/*
+ * Compressing a batch takes milliseconds, and Linux often queues a session loop
+ * behind it although another core is idle. A flush therefore yields, unless
+ * something waits for it or the buffer is filling up.
+ */
+static void flush_yield(struct body_store *store)
+{
+	struct body_puts *puts = &store->puts;
+	bool has_room;
+
+	if (puts->flush_is_urgent || atomic_load(&puts->flush_waiters) > 0)
+		return;
+	body_lock(store);
+	has_room = puts->memory < BODY_PUT_MEMORY_MAX / 2;
+	body_unlock(store);
+	if (has_room)
+		(void)sched_yield();
+}
+
 static void batch_encode(struct body_store *store, struct flush_item *items,
 			 size_t count, uint64_t start, struct buf *out)
 {
 	struct body_codec *codec = body_codecs_take(&store->codecs);
 	uint64_t segment = store->puts.segment.segment;
+	size_t compressed = 0; /* since the last yield */
 	size_t size = 0;
 
 	for (size_t i = 0; i < count; i++)
@@ -284,10 +311,16 @@ static void batch_encode(struct body_store *store, struct flush_item *items,
 
 		if (!items[i].placed)
 			continue;
-		if (put->len == put->length)
+		if (put->len == put->length) {
 			frame = body_frame_encode(codec, frame);
+			compressed += put->len;
+		}
 		body_packed_encode(&record, frame, out);
 		items[i].place = body_place_of(&record);
+		if (compressed >= PUT_YIELD_BYTES) {
+			flush_yield(store);
+			compressed = 0;
+		}
 	}
 	body_codecs_give(&store->codecs, &codec);
 }
@@ -400,12 +433,13 @@ static enum err flush(struct body_store *store, size_t left)
 	return body_store_error(store, err);
 }
 
-enum err body_store_sync(struct body_store *store)
+static enum err flush_all(struct body_store *store, bool urgent)
 {
 	enum err err = ERR_NONE;
 	size_t count;
 
 	body_flush_lock(store);
+	store->puts.flush_is_urgent = urgent;
 	body_lock(store);
 	count = store->puts.count;
 	body_unlock(store);
@@ -420,13 +454,18 @@ enum err body_store_sync(struct body_store *store)
 	return err;
 }
 
+enum err body_store_sync(struct body_store *store)
+{
+	return flush_all(store, true);
+}
+
 static void flush_run(struct task *task)
 {
 	struct body_store *store =
 		container_of(task, struct body_store, puts.task);
 
 	/* The bodies keep waiting, and the next barrier reports the error. */
-	(void)!body_store_sync(store);
+	(void)!flush_all(store, false);
 	body_lock(store);
 	store->puts.posted = false;
 	body_unlock(store);
