@@ -130,6 +130,21 @@ void outq_hold(struct outq *q, struct slice data, io_release *release,
 	q->queued += data.len;
 }
 
+void outq_prepend(struct outq *q, struct buf *buf)
+{
+	struct out_piece *piece = outq_add(q, 0);
+
+	MUST(buf->len > 0);
+	piece->data = buf->data;
+	piece->len = buf->len;
+	piece->release = mem_free;
+	piece->arg = buf->data;
+	list_remove(&piece->link);
+	list_prepend(&q->pieces, &piece->link);
+	q->queued += buf->len;
+	*buf = (struct buf){ 0 };
+}
+
 void outq_file(struct outq *q, int fd, uint64_t offset, uint64_t len,
 	       io_release *release, void *arg)
 {

@@ -11,6 +11,7 @@
 #include <stdint.h>
 #include <sys/uio.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/list.h"
 #include "base/slice.h"
@@ -35,6 +36,10 @@ void outq_fini(struct outq *q);
 void outq_copy(struct outq *q, struct slice data);
 void outq_hold(struct outq *q, struct slice data, io_release *release,
 	       void *arg);
+
+/* Takes the memory of `buf`, and puts it before all that is queued. */
+void outq_prepend(struct outq *q, struct buf *buf);
+
 void outq_file(struct outq *q, int fd, uint64_t offset, uint64_t len,
 	       io_release *release, void *arg);
 

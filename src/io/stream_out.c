@@ -89,7 +89,7 @@ static void stream_send(struct io_stream *stream)
 	enum stream_io io = STREAM_IO_SOME;
 
 	while (io == STREAM_IO_SOME && stream_sendable(stream) > 0) {
-		if (before - stream->out.queued > FLUSH_MAX) {
+		if (before > stream->out.queued + FLUSH_MAX) {
 			loop_at_next_turn(stream->loop, &stream->flush);
 			break;
 		}

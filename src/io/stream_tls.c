@@ -8,6 +8,10 @@
  * event (`drained`). Writing: one record of the queue at a time, 16 KiB; what
  * the kernel does not take is repeated with the same length (`record_len`).
  * All records but the last are sent with MSG_MORE, so they fill TCP segments.
+ *
+ * Much output is encrypted as a batch of records, which takes the place of its
+ * plaintext in the queue and is sent in one system call. The reader is then
+ * woken once for it, not for each segment.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -30,6 +34,12 @@
  * system calls.
  */
 #define LINK_READ_SIZE (2 * (RECORD_SIZE + 256))
+
+/* Bytes of plaintext in a batch. The largest has a whole piece of a FETCH. */
+#define BATCH_MIN (4 * RECORD_SIZE)
+#define BATCH_MAX (IO_STREAM_HIGH + 2 * RECORD_SIZE)
+
+#define ALERTS_MAX 1024 /* bytes that may wait behind a batch */
 
 /* ---- the BIO ---- */
 
@@ -62,6 +72,15 @@ static int bio_send(BIO *bio, const char *data, int len)
 	ssize_t put;
 
 	BIO_clear_retry_flags(bio);
+	if (!stream->batching && stream->records.len > ALERTS_MAX) {
+		errno = ENOBUFS;
+		return -1;
+	}
+	/* A read may write an alert, which must not overtake a batch. */
+	if (stream->batching || stream->encrypted > 0) {
+		buf_add(&stream->records, data, (size_t)len);
+		return len;
+	}
 	put = send(stream->fd, data, (size_t)len,
 		   MSG_NOSIGNAL | (stream->more_records ? MSG_MORE : 0));
 	return put < 0 ? bio_failed(bio, BIO_FLAGS_WRITE) : (int)put;
@@ -362,7 +381,7 @@ enum stream_io stream_tls_recv(struct io_stream *stream, uint8_t *out,
 	return io;
 }
 
-enum stream_io stream_tls_send(struct io_stream *stream)
+static enum stream_io tls_write_record(struct io_stream *stream)
 {
 	uint8_t scratch[RECORD_SIZE];
 	size_t max = stream->record_len ? stream->record_len : RECORD_SIZE;
@@ -391,6 +410,57 @@ enum stream_io stream_tls_send(struct io_stream *stream)
 	return io == STREAM_IO_END ? STREAM_IO_FAILED : io;
 }
 
+static void tls_queue_records(struct io_stream *stream)
+{
+	if (stream->encrypted > 0 || stream->records.len == 0)
+		return;
+	stream->encrypted = stream->records.len;
+	outq_prepend(&stream->out, &stream->records);
+}
+
+static enum stream_io tls_encrypt_batch(struct io_stream *stream)
+{
+	uint64_t queued = stream->out.queued;
+	uint64_t len = queued < BATCH_MAX ? queued : BATCH_MAX;
+	enum stream_io io = STREAM_IO_SOME;
+
+	/* The spare record covers the headers and tags of all. */
+	(void)buf_reserve(&stream->records, len + RECORD_SIZE);
+	stream->batching = true;
+	while (io == STREAM_IO_SOME && queued - stream->out.queued < len)
+		io = tls_write_record(stream);
+	stream->batching = false;
+	tls_queue_records(stream);
+	return io;
+}
+
+static enum stream_io tls_send_batch(struct io_stream *stream)
+{
+	bool more = stream->out.queued > stream->encrypted;
+	struct iovec batch;
+	ssize_t put;
+
+	MUST(outq_iov(&stream->out, stream->encrypted, &batch, 1) == 1);
+	put = send(stream->fd, batch.iov_base, batch.iov_len,
+		   MSG_NOSIGNAL | (more ? MSG_MORE : 0));
+	if (put < 0)
+		return errno == EAGAIN || errno == EINTR ? STREAM_IO_BLOCK
+							 : STREAM_IO_FAILED;
+	stream->encrypted -= (size_t)put;
+	outq_sent(&stream->out, (uint64_t)put);
+	tls_queue_records(stream);
+	return STREAM_IO_SOME;
+}
+
+enum stream_io stream_tls_send(struct io_stream *stream)
+{
+	if (stream->encrypted > 0)
+		return tls_send_batch(stream);
+	if (stream->out.queued >= BATCH_MIN)
+		return tls_encrypt_batch(stream);
+	return tls_write_record(stream);
+}
+
 void stream_tls_bye(struct io_stream *stream)
 {
 	if (!stream->ssl)
@@ -409,6 +479,7 @@ void stream_tls_fini(struct io_stream *stream)
 	stream->rest = NULL;
 	stream->ssl = NULL;
 	tls_set_unref(&stream->tls_set);
+	buf_fini(&stream->records);
 }
 
 /* ---- what was agreed on ---- */

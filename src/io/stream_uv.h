@@ -77,6 +77,8 @@ struct io_stream {
 	struct outq out;
 	uint64_t plain_left;  /* octets to send before `upgrade` */
 	size_t record_len;    /* of the TLS record that must be repeated */
+	size_t encrypted;     /* bytes of TLS records at the front of `out` */
+	struct buf records;   /* that follow them, and are not queued yet */
 	struct io_hook flush; /* end of the turn: send */
 	struct io_hook more;  /* next turn: input without a socket event */
 	struct buf kept;      /* input that was not taken, from kept_at on */
@@ -99,6 +101,7 @@ struct io_stream {
 	bool is_above;    /* of the high-water mark */
 	bool is_up;       /* `up` was called for what is there now */
 
+	bool batching;     /* TLS records go to `records` */
 	bool more_records; /* follow the TLS record that is being written */
 	uint8_t reads;     /* in one turn; 0 means 1 */
 

@@ -52,6 +52,24 @@ Test(outq, small_copies_become_one_piece)
 	outq_fini(&q);
 }
 
+Test(outq, a_prepended_buffer_goes_before_what_was_queued)
+{
+	struct buf first = { 0 };
+	uint8_t scratch[16];
+	struct slice run;
+	struct outq q;
+
+	outq_init(&q);
+	outq_copy(&q, SLICE_LIT("two"));
+	buf_add_str(&first, "one ");
+	outq_prepend(&q, &first);
+	outq_copy(&q, SLICE_LIT(" three"));
+	cr_assert(first.data == NULL && q.queued == 13);
+	cr_assert(outq_run(&q, scratch, sizeof(scratch), &run) == ERR_NONE);
+	cr_assert(slice_eq(run, SLICE_LIT("one two three")));
+	outq_fini(&q);
+}
+
 Test(outq, held_memory_is_released_once_when_it_is_used_up)
 {
 	static uint8_t data[2000];

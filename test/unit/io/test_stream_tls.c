@@ -1,4 +1,5 @@
 #include <criterion/criterion.h>
+#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
@@ -793,6 +794,73 @@ Test(stream_tls, a_record_that_is_half_read_is_not_forgotten)
 	TURN_UNTIL(t->loop, t->server.in.len == TOTAL);
 	cr_assert(pattern_is(buf_slice(&t->server.in), 0));
 	buf_fini(&data);
+	raw_close(&raw);
+	raw_fini(&raw);
+}
+
+#define DOWNLOAD_SIZE 2000000
+
+/* The socket is full, and the rest of a batch of records waits in the queue. */
+static void raw_begin_download(struct raw *raw)
+{
+	struct talk *t = &raw->tt.talk;
+	struct buf data = { 0 };
+
+	raw_open(raw);
+	cr_assert(raw_handshake(raw));
+	pattern_fill(&data, 0, DOWNLOAD_SIZE);
+	io_stream_write_buf(t->server.stream, &data);
+	TURN_UNTIL(t->loop, t->server.above == 1);
+}
+
+/* Reads what the socket has. False: OpenSSL has reported an error. */
+static bool raw_read(struct raw *raw, struct buf *in)
+{
+	enum {
+		PIECE = 16384
+	};
+	int got;
+
+	while ((got = SSL_read(raw->ssl, buf_reserve(in, PIECE), PIECE)) > 0)
+		in->len += (size_t)got;
+	return SSL_get_error(raw->ssl, got) == SSL_ERROR_WANT_READ;
+}
+
+Test(stream_tls, keys_may_be_updated_during_a_download)
+{
+	struct raw raw;
+	struct talk *t = &raw.tt.talk;
+	struct buf in = { 0 };
+
+	raw_init(&raw);
+	raw_begin_download(&raw);
+	cr_assert(SSL_key_update(raw.ssl, SSL_KEY_UPDATE_REQUESTED) == 1);
+	cr_assert(SSL_write(raw.ssl, "x", 1) == 1);
+	expect_text(t, &t->server, "x");
+	TURN_UNTIL(t->loop, !raw_read(&raw, &in) || in.len == DOWNLOAD_SIZE);
+	cr_assert(in.len == DOWNLOAD_SIZE && pattern_is(buf_slice(&in), 0));
+	raw_expect(&raw, "and on");
+	buf_fini(&in);
+	raw_close(&raw);
+	raw_fini(&raw);
+}
+
+/* The server refuses a renegotiation with an alert, while it reads. */
+Test(stream_tls, an_alert_does_not_overtake_queued_records)
+{
+	struct raw raw;
+	struct buf in = { 0 };
+
+	raw_init(&raw);
+	cr_assert(SSL_CTX_set_max_proto_version(raw.ctx, TLS1_2_VERSION) == 1);
+	raw_begin_download(&raw);
+	cr_assert(SSL_renegotiate(raw.ssl) == 1);
+	TURN_UNTIL(raw.tt.talk.loop, !raw_read(&raw, &in));
+	cr_assert(ERR_GET_REASON(ERR_peek_error()) == SSL_R_NO_RENEGOTIATION,
+		  "%s", ERR_reason_error_string(ERR_peek_error()));
+	ERR_clear_error();
+	cr_assert(in.len > 0 && pattern_is(buf_slice(&in), 0));
+	buf_fini(&in);
 	raw_close(&raw);
 	raw_fini(&raw);
 }
