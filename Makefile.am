@@ -144,6 +144,7 @@ include $(srcdir)/src/cmd/local.mk
 include $(srcdir)/man/local.mk
 include $(srcdir)/docs/local.mk
 include $(srcdir)/debian/local.mk
+include $(srcdir)/tools/local.mk
 
 include $(srcdir)/test/support/local.mk
 

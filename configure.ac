@@ -37,6 +37,7 @@ AM_COND_IF([HAVE_SCDOC], [],
 	[AC_MSG_WARN([no man pages: scdoc was not found])])
 
 AC_CHECK_DECL([__clang__], [murder_compiler=clang], [murder_compiler=gcc], [[]])
+AM_CONDITIONAL([COMPILER_GCC], [test "$murder_compiler" = gcc])
 
 # The libraries
 

@@ -123,13 +123,15 @@ def add_arguments(parser):
 
 
 def build(*programs):
-    """A build for releases in build-bench."""
+    """In build-bench, optimised as the Debian package is."""
     if PREBUILT:
         return
     if not os.path.exists(os.path.join(BUILD, "config.status")):
         run(os.path.join(ROOT, "autogen.sh"), cwd=ROOT)
         os.makedirs(BUILD, exist_ok=True)
         run(os.path.join(ROOT, "configure"), "--quiet", cwd=BUILD)
+    print("Building; after a change this takes about four minutes", flush=True)
+    run("make", "-C", BUILD, "-j2", "--silent", "pgo")
     run("make", "-C", BUILD, "-j2", "--silent", *programs)
 
 
