@@ -1,6 +1,7 @@
 check_PROGRAMS += test/unit/io/unit_io
 test_unit_io_unit_io_SOURCES = \
 	test/unit/io/peer.c test/unit/io/peer.h \
+	test/unit/io/tls_talk.c test/unit/io/tls_talk.h \
 	test/unit/io/test_addr.c \
 	test/unit/io/test_crew.c \
 	test/unit/io/test_disk.c \
@@ -14,6 +15,7 @@ test_unit_io_unit_io_SOURCES = \
 	test/unit/io/test_spin.c \
 	test/unit/io/test_stream.c \
 	test/unit/io/test_stream_tls.c \
+	test/unit/io/test_stream_tls_raw.c \
 	test/unit/io/test_stream_zip.c \
 	test/unit/io/test_thread.c \
 	test/unit/io/test_tickets.c \
