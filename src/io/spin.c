@@ -25,7 +25,7 @@ bool spin_yielded(struct spin *spin, uint64_t from_us, uint64_t to_us)
 
 	if (us <= SPIN_BUSY_US) {
 		spin->calm++;
-		return true;
+		return us <= SPIN_ALONE_US;
 	}
 	spin->calm = 0;
 	if (was_calm)

@@ -32,6 +32,12 @@ enum spin_kind {
 #define SPIN_WAITS 16 /* short waits after which polling begins */
 
 /*
+ * A longer yield ran another thread. That one keeps the core awake, so this
+ * wait ends in sleep. Pollers would otherwise only yield to each other.
+ */
+#define SPIN_ALONE_US 3
+
+/*
  * A longer yield gave another thread its whole time slice. A sleeping thread
  * would have preempted it, so polling pauses for a multiple of that time.
  */

@@ -62,12 +62,20 @@ Test(spin, survives_one_long_wait_but_not_three)
 	cr_expect_not(spin_is_due(&spin, 0));
 }
 
+Test(spin, sleeps_without_a_rest_when_the_core_is_shared)
+{
+	struct spin spin = under_load();
+
+	cr_expect(spin_yielded(&spin, 0, SPIN_ALONE_US));
+	cr_expect_not(spin_yielded(&spin, 0, SPIN_ALONE_US + 1));
+	cr_expect_not(spin_yielded(&spin, 0, SPIN_BUSY_US));
+	cr_expect(spin_is_due(&spin, SPIN_BUSY_US));
+}
+
 Test(spin, rests_when_another_thread_needs_the_core)
 {
 	struct spin spin = under_load();
 
-	cr_expect(spin_yielded(&spin, 0, SPIN_BUSY_US));
-	cr_expect(spin_is_due(&spin, SPIN_BUSY_US));
 	cr_expect_not(spin_yielded(&spin, 1000, 4000));
 	cr_expect_not(spin_is_due(&spin, 3999 + 3000 * SPIN_REST_TIMES));
 	cr_expect(spin_is_due(&spin, 4000 + 3000 * SPIN_REST_TIMES));
