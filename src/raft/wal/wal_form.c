@@ -17,6 +17,9 @@
 #include "base/mem.h"
 #include "base/panic.h"
 
+/* Batches that gather after operations have overlapped. */
+#define GATHER_BATCHES 8
+
 static uint64_t segment_end(const struct wal_segment *segment)
 {
 	return segment->head.start + segment->head.size;
@@ -385,6 +388,8 @@ void wal_batch_done(struct task *task)
 		wal_space_switched(wal);
 		wal_copy_kick(wal);
 	}
+	if (!marked && !list_empty(&wal->queue))
+		wal->gathers_left = GATHER_BATCHES;
 	complete(wal);
 	if (!list_empty(&wal->queue))
 		wal_kick(wal);
@@ -394,7 +399,7 @@ void wal_batch_done(struct task *task)
 	wal_maybe_stopped(wal);
 }
 
-static void kick_run(struct task *task)
+static void form_run(struct task *task)
 {
 	struct wal *wal = container_of(task, struct wal, kick_task);
 
@@ -402,6 +407,29 @@ static void kick_run(struct task *task)
 	if (!wal->writing && !list_empty(&wal->queue))
 		form_batch(wal, false);
 	wal_maybe_stopped(wal);
+}
+
+static void gather_run(struct task *task)
+{
+	struct wal *wal = container_of(task, struct wal, kick_task);
+
+	task_post(wal->loop, task, form_run);
+}
+
+/*
+ * While operations overlap, a batch is formed only when the writer runs: what
+ * arrives while it waits for a core shares the sync. A lone write goes at once.
+ */
+static void kick_run(struct task *task)
+{
+	struct wal *wal = container_of(task, struct wal, kick_task);
+
+	if (wal->gathers_left == 0 || wal->writing || list_empty(&wal->queue)) {
+		form_run(task);
+		return;
+	}
+	wal->gathers_left--;
+	task_post(wal->writer, task, gather_run);
 }
 
 void wal_kick(struct wal *wal)

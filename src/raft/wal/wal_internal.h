@@ -201,6 +201,7 @@ struct wal {
 	struct wal_batch batch;
 	bool writing;
 	bool kicked;
+	unsigned gathers_left; /* batches */
 	struct task kick_task;
 	struct timer idle;
 

@@ -81,6 +81,27 @@ Test(wal, what_all_groups_queue_in_one_turn_costs_one_sync)
 	bench_free(bench);
 }
 
+Test(wal, under_load_a_batch_takes_what_comes_before_the_writer_runs)
+{
+	struct wal_bench *bench = bench_new(4);
+	uint64_t syncs;
+
+	bench_drain(bench);
+	bench_term(bench, 0, 1);
+	cr_assert(task_queue_step(&bench->queue));
+	cr_assert(bench->wal->writing, "a lone write does not wait");
+	bench_term(bench, 1, 1);
+	bench_drain(bench);
+	syncs = disk_sim_calls(bench->disk, DISK_SIM_SYNC);
+	bench_term(bench, 0, 2);
+	cr_assert(task_queue_step(&bench->queue));
+	bench_term(bench, 1, 2);
+	bench_drain(bench);
+	cr_expect_eq(bench->acked, 4);
+	cr_expect_eq(disk_sim_calls(bench->disk, DISK_SIM_SYNC), syncs + 1);
+	bench_free(bench);
+}
+
 Test(wal, entries_larger_than_a_record_or_a_batch_are_split)
 {
 	struct wal_bench *bench = bench_new(5);
