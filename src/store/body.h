@@ -298,6 +298,13 @@ must_use enum err body_read(struct body_store *store, const struct sha256 *hash,
 void body_read_many(struct body_store *store, struct body_piece *pieces,
 		    size_t count);
 
+/*
+ * The same without the disk, so a loop may call it. Stops at the first piece
+ * that is not wholly in the cache; returns how many were read.
+ */
+size_t body_read_cached(struct body_store *store, struct body_piece *pieces,
+			size_t count);
+
 /* ERR_MISSING_BODY. */
 must_use enum err body_length(struct body_store *store,
 			      const struct sha256 *hash, uint64_t *length_r);

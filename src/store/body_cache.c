@@ -11,8 +11,14 @@
 #include "base/panic.h"
 
 #define SHARDS 8
-#define OFFERS 2048  /* that a shard remembers */
 #define BUCKETS 4096 /* of a shard */
+
+/*
+ * A shard remembers offers in sets. With one place for each hash, two frames
+ * that are read in turns would displace each other and never be cached.
+ */
+#define OFFER_SETS 256
+#define OFFER_WAYS 8
 
 struct entry {
 	struct entry *same_bucket;
@@ -27,7 +33,7 @@ struct shard {
 	struct entry *buckets[BUCKETS];
 	struct list by_use; /* least recently used first */
 	size_t bytes;
-	uint32_t offers[OFFERS]; /* fingerprints of keys, by their hash */
+	uint32_t offers[OFFER_SETS][OFFER_WAYS]; /* fingerprints of keys */
 };
 
 struct body_cache {
@@ -105,15 +111,15 @@ bool body_cache_get(struct body_cache *cache, const struct body_cache_key *key,
 {
 	struct shard *shard = shard_lock(cache, key_hash(key));
 	struct entry *entry = *shard_find(shard, key);
+	bool found = entry && offset + len <= entry->len;
 
-	if (entry) {
-		MUST(offset + len <= entry->len);
+	if (found) {
 		memcpy(out, entry->bytes + offset, len);
 		list_remove(&entry->link);
 		list_append(&shard->by_use, &entry->link);
 	}
 	MUST(pthread_mutex_unlock(&shard->lock) == 0);
-	return entry != NULL;
+	return found;
 }
 
 static void shard_add(struct shard *shard, const struct body_cache_key *key,
@@ -132,20 +138,30 @@ static void shard_add(struct shard *shard, const struct body_cache_key *key,
 	shard->bytes += sizeof(*entry) + frame.len;
 }
 
+/* If it was not, this offer replaces the oldest of its set. */
+static bool was_offered(struct shard *shard, uint64_t hash)
+{
+	uint32_t *set = shard->offers[hash / SHARDS % OFFER_SETS];
+	uint32_t fingerprint = (uint32_t)(hash >> 32);
+
+	for (unsigned i = 0; i < OFFER_WAYS; i++)
+		if (set[i] == fingerprint)
+			return true;
+	memmove(set + 1, set, (OFFER_WAYS - 1) * sizeof(*set));
+	set[0] = fingerprint;
+	return false;
+}
+
 void body_cache_offer(struct body_cache *cache,
 		      const struct body_cache_key *key, struct slice frame,
 		      bool at_once)
 {
 	uint64_t hash = key_hash(key);
-	uint32_t fingerprint = (uint32_t)(hash >> 32);
 	struct shard *shard = shard_lock(cache, hash);
-	uint32_t *offer = &shard->offers[hash / SHARDS % OFFERS];
 
-	if (at_once || *offer == fingerprint) {
+	if (at_once || was_offered(shard, hash)) {
 		shard_add(shard, key, frame);
 		shard_trim(shard, cache->shard_max);
-	} else {
-		*offer = fingerprint;
 	}
 	MUST(pthread_mutex_unlock(&shard->lock) == 0);
 }

@@ -107,6 +107,7 @@ struct body_store {
 	struct body_files files;
 	struct body_codecs codecs;
 	struct body_cache *cache;
+	_Atomic uint64_t cache_epoch;
 	struct body_puts puts;
 
 	/* The serial executor's own. */

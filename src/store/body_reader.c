@@ -31,6 +31,7 @@ _Static_assert(READ_MAX / BODY_BLOCK * BODY_SUM_SIZE <= BODY_PACKED_HEADER,
 struct reading {
 	struct body_store *store;
 	const struct sha256 *hash;
+	uint64_t epoch; /* of the cache, before the body was located */
 	struct body_place place;
 	struct body_file *file;
 	uint8_t *scratch;         /* SCRATCH_SIZE */
@@ -45,6 +46,7 @@ static enum err reading_open(struct reading *reading, struct body_store *store,
 	*reading = (struct reading){
 		.store = store,
 		.hash = hash,
+		.epoch = atomic_load(&store->cache_epoch),
 		.scratch = scratch,
 	};
 	for (unsigned i = 0; i < LOCATE_TRIES && err == ERR_NOTFOUND; i++) {
@@ -215,7 +217,7 @@ static enum err frame_copy(struct reading *reading, uint64_t offset,
 	const struct body_place *place = &reading->place;
 	struct body_cache *cache = reading->store->cache;
 	size_t skip = (size_t)(offset % BODY_CHUNK);
-	struct body_cache_key key = { place->segment, place->offset,
+	struct body_cache_key key = { *reading->hash, reading->epoch,
 				      offset - skip };
 	size_t length = body_frame_length(place->length, key.frame);
 	bool compressed = place->stored < place->length;
@@ -326,6 +328,41 @@ void body_read_many(struct body_store *store, struct body_piece *pieces,
 		count -= run;
 	}
 	mem_free(scratch);
+}
+
+static bool piece_from_cache(struct body_store *store, struct body_piece *piece)
+{
+	struct body_cache_key key = {
+		.body = piece->hash,
+		.epoch = atomic_load(&store->cache_epoch),
+	};
+	size_t got = 0;
+
+	do {
+		size_t skip = (size_t)((piece->offset + got) % BODY_CHUNK);
+		size_t len = piece->len - got;
+
+		if (len > BODY_CHUNK - skip)
+			len = BODY_CHUNK - skip;
+		key.frame = piece->offset + got - skip;
+		if (!body_cache_get(store->cache, &key, skip,
+				    (uint8_t *)piece->out + got, len))
+			return false;
+		got += len;
+	} while (got < piece->len);
+	piece->got = got;
+	piece->err = ERR_NONE;
+	return true;
+}
+
+size_t body_read_cached(struct body_store *store, struct body_piece *pieces,
+			size_t count)
+{
+	size_t done = 0;
+
+	while (done < count && piece_from_cache(store, &pieces[done]))
+		done++;
+	return done;
 }
 
 enum err body_read(struct body_store *store, const struct sha256 *hash,

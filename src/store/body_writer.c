@@ -616,6 +616,7 @@ static void damage_run(struct task *task)
 		store->damaged_place = place;
 		body_unlock(store);
 	}
+	atomic_fetch_add(&store->cache_epoch, 1);
 	body_flush_unlock(store);
 	mem_free(damage);
 	body_background_end(store);

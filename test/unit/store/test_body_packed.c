@@ -250,11 +250,11 @@ Test(body_packed, the_cache_is_bounded_and_ignores_a_scan)
 	uint8_t byte;
 
 	for (unsigned pass = 0; pass < 2; pass++) {
-		struct body_cache_key key = { 0, 0, 0 };
+		struct body_cache_key key = { .frame = 0 };
 
-		for (key.record = 0; key.record < 500; key.record++)
+		for (key.frame = 0; key.frame < 500; key.frame++)
 			body_cache_offer(cache, &key, buf_slice(&frame), false);
-		for (key.record = 0; key.record < 500; key.record++)
+		for (key.frame = 0; key.frame < 500; key.frame++)
 			kept[pass] +=
 				body_cache_get(cache, &key, 999, &byte, 1);
 	}
@@ -263,6 +263,52 @@ Test(body_packed, the_cache_is_bounded_and_ignores_a_scan)
 	cr_assert_eq(byte, frame.data[999]);
 	buf_fini(&frame);
 	body_cache_free(&cache);
+}
+
+Test(body_packed, frames_that_are_read_in_turns_all_enter_the_cache)
+{
+	const unsigned count = 2000;
+	struct body_cache *cache = body_cache_new(BODY_CACHE_MAX);
+	struct body_cache_key key = { .frame = 0 };
+	unsigned kept = 0;
+	uint8_t byte;
+
+	for (unsigned i = 0; i < 2 * count; i++) {
+		key.frame = i % count;
+		body_cache_offer(cache, &key, SLICE_LIT("frame"), false);
+	}
+	for (key.frame = 0; key.frame < count; key.frame++)
+		kept += body_cache_get(cache, &key, 0, &byte, 1);
+	cr_assert_eq(kept, count);
+	body_cache_free(&cache);
+}
+
+Test(body_packed, a_cached_read_needs_no_disk_and_ends_with_damage)
+{
+	struct buf body = body_text(1, 200000);
+	struct slice bytes = buf_slice(&body);
+	struct body_piece pieces[2] = { { .offset = 60000, .len = 140000 } };
+	uint64_t reads;
+
+	body_store_allow_packing(world.store);
+	pieces[0].hash = body_world_put(&world, bytes, NULL).hash;
+	pieces[0].out = mem_alloc(body.len);
+	pieces[1] = pieces[0];
+	pieces[1].len++; /* past the end */
+	cr_assert_eq(body_read_cached(world.store, pieces, 2), 0);
+	cr_assert(body_world_is(&world, bytes));
+	cr_assert(body_world_is(&world, bytes));
+	reads = disk_sim_calls(world.sim, DISK_SIM_READ);
+	cr_assert_eq(body_read_cached(world.store, pieces, 2), 1);
+	cr_assert_eq(disk_sim_calls(world.sim, DISK_SIM_READ), reads);
+	cr_assert(slice_eq(slice_of(pieces[0].out, pieces[0].got),
+			   slice_from(bytes, 60000)));
+	flip(0, 500);
+	cr_assert_eq(body_check(world.store, &pieces[0].hash), ERR_CORRUPT);
+	task_queue_drain(&world.queue);
+	cr_assert_eq(body_read_cached(world.store, pieces, 2), 0);
+	mem_free(pieces[0].out);
+	buf_fini(&body);
 }
 
 /* ---- conversion ---- */
