@@ -60,6 +60,7 @@ struct peer_stream {
 	size_t in_at;
 	uint32_t granted; /* octets that it may send */
 	uint32_t taken;   /* not granted anew yet */
+	size_t expected;  /* peer_stream_expect; SIZE_MAX: unknown */
 	bool paused;
 	bool ended;    /* it sends no more */
 	bool told_end; /* and the owner knows */
@@ -106,6 +107,7 @@ static struct peer_stream *stream_new(struct peer_mux *mux, uint32_t id,
 	stream->own = own;
 	stream->credit = PEER_WINDOW;
 	stream->granted = PEER_WINDOW;
+	stream->expected = SIZE_MAX;
 	list_init(&stream->ready);
 	list_init(&stream->resumed);
 	list_init(&stream->gone);
@@ -328,6 +330,11 @@ void peer_stream_resume(struct peer_stream *stream)
 	mux->config.wake(mux->config.arg);
 }
 
+void peer_stream_expect(struct peer_stream *stream, size_t bytes)
+{
+	stream->expected = bytes;
+}
+
 void peer_stream_adopt(struct peer_stream *stream,
 		       const struct peer_stream_ops *ops, void *owner)
 {
@@ -359,11 +366,18 @@ struct peer_stream *peer_mux_open(struct peer_mux *mux, uint8_t kind,
 
 /* ---- octets to the owner ---- */
 
+/* Credit is held back only if the peer can still begin something new. */
+static bool stream_owes_credit(const struct peer_stream *stream)
+{
+	return stream->taken >= GRANT_MIN &&
+	       stream->granted <= stream->expected;
+}
+
 static void stream_took(struct peer_stream *stream, size_t took, size_t of)
 {
 	stream->paused = took < of;
 	stream->taken += (uint32_t)took;
-	if (stream->taken >= GRANT_MIN && !stream->ended)
+	if (stream_owes_credit(stream) && !stream->ended)
 		stream_ready(stream);
 }
 

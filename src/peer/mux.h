@@ -110,6 +110,13 @@ void peer_stream_close(struct peer_stream *stream, enum err err,
 /* `octets` goes on, first with what was not taken; from a later turn. */
 void peer_stream_resume(struct peer_stream *stream);
 
+/*
+ * In each `octets` call of a stream of requests and replies: the message lacks
+ * so many bytes. While the peer's credit covers them, more credit goes with the
+ * next data instead of waking the peer by itself.
+ */
+void peer_stream_expect(struct peer_stream *stream, size_t bytes);
+
 /* ---- accepting ---- */
 
 /*

@@ -10,8 +10,8 @@
 #include "base/mem.h"
 #include "node/mesh/peers_internal.h"
 
-/* Bytes taken from the mux at once. With one more frame they fit 256 KiB. */
-#define PUMP_MAX (224 * 1024)
+/* Bytes taken from the mux at once: a stream's window leaves in one write. */
+#define PUMP_MAX PEER_WINDOW
 
 /* A whole window is read in one turn, so that its credit returns in one frame.
  */

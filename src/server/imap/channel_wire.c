@@ -212,6 +212,7 @@ static size_t stream_octets(struct peer_stream *stream, struct slice in)
 		break_off(wire, "malformed channel frame");
 		return 0;
 	}
+	peer_stream_expect(stream, wire->reader.length - wire->reader.body.len);
 	return in.len - rest.len;
 }
 

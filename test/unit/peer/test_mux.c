@@ -17,6 +17,7 @@ struct leg {
 	struct peer_stream *stream; /* NULL: over */
 	uint64_t sent;
 	uint64_t got;
+	uint64_t message_end; /* for peer_stream_expect; 0: not used */
 	size_t take; /* octets of a call that are taken; SIZE_MAX: all */
 	bool random; /* takes some octets only, as it comes */
 	bool paused;
@@ -72,6 +73,8 @@ static size_t leg_octets(struct peer_stream *stream, struct slice in)
 		cr_assert(in.data[i] ==
 			  pattern(leg->number, !leg->opener, leg->got + i));
 	leg->got += take;
+	if (leg->message_end > 0)
+		peer_stream_expect(stream, leg->message_end - leg->got);
 	leg->paused = take < in.len;
 	return take;
 }
@@ -433,6 +436,50 @@ Test(peer_mux, a_slow_reader_stops_its_own_stream_only)
 	settle(&rig);
 	cr_assert(other(slow)->got == slow->sent);
 	cr_assert(slow->rooms == 1 && quick->rooms == 0);
+	rig_fini(&rig);
+}
+
+static void pass_message(struct leg *leg, size_t len)
+{
+	other(leg)->message_end += len;
+	leg_write_buf(leg, len);
+	settle(leg->rig);
+	cr_assert_eq(other(leg)->got, other(leg)->message_end);
+}
+
+Test(peer_mux, credit_for_a_reply_that_fits_goes_with_the_next_request)
+{
+	struct rig rig;
+	struct leg *asker;
+
+	rig_init(&rig, 1);
+	asker = leg_open(&rig, 0);
+	for (unsigned i = 0; i < 3; i++) {
+		pass_message(asker, 10);
+		rig.end[0].wakes = 0;
+		pass_message(other(asker), PEER_WINDOW - 1);
+		cr_assert_eq(rig.end[0].wakes, 0);
+	}
+	rig_fini(&rig);
+}
+
+Test(peer_mux, credit_that_is_held_back_stops_no_later_message)
+{
+	static const size_t sizes[] = { PEER_WINDOW,
+					1,
+					PEER_WINDOW - 2,
+					1,
+					1,
+					PEER_WINDOW - 2,
+					PEER_BUF_MAX,
+					PEER_WINDOW + 1 };
+	struct rig rig;
+	struct leg *leg;
+
+	rig_init(&rig, 1);
+	leg = leg_open(&rig, 0);
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(*sizes); i++)
+		pass_message(leg, sizes[i]);
 	rig_fini(&rig);
 }
 
