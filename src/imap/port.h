@@ -457,7 +457,8 @@ struct imap_ask_rows {
 struct imap_read_piece {
 	struct sha256 body;
 	uint64_t offset;
-	uint32_t len; /* octets; the answer is exactly as long, or `err` */
+	uint32_t len;  /* octets; the answer is exactly as long, or `err` */
+	uint8_t *room; /* for the answer; NULL: it goes into the arena */
 	/* answer */
 	enum err err; /* ERR_MISSING_BODY, ERR_CORRUPT, ERR_IO */
 	struct slice octets;
@@ -466,7 +467,7 @@ struct imap_read_piece {
 #define IMAP_READ_PIECES_MAX 64           /* of one ask */
 #define IMAP_READ_OCTETS_MAX (256 * 1024) /* of one ask, in all */
 
-/* Parts of bodies, read on a worker. */
+/* Parts of bodies, from the cache or read on a worker. */
 struct imap_ask_read {
 	struct imap_ask ask;
 	struct imap_read_piece *pieces;

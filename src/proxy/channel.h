@@ -188,6 +188,14 @@ void channel_answer_encode(struct imap_ask *ask,
 			   const struct channel_answer *with, struct buf *out);
 
 /*
+ * Appends the ANSWER to a READ in advance, and points each piece's `room` into
+ * it, which saves a copy. It may be sent only if it is filled afterwards.
+ */
+void channel_answer_prepare(struct imap_ask_read *read,
+			    const struct channel_answer *with, struct buf *out);
+bool channel_answer_is_filled(const struct imap_ask_read *read);
+
+/*
  * Fills the ask that was encoded; what it points at is in its arena, except
  * that the pieces of a READ are borrowed from `in`.
  * ERR_SYNTAX, ERR_LIMIT: no answer to it; nothing to free.

@@ -83,13 +83,18 @@ static void pack_statuses(const struct imap_ask_statuses *statuses,
 
 #define PIECE_HEAD_MAX 7 /* bytes: the error and the length */
 
-static void pack_read(const struct imap_ask_read *read, struct buf *out)
+static void reserve_pieces(const struct imap_ask_read *read, struct buf *out)
 {
 	size_t size = 0;
 
 	for (size_t i = 0; i < read->count; i++)
 		size += PIECE_HEAD_MAX + read->pieces[i].len;
 	(void)buf_reserve(out, size);
+}
+
+static void pack_read(const struct imap_ask_read *read, struct buf *out)
+{
+	reserve_pieces(read, out);
 	for (size_t i = 0; i < read->count; i++) {
 		pack_u16(out, (uint16_t)read->pieces[i].err);
 		if (!read->pieces[i].err)
@@ -151,13 +156,19 @@ static void pack_kind(struct imap_ask *ask, struct buf *out)
 	}
 }
 
-static void encode(struct imap_ask *ask, enum err err,
-		   const struct channel_answer *with, struct buf *out)
+static void pack_head(const struct imap_ask *ask, enum err err,
+		      const struct channel_answer *with, struct buf *out)
 {
 	pack_u8(out, (uint8_t)channel_kind_of(ask->kind));
 	pack_u8(out, with->changed);
 	pack_var(out, with->applied);
 	pack_u16(out, (uint16_t)err);
+}
+
+static void encode(struct imap_ask *ask, enum err err,
+		   const struct channel_answer *with, struct buf *out)
+{
+	pack_head(ask, err, with, out);
 	if (!err)
 		pack_kind(ask, out);
 }
@@ -173,6 +184,31 @@ void channel_answer_encode(struct imap_ask *ask,
 		encode(ask, ERR_LIMIT, with, out);
 	}
 	channel_frame_end(out, at);
+}
+
+void channel_answer_prepare(struct imap_ask_read *read,
+			    const struct channel_answer *with, struct buf *out)
+{
+	size_t at = channel_frame_begin(out, CHANNEL_ANSWER);
+
+	pack_head(&read->ask, ERR_NONE, with, out);
+	reserve_pieces(read, out); /* so that the buffer does not move */
+	for (size_t i = 0; i < read->count; i++) {
+		pack_u16(out, ERR_NONE);
+		pack_var(out, read->pieces[i].len);
+		read->pieces[i].room = out->data + out->len;
+		out->len += read->pieces[i].len;
+	}
+	channel_frame_end(out, at);
+}
+
+bool channel_answer_is_filled(const struct imap_ask_read *read)
+{
+	for (size_t i = 0; i < read->count; i++)
+		if (read->pieces[i].err ||
+		    read->pieces[i].octets.data != read->pieces[i].room)
+			return false;
+	return !read->ask.err;
 }
 
 /* ---- decoding ---- */

@@ -122,6 +122,14 @@ uint32_t access_rights(const struct access *access,
 	return rights;
 }
 
+/* Of a name, only the domain and the owner count. The root has both. */
+bool access_is_alike(const struct directory_mailbox *a,
+		     const struct directory_mailbox *b)
+{
+	return slice_eq(a->acl, b->acl) &&
+	       slice_eq(names_root(a->name), names_root(b->name));
+}
+
 /* Tries the identifier alone, with a right that ownership does not give. */
 static bool identifier_matches(const struct access *access,
 			       const struct directory_mailbox *mailbox,

@@ -26,6 +26,10 @@ struct access {
 uint32_t access_rights(const struct access *access,
 		       const struct directory_mailbox *mailbox);
 
+/* True: every user has the same rights in both. Cheaper than access_rights. */
+bool access_is_alike(const struct directory_mailbox *a,
+		     const struct directory_mailbox *b);
+
 /* Why an entry of an ACL applies to the user, or why not. */
 enum access_match {
 	ACCESS_BY_NAME,

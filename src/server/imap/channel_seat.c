@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/access/access.h"
 #include "proxy/channel_fields.h"
 #include "server/imap/imap_service.h"
 #include "server/login/client_login.h"
@@ -37,6 +38,7 @@ struct channel_seat {
 	struct arena arena;
 	struct buf body;
 	struct channel_asked asked;
+	struct buf prepared; /* the answer to a READ */
 	struct read_index read;
 
 	struct imap_view *base; /* as the other end knows it */
@@ -107,19 +109,43 @@ static void add_changed(struct buf *out)
 	channel_frame_end(out, channel_frame_begin(out, CHANNEL_CHANGED));
 }
 
-static void seat_answer(struct channel_seat *seat)
+static uint64_t seat_applied(const struct channel_seat *seat)
 {
 	struct replica *replica =
 		node_replica(seat->link.loop->node, seat->group);
-	bool open = seat->asked.ask.head.kind == IMAP_ASK_OPEN;
-	struct channel_answer with = {
-		.changed = seat->told && !open,
-		.applied = replica ? replica_applied(replica) : 0,
-	};
+
+	return replica ? replica_applied(replica) : 0;
+}
+
+static void prepare_read(struct channel_seat *seat)
+{
+	const struct channel_answer with = { .applied = seat_applied(seat) };
+
+	channel_answer_prepare(&seat->asked.ask.read, &with, &seat->prepared);
+}
+
+static struct buf take_answer(struct channel_seat *seat, bool changed)
+{
+	const struct channel_answer with = { changed, seat_applied(seat) };
+	struct buf prepared = seat->prepared;
 	struct buf out = { 0 };
 
-	note_base(seat);
+	seat->prepared = (struct buf){ 0 };
+	if (prepared.len > 0 && !changed &&
+	    channel_answer_is_filled(&seat->asked.ask.read))
+		return prepared;
 	channel_answer_encode(&seat->asked.ask.head, &with, &out);
+	buf_fini(&prepared);
+	return out;
+}
+
+static void seat_answer(struct channel_seat *seat)
+{
+	bool open = seat->asked.ask.head.kind == IMAP_ASK_OPEN;
+	struct buf out;
+
+	note_base(seat);
+	out = take_answer(seat, seat->told && !open);
 	channel_asked_fini(&seat->asked);
 	arena_clear(&seat->arena);
 	seat->asking = false;
@@ -170,6 +196,8 @@ static void seat_run(struct channel_seat *seat)
 		seat->told = false;
 	if (ask->kind == IMAP_ASK_SYNC)
 		set_base(seat, seat->asked.view);
+	if (ask->kind == IMAP_ASK_READ)
+		prepare_read(seat);
 	link->takes_old = seat->asked.takes_old;
 	imap_op_start_found(link, ask, seat->group, seat->asked.mailbox);
 }
@@ -226,8 +254,9 @@ static void load_user(struct channel_seat *seat, struct store_txn *txn)
 	user->identity = (struct identity){ .user = buf_slice(&user->name) };
 }
 
+/* `readable`: a mailbox that has passed in this transaction, or zeroes. */
 static enum err check_mailbox(struct channel_seat *seat, struct store_txn *txn,
-			      uint64_t id)
+			      uint64_t id, struct directory_mailbox *readable)
 {
 	struct directory_mailbox mailbox;
 
@@ -242,27 +271,31 @@ static enum err check_mailbox(struct channel_seat *seat, struct store_txn *txn,
 	/* The mailbox only locates the root, which the near end has judged. */
 	if (seat->asked.ask.head.kind == IMAP_ASK_QUOTA)
 		return ERR_NONE;
-	return user_names_rights(seat->link.loop->node->settings, txn, &mailbox,
-				 &seat->link.user.identity) &
-			       RIGHT_READ
-		       ? ERR_NONE
-		       : ERR_DENIED;
+	if (readable->id != 0 && access_is_alike(readable, &mailbox))
+		return ERR_NONE;
+	if (!(user_names_rights(seat->link.loop->node->settings, txn, &mailbox,
+				&seat->link.user.identity) &
+	      RIGHT_READ))
+		return ERR_DENIED;
+	*readable = mailbox;
+	return ERR_NONE;
 }
 
 static enum err look(struct channel_seat *seat, struct store_txn *txn)
 {
 	struct imap_ask_statuses *statuses = &seat->asked.ask.statuses;
+	struct directory_mailbox readable = { 0 };
 
 	load_user(seat, txn);
 	if (seat->link.user.name.len == 0 ||
 	    !client_login_owns_name(txn, &seat->link.user))
 		return ERR_DENIED;
 	if (seat->asked.ask.head.kind != IMAP_ASK_STATUSES)
-		return check_mailbox(seat, txn, seat->asked.mailbox);
+		return check_mailbox(seat, txn, seat->asked.mailbox, &readable);
 	/* An entry that is refused here comes again as a single STATUS. */
 	for (size_t i = 0; i < statuses->count; i++)
-		statuses->entries[i].ask.err =
-			check_mailbox(seat, txn, statuses->mailboxes[i]);
+		statuses->entries[i].ask.err = check_mailbox(
+			seat, txn, statuses->mailboxes[i], &readable);
 	return ERR_NONE;
 }
 

@@ -1,7 +1,7 @@
 /*
  * Octets of bodies for FETCH, and structures that are too large to keep.
  *
- * Both read the disk and run on a worker. A body that is not on this node, or
+ * Both read the disk only on a worker. A body that is not on this node, or
  * is damaged here, is fetched from another replica first (courier.h); what
  * nobody has stays ERR_MISSING_BODY.
  */
@@ -17,11 +17,13 @@
 /* ---- READ ---- */
 
 /*
- * PIECES (worker) -> done; or some bodies are not here, or damaged: FETCH them,
- * all at once -> PIECES that failed (worker) -> done
+ * CACHE -> the other PIECES (worker) -> done; or some bodies are not here, or
+ * damaged: FETCH them, all at once -> PIECES that failed (worker) -> done
  */
 struct read_op {
 	struct imap_op op;
+	struct body_piece *pieces; /* one for each of the request */
+	size_t cached; /* so many, from the first on, needed no worker */
 	struct courier_fetch *fetches; /* one a body; NULL: none were tried */
 	size_t fetching;
 	bool *damaged; /* of the pieces, at the first reading */
@@ -41,30 +43,28 @@ static void give_piece(const struct body_piece *piece,
 	to->octets = slice_of(piece->out, piece->got);
 }
 
+static void read_range(struct read_op *op, size_t from, size_t to)
+{
+	body_read_many(op->op.link->loop->node->bodies, op->pieces + from,
+		       to - from);
+	for (size_t i = from; i < to; i++)
+		give_piece(&op->pieces[i], &read_ask(&op->op)->pieces[i]);
+}
+
 static void read_work(struct imap_op *base)
 {
 	struct read_op *op = (struct read_op *)base;
-	struct imap_ask_read *ask = read_ask(base);
-	struct body_piece *pieces = mem_zalloc(ask->count, sizeof(*pieces));
-	size_t count = 0;
 
-	for (size_t i = 0; i < ask->count; i++) {
-		const struct imap_read_piece *want = &ask->pieces[i];
+	read_range(op, op->cached, read_ask(base)->count);
+}
 
-		if (op->fetches && !courier_can_fetch(want->err))
-			continue;
-		pieces[count].hash = want->body;
-		pieces[count].offset = want->offset;
-		pieces[count].len = want->len;
-		pieces[count].out = arena_alloc(ask->ask.arena, want->len);
-		count++;
-	}
-	body_read_many(base->link->loop->node->bodies, pieces, count);
-	count = 0;
+static void read_again_work(struct imap_op *base)
+{
+	const struct imap_ask_read *ask = read_ask(base);
+
 	for (size_t i = 0; i < ask->count; i++)
-		if (!op->fetches || courier_can_fetch(ask->pieces[i].err))
-			give_piece(&pieces[count++], &ask->pieces[i]);
-	mem_free(pieces);
+		if (courier_can_fetch(ask->pieces[i].err))
+			read_range((struct read_op *)base, i, i + 1);
 }
 
 /*
@@ -101,7 +101,7 @@ static void read_fetched(struct courier_fetch *fetch)
 
 	note_failure(&op->op, fetch);
 	if (--op->fetching == 0)
-		imap_op_on_pool(&op->op, read_work, read_again_done);
+		imap_op_on_pool(&op->op, read_again_work, read_again_done);
 }
 
 static bool is_fetching(const struct read_op *op, const struct sha256 *hash)
@@ -152,10 +152,32 @@ static void read_done(struct imap_op *base)
 	imap_op_end(base, ERR_NONE);
 }
 
+static void *room_for(const struct imap_read_piece *piece, struct arena *arena)
+{
+	return piece->room ? piece->room : arena_alloc(arena, piece->len);
+}
+
 void op_read_begin(struct imap_link *link, struct imap_ask *ask)
 {
-	imap_op_on_pool(imap_op_new(link, ask, sizeof(struct read_op)),
-			read_work, read_done);
+	struct read_op *op = imap_op_new(link, ask, sizeof(*op));
+	struct imap_ask_read *read = read_ask(&op->op);
+
+	op->pieces = arena_alloc(ask->arena, read->count * sizeof(*op->pieces));
+	for (size_t i = 0; i < read->count; i++)
+		op->pieces[i] = (struct body_piece){
+			.hash = read->pieces[i].body,
+			.offset = read->pieces[i].offset,
+			.len = read->pieces[i].len,
+			.out = room_for(&read->pieces[i], ask->arena),
+		};
+	op->cached = body_read_cached(link->loop->node->bodies, op->pieces,
+				      read->count);
+	for (size_t i = 0; i < op->cached; i++)
+		give_piece(&op->pieces[i], &read->pieces[i]);
+	if (op->cached == read->count)
+		imap_op_end(&op->op, ERR_NONE);
+	else
+		imap_op_on_pool(&op->op, read_work, read_done);
 }
 
 /* ---- STRUCTURE ---- */

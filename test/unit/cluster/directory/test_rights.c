@@ -1,6 +1,7 @@
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
+#include "cluster/access/access.h"
 #include "cluster/directory/names.h"
 #include "cluster/directory/rights.h"
 
@@ -135,4 +136,24 @@ Test(rights, damaged_lists_are_told)
 	cr_assert_eq(acl_check(SLICE_LIT("--john\tlr\t")), ERR_INVALID);
 	cr_assert_eq(acl_check(SLICE_LIT("john\tlr9\t-x\t\t")), ERR_NONE);
 	cr_assert_eq(acl_check_identifier(SLICE_LIT("a\nb")), ERR_INVALID);
+}
+
+static bool is_like_johns(const char *name, const char *acl)
+{
+	const struct directory_mailbox johns = {
+		.name = SLICE_LIT("user.john.Sent"),
+		.acl = SLICE_LIT("owner\tlr\t"),
+	};
+	const struct directory_mailbox other = { .name = slice_str(name),
+						 .acl = slice_str(acl) };
+
+	return access_is_alike(&johns, &other);
+}
+
+Test(rights, are_alike_only_with_the_same_list_owner_and_domain)
+{
+	cr_expect(is_like_johns("user.john", "owner\tlr\t"));
+	cr_expect_not(is_like_johns("user.john", "owner\tl\t"));
+	cr_expect_not(is_like_johns("user.johnny.Sent", "owner\tlr\t"));
+	cr_expect_not(is_like_johns("a.org!user.john.Sent", "owner\tlr\t"));
 }
