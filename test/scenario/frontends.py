@@ -180,6 +180,8 @@ def one_replica_that_is_left_is_read():
     with Frontend(3) as nodes:
         nodes.user("john")
         deliver(nodes[0], 4)
+        # A delivery needs only the other two; this read waits for the third.
+        assert ok(nodes[2].imap("john").select("INBOX")) == [b"4"]
         imap = nodes.front.imap("john")
         nodes[0].kill()
         nodes[1].kill()
@@ -213,6 +215,52 @@ def another_replica_takes_over():
             ok(imap.noop())
             victim.start()
             nodes.settle()
+
+
+class WholeFrontend(Frontend):
+    """Settled only when the frontend has no reason to pass over a replica."""
+
+    def unsettled(self):
+        status = self.front.status()
+        if sum(link["up"] for link in status["links"]) < 6:
+            return "links: %r" % status["links"]
+        for group in status["cluster_groups"][1:]:
+            if not all(replica["wanted"] == "voter" and replica["serving"]
+                       for replica in group["replicas"]):
+                return "group %d: %r" % (group["group"], group)
+        return super().unsettled()
+
+
+@test
+def one_frontend_reads_evenly_from_all_mail_nodes():
+    with WholeFrontend(3) as nodes:
+        groups = len(nodes.status()["cluster_groups"]) - 1
+        for user in ("user%d" % i for i in range(groups)):
+            nodes.user(user)
+            ok(nodes.front.imap(user).select("INBOX"))
+        seats = [node.ctl("status")["channels"]["seats"]
+                 for node in nodes.nodes[:3]]
+        assert min(seats) >= groups // 3 > 0, (groups, seats)
+
+
+@test
+def messages_around_the_window_of_a_channel_are_read_again_and_again():
+    """The later reads come from the cache, wholly or in part."""
+    window = 256 * 1024
+    sizes = (3000, window - 2100, window - 8, window, window + 1, 3 * window)
+    sent = [message(i, size + 500)[:size - 4].rstrip().ljust(size - 2) + b"\r\n"
+            for i, size in enumerate(sizes)]
+    with Frontend(1) as nodes:
+        nodes.user("john")
+        imap = nodes.front.imap("john")
+        for text in sent:
+            ok(imap.append("INBOX", None, None, text))
+        ok(imap.select("INBOX"))
+        for count in (1, 2, 3, 6, 6, 6):
+            data = ok(imap.fetch("1:%d" % count, "BODY.PEEK[]"))
+            assert [p[1] for p in data if isinstance(p, tuple)] == sent[:count]
+        data = ok(imap.fetch("6", "BODY.PEEK[]<65000.140000>"))
+        assert data[0][1] == sent[5][65000:205000]
 
 
 test.run()

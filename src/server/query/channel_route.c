@@ -1,9 +1,10 @@
 /*
  * From a group to nodes.
  *
- * Voters come before standbys, which may lag far behind. Each node begins with
- * another voter, so that the sessions of all frontends are not served by one:
- * any replica answers as well as the leader, after a read-index round.
+ * Voters come before standbys, which may lag far behind. The first choice
+ * rotates with the frontend and with the group, so that even one frontend uses
+ * all mail nodes: any replica answers as well as the leader, after a read
+ * index.
  */
 #include "server/query/channel_route.h"
 
@@ -29,9 +30,25 @@ static void add(struct route *route, uint32_t node)
 	route->nodes[route->count++] = node;
 }
 
+/* The position of the replica with the n-th lowest node id. */
+static unsigned nth_by_node(const struct directory_group *row, unsigned n)
+{
+	for (unsigned i = 0; i < row->replica_count; i++) {
+		unsigned lower = 0;
+
+		for (unsigned j = 0; j < row->replica_count; j++)
+			lower += row->replicas[j].node < row->replicas[i].node;
+		if (lower == n)
+			return i;
+	}
+	return 0;
+}
+
 static void add_replicas(struct route *route, const struct directory_group *row)
 {
-	unsigned first = route->node->identity.node % row->replica_count;
+	unsigned first =
+		nth_by_node(row, (route->node->identity.node + row->group) %
+					 row->replica_count);
 
 	for (unsigned i = 0; i < row->replica_count; i++) {
 		const struct directory_replica *replica =
