@@ -582,6 +582,7 @@ Test(peers, a_slow_reader_holds_its_writer_back)
 	two(&rig, &a, &b);
 	flow_begin(&flow, a, b, 5 * 1000 * 1000);
 	AWAIT(&rig, SEEN(flow.sent) == PEER_WINDOW + PEER_ROOM);
+	AWAIT(&rig, SEEN(flow.in));
 	/* A frame there and back: whatever could have moved has moved. */
 	box_send(a, 2, 10);
 	AWAIT(&rig, SEEN(b->frames) == 1);
@@ -602,6 +603,7 @@ Test(peers, a_cut_link_ends_its_streams)
 	two(&rig, &a, &b);
 	flow_begin(&flow, a, b, 5 * 1000 * 1000);
 	AWAIT(&rig, SEEN(flow.sent) == PEER_WINDOW + PEER_ROOM);
+	AWAIT(&rig, SEEN(flow.in));
 	on_bulk(b, cut, &b->peers->bulk);
 	AWAIT(&rig, SEEN(flow.out_closed) && SEEN(flow.in_closed));
 	cr_assert(flow.out_err == ERR_UNAVAILABLE);
