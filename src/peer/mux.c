@@ -675,6 +675,18 @@ static void mux_deliver(struct peer_mux *mux)
 		stream_deliver(LIST_ENTRY(it, struct peer_stream, resumed));
 }
 
+/* Growing frame by frame would copy the data again. */
+static void reserve_frames(const struct peer_stream *stream, struct buf *out,
+			   size_t max)
+{
+	size_t limit = stream->credit < max ? stream->credit : max;
+	size_t bytes = stream->queued < limit ? stream->queued : limit;
+	size_t frames = bytes / PEER_DATA_MAX + 1;
+
+	(void)buf_reserve(
+		out, bytes + frames * (PEER_HEAD_SIZE + sizeof(stream->id)));
+}
+
 bool peer_mux_turn(struct peer_mux *mux, struct buf *out, size_t max)
 {
 	struct list *it;
@@ -686,11 +698,8 @@ bool peer_mux_turn(struct peer_mux *mux, struct buf *out, size_t max)
 	while (out->len < max && (it = list_take(&mux->ready))) {
 		struct peer_stream *stream =
 			LIST_ENTRY(it, struct peer_stream, ready);
-		size_t left = max - out->len;
 
-		/* Growing frame by frame would copy the data again. */
-		(void)buf_reserve(out, stream->queued < left ? stream->queued
-							     : left);
+		reserve_frames(stream, out, max - out->len);
 		mux_say(stream, out);
 	}
 	mux_leave(mux);
