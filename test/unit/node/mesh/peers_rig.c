@@ -1,9 +1,12 @@
 #include "peers_rig.h"
 
 #include <criterion/criterion.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "io/clock.h"
@@ -158,6 +161,27 @@ static void accept_link(void *arg, struct io_loop *loop unused_arg,
 	peers_accept(box->peers, accepted);
 }
 
+/*
+ * The kernel gives a bound port to nobody else. The socket does not listen, so
+ * a stopped box refuses connections, and can listen there again.
+ */
+static void box_reserve_port(struct box *box)
+{
+	struct sockaddr_in address = {
+		.sin_family = AF_INET,
+		.sin_addr.s_addr = htonl(INADDR_LOOPBACK),
+	};
+	socklen_t len = sizeof(address);
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	int on = 1;
+
+	cr_assert(!setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)));
+	cr_assert(!bind(fd, (struct sockaddr *)&address, len));
+	cr_assert(!getsockname(fd, (struct sockaddr *)&address, &len));
+	box->port = ntohs(address.sin_port);
+	box->port_fd = fd;
+}
+
 /* Before the log loop runs. */
 static void box_listen(struct box *box)
 {
@@ -173,7 +197,6 @@ static void box_listen(struct box *box)
 	cr_assert(!io_listener_open(box->log, loops, 1, &config, &why,
 				    &box->listener),
 		  "%s", buf_cstr(&why));
-	box->port = io_listener_port(box->listener);
 	buf_fini(&why);
 }
 
@@ -236,6 +259,7 @@ struct box *box_start(struct peers_rig *rig, uint32_t node)
 	box->cluster = "c1";
 	(void)snprintf(box->dir, sizeof(box->dir), "/tmp/murder-peers-XXXXXX");
 	cr_assert(mkdtemp(box->dir));
+	box_reserve_port(box);
 	box_open(box);
 	box_make_row(box);
 	return box;
@@ -286,6 +310,7 @@ static void box_remove(struct box *box)
 	buf_printf(&command, "%s/cert.pem", box->dir);
 	(void)remove(buf_cstr(&command));
 	(void)remove(box->dir);
+	(void)close(box->port_fd);
 	buf_fini(&command);
 }
 

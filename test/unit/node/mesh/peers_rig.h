@@ -23,6 +23,7 @@ struct box {
 	const char *cluster;
 	char dir[64];
 	uint16_t port; /* kept over a restart */
+	int port_fd;   /* reserves it */
 	struct io_loop *log;
 	struct peers *peers;
 	struct io_listener *listener;
