@@ -39,6 +39,15 @@ enum io_share {
 /* Before the loop starts. Its tasks must not wait for another executor. */
 void io_loop_share(struct io_loop *loop, enum io_share how);
 
+/*
+ * Starts what the calling thread has posted, without waiting for the end of its
+ * turn. Batching wake-ups pays for small tasks. With bulk data it would leave
+ * the next thread idle, and the data would drop out of the processor's cache.
+ *
+ * Tasks of a loop that admits guests may run inside the call, so hold no lock.
+ */
+void io_hand_over(void);
+
 struct io_crew;
 struct io_strand;
 

@@ -9,6 +9,8 @@
 #include <sched.h>
 #include <stddef.h>
 
+#include "io/crew.h"
+
 /* tidy: allow globals: task_post has no argument for the posting thread */
 static _Thread_local struct handoff *collecting;
 
@@ -58,6 +60,16 @@ void handoff_move(struct handoff *to, struct handoff *from)
 		from->count--;
 }
 
+static void visit(struct handoff *handoff, struct io_sleeper *host)
+{
+	bool visits_early = handoff->visits_early;
+
+	handoff->visits_early = false;
+	host->visit(host);
+	handoff->visits_early = visits_early;
+	atomic_fetch_sub(&host->wakers, 1);
+}
+
 /*
  * One loop is visited. Others that admit guests are woken first, so that they
  * do not wait for it. The rest follow: the visit posts to them too.
@@ -73,12 +85,16 @@ void handoff_settle(struct handoff *handoff, bool idle)
 			handoff_wake(host);
 		host = take(handoff, i);
 	}
-	if (host) {
-		host->visit(host);
-		atomic_fetch_sub(&host->wakers, 1);
-	}
+	if (host)
+		visit(handoff, host);
 	while (handoff->count > 0)
 		handoff_wake(take(handoff, 0));
+}
+
+void io_hand_over(void)
+{
+	if (collecting)
+		handoff_settle(collecting, collecting->visits_early);
 }
 
 void handoff_await(struct io_sleeper *sleeper)

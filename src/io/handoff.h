@@ -32,6 +32,7 @@ struct io_sleeper {
 struct handoff {
 	struct io_sleeper *sleepers[HANDOFF_MAX];
 	unsigned count;
+	bool visits_early; /* io_hand_over may visit; not during a visit */
 };
 
 /* The calling thread collects its wake-ups there from now on; NULL: nowhere. */

@@ -282,6 +282,7 @@ void io_loop_run(struct io_loop *loop)
 
 	MUST(pthread_mutex_lock(&loop->baton) == 0);
 	loop->hosting = loop->sleeper.visit != NULL;
+	handoff.visits_early = !loop->hosting;
 	handoff_collect(loop->sleeper.deferrable ? &handoff : NULL);
 	while (!loop->stopping || loop->closing > 0 || loop_has_work(loop)) {
 		io_loop_turn(loop);

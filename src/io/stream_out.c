@@ -16,6 +16,7 @@
 #include "base/attr.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/crew.h"
 #include "io/stream_uv.h"
 
 #define FLUSH_EARLY (64 * 1024)   /* octets queued: do not wait */
@@ -188,6 +189,9 @@ static void stream_queued(struct io_stream *stream)
 	if (stream->state != STREAM_OPEN)
 		return;
 	if (stream->out.queued >= FLUSH_EARLY && !stream->blocked) {
+		/* A session's request for more data runs while this is sent. */
+		if (!stream->loop->hosting)
+			io_hand_over();
 		stream_send(stream);
 		stream_update_poll(stream);
 	}

@@ -25,6 +25,10 @@ void io_loop_share(unused_arg struct io_loop *loop,
 {
 }
 
+void io_hand_over(void)
+{
+}
+
 void io_loop_allow_spin(unused_arg struct io_loop *loop,
 			unused_arg enum spin_kind kind)
 {

@@ -153,8 +153,8 @@ static void seat_answer(struct channel_seat *seat)
 	if (open && seat->told)
 		add_changed(&out);
 	if (seat->wire) {
-		channel_wire_send(seat->wire, &out);
 		channel_wire_next(seat->wire);
+		channel_wire_send(seat->wire, &out);
 	}
 	buf_fini(&out);
 	seat_check_end(seat);

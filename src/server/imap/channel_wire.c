@@ -20,6 +20,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/crew.h"
 #include "node/core/node.h"
 #include "node/mesh/streams.h"
 #include "server/imap/imap_service.h"
@@ -29,6 +30,9 @@
  * one CHANGED and one LEAVE.
  */
 #define WIRE_OUT_MAX 8
+
+/* A frame of this many bytes does not wait for the end of the turn. */
+#define WIRE_BULK_MIN (64 * 1024)
 
 /* Only the owner returns it to WIRE_OPEN; only the bulk loop leaves that. */
 enum wire_input {
@@ -90,6 +94,16 @@ static struct channel_wire *message_take(struct task *task,
 static void post(struct channel_wire *wire, struct executor *to, task_run *run)
 {
 	task_post(to, &message_new(wire)->task, run);
+}
+
+static void post_frame(struct wire_message *message, struct executor *to,
+		       task_run *run)
+{
+	bool is_bulk = message->octets.len >= WIRE_BULK_MIN;
+
+	task_post(to, &message->task, run);
+	if (is_bulk)
+		io_hand_over();
 }
 
 /* ---- on the owner's loop ---- */
@@ -189,7 +203,7 @@ static void give_frame(struct channel_wire *wire, bool more)
 	wire->reader.body = (struct buf){ 0 };
 	wire->reader.have = 0;
 	wire->reader.length = 0;
-	task_post(wire->home, &message->task, frame_came);
+	post_frame(message, wire->home, frame_came);
 }
 
 static size_t stream_octets(struct peer_stream *stream, struct slice in)
@@ -351,7 +365,7 @@ void channel_wire_send(struct channel_wire *wire, struct buf *frames)
 	message = message_new(wire);
 	message->octets = *frames;
 	*frames = (struct buf){ 0 };
-	task_post(wire->bulk, &message->task, send_run);
+	post_frame(message, wire->bulk, send_run);
 }
 
 void channel_wire_next(struct channel_wire *wire)

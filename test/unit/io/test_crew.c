@@ -278,6 +278,7 @@ struct errand {
 	struct bench *bench;
 	struct io_loop *other;
 	pthread_t sender;
+	unsigned sent;
 	bool by_sender;
 };
 
@@ -292,9 +293,12 @@ static void errand_arrive(struct task *task)
 static void errand_send(struct task *task)
 {
 	struct errand *errand = container_of(task, struct errand, task);
+	bool early = ++errand->sent % 2 == 0;
 
 	errand->sender = pthread_self();
 	task_post(io_loop_executor(errand->other), task, errand_arrive);
+	if (early)
+		io_hand_over();
 }
 
 /* Else the work of the bulk loop could delay the log loop's heartbeats. */
@@ -313,4 +317,51 @@ Test(crew, the_thread_of_a_host_visits_no_other_loop, .timeout = 60)
 	bench_fini(&b);
 	loop_end(&errand.other);
 	cr_assert_not(errand.by_sender);
+}
+
+/* ---- before the end of a turn ---- */
+
+struct parcel {
+	struct task send;
+	struct task arrive;
+	struct bench *bench;
+	struct executor *to;
+	sem_t arrived;
+	unsigned count;
+};
+
+static void parcel_arrive(struct task *task)
+{
+	struct parcel *parcel = container_of(task, struct parcel, arrive);
+
+	parcel->count++;
+	io_hand_over(); /* perhaps as a guest, inside the sender's call */
+	(void)sem_post(&parcel->arrived);
+}
+
+static void parcel_send(struct task *task)
+{
+	struct parcel *parcel = container_of(task, struct parcel, send);
+
+	task_post(parcel->to, &parcel->arrive, parcel_arrive);
+	io_hand_over();
+	await(&parcel->arrived);
+	(void)sem_post(&parcel->bench->done);
+}
+
+Test(crew, work_that_is_handed_over_starts_within_the_turn, .timeout = 60)
+{
+	struct bench b;
+	struct parcel parcel = { .bench = &b };
+
+	bench_init(&b);
+	cr_assert_eq(sem_init(&parcel.arrived, 0, 0), 0);
+	for (unsigned i = 0; i < 1000; i++) {
+		parcel.to = i % 2 ? strand(&b, 1) : io_loop_executor(b.loop);
+		task_post(io_loop_executor(b.client), &parcel.send,
+			  parcel_send);
+		await(&b.done);
+	}
+	bench_fini(&b);
+	cr_assert_eq(parcel.count, 1000);
 }
