@@ -22,7 +22,8 @@ static bool needs_quotes(struct slice value)
 {
 	for (size_t i = 0; i < value.len; i++)
 		if (value.data[i] <= ' ' || value.data[i] > '~' ||
-		    strchr("\"\\=", value.data[i]))
+		    value.data[i] == '"' || value.data[i] == '\\' ||
+		    value.data[i] == '=')
 			return true;
 	return value.len == 0;
 }
@@ -87,7 +88,12 @@ void log_event_text(struct log_event *event, const char *key,
 	add(event, slice_str(key));
 	add(event, quoted ? SLICE_LIT("=\"") : SLICE_LIT("="));
 	end = event->len + LOG_EVENT_VALUE_MAX;
-	add_value(event, value, end < last ? end : last);
+	if (end > last)
+		end = last;
+	if (!quoted && event->len + value.len <= end)
+		add(event, value);
+	else
+		add_value(event, value, end);
 	if (quoted)
 		add(event, SLICE_LIT("\""));
 }

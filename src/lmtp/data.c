@@ -5,11 +5,20 @@
 
 #include "base/panic.h"
 
-/* Copies up to and including the next CR. */
+/* Does a line end at `cr`, and the next one start without a dot? */
+static bool is_plain_break(struct slice in, size_t cr)
+{
+	return cr + 2 < in.len && in.data[cr + 1] == '\n' &&
+	       in.data[cr + 2] != '.';
+}
+
+/* Copies up to and including the next CR that needs a closer look. */
 static void take_text(struct lmtp_data *data, struct slice *in, struct buf *out)
 {
 	size_t len = slice_find(*in, '\r');
 
+	while (is_plain_break(*in, len))
+		len += 2 + slice_find(slice_from(*in, len + 2), '\r');
 	if (len < in->len) {
 		len++;
 		data->state = LMTP_DATA_CR;

@@ -7,25 +7,22 @@
 void mail_strip_feed(struct mail_strip *strip, struct slice in, struct buf *out)
 {
 	size_t before = out->len;
+	size_t copied = 0;
 
-	if (in.len > 0)
-		(void)buf_reserve(out, in.len);
-	while (in.len > 0) {
-		size_t lf = slice_find(in, '\n');
-
-		buf_add_slice(out, slice_first(in, lf));
-		if (lf > 0)
-			strip->cr = in.data[lf - 1] == '\r';
-		if (lf == in.len)
-			break;
-		if (!strip->cr) {
-			buf_add_octet(out, '\r');
-			strip->added++;
-		}
-		buf_add_octet(out, '\n');
-		strip->cr = false;
+	if (in.len == 0)
+		return;
+	(void)buf_reserve(out, in.len);
+	for (size_t lf = slice_find(in, '\n'); lf < in.len;
+	     lf += 1 + slice_find(slice_from(in, lf + 1), '\n')) {
 		strip->lines++;
-		in = slice_from(in, lf + 1);
+		if (lf > 0 ? in.data[lf - 1] == '\r' : strip->cr)
+			continue;
+		buf_add(out, in.data + copied, lf - copied);
+		buf_add_octet(out, '\r');
+		strip->added++;
+		copied = lf;
 	}
+	buf_add_slice(out, slice_from(in, copied));
+	strip->cr = in.data[in.len - 1] == '\r';
 	strip->octets += out->len - before;
 }
