@@ -129,9 +129,10 @@ def frontend(run: Run) -> None:
                       "--count", str(run.scaled(FETCHED)))
         turns = range(run.args.rounds)
         if run.wants("front/fetch", "front/cpu"):
-            for site in sites:  # Dovecot fills its cache at the first FETCH
+            # Dovecot fills its cache at the first FETCH, Murder at the second.
+            for site in sites:
                 run.drive(site, "fetch", FRONT_CONNS, "--tls", "--set", "1:*",
-                          "--count", "1")
+                          "--count", "2")
             by_site = list(zip(*([fetch_turn(run, site, turn) for site in sites]
                                  for turn in turns), strict=True))
             for i, name in enumerate(("front/fetch", "front/cpu")):
