@@ -675,7 +675,7 @@ Limits apply to each node separately. A client over a limit gets
 	core, at least two) to 256. Default: 0.
 
 *threads.poll*
-	If true, a thread that is woken more than about a thousand times a second
+	If true, a session or log thread that is woken over a thousand times a second
 	polls for up to 1 ms before it sleeps. Commands are answered sooner, for
 	more CPU time. The thread stops polling while other programs need the core.
 	Turn it off where CPU time is capped or billed. Default: true.

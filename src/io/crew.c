@@ -21,9 +21,7 @@
 #include "base/attr.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "io/clock.h"
 #include "io/handoff.h"
-#include "io/spin.h"
 #include "io/sys.h"
 
 /* Quick tasks in a row whose results share their wake-ups. */
@@ -38,8 +36,6 @@ struct worker {
 	bool attending;
 	uint64_t tick; /* of the watcher, when it began to attend */
 	struct handoff handoff;
-	struct spin spin;
-	bool polled; /* before its last sleep: a core is free */
 };
 
 struct io_strand {
@@ -55,7 +51,6 @@ struct io_strand {
 struct io_crew {
 	struct io_sleeper sleeper;
 	char name[16];
-	bool may_spin;
 	pthread_t watcher;
 	pthread_mutex_t lock; /* of all below, of workers and of strands */
 	pthread_cond_t watch;
@@ -215,7 +210,6 @@ static void worker_settle(struct worker *worker)
 
 /*
  * Between two tasks the crew keeps the wake-ups, where the watcher sees them.
- * With a free core each result goes on at once, while the next task runs.
  */
 static void worker_run_quick(struct worker *worker)
 {
@@ -225,28 +219,9 @@ static void worker_run_quick(struct worker *worker)
 		worker_run(worker, &crew->quick);
 		handoff_move(&crew->owed, &worker->handoff);
 		if (list_empty(&crew->quick) || !worker->attending ||
-		    worker->handoff.count > 0 || worker->polled)
+		    worker->handoff.count > 0)
 			return;
 	}
-}
-
-static bool take_wakeup(void *worker)
-{
-	return sem_trywait(&((struct worker *)worker)->woken) == 0;
-}
-
-/* Without the lock. */
-static void worker_wait(struct worker *worker)
-{
-	uint64_t began_us = io_clock_us();
-
-	worker->polled =
-		worker->crew->may_spin && spin_is_due(&worker->spin, began_us);
-	if (!worker->polled ||
-	    !spin_poll(&worker->spin, began_us, take_wakeup, worker))
-		while (sem_wait(&worker->woken) != 0)
-			MUST(errno == EINTR);
-	spin_waited(&worker->spin, io_clock_us() - began_us);
 }
 
 static void worker_sleep(struct worker *worker)
@@ -256,7 +231,8 @@ static void worker_sleep(struct worker *worker)
 	set_attending(worker, false);
 	list_prepend(&crew->idle, &worker->link);
 	crew_unlock(crew);
-	worker_wait(worker);
+	while (sem_wait(&worker->woken) != 0)
+		MUST(errno == EINTR);
 	crew_lock(crew);
 	crew->waking--;
 }
@@ -349,11 +325,6 @@ struct io_crew *io_crew_new(const char *name)
 	return crew;
 }
 
-void io_crew_allow_spin(struct io_crew *crew)
-{
-	crew->may_spin = true;
-}
-
 void io_crew_free(struct io_crew **crewp)
 {
 	struct io_crew *crew = *crewp;
@@ -387,7 +358,6 @@ static void worker_add(struct io_crew *crew)
 	struct worker *worker = mem_zalloc(1, sizeof(*worker));
 
 	worker->crew = crew;
-	worker->spin.kind = SPIN_LONG;
 	worker->next = crew->workers;
 	crew->workers = worker;
 	crew->worker_count++;

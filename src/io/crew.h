@@ -54,9 +54,6 @@ struct io_strand;
 /* The first 15 bytes of `name` name its threads. */
 struct io_crew *io_crew_new(const char *name);
 
-/* Before the first strand: under load it polls before it sleeps (spin.h). */
-void io_crew_allow_spin(struct io_crew *crew);
-
 /* All its strands have been freed. */
 void io_crew_free(struct io_crew **crewp);
 

@@ -34,10 +34,6 @@ void io_loop_allow_spin(unused_arg struct io_loop *loop,
 {
 }
 
-void io_crew_allow_spin(unused_arg struct io_crew *crew)
-{
-}
-
 struct io_crew *io_crew_new(unused_arg const char *name)
 {
 	return mem_zalloc(1, sizeof(struct io_crew));

@@ -341,8 +341,6 @@ enum err node_groups_open(struct node *node, struct buf *why)
 	}
 	node->remotes = remotes_new(node);
 	node->storage->crew = io_crew_new("storage");
-	if (node->settings->threads_poll)
-		io_crew_allow_spin(node->storage->crew);
 	node->wal_writer = io_strand_new(node->storage->crew, IO_STRAND_BLOCKS);
 	node->body_writer = io_thread_new("body-writer");
 	err = wal_begin(node, why);

@@ -23,7 +23,6 @@ struct bench {
 static void bench_init(struct bench *b)
 {
 	b->crew = io_crew_new("crew");
-	io_crew_allow_spin(b->crew);
 	for (unsigned i = 0; i < STRANDS; i++)
 		b->strands[i] = io_strand_new(
 			b->crew, i == 0 ? IO_STRAND_BLOCKS : IO_STRAND_QUICK);
