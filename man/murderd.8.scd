@@ -469,7 +469,8 @@ Behaviour and limits that clients can notice:
   RECENT is always 0, and SEARCH RECENT and SEARCH NEW match nothing. STORE
   rejects it with BAD, and APPEND ignores it.
 - APPEND and LMTP store a bare LF as CRLF. A binary literal (RFC 3516) is stored
-  unchanged.
+  unchanged. In LMTP's DATA only CRLF ends a line, so a dot after a bare LF is
+  kept and never ends the message.
 - After login, a command line is limited to 1 MiB and each string in it to
   128 KiB.
 - A mailbox can have 128 different keywords in use at a time.
