@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Live migration from a Cyrus murder whose master is this cluster."""
 
+import imaplib
 import sys
 
 import cyrus_site
@@ -11,9 +12,14 @@ from murder import message, ok
 
 import account  # of the scenarios
 
+# Else imaplib allows it only in the state of its first use.
+imaplib.Commands["GETMETADATA"] = ("AUTH", "SELECTED")
+
 test = murder.Tests()
 site = cyrus_site.Site()
-stock.USERS = ("cyrus", "murder", "jane", "john", "ann", "bob",
+TOGETHER = ["t%d" % number for number in range(4)]
+stock.CONFIG += "annotation_allow_undefined: yes\n"
+stock.USERS = ("cyrus", "murder", "jane", "john", "ann", "bob", *TOGETHER,
                *live_migration.USERS)
 
 
@@ -145,6 +151,39 @@ def twenty_users_migrate_while_they_work():
                         strict=True))
     live_migration.run(site.nodes, lambda name: add_user(name, backends[name]),
                        "INBOX.", ".")
+
+
+@test
+def copying_server_entries_leaves_cyrus_with_distinct_mailbox_ids():
+    node = site.nodes[0]
+    entries = ["/private/" + name for name in (
+        "comment", "one/two/three", "filters/values/a/b", "vendor/acme/a/b/c",
+        "vendor/cool/a/b", "vendor/3com/a/b", "vendor/cmu/a")]
+    # A process of Cyrus reseeds only once, so it takes new ones.
+    site.first.__exit__()
+    site.first.__enter__()
+    register()
+    for name in TOGETHER:
+        client = add_user(name, site.first)
+        for entry in entries:
+            ok(client.xatom("SETMETADATA", '"" (%s "%s")' % (entry, name)))
+        client.logout()
+    node.ctl("migrate", "user", "--all")
+    # METADATA is not offered while a backend has mailboxes.
+    for backend in (site.first, site.second):
+        node.ctl("backend", "remove", backend.name, "--yes")
+    for name in TOGETHER:
+        client = node.imap(name)
+        for entry in entries:
+            ok(client.xatom("GETMETADATA", '"" ' + entry))
+            assert client.response("METADATA")[1] == [
+                ('"" (%s "%s")' % (entry, name)).encode()]
+
+    # So many at once that they occupy all processes that the migration used.
+    admins = [site.first.imap("cyrus") for _ in range(4 * len(TOGETHER))]
+    ids = [ok(admin.create("user.new%d" % number))[0]
+           for number, admin in enumerate(admins)]
+    assert len(set(ids)) == len(ids), ids
 
 
 if reason := live_migration.missing():

@@ -41,6 +41,51 @@ static struct metadata_outcome *outcome_of(struct pull *pull)
 	return pull->folder ? &pull->folder->metadata : &pull->server_metadata;
 }
 
+/* ---- the command ---- */
+
+/* Patterns for the vendors whose names continue `start`, but not by `except`.
+ */
+static void add_vendors(struct buf *out, const char *start, char except)
+{
+	for (const char *c = "abcdefghijklmnopqrstuvwxyz0123456789"; *c; c++)
+		if (*c != except)
+			buf_printf(out, " \"/private/vendor/%s%c*\"", start,
+				   *c);
+}
+
+/*
+ * No pattern may match vendor/cmu/cyrus-imapd/freespace, not even below
+ * /private. To compute that entry, a Cyrus process calls srand(time(NULL)).
+ * Built without libuuid, as in Debian 12, it takes mailbox ids from rand(). Two
+ * processes that were asked in the same second then give the same id to the
+ * next mailboxes that they create, and these share their mail.
+ *
+ * Cyrus accepts LIST's wildcards in entry names, but has no way to exclude one.
+ */
+static void request_cyrus_server_entries(struct pull *pull)
+{
+	pull_command(pull, "GETMETADATA \"\" (\"/private/%\" \"/private/%/%\" "
+			   "\"/private/%/%/%\" \"/private/filters/*\"");
+	add_vendors(&pull->out, "", 'c');
+	add_vendors(&pull->out, "c", 'm');
+	pull_send(pull, ")");
+}
+
+static void request_entries(struct pull *pull)
+{
+	if (pull->folder) {
+		pull_command(pull, "GETMETADATA (DEPTH infinity) ");
+		pull_add_string(pull, buf_slice(&pull->folder->raw));
+		pull_send(pull, copies_private(pull) ? " (/private /shared)"
+						     : " /shared");
+	} else if (pull->config.cyrus || pull_can(pull, "NO_ATOMIC_RENAME")) {
+		request_cyrus_server_entries(pull);
+	} else {
+		pull_command(pull, "GETMETADATA (DEPTH infinity) \"\"");
+		pull_send(pull, SERVER_NAMES);
+	}
+}
+
 /* ---- the response ---- */
 
 static void add_entry(struct pull *pull, struct slice given, struct slice value)
@@ -164,8 +209,6 @@ static bool is_copied(const struct pull *pull, const struct folder *folder)
 
 static void read_next(struct pull *pull)
 {
-	const char *names = " (/private /shared)";
-
 	do
 		pull->folder = pull_folder_after(pull, pull->folder);
 	while (pull->folder && !is_copied(pull, pull->folder));
@@ -173,14 +216,9 @@ static void read_next(struct pull *pull)
 		pull_end_pass(pull);
 		return;
 	}
-	if (!pull->folder || !copies_private(pull))
-		names = pull->folder ? " /shared" : SERVER_NAMES;
 	*outcome_of(pull) = (struct metadata_outcome){ 0 };
 	buf_clear(&pull->entries);
-	pull_command(pull, "GETMETADATA (DEPTH infinity) ");
-	pull_add_string(pull, pull->folder ? buf_slice(&pull->folder->raw)
-					   : SLICE_LIT(""));
-	pull_send(pull, names);
+	request_entries(pull);
 	pull_await(pull, take_response, answered);
 }
 
