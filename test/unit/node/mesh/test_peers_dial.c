@@ -142,7 +142,7 @@ Test(peers_dial, the_higher_id_replaces_a_link_only_after_a_restart)
 	await_error(b, 1, PEER_LOG, "there is another link");
 	cr_assert_eq(SEEN(a->up[PEER_LOG]), 1);
 	peers_set_self(b->peers, b->cluster, 2, b->start + 1);
-	AWAIT(&rig, SEEN(a->up[PEER_LOG]) == 2);
+	AWAIT(&rig, SEEN(a->up[PEER_LOG]) == 2 && SEEN(b->up[PEER_LOG]) == 2);
 	expect_frames_pass(a, b);
 	peers_rig_fini(&rig);
 }
