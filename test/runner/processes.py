@@ -69,7 +69,7 @@ class Runner:
         if not late:
             for pid, program in lingering(child.pid).items():
                 self.left[pid] = job.name, program
-        kill_group(child.pid)
+        end_group(child.pid)
         with self.lock:
             self.groups.discard(child.pid)
         return TOO_LONG if late else child.returncode
@@ -105,11 +105,22 @@ def job_of(pid):
     return found[1] if found else "check"
 
 
+def members(group):
+    return {pid: name for pid, name, _, its_group in processes()
+            if its_group == group}
+
+
+def end_group(group):
+    """Kills a group and waits: a killed process takes time to exit."""
+    kill_group(group)
+    while members(group):
+        time.sleep(0.01)
+
+
 def lingering(group):
     """What still runs in a group whose leader has ended, after a grace."""
     for _ in range(20):
-        found = {pid: name for pid, name, _, its_group in processes()
-                 if its_group == group}
+        found = members(group)
         if not found:
             break
         time.sleep(0.05)
