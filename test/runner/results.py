@@ -86,8 +86,17 @@ def holds(condition):
                           stderr=subprocess.DEVNULL).returncode == 0
 
 
+def join_assertions(text: str) -> str:
+    """Puts each failed assertion on one line with what identifies it."""
+    criterion = r"(Assertion Failed)\n\[----\] *\n\[----\] +"
+    python = (r'^  File ".*?([^/\n]*)", line (\d+).*\n +(.*)\n'
+              r"(?:    .*\n)*AssertionError$")
+    text = re.sub(criterion, r"\1: ", text)
+    return re.sub(python, r"\1:\2: \3", text, flags=re.M)
+
+
 def reason(text, verdict, told=r".*\S"):
     """What a log says last before the verdict on a test, in one line."""
-    before = text[:text.find(verdict)]
+    before = join_assertions(text[:text.find(verdict)])
     found = re.findall(r"^(%s.*)$" % told, before, re.M)
     return found[-1].strip()[:REASON_MAX] if found else "see the log"
