@@ -91,6 +91,31 @@ static void cut(void *arg)
 	io_stream_abort(side->peer[0]->conn->stream, ERR_IO);
 }
 
+struct census {
+	struct peers_side *side;
+	unsigned connections;
+};
+
+static void count_connections(void *arg)
+{
+	struct census *census = arg;
+
+	census->connections += SEEN(census->side->peers->moving);
+	LIST_FOREACH (&census->side->conns, it)
+		census->connections++;
+}
+
+/* Connections move from the bulk side to the log side, so none is missed. */
+static unsigned connections_of(struct box *box)
+{
+	struct census census = { .side = &box->peers->bulk };
+
+	on_bulk(box, count_connections, &census);
+	census.side = &box->peers->log;
+	on_log(box, count_connections, &census);
+	return census.connections;
+}
+
 /* After a lost log link both nodes dial at the same instant. */
 Test(peers_dial, crossing_dials_make_exactly_one_link)
 {
@@ -109,6 +134,8 @@ Test(peers_dial, crossing_dials_make_exactly_one_link)
 				    SEEN(b->up[PEER_LOG]) >= round &&
 				    linked(a, b));
 		expect_frames_pass(a, b);
+		/* The losing dial would be accepted after the next cut. */
+		AWAIT(&rig, connections_of(a) == 2 && connections_of(b) == 2);
 		cr_assert_eq(SEEN(a->up[PEER_LOG]), round);
 		cr_assert_eq(SEEN(b->up[PEER_LOG]), round);
 		on_log(cutter, cut, &cutter->peers->log);
