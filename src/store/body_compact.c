@@ -48,7 +48,8 @@ struct body_compact {
 	body_compact_done *done;
 	void *arg;
 	uint64_t taken;  /* live bytes of all sources so far */
-	uint64_t octets; /* given back so far */
+	uint64_t octets; /* of the sources that were removed */
+	uint64_t copied; /* bytes of the targets that replace them */
 	enum err err;
 	uint64_t next; /* segment to look at */
 	uint64_t end;  /* what this compaction has made is not looked at */
@@ -115,7 +116,9 @@ static void compact_end(struct body_compact *compact, enum err err)
 	struct body_compact *next = store->next_compact;
 	body_compact_done *done = compact->done;
 	void *arg = compact->arg;
-	uint64_t octets = compact->octets;
+	uint64_t octets = compact->octets > compact->copied
+				  ? compact->octets - compact->copied
+				  : 0;
 
 	/* After ERR_IO it is unknown what the index says; a start finds out. */
 	if (compact->indexed)
@@ -457,6 +460,7 @@ static void remove_run(struct task *task)
 				    compact->sources.segments[i]);
 		compact->octets += compact->sources.octets[i];
 	}
+	compact->copied += compact->target.end;
 	body_current_close(compact->store, &compact->target, true);
 	compact->target = (struct body_current){ 0 };
 	round_clear(compact);

@@ -293,7 +293,8 @@ Test(body_compact, gives_thin_segments_back)
 	sweep(&s);
 	cr_assert_eq(s.sweep.err, ERR_NONE);
 	after = stats_of(&s);
-	cr_assert_gt(s.sweep.octets, before.segment_octets / 2);
+	cr_assert_eq(s.sweep.octets,
+		     before.segment_octets - after.segment_octets);
 	cr_assert_lt(after.segment_octets, before.segment_octets / 2);
 	cr_assert_eq(after.live_octets, BODIES / 5 * body_record_size(LEN));
 	for (unsigned i = 0; i < BODIES; i++)
