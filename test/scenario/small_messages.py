@@ -106,7 +106,37 @@ def one_that_the_store_refuses_is_not_reported_lost():
         node.verify()
 
 
+def one_that_the_store_refuses_reaches_a_new_replica():
+    """The log is cut, so the table of the first node has the only copy."""
+    tune = "inline_puts_fail=1,snapshot_entries=10,trailing_entries=5"
+    small = 'store = { wal_segment = "128K"; wal_keep = "1M"; };'
+    with cluster.Cluster(1, settings="mail_groups = 1;" + small,
+                         env={"MURDER_TUNE": tune}) as nodes:
+        nodes.user("john")
+        imap = nodes[0].imap("john")
+        ok(imap.append("INBOX", None, None, message(1)))
+        ok(imap.select())
+        flags = " ".join("k%048d" % number for number in range(30))
+        end = time.monotonic() + cluster.SETTLE_S
+        while inline_sizes(nodes[0]):
+            assert time.monotonic() < end, "the log is not cut"
+            for sign in "+-" * 50:
+                ok(imap.store("1", sign + "FLAGS.SILENT", "(%s)" % flags))
+        new = nodes.new_node()
+        new.env = {}
+        nodes.join(new)
+        end = time.monotonic() + cluster.SETTLE_S
+        while not all(sum(r["serving"] for r in group["replicas"]) == 2
+                      for group in new.status()["cluster_groups"]):
+            assert time.monotonic() < end, "it does not catch up"
+            time.sleep(0.05)
+        found = new.ctl("recover", "bodies", "--yes")
+        assert (found["lost"], found["declared"]) == (0, 0), found
+        assert mail_of(new, "john") == [message(1)]
+
+
 if murder.has_faults():
+    test(one_that_the_store_refuses_reaches_a_new_replica)
     test(a_checkpoint_makes_them_durable)
     test(one_that_the_store_refuses_is_not_reported_lost)
 

@@ -97,6 +97,12 @@ struct courier_ops {
 	void (*came)(void *arg, const struct sha256 *hash);
 	/* May links come up yet that were never there? NULL: no. */
 	bool (*awaits_links)(void *arg);
+	/*
+	 * Appends the body if it waits in the group's table because the store
+	 * has refused it (raft/apply/inline_body.h). May be NULL.
+	 */
+	void (*read_spilled)(void *arg, uint32_t group,
+			     const struct sha256 *hash, struct buf *out);
 };
 
 struct courier_config {

@@ -14,6 +14,7 @@
 struct lend {
 	struct courier *courier;
 	struct peer_stream *stream; /* NULL: it is gone */
+	uint32_t group;
 	struct sha256 hash;
 	uint64_t length;
 	uint64_t offset; /* of what is read next */
@@ -85,6 +86,25 @@ static enum err read_piece(struct lend *lend)
 	return ERR_NONE;
 }
 
+/* On a worker. A spilled body is small, so it is sent in one piece. */
+static bool read_spilled(struct lend *lend)
+{
+	const struct courier_config *config = &lend->courier->config;
+	struct buf body = { 0 };
+
+	if (config->ops->read_spilled)
+		config->ops->read_spilled(config->arg, lend->group, &lend->hash,
+					  &body);
+	if (body.len > 0) {
+		lend->offset = lend->length = body.len;
+		courier_length_encode(body.len, &lend->out);
+		buf_add_slice(&lend->out, buf_slice(&body));
+	}
+	buf_fini(&body);
+	return lend->length > 0;
+}
+
+/* Bodies move from the table to the store, so the table is read first. */
 static void read_run(struct task *task)
 {
 	struct lend *lend = container_of(task, struct lend, task);
@@ -92,14 +112,14 @@ static void read_run(struct task *task)
 
 	if (lend->began) {
 		lend->err = read_piece(lend);
-	} else {
-		lend->began = true;
+	} else if (!read_spilled(lend)) {
 		lend->err = body_length(courier->config.bodies, &lend->hash,
 					&lend->length);
 		courier_length_encode(lend->length, &lend->out);
 		if (!lend->err && lend->length > 0)
 			lend->err = read_piece(lend);
 	}
+	lend->began = true;
 	task_post(courier->config.loop, task, lend_was_read);
 }
 
@@ -173,6 +193,7 @@ void courier_accept_fetch(void *arg, struct peer_stream *stream,
 	lend = mem_zalloc(1, sizeof(*lend));
 	lend->courier = courier;
 	lend->stream = stream;
+	lend->group = head.group;
 	lend->hash = head.hash;
 	peer_stream_adopt(stream, &lend_ops, lend);
 	lend_read(lend);

@@ -162,6 +162,19 @@ bool node_compresses_inline(const struct node *node,
 	       !courier_is_alone(targets);
 }
 
+static void read_spilled(void *arg, uint32_t group, const struct sha256 *hash,
+			 struct buf *out)
+{
+	struct replica *replica = node_replica(arg, group);
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+	struct store_txn *txn;
+
+	if (!env || store_read_begin(env, &txn))
+		return;
+	buf_add_slice(out, missing_spilled(txn, hash));
+	store_end(&txn);
+}
+
 /* ---- bodies that came ---- */
 
 struct came {
@@ -207,6 +220,7 @@ static const struct courier_ops node_ops = {
 	.may = may,
 	.came = tell_came,
 	.awaits_links = awaits_links,
+	.read_spilled = read_spilled,
 };
 
 /* ---- names of bodies, for the repair ---- */

@@ -152,18 +152,24 @@ void missing_unnamed(struct store_txn *txn, const struct sha256 *hash,
 		row_del(txn, hash, row.first);
 }
 
-bool missing_is_spilled(struct store_txn *txn, const struct sha256 *hash)
+struct slice missing_spilled(struct store_txn *txn, const struct sha256 *hash)
 {
 	struct store_value value;
 	struct missing_row row;
 	struct store_key key;
 
 	if (!row_get(txn, hash, &row))
-		return false;
+		return SLICE_NONE;
 	key_by_index(&key, &(struct missing_body){ *hash, row.first });
-	return store_get(txn, REPLICA_TABLE_MISSING, store_key_slice(&key),
-			 &value) &&
-	       value.fields.len > 0;
+	if (!store_get(txn, REPLICA_TABLE_MISSING, store_key_slice(&key),
+		       &value))
+		return SLICE_NONE;
+	return value.fields;
+}
+
+bool missing_is_spilled(struct store_txn *txn, const struct sha256 *hash)
+{
+	return missing_spilled(txn, hash).len > 0;
 }
 
 void missing_lost(struct store_txn *txn, const struct sha256 *hash,

@@ -69,6 +69,9 @@ bool missing_clear(struct store_txn *txn, unsigned rows);
 
 uint64_t missing_count(struct store_txn *txn);
 
+/* The bytes in its row, if any; valid until the transaction writes or ends. */
+struct slice missing_spilled(struct store_txn *txn, const struct sha256 *hash);
+
 /* Its row has its bytes (missing_spill). */
 bool missing_is_spilled(struct store_txn *txn, const struct sha256 *hash);
 

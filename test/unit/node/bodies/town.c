@@ -74,8 +74,13 @@ static bool awaits_links(void *arg)
 	return node->is_young;
 }
 
-static const struct courier_ops ops = { find_targets, raft_id, may, came,
-					awaits_links };
+static const struct courier_ops ops = {
+	.targets = find_targets,
+	.raft_id = raft_id,
+	.may = may,
+	.came = came,
+	.awaits_links = awaits_links,
+};
 
 /* ---- links ---- */
 
