@@ -98,6 +98,12 @@ bool pull_can(const struct pull *pull, const char *capability)
 	return imap_words_have(buf_slice(&pull->capabilities), capability);
 }
 
+bool pull_is_cyrus(const struct pull *pull)
+{
+	return pull->config.cyrus || pull_can(pull, "NO_ATOMIC_RENAME") ||
+	       pull_can(pull, "DIGEST=SHA1");
+}
+
 void pull_command(struct pull *pull, const char *words)
 {
 	buf_add_octet(&pull->out, 'M');

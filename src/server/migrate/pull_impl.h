@@ -138,6 +138,9 @@ struct pull {
 /* Whether the server has announced it. */
 bool pull_can(const struct pull *pull, const char *capability);
 
+/* By the configuration, or by a capability that only Cyrus announces. */
+bool pull_is_cyrus(const struct pull *pull);
+
 /* A command is pull_command, what follows its first words, and pull_send. */
 void pull_command(struct pull *pull, const char *words);
 void pull_add_string(struct pull *pull, struct slice text);

@@ -78,7 +78,7 @@ static void request_entries(struct pull *pull)
 		pull_add_string(pull, buf_slice(&pull->folder->raw));
 		pull_send(pull, copies_private(pull) ? " (/private /shared)"
 						     : " /shared");
-	} else if (pull->config.cyrus || pull_can(pull, "NO_ATOMIC_RENAME")) {
+	} else if (pull_is_cyrus(pull)) {
 		request_cyrus_server_entries(pull);
 	} else {
 		pull_command(pull, "GETMETADATA (DEPTH infinity) \"\"");

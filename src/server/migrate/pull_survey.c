@@ -194,12 +194,12 @@ static void take_collection(struct pull *pull,
 }
 
 /*
- * Cyrus, the server with DIGEST=SHA1, lists them only on request, which an old
- * version refuses. In a murder, MUPDATE has their names.
+ * Cyrus lists them only on request, which an old version refuses. In a murder,
+ * MUPDATE has their names.
  */
 static void list_collections(struct pull *pull)
 {
-	bool wanted = !pull->config.cyrus && pull_can(pull, "DIGEST=SHA1") &&
+	bool wanted = !pull->config.cyrus && pull_is_cyrus(pull) &&
 		      names_is_personal(pull->config.top);
 
 	buf_clear(&pull->collections);
