@@ -57,8 +57,10 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/import_mh.c \
 	src/cmd/import_plan.c \
 	src/cmd/import_plan.h \
+	src/cmd/import_read.c \
 	src/cmd/import_report.c \
 	src/cmd/import_send.c \
+	src/cmd/import_sender.h \
 	src/cmd/import_source.c \
 	src/cmd/import_source.h \
 	src/cmd/import_unpack.c \
