@@ -26,12 +26,17 @@
 
 #define VOTERS_MAX 5
 
-static bool directory_read(const struct node *node, struct store_txn **txn_r)
+/* False: there is no replica, it is parked, or it cannot be read. */
+static bool begin_read(struct replica *replica, struct store_txn **txn_r)
 {
-	struct replica *directory = node_directory(node);
-	struct store_env *env = directory ? replica_env(directory) : NULL;
+	struct store_env *env = replica ? replica_env(replica) : NULL;
 
 	return env && store_read_begin(env, txn_r) == ERR_NONE;
+}
+
+static bool directory_read(const struct node *node, struct store_txn **txn_r)
+{
+	return begin_read(node_directory(node), txn_r);
 }
 
 static bool is_gone(struct store_txn *txn, uint32_t node)
@@ -165,11 +170,9 @@ bool node_compresses_inline(const struct node *node,
 static void read_spilled(void *arg, uint32_t group, const struct sha256 *hash,
 			 struct buf *out)
 {
-	struct replica *replica = node_replica(arg, group);
-	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct store_txn *txn;
 
-	if (!env || store_read_begin(env, &txn))
+	if (!begin_read(node_replica(arg, group), &txn))
 		return;
 	buf_add_slice(out, missing_spilled(txn, hash));
 	store_end(&txn);
