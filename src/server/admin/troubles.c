@@ -19,6 +19,7 @@
 
 #define TROUBLES_MS 500           /* between two rounds of checks */
 #define TROUBLES_BELIEVED_MS 3000 /* age at which a report no longer counts */
+#define CHECKS_MAX 64             /* rows of trouble_checks */
 
 struct reported {
 	uint32_t node;
@@ -37,8 +38,8 @@ struct troubles {
 	bool settled;
 
 	struct trouble_facts facts;
-	struct buf problems[TROUBLES_MAX]; /* by check; empty: all is well */
-	bool logged[TROUBLES_MAX];
+	struct buf problems[CHECKS_MAX]; /* by check; empty: all is well */
+	bool logged[CHECKS_MAX];
 	bool reported_any; /* the last report was not empty */
 
 	struct reported others[PEERS_MAX];
@@ -63,6 +64,15 @@ static void run_checks(struct troubles *troubles, struct trouble_list *list_r)
 		if (problem->len == 0)
 			continue;
 		trouble_text_clean(problem);
+		if (list_r->count == TROUBLES_MAX) {
+			list_r->items[TROUBLES_MAX - 1] = (struct trouble){
+				SLICE_LIT("more"),
+				SLICE_LIT("there are more troubles than a "
+					  "report holds"),
+				SLICE_LIT("see that node's log"),
+			};
+			continue;
+		}
 		list_r->items[list_r->count++] = (struct trouble){
 			.kind = slice_str(check->kind),
 			.problem = buf_slice(problem),
@@ -205,7 +215,7 @@ struct troubles *troubles_new(struct node *node)
 {
 	struct troubles *troubles = mem_zalloc(1, sizeof(*troubles));
 
-	MUST(trouble_check_count <= TROUBLES_MAX);
+	MUST(trouble_check_count <= CHECKS_MAX);
 	troubles->node = node;
 	troubles->facts.disk_free = UINT64_MAX;
 	timer_init(&troubles->timer, fired);
