@@ -8,7 +8,8 @@ Everything lives in a temporary directory and on free ports of 127.0.0.1.
 $MURDER_BUILD names the build directory ("build" if it is unset).
 
 With shim=True murderd has a disk that forgets: after kill(), power_cut() takes
-back what was not synced (test/shim/shim.h).
+back what was not synced (test/shim/shim.h). With sick=True, node.sick slows or
+hangs its disk and shifts its clock (test/shim/sick.py).
 """
 
 import imaplib
@@ -31,11 +32,13 @@ BUILD = os.environ.get("MURDER_BUILD", os.path.join(ROOT, "build"))
 PASSWORD = "pass-%s-word"
 START_S = 30
 SHIM = os.path.join(BUILD, "test/shim/faultshim.so")
+SICK_SHIM = os.path.join(BUILD, "test/shim/sickshim.so")
 
 sys.path.insert(0, os.path.join(ROOT, "test/shim"))
 sys.dont_write_bytecode = True
 import mupdate_client  # noqa: E402
 from powercut import PowerCut  # noqa: E402
+from sick import HUNG, Sick  # noqa: E402, F401
 
 
 def has_faults():
@@ -50,12 +53,12 @@ def kind_of_build():
     return kind + (" with faults" if has_faults() else "")
 
 
-def preload():
+def preload(shims=(SHIM,)):
     """LD_PRELOAD; the runtime of a sanitizer must stand in front."""
     done = subprocess.run(["ldd", os.path.join(BUILD, "murderd")],
                           capture_output=True, text=True, check=True)
     sanitizers = re.findall(r"lib[at]san\S* => (\S+)", done.stdout)
-    return " ".join(sanitizers + [SHIM])
+    return " ".join(sanitizers + list(shims))
 
 
 def foreign_ports():
@@ -155,7 +158,7 @@ class Node:
     def __init__(self, env=None, settings="", keep=False, shim=False,
                  init=True, hostname="localhost", name="n1", cluster=False,
                  login='plain_without_tls = true; delay = "10ms";',
-                 inline=True):
+                 inline=True, sick=False):
         """Without `inline`, small messages are uploaded like large ones."""
         self.folder = tempfile.mkdtemp(prefix="murder-")
         self.data = os.path.join(self.folder, "data")
@@ -164,6 +167,10 @@ class Node:
         self.env = dict(os.environ, **(env or {}))
         if shim:
             self.env.update(LD_PRELOAD=preload(), MURDER_SHIM_DIR=self.data)
+        if sick:
+            self.sick = Sick(self.data)
+            self.env.update(self.sick.env, LD_PRELOAD=preload(
+                [SICK_SHIM, SHIM] if shim else [SICK_SHIM]))
         self.process = None
         self.program = [os.path.join(BUILD, "murderd")]
         self.keep = keep

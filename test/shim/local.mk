@@ -20,3 +20,14 @@ test_shim_faultshim_so_CPPFLAGS = -U_FORTIFY_SOURCE -D_GNU_SOURCE \
 	-iquote $(top_srcdir)
 test_shim_faultshim_so_CFLAGS = -std=gnu11 -pthread -fPIC $(WARN_CFLAGS)
 test_shim_faultshim_so_LDFLAGS = -shared -pthread
+
+# The slow disk and the wrong clock. Building $(SHIM) builds this one too.
+EXTRA_DIST += test/shim/sick.py
+EXTRA_PROGRAMS += test/shim/sickshim.so
+CLEANFILES += test/shim/sickshim.so
+EXTRA_test_shim_faultshim_so_DEPENDENCIES = test/shim/sickshim.so
+test_shim_sickshim_so_SOURCES = test/shim/sickshim.c
+test_shim_sickshim_so_CPPFLAGS = $(test_shim_faultshim_so_CPPFLAGS)
+test_shim_sickshim_so_CFLAGS = $(test_shim_faultshim_so_CFLAGS)
+test_shim_sickshim_so_LDFLAGS = $(test_shim_faultshim_so_LDFLAGS)
+test_shim_sickshim_so_LDADD = -ldl
