@@ -25,7 +25,8 @@ EXTRA_DIST = LICENSE README.md ARCHITECTURE.md .clang-format .clang-tidy \
 	test/lint_selftest ruff.toml test/dist test/skips test/tidy \
 	test/tidy_selftest test/tsan.supp test/upgrade test/MUTANTS.md \
 	test/corpus test/fuzz test/interop test/model test/mutants \
-	test/scenario share/sample share/calendar CONTRIBUTING.md test/tables
+	test/scenario share/sample share/calendar CONTRIBUTING.md test/tables \
+	test/version
 
 dist_doc_DATA = etc/murderd.conf
 

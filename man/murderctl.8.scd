@@ -325,6 +325,19 @@ the local node.
 	mail group. It is on in a new cluster, and off in one that was created below
 	feature level 6. *status --json* shows it as *roles_enforced*.
 
+*upgrade hold*
+	Keep the cluster's feature level even when all nodes run a newer release, so
+	that each node can go back. Run it before the last node is upgraded. It also
+	works with a running *murderd* of level 7 to 10, which is how a single node
+	is held. *status --json* shows it as *upgrade_held*, and the *version* and
+	*feature_level* of each member.
+
+*upgrade finish*
+	End the hold, and wait until the level has risen. Afterwards no node can go
+	back. The command changes nothing if a member is unreachable or runs an older
+	release than the others. It exits with 3 if the hold has ended and a group
+	still lacks the new level after a minute.
+
 *promote* _name_++
 *demote* _name_
 	Add or remove the role *master*.

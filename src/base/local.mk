@@ -36,6 +36,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/random.c src/base/random.h \
 	src/base/slice.c src/base/slice.h \
 	src/base/task.c src/base/task.h \
+	src/base/version.h \
 	src/base/timer.c src/base/timer.h \
 	src/base/tree.c src/base/tree.h \
 	src/base/uidset.c src/base/uidset.h \

@@ -98,6 +98,7 @@ def source_tests():
     yield Script("tidy/rules", ["test/tidy", "--tap"])
     yield Script("tidy/selftest", ["test/tidy_selftest"])
     yield Script("tidy/tables", ["test/tables"])
+    yield Script("tidy/version", ["test/version"])
     yield Script("tidy/sample", ["share/sample/document", "--check"])
     yield Script("tidy/runner", ["test/check_selftest"])
     yield Script("lint/files", ["test/lint", folder("asan")],

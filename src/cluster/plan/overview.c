@@ -207,7 +207,7 @@ void overview_verdict(const struct plan_cluster *cluster,
 
 /* ---- tables ---- */
 
-#define COLUMNS_MAX 8
+#define COLUMNS_MAX 9
 
 struct table {
 	struct buf text;  /* of all cells */
@@ -370,9 +370,9 @@ static void count_of(const struct plan_cluster *cluster, uint32_t node,
 
 void overview_nodes(const struct plan_cluster *cluster, struct buf *out)
 {
-	static const char *const heads[] = { "NODE",     "NAME", "STATE",
-					     "ROLES",    "ZONE", "HEARD",
-					     "REPLICAS", "LEADS" };
+	static const char *const heads[] = { "NODE",     "NAME",  "STATE",
+					     "ROLES",    "ZONE",  "HEARD",
+					     "REPLICAS", "LEADS", "VERSION" };
 	struct table table = table_begin(heads, ARRAY_LEN(heads));
 
 	for (unsigned i = 0; i < cluster->member_count; i++) {
@@ -392,6 +392,7 @@ void overview_nodes(const struct plan_cluster *cluster, struct buf *out)
 			   cluster->limits.healthy_ms);
 		cell_number(&table, replicas);
 		cell_number(&table, leads);
+		cell_slice(&table, member->version);
 	}
 	table_end(&table, out);
 }

@@ -5,6 +5,7 @@
 #include "cluster/directory/roles.h"
 #include "cluster/plan/overview.h"
 #include "cluster/plan/plan_rules.h"
+#include "cluster/plan/upgrade.h"
 
 static bool is_in_service(const struct plan_member *member)
 {
@@ -75,4 +76,5 @@ void overview_advice(const struct plan_cluster *cluster,
 {
 	advise_unreachable(cluster, health->stopped == 0, out);
 	advise_roles(cluster, out);
+	upgrade_describe(cluster, out);
 }

@@ -54,6 +54,10 @@ struct plan_member {
 	 * leader counts from then on, so that nobody looks dead who is not.
 	 */
 	uint64_t silent_ms;
+
+	/* Of the program that it last reported; empty and 0 if unknown. */
+	struct slice version;
+	uint32_t supported_level;
 };
 
 /* What a replica is by the newest configuration in its group's log. */
@@ -146,6 +150,7 @@ struct plan_cluster {
 	unsigned group_count;
 	bool transferring;   /* a leadership is being handed over */
 	bool roles_enforced; /* roles.h */
+	bool level_held;     /* upgrade.h */
 };
 
 /* Settings of the directory: a decimal number, and of new mail groups .. */

@@ -149,7 +149,8 @@ static void grow_level(struct plan_work *work, struct plan *plan)
 		    member->feature_level < level)
 			level = member->feature_level;
 	}
-	if (level == UINT32_MAX || level <= cluster->feature_level)
+	if (level == UINT32_MAX || level <= cluster->feature_level ||
+	    cluster->level_held)
 		return;
 	work->step = new_step(plan);
 	work->step->level = level;

@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "base/panic.h"
 #include "cluster/directory/roles.h"
+#include "cluster/plan/upgrade.h"
 
 /* ---- members ---- */
 
@@ -171,6 +172,7 @@ enum err plan_load(struct plan_cluster *cluster, struct store_txn *txn,
 	directory_counters_get(txn, &counters);
 	cluster->feature_level = counters.feature_level;
 	cluster->roles_enforced = roles_are_enforced(txn);
+	cluster->level_held = upgrade_is_held(txn);
 	load_members(cluster, txn, arena);
 	load_groups(cluster, txn, arena);
 	load_settings(cluster, txn, arena);

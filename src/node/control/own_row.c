@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/plan/upgrade.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
 
@@ -61,14 +62,41 @@ static bool has_address(const struct directory_member *row, struct slice own)
 	return false;
 }
 
+/*
+ * The level for the row: the cluster's while it is held. This snapshot is no
+ * older than the row, so the row's epoch guards against a later hold. If it
+ * cannot be read, the row stays as it is until the next look.
+ */
+static uint32_t offered_level(struct own_row *own,
+			      const struct directory_member *row,
+			      uint32_t cluster_level)
+{
+	struct store_env *env = replica_env(node_directory(own->node));
+	struct store_txn *txn;
+
+	if (cluster_level == own_feature_level())
+		return cluster_level;
+	if (env && !store_read_begin(env, &txn)) {
+		bool held = upgrade_is_held(txn);
+		enum err err = store_txn_error(txn);
+
+		store_end(&txn);
+		if (!err)
+			return held ? cluster_level : own_feature_level();
+	}
+	timer_set(io_loop_timers(own->node->main), &own->retry,
+		  OWN_ROW_RETRY_MS);
+	return row->feature_level;
+}
+
 /* What is not as it is; 0: the row is true. */
 static uint8_t differs(const struct own_row *own,
-		       const struct directory_member *row)
+		       const struct directory_member *row, uint32_t level)
 {
 	const struct settings *settings = own->node->settings;
 	uint8_t fields = 0;
 
-	if (row->feature_level != own_feature_level())
+	if (row->feature_level != level)
 		fields |= DIRECTORY_MEMBER_FEATURE_LEVEL;
 	if (settings->cluster.count > 0 && !own->address_was_set)
 		fields |= DIRECTORY_MEMBER_ADDRESSES;
@@ -76,8 +104,9 @@ static uint8_t differs(const struct own_row *own,
 }
 
 static void set(struct own_row *own, const struct directory_member *row,
-		uint8_t fields)
+		uint32_t level)
 {
+	uint8_t fields = differs(own, row, level);
 	struct node *node = own->node;
 	struct directory_member_set command = {
 		.fields = fields,
@@ -85,7 +114,9 @@ static void set(struct own_row *own, const struct directory_member *row,
 	};
 	enum err err;
 
-	command.member.feature_level = own_feature_level();
+	if (!fields)
+		return;
+	command.member.feature_level = level;
 	if (fields & DIRECTORY_MEMBER_ADDRESSES) {
 		command.member.addresses[0] =
 			slice_str(node->settings->cluster_address);
@@ -108,11 +139,8 @@ static void set(struct own_row *own, const struct directory_member *row,
 void own_row_look(struct own_row *own, const struct directory_member *row,
 		  uint32_t cluster_level)
 {
-	uint8_t fields;
-
 	if (has_address(row, slice_str(own->node->settings->cluster_address)))
 		own->address_was_set = true;
-	fields = differs(own, row);
 	if (own->busy || own->stopped)
 		return;
 	if (cluster_level > own_feature_level()) {
@@ -121,8 +149,8 @@ void own_row_look(struct own_row *own, const struct directory_member *row,
 			  "stopping; upgrade it",
 			  cluster_level, own_feature_level());
 		node_stop(own->node);
-	} else if (fields) {
-		set(own, row, fields);
+	} else {
+		set(own, row, offered_level(own, row, cluster_level));
 	}
 }
 

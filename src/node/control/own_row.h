@@ -6,6 +6,8 @@
  * never sinks: a program that cannot what the cluster does must not take part,
  * as it would meet commands that it does not know.
  *
+ * While the level is held, the row has the cluster's level (upgrade.h).
+ *
  * On the main loop.
  */
 #ifndef SERVER_OWN_ROW_H

@@ -15,6 +15,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "cluster/directory/directory.h"
 #include "cluster/plan/report.h"
 #include "raft/replica/replica_member.h"
@@ -45,6 +46,7 @@ struct kept_group {
 struct kept_node {
 	uint32_t node;
 	uint32_t feature_level;
+	char version[VERSION_TEXT_MAX + 1];
 	uint64_t at_ms; /* monotonic; the newest message */
 	struct kept_group *groups;
 	size_t count;
@@ -70,13 +72,20 @@ static uint64_t now_ms(const struct reports *reports)
 
 /* ---- keeping ---- */
 
-static struct kept_node *node_get(struct reports *reports, uint32_t node)
+static struct kept_node *node_find(const struct reports *reports, uint32_t node)
 {
-	struct kept_node *kept;
-
 	for (size_t i = 0; i < reports->count; i++)
 		if (reports->nodes[i].node == node)
 			return &reports->nodes[i];
+	return NULL;
+}
+
+static struct kept_node *node_get(struct reports *reports, uint32_t node)
+{
+	struct kept_node *kept = node_find(reports, node);
+
+	if (kept)
+		return kept;
 	if (reports->count == NODES_MAX)
 		return NULL;
 	reports->nodes = mem_realloc(reports->nodes,
@@ -119,6 +128,8 @@ static void keep(struct reports *reports, const struct report *report)
 	if (!node)
 		return;
 	node->at_ms = now;
+	if (node->feature_level != report->feature_level)
+		node->version[0] = '\0';
 	node->feature_level = report->feature_level;
 	for (size_t i = 0; i < report->group_count; i++) {
 		const struct report_group *from = &report->groups[i];
@@ -147,6 +158,16 @@ void reports_take(struct reports *reports, uint32_t node, struct slice octets)
 	else
 		LOG_WARN("cannot decode a status report from node %u", node);
 	arena_fini(&arena);
+}
+
+void reports_take_version(struct node *node, uint32_t from, struct slice text)
+{
+	struct kept_node *kept = node_find(node->reports, from);
+
+	if (!kept || text.len == 0 || text.len > VERSION_TEXT_MAX)
+		return;
+	memcpy(kept->version, text.data, text.len);
+	kept->version[text.len] = '\0';
 }
 
 /* ---- this node's own ---- */
@@ -285,6 +306,8 @@ void reports_now(struct reports *reports)
 		add_group(node_group(node, i), &report, &arena);
 	keep(reports, &report);
 	send(reports, &report);
+	reports_take_version(node, report.node, SLICE_LIT(PACKAGE_VERSION));
+	node_peers_tell(node, 0, TOLD_VERSION, SLICE_LIT(PACKAGE_VERSION));
 	arena_fini(&arena);
 }
 
@@ -427,6 +450,20 @@ static void fill_group(const struct reports *reports, struct plan_group *group,
 	}
 }
 
+static void fill_release(const struct reports *reports,
+			 struct plan_member *member, struct arena *arena)
+{
+	const struct kept_node *kept = node_find(reports, member->node);
+
+	if (!kept)
+		return;
+	member->supported_level = kept->feature_level;
+	if (kept->version[0])
+		member->version = arena_slice(arena, slice_str(kept->version));
+	else if (kept->feature_level < VERSION_NUMBERED_LEVEL)
+		member->version = SLICE_LIT(VERSION_UNNUMBERED);
+}
+
 void reports_fill(const struct reports *reports, struct plan_cluster *cluster,
 		  uint64_t since_ms, struct arena *arena)
 {
@@ -437,6 +474,7 @@ void reports_fill(const struct reports *reports, struct plan_cluster *cluster,
 		uint64_t age = reports_age_ms(reports, member->node);
 
 		member->silent_ms = age < watched ? age : watched;
+		fill_release(reports, member, arena);
 	}
 	for (unsigned i = 0; i < cluster->group_count; i++)
 		fill_group(reports, &cluster->groups[i], arena);

@@ -29,6 +29,9 @@ void reports_free(struct reports **reportsp);
 /* A report has come from `node`, as its link proves. */
 void reports_take(struct reports *reports, uint32_t node, struct slice octets);
 
+/* TOLD_VERSION, which follows each report: the version of node `from`. */
+void reports_take_version(struct node *node, uint32_t from, struct slice text);
+
 /* A report soon: something has changed here. */
 void reports_hurry(struct reports *reports);
 

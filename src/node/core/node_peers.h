@@ -50,6 +50,7 @@ enum told_kind {
 	TOLD_SESSIONS_ANSWER = 33, /* likewise */
 	TOLD_TICKET_KEYS = 40,     /* ticket_keys.h */
 	TOLD_FRONTEND = 41,        /* frontends.h */
+	TOLD_VERSION = 42,         /* reports.h */
 };
 
 /*

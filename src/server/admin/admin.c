@@ -313,7 +313,8 @@ bool admin_all_know(struct admin_call *call, uint16_t kind)
 	if (node_feature_level(call->node) >= directory_command_level(kind))
 		return true;
 	admin_fail(call, ERR_UNAVAILABLE,
-		   "some nodes run an older release: upgrade them first");
+		   "some nodes run an older release, or the level is held: "
+		   "upgrade them first, then run `murderctl upgrade finish`");
 	return false;
 }
 

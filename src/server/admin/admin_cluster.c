@@ -108,6 +108,12 @@ static json_t *member_json(const struct node *node,
 	json_object_set_new(item, "address", admin_string(member->address));
 	json_object_set_new(item, "reachable",
 			    json_boolean(plan_is_heard(cluster, member->node)));
+	if (member->version.len > 0)
+		json_object_set_new(item, "version",
+				    admin_string(member->version));
+	if (member->supported_level > 0)
+		json_object_set_new(item, "feature_level",
+				    json_integer(member->supported_level));
 	if (age != UINT64_MAX)
 		json_object_set_new(item, "heard_ms",
 				    json_integer((json_int_t)age));
@@ -363,6 +369,8 @@ static void looked(struct admin_call *call)
 		json_object_set_new(
 			state->result, "feature_level",
 			json_integer((json_int_t)view->cluster.feature_level));
+		json_object_set_new(state->result, "upgrade_held",
+				    json_boolean(view->cluster.level_held));
 		json_object_set_new(state->result, "roles_enforced",
 				    json_boolean(view->cluster.roles_enforced));
 		json_object_set_new(state->result, "managers",

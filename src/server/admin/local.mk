@@ -5,6 +5,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/index/admin_index.h \
 	src/server/admin/queue/admin_queue.c \
 	src/server/admin/queue/admin_queue.h \
+	src/server/admin/upgrade/admin_upgrade.c \
+	src/server/admin/upgrade/old_daemon.h \
 	src/server/admin/metadata/admin_metadata.c \
 	src/server/admin/admin.c src/server/admin/admin.h \
 	src/server/admin/admin_account.c \

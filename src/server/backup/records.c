@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "cluster/directory/roles.h"
 #include "cluster/plan/plan.h"
+#include "cluster/plan/upgrade.h"
 
 json_t *record_add(json_t *records, const char *kind, struct slice name)
 {
@@ -37,7 +38,7 @@ static bool describes_layout(struct slice name)
 {
 	static const char *const names[] = {
 		PLAN_SETTING_GROUPS, PLAN_SETTING_WANTED, PLAN_SETTING_ZONES,
-		PLAN_SETTING_WEIGHT, ROLES_SETTING,
+		PLAN_SETTING_WEIGHT, ROLES_SETTING,       UPGRADE_HOLD_SETTING,
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)

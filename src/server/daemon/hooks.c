@@ -63,6 +63,7 @@ static node_message_handler *const messages[] = {
 	[TOLD_TICKET_KEYS] = ticket_keys_take,
 	[TOLD_FRONTEND] = frontends_take,
 	[TOLD_REPORT] = on_report,
+	[TOLD_VERSION] = reports_take_version,
 	[TOLD_ORDER] = on_order,
 	[TOLD_CLAIM] = on_claim,
 	[TOLD_KEY_ASKED] = on_key_asked,

@@ -9,6 +9,7 @@
 #include "base/digest.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "io/disk.h"
@@ -45,7 +46,7 @@ struct sort_file {
 	uint64_t checksum;
 };
 
-/* Differs for another mailbox, cluster, release or kind of machine. */
+/* Differs for another mailbox, cluster, format or kind of machine. */
 static uint64_t origin_of(const struct node *node, struct sort_cache_name name)
 {
 	const uint64_t numbers[] = { SORT_KEYS_VERSION,
@@ -53,7 +54,7 @@ static uint64_t origin_of(const struct node *node, struct sort_cache_name name)
 				     name.uidvalidity };
 	const struct slice pieces[] = { slice_of(numbers, sizeof(numbers)),
 					slice_str(node->identity.cluster),
-					slice_str(PACKAGE_VERSION) };
+					slice_str(VERSION_UNNUMBERED) };
 
 	return xxh3_pieces(pieces, ARRAY_LEN(pieces));
 }

@@ -3,7 +3,7 @@
  * made again after a restart.
  *
  * They are only a cache: nothing is synced, and a file that is missing, damaged
- * or of another release is ignored. All but the last four functions block.
+ * or of another format is ignored. All but the last four functions block.
  */
 #ifndef SERVER_IMAP_SORT_FILE_H
 #define SERVER_IMAP_SORT_FILE_H

@@ -185,6 +185,9 @@ static void add_health(struct exposition *text, const json_t *status)
 	exposition_gauge(text, "murder_cluster_feature_level",
 			 "The feature level of the cluster.",
 			 status_number(status, "feature_level"));
+	exposition_gauge(text, "murder_cluster_upgrade_held",
+			 "1 while the feature level is held.",
+			 status_flag(status, "upgrade_held"));
 	exposition_family(text, "murder_member_up", "gauge",
 			  "1 if this node hears from the member.");
 	for (size_t i = 0; (member = status_item(status, "members", i)); i++) {

@@ -11,6 +11,7 @@
 
 #include "base/fault.h"
 #include "base/panic.h"
+#include "base/version.h"
 
 /* Raise it when the format changes, or the text that SEARCH matches. */
 #define SEGMENT_VERSION 2
@@ -38,7 +39,7 @@ static uint64_t origin(void)
 {
 	const int numbers[] = { SEGMENT_VERSION, _libunistring_version };
 	const struct slice pieces[] = { slice_of(numbers, sizeof(numbers)),
-					slice_str(PACKAGE_VERSION),
+					slice_str(VERSION_UNNUMBERED),
 					slice_str(gnu_get_libc_version()) };
 
 	return xxh3_pieces(pieces, ARRAY_LEN(pieces));

@@ -68,7 +68,7 @@ bool segment_remove(const struct segment_folder *folder,
 		    struct uid_range range);
 
 /*
- * ERR_CORRUPT; ERR_VERSION: written by another release or with other libraries;
+ * ERR_CORRUPT; ERR_VERSION: written in another format or with other libraries;
  * errors of the disk. Call segment_close in any case.
  */
 must_use enum err segment_open(struct segment *segment,

@@ -313,7 +313,8 @@ function memberState(member, troubles) {
 function memberHead(member, troubles) {
   const silent = member.heard_ms && ` for ${duration(member.heard_ms)}`;
   const [tone, note] = memberState(member, troubles);
-  const about = [...member.roles, member.zone && `zone ${member.zone}`];
+  const about = [...member.roles, member.zone && `zone ${member.zone}`,
+                 member.version && `version ${member.version}`];
   return html(
     "th", { scope: "row", class: tone },
     html("span", { class: "dot", title: member.name }, member.name),
@@ -400,6 +401,7 @@ function showEvents(events, now) {
 function showAll(data) {
   const { status, now_ms: now } = data;
   show("#node", [status.name, `version ${status.version}`,
+                 status.upgrade_held && `feature level held at ${status.feature_level}`,
                  `up ${duration(now - data.started_ms)}`]
     .filter(Boolean).join(" · "));
   showVerdict(status);

@@ -66,17 +66,18 @@ Test(overview, nodes_stand_in_columns_and_removed_ones_nowhere)
 	members[2].silent_ms = 7000000;
 	members[3].state = DIRECTORY_MEMBER_REMOVED;
 	members[4].silent_ms = PLAN_NEVER;
+	members[0].version = SLICE_LIT("0.11.2");
 	overview_nodes(&cluster, &out);
 	expect(&out, "NODE  NAME    STATE     ROLES                    ZONE  "
-		     "HEARD        REPLICAS  LEADS\n"
+		     "HEARD        REPLICAS  LEADS  VERSION\n"
 		     "1     n1      active    master,frontend,backend  a     "
-		     "now          1         0\n"
+		     "now          1         0      0.11.2\n"
 		     "2     second  active    master                   -     "
-		     "95 s ago     0         0\n"
+		     "95 s ago     0         0      -\n"
 		     "3     n3      draining  master,frontend,backend  a     "
-		     "116 min ago  1         1\n"
+		     "116 min ago  1         1      -\n"
 		     "5     n5      active    master,frontend,backend  a     "
-		     "never        0         0\n");
+		     "never        0         0      -\n");
 	buf_fini(&out);
 }
 

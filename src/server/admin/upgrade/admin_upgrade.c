@@ -1,0 +1,203 @@
+/*
+ * `murderctl upgrade hold|finish` (cluster/plan/upgrade.h).
+ *
+ * hold:    set the setting -> write this node's member row -> reply
+ * finish:  check the members -> delete the setting -> wait for the level
+ *
+ * Both can be repeated from any point.
+ */
+#include "base/mem.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/plan/plan_rules.h"
+#include "cluster/plan/upgrade.h"
+#include "server/admin/admin_call.h"
+
+#define POLL_MS 100
+/* A member that has just restarted gets this long to report its release. */
+#define REPORT_POLLS_MAX 30
+#define RAISE_POLLS_MAX 600
+
+static void put_setting(struct admin_call *call, struct slice value,
+			const char *what, admin_step *next)
+{
+	const struct directory_setting_put put = {
+		.name = SLICE_LIT(UPGRADE_HOLD_SETTING),
+		.value = value,
+	};
+	enum err err = directory_setting_put_encode(&put, admin_body(call));
+
+	admin_propose(call, 0, DIRECTORY_SETTING_PUT, err, what, next);
+}
+
+static void reply(struct admin_call *call, uint32_t level, bool held)
+{
+	admin_ok(call, json_pack("{s:I, s:b}", "feature_level",
+				 (json_int_t)level, "upgrade_held", held));
+}
+
+/* ---- hold ---- */
+
+static void hold_done(struct admin_call *call)
+{
+	reply(call, node_feature_level(call->node), true);
+}
+
+/*
+ * The row is written even if it has this level. That changes its epoch, so an
+ * update that was prepared before the hold can no longer be applied.
+ */
+static bool hold_edit_row(struct admin_call *call unused_arg,
+			  struct store_txn *txn,
+			  struct directory_member_set *command)
+{
+	struct directory_counters counters;
+
+	directory_counters_get(txn, &counters);
+	command->fields = DIRECTORY_MEMBER_FEATURE_LEVEL;
+	command->member.feature_level = counters.feature_level;
+	return true;
+}
+
+static void hold_stored(struct admin_call *call)
+{
+	admin_change_member(call,
+			    "the hold is set, but its level is not confirmed; "
+			    "run the command again",
+			    hold_edit_row, hold_done);
+}
+
+static void hold_store(struct admin_call *call)
+{
+	put_setting(call, SLICE_LIT(UPGRADE_HOLD_ON),
+		    "cannot hold the feature level", hold_stored);
+}
+
+void admin_upgrade_hold(struct admin_call *call)
+{
+	admin_read_index(call, 0, hold_store);
+}
+
+/* ---- finish ---- */
+
+struct finish {
+	struct admin_call *call;
+	struct admin_view view;
+	struct timer timer;
+	uint32_t target; /* 0 while the members are being checked */
+	unsigned polls;
+	bool sleeping;
+};
+
+static void finish_look(struct admin_call *call);
+
+static void finish_wake(struct timer *timer)
+{
+	struct finish *finish = container_of(timer, struct finish, timer);
+
+	finish->sleeping = false;
+	finish_look(finish->call);
+}
+
+/* Looks again later. False: the time is up, or the node is stopping. */
+static bool finish_sleep(struct finish *finish, unsigned polls_max)
+{
+	struct node *node = finish->call->node;
+
+	if (node->stopping || ++finish->polls > polls_max)
+		return false;
+	finish->sleeping = true;
+	timer_set(io_loop_timers(node->main), &finish->timer, POLL_MS);
+	return true;
+}
+
+static void finish_check_members(struct admin_call *call)
+{
+	struct finish *finish = call->state;
+	const struct plan_cluster *cluster = &finish->view.cluster;
+	uint32_t target = upgrade_target(cluster);
+	const struct plan_member *member =
+		upgrade_find_obstacle(cluster, target);
+
+	if (finish->view.err) {
+		admin_fail(call, finish->view.err,
+			   "cannot read the list of members: %s; see "
+			   "`murderctl status`",
+			   err_text(finish->view.err));
+	} else if (!member) {
+		finish->target = target;
+		put_setting(call, SLICE_NONE, "cannot finish the upgrade",
+			    finish_look);
+	} else if (!finish_sleep(finish, REPORT_POLLS_MAX)) {
+		admin_fail(
+			call, ERR_UNAVAILABLE,
+			"cannot raise the feature level to %u: %.*s %s; "
+			"nothing was changed",
+			target, SLICE_FMT(member->name),
+			plan_is_heard(cluster, member->node)
+				? "runs an older release; upgrade it first"
+				: "is unreachable; start or remove it first");
+	}
+}
+
+static void finish_await_level(struct admin_call *call)
+{
+	struct finish *finish = call->state;
+	const struct plan_cluster *cluster = &finish->view.cluster;
+	unsigned raised = 0;
+
+	for (unsigned i = 0; i < cluster->group_count; i++)
+		raised += cluster->groups[i].feature_level >= finish->target;
+	if (cluster->feature_level >= finish->target &&
+	    raised == cluster->group_count) {
+		reply(call, cluster->feature_level, cluster->level_held);
+	} else if (finish_sleep(finish, RAISE_POLLS_MAX)) {
+		admin_progress_step(call,
+				    SLICE_LIT("raising the groups' level"),
+				    raised, cluster->group_count);
+	} else {
+		admin_outcome_unknown(call);
+		admin_fail(call, ERR_TIMEOUT,
+			   "the hold has ended, but not all groups have "
+			   "feature level %u yet; they get it by themselves; "
+			   "see `murderctl status`",
+			   finish->target);
+	}
+}
+
+static void finish_look(struct admin_call *call)
+{
+	struct finish *finish = call->state;
+
+	admin_look(call, &finish->view,
+		   finish->target ? finish_await_level : finish_check_members);
+}
+
+static void finish_stop(struct admin_call *call)
+{
+	struct finish *finish = call->state;
+
+	/* Ends the call as if the time were up. */
+	if (finish->sleeping)
+		finish->view.next(call);
+}
+
+static void finish_free(struct admin_call *call)
+{
+	struct finish *finish = call->state;
+
+	admin_view_fini(&finish->view);
+	timer_stop(io_loop_timers(call->node->main), &finish->timer);
+	mem_free(finish);
+}
+
+void admin_upgrade_finish(struct admin_call *call)
+{
+	struct finish *finish = mem_zalloc(1, sizeof(*finish));
+
+	finish->call = call;
+	timer_init(&finish->timer, finish_wake);
+	call->state = finish;
+	call->fini = finish_free;
+	call->stop = finish_stop;
+	admin_read_index(call, 0, finish_look);
+}

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""murderctl upgrade hold and finish, and the versions in status.
+
+The old release is this build at a lower level. test/upgrade has the real one.
+"""
+
+import re
+import sys
+
+import backup_site
+import cluster
+import murder
+from layouts import until
+
+test = murder.Tests()
+OLD_LEVEL = 10
+OLD = {"MURDER_TUNE": "feature_level=%d" % OLD_LEVEL}
+NEW = {"MURDER_TUNE": ""}
+
+
+def state(answer):
+    return answer["feature_level"], answer["upgrade_held"]
+
+
+def version_of(node):
+    version = node.ctl_text("--version").split()[1]
+    return version, int(version.split(".")[1])
+
+
+def restart(node, env):
+    node.kill()
+    node.start(env=env)
+
+
+def assert_finish_refused(node, reason):
+    status, answer = node.try_ctl("upgrade", "finish")
+    assert status == 1 and reason in answer["text"], answer
+    assert state(node.status()) == (OLD_LEVEL, True)
+
+
+@test
+def the_hold_outlasts_restarts_and_joins():
+    with cluster.Cluster(2, "mail_groups = 1;", env=OLD) as nodes:
+        version, level = version_of(nodes[0])
+        restart(nodes[1], NEW)
+        nodes.settle()
+        assert state(nodes[1].ctl("upgrade", "hold")) == (OLD_LEVEL, True)
+        assert_finish_refused(nodes[1], "n1 runs an older release")
+        restart(nodes[0], NEW)
+        nodes.options["env"] = NEW
+        nodes.join(nodes.new_node())
+        nodes.settle()
+        until(lambda: [(member.get("version"), member.get("feature_level"))
+                       for member in nodes[2].status()["members"]]
+              == [(version, level)] * 3, "all versions")
+        page = nodes[2].ctl_text("status")
+        assert len(re.findall(r"^\d .* %s$" % version, page, re.M)) == 3, page
+        assert "feature level is held at %d" % OLD_LEVEL in page, page
+
+        leader = nodes.leader(0)
+        leader.kill()
+        other = nodes.living()[0]
+        until(lambda: not all(member["reachable"] for member
+                              in other.status()["members"]), "its silence")
+        assert_finish_refused(other, leader.name + " is unreachable")
+        leader.start(env=NEW)
+        nodes.settle()
+        for _ in range(2):
+            assert state(other.ctl("upgrade", "finish")) == (level, False)
+        assert "is held" not in other.ctl_text("status")
+
+
+@test
+def a_single_node_goes_back_and_its_backup_holds_nothing():
+    with murder.Node(env=OLD) as node, backup_site.directory() as backup:
+        _, level = version_of(node)
+        node.ctl("upgrade", "hold")
+        for name, env in (("ann", NEW), ("bob", OLD), ("eve", NEW)):
+            restart(node, env)
+            node.user(name)
+            assert state(node.status()) == (OLD_LEVEL, True)
+        node.ctl("backup", backup)
+        assert state(node.ctl("upgrade", "finish")) == (level, False)
+        with murder.Node() as other:
+            other.ctl("restore", backup)
+            assert state(other.status()) == (level, False)
+
+
+if not murder.has_faults():
+    print("needs a build with faults")
+    sys.exit(77)
+test.run()
