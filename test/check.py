@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Builds Murder and runs its tests; ./check starts it.
 
-    ./check                  a sample of every kind of test: 15 minutes at most
+    ./check                  a sample of every kind of test: 20 minutes at most
     ./check --quick          the tests of the changed files: 3 minutes at most
-    ./check --full           all tests
-    ./check --rest           only what --full adds to the default run
+    ./check --lint           the linters and type checks
+    ./check --full           all tests, and the linters
+    ./check --rest           the tests that the default run leaves out
     ./check unit sim/new     these stages and jobs, whole
     ./check --list           the stages
 
@@ -12,11 +13,12 @@ A job is one build or one test program. test/runner/catalog.py finds the jobs,
 and test/plan says which of them are slow.
 
 Each kind of build has its folder build-check/KIND, and each job its log in
-build-check/log. The last line is "N passed, N failed, N skipped" over all that
-ran; the exit status is 1 if something failed or nothing ran.
+build-check/log. The last line is "N passed, N failed, N skipped" over the tests
+that ran; the exit status is 1 if something failed or nothing ran.
 
-What counts as a test: each build, each criterion test, each rule of test/tidy,
-each fuzz target, each scenario. A program may report its own tests in TAP
+What counts as a test: each criterion test, each rule of test/tidy, each fuzz
+target, each scenario. Builds and linted files count only if they fail or are
+skipped. A program may report its own tests in TAP
 ("ok NAME", "not ok NAME", "ok NAME # SKIP reason"); if it prints none, its exit
 status is one test (0 passed, 77 skipped with the last line as the reason).
 
@@ -37,7 +39,7 @@ from runner import BUILDS, LOGS, ROOT, read
 from runner.catalog import STAGES, all_jobs
 from runner.plan import Plan, changed_files, missing_packages
 from runner.processes import Runner
-from runner.results import Results, counts, read_skips
+from runner.results import Results, counts, read_skips, summary
 from runner.schedule import run_jobs, with_needs
 
 SLOWEST_SHOWN = 15
@@ -49,8 +51,9 @@ def parse_options():
         "kind of test.")
     levels = parser.add_mutually_exclusive_group()
     for level, text in (("quick", "run the tests of the changed files"),
-                        ("full", "run all tests"),
-                        ("rest", "run only what --full adds")):
+                        ("lint", "run the linters and type checks"),
+                        ("full", "run all tests, and the linters"),
+                        ("rest", "run the tests that the default run omits")):
         levels.add_argument("--" + level, dest="level", action="store_const",
                             const=level, help=text)
     parser.add_argument("--list", action="store_true", help="list the stages")
@@ -66,12 +69,12 @@ def choose_jobs(options, results):
     jobs = all_jobs()
     plan = Plan(read(os.path.join(ROOT, "test/plan")), jobs)
     level = options.level
-    if options.names and level != "rest":
+    if options.names and level not in ("rest", "lint"):
         level = "full"
     changed = changed_files() if level == "quick" else ()
     missing, wanted = missing_packages(), []
     for job in plan.choose(level or "default", options.names, changed):
-        if absent := sorted(plan.packages(job) & missing):
+        if absent := sorted(plan.words("packages", job) & missing):
             results.excuse(job.name, "it needs " + ", ".join(absent)
                            + ", which only root can install")
         else:
@@ -116,7 +119,7 @@ def show_times(jobs, wall_s):
         if own := [job for job in jobs if job.stage == stage]:
             print(row % (sum(job.wall_s for job in own),
                          sum(job.cpu_s for job in own),
-                         "%s: %s" % (stage, counts([j.results for j in own]))))
+                         stage + ": " + summary([j.results for j in own])))
     print(row % (wall_s, sum(job.cpu_s for job in jobs), "the whole run\n"))
 
 

@@ -39,6 +39,7 @@ class Build(Job):
         super().__init__(name, needs, slots=0, lock="build")
         self.command = command
         self.cwd = cwd
+        self.results.are_tests = False
 
     def run(self, runner):
         status, log = runner.run(self, self.command, BUILD_S, cwd=self.cwd)

@@ -6,7 +6,7 @@ import re
 
 from . import CORES, ROOT, read
 from .builds import UNOPTIMIZED, Autogen, Build, Configure, folder, make
-from .programs import Fuzz, Script, Unit
+from .programs import Fuzz, Lint, Script, Unit
 from .schedule import SLOTS
 
 STAGES = {
@@ -24,7 +24,7 @@ STAGES = {
     "interop": "real clients, stock Cyrus and Dovecot",
     "docs": "the manual: links resolve, commands work as written",
     "package": "the Debian package, on machines that run systemd",
-    "upgrade": "from the oldest supported release: data, commands, settings",
+    "upgrade": "from earlier releases: data, commands, settings",
     "model": "the models of the protocols hold, and broken variants fail",
     "sim": "the whole cluster in one process, with faults",
     "jepsen": "real daemons under real faults, with checked histories",
@@ -33,8 +33,8 @@ STAGES = {
 THREADED = ("io", "node", "server")  # their code runs in several threads
 JEPSEN_SAMPLE = "append"  # the workload of the default run
 LONG_S = 10 * 60
-UPGRADE_S = 2 * LONG_S  # every case runs for two old releases
-PACKAGE_S = 40 * 60  # a release build, debootstrap and five machines
+UPGRADE_S = 3 * LONG_S  # most cases run for three old releases
+PACKAGE_S = 50 * 60  # two packages, debootstrap and six machines
 COMPILES = {"timeout": LONG_S, "slots": CORES}  # a test that builds the product
 
 DAEMON = ["build/shim"]  # it needs build/asan: murderd and murderctl
@@ -76,7 +76,8 @@ def first_builds():
 def later_builds():
     """In the order in which they run, beside the tests."""
     units = unit_programs()
-    for name in sorted(units, key=lambda name: name != "imap"):  # for scenes
+    # The scenes need the first of these, and the second runs longest.
+    for name in sorted(units, key=lambda name: name not in ("imap", "server")):
         yield make("build/unit-" + name, "asan", [UNOPTIMIZED, units[name]],
                    "build/asan")
     yield make("build/sim", "asan", ["test/sim/murdersim"], "build/asan")
@@ -101,8 +102,8 @@ def source_tests():
     yield Script("tidy/version", ["test/version"])
     yield Script("tidy/sample", ["share/sample/document", "--check"])
     yield Script("tidy/runner", ["test/check_selftest"])
-    yield Script("lint/files", ["test/lint", folder("asan")],
-                 ["build/configure-asan", "build/linters"], LONG_S, slots=CORES)
+    yield Lint("lint/files", ["test/lint", folder("asan")],
+               ["build/configure-asan", "build/linters"], LONG_S, slots=CORES)
     yield Script("lint/selftest", ["test/lint_selftest"], ["build/linters"])
     yield Script("model", ["test/model/run"], slots=CORES)
     yield Script("jepsen/self", ["jepsen/run", "--self"], ["build/jepsen"],

@@ -5,10 +5,10 @@ import os
 import re
 import subprocess
 
-from . import ROOT
+from . import ROOT, read
 from .schedule import SLOTS
 
-SECTIONS = ("slow", "quick", "long", "packages")
+SECTIONS = ("slow", "sample", "quick", "long", "packages")
 
 
 class Plan:
@@ -29,7 +29,9 @@ class Plan:
                                  % (number, "], [".join(SECTIONS)))
             if words[0].startswith("["):
                 continue
-            if len(words) > 1 and entries is not self.lists["packages"]:
+            if entries is self.lists["sample"]:
+                check_sample(number, *words)
+            elif len(words) > 1 and entries is not self.lists["packages"]:
                 raise ValueError("test/plan:%d: expected one name" % number)
             if not any(matches(job, words[0]) for job in self.tests):
                 raise ValueError("test/plan:%d: %s matches no job"
@@ -48,10 +50,17 @@ class Plan:
         touched = set(map(job_of_file, changed))
         wanted = {
             "full": lambda job: True,
-            "default": lambda job: not self.has("slow", job),
+            "lint": lambda job: job.stage == "lint",
+            "default": lambda job: job.stage != "lint" and (
+                self.has("sample", job) or not self.has("slow", job)),
             "rest": lambda job: self.has("slow", job),
             "quick": lambda job: self.has("quick", job) or job.name in touched,
         }[level]
+        for job in self.tests:
+            sample = sorted(self.words("sample", job))
+            if sample and self.has("slow", job):
+                job.selection = {"default": sample,
+                                 "rest": ["--except", *sample]}.get(level, [])
         return [job for job in self.tests if wanted(job) and (
             not names or any(matches(job, name) for name in names))]
 
@@ -63,9 +72,22 @@ class Plan:
         return sorted(jobs, key=lambda job: (job.slots not in (0, SLOTS),
                                              not self.has("long", job)))
 
-    def packages(self, job):
-        return {package for pattern, *packages in self.lists["packages"]
-                if matches(job, pattern) for package in packages}
+    def words(self, section, job):
+        """What follows the patterns that match the job."""
+        return {word for pattern, *words in self.lists[section]
+                if matches(job, pattern) for word in words}
+
+
+def check_sample(number, job, *tests):
+    """A sample that names no test of its scenario would pass unseen."""
+    if not job.startswith("scenario/") or not tests:
+        raise ValueError("test/plan:%d: expected a scenario and its tests"
+                         % number)
+    source = read(os.path.join(ROOT, "test", job + ".py"))
+    for test in tests:
+        if "@test\ndef %s(" % test not in source:
+            raise ValueError("test/plan:%d: %s has no test %s"
+                             % (number, job, test))
 
 
 def matches(job, pattern):

@@ -49,10 +49,12 @@ class Script(Job):
         super().__init__(name, needs, **options)
         self.command = command
         self.timeout = timeout
+        self.selection = []  # arguments that choose among its tests
 
     def run(self, runner):
         with sanitizers(self) as env:
-            status, log = runner.run(self, self.command, self.timeout,
+            status, log = runner.run(self, self.command + self.selection,
+                                     self.timeout,
                                      dict(env, MURDER_BUILD=folder("asan")))
         text, results = read(log), self.results
         lines = re.findall(r"^(not ok|ok) ([^\n#]*?)\s*(?:# *SKIP *(.*))?$",
@@ -78,6 +80,14 @@ class Script(Job):
             results.ok()
         if failed:
             results.tail(log, 60, r"^(?!ok )")
+
+
+class Lint(Script):
+    """Its verdicts are on files, and do not count as tests."""
+
+    def __init__(self, *arguments, **options):
+        super().__init__(*arguments, **options)
+        self.results.are_tests = False
 
 
 class Unit(Job):

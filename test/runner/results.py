@@ -19,6 +19,7 @@ class Results:
 
     def __init__(self):
         self.passed = 0
+        self.are_tests = True  # not builds or linted files
         self.failures = []
         self.skipped = 0
         self.lines = []
@@ -59,9 +60,16 @@ class Results:
 def counts(results):
     """The line "N passed, N failed, N skipped" over several Results."""
     return "%d passed, %d failed, %d skipped" % (
-        sum(each.passed for each in results),
+        sum(each.passed for each in results if each.are_tests),
         sum(len(each.failures) for each in results),
         sum(each.skipped for each in results))
+
+
+def summary(results):
+    """The same, or "done" for builds and linters that have no complaint."""
+    if any(each.are_tests or each.failures or each.skipped for each in results):
+        return counts(results)
+    return "done" if all(each.passed for each in results) else "not done"
 
 
 def read_skips():

@@ -10,7 +10,7 @@ import time
 import traceback
 
 from . import CORES
-from .results import Results, counts
+from .results import Results, summary
 
 SLOTS = 2 * CORES
 
@@ -87,4 +87,4 @@ def run_jobs(jobs, runner):
                     done.add(job.name)
                 job.results.show("%2d:%02d %s: %s (%.0f s, %.0f s of CPU)" % (
                     *divmod(time.monotonic() - start, 60), job.name,
-                    counts([job.results]), job.wall_s, job.cpu_s))
+                    summary([job.results]), job.wall_s, job.cpu_s))

@@ -11,6 +11,12 @@ test = murder.Tests()
 
 
 @test
+def one_users_clients_stay_connected():
+    result = crowd.survive(crowd.PER_USER, settings="mail_groups = 1;")
+    assert [len(pauses) for pauses in result.pauses] == [crowd.PER_USER] * 3
+
+
+@test
 def no_client_is_disconnected():
     result = crowd.survive(1000)
     assert [len(pauses) for pauses in result.pauses] == [1000] * 3

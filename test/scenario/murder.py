@@ -428,7 +428,10 @@ login = { %s };
 
 
 class Tests:
-    """Collects functions and reports them in TAP."""
+    """Collects functions and reports them in TAP.
+
+    The arguments name the tests to run, or after --except those to leave out.
+    """
 
     def __init__(self, wanted=None):
         self.tests = []
@@ -441,8 +444,9 @@ class Tests:
     def run(self):
         import traceback
         failed = 0
+        excepting = "--except" in self.wanted
         for test in self.tests:
-            if self.wanted and test.__name__ not in self.wanted:
+            if self.wanted and (test.__name__ in self.wanted) == excepting:
                 continue
             try:
                 test()

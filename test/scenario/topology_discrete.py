@@ -8,9 +8,14 @@ import subprocess
 import layouts
 import murder
 from murder import message, ok
-from topology_suite import JANE, contents, run_all, run_suite
+from topology_suite import JANE, contents, run_all, run_short, run_suite
 
 test = murder.Tests()
+
+
+@test
+def discrete_serves_mail():
+    run_short(layouts.DISCRETE)
 
 
 @test

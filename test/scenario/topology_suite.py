@@ -238,6 +238,14 @@ def check_row(site, down, expected):
     site.settle(layouts.WAIT_S)
 
 
+def run_short(layout):
+    """The suite without administration and failures."""
+    with layouts.Site(layout) as site:
+        add_users(site)
+        for check in SUITE:
+            check(site)
+
+
 def run_all(layout):
     with layouts.Site(layout) as site:
         run_suite(site)

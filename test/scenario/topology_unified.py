@@ -3,9 +3,14 @@
 
 import layouts
 import murder
-from topology_suite import run_all
+from topology_suite import run_all, run_short
 
 test = murder.Tests()
+
+
+@test
+def unified_serves_mail():
+    run_short(layouts.UNIFIED)
 
 
 @test
