@@ -12,9 +12,9 @@
  *     /data.clock -> "SECONDS"
  *         Added to the time of day. Monotonic clocks are not affected.
  *
- * A delayed call creates the link /data.delayed, as proof that the fault had an
- * effect. Page faults of mapped files (LMDB's reads) and operations on names
- * are not delayed.
+ * The shim creates the links /data.delayed and /data.shifted, as proof that a
+ * fault had an effect. Page faults of mapped files (LMDB's reads) and
+ * operations on names are not delayed.
  *
  * In LD_PRELOAD it comes after a sanitizer's runtime and before faultshim.so.
  */
@@ -108,12 +108,14 @@ static long delay_ms(int fd, enum access access)
 	return delays[access] < 0 ? LONG_MAX : delays[access];
 }
 
-static void record_delay(void)
+static void record_effect(const char *name)
 {
+	int saved = errno;
 	char path[PATH_MAX];
 
-	(void)snprintf(path, sizeof(path), "%s.delayed", data_dir);
+	(void)snprintf(path, sizeof(path), "%s.%s", data_dir, name);
 	(void)syscall(SYS_symlinkat, "yes", AT_FDCWD, path);
+	errno = saved;
 }
 
 static void delay(int fd, enum access access)
@@ -127,8 +129,8 @@ static void delay(int fd, enum access access)
 		struct timespec step = { .tv_nsec = step_ms * NS_PER_MS };
 
 		if (waited_ms == 0)
-			record_delay();
-		(void)nanosleep(&step, NULL);
+			record_effect("delayed");
+		(void)syscall(SYS_nanosleep, &step, NULL);
 		waited_ms += step_ms;
 	}
 	errno = saved;
@@ -180,6 +182,25 @@ DELAYED_64(WRITE, int, ftruncate, (int fd, off_t len), fd, len)
 DELAYED_64(WRITE, int, posix_fallocate, (int fd, off_t at, off_t len), fd, at,
 	   len)
 
+/* A disk with slow reads has nothing in the page cache. */
+ssize_t preadv2(int fp, const struct iovec *iovec, int count, off_t offset,
+		int flags)
+{
+	if (!(flags & RWF_NOWAIT)) {
+		delay(fp, ACCESS_READ);
+	} else if (delay_ms(fp, ACCESS_READ) > 0) {
+		errno = EAGAIN;
+		return -1;
+	}
+	return syscall(SYS_preadv2, fp, iovec, count, offset, 0L, flags);
+}
+
+ssize_t preadv64v2(int fp, const struct iovec *iovec, int count, off64_t offset,
+		   int flags)
+{
+	return preadv2(fp, iovec, count, offset, flags);
+}
+
 /* ---- the clock ---- */
 
 int clock_gettime(clockid_t id, struct timespec *tp)
@@ -193,8 +214,10 @@ int clock_gettime(clockid_t id, struct timespec *tp)
 	result = next_clock_gettime(id, tp);
 	if (result == 0 &&
 	    (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE) &&
-	    read_control("clock", text))
+	    read_control("clock", text)) {
 		tp->tv_sec += strtol(text, NULL, 10);
+		record_effect("shifted");
+	}
 	return result;
 }
 
