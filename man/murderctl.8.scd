@@ -1338,7 +1338,8 @@ _troubles_
 
 	- _listeners_: the listeners could not be bound, or none is configured
 	- _disk_full_, _map_full_: see *store.space_min* and *store.fill_limit*
-	- _disk_stalled_: a write to the log has not returned
+	- _disk_slow_: the disk is much slower than those of the node's peers
+	- _disk_stalled_: a read or write has not returned
 	- _body_index_: the index of message bodies is damaged
 	- _log_damaged_: the last batch of the log is damaged; the node does not vote
 	  until it has caught up

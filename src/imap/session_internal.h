@@ -179,6 +179,7 @@ struct imap_session {
 	struct list_status **list_status_end;
 	struct arena statuses_arena; /* of one STATUSES */
 	size_t statuses_taken;       /* entries of the previous one */
+	bool list_warned; /* that some data of this LIST is left out */
 	struct imap_pass_name *foreign_statuses;
 	bool passing;         /* the pass has the command */
 	bool passing_literal; /* and has not accepted its literal yet */

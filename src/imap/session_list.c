@@ -161,10 +161,22 @@ static void told(void *arg, const struct imap_list_entry *entry,
 static void next_status(struct imap_session *session);
 
 /* A mailbox that went meanwhile has no such line (RFC 5819 section 2). */
+/* LIST ends with OK even so (RFC 5819 section 2), after one warning. */
+static void warn_if_unavailable(struct imap_session *session)
+{
+	if (session->ask.head.err != ERR_UNAVAILABLE || session->list_warned)
+		return;
+	session->list_warned = true;
+	buf_add_str(&session->out,
+		    "* NO [UNAVAILABLE] The status or metadata of "
+		    "some mailboxes is left out\r\n");
+}
+
 static void list_status_answered(struct imap_session *session)
 {
 	struct list_status *status = session->list_status;
 
+	warn_if_unavailable(session);
 	if (!session->ask.head.err)
 		write_status(session, status->line.name,
 			     args_of(session)->status, &session->ask.status);
@@ -177,6 +189,7 @@ static void statuses_answered(struct imap_session *session)
 	const struct imap_ask_statuses *answer = &session->ask.statuses;
 	struct list_status *status = session->list_status;
 
+	warn_if_unavailable(session);
 	for (size_t i = 0; i < answer->count; status = status->next) {
 		if (!(status->due & IMAP_LIST_RETURN_STATUS))
 			continue;
@@ -237,6 +250,7 @@ static bool write_counts(struct imap_session *session,
 
 static void metadata_answered(struct imap_session *session)
 {
+	warn_if_unavailable(session);
 	if (!session->ask.head.err)
 		(void)session_write_metadata(session,
 					     &args_of(session)->metadata);
@@ -368,6 +382,7 @@ void session_run_list(struct imap_session *session)
 		return;
 	session->list_status = NULL;
 	session->statuses_taken = 0;
+	session->list_warned = false;
 	session->list_status_end = &session->list_status;
 	if (args_of(session)->status & IMAP_STATUS_HIGHESTMODSEQ)
 		session_enable_condstore(session);

@@ -20,6 +20,7 @@ src_io_libio_a_SOURCES = \
 	src/io/proxy_header.c src/io/proxy_header.h \
 	src/io/network.c \
 	src/io/network.h \
+	src/io/read_guard.c src/io/read_guard.h \
 	src/io/root_files.c src/io/root_files.h \
 	src/io/sockaddr.h \
 	src/io/stream_peer.c \

@@ -35,6 +35,11 @@ struct io_pool {
 	bool logins_next;      /* if both `queue` and `logins` have tasks */
 	bool stopping;
 	pthread_t thread[IO_POOL_THREADS_MAX];
+	bool relieved;
+	bool relief_ends;
+	pthread_cond_t more_relief;
+	unsigned relief_count; /* started; only the owner's thread uses it */
+	pthread_t relief[IO_POOL_RELIEF_THREADS];
 };
 
 static void pool_added(struct io_pool *pool)
@@ -42,6 +47,8 @@ static void pool_added(struct io_pool *pool)
 	MUST(pool->waiting < IO_POOL_QUEUE_MAX);
 	pool->waiting++;
 	MUST(pthread_cond_signal(&pool->more) == 0);
+	if (pool->relieved)
+		MUST(pthread_cond_signal(&pool->more_relief) == 0);
 }
 
 static void pool_push(struct io_pool *pool, struct task *task)
@@ -151,6 +158,64 @@ static void *pool_main(void *arg)
 	return NULL;
 }
 
+/* Logins and bulk work take turns. */
+static struct task *relief_pick(struct io_pool *pool, bool login_first)
+{
+	bool has_bulk = !fair_queue_empty(&pool->bulk);
+
+	if (!list_empty(&pool->logins) && (login_first || !has_bulk))
+		return LIST_ENTRY(list_take(&pool->logins), struct task, link);
+	return has_bulk ? fair_queue_take(&pool->bulk) : NULL;
+}
+
+static void *relief_main(void *arg)
+{
+	struct io_pool *pool = arg;
+
+	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	for (unsigned turn = 0; !pool->relief_ends; turn++) {
+		struct task *task =
+			pool->relieved ? relief_pick(pool, turn % 2) : NULL;
+
+		if (!task) {
+			MUST(pthread_cond_wait(&pool->more_relief,
+					       &pool->lock) == 0);
+			continue;
+		}
+		pool->waiting--;
+		MUST(pthread_mutex_unlock(&pool->lock) == 0);
+		task->run(task);
+		MUST(pthread_mutex_lock(&pool->lock) == 0);
+	}
+	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	return NULL;
+}
+
+void io_pool_relieve(struct io_pool *pool, bool on)
+{
+	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	if (on && !pool->relieved)
+		MUST(pthread_cond_broadcast(&pool->more_relief) == 0);
+	pool->relieved = on;
+	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	while (on && pool->relief_count < IO_POOL_RELIEF_THREADS)
+		sys_thread_start(&pool->relief[pool->relief_count++], "relief",
+				 relief_main, pool);
+}
+
+/* Before the workers end, which run what a last task here posts. */
+static void relief_end(struct io_pool *pool)
+{
+	MUST(pthread_mutex_lock(&pool->lock) == 0);
+	pool->relieved = false;
+	pool->relief_ends = true;
+	MUST(pthread_cond_broadcast(&pool->more_relief) == 0);
+	MUST(pthread_mutex_unlock(&pool->lock) == 0);
+	for (unsigned i = 0; i < pool->relief_count; i++)
+		sys_thread_join(pool->relief[i]);
+	MUST(pthread_cond_destroy(&pool->more_relief) == 0);
+}
+
 struct io_pool *io_pool_new(const char *name, unsigned threads,
 			    unsigned backlog)
 {
@@ -164,6 +229,7 @@ struct io_pool *io_pool_new(const char *name, unsigned threads,
 	pool->threads = threads;
 	MUST(pthread_mutex_init(&pool->lock, NULL) == 0);
 	MUST(pthread_cond_init(&pool->more, NULL) == 0);
+	MUST(pthread_cond_init(&pool->more_relief, NULL) == 0);
 	list_init(&pool->queue);
 	list_init(&pool->logins);
 	fair_queue_init(&pool->bulk);
@@ -181,6 +247,7 @@ void io_pool_free(struct io_pool **poolp)
 	struct io_pool *pool = *poolp;
 
 	*poolp = NULL;
+	relief_end(pool);
 	MUST(pthread_mutex_lock(&pool->lock) == 0);
 	pool->stopping = true;
 	MUST(pthread_cond_broadcast(&pool->more) == 0);

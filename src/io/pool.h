@@ -22,6 +22,7 @@
 
 /* Threads of one pool: beyond this they only wait for the disk. */
 #define IO_POOL_THREADS_MAX 64
+#define IO_POOL_RELIEF_THREADS 2
 
 /*
  * Tasks waiting in a pool, whoever posted them: above the most sessions a node
@@ -58,6 +59,13 @@ void io_pool_post_login(struct io_pool *pool, struct task *task, task_run *run);
  */
 void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
 		       task_run *run);
+
+/*
+ * While `on`, IO_POOL_RELIEF_THREADS more threads run logins and bulk work, and
+ * nothing else: the node's own work may have all others waiting for a sick
+ * disk. Only from the thread that frees the pool.
+ */
+void io_pool_relieve(struct io_pool *pool, bool on);
 
 /* Tasks that wait; for status. From any thread. */
 unsigned io_pool_waiting(struct io_pool *pool);

@@ -64,8 +64,9 @@ struct body_options {
 	/*
 	 * Descriptors that are kept open between uses: of segments that were
 	 * read, and of large bodies that are being written; 0 = 256 each. They
-	 * are opened on `client_disk`, whose ERR_BUSY (no free descriptor)
-	 * fails one read or write and no more; NULL: `disk`.
+	 * are opened and read on `client_disk`, whose ERR_BUSY (no free
+	 * descriptor, or a hung disk) fails one read or write and no more;
+	 * NULL: `disk`.
 	 */
 	unsigned read_files;
 	unsigned upload_files;

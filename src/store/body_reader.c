@@ -76,7 +76,7 @@ static enum err blocks_get(struct reading *reading, uint64_t block,
 			   uint64_t len, struct slice *octets_r,
 			   struct slice *sums_r)
 {
-	struct disk *disk = reading->store->disk;
+	struct disk *disk = reading->store->client_disk;
 	const struct body_place *place = &reading->place;
 	uint64_t octets_at = place->offset + BODY_HEADER_SIZE;
 	uint64_t from = octets_at + block * BODY_BLOCK;
@@ -168,7 +168,7 @@ static struct body_codec *reading_codec(struct reading *reading)
 static enum err packed_read(struct reading *reading, uint8_t *out)
 {
 	const struct body_place *place = &reading->place;
-	struct disk *disk = reading->store->disk;
+	struct disk *disk = reading->store->client_disk;
 	size_t size = BODY_PACKED_HEADER + (size_t)place->stored;
 	struct body_record record;
 	struct slice frame;

@@ -12,6 +12,7 @@
 #include "cluster/plan/trouble.h"
 #include "cluster/plan/welcome.h"
 #include "cluster/plan/wiring.h"
+#include "node/core/health/disk_score.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -91,6 +92,21 @@ static void links(struct slice in)
 	buf_fini(&out);
 }
 
+static void disk(struct slice in)
+{
+	struct disk_report first;
+	struct disk_report again;
+	struct buf out = { 0 };
+
+	if (!disk_report_decode(in, &first))
+		return;
+	disk_report_encode(&first, &out);
+	MUST(disk_report_decode(buf_slice(&out), &again));
+	MUST(again.latency_ms == first.latency_ms);
+	MUST(again.sick == first.sick && again.full == first.full);
+	buf_fini(&out);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct slice rest = slice_of(data, size);
@@ -112,6 +128,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		report(rest);
 		troubles(rest);
 		links(rest);
+		disk(rest);
 		break;
 	}
 	return 0;

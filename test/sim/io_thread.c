@@ -213,3 +213,7 @@ unsigned io_pool_waiting(struct io_pool *pool)
 {
 	return pool->crew->waiting;
 }
+
+void io_pool_relieve(struct io_pool *pool unused_arg, bool on unused_arg)
+{
+}

@@ -39,6 +39,7 @@ test_sim_murdersim_SOURCES = \
 	test/sim/io_listener.c \
 	test/sim/io_loop.c test/sim/io_loop.h \
 	test/sim/io_process.c \
+	test/sim/io_read_guard.c \
 	test/sim/io_stream.c test/sim/io_stream.h \
 	test/sim/io_thread.c \
 	test/sim/io_tls.c test/sim/io_tls.h \

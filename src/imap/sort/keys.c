@@ -312,7 +312,7 @@ static enum err read_header(const struct sort_row *row,
 {
 	uint64_t len = root ? root->body_begin : row->size;
 
-	if (!row->read || len == 0)
+	if (len == 0)
 		return ERR_NONE;
 	return row->read(row->arg,
 			 len < MIME_HEADER_MAX ? (size_t)len : MIME_HEADER_MAX,
@@ -349,6 +349,6 @@ enum err sort_keys_fill(struct sort_keys *keys, struct sort_entry *entry,
 		entry->date_s = sent_date(envelope, row);
 	if (fields & SORT_FIELD_REFERENCES)
 		fill_references(keys, entry, envelope, scratch);
-	entry->fields |= (uint16_t)(row->read ? fields : fields & ~from_header);
+	entry->fields |= (uint16_t)fields;
 	return ERR_NONE;
 }

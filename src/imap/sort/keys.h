@@ -73,10 +73,7 @@ struct sort_row {
 	int64_t arrival_s;
 	uint64_t size;
 	struct slice structure; /* may be empty */
-	/*
-	 * Called for References, and if there is no structure. NULL: the body
-	 * cannot be read, so keys that need it are made without, and not kept.
-	 */
+	/* Called for References, and if there is no structure. */
 	sort_read *read;
 	void *arg;
 };

@@ -97,6 +97,8 @@ struct courier_ops {
 	void (*came)(void *arg, const struct sha256 *hash);
 	/* May links come up yet that were never there? NULL: no. */
 	bool (*awaits_links)(void *arg);
+	/* Should this node be asked for a body last? NULL: no. */
+	bool (*avoids)(void *arg, uint32_t node);
 	/*
 	 * Appends the body if it waits in the group's table because the store
 	 * has refused it (raft/apply/inline_body.h). May be NULL.
@@ -143,6 +145,9 @@ void courier_tell_came(struct courier *courier, const struct sha256 *hash);
 /* ---- fetch ---- */
 
 #define COURIER_FETCH_MS 20000 /* deadline where the caller names none */
+
+/* The deadline of a reader that can also have another replica read for it. */
+#define COURIER_FETCH_BRIEF_MS 250
 
 struct courier_fetch;
 

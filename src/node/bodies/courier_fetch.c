@@ -39,7 +39,8 @@ struct fetch_run {
 	enum fetch_state state;
 
 	struct courier_targets targets;
-	unsigned next;   /* source: 0 is the hint, n + 1 the n-th target */
+	uint32_t sources[COMMAND_HOLDERS_MAX + 1]; /* not yet asked, in order */
+	unsigned source_count;
 	bool unsure;     /* one could not be asked, or did not answer */
 	uint32_t silent; /* which, if it is the only one; else 0 */
 	uint32_t source; /* that is asked now */
@@ -347,26 +348,54 @@ static void round_end(struct fetch_run *run)
 		run->state = FETCH_PAUSE; /* the tick goes on */
 }
 
-/* The next node to be asked; 0: none is left. */
-static uint32_t source_take(struct fetch_run *run)
+static void list_sources(struct fetch_run *run)
 {
 	const struct courier_targets *targets = &run->targets;
 
-	if (run->next == 0) {
-		run->next++;
-		if (run->hint)
-			return run->hint;
-	}
-	while (run->next <= targets->count) {
+	run->source_count = 0;
+	if (run->hint)
+		run->sources[run->source_count++] = run->hint;
+	for (unsigned i = 1; i <= targets->count; i++) {
 		/* Not all nodes ask the same one first. */
-		unsigned at =
-			(run->next++ + run->hash.octets[0]) % targets->count;
+		const struct courier_target *at =
+			&targets->at[(i + run->hash.octets[0]) %
+				     targets->count];
 
-		if (!targets->at[at].local && !targets->at[at].gone &&
-		    targets->at[at].node != run->hint)
-			return targets->at[at].node;
+		if (!at->local && !at->gone && at->node != run->hint)
+			run->sources[run->source_count++] = at->node;
 	}
-	return 0;
+}
+
+static bool avoids(const struct fetch_run *run, uint32_t node)
+{
+	const struct courier_config *config = &run->courier->config;
+
+	return config->ops->avoids && config->ops->avoids(config->arg, node);
+}
+
+/* The position of the first source that is not avoided, or else the count. */
+static unsigned healthy_source(const struct fetch_run *run)
+{
+	unsigned at = 0;
+
+	while (at < run->source_count && avoids(run, run->sources[at]))
+		at++;
+	return at;
+}
+
+/* The next node to be asked; 0: none is left. */
+static uint32_t source_take(struct fetch_run *run)
+{
+	unsigned at;
+	uint32_t node;
+
+	if (run->source_count == 0)
+		return 0;
+	at = healthy_source(run) % run->source_count;
+	node = run->sources[at];
+	memmove(&run->sources[at], &run->sources[at + 1],
+		(--run->source_count - at) * sizeof(node));
+	return node;
 }
 
 static void next_source(struct fetch_run *run)
@@ -395,7 +424,7 @@ static void looked(struct task *task)
 		run_end(run, ERR_MISSING_BODY);
 		return;
 	}
-	run->next = 0;
+	list_sources(run);
 	next_source(run);
 }
 
@@ -518,7 +547,9 @@ static bool run_tick(struct fetch_run *run, uint64_t now_ms)
 	}
 	if (run->state == FETCH_ASK && run->stream &&
 	    !timer_is_set(&run->taker.timer) &&
-	    now_ms - run->moved_at_ms >= COURIER_STALL_MS) {
+	    (now_ms - run->moved_at_ms >= COURIER_STALL_MS ||
+	     (avoids(run, run->source) &&
+	      healthy_source(run) < run->source_count))) {
 		source_bad(run, ERR_TIMEOUT);
 		return true;
 	}

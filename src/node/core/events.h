@@ -46,6 +46,8 @@ enum node_event_kind {
 	NODE_EVENT_REPORT_WANTED,
 	/* Any thread: a link to another node has come up or gone down. */
 	NODE_EVENT_LINKS_CHANGED,
+	/* Main loop: disk_health_avoids has changed for some node. */
+	NODE_EVENT_AVOIDED_CHANGED,
 	/*
 	 * Main loop, `reload`: node->settings may be new. Read files again, and
 	 * update what was copied from the settings.

@@ -3,6 +3,9 @@
 src_node_libnode_a_SOURCES += \
 	src/node/core/admin_string.c src/node/core/admin_string.h \
 	src/node/core/events.c src/node/core/events.h \
+	src/node/core/health/disk_health.c src/node/core/health/disk_health.h \
+	src/node/core/health/disk_probe.c src/node/core/health/disk_probe.h \
+	src/node/core/health/disk_score.c src/node/core/health/disk_score.h \
 	src/node/core/id_set.h \
 	src/node/core/identity.c src/node/core/identity.h \
 	src/node/core/keeper.c src/node/core/keeper.h \

@@ -24,6 +24,16 @@ struct replica *node_replica(const struct node *node, uint32_t group)
 	return found ? atomic_load(&found->replica) : NULL;
 }
 
+struct replica *node_serving_replica(const struct node *node, uint32_t group)
+{
+	struct node_group *found = node_group_find(node, group);
+	struct replica *replica = found ? atomic_load(&found->replica) : NULL;
+
+	if (!replica || !replica_is_whole(replica))
+		return NULL;
+	return atomic_load(&found->bypassed) ? NULL : replica;
+}
+
 struct proposer *node_proposer(const struct node *node, uint32_t group)
 {
 	struct remotes *remotes = atomic_load(&node->remotes);

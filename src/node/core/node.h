@@ -48,6 +48,7 @@ struct node_group {
 	bool make; /* the identity file may still say so (replicas.c) */
 	struct replica *_Atomic replica; /* NULL: not open */
 	struct presence presence;
+	atomic_bool bypassed; /* clients use other replicas (disk_health.h) */
 	struct io_strand *applier;
 	uint64_t missing; /* bodies, when it last published; the applier's */
 	/* of its scrub; the main loop's */
@@ -89,6 +90,7 @@ struct node_budget {
 	unsigned directory_readers; /* additional ones of the directory */
 	unsigned read_files;        /* descriptors for reading bodies */
 	unsigned upload_files;      /* descriptors for uploads */
+	unsigned read_threads; /* for bodies that are not in the page cache */
 };
 
 struct init_op;
@@ -120,6 +122,7 @@ struct node {
 	struct wal *wal;
 	struct log_end *log_end; /* how far the log was durable */
 	struct body_store *bodies;
+	struct io_read_guard *read_guard; /* of reads from `bodies` */
 	/*
 	 * [0] is the directory. Written by node_groups.c alone: one that leaves
 	 * is replaced by the last, so places change, but nobody who looks for a
@@ -153,6 +156,8 @@ struct node {
 	struct compactor *compactor; /* shrinks the LMDB files */
 
 	struct topology *topology; /* which links this node has */
+
+	struct disk_health *_Atomic disk_health;
 
 	/* Posted to the main loop by any thread, even while the node ends */
 	struct task members_task; /* reads the rows of members */
@@ -188,6 +193,12 @@ struct node_group *node_group_find(const struct node *node, uint32_t number);
  * node ends.
  */
 struct replica *node_replica(const struct node *node, uint32_t group);
+
+/*
+ * The same if clients should read it. NULL also while it is parked or catching
+ * up, and while healthy replicas serve in place of this node's sick disk.
+ */
+struct replica *node_serving_replica(const struct node *node, uint32_t group);
 
 /*
  * Proposes into the group, wherever it is. NULL: it is not known here. Any

@@ -14,6 +14,7 @@
 #include "cluster/directory/roles.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "node/core/health/disk_health.h"
 #include "raft/apply/missing.h"
 #include "node/bodies/courier.h"
 #include "node/core/node.h"
@@ -217,12 +218,18 @@ static bool awaits_links(void *arg)
 	return node_peers_are_awaited(arg);
 }
 
+static bool avoids(void *arg, uint32_t peer)
+{
+	return disk_health_avoids(arg, peer);
+}
+
 static const struct courier_ops node_ops = {
 	.targets = find_targets,
 	.raft_id = raft_id,
 	.may = may,
 	.came = tell_came,
 	.awaits_links = awaits_links,
+	.avoids = avoids,
 	.read_spilled = read_spilled,
 };
 

@@ -21,6 +21,7 @@
 #include "base/panic.h"
 #include "io/clock.h"
 #include "io/disk.h"
+#include "io/read_guard.h"
 #include "raft/net/thrift.h"
 #include "raft/wal/wal_record.h"
 #include "node/core/group_hooks.h"
@@ -267,7 +268,7 @@ static enum err bodies_begin(struct node *node, struct buf *why)
 		.min_free = node->settings->space_min,
 		.read_files = node->budget.read_files,
 		.upload_files = node->budget.upload_files,
-		.client_disk = io_disk_nowait(),
+		.client_disk = io_read_guard_disk(node->read_guard),
 	};
 	struct buf path = { 0 };
 	enum err err;
@@ -343,6 +344,7 @@ enum err node_groups_open(struct node *node, struct buf *why)
 	node->storage->crew = io_crew_new("storage");
 	node->wal_writer = io_strand_new(node->storage->crew, IO_STRAND_BLOCKS);
 	node->body_writer = io_thread_new("body-writer");
+	node->read_guard = io_read_guard_new(node->budget.read_threads);
 	err = wal_begin(node, why);
 	if (!err)
 		err = bodies_begin(node, why);
@@ -534,6 +536,8 @@ void node_groups_close(struct node *node)
 		io_thread_free(&node->body_writer);
 	if (node->bodies)
 		clean &= body_store_close(&node->bodies, clean) == ERR_NONE;
+	if (node->read_guard)
+		io_read_guard_free(&node->read_guard);
 	if (node->wal_writer)
 		io_strand_free(&node->wal_writer);
 	if (node->storage->crew)

@@ -51,6 +51,7 @@ enum told_kind {
 	TOLD_TICKET_KEYS = 40,     /* ticket_keys.h */
 	TOLD_FRONTEND = 41,        /* frontends.h */
 	TOLD_VERSION = 42,         /* reports.h */
+	TOLD_DISK = 48,            /* disk_score.h */
 };
 
 /*

@@ -47,7 +47,7 @@ static void answered(struct read_index *read)
 	struct presence *presence = &group->presence;
 
 	presence->asking = false;
-	if (presence->over)
+	if (presence->over || presence->diverted)
 		return;
 	if (read->err == ERR_NONE)
 		arrive(group);
@@ -99,6 +99,19 @@ void presence_lose(struct node_group *group)
 		 group->number);
 	remotes_carry(group->node->remotes, group->number);
 	node_announce(&group->node->events, NODE_EVENT_REPLICA_LOST);
+}
+
+void presence_divert(struct node_group *group, bool on)
+{
+	struct presence *presence = &group->presence;
+
+	if (presence->over || presence->diverted == on)
+		return;
+	presence->diverted = on;
+	if (on)
+		presence_lose(group);
+	else
+		presence_seek(group);
 }
 
 void presence_stop(struct node_group *group)

@@ -27,6 +27,7 @@ struct presence {
 	atomic_bool here;
 	bool asking;
 	bool over;
+	bool diverted;
 	struct read_index read;
 	struct timer again;
 	struct task task;
@@ -48,6 +49,9 @@ void presence_lose(struct node_group *group);
 
 /* On the log loop: the same, for good: it is parked, or leaves the group. */
 void presence_end(struct node_group *group);
+
+/* On the log loop: while `on`, it is elsewhere even if it has caught up. */
+void presence_divert(struct node_group *group, bool on);
 
 /* On the log loop: the node stops; nobody is served any more. */
 void presence_stop(struct node_group *group);

@@ -70,7 +70,7 @@ static void propose_if_available(struct read_index *index)
 
 void usage_read_start(struct usage_read *read, usage_read_done *done)
 {
-	struct replica *replica = node_replica(read->node, read->group);
+	struct replica *replica = node_serving_replica(read->node, read->group);
 	struct remotes *remotes = atomic_load(&read->node->remotes);
 	struct remote *remote =
 		remotes ? remotes_group(remotes, read->group) : NULL;
@@ -78,7 +78,7 @@ void usage_read_start(struct usage_read *read, usage_read_done *done)
 	MUST(read->count <= MAILGROUP_USAGE_ROOTS_MAX);
 	read->done = done;
 	read->read = (struct read_index){ .home = read->home, .owner = read };
-	if (replica && replica_is_whole(replica))
+	if (replica)
 		replica_read_index(replica, &read->read, read_replica);
 	else if (remote && node_feature_level(read->node) >=
 				   mailgroup_command_level(MAILGROUP_USAGE))

@@ -662,6 +662,6 @@ void replica_get_status(struct replica *replica,
 	status_r->import_done = replica->reports.own.import_done;
 	status_r->import_total = replica->reports.own.import_total;
 	status_r->full = replica->reports.own.full;
-	status_r->stalls = replica->reports.own.stalls;
+	status_r->stalls = atomic_load(&replica->yield.stalls);
 	replica_unlock(replica);
 }

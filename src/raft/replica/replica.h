@@ -237,6 +237,9 @@ void replica_node_gone(struct replica *replica, uint32_t node);
  */
 bool replica_hand_over(struct replica *replica);
 
+/* On the log loop: while its node's disk is sick, other voters are to lead. */
+void replica_set_sick(struct replica *replica, bool sick);
+
 /*
  * On the log loop: most others have another state at the same index (scrub.h).
  * As if apply had met damage: a copy takes its place where the options say

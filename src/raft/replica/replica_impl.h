@@ -140,8 +140,9 @@ struct replica_yield {
 	uint64_t looked_ms;
 	uint64_t stored; /* then */
 	uint64_t gate;
-	uint64_t moved_ms; /* one of the two has, or nothing was to be done */
-	bool stalls;
+	uint64_t moved_ms;  /* one of the two has, or nothing was to be done */
+	atomic_bool stalls; /* any thread may read it */
+	bool sick;          /* replica_set_sick */
 	uint64_t term; /* in which this replica leads, and should not; or 0 */
 	uint64_t since_ms;
 	uint64_t tried_ms; /* to hand over; 0: not yet */

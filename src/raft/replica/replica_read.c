@@ -664,6 +664,9 @@ void replica_read_add(struct read_index *read)
 	}
 	applier_hurry(&replica->applier);
 	reader_add(&replica->reader, read, replica_now(replica));
+	/* A replica whose log has stalled will not catch up by waiting. */
+	if (replica->yield.stalls && replica->yield.sick)
+		read->deadline_at_ms = replica_now(replica) + READER_SHORT_MS;
 	read_kick(replica);
 }
 

@@ -24,6 +24,16 @@
 
 /* ---- the disk ---- */
 
+void replica_set_sick(struct replica *replica, bool sick)
+{
+	replica->yield.sick = sick;
+}
+
+static bool is_unfit(const struct replica_yield *yield)
+{
+	return yield->stalls || yield->sick;
+}
+
 static bool is_behind(const struct replica *replica,
 		      const struct compat_view *view)
 {
@@ -51,7 +61,7 @@ static void watch_disk(struct replica *replica, const struct compat_view *view)
 	yield->stored = view->last_stored;
 	yield->gate = gate;
 	stalls = now - yield->moved_ms >= REPLICA_DISK_MS;
-	if (!stalls)
+	if (!stalls && !yield->sick)
 		replica->io.silent_term = 0;
 	if (stalls != yield->stalls)
 		LOG_ERROR("group %u: the log's disk %s", replica->options.group,
@@ -90,7 +100,7 @@ static void look_at_voter(struct replica *replica, uint64_t raft_id,
 	others->well++;
 	/* One full disk is no better than the other. */
 	if (replica_io_matched(&replica->io, raft_id) == last &&
-	    (!heard->report.full || replica->yield.stalls)) {
+	    (!heard->report.full || is_unfit(&replica->yield))) {
 		others->heir = raft_id;
 		if (others->eldest == 0 || raft_id < others->eldest)
 			others->eldest = raft_id;
@@ -158,7 +168,7 @@ static void give_way(struct replica *replica, const struct compat_view *view)
 		yield->tried_ms = 0;
 	}
 	/* They are a majority also without this one. */
-	if (yield->stalls && now - yield->since_ms >= YIELD_MS &&
+	if (is_unfit(yield) && now - yield->since_ms >= YIELD_MS &&
 	    others.well > (others.voters + 1) / 2 &&
 	    replica->io.silent_term != view->term)
 		fall_silent(replica);
@@ -171,7 +181,9 @@ static void give_way(struct replica *replica, const struct compat_view *view)
 			 "the local disk %s",
 			 replica->options.group,
 			 (unsigned long long)others.heir,
-			 yield->stalls ? "is not responding" : "is full");
+			 yield->stalls ? "is not responding"
+			 : yield->sick ? "is slow"
+				       : "is full");
 }
 
 /* A simulator's: leaders may change at any time. */
@@ -193,7 +205,7 @@ void replica_yield_tick(struct replica *replica)
 	replica_view(replica, &view);
 	watch_disk(replica, &view);
 	if (view.state == RAFT_LEADER &&
-	    (replica->yield.stalls || replica_is_full(replica)))
+	    (is_unfit(&replica->yield) || replica_is_full(replica)))
 		give_way(replica, &view);
 	else
 		replica->yield.term = 0;

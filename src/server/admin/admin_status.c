@@ -9,6 +9,7 @@
 #include "cluster/directory/migration.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/directory/names_verify.h"
+#include "node/core/health/disk_health.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/index/admin_index.h"
@@ -254,9 +255,14 @@ static void add_disk(json_t *result, const struct node *node)
 	if (free_bytes <= INT64_MAX)
 		json_object_set_new(
 			result, "disk",
-			json_pack("{s:I, s:I}", "free", (json_int_t)free_bytes,
-				  "reserved",
-				  (json_int_t)node->settings->space_min));
+			json_pack("{s:I, s:I, s:I, s:b}", "free",
+				  (json_int_t)free_bytes, "reserved",
+				  (json_int_t)node->settings->space_min,
+				  "latency_ms",
+				  (json_int_t)disk_health_latency_ms(
+					  node->disk_health),
+				  "sick",
+				  (int)disk_health_is_sick(node->disk_health)));
 }
 
 /* When the last complete backup began; nothing if there was none. */

@@ -7,6 +7,8 @@
 
 #include "base/units.h"
 #include "io/process.h"
+#include "node/core/health/disk_health.h"
+#include "node/core/health/disk_score.h"
 #include "server/conn/capacity.h"
 #include "node/control/topology.h"
 #include "node/core/log_end.h"
@@ -141,11 +143,24 @@ static void check_disk_stalled(const struct node *node,
 			       const struct trouble_facts *facts unused_arg,
 			       struct buf *out)
 {
-	if (groups_where(node, stalls).count > 0)
+	if (disk_health_is_stalled(node->disk_health))
+		buf_printf(out,
+			   "the disk does not respond (a read or write in %s "
+			   "has taken more than %u s)",
+			   node->settings->data, DISK_STALL_MS / 1000);
+	else if (groups_where(node, stalls).count > 0)
 		buf_printf(out,
 			   "the disk does not respond (a write to %s/wal has "
 			   "taken more than %u s)",
 			   node->settings->data, REPLICA_DISK_MS / 1000);
+}
+
+static void check_disk_slow(const struct node *node,
+			    const struct trouble_facts *facts unused_arg,
+			    struct buf *out)
+{
+	if (!disk_health_is_stalled(node->disk_health))
+		disk_health_describe(node->disk_health, out);
 }
 
 static void check_body_index(const struct node *node,
@@ -354,6 +369,10 @@ const struct trouble_check trouble_checks[] = {
 	{ "disk_stalled", check_disk_stalled,
 	  "check the disk and the kernel log; `murderctl drain` moves the "
 	  "node's replicas away" },
+	{ "disk_slow", check_disk_slow,
+	  "check the disk, its other users and the kernel log; the node takes "
+	  "its work back when the disk is fast again; `murderctl drain` moves "
+	  "its replicas away" },
 	{ "body_index", check_body_index,
 	  "restart murderd, which rebuilds the index, and check the disk" },
 	{ "log_damaged", check_log_damaged,

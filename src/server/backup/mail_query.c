@@ -28,7 +28,7 @@ static enum err read_bodies(struct query_run *run, const json_t *request)
 	if (field_to_hash(json_object_get(request, "fetch"), &hash) &&
 	    query_fetch_body(run, &hash))
 		return ERR_MISSING_BODY;
-	return mail_read_bodies(run->node->bodies, request, run->answer);
+	return mail_read_bodies(run, request);
 }
 
 static enum err run_request(struct query_run *run)

@@ -243,15 +243,16 @@ enum err mail_read_tables(struct store_txn *txn, const json_t *request,
 /* ---- bodies ---- */
 
 /* [hash, offset, length] */
-static enum err read_piece(struct body_store *bodies, const json_t *piece,
-			   struct buf *out)
+static enum err read_piece(struct query_run *run, const json_t *piece)
 {
+	struct buf *out = run->answer;
 	uint64_t offset =
 		(uint64_t)json_integer_value(json_array_get(piece, 1));
 	uint64_t len = (uint64_t)json_integer_value(json_array_get(piece, 2));
 	struct sha256 hash;
 	size_t got = 0;
 	uint8_t *at;
+	enum err err = ERR_NONE;
 
 	if (!field_to_hash(json_array_get(piece, 0), &hash))
 		return ERR_SYNTAX;
@@ -259,15 +260,17 @@ static enum err read_piece(struct body_store *bodies, const json_t *piece,
 	    out->len + len > BACKUP_BODY_BYTES_MAX + BACKUP_PIECES_MAX)
 		return ERR_LIMIT;
 	at = buf_reserve(out, 1 + (size_t)len);
-	at[0] = len == 0 ||
-		(!body_read(bodies, &hash, offset, at + 1, (size_t)len, &got) &&
-		 got == len);
+	if (len > 0)
+		err = body_read(run->node->bodies, &hash, offset, at + 1,
+				(size_t)len, &got);
+	if (err)
+		query_note_read_error(run, &hash, err);
+	at[0] = !err && got == len;
 	out->len += 1 + (at[0] ? got : 0);
 	return ERR_NONE;
 }
 
-enum err mail_read_bodies(struct body_store *bodies, const json_t *request,
-			  struct buf *out)
+enum err mail_read_bodies(struct query_run *run, const json_t *request)
 {
 	const json_t *pieces = json_object_get(request, "pieces");
 	const json_t *piece;
@@ -275,7 +278,7 @@ enum err mail_read_bodies(struct body_store *bodies, const json_t *request,
 	if (json_array_size(pieces) > BACKUP_PIECES_MAX)
 		return ERR_LIMIT;
 	FIELD_EACH (pieces, piece) {
-		enum err err = read_piece(bodies, piece, out);
+		enum err err = read_piece(run, piece);
 
 		if (err)
 			return err;

@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "store/body.h"
+#include "server/query/query.h"
 #include "store/env.h"
 
 /*
@@ -18,7 +18,7 @@ must_use enum err mail_read_tables(struct store_txn *txn, const json_t *request,
 				   struct buf *out);
 
 /* "bodies"; appends 1 and the bytes for each piece, or 0 if it is not here. */
-must_use enum err mail_read_bodies(struct body_store *bodies,
-				   const json_t *request, struct buf *out);
+must_use enum err mail_read_bodies(struct query_run *run,
+				   const json_t *request);
 
 #endif

@@ -63,6 +63,7 @@ struct server_loop *server_loop_new(struct node *node, unsigned number)
 	};
 	list_init(&loop->links);
 	list_init(&loop->dials);
+	list_init(&loop->channels);
 	list_init(&loop->names.followers);
 	tree_init(&loop->mailboxes, order);
 	buf_fini(&name);

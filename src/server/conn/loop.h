@@ -38,7 +38,8 @@ struct server_loop {
 	unsigned number;   /* among the loops of the node */
 	uint64_t accepted; /* connections so far, for their ids */
 	struct client_refusals refusals;
-	struct list dials; /* struct login_foreign: waiting for a backend */
+	struct list dials;    /* struct login_foreign: waiting for a backend */
+	struct list channels; /* struct channel_near, of all its sessions */
 	struct pacer pacer;
 	struct shared_reads directory_reads;
 	struct meters *meters; /* meters.h; any thread may read them */

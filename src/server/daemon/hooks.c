@@ -6,6 +6,7 @@
 #include "node/control/manager.h"
 #include "node/control/reports.h"
 #include "node/control/topology.h"
+#include "node/core/health/disk_health.h"
 #include "node/core/node_peers.h"
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
@@ -62,6 +63,7 @@ static void on_links(struct node *node, uint32_t from, struct slice payload)
 static node_message_handler *const messages[] = {
 	[TOLD_TICKET_KEYS] = ticket_keys_take,
 	[TOLD_FRONTEND] = frontends_take,
+	[TOLD_DISK] = disk_health_take,
 	[TOLD_REPORT] = on_report,
 	[TOLD_VERSION] = reports_take_version,
 	[TOLD_ORDER] = on_order,

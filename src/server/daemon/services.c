@@ -11,6 +11,7 @@
 #include "node/control/retire.h"
 #include "node/control/scrubber.h"
 #include "node/control/topology.h"
+#include "node/core/health/disk_health.h"
 #include "node/core/node_courier.h"
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
@@ -83,6 +84,8 @@
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(node, roster, roster_new, roster_stop, roster_is_busy, roster_free) \
 	X(node, reports, reports_new, reports_stop, never_busy, reports_free) \
+	X(node, disk_health, disk_health_new, disk_health_stop, \
+	  disk_health_is_busy, disk_health_free) \
 	X(node, topology, topology_new, topology_stop, \
 	  topology_is_busy, topology_free) \
 	X(node, manager, manager_new, manager_stop, \

@@ -33,6 +33,8 @@
 
 struct channel_near {
 	struct list link; /* in the imap_link's channels */
+	struct list in_loop;
+	uint32_t node;
 	struct imap_link *owner;
 	struct channel_wire *wire;
 	uint32_t group;
@@ -64,13 +66,12 @@ static void far_try(struct far *far);
 bool channel_is_far(const struct imap_link *link, uint32_t group)
 {
 	const struct node *node = link->loop->node;
-	struct replica *replica = node_replica(node, group);
 
 	if (link->answered)
 		return false; /* a seat: somebody has asked us */
 	if (node->server->loopback && node->bulk)
 		return true;
-	return !replica || !replica_is_whole(replica);
+	return !node_serving_replica(node, group);
 }
 
 /* ---- views ---- */
@@ -232,6 +233,7 @@ static void wire_ended(void *owner)
 	bool watched = near->watched && is_selected(link, near->watched);
 
 	list_remove(&near->link);
+	list_remove(&near->in_loop);
 	set_base(near, NULL);
 	mem_free(near);
 	if (far && far->cancelled)
@@ -299,6 +301,8 @@ static struct channel_near *near_open(struct imap_link *link, uint32_t group,
 	near->wire = channel_wire_open(link->loop->node, node, &hello,
 				       link->loop->executor, &wire_ops, near);
 	list_append(&link->channels, &near->link);
+	near->node = node;
+	list_append(&link->loop->channels, &near->in_loop);
 	return near;
 }
 
@@ -337,6 +341,53 @@ void channels_close(struct imap_link *link)
 	link->far = false;
 	LIST_FOREACH (&link->channels, it)
 		near_kill(LIST_ENTRY(it, struct channel_near, link));
+}
+
+/* ---- leaving sick nodes ---- */
+
+/* True: it is closed, and its request starts over with the best replica. */
+static bool leave_if_avoided(struct channel_near *near)
+{
+	if (near->dead || !channel_route_has_better(near->owner->loop->node,
+						    near->group, near->node))
+		return false;
+	if (near->asking)
+		near->asking->tried = 0;
+	near_kill(near);
+	return true;
+}
+
+struct review {
+	struct task task;
+	struct server_loop *loop;
+};
+
+static void review_channels(struct task *task)
+{
+	struct review *review = container_of(task, struct review, task);
+
+	LIST_FOREACH (&review->loop->channels, it)
+		leave_if_avoided(LIST_ENTRY(it, struct channel_near, in_loop));
+	mem_free(review);
+}
+
+static void on_avoided(void *arg, const struct node_event *event unused_arg)
+{
+	const struct server *server = arg;
+
+	for (unsigned i = 0; i < server->loop_count; i++) {
+		struct review *review = mem_zalloc(1, sizeof(*review));
+
+		review->loop = server->loops[i];
+		task_post(review->loop->executor, &review->task,
+			  review_channels);
+	}
+}
+
+void channels_follow_health(struct server *server)
+{
+	node_subscribe(&server->node->events, NODE_EVENT_AVOIDED_CHANGED,
+		       on_avoided, server);
 }
 
 /* ---- asking ---- */
@@ -427,7 +478,10 @@ static void far_try(struct far *far)
 		far->tried = 0;
 	}
 	if (!near && far->tried < far->count)
-		near = near_open(link, far->group, far->nodes[far->tried++]);
+		near = near_open(link, far->group,
+				 channel_route_next(link->loop->node,
+						    far->nodes, far->count,
+						    &far->tried));
 	if (near)
 		far_send(far, near);
 	else
@@ -437,7 +491,10 @@ static void far_try(struct far *far)
 void imap_op_far(struct imap_op *op, uint32_t group, uint64_t mailbox,
 		 imap_op_step *next)
 {
-	bool has_channel = near_find(op->link, group) != NULL;
+	struct channel_near *near = near_find(op->link, group);
+	/* One that was opened as a last resort is not kept for ever. */
+	bool has_channel = near && !(op->ask->kind == IMAP_ASK_OPEN &&
+				     leave_if_avoided(near));
 	struct far *far = mem_zalloc(1, sizeof(*far));
 
 	far->op = op;

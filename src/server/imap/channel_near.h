@@ -19,7 +19,7 @@
 
 /*
  * Must this link ask others for mailboxes of the group? This node has no copy
- * of it, or one that is parked or still being brought up. Under test
+ * of it that clients should read (node_serving_replica). Under test
  * (MURDER_TUNE="channels=1") a node that has a copy asks itself.
  */
 bool channel_is_far(const struct imap_link *link, uint32_t group);
@@ -45,5 +45,8 @@ void channels_cancel(struct imap_link *link);
 
 /* All channels end; imap_link_channels_ended is called when none is left. */
 void channels_close(struct imap_link *link);
+
+/* Once, at the start: channels leave a node when it comes to be avoided. */
+void channels_follow_health(struct server *server);
 
 #endif

@@ -108,8 +108,10 @@ static void ask_elsewhere(struct imap_op *op)
 static void refreshed(struct imap_op *op)
 {
 	const struct imap_link *link = op->link;
+	/* Requests about the selected mailbox have been elsewhere by now. */
+	bool detours = link->detoured && !op->copy.selected;
 
-	if (!op->stale || link->takes_old)
+	if (!detours && (!op->stale || link->takes_old))
 		op->copy.here(op);
 	else if (link->answered)
 		imap_op_end(op, ERR_UNAVAILABLE);
@@ -156,4 +158,55 @@ void imap_op_choose_selected(struct imap_op *op, uint64_t mailbox,
 	op->copy.selected = !op->link->answered;
 	imap_op_choose_copy(op, op->link->mailbox_group, mailbox, here,
 			    selected_there);
+}
+
+/* ---- when this node's storage fails a read ---- */
+
+static bool may_detour(const struct imap_link *link)
+{
+	return !link->answered && !link->detoured && !link->loop->stop &&
+	       !imap_link_is_deserted(link);
+}
+
+bool imap_op_detour(struct imap_op *op)
+{
+	struct imap_link *link = op->link;
+
+	if (!op->unreadable || op->moved)
+		return false;
+	if (link->answered)
+		op->ask->err = ERR_UNAVAILABLE;
+	if (!may_detour(link))
+		return false;
+	link->detoured = true;
+	if (imap_ask_subject(op->ask->kind) != IMAP_SUBJECT_NAME) {
+		leave_home(link);
+		imap_link_is_behind(link); /* its SYNC sets the watch there */
+	}
+	return true;
+}
+
+void imap_op_end_unread(struct imap_op *op, enum err err)
+{
+	op->unreadable = !courier_can_fetch(err);
+	imap_op_end(op, courier_can_fetch(err) ? err : ERR_UNAVAILABLE);
+}
+
+bool imap_op_leaves(struct imap_op *op, uint32_t group)
+{
+	if (!channel_is_far(op->link, group))
+		return false;
+	op->lost = true;
+	imap_op_end(op, ERR_UNAVAILABLE);
+	return true;
+}
+
+void imap_op_fetch_body(struct imap_op *op, uint32_t group,
+			struct courier_fetch *fetch, courier_fetch_done *done)
+{
+	fetch->home = op->link->loop->executor;
+	fetch->owner = op;
+	fetch->group = group;
+	fetch->deadline_ms = may_detour(op->link) ? COURIER_FETCH_BRIEF_MS : 0;
+	courier_fetch(op->link->loop->node->courier, fetch, done);
 }

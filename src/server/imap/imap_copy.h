@@ -10,6 +10,7 @@
 #ifndef SERVER_IMAP_COPY_H
 #define SERVER_IMAP_COPY_H
 
+#include "node/bodies/courier.h"
 #include "server/imap/imap_op.h"
 
 /*
@@ -59,5 +60,30 @@ void imap_link_wrote(struct imap_link *link, uint32_t group, uint64_t index);
  * what the session has seen.
  */
 must_use bool imap_link_comes_home(struct imap_link *link);
+
+/*
+ * For an op that has ended with op->unreadable: true if its request is to start
+ * again, which then goes to other replicas first. That happens once; if they
+ * fail too, this node has the last try. The serving end of a channel refuses
+ * instead, so that the client's node goes on to the next replica.
+ */
+must_use bool imap_op_detour(struct imap_op *op);
+
+/*
+ * Ends an op that could not read its mailbox or a body. A body that no replica
+ * has is final; after any other error, the op is `unreadable`.
+ */
+void imap_op_end_unread(struct imap_op *op, enum err err);
+
+/*
+ * Between two slices of long work: true if clients should no longer read this
+ * node's replica. The op has then ended, and its request starts again
+ * elsewhere.
+ */
+must_use bool imap_op_leaves(struct imap_op *op, uint32_t group);
+
+/* Fetches fetch->hash for the op, which becomes fetch->owner. */
+void imap_op_fetch_body(struct imap_op *op, uint32_t group,
+			struct courier_fetch *fetch, courier_fetch_done *done);
 
 #endif

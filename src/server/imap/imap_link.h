@@ -64,7 +64,8 @@ struct imap_link {
 	bool mailbox_gone;         /* the directory has it no more */
 	bool moved;                /* to another group (imap_reroute.h) */
 	uint64_t reroute_until_ms; /* of the request under way; 0: no reroute */
-	bool far; /* it is read over a channel (channel_near.h) */
+	bool far;      /* it is read over a channel (channel_near.h) */
+	bool detoured; /* the request under way has failed here (imap_copy.h) */
 	/*
 	 * Log index of its group that the session has seen, or written at: a
 	 * copy that is behind it is not shown. While `far`.

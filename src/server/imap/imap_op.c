@@ -168,13 +168,14 @@ static void answer(struct task *task)
 		imap_op_reroute(op, imap_op_again);
 		return;
 	}
-	if (finds_another(op)) {
+	if (finds_another(op) || imap_op_detour(op)) {
 		op->inside = false;
 		imap_op_again(op);
 		return;
 	}
 	op_free(op);
 	link->reroute_until_ms = 0;
+	link->detoured = false;
 	imap_link_answer(link, ask);
 }
 
@@ -376,6 +377,7 @@ bool imap_op_read_end(struct imap_op *op, struct store_txn **txnp)
 	enum err err = store_txn_error(*txnp);
 
 	store_end(txnp);
+	op->unreadable = err && proxy_way_of(op->ask->kind) == PROXY_WAY_COPY;
 	if (err)
 		imap_op_end(op, ERR_UNAVAILABLE);
 	return err == ERR_NONE;

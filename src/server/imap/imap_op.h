@@ -36,7 +36,8 @@ struct imap_op {
 	struct timer timer;
 	bool stale; /* there is no majority: what is read may be old */
 	bool lost;  /* the copy that it was to read has left (imap_op_env) */
-	struct {    /* imap_copy.c */
+	bool unreadable; /* this node's storage has failed it */
+	struct {         /* imap_copy.c */
 		uint32_t group;
 		uint64_t mailbox;
 		bool selected;

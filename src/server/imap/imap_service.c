@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "node/core/node.h"
 #include "node/mesh/loopback.h"
+#include "server/imap/channel_near.h"
 #include "server/imap/channel_seat.h"
 #include "server/imap/foreign_shares.h"
 #include "server/imap/imap_link.h"
@@ -41,6 +42,7 @@ void imap_service_open(struct server *server)
 	imap->sort_cache = sort_cache_new();
 	imap->notify = notify_service_new(server->node);
 	server->imap = imap;
+	channels_follow_health(server);
 }
 
 void imap_service_configure(struct server *server)

@@ -101,6 +101,7 @@ static void open_here(struct imap_op *base)
 			      : ERR_NONE;
 	if (!err) {
 		err = take_picture(op, txn);
+		base->unreadable = err == ERR_UNAVAILABLE;
 		store_end(&txn);
 	}
 	ask->degraded = base->stale;

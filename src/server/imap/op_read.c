@@ -3,7 +3,8 @@
  *
  * Both read the disk only on a worker. A body that is not on this node, or
  * is damaged here, is fetched from another replica first (courier.h); what
- * nobody has stays ERR_MISSING_BODY.
+ * nobody has stays ERR_MISSING_BODY. If this node cannot read or store a body,
+ * another replica answers the request (imap_op_detour).
  */
 #include "server/imap/op_read.h"
 
@@ -11,7 +12,7 @@
 #include "io/clock.h"
 #include "mail/mime.h"
 #include "mail/structure.h"
-#include "server/imap/imap_op.h"
+#include "server/imap/imap_copy.h"
 #include "node/core/node.h"
 
 /* ---- READ ---- */
@@ -67,6 +68,18 @@ static void read_again_work(struct imap_op *base)
 			read_range((struct read_op *)base, i, i + 1);
 }
 
+/* The pieces keep their own errors, in case no other replica can help. */
+static void read_end(struct imap_op *op)
+{
+	const struct imap_ask_read *ask = read_ask(op);
+
+	for (size_t i = 0; i < ask->count; i++)
+		if (ask->pieces[i].err &&
+		    !courier_can_fetch(ask->pieces[i].err))
+			op->unreadable = true;
+	imap_op_end(op, ERR_NONE);
+}
+
 /*
  * The store has forgotten what it found damaged; if nobody else has it, that is
  * what the client is told.
@@ -79,7 +92,7 @@ static void read_again_done(struct imap_op *base)
 	for (size_t i = 0; i < ask->count; i++)
 		if (op->damaged[i] && ask->pieces[i].err == ERR_MISSING_BODY)
 			ask->pieces[i].err = ERR_CORRUPT;
-	imap_op_end(base, ERR_NONE);
+	read_end(base);
 }
 
 /* What could not be fetched now is another thing than what is lost. */
@@ -128,16 +141,13 @@ static void read_fetch(struct read_op *op)
 		if (!courier_can_fetch(ask->pieces[i].err) ||
 		    is_fetching(op, &ask->pieces[i].body))
 			continue;
-		fetch->home = link->loop->executor;
-		fetch->owner = op;
 		fetch->hash = ask->pieces[i].body;
-		fetch->group = link->mailbox_group;
 		op->fetching++;
 	}
 	/* Answers come from later turns: `fetching` stands still meanwhile. */
 	for (size_t i = 0, count = op->fetching; i < count; i++)
-		courier_fetch(link->loop->node->courier, &op->fetches[i],
-			      read_fetched);
+		imap_op_fetch_body(&op->op, link->mailbox_group,
+				   &op->fetches[i], read_fetched);
 }
 
 static void read_done(struct imap_op *base)
@@ -149,7 +159,7 @@ static void read_done(struct imap_op *base)
 			read_fetch((struct read_op *)base);
 			return;
 		}
-	imap_op_end(base, ERR_NONE);
+	read_end(base);
 }
 
 static void *room_for(const struct imap_read_piece *piece, struct arena *arena)
@@ -255,7 +265,7 @@ static void structure_fetched(struct courier_fetch *fetch)
 	struct structure_op *op = fetch->owner;
 
 	if (fetch->err)
-		imap_op_end(&op->op, fetch->err);
+		imap_op_end_unread(&op->op, fetch->err);
 	else
 		imap_op_on_pool(&op->op, structure_work, structure_done);
 }
@@ -274,18 +284,14 @@ static void structure_done(struct imap_op *base)
 		return;
 	}
 	if (op->fetched || !courier_can_fetch(op->err)) {
+		base->unreadable = op->err == ERR_IO || op->err == ERR_BUSY;
 		imap_op_end(base, op->err);
 		return;
 	}
 	op->fetched = true;
-	op->fetch = (struct courier_fetch){
-		.home = base->link->loop->executor,
-		.owner = op,
-		.hash = ask->body,
-		.group = base->link->mailbox_group,
-	};
-	courier_fetch(base->link->loop->node->courier, &op->fetch,
-		      structure_fetched);
+	op->fetch.hash = ask->body;
+	imap_op_fetch_body(base, base->link->mailbox_group, &op->fetch,
+			   structure_fetched);
 }
 
 static void structure_fini(struct imap_op *base)

@@ -130,6 +130,9 @@ static void rows_done(struct imap_op *base)
 {
 	struct rows_op *op = (struct rows_op *)base;
 
+	base->unreadable = op->err != ERR_NONE;
+	if (op->err)
+		rows_ask(base)->count = 0;
 	imap_op_end(base, op->err ? ERR_UNAVAILABLE : ERR_NONE);
 }
 

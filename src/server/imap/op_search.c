@@ -51,7 +51,6 @@ struct search_op {
 	struct courier_fetch fetch;
 	bool missing; /* fetch.hash has to be fetched */
 	bool tried;   /* it was */
-	bool alone;   /* others cannot be asked now: no more fetches */
 };
 
 static struct imap_ask_search *search_ask(struct imap_op *op)
@@ -130,7 +129,7 @@ static void add_match(struct imap_ask_search *ask, const struct imap_row *row)
 static bool is_worth_fetching(const struct search_op *op,
 			      const struct imap_row *row, enum err err)
 {
-	return courier_can_fetch(err) && !op->alone &&
+	return courier_can_fetch(err) &&
 	       !(op->tried && sha256_eq(&op->fetch.hash, &row->body));
 }
 
@@ -143,7 +142,7 @@ static bool is_slice_over(void *arg)
 
 /*
  * Goes on with op->row; false: the slice ends here. A body that cannot be read
- * does not match and is no failure.
+ * fails the search, because it might match.
  */
 static bool judge(struct search_op *op)
 {
@@ -155,11 +154,11 @@ static bool judge(struct search_op *op)
 	op->paused = result == IMAP_SEARCH_PAUSED;
 	if (op->paused)
 		return false;
-	if (err == ERR_IO)
-		op->err = err;
 	op->missing = is_worth_fetching(op, row, err);
 	if (op->missing)
 		op->fetch.hash = row->body;
+	else
+		op->err = err;
 	if (!err && result == IMAP_SEARCH_HIT)
 		add_match(search_ask(&op->op), row);
 	op->from = op->missing ? row->uid : row->uid + 1;
@@ -260,8 +259,8 @@ static void search_slice(struct imap_op *base)
 	name_keywords(op, txn);
 	if (op->candidates || narrow(op, txn))
 		search_slice_rows(op, txn);
-	if (!op->err)
-		op->err = store_txn_error(txn);
+	if (store_txn_error(txn))
+		op->err = ERR_UNAVAILABLE;
 	store_end(&txn);
 }
 
@@ -278,18 +277,12 @@ static void search_fetched(struct courier_fetch *fetch)
 
 	op->missing = false;
 	op->tried = true;
-	op->alone = fetch->err && !courier_can_fetch(fetch->err);
-	imap_op_on_pool(&op->op, search_slice, search_next);
-}
-
-static void search_fetch(struct search_op *op)
-{
-	struct imap_link *link = op->op.link;
-
-	op->fetch.home = link->loop->executor;
-	op->fetch.owner = op;
-	op->fetch.group = op->group;
-	courier_fetch(link->loop->node->courier, &op->fetch, search_fetched);
+	/* If no replica has the body, its message may just have been expunged.
+	 */
+	if (fetch->err && !courier_can_fetch(fetch->err))
+		imap_op_end_unread(&op->op, fetch->err);
+	else
+		search_start(&op->op);
 }
 
 static void search_next(struct imap_op *base)
@@ -297,17 +290,19 @@ static void search_next(struct imap_op *base)
 	struct search_op *op = (struct search_op *)base;
 
 	/* Nobody waits for it any more: a stop would. */
-	if (op->err || imap_link_is_deserted(base->link) ||
+	if (imap_link_is_deserted(base->link) ||
 	    (op->needs_share && base->link->loop->stop))
 		imap_op_end(base, ERR_UNAVAILABLE);
+	else if (op->err)
+		imap_op_end_unread(base, op->err);
 	else if (op->needs_share)
 		imap_op_wait(base, IMAP_STRUCTURE_RETRY_MS, search_start);
 	else if (op->missing)
-		search_fetch(op);
+		imap_op_fetch_body(base, op->group, &op->fetch, search_fetched);
 	else if (op->from == 0)
 		imap_op_end(base, ERR_NONE);
-	else
-		imap_op_on_pool(base, search_slice, search_next);
+	else if (!imap_op_leaves(base, op->group))
+		search_start(base);
 }
 
 static void search_fini(struct imap_op *base)
@@ -317,6 +312,8 @@ static void search_fini(struct imap_op *base)
 	imap_search_run_free(&op->run);
 	narrowing_free(&op->narrowing);
 	imap_view_unref(&op->view);
+	if (base->ask->err) /* another replica may answer it anew */
+		uidset_clear(&search_ask(base)->matches);
 	uidset_fini(&op->uids);
 	arena_fini(&op->arena);
 	structure_maker_reset(&op->maker);

@@ -5,8 +5,8 @@
  * the table (sort_cache.h) -> (LOAD it, sort_file.h) -> the steps of the job,
  * with rows for it -> (SAVE the table) -> done
  *
- * A body that is not here is fetched. If that fails, the message is placed by
- * its stored envelope alone.
+ * A body that is not here is fetched. If that fails, so does the request:
+ * the order would be a guess.
  */
 #include "imap/sort/job.h"
 #include "io/clock.h"
@@ -48,7 +48,6 @@ struct sort_op {
 	struct courier_fetch fetch;
 	bool missing; /* fetch.hash has to be fetched */
 	bool tried;   /* it was */
-	bool alone;   /* other nodes cannot be asked now */
 };
 
 static struct imap_ask_sort *sort_ask(const struct sort_op *op)
@@ -162,12 +161,9 @@ static void give_row(struct sort_op *op, struct store_txn *txn)
 	row.size = op->row.size;
 	row.structure = op->row.structure;
 	err = sort_job_give(op->job, &row);
-	if (!courier_can_fetch(err)) {
+	if (!courier_can_fetch(err) ||
+	    (op->tried && sha256_eq(&op->fetch.hash, &op->row.hash))) {
 		op->err = err;
-	} else if (op->alone ||
-		   (op->tried && sha256_eq(&op->fetch.hash, &op->row.hash))) {
-		row.read = NULL;
-		op->err = sort_job_give(op->job, &row);
 	} else {
 		op->missing = true;
 		op->fetch.hash = op->row.hash;
@@ -237,8 +233,8 @@ static void sort_slice(struct imap_op *base)
 			break;
 	}
 	end_walk(op);
-	if (!op->err)
-		op->err = store_txn_error(txn);
+	if (store_txn_error(txn))
+		op->err = ERR_UNAVAILABLE;
 	store_end(&txn);
 }
 
@@ -257,8 +253,10 @@ static void sort_fetched(struct courier_fetch *fetch)
 
 	op->missing = false;
 	op->tried = true;
-	op->alone = fetch->err && !courier_can_fetch(fetch->err);
-	sort_continue(&op->op);
+	if (fetch->err && !courier_can_fetch(fetch->err))
+		imap_op_end_unread(&op->op, fetch->err);
+	else
+		sort_continue(&op->op);
 }
 
 static void sort_next(struct imap_op *base)
@@ -268,17 +266,17 @@ static void sort_next(struct imap_op *base)
 
 	if (op->err == ERR_LIMIT || (is_finished(op) && !op->err)) {
 		imap_op_end(base, op->err);
-	} else if (op->err || imap_link_is_deserted(link) ||
+	} else if (op->err) {
+		imap_op_end_unread(base, op->err);
+	} else if (imap_link_is_deserted(link) ||
 		   (!op->prepared && link->loop->stop)) {
 		imap_op_end(base, ERR_UNAVAILABLE);
 	} else if (!op->prepared) {
 		imap_op_wait(base, RETRY_MS, sort_continue);
 	} else if (op->missing) {
-		op->fetch.home = link->loop->executor;
-		op->fetch.owner = op;
-		op->fetch.group = link->mailbox_group;
-		courier_fetch(node_of(op)->courier, &op->fetch, sort_fetched);
-	} else {
+		imap_op_fetch_body(base, link->mailbox_group, &op->fetch,
+				   sort_fetched);
+	} else if (op->done || !imap_op_leaves(base, link->mailbox_group)) {
 		sort_continue(base);
 	}
 }

@@ -87,8 +87,12 @@ static void sync_done(struct imap_op *base)
 {
 	struct sync_op *op = (struct sync_op *)base;
 
-	if (op->err)
+	if (op->err) {
 		imap_view_unref(&sync_ask(base)->now);
+		sync_ask(base)->changed_count = 0;
+		sync_ask(base)->changed_uids = (struct uidset){ 0 };
+		base->unreadable = true;
+	}
 	imap_op_end(base, op->err ? ERR_UNAVAILABLE : ERR_NONE);
 }
 
@@ -205,6 +209,8 @@ void op_changes_begin(struct imap_link *link, struct imap_ask *ask)
 				&changes->vanished);
 	if (changes->within)
 		uidset_intersect(&changes->vanished, changes->within);
+	if (store_txn_error(txn))
+		uidset_clear(&changes->vanished);
 	if (imap_op_read_end(op, &txn))
 		imap_op_end(op, ERR_NONE);
 }

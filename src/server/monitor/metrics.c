@@ -321,6 +321,15 @@ static void add_storage(struct exposition *text, const json_t *status,
 		exposition_gauge(text, "murder_disk_reserved_bytes",
 				 "Free space below which new mail is refused.",
 				 status_number(disk, "reserved"));
+		exposition_family(text, "murder_disk_latency_seconds", "gauge",
+				  "The latest probe of the disk, or the oldest "
+				  "unfinished read.");
+		exposition_seconds(text,
+				   status_number(disk, "latency_ms") * 1000);
+		exposition_gauge(
+			text, "murder_disk_sick",
+			"1 while other nodes take over from this slow disk.",
+			status_flag(disk, "sick"));
 	}
 	exposition_gauge(text, "murder_replica_map_limit_bytes",
 			 "The size of a database at which additions are "

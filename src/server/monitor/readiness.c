@@ -51,6 +51,7 @@ static const struct unready troubles[] = {
 	{ "disk_full", "the disk is full", true },
 	{ "map_full", "a database is full (store.map_size)", true },
 	{ "disk_stalled", "the disk does not respond", true },
+	{ "disk_slow", "the disk is much slower than its peers' disks", true },
 	{ "connections", "the node is full (limits.connections)", false },
 	{ "descriptors", "the node is full (limit of open files)", false },
 };
@@ -123,9 +124,11 @@ static void probe(struct timer *timer)
 	struct node *node = readiness->node;
 
 	timer_set(io_loop_timers(node->main), timer, PROBE_MS);
-	if (!node->server->listening || readiness->reading)
+	if (!node->server->listening)
 		return;
 	readiness->trouble = find_trouble(node);
+	if (readiness->reading)
+		return;
 	readiness->reading = true;
 	readiness->read = (struct read_index){
 		.home = io_loop_executor(node->main),

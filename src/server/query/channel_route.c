@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
+#include "node/core/health/disk_health.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
 
@@ -82,4 +83,36 @@ unsigned channel_route(const struct node *node, uint32_t group, uint32_t *nodes,
 	store_end(&txn);
 	mem_free(row);
 	return route.count;
+}
+
+uint32_t channel_route_next(const struct node *node, uint32_t *nodes,
+			    unsigned count, unsigned *tried)
+{
+	unsigned first = (*tried)++;
+
+	for (unsigned i = first; i < count; i++) {
+		uint32_t peer = nodes[i];
+
+		if (disk_health_avoids(node, peer))
+			continue;
+		nodes[i] = nodes[first];
+		nodes[first] = peer;
+		break;
+	}
+	return nodes[first];
+}
+
+bool channel_route_has_better(const struct node *node, uint32_t group,
+			      uint32_t peer)
+{
+	uint32_t nodes[DIRECTORY_REPLICAS_MAX];
+	unsigned count;
+
+	if (!disk_health_avoids(node, peer))
+		return false;
+	count = channel_route(node, group, nodes, ARRAY_LEN(nodes));
+	for (unsigned i = 0; i < count; i++)
+		if (!disk_health_avoids(node, nodes[i]))
+			return true;
+	return false;
 }

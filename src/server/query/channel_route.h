@@ -4,6 +4,7 @@
 #ifndef SERVER_CHANNEL_ROUTE_H
 #define SERVER_CHANNEL_ROUTE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct node;
@@ -15,5 +16,16 @@ struct node;
  */
 unsigned channel_route(const struct node *node, uint32_t group, uint32_t *nodes,
 		       unsigned max);
+
+/*
+ * Takes the next node of a route, of which `*tried` are used: the first that is
+ * not avoided (disk_health.h), or else the first. Reorders the rest.
+ */
+uint32_t channel_route_next(const struct node *node, uint32_t *nodes,
+			    unsigned count, unsigned *tried);
+
+/* Is `peer` avoided, while another replica of the group is not? */
+bool channel_route_has_better(const struct node *node, uint32_t group,
+			      uint32_t peer);
 
 #endif

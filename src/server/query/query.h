@@ -70,6 +70,10 @@ must_use enum err query_read_body(struct query_run *run,
 				  const struct sha256 *hash, uint64_t offset,
 				  size_t len, struct buf *out);
 
+/* For handlers that read the body store themselves: a read has failed. */
+void query_note_read_error(struct query_run *run, const struct sha256 *hash,
+			   enum err err);
+
 /*
  * For handlers: has the body fetched and the handler run again. False if that
  * was already tried.
@@ -111,6 +115,11 @@ struct query {
 	uint32_t nodes[QUERY_NODES_MAX];
 	unsigned node_count;
 	unsigned tried;
+	bool impatient;  /* other replicas are tried after this one */
+	bool unreadable; /* this node could not read or store a body */
+	bool comes_back; /* this node has the last try */
+	struct peer_stream *stream;
+	struct timer watch; /* on the node that `stream` leads to */
 };
 
 /* On the thread of `query->home`. */

@@ -33,12 +33,24 @@ bool query_fetch_body(struct query_run *run, const struct sha256 *hash)
 	if (!query->fetches)
 		query->fetches =
 			mem_zalloc(QUERY_FETCHES_MAX, sizeof(*query->fetches));
-	query->fetches[query->fetch_count++] =
-		(struct courier_fetch){ .home = query->home,
-					.owner = query,
-					.hash = *hash,
-					.group = query->group };
+	query->fetches[query->fetch_count++] = (struct courier_fetch){
+		.home = query->home,
+		.owner = query,
+		.hash = *hash,
+		.group = query->group,
+		.deadline_ms = query->impatient ? COURIER_FETCH_BRIEF_MS : 0
+	};
 	return true;
+}
+
+void query_note_read_error(struct query_run *run, const struct sha256 *hash,
+			   enum err err)
+{
+	const struct courier_fetch *fetch = fetch_find(run->query, hash);
+
+	if (!courier_can_fetch(err) ||
+	    (fetch && fetch->err && !courier_can_fetch(fetch->err)))
+		run->query->unreadable = true;
 }
 
 enum err query_read_body(struct query_run *run, const struct sha256 *hash,
@@ -56,6 +68,8 @@ enum err query_read_body(struct query_run *run, const struct sha256 *hash,
 		return ERR_INVALID;
 	if (!err)
 		out->len += len;
+	else
+		query_note_read_error(run, hash, err);
 	if (!courier_can_fetch(err) || query_fetch_body(run, hash))
 		return err;
 	fetch = fetch_find(run->query, hash);
@@ -119,8 +133,11 @@ static enum err run_handler(struct query *query)
 	if (!env || store_read_begin(env, &run.txn))
 		return ERR_UNAVAILABLE;
 	buf_clear(&query->answer);
+	query->unreadable = false;
 	err = query->handler->run(&run);
-	if (store_txn_error(run.txn))
+	/* On the last try, a handler may report the bodies that it lacks. */
+	if (store_txn_error(run.txn) ||
+	    (query->unreadable && !query->comes_back))
 		err = ERR_UNAVAILABLE;
 	store_end(&run.txn);
 	if (!err && query->answer.len > query->handler->answer_max)
@@ -161,6 +178,7 @@ void query_local_start(struct query *query, query_done *done)
 
 	query->local_done = done;
 	query->fetch_count = 0;
+	query->unreadable = false;
 	query->fetches_started = 0;
 	query->fetches_ended = 0;
 	query->read =

@@ -13,6 +13,7 @@ test_unit_node_unit_node_SOURCES = \
 	test/unit/node/bodies/town.c test/unit/node/bodies/town.h \
 	test/unit/node/control/test_export_copy.c \
 	test/unit/node/control/test_orders.c \
+	test/unit/node/core/test_disk_score.c \
 	test/unit/node/core/test_events.c \
 	test/unit/node/core/test_identity.c \
 	test/unit/node/core/test_roster.c \

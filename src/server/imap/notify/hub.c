@@ -45,9 +45,7 @@ static struct hub *hub_of(const struct notify_watch *watch)
 
 static void want_feeds(struct hub *hub, uint32_t group)
 {
-	struct replica *replica = node_replica(hub->service->node, group);
-
-	if (!replica || !replica_is_whole(replica))
+	if (!node_serving_replica(hub->service->node, group))
 		notify_feeds_want(hub->service->feeds, group);
 }
 

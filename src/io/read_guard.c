@@ -1,0 +1,195 @@
+/*
+ * Reads that can be given up (read_guard.h).
+ *
+ * A caller that gives up may close its descriptor, and the number may be used
+ * again before the read starts. That is harmless: pread changes nothing, and
+ * the result is dropped.
+ */
+#include "io/read_guard.h"
+
+#include <pthread.h>
+#include <string.h>
+#include <sys/uio.h>
+
+#include "base/mem.h"
+#include "base/panic.h"
+#include "io/clock.h"
+#include "io/disk.h"
+#include "io/pool.h"
+
+struct io_read_guard {
+	struct disk disk;
+	struct io_pool *readers;
+	unsigned threads;
+	pthread_mutex_t lock;
+	struct list reads;  /* unfinished, oldest first; under `lock` */
+	unsigned abandoned; /* of those */
+};
+
+/* The caller frees it, or else the reader if it was abandoned. */
+struct guarded_read {
+	struct task task;
+	struct list link;
+	struct io_read_guard *guard;
+	pthread_cond_t changed;
+	uint64_t began_ms;
+	bool finished;
+	bool expired;
+	bool abandoned; /* its caller has left */
+	enum err err;
+	int fd;
+	uint64_t offset;
+	size_t len;
+	uint8_t bytes[];
+};
+
+static void read_free(struct guarded_read *read)
+{
+	MUST(pthread_cond_destroy(&read->changed) == 0);
+	mem_free(read);
+}
+
+static void read_run(struct task *task)
+{
+	struct guarded_read *read =
+		container_of(task, struct guarded_read, task);
+	struct io_read_guard *guard = read->guard;
+
+	MUST(pthread_mutex_lock(&guard->lock) == 0);
+	if (!read->abandoned) {
+		MUST(pthread_mutex_unlock(&guard->lock) == 0);
+		read->err = io_disk()->read(io_disk(), read->fd, read->offset,
+					    read->bytes, read->len);
+		MUST(pthread_mutex_lock(&guard->lock) == 0);
+	}
+	list_remove(&read->link);
+	read->finished = true;
+	guard->abandoned -= read->abandoned;
+	if (read->abandoned)
+		read_free(read);
+	else
+		MUST(pthread_cond_signal(&read->changed) == 0);
+	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+}
+
+/* Under the lock. Returns the finished read, or NULL if it was given up. */
+static struct guarded_read *read_and_wait(struct io_read_guard *guard, int fd,
+					  uint64_t offset, size_t len)
+{
+	struct guarded_read *read = mem_alloc(sizeof(*read) + len);
+
+	*read = (struct guarded_read){
+		.guard = guard,
+		.began_ms = clock_mono_ms(io_clock()),
+		.fd = fd,
+		.offset = offset,
+		.len = len,
+	};
+	MUST(pthread_cond_init(&read->changed, NULL) == 0);
+	list_append(&guard->reads, &read->link);
+	task_post(io_pool_executor(guard->readers), &read->task, read_run);
+	while (!read->finished && !read->expired)
+		MUST(pthread_cond_wait(&read->changed, &guard->lock) == 0);
+	read->abandoned = !read->finished;
+	guard->abandoned += read->abandoned;
+	return read->finished ? read : NULL;
+}
+
+static enum err guard_read(struct disk *disk, int fd, uint64_t offset,
+			   void *out, size_t len)
+{
+	struct io_read_guard *guard =
+		container_of(disk, struct io_read_guard, disk);
+	const struct iovec piece = { out, len };
+	struct guarded_read *read = NULL;
+	enum err err;
+
+	if (preadv2(fd, &piece, 1, (off_t)offset, RWF_NOWAIT) == (ssize_t)len)
+		return ERR_NONE;
+	MUST(pthread_mutex_lock(&guard->lock) == 0);
+	if (guard->abandoned < guard->threads)
+		read = read_and_wait(guard, fd, offset, len);
+	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+	if (!read)
+		return ERR_BUSY;
+	err = read->err;
+	if (!err)
+		memcpy(out, read->bytes, len);
+	read_free(read);
+	return err;
+}
+
+/* These two behave by the table through which they are called. */
+static enum err guard_open(struct disk *disk unused_arg, const char *path,
+			   enum disk_open how, int *fd_r)
+{
+	return io_disk_nowait()->open(io_disk_nowait(), path, how, fd_r);
+}
+
+static enum err guard_sync_dir(struct disk *disk unused_arg, const char *path)
+{
+	return io_disk_nowait()->sync_dir(io_disk_nowait(), path);
+}
+
+struct io_read_guard *io_read_guard_new(unsigned threads)
+{
+	struct io_read_guard *guard = mem_zalloc(1, sizeof(*guard));
+
+	guard->disk = *io_disk_nowait();
+	guard->disk.open = guard_open;
+	guard->disk.sync_dir = guard_sync_dir;
+	guard->disk.read = guard_read;
+	guard->threads = threads;
+	guard->readers = io_pool_new("reader", threads, IO_POOL_QUEUE_MAX);
+	MUST(pthread_mutex_init(&guard->lock, NULL) == 0);
+	list_init(&guard->reads);
+	return guard;
+}
+
+void io_read_guard_free(struct io_read_guard **guardp)
+{
+	struct io_read_guard *guard = *guardp;
+
+	*guardp = NULL;
+	io_pool_free(&guard->readers);
+	MUST(list_empty(&guard->reads));
+	MUST(pthread_mutex_destroy(&guard->lock) == 0);
+	mem_free(guard);
+}
+
+struct disk *io_read_guard_disk(struct io_read_guard *guard)
+{
+	return &guard->disk;
+}
+
+uint64_t io_read_guard_wait_ms(struct io_read_guard *guard)
+{
+	uint64_t ms = 0;
+
+	MUST(pthread_mutex_lock(&guard->lock) == 0);
+	if (!list_empty(&guard->reads)) {
+		const struct guarded_read *oldest = LIST_ENTRY(
+			guard->reads.next, struct guarded_read, link);
+
+		ms = clock_mono_ms(io_clock()) - oldest->began_ms;
+	}
+	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+	return ms;
+}
+
+void io_read_guard_expire(struct io_read_guard *guard, uint64_t patience_ms)
+{
+	uint64_t now_ms = clock_mono_ms(io_clock());
+
+	MUST(pthread_mutex_lock(&guard->lock) == 0);
+	LIST_FOREACH (&guard->reads, it) {
+		struct guarded_read *read =
+			LIST_ENTRY(it, struct guarded_read, link);
+
+		if (read->began_ms + patience_ms > now_ms)
+			break;
+		read->expired = true;
+		MUST(pthread_cond_signal(&read->changed) == 0);
+	}
+	MUST(pthread_mutex_unlock(&guard->lock) == 0);
+}

@@ -1,0 +1,156 @@
+/*
+ * The disk probe (disk_probe.h). Its files are unlinked while they are open.
+ * A folder whose probe fails, as on a full disk, is left out for a while: the
+ * node's real writes and reads deal with errors.
+ */
+#include "node/core/health/disk_probe.h"
+
+#include <stdatomic.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "io/clock.h"
+#include "io/disk.h"
+#include "io/thread.h"
+#include "node/core/health/disk_score.h"
+
+#define ROUND_MS 1000  /* between rounds, while the disk is fast */
+#define RETRY_MS 60000 /* after an error */
+
+static const char *const paths[] = { "probe", "wal/probe", "bodies/probe" };
+
+struct probe_file {
+	int fd; /* -1: not open */
+	uint64_t retry_at_ms;
+};
+
+struct disk_probe {
+	const char *data;
+	struct executor *home;
+	struct io_thread *thread;
+	struct task task;
+	bool busy;
+	uint64_t due_at_ms;
+
+	_Atomic uint64_t began_ms; /* of the current folder; 0: none */
+	_Atomic uint64_t latency_ms;
+	struct probe_file files[ARRAY_LEN(paths)]; /* the thread's */
+};
+
+static enum err open_file(const char *data, const char *name, int *fd_r)
+{
+	struct disk *disk = io_disk_nowait();
+	struct buf path = { 0 };
+	enum err err;
+
+	buf_printf(&path, "%s/%s", data, name);
+	err = disk->open(disk, buf_cstr(&path), DISK_CREATE, fd_r);
+	if (!err)
+		err = disk->unlink(disk, buf_cstr(&path));
+	buf_fini(&path);
+	return err;
+}
+
+/* `evict` syncs, and makes the read go to the device. */
+static enum err write_and_read(int fd)
+{
+	struct disk *disk = io_disk_nowait();
+	uint8_t block[DISK_ALIGN] = { 1 }; /* zeroes could become a hole */
+	const struct slice piece = slice_of(block, sizeof(block));
+	enum err err = disk->write(disk, fd, 0, &piece, 1);
+
+	if (!err)
+		err = disk->evict(disk, fd);
+	return err ? err : disk->read(disk, fd, 0, block, sizeof(block));
+}
+
+static uint64_t measure(struct disk_probe *probe, size_t n)
+{
+	struct probe_file *file = &probe->files[n];
+	uint64_t began_ms = clock_mono_ms(io_clock());
+
+	if (began_ms < file->retry_at_ms)
+		return 0;
+	atomic_store(&probe->began_ms, began_ms);
+	if ((file->fd < 0 && open_file(probe->data, paths[n], &file->fd)) ||
+	    write_and_read(file->fd))
+		file->retry_at_ms = began_ms + RETRY_MS;
+	return clock_mono_ms(io_clock()) - began_ms;
+}
+
+/* A slow result is checked again at once, so that a hiccup counts once. */
+static void round_ended(struct task *task)
+{
+	struct disk_probe *probe = container_of(task, struct disk_probe, task);
+
+	probe->busy = false;
+	if (atomic_load(&probe->latency_ms) >= DISK_SLOW_MS)
+		probe->due_at_ms = 0;
+}
+
+static void round_run(struct task *task)
+{
+	struct disk_probe *probe = container_of(task, struct disk_probe, task);
+	uint64_t slowest = 0;
+
+	for (size_t n = 0; n < ARRAY_LEN(paths); n++) {
+		uint64_t ms = measure(probe, n);
+
+		if (ms > slowest)
+			slowest = ms;
+		if (ms > atomic_load(&probe->latency_ms))
+			atomic_store(&probe->latency_ms, ms);
+	}
+	atomic_store(&probe->latency_ms, slowest);
+	atomic_store(&probe->began_ms, 0);
+	task_post(probe->home, task, round_ended);
+}
+
+void disk_probe_poll(struct disk_probe *probe)
+{
+	uint64_t now_ms = clock_mono_ms(io_clock());
+
+	if (probe->busy || now_ms < probe->due_at_ms)
+		return;
+	probe->busy = true;
+	probe->due_at_ms = now_ms + ROUND_MS;
+	task_post(io_thread_executor(probe->thread), &probe->task, round_run);
+}
+
+bool disk_probe_is_busy(const struct disk_probe *probe)
+{
+	return probe->busy;
+}
+
+uint64_t disk_probe_latency_ms(const struct disk_probe *probe)
+{
+	uint64_t began_ms = atomic_load(&probe->began_ms);
+	uint64_t last = atomic_load(&probe->latency_ms);
+	uint64_t now_ms = clock_mono_ms(io_clock());
+
+	return began_ms && now_ms > began_ms + last ? now_ms - began_ms : last;
+}
+
+struct disk_probe *disk_probe_new(const char *data, struct executor *home)
+{
+	struct disk_probe *probe = mem_zalloc(1, sizeof(*probe));
+
+	probe->data = data;
+	probe->home = home;
+	probe->thread = io_thread_new("disk-probe");
+	for (size_t n = 0; n < ARRAY_LEN(paths); n++)
+		probe->files[n].fd = -1;
+	return probe;
+}
+
+void disk_probe_free(struct disk_probe **probep)
+{
+	struct disk_probe *probe = *probep;
+
+	*probep = NULL;
+	io_thread_free(&probe->thread);
+	for (size_t n = 0; n < ARRAY_LEN(paths); n++)
+		if (probe->files[n].fd >= 0)
+			io_disk()->close(io_disk(), probe->files[n].fd);
+	mem_free(probe);
+}
