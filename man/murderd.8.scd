@@ -382,7 +382,8 @@ have caught up.
 
 The cluster raises its feature level, and starts using the new features of a
 release, once all members run that release. From then on an older *murderd* logs
-an error and stops.
+an error and stops. *murderctl upgrade hold* keeps the level, and so the way back.
+The version is 0._level_._patch_.
 
 # FILES
 

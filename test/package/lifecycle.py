@@ -12,13 +12,15 @@ MAKE_CERTIFICATE = f"""
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
         -subj "/CN=$(hostname).example.org" \
         -keyout {LIVE}/privkey.pem -out {LIVE}/fullchain.pem"""
+DELIVER = """swaks --protocol LMTP --server 127.0.0.1:24 \
+    --from john@example.net --to jane@example.org --header 'Subject: Keep me'"""
 FETCH = f"""curl -sS --cacert {LIVE}/fullchain.pem --user jane:letmein \
     "imaps://$(hostname).example.org/INBOX;UID=1" """
 
 
-def install(machine: Machine, package: str) -> None:
+def install(machine: Machine, package: str, options: str = "") -> None:
     shutil.copy(package, machine.path("/srv/murder.deb"))
-    machine.run(INSTALL)
+    machine.run(f"{INSTALL} {options}")
 
 
 def main_pid(node: Machine) -> int:
@@ -56,8 +58,7 @@ def set_up(node: Machine) -> None:
         systemctl enable --now murderd
         murderctl init solo
         echo letmein | murderctl user add jane
-        swaks --protocol LMTP --server 127.0.0.1:24 --from john@example.net \
-            --to jane@example.org --header 'Subject: Keep me'""")
+        {DELIVER}""")
     await_mail(node)
 
 
@@ -79,7 +80,13 @@ def check_service(node: Machine) -> None:
     await_mail(node)
     assert main_pid(node) == pid
 
-    node.run(f"kill -KILL {pid}")
+    for signal in ("KILL", "ABRT"):  # the OOM killer; a failed assertion
+        crash(node, signal)
+
+
+def crash(node: Machine, signal: str) -> None:
+    pid = main_pid(node)
+    node.run(f"kill -{signal} {pid}")
     wait_for("a restart", lambda: main_pid(node) not in (0, pid))
     await_mail(node)
 

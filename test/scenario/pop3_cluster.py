@@ -2,14 +2,14 @@
 """POP3 and Sieve scripts in a cluster, in backups, and with murderctl."""
 
 import http.client
-import os
 import tempfile
 import time
 from pathlib import Path
 
 import cluster
 import murder
-from line_clients import Pop3, Sieve, all_listening, listening, uidls
+from line_clients import (Pop3, Sieve, all_listening, listening, uidls,
+                          write_maildir)
 from murder import message, ok
 
 test = murder.Tests()
@@ -45,19 +45,6 @@ def append(node, user, *texts):
     for text in texts:
         ok(imap.append("INBOX", None, None, text))
     imap.logout()
-
-
-def write_maildir(folder, count):
-    """As Dovecot leaves it; the second message has a saved UIDL."""
-    (folder / "cur").mkdir(parents=True)
-    lines = ["3 V77 N%d" % (count + 1)]
-    for uid in range(1, count + 1):
-        path = folder / "cur" / ("17000000%02d.M1.host:2,S" % uid)
-        path.write_bytes(message(uid))
-        os.utime(path, (1700000000, 1700000000))
-        lines.append("%d %s:17000000%02d.M1.host" % (
-            uid, "Psaved " if uid == 2 else "", uid))
-    (folder / "dovecot-uidlist").write_text("\n".join(lines) + "\n")
 
 
 @test

@@ -72,7 +72,8 @@ def the_hold_outlasts_restarts_and_joins():
 
 @test
 def a_single_node_goes_back_and_its_backup_holds_nothing():
-    with murder.Node(env=OLD) as node, backup_site.directory() as backup:
+    with murder.Node(env=OLD) as node, backup_site.directory() as path:
+        backup = str(path)
         _, level = version_of(node)
         node.ctl("upgrade", "hold")
         for name, env in (("ann", NEW), ("bob", OLD), ("eve", NEW)):
