@@ -342,6 +342,12 @@ the local node.
 *demote* _name_
 	Add or remove the role *master*.
 
+*clock accept*
+	Accept a jump of the clock. With one or two nodes, a jump or a long stop makes
+	no mail expire, and *status* reports _clock_jump_. Run this only if the clock
+	is right: deleted mail whose time is over by that clock is then destroyed. It
+	fails if the nodes' clocks disagree.
+
 *key rotate*
 	Replace the key that the local node uses for its connections to other nodes,
 	without a restart. Both keys are valid until every member has stored the new
@@ -903,6 +909,8 @@ details.
 	Delete the snapshots that are neither among the newest _n_ nor younger than
 	_time_, such as _30d_. The newest one always stays. A file is rewritten if
 	more than a fifth of it is unused; with *--compact*, if any of it is.
+	If the newest snapshot is more than an hour old, ages count from it, so that a
+	wrong clock deletes nothing.
 
 *restore* [*--at* _time_] [*--merge*] [*--skip-damaged*] _dir_
 	Restore the newest snapshot into a new cluster that has no users. With
@@ -1349,6 +1357,9 @@ _troubles_
 	- _slots_: a group has no free proposal slots
 	- _descriptors_: the limit of open files leaves no room for new clients
 	- _connections_: logged-in clients have reached *limits.connections*
+	- _checks_stalled_: the worker threads or the disk do not respond
+	- _clock_skew_: the clock is more than 10 seconds from the cluster's time
+	- _clock_jump_: the time has jumped; see *clock accept*
 	- _smtp_relay_: outgoing mail waits, because the relay cannot be used
 	- _sieve_waits_: the site's Sieve scripts wait for feature level 8
 	- _full_: the disk or a map of another node is full; used only below feature

@@ -395,6 +395,7 @@ _/var/lib/murder_
 
 	- _node_: the identity of this node
 	- _cert.pem_, _key.pem_: its certificate and key for connections to other nodes
+	- _clock_: the last accepted time, by which a jump is noticed
 	- _welcome_: the other members of the cluster
 	- _lock_: locked by the running daemon
 	- _clean_: present only after a clean stop

@@ -96,3 +96,22 @@ void units_format_size(uint64_t octets, struct buf *out)
 	buf_add_octet(out, ' ');
 	buf_add_str(out, names[n]);
 }
+
+void units_format_duration(uint64_t ms, struct buf *out)
+{
+	static const struct {
+		uint64_t ms;
+		const char *name;
+	} steps[] = {
+		{ 86400000, "days" },
+		{ 3600000, "hours" },
+		{ 60000, "minutes" },
+		{ 1000, "s" },
+	};
+	size_t i = 0;
+
+	while (i + 1 < ARRAY_LEN(steps) && ms < 2 * steps[i].ms)
+		i++;
+	buf_add_u64(out, (ms + steps[i].ms / 2) / steps[i].ms);
+	buf_printf(out, " %s", steps[i].name);
+}

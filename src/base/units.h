@@ -24,4 +24,7 @@ must_use enum err units_duration(struct slice text, uint64_t *ms_r);
 /* "1.5 GiB", "312 octets". */
 void units_format_size(uint64_t octets, struct buf *out);
 
+/* Rounded: "45 s", "3 hours", "365 days". */
+void units_format_duration(uint64_t ms, struct buf *out);
+
 #endif

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
+#include "cluster/plan/cluster_time.h"
 #include "cluster/plan/report.h"
 #include "cluster/plan/trouble.h"
 #include "cluster/plan/welcome.h"
@@ -66,6 +67,22 @@ static void report(struct slice octets)
 		MUST(slice_eq(buf_slice(&out), octets));
 	arena_fini(&arena);
 	buf_fini(&out);
+}
+
+static void clocks(struct slice in)
+{
+	struct time_message message = { 0 };
+	struct cluster_time time = { 0 };
+	struct time_readings readings = { .clocks_ms = &message.clock_ms,
+					  .count = 1,
+					  .members = 1 };
+
+	if (cluster_time_decode(in, &time) != ERR_NONE &&
+	    time_message_decode(in, &message) != ERR_NONE)
+		return;
+	readings.peer_steady_ms = message.steady_ms;
+	cluster_time_update(&time, &readings);
+	MUST(time.expiry_ms <= time.now_ms);
 }
 
 static void troubles(struct slice in)
@@ -127,6 +144,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	default:
 		report(rest);
 		troubles(rest);
+		clocks(rest);
 		links(rest);
 		disk(rest);
 		break;

@@ -304,4 +304,5 @@ def so_it_is_before_all_nodes_are_upgraded():
         trouble_elsewhere("full", {"MURDER_TUNE": "feature_level=4"})
 
 
-test.run()
+if __name__ == "__main__":
+    test.run()

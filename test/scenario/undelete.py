@@ -168,4 +168,5 @@ def what_was_deleted_before_the_upgrade_comes_back_after_it():
         node.verify()
 
 
-test.run()
+if __name__ == "__main__":
+    test.run()

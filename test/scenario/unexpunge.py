@@ -208,4 +208,5 @@ def a_frontend_keeps_mail_and_names_the_nodes_that_have_it():
         assert unexpunge(back)["count"] == 1
 
 
-test.run()
+if __name__ == "__main__":
+    test.run()

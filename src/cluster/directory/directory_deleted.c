@@ -120,13 +120,23 @@ static enum err choose_place(struct directory_apply *a, struct undeletion *u)
 	return err;
 }
 
+/* From this level on, only the purge ends the retention, and no clock. */
+#define LEVEL_UNDELETE_UNTIL_PURGE 11
+
+static uint64_t undelete_time_ms(const struct directory_apply *a)
+{
+	return a->counters.feature_level < LEVEL_UNDELETE_UNTIL_PURGE
+		       ? a->command->proposed_at_ms
+		       : 0;
+}
+
 static enum err undelete_look(struct directory_apply *a, struct undeletion *u)
 {
 	enum err err = take_intent(a, u->command.intent, &u->intent);
 
 	if (err != ERR_NONE)
 		return err;
-	if (!directory_intent_keeps(&u->intent, a->command->proposed_at_ms))
+	if (!directory_intent_keeps(&u->intent, undelete_time_ms(a)))
 		return ERR_EXPIRED;
 	if (names_collection_of(u->intent.name) !=
 	    names_collection_of(u->command.name))

@@ -5,6 +5,11 @@
 
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_codec.h"
+#include "raft/apply/slots.h"
+
+/* From this level on, a vacation record from the future does not count. */
+#define LEVEL_FUTURE_RECORDS 11
+#define RECORD_SLACK_MS (24ull * 3600 * 1000)
 
 /* ---- the layout ---- */
 
@@ -231,6 +236,22 @@ static bool check_copies(struct filtering *f)
 	return true;
 }
 
+static bool has_replied(const struct filtering *f,
+			const struct mailgroup_send *send)
+{
+	struct store_txn *txn = f->apply->txn;
+	uint64_t inbox = f->outcome->owner.inbox;
+	uint64_t beyond_ms =
+		f->now_ms + send->seconds * 1000ull + RECORD_SLACK_MS;
+
+	if (!mailgroup_record_exists(txn, inbox, MAILGROUP_RECORD_VACATION,
+				     &send->key, f->now_ms))
+		return false;
+	return slots_feature_level(txn) < LEVEL_FUTURE_RECORDS ||
+	       !mailgroup_record_exists(txn, inbox, MAILGROUP_RECORD_VACATION,
+					&send->key, beyond_ms);
+}
+
 static bool check_sends(struct filtering *f)
 {
 	const struct mailgroup_outcome *outcome = f->outcome;
@@ -239,10 +260,7 @@ static bool check_sends(struct filtering *f)
 	for (size_t i = 0; i < outcome->send_count; i++) {
 		const struct mailgroup_send *send = &outcome->sends[i];
 
-		if (send->seconds > 0 &&
-		    mailgroup_record_exists(f->apply->txn, outcome->owner.inbox,
-					    MAILGROUP_RECORD_VACATION,
-					    &send->key, f->now_ms))
+		if (send->seconds > 0 && has_replied(f, send))
 			continue;
 		f->due |= 1ull << i;
 		more.messages++;

@@ -1,6 +1,8 @@
 # Placement of replicas, and the status of a cluster.
 
 src_cluster_libcluster_a_SOURCES += \
+	src/cluster/plan/cluster_time.c \
+	src/cluster/plan/cluster_time.h \
 	src/cluster/plan/describe.c src/cluster/plan/describe.h \
 	src/cluster/plan/describe_adopt.c src/cluster/plan/describe_adopt.h \
 	src/cluster/plan/describe_annotate.c \

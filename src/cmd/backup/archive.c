@@ -10,6 +10,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cmd/backup/dates.h"
 #include "cmd/backup/files.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/tell.h"
@@ -216,6 +217,7 @@ static bool list_snapshots(struct archive *archive, const json_t *inventory)
 						 snapshot_path(archive, name));
 	}
 	archive->snapshots = sorted_keys(set);
+	dates_sort(archive);
 	json_decref(set);
 	json_decref(files);
 	return files != NULL;
@@ -342,6 +344,9 @@ const char *archive_choose(const struct archive *archive, const char *at)
 	uint64_t limit_ms = UINT64_MAX;
 	uint64_t time_ms;
 
+	for (size_t i = 0; at && i < n; i++)
+		if (strcmp(at, archive_name(archive, i)) == 0)
+			return archive_name(archive, i);
 	if (at && !moment_parse(at, clock_wall_ms(io_clock()), &limit_ms))
 		n = 0;
 	while (n-- > 0)
@@ -356,6 +361,11 @@ const char *archive_choose(const struct archive *archive, const char *at)
 		(void)tell("%s has no snapshot: no backup into it has finished",
 			   archive->path);
 	return NULL;
+}
+
+json_t *archive_peek(struct archive *archive, const char *name)
+{
+	return read_json(snapshot_path(archive, name));
 }
 
 json_t *archive_summary(struct archive *archive, const char *name)

@@ -42,6 +42,9 @@ const char *archive_choose(const struct archive *archive, const char *at);
 /* The snapshot's file; NULL: it is missing or damaged. */
 json_t *archive_summary(struct archive *archive, const char *name);
 
+/* The same, unchecked, and damage is not reported. */
+json_t *archive_peek(struct archive *archive, const char *name);
+
 /* The root document that the file names; NULL likewise. */
 json_t *archive_root(struct archive *archive, const char *name);
 

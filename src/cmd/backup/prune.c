@@ -8,9 +8,8 @@
  */
 #include "base/units.h"
 #include "cmd/backup/check.h"
-#include "cmd/backup/moment.h"
+#include "cmd/backup/dates.h"
 #include "cmd/ctl_command.h"
-#include "io/clock.h"
 
 /* A pack is written anew if more than this share of it is unused. */
 #define WASTE_PERCENT 20
@@ -57,19 +56,16 @@ static bool read_options(struct prune *prune, const struct ctl_invocation *line)
 	return true;
 }
 
-static size_t count_dropped(const struct prune *prune)
+static size_t count_dropped(struct prune *prune)
 {
 	size_t count = json_array_size(prune->archive.snapshots);
-	uint64_t now_ms = clock_wall_ms(io_clock());
-	uint64_t time_ms;
-	size_t n = 0;
 
-	while (count - n > prune->keep &&
-	       moment_of_name(archive_name(&prune->archive, n), &time_ms) &&
-	       (prune->keep_ms == 0 ||
-		(time_ms < now_ms && now_ms - time_ms > prune->keep_ms)))
-		n++;
-	return n;
+	if (count <= prune->keep)
+		return 0;
+	if (prune->keep_ms == 0)
+		return count - prune->keep;
+	return dates_count_older(&prune->archive, count - prune->keep,
+				 prune->keep_ms);
 }
 
 /* A snapshot that cannot be walked would leave blobs that it needs unmarked. */

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 
 #include "base/unicode.h"
+#include "cmd/backup/dates.h"
 #include "cmd/backup/moment.h"
 #include "cmd/ctl_command.h"
 
@@ -181,7 +182,7 @@ static bool knows_kinds(const struct restore *restore, const json_t *info)
 	return true;
 }
 
-static bool cluster_is_ready(const struct restore *restore)
+static bool cluster_is_ready(struct restore *restore)
 {
 	json_t *info;
 	bool good = !request(restore->ctl, "backup.info", json_object(), &info);
@@ -201,6 +202,7 @@ static bool cluster_is_ready(const struct restore *restore)
 		good = tell("the cluster has users; nothing was changed. "
 			    "Restore one with --user, or add all that is "
 			    "missing with --merge");
+	restore->began_ms = dates_now_ms(info);
 	good = good && knows_kinds(restore, info);
 	json_decref(info);
 	return good;

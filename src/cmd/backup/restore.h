@@ -15,6 +15,7 @@ struct restore {
 	json_t *readers; /* names of users by their id in the snapshot */
 	bool whole; /* into a new cluster: the snapshot has the last word */
 	struct progress progress;
+	uint64_t began_ms; /* the cluster's time */
 
 	/* for the report */
 	uint64_t users;

@@ -16,7 +16,6 @@
 #include "cmd/backup/moment.h"
 #include "cmd/backup/restore.h"
 #include "cmd/backup/stored.h"
-#include "io/clock.h"
 
 /*
  * Clients may know UIDs that were given out after the snapshot. UIDNEXT skips
@@ -272,7 +271,7 @@ static bool send_messages(struct job *job)
 
 static json_t *replace_args(const struct job *job)
 {
-	uint64_t now_s = clock_wall_ms(io_clock()) / 1000;
+	uint64_t now_s = job->restore->began_ms / 1000;
 	uint64_t uidnext = field_number(job->mail, "uidnext");
 	uint64_t room = (UINT32_MAX - uidnext) / 2;
 	uint64_t gap = UID_GAP;

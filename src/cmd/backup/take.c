@@ -12,9 +12,9 @@
 
 #include "base/fault.h"
 #include "cmd/backup/archive.h"
+#include "cmd/backup/dates.h"
 #include "cmd/backup/moment.h"
 #include "cmd/ctl_command.h"
-#include "io/clock.h"
 
 #define PASSES_MAX 10
 
@@ -326,24 +326,19 @@ static bool may_continue(const struct backup *backup, const json_t *info,
 }
 
 /*
- * Finds what the new snapshot can build on, and a time that follows it. A copy
+ * Finds what the new snapshot can build on. A copy
  * that was made during a backup can have the last snapshot without all its
  * packs; its inventory then has neither.
  */
-static bool read_last(struct backup *backup, const json_t *info,
-		      uint64_t *time_ms)
+static bool read_last(struct backup *backup, const json_t *info)
 {
 	struct archive *archive = &backup->archive;
 	size_t count = json_array_size(archive->snapshots);
-	uint64_t last_ms = 0;
 	json_t *root;
 	bool good;
 
 	if (count == 0)
 		return true;
-	if (moment_of_name(archive_name(archive, count - 1), &last_ms) &&
-	    *time_ms <= last_ms)
-		*time_ms = last_ms + 1;
 	root = archive_root(archive, archive_name(archive, count - 1));
 	good = may_continue(backup, info, root);
 	if (!archive->complete)
@@ -397,14 +392,14 @@ static void report(const struct ctl *ctl, const char *name, json_t *summary)
 	ctl_print_size("; wrote ", field_number(summary, "written"), "\n");
 }
 
-static bool finish(struct backup *backup, const json_t *info, uint64_t name_ms,
-		   uint64_t began_ms)
+static bool finish(struct backup *backup, const json_t *info, uint64_t began_ms)
 {
 	json_t *summary = summary_of(backup, info);
 	struct buf name = { 0 };
 	bool good;
 
-	moment_name(name_ms, &name);
+	moment_name(dates_of_new(&backup->archive, info, began_ms, summary),
+		    &name);
 	good = archive_add(&backup->archive, buf_cstr(&name), summary);
 	if (good)
 		report(backup->taker.ctl, buf_cstr(&name), summary);
@@ -425,18 +420,17 @@ static bool finish(struct backup *backup, const json_t *info, uint64_t name_ms,
 
 static bool run(struct backup *backup, const json_t *info)
 {
-	uint64_t began_ms = clock_wall_ms(io_clock());
-	uint64_t name_ms = began_ms;
+	uint64_t began_ms = dates_now_ms(info);
 	unsigned passes = 0;
 	enum err err;
 
-	if (!read_last(backup, info, &name_ms))
+	if (!read_last(backup, info))
 		return false;
 	do
 		err = take_pass(backup);
 	while (!err && backup->missed && ++passes < PASSES_MAX);
 	if (!err)
-		return finish(backup, info, name_ms, began_ms);
+		return finish(backup, info, began_ms);
 	return tell("the backup is incomplete; run it again to %s",
 		    blobs_seal(backup->taker.blobs)
 			    ? "continue"

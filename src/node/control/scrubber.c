@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/plan/sameness.h"
+#include "node/core/cluster_clock.h"
 #include "raft/replica/replica_member.h"
 #include "raft/apply/scrub.h"
 #include "node/core/node.h"
@@ -173,9 +174,8 @@ static bool is_due(struct scrubber *scrubber, struct replica *replica,
 		   bool leads, const struct scrub *scrub)
 {
 	/* It ended by another one's clock: what is days ahead is old, too. */
-	uint64_t age_ms = clock_apart_ms(
-		clock_wall_ms(io_loop_clock(scrubber->node->main)),
-		scrub->last.ended_ms);
+	uint64_t age_ms = clock_apart_ms(node_time_ms(scrubber->node),
+					 scrub->last.ended_ms);
 	struct store_env *env = replica_env(replica);
 	struct store_damage damage = { 0 };
 

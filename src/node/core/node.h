@@ -109,6 +109,7 @@ struct node {
 	struct node_events events;
 	struct node_budget budget;
 	struct random *random;
+	struct cluster_clock *clock; /* the time that a majority supports */
 	struct identity_file identity;
 
 	struct io_loop *main;

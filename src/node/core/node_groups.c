@@ -19,9 +19,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "io/clock.h"
 #include "io/disk.h"
 #include "io/read_guard.h"
+#include "node/core/cluster_clock.h"
 #include "raft/net/thrift.h"
 #include "raft/wal/wal_record.h"
 #include "node/core/group_hooks.h"
@@ -171,7 +171,7 @@ enum err node_group_open(struct node *node,
 		.log_loop = io_loop_executor(node->log),
 		.pool = io_pool_executor(node->pool),
 		.timers = io_loop_timers(node->log),
-		.clock = io_loop_clock(node->log),
+		.clock = cluster_clock_for_log(node->clock),
 		.random = node->random,
 		.turns = &node->storage->turns,
 		.pace = &node->storage->group_pace,

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "cluster/plan/welcome.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node_courier.h"
 #include "node/core/remotes.h"
 #include "node/core/roster.h"
@@ -108,8 +109,13 @@ static void told_on_main(struct task *task)
 static void hook_told(void *arg, uint32_t from, struct slice payload)
 {
 	struct node *node = arg;
-	struct told *told = mem_zalloc(1, sizeof(*told));
+	struct told *told;
 
+	if (payload.len > 0 && payload.data[0] == TOLD_CLOCK) {
+		cluster_clock_take(node->clock, from, slice_from(payload, 1));
+		return;
+	}
+	told = mem_zalloc(1, sizeof(*told));
 	told->node = node;
 	told->peer = from;
 	buf_add_slice(&told->octets, payload);
@@ -168,11 +174,12 @@ static void hook_ask(void *arg, struct peers_asked *asked)
 }
 
 /* Who has what is missing here may be on the other side. */
-static void hook_link(void *arg, uint32_t peer unused_arg, enum peer_kind kind,
-		      bool up)
+static void hook_link(void *arg, uint32_t peer, enum peer_kind kind, bool up)
 {
 	struct node *node = arg;
 
+	if (up && kind == PEER_LOG)
+		cluster_clock_ask(node->clock, peer);
 	node_announce(&node->events, NODE_EVENT_LINKS_CHANGED);
 	if (up && kind == PEER_BULK)
 		node_run_repair(node);
@@ -235,6 +242,19 @@ static void copy_member(struct peers_member *to,
 	copy_key(to, row->next_key_hash);
 }
 
+/* This node counts, whether or not it is listed. */
+static void publish_members(struct node *node,
+			    const struct peers_member *members, unsigned count)
+{
+	unsigned active = 1;
+
+	for (unsigned i = 0; i < count; i++)
+		active += members[i].active &&
+			  members[i].node != node->identity.node;
+	cluster_clock_set_members(node->clock, active);
+	peers_set_members(node->peers, members, count);
+}
+
 /*
  * A directory without a row of this node is one that has only begun to arrive:
  * it is not believed, and the links stay with the members of the file.
@@ -250,7 +270,7 @@ static void set_members(struct node *node, const struct peers_member *members,
 
 	if (self->node == 0)
 		return;
-	peers_set_members(node->peers, members, count);
+	publish_members(node, members, count);
 	if (self->state == DIRECTORY_MEMBER_REMOVED) {
 		is_removed(node);
 		return;
@@ -379,8 +399,7 @@ void node_peers_welcome(struct node *node, const struct welcome *welcome)
 
 	for (size_t i = 0; i < welcome->member_count; i++)
 		copy_welcomed(&members[i], &welcome->members[i]);
-	peers_set_members(node->peers, members,
-			  (unsigned)welcome->member_count);
+	publish_members(node, members, (unsigned)welcome->member_count);
 	mem_free(members);
 }
 

@@ -52,6 +52,7 @@ enum told_kind {
 	TOLD_FRONTEND = 41,        /* frontends.h */
 	TOLD_VERSION = 42,         /* reports.h */
 	TOLD_DISK = 48,            /* disk_score.h */
+	TOLD_CLOCK = 56, /* cluster_clock.h; handled on the log loop */
 };
 
 /*

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
+#include "node/core/cluster_clock.h"
 #include "raft/replica/remote.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
@@ -112,7 +113,7 @@ static struct remote *open_remote(struct remote_group *group)
 		.net = peers_net(node->peers),
 		.log_loop = io_loop_executor(node->log),
 		.timers = io_loop_timers(node->log),
-		.clock = io_loop_clock(node->log),
+		.clock = cluster_clock_for_log(node->clock),
 		.hooks = {
 			.arg = group,
 			.raise = hook_raise,

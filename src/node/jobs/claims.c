@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
+#include "node/core/cluster_clock.h"
 #include "raft/apply/slots.h"
 #include "node/jobs/claim_run.h"
 #include "node/core/id_set.h"
@@ -265,7 +266,7 @@ static void round_begin(struct claims *claims)
 	id_set_fini(&claims->called);
 	claims->called = claims->callers;
 	claims->callers = (struct id_set){ 0 };
-	claims->now_ms = clock_wall_ms(io_loop_clock(claims->node->main));
+	claims->now_ms = node_time_ms(claims->node);
 	claims->place = 1; /* behind the directory */
 	group_next(claims);
 }

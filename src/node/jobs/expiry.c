@@ -16,6 +16,7 @@
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 
 #define EXPIRY_SPACE_MS 2000        /* between checks for a lack of space */
@@ -237,7 +238,7 @@ static void fired(struct timer *timer)
 	if (expiry->expires)
 		expiry->next_round_ms =
 			mono_ms + TUNED(expiry_round_ms, EXPIRY_ROUND_MS);
-	expiry->now_ms = clock_wall_ms(clock);
+	expiry->now_ms = node_expiry_time_ms(expiry->node);
 	expiry->place = 1; /* after the directory */
 	next_group(expiry);
 }

@@ -4,6 +4,7 @@
 #include "node/jobs/holds.h"
 
 #include "base/mem.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/jobs/adopt.h"
 
@@ -106,7 +107,7 @@ static uint64_t look_at_all(struct holds *holds, struct store_txn *txn)
 		struct seen_hold seen;
 
 		if (!holds->busy &&
-		    is_abandoned(&migration, clock_wall_ms(clock)))
+		    is_abandoned(&migration, node_expiry_time_ms(holds->node)))
 			purge(holds, &migration);
 		if (migration.state != DIRECTORY_MIGRATION_HELD)
 			continue;

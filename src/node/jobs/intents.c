@@ -17,6 +17,7 @@
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "node/core/cluster_clock.h"
 #include "raft/apply/slots.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
@@ -408,7 +409,8 @@ static bool is_due(const struct node *node,
 /* Copies the first due intent; false: there is none. */
 static bool find_due(struct intents *intents, struct store_txn *txn)
 {
-	uint64_t now = clock_wall_ms(io_loop_clock(intents->node->main));
+	uint64_t now = node_expiry_time_ms(intents->node);
+	uint64_t unconfirmed = node_time_ms(intents->node);
 	struct directory_intent intent;
 	struct directory_walk walk;
 	bool found = false;
@@ -416,6 +418,9 @@ static bool find_due(struct intents *intents, struct store_txn *txn)
 	directory_intent_walk(&walk, txn, intents->after);
 	while (!found && directory_intent_next(&walk, &intent)) {
 		found = is_due(intents->node, &intent, now);
+		/* The time may be confirmed soon, as after a start. */
+		if (!found && is_due(intents->node, &intent, unconfirmed))
+			intents->refused = true;
 		intents->after = intent.id;
 	}
 	if (found) {

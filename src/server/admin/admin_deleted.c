@@ -18,7 +18,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "dav/port.h"
-#include "io/clock.h"
+#include "node/core/cluster_clock.h"
 #include "server/admin/admin_folder.h"
 #include "node/core/node_peers.h"
 #include "node/jobs/upkeep.h"
@@ -69,7 +69,7 @@ static void list(struct admin_call *call, struct store_txn *txn, json_t *items)
 	struct slice prefix = admin_text_or_none(call, "user").len
 				      ? SLICE_NONE
 				      : admin_text_or_none(call, "prefix");
-	uint64_t now_ms = clock_wall_ms(io_clock());
+	uint64_t now_ms = node_expiry_time_ms(call->node);
 	struct directory_intent intent;
 	struct directory_walk walk;
 
@@ -228,7 +228,7 @@ static void walk_intents(struct admin_call *call)
 {
 	struct job *job = call->state;
 	struct store_env *env = replica_env(node_directory(call->node));
-	uint64_t now_ms = clock_wall_ms(io_clock());
+	uint64_t now_ms = node_expiry_time_ms(call->node);
 	struct directory_intent intent;
 	struct directory_walk walk;
 	struct store_txn *txn;

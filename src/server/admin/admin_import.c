@@ -22,6 +22,7 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "imap/scan.h"
 #include "mail/strip.h"
+#include "node/core/cluster_clock.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/import_target.h"
 #include "server/admin/import_uids.h"
@@ -152,7 +153,7 @@ static void batch_appended(struct offer *offer)
 
 static void fill(struct import *import, struct mailgroup_message *to)
 {
-	uint64_t now = clock_wall_ms(io_loop_clock(import->call->node->main));
+	uint64_t now = node_time_ms(import->call->node);
 
 	for (size_t i = 0; i < import->count; i++) {
 		const struct message *from = &import->messages[i];
@@ -464,14 +465,14 @@ static size_t feed_body(struct import *import, struct slice in)
 static size_t feed_numbered(struct import *import, struct slice in)
 {
 	const struct message *message = &import->messages[0];
-	struct clock *clock = io_loop_clock(import->call->node->main);
+	const struct node *node = import->call->node;
 	struct slice piece = slice_first(
 		in, import->left < in.len ? (size_t)import->left : in.len);
 	struct adopt_message whole = {
 		.uid = message->uid,
 		.date_s = message->has_date
 				  ? message->date_s
-				  : (int64_t)(clock_wall_ms(clock) / 1000),
+				  : (int64_t)(node_time_ms(node) / 1000),
 		.flags = (uint8_t)message->flags,
 		.keywords = { message->keywords, message->keyword_count },
 	};

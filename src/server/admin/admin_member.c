@@ -15,6 +15,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/plan/welcome.h"
 #include "io/loop.h"
+#include "node/core/cluster_clock.h"
 #include "server/admin/admin_address.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/token_target.h"
@@ -190,8 +191,7 @@ void admin_token_create(struct admin_call *call)
 	node->random->fill(node->random, state->token.secret,
 			   sizeof(state->token.secret));
 	memcpy(state->token.name, token->name.data, token->name.len);
-	state->expires_at_ms =
-		clock_wall_ms(io_loop_clock(node->main)) + life_ms;
+	state->expires_at_ms = node_time_ms(node) + life_ms;
 	token->expires_at_ms = state->expires_at_ms;
 	sha256(slice_of(state->token.secret, sizeof(state->token.secret)),
 	       &token->hash);

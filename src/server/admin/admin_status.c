@@ -10,8 +10,10 @@
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/directory/names_verify.h"
 #include "node/core/health/disk_health.h"
+#include "node/core/cluster_clock.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/health/admin_clock.h"
 #include "server/admin/index/admin_index.h"
 #include "server/admin/queue/admin_queue.h"
 #include "node/jobs/claims.h"
@@ -87,13 +89,12 @@ static void add_damage(json_t *json, struct store_env *env)
 static void add_claims(json_t *json, const struct node_group *group,
 		       struct store_env *env)
 {
-	struct io_loop *loop = group->node->main;
 	struct claims_count count = { 0 };
 	struct store_txn *txn;
 
 	if (group->number == 0 || store_read_begin(env, &txn))
 		return;
-	claims_count(txn, clock_wall_ms(io_loop_clock(loop)), &count);
+	claims_count(txn, node_time_ms(group->node), &count);
 	store_end(&txn);
 	json_object_set_new(json, "claims",
 			    json_integer((json_int_t)count.open));
@@ -317,6 +318,7 @@ void admin_status(struct admin_call *call)
 	add_repair(result, node->repair);
 	add_log_end(result, node->log_end);
 	add_disk(result, node);
+	json_object_set_new(result, "clock", admin_clock_json(node));
 	json_object_set_new(result, "search_index", admin_index_json(node));
 	add_last_backup(result, node);
 	reconciled = reconciler_last(node->server->reconciler);

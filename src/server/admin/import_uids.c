@@ -10,6 +10,7 @@
 #include "server/admin/import_uids.h"
 
 #include "base/mem.h"
+#include "node/core/cluster_clock.h"
 #include "node/jobs/adopt.h"
 #include "server/conn/server.h"
 
@@ -218,8 +219,7 @@ static void take_messages(struct import_uids *uids)
  */
 static void set_floor(struct import_uids *uids)
 {
-	mark(uids, 0, clock_wall_ms(io_loop_clock(uids->node->main)) / 1000,
-	     take_messages);
+	mark(uids, 0, node_time_ms(uids->node) / 1000, take_messages);
 }
 
 static void staged(struct import_uids *uids)

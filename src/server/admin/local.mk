@@ -1,6 +1,8 @@
 # The commands of the admin socket.
 
 src_server_libserver_a_SOURCES += \
+	src/server/admin/health/admin_clock.c \
+	src/server/admin/health/admin_clock.h \
 	src/server/admin/index/admin_index.c \
 	src/server/admin/index/admin_index.h \
 	src/server/admin/queue/admin_queue.c \

@@ -9,6 +9,7 @@
 #include "io/process.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/health/disk_score.h"
+#include "server/admin/health/admin_clock.h"
 #include "server/conn/capacity.h"
 #include "node/control/topology.h"
 #include "node/core/log_end.h"
@@ -195,6 +196,20 @@ static void check_parked(const struct node *node,
 	buf_add_str(out, "a replica is parked (");
 	group_list_print(&list, out);
 	buf_printf(out, ": %s)", first.parked_why);
+}
+
+static void check_measurement(const struct node *node,
+			      const struct trouble_facts *facts,
+			      struct buf *out)
+{
+	if (facts->overdue_ms == 0)
+		return;
+	buf_printf(out,
+		   "the worker threads or the disk do not respond (a check of "
+		   "%s has waited for ",
+		   node->settings->data);
+	units_format_duration(facts->overdue_ms, out);
+	buf_add_str(out, ")");
 }
 
 /* ---- the end of the log ---- */
@@ -398,6 +413,14 @@ const struct trouble_check trouble_checks[] = {
 	{ "links", check_links,
 	  "check the firewall, and cluster_address and listen.cluster on both "
 	  "nodes; restart a node after you correct its settings" },
+	{ "checks_stalled", check_measurement,
+	  "check the disk, the kernel log and the load; restart murderd if it "
+	  "stays" },
+	{ "clock_skew", check_clock_skew,
+	  "set the clock, and check its synchronisation (`timedatectl`)" },
+	{ "clock_jump", check_clock_jump,
+	  "if the clock is wrong, set it; if it is right, run `murderctl clock "
+	  "accept` on that node" },
 	{ "smtp_relay", check_relay,
 	  "start the relay, or correct the smtp settings and reload; "
 	  "`murderctl queue list` shows the messages" },

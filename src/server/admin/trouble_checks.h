@@ -17,13 +17,17 @@ struct node;
 struct trouble_facts {
 	uint64_t disk_free;      /* bytes; UINT64_MAX: unknown */
 	struct buf listen_error; /* empty: none */
+	uint64_t overdue_ms;     /* age of a measurement that hangs; 0: none */
 };
+
+/* Describes the problem in `out`, or leaves it empty. Uses no disk. */
+typedef void trouble_check_fn(const struct node *node,
+			      const struct trouble_facts *facts,
+			      struct buf *out);
 
 struct trouble_check {
 	const char *kind;
-	/* Describes the problem in `out`, or leaves it empty. */
-	void (*run)(const struct node *node, const struct trouble_facts *facts,
-		    struct buf *out);
+	trouble_check_fn *run;
 	const char *remedy;
 };
 

@@ -1,13 +1,15 @@
 /*
  * Finding this node's troubles, and keeping those of the others.
  *
- * timer -> free disk space (worker) -> the checks -> log, report, reclaim
+ * timer -> the checks -> log, report
+ *      '-> free disk space (worker) -> reclaim
  *
- * A report that is lost comes again half a second later; one that is old no
- * longer counts.
+ * The checks never wait for the worker; a worker that hangs is a trouble. A
+ * lost report comes again half a second later.
  */
 #include "server/admin/troubles.h"
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -20,6 +22,7 @@
 #define TROUBLES_MS 500           /* between two rounds of checks */
 #define TROUBLES_BELIEVED_MS 3000 /* age at which a report no longer counts */
 #define CHECKS_MAX 64             /* rows of trouble_checks */
+#define TROUBLES_OVERDUE_MS 15000 /* for a measurement */
 
 struct reported {
 	uint32_t node;
@@ -31,7 +34,8 @@ struct troubles {
 	struct node *node;
 	struct timer timer;
 	struct task task;
-	bool busy; /* `task` is with a worker */
+	bool busy;          /* `task` is with a worker */
+	uint64_t waited_ms; /* for it, in rounds: a pause does not count */
 	bool stopped;
 	uint64_t measured; /* free bytes; the worker's while busy */
 	bool settles;      /* the worker is to settle the end of the log */
@@ -40,7 +44,6 @@ struct troubles {
 	struct trouble_facts facts;
 	struct buf problems[CHECKS_MAX]; /* by check; empty: all is well */
 	bool logged[CHECKS_MAX];
-	bool reported_any; /* the last report was not empty */
 
 	struct reported others[PEERS_MAX];
 };
@@ -96,15 +99,13 @@ static void log_changes(struct troubles *troubles)
 	}
 }
 
-/* A healthy node sends one empty report, then nothing. */
+/* A healthy node reports too, so that silence is never taken for health. */
 static void report(struct troubles *troubles, const struct trouble_list *list)
 {
 	struct buf out = { 0 };
 
-	if (node_feature_level(troubles->node) < DIRECTORY_LEVEL_TROUBLES ||
-	    (list->count == 0 && !troubles->reported_any))
+	if (node_feature_level(troubles->node) < DIRECTORY_LEVEL_TROUBLES)
 		return;
-	troubles->reported_any = list->count > 0;
 	MUST(trouble_list_encode(list, &out) == ERR_NONE);
 	node_peers_tell(troubles->node, 0, TOLD_TROUBLES, buf_slice(&out));
 	buf_fini(&out);
@@ -114,18 +115,14 @@ static void measured(struct task *task)
 {
 	struct troubles *troubles = container_of(task, struct troubles, task);
 	struct node *node = troubles->node;
-	struct trouble_list list;
 
 	troubles->busy = false;
+	troubles->facts.overdue_ms = 0;
 	if (troubles->stopped)
 		return;
 	troubles->facts.disk_free = troubles->measured;
-	run_checks(troubles, &list);
-	log_changes(troubles);
-	report(troubles, &list);
 	if (trouble_disk_is_full(node))
 		upkeep_reclaim(node->upkeep);
-	timer_set(io_loop_timers(node->main), &troubles->timer, TROUBLES_MS);
 }
 
 static void measure(struct task *task)
@@ -138,16 +135,31 @@ static void measure(struct task *task)
 	task_post(io_loop_executor(troubles->node->main), task, measured);
 }
 
-static void fired(struct timer *timer)
+static void start_measuring(struct troubles *troubles)
 {
-	struct troubles *troubles = container_of(timer, struct troubles, timer);
-
+	troubles->waited_ms = 0;
 	troubles->settles =
 		!troubles->settled && !trouble_some_abstain(troubles->node);
 	troubles->settled |= troubles->settles;
 	troubles->busy = true;
 	task_post(io_pool_executor(troubles->node->pool), &troubles->task,
 		  measure);
+}
+
+static void fired(struct timer *timer)
+{
+	struct troubles *troubles = container_of(timer, struct troubles, timer);
+	struct trouble_list list;
+
+	troubles->waited_ms += TROUBLES_MS;
+	if (!troubles->busy)
+		start_measuring(troubles);
+	else if (troubles->waited_ms >= TUNED(overdue_ms, TROUBLES_OVERDUE_MS))
+		troubles->facts.overdue_ms = troubles->waited_ms;
+	run_checks(troubles, &list);
+	log_changes(troubles);
+	report(troubles, &list);
+	timer_set(io_loop_timers(troubles->node->main), timer, TROUBLES_MS);
 }
 
 void troubles_cannot_listen(struct troubles *troubles, const char *why)

@@ -4,6 +4,7 @@
  */
 #include "base/mem.h"
 #include "cluster/directory/migration.h"
+#include "node/core/cluster_clock.h"
 #include "server/admin/admin_call.h"
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"
@@ -35,6 +36,10 @@ static void info_read(struct admin_call *call)
 			   node_feature_level(call->node) >= BACKUP_LEVEL,
 			   "kinds", record_kinds());
 	directory_walk_end(&walk);
+	field_set_number(result, "time_ms", node_time_ms(call->node));
+	if (node_feature_level(call->node) >= DIRECTORY_LEVEL_CLOCK)
+		field_set_number(result, "reached_ms",
+				 node_expiry_time_ms(call->node));
 	add_setting(result, "origin", txn, BACKUP_SETTING_ORIGIN);
 	add_setting(result, "restoring", txn, BACKUP_SETTING_RESTORING);
 	store_end(&txn);

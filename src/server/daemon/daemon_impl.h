@@ -27,6 +27,8 @@ struct daemon {
 	struct imports *imports;   /* catch-up of local replicas */
 	struct exports *exports;   /* catch-up of other nodes' replicas */
 	struct scrubber *scrubber; /* finds replicas that differ */
+
+	struct cluster_clock *clock; /* node->clock, once it runs */
 };
 
 static inline struct daemon *daemon_of(const struct node *node)

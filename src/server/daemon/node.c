@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "io/disk.h"
 #include "io/lock.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
 #include "server/admin/admin.h"
@@ -194,6 +195,7 @@ enum err node_start(struct node *node, const struct settings *settings,
 	daemon = mem_zalloc(1, sizeof(*daemon));
 	daemon->lock = lock;
 	make_threads(node, &daemon->server);
+	node->clock = cluster_clock_new(node);
 	node_protocols_open(node);
 	daemon->server.reloader = reloader_new(node);
 	node_subscribe(&node->events, NODE_EVENT_RELOADED, reload_monitor,
@@ -266,6 +268,7 @@ void node_fini(struct node *node)
 	sieve_service_close(server);
 	reloader_free(&server->reloader);
 	server_fini(server);
+	cluster_clock_free(&node->clock);
 	io_loop_free(&node->log);
 	io_tls_unref(&server->tls);
 	io_tls_unref(&server->mupdate_tls);

@@ -12,6 +12,7 @@
 #include "node/control/scrubber.h"
 #include "node/control/topology.h"
 #include "node/core/health/disk_health.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node_courier.h"
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
@@ -53,6 +54,8 @@
 /* clang-format off */
 #define SERVICES(X) \
 	X(node, keeper, keeper_new, no_stop, keeper_is_busy, keeper_free) \
+	X(daemon, clock, run_clock, cluster_clock_stop, \
+	  cluster_clock_is_busy, no_free) \
 	X(node, courier, node_courier_new, no_stop, \
 	  courier_is_busy, courier_free) \
 	X(node, repair, node_repair_new, repair_stop, \
@@ -128,6 +131,17 @@ static void no_stop(const void *service unused_arg)
 static bool never_busy(const void *service unused_arg)
 {
 	return false;
+}
+
+static void no_free(const void *servicep unused_arg)
+{
+}
+
+/* The clock lives as long as the node: the groups need it to open. */
+static struct cluster_clock *run_clock(struct node *node)
+{
+	cluster_clock_start(node->clock);
+	return node->clock;
 }
 
 /* Tests lead channels and queries to this node itself. */

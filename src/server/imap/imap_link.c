@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/clock.h"
+#include "node/core/cluster_clock.h"
 #include "server/conn/capacity.h"
 #include "server/conn/meters.h"
 #include "server/imap/channel_near.h"
@@ -374,7 +375,7 @@ static int64_t port_now_s(struct imap_port *port)
 {
 	const struct imap_link *link = link_of(port);
 
-	return (int64_t)(clock_wall_ms(io_loop_clock(link->loop->io)) / 1000);
+	return (int64_t)(node_time_ms(link->loop->node) / 1000);
 }
 
 static void port_finished(struct imap_port *port, const char *command,

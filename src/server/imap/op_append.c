@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_replace.h"
+#include "node/core/cluster_clock.h"
 #include "server/conn/dialog_limits.h"
 #include "server/conn/server.h"
 #include "server/imap/imap_copy.h"
@@ -438,7 +439,7 @@ static enum err encode(struct offer *offer, struct buf *out)
 		.messages = messages,
 		.count = ask->count,
 	};
-	uint64_t now_ms = clock_wall_ms(io_loop_clock(op->op.link->loop->io));
+	uint64_t now_ms = node_time_ms(op->op.link->loop->node);
 	enum err err;
 
 	for (size_t i = 0; i < ask->count; i++)

@@ -32,6 +32,7 @@
 #include "base/panic.h"
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup_command.h"
+#include "node/core/cluster_clock.h"
 #include "server/conn/server.h"
 #include "server/lmtp/deliver_impl.h"
 #include "server/lmtp/deliver_log.h"
@@ -555,12 +556,12 @@ static enum err encode(struct offer *offer, struct buf *out)
 {
 	struct deliver *deliver = offer->owner;
 	struct arena *arena = deliver->ask->ask.arena;
-	struct io_loop *io = deliver->link->loop->io;
+	const struct node *node = deliver->link->loop->node;
 	struct mailgroup_deliver command = {
 		.holders = { offer->holders.raft_ids, offer->holders.count },
 		.hash = deliver->body.hash,
 		.size = deliver->body.size,
-		.date_s = (int64_t)(clock_wall_ms(io_loop_clock(io)) / 1000),
+		.date_s = (int64_t)(node_time_ms(node) / 1000),
 		.structure = deliver->body.structure,
 	};
 	struct mailgroup_delivery *deliveries =
@@ -725,7 +726,7 @@ void deliver_ask(struct lmtp_port *port, struct lmtp_ask *ask)
 struct slice deliver_date(struct lmtp_port *port, struct arena *arena)
 {
 	struct lmtp_link *link = link_of(port);
-	uint64_t now = clock_wall_ms(io_loop_clock(link->loop->io)) / 1000;
+	uint64_t now = node_time_ms(link->loop->node) / 1000;
 	time_t seconds = (time_t)now;
 	char text[64];
 	struct tm tm;

@@ -11,6 +11,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
+#include "node/core/cluster_clock.h"
 #include "node/jobs/user_moves.h"
 #include "server/lmtp/deliver_impl.h"
 #include "server/lmtp/filter_log.h"
@@ -260,14 +261,14 @@ static enum err encode(struct offer *offer, struct buf *out)
 {
 	struct deliver *deliver = offer->owner;
 	struct filter_op *op = deliver->filter;
+	const struct node *node = deliver->link->loop->node;
 	struct mailgroup_outcome outcomes[MAILGROUP_OUTCOMES_MAX];
 	struct mailgroup_filter command = {
 		.window_ms = deliver_window_ms(deliver),
 		.holders = { offer->holders.raft_ids, offer->holders.count },
 		.message = { .hash = deliver->body.hash,
 			     .size = deliver->body.size,
-			     .date_s = (int64_t)(clock_wall_ms(offer->clock) /
-						 1000),
+			     .date_s = (int64_t)(node_time_ms(node) / 1000),
 			     .structure = deliver->body.structure },
 		.outcomes = outcomes,
 		.count = op->batch_count,

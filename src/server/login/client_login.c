@@ -12,6 +12,7 @@
 #include "cluster/access/access.h"
 #include "cluster/directory/people.h"
 #include "cluster/directory/roles.h"
+#include "node/core/cluster_clock.h"
 #include "server/conn/dialog.h"
 #include "server/conn/meters.h"
 #include "server/login/last_logins.h"
@@ -292,7 +293,7 @@ static void note_login(const struct server_link *link, struct store_txn *txn)
 	    access_is_administrator(txn, buf_slice(&client->actor->name)))
 		user = buf_slice(&client->actor->name);
 	last_logins_note(link->loop->node->server->last_logins, txn, user,
-			 clock_wall_ms(io_loop_clock(link->loop->io)));
+			 node_time_ms(link->loop->node));
 }
 
 static enum err check_now(const struct server_link *link)

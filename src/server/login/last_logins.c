@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/directory/people.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 
 #define PROPOSE_MS 1000
@@ -63,7 +64,7 @@ static void propose(struct last_logins *logins, struct slice users)
 {
 	struct node *node = logins->node;
 	const struct directory_logins_note command = {
-		.at_s = clock_wall_ms(io_loop_clock(node->main)) / 1000,
+		.at_s = node_time_ms(node) / 1000,
 		.users = users,
 	};
 

@@ -6,6 +6,7 @@
 
 #include "cluster/directory/user_lookup.h"
 #include "io/pool.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
 #include "server/external/external_job.h"
@@ -72,7 +73,7 @@ void login_external_token(struct login_external *external, struct slice token,
 
 	external->request->next = next;
 	external->token = token;
-	external->now_s = clock_wall_ms(io_loop_clock(loop->io)) / 1000;
+	external->now_s = node_time_ms(loop->node) / 1000;
 	io_pool_post_login(loop->node->pool, &external->ask.task, token_run);
 }
 

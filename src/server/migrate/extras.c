@@ -10,6 +10,7 @@
 #include "cluster/directory/owned/uidls.h"
 #include "io/pool.h"
 #include "managesieve/download.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "pop3/listing.h"
 #include "server/managesieve/script_check.h"
@@ -406,8 +407,7 @@ struct extras *extras_start(struct node *node,
 	extras->node = node;
 	extras->request = *request;
 	extras->last_finding = &extras->findings;
-	extras->uidls.now_s =
-		(int64_t)(clock_wall_ms(io_loop_clock(node->main)) / 1000);
+	extras->uidls.now_s = (int64_t)(node_time_ms(node) / 1000);
 	extras->uidls.part_max = UIDLS_PART_MAX;
 	copy_inbox(extras);
 	download_start(&extras->download);

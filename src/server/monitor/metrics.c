@@ -392,6 +392,19 @@ static void add_backup(struct exposition *text, const json_t *status)
 			 status_number(status, "last_backup_ms") / 1000);
 }
 
+static void add_clock(struct exposition *text, const json_t *status)
+{
+	const json_t *clock = json_object_get(status, "clock");
+	json_int_t skew_ms =
+		json_integer_value(json_object_get(clock, "skew_ms"));
+
+	exposition_family(
+		text, "murder_clock_skew_seconds", "gauge",
+		"How far this node's clock is from the cluster's time.");
+	exposition_seconds(text,
+			   (uint64_t)(skew_ms < 0 ? -skew_ms : skew_ms) * 1000);
+}
+
 static void add_process(struct exposition *text,
 			const struct observer *observer)
 {
@@ -449,6 +462,7 @@ static void respond(struct monitor_link *link)
 	if (json_object_get(status, "health")) { /* it is in a cluster */
 		add_health(&text, status);
 		add_backup(&text, status);
+		add_clock(&text, status);
 		add_sieve(&text, observer->node);
 		add_troubles(&text, status);
 		add_replicas(&text, status);

@@ -4,6 +4,7 @@
  */
 #include "base/pack.h"
 #include "cluster/directory/quota.h"
+#include "node/core/cluster_clock.h"
 #include "server/sieve/filing.h"
 #include "server/sieve/folders.h"
 
@@ -239,6 +240,10 @@ static void home_outcome(struct planning *p)
 		};
 	outcome->tracked = tracked;
 	outcome->tracked_count = result->duplicate_count;
+	/* A record from the future would discard mail until that date. */
+	if (outcome->tracked_count > 0 &&
+	    node_time_has_jumped(filing->run.node))
+		outcome->tracked_count = 0;
 	outcome->sends = p->sends;
 	outcome->send_count = p->send_count;
 	outcome->has_copy = filing->stored != 0;

@@ -72,7 +72,7 @@ static bool compose(struct filing *filing, const struct sieve_action *action,
 {
 	const struct settings *settings = filing->run.node->settings;
 	struct sieve_reply_env env = {
-		.now = user_run_now(),
+		.now = user_run_now(filing->run.node),
 		.host = slice_str(settings->hostname),
 	};
 	struct buf unique = { 0 };

@@ -15,6 +15,7 @@
 #include "base/log_event.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "node/core/cluster_clock.h"
 #include "server/conn/server.h"
 #include "server/sieve/redirect_return.h"
 #include "server/sieve/relay_send.h"
@@ -64,11 +65,6 @@ struct sender {
 
 static void scan(struct sender *sender);
 
-static uint64_t wall_ms(const struct sender *sender)
-{
-	return clock_wall_ms(io_loop_clock(sender->node->main));
-}
-
 static uint64_t mono_ms(const struct sender *sender)
 {
 	return clock_mono_ms(io_loop_clock(sender->node->main));
@@ -77,15 +73,25 @@ static uint64_t mono_ms(const struct sender *sender)
 static bool is_expired(const struct sender *sender,
 		       const struct outbox_entry *entry)
 {
-	return wall_ms(sender) >=
+	return node_expiry_time_ms(sender->node) >=
 	       entry->queued_ms + sender->node->settings->smtp.lifetime_ms;
+}
+
+/* A time beyond the longest delay comes from a clock that was ahead. */
+static bool is_due(const struct sender *sender,
+		   const struct outbox_entry *entry)
+{
+	uint64_t now_ms = node_time_ms(sender->node);
+
+	return entry->due_ms <= now_ms ||
+	       entry->due_ms - now_ms > ENTRY_LAST_MS + TIME_TOLERANCE_MS;
 }
 
 /* Is there something to do for the entry now? */
 static bool is_ready(const struct sender *sender,
 		     const struct outbox_entry *entry)
 {
-	return !sender->stopped && entry->due_ms <= wall_ms(sender) &&
+	return !sender->stopped && is_due(sender, entry) &&
 	       (entry->taken || is_expired(sender, entry) ||
 		(sender->node->settings->smtp.relay &&
 		 mono_ms(sender) >= sender->relay_next_ms));

@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "cluster/directory/roster.h"
-#include "io/clock.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/user_names.h"
 #include "server/sieve/folders.h"
 #include "server/sieve/script_cache.h"
@@ -119,9 +119,9 @@ static const struct sieve_host host = {
 
 /* ---- the environment ---- */
 
-struct mail_date user_run_now(void)
+struct mail_date user_run_now(const struct node *node)
 {
-	time_t now = (time_t)(clock_wall_ms(io_clock()) / 1000);
+	time_t now = (time_t)(node_time_ms(node) / 1000);
 	struct tm local;
 
 	if (!localtime_r(&now, &local))
@@ -224,7 +224,7 @@ enum err user_run(struct user_run *run)
 	struct sieve_env env = {
 		.host = &host,
 		.arg = &r,
-		.now = user_run_now(),
+		.now = user_run_now(run->node),
 		.default_mailbox = default_name(run),
 		.separators = slice_of(&settings->detail_separator, 1),
 		.redirects_max = settings->sieve.max_redirects,

@@ -48,7 +48,7 @@ must_use enum err user_run(struct user_run *run);
 void user_run_fini(struct user_run *run);
 
 /* The time in this node's zone. */
-struct mail_date user_run_now(void);
+struct mail_date user_run_now(const struct node *node);
 
 /* The user's own address: the name, with a domain if it has none. */
 struct slice user_run_address(const struct user_run *run, struct arena *arena);

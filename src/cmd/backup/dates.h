@@ -1,0 +1,23 @@
+/*
+ * The order and the age of snapshots, where a clock may have been wrong
+ * (docs/design/time.md).
+ */
+#ifndef CMD_BACKUP_DATES_H
+#define CMD_BACKUP_DATES_H
+
+#include "cmd/backup/archive.h"
+
+/* The cluster's time, from the result of "backup.info". */
+uint64_t dates_now_ms(const json_t *info);
+
+/* Puts archive->snapshots, sorted by name, in the order they were taken. */
+void dates_sort(struct archive *archive);
+
+/* The time that names a new snapshot. Adds what else dates it to `summary`. */
+uint64_t dates_of_new(struct archive *archive, const json_t *info,
+		      uint64_t began_ms, json_t *summary);
+
+/* How many of the first `max` snapshots are certainly older than `age_ms`. */
+size_t dates_count_older(struct archive *archive, size_t max, uint64_t age_ms);
+
+#endif

@@ -1,0 +1,103 @@
+#!/usr/bin/env python3
+"""Wrong clocks at leaders, frontends, pairs of nodes and backups."""
+
+import os
+from unittest import mock
+
+import cluster
+import murder
+from clocks import DAY_S, SETTINGS, boot, discard, is_today, jump, populate
+from layouts import until
+from troubles import await_trouble, await_well
+from undelete import deleted
+from unexpunge import kept
+
+test = murder.Tests()
+
+
+@test
+def only_a_majority_of_clocks_expires_mail():
+    with cluster.Cluster(3, SETTINGS, sick=True) as nodes:
+        populate(nodes[0])
+        for node in nodes:
+            boot(node, 0)
+            nodes.settle()
+        leader = nodes.leader(1)
+        jump(leader, 365)
+        assert await_trouble(leader, "clock_skew")["name"] == leader.name
+        discard(leader, "B")
+        assert (len(deleted(leader)), kept(leader)) == (2, 2)
+        for node in nodes:
+            jump(node, 365)
+        until(lambda: not deleted(nodes[0]) and not kept(nodes[0]), "expiry")
+        await_well(nodes[0])
+
+
+@test
+def a_frontend_dates_deletions_and_tokens_by_its_peer():
+    with cluster.Cluster(1, SETTINGS, sick=True) as nodes:
+        populate(nodes[0])
+        frontend = nodes.add_frontend()
+        boot(frontend, -365)
+        discard(frontend, "B")
+        assert [is_today(row["deleted_ms"])
+                for row in deleted(nodes[0])] == [True] * 2
+        assert await_trouble(nodes[0], "clock_skew")["name"] == "n2"
+        assert "no majority" in frontend.run_ctl("clock", "accept").stderr
+        token = frontend.ctl("token", "create", "n3")["token"]
+        nodes.new_node().start(init=False).ctl("join", token)
+
+
+@test
+def two_nodes_hold_a_jump_of_both():
+    with cluster.Cluster(2, SETTINGS, sick=True) as nodes:
+        populate(nodes[0])
+        for node in nodes:
+            boot(node, 365)
+        await_trouble(nodes[0], "clock_jump")
+        nodes.settle()
+        assert (len(deleted(nodes[0])), kept(nodes[0])) == (1, 1)
+        nodes[1].ctl("clock", "accept")
+        until(lambda: not deleted(nodes[0]) and not kept(nodes[0]), "expiry")
+        await_well(nodes[0])
+
+
+@test
+def a_single_clock_that_is_behind_dates_no_deletion():
+    with murder.Node(settings=SETTINGS, sick=True) as node:
+        populate(node)
+        boot(node, -365)
+        assert "365 days back" in await_trouble(node, "clock_jump")["problem"]
+        discard(node, "B")
+        jump(node, 0)
+        await_well(node)
+        assert (len(deleted(node)), kept(node)) == (2, 2)
+
+
+@test
+def a_snapshot_from_the_future_misdates_and_prunes_no_other():
+    with murder.Node(settings=SETTINGS, sick=True) as node:
+        populate(node)
+        path = node.folder + "/backup"
+        names = [node.ctl("backup", path)["snapshot"]]
+        ahead = murder.Sick(node.folder + "/murderctl")
+        ahead.clock(365 * DAY_S)
+        for days in (0, 365):
+            boot(node, days)
+            with mock.patch.dict(os.environ, ahead.env,
+                                 LD_PRELOAD=node.env["LD_PRELOAD"]):
+                names.append(node.ctl("backup", path)["snapshot"])
+                done = node.ctl("backup", "prune", path, "--keep-within", "30d")
+            assert not done["dropped"] and "clock" in done["stderr"], done
+        boot(node, 0)
+        names += [node.ctl("backup", path)["snapshot"] for _ in range(2)]
+        rows = node.ctl("backup", "list", path)["snapshots"]
+        assert [row["snapshot"] for row in rows] == names
+        assert [is_today(row["time"] * 1000) for row in rows] == [
+            True, True, False, True, True]
+        assert node.ctl("backup", "prune", path, "--keep-within",
+                        "1ms")["dropped"] == names[:-1]
+
+
+if __name__ == "__main__":
+    test.run()
