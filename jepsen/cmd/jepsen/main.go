@@ -5,6 +5,7 @@
 //	jepsen replay -times 20 store/RUN
 //	jepsen short                    the runs of the merge gate
 //	jepsen long -time 4h            all pairs, recorded in docs/testing.md
+//	jepsen sick                     a sick node, and the promise of status
 //	jepsen mutants [-only M06]      whether broken builds are found out
 //	jepsen report                   store/ as a table, a row a commit
 //
@@ -25,6 +26,7 @@ import (
 	"syscall"
 	"time"
 
+	"murder/jepsen/internal/check"
 	"murder/jepsen/internal/run"
 )
 
@@ -40,13 +42,14 @@ var commands = map[string]func(ctx context.Context, arguments []string) (int, er
 	"replay":  replay,
 	"short":   short,
 	"long":    long,
+	"sick":    sick,
 	"mutants": mutants,
 	"report":  results,
 }
 
 func main() {
 	if len(os.Args) < 2 || commands[os.Args[1]] == nil {
-		fmt.Fprintln(os.Stderr, "usage: jepsen run|check|replay|short|long|mutants|report ...")
+		fmt.Fprintln(os.Stderr, "usage: jepsen run|check|replay|short|long|sick|mutants|report ...")
 		os.Exit(statusBroken)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -95,6 +98,8 @@ func newSettings(name string) *settings {
 	s.StringVar(&o.Mutant, "mutant", "", "M06: a broken path of a build with faults")
 	s.StringVar(&o.Tune, "tune", run.Quick, "MURDER_TUNE of a build with faults")
 	s.DurationVar(&o.Recovery, "recovery", 3*time.Second, "after healing")
+	s.IntVar(&o.Rounds, "rounds", 0, "faults of a sick run; 0: each variant once")
+	s.DurationVar(&o.Bound, "bound", check.SickBound, "of latency beside a sick node; 0: none")
 	return s
 }
 

@@ -105,11 +105,7 @@ func short(ctx context.Context, arguments []string) (int, error) {
 	except := s.String("except", "", "workloads to leave out, with commas")
 	o := s.parse(arguments)
 	plans := without(chosen(o.Workload, o.Nemeses), *except)
-	if o.Seed == 0 {
-		hash := fnv.New32a()
-		hash.Write([]byte(o.Commit))
-		o.Seed = uint64(hash.Sum32())
-	}
+	seedByCommit(o)
 	o.Log = os.Stderr
 	worst, start, besides := 0, time.Now(), 20*time.Second
 	for i, p := range plans {
@@ -128,6 +124,15 @@ func short(ctx context.Context, arguments []string) (int, error) {
 		}
 	}
 	return worst, nil
+}
+
+// seedByCommit sets the seed, unless one was chosen.
+func seedByCommit(o *run.Options) {
+	if o.Seed == 0 {
+		hash := fnv.New32a()
+		hash.Write([]byte(o.Commit))
+		o.Seed = uint64(hash.Sum32())
+	}
 }
 
 // gateLoad shares the time that is left among the runs that are: a loaded machine
@@ -153,10 +158,20 @@ func tap(ctx context.Context, o *run.Options) (int, error) {
 		fmt.Printf("ok %s # SKIP %s\n", name, missing)
 		return 0, nil
 	}
+	v, err := tapRun(ctx, o)
+	if err != nil {
+		return statusBroken, err
+	}
+	return v.Status(), nil
+}
+
+// tapRun makes a run and prints its line of TAP.
+func tapRun(ctx context.Context, o *run.Options) (*run.Verdict, error) {
+	name := plan{o.Workload, o.Nemeses}.String()
 	v, err := run.Run(ctx, o)
 	if err != nil {
 		fmt.Printf("not ok %s\n", name)
-		return statusBroken, fmt.Errorf("%s: %w", name, err)
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if v.Verdict == check.Pass {
 		fmt.Printf("ok %s\n", name)
@@ -164,7 +179,7 @@ func tap(ctx context.Context, o *run.Options) (int, error) {
 		tell(v)
 		fmt.Printf("not ok %s\n", name)
 	}
-	return v.Status(), nil
+	return v, nil
 }
 
 // ---- long: all pairs, as long as there is time ----
@@ -343,6 +358,7 @@ func readMutants(path string) ([]mutant, error) {
 func mutants(ctx context.Context, arguments []string) (int, error) {
 	s := newSettings("mutants")
 	s.options.Time, s.options.Mode = 15*time.Second, "short"
+	s.options.Bound = 0 // a slow machine must not pass for a caught mutant
 	list := s.String("list", filepath.Join(s.options.Root, "jepsen/mutants.txt"), "what there is")
 	only := s.String("only", "", "names, with commas")
 	limit := s.Duration("budget", budget, "for each")

@@ -9,6 +9,7 @@ import (
 // sweep removes a directory once its standard input has ended. Who still dies
 // in there may write a little longer.
 const sweep = `cat >/dev/null
+for disk in "$1"/jepsen-*/n*/data; do umount -l "$disk" 2>/dev/null; done
 for try in 1 2 3 4 5 6 7 8 9 10; do rm -rf "$1" 2>/dev/null && exit; sleep 0.2; done`
 
 // scratch makes a directory for the temporary files of this process and of its

@@ -20,7 +20,7 @@ type AppendOut struct {
 	Validity uint32 `json:"validity"`
 }
 
-// Row is a message as a read saw it. Hash and Good are of final reads only.
+// Row is a message as a read saw it. Hash and Good are of whole messages only.
 type Row struct {
 	UID    uint32 `json:"uid"`
 	ID     string `json:"id"`
@@ -36,7 +36,8 @@ type ReadOut struct {
 	Modseq    uint64 `json:"modseq"`
 	MailboxID string `json:"mailboxid"`
 	Rows      []Row  `json:"rows"`
-	View      string `json:"view,omitempty"` // what untagged data had wrong
+	Sampled   []Row  `json:"sampled,omitempty"` // rows that were also fetched whole
+	View      string `json:"view,omitempty"`    // what untagged data had wrong
 }
 
 // Functions of the workloads with messages.
@@ -51,7 +52,7 @@ const (
 func IsRead(f string) bool {
 	switch f {
 	case FRead, FFinal, FRegisterRead, FResync, FPair, FBankRead, FList, FFind,
-		FFindAll, FWatch, FListen:
+		FFindAll, FWatch, FListen, FAudit:
 		return true
 	}
 	return false

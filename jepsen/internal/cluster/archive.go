@@ -41,8 +41,8 @@ func (n *Node) tryArchive(ctx context.Context) (size int64) {
 	return size
 }
 
-// archiveRunning dumps all members that can be asked, once.
-func (c *Cluster) archiveRunning(ctx context.Context) {
+// ArchiveRunning dumps all members that can be asked, once.
+func (c *Cluster) ArchiveRunning(ctx context.Context) {
 	for _, n := range c.Members() {
 		n.tryArchive(ctx)
 	}

@@ -34,6 +34,8 @@ type Options struct {
 	Nodes      int      // that are a cluster at first
 	Spares     int      // that may join it
 	Shim       string   // faultshim.so; "": disks lose nothing
+	SickShim   string   // sickshim.so; "": disks and clocks are healthy
+	OwnDisks   bool     // each data directory is a tmpfs
 	Tools      string   // the folder of powercut.py
 	Settings   string   // more of murderd.conf
 	Env        []string // more of the environment
@@ -49,6 +51,9 @@ type Cluster struct {
 	// Until then several nemeses may leave it no moment in which it is whole.
 	BrokenUntil time.Time
 
+	// A client holds a read lock during each operation, so Lock pauses the load.
+	Traffic sync.RWMutex
+
 	options Options
 	closed  sync.Once
 }
@@ -58,7 +63,7 @@ func New(options Options, seed *gen.Seed) (*Cluster, error) {
 	if options.Nodes < 1 || options.Nodes > NodesMax {
 		return nil, fmt.Errorf("%d nodes: 1 to %d are possible", options.Nodes, NodesMax)
 	}
-	if options.Shim != "" {
+	if options.Shim != "" || options.SickShim != "" {
 		libraries, err := sanitizers(options.Build)
 		if err != nil {
 			return nil, err
@@ -108,6 +113,9 @@ func (c *Cluster) add(id int) error {
 		return err
 	}
 	if err := n.writeConfig(); err != nil {
+		return err
+	}
+	if err := n.newDisk(); err != nil {
 		return err
 	}
 	network, err := wire.Open(n.Addr)

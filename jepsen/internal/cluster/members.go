@@ -180,7 +180,7 @@ func (c *Cluster) leave(ctx context.Context, n *Node, words ...string) error {
 	if err := n.awaitEnd(); err != nil {
 		return err
 	}
-	c.archiveRunning(ctx) // what came while it left has one witness less now
+	c.ArchiveRunning(ctx) // what came while it left has one witness less now
 	return n.wipe()
 }
 
@@ -224,5 +224,9 @@ func (c *Cluster) Promote(ctx context.Context, n *Node) error {
 // wipe makes a spare of a node.
 func (n *Node) wipe() error {
 	n.setSpare(true)
-	return os.RemoveAll(n.Data())
+	unmount(n.Data())
+	if err := os.RemoveAll(n.Data()); err != nil {
+		return err
+	}
+	return n.newDisk()
 }

@@ -104,10 +104,17 @@ func (n *Node) writeConfig() error {
 
 func (n *Node) environment() []string {
 	env := append(os.Environ(), n.options.Env...)
+	preload := append([]string(nil), n.options.Sanitizers...)
+	if n.options.SickShim != "" {
+		preload = append(preload, n.options.SickShim)
+		env = append(env, "MURDER_SICK_DIR="+n.Data())
+	}
 	if n.options.Shim != "" {
-		preload := append(append([]string(nil), n.options.Sanitizers...), n.options.Shim)
-		env = append(env, "LD_PRELOAD="+strings.Join(preload, " "),
-			"MURDER_SHIM_DIR="+n.Data())
+		preload = append(preload, n.options.Shim)
+		env = append(env, "MURDER_SHIM_DIR="+n.Data())
+	}
+	if len(preload) > 0 {
+		env = append(env, "LD_PRELOAD="+strings.Join(preload, " "))
 	}
 	return env
 }

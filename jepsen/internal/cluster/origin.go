@@ -20,6 +20,7 @@ func Origin(ctx context.Context, options Options, dir string) error {
 	}
 	options.Dir, options.Shim, options.Env = dir+".new", "", nil
 	options.Origin, options.Spares = "", 0
+	options.SickShim, options.OwnDisks = "", false
 	c, err := New(options, gen.NewSeed(0))
 	if err != nil {
 		return err
@@ -57,7 +58,7 @@ func (c *Cluster) found(ctx context.Context) error {
 func (c *Cluster) inherit() error {
 	for _, n := range c.Members() {
 		from := filepath.Join(c.options.Origin, n.Name, "data")
-		out, err := exec.Command("cp", "-a", "--sparse=always", from, n.Data()).CombinedOutput()
+		out, err := exec.Command("cp", "-aT", "--sparse=always", from, n.Data()).CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("copy the data of %s: %w: %s", n.Name, err, out)
 		}

@@ -50,6 +50,7 @@ type Spread struct {
 type Status struct {
 	Initialised bool     `json:"initialised"`
 	Node        int      `json:"node"`
+	Health      Health   `json:"health"`
 	Groups      []Group  `json:"groups"` // with a replica on the node
 	Members     []Member `json:"members"`
 	Spreads     []Spread `json:"cluster_groups"`

@@ -10,6 +10,8 @@ type Op struct {
 	F string
 	K string
 	V interface{} // goes into the history as JSON
+
+	Node int // index of the node, for workloads whose clients do not choose
 }
 
 // Gen says what a worker does next. It is pure: equal seeds, equal operations

@@ -25,6 +25,9 @@ type Fault struct {
 	Hold    time.Duration `json:"hold"`            // until it is healed
 	Seed    int64         `json:"seed,omitempty"`
 	Rules   []LinkRule    `json:"rules,omitempty"`
+	Variant int           `json:"variant,omitempty"` // the index of What in its table
+	Sick    string        `json:"sick,omitempty"`    // the node that the others must route round
+	Promise string        `json:"promise,omitempty"` // the status before a node was destroyed
 }
 
 // LinkRule is a rule for one direction; Clients is a name, too.

@@ -109,8 +109,13 @@ func Record(root, page string, nodes int, runs []Run) error {
 	if len(runs) == 0 {
 		return nil
 	}
-	record := exec.Command(filepath.Join(root, "tools/record"), "--rows", page, "jepsen")
-	record.Stdin = strings.NewReader(byWorkload(nodes, runs))
+	return RecordRows(root, page, "jepsen", byWorkload(nodes, runs))
+}
+
+// RecordRows merges a table into the one of that name in a page.
+func RecordRows(root, page, name, table string) error {
+	record := exec.Command(filepath.Join(root, "tools/record"), "--rows", page, name)
+	record.Stdin = strings.NewReader(table)
 	record.Stderr = os.Stderr
 	return record.Run()
 }

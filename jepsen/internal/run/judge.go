@@ -142,6 +142,9 @@ func (j *judged) readDumps() error {
 
 func (j *judged) checks(v *Verdict) {
 	checkers := append(j.work.Checkers(), check.Func(check.Logs))
+	if j.o.isSick() {
+		checkers = append(checkers, check.Service(j.o.Bound))
+	}
 	for _, checker := range checkers {
 		result := checker.Check(j.history, j.witness)
 		v.Checks = append(v.Checks, result)
@@ -156,6 +159,7 @@ func (j *judged) checks(v *Verdict) {
 const infoMax = 0.05
 
 func (j *judged) count(v *Verdict) {
+	expected := 0 // a sick node need not answer
 	for _, call := range j.history.Calls {
 		switch call.Type {
 		case history.OK:
@@ -164,9 +168,12 @@ func (j *judged) count(v *Verdict) {
 			v.Fail++
 		case history.Info:
 			v.Info++
+			if j.atSickNode(call) {
+				expected++
+			}
 		}
 	}
-	if all := v.OK + v.Fail + v.Info; float64(v.Info) > infoMax*float64(all) {
+	if all := v.OK + v.Fail + v.Info; float64(v.Info-expected) > infoMax*float64(all) {
 		v.worsen(check.Void, "%d of %d operations have no known end", v.Info, all)
 	}
 }
@@ -177,6 +184,9 @@ func (j *judged) faults(v *Verdict) {
 			v.Faults[one.Fault.Nemesis]++
 		} else {
 			v.Without[one.Fault.Nemesis]++
+			if j.o.isSick() {
+				v.worsen(check.Void, "%s: %s", one.Fault.What, one.Acted)
+			}
 		}
 	}
 	for _, name := range j.o.Nemeses {

@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"fmt"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -107,7 +108,9 @@ func (l *load) worker(ctx context.Context, i int, generator gen.Gen) {
 		}
 		op := generator.Next(i)
 		l.note(op.K)
+		l.env.Cluster.Traffic.RLock()
 		end := l.invoke(ctx, client, process, op)
+		l.env.Cluster.Traffic.RUnlock()
 		if end == history.Fail {
 			sleep(ctx, draws.Think(failPause))
 		}
@@ -124,6 +127,16 @@ func (l *load) note(key string) {
 	l.lock.Lock()
 	l.keys[key] = true
 	l.lock.Unlock()
+}
+
+func (l *load) usedKeys() (keys []string) {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+	for key := range l.keys {
+		keys = append(keys, key)
+	}
+	sort.Strings(keys)
+	return keys
 }
 
 func (l *load) invoke(ctx context.Context, client workload.Client,
@@ -146,10 +159,7 @@ func (l *load) invoke(ctx context.Context, client workload.Client,
 // final reads each key on each node; all of them work and nothing is written.
 func (l *load) final(ctx context.Context, c *cluster.Cluster) {
 	l.out.Write(history.Event{P: history.Nemesis, Type: history.OK, F: history.FinalF})
-	var keys []string
-	for key := range l.keys {
-		keys = append(keys, key)
-	}
+	keys := l.usedKeys()
 	var readers sync.WaitGroup
 	for _, node := range c.Members() {
 		readers.Add(1)

@@ -28,6 +28,8 @@ type Options struct {
 	Mutant   string        `json:"mutant,omitempty"`
 	Tune     string        `json:"tune"`     // MURDER_TUNE of builds with faults
 	Recovery time.Duration `json:"recovery"` // after healing
+	Rounds   int           `json:"rounds"`   // faults of a sick run; 0: each variant once
+	Bound    time.Duration `json:"bound"`    // of check.Service
 	Build    string        `json:"build"`
 	Commit   string        `json:"commit"`
 	Store    string        `json:"-"` // where runs have their directories
@@ -93,9 +95,10 @@ func (o *Options) Name() string {
 func (o *Options) writeRepro(path string) error {
 	text := fmt.Sprintf("#!/bin/sh\n# At commit %s, from the root of the repository.\n"+
 		"cd jepsen && go run ./cmd/jepsen run -build %q -w %s -n %q -seed %d -time %s "+
-		"-rate %g -workers %d -nodes %d -groups %d -mode %s -recovery %s -go-imap=%t -mutant %q -tune %q\n",
+		"-rate %g -workers %d -nodes %d -groups %d -mode %s -recovery %s -go-imap=%t -mutant %q -tune %q "+
+		"-rounds %d -bound %s\n",
 		o.Commit, o.Build, o.Workload, strings.Join(o.Nemeses, ","), o.Seed, o.Time, o.Rate,
-		o.Workers, o.Nodes, o.Groups, o.Mode, o.Recovery, o.GoIMAP, o.Mutant, o.Tune)
+		o.Workers, o.Nodes, o.Groups, o.Mode, o.Recovery, o.GoIMAP, o.Mutant, o.Tune, o.Rounds, o.Bound)
 	return os.WriteFile(path, []byte(text), 0o755)
 }
 

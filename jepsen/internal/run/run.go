@@ -13,6 +13,7 @@ import (
 	"murder/jepsen/internal/cluster"
 	"murder/jepsen/internal/gen"
 	"murder/jepsen/internal/history"
+	"murder/jepsen/internal/nemesis"
 	"murder/jepsen/internal/workload"
 )
 
@@ -39,6 +40,9 @@ func (s *state) step(what string) {
 // cluster does wrong is in the verdict.
 func Run(ctx context.Context, o *Options) (*Verdict, error) {
 	if err := o.Check(); err != nil {
+		return nil, err
+	}
+	if err := o.fitSick(); err != nil {
 		return nil, err
 	}
 	work, err := workload.Find(o.Workload)
@@ -73,9 +77,7 @@ func (s *state) giveUp() {
 		s.cluster.Close()
 		s.keepNodes()
 	}
-	if s.notes.Data != "" {
-		os.RemoveAll(s.notes.Data)
-	}
+	cluster.Remove(s.notes.Data)
 }
 
 func (s *state) run(ctx context.Context) (*Verdict, error) {
@@ -125,12 +127,19 @@ func (s *state) open(ctx context.Context) error {
 			return fmt.Errorf("power cuts need the shim: %w", err)
 		}
 	}
+	if s.o.isSick() {
+		options.OwnDisks = nemesis.NeedsOwnDisks(s.o.Nemeses[0])
+		options.SickShim = filepath.Join(s.o.Build, "test/shim/sickshim.so")
+		if _, err := os.Stat(options.SickShim); err != nil {
+			return fmt.Errorf("sick nodes need the shim: %w", err)
+		}
+	}
 	options.Env = []string{"MURDER_TUNE=" + s.o.Tune}
 	if s.o.Mutant != "" {
 		options.Env = append(options.Env, "MURDER_MUTANT="+s.o.Mutant)
 	}
 	// Temporary files are this process's own: so is the origin of its runs.
-	options.Origin = filepath.Join(os.TempDir(), fmt.Sprintf("origin%d", s.o.Nodes))
+	options.Origin = filepath.Join(os.TempDir(), fmt.Sprintf("origin%d-%d", s.o.Nodes, s.o.Groups))
 	s.step("a cluster is made, if there is none yet")
 	if err := cluster.Origin(ctx, options, options.Origin); err != nil {
 		return fmt.Errorf("make a cluster: %w", err)
@@ -159,10 +168,16 @@ func (s *state) drive(ctx context.Context) error {
 	}
 	s.step("load and faults")
 	s.underFaults(ctx)
-	s.step("healing")
-	s.recover(ctx)
-	s.step("final reads")
-	s.load.final(ctx, s.cluster)
+	// A sick run knows its length only now.
+	if err := writeJSON(filepath.Join(s.dir, "test.json"), s.o); err != nil {
+		return err
+	}
+	if !s.o.isSick() || s.faults.err == nil { // or else healing has failed already
+		s.step("healing")
+		s.recover(ctx)
+		s.step("final reads")
+		s.load.final(ctx, s.cluster)
+	}
 	if _, err := out.Close(); err != nil {
 		return err
 	}
@@ -184,6 +199,10 @@ func (s *state) underFaults(ctx context.Context) {
 	load, stop := context.WithCancel(ctx)
 	go func() {
 		defer stop()
+		if s.o.isSick() {
+			s.sickRounds(ctx)
+			return
+		}
 		drawn, cancel := context.WithTimeout(ctx, s.o.Time)
 		defer cancel()
 		if s.o.Script != nil {
@@ -274,7 +293,7 @@ func (s *state) keepNodes() {
 
 // keepData saves the data directories of a run that did not pass.
 func keepData(dir, data string, verdict check.Verdict) error {
-	defer os.RemoveAll(data)
+	defer cluster.Remove(data)
 	if verdict == check.Pass || data == "" {
 		return nil
 	}
