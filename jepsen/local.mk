@@ -6,6 +6,8 @@
 #     make jepsen TIME=4h          all pairs of workloads and nemeses, as long as
 #                                  that; recorded in docs/testing.md
 #     make jepsen TIME=1h SEED=7 W=append,move N=power,partition NODES=5
+#     make jepsen-sick             every fault of a sick node, and the check of
+#                                  status; recorded too. Takes N and SEED.
 #     make jepsen-mutants          builds that are broken must be found out
 
 EXTRA_DIST += jepsen/README.md jepsen/cmd jepsen/cyrus.py \
@@ -18,7 +20,7 @@ TIME =
 W =
 N =
 
-.PHONY: jepsen jepsen-mutants jepsen-tester
+.PHONY: jepsen jepsen-mutants jepsen-sick jepsen-tester
 jepsen-tester:
 	cd $(srcdir)/jepsen && go build -buildvcs=false -o $(JEPSEN) ./cmd/jepsen
 
@@ -27,6 +29,10 @@ jepsen: jepsen-tester $(slow_programs)
 	cd $(srcdir) && $(JEPSEN) $(if $(TIME),long -time $(TIME),short) \
 		-build $(abs_builddir) -nodes $(NODES) $(if $(SEED),-seed $(SEED)) \
 		$(if $(W),-w $(W)) $(if $(N),-n $(N))
+
+jepsen-sick: jepsen-tester $(slow_programs)
+	cd $(srcdir) && $(JEPSEN) sick -build $(abs_builddir) \
+		-results docs/testing.md $(if $(SEED),-seed $(SEED)) $(if $(N),-n $(N))
 
 jepsen-mutants: jepsen-tester $(slow_programs)
 	cd $(srcdir) && $(JEPSEN) mutants -build $(abs_builddir) -nodes $(NODES)

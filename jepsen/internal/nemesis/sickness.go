@@ -119,6 +119,9 @@ func removeUser(t target) error {
 }
 
 func undeleteUser(t target) error {
-	_, err := t.node.Ctl(t.ctx, "", "mailbox", "undelete", "user."+removedUser(t))
-	return err
+	out, err := t.node.Ctl(t.ctx, "", "mailbox", "undelete", "user."+removedUser(t))
+	if err != nil {
+		return fmt.Errorf("a removed user is lost: %w%s", err, out)
+	}
+	return nil
 }

@@ -175,9 +175,9 @@ func (s *state) drive(ctx context.Context) error {
 	if !s.o.isSick() || s.faults.err == nil { // or else healing has failed already
 		s.step("healing")
 		s.recover(ctx)
-		s.step("final reads")
-		s.load.final(ctx, s.cluster)
 	}
+	s.step("final reads")
+	s.load.final(ctx, s.cluster)
 	if _, err := out.Close(); err != nil {
 		return err
 	}
