@@ -345,7 +345,8 @@ enum err store_checkpoint_recover(struct store_env *env, bool clean)
 		goto out;
 	if (clean)
 		/* Older than the state at worst: the log reaches back. */
-		env->durable.at = file.at;
+		env->durable.at =
+			size > 0 ? file.at : (struct store_position){ 0 };
 	else if (found == ERR_NONE)
 		err = recover_from(env, &file, size);
 	else if (found == ERR_NOTFOUND)

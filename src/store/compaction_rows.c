@@ -10,6 +10,7 @@
 
 #include "base/fault.h"
 #include "base/pack.h"
+#include "store/pages/map_cursor.h"
 
 /* LMDB's layout, in bytes. Only the estimate of the new size depends on it. */
 #define PAGE_HEAD 16
@@ -33,30 +34,15 @@ static uint64_t slice_size(void)
 	return TUNED(compaction_slice, COMPACTION_SLICE);
 }
 
-/* A damaged row stays where it is, for the scrub and `verify` to report. */
-static enum err row_check(struct store_env *env, const MDB_val *key,
-			  const MDB_val *value)
-{
-	if (key->mv_size > 0 && key->mv_size <= STORE_KEY_MAX &&
-	    store_value_is_whole(slice_of_val(key), slice_of_val(value)))
-		return ERR_NONE;
-	return store_env_error(env, MDB_CORRUPTED, "wrong checksum in a row");
-}
-
 /* ---- walking ---- */
 
 /* To the first row after `last`. */
-static int cursor_resume(MDB_cursor *cursor, struct store_key *last,
-			 MDB_val *key, MDB_val *value)
+static int cursor_resume(struct map_cursor *cursor, struct slice last)
 {
-	int rc;
+	int rc = map_cursor_move(cursor, MAP_SEEK, last);
 
-	if (last->len == 0)
-		return mdb_cursor_get(cursor, key, value, MDB_FIRST);
-	*key = (MDB_val){ last->len, last->octets };
-	rc = mdb_cursor_get(cursor, key, value, MDB_SET_RANGE);
-	if (rc == 0 && slice_eq(slice_of_val(key), store_key_slice(last)))
-		rc = mdb_cursor_get(cursor, key, value, MDB_NEXT);
+	if (rc == 0 && slice_eq(cursor->key, last))
+		rc = map_cursor_move(cursor, MAP_NEXT, SLICE_NONE);
 	return rc;
 }
 
@@ -68,32 +54,24 @@ static enum err walk_table(struct store_compaction *compaction, MDB_txn *from,
 	struct compaction_place *place = &compaction->place;
 	const uint64_t limit = slice_size();
 	enum err err = ERR_NONE;
-	MDB_cursor *cursor;
-	MDB_val key;
-	MDB_val value;
-	int rc = mdb_cursor_open(from, env->tables[place->table], &cursor);
+	struct map_cursor cursor;
+	int rc = map_cursor_open(&cursor, env, from, place->table);
 
-	if (rc != 0)
-		return store_env_error(env, rc, "cannot open a cursor");
-	rc = cursor_resume(cursor, &place->last, &key, &value);
+	if (rc == 0)
+		rc = cursor_resume(&cursor, store_key_slice(&place->last));
 	while (rc == 0 && *bytes < limit) {
-		err = row_check(env, &key, &value);
-		if (err == ERR_NONE &&
-		    slice_cmp(slice_of_val(&key),
-			      store_key_slice(&place->last)) <= 0)
-			err = store_env_error(env, MDB_CORRUPTED,
-					      "keys are out of order");
-		if (err != ERR_NONE)
-			break;
+		MDB_val key = store_val_of(cursor.key);
+		MDB_val value = store_val_of(cursor.value);
+
 		store_key_init(&place->last);
 		store_key_raw(&place->last, slice_of_val(&key));
 		*bytes += key.mv_size + value.mv_size;
 		err = visit(compaction, to, &key, &value);
 		if (err != ERR_NONE)
 			break;
-		rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+		rc = map_cursor_move(&cursor, MAP_NEXT, SLICE_NONE);
 	}
-	mdb_cursor_close(cursor);
+	map_cursor_close(&cursor);
 	if (rc != MDB_NOTFOUND)
 		return err ? err
 			   : store_env_error(env, rc, "cannot read a row");
@@ -189,13 +167,14 @@ static bool was_walked(const struct compaction_place *place, unsigned table,
 
 /* Makes one row of the copy what it is in `from`. */
 static enum err refresh_row(struct store_compaction *compaction, MDB_txn *from,
-			    MDB_txn *to, MDB_dbi table, MDB_val *key,
+			    MDB_txn *to, unsigned number, MDB_val *key,
 			    uint64_t *bytes)
 {
 	struct store_env *env = compaction->env;
 	MDB_val value;
-	enum err err;
-	int rc = mdb_get(from, table, key, &value);
+	MDB_dbi table = env->tables[number];
+	struct map_cursor row;
+	int rc = map_find(env, from, number, slice_of_val(key), &row);
 
 	PROBE("compaction: a copied row has changed");
 	*bytes += STALE_ROW_COST;
@@ -204,10 +183,9 @@ static enum err refresh_row(struct store_compaction *compaction, MDB_txn *from,
 		return compaction_side_error(
 			compaction, rc == MDB_NOTFOUND ? 0 : rc, "delete");
 	}
-	err = rc ? store_env_error(env, rc, "get")
-		 : row_check(env, key, &value);
-	if (err != ERR_NONE)
-		return err;
+	if (rc != 0)
+		return store_env_error(env, rc, "get");
+	value = store_val_of(row.value);
 	*bytes += value.mv_size;
 	return compaction_side_error(compaction,
 				     mdb_put(to, table, key, &value, 0), "put");
@@ -232,8 +210,7 @@ static enum err refresh(struct store_compaction *compaction, MDB_txn *from,
 		MUST(unpack_ok(&in) && table < compaction->env->table_count);
 		compaction->stale_at = stale->len - in.rest.len;
 		if (was_walked(&compaction->place, table, key))
-			err = refresh_row(compaction, from, to,
-					  compaction->env->tables[table], &val,
+			err = refresh_row(compaction, from, to, table, &val,
 					  &bytes);
 	}
 	return err;

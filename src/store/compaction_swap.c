@@ -23,6 +23,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "store/pages/map_cursor.h"
 #include "store/buffer.h"
 
 #define SIDE_NAME "compact"
@@ -222,7 +223,7 @@ static enum err compare_counts(struct store_compaction *compaction,
 		MDB_stat had;
 		MDB_stat has;
 
-		if (mdb_stat(old_txn, env->tables[i], &had) != 0 ||
+		if (map_stat(env, old_txn, i, &had) != 0 ||
 		    mdb_stat(new_txn, env->tables[i], &has) != 0 ||
 		    had.ms_entries != has.ms_entries)
 			return store_env_error(env, MDB_CORRUPTED,

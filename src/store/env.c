@@ -25,6 +25,9 @@
 #include "store/compaction_impl.h"
 #include "store/env_impl.h"
 #include "store/flush.h"
+#include "store/pages/check.h"
+#include "store/pages/guard.h"
+#include "store/pages/map_cursor.h"
 
 /* Beside the caller's readers: two pins, the counter, a copy, a compaction. */
 #define READERS_OWN 5
@@ -32,9 +35,10 @@
 /* Damage in one environment parks one group: it is logged once, not a row. */
 static enum err env_damaged(struct store_env *env, int rc, const char *what)
 {
-	if (!atomic_exchange(&env->damage_told, true))
-		LOG_ERROR("store: %s: %s: %s", env->path, what,
-			  mdb_strerror(rc));
+	if (!atomic_exchange(&env->damaged, true))
+		LOG_ERROR("store: %s is damaged: %s: %s", env->path, what,
+			  rc == MAP_BAD_ROW ? "wrong checksum in a row"
+					    : mdb_strerror(rc));
 	return ERR_CORRUPT;
 }
 
@@ -49,6 +53,11 @@ enum err store_env_error(struct store_env *env, int rc, const char *what)
 	case MDB_VERSION_MISMATCH:
 	case MDB_INCOMPATIBLE:
 	case MDB_CURSOR_FULL:
+	case MDB_PAGE_FULL:
+	case MDB_NOTFOUND: /* of a row that must exist */
+	case MDB_KEYEXIST:
+	case MDB_BAD_TXN: /* it has met a damaged page before */
+	case MAP_BAD_ROW:
 		return env_damaged(env, rc, what);
 	case MDB_MAP_FULL:
 	case MDB_TXN_FULL:
@@ -59,7 +68,6 @@ enum err store_env_error(struct store_env *env, int rc, const char *what)
 		return ERR_FULL;
 	case MDB_READERS_FULL:
 		return ERR_BUSY;
-	case MDB_BAD_TXN:
 	case MDB_BAD_RSLOT:
 	case MDB_BAD_DBI:
 	case MDB_BAD_VALSIZE:
@@ -73,9 +81,10 @@ enum err store_env_error(struct store_env *env, int rc, const char *what)
 	}
 }
 
-/* LMDB's own assertions end like ours. */
+/* LMDB's own assertions end like ours, except in a guarded read. */
 static void env_assert(MDB_env *mdb unused_arg, const char *text)
 {
+	store_guard_escape();
 	PANIC("lmdb: %s", text);
 }
 
@@ -159,8 +168,8 @@ void store_env_add_tail(struct store_env *env)
 		PROBE("store: a map has no tail");
 }
 
-int store_map_open(const struct store_env *env, const char *path,
-		   MDB_env **mdb_r)
+static int map_open(const struct store_env *env, const char *path,
+		    unsigned flags, MDB_env **mdb_r)
 {
 	unsigned readers = env->max_readers + READERS_OWN;
 	int rc = mdb_env_create(mdb_r);
@@ -171,7 +180,13 @@ int store_map_open(const struct store_env *env, const char *path,
 	MUST(mdb_env_set_maxreaders(*mdb_r, readers) == 0);
 	MUST(mdb_env_set_maxdbs(*mdb_r, env->table_max) == 0);
 	MUST(mdb_env_set_assert(*mdb_r, env_assert) == 0);
-	return mdb_env_open(*mdb_r, path, MDB_NOTLS | MDB_NOSYNC, 0600);
+	return mdb_env_open(*mdb_r, path, MDB_NOTLS | flags, 0600);
+}
+
+int store_map_open(const struct store_env *env, const char *path,
+		   MDB_env **mdb_r)
+{
+	return map_open(env, path, MDB_NOSYNC, mdb_r);
 }
 
 static enum err env_map(struct store_env *env,
@@ -204,11 +219,11 @@ static enum err env_map(struct store_env *env,
 }
 
 /* Pages in use of one table; LMDB keeps the numbers, nothing is walked. */
-static uint64_t table_pages(MDB_txn *txn, MDB_dbi table)
+static uint64_t table_pages(const struct store_env *env, unsigned table)
 {
 	MDB_stat stat;
 
-	if (mdb_stat(txn, table, &stat) != 0)
+	if (map_stat(env, env->counter, table, &stat) != 0)
 		return 0; /* the transaction has failed: its commit tells */
 	return stat.ms_branch_pages + stat.ms_leaf_pages +
 	       stat.ms_overflow_pages;
@@ -239,6 +254,7 @@ static struct store_env *env_new(const struct store_env_options *options)
 	struct store_env *env = mem_zalloc(1, sizeof(*env));
 
 	MUST(options->table_count <= STORE_TABLES_MAX);
+	store_guard_install();
 	env->path = mem_dup(options->path, strlen(options->path));
 	env->disk = options->disk;
 	for (unsigned i = 0; i < options->table_count; i++)
@@ -270,10 +286,54 @@ enum err store_env_open(const struct store_env_options *options,
 	if (err == ERR_NONE)
 		err = store_checkpoint_start(env);
 	if (err == ERR_NONE)
+		err = store_check_own_tables(env, env->durable.txn);
+	if (err == ERR_NONE)
 		err = env_open_tables(env, options);
 	if (err == ERR_NONE)
 		store_env_add_tail(env); /* not before the first checkpoint */
 	else
+		store_env_close(&env);
+	*env_r = env;
+	return err;
+}
+
+static int env_find_tables(struct store_env *env)
+{
+	MDB_txn *txn;
+	int rc = mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &txn);
+
+	if (rc != 0)
+		return rc;
+	rc = store_check_own_table(txn, MAP_MAIN_TABLE, 0);
+	for (unsigned i = 0; rc == 0 && i < env->table_max; i++) {
+		env->tables[i] = MAP_NO_TABLE;
+		rc = mdb_dbi_open(txn, env->names[i], 0, &env->tables[i]);
+		if (rc == MDB_NOTFOUND)
+			rc = 0;
+	}
+	if (rc != 0) {
+		mdb_txn_abort(txn);
+		return rc;
+	}
+	env->table_count = env->table_max;
+	return mdb_txn_commit(txn); /* keeps the handles */
+}
+
+enum err store_env_open_read_only(const struct store_env_options *options,
+				  struct store_env **env_r)
+{
+	struct store_env *env = env_new(options);
+	enum err err;
+	int rc;
+
+	env->map_size = STORE_VALUE_MAX; /* LMDB raises it to what is in use */
+	rc = map_open(env, env->path, MDB_RDONLY | MDB_NOLOCK, &env->mdb);
+	if (rc == 0)
+		rc = env_find_tables(env);
+	/* EBADF: LMDB has tried to initialise an empty file. */
+	err = rc == ENOENT || rc == EBADF ? ERR_NOTFOUND
+					  : store_env_error(env, rc, "open");
+	if (err != ERR_NONE)
 		store_env_close(&env);
 	*env_r = env;
 	return err;
@@ -313,6 +373,11 @@ bool store_env_map_is_full(const struct store_env *env)
 	return atomic_load(&env->map_full);
 }
 
+bool store_env_is_damaged(const struct store_env *env)
+{
+	return atomic_load(&env->damaged);
+}
+
 void store_env_get_damage(struct store_env *env, struct store_damage *damage_r)
 {
 	store_env_lock(env);
@@ -326,6 +391,9 @@ enum err store_env_copy(struct store_env *env, int fd)
 	MDB_env *mdb;
 	int rc;
 
+	/* LMDB's copy runs a thread of its own, so it cannot be guarded. */
+	if (err == ERR_NONE)
+		err = store_env_check_structure(env);
 	if (err != ERR_NONE)
 		return err;
 	store_env_lock(env);
@@ -395,7 +463,7 @@ void store_dirty_count(struct store_env *env, uint64_t number)
 		return; /* only the moment of the next checkpoint suffers */
 	written = mdb_txn_id(env->counter) == number;
 	for (unsigned i = 0; i < env->table_count; i++)
-		live += table_pages(env->counter, env->tables[i]);
+		live += table_pages(env, i);
 	if (written) /* else the transaction changed nothing */
 		pages = freed_pages(env, number) + 1; /* and the meta */
 	if (written && live > before)

@@ -70,6 +70,16 @@ must_use enum err store_env_make_directory(struct disk *disk, const char *path);
 must_use enum err store_env_open(const struct store_env_options *options,
 				 struct store_env **env_r);
 
+/*
+ * Opens files that no process writes to, as they are, and changes nothing. Uses
+ * `path`, `max_readers` and the tables; one that the file lacks is empty.
+ *
+ * ERR_NOTFOUND, ERR_CORRUPT, ERR_IO.
+ */
+must_use enum err
+store_env_open_read_only(const struct store_env_options *options,
+			 struct store_env **env_r);
+
 /* No transaction may be open. Drops the write buffer (flush.h). */
 void store_env_close(struct store_env **envp);
 
@@ -99,6 +109,12 @@ struct store_damage {
 	uint64_t count;  /* transactions that met some */
 	char where[192]; /* the last: table, and key in hex if known; or "" */
 };
+
+/*
+ * A read or write has failed on a damaged page or a wrong checksum. Unlike a
+ * row that cannot be decoded, that concerns this file only. Any thread.
+ */
+bool store_env_is_damaged(const struct store_env *env);
 
 /* A copy. Any thread. */
 void store_env_get_damage(struct store_env *env, struct store_damage *damage_r);

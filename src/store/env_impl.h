@@ -14,6 +14,9 @@
 #include "store/checkpoint.h"
 #include "store/env.h"
 
+/* In front of the fields: version u8, xxh3-64 little-endian. */
+#define STORE_VALUE_HEAD 9
+
 /* A durable state, or one on its way there. */
 struct store_pin {
 	MDB_txn *txn;    /* NULL: no pin */
@@ -74,7 +77,7 @@ struct store_env {
 	_Atomic uint64_t buffered; /* bytes in the write buffer */
 	_Atomic int failed;        /* enum err; of an fsync or a commit */
 	_Atomic bool map_full;     /* a write found no page left in it */
-	_Atomic bool damage_told;  /* logged once */
+	_Atomic bool damaged;      /* store_env_is_damaged */
 
 	/*
 	 * The one lock of the store: snapshots are begun and ended on every
@@ -132,6 +135,16 @@ static inline MDB_val store_val_of(struct slice s)
 
 /* Our error for one of LMDB's; own bugs panic. Logs what is not expected. */
 enum err store_env_error(struct store_env *env, int rc, const char *what);
+
+/*
+ * Takes the result of a read of txn->table (map_cursor.h), and the cursor's
+ * key. False: there is no such row, or the transaction has failed now.
+ */
+bool store_txn_found(struct store_txn *txn, int rc, struct slice key);
+
+/* Checks one of LMDB's own tables, or both, in a read-only transaction. */
+int store_check_own_table(MDB_txn *txn, MDB_dbi table, size_t last_page);
+must_use enum err store_check_own_tables(struct store_env *env, MDB_txn *txn);
 
 /* Lengthens the file by what damaged pages may read behind it; best effort. */
 void store_env_add_tail(struct store_env *env);

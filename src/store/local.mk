@@ -39,5 +39,8 @@ src_store_libstore_a_SOURCES = \
 	src/store/flush.c src/store/flush.h \
 	src/store/key.c \
 	src/store/merge.c src/store/merge.h \
+	src/store/pages/check.c src/store/pages/check.h \
+	src/store/pages/guard.c src/store/pages/guard.h \
+	src/store/pages/map_cursor.c src/store/pages/map_cursor.h \
 	src/store/serial.c src/store/serial.h \
 	src/store/txn.c

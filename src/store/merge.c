@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "store/buffer.h"
 #include "store/env_impl.h"
+#include "store/pages/map_cursor.h"
 
 /* A seek that passes this many deleted rows leaves a gap for the next one. */
 #define GAP_ROWS 16
@@ -19,7 +20,7 @@ struct merge {
 	bool forward;
 	struct slice bound; /* a prefix; empty: the whole table */
 
-	MDB_cursor *cursor;
+	struct map_cursor cursor;
 	bool has_base;
 	struct merge_row base;
 	const struct buffer_row *buffered; /* NULL: no more */
@@ -31,21 +32,11 @@ struct merge {
 	uint8_t bound_bytes[]; /* STORE_KEY_MAX */
 };
 
-/* True: done; false: not found or failed, and then the failure is kept. */
-static bool succeeded(struct store_txn *txn, int rc, const char *what)
-{
-	if (rc == 0)
-		return true;
-	if (rc != MDB_NOTFOUND)
-		store_txn_fail(txn, store_env_error(txn->env, rc, what));
-	return false;
-}
-
-static MDB_dbi table_of(struct store_txn *txn, unsigned table)
+static unsigned table_of(struct store_txn *txn, unsigned table)
 {
 	MUST(table < txn->env->table_count);
 	txn->table = table;
-	return txn->env->tables[table];
+	return table;
 }
 
 /* ---- single rows ---- */
@@ -53,13 +44,12 @@ static MDB_dbi table_of(struct store_txn *txn, unsigned table)
 static bool base_get(struct store_txn *txn, unsigned table, struct slice key,
 		     struct slice *value_r)
 {
-	MDB_val k = store_val_of(key);
-	MDB_val data;
+	struct map_cursor row;
+	int rc = map_find(txn->env, txn->mdb, table_of(txn, table), key, &row);
 
-	if (!succeeded(txn, mdb_get(txn->mdb, table_of(txn, table), &k, &data),
-		       "get"))
+	if (!store_txn_found(txn, rc, row.key))
 		return false;
-	*value_r = slice_of(data.mv_data, data.mv_size);
+	*value_r = row.value;
 	return true;
 }
 
@@ -85,10 +75,10 @@ bool merge_get(struct store_txn *txn, unsigned table, struct slice key,
 
 uint64_t merge_count(struct store_txn *txn, unsigned table)
 {
-	MDB_stat stat = { 0 };
+	MDB_stat stat;
+	int rc = map_stat(txn->env, txn->mdb, table_of(txn, table), &stat);
 
-	if (!succeeded(txn, mdb_stat(txn->mdb, table_of(txn, table), &stat),
-		       "count"))
+	if (!store_txn_found(txn, rc, SLICE_NONE))
 		return 0;
 	if (txn->buffer == NULL)
 		return stat.ms_entries;
@@ -107,23 +97,18 @@ static bool gap_has(const struct store_gap *gap, struct slice key)
 static enum buffer_place base_place(struct store_txn *txn, unsigned table,
 				    struct slice key)
 {
-	MDB_val next = store_val_of(key);
-	MDB_cursor *cursor;
+	struct map_cursor cursor;
 	struct slice found;
-	MDB_val data;
-	bool has_next;
+	int rc;
 
-	if (buffer_is_past_base(txn->buffer, table, key) ||
-	    !succeeded(txn,
-		       mdb_cursor_open(txn->mdb, table_of(txn, table), &cursor),
-		       "cannot open a cursor"))
+	if (buffer_is_past_base(txn->buffer, table, key))
 		return BUFFER_PAST_BASE;
-	has_next = succeeded(
-		txn, mdb_cursor_get(cursor, &next, &data, MDB_SET_RANGE),
-		"get");
-	mdb_cursor_close(cursor);
-	found = slice_of(next.mv_data, next.mv_size);
-	if (!has_next ||
+	rc = map_cursor_open(&cursor, txn->env, txn->mdb, table_of(txn, table));
+	if (rc == 0)
+		rc = map_cursor_move(&cursor, MAP_SEEK, key);
+	map_cursor_close(&cursor);
+	found = cursor.key;
+	if (!store_txn_found(txn, rc, found) ||
 	    !slice_has_prefix(found, slice_first(key, BUFFER_PREFIX)))
 		return BUFFER_PAST_BASE;
 	return slice_eq(found, key) ? BUFFER_IN_BASE : BUFFER_NOT_IN_BASE;
@@ -167,11 +152,11 @@ bool merge_delete(struct store_txn *txn, unsigned table, struct slice key)
 struct merge *merge_open(struct store_txn *txn, unsigned table)
 {
 	struct merge *merge;
-	MDB_cursor *cursor;
+	struct map_cursor cursor;
+	int rc = map_cursor_open(&cursor, txn->env, txn->mdb,
+				 table_of(txn, table));
 
-	if (!succeeded(txn,
-		       mdb_cursor_open(txn->mdb, table_of(txn, table), &cursor),
-		       "cannot open a cursor"))
+	if (!store_txn_found(txn, rc, SLICE_NONE))
 		return NULL;
 	merge = mem_alloc(sizeof(*merge) + STORE_KEY_MAX);
 	*merge = (struct merge){ .txn = txn, .table = table, .cursor = cursor };
@@ -180,8 +165,13 @@ struct merge *merge_open(struct store_txn *txn, unsigned table)
 
 void merge_close(struct merge *merge)
 {
-	mdb_cursor_close(merge->cursor);
+	map_cursor_close(&merge->cursor);
 	mem_free(merge);
+}
+
+void merge_allow_damage(struct merge *merge)
+{
+	merge->cursor.lenient = true;
 }
 
 void merge_bound(struct merge *merge, struct slice prefix)
@@ -199,25 +189,20 @@ static bool is_beyond(const struct merge *merge, struct slice key)
 	       slice_cmp(key, merge->bound) > 0;
 }
 
-/* `to` counts only for MDB_SET_RANGE. */
-static void base_move(struct merge *merge, MDB_cursor_op op, struct slice to)
+static void base_move(struct merge *merge, enum map_move move, struct slice to)
 {
-	MDB_val key = store_val_of(to);
-	MDB_val data = { 0 };
+	struct map_cursor *cursor = &merge->cursor;
+	int rc = merge->txn->err == ERR_NONE ? map_cursor_move(cursor, move, to)
+					     : MDB_NOTFOUND;
 
 	merge->txn->table = merge->table;
-	merge->has_base =
-		merge->txn->err == ERR_NONE &&
-		succeeded(merge->txn,
-			  mdb_cursor_get(merge->cursor, &key, &data, op),
-			  "cannot move a cursor");
-	merge->base.key = slice_of(key.mv_data, key.mv_size);
-	merge->base.value = slice_of(data.mv_data, data.mv_size);
+	merge->has_base = store_txn_found(merge->txn, rc, cursor->key);
+	merge->base = (struct merge_row){ cursor->key, cursor->value };
 }
 
 static void base_step(struct merge *merge)
 {
-	base_move(merge, merge->forward ? MDB_NEXT : MDB_PREV, SLICE_NONE);
+	base_move(merge, merge->forward ? MAP_NEXT : MAP_PREV, SLICE_NONE);
 }
 
 static void buffered_step(struct merge *merge)
@@ -278,7 +263,7 @@ static const struct merge_row *seek(struct merge *merge, struct slice key)
 
 	merge->forward = true;
 	merge->passed = 0;
-	base_move(merge, key.len > 0 ? MDB_SET_RANGE : MDB_FIRST, key);
+	base_move(merge, MAP_SEEK, key);
 	merge->buffered =
 		buffer ? buffer_seek(buffer, merge->table, key) : NULL;
 	return settle(merge);
@@ -323,8 +308,7 @@ const struct merge_row *merge_seek_before(struct merge *merge, struct slice key)
 	if (key.len == 0)
 		return NULL;
 	merge->forward = false;
-	base_move(merge, MDB_SET_RANGE, key);
-	base_move(merge, merge->has_base ? MDB_PREV : MDB_LAST, SLICE_NONE);
+	base_move(merge, MAP_BEFORE, key);
 	merge->buffered =
 		buffer ? buffer_seek_before(buffer, merge->table, key) : NULL;
 	return settle(merge);

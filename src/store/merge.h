@@ -31,6 +31,9 @@ bool merge_delete(struct store_txn *txn, unsigned table, struct slice key);
 struct merge *merge_open(struct store_txn *txn, unsigned table);
 void merge_close(struct merge *merge);
 
+/* Rows with a wrong checksum no longer fail the transaction. */
+void merge_allow_damage(struct merge *merge);
+
 /* As store_cursor_bound. */
 void merge_bound(struct merge *merge, struct slice prefix);
 

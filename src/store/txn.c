@@ -21,9 +21,7 @@
 #include "store/compaction_impl.h"
 #include "store/env_impl.h"
 #include "store/merge.h"
-
-/* In front of the fields: version u8, xxh3-64 little-endian. */
-#define VALUE_HEAD 9
+#include "store/pages/map_cursor.h"
 
 /* ---- begin and end ---- */
 
@@ -102,7 +100,9 @@ static void reader_give(struct store_txn *txn)
 	struct store_env *env = txn->env;
 
 	store_env_lock(env);
-	if (env->newest == 0 || mdb_txn_id(txn->mdb) != env->newest)
+	/* LMDB refuses all reads of a snapshot that has met a damaged page. */
+	if (txn->err == ERR_CORRUPT || env->newest == 0 ||
+	    mdb_txn_id(txn->mdb) != env->newest)
 		reader_reset(txn);
 	if (txn->map == env->mdb)
 		list_prepend(&env->idle, &txn->link);
@@ -312,6 +312,17 @@ void store_txn_fail(struct store_txn *txn, enum err err)
 	txn_fail_at(txn, err, SLICE_NONE);
 }
 
+bool store_txn_found(struct store_txn *txn, int rc, struct slice key)
+{
+	struct store_env *env = txn->env;
+
+	if (rc != 0 && rc != MDB_NOTFOUND)
+		txn_fail_at(txn,
+			    store_env_error(env, rc, env->names[txn->table]),
+			    rc == MAP_BAD_ROW ? key : SLICE_NONE);
+	return rc == 0;
+}
+
 /* ---- values ---- */
 
 static uint64_t value_sum(struct slice key, uint8_t version,
@@ -320,15 +331,6 @@ static uint64_t value_sum(struct slice key, uint8_t version,
 	struct slice pieces[] = { key, slice_of(&version, 1), fields };
 
 	return xxh3_pieces(pieces, ARRAY_LEN(pieces));
-}
-
-/* Damage found by us is told like damage found by LMDB. */
-static void txn_corrupt(struct store_txn *txn, struct slice key)
-{
-	txn_fail_at(txn,
-		    store_env_error(txn->env, MDB_CORRUPTED,
-				    "wrong checksum in a row"),
-		    key);
 }
 
 /* False: damaged. */
@@ -351,13 +353,11 @@ bool store_value_is_whole(struct slice key, struct slice data)
 	return value_read(key, data, &value);
 }
 
-static bool value_open(struct store_txn *txn, struct slice key,
-		       struct slice data, struct store_value *value_r)
+/* Rows from the map were checked when they were read (map_cursor.h). */
+static struct store_value value_of(struct slice data)
 {
-	if (value_read(key, data, value_r))
-		return true;
-	txn_corrupt(txn, key);
-	return false;
+	return (struct store_value){ data.data[0],
+				     slice_from(data, STORE_VALUE_HEAD) };
 }
 
 static void value_raw(struct store_txn *txn, struct slice key,
@@ -374,14 +374,16 @@ bool store_get(struct store_txn *txn, unsigned table, struct slice key,
 	struct slice data;
 
 	MUST(key.len > 0 && key.len <= STORE_KEY_MAX);
-	return txn->err == ERR_NONE && merge_get(txn, table, key, &data) &&
-	       value_open(txn, key, data, value_r);
+	if (txn->err != ERR_NONE || !merge_get(txn, table, key, &data))
+		return false;
+	*value_r = value_of(data);
+	return true;
 }
 
 void store_put(struct store_txn *txn, unsigned table, struct slice key,
 	       uint8_t version, struct slice fields)
 {
-	uint8_t head[VALUE_HEAD] = { version };
+	uint8_t head[STORE_VALUE_HEAD] = { version };
 	uint64_t sum;
 
 	MUST(txn->write && table < STORE_TABLES_MAX);
@@ -390,7 +392,7 @@ void store_put(struct store_txn *txn, unsigned table, struct slice key,
 	if (txn->err != ERR_NONE)
 		return;
 	sum = value_sum(key, version, fields);
-	for (unsigned i = 1; i < VALUE_HEAD; i++, sum >>= 8)
+	for (unsigned i = 1; i < STORE_VALUE_HEAD; i++, sum >>= 8)
 		head[i] = (uint8_t)sum;
 	txn->writes[table]++;
 	merge_put(txn, table, key, slice_of(head, sizeof(head)), fields);
@@ -446,6 +448,8 @@ static bool cursor_leave(struct store_cursor *cursor)
 {
 	cursor->valid = false;
 	cursor->txn->table = cursor->table;
+	if (cursor->raw && cursor->handle)
+		merge_allow_damage(cursor->handle);
 	return cursor->txn->err == ERR_NONE && cursor->handle;
 }
 
@@ -460,8 +464,8 @@ static bool cursor_arrive(struct store_cursor *cursor,
 	cursor->key = row->key;
 	if (cursor->raw)
 		value_raw(txn, row->key, row->value, &cursor->value);
-	else if (!value_open(txn, row->key, row->value, &cursor->value))
-		return false;
+	else
+		cursor->value = value_of(row->value);
 	cursor->valid = true;
 	if (!txn->write)
 		return true;

@@ -58,12 +58,26 @@ def filled(node, count=10):
     return groups
 
 
-def await_whole(node):
-    end = time.monotonic() + 30
-    while node.try_ctl("verify")[0] != 0:
+def await_that(node, condition):
+    end = time.monotonic() + 60
+    while not condition():
         if time.monotonic() > end:
-            node.fail("the directory was not made anew")
+            node.fail("still waiting:\n" + node.run_ctl("status").stdout)
         time.sleep(0.1)
+
+
+def await_whole(node):
+    await_that(node, lambda: node.try_ctl("verify")[0] == 0)
+
+
+def await_well(node):
+    await_that(node, lambda: node.status().get("health", {}).get("state")
+               == "well")
+
+
+def troubles(node):
+    """The kinds that the node reports, of any member."""
+    return {trouble["kind"] for trouble in node.status().get("troubles", [])}
 
 
 def expect_mail(node, user, count=10):

@@ -6,7 +6,6 @@ import os
 import pathlib
 import re
 import shutil
-import signal
 import socket
 import struct
 import threading
@@ -75,20 +74,8 @@ def damage_free_list(folder):
         change(path, page + at + 16, struct.pack("<Q", 1 << 22))
 
 
-def starts_die(node, env=None):
-    """Each is killed by a signal; the damage stays as it is."""
-    # A sanitizer would tell of it, and end with a status instead.
-    options = os.environ.get("ASAN_OPTIONS", "")
-    options += ":handle_segv=0:handle_sigbus=0"
-    for _ in range(3):
-        node.try_start({"ASAN_OPTIONS": options.lstrip(":"), **(env or {})},
-                       init=False)
-        assert node.process.wait(30) in (-signal.SIGABRT, -signal.SIGBUS)
-    node.process = None
-
-
 @test
-def a_group_that_kills_at_its_opening_or_writing_is_parked():
+def a_group_with_a_damaged_root_or_free_list_is_parked():
     for damage in (damage_root, damage_free_list):
         with murder.Node() as node:
             groups = filled(node)
@@ -96,13 +83,12 @@ def a_group_that_kills_at_its_opening_or_writing_is_parked():
             folder = os.path.join(node.data, "g%d" % groups["john"])
             shutil.copytree(folder, node.folder + "/good")
             damage(folder)
-            starts_die(node)
             node.start(init=False)
             node.await_port(node.imap_port)
             status = {group["group"]: group
                       for group in node.ctl("status")["groups"]}
             why = status[groups["john"]]["parked_why"]
-            assert "three times" in why, status
+            assert "damaged" in why, status
             assert not status[groups["jane"]]["parked"], status
             expect_mail(node, "jane")
             node.imap("john").logout()
@@ -116,13 +102,12 @@ def a_group_that_kills_at_its_opening_or_writing_is_parked():
 
 
 @test
-def an_index_of_bodies_that_kills_at_its_opening_is_made_again():
+def an_index_of_bodies_with_a_damaged_root_is_rebuilt():
     with murder.Node() as node:
         filled(node)
         node.stop()
         folder = os.path.join(node.data, "bodies", "index")
         damage_root(folder)
-        starts_die(node)
         node.start()
         for user in ("john", "jane"):
             expect_mail(node, user)
@@ -130,7 +115,7 @@ def an_index_of_bodies_that_kills_at_its_opening_is_made_again():
 
 
 @test
-def an_index_of_bodies_that_crashes_when_it_is_written_is_rebuilt():
+def an_index_of_bodies_with_a_damaged_free_list_is_rebuilt():
     with murder.Node() as node:
         filled(node)
         node.stop()
@@ -145,7 +130,6 @@ def an_index_of_bodies_that_crashes_when_it_is_written_is_rebuilt():
         shutil.rmtree(folder)
         os.rename(node.folder + "/older", folder)
         damage_free_list(folder)
-        starts_die(node, {"MURDER_TUNE": ""})
         node.start()
         expect_mail(node, "john")
         node.verify()

@@ -93,7 +93,8 @@ def a_damaged_row_that_is_only_read_is_mended():
         damage(node, "g%d" % mail, b"keyword7")
         imap = node.imap("john")
         imap.select("INBOX")  # be it refused
-        await_anew(node, mail, 1)
+        node.await_log("rebuilding it from another replica")
+        await_whole(node)
         nodes.settle()
         expect_mail(node)
         node.verify()

@@ -2,6 +2,7 @@
 
 src_node_libnode_a_SOURCES += \
 	src/node/control/admit.c src/node/control/admit.h \
+	src/node/control/damage_watch.c src/node/control/damage_watch.h \
 	src/node/control/export.c src/node/control/export.h \
 	src/node/control/export_copy.c src/node/control/export_copy.h \
 	src/node/control/import.c src/node/control/import.h \

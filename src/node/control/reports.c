@@ -22,6 +22,7 @@
 #include "raft/replica/replica_report.h"
 #include "raft/apply/scrub.h"
 #include "raft/apply/slots.h"
+#include "node/control/damage_watch.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
 #include "node/control/manager.h"
@@ -269,6 +270,8 @@ static void add_group(const struct node_group *group, struct report *report,
 	out->last_term = status.last_term;
 	add_health(replica, group->raft_id, out, arena);
 	add_state(replica, out);
+	if (damage_watch_suspects(group)) /* it is no complete copy */
+		out->frontier = 0;
 	if (!status.leader)
 		return;
 	out->flags |= REPORT_LEADS;

@@ -28,7 +28,8 @@ struct log_end {
 	const char *data;
 	int fd; /* -1: not open */
 	uint64_t log_id;
-	bool failed; /* the writer's: the position is no longer kept */
+	uint64_t opened_at; /* the end of the log at the start */
+	bool failed;        /* the writer's: the position is no longer kept */
 
 	enum replica_log_end found;
 	struct buf place;
@@ -128,6 +129,7 @@ static enum err opened(void *arg, const struct wal_tail *tail)
 	enum err err = file_open(end);
 
 	end->log_id = tail->log_id;
+	end->opened_at = tail->end;
 	if (!err)
 		err = judge(end, tail);
 	if (end->found == REPLICA_LOG_DAMAGED)
@@ -161,6 +163,18 @@ static void durable(void *arg, uint64_t position)
 	LOG_WARN("cannot write %s/log_end: until the next start, damage to the "
 		 "end of the log may be mistaken for a torn write",
 		 end->data);
+}
+
+enum err log_end_set_lost(struct log_end *end, const char *why)
+{
+	end->found = REPLICA_LOG_DAMAGED;
+	buf_clear(&end->place);
+	buf_printf(&end->place, "%s/wal: %s", end->data, why);
+	end->place_text = buf_cstr(&end->place);
+	LOG_ERROR("%s; this node's replicas do not vote until they have caught "
+		  "up from other nodes",
+		  end->place_text);
+	return record_store(end, DAMAGED_AT, end->opened_at + 1);
 }
 
 void log_end_settle(struct log_end *end)

@@ -37,6 +37,13 @@
 /* Groups of which a node may have had a replica since it was started. */
 #define NODE_GROUPS_MAX IDENTITY_GROUPS_MAX_HERE
 
+/* Whether a replica has the file `damaged` (damage_watch.h). */
+enum damage_mark {
+	DAMAGE_MARK_UNKNOWN,
+	DAMAGE_MARK_ABSENT,
+	DAMAGE_MARK_PRESENT,
+};
+
 /*
  * This node's copy of one group with all that belongs to it. It stays where it
  * is until the node ends, so that any thread may hold it.
@@ -54,6 +61,7 @@ struct node_group {
 	/* of its scrub; the main loop's */
 	uint64_t disputed; /* result that was told */
 	bool kept;         /* its state is wrong, and stays (sameness.h) */
+	enum damage_mark damage_mark; /* the main loop's */
 	union {
 		struct directory_fsm directory;
 		struct mailgroup_fsm mail;
@@ -155,6 +163,8 @@ struct node {
 	struct claims *claims;   /* those left open are carried out */
 
 	struct compactor *compactor; /* shrinks the LMDB files */
+
+	struct quarantine *quarantine; /* replicas that were set aside */
 
 	struct topology *topology; /* which links this node has */
 

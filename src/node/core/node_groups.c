@@ -29,6 +29,7 @@
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
 #include "node/core/remotes.h"
+#include "node/core/roster.h"
 #include "raft/net/read_peers.h"
 #include "raft/replica/replica_checkpoint.h"
 #include "raft/replica/sizes.h"
@@ -198,6 +199,9 @@ enum err node_group_open(struct node *node,
 	options.fsm = group_hooks_fsm_init(group);
 	if (!node->serving) /* one that is added later has lost nothing */
 		options.log_end = log_end_found(node->log_end);
+	options.has_peers = identity->group == 0 &&
+			    options.log_end == REPLICA_LOG_DAMAGED &&
+			    roster_has_others(node);
 	err = replica_open(&options, &replica);
 	if (!err)
 		atomic_store(&group->replica, replica);
@@ -231,6 +235,23 @@ static enum err wal_begin(struct node *node, struct buf *why)
 	options.witness = log_end_witness(node->log_end);
 	err = wal_open(&options, &node->wal, why);
 	buf_fini(&path);
+	return err;
+}
+
+/* A member has stored a term of the directory, unless its log was lost. */
+static enum err wal_check_present(struct node *node, struct buf *why)
+{
+	struct wal_state state;
+	enum err err;
+
+	wal_group_get_state(wal_group_open(node->wal, 0), &state);
+	if (!node->identity.ready || node->join || state.term > 0 ||
+	    state.last > 0)
+		return ERR_NONE;
+	err = log_end_set_lost(node->log_end, "the log is missing");
+	if (err)
+		buf_printf(why, "%s/log_end: %s", node->settings->data,
+			   err_text(err));
 	return err;
 }
 
@@ -346,6 +367,8 @@ enum err node_groups_open(struct node *node, struct buf *why)
 	node->body_writer = io_thread_new("body-writer");
 	node->read_guard = io_read_guard_new(node->budget.read_threads);
 	err = wal_begin(node, why);
+	if (!err)
+		err = wal_check_present(node, why);
 	if (!err)
 		err = bodies_begin(node, why);
 	if (!err)

@@ -66,6 +66,22 @@ enum err roster_write(const struct node *node, struct slice octets)
 
 /* ---- what it says ---- */
 
+bool roster_has_others(const struct node *node)
+{
+	struct arena arena = { 0 };
+	struct buf file = { 0 };
+	struct welcome welcome;
+	bool found = false;
+
+	if (roster_read(node, &file) == ERR_NONE &&
+	    welcome_decode(buf_slice(&file), &arena, &welcome) == ERR_NONE)
+		for (size_t i = 0; i < welcome.member_count; i++)
+			found |= welcome.members[i].node != node->identity.node;
+	arena_fini(&arena);
+	buf_fini(&file);
+	return found;
+}
+
 static void copy_row(struct welcome_member *to,
 		     const struct directory_member *row)
 {

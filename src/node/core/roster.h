@@ -57,6 +57,9 @@ void roster_free(struct roster **rosterp);
 must_use enum err roster_encode(const struct node *node, struct store_txn *txn,
 				uint32_t to, uint64_t raft_id, struct buf *out);
 
+/* The file lists another member. Blocks. */
+bool roster_has_others(const struct node *node);
+
 /* The file's octets, as in small_file.h. They block. */
 must_use enum err roster_read(const struct node *node, struct buf *out);
 must_use enum err roster_write(const struct node *node, struct slice octets);

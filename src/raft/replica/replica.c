@@ -230,6 +230,7 @@ static void tick_fire(struct timer *timer)
 	replica_read_tick(replica);
 	replica_member_heard(replica);
 	replica_import_tick(replica);
+	replica_renew_tick(replica);
 	replica_loss_tick(replica);
 	replica_yield_tick(replica);
 	replica_rest_tick(replica);

@@ -186,6 +186,9 @@ struct replica_options {
 	/* Unless it is whole, the replica abstains for a while (loss.h). */
 	enum replica_log_end log_end;
 
+	/* The cluster has other members, though the log may not say so. */
+	bool has_peers;
+
 	unsigned fill_percent; /* of the map; 0 = REPLICA_FILL_PERCENT */
 };
 
@@ -247,6 +250,12 @@ void replica_set_sick(struct replica *replica, bool sick);
  * to one that does not take part, or is being brought up.
  */
 void replica_condemn(struct replica *replica, const char *why);
+
+/*
+ * On the log loop: if store_env_is_damaged, a peer's copy replaces the state,
+ * as with the option `renews`. Nothing happens if that is not possible now.
+ */
+void replica_rebuild(struct replica *replica);
 
 /* ---- proposing ---- */
 

@@ -186,8 +186,10 @@ struct replica_import {
 	struct replica_saving saving;
 	enum import_state state;
 	struct replica_want want;
-	bool at_start; /* raft has not begun yet */
-	bool renews;   /* the state is damaged: only a copy is of use */
+	bool at_start;     /* raft has not begun yet */
+	bool renews;       /* the state is damaged: only a copy is of use */
+	bool renew_due;    /* replica_rebuild waits for the applier */
+	unsigned renewals; /* in quick succession */
 	unsigned renew_asks;
 	unsigned refused;    /* copies that were damaged themselves */
 	uint64_t renewed_ms; /* when that was found last; 0: never */
@@ -476,9 +478,8 @@ void replica_renew_at_start(struct replica *replica,
 /* Raft id of who is asked for the copy, another one each time. */
 uint64_t replica_renew_source(struct replica *replica);
 
-/* On a worker: ERR_CORRUPT if the copy has damaged rows itself. */
-must_use enum err replica_renew_check(const struct replica *replica,
-				      struct store_env *env);
+/* Parks a mail replica whose log outgrows memory during the copy. */
+void replica_renew_tick(struct replica *replica);
 
 /* It was in vain, and the replica is parked. */
 must_use bool replica_renew_ends(struct replica *replica);

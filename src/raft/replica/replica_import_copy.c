@@ -23,6 +23,7 @@
 #include "raft/replica/replica_impl.h"
 #include "store/checkpoint.h"
 #include "store/copy.h"
+#include "store/pages/check.h"
 
 /* Rows of a transaction on the side. */
 #define SLICE_ROWS 1000
@@ -318,7 +319,7 @@ static enum err side_look(struct replica *replica)
 	if (err != ERR_NONE)
 		return err;
 	if (import->renews)
-		err = replica_renew_check(replica, env);
+		err = store_env_check(env, &import->over);
 	if (err == ERR_NONE)
 		err = side_prepare(replica, env);
 	store_env_close(&env);

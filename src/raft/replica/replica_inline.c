@@ -141,7 +141,8 @@ enum err replica_inline_save(struct replica *replica)
 {
 	struct replica_saving *saving = &replica->import.saving;
 	struct body_store *store = replica->options.bodies;
-	struct store_env *env = replica_env(replica);
+	struct store_env *env =
+		replica->import.renews ? replica->env : replica_env(replica);
 	enum err err = ERR_NONE;
 	struct store_txn *txn;
 
@@ -152,6 +153,10 @@ enum err replica_inline_save(struct replica *replica)
 	if (err == ERR_NONE && env != NULL &&
 	    store_read_begin(env, &txn) == ERR_NONE) {
 		err = inline_body_save_spilled(store, txn);
+		/* The bodies of damaged rows are fetched like other missing
+		 * ones. */
+		if (store_txn_error(txn) == ERR_CORRUPT)
+			err = ERR_NONE;
 		store_end(&txn);
 	}
 	return err;

@@ -44,7 +44,9 @@ static bool has_other_voters(struct replica *replica,
 	unsigned voters;
 	bool is_voter;
 
-	if (encoded.len == 0 || compat_conf_decode(encoded, &conf) != ERR_NONE)
+	if (encoded.len == 0)
+		return replica->options.has_peers;
+	if (compat_conf_decode(encoded, &conf) != ERR_NONE)
 		return false;
 	voters = compat_conf_voters(&conf, replica->options.raft_id, &is_voter);
 	raft_configuration_close(&conf);

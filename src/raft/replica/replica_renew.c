@@ -41,8 +41,9 @@
 #include "base/log.h"
 #include "store/flush.h"
 
-/* Damage that comes back within this is of the disk, or in all copies. */
+/* Damage that keeps coming back this soon is of the disk, or in all copies. */
 #define RENEW_AGAIN_MS (10u * 60 * 1000)
+#define RENEW_AGAIN_MAX 8
 
 /* Damaged copies: by then each of five voters has been asked. */
 #define RENEW_REFUSED_MAX 6
@@ -73,16 +74,32 @@ uint64_t replica_renew_source(struct replica *replica)
 	return giver_from(replica, asks);
 }
 
-static bool may_renew(struct replica *replica)
+static bool has_giver(const struct replica *replica)
+{
+	return replica_is_live(replica) &&
+	       replica->options.hooks.want_import != NULL &&
+	       replica->import.state == IMPORT_IDLE &&
+	       giver_from(replica, 0) != 0;
+}
+
+static unsigned recent_renewals(struct replica *replica)
 {
 	const struct replica_import *import = &replica->import;
 
-	if (!replica->options.renews || !replica_is_live(replica) ||
-	    replica->options.hooks.want_import == NULL ||
-	    import->state != IMPORT_IDLE || giver_from(replica, 0) == 0)
-		return false;
-	return import->renewed_ms == 0 ||
-	       replica_now(replica) - import->renewed_ms >= RENEW_AGAIN_MS;
+	return replica_now(replica) - import->renewed_ms < RENEW_AGAIN_MS
+		       ? import->renewals
+		       : 0;
+}
+
+/* A copy is checked on arrival, so only a damaged page is new damage. */
+static bool may_renew(struct replica *replica)
+{
+	bool is_new =
+		replica->env != NULL && store_env_is_damaged(replica->env);
+
+	return (replica->options.renews || replica->import.renew_due) &&
+	       has_giver(replica) &&
+	       recent_renewals(replica) < (is_new ? RENEW_AGAIN_MAX : 1);
 }
 
 static void renew_begin(struct replica *replica, const char *why,
@@ -93,6 +110,7 @@ static void renew_begin(struct replica *replica, const char *why,
 
 	LOG_ERROR("group %u: %s; rebuilding it from another replica",
 		  replica->options.group, why);
+	import->renewals = recent_renewals(replica) + 1;
 	import->renewed_ms = replica_now(replica);
 	import->renew_asks = 0;
 	import->refused = 0;
@@ -139,6 +157,14 @@ void replica_condemn(struct replica *replica, const char *why)
 	replica_condemn_step(replica);
 }
 
+void replica_rebuild(struct replica *replica)
+{
+	if (!has_giver(replica) || !store_env_is_damaged(replica->env))
+		return;
+	replica->import.renew_due = true;
+	replica_condemn(replica, "the state is damaged");
+}
+
 /* The copy is beyond the log's beginning, and beyond what has killed us. */
 static uint64_t first_use(const struct replica *replica,
 			  const struct wal_state *state)
@@ -173,32 +199,10 @@ void replica_renew_at_start(struct replica *replica,
 	renew_begin(replica, replica->unfit, index);
 }
 
-/* Reading a row compares its checksum. */
-static void read_table(struct store_txn *txn, unsigned table)
+void replica_renew_tick(struct replica *replica)
 {
-	struct store_cursor cursor;
-	bool more;
-
-	store_cursor_init(&cursor, txn, table);
-	more = store_cursor_seek(&cursor, SLICE_NONE);
-	while (more)
-		more = store_cursor_next(&cursor);
-	store_cursor_fini(&cursor);
-}
-
-enum err replica_renew_check(const struct replica *replica,
-			     struct store_env *env)
-{
-	struct store_txn *txn;
-	enum err err = store_read_begin(env, &txn);
-
-	if (err != ERR_NONE)
-		return err;
-	for (unsigned i = 0; i < replica->options.env.table_count; i++)
-		read_table(txn, i);
-	err = store_txn_error(txn);
-	store_end(&txn);
-	return err;
+	if (!replica->options.renews && !replica->import.out)
+		(void)!replica_renew_ends(replica);
 }
 
 bool replica_renew_ends(struct replica *replica)

@@ -25,6 +25,7 @@
 #include "server/admin/admin_user_move.h"
 #include "server/admin/troubles.h"
 #include "server/conn/meters.h"
+#include "store/pages/check.h"
 
 /* ---- init, stop ---- */
 
@@ -424,6 +425,9 @@ static void verify_group(struct admin_call *call)
 	if (store_txn_error(txn))
 		add_finding(state, group->number, "a damaged row was found");
 	store_end(&txn);
+	if (store_env_check(env, NULL))
+		add_finding(state, group->number,
+			    "the database file cannot be read completely");
 }
 
 static void verify_end(struct admin_call *call)

@@ -11,6 +11,7 @@
 #include "node/core/health/disk_score.h"
 #include "server/admin/health/admin_clock.h"
 #include "server/conn/capacity.h"
+#include "node/control/damage_watch.h"
 #include "node/control/topology.h"
 #include "node/core/log_end.h"
 #include "node/core/node.h"
@@ -212,6 +213,27 @@ static void check_measurement(const struct node *node,
 	buf_add_str(out, ")");
 }
 
+static bool is_damaged(const struct node *node,
+		       struct replica *replica unused_arg,
+		       const struct replica_status *status)
+{
+	return !status->parked &&
+	       damage_watch_suspects(node_group_find(node, status->group));
+}
+
+static void check_state_damaged(const struct node *node,
+				const struct trouble_facts *facts unused_arg,
+				struct buf *out)
+{
+	struct group_list list = groups_where(node, is_damaged);
+
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "the database file of ");
+	group_list_print(&list, out);
+	buf_add_str(out, " is damaged, so some reads on this node fail");
+}
+
 /* ---- the end of the log ---- */
 
 static bool abstains(const struct node *node unused_arg,
@@ -400,6 +422,9 @@ const struct trouble_check trouble_checks[] = {
 	  "a mail group is rebuilt from its other replicas; for the directory, "
 	  "`murderctl remove` the node and join it again with an empty data "
 	  "directory; without other replicas, restore a backup" },
+	{ "state_damaged", check_state_damaged,
+	  "check the disk; the file is rebuilt as soon as another replica is "
+	  "reachable; without other replicas, restore a backup" },
 	{ "slots", check_slots,
 	  "disconnect clients with stalled uploads, and check that the group "
 	  "has a leader; if the load is real, add nodes or mail groups" },

@@ -26,6 +26,7 @@ struct daemon {
 	struct own_row *own_row;   /* updates this node's member row */
 	struct imports *imports;   /* catch-up of local replicas */
 	struct exports *exports;   /* catch-up of other nodes' replicas */
+	struct damage_watch *damage_watch;
 	struct scrubber *scrubber; /* finds replicas that differ */
 
 	struct cluster_clock *clock; /* node->clock, once it runs */

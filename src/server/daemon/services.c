@@ -2,6 +2,7 @@
  * The table of a node's background services. A new service is one row.
  */
 #include "node/bodies/repair.h"
+#include "node/control/damage_watch.h"
 #include "node/control/export.h"
 #include "node/control/import.h"
 #include "node/control/manager.h"
@@ -101,6 +102,8 @@
 	  reconciler_is_busy, reconciler_free) \
 	X(daemon, scrubber, scrubber_new, scrubber_stop, \
 	  scrubber_is_busy, scrubber_free) \
+	X(daemon, damage_watch, damage_watch_new, damage_watch_stop, \
+	  damage_watch_is_busy, damage_watch_free) \
 	X(server, sender, sender_new, sender_stop, \
 	  sender_is_busy, sender_free) \
 	X(server, troubles, troubles_new, troubles_stop, \

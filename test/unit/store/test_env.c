@@ -304,7 +304,7 @@ Test(env, damage_is_counted_and_its_place_is_told)
 	store_txn_fail(txn, ERR_VERSION);
 	store_end(&txn);
 	txn = reader(&f);
-	cr_assert_not(store_get(txn, FRUIT, SLICE_LIT("pear"), &value));
+	cr_assert_eq(store_count(txn, FRUIT), 1);
 	store_txn_fail(txn, ERR_CORRUPT);
 	store_end(&txn);
 	store_env_get_damage(f.env, &damage);
@@ -398,29 +398,16 @@ Test(env, a_file_without_its_tail_is_an_error_and_no_signal)
 	fix_free(&f);
 }
 
-/* The root page of the table of tables: struct MDB_meta behind 16 octets. */
-static uint64_t root_of_tables(const struct buf *file)
-{
-	uint64_t number[2], root[2];
-
-	for (unsigned i = 0; i < 2; i++) {
-		memcpy(&number[i], file->data + i * 4096 + 144, 8);
-		memcpy(&root[i], file->data + i * 4096 + 128, 8);
-	}
-	return number[0] > number[1] ? root[0] : root[1];
-}
-
-/* All rows of all leaves stand at the end of the 64 KiB that a leaf can say. */
+/* The rows of our leaves stand at the end of the 64 KiB that a leaf can say. */
 static void lead_astray(struct fix *f)
 {
 	struct buf file = host_file_get(f->dir, "data.mdb");
-	uint64_t spared = root_of_tables(&file);
 
 	for (uint64_t page = 2; page < file.len / 4096; page++) {
 		uint8_t *at = file.data + page * 4096;
 		unsigned rows = (at[12] + 256u * at[13]) / 2 - 8;
 
-		if (at[10] != 2 || page == spared) /* mp_flags: P_LEAF */
+		if (memmem(at, 4096, "apple", 5) == NULL)
 			continue;
 		memset(at + 16, 0xf8, rows * 2);
 	}

@@ -342,9 +342,11 @@ Test(renew, damage_that_comes_back_soon_parks)
 	unsigned node;
 
 	node = begin_damaged(&mc, 31);
-	mc_write(&mc, 1);
-	expect_renewed(&mc, node);
-	cr_assert(mc_damage(&mc, node));
+	for (unsigned i = 0; i < 8; i++) { /* RENEW_AGAIN_MAX */
+		mc_write(&mc, 1);
+		expect_renewed(&mc, node);
+		cr_assert(mc_damage(&mc, node));
+	}
 	mc_write(&mc, 1);
 	mc_run(&mc, 1000);
 	expect_parked(&mc, node);

@@ -1,0 +1,217 @@
+/*
+ * The watch for damaged LMDB files (damage_watch.h).
+ *
+ * Each tick starts the rebuilds that are possible. One worker at a time brings
+ * the file `damaged` of a group in line with what is known; if that fails, a
+ * later tick tries again.
+ */
+#include "node/control/damage_watch.h"
+
+#include "base/arena.h"
+#include "base/mem.h"
+#include "cluster/plan/plan.h"
+#include "io/disk.h"
+#include "node/control/reports.h"
+#include "node/core/node.h"
+#include "node/core/node_groups.h"
+#include "store/pages/check.h"
+
+#define WATCH_MS 500
+#define SOURCE_HEARD_MS 3000 /* an older report does not show a source */
+
+struct damage_watch {
+	struct node *node;
+	struct timer timer;
+	atomic_bool stopped;
+
+	/* The worker's, while `group` is set. */
+	struct task task;
+	struct node_group *group;
+	struct store_env *env;
+	enum damage_mark mark;
+};
+
+static struct store_env *env_of(const struct node_group *group)
+{
+	struct replica *replica = atomic_load(&group->replica);
+
+	return replica ? replica_env(replica) : NULL;
+}
+
+static bool is_damaged(const struct node_group *group)
+{
+	const struct store_env *env = env_of(group);
+
+	return env != NULL && store_env_is_damaged(env);
+}
+
+bool damage_watch_suspects(const struct node_group *group)
+{
+	return group->damage_mark == DAMAGE_MARK_PRESENT || is_damaged(group);
+}
+
+/* ---- rebuilding ---- */
+
+struct rebuild {
+	struct task task;
+	struct replica *replica;
+};
+
+static void rebuild_run(struct task *task)
+{
+	struct rebuild *rebuild = container_of(task, struct rebuild, task);
+
+	replica_rebuild(rebuild->replica);
+	mem_free(rebuild);
+}
+
+/* A rebuild ends all local reads, so it begins only if it can succeed. */
+static bool has_source(const struct node_group *group)
+{
+	struct node *node = group->node;
+	struct plan_group known = { .group = group->number };
+	struct plan_cluster cluster = { .groups = &known, .group_count = 1 };
+	struct arena arena = { 0 };
+	bool found = false;
+
+	reports_fill(node->reports, &cluster,
+		     clock_mono_ms(io_loop_clock(node->main)), &arena);
+	for (unsigned i = 0; i < known.replica_count && !found; i++) {
+		const struct plan_replica *other = &known.replicas[i];
+
+		found = other->raft_id != group->raft_id && other->open &&
+			!other->parked && !other->importing &&
+			other->applied_index > 0 &&
+			reports_age_ms(node->reports, other->node) <
+				SOURCE_HEARD_MS;
+	}
+	arena_fini(&arena);
+	return found;
+}
+
+static void rebuild_begin(const struct node_group *group)
+{
+	struct rebuild *rebuild = mem_zalloc(1, sizeof(*rebuild));
+
+	rebuild->replica = atomic_load(&group->replica);
+	task_post(io_loop_executor(group->node->log), &rebuild->task,
+		  rebuild_run);
+}
+
+/* ---- the file `damaged` ---- */
+
+static void mark_next(struct damage_watch *watch);
+
+static void mark_done(struct task *task)
+{
+	struct damage_watch *watch =
+		container_of(task, struct damage_watch, task);
+	bool changed = watch->group->damage_mark != watch->mark;
+
+	watch->group->damage_mark = watch->mark;
+	watch->group = NULL;
+	if (changed && !atomic_load(&watch->stopped))
+		mark_next(watch);
+}
+
+static enum damage_mark mark_update(struct damage_watch *watch,
+				    const char *path)
+{
+	struct disk *disk = io_disk();
+	bool damaged = store_env_is_damaged(watch->env);
+	enum err err;
+	int fd;
+
+	if (watch->mark == DAMAGE_MARK_PRESENT) {
+		if (store_env_check(watch->env, &watch->stopped) != ERR_NONE)
+			return DAMAGE_MARK_PRESENT;
+		/* If it stays, the next start checks once more. */
+		(void)!disk->unlink(disk, path);
+		return DAMAGE_MARK_ABSENT;
+	}
+	err = disk->open(disk, path, damaged ? DISK_CREATE : DISK_READ, &fd);
+	if (err == ERR_NONE)
+		disk->close(disk, fd);
+	if (err == ERR_NONE || damaged)
+		return DAMAGE_MARK_PRESENT;
+	return err == ERR_NOTFOUND ? DAMAGE_MARK_ABSENT : watch->mark;
+}
+
+static void mark_run(struct task *task)
+{
+	struct damage_watch *watch =
+		container_of(task, struct damage_watch, task);
+	struct buf path = { 0 };
+
+	node_group_path(watch->node, watch->group->number, &path);
+	buf_add_str(&path, "/damaged");
+	watch->mark = mark_update(watch, buf_cstr(&path));
+	buf_fini(&path);
+	task_post(io_loop_executor(watch->node->main), task, mark_done);
+}
+
+static void mark_next(struct damage_watch *watch)
+{
+	struct node *node = watch->node;
+
+	for (unsigned i = 0; i < node->group_count && !watch->group; i++) {
+		struct node_group *group = node_group(node, i);
+		struct store_env *env = env_of(group);
+
+		if (env == NULL ||
+		    group->damage_mark == (store_env_is_damaged(env)
+						   ? DAMAGE_MARK_PRESENT
+						   : DAMAGE_MARK_ABSENT))
+			continue;
+		watch->group = group;
+		watch->env = env;
+		watch->mark = group->damage_mark;
+		task_post(io_pool_executor(node->pool), &watch->task, mark_run);
+	}
+}
+
+/* ---- life ---- */
+
+static void tick(struct timer *timer)
+{
+	struct damage_watch *watch =
+		container_of(timer, struct damage_watch, timer);
+	struct node *node = watch->node;
+
+	mark_next(watch);
+	for (unsigned i = 0; i < node->group_count; i++) {
+		const struct node_group *group = node_group(node, i);
+
+		if (is_damaged(group) && has_source(group))
+			rebuild_begin(group);
+	}
+	timer_set(io_loop_timers(node->main), timer, WATCH_MS);
+}
+
+struct damage_watch *damage_watch_new(struct node *node)
+{
+	struct damage_watch *watch = mem_zalloc(1, sizeof(*watch));
+
+	watch->node = node;
+	timer_init(&watch->timer, tick);
+	timer_set(io_loop_timers(node->main), &watch->timer, 0);
+	return watch;
+}
+
+void damage_watch_stop(struct damage_watch *watch)
+{
+	atomic_store(&watch->stopped, true);
+	timer_stop(io_loop_timers(watch->node->main), &watch->timer);
+	mark_next(watch); /* damage that was met since the last tick */
+}
+
+bool damage_watch_is_busy(const struct damage_watch *watch)
+{
+	return watch->group != NULL;
+}
+
+void damage_watch_free(struct damage_watch **watchp)
+{
+	mem_free(*watchp);
+	*watchp = NULL;
+}

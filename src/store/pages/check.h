@@ -1,0 +1,26 @@
+/*
+ * Checks every page that an LMDB file uses.
+ */
+#ifndef STORE_CHECK_H
+#define STORE_CHECK_H
+
+#include <stdatomic.h>
+
+#include "base/err.h"
+
+struct store_env;
+
+/*
+ * Reads all rows of one snapshot, and LMDB's own tables. Blocks. `stop` may be
+ * NULL.
+ *
+ * ERR_CORRUPT: store_env_get_damage has the place; ERR_CANCELLED: `*stop` was
+ * set; ERR_BUSY, ERR_IO.
+ */
+must_use enum err store_env_check(struct store_env *env,
+				  const atomic_bool *stop);
+
+/* The same, but a row with a wrong checksum is only recorded as damage. */
+must_use enum err store_env_check_structure(struct store_env *env);
+
+#endif

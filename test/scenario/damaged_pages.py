@@ -1,0 +1,201 @@
+#!/usr/bin/env python3
+"""Damaged LMDB pages and lost files give no crash and no wrong answer."""
+
+import imaplib
+import os
+import pathlib
+import random
+import shutil
+
+import cluster
+import murder
+from damage import (await_that, await_well, await_whole, change, expect_mail,
+                    troubles)
+from murder import message, ok
+
+test = murder.Tests()
+
+PAGE = 4096
+COUNT = 60
+
+
+def zeroes(_):
+    return bytes(PAGE)
+
+
+def garbage_leaf(at):
+    """Random bytes that LMDB takes for a leaf with 8 rows."""
+    noise = random.Random(at).randbytes(PAGE)
+    return noise[:10] + b"\2\0\x20\0" + noise[14:]
+
+
+def data_file(node, folder):
+    return pathlib.Path(node.data, folder, "data.mdb")
+
+
+def damage(node, folder, text, content=zeroes):
+    path = data_file(node, folder)
+    data = path.read_bytes()
+    pages = [at for at in range(0, len(data), PAGE)
+             if text in data[at:at + PAGE]]
+    assert pages, text
+    for at in pages:
+        change(path, at, content(at))
+
+
+def fill(node):
+    """Returns the directory of john's group."""
+    group = node.user("john")
+    imap = node.imap("john")
+    for i in range(COUNT):
+        ok(imap.append("INBOX", "(k%d)" % (i % 3), None, message(i, 3000)))
+        ok(imap.create("folder-%02d-%s" % (i, "x" * 100)))
+    imap.logout()
+    return "g%d" % group
+
+
+def subject(number):
+    return message(number).split(b"Subject: ")[1].split(b"\r\n")[0]
+
+
+COMMANDS = [
+    ("list",), ("status", "INBOX", "(MESSAGES UNSEEN UIDNEXT)"),
+    ("getacl", "INBOX"), ("select", "INBOX", True),
+    ("fetch", "1:*", "(UID FLAGS)"), ("fetch", "1:*", "(ENVELOPE)"),
+    ("fetch", "31", "(BODY.PEEK[])"), ("search", None, "KEYWORD", "k1"),
+    ("search", None, "LARGER", "10"), ("search", None, "BODY", "e"),
+    ("sort", "(SUBJECT)", "UTF-8", "ALL"),
+]
+
+
+def answers(node):
+    """The result of each command that ends with OK."""
+    found = {}
+    try:
+        with node.imap("john") as imap:
+            for command in COMMANDS:
+                kind, data = getattr(imap, command[0])(*command[1:])
+                imap.untagged_responses.clear()
+                if kind == "OK":
+                    found[command] = data
+                else:
+                    assert b"NONEXISTENT" not in data[0], (command, data)
+    except imaplib.IMAP4.error as error:
+        assert "AUTHENTICATIONFAILED" not in str(error), error
+    return found
+
+
+@test
+def a_single_node_reports_a_damaged_page_until_it_is_repaired():
+    with murder.Node(settings="mail_groups = 1;") as node:
+        folder = fill(node)
+        good = answers(node)
+        node.stop()
+        intact = data_file(node, folder).read_bytes()
+        damage(node, folder, subject(30))
+        node.start()
+        assert answers(node).items() < good.items()
+        assert "state_damaged" in troubles(node)
+        node.stop()
+        node.start()
+        await_that(node, lambda: "state_damaged" in troubles(node))
+        node.stop()
+        data_file(node, folder).write_bytes(intact)
+        node.start()
+        await_well(node)
+        assert answers(node) == good
+
+
+@test
+def damaged_pages_on_two_nodes_are_rebuilt_from_the_third():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        folder = fill(nodes[0])
+        good = answers(nodes[0])
+        nodes.settle()
+        for node, content in zip(nodes, (zeroes, garbage_leaf)):
+            node.stop()
+            damage(node, folder, subject(30), content)
+            damage(node, "directory", b"folder-30", content)
+            node.start()
+            nodes.settle()
+        assert answers(nodes[0]).items() <= good.items()
+        assert nodes[1].try_ctl("verify")[0] == 1
+        for node in nodes:
+            await_whole(node)
+            await_well(node)
+            assert answers(node) == good
+
+
+@test
+def a_file_that_is_truncated_while_it_is_mapped_is_rebuilt():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        folder = fill(nodes[0])
+        nodes.settle()
+        node = nodes[2]
+        node.stop()
+        node.start()
+        nodes.settle()
+        os.truncate(data_file(node, folder), 4 * PAGE)
+        await_whole(node)
+        await_well(node)
+        expect_mail(node, "john", COUNT)
+
+
+def lose(nodes, node, names, end):
+    end(node)
+    for name in names:
+        path = os.path.join(node.data, name)
+        (shutil.rmtree if os.path.isdir(path) else os.remove)(path)
+    node.start()
+    answers(node)
+    await_that(node, lambda: node.try_ctl("verify")[1].get("messages") == COUNT)
+    nodes.settle()
+    await_well(node)
+    expect_mail(node, "john", COUNT)
+    node.user("%s-%d" % (node.name, node.status()["starts"]))
+
+
+@test
+def a_lost_log_is_replaced():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        fill(nodes[0])
+        follower = next(n for n in nodes if n is not nodes.leader(0))
+        lose(nodes, follower, ["wal"], murder.Node.stop)
+
+
+@test
+def any_lost_file_is_replaced():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        folder = fill(nodes[0])
+        losses = [[top + name] for top in (folder, "directory")
+                  for name in ("", "/data.mdb", "/checkpoint")]
+        losses += [["wal"], ["wal", "log_end", "directory", folder]]
+        for number, names in enumerate(losses):
+            for end in (murder.Node.stop, murder.Node.kill):
+                print("#", names, end.__name__, flush=True)
+                lose(nodes, nodes[number % 3], names, end)
+
+
+@test
+def no_damaged_page_changes_an_answer():
+    with murder.Node(settings="mail_groups = 1;") as node:
+        folder = fill(node)
+        good = answers(node)
+        assert len(good) == len(COMMANDS)
+        node.stop()
+        intact = shutil.copytree(node.data, node.folder + "/intact")
+        for top in (folder, "directory", "bodies/index"):
+            path = data_file(node, top)
+            for at in range(0, len(path.read_bytes().rstrip(b"\0")), PAGE):
+                for content in (zeroes, garbage_leaf):
+                    change(path, at, content(at))
+                    node.start()
+                    for command, data in answers(node).items():
+                        assert data == good[command], (top, at, command, data)
+                    node.try_ctl("verify")
+                    node.stop()
+                    shutil.rmtree(node.data)
+                    shutil.copytree(intact, node.data)
+
+
+test.run()
