@@ -238,3 +238,28 @@ Test(pool, logins_leave_a_thread_for_bulk_work, .timeout = 60)
 {
 	expect_a_thread_is_left(false);
 }
+
+Test(pool, relief_serves_clients_while_all_workers_wait, .timeout = 60)
+{
+	struct io_pool *pool = io_pool_new("worker", 1, 10);
+	struct gate gates[3];
+	struct job own;
+	atomic_uint count = 0;
+
+	for (unsigned i = 0; i < 3; i++)
+		gate_init(&gates[i]);
+	jobs_init(&own, 1, &count);
+	task_post(io_pool_executor(pool), &gates[0].task, gate_run);
+	gate_await(&gates[0]);
+	task_post(io_pool_executor(pool), &own.task, job_run);
+	io_pool_post_login(pool, &gates[1].task, gate_run);
+	io_pool_relieve(pool, true);
+	gate_await(&gates[1]);
+	io_pool_post_bulk(pool, 7, &gates[2].task, gate_run);
+	gate_await(&gates[2]);
+	cr_assert(count == 0);
+	for (unsigned i = 0; i < 3; i++)
+		gate_open(&gates[i]);
+	io_pool_free(&pool);
+	cr_assert(count == 1);
+}
