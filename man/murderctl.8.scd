@@ -930,6 +930,20 @@ details.
 	Write the user's folders to _dir_, which must be new or empty. Dovecot opens
 	them with the same UIDs. The default format is _maildir_.
 
+*salvage* [*--quarantine*] [*--user* _user_] _data_ _dir_
+	Export mail from _data_, the data directory of a stopped node. It needs no
+	log and changes nothing there. _dir_ must be new or empty. It gets Maildirs
+	in _users/_ and _shared/_, and calendars and address books in _dav/_, all for
+	*import*. Mail without a known mailbox goes to _other/_. Deleted mailboxes
+	and expunged messages are counted and left out.
+
+	*--quarantine* reads the replicas that are in _quarantine/_ or have diverged,
+	instead of those in service. Each gets a directory of its own in _dir_.
+
+	Whatever cannot be read is reported, and the exit status is then 1. The keys
+	of *--json* are _mailboxes_, _messages_, _deleted_, _unreferenced_ and
+	_problems_.
+
 ## Foreign backends
 
 A foreign backend is another IMAP server, such as Dovecot or Cyrus, whose users
@@ -1351,7 +1365,7 @@ _troubles_
 	- _body_index_: the index of message bodies is damaged
 	- _log_damaged_: the last batch of the log is damaged; the node does not vote
 	  until it has caught up
-	- _log_lost_: the same, but there are no other voters; the last writes may be
+	- _log_lost_, _state_damaged_, _diverged_: the same, but there are no other voters; the last writes may be
 	  lost
 	- _parked_: a replica is parked
 	- _slots_: a group has no free proposal slots

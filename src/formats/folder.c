@@ -10,14 +10,38 @@
 
 #define INBOX SLICE_LIT("INBOX")
 
-static bool add_component(struct buf *path, struct slice name, bool carets)
+/* What `murderctl export` and Dovecot's listescape plugin escape. */
+static void unescape(struct buf *text)
+{
+	static const char *const escapes[] = { "\\2e", "\\5c", "\\7e" };
+	static const uint8_t plain[] = { '.', '\\', '~' };
+	struct slice rest = buf_slice(text);
+
+	for (text->len = 0; rest.len > 0; text->len++) {
+		uint8_t byte = rest.data[0];
+		size_t len = 1;
+
+		for (size_t i = 0; i < ARRAY_LEN(escapes); i++)
+			if (slice_has_prefix(rest, slice_str(escapes[i]))) {
+				byte = plain[i];
+				len = strlen(escapes[i]);
+			}
+		text->data[text->len] = byte;
+		rest = slice_from(rest, len);
+	}
+}
+
+static bool add_component(struct buf *path, struct slice name,
+			  enum folder_style style)
 {
 	struct buf text = { 0 };
 	bool good;
 
 	if (imap_utf7_decode(name, &text))
 		buf_add_slice(&text, name);
-	for (size_t i = 0; carets && i < text.len; i++)
+	if (style != FOLDER_CYRUS && style != FOLDER_UNITS)
+		unescape(&text);
+	for (size_t i = 0; style == FOLDER_CYRUS && i < text.len; i++)
 		if (text.data[i] == '^')
 			text.data[i] = '.';
 	if (path->len > 0)
@@ -39,12 +63,12 @@ bool folder_path_add(struct buf *path, struct slice name,
 	};
 
 	if (style == FOLDER_PLAIN)
-		return add_component(path, name, false);
+		return add_component(path, name, style);
 	if (name.len == 0 || name.data[name.len - 1] == separators[style])
 		return false;
 	while (name.len > 0)
 		if (!add_component(path, slice_cut(&name, separators[style]),
-				   style == FOLDER_CYRUS))
+				   style))
 			return false;
 	return true;
 }

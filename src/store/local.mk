@@ -40,6 +40,8 @@ src_store_libstore_a_SOURCES = \
 	src/store/key.c \
 	src/store/merge.c src/store/merge.h \
 	src/store/pages/check.c src/store/pages/check.h \
+	src/store/pages/flag_file.c \
+	src/store/pages/flag_file.h \
 	src/store/pages/guard.c src/store/pages/guard.h \
 	src/store/pages/map_cursor.c src/store/pages/map_cursor.h \
 	src/store/serial.c src/store/serial.h \

@@ -7,6 +7,18 @@
 #include "base/panic.h"
 #include "raft/replica/frame.h"
 
+static void history(enum frame_kind kind, struct slice in, struct slice fields)
+{
+	struct frame_history decoded;
+	struct buf again = { 0 };
+
+	if (frame_get_history(fields, &decoded) != ERR_NONE)
+		return;
+	frame_put_history(&again, kind, &decoded);
+	MUST(slice_eq(buf_slice(&again), in));
+	buf_fini(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void commands(struct slice fields, struct buf *out)
@@ -89,6 +101,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	case FRAME_LOG_END:
 	case FRAME_LEADER:
 		note(kind, in, fields);
+		break;
+	case FRAME_HISTORY_ASK:
+	case FRAME_HISTORY_REPLY:
+		history(kind, in, fields);
 		break;
 	case FRAME_RAFT:
 	case FRAME_REPORT:

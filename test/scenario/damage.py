@@ -1,5 +1,6 @@
 """What the scenarios of damaged files share."""
 
+import imaplib
 import os
 import time
 
@@ -87,3 +88,21 @@ def expect_mail(node, user, count=10):
     assert [item[1] for item in data[::2]] == [
         message(i, 3000) for i in range(count)]
     imap.logout()
+
+
+def contents(node, user):
+    """By folder, the sorted (body, date, flags) of its messages."""
+    found = {}
+    with node.imap(user) as imap:
+        for line in ok(imap.list()):
+            name = line.decode().split(' "/" ')[1]
+            kind, count = imap.select(name, True)
+            if kind != "OK":
+                continue
+            data = [] if count == [b"0"] else ok(
+                imap.fetch("1:*", "(FLAGS INTERNALDATE BODY.PEEK[])"))
+            found[name] = sorted(
+                (body, imaplib.Internaldate2tuple(head),
+                 tuple(sorted(imaplib.ParseFlags(head))))
+                for head, body in data[::2])
+    return found

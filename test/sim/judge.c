@@ -162,6 +162,10 @@ static void expect_no_bug_met(void)
 		const char *probe;
 		const char *text;
 	} bugs[] = {
+		{ "slots: a turn was skipped",
+		  "a proposer is ahead of a group that was never reverted" },
+		{ "divergence: a replica is parked",
+		  "a leader lacks committed entries" },
 		{ "renew: a damaged state is made anew",
 		  "a state was damaged, and nothing had damaged it" },
 		{ "scrub: a state is not that of the others",

@@ -44,6 +44,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_replace.h \
 	src/cluster/mailgroup/mailgroup_result.c \
 	src/cluster/mailgroup/mailgroup_result.h \
+	src/cluster/mailgroup/mailgroup_salvage.c \
+	src/cluster/mailgroup/mailgroup_salvage.h \
 	src/cluster/mailgroup/mailgroup_row.c \
 	src/cluster/mailgroup/mailgroup_row.h \
 	src/cluster/mailgroup/mailgroup_store.c \

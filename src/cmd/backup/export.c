@@ -255,24 +255,48 @@ static void survey(struct export *export)
 
 /* ---- the command ---- */
 
-/* One sync for all files is much faster than one for each. */
+bool export_make_top(const char *top)
+{
+	return directory_make(top) &&
+	       (directory_is_empty(top, "") ||
+		tell("%s is not an empty directory; nothing was written", top));
+}
+
+bool export_sync(const char *top)
+{
+	int fd = open(top, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	bool good;
+
+	if (fd < 0)
+		return tell_errno("open", top);
+	good = syncfs(fd) == 0 || tell_errno("write", top);
+	close(fd);
+	return good;
+}
+
+void export_report(const struct ctl *ctl, json_t *result)
+{
+	ctl_end_progress(ctl);
+	if (ctl->json) {
+		ctl_print_json(result);
+	} else {
+		fputs("exported ", stdout);
+		tell_counts(result);
+		putchar('\n');
+	}
+	json_decref(result);
+}
+
 static bool finish(struct export *export)
 {
 	const char *top = export->folder.top;
 	struct buf path = { 0 };
 	bool good;
-	int fd;
 
 	buf_printf(&path, "%s/%s", top, export->format->subscriptions);
 	good = file_replace(buf_cstr(&path), buf_slice(&export->subscriptions));
 	buf_fini(&path);
-	fd = open(top, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return tell_errno("open", top);
-	if (syncfs(fd) != 0)
-		good = tell_errno("write", top);
-	close(fd);
-	return good;
+	return export_sync(top) && good;
 }
 
 static void report(const struct export *export)
@@ -281,15 +305,7 @@ static void report(const struct export *export)
 
 	field_set_number(result, "mailboxes", export->mailboxes);
 	field_set_number(result, "messages", export->progress.done);
-	ctl_end_progress(export->ctl);
-	if (export->ctl->json) {
-		ctl_print_json(result);
-	} else {
-		fputs("exported ", stdout);
-		tell_counts(result);
-		putchar('\n');
-	}
-	json_decref(result);
+	export_report(export->ctl, result);
 }
 
 static bool run(struct export *export)
@@ -302,11 +318,8 @@ static bool run(struct export *export)
 	if (json_array_size(mailboxes) == 0)
 		return tell("%s has no mailboxes in this cluster",
 			    field_string(export->tree, "user"));
-	if (!directory_make(top))
+	if (!export_make_top(top))
 		return false;
-	if (!directory_is_empty(top, ""))
-		return tell("%s is not an empty directory; nothing was written",
-			    top);
 	survey(export);
 	FIELD_EACH (mailboxes, record)
 		if (!err)

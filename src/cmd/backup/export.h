@@ -53,6 +53,15 @@ FILE *export_create(const char *path);
 /* Closes it, and prints any failure of the writes. */
 must_use bool export_close(FILE **filep, const char *path);
 
+/* Creates the directory of an export, or checks that it is empty. */
+must_use bool export_make_top(const char *top);
+
+/* One sync for all its files is much faster than one for each. */
+must_use bool export_sync(const char *top);
+
+/* Prints the counts of an export, and takes `result`. */
+void export_report(const struct ctl *ctl, json_t *result);
+
 /* The runner of `export` for mail. */
 ctl_runner ctl_run_export;
 

@@ -24,6 +24,7 @@
 #include "raft/apply/slots.h"
 #include "node/control/damage_watch.h"
 #include "node/core/node.h"
+#include "raft/replica/divergence/divergence.h"
 #include "node/core/node_peers.h"
 #include "node/control/manager.h"
 
@@ -247,6 +248,18 @@ static void add_state(struct replica *replica, struct report_group *out)
 	out->scrub_hash = scrub.last.hash;
 }
 
+/*
+ * The planner replaces a parked replica. A diverged one needs its log until it
+ * is saved, and the directory keeps its raft id for the next start.
+ */
+static bool must_stay(const struct node_group *group)
+{
+	enum divergence divergence = replica_divergence(group->replica);
+
+	return divergence == DIVERGENCE_SAVING ||
+	       (divergence == DIVERGENCE_SAVED && group->number == 0);
+}
+
 static void add_group(const struct node_group *group, struct report *report,
 		      struct arena *arena)
 {
@@ -262,7 +275,8 @@ static void add_group(const struct node_group *group, struct report *report,
 	out->raft_id = group->raft_id;
 	out->applied_index = status.applied_index;
 	if (status.parked) {
-		out->flags |= REPORT_PARKED;
+		out->flags |=
+			must_stay(group) ? REPORT_IMPORTING : REPORT_PARKED;
 		return;
 	}
 	out->term = status.term;

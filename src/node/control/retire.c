@@ -6,8 +6,6 @@
  */
 #include "node/control/retire.h"
 
-#include <inttypes.h>
-
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -16,6 +14,8 @@
 #include "raft/replica/replica_discard.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
+#include "node/core/quarantine.h"
+#include "store/pages/flag_file.h"
 
 struct retire {
 	struct node *node;
@@ -29,6 +29,7 @@ struct retire {
 	struct keeper_write write;
 	struct task task;
 	enum err err;
+	bool parked;
 
 	/* the log loop's */
 	bool leaving;
@@ -51,6 +52,7 @@ static void left(struct task *task)
 	struct node *node = retire->node;
 
 	LOG_INFO("group %u: removed the local replica", retire->group->number);
+	quarantine_move_end(node->quarantine);
 	identity_drop_replica(&node->identity, retire->group->number);
 	retire->write.owner = retire;
 	keeper_write(node->keeper, &retire->write, written);
@@ -95,40 +97,22 @@ static void discard_run(struct task *task)
 
 /* ---- PLACE ---- */
 
-static void ignore(void *arg unused_arg, const char *name unused_arg)
-{
-}
-
-/*
- * A death between DISCARD and WRITE leaves the state where it was put, and the
- * next start makes an empty one: both are kept.
- */
-static enum err find_place(struct retire *retire)
-{
-	struct buf *path = &retire->quarantine;
-	struct disk *disk = io_disk();
-	size_t len = path->len;
-	enum err err;
-
-	for (unsigned n = 2;; n++) {
-		err = disk->list(disk, buf_cstr(path), ignore, NULL);
-		if (err)
-			return err == ERR_NOTFOUND ? ERR_NONE : err;
-		path->len = len;
-		buf_printf(path, ".%u", n);
-	}
-}
-
 /* On a worker. Nothing is applied any more, so its applier goes, too. */
 static void place_run(struct task *task)
 {
 	struct retire *retire = container_of(task, struct retire, task);
-	struct disk *disk = io_disk();
+	struct node_group *group = retire->group;
+	const char *path = buf_cstr(&retire->path);
 
-	io_strand_free(&retire->group->applier);
-	retire->err = disk->mkdir(disk, buf_cstr(&retire->parent));
-	if (!retire->err || retire->err == ERR_EXISTS)
-		retire->err = find_place(retire);
+	io_strand_free(&group->applier);
+	if (retire->parked &&
+	    flag_file_set(io_disk(), path, QUARANTINE_PARKED_FILE) != ERR_NONE)
+		LOG_WARN("%s: cannot mark the replica as parked; the sweep "
+			 "will not keep its messages",
+			 path);
+	retire->err = quarantine_place(retire->node->settings->data,
+				       group->number, group->raft_id,
+				       &retire->parent, &retire->quarantine);
 	task_post(io_loop_executor(retire->node->log), task, discard_run);
 }
 
@@ -151,28 +135,21 @@ static void leave_run(struct task *task)
 	replica_stop(atomic_load(&retire->group->replica), stopped, retire);
 }
 
-static void set_paths(struct retire *retire)
-{
-	const struct node_group *group = retire->group;
-
-	node_group_path(retire->node, group->number, &retire->path);
-	buf_clear(&retire->parent);
-	buf_printf(&retire->parent, "%s/quarantine",
-		   retire->node->settings->data);
-	buf_clear(&retire->quarantine);
-	buf_printf(&retire->quarantine, "%s/g%" PRIu32 "-%" PRIx64,
-		   buf_cstr(&retire->parent), group->number, group->raft_id);
-}
-
 void retire_begin(struct retire *retire, struct node_group *group,
 		  retire_done *done, void *arg)
 {
+	struct replica_status status;
+
 	MUST(group->number != 0);
+	replica_get_status(group->replica, &status);
+	retire->parked = status.parked;
+	if (retire->parked)
+		quarantine_move_begin(retire->node->quarantine, group);
 	node_group_retire(retire->node, group);
 	retire->group = group;
 	retire->done = done;
 	retire->arg = arg;
-	set_paths(retire);
+	node_group_path(retire->node, group->number, &retire->path);
 	task_post(io_loop_executor(retire->node->log), &retire->task,
 		  leave_run);
 }

@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
+#include "raft/replica/divergence/divergence.h"
 
 /* ---- what the replicas tell ---- */
 
@@ -70,18 +71,25 @@ static void hook_want_import(void *arg, struct replica *replica,
 	presence_seek(group);
 }
 
-static void hook_parked(void *arg, struct replica *replica unused_arg,
-			const char *why)
+static void hook_parked(void *arg, struct replica *replica, const char *why)
 {
 	struct node_group *group = arg;
 
+	if (group->number == 0 &&
+	    replica_divergence(replica) != DIVERGENCE_NONE) {
+		LOG_ERROR("the directory has diverged; this node serves no "
+			  "clients until it is restarted; see `murderctl "
+			  "status`");
+		return;
+	}
 	if (group->number == 0) {
-		LOG_ERROR(
-			"the directory is parked: %s; this node cannot serve "
-			"clients without it. If other nodes are running, "
-			"remove this node with `murderctl remove` on one of "
-			"them, then join it again with an empty data directory",
-			why);
+		LOG_ERROR("the directory is parked: %s; this node cannot serve "
+			  "clients without it. If other nodes are running, "
+			  "remove this node with `murderctl remove` on one of "
+			  "them, then join it again with an empty data "
+			  "directory; on a single node, `murderctl salvage` "
+			  "exports the mail",
+			  why);
 		return;
 	}
 	LOG_ERROR("group %u is parked: %s; other groups are not affected; see "

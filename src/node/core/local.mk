@@ -21,6 +21,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/node_groups.c src/node/core/node_groups.h \
 	src/node/core/node_peers.c src/node/core/node_peers.h \
 	src/node/core/presence.c src/node/core/presence.h \
+	src/node/core/quarantine.c \
+	src/node/core/quarantine.h \
 	src/node/core/remotes.c src/node/core/remotes.h \
 	src/node/core/roster.c src/node/core/roster.h \
 	src/node/core/settings.c src/node/core/settings.h \

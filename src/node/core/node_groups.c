@@ -28,6 +28,7 @@
 #include "node/core/log_end.h"
 #include "node/core/node_courier.h"
 #include "node/core/node_peers.h"
+#include "node/core/quarantine.h"
 #include "node/core/remotes.h"
 #include "node/core/roster.h"
 #include "raft/net/read_peers.h"
@@ -35,7 +36,8 @@
 #include "raft/replica/sizes.h"
 
 struct node_storage {
-	bool clean;                     /* the last stop was a clean one */
+	bool clean;    /* the last stop was a clean one */
+	bool stranded; /* no log and no peer: the tables never change */
 	struct sizes_budget log_budget; /* entries in memory */
 	struct replica_turns turns;     /* one checkpoint at a time */
 	struct replica_pace group_pace; /* elections and heartbeats */
@@ -248,6 +250,7 @@ static enum err wal_check_present(struct node *node, struct buf *why)
 	if (!node->identity.ready || node->join || state.term > 0 ||
 	    state.last > 0)
 		return ERR_NONE;
+	node->storage->stranded = !roster_has_others(node);
 	err = log_end_set_lost(node->log_end, "the log is missing");
 	if (err)
 		buf_printf(why, "%s/log_end: %s", node->settings->data,
@@ -369,6 +372,8 @@ enum err node_groups_open(struct node *node, struct buf *why)
 	err = wal_begin(node, why);
 	if (!err)
 		err = wal_check_present(node, why);
+	if (!err)
+		err = quarantine_directory(node, why);
 	if (!err)
 		err = bodies_begin(node, why);
 	if (!err)
@@ -548,7 +553,8 @@ void node_groups_close(struct node *node)
 	for (unsigned i = 0; i < node->group_count; i++) {
 		struct node_group *group = node_group(node, i);
 
-		clean &= group_close(group);
+		clean &= group_close(group) ||
+			 (node->storage->stranded && node->storage->clean);
 		atomic_store(&node->groups[i], NULL);
 		mem_free(group);
 	}

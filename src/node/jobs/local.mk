@@ -13,6 +13,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/intents.c src/node/jobs/intents.h \
 	src/node/jobs/marks.c src/node/jobs/marks.h \
 	src/node/jobs/unnamed.c src/node/jobs/unnamed.h \
+	src/node/jobs/quarantine_bodies.c \
+	src/node/jobs/quarantine_bodies.h \
 	src/node/jobs/upkeep.c src/node/jobs/upkeep.h \
 	src/node/jobs/user_move_run.c \
 	src/node/jobs/user_move_run.h \

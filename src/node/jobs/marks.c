@@ -13,6 +13,7 @@
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "raft/apply/meta.h"
 #include "node/core/node.h"
+#include "node/jobs/quarantine_bodies.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 
 #define SCAN_ROWS 10000 /* of one transaction: some 20 ms */
@@ -206,7 +207,7 @@ enum err marks_scan(struct marks *marks)
 		if (err)
 			return err;
 	}
-	return ERR_NONE;
+	return quarantine_bodies(marks->node, add_mark, &marks->set);
 }
 
 /* Adds what the group has got since the last look; false: unreadable. */

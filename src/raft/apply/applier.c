@@ -95,6 +95,7 @@ enum err applier_reopen(struct applier *applier)
 	meta_get(txn, &meta);
 	set_meta(applier, &meta);
 	note_missing(applier, txn);
+	history_load(&applier->history, txn);
 	inline_bodies_opened(&applier->bodies, txn);
 	if (applier->fsm->opened != NULL)
 		applier->fsm->opened(applier->fsm, txn);
@@ -173,6 +174,8 @@ void applier_fini(struct applier *applier)
 	timer_stop(applier->timers, &applier->late);
 	items_free(&applier->spare);
 	items_free(&applier->queue);
+	history_fini(&applier->history);
+	history_fini(&applier->changed);
 	items_free(&applier->items);
 	answers_free(&applier->answers);
 }
@@ -213,6 +216,24 @@ static void name_bodies(struct applier *applier, struct store_txn *txn,
 		fsm->bodies(fsm, command, name_body, &naming);
 }
 
+static void note_history(struct applier *applier, struct store_txn *txn,
+			 const struct apply_item *item)
+{
+	struct history_term record =
+		history_newest(applier->changed.count > 0 ? &applier->changed
+							  : &applier->history);
+
+	if (record.term == 0 && meta_feature_level(txn) < HISTORY_LEVEL)
+		return;
+	if (record.term != item->term) {
+		record.term = item->term;
+		record.first = item->index;
+		record.checksum = xxh3(buf_slice(&item->octets));
+	}
+	record.last = item->index;
+	history_add(&applier->changed, &record);
+}
+
 /* False: the transaction has failed. */
 static bool apply_entry(struct applier *applier, struct store_txn *txn,
 			const struct apply_item *item)
@@ -236,6 +257,7 @@ static bool apply_entry(struct applier *applier, struct store_txn *txn,
 	}
 	if (err != ERR_END)
 		store_txn_fail(txn, err);
+	note_history(applier, txn, item);
 	return store_txn_error(txn) == ERR_NONE;
 }
 
@@ -296,6 +318,7 @@ static enum err drain_commit(struct applier *applier, struct store_txn *txn,
 
 	if (!MUTANT("M16"))
 		meta_put(txn, meta);
+	history_store(&applier->changed, txn);
 	note_missing(applier, txn); /* heard of only after the commit */
 	CRASH_POINT("apply_before_commit");
 	err = store_commit(&txn);
@@ -426,6 +449,9 @@ static void drain_done(struct task *task)
 	struct applier *applier = container_of(task, struct applier, task);
 
 	applier->busy = false;
+	for (size_t i = 0; !applier->err && i < applier->changed.count; i++)
+		history_add(&applier->history, &applier->changed.terms[i]);
+	applier->changed.count = 0;
 	if (lacks_room(applier))
 		put_back(applier);
 	LIST_FOREACH (&applier->items, it) {

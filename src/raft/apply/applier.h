@@ -18,6 +18,7 @@
 #include "base/task.h"
 #include "base/timer.h"
 #include "raft/apply/fsm.h"
+#include "raft/apply/history.h"
 #include "raft/apply/inline_body.h"
 #include "raft/apply/meta.h"
 #include "raft/apply/slots.h"
@@ -93,6 +94,7 @@ struct applier {
 	uint64_t import;        /* marker for the next transaction */
 	struct list spare;      /* items for reuse */
 	size_t spare_bytes;
+	struct history history; /* up to `done`; constant while `busy` */
 	bool pushed; /* since the last tick; else the spare items are freed */
 	bool busy;
 	bool held;      /* nothing is to be written */
@@ -108,6 +110,7 @@ struct applier {
 	struct task task;
 	struct list items;
 	struct list answers;
+	struct history changed;  /* the records that this drain writes */
 	uint64_t import_pending; /* `import` as of its beginning */
 	bool watched;            /* it began before `watch_until_ms` */
 	enum err err;

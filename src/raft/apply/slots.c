@@ -16,6 +16,7 @@
 #include "base/fault.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "raft/apply/history.h"
 #include "raft/apply/meta.h"
 #include "raft/apply/missing.h"
 #include "raft/apply/scrub.h"
@@ -322,8 +323,13 @@ static void apply_in_slot(struct store_txn *txn, struct replica_fsm *fsm,
 		return; /* dropped: its proposer went on */
 	if (op->turn != row.turn + 1 && !may_skip_turns(txn, op, &row) &&
 	    !MUTANT("M17") && !MUTANT("M35")) {
-		store_txn_fail(txn, ERR_INVALID);
-		return;
+		if (meta_feature_level(txn) < HISTORY_LEVEL) {
+			store_txn_fail(txn, ERR_INVALID);
+			return;
+		}
+		/* The proposer has seen results that this state has lost. */
+		PROBE("slots: a turn was skipped");
+		apply_recover(txn, fsm, command, at);
 	}
 	answer->verdict = SLOTS_RESOLVED;
 	answer->ran = true;

@@ -22,7 +22,7 @@ enum err frame_open(struct slice octets, enum frame_kind *kind_r,
 
 	if (!unpack_ok(&in))
 		return ERR_SYNTAX;
-	if (version != FRAME_VERSION || kind > FRAME_LOG_END)
+	if (version != FRAME_VERSION || kind > FRAME_HISTORY_REPLY)
 		return ERR_VERSION;
 	if (kind < FRAME_RAFT)
 		return ERR_SYNTAX;
@@ -201,4 +201,29 @@ enum err frame_get_note(enum frame_kind kind, struct slice fields,
 	if (kind == FRAME_READ_INDEX)
 		note_r->err = (enum err)unpack_u16(&in);
 	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
+}
+
+/* ---- histories ---- */
+
+void frame_put_history(struct buf *out, enum frame_kind kind,
+		       const struct frame_history *history)
+{
+	frame_begin(out, kind);
+	pack_u64(out, history->term);
+	history_term_pack(&history->record, out);
+	pack_u8(out, (uint8_t)history->verdict);
+}
+
+enum err frame_get_history(struct slice fields, struct frame_history *history_r)
+{
+	struct unpack in = unpack_of(fields);
+	uint8_t verdict;
+
+	history_r->term = unpack_u64(&in);
+	history_r->record = history_term_unpack(&in);
+	verdict = unpack_u8(&in);
+	if (!unpack_end(&in) || verdict > HISTORY_DIVERGES)
+		return ERR_SYNTAX;
+	history_r->verdict = (enum history_verdict)verdict;
+	return ERR_NONE;
 }

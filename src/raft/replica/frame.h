@@ -15,6 +15,7 @@
 #include "base/pack.h"
 #include "base/slice.h"
 #include "raft/apply/command.h"
+#include "raft/apply/history.h"
 #include "raft/apply/slots.h"
 
 #define FRAME_HEAD 2 /* octets */
@@ -34,6 +35,10 @@ enum frame_kind {
 	/* From feature level 9 on (docs/design/log.md, "Read index"): */
 	FRAME_READ_VOTER = 11, /* of a voter: complete a majority with me */
 	FRAME_LOG_END = 12,    /* of a follower, to that: my last index */
+
+	/* From HISTORY_LEVEL on: */
+	FRAME_HISTORY_ASK = 13, /* to a leader: do you have this record? */
+	FRAME_HISTORY_REPLY = 14,
 };
 
 /*
@@ -105,6 +110,21 @@ struct frame_refused {
 void frame_add_refused(struct buf *out, const struct frame_refused *refused);
 must_use enum err frame_next_refused(struct slice *fields,
 				     struct frame_refused *refused_r);
+
+/* ---- HISTORY_ASK, HISTORY_REPLY ---- */
+
+struct frame_history {
+	uint64_t term; /* of the leader */
+	struct history_term record;
+	/* In a request, HISTORY_DIVERGES is a notice, and gets no reply. */
+	enum history_verdict verdict;
+};
+
+/* A whole frame, and its fields. ERR_SYNTAX. */
+void frame_put_history(struct buf *out, enum frame_kind kind,
+		       const struct frame_history *history);
+must_use enum err frame_get_history(struct slice fields,
+				    struct frame_history *history_r);
 
 /* ---- the small ones ---- */
 

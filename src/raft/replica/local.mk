@@ -4,6 +4,11 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/replica/compat.c src/raft/replica/compat.h \
 	src/raft/replica/confs.c src/raft/replica/confs.h \
 	src/raft/replica/describe.c src/raft/replica/describe.h \
+	src/raft/replica/divergence/commit_hint.c \
+	src/raft/replica/divergence/detect.c \
+	src/raft/replica/divergence/divergence.h \
+	src/raft/replica/divergence/divergence_impl.h \
+	src/raft/replica/divergence/save.c \
 	src/raft/replica/foreign.c src/raft/replica/foreign.h \
 	src/raft/replica/forward.c src/raft/replica/forward.h \
 	src/raft/replica/frame.c src/raft/replica/frame.h \

@@ -19,15 +19,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "raft/apply/tables.h"
 #include "store/checkpoint.h"
 #include "store/copy.h"
-
-static const char *const raft_tables[REPLICA_TABLE_COUNT] = {
-	[REPLICA_TABLE_META] = "meta",
-	[REPLICA_TABLE_PROPOSER] = "proposer",
-	[REPLICA_TABLE_SLOT] = "slot",
-	[REPLICA_TABLE_MISSING] = "missing",
-};
 
 void replica_die(struct replica *replica, const char *text)
 {
@@ -205,6 +199,12 @@ static void drained(struct applier *applier)
 		replica_stop_step(replica);
 		return;
 	}
+	if (replica_divergence(replica) != DIVERGENCE_NONE) {
+		replica_stop_step(
+			replica); /* its results are not the group's */
+		return;
+	}
+	commit_hint_update(replica);
 	replica_propose_answers(replica, &applier->answers);
 	replica_read_after(replica);
 	replica_condemn_step(replica);
@@ -221,6 +221,7 @@ static void tick_fire(struct timer *timer)
 	timer_set(replica->options.timers, timer,
 		  REPLICA_TICK_MS - replica_now(replica) % REPLICA_TICK_MS);
 	if (replica->state == REPLICA_PARKED) {
+		divergence_tick(replica);
 		replica_report_tick(replica);
 		return;
 	}
@@ -231,6 +232,7 @@ static void tick_fire(struct timer *timer)
 	replica_member_heard(replica);
 	replica_import_tick(replica);
 	replica_renew_tick(replica);
+	commit_hint_update(replica);
 	replica_loss_tick(replica);
 	replica_yield_tick(replica);
 	replica_rest_tick(replica);
@@ -242,7 +244,9 @@ static void receive(struct replica *replica, uint64_t from,
 {
 	switch (kind) {
 	case FRAME_RAFT:
-		replica_io_receive(&replica->io, from, fields);
+	case FRAME_HISTORY_ASK:
+	case FRAME_HISTORY_REPLY:
+		divergence_receive(replica, from, kind, fields);
 		return;
 	case FRAME_PROPOSE:
 	case FRAME_REFUSED:
@@ -306,12 +310,7 @@ static void set_options(struct replica *replica,
 	ours->env.path = replica->path;
 	if (ours->fill_percent == 0)
 		ours->fill_percent = REPLICA_FILL_PERCENT;
-	replica->tables = mem_zalloc(REPLICA_TABLE_COUNT + fsm->table_count,
-				     sizeof(*replica->tables));
-	for (unsigned i = 0; i < REPLICA_TABLE_COUNT; i++)
-		replica->tables[i] = raft_tables[i];
-	for (unsigned i = 0; i < fsm->table_count; i++)
-		replica->tables[REPLICA_TABLE_COUNT + i] = fsm->tables[i];
+	replica->tables = tables_list(fsm->tables, fsm->table_count);
 	ours->env.tables = replica->tables;
 	ours->env.table_count = REPLICA_TABLE_COUNT + fsm->table_count;
 }
@@ -447,6 +446,9 @@ enum err replica_open(const struct replica_options *options,
 	set_options(replica, options);
 	replica_init(replica);
 	err = open_state(replica, &meta);
+	if (err == ERR_NONE)
+		err = divergence_open(replica);
+	commit_hint_read(replica);
 	applier_init(&replica->applier, &meta);
 	replica->applier.env = replica->env;
 	if (err == ERR_NONE && replica_is_fit(replica))
@@ -491,8 +493,9 @@ static bool stop_waits(const struct replica *replica)
 {
 	if (replica->raft_open && !replica->raft_closed)
 		return true;
-	if (replica->checkpointing || replica->rest.trims ||
-	    replica->import.out || !outbox_is_empty(&replica->outbox))
+	if (divergence_is_busy(replica) || replica->checkpointing ||
+	    replica->rest.trims || replica->import.out ||
+	    !outbox_is_empty(&replica->outbox))
 		return true;
 	if (replica->import.renews) /* the applier rests */
 		return false;
@@ -565,6 +568,7 @@ void replica_close(struct replica **replicap)
 	replica_import_fini(replica);
 	sizes_budget_count(replica->options.log_budget, &replica->log_counted,
 			   0);
+	divergence_fini(replica);
 	applier_fini(&replica->applier);
 	entry_builder_fini(&replica->builder);
 	foreign_fini(&replica->foreign);

@@ -16,6 +16,7 @@
 #include "raft/apply/applier.h"
 #include "raft/replica/compat.h"
 #include "raft/apply/entry.h"
+#include "raft/replica/divergence/divergence_impl.h"
 #include "raft/replica/foreign.h"
 #include "raft/replica/frame.h"
 #include "raft/replica/io.h"
@@ -278,6 +279,11 @@ struct replica {
 	struct replica_member member;
 	struct replica_rest rest;
 	struct loss loss;
+
+	/* divergence */
+	struct divergence_check check;
+	struct commit_hint hint;
+	struct divergence_save save;
 
 	struct replica_import import;
 

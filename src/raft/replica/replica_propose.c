@@ -138,6 +138,17 @@ static bool build_foreign(struct replica *replica)
 	return true;
 }
 
+/* Makes UIDs and other counters skip ahead (divergence/detect.c). */
+static void build_skip(struct replica *replica)
+{
+	const struct command command = {
+		.kind = COMMAND_RECOVER,
+		.proposed_at_ms = clock_wall_ms(replica->options.clock),
+	};
+
+	MUST(entry_builder_add(&replica->builder, &command));
+}
+
 /* By turns, so that neither starves the other. */
 static void build(struct replica *replica)
 {
@@ -147,6 +158,8 @@ static void build(struct replica *replica)
 		replica->foreign_first ? build_own : build_foreign;
 
 	entry_builder_clear(&replica->builder);
+	if (replica->check.skip_wanted)
+		build_skip(replica);
 	replica->foreign_first = !replica->foreign_first;
 	if (first(replica))
 		(void)second(replica);
@@ -180,6 +193,7 @@ static void flight_begin(struct replica *replica,
 		return;
 	}
 	flight->active = true;
+	replica->check.skip_wanted = false;
 	settle(replica, true);
 	CRASH_POINT("proposed");
 	rules_after(&replica->io.rules);
@@ -227,7 +241,8 @@ static bool has_something(const struct replica *replica)
 {
 	return (replica_carries(replica) &&
 		proposer_has_next(replica->proposer)) ||
-	       foreign_next(&replica->foreign) != NULL;
+	       foreign_next(&replica->foreign) != NULL ||
+	       replica->check.skip_wanted;
 }
 
 /* At the end of the turn, so that all of it goes into one entry or frame. */
@@ -281,6 +296,7 @@ void replica_propose_led_anew(struct replica *replica)
 	if (replica->flight.active)
 		PROBE("propose: leadership lost with an entry under way");
 	replica->flight.active = false;
+	replica->check.skip_wanted = false;
 	foreign_clear(&replica->foreign);
 	if (replica_carries(replica))
 		proposer_repeat(replica->proposer);

@@ -75,6 +75,7 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf,
 		replica_park(replica, why);
 		return 0;
 	}
+	divergence_note(replica, entry.index, entry.term);
 	applier_push(&replica->applier, entry.index, entry.term, octets);
 	return 0;
 }
@@ -157,7 +158,8 @@ static bool io_may_install(void *arg, struct raft_message *message)
 
 static bool io_admits(void *arg, const struct raft_message *message)
 {
-	return replica_loss_admits(arg, message);
+	return divergence_admits(arg, message) &&
+	       replica_loss_admits(arg, message);
 }
 
 /* ---- starting ---- */
@@ -301,6 +303,7 @@ bool replica_raft_start(struct replica *replica)
 
 	io_open(replica);
 	wal_group_get_state(replica->io.log, &state);
+	divergence_begin(replica, &state);
 	replica_loss_begin(replica, &state);
 	why = log_check(replica, &state);
 	if (why != NULL) {

@@ -15,6 +15,8 @@
 #include "node/control/topology.h"
 #include "node/core/log_end.h"
 #include "node/core/node.h"
+#include "node/core/quarantine.h"
+#include "raft/replica/divergence/divergence.h"
 #include "node/core/remotes.h"
 #include "server/conn/server.h"
 #include "server/sieve/sender.h"
@@ -178,10 +180,10 @@ static void check_body_index(const struct node *node,
 }
 
 static bool is_parked(const struct node *node unused_arg,
-		      struct replica *replica unused_arg,
+		      struct replica *replica,
 		      const struct replica_status *status)
 {
-	return status->parked;
+	return status->parked && replica_divergence(replica) == DIVERGENCE_NONE;
 }
 
 static void check_parked(const struct node *node,
@@ -232,6 +234,13 @@ static void check_state_damaged(const struct node *node,
 	buf_add_str(out, "the database file of ");
 	group_list_print(&list, out);
 	buf_add_str(out, " is damaged, so some reads on this node fail");
+}
+
+static void check_diverged(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	quarantine_describe(node->quarantine, out);
 }
 
 /* ---- the end of the log ---- */
@@ -421,10 +430,17 @@ const struct trouble_check trouble_checks[] = {
 	{ "parked", check_parked,
 	  "a mail group is rebuilt from its other replicas; for the directory, "
 	  "`murderctl remove` the node and join it again with an empty data "
-	  "directory; without other replicas, restore a backup" },
+	  "directory; without other replicas, restore a backup, and get newer "
+	  "mail with `murderctl salvage`" },
+	{ "diverged", check_diverged,
+	  "on that node, stop murderd, run `murderctl salvage --quarantine "
+	  "DATA DIR`, start murderd, and `murderctl import` the mail; deleting "
+	  "the replicas in quarantine/ then ends this report; see \"A node was "
+	  "reverted\" in the operations guide" },
 	{ "state_damaged", check_state_damaged,
 	  "check the disk; the file is rebuilt as soon as another replica is "
-	  "reachable; without other replicas, restore a backup" },
+	  "reachable; without other replicas, restore a backup, and get newer "
+	  "mail with `murderctl salvage`" },
 	{ "slots", check_slots,
 	  "disconnect clients with stalled uploads, and check that the group "
 	  "has a leader; if the load is real, add nodes or mail groups" },

@@ -15,6 +15,7 @@
 #include "node/core/health/disk_health.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_courier.h"
+#include "node/core/quarantine.h"
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
 #include "node/jobs/compactor.h"
@@ -57,6 +58,8 @@
 	X(node, keeper, keeper_new, no_stop, keeper_is_busy, keeper_free) \
 	X(daemon, clock, run_clock, cluster_clock_stop, \
 	  cluster_clock_is_busy, no_free) \
+	X(node, quarantine, quarantine_new, quarantine_stop, \
+	  quarantine_is_busy, quarantine_free) \
 	X(node, courier, node_courier_new, no_stop, \
 	  courier_is_busy, courier_free) \
 	X(node, repair, node_repair_new, repair_stop, \

@@ -2,6 +2,7 @@ check_PROGRAMS += test/unit/raft/unit_raft
 test_unit_raft_unit_raft_SOURCES = \
 	test/unit/raft/apply/test_codec.c \
 	test/unit/raft/apply/test_entry.c \
+	test/unit/raft/apply/test_history.c \
 	test/unit/raft/apply/test_missing.c \
 	test/unit/raft/apply/test_scrub.c \
 	test/unit/raft/apply/test_slots.c \

@@ -1,0 +1,43 @@
+/*
+ * `murderctl salvage`: what salvage.c and folders.c share.
+ */
+#ifndef CMD_SALVAGE_H
+#define CMD_SALVAGE_H
+
+#include "cmd/backup/tell.h"
+#include "cmd/salvage/segments.h"
+#include "store/env.h"
+
+struct salvage {
+	const char *user; /* NULL: all mail */
+	bool is_current;  /* clients have seen no higher UIDs */
+	struct segments *segments;
+	struct progress progress; /* counts the messages */
+	uint64_t mailboxes;
+	uint64_t deleted; /* messages that were left out for that reason */
+	uint64_t unreferenced;
+	uint64_t problems;
+	bool cannot_write; /* nothing more is tried */
+};
+
+/* One replica of a mail group. */
+struct salvage_source {
+	const char *path;
+	uint32_t group;
+	struct store_env *mail;
+	struct store_env *directory; /* NULL: names are unknown */
+	const char *out;             /* an existing directory */
+};
+
+/* Prints something that makes the result incomplete, and counts it. */
+#define SALVAGE_PROBLEM(salvage, ...) \
+	((salvage)->problems++, (void)tell(__VA_ARGS__))
+
+/* Writes its mailboxes below source->out. */
+void salvage_folders(struct salvage *salvage,
+		     const struct salvage_source *source);
+
+/* Writes the bodies that were not marked as one Maildir. */
+void salvage_unreferenced(struct salvage *salvage, const char *out);
+
+#endif

@@ -1,0 +1,73 @@
+/*
+ * <data>/quarantine: the tables of replicas that were taken out of service.
+ *
+ * A replica that was parked may have mail that no other has, so the sweep keeps
+ * its bodies. One that has diverged is also reported as a trouble. Both last
+ * until the operator deletes its directory.
+ */
+#ifndef NODE_QUARANTINE_H
+#define NODE_QUARANTINE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#define QUARANTINE_NAME "quarantine"
+
+/* The flag file of a replica that was parked when it was set aside. */
+#define QUARANTINE_PARKED_FILE "parked"
+
+struct node;
+struct node_group;
+struct quarantine;
+
+/* ---- the files: these block ---- */
+
+struct quarantine_entry {
+	const char *path; /* borrowed for the call, like `name` */
+	const char *name; /* "g1-100000002" */
+	uint32_t group;
+	bool parked;
+	bool diverged;
+};
+
+typedef enum err quarantine_visit(void *arg,
+				  const struct quarantine_entry *entry);
+
+/* Visits each replica in the quarantine of `data`, up to the first error. */
+must_use enum err quarantine_list(const char *data, quarantine_visit *visit,
+				  void *arg);
+
+/* Creates the quarantine. Sets `parent` to it, and `path` to a free name. */
+must_use enum err quarantine_place(const char *data, uint32_t group,
+				   uint64_t raft_id, struct buf *parent,
+				   struct buf *path);
+
+/*
+ * At a start, when the log is open and no loop runs: moves a directory replica
+ * that has diverged here. The node then catches up as if it had lost its log.
+ */
+must_use enum err quarantine_directory(struct node *node, struct buf *why);
+
+/* ---- the service, on the main loop ---- */
+
+/* Its life cycle (services.c). */
+struct quarantine *quarantine_new(struct node *node);
+void quarantine_stop(struct quarantine *quarantine);
+bool quarantine_is_busy(const struct quarantine *quarantine);
+void quarantine_free(struct quarantine **quarantinep);
+
+/* Around the move of a parked replica, during which it is listed nowhere. */
+void quarantine_move_begin(struct quarantine *quarantine,
+			   const struct node_group *group);
+void quarantine_move_end(struct quarantine *quarantine);
+
+/* Any thread. */
+bool quarantine_is_moving(const struct quarantine *quarantine);
+
+/* Appends the trouble if this node has diverged replicas, here or in place. */
+void quarantine_describe(const struct quarantine *quarantine, struct buf *out);
+
+#endif

@@ -1,0 +1,24 @@
+/*
+ * A replica has diverged if it has committed entries that its leader lacks.
+ * That happens only when another node has forgotten what it acknowledged, and
+ * this replica may then have the only copy of some mail. It is parked before
+ * the leader can overwrite anything (docs/design/storage.md).
+ */
+#ifndef RAFT_DIVERGENCE_H
+#define RAFT_DIVERGENCE_H
+
+struct replica;
+
+/* The flag file in the directory of such a replica. */
+#define DIVERGED_FILE "diverged"
+
+enum divergence {
+	DIVERGENCE_NONE,
+	DIVERGENCE_SAVING, /* parked; its log is still needed */
+	DIVERGENCE_SAVED,  /* its tables have everything, and the flag is set */
+};
+
+/* From any executor. */
+enum divergence replica_divergence(struct replica *replica);
+
+#endif

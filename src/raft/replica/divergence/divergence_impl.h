@@ -1,0 +1,100 @@
+/*
+ * What the replica calls to detect and handle divergence. On the log loop,
+ * unless a function says that it blocks.
+ */
+#ifndef RAFT_DIVERGENCE_IMPL_H
+#define RAFT_DIVERGENCE_IMPL_H
+
+#include <stdatomic.h>
+
+#include "base/task.h"
+#include "raft/apply/history.h"
+#include "raft/replica/compat.h"
+#include "raft/replica/divergence/divergence.h"
+#include "raft/replica/frame.h"
+#include "raft/wal/wal.h"
+
+/* A replica that has claimed to lead a term, and when it last did. */
+struct divergence_leader {
+	uint64_t id;
+	uint64_t term;
+	uint64_t heard_ms;
+};
+
+struct divergence_check {
+	uint64_t index; /* of the newest entry that is known to be committed */
+	uint64_t term;
+
+	struct divergence_leader admitted; /* raft gets its messages */
+	struct history_term question; /* that no leader has confirmed yet */
+	uint64_t ask_at_ms;
+	struct slice frame; /* that is being received */
+	struct buf held;    /* the newest frame that waits for a reply */
+	uint64_t held_from;
+
+	struct divergence_leader suspect; /* lacks our entries */
+	uint64_t suspect_since_ms;
+
+	bool skip_wanted; /* as the leader: RECOVER is to be appended */
+	uint64_t skipped_term;
+};
+
+/* The file `committed`: the newest record of the history. */
+struct commit_hint {
+	struct history_term record; /* constant while `busy` */
+	uint64_t due_ms;
+	bool busy;
+	struct task task;
+};
+
+struct divergence_save {
+	_Atomic enum divergence state;
+	bool has_log; /* the applier has got all its entries */
+	uint64_t due_ms;
+	bool busy;
+
+	/* The worker's, while `busy`. */
+	struct task task;
+	struct wal_reader *log;
+	struct buf entries;
+	enum err err;
+};
+
+/* ---- detect.c ---- */
+
+/* Before raft starts, with the log as it was found. */
+void divergence_begin(struct replica *replica, const struct wal_state *log);
+
+/* This entry is committed. */
+void divergence_note(struct replica *replica, uint64_t index, uint64_t term);
+
+/* FRAME_RAFT, FRAME_HISTORY_ASK and FRAME_HISTORY_REPLY. */
+void divergence_receive(struct replica *replica, uint64_t from,
+			enum frame_kind kind, struct slice fields);
+
+/* False: raft must not see this message. */
+bool divergence_admits(struct replica *replica,
+		       const struct raft_message *message);
+
+/* ---- commit_hint.c ---- */
+
+/* Reads the file. Blocks. */
+void commit_hint_read(struct replica *replica);
+
+/* Writes it if the history has moved on. */
+void commit_hint_update(struct replica *replica);
+
+/* ---- save.c ---- */
+
+/* Parks the replica if it has the flag file. Blocks. ERR_IO. */
+must_use enum err divergence_open(struct replica *replica);
+
+/* Parks it now; the ticks then save its data. */
+void divergence_park(struct replica *replica);
+void divergence_tick(struct replica *replica);
+
+/* A stop has to wait. */
+bool divergence_is_busy(const struct replica *replica);
+void divergence_fini(struct replica *replica);
+
+#endif
