@@ -173,7 +173,15 @@ These commands need no running daemon.
 
 *verify*
 	Read all data stored on this node and check it against its checksums. The
-	exit status is 1 if anything is damaged.
+	exit status is 1 if anything is damaged. Up to 100 findings are listed,
+	messages by user, folder and UID. When it ends, *status* on every node takes
+	the damaged bodies into account, and their repair has begun.
+
+*repair* [*--from* _backup_]
+	Run *verify*, and fetch this node's missing and damaged bodies from other
+	replicas. With *--from*, restore the bodies that any group still lacks from
+	that backup directory. The exit status is 1 if known damage remains on any
+	node; the messages are named. The disks of other nodes are not verified.
 
 *sweep*
 	Delete the bodies that no message refers to. A sweep also runs automatically
@@ -903,7 +911,7 @@ details.
 
 *backup verify* _dir_
 	Read all files and name what is damaged or missing. The exit status is 1
-	if anything is.
+	if anything is. The next backup stores that data again.
 
 *backup prune* [*--keep* _n_] [*--keep-within* _time_] [*--compact*] [*--dry-run*] _dir_
 	Delete the snapshots that are neither among the newest _n_ nor younger than
@@ -924,7 +932,7 @@ details.
 *restore* [*--user* _user_] [*--mailbox* _name_] [*--at* _time_] _dir_
 	Restore one user, one of the user's folders, or a mailbox with this internal
 	name. A missing folder comes back with its UIDs. A folder in use gets the
-	messages that it lacks, with new UIDs.
+	messages that it lacks, with new UIDs, and the bodies that are damaged.
 
 *export* *--user* _user_ [*--format* _maildir_|_mbox_] _dir_
 	Write the user's folders to _dir_, which must be new or empty. Dovecot opens
@@ -1363,6 +1371,7 @@ _troubles_
 	- _disk_slow_: the disk is much slower than those of the node's peers
 	- _disk_stalled_: a read or write has not returned
 	- _body_index_: the index of message bodies is damaged
+	- _bodies_damaged_: message bodies are missing or damaged
 	- _log_damaged_: the last batch of the log is damaged; the node does not vote
 	  until it has caught up
 	- _log_lost_, _state_damaged_, _diverged_: the same, but there are no other voters; the last writes may be

@@ -398,6 +398,7 @@ _/var/lib/murder_
 	- _clock_: the last accepted time, by which a jump is noticed
 	- _welcome_: the other members of the cluster
 	- _lock_: locked by the running daemon
+	- _bodies.audit_: progress of the checks of _bodies/_; may be deleted
 	- _clean_: present only after a clean stop
 	- _wal/_: the write-ahead log
 	- _log_end_: how far the log is known to be durable

@@ -728,6 +728,7 @@ Limits apply to each node separately. A client over a limit gets
 *store.scrub*
 	Period in which every message body on disk is read once and checked against
 	its checksum. A damaged body is replaced with a copy from another node.
+	The scrub continues after a restart.
 	Range: "1h" to "365d". Default: "7d".
 
 *store.keep_deleted*

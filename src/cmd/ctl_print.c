@@ -124,9 +124,10 @@ void ctl_print_verify(const json_t *result)
 			"messages, ");
 	ctl_print_count(ctl_number(result, "bodies"), "body", "bodies");
 	ctl_print_size(", ", ctl_number(result, "octets"), " read\n");
-	json_array_foreach(told, index, one)
-		printf("  group %" PRIu64 ": %s\n", ctl_number(one, "group"),
-		       ctl_text(one, "text"));
+	json_array_foreach(told, index, one) if (json_object_get(one, "store"))
+		printf("  bodies: %s\n", ctl_text(one, "text"));
+	else printf("  group %" PRIu64 ": %s\n", ctl_number(one, "group"),
+		    ctl_text(one, "text"));
 	if (findings > json_array_size(told))
 		printf("  and %" PRIu64 " more\n",
 		       findings - json_array_size(told));

@@ -310,7 +310,10 @@ size_t body_read_cached(struct body_store *store, struct body_piece *pieces,
 must_use enum err body_length(struct body_store *store,
 			      const struct sha256 *hash, uint64_t *length_r);
 
-/* Reads all of it and compares the SHA-256; errors as of body_read. */
+/*
+ * Reads all of it and compares the SHA-256. Errors are those of body_read, but
+ * a read error that persists is ERR_CORRUPT (body_damage.h).
+ */
 must_use enum err body_check(struct body_store *store,
 			     const struct sha256 *hash);
 
@@ -401,6 +404,8 @@ bool body_store_convert_due(struct body_store *store);
 void body_store_convert(struct body_store *store, struct body_convert *convert,
 			body_convert_done *done);
 
+#define BODY_VERIFY_LISTED_MAX 100
+
 struct body_verify;
 
 typedef void body_verify_event(struct body_verify *verify);
@@ -418,6 +423,7 @@ struct body_verify {
 	uint64_t bodies; /* looked at */
 	uint64_t octets;
 	uint64_t damaged; /* not what their name says; forgotten */
+	struct sha256 listed[BODY_VERIFY_LISTED_MAX]; /* the first of them */
 
 	/* store/'s own */
 	struct body_store *store;

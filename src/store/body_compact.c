@@ -622,7 +622,7 @@ static enum err choose(struct body_compact *compact, bool *found_r)
 		if (err != ERR_NONE || !*found_r)
 			return err;
 		err = source_open(compact, segment, octets);
-		if (err != ERR_IO)
+		if (err != ERR_IO && err != ERR_NOTFOUND)
 			return err;
 		source_unreadable(compact, segment);
 	}

@@ -185,3 +185,19 @@ void body_files_forget(struct body_files *files, uint64_t segment)
 	if (gone)
 		file_close(files, gone);
 }
+
+void body_files_forget_all(struct body_files *files)
+{
+	for (uint64_t segment = 0;; segment++) {
+		const struct tree_node *node;
+
+		files_lock(files);
+		node = tree_lower(&files->open, &segment, file_seek);
+		if (node)
+			segment = segment_of(node);
+		files_unlock(files);
+		if (!node)
+			return;
+		body_files_forget(files, segment);
+	}
+}

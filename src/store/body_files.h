@@ -46,4 +46,7 @@ void body_files_put(struct body_files *files, struct body_file *file);
 /* Before the segment's file is removed. */
 void body_files_forget(struct body_files *files, uint64_t segment);
 
+/* Later reads open their files by name again. */
+void body_files_forget_all(struct body_files *files);
+
 #endif

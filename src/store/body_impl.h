@@ -11,6 +11,7 @@
  *   body_sweep.c    who is dead; body_compact.c: room back to the disk
  *   body_convert.c  compressing what was stored before feature level 9
  *   body_verify.c   reading everything
+ *   body_damage.c   what cannot be read; body_survey.c: lost files
  */
 #ifndef STORE_BODY_IMPL_H
 #define STORE_BODY_IMPL_H
@@ -21,6 +22,7 @@
 #include "store/body.h"
 #include "store/body_cache.h"
 #include "store/body_codec.h"
+#include "store/body_damage.h"
 #include "store/body_files.h"
 #include "store/body_index.h"
 #include "store/body_pending.h"
@@ -109,6 +111,8 @@ struct body_store {
 	struct body_cache *cache;
 	_Atomic uint64_t cache_epoch;
 	struct body_puts puts;
+	struct body_totals totals_at_open;
+	uint64_t probe_next; /* segment; body_damage_probe's */
 
 	/* The serial executor's own. */
 	bool compacting;
@@ -124,6 +128,7 @@ struct body_store {
 	atomic_bool packs; /* formats of feature level 9 are written */
 	atomic_bool caught_up;
 	atomic_bool index_bad;
+	atomic_bool had_gaps;
 	_Atomic uint64_t next_segment;
 	_Atomic uint64_t appended;
 	_Atomic uint64_t fsyncs;
@@ -158,6 +163,9 @@ struct body_store {
 	uint64_t damaged;             /* bodies found so */
 	struct sha256 damaged_hash;   /* the last of them */
 	struct body_place damaged_place;
+	struct tree gaps;
+	struct body_damage news;
+	uint64_t suspect_segment;  /* of the last read that failed */
 	struct body_current spare; /* the next shared segment */
 	bool preparing;
 	uint64_t convert_next;   /* segment; UINT64_MAX: all were tried */
@@ -216,6 +224,32 @@ void body_current_close(struct body_store *store, struct body_current *current,
 /* Removes a segment's file; what cannot be removed is found again at start. */
 void body_segment_remove(struct body_store *store, uint64_t segment);
 
+/* Before a close: waits for all tasks, then writes and indexes everything. */
+must_use enum err body_store_settle(struct body_store *store);
+
+/* ---- body_damage.c: any thread ---- */
+
+#define BODY_READ_TRIES 3 /* before an I/O error counts as damage */
+#define BODY_SEGMENT_WHOLE UINT64_MAX
+
+void body_gaps_init(struct body_store *store);
+
+/* Forgets the unreadable records, and with `tails` the short files too. */
+void body_gaps_clear(struct body_store *store, bool tails);
+
+/* The record cannot be read. */
+void body_gaps_add(struct body_store *store, const struct body_place *place);
+bool body_gaps_cover(struct body_store *store, const struct body_place *place);
+
+/* Bytes that are left of a segment's file, or BODY_SEGMENT_WHOLE. */
+uint64_t body_gaps_size(struct body_store *store, uint64_t segment);
+void body_gaps_set_size(struct body_store *store, uint64_t segment,
+			uint64_t size);
+
+/* Adds a failed read to the news. */
+void body_suspect(struct body_store *store, const struct sha256 *hash,
+		  const struct body_place *place);
+
 /* ---- body_space.c: blocking, any thread ---- */
 
 /* Free bytes on the disk; UINT64_MAX if unknown. */
@@ -267,6 +301,9 @@ void body_writer_release(struct body_store *store, const struct sha256 *hash);
 
 /* On the writer: closes its segment if that has records to be converted. */
 void body_writer_release_old(struct body_store *store);
+
+/* On the writer: closes all segments that are open for writing. */
+void body_writer_release_all(struct body_store *store);
 
 /* Group commit: on the writer's executor. */
 task_run body_writer_run;

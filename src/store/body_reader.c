@@ -247,8 +247,10 @@ static enum err reading_failed(struct reading *reading, enum err err)
 {
 	struct body_store *store = reading->store;
 
-	if (err == ERR_IO)
+	if (err == ERR_IO) {
 		atomic_fetch_add(&store->io_errors, 1);
+		body_suspect(store, reading->hash, &reading->place);
+	}
 	if (err != ERR_CORRUPT)
 		return err;
 	LOG_ERROR("%s: segment %llu: the body at offset %llu is damaged",
@@ -414,6 +416,20 @@ static enum err whole_check(struct reading *reading)
 	return err == ERR_NONE ? ERR_NONE : reading_failed(reading, err);
 }
 
+/* A bad sector is damage, but a single failed read is not. */
+static enum err whole_check_retrying(struct reading *reading)
+{
+	for (unsigned i = 0; i < BODY_READ_TRIES; i++) {
+		enum err err = whole_check(reading);
+
+		if (err != ERR_IO)
+			return err;
+	}
+	body_gaps_add(reading->store, &reading->place);
+	body_suspect(reading->store, reading->hash, &reading->place);
+	return ERR_CORRUPT;
+}
+
 enum err body_check(struct body_store *store, const struct sha256 *hash)
 {
 	uint8_t *scratch = mem_alloc(SCRATCH_SIZE);
@@ -423,7 +439,7 @@ enum err body_check(struct body_store *store, const struct sha256 *hash)
 	enum err err = reading_open(&reading, store, hash, scratch);
 
 	if (err == ERR_NONE) {
-		err = whole_check(&reading);
+		err = whole_check_retrying(&reading);
 		reading_close(&reading);
 	}
 	if (err == ERR_MISSING_BODY && buffered)

@@ -185,11 +185,14 @@ void body_current_close(struct body_store *store, struct body_current *current,
 {
 	struct disk *disk = store->disk;
 	enum err err = ERR_NONE;
+	uint64_t size = 0;
 
 	if (!current->open)
 		return;
 	current->open = false;
 	if (trim)
+		err = disk->size(disk, current->fd, &size);
+	if (size > current->end) /* zeroes must not hide a truncation */
 		err = disk->truncate(disk, current->fd, current->end);
 	disk->close(disk, current->fd);
 	if (err != ERR_NONE)
@@ -224,8 +227,8 @@ static bool locate_pending(struct body_store *store, const struct sha256 *hash,
  * What is indexed leaves the pending rows after the commit, so who finds
  * nothing there finds it in a snapshot begun afterwards.
  */
-enum err body_locate(struct body_store *store, const struct sha256 *hash,
-		     struct body_place *place_r)
+static enum err locate(struct body_store *store, const struct sha256 *hash,
+		       struct body_place *place_r)
 {
 	struct store_txn *txn;
 	bool found;
@@ -242,6 +245,14 @@ enum err body_locate(struct body_store *store, const struct sha256 *hash,
 	if (err != ERR_NONE)
 		return body_store_error(store, err);
 	return found && !place_r->damaged ? ERR_NONE : ERR_MISSING_BODY;
+}
+
+enum err body_locate(struct body_store *store, const struct sha256 *hash,
+		     struct body_place *place_r)
+{
+	enum err err = locate(store, hash, place_r);
+
+	return !err && body_gaps_cover(store, place_r) ? ERR_MISSING_BODY : err;
 }
 
 /* ---- opening ---- */
@@ -284,6 +295,7 @@ static struct body_store *store_new(const struct body_options *options)
 	body_codecs_init(&store->codecs);
 	store->cache = body_cache_new(TUNED(body_cache, BODY_CACHE_MAX));
 	body_puts_init(&store->puts);
+	body_gaps_init(store);
 	serial_init(&store->serial, store->pool);
 	MUST(pthread_mutex_init(&store->lock, NULL) == 0);
 	MUST(pthread_cond_init(&store->quiet, NULL) == 0);
@@ -304,6 +316,7 @@ static void store_free(struct body_store **storep)
 	body_current_close(store, &store->spare, false);
 	body_current_close(store, &store->puts.segment, false);
 	body_puts_fini(&store->puts);
+	body_gaps_clear(store, true);
 	body_cache_free(&store->cache);
 	body_codecs_fini(&store->codecs);
 	body_files_fini(&store->files);
@@ -427,6 +440,7 @@ enum err body_store_open(const struct body_options *options,
 		err = index_begin(store, options);
 	if (err == ERR_NONE)
 		err = body_index_totals(store->index, &store->totals);
+	store->totals_at_open = store->totals;
 	if (err != ERR_NONE)
 		store_free(&store);
 	else if (store->totals.packed > 0)
@@ -435,17 +449,23 @@ enum err body_store_open(const struct body_options *options,
 	return err;
 }
 
-static enum err close_clean(struct body_store *store)
+enum err body_store_settle(struct body_store *store)
 {
 	enum err err;
 
+	background_wait(store);
 	/* The executors may be gone: the flush must not wake the indexer. */
 	store->index_at = SIZE_MAX;
 	err = body_store_sync(store);
 	if (err == ERR_NONE)
 		err = body_store_refusal(store);
-	if (err == ERR_NONE)
-		err = body_index_flush(store);
+	return err == ERR_NONE ? body_index_flush(store) : err;
+}
+
+static enum err close_clean(struct body_store *store)
+{
+	enum err err = body_store_settle(store);
+
 	if (err == ERR_NONE)
 		err = store_checkpoint_begin(store->index, 0, 0);
 	if (err == ERR_NONE)

@@ -22,7 +22,7 @@ struct body_verify_run {
 	struct sha256 hashes[VERIFY_SLICE];
 	uint64_t lengths[VERIFY_SLICE];
 	unsigned count;
-	unsigned damaged; /* of this slice */
+	unsigned damaged; /* of this slice: the first of `hashes` */
 	uint64_t told;    /* octets, at the last progress */
 	struct task task;
 };
@@ -71,7 +71,7 @@ static void slice_run(struct task *task)
 	for (unsigned i = 0; err == ERR_NONE && i < run->count; i++) {
 		err = body_check(run->store, &run->hashes[i]);
 		if (err == ERR_CORRUPT)
-			run->damaged++;
+			run->hashes[run->damaged++] = run->hashes[i];
 		if (err == ERR_CORRUPT || err == ERR_MISSING_BODY ||
 		    err == ERR_VERSION)
 			err = ERR_NONE;
@@ -101,7 +101,9 @@ static void verify_look_in(struct task *task)
 	for (unsigned i = 0; i < run->count; i++)
 		verify->octets += run->lengths[i];
 	verify->bodies += run->count;
-	verify->damaged += run->damaged;
+	for (unsigned i = 0; i < run->damaged; i++, verify->damaged++)
+		if (verify->damaged < BODY_VERIFY_LISTED_MAX)
+			verify->listed[verify->damaged] = run->hashes[i];
 	if (run->err != ERR_NONE || verify->stop || !run->more) {
 		verify_end(run);
 		return;

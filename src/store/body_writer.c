@@ -250,6 +250,14 @@ void body_writer_release_old(struct body_store *store)
 		current_seal(store);
 }
 
+void body_writer_release_all(struct body_store *store)
+{
+	current_release(store);
+	body_flush_lock(store);
+	body_puts_seal(store);
+	body_flush_unlock(store);
+}
+
 /* ---- filling a batch ---- */
 
 static bool batch_has_room(const struct body_store *store, uint64_t size)
@@ -615,6 +623,8 @@ static void damage_run(struct task *task)
 		store->damaged_hash = damage->hash;
 		store->damaged_place = place;
 		body_unlock(store);
+		/* Again: an audit may have found it present meanwhile. */
+		body_suspect(store, &damage->hash, &place);
 	}
 	atomic_fetch_add(&store->cache_epoch, 1);
 	body_flush_unlock(store);
@@ -630,6 +640,7 @@ void body_report_damage(struct body_store *store, const struct sha256 *hash,
 	damage->store = store;
 	damage->hash = *hash;
 	damage->place = *place;
+	body_suspect(store, hash, place);
 	body_background_begin(store);
 	task_post(store->writer, &damage->task, damage_run);
 }

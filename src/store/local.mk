@@ -22,6 +22,8 @@ src_store_libstore_a_SOURCES = \
 	src/store/body_segment.c src/store/body_segment.h \
 	src/store/body_store.c \
 	src/store/body_stream.c src/store/body_stream.h \
+	src/store/body_damage.c src/store/body_damage.h \
+	src/store/body_survey.c \
 	src/store/body_sweep.c \
 	src/store/body_upload.c \
 	src/store/body_verify.c \

@@ -2,10 +2,15 @@
 
 import imaplib
 import os
+import pathlib
 import time
 
 import murder
-from murder import message, ok
+from murder import message, noise, ok
+
+ONE_GROUP = "mail_groups = 1;"
+# In the log, in a shared segment, and in a file of its own.
+MAIL = [noise(n, size) for n, size in enumerate((6000, 30000, 200000) * 2)]
 
 
 def start_fails(node):
@@ -30,6 +35,49 @@ def change(path, at, octets):
     with open(path, "r+b") as file:
         file.seek(at)
         file.write(octets)
+
+
+def fill(node, mail):
+    with node.imap("ann") as imap:
+        for text in mail:
+            ok(imap.append("INBOX", None, None, text))
+
+
+def mail_of(node):
+    with node.imap("ann") as imap:
+        ok(imap.select("INBOX"))
+        return [one[1] for one in ok(imap.fetch("1:*", "(BODY.PEEK[])"))[::2]]
+
+
+def health(node):
+    return node.status().get("health", {})
+
+
+def await_repair(nodes):
+    for node in nodes:
+        await_whole(node)
+    for node in nodes:
+        await_well(node)
+
+
+def segments(node):
+    return list(pathlib.Path(node.data).glob("bodies/*.seg"))
+
+
+def delete(node):
+    for path in segments(node):
+        path.unlink()
+
+
+def truncate(node):
+    for path in segments(node):
+        os.truncate(path, 1000)
+
+
+def corrupt(node, but=()):
+    """Damages the first body of each segment."""
+    for path in set(segments(node)) - set(but):
+        change(path, 200, b"rotten")
 
 
 def find(folder, text):

@@ -15,7 +15,20 @@
 struct group_health {
 	unsigned voters;
 	unsigned healthy;
+	unsigned reliable; /* of those: could stand in for one that fails */
 };
+
+/*
+ * Each body is on a majority of the voters, unless one has lost it or the
+ * voters have changed. Bodies that are only on their way do not count.
+ */
+static bool lacks_old_bodies(const struct plan_group *group,
+			     const struct plan_replica *replica)
+{
+	if (replica->missing_bodies > 0)
+		return replica->frontier < group->config_index;
+	return group->replica_count > 1 && plan_lacks_bodies(replica);
+}
 
 static struct group_health group_health_of(const struct plan_cluster *cluster,
 					   const struct plan_group *group)
@@ -23,11 +36,16 @@ static struct group_health group_health_of(const struct plan_cluster *cluster,
 	struct group_health health = { 0 };
 
 	for (unsigned i = 0; i < group->replica_count; i++) {
-		if (group->replicas[i].vote != PLAN_VOTE_VOTER)
+		const struct plan_replica *replica = &group->replicas[i];
+
+		if (replica->vote != PLAN_VOTE_VOTER)
 			continue;
 		health.voters++;
-		if (plan_is_healthy(cluster, &group->replicas[i]))
-			health.healthy++;
+		if (!plan_is_healthy(cluster, replica))
+			continue;
+		health.healthy++;
+		if (!replica->stalls && !lacks_old_bodies(group, replica))
+			health.reliable++;
 	}
 	return health;
 }
@@ -68,8 +86,7 @@ static bool is_brought_up(const struct plan_cluster *cluster,
 {
 	return replica->recorded && plan_is_heard(cluster, replica->node) &&
 	       (replica->state == DIRECTORY_REPLICA_JOINING ||
-		(replica->missing_bodies > 0 &&
-		 replica->frontier < group->config_index));
+		lacks_old_bodies(group, replica));
 }
 
 bool overview_is_changing(const struct plan_cluster *cluster,
@@ -98,10 +115,10 @@ struct overview_health overview_health_of(const struct plan_cluster *cluster,
 		struct group_health one = group_health_of(cluster, group);
 		unsigned spare = 0;
 
-		if (is_served(cluster, group))
-			spare = one.healthy - one.voters / 2 - 1;
-		else
+		if (!is_served(cluster, group))
 			health.stopped++;
+		else if (one.reliable > one.voters / 2)
+			spare = one.reliable - one.voters / 2 - 1;
 		if (spare < health.may_fail)
 			health.may_fail = spare;
 	}

@@ -303,6 +303,31 @@ static const char *reason_of(const struct plan_work *work,
 	return "the group has more replicas than configured";
 }
 
+/* While a voter has lost bodies, a standby may have the last copy. */
+static bool is_needed_for_repair(struct plan_work *work,
+				 const struct plan_replica *standby)
+{
+	const struct plan_group *group = work->group;
+	const struct plan_member *member =
+		plan_member_find(work->cluster, standby->node);
+
+	if (!member || member->state == DIRECTORY_MEMBER_REMOVED)
+		return false;
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		const struct plan_replica *voter = &group->replicas[i];
+
+		if (voter->vote != PLAN_VOTE_VOTER || !plan_lacks_bodies(voter))
+			continue;
+		(void)plan_wait(work,
+				"%.*s keeps its replica until %.*s has all "
+				"message bodies",
+				SLICE_FMT(member->name),
+				SLICE_FMT(plan_name(work, voter->node)));
+		return true;
+	}
+	return false;
+}
+
 static bool drop_replica(struct plan_work *work, const struct place *place)
 {
 	const struct plan_group *group = work->group;
@@ -328,7 +353,7 @@ static bool drop_replica(struct plan_work *work, const struct place *place)
 			first = replica;
 		}
 	}
-	if (!first)
+	if (!first || is_needed_for_repair(work, first))
 		return false;
 	return plan_do(work, PLAN_RECORD_DROP, first,
 		       "removing the replica on %.*s: %s",

@@ -143,4 +143,11 @@ void plan_grow(struct plan_work *work, struct plan *plan);
 bool plan_is_candidate(const struct plan_work *work,
 		       const struct plan_member *member);
 
+/* It has lost message bodies, or has yet to check that it has not. */
+static inline bool plan_lacks_bodies(const struct plan_replica *replica)
+{
+	return replica->open && !replica->parked &&
+	       replica->applied_index > 0 && replica->frontier == 0;
+}
+
 #endif

@@ -28,7 +28,8 @@ bool removal_can_tell(const struct plan_cluster *cluster,
 		      const struct plan_replica *replica, uint64_t end)
 {
 	return plan_is_serving(replica) && plan_is_healthy(cluster, replica) &&
-	       !replica->importing && replica->applied_index >= end;
+	       !replica->importing && replica->applied_index >= end &&
+	       (replica->missing_bodies > 0 || !plan_lacks_bodies(replica));
 }
 
 static void count_other(struct left *left, const struct plan_cluster *cluster,

@@ -104,6 +104,11 @@ static bool lock_byte(struct archive *archive, off_t byte, bool alone,
 		    archive->path);
 }
 
+bool archive_lock_alone(struct archive *archive)
+{
+	return lock_byte(archive, LOCK_ALL, true, "another command");
+}
+
 /* A copy on a read-only medium can be read without a lock. */
 static bool lock(struct archive *archive, enum archive_use use)
 {
@@ -121,7 +126,7 @@ static bool lock(struct archive *archive, enum archive_use use)
 	if (archive->lock < 0)
 		return true;
 	if (use == ARCHIVE_PRUNE)
-		return lock_byte(archive, LOCK_ALL, true, "another command");
+		return archive_lock_alone(archive);
 	if (!lock_byte(archive, LOCK_ALL, false, "`backup prune`"))
 		return false;
 	if (use == ARCHIVE_ADD)
@@ -326,6 +331,7 @@ void archive_close(struct archive *archive)
 {
 	blobs_close(&archive->blobs);
 	json_decref(archive->snapshots);
+	json_decref(archive->damaged);
 	arena_fini(&archive->paths);
 	if (archive->lock >= 0)
 		close(archive->lock);

@@ -22,6 +22,7 @@ struct archive {
 	json_t *snapshots; /* their names, oldest first; missing ones too */
 	bool complete;     /* all files of the inventory are there */
 	bool last_listed;  /* the inventory has the newest snapshot */
+	json_t *damaged;   /* packs, as keys; set by heal_begin */
 
 	/* private */
 	struct arena paths;
@@ -32,6 +33,9 @@ struct archive {
 must_use bool archive_open(struct archive *archive, const char *path,
 			   enum archive_use use);
 void archive_close(struct archive *archive);
+
+/* Excludes all other commands from now on. False: one is running. */
+must_use bool archive_lock_alone(struct archive *archive);
 
 /* The name of snapshot `n`. */
 const char *archive_name(const struct archive *archive, size_t n);

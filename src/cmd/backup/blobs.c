@@ -194,7 +194,9 @@ bool blob_find(struct blobs *blobs, const struct sha256 *hash,
 		if (slot >> PLACE_BITS != tag ||
 		    !blob_at(blobs, blobs->packs[pack - 1],
 			     (uint32_t)(slot % PACK_BLOBS_MAX), &copy) ||
-		    !sha256_eq(&copy.entry.hash, hash))
+		    !sha256_eq(&copy.entry.hash, hash) ||
+		    (copy.pack->hidden &&
+		     (*blob_marks(&copy) & copy.pack->hidden)))
 			continue;
 		if (found && blob_read(blobs, blob_r, NULL, NULL))
 			break;

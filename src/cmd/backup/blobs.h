@@ -34,6 +34,7 @@ struct pack {
 	uint64_t entries_at;
 	struct buf ends; /* uint64_t: where each frame ends in the file */
 	uint8_t *marks;  /* one for each blob; see blob_marks */
+	uint8_t hidden;  /* blob_find skips blobs with these marks */
 	struct pack_writer *writer; /* NULL: the file is complete */
 };
 

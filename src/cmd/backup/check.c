@@ -153,3 +153,28 @@ bool check_snapshot(struct check *check, const char *name)
 	json_decref(root);
 	return good;
 }
+
+struct copy {
+	struct blobs *blobs;
+	enum blob_kind kind;
+};
+
+static void copy_bytes(void *arg, struct slice bytes)
+{
+	const struct copy *copy = arg;
+
+	blobs_add(copy->blobs, copy->kind, bytes);
+}
+
+bool check_copy_blob(struct blobs *blobs, const struct blob *blob)
+{
+	struct copy copy = { blobs, BLOB_BODY };
+
+	if (*blob_marks(blob) & CHECK_DOCUMENT)
+		copy.kind = BLOB_DOCUMENT;
+	blobs_begin(blobs, copy.kind);
+	if (!blob_read(blobs, blob, copy_bytes, &copy))
+		return false;
+	blobs_end(blobs, copy.kind, &blob->entry.hash);
+	return true;
+}

@@ -41,4 +41,7 @@ json_t *check_get_tree(struct check *check, const char *name,
 bool check_tree(struct check *check, const char *name, const json_t *entry);
 bool check_snapshot(struct check *check, const char *name);
 
+/* Writes a blob that a check has marked into a new pack. False: damaged. */
+must_use bool check_copy_blob(struct blobs *blobs, const struct blob *blob);
+
 #endif

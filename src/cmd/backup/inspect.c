@@ -1,7 +1,7 @@
 /*
  * `murderctl backup list` and `backup verify`. Neither needs a daemon.
  */
-#include "cmd/backup/check.h"
+#include "cmd/backup/heal.h"
 #include "cmd/backup/moment.h"
 #include "cmd/ctl_command.h"
 
@@ -79,17 +79,26 @@ static bool verify_pack(struct blobs *blobs, struct pack *pack)
 	return good || tell("%s is damaged", buf_cstr(&pack->path));
 }
 
-static bool verify_packs(const struct ctl *ctl, struct blobs *blobs,
+static bool verify_packs(const struct ctl *ctl, struct archive *archive,
 			 json_t *result)
 {
+	struct blobs *blobs = &archive->blobs;
+	json_t *intact = json_object();
 	uint64_t damaged = blobs->unreadable;
 	uint64_t bytes = 0;
 
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		ctl_draw_progress(ctl, i, blobs->pack_count, "reading packs");
-		damaged += !verify_pack(blobs, blobs->packs[i]);
+		if (verify_pack(blobs, blobs->packs[i]))
+			json_object_set_new(intact, pack_name(blobs->packs[i]),
+					    json_true());
+		else
+			damaged++;
 		bytes += blobs->packs[i]->size;
 	}
+	if (damaged > 0)
+		heal_mark(archive, intact);
+	json_decref(intact);
 	field_set_number(result, "packs",
 			 blobs->pack_count + blobs->unreadable);
 	field_set_number(result, "damaged_packs", damaged);
@@ -139,7 +148,7 @@ static bool verify(const struct ctl *ctl, struct archive *archive)
 			       .reads = true,
 			       .progress.ctl = ctl };
 	json_t *result = json_object();
-	bool packs = verify_packs(ctl, &archive->blobs, result);
+	bool packs = verify_packs(ctl, archive, result);
 	bool good = verify_snapshots(&check, result) && packs &&
 		    archive->complete && archive_choose(archive, NULL);
 

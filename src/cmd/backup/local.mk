@@ -28,6 +28,11 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/requests.h \
 	src/cmd/backup/restore.c \
 	src/cmd/backup/restore.h \
+	src/cmd/backup/heal.c \
+	src/cmd/backup/heal.h \
+	src/cmd/backup/repair.c \
+	src/cmd/backup/restore_bodies.c \
+	src/cmd/backup/restore_bodies.h \
 	src/cmd/backup/restore_mailbox.c \
 	src/cmd/backup/restore_renamed.c \
 	src/cmd/backup/stored.c \

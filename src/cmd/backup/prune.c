@@ -22,9 +22,8 @@ struct prune {
 	bool compact;
 	bool dry;
 	size_t dropped;
-	json_t *packs;       /* to be deleted, as keys */
-	uint64_t freed;      /* bytes, estimated */
-	enum blob_kind kind; /* being copied */
+	json_t *packs;  /* to be deleted, as keys */
+	uint64_t freed; /* bytes, estimated */
 };
 
 static bool read_options(struct prune *prune, const struct ctl_invocation *line)
@@ -89,26 +88,6 @@ static bool is_used(const struct pack *pack, uint32_t number)
 	return pack->marks && (pack->marks[number] & CHECK_USED);
 }
 
-static void copy_bytes(void *arg, struct slice bytes)
-{
-	struct prune *prune = arg;
-
-	blobs_add(&prune->archive.blobs, prune->kind, bytes);
-}
-
-static bool copy_blob(struct prune *prune, const struct blob *blob)
-{
-	struct blobs *blobs = &prune->archive.blobs;
-
-	prune->kind =
-		*blob_marks(blob) & CHECK_DOCUMENT ? BLOB_DOCUMENT : BLOB_BODY;
-	blobs_begin(blobs, prune->kind);
-	if (!blob_read(blobs, blob, copy_bytes, prune))
-		return false;
-	blobs_end(blobs, prune->kind, &blob->entry.hash);
-	return true;
-}
-
 /* Adds up the sizes of the used blobs, and copies them if that is asked. */
 static bool visit_used(struct prune *prune, struct pack *pack, bool copies,
 		       uint64_t *bytes_r)
@@ -120,7 +99,7 @@ static bool visit_used(struct prune *prune, struct pack *pack, bool copies,
 		if (!is_used(pack, i))
 			continue;
 		if (!blob_at(&prune->archive.blobs, pack, i, &blob) ||
-		    (copies && !copy_blob(prune, &blob)))
+		    (copies && !check_copy_blob(&prune->archive.blobs, &blob)))
 			return tell("%s is damaged; nothing was deleted",
 				    buf_cstr(&pack->path));
 		*bytes_r += blob.entry.size;

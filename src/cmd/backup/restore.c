@@ -403,12 +403,14 @@ static void report(const struct restore *restore)
 	field_set_number(result, "users", restore->users);
 	field_set_number(result, "mailboxes", restore->mailboxes);
 	field_set_number(result, "messages", restore->messages);
+	field_set_number(result, "repaired", restore->repaired);
 	field_set_number(result, "new_uids", restore->renumbered);
 	field_set_number(result, "new_uidvalidity", restore->renewed);
 	ctl_end_progress(restore->ctl);
 	if (restore->ctl->json) {
 		ctl_print_json(result);
-	} else if (restore->users + restore->mailboxes + restore->refused ==
+	} else if (restore->users + restore->mailboxes + restore->repaired +
+			   restore->refused ==
 		   0) {
 		printf("nothing of snapshot %s is missing; --at chooses an "
 		       "earlier one\n",
@@ -419,6 +421,11 @@ static void report(const struct restore *restore)
 		if (restore->renumbered > 0)
 			printf(" (%" PRIu64 " with new UIDs)",
 			       restore->renumbered);
+		if (restore->repaired > 0) {
+			fputs("; repaired ", stdout);
+			ctl_print_count(restore->repaired, "damaged message",
+					"damaged messages");
+		}
 		putchar('\n');
 	}
 	json_decref(result);
@@ -445,6 +452,9 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 		return tell("what is named above was not restored; remove the "
 			    "cause and repeat the command%s",
 			    restore->whole ? " with --merge" : "");
+	if (restore->unreadable > 0)
+		return tell("the messages named above stay unreadable; try "
+			    "`murderctl repair --from` with another backup");
 	return !choice->damaged || tell("what is damaged was left out");
 }
 

@@ -22,6 +22,8 @@ struct restore {
 	uint64_t mailboxes;
 	uint64_t messages;
 	uint64_t renumbered; /* of those messages: got new UIDs */
+	uint64_t repaired;   /* messages that got their bodies back */
+	uint64_t unreadable; /* and those that did not */
 	uint64_t refused;    /* users, mailboxes and other records */
 	uint64_t renewed;    /* mailboxes that got a new UIDVALIDITY */
 };

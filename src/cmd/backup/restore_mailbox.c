@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/restore.h"
+#include "cmd/backup/restore_bodies.h"
 #include "cmd/backup/stored.h"
 
 /*
@@ -515,6 +516,9 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 			   .readers = json_array() };
 	enum err err = transfer(&job);
 
+	/* Last, because an added message may share a damaged body. */
+	if (!err && !restore->whole)
+		err = restore_bodies(restore, job.name);
 	if (!err)
 		err = annotate(&job);
 	if (!err)

@@ -13,6 +13,7 @@
 #include "base/fault.h"
 #include "cmd/backup/archive.h"
 #include "cmd/backup/dates.h"
+#include "cmd/backup/heal.h"
 #include "cmd/backup/moment.h"
 #include "cmd/ctl_command.h"
 
@@ -424,6 +425,7 @@ static bool run(struct backup *backup, const json_t *info)
 	unsigned passes = 0;
 	enum err err;
 
+	heal_begin(&backup->archive);
 	if (!read_last(backup, info))
 		return false;
 	do
@@ -458,6 +460,8 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 		good = archive_open(&backup.archive, line->args[0],
 				    ARCHIVE_ADD) &&
 		       run(&backup, info);
+		if (good)
+			heal_finish(ctl, &backup.archive);
 		archive_close(&backup.archive);
 	}
 	json_decref(backup.before);

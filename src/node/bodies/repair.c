@@ -39,6 +39,7 @@ struct round {
 
 	/* this round */
 	struct repair_place place;
+	bool resumed; /* an earlier process began it */
 	bool more;
 	struct repair_name names[REPAIR_SLICE];
 	unsigned count;
@@ -54,6 +55,10 @@ struct repair {
 	bool stopped;
 	struct round missing;
 	struct round scrub;
+	struct repair_progress progress; /* of the scrub */
+	uint64_t retry_ms; /* doubles with each round that has failures */
+	repair_failure *failure;
+	void *failure_arg;
 };
 
 static void round_step(struct round *round);
@@ -73,11 +78,24 @@ static uint64_t next_in_ms(const struct round *round)
 	if (!round->scrub && round->again)
 		return REPAIR_PAUSE_MS;
 	if (!round->scrub && round->status.failed)
-		return TUNED(repair_retry_ms, REPAIR_RETRY_MS);
+		return round->repair->retry_ms;
 	if (!round->scrub)
 		return TUNED(repair_again_ms, REPAIR_AGAIN_MS);
-	return took_ms < config->scrub_ms ? config->scrub_ms - took_ms
-					  : REPAIR_PAUSE_MS;
+	return took_ms < config->scrub_ms && !round->resumed
+		       ? config->scrub_ms - took_ms
+		       : REPAIR_PAUSE_MS;
+}
+
+static void back_off(struct repair *repair)
+{
+	uint64_t max_ms = TUNED(repair_retry_ms, REPAIR_RETRY_MS);
+
+	if (repair->missing.status.failed == 0)
+		repair->retry_ms = 0;
+	else
+		repair->retry_ms = 2 * repair->retry_ms + REPAIR_SOON_MS;
+	if (repair->retry_ms > max_ms)
+		repair->retry_ms = max_ms;
 }
 
 static void round_end(struct round *round)
@@ -89,6 +107,10 @@ static void round_end(struct round *round)
 	if (round->repair->stopped)
 		return;
 	round->status.rounds++;
+	if (round->scrub)
+		round->repair->progress = (struct repair_progress){ 0 };
+	else
+		back_off(round->repair);
 	if (status->lacked)
 		LOG_INFO("%s of bodies: %llu checked, %llu %s, %llu repaired",
 			 round->scrub ? "scrub" : "repair",
@@ -106,6 +128,9 @@ static void tell_failure(struct round *round, const struct courier_fetch *fetch)
 {
 	struct buf name = { 0 };
 
+	if (round->repair->failure)
+		round->repair->failure(round->repair->failure_arg, fetch,
+				       round->scrub);
 	if (round->status.failed++ >= TELL_MAX)
 		return;
 	hex_encode(slice_of(fetch->hash.octets, SHA256_SIZE), &name);
@@ -145,6 +170,7 @@ static void fetch_name(struct round *round, const struct repair_name *name)
 		.owner = slot,
 		.hash = name->hash,
 		.group = name->group,
+		.once = true, /* a dead node must not hold up the round */
 		.patient = true,
 	};
 	courier_fetch(round->repair->config.courier, &slot->fetch, fetched);
@@ -158,7 +184,11 @@ static void checked(struct task *task)
 	const struct repair_name *name = &round->names[round->at++];
 
 	round->status.looked++;
-	if (courier_can_fetch(round->err))
+	round->repair->progress = (struct repair_progress){
+		round->at < round->count ? name[1].place : round->place,
+		round->status.looked,
+	};
+	if (courier_can_fetch(round->err) && !MUTANT("damage_unrecorded"))
 		fetch_name(round, name);
 	else
 		round_step(round);
@@ -193,11 +223,12 @@ static uint64_t scrub_pace_ms(const struct round *round)
 {
 	const struct repair_config *config = &round->repair->config;
 	struct body_stats stats;
+	uint64_t slow_ms = TUNED(scrub_slow_ms, REPAIR_SCRUB_SLOW_MS);
 	uint64_t pace_ms;
 
 	body_store_get_stats(config->bodies, &stats);
 	pace_ms = config->scrub_ms / (stats.bodies + stats.pending + 1);
-	return pace_ms < REPAIR_SCRUB_SLOW_MS ? pace_ms : REPAIR_SCRUB_SLOW_MS;
+	return pace_ms < slow_ms ? pace_ms : slow_ms;
 }
 
 /* ---- SLICE ---- */
@@ -215,11 +246,11 @@ static bool is_wanted(const struct round *round, unsigned kept,
 		      const struct repair_name *name)
 {
 	const struct repair_config *config = &round->repair->config;
-	uint64_t length;
 
 	if (kept && sha256_eq(&round->names[kept - 1].hash, &name->hash))
 		return false;
-	if (round->scrub || body_length(config->bodies, &name->hash, &length))
+	/* After a crash the index may list a body that was found damaged. */
+	if (round->scrub || body_check(config->bodies, &name->hash))
 		return true;
 	/* It came while the row was being made: the table must hear of it. */
 	courier_tell_came(config->courier, &name->hash);
@@ -275,6 +306,11 @@ static void round_begin(struct round *round)
 	};
 	round->began_ms = clock_mono_ms(round->repair->config.clock);
 	round->place = (struct repair_place){ 0 };
+	if (round->scrub) {
+		round->place = round->repair->progress.place;
+		round->status.looked = round->repair->progress.checked;
+	}
+	round->resumed = round->status.looked > 0;
 	round->count = 0;
 	round->at = 0;
 }
@@ -320,7 +356,9 @@ void repair_wake(struct repair *repair)
 		return;
 	if (repair->missing.busy)
 		repair->missing.again = true;
-	else
+	else if (!timer_is_set(&repair->missing.timer) ||
+		 repair->missing.timer.at_ms >
+			 clock_mono_ms(repair->config.clock) + REPAIR_PAUSE_MS)
 		round_wait(&repair->missing, REPAIR_PAUSE_MS);
 }
 
@@ -337,11 +375,33 @@ void repair_wake_soon(struct repair *repair)
 		round_wait(round, REPAIR_SOON_MS);
 }
 
+void repair_on_failure(struct repair *repair, repair_failure *failure,
+		       void *arg)
+{
+	repair->failure = failure;
+	repair->failure_arg = arg;
+}
+
+struct repair_progress repair_scrub_progress(const struct repair *repair)
+{
+	return repair->progress;
+}
+
+void repair_scrub_resume(struct repair *repair,
+			 const struct repair_progress *progress)
+{
+	if (repair->scrub.busy)
+		return;
+	repair->progress = *progress;
+	repair->scrub.status.looked = progress->checked;
+}
+
 void repair_get_status(const struct repair *repair,
 		       struct repair_status *status_r)
 {
 	status_r->missing = repair->missing.status;
 	status_r->scrub = repair->scrub.status;
+	status_r->retrying = repair->retry_ms > 0;
 }
 
 static void round_stop(struct round *round)

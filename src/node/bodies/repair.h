@@ -30,7 +30,7 @@
 #define REPAIR_PAUSE_MS 20
 #define REPAIR_SOON_MS 1000
 #define REPAIR_FIRST_MS 5000
-#define REPAIR_RETRY_MS (60ull * 1000) /* a round had failures */
+#define REPAIR_RETRY_MS (60ull * 1000) /* at most, after failures */
 #define REPAIR_AGAIN_MS (60ull * 1000) /* it costs a look at a counter */
 
 /* The scrub looks at one body in this time, if there are so few. */
@@ -40,7 +40,7 @@ struct repair;
 
 /* Where a walk over all names stands; zeroed: at the beginning. */
 struct repair_place {
-	unsigned group; /* place in the node's list */
+	uint32_t group;
 	uint64_t mailbox;
 	uint32_t uid;
 	struct missing_body missing; /* of the missing round */
@@ -83,6 +83,7 @@ struct repair_round_status {
 struct repair_status {
 	struct repair_round_status missing;
 	struct repair_round_status scrub;
+	bool retrying; /* the last whole round left bodies missing */
 };
 
 /* `config` is copied. The first round begins a little later. */
@@ -96,6 +97,24 @@ void repair_wake(struct repair *repair);
  * or another node can be reached again, and its log comes first.
  */
 void repair_wake_soon(struct repair *repair);
+
+/* A body could not be fetched. `scrub`: it may be in no table. */
+typedef void repair_failure(void *arg, const struct courier_fetch *fetch,
+			    bool scrub);
+void repair_on_failure(struct repair *repair, repair_failure *failure,
+		       void *arg);
+
+/* How far the scrub has come; zeroed between two rounds. */
+struct repair_progress {
+	struct repair_place place; /* of the next body */
+	uint64_t checked;          /* bodies before it */
+};
+
+struct repair_progress repair_scrub_progress(const struct repair *repair);
+
+/* Lets the first round continue that of an earlier process. */
+void repair_scrub_resume(struct repair *repair,
+			 const struct repair_progress *progress);
 
 void repair_get_status(const struct repair *repair,
 		       struct repair_status *status_r);

@@ -29,7 +29,7 @@
 #include "node/control/manager.h"
 
 /* A leader that said nothing for so long is not known to lead. */
-#define LEADER_BELIEVED_MS 3000
+#define LEADER_BELIEVED_MS REPORTS_BELIEVED_MS
 
 /*
  * The least time between two reports that changes cause. A report lists all

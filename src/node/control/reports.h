@@ -17,7 +17,8 @@
 struct node;
 struct reports;
 
-#define REPORTS_MS 500 /* between two reports of a node */
+#define REPORTS_MS 500           /* between two reports of a node */
+#define REPORTS_BELIEVED_MS 3000 /* age at which one no longer counts */
 
 /* On the main loop, as all that follows. */
 struct reports *reports_new(struct node *node);

@@ -58,6 +58,8 @@ struct node_group {
 	atomic_bool bypassed; /* clients use other replicas (disk_health.h) */
 	struct io_strand *applier;
 	uint64_t missing; /* bodies, when it last published; the applier's */
+	bool reopened;    /* at the start of the process, not added later */
+	struct group_audit *audit; /* of its bodies; the main loop's */
 	/* of its scrub; the main loop's */
 	uint64_t disputed; /* result that was told */
 	bool kept;         /* its state is wrong, and stays (sameness.h) */
@@ -162,6 +164,7 @@ struct node {
 	struct upkeep *upkeep;   /* sweeps and checkpoints of bodies */
 	struct claims *claims;   /* those left open are carried out */
 
+	struct body_audit *audit;    /* records damaged bodies */
 	struct compactor *compactor; /* shrinks the LMDB files */
 
 	struct quarantine *quarantine; /* replicas that were set aside */

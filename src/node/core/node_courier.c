@@ -238,7 +238,6 @@ static const struct courier_ops node_ops = {
 struct names {
 	struct repair_name *list;
 	uint32_t group;
-	unsigned group_place;
 	unsigned count;
 };
 
@@ -250,7 +249,7 @@ static void add_name(void *arg, const struct sha256 *hash, uint64_t mailbox,
 	names->list[names->count++] = (struct repair_name){
 		.group = names->group,
 		.hash = *hash,
-		.place.group = names->group_place,
+		.place.group = names->group,
 		.place.mailbox = mailbox,
 		.place.uid = uid,
 	};
@@ -299,29 +298,44 @@ static bool group_missing(struct replica *replica, struct repair_place *place,
 	return count == max;
 }
 
+/* The mail group with the lowest number from `first` on; NULL: none. */
+static const struct node_group *group_from(const struct node *node,
+					   uint32_t first)
+{
+	const struct node_group *found = NULL;
+
+	for (unsigned i = 1; i < node->group_count; i++) {
+		const struct node_group *group = node_group(node, i);
+
+		if (group->number >= first &&
+		    (!found || group->number < found->number))
+			found = group;
+	}
+	return found;
+}
+
 /* One group at a time: a slice may be shorter than it could be. */
 static bool next_names(void *arg, bool missing, struct repair_place *place,
 		       struct repair_name *list, unsigned max,
 		       unsigned *count_r)
 {
 	struct node *node = arg;
-	unsigned groups = atomic_load(&node->group_count);
 	struct names names = { .list = list };
+	const struct node_group *group;
 
-	while (place->group < groups && names.count == 0) {
-		const struct node_group *group = node_group(node, place->group);
+	while ((group = group_from(node, place->group)) && names.count == 0) {
 		struct replica *replica = atomic_load(&group->replica);
 
 		names.group = group->number;
-		names.group_place = place->group;
-		if (group->number != 0 &&
-		    (missing ? group_missing(replica, place, max, &names)
-			     : group_names(replica, place, max, &names)))
+		if (place->group != group->number)
+			*place = (struct repair_place){ .group = names.group };
+		if (missing ? group_missing(replica, place, max, &names)
+			    : group_names(replica, place, max, &names))
 			break;
 		*place = (struct repair_place){ .group = place->group + 1 };
 	}
 	*count_r = names.count;
-	return place->group < groups;
+	return group != NULL;
 }
 
 struct repair *node_repair_new(struct node *node)

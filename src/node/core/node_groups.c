@@ -33,6 +33,7 @@
 #include "node/core/roster.h"
 #include "raft/net/read_peers.h"
 #include "raft/replica/replica_checkpoint.h"
+#include "raft/replica/replica_report.h"
 #include "raft/replica/sizes.h"
 
 struct node_storage {
@@ -205,6 +206,8 @@ enum err node_group_open(struct node *node,
 			    options.log_end == REPLICA_LOG_DAMAGED &&
 			    roster_has_others(node);
 	err = replica_open(&options, &replica);
+	if (!err && identity->group)
+		replica_enable_audit(replica);
 	if (!err)
 		atomic_store(&group->replica, replica);
 	buf_fini(&path);
@@ -319,6 +322,8 @@ static enum err group_begin(struct node *node,
 	node_group_publish(node, group);
 	if (err || identity->group == 0)
 		return err;
+	group->reopened = node->identity.ready;
+	replica_set_unverified(group->replica, group->reopened);
 	/* One that is empty has only begun to join. */
 	replica_get_status(group->replica, &status);
 	if (!status.parked && (identity->make || status.applied_index > 0))

@@ -11,6 +11,9 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/expiry.h \
 	src/node/jobs/holds.c src/node/jobs/holds.h \
 	src/node/jobs/intents.c src/node/jobs/intents.h \
+	src/node/jobs/audit_file.c src/node/jobs/audit_file.h \
+	src/node/jobs/body_audit.c src/node/jobs/body_audit.h \
+	src/node/jobs/group_audit.c src/node/jobs/group_audit.h \
 	src/node/jobs/marks.c src/node/jobs/marks.h \
 	src/node/jobs/unnamed.c src/node/jobs/unnamed.h \
 	src/node/jobs/quarantine_bodies.c \

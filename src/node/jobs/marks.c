@@ -137,10 +137,10 @@ static uint32_t seen_uidnext(const struct seen_group *seen, size_t *hint,
 
 /*
  * Looks at every mailbox of the snapshot: adds the rows that are new since the
- * last look (with `set`), and notes how far they go.
+ * last look (with `each`), and notes how far they go.
  */
 static void look(struct seen_group *seen, struct store_txn *txn,
-		 struct mark_set *set)
+		 mailgroup_body *each, void *arg)
 {
 	struct seen_mailbox *mailboxes = NULL;
 	struct op_id copy;
@@ -154,12 +154,12 @@ static void look(struct seen_group *seen, struct store_txn *txn,
 		uint32_t uidnext = uidnext_of(txn, id);
 		uint32_t from = seen_uidnext(seen, &hint, id);
 
-		if (set && mailgroup_adopted_since(txn, id, seen->applied))
+		if (each && mailgroup_adopted_since(txn, id, seen->applied))
 			from = 1;
 		/* Copies in the making stand ahead of UIDNEXT. */
-		if (set && (uidnext > from ||
-			    mailgroup_copying(txn, id, &copy, &since_ms)))
-			mailgroup_bodies_from(txn, id, from, add_mark, set);
+		if (each && (uidnext > from ||
+			     mailgroup_copying(txn, id, &copy, &since_ms)))
+			mailgroup_bodies_from(txn, id, from, each, arg);
 		if (count == cap) {
 			cap = cap ? 2 * cap : 64;
 			mailboxes = mem_realloc(mailboxes,
@@ -183,7 +183,7 @@ static enum err scan_group(struct marks *marks, struct seen_group *seen)
 	if (!begin(seen, &txn))
 		return ERR_UNAVAILABLE;
 	meta_get(txn, &meta);
-	look(seen, txn, NULL);
+	look(seen, txn, NULL, NULL);
 	seen->arrivals = mailgroup_move_arrivals(txn);
 	seen->applied = meta.applied_index;
 	err = store_txn_error(txn);
@@ -227,7 +227,7 @@ static bool catch_up(struct marks *marks, struct seen_group *seen)
 		return false;
 	}
 	if (meta.applied_index != seen->applied) {
-		look(seen, txn, &marks->set);
+		look(seen, txn, add_mark, &marks->set);
 		seen->applied = meta.applied_index;
 	}
 	err = store_txn_error(txn);
@@ -274,6 +274,54 @@ bool marks_has(struct marks *marks, const struct sha256 *hash)
 		if (!catch_up(marks, &marks->groups[i]))
 			return true;
 	return has_mark(&marks->set, mark_of(hash));
+}
+
+/* ---- one group in steps ---- */
+
+struct row_walk {
+	struct seen_group seen;
+	struct store_env *env; /* NULL before the first step */
+	struct mailgroup_body_position position;
+};
+
+struct row_walk *row_walk_new(const struct node_group *group)
+{
+	struct row_walk *walk = mem_zalloc(1, sizeof(*walk));
+
+	walk->seen.group = group;
+	return walk;
+}
+
+void row_walk_free(struct row_walk **walkp)
+{
+	mem_free((*walkp)->seen.mailboxes);
+	mem_free(*walkp);
+	*walkp = NULL;
+}
+
+enum err row_walk_step(struct row_walk *walk, unsigned rows,
+		       mailgroup_body *each, void *arg, bool *more_r)
+{
+	struct store_env *env = replica_env(walk->seen.group->replica);
+	struct store_txn *txn;
+	struct meta meta;
+	enum err err;
+
+	if (!env || (walk->env && walk->env != env) ||
+	    store_read_begin(env, &txn))
+		return ERR_UNAVAILABLE;
+	meta_get(txn, &meta);
+	if (!walk->env) {
+		walk->env = env;
+		look(&walk->seen, txn, NULL, NULL);
+		walk->seen.applied = meta.applied_index;
+	}
+	*more_r = mailgroup_bodies(txn, &walk->position, rows, each, arg);
+	if (!*more_r && meta.applied_index != walk->seen.applied)
+		look(&walk->seen, txn, each, arg);
+	err = store_txn_error(txn);
+	store_end(&txn);
+	return err;
 }
 
 /* ---- life ---- */

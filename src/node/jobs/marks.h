@@ -20,6 +20,7 @@
 
 #include "base/digest.h"
 #include "base/err.h"
+#include "cluster/mailgroup/mailgroup.h"
 
 struct marks;
 struct node;
@@ -35,5 +36,23 @@ must_use enum err marks_scan(struct marks *marks);
  * when a group cannot be read: then nothing may be dropped. Blocks.
  */
 bool marks_has(struct marks *marks, const struct sha256 *hash);
+
+/*
+ * The same walk over one group, in steps and without a set. It gives every row
+ * that exists at its end, some of them twice, except those that a moving user
+ * has brought since it began.
+ */
+struct node_group;
+struct row_walk;
+
+struct row_walk *row_walk_new(const struct node_group *group);
+void row_walk_free(struct row_walk **walkp);
+
+/*
+ * Gives `rows` rows, and in the last step the new ones too. Blocks.
+ * ERR_UNAVAILABLE: the tables are parked or were replaced.
+ */
+must_use enum err row_walk_step(struct row_walk *walk, unsigned rows,
+				mailgroup_body *each, void *arg, bool *more_r);
 
 #endif

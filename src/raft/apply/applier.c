@@ -23,9 +23,10 @@
 
 enum apply_kind {
 	APPLY_ENTRY,
-	APPLY_INDEX, /* only the index is to be noted */
-	APPLY_BODY,  /* is here, or not named by a state up to `index` */
-	APPLY_NOTE,  /* nothing; the row META is written */
+	APPLY_INDEX,  /* only the index is to be noted */
+	APPLY_BODY,   /* is here, or not named by a state up to `index` */
+	APPLY_NOTE,   /* nothing; the row META is written */
+	APPLY_DAMAGE, /* `octets` are hashes of bodies that the node has lost */
 };
 
 #define REST_TICKS 20 /* between two tries to find room */
@@ -187,7 +188,24 @@ struct naming {
 	struct store_txn *txn;
 	uint64_t index;
 	const struct command *command;
+	bool checked; /* `is_holder` is known */
+	bool is_holder;
 };
+
+/* Does the command count on this replica for its bodies? */
+static bool is_holder(struct naming *naming)
+{
+	struct replica_fsm *fsm = naming->applier->fsm;
+	struct command_holders holders = { 0 };
+
+	if (!naming->checked && naming->applier->holder != 0 &&
+	    fsm->check(fsm, naming->command, &holders) == ERR_NONE)
+		for (size_t i = 0; i < holders.count; i++)
+			if (holders.raft_ids[i] == naming->applier->holder)
+				naming->is_holder = true;
+	naming->checked = true;
+	return naming->is_holder;
+}
 
 /* Model steps B5 and B12 (test/model/bodies.c). */
 static void name_body(void *arg, const struct sha256 *hash)
@@ -203,6 +221,34 @@ static void name_body(void *arg, const struct sha256 *hash)
 	if (!here)
 		PROBE("apply: a body is not here");
 	missing_named(naming->txn, hash, naming->index, here);
+	if (!here && is_holder(naming))
+		missing_damaged(naming->txn, hash, naming->index);
+}
+
+/* Some may have been fetched since they were found. */
+static void record_damage(struct applier *applier, struct store_txn *txn,
+			  const struct apply_item *item, uint64_t index)
+{
+	const struct sha256 *hashes = (const void *)item->octets.data;
+
+	for (size_t i = 0; i < item->octets.len / sizeof(*hashes); i++)
+		if (!applier->have(applier->have_arg, &hashes[i]))
+			missing_damaged(txn, &hashes[i], index);
+}
+
+static void name_if_found(const struct naming *naming)
+{
+	struct applier *applier = naming->applier;
+	struct missing_lost_command lost;
+
+	if (missing_lost_decode(naming->command->body, &lost) != ERR_NONE ||
+	    lost.index != MISSING_FOUND)
+		return;
+	if (applier->have != NULL &&
+	    applier->have(applier->have_arg, &lost.hash))
+		missing_came(naming->txn, &lost.hash);
+	else
+		missing_damaged(naming->txn, &lost.hash, naming->index);
 }
 
 /* What the command has brought into the group. */
@@ -210,8 +256,10 @@ static void name_bodies(struct applier *applier, struct store_txn *txn,
 			const struct command *command, uint64_t index)
 {
 	struct replica_fsm *fsm = applier->fsm;
-	struct naming naming = { applier, txn, index, command };
+	struct naming naming = { applier, txn, index, command, false, false };
 
+	if (command->kind == COMMAND_LOST)
+		name_if_found(&naming);
 	if (fsm->bodies != NULL && command->kind >= COMMAND_FSM_FIRST)
 		fsm->bodies(fsm, command, name_body, &naming);
 }
@@ -272,7 +320,10 @@ static enum err apply_all(struct applier *applier, struct store_txn *txn,
 
 		if (item->kind == APPLY_BODY)
 			missing_unnamed(txn, &item->hash, item->index);
-		if (item->kind == APPLY_BODY || item->kind == APPLY_NOTE)
+		if (item->kind == APPLY_DAMAGE)
+			record_damage(applier, txn, item,
+				      meta_r->applied_index);
+		if (item->kind > APPLY_INDEX)
 			continue;
 		if (item->index <= meta_r->applied_index && !MUTANT("M17"))
 			continue;
@@ -459,6 +510,8 @@ static void drain_done(struct task *task)
 			LIST_ENTRY(it, struct apply_item, link);
 
 		applier->queued_octets -= item->octets.len;
+		if (item->kind == APPLY_DAMAGE)
+			atomic_fetch_sub(&applier->damage_queued, 1);
 		if (applier->err == ERR_NONE && item->kind <= APPLY_INDEX &&
 		    item->index > applier->done)
 			applier->done = item->index;
@@ -562,6 +615,13 @@ void applier_push_came(struct applier *applier, const struct sha256 *hash,
 		       uint64_t index)
 {
 	push(applier, APPLY_BODY, index)->hash = *hash;
+}
+
+void applier_push_damaged(struct applier *applier, struct slice hashes)
+{
+	atomic_fetch_add(&applier->damage_queued, 1);
+	buf_add_slice(&push(applier, APPLY_DAMAGE, 0)->octets, hashes);
+	applier->queued_octets += hashes.len;
 }
 
 void applier_set_import(struct applier *applier, uint64_t marker)

@@ -83,6 +83,7 @@ struct applier {
 	struct deaths *draining; /* one transaction */
 	applier_have *have;      /* NULL: no body is */
 	void *have_arg;
+	uint64_t holder; /* its raft id in lists of holders; 0: not compared */
 	unsigned fill_percent; /* of the map: above it `is_full` [F9] */
 	applier_drained *drained;
 
@@ -122,6 +123,7 @@ struct applier {
 	_Atomic bool is_full;            /* above the fill limit */
 	_Atomic uint64_t missing_count;  /* bodies that are not here */
 	_Atomic uint64_t missing_lowest; /* index; MISSING_NONE */
+	atomic_uint damage_queued;       /* lists that are not committed */
 };
 
 /* `meta` is what the environment says. */
@@ -160,6 +162,10 @@ void applier_probe(struct applier *applier);
 /* This body is here now; or: no row of a state up to `index` names it. */
 void applier_push_came(struct applier *applier, const struct sha256 *hash,
 		       uint64_t index);
+
+/* The node has lost these bodies: an array of struct sha256, which is copied.
+ */
+void applier_push_damaged(struct applier *applier, struct slice hashes);
 
 /* Each REPLICA_TICK_MS. */
 void applier_tick(struct applier *applier);

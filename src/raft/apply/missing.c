@@ -8,6 +8,7 @@
  */
 #include "raft/apply/missing.h"
 
+#include "base/fault.h"
 #include "base/pack.h"
 #include "base/panic.h"
 #include "raft/apply/fsm.h"
@@ -116,6 +117,37 @@ void missing_named(struct store_txn *txn, const struct sha256 *hash,
 	}
 	row.last = index;
 	row_put(txn, hash, &row);
+}
+
+enum missing_state missing_state_of(struct store_txn *txn,
+				    const struct sha256 *hash)
+{
+	struct missing_row row;
+
+	if (!row_get(txn, hash, &row))
+		return meta_is_lost(txn, hash) ? MISSING_EXEMPT
+					       : MISSING_UNLISTED;
+	if (missing_is_spilled(txn, hash))
+		return MISSING_EXEMPT;
+	return row.first == 0 && row.last > 0 ? MISSING_DAMAGED
+					      : MISSING_AWAITED;
+}
+
+void missing_damaged(struct store_txn *txn, const struct sha256 *hash,
+		     uint64_t index)
+{
+	struct missing_row row = { 0, 0 };
+
+	if (missing_state_of(txn, hash) == MISSING_EXEMPT ||
+	    MUTANT("damage_unrecorded"))
+		return;
+	if (row_get(txn, hash, &row))
+		row_del(txn, hash, row.first);
+	row.first = 0;
+	if (row.last == 0)
+		row.last = index;
+	row_put(txn, hash, &row);
+	index_put(txn, hash, 0, SLICE_NONE);
 }
 
 void missing_spill(struct store_txn *txn, const struct sha256 *hash,

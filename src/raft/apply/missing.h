@@ -8,6 +8,9 @@
  * index before the lowest; never derived from the machine's rows: COPY and
  * EXPUNGE would jump over a body that is not there (twin `frontier_of_rows`).
  *
+ * A body that the node had and has lost gets index 0 too, so the frontier is 0
+ * until it is repaired.
+ *
  * The table is this replica's own: no part of the state that replicas compare.
  * Which bodies are lost is one, and stands in META.
  *
@@ -40,6 +43,10 @@ struct missing_body {
 void missing_named(struct store_txn *txn, const struct sha256 *hash,
 		   uint64_t index, bool here);
 
+/* The node has lost it; the state has applied `index`. */
+void missing_damaged(struct store_txn *txn, const struct sha256 *hash,
+		     uint64_t index);
+
 /* Keeps the bytes of a missing body in its row (inline_body.h). */
 void missing_spill(struct store_txn *txn, const struct sha256 *hash,
 		   struct slice bytes);
@@ -68,6 +75,17 @@ bool missing_clear(struct store_txn *txn, unsigned rows);
 /* ---- asking; any transaction ---- */
 
 uint64_t missing_count(struct store_txn *txn);
+
+enum missing_state {
+	MISSING_UNLISTED,
+	MISSING_AWAITED, /* the node has never had it */
+	MISSING_DAMAGED,
+	MISSING_EXEMPT, /* spilled into its row, or given up by the group */
+};
+
+/* What the table says of a body that is not in the store. */
+enum missing_state missing_state_of(struct store_txn *txn,
+				    const struct sha256 *hash);
 
 /* The bytes in its row, if any; valid until the transaction writes or ends. */
 struct slice missing_spilled(struct store_txn *txn, const struct sha256 *hash);
@@ -101,6 +119,11 @@ bool missing_next_spilled(struct store_txn *txn, struct missing_body *after,
 			  struct slice *bytes_r);
 
 /* ---- body of the command LOST ---- */
+
+/* As the index: the reverse. The body was restored, and all replicas want it.
+ */
+#define MISSING_FOUND UINT64_MAX
+#define MISSING_LEVEL_FOUND 11
 
 struct missing_lost_command {
 	struct sha256 hash;

@@ -228,6 +228,8 @@ static void apply_lost(struct store_txn *txn, const struct command *command)
 
 	if (missing_lost_decode(command->body, &lost) != ERR_NONE)
 		store_txn_fail(txn, ERR_INVALID);
+	else if (lost.index == MISSING_FOUND)
+		meta_del_lost(txn, &lost.hash);
 	else
 		missing_lost(txn, &lost.hash, lost.index);
 }

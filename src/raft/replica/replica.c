@@ -619,6 +619,12 @@ static bool takes_bodies(const struct replica *replica)
 	return replica->park_why == NULL && replica->state < REPLICA_STOPPING;
 }
 
+void replica_bodies_damaged(struct replica *replica, struct slice hashes)
+{
+	if (takes_bodies(replica))
+		applier_push_damaged(&replica->applier, hashes);
+}
+
 void replica_body_came(struct replica *replica, const struct sha256 *hash)
 {
 	replica_body_unnamed(replica, hash, UINT64_MAX);

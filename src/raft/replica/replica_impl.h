@@ -159,6 +159,10 @@ struct replica_elect {
 };
 
 struct replica_reports {
+	atomic_bool unverified;
+	_Atomic uint64_t read_check; /* configuration that asks for one; or 0 */
+	_Atomic uint64_t read_checked;
+
 	struct replica_heard heard[COMPAT_SERVERS_MAX];
 	unsigned count;
 	struct replica_report own;

@@ -5,8 +5,8 @@
  * report goes to who is believed to lead. There it is kept with its time. A
  * lost report is made good by the next one.
  *
- * The best frontier that a replica ever reported counts for ever: what it had
- * then it has, and a replica that lost its disk comes back under another id.
+ * The best frontier that a replica has reported counts until it reports 0,
+ * which means that it has lost bodies, or may have.
  */
 #include "raft/replica/replica_report.h"
 
@@ -75,6 +75,78 @@ enum err replica_report_decode(struct slice fields,
 	return unpack_end(&in) ? ERR_NONE : ERR_SYNTAX;
 }
 
+/* ---- damaged bodies ---- */
+
+void replica_enable_audit(struct replica *replica)
+{
+	replica->applier.holder = replica->options.raft_id;
+}
+
+void replica_set_unverified(struct replica *replica, bool unverified)
+{
+	atomic_store(&replica->reports.unverified,
+		     unverified && !MUTANT("damage_unrecorded"));
+}
+
+bool replica_damage_is_queued(struct replica *replica)
+{
+	return atomic_load(&replica->applier.damage_queued) > 0;
+}
+
+bool replica_has_damage(struct replica *replica)
+{
+	return atomic_load(&replica->applier.missing_lowest) == 0;
+}
+
+uint64_t replica_read_check_due(struct replica *replica)
+{
+	uint64_t check = atomic_load(&replica->reports.read_check);
+
+	return check == atomic_load(&replica->reports.read_checked) ? 0 : check;
+}
+
+void replica_read_check_done(struct replica *replica, uint64_t check)
+{
+	atomic_store(&replica->reports.read_checked, check);
+}
+
+static void update_read_check(struct replica *replica)
+{
+	const struct raft_configuration *conf;
+	struct compat_view view;
+	unsigned voters = 0;
+	bool votes = false;
+
+	if (replica->applier.holder == 0 || !replica->raft_open ||
+	    replica->raft_closed)
+		return;
+	conf = compat_conf(&replica->raft);
+	for (unsigned i = 0; i < conf->n; i++) {
+		if (conf->servers[i].role != RAFT_VOTER)
+			continue;
+		voters++;
+		votes |= conf->servers[i].id == replica->options.raft_id;
+	}
+	if (voters != 2 || !votes) {
+		atomic_store(&replica->reports.read_check, 0);
+	} else if (atomic_load(&replica->reports.read_check) == 0) {
+		replica_view(replica, &view);
+		atomic_store(&replica->reports.read_check, view.conf_index);
+	}
+}
+
+/* The audit writes these in the reverse order, and the table before them. */
+static uint64_t frontier_limit(struct replica *replica)
+{
+	uint64_t check;
+
+	update_read_check(replica);
+	check = replica_read_check_due(replica);
+	if (atomic_load(&replica->reports.unverified))
+		return 0;
+	return check ? check - 1 : UINT64_MAX;
+}
+
 /* ---- about ourselves ---- */
 
 /*
@@ -97,11 +169,14 @@ static uint64_t applied_of(struct replica *replica)
 
 uint64_t replica_frontier(struct replica *replica)
 {
+	uint64_t limit = frontier_limit(replica);
 	uint64_t frontier =
 		missing_frontier(atomic_load(&replica->applier.missing_lowest),
 				 applied_of(replica));
 	uint64_t durable = atomic_load(&replica->published.checkpoint_index);
 
+	if (frontier > limit)
+		frontier = limit;
 	/* Entries that a peer has sent are not in this log. */
 	if (replica->importing && frontier > durable &&
 	    !replica_inline_is_durable(replica))
@@ -176,7 +251,8 @@ static void heard_put(struct replica *replica, uint64_t id,
 	heard = heard_get(replica, id);
 	heard->report = *report;
 	heard->at_ms = replica_now(replica);
-	if (report->frontier > heard->best)
+	if (report->frontier > heard->best ||
+	    (report->frontier == 0 && !report->parked))
 		heard->best = report->frontier;
 	replica_unlock(replica);
 }
@@ -214,6 +290,7 @@ static bool is_news(const struct replica_report *before,
 {
 	return (before->applied < conf_index && now->applied >= conf_index) ||
 	       (before->frontier < conf_index && now->frontier >= conf_index) ||
+	       (before->frontier == 0) != (now->frontier == 0) ||
 	       before->parked != now->parked ||
 	       before->importing != now->importing ||
 	       before->full != now->full || before->stalls != now->stalls ||

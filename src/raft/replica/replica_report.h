@@ -48,7 +48,7 @@ struct replica_health {
 	uint64_t raft_id;
 	uint64_t age_ms; /* of the report; UINT64_MAX: none came yet */
 	struct replica_report report;
-	uint64_t best;    /* the highest frontier that it ever reported */
+	uint64_t best;    /* the highest frontier since its last damage */
 	uint64_t matched; /* last index that it acknowledged in this term */
 };
 
@@ -59,5 +59,30 @@ struct replica_health {
  */
 unsigned replica_get_health(struct replica *replica,
 			    struct replica_health *list, unsigned max);
+
+/* ---- damaged bodies; any thread unless noted ---- */
+
+/* The node checks this replica's bodies. Call it before replica_start. */
+void replica_enable_audit(struct replica *replica);
+
+/* While the table of missing bodies may be incomplete, the frontier is 0. */
+void replica_set_unverified(struct replica *replica, bool unverified);
+
+/* On the log loop: the node has lost these bodies (struct sha256). */
+void replica_bodies_damaged(struct replica *replica, struct slice hashes);
+
+/* Some of those are not in the table yet. */
+bool replica_damage_is_queued(struct replica *replica);
+
+/* The table has a body that holds the frontier at 0. */
+bool replica_has_damage(struct replica *replica);
+
+/*
+ * One of two voters may become the only one. Its frontier stays below that
+ * configuration until the node has read all its bodies. Returns the value for
+ * replica_read_check_done; 0: no check is due.
+ */
+uint64_t replica_read_check_due(struct replica *replica);
+void replica_read_check_done(struct replica *replica, uint64_t check);
 
 #endif

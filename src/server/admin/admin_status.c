@@ -1,5 +1,5 @@
 /*
- * init, status, stop, verify.
+ * init, status, stop.
  */
 #include "base/base64.h"
 #include "base/log.h"
@@ -8,7 +8,6 @@
 #include "cluster/directory/directory.h"
 #include "cluster/directory/migration.h"
 #include "cluster/mailgroup/mailgroup.h"
-#include "cluster/directory/names_verify.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/admin.h"
@@ -25,7 +24,6 @@
 #include "server/admin/admin_user_move.h"
 #include "server/admin/troubles.h"
 #include "server/conn/meters.h"
-#include "store/pages/check.h"
 
 /* ---- init, stop ---- */
 
@@ -327,172 +325,4 @@ void admin_status(struct admin_call *call)
 		json_object_set_new(result, "reconcile", reconciled);
 	json_object_set_new(result, "migrations", migrations_json(node));
 	admin_status_user_moves(call, result);
-}
-
-/* ---- verify ---- */
-
-/* Findings that are told one by one; the rest is only counted. */
-#define FINDINGS_TOLD 100
-
-struct verify_state {
-	unsigned group; /* being walked */
-	uint64_t findings;
-	uint64_t rows;
-	uint64_t missing; /* rows whose body is not here */
-	json_t *told;
-	struct body_verify bodies;
-};
-
-static void verify_fini(struct admin_call *call)
-{
-	struct verify_state *state = call->state;
-
-	json_decref(state->told);
-	mem_free(state);
-}
-
-static void add_finding(struct verify_state *state, uint32_t group,
-			const char *text)
-{
-	struct buf shown = { 0 };
-
-	state->findings++;
-	if (json_array_size(state->told) == FINDINGS_TOLD)
-		return;
-	printable_add(slice_str(text), &shown);
-	json_array_append_new(state->told, json_pack("{s:I, s:s}", "group",
-						     (json_int_t)group, "text",
-						     buf_cstr(&shown)));
-	buf_fini(&shown);
-}
-
-static void finding(void *arg, const char *text)
-{
-	struct admin_call *call = arg;
-	struct verify_state *state = call->state;
-
-	add_finding(state, node_group(call->node, state->group)->number, text);
-}
-
-static void check_body(void *arg, const struct sha256 *hash, uint64_t mailbox,
-		       uint32_t uid)
-{
-	struct admin_call *call = arg;
-	struct verify_state *state = call->state;
-	struct buf text = { 0 };
-	uint64_t length;
-
-	state->rows++;
-	if (body_length(call->node->bodies, hash, &length) == ERR_NONE)
-		return;
-	state->missing++;
-	buf_printf(&text, "mailbox %llu UID %u: its body is not on this node",
-		   (unsigned long long)mailbox, (unsigned)uid);
-	finding(call, buf_cstr(&text));
-	buf_fini(&text);
-}
-
-static void verify_rows(struct admin_call *call, struct store_txn *txn)
-{
-	struct verify_state *state = call->state;
-	struct mailgroup_body_position position = { 0 };
-
-	if (node_group(call->node, state->group)->number == 0) {
-		directory_verify(txn, finding, call);
-		names_verify(txn,
-			     user_names_default_domain(call->node->settings),
-			     finding, call);
-		return;
-	}
-	mailgroup_verify(txn, finding, call);
-	while (mailgroup_bodies(txn, &position, 1000, check_body, call))
-		;
-}
-
-static void verify_group(struct admin_call *call)
-{
-	struct verify_state *state = call->state;
-	struct node_group *group = node_group(call->node, state->group);
-	struct store_env *env = replica_env(group->replica);
-	struct store_txn *txn;
-
-	if (!env || store_read_begin(env, &txn)) {
-		add_finding(state, group->number,
-			    "the group is parked: it cannot be read");
-		return;
-	}
-	verify_rows(call, txn);
-	if (store_txn_error(txn))
-		add_finding(state, group->number, "a damaged row was found");
-	store_end(&txn);
-	if (store_env_check(env, NULL))
-		add_finding(state, group->number,
-			    "the database file cannot be read completely");
-}
-
-static void verify_end(struct admin_call *call)
-{
-	struct verify_state *state = call->state;
-
-	admin_ok(call, json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:O}",
-				 "findings", (json_int_t)state->findings,
-				 "messages", (json_int_t)state->rows, "missing",
-				 (json_int_t)state->missing, "bodies",
-				 (json_int_t)state->bodies.bodies, "octets",
-				 (json_int_t)state->bodies.octets, "damaged",
-				 (json_int_t)state->bodies.damaged, "told",
-				 state->told));
-}
-
-static void bodies_progress(struct body_verify *verify)
-{
-	struct admin_call *call = verify->owner;
-	struct body_stats stats;
-
-	verify->stop = admin_is_gone(call);
-	body_store_get_stats(call->node->bodies, &stats);
-	admin_progress_step(call, SLICE_LIT("bodies"), verify->octets,
-			    stats.raw_bytes);
-}
-
-static void bodies_done(struct body_verify *verify)
-{
-	struct admin_call *call = verify->owner;
-	struct verify_state *state = call->state;
-
-	state->findings += verify->damaged;
-	if (verify->err)
-		admin_fail(call, verify->err, "bodies: %s",
-			   err_text(verify->err));
-	else
-		verify_end(call);
-}
-
-static void verify_next(struct admin_call *call)
-{
-	struct verify_state *state = call->state;
-
-	state->group++;
-	if (state->group < call->node->group_count) {
-		admin_progress_step(call, SLICE_LIT("groups"), state->group,
-				    call->node->group_count);
-		admin_on_pool(call, verify_group, verify_next);
-		return;
-	}
-	state->bodies = (struct body_verify){
-		.home = io_loop_executor(call->node->main),
-		.owner = call,
-		.progress = bodies_progress,
-	};
-	body_verify(call->node->bodies, &state->bodies, bodies_done);
-}
-
-void admin_verify(struct admin_call *call)
-{
-	struct verify_state *state = mem_zalloc(1, sizeof(*state));
-
-	state->told = json_array();
-	call->state = state;
-	call->fini = verify_fini;
-	admin_on_pool(call, verify_group, verify_next);
 }

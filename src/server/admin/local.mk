@@ -5,6 +5,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/health/admin_clock.h \
 	src/server/admin/index/admin_index.c \
 	src/server/admin/index/admin_index.h \
+	src/server/admin/repair/admin_repair.c \
+	src/server/admin/repair/admin_verify.c \
+	src/server/admin/repair/message_name.c \
+	src/server/admin/repair/message_name.h \
 	src/server/admin/queue/admin_queue.c \
 	src/server/admin/queue/admin_queue.h \
 	src/server/admin/upgrade/admin_upgrade.c \

@@ -18,6 +18,7 @@
 #include "node/core/quarantine.h"
 #include "raft/replica/divergence/divergence.h"
 #include "node/core/remotes.h"
+#include "node/jobs/body_audit.h"
 #include "server/conn/server.h"
 #include "server/sieve/sender.h"
 #include "server/sieve/sieve_service.h"
@@ -177,6 +178,13 @@ static void check_body_index(const struct node *node,
 	if (stats.parked)
 		buf_add_str(out, "the index of message bodies is damaged, so "
 				 "new mail is refused");
+}
+
+static void check_bodies(const struct node *node,
+			 const struct trouble_facts *facts unused_arg,
+			 struct buf *out)
+{
+	body_audit_describe(node->audit, out);
 }
 
 static bool is_parked(const struct node *node unused_arg,
@@ -421,6 +429,11 @@ const struct trouble_check trouble_checks[] = {
 	  "its replicas away" },
 	{ "body_index", check_body_index,
 	  "restart murderd, which rebuilds the index, and check the disk" },
+	{ "bodies_damaged", check_bodies,
+	  "check the disk; the node fetches them from other replicas. On that "
+	  "node, `murderctl verify` names the messages, `murderctl repair "
+	  "--from BACKUP` restores those that no replica has, and `murderctl "
+	  "recover bodies --yes` gives them up" },
 	{ "log_damaged", check_log_damaged,
 	  "start all other nodes, and check the disk; if they are lost for "
 	  "good, run `murderctl recover`" },

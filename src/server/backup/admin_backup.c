@@ -2,10 +2,12 @@
  * The small requests of backup, restore and export. murderctl directs the work
  * and owns the files; no request depends on an earlier one.
  */
+#include "server/backup/admin_backup.h"
+
 #include "base/mem.h"
 #include "cluster/directory/migration.h"
 #include "node/core/cluster_clock.h"
-#include "server/admin/admin_call.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"
 
@@ -124,20 +126,22 @@ static void read_group(struct admin_call *call, uint32_t group)
 	query_start(query, read_answered);
 }
 
+_Static_assert(BACKUP_KEPT_BIT == MAILGROUP_KEPT_BIT, "the same ids");
+
 /* An outdated directory leads to ERR_MOVED, and murderctl asks again. */
-void admin_backup_read(struct admin_call *call)
+bool admin_backup_group(struct admin_call *call, uint32_t *group_r)
 {
-	uint64_t id = field_number(call->args, "mailbox");
+	uint64_t id = field_number(call->args, "mailbox") & ~BACKUP_KEPT_BIT;
 	struct directory_mailbox mailbox;
 	struct store_txn *txn;
 	enum err err;
 
 	if (id == 0) {
-		read_group(call, (uint32_t)field_number(call->args, "group"));
-		return;
+		*group_r = (uint32_t)field_number(call->args, "group");
+		return true;
 	}
 	if (!admin_read(call, 0, &txn))
-		return;
+		return false;
 	err = directory_mailbox_find_id(txn, id, &mailbox) ? ERR_NONE
 							   : ERR_GONE;
 	if (store_txn_error(txn))
@@ -146,7 +150,16 @@ void admin_backup_read(struct admin_call *call)
 	if (err)
 		admin_fail(call, err, "%s", err_text(err));
 	else
-		read_group(call, mailbox.group);
+		*group_r = mailbox.group;
+	return !err;
+}
+
+void admin_backup_read(struct admin_call *call)
+{
+	uint32_t group;
+
+	if (admin_backup_group(call, &group))
+		read_group(call, group);
 }
 
 /* ---- restore.look ---- */

@@ -20,6 +20,9 @@
 #define BACKUP_VACATION_MAX 300          /* records of one restore.vacation */
 #define BACKUP_DOCUMENT_MAX (256 * 1024 * 1024) /* bytes of any answer */
 
+/* In a request's mailbox id: the expunged mail that is kept of it. */
+#define BACKUP_KEPT_BIT (1ull << 62)
+
 /* Cluster settings that backup and restore keep for themselves. */
 #define BACKUP_SETTING_LAST "backup.last"     /* Unix seconds */
 #define BACKUP_SETTING_ORIGIN "backup.origin" /* the cluster restored from */

@@ -16,6 +16,10 @@ src_server_libserver_a_SOURCES += \
 	src/server/backup/records_roster.c \
 	src/server/backup/records_scripts.c \
 	src/server/backup/records_user.c \
+	src/server/backup/absent.c \
+	src/server/backup/absent.h \
+	src/server/backup/admin_backup.h \
+	src/server/backup/restore_body.c \
 	src/server/backup/restore_mail.c \
 	src/server/backup/restore_records.c \
 	src/server/backup/vacation.c \

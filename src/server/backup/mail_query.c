@@ -4,6 +4,7 @@
  */
 #include "server/backup/mail_query.h"
 
+#include "server/backup/absent.h"
 #include "server/backup/fields.h"
 #include "server/backup/mail_read.h"
 
@@ -34,11 +35,14 @@ static enum err read_bodies(struct query_run *run, const json_t *request)
 static enum err run_request(struct query_run *run)
 {
 	json_t *request = field_parse(run->request);
-	enum err err =
-		wants_bodies(request)
-			? read_bodies(run, request)
-			: mail_read_tables(run->txn, request, run->answer);
+	enum err err = ERR_NONE;
 
+	if (wants_bodies(request))
+		err = read_bodies(run, request);
+	else if (strcmp(field_string(request, "what"), "absent") == 0)
+		absent_list(run, request);
+	else
+		err = mail_read_tables(run->txn, request, run->answer);
 	json_decref(request);
 	return err;
 }

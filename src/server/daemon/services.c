@@ -17,6 +17,7 @@
 #include "node/core/node_courier.h"
 #include "node/core/quarantine.h"
 #include "node/core/roster.h"
+#include "node/jobs/body_audit.h"
 #include "node/jobs/claims.h"
 #include "node/jobs/compactor.h"
 #include "node/jobs/copies.h"
@@ -64,6 +65,8 @@
 	  courier_is_busy, courier_free) \
 	X(node, repair, node_repair_new, repair_stop, \
 	  repair_is_busy, repair_free) \
+	X(node, audit, body_audit_new, body_audit_stop, \
+	  body_audit_is_busy, body_audit_free) \
 	X(daemon, intents, intents_new, intents_stop, \
 	  never_busy, intents_free) \
 	X(daemon, holds, holds_new, holds_stop, holds_is_busy, holds_free) \

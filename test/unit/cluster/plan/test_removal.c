@@ -44,6 +44,7 @@ static void trio_init(struct trio *trio)
 			.vote = PLAN_VOTE_VOTER,
 			.open = true,
 			.applied_index = END,
+			.frontier = END,
 		};
 	}
 	plan_limits_init(&trio->cluster.limits);

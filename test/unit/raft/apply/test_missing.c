@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/disk.h"
@@ -311,3 +312,34 @@ Test(missing, the_group_agrees_that_a_body_is_lost)
 	node_stop(node);
 	node_free(node);
 }
+
+static uint64_t frontier_after_damage(void)
+{
+	struct sha256 hash = hash_of("damaged");
+	struct table t = table_new();
+	uint64_t index;
+
+	named(&t, "damaged", 5, true);
+	missing_damaged(t.txn, &hash, 9);
+	index = frontier(&t, 9);
+	came(&t, "damaged");
+	cr_expect_eq(frontier(&t, 9), 9);
+	missing_lost(t.txn, &hash, 9);
+	missing_damaged(t.txn, &hash, 10);
+	cr_expect_eq(missing_count(t.txn), 0);
+	table_free(&t);
+	return index;
+}
+
+Test(missing, damage_holds_the_frontier_at_0_until_repaired_or_given_up)
+{
+	cr_expect_eq(frontier_after_damage(), 0);
+}
+
+#ifdef ENABLE_FAULTS
+Test(missing, damage_unrecorded__leaves_the_frontier)
+{
+	fault_set_mutant("damage_unrecorded");
+	cr_expect_eq(frontier_after_damage(), 9);
+}
+#endif

@@ -1,0 +1,22 @@
+/*
+ * Lets a backup store again what `backup verify` has found damaged.
+ *
+ * Verify leaves the empty file packs/NAME.pack.damaged. A backup treats the
+ * unreadable blobs of such a pack as absent. It deletes the pack once every
+ * snapshot is whole without those blobs.
+ */
+#ifndef CMD_BACKUP_HEAL_H
+#define CMD_BACKUP_HEAL_H
+
+#include "cmd/backup/check.h"
+
+/* Marks all pack files but those that are keys of `intact`. */
+void heal_mark(struct archive *archive, const json_t *intact);
+
+/* Before a backup: hides damaged blobs, and then clears archive->complete. */
+void heal_begin(struct archive *archive);
+
+/* After its snapshot was added. What stays damaged is a warning. */
+void heal_finish(const struct ctl *ctl, struct archive *archive);
+
+#endif

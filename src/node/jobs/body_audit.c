@@ -1,0 +1,392 @@
+/*
+ * The audit of a node's bodies (body_audit.h). This file watches the store, and
+ * gives each group (group_audit.h) its work.
+ *
+ *   LOAD -> SURVEY -> idle
+ *   news, or every PROBE_MS: PROBE -> SURVEY -> CHECKPOINT -> idle
+ *
+ * SURVEY runs if a file has changed, and CHECKPOINT if a body is damaged: the
+ * index must still know that after a crash. A step that fails is repeated after
+ * the next probe.
+ */
+#include "node/jobs/body_audit.h"
+
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "base/mem.h"
+#include "node/core/node.h"
+#include "node/jobs/audit_file.h"
+#include "node/jobs/group_audit.h"
+#include "raft/replica/replica_report.h"
+#include "store/body_damage.h"
+
+#define TICK_MS 200
+#define PROBE_MS 5000
+
+struct body_audit {
+	struct node *node;
+	struct timer timer;
+	struct list groups; /* struct group_audit, of retired replicas too */
+	struct audit_turn turn;
+	bool stopped;
+	bool busy; /* one of the steps is under way */
+	bool loaded;
+	bool suspicious; /* of all groups, until the steps have ended */
+	bool survey_due;
+	bool checkpoint_due;
+	uint64_t probe_at_ms;
+
+	/* A worker's during LOAD and PROBE. */
+	struct audit_file file;
+	bool saves;
+	bool files_changed;
+	struct body_damage damage;
+
+	struct task task;
+	struct body_survey survey;
+	struct body_checkpoint checkpoint;
+};
+
+static void advance(struct body_audit *audit);
+
+static struct executor *home_of(const struct body_audit *audit)
+{
+	return io_loop_executor(audit->node->main);
+}
+
+/* ---- the groups ---- */
+
+static struct group_audit *audit_of(struct body_audit *audit,
+				    struct node_group *group)
+{
+	if (!group->audit) {
+		group->audit = group_audit_new(group, &audit->turn);
+		list_append(&audit->groups, &group->audit->link);
+	}
+	return group->audit;
+}
+
+static struct group_audit *audit_at(struct body_audit *audit, unsigned place)
+{
+	return audit_of(audit, node_group(audit->node, place));
+}
+
+static bool store_is_suspect(const struct body_audit *audit)
+{
+	struct body_stats stats;
+
+	if (MUTANT("damage_unrecorded"))
+		return false;
+	body_store_get_stats(audit->node->bodies, &stats);
+	return audit->suspicious || stats.parked ||
+	       body_damage_is_pending(audit->node->bodies);
+}
+
+static void advance_groups(struct body_audit *audit)
+{
+	bool suspect = store_is_suspect(audit);
+
+	for (unsigned i = 1; i < audit->node->group_count; i++) {
+		struct group_audit *group = audit_at(audit, i);
+
+		group_audit_advance(group);
+		replica_set_unverified(group->replica,
+				       suspect || group_audit_suspects(group));
+	}
+}
+
+static void turn_ended(struct audit_turn *turn)
+{
+	advance(container_of(turn, struct body_audit, turn));
+}
+
+static void fetch_failed(void *arg, const struct courier_fetch *fetch,
+			 bool scrub)
+{
+	struct body_audit *audit = arg;
+	struct node_group *group = node_group_find(audit->node, fetch->group);
+
+	if (!group)
+		return;
+	if (scrub || fetch->err == ERR_MISSING_BODY)
+		group_audit_add(audit_of(audit, group), &fetch->hash,
+				AUDIT_NOT_FOUND);
+	else if (fetch->err == ERR_UNAVAILABLE)
+		group_audit_add(audit_of(audit, group), &fetch->hash,
+				AUDIT_UNREACHABLE);
+}
+
+/* ---- the steps ---- */
+
+static void steps_end(struct body_audit *audit)
+{
+	audit->busy = false;
+	audit->suspicious = audit->survey_due;
+	advance(audit);
+}
+
+static void checkpoint_done(struct body_checkpoint *checkpoint)
+{
+	struct body_audit *audit = checkpoint->owner;
+
+	audit->checkpoint_due = checkpoint->err != ERR_NONE;
+	steps_end(audit);
+}
+
+static void checkpoint_if_due(struct body_audit *audit)
+{
+	if (!audit->checkpoint_due || audit->stopped) {
+		steps_end(audit);
+		return;
+	}
+	audit->checkpoint = (struct body_checkpoint){ .home = home_of(audit),
+						      .owner = audit };
+	body_store_checkpoint(audit->node->bodies, &audit->checkpoint,
+			      checkpoint_done);
+}
+
+static void survey_done(struct body_survey *survey)
+{
+	struct body_audit *audit = survey->owner;
+
+	audit->survey_due = survey->err != ERR_NONE;
+	if (audit->files_changed) /* a file may also have come back */
+		repair_wake(audit->node->repair);
+	checkpoint_if_due(audit);
+}
+
+static void survey_if_due(struct body_audit *audit)
+{
+	if (!audit->survey_due || audit->stopped) {
+		checkpoint_if_due(audit);
+		return;
+	}
+	audit->survey =
+		(struct body_survey){ .home = home_of(audit), .owner = audit };
+	body_survey(audit->node->bodies, &audit->survey, survey_done);
+}
+
+static void probe_done(struct task *task)
+{
+	struct body_audit *audit = container_of(task, struct body_audit, task);
+	const struct body_damage *damage = &audit->damage;
+
+	for (unsigned i = 1; i < audit->node->group_count; i++) {
+		struct group_audit *group = audit_at(audit, i);
+
+		if (damage->widespread)
+			group_audit_add_all(group);
+		for (unsigned n = 0; n < damage->count; n++)
+			group_audit_add(group, &damage->suspects[n],
+					AUDIT_DAMAGED);
+	}
+	audit->survey_due |= audit->files_changed;
+	audit->checkpoint_due |= damage->widespread || damage->count > 0;
+	survey_if_due(audit);
+}
+
+/* A suspect may have been fetched since, or its read error has passed. */
+static void probe_run(struct task *task)
+{
+	struct body_audit *audit = container_of(task, struct body_audit, task);
+	struct body_store *store = audit->node->bodies;
+	struct body_damage *damage = &audit->damage;
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < damage->count; i++)
+		if (body_check(store, &damage->suspects[i]) != ERR_NONE)
+			damage->suspects[kept++] = damage->suspects[i];
+	damage->count = kept;
+	audit->files_changed = body_damage_probe(store);
+	if (audit->saves)
+		audit_file_write(audit->node, &audit->file);
+	task_post(home_of(audit), task, probe_done);
+}
+
+static void probe_if_due(struct body_audit *audit)
+{
+	struct node *node = audit->node;
+	uint64_t now_ms = clock_mono_ms(io_loop_clock(node->main));
+	uint64_t checked = audit->file.scrub.checked;
+
+	if (now_ms < audit->probe_at_ms &&
+	    !body_damage_is_pending(node->bodies))
+		return;
+	audit->busy = true;
+	audit->probe_at_ms = now_ms + TUNED(body_probe_ms, PROBE_MS);
+	body_damage_take(node->bodies, &audit->damage);
+	audit->suspicious |=
+		audit->damage.widespread || audit->damage.count > 0;
+	audit->file.scrub = repair_scrub_progress(node->repair);
+	audit->saves = audit->file.scrub.checked != checked;
+	task_post(io_pool_executor(node->pool), &audit->task, probe_run);
+}
+
+static void load_done(struct task *task)
+{
+	struct body_audit *audit = container_of(task, struct body_audit, task);
+	struct node *node = audit->node;
+	struct audit_file *file = &audit->file;
+
+	audit->loaded = true;
+	audit->suspicious =
+		file->clean_start == 0 ||
+		file->clean_start + 1 != node_start_count(node) ||
+		file->fingerprint != body_fingerprint_at_open(node->bodies);
+	file->clean_start = 0;
+	for (unsigned i = 1; i < node->group_count; i++) {
+		struct group_audit *group = audit_at(audit, i);
+
+		if (audit->suspicious && group->group->reopened)
+			group_audit_add_all(group);
+	}
+	repair_scrub_resume(node->repair, &file->scrub);
+	survey_if_due(audit);
+}
+
+static void load_run(struct task *task)
+{
+	struct body_audit *audit = container_of(task, struct body_audit, task);
+
+	audit_file_read(audit->node, &audit->file);
+	task_post(home_of(audit), task, load_done);
+}
+
+static void advance(struct body_audit *audit)
+{
+	if (audit->stopped)
+		return;
+	if (!audit->busy && audit->loaded) {
+		probe_if_due(audit);
+	} else if (!audit->busy) {
+		audit->busy = true;
+		task_post(io_pool_executor(audit->node->pool), &audit->task,
+			  load_run);
+	}
+	advance_groups(audit);
+}
+
+static void tick(struct timer *timer)
+{
+	struct body_audit *audit =
+		container_of(timer, struct body_audit, timer);
+
+	advance(audit);
+	timer_set(io_loop_timers(audit->node->main), timer, TICK_MS);
+}
+
+/* ---- for other services ---- */
+
+void body_audit_request(struct body_audit *audit, uint32_t group)
+{
+	struct node_group *found = node_group_find(audit->node, group);
+
+	if (found)
+		group_audit_add_all(audit_of(audit, found));
+	advance(audit);
+}
+
+bool body_audit_is_settled(struct body_audit *audit)
+{
+	advance(audit);
+	for (unsigned i = 1; i < audit->node->group_count; i++)
+		if (group_audit_suspects(audit_at(audit, i)))
+			return false;
+	return !store_is_suspect(audit);
+}
+
+bool body_audit_has_damage(struct body_audit *audit)
+{
+	for (unsigned i = 1; i < audit->node->group_count; i++)
+		if (replica_has_damage(audit_at(audit, i)->replica))
+			return true;
+	return !body_audit_is_settled(audit);
+}
+
+bool body_audit_is_working(const struct body_audit *audit)
+{
+	return audit->busy || audit->turn.taken;
+}
+
+uint64_t body_audit_count(const struct body_audit *audit)
+{
+	const struct node *node = audit->node;
+	uint64_t count = 0;
+
+	for (unsigned i = 1; i < node->group_count; i++) {
+		const struct group_audit *group = node_group(node, i)->audit;
+
+		if (group && group->found_damage &&
+		    replica_has_damage(group->replica))
+			count += replica_missing(group->replica);
+	}
+	return count;
+}
+
+void body_audit_describe(const struct body_audit *audit, struct buf *out)
+{
+	uint64_t count = body_audit_count(audit);
+
+	if (count > 0)
+		buf_printf(out,
+			   "message bodies are missing or damaged (%" PRIu64
+			   " in %s/bodies)",
+			   count, audit->node->settings->data);
+}
+
+/* ---- life ---- */
+
+struct body_audit *body_audit_new(struct node *node)
+{
+	struct body_audit *audit = mem_zalloc(1, sizeof(*audit));
+
+	audit->node = node;
+	audit->suspicious = true;
+	audit->survey_due = true;
+	audit->turn.ended = turn_ended;
+	list_init(&audit->groups);
+	repair_on_failure(node->repair, fetch_failed, audit);
+	timer_init(&audit->timer, tick);
+	timer_set(io_loop_timers(node->main), &audit->timer, 0);
+	return audit;
+}
+
+void body_audit_stop(struct body_audit *audit)
+{
+	audit->stopped = true;
+	audit->turn.stopped = true;
+	audit->survey.stop = true;
+	timer_stop(io_loop_timers(audit->node->main), &audit->timer);
+}
+
+bool body_audit_is_busy(const struct body_audit *audit)
+{
+	return audit->busy || audit->turn.active > 0;
+}
+
+static void save(struct body_audit *audit)
+{
+	struct node *node = audit->node;
+	struct audit_file *file = &audit->file;
+
+	file->scrub = repair_scrub_progress(node->repair);
+	if (!body_fingerprint_at_close(node->bodies, &file->fingerprint) &&
+	    !body_audit_has_damage(audit))
+		file->clean_start = node_start_count(node);
+	audit_file_write(node, file);
+}
+
+void body_audit_free(struct body_audit **auditp)
+{
+	struct body_audit *audit = *auditp;
+	struct list *link;
+
+	*auditp = NULL;
+	body_audit_stop(audit);
+	if (audit->loaded && audit->node->stopped)
+		save(audit);
+	while ((link = list_take(&audit->groups)))
+		group_audit_free(LIST_ENTRY(link, struct group_audit, link));
+	mem_free(audit);
+}

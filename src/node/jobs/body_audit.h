@@ -1,0 +1,48 @@
+/*
+ * The audit turns what is found about damaged bodies into rows of the groups'
+ * tables of missing bodies (raft/apply/missing.h), which status, repair and
+ * membership changes use. See docs/design/bodies.md.
+ *
+ * From the moment that damage is suspected until its rows are stored, the
+ * replica is unverified, and reports frontier 0.
+ *
+ * All calls are made on the main loop.
+ */
+#ifndef NODE_JOBS_BODY_AUDIT_H
+#define NODE_JOBS_BODY_AUDIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+
+struct body_audit;
+struct node;
+
+/* Needs node->repair. */
+struct body_audit *body_audit_new(struct node *node);
+void body_audit_stop(struct body_audit *audit);
+bool body_audit_is_busy(const struct body_audit *audit);
+
+/* When the loops have ended. Blocking: it saves its state. */
+void body_audit_free(struct body_audit **auditp);
+
+/* Some message of the group lacks its body, and the table does not say so. */
+void body_audit_request(struct body_audit *audit, uint32_t group);
+
+/* Is any damage suspected, or recorded and not yet repaired? */
+bool body_audit_has_damage(struct body_audit *audit);
+
+/* Is all suspected damage recorded? */
+bool body_audit_is_settled(struct body_audit *audit);
+
+/* It reads files or tables, as opposed to waiting for a group. */
+bool body_audit_is_working(const struct body_audit *audit);
+
+/* Missing bodies of the groups in which it has found damage. */
+uint64_t body_audit_count(const struct body_audit *audit);
+
+/* Appends the problem, if bodies are lost or damaged on this node. */
+void body_audit_describe(const struct body_audit *audit, struct buf *out);
+
+#endif

@@ -1,0 +1,224 @@
+/*
+ * Compares the segment files with the index (body_damage.h).
+ *
+ *   CLOSE (writer) -> FLUSH (indexer) -> COMPARE (pool) <-> home
+ *
+ * Compaction changes a segment's row before its file. So a file counts as too
+ * short only against a row that was read after its size.
+ */
+#include <inttypes.h>
+
+#include "base/log.h"
+#include "store/body_impl.h"
+
+#define SURVEY_SLICE 64 /* files of one step */
+#define SURVEY_LOGGED_MAX 10
+#define SURVEY_END UINT64_MAX
+
+struct extent {
+	uint64_t segment;
+	uint64_t end; /* bytes that the file must have */
+};
+
+/* Up to `max` segments with bodies, from `*next` on, which it moves. */
+static enum err list_indexed(struct body_store *store, uint64_t *next,
+			     struct extent *list, unsigned max,
+			     unsigned *count_r)
+{
+	struct body_segment_row row;
+	struct store_cursor cursor;
+	struct store_key key;
+	struct store_txn *txn;
+	enum err err = store_read_begin(store->index, &txn);
+	bool more;
+
+	*count_r = 0;
+	if (err != ERR_NONE)
+		return err;
+	body_index_segment_key(&key, *next);
+	store_cursor_init(&cursor, txn, BODY_TABLE_SEGMENT);
+	more = store_cursor_seek(&cursor, store_key_slice(&key));
+	while (more && body_index_segment_row(&cursor, next, &row) &&
+	       max-- > 0) {
+		if (row.live > 0)
+			list[(*count_r)++] = (struct extent){ *next, row.end };
+		more = store_cursor_next(&cursor);
+	}
+	if (!more)
+		*next = SURVEY_END;
+	store_cursor_fini(&cursor);
+	err = store_txn_error(txn);
+	store_end(&txn);
+	return err;
+}
+
+/* BODY_SEGMENT_WHOLE if it is long enough; 0 if it cannot be opened. */
+static uint64_t measure(struct body_store *store, const struct extent *extent)
+{
+	struct disk *disk = store->disk;
+	struct buf path = { 0 };
+	const char *name =
+		body_segment_path(store->path, extent->segment, &path);
+	enum err err = ERR_IO;
+	uint64_t size = 0;
+
+	for (unsigned i = 0; i < BODY_READ_TRIES && err == ERR_IO; i++) {
+		int fd;
+
+		err = disk->open(disk, name, DISK_READ, &fd);
+		if (err != ERR_NONE)
+			continue;
+		err = disk->size(disk, fd, &size);
+		disk->close(disk, fd);
+	}
+	buf_fini(&path);
+	if (err == ERR_NOTFOUND || err == ERR_IO)
+		return 0;
+	if (err != ERR_NONE) /* says nothing about the file */
+		return body_gaps_size(store, extent->segment);
+	return size < extent->end ? size : BODY_SEGMENT_WHOLE;
+}
+
+/* ---- the probe ---- */
+
+static bool any_changed(struct body_store *store, const struct extent *list,
+			unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (measure(store, &list[i]) !=
+		    body_gaps_size(store, list[i].segment))
+			return true;
+	return false;
+}
+
+bool body_damage_probe(struct body_store *store)
+{
+	struct extent list[SURVEY_SLICE];
+	unsigned count = 0;
+	uint64_t suspect;
+
+	body_lock(store);
+	suspect = store->suspect_segment;
+	TREE_FOREACH (&store->fresh.segments, it) {
+		const struct pending_segment *note =
+			TREE_ENTRY(it, struct pending_segment, node);
+
+		if (count < SURVEY_SLICE)
+			list[count++] =
+				(struct extent){ note->segment, note->end };
+	}
+	body_unlock(store);
+	if (any_changed(store, list, count))
+		return true;
+	if (!list_indexed(store, &suspect, list, 1, &count) &&
+	    any_changed(store, list, count))
+		return true;
+	if (store->probe_next == SURVEY_END)
+		store->probe_next = 0;
+	return !list_indexed(store, &store->probe_next, list, SURVEY_SLICE,
+			     &count) &&
+	       any_changed(store, list, count);
+}
+
+/* ---- the survey ---- */
+
+static enum err compare(struct body_survey *survey, const struct extent *extent)
+{
+	struct body_store *store = survey->store;
+	uint64_t known = body_gaps_size(store, extent->segment);
+	uint64_t size = measure(store, extent);
+	uint64_t from = extent->segment;
+	struct extent now;
+	unsigned count;
+	enum err err;
+
+	if (size > known)
+		body_gaps_set_size(store, extent->segment, size);
+	if (size >= known)
+		return ERR_NONE;
+	err = list_indexed(store, &from, &now, 1, &count);
+	if (err || count == 0 || now.segment != extent->segment ||
+	    size >= now.end)
+		return err;
+	body_gaps_set_size(store, extent->segment, size);
+	if (survey->lost++ < SURVEY_LOGGED_MAX)
+		LOG_ERROR("%s: segment %" PRIu64 " is missing or truncated: "
+			  "%" PRIu64 " of %" PRIu64 " bytes can be read",
+			  store->path, extent->segment, size, now.end);
+	return ERR_NONE;
+}
+
+static void survey_step(struct task *task);
+
+static void survey_compare(struct task *task)
+{
+	struct body_survey *survey =
+		container_of(task, struct body_survey, task);
+	struct extent list[SURVEY_SLICE];
+	unsigned count;
+
+	survey->err = list_indexed(survey->store, &survey->next, list,
+				   SURVEY_SLICE, &count);
+	for (unsigned i = 0; i < count && !survey->err; i++)
+		survey->err = compare(survey, &list[i]);
+	task_post(survey->home, task, survey_step);
+}
+
+static void survey_step(struct task *task)
+{
+	struct body_survey *survey =
+		container_of(task, struct body_survey, task);
+
+	if (!survey->err && survey->next != SURVEY_END) {
+		if (!survey->stop) {
+			task_post(survey->store->pool, task, survey_compare);
+			return;
+		}
+		survey->err = ERR_CANCELLED;
+	}
+	body_background_end(survey->store);
+	survey->done(survey);
+}
+
+static void survey_flush(struct task *task)
+{
+	struct body_survey *survey =
+		container_of(task, struct body_survey, task);
+
+	survey->err = body_index_flush(survey->store);
+	task_post(survey->home, task, survey_step);
+}
+
+/* Repair needs a place to write to, even if the directory was deleted. */
+static void restore_directory(struct disk *disk, const char *path)
+{
+	if (disk->mkdir(disk, path) == ERR_NONE)
+		LOG_ERROR("%s was deleted; creating it again: %s", path,
+			  err_text(body_directory_make(disk, path)));
+}
+
+static void survey_close(struct task *task)
+{
+	struct body_survey *survey =
+		container_of(task, struct body_survey, task);
+	struct body_store *store = survey->store;
+
+	restore_directory(store->disk, store->path);
+	restore_directory(store->disk, store->index_path);
+	body_writer_release_all(store);
+	body_files_forget_all(&store->files);
+	if (survey->retry)
+		body_gaps_clear(store, false);
+	task_post(&store->serial.executor, task, survey_flush);
+}
+
+void body_survey(struct body_store *store, struct body_survey *survey,
+		 body_survey_done *done)
+{
+	survey->store = store;
+	survey->done = done;
+	survey->lost = 0;
+	survey->next = 0;
+	body_background_begin(store);
+	task_post(store->writer, &survey->task, survey_close);
+}

@@ -1,0 +1,209 @@
+#!/usr/bin/env python3
+"""Lost and damaged message bodies are recorded, reported and repaired."""
+
+import pathlib
+import shutil
+
+import backup_site as site
+import cluster
+import murder
+from damage import (MAIL, ONE_GROUP, await_repair, await_that, corrupt, delete,
+                    fill, health, mail_of, segments, truncate)
+from murder import noise, ok
+
+test = murder.Tests()
+
+
+def missing(node):
+    return sum(replica["missing_bodies"]
+               for group in node.status().get("cluster_groups", ())
+               for replica in group["replicas"])
+
+
+def filled(murders):
+    murders.user("ann")
+    fill(murders[0], MAIL)
+    murders.settle()
+    await_repair(murders.nodes)
+    return murders.nodes
+
+
+def bodies(node):
+    return pathlib.Path(node.data, "bodies")
+
+
+def delete_directory(node):
+    shutil.rmtree(bodies(node))
+
+
+@test
+def a_start_finds_lost_files_and_fetches_them():
+    with cluster.Cluster(3, ONE_GROUP) as murders:
+        node = filled(murders)[2]
+        for harm in (delete, truncate, delete_directory):
+            node.stop()
+            harm(node)
+            node.start(init=False)
+            await_that(node, lambda: node.status()["repair"]["mended"])
+            await_that(node, lambda: health(node).get("may_fail") == 1)
+            node.verify()
+
+
+@test
+def a_running_node_repairs_what_verify_finds():
+    with cluster.Cluster(3, ONE_GROUP) as murders:
+        first, _, node = filled(murders)
+        for n, harm in enumerate((delete, truncate, corrupt,
+                                  delete_directory)):
+            fill(first, [noise(100 + n, 30000)])  # opens a segment
+            murders.settle()
+            harm(node)
+            node.try_ctl("verify")
+            await_that(node, lambda: health(first)["may_fail"] == 1)
+            assert node.ctl("verify")["missing"] == 0
+            node.kill()
+            node.start(init=False)
+            node.verify()
+            murders.settle()
+
+
+@test
+def deleted_files_are_noticed_without_a_read():
+    with murder.Node() as node:
+        node.user("ann")
+        fill(node, MAIL[1:3])
+        delete(node)
+        await_that(node, lambda: missing(node) == 2)
+        await_that(node, lambda: health(node)["state"] == "trouble")
+        fill(node, MAIL[1:3])
+        node.stop()
+        node.start(init=False)
+        assert mail_of(node) == MAIL[1:3] * 2
+
+
+@test
+def an_older_copy_of_the_directory_is_noticed():
+    for before, after in (("stop", ""), ("kill", ""), ("", "stop")):
+        with murder.Node() as node, site.directory() as copy:
+            node.user("ann")
+            fill(node, MAIL[:3])
+            node.stop()
+            shutil.copytree(bodies(node), copy)
+            node.start(init=False)
+            fill(node, MAIL[4:])
+            if before:
+                getattr(node, before)()
+            delete_directory(node)
+            shutil.copytree(copy, bodies(node))
+            if after:
+                assert node.try_ctl("verify")[1]["missing"] == 2
+                node.stop()
+            node.start(init=False)
+            await_that(node, lambda node=node: missing(node) == 2)
+            await_that(node,
+                       lambda node=node: health(node)["state"] == "trouble")
+
+
+@test
+def damage_that_a_read_finds_stays_on_record():
+    with murder.Node() as node:
+        node.user("ann")
+        fill(node, MAIL[2:3])
+        corrupt(node)
+        with node.imap("ann") as imap:
+            ok(imap.select("INBOX"))
+            assert imap.fetch("1", "(BODY.PEEK[])")[0] == "NO"
+        for end in (node.kill, node.stop, None):
+            await_that(node, lambda: missing(node) == 1)
+            await_that(node, lambda: "repair --from" in node.ctl_text("status"))
+            if end:
+                end()
+                node.start(init=False)
+        assert 'user ann, folder "INBOX", UID 1' in node.run_ctl(
+            "verify").stdout
+        node.ctl("recover", "bodies", "--yes")
+        await_that(node, lambda: health(node)["state"] == "well")
+
+
+@test
+def no_node_may_fail_or_leave_until_the_repair_has_ended():
+    with cluster.Cluster(3, ONE_GROUP) as murders:
+        first, second, third = filled(murders)
+        saved = {path: path.read_bytes() for path in segments(second)}
+        for node in murders.nodes:
+            node.stop()
+            truncate(node)
+        for node in murders.nodes:
+            node.start(init=False)
+        for node in murders.nodes:
+            assert node.try_ctl("verify")[0] == 1
+            assert health(second)["may_fail"] == 0
+        await_that(first, lambda: missing(first) == 3 * len(MAIL))
+        first.ctl("leave", "n2", "--no-wait")
+        await_that(first, lambda: "have all message bodies"
+                   in first.ctl_text("status"))
+        for path, content in saved.items():
+            path.write_bytes(content)
+        murders.await_end(second)
+        third.verify()
+
+
+@test
+def the_last_node_reads_its_bodies_before_the_others_leave():
+    with cluster.Cluster(3, ONE_GROUP) as murders:
+        first, second, third = filled(murders)
+        corrupt(third)
+        murders.leave(second)
+        murders.leave(first)
+        assert mail_of(third) == MAIL
+
+
+@test
+def a_replacement_does_not_wait_for_expunged_mail():
+    with cluster.Cluster(3, ONE_GROUP) as murders:
+        first, second, _ = filled(murders)
+        site.expunge(first.imap("ann"), "INBOX", "1:5")
+        murders.settle()
+        for node in murders.nodes:
+            assert node.sweep()["bodies"] == 5
+        second.kill()
+        murders.join(murders.new_node())
+        first.ctl("replace", "n2", "n4", "--no-wait")
+        await_repair(murders.living())
+        assert mail_of(murders[3]) == MAIL[5:]
+
+
+@test
+def mail_in_flight_does_not_change_the_verdict():
+    with cluster.Cluster(3, ONE_GROUP) as murders:
+        first, _, third = filled(murders)
+        for n in range(20):
+            fill(first, [noise(200 + n, 2000000)])
+            third.try_ctl("verify")
+            assert health(third)["may_fail"] == 1
+
+
+@test
+def the_scrub_continues_after_a_restart():
+    if not murder.has_faults():
+        return
+    with murder.Node(settings='store = { scrub = "1h"; };') as node:
+        node.user("ann")
+        fill(node, MAIL[2:3])
+        intact = segments(node)
+        fill(node, MAIL[5:] + [murder.message(n) for n in range(50)])
+        corrupt(node, but=intact)
+        tune = {"MURDER_TUNE": "repair_first_ms=1000,scrub_slow_ms=1000"}
+        for checked in (1, 2):
+            node.stop()
+            node.start(env=tune, init=False)
+            await_that(node,
+                       lambda n=checked: node.status()["scrub"]["looked"] >= n)
+        await_that(node, lambda: missing(node) == 1)
+        node.stop()
+        node.start(init=False)
+        await_that(node, lambda: node.status()["scrub"]["looked"] >= 2)
+        assert not node.status()["scrub"]["running"]
+
+
+test.run()
