@@ -618,19 +618,22 @@ shared mailbox of that name exists.
 	time of deletion and the time of expiry. The message count and size are shown
 	only on nodes that have a replica of the mailbox's group.
 
-*mailbox undelete* [*--id* _n_] [_name_ [_new-name_]]
+*mailbox undelete* [*--id* _n_] [*--no-password*] [_name_ [_new-name_]]
 	Restore the most recently deleted mailbox called _name_, or the one with id
 	_n_. If the name is in use, give a _new-name_ in the same mail group: a folder
 	of the same user, or a new shared mailbox.
 
 	Messages, flags and dates are restored. The
-	UIDs and the UIDVALIDITY are new. If the mailbox returns to its original tree,
-	it also gets back its special use and its ACL, except the entries of users who
-	have been removed since.
+	UIDVALIDITY is new. If the mailbox returns to its original tree,
+	it also gets back its special use and its ACL, except the entries of users and
+	groups that have been removed since.
 
 	Undeleting the INBOX of a removed user, such as _user.jane_, also restores the
-	folders that were removed with it, and the user. The user has no password and
-	no subscriptions. If the user was removed before the cluster reached feature
+	folders that were removed with it, and the whole account, with its password
+	and administrator rights. *--no-password* leaves out those two, the proxy right
+	and the MUPDATE grant. What cannot return is listed; in JSON, as
+	_not_restored_. A user who was removed below feature level 11 gets only the
+	folders back. If the user was removed before the cluster reached feature
 	level 5, the folders are named _recovered-_ followed by a number.
 
 *mailbox purge* _name_ | *--id* _n_ | *--all*
@@ -640,6 +643,10 @@ shared mailbox of that name exists.
 	_name_ selects all deleted mailboxes of that name; the INBOX of a removed user
 	includes its folders. *--id* selects one mailbox. *--all* selects all, or with
 	*--user* all of that user.
+
+	In these three commands, *--user* means the person who has the name now, and
+	never selects the mailboxes of an earlier user of that name. To give those to
+	the present user, leave out *--user* and give a _new-name_.
 
 *unexpunge* [*--user* _name_] [*--mailbox* _name_] [*--since* _time_] [*--id* _ids_] [*--list* | *--purge*]
 	Bring back messages that were expunged within *store.keep_expunged*. They
@@ -904,7 +911,9 @@ details.
 	Add a snapshot of the running cluster to _dir_, which is created if
 	necessary. It works on any node, and writes only what _dir_ lacks. The
 	backup is compressed but not encrypted. If a message cannot be read, the
-	snapshot is written without it and the exit status is 1.
+	snapshot is written without it and the exit status is 1. It is also 1 if
+	a message that kept being moved may have been missed. Monitoring counts
+	neither snapshot.
 
 *backup list* _dir_
 	List the snapshots. This and the next two commands need no daemon.
@@ -915,7 +924,8 @@ details.
 
 *backup prune* [*--keep* _n_] [*--keep-within* _time_] [*--compact*] [*--dry-run*] _dir_
 	Delete the snapshots that are neither among the newest _n_ nor younger than
-	_time_, such as _30d_. The newest one always stays. A file is rewritten if
+	_time_, such as _30d_. The newest one always stays, and so does the newest
+	complete one. A file is rewritten if
 	more than a fifth of it is unused; with *--compact*, if any of it is.
 	If the newest snapshot is more than an hour old, ages count from it, so that a
 	wrong clock deletes nothing.
@@ -929,10 +939,16 @@ details.
 	*--at* selects the newest snapshot up to _time_: an age such as _2d_, a
 	date with an optional time of day and zone, or a snapshot's name.
 
-*restore* [*--user* _user_] [*--mailbox* _name_] [*--at* _time_] _dir_
+*restore* [*--user* _user_ [*--into* _name_]] [*--mailbox* _name_] [*--at* _time_] _dir_
 	Restore one user, one of the user's folders, or a mailbox with this internal
 	name. A missing folder comes back with its UIDs. A folder in use gets the
 	messages that it lacks, with new UIDs, and the bodies that are damaged.
+	A removed user gets the whole account
+	back, with the snapshot's password. What cannot return is listed.
+
+	If another account has the removed user's name, the restore is refused.
+	*--into* names the account that gets the mail. If there is none of that name,
+	the removed user returns under it.
 
 *export* *--user* _user_ [*--format* _maildir_|_mbox_] _dir_
 	Write the user's folders to _dir_, which must be new or empty. Dovecot opens

@@ -52,6 +52,8 @@ void ctl_print_deleted(const json_t *result)
 		printf("%s", ctl_text(mailbox, has_folder ? "folder" : "name"));
 		if (count > 1)
 			printf(" and %" PRIu64 " more", count - 1);
+		if (json_object_get(mailbox, "former_user"))
+			printf(" (of an earlier user of this name)");
 		printf("\n");
 	}
 }
@@ -59,13 +61,25 @@ void ctl_print_deleted(const json_t *result)
 void ctl_print_undeleted(const json_t *result)
 {
 	const char *user = ctl_text(result, "user_added");
+	const json_t *account = json_object_get(result, "account");
+	const json_t *losses = json_object_get(result, "not_restored");
 
 	ctl_print_count(json_array_size(json_object_get(result, "undeleted")),
 			"mailbox undeleted\n", "mailboxes undeleted\n");
-	if (*user)
+	if (json_is_true(json_object_get(account, "password")))
+		printf("the user %s was added again, with the old password\n",
+		       user);
+	else if (*user)
 		printf("the user %s was added again, without a password: set "
 		       "one with `murderctl user passwd`\n",
 		       user);
+	if (json_is_true(json_object_get(account, "administrator")))
+		printf("%s is an administrator again\n", user);
+	if (json_is_false(json_object_get(account, "enabled")))
+		printf("%s is still disabled\n", user);
+	for (size_t i = 0; i < json_array_size(losses); i++)
+		printf("not restored: %s\n",
+		       json_string_value(json_array_get(losses, i)));
 }
 
 void ctl_print_purged(const json_t *result)

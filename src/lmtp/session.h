@@ -62,7 +62,8 @@ struct lmtp_ask_recipient {
 	struct slice address; /* without <>, local part unquoted */
 	struct slice written; /* without <>, as it was sent */
 	const struct lmtp_envelope *envelope;
-	bool is_member; /* of an alias; it is no alias itself */
+	bool is_member;     /* of an alias; it is no alias itself */
+	struct slice alias; /* the address of the RCPT, if is_member */
 	/* answer */
 	const struct slice
 		*members; /* an alias has these instead of a target */
@@ -86,6 +87,8 @@ struct lmtp_ask_upload {
 struct lmtp_delivery {
 	void *target;
 	struct slice address;
+	bool skipped; /* the port's: an earlier attempt has delivered it */
+	bool stored;  /* the port's: done, even if `ask.err` is set */
 	enum err err;
 	const char *reply; /* for an error; NULL: the usual text */
 };
@@ -204,6 +207,19 @@ uint64_t lmtp_session_tick(struct lmtp_session *session, uint64_t now_ms);
 
 /* The target of the `n`th accepted recipient of this message; NULL: no more. */
 void *lmtp_session_target(const struct lmtp_session *session, size_t n);
+
+enum lmtp_verdict {
+	LMTP_FINAL,      /* 2xx or 5xx */
+	LMTP_DEFERRED,   /* 4xx */
+	LMTP_UNANSWERED, /* the connection closes before this reply */
+};
+
+/*
+ * For a DELIVER request whose results are set: how the RCPT that begins at
+ * delivery `*n` will be answered. Moves `*n` past the members of an alias.
+ */
+enum lmtp_verdict lmtp_session_verdict(const struct lmtp_session *session,
+				       size_t *n);
 
 /* Octets for the client; the driver sends and drops them. */
 struct buf *lmtp_session_output(struct lmtp_session *session);

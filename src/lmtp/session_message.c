@@ -271,16 +271,17 @@ void lmtp_answer_upload(struct lmtp_session *session)
 }
 
 /*
- * Replies for the RCPT that begins at recipient `*n`, and moves `*n` past it.
+ * Judges the RCPT that begins at recipient `*n`, and moves `*n` past it.
  * The members of an alias who refuse for good do not count if another took the
  * message. False: the outcome is unknown.
  */
-static bool reply_rcpt(struct lmtp_session *session, size_t *n)
+static bool judge_rcpt(const struct lmtp_session *session, size_t *n,
+		       const char **refusal_r)
 {
 	const struct lmtp_ask_deliver *ended = &session->ask.deliver;
 	const struct lmtp_recipient *recipients = session->mail.recipients;
 	const char *refusal = recipients[*n].deferred;
-	size_t first = *n;
+	bool known = true;
 	bool delivered = false;
 
 	do {
@@ -288,8 +289,8 @@ static bool reply_rcpt(struct lmtp_session *session, size_t *n)
 		enum err err = ended->ask.err ? ended->ask.err : one->err;
 
 		if (err_outcome(err) == OUTCOME_UNKNOWN)
-			return false;
-		if (err)
+			known = false;
+		else if (err)
 			refusal = lmtp_worse_refusal(
 				refusal, one->reply ? one->reply
 						    : refusal_of(session, err));
@@ -297,17 +298,31 @@ static bool reply_rcpt(struct lmtp_session *session, size_t *n)
 	} while (++*n < ended->count && recipients[*n].shares_reply);
 	if (delivered && refusal && refusal[0] != '4')
 		refusal = NULL;
-	reply_recipient(session, first, refusal);
-	return true;
+	*refusal_r = refusal;
+	return known;
+}
+
+enum lmtp_verdict lmtp_session_verdict(const struct lmtp_session *session,
+				       size_t *n)
+{
+	const char *refusal;
+
+	if (!judge_rcpt(session, n, &refusal))
+		return LMTP_UNANSWERED;
+	return refusal && refusal[0] == '4' ? LMTP_DEFERRED : LMTP_FINAL;
 }
 
 void lmtp_answer_deliver(struct lmtp_session *session)
 {
 	for (size_t n = 0; n < session->ask.deliver.count;) {
-		if (!reply_rcpt(session, &n)) {
+		const char *refusal;
+		size_t first = n;
+
+		if (!judge_rcpt(session, &n, &refusal)) {
 			session->state = LMTP_STATE_CLOSED;
 			return;
 		}
+		reply_recipient(session, first, refusal);
 	}
 	lmtp_transaction_reset(session);
 	session->state = LMTP_STATE_COMMAND;

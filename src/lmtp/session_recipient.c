@@ -38,6 +38,7 @@ static void ask_for(struct lmtp_session *session, struct slice address,
 		.written = written,
 		.envelope = &session->mail.envelope,
 		.is_member = session->mail.rcpt.members != NULL,
+		.alias = session->mail.rcpt.address,
 	};
 	lmtp_ask_port(session, LMTP_ASK_RECIPIENT);
 }

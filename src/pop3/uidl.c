@@ -212,7 +212,8 @@ bool uidl_map_find(const struct uidl_map *map, uint32_t uidvalidity,
 	size_t high = run_count(map);
 	size_t low = 0;
 
-	if (uidvalidity != map->uidvalidity && date_s >= map->carried_s)
+	if (uidvalidity != map->uidvalidity &&
+	    (!map->renewed || date_s >= map->carried_s))
 		return false;
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;

@@ -7,9 +7,9 @@
  *   part  UIDVALIDITY, time of the migration in seconds, run...
  *   run   first UID, last - first, enum uidl_digits, prefix, suffix
  *
- * A part applies to a message if INBOX has that UIDVALIDITY, or if the message
- * is older than the migration. So it outlasts a restore that renews the
- * UIDVALIDITY, and new mail never gets a UIDL that a client has seen.
+ * A part applies if INBOX has that UIDVALIDITY. When INBOX gets another and
+ * keeps its UIDs, the directory rewrites the part, with the time 0. It did not
+ * below feature level 11; see `renewed`.
  */
 #ifndef POP3_UIDL_H
 #define POP3_UIDL_H
@@ -72,6 +72,8 @@ struct uidl_map {
 	struct arena arena;
 	uint32_t uidvalidity;
 	int64_t carried_s;
+	/* INBOX was restored: the runs apply to messages before `carried_s`. */
+	bool renewed;
 };
 
 /* Copies the next part. ERR_CORRUPT: it is damaged from some run on. */

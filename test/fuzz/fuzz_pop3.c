@@ -87,7 +87,7 @@ static void as_listing(struct slice in)
 static void as_uidls(struct slice in)
 {
 	const struct uidl_facts facts = { 1, 2, TEXT, TEXT };
-	struct uidl_map map = { 0 };
+	struct uidl_map map = { .renewed = true };
 	struct buf out = { 0 };
 
 	if (!uidl_map_add(&map, in) && uidl_map_find(&map, 0, 1, -1, &out))

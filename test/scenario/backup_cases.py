@@ -301,6 +301,51 @@ def a_message_that_keeps_ahead_of_the_backup_is_caught():
 
 
 @needs_faults
+def only_a_move_between_passes_leaves_a_doubt():
+    """jane's INBOX is read first. A message then passes through it."""
+    with site.directory() as path, \
+            murder.Node(settings="mail_groups = 2;") as node:
+        site.fill(node)
+        jane, john = node.imap("jane"), node.imap("john")
+        append(john, "INBOX", 1)
+        for uid, move in enumerate((None, (jane, "Work", "INBOX"),
+                                    (john, "INBOX", site.JANES)), 9):
+            with site.paused(node, "backup_mailbox_read:1", "backup", path,
+                             MURDER_TUNE="backup_passes=2") as job:
+                if move:
+                    client, source, target = move
+                    ok(client.select(source))
+                    ok(client.uid("MOVE", "1", '"%s"' % target))
+                else:
+                    append(jane, "INBOX", 2)
+                expunge(jane, "INBOX", str(uid))
+            summary = json.loads(job.communicate()[0])
+            assert summary["settled"] == (job.returncode == 0) == (not move)
+
+
+@needs_faults
+def a_snapshot_that_may_be_incomplete_does_not_count():
+    """With one pass, nothing confirms that no message was missed."""
+    def age_is_known():
+        return "last_backup_ms" in node.ctl("status")
+
+    with site.directory() as path, murder.Node() as node:
+        site.fill(node)
+        hasty = {"MURDER_TUNE": "backup_passes=1"}
+        assert "may be incomplete" in fails(node, "backup", path, **hasty)
+        assert not age_is_known()
+        complete = run(node, "backup", path)["snapshot"]
+        assert age_is_known()
+        for _ in range(2):
+            fails(node, "backup", path, **hasty)
+        assert run(node, "backup", "prune", path, "--keep", "1")["kept"] == 2
+        first, last = node.ctl_text("backup", "list", str(path)).splitlines()
+        assert complete in first and "may be incomplete" in last
+        run(node, "backup", "verify", path)
+        assert restored(path, "--at", complete) == site.everything(node)
+
+
+@needs_faults
 def a_user_may_move_or_be_renamed_during_a_backup():
     with site.directory() as path, \
             murder.Node(settings="mail_groups = 3;") as node:

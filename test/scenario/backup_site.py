@@ -56,9 +56,9 @@ def fails(node, *words, status=1, **env):
 
 
 @contextlib.contextmanager
-def paused(node, point, *words):
+def paused(node, point, *words, **env):
     """Holds murderctl at a crash point during the block."""
-    process = start(node, *words, MURDER_CRASH_AT=point + ":stop")
+    process = start(node, *words, MURDER_CRASH_AT=point + ":stop", **env)
     try:
         event = os.waitid(os.P_PID, process.pid,
                           os.WSTOPPED | os.WEXITED | os.WNOWAIT)

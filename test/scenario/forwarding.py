@@ -42,6 +42,7 @@ class Handler(socketserver.StreamRequestHandler):
                 raise ConnectionError
             lines.append(line.removeprefix(b"."))
         self.server.messages.append(b"".join(lines))
+        self.server.ended += recipients
         for recipient in recipients:
             self.reply("end " + recipient, "end")
 
@@ -73,6 +74,7 @@ class Backend(socketserver.ThreadingTCPServer):
     def __init__(self, node, name, *more):
         super().__init__(("127.0.0.1", murder.free_port()), Handler)
         self.script, self.commands, self.messages = {}, [], []
+        self.ended = []  # the recipients of all messages
         self.reads, self.hangs = threading.Event(), threading.Event()
         self.reads.set()
         threading.Thread(target=self.serve_forever, daemon=True).start()
@@ -139,6 +141,22 @@ def each_recipient_gets_the_reply_of_its_own_server():
         assert "RCPT TO:<jane+x>" in second.commands
         assert count(node, "john") == 1
         node.await_log("event=forward ")
+
+
+@test
+def a_retry_of_an_alias_skips_the_members_who_have_the_message():
+    with murder.Node() as node:
+        backend = Backend(node, "a")
+        node.user("john")
+        for name in ("jane", "full"):
+            node.ctl("user", "set", name, "--backend", "a")
+        node.ctl("alias", "add", "all", "jane", "full", "john")
+        backend.script = {"end full": "452 mailbox is full"}
+        assert codes(node, "all") == [452]
+        backend.script = {}
+        assert codes(node, "all") == [250]
+        assert backend.ended.count("jane") == count(node, "john") == 1
+        assert backend.ended.count("full") == 2
 
 
 @test

@@ -414,7 +414,7 @@ struct directory_intent {
 	enum directory_intent_kind kind;
 	uint8_t step;   /* 0: nothing was done; the flow's own numbers */
 	uint32_t group; /* where it has to be done */
-	uint64_t root;  /* REROOT, RESTORE: the new root */
+	uint64_t root; /* REROOT, RESTORE: the new root; else the owner, or 0 */
 	uint64_t not_before_ms; /* PURGE: data is kept for undelete */
 	uint64_t since_ms;      /* the proposer's clock */
 	uint64_t since_index;

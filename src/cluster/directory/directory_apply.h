@@ -78,6 +78,10 @@ void directory_apply_script_put(struct directory_apply *a);
 void directory_apply_script_delete(struct directory_apply *a);
 void directory_apply_script_rename(struct directory_apply *a);
 void directory_apply_script_activate(struct directory_apply *a);
+void directory_apply_user_undelete(struct directory_apply *a);
+void directory_apply_user_restore(struct directory_apply *a);
+void directory_apply_roster_rejoin(struct directory_apply *a);
+void directory_apply_receipts(struct directory_apply *a);
 void directory_apply_uidls_put(struct directory_apply *a);
 
 /* ---- directory_fsm.c ---- */
@@ -145,6 +149,11 @@ void directory_member_insert(struct directory_apply *a,
 			     struct directory_member *member);
 
 /* ---- directory_user.c ---- */
+
+/* As USER_ADD or LOGIN_ADD, without a result. `id` 0: a new one. */
+must_use enum err directory_user_insert(struct directory_apply *a,
+					const struct directory_user_add *add,
+					bool with_inbox, uint64_t id);
 
 /* Adds a user as LOGIN_ADD does, or returns its refusal and writes nothing. */
 must_use enum err

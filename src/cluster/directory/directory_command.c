@@ -20,6 +20,8 @@
 #include "cluster/directory/directory_move.h"
 #include "cluster/directory/people.h"
 #include "cluster/directory/owned/uidls.h"
+#include "cluster/directory/receipt/receipt.h"
+#include "cluster/directory/undo/undo.h"
 
 /* ---- fields that several have ---- */
 
@@ -523,6 +525,10 @@ CHECK_DEFINE(script_delete)
 CHECK_DEFINE(script_rename)
 CHECK_DEFINE(script_activate)
 CHECK_DEFINE(uidls_put)
+CHECK_DEFINE(user_undelete)
+CHECK_DEFINE(user_restore)
+CHECK_DEFINE(roster_rejoin)
+CHECK_DEFINE(receipts)
 CHECK_DEFINE(collection_create)
 CHECK_DEFINE(acl_put)
 CHECK_DEFINE(logins_note)

@@ -124,7 +124,15 @@ enum directory_space {
 	X(COLLECTION_CREATE, 112, 8, GROWS, collection_create,               \
 	  describe_collection_create, "COLLECTION_CREATE")                   \
 	X(ACL_PUT, 113, 8, KEEPS, acl_put,                                   \
-	  describe_acl_put, "ACL_PUT")
+	  describe_acl_put, "ACL_PUT")                                       \
+	X(USER_UNDELETE, 114, 11, KEEPS, user_undelete,                      \
+	  describe_user_undelete, "USER_UNDELETE")                           \
+	X(USER_RESTORE, 115, 11, GROWS, user_restore,                        \
+	  describe_user_restore, "USER_RESTORE")                             \
+	X(ROSTER_REJOIN, 116, 11, KEEPS, roster_rejoin,                      \
+	  describe_roster_rejoin, "ROSTER_REJOIN")                           \
+	X(RECEIPTS, 117, 11, KEEPS, receipts,                                \
+	  describe_receipts, "RECEIPTS")
 /* clang-format on */
 
 enum directory_command_kind {

@@ -9,6 +9,7 @@
 
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/undo/undo_apply.h"
 
 /* Copies the slices to the arena, so that writing may begin. */
 static enum err take_intent(struct directory_apply *a, uint64_t id,
@@ -167,10 +168,15 @@ static bool entry_is_valid(struct directory_apply *a,
 {
 	struct directory_user user;
 
-	if (entry->negative || acl_is_word(entry->identifier) ||
-	    slice_has_prefix(entry->identifier, SLICE_LIT("group:")))
+	if (entry->negative || acl_is_word(entry->identifier))
 		return true;
-	return directory_user_find(a->txn, entry->identifier, &user) &&
+	if (slice_has_prefix(entry->identifier, SLICE_LIT("group:")))
+		return !undo_group_was_replaced(
+			a->txn, entry->identifier,
+			(struct undo_since){ .index = u->intent.since_index });
+	/* With a root, the rights of all users who existed are parked. */
+	return (u->intent.root == 0 || u->intent.root == UNDO_OWNER_GONE) &&
+	       directory_user_find(a->txn, entry->identifier, &user) &&
 	       user.created_index <= u->intent.since_index;
 }
 
@@ -194,6 +200,8 @@ static struct slice restored_acl(struct directory_apply *a,
 	while (acl_next(&old, &entry))
 		if (entry_is_valid(a, u, &entry))
 			acl_add_entry(&entry, &kept);
+		else if (!names_is_owner(u->intent.name, entry.identifier))
+			undo_report(a, UNDO_ACL_ENTRY_GONE, entry.identifier);
 	if (!u->place.personal) {
 		buf_add_slice(&list, buf_slice(&kept));
 	} else if (acl_set(buf_slice(&kept), &owner, ACL_REPLACE, &list)) {
@@ -226,6 +234,7 @@ static void undelete_write(struct directory_apply *a, struct undeletion *u)
 	struct buf ids = { 0 };
 
 	drop_intent(a, u->intent.id);
+	undo_account_release(a, &u->intent);
 	directory_place_begin(a, &u->place, 0);
 	for (uint32_t i = 0; i < u->count; i++) {
 		struct directory_mailbox mailbox =
@@ -245,6 +254,9 @@ static void undelete_write(struct directory_apply *a, struct undeletion *u)
 		pack_var(&ids, mailbox.id);
 		restore.ids = buf_slice(&ids);
 		(void)directory_new_intent(a, &restore);
+		if (returns_to_its_tree(u))
+			undo_rights_copy(a, u->ids[i], mailbox.id);
+		undo_mailbox_undeleted(a, u->ids[i], &restore);
 	}
 	buf_fini(&ids);
 	if (u->place.personal) {

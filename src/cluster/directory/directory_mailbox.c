@@ -5,6 +5,7 @@
  * are refusals; damage sticks to the transaction.
  */
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/undo/undo_apply.h"
 
 /* ---- CREATE ---- */
 
@@ -131,6 +132,7 @@ void directory_apply_delete(struct directory_apply *a)
 	struct directory_delete command;
 	struct directory_mailbox mailbox;
 	struct directory_delete_result result;
+	struct directory_intent intent;
 	struct buf ids = { 0 };
 	enum err err = directory_delete_decode(a->command->body, &command);
 
@@ -143,24 +145,23 @@ void directory_apply_delete(struct directory_apply *a)
 	directory_mailbox_remove(a, &mailbox);
 	delete_from_tree(a, &mailbox);
 	pack_var(&ids, mailbox.id);
+	intent = (struct directory_intent){
+		.kind = DIRECTORY_INTENT_PURGE,
+		.group = mailbox.group,
+		.not_before_ms = directory_keep_until(a, command.keep_ms),
+		.name = mailbox.name,
+		.ids = buf_slice(&ids),
+		.id_count = 1,
+		.has_record =
+			a->counters.feature_level >= DIRECTORY_LEVEL_UNDELETE,
+		.acl = mailbox.acl,
+		.special_use = mailbox.special_use,
+	};
+	undo_mailbox_deleted(a, &mailbox, &intent);
 	result = (struct directory_delete_result){
 		.id = mailbox.id,
 		.group = mailbox.group,
-		.intent = directory_new_intent(
-			a,
-			&(struct directory_intent){
-				.kind = DIRECTORY_INTENT_PURGE,
-				.group = mailbox.group,
-				.not_before_ms = directory_keep_until(
-					a, command.keep_ms),
-				.name = mailbox.name,
-				.ids = buf_slice(&ids),
-				.id_count = 1,
-				.has_record = a->counters.feature_level >=
-					      DIRECTORY_LEVEL_UNDELETE,
-				.acl = mailbox.acl,
-				.special_use = mailbox.special_use,
-			}),
+		.intent = directory_new_intent(a, &intent),
 	};
 	buf_fini(&ids);
 	directory_delete_result_encode(&result, &a->result->payload);

@@ -262,6 +262,7 @@ static bool is_kept(const struct directory_intent *intent,
 	return intent->kind == DIRECTORY_INTENT_PURGE &&
 	       intent->step != DIRECTORY_PURGE_BEGUN &&
 	       intent->not_before_ms != 0 &&
+	       (intent->root == 0 || intent->root == move->user_id) &&
 	       names_is_owner(intent->name, slice_str(move->user));
 }
 

@@ -11,6 +11,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/undo/undo_apply.h"
 
 struct renaming {
 	struct directory_rename command;
@@ -337,6 +338,7 @@ static void inbox_write(struct directory_apply *a, struct renaming *r)
 	directory_uidvalidity_arrive(a, &inbox);
 	directory_mailbox_insert(a, &inbox);
 	annotations_keep_on_inbox(a, inbox.id, result.inbox_id, user->id);
+	undo_rights_copy(a, inbox.id, result.inbox_id);
 	user->mailboxes += r->superiors.count + 1;
 	directory_user_put(a->txn, a->scratch, user);
 	directory_rename_result_encode(&result, &a->result->payload);

@@ -4,6 +4,7 @@
  */
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/people_row.h"
+#include "cluster/directory/undo/undo_apply.h"
 
 /* Ends the walk. */
 static size_t count_entries(struct directory_walk *walk)
@@ -37,6 +38,13 @@ static size_t count_rosters(struct store_txn *txn, enum roster_kind kind,
 	return count_entries(&walk);
 }
 
+bool roster_entry_fits(struct store_txn *txn, const struct roster_entry *entry)
+{
+	return count_rosters(txn, entry->kind, entry->user) <
+		       ROSTERS_OF_USER_MAX &&
+	       roster_has_room(txn, entry->kind, entry->name, 1);
+}
+
 /* As roster_next, with the slices in the arena, so that writing may begin. */
 static bool take_next(struct directory_apply *a, struct directory_walk *walk,
 		      struct roster_entry *entry_r)
@@ -62,13 +70,28 @@ static void announce(struct directory_apply *a,
 		directory_event(a, DIRECTORY_EVENT_MAILBOX, 0, SLICE_NONE);
 }
 
+/* A group from LDAP stays the same group while it has no member here. */
+static bool ends_with_members(const struct directory_apply *a,
+			      enum roster_kind kind)
+{
+	return kind == ROSTER_ALIAS ||
+	       (kind == ROSTER_GROUP &&
+		a->command->kind == DIRECTORY_ROSTER_EDIT);
+}
+
 static void set_sources(struct directory_apply *a, struct roster_entry *entry,
 			unsigned sources)
 {
+	bool existed;
+
 	if (entry->sources == sources)
 		return;
+	existed = roster_exists(a->txn, entry->kind, entry->name);
 	entry->sources = (uint8_t)sources;
 	roster_row_put(a->txn, a->scratch, entry);
+	if (ends_with_members(a, entry->kind) &&
+	    existed != roster_exists(a->txn, entry->kind, entry->name))
+		undo_roster_replaced(a, entry->kind, entry->name);
 	announce(a, entry);
 }
 
@@ -255,6 +278,8 @@ void directory_apply_domain_set(struct directory_apply *a)
 		set_sources(a, &entry, 0);
 	directory_walk_end(&walk);
 	directory_domain_row_set(a->txn, command.name, command.add);
+	if (!command.add)
+		undo_roster_replaced(a, ROSTER_DOMAIN, command.name);
 	/* The meaning of "anyone" changes in mailboxes of every domain. */
 	directory_event(a, DIRECTORY_EVENT_MANY, 0, SLICE_NONE);
 }

@@ -16,7 +16,7 @@ const char *const directory_table_names[DIRECTORY_TABLES] = {
 	"setting",   "token",   "grant",        "backend", "account",
 	"migration", "staged",  "adopted",      "roster",  "by_user",
 	"domain",    "history", "script",       "uidls",   "annotation",
-	"annotated",
+	"annotated", "undo",    "receipt",
 };
 
 /* ---- keys ---- */

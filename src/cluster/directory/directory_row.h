@@ -37,6 +37,8 @@ enum directory_table {
 	DIRECTORY_TABLE_UIDLS,        /* user id, part number */
 	DIRECTORY_TABLE_ANNOTATION,   /* mailbox id, user id, name */
 	DIRECTORY_TABLE_ANNOTATED,    /* writer, and the above */
+	DIRECTORY_TABLE_UNDO,         /* undo/undo_apply.h */
+	DIRECTORY_TABLE_RECEIPT,      /* receipt/receipt.c */
 	DIRECTORY_TABLE_END,
 };
 

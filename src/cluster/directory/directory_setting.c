@@ -5,6 +5,7 @@
  */
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/undo/undo_apply.h"
 
 /* ---- SETTING_PUT ---- */
 
@@ -41,7 +42,6 @@ static void drop_annotations(struct directory_apply *a,
 {
 	uint64_t id;
 
-	intent->ids = arena_slice(a->arena, intent->ids);
 	while (directory_intent_next_id(intent, &id))
 		annotations_drop_mailbox(a, id);
 }
@@ -52,15 +52,16 @@ static void intent_write(struct directory_apply *a,
 {
 	struct store_key key = directory_number_key(intent->id);
 
+	intent->name = arena_slice(a->arena, intent->name);
+	intent->ids = arena_slice(a->arena, intent->ids);
 	if (command->end) {
+		undo_intent_ended(a, *intent);
 		if (intent->kind == DIRECTORY_INTENT_PURGE)
 			drop_annotations(a, intent);
 		store_del(a->txn, DIRECTORY_TABLE_INTENT,
 			  store_key_slice(&key));
 	} else {
 		intent->step = command->to;
-		intent->name = arena_slice(a->arena, intent->name);
-		intent->ids = arena_slice(a->arena, intent->ids);
 		intent->acl = arena_slice(a->arena, intent->acl);
 		directory_intent_put(a->txn, a->scratch, intent);
 	}

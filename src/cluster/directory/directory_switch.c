@@ -4,6 +4,8 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/owned/owned_row.h"
+#include "cluster/directory/undo/undo_apply.h"
 
 struct switching {
 	struct directory_apply *apply;
@@ -157,6 +159,9 @@ static void replace_local(struct switching *s,
 	directory_mailbox_remove(s->apply, old);
 	directory_uses_clear(&s->place.user, old->id);
 	annotations_move(s->apply, old->id, mailbox->id);
+	if (is_folder(s))
+		undo_rights_copy(s->apply, old->id, mailbox->id);
+	undo_rights_drop(s->apply, old->id);
 	mailbox->special_use |= old->special_use;
 	if (is_folder(s))
 		mailbox->acl = old->acl;
@@ -224,6 +229,7 @@ static void name_mailbox(struct switching *s,
 	else
 		s->result.renewed++;
 	directory_mailbox_insert(a, &mailbox); /* overwrites a foreign row */
+	uidls_follow(a, &mailbox, staged->uidvalidity);
 }
 
 static void subscribe(struct switching *s, struct slice name)

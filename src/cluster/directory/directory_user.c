@@ -13,6 +13,7 @@
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
+#include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/user_lookup.h"
 
 /* ---- the lists of others ---- */
@@ -67,6 +68,7 @@ static void forget_in(struct directory_apply *a, uint64_t id,
 	if (!directory_mailbox_find_id(a->txn, id, &mailbox))
 		return;
 	directory_keep_mailbox(a, &mailbox);
+	undo_rights_park(a, &mailbox, identifier);
 	list_without(mailbox.acl, identifier, &acl);
 	mailbox.acl = buf_slice(&acl);
 	mailbox.changed_index = a->at->index;
@@ -153,7 +155,7 @@ static enum err user_add_look(struct directory_apply *a,
 	if (command->keys.hash.len > 0 && !knows_hashes(a))
 		return ERR_LIMIT; /* as an older release reads it */
 	if (directory_user_find(a->txn, command->name, &user) ||
-	    (wants_inbox(a) &&
+	    (inbox.len > 0 &&
 	     (directory_mailbox_find(a->txn, inbox, &mailbox) ||
 	      directory_has_children(a->txn, inbox))))
 		return ERR_EXISTS;
@@ -180,7 +182,7 @@ static void user_add_write(struct directory_apply *a,
 		.keys = command->keys,
 		.quota_octets = command->quota_octets,
 		.quota_messages = command->quota_messages,
-		.mailboxes = wants_inbox(a),
+		.mailboxes = inbox.len > 0,
 		.created_index = a->at->index,
 	};
 	struct directory_user_add_result result;
@@ -189,12 +191,12 @@ static void user_add_write(struct directory_apply *a,
 
 	user.keys.version = user.keys.iterations > 0 || user.keys.hash.len > 0;
 	note_hash(a, &user.keys);
-	directory_place_begin(a, place, 0);
+	directory_place_begin(a, place, place->root);
 	user.id = place->root;
 	user.group = place->group;
 	directory_user_put(a->txn, a->scratch, &user);
 	acl_add_entry(&owner, &acl);
-	if (wants_inbox(a))
+	if (inbox.len > 0)
 		mailbox = directory_mailbox_make(a, place, inbox,
 						 buf_slice(&acl));
 	buf_fini(&acl);
@@ -209,37 +211,49 @@ static void user_add_write(struct directory_apply *a,
 	directory_user_add_result_encode(&result, &a->result->payload);
 }
 
+static enum err add_user(struct directory_apply *a,
+			 const struct directory_user_add *command,
+			 bool with_inbox, uint64_t id)
+{
+	struct directory_place place;
+	struct buf inbox = { 0 };
+	enum err err;
+
+	if (with_inbox)
+		names_add_inbox(command->name, &inbox);
+	err = user_add_look(a, command, buf_slice(&inbox), &place);
+	place.root = id;
+	if (err == ERR_NONE)
+		err = directory_forget_before(a, command->name);
+	if (err == ERR_NONE)
+		user_add_write(a, command, buf_slice(&inbox), &place);
+	buf_fini(&inbox);
+	return err;
+}
+
 void directory_apply_user_add(struct directory_apply *a)
 {
 	struct directory_user_add command;
-	struct directory_place place;
-	struct buf inbox = { 0 };
 	enum err err = directory_user_add_decode(a->command->body, &command);
 
-	names_add_inbox(command.name, &inbox);
-	if (err == ERR_NONE)
-		err = user_add_look(a, &command, buf_slice(&inbox), &place);
-	if (err == ERR_NONE)
-		err = directory_forget_before(a, command.name);
-	if (err != ERR_NONE)
-		directory_refuse(a, err);
-	else
-		user_add_write(a, &command, buf_slice(&inbox), &place);
-	buf_fini(&inbox);
+	directory_refuse(a,
+			 err ? err : add_user(a, &command, wants_inbox(a), 0));
 }
 
 enum err directory_login_insert(struct directory_apply *a,
 				const struct directory_user_add *login)
 {
-	struct directory_place place;
-	enum err err;
-
 	MUST(!wants_inbox(a));
-	err = user_add_look(a, login, SLICE_NONE, &place);
-	if (err == ERR_NONE)
-		err = directory_forget_before(a, login->name);
-	if (err == ERR_NONE)
-		user_add_write(a, login, SLICE_NONE, &place);
+	return add_user(a, login, false, 0);
+}
+
+enum err directory_user_insert(struct directory_apply *a,
+			       const struct directory_user_add *add,
+			       bool with_inbox, uint64_t id)
+{
+	enum err err = add_user(a, add, with_inbox, id);
+
+	buf_clear(&a->result->payload);
 	return err;
 }
 
@@ -364,6 +378,7 @@ static void removal_purge(struct directory_apply *a, const struct removal *r)
 		intent.special_use = r->mailboxes[i].special_use;
 		intent.name = r->mailboxes[i + 1 - intent.id_count].name;
 		intent.ids = buf_slice(&ids);
+		undo_mailbox_deleted(a, &r->mailboxes[i], &intent);
 		(void)directory_new_intent(a, &intent);
 		intent.id_count = 0;
 		buf_clear(&ids);
@@ -394,15 +409,21 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	};
 	struct directory_intent forget = {
 		.kind = DIRECTORY_INTENT_FORGET,
+		.root = undo_is_on(a) ? r->user.id : 0,
 		.name = r->user.name,
 	};
 	struct store_key key = directory_name_key(r->user.name);
 	struct store_key id = directory_number_key(r->user.id);
+	bool has_inbox = r->count > 0 && names_is_root(r->mailboxes[0].name);
 
 	for (uint32_t i = 0; i < r->count; i++)
 		directory_mailbox_remove(a, &r->mailboxes[i]);
+	if (!undo_user_removed(a, &r->user,
+			       has_inbox && r->command.keep_ms > 0
+				       ? r->mailboxes[0].id
+				       : 0))
+		annotations_drop_user(a, r->user.id);
 	removal_subscriptions(a, r);
-	annotations_drop_user(a, r->user.id);
 	directory_owned_drop(a->txn, r->user.id);
 	directory_migrations_drop(a, r->user.name);
 	store_del(a->txn, DIRECTORY_TABLE_USER, store_key_slice(&key));

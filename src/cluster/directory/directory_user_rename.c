@@ -6,7 +6,9 @@
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/directory_move.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
+#include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/user_lookup.h"
 
 struct subscription {
@@ -205,7 +207,8 @@ static bool is_deleted_in_lifetime(const struct user_renaming *r,
 				   const struct directory_intent *intent)
 {
 	return intent->kind == DIRECTORY_INTENT_PURGE &&
-	       intent->since_index >= r->user.created_index;
+	       (intent->since_index >= r->user.created_index ||
+		intent->root == r->user.id);
 }
 
 /*
@@ -300,6 +303,7 @@ static void write_mailbox(struct directory_apply *a, struct user_renaming *r,
 			  uint64_t id)
 {
 	struct directory_mailbox mailbox;
+	uint32_t uidvalidity;
 	bool own;
 
 	if (!directory_mailbox_find_id(a->txn, id, &mailbox))
@@ -315,7 +319,10 @@ static void write_mailbox(struct directory_apply *a, struct user_renaming *r,
 	mailbox.name = new_name(a, r, mailbox.name);
 	mailbox.acl = buf_slice(&r->acl);
 	mailbox.changed_index = a->at->index;
+	uidvalidity = mailbox.uidvalidity;
 	directory_uidvalidity_arrive(a, &mailbox);
+	if (mailbox.uidvalidity != uidvalidity)
+		uidls_follow(a, &mailbox, uidvalidity);
 	directory_mailbox_insert(a, &mailbox);
 }
 
@@ -366,8 +373,30 @@ static void write_intents(struct directory_apply *a, struct user_renaming *r)
 		    (!is_in_tree(r, intent.name) &&
 		     slice_eq(intent.acl, buf_slice(&r->acl))))
 			continue;
-		intent.name = new_name(a, r, intent.name);
+		if (!undo_is_on(a) ||
+		    undo_ownership_of(a->txn, &intent, &r->user) >=
+			    UNDO_PROBABLY_OWNED)
+			intent.name = new_name(a, r, intent.name);
 		intent.acl = buf_slice(&r->acl);
+		directory_intent_put(a->txn, a->scratch, &intent);
+	}
+	directory_walk_end(&walk);
+}
+
+/* What an earlier user of the new name has left must not pass for this one's.
+ */
+static void mark_namesake(struct directory_apply *a,
+			  const struct user_renaming *r)
+{
+	struct directory_intent intent;
+	struct directory_walk walk;
+
+	directory_intent_walk(&walk, a->txn, 0);
+	while (undo_is_on(a) && directory_intent_next(&walk, &intent)) {
+		if (intent.kind != DIRECTORY_INTENT_PURGE || intent.root != 0 ||
+		    !names_is_owner(intent.name, r->command.to))
+			continue;
+		intent.root = UNDO_OWNER_GONE;
 		directory_intent_put(a->txn, a->scratch, &intent);
 	}
 	directory_walk_end(&walk);
@@ -395,6 +424,7 @@ static void write_user(struct directory_apply *a, const struct user_renaming *r)
 	move_row(a, r, DIRECTORY_TABLE_USER);
 	move_row(a, r, DIRECTORY_TABLE_ACCOUNT);
 	move_row(a, r, DIRECTORY_TABLE_GRANT);
+	undo_note_name(a, r->user.id, r->command.to);
 	directory_rosters_follow(a, r->command.from, r->command.to);
 	directory_history_get(a->txn, r->user.id, &history);
 	history.former_name = r->command.from;
@@ -418,6 +448,7 @@ static void write_all(struct directory_apply *a, struct user_renaming *r)
 		       sizeof(subscription));
 		write_subscription(a, r, &subscription);
 	}
+	mark_namesake(a, r);
 	write_intents(a, r);
 	write_user(a, r);
 }

@@ -63,6 +63,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/people_row.c src/cluster/directory/people_row.h \
 	src/cluster/directory/quota.c \
 	src/cluster/directory/quota.h \
+	src/cluster/directory/receipt/receipt.c \
+	src/cluster/directory/receipt/receipt.h \
 	src/cluster/directory/rights.c src/cluster/directory/rights.h \
 	src/cluster/directory/roles.c src/cluster/directory/roles.h \
 	src/cluster/directory/roster.h \
@@ -72,5 +74,13 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/owned/uidls.c \
 	src/cluster/directory/owned/uidls.h \
 	src/cluster/directory/uidvalidity.c \
+	src/cluster/directory/undo/accounts.c \
+	src/cluster/directory/undo/losses.c \
+	src/cluster/directory/undo/mailboxes.c \
+	src/cluster/directory/undo/parked_rights.c \
+	src/cluster/directory/undo/rosters.c \
+	src/cluster/directory/undo/undo.h \
+	src/cluster/directory/undo/undo_apply.h \
+	src/cluster/directory/undo/undo_row.c \
 	src/cluster/directory/user_lookup.c \
 	src/cluster/directory/user_lookup.h

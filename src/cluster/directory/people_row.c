@@ -74,7 +74,7 @@ const char *roster_kind_name(enum roster_kind kind)
 	return kind == ROSTER_GROUP ? "group" : "domain";
 }
 
-static void entry_fields(struct codec *codec, struct roster_entry *entry)
+void roster_entry_fields(struct codec *codec, struct roster_entry *entry)
 {
 	unsigned kind = entry->kind;
 
@@ -100,7 +100,7 @@ static uint8_t sources_in(struct store_txn *txn, unsigned table,
 	key = entry_key(table, &entry);
 	if (!row_find(txn, table, store_key_slice(&key), &codec))
 		return 0;
-	entry_fields(&codec, &entry);
+	roster_entry_fields(&codec, &entry);
 	return row_end(txn, &codec) ? entry.sources : 0;
 }
 
@@ -131,7 +131,7 @@ static void put_in(struct store_txn *txn, struct buf *scratch, unsigned table,
 		return;
 	}
 	codec = row_begin(scratch);
-	entry_fields(&codec, &fields);
+	roster_entry_fields(&codec, &fields);
 	row_put(txn, table, store_key_slice(&key), &codec);
 }
 
@@ -196,7 +196,7 @@ bool roster_next(struct directory_walk *walk, struct roster_entry *entry_r)
 	    !row_of_value(walk->txn, &walk->cursor.value, &codec))
 		return false;
 	*entry_r = (struct roster_entry){ .kind = ROSTER_ALIAS };
-	entry_fields(&codec, entry_r);
+	roster_entry_fields(&codec, entry_r);
 	if (!row_end(walk->txn, &codec))
 		return false;
 	key = entry_key(walk->cursor.table, entry_r);

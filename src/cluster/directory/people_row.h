@@ -8,7 +8,14 @@
 #include "cluster/directory/people.h"
 #include "raft/apply/findings.h"
 
+struct codec;
 struct directory_apply;
+
+/* The layout of an entry's row. */
+void roster_entry_fields(struct codec *codec, struct roster_entry *entry);
+
+/* Do the limits of the roster and the user allow this new entry? */
+bool roster_entry_fits(struct store_txn *txn, const struct roster_entry *entry);
 
 /* What the tables need: not empty, within the limit, no control character. */
 bool roster_name_ok(struct slice name);

@@ -5,7 +5,10 @@
 
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_row.h"
+#include "raft/apply/meta.h"
 #include "raft/apply/row.h"
+
+#define LEVEL_MOVED_BELOW 11
 
 uint64_t mailgroup_saved_below(struct store_txn *txn, uint64_t mailbox,
 			       uint32_t uid)
@@ -22,6 +25,41 @@ uint64_t mailgroup_saved_below(struct store_txn *txn, uint64_t mailbox,
 		mailgroup_fixed_of_value(txn, &cursor.value, &fixed);
 	store_cursor_fini(&cursor);
 	return found ? fixed.saved_ms : 0;
+}
+
+static struct store_key moved_key(uint64_t mailbox)
+{
+	struct store_key key = mailgroup_number_key(mailbox);
+
+	store_key_u8(&key, 'M');
+	return key;
+}
+
+bool mailgroup_moved_below(struct store_txn *txn, uint64_t mailbox,
+			   uint32_t *uid_r)
+{
+	struct store_key key = moved_key(mailbox);
+	struct codec codec;
+
+	*uid_r = 1;
+	if (!row_find(txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key),
+		      &codec))
+		return meta_feature_level(txn) >= LEVEL_MOVED_BELOW;
+	codec_var32(&codec, uid_r);
+	return row_end(txn, &codec);
+}
+
+void mailgroup_note_moved(struct store_txn *txn, struct buf *scratch,
+			  uint64_t mailbox, uint32_t uidnext)
+{
+	struct store_key key = moved_key(mailbox);
+	struct codec codec;
+
+	if (meta_feature_level(txn) < LEVEL_MOVED_BELOW)
+		return;
+	codec = row_begin(scratch);
+	codec_var32(&codec, &uidnext);
+	row_put(txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key), &codec);
 }
 
 bool mailgroup_reader_seek(struct store_txn *txn, uint64_t mailbox,

@@ -7,6 +7,7 @@
  * to the transaction.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 #include "raft/apply/meta.h"
@@ -63,6 +64,16 @@ static void remove_displaced(struct mailgroup_box *box)
 	uidset_fini(&box->displaced);
 }
 
+/* Has the command added mail that may have been in another mailbox? */
+static bool gained_old_mail(const struct mailgroup_box *box)
+{
+	uint16_t kind = box->apply->command->kind;
+
+	return box->gained.messages > 0 && kind != MAILGROUP_APPEND &&
+	       kind != MAILGROUP_DELIVER_WINDOW && kind != MAILGROUP_FILTER &&
+	       kind != MAILGROUP_EXPUNGE_KEEP;
+}
+
 void mailgroup_box_close(struct mailgroup_box *box)
 {
 	struct mailgroup_apply *a = box->apply;
@@ -78,6 +89,9 @@ void mailgroup_box_close(struct mailgroup_box *box)
 	}
 	if (box->row.adoption.token != 0 && box->modseq != 0 && !box->adopting)
 		box->row.adoption.in_use = true;
+	if (gained_old_mail(box))
+		mailgroup_note_moved(a->txn, a->scratch, box->id,
+				     box->row.uidnext);
 	mailgroup_mailbox_put(a->txn, a->scratch, box->id, &box->row);
 	mailgroup_touched(a, box->id);
 }

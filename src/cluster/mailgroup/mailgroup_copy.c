@@ -12,6 +12,8 @@
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "cluster/mailgroup/mailgroup_record.h"
+#include "raft/apply/meta.h"
 
 #define MODSEQ_MAX ((uint64_t)INT64_MAX)
 
@@ -29,6 +31,7 @@ struct copying {
 	struct mailgroup_left_out left_out;
 	bool move;
 	bool same_time;    /* the copies keep their saved_ms */
+	bool same_uids;    /* and their UIDs */
 	bool left_claimed; /* MOVE has left some that others have claimed */
 	uint64_t heir; /* RESTORE: gets the \Seen of the source's owner; 0: none
 			*/
@@ -150,6 +153,8 @@ static uint32_t write_messages(struct mailgroup_apply *a, struct copying *c,
 						     message->uid, &fixed));
 		if (!c->same_time)
 			fixed.saved_ms = a->command->proposed_at_ms;
+		if (c->same_uids)
+			c->target.row.uidnext = message->uid;
 		uid = staged ? mailgroup_box_stage(&c->target, &message->state,
 						   &fixed)
 			     : mailgroup_box_add(&c->target, &message->state,
@@ -197,7 +202,9 @@ static void carry_seen(struct mailgroup_apply *a, const struct copying *c,
 				    mailgroup_bits_seen(c->target.id, user));
 		for (uint32_t i = 0; i < c->count; i++)
 			if (seen[i])
-				mailgroup_bits_set(&bits, first_uid + i);
+				mailgroup_bits_set(
+					&bits, c->same_uids ? c->messages[i].uid
+							    : first_uid + i);
 		mailgroup_bits_flush(&bits);
 		mailgroup_seen_add(a, c->target.id, user,
 				   staged ? 0 : (int64_t)count);
@@ -316,6 +323,9 @@ void mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
 
 /* ---- RESTORE ---- */
 
+/* From this level of the group, Sieve's records follow the messages. */
+#define LEVEL_RESTORE_RECORDS 11
+
 static bool is_purging(struct mailgroup_apply *a, uint64_t mailbox)
 {
 	struct mailgroup_sealed sealed;
@@ -408,6 +418,20 @@ static bool restore_kept(struct mailgroup_apply *a,
 	return c->source.row.exists > 0;
 }
 
+/* New mail must not get the UID of a message that was expunged, either. */
+static void keep_uids(struct copying *c, struct mailgroup_more_result *result)
+{
+	if (c->target.row.copying.id.turn != 0)
+		return;
+	if (c->count > 0) {
+		c->same_uids = c->messages[0].uid >= c->target.row.uidnext;
+		result->more = true;
+	} else if (c->target.row.uidnext < c->source.row.uidnext) {
+		c->target.row.uidnext = c->source.row.uidnext;
+		mailgroup_box_close(&c->target);
+	}
+}
+
 void mailgroup_apply_restore(struct mailgroup_apply *a)
 {
 	struct mailgroup_restore command;
@@ -423,12 +447,17 @@ void mailgroup_apply_restore(struct mailgroup_apply *a)
 		mailgroup_refuse(a, err);
 		return;
 	}
+	if (c->move && a->command->kind == MAILGROUP_RESTORE_UIDS)
+		keep_uids(c, &result);
+	if (c->move && meta_feature_level(a->txn) >= LEVEL_RESTORE_RECORDS)
+		result.more |= mailgroup_records_move(a, command.source,
+						      command.target);
 	if (c->count > 0) {
 		copy_write(a, true, c, &moved);
-		result.more = c->source.row.exists > 0 ||
-			      mailgroup_kept_exists(a->txn, command.source);
+		result.more |= c->source.row.exists > 0 ||
+			       mailgroup_kept_exists(a->txn, command.source);
 	} else {
-		result.more = restore_kept(a, &command);
+		result.more |= restore_kept(a, &command);
 	}
 	mailgroup_more_result_encode(&result, &a->result->payload);
 	uidset_fini(&moved.copied);

@@ -3,6 +3,7 @@
  * at the target (mailgroup_move.h). Each checks first, and then either refuses
  * or writes.
  */
+#include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move_row.h"
 
@@ -75,6 +76,9 @@ static void move_usage(struct stepping *s, uint64_t mailbox, bool arrives)
 	if (mailgroup_sealed_get(s->txn, mailbox, &sealed) ||
 	    !mailgroup_mailbox_get(s->txn, mailbox, &row))
 		return;
+	if (arrives)
+		mailgroup_note_moved(s->txn, s->apply->scratch, mailbox,
+				     row.uidnext);
 	usage = (struct mailgroup_usage){ row.size, row.exists };
 	mailgroup_usage_add(s->apply, row.root, arrives ? &usage : &none,
 			    arrives ? &none : &usage);

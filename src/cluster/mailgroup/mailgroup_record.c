@@ -2,6 +2,7 @@
  * Records of Sieve (mailgroup_record.h). The rows of the table RECORD:
  *
  *   mailbox, 'K', kind, key      when it expires, and its serial number
+ *   mailbox, 'M'                 see mailgroup_moved_below
  *   mailbox, 'O', kind, serial   the key: the order of writing
  *   mailbox, 'S'                 the last serial number, and the counts
  */
@@ -176,6 +177,16 @@ static void make_room(struct mailgroup_apply *a, uint64_t mailbox,
 	}
 }
 
+static void summary_put(struct mailgroup_apply *a, uint64_t mailbox,
+			struct summary *summary)
+{
+	struct store_key key = key_of(mailbox, 'S');
+	struct codec codec = row_begin(a->scratch);
+
+	summary_fields(&codec, summary);
+	row_put(a->txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key), &codec);
+}
+
 void mailgroup_record_put(struct mailgroup_apply *a, uint64_t mailbox,
 			  const struct mailgroup_record *record)
 {
@@ -196,10 +207,34 @@ void mailgroup_record_put(struct mailgroup_apply *a, uint64_t mailbox,
 	store_put(a->txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key),
 		  ROW_VERSION, sha256_slice(&record->key));
 
-	key = key_of(mailbox, 'S');
-	codec = row_begin(a->scratch);
-	summary_fields(&codec, &summary);
-	row_put(a->txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key), &codec);
+	summary_put(a, mailbox, &summary);
+}
+
+bool mailgroup_records_move(struct mailgroup_apply *a, uint64_t from,
+			    uint64_t to)
+{
+	struct summary summary = summary_get(a->txn, from);
+	struct mailgroup_record record;
+	unsigned moved = 0;
+
+	for (unsigned kind = 0; from != to && kind < MAILGROUP_RECORD_KINDS;
+	     kind++) {
+		uint64_t serial = 0;
+
+		for (; moved < MAILGROUP_RECORDS_BATCH_MAX &&
+		       mailgroup_record_next(a->txn, from, kind, &serial,
+					     &record);
+		     moved++) {
+			forget(a->txn, from, &record, &summary);
+			if (!mailgroup_record_exists(a->txn, to, record.kind,
+						     &record.key,
+						     record.expires_ms))
+				mailgroup_record_put(a, to, &record);
+		}
+	}
+	if (moved > 0)
+		summary_put(a, from, &summary);
+	return moved == MAILGROUP_RECORDS_BATCH_MAX;
 }
 
 /* ---- RECORDS ---- */

@@ -61,4 +61,8 @@ void mailgroup_record_put(struct mailgroup_apply *a, uint64_t mailbox,
 			  const struct mailgroup_record *record);
 void mailgroup_records_verify(struct findings *findings);
 
+/* Moves a batch of records to another mailbox. True: some may be left. */
+bool mailgroup_records_move(struct mailgroup_apply *a, uint64_t from,
+			    uint64_t to);
+
 #endif

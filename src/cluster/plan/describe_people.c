@@ -5,6 +5,8 @@
 
 #include "base/json.h"
 #include "cluster/directory/people.h"
+#include "cluster/directory/receipt/receipt.h"
+#include "cluster/directory/undo/undo.h"
 
 static void put_list(struct buf *out, const char *key, struct slice list)
 {
@@ -78,4 +80,49 @@ enum err describe_logins_note(struct slice body, struct arena *arena unused_arg,
 		return err;
 	put_list(out, "users", command.users);
 	return ERR_NONE;
+}
+
+enum err describe_user_undelete(struct slice body,
+				struct arena *arena unused_arg, struct buf *out)
+{
+	struct directory_user_undelete command;
+	enum err err = directory_user_undelete_decode(body, &command);
+
+	if (!err)
+		json_number(out, "intent", command.intent);
+	return err;
+}
+
+enum err describe_user_restore(struct slice body,
+			       struct arena *arena unused_arg, struct buf *out)
+{
+	struct directory_user_restore command;
+	enum err err = directory_user_restore_decode(body, &command);
+
+	if (!err)
+		json_number(out, "backup_id", command.backup_id);
+	return err;
+}
+
+enum err describe_roster_rejoin(struct slice body,
+				struct arena *arena unused_arg, struct buf *out)
+{
+	struct directory_roster_rejoin command;
+	enum err err = directory_roster_rejoin_decode(body, &command);
+
+	if (!err)
+		json_text(out, roster_kind_name(command.entry.kind),
+			  command.entry.name);
+	return err;
+}
+
+enum err describe_receipts(struct slice body, struct arena *arena unused_arg,
+			   struct buf *out)
+{
+	struct directory_receipts command;
+	enum err err = directory_receipts_decode(body, &command);
+
+	if (!err)
+		json_number(out, "stored", command.stored_count);
+	return err;
 }

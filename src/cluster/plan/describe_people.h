@@ -11,6 +11,10 @@ DESCRIBE_ADOPT(roster_edit);
 DESCRIBE_ADOPT(roster_sync);
 DESCRIBE_ADOPT(domain_set);
 DESCRIBE_ADOPT(user_rename);
+DESCRIBE_ADOPT(user_undelete);
+DESCRIBE_ADOPT(user_restore);
+DESCRIBE_ADOPT(roster_rejoin);
+DESCRIBE_ADOPT(receipts);
 DESCRIBE_ADOPT(logins_note);
 
 #endif

@@ -387,6 +387,16 @@ json_t *archive_summary(struct archive *archive, const char *name)
 	return NULL;
 }
 
+bool archive_is_complete(struct archive *archive, const char *name)
+{
+	json_t *summary = archive_summary(archive, name);
+	bool complete = field_flag(summary, "settled") &&
+			field_number(summary, "lost") == 0;
+
+	json_decref(summary);
+	return complete;
+}
+
 json_t *archive_root(struct archive *archive, const char *name)
 {
 	json_t *summary = archive_summary(archive, name);

@@ -49,6 +49,9 @@ json_t *archive_summary(struct archive *archive, const char *name);
 /* The same, unchecked, and damage is not reported. */
 json_t *archive_peek(struct archive *archive, const char *name);
 
+/* False: the snapshot may lack messages, or its file cannot be read. */
+bool archive_is_complete(struct archive *archive, const char *name);
+
 /* The root document that the file names; NULL likewise. */
 json_t *archive_root(struct archive *archive, const char *name);
 

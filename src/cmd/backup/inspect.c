@@ -17,6 +17,7 @@ static json_t *describe(struct archive *archive, const char *name)
 		item = json_pack("{s:b}", "damaged", 1);
 	(void)moment_of_name(name, &time_ms);
 	json_object_del(item, "root");
+	json_object_del(item, "index");
 	json_object_set_new(item, "snapshot", json_string(name));
 	field_set_number(item, "time", time_ms / 1000);
 	return item;
@@ -39,6 +40,8 @@ static void print_item(const json_t *item)
 		ctl_print_count(field_number(item, "lost"), "message)",
 				"messages)");
 	}
+	if (!field_flag(item, "settled"))
+		fputs(" (may be incomplete)", stdout);
 	ctl_print_size("; wrote ", field_number(item, "written"), "\n");
 }
 

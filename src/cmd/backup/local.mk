@@ -33,7 +33,9 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/repair.c \
 	src/cmd/backup/restore_bodies.c \
 	src/cmd/backup/restore_bodies.h \
+	src/cmd/backup/restore_account.c \
 	src/cmd/backup/restore_mailbox.c \
+	src/cmd/backup/restore_people.c \
 	src/cmd/backup/restore_renamed.c \
 	src/cmd/backup/stored.c \
 	src/cmd/backup/stored.h \

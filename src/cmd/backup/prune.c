@@ -67,6 +67,25 @@ static size_t count_dropped(struct prune *prune)
 				 prune->keep_ms);
 }
 
+/* The newest complete snapshot stays: it becomes the first of those kept. */
+static void keep_complete(struct prune *prune)
+{
+	struct archive *archive = &prune->archive;
+	size_t n = json_array_size(archive->snapshots);
+
+	while (n > 0 &&
+	       !archive_is_complete(archive, archive_name(archive, n - 1)))
+		n--;
+	if (n == 0 || n > prune->dropped)
+		return;
+	(void)tell(
+		"warning: keeping %s, as all later snapshots may be incomplete",
+		archive_name(archive, n - 1));
+	json_array_insert(archive->snapshots, prune->dropped--,
+			  json_array_get(archive->snapshots, n - 1));
+	json_array_remove(archive->snapshots, n - 1);
+}
+
 /* A snapshot that cannot be walked would leave blobs that it needs unmarked. */
 static bool mark(struct prune *prune)
 {
@@ -186,6 +205,8 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 			    prune.dry ? ARCHIVE_READ : ARCHIVE_PRUNE) &&
 	       archive_choose(&prune.archive, NULL);
 	prune.dropped = count_dropped(&prune);
+	if (good)
+		keep_complete(&prune);
 	good = good && mark(&prune) && prune_packs(&prune) &&
 	       (prune.dry ||
 		archive_drop(&prune.archive, prune.dropped, prune.packs));

@@ -204,22 +204,57 @@ static bool cluster_is_ready(struct restore *restore)
 			    "missing with --merge");
 	restore->began_ms = dates_now_ms(info);
 	good = good && knows_kinds(restore, info);
-	json_decref(info);
+	restore->info = info;
 	return good;
 }
 
 /* ---- records ---- */
 
+bool restore_is_refusal(enum err err)
+{
+	return err == ERR_EXISTS || err == ERR_NOTFOUND || err == ERR_INVALID ||
+	       err == ERR_LIMIT || err == ERR_CANNOT || err == ERR_GONE ||
+	       err == ERR_NONEXISTENT_PARENT;
+}
+
 /* One user or mailbox that the cluster refuses must not keep the others away.
  */
-static enum err pass_refusal(struct restore *restore, enum err err)
+enum err restore_pass_refusal(struct restore *restore, enum err err)
 {
-	if (err != ERR_EXISTS && err != ERR_NOTFOUND && err != ERR_INVALID &&
-	    err != ERR_LIMIT && err != ERR_CANNOT && err != ERR_GONE &&
-	    err != ERR_NONEXISTENT_PARENT)
+	if (!restore_is_refusal(err))
 		return err;
 	restore->refused++;
 	return ERR_NONE;
+}
+
+void restore_note_loss(struct restore *restore, const char *text)
+{
+	ctl_end_progress(restore->ctl);
+	(void)tell("not restored: %s", text);
+	json_array_append_new(restore->losses, json_string(text));
+}
+
+/* Takes over the records. */
+static enum err send_records(struct restore *restore, json_t *records,
+			     bool overwrite)
+{
+	json_t *args = json_pack(
+		"{s:o, s:b, s:s, s:O*}", "records", records, "overwrite",
+		overwrite, "cluster", field_string(restore->root, "cluster"),
+		"index", json_object_get(restore->summary, "index"));
+	uint64_t time_ms;
+	json_t *losses;
+	json_t *result;
+	enum err err;
+
+	if (moment_of_name(restore->snapshot, &time_ms))
+		field_set_number(args, "time_ms", time_ms);
+	err = request(restore->ctl, "restore.records", args, &result);
+	losses = json_object_get(result, "not_restored");
+	FIELD_EACH_KEY (losses, it)
+		restore_note_loss(restore, json_object_iter_key(it));
+	json_decref(result);
+	return err;
 }
 
 enum err restore_records(struct restore *restore, const json_t *records,
@@ -237,17 +272,13 @@ enum err restore_records(struct restore *restore, const json_t *records,
 			bytes += json_dumpb(record, NULL, 0, JSON_COMPACT);
 			json_array_append(part, record);
 		}
-		err = request(restore->ctl, "restore.records",
-			      json_pack("{s:o, s:b}", "records", part,
-					"overwrite", overwrite),
-			      NULL);
+		err = send_records(restore, part, overwrite);
 	}
 	return err;
 }
 
-/* An empty value deletes it. */
-static enum err set_setting(struct restore *restore, const char *name,
-			    const char *value)
+enum err restore_setting(struct restore *restore, const char *name,
+			 const char *value)
 {
 	json_t *records = json_pack("[{s:s, s:s, s:s}]", "kind", "setting",
 				    "name", name, "value", value);
@@ -268,55 +299,13 @@ static enum err restore_part(struct restore *restore, const char *part)
 			restore_records(restore, records, restore->whole);
 
 		json_decref(records);
-		if (pass_refusal(restore, err))
+		if (restore_pass_refusal(restore, err))
 			return err;
 	}
 	return ERR_NONE;
 }
 
 /* ---- trees ---- */
-
-/* Adds the Sieve scripts that a user lacks. None becomes active. */
-static enum err restore_scripts(struct restore *restore, const json_t *tree)
-{
-	json_t *scripts = json_array();
-	json_t *record;
-	enum err err;
-
-	FIELD_EACH (json_object_get(tree, "records"), record)
-		if (strcmp(field_string(record, "kind"), "script") == 0)
-			json_array_append(scripts, record);
-	err = restore_records(restore, scripts, false);
-	json_decref(scripts);
-	return err;
-}
-
-/* The account of a user who exists stays as it is. */
-static enum err restore_user(struct restore *restore,
-			     const struct choice *choice, const json_t *tree)
-{
-	const char *user = field_string(tree, "user");
-	json_t *now;
-	enum err err = request(restore->ctl, "restore.look",
-			       json_pack("{s:s}", "user", user), &now);
-	bool exists = field_flag(now, "has_user");
-
-	json_decref(now);
-	if (!err && exists && !restore->whole && !choice->mailbox)
-		return restore_scripts(restore, tree);
-	if (err || (exists && !restore->whole))
-		return err;
-	if (choice->mailbox) {
-		(void)tell("the user %s does not exist; add the user, or leave "
-			   "out --mailbox",
-			   user);
-		return ERR_NOTFOUND;
-	}
-	progress_add(&restore->progress, 0, user);
-	err = restore_records(restore, json_object_get(tree, "records"), true);
-	restore->users += !exists && !err;
-	return err;
-}
 
 static enum err restore_tree(struct restore *restore,
 			     const struct choice *choice, const json_t *tree)
@@ -331,7 +320,7 @@ static enum err restore_tree(struct restore *restore,
 			    field_number(choice->mailbox, "id"))
 			continue;
 		err = restore_mailbox(restore, tree, record);
-		if (pass_refusal(restore, err))
+		if (restore_pass_refusal(restore, err))
 			return err;
 	}
 	return ERR_NONE;
@@ -342,31 +331,19 @@ static enum err restore_trees(struct restore *restore,
 {
 	FIELD_EACH_KEY (choice->trees, it) {
 		json_t *tree = get_tree(restore, it);
-		enum err err = restore_follow_rename(restore, tree, !mail);
+		enum err err = restore_follow_user(restore, tree, !mail);
 
 		if (!err && mail)
 			err = restore_tree(restore, choice, tree);
 		else if (!err && json_object_get(tree, "user"))
-			err = restore_user(restore, choice, tree);
+			err = restore_account(restore, tree,
+					      choice->mailbox != NULL);
 		json_decref(tree);
-		if (is_partial(choice) ? err : pass_refusal(restore, err))
+		if (is_partial(choice) ? err
+				       : restore_pass_refusal(restore, err))
 			return err;
 	}
 	return ERR_NONE;
-}
-
-static void list_readers(struct restore *restore)
-{
-	json_t *trees = json_object_get(restore->root, "trees");
-
-	restore->readers = json_object();
-	FIELD_EACH_KEY (trees, it) {
-		const json_t *entry = json_object_iter_value(it);
-		struct id_key id = id_key_of(field_number(entry, "id"));
-
-		json_object_set(restore->readers, id.text,
-				json_object_get(entry, "user"));
-	}
 }
 
 /* ---- the command ---- */
@@ -377,10 +354,10 @@ static enum err restore_chosen(struct restore *restore,
 	bool all = !is_partial(choice);
 	enum err err = ERR_NONE;
 
-	list_readers(restore);
+	restore_people_init(restore);
 	if (restore->whole)
-		err = set_setting(restore, BACKUP_SETTING_RESTORING,
-				  restore->snapshot);
+		err = restore_setting(restore, BACKUP_SETTING_RESTORING,
+				      restore->snapshot);
 	if (!err && all)
 		err = restore_part(restore, "before");
 	if (!err)
@@ -391,9 +368,10 @@ static enum err restore_chosen(struct restore *restore,
 		return err;
 	err = restore_part(restore, "after");
 	if (!err)
-		err = set_setting(restore, BACKUP_SETTING_ORIGIN,
-				  field_string(restore->root, "cluster"));
-	return err ? err : set_setting(restore, BACKUP_SETTING_RESTORING, "");
+		err = restore_setting(restore, BACKUP_SETTING_ORIGIN,
+				      field_string(restore->root, "cluster"));
+	return err ? err
+		   : restore_setting(restore, BACKUP_SETTING_RESTORING, "");
 }
 
 static void report(const struct restore *restore)
@@ -406,6 +384,7 @@ static void report(const struct restore *restore)
 	field_set_number(result, "repaired", restore->repaired);
 	field_set_number(result, "new_uids", restore->renumbered);
 	field_set_number(result, "new_uidvalidity", restore->renewed);
+	json_object_set(result, "not_restored", restore->losses);
 	ctl_end_progress(restore->ctl);
 	if (restore->ctl->json) {
 		ctl_print_json(result);
@@ -436,6 +415,7 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 	restore->snapshot = archive_choose(&restore->archive, at);
 	if (!restore->snapshot)
 		return false;
+	restore->summary = archive_peek(&restore->archive, restore->snapshot);
 	restore->root = archive_root(&restore->archive, restore->snapshot);
 	if (!restore->root)
 		return tell("the backup is damaged or incomplete; nothing was "
@@ -443,7 +423,14 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 			    "(--at)");
 	if (!cluster_is_ready(restore) || !choose(restore, choice))
 		return false;
+	if (!archive_is_complete(&restore->archive, restore->snapshot))
+		(void)tell("warning: snapshot %s may lack messages; --at "
+			   "chooses an earlier one",
+			   restore->snapshot);
 	choice->err = restore_chosen(restore, choice);
+	if (restore_is_refusal(choice->err))
+		return tell("the restore is incomplete; remove the cause above "
+			    "and run it again");
 	if (choice->err)
 		return tell("the restore is incomplete; run it again to "
 			    "continue");
@@ -469,6 +456,8 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 	};
 	struct restore restore = {
 		.ctl = ctl,
+		.into = line->options[OPT_RESTORE_INTO],
+		.everybody = !is_partial(&choice),
 		.whole = !is_partial(&choice) && !choice.merge,
 		.progress.ctl = ctl,
 	};
@@ -482,6 +471,11 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 			   at);
 		return CTL_USAGE;
 	}
+	if (restore.into && !choice.user) {
+		(void)tell("--into needs --user");
+		return CTL_USAGE;
+	}
+	restore.losses = json_array();
 	choice.trees = json_object();
 	good = archive_open(&restore.archive, line->args[0],
 			    restore.whole ? ARCHIVE_RESTORE : ARCHIVE_READ) &&
@@ -490,7 +484,10 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 	json_decref(choice.trees);
 	json_decref(choice.mailbox);
 	json_decref(restore.root);
-	json_decref(restore.readers);
+	json_decref(restore.summary);
+	json_decref(restore.info);
+	json_decref(restore.losses);
+	restore_people_fini(&restore);
 	if (err_outcome(choice.err) == OUTCOME_UNKNOWN)
 		return CTL_UNKNOWN;
 	return good ? CTL_DONE : CTL_NOT_DONE;

@@ -11,8 +11,16 @@ struct restore {
 	struct ctl *ctl;
 	struct archive archive;
 	const char *snapshot;
+	json_t *summary;
 	json_t *root;
-	json_t *readers; /* names of users by their id in the snapshot */
+	const char *into; /* --into, or NULL */
+	bool everybody;   /* no user or mailbox was chosen */
+	json_t *info;     /* the answer to backup.info */
+	json_t *by_id;    /* users' entries of the root */
+	json_t *by_name;  /* likewise, by the name and by its other spellings */
+	json_t *people;   /* answers of restore.person, by id */
+	json_t *shares;   /* by id, for trees that do not list them */
+	json_t *losses;   /* sentences */
 	bool whole; /* into a new cluster: the snapshot has the last word */
 	struct progress progress;
 	uint64_t began_ms; /* the cluster's time */
@@ -36,8 +44,76 @@ must_use enum err restore_records(struct restore *restore,
 must_use enum err restore_mailbox(struct restore *restore, const json_t *tree,
 				  const json_t *record);
 
-/* Gives the tree its user's present name, if that has changed. */
-must_use enum err restore_follow_rename(struct restore *restore, json_t *tree,
-					bool tells);
+/* Would the cluster answer the same again? */
+bool restore_is_refusal(enum err err);
+
+/* Counts a refusal for the report, and returns any other error. */
+must_use enum err restore_pass_refusal(struct restore *restore, enum err err);
+
+/* An empty value deletes it. */
+must_use enum err restore_setting(struct restore *restore, const char *name,
+				  const char *value);
+
+/* Reports something that cannot return. The restore goes on. */
+void restore_note_loss(struct restore *restore, const char *text);
+
+/* ---- restore_people.c ---- */
+
+/* Indexes the snapshot's users, and frees that. */
+void restore_people_init(struct restore *restore);
+void restore_people_fini(struct restore *restore);
+
+/* Appends the setting that marks the user's account as partly restored. */
+void restore_add_mark(const struct restore *restore, const json_t *tree,
+		      struct buf *out);
+
+/*
+ * Who the user with this id in the snapshot is today (restore_person.c of the
+ * daemon). It lends the answer; NULL: the snapshot has no such user.
+ */
+must_use enum err restore_person(struct restore *restore, uint64_t id,
+				 json_t **person_r);
+
+/* The same, but only the name; NULL also if the user is gone. */
+must_use enum err restore_name_of(struct restore *restore, uint64_t id,
+				  json_t **name_r);
+
+/* From now on the tree's user is the account of --into. */
+must_use enum err restore_redirect(struct restore *restore, const json_t *tree);
+
+/* The id in the snapshot of the user that an ACL identifier means, or 0. */
+uint64_t restore_identify(const struct restore *restore,
+			  struct slice identifier);
+
+/* ---- restore_renamed.c ---- */
+
+/* Gives the tree the name of `person`. ACLs are left as they are. */
+void restore_rename_tree(json_t *tree, const json_t *person);
+
+struct restore_entry {
+	struct slice identifier;
+	struct slice rights;
+	bool denied;
+};
+
+/* Takes the next entry off an ACL; false: none is left. */
+bool restore_acl_next(struct slice *acl, struct restore_entry *entry_r);
+
+/* Gives the ACL of a mailbox's record today's names, less those who are gone.
+ */
+must_use enum err restore_rename_acl(struct restore *restore, json_t *record);
+
+/* ---- restore_account.c ---- */
+
+/*
+ * Renames a user's tree to today's name. ERR_EXISTS: another person has the
+ * name; that is printed the `first` time.
+ */
+must_use enum err restore_follow_user(struct restore *restore, json_t *tree,
+				      bool first);
+
+/* Brings back a missing account, or what an existing one lacks. */
+must_use enum err restore_account(struct restore *restore, const json_t *tree,
+				  bool one_mailbox);
 
 #endif

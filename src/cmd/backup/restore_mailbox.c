@@ -184,6 +184,29 @@ static void end_page(struct job *job)
 	job->seen = NULL;
 }
 
+/* No request can be sent while messages are. */
+static enum err find_readers(struct job *job)
+{
+	enum err err = ERR_NONE;
+	const json_t *hash;
+
+	FIELD_EACH (json_object_get(job->mail, "pages"), hash) {
+		json_t *page = blobs_get(&job->restore->archive.blobs, hash);
+		const json_t *seen;
+		json_t *name;
+
+		FIELD_EACH (json_object_get(page, "seen"), seen)
+			if (!err)
+				err = restore_name_of(
+					job->restore,
+					(uint64_t)json_integer_value(
+						json_array_get(seen, 0)),
+					&name);
+		json_decref(page);
+	}
+	return err;
+}
+
 /* A reader's name is null for the owner, and for users who were removed. */
 static void begin_page(struct job *job, const struct page *page)
 {
@@ -192,10 +215,11 @@ static void begin_page(struct job *job, const struct page *page)
 	for (size_t i = 0; i < page->reader_count; i++) {
 		uint64_t id =
 			(uint64_t)json_integer_value(page->readers[i].name);
-		struct id_key key = id_key_of(id);
-		json_t *name = json_object_get(job->restore->readers, key.text);
+		json_t *name;
 
-		if (!name || id == field_number(job->tree, "id"))
+		/* find_readers has asked, so this sends no request. */
+		if (restore_name_of(job->restore, id, &name) || !name ||
+		    id == field_number(job->tree, "id"))
 			name = json_null();
 		json_array_append(job->readers, name);
 	}
@@ -366,7 +390,8 @@ static enum err look(struct job *job, enum way *way_r)
 	return err;
 }
 
-/* The name with its ACL and special use, and the owner's subscription. */
+/* The name with its ACL and special use, and the owner's subscription. UIDLs go
+ * with the UIDs of INBOX. */
 static enum err create(struct job *job)
 {
 	json_t *records = json_pack("[o]", json_deep_copy(job->record));
@@ -382,7 +407,16 @@ static enum err create(struct job *job)
 				    "subscription") &&
 			    !strcmp(field_string(record, "name"), job->name))
 				json_array_append(records, record);
-	err = restore_records(job->restore, records, true);
+	if (!strcmp(job->name, field_string(job->tree, "name")))
+		FIELD_EACH (json_object_get(job->tree, "records"), record)
+			if (!strcmp(field_string(record, "kind"), "uidls")) {
+				json_object_set_new(record, "replaces",
+						    json_true());
+				json_array_append(records, record);
+			}
+	err = restore_rename_acl(job->restore, json_array_get(records, 0));
+	if (!err)
+		err = restore_records(job->restore, records, true);
 	json_decref(records);
 	return err;
 }
@@ -392,16 +426,14 @@ static enum err annotate(struct job *job)
 {
 	json_t *records = json_array();
 	json_t *record;
-	enum err err;
+	enum err err = ERR_NONE;
 
 	FIELD_EACH (json_object_get(job->record, "annotations"), record) {
 		uint64_t id = field_number(record, "user_id");
-		struct id_key key = id_key_of(id);
-		json_t *user = id == field_number(job->tree, "id")
-				       ? json_object_get(job->tree, "user")
-				       : json_object_get(job->restore->readers,
-							 key.text);
+		json_t *user = NULL;
 
+		if (!err)
+			err = restore_name_of(job->restore, id, &user);
 		if (id != 0 && !user)
 			continue;
 		json_object_set_new(record, "mailbox", json_string(job->name));
@@ -409,7 +441,8 @@ static enum err annotate(struct job *job)
 			json_object_set(record, "user", user);
 		json_array_append(records, record);
 	}
-	err = restore_records(job->restore, records, false);
+	if (!err)
+		err = restore_records(job->restore, records, false);
 	json_decref(records);
 	return err;
 }
@@ -485,6 +518,8 @@ static enum err transfer(struct job *job)
 
 		restore->progress.done = done;
 		err = prepare(job);
+		if (!err)
+			err = find_readers(job);
 		if (err)
 			break;
 		if (first_missing == 0)

@@ -25,6 +25,9 @@ struct backup {
 	struct archive archive;
 	json_t *old_trees; /* of the last snapshot, if it can be built on */
 
+	bool moves_unknown; /* some group has not recorded all arrivals by MOVE
+			     */
+
 	/* of the pass before; NULL during the first */
 	json_t *last_trees;
 	uint64_t last_mailboxes;
@@ -161,6 +164,14 @@ static enum err take_vacation(struct backup *backup, json_t *record,
 	return err;
 }
 
+/* True: all arrivals since `uidnext` were delivered or appended. */
+static bool only_new_mail(const struct backup *backup, uint64_t uidnext)
+{
+	uint64_t below = backup->taker.moved_below;
+
+	return !backup->moves_unknown && below != 0 && below <= uidnext;
+}
+
 /* `stored` is its record in the pass before, or else in the last snapshot. */
 static enum err take_mailbox(struct backup *backup, json_t *record,
 			     const json_t *stored)
@@ -169,17 +180,22 @@ static enum err take_mailbox(struct backup *backup, json_t *record,
 	json_t *status = json_object_get(backup->statuses, id.text);
 	json_t *mail = json_object_get(stored, "mail");
 	uint64_t unused = 0;
+	uint64_t uidnext = 0;
 	enum err err = take_vacation(backup, record, status);
 
 	if (err) {
 		backup->missed = true;
 		return err;
 	}
+	if (json_is_object(status) &&
+	    json_object_del(status, "moved_below") != 0)
+		backup->moves_unknown = true;
+	backup->taker.moved_below = 0;
 	if (backup->last_trees && mail) {
+		uidnext = field_number(mail, "uidnext");
 		backup->found_again++;
 		unused = unused_uids(json_incref(mail));
-		if (field_number(status, "uidnext") !=
-		    field_number(mail, "uidnext"))
+		if (field_number(status, "uidnext") != uidnext)
 			err = take_arrivals(&backup->taker, record, mail);
 	} else {
 		if (field_number(stored, "uidvalidity") !=
@@ -187,7 +203,8 @@ static enum err take_mailbox(struct backup *backup, json_t *record,
 			mail = NULL;
 		err = take_mail(&backup->taker, record, mail, status, &mail);
 	}
-	backup->missed |= err || unused_uids(mail) != unused;
+	backup->missed |= err || (unused_uids(mail) != unused &&
+				  !only_new_mail(backup, uidnext));
 	json_object_del(record, "group");
 	json_object_set_new(record, "mail", mail);
 	CRASH_POINT("backup_mailbox_read");
@@ -363,6 +380,7 @@ static json_t *summary_of(struct backup *backup, const json_t *info)
 				    blobs_put(backup->taker.blobs, root));
 
 	json_decref(root);
+	json_object_set(summary, "index", json_object_get(info, "index"));
 	field_set_number(summary, "users", backup->users);
 	field_set_number(summary, "mailboxes", backup->mailboxes);
 	field_set_number(summary, "messages", backup->messages);
@@ -377,13 +395,9 @@ static json_t *summary_of(struct backup *backup, const json_t *info)
 static void report(const struct ctl *ctl, const char *name, json_t *summary)
 {
 	ctl_end_progress(ctl);
-	if (!field_flag(summary, "settled"))
-		(void)tell("warning: messages were being moved all the time; "
-			   "one that was moved during each of %d passes may be "
-			   "missing",
-			   PASSES_MAX);
 	json_object_set_new(summary, "snapshot", json_string(name));
 	json_object_del(summary, "root");
+	json_object_del(summary, "index");
 	if (ctl->json) {
 		ctl_print_json(summary);
 		return;
@@ -410,6 +424,12 @@ static bool finish(struct backup *backup, const json_t *info, uint64_t began_ms)
 		return tell("the snapshot lacks %" PRIu64 " unreadable "
 			    "message(s); see `murderctl status`",
 			    backup->lost);
+	if (good && backup->missed)
+		return tell(
+			"the snapshot may be incomplete: messages were being "
+			"moved all the time, and one that was moved during "
+			"each of %d passes is missing; run the backup again",
+			PASSES_MAX);
 	if (good &&
 	    request(backup->taker.ctl, "backup.done",
 		    json_pack("{s:I}", "time", (json_int_t)(began_ms / 1000)),
@@ -430,7 +450,8 @@ static bool run(struct backup *backup, const json_t *info)
 		return false;
 	do
 		err = take_pass(backup);
-	while (!err && backup->missed && ++passes < PASSES_MAX);
+	while (!err && backup->missed &&
+	       ++passes < TUNED(backup_passes, PASSES_MAX));
 	if (!err)
 		return finish(backup, info, began_ms);
 	return tell("the backup is incomplete; run it again to %s",
@@ -443,7 +464,9 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 			       const struct ctl_invocation *line)
 {
 	struct backup backup = {
-		.taker = { ctl, &backup.archive.blobs, { .ctl = ctl } },
+		.taker = { .ctl = ctl,
+			   .blobs = &backup.archive.blobs,
+			   .progress.ctl = ctl },
 	};
 	json_t *info;
 	bool good = !request(ctl, "backup.info", json_object(), &info);

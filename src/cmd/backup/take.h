@@ -12,6 +12,7 @@ struct taker {
 	struct ctl *ctl;
 	struct blobs *blobs;
 	struct progress progress;
+	uint64_t moved_below; /* of the mailbox read last; 0: unknown */
 };
 
 /*

@@ -45,6 +45,7 @@ static void take_status(struct job *job, const json_t *answer)
 		json_object_set(job->mail, "status", status);
 	json_decref(status);
 	job->uidnext = (uint32_t)field_number(answer, "uidnext");
+	job->taker->moved_below = field_number(answer, "moved_below");
 	job->saved_below = field_number(answer, "saved_below");
 	field_set_number(job->mail, "uidnext", job->uidnext);
 	field_set_number(job->mail, "saved", field_number(answer, "saved"));

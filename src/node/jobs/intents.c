@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/cluster_clock.h"
 #include "raft/apply/slots.h"
@@ -276,8 +277,11 @@ static void restore_answered(struct proposal *proposal)
 	else if (result.more)
 		restore_propose(intents, kind);
 	else if (kind == MAILGROUP_SEAL)
-		restore_propose(intents, MAILGROUP_RESTORE);
-	else if (kind == MAILGROUP_RESTORE)
+		restore_propose(intents,
+				intents->intent.step == UNDO_STEP_SAME_UIDS
+					? MAILGROUP_RESTORE_UIDS
+					: MAILGROUP_RESTORE);
+	else if (kind != MAILGROUP_PURGE)
 		restore_propose(intents, MAILGROUP_PURGE);
 	else
 		step_done(intents, 0, true);

@@ -9,6 +9,7 @@
  * The work belongs to the cluster once it is proposed: a caller that hangs up
  * only misses the answer.
  */
+#include "cluster/access/access.h"
 #include "server/admin/admin_call.h"
 
 #include <inttypes.h>
@@ -22,6 +23,7 @@
 #include "server/admin/admin_folder.h"
 #include "node/core/node_peers.h"
 #include "node/jobs/upkeep.h"
+#include "server/admin/deleted/deleted_owner.h"
 
 #define WAIT_LOOK_MS 100
 #define WAIT_IDLE_MS 60000 /* without progress: the caller gets a warning */
@@ -64,6 +66,16 @@ static json_t *deleted_json(const struct directory_intent *intent)
 			 (json_int_t)intent->not_before_ms);
 }
 
+/* False: --user means another person of that name. */
+static bool describe_owner(struct admin_call *call, struct store_txn *txn,
+			   const struct directory_intent *intent, json_t *item)
+{
+	if (deleted_ownership(call->node, txn, intent) >= UNDO_PROBABLY_OWNED)
+		return true;
+	json_object_set_new(item, "former_user", json_true());
+	return admin_text_or_none(call, "user").len == 0;
+}
+
 static void list(struct admin_call *call, struct store_txn *txn, json_t *items)
 {
 	struct slice prefix = admin_text_or_none(call, "user").len
@@ -81,7 +93,8 @@ static void list(struct admin_call *call, struct store_txn *txn, json_t *items)
 		    !slice_has_prefix(intent.name, prefix))
 			continue;
 		item = deleted_json(&intent);
-		if (admin_folder_describe(call, intent.name, item)) {
+		if (admin_folder_describe(call, intent.name, item) &&
+		    describe_owner(call, txn, &intent, item)) {
 			add_sizes(call->node, intent, item);
 			json_array_append(items, item);
 		}
@@ -102,6 +115,7 @@ struct chosen {
 	uint64_t since_index; /* equal for the mailboxes of a removed user */
 	uint32_t group;
 	struct slice name;
+	bool has_account; /* of its removed owner */
 };
 
 struct job {
@@ -115,12 +129,16 @@ struct job {
 	struct chosen *chosen; /* in the order of deletion */
 	size_t count;
 	bool leaves_collections;
-	enum err err; /* of reading the directory */
+	uint64_t namesake;  /* an intent that was left out as another user's */
+	uint64_t uncertain; /* one that may be another user's */
+	enum err err;       /* of reading the directory */
 
 	size_t at;            /* the next one to propose, or to read */
 	struct buf target;    /* undelete: its new name */
 	struct buf owner;     /* a user that had to be added again */
 	json_t *done;         /* names */
+	json_t *losses;       /* sentences */
+	json_t *account;      /* how the owner can log in again */
 	uint64_t first_index; /* log indexes of our commands */
 	uint64_t last_index;
 
@@ -141,6 +159,8 @@ static void job_fini(struct admin_call *call)
 	buf_fini(&job->owner);
 	arena_fini(&job->arena);
 	json_decref(job->done);
+	json_decref(job->losses);
+	json_decref(job->account);
 	mem_free(job->chosen);
 	mem_free(job);
 }
@@ -153,6 +173,10 @@ static json_t *result_of(struct job *job, const char *warning)
 	if (job->owner.len)
 		json_object_set_new(result, "user_added",
 				    admin_string(buf_slice(&job->owner)));
+	if (job->account)
+		json_object_set(result, "account", job->account);
+	if (!job->purges)
+		json_object_set(result, "not_restored", job->losses);
 	if (!warning && job->leaves_collections)
 		warning = "calendars and address books cannot become mail "
 			  "folders and are still deleted; see `murderctl "
@@ -182,17 +206,39 @@ static bool follows(const struct job *job,
 {
 	const struct chosen *last;
 
-	if (job->count == 0 || job->name.len == 0)
+	if (job->count == 0 || (job->purges && job->name.len == 0))
 		return false;
 	last = &job->chosen[job->count - 1];
 	return intent->since_index == last->since_index &&
-	       names_is_below(intent->name, buf_slice(&job->name));
+	       names_is_below(intent->name, job->chosen[0].name);
 }
 
-static void choose_one(struct job *job, const struct directory_intent *intent)
+/*
+ * --user means a person. Mail goes to a namesake of its owner only if that is
+ * given as the new name.
+ */
+static bool has_right_owner(struct job *job, struct store_txn *txn,
+			    const struct directory_intent *intent)
+{
+	enum undo_ownership ownership;
+
+	if (admin_text_or_none(job->call, "user").len == 0 &&
+	    (job->purges || job->to.len))
+		return true;
+	ownership = deleted_ownership(job->call->node, txn, intent);
+	if (ownership < UNDO_PROBABLY_OWNED)
+		job->namesake = intent->id;
+	else if (ownership == UNDO_PROBABLY_OWNED)
+		job->uncertain = intent->id;
+	return ownership >= UNDO_PROBABLY_OWNED;
+}
+
+static void choose_one(struct job *job, struct store_txn *txn,
+		       const struct directory_intent *intent)
 {
 	if (!follows(job, intent)) {
-		if (!is_named(job, intent))
+		if (!is_named(job, intent) ||
+		    !has_right_owner(job, txn, intent))
 			return;
 		if (!job->purges) /* the latest deletion wins */
 			job->count = 0;
@@ -208,6 +254,7 @@ static void choose_one(struct job *job, const struct directory_intent *intent)
 		.intent = intent->id,
 		.since_index = intent->since_index,
 		.group = intent->group,
+		.has_account = undo_keeps_account(txn, intent),
 		.name = arena_slice(&job->arena, intent->name),
 	};
 }
@@ -242,7 +289,7 @@ static void walk_intents(struct admin_call *call)
 		if (job->first_index)
 			count_one(job, &intent);
 		else if (directory_intent_keeps(&intent, now_ms))
-			choose_one(job, &intent);
+			choose_one(job, txn, &intent);
 	}
 	directory_walk_end(&walk);
 	job->err = store_txn_error(txn);
@@ -356,6 +403,20 @@ static void refused(struct admin_call *call, enum err err)
 		   text, job->at, job->count);
 }
 
+static void note_losses(struct job *job, const struct proposal *proposal)
+{
+	struct slice payload = buf_slice(&proposal->result);
+	struct buf text = { 0 };
+	size_t start;
+
+	buf_printf(&text, "%s: ", buf_cstr(&job->target));
+	for (start = text.len; undo_loss_next(&payload, &text);
+	     text.len = start)
+		json_array_append_new(job->losses,
+				      admin_string(buf_slice(&text)));
+	buf_fini(&text);
+}
+
 static void answered(struct proposal *proposal)
 {
 	struct admin_call *call = proposal->owner;
@@ -368,6 +429,7 @@ static void answered(struct proposal *proposal)
 	if (job->first_index == 0)
 		job->first_index = proposal->index;
 	job->last_index = proposal->index;
+	note_losses(job, proposal);
 	json_array_append_new(job->done, admin_string(buf_slice(&job->target)));
 	job->at++;
 	propose_next(call);
@@ -413,7 +475,64 @@ static void propose_next(struct admin_call *call)
 	replica_propose(node_directory(call->node), &call->proposal, answered);
 }
 
-/* The INBOX of a removed user brings the user back, without a password. */
+static void undelete_account(struct timer *timer);
+
+static void account_undeleted(struct proposal *proposal)
+{
+	struct admin_call *call = proposal->owner;
+	struct job *job = call->state;
+	struct slice name = buf_slice(&job->owner);
+	struct directory_user user;
+	struct store_txn *txn;
+
+	job->idle_ms += WAIT_LOOK_MS;
+	if (proposal->err == ERR_INUSE && job->idle_ms < WAIT_IDLE_MS &&
+	    !call->node->stopping) { /* the removal is still under way */
+		timer_init(&job->timer, undelete_account);
+		timer_set(io_loop_timers(call->node->main), &job->timer,
+			  WAIT_LOOK_MS);
+		return;
+	}
+	if (proposal->err) {
+		refused(call, proposal->err);
+		return;
+	}
+	timer_init(&job->timer, look);
+	note_losses(job, proposal);
+	if (!admin_read(call, 0, &txn))
+		return;
+	if (directory_user_find(txn, name, &user))
+		job->account = json_pack(
+			"{s:b, s:b, s:b}", "enabled", user.enabled, "password",
+			user.keys.iterations > 0 || user.keys.hash.len > 0,
+			"administrator", access_is_administrator(txn, name));
+	store_end(&txn);
+	propose_next(call);
+}
+
+static void undelete_account(struct timer *timer)
+{
+	struct job *job = container_of(timer, struct job, timer);
+	struct admin_call *call = job->call;
+	const struct directory_user_undelete command = {
+		.intent = job->chosen[0].intent,
+		.no_password = admin_text_or_none(call, "no-password").len > 0,
+	};
+	enum err err =
+		directory_user_undelete_encode(&command, admin_body(call));
+
+	set_target(job);
+	if (err) {
+		refused(call, err);
+		return;
+	}
+	call->proposal.kind = DIRECTORY_USER_UNDELETE;
+	call->proposal.version = DIRECTORY_COMMAND_VERSION;
+	replica_propose(node_directory(call->node), &call->proposal,
+			account_undeleted);
+}
+
+/* The INBOX of a removed user brings the user back. */
 static void add_owner(struct admin_call *call)
 {
 	struct job *job = call->state;
@@ -439,6 +558,16 @@ static void add_owner(struct admin_call *call)
 		propose_next(call);
 		return;
 	}
+	if (job->chosen[0].has_account) {
+		undelete_account(&job->timer);
+		return;
+	}
+	json_array_append_new(
+		job->losses,
+		json_string("the account's password, settings, scripts, "
+			    "aliases, groups and rights, which were not kept "
+			    "with this INBOX; `murderctl restore --user` "
+			    "brings them back for a removed user"));
 	command.name = buf_slice(&job->owner);
 	err = directory_user_add_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_LOGIN_ADD, err,
@@ -465,6 +594,21 @@ static void chosen(struct admin_call *call)
 	if (job->err)
 		admin_fail(call, job->err, "the directory cannot be read: %s",
 			   err_text(job->err));
+	else if (job->uncertain)
+		admin_fail(call, ERR_CANNOT,
+			   "this node cannot tell whether the deleted mailbox "
+			   "%" PRIu64 " belonged to another user of that name; "
+			   "use a node with a replica of its group",
+			   job->uncertain);
+	else if (job->count == 0 && job->namesake && (job->id || job->name.len))
+		admin_fail(call, ERR_EXISTS,
+			   "the deleted mailbox %" PRIu64
+			   " belonged to an earlier user of that name; %s",
+			   job->namesake,
+			   job->purges
+				   ? "to purge it, leave out --user"
+				   : "rename the present user first, or leave "
+				     "out --user and give a new name");
 	else if (job->count == 0 && job->id)
 		admin_fail(call, ERR_NOTFOUND,
 			   "no such deleted mailbox has the id %" PRIu64
@@ -525,6 +669,7 @@ static void begin(struct admin_call *call, bool purges)
 	job->call = call;
 	job->purges = purges;
 	job->done = json_array();
+	job->losses = json_array();
 	timer_init(&job->timer, look);
 	call->state = job;
 	call->fini = job_fini;

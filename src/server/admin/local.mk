@@ -3,6 +3,8 @@
 src_server_libserver_a_SOURCES += \
 	src/server/admin/health/admin_clock.c \
 	src/server/admin/health/admin_clock.h \
+	src/server/admin/deleted/deleted_owner.c \
+	src/server/admin/deleted/deleted_owner.h \
 	src/server/admin/index/admin_index.c \
 	src/server/admin/index/admin_index.h \
 	src/server/admin/repair/admin_repair.c \

@@ -8,6 +8,9 @@
 #include "cluster/directory/migration.h"
 #include "node/core/cluster_clock.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
+#include "node/core/user_names.h"
+#include "raft/apply/meta.h"
+#include "server/admin/admin_call.h"
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"
 
@@ -26,6 +29,7 @@ static void info_read(struct admin_call *call)
 {
 	struct directory_walk walk;
 	struct directory_user user;
+	struct meta meta;
 	struct store_txn *txn;
 	json_t *result;
 
@@ -42,6 +46,10 @@ static void info_read(struct admin_call *call)
 	if (node_feature_level(call->node) >= DIRECTORY_LEVEL_CLOCK)
 		field_set_number(result, "reached_ms",
 				 node_expiry_time_ms(call->node));
+	meta_get(txn, &meta);
+	field_set_number(result, "index", meta.applied_index);
+	field_set_text(result, "default_domain",
+		       user_names_default_domain(call->node->settings));
 	add_setting(result, "origin", txn, BACKUP_SETTING_ORIGIN);
 	add_setting(result, "restoring", txn, BACKUP_SETTING_RESTORING);
 	store_end(&txn);

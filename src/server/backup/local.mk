@@ -13,6 +13,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/backup/records.h \
 	src/server/backup/records_annotation.c \
 	src/server/backup/records_mailbox.c \
+	src/server/backup/records_rights.c \
 	src/server/backup/records_roster.c \
 	src/server/backup/records_scripts.c \
 	src/server/backup/records_user.c \
@@ -21,6 +22,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/backup/admin_backup.h \
 	src/server/backup/restore_body.c \
 	src/server/backup/restore_mail.c \
+	src/server/backup/restore_person.c \
 	src/server/backup/restore_records.c \
 	src/server/backup/vacation.c \
 	src/server/backup/vacation.h

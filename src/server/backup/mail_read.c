@@ -35,7 +35,10 @@ static json_t *status_json(struct store_txn *txn, uint64_t mailbox,
 			   const struct mailgroup_status *status)
 {
 	json_t *object = json_object();
+	uint32_t moved_below;
 
+	if (mailgroup_moved_below(txn, mailbox, &moved_below))
+		field_set_number(object, "moved_below", moved_below);
 	field_set_number(object, "uidnext", status->uidnext);
 	field_set_number(object, "modseq", status->highestmodseq);
 	field_set_number(object, "messages", status->exists);

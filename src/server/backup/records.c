@@ -17,6 +17,17 @@ json_t *record_add(json_t *records, const char *kind, struct slice name)
 	return record;
 }
 
+void record_note_loss(struct record_step *step, struct slice subject,
+		      enum undo_loss loss, struct slice name)
+{
+	struct buf text = { 0 };
+
+	buf_printf(&text, "%.*s: ", SLICE_FMT(subject));
+	undo_loss_describe(loss, name, &text);
+	json_object_set_new(step->losses, buf_cstr(&text), json_true());
+	buf_fini(&text);
+}
+
 /* ---- settings ---- */
 
 static void add_settings(struct store_txn *txn, json_t *records)
@@ -143,6 +154,7 @@ static const struct {
 	{ "domain", record_plan_domain },
 	{ "user", record_plan_user },
 	{ "memberships", record_plan_memberships },
+	{ "rights", record_plan_rights },
 	{ "login", record_plan_login },
 	{ "grant", record_plan_grant },
 	{ "subscription", record_plan_subscription },

@@ -10,7 +10,18 @@
 #define SERVER_BACKUP_RECORDS_H
 
 #include "cluster/directory/directory_command.h"
+#include "cluster/directory/undo/undo.h"
 #include "server/backup/fields.h"
+
+struct node;
+
+/* Where and when the snapshot was taken. */
+struct record_source {
+	struct slice cluster; /* empty: the request does not say */
+	bool is_own;
+	bool has_ids; /* its user ids can be followed in this cluster */
+	struct undo_since since;
+};
 
 /* The restore of one record. */
 struct record_step {
@@ -18,6 +29,9 @@ struct record_step {
 	const json_t *records; /* of the request */
 	size_t at;
 	const json_t *record; /* records[at] */
+	struct record_source source;
+	bool undo_is_on; /* the cluster has DIRECTORY_LEVEL_UNDO */
+	json_t *losses;  /* sentences, as keys */
 	struct arena *arena;
 	unsigned done; /* commands so far */
 	/* Change what exists. A plan sets it when it creates the object. */
@@ -45,7 +59,32 @@ static inline struct slice record_text(struct record_step *step,
 	return field_text(step->record, key, step->arena);
 }
 
+/* ---- restore_person.c ---- */
+
+/* From "cluster", "index" and "time_ms" of a request. */
+struct record_source record_source_of(const struct node *node,
+				      struct store_txn *txn,
+				      const json_t *args);
+
+/* The id that a user of the snapshot has or had here; 0: unknown. */
+uint64_t record_source_user(const struct record_source *source,
+			    struct store_txn *txn, uint64_t id);
+
+/* ---- records_rights.c ---- */
+
+#define RECORD_SHARES_MAX 10000
+
+/* Sets "shares": the other trees whose ACLs name the user, unless too many. */
+void record_add_shares(struct store_txn *txn, struct slice user,
+		       struct slice default_domain, json_t *tree);
+
+record_plan record_plan_rights;
+
 /* ---- records.c ---- */
+
+/* Reports what a user or mailbox, the `subject`, does not get back. */
+void record_note_loss(struct record_step *step, struct slice subject,
+		      enum undo_loss loss, struct slice name);
 
 /* Appends a record with a kind and a name to `records`, and lends it. */
 json_t *record_add(json_t *records, const char *kind, struct slice name);

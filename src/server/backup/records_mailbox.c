@@ -31,12 +31,13 @@ json_t *record_of_mailbox(const struct directory_mailbox *mailbox,
 static uint32_t rights_in(struct slice acl, const struct acl_entry *of)
 {
 	struct acl_entry entry;
+	uint32_t rights = 0;
 
 	while (acl_next(&acl, &entry))
 		if (entry.negative == of->negative &&
 		    slice_eq(entry.identifier, of->identifier))
-			return entry.rights;
-	return 0;
+			rights |= entry.rights;
+	return rights;
 }
 
 /* The first entry of `acl` on which the lists differ, with wanted rights. */
@@ -68,11 +69,31 @@ static uint8_t free_uses(struct record_step *step,
 	return (uint8_t)uses;
 }
 
+/* The record's ACL, less the groups whose names now mean others. */
+static struct slice wanted_acl(struct record_step *step)
+{
+	struct slice acl = record_text(step, "acl");
+	struct buf kept = { 0 };
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry))
+		if (!entry.negative &&
+		    undo_group_was_replaced(step->txn, entry.identifier,
+					    step->source.since))
+			record_note_loss(step, record_text(step, "name"),
+					 UNDO_ACL_ENTRY_GONE, entry.identifier);
+		else
+			acl_add_entry(&entry, &kept);
+	acl = arena_slice(step->arena, buf_slice(&kept));
+	buf_fini(&kept);
+	return acl;
+}
+
 enum err record_plan_mailbox(struct record_step *step)
 {
 	struct directory_create create = { .name = record_text(step, "name") };
 	struct directory_set_acl set = { .change = ACL_REPLACE };
-	struct slice acl = record_text(step, "acl");
+	struct slice acl = wanted_acl(step);
 	struct directory_set_use use;
 	struct directory_mailbox now;
 

@@ -115,10 +115,47 @@ static enum err plan_by_sync(struct record_step *step, struct buf *list)
 	return RECORD_PROPOSE(step, ROSTER_SYNC, roster_sync, &sync);
 }
 
+static enum err plan_rejoin(struct record_step *step, const char *key,
+			    enum roster_source source)
+{
+	struct directory_roster_rejoin rejoin = {
+		{ .kind = kind_of(step->record),
+		  .user = record_text(step, "name"),
+		  .sources = (uint8_t)source }
+	};
+	struct roster_entry *entry = &rejoin.entry;
+	const json_t *name;
+
+	FIELD_EACH (json_object_get(step->record, key), name) {
+		enum undo_loss loss;
+
+		entry->name = field_to_text(name, step->arena);
+		if (roster_sources(step->txn, entry->kind, entry->name,
+				   entry->user) &
+		    source)
+			continue;
+		loss = undo_membership_check(step->txn, entry,
+					     step->source.since);
+		if (!loss)
+			return RECORD_PROPOSE(step, ROSTER_REJOIN,
+					      roster_rejoin, &rejoin);
+		record_note_loss(step, entry->user, loss, entry->name);
+	}
+	return ERR_END;
+}
+
 enum err record_plan_memberships(struct record_step *step)
 {
 	struct buf list = { 0 };
-	enum err err = step->done == 0 ? plan_by_sync(step, &list) : ERR_END;
+	enum err err;
+
+	if (step->undo_is_on) {
+		err = plan_rejoin(step, "by_sync", ROSTER_BY_SYNC);
+		return err == ERR_END
+			       ? plan_rejoin(step, "by_hand", ROSTER_BY_HAND)
+			       : err;
+	}
+	err = step->done == 0 ? plan_by_sync(step, &list) : ERR_END;
 
 	buf_clear(&list);
 	if (err == ERR_END)

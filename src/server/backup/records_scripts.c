@@ -58,6 +58,7 @@ enum err record_plan_script(struct record_step *step)
 	return RECORD_PROPOSE(step, SCRIPT_PUT, script_put, &put);
 }
 
+/* murderctl sets "replaces" when INBOX gets the UIDs of the snapshot. */
 enum err record_plan_uidls(struct record_step *step)
 {
 	struct directory_uidls_put put = {
@@ -67,7 +68,9 @@ enum err record_plan_uidls(struct record_step *step)
 	struct slice now;
 
 	if (put.part.len == 0 || !find_owner(step, "name", &put.owner) ||
-	    uidls_find(step->txn, put.owner.id, put.number, &now))
+	    (uidls_find(step->txn, put.owner.id, put.number, &now) &&
+	     (!field_flag(step->record, "replaces") ||
+	      slice_eq(now, put.part))))
 		return ERR_END;
 	return RECORD_PROPOSE(step, UIDLS_PUT, uidls_put, &put);
 }

@@ -70,6 +70,41 @@ static bool keys_were_learned(const struct record_step *step)
 	return field_flag(json_object_get(step->record, "scram"), "learned");
 }
 
+/* murderctl adds "id" to the record if the user is that person. */
+static bool has_origin(const struct record_step *step)
+{
+	return step->undo_is_on && step->source.cluster.len > 0 &&
+	       field_number(step->record, "id") != 0;
+}
+
+static enum err plan_user_restore(struct record_step *step,
+				  const struct directory_user_add *add,
+				  bool exists)
+{
+	struct directory_user_restore restore = {
+		.cluster = step->source.cluster,
+		.backup_id = field_number(step->record, "id"),
+		.inbox = field_flag(step->record, "inbox"),
+		.exists = exists,
+	};
+	uint64_t id =
+		record_source_user(&step->source, step->txn, restore.backup_id);
+	struct buf body = { 0 };
+	enum err err;
+
+	if (exists && id != 0)
+		return ERR_END;
+	if (undo_user_is_removed(step->txn, id))
+		restore.id = id;
+	err = directory_user_add_encode(add, &body);
+	restore.add = buf_slice(&body);
+	if (!err)
+		err = RECORD_PROPOSE(step, USER_RESTORE, user_restore,
+				     &restore);
+	buf_fini(&body);
+	return err;
+}
+
 static enum err plan_user_add(struct record_step *step)
 {
 	struct directory_user_add add = {
@@ -82,6 +117,8 @@ static enum err plan_user_add(struct record_step *step)
 	if (!keys_were_learned(step))
 		add.keys = keys_of(step);
 	step->overwrite = true;
+	if (has_origin(step))
+		return plan_user_restore(step, &add, false);
 	step->kind = field_flag(step->record, "inbox") ? DIRECTORY_USER_ADD
 						       : DIRECTORY_LOGIN_ADD;
 	return directory_user_add_encode(&add, step->body);
@@ -103,6 +140,10 @@ enum err record_plan_user(struct record_step *step)
 
 	if (!directory_user_find(step->txn, set.account.user, &user))
 		return plan_user_add(step);
+	if (!step->overwrite && has_origin(step))
+		return plan_user_restore(
+			step, &(struct directory_user_add){ .name = user.name },
+			true);
 	if (!step->overwrite)
 		return ERR_END;
 	directory_account_get(step->txn, user.name, &now);

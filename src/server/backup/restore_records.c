@@ -1,7 +1,9 @@
 /*
  * restore.records: proposes what the plan of each record asks for (records.h).
  *
- *   {"records":[...], "overwrite":bool}
+ *   {"records":[...], "overwrite":bool, "cluster", "index", "time_ms"}
+ *
+ * The keys of "not_restored" in the answer say what could not return.
  */
 #include "base/mem.h"
 #include "server/admin/admin_call.h"
@@ -24,6 +26,7 @@ static void fini(struct admin_call *call)
 	struct restoring *restoring = call->state;
 
 	arena_fini(&restoring->arena);
+	json_decref(restoring->step.losses);
 	mem_free(restoring);
 }
 
@@ -36,6 +39,10 @@ static void go_to(struct admin_call *call, size_t at)
 	restoring->step = (struct record_step){
 		.txn = restoring->step.txn,
 		.records = records,
+		.losses = restoring->step.losses ? restoring->step.losses
+						 : json_object(),
+		.undo_is_on =
+			node_feature_level(call->node) >= DIRECTORY_LEVEL_UNDO,
 		.at = at,
 		.record = json_array_get(records, at),
 		.arena = &restoring->arena,
@@ -56,11 +63,22 @@ static enum err plan_next(struct admin_call *call, struct record_step *step)
 		if (step->done == STEPS_MAX)
 			return ERR_LIMIT;
 		step->body = admin_body(call);
+		step->source =
+			record_source_of(call->node, step->txn, call->args);
 		err = plan(step);
 		if (err != ERR_END)
 			return err;
 	}
 	return ERR_END;
+}
+
+static void note_losses(struct record_step *step, struct slice payload)
+{
+	struct buf text = { 0 };
+
+	for (; undo_loss_next(&payload, &text); buf_clear(&text))
+		json_object_set_new(step->losses, buf_cstr(&text), json_true());
+	buf_fini(&text);
 }
 
 static void advance(struct admin_call *call)
@@ -69,6 +87,8 @@ static void advance(struct admin_call *call)
 	struct record_step *step = &restoring->step;
 	enum err err;
 
+	if (step->kind == DIRECTORY_USER_RESTORE)
+		note_losses(step, buf_slice(&call->proposal.result));
 	if (!admin_read(call, 0, &step->txn))
 		return;
 	err = plan_next(call, step);
@@ -76,7 +96,8 @@ static void advance(struct admin_call *call)
 		err = store_txn_error(step->txn);
 	store_end(&step->txn);
 	if (err == ERR_END) {
-		admin_ok(call, NULL);
+		admin_ok(call,
+			 json_pack("{s:O}", "not_restored", step->losses));
 		return;
 	}
 	step->done++;

@@ -12,8 +12,10 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "cluster/directory/receipt/receipt.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
+#include "server/lmtp/alias_retry.h"
 #include "server/lmtp/forward_impl.h"
 #include "server/lmtp/forward_share.h"
 
@@ -34,7 +36,7 @@ void forward_answer(struct forward *forward)
 
 	forward->ask = NULL;
 	forward->current = NULL;
-	dialog_answer(&forward->link->dialog, ask);
+	alias_retry_answer(forward->link, ask);
 }
 
 /* ---- results ---- */
@@ -282,19 +284,26 @@ static void hop_connect(struct hop *hop,
 	}
 }
 
-/* NULL: the transaction has too many. */
+/*
+ * NULL: the transaction has too many. A RCPT cannot be taken back, so members
+ * of an alias who may have the message already get a connection of their own.
+ */
 static struct hop *hop_get(struct forward *forward,
-			   const struct directory_backend *backend)
+			   const struct directory_backend *backend,
+			   uint64_t receipts)
 {
+	bool crowded = forward->hop_count >= FORWARD_BACKENDS_MAX / 2;
 	struct hop *hop;
 
 	for (unsigned i = 0; i < forward->hop_count; i++)
-		if (slice_eq(forward->hops[i].name, backend->name))
+		if (slice_eq(forward->hops[i].name, backend->name) &&
+		    (crowded || forward->hops[i].receipts == receipts))
 			return &forward->hops[i];
 	if (forward->hop_count == FORWARD_BACKENDS_MAX)
 		return NULL;
 	hop = &forward->hops[forward->hop_count++];
 	hop->forward = forward;
+	hop->receipts = receipts;
 	hop->name = arena_slice(forward->arena, backend->name);
 	list_init(&hop->targets);
 	timer_init(&hop->grace, grace_over);
@@ -422,7 +431,10 @@ void forward_recipient(struct lmtp_link *link, struct lmtp_ask_recipient *ask,
 	list_init(&target->link);
 	if (!enter_gate(target, txn))
 		return;
-	target->hop = hop_get(forward, &route->backend);
+	alias_retry_identify(link, txn, ask, &target->head);
+	target->hop = hop_get(
+		forward, &route->backend,
+		receipt_class(txn, target->head.envelope, target->head.member));
 	if (!target->hop)
 		conclude(target, "452 4.5.3 too many recipients");
 	else if (target->hop->state == HOP_CLOSED)

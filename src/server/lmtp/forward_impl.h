@@ -30,6 +30,7 @@ enum hop_state {
 struct hop {
 	struct forward *forward;
 	struct slice name;
+	uint64_t receipts; /* the receipt_class of its recipients */
 	struct lmtp_dial *dial;
 	enum hop_state state;
 	struct list targets; /* accepted, in order, without a result yet */

@@ -237,6 +237,18 @@ static bool is_current(const struct hop *hop, struct store_txn *txn)
 	return true;
 }
 
+static bool is_needed(const struct hop *hop, const struct lmtp_ask_deliver *ask)
+{
+	for (size_t i = 0; i < ask->count; i++) {
+		const struct forward_target *target =
+			as_foreign(ask->deliveries[i].target);
+
+		if (target && target->hop == hop && !ask->deliveries[i].skipped)
+			return true;
+	}
+	return false;
+}
+
 static void end_messages(struct forward *forward)
 {
 	struct node *node = forward->link->loop->node;
@@ -250,8 +262,11 @@ static void end_messages(struct forward *forward)
 
 		if (hop->state == HOP_CLOSED)
 			continue;
-		if (!txn || !is_current(hop, txn) ||
-		    err_outcome(forward->local_err) == OUTCOME_UNKNOWN)
+		if (!is_needed(hop, container_of(forward->ask,
+						 struct lmtp_ask_deliver, ask)))
+			hop_fail(hop, "its recipients have the message");
+		else if (!txn || !is_current(hop, txn) ||
+			 err_outcome(forward->local_err) == OUTCOME_UNKNOWN)
 			hop_fail(hop, "a recipient has moved, try again");
 		else if (!lmtp_dial_end(hop->dial))
 			hop_fail(hop, "it has closed the connection");
@@ -287,13 +302,20 @@ static void set_results(struct forward *forward, struct lmtp_ask_deliver *ask)
 		const struct forward_target *target =
 			as_foreign(delivery->target);
 
+		if (!target && local) {
+			delivery->stored = local->stored;
+			delivery->err = local++->err;
+		}
+		if (delivery->skipped)
+			continue;
 		if (!target) {
-			delivery->err = forward->local_err ? forward->local_err
-							   : local++->err;
+			if (forward->local_err)
+				delivery->err = forward->local_err;
 		} else if (!target->reply) {
 			delivery->err = ERR_CLOSED;
 			unknown = true;
 		} else if (target->reply[0] == '2') {
+			delivery->stored = true;
 			log_forwarded(target, ask);
 		} else {
 			delivery->err = ERR_UNAVAILABLE;

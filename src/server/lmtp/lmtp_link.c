@@ -8,13 +8,14 @@
 #include "node/core/node.h"
 #include "server/conn/meters.h"
 #include "server/conn/server.h"
+#include "server/lmtp/alias_retry.h"
 #include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
 
 void lmtp_link_answer(struct lmtp_link *link, struct lmtp_ask *ask)
 {
 	if (!forward_take_answer(link, ask))
-		dialog_answer(&link->dialog, ask);
+		alias_retry_answer(link, ask);
 }
 
 /* ---- the session, for the driver ---- */
@@ -92,6 +93,7 @@ static void core_ended(struct dialog *dialog)
 	struct lmtp_link *link = container_of(dialog, struct lmtp_link, dialog);
 
 	deliver_abandon(link);
+	alias_retry_end(link);
 	if (dialog->head.client.user_id)
 		login_fini(&link->login);
 	server_link_leave(&dialog->head);
@@ -119,10 +121,30 @@ static const struct dialog_core core = {
 
 static void port_ask(struct lmtp_port *port, struct lmtp_ask *ask)
 {
-	if (ask->kind == LMTP_ASK_DELIVER)
-		container_of(port, struct lmtp_link, port)->began_us =
-			io_clock_us();
+	struct lmtp_link *link = container_of(port, struct lmtp_link, port);
+
+	if (ask->kind == LMTP_ASK_DELIVER) {
+		link->began_us = io_clock_us();
+		alias_retry_skip(
+			link, container_of(ask, struct lmtp_ask_deliver, ask));
+	}
 	forward_ask(port, ask);
+}
+
+static enum err port_upload_begin(struct lmtp_port *port,
+				  struct lmtp_upload **upload_r)
+{
+	alias_retry_begin(container_of(port, struct lmtp_link, port));
+	return forward_upload_begin(port, upload_r);
+}
+
+static bool port_upload_add(struct lmtp_port *port, struct lmtp_upload *upload,
+			    struct slice bytes, bool trace)
+{
+	if (!trace)
+		alias_retry_feed(container_of(port, struct lmtp_link, port),
+				 bytes);
+	return forward_upload_add(port, upload, bytes, trace);
 }
 
 static void port_starttls(struct lmtp_port *port)
@@ -169,8 +191,8 @@ static void port_login(struct lmtp_port *port, const struct auth_login *login)
 
 static const struct lmtp_port port_table = {
 	.ask = port_ask,
-	.upload_begin = forward_upload_begin,
-	.upload_add = forward_upload_add,
+	.upload_begin = port_upload_begin,
+	.upload_add = port_upload_add,
 	.upload_abort = forward_upload_abort,
 	.starttls = port_starttls,
 	.date = deliver_date,

@@ -1,6 +1,8 @@
 # The LMTP driver.
 
 src_server_libserver_a_SOURCES += \
+	src/server/lmtp/alias_retry.c \
+	src/server/lmtp/alias_retry.h \
 	src/server/lmtp/deliver_impl.h \
 	src/server/lmtp/deliver_log.c src/server/lmtp/deliver_log.h \
 	src/server/lmtp/filter_log.c src/server/lmtp/filter_log.h \

@@ -461,6 +461,7 @@ static void group_answered(struct offer *offer)
 		err = result.deliveries[n].err;
 		deliver->done[i] = err != ERR_MOVED;
 		moved |= err == ERR_MOVED;
+		deliver->ask->deliveries[i].stored = !err;
 		if (!err)
 			log_delivered(deliver, i, &result.deliveries[n]);
 		n++;
@@ -658,6 +659,15 @@ static void next_group(struct deliver *deliver)
 				group_reserved);
 }
 
+static bool first_group_has_work(const struct deliver *deliver)
+{
+	for (size_t i = 0; i < deliver->ask->count; i++)
+		if (!deliver->done[i] &&
+		    target_at(deliver, i)->group == deliver->first_group)
+			return true;
+	return false;
+}
+
 /* The slot of the upload belongs to `first_group`. */
 static void first_group(struct task *task)
 {
@@ -665,7 +675,7 @@ static void first_group(struct task *task)
 
 	if (deliver->has_scripts)
 		filter_begin(deliver);
-	else if (deliver->kept)
+	else if (deliver->kept || !first_group_has_work(deliver))
 		next_group(deliver);
 	else
 		group_offer(deliver, true);
@@ -683,6 +693,8 @@ static void deliver_begin(struct lmtp_ask *ask)
 		random->fill(random, deliver->nonce, sizeof(deliver->nonce));
 	deliver->done = arena_zalloc(ask->arena, deliver_ask->count,
 				     sizeof(*deliver->done));
+	for (size_t i = 0; i < deliver_ask->count; i++)
+		deliver->done[i] = deliver_ask->deliveries[i].skipped;
 	/* It may fail at once: never answered inside the call. */
 	task_post(deliver->link->loop->executor, &deliver->begin, first_group);
 }

@@ -29,8 +29,10 @@ struct deliver_target {
 	uint32_t group; /* 0: on a foreign backend (forward.h) */
 	uint64_t quota_octets;
 	uint64_t quota_messages;
-	bool has_scripts;         /* Sieve applies */
-	bool is_member;           /* of an alias */
+	bool has_scripts;  /* Sieve applies */
+	bool is_member;    /* of an alias */
+	uint64_t member;   /* the user id for receipts; 0: it gets none */
+	uint64_t envelope; /* of struct receipt_key */
 	struct slice return_path; /* MAIL FROM as it was written */
 };
 

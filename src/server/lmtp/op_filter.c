@@ -91,6 +91,7 @@ static void recipient_end(struct filter_op *op, struct recipient *recipient)
 	struct filing *filing = &recipient->filing;
 
 	delivery->err = filing->refusal ? ERR_DENIED : filing->err;
+	delivery->stored = filing->step == FILING_DONE && !delivery->err;
 	if (filing->refusal)
 		delivery->reply =
 			arena_printf(ask->ask.arena, "%s", filing->refusal);
@@ -109,9 +110,11 @@ static void refill(struct filter_op *op)
 		else
 			op->active[kept++] = op->active[i];
 	}
-	while (kept < MAILGROUP_OUTCOMES_MAX &&
-	       op->begun < op->deliver->ask->count)
-		op->active[kept++] = recipient_new(op, op->begun++);
+	for (; kept < MAILGROUP_OUTCOMES_MAX &&
+	       op->begun < op->deliver->ask->count;
+	     op->begun++)
+		if (!op->deliver->ask->deliveries[op->begun].skipped)
+			op->active[kept++] = recipient_new(op, op->begun);
 	op->active_count = kept;
 }
 

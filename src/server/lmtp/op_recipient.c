@@ -20,6 +20,7 @@
 #include "imap/utf7.h"
 #include "cluster/directory/quota.h"
 #include "node/core/node.h"
+#include "server/lmtp/alias_retry.h"
 #include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
 #include "server/login/login_recipient.h"
@@ -283,6 +284,7 @@ static enum err find_target(struct recipient_op *op, struct store_txn *txn)
 	target->user_id = user.id;
 	target->has_scripts = sieve_applies(op->link->loop->node, txn, user.id);
 	target->is_member = ask->is_member;
+	alias_retry_identify(op->link, txn, ask, target);
 	target->return_path = ask->envelope->sender;
 	target->mailbox = mailbox.id;
 	target->root = mailbox.root;

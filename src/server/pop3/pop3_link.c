@@ -10,6 +10,7 @@
 #include "server/pop3/pop3_link.h"
 
 #include "base/mem.h"
+#include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned/uidls.h"
 #include "node/core/node.h"
 #include "pop3/session.h"
@@ -120,6 +121,19 @@ static void rows_answered(struct pop3_link *link)
 		answer(link, ERR_NONE);
 }
 
+/*
+ * Did a restore renew the UIDVALIDITY of INBOX and leave the UIDLs behind? Only
+ * restores and imports start MODSEQs at the time, and imports adopt a value.
+ */
+static bool was_renewed(const struct pop3_link *link, struct store_txn *txn,
+			const struct uidl_map *map)
+{
+	return map->carried_s > 0 &&
+	       link->view->modseq >= (uint64_t)map->carried_s &&
+	       !directory_uidvalidity_is_adopted(txn,
+						 link->ask.open.uidvalidity);
+}
+
 /* With other UIDLs than before, clients would download all mail again. */
 static enum err read_carried(struct pop3_link *link, struct uidl_map *map)
 {
@@ -134,6 +148,7 @@ static enum err read_carried(struct pop3_link *link, struct uidl_map *map)
 	for (uint32_t i = 0;
 	     !err && uidls_find(txn, link->imap.user.id, i, &part); i++)
 		err = uidl_map_add(map, part);
+	map->renewed = was_renewed(link, txn, map);
 	if (store_txn_error(txn))
 		err = ERR_UNAVAILABLE;
 	store_end(&txn);

@@ -23,6 +23,16 @@ void owned_rows_drop(struct store_txn *txn, unsigned table, uint64_t user_id,
 /* Deletes the scripts and UIDLs of a user who is being removed. */
 void directory_owned_drop(struct store_txn *txn, uint64_t user_id);
 
+/* The UIDVALIDITY that the user's UIDLs are for; 0: there are none. */
+uint32_t uidls_uidvalidity(struct store_txn *txn, uint64_t user_id);
+
+/*
+ * The mailbox has the messages and UIDs of one with the UIDVALIDITY `former`.
+ * If it is an INBOX, UIDLs that were for that one are now for it.
+ */
+void uidls_follow(struct directory_apply *a,
+		  const struct directory_mailbox *mailbox, uint32_t former);
+
 /* Each checks a user's rows and returns their number. */
 uint64_t scripts_verify(struct store_txn *txn,
 			const struct directory_user *user,

@@ -5,6 +5,7 @@
 
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/owned/owned_row.h"
+#include "cluster/directory/undo/undo_apply.h"
 
 static struct store_key part_key(uint64_t user_id, uint32_t number)
 {
@@ -37,6 +38,49 @@ uint64_t uidls_count(struct store_txn *txn, uint64_t user_id)
 	return count;
 }
 
+static void part_put(struct directory_apply *a, const struct store_key *key,
+		     struct slice part)
+{
+	struct codec codec = row_begin(a->scratch);
+
+	codec_bytes(&codec, &part, UIDLS_PART_MAX);
+	row_put(a->txn, DIRECTORY_TABLE_UIDLS, store_key_slice(key), &codec);
+}
+
+uint32_t uidls_uidvalidity(struct store_txn *txn, uint64_t user_id)
+{
+	struct unpack in = { 0 };
+
+	return uidls_find(txn, user_id, 0, &in.rest)
+		       ? (uint32_t)unpack_var(&in, UINT32_MAX)
+		       : 0;
+}
+
+void uidls_follow(struct directory_apply *a,
+		  const struct directory_mailbox *mailbox, uint32_t former)
+{
+	struct buf bound = { 0 };
+	struct slice part;
+
+	if (!undo_is_on(a) || !names_is_root(mailbox->name))
+		return;
+	for (uint32_t i = 0; uidls_find(a->txn, mailbox->root, i, &part); i++) {
+		struct store_key key = part_key(mailbox->root, i);
+		struct unpack in = unpack_of(part);
+		uint64_t value = unpack_var(&in, UINT32_MAX);
+
+		(void)unpack_var(&in, INT64_MAX);
+		buf_clear(&bound);
+		pack_var(&bound,
+			 value == former ? mailbox->uidvalidity : value);
+		pack_var(&bound, 0); /* no time: for no other mailbox */
+		buf_add_slice(&bound, in.rest);
+		if (unpack_ok(&in) && bound.len <= UIDLS_PART_MAX)
+			part_put(a, &key, buf_slice(&bound));
+	}
+	buf_fini(&bound);
+}
+
 static void uidls_put_fields(struct codec *codec,
 			     struct directory_uidls_put *command)
 {
@@ -55,7 +99,6 @@ void directory_apply_uidls_put(struct directory_apply *a)
 	enum err err = directory_uidls_put_decode(a->command->body, &put);
 	struct store_key key = part_key(put.owner.id, put.number);
 	struct slice before;
-	struct codec codec;
 
 	err = owner_check(a, err, &put.owner);
 	if (!err && put.number > 0 &&
@@ -66,9 +109,6 @@ void directory_apply_uidls_put(struct directory_apply *a)
 		return;
 	owned_rows_drop(a->txn, DIRECTORY_TABLE_UIDLS, put.owner.id,
 			store_key_slice(&key));
-	if (put.part.len == 0)
-		return;
-	codec = row_begin(a->scratch);
-	codec_bytes(&codec, &put.part, UIDLS_PART_MAX);
-	row_put(a->txn, DIRECTORY_TABLE_UIDLS, store_key_slice(&key), &codec);
+	if (put.part.len > 0)
+		part_put(a, &key, put.part);
 }

@@ -1,6 +1,6 @@
 /*
  * The POP3 UIDLs that a user's INBOX had on its former server. The directory
- * stores them as numbered parts and does not interpret them (pop3/uidl.h does).
+ * stores them as numbered parts and knows only their head (pop3/uidl.h).
  * They are keyed by user id, follow a rename and go with a removal.
  */
 #ifndef CLUSTER_DIRECTORY_UIDLS_H

@@ -1,0 +1,50 @@
+/*
+ * Receipts: which members of an alias have a message that the MTA will send
+ * again, because another member could not take it (docs/design/state.md).
+ *
+ * A receipt stands for one copy that no reply has acknowledged, and the final
+ * reply uses it up. Two messages with the same bytes thus make two copies.
+ */
+#ifndef CLUSTER_DIRECTORY_RECEIPT_RECEIPT_H
+#define CLUSTER_DIRECTORY_RECEIPT_RECEIPT_H
+
+#include "cluster/directory/people.h"
+
+#define DIRECTORY_LEVEL_RECEIPTS 11
+
+#define RECEIPTS_MAX 500000 /* in all; those that expire first give way */
+
+struct receipt_key {
+	uint64_t envelope;     /* a hash of the sender and the alias */
+	struct sha256 message; /* of those and the message as received */
+};
+
+/*
+ * Users with receipts for the same messages of this envelope get the same
+ * number; 0: the user has none.
+ */
+uint64_t receipt_class(struct store_txn *txn, uint64_t envelope, uint64_t user);
+
+/* Has the user a receipt for the message `key` that has not expired? */
+bool receipt_exists(struct store_txn *txn, const struct receipt_key *key,
+		    uint64_t user, uint64_t now_ms);
+
+/*
+ * Ends an attempt. If it is `final`, it uses up a receipt of each user who was
+ * `skipped`. If it is not, or if one of those is gone, each user in `stored`
+ * gets a receipt instead. The result is empty only if the attempt is final.
+ */
+struct directory_receipts {
+	struct receipt_key key;
+	uint64_t expires_ms;
+	bool final;
+	uint64_t stored[ROSTER_MEMBERS_MAX];
+	uint64_t stored_count;
+	uint64_t skipped[ROSTER_MEMBERS_MAX];
+	uint64_t skipped_count;
+};
+
+/* Its encoder and decoder. */
+DIRECTORY_CODEC(receipts);
+
+#endif

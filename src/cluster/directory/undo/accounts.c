@@ -1,0 +1,359 @@
+/*
+ * The accounts of removed users: USER_UNDELETE and USER_RESTORE.
+ *
+ * A removal copies the user's rows into the table UNDO, where they stay for as
+ * long as the deleted INBOX. Annotations stay in place, since they must follow
+ * their mailboxes.
+ */
+#include "base/mem.h"
+#include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/backend_row.h"
+#include "cluster/directory/directory_codec.h"
+#include "cluster/directory/people_row.h"
+#include "cluster/directory/undo/undo_apply.h"
+#include "cluster/directory/user_lookup.h"
+
+/* ---- keeping ---- */
+
+static void drop_saved(struct directory_apply *a, uint64_t user)
+{
+	struct undo_row row;
+	uint64_t number = 0;
+
+	while (undo_row_next(a->txn, undo_key(UNDO_SAVED, user), &number, &row))
+		undo_row_del(a, undo_pair_key(UNDO_SAVED, user, number));
+	undo_row_del(a, undo_key(UNDO_ACCOUNT, user));
+}
+
+/* Copies the rows of a walk, and ends it. */
+static void save_walk(struct directory_apply *a, struct directory_walk *walk,
+		      uint64_t user, uint64_t *count)
+{
+	const struct store_cursor *cursor = &walk->cursor;
+	struct buf bytes = { 0 };
+
+	while (directory_walk_step(walk)) {
+		buf_clear(&bytes);
+		buf_add_slice(&bytes, cursor->key);
+		buf_add_slice(&bytes, cursor->value.fields);
+		undo_row_put(a, undo_pair_key(UNDO_SAVED, user, ++*count),
+			     (struct undo_row){ cursor->table, cursor->key.len,
+						buf_slice(&bytes) });
+	}
+	directory_walk_end(walk);
+	buf_fini(&bytes);
+}
+
+static void save_rows(struct directory_apply *a,
+		      const struct directory_user *user)
+{
+	static const struct {
+		unsigned table;
+		bool by_id;
+	} tables[] = {
+		{ DIRECTORY_TABLE_USER, false },
+		{ DIRECTORY_TABLE_ACCOUNT, false },
+		{ DIRECTORY_TABLE_GRANT, false },
+		{ DIRECTORY_TABLE_HISTORY, true },
+		{ DIRECTORY_TABLE_SUBSCRIPTION, true },
+		{ DIRECTORY_TABLE_SCRIPT, true },
+		{ DIRECTORY_TABLE_UIDLS, true },
+	};
+	struct directory_walk walk;
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < ARRAY_LEN(tables); i++) {
+		struct store_key key = tables[i].by_id
+					       ? directory_number_key(user->id)
+					       : directory_name_key(user->name);
+
+		directory_walk_begin(&walk, a->txn, tables[i].table,
+				     store_key_slice(&key),
+				     store_key_slice(&key));
+		save_walk(a, &walk, user->id, &count);
+	}
+	for (unsigned kind = ROSTER_ALIAS; kind <= ROSTER_DOMAIN; kind++) {
+		roster_walk_user(&walk, a->txn, (enum roster_kind)kind,
+				 user->name);
+		save_walk(a, &walk, user->id, &count);
+	}
+}
+
+bool undo_user_removed(struct directory_apply *a,
+		       const struct directory_user *user, uint64_t inbox)
+{
+	if (!undo_is_on(a))
+		return false;
+	drop_saved(a, user->id);
+	undo_row_del(a, undo_key(UNDO_NAME, user->id));
+	undo_row_put(a, undo_key(UNDO_REMOVED, user->id),
+		     (struct undo_row){ .first = user->keys.version });
+	undo_forgetting_set(a, user->id, user->name, true);
+	if (inbox == 0)
+		return false;
+	undo_row_put(a, undo_key(UNDO_ACCOUNT, user->id),
+		     (struct undo_row){ inbox, user->group, user->name });
+	save_rows(a, user);
+	return true;
+}
+
+static bool find_account(struct store_txn *txn, struct directory_intent intent,
+			 struct undo_row *account_r)
+{
+	uint64_t mailbox;
+
+	return intent.kind == DIRECTORY_INTENT_PURGE &&
+	       directory_intent_next_id(&intent, &mailbox) &&
+	       undo_row_find(txn, undo_key(UNDO_ACCOUNT, intent.root),
+			     account_r) &&
+	       account_r->first == mailbox;
+}
+
+bool undo_keeps_account(struct store_txn *txn,
+			const struct directory_intent *intent)
+{
+	struct undo_row account;
+
+	return find_account(txn, *intent, &account) &&
+	       undo_user_is_removed(txn, intent->root);
+}
+
+void undo_account_release(struct directory_apply *a,
+			  const struct directory_intent *intent)
+{
+	struct undo_row account;
+
+	if (!find_account(a->txn, *intent, &account))
+		return;
+	drop_saved(a, intent->root);
+	if (undo_user_is_removed(a->txn, intent->root))
+		annotations_drop_user(a, intent->root);
+}
+
+static void welcome_back(struct directory_apply *a,
+			 const struct directory_user *user)
+{
+	directory_user_put(a->txn, a->scratch, user);
+	undo_row_del(a, undo_key(UNDO_REMOVED, user->id));
+	undo_note_name(a, user->id, user->name);
+	undo_rights_return(a, user->id);
+}
+
+/* ---- USER_UNDELETE ---- */
+
+struct undeletion {
+	struct directory_user_undelete command;
+	struct directory_intent intent;
+	struct slice name;
+};
+
+static void user_undelete_fields(struct codec *codec,
+				 struct directory_user_undelete *command)
+{
+	codec_var64(codec, &command->intent);
+	codec_bool(codec, &command->no_password);
+}
+
+DIRECTORY_CODEC_DEFINE(user_undelete)
+
+static enum err undelete_check(struct directory_apply *a, struct undeletion *u)
+{
+	struct directory_mailbox mailbox;
+	struct undo_row account;
+
+	if (!directory_intent_find(a->txn, u->command.intent, &u->intent) ||
+	    u->intent.step == DIRECTORY_PURGE_BEGUN ||
+	    !find_account(a->txn, u->intent, &account) ||
+	    !undo_user_is_removed(a->txn, u->intent.root))
+		return ERR_NOTFOUND;
+	u->name = arena_slice(a->arena, account.bytes);
+	if (directory_user_has_twin(a->txn, u->name) ||
+	    directory_mailbox_find(a->txn, u->intent.name, &mailbox))
+		return ERR_EXISTS;
+	if (undo_is_forgetting(a->txn, u->intent.root, u->name))
+		return ERR_INUSE;
+	return directory_forget_before(a, u->name);
+}
+
+static void return_membership(struct directory_apply *a,
+			      const struct undeletion *u, struct slice value)
+{
+	struct codec codec = codec_decoder(arena_slice(a->arena, value), NULL);
+	struct roster_entry entry = { .kind = ROSTER_ALIAS };
+	enum undo_loss loss;
+
+	roster_entry_fields(&codec, &entry);
+	if (!row_end(a->txn, &codec) ||
+	    (entry.kind == ROSTER_DOMAIN && u->command.no_password))
+		return;
+	loss = undo_membership_check(
+		a->txn, &entry,
+		(struct undo_since){ .index = u->intent.since_index });
+	if (loss)
+		undo_report(a, loss, entry.name);
+	else
+		undo_membership_add(a, entry);
+}
+
+static void return_rows(struct directory_apply *a, const struct undeletion *u)
+{
+	struct undo_row row;
+	uint64_t number = 0;
+
+	while (undo_row_next(a->txn, undo_key(UNDO_SAVED, u->intent.root),
+			     &number, &row) &&
+	       row_want(a->txn, row.first < DIRECTORY_TABLE_END &&
+					row.second <= row.bytes.len)) {
+		struct slice value = slice_from(row.bytes, row.second);
+
+		if (row.first == DIRECTORY_TABLE_BY_USER)
+			return_membership(a, u, value);
+		else if (row.first != DIRECTORY_TABLE_GRANT ||
+			 !u->command.no_password)
+			store_put(a->txn, (unsigned)row.first,
+				  slice_first(row.bytes, row.second),
+				  ROW_VERSION, value);
+	}
+}
+
+static void undelete_write(struct directory_apply *a,
+			   const struct undeletion *u)
+{
+	struct directory_account account;
+	struct directory_backend backend;
+	struct directory_user user;
+
+	return_rows(a, u);
+	if (!row_want(a->txn, directory_take_user(a, u->name, &user)))
+		return;
+	directory_account_get(a->txn, user.name, &account);
+	if (account.backend.len > 0 &&
+	    !directory_backend_find(a->txn, account.backend, &backend)) {
+		undo_report(a, UNDO_BACKEND_REMOVED, account.backend);
+		account.backend = SLICE_NONE;
+	}
+	if (u->command.no_password) {
+		user.keys =
+			(struct directory_keys){ .version = user.keys.version +
+							    1 };
+		account.admin = account.proxy = false;
+		account.learned = 0;
+	}
+	directory_account_row_put(a->txn, a->scratch, &account);
+	user.group = u->intent.group;
+	user.mailboxes = 0;
+	memset(user.special_use, 0, sizeof(user.special_use));
+	directory_homes_add(a, user.group, 1);
+	welcome_back(a, &user);
+	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
+}
+
+void directory_apply_user_undelete(struct directory_apply *a)
+{
+	struct undeletion u = { 0 };
+	enum err err =
+		directory_user_undelete_decode(a->command->body, &u.command);
+
+	if (!err)
+		err = undelete_check(a, &u);
+	directory_refuse(a, err);
+	if (!err)
+		undelete_write(a, &u);
+}
+
+/* ---- USER_RESTORE ---- */
+
+static struct store_key origin_key(struct slice cluster, uint64_t id)
+{
+	struct store_key key = undo_text_key(UNDO_ORIGIN, cluster);
+
+	store_key_u64(&key, id);
+	return key;
+}
+
+uint64_t undo_origin_find(struct store_txn *txn, struct slice cluster,
+			  uint64_t id)
+{
+	struct undo_row row;
+
+	return undo_row_find(txn, origin_key(cluster, id), &row) ? row.first
+								 : 0;
+}
+
+bool undo_origin_is_known(struct store_txn *txn, struct slice cluster)
+{
+	struct undo_row row;
+	uint64_t id = 0;
+
+	return undo_row_next(txn, undo_text_key(UNDO_ORIGIN, cluster), &id,
+			     &row);
+}
+
+static void user_restore_fields(struct codec *codec,
+				struct directory_user_restore *command)
+{
+	struct directory_user_add add;
+
+	codec_bytes(codec, &command->cluster, UNDO_CLUSTER_ID_MAX);
+	codec_var64(codec, &command->backup_id);
+	codec_var64(codec, &command->id);
+	codec_bool(codec, &command->inbox);
+	codec_bool(codec, &command->exists);
+	codec_bytes(codec, &command->add, COMMAND_MAX);
+	if (!roster_name_ok(command->cluster))
+		codec_fail(codec, ERR_INVALID);
+	codec_fail(codec, directory_user_add_decode(command->add, &add));
+}
+
+DIRECTORY_CODEC_DEFINE(user_restore)
+
+static enum err add_again(struct directory_apply *a,
+			  const struct directory_user_restore *command,
+			  struct directory_user_add *add)
+{
+	struct directory_user user;
+	struct undo_row removed;
+	struct undo_row account;
+	enum err err;
+
+	if (!undo_row_find(a->txn, undo_key(UNDO_REMOVED, command->id),
+			   &removed))
+		return ERR_STALE;
+	/* Deleted mailboxes can be undeleted only within their group. */
+	if (undo_row_find(a->txn, undo_key(UNDO_ACCOUNT, command->id),
+			  &account))
+		add->group = (uint32_t)account.second;
+	if (undo_is_forgetting(a->txn, command->id, add->name) ||
+	    undo_is_forgetting(a->txn, command->id, account.bytes))
+		return ERR_INUSE;
+	err = directory_user_insert(a, add, command->inbox, command->id);
+	if (err || !directory_take_user(a, add->name, &user))
+		return err;
+	/* An id and a key version must never mean two passwords. */
+	if (user.keys.version != 0)
+		user.keys.version += (uint32_t)removed.first;
+	welcome_back(a, &user);
+	return ERR_NONE;
+}
+
+void directory_apply_user_restore(struct directory_apply *a)
+{
+	struct directory_user_restore command;
+	enum err err =
+		directory_user_restore_decode(a->command->body, &command);
+	struct directory_user_add add;
+	struct directory_user user;
+
+	if (!err)
+		err = directory_user_add_decode(command.add, &add);
+	if (!err && command.id != 0)
+		err = add_again(a, &command, &add);
+	else if (!err && !command.exists)
+		err = directory_user_insert(a, &add, command.inbox, 0);
+	if (!err && !directory_user_find(a->txn, add.name, &user))
+		err = ERR_NOTFOUND;
+	directory_refuse(a, err);
+	if (!err)
+		undo_row_put(a, origin_key(command.cluster, command.backup_id),
+			     (struct undo_row){ .first = user.id });
+}

@@ -1,0 +1,235 @@
+/*
+ * An ACL names users, and names are reused. While its user is removed or its
+ * mailbox is deleted, an entry is therefore "parked": stored by the two ids. It
+ * returns when both are back, and goes when the mailbox is purged.
+ */
+#include "cluster/directory/undo/undo_apply.h"
+
+/* ACLs in which one command grants rights again. */
+#define RETURNS_MAX PEOPLE_RENAME_ROWS_MAX
+
+/* ---- users whose names are still in ACLs ---- */
+
+static struct store_key forgetting_prefix(struct slice name)
+{
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(name, &local, &domain);
+	return undo_text_key(UNDO_FORGETTING, local);
+}
+
+static struct store_key forgetting_key(uint64_t id, struct slice name)
+{
+	struct store_key key = forgetting_prefix(name);
+
+	store_key_u64(&key, id);
+	return key;
+}
+
+void undo_forgetting_set(struct directory_apply *a, uint64_t id,
+			 struct slice name, bool on)
+{
+	if (on)
+		undo_row_put(
+			a, forgetting_key(id, name),
+			(struct undo_row){ a->counters.next_intent, 0, name });
+	else
+		undo_row_del(a, forgetting_key(id, name));
+}
+
+bool undo_is_forgetting(struct store_txn *txn, uint64_t id, struct slice name)
+{
+	struct undo_row row;
+
+	return undo_row_find(txn, forgetting_key(id, name), &row);
+}
+
+/*
+ * The user of that name who was removed last, or 0. Apply does not know the
+ * default domain; `any_domain` accepts an only user who differs by a domain.
+ */
+static uint64_t removed_user(struct store_txn *txn, struct slice identifier,
+			     bool any_domain)
+{
+	struct store_key prefix = forgetting_prefix(identifier);
+	struct undo_row row;
+	unsigned candidates = 0;
+	uint64_t latest = 0;
+	uint64_t found = 0;
+	uint64_t id = 0;
+
+	while (undo_row_next(txn, prefix, &id, &row)) {
+		candidates++;
+		if (slice_eq_nocase(row.bytes, identifier) &&
+		    row.first > latest) {
+			latest = row.first;
+			found = id;
+		}
+	}
+	return found == 0 && any_domain && candidates == 1 ? id : found;
+}
+
+/* ---- parking ---- */
+
+static void put(struct directory_apply *a, uint64_t mailbox, uint64_t user,
+		struct undo_row rights)
+{
+	undo_row_put(a, undo_pair_key(UNDO_RIGHTS, mailbox, user), rights);
+	undo_row_put(a, undo_pair_key(UNDO_RIGHTS_BY_USER, user, mailbox),
+		     (struct undo_row){ 0 });
+}
+
+static void drop(struct directory_apply *a, uint64_t mailbox, uint64_t user)
+{
+	undo_row_del(a, undo_pair_key(UNDO_RIGHTS, mailbox, user));
+	undo_row_del(a, undo_pair_key(UNDO_RIGHTS_BY_USER, user, mailbox));
+}
+
+static void park(struct directory_apply *a, uint64_t mailbox, uint64_t user,
+		 const struct acl_entry *entry)
+{
+	struct undo_row rights;
+
+	(void)undo_row_find(a->txn, undo_pair_key(UNDO_RIGHTS, mailbox, user),
+			    &rights);
+	if (entry->negative)
+		rights.second |= entry->rights;
+	else
+		rights.first |= entry->rights;
+	put(a, mailbox, user, rights);
+}
+
+void undo_rights_park(struct directory_apply *a,
+		      const struct directory_mailbox *mailbox,
+		      struct slice identifier)
+{
+	uint64_t user = removed_user(a->txn, identifier, true);
+	struct slice acl = mailbox->acl;
+	struct acl_entry entry;
+
+	while (user != 0 && acl_next(&acl, &entry))
+		if (slice_eq(entry.identifier, identifier))
+			park(a, mailbox->id, user, &entry);
+}
+
+/* The id of the user that the identifier means, or 0. */
+static uint64_t identify(struct directory_apply *a, struct slice identifier)
+{
+	struct directory_user user;
+
+	if (acl_is_word(identifier))
+		return 0;
+	if (!directory_user_find(a->txn, identifier, &user))
+		return removed_user(a->txn, identifier, false);
+	undo_note_name(a, user.id, identifier);
+	return user.id;
+}
+
+struct slice undo_rights_park_all(struct directory_apply *a,
+				  const struct directory_mailbox *mailbox)
+{
+	struct slice acl = mailbox->acl;
+	struct buf rest = { 0 };
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry)) {
+		uint64_t user;
+
+		/* UNDELETE gives the owner all rights. */
+		if (!entry.negative &&
+		    names_is_owner(mailbox->name, entry.identifier))
+			continue;
+		user = identify(a, entry.identifier);
+		if (user != 0)
+			park(a, mailbox->id, user, &entry);
+		else
+			acl_add_entry(&entry, &rest);
+	}
+	acl = arena_slice(a->arena, buf_slice(&rest));
+	buf_fini(&rest);
+	return acl;
+}
+
+void undo_rights_drop(struct directory_apply *a, uint64_t mailbox)
+{
+	struct undo_row row;
+	uint64_t user = 0;
+
+	while (undo_row_next(a->txn, undo_key(UNDO_RIGHTS, mailbox), &user,
+			     &row))
+		drop(a, mailbox, user);
+}
+
+/* ---- returning ---- */
+
+static bool add_entry(struct buf *acl, struct acl_entry entry)
+{
+	struct buf changed = { 0 };
+
+	if (entry.rights == 0)
+		return true;
+	if (acl_set(buf_slice(acl), &entry, ACL_ADD, &changed)) {
+		buf_fini(&changed);
+		return false;
+	}
+	buf_fini(acl);
+	*acl = changed;
+	return true;
+}
+
+/* Does nothing unless both exist. A denial returns even if `over_limit`. */
+static void unpark(struct directory_apply *a, uint64_t mailbox_id,
+		   uint64_t user_id, bool over_limit)
+{
+	struct directory_mailbox mailbox;
+	struct directory_user user;
+	struct undo_row rights;
+	struct buf acl = { 0 };
+
+	if (!undo_row_find(a->txn,
+			   undo_pair_key(UNDO_RIGHTS, mailbox_id, user_id),
+			   &rights) ||
+	    !undo_user_find(a->txn, user_id, &user) ||
+	    !directory_mailbox_find_id(a->txn, mailbox_id, &mailbox))
+		return;
+	if (over_limit && rights.second == 0) {
+		undo_report(a, UNDO_ACL_FULL, mailbox.name);
+		drop(a, mailbox_id, user_id);
+		return;
+	}
+	directory_keep_mailbox(a, &mailbox);
+	buf_add_slice(&acl, mailbox.acl);
+	if (!add_entry(&acl,
+		       (struct acl_entry){ user.name, true,
+					   rights.second & RIGHTS_ALL }) ||
+	    !add_entry(&acl, (struct acl_entry){ user.name, false,
+						 rights.first & RIGHTS_ALL }))
+		undo_report(a, UNDO_ACL_FULL, mailbox.name);
+	directory_mailbox_set_acl(a, &mailbox, buf_slice(&acl));
+	buf_fini(&acl);
+	drop(a, mailbox_id, user_id);
+}
+
+void undo_rights_return(struct directory_apply *a, uint64_t user)
+{
+	struct undo_row row;
+	uint64_t mailbox = 0;
+	uint64_t count = 0;
+
+	while (undo_row_next(a->txn, undo_key(UNDO_RIGHTS_BY_USER, user),
+			     &mailbox, &row))
+		unpark(a, mailbox, user, ++count > RETURNS_MAX);
+}
+
+void undo_rights_copy(struct directory_apply *a, uint64_t from, uint64_t to)
+{
+	struct undo_row rights;
+	uint64_t user = 0;
+
+	while (undo_row_next(a->txn, undo_key(UNDO_RIGHTS, from), &user,
+			     &rights)) {
+		put(a, to, user, rights);
+		unpark(a, to, user, false);
+	}
+}

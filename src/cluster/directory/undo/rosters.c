@@ -1,0 +1,157 @@
+/*
+ * Aliases, ACL groups and domains have no ids. The directory records when a
+ * name last changed its meaning, so that an older membership or ACL entry is
+ * not applied to a namesake. Also ROSTER_REJOIN.
+ */
+#include "cluster/directory/directory_codec.h"
+#include "cluster/directory/people_row.h"
+#include "cluster/directory/undo/undo_apply.h"
+
+/* In place of a kind: the ASCII characters of a group's name that has others.
+ */
+#define KIND_OUTLINE 0
+
+static struct store_key key_of(unsigned kind, struct slice name)
+{
+	struct store_key key = undo_text_key(UNDO_ROSTER, name);
+
+	store_key_u8(&key, (uint8_t)kind);
+	return key;
+}
+
+/*
+ * An ACL may spell a group in any case, and apply has no Unicode tables. All
+ * spellings share this key. False: the name is ASCII.
+ */
+static bool outline_key(struct slice name, struct store_key *key_r)
+{
+	struct buf outline = { 0 };
+	bool differs;
+
+	for (size_t i = 0; i < name.len; i++)
+		if (name.data[i] < 0x80)
+			buf_add_octet(&outline, name.data[i]);
+	differs = outline.len < name.len;
+	*key_r = key_of(KIND_OUTLINE, buf_slice(&outline));
+	buf_fini(&outline);
+	return differs;
+}
+
+void undo_roster_replaced(struct directory_apply *a, enum roster_kind kind,
+			  struct slice name)
+{
+	const struct undo_row now = { .first = a->at->index,
+				      .second = a->command->proposed_at_ms };
+	struct store_key outline;
+
+	undo_row_put(a, key_of(kind, name), now);
+	if (kind == ROSTER_GROUP && outline_key(name, &outline))
+		undo_row_put(a, outline, now);
+}
+
+static bool changed(struct store_txn *txn, struct store_key key,
+		    struct undo_since since)
+{
+	struct undo_row row;
+
+	if (!undo_row_find(txn, key, &row))
+		return false;
+	if (since.index != 0)
+		return row.first > since.index;
+	return since.time_ms != 0 && row.second > since.time_ms;
+}
+
+bool undo_group_was_replaced(struct store_txn *txn, struct slice identifier,
+			     struct undo_since since)
+{
+	const struct slice prefix = SLICE_LIT(ROSTER_GROUP_PREFIX);
+	struct store_key outline;
+	struct slice name;
+
+	if (!slice_has_prefix_nocase(identifier, prefix))
+		return false;
+	name = slice_from(identifier, prefix.len);
+	if (outline_key(name, &outline) &&
+	    !roster_exists(txn, ROSTER_GROUP, name))
+		return changed(txn, outline, since);
+	return changed(txn, key_of(ROSTER_GROUP, name), since);
+}
+
+/* A new user gets the mail for the address, which the alias would take away. */
+static bool is_new_user(struct store_txn *txn, const struct roster_entry *alias,
+			struct undo_since since)
+{
+	struct directory_user user;
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(alias->name, &local, &domain);
+	return since.index != 0 &&
+	       (directory_user_find(txn, alias->name, &user) ||
+		directory_user_find(txn, local, &user)) &&
+	       user.created_index > since.index &&
+	       !slice_eq(user.name, alias->user);
+}
+
+enum undo_loss undo_membership_check(struct store_txn *txn,
+				     const struct roster_entry *entry,
+				     struct undo_since since)
+{
+	bool replaced = changed(txn, key_of(entry->kind, entry->name), since);
+
+	if (roster_sources(txn, entry->kind, entry->name, entry->user) != 0)
+		return UNDO_NO_LOSS;
+	switch (entry->kind) {
+	case ROSTER_ALIAS:
+		if (roster_exists(txn, entry->kind, entry->name)
+			    ? replaced
+			    : is_new_user(txn, entry, since))
+			return UNDO_ALIAS_TAKEN;
+		break;
+	case ROSTER_GROUP:
+		if (replaced)
+			return UNDO_GROUP_REPLACED;
+		break;
+	case ROSTER_DOMAIN:
+		if (replaced || !directory_domain_is_added(txn, entry->name))
+			return UNDO_DOMAIN_REMOVED;
+		break;
+	}
+	return roster_entry_fits(txn, entry) ? UNDO_NO_LOSS : UNDO_ROSTER_FULL;
+}
+
+void undo_membership_add(struct directory_apply *a, struct roster_entry entry)
+{
+	entry.sources |=
+		roster_sources(a->txn, entry.kind, entry.name, entry.user);
+	roster_row_put(a->txn, a->scratch, &entry);
+}
+
+/* ---- ROSTER_REJOIN ---- */
+
+static void roster_rejoin_fields(struct codec *codec,
+				 struct directory_roster_rejoin *command)
+{
+	roster_entry_fields(codec, &command->entry);
+}
+
+DIRECTORY_CODEC_DEFINE(roster_rejoin)
+
+void directory_apply_roster_rejoin(struct directory_apply *a)
+{
+	struct directory_roster_rejoin command;
+	enum err err =
+		directory_roster_rejoin_decode(a->command->body, &command);
+	struct directory_user user;
+
+	if (!err && !directory_user_find(a->txn, command.entry.user, &user))
+		err = ERR_NOTFOUND;
+	if (!err && undo_membership_check(a->txn, &command.entry,
+					  (struct undo_since){ 0 }))
+		err = ERR_LIMIT;
+	directory_refuse(a, err);
+	if (err)
+		return;
+	undo_membership_add(a, command.entry);
+	directory_event(a, DIRECTORY_EVENT_USER, user.id, command.entry.user);
+}

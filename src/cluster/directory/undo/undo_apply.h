@@ -1,0 +1,130 @@
+/*
+ * The table UNDO, and what the directory's commands do to it. For the
+ * directory's own files. Below DIRECTORY_LEVEL_UNDO nothing is written.
+ */
+#ifndef CLUSTER_DIRECTORY_UNDO_UNDO_APPLY_H
+#define CLUSTER_DIRECTORY_UNDO_UNDO_APPLY_H
+
+#include "cluster/directory/directory_apply.h"
+#include "cluster/directory/undo/undo.h"
+
+static inline bool undo_is_on(const struct directory_apply *a)
+{
+	return a->counters.feature_level >= DIRECTORY_LEVEL_UNDO;
+}
+
+/* ---- undo_row.c ---- */
+
+/* The first byte of a key. After the arrow: the fields of struct undo_row. */
+enum undo_kind {
+	UNDO_ACCOUNT = 'A',        /* user id -> INBOX id, group, name */
+	UNDO_FORGETTING = 'F',     /* local part, user id -> order, 0, name */
+	UNDO_ROSTER = 'G',         /* kind, name -> log index, time */
+	UNDO_NAME = 'N',           /* user id -> 0, 0, name */
+	UNDO_ORIGIN = 'O',         /* cluster, user id there -> user id here */
+	UNDO_RIGHTS = 'P',         /* mailbox id, user id -> granted, denied */
+	UNDO_RIGHTS_BY_USER = 'Q', /* user id, mailbox id */
+	UNDO_REMOVED = 'R',        /* user id -> key version */
+	UNDO_SAVED =
+		'S', /* user id, number -> table, key length, key and value */
+	UNDO_UIDLS = 'U', /* deleted INBOX -> UIDVALIDITY, owner */
+};
+
+struct undo_row {
+	uint64_t first;
+	uint64_t second;
+	struct slice bytes;
+};
+
+/* Keys. undo_text_key puts ASCII letters into lower case. */
+struct store_key undo_key(enum undo_kind kind, uint64_t id);
+struct store_key undo_pair_key(enum undo_kind kind, uint64_t id,
+			       uint64_t other);
+struct store_key undo_text_key(enum undo_kind kind, struct slice text);
+
+/* Single rows. An absent one reads as zeroes. */
+bool undo_row_find(struct store_txn *txn, struct store_key key,
+		   struct undo_row *row_r);
+void undo_row_put(struct directory_apply *a, struct store_key key,
+		  struct undo_row row);
+void undo_row_del(struct directory_apply *a, struct store_key key);
+
+/*
+ * Of the rows whose key is `prefix` and a number, finds the next after
+ * `*number` and updates that. The caller may write between calls.
+ */
+bool undo_row_next(struct store_txn *txn, struct store_key prefix,
+		   uint64_t *number, struct undo_row *row_r);
+
+/* Lets undo_user_find find the user. */
+void undo_note_name(struct directory_apply *a, uint64_t id, struct slice name);
+
+/* ---- losses.c ---- */
+
+/* Adds to the command's result. */
+void undo_report(struct directory_apply *a, enum undo_loss loss,
+		 struct slice name);
+
+/* ---- accounts.c ---- */
+
+/*
+ * Call it before a user's rows are deleted. They are kept for as long as the
+ * deleted mailbox `inbox`, unless that is 0. True: they are kept.
+ */
+bool undo_user_removed(struct directory_apply *a,
+		       const struct directory_user *user, uint64_t inbox);
+
+/* The mailbox of a PURGE intent is purged or undeleted: its account goes. */
+void undo_account_release(struct directory_apply *a,
+			  const struct directory_intent *intent);
+
+/* ---- parked_rights.c ---- */
+
+/* Between a user's removal and the end of its FORGET intent. */
+void undo_forgetting_set(struct directory_apply *a, uint64_t id,
+			 struct slice name, bool on);
+bool undo_is_forgetting(struct store_txn *txn, uint64_t id, struct slice name);
+
+/* A removed user's `identifier` is about to leave the mailbox's ACL. */
+void undo_rights_park(struct directory_apply *a,
+		      const struct directory_mailbox *mailbox,
+		      struct slice identifier);
+
+/* Parks the rights of all users. Returns the rest of the ACL, in the arena. */
+struct slice undo_rights_park_all(struct directory_apply *a,
+				  const struct directory_mailbox *mailbox);
+
+/* Puts a user's parked rights into the ACLs of the mailboxes that exist. */
+void undo_rights_return(struct directory_apply *a, uint64_t user);
+
+/* Copies parked rights to the mailbox `to`; those of users who exist apply. */
+void undo_rights_copy(struct directory_apply *a, uint64_t from, uint64_t to);
+
+/* Deletes the parked rights in a mailbox. */
+void undo_rights_drop(struct directory_apply *a, uint64_t mailbox);
+
+/* ---- rosters.c ---- */
+
+/* From now on the name means another alias, group or domain than before. */
+void undo_roster_replaced(struct directory_apply *a, enum roster_kind kind,
+			  struct slice name);
+
+/* Adds the sources of a membership that undo_membership_check has passed. */
+void undo_membership_add(struct directory_apply *a, struct roster_entry entry);
+
+/* ---- mailboxes.c ---- */
+
+/* Completes the PURGE intent of a mailbox before that is written. */
+void undo_mailbox_deleted(struct directory_apply *a,
+			  const struct directory_mailbox *mailbox,
+			  struct directory_intent *intent);
+
+/* Follows the writing of `restore`, which moves mail out of `deleted`. */
+void undo_mailbox_undeleted(struct directory_apply *a, uint64_t deleted,
+			    struct directory_intent *restore);
+
+/* Call it for every intent that ends. Its slices must be in the arena. */
+void undo_intent_ended(struct directory_apply *a,
+		       struct directory_intent intent);
+
+#endif

@@ -1,0 +1,217 @@
+/*
+ * Receipts during a delivery (alias_retry.h). The first RCPT has waited for a
+ * read index, so the local directory has the receipts of all earlier attempts.
+ */
+#include "server/lmtp/alias_retry.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/pack.h"
+#include "base/panic.h"
+#include "cluster/directory/receipt/receipt.h"
+#include "node/core/cluster_clock.h"
+#include "node/core/node.h"
+#include "server/lmtp/deliver_log.h"
+#include "server/recipient/recipient.h"
+
+struct alias_retry {
+	struct sha256_state *hashing;
+	struct sha256 received;
+	struct lmtp_ask_deliver *ask;
+	size_t first; /* the deliveries of the current RCPT */
+	size_t end;
+	bool closes; /* it gets no reply, nor do the later ones */
+	bool final;
+	struct proposal proposal;
+};
+
+void alias_retry_identify(const struct lmtp_link *link, struct store_txn *txn,
+			  const struct lmtp_ask_recipient *ask,
+			  struct deliver_target *target)
+{
+	const struct slice envelope[] = { ask->envelope->sender, ask->alias };
+	const struct node *node = link->loop->node;
+	struct directory_user user;
+	struct slice detail;
+
+	if (!ask->is_member || node->settings->duplicate_window_ms == 0 ||
+	    node_feature_level(node) < DIRECTORY_LEVEL_RECEIPTS ||
+	    !recipient_find_user(node->settings, txn, ask->address, &user,
+				 &detail))
+		return;
+	target->member = user.id;
+	target->envelope = xxh3_pieces(envelope, ARRAY_LEN(envelope));
+}
+
+void alias_retry_begin(struct lmtp_link *link)
+{
+	const struct deliver_target *target;
+	size_t n = 0;
+
+	alias_retry_end(link);
+	do
+		target = lmtp_session_target(link->dialog.session, n++);
+	while (target && target->member == 0);
+	if (!target)
+		return;
+	link->alias_retry = mem_zalloc(1, sizeof(*link->alias_retry));
+	link->alias_retry->hashing = sha256_new();
+}
+
+void alias_retry_feed(struct lmtp_link *link, struct slice bytes)
+{
+	if (link->alias_retry)
+		sha256_add(link->alias_retry->hashing, bytes);
+}
+
+void alias_retry_end(struct lmtp_link *link)
+{
+	struct alias_retry *retry = link->alias_retry;
+
+	if (!retry)
+		return;
+	if (retry->hashing)
+		sha256_free(&retry->hashing);
+	proposal_fini(&retry->proposal);
+	mem_free(retry);
+	link->alias_retry = NULL;
+}
+
+static struct receipt_key key_of(const struct alias_retry *retry,
+				 const struct lmtp_delivery *delivery)
+{
+	const struct deliver_target *target = delivery->target;
+	struct receipt_key key = { .envelope = target->envelope };
+	struct buf text = { 0 };
+
+	pack_bytes(&text, retry->ask->mail_from);
+	pack_bytes(&text, delivery->address);
+	buf_add_slice(&text, sha256_slice(&retry->received));
+	sha256(buf_slice(&text), &key.message);
+	buf_fini(&text);
+	return key;
+}
+
+void alias_retry_skip(struct lmtp_link *link, struct lmtp_ask_deliver *ask)
+{
+	const struct deliver_copy duplicate = { .duplicate = true };
+	struct alias_retry *retry = link->alias_retry;
+	struct store_env *env;
+	struct store_txn *txn;
+
+	if (!retry)
+		return;
+	retry->ask = ask;
+	sha256_finish(&retry->hashing, &retry->received);
+	env = replica_env(node_directory(link->loop->node));
+	if (!env || store_read_begin(env, &txn))
+		return;
+	for (size_t i = 0; i < ask->count; i++) {
+		struct lmtp_delivery *delivery = &ask->deliveries[i];
+		const struct deliver_target *target = delivery->target;
+		struct receipt_key key = key_of(retry, delivery);
+
+		delivery->skipped =
+			target->member != 0 &&
+			receipt_exists(txn, &key, target->member,
+				       node_time_ms(link->loop->node));
+	}
+	store_end(&txn);
+	for (size_t i = 0; i < ask->count; i++)
+		if (ask->deliveries[i].skipped)
+			deliver_log(link, ask, i, &duplicate);
+}
+
+/* ---- after the delivery ---- */
+
+/* Moves on to the next RCPT. False: it needs no command. */
+static bool next_rcpt(struct lmtp_link *link,
+		      struct directory_receipts *command)
+{
+	struct alias_retry *retry = link->alias_retry;
+	enum lmtp_verdict verdict;
+
+	retry->first = retry->end;
+	verdict = lmtp_session_verdict(link->dialog.session, &retry->end);
+	retry->closes |= verdict == LMTP_UNANSWERED;
+	retry->final = verdict == LMTP_FINAL && !retry->closes;
+	command->final = retry->final;
+	command->stored_count = command->skipped_count = 0;
+	for (size_t i = retry->first;
+	     i < retry->end && i - retry->first < ROSTER_MEMBERS_MAX; i++) {
+		const struct lmtp_delivery *delivery =
+			&retry->ask->deliveries[i];
+		const struct deliver_target *target = delivery->target;
+
+		if (target->member == 0)
+			continue;
+		command->key = key_of(retry, delivery);
+		if (delivery->skipped)
+			command->skipped[command->skipped_count++] =
+				target->member;
+		else if (delivery->stored)
+			command->stored[command->stored_count++] =
+				target->member;
+	}
+	return (retry->final ? command->skipped_count : command->stored_count) >
+	       0;
+}
+
+static void recorded(struct proposal *proposal);
+
+static void record_next(struct lmtp_link *link)
+{
+	struct alias_retry *retry = link->alias_retry;
+	struct proposal *proposal = &retry->proposal;
+	struct lmtp_ask_deliver *ask = retry->ask;
+	struct node *node = link->loop->node;
+	struct directory_receipts command = {
+		.expires_ms =
+			node_time_ms(node) + node->settings->duplicate_window_ms
+	};
+
+	while (retry->end < ask->count) {
+		if (!next_rcpt(link, &command))
+			continue;
+		proposal_fini(proposal);
+		proposal_init(proposal, link->loop->executor, link);
+		proposal->kind = DIRECTORY_RECEIPTS;
+		proposal->version = DIRECTORY_COMMAND_VERSION;
+		if (directory_receipts_encode(&command, &proposal->body))
+			PANIC("lmtp: cannot encode receipts");
+		proposer_propose(node_proposer(node, 0), proposal, recorded);
+		return;
+	}
+	alias_retry_end(link);
+	dialog_answer(&link->dialog, &ask->ask);
+}
+
+/*
+ * Without a Message-ID or Received field, the receipt that was relied on may
+ * have gone to another message with the same bytes. This one must come again.
+ */
+static void recorded(struct proposal *proposal)
+{
+	struct lmtp_link *link = proposal->owner;
+	struct alias_retry *retry = link->alias_retry;
+	struct lmtp_delivery *first = &retry->ask->deliveries[retry->first];
+
+	if (proposal->err)
+		LOG_WARN("lmtp: cannot record which members of an alias have a "
+			 "message: %s; a retry may give them a second copy",
+			 err_text(proposal->err));
+	if (retry->final && !retry->ask->unique &&
+	    (proposal->err || proposal->result.len > 0)) {
+		first->err = ERR_BUSY;
+		first->reply = NULL;
+	}
+	record_next(link);
+}
+
+void alias_retry_answer(struct lmtp_link *link, struct lmtp_ask *ask)
+{
+	if (ask->kind == LMTP_ASK_DELIVER && link->alias_retry)
+		record_next(link);
+	else
+		dialog_answer(&link->dialog, ask);
+}

@@ -1,0 +1,297 @@
+#!/usr/bin/env python3
+"""Undelete and restore bring back a whole account, to the same person."""
+
+import contextlib
+
+import backup_site as site
+import murder
+from backup_site import fails, run
+from line_clients import listening, uidls, write_maildir
+from murder import PASSWORD
+from users_site import (Session, add_users, await_true, counts, deliver,
+                        refused)
+
+test = murder.Tests()
+needs_faults = test if murder.has_faults() else lambda function: function
+
+ANN = "ann@example.org"
+BOB = "bob@example.org"
+ANNS = "example.org!user.ann"
+BOBS = "example.org!user.bob"
+LEVEL_10 = {"MURDER_TUNE": "feature_level=10"}
+
+
+@contextlib.contextmanager
+def started(*users, **options):
+    """A node with these users, and a path for a backup."""
+    with site.directory() as path, listening(murder.Node(
+            settings="mail_groups = 1;", **options)) as node:
+        add_users(node, *users)
+        yield node, path
+
+
+def upgrade(node):
+    node.stop()
+    node.start(env={"MURDER_TUNE": ""})
+    await_true(lambda: node.ctl("status").get("feature_level", 0) > 10)
+
+
+def do(node, user, *commands):
+    session = Session(node, user)
+    return [session.ok(command) for command in commands]
+
+
+def acl(node, mailbox):
+    return node.ctl("mailbox", "acl", mailbox)["acl"]
+
+
+def deleted(node, *words):
+    return [row["name"] for row in
+            node.ctl("mailbox", "deleted", *words)["mailboxes"]]
+
+
+def furnish(node):
+    """Gives ann some of everything."""
+    node.ctl("alias", "add", "sales@example.org", ANN)
+    node.ctl("acl-group", "add", "staff", ANN)
+    node.ctl("sieve", "put", ANN, "rules", "-", "--activate",
+             stdin="#" + "x" * 100000 + "\nkeep;")
+    node.ctl("user", "set", ANN, "--quota", "5M")
+    assert deliver(node, 1, ANN, BOB) == [250, 250]
+    do(node, BOB, "CREATE Open", "SETACL Open anyone lr",
+       "SETACL Open -%s r" % ANN, "SETACL INBOX %s lrs" % ANN)
+    do(node, ANN, "CREATE Pay", "SUBSCRIBE Pay", "SETACL Pay group:staff l",
+       "SETACL Pay %s lr" % BOB, 'SETMETADATA "" (/private/comment "a")',
+       'SETMETADATA Pay (/private/comment "b")',
+       'SETMETADATA "Other Users/bob" (/private/comment "c")',
+       'SELECT "Other Users/bob"', r"STORE 1 +FLAGS (\Seen)")
+    node.ctl("user", "set", ANN, "--proxy")
+
+
+def belongings(node):
+    shown = node.ctl("user", "show", ANN)
+    shown.pop("last_login", None)
+    return [shown, node.ctl("sieve", "list", ANN), node.ctl("alias", "list"),
+            node.ctl("acl-group", "list"),
+            [acl(node, name) for name in (BOBS, BOBS + ".Open", ANNS + ".Pay")],
+            do(node, ANN, 'LSUB "" *', "GETQUOTAROOT INBOX",
+               'STATUS "Other Users/bob" (UNSEEN)',
+               *('GETMETADATA "%s" /private/comment' % name
+                 for name in ("", "Pay", "Other Users/bob")))]
+
+
+def bring_back(node, path, way):
+    """ann, in one of the two ways. Returns what could not return."""
+    if way == "undelete":
+        return node.ctl("mailbox", "undelete", ANNS)["not_restored"]
+    return run(node, "restore", path, "--user", ANN)["not_restored"]
+
+
+@test
+def a_removed_user_gets_everything_back():
+    with started(ANN, BOB) as (node, path):
+        furnish(node)
+        before = belongings(node)
+        run(node, "backup", path)
+        for way in ("undelete", "restore"):
+            node.ctl("user", "remove", ANN)
+            if way == "restore":
+                node.ctl("mailbox", "purge", "--all")
+            node.verify()
+            assert bring_back(node, path, way) == []
+            assert belongings(node) == before, (way, belongings(node), before)
+            node.verify()
+
+
+@test
+def users_who_share_folders_return_in_any_order():
+    with started(ANN, BOB) as (node, _):
+        furnish(node)
+        before = belongings(node)
+        for inboxes in ((ANNS, BOBS), (BOBS, ANNS)):
+            for user in (ANN, BOB):
+                node.ctl("user", "remove", user)
+            for inbox in inboxes:
+                node.ctl("mailbox", "undelete", inbox)
+            assert belongings(node) == before
+        node.verify()
+
+
+@test
+def an_undelete_can_leave_out_the_password():
+    with started("ann") as (node, _):
+        node.ctl("user", "set", "ann", "--admin")
+        for options in ((), ("--no-password",)):
+            node.ctl("user", "remove", "ann")
+            done = node.ctl("mailbox", "undelete", "user.ann", *options)
+            assert done["account"] == {"enabled": True, "password": not options,
+                                       "administrator": not options}
+
+
+@test
+def what_others_have_taken_is_reported():
+    for way in ("undelete", "restore"):
+        with started(ANN, BOB) as (node, path):
+            furnish(node)
+            run(node, "backup", path)
+            do(node, BOB, "DELETEACL INBOX " + ANN)
+            node.ctl("user", "remove", ANN)
+            node.ctl("alias", "add", "sales@example.org", BOB)
+            node.ctl("acl-group", "add", "staff", BOB)
+            losses = "\n".join(bring_back(node, path, way))
+            for name in ("alias sales@", "group staff", "group:staff"):
+                assert name in losses, (way, losses)
+            assert deliver(node, 2, "sales@example.org") == [250]
+            assert counts(node, ANN, BOB) == [1, 2]
+            assert set(acl(node, ANNS + ".Pay")) == {ANN, BOB}
+            assert set(acl(node, BOBS)) == {BOB}
+
+
+def borrow_the_name(node):
+    """bob is called ann for a while, and purges his deleted folders."""
+    node.ctl("user", "rename", "bob", "ann")
+    assert deleted(node, "--user", "ann") == ["user.ann.His"]
+    refused(node, "earlier user", "mailbox", "undelete", "user.ann.Hers")
+    refused(node, "earlier user", "mailbox", "purge", "--user", "ann", "Hers")
+    node.ctl("user", "rename", "ann", "carl")
+    assert node.ctl("mailbox", "purge", "--user", "carl", "--all")[
+        "purged"] == ["user.carl.His"]
+
+
+def remove_ann(node):
+    do(node, "bob", "CREATE His", "DELETE His")
+    do(node, "ann", "CREATE Hers", "SETACL Hers bob lrswia")
+    assert deliver(node, 1, "ann", "ann+Hers") == [250, 250]
+    node.ctl("user", "remove", "ann")
+
+
+@test
+def deleted_mail_stays_with_its_owner():
+    with started("ann", "bob") as (node, _):
+        remove_ann(node)
+        borrow_the_name(node)
+        node.ctl("mailbox", "undelete", "user.ann")
+        assert Session(node, "ann").count("Hers") == 1
+        assert set(acl(node, "user.ann.Hers")) == {"ann", "carl"}
+        node.verify()
+
+
+@needs_faults
+def so_does_mail_that_was_deleted_at_level_10():
+    for upgrades in (False, True):
+        with started("ann", "bob", env=LEVEL_10) as (node, _):
+            remove_ann(node)
+            if upgrades:
+                upgrade(node)
+            borrow_the_name(node)
+            assert len(deleted(node)) == 2
+            assert not upgrades or deleted(node) == ["user.ann",
+                                                     "user.ann.Hers"]
+
+
+def check_restored_acl(node, path):
+    """The backup is from share_pay."""
+    do(node, "ann", "DELETE Pay")
+    node.ctl("user", "remove", "bob")
+    node.ctl("user", "rename", "eve", "eva")
+    node.ctl("user", "rename", "kim", "eve")
+    add_users(node, "bob", "kim")
+    [loss] = run(node, "restore", path, "--user", "ann")["not_restored"]
+    assert "rights of Bob" in loss
+    assert set(acl(node, "user.ann.Pay")) == {"ann", "eve", "-eva", "anyone"}
+    assert "--into" in fails(node, "restore", path, "--user", "bob")
+    assert counts(node, "bob") == [0]
+
+
+def share_pay(node, path):
+    do(node, "ann", "CREATE Pay", "SETACL Pay Bob lr", "SETACL Pay kim lr",
+       "SETACL Pay anyone l", "SETACL Pay -eve l")
+    add_users(node, "bob", "kim", "eve")
+    assert deliver(node, 1, "bob") == [250]
+    run(node, "backup", path)
+
+
+@test
+def a_restore_admits_no_namesake():
+    with started("ann") as (node, path):
+        share_pay(node, path)
+        check_restored_acl(node, path)
+        run(node, "restore", path, "--user", "bob", "--into", "robert")
+        assert Session(node, "robert", PASSWORD % "bob").count() == 1
+        assert "robert" in acl(node, "user.ann.Pay")
+        run(node, "restore", path, "--user", "bob", "--into", "bob")
+        assert counts(node, "bob") == [1]
+        node.verify()
+
+
+@needs_faults
+def nor_at_level_10_or_in_a_restored_cluster():
+    with started("ann", env=LEVEL_10) as (old, path), started() as (new, _):
+        share_pay(old, path)
+        check_restored_acl(old, path)
+        run(new, "restore", path)
+        check_restored_acl(new, path)
+
+
+@needs_faults
+def an_interrupted_restore_of_an_account_is_continued():
+    for upgrades in (False, True):
+        with started(ANN, BOB, env=LEVEL_10) as (node, path):
+            furnish(node)
+            before = belongings(node)[1:-1]
+            run(node, "backup", path)
+            node.ctl("user", "remove", ANN)
+            if upgrades:
+                upgrade(node)
+            fails(node, "restore", path, "--user", ANN, status=site.CRASHED,
+                  MURDER_CRASH_AT="restore_account_added:1")
+            assert bring_back(node, path, "restore") == []
+            assert belongings(node)[1:-1] == before
+
+
+def import_uidls(node, path):
+    """Leaves ann the UIDs 2 and 4 of 5, and a backup. Returns their UIDLs."""
+    write_maildir(path.parent / "Maildir", 5)
+    node.ctl("import", "--user", "ann", str(path.parent / "Maildir"))
+    site.expunge(node.imap("ann"), "INBOX", "1,3,5")
+    run(node, "backup", path)
+    return ["saved", "000000040000004d"]
+
+
+def check_a_new_inbox(node):
+    """Its messages have the UIDs and the age of those with carried UIDLs."""
+    do(node, "ann", "RENAME INBOX Old", "SELECT Old", "COPY 1:* INBOX")
+    found = uidls(node.pop3_port, "ann")
+    assert found and all("." in uidl for uidl in found), found
+
+
+@test
+def a_uidl_stays_with_its_message():
+    with started("ann") as (node, path):
+        carried = import_uidls(node, path)
+        for _ in range(2):
+            node.ctl("user", "remove", "ann")
+            node.ctl("mailbox", "undelete", "user.ann")
+            assert uidls(node.pop3_port, "ann") == carried
+        assert "UNSEEN 0" in do(node, "ann", "STATUS INBOX (UNSEEN)")[0]
+        assert deliver(node, 9, "ann") == [250]
+        assert "." in uidls(node.pop3_port, "ann")[2]
+        check_a_new_inbox(node)
+        node.ctl("mailbox", "delete", "user.ann")
+        run(node, "restore", path, "--user", "ann")
+        assert uidls(node.pop3_port, "ann") == carried
+        node.verify()
+
+
+@needs_faults
+def so_it_does_after_a_restore_at_level_10():
+    with started("ann", env=LEVEL_10) as (node, path):
+        carried = import_uidls(node, path)
+        node.ctl("user", "remove", "ann")
+        assert run(node, "restore", path, "--user", "ann")["new_uidvalidity"]
+        upgrade(node)
+        assert uidls(node.pop3_port, "ann") == carried
+        check_a_new_inbox(node)
+
+
+test.run()
