@@ -38,6 +38,9 @@
 
 #define BODY_BATCH_COUNT 512 /* requests of one group commit */
 
+/* Of the index, by one process: each leaves a map open. */
+#define BODY_REBUILDS_MAX 16
+
 #define BODY_KEPT_STAMPS 4096
 
 /* The shared segment that is being written. */
@@ -104,7 +107,8 @@ struct body_store {
 	struct executor *pool;
 	uint64_t segment_size;
 	uint64_t min_free;
-	struct store_env *index;
+	struct store_env *_Atomic index; /* replaced on the serial executor */
+	struct store_env_options index_options;
 	struct serial serial; /* index transactions: one after another */
 	struct body_files files;
 	struct body_codecs codecs;
@@ -115,6 +119,8 @@ struct body_store {
 	uint64_t probe_next; /* segment; body_damage_probe's */
 
 	/* The serial executor's own. */
+	struct store_env *old_indexes[BODY_REBUILDS_MAX];
+	unsigned old_index_count;
 	bool compacting;
 	struct body_compact *next_compact; /* waits for that one */
 	struct body_sources unremoved; /* empty, but the checkpoint failed */
@@ -128,6 +134,7 @@ struct body_store {
 	atomic_bool packs; /* formats of feature level 9 are written */
 	atomic_bool caught_up;
 	atomic_bool index_bad;
+	_Atomic uint64_t sealed_below; /* segments that a rebuild scans */
 	atomic_bool had_gaps;
 	_Atomic uint64_t next_segment;
 	_Atomic uint64_t appended;
@@ -202,6 +209,9 @@ void body_background_end(struct body_store *store);
 /* Counts the error; ERR_IO sticks, damage of the index parks. Gives it back. */
 enum err body_store_error(struct body_store *store, enum err err);
 
+/* Removes the file that has the next start rebuild the index. */
+must_use enum err body_store_unmark_index(struct body_store *store);
+
 /* ERR_NONE, or why nothing can be written. */
 enum err body_store_refusal(struct body_store *store);
 
@@ -269,6 +279,17 @@ bool body_space_is_short(struct body_store *store);
 /* Brings the index up to what the segments say; sets next_segment. */
 must_use enum err body_scan(struct body_store *store);
 
+/*
+ * Fills a new index from the segments below sealed_below, and changes no file:
+ * some may belong to uploads. ERR_CANCELLED: `*stop` was set.
+ */
+must_use enum err body_scan_sealed(struct body_store *store,
+				   struct store_env *index,
+				   const atomic_bool *stop);
+
+/* Removes the file of an upload, unless that scan may have indexed it. */
+void body_upload_file_remove(struct body_store *store, uint64_t segment);
+
 /* ---- body_upload.c ---- */
 
 /* What is known of an upload that has come to its end. */
@@ -304,6 +325,9 @@ void body_writer_release_old(struct body_store *store);
 
 /* On the writer: closes all segments that are open for writing. */
 void body_writer_release_all(struct body_store *store);
+
+/* On the writer: closes its segment. */
+void body_writer_seal(struct body_store *store);
 
 /* Group commit: on the writer's executor. */
 task_run body_writer_run;

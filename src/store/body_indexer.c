@@ -67,7 +67,10 @@ static void indexing_end(struct body_store *store, enum err err,
 static enum err index_generation(struct body_store *store)
 {
 	struct body_totals totals = store->totals;
-	enum err err = indexing_write(store, &totals);
+	/* The rows stay pending for the next index (index_rebuild.c). */
+	enum err err = atomic_load(&store->index_bad)
+			       ? ERR_CORRUPT
+			       : indexing_write(store, &totals);
 
 	indexing_end(store, err, &totals);
 	return body_store_error(store, err);

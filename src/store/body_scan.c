@@ -22,6 +22,8 @@
 
 struct scan {
 	struct body_store *store;
+	struct store_env *index;
+	bool read_only;     /* the store is running */
 	uint64_t *segments; /* files, in rising order */
 	size_t count;
 	size_t cap;
@@ -100,7 +102,7 @@ static void rows_compare(struct scan *scan, struct store_txn *txn)
 static enum err scan_rows(struct scan *scan)
 {
 	struct store_txn *txn;
-	enum err err = store_write_begin(scan->store->index, &txn);
+	enum err err = store_write_begin(scan->index, &txn);
 
 	if (err != ERR_NONE)
 		return err;
@@ -127,8 +129,7 @@ static void scan_record(struct scan *scan, const struct body_record *record)
 
 static enum err scan_batch_begin(struct scan *scan)
 {
-	return body_index_begin(scan->store->index, &scan->totals,
-				&scan->write);
+	return body_index_begin(scan->index, &scan->totals, &scan->write);
 }
 
 static enum err scan_batch_end(struct scan *scan, struct body_walk *walk)
@@ -167,7 +168,7 @@ static enum err segment_trim(struct scan *scan, int fd,
 	struct disk *disk = scan->store->disk;
 	enum err err;
 
-	if (walk->end >= walk->size)
+	if (walk->end >= walk->size || scan->read_only)
 		return ERR_NONE;
 	err = disk->truncate(disk, fd, walk->end);
 	return err == ERR_NONE && !MUTANT("M57") ? disk->sync(disk, fd) : err;
@@ -220,7 +221,8 @@ static enum err segment_scan(struct scan *scan, uint64_t segment, uint64_t from)
 		err = segment_read(scan, fd, segment, from);
 	disk->close(disk, fd);
 	scan->scanned = true;
-	if (err == ERR_NONE && scan->records == 0 && from == 0)
+	if (err == ERR_NONE && scan->records == 0 && from == 0 &&
+	    !scan->read_only)
 		body_segment_remove(store, segment);
 	return err;
 }
@@ -253,7 +255,7 @@ static enum err scan_flush(struct body_store *store)
 
 enum err body_scan(struct body_store *store)
 {
-	struct scan scan = { .store = store };
+	struct scan scan = { .store = store, .index = store->index };
 	enum err err =
 		store->disk->list(store->disk, store->path, scan_file, &scan);
 
@@ -271,4 +273,32 @@ enum err body_scan(struct body_store *store)
 		err = store->disk->sync_dir(store->disk, store->path);
 	mem_free(scan.segments);
 	return err == ERR_NONE ? scan_flush(store) : err;
+}
+
+enum err body_scan_sealed(struct body_store *store, struct store_env *index,
+			  const atomic_bool *stop)
+{
+	struct scan scan = { .store = store,
+			     .index = index,
+			     .read_only = true };
+	uint64_t end = atomic_load(&store->sealed_below);
+	struct disk *disk = store->disk;
+	enum err err = disk->list(disk, store->path, scan_file, &scan);
+
+	for (size_t i = 0; !err && i < scan.count && scan.segments[i] < end;
+	     i++) {
+		err = atomic_load(stop)
+			      ? ERR_CANCELLED
+			      : segment_scan(&scan, scan.segments[i], 0);
+		if (err == ERR_NOTFOUND) /* an upload was aborted */
+			err = ERR_NONE;
+	}
+	mem_free(scan.segments);
+	return err ? err : disk->sync_dir(disk, store->path);
+}
+
+void body_upload_file_remove(struct body_store *store, uint64_t segment)
+{
+	if (segment >= atomic_load(&store->sealed_below))
+		body_segment_remove(store, segment);
 }

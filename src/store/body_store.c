@@ -7,8 +7,8 @@
  * Failures: an index that is damaged, or that has ended the process three times
  * while it was opened, is thrown away and made again. While the store runs, a
  * failed write or fsync of a segment ends the process (libraft.md R5); damage
- * in the index parks the store and leaves a mark, so that the next start makes
- * it again.
+ * in the index parks the store and leaves a mark, until it is rebuilt
+ * (index_rebuild.h).
  */
 #include "store/body.h"
 
@@ -84,8 +84,7 @@ static void mark_index_bad(struct body_store *store)
 		err = disk->sync_dir(disk, store->path);
 	}
 	LOG_ERROR("%s: the body index is damaged: %s", store->path,
-		  err == ERR_NONE ? "it will be rebuilt at the next start"
-				  : err_text(err));
+		  err == ERR_NONE ? "it will be rebuilt" : err_text(err));
 	buf_fini(&path);
 }
 
@@ -302,6 +301,16 @@ static struct body_store *store_new(const struct body_options *options)
 	return store;
 }
 
+static void indexes_close(struct body_store *store)
+{
+	struct store_env *index = atomic_exchange(&store->index, NULL);
+
+	if (index)
+		store_env_close(&index);
+	while (store->old_index_count > 0)
+		store_env_close(&store->old_indexes[--store->old_index_count]);
+}
+
 static void store_free(struct body_store **storep)
 {
 	struct body_store *store = *storep;
@@ -320,8 +329,7 @@ static void store_free(struct body_store **storep)
 	body_cache_free(&store->cache);
 	body_codecs_fini(&store->codecs);
 	body_files_fini(&store->files);
-	if (store->index)
-		store_env_close(&store->index);
+	indexes_close(store);
 	body_pending_fini(&store->fresh);
 	body_pending_fini(&store->indexing);
 	buf_fini(&store->batch);
@@ -348,8 +356,12 @@ static enum err index_open(struct body_store *store,
 		.synced = options->synced,
 		.synced_arg = options->synced_arg,
 	};
+	struct store_env *index;
+	enum err err = store_env_open(&env, &index);
 
-	return store_env_open(&env, &store->index);
+	store->index = index;
+	store->index_options = env;
+	return err;
 }
 
 static bool is_marked_bad(struct body_store *store)
@@ -368,7 +380,7 @@ static bool is_marked_bad(struct body_store *store)
 	return marked;
 }
 
-static enum err mark_remove(struct body_store *store)
+enum err body_store_unmark_index(struct body_store *store)
 {
 	struct disk *disk = store->disk;
 	struct buf path = { 0 };
@@ -387,8 +399,7 @@ static enum err index_make_again(struct body_store *store,
 	enum err err;
 
 	LOG_WARN("%s: rebuilding the body index", store->path);
-	if (store->index)
-		store_env_close(&store->index);
+	indexes_close(store);
 	err = store_env_remove(store->disk, store->index_path);
 	if (err == ERR_NONE)
 		err = index_open(store, options);
@@ -420,7 +431,7 @@ static enum err index_begin(struct body_store *store,
 	if (err == ERR_CORRUPT)
 		err = index_make_again(store, options);
 	if (err == ERR_NONE)
-		err = mark_remove(store);
+		err = body_store_unmark_index(store);
 	if (opening.fd >= 0) {
 		left = deaths_leave_opening(&opening);
 		if (err == ERR_NONE)

@@ -268,7 +268,7 @@ static void stream_drop(struct body_upload *upload)
 	if (!upload->open)
 		return;
 	upload->open = false;
-	body_segment_remove(upload->store, upload->stream.record.segment);
+	body_upload_file_remove(upload->store, upload->stream.record.segment);
 }
 
 static void last_run(struct task *task)

@@ -230,6 +230,11 @@ static void current_release(struct body_store *store)
 	body_current_close(store, &spare, true);
 }
 
+void body_writer_seal(struct body_store *store)
+{
+	current_seal(store);
+}
+
 void body_writer_release(struct body_store *store, const struct sha256 *hash)
 {
 	const struct body_current *puts = &store->puts.segment;
@@ -457,7 +462,7 @@ static void item_answer(struct body_store *store, struct body_item *item)
 	}
 	stream = body_upload_record(item->write->upload);
 	if (stream && (item->redundant || item->err != ERR_NONE))
-		body_segment_remove(store, stream->segment);
+		body_upload_file_remove(store, stream->segment);
 	body_upload_answer(item->write->upload, item->err);
 }
 

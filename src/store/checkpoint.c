@@ -97,9 +97,9 @@ static enum err map_put_back(struct store_env *env, struct slice metas)
 	return store_env_error(env, rc, "cannot restore the meta pages");
 }
 
-static enum err map_remove(struct store_env *env)
+static enum err map_remove(struct store_env *env, const char *name)
 {
-	char *path = path_in(env, MAP_NAME);
+	char *path = path_in(env, name);
 	int rc = unlink(path) == 0 || errno == ENOENT ? 0 : errno;
 
 	mem_free(path);
@@ -308,7 +308,7 @@ static enum err recover_fresh(struct store_env *env, uint64_t size)
 	uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
 
 	if (size <= 2 * page)
-		return map_remove(env);
+		return map_remove(env, MAP_NAME);
 	LOG_ERROR("store: %s: the data file has no checkpoint", env->path);
 	return ERR_CORRUPT;
 }
@@ -495,7 +495,9 @@ enum err store_env_remove(struct disk *disk, const char *path)
 	env.path = mem_dup(path, strlen(path));
 	err = store_compaction_settle(disk, path);
 	if (err == ERR_NONE)
-		err = map_remove(&env);
+		err = map_remove(&env, MAP_NAME);
+	if (err == ERR_NONE) /* readers of the old map may still use it */
+		err = map_remove(&env, "lock.mdb");
 	file = path_in(&env, FILE_NAME);
 	if (err == ERR_NONE)
 		err = disk->unlink(disk, file);

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Damaged LMDB pages and lost files give no crash and no wrong answer."""
 
+import hashlib
 import imaplib
 import os
 import pathlib
@@ -11,7 +12,7 @@ import cluster
 import murder
 from damage import (await_that, await_well, await_whole, change, expect_mail,
                     troubles)
-from murder import message, ok
+from murder import message, noise, ok
 
 test = murder.Tests()
 
@@ -25,8 +26,8 @@ def zeroes(_):
 
 def garbage_leaf(at):
     """Random bytes that LMDB takes for a leaf with 8 rows."""
-    noise = random.Random(at).randbytes(PAGE)
-    return noise[:10] + b"\2\0\x20\0" + noise[14:]
+    page = random.Random(at).randbytes(PAGE)
+    return page[:10] + b"\2\0\x20\0" + page[14:]
 
 
 def data_file(node, folder):
@@ -139,6 +140,56 @@ def a_file_that_is_truncated_while_it_is_mapped_is_rebuilt():
         await_whole(node)
         await_well(node)
         expect_mail(node, "john", COUNT)
+
+
+@test
+def the_body_index_is_rebuilt_while_mail_arrives():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        fill(nodes[0])
+        nodes.user("jane")
+        nodes.settle()
+        node = nodes[2]
+        node.stop()
+        await_well(node.start())
+        log = pathlib.Path(node.log)
+        sent = []
+        with nodes[0].imap("jane") as imap:
+            def rebuilt_after_more_mail():
+                for size in (1000, 30000, 200000):
+                    sent.append(noise(len(sent), size))
+                    ok(imap.append("INBOX", None, None, sent[-1]))
+                return "the body index is rebuilt" in log.read_text()
+
+            assert not rebuilt_after_more_mail()
+            damage(node, "bodies/index",
+                   hashlib.sha256(message(30, 3000)).digest())
+            assert node.try_ctl("verify")[0] == 1
+            await_that(node, rebuilt_after_more_mail)
+        nodes.settle()
+        await_whole(node)
+        await_well(node)
+        node.sweep()
+        node.kill()
+        await_well(node.start())
+        nodes.settle()
+        assert node.verify()["messages"] == COUNT + len(sent)
+        expect_mail(node, "john", COUNT)
+
+
+@test
+def admin_commands_do_not_take_damage_for_absence():
+    with murder.Node(settings="mail_groups = 1;") as node:
+        fill(node)
+        node.stop()
+        damage(node, "directory", b"folder-30")
+        node.start()
+        name = "user.john.folder-30-" + "x" * 100
+        for words in (("mailbox", "acl", name), ("mailbox", "list"),
+                      ("mailbox", "quarantine", name),
+                      ("backup", node.folder + "/backup"),
+                      ("export", "--user", "john", node.folder + "/export")):
+            status, answer = node.try_ctl(*words)
+            assert status == 1 and answer.get("error") != "NOTFOUND", answer
 
 
 def lose(nodes, node, names, end):

@@ -199,7 +199,7 @@ def a_command_that_waits_says_so_and_its_outcome_stays_unknown():
 
 
 @test
-def a_damaged_body_index_is_trouble_until_a_restart():
+def a_damaged_body_index_refuses_uploads_until_it_is_rebuilt():
     append_with_a_damaged_body_index(False, "NO")
     append_with_a_damaged_body_index(True, "OK")  # it is safe in the log
 
@@ -225,9 +225,7 @@ def append_with_a_damaged_body_index(inline, answer):
         imap = node.imap("john")
         assert imap.append("INBOX", None, None, text)[0] == answer
         imap.logout()
-        assert "restart" in await_trouble(node, "body_index")["remedy"]
-        node.stop()
-        node.start()
+        node.await_log("the body index is rebuilt")
         await_well(node)
         imap = node.imap("john")
         ok(imap.select("INBOX"))

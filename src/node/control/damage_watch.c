@@ -8,6 +8,7 @@
 #include "node/control/damage_watch.h"
 
 #include "base/arena.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "cluster/plan/plan.h"
 #include "io/disk.h"
@@ -15,14 +16,19 @@
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "store/pages/check.h"
+#include "store/pages/index_rebuild.h"
 
 #define WATCH_MS 500
+#define INDEX_RETRY_MS 60000
 #define SOURCE_HEARD_MS 3000 /* an older report does not show a source */
 
 struct damage_watch {
 	struct node *node;
 	struct timer timer;
 	atomic_bool stopped;
+
+	struct index_rebuild index; /* under way while its store is set */
+	uint64_t index_retry_ms;
 
 	/* The worker's, while `group` is set. */
 	struct task task;
@@ -96,6 +102,41 @@ static void rebuild_begin(const struct node_group *group)
 	rebuild->replica = atomic_load(&group->replica);
 	task_post(io_loop_executor(group->node->log), &rebuild->task,
 		  rebuild_run);
+}
+
+/* ---- the body index ---- */
+
+static void index_done(struct task *task)
+{
+	struct damage_watch *watch =
+		container_of(task, struct damage_watch, index.task);
+	enum err err = watch->index.err;
+
+	watch->index.store = NULL;
+	if (err == ERR_NONE || err == ERR_BUSY || err == ERR_CANCELLED)
+		return;
+	LOG_ERROR("cannot rebuild the body index: %s; check the disk and "
+		  "restart murderd",
+		  err_text(err));
+	watch->index_retry_ms =
+		clock_mono_ms(io_loop_clock(watch->node->main)) +
+		INDEX_RETRY_MS;
+}
+
+static void index_look(struct damage_watch *watch)
+{
+	struct node *node = watch->node;
+
+	if (watch->index.store != NULL || !index_rebuild_is_due(node->bodies) ||
+	    clock_mono_ms(io_loop_clock(node->main)) < watch->index_retry_ms)
+		return;
+	watch->index = (struct index_rebuild){
+		.store = node->bodies,
+		.home = io_loop_executor(node->main),
+		.stop = &watch->stopped,
+		.done = index_done,
+	};
+	index_rebuild(&watch->index);
 }
 
 /* ---- the file `damaged` ---- */
@@ -179,6 +220,7 @@ static void tick(struct timer *timer)
 	struct node *node = watch->node;
 
 	mark_next(watch);
+	index_look(watch);
 	for (unsigned i = 0; i < node->group_count; i++) {
 		const struct node_group *group = node_group(node, i);
 
@@ -207,7 +249,7 @@ void damage_watch_stop(struct damage_watch *watch)
 
 bool damage_watch_is_busy(const struct damage_watch *watch)
 {
-	return watch->group != NULL;
+	return watch->group != NULL || watch->index.store != NULL;
 }
 
 void damage_watch_free(struct damage_watch **watchp)

@@ -4,7 +4,7 @@
  * If another replica is healthy, the damaged one is rebuilt from it in place.
  * Otherwise it goes on serving its intact rows and is reported. The file
  * `damaged` in its directory keeps the report across restarts, until a check
- * of the whole file passes.
+ * of the whole file passes. A damaged body index is rebuilt from the segments.
  *
  * On the main loop.
  */

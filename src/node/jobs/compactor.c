@@ -286,10 +286,12 @@ static void step(struct compactor *compactor)
 
 	if (compactor->stopped)
 		file_end(compactor, ERR_CANCELLED);
-	else if (replica &&
-		 (replica_env(replica) != compactor->env ||
-		  node_replica(compactor->node, (uint32_t)compactor->file) !=
-			  replica))
+	else if (!replica
+			 ? body_store_index(compactor->node->bodies) !=
+				   compactor->env
+			 : (replica_env(replica) != compactor->env ||
+			    node_replica(compactor->node,
+					 (uint32_t)compactor->file) != replica))
 		file_end(compactor, ERR_UNAVAILABLE);
 	else
 		on_pool(compactor, step_run);

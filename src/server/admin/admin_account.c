@@ -53,7 +53,8 @@ static bool read_before(struct admin_call *call, struct before *before_r)
 	before_r->assigned = account.backend.len > 0;
 	before_r->backend_exists = directory_backend_find(
 		txn, admin_text_or_none(call, "backend"), &backend);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn))
+		return false;
 	return true;
 }
 
@@ -65,13 +66,15 @@ static bool count_messages(struct node *node, const struct directory_user *user,
 	struct store_env *env = replica ? replica_env(replica) : NULL;
 	struct mailgroup_usage usage;
 	struct store_txn *txn;
+	bool known;
 
 	if (!env || store_read_begin(env, &txn))
 		return false;
 	mailgroup_usage_get(txn, user->id, &usage);
+	known = store_txn_error(txn) == ERR_NONE;
 	store_end(&txn);
 	*count_r = usage.messages;
-	return true;
+	return known;
 }
 
 /* The warning travels in the request, which lives as long as the call. */

@@ -196,7 +196,8 @@ static bool edit_load(struct admin_call *call, struct edit *edit,
 	}
 	if (directory_backend_default(txn, &backend))
 		edit->default_name = arena_slice(&edit->arena, backend.name);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn))
+		return false;
 	return true;
 }
 

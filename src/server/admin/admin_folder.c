@@ -168,7 +168,10 @@ static void resolve(struct admin_call *call)
 		if (!err)
 			err = check_internal(call, txn, "to", &why);
 	}
-	store_end(&txn);
+	if (!admin_read_end(call, &txn)) {
+		buf_fini(&why);
+		return;
+	}
 	if (err)
 		admin_fail(call, err, "%s", buf_cstr(&why));
 	else

@@ -160,7 +160,10 @@ static void put_group(struct admin_call *call)
 	if (go)
 		err = directory_group_put_encode(&state->command,
 						 admin_body(call));
-	store_end(&txn);
+	if (found)
+		store_end(&txn);
+	else if (!admin_read_end(call, &txn))
+		return;
 	if (go)
 		propose(call, err);
 	else if (!found)

@@ -98,6 +98,17 @@ static uint64_t now_ms(const struct handover *handover)
 	return clock_mono_ms(io_loop_clock(handover->call->node->main));
 }
 
+/* False: rows may have been missed, and the handover has failed. */
+static bool read_end(struct handover *handover, struct store_txn **txnp)
+{
+	enum err err = store_txn_error(*txnp);
+
+	store_end(txnp);
+	if (err)
+		end(handover, ERR_UNAVAILABLE, "the directory is damaged");
+	return !err;
+}
+
 static struct store_txn *read_directory(struct handover *handover)
 {
 	struct store_env *env =
@@ -188,10 +199,10 @@ static void record(struct mupdate_caller_port *port,
 	if (mupdate_name_in(record->name, &arena, &name) == ERR_NONE &&
 	    directory_mailbox_find(txn, name, &mailbox))
 		compare(handover, record, &mailbox);
-	else
+	else if (store_txn_error(txn) == ERR_NONE)
 		note_extra(handover, record);
 	arena_fini(&arena);
-	store_end(&txn);
+	(void)read_end(handover, &txn);
 }
 
 /* ---- writing ---- */
@@ -290,7 +301,8 @@ static void go_on(struct handover *handover)
 		if (!txn)
 			return;
 		walk(handover, txn);
-		store_end(&txn);
+		if (!read_end(handover, &txn))
+			return;
 	}
 	if (handover->walked)
 		drop(handover);

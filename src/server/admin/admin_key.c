@@ -241,7 +241,8 @@ static void begin(struct admin_call *call)
 	if (!admin_read(call, 0, &txn))
 		return;
 	taken = is_taken(call, txn);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn))
+		return;
 	if (taken) {
 		state->next = call->node->key_hash;
 		drop(call);

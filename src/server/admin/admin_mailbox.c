@@ -289,7 +289,11 @@ static void acl_found(struct admin_call *call)
 			user_names_default_domain(call->node->settings),
 			&state->arena, &state->edit, &why);
 	}
-	store_end(&txn);
+	if (!admin_read_end(call, &txn)) {
+		json_decref(acl);
+		buf_fini(&why);
+		return;
+	}
 	if (!found)
 		fail_absent(call);
 	else if (!changes)
@@ -330,7 +334,8 @@ static void set_quarantine(struct admin_call *call, bool on, const char *what)
 		return;
 	if (directory_mailbox_find(txn, buf_slice(name), &mailbox))
 		command.id = mailbox.id;
-	store_end(&txn);
+	if (!admin_read_end(call, &txn))
+		return;
 	if (command.id == 0) {
 		fail_absent(call);
 	} else if (mailbox.group == 0) {

@@ -211,7 +211,8 @@ static void check_from(struct admin_call *call)
 	if (!admin_read(call, 0, &txn))
 		return;
 	known = from.len == 0 || directory_backend_find(txn, from, &backend);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn))
+		return;
 	if (known)
 		admin_list(call, "trees", walk_candidates);
 	else
@@ -310,7 +311,10 @@ static void propose_abort(struct admin_call *call)
 		return;
 	found = find_top(call, txn, name, &top) &&
 		directory_migration_find(txn, buf_slice(&top), &migration);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn)) {
+		buf_fini(&top);
+		return;
+	}
 	command.top = buf_slice(&top);
 	if (found) {
 		/* With the token it cannot hit a migration that has just ended.

@@ -176,7 +176,8 @@ static void set_found(struct admin_call *call)
 		return;
 	}
 	setting->limits = quota_of_user(txn, &user);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn))
+		return;
 	setting->root = user.id;
 	setting->group = user.group;
 	command.quota_octets = user.quota_octets;
@@ -206,7 +207,8 @@ static void default_show(struct admin_call *call)
 	if (!admin_read(call, 0, &txn))
 		return;
 	limits = quota_defaults(txn);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn))
+		return;
 	admin_ok(call, json_pack("{s:o, s:o}", "limit_bytes",
 				 limit_json(limits.bytes), "limit_messages",
 				 limit_json(limits.messages)));

@@ -242,7 +242,10 @@ static void find(struct admin_call *call)
 	found = look_up(target, txn);
 	if (!found)
 		err = name_rules_mailbox(txn, buf_slice(&target->name), &why);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn)) {
+		buf_fini(&why);
+		return;
+	}
 	if (err)
 		refuse_name(call, err, buf_slice(&target->name), &why);
 	else if (found && names_is_collection(buf_slice(&target->name)))

@@ -288,7 +288,8 @@ static void replace(struct import_uids *uids)
 	if (!admin_read(call, 0, &txn))
 		return;
 	why = obstacle(uids, txn);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn))
+		return;
 	uids->uid_min = 1;
 	if (why) {
 		give_up(uids, why);

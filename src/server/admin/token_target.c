@@ -81,7 +81,8 @@ bool token_target_find(struct admin_call *call,
 		directory_member_find_name(txn, wanted->name, &namesake);
 	in_use = *name_taken_r && namesake.state != DIRECTORY_MEMBER_LEAVING &&
 		 is_running(node, &namesake);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn))
+		return false;
 	if (in_use)
 		admin_fail(
 			call, ERR_EXISTS,

@@ -428,7 +428,8 @@ const struct trouble_check trouble_checks[] = {
 	  "its work back when the disk is fast again; `murderctl drain` moves "
 	  "its replicas away" },
 	{ "body_index", check_body_index,
-	  "restart murderd, which rebuilds the index, and check the disk" },
+	  "check the disk; the index is being rebuilt from the message files; "
+	  "if the log says that this failed, restart murderd" },
 	{ "bodies_damaged", check_bodies,
 	  "check the disk; the node fetches them from other replicas. On that "
 	  "node, `murderctl verify` names the messages, `murderctl repair "

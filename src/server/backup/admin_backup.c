@@ -52,7 +52,10 @@ static void info_read(struct admin_call *call)
 		       user_names_default_domain(call->node->settings));
 	add_setting(result, "origin", txn, BACKUP_SETTING_ORIGIN);
 	add_setting(result, "restoring", txn, BACKUP_SETTING_RESTORING);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn)) {
+		json_decref(result);
+		return;
+	}
 	admin_ok(call, result);
 }
 
@@ -228,7 +231,10 @@ static void look(struct admin_call *call)
 	if (strcmp(field_string(call->args, "cluster"),
 		   call->node->identity.cluster) == 0)
 		add_owner(result, txn, call->args);
-	store_end(&txn);
+	if (!admin_read_end(call, &txn)) {
+		json_decref(result);
+		return;
+	}
 	admin_ok(call, result);
 }
 

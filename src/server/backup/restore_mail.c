@@ -222,8 +222,10 @@ static void set_seen(struct mail_restore *r)
 	enum err err = read_begin(r, &txn);
 	bool found = !err && directory_user_find(txn, name, &user);
 
-	if (!err)
+	if (!err) {
+		err = store_txn_error(txn);
 		store_end(&txn);
+	}
 	if (!field_to_uids(json_object_get(r->line, "uids"), &uids) ||
 	    uidset_size(&uids) > MAILGROUP_ROWS_MAX)
 		err = ERR_SYNTAX;

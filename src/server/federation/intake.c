@@ -250,6 +250,8 @@ static void look(struct intake *intake)
 		buf_add_slice(&intake->after, mailbox.name);
 	}
 	directory_walk_end(&walk);
+	if (store_txn_error(txn))
+		intake->err = ERR_UNAVAILABLE;
 	store_end(&txn);
 }
 

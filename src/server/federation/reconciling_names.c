@@ -472,8 +472,12 @@ static void fresh(struct read_index *read)
 	} else {
 		if (run->names.len == 0)
 			walk(run, txn);
+		if (store_txn_error(txn))
+			reconciling_end(run, ERR_UNAVAILABLE,
+					"the directory is damaged");
 		store_end(&txn);
-		begin_names(run);
+		if (!run->ending)
+			begin_names(run);
 	}
 	stepped(run);
 }

@@ -204,7 +204,10 @@ static void directory_is_current(struct read_index *read)
 	if (!migrator_read(migrator, &txn))
 		return;
 	err = migrator_locate(migrator, txn, &why);
-	store_end(&txn);
+	if (!migrator_read_end(migrator, &txn)) {
+		buf_fini(&why);
+		return;
+	}
 	if (err == ERR_EXISTS && migrator->user.len > 0 &&
 	    migrator->request.from.len > 0)
 		migrator_note(migrator, SLICE_NONE,
@@ -368,7 +371,8 @@ static void resume_staged(struct migrator *migrator)
 	while (directory_staged_next(&walk, &staged))
 		pull_add_staged(migrator->pull, &staged);
 	directory_walk_end(&walk);
-	store_end(&txn);
+	if (!migrator_read_end(migrator, &txn))
+		return;
 	if (migrator->link)
 		migrator_connected(migrator);
 	else
@@ -461,7 +465,7 @@ static bool may_switch(struct migrator *migrator)
 	err = migrator_check_switch(migrator, txn, &why);
 	if (!err && migrator->readers == NULL)
 		migrator_find_readers(migrator, txn);
-	store_end(&txn);
+	(void)migrator_read_end(migrator, &txn);
 	if (totals.losses > 0 && !migrator->request.accept_loss)
 		migrator_fail(migrator, ERR_CANNOT, NOT_ALL_COPIED);
 	else if (err)
@@ -739,7 +743,7 @@ static void report(struct migrator *migrator)
 			migrator->owner);
 	if (migrator_read(migrator, &txn)) {
 		migrator_report_directory(migrator, txn);
-		store_end(&txn);
+		(void)migrator_read_end(migrator, &txn);
 	}
 	if (migrator->too_many_readers)
 		migrator_note(migrator, SLICE_NONE,
@@ -836,4 +840,16 @@ struct migrator *migrator_start(struct node *node,
 		  PROGRESS_MS);
 	go(migrator, locate, 0);
 	return migrator;
+}
+
+bool migrator_read_end(struct migrator *migrator, struct store_txn **txnp)
+{
+	bool good = store_txn_error(*txnp) == ERR_NONE;
+
+	store_end(txnp);
+	if (!good)
+		migrator_fail(migrator, ERR_UNAVAILABLE,
+			      "the directory is damaged on this node; see "
+			      "`murderctl status`");
+	return good;
 }

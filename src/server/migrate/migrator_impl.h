@@ -153,6 +153,7 @@ enum err migrator_annotate(struct pull_port *port, uint64_t mailbox,
 
 /* False: the migration has failed. */
 bool migrator_read(struct migrator *migrator, struct store_txn **txn_r);
+bool migrator_read_end(struct migrator *migrator, struct store_txn **txnp);
 
 /*
  * Sets `user`, `top`, `backend` and `located`. ERR_EXISTS: it lives here.

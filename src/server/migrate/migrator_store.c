@@ -166,7 +166,7 @@ static bool known_acl(struct pull_port *port, struct slice name,
 		mailbox.group == 0;
 	if (found)
 		buf_add_slice(acl, mailbox.acl);
-	store_end(&txn);
+	(void)migrator_read_end(migrator, &txn);
 	return found;
 }
 

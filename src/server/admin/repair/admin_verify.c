@@ -22,6 +22,7 @@
 #include "server/admin/repair/message_name.h"
 #include "store/body_damage.h"
 #include "store/pages/check.h"
+#include "store/pages/index_rebuild.h"
 
 #define FINDINGS_LISTED_MAX 100 /* the rest is only counted */
 #define WALK_ROWS 1000
@@ -241,6 +242,8 @@ static void group_run(struct admin_call *call)
 	if (store_env_check(env, NULL))
 		add_finding(verify,
 			    "the database file cannot be read completely");
+	if (verify->group->number == 0 && index_check(call->node->bodies))
+		add_finding(verify, "the body index cannot be read completely");
 }
 
 static void group_next(struct admin_call *call)
