@@ -930,6 +930,10 @@ details.
 	If the newest snapshot is more than an hour old, ages count from it, so that a
 	wrong clock deletes nothing.
 
+*forget-restores*
+	Give up all unfinished restores. What was restored stays, and the rest stays
+	missing. *status* no longer reports them, and backups can be taken again.
+
 *restore* [*--at* _time_] [*--merge*] [*--skip-damaged*] _dir_
 	Restore the newest snapshot into a new cluster that has no users. With
 	*--merge*, add what is missing to a cluster that has some. Nothing is
@@ -1079,6 +1083,7 @@ use. The backend needs a proxy user, and is only read.
 
 *migrate abort* _name_
 	Stop the migration of a user or shared folder and delete its partial copy.
+	_name_ may also be the mailbox of an unfinished import, as *status* shows it.
 
 ## Acting as the master of a Cyrus murder
 
@@ -1399,7 +1404,23 @@ _troubles_
 	- _checks_stalled_: the worker threads or the disk do not respond
 	- _clock_skew_: the clock is more than 10 seconds from the cluster's time
 	- _clock_jump_: the time has jumped; see *clock accept*
-	- _smtp_relay_: outgoing mail waits, because the relay cannot be used
+	- _smtp_relay_: the relay for outgoing mail cannot be used
+	- _ldap_: an LDAP server cannot be used
+	- _pam_: the PAM service cannot be loaded, or failed at the last login
+	- _oauth_keys_: the file of OAuth keys is unreadable or has no usable key
+	- _backend_: a foreign backend cannot be used
+	- _mupdate_master_: the outside MUPDATE master cannot be used
+	- _change_stalled_: a change of members or replicas has made no progress
+	  for a minute
+	- _catch_up_stalled_: a replica lacks log entries or bodies, and has got
+	  none for a minute
+	- _user_move_stalled_: a user's move has made no progress for a minute
+	- _migration_stalled_: a migration or import is unfinished, and has copied
+	  nothing for a minute
+	- _cleanup_stalled_: the work after a delete, undelete, rename or MOVE
+	  keeps failing
+	- _restore_unfinished_: a restore is running or was interrupted
+	- _not_reporting_: the node runs, but does not report its troubles
 	- _sieve_waits_: the site's Sieve scripts wait for feature level 8
 	- _full_: the disk or a map of another node is full; used only below feature
 	  level 5

@@ -196,6 +196,12 @@ MUPDATE on "\*:3905".
 	the machine, or if a reverse proxy or a TCP forwarder on it does not name
 	its clients. Default: false.
 
+*monitor.probe_interval*
+	How often the node tries the outside services that it uses, so that
+	*murderctl status* reports those that fail: LDAP, PAM, the OAuth keys, the SMTP
+	relay, foreign backends and the MUPDATE master. "0s" turns this off.
+	Default: "15s".
+
 # PROXIES
 
 *proxy.trusted_networks*

@@ -360,3 +360,12 @@ void backend_login_fini(struct backend_login *login)
 	buf_fini(&login->user);
 	literal_frame_fini(&login->frame);
 }
+
+bool backend_capabilities_show_murder(struct slice words)
+{
+	while (words.len > 0)
+		if (slice_has_prefix_nocase(slice_cut(&words, ' '),
+					    SLICE_LIT("MUPDATE=")))
+			return true;
+	return false;
+}

@@ -22,6 +22,7 @@ from login_client import Client, await_events, events  # isort: skip
 from mta_client import Auth, Socketmap  # isort: skip
 from oauth_provider import Provider  # isort: skip
 from murder import PASSWORD, message, ok  # isort: skip
+from troubles import await_trouble, await_well  # isort: skip
 
 test = murder.Tests()
 
@@ -61,6 +62,18 @@ def deliver(node: murder.Node, address: str, number: int = 1) -> int:
 
 def users(node: murder.Node) -> dict[str, Any]:
     return {user["name"]: user for user in node.ctl("user", "list")["users"]}
+
+
+@test
+def an_outage_is_reported_while_no_client_asks() -> None:
+    with Slapd() as ldap, murder.Node(
+            settings=ldap.settings(),
+            env={"MURDER_TUNE": "probe_ms=100"}) as node:
+        for fail, heal in ((ldap.kill, ldap.start), (ldap.hang, ldap.resume)):
+            fail()
+            await_trouble(node, "ldap")
+            heal()
+            await_well(node)
 
 
 @test

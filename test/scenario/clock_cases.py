@@ -8,6 +8,8 @@ import cluster
 import murder
 from clocks import DAY_S, SETTINGS, boot, discard, is_today, jump, populate
 from layouts import until
+from sieve_site import (SENDER, Relay, drain, letter, new_node, numbers, put,
+                        send)
 from troubles import await_trouble, await_well
 from undelete import deleted
 from unexpunge import kept
@@ -72,6 +74,26 @@ def a_single_clock_that_is_behind_dates_no_deletion():
         jump(node, 0)
         await_well(node)
         assert (len(deleted(node)), kept(node)) == (2, 2)
+
+
+@test
+def a_jump_neither_drops_nor_holds_back_the_mail_of_scripts():
+    relay = Relay(running=False)
+    with new_node(SETTINGS + relay.setting, sick=True) as node:
+        node.user("jane")
+        for number, days in ((1, 0), (2, 365)):
+            boot(node, days)
+            put(node, "jane", f"""vacation "Away.";
+                if duplicate :uniqueid "{number}" {{ discard; }}""")
+            assert send(node, letter(number)) == ["250"]
+        boot(node, 0)
+        relay.start()
+        drain(node)
+        assert len(relay.to(SENDER)) == 2
+        assert send(node, letter(3)) == ["250"]
+        drain(node)
+        assert len(relay.to(SENDER)) == 3
+        assert numbers(node) == [1, 2, 3]
 
 
 @test

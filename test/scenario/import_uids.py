@@ -234,6 +234,22 @@ def an_interrupted_folder_begins_again():
         node.verify()
 
 
+@test
+def an_abandoned_import_is_trouble_until_it_is_aborted():
+    if not murder.has_faults():
+        return
+    with murder.Node() as node:
+        node.user("jane")
+        with begin_by_hand(node):
+            node.kill()
+        node.start({"MURDER_TUNE": "stall_ms=300"})
+        ok(node.imap("jane").append("INBOX", None, None, message(9)))
+        await_true(lambda: "import into user.jane" in node.ctl_text("status"))
+        node.ctl("migrate", "abort", "user.jane")
+        await_true(lambda: not node.status()["troubles"])
+        assert shown(node)[2] == {1: 9}
+
+
 def import_across_a_move(node, top, group):
     """murderctl stands still at its first warning, since the pipe is full."""
     def count():

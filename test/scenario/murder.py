@@ -217,11 +217,14 @@ login = { %s };
 
     def try_start(self, env=None, init=True):
         """False if murderd ends before it is ready; it may not hang."""
+        env = dict(self.env, **(env or {}))
+        # Scripted servers expect only the connections that their test causes.
+        env["MURDER_TUNE"] = "probe_ms=0," + env.get("MURDER_TUNE", "")
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
                 [*self.program, "--config", self.config],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                env=dict(self.env, **(env or {})))
+                env=env)
         end = time.monotonic() + START_S
         while True:
             status = self.try_status()

@@ -127,4 +127,5 @@ def a_hung_module_delays_only_its_users() -> None:
         (folder / "wait").unlink()
 
 
-test.run()
+if __name__ == "__main__":
+    test.run()

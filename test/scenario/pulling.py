@@ -369,4 +369,5 @@ def a_user_can_go_back_and_migrate_again():
         assert found.messages == expected(inbox).messages
 
 
-test.run()
+if __name__ == "__main__":
+    test.run()

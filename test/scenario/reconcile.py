@@ -542,4 +542,5 @@ def one_node_looks_for_all():
             leader.start(init=False)
 
 
-test.run()
+if __name__ == "__main__":
+    test.run()

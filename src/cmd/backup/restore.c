@@ -10,6 +10,7 @@
 
 #include <inttypes.h>
 
+#include "base/digest.h"
 #include "base/unicode.h"
 #include "cmd/backup/dates.h"
 #include "cmd/backup/moment.h"
@@ -374,6 +375,39 @@ static enum err restore_chosen(struct restore *restore,
 		   : restore_setting(restore, BACKUP_SETTING_RESTORING, "");
 }
 
+/*
+ * Status reports the restore until one of the same user and mailbox has ended.
+ * That of a whole cluster has its own setting.
+ */
+static enum err restore_marked(struct restore *restore,
+			       const struct choice *choice)
+{
+	struct buf name = { 0 };
+	struct buf text = { 0 };
+	enum err err;
+
+	if (restore->whole)
+		return restore_chosen(restore, choice);
+	buf_add_str(&text, restore->snapshot);
+	if (choice->user)
+		buf_printf(&text, " --user %s", choice->user);
+	if (choice->folder)
+		buf_printf(&text, " --mailbox %s", choice->folder);
+	if (!is_partial(choice))
+		buf_add_str(&text, " --merge");
+	buf_printf(
+		&name, BACKUP_SETTING_RESTORING ".%016" PRIx64,
+		xxh3(slice_from(buf_slice(&text), strlen(restore->snapshot))));
+	err = restore_setting(restore, buf_cstr(&name), buf_cstr(&text));
+	if (!err)
+		err = restore_chosen(restore, choice);
+	if (!err)
+		err = restore_setting(restore, buf_cstr(&name), "");
+	buf_fini(&name);
+	buf_fini(&text);
+	return err;
+}
+
 static void report(const struct restore *restore)
 {
 	json_t *result = json_pack("{s:s}", "snapshot", restore->snapshot);
@@ -427,7 +461,7 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 		(void)tell("warning: snapshot %s may lack messages; --at "
 			   "chooses an earlier one",
 			   restore->snapshot);
-	choice->err = restore_chosen(restore, choice);
+	choice->err = restore_marked(restore, choice);
 	if (restore_is_refusal(choice->err))
 		return tell("the restore is incomplete; remove the cause above "
 			    "and run it again");

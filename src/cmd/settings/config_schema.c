@@ -45,6 +45,8 @@ const struct config_row config_schema[] = {
 	  NULL, NULL },
 	{ "monitor.always_login", CONFIG_BOOL, LIVE(monitor_always_login), NULL,
 	  NULL },
+	{ "monitor.probe_interval", CONFIG_DURATION, LIVE(probe_interval_ms),
+	  "0s", "1d" },
 	{ "nginx.secret_file", CONFIG_PATH, LIVE(nginx_secret_file), NULL,
 	  NULL },
 	{ "nginx.imap_address", CONFIG_TEXT, RESTART(nginx_imap_address), NULL,

@@ -64,6 +64,7 @@ void settings_init(struct settings *settings)
 		.detail_separator = '+',
 		/* MTAs retry for five days (RFC 5321 section 4.5.4.1) */
 		.duplicate_window_ms = 7 * 24 * 60 * MINUTE_MS,
+		.probe_interval_ms = MINUTE_MS / 4,
 		.master_interval_ms = 60 * MINUTE_MS,
 		.master_imap_port = SETTINGS_IMAP_PORT,
 		.limits = {

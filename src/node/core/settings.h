@@ -118,6 +118,7 @@ struct settings {
 
 	struct settings_networks metrics_networks; /* /metrics without login */
 	bool monitor_always_login;                 /* also on the loopback */
+	uint64_t probe_interval_ms; /* of outside services; 0: never */
 
 	char *tls_certificate; /* PEM; default <data>/tls/cert.pem, made at
 				* the first start */

@@ -35,8 +35,12 @@ struct intents {
 	bool busy;       /* a step is under way */
 	bool again;      /* woken meanwhile */
 	bool stopped;
-	uint64_t after; /* this round has looked at all up to this id */
-	bool refused;   /* a step of this round */
+	uint64_t after;     /* this round has looked at all up to this id */
+	bool refused;       /* a step of this round */
+	uint64_t proposals; /* so far */
+	bool proposing;
+	struct intents_failure failing;
+	bool failed_again; /* in this round */
 
 	/* the step under way */
 	struct directory_intent intent; /* without its slices */
@@ -57,6 +61,8 @@ static void round_end(struct intents *intents)
 	uint64_t at = clock_mono_ms(io_loop_clock(loop)) + ms;
 
 	intents->busy = false;
+	if (!intents->failed_again)
+		intents->failing.id = 0;
 	if (!intents->stopped &&
 	    (!timer_is_set(&intents->retry) || intents->retry.at_ms > at))
 		timer_set(io_loop_timers(loop), &intents->retry, ms);
@@ -65,6 +71,16 @@ static void round_end(struct intents *intents)
 /* The step is refused for now: the others have their turn. */
 static void stand_back(struct intents *intents)
 {
+	const struct directory_intent *intent = &intents->intent;
+	enum err err = intents->proposal.err;
+
+	if (intents->failing.id == 0 || intents->failing.id == intent->id) {
+		intents->failing =
+			(struct intents_failure){ intent->id, intent->group,
+						  err ? err : ERR_UNAVAILABLE,
+						  0 };
+		intents->failed_again = true;
+	}
 	intents->refused = true;
 	look(intents);
 }
@@ -82,6 +98,7 @@ static void fired(struct timer *timer)
 	}
 	intents->after = 0;
 	intents->refused = false;
+	intents->failed_again = false;
 	look(intents);
 }
 
@@ -123,6 +140,8 @@ static void propose(struct intents *intents, uint32_t group, uint16_t kind,
 	}
 	intents->proposal.kind = kind;
 	intents->proposal.version = 1;
+	intents->proposals++;
+	intents->proposing = true;
 	replica_propose(replica, &intents->proposal, done);
 }
 
@@ -492,6 +511,7 @@ static void looked(struct read_index *read)
 
 static void look(struct intents *intents)
 {
+	intents->proposing = false;
 	if (intents->stopped) {
 		intents->busy = false;
 		return;
@@ -525,6 +545,16 @@ struct intents *intents_new(struct node *node)
 	node_subscribe(&node->events, NODE_EVENT_INTENTS_CHANGED, on_intents,
 		       intents);
 	return intents;
+}
+
+struct intents_failure intents_failing(const struct intents *intents)
+{
+	if (intents->failing.id == 0 && intents->proposing)
+		return (struct intents_failure){ intents->intent.id,
+						 intents->intent.group,
+						 ERR_TIMEOUT,
+						 intents->proposals };
+	return intents->failing;
 }
 
 void intents_stop(struct intents *intents)

@@ -11,6 +11,10 @@
 #ifndef SERVER_INTENTS_H
 #define SERVER_INTENTS_H
 
+#include <stdint.h>
+
+#include "base/err.h"
+
 struct intents;
 struct node;
 
@@ -19,6 +23,19 @@ struct intents *intents_new(struct node *node);
 
 /* There may be new ones. Any thread. */
 void intents_wake(struct intents *intents);
+
+struct intents_failure {
+	uint64_t id; /* of the intent; 0: none */
+	uint32_t group;
+	enum err err;
+	uint64_t progress; /* changes while a running intent advances */
+};
+
+/*
+ * An intent that has failed in each round since it first did, or else the one
+ * that waits for its group. On the main loop.
+ */
+struct intents_failure intents_failing(const struct intents *intents);
 
 /* No new step begins; on the main loop. */
 void intents_stop(struct intents *intents);

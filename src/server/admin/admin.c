@@ -24,6 +24,7 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_command.h"
 #include "server/admin/admin_folder.h"
+#include "server/admin/troubles.h"
 #include "server/conn/server.h"
 
 #define ADMIN_VERSION 1
@@ -247,6 +248,15 @@ void admin_on_pool(struct admin_call *call, admin_step *run, admin_step *next)
 	call->work = run;
 	call->next = next;
 	task_post(io_pool_executor(call->node->pool), &call->task, work);
+}
+
+void admin_on_status_thread(struct admin_call *call, admin_step *run,
+			    admin_step *next)
+{
+	call->work = run;
+	call->next = next;
+	task_post(troubles_executor(call->node->server->troubles), &call->task,
+		  work);
 }
 
 struct buf *admin_body(struct admin_call *call)

@@ -122,19 +122,6 @@ static void conclude(struct probe *probe, struct verdict *verdict, bool ok)
 
 /* ---- IMAP ---- */
 
-static size_t drop_input(struct io_stream *stream unused_arg, struct slice in)
-{
-	return in.len;
-}
-
-static void ignore_closed(struct io_stream *stream unused_arg,
-			  enum err err unused_arg)
-{
-}
-
-static const struct io_stream_ops ops = { .input = drop_input,
-					  .closed = ignore_closed };
-
 static void start_imap(struct probe *probe, struct slice user,
 		       imap_dial_done *done)
 {
@@ -146,7 +133,7 @@ static void start_imap(struct probe *probe, struct slice user,
 		.user = user,
 		.cluster = node->identity.cluster,
 		.done = done,
-		.ops = &ops,
+		.ops = &imap_dial_discard,
 		.owner = probe,
 	};
 
@@ -160,14 +147,6 @@ static void log_out(struct probe *probe, const struct imap_dial_result *result)
 		return;
 	io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
 	io_stream_close(result->stream);
-}
-
-/* The reason without the backend's name before it. */
-static const char *reason(const struct imap_dial_result *result)
-{
-	const char *colon = strstr(result->why, ": ");
-
-	return colon ? colon + 2 : result->why;
 }
 
 static void add_not_allowed(struct probe *probe,
@@ -185,7 +164,7 @@ static void add_not_allowed(struct probe *probe,
 		buf_add_str(text, "act for other users; to be sure, name a "
 				  "user of the backend");
 	if (result->err)
-		buf_printf(text, " (%s)", reason(result));
+		buf_printf(text, " (%s)", imap_dial_reason(result));
 }
 
 static void own_login_done(void *owner, const struct imap_dial_result *result)
@@ -197,11 +176,12 @@ static void own_login_done(void *owner, const struct imap_dial_result *result)
 		buf_printf(&probe->imap.text,
 			   "wrong password for the proxy user \"%.*s\", or the "
 			   "server has no such user (%s)",
-			   SLICE_FMT(probe->backend.user), reason(result));
+			   SLICE_FMT(probe->backend.user),
+			   imap_dial_reason(result));
 	else if (!result->err || result->at_login)
 		add_not_allowed(probe, result);
 	else
-		buf_add_str(&probe->imap.text, reason(result));
+		buf_add_str(&probe->imap.text, imap_dial_reason(result));
 	conclude(probe, &probe->imap, false);
 }
 
@@ -233,7 +213,7 @@ static void imap_done(void *owner, const struct imap_dial_result *result)
 	} else if (result->err == ERR_DENIED) {
 		add_not_allowed(probe, result);
 	} else {
-		buf_add_str(text, reason(result));
+		buf_add_str(text, imap_dial_reason(result));
 	}
 	conclude(probe, &probe->imap, ok);
 }
@@ -293,8 +273,9 @@ static void greeted(void *owner, const struct imap_dial_result *result)
 	greeting->dial = NULL;
 	if (!result->err)
 		io_stream_close(result->stream);
-	buf_add_str(&greeting->verdict.text,
-		    result->err ? reason(result) : "ready for a login");
+	buf_add_str(&greeting->verdict.text, result->err
+						     ? imap_dial_reason(result)
+						     : "ready for a login");
 	conclude(greeting->probe, &greeting->verdict, !result->err);
 }
 
@@ -306,7 +287,7 @@ static void start_greeting(struct probe *probe, struct greeting *greeting,
 		.protocol = protocol,
 		.login = IMAP_DIAL_NO_LOGIN,
 		.done = greeted,
-		.ops = &ops,
+		.ops = &imap_dial_discard,
 		.owner = greeting,
 	};
 

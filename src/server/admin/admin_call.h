@@ -100,6 +100,10 @@ void admin_read_index(struct admin_call *call, uint32_t group,
 		      admin_step *next);
 void admin_on_pool(struct admin_call *call, admin_step *work, admin_step *next);
 
+/* Like admin_on_pool, for short reads that must not wait for a worker. */
+void admin_on_status_thread(struct admin_call *call, admin_step *run,
+			    admin_step *next);
+
 /* Makes the proposal anew; the command is encoded into what comes back. */
 struct buf *admin_body(struct admin_call *call);
 

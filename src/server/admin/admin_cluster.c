@@ -67,7 +67,7 @@ void admin_look(struct admin_call *call, struct admin_view *view,
 	arena_clear(&view->arena);
 	call->view = view;
 	view->next = next;
-	admin_on_pool(call, view_load, view_loaded);
+	admin_on_status_thread(call, view_load, view_loaded);
 }
 
 void admin_view_fini(struct admin_view *view)
@@ -330,6 +330,19 @@ static json_t *health_json(const struct plan_cluster *cluster,
 	return json;
 }
 
+/* After a start, a member counts as reachable until it has had time to report.
+ */
+static bool awaits_reports(const struct node *node,
+			   const struct plan_cluster *cluster)
+{
+	for (unsigned i = 0; i < cluster->member_count; i++)
+		if (cluster->members[i].state != DIRECTORY_MEMBER_REMOVED &&
+		    reports_age_ms(node->reports, cluster->members[i].node) ==
+			    UINT64_MAX)
+			return true;
+	return false;
+}
+
 static void add_health(const struct admin_call *call,
 		       const struct cluster_state *state)
 {
@@ -339,6 +352,9 @@ static void add_health(const struct admin_call *call,
 	json_t *troubles = admin_troubles_json(call->node, &view->cluster);
 	struct buf summary = { 0 };
 
+	if (health.state == OVERVIEW_WELL &&
+	    awaits_reports(call->node, &view->cluster))
+		health.state = OVERVIEW_CHANGING;
 	json_object_set_new(state->result, "troubles", troubles);
 	if (json_array_size(troubles) > 0) {
 		admin_troubles_summary(troubles, &summary);

@@ -13,6 +13,8 @@
 #include "cluster/directory/backends.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
+#include "server/admin/health/stalls.h"
+#include "server/conn/server.h"
 #include "server/migrate/migrator.h"
 
 /* The old server's texts and names may have any bytes. */
@@ -37,7 +39,10 @@ static bool has_flag(const struct admin_call *call, const char *name)
 static void send_progress(void *owner, const struct migrator_progress *progress)
 {
 	const struct pull_counts *counts = &progress->counts;
+	const struct admin_call *call = owner;
 
+	if (progress->advanced)
+		stalls_note_migrated(call->node->server->stalls);
 	admin_progress(owner,
 		       json_pack("{s:i, s:b, s:I, s:I, s:I}", "pass",
 				 (int)progress->pass, "held", progress->held,
@@ -289,8 +294,7 @@ static bool find_top(const struct admin_call *call, struct store_txn *txn,
 	}
 	buf_add_slice(top, name);
 	return names_check(name) == ERR_NONE &&
-	       directory_migration_find(txn, name, &migration) &&
-	       is_live(&migration);
+	       directory_migration_find(txn, name, &migration);
 }
 
 static void aborted(struct admin_call *call)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/admin/admin_call.h"
+#include "server/admin/health/restores.h"
 #include "server/admin/troubles.h"
 #include "server/conn/server.h"
 
@@ -65,6 +66,21 @@ static void add_flagged(json_t *items, const struct plan_cluster *cluster,
 	}
 }
 
+/* Every node has the directory, so this is not reported to the others. */
+static void add_restores(json_t *items, const struct node *node)
+{
+	struct buf problem = { 0 };
+
+	restores_describe(node, &problem);
+	trouble_text_clean(&problem);
+	if (problem.len > 0)
+		add(items, node->identity.node, slice_str(node->identity.name),
+		    &(struct trouble){ SLICE_LIT(RESTORES_TROUBLE),
+				       buf_slice(&problem),
+				       SLICE_LIT(RESTORES_REMEDY) });
+	buf_fini(&problem);
+}
+
 json_t *admin_troubles_json(struct node *node,
 			    const struct plan_cluster *cluster)
 {
@@ -72,6 +88,7 @@ json_t *admin_troubles_json(struct node *node,
 
 	add_reported(items, node->server->troubles, node->identity.node,
 		     slice_str(node->identity.name));
+	add_restores(items, node);
 	for (unsigned i = 0; i < cluster->member_count; i++) {
 		const struct plan_member *member = &cluster->members[i];
 

@@ -130,7 +130,7 @@ static void status_done(struct admin_call *call)
 void admin_status_user_moves(struct admin_call *call, json_t *result)
 {
 	call->state = result;
-	admin_on_pool(call, status_work, status_done);
+	admin_on_status_thread(call, status_work, status_done);
 }
 
 /* ---- the answer ---- */

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "node/core/cluster_clock.h"
 #include "node/jobs/adopt.h"
+#include "server/admin/health/stalls.h"
 #include "server/conn/server.h"
 
 struct import_uids {
@@ -170,6 +171,7 @@ void import_uids_begin(struct import_uids *uids)
 
 void import_uids_add(struct import_uids *uids, struct slice octets)
 {
+	stalls_note_migrated(uids->node->server->stalls);
 	adopt_writer_add(uids->writer, octets);
 }
 

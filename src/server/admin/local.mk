@@ -5,6 +5,17 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/health/admin_clock.h \
 	src/server/admin/deleted/deleted_owner.c \
 	src/server/admin/deleted/deleted_owner.h \
+	src/server/admin/health/outside.c \
+	src/server/admin/health/outside.h \
+	src/server/admin/health/outside_probe.h \
+	src/server/admin/health/probe_backends.c \
+	src/server/admin/health/probe_logins.c \
+	src/server/admin/health/probe_master.c \
+	src/server/admin/health/probe_relay.c \
+	src/server/admin/health/restores.c \
+	src/server/admin/health/restores.h \
+	src/server/admin/health/stalls.c \
+	src/server/admin/health/stalls.h \
 	src/server/admin/index/admin_index.c \
 	src/server/admin/index/admin_index.h \
 	src/server/admin/repair/admin_repair.c \

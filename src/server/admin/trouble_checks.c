@@ -10,6 +10,8 @@
 #include "node/core/health/disk_health.h"
 #include "node/core/health/disk_score.h"
 #include "server/admin/health/admin_clock.h"
+#include "server/admin/health/outside.h"
+#include "server/admin/health/stalls.h"
 #include "server/conn/capacity.h"
 #include "node/control/damage_watch.h"
 #include "node/control/topology.h"
@@ -394,10 +396,11 @@ static void check_links(const struct node *node,
 /* ---- Sieve ---- */
 
 static void check_relay(const struct node *node,
-			const struct trouble_facts *facts unused_arg,
-			struct buf *out)
+			const struct trouble_facts *facts, struct buf *out)
 {
 	sender_describe_trouble(node->server->sender, out);
+	if (out->len == 0)
+		outside_check_relay(node, facts, out);
 }
 
 static void check_site_scripts(const struct node *node,
@@ -479,6 +482,33 @@ const struct trouble_check trouble_checks[] = {
 	{ "smtp_relay", check_relay,
 	  "start the relay, or correct the smtp settings and reload; "
 	  "`murderctl queue list` shows the messages" },
+	{ "ldap", outside_check_ldap,
+	  "start the server, or correct the ldap settings and reload" },
+	{ "pam", outside_check_pam,
+	  "check the service's file in /etc/pam.d, and the system log" },
+	{ "oauth_keys", outside_check_oauth,
+	  "download the provider's keys to oauth.keys_file again" },
+	{ "backend", outside_check_backends,
+	  "start the backend, or correct it with `murderctl backend set`; "
+	  "`murderctl backend check` has details" },
+	{ "mupdate_master", outside_check_master,
+	  "start the master, or correct the master settings" },
+	{ "change_stalled", stalls_check_membership,
+	  "check the disks, links and logs of the nodes involved; add a node "
+	  "if none can take the replicas; `murderctl remove` a node that is "
+	  "lost" },
+	{ "catch_up_stalled", stalls_check_catch_up,
+	  "check the disk, the links and the log of the replica's node, and "
+	  "store.import_rate" },
+	{ "user_move_stalled", stalls_check_user_move,
+	  "check that both groups have a leader and space; to cancel, "
+	  "`murderctl user move` the user to the old group" },
+	{ "migration_stalled", stalls_check_migration,
+	  "check the old server and repeat the `murderctl migrate` or `import` "
+	  "command, or run `murderctl migrate abort`" },
+	{ "cleanup_stalled", stalls_check_cleanup,
+	  "check that the groups have a leader and space; the work then "
+	  "resumes by itself" },
 	{ "sieve_waits", check_site_scripts, "upgrade all nodes" },
 };
 

@@ -24,16 +24,24 @@
 #define CHECKS_MAX 64             /* rows of trouble_checks */
 #define TROUBLES_OVERDUE_MS 15000 /* for a measurement */
 
+/* From this feature level on, every running node reports. */
+#define LEVEL_ALWAYS_REPORTS 11
+
 struct reported {
 	uint32_t node;
 	uint64_t at_ms;
 	struct buf list; /* encoded, and known to decode */
+	/* the first and last sign of life in a row since this report; 0: none
+	 */
+	uint64_t first_sign_ms;
+	uint64_t last_sign_ms;
 };
 
 struct troubles {
 	struct node *node;
 	struct timer timer;
 	struct task task;
+	struct io_pool *thread;
 	bool busy;          /* `task` is with a worker */
 	uint64_t waited_ms; /* for it, in rounds: a pause does not count */
 	bool stopped;
@@ -159,7 +167,8 @@ static void fired(struct timer *timer)
 	run_checks(troubles, &list);
 	log_changes(troubles);
 	report(troubles, &list);
-	timer_set(io_loop_timers(troubles->node->main), timer, TROUBLES_MS);
+	timer_set(io_loop_timers(troubles->node->main), timer,
+		  TUNED(troubles_ms, TROUBLES_MS));
 }
 
 void troubles_cannot_listen(struct troubles *troubles, const char *why)
@@ -175,6 +184,11 @@ uint64_t troubles_disk_free(const struct troubles *troubles)
 
 /* ---- other nodes ---- */
 
+static uint64_t last_heard_ms(const struct reported *entry)
+{
+	return entry->last_sign_ms ? entry->last_sign_ms : entry->at_ms;
+}
+
 /* The node's entry, or else the one that was updated longest ago. */
 static struct reported *entry_for(struct troubles *troubles, uint32_t node)
 {
@@ -185,7 +199,7 @@ static struct reported *entry_for(struct troubles *troubles, uint32_t node)
 
 		if (entry->node == node)
 			return entry;
-		if (entry->at_ms < oldest->at_ms)
+		if (last_heard_ms(entry) < last_heard_ms(oldest))
 			oldest = entry;
 	}
 	return oldest;
@@ -202,23 +216,63 @@ void troubles_take(struct troubles *troubles, uint32_t node, struct slice in)
 	}
 	entry->node = node;
 	entry->at_ms = now_ms(troubles);
+	entry->first_sign_ms = entry->last_sign_ms = 0;
 	buf_clear(&entry->list);
 	buf_add_slice(&entry->list, in);
+}
+
+void troubles_note_running(struct troubles *troubles, uint32_t node)
+{
+	struct reported *entry = entry_for(troubles, node);
+	uint64_t now = now_ms(troubles);
+
+	if (node_feature_level(troubles->node) < LEVEL_ALWAYS_REPORTS)
+		return;
+	if (entry->node != node) {
+		buf_fini(&entry->list);
+		*entry = (struct reported){ .node = node };
+	}
+	if (entry->last_sign_ms == 0 ||
+	    now - entry->last_sign_ms > TROUBLES_BELIEVED_MS)
+		entry->first_sign_ms = now;
+	entry->last_sign_ms = now;
+}
+
+/* A node that sends nothing at all is shown as unreachable instead. */
+static bool withholds(const struct reported *entry, uint64_t now)
+{
+	return now - entry->last_sign_ms <= TROUBLES_BELIEVED_MS &&
+	       entry->last_sign_ms - entry->first_sign_ms >=
+		       TROUBLES_BELIEVED_MS / 2;
 }
 
 void troubles_get(struct troubles *troubles, uint32_t node,
 		  struct trouble_list *list_r)
 {
 	const struct reported *entry = entry_for(troubles, node);
+	uint64_t now = now_ms(troubles);
 
+	list_r->count = 0;
 	if (node == troubles->node->identity.node)
 		run_checks(troubles, list_r);
-	else if (entry->node != node ||
-		 now_ms(troubles) - entry->at_ms > TROUBLES_BELIEVED_MS)
-		list_r->count = 0;
-	else
+	else if (entry->node != node)
+		return;
+	else if (entry->list.len > 0 &&
+		 now - entry->at_ms <= TROUBLES_BELIEVED_MS)
 		MUST(trouble_list_decode(buf_slice(&entry->list), list_r) ==
 		     ERR_NONE);
+	else if (withholds(entry, now))
+		list_r->items[list_r->count++] = (struct trouble){
+			SLICE_LIT("not_reporting"),
+			SLICE_LIT("the node runs, but has stopped reporting "
+				  "its health"),
+			SLICE_LIT("see its log, and restart murderd there"),
+		};
+}
+
+struct executor *troubles_executor(const struct troubles *troubles)
+{
+	return io_pool_executor(troubles->thread);
 }
 
 /* ---- life ---- */
@@ -229,6 +283,7 @@ struct troubles *troubles_new(struct node *node)
 
 	MUST(trouble_check_count <= CHECKS_MAX);
 	troubles->node = node;
+	troubles->thread = io_pool_new("status", 1, 1);
 	troubles->facts.disk_free = UINT64_MAX;
 	timer_init(&troubles->timer, fired);
 	timer_set(io_loop_timers(node->main), &troubles->timer, 0);
@@ -251,6 +306,7 @@ void troubles_free(struct troubles **troublesp)
 	struct troubles *troubles = *troublesp;
 
 	*troublesp = NULL;
+	io_pool_free(&troubles->thread);
 	for (size_t i = 0; i < ARRAY_LEN(troubles->problems); i++)
 		buf_fini(&troubles->problems[i]);
 	for (size_t i = 0; i < ARRAY_LEN(troubles->others); i++)

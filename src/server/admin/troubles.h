@@ -34,6 +34,12 @@ void troubles_cannot_listen(struct troubles *troubles, const char *why);
 /* Free bytes in the data directory, as last measured; UINT64_MAX: unknown. */
 uint64_t troubles_disk_free(const struct troubles *troubles);
 
+/* A thread for reading tables, so that status does not wait for a worker. */
+struct executor *troubles_executor(const struct troubles *troubles);
+
+/* Another kind of report has arrived from `node`, so it is running. */
+void troubles_note_running(struct troubles *troubles, uint32_t node);
+
 /* A report has arrived from `node`. */
 void troubles_take(struct troubles *troubles, uint32_t node, struct slice in);
 

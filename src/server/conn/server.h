@@ -58,6 +58,8 @@ struct server {
 	struct gate *gate;             /* in front of foreign servers */
 	struct reconciler *reconciler; /* with the master of a murder */
 	struct troubles *troubles;     /* why nodes refuse work, for status */
+	struct outside *outside;       /* probes LDAP, the relay and others */
+	struct stalls *stalls;         /* changes that make no progress */
 	struct readiness *readiness;
 	struct sessions *sessions;
 	struct sender *sender; /* of the outgoing queues */

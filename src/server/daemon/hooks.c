@@ -21,6 +21,7 @@
 static void on_report(struct node *node, uint32_t from, struct slice payload)
 {
 	reports_take(node->reports, from, payload);
+	troubles_note_running(node->server->troubles, from);
 }
 
 static void on_order(struct node *node, uint32_t from, struct slice payload)

@@ -27,6 +27,8 @@
 #include "node/jobs/upkeep.h"
 #include "node/jobs/user_moves.h"
 #include "node/mesh/loopback.h"
+#include "server/admin/health/outside.h"
+#include "server/admin/health/stalls.h"
 #include "server/admin/troubles.h"
 #include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
@@ -112,6 +114,10 @@
 	  damage_watch_is_busy, damage_watch_free) \
 	X(server, sender, sender_new, sender_stop, \
 	  sender_is_busy, sender_free) \
+	X(server, outside, outside_new, outside_stop, \
+	  outside_is_busy, outside_free) \
+	X(server, stalls, watch_stalls, stalls_stop, \
+	  stalls_is_busy, stalls_free) \
 	X(server, troubles, troubles_new, troubles_stop, \
 	  troubles_is_busy, troubles_free) \
 	X(server, readiness, readiness_new, readiness_stop, \
@@ -151,6 +157,11 @@ static struct cluster_clock *run_clock(struct node *node)
 {
 	cluster_clock_start(node->clock);
 	return node->clock;
+}
+
+static struct stalls *watch_stalls(struct node *node)
+{
+	return stalls_new(node, daemon_of(node)->intents);
 }
 
 /* Tests lead channels and queries to this node itself. */

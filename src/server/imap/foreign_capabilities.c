@@ -108,15 +108,6 @@ static const struct io_stream_ops stream_ops = {
 	.closed = stream_closed,
 };
 
-static bool is_in_murder(struct slice words)
-{
-	while (words.len > 0)
-		if (slice_has_prefix_nocase(slice_cut(&words, ' '),
-					    SLICE_LIT("MUPDATE=")))
-			return true;
-	return false;
-}
-
 static void dialled(void *owner, const struct imap_dial_result *result)
 {
 	struct probe *probe = owner;
@@ -131,7 +122,8 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 	probe->stream = result->stream;
 	io_stream_write(probe->stream, SLICE_LIT("C0 LOGOUT\r\n"));
 	io_stream_close(probe->stream);
-	if (!logged_in && is_in_murder(result->capabilities)) {
+	if (!logged_in &&
+	    backend_capabilities_show_murder(result->capabilities)) {
 		probe->logs_in = true;
 		return;
 	}

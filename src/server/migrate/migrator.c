@@ -813,6 +813,11 @@ static void show_progress(struct timer *timer)
 
 	if (migrator->pull)
 		progress.counts = *pull_counts(migrator->pull);
+	progress.advanced =
+		progress.counts.progress != migrator->reported.progress ||
+		progress.counts.checked != migrator->reported.checked ||
+		progress.counts.copied_bytes != migrator->reported.copied_bytes;
+	migrator->reported = progress.counts;
 	migrator->events->progress(migrator->owner, &progress);
 	timer_set(io_loop_timers(migrator->node->main), timer, PROGRESS_MS);
 }

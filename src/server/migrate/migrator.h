@@ -46,6 +46,7 @@ struct migrator_result {
 struct migrator_progress {
 	unsigned pass;
 	bool held;
+	bool advanced; /* since the last report */
 	struct pull_counts counts;
 };
 

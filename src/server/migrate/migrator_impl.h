@@ -63,6 +63,7 @@ struct migrator {
 	unsigned open_streams;    /* also those that are closing */
 	unsigned losses;          /* of the connection, without progress */
 	uint64_t progress_at_loss;
+	struct pull_counts reported;
 
 	unsigned passes;
 	uint64_t pass_began_ms;

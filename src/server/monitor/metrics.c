@@ -15,6 +15,7 @@
 #include "io/usage.h"
 #include "dav/session.h"
 #include "node/core/node.h"
+#include "server/admin/health/restores.h"
 #include "server/admin/trouble_checks.h"
 #include "server/conn/meters.h"
 #include "server/monitor/access.h"
@@ -217,6 +218,8 @@ static void add_troubles(struct exposition *text, const json_t *status)
 		exposition_number(text,
 				  has_trouble(status, trouble_checks[i].kind));
 	}
+	exposition_label(text, "kind", RESTORES_TROUBLE);
+	exposition_number(text, has_trouble(status, RESTORES_TROUBLE));
 }
 
 /* ---- replicas ---- */

@@ -222,3 +222,23 @@ void imap_dial_cancel(struct imap_dial **dialp)
 	timer_stop(dial->timers, &dial->timer);
 	io_stream_abort(dial->link.stream, ERR_CANCELLED);
 }
+
+static size_t drop_input(struct io_stream *stream unused_arg, struct slice in)
+{
+	return in.len;
+}
+
+static void ignore_closed(struct io_stream *stream unused_arg,
+			  enum err err unused_arg)
+{
+}
+
+const struct io_stream_ops imap_dial_discard = { .input = drop_input,
+						 .closed = ignore_closed };
+
+const char *imap_dial_reason(const struct imap_dial_result *result)
+{
+	const char *colon = strstr(result->why, ": ");
+
+	return colon ? colon + 2 : result->why;
+}

@@ -77,4 +77,10 @@ struct imap_dial *imap_dial_start(struct io_loop *loop,
 /* Before `done`, which is then not called. *dialp becomes NULL, or may be. */
 void imap_dial_cancel(struct imap_dial **dialp);
 
+/* `why` without the backend's name before it. */
+const char *imap_dial_reason(const struct imap_dial_result *result);
+
+/* For an owner that only closes the stream. */
+extern const struct io_stream_ops imap_dial_discard;
+
 #endif

@@ -245,7 +245,7 @@ static void take_reply(struct relay_send *send, const char *reply)
 	} else if (reply[0] >= '4') {
 		conclude(send, reply[0] == '5' ? RELAY_REFUSED : RELAY_DEFERRED,
 			 reply);
-	} else if (send->state == STATE_MAIL) {
+	} else if (send->state == STATE_MAIL && !send->order.is_probe) {
 		send->state = STATE_RCPT;
 		lmtp_dial_rcpt(send->dial, mail->recipient);
 	} else if (send->state == STATE_RCPT) {

@@ -31,6 +31,7 @@ struct relay_order {
 	struct sha256 body; /* of a redirect */
 	relay_notify *notify;
 	void *owner;
+	bool is_probe; /* ends with RELAY_SENT when MAIL is accepted */
 };
 
 /* `notify` is never called inside these functions. */

@@ -333,7 +333,7 @@ static void group_is_current(struct read_index *read)
 	} else {
 		job->send = relay_send_start(&(struct relay_order){
 			job->sender->node, job->group->number, &job->entry,
-			job->body, on_relay, job });
+			job->body, on_relay, job, false });
 	}
 }
 

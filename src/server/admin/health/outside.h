@@ -1,0 +1,26 @@
+/*
+ * Probes the outside services that are configured, every
+ * monitor.probe_interval and after a reload, whether or not a client needs
+ * them (docs/design/health.md). On the main loop.
+ */
+#ifndef SERVER_HEALTH_OUTSIDE_H
+#define SERVER_HEALTH_OUTSIDE_H
+
+#include "server/admin/trouble_checks.h"
+
+struct outside;
+
+struct outside *outside_new(struct node *node);
+void outside_stop(struct outside *outside);
+bool outside_is_busy(const struct outside *outside);
+void outside_free(struct outside **outsidep);
+
+/* What the last probe of each service has found. */
+trouble_check_fn outside_check_ldap;
+trouble_check_fn outside_check_pam;
+trouble_check_fn outside_check_oauth;
+trouble_check_fn outside_check_relay;
+trouble_check_fn outside_check_master;
+trouble_check_fn outside_check_backends;
+
+#endif

@@ -1,0 +1,61 @@
+/*
+ * One probe of an outside service (outside.h):
+ *
+ *   is_wanted -> work, on the probe's own thread -> connect -> probe_end
+ */
+#ifndef SERVER_HEALTH_OUTSIDE_PROBE_H
+#define SERVER_HEALTH_OUTSIDE_PROBE_H
+
+#include "node/core/node.h"
+
+struct outside_probe;
+
+struct outside_service {
+	const char *problem; /* the start of the trouble's text */
+	bool (*is_wanted)(const struct node *node, struct store_txn *directory);
+	/* Each of these may be NULL. */
+	void (*work)(struct outside_probe *probe);    /* may block */
+	void (*connect)(struct outside_probe *probe); /* leads to the end */
+	void (*cancel)(struct outside_probe *probe);  /* hastens the end */
+};
+
+struct outside_probe {
+	struct node *node;
+	const struct settings *settings; /* at the start of this run */
+	void *state;                     /* the service's, during a run */
+	struct buf found;                /* failures of this run */
+	bool login_refused; /* wait longer, lest the account be locked */
+	atomic_bool stopped;
+
+	/* private */
+	const struct outside_service *service;
+	struct io_pool *thread; /* NULL until it is needed */
+	struct task task;
+	enum {
+		PROBE_IDLE,
+		PROBE_WORKING,
+		PROBE_CONNECTING
+	} step;
+	uint64_t ended_ms; /* monotonic */
+	bool is_due;
+	struct buf failures; /* of the last run */
+};
+
+/* Adds a failure to this run. */
+void outside_probe_fail(struct outside_probe *probe, const char *fmt, ...)
+	printf_like(2, 3);
+
+/* Sets login_refused if the text of an SMTP or LMTP failure shows that. */
+void outside_probe_note_smtp(struct outside_probe *probe, const char *text);
+
+/* After `connect`, or inside it. */
+void outside_probe_end(struct outside_probe *probe);
+
+extern const struct outside_service outside_ldap;
+extern const struct outside_service outside_pam;
+extern const struct outside_service outside_oauth;
+extern const struct outside_service outside_relay;
+extern const struct outside_service outside_master;
+extern const struct outside_service outside_backends;
+
+#endif

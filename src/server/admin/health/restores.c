@@ -1,0 +1,79 @@
+/*
+ * Unfinished restores in `murderctl status`, and `murderctl forget-restores`
+ * (restores.h).
+ */
+#include "server/admin/health/restores.h"
+
+#include "cluster/directory/directory_command.h"
+#include "server/admin/admin_call.h"
+
+/* Returns their number, with the name and the value of the first. */
+static unsigned find_marks(struct store_txn *txn, struct buf *first_name,
+			   struct buf *first_value)
+{
+	struct directory_walk walk;
+	struct slice value;
+	struct slice name;
+	unsigned count = 0;
+
+	directory_setting_walk(&walk, txn);
+	while (directory_setting_next(&walk, &name, &value)) {
+		if (!slice_has_prefix(name, SLICE_LIT(RESTORES_SETTING)) ||
+		    count++ > 0)
+			continue;
+		if (first_name)
+			buf_add_slice(first_name, name);
+		if (first_value)
+			buf_add_slice(first_value, value);
+	}
+	directory_walk_end(&walk);
+	return count;
+}
+
+void restores_describe(const struct node *node, struct buf *out)
+{
+	struct store_env *env = replica_env(node_directory(node));
+	struct buf first = { 0 };
+	struct store_txn *txn;
+	unsigned count;
+
+	if (!env || store_read_begin(env, &txn))
+		return;
+	count = find_marks(txn, NULL, &first);
+	store_end(&txn);
+	if (count > 0)
+		buf_printf(out,
+			   "a restore has not finished, so mail may be missing "
+			   "(snapshot %s%s)",
+			   buf_cstr(&first), count > 1 ? ", and others" : "");
+	buf_fini(&first);
+}
+
+static void forget_next(struct admin_call *call)
+{
+	struct directory_setting_put put = { 0 };
+	struct buf name = { 0 };
+	struct store_txn *txn;
+	unsigned count;
+	enum err err = ERR_NONE;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	count = find_marks(txn, &name, NULL);
+	put.name = buf_slice(&name);
+	if (count > 0)
+		err = directory_setting_put_encode(&put, admin_body(call));
+	buf_fini(&name);
+	if (!admin_read_end(call, &txn))
+		return;
+	if (count == 0)
+		admin_ok(call, NULL);
+	else
+		admin_propose(call, 0, DIRECTORY_SETTING_PUT, err,
+			      "forget the restore", admin_forget_restores);
+}
+
+void admin_forget_restores(struct admin_call *call)
+{
+	admin_read_index(call, 0, forget_next);
+}

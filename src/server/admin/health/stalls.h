@@ -1,0 +1,27 @@
+/*
+ * Finds changes that make no progress (docs/design/health.md). On the main
+ * loop.
+ */
+#ifndef SERVER_HEALTH_STALLS_H
+#define SERVER_HEALTH_STALLS_H
+
+#include "server/admin/trouble_checks.h"
+
+struct intents;
+struct stalls;
+
+struct stalls *stalls_new(struct node *node, const struct intents *intents);
+void stalls_stop(struct stalls *stalls);
+bool stalls_is_busy(const struct stalls *stalls);
+void stalls_free(struct stalls **stallsp);
+
+/* A migration or an import on this node has copied something. */
+void stalls_note_migrated(struct stalls *stalls);
+
+trouble_check_fn stalls_check_membership;
+trouble_check_fn stalls_check_catch_up;
+trouble_check_fn stalls_check_user_move;
+trouble_check_fn stalls_check_migration;
+trouble_check_fn stalls_check_cleanup;
+
+#endif
