@@ -87,9 +87,11 @@ def an_older_copy_of_the_directory_is_noticed():
         with murder.Node() as node, site.directory() as copy:
             node.user("ann")
             fill(node, MAIL[:3])
+            node.verify()
             node.stop()
             shutil.copytree(bodies(node), copy)
             node.start(init=False)
+            node.await_log("the body index is as the last stop left it")
             fill(node, MAIL[4:])
             if before:
                 getattr(node, before)()
@@ -120,6 +122,9 @@ def damage_that_a_read_finds_stays_on_record():
                 end()
                 node.start(init=False)
         assert 'user ann, folder "INBOX", UID 1' in node.run_ctl(
+            "verify").stdout
+        node.ctl("user", "remove", "ann")
+        assert 'user ann, folder "INBOX" (deleted), UID 1' in node.run_ctl(
             "verify").stdout
         node.ctl("recover", "bodies", "--yes")
         await_that(node, lambda: health(node)["state"] == "well")
@@ -156,6 +161,21 @@ def the_last_node_reads_its_bodies_before_the_others_leave():
         murders.leave(second)
         murders.leave(first)
         assert mail_of(third) == MAIL
+
+
+@test
+def a_user_does_not_move_onto_a_damaged_only_copy():
+    with cluster.Cluster(3, ONE_GROUP) as murders:
+        first = murders[0]
+        target = first.user("ann") % 3 + 1
+        first.ctl("group", "set", str(target), "--replicas", "1")
+        fill(first, MAIL)
+        murders.settle()
+        await_repair(murders.nodes)
+        node = murders.leader(target)
+        corrupt(node)
+        first.ctl("user", "move", "ann", str(target))
+        assert mail_of(node) == MAIL
 
 
 @test

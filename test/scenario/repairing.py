@@ -108,6 +108,7 @@ def a_moving_user_takes_damaged_mail_along():
             delete(node)
         murders[0].ctl("user", "move", "ann", str(source % 3 + 1))
         await_repair(murders.nodes)
+        murders[1].sweep()  # lost files must not stop it
         murders[0].kill()
         assert mail_of(murders[1]) == MAIL
 

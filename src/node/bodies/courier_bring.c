@@ -18,6 +18,7 @@ struct bring_item {
 	struct body_have have;
 	struct courier_fetch fetch;
 	bool fetched;
+	bool unreadable;
 };
 
 static void item_end(struct bring_item *item, enum err err)
@@ -74,6 +75,42 @@ static void item_have(struct bring_item *item)
 	body_have(courier->config.bodies, &item->have, item_held);
 }
 
+static void start_items(struct task *task)
+{
+	struct bring *bring = container_of(task, struct bring, task);
+	size_t count = bring->count; /* the last item may end the bring */
+
+	for (size_t i = 0; i < count; i++)
+		if (bring->items[i].unreadable)
+			item_end(&bring->items[i], ERR_UNAVAILABLE);
+		else
+			item_have(&bring->items[i]);
+}
+
+/*
+ * Mail that moves to a group with one voter may leave this node with the only
+ * copy, so that copy is read first. The next try fetches one that is damaged.
+ */
+static void check_only_copies(struct task *task)
+{
+	struct bring *bring = container_of(task, struct bring, task);
+	struct courier *courier = bring->courier;
+	struct courier_targets from;
+	struct courier_targets to;
+	bool reads = courier_find_targets(courier, bring->source, &from) ||
+		     courier_find_targets(courier, bring->hold.group, &to) ||
+		     (courier_majority(&to) == 1 && !courier_is_alone(&from));
+
+	for (size_t i = 0; reads && i < bring->count; i++) {
+		struct bring_item *item = &bring->items[i];
+		enum err err =
+			body_check(courier->config.bodies, &item->have.hash);
+
+		item->unreadable = err && err != ERR_MISSING_BODY;
+	}
+	task_post(courier->config.loop, task, start_items);
+}
+
 void bring_start(struct courier *courier, struct bring *bring, bring_done *done)
 {
 	MUST(bring->count > 0);
@@ -92,8 +129,12 @@ void bring_start(struct courier *courier, struct bring *bring, bring_done *done)
 			.hold = bring->hold,
 			.hash = bring->hashes[i],
 		};
-		item_have(item);
 	}
+	if (bring->source == bring->hold.group)
+		start_items(&bring->task);
+	else
+		task_post(courier->config.pool, &bring->task,
+			  check_only_copies);
 }
 
 void bring_fini(struct bring *bring)

@@ -140,6 +140,7 @@ struct bring {
 	bring_done *done;
 	struct bring_item *items;
 	size_t left;
+	struct task task;
 };
 
 /* On the loop, as `done`, which runs later, once; then bring_fini. */

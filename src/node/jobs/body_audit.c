@@ -14,6 +14,7 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "node/core/node.h"
 #include "node/jobs/audit_file.h"
@@ -235,6 +236,10 @@ static void load_done(struct task *task)
 		file->clean_start + 1 != node_start_count(node) ||
 		file->fingerprint != body_fingerprint_at_open(node->bodies);
 	file->clean_start = 0;
+	if (audit->suspicious && node->identity.ready)
+		LOG_INFO("checking that each message has its body");
+	else if (!audit->suspicious)
+		LOG_INFO("the body index is as the last stop left it");
 	for (unsigned i = 1; i < node->group_count; i++) {
 		struct group_audit *group = audit_at(audit, i);
 

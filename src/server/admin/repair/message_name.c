@@ -11,6 +11,9 @@
 #include "node/core/admin_string.h"
 #include "node/core/user_names.h"
 
+/* Deleted mailboxes have no index by id; so many are searched for a name. */
+#define DELETED_SEARCHED_MAX 10000
+
 static void name_folder(const struct node *node, struct slice name,
 			struct slice user, json_t *item, struct buf *text)
 {
@@ -34,12 +37,31 @@ static void name_folder(const struct node *node, struct slice name,
 	buf_fini(&folder);
 }
 
+static bool find_deleted(struct store_txn *txn, uint64_t id, struct buf *name)
+{
+	struct directory_intent intent;
+	struct directory_walk walk;
+	unsigned left = DELETED_SEARCHED_MAX;
+	uint64_t other;
+
+	directory_intent_walk(&walk, txn, 0);
+	while (name->len == 0 && left-- > 0 &&
+	       directory_intent_next(&walk, &intent))
+		if (intent.kind == DIRECTORY_INTENT_PURGE &&
+		    intent.id_count == 1 &&
+		    directory_intent_next_id(&intent, &other) && other == id)
+			buf_add_slice(name, intent.name);
+	directory_walk_end(&walk);
+	return name->len > 0;
+}
+
 /* False: the directory does not have it, or cannot be read. */
 static bool name_mailbox(const struct node *node, uint64_t id, json_t *item,
 			 struct buf *text)
 {
 	struct store_env *env = replica_env(node_directory(node));
 	struct directory_mailbox mailbox;
+	struct buf deleted = { 0 };
 	struct buf user = { 0 };
 	struct store_txn *txn;
 	bool found;
@@ -47,6 +69,10 @@ static bool name_mailbox(const struct node *node, uint64_t id, json_t *item,
 	if (!env || store_read_begin(env, &txn))
 		return false;
 	found = directory_mailbox_find_id(txn, id, &mailbox);
+	if (!found && find_deleted(txn, id, &deleted)) {
+		mailbox.name = buf_slice(&deleted);
+		found = true;
+	}
 	if (found) {
 		json_object_set_new(item, "mailbox",
 				    admin_string(mailbox.name));
@@ -57,7 +83,10 @@ static bool name_mailbox(const struct node *node, uint64_t id, json_t *item,
 			buf_printf(text, "shared folder \"%.*s\"",
 				   SLICE_FMT(mailbox.name));
 	}
+	if (deleted.len > 0)
+		buf_add_str(text, " (deleted)");
 	store_end(&txn);
+	buf_fini(&deleted);
 	buf_fini(&user);
 	return found;
 }

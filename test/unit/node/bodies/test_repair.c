@@ -185,6 +185,7 @@ Test(repair, scrub_finds_and_mends_a_flipped_bit)
 	struct bench *b = bench_new(20, 20, SCRUB_MS);
 	struct repair_status status;
 
+	b->none_listed = true;
 	town_flip(b->town, 0, BODY_HEADER_SIZE + 100);
 	for (unsigned s = 0; s < 1200 && !status_of(b).scrub.rounds; s++)
 		town_pass(b->town, 1000);
@@ -212,6 +213,21 @@ Test(repair, scrub_passes_over_what_was_expunged_and_swept_meanwhile)
 	cr_assert_eq(status.scrub.lacked, 2);
 	cr_assert_eq(b->town->nodes[0].fetched, 2);
 	cr_assert(has_all(b));
+	bench_free(b);
+}
+
+Test(repair, a_resumed_scrub_skips_what_was_checked)
+{
+	const struct repair_progress progress = { .place.uid = 15,
+						  .checked = 15 };
+	struct bench *b = bench_new(20, 0, SCRUB_MS);
+
+	b->none_listed = true;
+	repair_scrub_resume(b->repair, &progress);
+	while (status_of(b).scrub.mended < 2)
+		town_pass(b->town, 1000);
+	cr_assert_eq(repair_scrub_progress(b->repair).place.uid, 17);
+	cr_assert_eq(status_of(b).scrub.looked, 17);
 	bench_free(b);
 }
 
