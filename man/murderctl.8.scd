@@ -1395,7 +1395,8 @@ _troubles_
 	- _bodies_damaged_: message bodies are missing or damaged
 	- _log_damaged_: the last batch of the log is damaged; the node does not vote
 	  until it has caught up
-	- _log_lost_, _state_damaged_, _diverged_: the same, but there are no other voters; the last writes may be
+	- _log_lost_, _state_damaged_, _reverted_,
+	_diverged_: the same, but there are no other voters; the last writes may be
 	  lost
 	- _parked_: a replica is parked
 	- _slots_: a group has no free proposal slots

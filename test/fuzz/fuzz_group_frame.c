@@ -99,6 +99,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	case FRAME_PONG:
 	case FRAME_READ_VOTER:
 	case FRAME_LOG_END:
+	case FRAME_START_ASK:
+	case FRAME_START_REPLY:
 	case FRAME_LEADER:
 		note(kind, in, fields);
 		break;

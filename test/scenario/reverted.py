@@ -25,6 +25,16 @@ def await_leaders(*nodes):
         group["leader"] for node in nodes for group in node.status()["groups"]))
 
 
+def snapshot(node):
+    shutil.copytree(node.data, node.folder + "/older",
+                    ignore=shutil.ignore_patterns("*.sock"))
+
+
+def revert(node):
+    shutil.rmtree(node.data)
+    os.rename(node.folder + "/older", node.data)
+
+
 def fork(nodes, lost, added, end=murder.Node.stop, elections=0):
     """n1 and n3 take `lost` messages. Then n2 and an older n3 take `added`.
 
@@ -38,8 +48,7 @@ def fork(nodes, lost, added, end=murder.Node.stop, elections=0):
         node.process.send_signal(signal.SIGSTOP)
     for node in nodes:
         node.kill()
-    older = shutil.copytree(third.data, third.folder + "/older",
-                            ignore=shutil.ignore_patterns("*.sock"))
+    snapshot(third)
     for _ in range(1 + elections):
         for node in nodes.living():
             node.stop()
@@ -51,11 +60,23 @@ def fork(nodes, lost, added, end=murder.Node.stop, elections=0):
     acknowledged = contents(first, "john")
     third.kill()
     end(first)
-    shutil.rmtree(third.data)
-    os.rename(older, third.data)
+    revert(third)
     await_leaders(second.start(), third.start())
     append(second, range(100, 100 + added))
     return acknowledged
+
+
+def lose_two_messages(voter, frontend):
+    """The only voter is reverted to a snapshot taken while it ran."""
+    append(frontend, [0])
+    voter.process.send_signal(signal.SIGSTOP)
+    os.waitpid(voter.process.pid, os.WUNTRACED)
+    snapshot(voter)
+    voter.process.send_signal(signal.SIGCONT)
+    append(frontend, [1, 2])
+    voter.kill()
+    revert(voter)
+    voter.start()
 
 
 def diverged(node):
@@ -143,6 +164,55 @@ def the_good_node_was_only_paused():
                             node.process.send_signal(signal.SIGSTOP))
         nodes[0].process.send_signal(signal.SIGCONT)
         recover(nodes, acknowledged)
+
+
+@test
+def a_cluster_at_level_10_compares_terms():
+    with cluster.Cluster(2, "mail_groups = 1;",
+                         env={"MURDER_TUNE": "feature_level=10"}) as nodes:
+        voter, standby = nodes
+        nodes.user("john")
+        lose_two_messages(voter, standby)
+        await_that(standby, lambda: diverged(standby))
+        assert "diverged" in troubles(standby)
+        assert not glob.glob(standby.data + "/*/committed")
+
+
+@test
+def a_revert_that_a_peer_can_see_loses_nothing():
+    with three() as nodes:
+        first, second, third = nodes
+        nodes.user("john")
+        third.stop()
+        snapshot(third)
+        append(third.start(), [0])
+        third.user("jane")
+        nodes.settle()
+        second.stop()
+        append(first, [1, 2])
+        acknowledged = contents(first, "john")
+        first.stop()
+        third.stop()
+        revert(third)
+        second.start()
+        third.start()
+        await_that(second, lambda: "reverted" in troubles(second))
+        assert second.try_ctl("mailbox", "create", "news")[0] != 0
+        await_well(first.start())
+        assert contents(third, "john") == acknowledged
+
+
+@test
+def a_frontend_that_outlives_the_revert_makes_uids_skip():
+    with cluster.Cluster(1, "mail_groups = 1;") as nodes:
+        backend = nodes[0]
+        nodes.user("john")
+        frontend = nodes.add_frontend()
+        await_well(frontend)
+        lose_two_messages(backend, frontend)
+        await_well(backend)
+        append(frontend, [3])
+        assert uidnext(backend) > 1 << 20
 
 
 test.run()

@@ -164,6 +164,8 @@ static void expect_no_bug_met(void)
 	} bugs[] = {
 		{ "slots: a turn was skipped",
 		  "a proposer is ahead of a group that was never reverted" },
+		{ "divergence: a node was reverted",
+		  "a node has used a start count twice" },
 		{ "divergence: a replica is parked",
 		  "a leader lacks committed entries" },
 		{ "renew: a damaged state is made anew",

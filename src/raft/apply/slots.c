@@ -425,6 +425,11 @@ uint64_t slots_registered(struct store_txn *txn, uint32_t node)
 	return proposer_get(txn, node).incarnation;
 }
 
+uint64_t slots_registered_boot(struct store_txn *txn, uint32_t node)
+{
+	return proposer_get(txn, node).boot;
+}
+
 /* Model step B5 (test/model/bodies.c): what ends a hold. */
 bool slots_is_resolved(struct store_txn *txn, const struct op_id *op)
 {

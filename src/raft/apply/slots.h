@@ -104,6 +104,9 @@ uint32_t slots_epoch(struct store_txn *txn);
 /* Highest registered incarnation of the node; 0: none. */
 uint64_t slots_registered(struct store_txn *txn, uint32_t node);
 
+/* The boot value of its REGISTER; 0: there was none. */
+uint64_t slots_registered_boot(struct store_txn *txn, uint32_t node);
+
 /* ---- bodies of raft/'s own commands ---- */
 
 /* Append the body of a command of that kind. */

@@ -22,7 +22,7 @@ enum err frame_open(struct slice octets, enum frame_kind *kind_r,
 
 	if (!unpack_ok(&in))
 		return ERR_SYNTAX;
-	if (version != FRAME_VERSION || kind > FRAME_HISTORY_REPLY)
+	if (version != FRAME_VERSION || kind > FRAME_START_REPLY)
 		return ERR_VERSION;
 	if (kind < FRAME_RAFT)
 		return ERR_SYNTAX;

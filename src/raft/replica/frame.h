@@ -39,6 +39,8 @@ enum frame_kind {
 	/* From HISTORY_LEVEL on: */
 	FRAME_HISTORY_ASK = 13, /* to a leader: do you have this record? */
 	FRAME_HISTORY_REPLY = 14,
+	FRAME_START_ASK = 15, /* a note: which start of my node do you know? */
+	FRAME_START_REPLY = 16, /* `term`: its start count; `seq`: its boot */
 };
 
 /*

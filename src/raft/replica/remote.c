@@ -340,6 +340,8 @@ void remote_receive(struct remote *remote, uint64_t from, struct slice frame)
 	case FRAME_PONG:
 	case FRAME_READ_VOTER:
 	case FRAME_LOG_END:
+	case FRAME_START_ASK:
+	case FRAME_START_REPLY:
 	case FRAME_HISTORY_ASK:
 	case FRAME_HISTORY_REPLY:
 	case FRAME_REPORT:

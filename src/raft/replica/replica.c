@@ -233,6 +233,7 @@ static void tick_fire(struct timer *timer)
 	replica_import_tick(replica);
 	replica_renew_tick(replica);
 	commit_hint_update(replica);
+	revert_tick(replica);
 	replica_loss_tick(replica);
 	replica_yield_tick(replica);
 	replica_rest_tick(replica);
@@ -247,6 +248,10 @@ static void receive(struct replica *replica, uint64_t from,
 	case FRAME_HISTORY_ASK:
 	case FRAME_HISTORY_REPLY:
 		divergence_receive(replica, from, kind, fields);
+		return;
+	case FRAME_START_ASK:
+	case FRAME_START_REPLY:
+		revert_receive(replica, from, kind, fields);
 		return;
 	case FRAME_PROPOSE:
 	case FRAME_REFUSED:

@@ -158,7 +158,7 @@ static bool io_may_install(void *arg, struct raft_message *message)
 
 static bool io_admits(void *arg, const struct raft_message *message)
 {
-	return divergence_admits(arg, message) &&
+	return revert_admits(arg, message) && divergence_admits(arg, message) &&
 	       replica_loss_admits(arg, message);
 }
 

@@ -282,6 +282,23 @@ static void check_log_damaged(const struct node *node,
 	buf_add_str(out, " until it has caught up");
 }
 
+static bool is_reverted(const struct node *node, struct replica *replica,
+			const struct replica_status *status)
+{
+	return abstains(node, replica, status) && replica_was_reverted(replica);
+}
+
+static void check_reverted(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	if (groups_where(node, is_reverted).count > 0)
+		buf_printf(out,
+			   "%s is an older copy of the node's data, so the "
+			   "node does not vote until it has caught up",
+			   node->settings->data);
+}
+
 static bool lost_alone(const struct node *node unused_arg,
 		       struct replica *replica unused_arg,
 		       const struct replica_status *status)
@@ -441,6 +458,9 @@ const struct trouble_check trouble_checks[] = {
 	{ "log_damaged", check_log_damaged,
 	  "start all other nodes, and check the disk; if they are lost for "
 	  "good, run `murderctl recover`" },
+	{ "reverted", check_reverted,
+	  "start all other nodes, and do not restart this one meanwhile; if "
+	  "they are lost for good, run `murderctl recover`" },
 	{ "log_lost", check_log_lost,
 	  "check the disk, and look in the MTA's log for the last deliveries "
 	  "before this start; restarting murderd clears this report" },

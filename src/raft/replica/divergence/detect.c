@@ -35,6 +35,8 @@ void divergence_begin(struct replica *replica, const struct wal_state *log)
 	struct history_term *hint = &replica->hint.record;
 	struct wal_entry entry = { 0 };
 
+	replica->revert.asks =
+		replica->applier.history.count > 0 || hint->term != 0;
 	/* An entry that this log has lost cannot be saved from it. */
 	if (hint->last > 0 && hint->last >= log->first &&
 	    hint->last <= log->last)

@@ -7,6 +7,8 @@
 #ifndef RAFT_DIVERGENCE_H
 #define RAFT_DIVERGENCE_H
 
+#include <stdbool.h>
+
 struct replica;
 
 /* The flag file in the directory of such a replica. */
@@ -20,5 +22,8 @@ enum divergence {
 
 /* From any executor. */
 enum divergence replica_divergence(struct replica *replica);
+
+/* A peer has shown that this node was reverted. From any executor. */
+bool replica_was_reverted(struct replica *replica);
 
 #endif

@@ -60,6 +60,28 @@ struct divergence_save {
 	enum err err;
 };
 
+struct revert_check {
+	bool asks; /* from the start until a leader has replied */
+	uint64_t replied[COMPAT_SERVERS_MAX]; /* raft ids */
+	unsigned replied_count;
+	atomic_bool found;
+
+	/* A request of another replica; the applier's while `asker` is set. */
+	uint64_t asker;
+	struct frame_note reply;
+	struct task task;
+};
+
+/* ---- revert.c ---- */
+
+/* FRAME_START_ASK and FRAME_START_REPLY. */
+void revert_receive(struct replica *replica, uint64_t from,
+		    enum frame_kind kind, struct slice fields);
+void revert_tick(struct replica *replica);
+
+/* False: raft must not see this message. */
+bool revert_admits(struct replica *replica, const struct raft_message *message);
+
 /* ---- detect.c ---- */
 
 /* Before raft starts, with the log as it was found. */

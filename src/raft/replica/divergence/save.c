@@ -172,7 +172,8 @@ void divergence_tick(struct replica *replica)
 
 bool divergence_is_busy(const struct replica *replica)
 {
-	return replica->hint.busy || replica->save.busy ||
+	return replica->revert.asker != 0 || replica->hint.busy ||
+	       replica->save.busy ||
 	       (atomic_load(&replica->save.state) == DIVERGENCE_SAVING &&
 		can_apply(replica) && !applier_is_idle(&replica->applier));
 }
