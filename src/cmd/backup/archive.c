@@ -21,6 +21,7 @@
 #define FORMAT_TEXT FORMAT_PREFIX "1\n"
 #define SNAPSHOT_SUFFIX ".json"
 #define SMALL_FILE_MAX (64u << 20)
+#define INVENTORY_SLACK (64u << 10) /* free bytes beside a second inventory */
 
 /* Bytes of the file `lock`. */
 enum {
@@ -51,14 +52,15 @@ static json_t *read_json(const char *path)
 	return value;
 }
 
-static bool write_json(const char *path, const json_t *value)
+static bool write_json(const char *path, const json_t *value, bool in_place)
 {
 	struct buf text = { 0 };
 	bool good;
 
 	field_dump(value, &text);
 	buf_add_octet(&text, '\n');
-	good = file_replace(path, buf_slice(&text));
+	good = in_place ? file_overwrite(path, buf_slice(&text))
+			: file_replace(path, buf_slice(&text));
 	buf_fini(&text);
 	return good;
 }
@@ -277,7 +279,14 @@ static bool write_inventory(struct archive *archive, size_t first,
 				json_array_get(archive->snapshots, i));
 	inventory = json_pack("{s:o, s:o}", "snapshots", snapshots, "packs",
 			      sorted_keys(packs));
-	good = write_json(path_of(archive, "inventory.json"), inventory);
+	/* A torn inventory loses nothing, and the next prune or backup rewrites
+	 * it. */
+	good = write_json(
+		path_of(archive, "inventory.json"), inventory,
+		dropped && directory_lacks_room(
+				   archive->path,
+				   INVENTORY_SLACK +
+					   json_dumpb(inventory, NULL, 0, 0)));
 	json_decref(inventory);
 	json_decref(packs);
 	return good;
@@ -415,7 +424,7 @@ bool archive_add(struct archive *archive, const char *name,
 		 const json_t *summary)
 {
 	if (!blobs_seal(&archive->blobs) ||
-	    !write_json(snapshot_path(archive, name), summary))
+	    !write_json(snapshot_path(archive, name), summary, false))
 		return false;
 	json_array_append_new(archive->snapshots, json_string(name));
 	return write_inventory(archive, 0, NULL);
@@ -427,11 +436,18 @@ static bool delete_file(const char *path)
 	       tell_errno("delete", path);
 }
 
+bool archive_drop_partial(struct archive *archive)
+{
+	return delete_file(path_of(archive, "packs/bodies" FILE_PARTIAL)) &&
+	       delete_file(path_of(archive, "packs/documents" FILE_PARTIAL));
+}
+
 bool archive_drop(struct archive *archive, size_t oldest, json_t *packs)
 {
 	bool good = write_inventory(archive, oldest, packs);
 
 	CRASH_POINT("prune_inventory_written");
+	blobs_close_files(&archive->blobs);
 	for (size_t i = 0; good && i < oldest; i++)
 		good = delete_file(
 			snapshot_path(archive, archive_name(archive, i)));

@@ -59,6 +59,9 @@ json_t *archive_root(struct archive *archive, const char *name);
 must_use bool archive_add(struct archive *archive, const char *name,
 			  const json_t *summary);
 
+/* Deletes the unfinished packs of a command that was killed. */
+must_use bool archive_drop_partial(struct archive *archive);
+
 /* Deletes the `oldest` snapshots, and the packs that are keys of `packs`. */
 must_use bool archive_drop(struct archive *archive, size_t oldest,
 			   json_t *packs);

@@ -60,7 +60,7 @@ const char *pack_name(struct pack *pack)
 	return strrchr(buf_cstr(&pack->path), '/') + 1;
 }
 
-static void close_files(struct blobs *blobs)
+void blobs_close_files(struct blobs *blobs)
 {
 	for (uint32_t i = 0; i < blobs->pack_count; i++) {
 		struct pack *pack = blobs->packs[i];
@@ -78,7 +78,7 @@ static bool pack_open(struct blobs *blobs, struct pack *pack)
 	if (pack->fd >= 0)
 		return true;
 	if (blobs->open_files >= OPEN_FILES_MAX)
-		close_files(blobs);
+		blobs_close_files(blobs);
 	blobs->open_files++;
 	pack->fd = open(buf_cstr(&pack->path), O_RDONLY | O_CLOEXEC);
 	return pack->fd >= 0;

@@ -78,6 +78,9 @@ must_use bool blobs_open(struct blobs *blobs, const char *path);
 /* Also of a zeroed one. Unfinished packs are deleted. */
 void blobs_close(struct blobs *blobs);
 
+/* Closes the complete packs: a deleted one keeps its space while it is open. */
+void blobs_close_files(struct blobs *blobs);
+
 /* The file's name without its directory. */
 const char *pack_name(struct pack *pack);
 

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "cmd/backup/tell.h"
@@ -112,6 +113,45 @@ bool file_replace(const char *path, struct slice bytes)
 	if (!good)
 		(void)unlink(partial);
 	buf_fini(&name);
+	return good;
+}
+
+/* Only an attempt shows a quota or a lack of inodes. */
+bool directory_lacks_room(const char *directory, uint64_t size)
+{
+	struct buf path = { 0 };
+	struct statvfs disk;
+	bool lacks;
+	int fd;
+
+	buf_printf(&path, "%s/probe" FILE_PARTIAL, directory);
+	fd = open(buf_cstr(&path),
+		  O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd >= 0 && fallocate(fd, 0, 0, (off_t)size) == 0)
+		lacks = false;
+	else
+		lacks = errno == ENOSPC || errno == EDQUOT ||
+			(statvfs(directory, &disk) == 0 && disk.f_blocks > 0 &&
+			 (uint64_t)disk.f_bavail * disk.f_frsize < size);
+	if (fd >= 0) {
+		close(fd);
+		(void)unlink(buf_cstr(&path));
+	}
+	buf_fini(&path);
+	return lacks;
+}
+
+bool file_overwrite(const char *path, struct slice bytes)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	bool good;
+
+	if (fd < 0)
+		return tell_errno("open", path);
+	good = file_write(fd, bytes, path);
+	if (good && (ftruncate(fd, (off_t)bytes.len) != 0 || fsync(fd) != 0))
+		good = tell_errno("write", path);
+	close(fd);
 	return good;
 }
 

@@ -25,6 +25,13 @@ must_use bool file_commit(int fd, const char *from, const char *to);
 /* Makes `path` a file with these bytes: durably, and whole or not at all. */
 must_use bool file_replace(const char *path, struct slice bytes);
 
+/* A new file of `size` bytes in `directory` fails for lack of space. */
+bool directory_lacks_room(const char *directory, uint64_t size);
+
+/* Like file_replace, but in place: it needs no space, and a crash can tear it.
+ */
+must_use bool file_overwrite(const char *path, struct slice bytes);
+
 must_use bool directory_sync(const char *path);
 
 /* Creates it for the owner alone, unless it exists. */

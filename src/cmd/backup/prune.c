@@ -2,10 +2,16 @@
  * `murderctl backup prune`: drops old snapshots and the blobs that only they
  * need. It does not need a daemon.
  *
- *   mark what stays -> copy it out of wasteful packs -> delete
+ *   mark and check what stays -> delete snapshots and unused packs ->
+ *       copy what stays out of some wasteful packs -> delete these -> ...
  *
- * Nothing is deleted before the copies are durable, so it can be interrupted.
+ * The first deletion needs no free space, and each later step uses what the
+ * earlier ones have freed. No pack is deleted before its copies are durable, so
+ * the command can be interrupted.
  */
+#include <stdlib.h>
+
+#include "base/mem.h"
 #include "base/units.h"
 #include "cmd/backup/check.h"
 #include "cmd/backup/dates.h"
@@ -13,6 +19,11 @@
 
 /* A pack is written anew if more than this share of it is unused. */
 #define WASTE_PERCENT 20
+
+struct wasteful {
+	struct pack *pack;
+	uint64_t stays; /* bytes of the file, estimated */
+};
 
 struct prune {
 	const struct ctl *ctl;
@@ -22,8 +33,11 @@ struct prune {
 	bool compact;
 	bool dry;
 	size_t dropped;
-	json_t *packs;  /* to be deleted, as keys */
-	uint64_t freed; /* bytes, estimated */
+	json_t *packs;             /* to be deleted, as keys */
+	uint64_t freed;            /* bytes, estimated */
+	struct wasteful *wasteful; /* the packs to rewrite */
+	uint32_t wasteful_count;
+	uint32_t old_count; /* packs before any was written */
 };
 
 static bool read_options(struct prune *prune, const struct ctl_invocation *line)
@@ -107,9 +121,16 @@ static bool is_used(const struct pack *pack, uint32_t number)
 	return pack->marks && (pack->marks[number] & CHECK_USED);
 }
 
-/* Adds up the sizes of the used blobs, and copies them if that is asked. */
-static bool visit_used(struct prune *prune, struct pack *pack, bool copies,
-		       uint64_t *bytes_r)
+static bool is_intact(struct blobs *blobs, const struct blob *blob)
+{
+	return blob_read(blobs, blob, NULL, NULL);
+}
+
+typedef bool blob_visit(struct blobs *blobs, const struct blob *blob);
+
+/* Adds up the sizes of the used blobs. `visit` may be NULL. */
+static bool visit_used(struct prune *prune, struct pack *pack,
+		       blob_visit *visit, uint64_t *bytes_r)
 {
 	struct blob blob;
 
@@ -118,46 +139,130 @@ static bool visit_used(struct prune *prune, struct pack *pack, bool copies,
 		if (!is_used(pack, i))
 			continue;
 		if (!blob_at(&prune->archive.blobs, pack, i, &blob) ||
-		    (copies && !check_copy_blob(&prune->archive.blobs, &blob)))
-			return tell("%s is damaged; nothing was deleted",
-				    buf_cstr(&pack->path));
+		    (visit && !visit(&prune->archive.blobs, &blob)))
+			return tell("%s is damaged%s", buf_cstr(&pack->path),
+				    visit == check_copy_blob
+					    ? ""
+					    : "; nothing was deleted");
 		*bytes_r += blob.entry.size;
 	}
 	return !prune->archive.blobs.failed;
 }
 
-static bool prune_pack(struct prune *prune, struct pack *pack)
+static bool any_is_used(const struct pack *pack)
 {
+	for (uint32_t i = 0; i < pack->count; i++)
+		if (is_used(pack, i))
+			return true;
+	return false;
+}
+
+static void condemn(struct prune *prune, struct pack *pack, uint64_t stays)
+{
+	json_object_set_new(prune->packs, pack_name(pack), json_true());
+	prune->freed += pack->size - stays;
+}
+
+static bool plan_pack(struct prune *prune, struct pack *pack)
+{
+	uint64_t stays;
 	uint64_t used;
 	uint64_t waste;
 
-	if (!visit_used(prune, pack, false, &used))
+	if (!visit_used(prune, pack, NULL, &used))
 		return false;
 	waste = pack->content - used;
 	if (waste == 0 ||
 	    (!prune->compact && waste * 100 <= pack->content * WASTE_PERCENT))
 		return true;
-	json_object_set_new(prune->packs, pack_name(pack), json_true());
-	prune->freed += (uint64_t)((double)pack->size * (double)waste /
-				   (double)pack->content);
-	return prune->dry || visit_used(prune, pack, true, &used);
+	stays = (uint64_t)((double)pack->size * (double)used /
+			   (double)pack->content);
+	if (prune->dry || !any_is_used(pack)) {
+		condemn(prune, pack, stays);
+		return true;
+	}
+	prune->wasteful[prune->wasteful_count++] =
+		(struct wasteful){ pack, stays };
+	return visit_used(prune, pack, is_intact, &used);
+}
+
+static int by_what_stays(const void *a, const void *b)
+{
+	const struct wasteful *left = a;
+	const struct wasteful *right = b;
+
+	return (left->stays > right->stays) - (left->stays < right->stays);
+}
+
+static bool plan_packs(struct prune *prune)
+{
+	const struct blobs *blobs = &prune->archive.blobs;
+
+	prune->old_count = blobs->pack_count;
+	prune->wasteful =
+		mem_zalloc(prune->old_count + 1, sizeof(*prune->wasteful));
+	for (uint32_t i = 0; i < prune->old_count; i++) {
+		ctl_draw_progress(prune->ctl, i, prune->old_count,
+				  "checking packs");
+		if (!plan_pack(prune, blobs->packs[i]))
+			return false;
+	}
+	qsort(prune->wasteful, prune->wasteful_count, sizeof(*prune->wasteful),
+	      by_what_stays);
+	return true;
+}
+
+static bool delete_condemned(struct prune *prune)
+{
+	struct blobs *blobs = &prune->archive.blobs;
+
+	if (!blobs_seal(blobs))
+		return false;
+	/* An interrupted run may have left the same copy, which was unused. */
+	for (uint32_t i = prune->old_count; i < blobs->pack_count; i++)
+		json_object_del(prune->packs, pack_name(blobs->packs[i]));
+	return archive_drop(&prune->archive, prune->dropped, prune->packs);
+}
+
+/* Rewrites one pack, and further ones that fit into half of what is freed. */
+static bool rewrite_some(struct prune *prune, uint32_t *next)
+{
+	uint64_t room = prune->freed / 2;
+	uint64_t copied = 0;
+	uint64_t used;
+
+	do {
+		const struct wasteful *one = &prune->wasteful[*next];
+
+		ctl_draw_progress(prune->ctl, *next, prune->wasteful_count,
+				  "rewriting packs");
+		if (!visit_used(prune, one->pack, check_copy_blob, &used))
+			return false;
+		condemn(prune, one->pack, one->stays);
+		copied += one->stays;
+	} while (++*next < prune->wasteful_count &&
+		 copied + prune->wasteful[*next].stays <= room);
+	return delete_condemned(prune);
 }
 
 static bool prune_packs(struct prune *prune)
 {
-	struct blobs *blobs = &prune->archive.blobs;
-	uint32_t count = blobs->pack_count;
-
-	for (uint32_t i = 0; i < count; i++) {
-		ctl_draw_progress(prune->ctl, i, count, "rewriting packs");
-		if (!prune_pack(prune, blobs->packs[i]))
-			return false;
-	}
-	if (!blobs_seal(blobs))
+	if (!archive_drop_partial(&prune->archive) || !delete_condemned(prune))
 		return false;
-	/* An interrupted run may have left the same copy, which was unused. */
-	for (uint32_t i = count; i < blobs->pack_count; i++)
-		json_object_del(prune->packs, pack_name(blobs->packs[i]));
+	for (uint32_t next = 0; next < prune->wasteful_count;) {
+		uint32_t first = next;
+
+		if (!rewrite_some(prune, &next))
+			return tell("the old snapshots are deleted, but not "
+				    "all of their space is freed "
+				    "(packs left to rewrite: %u); run prune "
+				    "again with at least %llu MiB free",
+				    prune->wasteful_count - first,
+				    (unsigned long long)(prune->wasteful[first]
+								 .stays >>
+							 20) +
+					    2);
+	}
 	return true;
 }
 
@@ -207,12 +312,12 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 	prune.dropped = count_dropped(&prune);
 	if (good)
 		keep_complete(&prune);
-	good = good && mark(&prune) && prune_packs(&prune) &&
-	       (prune.dry ||
-		archive_drop(&prune.archive, prune.dropped, prune.packs));
+	good = good && mark(&prune) && plan_packs(&prune) &&
+	       (prune.dry || prune_packs(&prune));
 	if (good)
 		report(&prune);
 	json_decref(prune.packs);
+	mem_free(prune.wasteful);
 	archive_close(&prune.archive);
 	return good ? CTL_DONE : CTL_NOT_DONE;
 }
