@@ -371,8 +371,8 @@ logpath = /var/log/murderd.log
 	Usage error.
 
 If memory runs out, a disk fails or an internal invariant is violated, the daemon
-logs a line that starts with PANIC and aborts with *SIGABRT*. It is safe to
-restart it.
+logs the reason and aborts with *SIGABRT*. It is safe to restart it, and the
+systemd unit does so. A full disk does not end the daemon.
 
 # UPGRADING
 

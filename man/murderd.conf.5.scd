@@ -703,7 +703,8 @@ Limits apply to each node separately. A client over a limit gets
 *store.wal_keep*
 	How much of the log is kept after this node no longer needs it, so that a
 	node that was down can catch up without a snapshot transfer. At most "16T";
-	"0" keeps nothing. Default: "4G".
+	"0" keeps nothing. The node keeps less if that leaves twice
+	*store.space_min* free. Default: "4G".
 
 *store.inline_max*
 	Messages up to this size are replicated inside the log, which saves a round
@@ -745,8 +746,9 @@ Limits apply to each node separately. A client over a limit gets
 
 *store.keep_expunged*
 	How long expunged messages stay on disk, so that *murderctl unexpunge* can
-	bring them back. They count to no quota, and are destroyed early when a node
-	runs out of space. Use the same value on all nodes. Range: "0s" (keep
+	bring them back. They count to no quota, and are destroyed early when too
+	few replicas have space for new mail.
+	Use the same value on all nodes. Range: "0s" (keep
 	nothing) to "365d". Default: "0s".
 
 *store.import_rate*

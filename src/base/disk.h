@@ -81,6 +81,14 @@ struct disk {
 	 * `fd` meanwhile.
 	 */
 	void (*direct)(struct disk *disk, int fd, bool on);
+	/*
+	 * Swaps the names of two files atomically. Where the file system cannot
+	 * do that, it is `rename`. May be NULL.
+	 */
+	must_use enum err (*exchange)(struct disk *disk, const char *from,
+				      const char *to);
+	/* Free inodes; UINT64_MAX if unknown or unlimited. May be NULL. */
+	uint64_t (*free_files)(struct disk *disk, const char *path);
 };
 
 #endif

@@ -7,8 +7,10 @@
  */
 #include "base/panic.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -31,6 +33,7 @@ void panic_at(const char *file, int line, const char *fmt, ...)
 
 void fail_stop(const char *fmt, ...)
 {
+	sigset_t signals;
 	char text[PANIC_TEXT_MAX];
 	va_list args;
 
@@ -38,5 +41,15 @@ void fail_stop(const char *fmt, ...)
 	vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
 	log_write(LOG_LEVEL_ERROR, "%s; exiting", text);
-	_exit(EXIT_FAILURE);
+	(void)setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 });
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGABRT);
+	(void)sigprocmask(SIG_UNBLOCK, &signals, NULL);
+	(void)raise(SIGABRT);
+	_exit(EXIT_FAILURE); /* process 1 of a container ignores the signal */
+}
+
+void exit_at_once(void)
+{
+	_exit(EXIT_SUCCESS);
 }

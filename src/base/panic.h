@@ -18,10 +18,13 @@
 		: panic_at(__FILE__, __LINE__, "assertion failed: %s", #cond))
 
 /*
- * It is the machine that fails, a disk mostly: logs "text; this process ends",
- * and there is no core.
+ * For a failure of the machine, mostly of a disk. Logs the text and ends with
+ * SIGABRT, so that a service manager restarts the daemon. There is no core.
  */
 _Noreturn void fail_stop(const char *fmt, ...) printf_like(1, 2);
+
+/* Ends a requested stop with status 0. On disk it looks like a crash. */
+_Noreturn void exit_at_once(void);
 
 /* What the macros call; use them. */
 _Noreturn void panic_at(const char *file, int line, const char *fmt, ...)

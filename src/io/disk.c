@@ -25,6 +25,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "io/clock.h"
 #include "io/sys.h"
 
 #define DISK_PIECES_MAX 64 /* pieces of one pwritev; more take more calls */
@@ -62,6 +63,22 @@ static int disk_open_fd(struct disk *disk, const char *path, int flags)
 	}
 }
 
+#define DISK_FULL_LOG_MS 10000 /* between log lines about a full disk */
+
+/* tidy: allow globals: the process has one log */
+static _Atomic uint64_t full_quiet_until_ms;
+
+/* Many jobs retry on a full disk, which may be the one that has the log. */
+static bool may_log_full(void)
+{
+	uint64_t now = clock_mono_ms(io_clock());
+
+	if (now < atomic_load(&full_quiet_until_ms))
+		return false;
+	atomic_store(&full_quiet_until_ms, now + DISK_FULL_LOG_MS);
+	return true;
+}
+
 /* Logs what failed with `errnum` and gives our word for it. */
 static enum err disk_failed(const char *path, const char *what, int errnum)
 {
@@ -69,7 +86,8 @@ static enum err disk_failed(const char *path, const char *what, int errnum)
 
 	if (err == ERR_NOTFOUND || err == ERR_EXISTS)
 		return err;
-	LOG_ERROR("%s: cannot %s: %s", path, what, sys_text(errnum));
+	if (err != ERR_FULL || may_log_full())
+		LOG_ERROR("%s: cannot %s: %s", path, what, sys_text(errnum));
 	return err == ERR_FULL ? ERR_FULL : ERR_IO;
 }
 
@@ -291,6 +309,16 @@ static enum err disk_path_rename(unused_arg struct disk *disk, const char *from,
 	return ERR_NONE;
 }
 
+static enum err disk_path_exchange(struct disk *disk, const char *from,
+				   const char *to)
+{
+	if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_EXCHANGE) == 0)
+		return ERR_NONE;
+	if (errno == EINVAL || errno == ENOSYS || errno == ENOENT)
+		return disk_path_rename(disk, from, to);
+	return disk_failed(from, "rename", errno);
+}
+
 static enum err disk_path_unlink(unused_arg struct disk *disk, const char *path)
 {
 	if (unlink(path) < 0)
@@ -398,6 +426,16 @@ static enum err disk_path_free_space(unused_arg struct disk *disk,
 	return ERR_NONE;
 }
 
+static uint64_t disk_path_free_files(unused_arg struct disk *disk,
+				     const char *path)
+{
+	struct statvfs st;
+
+	if (statvfs(path, &st) < 0 || st.f_files == 0)
+		return UINT64_MAX;
+	return st.f_favail;
+}
+
 #define DISK_TABLE                                                          \
 	{                                                                   \
 		.open = disk_file_open, .close = disk_file_close,           \
@@ -408,7 +446,8 @@ static enum err disk_path_free_space(unused_arg struct disk *disk,
 		.unlink = disk_path_unlink, .mkdir = disk_path_mkdir,       \
 		.sync_dir = disk_path_sync_dir, .list = disk_path_list,     \
 		.free_space = disk_path_free_space,                         \
-		.direct = disk_file_direct,                                 \
+		.direct = disk_file_direct, .exchange = disk_path_exchange, \
+		.free_files = disk_path_free_files,                         \
 	}
 
 struct disk *io_disk(void)

@@ -57,6 +57,7 @@ struct body_options {
 	struct executor *pool;   /* workers, in any order, many at a time */
 	uint64_t segment_size;   /* of shared segments; 0 = 64 MiB */
 	uint64_t min_free;       /* octets of the disk that new bodies leave */
+	const char *reserve; /* directory (reserve.h); NULL: there is none */
 	uint64_t index_map_size; /* octets of address space; 0 = 64 GiB */
 	unsigned max_readers;    /* threads that may read at once */
 	bool clean;              /* the last stop was clean (store/env.h) */
@@ -498,6 +499,15 @@ struct body_stats {
  * sets at once. Returns the free bytes; UINT64_MAX if unknown. Blocking.
  */
 uint64_t body_store_check_space(struct body_store *store);
+
+/* A write has found the disk full: the next check also tries to allocate. */
+void body_store_doubt_space(struct body_store *store);
+
+/* The disk reports free bytes, but a quota or its inodes are used up. */
+bool body_store_is_denied(struct body_store *store);
+
+/* The disk cannot take `size` bytes, even below min_free. Blocks. */
+bool body_store_lacks(struct body_store *store, uint64_t size);
 
 /* Any thread; cheap. */
 void body_store_get_stats(struct body_store *store, struct body_stats *stats_r);

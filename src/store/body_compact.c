@@ -14,7 +14,10 @@
  * is the same work with other sources: those that have uncompressed records.
  *
  * When disk space is short, nearly every segment with dead bodies counts as
- * thin, and a round takes only as much as the free space can hold.
+ * thin, and a round takes only as much as the free space can hold. Segments
+ * without live bodies go first. If nothing is free, the target is a file of the
+ * reserve. A segment that is too large for a round is moved from its end, and
+ * truncated after each round.
  *
  * Failures: until the removal both copies are there. No sweep finds a file that
  * the index does not list, so a round that fails before MOVE removes what it
@@ -28,6 +31,7 @@
 #include "store/body_impl.h"
 #include "store/body_packed.h"
 #include "store/body_stream.h"
+#include "store/reserve.h"
 
 #define MOVES_MAX 65536       /* bodies of one round: some MiB */
 #define COPY_SLICE 64         /* records of one step */
@@ -35,6 +39,12 @@
 
 /* When space is short: the part of a segment that must be dead, 1/n. */
 #define SHORT_DEAD_SHARE 32
+
+/* More than any record of a shared segment. */
+#define RECORD_MAX ((uint64_t)2 * BODY_CHUNK)
+
+/* The least room with which the end of a segment is moved. */
+#define TAIL_ROOM_MIN (2 * RECORD_MAX)
 
 struct move {
 	struct sha256 hash;
@@ -51,14 +61,18 @@ struct body_compact {
 	uint64_t octets; /* of the sources that were removed */
 	uint64_t copied; /* bytes of the targets that replace them */
 	enum err err;
-	uint64_t next; /* segment to look at */
-	uint64_t end;  /* what this compaction has made is not looked at */
+	uint64_t next;    /* segment to look at */
+	uint64_t end;     /* what this compaction has made is not looked at */
+	bool only_dead;   /* the first pass on a full disk: nothing is copied */
+	bool cramped;     /* a round has found less space than was reported */
+	bool passed_over; /* a thin segment, for lack of space */
 
 	/* This round. */
 	struct body_sources sources;
-	bool indexed;  /* MOVE is done */
-	bool is_short; /* of disk space, when the round began */
-	uint64_t room; /* then: live bytes that it can still take */
+	bool indexed;    /* MOVE is done */
+	bool is_short;   /* of disk space, when the round began */
+	bool on_reserve; /* the target is a file of the reserve */
+	uint64_t room;   /* then: live bytes that it can still take */
 	struct body_current target;
 	struct buf out; /* goes to target.end */
 	bool fenced;    /* the target has packed records */
@@ -92,6 +106,7 @@ static void round_clear(struct body_compact *compact)
 	compact->move_cap = 0;
 	compact->sources.count = 0;
 	compact->fenced = false;
+	compact->sources.cut = 0;
 	compact->indexed = false;
 }
 
@@ -125,7 +140,7 @@ static void compact_end(struct body_compact *compact, enum err err)
 		store->unremoved = compact->sources;
 	else if (err != ERR_IO)
 		round_undo(compact);
-	body_current_close(store, &compact->target, false);
+	body_current_close(store, &compact->target, compact->indexed);
 	/* A sweep lets the conversion retry what it has passed over. */
 	body_lock(store);
 	store->convert_next =
@@ -140,8 +155,25 @@ static void compact_end(struct body_compact *compact, enum err err)
 	done(arg, err, octets);
 }
 
+static void choose_run(struct task *task);
+
+/* A quota or another program may leave less space than a round has counted on.
+ */
 static void compact_fail(struct body_compact *compact, enum err err)
 {
+	if (err == ERR_FULL && compact->is_short && !compact->cramped &&
+	    compact->goal == BODY_COMPACT_THIN && compact->store->reserve) {
+		round_undo(compact);
+		body_current_close(compact->store, &compact->target, false);
+		body_reserve_fill(compact->store);
+		compact->target = (struct body_current){ 0 };
+		round_clear(compact);
+		compact->cramped = true;
+		compact->err = ERR_NONE;
+		compact->next = 0;
+		compact_serial(compact, choose_run);
+		return;
+	}
 	compact_end(compact, body_store_error(compact->store, err));
 }
 
@@ -163,7 +195,8 @@ static bool is_source(const struct body_compact *compact,
 		      const struct body_segment_row *row)
 {
 	if (compact->goal == BODY_COMPACT_THIN)
-		return is_thin(compact, row);
+		return is_thin(compact, row) &&
+		       (!compact->only_dead || row->live == 0);
 	return row->closed && row->live > row->packed;
 }
 
@@ -174,6 +207,11 @@ static void round_begin(struct body_compact *compact)
 	compact->room = compact->is_short
 				? body_space_free(compact->store) / 4 * 3
 				: UINT64_MAX;
+	compact->on_reserve =
+		compact->store->reserve && compact->goal == BODY_COMPACT_THIN &&
+		(compact->cramped || compact->room < RESERVE_FILE_SIZE);
+	if (compact->on_reserve) /* with slack for holds and padding */
+		compact->room = RESERVE_FILE_SIZE - RECORD_MAX;
 	/* The conversion can wait, and never takes the last space. */
 	if (compact->goal == BODY_COMPACT_OLD)
 		compact->room = body_space_room(compact->store) / 2;
@@ -187,8 +225,20 @@ static bool round_is_full(const struct body_compact *compact)
 	    compact->taken >= TUNED(convert_step, BODY_CONVERT_STEP))
 		return true;
 	return compact->sources.count == BODY_SOURCES_MAX ||
-	       compact->move_count >= MOVES_MAX ||
+	       compact->sources.cut != 0 || compact->move_count >= MOVES_MAX ||
 	       len >= compact->store->segment_size / 2;
+}
+
+/* An empty round has room for the segment, or for its end. */
+static bool fits_alone(struct body_compact *compact,
+		       const struct body_segment_row *row)
+{
+	if (row->live <= compact->room)
+		return true;
+	if (compact->goal != BODY_COMPACT_THIN)
+		return false;
+	compact->passed_over |= compact->room < TAIL_ROOM_MIN;
+	return compact->room >= TAIL_ROOM_MIN;
 }
 
 /*
@@ -212,29 +262,31 @@ static bool source_find(struct body_compact *compact, struct store_txn *txn,
 	     more = store_cursor_next(&cursor))
 		found = is_source(compact, row_r) &&
 			(compact->sources.count > 0 ||
-			 row_r->live <= compact->room);
+			 fits_alone(compact, row_r));
 	store_cursor_fini(&cursor);
 	if (!found)
 		compact->next = UINT64_MAX;
-	return found && row_r->live <= compact->room;
+	return found &&
+	       (row_r->live <= compact->room || compact->sources.count == 0);
 }
 
 static enum err source_open(struct body_compact *compact, uint64_t segment,
 			    uint64_t octets)
 {
 	struct body_store *store = compact->store;
+	uint64_t cut = compact->sources.cut;
 	enum err err = body_files_get(&store->files, segment, &compact->file);
 
 	compact->next = segment + 1;
 	if (err != ERR_NONE)
 		return err;
 	err = body_walk_init(&compact->walk, store->disk, compact->file->fd,
-			     segment, 0);
+			     segment, cut ? cut - RECORD_MAX : 0);
 	if (err != ERR_NONE) {
 		body_files_put(&store->files, compact->file);
 		return err;
 	}
-	compact->sources.octets[compact->sources.count] = octets;
+	compact->sources.octets[compact->sources.count] = octets - cut;
 	compact->sources.segments[compact->sources.count++] = segment;
 	return ERR_NONE;
 }
@@ -289,16 +341,31 @@ static void target_add_packed(struct body_compact *compact,
 	body_codecs_give(&compact->store->codecs, &codec);
 }
 
+/* It grows as it is written: after a crash, nothing would trim it. */
+static enum err target_open(struct body_compact *compact)
+{
+	struct body_store *store = compact->store;
+	enum err err = ERR_FULL;
+
+	if (compact->on_reserve)
+		err = body_reserve_segment(store, &compact->target);
+	if (err == ERR_FULL)
+		err = body_current_new(store, BODY_BATCH_ALIGN,
+				       &compact->target);
+	/* The disk may lack only an inode. */
+	if (err == ERR_FULL && compact->goal == BODY_COMPACT_THIN)
+		err = body_reserve_segment(store, &compact->target);
+	return err;
+}
+
 static enum err target_add(struct body_compact *compact,
 			   struct body_record *record, struct slice octets)
 {
 	struct body_current *target = &compact->target;
 	enum err err = ERR_NONE;
 
-	/* It grows as it is written: after a crash, nothing would trim it. */
 	if (!target->open)
-		err = body_current_new(compact->store, BODY_BATCH_ALIGN,
-				       target);
+		err = target_open(compact);
 	if (err != ERR_NONE)
 		return err;
 	record->segment = target->segment;
@@ -387,7 +454,9 @@ static enum err copy_slice(struct body_compact *compact, bool *more_r)
 
 		err = body_walk_next(&compact->walk, &record, &octets);
 		if (err == ERR_NONE) {
-			err = record_copy(compact, txn, &record, octets);
+			if (compact->walk.end > compact->sources.cut)
+				err = record_copy(compact, txn, &record,
+						  octets);
 			continue;
 		}
 		if (err == ERR_IO)
@@ -404,8 +473,6 @@ static enum err copy_slice(struct body_compact *compact, bool *more_r)
 	store_end(&txn);
 	return err;
 }
-
-static void choose_run(struct task *task);
 
 /* On the pool: the indexer does not wait for a large body. */
 static void stream_run(struct task *task)
@@ -449,6 +516,25 @@ static void copy_run(struct task *task)
 
 /* ---- the end of a round ---- */
 
+/* If it fails, the rest of the file is garbage that goes with the segment. */
+static void source_truncate(struct body_compact *compact, uint64_t segment)
+{
+	struct body_store *store = compact->store;
+	struct body_current file = { .segment = segment,
+				     .end = compact->sources.cut };
+	struct buf path = { 0 };
+
+	body_files_drain(&store->files, segment);
+	file.open = store->disk->open(
+			    store->disk,
+			    body_segment_path(store->path, segment, &path),
+			    DISK_WRITE, &file.fd) == ERR_NONE;
+	body_current_close(store, &file, true);
+	buf_fini(&path);
+	if (compact->next > segment)
+		compact->next = segment;
+}
+
 static void remove_run(struct task *task)
 {
 	struct body_compact *compact =
@@ -456,12 +542,16 @@ static void remove_run(struct task *task)
 
 	CRASH_POINT("compact_before_remove");
 	for (unsigned i = 0; i < compact->sources.count; i++) {
-		body_segment_remove(compact->store,
-				    compact->sources.segments[i]);
+		if (compact->sources.cut != 0)
+			source_truncate(compact, compact->sources.segments[i]);
+		else
+			body_segment_remove(compact->store,
+					    compact->sources.segments[i]);
 		compact->octets += compact->sources.octets[i];
 	}
 	compact->copied += compact->target.end;
 	body_current_close(compact->store, &compact->target, true);
+	body_reserve_fill(compact->store);
 	compact->target = (struct body_current){ 0 };
 	round_clear(compact);
 	compact_serial(compact, choose_run);
@@ -504,6 +594,11 @@ static void sources_index(struct body_compact *compact,
 {
 	unsigned kept = 0;
 
+	if (compact->sources.cut != 0 && compact->sources.count > 0) {
+		body_index_cut(write, compact->sources.segments[0],
+			       compact->sources.cut);
+		return;
+	}
 	for (unsigned i = 0; i < compact->sources.count; i++) {
 		uint64_t segment = compact->sources.segments[i];
 
@@ -596,11 +691,17 @@ static enum err look_for_source(struct body_compact *compact, bool *found_r,
 	*found_r = false;
 	if (err != ERR_NONE)
 		return err;
-	if (compact->sources.count == 0)
+	if (compact->sources.count == 0) {
+		compact->sources.cut = 0;
 		round_begin(compact);
+	}
 	if (!round_is_full(compact))
 		*found_r = source_find(compact, txn, segment_r, &row);
-	if (*found_r) {
+	if (*found_r && row.live > compact->room) {
+		/* The record that spans the cut moves too. */
+		compact->sources.cut = row.end - compact->room + RECORD_MAX;
+		*octets_r = row.end;
+	} else if (*found_r) {
 		*octets_r = row.end;
 		compact->room -= row.live;
 		compact->taken += row.live;
@@ -637,6 +738,12 @@ static void choose_run(struct task *task)
 
 	if (err == ERR_NONE)
 		err = choose(compact, &found);
+	if (err == ERR_NONE && compact->only_dead &&
+	    compact->sources.count == 0) {
+		compact->only_dead = false;
+		compact->next = 0;
+		err = choose(compact, &found);
+	}
 	if (err != ERR_NONE)
 		compact_fail(compact, err);
 	else if (found)
@@ -644,7 +751,8 @@ static void choose_run(struct task *task)
 	else if (compact->sources.count > 0)
 		task_post(compact->store->pool, task, sync_run);
 	else
-		compact_end(compact, ERR_NONE);
+		compact_end(compact,
+			    compact->passed_over ? ERR_FULL : ERR_NONE);
 }
 
 static void compact_begin(struct body_compact *compact)
@@ -654,6 +762,8 @@ static void compact_begin(struct body_compact *compact)
 	store->compacting = true;
 	if (compact->goal == BODY_COMPACT_OLD)
 		compact->next = store->convert_next;
+	else
+		compact->only_dead = body_space_is_short(store);
 	/*
 	 * A new segment may be as thin as the old ones: one that has nothing
 	 * but holds is. Moving those again and again would never end.

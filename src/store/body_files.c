@@ -46,9 +46,12 @@ void body_files_init(struct body_files *files, struct disk *disk,
 	files->disk = disk;
 	files->dir = dir;
 	files->idle_count = 0;
+	files->forgotten_count = 0;
 	files->idle_max = idle_max;
 	list_init(&files->idle);
 	tree_init(&files->open, file_order);
+	atomic_init(&files->cuts, 0);
+	MUST(pthread_cond_init(&files->released, NULL) == 0);
 	MUST(pthread_mutex_init(&files->lock, NULL) == 0);
 }
 
@@ -70,6 +73,7 @@ void body_files_fini(struct body_files *files)
 		file_close(files, file);
 	}
 	MUST(tree_empty(&files->open));
+	MUST(pthread_cond_destroy(&files->released) == 0);
 	MUST(pthread_mutex_destroy(&files->lock) == 0);
 }
 
@@ -156,6 +160,9 @@ void body_files_put(struct body_files *files, struct body_file *file)
 
 	files_lock(files);
 	MUST(file->users > 0);
+	if (file->forgotten && file->users == 1 &&
+	    --files->forgotten_count == 0)
+		MUST(pthread_cond_broadcast(&files->released) == 0);
 	if (--file->users == 0 && file->forgotten) {
 		gone = file;
 	} else if (file->users == 0) {
@@ -180,6 +187,8 @@ void body_files_forget(struct body_files *files, uint64_t segment)
 		file->forgotten = true;
 		if (--file->users == 0)
 			gone = file;
+		else
+			files->forgotten_count++;
 	}
 	files_unlock(files);
 	if (gone)
@@ -200,4 +209,15 @@ void body_files_forget_all(struct body_files *files)
 			return;
 		body_files_forget(files, segment);
 	}
+}
+
+void body_files_drain(struct body_files *files, uint64_t segment)
+{
+	atomic_fetch_add(&files->cuts, 1);
+	body_files_forget(files, segment);
+	files_lock(files);
+	while (files->forgotten_count > 0)
+		/* tidy: allow pthread_cond_wait: on a worker, for reads */
+		MUST(pthread_cond_wait(&files->released, &files->lock) == 0);
+	files_unlock(files);
 }

@@ -8,6 +8,7 @@
 #define STORE_BODY_FILES_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "base/disk.h"
 #include "base/list.h"
@@ -30,6 +31,9 @@ struct body_files {
 	struct list idle; /* longest unused first */
 	unsigned idle_count;
 	unsigned idle_max;
+	unsigned forgotten_count; /* files that are forgotten and in use */
+	pthread_cond_t released;  /* that has become 0 */
+	_Atomic uint64_t cuts;    /* calls of body_files_drain */
 };
 
 void body_files_init(struct body_files *files, struct disk *disk,
@@ -48,5 +52,11 @@ void body_files_forget(struct body_files *files, uint64_t segment);
 
 /* Later reads open their files by name again. */
 void body_files_forget_all(struct body_files *files);
+
+/*
+ * Before a segment is truncated: waits for the reads that are under way. A
+ * reader locates its body again if `cuts` has changed before it got the file.
+ */
+void body_files_drain(struct body_files *files, uint64_t segment);
 
 #endif

@@ -94,6 +94,7 @@ struct body_puts {
 struct body_sources {
 	uint64_t segments[BODY_SOURCES_MAX];
 	uint64_t octets[BODY_SOURCES_MAX];
+	uint64_t cut; /* not 0: the only source stays, with this length */
 	unsigned count;
 };
 
@@ -142,6 +143,11 @@ struct body_store {
 	_Atomic uint64_t io_errors;
 	_Atomic uint64_t full_errors;
 	_Atomic uint64_t space_wanted; /* free bytes that end "full"; 0: not */
+	_Atomic bool space_doubted;    /* see body_store_doubt_space */
+	_Atomic bool space_denied;     /* see body_store_is_denied */
+	char *reserve;                 /* see body_options */
+	_Atomic bool reserve_whole;
+	_Atomic bool reserve_filling;
 
 	/* The writer's own. */
 	struct body_current current;
@@ -273,6 +279,16 @@ void body_space_refused(struct body_store *store, uint64_t size);
 
 /* Is the disk full, or close enough that any dead body is worth reclaiming? */
 bool body_space_is_short(struct body_store *store);
+
+/* Replaces what was used of the reserve, as far as there is room. */
+void body_reserve_fill(struct body_store *store);
+
+/* Frees a file of the upper half of the reserve. False: there is none. */
+bool body_reserve_release(struct body_store *store);
+
+/* Like body_current_new, with a file of the reserve. */
+must_use enum err body_reserve_segment(struct body_store *store,
+				       struct body_current *current_r);
 
 /* ---- body_scan.c ---- */
 

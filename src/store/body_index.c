@@ -368,6 +368,12 @@ uint64_t body_index_live(struct body_index_write *write, uint64_t segment)
 	return segment_load(write, segment)->live;
 }
 
+void body_index_cut(struct body_index_write *write, uint64_t segment,
+		    uint64_t end)
+{
+	segment_load(write, segment)->end = end;
+}
+
 void body_index_drop_segment(struct body_index_write *write, uint64_t segment)
 {
 	struct body_segment_row row;

@@ -153,6 +153,10 @@ void body_index_drop_hold(struct body_index_write *write,
 void body_index_note(struct body_index_write *write, uint64_t segment,
 		     uint64_t end, bool closed);
 
+/* The segment now ends at `end`; what lived after that has moved. */
+void body_index_cut(struct body_index_write *write, uint64_t segment,
+		    uint64_t end);
+
 /* Octets that live in the segment, as of this transaction. */
 uint64_t body_index_live(struct body_index_write *write, uint64_t segment);
 

@@ -198,6 +198,10 @@ static void checkpoint_begin(struct task *task)
 
 	if (err == ERR_NONE)
 		err = store_checkpoint_begin(store->index, 0, 0);
+	/* No segment is deleted without a checkpoint. */
+	while (err == ERR_FULL && store_env_lacks_space(store->index) &&
+	       body_reserve_release(store))
+		err = store_checkpoint_begin(store->index, 0, 0);
 	if (err != ERR_NONE) {
 		checkpoint_end(store, err);
 		return;

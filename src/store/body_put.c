@@ -456,7 +456,12 @@ static enum err flush_all(struct body_store *store, bool urgent)
 
 enum err body_store_sync(struct body_store *store)
 {
-	return flush_all(store, true);
+	enum err err = flush_all(store, true);
+
+	/* Until these bodies are written, no group can cut its log. */
+	while (err == ERR_FULL && body_reserve_release(store))
+		err = flush_all(store, true);
+	return err;
 }
 
 static void flush_run(struct task *task)

@@ -50,6 +50,8 @@ static enum err reading_open(struct reading *reading, struct body_store *store,
 		.scratch = scratch,
 	};
 	for (unsigned i = 0; i < LOCATE_TRIES && err == ERR_NOTFOUND; i++) {
+		uint64_t cuts = atomic_load(&store->files.cuts);
+
 		err = body_locate(store, hash, &reading->place);
 		if (err != ERR_NONE)
 			return err;
@@ -57,6 +59,11 @@ static enum err reading_open(struct reading *reading, struct body_store *store,
 			return ERR_VERSION;
 		err = body_files_get(&store->files, reading->place.segment,
 				     &reading->file);
+		if (err == ERR_NONE &&
+		    cuts != atomic_load(&store->files.cuts)) {
+			body_files_put(&store->files, reading->file);
+			err = i + 1 < LOCATE_TRIES ? ERR_NOTFOUND : ERR_BUSY;
+		}
 	}
 	if (err != ERR_NOTFOUND)
 		return err;

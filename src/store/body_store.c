@@ -101,8 +101,10 @@ static void writing_failed(struct body_store *store)
 
 enum err body_store_error(struct body_store *store, enum err err)
 {
-	if (err == ERR_FULL)
+	if (err == ERR_FULL) {
 		atomic_fetch_add(&store->full_errors, 1);
+		body_store_doubt_space(store);
+	}
 	if (err == ERR_IO)
 		writing_failed(store);
 	if (err == ERR_CORRUPT && !atomic_exchange(&store->index_bad, true)) {
@@ -279,6 +281,9 @@ static struct body_store *store_new(const struct body_options *options)
 						    : SEGMENT_SIZE_DEFAULT;
 	MUST(store->segment_size >= SEGMENT_SIZE_MIN);
 	store->min_free = options->min_free;
+	if (options->reserve)
+		store->reserve =
+			mem_dup(options->reserve, strlen(options->reserve));
 	store->fail = options->fail;
 	store->fail_arg = options->fail_arg;
 	list_init(&store->writes);
@@ -336,6 +341,7 @@ static void store_free(struct body_store **storep)
 	mem_free(store->items);
 	MUST(pthread_cond_destroy(&store->quiet) == 0);
 	MUST(pthread_mutex_destroy(&store->lock) == 0);
+	mem_free(store->reserve);
 	mem_free(store->index_path);
 	mem_free(store->path);
 	mem_free(store);
@@ -456,6 +462,8 @@ enum err body_store_open(const struct body_options *options,
 		store_free(&store);
 	else if (store->totals.packed > 0)
 		body_store_allow_packing(store);
+	if (store && body_space_room(store) > 0)
+		body_reserve_fill(store);
 	*store_r = store;
 	return err;
 }

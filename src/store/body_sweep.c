@@ -21,6 +21,9 @@
 /* Rows of one step: some milliseconds with 30 groups to ask. */
 #define SWEEP_SLICE 128
 
+/* Disk space that the changes of one step may take in the index. */
+#define SLICE_SPACE ((uint64_t)64 * 1024)
+
 struct body_sweep_run {
 	struct body_store *store;
 	struct body_sweep *sweep;
@@ -30,6 +33,9 @@ struct body_sweep_run {
 	unsigned candidate_count;
 	struct pending_hold resolved[SWEEP_SLICE]; /* their nodes are unused */
 	unsigned resolved_count;
+	uint64_t unsaved; /* steps with changes since the last checkpoint */
+	struct body_checkpoint checkpoint;
+	task_run *after_checkpoint;
 	struct task task;
 };
 
@@ -55,6 +61,38 @@ static void sweep_end(struct body_sweep_run *run, enum err err)
 	mem_free(run);
 	task_post(sweep->home, &sweep->task, sweep_answer);
 	body_background_end(store);
+}
+
+static void checkpointed(struct body_checkpoint *checkpoint)
+{
+	struct body_sweep_run *run = checkpoint->owner;
+
+	if (checkpoint->err != ERR_NONE)
+		sweep_end(run, checkpoint->err);
+	else
+		sweep_serial(run, run->after_checkpoint);
+}
+
+/*
+ * Goes on after a step that has changed the index. On a full disk, frequent
+ * checkpoints let the index reuse its pages instead of growing.
+ */
+static void sweep_changed(struct body_sweep_run *run, task_run *step)
+{
+	struct body_store *store = run->store;
+
+	if (!body_store_is_denied(store) &&
+	    ++run->unsaved * SLICE_SPACE < body_space_free(store)) {
+		sweep_serial(run, step);
+		return;
+	}
+	run->unsaved = 0;
+	run->after_checkpoint = step;
+	run->checkpoint = (struct body_checkpoint){
+		.home = &store->serial.executor,
+		.owner = run,
+	};
+	body_store_checkpoint(store, &run->checkpoint, checkpointed);
 }
 
 /* Model step B7: nothing is dropped unless all local groups have caught up. */
@@ -148,6 +186,8 @@ static void holds_run(struct task *task)
 		err = holds_drop(run);
 	if (err != ERR_NONE) {
 		sweep_end(run, body_store_error(run->store, err));
+	} else if (run->more && run->resolved_count > 0) {
+		sweep_changed(run, holds_run);
 	} else if (run->more) {
 		sweep_serial(run, holds_run);
 	} else {
@@ -310,7 +350,7 @@ static void second_run(struct task *task)
 	if (err != ERR_NONE)
 		sweep_end(run, err);
 	else
-		sweep_serial(run, look_run);
+		sweep_changed(run, look_run);
 }
 
 /* ---- order of the steps: on the serial executor ---- */

@@ -26,10 +26,17 @@
 #include "store/checkpoint_file.h"
 #include "store/compaction_impl.h"
 #include "store/env_impl.h"
+#include "store/spare_file.h"
 
 #define MAP_NAME "data.mdb" /* LMDB's */
 #define FILE_NAME "checkpoint"
 #define TEMP_NAME "checkpoint.tmp"
+
+/* More than the fields of the checkpoint file beside its meta pages. */
+#define FILE_FIELDS_MAX 64
+
+/* Between checkpoints that find out whether the disk is still full. */
+#define FULL_RETRY_MS 1000
 
 /* Octets of the map that are written at once. */
 #define WRITE_SIZE (256 * 1024)
@@ -193,6 +200,8 @@ static enum err file_publish(struct store_env *env, struct slice octets)
 	CRASH_POINT("checkpoint_before_rename");
 	if (err == ERR_NONE)
 		err = disk->rename(disk, temp, path);
+	if (err == ERR_FULL)
+		err = spare_file_replace(disk, env->path, path, octets);
 	mem_free(temp);
 	mem_free(path);
 	CRASH_POINT("checkpoint_before_dir_sync");
@@ -375,6 +384,15 @@ enum err store_checkpoint_start(struct store_env *env)
 	return ERR_NONE;
 }
 
+void store_checkpoint_prepare(struct store_env *env)
+{
+	char *path = path_in(env, FILE_NAME);
+
+	spare_file_prepare(env->disk, path,
+			   2 * env->page_size + FILE_FIELDS_MAX);
+	mem_free(path);
+}
+
 void store_checkpoint_stop(struct store_env *env)
 {
 	store_pin_drop(&env->next);
@@ -387,6 +405,8 @@ bool store_checkpoint_due(struct store_env *env, uint64_t age_ms)
 {
 	uint64_t dirty = store_checkpoint_dirty(env);
 
+	if (store_env_lacks_space(env))
+		return age_ms >= FULL_RETRY_MS;
 	return (dirty > 0 && BUGGIFY(checkpoint_now)) ||
 	       dirty >= TUNED(checkpoint_dirty, STORE_CHECKPOINT_DIRTY) ||
 	       (dirty > 0 &&
@@ -467,6 +487,7 @@ enum err store_checkpoint_sync(struct store_env *env)
 	env->next = (struct store_pin){ 0 };
 	store_env_unlock(env);
 	store_pin_drop(&older);
+	store_checkpoint_prepare(env);
 	return ERR_NONE;
 }
 

@@ -36,6 +36,9 @@ bool store_checkpoint_due(struct store_env *env, uint64_t age_ms);
  */
 bool store_checkpoint_presses(struct store_env *env);
 
+/* The last flush found the disk full; its rows are in memory. Any thread. */
+bool store_env_lacks_space(const struct store_env *env);
+
 /* Octets dirtied or buffered since the last one began. Any thread. */
 uint64_t store_checkpoint_dirty(struct store_env *env);
 

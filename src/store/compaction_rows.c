@@ -8,6 +8,8 @@
  */
 #include "store/compaction_impl.h"
 
+#include <errno.h>
+
 #include "base/fault.h"
 #include "base/pack.h"
 #include "store/pages/map_cursor.h"
@@ -244,5 +246,7 @@ enum err compaction_copy(struct store_compaction *compaction, MDB_txn *from)
 		return err;
 	}
 	CRASH_POINT("compaction_slice");
-	return compaction_side_error(compaction, mdb_txn_commit(to), "commit");
+	errno = 0;
+	return compaction_side_error(
+		compaction, store_write_code(mdb_txn_commit(to)), "commit");
 }

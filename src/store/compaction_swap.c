@@ -31,8 +31,6 @@
 #define LOCK_NAME "lock.mdb"
 #define CHECKPOINT_NAME "checkpoint"
 
-#define STAT_BLOCK 512
-
 /* ---- files; LMDB's are real ones even where `disk` is an image ---- */
 
 static const char *join(struct buf *out, const char *dir, const char *name)
@@ -166,7 +164,8 @@ static int tables_create(const struct store_env *env, MDB_env *mdb)
 		else
 			MUST(table == env->tables[i]);
 	}
-	return rc == 0 ? mdb_txn_commit(txn) : rc;
+	errno = 0;
+	return rc == 0 ? store_write_code(mdb_txn_commit(txn)) : rc;
 }
 
 enum err compaction_side_open(struct store_compaction *compaction)
@@ -271,13 +270,13 @@ static enum err publish(struct store_compaction *compaction,
 	return side_move(side->disk, side->path, compaction->env->path);
 }
 
-static uint64_t disk_usage(MDB_env *mdb)
+/* Without the room that is allocated after the last page. */
+static uint64_t disk_usage(const struct store_env *env, MDB_env *mdb)
 {
-	struct stat st;
-	int fd;
+	MDB_envinfo info;
 
-	MUST(mdb_env_get_fd(mdb, &fd) == 0);
-	return fstat(fd, &st) == 0 ? (uint64_t)st.st_blocks * STAT_BLOCK : 0;
+	MUST(mdb_env_info(mdb, &info) == 0);
+	return (info.me_last_pgno + 1) * env->page_size;
 }
 
 /* Step 4, under the write lock. The copy has the same rows as the old file. */
@@ -289,8 +288,8 @@ static void take_over(struct store_compaction *compaction,
 	struct store_pin older;
 
 	compaction->status.swapped = true;
-	compaction->status.before = disk_usage(env->mdb);
-	compaction->status.after = disk_usage(compaction->mdb);
+	compaction->status.before = disk_usage(env, env->mdb);
+	compaction->status.after = disk_usage(env, compaction->mdb);
 	store_snapshots_reset(env);
 	if (env->counter)
 		mdb_txn_abort(env->counter);
@@ -313,6 +312,7 @@ static void take_over(struct store_compaction *compaction,
 	env->compaction = NULL;
 	store_dirty_count(env, pin->number); /* for the pages in use */
 	atomic_store(&env->dirty, dirty);
+	store_env_add_tail(env);
 }
 
 /* False: there is nothing to swap at this checkpoint. */

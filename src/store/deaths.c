@@ -76,7 +76,8 @@ static enum err deaths_write(struct deaths *deaths, uint64_t place,
 	piece = buf_slice(&octets);
 	err = deaths->disk->write(deaths->disk, deaths->fd, 0, &piece, 1);
 	buf_fini(&octets);
-	return err;
+	/* A full disk must not stop the work that frees it. */
+	return err == ERR_FULL ? ERR_NONE : err;
 }
 
 enum err deaths_enter(struct deaths *deaths, uint64_t place)

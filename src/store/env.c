@@ -13,6 +13,7 @@
 #include "store/env.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -79,6 +80,11 @@ enum err store_env_error(struct store_env *env, int rc, const char *what)
 			  mdb_strerror(rc));
 		return ERR_IO;
 	}
+}
+
+int store_write_code(int rc)
+{
+	return rc == EIO && errno != EIO ? ENOSPC : rc;
 }
 
 /* LMDB's own assertions end like ours, except in a guarded read. */
@@ -150,6 +156,23 @@ static enum err env_fill_tail(struct store_env *env)
  */
 #define TAIL_SIZE (128 * 1024 + STORE_VALUE_MAX)
 
+/* Allocated after the last page: this part of the file, within these limits. */
+#define HEADROOM_PARTS 16
+#define HEADROOM_MIN ((uint64_t)256 * 1024)
+#define HEADROOM_MAX ((uint64_t)16 * 1024 * 1024)
+
+static void add_headroom(int fd, uint64_t used, uint64_t map_size)
+{
+	uint64_t size = used / HEADROOM_PARTS;
+
+	if (size < HEADROOM_MIN)
+		size = HEADROOM_MIN;
+	if (size > HEADROOM_MAX)
+		size = HEADROOM_MAX;
+	if (used + size <= map_size)
+		(void)posix_fallocate(fd, (off_t)used, (off_t)size);
+}
+
 void store_env_add_tail(struct store_env *env)
 {
 	struct stat st;
@@ -161,11 +184,40 @@ void store_env_add_tail(struct store_env *env)
 		PANIC("store: %s: cannot query the LMDB environment",
 		      env->path);
 	end = (info.me_last_pgno + 1) * env->page_size + TAIL_SIZE;
+	add_headroom(fd, end - TAIL_SIZE, info.me_mapsize);
 	if (end > info.me_mapsize)
 		end = info.me_mapsize;
 	if (fstat(fd, &st) == 0 && (uint64_t)st.st_size < end &&
 	    ftruncate(fd, (off_t)end) != 0)
 		PROBE("store: a map has no tail");
+}
+
+/* The layout of lock.mdb: a cache line for each reader, after a header. */
+#define LOCK_SLOT_SIZE 64
+#define LOCK_HEADER_SLOTS 4
+
+/*
+ * LMDB writes to its lock file through a mapping. On a full disk, a hole in
+ * that file would be a SIGBUS. Returns an errno.
+ */
+static int allocate_lock_file(const char *directory, unsigned readers)
+{
+	off_t size = (off_t)(readers + LOCK_HEADER_SLOTS) * LOCK_SLOT_SIZE;
+	struct buf path = { 0 };
+	struct stat st;
+	int fd;
+	int rc;
+
+	buf_printf(&path, "%s/lock.mdb", directory);
+	fd = open(buf_cstr(&path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	rc = fd < 0 ? errno : 0;
+	buf_fini(&path);
+	if (fd < 0)
+		return rc;
+	if (fstat(fd, &st) != 0 || st.st_blocks * S_BLKSIZE < size)
+		rc = posix_fallocate(fd, 0, size);
+	close(fd);
+	return rc;
 }
 
 static int map_open(const struct store_env *env, const char *path,
@@ -174,13 +226,17 @@ static int map_open(const struct store_env *env, const char *path,
 	unsigned readers = env->max_readers + READERS_OWN;
 	int rc = mdb_env_create(mdb_r);
 
+	if (rc == 0 && !(flags & MDB_RDONLY))
+		rc = allocate_lock_file(path, readers);
 	if (rc != 0)
 		return rc;
 	MUST(mdb_env_set_mapsize(*mdb_r, env->map_size) == 0);
 	MUST(mdb_env_set_maxreaders(*mdb_r, readers) == 0);
 	MUST(mdb_env_set_maxdbs(*mdb_r, env->table_max) == 0);
 	MUST(mdb_env_set_assert(*mdb_r, env_assert) == 0);
-	return mdb_env_open(*mdb_r, path, MDB_NOTLS | flags, 0600);
+	errno = 0;
+	return store_write_code(
+		mdb_env_open(*mdb_r, path, MDB_NOTLS | flags, 0600));
 }
 
 int store_map_open(const struct store_env *env, const char *path,
@@ -289,6 +345,8 @@ enum err store_env_open(const struct store_env_options *options,
 		err = store_check_own_tables(env, env->durable.txn);
 	if (err == ERR_NONE)
 		err = env_open_tables(env, options);
+	if (err == ERR_NONE)
+		store_checkpoint_prepare(env);
 	if (err == ERR_NONE)
 		store_env_add_tail(env); /* not before the first checkpoint */
 	else

@@ -70,6 +70,7 @@ struct store_env {
 	struct deaths *deaths;               /* of flushes; may be NULL */
 	struct store_compaction *compaction; /* that is copying, or NULL */
 	pthread_cond_t swap_ended;
+	size_t flush_retry_at; /* bytes of the buffer, while `disk_full` */
 
 	/* Any thread. */
 	_Atomic uint64_t used;  /* octets of live pages */
@@ -78,6 +79,7 @@ struct store_env {
 	_Atomic int failed;        /* enum err; of an fsync or a commit */
 	_Atomic bool map_full;     /* a write found no page left in it */
 	_Atomic bool damaged;      /* store_env_is_damaged */
+	_Atomic bool disk_full;    /* the last flush found no disk space */
 
 	/*
 	 * The one lock of the store: snapshots are begun and ended on every
@@ -133,6 +135,12 @@ static inline MDB_val store_val_of(struct slice s)
 	return (MDB_val){ s.len, data.out };
 }
 
+/*
+ * Corrects the result of an LMDB call that began with errno 0. LMDB reports a
+ * short write as EIO, but that is how a disk usually fills up.
+ */
+int store_write_code(int rc);
+
 /* Our error for one of LMDB's; own bugs panic. Logs what is not expected. */
 enum err store_env_error(struct store_env *env, int rc, const char *what);
 
@@ -146,7 +154,10 @@ bool store_txn_found(struct store_txn *txn, int rc, struct slice key);
 int store_check_own_table(MDB_txn *txn, MDB_dbi table, size_t last_page);
 must_use enum err store_check_own_tables(struct store_env *env, MDB_txn *txn);
 
-/* Lengthens the file by what damaged pages may read behind it; best effort. */
+/*
+ * Lengthens the file by what damaged pages may read behind it, and allocates
+ * room for flushes on a full disk. Best effort.
+ */
 void store_env_add_tail(struct store_env *env);
 
 /*
@@ -177,6 +188,9 @@ must_use enum err store_pin_make_durable(struct store_env *env,
 					 struct store_pin *pin);
 void store_pin_drop(struct store_pin *pin);
 
+/* Allocates the file for a checkpoint on a full disk; best effort. */
+void store_checkpoint_prepare(struct store_env *env);
+
 /* Lets all pins go. */
 void store_checkpoint_stop(struct store_env *env);
 
@@ -202,6 +216,9 @@ must_use enum err store_map_commit(struct store_env *env, MDB_txn *txn);
 
 /* Writes the buffer to LMDB, with the open transaction, and drops it. */
 must_use enum err store_buffer_flush(struct store_env *env);
+
+/* After a flush has failed with `err`: commits may go on in memory. */
+bool store_buffer_may_overflow(struct store_env *env, enum err err);
 
 /* The buffer has reached one of its limits. */
 bool store_buffer_is_large(struct store_env *env);

@@ -4,6 +4,8 @@
  */
 #include "store/flush.h"
 
+#include <errno.h>
+
 #include "base/fault.h"
 #include "base/mem.h"
 #include "store/buffer.h"
@@ -17,6 +19,9 @@
 /* The most that a flush adds to the file: for each row, and once. */
 #define PAGES_PER_ROW 4
 #define PAGES_PER_FLUSH 256
+
+/* On a full disk, commits wait once the buffer has this many bytes. */
+#define OVERFLOW_MAX ((size_t)32 * 1024 * 1024)
 
 /* ---- one LMDB transaction ---- */
 
@@ -44,8 +49,11 @@ enum err store_map_begin(struct store_env *env, MDB_txn **txn_r)
 enum err store_map_commit(struct store_env *env, MDB_txn *txn)
 {
 	uint64_t number = mdb_txn_id(txn);
-	enum err err = store_env_error(env, mdb_txn_commit(txn), "commit");
+	enum err err;
 
+	errno = 0;
+	err = store_env_error(env, store_write_code(mdb_txn_commit(txn)),
+			      "commit");
 	if (err == ERR_NONE)
 		store_dirty_count(env, number);
 	if (err == ERR_IO)
@@ -101,8 +109,9 @@ static enum err write_tables(struct store_env *env)
 
 	if (err != ERR_NONE)
 		return err;
+	errno = 0;
 	for (unsigned i = 0; rc == 0 && i < env->table_count; i++)
-		rc = write_table(env, txn, i);
+		rc = store_write_code(write_table(env, txn, i));
 	if (rc != 0) {
 		mdb_txn_abort(txn);
 		return store_env_error(env, rc, "cannot write a row");
@@ -110,6 +119,8 @@ static enum err write_tables(struct store_env *env)
 	CRASH_POINT("flush_before_commit");
 	err = store_map_commit(env, txn);
 	CRASH_POINT("flush_after_commit");
+	if (err == ERR_NONE)
+		store_env_add_tail(env);
 	return err;
 }
 
@@ -150,6 +161,9 @@ enum err store_buffer_flush(struct store_env *env)
 	if (buffer == NULL)
 		return ERR_NONE;
 	err = buffer_size(buffer).rows > 0 ? write_watched(env) : ERR_NONE;
+	atomic_store(&env->disk_full,
+		     err == ERR_FULL && !store_env_map_is_full(env));
+	env->flush_retry_at = buffer_size(buffer).bytes + STORE_BUFFER_MAX;
 	if (err != ERR_NONE)
 		return err;
 	store_env_lock(env);
@@ -182,6 +196,9 @@ bool store_buffer_is_large(struct store_env *env)
 	if (env->buffer == NULL)
 		return false;
 	size = buffer_size(env->buffer);
+	if (store_env_lacks_space(env))
+		return size.bytes >= env->flush_retry_at ||
+		       size.bytes >= OVERFLOW_MAX;
 	return size.bytes >= TUNED(store_buffer, STORE_BUFFER_MAX) ||
 	       size.bytes >= env->map_size / MAP_PARTS ||
 	       size.deletions >= STORE_BUFFER_DELETIONS_MAX;
@@ -196,6 +213,18 @@ bool store_buffer_fits(struct store_env *env)
 	MUST(mdb_env_info(env->mdb, &info) == 0);
 	pages = info.me_last_pgno + PAGES_PER_FLUSH + size.rows * PAGES_PER_ROW;
 	return pages * env->page_size + 2 * size.bytes <= env->map_size;
+}
+
+bool store_buffer_may_overflow(struct store_env *env, enum err err)
+{
+	return err == ERR_FULL && store_env_lacks_space(env) &&
+	       buffer_size(env->buffer).bytes < OVERFLOW_MAX &&
+	       store_buffer_fits(env);
+}
+
+bool store_env_lacks_space(const struct store_env *env)
+{
+	return atomic_load(&env->disk_full);
 }
 
 void store_env_count_deaths(struct store_env *env, struct deaths *deaths)

@@ -47,5 +47,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/pages/guard.c src/store/pages/guard.h \
 	src/store/pages/index_rebuild.c src/store/pages/index_rebuild.h \
 	src/store/pages/map_cursor.c src/store/pages/map_cursor.h \
+	src/store/reserve.c src/store/reserve.h \
+	src/store/spare_file.c src/store/spare_file.h \
 	src/store/serial.c src/store/serial.h \
 	src/store/txn.c

@@ -180,6 +180,8 @@ static enum err writer_begin(struct store_env *env)
 		     TUNED(compaction_buffer, COMPACTION_BUFFER_MAX))) {
 		store_compaction_await_swap(env);
 		err = store_buffer_flush(env);
+		if (store_buffer_may_overflow(env, err))
+			err = ERR_NONE;
 	}
 	if (err == ERR_NONE)
 		err = store_env_error(env, store_counter_begin(env),
@@ -223,8 +225,12 @@ static enum err writer_commit(struct store_env *env)
 {
 	if (!store_compaction_holds_flushes(env) &&
 	    (store_buffer_is_large(env) || !store_buffer_fits(env) ||
-	     BUGGIFY(store_flush_now)))
-		return store_buffer_flush(env);
+	     BUGGIFY(store_flush_now))) {
+		enum err err = store_buffer_flush(env);
+
+		if (!store_buffer_may_overflow(env, err))
+			return err;
+	}
 	buffer_commit(env->buffer);
 	atomic_store(&env->buffered, buffer_size(env->buffer).bytes);
 	return ERR_NONE;

@@ -4,62 +4,15 @@
 Needs root: the data lie on a small tmpfs.
 """
 
-import errno
 import os
-import subprocess
-import sys
 import time
 
 import murder
 from murder import noise as message
 from murder import ok
+from small_disk import SETTINGS, SmallDisk, need_root
 
 test = murder.Tests()
-
-SIZE_MIB = 48
-SETTINGS = """store = { space_min = "4M"; wal_segment = "1M"; wal_keep = "2M";
-map_size = "1G"; };
-mail_groups = 1;
-"""
-
-
-TUNE = {"MURDER_TUNE": "body_segment=1000000,wal_space_ms=200,upkeep_ms=500"}
-
-
-class SmallDisk(murder.Node):
-    def __init__(self, settings=SETTINGS):
-        super().__init__(settings=settings, env=TUNE)
-        os.mkdir(self.data)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%dm" % SIZE_MIB,
-                        "murder-test", self.data], check=True)
-
-    def __exit__(self, *exception):
-        keep, self.keep = self.keep, True
-        try:
-            super().__exit__(*exception)
-        finally:
-            subprocess.run(["umount", self.data], check=True)
-            self.keep = keep
-            if not keep:
-                subprocess.run(["rm", "-r", self.folder], check=True)
-
-    def fill(self, leave=0):
-        """Somebody else's file takes what is free, as far as murderd lets it."""
-        with open(os.path.join(self.data, "elsewhere"), "wb") as out:
-            while True:
-                free = os.statvfs(self.data)
-                octets = free.f_bavail * free.f_frsize - leave
-                try:
-                    os.posix_fallocate(out.fileno(), 0, max(octets, 1))
-                    return
-                except OSError as error:
-                    if error.errno != errno.ENOSPC:
-                        raise
-                    if octets <= 0:
-                        return
-
-    def make_room(self):
-        os.unlink(os.path.join(self.data, "elsewhere"))
 
 
 def append_until_refused(imap, numbers, size):
@@ -135,7 +88,7 @@ def expunged_mail_is_reclaimed_without_a_command():
     size = 60000
     with SmallDisk() as node:
         node.user("john")
-        node.fill(leave=12 << 20)
+        node.disk.fill(leave=12 << 20)
         imap = node.imap("john")
         taken, _ = append_until_refused(imap, range(1000), size)
         assert node.ctl("status")["troubles"][0]["kind"] == "disk_full"
@@ -171,7 +124,7 @@ def below_the_limit_everything_new_is_refused():
             ok(imap.append("INBOX", None, None, message(number, size)))
         ok(imap.create("Other"))
         ok(imap.select("INBOX"))
-        node.fill(leave=3 << 20)  # space_min is 4M
+        node.disk.fill(leave=3 << 20)  # space_min is 4M
         await_log(node, "below the limit")
         for answer in (
                 imap.append("INBOX", None, None, message(100, size)),
@@ -196,7 +149,7 @@ def below_the_limit_everything_new_is_refused():
             assert time.monotonic() < end, "COPY uses up the reserve"
             time.sleep(0.1)
         os.unlink(os.path.join(node.data, "more"))
-        node.make_room()
+        node.disk.make_room()
         await_log(node, "above the limit")
         ok(imap.append("INBOX", None, None, message(9, size)))
         ok(imap.copy("1", "Other"))
@@ -207,7 +160,7 @@ def below_the_limit_everything_new_is_refused():
 
 @test
 def a_disk_without_an_octet_left_loses_nothing():
-    """Then murderd may end, but what it acknowledged is there afterwards."""
+    """What murderd has acknowledged is there after a crash."""
     size = 20000
     with SmallDisk() as node:
         node.user("john")
@@ -216,7 +169,7 @@ def a_disk_without_an_octet_left_loses_nothing():
         for number in range(10):
             ok(imap.append("INBOX", None, None, message(number, size)))
             taken.append(number)
-        node.fill()
+        node.disk.fill()
         try:
             for number in range(10, 200):
                 kind, _ = imap.append("INBOX", None, None,
@@ -226,7 +179,7 @@ def a_disk_without_an_octet_left_loses_nothing():
         except (imap.abort, OSError):
             pass
         node.kill()
-        node.make_room()
+        node.disk.make_room()
         node.start()
         imap = node.imap("john")
         count = int(ok(imap.select("INBOX"))[0])
@@ -251,13 +204,11 @@ def kept_expunged_mail_gives_way_to_new_mail():
         ok(imap.select("INBOX"))
         ok(imap.expunge())
         assert node.ctl("unexpunge", "--user", "john", "--list")["count"] == 20
-        node.fill(leave=3 << 20)
+        node.disk.fill(leave=3 << 20)
         node.await_log("destroyed 20 expunged messages")
         expect_mail(node, [append_until_taken(imap, 100, size)], size)
         node.verify()
 
 
-if os.getuid() != 0:
-    print("needs root to mount a tmpfs")
-    sys.exit(77)
+need_root()
 test.run()

@@ -698,7 +698,11 @@ int renameat2(int from_fd, const char *from, int to_fd, const char *to,
 	if (below == 0 && to_below == 0)
 		return (int)syscall(SYS_renameat2, from_fd, from, to_fd, to,
 				    flags);
-	if (below == 0 || to_below == 0 || flags != 0)
+	if (flags != 0) { /* like a file system without RENAME_EXCHANGE */
+		errno = EINVAL;
+		return -1;
+	}
+	if (below == 0 || to_below == 0)
 		shim_die("%s: renamed to %s, flags %u", from, to, flags);
 	if (fails(RULE_RENAME, full_to + to_below))
 		return -1;

@@ -574,6 +574,15 @@ int disk_call_mkdir(const char *path, mode_t mode) __asm__("mkdir");
 int disk_call_unlink(const char *path) __asm__("unlink");
 int disk_call_rename(const char *from, const char *to) __asm__("rename");
 
+int disk_call_renameat2(void) __asm__("renameat2");
+
+/* Like a file system without RENAME_EXCHANGE. */
+int disk_call_renameat2(void)
+{
+	errno = EINVAL;
+	return -1;
+}
+
 int disk_call_mkdir(const char *path, mode_t mode)
 {
 	struct machine *machine = machine_of(path);

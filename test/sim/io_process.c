@@ -104,6 +104,15 @@ int RAND_bytes(unsigned char *out, int len)
 
 /* ---- the end of a process that has found itself wrong ---- */
 
+int process_raise(int signum) __asm__("raise");
+
+/* A node's signal would end all nodes; fail_stop goes on to _exit. */
+int process_raise(int signum)
+{
+	return sim_here() ? 0
+			  : (int)syscall(SYS_kill, syscall(SYS_getpid), signum);
+}
+
 _Noreturn void process_exit(int status) __asm__("_exit");
 
 /* The only good reason is a disk that fails. */

@@ -29,6 +29,9 @@
 #include "node/control/retire.h"
 #include "node/jobs/upkeep.h"
 
+/* Free bytes without which no replica is added. */
+#define REPLICAS_ROOM_MIN ((uint64_t)1024 * 1024)
+
 #define REPLICAS_RETRY_MS 1000 /* after a failure */
 
 struct replicas {
@@ -37,6 +40,7 @@ struct replicas {
 	struct timer retry;
 	struct task wake;
 	unsigned waking; /* atomic: the task is posted */
+	bool no_room;    /* on the disk, for the files of a new replica */
 	bool busy;
 	bool again; /* woken meanwhile */
 	bool stopped;
@@ -127,6 +131,8 @@ static void look_run(struct task *task)
 	struct store_env *env = replica_env(directory);
 	struct store_txn *txn;
 
+	replicas->no_room =
+		body_store_lacks(replicas->node->bodies, REPLICAS_ROOM_MIN);
 	replicas->made = NULL;
 	replicas->unwanted = NULL;
 	replicas->wanted = (struct identity_replica){ 0 };
@@ -304,6 +310,10 @@ static void looked(struct task *task)
 			  "reached the limit of %u groups",
 			  replicas->wanted.group, NODE_GROUPS_MAX);
 		round_end(replicas, ERR_LIMIT);
+		return;
+	}
+	if (replicas->no_room) {
+		round_end(replicas, ERR_FULL);
 		return;
 	}
 	identity_put_replica(&node->identity, &replicas->wanted);

@@ -16,6 +16,7 @@
 #include "node/core/node_groups.h"
 #include "node/core/quarantine.h"
 #include "store/pages/flag_file.h"
+#include "node/core/room.h"
 
 struct retire {
 	struct node *node;
@@ -105,14 +106,21 @@ static void place_run(struct task *task)
 	const char *path = buf_cstr(&retire->path);
 
 	io_strand_free(&group->applier);
-	if (retire->parked &&
-	    flag_file_set(io_disk(), path, QUARANTINE_PARKED_FILE) != ERR_NONE)
+	do {
+		retire->err = retire->parked
+				      ? flag_file_set(io_disk(), path,
+						      QUARANTINE_PARKED_FILE)
+				      : ERR_NONE;
+	} while (node_make_room(retire->node, retire->err));
+	if (retire->err)
 		LOG_WARN("%s: cannot mark the replica as parked; the sweep "
 			 "will not keep its messages",
 			 path);
-	retire->err = quarantine_place(retire->node->settings->data,
-				       group->number, group->raft_id,
-				       &retire->parent, &retire->quarantine);
+	do {
+		retire->err = quarantine_place(
+			retire->node->settings->data, group->number,
+			group->raft_id, &retire->parent, &retire->quarantine);
+	} while (node_make_room(retire->node, retire->err));
 	task_post(io_loop_executor(retire->node->log), task, discard_run);
 }
 

@@ -16,6 +16,7 @@
 #include "io/disk.h"
 #include "node/core/node.h"
 #include "node/core/node_peers.h"
+#include "node/core/room.h"
 
 struct keeper {
 	struct node *node;
@@ -59,8 +60,10 @@ static void write_copy(struct task *task)
 	struct keeper *keeper = container_of(task, struct keeper, task);
 	const struct node *node = keeper->node;
 
-	keeper->err =
-		identity_write(io_disk(), node->settings->data, &keeper->copy);
+	do {
+		keeper->err = identity_write(io_disk(), node->settings->data,
+					     &keeper->copy);
+	} while (node_make_room(node, keeper->err));
 	task_post(io_loop_executor(node->main), task, written);
 }
 

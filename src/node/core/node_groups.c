@@ -31,6 +31,7 @@
 #include "node/core/quarantine.h"
 #include "node/core/remotes.h"
 #include "node/core/roster.h"
+#include "node/core/room.h"
 #include "raft/net/read_peers.h"
 #include "raft/replica/replica_checkpoint.h"
 #include "raft/replica/replica_report.h"
@@ -205,7 +206,9 @@ enum err node_group_open(struct node *node,
 	options.has_peers = identity->group == 0 &&
 			    options.log_end == REPLICA_LOG_DAMAGED &&
 			    roster_has_others(node);
-	err = replica_open(&options, &replica);
+	do {
+		err = replica_open(&options, &replica);
+	} while (node_make_room(node, err));
 	if (!err && identity->group)
 		replica_enable_audit(replica);
 	if (!err)
@@ -298,11 +301,17 @@ static enum err bodies_begin(struct node *node, struct buf *why)
 		.client_disk = io_read_guard_disk(node->read_guard),
 	};
 	struct buf path = { 0 };
+	struct buf reserve = { 0 };
 	enum err err;
 
 	path_of(node, "bodies", &path);
 	options.path = buf_cstr(&path);
-	err = body_store_open(&options, &node->bodies);
+	path_of(node, NODE_RESERVE_NAME, &reserve);
+	options.reserve = buf_cstr(&reserve);
+	do {
+		err = body_store_open(&options, &node->bodies);
+	} while (node_make_room(node, err));
+	buf_fini(&reserve);
 	if (err)
 		buf_printf(why, "%s: %s", buf_cstr(&path), open_err_text(err));
 	buf_fini(&path);
@@ -362,7 +371,10 @@ enum err node_groups_open(struct node *node, struct buf *why)
 	MUST(!node->storage);
 	node->storage = mem_zalloc(1, sizeof(*node->storage));
 	__atomic_add_fetch(&node->identity.start, 1, __ATOMIC_SEQ_CST);
-	err = identity_write(io_disk(), node->settings->data, &node->identity);
+	do {
+		err = identity_write(io_disk(), node->settings->data,
+				     &node->identity);
+	} while (node_make_room(node, err));
 	if (!err)
 		err = take_clean_mark(node);
 	if (err) {

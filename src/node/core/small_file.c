@@ -3,6 +3,8 @@
  */
 #include "node/core/small_file.h"
 
+#include "store/spare_file.h"
+
 static enum err read_all(struct disk *disk, int fd, size_t max, struct buf *out)
 {
 	uint64_t size = 0;
@@ -66,8 +68,13 @@ enum err small_file_replace(struct disk *disk, const char *directory,
 	err = write_all(disk, buf_cstr(&temporary), octets);
 	if (!err)
 		err = disk->rename(disk, buf_cstr(&temporary), buf_cstr(&path));
+	if (err == ERR_FULL)
+		err = spare_file_replace(disk, directory, buf_cstr(&path),
+					 octets);
 	if (!err)
 		err = disk->sync_dir(disk, directory);
+	if (!err)
+		spare_file_prepare(disk, buf_cstr(&path), octets.len);
 	buf_fini(&temporary);
 	buf_fini(&path);
 	return err;

@@ -4,9 +4,9 @@
  * For each group that is due: FIND a batch on a worker -> EXPUNGE it -> FIND
  * ...
  *
- * The leader handles expiry. Any replica handles a lack of space, because the
- * leader may have enough. UIDs are never reused, so a batch from a stale
- * replica does no harm. After a failure the next round tries again.
+ * The leader handles expiry, and a lack of space that blocks the group. UIDs
+ * are never reused, so a batch from a stale replica does no harm. After a
+ * failure the next round tries again.
  */
 #include "node/jobs/expiry.h"
 
@@ -18,6 +18,7 @@
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
+#include "node/jobs/shortage.h"
 
 #define EXPIRY_SPACE_MS 2000        /* between checks for a lack of space */
 #define EXPIRY_ROUND_MS (60 * 1000) /* between searches for expired mail */
@@ -39,8 +40,10 @@ struct expiry {
 
 	/* this pass over the groups */
 	bool expires;
-	uint64_t now_ms; /* wall clock */
-	unsigned place;  /* of the next group in node->groups */
+	bool blocked;     /* some group lacks space */
+	bool was_blocked; /* in the previous pass */
+	uint64_t now_ms;  /* wall clock */
+	unsigned place;   /* of the next group in node->groups */
 
 	/* this group */
 	struct node_group *group;
@@ -145,7 +148,7 @@ static void end_group(struct expiry *expiry)
 {
 	if (expiry->full && expiry->destroyed > 0)
 		LOG_WARN("group %u: destroyed %llu expunged messages before "
-			 "store.keep_expunged was over, because this node has "
+			 "store.keep_expunged was over, because the group has "
 			 "no space left",
 			 expiry->group->number,
 			 (unsigned long long)expiry->destroyed);
@@ -197,13 +200,15 @@ static void found(struct task *task)
 static bool begin_group(struct expiry *expiry, struct node_group *group)
 {
 	struct replica_status status;
-	struct body_stats bodies;
+	bool blocked;
 
 	if (!group->replica || !replica_is_whole(group->replica))
 		return false;
 	replica_get_status(group->replica, &status);
-	body_store_get_stats(expiry->node->bodies, &bodies);
-	expiry->full = status.full || bodies.full;
+	/* The retained log and the sweep get the time of one pass first. */
+	blocked = shortage_blocks_group(expiry->node, group->replica);
+	expiry->blocked |= blocked;
+	expiry->full = blocked && expiry->was_blocked;
 	expiry->group = group;
 	expiry->mailbox = MAILGROUP_KEPT_BIT;
 	expiry->uid = 0;
@@ -234,6 +239,8 @@ static void fired(struct timer *timer)
 	uint64_t mono_ms = clock_mono_ms(clock);
 
 	expiry->busy = true;
+	expiry->was_blocked = expiry->blocked;
+	expiry->blocked = false;
 	expiry->expires = mono_ms >= expiry->next_round_ms;
 	if (expiry->expires)
 		expiry->next_round_ms =

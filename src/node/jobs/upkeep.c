@@ -395,6 +395,7 @@ void upkeep_reclaim(struct upkeep *upkeep)
 {
 	uint64_t now = clock_mono_ms(io_loop_clock(upkeep->node->main));
 
+	body_store_doubt_space(upkeep->node->bodies);
 	if (now >= upkeep->reclaim_at_ms &&
 	    count_changes(upkeep->node) != upkeep->swept_changes)
 		(void)!upkeep_sweep(upkeep, NULL, NULL);

@@ -79,10 +79,34 @@ void replica_park(struct replica *replica, const char *why)
 
 /* ---- what raft and the applier tell ---- */
 
-uint64_t replica_log_limit(const struct replica *replica)
+/* Bytes of entries that a group keeps while the WAL cannot get new files. */
+#define LOG_CRAMPED_MAX (8 * 1024)
+#define LOG_CRAMPED_LAG 4 /* entries that a follower may then be behind */
+
+static bool followers_are_close(struct replica *replica)
 {
-	return sizes_budget_limit(replica->options.log_budget,
-				  replica->log_counted, REPLICA_LOG_MAX);
+	const struct raft_configuration *conf = compat_conf(&replica->raft);
+
+	for (unsigned i = 0; i < conf->n; i++)
+		if (conf->servers[i].id != replica->options.raft_id &&
+		    replica_io_matched(&replica->io, conf->servers[i].id) +
+				    LOG_CRAMPED_LAG <
+			    replica->applier.handed)
+			return false;
+	return true;
+}
+
+/* Entries in memory also keep their WAL files from being reused. */
+uint64_t replica_log_limit(struct replica *replica)
+{
+	const struct wal *wal = replica->options.wal;
+
+	if (wal_is_cramped(wal) && (!atomic_load(&replica->published.leader) ||
+				    followers_are_close(replica)))
+		return LOG_CRAMPED_MAX;
+	return sizes_budget_limit(
+		replica->options.log_budget, replica->log_counted,
+		wal_is_short(wal) ? SIZES_SHARE_MIN : REPLICA_LOG_MAX);
 }
 
 /* Memory is counted in octets, raft counts entries: see that it cuts. */

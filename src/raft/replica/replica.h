@@ -92,7 +92,7 @@ struct replica_hooks {
 
 	/*
 	 * A write or sync of the environment failed, or the core gave itself
-	 * up (R5, R8). On any executor. NULL: log the text and _exit(1).
+	 * up (R5, R8). On any executor. NULL: fail_stop.
 	 */
 	void (*fail)(void *arg, const char *text);
 };

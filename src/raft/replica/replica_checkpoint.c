@@ -163,6 +163,10 @@ void replica_checkpoint_kick(struct replica *replica)
 
 	if (replica->env == NULL || replica->import.renews)
 		return;
+	if (!replica->checkpointing && replica->checkpoint_err == ERR_FULL &&
+	    replica_now(replica) - replica->checkpoint_begun_ms <
+		    REPLICA_CHECKPOINT_TICK_MS / 2)
+		return;
 	if (store_checkpoint_presses(replica->env))
 		checkpoint_ask(replica);
 	if (replica->checkpoint_wanted == 0)

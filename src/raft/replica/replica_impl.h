@@ -632,6 +632,6 @@ void replica_inline_save_end(struct replica *replica);
 /* ---- replica.c ---- */
 
 /* Bytes of entries that this group may keep in memory now. */
-uint64_t replica_log_limit(const struct replica *replica);
+uint64_t replica_log_limit(struct replica *replica);
 
 #endif

@@ -17,6 +17,7 @@
 #include "base/panic.h"
 #include "raft/apply/missing.h"
 #include "raft/apply/scrub.h"
+#include "store/checkpoint.h"
 
 /*
  * Model step B2 (test/model/bodies.c). Of the newest configuration, committed
@@ -32,7 +33,10 @@ static bool is_majority(const struct replica *replica,
 
 bool replica_is_full(const struct replica *replica)
 {
+	const struct store_env *env = atomic_load(&replica->published.env);
+
 	return wal_is_full(replica->options.wal) ||
+	       (env != NULL && store_env_lacks_space(env)) ||
 	       atomic_load(&replica->applier.is_full);
 }
 
@@ -43,6 +47,10 @@ bool replica_is_full_for(const struct replica *replica, uint16_t kind,
 
 	if (!replica_is_full(replica))
 		return false;
+	/* The rest of the log is for elections, without which nothing is read.
+	 */
+	if (wal_is_nearly_spent(replica->options.wal))
+		return kind >= COMMAND_FSM_FIRST || kind == COMMAND_SCRUB;
 	if (kind < COMMAND_FSM_FIRST)
 		return false;
 	if (fsm->keeps_size != NULL && fsm->keeps_size(kind, body))

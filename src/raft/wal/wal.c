@@ -148,7 +148,7 @@ enum err wal_open(const struct wal_options *options, struct wal **wal_r,
 		wal_close(&wal);
 		return err;
 	}
-	wal_space_kick(wal);
+	wal_space_start(wal);
 	*wal_r = wal;
 	return ERR_NONE;
 }

@@ -91,7 +91,7 @@ struct wal_options {
 
 	bool clean; /* its last process stopped it: all of it is durable */
 
-	wal_fail *fail; /* NULL: log the text and _exit(1) */
+	wal_fail *fail; /* NULL: fail_stop */
 	void *fail_arg;
 	struct wal_witness witness;
 };
@@ -125,6 +125,27 @@ bool wal_is_full(const struct wal *wal);
 
 /* Half of `min_free` (at most of WAL_MIN_FREE) is free, and a file fits. */
 bool wal_has_reserve(const struct wal *wal);
+
+/* Less than twice `min_free` is free, and no retained file is left to go. */
+bool wal_is_short(const struct wal *wal);
+
+/* No further file fits on the disk: the log lives on the files that it has. */
+bool wal_is_cramped(const struct wal *wal);
+
+/* There is no space for a next file, and most of the current one is used. */
+bool wal_is_nearly_spent(const struct wal *wal);
+
+/* Writes wait for disk space. From any executor. */
+bool wal_is_starved(const struct wal *wal);
+
+/*
+ * Whether the disk refuses data although it reports free space, as under a
+ * quota. The log then counts none as free. From any executor.
+ */
+void wal_set_denied(struct wal *wal, bool denied);
+
+/* A file in the log's directory that may be deleted to make room. */
+#define WAL_BALLAST_NAME "ballast"
 
 /* Octets of released files that holds may keep beyond `keep_bytes`. */
 #define WAL_HOLD_MAX (1ull << 30)

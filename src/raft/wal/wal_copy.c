@@ -134,6 +134,32 @@ static unsigned chain_length(const struct wal *wal)
 	return length;
 }
 
+/* Bytes of the log that copying would take: each run is a batch. */
+static uint64_t copy_cost(const struct wal *wal,
+			  const struct wal_segment *oldest)
+{
+	uint64_t end = oldest->head.start + oldest->head.size;
+	uint64_t cost = 0;
+
+	for (size_t i = 0; i < wal->group_count; i++) {
+		const struct wal_group *group = wal->groups[i];
+
+		for (size_t j = 0; j < group->run_count; j++)
+			if (group->runs[j].lsn < end)
+				cost += group->runs[j].size + WAL_BLOCK;
+	}
+	return cost;
+}
+
+/* A log that cannot grow copies early, and only what gains room. */
+static bool copy_is_due(const struct wal *wal, const struct wal_segment *oldest)
+{
+	if (!wal->cramped)
+		return chain_length(wal) > WAL_CHAIN_MAX;
+	return oldest != wal->current && !wal->next_failed &&
+	       copy_cost(wal, oldest) < oldest->head.size / 2;
+}
+
 void wal_copy_kick(struct wal *wal)
 {
 	struct wal_copy *copy = &wal->copy;
@@ -141,7 +167,7 @@ void wal_copy_kick(struct wal *wal)
 		LIST_ENTRY(wal->segments.next, struct wal_segment, link);
 
 	if (copy->segment != NULL || wal->failed || wal->stopping ||
-	    chain_length(wal) <= WAL_CHAIN_MAX)
+	    !copy_is_due(wal, segment))
 		return;
 	for (size_t i = 0; i < wal->group_count; i++) {
 		const struct wal_run *run = run_in(wal->groups[i], segment);

@@ -6,7 +6,7 @@
  * file system a journal commit, twice the time of the write itself. A released
  * file is taken over as it is: its old records have other lsns. Then it gets
  * its head, is synced, and gets its final name. A crash on the way leaves a
- * "spare" that the next start removes.
+ * "spare" that the next start zeroes and uses.
  */
 #include "raft/wal/wal_internal.h"
 
@@ -19,7 +19,7 @@
 #define ZERO_CHUNK (1024 * 1024)
 
 static const char spare_name[] = "spare";
-static const char ballast_name[] = "ballast";
+static const char ballast_name[] = WAL_BALLAST_NAME;
 
 /* The path of a file in the log's directory. */
 static char *file_path(const struct wal_place *place, const char *name)
@@ -164,14 +164,20 @@ static enum err spare_fresh(const struct wal_place *place, uint64_t size,
 			    int *fd_r)
 {
 	struct disk *disk = place->disk;
-	enum err err = unlink_name(place, spare_name);
+	uint64_t present = 0;
+	enum err err = open_name(place, spare_name, DISK_CREATE, fd_r);
 
+	if (err == ERR_NONE)
+		err = disk->size(disk, *fd_r, &present);
+	if (err == ERR_NONE && present > size)
+		err = disk->truncate(disk, *fd_r, size);
+	/* A dead process may have renamed it; see rename_to_spare. */
+	if (err == ERR_NONE && present > 0)
+		err = sync_dir(place);
 	if (err != ERR_NONE)
 		return err;
-	err = open_name(place, spare_name, DISK_NEW, fd_r);
-	if (err != ERR_NONE)
-		return err;
-	err = disk->allocate(disk, *fd_r, size);
+	if (present < size)
+		err = disk->allocate(disk, *fd_r, size);
 	if (err != ERR_NONE)
 		return err;
 	return fresh_zero(place, *fd_r, size);
@@ -181,18 +187,30 @@ static enum err spare_fresh(const struct wal_place *place, uint64_t size,
  * The rename is made durable before the new head is written: otherwise a crash
  * could leave the old name in front of the new head.
  */
-static enum err spare_recycled(const struct wal_place *place, uint64_t start,
-			       int *fd_r)
+static enum err rename_to_spare(const struct wal_place *place, const char *name)
 {
-	char *from = segment_path(place, start);
+	char *from = file_path(place, name);
 	char *to = file_path(place, spare_name);
 	enum err err = place->disk->rename(place->disk, from, to);
 
 	mem_free(from);
 	mem_free(to);
-	if (err != ERR_NONE)
-		return err;
-	err = sync_dir(place);
+	return err == ERR_NONE ? sync_dir(place) : err;
+}
+
+enum err wal_file_set_aside(const struct wal_place *place, uint64_t start)
+{
+	char name[WAL_SEGMENT_NAME_SIZE];
+
+	wal_segment_name(start, name);
+	return rename_to_spare(place, name);
+}
+
+static enum err spare_recycled(const struct wal_place *place, uint64_t start,
+			       int *fd_r)
+{
+	enum err err = wal_file_set_aside(place, start);
+
 	if (err != ERR_NONE)
 		return err;
 	return open_name(place, spare_name, DISK_WRITE, fd_r);
@@ -278,7 +296,7 @@ enum err wal_ballast_make(const struct wal_place *place, uint64_t size)
 	return err;
 }
 
-enum err wal_ballast_drop(const struct wal_place *place)
+enum err wal_ballast_use(const struct wal_place *place)
 {
-	return unlink_name(place, ballast_name);
+	return rename_to_spare(place, ballast_name);
 }

@@ -29,7 +29,7 @@
 #define WAL_CHAIN_MAX 4
 
 /* How often free space is looked at, and a full disk tried again. */
-#define WAL_SPACE_MS 10000
+#define WAL_SPACE_MS 1000
 #define WAL_RETRY_MS 1000
 #define WAL_FULL_MS 200 /* while it is below the limit */
 
@@ -83,7 +83,11 @@ must_use enum err wal_file_zero(const struct wal_place *place, int fd,
 /* Reserves `size` octets against a full disk; there already: nothing. */
 must_use enum err wal_ballast_make(const struct wal_place *place,
 				   uint64_t size);
-must_use enum err wal_ballast_drop(const struct wal_place *place);
+
+/* The next wal_file_make uses the blocks of the ballast, or of a log file. */
+must_use enum err wal_ballast_use(const struct wal_place *place);
+must_use enum err wal_file_set_aside(const struct wal_place *place,
+				     uint64_t start);
 
 /* ---- wal_write.c: the writer ---- */
 
@@ -214,12 +218,20 @@ struct wal {
 	int made_fd;
 	enum err made_err;
 	bool ballast_gone;
+	bool ballast_unsure; /* the disk was full: it may have been deleted */
 	uint64_t free_space;
 
 	bool space_due; /* free space is to be looked at */
 	bool full;
 	bool reserve_spent; /* see wal_has_reserve */
-	bool last_try;      /* to make the next file, which is needed now */
+	bool is_short;      /* see wal_is_short */
+	bool cramped;       /* see wal_is_cramped */
+	bool has_spare;     /* the scan has set a file aside for the next one */
+	bool next_failed;   /* there was no space for the next file */
+	bool next_wanted;   /* a batch waits for it */
+	_Atomic bool starved; /* both */
+	_Atomic bool denied;  /* see wal_set_denied */
+	uint64_t keep_limit;  /* `keep_bytes`, as far as the disk allows */
 	struct timer space;
 
 	struct wal_copy copy;
@@ -253,6 +265,9 @@ void wal_kick(struct wal *wal);
 /* ---- wal_space.c ---- */
 
 void wal_space_init(struct wal *wal);
+
+/* After the scan; blocks. */
+void wal_space_start(struct wal *wal);
 
 /* No batch is out: makes the next file ready, removes old ones. */
 void wal_space_kick(struct wal *wal);

@@ -403,7 +403,10 @@ static enum err drop_unreached(struct scan *scan, struct wal_segment *last)
 			wal->segments.prev, struct wal_segment, link);
 
 		wal_file_close(&wal->place, &segment->fd);
-		err = wal_file_remove(&wal->place, segment->head.start);
+		err = wal_file_set_aside(&wal->place, segment->head.start);
+		wal->has_spare = err == ERR_NONE;
+		if (err == ERR_FULL)
+			err = wal_file_remove(&wal->place, segment->head.start);
 		list_remove(&segment->link);
 		mem_free(segment);
 	}

@@ -6,10 +6,9 @@
  * once a batch in that newer file is durable. Only then it may be overwritten:
  * until that moment a restart would begin with it.
  *
- * The disk gets full: a ballast file gives its octets back, so that the log
- * can go on for the records that must be written while leaders refuse
- * proposals (R13). When there is no next file at all, not even at a last try,
- * the process ends.
+ * As the disk fills up, retained files go first. When no new file fits, the
+ * ballast becomes one, and the log cycles through the files that it has. If
+ * there is no next file even so, writes wait until there is space.
  */
 #include "raft/wal/wal_internal.h"
 
@@ -17,6 +16,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
+
+/* Released files that stay on a full disk, to become the next ones. */
+#define KEPT_FOR_REUSE 2
 
 /* ---- on the pool ---- */
 
@@ -46,14 +48,15 @@ static enum err job_make(struct wal *wal)
 	if (wal->make.head.size == 0)
 		return ERR_NONE;
 	err = wal_file_make(&wal->place, &wal->make, &wal->made_fd);
-	if (err != ERR_FULL || wal->ballast_gone)
+	if (err != ERR_FULL)
 		return err;
-	LOG_ERROR("%s: the disk is full; deleting the ballast file to make "
-		  "room; free some disk space",
-		  wal->place.path);
 	wal->ballast_gone = true;
-	if (wal_ballast_drop(&wal->place) != ERR_NONE)
+	if (wal_ballast_use(&wal->place) != ERR_NONE)
 		return ERR_FULL;
+	LOG_ERROR("%s: the disk is full; the log continues in the ballast "
+		  "file; free some disk space",
+		  wal->place.path);
+	wal->make.recycle = 0;
 	return wal_file_make(&wal->place, &wal->make, &wal->made_fd);
 }
 
@@ -64,13 +67,16 @@ static enum err job_ballast(struct wal *wal)
 	enum err err =
 		disk->free_space(disk, wal->place.path, &wal->free_space);
 
-	if (err != ERR_NONE || !wal->ballast_gone)
+	if (atomic_load(&wal->denied))
+		wal->free_space = 0;
+	wal->ballast_unsure |= wal->free_space < wal->min_free;
+	if (err != ERR_NONE || !(wal->ballast_gone || wal->ballast_unsure))
 		return err;
 	if (wal->free_space < wal->min_free + wal->segment_size)
 		return ERR_NONE;
 	err = wal_ballast_make(&wal->place, wal->segment_size);
-	if (err == ERR_NONE)
-		wal->ballast_gone = false;
+	wal->ballast_gone = err != ERR_NONE;
+	wal->ballast_unsure = false;
 	return err == ERR_FULL ? ERR_NONE : err;
 }
 
@@ -104,7 +110,8 @@ static void next_set(struct wal *wal)
 	next->fd = wal->made_fd;
 	wal->made_fd = -1;
 	wal->next = next;
-	wal->last_try = false;
+	wal->next_failed = false;
+	wal->next_wanted = false;
 	if (!list_empty(&wal->queue))
 		wal_kick(wal);
 }
@@ -115,6 +122,32 @@ static void full_set(struct wal *wal, bool full)
 		LOG_WARN("%s: free disk space is %s the limit", wal->place.path,
 			 full ? "below" : "above");
 	wal->full = full;
+}
+
+/* Retained files leave twice `min_free`, so they go before mail is refused. */
+static void limits_set(struct wal *wal, uint64_t free_space)
+{
+	uint64_t least = KEPT_FOR_REUSE * wal->segment_size;
+	uint64_t wanted = 2 * wal->min_free;
+	uint64_t lack = free_space < wanted ? wanted - free_space : 0;
+
+	wal->cramped = free_space < wal->segment_size;
+	wal->is_short = lack > 0 && wal->kept_bytes <= least;
+	wal->keep_limit = wal->keep_bytes;
+	if (lack == 0 && !wal->cramped)
+		return;
+	wal->keep_limit =
+		wal->kept_bytes > least + lack ? wal->kept_bytes - lack : least;
+	if (wal->keep_limit > wal->keep_bytes && !wal->cramped)
+		wal->keep_limit = wal->keep_bytes;
+}
+
+static void starved_set(struct wal *wal, bool starved)
+{
+	if (atomic_exchange(&wal->starved, starved) != starved && starved)
+		LOG_ERROR("%s: no space is left for the log; this node stores "
+			  "no changes until disk space is freed",
+			  wal->place.path);
 }
 
 static void file_done(struct task *task)
@@ -135,13 +168,17 @@ static void file_done(struct task *task)
 		 retry || wal->ballast_gone || wal->free_space < wal->min_free);
 	wal->reserve_spent = retry || wal->free_space < reserve / 2 ||
 			     wal->free_space < wal->segment_size;
-	if (retry && !wal->writing && !list_empty(&wal->queue))
-		wal_space_missing(wal);
+	wal->next_failed |= retry;
+	starved_set(wal, wal->next_failed && wal->next_wanted);
+	limits_set(wal, retry ? 0 : wal->free_space);
+	if (wal->cramped && !wal->writing)
+		wal_copy_kick(wal);
 	if (!wal->stopping && !wal->file_busy)
 		timer_set(wal->timers, &wal->space,
 			  retry       ? WAL_RETRY_MS
 			  : wal->full ? WAL_FULL_MS
 				      : TUNED(wal_space_ms, WAL_SPACE_MS));
+	wal_space_kick(wal);
 	wal_maybe_stopped(wal);
 }
 
@@ -178,7 +215,14 @@ static bool may_drop(struct wal *wal, const struct wal_segment *segment)
 	atomic_store(&wal->drop_below,
 		     segment->head.start + segment->head.size);
 	return atomic_load(&wal->holds) == 0 || wal->full ||
-	       wal->kept_bytes - wal->keep_bytes > WAL_HOLD_MAX;
+	       wal->kept_bytes > wal->keep_bytes + WAL_HOLD_MAX;
+}
+
+/* A file is to be made, and should take no new space. */
+static bool wants_reuse(const struct wal *wal)
+{
+	return (wal->is_short || wal->cramped) && wal->make.head.size != 0 &&
+	       wal->make.recycle == 0 && !wal->has_spare && wal->kept_bytes > 0;
 }
 
 /*
@@ -190,7 +234,7 @@ static bool may_drop(struct wal *wal, const struct wal_segment *segment)
  */
 static void drop_kept(struct wal *wal)
 {
-	while (wal->kept_bytes > wal->keep_bytes) {
+	while (wal->kept_bytes > wal->keep_limit || wants_reuse(wal)) {
 		struct wal_segment *segment =
 			LIST_ENTRY(wal->kept.next, struct wal_segment, link);
 
@@ -219,6 +263,22 @@ static bool job_may_begin(const struct wal *wal)
 	return !wal->failed && !wal->stopping;
 }
 
+static uint64_t current_left(const struct wal *wal)
+{
+	return wal->current->head.start + wal->current->head.size - wal->at;
+}
+
+/*
+ * The later the next file is made, the more files its head releases. A log
+ * that cannot grow depends on that.
+ */
+static bool next_is_due(const struct wal *wal)
+{
+	return wal->next == NULL &&
+	       (!wal->cramped || wal->next_wanted ||
+		current_left(wal) < wal->current->head.size / 2);
+}
+
 void wal_space_kick(struct wal *wal)
 {
 	struct wal_segment_head *head = &wal->make.head;
@@ -229,7 +289,7 @@ void wal_space_kick(struct wal *wal)
 	/* Of the last job: the worker writes it while one is under way. */
 	waits = wal->made_err == ERR_FULL && timer_is_set(&wal->space);
 	wal->make = (struct wal_make){ 0 };
-	if (wal->next == NULL && !waits) {
+	if (next_is_due(wal) && !waits) {
 		head->log_id = wal->log_id;
 		head->start =
 			wal->current->head.start + wal->current->head.size;
@@ -237,6 +297,8 @@ void wal_space_kick(struct wal *wal)
 		head->needed = needed(wal);
 	}
 	drop_kept(wal);
+	if (head->size != 0)
+		wal->has_spare = false;
 	if (head->size == 0 && list_empty(&wal->drop) && !wal->space_due)
 		return;
 	wal->space_due = false;
@@ -269,13 +331,11 @@ void wal_space_switched(struct wal *wal)
 void wal_space_missing(struct wal *wal)
 {
 	PROBE("wal: writing waits for the next file");
-	if (wal->file_busy || wal->made_err != ERR_FULL)
+	if (wal->stopping && !wal->file_busy)
+		starved_set(wal, true);
+	if (wal->next_wanted)
 		return;
-	if (wal->last_try) {
-		space_die(wal, "no space for the next file", ERR_FULL);
-		return;
-	}
-	wal->last_try = true;
+	wal->next_wanted = true;
 	timer_stop(wal->timers, &wal->space);
 	wal_space_kick(wal);
 }
@@ -291,4 +351,42 @@ static void space_fire(struct timer *timer)
 void wal_space_init(struct wal *wal)
 {
 	timer_init(&wal->space, space_fire);
+}
+
+void wal_space_start(struct wal *wal)
+{
+	struct disk *disk = wal->place.disk;
+	uint64_t free_space;
+
+	/* If the disk cannot be asked, the first job reports it. */
+	if (disk->free_space(disk, wal->place.path, &free_space) != ERR_NONE)
+		free_space = UINT64_MAX;
+	limits_set(wal, free_space);
+	space_fire(&wal->space);
+}
+
+bool wal_is_short(const struct wal *wal)
+{
+	return wal->is_short;
+}
+
+bool wal_is_cramped(const struct wal *wal)
+{
+	return wal->cramped;
+}
+
+bool wal_is_nearly_spent(const struct wal *wal)
+{
+	return wal->next_failed &&
+	       current_left(wal) < wal->current->head.size / 4;
+}
+
+bool wal_is_starved(const struct wal *wal)
+{
+	return atomic_load(&wal->starved);
+}
+
+void wal_set_denied(struct wal *wal, bool denied)
+{
+	atomic_store(&wal->denied, denied);
 }

@@ -87,6 +87,12 @@ static void swept(void *arg, const struct upkeep_result *result)
 		admin_fail(call, result->err,
 			   "cannot sweep: some groups cannot be read, so "
 			   "nothing was dropped; see `murderctl status`");
+	else if (result->err == ERR_FULL)
+		admin_fail(call, result->err,
+			   "the sweep has freed %llu bytes, but has no room to "
+			   "go on: the disk is full and the node's reserve is "
+			   "used up; free a few MiB on that disk",
+			   (unsigned long long)result->octets);
 	else if (result->err)
 		admin_fail(call, result->err, "sweep: %s",
 			   err_text(result->err));

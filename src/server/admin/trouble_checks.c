@@ -114,6 +114,11 @@ static void check_disk_full(const struct node *node,
 		return;
 	buf_printf(out, "the disk is full, so new mail is refused (%s: ",
 		   node->settings->data);
+	if (body_store_is_denied(node->bodies)) {
+		buf_add_str(out,
+			    "no inodes are left, or a disk quota is reached)");
+		return;
+	}
 	if (facts->disk_free != UINT64_MAX) {
 		units_format_size(facts->disk_free, out);
 		buf_add_str(out, " free, ");
@@ -435,8 +440,8 @@ const struct trouble_check trouble_checks[] = {
 	  "murderd" },
 	{ "disk_full", check_disk_full,
 	  "free disk space or enlarge the disk, expunge mail, or purge deleted "
-	  "mailboxes (`murderctl mailbox deleted`, `murderctl mailbox purge`); "
-	  "a lower store.wal_keep keeps fewer old log files" },
+	  "mailboxes (`murderctl mailbox deleted`, `murderctl mailbox "
+	  "purge`)" },
 	{ "map_full", check_map_full,
 	  "raise store.map_size and restart murderd, expunge mail, or purge "
 	  "deleted mailboxes (`murderctl mailbox purge`)" },

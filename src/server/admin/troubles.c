@@ -140,6 +140,8 @@ static void measure(struct task *task)
 	if (troubles->settles)
 		log_end_settle(troubles->node->log_end);
 	troubles->measured = body_store_check_space(troubles->node->bodies);
+	wal_set_denied(troubles->node->wal,
+		       body_store_is_denied(troubles->node->bodies));
 	task_post(io_loop_executor(troubles->node->main), task, measured);
 }
 

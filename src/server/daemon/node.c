@@ -16,6 +16,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
+#include "node/core/room.h"
 #include "server/admin/admin.h"
 #include "server/conn/capacity.h"
 #include "server/daemon/daemon_impl.h"
@@ -174,6 +175,18 @@ static void reload_monitor(void *arg, const struct node_event *event)
 	buf_fini(&why);
 }
 
+/* The socket needs an inode. */
+static enum err open_admin(struct node *node, struct buf *why)
+{
+	enum err err;
+
+	do {
+		buf_clear(why);
+		err = admin_open(node, why);
+	} while (node_make_room(node, err));
+	return err;
+}
+
 enum err node_start(struct node *node, const struct settings *settings,
 		    struct io_loop *main_loop, struct buf *why)
 {
@@ -211,7 +224,7 @@ enum err node_start(struct node *node, const struct settings *settings,
 	if (!err)
 		err = node_tls_open(node, why);
 	if (!err)
-		err = admin_open(node, why);
+		err = open_admin(node, why);
 	if (!err)
 		err = monitor_open(node, why);
 	if (!err && node->serving && node->identity.ready)

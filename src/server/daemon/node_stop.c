@@ -4,6 +4,7 @@
  */
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/panic.h"
 #include "io/notify.h"
 #include "io/stream.h"
 #include "node/control/retire.h"
@@ -26,6 +27,7 @@ struct node_stop {
 	struct task give_up_task;
 	unsigned waited_ms; /* for copies of mailboxes */
 	struct timer drain;
+	struct timer log_watch;
 	struct task task; /* back to the main loop */
 	struct loop_stop {
 		struct task task;
@@ -58,6 +60,7 @@ static void drain_admin(struct timer *timer)
 		timer_set(io_loop_timers(node->main), timer, DRAIN_MS);
 		return;
 	}
+	timer_stop(io_loop_timers(node->main), &stop->log_watch);
 	LOG_INFO("stopped");
 	node->stopped = true;
 	io_loop_stop(node->main);
@@ -206,6 +209,25 @@ static void stop_loop(struct task *task)
 	link_left(loop);
 }
 
+/*
+ * Writes that wait for disk space would hold up the stop for ever. None of them
+ * is acknowledged, so the node may end without them.
+ */
+static void watch_log(struct timer *timer)
+{
+	struct node_stop *stop =
+		container_of(timer, struct node_stop, log_watch);
+	struct node *node = stop->loops[0].node;
+
+	if (node->wal && wal_is_starved(node->wal) &&
+	    (stop->loops_left == 0 || atomic_load(&stop->gives_up))) {
+		LOG_INFO("stopped; the disk is full, so the next start will "
+			 "replay the log");
+		exit_at_once();
+	}
+	timer_set(io_loop_timers(node->main), timer, STOP_HANGUP_MS);
+}
+
 void daemon_stop(struct node *node)
 {
 	struct node_stop *stop;
@@ -222,6 +244,8 @@ void daemon_stop(struct node *node)
 	stop = mem_zalloc(1, sizeof(*stop));
 	daemon_of(node)->stop = stop;
 	stop->loops_left = node->server->loop_count;
+	timer_init(&stop->log_watch, watch_log);
+	timer_set(io_loop_timers(node->main), &stop->log_watch, STOP_HANGUP_MS);
 	node_unlisten(node);
 	admin_stop(node->server->admin);
 	node_protocols_stop(node);

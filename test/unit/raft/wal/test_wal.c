@@ -695,18 +695,24 @@ Test(wal, a_full_disk_is_told_before_the_log_ends)
 	bench_free(bench);
 }
 
-Test(wal, a_disk_that_stays_full_ends_the_process)
+Test(wal, writes_wait_while_the_disk_stays_full)
 {
 	struct wal_bench *bench = new_on_small_disk(52, 6);
 
 	bench_term(bench, 0, 1);
-	while (bench->failed == 0 && bench->issued < BENCH_OPS_MAX) {
+	while (!wal_is_starved(bench->wal)) {
+		cr_assert_lt(bench->issued, BENCH_OPS_MAX);
 		bench_append(bench, 0, 1, 3000);
 		bench_drain(bench);
 	}
-	cr_expect_eq(bench->failed, 1);
-	cr_expect(strstr(bench->fail_text, "no space left"));
+	cr_expect(wal_is_nearly_spent(bench->wal));
+	bench_wait(bench, 3 * WAL_RETRY_MS);
+	cr_expect_lt(bench->acked, bench->issued);
 	disk_sim_set_space(bench->disk, UINT64_MAX);
+	bench_wait(bench, WAL_RETRY_MS);
+	cr_expect_not(wal_is_starved(bench->wal));
+	cr_expect_eq(bench->acked, bench->issued);
+	cr_expect_eq(bench->failed, 0);
 	expect_right(bench_crash(bench, DISK_SIM_TEAR));
 	bench_free(bench);
 }

@@ -1,0 +1,92 @@
+/*
+ * The reserve (reserve.h). Its files are named 0, 1, ... and are used from the
+ * highest number down. A file gets its number once it is allocated.
+ */
+#include "store/reserve.h"
+
+#include "base/buf.h"
+
+static const char *file_path(struct buf *out, const char *directory,
+			     unsigned number)
+{
+	buf_clear(out);
+	buf_printf(out, "%s/%u", directory, number);
+	return buf_cstr(out);
+}
+
+enum err reserve_allocate(struct disk *disk, const char *path, uint64_t size)
+{
+	int fd;
+	enum err err = disk->open(disk, path, DISK_CREATE, &fd);
+
+	if (err)
+		return err;
+	err = disk->allocate(disk, fd, size);
+	disk->close(disk, fd);
+	if (err)
+		(void)!disk->unlink(disk, path);
+	return err;
+}
+
+/* The files are not synced, so a power failure may leave a short one. */
+static bool is_complete(struct disk *disk, const char *path)
+{
+	uint64_t size = 0;
+	int fd;
+
+	if (disk->open(disk, path, DISK_READ, &fd))
+		return false;
+	(void)!disk->size(disk, fd, &size);
+	disk->close(disk, fd);
+	return size == RESERVE_FILE_SIZE;
+}
+
+enum err reserve_fill(struct disk *disk, const char *directory, unsigned count)
+{
+	struct buf fresh = { 0 };
+	struct buf path = { 0 };
+	enum err err = disk->mkdir(disk, directory);
+
+	if (err == ERR_EXISTS)
+		err = ERR_NONE;
+	buf_printf(&fresh, "%s/new", directory);
+	for (unsigned i = 0; !err && i < count; i++) {
+		if (is_complete(disk, file_path(&path, directory, i)))
+			continue;
+		err = reserve_allocate(disk, buf_cstr(&fresh),
+				       RESERVE_FILE_SIZE);
+		if (!err)
+			err = disk->rename(disk, buf_cstr(&fresh),
+					   buf_cstr(&path));
+	}
+	buf_fini(&fresh);
+	buf_fini(&path);
+	return err;
+}
+
+bool reserve_release(struct disk *disk, const char *directory, unsigned keep)
+{
+	struct buf path = { 0 };
+	enum err err = ERR_NOTFOUND;
+
+	for (unsigned i = RESERVE_FILES_MAX; err == ERR_NOTFOUND && i > keep;
+	     i--)
+		err = disk->unlink(disk, file_path(&path, directory, i - 1));
+	buf_fini(&path);
+	return !err;
+}
+
+enum err reserve_take(struct disk *disk, const char *directory,
+		      const char *path)
+{
+	struct buf from = { 0 };
+	enum err err = ERR_NOTFOUND;
+
+	for (unsigned i = RESERVE_FILES_MAX; err == ERR_NOTFOUND && i > 0; i--)
+		err = disk->rename(disk, file_path(&from, directory, i - 1),
+				   path);
+	buf_fini(&from);
+	if (err == ERR_NOTFOUND)
+		return ERR_FULL;
+	return err ? err : disk->sync_dir(disk, directory);
+}

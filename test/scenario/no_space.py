@@ -1,0 +1,272 @@
+#!/usr/bin/env python3
+"""A disk with nothing free blocks none of its remedies. Needs root."""
+
+import contextlib
+import pathlib
+import signal
+import socket
+import time
+
+import backup_site as site
+import murder
+from cluster import Cluster
+from murder import noise, ok
+from small_disk import SETTINGS, Disk, SmallDisk, need_root
+
+test = murder.Tests()
+
+MIB = 1 << 20
+SMALL = 12000  # travels in the log, and is packed with others
+LARGE = 300000  # has a file of its own
+WAIT_S = 120
+TUNE = "wal_space_ms=200,upkeep_ms=200,checkpoint_age_ms=300"
+ROOMY = SETTINGS.replace('"4M"', '"16M"').replace('wal_keep = "2M";', "")
+
+
+def eventually(condition):
+    end = time.monotonic() + WAIT_S
+    while not condition():
+        assert time.monotonic() < end, "the condition never held"
+        time.sleep(0.05)
+
+
+def await_full(node, full=True):
+    eventually(lambda: full == any(
+        one["kind"] == "disk_full" for one in node.ctl("status")["troubles"]))
+
+
+def store(node, texts):
+    """Returns the messages by their UIDs."""
+    imap = node.imap("john")
+    imap.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    mail = {}
+    for text in texts:
+        answer = ok(imap.append("INBOX", None, None, text))[0]
+        mail[int(answer.split(b"]")[0].split()[-1])] = text
+    imap.logout()
+    return mail
+
+
+def begin(node, count, size):
+    node.user("john")
+    return store(node, (noise(n, size) for n in range(count)))
+
+
+def expunge(node, mail, uids):
+    imap = node.imap("john")
+    site.expunge(imap, "INBOX", ",".join(map(str, uids)))
+    imap.logout()
+    for uid in uids:
+        del mail[uid]
+
+
+def expect(node, mail):
+    imap = node.imap("john")
+    ok(imap.select("INBOX"))
+    data = ok(imap.uid("FETCH", "1:*", "(BODY.PEEK[])"))
+    assert [item[1] for item in data[::2]] == list(mail.values())
+    imap.logout()
+
+
+def expect_recovery(node, mail):
+    node.disk.make_room()
+    await_full(node, False)
+    mail.update(store(node, [noise(9000, SMALL), noise(9001, LARGE)]))
+    expect(node, mail)
+    node.verify()
+
+
+def size_of(node, pattern="bodies/*.seg"):
+    total = 0
+    for path in pathlib.Path(node.data).glob(pattern):
+        with contextlib.suppress(FileNotFoundError):
+            total += path.stat().st_size
+    return total
+
+
+def toggle_flags(node, count):
+    """Each change takes a block of the log."""
+    imap = node.imap("john")
+    ok(imap.select("INBOX"))
+    for n in range(count):
+        ok(imap.store("1", "+-"[n % 2] + "FLAGS.SILENT", r"(\Flagged)"))
+    imap.logout()
+
+
+@test
+def a_node_restarts_and_frees_mail_on_a_disk_that_is_kept_full():
+    with SmallDisk(ROOMY, TUNE) as node:
+        mail = begin(node, 10, LARGE)
+        mail.update(store(node, [noise(100, SMALL)]))
+        with node.disk.kept_full():
+            for end in (node.kill, node.stop) * 2:
+                end()
+                node.disk.fill()
+                node.start()
+                expect(node, mail)
+            expunge(node, mail, range(1, 10))
+            eventually(lambda: size_of(node) < 2 * LARGE)
+        expect_recovery(node, mail)
+
+
+@test
+def a_segment_that_is_larger_than_the_reserve_is_compacted():
+    with SmallDisk(ROOMY, TUNE) as node:
+        mail = begin(node, 900, SMALL)
+        node.sweep()
+        before = size_of(node)
+        assert before * 3 // 4 > size_of(node, "reserve/*")
+        node.disk.fill()
+        await_full(node)
+        node.disk.fill()
+        expunge(node, mail, range(1, 451, 2))
+        eventually(lambda: expect(node, mail) or size_of(node) < before * 0.8)
+        node.kill()
+        node.start()
+        expect_recovery(node, mail)
+
+
+@test
+def a_crash_while_a_segment_is_shortened_loses_nothing():
+    if not murder.has_faults():
+        return
+    for point in ("sync", "checkpoint", "remove"):
+        with SmallDisk(ROOMY, TUNE) as node:
+            mail = begin(node, 400, SMALL)
+            expunge(node, mail, range(1, 201, 2))
+            node.stop()
+            before = size_of(node)
+            node.disk.fill()
+            node.try_start({"MURDER_CRASH_AT": f"compact_before_{point}:2"})
+            assert node.process.wait(WAIT_S) == site.CRASHED
+            node.disk.fill()
+            node.start()
+            eventually(lambda limit=before * 0.8: size_of(node) < limit)
+            expect_recovery(node, mail)
+
+
+@test
+def a_disk_without_inodes_is_full_and_can_be_freed():
+    with SmallDisk(ROOMY, TUNE) as node:
+        mail = begin(node, 200, SMALL)
+        for end in (node.stop, node.kill):
+            end()
+            node.disk.use_up_inodes()
+            node.start()
+            await_full(node)
+        assert "inodes" in str(node.ctl("status")["troubles"])
+        before = size_of(node)
+        node.disk.use_up_inodes()
+        expunge(node, mail, range(1, 201, 2))
+        node.sweep()
+        assert size_of(node) < before * 0.6
+        expect_recovery(node, mail)
+
+
+@test
+def a_quota_is_reported_and_mail_can_be_freed():
+    with murder.Node(settings=ROOMY, shim=True) as node:
+        mail = begin(node, 10, LARGE)
+        node.stop()
+        node.start({"MURDER_SHIM_FAIL": "allocate:*probe:1+:EDQUOT,"
+                    "write:*.tmp:1+:EDQUOT,write:*.seg:1+:EDQUOT"})
+        imap = node.imap("john")
+        assert imap.append("INBOX", None, None, noise(20, LARGE))[0] == "NO"
+        eventually(lambda: "quota" in str(node.ctl("status")["troubles"]))
+        expunge(node, mail, range(1, 10))
+        eventually(lambda: size_of(node) < 2 * LARGE)
+        expect(node, mail)
+
+
+@test
+def the_log_reuses_its_files_when_it_gets_no_new_ones():
+    with SmallDisk(ROOMY, TUNE) as node:
+        mail = begin(node, 3, LARGE)
+        with node.disk.kept_full():
+            await_full(node)
+            for _ in range(3):
+                toggle_flags(node, 600)
+                node.kill()
+                node.start()
+        expect_recovery(node, mail)
+
+
+@test
+def the_retained_log_gives_way_to_mail():
+    with SmallDisk(ROOMY, TUNE) as node:
+        mail = begin(node, 1, SMALL)
+        for first in range(1, 3000, 200):  # more than the disk holds
+            batch = store(node, (noise(first + n, SMALL) for n in range(200)))
+            expunge(node, batch, list(batch))
+            node.sweep()
+        expect(node, mail)
+
+
+def small_cluster():
+    settings = SETTINGS.replace("{", '{ keep_expunged = "7d";')
+    cluster = Cluster(0, settings)
+    cluster.nodes = [SmallDisk(settings, TUNE, cluster=True, init=n == 1,
+                               name=f"n{n}") for n in (1, 2, 3)]
+    return cluster
+
+
+def kept(node):
+    return node.ctl("unexpunge", "--user", "john", "--list")["count"]
+
+
+@test
+def one_full_node_stops_no_delivery_and_destroys_no_kept_mail():
+    with small_cluster() as cluster:
+        first, second, full = cluster.nodes
+        mail = begin(first, 6, SMALL)
+        expunge(first, mail, range(1, 6))
+        with full.disk.kept_full():
+            await_full(full)
+            log = pathlib.Path(full.log)
+            while "no space is left for the log" not in log.read_text():
+                assert len(mail) < 5000
+                mail.update(store(first, (noise(len(mail) + n, 300)
+                                          for n in range(100))))
+            mail.update(store(second, [noise(1, 300), noise(2, LARGE)]))
+            full.stop()
+            full.start()
+            assert kept(first) == 5
+        expect_recovery(full, mail)
+        assert kept(full) == 5
+        for node in (second, full):
+            node.disk.fill()
+        eventually(lambda: kept(first) == 0)
+
+
+@test
+def a_failed_log_write_ends_so_that_systemd_restarts_the_node():
+    with murder.Node(shim=True) as node:
+        node.stop()
+        if node.try_start({"MURDER_SHIM_FAIL": "write:wal/*.wal:1:EIO"}):
+            node.try_ctl("user", "add", "john", stdin="secret\n")
+        assert node.process.wait(WAIT_S) == -signal.SIGABRT
+        node.start()
+
+
+@test
+def prune_frees_a_backup_disk_with_nothing_free():
+    for use_up in (Disk.fill, Disk.use_up_inodes):
+        with site.directory() as top, murder.Node() as node, \
+                contextlib.closing(Disk(top)) as disk:
+            mail = begin(node, 0, 0)
+            for night in range(4):
+                texts = (noise(night * 6 + n, LARGE) for n in range(6))
+                mail.update(store(node, texts))
+                site.run(node, "backup", top / "b")
+            # One pack is unused; the others need more room than it frees.
+            expunge(node, mail, [*range(1, 7), *range(7, 25, 2)])
+            site.run(node, "backup", top / "b")
+            use_up(disk)
+            before = disk.free()
+            site.run(node, "backup", "prune", top / "b", "--keep", "1")
+            assert disk.free() - before > 3 * MIB
+            assert site.run(node, "backup", "verify", top / "b")["ok"]
+
+
+need_root()
+test.run()
