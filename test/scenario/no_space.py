@@ -141,7 +141,9 @@ def a_crash_while_a_segment_is_shortened_loses_nothing():
             assert node.process.wait(WAIT_S) == site.CRASHED
             node.disk.fill()
             node.start()
-            eventually(lambda limit=before * 0.8: size_of(node) < limit)
+            node.sweep()
+            # The crash may leave the unused end of a file of the reserve.
+            assert size_of(node) < before * 3 // 4 + MIB // 2
             expect_recovery(node, mail)
 
 
@@ -217,11 +219,11 @@ def kept(node):
 @test
 def one_full_node_stops_no_delivery_and_destroys_no_kept_mail():
     with small_cluster() as cluster:
-        first, second, full = cluster.nodes
-        mail = begin(first, 6, SMALL)
+        mail = begin(cluster[0], 6, SMALL)
+        full = cluster.leader(cluster[0].ctl("user", "show", "john")["group"])
+        first, second = (node for node in cluster.nodes if node is not full)
         expunge(first, mail, range(1, 6))
         with full.disk.kept_full():
-            await_full(full)
             log = pathlib.Path(full.log)
             while "no space is left for the log" not in log.read_text():
                 assert len(mail) < 5000

@@ -545,7 +545,7 @@ must_use enum err replica_leader_check(struct replica *replica,
 
 /* Below the limits of disk and map only what frees space goes (R13, F9). */
 bool replica_is_full(const struct replica *replica);
-bool replica_is_full_for(const struct replica *replica, uint16_t kind,
+bool replica_is_full_for(struct replica *replica, uint16_t kind,
 			 struct slice body);
 
 /* ---- replica_yield.c ---- */
@@ -558,6 +558,9 @@ void replica_yield_tick(struct replica *replica);
  * it is well; 0: none.
  */
 uint64_t replica_heir(struct replica *replica);
+
+/* It leads, and the other voters that have disk space are a majority. */
+bool replica_others_have_room(struct replica *replica);
 
 /* ---- replica_elect.c ---- */
 

@@ -40,7 +40,7 @@ bool replica_is_full(const struct replica *replica)
 	       atomic_load(&replica->applier.is_full);
 }
 
-bool replica_is_full_for(const struct replica *replica, uint16_t kind,
+bool replica_is_full_for(struct replica *replica, uint16_t kind,
 			 struct slice body)
 {
 	const struct replica_fsm *fsm = replica->options.fsm;
@@ -52,6 +52,10 @@ bool replica_is_full_for(const struct replica *replica, uint16_t kind,
 	if (wal_is_nearly_spent(replica->options.wal))
 		return kind >= COMMAND_FSM_FIRST || kind == COMMAND_SCRUB;
 	if (kind < COMMAND_FSM_FIRST)
+		return false;
+	/* It is about to hand over, and would get the entry as a follower. */
+	if (!atomic_load(&replica->applier.is_full) &&
+	    replica_others_have_room(replica))
 		return false;
 	if (fsm->keeps_size != NULL && fsm->keeps_size(kind, body))
 		return false;

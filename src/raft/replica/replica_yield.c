@@ -74,6 +74,7 @@ static void watch_disk(struct replica *replica, const struct compat_view *view)
 struct others {
 	unsigned voters; /* without this one */
 	unsigned well;   /* of them: they live, and so do their disks */
+	unsigned roomy;  /* of those: their disks are not full */
 	uint64_t heir;   /* raft id of one that could lead at once; 0: none */
 	uint64_t eldest; /* the lowest of these ids */
 };
@@ -98,6 +99,7 @@ static void look_at_voter(struct replica *replica, uint64_t raft_id,
 	if (heard == NULL || !is_well(replica, heard))
 		return;
 	others->well++;
+	others->roomy += !heard->report.full;
 	/* One full disk is no better than the other. */
 	if (replica_io_matched(&replica->io, raft_id) == last &&
 	    (!heard->report.full || is_unfit(&replica->yield))) {
@@ -129,6 +131,20 @@ uint64_t replica_heir(struct replica *replica)
 
 	replica_view(replica, &view);
 	return look_at_others(replica, &view).heir;
+}
+
+bool replica_others_have_room(struct replica *replica)
+{
+	struct compat_view view;
+	struct others others;
+
+	if (!replica_is_live(replica))
+		return false;
+	replica_view(replica, &view);
+	if (view.state != RAFT_LEADER)
+		return false;
+	others = look_at_others(replica, &view);
+	return others.roomy > (others.voters + 1) / 2;
 }
 
 bool replica_hand_over(struct replica *replica)
