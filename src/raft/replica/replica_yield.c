@@ -85,7 +85,7 @@ static bool is_well(const struct replica *replica,
 	const struct replica_report *report = &heard->report;
 
 	return heard->at_ms != 0 &&
-	       replica->yield.looked_ms - heard->at_ms < REPORT_FRESH_MS &&
+	       replica->yield.looked_ms < heard->at_ms + REPORT_FRESH_MS &&
 	       !report->parked && !report->importing && !report->stalls;
 }
 
