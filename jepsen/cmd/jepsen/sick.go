@@ -19,6 +19,7 @@ const sickHead = "| nemesis | faults | operations | result | verdict | commit | 
 func sick(ctx context.Context, arguments []string) (int, error) {
 	s := newSettings("sick")
 	s.options.Seed = 0
+	s.options.Tune = "" // faster timers would hide a slow repair
 	page := s.String("results", "", "the page that gets the results")
 	o := s.parse(arguments)
 	o.Workload, o.Log = workload.Sick, os.Stderr

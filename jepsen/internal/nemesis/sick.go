@@ -71,13 +71,12 @@ func (v variant) apply(ctx context.Context, f *Fault, nodes ...*cluster.Node) er
 }
 
 // sick gives one node a sickness. After the cure, the node must recover without
-// a restart and with no other command than `verify`, unless the variant is fatal.
+// a restart and with no other command than `verify`.
 type sick struct {
 	sickness
 	rotation
 	c      *cluster.Cluster
 	target target
-	fatal  bool
 }
 
 func (s *sick) Name() string                   { return s.name }
@@ -93,9 +92,8 @@ func (s *sick) Inject(ctx context.Context, f *Fault) error {
 	s.c.ArchiveRunning(ctx) // a rebuilt replica loses its log
 	f.Sick = leaderName(ctx, s.c, int64(s.group))
 	f.Nodes, f.Down = []string{f.Sick}, []string{f.Sick}
-	chosen := s.variants[f.Variant]
-	s.target, s.fatal = target{ctx, s.c.Node(f.Sick), f.Seed}, chosen.fatal
-	return chosen.apply(ctx, f, s.target.node)
+	s.target = target{ctx, s.c.Node(f.Sick), f.Seed}
+	return s.variants[f.Variant].apply(ctx, f, s.target.node)
 }
 
 func (s *sick) Acted(f *Fault) error {
@@ -113,14 +111,6 @@ func (s *sick) Heal(ctx context.Context) error {
 	s.target.node = nil
 	if err := t.node.Cure(); err != nil {
 		return err
-	}
-	if s.fatal {
-		if err := t.node.Destroy(); err != nil {
-			return err
-		}
-		if err := s.c.Rejoin(ctx, t.node); err != nil {
-			return err
-		}
 	}
 	if !t.node.Running() {
 		return fmt.Errorf("%s has exited", t.node.Name)

@@ -22,7 +22,6 @@ type step func(t target) error
 type variant struct {
 	what  string
 	steps []step
-	fatal bool // the manual's remedy is to replace the node
 }
 
 // sickness is a kind of fault of one node that stays a member.
@@ -65,15 +64,15 @@ var sicknesses = []sickness{
 		does("body files, while it runs", remove(segments)),
 		does("bodies/", stopNode, remove("bodies"), startNode),
 		does("a mail group's folder", stopNode, remove("g1"), startNode),
-		{"wal/", []step{stopNode, remove("wal"), tryStart}, true},
+		does("wal/", stopNode, remove("wal"), startNode),
 	}},
 	{name: "damaged-page", group: 1, variants: []variant{
 		// The restart flushes the write buffer to the file.
 		does("of a mail group, while it runs", stopNode, startNode, zeroMessagePage),
 		does("of each body file, while it runs", zero(segments, middlePage)),
 		does("of the body index", stopNode, zero("bodies/index/data.mdb", rootPage), startNode),
-		{"of the directory", []step{stopNode, zero("directory/data.mdb", pagesWith(`user.u0`)),
-			tryStart}, true},
+		does("of the directory", stopNode, zero("directory/data.mdb", pagesWith(`user.u0`)),
+			startNode),
 	}},
 	{name: "clock-jump", group: 0, felt: wasShifted, after: undeleteUser, variants: []variant{
 		does("a year ahead", removeUser, shift(year)),
@@ -90,14 +89,6 @@ func shift(by time.Duration) step { return func(t target) error { return t.node.
 
 func stopNode(t target) error  { return t.node.Stop() }
 func startNode(t target) error { return t.node.Start(t.ctx) }
-
-// tryStart allows the node to refuse its data, but not to hang.
-func tryStart(t target) error {
-	if err := startNode(t); t.node.Running() {
-		return err
-	}
-	return nil
-}
 
 func wasDelayed(t target) bool { return t.node.WasDelayed() }
 func wasShifted(t target) bool { return t.node.WasShifted() }

@@ -29,7 +29,7 @@ func sickKey(user int) string { return fmt.Sprintf("u%d/k0", user) }
 func (sickLoad) MinOKPerSecond() float64 { return 5 }
 
 func (s sickLoad) Checkers() []check.Checker {
-	return append(s.appendLoad.Checkers(), check.Func(check.Bodies), check.Func(check.Status))
+	return append(s.appendLoad.Checkers(), check.Func(check.Status), check.Func(check.Bodies))
 }
 
 // Setup makes the users and their mailboxes. Every mail group must get a user.
