@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -176,8 +177,10 @@ func (s *state) drive(ctx context.Context) error {
 		s.step("healing")
 		s.recover(ctx)
 	}
-	s.step("final reads")
-	s.load.final(ctx, s.cluster)
+	if !errors.Is(s.faults.err, errUnreadable) {
+		s.step("final reads")
+		s.load.final(ctx, s.cluster)
+	}
 	if _, err := out.Close(); err != nil {
 		return err
 	}

@@ -25,6 +25,8 @@ const (
 	auditPause = 500 * time.Millisecond
 )
 
+var errUnreadable = errors.New("status said that a node may fail, but mail is unreadable")
+
 func (o *Options) isSick() bool { return o.Workload == workload.Sick }
 
 // fitSick sets the options that the workload `sick` determines.
@@ -123,7 +125,7 @@ func (l *load) audit(ctx context.Context, node *cluster.Node) error {
 		end := time.Now().Add(auditLimit)
 		for l.invoke(ctx, client, process, gen.Op{F: check.FAudit, K: key}) != history.OK {
 			if time.Now().After(end) || !sleep(ctx, auditPause) {
-				return errors.New("status said that a node may fail, but mail is unreadable")
+				return errUnreadable
 			}
 		}
 	}
