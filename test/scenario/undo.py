@@ -128,23 +128,48 @@ def an_undelete_can_leave_out_the_password():
                                        "administrator": not options}
 
 
+def check_taken_names(node, path, way):
+    furnish(node)
+    node.ctl("alias", "add", "both@example.org", ANN, BOB)
+    run(node, "backup", path)
+    do(node, BOB, "DELETEACL INBOX " + ANN)
+    node.ctl("user", "remove", ANN)
+    node.ctl("alias", "add", "sales@example.org", BOB)
+    node.ctl("acl-group", "add", "staff", BOB)
+    losses = "\n".join(bring_back(node, path, way))
+    for name in ("alias sales@", "group staff", "group:staff"):
+        assert name in losses, (way, losses)
+    assert deliver(node, 2, "sales@example.org") == [250]
+    assert deliver(node, 3, "both@example.org") == [250]
+    assert counts(node, ANN, BOB) == [2, 3]
+    assert set(acl(node, ANNS + ".Pay")) == {ANN, BOB}
+
+
 @test
 def what_others_have_taken_is_reported():
     for way in ("undelete", "restore"):
         with started(ANN, BOB) as (node, path):
-            furnish(node)
-            run(node, "backup", path)
-            do(node, BOB, "DELETEACL INBOX " + ANN)
-            node.ctl("user", "remove", ANN)
-            node.ctl("alias", "add", "sales@example.org", BOB)
-            node.ctl("acl-group", "add", "staff", BOB)
-            losses = "\n".join(bring_back(node, path, way))
-            for name in ("alias sales@", "group staff", "group:staff"):
-                assert name in losses, (way, losses)
-            assert deliver(node, 2, "sales@example.org") == [250]
-            assert counts(node, ANN, BOB) == [1, 2]
-            assert set(acl(node, ANNS + ".Pay")) == {ANN, BOB}
+            check_taken_names(node, path, way)
             assert set(acl(node, BOBS)) == {BOB}
+
+
+@needs_faults
+def so_it_is_by_a_restore_at_level_10():
+    with started(ANN, BOB, env=LEVEL_10) as (node, path):
+        check_taken_names(node, path, "restore")
+
+
+@test
+def what_sieve_remembers_is_undeleted():
+    with started("ann") as (node, _):
+        node.ctl("sieve", "put", "ann", "once", "-", "--activate", stdin=(
+            'require "duplicate"; if duplicate :uniqueid "a" { discard; }'))
+        assert deliver(node, 1, "ann") == [250]
+        node.ctl("user", "remove", "ann")
+        node.ctl("mailbox", "undelete", "user.ann")
+        assert deliver(node, 2, "ann") == [250]
+        assert counts(node, "ann") == [1]
+        node.verify()
 
 
 def borrow_the_name(node):

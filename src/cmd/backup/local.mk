@@ -37,6 +37,7 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/restore_mailbox.c \
 	src/cmd/backup/restore_people.c \
 	src/cmd/backup/restore_renamed.c \
+	src/cmd/backup/restore_rosters.c \
 	src/cmd/backup/stored.c \
 	src/cmd/backup/stored.h \
 	src/cmd/backup/take.c \

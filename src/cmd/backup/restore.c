@@ -461,6 +461,13 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 		(void)tell("warning: snapshot %s may lack messages; --at "
 			   "chooses an earlier one",
 			   restore->snapshot);
+	if (restore_daemon_is_old(restore) && restore->into)
+		return tell("--into needs a newer murderd; restart it first");
+	if (restore_daemon_is_old(restore) && !restore->whole)
+		(void)tell(
+			"warning: murderd is of an older release, which takes "
+			"a new user of an old name for the same person and "
+			"does not restore rights in others' folders");
 	choice->err = restore_marked(restore, choice);
 	if (restore_is_refusal(choice->err))
 		return tell("the restore is incomplete; remove the cause above "

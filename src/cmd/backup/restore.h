@@ -20,6 +20,7 @@ struct restore {
 	json_t *by_name;  /* likewise, by the name and by its other spellings */
 	json_t *people;   /* answers of restore.person, by id */
 	json_t *shares;   /* by id, for trees that do not list them */
+	json_t *rosters;  /* results of restore_check_roster */
 	json_t *losses;   /* sentences */
 	bool whole; /* into a new cluster: the snapshot has the last word */
 	struct progress progress;
@@ -84,6 +85,23 @@ must_use enum err restore_redirect(struct restore *restore, const json_t *tree);
 /* The id in the snapshot of the user that an ACL identifier means, or 0. */
 uint64_t restore_identify(const struct restore *restore,
 			  struct slice identifier);
+
+/* The daemon is of a release without restore.person and "rights" records. */
+static inline bool restore_daemon_is_old(const struct restore *restore)
+{
+	return !json_object_get(restore->info, "default_domain");
+}
+
+/* ---- restore_rosters.c ---- */
+
+/* Does the name of this "alias" or "group" evidently mean another by now? */
+must_use enum err restore_check_roster(struct restore *restore,
+				       const char *kind, struct slice name,
+				       bool *replaced_r);
+
+/* Takes such names out of a user's records, and reports them. */
+must_use enum err restore_check_memberships(struct restore *restore,
+					    const json_t *records);
 
 /* ---- restore_renamed.c ---- */
 

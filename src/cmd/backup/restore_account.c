@@ -81,6 +81,19 @@ static void add_annotations(const json_t *user, const json_t *mailbox,
 	}
 }
 
+/* The mailboxes of these names are another person's. */
+static void skip_share(struct restore *restore, const json_t *user,
+		       json_t *tree)
+{
+	struct buf text = { 0 };
+
+	buf_printf(&text, "%s: rights in the folders of %s, who was removed",
+		   field_string(user, "user"), field_string(tree, "user"));
+	restore_note_loss(restore, buf_cstr(&text));
+	buf_fini(&text);
+	json_object_del(tree, "mailboxes");
+}
+
 static enum err restore_share(struct restore *restore, const json_t *user,
 			      const char *root)
 {
@@ -105,7 +118,9 @@ static enum err restore_share(struct restore *restore, const json_t *user,
 	}
 	progress_add(&restore->progress, 0, root);
 	err = restore_person(restore, field_number(entry, "id"), &owner);
-	if (owner)
+	if (field_flag(owner, "taken"))
+		skip_share(restore, user, tree);
+	else if (owner)
 		restore_rename_tree(tree, owner);
 	records = json_array();
 	FIELD_EACH (json_object_get(tree, "mailboxes"), mailbox) {
@@ -151,6 +166,8 @@ static json_t *shares_of(struct restore *restore, const json_t *user)
 	json_t *trees = json_object_get(restore->root, "trees");
 	struct id_key key = id_key_of(field_number(user, "id"));
 
+	if (restore_daemon_is_old(restore))
+		return NULL;
 	if (json_object_get(user, "shares"))
 		return json_object_get(user, "shares");
 	if (restore->shares)
@@ -234,6 +251,8 @@ static enum err add_account(struct restore *restore, const json_t *tree)
 
 	restore_add_mark(restore, tree, &mark);
 	err = restore_setting(restore, buf_cstr(&mark), user);
+	if (!err)
+		err = restore_check_memberships(restore, records);
 	if (!err)
 		err = send_all(restore, records);
 	FIELD_EACH_KEY (shares, it)

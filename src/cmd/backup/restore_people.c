@@ -6,6 +6,7 @@
 #include "cmd/backup/restore.h"
 
 #define MARK_CLUSTER_DIGITS 16
+#define MAILBOXES_ASKED_MAX 100
 
 /* What all spellings of a name share. No name starts with a tab. */
 static const char *spelling_key(const struct restore *restore,
@@ -31,6 +32,7 @@ void restore_people_init(struct restore *restore)
 	restore->by_id = json_object();
 	restore->by_name = json_object();
 	restore->people = json_object();
+	restore->rosters = json_object();
 	FIELD_EACH_KEY (trees, it) {
 		json_t *entry = json_object_iter_value(it);
 		struct id_key id = id_key_of(field_number(entry, "id"));
@@ -53,6 +55,7 @@ void restore_people_fini(struct restore *restore)
 	json_decref(restore->by_id);
 	json_decref(restore->by_name);
 	json_decref(restore->people);
+	json_decref(restore->rosters);
 	json_decref(restore->shares);
 }
 
@@ -104,6 +107,38 @@ static enum err ask(struct restore *restore, const json_t *user, json_t *args,
 	return err;
 }
 
+/* Any mailbox that still exists leads to the user. Takes over the tree. */
+static enum err ask_old_daemon(struct restore *restore, const json_t *entry,
+			       json_t *tree, json_t **person_r)
+{
+	struct id_key id = id_key_of(field_number(entry, "id"));
+	json_t *ids = json_array();
+	const json_t *record;
+	json_t *owner;
+	enum err err;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record)
+		if (json_array_size(ids) < MAILBOXES_ASKED_MAX)
+			json_array_append(ids, json_object_get(record, "id"));
+	json_decref(tree);
+	err = request(restore->ctl, "restore.look",
+		      json_pack("{s:s, s:s, s:O*, s:o}", "cluster",
+				field_string(restore->root, "cluster"), "user",
+				field_string(entry, "user"), "root",
+				json_object_get(entry, "id"), "mailboxes", ids),
+		      person_r);
+	if (err)
+		return err;
+	owner = json_object_get(*person_r, "owner");
+	json_object_set(*person_r, "name",
+			owner ? owner : json_object_get(entry, "user"));
+	json_object_set_new(
+		*person_r, "exists",
+		json_boolean(owner || field_flag(*person_r, "has_user")));
+	json_object_set_new(restore->people, id.text, *person_r);
+	return ERR_NONE;
+}
+
 enum err restore_person(struct restore *restore, uint64_t id, json_t **person_r)
 {
 	struct id_key key = id_key_of(id);
@@ -118,6 +153,8 @@ enum err restore_person(struct restore *restore, uint64_t id, json_t **person_r)
 		return ERR_NONE;
 	tree = blobs_get(&restore->archive.blobs,
 			 json_object_get(entry, "blob"));
+	if (restore_daemon_is_old(restore))
+		return ask_old_daemon(restore, entry, tree, person_r);
 	account = json_array_get(json_object_get(tree, "records"), 0);
 	inbox = json_array_get(json_object_get(tree, "mailboxes"), 0);
 	args = json_pack(

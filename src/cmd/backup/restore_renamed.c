@@ -5,6 +5,8 @@
  */
 #include "cmd/backup/restore.h"
 
+#define GROUP_PREFIX SLICE_LIT("group:")
+
 struct renaming {
 	struct slice new_user;
 	struct slice old_inbox;
@@ -77,12 +79,19 @@ enum err restore_rename_acl(struct restore *restore, json_t *record)
 
 	while (!err && restore_acl_next(&acl, &entry)) {
 		uint64_t id = restore_identify(restore, entry.identifier);
+		bool replaced = false;
 		json_t *name;
 
 		err = restore_name_of(restore, id, &name);
+		if (!err &&
+		    slice_has_prefix_nocase(entry.identifier, GROUP_PREFIX))
+			err = restore_check_roster(
+				restore, "group",
+				slice_from(entry.identifier, GROUP_PREFIX.len),
+				&replaced);
 		if (name)
 			entry.identifier = slice_str(json_string_value(name));
-		if (name || id == 0 || entry.denied)
+		if (name || (id == 0 && !replaced) || entry.denied)
 			buf_printf(&text, "%s%.*s\t%.*s\t",
 				   entry.denied ? "-" : "",
 				   SLICE_FMT(entry.identifier),
@@ -92,7 +101,7 @@ enum err restore_rename_acl(struct restore *restore, json_t *record)
 				restore,
 				arena_printf(&arena,
 					     "%s: the rights of %.*s, as that "
-					     "user was removed",
+					     "user or group was removed",
 					     field_string(record, "name"),
 					     SLICE_FMT(entry.identifier)));
 	}

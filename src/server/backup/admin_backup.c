@@ -47,7 +47,8 @@ static void info_read(struct admin_call *call)
 		field_set_number(result, "reached_ms",
 				 node_expiry_time_ms(call->node));
 	meta_get(txn, &meta);
-	field_set_number(result, "index", meta.applied_index);
+	if (node_feature_level(call->node) >= DIRECTORY_LEVEL_UNDO)
+		field_set_number(result, "index", meta.applied_index);
 	field_set_text(result, "default_domain",
 		       user_names_default_domain(call->node->settings));
 	add_setting(result, "origin", txn, BACKUP_SETTING_ORIGIN);
@@ -219,6 +220,29 @@ static void add_owner(json_t *result, struct store_txn *txn, const json_t *args)
 	buf_fini(&text);
 }
 
+/* The first members of the "roster" of the kind "of". */
+static void add_members(json_t *result, struct store_txn *txn,
+			const json_t *args)
+{
+	bool is_alias = strcmp(field_string(args, "of"), "alias") == 0;
+	json_t *members = json_array();
+	struct directory_walk walk;
+	struct directory_user user;
+	struct roster_entry entry;
+
+	roster_walk_members(&walk, txn, is_alias ? ROSTER_ALIAS : ROSTER_GROUP,
+			    slice_str(field_string(args, "roster")));
+	while (json_array_size(members) < ROSTER_MEMBERS_MAX &&
+	       roster_next(&walk, &entry))
+		if (directory_user_find(txn, entry.user, &user))
+			json_array_append_new(
+				members, json_pack("{s:o, s:I}", "name",
+						   admin_string(user.name),
+						   "id", (json_int_t)user.id));
+	directory_walk_end(&walk);
+	json_object_set_new(result, "members", members);
+}
+
 static void look(struct admin_call *call)
 {
 	struct store_txn *txn;
@@ -227,6 +251,8 @@ static void look(struct admin_call *call)
 	if (!admin_read(call, 0, &txn))
 		return;
 	result = describe(txn, call->args);
+	if (json_object_get(call->args, "roster"))
+		add_members(result, txn, call->args);
 	/* Ids mean nothing in another cluster. */
 	if (strcmp(field_string(call->args, "cluster"),
 		   call->node->identity.cluster) == 0)
