@@ -161,16 +161,3 @@ class Sieve(Lines):
 
     def status(self, text, script=None):
         return self.command(text, script)[1]
-
-
-def write_maildir(folder, count):
-    """As Dovecot leaves it; the second message has a saved UIDL."""
-    (folder / "cur").mkdir(parents=True)
-    lines = ["3 V77 N%d" % (count + 1)]
-    for uid in range(1, count + 1):
-        path = folder / "cur" / ("17000000%02d.M1.host:2,S" % uid)
-        path.write_bytes(murder.message(uid))
-        os.utime(path, (1700000000, 1700000000))
-        lines.append("%d %s:17000000%02d.M1.host" % (
-            uid, "Psaved " if uid == 2 else "", uid))
-    (folder / "dovecot-uidlist").write_text("\n".join(lines) + "\n")
