@@ -226,6 +226,7 @@ def check_restored_acl(node, path):
     assert set(acl(node, "user.ann.Pay")) == {"ann", "eve", "-eva", "anyone"}
     assert "--into" in fails(node, "restore", path, "--user", "bob")
     assert counts(node, "bob") == [0]
+    assert "--user bob" not in str(node.status())  # as an unfinished restore
 
 
 def share_pay(node, path):

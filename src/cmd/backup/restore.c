@@ -332,7 +332,8 @@ static enum err restore_trees(struct restore *restore,
 {
 	FIELD_EACH_KEY (choice->trees, it) {
 		json_t *tree = get_tree(restore, it);
-		enum err err = restore_follow_user(restore, tree, !mail);
+		enum err err = restore_follow_user(
+			restore, tree, !mail && !is_partial(choice));
 
 		if (!err && mail)
 			err = restore_tree(restore, choice, tree);
@@ -355,7 +356,6 @@ static enum err restore_chosen(struct restore *restore,
 	bool all = !is_partial(choice);
 	enum err err = ERR_NONE;
 
-	restore_people_init(restore);
 	if (restore->whole)
 		err = restore_setting(restore, BACKUP_SETTING_RESTORING,
 				      restore->snapshot);
@@ -444,6 +444,18 @@ static void report(const struct restore *restore)
 	json_decref(result);
 }
 
+/* A restore that is refused here does not count as unfinished. */
+static bool owner_is_ready(struct restore *restore, const struct choice *choice)
+{
+	json_t *tree = get_tree(restore, json_object_iter(choice->trees));
+	enum err err = restore_follow_user(restore, tree, true);
+
+	if (!err && choice->mailbox && json_object_get(tree, "user"))
+		err = restore_account(restore, tree, true); /* only checks */
+	json_decref(tree);
+	return !err;
+}
+
 static bool run(struct restore *restore, struct choice *choice, const char *at)
 {
 	restore->snapshot = archive_choose(&restore->archive, at);
@@ -468,6 +480,9 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 			"warning: murderd is of an older release, which takes "
 			"a new user of an old name for the same person and "
 			"does not restore rights in others' folders");
+	restore_people_init(restore);
+	if (is_partial(choice) && !owner_is_ready(restore, choice))
+		return tell("nothing was changed");
 	choice->err = restore_marked(restore, choice);
 	if (restore_is_refusal(choice->err))
 		return tell("the restore is incomplete; remove the cause above "
