@@ -85,7 +85,7 @@ def check_sample(number, job, *tests):
                          % number)
     source = read(os.path.join(ROOT, "test", job + ".py"))
     for test in tests:
-        if "@test\ndef %s(" % test not in source:
+        if "\ndef %s(" % test not in source:
             raise ValueError("test/plan:%d: %s has no test %s"
                              % (number, job, test))
 

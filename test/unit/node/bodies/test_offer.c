@@ -227,10 +227,13 @@ Test(offer, search_reads_what_only_other_nodes_have)
 		append_elsewhere(&b, texts[i]);
 		others_put(b.others, 2 + i % 2, slice_str(texts[i]));
 	}
-	append_elsewhere(&b, "words that nobody has");
 	select_inbox(&b);
 	talk_say(&b.talk, "f SEARCH BODY \"words\"\r\n");
 	cr_assert(talk_until(&b.talk, "f OK ", "* SEARCH 1 3"));
+	append_elsewhere(&b, "Subject: a\r\n\r\nwords that nobody has");
+	select_inbox(&b);
+	talk_say(&b.talk, "g SEARCH BODY \"words\"\r\n");
+	cr_assert_not(talk_until(&b.talk, "g NO ", "* SEARCH"));
 	bench_free(&b);
 }
 

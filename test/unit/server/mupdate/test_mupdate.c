@@ -11,6 +11,7 @@
 #include "cluster/directory/directory_command.h"
 #include "../master.h"
 #include "mupdate/order.h"
+#include "node/control/manager.h"
 #include "raft/replica/replica_impl.h"
 #include "server/mupdate/moment.h"
 
@@ -842,6 +843,18 @@ static void change_first(struct rig *rig, uint32_t group)
 }
 
 /* Our mailboxes are where the first replica of their group is. */
+struct planner_stop {
+	struct task task;
+	struct node *node;
+};
+
+/* The planner would take the replica of change_first away again. */
+static void stop_planner(struct task *task)
+{
+	manager_stop(
+		container_of(task, struct planner_stop, task)->node->manager);
+}
+
 Test(mupdate, a_stream_begins_anew_when_locations_have_changed)
 {
 	struct rig *rig = given();
@@ -849,7 +862,9 @@ Test(mupdate, a_stream_begins_anew_when_locations_have_changed)
 	struct mupdate_ask_changes ask = { .barrier = true };
 	struct directory_mailbox inbox;
 	struct store_txn *txn = rig_read(rig, 0);
+	struct planner_stop stop = { .node = &rig->node };
 
+	task_post(io_loop_executor(stop.node->main), &stop.task, stop_planner);
 	cr_assert(directory_mailbox_find(txn, SLICE_LIT("user.john"), &inbox));
 	store_end(&txn);
 	ask.index = now(john);
