@@ -659,6 +659,12 @@ Limits apply to each node separately. A client over a limit gets
 	is none, it gets *NO [LIMIT]*. Deliveries to the user do not count. Range: 1
 	to 896. Default: 256.
 
+*limits.memory*
+	Memory for the commands and unsent responses of all users on this node. At
+	the limit, the user who holds most is refused or loses connections. "0"
+	means a third of the machine's memory, or of the control group's limit if
+	that is lower. At most "16T". Default: "0".
+
 *limits.upload_timeout*
 	A client that sends nothing for this long in the middle of a message is
 	disconnected. Range: "1s" to "1d". Default: "1m".

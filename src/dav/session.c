@@ -365,8 +365,8 @@ size_t dav_session_memory(const struct dav_session *session)
 	if (request->parser)
 		bytes += xml_parser_pending(request->parser);
 	return bytes + arena_used(&request->arena) +
-	       arena_used(&request->page) + request->data.cap +
-	       request->body.cap;
+	       arena_used(&request->page) + arena_used(&request->names) +
+	       request->data.cap + request->body.cap;
 }
 
 void dav_session_end(struct dav_session *session)

@@ -14,4 +14,7 @@ struct io_usage {
 /* Does not wait for a disk. Any thread. */
 struct io_usage io_usage_now(void);
 
+/* Bytes of the machine's memory, or a lower limit of the control group. */
+uint64_t io_usage_memory_limit(void);
+
 #endif

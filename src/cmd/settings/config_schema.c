@@ -168,6 +168,7 @@ const struct config_row config_schema[] = {
 	{ "limits.uploads", CONFIG_COUNT, LIVE(limits.uploads), "1", "896" },
 	{ "limits.uploads_per_user", CONFIG_COUNT,
 	  LIVE(limits.uploads_per_user), "1", "896" },
+	{ "limits.memory", CONFIG_SIZE, LIVE(limits.memory), "0", "16T" },
 	{ "limits.upload_timeout", CONFIG_DURATION,
 	  LIVE(limits.upload_timeout_ms), "1s", "1d" },
 	{ "limits.trusted_networks", CONFIG_NETWORKS, LIVE(limits.trusted),

@@ -81,6 +81,7 @@ struct settings_limits {
 	unsigned connections_per_user;
 	unsigned uploads; /* messages that are being received */
 	unsigned uploads_per_user;
+	uint64_t memory;            /* bytes; 0: by the machine's memory */
 	uint64_t upload_timeout_ms; /* without a byte of the message */
 	struct settings_networks trusted;
 };

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "cluster/directory/backends.h"
 #include "io/process.h"
+#include "io/usage.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
 
@@ -129,6 +130,12 @@ static void update(struct timer *timer)
 	timer_set(io_loop_timers(capacity->node->main), timer, UPDATE_MS);
 }
 
+/* By default, the rest is left to copies under way, storage and the cache. */
+static uint64_t memory_budget(const struct settings_limits *wanted)
+{
+	return wanted->memory ? wanted->memory : io_usage_memory_limit() / 3;
+}
+
 struct capacity *capacity_new(const struct node *node)
 {
 	const struct settings_limits *wanted = &node->settings->limits;
@@ -147,7 +154,7 @@ struct capacity *capacity_new(const struct node *node)
 	capacity->connections = admission_new(&limits);
 	capacity->uploads =
 		upload_shares_new(wanted->uploads, wanted->uploads_per_user);
-	capacity->memory = memory_shares_new();
+	capacity->memory = memory_shares_new(memory_budget(wanted));
 	timer_init(&capacity->timer, update);
 	return capacity;
 }
@@ -167,6 +174,7 @@ void capacity_reload(struct capacity *capacity)
 	const struct settings_limits *wanted =
 		&capacity->node->settings->limits;
 
+	memory_shares_set_budget(capacity->memory, memory_budget(wanted));
 	upload_shares_set_limits(capacity->uploads, wanted->uploads,
 				 wanted->uploads_per_user);
 	if (timer_is_set(&capacity->timer))

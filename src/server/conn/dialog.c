@@ -33,6 +33,7 @@ static void dialog_free(struct dialog *dialog)
 	if (dialog->session)
 		dialog->core->free(dialog->session);
 	dialog->session = NULL;
+	dialog_limits_freed(dialog);
 	dialog->core->ended(dialog);
 }
 
@@ -42,6 +43,27 @@ static void tell_sent(struct dialog *dialog)
 {
 	if (dialog->core->sent)
 		dialog->core->sent(dialog->session, dialog_now_ms(dialog));
+}
+
+/*
+ * The queue frees a buffer only when all of it is sent. A large one is queued
+ * in pieces, so that the length of the queue tells how much memory it holds.
+ */
+static void queue_output(struct io_stream *stream, struct buf *out)
+{
+	if (out->len <= MEMORY_ALLOWANCE) {
+		io_stream_write_buf(stream, out);
+		return;
+	}
+	for (size_t at = 0; at < out->len; at += IO_STREAM_HIGH) {
+		struct buf piece = { 0 };
+
+		buf_add_slice(&piece,
+			      slice_first(slice_from(buf_slice(out), at),
+					  IO_STREAM_HIGH));
+		io_stream_write_buf(stream, &piece);
+	}
+	buf_fini(out);
 }
 
 /*
@@ -60,7 +82,7 @@ static void send_output(struct dialog *dialog)
 	while (out->len && !dialog->above && !dialog->full) {
 		dialog->head.client.bytes_out += out->len;
 		written += out->len;
-		io_stream_write_buf(dialog->head.stream, out);
+		queue_output(dialog->head.stream, out);
 		if (written < IO_STREAM_HIGH &&
 		    io_stream_queued(dialog->head.stream) < IO_STREAM_HIGH) {
 			tell_sent(dialog);
@@ -119,6 +141,8 @@ void dialog_settle(struct dialog *dialog)
 	set_tick(dialog); /* a command may have ended with its output */
 	if (core->memory && !core->busy(dialog->session))
 		dialog_limits_memory(dialog);
+	else
+		dialog_limits_output(dialog);
 	if (core->closing(dialog->session) && !dialog->closing &&
 	    !core->output(dialog->session)->len)
 		close_stream(dialog);

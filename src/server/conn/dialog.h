@@ -18,6 +18,7 @@
 #include "base/timer.h"
 #include "io/stream.h"
 #include "server/conn/loop.h"
+#include "server/conn/memory_shares.h"
 
 /* Clients give up by themselves after one minute, or some. */
 #define DIALOG_PATIENCE_MS 60000
@@ -112,6 +113,7 @@ struct dialog {
 	const struct dialog_core *core;
 	void *session;                /* NULL: not connected yet, or ended */
 	struct dialog_limits *limits; /* NULL: the stream has closed */
+	struct memory_ticket remains; /* what the session holds after that */
 	struct timer tick;
 	struct timer refill;    /* goes on in the next turn */
 	struct pacer_step more; /* lets the session make more output */

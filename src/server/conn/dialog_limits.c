@@ -48,6 +48,7 @@ static const struct {
 #define EVICTED_NODE 2u
 #define EVICTED_ADDRESS 4u
 #define EVICTED_UPLOAD 8u
+#define EVICTED_MEMORY 16u
 
 struct dialog_limits {
 	struct dialog *dialog; /* NULL: closed, the task frees this */
@@ -68,7 +69,8 @@ struct dialog_limits {
 	bool dismissed;
 	bool talked;
 	bool uploading;
-	bool compressed;
+	size_t session_bytes;         /* when it was last asked */
+	enum memory_verdict exceeded; /* why `excess` is set */
 };
 
 static struct timers *timers_of(const struct dialog_limits *limits)
@@ -191,6 +193,15 @@ static void refuse_fired(struct timer *timer)
 	dismiss(limits, limits->refusal);
 }
 
+static void close_for_memory(struct dialog_limits *limits,
+			     enum memory_verdict verdict)
+{
+	if (verdict == MEMORY_FITS)
+		return;
+	limits->exceeded = verdict;
+	timer_set(timers_of(limits), &limits->excess, 0);
+}
+
 /* ---- eviction ---- */
 
 static void evicted_run(struct task *task)
@@ -207,6 +218,8 @@ static void evicted_run(struct task *task)
 		dismiss(limits, REASON_ADDRESS);
 	else if (evicted & EVICTED_UPLOAD)
 		dismiss(limits, REASON_UPLOADS);
+	else if (evicted & EVICTED_MEMORY)
+		close_for_memory(limits, MEMORY_NODE_FULL);
 }
 
 /* On any thread. */
@@ -285,6 +298,18 @@ void dialog_limits_upload_end(struct dialog *dialog)
 
 /* ---- memory ---- */
 
+static void evict_memory(struct memory_ticket *ticket)
+{
+	evict(container_of(ticket, struct dialog_limits, memory),
+	      EVICTED_MEMORY);
+}
+
+static const char *memory_reason(enum memory_verdict verdict)
+{
+	return verdict == MEMORY_NODE_FULL ? "limits.memory"
+					   : "memory_per_user";
+}
+
 /* Only the session knows whether a BYE would land inside a response. */
 static void excess_fired(struct timer *timer)
 {
@@ -295,42 +320,79 @@ static void excess_fired(struct timer *timer)
 	if (limits->dismissed)
 		return;
 	limits->dismissed = true;
-	log_refusal(dialog, "memory_per_user", "close");
+	log_refusal(dialog, memory_reason(limits->exceeded), "close");
 	dialog_end(dialog, "the commands of this user take too much memory");
 	io_loop_at_turn_end(dialog->head.loop->io, &limits->cut);
 }
 
-/* Compression lasts, so it does not come out of the allowance for commands. */
-static bool count_memory(struct dialog_limits *limits)
+/* No event reports the end of a short queue, so that one is not counted. */
+static enum memory_verdict count_memory(struct dialog_limits *limits)
 {
-	const struct dialog *dialog = limits->dialog;
-	size_t bytes = dialog->core->memory(dialog->session);
+	size_t queued = io_stream_queued(limits->dialog->head.stream);
 
-	if (limits->compressed)
-		bytes = (bytes > MEMORY_ALLOWANCE ? bytes : MEMORY_ALLOWANCE) +
-			IO_STREAM_COMPRESS_BYTES;
+	if (queued < IO_STREAM_HIGH)
+		queued = 0;
 	return memory_shares_set_bytes(limits->capacity->memory,
-				       &limits->memory, limits->user_id, bytes);
+				       &limits->memory, limits->user_id,
+				       limits->session_bytes + queued);
+}
+
+static enum memory_verdict count_session(const struct dialog *dialog)
+{
+	struct dialog_limits *limits = dialog->limits;
+
+	if (!limits || !limits->user_id)
+		return MEMORY_FITS;
+	limits->session_bytes = dialog->core->memory(dialog->session);
+	return count_memory(limits);
+}
+
+static void forget_memory(struct dialog_limits *limits)
+{
+	limits->memory.lasting = 0;
+	limits->session_bytes = 0;
+	memory_shares_set_bytes(limits->capacity->memory, &limits->memory,
+				limits->user_id, 0);
 }
 
 void dialog_limits_memory(struct dialog *dialog)
 {
+	close_for_memory(dialog->limits, count_session(dialog));
+}
+
+bool dialog_limits_memory_fits(struct dialog *dialog)
+{
+	enum memory_verdict verdict = count_session(dialog);
+
+	if (verdict != MEMORY_FITS)
+		log_refusal(dialog, memory_reason(verdict), "reject");
+	return verdict == MEMORY_FITS;
+}
+
+void dialog_limits_output(struct dialog *dialog)
+{
 	struct dialog_limits *limits = dialog->limits;
 
-	if (limits && limits->user_id && !count_memory(limits))
-		timer_set(timers_of(limits), &limits->excess, 0);
+	if (limits && limits->user_id)
+		close_for_memory(limits, count_memory(limits));
 }
 
 bool dialog_limits_compress(struct dialog *dialog)
 {
-	struct dialog_limits *limits = dialog->limits;
+	struct memory_ticket *ticket = &dialog->limits->memory;
 
-	limits->compressed = true;
-	if (!limits->user_id || count_memory(limits))
+	ticket->lasting = IO_STREAM_COMPRESS_BYTES;
+	if (count_session(dialog) == MEMORY_FITS)
 		return true;
-	limits->compressed = false;
-	(void)count_memory(limits);
+	ticket->lasting = 0;
+	(void)count_session(dialog);
 	return false;
+}
+
+void dialog_limits_freed(struct dialog *dialog)
+{
+	memory_shares_set_bytes(dialog->head.loop->capacity->memory,
+				&dialog->remains, 0, 0);
 }
 
 /* ---- the connection ---- */
@@ -360,6 +422,7 @@ void dialog_limits_open(struct dialog *dialog, bool tls)
 	limits->connection.trusted = settings_trusts(settings_of(dialog), addr);
 	limits->connection.evict = evict_connection;
 	limits->upload.evict = evict_upload;
+	limits->memory.evict = evict_memory;
 	timer_init(&limits->refuse, refuse_fired);
 	io_hook_init(&limits->cut, cut_run);
 	timer_init(&limits->stall, stall_fired);
@@ -420,6 +483,8 @@ bool dialog_limits_login(struct dialog *dialog, uint64_t user_id)
 		return true; /* the client is gone: it takes nothing */
 	if (limits->refusal)
 		return false;
+	if (limits->user_id && limits->user_id != user_id)
+		forget_memory(limits);
 	limits->user_id = user_id;
 	limits->refusal = reason_of(admission_login(
 		limits->capacity->connections, &limits->connection, user_id));
@@ -430,10 +495,8 @@ void dialog_limits_logout(struct dialog *dialog)
 {
 	struct dialog_limits *limits = dialog->limits;
 
-	memory_shares_set_bytes(limits->capacity->memory, &limits->memory,
-				limits->user_id, 0);
+	forget_memory(limits);
 	limits->user_id = 0;
-	limits->compressed = false;
 	dialog_limits_readmit(dialog);
 }
 
@@ -455,8 +518,9 @@ void dialog_limits_close(struct dialog *dialog)
 	admission_leave(limits->capacity->connections, &limits->connection);
 	timer_stop(timers_of(limits), &limits->refuse);
 	timer_stop(timers_of(limits), &limits->excess);
-	memory_shares_set_bytes(limits->capacity->memory, &limits->memory,
-				limits->user_id, 0);
+	memory_shares_set_bytes(limits->capacity->memory, &dialog->remains,
+				limits->user_id, limits->session_bytes);
+	forget_memory(limits);
 	io_hook_cancel(&limits->cut);
 	if (limits->refusing)
 		atomic_fetch_sub(&limits->capacity->refusing, 1);

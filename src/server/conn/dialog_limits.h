@@ -62,6 +62,16 @@ must_use bool dialog_limits_compress(struct dialog *dialog);
  */
 void dialog_limits_memory(struct dialog *dialog);
 
+/* The same, but on false the caller refuses the command and frees its memory.
+ */
+must_use bool dialog_limits_memory_fits(struct dialog *dialog);
+
+/* Counts the output queue again; also while an operation is under way. */
+void dialog_limits_output(struct dialog *dialog);
+
+/* After dialog_limits_close: the session is freed. */
+void dialog_limits_freed(struct dialog *dialog);
+
 /*
  * The client begins to send messages that hold a proposal slot; `owner` as in
  * upload_shares_enter. False: above a limit, the upload must be refused.

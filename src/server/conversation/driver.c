@@ -3,6 +3,7 @@
  */
 #include "server/conversation/driver.h"
 
+#include "server/conn/dialog_limits.h"
 #include "node/core/node.h"
 #include "server/conn/meters.h"
 #include "server/conversation/backend_relay.h"
@@ -44,6 +45,8 @@ static void checked(void *owner, enum err err, const struct login_user *user)
 
 void driver_answer(struct driver *driver)
 {
+	/* A POP3 login grows through a chain of requests, and is never idle. */
+	dialog_limits_memory(driver->dialog);
 	dialog_answer(driver->dialog, NULL);
 }
 

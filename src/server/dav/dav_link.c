@@ -8,6 +8,8 @@
 #include "dav/xml.h"
 #include "io/clock.h"
 #include "node/core/node.h"
+#include "server/conn/capacity.h"
+#include "server/conn/dialog_limits.h"
 #include "server/conn/meters.h"
 #include "server/dav/dav_login.h"
 #include "server/dav/dav_op.h"
@@ -18,6 +20,9 @@ struct dav_link {
 	struct dav_port port;
 	struct dav_gate gate;
 	struct dav_caller caller;
+	struct dav_ask *ask;     /* under way */
+	struct memory_read turn; /* of that, unless it writes */
+	struct task task;
 	uint64_t began_us; /* the current request; 0: it needs no login */
 };
 
@@ -142,11 +147,68 @@ static bool port_login(struct dav_port *port, struct dav_login *login)
 	return dav_gate_check(&link->gate, login);
 }
 
+static struct memory_shares *shares_of(const struct dav_link *link)
+{
+	return link->dialog.head.loop->capacity->memory;
+}
+
+static void lacks_memory(struct dav_ask *ask)
+{
+	ask->err = ERR_UNAVAILABLE;
+	ask->refusal = DAV_REFUSED_NONE;
+	ask->why = "The requests of this user take too much memory. Try again "
+		   "when the others have finished.";
+}
+
+static void refuse_ask(struct task *task)
+{
+	struct dav_link *link = container_of(task, struct dav_link, task);
+
+	lacks_memory(link->ask);
+	dialog_answer(&link->dialog, &link->caller);
+}
+
 static void answered(void *owner)
 {
 	struct dav_link *link = owner;
 
+	if (!dav_ask_writes(link->ask->kind)) {
+		if (!dialog_limits_memory_fits(&link->dialog))
+			lacks_memory(link->ask);
+		memory_shares_end_read(shares_of(link), &link->turn);
+	}
 	dialog_answer(&link->dialog, &link->caller);
+}
+
+static void begin_ask(struct dav_link *link)
+{
+	if (link->ask->kind == DAV_ASK_PRINCIPALS)
+		dav_principals_find(
+			&link->caller,
+			container_of(link->ask, struct dav_ask_principals, ask),
+			answered, link);
+	else
+		dav_op_begin(&link->caller, link->ask, answered, link);
+}
+
+static void take_turn(struct task *task)
+{
+	struct dav_link *link = container_of(task, struct dav_link, task);
+
+	if (link->dialog.head.stream) {
+		begin_ask(link);
+		return;
+	}
+	link->ask->err = ERR_UNAVAILABLE;
+	answered(link);
+}
+
+/* On any thread. */
+static void turn_granted(struct memory_read *turn)
+{
+	struct dav_link *link = container_of(turn, struct dav_link, turn);
+
+	task_post(link->dialog.head.loop->executor, &link->task, take_turn);
 }
 
 static void port_ask(struct dav_port *port, struct dav_ask *ask)
@@ -161,15 +223,16 @@ static void port_ask(struct dav_port *port, struct dav_ask *ask)
 		.user_id = head->client.user_id,
 		.link = head,
 	};
-	if (dav_ask_writes(ask->kind))
+	link->ask = ask;
+	if (!dialog_limits_memory_fits(&link->dialog)) {
+		task_post(head->loop->executor, &link->task, refuse_ask);
+	} else if (dav_ask_writes(ask->kind)) {
 		dialog_expects(&link->dialog);
-	if (ask->kind == DAV_ASK_PRINCIPALS)
-		dav_principals_find(
-			&link->caller,
-			container_of(ask, struct dav_ask_principals, ask),
-			answered, link);
-	else
-		dav_op_begin(&link->caller, ask, answered, link);
+		begin_ask(link);
+	} else if (memory_shares_begin_read(shares_of(link), &link->turn,
+					    head->client.user_id)) {
+		begin_ask(link);
+	}
 }
 
 /* Clients get 401, 404, 405 and 412 in the ordinary course of things. */
@@ -242,6 +305,7 @@ static void accept_with(struct server *server, struct io_loop *io,
 		.ask = port_ask,
 		.ended = port_ended,
 	};
+	link->turn.granted = turn_granted;
 	dav_gate_init(&link->gate, &link->dialog);
 	dialog_accept(&link->dialog, &core, loop, accepted, tls);
 }

@@ -17,6 +17,7 @@
 #include "node/core/node.h"
 #include "server/admin/health/restores.h"
 #include "server/admin/trouble_checks.h"
+#include "server/conn/capacity.h"
 #include "server/conn/meters.h"
 #include "server/monitor/access.h"
 #include "server/monitor/exposition.h"
@@ -408,6 +409,23 @@ static void add_clock(struct exposition *text, const json_t *status)
 			   (uint64_t)(skew_ms < 0 ? -skew_ms : skew_ms) * 1000);
 }
 
+static void add_memory(struct exposition *text, const struct node *node)
+{
+	struct memory_stats stats =
+		memory_shares_stats(capacity_of(node)->memory);
+
+	exposition_gauge(text, "murder_client_memory_bytes",
+			 "Memory of clients' commands and unsent responses.",
+			 stats.used);
+	exposition_gauge(text, "murder_client_memory_limit_bytes",
+			 "The budget for that memory, from limits.memory.",
+			 stats.budget);
+	exposition_family(
+		text, "murder_client_memory_refusals_total", "counter",
+		"Refusals at a memory limit, the user's or the node's.");
+	exposition_number(text, stats.refusals);
+}
+
 static void add_process(struct exposition *text,
 			const struct observer *observer)
 {
@@ -441,6 +459,7 @@ static void add_node(struct exposition *text, const struct observer *observer)
 	exposition_gauge(text, "murder_connections_limit",
 			 "The setting limits.connections.",
 			 observer->node->settings->limits.connections);
+	add_memory(text, observer->node);
 	exposition_gauge(text, "murder_certificate_expiry_timestamp_seconds",
 			 "When the first certificate for clients expires, in "
 			 "Unix time.",

@@ -127,7 +127,7 @@ Test(yield, it_stays_if_the_others_are_no_majority)
 static void set_room(struct rc *rc, unsigned node, uint64_t octets)
 {
 	disk_sim_set_space(rc->nodes[node].disk, octets);
-	rc_run(rc, 20000); /* it is looked at each 10 s */
+	rc_run(rc, 20000);
 }
 
 Test(yield, a_leader_whose_disk_is_full_hands_over_to_one_with_room)
@@ -140,6 +140,21 @@ Test(yield, a_leader_whose_disk_is_full_hands_over_to_one_with_room)
 	cr_expect(status_at(rc, first).full);
 	for (unsigned i = 0; i < 3; i++)
 		cr_expect_eq(write_at(rc, i, 2000), ERR_NONE);
+	rc_free(rc);
+}
+
+Test(yield, no_write_is_refused_while_a_full_leader_hands_over)
+{
+	struct rc *rc = cluster_of(5, 3);
+	unsigned first = (unsigned)rc_leader(rc, 0, 0);
+
+	rc_run(rc, 2000);
+	disk_sim_set_space(rc->nodes[first].disk, 1);
+	for (unsigned i = 0; status_at(rc, first).leader; i++) {
+		cr_assert_lt(i, 1000);
+		cr_assert_eq(write_at(rc, (first + 1) % 3, 2000), ERR_NONE);
+		rc_run(rc, 10);
+	}
 	rc_free(rc);
 }
 

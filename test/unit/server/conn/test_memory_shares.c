@@ -7,10 +7,34 @@
 
 #define JOHN 1
 #define JANE 2
+#define ANN 3
+#define MIB ((size_t)1 << 20)
+
+static struct memory_ticket *evicted;
+static struct memory_read *granted;
+
+static void evict(struct memory_ticket *ticket)
+{
+	cr_assert_null(evicted);
+	evicted = ticket;
+}
+
+static void grant(struct memory_read *read)
+{
+	granted = read;
+}
+
+static bool fits(struct memory_shares *shares, struct memory_ticket *ticket,
+		 uint64_t user_id, size_t bytes)
+{
+	ticket->evict = evict;
+	return memory_shares_set_bytes(shares, ticket, user_id, bytes) ==
+	       MEMORY_FITS;
+}
 
 Test(memory_shares, a_user_holds_few_structures)
 {
-	struct memory_shares *shares = memory_shares_new();
+	struct memory_shares *shares = memory_shares_new(UINT64_MAX);
 	struct memory_ticket held[MEMORY_STRUCTURES_PER_USER] = { 0 };
 	struct memory_ticket late = { 0 };
 	struct memory_ticket other = { 0 };
@@ -36,23 +60,60 @@ Test(memory_shares, a_user_holds_few_structures)
 Test(memory_shares, only_growth_above_the_limit_is_refused)
 {
 	const size_t all = MEMORY_ALLOWANCE + MEMORY_PER_USER;
-	struct memory_shares *shares = memory_shares_new();
+	struct memory_shares *shares = memory_shares_new(UINT64_MAX);
 	struct memory_ticket large = { 0 };
 	struct memory_ticket small = { 0 };
 	struct memory_ticket other = { 0 };
 
-	cr_expect(memory_shares_set_bytes(shares, &large, JOHN, all));
-	cr_expect(memory_shares_set_bytes(shares, &other, JANE, all));
-	cr_expect(memory_shares_set_bytes(shares, &small, JOHN,
-					  MEMORY_ALLOWANCE));
-	cr_expect_not(memory_shares_set_bytes(shares, &small, JOHN,
-					      MEMORY_ALLOWANCE + 2));
-	cr_expect(memory_shares_set_bytes(shares, &large, JOHN, all - 1));
+	cr_expect(fits(shares, &large, JOHN, all));
+	cr_expect(fits(shares, &other, JANE, all));
+	cr_expect(fits(shares, &small, JOHN, MEMORY_ALLOWANCE));
+	cr_expect_not(fits(shares, &small, JOHN, MEMORY_ALLOWANCE + 2));
+	cr_expect(fits(shares, &large, JOHN, all - 1));
 
 	memory_shares_set_bytes(shares, &large, JOHN, 0);
-	cr_expect(memory_shares_set_bytes(shares, &small, JOHN, all));
+	cr_expect(fits(shares, &small, JOHN, all));
 
 	memory_shares_set_bytes(shares, &small, JOHN, 0);
 	memory_shares_set_bytes(shares, &other, JANE, 0);
+	memory_shares_free(&shares);
+}
+
+Test(memory_shares, the_heaviest_user_pays_for_the_budget)
+{
+	struct memory_shares *shares = memory_shares_new(100 * MIB);
+	struct memory_ticket held[4] = { 0 };
+
+	cr_expect(fits(shares, &held[0], JOHN, 25 * MIB));
+	cr_expect(fits(shares, &held[1], JOHN, 35 * MIB));
+	cr_expect(fits(shares, &held[2], JANE, 40 * MIB));
+	cr_expect_not(fits(shares, &held[0], JOHN, 26 * MIB));
+	cr_expect_null(evicted);
+	cr_expect(fits(shares, &held[3], ANN, MIB));
+	cr_expect_eq(evicted, &held[1]);
+	/* Until that is freed, it evicts no other and john cannot grow. */
+	cr_expect(fits(shares, &held[3], ANN, 2 * MIB));
+	cr_expect_not(fits(shares, &held[0], JOHN, 27 * MIB));
+	cr_expect_eq(memory_shares_stats(shares).used, 104 * MIB);
+	for (unsigned i = 0; i < 4; i++)
+		memory_shares_set_bytes(shares, &held[i], 0, 0);
+	cr_expect_eq(memory_shares_stats(shares).used, 0);
+	memory_shares_free(&shares);
+}
+
+Test(memory_shares, only_further_reads_of_a_user_wait)
+{
+	struct memory_shares *shares = memory_shares_new(MEMORY_PER_TURN);
+	struct memory_read reads[4] = { [3] = { .granted = grant } };
+
+	cr_expect(memory_shares_begin_read(shares, &reads[0], JOHN));
+	cr_expect(memory_shares_begin_read(shares, &reads[1], JOHN));
+	cr_expect(memory_shares_begin_read(shares, &reads[2], JANE));
+	cr_expect_not(memory_shares_begin_read(shares, &reads[3], JANE));
+	memory_shares_end_read(shares, &reads[2]);
+	cr_expect_eq(granted, &reads[3]);
+	memory_shares_end_read(shares, &reads[3]);
+	memory_shares_end_read(shares, &reads[1]);
+	memory_shares_end_read(shares, &reads[0]);
 	memory_shares_free(&shares);
 }
