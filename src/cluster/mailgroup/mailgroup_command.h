@@ -89,7 +89,8 @@ enum mailgroup_space {
 	  describe_resource_copy, no_bodies)                                 \
 	X(REPLACE, 158, 8, GROWS,                                            \
 	  replace, replace, mailgroup_replace_bodies)                        \
-	X(RESTORE_UIDS, 159, 11, KEEPS, restore, restore, no_bodies)
+	X(RESTORE_UIDS, 159, 11, KEEPS, restore, restore, no_bodies)         \
+	X(RESTORE_ALL, 160, 11, KEEPS, restore, restore, no_bodies)
 /* clang-format on */
 
 /* From this level a command may carry its one body inline (command.h). */
@@ -464,8 +465,10 @@ struct mailgroup_purge {
  * takes them; nothing moves once either is being purged. INVALID: `source` is
  * not sealed; INUSE: as of PURGE.
  */
-/* RESTORE_UIDS also keeps the UIDs and UIDNEXT, if the target has not used
- * them. */
+/*
+ * RESTORE_ALL also moves Sieve's records. So does RESTORE_UIDS, which keeps the
+ * UIDs and UIDNEXT too, if the target has not used them.
+ */
 struct mailgroup_restore {
 	uint64_t source;
 	uint64_t target;

@@ -13,7 +13,6 @@
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
-#include "raft/apply/meta.h"
 
 #define MODSEQ_MAX ((uint64_t)INT64_MAX)
 
@@ -323,9 +322,6 @@ void mailgroup_keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
 
 /* ---- RESTORE ---- */
 
-/* From this level of the group, Sieve's records follow the messages. */
-#define LEVEL_RESTORE_RECORDS 11
-
 static bool is_purging(struct mailgroup_apply *a, uint64_t mailbox)
 {
 	struct mailgroup_sealed sealed;
@@ -449,7 +445,7 @@ void mailgroup_apply_restore(struct mailgroup_apply *a)
 	}
 	if (c->move && a->command->kind == MAILGROUP_RESTORE_UIDS)
 		keep_uids(c, &result);
-	if (c->move && meta_feature_level(a->txn) >= LEVEL_RESTORE_RECORDS)
+	if (c->move && a->command->kind != MAILGROUP_RESTORE)
 		result.more |= mailgroup_records_move(a, command.source,
 						      command.target);
 	if (c->count > 0) {

@@ -260,6 +260,16 @@ static void purge_begin(struct intents *intents)
 
 static void restore_answered(struct proposal *proposal);
 
+static uint16_t restore_kind(const struct intents *intents)
+{
+	if (intents->intent.step == UNDO_STEP_SAME_UIDS)
+		return MAILGROUP_RESTORE_UIDS;
+	return node_feature_level(intents->node) >=
+			       mailgroup_command_level(MAILGROUP_RESTORE_ALL)
+		       ? MAILGROUP_RESTORE_ALL
+		       : MAILGROUP_RESTORE;
+}
+
 static void restore_propose(struct intents *intents, uint16_t kind)
 {
 	struct mailgroup_restore command = { .root = intents->intent.root };
@@ -296,10 +306,7 @@ static void restore_answered(struct proposal *proposal)
 	else if (result.more)
 		restore_propose(intents, kind);
 	else if (kind == MAILGROUP_SEAL)
-		restore_propose(intents,
-				intents->intent.step == UNDO_STEP_SAME_UIDS
-					? MAILGROUP_RESTORE_UIDS
-					: MAILGROUP_RESTORE);
+		restore_propose(intents, restore_kind(intents));
 	else if (kind != MAILGROUP_PURGE)
 		restore_propose(intents, MAILGROUP_PURGE);
 	else
