@@ -344,9 +344,8 @@ Test(staged, copies_are_seen_all_at_once)
 	cr_assert_eq(found.turn, copy.turn);
 	cr_assert_eq(since_ms, g.m.now_ms);
 	status = group_status(&g, TO, 1);
-	/* Padding follows the last field. */
 	cr_assert_eq(memcmp(&status, &before,
-			    offsetof(struct mailgroup_status, sealed) + 1),
+			    offsetof(struct mailgroup_status, sealed)),
 		     0);
 	cr_assert_eq(status.sealed, before.sealed);
 	group_expect_uids(&g, TO, "1:3");

@@ -862,7 +862,7 @@ Test(mupdate, a_stream_begins_anew_when_locations_have_changed)
 	struct mupdate_ask_changes ask = { .barrier = true };
 	struct directory_mailbox inbox;
 	struct store_txn *txn = rig_read(rig, 0);
-	struct planner_stop stop = { .node = &rig->node };
+	struct planner_stop stop = { .node = rig->node };
 
 	task_post(io_loop_executor(stop.node->main), &stop.task, stop_planner);
 	cr_assert(directory_mailbox_find(txn, SLICE_LIT("user.john"), &inbox));
