@@ -86,13 +86,13 @@ void body_gaps_clear(struct body_store *store, bool tails)
 	body_unlock(store);
 }
 
-/* A record that lacks only its padding or trailer can still be read. */
+/* A record that lacks only its padding can still be read. */
 static uint64_t data_end(const struct body_place *place)
 {
 	if (place->codec == BODY_CODEC_PACKED)
 		return place->offset + BODY_PACKED_HEADER + place->stored;
 	return place->offset + BODY_HEADER_SIZE + place->stored +
-	       body_block_count(place->stored) * BODY_SUM_SIZE;
+	       body_tail_size(place->stored);
 }
 
 bool body_gaps_cover(struct body_store *store, const struct body_place *place)

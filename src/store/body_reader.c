@@ -20,9 +20,10 @@
 
 /* Octets read at once: blocks and their sums, or a packed record. */
 #define READ_MAX BODY_CHUNK
-#define SCRATCH_SIZE (READ_MAX + BODY_PACKED_HEADER)
-_Static_assert(READ_MAX / BODY_BLOCK * BODY_SUM_SIZE <= BODY_PACKED_HEADER,
-	       "the sums fit into the scratch buffer");
+#define TAIL_MAX 4096 /* from the sums to the end of the hash, in one read */
+#define SCRATCH_SIZE (READ_MAX + TAIL_MAX)
+_Static_assert(READ_MAX / BODY_BLOCK * BODY_SUM_SIZE + SHA256_SIZE <= TAIL_MAX,
+	       "the sums and the hash fit into the scratch buffer");
 
 /* A body moves once in a sweep: more often is a bug. */
 #define LOCATE_TRIES 8
@@ -78,7 +79,10 @@ static void reading_close(struct reading *reading)
 		body_codecs_give(&reading->store->codecs, &reading->codec);
 }
 
-/* Blocks [block, block + count) and their sums, in one call or two. */
+/*
+ * Reads blocks, their sums and the hash in the trailer. The sums alone would
+ * pass another body of the same size, as in a file copied from another node.
+ */
 static enum err blocks_get(struct reading *reading, uint64_t block,
 			   uint64_t len, struct slice *octets_r,
 			   struct slice *sums_r)
@@ -90,18 +94,30 @@ static enum err blocks_get(struct reading *reading, uint64_t block,
 	uint64_t sums_at = octets_at + place->stored + block * BODY_SUM_SIZE;
 	uint64_t sums_len = body_block_count(len) * BODY_SUM_SIZE;
 	uint8_t *sums = reading->scratch + len;
+	uint64_t hash_at = octets_at + place->stored +
+			   body_block_count(place->stored) * BODY_SUM_SIZE +
+			   BODY_TRAILER_HASH_AT;
+	bool hash_is_near = hash_at + SHA256_SIZE - sums_at <= TAIL_MAX;
+	uint64_t tail_len =
+		hash_is_near ? hash_at + SHA256_SIZE - sums_at : sums_len;
+	uint8_t *hash = sums + (hash_is_near ? hash_at - sums_at : sums_len);
 	int fd = reading->file->fd;
 	enum err err;
 
 	if (from + len == octets_at + place->stored && block == 0) {
 		err = disk->read(disk, fd, from, reading->scratch,
-				 (size_t)(len + sums_len));
+				 (size_t)(len + tail_len));
 	} else {
 		err = disk->read(disk, fd, from, reading->scratch, (size_t)len);
 		if (err == ERR_NONE)
 			err = disk->read(disk, fd, sums_at, sums,
-					 (size_t)sums_len);
+					 (size_t)tail_len);
 	}
+	if (err == ERR_NONE && !hash_is_near)
+		err = disk->read(disk, fd, hash_at, hash, SHA256_SIZE);
+	if (err == ERR_NONE &&
+	    !slice_eq(slice_of(hash, SHA256_SIZE), sha256_slice(reading->hash)))
+		err = ERR_CORRUPT;
 	*octets_r = slice_of(reading->scratch, (size_t)len);
 	*sums_r = slice_of(sums, (size_t)sums_len);
 	return err == ERR_END ? ERR_CORRUPT : err;

@@ -33,6 +33,7 @@
 
 #define BODY_HEADER_SIZE 64
 #define BODY_TRAILER_SIZE 88
+#define BODY_TRAILER_HASH_AT 24
 #define BODY_BLOCK (16u * 1024)
 #define BODY_SUM_SIZE 8
 

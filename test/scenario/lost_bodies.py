@@ -107,6 +107,21 @@ def an_older_copy_of_the_directory_is_noticed():
 
 
 @test
+def the_file_of_another_message_is_not_served():
+    for size in (200_000, 9_000_000):
+        with murder.Node() as node:
+            node.user("ann")
+            fill(node, [noise(n, size + size // 10)[:size] for n in (1, 2)])
+            node.stop()
+            shutil.copy(*sorted(segments(node), reverse=True))
+            node.start(init=False)
+            with node.imap("ann") as imap:
+                ok(imap.select("INBOX"))
+                assert imap.fetch("1", "(BODY.PEEK[]<0.99>)")[0] == "NO"
+                ok(imap.fetch("2", "(BODY.PEEK[])"))
+
+
+@test
 def damage_that_a_read_finds_stays_on_record():
     with murder.Node() as node:
         node.user("ann")
