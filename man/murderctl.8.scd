@@ -1395,9 +1395,12 @@ _troubles_
 	- _bodies_damaged_: message bodies are missing or damaged
 	- _log_damaged_: the last batch of the log is damaged; the node does not vote
 	  until it has caught up
-	- _log_lost_, _state_damaged_, _reverted_,
-	_diverged_: the same, but there are no other voters; the last writes may be
+	- _log_lost_: the same, but there are no other voters; the last writes may be
 	  lost
+	- _files_lost_: files that the next start needs are missing or damaged
+	- _state_damaged_: a database file is damaged
+	- _reverted_: the node was started from an older copy of its data
+	- _diverged_: the cluster has lost changes that this node still has
 	- _parked_: a replica is parked
 	- _slots_: a group has no free proposal slots
 	- _descriptors_: the limit of open files leaves no room for new clients

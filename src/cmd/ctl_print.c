@@ -113,6 +113,17 @@ void ctl_print_grants(const json_t *result)
 	}
 }
 
+static void print_finding(const json_t *finding)
+{
+	if (json_object_get(finding, "store"))
+		printf("  bodies: ");
+	else if (json_object_get(finding, "files"))
+		printf("  ");
+	else
+		printf("  group %" PRIu64 ": ", ctl_number(finding, "group"));
+	puts(ctl_text(finding, "text"));
+}
+
 void ctl_print_verify(const json_t *result)
 {
 	const json_t *told = json_object_get(result, "told");
@@ -124,10 +135,7 @@ void ctl_print_verify(const json_t *result)
 			"messages, ");
 	ctl_print_count(ctl_number(result, "bodies"), "body", "bodies");
 	ctl_print_size(", ", ctl_number(result, "octets"), " read\n");
-	json_array_foreach(told, index, one) if (json_object_get(one, "store"))
-		printf("  bodies: %s\n", ctl_text(one, "text"));
-	else printf("  group %" PRIu64 ": %s\n", ctl_number(one, "group"),
-		    ctl_text(one, "text"));
+	json_array_foreach(told, index, one) print_finding(one);
 	if (findings > json_array_size(told))
 		printf("  and %" PRIu64 " more\n",
 		       findings - json_array_size(told));

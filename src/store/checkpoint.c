@@ -401,6 +401,16 @@ void store_checkpoint_stop(struct store_env *env)
 
 /* ---- while it runs ---- */
 
+enum err store_checkpoint_check(struct store_env *env)
+{
+	struct checkpoint_file file;
+	struct buf bytes = { 0 };
+	enum err err = file_read(env, &bytes, &file);
+
+	buf_fini(&bytes);
+	return err;
+}
+
 bool store_checkpoint_due(struct store_env *env, uint64_t age_ms)
 {
 	uint64_t dirty = store_checkpoint_dirty(env);

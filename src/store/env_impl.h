@@ -191,6 +191,9 @@ void store_pin_drop(struct store_pin *pin);
 /* Allocates the file for a checkpoint on a full disk; best effort. */
 void store_checkpoint_prepare(struct store_env *env);
 
+/* Reads the checkpoint file. ERR_NOTFOUND; ERR_CORRUPT. */
+must_use enum err store_checkpoint_check(struct store_env *env);
+
 /* Lets all pins go. */
 void store_checkpoint_stop(struct store_env *env);
 

@@ -42,6 +42,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/key.c \
 	src/store/merge.c src/store/merge.h \
 	src/store/pages/check.c src/store/pages/check.h \
+	src/store/pages/env_files.c src/store/pages/env_files.h \
 	src/store/pages/flag_file.c \
 	src/store/pages/flag_file.h \
 	src/store/pages/guard.c src/store/pages/guard.h \

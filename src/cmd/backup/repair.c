@@ -199,7 +199,7 @@ static enum ctl_status run(struct repair_job *job)
 	else
 		good = await_nodes(job);
 	if (job->table_errors > 0)
-		good = tell("this node's tables have errors too; see "
+		good = tell("this node has other damage too; see "
 			    "`murderctl verify`");
 	report(job, good);
 	if (err_outcome(job->err) == OUTCOME_UNKNOWN)

@@ -23,6 +23,8 @@
 #include "raft/apply/scrub.h"
 #include "raft/apply/slots.h"
 #include "node/control/damage_watch.h"
+#include "node/core/health/disk_health.h"
+#include "node/core/health/file_watch.h"
 #include "node/core/node.h"
 #include "raft/replica/divergence/divergence.h"
 #include "node/core/node_peers.h"
@@ -260,6 +262,13 @@ static bool must_stay(const struct node_group *group)
 	       (divergence == DIVERGENCE_SAVED && group->number == 0);
 }
 
+static bool has_lost_files(const struct node *node)
+{
+	const struct disk_health *health = node->disk_health;
+
+	return health && file_watch_problem(disk_health_files(health)).len > 0;
+}
+
 static void add_group(const struct node_group *group, struct report *report,
 		      struct arena *arena)
 {
@@ -284,8 +293,8 @@ static void add_group(const struct node_group *group, struct report *report,
 	out->last_term = status.last_term;
 	add_health(replica, group->raft_id, out, arena);
 	add_state(replica, out);
-	if (damage_watch_suspects(group)) /* it is no complete copy */
-		out->frontier = 0;
+	if (damage_watch_suspects(group) || has_lost_files(group->node))
+		out->frontier = 0; /* it is no complete copy */
 	if (!status.leader)
 		return;
 	out->flags |= REPORT_LEADS;

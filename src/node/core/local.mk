@@ -6,6 +6,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/cluster_clock.h \
 	src/node/core/events.c src/node/core/events.h \
 	src/node/core/health/disk_health.c src/node/core/health/disk_health.h \
+	src/node/core/health/file_watch.c src/node/core/health/file_watch.h \
 	src/node/core/health/disk_probe.c src/node/core/health/disk_probe.h \
 	src/node/core/health/disk_score.c src/node/core/health/disk_score.h \
 	src/node/core/id_set.h \

@@ -2,6 +2,7 @@
 
 src_raft_libraft_murder_a_SOURCES += \
 	src/raft/wal/wal.c src/raft/wal/wal.h \
+	src/raft/wal/wal_check.c src/raft/wal/wal_check.h \
 	src/raft/wal/wal_copy.c \
 	src/raft/wal/wal_file.c \
 	src/raft/wal/wal_form.c \

@@ -9,6 +9,7 @@
 #include "io/process.h"
 #include "node/core/health/disk_health.h"
 #include "node/core/health/disk_score.h"
+#include "node/core/health/file_watch.h"
 #include "server/admin/health/admin_clock.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
@@ -236,6 +237,14 @@ static bool is_damaged(const struct node *node,
 {
 	return !status->parked &&
 	       damage_watch_suspects(node_group_find(node, status->group));
+}
+
+static void check_files(const struct node *node,
+			const struct trouble_facts *facts unused_arg,
+			struct buf *out)
+{
+	buf_add_slice(out,
+		      file_watch_problem(disk_health_files(node->disk_health)));
 }
 
 static void check_state_damaged(const struct node *node,
@@ -479,6 +488,10 @@ const struct trouble_check trouble_checks[] = {
 	  "DATA DIR`, start murderd, and `murderctl import` the mail; deleting "
 	  "the replicas in quarantine/ then ends this report; see \"A node was "
 	  "reverted\" in the operations guide" },
+	{ "files_lost", check_files,
+	  "check the disk; without other replicas, run `murderctl backup` now, "
+	  "before murderd stops; see \"A running node has lost files\" in the "
+	  "operations guide" },
 	{ "state_damaged", check_state_damaged,
 	  "check the disk; the file is rebuilt as soon as another replica is "
 	  "reachable; without other replicas, restore a backup, and get newer "

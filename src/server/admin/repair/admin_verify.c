@@ -1,7 +1,7 @@
 /*
  * `murderctl verify`: reads all that this node stores.
  *
- *   FILES -> BODIES -> each GROUP's tables -> PUBLISH
+ *   the NODE's files -> body FILES -> BODIES -> each GROUP's tables -> PUBLISH
  *
  * The bodies come first, so that the walk over the messages can name those that
  * are affected. PUBLISH waits until the status of every node shows the damage.
@@ -14,6 +14,8 @@
 #include "cluster/directory/names_verify.h"
 #include "cluster/mailgroup/mailgroup.h"
 #include "node/control/reports.h"
+#include "node/core/health/disk_health.h"
+#include "node/core/health/file_watch.h"
 #include "node/core/user_names.h"
 #include "node/jobs/body_audit.h"
 #include "raft/apply/missing.h"
@@ -33,6 +35,7 @@
 
 struct verify {
 	struct admin_call *call;
+	uint64_t round; /* of the file watch */
 	struct body_survey files;
 	struct body_verify bodies;
 	bool referenced[BODY_VERIFY_LISTED_MAX]; /* of bodies.listed */
@@ -308,6 +311,38 @@ static void files_done(struct body_survey *files)
 			    bodies_done);
 }
 
+/* ---- NODE ---- */
+
+static void add_node_finding(struct verify *verify, struct slice problem)
+{
+	json_t *item = finding_new(verify);
+
+	verify->table_errors++;
+	json_object_set_new(item, "files", json_true());
+	json_object_set_new(item, "text", admin_string(problem));
+}
+
+static void await_node_files(struct timer *timer)
+{
+	struct verify *verify = container_of(timer, struct verify, timer);
+	struct node *node = verify->call->node;
+	const struct file_watch *watch = disk_health_files(node->disk_health);
+
+	if (node->stopping || admin_is_gone(verify->call)) {
+		admin_fail(verify->call, ERR_UNAVAILABLE,
+			   "verify: this node is shutting down");
+		return;
+	}
+	if (!file_watch_has_finished(watch, verify->round)) {
+		timer_set(io_loop_timers(node->main), timer, PUBLISH_POLL_MS);
+		return;
+	}
+	if (file_watch_problem(watch).len > 0)
+		add_node_finding(verify, file_watch_problem(watch));
+	timer_init(timer, publish);
+	body_survey(node->bodies, &verify->files, files_done);
+}
+
 void admin_verify(struct admin_call *call)
 {
 	struct verify *verify = mem_zalloc(1, sizeof(*verify));
@@ -316,9 +351,11 @@ void admin_verify(struct admin_call *call)
 	call->fini = verify_fini;
 	verify->call = call;
 	verify->listed = json_array();
-	timer_init(&verify->timer, publish);
+	timer_init(&verify->timer, await_node_files);
 	verify->files.home = io_loop_executor(call->node->main);
 	verify->files.owner = verify;
 	verify->files.retry = true;
-	body_survey(call->node->bodies, &verify->files, files_done);
+	verify->round =
+		file_watch_request(disk_health_files(call->node->disk_health));
+	await_node_files(&verify->timer);
 }
