@@ -241,6 +241,17 @@ def one_full_node_stops_no_delivery_and_destroys_no_kept_mail():
 
 
 @test
+def no_node_may_fail_while_one_is_full():
+    with small_cluster() as cluster:
+        first, _, full = cluster.nodes
+        for may_fail, step in ((1, lambda: full.disk.fill(leave=3 * MIB)),
+                               (0, full.disk.make_room), (1, full.verify)):
+            eventually(lambda n=may_fail:
+                       first.status()["health"]["may_fail"] == n)
+            step()
+
+
+@test
 def a_failed_log_write_ends_so_that_systemd_restarts_the_node():
     with murder.Node(shim=True) as node:
         node.stop()

@@ -44,7 +44,8 @@ static struct group_health group_health_of(const struct plan_cluster *cluster,
 		if (!plan_is_healthy(cluster, replica))
 			continue;
 		health.healthy++;
-		if (!replica->stalls && !lacks_old_bodies(group, replica))
+		if (!replica->stalls && !replica->full &&
+		    !lacks_old_bodies(group, replica))
 			health.reliable++;
 	}
 	return health;
