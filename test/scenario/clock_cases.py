@@ -112,7 +112,9 @@ def a_snapshot_from_the_future_misdates_and_prunes_no_other():
                 done = node.ctl("backup", "prune", path, "--keep-within", "30d")
             assert not done["dropped"] and "clock" in done["stderr"], done
         boot(node, 0)
+        assert "last_backup_ms" not in node.status()
         names += [node.ctl("backup", path)["snapshot"] for _ in range(2)]
+        assert is_today(node.status()["last_backup_ms"])
         rows = node.ctl("backup", "list", path)["snapshots"]
         assert [row["snapshot"] for row in rows] == names
         assert [is_today(row["time"] * 1000) for row in rows] == [

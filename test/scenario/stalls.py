@@ -4,12 +4,14 @@
 import concurrent.futures
 import contextlib
 import os
+from pathlib import Path
 from unittest import mock
 
 import cluster
 import murder
 import pulling
 from layouts import until
+from line_clients import write_maildir
 from murder import message, ok
 from troubles import (ROOMY, await_trouble, await_well, make_full,
                       restart_with)
@@ -55,6 +57,15 @@ def an_interrupted_restore_is_trouble():
             assert "restore_unfinished" not in str(old.status()["troubles"])
 
 
+def stalls_beside_an_import(node):
+    """The progress of another user must not hide the stall."""
+    user = "u%d" % len(node.ctl("user", "list")["users"])
+    node.user(user)
+    write_maildir(Path(node.folder, user), 1)
+    node.ctl("import", "--user", user, os.path.join(node.folder, user))
+    return "migration_stalled" in str(node.status()["troubles"])
+
+
 @test
 def a_stuck_migration_is_trouble():
     with pulling.site() as (old, node):
@@ -62,6 +73,7 @@ def a_stuck_migration_is_trouble():
         node.start(TUNE)
         old.folder(b"INBOX").add(message(1))
         with pulling.stuck_in_hold(old, node) as (process, _):
+            until(lambda: stalls_beside_an_import(node), "the report")
             assert "jane" in await_trouble(node, "migration_stalled")["problem"]
             process.terminate()
             node.await_log("result=CANCELLED")

@@ -265,7 +265,10 @@ static void add_disk(json_t *result, const struct node *node)
 				  (int)disk_health_is_sick(node->disk_health)));
 }
 
-/* When the last complete backup began; nothing if there was none. */
+/*
+ * When the last complete backup began; nothing if there was none. A date in the
+ * future is left out too: it would silence the alert until then.
+ */
 static void add_last_backup(json_t *result, const struct node *node)
 {
 	struct store_env *env = replica_env(node_directory(node));
@@ -276,7 +279,8 @@ static void add_last_backup(json_t *result, const struct node *node)
 	if (!env || store_read_begin(env, &txn))
 		return;
 	if (directory_setting_find(txn, SLICE_LIT("backup.last"), &value) &&
-	    slice_to_u64(value, INT64_MAX / 1000, &seconds))
+	    slice_to_u64(value, INT64_MAX / 1000, &seconds) &&
+	    seconds * 1000 <= node_time_ms(node) + TIME_TOLERANCE_MS)
 		json_object_set_new(result, "last_backup_ms",
 				    json_integer((json_int_t)seconds * 1000));
 	store_end(&txn);

@@ -171,7 +171,8 @@ void import_uids_begin(struct import_uids *uids)
 
 void import_uids_add(struct import_uids *uids, struct slice octets)
 {
-	stalls_note_migrated(uids->node->server->stalls);
+	stalls_note_migrated(uids->node->server->stalls,
+			     uids->place.target.token);
 	adopt_writer_add(uids->writer, octets);
 }
 

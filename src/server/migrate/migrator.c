@@ -807,6 +807,7 @@ static void show_progress(struct timer *timer)
 	struct migrator *migrator =
 		container_of(timer, struct migrator, progress_timer);
 	struct migrator_progress progress = {
+		.token = migrator->begun.token,
 		.pass = migrator->result.passes + !migrator->settled,
 		.held = migrator->hold != 0,
 	};

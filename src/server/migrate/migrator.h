@@ -44,6 +44,7 @@ struct migrator_result {
 };
 
 struct migrator_progress {
+	uint64_t token; /* of the migration; 0: not begun */
 	unsigned pass;
 	bool held;
 	bool advanced; /* since the last report */

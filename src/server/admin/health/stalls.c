@@ -35,7 +35,7 @@ struct stalls {
 	struct task task;
 	bool busy;
 	bool stopped;
-	_Atomic uint64_t migrated;
+	struct buf advancing; /* tokens of migrations, for the next round */
 	struct buf problems[PROGRESS_KINDS];
 
 	/* the thread's while busy */
@@ -43,7 +43,16 @@ struct stalls {
 	struct arena arena;
 	struct plan_cluster cluster; /* empty unless this node leads */
 	uint64_t moves_after;
+	struct buf advanced; /* `advancing` when this round began */
 };
+
+static bool has_token(const struct buf *tokens, uint64_t token)
+{
+	for (size_t at = 0; at < tokens->len; at += sizeof(token))
+		if (memcmp(tokens->data + at, &token, sizeof(token)) == 0)
+			return true;
+	return false;
+}
 
 /* ---- the tables; on the status thread ---- */
 
@@ -83,9 +92,11 @@ static void note_migrations(struct stalls *stalls, struct store_txn *txn)
 		const struct progress_change change = {
 			.kind = PROGRESS_MIGRATION,
 			.id = migration.id,
-			.mark = progress_mix(migration.token, stalls->migrated),
+			.mark = migration.token,
 		};
 
+		if (has_token(&stalls->advanced, migration.token))
+			continue;
 		if (migration.node == stalls->node->identity.node ||
 		    (runner && runner->state == DIRECTORY_MEMBER_REMOVED))
 			progress_watch_note(
@@ -192,13 +203,17 @@ static void begin_round(struct timer *timer)
 	struct stalls *stalls = container_of(timer, struct stalls, timer);
 
 	stalls->busy = true;
+	buf_fini(&stalls->advanced);
+	stalls->advanced = stalls->advancing;
+	stalls->advancing = (struct buf){ 0 };
 	task_post(troubles_executor(stalls->node->server->troubles),
 		  &stalls->task, read_tables);
 }
 
-void stalls_note_migrated(struct stalls *stalls)
+void stalls_note_migrated(struct stalls *stalls, uint64_t token)
 {
-	stalls->migrated++;
+	if (!has_token(&stalls->advancing, token))
+		buf_add(&stalls->advancing, &token, sizeof(token));
 }
 
 static void describe(const struct buf *list, const char *subject,
@@ -255,6 +270,8 @@ void stalls_free(struct stalls **stallsp)
 	*stallsp = NULL;
 	for (size_t i = 0; i < PROGRESS_KINDS; i++)
 		buf_fini(&stalls->problems[i]);
+	buf_fini(&stalls->advancing);
+	buf_fini(&stalls->advanced);
 	progress_watch_fini(&stalls->watch);
 	arena_fini(&stalls->arena);
 	mem_free(stalls);

@@ -15,8 +15,8 @@ void stalls_stop(struct stalls *stalls);
 bool stalls_is_busy(const struct stalls *stalls);
 void stalls_free(struct stalls **stallsp);
 
-/* A migration or an import on this node has copied something. */
-void stalls_note_migrated(struct stalls *stalls);
+/* The migration or import with this token has copied something. */
+void stalls_note_migrated(struct stalls *stalls, uint64_t token);
 
 trouble_check_fn stalls_check_membership;
 trouble_check_fn stalls_check_catch_up;
