@@ -172,6 +172,59 @@ def what_sieve_remembers_is_undeleted():
         node.verify()
 
 
+@test
+def a_denial_reaches_folders_made_while_the_user_was_removed():
+    with started(ANN, BOB) as (node, _):
+        furnish(node)
+        node.ctl("user", "remove", ANN)
+        await_true(lambda: "-" + ANN not in acl(node, BOBS + ".Open"))
+        do(node, BOB, "CREATE Open/A/B")
+        node.ctl("mailbox", "undelete", ANNS)
+        for name in (".Open.A", ".Open.A.B"):
+            assert acl(node, BOBS + name).get("-" + ANN) == "r", name
+        node.verify()
+
+
+@test
+def a_denial_in_a_deleted_folder_follows_a_rename_in_any_spelling():
+    with started("bob") as (node, _):
+        do(node, "bob", "CREATE Open", "SETACL Open anyone lr",
+           "SETACL Open -ANN r")
+        add_users(node, "ann")
+        do(node, "bob", "DELETE Open")
+        node.ctl("user", "rename", "ann", "anna")
+        node.ctl("mailbox", "undelete", "user.bob.Open")
+        assert acl(node, "user.bob.Open").get("-anna") == "r"
+
+
+@test
+def a_restored_denial_waits_for_its_removed_user():
+    with started(ANN, BOB) as (node, path):
+        furnish(node)
+        run(node, "backup", path)
+        do(node, BOB, "DELETE Open")
+        node.ctl("user", "remove", ANN)
+        add_users(node, ANN)
+        run(node, "restore", path, "--user", BOB)
+        node.ctl("user", "rename", ANN, "anna@example.org")
+        node.ctl("mailbox", "undelete", ANNS)
+        assert Session(node, ANN).rights("Other Users/bob/Open") == "l"
+        node.verify()
+
+
+@test
+def a_restore_into_another_account_does_not_share_its_folders():
+    with started("ann", "bob", "eve") as (node, path):
+        do(node, "ann", "SETACL INBOX eve lr", "CREATE Pay")
+        do(node, "bob", "CREATE Pay")
+        assert deliver(node, 1, "ann") == [250]
+        run(node, "backup", path)
+        run(node, "restore", path, "--user", "ann", "--into", "bob")
+        assert counts(node, "bob") == [1]
+        for name in ("user.bob", "user.bob.Pay"):
+            assert set(acl(node, name)) == {"bob"}, name
+
+
 def borrow_the_name(node):
     """bob is called ann for a while, and purges his deleted folders."""
     node.ctl("user", "rename", "bob", "ann")

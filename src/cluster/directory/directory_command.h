@@ -132,7 +132,9 @@ enum directory_space {
 	X(ROSTER_REJOIN, 116, 11, KEEPS, roster_rejoin,                      \
 	  describe_roster_rejoin, "ROSTER_REJOIN")                           \
 	X(RECEIPTS, 117, 11, KEEPS, receipts,                                \
-	  describe_receipts, "RECEIPTS")
+	  describe_receipts, "RECEIPTS")                                     \
+	X(DENIAL_PARK, 118, 11, KEEPS, denial_park,                          \
+	  describe_denial_park, "DENIAL_PARK")
 /* clang-format on */
 
 enum directory_command_kind {

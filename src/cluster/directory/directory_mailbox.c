@@ -64,6 +64,7 @@ static void create_write(struct directory_apply *a, struct creation *c)
 	directory_superiors_make(a, &c->place, &c->superiors);
 	mailbox = directory_mailbox_make(a, &c->place, c->command.name,
 					 c->superiors.acl);
+	undo_denials_inherit(a, c->command.name, mailbox.id);
 	if (c->command.special_use != 0) {
 		mailbox.special_use = c->command.special_use;
 		directory_mailbox_put(a->txn, a->scratch, &mailbox);

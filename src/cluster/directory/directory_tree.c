@@ -7,6 +7,7 @@
  * Failures: refusals, before anything is written.
  */
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/migration_row.h"
 
 void directory_keep_mailbox(struct directory_apply *a,
@@ -207,8 +208,12 @@ void directory_superiors_make(struct directory_apply *a,
 			      const struct directory_place *place,
 			      const struct directory_superiors *sup)
 {
-	for (uint32_t i = sup->count; i-- > 0;)
-		(void)directory_mailbox_make(a, place, sup->names[i], sup->acl);
+	for (uint32_t i = sup->count; i-- > 0;) {
+		struct directory_mailbox made = directory_mailbox_make(
+			a, place, sup->names[i], sup->acl);
+
+		undo_denials_inherit(a, sup->names[i], made.id);
+	}
 }
 
 /* ---- rows with their indexes ---- */

@@ -212,19 +212,49 @@ static bool is_deleted_in_lifetime(const struct user_renaming *r,
 }
 
 /*
+ * The command lists only the spellings in live ACLs, and apply does not know
+ * the default domain. In doubt, a denial is taken for the user's.
+ */
+static bool may_deny_user(struct directory_apply *a,
+			  const struct user_renaming *r,
+			  const struct acl_entry *entry)
+{
+	struct slice own_local;
+	struct slice local;
+	struct slice domain;
+
+	if (!undo_is_on(a) || !entry->negative ||
+	    acl_is_word(entry->identifier))
+		return false;
+	if (slice_eq_nocase(entry->identifier, r->command.from))
+		return true;
+	names_split_user(entry->identifier, &local, &domain);
+	names_split_user(r->command.from, &own_local, &domain);
+	return (slice_eq_nocase(local, r->command.from) ||
+		slice_eq_nocase(entry->identifier, own_local)) &&
+	       !directory_user_has_twin(a->txn, entry->identifier);
+}
+
+/*
  * As new_acl. Removing a user leaves the ACLs of deleted mailboxes as they are,
  * so what they grant to the new name may have been another user's.
  */
-static enum err new_deleted_acl(struct user_renaming *r, struct slice acl)
+static enum err new_deleted_acl(struct directory_apply *a,
+				struct user_renaming *r, struct slice acl)
 {
 	struct buf kept = { 0 };
 	struct acl_entry entry;
 	enum err err;
 
-	while (acl_next(&acl, &entry))
+	while (acl_next(&acl, &entry)) {
 		if (entry.negative || means_user(r, entry.identifier) ||
 		    !slice_eq(entry.identifier, r->command.to))
 			acl_add_entry(&entry, &kept);
+		if (may_deny_user(a, r, &entry)) {
+			entry.identifier = r->command.to;
+			acl_add_entry(&entry, &kept);
+		}
+	}
 	err = new_acl(r, buf_slice(&kept));
 	buf_fini(&kept);
 	return err;
@@ -243,7 +273,7 @@ static enum err check_intents(struct directory_apply *a,
 	while (!err && directory_intent_next(&walk, &intent)) {
 		if (is_deleted_in_lifetime(r, &intent))
 			err = name_fits(r, intent.name)
-				      ? new_deleted_acl(r, intent.acl)
+				      ? new_deleted_acl(a, r, intent.acl)
 				      : ERR_LIMIT;
 		else if (intent.kind == DIRECTORY_INTENT_MOVE &&
 			 directory_move_find(a->txn, intent.id, &move) &&
@@ -369,7 +399,7 @@ static void write_intents(struct directory_apply *a, struct user_renaming *r)
 	directory_intent_walk(&walk, a->txn, 0);
 	while (directory_intent_next(&walk, &intent)) {
 		if (!is_deleted_in_lifetime(r, &intent) ||
-		    new_deleted_acl(r, intent.acl) != ERR_NONE ||
+		    new_deleted_acl(a, r, intent.acl) != ERR_NONE ||
 		    (!is_in_tree(r, intent.name) &&
 		     slice_eq(intent.acl, buf_slice(&r->acl))))
 			continue;

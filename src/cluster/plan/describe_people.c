@@ -116,6 +116,17 @@ enum err describe_roster_rejoin(struct slice body,
 	return err;
 }
 
+enum err describe_denial_park(struct slice body, struct arena *arena unused_arg,
+			      struct buf *out)
+{
+	struct directory_denial_park command;
+	enum err err = directory_denial_park_decode(body, &command);
+
+	if (!err)
+		json_number(out, "mailbox", command.mailbox);
+	return err;
+}
+
 enum err describe_receipts(struct slice body, struct arena *arena unused_arg,
 			   struct buf *out)
 {

@@ -14,6 +14,7 @@ DESCRIBE_ADOPT(user_rename);
 DESCRIBE_ADOPT(user_undelete);
 DESCRIBE_ADOPT(user_restore);
 DESCRIBE_ADOPT(roster_rejoin);
+DESCRIBE_ADOPT(denial_park);
 DESCRIBE_ADOPT(receipts);
 DESCRIBE_ADOPT(logins_note);
 

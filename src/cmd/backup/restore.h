@@ -14,6 +14,7 @@ struct restore {
 	json_t *summary;
 	json_t *root;
 	const char *into; /* --into, or NULL */
+	bool into_other;  /* that is an account with folders of its own */
 	bool everybody;   /* no user or mailbox was chosen */
 	json_t *info;     /* the answer to backup.info */
 	json_t *by_id;    /* users' entries of the root */

@@ -396,7 +396,7 @@ static enum err create(struct job *job)
 {
 	json_t *records = json_pack("[o]", json_deep_copy(job->record));
 	json_t *record;
-	enum err err;
+	enum err err = ERR_NONE;
 
 	json_object_del(json_array_get(records, 0), "mail");
 	json_object_del(json_array_get(records, 0), "annotations");
@@ -414,7 +414,12 @@ static enum err create(struct job *job)
 						    json_true());
 				json_array_append(records, record);
 			}
-	err = restore_rename_acl(job->restore, json_array_get(records, 0));
+	/* Another account's folder keeps its ACL, even if it is empty. */
+	if (job->restore->into_other && job->id != 0)
+		json_array_remove(records, 0);
+	else
+		err = restore_rename_acl(job->restore,
+					 json_array_get(records, 0));
 	if (!err)
 		err = restore_records(job->restore, records, true);
 	json_decref(records);

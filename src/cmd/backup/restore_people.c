@@ -182,6 +182,7 @@ enum err restore_redirect(struct restore *restore, const json_t *tree)
 	enum err err =
 		restore_person(restore, field_number(tree, "id"), &person);
 	bool exists = field_flag(person, "exists");
+	json_t *own_name = json_incref(json_object_get(person, "name"));
 
 	if (!err)
 		err = ask(restore, tree,
@@ -189,6 +190,11 @@ enum err restore_redirect(struct restore *restore, const json_t *tree)
 				    field_of_text(slice_str(restore->into)),
 				    "into", 1),
 			  &person);
+	restore->into_other =
+		!err && field_flag(person, "exists") &&
+		!(exists &&
+		  json_equal(own_name, json_object_get(person, "name")));
+	json_decref(own_name);
 	if (err || !exists || field_flag(person, "exists"))
 		return err;
 	(void)tell("%s still has an account, and there is no user %s; add that "

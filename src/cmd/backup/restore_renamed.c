@@ -68,6 +68,18 @@ bool restore_acl_next(struct slice *acl, struct restore_entry *entry_r)
 	return true;
 }
 
+/* Lets the daemon keep it by id: a namesake may take the ACL entry away. */
+static void add_denial(json_t *record, uint64_t id, struct slice rights)
+{
+	json_t *denial = json_object();
+
+	field_set_number(denial, "user_id", id);
+	field_set_text(denial, "rights", rights);
+	if (!json_object_get(record, "denials"))
+		json_object_set_new(record, "denials", json_array());
+	json_array_append_new(json_object_get(record, "denials"), denial);
+}
+
 /* A denial is kept in any case: the user may return. */
 enum err restore_rename_acl(struct restore *restore, json_t *record)
 {
@@ -91,6 +103,8 @@ enum err restore_rename_acl(struct restore *restore, json_t *record)
 				&replaced);
 		if (name)
 			entry.identifier = slice_str(json_string_value(name));
+		else if (id != 0 && entry.denied)
+			add_denial(record, id, entry.rights);
 		if (name || (id == 0 && !replaced) || entry.denied)
 			buf_printf(&text, "%s%.*s\t%.*s\t",
 				   entry.denied ? "-" : "",

@@ -89,6 +89,28 @@ static struct slice wanted_acl(struct record_step *step)
 	return acl;
 }
 
+/* murderctl lists the "denials" of users who are gone. */
+static enum err plan_denials(struct record_step *step, uint64_t mailbox)
+{
+	struct directory_denial_park park = { .mailbox = mailbox };
+	const json_t *denial;
+
+	FIELD_EACH (json_object_get(step->record, "denials"), denial) {
+		uint32_t rights = 0;
+
+		(void)rights_of_text(field_text(denial, "rights", step->arena),
+				     &rights);
+		park.rights = rights;
+		park.user = record_source_user(&step->source, step->txn,
+					       field_number(denial, "user_id"));
+		if (undo_user_is_removed(step->txn, park.user) &&
+		    !undo_denial_is_parked(step->txn, &park))
+			return RECORD_PROPOSE(step, DENIAL_PARK, denial_park,
+					      &park);
+	}
+	return ERR_END;
+}
+
 enum err record_plan_mailbox(struct record_step *step)
 {
 	struct directory_create create = { .name = record_text(step, "name") };
@@ -112,7 +134,7 @@ enum err record_plan_mailbox(struct record_step *step)
 	use.id = now.id;
 	use.special_use = now.special_use | free_uses(step, &now);
 	if (use.special_use == now.special_use)
-		return ERR_END;
+		return plan_denials(step, now.id);
 	return RECORD_PROPOSE(step, SET_USE, set_use, &use);
 }
 

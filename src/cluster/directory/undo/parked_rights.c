@@ -3,6 +3,7 @@
  * mailbox is deleted, an entry is therefore "parked": stored by the two ids. It
  * returns when both are back, and goes when the mailbox is purged.
  */
+#include "cluster/directory/directory_codec.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 /* ACLs in which one command grants rights again. */
@@ -151,6 +152,27 @@ struct slice undo_rights_park_all(struct directory_apply *a,
 	return acl;
 }
 
+/* Not the grants: a restore replaces the inherited ACL, and cannot see them. */
+void undo_denials_inherit(struct directory_apply *a, struct slice name,
+			  uint64_t id)
+{
+	struct directory_mailbox parent;
+	struct undo_row rights;
+	uint64_t user = 0;
+
+	if (!undo_is_on(a))
+		return;
+	do {
+		if (names_is_collection(name) || !names_parent(name, &name))
+			return;
+	} while (!directory_mailbox_find(a->txn, name, &parent));
+	while (undo_row_next(a->txn, undo_key(UNDO_RIGHTS, parent.id), &user,
+			     &rights))
+		if (rights.second != 0)
+			put(a, id, user,
+			    (struct undo_row){ .second = rights.second });
+}
+
 void undo_rights_drop(struct directory_apply *a, uint64_t mailbox)
 {
 	struct undo_row row;
@@ -232,4 +254,45 @@ void undo_rights_copy(struct directory_apply *a, uint64_t from, uint64_t to)
 		put(a, to, user, rights);
 		unpark(a, to, user, false);
 	}
+}
+
+/* ---- DENIAL_PARK ---- */
+
+static void denial_park_fields(struct codec *codec,
+			       struct directory_denial_park *command)
+{
+	codec_var64(codec, &command->mailbox);
+	codec_var64(codec, &command->user);
+	codec_var(codec, &command->rights, RIGHTS_ALL);
+}
+
+DIRECTORY_CODEC_DEFINE(denial_park)
+
+bool undo_denial_is_parked(struct store_txn *txn,
+			   const struct directory_denial_park *denial)
+{
+	struct undo_row rights;
+
+	(void)undo_row_find(
+		txn, undo_pair_key(UNDO_RIGHTS, denial->mailbox, denial->user),
+		&rights);
+	return (denial->rights & ~rights.second) == 0;
+}
+
+void directory_apply_denial_park(struct directory_apply *a)
+{
+	struct acl_entry entry = { .negative = true };
+	struct directory_denial_park command;
+	struct directory_mailbox mailbox;
+	enum err err = directory_denial_park_decode(a->command->body, &command);
+
+	if (!err &&
+	    !directory_mailbox_find_id(a->txn, command.mailbox, &mailbox))
+		err = ERR_NOTFOUND;
+	directory_refuse(a, err);
+	if (err)
+		return;
+	entry.rights = (uint32_t)command.rights;
+	park(a, command.mailbox, command.user, &entry);
+	unpark(a, command.mailbox, command.user, false);
 }

@@ -136,9 +136,24 @@ struct directory_roster_rejoin {
 	struct roster_entry entry;
 };
 
+/*
+ * Denies rights from when a removed user returns, or at once if that has
+ * happened. NOTFOUND: no such mailbox.
+ */
+struct directory_denial_park {
+	uint64_t mailbox;
+	uint64_t user;
+	uint64_t rights;
+};
+
+/* Would the command change nothing? */
+bool undo_denial_is_parked(struct store_txn *txn,
+			   const struct directory_denial_park *denial);
+
 /* Encoder and decoder of each command above. */
 DIRECTORY_CODEC(user_undelete);
 DIRECTORY_CODEC(user_restore);
 DIRECTORY_CODEC(roster_rejoin);
+DIRECTORY_CODEC(denial_park);
 
 #endif

@@ -100,6 +100,11 @@ void undo_rights_return(struct directory_apply *a, uint64_t user);
 /* Copies parked rights to the mailbox `to`; those of users who exist apply. */
 void undo_rights_copy(struct directory_apply *a, uint64_t from, uint64_t to);
 
+/* A new mailbox has inherited an ACL: adds the denials that are parked there.
+ */
+void undo_denials_inherit(struct directory_apply *a, struct slice name,
+			  uint64_t id);
+
 /* Deletes the parked rights in a mailbox. */
 void undo_rights_drop(struct directory_apply *a, uint64_t mailbox);
 
