@@ -113,7 +113,7 @@ def damaged_pages_on_two_nodes_are_rebuilt_from_the_third():
         folder = fill(nodes[0])
         good = answers(nodes[0])
         nodes.settle()
-        for node, content in zip(nodes, (zeroes, garbage_leaf)):
+        for node, content in ((nodes[0], zeroes), (nodes[1], garbage_leaf)):
             node.stop()
             damage(node, folder, subject(30), content)
             damage(node, "directory", b"folder-30", content)
@@ -212,6 +212,21 @@ def a_lost_log_is_replaced():
         fill(nodes[0])
         follower = next(n for n in nodes if n is not nodes.leader(0))
         lose(nodes, follower, ["wal"], murder.Node.stop)
+
+
+@test
+def lost_tables_are_not_served_as_empty_without_a_majority():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        node = nodes[0]
+        folder = fill(node)
+        good = answers(node)
+        for other in nodes.nodes[1:]:
+            other.stop()
+        for name in (folder, "directory"):
+            node.stop()
+            shutil.rmtree(os.path.join(node.data, name))
+            node.start()
+            assert answers(node).items() < good.items()
 
 
 @test

@@ -88,7 +88,8 @@ def recover(nodes, acknowledged):
     first, second, _ = nodes
     if not first.process:
         first.start()
-    await_that(first, lambda: os.path.exists(first.data + "/directory/diverged"))
+    await_that(first,
+               lambda: os.path.exists(first.data + "/directory/diverged"))
     await_that(second, lambda: "diverged" in troubles(second))
     first.kill()
     first.start()

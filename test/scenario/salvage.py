@@ -107,4 +107,22 @@ def what_cannot_be_read_is_reported_and_the_rest_exported():
             messages)
 
 
+@test
+def salvaged_mail_completes_a_restored_backup():
+    with murder.Node() as node:
+        node.user("john")
+        with node.imap("john") as imap:
+            ok(imap.append("INBOX", None, None, message(1)))
+            node.ctl("backup", node.folder + "/backup")
+            ok(imap.append("INBOX", None, None, message(2)))
+        expected = contents(node, "john")
+        node.stop()
+        shutil.rmtree(node.data + "/wal")
+        assert salvage(node, "out")[0] == 0
+        shutil.move(node.data, node.data + ".old")
+        node.start().ctl("restore", node.folder + "/backup")
+        node.ctl("import", "--user", "john", node.folder + "/out/users/john")
+        assert contents(node, "john") == expected
+
+
 test.run()
