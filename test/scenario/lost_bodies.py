@@ -179,6 +179,29 @@ def the_last_node_reads_its_bodies_before_the_others_leave():
 
 
 @test
+def a_sole_voter_reads_its_bodies_before_its_standby_leaves():
+    with cluster.Cluster(2, ONE_GROUP) as murders:
+        voter, standby = filled(murders)
+        assert murders.leader(1) is voter
+        corrupt(voter)
+        murders.leave(standby)
+        assert mail_of(voter) == MAIL
+
+
+@test
+def a_sole_voter_reads_its_bodies_when_another_node_plans():
+    with cluster.Cluster(2, ONE_GROUP) as murders:
+        voter, other = filled(murders)
+        voter.ctl("node", "set-roles", voter.name, "frontend,backend")
+        await_that(voter, lambda: murders.leader(0) is other)
+        assert murders.leader(1) is voter
+        corrupt(voter)
+        voter.ctl("group", "set", "1", "--replicas", "1")
+        murders.settle()
+        assert mail_of(voter) == MAIL
+
+
+@test
 def a_user_does_not_move_onto_a_damaged_only_copy():
     with cluster.Cluster(3, ONE_GROUP) as murders:
         first = murders[0]

@@ -9,6 +9,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/control/import_copy.c \
 	src/node/control/import_impl.h \
 	src/node/control/import_wire.h \
+	src/node/control/last_copy.c src/node/control/last_copy.h \
 	src/node/control/manager.c src/node/control/manager.h \
 	src/node/control/orders.c src/node/control/orders.h \
 	src/node/control/own_row.c src/node/control/own_row.h \

@@ -20,6 +20,7 @@
 #include "cluster/plan/order.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/report.h"
+#include "node/control/last_copy.h"
 #include "raft/replica/replica_member.h"
 #include "node/core/node.h"
 #include "node/control/orders.h"
@@ -81,6 +82,7 @@ struct manager {
 	struct pending_order *pending;
 	size_t pending_count;
 	struct orders *orders;
+	struct last_copy_replies last_copies;
 };
 
 static uint64_t now_ms(const struct manager *manager)
@@ -439,6 +441,23 @@ static void step_next(struct manager *manager)
 
 /* ---- LOOK ---- */
 
+static void hold_last_copies(struct manager *manager)
+{
+	for (unsigned i = 0; i < manager->plan.count; i++)
+		if (!last_copy_allows(manager->node, &manager->last_copies,
+				      &manager->cluster,
+				      &manager->plan.steps[i]))
+			manager->plan.steps[i].kind = PLAN_NOTHING;
+	last_copy_forget(&manager->last_copies);
+}
+
+void manager_on_last_copy(struct node *node, uint32_t from unused_arg,
+			  struct slice payload)
+{
+	last_copy_take_reply(&node->manager->last_copies, payload);
+	manager_notify(node->manager, true);
+}
+
 static void loaded(struct task *task)
 {
 	struct manager *manager = container_of(task, struct manager, task);
@@ -451,6 +470,7 @@ static void loaded(struct task *task)
 		     manager->leads_since_ms, &manager->arena);
 	mark_pending(manager);
 	plan_make(&manager->cluster, &manager->plan, &manager->arena);
+	hold_last_copies(manager);
 	manager->next = 0;
 	step_next(manager);
 }
@@ -597,6 +617,7 @@ void manager_free(struct manager **managerp)
 	orders_free(&manager->orders);
 	proposal_fini(&manager->proposal);
 	arena_fini(&manager->arena);
+	last_copy_forget(&manager->last_copies);
 	mem_free(manager->pending);
 	mem_free(manager);
 }

@@ -35,4 +35,8 @@ void manager_free(struct manager **managerp);
  */
 void manager_order(struct manager *manager, uint32_t node, struct slice octets);
 
+/* The handler of TOLD_LAST_COPY_READ. */
+void manager_on_last_copy(struct node *node, uint32_t from,
+			  struct slice payload);
+
 #endif

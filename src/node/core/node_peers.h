@@ -52,6 +52,8 @@ enum told_kind {
 	TOLD_FRONTEND = 41,        /* frontends.h */
 	TOLD_VERSION = 42,         /* reports.h */
 	TOLD_DISK = 48,            /* disk_score.h */
+	TOLD_LAST_COPY_ASKED = 49, /* last_copy.h */
+	TOLD_LAST_COPY_READ = 50,  /* likewise */
 	TOLD_CLOCK = 56, /* cluster_clock.h; handled on the log loop */
 };
 

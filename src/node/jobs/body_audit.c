@@ -292,6 +292,21 @@ void body_audit_request(struct body_audit *audit, uint32_t group)
 	advance(audit);
 }
 
+bool body_audit_has_read(struct body_audit *audit, uint32_t group,
+			 uint64_t epoch)
+{
+	struct node_group *found = node_group_find(audit->node, group);
+	struct group_audit *own;
+
+	if (!found || group == 0)
+		return false;
+	own = audit_of(audit, found);
+	group_audit_read_all(own, epoch);
+	advance(audit);
+	return !store_is_suspect(audit) && !group_audit_suspects(own) &&
+	       !replica_has_damage(own->replica);
+}
+
 bool body_audit_is_settled(struct body_audit *audit)
 {
 	advance(audit);

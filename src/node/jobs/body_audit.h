@@ -30,6 +30,13 @@ void body_audit_free(struct body_audit **auditp);
 /* Some message of the group lacks its body, and the table does not say so. */
 void body_audit_request(struct body_audit *audit, uint32_t group);
 
+/*
+ * Have all bodies of the mail group been read since the first call with this
+ * `epoch`, and are they intact now? That first call starts the reading.
+ */
+bool body_audit_has_read(struct body_audit *audit, uint32_t group,
+			 uint64_t epoch);
+
 /* Is any damage suspected, or recorded and not yet repaired? */
 bool body_audit_has_damage(struct body_audit *audit);
 

@@ -118,6 +118,15 @@ void group_audit_add_all(struct group_audit *audit)
 	audit->next.suspects = true;
 }
 
+void group_audit_read_all(struct group_audit *audit, uint64_t epoch)
+{
+	if (audit->read_epoch == epoch + 1)
+		return;
+	audit->read_epoch = epoch + 1;
+	audit->next.reads = true;
+	group_audit_add_all(audit);
+}
+
 /* ---- the end ---- */
 
 static void walk_free(struct group_audit *audit)
@@ -140,6 +149,7 @@ static void walk_end(struct audit_walk *walk)
 
 	if (walk->err) {
 		audit->retry_at_ms = now + RETRY_MS;
+		audit->next.reads |= walk->work.reads;
 		if (walk->work.suspects)
 			group_audit_add_all(audit);
 	} else {
@@ -153,6 +163,11 @@ static void walk_end(struct audit_walk *walk)
 }
 
 /* ---- CHECK ---- */
+
+static bool reads_bodies(const struct audit_walk *walk)
+{
+	return walk->read_check || walk->work.reads;
+}
 
 static void collect(void *arg, const struct sha256 *hash,
 		    uint64_t mailbox unused_arg, uint32_t uid unused_arg)
@@ -193,13 +208,13 @@ static enum err check_body(struct audit_walk *walk, const struct sha256 *hash)
 {
 	struct body_store *store = walk->node->bodies;
 	uint64_t length;
-	enum err err = walk->read_check ? body_check(store, hash)
-					: body_length(store, hash, &length);
+	enum err err = reads_bodies(walk) ? body_check(store, hash)
+					  : body_length(store, hash, &length);
 
 	if (err == ERR_MISSING_BODY)
 		return note_absent(walk, hash);
 	/* That is news from the store, and brings another walk. */
-	return walk->read_check && err == ERR_CORRUPT ? ERR_NONE : err;
+	return reads_bodies(walk) && err == ERR_CORRUPT ? ERR_NONE : err;
 }
 
 static void record_run(struct task *task);
@@ -216,9 +231,9 @@ static void check_run(struct task *task)
 	}
 	buf_clear(&walk->hashes);
 	buf_clear(&walk->damaged);
-	walk->err = row_walk_step(walk->rows,
-				  walk->read_check ? STEP_ROWS_READ : STEP_ROWS,
-				  collect, walk, &walk->more);
+	walk->err = row_walk_step(
+		walk->rows, reads_bodies(walk) ? STEP_ROWS_READ : STEP_ROWS,
+		collect, walk, &walk->more);
 	hashes = (const void *)walk->hashes.data;
 	for (size_t i = 0; !walk->err && i < walk->hashes.len / SHA256_SIZE;
 	     i++)

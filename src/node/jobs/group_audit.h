@@ -24,6 +24,7 @@ struct audit_turn {
 
 struct audit_work {
 	bool all;      /* every message's body is looked up */
+	bool reads;    /* and read */
 	bool suspects; /* the table may lack damaged bodies */
 	struct buf candidates;
 };
@@ -39,6 +40,7 @@ struct group_audit {
 	struct audit_work next;
 	struct audit_walk *walk; /* NULL: idle */
 	bool was_damaged;
+	uint64_t read_epoch; /* of group_audit_read_all, plus 1 */
 	uint64_t retry_at_ms;
 	uint64_t rested_at_ms; /* work that is not urgent waits until then */
 };
@@ -53,6 +55,9 @@ void group_audit_free(struct group_audit *audit);
 void group_audit_add(struct group_audit *audit, const struct sha256 *hash,
 		     enum audit_reason reason);
 void group_audit_add_all(struct group_audit *audit);
+
+/* Also has every body read, once for each `epoch`. */
+void group_audit_read_all(struct group_audit *audit, uint64_t epoch);
 
 /* Starts what is due. */
 void group_audit_advance(struct group_audit *audit);

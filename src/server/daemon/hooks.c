@@ -3,6 +3,7 @@
  * for messages from other nodes.
  */
 #include "node/control/admit.h"
+#include "node/control/last_copy.h"
 #include "node/control/manager.h"
 #include "node/control/reports.h"
 #include "node/control/topology.h"
@@ -65,6 +66,8 @@ static node_message_handler *const messages[] = {
 	[TOLD_TICKET_KEYS] = ticket_keys_take,
 	[TOLD_FRONTEND] = frontends_take,
 	[TOLD_DISK] = disk_health_take,
+	[TOLD_LAST_COPY_ASKED] = last_copy_on_request,
+	[TOLD_LAST_COPY_READ] = manager_on_last_copy,
 	[TOLD_REPORT] = on_report,
 	[TOLD_VERSION] = reports_take_version,
 	[TOLD_ORDER] = on_order,
