@@ -242,7 +242,7 @@ def an_abandoned_import_is_trouble_until_it_is_aborted():
         node.user("jane")
         with begin_by_hand(node):
             node.kill()
-        node.start({"MURDER_TUNE": "stall_ms=300"})
+        node.start({"MURDER_TUNE": "no_progress_ms=300"})
         ok(node.imap("jane").append("INBOX", None, None, message(9)))
         await_true(lambda: "import into user.jane" in node.ctl_text("status"))
         node.ctl("migrate", "abort", "user.jane")

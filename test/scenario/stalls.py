@@ -19,7 +19,7 @@ from undelete import fill
 
 test = murder.Tests()
 
-TUNE = {"MURDER_TUNE": "stall_ms=1500,overdue_ms=1000"}
+TUNE = {"MURDER_TUNE": "no_progress_ms=1500,overdue_ms=1000"}
 CRASHED = 86
 
 

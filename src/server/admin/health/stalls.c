@@ -22,7 +22,7 @@
 #include "server/admin/troubles.h"
 #include "server/conn/server.h"
 
-#define STALL_MS TUNED(stall_ms, 60000)
+#define STALL_MS TUNED(no_progress_ms, 60000)
 #define ROUND_MS (STALL_MS / PROGRESS_ROUNDS)
 
 /* The deletion after a user's move reports no progress. */
