@@ -223,6 +223,10 @@ static int serve(const struct options *options, const struct settings *settings)
 		 */
 		io_notify(IO_NOTIFY_READY);
 		io_loop_run(loop);
+		/* The level may show only once the log has been replayed. */
+		if (node->serving &&
+		    node_feature_level(node) > own_feature_level())
+			err = ERR_VERSION;
 		node_fini(node);
 	}
 	io_loop_free(&loop);

@@ -58,7 +58,7 @@ def the_cluster_can_more_when_all_nodes_can():
         old.stop()
         old.try_start(env=EARLIER)
         old.await_log("this release is too old")
-        old.process.wait(30)
+        assert old.process.wait(30) == 1
         old.process = None
         old.start(env=LATER)
         nodes.settle()
