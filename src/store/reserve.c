@@ -90,3 +90,37 @@ enum err reserve_take(struct disk *disk, const char *directory,
 		return ERR_FULL;
 	return err ? err : disk->sync_dir(disk, directory);
 }
+
+struct holes {
+	struct disk *disk;
+	const char *directory;
+	uint64_t min_free;
+};
+
+static void fill_holes(void *arg, const char *name)
+{
+	const struct holes *holes = arg;
+	struct disk *disk = holes->disk;
+	struct buf path = { 0 };
+	uint64_t room;
+	uint64_t size;
+	int fd;
+
+	buf_printf(&path, "%s/%s", holes->directory, name);
+	if (!disk->open(disk, buf_cstr(&path), DISK_WRITE, &fd)) {
+		if (!disk->size(disk, fd, &size) && size > 0 &&
+		    !disk->free_space(disk, holes->directory, &room) &&
+		    room > holes->min_free + size)
+			(void)!disk->allocate(disk, fd, size);
+		disk->close(disk, fd);
+	}
+	buf_fini(&path);
+}
+
+void reserve_fill_holes(struct disk *disk, const char *directory,
+			uint64_t min_free)
+{
+	struct holes holes = { disk, directory, min_free };
+
+	(void)!disk->list(disk, directory, fill_holes, &holes);
+}

@@ -31,4 +31,11 @@ must_use enum err reserve_take(struct disk *disk, const char *directory,
 must_use enum err reserve_allocate(struct disk *disk, const char *path,
 				   uint64_t size);
 
+/*
+ * Allocates the holes that a sparse copy has left in the directory's files, as
+ * long as `min_free` bytes stay free. No other thread may write those files.
+ */
+void reserve_fill_holes(struct disk *disk, const char *directory,
+			uint64_t min_free);
+
 #endif

@@ -5,6 +5,7 @@ import contextlib
 import pathlib
 import signal
 import socket
+import subprocess
 import time
 
 import backup_site as site
@@ -106,6 +107,20 @@ def a_node_restarts_and_frees_mail_on_a_disk_that_is_kept_full():
                 expect(node, mail)
             expunge(node, mail, range(1, 10))
             eventually(lambda: size_of(node) < 2 * LARGE)
+        expect_recovery(node, mail)
+
+
+@test
+def a_sparse_copy_of_a_node_survives_a_full_disk():
+    with SmallDisk(ROOMY, TUNE) as node:
+        mail = begin(node, 2, LARGE)
+        node.stop()
+        subprocess.run(["find", node.data, "-type", "f", "-exec", "fallocate",
+                        "--dig-holes", "{}", ";"], check=True)
+        node.start()
+        with node.disk.kept_full():
+            toggle_flags(node, 50)
+            expect(node, mail)
         expect_recovery(node, mail)
 
 

@@ -36,6 +36,7 @@
 #include "raft/replica/replica_checkpoint.h"
 #include "raft/replica/replica_report.h"
 #include "raft/replica/sizes.h"
+#include "store/reserve.h"
 
 struct node_storage {
 	bool clean;    /* the last stop was a clean one */
@@ -237,7 +238,10 @@ static enum err wal_begin(struct node *node, struct buf *why)
 	struct buf path = { 0 };
 	enum err err;
 
+	path_of(node, "reserve", &path);
+	reserve_fill_holes(io_disk(), buf_cstr(&path), options.min_free);
 	path_of(node, "wal", &path);
+	reserve_fill_holes(io_disk(), buf_cstr(&path), options.min_free);
 	options.path = buf_cstr(&path);
 	node->log_end = log_end_new(io_disk(), node->settings->data);
 	options.witness = log_end_witness(node->log_end);
