@@ -17,6 +17,10 @@ type Health struct {
 // promisePause is the time between two questions of AwaitPromise to one node.
 const promisePause = 100 * time.Millisecond
 
+// recoveryLimit: a node whose disk relapses again and again counts as sick for up
+// to five minutes after its cure (docs/design/health.md).
+const recoveryLimit = 6 * time.Minute
+
 // Inspect runs `murderctl verify` on all nodes. Findings are no error.
 func (c *Cluster) Inspect(ctx context.Context) error {
 	return c.Each(func(n *Node) error {
@@ -62,6 +66,9 @@ func (c *Cluster) AwaitRepair(ctx context.Context, n *Node) error {
 	})
 	if err != nil {
 		return err
+	}
+	if c.AwaitPromise(ctx, recoveryLimit) == "" {
+		return fmt.Errorf("no node may fail even %s after the repair of %s", recoveryLimit, n.Name)
 	}
 	if err := c.awaitCopies(ctx); err != nil {
 		return err

@@ -56,9 +56,13 @@ func (c *Cluster) found(ctx context.Context) error {
 
 // inherit gives each node the data of its namesake in the origin.
 func (c *Cluster) inherit() error {
+	sparse := "--sparse=always"
+	if c.options.OwnDisks {
+		sparse = "--sparse=never" // keeps the space that the node has reserved
+	}
 	for _, n := range c.Members() {
 		from := filepath.Join(c.options.Origin, n.Name, "data")
-		out, err := exec.Command("cp", "-aT", "--sparse=always", from, n.Data()).CombinedOutput()
+		out, err := exec.Command("cp", "-aT", sparse, from, n.Data()).CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("copy the data of %s: %w: %s", n.Name, err, out)
 		}
