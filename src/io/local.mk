@@ -7,6 +7,7 @@ src_io_libio_a_SOURCES = \
 	src/io/clock.c src/io/clock.h \
 	src/io/crew.c src/io/crew.h \
 	src/io/disk.c src/io/disk.h \
+	src/io/file_time.c src/io/file_time.h \
 	src/io/handoff.c src/io/handoff.h \
 	src/io/input.c src/io/input.h \
 	src/io/listener.c src/io/listener.h \

@@ -82,5 +82,20 @@ def a_single_node_holds_a_jump_until_it_is_accepted():
         assert (len(deleted(node)), kept(node)) == (1, 1)
 
 
+@test
+def a_jump_is_noticed_at_level_10_and_without_the_file():
+    with murder.Node(settings=SETTINGS, sick=True,
+                     env={"MURDER_TUNE": "feature_level=10"}) as node:
+        populate(node)
+        node.stop()
+        os.truncate(node.data + "/clock", 0)
+        jump(node, 365)
+        for _ in range(2):
+            node.start()
+            await_trouble(node, "clock_jump")
+            assert (len(deleted(node)), kept(node)) == (1, 1)
+            node.stop()
+
+
 if __name__ == "__main__":
     test.run()

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/clock.h"
+#include "io/file_time.h"
 #include "io/lock.h"
 #include "io/notify.h"
 #include "disk.h"
@@ -125,4 +126,11 @@ _Noreturn void process_exit(int status)
 		     status);
 	(void)syscall(SYS_exit_group, status);
 	__builtin_unreachable();
+}
+
+/* The host's file times are not those of virtual time. */
+uint64_t io_file_time_ms(const char *directory unused_arg,
+			 const char *name unused_arg)
+{
+	return 0;
 }

@@ -15,6 +15,7 @@
 #include "base/panic.h"
 #include "io/clock.h"
 #include "io/disk.h"
+#include "io/file_time.h"
 #include "node/core/node_peers.h"
 #include "node/core/small_file.h"
 
@@ -270,7 +271,7 @@ static void refresh(struct cluster_clock *clock)
 	clock->old_members = old;
 	unlock(clock);
 	(void)cluster_clock_get(clock, &time);
-	if (old || !clock->running || clock->saving ||
+	if (!clock->running || clock->saving ||
 	    clock_apart_ms(time.steady_ms, clock->saved_ms) < SAVE_MS)
 		return;
 	clock->saving = true;
@@ -278,6 +279,14 @@ static void refresh(struct cluster_clock *clock)
 	buf_clear(&clock->file);
 	cluster_time_encode(&time, &clock->file);
 	task_post(io_pool_executor(clock->node->pool), &clock->task, save);
+}
+
+/* When the node last stopped or wrote to its log; 0: it has never run. */
+static uint64_t last_run_ms(const char *data)
+{
+	uint64_t stopped_ms = io_file_time_ms(data, "clean");
+
+	return stopped_ms ? stopped_ms : io_file_time_ms(data, "log_end");
 }
 
 static void load(struct cluster_clock *clock)
@@ -290,10 +299,12 @@ static void load(struct cluster_clock *clock)
 		err = cluster_time_decode(buf_slice(&clock->file),
 					  &clock->time);
 	if (err && err != ERR_NOTFOUND)
-		LOG_WARN("cannot read %s/" CLOCK_FILE ": %s; a jump of the "
-			 "clock since the last run goes unnoticed",
+		LOG_WARN("cannot read %s/" CLOCK_FILE
+			 ": %s; using the dates of other files",
 			 data, err_text(err));
 	clock->saved_ms = clock->time.steady_ms;
+	if (err)
+		clock->time.steady_ms = last_run_ms(data);
 }
 
 /* ---- the service ---- */

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "cluster/plan/cluster_time.h"
 
-/* The feature level from which all members reply, and the file is written. */
+/* The feature level from which all members reply. */
 #define DIRECTORY_LEVEL_CLOCK 11
 
 struct cluster_clock;
