@@ -109,6 +109,25 @@ def files_that_the_node_replaces_itself_are_no_finding():
 
 
 @test
+def recover_says_what_to_do_about_a_majority_without_logs():
+    with cluster.Cluster(3, ONE_GROUP) as murders:
+        first, _ = filled(murders)
+        for node in murders[1:]:
+            node.kill()
+            shutil.rmtree(path_of(node, "wal"))
+        first.kill()
+        for node in murders.nodes:
+            node.start(init=False)
+        await_that(first, lambda: "stop those first"
+                   in first.run_ctl("recover").stderr)
+        for node in murders[1:]:
+            node.stop()
+        await_that(first, lambda: first.try_ctl("recover", "--yes")[0] == 0)
+        await_well(first)
+        assert mail_of(first) == MAIL
+
+
+@test
 def a_single_node_can_still_be_backed_up():
     with site.directory() as path:
         with murder.Node(settings=ONE_GROUP) as node:

@@ -95,8 +95,12 @@ static bool directory_allows(const struct survey *survey, struct buf *why)
 			    "the directory has lost its majority, and the "
 			    "local replica is parked: see `murderctl status`");
 	else if (survey->verdict == SURVEY_WAITS)
-		buf_add_str(why, "a majority of the directory's voters is "
-				 "reachable: it will elect a leader soon");
+		buf_add_str(
+			why,
+			"a majority of the directory's voters is "
+			"reachable: it will elect a leader soon; nodes "
+			"that have lost their logs do not vote, so stop those "
+			"first");
 	else
 		return true;
 	return false;
