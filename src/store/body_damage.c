@@ -136,11 +136,15 @@ void body_gaps_set_size(struct body_store *store, uint64_t segment,
 	body_unlock(store);
 }
 
-void body_gaps_add(struct body_store *store, const struct body_place *place)
+void body_gaps_add(struct body_store *store, const struct sha256 *hash,
+		   const struct body_place *place)
 {
+	struct body_sample *sample = &store->news.unreadable;
 	bool has_room;
 
 	body_lock(store);
+	if (sample->count < BODY_SAMPLE_MAX)
+		sample->hashes[sample->count++] = *hash;
 	has_room = store->gaps.count < UNREADABLE_MAX;
 	if (has_room)
 		(void)gap_get(store, place->segment, place->offset);
@@ -182,6 +186,7 @@ void body_damage_take(struct body_store *store, struct body_damage *damage_r)
 	*damage_r = store->news;
 	store->news.widespread = false;
 	store->news.count = 0;
+	store->news.unreadable.count = 0;
 	body_unlock(store);
 }
 

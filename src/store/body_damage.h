@@ -14,11 +14,18 @@
 #include "store/body.h"
 
 #define BODY_SUSPECTS_MAX 256
+#define BODY_SAMPLE_MAX 16
+
+struct body_sample {
+	unsigned count;
+	struct sha256 hashes[BODY_SAMPLE_MAX];
+};
 
 struct body_damage {
 	bool widespread; /* any body may be affected */
 	unsigned count;
 	struct sha256 suspects[BODY_SUSPECTS_MAX]; /* reads of them failed */
+	struct body_sample unreadable; /* some with a lasting read error */
 };
 
 /* Is there news since the last body_damage_take? Any thread; cheap. */
@@ -30,6 +37,9 @@ void body_damage_take(struct body_store *store, struct body_damage *damage_r);
  * True: a survey is due. Blocking; one thread at a time.
  */
 bool body_damage_probe(struct body_store *store);
+
+/* Does reading the body's start give an I/O error? Records nothing; blocks. */
+bool body_read_fails(struct body_store *store, const struct sha256 *hash);
 
 struct body_survey;
 

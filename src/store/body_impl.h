@@ -254,7 +254,8 @@ void body_gaps_init(struct body_store *store);
 void body_gaps_clear(struct body_store *store, bool tails);
 
 /* The record cannot be read. */
-void body_gaps_add(struct body_store *store, const struct body_place *place);
+void body_gaps_add(struct body_store *store, const struct sha256 *hash,
+		   const struct body_place *place);
 bool body_gaps_cover(struct body_store *store, const struct body_place *place);
 
 /* Bytes that are left of a segment's file, or BODY_SEGMENT_WHOLE. */

@@ -448,9 +448,25 @@ static enum err whole_check_retrying(struct reading *reading)
 		if (err != ERR_IO)
 			return err;
 	}
-	body_gaps_add(reading->store, &reading->place);
+	body_gaps_add(reading->store, reading->hash, &reading->place);
 	body_suspect(reading->store, reading->hash, &reading->place);
 	return ERR_CORRUPT;
+}
+
+bool body_read_fails(struct body_store *store, const struct sha256 *hash)
+{
+	uint8_t *scratch = mem_alloc(SCRATCH_SIZE);
+	struct reading reading;
+	enum err err = reading_open(&reading, store, hash, scratch);
+
+	if (err == ERR_NONE) {
+		err = frame_read(
+			&reading, 0,
+			body_codec_raw_buffer(reading_codec(&reading)));
+		reading_close(&reading);
+	}
+	mem_free(scratch);
+	return err == ERR_IO;
 }
 
 enum err body_check(struct body_store *store, const struct sha256 *hash)

@@ -122,6 +122,21 @@ def the_file_of_another_message_is_not_served():
 
 
 @test
+def a_new_copy_that_cannot_be_read_is_no_repair():
+    with cluster.Cluster(3, ONE_GROUP, sick=True) as murders:
+        first, _, node = filled(murders)
+        node.sick.disk(read_ms=murder.FAILS, below="bodies/0")
+        assert node.try_ctl("verify")[0] == 1
+        assert health(first)["may_fail"] == 0
+        await_that(first, lambda: "even new copies" in first.ctl_text("status"))
+        assert mail_of(node) == MAIL
+        assert node.try_ctl("repair")[0] == 1
+        assert health(first)["may_fail"] == 0
+        node.sick.disk()
+        await_repair(murders.nodes)
+
+
+@test
 def damage_that_a_read_finds_stays_on_record():
     with murder.Node() as node:
         node.user("ann")

@@ -38,7 +38,7 @@ sys.path.insert(0, os.path.join(ROOT, "test/shim"))
 sys.dont_write_bytecode = True
 import mupdate_client  # noqa: E402
 from powercut import PowerCut  # noqa: E402
-from sick import HUNG, Sick  # noqa: E402, F401
+from sick import FAILS, HUNG, Sick  # noqa: E402, F401
 
 
 def has_faults():

@@ -4,6 +4,7 @@ import contextlib
 import os
 
 HUNG = -1  # as a delay: until the next call of disk()
+FAILS = -2  # as a delay: the call fails with EIO
 
 
 class Sick:

@@ -93,6 +93,8 @@ static bool is_affected(int fd, const char *prefix)
 	       strncmp(path + len + 1, prefix, strlen(prefix)) == 0;
 }
 
+#define FAILS (-2) /* as a delay: the call fails with EIO */
+
 static long delay_ms(int fd, enum access access)
 {
 	char text[CONTROL_MAX];
@@ -105,7 +107,7 @@ static long delay_ms(int fd, enum access access)
 		delays[i] = strtol(rest, &rest, 10);
 	if (delays[access] == 0 || !is_affected(fd, rest + strspn(rest, " ")))
 		return 0;
-	return delays[access] < 0 ? LONG_MAX : delays[access];
+	return delays[access] == -1 ? LONG_MAX : delays[access];
 }
 
 static void record_effect(const char *name)
@@ -118,7 +120,8 @@ static void record_effect(const char *name)
 	errno = saved;
 }
 
-static void delay(int fd, enum access access)
+/* False: the call is to fail, and errno is set. */
+static bool delay(int fd, enum access access)
 {
 	int saved = errno;
 	long waited_ms = 0;
@@ -133,7 +136,8 @@ static void delay(int fd, enum access access)
 		(void)syscall(SYS_nanosleep, &step, NULL);
 		waited_ms += step_ms;
 	}
-	errno = saved;
+	errno = left_ms + waited_ms == FAILS ? EIO : saved;
+	return left_ms + waited_ms != FAILS;
 }
 
 /* Defines `name`, which waits for the file `fd` and calls the real function. */
@@ -142,7 +146,8 @@ static void delay(int fd, enum access access)
 	type sick_##name parameters                             \
 	{                                                       \
 		static void *_Atomic next;                      \
-		delay(fd, ACCESS_##access);                     \
+		if (!delay(fd, ACCESS_##access))                \
+			return -1;                              \
 		if (!next)                                      \
 			next = dlsym(RTLD_NEXT, #name);         \
 		return (__extension__(__typeof__(&sick_##name)) \
@@ -187,8 +192,9 @@ ssize_t preadv2(int fp, const struct iovec *iovec, int count, off_t offset,
 		int flags)
 {
 	if (!(flags & RWF_NOWAIT)) {
-		delay(fp, ACCESS_READ);
-	} else if (delay_ms(fp, ACCESS_READ) > 0) {
+		if (!delay(fp, ACCESS_READ))
+			return -1;
+	} else if (delay_ms(fp, ACCESS_READ) != 0) {
 		errno = EAGAIN;
 		return -1;
 	}

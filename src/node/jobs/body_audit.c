@@ -8,6 +8,9 @@
  * SURVEY runs if a file has changed, and CHECKPOINT if a body is damaged: the
  * index must still know that after a crash. A step that fails is repeated after
  * the next probe.
+ *
+ * A disk may accept a new copy and fail to read that too. After read errors the
+ * node therefore stays unverified until PROBE has read some of the new copies.
  */
 #include "node/jobs/body_audit.h"
 
@@ -36,6 +39,8 @@ struct body_audit {
 	bool suspicious; /* of all groups, until the steps have ended */
 	bool survey_due;
 	bool checkpoint_due;
+	bool reads_unproven;
+	bool reads_fail;
 	uint64_t probe_at_ms;
 
 	/* A worker's during LOAD and PROBE. */
@@ -43,6 +48,9 @@ struct body_audit {
 	bool saves;
 	bool files_changed;
 	struct body_damage damage;
+	struct body_sample sample; /* bodies that had read errors */
+	bool sample_repaired;      /* before this probe began */
+	bool sample_fails;
 
 	struct task task;
 	struct body_survey survey;
@@ -86,7 +94,7 @@ static bool store_is_suspect(const struct body_audit *audit)
 
 static void advance_groups(struct body_audit *audit)
 {
-	bool suspect = store_is_suspect(audit);
+	bool suspect = store_is_suspect(audit) || audit->reads_unproven;
 
 	for (unsigned i = 1; i < audit->node->group_count; i++) {
 		struct group_audit *group = audit_at(audit, i);
@@ -168,6 +176,38 @@ static void survey_if_due(struct body_audit *audit)
 	body_survey(audit->node->bodies, &audit->survey, survey_done);
 }
 
+static bool is_repaired(struct body_audit *audit)
+{
+	for (unsigned i = 1; i < audit->node->group_count; i++)
+		if (group_audit_suspects(audit_at(audit, i)) ||
+		    replica_has_damage(audit_at(audit, i)->replica))
+			return false;
+	return !store_is_suspect(audit);
+}
+
+static void sample_prepare(struct body_audit *audit)
+{
+	const struct body_sample *news = &audit->damage.unreadable;
+	struct body_sample *sample = &audit->sample;
+
+	if (!audit->reads_unproven)
+		sample->count = 0;
+	for (unsigned i = 0; i < news->count && sample->count < BODY_SAMPLE_MAX;
+	     i++)
+		sample->hashes[sample->count++] = news->hashes[i];
+	audit->reads_unproven = sample->count > 0;
+	audit->sample_repaired = news->count == 0 && is_repaired(audit);
+}
+
+static bool sample_fails(const struct body_audit *audit)
+{
+	for (unsigned i = 0; i < audit->sample.count; i++)
+		if (body_read_fails(audit->node->bodies,
+				    &audit->sample.hashes[i]))
+			return true;
+	return false;
+}
+
 static void probe_done(struct task *task)
 {
 	struct body_audit *audit = container_of(task, struct body_audit, task);
@@ -182,6 +222,9 @@ static void probe_done(struct task *task)
 			group_audit_add(group, &damage->suspects[n],
 					AUDIT_DAMAGED);
 	}
+	audit->reads_fail = audit->sample_fails;
+	if (audit->sample_repaired && !audit->sample_fails)
+		audit->reads_unproven = false;
 	audit->survey_due |= audit->files_changed;
 	audit->checkpoint_due |= damage->widespread || damage->count > 0;
 	survey_if_due(audit);
@@ -199,6 +242,7 @@ static void probe_run(struct task *task)
 		if (body_check(store, &damage->suspects[i]) != ERR_NONE)
 			damage->suspects[kept++] = damage->suspects[i];
 	damage->count = kept;
+	audit->sample_fails = sample_fails(audit);
 	audit->files_changed = body_damage_probe(store);
 	if (audit->saves)
 		audit_file_write(audit->node, &audit->file);
@@ -210,8 +254,10 @@ static void probe_if_due(struct body_audit *audit)
 	struct node *node = audit->node;
 	uint64_t now_ms = clock_mono_ms(io_loop_clock(node->main));
 	uint64_t checked = audit->file.scrub.checked;
+	bool sample_due = audit->reads_unproven && !audit->reads_fail &&
+			  is_repaired(audit);
 
-	if (now_ms < audit->probe_at_ms &&
+	if (now_ms < audit->probe_at_ms && !sample_due &&
 	    !body_damage_is_pending(node->bodies))
 		return;
 	audit->busy = true;
@@ -219,6 +265,7 @@ static void probe_if_due(struct body_audit *audit)
 	body_damage_take(node->bodies, &audit->damage);
 	audit->suspicious |=
 		audit->damage.widespread || audit->damage.count > 0;
+	sample_prepare(audit);
 	audit->file.scrub = repair_scrub_progress(node->repair);
 	audit->saves = audit->file.scrub.checked != checked;
 	task_post(io_pool_executor(node->pool), &audit->task, probe_run);
@@ -318,10 +365,8 @@ bool body_audit_is_settled(struct body_audit *audit)
 
 bool body_audit_has_damage(struct body_audit *audit)
 {
-	for (unsigned i = 1; i < audit->node->group_count; i++)
-		if (replica_has_damage(audit_at(audit, i)->replica))
-			return true;
-	return !body_audit_is_settled(audit);
+	advance(audit);
+	return !is_repaired(audit) || audit->reads_unproven;
 }
 
 bool body_audit_is_working(const struct body_audit *audit)
@@ -353,6 +398,11 @@ void body_audit_describe(const struct body_audit *audit, struct buf *out)
 			   "message bodies are missing or damaged (%" PRIu64
 			   " in %s/bodies)",
 			   count, audit->node->settings->data);
+	else if (audit->reads_fail)
+		buf_printf(out,
+			   "the disk fails to read message bodies, even new "
+			   "copies (I/O errors in %s/bodies)",
+			   audit->node->settings->data);
 }
 
 /* ---- life ---- */
