@@ -53,7 +53,7 @@ class Site(cluster.Cluster):
 
     def check_multisearch(self, node, user):
         with node.imap(user) as imap:
-            ok(imap.xatom("ESEARCH", 'IN (personal) RETURN (COUNT) BODY "line"'))
+            ok(imap.xatom("ESEARCH", "IN (personal) RETURN (COUNT) BODY line"))
             found = imap.response("ESEARCH")[1]
         assert found[0].endswith(b"COUNT %d" % len(self.mail[user])), found
 

@@ -138,6 +138,7 @@ static void read_group(struct admin_call *call, uint32_t group)
 	query_start(query, read_answered);
 }
 
+/* NOLINTNEXTLINE(misc-redundant-expression): two layers define it */
 _Static_assert(BACKUP_KEPT_BIT == MAILGROUP_KEPT_BIT, "the same ids");
 
 /* An outdated directory leads to ERR_MOVED, and murderctl asks again. */
