@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The MTA sends a message for an alias again, because one member is full."""
 
-from concurrent.futures import ThreadPoolExecutor
+import contextlib
 
 import cluster
 import murder
@@ -12,6 +12,7 @@ test = murder.Tests()
 
 MEMBERS = ("ann", "zoe", "full")
 ALARM = b"Subject: no Message-ID\r\n\r\n" + b"alarm\r\n" * 300
+RELAYED = b"Received: by mx.example.org id 4F2A\r\n" + ALARM
 
 
 def prepare(node):
@@ -26,7 +27,7 @@ def send(node, text):
 
 def check_retries(first, second):
     """A member empties the INBOX between two attempts."""
-    for text in (ALARM, murder.message(1, 2000), murder.noise(2, 100000)):
+    for text in (RELAYED, murder.message(1, 2000), murder.noise(2, 100000)):
         first.ctl("user", "set", "full", "--quota", "1K")
         assert send(first, text) == 452
         assert counts(first, *MEMBERS) == [1, 1, 0]
@@ -51,19 +52,36 @@ def a_retry_at_any_node_makes_no_second_copy():
 
 @test
 def equal_messages_are_not_taken_for_retries():
-    with murder.Node() as node, ThreadPoolExecutor() as pool:
+    """The MTA gives up on two alarms, and delivers the third."""
+    with murder.Node() as node:
         prepare(node)
         node.ctl("user", "set", "full", "--quota", "1K")
-        queued = 4
-        assert [send(node, ALARM) for _ in range(queued)] == [452] * queued
+        assert [send(node, ALARM), send(node, ALARM)] == [452, 452]
+        assert counts(node, *MEMBERS) == [2, 2, 0]
         node.ctl("user", "set", "full", "--quota", "1G")
-        while queued:
-            codes = list(pool.map(send, [node] * queued, [ALARM] * queued))
-            assert 250 in codes and max(codes) < 500, codes
-            queued -= codes.count(250)
-        assert counts(node, *MEMBERS) == [4, 4, 4]
         assert send(node, ALARM) == 250
-        assert counts(node, *MEMBERS) == [5, 5, 5]
+        assert counts(node, *MEMBERS) == [3, 3, 1]
+
+
+@test
+def a_crash_before_the_receipts_makes_no_second_copy():
+    with murder.Node() as node:
+        prepare(node)
+        node.ctl("sieve", "put", "zoe", "s", "-", "--activate", stdin="keep;")
+        node.ctl("user", "set", "full", "--quota", "1K")
+        node.stop()
+        node.start({"MURDER_CRASH_AT": "alias_before_receipts:1"})
+        with contextlib.suppress(EOFError, ConnectionError):
+            send(node, RELAYED)
+        assert node.process.wait(60) == 86
+        node.start()
+        assert counts(node, *MEMBERS) == [1, 1, 0]
+        assert send(node, RELAYED) == 452
+        assert counts(node, *MEMBERS) == [1, 1, 0]
+        expunge(node.imap("ann"), "INBOX", "1:*")
+        node.ctl("user", "set", "full", "--quota", "1G")
+        assert send(node, RELAYED) == 250
+        assert counts(node, *MEMBERS) == [0, 1, 1]
 
 
 test.run()

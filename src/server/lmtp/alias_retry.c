@@ -4,6 +4,7 @@
  */
 #include "server/lmtp/alias_retry.h"
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/pack.h"
@@ -21,7 +22,6 @@ struct alias_retry {
 	size_t first; /* the deliveries of the current RCPT */
 	size_t end;
 	bool closes; /* it gets no reply, nor do the later ones */
-	bool final;
 	struct proposal proposal;
 };
 
@@ -101,6 +101,10 @@ void alias_retry_skip(struct lmtp_link *link, struct lmtp_ask_deliver *ask)
 
 	if (!retry)
 		return;
+	if (!ask->unique) {
+		alias_retry_end(link); /* the same bytes may be a new message */
+		return;
+	}
 	retry->ask = ask;
 	sha256_finish(&retry->hashing, &retry->received);
 	env = replica_env(node_directory(link->loop->node));
@@ -134,8 +138,7 @@ static bool next_rcpt(struct lmtp_link *link,
 	retry->first = retry->end;
 	verdict = lmtp_session_verdict(link->dialog.session, &retry->end);
 	retry->closes |= verdict == LMTP_UNANSWERED;
-	retry->final = verdict == LMTP_FINAL && !retry->closes;
-	command->final = retry->final;
+	command->final = verdict == LMTP_FINAL && !retry->closes;
 	command->stored_count = command->skipped_count = 0;
 	for (size_t i = retry->first;
 	     i < retry->end && i - retry->first < ROSTER_MEMBERS_MAX; i++) {
@@ -153,8 +156,8 @@ static bool next_rcpt(struct lmtp_link *link,
 			command->stored[command->stored_count++] =
 				target->member;
 	}
-	return (retry->final ? command->skipped_count : command->stored_count) >
-	       0;
+	return (command->final ? command->skipped_count
+			       : command->stored_count) > 0;
 }
 
 static void recorded(struct proposal *proposal);
@@ -173,6 +176,7 @@ static void record_next(struct lmtp_link *link)
 	while (retry->end < ask->count) {
 		if (!next_rcpt(link, &command))
 			continue;
+		CRASH_POINT("alias_before_receipts");
 		proposal_fini(proposal);
 		proposal_init(proposal, link->loop->executor, link);
 		proposal->kind = DIRECTORY_RECEIPTS;
@@ -186,26 +190,13 @@ static void record_next(struct lmtp_link *link)
 	dialog_answer(&link->dialog, &ask->ask);
 }
 
-/*
- * Without a Message-ID or Received field, the receipt that was relied on may
- * have gone to another message with the same bytes. This one must come again.
- */
 static void recorded(struct proposal *proposal)
 {
-	struct lmtp_link *link = proposal->owner;
-	struct alias_retry *retry = link->alias_retry;
-	struct lmtp_delivery *first = &retry->ask->deliveries[retry->first];
-
 	if (proposal->err)
 		LOG_WARN("lmtp: cannot record which members of an alias have a "
 			 "message: %s; a retry may give them a second copy",
 			 err_text(proposal->err));
-	if (retry->final && !retry->ask->unique &&
-	    (proposal->err || proposal->result.len > 0)) {
-		first->err = ERR_BUSY;
-		first->reply = NULL;
-	}
-	record_next(link);
+	record_next(proposal->owner);
 }
 
 void alias_retry_answer(struct lmtp_link *link, struct lmtp_ask *ask)

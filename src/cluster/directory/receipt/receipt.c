@@ -1,7 +1,7 @@
 /*
  * The table of receipts, and its command. The rows:
  *
- *   'K', envelope, user, message   count, expiry
+ *   'K', envelope, user, message   expiry
  *   'E', expiry, the above         nothing
  */
 #include "cluster/directory/receipt/receipt.h"
@@ -15,11 +15,6 @@
 #define CLASS_ROWS_MAX 256 /* that receipt_class reads */
 
 #define EXPIRY_PREFIX SLICE_LIT("E")
-
-struct receipts {
-	uint64_t count;
-	uint64_t expires_ms;
-};
 
 static struct store_key prefix_of(uint64_t envelope, uint64_t user)
 {
@@ -52,26 +47,17 @@ static struct store_key expiry_key(uint64_t expires_ms,
 	return key;
 }
 
-static void row_fields(struct codec *codec, struct receipts *row)
+/* 0: there is no such receipt. */
+static uint64_t expiry_of(struct store_txn *txn, const struct store_key *key)
 {
-	codec_var64(codec, &row->count);
-	codec_var64(codec, &row->expires_ms);
-}
-
-/* Expired receipts do not count. */
-static struct receipts get(struct store_txn *txn, const struct store_key *key,
-			   uint64_t now_ms)
-{
-	struct receipts row = { 0 };
+	uint64_t expires_ms = 0;
 	struct codec codec;
 
 	if (!row_find(txn, DIRECTORY_TABLE_RECEIPT, store_key_slice(key),
 		      &codec))
-		return row;
-	row_fields(&codec, &row);
-	if (!row_end(txn, &codec) || now_ms >= row.expires_ms)
-		row.count = 0;
-	return row;
+		return 0;
+	codec_var64(&codec, &expires_ms);
+	return row_end(txn, &codec) ? expires_ms : 0;
 }
 
 bool receipt_exists(struct store_txn *txn, const struct receipt_key *key,
@@ -79,7 +65,7 @@ bool receipt_exists(struct store_txn *txn, const struct receipt_key *key,
 {
 	struct store_key at = key_of(key, user);
 
-	return get(txn, &at, now_ms).count > 0;
+	return now_ms < expiry_of(txn, &at);
 }
 
 uint64_t receipt_class(struct store_txn *txn, uint64_t envelope, uint64_t user)
@@ -120,28 +106,24 @@ static void receipts_fields(struct codec *codec,
 
 DIRECTORY_CODEC_DEFINE(receipts)
 
-/* Uses up a receipt of the user if the command is final, or else adds one. */
-static void count(struct directory_apply *a,
-		  const struct directory_receipts *command, uint64_t user)
+/* Deletes the user's receipt if the command is final, or else adds one. */
+static void update(struct directory_apply *a,
+		   const struct directory_receipts *command, uint64_t user)
 {
 	struct store_key key = key_of(&command->key, user);
-	struct receipts row = get(a->txn, &key, a->command->proposed_at_ms);
-	struct store_key expiry = expiry_key(row.expires_ms, &key);
+	struct store_key expiry = expiry_key(expiry_of(a->txn, &key), &key);
+	uint64_t expires_ms = command->expires_ms;
 	struct codec codec = row_begin(a->scratch);
 
 	store_del(a->txn, DIRECTORY_TABLE_RECEIPT, store_key_slice(&expiry));
-	if (command->final && row.count <= 1) {
+	if (command->final) {
 		store_del(a->txn, DIRECTORY_TABLE_RECEIPT,
 			  store_key_slice(&key));
 		return;
 	}
-	if (command->final)
-		row.count--;
-	else
-		row = (struct receipts){ row.count + 1, command->expires_ms };
-	row_fields(&codec, &row);
+	codec_var64(&codec, &expires_ms);
 	row_put(a->txn, DIRECTORY_TABLE_RECEIPT, store_key_slice(&key), &codec);
-	expiry = expiry_key(row.expires_ms, &key);
+	expiry = expiry_key(expires_ms, &key);
 	store_put(a->txn, DIRECTORY_TABLE_RECEIPT, store_key_slice(&expiry),
 		  ROW_VERSION, SLICE_NONE);
 }
@@ -180,17 +162,12 @@ void directory_apply_receipts(struct directory_apply *a)
 	directory_refuse(a, err);
 	if (err)
 		return;
-	for (uint64_t i = 0; command.final && i < command.skipped_count; i++)
-		command.final =
-			receipt_exists(a->txn, &command.key, command.skipped[i],
-				       a->command->proposed_at_ms);
 	if (command.final) {
 		for (uint64_t i = 0; i < command.skipped_count; i++)
-			count(a, &command, command.skipped[i]);
+			update(a, &command, command.skipped[i]);
 	} else {
 		for (uint64_t i = 0; i < command.stored_count; i++)
-			count(a, &command, command.stored[i]);
-		pack_u8(&a->result->payload, 1);
+			update(a, &command, command.stored[i]);
 	}
 	for (unsigned i = 0; i < EXPIRE_MAX && expire_first(a); i++)
 		continue;

@@ -2,8 +2,8 @@
  * Receipts: which members of an alias have a message that the MTA will send
  * again, because another member could not take it (docs/design/state.md).
  *
- * A receipt stands for one copy that no reply has acknowledged, and the final
- * reply uses it up. Two messages with the same bytes thus make two copies.
+ * Only messages with a Message-ID or Received field get receipts. The final
+ * reply deletes them.
  */
 #ifndef CLUSTER_DIRECTORY_RECEIPT_RECEIPT_H
 #define CLUSTER_DIRECTORY_RECEIPT_RECEIPT_H
@@ -30,9 +30,8 @@ bool receipt_exists(struct store_txn *txn, const struct receipt_key *key,
 		    uint64_t user, uint64_t now_ms);
 
 /*
- * Ends an attempt. If it is `final`, it uses up a receipt of each user who was
- * `skipped`. If it is not, or if one of those is gone, each user in `stored`
- * gets a receipt instead. The result is empty only if the attempt is final.
+ * Ends an attempt. If it is `final`, it deletes the receipts of the users who
+ * were `skipped`. Otherwise each user in `stored` gets one.
  */
 struct directory_receipts {
 	struct receipt_key key;
