@@ -66,7 +66,8 @@ struct lmtp_session {
 	enum lmtp_state state;
 	enum lmtp_state after_upload; /* where to go on when there is room */
 	unsigned bad;
-	unsigned ttl; /* proxies that mail may still pass (envelope.h) */
+	unsigned messages; /* begun on this connection */
+	unsigned ttl;      /* proxies that mail may still pass (envelope.h) */
 	uint64_t deadline_ms;
 	uint64_t gather_until_ms; /* of the oldest reply in `out` */
 	bool input_left;          /* by the last feed */

@@ -45,7 +45,8 @@ static void reply_all(struct lmtp_session *session, enum err err)
 
 /*
  * All that delivery adds to a message. The recipients share one body, so with
- * several of them a Delivered-To would disclose blind copies.
+ * several of them a Delivered-To would disclose blind copies. The id makes the
+ * bytes of each delivery unique, and with them its POP3 UIDL.
  */
 static bool add_trace(struct lmtp_session *session)
 {
@@ -59,10 +60,13 @@ static bool add_trace(struct lmtp_session *session)
 			   SLICE_FMT(session->mail.delivered_to));
 	buf_printf(&session->chunk,
 		   "Received: from %.*s (%s)\r\n"
-		   "\tby %s (Murder) with %s;\r\n\t%.*s\r\n",
+		   "\tby %s (Murder) with %s",
 		   SLICE_FMT(buf_slice(&session->helo)), session->peer,
-		   session->config->hostname, session->tls ? "LMTPS" : "LMTP",
-		   SLICE_FMT(date));
+		   session->config->hostname, session->tls ? "LMTPS" : "LMTP");
+	if (session->port->connection_id)
+		buf_printf(&session->chunk, " id %s-%04u",
+			   session->port->connection_id, ++session->messages);
+	buf_printf(&session->chunk, ";\r\n\t%.*s\r\n", SLICE_FMT(date));
 	return session->port->upload_add(session->port, session->mail.upload,
 					 buf_slice(&session->chunk), true);
 }

@@ -7,27 +7,33 @@
 
 #include "base/base64.h"
 #include "base/mem.h"
-
-#define UIDL_HASH_BYTES 10
+#include "pop3/twins.h"
 
 /* The first message with a certain body and date. */
 struct pop3_original {
 	struct tree_node node; /* first */
-	const struct pop3_message *message;
-	uint32_t twins;
+	struct pop3_message *message;
+	uint32_t twins; /* the highest number so far */
 };
 
 static int by_content(const struct tree_node *one,
 		      const struct tree_node *other)
 {
-	const struct pop3_message *a =
-		((const struct pop3_original *)one)->message;
-	const struct pop3_message *b =
-		((const struct pop3_original *)other)->message;
+	return pop3_twins_compare(
+		((const struct pop3_original *)one)->message,
+		((const struct pop3_original *)other)->message);
+}
 
-	if (a->date_s != b->date_s)
-		return a->date_s > b->date_s ? 1 : -1;
-	return memcmp(a->body.octets, b->body.octets, UIDL_HASH_BYTES);
+/* Returns the original of a twin. Any other message becomes one, in `slot`. */
+static struct pop3_original *enter(struct pop3_maildrop *maildrop, size_t slot,
+				   struct pop3_message *message)
+{
+	struct pop3_original *original = &maildrop->originals[slot];
+
+	original->message = message;
+	original->twins = message->twins;
+	return (struct pop3_original *)tree_insert(&maildrop->by_content,
+						   &original->node);
 }
 
 enum err pop3_maildrop_reserve(struct pop3_maildrop *maildrop, uint64_t count)
@@ -37,9 +43,17 @@ enum err pop3_maildrop_reserve(struct pop3_maildrop *maildrop, uint64_t count)
 	maildrop->room = (size_t)count;
 	maildrop->messages =
 		mem_zalloc(maildrop->room, sizeof(*maildrop->messages));
-	maildrop->originals =
-		mem_zalloc(maildrop->room, sizeof(*maildrop->originals));
+	maildrop->originals = mem_zalloc(maildrop->room + maildrop->saved_count,
+					 sizeof(*maildrop->originals));
 	tree_init(&maildrop->by_content, by_content);
+	for (size_t i = 0; i < maildrop->saved_count; i++) {
+		struct pop3_message *saved = &maildrop->saved[i];
+		struct pop3_original *first =
+			enter(maildrop, maildrop->room + i, saved);
+
+		if (first && first->twins < saved->twins)
+			first->twins = saved->twins;
+	}
 	return ERR_NONE;
 }
 
@@ -54,29 +68,28 @@ static bool is_carried(const struct pop3_maildrop *maildrop,
 	return found;
 }
 
-/*
- * Twins are numbered by rank and not by UID. When one is deleted, the others
- * then have UIDLs that the client knows already.
- */
+/* A twin keeps its saved number, or gets the next one that was never used. */
 void pop3_maildrop_add(struct pop3_maildrop *maildrop,
 		       const struct pop3_message *message)
 {
-	struct pop3_original *original;
+	struct pop3_original *first;
 	struct pop3_message *added;
-	struct tree_node *first;
+	struct pop3_message *saved;
 
 	if (maildrop->count == maildrop->room)
 		return;
-	original = &maildrop->originals[maildrop->count];
 	added = &maildrop->messages[maildrop->count++];
 	*added = *message;
 	if (is_carried(maildrop, added))
 		return;
-	original->message = added;
-	first = tree_insert(&maildrop->by_content, &original->node);
-	if (first)
-		added->twins =
-			++TREE_ENTRY(first, struct pop3_original, node)->twins;
+	first = enter(maildrop, maildrop->count - 1, added);
+	if (!first)
+		return;
+	first->message->is_twin = added->is_twin = true;
+	saved = pop3_twins_find(maildrop, added);
+	added->twins = saved ? saved->twins : ++first->twins;
+	if (saved)
+		saved->deleted = false;
 }
 
 void pop3_maildrop_end(struct pop3_maildrop *maildrop)
@@ -93,7 +106,7 @@ void pop3_maildrop_uidl(const struct pop3_maildrop *maildrop,
 	if (uidl_map_find(&maildrop->carried, maildrop->uidvalidity,
 			  message->uid, message->date_s, out))
 		return;
-	hex_encode(slice_of(message->body.octets, UIDL_HASH_BYTES), out);
+	hex_encode(slice_of(message->body.octets, POP3_UIDL_HASH_BYTES), out);
 	buf_printf(out, ".%" PRIx64, (uint64_t)message->date_s);
 	if (message->twins > 0)
 		buf_printf(out, ".%" PRIu32, message->twins + 1);
@@ -104,13 +117,15 @@ size_t pop3_maildrop_memory(const struct pop3_maildrop *maildrop)
 	size_t each = sizeof(*maildrop->messages) +
 		      (maildrop->originals ? sizeof(*maildrop->originals) : 0);
 
-	return maildrop->room * each + uidl_map_memory(&maildrop->carried);
+	return (maildrop->room + maildrop->saved_count) * each +
+	       uidl_map_memory(&maildrop->carried);
 }
 
 void pop3_maildrop_fini(struct pop3_maildrop *maildrop)
 {
 	mem_free(maildrop->messages);
 	mem_free(maildrop->originals);
+	mem_free(maildrop->saved);
 	uidl_map_fini(&maildrop->carried);
 	*maildrop = (struct pop3_maildrop){ 0 };
 }

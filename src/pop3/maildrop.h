@@ -11,12 +11,15 @@
 /* Each takes 56 bytes of the user's memory while a session lasts. */
 #define POP3_MESSAGES_MAX 1000000
 
+#define POP3_UIDL_HASH_BYTES 10
+
 struct pop3_message {
 	struct sha256 body;
 	int64_t date_s; /* INTERNALDATE */
 	uint32_t uid;
 	uint32_t size;
 	uint32_t twins; /* earlier messages with the same body and date */
+	bool is_twin;   /* there is or was another with that body and date */
 	bool deleted;   /* by DELE */
 	bool retrieved; /* by RETR */
 };
@@ -28,6 +31,8 @@ struct pop3_maildrop {
 	size_t room;
 	uint32_t uidvalidity;
 	struct uidl_map carried;
+	struct pop3_message *saved; /* twins.h; `deleted`: not in `messages` */
+	size_t saved_count;
 
 	/* private: finds twins until pop3_maildrop_end */
 	struct pop3_original *originals;

@@ -6,6 +6,7 @@
 #include "conversation_rig.h"
 #include "pop3/listing.h"
 #include "pop3/session.h"
+#include "pop3/twins.h"
 #include "pop3/uidl_format.h"
 #include "pop3/wire.h"
 
@@ -84,12 +85,31 @@ static void as_listing(struct slice in)
 	pop3_listing_fini(&listing);
 }
 
+static void as_twins(struct slice in)
+{
+	const struct pop3_message message = { .uid = 1 };
+	struct pop3_maildrop maildrop = { 0 };
+	struct buf out = { 0 };
+
+	if (!pop3_twins_read(&maildrop, in)) {
+		MUST(!pop3_maildrop_reserve(&maildrop, 1));
+		pop3_maildrop_add(&maildrop, &message);
+		pop3_maildrop_end(&maildrop);
+		(void)pop3_twins_write(&maildrop, 100, &out);
+		MUST(out.len <= 100);
+		MUST(!pop3_twins_read(&maildrop, buf_slice(&out)));
+	}
+	buf_fini(&out);
+	pop3_maildrop_fini(&maildrop);
+}
+
 static void as_uidls(struct slice in)
 {
 	const struct uidl_facts facts = { 1, 2, TEXT, TEXT };
 	struct uidl_map map = { .renewed = true };
 	struct buf out = { 0 };
 
+	as_twins(in);
 	if (!uidl_map_add(&map, in) && uidl_map_find(&map, 0, 1, -1, &out))
 		MUST(out.len > 0 &&
 		     slice_find(buf_slice(&out), '\n') == out.len);

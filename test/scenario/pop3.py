@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """POP3 and ManageSieve on one node."""
 
+import backup_site
 import murder
-from line_clients import Pop3, Sieve, listening, plain, uidls
+from line_clients import Pop3, Sieve, listening, plain, uidls, write_maildir
 from murder import message, ok
 
 test = murder.Tests()
@@ -77,7 +78,65 @@ def copies_of_a_message_have_different_uidls():
     assert pop.column("UIDL") == [first, other, first + ".2", first + ".3"]
     pop.ok("DELE 1")
     pop.quit()
-    assert uidls(node.pop3_port, "tom") == [other, first, first + ".2"]
+    assert uidls(node.pop3_port, "tom") == [other, first + ".2", first + ".3"]
+    ok(imap.uid("COPY", "4", "INBOX"))
+    ok(imap.uid("STORE", "3:4", "+FLAGS", r"(\Deleted)"))
+    ok(imap.expunge())
+    assert uidls(node.pop3_port, "tom") == [other, first + ".4"]
+    node.ctl("user", "remove", "tom")
+    node.ctl("mailbox", "undelete", "user.tom")
+    assert uidls(node.pop3_port, "tom") == [other, first + ".4"]
+
+
+@test
+def copies_keep_their_uidls_beside_imported_ones_and_in_a_backup():
+    with backup_site.directory() as path, listening(murder.Node()) as new:
+        node.user("kim")
+        write_maildir(path / "mail", 2)
+        node.ctl("import", "--user", "kim", str(path / "mail"))
+        imap = node.imap("kim")
+        for _ in range(2):
+            ok(imap.append("INBOX", None, 1700000000, DOTS))
+        pop = Pop3(node.pop3_port, "kim")
+        first, _, _, twin = pop.column("UIDL")
+        pop.ok("DELE 3")
+        pop.quit()
+        backup_site.run(node, "backup", path / "backup")
+        backup_site.run(new, "restore", path / "backup")
+        for at in (node, new):
+            assert uidls(at.pop3_port, "kim") == [first, "saved", twin]
+
+
+@test
+def an_upgrade_keeps_the_uidls_of_copies():
+    with listening(murder.Node(env={"MURDER_TUNE": "feature_level=10"})) as old:
+        old.user("tom")
+        imap = old.imap("tom")
+        for _ in range(3):
+            ok(imap.append("INBOX", None, 1700000000, DOTS))
+        before = uidls(old.pop3_port, "tom")
+        old.stop()
+        old.start({"MURDER_TUNE": "feature_level=11"})
+        old.ctl("upgrade", "finish")
+        pop = Pop3(old.pop3_port, "tom")
+        assert pop.column("UIDL") == before
+        pop.ok("DELE 1")
+        pop.quit()
+        assert uidls(old.pop3_port, "tom") == before[1:]
+
+
+@test
+def each_delivery_of_the_same_bytes_has_a_new_uidl():
+    node.user("oncall")
+    hashes = set()
+    with node.lmtp() as lmtp:
+        for _ in range(5):
+            lmtp.deliver("a@example.org", ["oncall"], DOTS)
+            pop = Pop3(node.pop3_port, "oncall")
+            hashes.add(pop.column("UIDL")[0].split(".")[0])
+            pop.ok("DELE 1")
+            pop.quit()
+    assert len(hashes) == 5
 
 
 @test

@@ -2,18 +2,20 @@
  * Answers a POP3 session's requests with the operations of IMAP, which find a
  * replica on any node and follow a user who is moved.
  *
- *   POP3_OPEN    OPEN -> ROWS, until all are read
+ *   POP3_OPEN    OPEN -> ROWS, until all are read -> UIDLS_PUT, for new twins
  *   POP3_READ    READ
  *   POP3_DELETE  EXPUNGE
  *   POP3_MARK    STORE, with pop3.mark_seen
  */
 #include "server/pop3/pop3_link.h"
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned/uidls.h"
 #include "node/core/node.h"
 #include "pop3/session.h"
+#include "pop3/twins.h"
 #include "server/conversation/driver.h"
 #include "server/imap/imap_op.h"
 
@@ -26,6 +28,8 @@ struct pop3_link {
 
 	struct imap_view *view; /* while the rows are read */
 	uint64_t mailbox_id;
+	uint32_t twins_part; /* its number among the parts of UIDLs */
+	struct proposal proposal;
 
 	struct arena arena; /* of one request to the operations */
 	union {
@@ -87,6 +91,49 @@ static void answer(struct pop3_link *link, enum err err)
 
 /* ---- POP3_OPEN ---- */
 
+/* A failure must not keep users from their mail, or from freeing space. */
+static void twins_saved(struct proposal *proposal)
+{
+	struct pop3_link *link = proposal->owner;
+
+	if (proposal->err)
+		LOG_WARN("pop3: cannot save the UIDLs of identical messages of "
+			 "%.*s: %s; the next login tries again",
+			 SLICE_FMT(buf_slice(&link->imap.user.name)),
+			 err_text(proposal->err));
+	proposal_fini(proposal);
+	answer(link, ERR_NONE);
+}
+
+static void save_twins(struct pop3_link *link)
+{
+	struct proposal *proposal = &link->proposal;
+	struct node *node = link->imap.loop->node;
+	struct directory_uidls_put put = {
+		.owner.name = buf_slice(&link->imap.user.name),
+		.owner.id = link->imap.user.id,
+		.number = link->twins_part,
+	};
+	struct buf part = { 0 };
+
+	if (node_feature_level(node) < POP3_TWINS_LEVEL ||
+	    !pop3_twins_write(link->request->maildrop, UIDLS_PART_MAX, &part)) {
+		buf_fini(&part);
+		answer(link, ERR_NONE);
+		return;
+	}
+	put.part = buf_slice(&part);
+	proposal_init(proposal, link->imap.loop->executor, link);
+	proposal->kind = DIRECTORY_UIDLS_PUT;
+	proposal->version = DIRECTORY_COMMAND_VERSION;
+	proposal->err = directory_uidls_put_encode(&put, &proposal->body);
+	buf_fini(&part);
+	if (proposal->err)
+		twins_saved(proposal);
+	else
+		proposer_propose(node_proposer(node, 0), proposal, twins_saved);
+}
+
 static void rows_answered(struct pop3_link *link);
 
 static void read_rows(struct pop3_link *link, uint32_t from)
@@ -118,7 +165,7 @@ static void rows_answered(struct pop3_link *link)
 	else if (rows->next != 0)
 		read_rows(link, rows->next);
 	else
-		answer(link, ERR_NONE);
+		save_twins(link);
 }
 
 /*
@@ -145,9 +192,15 @@ static enum err read_carried(struct pop3_link *link, struct uidl_map *map)
 
 	if (!env || store_read_begin(env, &txn))
 		return ERR_UNAVAILABLE;
+	link->twins_part = 0;
 	for (uint32_t i = 0;
-	     !err && uidls_find(txn, link->imap.user.id, i, &part); i++)
-		err = uidl_map_add(map, part);
+	     !err && uidls_find(txn, link->imap.user.id, i, &part); i++) {
+		bool twins = pop3_twins_is_part(part);
+
+		err = twins ? pop3_twins_read(link->request->maildrop, part)
+			    : uidl_map_add(map, part);
+		link->twins_part = twins ? i : i + 1;
+	}
 	map->renewed = was_renewed(link, txn, map);
 	if (store_txn_error(txn))
 		err = ERR_UNAVAILABLE;
