@@ -663,7 +663,8 @@ Limits apply to each node separately. A client over a limit gets
 	Memory for the commands and unsent responses of all users on this node. At
 	the limit, the user who holds most is refused or loses connections. "0"
 	means a third of the machine's memory, or of the control group's limit if
-	that is lower. At most "16T". Default: "0".
+	that is lower. In a cluster that was created below feature level 11, "0"
+	means no limit. At most "16T". Default: "0".
 
 *limits.upload_timeout*
 	A client that sends nothing for this long in the middle of a message is

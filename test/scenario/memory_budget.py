@@ -13,15 +13,17 @@ test = murder.Tests()
 
 MIB = 1 << 20
 USED = "murder_client_memory_bytes"
+LIMIT = "murder_client_memory_limit_bytes"
 EVENT = dav_client.event("a", more=["DESCRIPTION:" + "x" * (9 * MIB)])
 QUERY = dav_client.element(
     "C:calendar-query",
     dav_client.prop("C:calendar-data") + "<C:filter/>").encode()
 
 
-def new_node(budget):
+def new_node(budget, env=None):
     return scrape.monitored(dav_client.listening(murder.Node(
-        settings=f'mail_groups = 1; limits = {{ memory = "{budget}"; }};')))
+        settings=f'mail_groups = 1; limits = {{ memory = "{budget}"; }};',
+        env=env)))
 
 
 def with_event(node, user):
@@ -85,8 +87,7 @@ def unread_responses_count_for_their_user():
 def a_few_users_cannot_use_up_the_budget():
     unfinished = request("john", "PUT", "b.ics", EVENT)[:-1]
     with new_node("100M") as node:
-        assert scrape.samples(node)[
-            "murder_client_memory_limit_bytes"] == 100 * MIB
+        assert scrape.samples(node)[LIMIT] == 100 * MIB
         *_, ann = [with_event(node, user) for user in ("john", "jane", "ann")]
         with contextlib.ExitStack() as stack:
             send_all(stack, node, [unfinished] * 7)
@@ -99,6 +100,20 @@ def a_few_users_cannot_use_up_the_budget():
             ann.put(ann.calendar + "a.ics", EVENT).expect(204)
         scrape.await_sample(node, USED, 0)
         assert scrape.samples(node)["murder_client_memory_refusals_total"] > 0
+
+
+@test
+def only_a_new_cluster_has_a_budget_by_default():
+    with new_node("0") as node:
+        assert scrape.samples(node)[LIMIT] > 0
+    for budget, limit in (("0", 0), ("100M", 100 * MIB)):
+        with new_node(budget, {"MURDER_TUNE": "feature_level=10"}) as node:
+            node.stop()
+            node.start({"MURDER_TUNE": "feature_level=11"})
+            node.ctl("upgrade", "finish")
+            ann = with_event(node, "ann")
+            assert ann.get(ann.calendar + "a.ics").expect(200).body == EVENT
+            assert scrape.samples(node)[LIMIT] == limit
 
 
 test.run()

@@ -19,6 +19,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/overview.c src/cluster/plan/overview.h \
 	src/cluster/plan/overview_advice.c \
 	src/cluster/plan/overview_states.c \
+	src/cluster/plan/memory_default.h \
 	src/cluster/plan/plan.c src/cluster/plan/plan.h \
 	src/cluster/plan/plan_grow.c \
 	src/cluster/plan/plan_load.c \

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "cluster/directory/roles.h"
+#include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/upgrade.h"
 
@@ -48,8 +49,10 @@ static void add_settings(struct store_txn *txn, json_t *records)
 static bool describes_layout(struct slice name)
 {
 	static const char *const names[] = {
-		PLAN_SETTING_GROUPS, PLAN_SETTING_WANTED, PLAN_SETTING_ZONES,
-		PLAN_SETTING_WEIGHT, ROLES_SETTING,       UPGRADE_HOLD_SETTING,
+		PLAN_SETTING_GROUPS,    PLAN_SETTING_WANTED,
+		PLAN_SETTING_ZONES,     PLAN_SETTING_WEIGHT,
+		ROLES_SETTING,          UPGRADE_HOLD_SETTING,
+		MEMORY_DEFAULT_SETTING,
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/directory/backends.h"
+#include "cluster/plan/memory_default.h"
 #include "io/process.h"
 #include "io/usage.h"
 #include "node/core/node.h"
@@ -105,6 +106,33 @@ static struct admission_limits budget(const struct capacity *capacity,
 	};
 }
 
+/* The rest is left to copies under way, storage and the cache. 0: no limit. */
+static uint64_t default_memory(const struct node *node)
+{
+	struct store_env *env = replica_env(node_directory(node));
+	struct store_txn *txn;
+	struct slice value;
+	bool limited;
+
+	if (!env || store_read_begin(env, &txn))
+		return 0;
+	limited = directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
+					 &value);
+	store_end(&txn);
+	return limited ? io_usage_memory_limit() / 3 : 0;
+}
+
+static void update_memory(struct capacity *capacity)
+{
+	uint64_t bytes = capacity->node->settings->limits.memory;
+
+	if (capacity->default_memory == 0)
+		capacity->default_memory = default_memory(capacity->node);
+	if (bytes == 0)
+		bytes = capacity->default_memory;
+	memory_shares_set_budget(capacity->memory, bytes ? bytes : UINT64_MAX);
+}
+
 static void update(struct timer *timer)
 {
 	struct capacity *capacity = container_of(timer, struct capacity, timer);
@@ -113,6 +141,7 @@ static void update(struct timer *timer)
 	struct admission_limits limits =
 		budget(capacity, limit, files_per_client(capacity->node));
 
+	update_memory(capacity);
 	admission_set_limits(capacity->connections, &limits);
 	atomic_store(&capacity->gate.max,
 		     limits.connections + limits.lmtp + FILES_IN_TRANSIT);
@@ -128,12 +157,6 @@ static void update(struct timer *timer)
 		capacity->allowed = limits.connections;
 	}
 	timer_set(io_loop_timers(capacity->node->main), timer, UPDATE_MS);
-}
-
-/* By default, the rest is left to copies under way, storage and the cache. */
-static uint64_t memory_budget(const struct settings_limits *wanted)
-{
-	return wanted->memory ? wanted->memory : io_usage_memory_limit() / 3;
 }
 
 struct capacity *capacity_new(const struct node *node)
@@ -154,7 +177,7 @@ struct capacity *capacity_new(const struct node *node)
 	capacity->connections = admission_new(&limits);
 	capacity->uploads =
 		upload_shares_new(wanted->uploads, wanted->uploads_per_user);
-	capacity->memory = memory_shares_new(memory_budget(wanted));
+	capacity->memory = memory_shares_new(UINT64_MAX);
 	timer_init(&capacity->timer, update);
 	return capacity;
 }
@@ -174,7 +197,7 @@ void capacity_reload(struct capacity *capacity)
 	const struct settings_limits *wanted =
 		&capacity->node->settings->limits;
 
-	memory_shares_set_budget(capacity->memory, memory_budget(wanted));
+	capacity->default_memory = 0;
 	upload_shares_set_limits(capacity->uploads, wanted->uploads,
 				 wanted->uploads_per_user);
 	if (timer_is_set(&capacity->timer))

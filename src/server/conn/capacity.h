@@ -38,7 +38,8 @@ struct capacity {
 
 	/* the main loop's */
 	const struct node *node;
-	unsigned allowed; /* connections, when that was logged last */
+	unsigned allowed;        /* connections, when that was logged last */
+	uint64_t default_memory; /* bytes; 0: no limit, or not known yet */
 	struct timer timer;
 };
 

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/roles.h"
+#include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "io/disk.h"
 #include "node/core/node.h"
@@ -147,10 +148,10 @@ static void put_groups_each(struct init_op *op)
 	propose(op, DIRECTORY_SETTING_PUT, err);
 }
 
-static void enforce_roles(struct init_op *op)
+static void turn_on(struct init_op *op, const char *setting)
 {
 	const struct directory_setting_put command = {
-		.name = SLICE_LIT(ROLES_SETTING),
+		.name = slice_str(setting),
 		.value = SLICE_LIT(ROLES_SETTING_ON),
 	};
 
@@ -200,6 +201,7 @@ static void looked(struct read_index *read)
 	bool has_member;
 	bool has_setting;
 	bool enforced;
+	bool limited;
 
 	if (read->err || !env || store_read_begin(env, &txn)) {
 		finish(op, read->err ? read->err : ERR_UNAVAILABLE);
@@ -210,6 +212,8 @@ static void looked(struct read_index *read)
 	has_setting = directory_setting_find(
 		txn, SLICE_LIT(PLAN_SETTING_GROUPS), &value);
 	enforced = roles_are_enforced(txn);
+	limited = directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
+					 &value);
 	while (missing < atomic_load(&op->node->group_count) &&
 	       directory_group_find(txn, missing, group))
 		missing++;
@@ -220,7 +224,9 @@ static void looked(struct read_index *read)
 	else if (!has_setting)
 		put_groups_each(op);
 	else if (!enforced && member.feature_level >= DIRECTORY_LEVEL_ROLES)
-		enforce_roles(op);
+		turn_on(op, ROLES_SETTING);
+	else if (!limited && member.feature_level >= MEMORY_DEFAULT_LEVEL)
+		turn_on(op, MEMORY_DEFAULT_SETTING);
 	else if (missing < atomic_load(&op->node->group_count))
 		put_group(op, missing);
 	else

@@ -417,9 +417,10 @@ static void add_memory(struct exposition *text, const struct node *node)
 	exposition_gauge(text, "murder_client_memory_bytes",
 			 "Memory of clients' commands and unsent responses.",
 			 stats.used);
-	exposition_gauge(text, "murder_client_memory_limit_bytes",
-			 "The budget for that memory, from limits.memory.",
-			 stats.budget);
+	exposition_gauge(
+		text, "murder_client_memory_limit_bytes",
+		"The budget for that memory, from limits.memory; 0: none.",
+		stats.budget == UINT64_MAX ? 0 : stats.budget);
 	exposition_family(
 		text, "murder_client_memory_refusals_total", "counter",
 		"Refusals at a memory limit, the user's or the node's.");
