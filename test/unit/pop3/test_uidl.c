@@ -80,6 +80,8 @@ Test(uidl, new_mail_in_a_new_inbox_gets_our_own)
 	load();
 	cr_assert_str_eq(uidl_of(1, 2000), "old");
 	maildrop.uidvalidity = 8;
+	cr_assert_str_eq(uidl_of(1, 999), "00000000000000000000.3e7");
+	maildrop.carried.renewed = true;
 	cr_assert_str_eq(uidl_of(1, 999), "old");
 	cr_assert_str_eq(uidl_of(1, 4096), "00000000000000000000.1000");
 }
