@@ -278,7 +278,7 @@ void quarantine_move_end(struct quarantine *quarantine)
 
 bool quarantine_is_moving(const struct quarantine *quarantine)
 {
-	return atomic_load(&quarantine->moving);
+	return quarantine && atomic_load(&quarantine->moving);
 }
 
 void quarantine_describe(const struct quarantine *quarantine, struct buf *out)

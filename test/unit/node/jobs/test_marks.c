@@ -17,6 +17,7 @@
 struct bench {
 	struct group g;
 	struct node node;
+	struct settings settings;
 	struct node_group groups[2];
 	struct replica replica; /* nothing of it is used but the environment */
 	struct marks *marks;
@@ -27,6 +28,8 @@ static struct bench *bench_new(void)
 	struct bench *b = mem_zalloc(1, sizeof(*b));
 
 	group_open(&b->g);
+	b->settings.data = b->g.m.dir;
+	b->node.settings = &b->settings;
 	b->node.groups[0] = &b->groups[0];
 	b->node.groups[1] = &b->groups[1];
 	b->node.group_count = 2;
