@@ -714,7 +714,7 @@ static enum err look_for_source(struct body_compact *compact, bool *found_r,
 static enum err choose(struct body_compact *compact, bool *found_r)
 {
 	uint64_t segment;
-	uint64_t octets;
+	uint64_t octets = 0;
 
 	for (;;) {
 		enum err err =
