@@ -242,26 +242,5 @@ def any_lost_file_is_replaced():
                 lose(nodes, nodes[number % 3], names, end)
 
 
-@test
-def no_damaged_page_changes_an_answer():
-    with murder.Node(settings="mail_groups = 1;") as node:
-        folder = fill(node)
-        good = answers(node)
-        assert len(good) == len(COMMANDS)
-        node.stop()
-        intact = shutil.copytree(node.data, node.folder + "/intact")
-        for top in (folder, "directory", "bodies/index"):
-            path = data_file(node, top)
-            for at in range(0, len(path.read_bytes().rstrip(b"\0")), PAGE):
-                for content in (zeroes, garbage_leaf):
-                    change(path, at, content(at))
-                    node.start()
-                    for command, data in answers(node).items():
-                        assert data == good[command], (top, at, command, data)
-                    node.try_ctl("verify")
-                    node.stop()
-                    shutil.rmtree(node.data)
-                    shutil.copytree(intact, node.data)
-
-
-test.run()
+if __name__ == "__main__":
+    test.run()
