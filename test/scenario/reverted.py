@@ -69,6 +69,9 @@ def fork(nodes, lost, added, end=murder.Node.stop, elections=0):
 def lose_two_messages(voter, frontend):
     """The only voter is reverted to a snapshot taken while it ran."""
     append(frontend, [0])
+    # Recorded after the snapshot, the login would make the directory diverge.
+    await_that(voter,
+               lambda: frontend.ctl("user", "show", "john")["last_login"])
     voter.process.send_signal(signal.SIGSTOP)
     os.waitpid(voter.process.pid, os.WUNTRACED)
     snapshot(voter)
