@@ -290,7 +290,7 @@ test_fuzz_fuzz_peer_frame_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_cluster_talk
 test_fuzz_fuzz_cluster_talk_SOURCES = test/fuzz/fuzz_cluster_talk.c
-test_fuzz_fuzz_cluster_talk_LDADD = $(CLUSTER_STACK)
+test_fuzz_fuzz_cluster_talk_LDADD = $(LIB_NODE) $(CLUSTER_STACK)
 test_fuzz_fuzz_cluster_talk_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_names
