@@ -537,6 +537,10 @@ void replica_propose_kick(struct replica *replica);
 /* To who takes this replica for the leader. */
 void replica_tell_leader(struct replica *replica, uint64_t to);
 
+/* Sends a frame that consists of one note to the replica `to`. */
+void replica_send_note(struct replica *replica, uint64_t to,
+		       enum frame_kind kind, const struct frame_note *note);
+
 /* ---- replica_leader.c ---- */
 
 /* ERR_NONE: the command may go into the log. Errors as replica_submit's. */

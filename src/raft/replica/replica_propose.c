@@ -68,9 +68,16 @@ void replica_tell_leader(struct replica *replica, uint64_t to)
 		.term = replica->leader_term,
 		.raft_id = replica->leader,
 	};
+
+	replica_send_note(replica, to, FRAME_LEADER, &note);
+}
+
+void replica_send_note(struct replica *replica, uint64_t to,
+		       enum frame_kind kind, const struct frame_note *note)
+{
 	struct buf frame = { 0 };
 
-	frame_put_note(&frame, FRAME_LEADER, &note);
+	frame_put_note(&frame, kind, note);
 	outbox_send(&replica->outbox, to, &frame);
 	buf_fini(&frame);
 }

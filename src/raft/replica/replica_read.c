@@ -69,16 +69,6 @@ static bool leads(struct replica *replica)
 	       rules_leader_ready(&replica->io.rules);
 }
 
-static void send_note(struct replica *replica, uint64_t to,
-		      enum frame_kind kind, const struct frame_note *note)
-{
-	struct buf frame = { 0 };
-
-	frame_put_note(&frame, kind, note);
-	outbox_send(&replica->outbox, to, &frame);
-	buf_fini(&frame);
-}
-
 /* ---- groups of two or three voters ---- */
 
 /*
@@ -143,8 +133,9 @@ static void send_to_partners(struct replica *replica, const uint64_t *ids,
 
 	if (count == 2 && peers != NULL && round->race_seq == 0 &&
 	    now < round->race_due_ms) {
-		send_note(replica, read_peers_choose(peers, ids[0], ids[1]),
-			  kind, note);
+		replica_send_note(replica,
+				  read_peers_choose(peers, ids[0], ids[1]),
+				  kind, note);
 		if (round->hedge_due_ms == 0)
 			round->hedge_due_ms = now + READ_HEDGE_MS;
 		hedge_arm(replica, now);
@@ -155,7 +146,7 @@ static void send_to_partners(struct replica *replica, const uint64_t *ids,
 		round->race_seq = note->seq;
 	round->race_due_ms = now + READ_RACE_MS;
 	for (unsigned i = 0; i < count; i++)
-		send_note(replica, ids[i], kind, note);
+		replica_send_note(replica, ids[i], kind, note);
 }
 
 /* A peer has replied to request `seq`, which this replica has sent. */
@@ -258,7 +249,7 @@ static void asks_answer(struct replica *replica, uint64_t seq, uint64_t index)
 
 		if (ask->ours == 0 || ask->ours > seq)
 			return; /* they are in order */
-		send_note(replica, ask->from, FRAME_READ_INDEX, &note);
+		replica_send_note(replica, ask->from, FRAME_READ_INDEX, &note);
 		list_remove(&ask->link);
 		mem_free(ask);
 		replica->round.ask_count--;
@@ -293,7 +284,8 @@ static void ping_voters(struct replica *replica, uint64_t seq)
 	count = compat_voters(&replica->raft, voters);
 	for (unsigned i = 0; i < count; i++)
 		if (voters[i] != replica->options.raft_id)
-			send_note(replica, voters[i], FRAME_PING, &note);
+			replica_send_note(replica, voters[i], FRAME_PING,
+					  &note);
 }
 
 static void round_begin(struct replica *replica)
@@ -342,9 +334,11 @@ static void ask_as_follower(struct replica *replica, bool only_leader)
 	note.seq = reader_ask(&replica->reader, replica_now(replica));
 	note.term = view.term;
 	if (count == 0)
-		send_note(replica, replica->leader, FRAME_READ_ASK, &note);
+		replica_send_note(replica, replica->leader, FRAME_READ_ASK,
+				  &note);
 	else if (only_leader || !is_all_committed(&view))
-		send_note(replica, replica->leader, FRAME_READ_VOTER, &note);
+		replica_send_note(replica, replica->leader, FRAME_READ_VOTER,
+				  &note);
 	else
 		send_to_partners(replica, ids, count, FRAME_READ_VOTER, &note);
 }
@@ -475,7 +469,7 @@ static void receive_voter(struct replica *replica, uint64_t from,
 			replica_view(replica, &view);
 			reply.index = view.last_index;
 		}
-		send_note(replica, from, FRAME_LOG_END, &reply);
+		replica_send_note(replica, from, FRAME_LOG_END, &reply);
 		return;
 	}
 	replica_view(replica, &view);
@@ -486,7 +480,7 @@ static void receive_voter(struct replica *replica, uint64_t from,
 	}
 	replica_io_hurry(&replica->io, from);
 	reply.index = view.commit_index;
-	send_note(replica, from, FRAME_READ_INDEX, &reply);
+	replica_send_note(replica, from, FRAME_READ_INDEX, &reply);
 }
 
 /*
@@ -535,7 +529,7 @@ static void receive_ping(struct replica *replica, uint64_t from,
 			 const struct frame_note *note)
 {
 	if (is_my_leader(replica, from, note->term))
-		send_note(replica, from, FRAME_PONG, note);
+		replica_send_note(replica, from, FRAME_PONG, note);
 }
 
 static void receive_pong(struct replica *replica, uint64_t from,

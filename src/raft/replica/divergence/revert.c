@@ -12,16 +12,6 @@
 
 #include "base/log.h"
 
-static void send_note(struct replica *replica, uint64_t to,
-		      enum frame_kind kind, const struct frame_note *note)
-{
-	struct buf frame = { 0 };
-
-	frame_put_note(&frame, kind, note);
-	outbox_send(&replica->outbox, to, &frame);
-	buf_fini(&frame);
-}
-
 /* ---- replying ---- */
 
 static void lookup_done(struct task *task)
@@ -31,8 +21,8 @@ static void lookup_done(struct task *task)
 	struct revert_check *check = &replica->revert;
 
 	if (replica_is_live(replica))
-		send_note(replica, check->asker, FRAME_START_REPLY,
-			  &check->reply);
+		replica_send_note(replica, check->asker, FRAME_START_REPLY,
+				  &check->reply);
 	check->asker = 0;
 	replica_stop_step(replica);
 }
@@ -71,7 +61,8 @@ static bool ask(struct replica *replica, uint64_t id)
 {
 	if (id == replica->options.raft_id || has_replied(&replica->revert, id))
 		return true;
-	send_note(replica, id, FRAME_START_ASK, &(struct frame_note){ 0 });
+	replica_send_note(replica, id, FRAME_START_ASK,
+			  &(struct frame_note){ 0 });
 	return false;
 }
 
