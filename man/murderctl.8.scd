@@ -636,9 +636,13 @@ shared mailbox of that name exists.
 	folders back. If the user was removed before the cluster reached feature
 	level 5, the folders are named _recovered-_ followed by a number.
 
+	The exit status is 1, and _incomplete_ in JSON is 1, if anything was left out
+	or the command stopped waiting for the mail. What has returned stays.
+
 *mailbox purge* _name_ | *--id* _n_ | *--all*
 	Destroy the mail of deleted mailboxes now and free its disk space. This cannot
-	be undone. The other nodes free their space within seconds.
+	be undone. The other nodes free their space within seconds. The exit status
+	is 1 if the command stopped waiting before all mail was destroyed.
 
 	_name_ selects all deleted mailboxes of that name; the INBOX of a removed user
 	includes its folders. *--id* selects one mailbox. *--all* selects all, or with

@@ -265,9 +265,10 @@ def a_removed_user_comes_back_with_or_without_collections():
 
         node.ctl("user", "remove", "jane")
         node.user("jane")
-        done = node.ctl("mailbox", "undelete", "user.jane", "user.jane.Old")
+        status, done = node.try_ctl("mailbox", "undelete", "user.jane",
+                                    "user.jane.Old")
         assert done["undeleted"] == ["user.jane.Old", "user.jane.Old.Sub"], done
-        assert "still deleted" in done["warning"], done
+        assert status == 1 and "still deleted" in done["warning"], done
         home = "user.jane.#calendars/"
         for name in ("user.jane.Work", home, home + "a~b"):
             assert "of its own kind" in node.run_ctl(

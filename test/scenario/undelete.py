@@ -160,7 +160,8 @@ def what_was_deleted_before_the_upgrade_comes_back_after_it():
         while node.ctl("status").get("feature_level", 0) < 5:
             assert time.monotonic() < end, "the level stays"
             time.sleep(0.1)
-        node.ctl("mailbox", "undelete", "user.john")
+        status, done = node.try_ctl("mailbox", "undelete", "user.john")
+        assert status == 1 and "password" in done["not_restored"][0], done
         node.ctl("user", "passwd", "john", stdin=murder.PASSWORD % "john")
         folders = [row["folder"] for row in node.ctl(
             "mailbox", "list", "--user", "john")["mailboxes"]]

@@ -87,5 +87,7 @@ def remove_and_return_a_user(node, name):
     node.ctl("sieve", "put", name, "a", "-", "--activate", stdin=SCRIPT)
     node.ctl("mailbox", "create", "--user", name, "Work")
     node.ctl("user", "remove", name)
-    node.ctl("mailbox", "undelete", "user." + name)
+    # Below feature level 11 only the folders return, with exit status 1.
+    status, done = node.try_ctl("mailbox", "undelete", "user." + name)
+    assert status == 0 or done.get("not_restored"), done
     node.ctl("user", "remove", name)

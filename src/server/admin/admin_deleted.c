@@ -169,7 +169,11 @@ static json_t *result_of(struct job *job, const char *warning)
 {
 	json_t *result = json_pack(
 		"{s:O}", job->purges ? "purged" : "undeleted", job->done);
+	size_t losses = json_array_size(job->losses);
+	bool incomplete = losses > 0 || job->leaves_collections ||
+			  job->pending > 0 || job->err;
 
+	json_object_set_new(result, "incomplete", json_integer(incomplete));
 	if (job->owner.len)
 		json_object_set_new(result, "user_added",
 				    admin_string(buf_slice(&job->owner)));
@@ -181,6 +185,9 @@ static json_t *result_of(struct job *job, const char *warning)
 		warning = "calendars and address books cannot become mail "
 			  "folders and are still deleted; see `murderctl "
 			  "mailbox deleted`";
+	if (!warning && losses > 0)
+		warning = "the mail is back, but what is listed as not "
+			  "restored must be set up again";
 	if (warning)
 		json_object_set_new(result, "warning", json_string(warning));
 	return result;
