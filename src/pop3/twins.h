@@ -13,9 +13,6 @@
 
 #define POP3_TWINS_LEVEL 11
 
-/* Is it a list of twins, and not runs of UIDLs? */
-bool pop3_twins_is_part(struct slice part);
-
 /* Sets `saved`, before pop3_maildrop_reserve. ERR_CORRUPT: it is damaged. */
 must_use enum err pop3_twins_read(struct pop3_maildrop *maildrop,
 				  struct slice part);

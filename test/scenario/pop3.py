@@ -101,6 +101,7 @@ def copies_keep_their_uidls_beside_imported_ones_and_in_a_backup():
         first, _, _, twin = pop.column("UIDL")
         pop.ok("DELE 3")
         pop.quit()
+        node.ctl("import", "--user", "kim", str(path / "mail"))
         backup_site.run(node, "backup", path / "backup")
         backup_site.run(new, "restore", path / "backup")
         for at in (node, new):

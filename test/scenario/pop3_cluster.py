@@ -8,7 +8,7 @@ from pathlib import Path
 
 import cluster
 import murder
-from line_clients import (Pop3, Sieve, all_listening, listening, uidls,
+from line_clients import (Pop3, Sieve, all_listening, listening, plain, uidls,
                           write_maildir)
 from murder import message, ok
 
@@ -119,6 +119,26 @@ def without_a_majority_nothing_is_claimed():
         if reply is not None:
             assert reply.startswith(b"-ERR"), reply
             assert len(uidls(nodes[0].pop3_port, "jane")) == 1
+
+
+@test
+def logins_at_the_same_time_agree_on_the_uidls_of_copies():
+    with all_listening(WithFrontend(4, "mail_groups = 1;")) as nodes:
+        nodes[0].user("jane")
+        append(nodes[0], "jane", message(1))
+        imap = nodes[0].imap("jane")
+        ok(imap.select("INBOX"))
+        for count in range(2, 8):
+            ok(imap.copy("1", "INBOX"))
+            pops = [Pop3(node.pop3_port) for node in 2 * nodes.nodes]
+            for pop in pops:
+                pop.send("AUTH PLAIN " + plain("jane"))
+            assert all(pop.line().startswith(b"+OK") for pop in pops)
+            [found] = {tuple(pop.column("UIDL")) for pop in pops}
+            assert len(set(found)) == count
+            for pop in pops:
+                assert pop.get("RETR %d" % count) == message(1)
+                pop.quit()
 
 
 @test

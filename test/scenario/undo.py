@@ -83,7 +83,9 @@ def belongings(node):
 def bring_back(node, path, way):
     """ann, in one of the two ways. Returns what could not return."""
     if way == "undelete":
-        return node.ctl("mailbox", "undelete", ANNS)["not_restored"]
+        status, done = node.try_ctl("mailbox", "undelete", ANNS)
+        assert status == done["incomplete"] == bool(done["not_restored"]), done
+        return done["not_restored"]
     return run(node, "restore", path, "--user", ANN)["not_restored"]
 
 
@@ -195,6 +197,23 @@ def a_denial_in_a_deleted_folder_follows_a_rename_in_any_spelling():
         node.ctl("user", "rename", "ann", "anna")
         node.ctl("mailbox", "undelete", "user.bob.Open")
         assert acl(node, "user.bob.Open").get("-anna") == "r"
+
+
+@test
+def so_it_does_outside_ascii_and_through_a_removal():
+    with started("bob") as (node, _):
+        for name in ("A", "B"):
+            do(node, "bob", "CREATE " + name, "SETACL %s anyone lr" % name,
+               "SETACL %s {5+}\r\n-ÄNN r" % name)
+        add_users(node, "änn")
+        do(node, "bob", "DELETE A")
+        node.ctl("user", "remove", "änn")
+        node.ctl("mailbox", "undelete", "user.änn")
+        node.ctl("user", "rename", "änn", "anna")
+        node.ctl("mailbox", "undelete", "user.bob.A")
+        denied = [acl(node, "user.bob." + name).get("-anna") for name in "AB"]
+        assert denied == ["r", "r"], denied
+        node.verify()
 
 
 @test

@@ -23,6 +23,32 @@ static void add_spellings(struct store_txn *txn, struct slice user,
 	arena_fini(&arena);
 }
 
+/* The ACLs of deleted mailboxes are in their intents, and in no index. */
+static void add_deleted_denials(struct store_txn *txn, struct slice user,
+				struct slice default_domain, struct buf *list)
+{
+	struct directory_intent intent;
+	struct directory_walk walk;
+	struct acl_entry entry;
+
+	directory_intent_walk(&walk, txn, 0);
+	while (directory_intent_next(&walk, &intent)) {
+		while (acl_next(&intent.acl, &entry)) {
+			struct slice name = entry.identifier;
+
+			if (entry.negative && !acl_is_word(name) &&
+			    !slice_eq(name, user) &&
+			    user_names_are_alike(name, user, default_domain) &&
+			    !people_list_has(buf_slice(list), name) &&
+			    slice_eq(acl_identifier_resolve(txn, name,
+							    default_domain),
+				     user))
+				people_list_add(list, name);
+		}
+	}
+	directory_walk_end(&walk);
+}
+
 enum err user_rename_encode(struct store_txn *txn,
 			    const struct directory_user *user, struct slice to,
 			    struct slice default_domain, struct buf *out)
@@ -40,6 +66,7 @@ enum err user_rename_encode(struct store_txn *txn,
 	    other.id != user->id)
 		return ERR_EXISTS;
 	add_spellings(txn, user->name, default_domain, &spellings);
+	add_deleted_denials(txn, user->name, default_domain, &spellings);
 	command.spellings = buf_slice(&spellings);
 	err = directory_user_rename_encode(&command, out);
 	buf_fini(&spellings);

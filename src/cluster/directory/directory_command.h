@@ -134,7 +134,11 @@ enum directory_space {
 	X(RECEIPTS, 117, 11, KEEPS, receipts,                                \
 	  describe_receipts, "RECEIPTS")                                     \
 	X(DENIAL_PARK, 118, 11, KEEPS, denial_park,                          \
-	  describe_denial_park, "DENIAL_PARK")
+	  describe_denial_park, "DENIAL_PARK")                               \
+	X(UIDLS_SWAP, 119, 11, GROWS, uidls_swap,                            \
+	  describe_uidls_swap, "UIDLS_SWAP")                                 \
+	X(RIGHTS_PARK, 120, 11, FREES, rights_park,                          \
+	  describe_rights_park, "RIGHTS_PARK")
 /* clang-format on */
 
 enum directory_command_kind {

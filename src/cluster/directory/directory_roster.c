@@ -172,16 +172,6 @@ void directory_apply_roster_edit(struct directory_apply *a)
 
 /* ---- ROSTER_SYNC ---- */
 
-static bool list_has(struct slice list, struct slice wanted)
-{
-	struct slice name;
-
-	while (people_list_next(&list, &name))
-		if (slice_eq(name, wanted))
-			return true;
-	return false;
-}
-
 /* `held` is the number of the user's rosters of this kind. */
 static bool sync_adds(struct store_txn *txn, const struct roster_entry *entry,
 		      size_t held)
@@ -195,7 +185,7 @@ static bool sync_adds(struct store_txn *txn, const struct roster_entry *entry,
 static bool sync_drops(const struct roster_entry *entry, struct slice names)
 {
 	return (entry->sources & ROSTER_BY_SYNC) != 0 &&
-	       !list_has(names, entry->name);
+	       !people_list_has(names, entry->name);
 }
 
 bool roster_sync_is_needed(struct store_txn *txn,

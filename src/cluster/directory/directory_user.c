@@ -58,7 +58,7 @@ static void list_without(struct slice acl, struct slice identifier,
 }
 
 static void forget_in(struct directory_apply *a, uint64_t id,
-		      struct slice identifier)
+		      struct slice identifier, uint64_t meant)
 {
 	struct store_key key = directory_by_acl_key(identifier, id);
 	struct directory_mailbox mailbox;
@@ -68,7 +68,7 @@ static void forget_in(struct directory_apply *a, uint64_t id,
 	if (!directory_mailbox_find_id(a->txn, id, &mailbox))
 		return;
 	directory_keep_mailbox(a, &mailbox);
-	undo_rights_park(a, &mailbox, identifier);
+	undo_rights_park(a, &mailbox, identifier, meant);
 	list_without(mailbox.acl, identifier, &acl);
 	mailbox.acl = buf_slice(&acl);
 	mailbox.changed_index = a->at->index;
@@ -108,7 +108,7 @@ enum err directory_forget_before(struct directory_apply *a, struct slice name)
 	if (more)
 		return ERR_INUSE;
 	for (uint32_t i = 0; i < count; i++)
-		forget_in(a, ids[i], name);
+		forget_in(a, ids[i], name, 0);
 	return ERR_NONE;
 }
 
@@ -454,26 +454,39 @@ void directory_apply_user_remove(struct directory_apply *a)
 		removal_write(a, &r);
 }
 
-/* ---- USER_FORGET ---- */
+/* ---- USER_FORGET, RIGHTS_PARK ---- */
+
+static void forget(struct directory_apply *a, struct slice identifier,
+		   uint64_t meant)
+{
+	uint64_t *ids = arena_zalloc(a->arena, COMMAND_ROWS_MAX, sizeof(*ids));
+	struct directory_user_forget_result result = { 0 };
+	struct directory_user user;
+
+	/* Added again: the one before was forgotten then. */
+	if (!directory_user_find(a->txn, identifier, &user))
+		result.changed = find_lists(a, identifier, ids, &result.more);
+	for (uint32_t i = 0; i < result.changed; i++)
+		forget_in(a, ids[i], identifier, meant);
+	directory_user_forget_result_encode(&result, &a->result->payload);
+}
 
 void directory_apply_user_forget(struct directory_apply *a)
 {
 	struct directory_user_forget command;
-	struct directory_user_forget_result result = { 0 };
-	struct directory_user user;
-	uint64_t *ids;
 	enum err err = directory_user_forget_decode(a->command->body, &command);
 
-	if (err != ERR_NONE) {
-		directory_refuse(a, err);
-		return;
-	}
-	ids = arena_zalloc(a->arena, COMMAND_ROWS_MAX, sizeof(*ids));
-	/* Added again: the one before was forgotten then. */
-	if (!directory_user_find(a->txn, command.identifier, &user))
-		result.changed =
-			find_lists(a, command.identifier, ids, &result.more);
-	for (uint32_t i = 0; i < result.changed; i++)
-		forget_in(a, ids[i], command.identifier);
-	directory_user_forget_result_encode(&result, &a->result->payload);
+	directory_refuse(a, err);
+	if (!err)
+		forget(a, command.identifier, 0);
+}
+
+void directory_apply_rights_park(struct directory_apply *a)
+{
+	struct directory_rights_park command;
+	enum err err = directory_rights_park_decode(a->command->body, &command);
+
+	directory_refuse(a, err);
+	if (!err)
+		forget(a, command.identifier, command.user);
 }

@@ -63,19 +63,12 @@ static struct slice new_name(struct directory_apply *a,
 				      SLICE_FMT(name)));
 }
 
-static bool means_user(const struct user_renaming *r, struct slice identifier)
-{
-	struct slice list = r->identifiers;
-	struct slice name;
-
-	while (people_list_next(&list, &name))
-		if (slice_eq(name, identifier))
-			return true;
-	return false;
-}
-
-/* Sets r->acl. Entries that the new name has already are merged. */
-static enum err new_acl(struct user_renaming *r, struct slice acl)
+/*
+ * Sets r->acl, with the new name for the list of `identifiers`. Entries that
+ * the new name has already are merged.
+ */
+static enum err new_acl(struct user_renaming *r, struct slice identifiers,
+			struct slice acl)
 {
 	struct buf merged = { 0 };
 	struct acl_entry entry;
@@ -83,7 +76,7 @@ static enum err new_acl(struct user_renaming *r, struct slice acl)
 
 	buf_clear(&r->acl);
 	while (!err && acl_next(&acl, &entry)) {
-		if (means_user(r, entry.identifier))
+		if (people_list_has(identifiers, entry.identifier))
 			entry.identifier = r->command.to;
 		if (!slice_eq(entry.identifier, r->command.to)) {
 			acl_add_entry(&entry, &r->acl);
@@ -109,7 +102,7 @@ static enum err add_mailbox(struct user_renaming *r,
 	    r->mailboxes.len == PEOPLE_RENAME_ROWS_MAX * sizeof(uint64_t))
 		return ERR_LIMIT;
 	buf_add(&r->mailboxes, &mailbox->id, sizeof(mailbox->id));
-	return new_acl(r, mailbox->acl);
+	return new_acl(r, r->identifiers, mailbox->acl);
 }
 
 static enum err collect_tree(struct directory_apply *a, struct user_renaming *r)
@@ -212,8 +205,8 @@ static bool is_deleted_in_lifetime(const struct user_renaming *r,
 }
 
 /*
- * The command lists only the spellings in live ACLs, and apply does not know
- * the default domain. In doubt, a denial is taken for the user's.
+ * The command lists the spellings that mean the user at the proposer. Other
+ * nodes may have another default domain: in doubt, a denial is the user's.
  */
 static bool may_deny_user(struct directory_apply *a,
 			  const struct user_renaming *r,
@@ -226,7 +219,8 @@ static bool may_deny_user(struct directory_apply *a,
 	if (!undo_is_on(a) || !entry->negative ||
 	    acl_is_word(entry->identifier))
 		return false;
-	if (slice_eq_nocase(entry->identifier, r->command.from))
+	if (people_list_has(r->identifiers, entry->identifier) ||
+	    slice_eq_nocase(entry->identifier, r->command.from))
 		return true;
 	names_split_user(entry->identifier, &local, &domain);
 	names_split_user(r->command.from, &own_local, &domain);
@@ -242,12 +236,17 @@ static bool may_deny_user(struct directory_apply *a,
 static enum err new_deleted_acl(struct directory_apply *a,
 				struct user_renaming *r, struct slice acl)
 {
+	struct slice renamed = r->identifiers;
 	struct buf kept = { 0 };
 	struct acl_entry entry;
 	enum err err;
 
+	/* Other spellings may be a namesake's: only denials are copied. */
+	if (undo_is_on(a))
+		renamed.len -= r->command.spellings.len;
 	while (acl_next(&acl, &entry)) {
-		if (entry.negative || means_user(r, entry.identifier) ||
+		if (entry.negative ||
+		    people_list_has(renamed, entry.identifier) ||
 		    !slice_eq(entry.identifier, r->command.to))
 			acl_add_entry(&entry, &kept);
 		if (may_deny_user(a, r, &entry)) {
@@ -255,7 +254,7 @@ static enum err new_deleted_acl(struct directory_apply *a,
 			acl_add_entry(&entry, &kept);
 		}
 	}
-	err = new_acl(r, buf_slice(&kept));
+	err = new_acl(r, renamed, buf_slice(&kept));
 	buf_fini(&kept);
 	return err;
 }
@@ -340,7 +339,7 @@ static void write_mailbox(struct directory_apply *a, struct user_renaming *r,
 		return;
 	directory_keep_mailbox(a, &mailbox);
 	own = is_in_tree(r, mailbox.name);
-	row_want(a->txn, new_acl(r, mailbox.acl) == ERR_NONE);
+	row_want(a->txn, new_acl(r, r->identifiers, mailbox.acl) == ERR_NONE);
 	if (!own) {
 		directory_mailbox_set_acl(a, &mailbox, buf_slice(&r->acl));
 		return;

@@ -29,6 +29,17 @@ static inline bool people_list_next(struct slice *list, struct slice *name_r)
 	return true;
 }
 
+/* Is the name in the list, in exactly this spelling? */
+static inline bool people_list_has(struct slice list, struct slice wanted)
+{
+	struct slice name;
+
+	while (people_list_next(&list, &name))
+		if (slice_eq(name, wanted))
+			return true;
+	return false;
+}
+
 /*
  * Adds users to a roster with ROSTER_BY_HAND, or removes them whatever their
  * source. Doing either twice changes nothing.

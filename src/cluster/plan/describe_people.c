@@ -127,6 +127,17 @@ enum err describe_denial_park(struct slice body, struct arena *arena unused_arg,
 	return err;
 }
 
+enum err describe_rights_park(struct slice body, struct arena *arena unused_arg,
+			      struct buf *out)
+{
+	struct directory_rights_park command;
+	enum err err = directory_rights_park_decode(body, &command);
+
+	if (!err)
+		json_text(out, "identifier", command.identifier);
+	return err;
+}
+
 enum err describe_receipts(struct slice body, struct arena *arena unused_arg,
 			   struct buf *out)
 {

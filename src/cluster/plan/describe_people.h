@@ -15,6 +15,7 @@ DESCRIBE_ADOPT(user_undelete);
 DESCRIBE_ADOPT(user_restore);
 DESCRIBE_ADOPT(roster_rejoin);
 DESCRIBE_ADOPT(denial_park);
+DESCRIBE_ADOPT(rights_park);
 DESCRIBE_ADOPT(receipts);
 DESCRIBE_ADOPT(logins_note);
 

@@ -61,16 +61,32 @@ enum err describe_script_activate(struct slice body,
 	return ERR_NONE;
 }
 
+static void describe_part(const struct directory_uidls_put *put,
+			  struct buf *out)
+{
+	json_text(out, "name", put->owner.name);
+	json_number(out, "part", put->number);
+	json_number(out, "size", put->part.len);
+}
+
 enum err describe_uidls_put(struct slice body, struct arena *arena unused_arg,
 			    struct buf *out)
 {
 	struct directory_uidls_put command;
 	enum err err = directory_uidls_put_decode(body, &command);
 
-	if (err)
-		return err;
-	json_text(out, "name", command.owner.name);
-	json_number(out, "part", command.number);
-	json_number(out, "size", command.part.len);
-	return ERR_NONE;
+	if (!err)
+		describe_part(&command, out);
+	return err;
+}
+
+enum err describe_uidls_swap(struct slice body, struct arena *arena unused_arg,
+			     struct buf *out)
+{
+	struct directory_uidls_swap command;
+	enum err err = directory_uidls_swap_decode(body, &command);
+
+	if (!err)
+		describe_part(&command.put, out);
+	return err;
 }

@@ -13,5 +13,6 @@ DESCRIBE_ADOPT(script_delete);
 DESCRIBE_ADOPT(script_rename);
 DESCRIBE_ADOPT(script_activate);
 DESCRIBE_ADOPT(uidls_put);
+DESCRIBE_ADOPT(uidls_swap);
 
 #endif

@@ -383,6 +383,16 @@ static void forget(struct intents *intents)
 		return;
 	}
 	command.identifier = slice_cut(&rest, 0);
+	/* The intent has the user's id from DIRECTORY_LEVEL_UNDO on. */
+	if (intents->intent.root != 0) {
+		const struct directory_rights_park park = {
+			command.identifier, intents->intent.root
+		};
+
+		err = directory_rights_park_encode(&park, body_of(intents));
+		propose(intents, 0, DIRECTORY_RIGHTS_PARK, err, forgotten);
+		return;
+	}
 	err = directory_user_forget_encode(&command, body_of(intents));
 	propose(intents, 0, DIRECTORY_USER_FORGET, err, forgotten);
 }

@@ -72,5 +72,10 @@ enum err record_plan_uidls(struct record_step *step)
 	     (!field_flag(step->record, "replaces") ||
 	      slice_eq(now, put.part))))
 		return ERR_END;
+	/* Nothing follows the twins that a login has saved. */
+	if (put.number > 0 && !field_flag(step->record, "replaces") &&
+	    (!uidls_find(step->txn, put.owner.id, put.number - 1, &now) ||
+	     uidls_part_is_twins(now)))
+		return ERR_END;
 	return RECORD_PROPOSE(step, UIDLS_PUT, uidls_put, &put);
 }

@@ -2,7 +2,8 @@
  * Answers a POP3 session's requests with the operations of IMAP, which find a
  * replica on any node and follow a user who is moved.
  *
- *   POP3_OPEN    OPEN -> ROWS, until all are read -> UIDLS_PUT, for new twins
+ *   POP3_OPEN    OPEN -> ROWS, until all are read -> UIDLS_SWAP, for new twins;
+ *                from the start if another writer came first
  *   POP3_READ    READ
  *   POP3_DELETE  EXPUNGE
  *   POP3_MARK    STORE, with pop3.mark_seen
@@ -19,6 +20,9 @@
 #include "server/conversation/driver.h"
 #include "server/imap/imap_op.h"
 
+/* Times that one login reads INBOX, if its UIDLs keep changing meanwhile. */
+#define OPENS_MAX 8
+
 struct pop3_link {
 	struct imap_link imap; /* first: imap_link_ended frees it */
 	struct driver driver;
@@ -29,6 +33,8 @@ struct pop3_link {
 	struct imap_view *view; /* while the rows are read */
 	uint64_t mailbox_id;
 	uint32_t twins_part; /* its number among the parts of UIDLs */
+	uint64_t parts_digest;
+	unsigned opens;
 	struct proposal proposal;
 
 	struct arena arena; /* of one request to the operations */
@@ -91,11 +97,39 @@ static void answer(struct pop3_link *link, enum err err)
 
 /* ---- POP3_OPEN ---- */
 
+static void open_answered(struct pop3_link *link);
+
+static void open_inbox(struct pop3_link *link)
+{
+	link->opens++;
+	prepare(link, IMAP_ASK_OPEN);
+	link->ask.open.name = SLICE_LIT("INBOX");
+	start(link, open_answered);
+}
+
+/* The numbers that this login has chosen may belong to other messages now. */
+static void open_again(struct pop3_link *link)
+{
+	if (link->opens >= OPENS_MAX || imap_link_is_deserted(&link->imap)) {
+		answer(link, ERR_UNAVAILABLE);
+		return;
+	}
+	imap_view_unref(&link->view);
+	imap_link_unwatch(&link->imap);
+	pop3_maildrop_fini(link->request->maildrop);
+	open_inbox(link);
+}
+
 /* A failure must not keep users from their mail, or from freeing space. */
 static void twins_saved(struct proposal *proposal)
 {
 	struct pop3_link *link = proposal->owner;
 
+	if (proposal->err == ERR_STALE) {
+		proposal_fini(proposal);
+		open_again(link);
+		return;
+	}
 	if (proposal->err)
 		LOG_WARN("pop3: cannot save the UIDLs of identical messages of "
 			 "%.*s: %s; the next login tries again",
@@ -109,10 +143,13 @@ static void save_twins(struct pop3_link *link)
 {
 	struct proposal *proposal = &link->proposal;
 	struct node *node = link->imap.loop->node;
-	struct directory_uidls_put put = {
-		.owner.name = buf_slice(&link->imap.user.name),
-		.owner.id = link->imap.user.id,
-		.number = link->twins_part,
+	struct directory_uidls_swap swap = {
+		.put.owner.name = buf_slice(&link->imap.user.name),
+		.put.owner.id = link->imap.user.id,
+		.put.number = link->twins_part,
+		.digest = link->parts_digest,
+		.inbox = link->mailbox_id,
+		.uidvalidity = link->request->maildrop->uidvalidity,
 	};
 	struct buf part = { 0 };
 
@@ -122,11 +159,11 @@ static void save_twins(struct pop3_link *link)
 		answer(link, ERR_NONE);
 		return;
 	}
-	put.part = buf_slice(&part);
+	swap.put.part = buf_slice(&part);
 	proposal_init(proposal, link->imap.loop->executor, link);
-	proposal->kind = DIRECTORY_UIDLS_PUT;
+	proposal->kind = DIRECTORY_UIDLS_SWAP;
 	proposal->version = DIRECTORY_COMMAND_VERSION;
-	proposal->err = directory_uidls_put_encode(&put, &proposal->body);
+	proposal->err = directory_uidls_swap_encode(&swap, &proposal->body);
 	buf_fini(&part);
 	if (proposal->err)
 		twins_saved(proposal);
@@ -193,9 +230,10 @@ static enum err read_carried(struct pop3_link *link, struct uidl_map *map)
 	if (!env || store_read_begin(env, &txn))
 		return ERR_UNAVAILABLE;
 	link->twins_part = 0;
+	link->parts_digest = uidls_digest(txn, link->imap.user.id);
 	for (uint32_t i = 0;
 	     !err && uidls_find(txn, link->imap.user.id, i, &part); i++) {
-		bool twins = pop3_twins_is_part(part);
+		bool twins = uidls_part_is_twins(part);
 
 		err = twins ? pop3_twins_read(link->request->maildrop, part)
 			    : uidl_map_add(map, part);
@@ -306,9 +344,7 @@ static void port_ask(struct conversation_port *port, void *request)
 	link->request = request;
 	switch (link->request->kind) {
 	case POP3_OPEN:
-		prepare(link, IMAP_ASK_OPEN);
-		link->ask.open.name = SLICE_LIT("INBOX");
-		start(link, open_answered);
+		open_inbox(link);
 		break;
 	case POP3_READ:
 		prepare(link, IMAP_ASK_READ);

@@ -1,5 +1,5 @@
 /*
- * The table of carried POP3 UIDLs, and its command.
+ * The table of carried POP3 UIDLs, and its commands.
  */
 #include "cluster/directory/owned/uidls.h"
 
@@ -36,6 +36,29 @@ uint64_t uidls_count(struct store_txn *txn, uint64_t user_id)
 	while (uidls_find(txn, user_id, count, &part))
 		count++;
 	return count;
+}
+
+bool uidls_part_is_twins(struct slice part)
+{
+	struct unpack in = unpack_of(part);
+
+	(void)unpack_var(&in, UINT32_MAX);
+	(void)unpack_var(&in, INT64_MAX);
+	return unpack_var(&in, UINT32_MAX) == 0 && unpack_ok(&in);
+}
+
+uint64_t uidls_digest(struct store_txn *txn, uint64_t user_id)
+{
+	struct buf hashes = { 0 };
+	struct slice part;
+	uint64_t digest;
+
+	pack_u64(&hashes, user_id);
+	for (uint32_t i = 0; uidls_find(txn, user_id, i, &part); i++)
+		pack_u64(&hashes, xxh3(part));
+	digest = xxh3(buf_slice(&hashes));
+	buf_fini(&hashes);
+	return digest;
 }
 
 static void part_put(struct directory_apply *a, const struct store_key *key,
@@ -93,22 +116,81 @@ static void uidls_put_fields(struct codec *codec,
 
 DIRECTORY_CODEC_DEFINE(uidls_put)
 
+/* The list of twins that `put` would delete, in the arena; else empty. */
+static struct slice displaced_twins(struct directory_apply *a,
+				    const struct directory_uidls_put *put)
+{
+	struct slice part;
+
+	if (!undo_is_on(a) || put->part.len == 0 ||
+	    uidls_part_is_twins(put->part) ||
+	    put->number + 1 == UIDLS_PARTS_MAX)
+		return SLICE_NONE;
+	for (uint32_t i = put->number;
+	     uidls_find(a->txn, put->owner.id, i, &part); i++)
+		if (uidls_part_is_twins(part))
+			return arena_slice(a->arena, part);
+	return SLICE_NONE;
+}
+
+static enum err replace_parts(struct directory_apply *a,
+			      const struct directory_uidls_put *put)
+{
+	struct store_key key = part_key(put->owner.id, put->number);
+	struct store_key next = part_key(put->owner.id, put->number + 1);
+	struct slice twins = displaced_twins(a, put);
+	struct slice before;
+
+	if (put->number > 0 &&
+	    !uidls_find(a->txn, put->owner.id, put->number - 1, &before))
+		return ERR_NOTFOUND;
+	owned_rows_drop(a->txn, DIRECTORY_TABLE_UIDLS, put->owner.id,
+			store_key_slice(&key));
+	if (put->part.len > 0)
+		part_put(a, &key, put->part);
+	if (twins.len > 0)
+		part_put(a, &next, twins);
+	return ERR_NONE;
+}
+
 void directory_apply_uidls_put(struct directory_apply *a)
 {
 	struct directory_uidls_put put;
 	enum err err = directory_uidls_put_decode(a->command->body, &put);
-	struct store_key key = part_key(put.owner.id, put.number);
-	struct slice before;
 
 	err = owner_check(a, err, &put.owner);
-	if (!err && put.number > 0 &&
-	    !uidls_find(a->txn, put.owner.id, put.number - 1, &before))
-		err = ERR_NOTFOUND;
-	directory_refuse(a, err);
-	if (err)
-		return;
-	owned_rows_drop(a->txn, DIRECTORY_TABLE_UIDLS, put.owner.id,
-			store_key_slice(&key));
-	if (put.part.len > 0)
-		part_put(a, &key, put.part);
+	directory_refuse(a, err ? err : replace_parts(a, &put));
+}
+
+static void uidls_swap_fields(struct codec *codec,
+			      struct directory_uidls_swap *command)
+{
+	uidls_put_fields(codec, &command->put);
+	codec_u64(codec, &command->digest);
+	codec_var64(codec, &command->inbox);
+	codec_var32(codec, &command->uidvalidity);
+}
+
+DIRECTORY_CODEC_DEFINE(uidls_swap)
+
+static bool is_current(struct store_txn *txn,
+		       const struct directory_uidls_swap *swap)
+{
+	struct directory_mailbox inbox;
+
+	return directory_mailbox_find_id(txn, swap->inbox, &inbox) &&
+	       names_is_root(inbox.name) &&
+	       inbox.uidvalidity == swap->uidvalidity &&
+	       uidls_digest(txn, swap->put.owner.id) == swap->digest;
+}
+
+void directory_apply_uidls_swap(struct directory_apply *a)
+{
+	struct directory_uidls_swap swap;
+	enum err err = directory_uidls_swap_decode(a->command->body, &swap);
+
+	err = owner_check(a, err, &swap.put.owner);
+	if (!err && !is_current(a->txn, &swap))
+		err = ERR_STALE;
+	directory_refuse(a, err ? err : replace_parts(a, &swap.put));
 }

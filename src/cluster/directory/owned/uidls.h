@@ -17,8 +17,15 @@
 bool uidls_find(struct store_txn *txn, uint64_t user_id, uint32_t number,
 		struct slice *part_r);
 
+/* Is it the list of twins (pop3/twins.h), which is the last part? */
+bool uidls_part_is_twins(struct slice part);
+
+/* A hash of all the user's parts. */
+uint64_t uidls_digest(struct store_txn *txn, uint64_t user_id);
+
 /*
- * Writes a part and deletes all later ones. An empty part is deleted too.
+ * Writes a part and deletes all later ones. An empty part is deleted too. From
+ * feature level 11, the list of twins moves behind a part with runs instead.
  * NONEXISTENT_PARENT: no such user; NOTFOUND: the part before it is missing.
  */
 struct directory_uidls_put {
@@ -27,7 +34,16 @@ struct directory_uidls_put {
 	struct slice part;
 };
 
-/* Its encoder and decoder. */
+/* A UIDLS_PUT. STALE: the parts or INBOX have changed since they were read. */
+struct directory_uidls_swap {
+	struct directory_uidls_put put;
+	uint64_t digest; /* uidls_digest */
+	uint64_t inbox;  /* its id */
+	uint32_t uidvalidity;
+};
+
+/* Their encoders and decoders. */
 DIRECTORY_CODEC(uidls_put);
+DIRECTORY_CODEC(uidls_swap);
 
 #endif

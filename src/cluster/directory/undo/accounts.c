@@ -87,7 +87,7 @@ bool undo_user_removed(struct directory_apply *a,
 	drop_saved(a, user->id);
 	undo_row_del(a, undo_key(UNDO_NAME, user->id));
 	undo_row_put(a, undo_key(UNDO_REMOVED, user->id),
-		     (struct undo_row){ .first = user->keys.version });
+		     (struct undo_row){ user->keys.version, 0, user->name });
 	undo_forgetting_set(a, user->id, user->name, true);
 	if (inbox == 0)
 		return false;
@@ -314,6 +314,7 @@ static enum err add_again(struct directory_apply *a,
 	struct directory_user user;
 	struct undo_row removed;
 	struct undo_row account;
+	struct slice former;
 	enum err err;
 
 	if (!undo_row_find(a->txn, undo_key(UNDO_REMOVED, command->id),
@@ -323,8 +324,8 @@ static enum err add_again(struct directory_apply *a,
 	if (undo_row_find(a->txn, undo_key(UNDO_ACCOUNT, command->id),
 			  &account))
 		add->group = (uint32_t)account.second;
-	if (undo_is_forgetting(a->txn, command->id, add->name) ||
-	    undo_is_forgetting(a->txn, command->id, account.bytes))
+	former = arena_slice(a->arena, removed.bytes);
+	if (undo_is_forgetting(a->txn, command->id, former))
 		return ERR_INUSE;
 	err = directory_user_insert(a, add, command->inbox, command->id);
 	if (err || !directory_take_user(a, add->name, &user))
@@ -332,6 +333,8 @@ static enum err add_again(struct directory_apply *a,
 	/* An id and a key version must never mean two passwords. */
 	if (user.keys.version != 0)
 		user.keys.version += (uint32_t)removed.first;
+	if (!slice_eq(former, user.name))
+		undo_denials_follow(a, user.id, former);
 	welcome_back(a, &user);
 	return ERR_NONE;
 }

@@ -3,8 +3,10 @@
  * mailbox is deleted, an entry is therefore "parked": stored by the two ids. It
  * returns when both are back, and goes when the mailbox is purged.
  */
+#include "base/unicode.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/undo/undo_apply.h"
+#include "cluster/directory/user_lookup.h"
 
 /* ACLs in which one command grants rights again. */
 #define RETURNS_MAX PEOPLE_RENAME_ROWS_MAX
@@ -103,15 +105,72 @@ static void park(struct directory_apply *a, uint64_t mailbox, uint64_t user,
 
 void undo_rights_park(struct directory_apply *a,
 		      const struct directory_mailbox *mailbox,
-		      struct slice identifier)
+		      struct slice identifier, uint64_t meant)
 {
-	uint64_t user = removed_user(a->txn, identifier, true);
+	uint64_t user = removed_user(a->txn, identifier, meant == 0);
 	struct slice acl = mailbox->acl;
 	struct acl_entry entry;
 
+	if (user == 0 && undo_user_is_removed(a->txn, meant))
+		user = meant;
 	while (user != 0 && acl_next(&acl, &entry))
 		if (slice_eq(entry.identifier, identifier))
 			park(a, mailbox->id, user, &entry);
+}
+
+/*
+ * Apply has no Unicode tables and no default domain. Any two characters outside
+ * ASCII may therefore be the same letter, and one name may lack the domain.
+ */
+static bool may_be_alike(struct slice a, struct slice b)
+{
+	while (a.len > 0 && b.len > 0) {
+		uint32_t ignored;
+		size_t a_len = utf8_decode(a, &ignored);
+		size_t b_len = utf8_decode(b, &ignored);
+
+		if (a_len <= 1 || b_len <= 1) {
+			if (!slice_eq_nocase(slice_first(a, 1),
+					     slice_first(b, 1)))
+				return false;
+			a_len = b_len = 1;
+		}
+		a = slice_from(a, a_len);
+		b = slice_from(b, b_len);
+	}
+	return (a.len == 0 || a.data[0] == '@') &&
+	       (b.len == 0 || b.data[0] == '@');
+}
+
+static void park_denials(struct directory_apply *a,
+			 struct directory_intent deleted, uint64_t user,
+			 struct slice former)
+{
+	struct acl_entry denial = { .negative = true };
+	struct acl_entry entry;
+	uint64_t mailbox;
+
+	while (acl_next(&deleted.acl, &entry))
+		if (entry.negative && !acl_is_word(entry.identifier) &&
+		    may_be_alike(entry.identifier, former) &&
+		    (slice_eq_nocase(entry.identifier, former) ||
+		     !directory_user_has_twin(a->txn, entry.identifier)))
+			denial.rights |= entry.rights;
+	if (denial.rights != 0 && directory_intent_next_id(&deleted, &mailbox))
+		park(a, mailbox, user, &denial);
+}
+
+void undo_denials_follow(struct directory_apply *a, uint64_t user,
+			 struct slice former)
+{
+	struct directory_intent intent;
+	struct directory_walk walk;
+
+	directory_intent_walk(&walk, a->txn, 0);
+	while (directory_intent_next(&walk, &intent))
+		if (intent.kind == DIRECTORY_INTENT_PURGE)
+			park_denials(a, intent, user, former);
+	directory_walk_end(&walk);
 }
 
 /* The id of the user that the identifier means, or 0. */
@@ -256,6 +315,19 @@ void undo_rights_copy(struct directory_apply *a, uint64_t from, uint64_t to)
 	}
 }
 
+/* ---- RIGHTS_PARK, which directory_user.c applies ---- */
+
+static void rights_park_fields(struct codec *codec,
+			       struct directory_rights_park *command)
+{
+	codec_bytes(codec, &command->identifier, NAMES_IDENTIFIER_MAX);
+	if (!codec->err)
+		codec_check(codec, acl_check_identifier(command->identifier));
+	codec_var64(codec, &command->user);
+}
+
+DIRECTORY_CODEC_DEFINE(rights_park)
+
 /* ---- DENIAL_PARK ---- */
 
 static void denial_park_fields(struct codec *codec,
@@ -284,10 +356,14 @@ void directory_apply_denial_park(struct directory_apply *a)
 	struct acl_entry entry = { .negative = true };
 	struct directory_denial_park command;
 	struct directory_mailbox mailbox;
+	struct directory_user user;
 	enum err err = directory_denial_park_decode(a->command->body, &command);
 
 	if (!err &&
 	    !directory_mailbox_find_id(a->txn, command.mailbox, &mailbox))
+		err = ERR_NOTFOUND;
+	if (!err && !undo_user_is_removed(a->txn, command.user) &&
+	    !undo_user_find(a->txn, command.user, &user))
 		err = ERR_NOTFOUND;
 	directory_refuse(a, err);
 	if (err)

@@ -138,7 +138,7 @@ struct directory_roster_rejoin {
 
 /*
  * Denies rights from when a removed user returns, or at once if that has
- * happened. NOTFOUND: no such mailbox.
+ * happened. NOTFOUND: no such mailbox or user.
  */
 struct directory_denial_park {
 	uint64_t mailbox;
@@ -150,10 +150,20 @@ struct directory_denial_park {
 bool undo_denial_is_parked(struct store_txn *txn,
 			   const struct directory_denial_park *denial);
 
+/*
+ * A USER_FORGET, with its result, that says whose rights it parks: apply cannot
+ * tell which user another spelling of a name means.
+ */
+struct directory_rights_park {
+	struct slice identifier;
+	uint64_t user;
+};
+
 /* Encoder and decoder of each command above. */
 DIRECTORY_CODEC(user_undelete);
 DIRECTORY_CODEC(user_restore);
 DIRECTORY_CODEC(roster_rejoin);
 DIRECTORY_CODEC(denial_park);
+DIRECTORY_CODEC(rights_park);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/undo/undo.h"
+#include "raft/apply/findings.h"
 
 static inline bool undo_is_on(const struct directory_apply *a)
 {
@@ -24,7 +25,7 @@ enum undo_kind {
 	UNDO_ORIGIN = 'O',         /* cluster, user id there -> user id here */
 	UNDO_RIGHTS = 'P',         /* mailbox id, user id -> granted, denied */
 	UNDO_RIGHTS_BY_USER = 'Q', /* user id, mailbox id */
-	UNDO_REMOVED = 'R',        /* user id -> key version */
+	UNDO_REMOVED = 'R',        /* user id -> key version, 0, name */
 	UNDO_SAVED =
 		'S', /* user id, number -> table, key length, key and value */
 	UNDO_UIDLS = 'U', /* deleted INBOX -> UIDVALIDITY, owner */
@@ -85,10 +86,20 @@ void undo_forgetting_set(struct directory_apply *a, uint64_t id,
 			 struct slice name, bool on);
 bool undo_is_forgetting(struct store_txn *txn, uint64_t id, struct slice name);
 
-/* A removed user's `identifier` is about to leave the mailbox's ACL. */
+/*
+ * A removed user's `identifier` is about to leave the mailbox's ACL. It is a
+ * spelling of the user `meant`, if that is not 0.
+ */
 void undo_rights_park(struct directory_apply *a,
 		      const struct directory_mailbox *mailbox,
-		      struct slice identifier);
+		      struct slice identifier, uint64_t meant);
+
+/*
+ * The user returns under another name: parks the denials that deleted mailboxes
+ * still have for a spelling of `former`.
+ */
+void undo_denials_follow(struct directory_apply *a, uint64_t user,
+			 struct slice former);
 
 /* Parks the rights of all users. Returns the rest of the ACL, in the arena. */
 struct slice undo_rights_park_all(struct directory_apply *a,
@@ -131,5 +142,10 @@ void undo_mailbox_undeleted(struct directory_apply *a, uint64_t deleted,
 /* Call it for every intent that ends. Its slices must be in the arena. */
 void undo_intent_ended(struct directory_apply *a,
 		       struct directory_intent intent);
+
+/* ---- undo_verify.c ---- */
+
+/* Checks the table, as a part of directory_verify. */
+void undo_verify(struct store_txn *txn, struct findings *findings);
 
 #endif

@@ -91,6 +91,59 @@ Test(scripts, a_part_of_uidls_drops_the_later_ones)
 	cr_assert_not(uidls_find(machine_ask(&d.m), jane.id, 1, &part));
 }
 
+#define TWINS SLICE_LIT("\7\0\0twins")
+
+static struct directory_uidls_swap plan_twins(uint32_t number)
+{
+	struct directory_mailbox inbox = dir_mailbox(&d, "user.jane");
+
+	return (struct directory_uidls_swap){
+		.put = { jane, number, TWINS },
+		.digest = uidls_digest(machine_ask(&d.m), jane.id),
+		.inbox = inbox.id,
+		.uidvalidity = inbox.uidvalidity,
+	};
+}
+
+static enum err swap(struct directory_uidls_swap command)
+{
+	cr_assert_eq(directory_uidls_swap_encode(&command, &d.m.body),
+		     ERR_NONE);
+	return machine_apply(&d.m, DIRECTORY_UIDLS_SWAP, 1);
+}
+
+Test(scripts, twins_are_not_saved_over_another_change)
+{
+	struct directory_uidls_swap plan = plan_twins(0);
+
+	cr_assert_eq(PART(0, "imported"), ERR_NONE);
+	cr_assert_eq(swap(plan), ERR_STALE);
+	plan = plan_twins(1);
+	cr_assert_eq(PART(0, "restored"), ERR_NONE);
+	cr_assert_eq(swap(plan), ERR_STALE);
+	plan = plan_twins(1);
+	cr_assert_eq(swap(plan), ERR_NONE);
+	cr_assert_eq(swap(plan), ERR_STALE);
+	plan = plan_twins(1);
+	cr_assert_eq(dir_rename(&d, "user.jane", "user.jane.Old", plan.inbox),
+		     ERR_NONE);
+	cr_assert_eq(swap(plan), ERR_STALE);
+}
+
+Test(scripts, twins_outlast_an_import)
+{
+	struct slice part;
+
+	dir_raise_level(&d, 11);
+	cr_assert_eq(swap(plan_twins(0)), ERR_NONE);
+	for (uint32_t i = 0; i < 4; i++) {
+		cr_assert_eq(PART(i % 2, "runs"), ERR_NONE);
+		cr_assert(uidls_find(machine_ask(&d.m), jane.id, i % 2 + 1,
+				     &part));
+		cr_assert(slice_eq(part, TWINS));
+	}
+}
+
 Test(scripts, they_go_with_the_user)
 {
 	struct script script;
