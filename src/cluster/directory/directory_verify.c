@@ -20,6 +20,8 @@
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
+#include "cluster/directory/receipt/receipt.h"
+#include "cluster/directory/undo/undo_apply.h"
 #include "raft/apply/row.h"
 
 /* Homes of a group: as its record says, and as they were counted. */
@@ -453,6 +455,8 @@ uint64_t directory_verify(struct store_txn *txn, directory_finding *finding,
 	directory_verify_people(txn, &v.findings);
 	annotations_verify(txn, &v.findings);
 	directory_verify_owned(txn, &v.findings);
+	undo_verify(txn, &v.findings);
+	receipts_verify(txn, &v.findings);
 	check_intents(&v);
 	check_changes(&v);
 	buf_fini(&v.homes);

@@ -82,5 +82,6 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/undo/undo.h \
 	src/cluster/directory/undo/undo_apply.h \
 	src/cluster/directory/undo/undo_row.c \
+	src/cluster/directory/undo/undo_verify.c \
 	src/cluster/directory/user_lookup.c \
 	src/cluster/directory/user_lookup.h

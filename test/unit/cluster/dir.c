@@ -70,6 +70,44 @@ void dir_verify(struct dir *d)
 	cr_assert_eq(directory_verify(machine_ask(&d->m), finding, NULL), 0);
 }
 
+static void expected_finding(void *arg unused_arg, const char *text unused_arg)
+{
+}
+
+void dir_expect_rows_verified(struct dir *d, unsigned table, const char *prefix)
+{
+	struct slice from = slice_str(prefix);
+	struct directory_walk walk;
+	struct buf value = { 0 };
+	struct buf key = { 0 };
+
+	dir_verify(d);
+	for (;; from = buf_slice(&key)) {
+		directory_walk_begin(&walk, machine_ask(&d->m), table,
+				     slice_str(prefix), from);
+		if (!directory_walk_step(&walk))
+			break;
+		buf_clear(&key);
+		buf_add_slice(&key, walk.cursor.key);
+		buf_clear(&value);
+		buf_add_slice(&value, walk.cursor.value.fields);
+		directory_walk_end(&walk);
+		machine_begin(&d->m);
+		store_del(d->m.write, table, buf_slice(&key));
+		cr_expect_gt(directory_verify(machine_ask(&d->m),
+					      expected_finding, NULL),
+			     0, "a row of %s", prefix);
+		machine_begin(&d->m);
+		store_put(d->m.write, table, buf_slice(&key), ROW_VERSION,
+			  buf_slice(&value));
+		buf_add_octet(&key, 0);
+	}
+	directory_walk_end(&walk);
+	cr_expect_gt(key.len, 0, "no row of %s", prefix);
+	buf_fini(&key);
+	buf_fini(&value);
+}
+
 void dir_close(struct dir *d)
 {
 	dir_verify(d);

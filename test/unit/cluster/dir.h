@@ -25,6 +25,20 @@ void dir_open_as(struct dir *d, const char *name); /* the member's */
 void dir_close(struct dir *d);
 void dir_verify(struct dir *d);
 
+/*
+ * Takes each row whose key begins with `prefix` away for a moment, and expects
+ * that verify notices. There must be such a row.
+ */
+void dir_expect_rows_verified(struct dir *d, unsigned table,
+			      const char *prefix);
+
+/* Encodes a `struct directory_x` with these fields, and gives the refusal. */
+#define DIR_APPLY(d, KIND, x, ...)                                      \
+	(directory_##x##_encode(&(struct directory_##x){ __VA_ARGS__ }, \
+				&(d)->m.body)                           \
+		 ? ERR_SYNTAX                                           \
+		 : machine_apply(&(d)->m, DIRECTORY_##KIND, 1))
+
 /* A group of this weight, on n1; gives its number. */
 uint32_t dir_group(struct dir *d, uint32_t weight);
 

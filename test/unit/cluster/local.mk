@@ -22,7 +22,9 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/directory/test_scripts.c \
 	test/unit/cluster/directory/test_quarantine.c \
 	test/unit/cluster/directory/test_quota.c \
+	test/unit/cluster/directory/test_receipt.c \
 	test/unit/cluster/directory/test_rights.c \
+	test/unit/cluster/directory/test_undo.c \
 	test/unit/cluster/directory/test_user_lookup.c \
 	test/unit/cluster/group.c test/unit/cluster/group.h \
 	test/unit/cluster/group_model.c test/unit/cluster/group_model.h \

@@ -172,3 +172,31 @@ void directory_apply_receipts(struct directory_apply *a)
 	for (unsigned i = 0; i < EXPIRE_MAX && expire_first(a); i++)
 		continue;
 }
+
+/* ---- verify ---- */
+
+void receipts_verify(struct store_txn *txn, struct findings *findings)
+{
+	struct directory_walk walk;
+	uint64_t pairs = 0;
+
+	directory_walk_begin(&walk, txn, DIRECTORY_TABLE_RECEIPT, EXPIRY_PREFIX,
+			     EXPIRY_PREFIX);
+	while (directory_walk_step(&walk)) {
+		struct slice rest =
+			slice_from(walk.cursor.key, EXPIRY_PREFIX.len);
+		struct store_key key;
+		uint64_t expires_ms;
+
+		if (!store_key_take_u64(&rest, &expires_ms) || rest.len == 0)
+			continue;
+		store_key_init(&key);
+		store_key_raw(&key, rest);
+		if (expiry_of(txn, &key) == expires_ms)
+			pairs++;
+	}
+	directory_walk_end(&walk);
+	FINDINGS_WANT(findings,
+		      store_count(txn, DIRECTORY_TABLE_RECEIPT) == 2 * pairs,
+		      "the delivery receipts do not match their expiry index");
+}

@@ -9,6 +9,7 @@
 #define CLUSTER_DIRECTORY_RECEIPT_RECEIPT_H
 
 #include "cluster/directory/people.h"
+#include "raft/apply/findings.h"
 
 #define DIRECTORY_LEVEL_RECEIPTS 11
 
@@ -45,5 +46,8 @@ struct directory_receipts {
 
 /* Its encoder and decoder. */
 DIRECTORY_CODEC(receipts);
+
+/* Checks the table, as a part of directory_verify. */
+void receipts_verify(struct store_txn *txn, struct findings *findings);
 
 #endif
