@@ -301,7 +301,7 @@ def a_message_that_keeps_ahead_of_the_backup_is_caught():
 
 
 @needs_faults
-def only_a_move_between_passes_leaves_a_doubt():
+def without_cuts_only_a_move_between_passes_leaves_a_doubt():
     """jane's INBOX is read first. A message then passes through it."""
     with site.directory() as path, \
             murder.Node(settings="mail_groups = 2;") as node:
@@ -314,7 +314,7 @@ def only_a_move_between_passes_leaves_a_doubt():
         for uid, move in enumerate((None, (jane, "Work", "INBOX"),
                                     (john, "INBOX", site.JANES)), 9):
             with site.paused(node, "backup_mailbox_read:1", "backup", path,
-                             MURDER_TUNE="backup_passes=2") as job:
+                             MURDER_TUNE="backup_passes=2,backup_cuts=0") as job:
                 if move:
                     client, source, target = move
                     ok(client.select(source))

@@ -9,6 +9,14 @@
 #include "raft/apply/row.h"
 
 #define LEVEL_MOVED_BELOW 11
+#define LEVEL_DEPARTURES 11
+
+/*
+ * The table TIME has the number of the group's last departure, and that of each
+ * bucket of roots. Buckets bound the rows, which are never deleted.
+ */
+#define DEPARTURES_KEY SLICE_LIT("D")
+#define DEPARTURE_BUCKETS 65521
 
 uint64_t mailgroup_saved_below(struct store_txn *txn, uint64_t mailbox,
 			       uint32_t uid)
@@ -60,6 +68,73 @@ void mailgroup_note_moved(struct store_txn *txn, struct buf *scratch,
 	codec = row_begin(scratch);
 	codec_var32(&codec, &uidnext);
 	row_put(txn, MAILGROUP_TABLE_RECORD, store_key_slice(&key), &codec);
+}
+
+uint64_t mailgroup_counted_root(struct store_txn *txn, uint64_t mailbox)
+{
+	struct mailgroup_mailbox row;
+
+	return mailgroup_mailbox_get(txn, mailbox, &row) ? row.root : 0;
+}
+
+static struct store_key bucket_key(uint64_t root)
+{
+	struct store_key key;
+
+	store_key_init(&key);
+	store_key_raw(&key, DEPARTURES_KEY);
+	store_key_u64(&key, root == 0 ? 0 : 1 + root % DEPARTURE_BUCKETS);
+	return key;
+}
+
+static uint64_t departure_get(struct store_txn *txn, struct slice key)
+{
+	uint64_t number = 0;
+	struct codec codec;
+
+	if (!row_find(txn, MAILGROUP_TABLE_TIME, key, &codec))
+		return 0;
+	codec_var64(&codec, &number);
+	return row_end(txn, &codec) ? number : 0;
+}
+
+static void departure_put(struct store_txn *txn, struct buf *scratch,
+			  struct slice key, uint64_t number)
+{
+	struct codec codec = row_begin(scratch);
+
+	codec_var64(&codec, &number);
+	row_put(txn, MAILGROUP_TABLE_TIME, key, &codec);
+}
+
+uint64_t mailgroup_departures(struct store_txn *txn)
+{
+	if (meta_feature_level(txn) < LEVEL_DEPARTURES)
+		return 0;
+	return departure_get(txn, DEPARTURES_KEY) + 1;
+}
+
+/* A mailbox whose root is not recorded may belong to any. */
+bool mailgroup_has_departures(struct store_txn *txn, uint64_t root,
+			      uint64_t since)
+{
+	struct store_key own = bucket_key(root);
+	struct store_key unknown = bucket_key(0);
+
+	return departure_get(txn, store_key_slice(&own)) >= since ||
+	       departure_get(txn, store_key_slice(&unknown)) >= since;
+}
+
+void mailgroup_note_departure(struct store_txn *txn, struct buf *scratch,
+			      uint64_t root)
+{
+	struct store_key key = bucket_key(root);
+	uint64_t number = mailgroup_departures(txn);
+
+	if (number == 0)
+		return;
+	departure_put(txn, scratch, DEPARTURES_KEY, number);
+	departure_put(txn, scratch, store_key_slice(&key), number);
 }
 
 bool mailgroup_reader_seek(struct store_txn *txn, uint64_t mailbox,

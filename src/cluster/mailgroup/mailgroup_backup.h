@@ -21,6 +21,23 @@ bool mailgroup_moved_below(struct store_txn *txn, uint64_t mailbox,
 void mailgroup_note_moved(struct store_txn *txn, struct buf *scratch,
 			  uint64_t mailbox, uint32_t uidnext);
 
+/* The root whose usage includes the mailbox; 0: none. */
+uint64_t mailgroup_counted_root(struct store_txn *txn, uint64_t mailbox);
+
+/*
+ * A departure takes mail from one root to another. This is how many the group
+ * has recorded, plus one. 0: its feature level is too low to record them.
+ */
+uint64_t mailgroup_departures(struct store_txn *txn);
+
+/* May mail have left `root` since mailgroup_departures returned `since`? */
+bool mailgroup_has_departures(struct store_txn *txn, uint64_t root,
+			      uint64_t since);
+
+/* For apply: mail leaves `root`. */
+void mailgroup_note_departure(struct store_txn *txn, struct buf *scratch,
+			      uint64_t root);
+
 /* Raises *user to the next id with a \Seen state here; false: none is left. */
 bool mailgroup_reader_seek(struct store_txn *txn, uint64_t mailbox,
 			   uint64_t *user);

@@ -14,6 +14,7 @@
  * "Model step" is a step of test/model/move.pml: change it there first.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_backup.h"
 #include "raft/apply/slots.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 
@@ -190,6 +191,8 @@ void mailgroup_apply_claim(struct mailgroup_apply *a)
 /* Done: the originals go, and if SEAL came first, with it (M12). */
 static void end_done(struct mailgroup_box *box, const struct uidset *uids)
 {
+	mailgroup_note_departure(box->apply->txn, box->apply->scratch,
+				 box->row.root);
 	mailgroup_box_expunge(box, uids);
 	mailgroup_box_close(box);
 }

@@ -10,6 +10,7 @@
  * Failures are refusals before anything is written.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
@@ -256,6 +257,10 @@ static uint64_t move_away(struct copying *c, const struct uidset *uids)
 static void copy_write(struct mailgroup_apply *a, bool move, struct copying *c,
 		       struct mailgroup_copy_result *result)
 {
+	if (c->source.row.root != c->target.row.root &&
+	    c->target.row.root != MAILGROUP_KEPT_ROOT)
+		mailgroup_note_departure(a->txn, a->scratch,
+					 c->source.row.root);
 	result->first_uid = write_messages(a, c, false);
 	carry_seen(a, c, result->first_uid, false);
 	copied_uids(c, &result->copied);

@@ -7,6 +7,7 @@
  * refusals before anything is written.
  */
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 
@@ -161,6 +162,8 @@ static void reroot_one(struct mailgroup_apply *a, uint64_t mailbox,
 	usage.messages = row.exists;
 	mailgroup_usage_add(a, row.root, &none, &usage);
 	mailgroup_usage_add(a, root, &usage, &none);
+	if (row.exists > 0)
+		mailgroup_note_departure(a->txn, a->scratch, row.root);
 	row.root = root;
 	mailgroup_mailbox_put(a->txn, a->scratch, mailbox, &row);
 	mailgroup_touched(a, mailbox);

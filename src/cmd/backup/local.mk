@@ -42,6 +42,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/stored.h \
 	src/cmd/backup/take.c \
 	src/cmd/backup/take.h \
+	src/cmd/backup/take_cut.c \
+	src/cmd/backup/take_cut.h \
 	src/cmd/backup/take_mail.c \
 	src/cmd/backup/tell.c \
 	src/cmd/backup/tell.h

@@ -3,8 +3,8 @@
  *
  * Mailboxes are read one after another, so a message can move from one that is
  * still to be read into one that was. Further passes therefore add what has
- * arrived since, until one of them has missed no arrival. See "Consistency" in
- * docs/design/backup.md.
+ * arrived since, until one of them has missed no arrival, or has made up for
+ * that with a cut. See "Consistency" in docs/design/backup.md.
  */
 #include "cmd/backup/take.h"
 
@@ -15,6 +15,7 @@
 #include "cmd/backup/dates.h"
 #include "cmd/backup/heal.h"
 #include "cmd/backup/moment.h"
+#include "cmd/backup/take_cut.h"
 #include "cmd/ctl_command.h"
 
 #define PASSES_MAX 10
@@ -28,6 +29,8 @@ struct backup {
 	bool moves_unknown; /* some group has not recorded all arrivals by MOVE
 			     */
 
+	json_t *busy; /* as keys: trees in which a pass may have missed mail */
+
 	/* of the pass before; NULL during the first */
 	json_t *last_trees;
 	uint64_t last_mailboxes;
@@ -36,14 +39,17 @@ struct backup {
 	json_t *trees;
 	json_t *before; /* hashes of the records that precede the trees */
 	json_t *after;
-	json_t *kinds;    /* as keys */
-	json_t *statuses; /* by mailbox id, of one page of the directory */
+	json_t *kinds;      /* as keys */
+	json_t *statuses;   /* by mailbox id, of one page of the directory */
+	json_t *departures; /* by group, at the start */
+	json_t *whole;      /* busy trees that were cut at the start, by name */
 	uint64_t users;
 	uint64_t mailboxes;
 	uint64_t found_again; /* mailboxes of the pass before */
 	uint64_t messages;
 	uint64_t lost;
-	bool missed; /* a message came and went */
+	bool missed;      /* a message came and went */
+	bool tree_missed; /* the same, in the current tree */
 };
 
 static struct id_key key_of(const json_t *object, const char *field)
@@ -86,6 +92,8 @@ static enum err queue_status(struct backup *backup, json_t *groups,
 	struct id_key group = key_of(record, "group");
 	json_t *queue = json_object_get(groups, group.text);
 
+	if (!json_object_get(backup->departures, group.text))
+		field_set_number(backup->departures, group.text, 0);
 	if (!queue) {
 		queue = json_array();
 		json_object_set_new(groups, group.text, queue);
@@ -118,24 +126,13 @@ static enum err read_page_statuses(struct backup *backup, const json_t *trees)
 
 /* ---- trees ---- */
 
-/* The stored mailbox records of a tree by id; empty if there is no such tree.
- */
-static json_t *stored_mailboxes(struct backup *backup, const json_t *trees,
-				const char *name)
+/* NULL if there is no such tree. */
+static json_t *stored_tree(struct backup *backup, const json_t *trees,
+			   const char *name)
 {
 	const json_t *entry = json_object_get(trees, name);
-	json_t *tree =
-		blobs_get(backup->taker.blobs, json_object_get(entry, "blob"));
-	json_t *by_id = json_object();
-	json_t *record;
 
-	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
-		struct id_key id = key_of(record, "id");
-
-		json_object_set(by_id, id.text, record);
-	}
-	json_decref(tree);
-	return by_id;
+	return blobs_get(backup->taker.blobs, json_object_get(entry, "blob"));
 }
 
 /* UIDs below UIDNEXT for which the backup has no message. */
@@ -184,7 +181,7 @@ static enum err take_mailbox(struct backup *backup, json_t *record,
 	enum err err = take_vacation(backup, record, status);
 
 	if (err) {
-		backup->missed = true;
+		backup->tree_missed = true;
 		return err;
 	}
 	if (json_is_object(status) &&
@@ -203,8 +200,8 @@ static enum err take_mailbox(struct backup *backup, json_t *record,
 			mail = NULL;
 		err = take_mail(&backup->taker, record, mail, status, &mail);
 	}
-	backup->missed |= err || (unused_uids(mail) != unused &&
-				  !only_new_mail(backup, uidnext));
+	backup->tree_missed |= err || (unused_uids(mail) != unused &&
+				       !only_new_mail(backup, uidnext));
 	json_object_del(record, "group");
 	json_object_set_new(record, "mail", mail);
 	CRASH_POINT("backup_mailbox_read");
@@ -246,16 +243,17 @@ static void store_tree(struct backup *backup, const json_t *tree)
 				      "messages", (json_int_t)messages));
 }
 
-static enum err take_tree(struct backup *backup, json_t *tree)
+/* Reads the tree's mailboxes one by one, and sets `tree_missed`. */
+static enum err take_mailboxes(struct backup *backup, json_t *tree,
+			       const json_t *old)
 {
-	json_t *stored = stored_mailboxes(
-		backup,
-		backup->last_trees ? backup->last_trees : backup->old_trees,
-		field_string(tree, "name"));
+	json_t *stored = take_mailboxes_by_id(old);
+	uint64_t expected = backup->found_again + json_object_size(stored);
 	json_t *kept = json_array();
 	enum err err = ERR_NONE;
 	json_t *record;
 
+	backup->tree_missed = false;
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
 		struct id_key id = key_of(record, "id");
 
@@ -270,8 +268,70 @@ static enum err take_tree(struct backup *backup, json_t *tree)
 	}
 	json_decref(stored);
 	json_object_set_new(tree, "mailboxes", kept);
+	backup->tree_missed |= backup->found_again < expected;
+	return err;
+}
+
+static bool may_cut(const struct backup *backup)
+{
+	return backup->last_trees && !backup->moves_unknown;
+}
+
+/* The tree that was noted first gives way. */
+static void note_busy(json_t *busy, const char *name)
+{
+	json_object_del(busy, name);
+	if (json_object_size(busy) == CUT_BUSY_MAX)
+		json_object_del(busy,
+				json_object_iter_key(json_object_iter(busy)));
+	json_object_set_new(busy, name, json_true());
+}
+
+/* Gives the tree's cut, if it needs one and gets one. */
+static enum err read_tree(struct backup *backup, json_t *tree,
+			  const json_t *old, json_t **whole_r)
+{
+	const char *name = field_string(tree, "name");
+	json_t *early = json_object_get(backup->whole, name);
+	uint64_t found_before = backup->found_again;
+	enum err err;
+
+	*whole_r = NULL;
+	if (early && field_number(early, "id") == field_number(tree, "id")) {
+		*whole_r = json_incref(early);
+		return ERR_NONE;
+	}
+	err = take_mailboxes(backup, tree, old);
+	if (err || !backup->tree_missed)
+		return err;
+	/* A tree without any of the old mailboxes may just have their name. */
+	if (may_cut(backup) && (!old || backup->found_again > found_before)) {
+		err = cut_tree(&backup->taker, backup->departures, tree,
+			       whole_r);
+		if (!*whole_r)
+			note_busy(backup->busy, name);
+	}
+	backup->missed |= !*whole_r;
+	return err;
+}
+
+static enum err take_tree(struct backup *backup, json_t *tree)
+{
+	json_t *old = stored_tree(backup,
+				  backup->last_trees ? backup->last_trees
+						     : backup->old_trees,
+				  field_string(tree, "name"));
+	uint64_t all_found = backup->found_again +
+			     json_array_size(json_object_get(old, "mailboxes"));
+	json_t *whole;
+	enum err err = read_tree(backup, tree, old, &whole);
+
+	if (whole)
+		backup->found_again = all_found;
 	if (!err)
-		store_tree(backup, tree);
+		store_tree(backup, whole ? whole : tree);
+	json_decref(whole);
+	json_decref(old);
 	return !err && backup->taker.blobs->failed ? ERR_IO : err;
 }
 
@@ -295,9 +355,27 @@ static enum err take_page(struct backup *backup, const json_t *page,
 	return err;
 }
 
+static enum err begin_cuts(struct backup *backup)
+{
+	json_t *trees = json_array();
+	enum err err;
+
+	FIELD_EACH_KEY (backup->busy, it) {
+		json_t *tree = stored_tree(backup, backup->last_trees,
+					   json_object_iter_key(it));
+
+		if (tree)
+			json_array_append_new(trees, tree);
+	}
+	err = cut_begin_pass(&backup->taker, backup->departures, trees,
+			     backup->whole);
+	json_decref(trees);
+	return err;
+}
+
 static enum err take_pass(struct backup *backup)
 {
-	json_t *args = json_pack("{s:s}", "part", "cluster");
+	json_t *args;
 	json_t *hashes = backup->before;
 	enum err err = ERR_NONE;
 
@@ -310,6 +388,11 @@ static enum err take_pass(struct backup *backup)
 	backup->users = backup->mailboxes = backup->found_again = 0;
 	backup->messages = backup->lost = 0;
 	backup->missed = false;
+	json_object_clear(backup->whole);
+	if (may_cut(backup))
+		err = begin_cuts(backup);
+	CRASH_POINT("backup_pass_begun");
+	args = err ? NULL : json_pack("{s:s}", "part", "cluster");
 	while (args) {
 		json_t *page;
 
@@ -480,6 +563,9 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 		backup.after = json_array();
 		backup.kinds = json_object();
 		backup.statuses = json_object();
+		backup.busy = json_object();
+		backup.departures = json_object();
+		backup.whole = json_object();
 		good = archive_open(&backup.archive, line->args[0],
 				    ARCHIVE_ADD) &&
 		       run(&backup, info);
@@ -491,6 +577,9 @@ enum ctl_status ctl_run_backup(struct ctl *ctl,
 	json_decref(backup.after);
 	json_decref(backup.kinds);
 	json_decref(backup.statuses);
+	json_decref(backup.busy);
+	json_decref(backup.departures);
+	json_decref(backup.whole);
 	json_decref(backup.trees);
 	json_decref(backup.last_trees);
 	json_decref(backup.old_trees);

@@ -231,6 +231,11 @@ static enum err update_rows(struct job *job, const json_t *lists)
 
 /* ---- a mailbox ---- */
 
+static json_t *mail_new(void)
+{
+	return json_pack("{s:i, s:[], s:[]}", "messages", 0, "pages", "rows");
+}
+
 static struct job *job_new(struct taker *taker, const json_t *record,
 			   json_t *mail)
 {
@@ -274,8 +279,7 @@ enum err take_mail(struct taker *taker, const json_t *record, json_t *old,
 			     field_string(record, "name"));
 		return ERR_NONE;
 	}
-	*mail_r =
-		json_pack("{s:i, s:[], s:[]}", "messages", 0, "pages", "rows");
+	*mail_r = mail_new();
 	job = job_new(taker, record, *mail_r);
 	err = read_pages(job, 1, (uint32_t)field_number(old, "uidnext"));
 	if (uids_were_reused(job, old))
@@ -296,4 +300,58 @@ enum err take_arrivals(struct taker *taker, const json_t *record, json_t *mail)
 		err = read_rows(job, first, job->uidnext);
 	job_free(job);
 	return err;
+}
+
+static enum err take_part(struct job *job, const json_t *part)
+{
+	const json_t *state = json_object_get(part, "state");
+	uint64_t expected = field_number(job->mail, "lost");
+	enum err err;
+
+	if (!rows_decode(&job->rows, json_object_get(part, "rows")))
+		return request_malformed();
+	expected += job->rows.count;
+	take_status(job, state);
+	err = take_page(job, json_object_get(state, "page"));
+	if (!err)
+		err = request_bodies(job->taker->ctl, job->id, &job->rows,
+				     &job->sink);
+	if (err)
+		return err;
+	if (job->rows.count + field_number(job->mail, "lost") < expected)
+		return ERR_GONE;
+	if (job->rows.count > 0)
+		store_rows(job);
+	return ERR_NONE;
+}
+
+enum err take_parts(struct taker *taker, json_t *record, const json_t *parts)
+{
+	enum err err = ERR_NONE;
+	const json_t *part;
+	struct job *job;
+
+	if (json_array_size(parts) == 0)
+		return request_malformed();
+	if (!json_object_get(record, "mail"))
+		json_object_set_new(record, "mail", mail_new());
+	job = job_new(taker, record, json_object_get(record, "mail"));
+	FIELD_EACH (parts, part)
+		if (!err)
+			err = take_part(job, part);
+	job_free(job);
+	return err;
+}
+
+json_t *take_mailboxes_by_id(const json_t *tree)
+{
+	json_t *by_id = json_object();
+	json_t *record;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		struct id_key id = id_key_of(field_number(record, "id"));
+
+		json_object_set(by_id, id.text, record);
+	}
+	return by_id;
 }

@@ -184,6 +184,46 @@ static enum err read_one_user(struct catalog *catalog, struct slice typed)
 	return ERR_NONE;
 }
 
+/* The root of all the tree's mailboxes; 0: they differ, or there are none. */
+static uint64_t common_root(struct store_txn *txn, const json_t *tree)
+{
+	struct directory_mailbox mailbox;
+	const json_t *record;
+	uint64_t root = 0;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		if (!directory_mailbox_find_id(txn, field_number(record, "id"),
+					       &mailbox) ||
+		    (record_at > 0 && mailbox.root != root))
+			return 0;
+		root = mailbox.root;
+	}
+	return root;
+}
+
+/* For a cut: one tree as the other parts give it, and its "root". */
+static enum err read_one_tree(struct catalog *catalog, const json_t *args)
+{
+	struct slice name = field_text(args, "name", &catalog->arena);
+	struct slice owner = field_text(args, "user", &catalog->arena);
+	struct namespace_view view;
+	struct directory_user user;
+	json_t *tree;
+
+	if (names_check_foreign(name))
+		return ERR_SYNTAX;
+	if (owner.len == 0) {
+		(void)add_tree(catalog, name, NULL);
+	} else if (directory_user_find(catalog->txn, owner, &user)) {
+		user_names_view(catalog->settings, user.name, &view);
+		add_user(catalog, &user, &view);
+	}
+	tree = json_array_get(catalog->trees, 0);
+	if (tree)
+		field_set_number(tree, "root", common_root(catalog->txn, tree));
+	return ERR_NONE;
+}
+
 static enum err read_part(struct catalog *catalog, const json_t *args)
 {
 	struct slice after = field_text(args, "after", &catalog->arena);
@@ -191,6 +231,8 @@ static enum err read_part(struct catalog *catalog, const json_t *args)
 
 	if (after.len > 0 && names_check_foreign(after))
 		return ERR_SYNTAX;
+	if (strcmp(part, "tree") == 0)
+		return read_one_tree(catalog, args);
 	if (strcmp(part, "user") == 0)
 		return read_one_user(catalog,
 				     slice_str(field_string(args, "user")));

@@ -13,6 +13,7 @@
 
 /* Limits of the requests that read mail. */
 #define BACKUP_STATUS_MAX 1000           /* mailboxes of one "status" */
+#define BACKUP_CUT_MAILBOXES_MAX 7000    /* of one "cut": fits a query */
 #define BACKUP_STATE_MAX 4096            /* messages of one "state" */
 #define BACKUP_ROWS_MAX 1024             /* messages of one "rows" */
 #define BACKUP_PIECES_MAX 1024           /* of one "bodies" */

@@ -3,6 +3,8 @@
 src_server_libserver_a_SOURCES += \
 	src/server/backup/admin_backup.c \
 	src/server/backup/catalog.c \
+	src/server/backup/cut.c \
+	src/server/backup/cut.h \
 	src/server/backup/fields.c \
 	src/server/backup/fields.h \
 	src/server/backup/mail_query.c \

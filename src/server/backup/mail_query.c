@@ -5,6 +5,7 @@
 #include "server/backup/mail_query.h"
 
 #include "server/backup/absent.h"
+#include "server/backup/cut.h"
 #include "server/backup/fields.h"
 #include "server/backup/mail_read.h"
 
@@ -41,6 +42,10 @@ static enum err run_request(struct query_run *run)
 		err = read_bodies(run, request);
 	else if (strcmp(field_string(request, "what"), "absent") == 0)
 		absent_list(run, request);
+	else if (strcmp(field_string(request, "what"), "departures") == 0)
+		cut_answer_departures(run->txn, run->answer);
+	else if (strcmp(field_string(request, "what"), "cut") == 0)
+		err = cut_answer(run->txn, request, run->answer);
 	else
 		err = mail_read_tables(run->txn, request, run->answer);
 	json_decref(request);

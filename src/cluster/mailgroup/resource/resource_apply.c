@@ -2,6 +2,7 @@
  * RESOURCE_PUT, RESOURCE_DELETE and RESOURCE_COPY (resource.h). Each checks
  * first, and then either refuses or writes.
  */
+#include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/resource/resource_index.h"
 
 /* One command. A PUT has no source, and a DELETE no target. */
@@ -145,6 +146,9 @@ static void expunge(struct mailgroup_box *box, uint32_t message,
 
 static void write_source(struct writing *w)
 {
+	if (w->source.row.root != w->target.row.root)
+		mailgroup_note_departure(w->apply->txn, w->apply->scratch,
+					 w->source.row.root);
 	expunge(&w->source, w->resource.message, w->source_name);
 	mailgroup_box_close(&w->source);
 }

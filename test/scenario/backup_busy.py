@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+"""Backups are complete while users move mail and delete folders."""
+
+import concurrent.futures
+import contextlib
+import json
+import threading
+
+import backup_site as site
+import cluster
+import murder
+from backup_site import JANES, append, run
+from murder import message, ok
+
+test = murder.Tests()
+needs_faults = test if murder.has_faults() else (lambda function: function)
+
+USERS = ("jane", "john", "kim")
+
+
+def move(client, source, target):
+    ok(client.select(f'"{source}"'))
+    ok(client.uid("MOVE", "1:*", f'"{target}"'))
+
+
+def sort_mail(client):
+    move(client, "Zoo", "INBOX")
+    move(client, "INBOX", "Zoo")
+
+
+def replace_folders(client):
+    """Each folder is deleted with a message in it."""
+    for source, target in (("Zoo", "New"), ("New", "Zoo")):
+        ok(client.create(target))
+        move(client, source, target)
+        append(client, source, 99)
+        ok(client.select("INBOX"))
+        ok(client.delete(source))
+
+
+def share_mail(client):
+    move(client, "Zoo", JANES + "/Team")
+    move(client, JANES + "/Team", "Zoo")
+
+
+def prepare(node, groups):
+    """Each user has one message, in Zoo."""
+    for number, user in enumerate(USERS):
+        node.user(user)
+        client = node.imap(user)
+        ok(client.create("Zoo"))
+        append(client, "Zoo", number)
+    jane = node.imap("jane")
+    ok(jane.create("Team"))
+    for user in USERS[1:]:
+        ok(jane.setacl("Team", user, "lrswitek"))
+    for group in range(1, groups + 1):
+        node.await_log(f"group {group}: raising the feature level completed")
+
+
+@contextlib.contextmanager
+def busy(node, habits):
+    """Each user repeats a habit without a pause."""
+    done = threading.Event()
+
+    def repeat(habit, client):
+        while not done.is_set():
+            habit(client)
+
+    with concurrent.futures.ThreadPoolExecutor(len(USERS)) as pool:
+        try:
+            jobs = [pool.submit(repeat, habit, node.imap(user))
+                    for user, habit in zip(USERS, habits)]
+            yield
+        finally:
+            done.set()
+        for job in jobs:
+            job.result()
+
+
+def check_snapshot(path, name):
+    with murder.Node(settings="mail_groups = 1;") as node:
+        run(node, "restore", path, "--at", name)
+        texts = {one.text for user in USERS
+                 for _, messages in site.mail(node.imap(user)).values()
+                 for one in messages.values()}
+        assert texts >= {message(number) for number in range(len(USERS))}
+
+
+def check_backups(node, habits, count):
+    with site.directory() as path:
+        with busy(node, habits):
+            names = [run(node, "backup", path)["snapshot"]
+                     for _ in range(count)]
+        run(node, "backup", "verify", path)
+        for name in names:
+            check_snapshot(path, name)
+
+
+@test
+def users_move_mail_and_delete_folders_all_the_time():
+    with murder.Node(settings="mail_groups = 2;") as node:
+        prepare(node, 2)
+        check_backups(node, (sort_mail, replace_folders, sort_mail), 3)
+        node.verify()
+
+
+@test
+def mail_moves_between_users_all_the_time():
+    with murder.Node(settings="mail_groups = 2;") as node:
+        prepare(node, 2)
+        check_backups(node, (sort_mail, share_mail, replace_folders), 4)
+
+
+@test
+def a_frontend_backs_up_busy_users():
+    with cluster.Cluster(1, "mail_groups = 1;") as nodes:
+        prepare(nodes[0], 1)
+        check_backups(nodes.add_frontend(),
+                      (sort_mail, replace_folders, sort_mail), 3)
+
+
+@needs_faults
+def mail_that_leaves_a_user_during_a_pass_needs_another():
+    """john is in another group than jane, and kim in the same."""
+    for user, passes in (("john", 2), ("kim", 2), ("john", 3)):
+        with site.directory() as path, \
+                murder.Node(settings="mail_groups = 2;") as node:
+            prepare(node, 2)
+            client = node.imap(user)
+            with site.paused(node, "backup_pass_begun:2", "backup", path,
+                             MURDER_TUNE=f"backup_passes={passes}") as job:
+                move(client, "Zoo", JANES + "/Team")
+                ok(client.select("INBOX"))
+                ok(client.delete("Zoo"))
+            summary = json.loads(job.communicate()[0])
+            assert summary["settled"] == (job.returncode == 0) == (passes == 3)
+            check_snapshot(path, summary["snapshot"])
+
+
+test.run()
