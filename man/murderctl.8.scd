@@ -919,6 +919,9 @@ details.
 	a message that kept being moved may have been missed. Monitoring counts
 	neither snapshot.
 
+	Expunged messages, deleted mailboxes and removed users are not backed up,
+	even while the cluster still keeps them.
+
 *backup list* _dir_
 	List the snapshots. This and the next two commands need no daemon.
 
