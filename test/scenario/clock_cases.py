@@ -12,7 +12,8 @@ from sieve_site import (SENDER, Relay, drain, letter, new_node, numbers, put,
                         send)
 from troubles import await_trouble, await_well
 from undelete import deleted
-from unexpunge import kept
+from unexpunge import expunge, kept
+from users_site import add_users, counts
 
 test = murder.Tests()
 
@@ -94,6 +95,46 @@ def a_jump_neither_drops_nor_holds_back_the_mail_of_scripts():
         drain(node)
         assert len(relay.to(SENDER)) == 3
         assert numbers(node) == [1, 2, 3]
+
+
+@test
+def a_jump_neither_expires_nor_prolongs_join_tokens():
+    with cluster.Cluster(1, SETTINGS, sick=True) as nodes:
+        populate(nodes[0])
+        token = nodes[0].ctl("token", "create", "n2")["token"]
+        boot(nodes[0], 365)
+        await_trouble(nodes[0], "clock_jump")
+        nodes[0].ctl("token", "create", "n3")
+        rows = nodes[0].ctl("token", "list")["tokens"]
+        assert [is_today(row["expires"] * 1000) for row in rows] == [True] * 2
+        nodes.new_node().start(init=False).ctl("join", token)
+
+
+@test
+def retries_are_recognised_until_a_jump_is_accepted():
+    """jane has no script, joe has one, and ann is reached by an alias."""
+    users = ("jane", "joe", "ann")
+
+    def attempt(number):
+        for name, code in (("jane", "250"), ("joe", "250"), ("all", "452")):
+            assert send(node, letter(number, size=2000), name)[0][:3] == code
+        return counts(node, *users)
+
+    with new_node(SETTINGS, sick=True) as node:
+        populate(node)
+        add_users(node, *users, "full")
+        put(node, "joe", "keep;")
+        node.ctl("alias", "add", "all", "ann", "full")
+        node.ctl("user", "set", "full", "--quota", "1K")
+        assert attempt(1) == [1, 1, 1]
+        expunge(node.imap("ann"), "INBOX")
+        boot(node, 365)
+        await_trouble(node, "clock_jump")
+        for number in (2, 1, 2):
+            assert attempt(number) == [2, 2, 1]
+        node.ctl("clock", "accept")
+        assert attempt(2) == [2, 2, 1]
+        assert attempt(1) == [3, 3, 2]
 
 
 @test

@@ -5,6 +5,7 @@
  * rows. Failures are refusals before anything is written: of the whole APPEND,
  * of one recipient of a DELIVER.
  */
+#include "base/clock.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
@@ -200,7 +201,7 @@ void mailgroup_apply_append_stage(struct mailgroup_apply *a)
 static uint64_t advance_time(struct mailgroup_apply *a)
 {
 	uint64_t now_ms = mailgroup_time_get(a->txn);
-	uint64_t proposed_ms = a->command->proposed_at_ms;
+	uint64_t proposed_ms = mailgroup_guarded_ms(a);
 
 	if (proposed_ms <= now_ms)
 		return now_ms;
@@ -247,7 +248,8 @@ static bool is_stored(struct mailgroup_apply *a, const struct sha256 *key,
 	/* The first proposer's clock may be ahead of this one's. */
 	age_ms = now_ms > fixed.saved_ms ? now_ms - fixed.saved_ms
 					 : fixed.saved_ms - now_ms;
-	if (age_ms >= window_ms)
+	if (age_ms >= window_ms && clock_apart_ms(mailgroup_guarded_ms(a),
+						  fixed.saved_ms) >= window_ms)
 		return false;
 	*row_r = row;
 	return true;
@@ -261,7 +263,7 @@ bool mailgroup_is_retry(struct mailgroup_apply *a, const struct sha256 *key,
 	*first_r = (struct mailgroup_delivered_row){ 0 };
 	return is_stored(a, key, window_ms, first_r) ||
 	       (mailgroup_record_exists(a->txn, mailbox, MAILGROUP_RECORD_RETRY,
-					key, a->command->proposed_at_ms) &&
+					key, mailgroup_guarded_ms(a)) &&
 		!mailgroup_is_absent(a->txn, mailbox));
 }
 
@@ -431,6 +433,7 @@ void mailgroup_apply_deliver_window(struct mailgroup_apply *a)
 	enum err err = mailgroup_deliver_window_decode(a->command->body,
 						       a->arena, &command);
 
+	a->guarded_ms = command.guarded_ms;
 	if (err != ERR_NONE)
 		mailgroup_refuse(a, err);
 	else

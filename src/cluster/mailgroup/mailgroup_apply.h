@@ -28,7 +28,14 @@ struct mailgroup_apply {
 	struct mailgroup_fsm *fsm; /* what was changed */
 	struct arena *arena;       /* until the command is done */
 	struct buf *scratch;       /* one row */
+	uint64_t guarded_ms;       /* of a DELIVER_WINDOW or FILTER */
 };
+
+/* The time by which the records of deliveries expire. */
+static inline uint64_t mailgroup_guarded_ms(const struct mailgroup_apply *a)
+{
+	return a->guarded_ms ? a->guarded_ms : a->command->proposed_at_ms;
+}
 
 /* ---- one per kind; the body is undecoded ---- */
 

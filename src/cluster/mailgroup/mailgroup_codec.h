@@ -92,4 +92,7 @@ void mailgroup_give_holders(const struct mailgroup_holders *holders,
 		return codec_end(&codec);                                      \
 	}
 
+/* The optional last field `guarded_ms` of a delivery. */
+void mailgroup_guarded_field(struct codec *codec, uint64_t *guarded_ms);
+
 #endif

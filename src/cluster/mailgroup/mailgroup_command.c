@@ -207,11 +207,21 @@ void mailgroup_deliver_fields(struct codec *codec,
 		command->deliveries = deliveries;
 }
 
+void mailgroup_guarded_field(struct codec *codec, uint64_t *guarded_ms)
+{
+	if (codec_decodes(codec) ? codec->in.rest.len == 0 : *guarded_ms == 0)
+		return;
+	codec_u64(codec, guarded_ms);
+	if (*guarded_ms == 0)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
 static void deliver_window_fields(struct codec *codec,
 				  struct mailgroup_deliver_window *command)
 {
 	codec_var(codec, &command->window_ms, MAILGROUP_DELIVERED_MS);
 	mailgroup_deliver_fields(codec, &command->deliver);
+	mailgroup_guarded_field(codec, &command->guarded_ms);
 }
 
 static void store_fields(struct codec *codec, struct mailgroup_store *command)

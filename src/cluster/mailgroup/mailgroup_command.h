@@ -234,6 +234,11 @@ struct mailgroup_deliver {
 struct mailgroup_deliver_window {
 	uint64_t window_ms; /* at most MAILGROUP_DELIVERED_MS */
 	struct mailgroup_deliver deliver;
+	/*
+	 * From feature level 11, while the proposer's clock has jumped ahead:
+	 * the time without the jump. Otherwise 0, which is not encoded.
+	 */
+	uint64_t guarded_ms;
 };
 
 struct mailgroup_delivered {

@@ -78,6 +78,7 @@ static void filter_fields(struct codec *codec, struct mailgroup_filter *command)
 	MAILGROUP_ARRAY_FIELDS(codec, struct mailgroup_outcome,
 			       command->outcomes, command->count,
 			       MAILGROUP_OUTCOMES_MAX, outcome_fields);
+	mailgroup_guarded_field(codec, &command->guarded_ms);
 }
 
 MAILGROUP_CODEC_DEFINE(filter)
@@ -348,6 +349,7 @@ void mailgroup_apply_filter(struct mailgroup_apply *a)
 		mailgroup_refuse(a, err);
 		return;
 	}
+	a->guarded_ms = command.guarded_ms;
 	for (; result.count < command.count; result.count++) {
 		struct filtering f = {
 			.apply = a,

@@ -67,6 +67,7 @@ struct mailgroup_filter {
 	struct mailgroup_message message; /* its flags are not used */
 	const struct mailgroup_outcome *outcomes;
 	size_t count;
+	uint64_t guarded_ms; /* as in DELIVER_WINDOW */
 };
 
 /* Stored in results. Only DONE has written anything. */

@@ -170,7 +170,7 @@ static void make_room(struct mailgroup_apply *a, uint64_t mailbox,
 	for (int i = 0; i < FORGET_MAX; i++) {
 		if (!mailgroup_record_next(a->txn, mailbox, kind, &serial,
 					   &oldest) ||
-		    (a->command->proposed_at_ms < oldest.expires_ms &&
+		    (mailgroup_guarded_ms(a) < oldest.expires_ms &&
 		     summary->counts[kind] < MAILGROUP_RECORDS_MAX))
 			return;
 		forget(a->txn, mailbox, &oldest, summary);

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/plan/welcome.h"
+#include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/core/roster.h"
 
@@ -76,6 +77,8 @@ static void propose(struct admit *admit, uint16_t kind, enum err err,
 		refuse(admit, err_text(err));
 		return;
 	}
+	if (kind == DIRECTORY_JOIN) /* its time decides on the token */
+		admit->proposal.time_ms = node_guarded_time_ms(admit->node);
 	admit->proposal.kind = kind;
 	admit->proposal.version = DIRECTORY_COMMAND_VERSION;
 	replica_propose(node_directory(admit->node), &admit->proposal, done);

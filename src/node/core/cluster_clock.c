@@ -155,6 +155,14 @@ bool node_time_has_jumped(const struct node *node)
 	return time.jump_ms > 0 && cluster_time_has_jumped(&time);
 }
 
+uint64_t node_guarded_time_ms(const struct node *node)
+{
+	struct cluster_time time;
+
+	(void)cluster_clock_get(node->clock, &time);
+	return cluster_time_has_jumped(&time) ? time.steady_ms : time.now_ms;
+}
+
 static const struct node *node_of(struct clock *for_log)
 {
 	return container_of(for_log, struct cluster_clock, for_log)->node;

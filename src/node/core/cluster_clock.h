@@ -27,6 +27,12 @@ uint64_t node_expiry_time_ms(const struct node *node);
 /* Whether node_time_ms follows a jump that may be wrong. Any thread. */
 bool node_time_has_jumped(const struct node *node);
 
+/*
+ * The time without such a jump, and otherwise node_time_ms. Unlike the expiry
+ * time it does not lag after an ordinary stop. Any thread.
+ */
+uint64_t node_guarded_time_ms(const struct node *node);
+
 /* When the loops exist and before they run. Reads the file, so it blocks. */
 struct cluster_clock *cluster_clock_new(struct node *node);
 

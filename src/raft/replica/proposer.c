@@ -348,7 +348,9 @@ static void submit(struct proposer *proposer, struct proposal *proposal)
 		return;
 	}
 	proposer->slots[proposal->op.slot].proposal = proposal;
-	proposal->proposed_at_ms = clock_wall_ms(proposer->options.clock);
+	proposal->proposed_at_ms =
+		proposal->time_ms ? proposal->time_ms
+				  : clock_wall_ms(proposer->options.clock);
 	proposer_set_deadline(proposer, proposal, ms);
 	proposer_queue(proposer, proposal);
 	proposer_kick(proposer);

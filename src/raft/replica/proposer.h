@@ -58,6 +58,7 @@ struct proposal {
 	struct buf inline_body; /* likewise; usually empty (command.h) */
 	uint32_t inline_length; /* as in command.h */
 	uint32_t deadline_ms;   /* from submit; 0 = REPLICA_PROPOSE_MS */
+	uint64_t time_ms;       /* for the command; 0: the wall clock */
 
 	/*
 	 * The slot stays taken when the answer was recorded, so the state keeps

@@ -191,11 +191,12 @@ void admin_token_create(struct admin_call *call)
 	node->random->fill(node->random, state->token.secret,
 			   sizeof(state->token.secret));
 	memcpy(state->token.name, token->name.data, token->name.len);
-	state->expires_at_ms = node_time_ms(node) + life_ms;
+	state->expires_at_ms = node_guarded_time_ms(node) + life_ms;
 	token->expires_at_ms = state->expires_at_ms;
 	sha256(slice_of(state->token.secret, sizeof(state->token.secret)),
 	       &token->hash);
 	err = directory_token_put_encode(&command, admin_body(call));
+	call->proposal.time_ms = state->expires_at_ms - life_ms;
 	admin_propose(call, 0, DIRECTORY_TOKEN_PUT, err, "token create",
 		      token_made);
 }

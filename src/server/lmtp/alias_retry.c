@@ -118,7 +118,7 @@ void alias_retry_skip(struct lmtp_link *link, struct lmtp_ask_deliver *ask)
 		delivery->skipped =
 			target->member != 0 &&
 			receipt_exists(txn, &key, target->member,
-				       node_time_ms(link->loop->node));
+				       node_guarded_time_ms(link->loop->node));
 	}
 	store_end(&txn);
 	for (size_t i = 0; i < ask->count; i++)
@@ -179,6 +179,7 @@ static void record_next(struct lmtp_link *link)
 		CRASH_POINT("alias_before_receipts");
 		proposal_fini(proposal);
 		proposal_init(proposal, link->loop->executor, link);
+		proposal->time_ms = node_guarded_time_ms(node);
 		proposal->kind = DIRECTORY_RECEIPTS;
 		proposal->version = DIRECTORY_COMMAND_VERSION;
 		if (directory_receipts_encode(&command, &proposal->body))

@@ -57,6 +57,9 @@ void deliver_key(const struct deliver *deliver,
 		 const struct deliver_target *target, struct sha256 *key_r);
 uint64_t deliver_window_ms(const struct deliver *deliver);
 
+/* The `guarded_ms` of a DELIVER_WINDOW or FILTER. */
+uint64_t deliver_guarded_ms(const struct deliver *deliver);
+
 /*
  * Reserves a slot in a group that this node knows. For a kept message it only
  * selects the group, and `done` runs inside the call.

@@ -492,6 +492,16 @@ uint64_t deliver_window_ms(const struct deliver *deliver)
 		       : MAILGROUP_DELIVERED_MS;
 }
 
+uint64_t deliver_guarded_ms(const struct deliver *deliver)
+{
+	const struct node *node = node_of(deliver);
+
+	if (node_feature_level(node) < DIRECTORY_LEVEL_CLOCK ||
+	    !node_time_has_jumped(node))
+		return 0;
+	return node_guarded_time_ms(node);
+}
+
 /* SHA-256(owner, MAIL FROM, octets as received); lengths keep them apart. */
 void deliver_key(const struct deliver *deliver,
 		 const struct deliver_target *target, struct sha256 *key_r)
@@ -546,6 +556,7 @@ static enum err encode_kind(const struct deliver *deliver,
 	struct mailgroup_deliver_window windowed = {
 		.window_ms = deliver_window_ms(deliver),
 		.deliver = *command,
+		.guarded_ms = deliver_guarded_ms(deliver),
 	};
 
 	if (deliver->offer.kind == MAILGROUP_DELIVER)

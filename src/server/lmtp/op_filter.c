@@ -275,6 +275,7 @@ static enum err encode(struct offer *offer, struct buf *out)
 			     .structure = deliver->body.structure },
 		.outcomes = outcomes,
 		.count = op->batch_count,
+		.guarded_ms = deliver_guarded_ms(deliver),
 	};
 	enum err err;
 
