@@ -9,7 +9,7 @@ import threading
 import backup_site as site
 import cluster
 import murder
-from backup_site import JANES, append, run
+from backup_site import JANES, NEWS, append, run
 from murder import message, ok
 
 test = murder.Tests()
@@ -70,7 +70,7 @@ def busy(node, habits):
     with concurrent.futures.ThreadPoolExecutor(len(USERS)) as pool:
         try:
             jobs = [pool.submit(repeat, habit, node.imap(user))
-                    for user, habit in zip(USERS, habits)]
+                    for user, habit in zip(USERS, habits, strict=False)]
             yield
         finally:
             done.set()
@@ -118,6 +118,46 @@ def a_frontend_backs_up_busy_users():
         prepare(nodes[0], 1)
         check_backups(nodes.add_frontend(),
                       (sort_mail, replace_folders, sort_mail), 3)
+
+
+@needs_faults
+def changes_within_a_tree_need_no_further_pass():
+    with site.directory() as path, \
+            murder.Node(settings="mail_groups = 1;") as node:
+        prepare(node, 1)
+        node.ctl("mailbox", "create", "shared.news")
+        node.ctl("mailbox", "acl", "shared.news", "anyone", "lrswitekx")
+        node.user("j.doe@example.net")
+        john, doe = node.imap("john"), node.imap("j.doe@example.net")
+        ok(john.create(f'"{NEWS}/old"'))
+        append(john, NEWS + "/old", 3)
+        ok(doe.create("Zoo"))
+        append(doe, "Zoo", 4)
+        with site.paused(node, "backup_pass_begun:2", "backup", path,
+                         MURDER_TUNE="backup_passes=2") as job:
+            move(john, NEWS + "/old", NEWS)
+            replace_folders(john)
+            ok(john.delete(f'"{NEWS}/old"'))
+            sort_mail(doe)
+            replace_folders(doe)
+        summary = site.finish(job)
+        assert summary["messages"] == 5
+        check_snapshot(path, summary["snapshot"])
+
+
+@test
+def thousands_of_messages_move_at_once():
+    with site.directory() as path, \
+            murder.Node(settings="mail_groups = 1;") as node:
+        prepare(node, 1)
+        jane = node.imap("jane")
+        for _ in range(11):
+            ok(jane.select("Zoo"))
+            ok(jane.copy("1:*", "Zoo"))
+        with busy(node, (replace_folders,)):
+            for _ in range(3):
+                assert run(node, "backup", path)["messages"] >= 2 ** 11 + 2
+        run(node, "backup", "verify", path)
 
 
 @needs_faults
