@@ -522,10 +522,10 @@ def prune_frees_what_only_old_snapshots_need():
         run(node, "backup", path)
         expunge(jane, "Sent", "1")
         kept = run(node, "backup", path)["snapshot"]
-        files = packs(path)
-        size = files[0].stat().st_size
         assert not run(node, "backup", "prune", path, "--keep-within",
                        "1d")["dropped"]
+        files = packs(path)
+        size = files[0].stat().st_size
         assert run(node, "backup", "prune", path, "--keep", "1",
                    "--dry-run")["freed"] > size / 5
         assert packs(path) == files
