@@ -12,6 +12,7 @@
 #include "store/compaction_impl.h"
 #include "store/deaths.h"
 #include "store/env_impl.h"
+#include "store/pages/layout.h"
 
 /* A buffer is at most this part of the map, so the fill lags by no more. */
 #define MAP_PARTS 256
@@ -101,12 +102,27 @@ static int write_table(struct store_env *env, MDB_txn *txn, unsigned table)
 	return rc;
 }
 
+static enum err check_pages(struct store_env *env)
+{
+	int rc;
+
+	store_snapshots_reset(env); /* one that has met damage stays failed */
+	rc = store_counter_begin(env);
+	if (rc == 0)
+		rc = store_layout_check_flush(env);
+	if (rc != 0)
+		return store_env_error(env, rc, "a page that is to be written");
+	return store_check_own_tables(env, env->counter);
+}
+
 static enum err write_tables(struct store_env *env)
 {
 	MDB_txn *txn = NULL;
-	enum err err = store_map_begin(env, &txn);
+	enum err err = check_pages(env);
 	int rc = 0;
 
+	if (err == ERR_NONE)
+		err = store_map_begin(env, &txn);
 	if (err != ERR_NONE)
 		return err;
 	errno = 0;

@@ -47,6 +47,7 @@ src_store_libstore_a_SOURCES = \
 	src/store/pages/flag_file.h \
 	src/store/pages/guard.c src/store/pages/guard.h \
 	src/store/pages/index_rebuild.c src/store/pages/index_rebuild.h \
+	src/store/pages/layout.c src/store/pages/layout.h \
 	src/store/pages/map_cursor.c src/store/pages/map_cursor.h \
 	src/store/reserve.c src/store/reserve.h \
 	src/store/spare_file.c src/store/spare_file.h \

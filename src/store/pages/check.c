@@ -4,8 +4,11 @@
  */
 #include "store/pages/check.h"
 
+#include <errno.h>
+
 #include "store/env_impl.h"
 #include "store/pages/guard.h"
+#include "store/pages/layout.h"
 #include "store/pages/map_cursor.h"
 
 #define TABLE_RECORD_SIZE 48 /* LMDB's struct MDB_db */
@@ -130,6 +133,16 @@ static void check_table(struct store_txn *txn, bool lenient,
 	map_cursor_close(&cursor);
 }
 
+static void check_layout(struct store_txn *txn, const atomic_bool *stop)
+{
+	int rc = store_layout_check_table(txn, stop);
+
+	if (rc == ECANCELED)
+		store_txn_fail(txn, ERR_CANCELLED);
+	else
+		store_txn_found(txn, rc, SLICE_NONE);
+}
+
 static enum err check(struct store_env *env, bool lenient,
 		      const atomic_bool *stop)
 {
@@ -145,6 +158,8 @@ static enum err check(struct store_env *env, bool lenient,
 	for (unsigned i = 0; i < env->table_count && !txn->err; i++) {
 		txn->table = i;
 		check_table(txn, lenient, stop);
+		if (txn->err == ERR_NONE)
+			check_layout(txn, stop);
 	}
 	err = txn->err;
 	store_end(&txn);

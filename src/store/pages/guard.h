@@ -4,7 +4,8 @@
  * LMDB trusts its pages. A damaged one ends in a failed assertion or SIGSEGV,
  * and an unreadable or truncated file in SIGBUS. A read-only transaction holds
  * no lock and changes no shared state while it searches, so it can be left at
- * any instruction. A write transaction cannot; deaths.h counts its crashes.
+ * any instruction. A write transaction cannot; its pages are checked first
+ * (layout.h).
  */
 #ifndef STORE_GUARD_H
 #define STORE_GUARD_H

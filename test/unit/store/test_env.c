@@ -1,5 +1,6 @@
 #include <criterion/criterion.h>
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -9,6 +10,8 @@
 #include "base/random.h"
 #include "store/checkpoint.h"
 #include "store/env.h"
+#include "store/flush.h"
+#include "store/pages/check.h"
 #include "host_disk.h"
 
 #define READERS 4
@@ -436,6 +439,97 @@ Test(env, a_page_that_leads_astray_is_an_error_and_no_signal)
 	cr_assert_eq(store_txn_error(txn), ERR_CORRUPT);
 	store_cursor_fini(&c);
 	store_end(&txn);
+	fix_free(&f);
+}
+
+#define NUMBERED_ROWS 300
+
+/* Puts the rows from `first` to before `end`; size 0 deletes them. */
+static enum err write_numbered(struct fix *f, unsigned first, unsigned end,
+			       size_t size)
+{
+	static const uint8_t zeroes[20000];
+	struct store_txn *txn = writer(f);
+	char key[128];
+	enum err err;
+
+	for (unsigned i = first; i < end; i++) {
+		snprintf(key, sizeof(key), "row%04u%*s", i, (int)(i % 100), "");
+		if (size > 0)
+			store_put(txn, FRUIT, slice_str(key), 1,
+				  slice_of(zeroes, size));
+		else
+			store_del(txn, FRUIT, slice_str(key));
+	}
+	err = store_commit(&txn);
+	return err ? err : store_env_flush(f->env);
+}
+
+/* Sets a byte of the first page that has `text`. */
+static void damage_page(struct fix *f, const char *text, size_t at)
+{
+	size_t size = (size_t)sysconf(_SC_PAGESIZE);
+	uint8_t *page = mem_alloc(size);
+	struct buf path = { 0 };
+	off_t start = -(off_t)size;
+	int fd;
+
+	buf_printf(&path, "%s/data.mdb", f->dir);
+	fd = open(buf_cstr(&path), O_RDWR);
+	do {
+		start += (off_t)size;
+		cr_assert_eq(pread(fd, page, size, start), (ssize_t)size);
+	} while (!memmem(page, size, text, strlen(text)));
+	cr_assert_eq(pwrite(fd, "\x72", 1, start + (off_t)at), 1);
+	close(fd);
+	buf_fini(&path);
+	mem_free(page);
+}
+
+/* Number, flags, end of the free space, and the offset of another row. */
+Test(env, a_write_to_a_damaged_page_is_an_error_and_no_signal)
+{
+	static const size_t places[] = { 15, 3, 10, 57 };
+
+	for (size_t i = 0; i < 3 * ARRAY_LEN(places); i++) {
+		struct fix f = fix_new(64 << 20);
+
+		open_env(&f);
+		cr_assert_eq(write_numbered(&f, 0, NUMBERED_ROWS, 40),
+			     ERR_NONE);
+		damage_page(&f, "row0001", places[i / 3]);
+		if (i % 3 == 0) /* splits it */
+			cr_expect_eq(write_numbered(&f, 1, 2, 1500),
+				     ERR_CORRUPT);
+		else if (i % 3 == 1) /* merges the next page into it */
+			cr_expect_eq(write_numbered(&f, 50, NUMBERED_ROWS, 0),
+				     ERR_CORRUPT);
+		else
+			cr_expect_eq(store_env_check(f.env, NULL), ERR_CORRUPT);
+		cr_expect(store_env_is_damaged(f.env));
+		fix_free(&f);
+	}
+}
+
+Test(env, intact_pages_pass_after_splits_merges_and_large_values)
+{
+	static const size_t sizes[] = { 301, 0, 9000, 1, 0, 1990, 4071 };
+	struct fix f = fix_new(512 << 20);
+
+	open_env(&f);
+	for (unsigned i = 0; i < 150; i++) {
+		unsigned first = i * 7919 % 1500;
+
+		cr_assert_eq(write_numbered(&f, first, first + i * 31 % 200,
+					    sizes[i % ARRAY_LEN(sizes)]),
+			     ERR_NONE);
+		if (i % 15 == 0) {
+			checkpoint(&f, i + 1);
+			cr_assert_eq(store_env_check(f.env, NULL), ERR_NONE);
+		}
+	}
+	cr_assert_eq(write_numbered(&f, 0, 1700, 0), ERR_NONE);
+	cr_expect_eq(store_env_check(f.env, NULL), ERR_NONE);
 	fix_free(&f);
 }
 
