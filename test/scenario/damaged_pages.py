@@ -128,6 +128,30 @@ def damaged_pages_on_two_nodes_are_rebuilt_from_the_third():
 
 
 @test
+def two_nodes_that_write_to_damaged_pages_are_rebuilt():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        folder = fill(nodes[0])
+        for node in nodes.nodes[1:]:
+            nodes.settle()
+            node.stop()
+            node.env["MURDER_TUNE"] = "store_buffer=1"
+            await_well(node.start())
+        for node in nodes.nodes[1:]:
+            path = data_file(node, folder)
+            data = path.read_bytes()
+            # The end of a page's free space, which no read looks at.
+            damage(node, folder, subject(COUNT - 1),
+                   lambda at, data=data: data[at:at + 15] + b"\x72")
+        with nodes[0].imap("john") as imap:
+            ok(imap.append("INBOX", None, None, message(COUNT, 3000)))
+        for node in nodes.nodes[1:]:
+            node.await_log("a page that is to be written")
+            await_whole(node)
+            await_well(node)
+            expect_mail(node, "john", COUNT + 1)
+
+
+@test
 def a_file_that_is_truncated_while_it_is_mapped_is_rebuilt():
     with cluster.Cluster(3, "mail_groups = 1;") as nodes:
         folder = fill(nodes[0])

@@ -193,7 +193,6 @@ struct replica_import {
 	struct replica_want want;
 	bool at_start;     /* raft has not begun yet */
 	bool renews;       /* the state is damaged: only a copy is of use */
-	bool renew_due;    /* replica_rebuild waits for the applier */
 	unsigned renewals; /* in quick succession */
 	unsigned renew_asks;
 	unsigned refused;    /* copies that were damaged themselves */
@@ -202,6 +201,7 @@ struct replica_import {
 	struct raft_message message;
 	uint64_t began; /* where the state was */
 	uint64_t asked_ms;
+	atomic_bool holds_writes; /* replica_holds_writes */
 
 	/* a copy; the worker's while `out`, or while it is written */
 	struct task task;
@@ -489,8 +489,11 @@ void replica_renew_at_start(struct replica *replica,
 /* Raft id of who is asked for the copy, another one each time. */
 uint64_t replica_renew_source(struct replica *replica);
 
-/* Parks a mail replica whose log outgrows memory during the copy. */
+/* Limits the entries that wait for a copy: holds writes back, or parks. */
 void replica_renew_tick(struct replica *replica);
+
+/* It is being rebuilt, and will be parked if entries keep coming. */
+bool replica_renew_is_backlogged(const struct replica *replica);
 
 /* It was in vain, and the replica is parked. */
 must_use bool replica_renew_ends(struct replica *replica);

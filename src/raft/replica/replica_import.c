@@ -52,7 +52,6 @@ void replica_import_begin(struct replica *replica,
 	import->want = *want;
 	import->began = replica->applier.done;
 	replica->importing = true;
-	import->renew_due = false;
 	replica->condemned = NULL; /* that state goes, or gets on */
 	replica->io.rules.importing = !import->renews; /* R3 */
 	ask(replica);

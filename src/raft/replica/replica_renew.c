@@ -1,6 +1,6 @@
 /*
  * A damaged state is made anew while its replica takes part in the group
- * (replica_options.renews).
+ * (after a damaged page in any group; else with replica_options.renews).
  *
  * Happy path: a transaction of the applier meets damage, and nothing of it
  * happened. From here on nothing is applied and nobody reads. A copy of a
@@ -29,7 +29,8 @@
  *
  * Failures: the replica is parked, as without `renews`, if nobody else has the
  * state, if damage comes back soon, if the copies are damaged, too, or if more
- * waits to be applied than memory is for.
+ * waits to be applied than memory is for. The leader prevents the last where it
+ * would cost the majority: it proposes nothing until the copy has arrived.
  *
  * A state may be unfit already when it is opened: damaged, or one that has
  * killed three times (store/deaths.h). Then all of this happens at the start.
@@ -47,6 +48,12 @@
 
 /* Damaged copies: by then each of five voters has been asked. */
 #define RENEW_REFUSED_MAX 6
+
+/* Bytes of waiting entries at which it is parked. It warns at half of that. */
+#define RENEW_BACKLOG_MAX TUNED(renew_backlog, 2 * REPLICA_LOG_MAX)
+
+/* The leader does not rely on an older report. */
+#define RENEW_HEARD_MS 3000
 
 /* The first from place `at` on that may have the state; 0: nobody. */
 static uint64_t giver_from(const struct replica *replica, unsigned at)
@@ -97,8 +104,7 @@ static bool may_renew(struct replica *replica)
 	bool is_new =
 		replica->env != NULL && store_env_is_damaged(replica->env);
 
-	return (replica->options.renews || replica->import.renew_due) &&
-	       has_giver(replica) &&
+	return (replica->options.renews || is_new) && has_giver(replica) &&
 	       recent_renewals(replica) < (is_new ? RENEW_AGAIN_MAX : 1);
 }
 
@@ -161,7 +167,6 @@ void replica_rebuild(struct replica *replica)
 {
 	if (!has_giver(replica) || !store_env_is_damaged(replica->env))
 		return;
-	replica->import.renew_due = true;
 	replica_condemn(replica, "the state is damaged");
 }
 
@@ -199,8 +204,59 @@ void replica_renew_at_start(struct replica *replica,
 	renew_begin(replica, replica->unfit, index);
 }
 
+bool replica_renew_is_backlogged(const struct replica *replica)
+{
+	return replica->import.renews && replica->park_why == NULL &&
+	       replica->applier.queued_octets > RENEW_BACKLOG_MAX / 2;
+}
+
+/* At the leader: could more entries park a voter that the majority needs? */
+static bool majority_is_at_risk(struct replica *replica)
+{
+	const struct raft_configuration *conf = compat_conf(&replica->raft);
+	bool backlogged = false;
+	unsigned voters = 0;
+	unsigned healthy = 0;
+
+	for (unsigned i = 0; i < conf->n; i++) {
+		const struct raft_server *server = &conf->servers[i];
+		const struct replica_heard *heard =
+			replica_report_heard(replica, server->id);
+
+		if (server->role != RAFT_VOTER)
+			continue;
+		voters++;
+		if (server->id == replica->options.raft_id) {
+			healthy++;
+		} else if (heard != NULL &&
+			   replica_now(replica) - heard->at_ms <
+				   RENEW_HEARD_MS) {
+			backlogged |= heard->report.backlogged;
+			healthy += !heard->report.parked &&
+				   !heard->report.importing;
+		}
+	}
+	return backlogged && healthy <= voters / 2;
+}
+
+static void hold_writes(struct replica *replica)
+{
+	bool holds = replica_is_live(replica) &&
+		     replica_is_raft_leader(replica) &&
+		     majority_is_at_risk(replica);
+
+	if (atomic_exchange(&replica->import.holds_writes, holds) && !holds)
+		replica_propose_kick(replica);
+}
+
+bool replica_holds_writes(const struct replica *replica)
+{
+	return atomic_load(&replica->import.holds_writes);
+}
+
 void replica_renew_tick(struct replica *replica)
 {
+	hold_writes(replica);
 	if (!replica->options.renews && !replica->import.out)
 		(void)!replica_renew_ends(replica);
 }
@@ -211,7 +267,7 @@ bool replica_renew_ends(struct replica *replica)
 
 	if (!import->renews || !replica_is_live(replica) ||
 	    (import->refused < RENEW_REFUSED_MAX &&
-	     replica->applier.queued_octets <= REPLICA_LOG_MAX))
+	     replica->applier.queued_octets <= RENEW_BACKLOG_MAX))
 		return false;
 	replica_park(replica, "the state is damaged and could not be rebuilt "
 			      "from another replica");

@@ -28,6 +28,7 @@ enum report_flag {
 	REPORT_FULL = 4,
 	REPORT_STALLS = 8,
 	REPORT_REFUSES_BODIES = 16, /* older releases ignore it */
+	REPORT_BACKLOGGED = 32,     /* as above */
 };
 
 void replica_report_encode(const struct replica_report *report, struct buf *out)
@@ -44,6 +45,8 @@ void replica_report_encode(const struct replica_report *report, struct buf *out)
 		flags |= REPORT_STALLS;
 	if (report->refuses_bodies)
 		flags |= REPORT_REFUSES_BODIES;
+	if (report->backlogged)
+		flags |= REPORT_BACKLOGGED;
 	frame_begin(out, FRAME_REPORT);
 	pack_u32(out, report->start_count);
 	pack_u8(out, flags);
@@ -67,6 +70,7 @@ enum err replica_report_decode(struct slice fields,
 	report_r->full = (flags & REPORT_FULL) != 0;
 	report_r->stalls = (flags & REPORT_STALLS) != 0;
 	report_r->refuses_bodies = (flags & REPORT_REFUSES_BODIES) != 0;
+	report_r->backlogged = (flags & REPORT_BACKLOGGED) != 0;
 	report_r->applied = unpack_var(&in, UINT64_MAX);
 	report_r->frontier = unpack_var(&in, UINT64_MAX);
 	report_r->missing = unpack_var(&in, UINT64_MAX);
@@ -142,7 +146,7 @@ static uint64_t frontier_limit(struct replica *replica)
 
 	update_read_check(replica);
 	check = replica_read_check_due(replica);
-	if (atomic_load(&replica->reports.unverified))
+	if (atomic_load(&replica->reports.unverified) || replica->import.renews)
 		return 0;
 	return check ? check - 1 : UINT64_MAX;
 }
@@ -194,6 +198,7 @@ static void report_make(struct replica *replica,
 		.full = replica_is_full(replica),
 		.stalls = replica->yield.stalls || replica->yield.sick,
 		.refuses_bodies = replica_refuses_bodies(replica),
+		.backlogged = replica_renew_is_backlogged(replica),
 		.applied = applied_of(replica),
 		.missing = atomic_load(&replica->applier.missing_count),
 	};
@@ -295,6 +300,7 @@ static bool is_news(const struct replica_report *before,
 	       before->importing != now->importing ||
 	       before->full != now->full || before->stalls != now->stalls ||
 	       before->refuses_bodies != now->refuses_bodies ||
+	       before->backlogged != now->backlogged ||
 	       (before->missing == 0) != (now->missing == 0);
 }
 

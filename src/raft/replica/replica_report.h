@@ -26,6 +26,7 @@ struct replica_report {
 	bool full;           /* disk or map: only what frees space goes (R13) */
 	bool stalls;         /* its disk does not answer */
 	bool refuses_bodies; /* its body store is full or parked */
+	bool backlogged;     /* it is rebuilt, and many entries wait for that */
 	uint64_t applied;    /* index */
 	uint64_t frontier;   /* index: every body named up to it is there */
 	uint64_t missing;    /* bodies that are not */
@@ -59,6 +60,9 @@ struct replica_health {
  */
 unsigned replica_get_health(struct replica *replica,
 			    struct replica_health *list, unsigned max);
+
+/* It leads, and proposes nothing until a voter is rebuilt. Any thread. */
+bool replica_holds_writes(const struct replica *replica);
 
 /* ---- damaged bodies; any thread unless noted ---- */
 

@@ -374,6 +374,79 @@ Test(renew, without_another_copy_it_parks)
 	end(&mc);
 }
 
+#ifdef ENABLE_FAULTS /* for a small backlog */
+
+#define BACKLOG_WRITES 200 /* far more than fit */
+
+static void ask_nobody(void *arg unused_arg, struct replica *replica unused_arg,
+		       const struct replica_want *want unused_arg)
+{
+}
+
+/* A mail replica that will meet damage, and whose copy does not arrive. */
+static void damage_without_copy(struct mc *mc, unsigned node)
+{
+	fault_set_tune("renew_backlog=2000");
+	replica_at(mc, node)->options.renews = false;
+	replica_at(mc, node)->options.hooks.want_import = ask_nobody;
+	cr_assert(mc_damage(mc, node));
+}
+
+static bool write_until_held(struct mc *mc, unsigned leader)
+{
+	for (unsigned i = 0; i < BACKLOG_WRITES; i++) {
+		mc_write(mc, 1);
+		mc_run(mc, 500);
+		if (replica_holds_writes(replica_at(mc, leader)))
+			return true;
+	}
+	return false;
+}
+
+Test(renew, a_backlog_does_not_park_the_majority)
+{
+	uint64_t floors[RC_KEYS] = { 0 };
+	struct rc_op read;
+	struct rc_op op;
+	struct mc mc;
+	unsigned leader;
+
+	begin(&mc, 34);
+	leader = (unsigned)rc_leader(mc.rc, 0, 5000);
+	damage_without_copy(&mc, (leader + 1) % 3);
+	damage_without_copy(&mc, (leader + 2) % 3);
+	cr_assert(write_until_held(&mc, leader));
+	rc_read(&read, mc.rc, leader, 0, 0, floors);
+	rc_propose(&op, mc.rc, leader, 0, RC_WRITE);
+	mc_run(&mc, 1000);
+	cr_expect_eq(read.answers, 1);
+	cr_expect_eq(read.err, ERR_NONE);
+	cr_expect_eq(op.answers, 0);
+	for (unsigned i = 0; i < 3; i++)
+		replica_at(&mc, i)->options.hooks.want_import =
+			replica_at(&mc, leader)->options.hooks.want_import;
+	for (unsigned i = 0; i < 3; i++)
+		expect_renewed(&mc, i);
+	cr_expect_eq(op.answers, 1);
+	rc_op_fini(&op);
+	end(&mc);
+}
+
+Test(renew, a_backlog_parks_a_replica_that_the_majority_can_spare)
+{
+	struct mc mc;
+	unsigned leader;
+
+	begin(&mc, 35);
+	leader = (unsigned)rc_leader(mc.rc, 0, 5000);
+	damage_without_copy(&mc, (leader + 1) % 3);
+	cr_expect_not(write_until_held(&mc, leader));
+	expect_parked(&mc, (leader + 1) % 3);
+	end(&mc);
+}
+
+#endif
+
 /* ---- whole, but not what the others have ---- */
 
 #define OTHER "it is another"
