@@ -37,6 +37,23 @@ def delete_directory(node):
 
 
 @test
+def a_single_node_is_not_well_until_it_has_checked_its_bodies():
+    with murder.Node(settings=ONE_GROUP, sick=True) as node:
+        node.stop()  # writes the file that the check reads first
+        node.start().user("ann")
+        fill(node, MAIL)
+        node.kill()
+        node.sick.disk(read_ms=murder.HUNG, below="bodies.audit")
+        assert mail_of(node.start()) == MAIL
+        await_that(node, lambda: health(node)["state"] != "stopped")
+        found = health(node)
+        node.sick.disk()
+        assert found["state"] == "changing", found
+        assert "being checked" in found["verdict"], found
+        await_repair([node])
+
+
+@test
 def a_start_finds_lost_files_and_fetches_them():
     with cluster.Cluster(3, ONE_GROUP) as murders:
         node = filled(murders)[2]

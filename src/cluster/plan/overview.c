@@ -106,6 +106,19 @@ bool overview_is_changing(const struct plan_cluster *cluster,
 	return false;
 }
 
+/* The only replica of a mail group has not confirmed that it has its bodies. */
+static bool is_checking(const struct plan_cluster *cluster)
+{
+	for (unsigned i = 0; i < cluster->group_count; i++) {
+		const struct plan_group *group = &cluster->groups[i];
+
+		if (group->group != 0 && group->replica_count == 1 &&
+		    group->replicas[0].frontier == 0)
+			return true;
+	}
+	return false;
+}
+
 struct overview_health overview_health_of(const struct plan_cluster *cluster,
 					  const struct plan *plan)
 {
@@ -130,6 +143,10 @@ struct overview_health overview_health_of(const struct plan_cluster *cluster,
 	else if (has_trouble(cluster))
 		health.state = OVERVIEW_TROUBLE;
 	else if (overview_is_changing(cluster, plan))
+		health.state = OVERVIEW_CHANGING;
+	else
+		health.checking = is_checking(cluster);
+	if (health.checking)
 		health.state = OVERVIEW_CHANGING;
 	return health;
 }
@@ -193,7 +210,10 @@ static void say_state(const struct plan_cluster *cluster,
 		buf_add_str(out, "all is well");
 		return;
 	case OVERVIEW_CHANGING:
-		buf_add_str(out, "all is served, changes are under way");
+		buf_add_str(out,
+			    health->checking
+				    ? "stored mail is still being checked"
+				    : "all is served, changes are under way");
 		return;
 	case OVERVIEW_TROUBLE:
 		if (health->trouble) {

@@ -43,6 +43,7 @@ struct overview_health {
 	enum overview_state state;
 	unsigned may_fail;   /* nodes, whichever: all is served still */
 	unsigned stopped;    /* groups */
+	bool checking;       /* the only change is a check of bodies */
 	const char *trouble; /* of overview_add_trouble; NULL: none */
 };
 
