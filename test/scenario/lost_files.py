@@ -9,7 +9,7 @@ import backup_site as site
 import cluster
 import murder
 from damage import (MAIL, ONE_GROUP, await_repair, await_that, await_well,
-                    change, fill, health, mail_of, troubles)
+                    change, fill, health, mail_of, start_fails, troubles)
 
 test = murder.Tests()
 
@@ -54,6 +54,21 @@ def lost_databases_are_rebuilt_without_a_restart():
         await_repair(murders.nodes)
         crash_and_read(murders, node)
         assert not list(pathlib.Path(node.data).glob("quarantine/*"))
+
+
+@test
+def a_stopped_node_without_its_identity_is_not_taken_for_a_new_one():
+    with murder.Node(settings=ONE_GROUP) as node:
+        node.stop()
+        path_of(node, "node").unlink()
+        for name in ("directory", "wal"):
+            text = start_fails(node)
+            assert "node is missing" in text and "ctl init" not in text, text
+            shutil.rmtree(path_of(node, name))
+        shutil.rmtree(node.data)
+        pathlib.Path(node.data).mkdir(0o700)
+        pathlib.Path(node.data, "wal").mkdir(0o700)  # a mount point
+        node.start(init=False).ctl("init")
 
 
 @test

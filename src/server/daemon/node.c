@@ -7,6 +7,7 @@
  */
 #include "server/daemon/daemon.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -142,6 +143,46 @@ static enum err open_groups(struct node *node, struct buf *why)
 	return err;
 }
 
+static void note_stored(void *arg, const char *name)
+{
+	static const char *const suffixes[] = { ".mdb", ".wal", ".seg" };
+	const char *suffix = strrchr(name, '.');
+	bool *found = arg;
+
+	for (size_t i = 0; suffix && i < ARRAY_LEN(suffixes); i++)
+		*found |= strcmp(suffixes[i], suffix) == 0;
+}
+
+/*
+ * The file `node` is written first, so data without it means that it was lost.
+ * The folders alone prove nothing: they may be mount points.
+ */
+static enum err check_unused(const char *data, struct buf *why)
+{
+	static const char *const folders[] = { "directory", "wal", "bodies" };
+	bool found = false;
+
+	for (size_t i = 0; i < ARRAY_LEN(folders); i++) {
+		struct buf path = { 0 };
+
+		buf_printf(&path, "%s/%s", data, folders[i]);
+		/* `init` and `join` report a folder that is unusable. */
+		(void)!io_disk()->list(io_disk(), buf_cstr(&path), note_stored,
+				       &found);
+		buf_fini(&path);
+	}
+	if (!found)
+		return ERR_NONE;
+	buf_printf(why,
+		   "%s/node is missing, but the directory has a node's data. "
+		   "In a cluster, move the directory aside, `murderctl remove` "
+		   "this node at another one, and join again. If it has the "
+		   "only copy of any mail, first export that with `murderctl "
+		   "salvage`",
+		   data);
+	return ERR_CORRUPT;
+}
+
 /*
  * Nobody was let in and no loop runs, but what listens is closed by a turn of
  * its loop, and the log may be making a file.
@@ -220,7 +261,7 @@ enum err node_start(struct node *node, const struct settings *settings,
 	if (!err)
 		err = open_groups(node, why);
 	else if (err == ERR_NOTFOUND)
-		err = ERR_NONE;
+		err = check_unused(settings->data, why);
 	if (!err)
 		err = node_tls_open(node, why);
 	if (!err)
