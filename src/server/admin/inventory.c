@@ -274,9 +274,13 @@ static void try_next_node(struct inventory *inventory)
 	};
 
 	if (inventory->tried < inventory->node_count) {
-		inventory->wire = channel_wire_open(
-			node, inventory->nodes[inventory->tried++], &hello,
-			home(inventory), &wire_ops, inventory);
+		uint32_t peer = channel_route_next(node, inventory->nodes,
+						   inventory->node_count,
+						   &inventory->tried);
+
+		inventory->wire =
+			channel_wire_open(node, peer, &hello, home(inventory),
+					  &wire_ops, inventory);
 		inventory->status = (struct imap_ask_status){ 0 };
 		send_ask(inventory, &inventory->status.ask, IMAP_ASK_STATUS);
 	} else if (node_peers_are_awaited(node)) {
