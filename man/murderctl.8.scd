@@ -1384,7 +1384,7 @@ _health_
 	the number of nodes that can fail. _state_ is one of:
 
 	- _well_: nothing needs to change, or nothing more can be done
-	- _changing_: replicas or votes are being moved
+	- _changing_: replicas or votes are being moved, or stored mail is being checked
 	- _trouble_: a node is unreachable or refuses normal work, a replica is parked
 	  or differs, or reconciling needs an administrator
 	- _stopped_: a group has no leader or no majority
@@ -1397,6 +1397,8 @@ _troubles_
 	- _listeners_: the listeners could not be bound, or none is configured
 	- _disk_full_, _map_full_: see *store.space_min* and *store.fill_limit*
 	- _disk_slow_: the disk is much slower than those of the node's peers
+	- _disk_errors_: a test block could not be written and read back
+	- _writes_held_: writes to a group wait until a damaged replica is rebuilt
 	- _disk_stalled_: a read or write has not returned
 	- _body_index_: the index of message bodies is damaged
 	- _bodies_damaged_: message bodies are missing or damaged

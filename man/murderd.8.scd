@@ -165,7 +165,7 @@ the process to its end, and its connections do not count for *limits.connections
 	200 if the node should get new clients. Otherwise 503, and the body begins
 	with the reason and a colon: *starting*, *stopping*, *no_majority*,
 	*wrong_role*, *draining*, *disk_full*, *map_full*, *disk_stalled*, *disk_slow*,
-	*connections* or *descriptors*. The _role_ is *frontend* (the default),
+	*disk_errors*, *connections* or *descriptors*. The _role_ is *frontend* (the default),
 	*backend* or *master*.
 
 */nginx/auth*

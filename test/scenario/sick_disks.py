@@ -85,6 +85,18 @@ def a_slow_node_still_votes_when_another_dies():
 
 
 @test
+def a_disk_whose_probe_fails_is_reported_and_avoided():
+    with sick_site.running() as site:
+        sick = site[2]
+        sick.sick.disk(sync_ms=murder.FAILS, below="wal/probe")
+        perimeter.wait_for("the verdict", lambda: sick.status()["disk"]["sick"])
+        perimeter.wait_for("the trouble", lambda: not is_ready(sick)
+                           and site.troubles_of(sick) == {"disk_errors"})
+        sick.sick.disk()
+        perimeter.wait_for("readiness", lambda: is_ready(sick))
+
+
+@test
 def equally_slow_nodes_all_stay():
     with sick_site.running() as site:
         for node in site.nodes[:3]:

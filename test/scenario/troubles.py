@@ -117,6 +117,18 @@ def a_full_disk_is_trouble_and_mail_can_still_be_deleted():
 
 
 @test
+def other_nodes_show_a_trouble_with_its_non_ascii_names():
+    with cluster.Cluster(2, ROOMY) as nodes:
+        full = nodes[1]
+        link = os.path.join(full.folder, "données")
+        os.symlink(full.data, link)
+        restart_with(full, '"%s"' % full.data, '"%s"' % link)
+        make_full(full)
+        problem = await_trouble(nodes[0], "disk_full")["problem"]
+        assert "this node stores no new mail (" + link in problem, problem
+
+
+@test
 def a_client_without_move_can_delete_on_a_full_disk():
     with murder.Node(settings=ROOMY) as node:
         node.user("john")

@@ -3,23 +3,16 @@
  */
 #include "cluster/plan/trouble.h"
 
+#include "base/printable.h"
 #include "raft/apply/codec.h"
 
 #define TROUBLE_VERSION 1
 
-static bool is_printable(uint8_t byte)
-{
-	return byte >= ' ' && byte <= '~';
-}
-
 static void text_codec(struct codec *codec, struct slice *text, size_t max)
 {
 	codec_bytes(codec, text, max);
-	if (text->len == 0)
+	if (text->len == 0 || printable_span(*text) < text->len)
 		codec_fail(codec, ERR_INVALID);
-	for (size_t i = 0; i < text->len; i++)
-		if (!is_printable(text->data[i]))
-			codec_fail(codec, ERR_INVALID);
 }
 
 static void list_codec(struct codec *codec, struct trouble_list *list)
@@ -61,7 +54,16 @@ void trouble_text_clean(struct buf *text)
 {
 	if (text->len > TROUBLE_TEXT_MAX)
 		text->len = TROUBLE_TEXT_MAX;
+	for (size_t i = 0; i < text->len; i++) {
+		i += printable_span(slice_from(buf_slice(text), i));
+		if (i < text->len)
+			text->data[i] = '?';
+	}
+}
+
+void trouble_text_to_ascii(struct buf *text)
+{
 	for (size_t i = 0; i < text->len; i++)
-		if (!is_printable(text->data[i]))
+		if (text->data[i] > '~')
 			text->data[i] = '?';
 }

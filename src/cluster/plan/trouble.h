@@ -15,11 +15,14 @@
 /* The feature level from which nodes report their troubles. */
 #define DIRECTORY_LEVEL_TROUBLES 5
 
+/* Below this level, some nodes reject a report that is not ASCII. */
+#define TROUBLE_LEVEL_UTF8 11
+
 #define TROUBLES_MAX 16      /* of one node: it has at most one of each kind */
 #define TROUBLE_KIND_MAX 32  /* bytes */
 #define TROUBLE_TEXT_MAX 768 /* bytes of a problem or a remedy */
 
-/* Each field is printable ASCII and not empty. */
+/* Each field is printable UTF-8 and not empty. */
 struct trouble {
 	struct slice kind;    /* "disk_full": for programs */
 	struct slice problem; /* what is wrong, and what is refused */
@@ -42,5 +45,8 @@ must_use enum err trouble_list_decode(struct slice in,
 
 /* Cuts `text` to TROUBLE_TEXT_MAX and replaces unprintable bytes by '?'. */
 void trouble_text_clean(struct buf *text);
+
+/* Replaces other bytes than ASCII by '?'. */
+void trouble_text_to_ascii(struct buf *text);
 
 #endif

@@ -20,6 +20,7 @@
 #include "node/core/node.h"
 #include "node/core/quarantine.h"
 #include "raft/replica/divergence/divergence.h"
+#include "raft/replica/replica_report.h"
 #include "node/core/remotes.h"
 #include "node/jobs/body_audit.h"
 #include "server/conn/server.h"
@@ -113,7 +114,8 @@ static void check_disk_full(const struct node *node,
 {
 	if (!trouble_disk_is_full(node))
 		return;
-	buf_printf(out, "the disk is full, so new mail is refused (%s: ",
+	buf_printf(out,
+		   "the disk is full, so this node stores no new mail (%s: ",
 		   node->settings->data);
 	if (body_store_is_denied(node->bodies)) {
 		buf_add_str(out,
@@ -168,6 +170,13 @@ static void check_disk_stalled(const struct node *node,
 			   node->settings->data, REPLICA_DISK_MS / 1000);
 }
 
+static void check_disk_errors(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	disk_health_describe_errors(node->disk_health, out);
+}
+
 static void check_disk_slow(const struct node *node,
 			    const struct trouble_facts *facts unused_arg,
 			    struct buf *out)
@@ -185,7 +194,7 @@ static void check_body_index(const struct node *node,
 	body_store_get_stats(node->bodies, &stats);
 	if (stats.parked)
 		buf_add_str(out, "the index of message bodies is damaged, so "
-				 "new mail is refused");
+				 "this node stores no new mail");
 }
 
 static void check_bodies(const struct node *node,
@@ -258,6 +267,26 @@ static void check_state_damaged(const struct node *node,
 	buf_add_str(out, "the database file of ");
 	group_list_print(&list, out);
 	buf_add_str(out, " is damaged, so some reads on this node fail");
+}
+
+static bool holds_writes(const struct node *node unused_arg,
+			 struct replica *replica,
+			 const struct replica_status *status)
+{
+	return !status->parked && replica_holds_writes(replica);
+}
+
+static void check_writes_held(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	struct group_list list = groups_where(node, holds_writes);
+
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "writes to ");
+	group_list_print(&list, out);
+	buf_add_str(out, " wait until a damaged replica is rebuilt");
 }
 
 static void check_diverged(const struct node *node,
@@ -457,6 +486,9 @@ const struct trouble_check trouble_checks[] = {
 	{ "disk_stalled", check_disk_stalled,
 	  "check the disk and the kernel log; `murderctl drain` moves the "
 	  "node's replicas away" },
+	{ "disk_errors", check_disk_errors,
+	  "check the disk, the folder's permissions, and the logs of murderd "
+	  "and the kernel; `murderctl drain` moves the node's replicas away" },
 	{ "disk_slow", check_disk_slow,
 	  "check the disk, its other users and the kernel log; the node takes "
 	  "its work back when the disk is fast again; `murderctl drain` moves "
@@ -496,6 +528,9 @@ const struct trouble_check trouble_checks[] = {
 	  "check the disk; the file is rebuilt as soon as another replica is "
 	  "reachable; without other replicas, restore a backup, and get newer "
 	  "mail with `murderctl salvage`" },
+	{ "writes_held", check_writes_held,
+	  "start any node that is down, or wait for the copy, whose speed "
+	  "store.import_rate limits" },
 	{ "slots", check_slots,
 	  "disconnect clients with stalled uploads, and check that the group "
 	  "has a leader; if the load is real, add nodes or mail groups" },

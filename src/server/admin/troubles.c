@@ -75,6 +75,8 @@ static void run_checks(struct troubles *troubles, struct trouble_list *list_r)
 		if (problem->len == 0)
 			continue;
 		trouble_text_clean(problem);
+		if (node_feature_level(troubles->node) < TROUBLE_LEVEL_UTF8)
+			trouble_text_to_ascii(problem);
 		if (list_r->count == TROUBLES_MAX) {
 			list_r->items[TROUBLES_MAX - 1] = (struct trouble){
 				SLICE_LIT("more"),

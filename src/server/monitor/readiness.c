@@ -51,6 +51,7 @@ static const struct unready troubles[] = {
 	{ "disk_full", "the disk is full", true },
 	{ "map_full", "a database is full (store.map_size)", true },
 	{ "disk_stalled", "the disk does not respond", true },
+	{ "disk_errors", "the disk returns errors", true },
 	{ "disk_slow", "the disk is much slower than its peers' disks", true },
 	{ "connections", "the node is full (limits.connections)", false },
 	{ "descriptors", "the node is full (limit of open files)", false },

@@ -40,6 +40,7 @@ struct disk_health {
 	struct disk_score score;
 	uint32_t latency_ms;
 	uint32_t stalled_steps; /* in a row */
+	const char *failed;     /* folder with errors, until it has recovered */
 	bool feigns;            /* the simulator routes as for a sick disk */
 
 	struct disk_report own;
@@ -202,14 +203,19 @@ static void measure(struct disk_health *health)
 		disk_probe_poll(health->probe);
 }
 
+/* A disk that fails is judged like one that does not respond. */
 static void judge(struct disk_health *health)
 {
+	const char *failing = disk_probe_failing(health->probe);
+	uint32_t own_ms = failing ? DISK_STALL_MS : health->latency_ms;
 	uint32_t latencies[PEERS_MAX] = { 0 };
 	size_t count = 0;
 
-	if (health->latency_ms >= DISK_SLOW_MS / 2)
+	if (own_ms >= DISK_SLOW_MS / 2)
 		count = peer_latencies(health, latencies);
-	disk_score_step(&health->score, health->latency_ms, latencies, count);
+	disk_score_step(&health->score, own_ms, latencies, count);
+	if (failing || !health->score.sick)
+		health->failed = failing;
 	if (BUGGIFY(sick_disk))
 		health->feigns = !health->feigns;
 	health->own.sick = health->score.sick || health->feigns;
@@ -334,9 +340,19 @@ bool disk_health_is_stalled(const struct disk_health *health)
 	return health->stalled_steps > 1000 / DISK_STEP_MS;
 }
 
+void disk_health_describe_errors(const struct disk_health *health,
+				 struct buf *out)
+{
+	if (health->failed)
+		buf_printf(out,
+			   "the disk returns errors (a test block in %s%s "
+			   "could not be written and read back)",
+			   health->node->settings->data, health->failed);
+}
+
 void disk_health_describe(const struct disk_health *health, struct buf *out)
 {
-	if (health->score.sick)
+	if (health->score.sick && !health->failed)
 		buf_printf(out,
 			   "the disk is slow, so other replicas lead and serve "
 			   "where they can (%s: %" PRIu32 " ms for one "

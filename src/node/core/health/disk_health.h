@@ -40,7 +40,11 @@ bool disk_health_is_sick(const struct disk_health *health);
 /* Has one disk operation taken DISK_STALL_MS, whatever the peers report? */
 bool disk_health_is_stalled(const struct disk_health *health);
 
-/* Describes a sick disk; appends nothing for a healthy one. */
+/* Describes a disk whose probes fail; appends nothing for another. */
+void disk_health_describe_errors(const struct disk_health *health,
+				 struct buf *out);
+
+/* The same for a disk that is sick because it is slow. */
 void disk_health_describe(const struct disk_health *health, struct buf *out);
 
 #endif

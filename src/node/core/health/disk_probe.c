@@ -1,7 +1,5 @@
 /*
  * The disk probe (disk_probe.h). Its files are unlinked while they are open.
- * A folder whose probe fails, as on a full disk, is left out for a while: the
- * node's real writes and reads deal with errors.
  */
 #include "node/core/health/disk_probe.h"
 
@@ -14,14 +12,16 @@
 #include "io/thread.h"
 #include "node/core/health/disk_score.h"
 
-#define ROUND_MS 1000  /* between rounds, while the disk is fast */
-#define RETRY_MS 60000 /* after an error */
+#define ROUND_MS 1000   /* between rounds, while the disk is fast */
+#define RETRY_MS 5000   /* while errors last, as each one is logged */
+#define FAILING_AFTER 2 /* errors in a row */
 
-static const char *const paths[] = { "probe", "wal/probe", "bodies/probe" };
+static const char *const paths[] = { "", "/wal", "/bodies" };
 
 struct probe_file {
 	int fd; /* -1: not open */
 	uint64_t retry_at_ms;
+	atomic_uint errors; /* in a row */
 };
 
 struct disk_probe {
@@ -37,13 +37,13 @@ struct disk_probe {
 	struct probe_file files[ARRAY_LEN(paths)]; /* the thread's */
 };
 
-static enum err open_file(const char *data, const char *name, int *fd_r)
+static enum err open_file(const char *data, const char *folder, int *fd_r)
 {
 	struct disk *disk = io_disk_nowait();
 	struct buf path = { 0 };
 	enum err err;
 
-	buf_printf(&path, "%s/%s", data, name);
+	buf_printf(&path, "%s%s/probe", data, folder);
 	err = disk->open(disk, buf_cstr(&path), DISK_CREATE, fd_r);
 	if (!err)
 		err = disk->unlink(disk, buf_cstr(&path));
@@ -64,17 +64,32 @@ static enum err write_and_read(int fd)
 	return err ? err : disk->read(disk, fd, 0, block, sizeof(block));
 }
 
+/* Lack of space or of descriptors is no fault of the disk. */
+static void note_result(struct probe_file *file, enum err err)
+{
+	bool lacks = err == ERR_FULL || err == ERR_BUSY;
+
+	file->errors = err && !lacks ? file->errors + 1 : 0;
+	if (lacks || file->errors >= FAILING_AFTER)
+		file->retry_at_ms = clock_mono_ms(io_clock()) + RETRY_MS;
+	if (file->errors > 0 && file->fd >= 0) {
+		io_disk()->close(io_disk(), file->fd);
+		file->fd = -1;
+	}
+}
+
 static uint64_t measure(struct disk_probe *probe, size_t n)
 {
 	struct probe_file *file = &probe->files[n];
 	uint64_t began_ms = clock_mono_ms(io_clock());
+	enum err err = ERR_NONE;
 
 	if (began_ms < file->retry_at_ms)
 		return 0;
 	atomic_store(&probe->began_ms, began_ms);
-	if ((file->fd < 0 && open_file(probe->data, paths[n], &file->fd)) ||
-	    write_and_read(file->fd))
-		file->retry_at_ms = began_ms + RETRY_MS;
+	if (file->fd < 0)
+		err = open_file(probe->data, paths[n], &file->fd);
+	note_result(file, err ? err : write_and_read(file->fd));
 	return clock_mono_ms(io_clock()) - began_ms;
 }
 
@@ -129,6 +144,14 @@ uint64_t disk_probe_latency_ms(const struct disk_probe *probe)
 	uint64_t now_ms = clock_mono_ms(io_clock());
 
 	return began_ms && now_ms > began_ms + last ? now_ms - began_ms : last;
+}
+
+const char *disk_probe_failing(const struct disk_probe *probe)
+{
+	for (size_t n = 0; n < ARRAY_LEN(paths); n++)
+		if (atomic_load(&probe->files[n].errors) >= FAILING_AFTER)
+			return paths[n];
+	return NULL;
 }
 
 struct disk_probe *disk_probe_new(const char *data, struct executor *home)

@@ -26,4 +26,7 @@ bool disk_probe_is_busy(const struct disk_probe *probe);
 /* The slowest folder of the last round, or the current one if it is slower. */
 uint64_t disk_probe_latency_ms(const struct disk_probe *probe);
 
+/* A folder whose probes keep failing: "", "/wal" or "/bodies". NULL: none. */
+const char *disk_probe_failing(const struct disk_probe *probe);
+
 #endif
