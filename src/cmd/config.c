@@ -416,6 +416,15 @@ static void read_bool(const struct config_reader *reader,
 	needs(reader, at, "true or false");
 }
 
+static void read_switch(const struct config_reader *reader,
+			const config_setting_t *at, enum settings_switch *value)
+{
+	bool on = false;
+
+	read_bool(reader, at, &on);
+	*value = on ? SETTINGS_ON : SETTINGS_OFF;
+}
+
 static void read_row(struct config_reader *reader, const struct config_row *row,
 		     const config_setting_t *at)
 {
@@ -436,6 +445,9 @@ static void read_row(struct config_reader *reader, const struct config_row *row,
 		break;
 	case CONFIG_BOOL:
 		read_bool(reader, at, to);
+		break;
+	case CONFIG_SWITCH:
+		read_switch(reader, at, to);
 		break;
 	case CONFIG_COUNT:
 		read_count(reader, row, at, to);

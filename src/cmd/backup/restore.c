@@ -359,6 +359,9 @@ static enum err restore_chosen(struct restore *restore,
 	if (restore->whole)
 		err = restore_setting(restore, BACKUP_SETTING_RESTORING,
 				      restore->snapshot);
+	/* The site keeps its defaults, also if it recorded no level. */
+	if (!err && restore->whole)
+		err = restore_setting(restore, BACKUP_SETTING_CREATED, "");
 	if (!err && all)
 		err = restore_part(restore, "before");
 	if (!err)

@@ -101,6 +101,8 @@ static size_t difference(enum config_type type, const void *a, const void *b)
 			       : sizeof(char *);
 	case CONFIG_BOOL:
 		return plain_difference(a, b, sizeof(bool));
+	case CONFIG_SWITCH:
+		return plain_difference(a, b, sizeof(enum settings_switch));
 	case CONFIG_COUNT:
 	case CONFIG_LEVEL:
 		return plain_difference(a, b, sizeof(unsigned));

@@ -12,6 +12,7 @@ enum config_type {
 	CONFIG_TEXT,
 	CONFIG_PATH, /* absolute */
 	CONFIG_BOOL,
+	CONFIG_SWITCH,   /* true or false -> enum settings_switch */
 	CONFIG_COUNT,    /* unsigned number */
 	CONFIG_SIZE,     /* "64M" -> uint64_t octets */
 	CONFIG_DURATION, /* "30s" -> uint64_t ms */

@@ -18,6 +18,13 @@
 #define SETTINGS_IMAP_PORT 143 /* default for the backends of a murder */
 #define SETTINGS_FOLDERS 5     /* default folders */
 
+/* True or false, with a default that depends on the cluster's age. */
+enum settings_switch {
+	SETTINGS_UNSET, /* see new_defaults.h */
+	SETTINGS_OFF,
+	SETTINGS_ON,
+};
+
 /* Words that may follow a listen address. */
 enum settings_listen_option {
 	SETTINGS_PROXY_PROTOCOL = 1 << 0,
@@ -169,6 +176,10 @@ struct settings {
 
 	/* Sent, Drafts, Trash, Junk and Archive of new users; NULL: none. */
 	char *default_folders[SETTINGS_FOLDERS];
+	/* Names of folders that have those five special uses. */
+	struct settings_texts special_use[SETTINGS_FOLDERS];
+	/* A new top-level folder gets a copy of INBOX's ACL. */
+	enum settings_switch inherit_from_inbox;
 
 	/*
 	 * The master of the murder in which this cluster is a backend, "host"

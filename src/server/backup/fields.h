@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/digest.h"
 #include "base/uidset.h"
+#include "node/core/new_defaults.h"
 
 /* Limits of the requests that read mail. */
 #define BACKUP_STATUS_MAX 1000           /* mailboxes of one "status" */
@@ -25,7 +26,8 @@
 #define BACKUP_KEPT_BIT (1ull << 62)
 
 /* Cluster settings that backup and restore keep for themselves. */
-#define BACKUP_SETTING_LAST "backup.last"     /* Unix seconds */
+#define BACKUP_SETTING_LAST "backup.last" /* Unix seconds */
+#define BACKUP_SETTING_CREATED NEW_DEFAULTS_SETTING
 #define BACKUP_SETTING_ORIGIN "backup.origin" /* the cluster restored from */
 #define BACKUP_SETTING_RESTORING "backup.restoring" /* a snapshot's name */
 

@@ -8,6 +8,7 @@
 #include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/upgrade.h"
+#include "node/core/new_defaults.h"
 
 json_t *record_add(json_t *records, const char *kind, struct slice name)
 {
@@ -67,6 +68,10 @@ static enum err plan_setting(struct record_step *step)
 					     record_text(step, "value") };
 	struct slice now = SLICE_NONE;
 
+	/* A merge leaves the cluster's defaults as they are. */
+	if (!step->overwrite &&
+	    slice_eq(put.name, SLICE_LIT(NEW_DEFAULTS_SETTING)))
+		return ERR_END;
 	if ((directory_setting_find(step->txn, put.name, &now) &&
 	     !step->overwrite) ||
 	    slice_eq(now, put.value) || describes_layout(put.name))

@@ -17,6 +17,7 @@
 #include "cluster/plan/memory_default.h"
 #include "cluster/plan/plan.h"
 #include "io/disk.h"
+#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
 #include "node/core/node_peers.h"
@@ -132,16 +133,15 @@ static void put_group(struct init_op *op, uint32_t group)
 	propose(op, DIRECTORY_GROUP_PUT, err);
 }
 
-/* So many groups come with each backend that joins (cluster/plan/plan.h). */
-static void put_groups_each(struct init_op *op)
+static void put_number(struct init_op *op, const char *setting, uint64_t number)
 {
 	struct buf count = { 0 };
 	struct directory_setting_put command = {
-		.name = SLICE_LIT(PLAN_SETTING_GROUPS),
+		.name = slice_str(setting),
 	};
 	enum err err;
 
-	buf_add_u64(&count, op->node->settings->mail_groups);
+	buf_add_u64(&count, number);
 	command.value = buf_slice(&count);
 	err = directory_setting_put_encode(&command, body_of(op));
 	buf_fini(&count);
@@ -202,6 +202,7 @@ static void looked(struct read_index *read)
 	bool has_setting;
 	bool enforced;
 	bool limited;
+	bool dated;
 
 	if (read->err || !env || store_read_begin(env, &txn)) {
 		finish(op, read->err ? read->err : ERR_UNAVAILABLE);
@@ -212,6 +213,7 @@ static void looked(struct read_index *read)
 	has_setting = directory_setting_find(
 		txn, SLICE_LIT(PLAN_SETTING_GROUPS), &value);
 	enforced = roles_are_enforced(txn);
+	dated = new_defaults_apply(txn, NEW_DEFAULTS_LEVEL);
 	limited = directory_setting_find(txn, SLICE_LIT(MEMORY_DEFAULT_SETTING),
 					 &value);
 	while (missing < atomic_load(&op->node->group_count) &&
@@ -222,11 +224,14 @@ static void looked(struct read_index *read)
 	if (!has_member)
 		put_member(op);
 	else if (!has_setting)
-		put_groups_each(op);
+		put_number(op, PLAN_SETTING_GROUPS,
+			   op->node->settings->mail_groups);
 	else if (!enforced && member.feature_level >= DIRECTORY_LEVEL_ROLES)
 		turn_on(op, ROLES_SETTING);
 	else if (!limited && member.feature_level >= MEMORY_DEFAULT_LEVEL)
 		turn_on(op, MEMORY_DEFAULT_SETTING);
+	else if (!dated && member.feature_level >= NEW_DEFAULTS_LEVEL)
+		put_number(op, NEW_DEFAULTS_SETTING, member.feature_level);
 	else if (missing < atomic_load(&op->node->group_count))
 		put_group(op, missing);
 	else

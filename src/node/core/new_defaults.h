@@ -1,0 +1,27 @@
+/*
+ * Defaults that only new clusters get, so that an upgrade changes no behaviour.
+ *
+ * From NEW_DEFAULTS_LEVEL on, a cluster records the feature level at which it
+ * is created. Restoring a whole site also restores that site's level.
+ */
+#ifndef NODE_NEW_DEFAULTS_H
+#define NODE_NEW_DEFAULTS_H
+
+#include "node/core/settings.h"
+
+#define NEW_DEFAULTS_LEVEL 12
+#define NEW_DEFAULTS_SETTING "created_level" /* in the directory */
+
+struct store_txn;
+
+/* Whether the cluster of this directory was created at `level` or later. */
+bool new_defaults_apply(struct store_txn *txn, uint32_t level);
+
+/* What murderd.conf says, or `if_unset`. */
+static inline bool settings_switch_is_on(enum settings_switch value,
+					 bool if_unset)
+{
+	return value == SETTINGS_UNSET ? if_unset : value == SETTINGS_ON;
+}
+
+#endif
