@@ -52,13 +52,17 @@ static void send_progress(void *owner, const struct migrator_progress *progress)
 				 (json_int_t)counts->copied_bytes));
 }
 
-static void send_finding(void *owner, enum pull_severity severity,
-			 struct slice folder, struct slice text)
+static void send_finding(void *owner, const struct finding *finding)
 {
-	admin_progress(owner, json_pack("{s:{s:b, s:o, s:o}}", "finding",
-					"loss", severity == PULL_LOSS, "folder",
-					printable_string(folder), "text",
-					printable_string(text)));
+	admin_progress(
+		owner,
+		json_pack("{s:{s:s, s:b, s:o, s:o, s:o, s:o}}", "finding",
+			  "kind", finding_kind_name(finding->kind), "loss",
+			  finding->severity == PULL_LOSS, "folder",
+			  printable_string(finding->folder), "user",
+			  printable_string(finding->user), "text",
+			  printable_string(finding->text), "cure",
+			  printable_string(slice_str(finding_cure(finding)))));
 }
 
 static void send_result(void *owner, const struct migrator_result *result)

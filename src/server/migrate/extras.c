@@ -19,18 +19,11 @@
 
 #define SILENCE_MS 30000
 
-struct finding {
-	struct finding *next;
-	enum pull_severity severity;
-	const char *text;
-};
-
 struct extras {
 	struct node *node;
 	struct extras_request request;
 	struct arena arena;
-	struct finding *findings;
-	struct finding **last_finding;
+	struct finding_set findings;
 	const char *failure;
 	bool stopped;
 	struct task task;
@@ -58,33 +51,36 @@ static struct executor *home_of(const struct extras *extras)
 
 /* ---- findings ---- */
 
-static const char *report(struct extras *extras, enum pull_severity severity,
-			  const char *format, ...) printf_like(3, 4);
+/* Reports a finding about the scripts. */
+static void report(struct extras *extras, enum pull_severity severity,
+		   const char *format, ...) printf_like(3, 4);
 
-static const char *report(struct extras *extras, enum pull_severity severity,
-			  const char *format, ...)
+static void report(struct extras *extras, enum pull_severity severity,
+		   const char *format, ...)
 {
-	struct finding *finding = ARENA_NEW(&extras->arena, struct finding);
-	struct buf text = { 0 };
 	va_list args;
 
 	va_start(args, format);
-	buf_vprintf(&text, format, args);
+	finding_set_vadd(
+		&extras->findings,
+		(struct finding){ .kind = FINDING_SIEVE, .severity = severity },
+		format, args);
 	va_end(args);
-	finding->severity = severity;
-	finding->text = arena_dup(&extras->arena, text.data, text.len);
-	buf_fini(&text);
-	*extras->last_finding = finding;
-	extras->last_finding = &finding->next;
-	return finding->text;
 }
 
 static void fail(struct extras *extras, const char *why)
 {
 	bool sieve = extras->protocol == BACKEND_SIEVE;
 
-	extras->failure = report(extras, PULL_LOSS, "cannot read the %s: %s",
-				 sieve ? "Sieve scripts" : "POP3 UIDLs", why);
+	extras->failure =
+		arena_printf(&extras->arena, "cannot read the %s: %s",
+			     sieve ? "Sieve scripts" : "POP3 UIDLs", why);
+	finding_set_add(
+		&extras->findings,
+		(struct finding){ .kind = sieve ? FINDING_SIEVE : FINDING_POP3,
+				  .severity = PULL_LOSS,
+				  .cure = "run `murderctl backend check`" },
+		"%s", extras->failure);
 	if (sieve)
 		extras->download.count = 0;
 	else
@@ -99,15 +95,7 @@ const char *extras_failure(const struct extras *extras)
 uint64_t extras_report(const struct extras *extras, pull_finding *finding,
 		       void *arg)
 {
-	uint64_t losses = 0;
-
-	for (const struct finding *it = extras->findings; it; it = it->next) {
-		losses += it->severity == PULL_LOSS;
-		if (finding)
-			finding(arg, it->severity, SLICE_NONE,
-				slice_str(it->text));
-	}
-	return losses;
+	return finding_set_report(&extras->findings, finding, arg);
 }
 
 /* ---- storing ---- */
@@ -180,10 +168,11 @@ static void stored(struct proposal *proposal)
 		lose_script(extras, &extras->download.scripts[extras->step],
 			    script_refusal(err));
 	} else if (err && err != ERR_END) {
-		extras->failure = report(
-			extras, PULL_LOSS,
+		extras->failure = arena_printf(
+			&extras->arena,
 			"cannot store the Sieve scripts and POP3 UIDLs: %s",
 			err_text(err));
+		report(extras, PULL_LOSS, "%s", extras->failure);
 		extras->stopped = true;
 	}
 	extras->step++;
@@ -256,10 +245,12 @@ static void check(struct task *task)
 
 	uidl_writer_end(&extras->uidls);
 	if (left > 0)
-		report(extras, PULL_NOTE,
-		       "the POP3 UIDLs of %zu of %zu messages cannot be kept; "
-		       "POP3 clients download those again",
-		       left, extras->listing.count);
+		finding_set_add(
+			&extras->findings,
+			(struct finding){ .kind = FINDING_POP3 },
+			"the POP3 UIDLs of %zu of %zu messages cannot be kept; "
+			"POP3 clients download those again",
+			left, extras->listing.count);
 	put_active_first(&extras->download);
 	for (size_t i = 0; i < extras->download.count; i++)
 		check_script(extras, &extras->download.scripts[i]);
@@ -406,7 +397,6 @@ struct extras *extras_start(struct node *node,
 
 	extras->node = node;
 	extras->request = *request;
-	extras->last_finding = &extras->findings;
 	extras->uidls.now_s = (int64_t)(node_time_ms(node) / 1000);
 	extras->uidls.part_max = UIDLS_PART_MAX;
 	copy_inbox(extras);
@@ -437,6 +427,7 @@ void extras_free(struct extras **extrasp)
 	download_fini(&extras->download);
 	pop3_listing_fini(&extras->listing);
 	uidl_writer_fini(&extras->uidls);
+	finding_set_fini(&extras->findings);
 	arena_fini(&extras->arena);
 	mem_free(extras);
 }

@@ -10,6 +10,8 @@ src_server_libserver_a_SOURCES += $(migrate_core) \
 	src/server/migrate/migrator_store.c
 
 migrate_core = \
+	src/server/migrate/compare/finding.c \
+	src/server/migrate/compare/finding.h \
 	src/server/migrate/message_list.c src/server/migrate/message_list.h \
 	src/server/migrate/pull.c src/server/migrate/pull.h \
 	src/server/migrate/pull_fetch.c \

@@ -466,6 +466,7 @@ static bool may_switch(struct migrator *migrator)
 	if (!err && migrator->readers == NULL)
 		migrator_find_readers(migrator, txn);
 	(void)migrator_read_end(migrator, &txn);
+	totals.losses += finding_set_report(&migrator->findings, NULL, NULL);
 	if (totals.losses > 0 && !migrator->request.accept_loss)
 		migrator_fail(migrator, ERR_CANNOT, NOT_ALL_COPIED);
 	else if (err)
@@ -779,6 +780,9 @@ static void finish(struct migrator *migrator)
 
 	if (migrator->settled)
 		report(migrator);
+	result->totals.losses +=
+		finding_set_report(&migrator->findings,
+				   migrator->events->finding, migrator->owner);
 	migrator_close_store(migrator);
 	if (migrator->switch_unknown)
 		result->outcome = MIGRATOR_UNKNOWN;
@@ -792,6 +796,7 @@ static void finish(struct migrator *migrator)
 	timer_stop(timers, &migrator->progress_timer);
 	migrator->events->done(migrator->owner, result);
 	extras_free(&migrator->extras);
+	finding_set_fini(&migrator->findings);
 	adopt_op_fini(&migrator->op);
 	buf_fini(&migrator->staging);
 	buf_fini(&migrator->reader_failure);

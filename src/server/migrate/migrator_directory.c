@@ -22,18 +22,30 @@ bool migrator_read(struct migrator *migrator, struct store_txn **txn_r)
 	return false;
 }
 
-void migrator_note(struct migrator *migrator, struct slice folder,
-		   const char *format, ...)
+void migrator_finding(struct migrator *migrator, enum finding_kind kind,
+		      enum pull_severity severity, struct slice folder,
+		      const char *format, ...)
 {
-	struct buf text = { 0 };
+	const struct finding finding = { .kind = kind,
+					 .severity = severity,
+					 .folder = folder };
 	va_list args;
 
 	va_start(args, format);
-	buf_vprintf(&text, format, args);
+	finding_set_vadd(&migrator->findings, finding, format, args);
 	va_end(args);
-	migrator->events->finding(migrator->owner, PULL_NOTE, folder,
-				  buf_slice(&text));
-	buf_fini(&text);
+}
+
+void migrator_note(struct migrator *migrator, struct slice folder,
+		   const char *format, ...)
+{
+	const struct finding finding = { .kind = FINDING_OTHER,
+					 .folder = folder };
+	va_list args;
+
+	va_start(args, format);
+	finding_set_vadd(&migrator->findings, finding, format, args);
+	va_end(args);
 }
 
 /* Walks the mailboxes below the top of the tree. */
@@ -390,8 +402,8 @@ static void report_sharing(void *arg, struct slice name, struct slice acl)
 				       &backend) == DIRECTORY_HOME_LOCAL ||
 		    slice_eq(buf_slice(&user), migrator->user))
 			continue;
-		migrator_note(
-			migrator, name,
+		migrator_finding(
+			migrator, FINDING_SHARING, PULL_NOTE, name,
 			"shared with %.*s; users who are still on the "
 			"old server see its old copy, so migrate them now",
 			SLICE_FMT(entry.identifier));
@@ -415,11 +427,13 @@ static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
 			migrator_note(migrator, mailbox.name,
 				      PULL_COLLECTION_NOTE);
 		else if (dav == SOURCE_DAV_NONE)
-			migrator_note(migrator, mailbox.name,
-				      "not copied and still at %.*s: %.*s does "
-				      "not list it under this name",
-				      SLICE_FMT(mailbox.location),
-				      SLICE_FMT(migrator->backend.name));
+			migrator_finding(
+				migrator, FINDING_MAIL_LEFT, PULL_NOTE,
+				mailbox.name,
+				"not copied and still at %.*s: %.*s does "
+				"not list it under this name",
+				SLICE_FMT(mailbox.location),
+				SLICE_FMT(migrator->backend.name));
 	}
 	directory_walk_end(&walk);
 }

@@ -86,7 +86,8 @@ struct migrator {
 	size_t readers_failed;
 	struct buf reader_failure; /* the first one */
 
-	struct extras *extras; /* of the last try; NULL: none yet */
+	struct extras *extras;       /* of the last try; NULL: none yet */
+	struct finding_set findings; /* of migrator_finding */
 
 	bool ending;
 	bool settled; /* the last pass is complete, so there is a report */
@@ -174,7 +175,12 @@ void migrator_find_readers(struct migrator *migrator, struct store_txn *txn);
 void migrator_report_directory(struct migrator *migrator,
 			       struct store_txn *txn);
 
-/* Reports a finding with PULL_NOTE. */
+/* Keeps a finding for the report. One with PULL_LOSS prevents the switch. */
+void migrator_finding(struct migrator *migrator, enum finding_kind kind,
+		      enum pull_severity severity, struct slice folder,
+		      const char *format, ...) printf_like(5, 6);
+
+/* The same with FINDING_OTHER and PULL_NOTE. */
 void migrator_note(struct migrator *migrator, struct slice folder,
 		   const char *format, ...) printf_like(3, 4);
 

@@ -14,6 +14,7 @@
 #include "cluster/directory/migration.h"
 #include "cluster/directory/namespace.h"
 #include "node/jobs/adopt_writer.h"
+#include "server/migrate/compare/finding.h"
 
 /* Messages in one tree. Each takes 40 bytes of memory, twice while listed. */
 #define PULL_MESSAGES_MAX 5000000
@@ -135,21 +136,12 @@ const struct pull_counts *pull_counts(const struct pull *pull);
 
 /* ---- results, between passes ---- */
 
-enum pull_severity {
-	PULL_NOTE, /* something differs, but nothing is lost */
-	PULL_LOSS, /* a switch would lose or expose something */
-};
-
 struct pull_totals {
 	uint64_t folders;
 	uint64_t messages;
 	uint64_t bytes;
 	uint64_t losses; /* findings with PULL_LOSS */
 };
-
-/* `folder` is an internal name, or empty. `text` may have any bytes. */
-typedef void pull_finding(void *arg, enum pull_severity severity,
-			  struct slice folder, struct slice text);
 
 /* `finding` may be NULL. */
 struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,

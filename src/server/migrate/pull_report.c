@@ -20,19 +20,27 @@ struct report {
 	void *arg;
 	struct pull_totals totals;
 	struct buf text;
+	const char *cure;   /* of the next finding; may be NULL */
 	struct buf example; /* the first folder that clients know differently */
 	uint64_t renamed;
 };
 
-static void emit(struct report *report, enum pull_severity severity,
-		 const struct folder *folder)
+static void emit(struct report *report, enum finding_kind kind,
+		 enum pull_severity severity, const struct folder *folder)
 {
+	const struct finding finding = {
+		.kind = kind,
+		.severity = severity,
+		.folder = folder ? buf_slice(&folder->name) : SLICE_NONE,
+		.text = buf_slice(&report->text),
+		.cure = report->cure,
+	};
+
 	report->totals.losses += severity == PULL_LOSS;
 	if (report->finding)
-		report->finding(report->arg, severity,
-				folder ? buf_slice(&folder->name) : SLICE_NONE,
-				buf_slice(&report->text));
+		report->finding(report->arg, &finding);
 	buf_clear(&report->text);
+	report->cure = NULL;
 }
 
 static void add_reason(struct report *report, const struct folder *folder)
@@ -55,6 +63,7 @@ describe(struct report *report, const struct folder *folder, enum defect defect)
 		add_reason(report, folder);
 		return PULL_LOSS;
 	case DEFECT_TOO_LARGE:
+		report->cure = "raise message_max";
 		buf_printf(
 			text, "larger than message_max (%llu bytes)",
 			(unsigned long long)report->pull->config.message_max);
@@ -125,8 +134,10 @@ static void report_messages(struct report *report, const struct folder *folder)
 		buf_add_str(&report->text, "UID ");
 		uidset_format(&found[defect], &report->text);
 		buf_add_str(&report->text, ": ");
-		emit(report, describe(report, folder, (enum defect)defect),
-		     folder);
+		emit(report,
+		     defect <= DEFECT_TOO_LARGE ? FINDING_MAIL_LEFT
+						: FINDING_MESSAGES,
+		     describe(report, folder, (enum defect)defect), folder);
 		uidset_fini(&found[defect]);
 	}
 }
@@ -142,19 +153,20 @@ static void report_acl(struct report *report, const struct folder *folder)
 			   "the old server does not show its ACL, so %s",
 			   personal ? "only the owner gets access"
 				    : "it gets an empty one");
-		emit(report, personal ? PULL_NOTE : PULL_LOSS, folder);
+		emit(report, FINDING_NARROWER, personal ? PULL_NOTE : PULL_LOSS,
+		     folder);
 	}
 	if (folder->acl.narrower) {
 		buf_add_str(&report->text,
 			    "its ACL has entries that grant nothing here, such "
 			    "as groups; grant those rights to users");
-		emit(report, PULL_NOTE, folder);
+		emit(report, FINDING_NARROWER, PULL_NOTE, folder);
 	}
 	if (folder->acl.wider) {
 		buf_add_str(&report->text,
 			    "its ACL has entries that deny nothing here, such "
 			    "as groups, so more users could get access");
-		emit(report, PULL_LOSS, folder);
+		emit(report, FINDING_WIDER, PULL_LOSS, folder);
 	}
 }
 
@@ -168,7 +180,7 @@ static void report_name(struct report *report, const struct folder *folder)
 		buf_printf(&report->text,
 			   "renamed, as \"%.*s\" cannot be stored as it is",
 			   SLICE_FMT(before));
-		emit(report, PULL_NOTE, folder);
+		emit(report, FINDING_NAMES, PULL_NOTE, folder);
 		return;
 	}
 	/* In a Cyrus murder, clients already see this cluster's names. */
@@ -190,12 +202,12 @@ static void report_metadata(struct report *report, const struct folder *folder)
 	if (outcome->unreadable) {
 		buf_add_str(&report->text,
 			    "the old server refuses to show its METADATA");
-		emit(report, PULL_NOTE, folder);
+		emit(report, FINDING_METADATA, PULL_NOTE, folder);
 	} else if (outcome->lost) {
 		buf_add_str(&report->text,
 			    "some METADATA entries are too large, too many or "
 			    "not valid; remove them on the old server");
-		emit(report, PULL_LOSS, folder);
+		emit(report, FINDING_METADATA, PULL_LOSS, folder);
 	}
 }
 
@@ -204,7 +216,7 @@ static void report_folder(struct report *report, const struct folder *folder)
 	if (folder->failures >= PULL_FAILURES_MAX) {
 		buf_add_str(&report->text, "the folder cannot be read");
 		add_reason(report, folder);
-		emit(report, PULL_LOSS, folder);
+		emit(report, FINDING_MAIL_LEFT, PULL_LOSS, folder);
 		return;
 	}
 	report->totals.folders++;
@@ -212,7 +224,7 @@ static void report_folder(struct report *report, const struct folder *folder)
 		buf_printf(&report->text,
 			   "the old server counts %u messages but lists %zu",
 			   folder->merged.exists, folder->messages.count);
-		emit(report, PULL_LOSS, folder);
+		emit(report, FINDING_MAIL_LEFT, PULL_LOSS, folder);
 	}
 	report_name(report, folder);
 	report_acl(report, folder);
@@ -225,8 +237,12 @@ static void report_collections(const struct report *report)
 	struct slice names = buf_slice(&report->pull->collections);
 
 	while (report->finding && names.len > 0)
-		report->finding(report->arg, PULL_NOTE, slice_cut(&names, 0),
-				SLICE_LIT(PULL_COLLECTION_NOTE));
+		report->finding(
+			report->arg,
+			&(struct finding){
+				.kind = FINDING_OTHER,
+				.folder = slice_cut(&names, 0),
+				.text = SLICE_LIT(PULL_COLLECTION_NOTE) });
 }
 
 struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
@@ -248,7 +264,7 @@ struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
 			   (unsigned long long)report.renamed,
 			   report.renamed == 1 ? "folder" : "folders",
 			   buf_cstr(&report.example));
-		emit(&report, PULL_NOTE, NULL);
+		emit(&report, FINDING_NAMES, PULL_NOTE, NULL);
 	}
 	buf_fini(&report.text);
 	buf_fini(&report.example);
