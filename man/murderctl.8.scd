@@ -1034,8 +1034,8 @@ use. The backend needs a proxy user, and is only read.
 
 *migrate user* _user_... | *--all* [_option_...]
 	Copy each user's folders with their UIDs, UIDVALIDITY, flags, keywords,
-	dates, subscriptions, special use and ACLs. When little is left, the user's
-	commands and deliveries are held while the rest is copied and compared. The
+	dates, subscriptions, special use, ACLs and quota. When little is left, the
+	user's commands and deliveries are held while the rest is copied and compared. The
 	user is then switched to this cluster. The switch needs an answer from
 	every node.
 
@@ -1051,13 +1051,21 @@ use. The backend needs a proxy user, and is only read.
 	*--from* _backend_ names the backend of users who are unknown here, instead
 	of the default one. With *--all*, it selects one backend.
 
-	*--dry-run* counts the mail and reports problems. It reads no message, so
-	it does not find damaged ones.
+	Before the switch, the names, rights and special uses that the owner and each
+	reader see on the old server are compared with those that they will get.
+	The report ends with a summary by kind, with the remedies. *--dry-run* gives
+	that report and changes nothing. It reads no message, so it does not find
+	damaged ones.
 
 	*--jobs* _n_ migrates _n_ users at a time, up to 32. The default is 4.
 
 	What cannot be kept is reported as an _error_, and prevents the switch
 	unless *--accept-loss* is given. A _warning_ does not prevent it.
+	Rights that a user would gain are errors too; *--accept-wider-rights* accepts
+	only those.
+
+	*--shared-seen* gives all readers of each shared folder the same \\Seen flags,
+	as Dovecot does without a private index.
 
 	A user without a password in this cluster is copied but not switched,
 	unless *--no-password* is given.
@@ -1075,7 +1083,10 @@ use. The backend needs a proxy user, and is only read.
 	one is unknown. With *--json*, _migrations_ has an object for each, with
 	_name_, _shared_, _outcome_ (_switched_, _local_, _would-switch_, _failed_
 	or _unknown_), _from_, _folders_, _messages_, _bytes_, _copied_, _passes_,
-	_held_ms_ and _findings_. After a failure it also has _text_.
+	_held_ms_ and _findings_. After a failure it also has _text_. A finding has
+	_kind_, _loss_ (true for an error), _folder_, _user_, _text_ and _cure_.
+	_kinds_ is the summary, with _kind_, _title_, _errors_, _warnings_, _names_
+	and _cures_.
 
 *migrate shared* _folder_... | *--all* [*--user* _name_] [_option_...]
 	The same for top-level shared folders and their subfolders. _folder_ is
@@ -1083,7 +1094,21 @@ use. The backend needs a proxy user, and is only read.
 	_example.org!news_ or _news@example.org_. The folders are read
 	as the proxy user, or as the user _name_. *--all* takes the shared folders
 	that MUPDATE lists on a backend. *--from*, *--dry-run*, *--jobs*,
-	*--accept-loss* and *--reuse-uidvalidity* work as above.
+	*--accept-loss*, *--accept-wider-rights*, *--shared-seen* and
+	*--reuse-uidvalidity* work as above. With *namespace.shared_by_domain*, a
+	_folder_ without a domain goes into the domain of _name_.
+
+*migrate verify* _user_... | *--all* [*--from* _backend_] [*--jobs* _n_]
+	Compare what each migrated user sees on the old server and here: folder
+	names, special use, subscriptions, rights, messages, \\Seen flags, quota and
+	Sieve scripts. New mail and folders here are no difference. The old server
+	is _backend_, the default backend, or the only one. If _user_ is *-*, names
+	are read from standard input.
+
+	The exit status is 1 if anything differs, or a user is not migrated or cannot
+	be compared. *--all* takes all users whom the cluster knows; those whom the
+	old server does not have are listed and are no failure. The JSON is that of
+	*migrate user*, with the outcomes _same_, _differs_, _absent_ and _failed_.
 
 *migrate list*
 	List the migrations that are running or have left a partial copy.

@@ -559,6 +559,12 @@ than INBOX are case-sensitive. *murderctl*(8) has the rules for names.
 	separator, and must differ from *namespace.others* by more than case.
 	Default: "Shared Folders".
 
+*namespace.shared_by_domain*
+	With true, each domain has its own shared mailboxes, as in Cyrus. With false,
+	the users of all domains see those without a domain, like the public folders
+	of Dovecot, and those of other domains than the default one are hidden. ACLs
+	apply in either case. Default: true.
+
 # DEFAULT FOLDERS
 
 A new user gets these folders beside INBOX, each with its special use (RFC 6154),

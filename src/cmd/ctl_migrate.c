@@ -12,6 +12,7 @@
 #include "base/units.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
+#include "cmd/migrate/summary.h"
 
 #define JOBS_DEFAULT 4
 #define JOBS_MAX 32 /* half of ADMIN_CONNECTIONS_MAX */
@@ -36,6 +37,9 @@ struct run {
 	size_t finished;
 	size_t failed;
 	size_t unknown;
+	size_t absent; /* verify: users whom the old server lacks */
+	bool verifies;
+	struct migrate_summary summary;
 	bool told_of_scripts;
 	bool told_of_uidls;
 	bool lost; /* murderd cannot be reached: start no more */
@@ -95,6 +99,24 @@ static void print_success(const json_t *entry, const char *outcome)
 	printf("\n");
 }
 
+static void print_verified(const json_t *entry, const char *outcome)
+{
+	put(ctl_text(entry, "name"), stdout);
+	if (strcmp(outcome, "absent") == 0) {
+		printf(": not compared; %s refuses the login or has no such "
+		       "user\n",
+		       ctl_text(entry, "from"));
+		return;
+	}
+	printf(": %s %s (",
+	       strcmp(outcome, "same") == 0 ? "the same as on" : "differs from",
+	       ctl_text(entry, "from"));
+	ctl_print_count(ctl_number(entry, "messages"), "message", "messages");
+	printf(" in ");
+	ctl_print_count(ctl_number(entry, "folders"), "folder", "folders");
+	printf(")\n");
+}
+
 static void print_entry(struct run *run, const json_t *entry)
 {
 	const char *outcome = ctl_text(entry, "outcome");
@@ -114,7 +136,10 @@ static void print_entry(struct run *run, const json_t *entry)
 			    stderr);
 	}
 	if (json_object_get(entry, "text") == NULL) {
-		print_success(entry, outcome);
+		if (run->verifies)
+			print_verified(entry, outcome);
+		else
+			print_success(entry, outcome);
 		(void)fflush(stdout);
 		return;
 	}
@@ -124,6 +149,8 @@ static void print_entry(struct run *run, const json_t *entry)
 		(void)fputs(" may or may not be migrated; run the command "
 			    "again: ",
 			    stderr);
+	else if (run->verifies)
+		(void)fputs(" is not verified: ", stderr);
 	else if (has(run, OPT_DRY_RUN))
 		(void)fputs(" would not be migrated: ", stderr);
 	else
@@ -169,7 +196,10 @@ static void end_job(struct run *run, struct job *job)
 {
 	const char *outcome = ctl_text(job->entry, "outcome");
 
-	run->failed += strcmp(outcome, "failed") == 0;
+	migrate_summary_add(&run->summary, job->entry);
+	run->failed += strcmp(outcome, "failed") == 0 ||
+		       strcmp(outcome, "differs") == 0;
+	run->absent += strcmp(outcome, "absent") == 0;
 	run->unknown += strcmp(outcome, "unknown") == 0;
 	run->finished++;
 	run->running--;
@@ -196,7 +226,7 @@ static json_t *make_args(const struct run *run, const char *name, bool shared)
 {
 	static const enum ctl_option_id sent[] = {
 		OPT_FROM,        OPT_DRY_RUN,       OPT_ACCEPT_LOSS,
-		OPT_NO_PASSWORD, OPT_MIGRATE_REUSE,
+		OPT_NO_PASSWORD, OPT_MIGRATE_REUSE, OPT_ACCEPT_WIDER,
 	};
 	const char *const *options = run->line->options;
 	json_t *args = json_pack("{s:s}", "name", name);
@@ -224,7 +254,9 @@ static void start_job(struct run *run, const char *name, bool shared)
 			       shared, "outcome", "failed", "findings");
 	run->running++;
 	if (admin_client_open(&job->client, run->ctl->socket) ||
-	    admin_client_request(&job->client, "migrate.tree",
+	    admin_client_request(&job->client,
+				 run->verifies ? "migrate.compare"
+					       : "migrate.tree",
 				 make_args(run, name, shared)))
 		lose_job(run, job, "failed");
 }
@@ -266,7 +298,9 @@ static void read_job(struct run *run, struct job *job)
 			return;
 		if (err)
 			lose_job(run, job,
-				 has(run, OPT_DRY_RUN) ? "failed" : "unknown");
+				 run->verifies || has(run, OPT_DRY_RUN)
+					 ? "failed"
+					 : "unknown");
 		else
 			take_line(run, job, line);
 		json_decref(line);
@@ -367,7 +401,9 @@ static enum ctl_status find_all(struct run *run, bool only_shared)
 	json_t *result;
 	enum ctl_status status =
 		ctl_call(run->ctl, "migrate.candidates",
-			 json_pack("{s:s*}", "from", from), &result);
+			 json_pack("{s:s*, s:s*}", "from", from, "local",
+				   run->verifies ? "yes" : NULL),
+			 &result);
 
 	if (status != CTL_DONE)
 		return status;
@@ -380,6 +416,8 @@ static enum ctl_status find_all(struct run *run, bool only_shared)
 		else if (!only_shared)
 			(void)add_name(run, false, ctl_text(tree, "name"));
 	}
+	if (run->verifies)
+		json_object_clear(run->shared);
 	json_decref(result);
 	return CTL_DONE;
 }
@@ -421,7 +459,10 @@ static void print_total(const struct run *run)
 {
 	size_t total = total_of(run);
 
-	if (total == 0)
+	if (run->verifies)
+		printf("%zu of %zu are the same as on the old server\n",
+		       run->finished - run->failed - run->absent, total);
+	else if (total == 0)
 		printf("nothing to migrate%s\n",
 		       has(run, OPT_ALL) ? "; --all does not know the users of "
 					   "a default backend, so name them"
@@ -433,17 +474,46 @@ static void print_total(const struct run *run)
 					     : "are in this cluster");
 }
 
-static enum ctl_status migrate(struct ctl *ctl,
-			       const struct ctl_invocation *line, bool shared)
+/* With --all, users who never lived on the old server are no failure. */
+static bool lacks_users(const struct run *run)
+{
+	return run->verifies &&
+	       (has(run, OPT_ALL) ? run->absent == total_of(run)
+				  : run->absent > 0);
+}
+
+static void print_end(struct run *run)
+{
+	json_t *result = json_pack("{s:O, s:o}", "migrations", run->entries,
+				   "kinds", migrate_summary_end(&run->summary));
+
+	if (run->ctl->json) {
+		ctl_print_json(result);
+	} else {
+		migrate_summary_print(json_object_get(result, "kinds"));
+		print_total(run);
+	}
+	json_decref(result);
+}
+
+enum mode {
+	MODE_USERS,
+	MODE_SHARED,
+	MODE_VERIFY
+};
+
+static enum ctl_status
+migrate(struct ctl *ctl, const struct ctl_invocation *line, enum mode mode)
 {
 	struct run run = {
 		.ctl = ctl,
 		.line = line,
+		.verifies = mode == MODE_VERIFY,
 		.users = json_object(),
 		.shared = json_object(),
 		.entries = json_array(),
 	};
-	enum ctl_status status = plan(&run, shared);
+	enum ctl_status status = plan(&run, mode == MODE_SHARED);
 
 	if (status == CTL_DONE) {
 		/* Users first: their \Seen flags need their records. */
@@ -451,17 +521,9 @@ static enum ctl_status migrate(struct ctl *ctl,
 		run_jobs(&run, run.shared, true);
 		if (run.unknown > 0)
 			status = CTL_UNKNOWN;
-		else if (run.failed > 0)
+		else if (run.failed > 0 || lacks_users(&run))
 			status = CTL_NOT_DONE;
-		if (ctl->json) {
-			json_t *result =
-				json_pack("{s:O}", "migrations", run.entries);
-
-			ctl_print_json(result);
-			json_decref(result);
-		} else {
-			print_total(&run);
-		}
+		print_end(&run);
 	}
 	json_decref(run.users);
 	json_decref(run.shared);
@@ -472,13 +534,19 @@ static enum ctl_status migrate(struct ctl *ctl,
 enum ctl_status ctl_run_migrate_user(struct ctl *ctl,
 				     const struct ctl_invocation *line)
 {
-	return migrate(ctl, line, false);
+	return migrate(ctl, line, MODE_USERS);
 }
 
 enum ctl_status ctl_run_migrate_shared(struct ctl *ctl,
 				       const struct ctl_invocation *line)
 {
-	return migrate(ctl, line, true);
+	return migrate(ctl, line, MODE_SHARED);
+}
+
+enum ctl_status ctl_run_migrate_verify(struct ctl *ctl,
+				       const struct ctl_invocation *line)
+{
+	return migrate(ctl, line, MODE_VERIFY);
 }
 
 /* ---- migrate list ---- */

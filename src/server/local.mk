@@ -23,6 +23,7 @@ include $(srcdir)/src/server/mta/local.mk
 include $(srcdir)/src/server/mupdate/local.mk
 include $(srcdir)/src/server/federation/local.mk
 include $(srcdir)/src/server/migrate/local.mk
+include $(srcdir)/src/server/migrate/compare/local.mk
 include $(srcdir)/src/server/admin/local.mk
 include $(srcdir)/src/server/backup/local.mk
 include $(srcdir)/src/server/runtime/local.mk

@@ -361,6 +361,8 @@ static void convert_namespace(struct dovecot *old, struct conf_entry *space)
 	struct slice name = slice_cut(&prefix, (uint8_t)separator[0]);
 
 	space->mapped = true;
+	if (strcmp(type, "public") == 0)
+		draft_set_bool(old->draft, "namespace.shared_by_domain", false);
 	if (strcmp(type, "private") != 0) {
 		if (name.len > 0)
 			draft_set(old->draft,

@@ -371,6 +371,11 @@ test_fuzz_fuzz_token_SOURCES = test/fuzz/fuzz_token.c
 test_fuzz_fuzz_token_LDADD = $(SERVER_STACK)
 test_fuzz_fuzz_token_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/fuzz_old_view
+test_fuzz_fuzz_old_view_SOURCES = test/fuzz/fuzz_old_view.c
+test_fuzz_fuzz_old_view_LDADD = $(SERVER_STACK)
+test_fuzz_fuzz_old_view_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/fuzz_pull
 test_fuzz_fuzz_pull_SOURCES = test/fuzz/fuzz_pull.c
 test_fuzz_fuzz_pull_LDADD = $(SERVER_STACK)

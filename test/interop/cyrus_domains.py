@@ -96,7 +96,9 @@ def anyone_means_the_users_of_an_added_domain():
                                for name in ("kim@one.test", "lee@one.test",
                                             "lee@two.test"))
     owner.ok("SETACL INBOX anyone lr")
-    answer = site.node.ctl("migrate", "user", "kim@one.test", "--dry-run")
+    status, answer = site.node.try_ctl("migrate", "user", "kim@one.test",
+                                       "--dry-run")
+    assert status == 1, answer
     assert "murderctl domain add one.test" in str(answer), answer
     site.node.ctl("domain", "add", "one.test")
     for _ in ("on Cyrus", "here"):

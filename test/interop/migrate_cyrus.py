@@ -58,6 +58,7 @@ def shared_folders_move_and_cyrus_keeps_its_copies():
     ok(jane.create("INBOX.Team"))
     ok(jane.setacl("INBOX.Team", "john", "lrs"))
     ok(jane.subscribe("news"))
+    ok(admin.setquota("user.jane", "(STORAGE 2048)"))
     for number in range(1, 4):
         for name in ("INBOX.Team", "news"):
             ok(jane.append(name, None, None, message(number)))
@@ -97,6 +98,8 @@ def shared_folders_move_and_cyrus_keeps_its_copies():
         assert "Shared Folders/news" in account.listed(ok(jane.lsub()))
         assert seen(john, "Shared Folders/news") == {2}
         assert seen(john, "Other Users/jane/Team") == {1}
+        assert node.ctl("user", "show", "jane")["limit_bytes"] == 2 << 20
+        node.ctl("migrate", "verify", "jane", "john", "--from", site.first.name)
     check()
 
     # Its start runs `ctl_mboxlist -m`.

@@ -52,6 +52,7 @@ def keeps_everything_and_leaves_the_old_server_unchanged():
         node.ctl("migrate", "user", "-",
                  stdin=old.doveadm("user", "*").decode())
         assert node.ctl_text("migrate", "list") == ""
+        node.ctl("migrate", "verify", "--all")
         node.ctl("backend", "remove", "old")
 
         assert account.folders(old.imap("jane")) == before

@@ -43,6 +43,12 @@ static struct slice user_domain(struct slice user)
 	return at > 0 ? slice_from(user, at) : SLICE_NONE;
 }
 
+/* The domain whose shared folders the user sees. */
+static struct slice shared_domain(const struct namespace_view *ns)
+{
+	return ns->shared_by_all ? SLICE_NONE : user_domain(ns->user);
+}
+
 /*
  * Components of one's own that would be taken for something else: INBOX below
  * INBOX, and the prefixes. `INBOX/x` itself is no clash.
@@ -237,7 +243,7 @@ static enum err from_alternate(const struct namespace_view *ns,
 	if (slice_eq(head, ns->others))
 		return add_others(ns, rest, out);
 	if (slice_eq(head, ns->shared))
-		return add_shared(ns, rest, user_domain(ns->user), out);
+		return add_shared(ns, rest, shared_domain(ns), out);
 	if (slice_eq(head, ns->clash))
 		return add_clash(ns, rest, out);
 	add_own(ns, client, out);
@@ -256,7 +262,7 @@ static enum err from_standard(const struct namespace_view *ns,
 	}
 	if (slice_eq(head, PERSONAL))
 		return add_others(ns, rest, out);
-	return add_shared(ns, client, user_domain(ns->user), out);
+	return add_shared(ns, client, shared_domain(ns), out);
 }
 
 /*
@@ -448,7 +454,7 @@ static bool show_shared(const struct namespace_view *ns, struct slice name,
 {
 	if (!is_shared(name) ||
 	    !letter_case_eq(domain_or_default(ns, names_domain(name)),
-			    domain_or_default(ns, user_domain(ns->user))))
+			    domain_or_default(ns, shared_domain(ns))))
 		return false;
 	add_joined(ns, ns->alternate ? ns->shared : SLICE_NONE,
 		   names_local(name), out);

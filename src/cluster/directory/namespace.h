@@ -37,10 +37,12 @@
 #include "base/slice.h"
 
 struct namespace_view {
-	char separator;    /* '/' or '.' */
-	bool alternate;    /* personal mailboxes beside INBOX, not below */
-	bool admin;        /* no INBOX of one's own: the administrator's view */
-	struct slice user; /* whose view; unused if `admin` */
+	char separator; /* '/' or '.' */
+	bool alternate; /* personal mailboxes beside INBOX, not below */
+	bool admin;     /* no INBOX of one's own: the administrator's view */
+	bool shared_by_all; /* all domains have the default one's shared folders
+			     */
+	struct slice user;  /* whose view; unused if `admin` */
 	struct slice default_domain; /* of users without one; may be empty */
 	struct slice
 		admin_domain; /* `admin`: left out of names; may be empty */

@@ -116,6 +116,8 @@ const struct config_row config_schema[] = {
 	{ "namespace.separator", CONFIG_OCTET, RESTART(separator), "/.", NULL },
 	{ "namespace.others", CONFIG_TEXT, RESTART(others_prefix), NULL, NULL },
 	{ "namespace.shared", CONFIG_TEXT, RESTART(shared_prefix), NULL, NULL },
+	{ "namespace.shared_by_domain", CONFIG_BOOL, RESTART(shared_by_domain),
+	  NULL, NULL },
 	{ "default_domain", CONFIG_TEXT, RESTART(default_domain), NULL, NULL },
 	{ "default_folders.sent", CONFIG_TEXT, LIVE(default_folders[0]), NULL,
 	  NULL },

@@ -60,6 +60,7 @@ void settings_init(struct settings *settings)
 		.login_failures_per_user = 10,
 		.login_failures_per_address = 30,
 		.altnamespace = true,
+.shared_by_domain = true,
 		.separator = '/',
 		.detail_separator = '+',
 		/* MTAs retry for five days (RFC 5321 section 4.5.4.1) */

@@ -155,6 +155,7 @@ struct settings {
 	struct settings_oauth oauth;
 
 	bool altnamespace;     /* personal folders beside INBOX, not below */
+	bool shared_by_domain; /* each domain has its own shared folders */
 	char separator;        /* '/' or '.' */
 	char *others_prefix;   /* "Other Users" */
 	char *shared_prefix;   /* "Shared Folders" */

@@ -119,6 +119,14 @@ void adopt_annotate(struct adopt_op *op,
 		annotated);
 }
 
+void adopt_set_user(struct adopt_op *op,
+		    const struct directory_user_set *command, adopt_done *done)
+{
+	propose(op, DIRECTORY_USER_SET,
+		directory_user_set_encode(command, start(op, 0, done)),
+		annotated);
+}
+
 static void replaced_seen(struct proposal *proposal)
 {
 	struct adopt_op *op = proposal->owner;

@@ -80,7 +80,9 @@ void adopt_abort(struct adopt_op *op,
 		 const struct directory_migration_abort *command,
 		 adopt_done *done);
 
-/* It has no result. */
+/* These have no result. */
+void adopt_set_user(struct adopt_op *op,
+		    const struct directory_user_set *command, adopt_done *done);
 void adopt_annotate(struct adopt_op *op,
 		    const struct directory_annotate *command, adopt_done *done);
 

@@ -15,6 +15,7 @@
 #include "server/admin/admin_call.h"
 #include "server/admin/health/stalls.h"
 #include "server/conn/server.h"
+#include "server/migrate/compare/verifier.h"
 #include "server/migrate/migrator.h"
 
 /* The old server's texts and names may have any bytes. */
@@ -73,6 +74,9 @@ static void send_result(void *owner, const struct migrator_result *result)
 		[MIGRATOR_WOULD_SWITCH] = "would-switch",
 		[MIGRATOR_FAILED] = "failed",
 		[MIGRATOR_UNKNOWN] = "unknown",
+		[MIGRATOR_SAME] = "same",
+		[MIGRATOR_DIFFERS] = "differs",
+		[MIGRATOR_ABSENT] = "absent",
 	};
 	struct admin_call *call = owner;
 	json_t *summary = json_pack(
@@ -102,6 +106,12 @@ static void send_result(void *owner, const struct migrator_result *result)
 	buf_fini(&why);
 }
 
+static const struct migrator_events events = {
+	.progress = send_progress,
+	.finding = send_finding,
+	.done = send_result,
+};
+
 static void node_stops(struct admin_call *call)
 {
 	migrator_stop(call->state, "murderd is stopping");
@@ -116,17 +126,13 @@ static size_t watch_connection(struct admin_call *call, struct slice in)
 
 void admin_migrate_tree(struct admin_call *call)
 {
-	static const struct migrator_events events = {
-		.progress = send_progress,
-		.finding = send_finding,
-		.done = send_result,
-	};
 	struct migrator_request request = {
 		.shared = has_flag(call, "shared"),
 		.from = admin_text_or_none(call, "from"),
 		.reader = admin_text_or_none(call, "user"),
 		.dry_run = has_flag(call, "dry"),
 		.accept_loss = has_flag(call, "accept-loss"),
+		.accept_wider = has_flag(call, "accept-wider-rights"),
 		.reuse_uidvalidity = has_flag(call, "reuse-uidvalidity"),
 		.no_password = has_flag(call, "no-password"),
 	};
@@ -136,6 +142,39 @@ void admin_migrate_tree(struct admin_call *call)
 	call->state = migrator_start(call->node, &request, &events, call);
 	call->stop = node_stops;
 	admin_set_raw(call, watch_connection);
+}
+
+/* ---- migrate.compare: one user of `migrate verify` ---- */
+
+static void stop_verifier(struct admin_call *call)
+{
+	verifier_stop(call->state, "the comparison was interrupted");
+}
+
+static size_t watch_verifier(struct admin_call *call, struct slice in)
+{
+	if (admin_is_gone(call))
+		stop_verifier(call);
+	return in.len;
+}
+
+static void start_verifier(struct admin_call *call)
+{
+	struct migrator_request request = { .from = admin_text_or_none(
+						    call, "from") };
+
+	if (!admin_text(call, "name", &request.name))
+		return;
+	call->state = verifier_start(call->node, &request, &events, call);
+	call->stop = stop_verifier;
+	admin_set_raw(call, watch_verifier);
+	if (admin_is_gone(call))
+		stop_verifier(call);
+}
+
+void admin_migrate_compare(struct admin_call *call)
+{
+	admin_read_index(call, 0, start_verifier);
 }
 
 /* ---- migrate.candidates: what --all means ---- */
@@ -195,6 +234,24 @@ static void add_located(const struct admin_call *call, struct store_txn *txn,
 	buf_fini(&owner);
 }
 
+static void add_local_users(const struct admin_call *call,
+			    struct store_txn *txn, json_t *items)
+{
+	struct directory_backend backend;
+	struct directory_walk walk;
+	struct directory_user user;
+
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	while (directory_user_next(&walk, &user)) {
+		if (user.mailboxes > 0 &&
+		    directory_user_home(txn, user.name, &backend) ==
+			    DIRECTORY_HOME_LOCAL)
+			add_candidate(call, items, user.name, false,
+				      admin_text_or_none(call, "from"));
+	}
+	directory_walk_end(&walk);
+}
+
 static void walk_candidates(struct admin_call *call, struct store_txn *txn,
 			    json_t *items)
 {
@@ -209,6 +266,8 @@ static void walk_candidates(struct admin_call *call, struct store_txn *txn,
 	}
 	directory_walk_end(&walk);
 	add_located(call, txn, items);
+	if (has_flag(call, "local"))
+		add_local_users(call, txn, items);
 }
 
 static void check_from(struct admin_call *call)

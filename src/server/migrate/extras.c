@@ -98,6 +98,11 @@ uint64_t extras_report(const struct extras *extras, pull_finding *finding,
 	return finding_set_report(&extras->findings, finding, arg);
 }
 
+const struct download *extras_scripts(const struct extras *extras)
+{
+	return &extras->download;
+}
+
 /* ---- storing ---- */
 
 static void lose_script(struct extras *extras, struct downloaded_script *script,
@@ -399,7 +404,8 @@ struct extras *extras_start(struct node *node,
 	extras->request = *request;
 	extras->uidls.now_s = (int64_t)(node_time_ms(node) / 1000);
 	extras->uidls.part_max = UIDLS_PART_MAX;
-	copy_inbox(extras);
+	if (request->pull)
+		copy_inbox(extras);
 	download_start(&extras->download);
 	pop3_listing_start(&extras->listing);
 	task_post(home_of(extras), &extras->task, connect_next);

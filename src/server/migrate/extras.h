@@ -10,6 +10,7 @@
 #include "cluster/directory/owned/scripts.h"
 #include "server/migrate/pull.h"
 
+struct download;
 struct extras;
 struct node;
 
@@ -17,7 +18,7 @@ struct node;
 struct extras_request {
 	const struct directory_backend *backend;
 	struct script_owner owner;
-	const struct pull *pull; /* between passes; only read at the start */
+	const struct pull *pull; /* between passes; NULL after the switch */
 	bool dry_run;
 	void (*done)(void *arg); /* once, from a later turn */
 	void *arg;
@@ -45,6 +46,9 @@ const char *extras_failure(const struct extras *extras);
 /* After `done`. Returns the number of losses. `finding` may be NULL. */
 uint64_t extras_report(const struct extras *extras, pull_finding *finding,
 		       void *arg);
+
+/* After `done`: the old server's scripts. */
+const struct download *extras_scripts(const struct extras *extras);
 
 /* After `done`. *extrasp may be NULL, and becomes NULL. */
 void extras_free(struct extras **extrasp);

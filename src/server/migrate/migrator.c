@@ -42,6 +42,10 @@
 	"not everything can be copied; repair what is reported, or use " \
 	"--accept-loss"
 
+#define WIDER_RIGHTS                                                \
+	"users would gain rights; repair what is reported, or use " \
+	"--accept-wider-rights"
+
 static void locate(struct migrator *migrator);
 static void connect_source(struct migrator *migrator);
 static void begin(struct migrator *migrator);
@@ -111,6 +115,7 @@ static void end(struct migrator *migrator, enum migrator_outcome outcome)
 	migrator->result.outcome = outcome;
 	if (migrator->extras)
 		extras_stop(migrator->extras);
+	comparison_stop(migrator->comparison);
 	migrator_disconnect(migrator);
 	go(migrator, release, 0);
 }
@@ -139,6 +144,7 @@ void migrator_stop(struct migrator *migrator, const char *why)
 static void restart(struct migrator *migrator)
 {
 	migrator_close_store(migrator);
+	comparison_free(&migrator->comparison);
 	migrator->readers = NULL;
 	migrator->reading = false;
 	migrator->settled = false;
@@ -302,6 +308,7 @@ void migrator_connected(struct migrator *migrator)
 	}
 	reader = &migrator->readers[migrator->readers_done];
 	pull_begin_seen_pass(migrator->pull, reader->name, reader->id);
+	comparison_name_hidden(migrator->comparison, reader->name);
 	migrator_pump(migrator);
 }
 
@@ -456,6 +463,7 @@ void migrator_pass_done(struct migrator *migrator, const char *error)
 static bool may_switch(struct migrator *migrator)
 {
 	struct pull_totals totals = pull_report(migrator->pull, NULL, NULL);
+	uint64_t wider = comparison_wider_count(migrator->comparison);
 	struct store_txn *txn;
 	struct buf why = { 0 };
 	enum err err;
@@ -467,13 +475,31 @@ static bool may_switch(struct migrator *migrator)
 		migrator_find_readers(migrator, txn);
 	(void)migrator_read_end(migrator, &txn);
 	totals.losses += finding_set_report(&migrator->findings, NULL, NULL);
-	if (totals.losses > 0 && !migrator->request.accept_loss)
+	totals.losses += comparison_report(migrator->comparison, NULL, NULL);
+	if (totals.losses > wider && !migrator->request.accept_loss)
 		migrator_fail(migrator, ERR_CANNOT, NOT_ALL_COPIED);
+	else if (wider > 0 && !migrator->request.accept_loss &&
+		 !migrator->request.accept_wider)
+		migrator_fail(migrator, ERR_CANNOT, WIDER_RIGHTS);
 	else if (err)
 		migrator_fail(migrator, err, "%s", buf_cstr(&why));
 	buf_fini(&why);
 	migrator->result.totals = totals;
 	return !migrator->ending;
+}
+
+static void compared(struct migrator *migrator, bool needs_pass)
+{
+	if (!migrator_resumes(migrator))
+		return;
+	migrator->readers = NULL;
+	go(migrator, needs_pass ? begin_pass : judge_pass, 0);
+}
+
+static void compare_views(struct migrator *migrator)
+{
+	migrator->busy = true;
+	comparison_start(migrator, compared);
 }
 
 static void pass_after_release(struct adopt_op *op)
@@ -520,7 +546,9 @@ static void judge_held_pass(struct migrator *migrator)
 	if (hold_has_lapsed(migrator))
 		return;
 	if (pull_counts(migrator->pull)->changes == 0) {
-		if (may_switch(migrator))
+		if (comparison_is_due(migrator))
+			compare_views(migrator);
+		else if (may_switch(migrator))
 			next_reader(migrator);
 	} else if (++migrator->held_passes < HELD_PASSES_MAX) {
 		begin_pass(migrator);
@@ -543,10 +571,12 @@ static void judge_pass(struct migrator *migrator)
 		judge_held_pass(migrator);
 	else if ((!small || now->retries > 0) && migrator->passes < PASSES_MAX)
 		begin_pass(migrator);
-	else if (!may_switch(migrator))
-		return;
+	else if (comparison_is_due(migrator))
+		compare_views(migrator);
 	else if (migrator->request.dry_run)
 		copy_extras(migrator);
+	else if (!may_switch(migrator))
+		return;
 	else if (migrator->reader_count > HELD_READERS_MAX &&
 		 migrator->readers_done < migrator->reader_count)
 		next_reader(migrator);
@@ -622,12 +652,30 @@ static void next_reader(struct migrator *migrator)
 
 /* ---- scripts and UIDLs ---- */
 
-static void complete(struct migrator *migrator)
+static void quota_copied(struct adopt_op *op)
 {
-	if (migrator->request.dry_run)
-		end(migrator, MIGRATOR_WOULD_SWITCH);
+	struct migrator *migrator = op->owner;
+
+	if (!migrator_resumes(migrator))
+		return;
+	if (op->err)
+		migrator_store_failed(migrator, op->err,
+				      "cannot set the quota");
 	else
 		switch_over(migrator);
+}
+
+/* A dry run is judged last, so that its report is complete. */
+static void complete(struct migrator *migrator)
+{
+	if (migrator->request.dry_run) {
+		if (may_switch(migrator))
+			end(migrator, MIGRATOR_WOULD_SWITCH);
+	} else if (comparison_copy_quota(migrator->comparison, quota_copied)) {
+		migrator->busy = true;
+	} else {
+		switch_over(migrator);
+	}
 }
 
 /* Cyrus admits one POP3 session at a time, so another try may succeed. */
@@ -738,6 +786,9 @@ static void report(struct migrator *migrator)
 
 	migrator->result.totals = pull_report(
 		migrator->pull, migrator->events->finding, migrator->owner);
+	migrator->result.totals.losses +=
+		comparison_report(migrator->comparison,
+				  migrator->events->finding, migrator->owner);
 	if (migrator->extras)
 		migrator->result.totals.losses += extras_report(
 			migrator->extras, migrator->events->finding,
@@ -796,6 +847,7 @@ static void finish(struct migrator *migrator)
 	timer_stop(timers, &migrator->progress_timer);
 	migrator->events->done(migrator->owner, result);
 	extras_free(&migrator->extras);
+	comparison_free(&migrator->comparison);
 	finding_set_fini(&migrator->findings);
 	adopt_op_fini(&migrator->op);
 	buf_fini(&migrator->staging);

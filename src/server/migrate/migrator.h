@@ -16,8 +16,10 @@ struct migrator_request {
 	struct slice from;   /* a backend; empty: wherever it lives */
 	struct slice reader; /* shared: read it as this user; may be empty */
 	bool dry_run;
-	bool accept_loss; /* switch despite findings with PULL_LOSS */
-	bool no_password; /* switch a user who could not log in afterwards */
+	bool accept_loss;  /* switch despite findings with PULL_LOSS */
+	bool accept_wider; /* the same, only for FINDING_WIDER */
+	bool shared_seen;  /* as in struct pull_config */
+	bool no_password;  /* switch a user who could not log in afterwards */
 	bool reuse_uidvalidity; /* as `reuse` of struct directory_staged */
 };
 
@@ -27,6 +29,11 @@ enum migrator_outcome {
 	MIGRATOR_WOULD_SWITCH, /* of a dry run */
 	MIGRATOR_FAILED,       /* the old server still serves it */
 	MIGRATOR_UNKNOWN,      /* the switch may or may not have happened */
+
+	/* Of compare/verifier.h: */
+	MIGRATOR_SAME,
+	MIGRATOR_DIFFERS,
+	MIGRATOR_ABSENT, /* the old server does not have the user */
 };
 
 struct migrator_result {

@@ -4,7 +4,6 @@
  */
 #include "auth/keys.h"
 #include "cluster/directory/name_rules.h"
-#include "cluster/directory/roster.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
 #include "server/migrate/migrator_impl.h"
@@ -89,6 +88,30 @@ static enum err locate_user(struct migrator *migrator, struct store_txn *txn,
 	return err;
 }
 
+/* A new public folder goes into the domain in which its reader will see it. */
+static struct slice in_readers_domain(struct migrator *migrator,
+				      struct store_txn *txn, struct slice name)
+{
+	const struct settings *settings = migrator->node->settings;
+	struct slice reader = migrator->request.reader;
+	struct directory_mailbox mailbox;
+	struct namespace_view view;
+	struct directory_user user;
+	struct slice domain;
+
+	if (user_names_resolve(settings, txn, reader, &user))
+		reader = user.name;
+	user_names_view(settings, reader, &view);
+	domain = source_shared_domain(&view, reader);
+	if (domain.len == 0 || names_check(name) ||
+	    names_domain(name).len > 0 ||
+	    directory_mailbox_find(txn, name, &mailbox) ||
+	    directory_has_children(txn, name))
+		return name;
+	return slice_str(arena_printf(&migrator->arena, "%.*s!%.*s",
+				      SLICE_FMT(domain), SLICE_FMT(name)));
+}
+
 /* Cyrus's tools write `example.org!news` as "news@example.org". */
 static struct slice internal_name(struct migrator *migrator,
 				  struct store_txn *txn)
@@ -110,7 +133,8 @@ static struct slice internal_name(struct migrator *migrator,
 static enum err locate_shared(struct migrator *migrator, struct store_txn *txn,
 			      enum directory_home *home_r, struct buf *why)
 {
-	struct slice top = internal_name(migrator, txn);
+	struct slice top =
+		in_readers_domain(migrator, txn, internal_name(migrator, txn));
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
 
@@ -370,6 +394,11 @@ void migrator_find_readers(struct migrator *migrator, struct store_txn *txn)
 	migrator->readers_done = 0;
 	migrator->readers_failed = 0;
 	pull_each_acl(migrator->pull, add_named_readers, &search);
+	for (struct slice rest = comparison_readers(migrator->comparison);
+	     rest.len > 0;) {
+		if (directory_user_find(txn, slice_cut(&rest, 0), &user))
+			add_reader(migrator, &user);
+	}
 	if (!search.anyone || !migrator->request.shared)
 		return;
 	directory_user_walk(&walk, txn, SLICE_NONE);
@@ -438,44 +467,12 @@ static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
 	directory_walk_end(&walk);
 }
 
-static void find_anyone(void *arg, struct slice name unused_arg,
-			struct slice acl)
-{
-	struct search *search = arg;
-	struct acl_entry entry;
-
-	while (acl_next(&acl, &entry))
-		search->anyone |=
-			!entry.negative &&
-			slice_eq(entry.identifier, SLICE_LIT("anyone"));
-}
-
-/* In Cyrus, "anyone" means the users of the mailbox's domain. */
-static void report_open_domain(struct search *search)
-{
-	struct migrator *migrator = search->migrator;
-	struct slice domain = names_domain(migrator->top);
-
-	/* Other domains cannot name a domain's shared folders. */
-	if (migrator->request.shared || domain.len == 0 ||
-	    directory_domain_is_added(search->txn, domain))
-		return;
-	pull_each_acl(migrator->pull, find_anyone, search);
-	if (search->anyone)
-		migrator_note(migrator, SLICE_NONE,
-			      "folders shared with \"anyone\" are open to all "
-			      "domains until you run `murderctl domain add "
-			      "%.*s`",
-			      SLICE_FMT(domain));
-}
-
 void migrator_report_directory(struct migrator *migrator, struct store_txn *txn)
 {
 	struct search search = { .migrator = migrator, .txn = txn };
 
 	if (migrator->located) {
 		report_left_behind(migrator, txn);
-		report_open_domain(&search);
 	} else if (!migrator->request.shared) {
 		pull_each_acl(migrator->pull, report_sharing, &search);
 	}

@@ -12,6 +12,7 @@
 #include "cluster/directory/backends.h"
 #include "node/core/node.h"
 #include "node/jobs/adopt.h"
+#include "server/migrate/compare/comparison.h"
 #include "server/migrate/extras.h"
 #include "server/migrate/migrator.h"
 
@@ -86,8 +87,9 @@ struct migrator {
 	size_t readers_failed;
 	struct buf reader_failure; /* the first one */
 
-	struct extras *extras;       /* of the last try; NULL: none yet */
-	struct finding_set findings; /* of migrator_finding */
+	struct extras *extras;         /* of the last try; NULL: none yet */
+	struct finding_set findings;   /* of migrator_finding */
+	struct comparison *comparison; /* the last one; NULL: none yet */
 
 	bool ending;
 	bool settled; /* the last pass is complete, so there is a report */

@@ -4,6 +4,7 @@
 #include "base/fault.h"
 #include "node/core/user_names.h"
 #include "server/conn/server.h"
+#include "server/migrate/compare/view_link.h"
 #include "server/migrate/migrator_impl.h"
 
 static struct migrator *migrator_of(struct pull_port *port)
@@ -188,6 +189,8 @@ void migrator_open_store(struct migrator *migrator)
 		.copies_metadata =
 			node_feature_level(node) >= DIRECTORY_LEVEL_ANNOTATIONS,
 		.message_max = node->settings->message_max,
+		.respell = view_respell,
+		.respell_arg = node,
 	};
 
 	user_names_view(node->settings,

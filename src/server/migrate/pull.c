@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/unicode.h"
+#include "cluster/directory/user_lookup.h"
 #include "server/migrate/pull_impl.h"
 
 /* ---- folders ---- */
@@ -73,6 +74,7 @@ void pull_folder_remove(struct pull *pull, struct folder *folder)
 {
 	tree_remove(&pull->folders, &folder->by_name);
 	pull_folder_forget_messages(pull, folder);
+	source_acl_drop_correction(&folder->acl, &folder->correction);
 	source_acl_fini(&folder->acl);
 	buf_fini(&folder->name);
 	buf_fini(&folder->raw);
@@ -91,6 +93,56 @@ void pull_add_staged(struct pull *pull, const struct directory_staged *staged)
 	folder->staged.uidvalidity = staged->uidvalidity;
 }
 
+bool pull_folder_is_shared(const struct pull *pull, const struct folder *folder)
+{
+	const struct pull_config *config = &pull->config;
+	struct slice acl = buf_slice(&folder->acl.text);
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry)) {
+		if (entry.rights != RIGHT_POST &&
+		    !slice_eq(entry.identifier, SLICE_LIT("owner")) &&
+		    !user_names_are_alike(entry.identifier, config->user,
+					  config->view.default_domain))
+			return true;
+	}
+	return !names_is_personal(config->top);
+}
+
+/* Only Cyrus shows each domain other public folders. */
+static void set_shared_domain(const struct pull *pull, struct buf *name)
+{
+	const struct pull_config *config = &pull->config;
+	struct slice domain =
+		source_shared_domain(&config->view, pull->view.user);
+	struct buf placed = { 0 };
+
+	if (!names_is_personal(config->top) &&
+	    (!pull_is_cyrus(pull) || slice_eq(names_domain(buf_slice(name)),
+					      names_domain(config->top))))
+		domain = names_domain(config->top);
+	if (domain.len > 0)
+		buf_printf(&placed, "%.*s!", SLICE_FMT(domain));
+	buf_add_slice(&placed, names_local(buf_slice(name)));
+	buf_fini(name);
+	*name = placed;
+}
+
+bool pull_map_name(const struct pull *pull, const struct imap_listed *listed,
+		   struct buf *name, bool *altered_r)
+{
+	const struct pull_config *config = &pull->config;
+
+	if (!source_name_map(&pull->view, listed, name, altered_r))
+		return false;
+	if (!config->cyrus && !names_is_personal(buf_slice(name)))
+		set_shared_domain(pull, name);
+	if (config->respell && names_check(buf_slice(name)) == ERR_NONE &&
+	    !slice_eq(names_root(buf_slice(name)), config->top))
+		config->respell(config->respell_arg, name);
+	return true;
+}
+
 /* ---- commands and steps ---- */
 
 bool pull_can(const struct pull *pull, const char *capability)
@@ -102,6 +154,13 @@ bool pull_is_cyrus(const struct pull *pull)
 {
 	return pull->config.cyrus || pull_can(pull, "NO_ATOMIC_RENAME") ||
 	       pull_can(pull, "DIGEST=SHA1");
+}
+
+/* Cyrus and this program write the rights in another order. */
+bool pull_is_dovecot(const struct pull *pull)
+{
+	return !pull_is_cyrus(pull) && (pull_can(pull, "RIGHTS=texk") ||
+					pull_can(pull, "SNIPPET=FUZZY"));
 }
 
 void pull_command(struct pull *pull, const char *words)

@@ -36,6 +36,12 @@ struct pull_config {
 	bool copies_metadata;
 	uint64_t message_max;
 	struct namespace_view view; /* of clients here, to report new names */
+	bool copies_shared_seen;    /* the cluster can keep a common \Seen */
+	bool shared_seen; /* give it to all folders that others read */
+
+	/* Gives a name of another tree its stored spelling. May be NULL. */
+	void (*respell)(void *arg, struct buf *name);
+	void *respell_arg;
 };
 
 /* Nothing may call the core from inside these. */

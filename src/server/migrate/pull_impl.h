@@ -53,6 +53,7 @@ struct folder {
 	struct buf raw;   /* its name on the old server */
 	struct buf shown; /* the same in UTF-8 */
 	struct source_acl acl;
+	struct acl_correction correction; /* kept from pass to pass */
 	struct folder_state status;
 
 	/* What the directory has. `inherited`: from an earlier run. */
@@ -71,6 +72,7 @@ struct folder {
 	struct buf why;     /* the server's last complaint */
 
 	struct metadata_outcome metadata;
+	bool shares_seen;      /* all readers get the same \Seen flags */
 	struct buf reader_raw; /* its name in a reader's view */
 };
 
@@ -124,6 +126,7 @@ struct pull {
 	uint64_t reader_id;
 	struct buf entries; /* pull_metadata.c: of the current folder */
 	struct metadata_outcome server_metadata;
+	struct old_view *old_view; /* compare/old_view_read.c */
 
 	/* The message under way. */
 	bool writing;
@@ -140,6 +143,22 @@ bool pull_can(const struct pull *pull, const char *capability);
 
 /* By the configuration, or by a capability that only Cyrus announces. */
 bool pull_is_cyrus(const struct pull *pull);
+
+/* By its capabilities. */
+bool pull_is_dovecot(const struct pull *pull);
+bool pull_has_rfc4314_rights(const struct pull *pull);
+
+/* Like source_name_map, for any folder that the connection's user sees. */
+bool pull_map_name(const struct pull *pull, const struct imap_listed *listed,
+		   struct buf *name, bool *altered_r);
+
+/* Whether its ACL concerns anyone but the owner, apart from posting. */
+bool pull_folder_is_shared(const struct pull *pull,
+			   const struct folder *folder);
+
+/* Sends LIST for the pattern that the three parts make. */
+void pull_send_list(struct pull *pull, struct slice prefix, struct slice more,
+		    const char *wildcard);
 
 /* A command is pull_command, what follows its first words, and pull_send. */
 void pull_command(struct pull *pull, const char *words);

@@ -22,6 +22,7 @@ struct report {
 	struct buf text;
 	const char *cure;   /* of the next finding; may be NULL */
 	struct buf example; /* the first folder that clients know differently */
+	struct buf example_cure;
 	uint64_t renamed;
 };
 
@@ -158,15 +159,9 @@ static void report_acl(struct report *report, const struct folder *folder)
 	}
 	if (folder->acl.narrower) {
 		buf_add_str(&report->text,
-			    "its ACL has entries that grant nothing here, such "
-			    "as groups; grant those rights to users");
+			    "its ACL has entries that grant nothing here: they "
+			    "are not valid, or too many");
 		emit(report, FINDING_NARROWER, PULL_NOTE, folder);
-	}
-	if (folder->acl.wider) {
-		buf_add_str(&report->text,
-			    "its ACL has entries that deny nothing here, such "
-			    "as groups, so more users could get access");
-		emit(report, FINDING_WIDER, PULL_LOSS, folder);
 	}
 }
 
@@ -187,9 +182,12 @@ static void report_name(struct report *report, const struct folder *folder)
 	if (!config->cyrus &&
 	    namespace_to_client(&config->view, buf_slice(&folder->name),
 				&after) &&
-	    !slice_eq(before, buf_slice(&after)) && report->renamed++ == 0)
+	    !slice_eq(before, buf_slice(&after)) && report->renamed++ == 0) {
+		source_name_cure(&report->pull->view, buf_slice(&folder->raw),
+				 &config->view, &report->example_cure);
 		buf_printf(&report->example, "\"%.*s\" becomes \"%.*s\"",
 			   SLICE_FMT(before), SLICE_FMT(buf_slice(&after)));
+	}
 	buf_fini(&after);
 }
 
@@ -264,10 +262,12 @@ struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
 			   (unsigned long long)report.renamed,
 			   report.renamed == 1 ? "folder" : "folders",
 			   buf_cstr(&report.example));
+		report.cure = buf_cstr(&report.example_cure);
 		emit(&report, FINDING_NAMES, PULL_NOTE, NULL);
 	}
 	buf_fini(&report.text);
 	buf_fini(&report.example);
+	buf_fini(&report.example_cure);
 	return report.totals;
 }
 

@@ -32,7 +32,7 @@ static void take_list(struct pull *pull, const struct imap_response *response)
 
 	if (imap_response_is(response, "LIST") &&
 	    imap_response_list(response, &pull->reader.arena, false, &listed) &&
-	    source_name_map(&pull->view, &listed, &name, &altered))
+	    pull_map_name(pull, &listed, &name, &altered))
 		folder = pull_folder_find(pull, buf_slice(&name));
 	if (folder && folder->staged.id != 0 && folder->messages.count > 0 &&
 	    folder->reader_raw.len == 0)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "server/migrate/compare/dovecot_acl.h"
 #include "server/migrate/pull_impl.h"
 
 #define SPACES_MAX 64
@@ -354,8 +355,8 @@ static void name_altered(struct pull *pull)
 	buf_fini(&name);
 }
 
-static void send_list(struct pull *pull, struct slice prefix, struct slice more,
-		      const char *wildcard)
+void pull_send_list(struct pull *pull, struct slice prefix, struct slice more,
+		    const char *wildcard)
 {
 	struct buf pattern = { 0 };
 	bool uses = pull_can(pull, "SPECIAL-USE") &&
@@ -388,15 +389,16 @@ static void list_folders(struct pull *pull)
 	bool personal = names_is_personal(top);
 
 	if (personal)
-		send_list(pull, SLICE_LIT("INBOX"), SLICE_NONE, "");
+		pull_send_list(pull, SLICE_LIT("INBOX"), SLICE_NONE, "");
 	for (size_t i = 0; i < pull->view.space_count; i++) {
 		const struct imap_space *space = &pull->view.spaces[i];
 
 		if (personal && space->kind == IMAP_SPACE_PERSONAL)
-			send_list(pull, space->prefix.raw, SLICE_NONE, "*");
+			pull_send_list(pull, space->prefix.raw, SLICE_NONE,
+				       "*");
 		else if (!personal && space->kind == IMAP_SPACE_SHARED)
-			send_list(pull, space->prefix.raw,
-				  plain_start(names_local(top)), "*");
+			pull_send_list(pull, space->prefix.raw,
+				       plain_start(names_local(top)), "*");
 	}
 	pull_await(pull, take_list, list_subscriptions);
 }
@@ -420,7 +422,7 @@ static void take_lsub(struct pull *pull, const struct imap_response *response)
 	folder = find_listed(pull, &listed.mailbox);
 	/* \Noselect marks a parent that is not subscribed itself. */
 	if (folder == NULL && !(listed.attrs & IMAP_ATTR_NOSELECT) &&
-	    source_name_map(&pull->view, &listed, &name, &altered) &&
+	    pull_map_name(pull, &listed, &name, &altered) &&
 	    names_check(buf_slice(&name)) == ERR_NONE &&
 	    has_room_for_folder(pull))
 		folder = pull_folder_get(pull, buf_slice(&name));
@@ -479,7 +481,7 @@ static void take_status(struct pull *pull, const struct imap_response *response)
 	};
 }
 
-static bool has_rfc4314_rights(const struct pull *pull)
+bool pull_has_rfc4314_rights(const struct pull *pull)
 {
 	for (struct slice words = buf_slice(&pull->capabilities);
 	     words.len > 0;) {
@@ -492,7 +494,7 @@ static bool has_rfc4314_rights(const struct pull *pull)
 
 static void take_acl(struct pull *pull, const struct imap_response *response)
 {
-	bool rfc4314 = has_rfc4314_rights(pull);
+	bool rfc4314 = pull_has_rfc4314_rights(pull);
 	struct imap_acl_data acl;
 	struct folder *folder;
 
@@ -502,6 +504,12 @@ static void take_acl(struct pull *pull, const struct imap_response *response)
 	if (folder == NULL)
 		return;
 	folder->has_acl = true;
+	if (pull_is_dovecot(pull) ||
+	    (!pull_is_cyrus(pull) && dovecot_acl_has_marks(&acl))) {
+		dovecot_acl_translate(&folder->acl, &acl, pull->config.user,
+				      pull->config.view.default_domain);
+		return;
+	}
 	for (size_t i = 0; i < acl.count; i++)
 		source_acl_add(&folder->acl, &acl.entries[i], rfc4314);
 }
@@ -656,6 +664,8 @@ static void finish_survey(struct pull *pull)
 {
 	TREE_FOREACH (&pull->listed, it) {
 		complete_acl(pull, folder_of(it));
+		source_acl_apply_correction(&folder_of(it)->acl,
+					    &folder_of(it)->correction);
 		pull->counts.listed += folder_of(it)->status.exists;
 	}
 	find_twins(pull);

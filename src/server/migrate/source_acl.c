@@ -1,20 +1,18 @@
 /*
- * Dovecot writes "$staff" for a group, "!$staff" for one whose rights override
- * all others, and "authenticated" for every user.
+ * ACLs whose entries add up, as ours do. compare/dovecot_acl.c has Dovecot's.
  */
 #include "server/migrate/source_acl.h"
-
-#include "cluster/directory/rights.h"
 
 #define GROUP SLICE_LIT("group:")
 
 void source_acl_fini(struct source_acl *acl)
 {
 	buf_fini(&acl->text);
+	buf_fini(&acl->global);
 	*acl = (struct source_acl){ 0 };
 }
 
-static uint32_t rights_of(struct slice letters, bool rfc4314)
+uint32_t source_acl_rights(struct slice letters, bool rfc4314)
 {
 	uint32_t all = 0;
 
@@ -38,38 +36,75 @@ static bool cut_prefix(struct slice *text, struct slice prefix)
 	return true;
 }
 
+static void replace(struct buf *buf, struct slice text)
+{
+	buf_clear(buf);
+	buf_add_slice(buf, text);
+}
+
+void source_acl_put(struct source_acl *acl, const struct acl_entry *entry)
+{
+	struct buf changed = { 0 };
+
+	if (entry->rights == 0)
+		return;
+	if (acl_check_identifier(entry->identifier) == ERR_NONE &&
+	    acl_set(buf_slice(&acl->text), entry, ACL_ADD, &changed) ==
+		    ERR_NONE)
+		replace(&acl->text, buf_slice(&changed));
+	else if (entry->negative)
+		acl->wider = true;
+	else
+		acl->narrower = true;
+	buf_fini(&changed);
+}
+
 void source_acl_add(struct source_acl *acl, const struct imap_granted *entry,
 		    bool rfc4314)
 {
-	struct acl_entry ours = { .rights = rights_of(entry->rights, rfc4314) };
+	struct acl_entry ours = { .rights = source_acl_rights(entry->rights,
+							      rfc4314) };
 	struct slice name = entry->identifier;
 	struct buf identifier = { 0 };
-	struct buf changed = { 0 };
-	bool overrides;
-	bool effective;
 
 	ours.negative = cut_prefix(&name, SLICE_LIT("-"));
-	overrides = cut_prefix(&name, SLICE_LIT("!$"));
-	effective = !overrides && !cut_prefix(&name, SLICE_LIT("$")) &&
-		    !cut_prefix(&name, GROUP);
-	if (!effective)
+	if (cut_prefix(&name, SLICE_LIT("$")) ||
+	    cut_prefix(&name, SLICE_LIT("group=")))
 		buf_add_slice(&identifier, GROUP);
 	else if (slice_eq(name, SLICE_LIT("authenticated")))
 		name = SLICE_LIT("anyone");
 	buf_add_slice(&identifier, name);
 	ours.identifier = buf_slice(&identifier);
-	if (acl_check_identifier(ours.identifier) == ERR_NONE &&
-	    acl_set(buf_slice(&acl->text), &ours, ACL_ADD, &changed) ==
-		    ERR_NONE) {
-		buf_clear(&acl->text);
-		buf_add_slice(&acl->text, buf_slice(&changed));
-	} else {
-		effective = false;
-	}
-	acl->wider |= !effective && (ours.negative || overrides);
-	acl->narrower |= !effective && !ours.negative;
+	source_acl_put(acl, &ours);
 	buf_fini(&identifier);
-	buf_fini(&changed);
+}
+
+void source_acl_correct(struct source_acl *acl,
+			struct acl_correction *correction,
+			struct slice corrected)
+{
+	if (correction->acl.len == 0)
+		replace(&correction->original, buf_slice(&acl->text));
+	replace(&correction->acl, corrected);
+	replace(&acl->text, corrected);
+}
+
+void source_acl_apply_correction(struct source_acl *acl,
+				 struct acl_correction *correction)
+{
+	if (!slice_eq(buf_slice(&acl->text), buf_slice(&correction->original)))
+		buf_clear(&correction->acl);
+	if (correction->acl.len > 0)
+		replace(&acl->text, buf_slice(&correction->acl));
+}
+
+void source_acl_drop_correction(struct source_acl *acl,
+				struct acl_correction *correction)
+{
+	if (correction->acl.len > 0)
+		replace(&acl->text, buf_slice(&correction->original));
+	buf_fini(&correction->original);
+	buf_fini(&correction->acl);
 }
 
 void source_acl_add_mupdate(struct source_acl *acl, struct slice list)

@@ -122,13 +122,24 @@ static bool add_personal(const struct source_view *view, struct slice path,
 	return true;
 }
 
-/* Dovecot may call another user's INBOX "shared/jane/INBOX". */
+/*
+ * Dovecot may call another user's INBOX "shared/jane/INBOX", and may put the
+ * domain first: "shared/example.org/jane".
+ */
 static bool add_others(const struct source_view *view, struct slice path,
 		       char separator, struct buf *out)
 {
 	struct slice rest = path;
 	struct slice owner = slice_cut(&rest, (uint8_t)separator);
+	struct slice domain;
+	struct slice local;
 
+	names_split_user(view->user, &local, &domain);
+	if (!view->cyrus && domain.len > 0 && rest.len > 0 &&
+	    slice_eq(owner, domain)) {
+		path = rest;
+		owner = slice_cut(&rest, (uint8_t)separator);
+	}
 	buf_add_str(out, "user");
 	if (!view->cyrus && slice_eq(rest, INBOX))
 		path = owner;
@@ -202,6 +213,46 @@ bool source_name_map(const struct source_view *view,
 	buf_fini(&composed);
 	buf_fini(&path);
 	return ok;
+}
+
+struct slice source_shared_domain(const struct namespace_view *here,
+				  struct slice user)
+{
+	struct slice domain;
+	struct slice local;
+
+	names_split_user(user, &local, &domain);
+	return here->shared_by_all ||
+			       slice_eq_nocase(domain, here->default_domain)
+		       ? SLICE_NONE
+		       : domain;
+}
+
+void source_name_cure(const struct source_view *view, struct slice raw,
+		      const struct namespace_view *here, struct buf *out)
+{
+	const struct imap_space *space = find_space(view, raw);
+	struct slice prefix;
+	bool others;
+
+	if (space == NULL ||
+	    (space->separator != '.' && space->separator != '/'))
+		return;
+	others = space->kind == IMAP_SPACE_OTHERS;
+	prefix = space->prefix.name;
+	(void)slice_cut_end(&prefix, (uint8_t)space->separator);
+	if (space->separator != here->separator)
+		buf_printf(out, "set namespace.separator = \"%c\"",
+			   space->separator);
+	else if (space->kind == IMAP_SPACE_PERSONAL &&
+		 source_space_is_below_inbox(space) == here->alternate)
+		buf_printf(out, "set namespace.altnamespace = %s",
+			   here->alternate ? "false" : "true");
+	else if (space->kind != IMAP_SPACE_PERSONAL && here->alternate &&
+		 !namespace_prefix_fault(here->separator, prefix) &&
+		 !slice_eq(prefix, others ? here->others : here->shared))
+		buf_printf(out, "set namespace.%s = \"%.*s\"",
+			   others ? "others" : "shared", SLICE_FMT(prefix));
 }
 
 enum source_dav source_name_dav(struct slice name)

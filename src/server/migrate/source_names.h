@@ -4,6 +4,7 @@
 #ifndef SERVER_MIGRATE_SOURCE_NAMES_H
 #define SERVER_MIGRATE_SOURCE_NAMES_H
 
+#include "cluster/directory/namespace.h"
 #include "imap/response.h"
 
 /* How one login sees the old server. */
@@ -28,6 +29,15 @@ bool source_name_map(const struct source_view *view,
 
 /* Appends a mark made from `raw`, shortening `name` to make room. */
 void source_name_make_unique(struct buf *name, struct slice raw);
+
+/* The domain under which the public folders that `user` sees are stored. */
+struct slice source_shared_domain(const struct namespace_view *here,
+				  struct slice user);
+
+/* Appends the setting with which the folder `raw` would keep its name, if any.
+ */
+void source_name_cure(const struct source_view *view, struct slice raw,
+		      const struct namespace_view *here, struct buf *out);
 
 /* What an internal name is to Cyrus's CalDAV and CardDAV. */
 enum source_dav {

@@ -29,6 +29,7 @@ enum query_kind {
 	QUERY_LOCATE = 5,
 	QUERY_SIEVE = 6,
 	QUERY_COUNTS = 9,
+	QUERY_COMPARE = 12,
 };
 
 /* What a handler works with. */

@@ -1,0 +1,297 @@
+/*
+ * Compares one user's view with the mailboxes that the switch will create.
+ * Where the old server's MYRIGHTS differs from what the translated ACL gives,
+ * an entry for that user corrects the ACL.
+ */
+#include "base/pack.h"
+#include "server/migrate/compare/comparison_impl.h"
+
+/* The switch gives the owner all rights if the ACL is empty. */
+static struct directory_mailbox planned(const struct comparison *comparison,
+					struct differences *diff,
+					const struct folder *folder)
+{
+	const struct acl_entry owner = { comparison->migrator->user, false,
+					 RIGHTS_ALL };
+	struct directory_mailbox mailbox = {
+		.name = buf_slice(&folder->name),
+		.acl = buf_slice(&folder->acl.text),
+		.special_use = folder->special_use,
+	};
+	struct buf acl = { 0 };
+
+	if (mailbox.acl.len == 0 && owner.identifier.len > 0) {
+		acl_add_entry(&owner, &acl);
+		mailbox.acl = arena_slice(&diff->arena, buf_slice(&acl));
+	}
+	buf_fini(&acl);
+	return mailbox;
+}
+
+/* ---- rights ---- */
+
+/* Adds the entry if that changes the user's rights. */
+static bool correct(struct comparison *comparison, struct differences *diff,
+		    struct folder *folder, const struct old_folder *old,
+		    struct acl_entry entry)
+{
+	struct directory_mailbox mailbox = planned(comparison, diff, folder);
+	struct rights_change before =
+		differences_of_rights(diff, old, &mailbox);
+	struct rights_change after = before;
+	struct buf acl = { 0 };
+	bool helps;
+
+	if (acl_set(mailbox.acl, &entry, ACL_ADD, &acl) == ERR_NONE) {
+		mailbox.acl = buf_slice(&acl);
+		after = differences_of_rights(diff, old, &mailbox);
+	}
+	helps = after.gained != before.gained || after.lost != before.lost;
+	if (helps) {
+		source_acl_correct(&folder->acl, &folder->correction,
+				   mailbox.acl);
+		finding_set_add(
+			diff->findings,
+			differences_finding(diff, FINDING_ACL, mailbox.name),
+			"its ACL gets %s entry for %.*s, who has %s rights on "
+			"the old server than the ACL would give here",
+			entry.negative ? "a negative" : "an",
+			SLICE_FMT(entry.identifier),
+			entry.negative ? "fewer" : "more");
+	}
+	buf_fini(&acl);
+	return helps;
+}
+
+/*
+ * Only Dovecot has rights that GETACL does not show. Without `acl_user` it
+ * answers with the proxy user's rights, and an ACL then names that user. What
+ * a group grants must end when the member leaves it.
+ */
+static bool may_grant(const struct comparison *comparison,
+		      const struct differences *diff,
+		      const struct directory_mailbox *mailbox, uint32_t rights)
+{
+	return diff->view->dovecot && !comparison->names_proxy_user &&
+	       differences_missing_group(diff, mailbox, rights).len == 0;
+}
+
+static void check_rights(struct comparison *comparison,
+			 struct differences *diff, struct folder *folder,
+			 const struct old_folder *old)
+{
+	const struct compared_user *user =
+		&comparison->users[comparison->users_done];
+	struct directory_mailbox mailbox = planned(comparison, diff, folder);
+	struct rights_change change =
+		differences_of_rights(diff, old, &mailbox);
+	const struct finding others = { .kind = FINDING_WIDER,
+					.severity = PULL_LOSS,
+					.folder = mailbox.name };
+
+	if (!old && change.gained && folder->altered) {
+		finding_set_add(diff->findings,
+				differences_finding(diff, FINDING_UNCHECKED,
+						    mailbox.name),
+				"is renamed, so the rights of %.*s are not "
+				"compared and the \\Seen flags not copied",
+				SLICE_FMT(user->name));
+		return;
+	}
+	if (change.lost && may_grant(comparison, diff, &mailbox, change.lost))
+		(void)correct(
+			comparison, diff, folder, old,
+			(struct acl_entry){ user->name, false, change.lost });
+	if (old && change.gained &&
+	    correct(comparison, diff, folder, old,
+		    (struct acl_entry){ user->name, true, change.gained }) &&
+	    !user->named && comparison->incomplete)
+		finding_set_add(
+			diff->findings, others,
+			"the old server restricts users whom its ACL does not "
+			"name, and not all users could be compared");
+	mailbox = planned(comparison, diff, folder);
+	differences_report_rights(diff, old, &mailbox, PULL_LOSS);
+	if (old)
+		differences_report_use(diff, old, &mailbox);
+}
+
+/* ---- \Seen ---- */
+
+static uint64_t count_unseen(const struct folder *folder)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < folder->messages.count; i++)
+		count += !(folder->messages.items[i].flags & MAILGROUP_SEEN);
+	return count;
+}
+
+static void check_seen(struct comparison *comparison, struct differences *diff,
+		       const struct folder *folder,
+		       const struct old_folder *old)
+{
+	const struct compared_user *user =
+		&comparison->users[comparison->users_done];
+	struct finding finding =
+		differences_finding(diff, FINDING_SEEN, old->name.text);
+
+	if (!comparison->seen_is_private &&
+	    old->exists == folder->messages.count)
+		comparison->seen_is_private =
+			old->unseen != count_unseen(folder);
+	if (!old->listed) {
+		pack_bytes(&comparison->hidden, user->name);
+		pack_bytes(&comparison->hidden, old->name.text);
+		pack_bytes(&comparison->hidden, old->raw.text);
+	}
+	finding.cure = "first run `murderctl user set USER --backend BACKEND` "
+		       "for each reader";
+	if (!user->has_record && old->unseen < old->exists &&
+	    !folder->shares_seen)
+		finding_set_add(diff->findings, finding,
+				"the \\Seen flags of %.*s are not copied: the "
+				"cluster does not know that user yet",
+				SLICE_FMT(user->name));
+}
+
+/* Dovecot does not tell whether \Seen is common, but it is by default. */
+void comparison_check_shared_seen(struct comparison *comparison)
+{
+	const struct migrator *migrator = comparison->migrator;
+	struct finding finding = { .kind = FINDING_SEEN };
+
+	if (migrator->request.shared_seen && comparison->seen_is_private) {
+		finding.cure = "leave out --shared-seen";
+		finding_set_add(&comparison->findings, finding,
+				"readers have their own \\Seen flags on the "
+				"old server, and get common ones here");
+	} else if (!migrator->request.shared_seen &&
+		   !comparison->seen_is_private &&
+		   pull_is_dovecot(migrator->pull) &&
+		   comparison->reader_count >
+			   (migrator->request.shared ? 1 : 0)) {
+		finding.cure = "use --shared-seen, unless Dovecot has a "
+			       "private index (INDEXPVT)";
+		finding_set_add(&comparison->findings, finding,
+				"\\Seen may be common to all readers on the "
+				"old server; here each reader gets a copy");
+	}
+}
+
+/* ---- quota ---- */
+
+/* A limit that was set for the user here stays. */
+static uint64_t carry_limit(uint64_t stored, uint64_t here, uint64_t old)
+{
+	if (stored != QUOTA_DEFAULT || old == QUOTA_UNLIMITED || old == here)
+		return stored;
+	return old == 0 ? QUOTA_ZERO : old;
+}
+
+static void check_quota(struct comparison *comparison, struct differences *diff)
+{
+	const struct migrator *migrator = comparison->migrator;
+	struct quota_limits old = differences_old_quota(diff);
+	struct directory_user_set set = { .name = migrator->user,
+					  .fields = DIRECTORY_USER_QUOTA };
+	struct directory_user user;
+	struct quota_limits here;
+
+	comparison->knows_quota = diff->view->has_quota;
+	if (migrator->request.shared)
+		return;
+	if (!directory_user_find(diff->txn, migrator->user, &user))
+		user = (struct directory_user){ 0 };
+	here = quota_of_user(diff->txn, &user);
+	set.quota_octets =
+		carry_limit(user.quota_octets, here.bytes, old.bytes);
+	set.quota_messages =
+		carry_limit(user.quota_messages, here.messages, old.messages);
+	if ((set.quota_octets != user.quota_octets ||
+	     set.quota_messages != user.quota_messages) &&
+	    node_feature_level(migrator->node) >= DIRECTORY_LEVEL_QUOTA) {
+		comparison->quota = set;
+		user.quota_octets = set.quota_octets;
+		user.quota_messages = set.quota_messages;
+		here = quota_of_user(diff->txn, &user);
+	}
+	differences_report_quota(diff, old, here);
+	differences_report_usage(diff, pull_report(migrator->pull, NULL, NULL),
+				 here);
+}
+
+/* ---- the view ---- */
+
+/* A reader in another domain may have another folder of the same name. */
+static const struct old_folder *find_same(const struct differences *diff,
+					  const struct folder *folder)
+{
+	struct slice name = buf_slice(&folder->name);
+	const struct old_folder *old = old_view_find(diff->view, name);
+
+	if (!old || (diff->view->cyrus && !old->listed &&
+		     !differences_can_name(diff, name)))
+		return NULL;
+	return old->uidvalidity == 0 ||
+			       old->uidvalidity == folder->staged.uidvalidity
+		       ? old
+		       : NULL;
+}
+
+static void check_owner(struct differences *diff, struct slice top)
+{
+	if (diff->view->only_tree)
+		return;
+	differences_report_nameless(diff);
+	differences_report_shared(diff);
+	if (!diff->view->has_acl && old_view_has_namespace(diff->view, top))
+		finding_set_add(
+			diff->findings,
+			(struct finding){ .kind = FINDING_UNCHECKED,
+					  .cure = "in Dovecot, enable the "
+						  "imap_acl plugin" },
+			"the old server does not offer the ACL extension, so "
+			"only the owner gets access");
+}
+
+void comparison_check_view(struct comparison *comparison, struct store_txn *txn)
+{
+	const struct migrator *migrator = comparison->migrator;
+	struct differences diff = {
+		.settings = migrator->node->settings,
+		.txn = txn,
+		.view = comparison->link.view,
+		.findings = &comparison->findings,
+	};
+	bool owner = names_is_owner(migrator->top, diff.view->source.user);
+	bool reads = false;
+
+	for (struct folder *it = comparison_next_folder(migrator->pull, NULL);
+	     it; it = comparison_next_folder(migrator->pull, it)) {
+		const struct old_folder *old = find_same(&diff, it);
+
+		if (old || !owner)
+			check_rights(comparison, &diff, it, old);
+		if (!old || owner)
+			continue;
+		/* In a Cyrus murder, clients already see this cluster's names.
+		 */
+		if (!migrator->located)
+			differences_report_name(&diff, old);
+		if (old->uidvalidity != 0) {
+			check_seen(comparison, &diff, it, old);
+			reads = true;
+		}
+	}
+	if (reads) {
+		comparison->reader_count++;
+		buf_add_slice(&comparison->readers, diff.view->source.user);
+		buf_add_octet(&comparison->readers, 0);
+	}
+	if (owner)
+		check_owner(&diff, migrator->top);
+	if (diff.view->with_quota)
+		check_quota(comparison, &diff);
+	differences_end(&diff);
+}

@@ -1,0 +1,104 @@
+/*
+ * The old server's quota roots against the one quota that a user has here.
+ */
+#include "base/units.h"
+#include "server/migrate/compare/differences.h"
+
+static const char *describe(struct differences *diff,
+			    struct quota_limits limits)
+{
+	struct buf text = { 0 };
+	const char *result;
+
+	if (limits.bytes != QUOTA_UNLIMITED)
+		units_format_size(limits.bytes, &text);
+	if (limits.messages != QUOTA_UNLIMITED)
+		buf_printf(&text, "%s%llu messages",
+			   text.len > 0 ? " and " : "",
+			   (unsigned long long)limits.messages);
+	result = arena_printf(&diff->arena, "%s",
+			      text.len > 0 ? buf_cstr(&text) : "unlimited");
+	buf_fini(&text);
+	return result;
+}
+
+/*
+ * Dovecot lists the user's root before that of a domain. Cyrus gives the root
+ * of the domain to a user who has none.
+ */
+static bool is_users_root(const struct old_view *view,
+			  const struct old_quota *quota)
+{
+	struct slice folder = quota->folder->name.text;
+
+	return quota == view->quotas && names_is_root(folder) &&
+	       names_is_owner(folder, view->source.user) &&
+	       (!view->cyrus ||
+		slice_eq_nocase(quota->root, SLICE_LIT("INBOX")) ||
+		slice_has_prefix(quota->root, SLICE_LIT("user")));
+}
+
+struct quota_limits differences_old_quota(struct differences *diff)
+{
+	struct quota_limits own = { QUOTA_UNLIMITED, QUOTA_UNLIMITED };
+
+	for (const struct old_quota *quota = diff->view->quotas; quota;
+	     quota = quota->next) {
+		const struct finding finding = {
+			.kind = FINDING_QUOTA,
+			.folder = quota->folder->name.text
+		};
+
+		if (is_users_root(diff->view, quota))
+			own = quota->limits;
+		else if (quota->limits.bytes != QUOTA_UNLIMITED ||
+			 quota->limits.messages != QUOTA_UNLIMITED)
+			finding_set_add(
+				diff->findings, finding,
+				"the quota root \"%.*s\" (%s) is not kept: "
+				"only users have a quota here, one each",
+				SLICE_FMT(quota->root),
+				describe(diff, quota->limits));
+	}
+	return own;
+}
+
+void differences_report_quota(struct differences *diff, struct quota_limits old,
+			      struct quota_limits here)
+{
+	struct finding finding =
+		differences_finding(diff, FINDING_QUOTA, SLICE_NONE);
+
+	finding.cure = "run `murderctl user set USER --quota SIZE`";
+	if (diff->view->quota_refused)
+		finding_set_add(diff->findings, finding,
+				"the old server refuses to show the quota; "
+				"here it is %s",
+				describe(diff, here));
+	else if (old.bytes / 1024 != here.bytes / 1024 ||
+		 old.messages != here.messages)
+		finding_set_add(
+			diff->findings, finding,
+			"the quota is %s here, and %s on the old server",
+			describe(diff, here),
+			diff->view->has_quota ? describe(diff, old)
+					      : "not shown");
+}
+
+/* The old server may not count all folders, or may count compressed sizes. */
+void differences_report_usage(struct differences *diff, struct pull_totals used,
+			      struct quota_limits here)
+{
+	struct finding finding =
+		differences_finding(diff, FINDING_QUOTA, SLICE_NONE);
+
+	finding.cure = "run `murderctl user set USER --quota SIZE`";
+	if (used.bytes >= here.bytes || used.messages >= here.messages)
+		finding_set_add(
+			diff->findings, finding,
+			"the mail (%s) fills the quota (%s), so no more is "
+			"accepted here",
+			describe(diff, (struct quota_limits){ used.bytes,
+							      used.messages }),
+			describe(diff, here));
+}

@@ -1,0 +1,153 @@
+/*
+ * The connection that reads a view: dial -> one pass -> LOGOUT -> done.
+ */
+#include "server/migrate/compare/view_link.h"
+
+#include "base/fault.h"
+#include "cluster/directory/user_lookup.h"
+#include "node/core/user_names.h"
+
+#define SILENCE_MS TUNED(migrate_silence_ms, (uint64_t)5 * 60 * 1000)
+
+bool view_read_directory(struct node *node, struct store_txn **txn_r)
+{
+	struct replica *replica = node_directory(node);
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+
+	return env && store_read_begin(env, txn_r) == ERR_NONE;
+}
+
+void view_respell(void *node, struct buf *name)
+{
+	const struct settings *settings = ((struct node *)node)->settings;
+	struct store_txn *txn;
+
+	if (!view_read_directory(node, &txn))
+		return;
+	directory_mailbox_resolve(txn, user_names_default_domain(settings),
+				  name);
+	store_end(&txn);
+}
+
+/* The first outcome counts. */
+static void end(struct view_link *link, enum err err, const char *why)
+{
+	if (link->ended)
+		return;
+	link->ended = true;
+	link->err = err;
+	buf_add_str(&link->why, why);
+}
+
+static void finish(struct task *task)
+{
+	struct view_link *link = container_of(task, struct view_link, task);
+	struct buf why = link->why;
+
+	link->why = (struct buf){ 0 };
+	pull_free(&link->pull);
+	link->done(link, link->err, buf_cstr(&why));
+	buf_fini(&why);
+}
+
+static void finish_later(struct view_link *link)
+{
+	task_post(io_loop_executor(link->node->main), &link->task, finish);
+}
+
+static void pass_done(struct pull_port *port, const char *error)
+{
+	end(container_of(port, struct view_link, port),
+	    error ? ERR_CANNOT : ERR_NONE, error ? error : "");
+}
+
+static void send_output(struct view_link *link)
+{
+	if (link->ended) {
+		io_stream_write(link->stream, SLICE_LIT("M0 LOGOUT\r\n"));
+		io_stream_close(link->stream);
+	} else if (pull_output(link->pull)->len > 0) {
+		io_stream_write_buf(link->stream, pull_output(link->pull));
+	}
+}
+
+static size_t take_input(struct io_stream *stream, struct slice in)
+{
+	struct view_link *link = io_stream_owner(stream);
+
+	if (!link->ended) {
+		(void)pull_feed(link->pull, in);
+		send_output(link);
+	}
+	return in.len;
+}
+
+static void stream_idle(struct io_stream *stream)
+{
+	io_stream_abort(stream, ERR_TIMEOUT);
+}
+
+static void stream_closed(struct io_stream *stream, enum err err)
+{
+	struct view_link *link = io_stream_owner(stream);
+
+	link->stream = NULL;
+	end(link, ERR_UNAVAILABLE, err_text(err ? err : ERR_CLOSED));
+	finish_later(link);
+}
+
+static void dialed(void *owner, const struct imap_dial_result *result)
+{
+	struct view_link *link = owner;
+	struct pull_config config = {
+		.top = link->top,
+		.user = link->view->source.user,
+		.cyrus = link->located,
+		.dry_run = true,
+		.respell = view_respell,
+		.respell_arg = link->node,
+	};
+
+	link->dial = NULL;
+	if (result->err) {
+		end(link, result->err == ERR_DENIED ? ERR_AUTH : result->err,
+		    imap_dial_reason(result));
+		finish_later(link);
+		return;
+	}
+	link->stream = result->stream;
+	io_stream_set_idle(link->stream, (uint32_t)SILENCE_MS);
+	user_names_view(link->node->settings, config.user, &config.view);
+	link->port.pass_done = pass_done;
+	link->pull = pull_new(&config, &link->port);
+	pull_connected(link->pull, result->capabilities);
+	old_view_read(link->view, link->pull);
+	send_output(link);
+}
+
+void view_link_start(struct view_link *link, struct imap_dial_options login)
+{
+	static const struct io_stream_ops ops = {
+		.input = take_input,
+		.idle = stream_idle,
+		.closed = stream_closed,
+	};
+
+	login.cluster = link->node->identity.cluster;
+	login.done = dialed;
+	login.ops = &ops;
+	login.owner = link;
+	link->ended = false;
+	link->dial = imap_dial_start(link->node->main, &login);
+}
+
+void view_link_stop(struct view_link *link)
+{
+	if (link->stream) {
+		io_stream_abort(link->stream, ERR_CANCELLED);
+	} else if (link->dial) {
+		imap_dial_cancel(&link->dial);
+		end(link, ERR_CANCELLED, err_text(ERR_CANCELLED));
+		finish_later(link);
+	}
+}

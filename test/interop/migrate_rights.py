@@ -1,0 +1,175 @@
+#!/usr/bin/env python3
+"""Rights, public folders and \\Seen flags in a migration from a real Dovecot."""
+
+import contextlib
+import random
+import sys
+
+import dovecot_server
+from interop import murder
+from murder import message, ok
+
+test = murder.Tests()
+ANN, BOB, CAT, DAN = ("ann@example.org", "bob@example.org", "cat@example.org",
+                      "dan@example.net")
+GROUPS = {ANN: [], BOB: ["one"], CAT: ["one", "two"], DAN: []}
+ANNS = f"Other Users/{ANN}/"
+COMMON = "namespace.shared_by_domain = false;"
+PRIVATE_SEEN = """
+namespace public {
+  location = maildir:/mnt/mail/public:INDEXPVT=~/public
+}
+namespace others {
+  location = maildir:%%h/Maildir:INDEXPVT=~/others/%%u
+}
+"""
+
+
+@contextlib.contextmanager
+def site(dovecot="", settings=""):
+    with dovecot_server.Dovecot(dovecot) as old, murder.Node(
+            settings='namespace.shared = "Shared";' + settings) as node:
+        for user, groups in GROUPS.items():
+            old.users[user] = (f"{user}:{{PLAIN}}{murder.PASSWORD % user}::::::"
+                               f"userdb_acl_groups={','.join(groups)}\n")
+        old.user()
+        old.register(node, "old", "--default")
+        for user, groups in GROUPS.items():
+            node.ctl("user", "set", user, "--backend", "old")
+            node.ctl("user", "passwd", user, stdin=murder.PASSWORD % user)
+            for group in groups:
+                node.ctl("acl-group", "add", group, user)
+        yield old, node
+        assert "Panic" not in old.log() and "user-not-found" not in old.log()
+
+
+def write_acl(old, folder, *lines):
+    path = old.folder / f"mail/{ANN}/Maildir/.{folder}/dovecot-acl"
+    path.write_text("".join(line + "\n" for line in lines))
+
+
+def rights(client, name):
+    status, words = client.myrights(f'"{name}"')
+    letters = words[0].decode().split()[-1] if status == "OK" else ""
+    return set(letters) - set('cdn"')
+
+
+def unseen(client, name):
+    ok(client.select(f'"{name}"', readonly=True))
+    return ok(client.search(None, "UNSEEN"))[0]
+
+
+def mark_read(client, name, number):
+    ok(client.select(f'"{name}"'))
+    ok(client.store(str(number), "+FLAGS", "\\Seen"))
+
+
+def fill(old, name):
+    ann = old.imap(ANN)
+    ok(ann.create(name))
+    for number in (1, 2, 3):
+        ok(ann.append(name, None, None, message(number)))
+    return ann
+
+
+def findings(node, *words, status=0):
+    found, answer = node.try_ctl("migrate", *words)
+    assert found == status, answer
+    return [one for tree in answer["migrations"] for one in tree["findings"]]
+
+
+def random_acl(rng):
+    names = ["anyone", "authenticated", "group=one", "group=two",
+             "group-override=two", f"user={BOB}", f"user={CAT}", f"user={DAN}"]
+    return [f"{name} {'' if name[0] == '-' else 'l'}"
+            + "".join(rng.sample("rswite", rng.randint(1, 4)))
+            for name in rng.sample(names * 2 + ["-" + one for one in names], 4)]
+
+
+@test
+def no_random_acl_gets_wider_and_each_loss_is_reported():
+    rng = random.Random(1)
+    acls = {f"f{number}": random_acl(rng) for number in range(150)}
+    with site() as (old, node):
+        ann = old.imap(ANN)
+        for name, acl in acls.items():
+            ok(ann.create(name))
+            write_acl(old, name, *acl)
+        found = findings(node, "user", "--all", "--jobs", "1")
+        # The translation alone protects users who are not compared.
+        assert not [one for one in found if "a negative entry" in one["text"]]
+        losses = {(one["user"], one["folder"].split(".")[-1])
+                  for one in found if one["kind"] == "narrower-rights"}
+        for user in (BOB, CAT, DAN):
+            clients = old.imap(user), node.imap(user)
+            for name, acl in acls.items():
+                before, after = (rights(one, ANNS + name) for one in clients)
+                assert after <= before, (user, acl, before, after)
+                assert (after < before) == ((user, name) in losses), (
+                    user, acl, before, after)
+                assert after == before or GROUPS[user], (user, acl)
+
+
+@test
+def a_global_acl_keeps_its_effect():
+    with site("plugin {\n acl = vfile:/mnt/global\n}") as (old, node):
+        (old.folder / "global").write_text("")
+        ann = old.imap(ANN)
+        for name in ("Audit", "Spam", "Team", "Kept"):
+            ok(ann.create(name))
+        ok(ann.setacl("Team", BOB, "lrwte"))
+        (old.folder / "global").write_text(
+            f"*Audit user={CAT} lr\n"
+            "Spam authenticated lrwstipekxa\n"  # only the owner has this name
+            f"Other*/Team user={BOB} lr\n"      # and only others have this one
+            "Kept owner lrs\n")
+        error, = (one for one in findings(node, "user", ANN, status=1)
+                  if one["loss"])
+        assert f"{ANN} gains the rights kxa " in error["text"], error
+        findings(node, "user", "--all", "--accept-wider-rights")
+        assert rights(node.imap(ANN), "Kept") == set("lrskxa")
+        assert rights(node.imap(CAT), ANNS + "Audit") == set("lr")
+        assert rights(node.imap(BOB), ANNS + "Team") == set("lr")
+        assert not rights(node.imap(BOB), ANNS + "Spam")
+
+
+@test
+def public_folders_stay_common_to_all_domains():
+    with site(PRIVATE_SEEN, COMMON) as (old, node):
+        fill(old, "Shared/News")
+        for number, user in enumerate((BOB, DAN), 1):
+            mark_read(old.imap(user), "Shared/News", number)
+            ok(old.imap(user).subscribe("Shared/News"))
+        assert "migrate shared News" in str(findings(node, "user", "--all"))
+        assert not findings(node, "shared", "News", "--user", ANN)
+        assert unseen(node.imap(BOB), "Shared/News") == b"2 3"
+        assert unseen(node.imap(DAN), "Shared/News") == b"1 3"
+        assert b"Shared/News" in b" ".join(ok(node.imap(DAN).list()))
+        assert not findings(node, "verify", "--all")
+
+
+@test
+def a_public_folder_does_not_vanish_for_another_domain():
+    with site(PRIVATE_SEEN) as (old, node):
+        mark_read(fill(old, "Shared/News"), "Shared/News", 3)
+        findings(node, "user", "--all")
+        error, = findings(node, "shared", "News", "--user", ANN, status=1)
+        assert error["user"] == DAN and "shared_by_domain" in error["cure"]
+        findings(node, "shared", "News", "--user", ANN, "--accept-loss")
+        assert unseen(node.imap(ANN), "Shared/News") == b"1 2"
+
+
+@test
+def a_group_member_keeps_seen_flags_in_a_folder_that_is_not_listed():
+    with site(PRIVATE_SEEN) as (old, node):
+        fill(old, "Team")
+        write_acl(old, "Team", "group=one lrs")
+        mark_read(old.imap(BOB), ANNS + "Team", 2)
+        assert "does not list it" in str(findings(node, "user", "--all"))
+        assert unseen(node.imap(BOB), ANNS + "Team") == b"1 3"
+
+
+if reason := dovecot_server.missing():
+    print("ok all # SKIP " + reason)
+    sys.exit()
+test.run()
