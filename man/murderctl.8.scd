@@ -857,14 +857,17 @@ These commands are refused for a user on a foreign backend.
 	500 KiB of the file _message_, and print the actions. Nothing is stored or
 	sent, and earlier vacation replies and duplicates are not considered. The
 	envelope sender defaults to the message's Return-Path or From, and the
-	recipient to the user's address. The exit status is 1 if a script fails.
+	recipient to the user's address. The exit status is 1 if a script fails,
+	skips a rule, or needs more of the message.
 
 *sieve import* _user_ _dir_
 	Store the scripts of a stopped Dovecot or Cyrus, and activate the one that
-	was active. _dir_ is a Dovecot home or its _sieve_ directory, the user's
+	was active. _dir_ is a Dovecot home, its directory of scripts, the active
+	script itself, the user's
 	directory in Cyrus's _sievedir_, or since Cyrus 3.6 the directory of the
-	user's mailbox _#sieve_. A script that does not compile is stored with a
-	warning.
+	user's mailbox _#sieve_. A script with a rule that does not work here is
+	stored with a warning. The exit status is 1 if the active script is marked
+	but cannot be found.
 
 ## Search index
 
@@ -890,7 +893,7 @@ These commands concern the node that they run on. See *search.index* in
 
 ## Outgoing mail
 
-Redirects, vacation replies and reject notices of Sieve scripts wait in a queue
+Redirects, vacation replies, notifications and reject notices of Sieve scripts wait in a queue
 until *smtp.relay* takes them. These commands work on any node.
 
 *queue list*

@@ -309,7 +309,8 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 	first copy, or 0 if a script has left none.
 
 *event=sieve*
-	A script has taken the *action* _discard_, _redirect_, _vacation_ or _reject_.
+	A script has taken the *action* _discard_, _redirect_, _vacation_, _notify_
+	or _reject_.
 	*to* is the recipient of the mail that was queued. *skipped* says why no
 	vacation reply is sent.
 

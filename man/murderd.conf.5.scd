@@ -501,7 +501,55 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 
 *sieve.max_redirects*
 	The addresses to which one message may be redirected. Range: 0 (*redirect*
-	is an error) to 32. Default: 4.
+	is an error, and *notify* sends nothing) to 32. Default: 4.
+
+*sieve.default_script*
+	The file of a script that runs for users without an active one. Default:
+	none.
+
+*sieve.create_folders*
+	With true, *fileinto* creates a missing folder, as if it had *:create*. With
+	false, the message is kept instead. Default: false.
+
+*sieve.subscribe_folders*
+	Subscribe the user to folders that a script creates. Default: true.
+
+*sieve.redirect_sender*
+	The envelope sender of redirects: "sender" (the original one), "recipient"
+	(the envelope recipient), "user" (the user's own address), "postmaster",
+	"empty", or an address. An empty sender stays empty. Default: "sender".
+
+*sieve.vacation_sender*
+	The same for vacation replies, without "sender". Default: "empty".
+
+*sieve.notify_sender*
+	The same for notifications, without "sender". Default: "user".
+
+*sieve.spam_header*
+	Where *spamtest* finds the score: the name of a header field, or "Name:
+	regex", whose first group is the score. A score is a number, or a row of
+	equal characters that counts by its length. Default: none.
+
+*sieve.spam_max*
+	The score from which *spamtest* gives 10: a number in quotes, or a field in
+	the form of *sieve.spam_header*. Default: "10".
+
+*sieve.spam_values*
+	For a field with words instead of scores: up to 8 results with their texts,
+	such as [ "1=No", "10=Yes" ]. Default: none.
+
+*sieve.virus_header*
+	Like *sieve.spam_header*, for *virustest*. Default: none.
+
+*sieve.virus_max*
+	The score from which *virustest* gives 5. Default: "5".
+
+*sieve.virus_values*
+	Like *sieve.spam_values*, with results up to 5. Default: none.
+
+*sieve.protected_headers*
+	Header fields that scripts can neither add nor delete: up to 8 strings, in
+	which spaces separate names. Subject cannot be protected. Default: none.
 
 *sieve.postmaster*
 	The From address of reject notices. Default: _postmaster@_ and *hostname*.

@@ -80,6 +80,7 @@ src_cmd_libcmd_a_SOURCES += \
 src_cmd_libcmd_a_SOURCES += \
 	src/cmd/pop3/import_uidls.c src/cmd/pop3/import_uidls.h \
 	src/cmd/scripts/ctl_sieve.c src/cmd/scripts/ctl_sieve.h \
+	src/cmd/scripts/script_files.c src/cmd/scripts/script_files.h \
 	src/cmd/scripts/sieve_import.c
 
 include $(srcdir)/src/cmd/backup/local.mk

@@ -48,6 +48,7 @@ struct mime_parser {
 	size_t arena_before; /* octets that others had taken of it */
 	struct mime_part *root;
 	unsigned parts;
+	bool limited;
 
 	struct mime_frame frames[MIME_DEPTH_MAX];
 	unsigned depth;      /* frames in use */
@@ -142,6 +143,8 @@ static void mime_field_end(struct mime_parser *p)
 	if (p->field.len > 0 &&
 	    mail_header_split(buf_slice(&p->field), &field)) {
 		mail_content_add(&p->content, &field);
+		p->limited |= mail_params_may_overflow(field.value) &&
+			      mail_content_wants(field.name);
 		if (p->envelope.env)
 			mail_envelope_add(&p->envelope, &field);
 	}
@@ -156,6 +159,14 @@ static bool mime_wants(const struct mime_parser *p, struct slice line)
 		return false;
 	return mail_content_wants(field.name) ||
 	       (p->envelope.env && mail_envelope_wants(field.name));
+}
+
+static bool mime_boundary_too_long(const struct mime_part *part)
+{
+	const struct mail_param *boundary =
+		mail_param_find(&part->params, SLICE_LIT("boundary"));
+
+	return boundary && boundary->value.len > MIME_BOUNDARY_MAX;
 }
 
 /*
@@ -175,6 +186,7 @@ static void mime_header_end(struct mime_parser *p, uint64_t body,
 	mime_field_end(p);
 	if (p->envelope.env)
 		top->part->envelope = mail_envelope_finish(&p->envelope);
+	p->limited |= !may_open || mime_boundary_too_long(top->part);
 	mail_content_finish(&p->content, in_digest, may_open, &top->boundary);
 	top->part->body_begin = body;
 	top->lines_before = lines;
@@ -451,6 +463,11 @@ struct mime_part *mime_parser_finish(struct mime_parser *parser)
 	mime_end(parser, 0, parser->begin, parser->lines);
 	MUST(parser->boundaries == 0);
 	return parser->root;
+}
+
+bool mime_parser_is_limited(const struct mime_parser *parser)
+{
+	return parser->limited || mime_full(parser);
 }
 
 void mime_parser_free(struct mime_parser **parserp)

@@ -124,6 +124,9 @@ size_t mime_parser_memory(const struct mime_parser *parser);
 /* End of the message: its root. Nothing may be fed afterwards. */
 struct mime_part *mime_parser_finish(struct mime_parser *parser);
 
+/* A limit may have hidden parts, or what their headers say. */
+bool mime_parser_is_limited(const struct mime_parser *parser);
+
 /* Allowed at any time; the parts stay with the arena. */
 void mime_parser_free(struct mime_parser **parserp);
 

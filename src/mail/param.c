@@ -29,6 +29,17 @@ struct param_parser {
 	unsigned count;
 };
 
+bool mail_params_may_overflow(struct slice value)
+{
+	size_t separators = 0;
+
+	if (value.len < MAIL_PARAM_MAX)
+		return false;
+	for (size_t i = 0; i < value.len; i++)
+		separators += value.data[i] == ';';
+	return separators >= MAIL_PARAM_MAX;
+}
+
 const struct mail_param *mail_param_find(const struct mail_params *params,
 					 struct slice name)
 {

@@ -33,6 +33,9 @@ struct mail_params {
 	uint32_t count;
 };
 
+/* The value of a field may have more parameters than are read. */
+bool mail_params_may_overflow(struct slice value);
+
 /* The first one of that name (ASCII letters in any case), or NULL. */
 const struct mail_param *mail_param_find(const struct mail_params *params,
 					 struct slice name);

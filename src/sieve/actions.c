@@ -8,12 +8,14 @@
 #include "sieve/run.h"
 #include "sieve/text.h"
 
-/* For each byte that the result keeps until the end. */
-#define RETAIN_WORK 50
-
-static struct sieve_action *action_at(const struct sieve_run *run, size_t i)
+bool sieve_stage_has(const struct sieve_run *run, enum sieve_action_kind kind)
 {
-	return (struct sieve_action *)(void *)run->actions.data + i;
+	for (size_t i = run->stage.first_action; i < sieve_action_count(run);
+	     i++) {
+		if (sieve_action_at(run, i)->kind == kind)
+			return true;
+	}
+	return false;
 }
 
 size_t sieve_actions_of_kind(const struct sieve_run *run,
@@ -22,7 +24,7 @@ size_t sieve_actions_of_kind(const struct sieve_run *run,
 	size_t count = 0;
 
 	for (size_t i = 0; i < sieve_action_count(run); i++)
-		count += action_at(run, i)->kind == kind;
+		count += sieve_action_at(run, i)->kind == kind;
 	return count;
 }
 
@@ -31,10 +33,11 @@ static struct sieve_action action_here(struct sieve_run *run,
 {
 	struct slice name = run->frame->script->name;
 
-	sieve_spend(run,
-		    RETAIN_WORK * (name.len + sizeof(struct sieve_action)));
+	sieve_spend(run, SIEVE_RETAIN_WORK *
+				 (name.len + sizeof(struct sieve_action)));
 	return (struct sieve_action){ .kind = kind,
 				      .script = sieve_retain(run, name),
+				      .header = sieve_edited_header(run),
 				      .line = run->line };
 }
 
@@ -49,7 +52,7 @@ struct sieve_action *sieve_action_add(struct sieve_run *run,
 	if (!sieve_running(run))
 		return NULL;
 	buf_add(&run->actions, &action, sizeof(action));
-	return action_at(run, sieve_action_count(run) - 1);
+	return sieve_action_at(run, sieve_action_count(run) - 1);
 }
 
 /* Begins an action that delivers the message. */
@@ -81,7 +84,7 @@ static struct sieve_action *find_store(const struct sieve_run *run,
 				       const struct sieve_store *store)
 {
 	for (size_t i = 0; i < sieve_action_count(run); i++) {
-		struct sieve_action *action = action_at(run, i);
+		struct sieve_action *action = sieve_action_at(run, i);
 
 		if (action->kind == SIEVE_STORE &&
 		    slice_eq(target(run, &action->store), target(run, store)) &&
@@ -109,6 +112,7 @@ static void file_into(struct sieve_run *run, const struct sieve_node *node,
 	store.special_use =
 		sieve_expand_option(run, node, SIEVE_TAG_SPECIALUSE);
 	store.create = sieve_has(node, SIEVE_TAG_CREATE);
+	store.own_only = run->doubtful;
 	if (!sieve_mailbox_name_valid(store.mailbox))
 		sieve_fail(run,
 			   "fileinto: \"%.*s\" is not a valid mailbox name",
@@ -118,8 +122,8 @@ static void file_into(struct sieve_run *run, const struct sieve_node *node,
 		sieve_fail(run,
 			   "fileinto: \"%.*s\" is not a special-use attribute",
 			   SIEVE_QUOTE(store.special_use));
-	if (!sieve_spend(run, RETAIN_WORK * (store.mailbox.len +
-					     store.special_use.len)))
+	if (!sieve_spend(run, SIEVE_RETAIN_WORK * (store.mailbox.len +
+						   store.special_use.len)))
 		return;
 	if (stage->kept && store.special_use.len == 0 &&
 	    slice_eq(target(run, &stage->keep.store), target(run, &store)))
@@ -133,7 +137,7 @@ static void file_into(struct sieve_run *run, const struct sieve_node *node,
 		action = sieve_action_add(run, SIEVE_STORE);
 		if (action != NULL)
 			action->store = store;
-	} else if (action >= action_at(run, stage->first_action)) {
+	} else if (action >= sieve_action_at(run, stage->first_action)) {
 		/* What an earlier script has filed stays as it is. */
 		take_flags(&action->store, &store);
 		action->store.create |= store.create;
@@ -166,6 +170,7 @@ void sieve_final_keep(struct sieve_run *run)
 
 	if (!stage->kept) {
 		stage->keep = (struct sieve_action){ .kind = SIEVE_STORE,
+						     .header = run->retained,
 						     .store.keep = true };
 		stage->keep_position = sieve_action_count(run);
 		sieve_store_flags(run, NULL, &stage->keep.store);
@@ -181,7 +186,7 @@ void sieve_final_keep(struct sieve_run *run)
 	}
 	buf_add(&run->actions, &stage->keep, sizeof(stage->keep));
 
-	struct sieve_action *place = action_at(run, stage->keep_position);
+	struct sieve_action *place = sieve_action_at(run, stage->keep_position);
 
 	memmove(place + 1, place, after * sizeof(*place));
 	*place = stage->keep;
@@ -205,14 +210,16 @@ void sieve_redirect(struct sieve_run *run, const struct sieve_node *node)
 	struct slice given = sieve_expand(run, node->args[0].items);
 	struct slice address;
 
-	if (!sieve_address_extract(given, &address))
+	if (run->doubtful)
+		return;
+	if (!sieve_address_parse(given, &run->scratch, &address))
 		sieve_fail(run, "redirect: \"%.*s\" is not a valid address",
 			   SIEVE_QUOTE(given));
-	if (!sieve_spend(run, RETAIN_WORK * given.len) ||
+	if (!sieve_spend(run, SIEVE_RETAIN_WORK * given.len) ||
 	    !begin_delivery(run, node))
 		return;
 	for (size_t i = 0; i < sieve_action_count(run); i++) {
-		const struct sieve_action *other = action_at(run, i);
+		const struct sieve_action *other = sieve_action_at(run, i);
 
 		if (other->kind == SIEVE_REDIRECT &&
 		    same_address(other->redirect.address, address))
@@ -239,11 +246,14 @@ void sieve_reject(struct sieve_run *run, const struct sieve_node *node)
 	const char *name = sieve_ops[node->op].name;
 	struct slice reason = sieve_expand(run, node->args[0].items);
 
+	if (run->doubtful || stage->skipped)
+		return;
 	if (stage->rejected)
 		sieve_fail(run, "%s: the message is already rejected", name);
 	if (stage->vacation)
 		sieve_fail(run, "%s cannot be combined with vacation", name);
-	if (stage->kept || sieve_action_count(run) > stage->first_action)
+	if (stage->kept || sieve_stage_has(run, SIEVE_STORE) ||
+	    sieve_stage_has(run, SIEVE_REDIRECT))
 		sieve_fail(
 			run,
 			"%s cannot be combined with keep, fileinto or redirect",

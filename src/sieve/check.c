@@ -4,6 +4,7 @@
  */
 #include "sieve/compiler.h"
 #include "sieve/date.h"
+#include "sieve/mailto.h"
 #include "sieve/text.h"
 
 /* Each constant string of the list is valid; else it "is not `what`". */
@@ -35,7 +36,11 @@ static bool check_option(struct sieve_compiler *c,
 
 static bool is_address(struct slice text)
 {
-	return sieve_address_extract(text, &text);
+	struct arena arena = { 0 };
+	bool valid = sieve_address_parse(text, &arena, &text);
+
+	arena_fini(&arena);
+	return valid;
 }
 
 /* Editors write an empty :from for "the default". */
@@ -69,10 +74,30 @@ static bool is_script_name(struct slice text)
 	       slice_find(text, '/') == text.len;
 }
 
+static void note_recent(struct sieve_compiler *c, uint32_t line)
+{
+	if (c->script->recent_line == 0)
+		c->script->recent_line = line;
+}
+
+static void enable(struct sieve_compiler *c, size_t extension, uint32_t line)
+{
+	c->extensions |= SIEVE_BIT(extension);
+	if (extension == SIEVE_EXT_OLD_FLAGS)
+		c->extensions |= SIEVE_BIT(SIEVE_EXT_FLAGS);
+	if (extension == SIEVE_EXT_VACATION_SECONDS)
+		c->extensions |= SIEVE_BIT(SIEVE_EXT_VACATION);
+	if (extension == SIEVE_EXT_SPAMTESTPLUS)
+		c->extensions |= SIEVE_BIT(SIEVE_EXT_SPAMTEST);
+	if (extension >= SIEVE_EXT_EDITHEADER)
+		note_recent(c, line);
+}
+
+/* A tolerant compiler minds an unknown extension only where it is used. */
 static bool check_require(struct sieve_compiler *c,
 			  const struct sieve_node *node)
 {
-	if (c->past_require)
+	if (c->past_require && !c->tolerant)
 		return sieve_refuse(
 			c, node->line,
 			"require must come before all other commands");
@@ -82,17 +107,40 @@ static bool check_require(struct sieve_compiler *c,
 			sieve_lookup(name->text, sieve_extension_names,
 				     SIEVE_EXTENSION_COUNT);
 
-		if (extension == SIEVE_EXTENSION_COUNT)
+		if (extension < SIEVE_EXTENSION_COUNT)
+			enable(c, extension, name->line);
+		else if (!c->tolerant)
 			return sieve_refuse(c, name->line,
 					    "require: the extension \"%.*s\" "
 					    "is not supported",
 					    SIEVE_QUOTE(name->text));
-		c->extensions |= SIEVE_BIT(extension);
 	}
-	if (sieve_enabled(c, SIEVE_EXT_OLD_FLAGS))
-		c->extensions |= SIEVE_BIT(SIEVE_EXT_FLAGS);
-	if (sieve_enabled(c, SIEVE_EXT_VACATION_SECONDS))
-		c->extensions |= SIEVE_BIT(SIEVE_EXT_VACATION);
+	return true;
+}
+
+/* RFC 5463 section 4. The result is known at once. */
+static bool check_ihave(struct sieve_compiler *c, struct sieve_node *node)
+{
+	node->number = 1;
+	for (size_t i = 0; i < node->args[0].count; i++) {
+		const struct sieve_string *name = &node->args[0].items[i];
+		size_t extension =
+			sieve_lookup(name->text, sieve_extension_names,
+				     SIEVE_EXTENSION_COUNT);
+
+		if (name->pieces != NULL)
+			return sieve_refuse(
+				c, name->line,
+				"ihave: a name cannot contain variables");
+		if (extension == SIEVE_EXTENSION_COUNT)
+			node->number = 0;
+		else if (extension == SIEVE_EXT_VARIABLES ||
+			 extension == SIEVE_EXT_ENCODED)
+			node->number &= c->extensions >> extension;
+		else
+			enable(c, extension, name->line);
+	}
+	c->guarded |= node->number == 0;
 	return true;
 }
 
@@ -114,7 +162,8 @@ static bool check_comparator(struct sieve_compiler *c, struct sieve_node *node)
 	const struct sieve_string *name = option->list.items;
 	size_t found = sieve_lookup(name->text, names, ARRAY_LEN(names));
 
-	if (found == ARRAY_LEN(names))
+	c->unknown_name = found == ARRAY_LEN(names);
+	if (c->unknown_name)
 		return sieve_refuse(c, name->line,
 				    "unknown comparator \"%.*s\"",
 				    SIEVE_QUOTE(name->text));
@@ -214,10 +263,20 @@ static bool check_variables(struct sieve_compiler *c, struct sieve_node *node)
 
 static bool check_date(struct sieve_compiler *c, const struct sieve_node *node)
 {
-	return check_option(c, node, SIEVE_TAG_ZONE, is_zone,
-			    "a time zone such as +0100") &&
-	       check_each(c, node, &node->args[node->op == SIEVE_OP_DATE],
-			  sieve_date_part_valid, "a part of a date");
+	if (!check_option(c, node, SIEVE_TAG_ZONE, is_zone,
+			  "a time zone such as +0100") &&
+	    !sieve_tolerate(c, "the local zone is used"))
+		return false;
+	return check_each(c, node, &node->args[node->op == SIEVE_OP_DATE],
+			  sieve_date_part_valid, "a part of a date") ||
+	       sieve_tolerate(c, "the test is false");
+}
+
+static bool check_from(struct sieve_compiler *c, const struct sieve_node *node)
+{
+	return check_option(c, node, SIEVE_TAG_FROM, is_from,
+			    "a valid address for :from") ||
+	       sieve_tolerate(c, "the user's address is used");
 }
 
 static bool check_vacation(struct sieve_compiler *c,
@@ -227,8 +286,7 @@ static bool check_vacation(struct sieve_compiler *c,
 	    !sieve_check_enabled(c, node->line, SIEVE_EXT_VACATION_SECONDS,
 				 ":seconds"))
 		return false;
-	return check_option(c, node, SIEVE_TAG_FROM, is_from,
-			    "a valid address for :from");
+	return check_from(c, node);
 }
 
 static bool check_include(struct sieve_compiler *c,
@@ -240,6 +298,92 @@ static bool check_include(struct sieve_compiler *c,
 				    "contain variables");
 	return check_each(c, node, &node->args[0], is_script_name,
 			  "a valid script name");
+}
+
+static bool check_redirect(struct sieve_compiler *c,
+			   const struct sieve_node *node)
+{
+	const struct sieve_string *given = node->args[0].items;
+	struct slice address;
+
+	if (given->pieces == NULL &&
+	    !sieve_address_extract(given->text, &address))
+		note_recent(c, given->line);
+	return check_each(c, node, &node->args[0], is_address,
+			  "a valid address");
+}
+
+static bool is_importance(struct slice text)
+{
+	return text.len == 1 && sieve_among(text.data[0], "123");
+}
+
+static bool is_old_method(struct slice text)
+{
+	return sieve_mailto_is_named(text) || sieve_mailto_valid(text);
+}
+
+/* The command of the draft has no positional argument. */
+static bool check_notify(struct sieve_compiler *c,
+			 const struct sieve_node *node)
+{
+	const struct sieve_option *method =
+		sieve_option(node, SIEVE_TAG_METHOD);
+
+	if (!check_from(c, node) || !check_option(c, node, SIEVE_TAG_IMPORTANCE,
+						  is_importance, "1, 2 or 3"))
+		return false;
+	if (node->args[0].count > 0)
+		return sieve_check_enabled(c, node->line, SIEVE_EXT_ENOTIFY,
+					   "notify") &&
+		       check_each(c, node, &node->args[0], sieve_mailto_valid,
+				  "a valid mailto: URI");
+	if (!sieve_has(node, SIEVE_TAG_OPTIONS) &&
+	    (method == NULL || sieve_mailto_is_named(method->list.items->text)))
+		return sieve_refuse(c, node->line,
+				    "notify: the recipient is missing");
+	return sieve_check_enabled(c, node->line, SIEVE_EXT_OLD_NOTIFY,
+				   "notify without a URI") &&
+	       check_option(c, node, SIEVE_TAG_METHOD, is_old_method,
+			    "the method \"mailto\"") &&
+	       check_option(c, node, SIEVE_TAG_OPTIONS, is_address,
+			    "a valid address");
+}
+
+static bool check_mime(struct sieve_compiler *c, const struct sieve_node *node)
+{
+	if (sieve_has(node, SIEVE_TAG_ANYCHILD))
+		c->script->needs |= SIEVE_NEEDS_BODY;
+	if (sieve_has(node, SIEVE_TAG_MIME))
+		return sieve_check_enabled(c, node->line, SIEVE_EXT_MIME,
+					   ":mime");
+	for (enum sieve_tag tag = 0; tag < SIEVE_TAGS; tag++) {
+		if (sieve_has(node, tag) &&
+		    sieve_tags[tag].extension == SIEVE_EXT_MIME)
+			return sieve_refuse(c, node->line, ":%s needs :mime",
+					    sieve_tags[tag].name);
+	}
+	return true;
+}
+
+/* break and extracttext: finds the loop that they refer to. */
+static bool check_in_loop(struct sieve_compiler *c, struct sieve_node *node)
+{
+	const struct sieve_option *wanted = sieve_option(node, SIEVE_TAG_NAME);
+
+	for (size_t i = c->loop_count; i > 0; i--) {
+		const struct sieve_option *name =
+			sieve_option(c->loops[i - 1], SIEVE_TAG_NAME);
+
+		node->number++;
+		if (wanted == NULL ||
+		    (name != NULL && slice_eq(name->list.items->text,
+					      wanted->list.items->text)))
+			return true;
+	}
+	return sieve_refuse(c, node->line, "%s is not inside a foreverypart%s",
+			    sieve_ops[node->op].name,
+			    wanted != NULL ? " of that name" : "");
 }
 
 static bool check_arguments(struct sieve_compiler *c, struct sieve_node *node)
@@ -258,8 +402,22 @@ static bool check_arguments(struct sieve_compiler *c, struct sieve_node *node)
 		return check_each(c, node, &node->args[1],
 				  sieve_special_use_valid, use);
 	case SIEVE_OP_REDIRECT:
-		return check_each(c, node, &node->args[0], is_address,
-				  "a valid address");
+		return check_redirect(c, node);
+	case SIEVE_OP_NOTIFY:
+		return check_notify(c, node);
+	case SIEVE_OP_IHAVE:
+		return check_ihave(c, node);
+	case SIEVE_OP_ADDHEADER:
+	case SIEVE_OP_DELETEHEADER:
+		return check_each(c, node, &node->args[0],
+				  sieve_field_name_valid, "a valid field name");
+	case SIEVE_OP_HEADER:
+	case SIEVE_OP_ADDRESS:
+	case SIEVE_OP_EXISTS:
+		return check_mime(c, node);
+	case SIEVE_OP_BREAK:
+	case SIEVE_OP_EXTRACTTEXT:
+		return check_in_loop(c, node) && check_variables(c, node);
 	case SIEVE_OP_VACATION:
 		return check_vacation(c, node);
 	case SIEVE_OP_INCLUDE:
@@ -290,6 +448,12 @@ bool sieve_check(struct sieve_compiler *c, struct sieve_node *node)
 {
 	static const unsigned needs[SIEVE_OPS] = {
 		[SIEVE_OP_BODY] = SIEVE_NEEDS_BODY,
+		[SIEVE_OP_FOREVERYPART] = SIEVE_NEEDS_BODY,
+		[SIEVE_OP_NOTIFY] = SIEVE_NEEDS_BODY, /* for $text$ */
+		[SIEVE_OP_METADATA] = SIEVE_NEEDS_MAILBOXES,
+		[SIEVE_OP_METADATAEXISTS] = SIEVE_NEEDS_MAILBOXES,
+		[SIEVE_OP_SERVERMETADATA] = SIEVE_NEEDS_MAILBOXES,
+		[SIEVE_OP_SERVERMETADATAEXISTS] = SIEVE_NEEDS_MAILBOXES,
 		[SIEVE_OP_INCLUDE] = SIEVE_NEEDS_INCLUDE,
 		[SIEVE_OP_MAILBOXEXISTS] = SIEVE_NEEDS_MAILBOXES,
 		[SIEVE_OP_SPECIALUSE_EXISTS] = SIEVE_NEEDS_MAILBOXES,

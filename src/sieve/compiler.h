@@ -38,6 +38,12 @@ struct sieve_compiler {
 
 	uint64_t extensions; /* SIEVE_BIT of each that is required */
 	bool past_require;
+	bool tolerant;
+	bool guarded;      /* an "ihave" so far is false */
+	bool unknown_name; /* the error is one that an extension could explain
+			    */
+	const struct sieve_node *loops[SIEVE_NESTING_MAX]; /* that are open */
+	size_t loop_count;
 	struct sieve_variable variables[SIEVE_VARIABLES_MAX];
 	size_t variable_count;
 };
@@ -53,6 +59,26 @@ bool sieve_refuse(struct sieve_compiler *c, uint32_t line, const char *fmt, ...)
 	printf_like(3, 4);
 bool sieve_exceed(struct sieve_compiler *c, uint32_t line, const char *fmt, ...)
 	printf_like(3, 4);
+
+/* A place to which the parser can go back. Its token is a word. */
+struct sieve_mark {
+	struct slice rest;
+	uint32_t line;
+	struct sieve_token token;
+};
+
+/*
+ * After an error in an argument that a run can do without. True if the compiler
+ * is tolerant: the error has become a warning, which ends with `effect`.
+ */
+bool sieve_tolerate(struct sieve_compiler *c, const char *effect);
+
+/*
+ * After an error in the command or test at `start`: passes all of it, and
+ * returns a bad node in its place. NULL: the error stands.
+ */
+struct sieve_node *sieve_recover(struct sieve_compiler *c,
+				 const struct sieve_mark *start, bool test);
 
 /* The script is still within SIEVE_COMPILED_MAX. */
 bool sieve_check_memory(struct sieve_compiler *c);

@@ -1,16 +1,18 @@
 /*
- * Vacation replies and reject notices.
+ * Vacation replies, notifications and reject notices.
  *
- * Text reaches a header only through add_unstructured, add_mailboxes, add_ids
+ * Text reaches a header only through sieve_add_field, add_mailboxes, add_ids
  * and add_atom, which pass no control characters and bound their lines. Text
  * in a body is quoted-printable unless it is plain, so it cannot contain the
  * boundary, which starts with "=_".
  */
 #include "base/base64.h"
 #include "base/unicode.h"
+#include "mail/decode.h"
 #include "mail/header.h"
 #include "mail/mime.h"
-#include "sieve/run.h"
+#include "sieve/mailto.h"
+#include "sieve/parts.h"
 #include "sieve/text.h"
 
 #define LINE_WANTED 76
@@ -22,6 +24,8 @@
 #define REFERENCES_MAX 20
 #define RETURNED_HEADER_MAX 6144
 #define REPLY_TEXT_MAX 400
+#define REASON_MAX 4096
+#define BASE64_LINE_BYTES 57
 #define BOUNDARY "=_reject"
 
 /* Header fields */
@@ -73,20 +77,40 @@ static void add_folded(struct slice text, size_t column, struct buf *out)
 	}
 }
 
+static bool has_long_line(struct slice text)
+{
+	while (text.len > 0) {
+		struct slice line = slice_cut(&text, '\n');
+
+		slice_cut_end(&line, '\r');
+		if (line.len > LINE_BYTES_MAX)
+			return true;
+	}
+	return false;
+}
+
+void sieve_add_field(struct slice name, struct slice text, struct buf *out)
+{
+	struct buf clean = { 0 };
+	size_t start = out->len;
+
+	add_clean(text, &clean);
+	text = slice_trim(buf_slice(&clean));
+	buf_printf(out, "%.*s: ", SLICE_FMT(name));
+	add_folded(text, name.len + 1, out);
+	if (!ascii_only(text) ||
+	    has_long_line(slice_from(buf_slice(out), start))) {
+		out->len = start + name.len + strlen(": ");
+		add_encoded_words(text, out);
+	}
+	buf_add_str(out, "\r\n");
+	buf_fini(&clean);
+}
+
 static void add_unstructured(const char *name, struct slice text,
 			     struct buf *out)
 {
-	struct buf clean = { 0 };
-
-	add_clean(sieve_cut(text, PHRASE_MAX), &clean);
-	text = slice_trim(buf_slice(&clean));
-	buf_printf(out, "%s: ", name);
-	if (ascii_only(text))
-		add_folded(text, strlen(name) + 1, out);
-	else
-		add_encoded_words(text, out);
-	buf_add_str(out, "\r\n");
-	buf_fini(&clean);
+	sieve_add_field(slice_str(name), sieve_cut(text, PHRASE_MAX), out);
 }
 
 /* `name` is printable. */
@@ -195,6 +219,17 @@ static bool message_id(const struct sieve_message *message, struct slice *id_r)
 	return next_id(&value, id_r);
 }
 
+static void add_date_and_id(const struct sieve_reply_env *env, struct buf *out)
+{
+	buf_add_str(out, "Date: ");
+	mail_date_format(env->now, out);
+	buf_add_str(out, "\r\nMessage-ID: <");
+	add_atom(env->unique, "sieve", out);
+	buf_add_octet(out, '@');
+	add_atom(env->host, "localhost", out);
+	buf_add_str(out, ">\r\n");
+}
+
 /* The fields that both kinds of reply have, apart from From and Subject. */
 static void add_reply_fields(struct slice to,
 			     const struct sieve_message *message,
@@ -205,13 +240,7 @@ static void add_reply_fields(struct slice to,
 
 	if (sieve_address_valid(to))
 		buf_printf(out, "To: <%.*s>\r\n", SLICE_FMT(to));
-	buf_add_str(out, "Date: ");
-	mail_date_format(env->now, out);
-	buf_add_str(out, "\r\nMessage-ID: <");
-	add_atom(env->unique, "sieve", out);
-	buf_add_octet(out, '@');
-	add_atom(env->host, "localhost", out);
-	buf_add_str(out, ">\r\n");
+	add_date_and_id(env, out);
 	if (message_id(message, &id)) {
 		buf_printf(out, "In-Reply-To: <%.*s>\r\nReferences: ",
 			   SLICE_FMT(id));
@@ -329,15 +358,73 @@ static void add_lines(struct slice text, struct buf *out)
 	while (text.len > 0) {
 		struct slice line = next_line(&text);
 
-		for (size_t i = 0; i < line.len; i++) {
-			uint8_t c = line.data[i];
+		do {
+			struct slice piece = sieve_cut(line, LINE_BYTES_MAX);
 
-			if (i > 0 && i % LINE_BYTES_MAX == 0)
-				buf_add_str(out, "\r\n");
-			buf_add_octet(out, c == 0 || c == '\r' ? ' ' : c);
-		}
-		buf_add_str(out, "\r\n");
+			for (size_t i = 0; i < piece.len; i++) {
+				uint8_t c = piece.data[i];
+
+				buf_add_octet(out,
+					      c == 0 || c == '\r' ? ' ' : c);
+			}
+			buf_add_str(out, "\r\n");
+			line = slice_from(line, piece.len);
+		} while (line.len > 0);
 	}
+}
+
+/* Appends a leaf of `entity` in base64, without the last line end. */
+static void add_recoded(struct slice entity, const struct mime_part *part,
+			struct buf *out)
+{
+	struct slice rest = slice_from(slice_first(entity, part->body_end),
+				       part->header_begin);
+	struct mail_decoder decoder = { 0 };
+	struct mail_header_field field;
+	struct buf bytes = { 0 };
+
+	while (mail_header_next(&rest, &field)) {
+		if (!slice_eq_nocase(field.name,
+				     SLICE_LIT("Content-Transfer-Encoding")))
+			buf_add_slice(out, field.whole);
+	}
+	buf_add_str(out, "Content-Transfer-Encoding: base64\r\n");
+	mail_decoder_init(&decoder, mail_encoding_of(part->encoding));
+	mail_decoder_feed(&decoder, rest, &bytes);
+	mail_decoder_finish(&decoder, &bytes);
+	mail_decoder_fini(&decoder);
+	for (rest = buf_slice(&bytes); rest.len > 0;
+	     rest = slice_from(rest, BASE64_LINE_BYTES)) {
+		buf_add_str(out, "\r\n");
+		base64_encode(slice_first(rest, BASE64_LINE_BYTES), out);
+	}
+	buf_fini(&bytes);
+}
+
+/* As add_lines for a MIME entity, but a part with a long line is encoded. */
+static void add_parts(struct slice entity, struct buf *out)
+{
+	struct arena arena = { 0 };
+	struct buf text = { 0 };
+	size_t done = 0;
+
+	for (const struct mime_part *part = mime_parse(entity, &arena);
+	     part != NULL; part = sieve_part_next(part, NULL)) {
+		if (part->kind != MIME_LEAF ||
+		    !has_long_line(
+			    slice_from(slice_first(entity, part->body_end),
+				       part->body_begin)))
+			continue;
+		buf_add_slice(&text, slice_from(slice_first(entity,
+							    part->header_begin),
+						done));
+		add_recoded(entity, part, &text);
+		done = part->body_end;
+	}
+	buf_add_slice(&text, slice_from(entity, done));
+	add_lines(buf_slice(&text), out);
+	buf_fini(&text);
+	arena_fini(&arena);
 }
 
 /* The reason of :mime. Only its Content- fields are used, if they are ASCII. */
@@ -345,6 +432,8 @@ static void add_entity(struct slice entity, struct buf *out)
 {
 	struct mail_header_field field;
 	struct slice rest = entity;
+	struct buf whole = { 0 };
+	size_t start = out->len;
 	bool typed = false;
 	bool encoded = false;
 
@@ -366,7 +455,11 @@ static void add_entity(struct slice entity, struct buf *out)
 	if (!encoded && !ascii_only(rest))
 		buf_add_str(out, "Content-Transfer-Encoding: 8bit\r\n");
 	buf_add_str(out, "\r\n");
-	add_lines(rest, out);
+	buf_add_slice(&whole, slice_from(buf_slice(out), start));
+	buf_add_slice(&whole, rest);
+	out->len = start;
+	add_parts(buf_slice(&whole), out);
+	buf_fini(&whole);
 }
 
 void sieve_compose_vacation(const struct sieve_vacation *vacation,
@@ -384,6 +477,67 @@ void sieve_compose_vacation(const struct sieve_vacation *vacation,
 		add_entity(vacation->reason, out);
 	else
 		add_text_part(vacation->reason, out);
+}
+
+/* Notifications */
+
+static void add_recipients(const struct sieve_mailto *mailto, bool copy,
+			   struct buf *out)
+{
+	const char *before = copy ? "Cc:" : "To:";
+	size_t start = out->len;
+
+	for (size_t i = 0; i < mailto->recipient_count; i++) {
+		if (mailto->recipients[i].copy != copy)
+			continue;
+		buf_printf(out, "%s <%.*s>", before,
+			   SLICE_FMT(mailto->recipients[i].address));
+		before = ",\r\n";
+	}
+	if (out->len > start)
+		buf_add_str(out, "\r\n");
+}
+
+void sieve_compose_notify(const struct sieve_notify *notify, struct slice owner,
+			  const struct sieve_message *message,
+			  const struct sieve_reply_env *env, struct buf *out)
+{
+	static const char *const importances[] = { "High", "Normal", "Low" };
+	struct arena arena = { 0 };
+	struct sieve_mailto mailto;
+
+	(void)sieve_mailto_parse(notify->uri, &arena, &mailto);
+	if (notify->subject.data != NULL)
+		mailto.subject = notify->subject;
+	if (notify->body.data != NULL)
+		mailto.body = notify->body;
+	if (!add_mailboxes("From", notify->from, out) &&
+	    !add_mailboxes("From", owner, out))
+		add_postmaster(env, out);
+	add_recipients(&mailto, false, out);
+	add_recipients(&mailto, true, out);
+	if (mailto.subject.data != NULL)
+		add_unstructured("Subject", mailto.subject, out);
+	else
+		add_derived_subject(message, "Notification: ",
+				    "Notification: (no subject)", out);
+	add_date_and_id(env, out);
+	buf_add_str(out, "Auto-Submitted: auto-notified");
+	if (sieve_address_valid(owner) && owner.data[0] != '"')
+		buf_printf(out, "; owner-email=\"%.*s\"", SLICE_FMT(owner));
+	buf_printf(out,
+		   "\r\nPrecedence: bulk\r\nImportance: %s\r\n"
+		   "X-Priority: %u\r\nMIME-Version: 1.0\r\n",
+		   importances[notify->importance - 1],
+		   2 * notify->importance - 1);
+	for (size_t i = 0; i < mailto.field_count; i++)
+		sieve_add_field(mailto.fields[i].name, mailto.fields[i].value,
+				out);
+	add_text_part(mailto.body.data != NULL
+			      ? sieve_cut(mailto.body, SIEVE_NOTIFY_TEXT_MAX)
+			      : SLICE_LIT("A new message has arrived."),
+		      out);
+	arena_fini(&arena);
 }
 
 /* Rejection */
@@ -453,7 +607,7 @@ bool sieve_compose_reject(const struct sieve_reject *reject,
 	add_clean(message->recipient, &text);
 	buf_add_str(&text,
 		    "> was rejected by the recipient's mail filter:\r\n\r\n");
-	buf_add_slice(&text, sieve_cut(reject->reason, SIEVE_VALUE_MAX));
+	buf_add_slice(&text, sieve_cut(reject->reason, REASON_MAX));
 	add_text_part(buf_slice(&text), out);
 	buf_fini(&text);
 	buf_add_str(out, "\r\n--" BOUNDARY "\r\n");

@@ -66,6 +66,10 @@ static void describe_action(const struct sieve_action *action, struct buf *out)
 	case SIEVE_VACATION:
 		describe_vacation(&action->vacation, out);
 		break;
+	case SIEVE_NOTIFY:
+		buf_printf(out, "send a notification to <%.*s>",
+			   SLICE_FMT(action->notify.recipient));
+		break;
 	}
 }
 
@@ -82,6 +86,11 @@ void sieve_describe(const struct sieve_result *result, struct buf *out)
 {
 	bool discarded = true;
 
+	if (result->skipped) {
+		buf_printf(out, "warning: %s", result->skipped_error.text);
+		add_place(result->skipped_script, result->skipped_error.line,
+			  out);
+	}
 	if (result->failed) {
 		buf_printf(out, "error: %s", result->error.text);
 		add_place(result->failed_script, result->error.line, out);
@@ -90,11 +99,14 @@ void sieve_describe(const struct sieve_result *result, struct buf *out)
 		const struct sieve_action *action = &result->actions[i];
 
 		describe_action(action, out);
+		if (action->header.len > 0 && sieve_delivers(action))
+			buf_add_str(out, ", with an edited header");
 		if (action->line > 0)
 			add_place(action->script, action->line, out);
 		else
 			buf_add_str(out, " (implicit)\n");
-		discarded &= action->kind == SIEVE_VACATION;
+		discarded &= action->kind == SIEVE_VACATION ||
+			     action->kind == SIEVE_NOTIFY;
 	}
 	if (discarded)
 		buf_add_str(out, "discard\n");

@@ -10,32 +10,73 @@
 #include "sieve/text.h"
 
 #define FIELD_WORK 50
+#define NAME_WORK 500  /* for each byte, which may cost a look-up */
 #define DECODE_WORK 40 /* for each byte */
+
+void sieve_header_set(struct sieve_header *header, struct slice text)
+{
+	header->text = text;
+	header->indexed = false;
+	buf_clear(&header->fields);
+	arena_clear(&header->arena);
+}
+
+void sieve_header_fini(struct sieve_header *header)
+{
+	buf_fini(&header->fields);
+	buf_fini(&header->storage);
+	arena_fini(&header->arena);
+}
+
+bool sieve_header_measure(struct sieve_run *run)
+{
+	struct slice start = slice_first(run->message->header, MIME_HEADER_MAX);
+	struct slice rest = start;
+
+	if (run->measured)
+		return sieve_running(run);
+	while (rest.len > 0 && !run->has_body) {
+		run->has_body = slice_has_prefix(rest, SLICE_LIT("\n")) ||
+				slice_has_prefix(rest, SLICE_LIT("\r\n"));
+		slice_cut(&rest, '\n');
+	}
+	if (!run->has_body && run->message->size > start.len)
+		sieve_fail(run,
+			   "the header of the message is larger than %zu bytes",
+			   start.len);
+	run->measured = true;
+	run->result->header_size = start.len - rest.len;
+	sieve_header_set(&run->top, slice_first(start, start.len - rest.len));
+	return sieve_spend(run, run->top.text.len);
+}
 
 /* An index that the budget cut short is not used: the run has halted. */
 static void index_header(struct sieve_run *run)
 {
-	struct slice rest = slice_first(run->message->header, MIME_HEADER_MAX);
+	struct slice rest = run->header->text;
 	struct mail_header_field field;
 
-	run->indexed = true;
+	run->header->indexed = true;
 	while (mail_header_next(&rest, &field) &&
 	       sieve_spend(run, FIELD_WORK + field.whole.len)) {
 		struct sieve_field entry = { .name = field.name,
-					     .raw = field.value };
+					     .raw = field.value,
+					     .whole = field.whole };
 
-		buf_add(&run->fields, &entry, sizeof(entry));
+		buf_add(&run->header->fields, &entry, sizeof(entry));
 	}
 }
 
 struct sieve_field *sieve_field_next(struct sieve_run *run, struct slice name,
 				     struct sieve_field *field)
 {
-	if (!run->indexed)
+	if (!sieve_header_measure(run))
+		return NULL;
+	if (!run->header->indexed)
 		index_header(run);
 
-	struct sieve_field *fields = (void *)run->fields.data;
-	size_t count = run->fields.len / sizeof(*fields);
+	struct sieve_field *fields = (void *)run->header->fields.data;
+	size_t count = run->header->fields.len / sizeof(*fields);
 
 	if (!sieve_spend(run, field == NULL ? 2 * count : 1))
 		return NULL;
@@ -84,6 +125,27 @@ static bool is_plain(struct slice value)
 	return value.len > 0;
 }
 
+static size_t count_words(struct slice text)
+{
+	size_t count = 0;
+
+	for (size_t i = 1; i < text.len; i++)
+		count += text.data[i - 1] == '=' && text.data[i] == '?';
+	return count;
+}
+
+void sieve_check_decoded(struct sieve_run *run, const struct sieve_field *field,
+			 struct slice decoded)
+{
+	if (count_words(decoded) > 0 &&
+	    (decoded.len > MAIL_WORD_MAX ||
+	     count_words(field->raw) > MAIL_WORD_CHARSETS_MAX))
+		sieve_fail(run,
+			   "the field %.*s has encoded words that are too long "
+			   "or too many to decode",
+			   SIEVE_QUOTE(field->name));
+}
+
 struct slice sieve_field_text(struct sieve_run *run, struct sieve_field *field)
 {
 	if (field->text.data != NULL)
@@ -96,64 +158,64 @@ struct slice sieve_field_text(struct sieve_run *run, struct sieve_field *field)
 			return SLICE_LIT("");
 		buf_clear(&run->text);
 		sieve_decode_value(value, &run->charsets, &run->text);
-		value = arena_slice(&run->arena,
+		sieve_check_decoded(run, field, buf_slice(&run->text));
+		value = arena_slice(&run->header->arena,
 				    slice_trim(buf_slice(&run->text)));
 	}
 	field->text = value;
 	return value;
 }
 
-/*
- * "Jane Doe jane@example.org" is no address (RFC 5228 section 2.7.4), but the
- * parser, which is made for showing fields, would make one of it.
- */
-static bool is_bare_words(struct slice value)
-{
-	bool gap = false;
-	bool found = false;
-	uint8_t last = '@';
-
-	for (size_t i = 0; i < value.len; i++) {
-		uint8_t c = value.data[i];
-
-		if (sieve_among(c, "<\"(:,"))
-			return false;
-		if (!mail_lex_is_blank(c)) {
-			found |= gap && !sieve_among(last, "@.") &&
-				 !sieve_among(c, "@.");
-			last = c;
-		}
-		gap = mail_lex_is_blank(c);
-	}
-	return found;
-}
-
 const struct mail_address *sieve_field_addresses(struct sieve_run *run,
 						 struct sieve_field *field)
 {
 	if (!field->parsed && sieve_spend(run, DECODE_WORK * field->raw.len)) {
+		size_t count = 0;
+
 		field->parsed = true;
-		if (!is_bare_words(field->raw))
-			mail_address_parse(field->raw, &run->arena,
+		if (!sieve_is_bare_words(field->raw))
+			mail_address_parse(field->raw, &run->header->arena,
 					   &field->addresses);
+		for (const struct mail_address *a = field->addresses; a != NULL;
+		     a = a->next)
+			count++;
+		if (count >= MAIL_ADDRESSES_MAX)
+			sieve_fail(
+				run, "the field %.*s has %d addresses or more",
+				SIEVE_QUOTE(field->name), MAIL_ADDRESSES_MAX);
 	}
 	return field->addresses;
 }
 
-struct slice sieve_split_detail(const struct sieve_run *run, struct slice local,
-				struct slice *detail_r)
+bool sieve_is_separator(const struct sieve_run *run, uint8_t c)
 {
-	struct slice separators = run->env->separators.len > 0
-					  ? run->env->separators
-					  : SLICE_LIT("+");
+	struct slice set = run->env->separators;
 
-	for (size_t i = 0; i < local.len; i++) {
-		if (slice_find(separators, local.data[i]) < separators.len) {
-			*detail_r =
-				slice_of(local.data + i + 1, local.len - i - 1);
-			return slice_first(local, i);
-		}
+	return set.len > 0 ? slice_find(set, c) < set.len : c == '+';
+}
+
+size_t sieve_name_length(struct sieve_run *run, struct slice local,
+			 struct slice domain)
+{
+	if (run->host->name_length == NULL ||
+	    !sieve_spend(run, NAME_WORK * local.len))
+		return 0;
+	return run->host->name_length(run->env->arg, local, domain);
+}
+
+struct slice sieve_split_detail(struct sieve_run *run, struct slice local,
+				struct slice domain, struct slice *detail_r)
+{
+	size_t len = 0;
+
+	while (len < local.len && !sieve_is_separator(run, local.data[len]))
+		len++;
+	if (len < local.len) {
+		size_t known = sieve_name_length(run, local, domain);
+
+		if (known > len)
+			len = known;
 	}
-	*detail_r = SLICE_NONE;
-	return local;
+	*detail_r = len < local.len ? slice_from(local, len + 1) : SLICE_NONE;
+	return slice_first(local, len);
 }

@@ -55,10 +55,13 @@ static void add_flags(struct sieve_run *run, struct buf *set,
 	sieve_spend(run, 20 * words.len);
 	while (sieve_running(run) && next_word(&words, &flag)) {
 		if (!normalize(&flag) ||
-		    set->len + 1 + flag.len > SIEVE_VALUE_MAX ||
+
 		    has_word(run, buf_slice(set), flag) ||
 		    has_word(run, except, flag))
 			continue;
+		if (set->len + 1 + flag.len > SIEVE_FLAGS_MAX)
+			sieve_fail(run, "the flags are longer than %d bytes",
+				   SIEVE_FLAGS_MAX);
 		if (set->len > 0)
 			buf_add_octet(set, ' ');
 		buf_add_slice(set, flag);

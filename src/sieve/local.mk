@@ -12,14 +12,23 @@ src_sieve_libsieve_a_SOURCES = \
 	src/sieve/date.c src/sieve/date.h \
 	src/sieve/describe.c \
 	src/sieve/duplicate.c \
+	src/sieve/editheader.c \
+	src/sieve/environment.c \
 	src/sieve/fields.c \
 	src/sieve/flags.c \
+	src/sieve/forecast.c \
 	src/sieve/html.c src/sieve/html.h \
 	src/sieve/lexer.c \
+	src/sieve/mailto.c src/sieve/mailto.h \
 	src/sieve/matcher.c \
+	src/sieve/mime_fields.c \
+	src/sieve/notify.c \
 	src/sieve/parser.c \
+	src/sieve/parts.c src/sieve/parts.h \
+	src/sieve/recover.c \
 	src/sieve/regex.c src/sieve/regex.h \
 	src/sieve/run.c src/sieve/run.h \
+	src/sieve/scanner.c \
 	src/sieve/script.c src/sieve/script.h \
 	src/sieve/sieve.h \
 	src/sieve/syntax.c src/sieve/syntax.h \

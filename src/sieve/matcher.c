@@ -60,7 +60,7 @@ static bool match_key(struct sieve_matcher *matcher, struct slice value,
 	struct slice key = matcher->keys.items[i];
 	/* RFC 5173 section 6: "body" sets no match variables. */
 	bool capture = run->frame->script->match_variables &&
-		       node->op != SIEVE_OP_BODY;
+		       node->op != SIEVE_OP_BODY && sieve_ops[node->op].test;
 	struct sieve_captures captures;
 	bool hit;
 

@@ -42,7 +42,9 @@ bool sieve_check_memory(struct sieve_compiler *c)
 bool sieve_check_enabled(struct sieve_compiler *c, uint32_t line,
 			 enum sieve_extension extension, const char *what)
 {
+	/* Without "variables", the strings so far were read as plain text. */
 	return sieve_enabled(c, extension) ||
+	       (c->tolerant && extension != SIEVE_EXT_VARIABLES) ||
 	       sieve_refuse(c, line, "%s needs require \"%s\"", what,
 			    sieve_extension_names[extension]);
 }
@@ -119,7 +121,8 @@ static bool check_tag(struct sieve_compiler *c, const struct sieve_node *node,
 	const struct sieve_op_syntax *op = &sieve_ops[node->op];
 	uint32_t line = c->token.line;
 
-	if (tag == SIEVE_TAGS || (op->tags & SIEVE_BIT(tag)) == 0)
+	c->unknown_name = tag == SIEVE_TAGS || (op->tags & SIEVE_BIT(tag)) == 0;
+	if (c->unknown_name)
 		return sieve_refuse(c, line, "%s: unknown argument :%.*s",
 				    op->name, SIEVE_QUOTE(c->token.text));
 
@@ -134,7 +137,7 @@ static bool check_tag(struct sieve_compiler *c, const struct sieve_node *node,
 			c, line, "%s: :%s cannot be combined with :%s",
 			op->name, syntax->name,
 			sieve_tags[__builtin_ctzll(conflicts)].name);
-	return sieve_enabled(c, syntax->extension) ||
+	return sieve_enabled(c, syntax->extension) || c->tolerant ||
 	       sieve_refuse(c, line, ":%s needs require \"%s\"", syntax->name,
 			    sieve_extension_names[syntax->extension]);
 }
@@ -178,33 +181,47 @@ static bool parse_one_or_two(struct sieve_compiler *c, struct sieve_node *node)
 	return parse_value(c, 'L', op->name, &node->args[1], &node->number);
 }
 
-static bool parse_arguments(struct sieve_compiler *c, struct sieve_node *node)
+static bool parse_tags(struct sieve_compiler *c, struct sieve_node *node)
 {
-	const struct sieve_op_syntax *op = &sieve_ops[node->op];
-
 	while (c->token.kind == SIEVE_TOKEN_TAG) {
 		if (!parse_tag(c, node))
-			return false;
-	}
-	if (sieve_among((uint8_t)op->args[0], "sl"))
-		return parse_one_or_two(c, node);
-	for (size_t i = 0; op->args[i] != '\0'; i++) {
-		if (!parse_value(c, op->args[i], op->name, &node->args[i],
-				 &node->number))
 			return false;
 	}
 	return true;
 }
 
+static bool parse_arguments(struct sieve_compiler *c, struct sieve_node *node)
+{
+	const struct sieve_op_syntax *op = &sieve_ops[node->op];
+
+	if (!parse_tags(c, node))
+		return false;
+	if (sieve_among((uint8_t)op->args[0], "sl") && op->args[1] != '\0')
+		return parse_one_or_two(c, node);
+	for (size_t i = 0; op->args[i] != '\0'; i++) {
+		uint8_t type = (uint8_t)op->args[i];
+
+		if (sieve_among(type, "sl") && c->token.kind != '[' &&
+		    c->token.kind != SIEVE_TOKEN_STRING)
+			break;
+		if (!parse_value(c, sieve_upper(type), op->name, &node->args[i],
+				 &node->number))
+			return false;
+	}
+	/* Its priority follows the key. */
+	return node->op != SIEVE_OP_DENOTIFY || parse_tags(c, node);
+}
+
 /* Commands and tests */
 
 /* The name and the arguments of a command or a test; NULL after an error. */
-static struct sieve_node *parse_head(struct sieve_compiler *c, bool test)
+static struct sieve_node *parse_known_head(struct sieve_compiler *c, bool test)
 {
 	const char *kind = test ? "test" : "command";
 	enum sieve_op op = sieve_op_find(c->token.text);
 	uint32_t line = c->token.line;
 
+	c->unknown_name = op == SIEVE_OPS;
 	if (op == SIEVE_OPS) {
 		sieve_refuse(c, line, "unknown %s \"%.*s\"", kind,
 			     SIEVE_QUOTE(c->token.text));
@@ -227,6 +244,14 @@ static struct sieve_node *parse_head(struct sieve_compiler *c, bool test)
 	    sieve_check_memory(c))
 		return node;
 	return NULL;
+}
+
+static struct sieve_node *parse_head(struct sieve_compiler *c, bool test)
+{
+	const struct sieve_mark start = { c->rest, c->line, c->token };
+	struct sieve_node *node = parse_known_head(c, test);
+
+	return node != NULL ? node : sieve_recover(c, &start, test);
 }
 
 /* The test or the list of tests of `owner`, if it takes any. */
@@ -273,9 +298,13 @@ static bool parse_block(struct sieve_compiler *c, struct sieve_node *node,
 		return sieve_exceed(c, node->line,
 				    "blocks are nested more than %d deep",
 				    SIEVE_NESTING_MAX);
+	if (node->op == SIEVE_OP_FOREVERYPART)
+		c->loops[c->loop_count++] = node;
 	if (!take(c, '{', "\"{\"", name) ||
 	    !parse_commands(c, &node->block, depth + 1))
 		return false;
+	if (node->op == SIEVE_OP_FOREVERYPART)
+		c->loop_count--;
 	if (c->token.kind == SIEVE_TOKEN_END)
 		return sieve_refuse(c, node->line,
 				    "%s: the block is not closed with \"}\"",
@@ -288,6 +317,8 @@ static bool parse_semicolon(struct sieve_compiler *c,
 {
 	const char *name = sieve_ops[node->op].name;
 
+	if (node->op == SIEVE_OP_BAD_COMMAND)
+		return true; /* sieve_recover has passed it */
 	if (c->token.kind != ';' && c->token.line > c->previous_line)
 		return sieve_refuse(c, c->previous_line, "%s: \";\" is missing",
 				    name);
@@ -345,15 +376,16 @@ static bool parse_script(struct sieve_compiler *c)
 	return true;
 }
 
-enum err sieve_compile(struct slice name, struct slice source,
-		       struct sieve_script **script_r,
-		       struct sieve_error *error_r)
+static enum err compile(struct slice name, struct slice source, bool tolerant,
+			struct sieve_script **script_r,
+			struct sieve_error *error_r)
 {
 	struct sieve_compiler c = {
 		.script = mem_zalloc(1, sizeof(struct sieve_script)),
 		.error = error_r,
 		.rest = source,
 		.line = 1,
+		.tolerant = tolerant,
 		.extensions = SIEVE_BIT(SIEVE_EXT_CORE) |
 			      SIEVE_BIT(SIEVE_EXT_CASEMAP),
 	};
@@ -368,4 +400,18 @@ enum err sieve_compile(struct slice name, struct slice source,
 	buf_fini(&c.items);
 	*script_r = c.script;
 	return c.err;
+}
+
+enum err sieve_compile(struct slice name, struct slice source,
+		       struct sieve_script **script_r,
+		       struct sieve_error *error_r)
+{
+	return compile(name, source, false, script_r, error_r);
+}
+
+enum err sieve_compile_tolerant(struct slice name, struct slice source,
+				struct sieve_script **script_r,
+				struct sieve_error *error_r)
+{
+	return compile(name, source, true, script_r, error_r);
 }

@@ -21,6 +21,7 @@
 #define CALLOUT_WORK 24
 #define MATCH_WORK 300
 #define DFA_WORKSPACE 200 /* ints; the DFA's step is quadratic in them */
+#define DFA_WORKSPACE_MAX 102400
 #define NO_ATOM SIZE_MAX
 
 struct sieve_regex {
@@ -351,11 +352,31 @@ static void take_captures(const struct search *search, int count,
 					   ends[1] - ends[0]);
 }
 
+/* As pcre2_dfa_match, with as much workspace as it needs. */
+static int match_dfa(struct search *search, size_t start)
+{
+	int result = PCRE2_ERROR_DFA_WSSIZE;
+
+	for (size_t size = DFA_WORKSPACE;
+	     size <= DFA_WORKSPACE_MAX && result == PCRE2_ERROR_DFA_WSSIZE;
+	     size *= 2) {
+		int *workspace = mem_zalloc(size, sizeof(*workspace));
+
+		search->step_work = search->regex->step_work + size;
+		result = pcre2_dfa_match(search->regex->code,
+					 search->value.data, search->value.len,
+					 start, PCRE2_ANCHORED, search->data,
+					 search->context, workspace, size);
+		mem_free(workspace);
+	}
+	return result;
+}
+
 /*
  * PCRE2 takes the first alternative that matches, and POSIX the longest. The
- * DFA matcher finds where that ends, but does not capture.
+ * DFA matcher finds where that ends, but does not capture. False: a limit.
  */
-static void prefer_longest(struct search *search,
+static bool prefer_longest(struct search *search,
 			   struct sieve_captures *captures)
 {
 	const PCRE2_SIZE *ends = pcre2_get_ovector_pointer(search->data);
@@ -363,16 +384,14 @@ static void prefer_longest(struct search *search,
 	struct slice value = search->value;
 	size_t start = ends[0];
 	size_t end = ends[1];
-	int workspace[DFA_WORKSPACE];
 
 	if (end == value.len)
-		return;
-	search->step_work += DFA_WORKSPACE;
-	if (pcre2_dfa_match(code, value.data, value.len, start, PCRE2_ANCHORED,
-			    search->data, search->context, workspace,
-			    DFA_WORKSPACE) < 0 ||
-	    ends[1] <= end)
-		return;
+		return true;
+
+	int found = match_dfa(search, start);
+
+	if (found < 0 || ends[1] <= end)
+		return found >= PCRE2_ERROR_NOMATCH;
 
 	uint32_t options = PCRE2_ANCHORED | PCRE2_ENDANCHORED |
 			   (ends[1] < value.len ? PCRE2_NOTEOL : 0);
@@ -381,6 +400,7 @@ static void prefer_longest(struct search *search,
 
 	if (count >= 0)
 		take_captures(search, count, captures);
+	return count >= PCRE2_ERROR_NOMATCH;
 }
 
 enum err sieve_regex_match(const struct sieve_regex *regex, struct slice value,
@@ -410,8 +430,8 @@ enum err sieve_regex_match(const struct sieve_regex *regex, struct slice value,
 
 	if (count >= 0 && captures_r != NULL) {
 		take_captures(&search, count, captures_r);
-		if (regex->alternatives)
-			prefer_longest(&search, captures_r);
+		if (regex->alternatives && !prefer_longest(&search, captures_r))
+			count = PCRE2_ERROR_HEAPLIMIT;
 	}
 	pcre2_match_data_free(search.data);
 	pcre2_match_context_free(search.context);

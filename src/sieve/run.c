@@ -4,6 +4,7 @@
 #include "sieve/run.h"
 
 #include "base/panic.h"
+#include "sieve/parts.h"
 
 #define COMMAND_WORK 20
 #define INCLUDE_WORK 5000
@@ -21,6 +22,34 @@ void sieve_fail(struct sieve_run *run, const char *fmt, ...)
 	va_start(args, fmt);
 	sieve_error_set(&run->result->error, run->line, fmt, args);
 	va_end(args);
+}
+
+void sieve_skip(struct sieve_run *run, const char *fmt, ...)
+{
+	struct sieve_result *result = run->result;
+	va_list args;
+
+	if (result->skipped || !sieve_running(run))
+		return;
+	result->skipped = true;
+	result->skipped_script = sieve_retain(run, run->frame->script->name);
+	va_start(args, fmt);
+	sieve_error_set(&result->skipped_error, run->line, fmt, args);
+	va_end(args);
+}
+
+void sieve_run_bad(struct sieve_run *run, const struct sieve_node *node)
+{
+	struct slice reason = node->args[0].items->text;
+
+	if (node->number == SIEVE_BAD_FAIL)
+		sieve_fail(run, "%.*s", SLICE_FMT(reason));
+	sieve_skip(run, "%.*s; the rule is skipped", SLICE_FMT(reason));
+	if (node->op == SIEVE_OP_BAD_TEST)
+		run->undecided = true;
+	else if (node->number != SIEVE_BAD_SEND)
+		run->stage.skipped = true;
+	run->doubtful |= node->number == SIEVE_BAD_STEERS;
 }
 
 bool sieve_host_ok(struct sieve_run *run, enum err err)
@@ -138,6 +167,39 @@ static void run_include(struct sieve_run *run, const struct sieve_node *node)
 
 /* Commands */
 
+/* RFC 5703 section 3: an inner loop visits what the outer one's part holds. */
+static void run_loop(struct sieve_run *run, const struct sieve_node *node)
+{
+	const struct mime_part *outer = run->part;
+
+	run->part = outer != NULL ? outer->child : sieve_parts(run);
+	while (run->part != NULL && sieve_spend(run, COMMAND_WORK)) {
+		run_block(run, node->block);
+		run->part = sieve_part_next(run->part, outer);
+	}
+	run->part = outer;
+	if (run->state == SIEVE_BREAKING && --run->breaks == 0)
+		run->state = SIEVE_RUNNING;
+}
+
+static void run_jump(struct sieve_run *run, const struct sieve_node *node)
+{
+	if (node->op == SIEVE_OP_BREAK) {
+		run->state = SIEVE_BREAKING;
+		run->breaks = node->number;
+	} else {
+		run->state = node->op == SIEVE_OP_STOP ? SIEVE_STOPPED
+						       : SIEVE_RETURNED;
+	}
+}
+
+static void run_error(struct sieve_run *run, const struct sieve_node *node)
+{
+	struct slice text = sieve_expand(run, node->args[0].items);
+
+	sieve_fail(run, "the script reports: %.*s", SLICE_FMT(text));
+}
+
 static void run_command(struct sieve_run *run, const struct sieve_node *node)
 {
 	switch (node->op) {
@@ -145,10 +207,9 @@ static void run_command(struct sieve_run *run, const struct sieve_node *node)
 	case SIEVE_OP_GLOBAL:
 		break;
 	case SIEVE_OP_STOP:
-		run->state = SIEVE_STOPPED;
-		break;
 	case SIEVE_OP_RETURN:
-		run->state = SIEVE_RETURNED;
+	case SIEVE_OP_BREAK:
+		run_jump(run, node);
 		break;
 	case SIEVE_OP_INCLUDE:
 		run_include(run, node);
@@ -178,7 +239,27 @@ static void run_command(struct sieve_run *run, const struct sieve_node *node)
 		sieve_change_flags(run, node);
 		break;
 	case SIEVE_OP_SET:
+	case SIEVE_OP_EXTRACTTEXT:
 		sieve_set(run, node);
+		break;
+	case SIEVE_OP_NOTIFY:
+		sieve_notify(run, node);
+		break;
+	case SIEVE_OP_DENOTIFY:
+		sieve_denotify(run, node);
+		break;
+	case SIEVE_OP_ADDHEADER:
+	case SIEVE_OP_DELETEHEADER:
+		sieve_edit_header(run, node);
+		break;
+	case SIEVE_OP_FOREVERYPART:
+		run_loop(run, node);
+		break;
+	case SIEVE_OP_ERROR:
+		run_error(run, node);
+		break;
+	case SIEVE_OP_BAD_COMMAND:
+		sieve_run_bad(run, node);
 		break;
 	case SIEVE_OP_IF:
 	case SIEVE_OP_ELSIF:
@@ -187,6 +268,33 @@ static void run_command(struct sieve_run *run, const struct sieve_node *node)
 		SIEVE_TEST_LIST(SIEVE_CASE)
 		PANIC("%d is not a simple command", node->op);
 	}
+}
+
+/* Leaves out a branch whose test is undecided, and the branches after it. */
+static void skip_branches(struct sieve_run *run, const struct sieve_node *node)
+{
+	run->stage.skipped = true;
+	do {
+		for (const struct sieve_node *n = node->block;
+		     n != NULL && sieve_spend(run, 1); n = n->next)
+			run->doubtful |= sieve_op_steers(n->op);
+		node = node->next;
+	} while (node != NULL &&
+		 (node->op == SIEVE_OP_ELSIF || node->op == SIEVE_OP_ELSE));
+}
+
+/* Runs an if, elsif or else. False: the next branch has its turn. */
+static bool run_branch(struct sieve_run *run, const struct sieve_node *node)
+{
+	bool holds = node->tests == NULL || sieve_test(run, node->tests);
+
+	if (node->tests != NULL && run->undecided) {
+		skip_branches(run, node);
+		return true;
+	}
+	if (holds)
+		run_block(run, node->block);
+	return holds;
 }
 
 static void run_block(struct sieve_run *run, const struct sieve_node *node)
@@ -203,10 +311,7 @@ static void run_block(struct sieve_run *run, const struct sieve_node *node)
 		if (node->tests == NULL && node->op != SIEVE_OP_ELSE) {
 			run_command(run, node);
 		} else if (!taken) {
-			taken = node->tests == NULL ||
-				sieve_test(run, node->tests);
-			if (taken)
-				run_block(run, node->block);
+			taken = run_branch(run, node);
 		}
 	}
 }
@@ -220,6 +325,7 @@ static bool run_stage(struct sieve_run *run, const struct sieve_script *script)
 	struct sieve_stage *stage = &run->stage;
 	struct slice flags = arena_slice(&run->arena, buf_slice(&run->flags));
 	uint64_t trial = run->env->work_trial;
+	struct slice header = run->retained;
 
 	*stage =
 		(struct sieve_stage){ .first_action = sieve_action_count(run) };
@@ -234,10 +340,19 @@ static bool run_stage(struct sieve_run *run, const struct sieve_script *script)
 		run->state = SIEVE_RUNNING;
 	if (sieve_running(run)) {
 		sieve_commit_duplicates(run);
+		(void)sieve_edited_header(run);
+		if ((stage->skipped || run->doubtful) &&
+		    !sieve_stage_has(run, SIEVE_STORE)) {
+			/* The message might not have reached the next script.
+			 */
+			run->doubtful = true;
+			return true;
+		}
 		return stage->kept || !stage->keep_cancelled;
 	}
 	run->actions.len = stage->first_action * sizeof(struct sieve_action);
 	stage->kept = false;
+	run->retained = header;
 	buf_clear(&run->flags);
 	buf_add_slice(&run->flags, flags);
 	return true;
@@ -263,7 +378,9 @@ static void finish(struct sieve_run *run)
 	buf_fini(&run->flags);
 	buf_fini(&run->actions);
 	buf_fini(&run->duplicates);
-	buf_fini(&run->fields);
+	buf_fini(&run->window);
+	sieve_header_fini(&run->top);
+	sieve_header_fini(&run->inner);
 	buf_fini(&run->text);
 	arena_fini(&run->scratch);
 	arena_fini(&run->arena);
@@ -282,6 +399,7 @@ enum err sieve_run(struct sieve_script *const *scripts, size_t count,
 	};
 	bool kept = true;
 
+	run.header = &run.top;
 	*result_r = (struct sieve_result){ .actions = NULL };
 	for (size_t i = 0; i < count && kept && sieve_running(&run); i++) {
 		if (scripts[i] != NULL)

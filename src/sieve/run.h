@@ -9,11 +9,13 @@
 
 #include "mail/address.h"
 #include "mail/charset.h"
+#include "mail/mime.h"
 #include "sieve/script.h"
 
 enum sieve_state {
 	SIEVE_RUNNING,
 	SIEVE_RETURNED, /* from the innermost script */
+	SIEVE_BREAKING, /* out of run->breaks loops */
 	SIEVE_STOPPED,
 	SIEVE_FAILED,  /* the script's fault: result->error */
 	SIEVE_ABORTED, /* the host's: run->err */
@@ -23,9 +25,19 @@ enum sieve_state {
 struct sieve_field {
 	struct slice name;
 	struct slice raw;
+	struct slice whole;
 	struct slice text; /* decoded; its data is NULL until then */
 	bool parsed;
 	struct mail_address *addresses;
+};
+
+/* The header of the message or of a part. */
+struct sieve_header {
+	struct slice text;  /* with its empty line */
+	struct buf storage; /* of the text, if it is not the original's */
+	bool indexed;
+	struct buf fields;  /* struct sieve_field */
+	struct arena arena; /* what is derived from them */
 };
 
 /* A script that is running, at the top or included. */
@@ -70,6 +82,7 @@ struct sieve_stage {
 	size_t keep_position; /* the number of actions before it */
 	bool vacation;        /* was run, whether or not a reply is due */
 	bool rejected;
+	bool skipped; /* a rule that might have stored the message */
 	unsigned includes;
 	struct sieve_included *included;
 	struct sieve_global *globals;
@@ -96,8 +109,22 @@ struct sieve_run {
 	struct buf actions;    /* struct sieve_action */
 	struct buf duplicates; /* struct sieve_duplicate */
 
-	bool indexed;
-	struct buf fields; /* struct sieve_field */
+	bool undecided; /* the last test depends on one that was skipped */
+	bool doubtful;  /* a skipped rule might have prevented what follows */
+	const struct mime_part *part; /* of the innermost loop; or NULL */
+	uint64_t breaks;
+
+	bool measured;               /* by sieve_header_measure */
+	bool has_body;               /* the header ends with an empty line */
+	struct sieve_header top;     /* of the message, as edited so far */
+	struct sieve_header inner;   /* of one of its parts */
+	struct sieve_header *header; /* the one that tests see */
+	bool edited;                 /* `top` has changed since `retained` */
+	struct slice retained; /* the edited header in the result; or empty */
+
+	struct buf window; /* the bytes that the host gave last */
+	uint64_t window_offset;
+	const struct mime_part *root; /* once it is parsed */
 	struct sieve_body *body;
 	struct mail_charsets charsets;
 
@@ -120,6 +147,12 @@ static inline bool sieve_running(const struct sieve_run *run)
 
 /* Fails the script at the current line, unless the run has halted already. */
 void sieve_fail(struct sieve_run *run, const char *fmt, ...) printf_like(2, 3);
+
+/* Reports that the current rule is left out. The script goes on. */
+void sieve_skip(struct sieve_run *run, const char *fmt, ...) printf_like(2, 3);
+
+/* Runs a bad command or test (enum sieve_bad). */
+void sieve_run_bad(struct sieve_run *run, const struct sieve_node *node);
 
 /* Ends the run if `err`, the answer of the host, is an error. */
 bool sieve_host_ok(struct sieve_run *run, enum err err);
@@ -152,7 +185,7 @@ struct slice sieve_expand_option(struct sieve_run *run,
 				 const struct sieve_node *node,
 				 enum sieve_tag tag);
 
-/* The command "set", and the match variables of a test that succeeds. */
+/* Assigns to the variable of "set" or "extracttext"; to match variables. */
 void sieve_set(struct sieve_run *run, const struct sieve_node *node);
 void sieve_set_matched(struct sieve_run *run,
 		       const struct sieve_captures *captures);
@@ -172,6 +205,17 @@ bool sieve_test_hasflag(struct sieve_run *run, const struct sieve_node *node);
 
 /* fields.c */
 
+/* Gives a header another text, which it borrows; and frees the header. */
+void sieve_header_set(struct sieve_header *header, struct slice text);
+void sieve_header_fini(struct sieve_header *header);
+
+/* Sets run->top and the result's header_size, once. False: the run halted. */
+bool sieve_header_measure(struct sieve_run *run);
+
+/* Fails the script if a limit may have left words of the field encoded. */
+void sieve_check_decoded(struct sieve_run *run, const struct sieve_field *field,
+			 struct slice decoded);
+
 /* The next field of that name after `field`, or the first if that is NULL. */
 struct sieve_field *sieve_field_next(struct sieve_run *run, struct slice name,
 				     struct sieve_field *field);
@@ -185,9 +229,19 @@ const struct mail_address *sieve_field_addresses(struct sieve_run *run,
 void sieve_decode_value(struct slice raw, struct mail_charsets *charsets,
 			struct buf *out);
 
-/* The user of "user+detail". The detail's data is NULL if there is none. */
-struct slice sieve_split_detail(const struct sieve_run *run, struct slice local,
-				struct slice *detail_r);
+/* `c` separates a user from a detail. */
+bool sieve_is_separator(const struct sieve_run *run, uint8_t c);
+
+/* As sieve_host.name_length. */
+size_t sieve_name_length(struct sieve_run *run, struct slice local,
+			 struct slice domain);
+
+/*
+ * The user of "user+detail". The detail's data is NULL if there is none. A name
+ * that the site knows is never split.
+ */
+struct slice sieve_split_detail(struct sieve_run *run, struct slice local,
+				struct slice domain, struct slice *detail_r);
 
 /* matcher.c: compares the values of a test with its keys. */
 
@@ -230,6 +284,38 @@ void sieve_commit_duplicates(struct sieve_run *run);
 void sieve_digest(const struct slice *parts, size_t count,
 		  struct sha256 *key_r);
 
+/* The field that :index selects (RFC 5260 section 6), or else the first. */
+struct sieve_field *sieve_indexed_field(struct sieve_run *run,
+					const struct sieve_node *node);
+
+/* environment.c, scanner.c */
+
+/* "environment"; the four tests of annotations; spamtest and virustest. */
+bool sieve_test_environment(struct sieve_run *run,
+			    const struct sieve_node *node);
+bool sieve_test_metadata(struct sieve_run *run, const struct sieve_node *node);
+bool sieve_test_scanner(struct sieve_run *run, const struct sieve_node *node);
+
+/* editheader.c */
+
+/* addheader and deleteheader. */
+void sieve_edit_header(struct sieve_run *run, const struct sieve_node *node);
+
+/* The value of sieve_action.header for an action that is taken now. */
+struct slice sieve_edited_header(struct sieve_run *run);
+
+/* notify.c */
+
+/* The commands, and the two tests of methods. */
+void sieve_notify(struct sieve_run *run, const struct sieve_node *node);
+void sieve_denotify(struct sieve_run *run, const struct sieve_node *node);
+bool sieve_test_method(struct sieve_run *run, const struct sieve_node *node);
+
+/* compose.c */
+
+/* Appends a field with a valid name and any text, folded or encoded. */
+void sieve_add_field(struct slice name, struct slice text, struct buf *out);
+
 /* actions.c, vacation.c */
 
 /* Each runs the commands of its kind; sieve_store is keep and fileinto. */
@@ -237,6 +323,12 @@ void sieve_store(struct sieve_run *run, const struct sieve_node *node);
 void sieve_redirect(struct sieve_run *run, const struct sieve_node *node);
 void sieve_reject(struct sieve_run *run, const struct sieve_node *node);
 void sieve_vacation(struct sieve_run *run, const struct sieve_node *node);
+
+/* The message has an Auto-Submitted field other than "no". */
+bool sieve_is_auto_submitted(struct sieve_run *run);
+
+/* The current script of the sequence has added such an action. */
+bool sieve_stage_has(const struct sieve_run *run, enum sieve_action_kind kind);
 
 /* Adds the keep that ends the sequence, explicit or implicit. */
 void sieve_final_keep(struct sieve_run *run);
@@ -251,6 +343,15 @@ static inline size_t sieve_action_count(const struct sieve_run *run)
 {
 	return run->actions.len / sizeof(struct sieve_action);
 }
+
+static inline struct sieve_action *sieve_action_at(const struct sieve_run *run,
+						   size_t i)
+{
+	return (struct sieve_action *)(void *)run->actions.data + i;
+}
+
+/* Work for each byte that the result keeps until the end. */
+#define SIEVE_RETAIN_WORK 50
 
 /* A copy that lives as long as the result. */
 static inline struct slice sieve_retain(struct sieve_run *run,

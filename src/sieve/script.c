@@ -41,6 +41,18 @@ unsigned sieve_script_needs(const struct sieve_script *script)
 	return script->needs;
 }
 
+uint32_t sieve_script_recent_line(const struct sieve_script *script)
+{
+	return script->recent_line;
+}
+
+bool sieve_op_steers(enum sieve_op op)
+{
+	return op != SIEVE_OP_KEEP && op != SIEVE_OP_FILEINTO &&
+	       op != SIEVE_OP_DISCARD && op != SIEVE_OP_REDIRECT &&
+	       op != SIEVE_OP_VACATION && op != SIEVE_OP_NOTIFY;
+}
+
 const struct sieve_option *sieve_option(const struct sieve_node *node,
 					enum sieve_tag tag)
 {

@@ -45,6 +45,14 @@ struct sieve_option {
 	struct sieve_list list;
 };
 
+/* What a run does when it reaches what could not be compiled. */
+enum sieve_bad {
+	SIEVE_BAD_SEND,   /* skips it; the message is not affected */
+	SIEVE_BAD_SKIP,   /* likewise, but it might have stored the message */
+	SIEVE_BAD_STEERS, /* likewise, and later rules depend on it */
+	SIEVE_BAD_FAIL,   /* "ihave" should have kept the run from it */
+};
+
 /* A command or a test. */
 struct sieve_node {
 	struct sieve_node *next;
@@ -53,7 +61,11 @@ struct sieve_node {
 	uint64_t tags; /* SIEVE_BIT of each that is present */
 	struct sieve_option *options;
 	struct sieve_list args[SIEVE_ARGS_MAX];
-	uint64_t number; /* the argument of "size" */
+	/*
+	 * size: its argument. ihave: its result. break: the loops that it ends.
+	 * A bad command or test: an enum sieve_bad; args[0] is the reason.
+	 */
+	uint64_t number;
 	enum sieve_comparator comparator;
 	enum sieve_relation relation;
 	struct sieve_node *tests;
@@ -75,6 +87,9 @@ struct sieve_script {
 	size_t variable_count;
 	bool match_variables; /* it refers to one */
 	unsigned needs;
+	uint32_t recent_line;
+	struct sieve_error
+		warning;    /* the first tolerated fault; line 0: none */
 	struct buf regexes; /* pointers, to free them */
 	size_t regex_memory;
 };
@@ -87,6 +102,9 @@ static inline bool sieve_has(const struct sieve_node *node, enum sieve_tag tag)
 /* The value of a tag that takes one; NULL if the node does not have it. */
 const struct sieve_option *sieve_option(const struct sieve_node *node,
 					enum sieve_tag tag);
+
+/* The command can change which of the later ones run, or what they do. */
+bool sieve_op_steers(enum sieve_op op);
 
 /* Sets the error. What is not printable in the text is escaped. */
 void sieve_error_set(struct sieve_error *error, uint32_t line, const char *fmt,

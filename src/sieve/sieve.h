@@ -25,6 +25,12 @@
 	"index mailbox regex reject relational special-use subaddress "   \
 	"vacation vacation-seconds variables"
 
+/* More of them, which releases before feature level 12 do not know. */
+#define SIEVE_RECENT_LEVEL 12
+#define SIEVE_RECENT_EXTENSIONS                                          \
+	"editheader enotify environment extracttext foreverypart ihave " \
+	"mboxmetadata mime servermetadata spamtest spamtestplus virustest"
+
 /* Limits of a script; the compiler refuses more. */
 #define SIEVE_SCRIPT_MAX (1024 * 1024)        /* bytes of source */
 #define SIEVE_NESTING_MAX 32                  /* of blocks, and of tests */
@@ -40,8 +46,15 @@
 #define SIEVE_EXPANDED_MAX (8 * 1024 * 1024) /* bytes of one command */
 #define SIEVE_WORK_MAX 500000000 /* of each script; about a byte compared */
 
-/* Longer values are cut off. */
-#define SIEVE_VALUE_MAX 4096 /* bytes of a variable */
+#define SIEVE_VALUE_MAX (1024 * 1024)     /* bytes of a variable */
+#define SIEVE_FLAGS_MAX 4096              /* bytes of a set of flags */
+#define SIEVE_PART_MAX (16 * 1024 * 1024) /* bytes matched in one piece */
+#define SIEVE_FIELD_MAX (64 * 1024)       /* bytes of a value of addheader */
+
+/* Further notifications are left out. */
+#define SIEVE_NOTIFICATIONS_MAX 8
+
+/* Longer periods are shortened. */
 #define SIEVE_VACATION_SECONDS_MAX (90 * 86400)
 #define SIEVE_DUPLICATE_SECONDS_MAX (7 * 86400)
 
@@ -68,6 +81,18 @@ must_use enum err sieve_compile(struct slice name, struct slice source,
 				struct sieve_script **script_r,
 				struct sieve_error *error_r);
 
+/*
+ * The same for a script that is already stored, and may come from another
+ * server. Only bad grammar and the limits are errors. A command or test that
+ * cannot be compiled is skipped when a run reaches it (sieve_result.skipped).
+ */
+must_use enum err sieve_compile_tolerant(struct slice name, struct slice source,
+					 struct sieve_script **script_r,
+					 struct sieve_error *error_r);
+
+/* The first line that needs SIEVE_RECENT_LEVEL; 0 if none does. */
+uint32_t sieve_script_recent_line(const struct sieve_script *script);
+
 /* A script starts with one reference. Any thread may take or drop one. */
 struct sieve_script *sieve_script_ref(struct sieve_script *script);
 void sieve_script_unref(struct sieve_script **scriptp); /* NULL is allowed */
@@ -79,7 +104,7 @@ size_t sieve_script_memory(const struct sieve_script *script);
 enum sieve_need {
 	SIEVE_NEEDS_BODY = 1 << 0,
 	SIEVE_NEEDS_INCLUDE = 1 << 1,
-	SIEVE_NEEDS_MAILBOXES = 1 << 2, /* mailbox_exists, special_use_exists */
+	SIEVE_NEEDS_MAILBOXES = 1 << 2, /* or their metadata */
 	SIEVE_NEEDS_DUPLICATE = 1 << 3,
 	SIEVE_NEEDS_ADDRESSES = 1 << 4, /* sieve_env.addresses, for vacation */
 };
@@ -88,7 +113,7 @@ unsigned sieve_script_needs(const struct sieve_script *script);
 /* Running */
 
 struct sieve_message {
-	struct slice header;    /* as stored; more may follow the empty line */
+	struct slice header;    /* the start of the message, or all of it */
 	uint64_t size;          /* of the whole message */
 	struct slice sender;    /* MAIL FROM without <>; empty: the null path */
 	struct slice recipient; /* RCPT TO without <>, with its +detail */
@@ -102,8 +127,11 @@ struct sieve_message {
  * run again, or defer the message.
  */
 struct sieve_host {
-	/* The whole message with its header, valid until sieve_run returns. */
-	enum err (*read_message)(void *arg, struct slice *message_r);
+	/*
+	 * Reads bytes of the message that sieve_message.header lacks.
+	 * ERR_END: the host does not have them, which fails the script.
+	 */
+	enum err (*read)(void *arg, uint64_t offset, void *out, size_t len);
 
 	/*
 	 * Gives the run a reference to a script of the user, or of the site if
@@ -129,7 +157,34 @@ struct sieve_host {
 	 */
 	enum err (*duplicate)(void *arg, const struct sha256 *key,
 			      bool *seen_r);
+
+	/*
+	 * An annotation that the user may read, valid until sieve_run returns.
+	 * An empty `mailbox` is the server. `name` is in lower case.
+	 * ERR_NOTFOUND.
+	 */
+	enum err (*metadata)(void *arg, struct slice mailbox, struct slice name,
+			     struct slice *value_r);
+
+	/* Bytes of `local` that name a user or alias of the site; or 0. */
+	size_t (*name_length)(void *arg, struct slice local,
+			      struct slice domain);
 };
+
+/* Where a spam or virus scanner leaves its verdict (RFC 5235). */
+struct sieve_scanner {
+	const char *header;  /* "Name" or "Name: regex"; NULL: there is none */
+	const char *max;     /* the top score: a number, or like `header` */
+	char *const *values; /* instead of scores: "5=Infected" */
+	size_t value_count;
+};
+
+/* False: the reason was appended to `why`. `top` is the highest result. */
+bool sieve_scanner_check(const struct sieve_scanner *scanner, unsigned top,
+			 struct buf *why);
+
+#define SIEVE_SPAM_TOP 10
+#define SIEVE_VIRUS_TOP 5
 
 struct sieve_env {
 	const struct sieve_host *host; /* NULL is allowed */
@@ -143,6 +198,14 @@ struct sieve_env {
 	struct slice default_mailbox; /* where "keep" files; empty: INBOX */
 	struct slice separators;      /* of user+detail; empty: "+" */
 	unsigned redirects_max;       /* 0 makes "redirect" an error */
+
+	struct slice hostname; /* for "environment" */
+	struct slice version;
+	struct sieve_scanner spam;
+	struct sieve_scanner virus;
+	/* Fields that editheader leaves alone; spaces separate names. */
+	char *const *protected_headers;
+	size_t protected_count;
 
 	/*
 	 * 0: each script may use SIEVE_WORK_MAX, which takes up to a second or
@@ -160,12 +223,14 @@ enum sieve_action_kind {
 	SIEVE_REDIRECT,
 	SIEVE_REJECT,
 	SIEVE_VACATION,
+	SIEVE_NOTIFY,
 };
 
 struct sieve_store {
 	bool keep;            /* into the default mailbox, not `mailbox` */
 	struct slice mailbox; /* as the user names it in IMAP */
 	bool create;
+	bool own_only; /* a skipped rule might have kept it from others */
 	struct slice special_use; /* RFC 8579: try this first; or empty */
 	/* Valid IMAP flags, each once. System flags are spelled "\Seen". */
 	const struct slice *flags;
@@ -192,17 +257,40 @@ struct sieve_vacation {
 	bool mime;
 };
 
+/* A notification by mail to one recipient (RFC 5436). */
+struct sieve_notify {
+	struct slice recipient; /* safe between < and > */
+	struct slice id;        /* for denotify; its data may be NULL */
+	unsigned importance;    /* 1 is high, 3 is low */
+	struct slice from;      /* the rest is for sieve_compose_notify */
+	struct slice uri;
+	struct slice subject; /* if the data is NULL, that of `uri` */
+	struct slice body;    /* likewise */
+};
+
 struct sieve_action {
 	enum sieve_action_kind kind;
 	struct slice script; /* its name; empty for the implicit keep */
 	uint32_t line;
+	/*
+	 * What replaces the first sieve_result.header_size bytes of the
+	 * message, after editheader. Empty: the message is unchanged.
+	 */
+	struct slice header;
 	union {
 		struct sieve_store store;
 		struct sieve_redirect redirect;
 		struct sieve_reject reject;
 		struct sieve_vacation vacation;
+		struct sieve_notify notify;
 	};
 };
+
+/* The action stores or sends the message itself. */
+static inline bool sieve_delivers(const struct sieve_action *action)
+{
+	return action->kind == SIEVE_STORE || action->kind == SIEVE_REDIRECT;
+}
 
 /* An id to record once the delivery has succeeded (RFC 7352). */
 struct sieve_duplicate {
@@ -212,8 +300,8 @@ struct sieve_duplicate {
 
 /*
  * Without a STORE, REDIRECT or REJECT the message is discarded. There is at
- * most one STORE for each name, one REJECT and one VACATION. A REJECT is the
- * last action; any before it are from earlier scripts, such as a site's archive
+ * most one STORE for each name, one REJECT and one VACATION. Beside a REJECT,
+ * actions other than NOTIFY are from earlier scripts, such as a site's archive
  * copy. The result borrows nothing.
  */
 struct sieve_result {
@@ -233,6 +321,12 @@ struct sieve_result {
 	struct slice failed_script;
 	struct sieve_error error;
 
+	/* The first rule that was left out, while the script went on. */
+	bool skipped;
+	struct slice skipped_script;
+	struct sieve_error skipped_error;
+
+	size_t header_size; /* of the original, if an action has a header */
 	uint64_t work;
 	struct arena arena;
 };
@@ -255,6 +349,15 @@ void sieve_result_fini(struct sieve_result *result);
 /* Appends one line of printable text for each action, and for a failure. */
 void sieve_describe(const struct sieve_result *result, struct buf *out);
 
+/*
+ * Whether every rule of the script can take effect in this environment, of
+ * whose host only `include` is called, for global scripts. `can_send`: the site
+ * has a relay. False: *why_r has the first rule that cannot, and the cure.
+ */
+bool sieve_forecast(const struct sieve_script *script,
+		    const struct sieve_env *env, bool can_send,
+		    struct sieve_error *why_r);
+
 /* Replies. Whatever the input, lines end in CRLF and no header is broken. */
 
 struct sieve_reply_env {
@@ -269,6 +372,11 @@ struct sieve_reply_env {
 void sieve_compose_vacation(const struct sieve_vacation *vacation,
 			    const struct sieve_message *message,
 			    const struct sieve_reply_env *env, struct buf *out);
+
+/* Appends the whole notification. `owner` is the user's address. */
+void sieve_compose_notify(const struct sieve_notify *notify, struct slice owner,
+			  const struct sieve_message *message,
+			  const struct sieve_reply_env *env, struct buf *out);
 
 /*
  * Appends a notice for message->sender (RFC 5429 section 2.1.1), to send with

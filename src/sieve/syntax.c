@@ -15,7 +15,13 @@
 #define INDEXING (TAG(INDEX) | TAG(LAST))
 #define MODIFIERS                                                      \
 	(TAG(LOWER) | TAG(UPPER) | TAG(LOWERFIRST) | TAG(UPPERFIRST) | \
-	 TAG(QUOTEWILDCARD) | TAG(QUOTEREGEX) | TAG(LENGTH))
+	 TAG(QUOTEWILDCARD) | TAG(QUOTEREGEX) | TAG(ENCODEURL) | TAG(LENGTH))
+#define MIME_SCOPE (TAG(MIME) | TAG(ANYCHILD))
+#define MIME_OPTIONS (TAG(TYPE) | TAG(SUBTYPE) | TAG(CONTENTTYPE) | TAG(PARAM))
+#define PRIORITIES (TAG(LOW) | TAG(NORMAL) | TAG(HIGH) | TAG(IMPORTANCE))
+#define NOTIFY_TAGS                                                        \
+	(TAG(FROM) | TAG(OPTIONS) | TAG(MESSAGE) | TAG(METHOD) | TAG(ID) | \
+	 PRIORITIES)
 #define VACATION_TAGS                                          \
 	(TAG(DAYS) | TAG(SECONDS) | TAG(SUBJECT) | TAG(FROM) | \
 	 TAG(ADDRESSES) | TAG(MIME) | TAG(HANDLE))

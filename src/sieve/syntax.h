@@ -9,7 +9,10 @@
 
 #include "base/slice.h"
 
-/* "imapflags" is the draft of imap4flags, which old Cyrus scripts require. */
+/*
+ * "imapflags" and "notify" are the drafts of imap4flags and enotify, which old
+ * Cyrus scripts require. Those from EDITHEADER on need SIEVE_RECENT_LEVEL.
+ */
 #define SIEVE_EXTENSION_LIST(X)                  \
 	X(CORE, "comparator-i;octet")            \
 	X(CASEMAP, "comparator-i;ascii-casemap") \
@@ -34,7 +37,20 @@
 	X(SUBADDRESS, "subaddress")              \
 	X(VACATION, "vacation")                  \
 	X(VACATION_SECONDS, "vacation-seconds")  \
-	X(VARIABLES, "variables")
+	X(VARIABLES, "variables")                \
+	X(EDITHEADER, "editheader")              \
+	X(ENOTIFY, "enotify")                    \
+	X(ENVIRONMENT, "environment")            \
+	X(EXTRACTTEXT, "extracttext")            \
+	X(FOREVERYPART, "foreverypart")          \
+	X(IHAVE, "ihave")                        \
+	X(MBOXMETADATA, "mboxmetadata")          \
+	X(MIME, "mime")                          \
+	X(SERVERMETADATA, "servermetadata")      \
+	X(SPAMTEST, "spamtest")                  \
+	X(SPAMTESTPLUS, "spamtestplus")          \
+	X(VIRUSTEST, "virustest")                \
+	X(OLD_NOTIFY, "notify")
 
 /*
  * The columns: name; extension; the type of its value (see below), or 0; the
@@ -85,7 +101,24 @@
 	X(UPPERFIRST, "upperfirst", CORE, 0, TAG(LOWERFIRST))       \
 	X(QUOTEWILDCARD, "quotewildcard", CORE, 0, TAG(QUOTEREGEX)) \
 	X(QUOTEREGEX, "quoteregex", REGEX, 0, TAG(QUOTEWILDCARD))   \
-	X(LENGTH, "length", CORE, 0, 0)
+	X(LENGTH, "length", CORE, 0, 0)                             \
+	X(ENCODEURL, "encodeurl", ENOTIFY, 0, 0)                    \
+	X(IMPORTANCE, "importance", ENOTIFY, 'S', PRIORITIES)       \
+	X(OPTIONS, "options", CORE, 'L', 0)                         \
+	X(MESSAGE, "message", CORE, 'S', 0)                         \
+	X(METHOD, "method", OLD_NOTIFY, 'S', 0)                     \
+	X(ID, "id", OLD_NOTIFY, 'S', 0)                             \
+	X(LOW, "low", OLD_NOTIFY, 0, PRIORITIES)                    \
+	X(NORMAL, "normal", OLD_NOTIFY, 0, PRIORITIES)              \
+	X(HIGH, "high", OLD_NOTIFY, 0, PRIORITIES)                  \
+	X(ANYCHILD, "anychild", MIME, 0, 0)                         \
+	X(TYPE, "type", MIME, 0, MIME_OPTIONS)                      \
+	X(SUBTYPE, "subtype", MIME, 0, MIME_OPTIONS)                \
+	X(CONTENTTYPE, "contenttype", MIME, 0, MIME_OPTIONS)        \
+	X(PARAM, "param", MIME, 'L', MIME_OPTIONS)                  \
+	X(NAME, "name", CORE, 'S', 0)                               \
+	X(FIRST, "first", CORE, 'N', 0)                             \
+	X(PERCENT, "percent", SPAMTESTPLUS, 0, 0)
 
 /*
  * The columns: name; extension; positional arguments; what follows them; tags.
@@ -93,31 +126,44 @@
  * An argument is a string (S), a string list (L) or a number (N). In lower
  * case it may be left out. Then come one test (t), a list of tests (T), a
  * block (b), or nothing.
+ *
+ * BAD_COMMAND and BAD_TEST take the place of what could not be compiled.
  */
-#define SIEVE_COMMAND_LIST(X)                                      \
-	X(REQUIRE, "require", CORE, "L", "", 0)                    \
-	X(IF, "if", CORE, "", "tb", 0)                             \
-	X(ELSIF, "elsif", CORE, "", "tb", 0)                       \
-	X(ELSE, "else", CORE, "", "b", 0)                          \
-	X(STOP, "stop", CORE, "", "", 0)                           \
-	X(KEEP, "keep", CORE, "", "", TAG(FLAGS))                  \
-	X(DISCARD, "discard", CORE, "", "", 0)                     \
-	X(FILEINTO, "fileinto", FILEINTO, "S", "",                 \
-	  TAG(COPY) | TAG(CREATE) | TAG(SPECIALUSE) | TAG(FLAGS))  \
-	X(REDIRECT, "redirect", CORE, "S", "", TAG(COPY))          \
-	X(REJECT, "reject", REJECT, "S", "", 0)                    \
-	X(EREJECT, "ereject", EREJECT, "S", "", 0)                 \
-	X(VACATION, "vacation", VACATION, "S", "", VACATION_TAGS)  \
-	X(SETFLAG, "setflag", FLAGS, "sL", "", 0)                  \
-	X(ADDFLAG, "addflag", FLAGS, "sL", "", 0)                  \
-	X(REMOVEFLAG, "removeflag", FLAGS, "sL", "", 0)            \
-	X(MARK, "mark", OLD_FLAGS, "", "", 0)                      \
-	X(UNMARK, "unmark", OLD_FLAGS, "", "", 0)                  \
-	X(SET, "set", VARIABLES, "SS", "", MODIFIERS)              \
-	X(INCLUDE, "include", INCLUDE, "S", "",                    \
-	  TAG(PERSONAL) | TAG(GLOBAL) | TAG(ONCE) | TAG(OPTIONAL)) \
-	X(RETURN, "return", INCLUDE, "", "", 0)                    \
-	X(GLOBAL, "global", INCLUDE, "L", "", 0)
+#define SIEVE_COMMAND_LIST(X)                                               \
+	X(REQUIRE, "require", CORE, "L", "", 0)                             \
+	X(IF, "if", CORE, "", "tb", 0)                                      \
+	X(ELSIF, "elsif", CORE, "", "tb", 0)                                \
+	X(ELSE, "else", CORE, "", "b", 0)                                   \
+	X(STOP, "stop", CORE, "", "", 0)                                    \
+	X(KEEP, "keep", CORE, "", "", TAG(FLAGS))                           \
+	X(DISCARD, "discard", CORE, "", "", 0)                              \
+	X(FILEINTO, "fileinto", FILEINTO, "S", "",                          \
+	  TAG(COPY) | TAG(CREATE) | TAG(SPECIALUSE) | TAG(FLAGS))           \
+	X(REDIRECT, "redirect", CORE, "S", "", TAG(COPY))                   \
+	X(REJECT, "reject", REJECT, "S", "", 0)                             \
+	X(EREJECT, "ereject", EREJECT, "S", "", 0)                          \
+	X(VACATION, "vacation", VACATION, "S", "", VACATION_TAGS)           \
+	X(SETFLAG, "setflag", FLAGS, "sL", "", 0)                           \
+	X(ADDFLAG, "addflag", FLAGS, "sL", "", 0)                           \
+	X(REMOVEFLAG, "removeflag", FLAGS, "sL", "", 0)                     \
+	X(MARK, "mark", OLD_FLAGS, "", "", 0)                               \
+	X(UNMARK, "unmark", OLD_FLAGS, "", "", 0)                           \
+	X(SET, "set", VARIABLES, "SS", "", MODIFIERS)                       \
+	X(INCLUDE, "include", INCLUDE, "S", "",                             \
+	  TAG(PERSONAL) | TAG(GLOBAL) | TAG(ONCE) | TAG(OPTIONAL))          \
+	X(RETURN, "return", INCLUDE, "", "", 0)                             \
+	X(GLOBAL, "global", INCLUDE, "L", "", 0)                            \
+	X(NOTIFY, "notify", CORE, "s", "", NOTIFY_TAGS)                     \
+	X(DENOTIFY, "denotify", OLD_NOTIFY, "s", "", MATCHING | PRIORITIES) \
+	X(ADDHEADER, "addheader", EDITHEADER, "SS", "", TAG(LAST))          \
+	X(DELETEHEADER, "deleteheader", EDITHEADER, "Sl", "",               \
+	  MATCHING | INDEXING)                                              \
+	X(FOREVERYPART, "foreverypart", FOREVERYPART, "", "b", TAG(NAME))   \
+	X(BREAK, "break", FOREVERYPART, "", "", TAG(NAME))                  \
+	X(EXTRACTTEXT, "extracttext", EXTRACTTEXT, "S", "",                 \
+	  MODIFIERS | TAG(FIRST))                                           \
+	X(ERROR, "error", IHAVE, "S", "", 0)                                \
+	X(BAD_COMMAND, "(command)", CORE, "", "", 0)
 
 /* The last argument of a test that has match types is its list of keys. */
 #define SIEVE_TEST_LIST(X)                                                    \
@@ -127,10 +173,11 @@
 	X(ALLOF, "allof", CORE, "", "T", 0)                                   \
 	X(ANYOF, "anyof", CORE, "", "T", 0)                                   \
 	X(SIZE, "size", CORE, "N", "", TAG(OVER) | TAG(UNDER))                \
-	X(EXISTS, "exists", CORE, "L", "", 0)                                 \
-	X(HEADER, "header", CORE, "LL", "", MATCHING | INDEXING)              \
+	X(EXISTS, "exists", CORE, "L", "", MIME_SCOPE)                        \
+	X(HEADER, "header", CORE, "LL", "",                                   \
+	  MATCHING | INDEXING | MIME_SCOPE | MIME_OPTIONS)                    \
 	X(ADDRESS, "address", CORE, "LL", "",                                 \
-	  MATCHING | INDEXING | ADDRESS_PARTS)                                \
+	  MATCHING | INDEXING | ADDRESS_PARTS | MIME_SCOPE)                   \
 	X(ENVELOPE, "envelope", ENVELOPE, "LL", "", MATCHING | ADDRESS_PARTS) \
 	X(BODY, "body", BODY, "L", "", MATCHING | TRANSFORMS)                 \
 	X(DATE, "date", DATE, "SSL", "",                                      \
@@ -140,7 +187,21 @@
 	X(HASFLAG, "hasflag", FLAGS, "lL", "", MATCHING)                      \
 	X(MAILBOXEXISTS, "mailboxexists", MAILBOX, "L", "", 0)                \
 	X(SPECIALUSE_EXISTS, "specialuse_exists", SPECIAL_USE, "sL", "", 0)   \
-	X(DUPLICATE, "duplicate", DUPLICATE, "", "", DUPLICATE_TAGS)
+	X(DUPLICATE, "duplicate", DUPLICATE, "", "", DUPLICATE_TAGS)          \
+	X(IHAVE, "ihave", IHAVE, "L", "", 0)                                  \
+	X(ENVIRONMENT, "environment", ENVIRONMENT, "SL", "", MATCHING)        \
+	X(VALID_METHOD, "valid_notify_method", ENOTIFY, "L", "", 0)           \
+	X(METHOD_CAPABILITY, "notify_method_capability", ENOTIFY, "SSL", "",  \
+	  MATCHING)                                                           \
+	X(SPAMTEST, "spamtest", SPAMTEST, "S", "", MATCHING | TAG(PERCENT))   \
+	X(VIRUSTEST, "virustest", VIRUSTEST, "S", "", MATCHING)               \
+	X(METADATA, "metadata", MBOXMETADATA, "SSL", "", MATCHING)            \
+	X(METADATAEXISTS, "metadataexists", MBOXMETADATA, "SL", "", 0)        \
+	X(SERVERMETADATA, "servermetadata", SERVERMETADATA, "SL", "",         \
+	  MATCHING)                                                           \
+	X(SERVERMETADATAEXISTS, "servermetadataexists", SERVERMETADATA, "L",  \
+	  "", 0)                                                              \
+	X(BAD_TEST, "(test)", CORE, "", "", 0)
 
 #define SIEVE_ARGS_MAX 3
 

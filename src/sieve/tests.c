@@ -1,10 +1,10 @@
 /*
- * The tests, except for body, duplicate and hasflag.
+ * The tests, except for those that have a file of their own.
  */
 #include "base/panic.h"
 #include "base/printable.h"
 #include "sieve/date.h"
-#include "sieve/run.h"
+#include "sieve/parts.h"
 #include "sieve/text.h"
 
 #define TEST_WORK 20
@@ -29,9 +29,8 @@ static uint64_t count_fields(struct sieve_run *run, struct sieve_slices names)
 	return count;
 }
 
-/* The field that :index selects (RFC 5260 section 6), or else the first. */
-static struct sieve_field *indexed_field(struct sieve_run *run,
-					 const struct sieve_node *node)
+struct sieve_field *sieve_indexed_field(struct sieve_run *run,
+					const struct sieve_node *node)
 {
 	const struct sieve_option *option = sieve_option(node, SIEVE_TAG_INDEX);
 	struct sieve_slices names = sieve_expand_list(run, &node->args[0]);
@@ -56,26 +55,37 @@ static struct sieve_field *indexed_field(struct sieve_run *run,
 	return NULL;
 }
 
+static void feed_fields(struct sieve_matcher *matcher, field_fn *feed)
+{
+	const struct sieve_node *node = matcher->node;
+	struct sieve_run *run = matcher->run;
+	struct sieve_field *field = NULL;
+
+	if (sieve_has(node, SIEVE_TAG_INDEX)) {
+		field = sieve_indexed_field(run, node);
+		if (field != NULL)
+			feed(matcher, field);
+		return;
+	}
+	for (size_t i = 0;
+	     i < node->args[0].count && sieve_matcher_open(matcher); i++) {
+		struct slice name = sieve_expand(run, &node->args[0].items[i]);
+
+		while (sieve_matcher_open(matcher) &&
+		       (field = sieve_field_next(run, name, field)) != NULL)
+			feed(matcher, field);
+	}
+}
+
 static bool test_fields(struct sieve_run *run, const struct sieve_node *node,
 			field_fn *feed)
 {
 	struct sieve_matcher matcher = sieve_matcher(run, node, &node->args[1]);
-	struct sieve_field *field = NULL;
+	struct sieve_scope scope = sieve_scope_begin(run, node);
 
-	if (sieve_has(node, SIEVE_TAG_INDEX)) {
-		field = indexed_field(run, node);
-		if (field != NULL)
-			feed(&matcher, field);
-		return sieve_matcher_result(&matcher);
-	}
-	for (size_t i = 0;
-	     i < node->args[0].count && sieve_matcher_open(&matcher); i++) {
-		struct slice name = sieve_expand(run, &node->args[0].items[i]);
-
-		while (sieve_matcher_open(&matcher) &&
-		       (field = sieve_field_next(run, name, field)) != NULL)
-			feed(&matcher, field);
-	}
+	do {
+		feed_fields(&matcher, feed);
+	} while (sieve_scope_next(run, &scope, matcher.hit));
 	return sieve_matcher_result(&matcher);
 }
 
@@ -86,13 +96,17 @@ static void feed_text(struct sieve_matcher *matcher, struct sieve_field *field)
 
 static bool test_exists(struct sieve_run *run, const struct sieve_node *node)
 {
-	for (size_t i = 0; i < node->args[0].count; i++) {
-		if (sieve_field_next(run,
-				     sieve_expand(run, &node->args[0].items[i]),
-				     NULL) == NULL)
-			return false;
+	bool found = true;
+
+	for (size_t i = 0; i < node->args[0].count && found; i++) {
+		struct slice name = sieve_expand(run, &node->args[0].items[i]);
+		struct sieve_scope scope = sieve_scope_begin(run, node);
+
+		do {
+			found = sieve_field_next(run, name, NULL) != NULL;
+		} while (sieve_scope_next(run, &scope, found));
 	}
-	return true;
+	return found;
 }
 
 /* Addresses */
@@ -116,7 +130,7 @@ static void feed_part(struct sieve_matcher *matcher, struct slice local,
 	if (sieve_has(node, SIEVE_TAG_DOMAIN)) {
 		part = domain;
 	} else if (!sieve_has(node, SIEVE_TAG_LOCALPART)) {
-		part = sieve_split_detail(matcher->run, local, &detail);
+		part = sieve_split_detail(matcher->run, local, domain, &detail);
 		if (sieve_has(node, SIEVE_TAG_DETAIL))
 			part = detail;
 	}
@@ -197,7 +211,7 @@ static bool test_envelope(struct sieve_run *run, const struct sieve_node *node)
 static bool field_date(struct sieve_run *run, const struct sieve_node *node,
 		       struct mail_date *date_r)
 {
-	const struct sieve_field *field = indexed_field(run, node);
+	const struct sieve_field *field = sieve_indexed_field(run, node);
 
 	return field != NULL && sieve_spend(run, 4 * field->raw.len) &&
 	       sieve_date_of_field(field->raw, date_r);
@@ -213,9 +227,14 @@ static bool test_date(struct sieve_run *run, const struct sieve_node *node)
 	int32_t zone_min = run->env->now.zone_min;
 	struct mail_date date = run->env->now;
 
-	if (zone.data != NULL && !sieve_zone_parse(zone, &zone_min))
+	/* The compiler has tolerated invalid constants, as Pigeonhole does. */
+	if (zone.data != NULL && !sieve_zone_parse(zone, &zone_min) &&
+	    sieve_option(node, SIEVE_TAG_ZONE)->list.items->pieces != NULL)
 		sieve_fail(run, "\"%.*s\" is not a time zone such as +0100",
 			   SIEVE_QUOTE(zone));
+	if (!sieve_date_part_valid(part) &&
+	    node->args[first].items->pieces == NULL)
+		return false;
 	if (!sieve_date_part_valid(part))
 		sieve_fail(run, "\"%.*s\" is not a part of a date",
 			   SIEVE_QUOTE(part));
@@ -294,16 +313,31 @@ static bool test_specialuse_exists(struct sieve_run *run,
 static bool any_gives(struct sieve_run *run, const struct sieve_node *test,
 		      bool wanted)
 {
+	bool undecided = false;
+
 	for (; test != NULL && sieve_running(run); test = test->next) {
-		if (sieve_test(run, test) == wanted)
+		if (sieve_test(run, test) == wanted && !run->undecided)
 			return true;
+		undecided |= run->undecided;
 	}
+	run->undecided = undecided;
 	return false;
+}
+
+static bool test_size(const struct sieve_run *run,
+		      const struct sieve_node *node)
+{
+	uint64_t size = run->message->size + run->top.text.len -
+			run->result->header_size;
+
+	return sieve_has(node, SIEVE_TAG_OVER) ? size > node->number
+					       : size < node->number;
 }
 
 bool sieve_test(struct sieve_run *run, const struct sieve_node *node)
 {
 	run->line = node->line;
+	run->undecided = false;
 	if (!sieve_spend(run, TEST_WORK))
 		return false;
 	arena_clear(&run->scratch);
@@ -318,13 +352,14 @@ bool sieve_test(struct sieve_run *run, const struct sieve_node *node)
 	case SIEVE_OP_ANYOF:
 		return any_gives(run, node->tests, true);
 	case SIEVE_OP_SIZE:
-		return sieve_has(node, SIEVE_TAG_OVER)
-			       ? run->message->size > node->number
-			       : run->message->size < node->number;
+		return test_size(run, node);
 	case SIEVE_OP_EXISTS:
 		return test_exists(run, node);
 	case SIEVE_OP_HEADER:
-		return test_fields(run, node, feed_text);
+		return test_fields(run, node,
+				   sieve_has_mime_option(node)
+					   ? sieve_feed_mime_option
+					   : feed_text);
 	case SIEVE_OP_ADDRESS:
 		return test_fields(run, node, feed_addresses);
 	case SIEVE_OP_ENVELOPE:
@@ -344,6 +379,24 @@ bool sieve_test(struct sieve_run *run, const struct sieve_node *node)
 		return test_specialuse_exists(run, node);
 	case SIEVE_OP_DUPLICATE:
 		return sieve_test_duplicate(run, node);
+	case SIEVE_OP_IHAVE:
+		return node->number != 0;
+	case SIEVE_OP_ENVIRONMENT:
+		return sieve_test_environment(run, node);
+	case SIEVE_OP_VALID_METHOD:
+	case SIEVE_OP_METHOD_CAPABILITY:
+		return sieve_test_method(run, node);
+	case SIEVE_OP_SPAMTEST:
+	case SIEVE_OP_VIRUSTEST:
+		return sieve_test_scanner(run, node);
+	case SIEVE_OP_METADATA:
+	case SIEVE_OP_METADATAEXISTS:
+	case SIEVE_OP_SERVERMETADATA:
+	case SIEVE_OP_SERVERMETADATAEXISTS:
+		return sieve_test_metadata(run, node);
+	case SIEVE_OP_BAD_TEST:
+		sieve_run_bad(run, node);
+		return false;
 	case SIEVE_OPS:
 		SIEVE_COMMAND_LIST(SIEVE_CASE)
 		break;

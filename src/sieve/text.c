@@ -157,6 +157,95 @@ struct mail_address *sieve_mailbox_list(struct slice text, struct arena *arena)
 	return valid ? list : NULL;
 }
 
+/*
+ * "Jane Doe jane@example.org" is no address (RFC 5228 section 2.7.4), but the
+ * parser, which is made for showing fields, would make one of it.
+ */
+bool sieve_is_bare_words(struct slice value)
+{
+	bool gap = false;
+	bool found = false;
+	uint8_t last = '@';
+
+	for (size_t i = 0; i < value.len; i++) {
+		uint8_t c = value.data[i];
+
+		if (sieve_among(c, "<\"(:,"))
+			return false;
+		if (!mail_lex_is_blank(c)) {
+			found |= gap && !sieve_among(last, "@.") &&
+				 !sieve_among(c, "@.");
+			last = c;
+		}
+		gap = mail_lex_is_blank(c);
+	}
+	return found;
+}
+
+bool sieve_address_parse(struct slice text, struct arena *arena,
+			 struct slice *address_r)
+{
+	if (sieve_address_extract(text, address_r))
+		return true;
+
+	const struct mail_address *list =
+		sieve_mailbox_list(slice_trim(text), arena);
+	struct buf address = { 0 };
+	struct buf bare = { 0 };
+	struct mail_lex lex = { .rest = text };
+
+	if (list == NULL || list->next != NULL || sieve_is_bare_words(text))
+		return false;
+	sieve_address_add(list, &address);
+	*address_r = arena_slice(arena, buf_slice(&address));
+
+	/* The parser must have dropped nothing but spaces and comments. */
+	for (mail_lex_skip(&lex); lex.rest.len > 0; mail_lex_skip(&lex))
+		mail_lex_octet(&lex, &bare);
+
+	bool same = sieve_address_extract(buf_slice(&bare), &text) &&
+		    slice_eq(text, *address_r);
+
+	buf_fini(&address);
+	buf_fini(&bare);
+	return same;
+}
+
+bool sieve_field_name_valid(struct slice name)
+{
+	for (size_t i = 0; i < name.len; i++) {
+		if (name.data[i] <= ' ' || name.data[i] > '~' ||
+		    name.data[i] == ':')
+			return false;
+	}
+	return name.len > 0 && name.len <= SIEVE_FIELD_NAME_MAX;
+}
+
+struct slice sieve_first_characters(struct slice text, uint64_t count)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		if ((text.data[i] & 0xc0) == 0x80)
+			continue;
+		if (count == 0)
+			return slice_first(text, i);
+		count--;
+	}
+	return text;
+}
+
+void sieve_percent_encode(struct slice text, struct buf *out)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t c = text.data[i];
+
+		if (sieve_is_letter(c) || sieve_is_digit(c) ||
+		    sieve_among(c, "-._~"))
+			buf_add_octet(out, c);
+		else
+			buf_printf(out, "%%%02X", c);
+	}
+}
+
 bool sieve_mailbox_name_valid(struct slice name)
 {
 	return name.len > 0 && printable_span(name) == name.len;

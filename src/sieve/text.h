@@ -55,6 +55,23 @@ bool sieve_address_valid(struct slice address);
 /* The valid address of "local@domain" or "Name <local@domain>"; or false. */
 bool sieve_address_extract(struct slice text, struct slice *address_r);
 
+/* The same, also with the comments and spaces that RFC 5322 allows. */
+bool sieve_address_parse(struct slice text, struct arena *arena,
+			 struct slice *address_r);
+
+/* "Jane Doe jane@example.org": words that are no address. */
+bool sieve_is_bare_words(struct slice value);
+
+/* The name of a header field, short enough to leave room on its line. */
+#define SIEVE_FIELD_NAME_MAX 200
+bool sieve_field_name_valid(struct slice name);
+
+/* The first `count` characters of UTF-8. */
+struct slice sieve_first_characters(struct slice text, uint64_t count);
+
+/* Appends the text, with %XX for all but the unreserved bytes of a URI. */
+void sieve_percent_encode(struct slice text, struct buf *out);
+
 /* An entry of a parsed header field that has both of its parts. */
 bool sieve_address_complete(const struct mail_address *address);
 

@@ -8,6 +8,7 @@
 
 #define DAY_S 86400
 #define DAYS_DEFAULT 7
+#define FROM_MAX 4096 /* bytes */
 
 /* Who sent it */
 
@@ -20,22 +21,28 @@ static bool ends_with(struct slice text, const char *suffix)
 			       slice_str(suffix));
 }
 
-static bool is_program(const struct sieve_run *run, struct slice sender)
+static bool is_program_name(struct slice name)
 {
 	static const char *const names[] = { "mailer-daemon", "listserv",
 					     "majordomo",     "noreply",
 					     "no-reply",      "donotreply",
 					     "do-not-reply" };
-	struct slice rest;
-	struct slice local = sieve_address_split(sender, &rest);
-	struct slice user = sieve_split_detail(run, local, &rest);
 
-	return sieve_lookup(local, names, ARRAY_LEN(names)) <
-		       ARRAY_LEN(names) ||
-	       sieve_lookup(user, names, ARRAY_LEN(names)) < ARRAY_LEN(names) ||
-	       slice_has_prefix_nocase(local, SLICE_LIT("owner-")) ||
-	       ends_with(local, "-request") || ends_with(user, "-request") ||
-	       ends_with(user, "-bounces");
+	return sieve_lookup(name, names, ARRAY_LEN(names)) < ARRAY_LEN(names) ||
+	       ends_with(name, "-request") || ends_with(name, "-bounces");
+}
+
+/* The sender's site may separate details with "+", whatever this one does. */
+static bool is_program(const struct sieve_run *run, struct slice local)
+{
+	for (size_t i = 0; i < local.len; i++) {
+		if ((local.data[i] == '+' ||
+		     sieve_is_separator(run, local.data[i])) &&
+		    is_program_name(slice_first(local, i)))
+			return true;
+	}
+	return is_program_name(local) ||
+	       slice_has_prefix_nocase(local, SLICE_LIT("owner-"));
 }
 
 /* The first word of a field, without comments and parameters. */
@@ -62,6 +69,18 @@ static bool suppresses_replies(struct slice value)
 	return false;
 }
 
+bool sieve_is_auto_submitted(struct sieve_run *run)
+{
+	struct sieve_field *f = NULL;
+
+	while ((f = sieve_field_next(run, SLICE_LIT("Auto-Submitted"), f)) !=
+	       NULL) {
+		if (!slice_eq_nocase(keyword(run, f), SLICE_LIT("no")))
+			return true;
+	}
+	return false;
+}
+
 /* Why the header forbids a reply, or NULL. */
 static const char *automatic_mail(struct sieve_run *run)
 {
@@ -76,11 +95,8 @@ static const char *automatic_mail(struct sieve_run *run)
 		if (sieve_field_next(run, slice_str(lists[i]), NULL) != NULL)
 			return "the message is from a mailing list";
 	}
-	while ((f = sieve_field_next(run, SLICE_LIT("Auto-Submitted"), f)) !=
-	       NULL) {
-		if (!slice_eq_nocase(keyword(run, f), SLICE_LIT("no")))
-			return "the message was sent automatically";
-	}
+	if (sieve_is_auto_submitted(run))
+		return "the message was sent automatically";
 	while ((f = sieve_field_next(run, SLICE_LIT("Precedence"), f)) !=
 	       NULL) {
 		if (sieve_lookup(keyword(run, f), bulk, ARRAY_LEN(bulk)) <
@@ -97,56 +113,104 @@ static const char *automatic_mail(struct sieve_run *run)
 
 /* To whom it was sent */
 
-/* The recipient, the addresses that the host knows, and :addresses. */
+/* How much of `local` is `name`, if a detail or nothing follows; or 0. */
+static size_t prefix_length(const struct sieve_run *run, struct slice local,
+			    struct slice name)
+{
+	if (!slice_has_prefix_nocase(local, name) ||
+	    (local.len > name.len &&
+	     !sieve_is_separator(run, local.data[name.len])))
+		return 0;
+	return name.len;
+}
+
+/*
+ * If the address is one of `own`, the length of its local part without the
+ * detail; or 0. ann-marie is not ann with a detail if the site has that name. A
+ * recipient without a domain, as some MTAs send it, is in every domain.
+ */
+static size_t own_length(struct sieve_run *run, struct sieve_slices own,
+			 struct slice local, struct slice domain,
+			 bool any_domain)
+{
+	size_t best = 0;
+
+	for (size_t i = 0;
+	     i < own.count && sieve_spend(run, 20 + 4 * own.items[i].len);
+	     i++) {
+		struct slice own_domain;
+		struct slice name =
+			sieve_address_split(own.items[i], &own_domain);
+		struct slice detail;
+
+		if (own_domain.data == NULL
+			    ? !any_domain
+			    : !slice_eq_nocase(own_domain, domain))
+			continue;
+		/* Other separators are common in names that the site lacks. */
+		if (sieve_is_separator(run, '+'))
+			name = sieve_split_detail(run, name, own_domain,
+						  &detail);
+		if (prefix_length(run, local, name) > best)
+			best = name.len;
+	}
+	if (best > 0 && best < local.len &&
+	    sieve_name_length(run, local, domain) > best)
+		return 0;
+	return best;
+}
+
+/* The addresses that the host knows, :addresses, and the recipient. */
 static struct sieve_slices own_addresses(struct sieve_run *run,
 					 const struct sieve_node *node)
 {
 	const struct sieve_option *option =
 		sieve_option(node, SIEVE_TAG_ADDRESSES);
 	size_t given = option != NULL ? option->list.count : 0;
+	struct slice domain;
+	struct slice local =
+		sieve_address_split(run->message->recipient, &domain);
 	struct sieve_slices own = {
 		arena_zalloc(&run->scratch, 1 + run->env->address_count + given,
 			     sizeof(struct slice)),
 		0,
 	};
 
-	own.items[own.count++] = run->message->recipient;
 	for (size_t i = 0; i < run->env->address_count; i++)
 		own.items[own.count++] = run->env->addresses[i];
 	for (size_t i = 0; i < given; i++) {
-		if (sieve_address_extract(
+		if (sieve_address_parse(
 			    sieve_expand(run, &option->list.items[i]),
-			    &own.items[own.count]))
+			    &run->scratch, &own.items[own.count]))
 			own.count++;
 	}
+	if (own_length(run, own, local, domain, false) == 0)
+		own.items[own.count++] = run->message->recipient;
 	return own;
 }
 
-/*
- * Whether the address is one of `own`, apart from a +detail. A recipient
- * without a domain, as some MTAs send it, has that name in every domain.
+/* The user's address without its detail, which is the sender's text; or NULL.
  */
-static bool is_own(struct sieve_run *run, struct sieve_slices own,
-		   struct slice local, struct slice domain, bool any_domain)
+static const struct mail_address *find_own(struct sieve_run *run,
+					   struct sieve_slices own,
+					   const struct mail_address *a)
 {
-	struct slice detail;
-	struct slice user = sieve_split_detail(run, local, &detail);
+	for (; a != NULL; a = a->next) {
+		size_t len = sieve_address_complete(a)
+				     ? own_length(run, own, a->mailbox, a->host,
+						  true)
+				     : 0;
 
-	for (size_t i = 0;
-	     i < own.count && sieve_spend(run, 20 + 4 * own.items[i].len);
-	     i++) {
-		struct slice own_domain;
-		struct slice own_local =
-			sieve_address_split(own.items[i], &own_domain);
+		if (len > 0) {
+			struct mail_address *plain =
+				ARENA_NEW(&run->scratch, struct mail_address);
 
-		if (slice_eq_nocase(sieve_split_detail(run, own_local, &detail),
-				    user) &&
-		    (own_domain.data == NULL
-			     ? any_domain
-			     : slice_eq_nocase(own_domain, domain)))
-			return true;
+			plain->mailbox = slice_first(a->mailbox, len);
+			plain->host = a->host;
+			return plain;
+		}
 	}
-	return false;
+	return NULL;
 }
 
 /* The user's address among the recipients in the header, or NULL. */
@@ -162,14 +226,11 @@ static const struct mail_address *addressed_as(struct sieve_run *run,
 
 		while ((field = sieve_field_next(run, slice_str(names[i]),
 						 field)) != NULL) {
-			const struct mail_address *a =
-				sieve_field_addresses(run, field);
+			const struct mail_address *a = find_own(
+				run, own, sieve_field_addresses(run, field));
 
-			for (; a != NULL; a = a->next) {
-				if (sieve_address_complete(a) &&
-				    is_own(run, own, a->mailbox, a->host, true))
-					return a;
-			}
+			if (a != NULL)
+				return a;
 		}
 	}
 	return NULL;
@@ -184,9 +245,9 @@ static const char *unfit_sender(struct sieve_run *run, struct sieve_slices own)
 
 	if (!sieve_address_valid(sender))
 		return "the message has no sender to reply to";
-	if (is_program(run, sender))
+	if (is_program(run, local))
 		return "the sender is a program";
-	if (is_own(run, own, local, domain, false))
+	if (own_length(run, own, local, domain, false) > 0)
 		return "the sender is the user";
 	return NULL;
 }
@@ -249,17 +310,11 @@ static struct slice reply_from(struct sieve_run *run,
 {
 	struct slice from = sieve_expand_option(run, node, SIEVE_TAG_FROM);
 
-	if (from.len <= SIEVE_VALUE_MAX &&
+	if (from.len <= FROM_MAX &&
 	    sieve_mailbox_list(from, &run->scratch) != NULL)
 		return from;
-
-	struct mail_address plain = *addressed;
-	struct slice detail;
-
-	/* The detail is the sender's text. */
-	plain.mailbox = sieve_split_detail(run, plain.mailbox, &detail);
 	buf_clear(&run->text);
-	sieve_address_add(&plain, &run->text);
+	sieve_address_add(addressed, &run->text);
 	return buf_slice(&run->text);
 }
 

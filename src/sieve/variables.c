@@ -2,7 +2,7 @@
  * Variables (RFC 5229), and the global ones of include (RFC 6609 section 3.4).
  */
 #include "base/mem.h"
-#include "sieve/run.h"
+#include "sieve/parts.h"
 #include "sieve/text.h"
 
 /* NULL: there are too many. */
@@ -163,11 +163,33 @@ static void add_modified(const struct sieve_node *node, struct slice value,
 	}
 }
 
+/* A value that was cut off could change the result of a later test. */
+static void add_value(struct sieve_run *run, struct buf *out,
+		      struct slice value)
+{
+	if (value.len > SIEVE_VALUE_MAX)
+		sieve_fail(run, "a variable is larger than %d bytes",
+			   SIEVE_VALUE_MAX);
+	if (sieve_spend(run, 10 * value.len))
+		buf_add_slice(out, value);
+}
+
+static struct slice given_value(struct sieve_run *run,
+				const struct sieve_node *node)
+{
+	const struct sieve_option *first = sieve_option(node, SIEVE_TAG_FIRST);
+
+	if (node->op == SIEVE_OP_SET)
+		return sieve_expand(run, node->args[1].items);
+	return sieve_part_text(run, run->part,
+			       first != NULL ? first->number : UINT64_MAX);
+}
+
 void sieve_set(struct sieve_run *run, const struct sieve_node *node)
 {
 	struct buf *variable =
 		run->frame->variables[node->args[0].items->variable];
-	struct slice value = sieve_expand(run, node->args[1].items);
+	struct slice value = given_value(run, node);
 	size_t characters = 0;
 
 	if (!sieve_spend(run, 10 * value.len))
@@ -177,9 +199,16 @@ void sieve_set(struct sieve_run *run, const struct sieve_node *node)
 		add_modified(node, value, &run->text);
 		value = buf_slice(&run->text);
 	}
+	if (sieve_has(node, SIEVE_TAG_ENCODEURL) &&
+	    sieve_spend(run, 50 * value.len)) {
+		value = arena_slice(&run->scratch, value);
+		buf_clear(&run->text);
+		sieve_percent_encode(value, &run->text);
+		value = buf_slice(&run->text);
+	}
 	buf_clear(variable);
 	if (!sieve_has(node, SIEVE_TAG_LENGTH)) {
-		buf_add_slice(variable, sieve_cut(value, SIEVE_VALUE_MAX));
+		add_value(run, variable, value);
 		return;
 	}
 	for (size_t i = 0; i < value.len; i++)
@@ -195,9 +224,7 @@ void sieve_set_matched(struct sieve_run *run,
 	buf_clear(&frame->matched);
 	frame->match_count = captures->count;
 	for (size_t i = 0; i < captures->count; i++) {
-		buf_add_slice(&frame->matched,
-			      sieve_cut(captures->parts[i], SIEVE_VALUE_MAX));
+		add_value(run, &frame->matched, captures->parts[i]);
 		frame->match_ends[i] = frame->matched.len;
 	}
-	sieve_spend(run, frame->matched.len);
 }

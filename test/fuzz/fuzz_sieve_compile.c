@@ -25,5 +25,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	MUST(error.line <= lines);
 	MUST(err != ERR_SYNTAX || error.line > 0);
 	sieve_script_unref(&script);
+
+	/* Whatever is valid is also tolerated. */
+	if (sieve_compile_tolerant(SLICE_LIT("main"), slice_of(data, size),
+				   &script, &error) != ERR_NONE)
+		MUST(err != ERR_NONE);
+	else
+		(void)sieve_forecast(script,
+				     &(struct sieve_env){ .redirects_max = 1 },
+				     true, &error);
+	sieve_script_unref(&script);
 	return 0;
 }

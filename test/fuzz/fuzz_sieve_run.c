@@ -30,6 +30,17 @@ static enum err duplicate(void *arg unused_arg, const struct sha256 *key,
 	return ERR_NONE;
 }
 
+static void check_lines(struct slice reply)
+{
+	for (struct slice rest = reply; rest.len > 0;) {
+		struct slice line = slice_cut(&rest, '\n');
+
+		MUST(slice_cut_end(&line, '\r') && line.len <= 998);
+		MUST(slice_find(line, '\r') == line.len &&
+		     slice_find(line, 0) == line.len);
+	}
+}
+
 static void check_reply(struct slice reply)
 {
 	static const char *const names[] = {
@@ -41,13 +52,7 @@ static void check_reply(struct slice reply)
 	struct mail_header_field field;
 	unsigned seen = 0;
 
-	for (struct slice rest = reply; rest.len > 0;) {
-		struct slice line = slice_cut(&rest, '\n');
-
-		MUST(slice_cut_end(&line, '\r') && line.len <= 998);
-		MUST(slice_find(line, '\r') == line.len &&
-		     slice_find(line, 0) == line.len);
-	}
+	check_lines(reply);
 	while (mail_header_next(&reply, &field)) {
 		size_t i = sieve_lookup(field.name, names, ARRAY_LEN(names));
 
@@ -82,6 +87,13 @@ static void check_result(const struct sieve_result *result,
 			MUST(out.len < (size_t)48 * 1024);
 		if (out.len > 0)
 			check_reply(buf_slice(&out));
+		if (action->kind == SIEVE_NOTIFY) {
+			MUST(sieve_address_valid(action->notify.recipient));
+			sieve_compose_notify(&action->notify,
+					     message->recipient, message, &env,
+					     &out);
+			check_lines(buf_slice(&out));
+		}
 	}
 	MUST(stored || !result->failed);
 	buf_clear(&out);
@@ -103,8 +115,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct sieve_result result;
 	struct sieve_error error;
 
-	if (sieve_compile(SLICE_LIT("main"), slice_cut(&in, '\f'), &script,
-			  &error) != ERR_NONE)
+	if (sieve_compile_tolerant(SLICE_LIT("main"), slice_cut(&in, '\f'),
+				   &script, &error) != ERR_NONE)
 		return 0;
 
 	struct slice sender = slice_cut(&in, '\f');
@@ -113,6 +125,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 					       SLICE_LIT("me+x@example.org") };
 	const struct sieve_env env = { .host = &host,
 				       .arg = script,
+				       .spam.header = "X-Spam: =(.*)",
 				       .redirects_max = SIEVE_REDIRECTS_DEFAULT,
 				       .work_trial = WORK };
 	enum err err =

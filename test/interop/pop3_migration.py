@@ -19,7 +19,7 @@ from line_clients import Pop3, Sieve, listening, uidls
 test = murder.Tests()
 
 SCRIPT = 'require "fileinto";\r\nif size :over 1M { fileinto "Big"; }\r\n'
-FOREIGN = 'require "enotify";\r\nkeep;\r\n'
+FOREIGN = 'require "enotify";\r\nnotify "mailto:a@example.org";\r\n'
 
 DOVECOT = """
 protocols = imap lmtp pop3 sieve

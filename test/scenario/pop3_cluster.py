@@ -181,14 +181,14 @@ def murderctl_tests_and_imports_scripts():
         node.user("jane")
         (home / "sieve").mkdir()
         (home / "sieve/lists.sieve").write_text(SCRIPT)
-        (home / "sieve/old.sieve").write_text('require "enotify";\n')
+        (home / "sieve/old.sieve").write_text('keep\n')
         (home / ".dovecot.sieve").symlink_to("sieve/lists.sieve")
         (home / "mail").write_bytes(message(1))
         done = node.run_ctl("sieve", "put", "jane", "old",
                             folder + "/sieve/old.sieve")
         assert done.returncode == 1 and "line 1: " in done.stderr, done
         done = node.run_ctl("sieve", "import", "jane", folder)
-        assert done.returncode == 0 and "enotify" in done.stderr, done
+        assert done.returncode == 0 and "not compile" in done.stderr, done
         assert [(one["name"], one["active"]) for one in node.ctl(
             "sieve", "list", "jane")["scripts"]] == [("lists", True),
                                                      ("old", False)]

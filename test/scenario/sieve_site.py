@@ -50,6 +50,7 @@ class Session(socketserver.StreamRequestHandler):
 
     def handle(self) -> None:
         sender = recipient = ""
+        recipients: list[str] = []
         reply: str | None = "220 relay"
         while reply:
             self.wfile.write(reply.encode() + b"\r\n")
@@ -57,15 +58,18 @@ class Session(socketserver.StreamRequestHandler):
             command = line[:4]
             if command == "MAIL":
                 sender = re.findall("<(.*)>", line)[0]
+                recipients = []
             elif command == "RCPT":
                 recipient = re.findall("<(.*)>", line)[0]
+                recipients.append(recipient)
             elif command == "DATA":
                 self.wfile.write(b"354 go on\r\n")
                 text = self.read_message()
                 if text is None:
                     return
                 if not self.server.replies.get(("DATA", recipient)):
-                    self.server.received.append((sender, recipient, text))
+                    self.server.received.extend(
+                        [(sender, one, text) for one in recipients])
             elif command != "EHLO":
                 return
             reply = self.server.replies.get((command, recipient), "250 ok")

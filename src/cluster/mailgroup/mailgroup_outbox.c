@@ -21,7 +21,7 @@
 const char *outbox_kind_name(enum outbox_kind kind)
 {
 	static const char *const names[OUTBOX_KINDS] = { "redirect", "vacation",
-							 "reject" };
+							 "reject", "notify" };
 
 	return names[kind];
 }

@@ -33,11 +33,13 @@ enum outbox_kind {
 	OUTBOX_REDIRECT = 0,
 	OUTBOX_VACATION = 1,
 	OUTBOX_NOTICE = 2,
+	OUTBOX_NOTIFY = 3, /* from OUTBOX_NOTIFY_LEVEL on */
 };
 
-#define OUTBOX_KINDS 3
+#define OUTBOX_KINDS 4
+#define OUTBOX_NOTIFY_LEVEL 12
 
-/* "redirect", "vacation" or "reject". */
+/* "redirect", "vacation", "reject" or "notify". */
 const char *outbox_kind_name(enum outbox_kind kind);
 
 /* Addresses have no <> and no control characters. */

@@ -196,9 +196,6 @@ static bool add_message(json_t *args, const char *path)
 	struct text text = { 0 };
 	bool good = read_text(path, MESSAGE_MAX, true, &text);
 
-	if (text.size > MESSAGE_MAX)
-		fprintf(stderr, "murderctl: warning: the script sees only the "
-				"first 500 KiB of the message\n");
 	guess_sender(buf_slice(&text.start), args);
 	set_base64(args, "message", buf_slice(&text.start));
 	json_object_set_new(args, "size", json_integer((json_int_t)text.size));

@@ -4,63 +4,24 @@
  * A script that cannot be stored is named, the rest goes on, and the exit
  * status is 1.
  */
-#include <dirent.h>
-#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
 #include "cmd/scripts/ctl_sieve.h"
+#include "cmd/scripts/script_files.h"
 #include "formats/cyrus.h"
 #include "mail/header.h"
 #include "mail/word.h"
 
-/* A file's name without directory and suffix; empty if it has no such one. */
-static struct slice stem_of(const char *path, const char *suffix)
-{
-	const char *slash = strrchr(path, '/');
-	struct slice name = slice_str(slash ? slash + 1 : path);
-
-	return slice_has_suffix(name, slice_str(suffix))
-		       ? slice_first(name, name.len - strlen(suffix))
-		       : SLICE_NONE;
-}
-
 struct import {
 	struct ctl *ctl;
 	const char *user;
-	struct buf directory;
-	struct buf active; /* its name */
-	struct buf plain;  /* the path of an active script that is no link */
+	const char *directory;
 	json_t *stored;
 	enum ctl_status status;
 };
-
-/* Dovecot and Cyrus point to the active script with a link. */
-static void find_active(struct import *import)
-{
-	static const char *const links[][2] = {
-		{ ".dovecot.sieve", ".sieve" },
-		{ "../.dovecot.sieve", ".sieve" },
-		{ "defaultbc", ".bc" },
-	};
-	struct buf *path = &import->plain;
-
-	for (size_t i = 0; i < ARRAY_LEN(links); i++) {
-		char target[PATH_MAX] = "";
-
-		buf_printf(path, "%s/%s", buf_cstr(&import->directory),
-			   links[i][0]);
-		if (readlink(buf_cstr(path), target, sizeof(target) - 1) < 0 &&
-		    errno == EINVAL && strcmp(links[i][1], ".sieve") == 0)
-			return;
-		buf_clear(path);
-		buf_add_slice(&import->active, stem_of(target, links[i][1]));
-		if (import->active.len > 0)
-			return;
-	}
-}
 
 /* After a refusal the daemon closes the connection. */
 static void store(struct import *import, struct script_upload put,
@@ -87,46 +48,32 @@ static void store(struct import *import, struct script_upload put,
 
 static void fail(struct import *import, const char *why)
 {
-	fprintf(stderr, "murderctl: %s: %s\n", buf_cstr(&import->directory),
-		why);
+	fprintf(stderr, "murderctl: %s: %s\n", import->directory, why);
 	import->status = CTL_NOT_DONE;
 }
 
 /* ---- a directory of files ---- */
 
-static void import_directory(struct import *import, DIR *directory)
+/* The active script is stored first, in case not all of them fit. */
+static void import_files(struct import *import)
 {
-	const struct dirent *entry;
-	struct buf path = { 0 };
-	bool compiled = false;
+	struct script_files files;
 
-	find_active(import);
-	if (import->plain.len > 0)
+	script_files_find(import->directory, &files);
+	if (files.failed)
+		import->status = CTL_NOT_DONE;
+	if (files.active)
 		store(import,
-		      (struct script_upload){
-			      .path = buf_cstr(&import->plain) },
-		      SLICE_LIT("dovecot.orig"), true);
-	while (import->status != CTL_UNKNOWN && (entry = readdir(directory))) {
-		struct slice name = stem_of(entry->d_name, ".sieve");
-
-		compiled |= stem_of(entry->d_name, ".bc").len > 0;
-		if (name.len == 0)
-			name = stem_of(entry->d_name, ".script");
-		if (name.len == 0 ||
-		    strcmp(entry->d_name, ".dovecot.sieve") == 0)
-			continue;
-		buf_clear(&path);
-		buf_printf(&path, "%s/%s", buf_cstr(&import->directory),
-			   entry->d_name);
-		store(import, (struct script_upload){ .path = buf_cstr(&path) },
-		      name, slice_eq(name, buf_slice(&import->active)));
+		      (struct script_upload){ .path = files.active->path },
+		      files.active->name, true);
+	for (const struct script_file *file = files.first;
+	     file && import->status != CTL_UNKNOWN; file = file->next) {
+		if (file != files.active)
+			store(import,
+			      (struct script_upload){ .path = file->path },
+			      file->name, false);
 	}
-	if (compiled && path.len == 0)
-		fail(import,
-		     "it has only compiled scripts; since Cyrus 3.6 the "
-		     "sources are in the directory of the user's mailbox "
-		     "#sieve");
-	buf_fini(&path);
+	arena_fini(&files.arena);
 }
 
 /* ---- the mailbox #sieve of Cyrus ---- */
@@ -168,7 +115,7 @@ static bool import_mailbox(struct import *import)
 	bool found;
 	bool good;
 
-	buf_printf(&path, "%s/cyrus.index", buf_cstr(&import->directory));
+	buf_printf(&path, "%s/cyrus.index", import->directory);
 	found = access(buf_cstr(&path), F_OK) == 0;
 	good = found && ctl_sieve_read(buf_cstr(&path), &bytes) &&
 	       !cyrus_index_open(buf_slice(&bytes), &index);
@@ -178,8 +125,7 @@ static bool import_mailbox(struct import *import)
 		if (record.damaged || record.expunged)
 			continue;
 		buf_clear(&path);
-		buf_printf(&path, "%s/%u.", buf_cstr(&import->directory),
-			   record.uid);
+		buf_printf(&path, "%s/%u.", import->directory, record.uid);
 		if (ctl_sieve_read(buf_cstr(&path), &message))
 			import_message(import, buf_slice(&message),
 				       record.system & FORMAT_FLAGGED);
@@ -202,29 +148,16 @@ enum ctl_status ctl_run_sieve_import(struct ctl *ctl,
 {
 	struct import import = { .ctl = ctl,
 				 .user = line->args[0],
+				 .directory = line->args[1],
 				 .stored = json_array() };
 	json_t *result = json_pack("{s:o}", "scripts", import.stored);
-	DIR *directory;
 
-	buf_printf(&import.directory, "%s/sieve", line->args[1]);
-	directory = opendir(buf_cstr(&import.directory));
-	if (!directory && errno == ENOENT) {
-		import.directory.len = strlen(line->args[1]);
-		directory = opendir(buf_cstr(&import.directory));
-	}
-	if (!directory)
-		fail(&import, strerror(errno));
-	else if (!import_mailbox(&import))
-		import_directory(&import, directory);
-	if (directory)
-		(void)closedir(directory);
+	if (!import_mailbox(&import))
+		import_files(&import);
 	if (import.status == CTL_DONE && ctl->json)
 		ctl_print_json(result);
 	else if (import.status == CTL_DONE && !json_array_size(import.stored))
 		puts("no scripts found");
 	json_decref(result);
-	buf_fini(&import.directory);
-	buf_fini(&import.active);
-	buf_fini(&import.plain);
 	return import.status;
 }

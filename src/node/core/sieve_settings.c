@@ -10,18 +10,37 @@
 
 void sieve_settings_init(struct settings *settings)
 {
-	settings->sieve = (struct settings_sieve){ .max_redirects = 4 };
+	settings->sieve = (struct settings_sieve){ .max_redirects = 4,
+						   .subscribe_folders = true };
 	/* RFC 5321 section 4.5.4.1 */
 	settings->smtp = (struct settings_smtp){ .lifetime_ms = 5ULL * 24 *
 								3600 * 1000 };
 }
 
+static void texts_fini(struct settings_texts *texts)
+{
+	for (unsigned i = 0; i < texts->count; i++)
+		mem_free(texts->at[i]);
+}
+
+static void scanner_fini(struct settings_scanner *scanner)
+{
+	mem_free(scanner->header);
+	mem_free(scanner->max);
+	texts_fini(&scanner->values);
+}
+
 void sieve_settings_fini(struct settings *settings)
 {
-	for (unsigned i = 0; i < settings->sieve.before.count; i++)
-		mem_free(settings->sieve.before.at[i]);
-	for (unsigned i = 0; i < settings->sieve.after.count; i++)
-		mem_free(settings->sieve.after.at[i]);
+	texts_fini(&settings->sieve.before);
+	texts_fini(&settings->sieve.after);
+	texts_fini(&settings->sieve.protected_headers);
+	scanner_fini(&settings->sieve.spam);
+	scanner_fini(&settings->sieve.virus);
+	mem_free(settings->sieve.default_script);
+	mem_free(settings->sieve.redirect_sender);
+	mem_free(settings->sieve.vacation_sender);
+	mem_free(settings->sieve.notify_sender);
 	mem_free(settings->sieve.global_directory);
 	mem_free(settings->sieve.postmaster);
 	mem_free(settings->smtp.relay);
@@ -60,6 +79,29 @@ static bool is_address(const char *text)
 	return text[0] != '@' && strchr(text, '@');
 }
 
+static bool is_sender(const char *text)
+{
+	return !text || is_address(text) || strcmp(text, "recipient") == 0 ||
+	       strcmp(text, "user") == 0 || strcmp(text, "postmaster") == 0 ||
+	       strcmp(text, "empty") == 0;
+}
+
+#define SENDERS \
+	"\"recipient\", \"user\", \"postmaster\", \"empty\" or an address"
+
+static void check_senders(const struct settings_sieve *sieve,
+			  settings_fault *fault, void *arg)
+{
+	if (!is_sender(sieve->redirect_sender) &&
+	    strcmp(sieve->redirect_sender, "sender") != 0)
+		fault(arg, "sieve.redirect_sender",
+		      "must be \"sender\", " SENDERS);
+	if (!is_sender(sieve->vacation_sender))
+		fault(arg, "sieve.vacation_sender", "must be " SENDERS);
+	if (!is_sender(sieve->notify_sender))
+		fault(arg, "sieve.notify_sender", "must be " SENDERS);
+}
+
 void sieve_settings_check(const struct settings *settings,
 			  settings_fault *fault, void *arg)
 {
@@ -68,6 +110,7 @@ void sieve_settings_check(const struct settings *settings,
 
 	check_paths("sieve.before", &settings->sieve.before, fault, arg);
 	check_paths("sieve.after", &settings->sieve.after, fault, arg);
+	check_senders(&settings->sieve, fault, arg);
 	if (settings->sieve.postmaster &&
 	    !is_address(settings->sieve.postmaster))
 		fault(arg, "sieve.postmaster",

@@ -7,12 +7,29 @@
 
 #include "node/core/login_settings.h"
 
+/* As struct sieve_scanner. */
+struct settings_scanner {
+	char *header;
+	char *max;
+	struct settings_texts values;
+};
+
 struct settings_sieve {
 	struct settings_texts before; /* files or directories */
 	struct settings_texts after;
 	char *global_directory;
 	unsigned max_redirects;
 	char *postmaster;
+	char *default_script;
+	bool create_folders;
+	bool subscribe_folders;
+	/* Envelope senders: an address, or a word such as "recipient". */
+	char *redirect_sender;
+	char *vacation_sender;
+	char *notify_sender;
+	struct settings_scanner spam;
+	struct settings_scanner virus;
+	struct settings_texts protected_headers;
 };
 
 struct settings_smtp {

@@ -7,6 +7,7 @@
 #include "node/bodies/offer.h"
 #include "node/bodies/upload.h"
 #include "server/lmtp/op_deliver.h"
+#include "server/query/query_bodies.h"
 
 struct lmtp_upload {
 	struct deliver *deliver;
@@ -71,6 +72,27 @@ void deliver_reserve(struct deliver *deliver, uint32_t group,
 void deliver_offer(struct deliver *deliver, bool first, uint16_t kind,
 		   enum err (*encoder)(struct offer *offer, struct buf *out),
 		   offer_done *done);
+
+#define DELIVER_PIECE_BYTES ((size_t)256 * 1024)
+
+/* A piece of the uploaded body. Zeroed at first; the owner frees `bytes`. */
+struct deliver_piece {
+	struct bodies_read read;
+	struct body_piece range;
+	struct buf bytes;
+};
+
+/* Reads from `offset` on at a replica, which need not be on this node. */
+void deliver_read(struct deliver *deliver, struct deliver_piece *piece,
+		  uint64_t offset, void *owner, bodies_read_done *done);
+
+/* In `done`: what was read. Empty after a failure. */
+static inline struct slice
+deliver_piece_bytes(const struct deliver_piece *piece)
+{
+	return slice_of(piece->bytes.data,
+			piece->read.err ? 0 : piece->range.got);
+}
 
 /* Answers the request and frees the delivery. `err`: the outcome is unknown. */
 void deliver_end(struct deliver *deliver, enum err err);

@@ -62,6 +62,9 @@ static void log_copy(const struct logging *l, size_t i)
 			? SIEVE_COUNT_KEEP
 			: SIEVE_COUNT_FILEINTO;
 
+	if (filing->header.len > 0)
+		copy.size = copy.size + filing->header.len -
+			    filing->run.result.header_size;
 	if (filing->has_scripts) {
 		copy.action = sieve_count_name(kind);
 		sieve_count(l->link->loop->node, kind);
@@ -69,23 +72,30 @@ static void log_copy(const struct logging *l, size_t i)
 	deliver_log(l->link, l->ask, l->n, &copy);
 }
 
+static enum sieve_action_kind kind_of_send(const struct filing *filing,
+					   size_t i)
+{
+	return filing->run.result.actions[filing->send_actions[i]].kind;
+}
+
 static void log_sends(const struct logging *l)
 {
-	static const enum sieve_count kinds[OUTBOX_KINDS] = {
-		[OUTBOX_REDIRECT] = SIEVE_COUNT_REDIRECT,
-		[OUTBOX_VACATION] = SIEVE_COUNT_VACATION,
-		[OUTBOX_NOTICE] = SIEVE_COUNT_REJECT,
+	static const enum sieve_count kinds[] = {
+		[SIEVE_REDIRECT] = SIEVE_COUNT_REDIRECT,
+		[SIEVE_VACATION] = SIEVE_COUNT_VACATION,
+		[SIEVE_REJECT] = SIEVE_COUNT_REJECT,
+		[SIEVE_NOTIFY] = SIEVE_COUNT_NOTIFY,
 	};
 	const struct mailgroup_outcome *outcome = &l->filing->outcome;
 	const char *no_reply = l->filing->run.result.no_reply;
 
 	for (size_t i = 0; i < outcome->send_count; i++)
-		log_action(l, kinds[outcome->sends[i].mail.kind],
+		log_action(l, kinds[kind_of_send(l->filing, i)],
 			   outcome->sends[i].mail.recipient,
 			   l->result->queued >> i & 1
 				   ? NULL
 				   : "the sender has had a reply");
-	if (no_reply)
+	if (no_reply && l->filing->step != FILING_SHARED)
 		log_action(l, SIEVE_COUNT_VACATION, SLICE_NONE, no_reply);
 }
 
@@ -115,12 +125,16 @@ static void log_problems(const struct logging *l)
 	}
 }
 
-static bool is_discarded(const struct mailgroup_outcome *outcome)
+static bool is_discarded(const struct filing *filing)
 {
+	const struct mailgroup_outcome *outcome = &filing->outcome;
+
 	for (size_t i = 0; i < outcome->send_count; i++)
-		if (outcome->sends[i].mail.kind != OUTBOX_VACATION)
+		if (kind_of_send(filing, i) == SIEVE_REDIRECT ||
+		    kind_of_send(filing, i) == SIEVE_REJECT)
 			return false;
-	return outcome->copy_count == 0 && !outcome->has_copy;
+	return outcome->copy_count == 0 && !outcome->has_copy &&
+	       filing->sent == 0;
 }
 
 void filter_log(const struct lmtp_link *link,
@@ -142,12 +156,14 @@ void filter_log(const struct lmtp_link *link,
 		return;
 	for (size_t i = 0; i < filing->outcome.copy_count; i++)
 		log_copy(&l, i);
+	if (filing->step == FILING_SHARED)
+		log_sends(&l);
 	if (filing->step != FILING_HOME && !filing_only_refuses(filing))
 		return;
 	log_problems(&l);
 	log_sends(&l);
 	if (filing->refusal)
 		log_action(&l, SIEVE_COUNT_REJECT, SLICE_NONE, NULL);
-	else if (is_discarded(&filing->outcome))
+	else if (is_discarded(filing))
 		log_action(&l, SIEVE_COUNT_DISCARD, SLICE_NONE, NULL);
 }

@@ -3,8 +3,12 @@
 src_server_libserver_a_SOURCES += \
 	src/server/lmtp/alias_retry.c \
 	src/server/lmtp/alias_retry.h \
+	src/server/lmtp/body_spool.c \
+	src/server/lmtp/body_spool.h \
 	src/server/lmtp/deliver_impl.h \
 	src/server/lmtp/deliver_log.c src/server/lmtp/deliver_log.h \
+	src/server/lmtp/edited_body.c \
+	src/server/lmtp/edited_body.h \
 	src/server/lmtp/filter_log.c src/server/lmtp/filter_log.h \
 	src/server/lmtp/forward.c src/server/lmtp/forward.h \
 	src/server/lmtp/forward_impl.h src/server/lmtp/forward_message.c \

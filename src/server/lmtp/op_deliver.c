@@ -630,6 +630,28 @@ void deliver_offer(struct deliver *deliver, bool first, uint16_t kind,
 	offer_submit(&deliver->offer, done);
 }
 
+void deliver_read(struct deliver *deliver, struct deliver_piece *piece,
+		  uint64_t offset, void *owner, bodies_read_done *done)
+{
+	uint64_t left = deliver->body.size - offset;
+
+	piece->range = (struct body_piece){
+		.hash = deliver->body.hash,
+		.offset = offset,
+		.len = left < DELIVER_PIECE_BYTES ? left : DELIVER_PIECE_BYTES,
+		.out = buf_reserve(&piece->bytes, DELIVER_PIECE_BYTES),
+	};
+	piece->read = (struct bodies_read){
+		.node = node_of(deliver),
+		.home = deliver->link->loop->executor,
+		.owner = owner,
+		.group = deliver->first_group,
+		.pieces = &piece->range,
+		.count = 1,
+	};
+	bodies_read_start(&piece->read, done);
+}
+
 static void group_offer(struct deliver *deliver, bool first)
 {
 	bool windowed = node_feature_level(node_of(deliver)) >=

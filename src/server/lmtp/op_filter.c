@@ -13,7 +13,8 @@
 #include "cluster/directory/directory_command.h"
 #include "node/core/cluster_clock.h"
 #include "node/jobs/user_moves.h"
-#include "server/lmtp/deliver_impl.h"
+#include "server/lmtp/body_spool.h"
+#include "server/lmtp/edited_body.h"
 #include "server/lmtp/filter_log.h"
 
 /* Copies, sends and records of one command; each writes a few rows. */
@@ -38,6 +39,8 @@ struct filter_op {
 	struct task task;
 	struct proposal proposal; /* for the directory */
 	struct read_index read;
+	struct body_spool *spool; /* or NULL */
+	struct edited_body edit;  /* of this step, if its header is edited */
 	struct timer moved;
 	uint64_t moved_until_ms;
 };
@@ -67,6 +70,7 @@ static struct recipient *recipient_new(struct filter_op *op, size_t n)
 		.user = target->user,
 		.user_id = target->user_id,
 		.default_mailbox = target->mailbox,
+		.body = &deliver->body.hash,
 		.message = { .header = buf_slice(&deliver->text),
 			     .size = deliver->body.size,
 			     .sender = deliver->ask->mail_from,
@@ -125,6 +129,7 @@ static void finish(struct filter_op *op, enum err err)
 	for (size_t i = 0; i < op->active_count; i++)
 		recipient_end(op, op->active[i]);
 	proposal_fini(&op->proposal);
+	body_spool_free(&op->spool);
 	mem_free(op);
 	deliver_end(deliver, err);
 }
@@ -155,6 +160,27 @@ static void run(struct task *task)
 
 	filing_run(&op->batch[0]->filing, false);
 	task_post(op->deliver->link->loop->executor, task, ran);
+}
+
+static void spooled(struct deliver *deliver)
+{
+	advance(deliver->filter);
+}
+
+/* The first recipient that needs the body has it copied. False: no waiting. */
+static bool fetch_body(struct filter_op *op)
+{
+	struct filing *filing = &op->batch[0]->filing;
+
+	if (!op->spool) {
+		op->spool = body_spool_new(op->deliver, spooled);
+		return true;
+	}
+	filing->step = FILING_RUN;
+	filing->run.file = body_spool_file(op->spool);
+	if (!filing->run.file)
+		filing_end(filing, ERR_UNAVAILABLE);
+	return false;
 }
 
 /* ---- waiting for the directory ---- */
@@ -230,8 +256,9 @@ static void created(struct proposal *proposal)
 	}
 	CRASH_POINT("sieve_folder_created");
 	filing_created(filing, err);
-	if (err || directory_subscribe_encode(
-			   &command, directory_body(op, DIRECTORY_SUBSCRIBE)))
+	if (err || !op->node->settings->sieve.subscribe_folders ||
+	    directory_subscribe_encode(&command,
+				       directory_body(op, DIRECTORY_SUBSCRIBE)))
 		read_directory(op);
 	else
 		proposer_propose(node_proposer(op->node, 0), &op->proposal,
@@ -265,14 +292,16 @@ static enum err encode(struct offer *offer, struct buf *out)
 	struct deliver *deliver = offer->owner;
 	struct filter_op *op = deliver->filter;
 	const struct node *node = deliver->link->loop->node;
+	const struct upload_result *body =
+		op->edit.deliver ? &op->edit.body : &deliver->body;
 	struct mailgroup_outcome outcomes[MAILGROUP_OUTCOMES_MAX];
 	struct mailgroup_filter command = {
 		.window_ms = deliver_window_ms(deliver),
 		.holders = { offer->holders.raft_ids, offer->holders.count },
-		.message = { .hash = deliver->body.hash,
-			     .size = deliver->body.size,
+		.message = { .hash = body->hash,
+			     .size = body->size,
 			     .date_s = (int64_t)(node_time_ms(node) / 1000),
-			     .structure = deliver->body.structure },
+			     .structure = body->structure },
 		.outcomes = outcomes,
 		.count = op->batch_count,
 		.guarded_ms = deliver_guarded_ms(deliver),
@@ -327,6 +356,7 @@ static void answered(struct offer *offer)
 	if (!err)
 		err = command_payload_err(mailgroup_filter_result(
 			buf_slice(&offer->proposal->result), &result));
+	edited_body_fini(&op->edit);
 	if (op->too_large) {
 		op->too_large = false;
 		filing_simplify(&op->batch[0]->filing);
@@ -353,7 +383,9 @@ static void reserved(struct proposal *proposal)
 			      answered);
 }
 
-static void select_group(struct filter_op *op, uint32_t group)
+/* The outcomes of one command share its body, and so its header. */
+static void select_group(struct filter_op *op, uint32_t group,
+			 struct slice header)
 {
 	size_t actions = 0;
 
@@ -361,7 +393,9 @@ static void select_group(struct filter_op *op, uint32_t group)
 	for (size_t i = 0; i < op->active_count; i++) {
 		const struct filing *filing = &op->active[i]->filing;
 
-		if (filing->group != group || actions >= BATCH_ACTIONS_MAX)
+		if (filing->group != group ||
+		    !slice_eq(filing->header, header) ||
+		    actions >= BATCH_ACTIONS_MAX)
 			continue;
 		op->batch[op->batch_count++] = op->active[i];
 		actions += filing->outcome.copy_count +
@@ -374,10 +408,11 @@ static void select_group(struct filter_op *op, uint32_t group)
 static bool offer_batch(struct filter_op *op)
 {
 	struct deliver *deliver = op->deliver;
-	uint32_t group = op->active[0]->filing.group;
+	const struct filing *first = &op->active[0]->filing;
+	uint32_t group = first->group;
 
 	if (deliver->reserved) {
-		select_group(op, deliver->first_group);
+		select_group(op, deliver->first_group, SLICE_NONE);
 		if (op->batch_count > 0) {
 			deliver_offer(deliver, true, MAILGROUP_FILTER, encode,
 				      answered);
@@ -386,10 +421,22 @@ static bool offer_batch(struct filter_op *op)
 		proposer_release(deliver->proposer, &deliver->proposal);
 		deliver->reserved = false;
 	}
-	select_group(op, group);
+	select_group(op, group, first->header);
 	if (!node_proposer(op->node, group))
 		return false;
-	deliver_reserve(deliver, group, reserved);
+	if (first->header.len == 0) {
+		deliver_reserve(deliver, group, reserved);
+		return true;
+	}
+	op->edit = (struct edited_body){
+		.deliver = deliver,
+		.group = group,
+		.header = first->header,
+		.offset = first->run.result.header_size,
+		.encode = encode,
+		.done = answered,
+	};
+	edited_body_offer(&op->edit);
 	return true;
 }
 
@@ -413,6 +460,8 @@ static void plan(struct filter_op *op)
 /* False: nothing is under way; call it again. */
 static bool start_step(struct filter_op *op)
 {
+	if (select_one(op, FILING_FETCH))
+		return fetch_body(op);
 	if (select_one(op, FILING_RUN)) {
 		struct filing *filing = &op->batch[0]->filing;
 

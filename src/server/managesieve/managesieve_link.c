@@ -13,6 +13,7 @@
 #include "server/conversation/driver.h"
 #include "server/login/client_login.h"
 #include "server/managesieve/script_check.h"
+#include "sieve/sieve.h"
 
 struct link {
 	struct dialog dialog;
@@ -180,7 +181,8 @@ static void compile(struct task *task)
 	struct link *link = container_of(task, struct link, task);
 	struct managesieve_request *request = link->request;
 
-	request->why = script_fault(request->text, request->arena);
+	request->why = script_fault(loop_of(link)->node, request->text,
+				    request->arena);
 	if (request->why)
 		request->err = ERR_SYNTAX;
 	task_post(loop_of(link)->executor, task, checked);
@@ -263,5 +265,7 @@ void managesieve_accept(void *arg, struct io_loop *io,
 	link->driver.port.ask = port_ask;
 	link->facts.owner = &link->dialog.head.client.user;
 	link->facts.redirects_max = loop->node->settings->sieve.max_redirects;
+	link->facts.recent =
+		node_feature_level(loop->node) >= SIEVE_RECENT_LEVEL;
 	dialog_accept(&link->dialog, &core, loop, accepted, NULL);
 }

@@ -4,25 +4,63 @@
 #include "server/managesieve/script_check.h"
 
 #include "cluster/directory/owned/scripts.h"
-#include "sieve/sieve.h"
+#include "server/sieve/user_run.h"
 
 _Static_assert(SCRIPT_SIZE_MAX / 1024 == 120 && SCRIPTS_COUNT_MAX == 64 &&
 		       SCRIPTS_TOTAL_MAX / 1024 == 512 &&
 		       SCRIPT_NAME_MAX == 384,
 	       "script_refusal names the limits");
 
-const char *script_fault(struct slice text, struct arena *arena)
+static const char *error_text(const struct sieve_error *error,
+			      struct arena *arena)
+{
+	if (error->line == 0)
+		return arena_printf(arena, "%s", error->text);
+	return arena_printf(arena, "line %u: %s", error->line, error->text);
+}
+
+const char *script_fault(const struct node *node, struct slice text,
+			 struct arena *arena)
+{
+	struct sieve_script *script = NULL;
+	struct sieve_error error;
+	uint32_t line;
+
+	if (sieve_compile(SLICE_LIT("script"), text, &script, &error))
+		return error_text(&error, arena);
+	line = sieve_script_recent_line(script);
+	sieve_script_unref(&script);
+	if (line == 0 || node_feature_level(node) >= SIEVE_RECENT_LEVEL)
+		return NULL;
+	return arena_printf(arena,
+			    "line %u: this works once all nodes of the cluster "
+			    "are upgraded",
+			    line);
+}
+
+enum script_verdict script_forecast(const struct node *node, struct slice text,
+				    struct arena *arena, const char **why_r)
 {
 	struct sieve_script *script = NULL;
 	struct sieve_error error;
 
-	if (!sieve_compile(SLICE_LIT("script"), text, &script, &error)) {
-		sieve_script_unref(&script);
-		return NULL;
+	if (sieve_compile_tolerant(SLICE_LIT("script"), text, &script,
+				   &error)) {
+		*why_r = error_text(&error, arena);
+		return SCRIPT_BROKEN;
 	}
-	if (error.line == 0)
-		return arena_printf(arena, "%s", error.text);
-	return arena_printf(arena, "line %u: %s", error.line, error.text);
+	*why_r = node_feature_level(node) < SIEVE_RECENT_LEVEL
+			 ? script_fault(node, text, arena)
+			 : NULL;
+	if (*why_r)
+		*why_r = arena_printf(
+			arena,
+			"%s; nodes of older releases skip the whole script",
+			*why_r);
+	else if (!user_run_forecast(node, script, &error))
+		*why_r = error_text(&error, arena);
+	sieve_script_unref(&script);
+	return *why_r ? SCRIPT_PARTLY : SCRIPT_RUNS;
 }
 
 const char *script_refusal(enum err err)

@@ -215,13 +215,19 @@ static void check_script(struct extras *extras,
 		lose_script(extras, script, script_refusal(ERR_INVALID));
 	} else if (script->text.len > SCRIPT_SIZE_MAX) {
 		lose_script(extras, script, script_refusal(ERR_TOO_BIG));
-	} else if ((fault = script_fault(script->text, &extras->arena))) {
+	} else if (script_forecast(extras->node, script->text, &extras->arena,
+				   &fault) == SCRIPT_BROKEN) {
 		report(extras, PULL_NOTE,
 		       "Sieve script \"%.*s\" is kept, but does not compile "
 		       "here%s: %s",
 		       SLICE_FMT(script->name),
 		       script->active ? ", so all mail stays in INBOX" : "",
 		       fault);
+	} else if (fault) {
+		report(extras, PULL_NOTE,
+		       "Sieve script \"%.*s\" is kept, but not all of it works "
+		       "here: %s",
+		       SLICE_FMT(script->name), fault);
 	}
 }
 

@@ -26,7 +26,8 @@ void filing_fail(struct filing *filing, size_t action, const char *fmt, ...)
 		    arena_dup(&filing->arena, text.data, text.len));
 	buf_fini(&text);
 	filing->failed |= 1ull << action;
-	filing->falls_back |= failed->kind != SIEVE_VACATION;
+	filing->falls_back |=
+		failed->kind != SIEVE_VACATION && failed->kind != SIEVE_NOTIFY;
 }
 
 void filing_end(struct filing *filing, enum err err)
@@ -86,6 +87,9 @@ static void pack_action(const struct sieve_action *action, struct buf *out)
 	case SIEVE_VACATION:
 		buf_add_slice(out, sha256_slice(&action->vacation.key));
 		break;
+	case SIEVE_NOTIFY:
+		pack_bytes(out, action->notify.recipient);
+		break;
 	case SIEVE_REJECT:
 		break;
 	}
@@ -121,13 +125,17 @@ void filing_run(struct filing *filing, bool brief)
 	filing->home_key = filing->key;
 	filing->problem_count = 0;
 	filing->checked = filing->falls_back = false;
-	filing->failed = filing->stored = filing->created = 0;
+	filing->failed = filing->stored = filing->sent = filing->created = 0;
 	if (env && !store_read_begin(env, &run->txn)) {
 		err = user_run(run);
 		store_end(&run->txn);
 	}
 	if (err == ERR_BUSY && brief)
 		return;
+	if (err == ERR_MISSING_BODY) {
+		filing->step = FILING_FETCH;
+		return;
+	}
 	filing->step = FILING_CHECK;
 	if (err == ERR_UNAVAILABLE) {
 		filing_end(filing, err);
@@ -136,6 +144,10 @@ void filing_run(struct filing *filing, bool brief)
 	if (run->broken.len > 0)
 		add_problem(filing, run->broken, run->broken_error.line,
 			    run->broken_error.text);
+	if (!err && result->skipped)
+		add_problem(filing, result->skipped_script,
+			    result->skipped_error.line,
+			    result->skipped_error.text);
 	if (!err && result->failed)
 		add_problem(filing, result->failed_script, result->error.line,
 			    result->error.text);
@@ -209,7 +221,9 @@ static void succeeded(struct filing *filing, bool retry)
 {
 	if (retry)
 		filing->refusal = NULL;
-	if (filing->step == FILING_SHARED)
+	if (filing->step == FILING_SHARED && filing->outcome.send_count > 0)
+		filing->sent |= 1ull << filing->send_actions[0];
+	else if (filing->step == FILING_SHARED)
 		filing->stored |= 1ull << filing->copy_actions[0];
 	else if (filing->step == FILING_CHECK && !retry &&
 		 !filing_only_refuses(filing))
@@ -232,7 +246,8 @@ bool filing_take(struct filing *filing,
 		run_again(filing, result->seen);
 		break;
 	case MAILGROUP_OUTCOME_REFUSED:
-		if (filing->step == FILING_SHARED)
+		if (filing->step == FILING_SHARED &&
+		    filing->outcome.copy_count > 0)
 			copy_failed(filing, 0, result->err);
 		else
 			filing_end(filing, ERR_BUSY);

@@ -4,7 +4,8 @@
  *
  *   CHECK    is it a retry, and were the "duplicate" tests right?
  *   CREATE   a folder of :create
- *   SHARED   a copy in a folder that is not the user's, under a key of its own
+ *   SHARED   a copy in a folder that is not the user's, under a key of its own;
+ *            likewise a copy or redirect whose header differs from HOME's
  *   HOME     everything else, atomically
  *
  * Most deliveries have only the last step. This file proposes nothing itself:
@@ -25,7 +26,8 @@
 #define FILING_HOPS_MAX 50
 
 enum filing_step {
-	FILING_RUN, /* call filing_run */
+	FILING_RUN,   /* call filing_run */
+	FILING_FETCH, /* set run.file, and go back to RUN */
 	FILING_CHECK,
 	FILING_CREATE,
 	FILING_SHARED,
@@ -52,6 +54,7 @@ struct filing {
 	enum filing_step step;
 	uint32_t group;                   /* CHECK, SHARED, HOME */
 	struct mailgroup_outcome outcome; /* likewise */
+	struct slice header; /* likewise; as in struct sieve_action */
 	/* The action of each copy and of each send. */
 	uint8_t copy_actions[MAILGROUP_OUTCOME_COPIES_MAX];
 	uint8_t send_actions[MAILGROUP_OUTCOME_SENDS_MAX];
@@ -71,6 +74,7 @@ struct filing {
 	bool falls_back; /* an action has failed, so the message is kept */
 	uint64_t failed; /* bit n: action n */
 	uint64_t stored;
+	uint64_t sent; /* by a step of its own */
 	uint64_t created;
 	uint8_t create_action;
 	struct arena arena; /* of all steps */
@@ -106,7 +110,7 @@ void filing_end(struct filing *filing, enum err err);
 
 /* ---- between filing.c, filing_plan.c and filing_send.c ---- */
 
-/* Gives up an action. The message is then kept, unless it was "vacation". */
+/* Gives up an action. The message is then kept, unless it was a reply. */
 printf_like(3, 4) void filing_fail(struct filing *filing, size_t action,
 				   const char *fmt, ...);
 

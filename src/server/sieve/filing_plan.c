@@ -19,6 +19,7 @@ struct planning {
 	struct filing *filing;
 	struct folders folders;
 	struct directory_mailbox mailbox; /* the default one */
+	struct slice header;              /* of HOME */
 	struct copy copies[MAILGROUP_OUTCOME_COPIES_MAX];
 	size_t copy_count;
 	struct mailgroup_send *sends;
@@ -29,6 +30,7 @@ struct planning {
 	enum filing_step step; /* CREATE, SHARED; or HOME: none does */
 	size_t action;
 	struct copy shared;
+	struct mailgroup_send redirect;
 };
 
 /* ---- flags ---- */
@@ -135,6 +137,32 @@ static void plan_create(struct planning *p, size_t action,
 				     : 0;
 }
 
+static bool fits_home(const struct planning *p, size_t action)
+{
+	return slice_eq(p->filing->run.result.actions[action].header,
+			p->header);
+}
+
+static void plan_copy(struct planning *p, size_t action,
+		      const struct folder *folder)
+{
+	struct filing *filing = p->filing;
+	const struct sieve_store *store =
+		&filing->run.result.actions[action].store;
+	bool own = names_is_owner(folder->name, filing->run.user);
+
+	if (own && fits_home(p, action))
+		add_flags(p, own_copy(p, folder->mailbox.id, action), store,
+			  folder->rights);
+	else if (!own && store->own_only)
+		filing_fail(filing, action,
+			    "the folder \"%.*s\" is not the user's, and an "
+			    "earlier rule was skipped",
+			    SLICE_FMT(store->mailbox));
+	else if (p->step == FILING_HOME)
+		plan_shared(p, action, folder);
+}
+
 static void plan_fileinto(struct planning *p, size_t action,
 			  const struct sieve_store *store)
 {
@@ -146,7 +174,8 @@ static void plan_fileinto(struct planning *p, size_t action,
 
 	if (err)
 		err = folders_find(&p->folders, store->mailbox, &folder);
-	if (err == ERR_NOTFOUND && store->create &&
+	if (err == ERR_NOTFOUND &&
+	    (store->create || p->folders.settings->sieve.create_folders) &&
 	    (filing->created >> action & 1) == 0 &&
 	    folders_may_create(&p->folders, &folder)) {
 		p->creates = true;
@@ -160,12 +189,42 @@ static void plan_fileinto(struct planning *p, size_t action,
 		if (!p->creates)
 			filing_fail(filing, action, "the folder \"%.*s\" %s",
 				    SLICE_FMT(store->mailbox), folder.why);
-	} else if (names_is_owner(folder.name, filing->run.user)) {
-		add_flags(p, own_copy(p, folder.mailbox.id, action), store,
-			  folder.rights);
-	} else if (p->step == FILING_HOME) {
-		plan_shared(p, action, &folder);
+	} else {
+		plan_copy(p, action, &folder);
 	}
+}
+
+static void plan_send(struct planning *p, size_t action)
+{
+	struct filing *filing = p->filing;
+	struct mailgroup_send send;
+
+	if (!filing_prepare_send(filing, action, &send))
+		return;
+	if (send.mail.kind != OUTBOX_REDIRECT || fits_home(p, action)) {
+		p->sends[p->send_count] = send;
+		filing->send_actions[p->send_count++] = (uint8_t)action;
+	} else if (p->step == FILING_HOME) {
+		p->step = FILING_SHARED;
+		p->action = action;
+		p->redirect = send;
+	}
+}
+
+/* A command has one body. HOME takes that of "keep", or the last. */
+static struct slice home_header(const struct sieve_result *result)
+{
+	struct slice header = SLICE_NONE;
+
+	for (size_t i = 0; i < result->action_count; i++) {
+		const struct sieve_action *action = &result->actions[i];
+
+		if (sieve_delivers(action))
+			header = action->header;
+		if (action->kind == SIEVE_STORE && action->store.keep)
+			break;
+	}
+	return header;
 }
 
 static void plan_actions(struct planning *p)
@@ -176,16 +235,16 @@ static void plan_actions(struct planning *p)
 	for (size_t i = 0; i < result->action_count; i++) {
 		const struct sieve_action *action = &result->actions[i];
 
-		if (((filing->failed | filing->stored) >> i & 1) != 0)
+		if (((filing->failed | filing->stored | filing->sent) >> i &
+		     1) != 0)
 			continue;
 		if (action->kind == SIEVE_STORE && action->store.keep)
 			add_flags(p, own_copy(p, p->mailbox.id, i),
 				  &action->store, RIGHTS_ALL);
 		else if (action->kind == SIEVE_STORE)
 			plan_fileinto(p, i, &action->store);
-		else if (filing_prepare_send(filing, i,
-					     &p->sends[p->send_count]))
-			filing->send_actions[p->send_count++] = (uint8_t)i;
+		else
+			plan_send(p, i);
 	}
 	if (filing->falls_back || !filing->has_scripts)
 		(void)own_copy(p, p->mailbox.id, FILING_FALLBACK);
@@ -223,6 +282,23 @@ static void shared_outcome(struct planning *p)
 	set_copies(p, &p->shared, 1);
 	filing->copy_actions[0] = (uint8_t)p->action;
 	filing->group = p->shared.group;
+}
+
+static void redirect_outcome(struct planning *p)
+{
+	struct filing *filing = p->filing;
+	struct buf text = { 0 };
+
+	buf_add_slice(&text, sha256_slice(&filing->key));
+	pack_bytes(&text, SLICE_LIT("redirect"));
+	pack_bytes(&text, p->redirect.mail.recipient);
+	sha256(buf_slice(&text), &filing->outcome.key);
+	buf_fini(&text);
+	p->sends[0] = p->redirect;
+	filing->send_actions[0] = (uint8_t)p->action;
+	filing->outcome.sends = p->sends;
+	filing->outcome.send_count = 1;
+	filing->outcome.assumed_count = 0;
 }
 
 static void home_outcome(struct planning *p)
@@ -285,10 +361,12 @@ void filing_plan(struct filing *filing, struct store_txn *txn)
 		.folders = { filing->run.node->settings, txn, filing->run.user,
 			     &filing->step_arena },
 		.step = FILING_HOME,
+		.header = home_header(&filing->run.result),
 	};
 
 	arena_clear(&filing->step_arena);
 	filing->refusal = NULL;
+	filing->header = SLICE_NONE;
 	p.sends = arena_zalloc(&filing->step_arena,
 			       filing->run.result.action_count + 1,
 			       sizeof(*p.sends));
@@ -306,8 +384,16 @@ void filing_plan(struct filing *filing, struct store_txn *txn)
 		filing->step = FILING_CHECK;
 		filing->outcome.check_only = true;
 	} else if (p.step == FILING_SHARED) {
-		shared_outcome(&p);
+		const struct sieve_action *action =
+			&filing->run.result.actions[p.action];
+
+		filing->header = action->header;
+		if (action->kind == SIEVE_REDIRECT)
+			redirect_outcome(&p);
+		else
+			shared_outcome(&p);
 	} else if (p.step == FILING_HOME) {
+		filing->header = p.header;
 		home_outcome(&p);
 	}
 }

@@ -1,9 +1,10 @@
 /*
- * The actions that send mail: redirect, vacation and reject (filing.h).
+ * The actions that send mail: redirect, vacation, notify and reject (filing.h).
  */
 #include "base/base64.h"
 #include "mail/header.h"
 #include "server/sieve/filing.h"
+#include "sieve/text.h"
 
 /* Dovecot adds the same field, so loops through both servers are found. */
 #define REDIRECTED_FROM "X-Sieve-Redirected-From"
@@ -13,6 +14,40 @@
 static bool has_relay(const struct filing *filing)
 {
 	return filing->run.node->settings->smtp.relay != NULL;
+}
+
+/*
+ * What a setting such as sieve.redirect_sender means, or `fallback` if it is
+ * not set. A bounce must cause no bounce, so its empty sender is always kept.
+ */
+static struct slice envelope_sender(struct filing *filing, const char *setting,
+				    const char *fallback)
+{
+	const struct settings *settings = filing->run.node->settings;
+	const char *word = setting ? setting : fallback;
+	struct slice address = slice_str(word);
+
+	if (filing->return_path.len == 0 || strcmp(word, "sender") == 0)
+		return filing->return_path;
+	if (strcmp(word, "recipient") == 0 &&
+	    sieve_address_valid(filing->run.message.recipient))
+		address = filing->run.message.recipient;
+	else if (strcmp(word, "recipient") == 0 || strcmp(word, "user") == 0)
+		address = user_run_address(&filing->run, &filing->step_arena);
+	else if (strcmp(word, "postmaster") == 0)
+		address = slice_str(settings->sieve.postmaster
+					    ? settings->sieve.postmaster
+					    : arena_printf(&filing->step_arena,
+							   "postmaster@%s",
+							   settings->hostname));
+	return sieve_address_valid(address)
+		       ? arena_slice(&filing->step_arena, address)
+		       : SLICE_NONE;
+}
+
+static const struct settings_sieve *settings_of(const struct filing *filing)
+{
+	return &filing->run.node->settings->sieve;
 }
 
 /* ---- redirect ---- */
@@ -55,7 +90,8 @@ static bool prepare_redirect(struct filing *filing, size_t action,
 	}
 	*mail_r = (struct outbox_mail){
 		.kind = OUTBOX_REDIRECT,
-		.sender = filing->return_path,
+		.sender = envelope_sender(
+			filing, settings_of(filing)->redirect_sender, "sender"),
 		.recipient = to,
 		.text = slice_str(arena_printf(&filing->step_arena,
 					       REDIRECTED_FROM ": %.*s\r\n",
@@ -75,17 +111,27 @@ static bool compose(struct filing *filing, const struct sieve_action *action,
 		.now = user_run_now(filing->run.node),
 		.host = slice_str(settings->hostname),
 	};
+	struct sieve_message edited = filing->run.message;
 	struct buf unique = { 0 };
 	struct buf text = { 0 };
 
 	buf_printf(&unique, "sieve.%lld.", (long long)env.now.unix_s);
 	hex_encode(slice_of(filing->home_key.octets, SHA256_SIZE / 2), &unique);
+	if (action->kind == SIEVE_NOTIFY)
+		buf_printf(&unique, ".%td",
+			   action - filing->run.result.actions);
+	if (action->header.len > 0)
+		edited.header = action->header;
 	env.unique = buf_slice(&unique);
 	if (settings->sieve.postmaster)
 		env.postmaster = slice_str(settings->sieve.postmaster);
 	if (action->kind == SIEVE_VACATION)
-		sieve_compose_vacation(&action->vacation, &filing->run.message,
-				       &env, &text);
+		sieve_compose_vacation(&action->vacation, &edited, &env, &text);
+	else if (action->kind == SIEVE_NOTIFY)
+		sieve_compose_notify(
+			&action->notify,
+			user_run_address(&filing->run, &filing->step_arena),
+			&edited, &env, &text);
 	else
 		(void)sieve_compose_reject(&action->reject,
 					   &filing->run.message, &env, &text);
@@ -105,6 +151,9 @@ static bool prepare_vacation(struct filing *filing, size_t action,
 
 	*send_r = (struct mailgroup_send){
 		.mail = { .kind = OUTBOX_VACATION,
+			  .sender = envelope_sender(
+				  filing, settings_of(filing)->vacation_sender,
+				  "empty"),
 			  .recipient = vacation->vacation.to },
 		.key = vacation->vacation.key,
 		.seconds = vacation->vacation.seconds,
@@ -118,6 +167,31 @@ static bool prepare_vacation(struct filing *filing, size_t action,
 			    "%d bytes",
 			    OUTBOX_TEXT_MAX);
 	return send_r->mail.text.len > 0;
+}
+
+/* Older nodes know it as a notice, which they send in the same way. */
+static bool prepare_notify(struct filing *filing, size_t action,
+			   struct outbox_mail *mail_r)
+{
+	const struct sieve_action *notify = &filing->run.result.actions[action];
+	bool known =
+		node_feature_level(filing->run.node) >= OUTBOX_NOTIFY_LEVEL;
+
+	*mail_r = (struct outbox_mail){
+		.kind = known ? OUTBOX_NOTIFY : OUTBOX_NOTICE,
+		.sender = envelope_sender(
+			filing, settings_of(filing)->notify_sender, "user"),
+		.recipient = notify->notify.recipient,
+	};
+	if (!has_relay(filing))
+		filing_fail(filing, action,
+			    "cannot send a notification: " NO_RELAY);
+	else if (!compose(filing, notify, mail_r))
+		filing_fail(filing, action,
+			    "cannot send a notification: it is larger than %d "
+			    "bytes",
+			    OUTBOX_TEXT_MAX);
+	return mail_r->text.len > 0;
 }
 
 /*
@@ -153,6 +227,8 @@ bool filing_prepare_send(struct filing *filing, size_t action,
 		return prepare_redirect(filing, action, &send_r->mail);
 	case SIEVE_VACATION:
 		return prepare_vacation(filing, action, send_r);
+	case SIEVE_NOTIFY:
+		return prepare_notify(filing, action, &send_r->mail);
 	case SIEVE_REJECT:
 		return prepare_reject(filing, action, &send_r->mail);
 	case SIEVE_STORE:

@@ -125,6 +125,27 @@ enum err folders_find_use(const struct folders *folders, struct slice use,
 	return check_access(folders, folder_r);
 }
 
+enum err folders_find_annotated(const struct folders *folders,
+				struct slice name, uint64_t *id_r)
+{
+	const uint32_t any = RIGHT_READ | RIGHT_SEEN | RIGHT_WRITE |
+			     RIGHT_INSERT | RIGHT_POST;
+	struct folders copy = *folders;
+	struct arena arena = { 0 };
+	struct folder folder;
+	enum err err;
+
+	copy.arena = &arena;
+	err = folders_find(&copy, name, &folder);
+	arena_fini(&arena);
+	*id_r = folder.mailbox.id;
+	if (err == ERR_UNAVAILABLE)
+		return err;
+	return (folder.rights & RIGHT_LOOKUP) && (folder.rights & any)
+		       ? ERR_NONE
+		       : ERR_NOTFOUND;
+}
+
 /* As for CREATE, the nearest folder above it decides (RFC 4314 section 4). */
 bool folders_may_create(const struct folders *folders, struct folder *folder)
 {

@@ -35,6 +35,13 @@ must_use enum err folders_find(const struct folders *folders, struct slice name,
 must_use enum err folders_find_use(const struct folders *folders,
 				   struct slice use, struct folder *folder_r);
 
+/*
+ * The id of a folder whose annotations the user may read (RFC 5464 section
+ * 3.3). Needs no arena. ERR_NOTFOUND, ERR_UNAVAILABLE.
+ */
+must_use enum err folders_find_annotated(const struct folders *folders,
+					 struct slice name, uint64_t *id_r);
+
 /* After ERR_NOTFOUND from folders_find. Sets `why` if the user may not. */
 bool folders_may_create(const struct folders *folders, struct folder *folder);
 

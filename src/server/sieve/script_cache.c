@@ -82,7 +82,8 @@ enum err script_cache_get(struct script_cache *cache,
 	*script_r = script_cache_find(cache, stored);
 	if (*script_r)
 		return ERR_NONE;
-	err = sieve_compile(stored->name, stored->text, script_r, error_r);
+	err = sieve_compile_tolerant(stored->name, stored->text, script_r,
+				     error_r);
 	if (err)
 		return err;
 	entry = mem_alloc(sizeof(*entry));

@@ -22,7 +22,7 @@ struct sieve_script *script_cache_find(struct script_cache *cache,
 
 /*
  * The same, but a script that is not cached is compiled, which takes
- * milliseconds. Errors are those of sieve_compile.
+ * milliseconds. Errors are those of sieve_compile_tolerant.
  */
 must_use enum err script_cache_get(struct script_cache *cache,
 				   const struct script *stored,

@@ -23,7 +23,8 @@ static bool site_has_chain(const struct node *node)
 {
 	const struct sieve_site *site = sieve_service_of(node)->site;
 
-	return site->before.count + site->after.count > 0;
+	return site->before.count + site->after.count + site->fallback.count >
+	       0;
 }
 
 static bool can_filter(const struct node *node)
@@ -69,7 +70,7 @@ static bool load_site(struct node *node, struct buf *problems)
 		return true;
 	}
 	if (old || site->before.count || site->after.count ||
-	    site->global.count)
+	    site->global.count || site->fallback.count)
 		LOG_INFO(
 			"Sieve scripts of the site: %zu before, %zu after, %zu "
 			"global, digest %s",

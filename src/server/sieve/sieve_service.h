@@ -17,6 +17,7 @@
 	X(REDIRECT, "redirect") \
 	X(VACATION, "vacation") \
 	X(REJECT, "reject")     \
+	X(NOTIFY, "notify")     \
 	X(ERROR, "error")
 
 enum sieve_count {

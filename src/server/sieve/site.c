@@ -107,6 +107,8 @@ static void load_path(struct loading *l, const char *path)
 		report(l, "cannot read %s: %s", path, strerror(errno));
 	else if (S_ISREG(file.st_mode) && l->list != &l->site->global)
 		load_file(l, path, slice_str(path));
+	else if (l->list == &l->site->fallback)
+		report(l, "%s is not a file", path);
 	else if (!S_ISDIR(file.st_mode))
 		report(l, "%s is not a directory", path);
 	else if (disk->list(disk, path, load_entry, l))
@@ -125,12 +127,27 @@ static void load_setting(struct loading *l, const char *key,
 		load_path(l, paths->at[i]);
 }
 
+static void check_scanner(struct loading *l, const char *key,
+			  const struct settings_scanner *settings, unsigned top)
+{
+	const struct sieve_scanner scanner = sieve_site_scanner(settings);
+	struct buf why = { 0 };
+
+	l->key = key;
+	if (!sieve_scanner_check(&scanner, top, &why))
+		report(l, "%s", buf_cstr(&why));
+	buf_fini(&why);
+}
+
 struct sieve_site *sieve_site_load(const struct settings *settings,
 				   settings_fault *fault, void *arg)
 {
 	const struct settings_sieve *sieve = &settings->sieve;
 	const struct settings_texts global = {
 		{ sieve->global_directory }, sieve->global_directory != NULL
+	};
+	const struct settings_texts fallback = {
+		{ sieve->default_script }, sieve->default_script != NULL
 	};
 	struct sieve_site *site = mem_zalloc(1, sizeof(*site));
 	struct loading l = { .site = site, .fault = fault, .arg = arg };
@@ -142,6 +159,9 @@ struct sieve_site *sieve_site_load(const struct settings *settings,
 		     &sieve->after);
 	load_setting(&l, "sieve.global_directory", &site->global,
 		     SITE_GLOBAL_MAX, &global);
+	load_setting(&l, "sieve.default_script", &site->fallback, 1, &fallback);
+	check_scanner(&l, "sieve.spam_header", &sieve->spam, SIEVE_SPAM_TOP);
+	check_scanner(&l, "sieve.virus_header", &sieve->virus, SIEVE_VIRUS_TOP);
 	sha256(buf_slice(&l.digested), &digest);
 	buf_clear(&l.digested);
 	hex_encode(slice_of(digest.octets, sizeof(site->digest) / 2),
@@ -169,6 +189,7 @@ void sieve_site_free(struct sieve_site **sitep)
 	scripts_fini(&site->before);
 	scripts_fini(&site->after);
 	scripts_fini(&site->global);
+	scripts_fini(&site->fallback);
 	arena_fini(&site->arena);
 	mem_free(site);
 }

@@ -27,6 +27,7 @@ struct sieve_site {
 	struct site_scripts before;
 	struct site_scripts after;
 	struct site_scripts global;
+	struct site_scripts fallback; /* sieve.default_script; at most one */
 	/* Of the texts, their order and the global names; in hexadecimal. */
 	char digest[17];
 	struct arena arena;
@@ -39,6 +40,15 @@ struct sieve_site {
 struct sieve_site *sieve_site_load(const struct settings *settings,
 				   settings_fault *fault, void *arg);
 void sieve_site_free(struct sieve_site **sitep); /* NULL is allowed */
+
+/* Borrows the settings. */
+static inline struct sieve_scanner
+sieve_site_scanner(const struct settings_scanner *settings)
+{
+	return (struct sieve_scanner){ settings->header, settings->max,
+				       settings->values.at,
+				       settings->values.count };
+}
 
 /* Borrowed from the site. NULL: there is none. */
 struct sieve_script *sieve_site_global(const struct sieve_site *site,

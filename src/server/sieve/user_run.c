@@ -5,17 +5,20 @@
 
 #include <time.h>
 
+#include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/roster.h"
+#include "io/disk.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/user_names.h"
+#include "server/recipient/recipient.h"
 #include "server/sieve/folders.h"
 #include "server/sieve/script_cache.h"
 #include "server/sieve/sieve_service.h"
-
-#define ADDRESSES_MAX 256 /* of a user, that vacation recognises */
+#include "store/body.h"
 
 /* A brief run has a small message, and scripts that look nothing up. */
 #define BRIEF_TEXT_MAX (128 * 1024)
+#define BRIEF_ADDRESSES_MAX 256
 #define BRIEF_NEEDS (SIEVE_NEEDS_DUPLICATE | SIEVE_NEEDS_ADDRESSES)
 
 struct running {
@@ -26,12 +29,20 @@ struct running {
 
 /* ---- the host ---- */
 
-static enum err read_message(void *arg, struct slice *message_r)
+static enum err read_message(void *arg, uint64_t offset, void *out, size_t len)
 {
-	const struct running *r = arg;
+	const struct user_run *run = ((const struct running *)arg)->run;
+	size_t got = 0;
+	enum err err;
 
-	*message_r = r->run->message.header;
-	return ERR_NONE;
+	if (run->file)
+		return io_disk()->read(io_disk(), *run->file, offset, out, len)
+			       ? ERR_UNAVAILABLE
+			       : ERR_NONE;
+	if (!run->body)
+		return ERR_END;
+	err = body_read(run->node->bodies, run->body, offset, out, len, &got);
+	return err || got < len ? ERR_MISSING_BODY : ERR_NONE;
 }
 
 static enum err include(void *arg, struct slice name, bool global,
@@ -109,12 +120,60 @@ static enum err duplicate(void *arg, const struct sha256 *key, bool *seen_r)
 	return ERR_NONE;
 }
 
+/* As in IMAP, annotations with other names are out of reach. */
+static enum err metadata(void *arg, struct slice mailbox, struct slice name,
+			 struct slice *value_r)
+{
+	const struct running *r = arg;
+	bool own = slice_has_prefix(name, SLICE_LIT("/private/"));
+	uint64_t id = ANNOTATION_SERVER;
+
+	if ((!own && !slice_has_prefix(name, SLICE_LIT("/shared/"))) ||
+	    name.len > ANNOTATION_NAME_MAX || slice_find(name, 0) < name.len)
+		return ERR_NOTFOUND;
+	if (mailbox.len > 0) {
+		enum err err =
+			folders_find_annotated(&r->folders, mailbox, &id);
+
+		if (err)
+			return err;
+	}
+	return annotation_find(r->run->txn, id,
+			       own ? r->run->user_id : ANNOTATION_SHARED, name,
+			       value_r)
+		       ? ERR_NONE
+		       : ERR_NOTFOUND;
+}
+
+static size_t name_length(void *arg, struct slice local, struct slice domain)
+{
+	const struct folders *folders = &((const struct running *)arg)->folders;
+	struct recipient found;
+	struct buf address = { 0 };
+	size_t len = 0;
+
+	if (slice_find(local, '@') < local.len ||
+	    slice_find(domain, '@') < domain.len)
+		return 0;
+	buf_add_slice(&address, local);
+	if (domain.len > 0)
+		buf_printf(&address, "@%.*s", SLICE_FMT(domain));
+	if (recipient_find(folders->settings, folders->txn, buf_slice(&address),
+			   &found))
+		len = local.len - found.detail.len -
+		      (found.detail.data != NULL);
+	buf_fini(&address);
+	return len;
+}
+
 static const struct sieve_host host = {
-	.read_message = read_message,
+	.read = read_message,
 	.include = include,
 	.mailbox_exists = mailbox_exists,
 	.special_use_exists = special_use_exists,
 	.duplicate = duplicate,
+	.metadata = metadata,
+	.name_length = name_length,
 };
 
 /* ---- the environment ---- */
@@ -152,25 +211,33 @@ struct slice user_run_address(const struct user_run *run, struct arena *arena)
 	return with_domain(run, run->user, arena);
 }
 
+static bool is_too_many(const struct user_run *run, size_t addresses)
+{
+	return run->brief && addresses > BRIEF_ADDRESSES_MAX;
+}
+
 /* The user's name and aliases. A catch-all is not an address. */
 static void add_addresses(struct user_run *run, struct sieve_env *env)
 {
-	struct slice *addresses =
-		arena_zalloc(&run->arena, ADDRESSES_MAX, sizeof(*addresses));
+	struct slice address = user_run_address(run, &run->arena);
 	struct directory_walk walk;
 	struct roster_entry entry;
-	size_t count = 0;
+	struct buf all = { 0 };
 
-	addresses[count++] = user_run_address(run, &run->arena);
+	buf_add(&all, &address, sizeof(address));
 	roster_walk_user(&walk, run->txn, ROSTER_ALIAS, run->user);
-	while (count < ADDRESSES_MAX && roster_next(&walk, &entry))
-		if (!slice_has_prefix(entry.name, SLICE_LIT("@")))
-			addresses[count++] = with_domain(
-				run, arena_slice(&run->arena, entry.name),
-				&run->arena);
+	while (roster_next(&walk, &entry) &&
+	       !is_too_many(run, all.len / sizeof(address))) {
+		if (slice_has_prefix(entry.name, SLICE_LIT("@")))
+			continue;
+		address = with_domain(run, arena_slice(&run->arena, entry.name),
+				      &run->arena);
+		buf_add(&all, &address, sizeof(address));
+	}
 	directory_walk_end(&walk);
-	env->addresses = addresses;
-	env->address_count = count;
+	env->addresses = (void *)arena_dup(&run->arena, all.data, all.len);
+	env->address_count = all.len / sizeof(address);
+	buf_fini(&all);
 }
 
 static struct slice default_name(struct user_run *run)
@@ -187,6 +254,37 @@ static struct slice default_name(struct user_run *run)
 		name = arena_slice(&run->arena, buf_slice(&text));
 	buf_fini(&text);
 	return name;
+}
+
+/* The part that is the same for all users. */
+static struct sieve_env site_env(const struct node *node, struct running *r)
+{
+	const struct settings *settings = node->settings;
+
+	return (struct sieve_env){
+		.host = &host,
+		.arg = r,
+		.now = user_run_now(node),
+		.separators = slice_of(&settings->detail_separator, 1),
+		.redirects_max = settings->sieve.max_redirects,
+		.hostname = slice_str(settings->hostname),
+		.version = SLICE_LIT(PACKAGE_VERSION),
+		.spam = sieve_site_scanner(&settings->sieve.spam),
+		.virus = sieve_site_scanner(&settings->sieve.virus),
+		.protected_headers = settings->sieve.protected_headers.at,
+		.protected_count = settings->sieve.protected_headers.count,
+	};
+}
+
+bool user_run_forecast(const struct node *node,
+		       const struct sieve_script *script,
+		       struct sieve_error *why_r)
+{
+	struct running r = { .site = sieve_service_of(node)->site };
+	const struct sieve_env env = site_env(node, &r);
+
+	return sieve_forecast(script, &env, node->settings->smtp.relay != NULL,
+			      why_r);
 }
 
 /* ---- the run ---- */
@@ -221,23 +319,19 @@ enum err user_run(struct user_run *run)
 		.site = sieve_service_of(run->node)->site,
 		.folders = { settings, run->txn, run->user, NULL },
 	};
-	struct sieve_env env = {
-		.host = &host,
-		.arg = &r,
-		.now = user_run_now(run->node),
-		.default_mailbox = default_name(run),
-		.separators = slice_of(&settings->detail_separator, 1),
-		.redirects_max = settings->sieve.max_redirects,
-		.work_trial = run->brief ? SIEVE_WORK_BRIEF : 0,
-	};
+	struct sieve_env env = site_env(run->node, &r);
 	unsigned needs = 0;
 	size_t count = 0;
 	enum err err = own_script(run, &own);
 
+	env.default_mailbox = default_name(run);
+	env.work_trial = run->brief ? SIEVE_WORK_BRIEF : 0;
 	for (size_t i = 0; i < r.site->before.count; i++)
 		chain[count++] = r.site->before.at[i].script;
 	if (own)
 		chain[count++] = own;
+	else if (run->broken.len == 0 && r.site->fallback.count > 0)
+		chain[count++] = r.site->fallback.at->script;
 	for (size_t i = 0; i < r.site->after.count; i++)
 		chain[count++] = r.site->after.at[i].script;
 	for (size_t i = 0; i < count; i++)
@@ -247,6 +341,8 @@ enum err user_run(struct user_run *run)
 		err = ERR_BUSY;
 	if (!err && (needs & (SIEVE_NEEDS_ADDRESSES | SIEVE_NEEDS_INCLUDE)))
 		add_addresses(run, &env);
+	if (is_too_many(run, env.address_count))
+		err = ERR_BUSY;
 	if (!err)
 		err = sieve_run(chain, count, &run->message, &env,
 				&run->result);

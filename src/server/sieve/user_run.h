@@ -10,7 +10,7 @@
 #include "node/core/node.h"
 #include "sieve/sieve.h"
 
-/* Scripts see this many bytes from the start of a message. */
+/* Bytes from the start of a message that a delivery keeps in memory. */
 #define USER_RUN_TEXT_MAX (1024 * 1024)
 
 struct user_run {
@@ -19,9 +19,11 @@ struct user_run {
 	struct store_txn *txn; /* of the directory */
 	struct slice user;     /* the stored spelling */
 	uint64_t user_id;
-	uint64_t default_mailbox;     /* where "keep" files; 0: INBOX */
-	struct sieve_message message; /* `header` has the body too */
-	struct sieve_script *script;  /* instead of the active one; or NULL */
+	uint64_t default_mailbox; /* where "keep" files; 0: INBOX */
+	struct sieve_message message;
+	const struct sha256 *body;   /* all of it, in the body store; or NULL */
+	const int *file;             /* a descriptor to read instead; or NULL */
+	struct sieve_script *script; /* instead of the active one; or NULL */
 	/* Answers for "duplicate". Other ids count as not seen. */
 	const struct mailgroup_assumed *known;
 	size_t known_count;
@@ -41,11 +43,17 @@ struct user_run {
 /*
  * A failing script is no error: see result.failed. ERR_UNAVAILABLE: the
  * directory cannot be read. ERR_LIMIT: too many "duplicate" tests.
+ * ERR_MISSING_BODY: this node cannot read `body`; set `file` and run again.
  */
 must_use enum err user_run(struct user_run *run);
 
 /* The same struct may then be run again. */
 void user_run_fini(struct user_run *run);
+
+/* sieve_forecast with this node's settings and global scripts. */
+bool user_run_forecast(const struct node *node,
+		       const struct sieve_script *script,
+		       struct sieve_error *why_r);
 
 /* The time in this node's zone. */
 struct mail_date user_run_now(const struct node *node);

@@ -16,7 +16,8 @@ struct state {
 	struct buf text;
 	struct buf message;
 	struct arena arena;
-	const char *fault; /* why the script does not compile */
+	const char *fault;           /* why the script does not compile */
+	enum script_verdict verdict; /* of one that is stored by force */
 	enum err err;
 	json_t *result;
 };
@@ -163,10 +164,13 @@ static void changed(struct admin_call *call)
 	const char *warning = NULL;
 
 	if (state->fault)
-		warning = arena_printf(
-			&state->arena,
-			"script \"%.*s\" is stored, but does not compile: %s",
-			SLICE_FMT(state->script), state->fault);
+		warning = arena_printf(&state->arena,
+				       "script \"%.*s\" is stored, but %s: %s",
+				       SLICE_FMT(state->script),
+				       state->verdict == SCRIPT_BROKEN
+					       ? "does not compile"
+					       : "not all of it works here",
+				       state->fault);
 	admin_ok(call, json_pack("{s:s*}", "warning", warning));
 }
 
@@ -182,7 +186,13 @@ static void compile(struct admin_call *call)
 {
 	struct state *state = call->state;
 
-	state->fault = script_fault(buf_slice(&state->text), &state->arena);
+	if (admin_text_or_none(call, "force").len > 0)
+		state->verdict =
+			script_forecast(call->node, buf_slice(&state->text),
+					&state->arena, &state->fault);
+	else
+		state->fault = script_fault(call->node, buf_slice(&state->text),
+					    &state->arena);
 }
 
 static void put_compiled(struct admin_call *call)
@@ -269,7 +279,8 @@ static json_t *describe(const struct user_run *run)
 				      admin_string(slice_cut(&rest, '\n')));
 	buf_fini(&text);
 	return json_pack("{s:o, s:i}", "lines", lines, "failed",
-			 run->result.failed || run->broken.len > 0);
+			 run->result.failed || run->result.skipped ||
+				 run->broken.len > 0);
 }
 
 static void test_run(struct admin_call *call)
@@ -291,7 +302,8 @@ static void test_run(struct admin_call *call)
 	if (json_object_get(call->args, "text") &&
 	    sieve_compile(SLICE_LIT("test"), buf_slice(&state->text),
 			  &run.script, &error)) {
-		compile(call);
+		state->fault = script_fault(call->node, buf_slice(&state->text),
+					    &state->arena);
 		return;
 	}
 	state->err = env ? store_read_begin(env, &run.txn) : ERR_UNAVAILABLE;

@@ -26,8 +26,8 @@ static const char *const refused[][2] = {
 	{ "\nfileinto 'a';", "2: fileinto needs require \"fileinto\"" },
 	{ "require 'fileinto';\r\nfileinto :copy 'a';",
 	  "2: :copy needs require \"copy\"" },
-	{ "require ['copy',\n'enotify'];",
-	  "2: require: the extension \"enotify\" is not supported" },
+	{ "require ['copy',\n'convert'];",
+	  "2: require: the extension \"convert\" is not supported" },
 	{ "keep; require 'copy';",
 	  "1: require must come before all other commands" },
 	{ "/* a\nb */ kepp;", "2: unknown command \"kepp\"" },
@@ -86,6 +86,16 @@ static const char *const refused[][2] = {
 	{ ALL "reject '${unicode:d800}';",
 	  "1: ${unicode:...} has a number that is not a Unicode "
 	  "character" },
+	{ "redirect 'a@b c@d';",
+	  "1: redirect: \"a@b c@d\" is not a valid address" },
+	{ "require 'foreverypart'; break;",
+	  "1: break is not inside a foreverypart" },
+	{ "require 'mime'; if exists :anychild 'a' {}",
+	  "1: :anychild needs :mime" },
+	{ "require 'enotify'; notify 'xmpp:a@b';",
+	  "1: notify: \"xmpp:a@b\" is not a valid mailto: URI" },
+	{ "require 'editheader'; addheader 'a:' 'b';",
+	  "1: addheader: \"a:\" is not a valid field name" },
 	{ "require 'vacation'; vacation :seconds 1 'x';",
 	  "1: :seconds needs require \"vacation-seconds\"" },
 	{ "require 'imap4flags'; addflag 'v' 'x';",
@@ -123,7 +133,8 @@ Test(compile, accepts_what_other_servers_have)
 
 Test(compile, every_advertised_extension_can_be_required)
 {
-	struct slice names = SLICE_LIT(SIEVE_EXTENSIONS);
+	struct slice names =
+		SLICE_LIT(SIEVE_EXTENSIONS " " SIEVE_RECENT_EXTENSIONS);
 	struct buf source = { 0 };
 
 	while (names.len > 0) {

@@ -147,7 +147,7 @@ Test(tests, rfc5229)
 	GIVES("file into 'coyote@ACME.Example.COM,,ACME.Example'",
 	      "if address :matches ['To', 'Cc'] ['coyote@**.com', "
 	      "'wile@**.com'] { fileinto '${0},${1},${2}'; }");
-	GIVES("file into '2048'",
+	GIVES("file into '2561'",
 	      "set 'a' '\xc3\xa9\xc3\xa9\xc3\xa9\xc3\xa9\xc3\xa9'; set 'a' "
 	      "'${a}${a}${a}${a}${a}${a}${a}${a}';"
 	      "set 'a' '${a}${a}${a}${a}${a}${a}${a}${a}'; set 'a' "

@@ -14,8 +14,9 @@ enum err trial_compile(const char *name, const char *source,
 	for (const char *c = source; *c != '\0'; c++)
 		buf_add_octet(&text, *c == '\'' ? '"' : (uint8_t)*c);
 
-	enum err err = sieve_compile(slice_str(name), buf_slice(&text),
-				     script_r, error_r);
+	enum err err =
+		(trial.tolerant ? sieve_compile_tolerant : sieve_compile)(
+			slice_str(name), buf_slice(&text), script_r, error_r);
 
 	buf_fini(&text);
 	return err;
@@ -35,10 +36,12 @@ static enum err compile_with_all(const char *name, const char *source,
 	return err;
 }
 
-static enum err read_message(void *arg unused_arg, struct slice *message_r)
+static enum err read_message(void *arg unused_arg, uint64_t offset, void *out,
+			     size_t len)
 {
 	trial.reads++;
-	*message_r = slice_str(trial.text);
+	cr_assert_leq(offset + len, trial.message.size);
+	memcpy(out, trial.text + offset, len);
 	return trial.host_err;
 }
 
@@ -87,9 +90,13 @@ static enum err duplicate(void *arg unused_arg, const struct sha256 *key,
 
 void trial_init(void)
 {
-	static const struct sieve_host host = { read_message, include,
-						mailbox_exists,
-						special_use_exists, duplicate };
+	static const struct sieve_host host = {
+		.read = read_message,
+		.include = include,
+		.mailbox_exists = mailbox_exists,
+		.special_use_exists = special_use_exists,
+		.duplicate = duplicate,
+	};
 
 	trial = (struct trial){
 		.text = MESSAGE_A,
@@ -133,6 +140,7 @@ static void summarize(void)
 const char *trial_run(const char *const *sources, size_t count)
 {
 	struct sieve_script *scripts[TRIAL_SCRIPTS_MAX] = { NULL };
+	const char *gap = strstr(trial.text, "\r\n\r\n");
 	struct sieve_error error;
 
 	trial_fini();
@@ -145,6 +153,8 @@ const char *trial_run(const char *const *sources, size_t count)
 	}
 	trial.message.header = slice_str(trial.text);
 	trial.message.size = trial.message.header.len;
+	if (gap != NULL) /* the host gives the body */
+		trial.message.header.len = (size_t)(gap - trial.text) + 4;
 	trial.err = sieve_run(scripts, count, &trial.message, &trial.env,
 			      &trial.result);
 	for (size_t i = 0; i < count; i++)

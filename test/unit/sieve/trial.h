@@ -43,6 +43,7 @@ struct trial {
 	struct sha256 recorded;  /* the key that "duplicate" has seen */
 	enum err host_err;       /* of each call to the host */
 	unsigned reads;          /* of the message */
+	bool tolerant;           /* of the compiler */
 
 	enum err err;
 	struct sieve_result result;

@@ -1,0 +1,232 @@
+/*
+ * Reads the message and its parts (parts.h).
+ */
+#include "sieve/parts.h"
+
+#include "base/unicode.h"
+#include "sieve/html.h"
+#include "sieve/text.h"
+
+#define WINDOW_BYTES ((size_t)64 * 1024)
+#define WINDOW_WORK (WINDOW_BYTES / 4)
+#define LEAF_WORK 5000
+#define UTF8_BYTES_MAX 4 /* of a character */
+
+/* For each byte. */
+#define PARSE_WORK 1
+#define DECODE_WORK 4
+#define HTML_WORK 8
+
+static void load_window(struct sieve_run *run, uint64_t offset)
+{
+	uint64_t left = run->message->size - offset;
+	size_t len = left < WINDOW_BYTES ? (size_t)left : WINDOW_BYTES;
+	enum err err = ERR_END;
+
+	buf_clear(&run->window);
+	run->window_offset = offset;
+	if (run->host->read != NULL)
+		err = run->host->read(run->env->arg, offset,
+				      buf_reserve(&run->window, len), len);
+	if (err == ERR_END)
+		sieve_fail(run,
+			   "the script needs more than the %zu bytes of the "
+			   "message that it was given",
+			   run->message->header.len);
+	else if (sieve_host_ok(run, err))
+		run->window.len = len;
+}
+
+/* Some bytes from `offset` on, until the next call. Empty after a halt. */
+static struct slice bytes_at(struct sieve_run *run, uint64_t offset)
+{
+	size_t within = offset % WINDOW_BYTES;
+
+	if (offset < run->message->header.len)
+		return slice_first(slice_from(run->message->header, offset),
+				   WINDOW_BYTES);
+	if ((run->window.len == 0 || run->window_offset != offset - within) &&
+	    sieve_spend(run, WINDOW_WORK))
+		load_window(run, offset - within);
+	return sieve_running(run) ? slice_from(buf_slice(&run->window), within)
+				  : SLICE_NONE;
+}
+
+/* Parts */
+
+const struct mime_part *sieve_parts(struct sieve_run *run)
+{
+	if (run->root != NULL || !sieve_running(run))
+		return run->root;
+
+	struct mime_parser *parser = mime_parser_new(&run->arena);
+
+	for (uint64_t at = 0; at < run->message->size && sieve_running(run);) {
+		struct slice piece = bytes_at(run, at);
+
+		if (sieve_spend(run, PARSE_WORK * piece.len))
+			mime_parser_feed(parser, piece);
+		at += piece.len;
+	}
+
+	const struct mime_part *root = mime_parser_finish(parser);
+
+	if (mime_parser_is_limited(parser))
+		sieve_fail(run,
+			   "the MIME parts of the message are too many, too "
+			   "deeply nested, or have too large a header");
+	mime_parser_free(&parser);
+	if (sieve_running(run))
+		run->root = root;
+	return run->root;
+}
+
+const struct mime_part *sieve_part_next(const struct mime_part *part,
+					const struct mime_part *top)
+{
+	if (part->child != NULL)
+		return part->child;
+	for (; part != NULL && part != top; part = part->parent) {
+		if (part->next != NULL)
+			return part->next;
+	}
+	return NULL;
+}
+
+bool sieve_part_has_type(const struct mime_part *part, struct slice wanted)
+{
+	bool full = slice_find(wanted, '/') < wanted.len;
+
+	if (wanted.len == 0)
+		return true;
+	return slice_eq_nocase(slice_cut(&wanted, '/'), part->type) &&
+	       (!full || slice_eq_nocase(wanted, part->subtype));
+}
+
+bool sieve_part_is_html(const struct mime_part *part)
+{
+	return sieve_part_has_type(part, SLICE_LIT("text/html")) ||
+	       sieve_part_has_type(part, SLICE_LIT("application/xhtml+xml"));
+}
+
+/* Readers */
+
+struct sieve_reader sieve_read_range(struct sieve_run *run, uint64_t begin,
+				     uint64_t end)
+{
+	return (struct sieve_reader){ .run = run, .offset = begin, .end = end };
+}
+
+/* Text in an unknown charset or transfer encoding is read as it is. */
+struct sieve_reader sieve_read_leaf(struct sieve_run *run,
+				    const struct mime_part *part)
+{
+	struct sieve_reader reader =
+		sieve_read_range(run, part->body_begin, part->body_end);
+	const struct mail_param *charset =
+		mail_param_find(&part->params, SLICE_LIT("charset"));
+
+	sieve_spend(run, LEAF_WORK);
+	reader.decodes = true;
+	mail_decoder_init(&reader.decoder, mail_encoding_of(part->encoding));
+	if (charset != NULL &&
+	    mail_charsets_take(&run->charsets, charset->value,
+			       &reader.converter) != ERR_NONE)
+		reader.converter = NULL;
+	return reader;
+}
+
+void sieve_reader_fini(struct sieve_reader *reader)
+{
+	mail_charsets_put(&reader->run->charsets, &reader->converter);
+	mail_decoder_fini(&reader->decoder);
+	buf_fini(&reader->bytes);
+}
+
+bool sieve_reader_next(struct sieve_reader *reader, struct buf *out)
+{
+	struct buf *bytes = reader->converter != NULL ? &reader->bytes : out;
+	struct sieve_run *run = reader->run;
+
+	if (reader->offset >= reader->end)
+		return false;
+
+	struct slice piece = slice_first(bytes_at(run, reader->offset),
+					 reader->end - reader->offset);
+
+	if (!sieve_spend(run, reader->decodes ? DECODE_WORK * piece.len
+					      : piece.len / 16))
+		return false;
+	reader->offset += piece.len;
+	mail_decoder_feed(&reader->decoder, piece, bytes);
+	if (reader->offset == reader->end)
+		mail_decoder_finish(&reader->decoder, bytes);
+	if (reader->converter != NULL) {
+		mail_converter_feed(reader->converter, buf_slice(bytes), out);
+		buf_clear(bytes);
+		if (reader->offset == reader->end)
+			mail_converter_finish(reader->converter, out);
+	}
+	return true;
+}
+
+void sieve_reader_all(struct sieve_reader *reader, struct buf *out)
+{
+	while (sieve_reader_next(reader, out)) {
+		if (out->len > SIEVE_PART_MAX)
+			sieve_fail(reader->run,
+				   "the text to match in one piece is larger "
+				   "than %d MiB",
+				   SIEVE_PART_MAX >> 20);
+	}
+}
+
+/* Text */
+
+void sieve_strip_html(struct sieve_run *run, struct buf *text)
+{
+	struct buf html = *text;
+
+	*text = (struct buf){ 0 };
+	if (sieve_spend(run, HTML_WORK * html.len))
+		sieve_html_text(buf_slice(&html), text);
+	buf_fini(&html);
+}
+
+struct slice sieve_part_text(struct sieve_run *run,
+			     const struct mime_part *part, uint64_t characters)
+{
+	if (part->kind != MIME_LEAF)
+		return SLICE_LIT("");
+
+	struct sieve_reader reader = sieve_read_leaf(run, part);
+	size_t max = characters < SIEVE_VALUE_MAX / UTF8_BYTES_MAX
+			     ? characters * UTF8_BYTES_MAX
+			     : SIEVE_VALUE_MAX;
+	struct buf bytes = { 0 };
+
+	if (sieve_part_is_html(part)) {
+		sieve_reader_all(&reader, &bytes);
+		sieve_strip_html(run, &bytes);
+	}
+	while (bytes.len <= max && sieve_reader_next(&reader, &bytes))
+		continue;
+	sieve_reader_fini(&reader);
+
+	struct slice text =
+		sieve_first_characters(buf_slice(&bytes), characters);
+
+	/* RFC 5703 section 7: what is not valid text gives the empty string. */
+	if (!utf8_valid(sieve_cut(text, max)) ||
+	    (!mime_part_is_text(part) && slice_find(text, 0) < text.len))
+		text.len = 0;
+	if (text.len > SIEVE_VALUE_MAX)
+		sieve_fail(run,
+			   "the text of a part is larger than %d bytes; use "
+			   ":first",
+			   SIEVE_VALUE_MAX);
+	text = sieve_running(run) ? arena_slice(&run->scratch, text)
+				  : SLICE_LIT("");
+	buf_fini(&bytes);
+	return text;
+}
