@@ -143,8 +143,9 @@ static void mime_field_end(struct mime_parser *p)
 	if (p->field.len > 0 &&
 	    mail_header_split(buf_slice(&p->field), &field)) {
 		mail_content_add(&p->content, &field);
-		p->limited |= mail_params_may_overflow(field.value) &&
-			      mail_content_wants(field.name);
+		p->limited |= slice_eq_nocase(field.name,
+					      SLICE_LIT("Content-Type")) &&
+			      mail_params_may_overflow(field.value);
 		if (p->envelope.env)
 			mail_envelope_add(&p->envelope, &field);
 	}

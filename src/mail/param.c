@@ -29,17 +29,6 @@ struct param_parser {
 	unsigned count;
 };
 
-bool mail_params_may_overflow(struct slice value)
-{
-	size_t separators = 0;
-
-	if (value.len < MAIL_PARAM_MAX)
-		return false;
-	for (size_t i = 0; i < value.len; i++)
-		separators += value.data[i] == ';';
-	return separators >= MAIL_PARAM_MAX;
-}
-
 const struct mail_param *mail_param_find(const struct mail_params *params,
 					 struct slice name)
 {
@@ -262,6 +251,23 @@ static void param_join_all(struct param_parser *p, struct mail_params *out_r)
 		*to = count > 0 ? param_join(p, section, count) : raw->param;
 		out_r->count++;
 	}
+}
+
+bool mail_params_may_overflow(struct slice value)
+{
+	struct param_raw raw[MAIL_PARAM_MAX];
+	struct arena arena = { 0 };
+	struct param_parser p = { .lex.rest = value,
+				  .arena = &arena,
+				  .raw = raw };
+
+	/* Each takes at least two bytes. */
+	if (value.len / 2 < MAIL_PARAM_MAX)
+		return false;
+	param_read_all(&p);
+	buf_fini(&p.word);
+	arena_fini(&arena);
+	return p.count == MAIL_PARAM_MAX;
 }
 
 static void param_parse(const struct mail_lex *lex, struct arena *arena,

@@ -125,12 +125,20 @@ static bool is_plain(struct slice value)
 	return value.len > 0;
 }
 
+/* How often the text has "=?charset?B?" or "=?charset?Q?". */
 static size_t count_words(struct slice text)
 {
 	size_t count = 0;
 
-	for (size_t i = 1; i < text.len; i++)
-		count += text.data[i - 1] == '=' && text.data[i] == '?';
+	while (text.len > 0) {
+		struct slice before = slice_cut(&text, '?');
+		struct slice rest = text;
+
+		slice_cut(&rest, '?');
+		count += slice_cut_end(&before, '=') && rest.len > 1 &&
+			 sieve_among(rest.data[0], "BbQq") &&
+			 rest.data[1] == '?';
+	}
 	return count;
 }
 

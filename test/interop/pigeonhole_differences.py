@@ -24,6 +24,9 @@ DIFFERENCES = [
     ("special_use|wildcards", True, rb"^Subject: =\?NONE\?",
      "Murder leaves a word in an unknown charset encoded, as RFC 5228 section "
      "2.7.2 allows"),
+    ("", False, rb'boundary="[^"]{999}',
+     "the boundary is longer than MIME_BOUNDARY_MAX, so a script that tests "
+     "the body fails and the message is kept; RFC 2046 allows 70 bytes"),
 ]
 
 

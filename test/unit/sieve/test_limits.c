@@ -78,6 +78,14 @@ Test(limits, of_the_header)
 		"encoded words");
 }
 
+Test(limits, what_only_looks_like_one_is_tested)
+{
+	given("Content-Type: text/plain", ";", 500, "\r\n\r\nticket");
+	HOLDS("body :contains 'ticket'");
+	given("List-Help: <http://a/?b=?", "x", 3000, ">\r\n\r\n");
+	HOLDS("header :contains 'list-help' 'http'");
+}
+
 Test(limits, of_variables)
 {
 	given("Subject: ", "12345678", MIB / 12, "end\r\n\r\n");
