@@ -431,6 +431,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	- {SHA}, {SHA256}, {SHA384}, {SHA512}, {MD5}, their salted forms {SSHA} to
 	  {SMD5}, {PLAIN-MD5} and {LDAP-MD5}, each also with .HEX or .B64
 	- {SCRAM-SHA-256} and {PLAIN}
+	- From feature level 12: $bcrypt-sha256$, and PBKDF2 as Dovecot, OpenLDAP,
+	  389 DS, Passlib and Django write it
 
 	*--scheme* names the scheme of a hash that has none; the default is CRYPT.
 
@@ -446,27 +448,37 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Set a new password and close the user's connections on all nodes. The options
 	are those of *user add*.
 
-*user import* _file_ [*--dry-run*] [*--format* *passwd-file*|*shadow*|*csv*] [*--scheme* _name_] [*--update*] [*--yes*]
-	Create the users of a Dovecot passwd-file, a *shadow*(5) file or a CSV file,
-	with their passwords. _file_ may be - for standard input. Each bad line is
+*user import* _file_ [*--dry-run*] [*--format* *passwd-file*|*shadow*|*csv*|*pipe*] [*--columns* _title_=_role_,...] [*--quota-unit* _unit_] [*--scheme* _name_] [*--update*] [*--yes*]
+	Create the users of a Dovecot passwd-file, a *shadow*(5) file, a CSV file or
+	lines of _name_|_hash_ (*pipe*), with their passwords.
+	_file_ may be - for standard input. Each bad line is
 	named on standard error and makes the exit status 1; the other lines are
 	imported. Users who exist are left alone, so the command can be repeated.
 
-	CSV needs a header with the column _user_, and may have _password_, _hash_,
-	_quota_ and _enabled_. With *--format csv* and no header, the columns are
-	name, password and quota.
+	CSV needs a header with the column _user_, and may have _domain_, _password_,
+	_hash_, _quota_, _enabled_ and _nologin_. With *--format csv* and no header, the
+	columns are name, password and quota. An ambiguous column is refused by name.
+	*--columns* gives columns one of those roles, or _messages_ (a quota),
+	_disabled_, _canlogin_ or _ignore_. *--quota-unit* (B, K, M or G) is the unit of
+	quotas that have none; without it, 1 to 99999999 are refused.
+
+	NULL means that there is no password. A password that may be a hash or a
+	placeholder is refused, unless it follows {PLAIN} or *--scheme* is given.
 
 	*--dry-run* checks the file and changes nothing. *--scheme* is that of *user
-	add*; it makes all passwords in a CSV file count as hashes. *--update* sets the
-	passwords of users who exist, and disables those whom the file locks. While
+	add*; it applies to all passwords in a CSV file. *--update* sets the passwords
+	and quotas of users who exist, and locks those whom the file locks. While
 	there is a default backend, adding users needs *--yes*, as they would no
 	longer see their mail there; *--update* alone skips them.
 
-*user set* _name_ [*--disable* | *--enable*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--quota* _size_] [*--quota-messages* _n_]
+*user set* _name_ [*--disable* | *--enable*] [*--no-login* | *--login*] [*--backend* _backend_ [*--yes*] | *--local*] [*--proxy* | *--no-proxy*] [*--admin* | *--no-admin*] [*--quota* _size_] [*--quota-messages* _n_]
 	Change where a user's mail is, or the user's quota or privileges. No mail is copied.
 
 	*--disable* closes the user's connections on all nodes. Logins are refused, and
 	so is new mail, with "550 5.2.1". Stored mail is kept. *--enable* undoes it.
+
+	*--no-login* does the same, but mail still arrives, and an administrator can
+	log in for the user. *--login* undoes it. Needs feature level 12.
 
 	*--backend* says that the mail is on a foreign backend. An unknown user is
 	created, without a password or mailboxes. If the user has mail in this
@@ -488,7 +500,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Show a user's state, location, aliases, ACL groups, size and last login. Logins
 	are recorded at most once an hour.
 
-	JSON keys: *name*, *former_name*, *enabled*, *proxy*, *admin*, *admin_of*,
+	JSON keys: *name*, *former_name*, *enabled*, *no_login*, *proxy*, *admin*, *admin_of*,
 	*password* (_keys_, _learned_, _hash_ or _none_),
 	*aliases*, *acl_groups*, *local*, *backend*, *migrating*, *group*, *nodes*,
 	*mailboxes*, *messages*, *bytes*, *limit_messages*, *limit_bytes* and
@@ -673,6 +685,10 @@ shared mailbox of that name exists.
 *mailbox acl* _name_ [_identifier_ [_rights_]]
 	Show the access control list (ACL), or set the rights of _identifier_
 	(RFC 4314). Without _rights_, the entry of _identifier_ is removed.
+
+*mailbox seen* _name_ [*shared*|*private*]
+	Show or set whether the users of a mailbox share one \\Seen flag, which starts
+	as the owner's. The default is *private*. Needs feature level 12.
 
 *mailbox quarantine* _name_
 	Hide a mailbox from clients, from delivery and from Cyrus servers, without

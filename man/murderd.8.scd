@@ -436,7 +436,10 @@ UNAUTHENTICATE (8437) and XLIST. CATENATE, METADATA, REPLACE and SAVEDATE are
 offered once all nodes run a release that has them.
 
 - METADATA needs the right *l* and one of *r s w i p*. Setting a shared entry
-  needs *w*; for the server it needs an administrator or *murderctl metadata set*.
+  needs *w*; for the server it needs an administrator of the cluster or
+  *murderctl metadata set*. With the right *a*, the value _true_ in
+  _/shared/vendor/cmu/cyrus-imapd/sharedseen_ gives all users of a mailbox one
+  \\Seen flag.
   The owner of a mailbox sets its special use with _/private/specialuse_. Changes
   are reported by NOTIFY, not after ENABLE METADATA.
 - CATENATE takes URLs without a server name, of any mailbox that the user may

@@ -635,6 +635,38 @@ without the characters ". / ! ^ % \*". Default: none; the folder is not created.
 *default_folders.archive*
 	The folder with the special use \\Archive, such as "Archive".
 
+# SPECIAL USE BY NAME
+
+A personal folder with one of these names has the special use, as with Dovecot's
+_special_use_. No folder is created. Each setting is a name or a list of up to 8,
+without the prefix of the personal namespace; the default is none. The names do
+not count for a user who has given that use to a folder with another name. Only
+the owner of a folder sees its special use.
+
+*special_use.sent*
+	The names of folders with the special use \\Sent.
+
+*special_use.drafts*
+	The names of folders with the special use \\Drafts.
+
+*special_use.trash*
+	The names of folders with the special use \\Trash.
+
+*special_use.junk*
+	The names of folders with the special use \\Junk.
+
+*special_use.archive*
+	The names of folders with the special use \\Archive.
+
+# RIGHTS OF NEW FOLDERS
+
+*acl.inherit_from_inbox*
+	With _true_, a user's new top-level folder gets a copy of the ACL of INBOX, as
+	in Cyrus. With _false_ it is private, as in Dovecot, and the right _k_ on INBOX
+	does not let others create one. Subfolders get a copy of their parent's ACL
+	in either case. _false_ needs feature level 12. The default is _false_, but
+	_true_ in a cluster that was created below that level.
+
 # EXTERNAL MUPDATE MASTER
 
 A cluster can be a backend in a murder whose MUPDATE master is a Cyrus server or

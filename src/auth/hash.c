@@ -3,12 +3,16 @@
  */
 #include "auth/hash.h"
 
+#include "auth/hash_pbkdf2.h"
 #include "base/base64.h"
 #include "base/unicode.h"
 
 #define DES_LEN 13
 #define DES_PASSWORD_MAX 8
 #define BCRYPT_PASSWORD_MAX 72
+#define BCRYPT_SALT_LEN 22
+#define BCRYPT_COST_MIN 4
+#define BCRYPT_SHA256 "$bcrypt-sha256$"
 #define SCHEME_NAME_MAX 24
 
 #define DAMAGED "is incomplete or damaged"
@@ -35,6 +39,12 @@ static const struct scheme {
 	{ "ARGON2", AUTH_HASH_ARGON2, NULL, 0, false },
 	{ "ARGON2I", AUTH_HASH_ARGON2, NULL, 0, false },
 	{ "ARGON2ID", AUTH_HASH_ARGON2, NULL, 0, false },
+	{ "PBKDF2", AUTH_HASH_PBKDF2, "SHA1", 20, true },
+	{ "PBKDF2-SHA1", AUTH_HASH_PBKDF2, "SHA1", 20, true },
+	{ "PBKDF2-SHA256", AUTH_HASH_PBKDF2, "SHA256", 32, true },
+	{ "PBKDF2_SHA256", AUTH_HASH_PBKDF2, "SHA256", 32, true },
+	{ "PBKDF2-SHA512", AUTH_HASH_PBKDF2, "SHA512", 64, true },
+	{ "BCRYPT-SHA256", AUTH_HASH_CRYPT, NULL, 0, false },
 	{ "MD5", AUTH_HASH_DIGEST, "MD5", 16, false },
 	{ "PLAIN-MD5", AUTH_HASH_DIGEST, "MD5", 16, false },
 	{ "LDAP-MD5", AUTH_HASH_DIGEST, "MD5", 16, false },
@@ -261,6 +271,44 @@ static const char *parse_digest(const struct scheme *scheme, bool hex,
 	return hash->text.len > AUTH_HASH_MAX ? "is too long" : NULL;
 }
 
+/* Passlib's "v=2,t=2b,r=12$salt$checksum", or "2b,12$..." in version 1. */
+static const char *parse_bcrypt_sha256(struct slice text,
+				       struct auth_hash *hash)
+{
+	bool keyed = take_prefix(&text, "v=2,t=2b,r=");
+	struct slice salt;
+	uint64_t cost;
+	size_t salt_at;
+
+	if (!keyed && !take_prefix(&text, "2a,") && !take_prefix(&text, "2b,"))
+		return UNSUPPORTED;
+	if (!take_number(&text, '$', &cost) || cost < BCRYPT_COST_MIN)
+		return DAMAGED;
+	salt = slice_cut(&text, '$');
+	if (!is_crypt_digits(salt, BCRYPT_SALT_LEN) ||
+	    !is_crypt_digits(text, 31))
+		return DAMAGED;
+	hash->kind = AUTH_HASH_BCRYPT_SHA256;
+	buf_printf(&hash->bytes, "$2b$%02u$", (unsigned)cost);
+	salt_at = hash->bytes.len;
+	buf_add_slice(&hash->bytes, salt);
+	buf_add_slice(&hash->bytes, text);
+	if (keyed)
+		hash->hmac_key = slice_of(hash->bytes.data + salt_at, salt.len);
+	return cost > AUTH_HASH_BCRYPT_MAX ? TOO_COSTLY : NULL;
+}
+
+static const char *parse_pbkdf2(const struct scheme *scheme, struct slice text,
+				struct auth_hash *hash)
+{
+	hash->kind = AUTH_HASH_PBKDF2;
+	hash->algorithm = scheme->algorithm;
+	hash->digest_len = scheme->digest_len;
+	if (!auth_pbkdf2_parse(text, hash))
+		return DAMAGED;
+	return hash->iterations > AUTH_HASH_PBKDF2_MAX ? TOO_COSTLY : NULL;
+}
+
 /* ---- schemes ---- */
 
 /* A digest's name may end with its encoding, as in "SSHA.HEX". */
@@ -297,6 +345,9 @@ bool auth_hash_is_marked(struct slice text)
 	for (size_t i = 0; i < ARRAY_LEN(ids); i++)
 		if (slice_has_prefix(text, slice_str(ids[i])))
 			return true;
+	if (slice_has_prefix(text, SLICE_LIT(BCRYPT_SHA256)) ||
+	    auth_pbkdf2_is_marked(text))
+		return true;
 	return take_prefix(&head, "{") && slice_find(head, '}') < head.len;
 }
 
@@ -314,6 +365,9 @@ const char *auth_hash_parse(struct slice text, struct slice scheme,
 	hash->kind = found->kind;
 	if (hash->kind != AUTH_HASH_PLAIN && text.len > AUTH_HASH_MAX)
 		return "is too long";
+	if (hash->kind == AUTH_HASH_PBKDF2 ||
+	    (hash->kind != AUTH_HASH_PLAIN && auth_pbkdf2_is_marked(text)))
+		return parse_pbkdf2(found, text, hash);
 	/* Dovecot's {MD5} is MD5-CRYPT or a digest. */
 	if (hash->kind != AUTH_HASH_PLAIN && auth_hash_is_marked(text))
 		hash->kind = slice_has_prefix(text, SLICE_LIT("$argon2"))
@@ -326,6 +380,8 @@ const char *auth_hash_parse(struct slice text, struct slice scheme,
 	buf_add_slice(&hash->text, text);
 	if (hash->kind == AUTH_HASH_PLAIN)
 		return NULL;
+	if (take_prefix(&text, BCRYPT_SHA256))
+		return parse_bcrypt_sha256(text, hash);
 	return hash->kind == AUTH_HASH_CRYPT ? check_crypt(text)
 					     : check_argon2(text);
 }

@@ -15,23 +15,28 @@
 #define AUTH_HASH_PASSES_MAX 16           /* Argon2: passes, and lanes */
 #define AUTH_HASH_BCRYPT_MAX 15           /* bcrypt: the cost */
 #define AUTH_HASH_ROUNDS_MAX 1000000      /* SHA-crypt */
+#define AUTH_HASH_PBKDF2_MAX 3000000      /* iterations */
 
 enum auth_hash_kind {
-	AUTH_HASH_PLAIN,  /* `text` is the password itself */
-	AUTH_HASH_SCRAM,  /* `keys` */
-	AUTH_HASH_CRYPT,  /* `text` is for crypt(3) */
-	AUTH_HASH_ARGON2, /* `text` is for libargon2 */
-	AUTH_HASH_DIGEST, /* `bytes` is the digest, then the salt */
+	AUTH_HASH_PLAIN,         /* `text` is the password itself */
+	AUTH_HASH_SCRAM,         /* `keys` */
+	AUTH_HASH_CRYPT,         /* `text` is for crypt(3) */
+	AUTH_HASH_ARGON2,        /* `text` is for libargon2 */
+	AUTH_HASH_DIGEST,        /* `bytes` is the digest, then the salt */
+	AUTH_HASH_PBKDF2,        /* likewise, with `iterations` */
+	AUTH_HASH_BCRYPT_SHA256, /* `bytes` is for crypt(3) */
 };
 
 /* Zeroed before it is parsed into. */
 struct auth_hash {
 	enum auth_hash_kind kind;
-	struct buf text; /* for the last three kinds, the form to store */
+	struct buf text; /* except for PLAIN and SCRAM, the form to store */
 	struct auth_keys keys;
 	struct buf bytes;
 	const char *algorithm; /* of the digest, as OpenSSL names it */
 	size_t digest_len;
+	uint32_t iterations;
+	struct slice hmac_key; /* of bcrypt-sha256 version 2; in `bytes` */
 };
 
 /*

@@ -8,6 +8,8 @@ src_auth_libauth_a_SOURCES = \
 	src/auth/conversation.c src/auth/conversation.h \
 	src/auth/exchange.c src/auth/exchange.h \
 	src/auth/hash.c src/auth/hash.h \
+	src/auth/hash_pbkdf2.c src/auth/hash_pbkdf2.h \
+	src/auth/password_doubt.c src/auth/password_doubt.h \
 	src/auth/keys.c src/auth/keys.h \
 	src/auth/remember.c src/auth/remember.h \
 	src/auth/server.c src/auth/server.h \

@@ -24,3 +24,20 @@ bool hash_digest(const char *algorithm, struct slice password,
 	secret_fini(&text);
 	return done;
 }
+
+bool hash_pbkdf2(const char *algorithm, struct slice password,
+		 struct slice salt, uint32_t iterations, size_t len,
+		 struct buf *out)
+{
+	EVP_MD *digest = EVP_MD_fetch(NULL, algorithm, NULL);
+	bool done = digest &&
+		    PKCS5_PBKDF2_HMAC((const char *)password.data,
+				      (int)password.len, salt.data,
+				      (int)salt.len, (int)iterations, digest,
+				      (int)len, buf_reserve(out, len)) == 1;
+
+	if (done)
+		out->len += len;
+	EVP_MD_free(digest);
+	return done;
+}

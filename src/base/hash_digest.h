@@ -14,4 +14,9 @@
 must_use bool hash_digest(const char *algorithm, struct slice password,
 			  struct slice salt, struct buf *out);
 
+/* The same for `len` bytes of PBKDF2 with the HMAC of that digest. */
+must_use bool hash_pbkdf2(const char *algorithm, struct slice password,
+			  struct slice salt, uint32_t iterations, size_t len,
+			  struct buf *out);
+
 #endif

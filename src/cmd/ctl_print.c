@@ -31,10 +31,11 @@ static void print_user(const json_t *user)
 {
 	const char *backend = ctl_text(user, "backend");
 
-	printf("%-32s  %6" PRIu64 "  %9" PRIu64 "  %s%s%s%s%s\n",
+	printf("%-32s  %6" PRIu64 "  %9" PRIu64 "  %s%s%s%s%s%s\n",
 	       ctl_text(user, "name"), ctl_number(user, "group"),
 	       ctl_number(user, "mailboxes"),
 	       flag(user, "enabled") ? "" : "disabled",
+	       flag(user, "no_login") ? " no-login" : "",
 	       flag(user, "proxy") ? " proxy" : "",
 	       flag(user, "admin") ? " admin" : "",
 	       *backend ? " on backend " : "", backend);
@@ -86,6 +87,11 @@ void ctl_print_mailboxes(const json_t *result)
 		print_acl(true, json_object_get(mailbox, "acl"));
 		printf("\n");
 	}
+}
+
+void ctl_print_seen(const json_t *result)
+{
+	puts(ctl_text(result, "seen"));
 }
 
 void ctl_print_acl(const json_t *result)

@@ -81,6 +81,10 @@ static void take_results(struct import *import, const json_t *results)
 			result = json_array_get(results, sent++);
 		if (json_object_get(result, "done")) {
 			count(import, ctl_text(result, "done"));
+			if (json_is_true(json_object_get(result, "disabled")))
+				count(import, "disabled");
+			if (json_is_true(json_object_get(result, "no_login")))
+				count(import, "no_login");
 			continue;
 		}
 		if (result)
@@ -160,13 +164,17 @@ static void add_line(struct import *import, const struct user_line *user)
 						 earlier));
 		return;
 	}
-	fields = json_pack("{s:b}", "disabled", user->disabled);
+	fields = json_pack("{s:b, s:b, s:b}", "disabled",
+			   user->disabled || user->no_login, "no_login",
+			   user->no_login && !user->disabled, "no_password",
+			   user->no_password);
 	add_field(import, fields, "name", user->name);
 	add_field(import, fields, "hash", user->hash);
 	add_field(import, fields, "password", user->password);
 	add_field(import, fields, "quota", user->quota);
+	add_field(import, fields, "quota_messages", user->quota_messages);
 	json_array_append_new(import->users, fields);
-	if (user->hash.len == 0 && user->password.len == 0)
+	if (user->hash.len == 0 && user->password.len == 0 && !user->no_login)
 		count(import, "without_password");
 }
 
@@ -200,6 +208,15 @@ static void print_part(const json_t *result, const char *key, const char *one,
 	ctl_print_count(ctl_number(result, key), one, many);
 }
 
+static void print_remark(const json_t *result, const char *key,
+			 const char *text)
+{
+	if (ctl_number(result, key) == 0)
+		return;
+	ctl_print_count(ctl_number(result, key), "line has", "lines have");
+	printf(" %s.\n", text);
+}
+
 static void print_result(const struct import *import)
 {
 	const json_t *result = import->result;
@@ -217,11 +234,13 @@ static void print_result(const struct import *import)
 	print_part(result, "skipped", "line skipped", "lines skipped");
 	print_part(result, "bad", "bad line", "bad lines");
 	fputs(".\n", stdout);
-	if (ctl_number(result, "without_password") == 0)
-		return;
-	ctl_print_count(ctl_number(result, "without_password"), "line has",
-			"lines have");
-	puts(" no password: such users need LDAP, PAM or OAuth to log in.");
+	print_remark(
+		result, "without_password",
+		"no password: such users need LDAP, PAM or OAuth to log in");
+	print_remark(result, "no_login",
+		     "a lock: such users get mail, but cannot log in");
+	print_remark(result, "disabled",
+		     "a disabled account: mail for such users bounces");
 }
 
 /* Returns NULL, or why the file cannot be read. */
@@ -251,6 +270,7 @@ static bool parse_format(const char *text, enum user_file_format *format_r)
 	static const char *const names[] = {
 		[USER_FILE_PASSWD] = "passwd-file",
 		[USER_FILE_SHADOW] = "shadow",
+		[USER_FILE_PIPE] = "pipe",
 		[USER_FILE_CSV] = "csv",
 	};
 
@@ -259,20 +279,26 @@ static bool parse_format(const char *text, enum user_file_format *format_r)
 		if (slice_eq_nocase(slice_str(text), slice_str(names[i])))
 			*format_r = (enum user_file_format)i;
 	if (text && *format_r == USER_FILE_AUTO)
-		fputs("murderctl: --format needs passwd-file, shadow or csv\n",
+		fputs("murderctl: --format needs passwd-file, shadow, csv or "
+		      "pipe\n",
 		      stderr);
 	return !text || *format_r != USER_FILE_AUTO;
+}
+
+static void print_ignored(const struct import *import)
+{
+	if (import->file.ignored.len == 0)
+		return;
+	fprintf(stderr, "%s: ignoring the %s: ", import->path,
+		import->file.format == USER_FILE_CSV ? "columns" : "fields");
+	ctl_printable_put(buf_slice(&import->file.ignored), stderr);
+	fputc('\n', stderr);
 }
 
 static enum ctl_status run(struct import *import)
 {
 	enum ctl_status status;
 
-	if (import->file.ignored.len > 0) {
-		fprintf(stderr, "%s: ignoring the columns: ", import->path);
-		ctl_printable_put(buf_slice(&import->file.ignored), stderr);
-		fputc('\n', stderr);
-	}
 	if (import->file.dropped > 0)
 		fprintf(stderr, "%s: ignoring %u line%s above the header\n",
 			import->path, import->file.dropped,
@@ -280,11 +306,12 @@ static enum ctl_status run(struct import *import)
 	import->seen = json_object();
 	import->lines = json_array();
 	import->users = json_array();
-	import->result =
-		json_pack("{s:i, s:i, s:i, s:i, s:i, s:i, s:[]}", "added", 0,
-			  "updated", 0, "existing", 0, "skipped", 0, "bad", 0,
-			  "without_password", 0, "lines");
+	import->result = json_pack(
+		"{s:i, s:i, s:i, s:i, s:i, s:i, s:i, s:i, s:[]}", "added", 0,
+		"updated", 0, "existing", 0, "skipped", 0, "bad", 0,
+		"without_password", 0, "no_login", 0, "disabled", 0, "lines");
 	status = send_lines(import);
+	print_ignored(import);
 	if (status == CTL_DONE)
 		print_result(import);
 	if (status == CTL_DONE && ctl_number(import->result, "bad") > 0)
@@ -303,15 +330,20 @@ enum ctl_status ctl_run_user_import(struct ctl *ctl,
 				 .line = line,
 				 .path = line->args[0] };
 	enum ctl_status status = CTL_NOT_DONE;
-	enum user_file_format format;
+	const char *columns = line->options[OPT_COLUMNS];
+	const char *unit = line->options[OPT_QUOTA_UNIT];
+	struct user_file_options options = {
+		.columns = slice_str(columns ? columns : ""),
+		.quota_unit = slice_str(unit ? unit : ""),
+	};
 	struct buf bytes = { 0 };
 	const char *why;
 
-	if (!parse_format(line->options[OPT_USER_FORMAT], &format))
+	if (!parse_format(line->options[OPT_USER_FORMAT], &options.format))
 		return CTL_USAGE;
 	why = read_file(import.path, &bytes);
 	if (!why)
-		why = user_file_open(&import.file, buf_slice(&bytes), format);
+		why = user_file_open(&import.file, buf_slice(&bytes), &options);
 	secret_fini(&bytes);
 	if (why)
 		fprintf(stderr, "murderctl: %s: %s\n", import.path, why);

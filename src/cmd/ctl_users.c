@@ -165,9 +165,10 @@ static void print_identity(const json_t *user)
 	if (*ctl_text(user, "former_name"))
 		printf(LABEL "%s\n",
 		       "formerly:", ctl_text(user, "former_name"));
-	printf(LABEL "%s%s%s%s\n", "state:",
+	printf(LABEL "%s%s%s%s%s\n", "state:",
 	       is_true(user, "enabled") ? "enabled"
 					: "disabled: cannot log in or get mail",
+	       is_true(user, "no_login") ? ", logins are off" : "",
 	       is_true(user, "admin") ? ", administrator" : "",
 	       is_true(user, "proxy") ? ", proxy" : "",
 	       is_true(user, "migrating") ? ", being migrated" : "");

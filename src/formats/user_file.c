@@ -6,32 +6,15 @@
 
 #include "base/digest.h"
 #include "base/unicode.h"
+#include "formats/user_fields.h"
 #include "mail/charset.h"
 
-#define ABSENT USER_FILE_COLUMNS_MAX
 #define SHADOW_FIELDS 9
 #define TITLE_ROWS_MAX 10 /* above the header of a CSV file */
-
-struct record {
-	struct slice fields[USER_FILE_COLUMNS_MAX + 1]; /* [ABSENT] is empty */
-	size_t count; /* without empty fields at the end */
-	const char *error;
-};
 
 static bool is(struct slice text, const char *word)
 {
 	return slice_eq_nocase(text, slice_str(word));
-}
-
-/* `words` are separated by spaces. Returns the position from 1, or 0. */
-static unsigned rank_in(struct slice text, const char *words)
-{
-	struct slice rest = slice_str(words);
-
-	for (unsigned rank = 1; rest.len > 0; rank++)
-		if (slice_eq_nocase(text, slice_cut(&rest, ' ')))
-			return rank;
-	return 0;
 }
 
 static bool is_blank(struct slice line)
@@ -114,25 +97,13 @@ static bool looks_like_shadow(struct slice line)
 	return colons == SHADOW_FIELDS - 1;
 }
 
-/* A '!' before the hash locks the account. */
-static void take_locked(struct slice hash, struct user_line *line)
-{
-	while (slice_has_prefix(hash, SLICE_LIT("!"))) {
-		hash = slice_from(hash, 1);
-		line->disabled = true;
-	}
-	line->disabled |= is(hash, "*");
-	line->hash = is(hash, "*") ? SLICE_NONE : hash;
-	if (is(hash, "x"))
-		line->error = "the password is in the shadow file: import that";
-}
-
 static void read_shadow(struct slice text, uint64_t today,
 			struct user_line *line)
 {
 	uint64_t expiry;
 
-	take_locked(slice_cut(&text, ':'), line);
+	user_field_hash(slice_cut(&text, ':'), line);
+	line->disabled = line->no_login;
 	for (unsigned i = 0; i < 5; i++)
 		(void)slice_cut(&text, ':');
 	if (slice_to_u64(slice_cut(&text, ':'), UINT32_MAX, &expiry) &&
@@ -144,51 +115,33 @@ static void read_shadow(struct slice text, uint64_t today,
 		line->skipped = "it has no password";
 }
 
-/* "*:storage=5G:messages=1000". A bare number after storage= counts KiB. */
-static void read_quota_rule(struct user_file *file, struct slice rule,
-			    struct user_line *line)
-{
-	if (!is(slice_cut(&rule, ':'), "*"))
-		return;
-	while (rule.len > 0) {
-		struct slice value = slice_cut(&rule, ':');
-		struct slice key = slice_cut(&value, '=');
-
-		if (is(key, "storage") && value.len > 0 &&
-		    is_number_or_empty(value) && !is(value, "0"))
-			line->quota = slice_str(arena_printf(
-				&file->arena, "%.*sK", SLICE_FMT(value)));
-		else if (is(key, "storage") || is(key, "bytes"))
-			line->quota = value;
-	}
-}
-
 /* user:password:uid:gid:gecos:home:shell:extra fields */
 static void read_passwd(struct user_file *file, struct slice text,
 			struct user_line *line)
 {
-	take_locked(slice_cut(&text, ':'), line);
+	user_field_hash(slice_cut(&text, ':'), line);
 	for (unsigned i = 0; i < 5; i++)
 		(void)slice_cut(&text, ':');
-	while (text.len > 0) {
-		struct slice value = slice_cut(&text, ' ');
-		struct slice key = slice_cut(&value, '=');
-
-		if (is(key, "userdb_quota_rule"))
-			read_quota_rule(file, value, line);
-		else if (is(key, "userdb_quota_storage_size"))
-			line->quota = value;
-		else if (is(key, "nologin") || is(key, "fail"))
-			line->disabled = true;
-		else if (is(key, "allow_nets") || is(key, "allow_real_nets"))
-			line->error = "allow_nets is not supported: remove it "
-				      "to let the user log in from anywhere";
-	}
+	user_field_extras(file, text, line);
 }
 
-static bool next_colon_line(struct user_file *file, uint64_t today,
+/* user|password|extra fields, as docker-mailserver has them */
+static void read_pipe(struct user_file *file, struct slice text,
+		      struct user_line *line)
+{
+	user_field_hash(slice_trim(slice_cut(&text, '|')), line);
+	user_field_extras(file, text, line);
+	/* It may be a table with other columns, such as a domain. */
+	if (text.len > 0 && slice_find(text, '=') == text.len &&
+	    !line->no_login)
+		line->error = "expected NAME|HASH; more columns need a header";
+}
+
+static bool next_plain_line(struct user_file *file, uint64_t today,
 			    struct user_line *line)
 {
+	bool is_pipe = file->format == USER_FILE_PIPE;
+	uint8_t delimiter = is_pipe ? '|' : ':';
 	struct slice text = SLICE_NONE;
 
 	while (is_blank(text) && file->rest.len > 0) {
@@ -197,13 +150,16 @@ static bool next_colon_line(struct user_file *file, uint64_t today,
 	}
 	if (is_blank(text))
 		return false;
-	if (slice_find(text, ':') == text.len) {
-		line->error = "expected NAME:HASH";
+	if (slice_find(text, delimiter) == text.len) {
+		line->error =
+			is_pipe ? "expected NAME|HASH" : "expected NAME:HASH";
 		return true;
 	}
-	line->name = slice_trim(slice_cut(&text, ':'));
+	line->name = slice_trim(slice_cut(&text, delimiter));
 	if (file->format == USER_FILE_SHADOW)
 		read_shadow(text, today, line);
+	else if (is_pipe)
+		read_pipe(file, text, line);
 	else
 		read_passwd(file, text, line);
 	return true;
@@ -250,7 +206,8 @@ static struct slice take_bare(struct user_file *file)
 }
 
 /* Spaces around a field are not part of it, unless it is in quotes. */
-static struct slice take_field(struct user_file *file, struct record *record)
+static struct slice take_field(struct user_file *file,
+			       struct user_record *record)
 {
 	struct slice field = SLICE_NONE;
 
@@ -266,11 +223,11 @@ static struct slice take_field(struct user_file *file, struct record *record)
 	return field;
 }
 
-static void take_record(struct user_file *file, struct record *record)
+static void take_record(struct user_file *file, struct user_record *record)
 {
 	bool more = true;
 
-	*record = (struct record){ .count = 0 };
+	*record = (struct user_record){ .count = 0 };
 	file->number++;
 	if (slice_has_prefix(file->rest, SLICE_LIT("#"))) {
 		(void)slice_cut(&file->rest, '\n');
@@ -282,77 +239,12 @@ static void take_record(struct user_file *file, struct record *record)
 		if (i < USER_FILE_COLUMNS_MAX && field.len > 0) {
 			record->fields[i] = field;
 			record->count = i + 1;
+		} else if (field.len > 0) {
+			record->error = "there are more than 256 columns";
 		}
 		more = file->rest.len > 0 && file->rest.data[0] != '\n';
 		file->rest = slice_from(file->rest, file->rest.len > 0);
 	}
-}
-
-/* The titles of each column, the best first: "name" may be the full name. */
-static const char *const titles[USER_COLUMNS] = {
-	[USER_COLUMN_NAME] = ("username user login loginname userid account "
-			      "uid email emailaddress mail address name"),
-	[USER_COLUMN_PASSWORD] = "password passwd pass pw",
-	[USER_COLUMN_HASH] = "hash passwordhash",
-	[USER_COLUMN_QUOTA] = "quota",
-	[USER_COLUMN_ENABLED] = "enabled active",
-	[USER_COLUMN_DISABLED] = "disabled locked",
-};
-
-/* "User name" and "e-mail" count as "username" and "email". */
-static unsigned rank_of_title(struct slice title, enum user_column column)
-{
-	struct buf letters = { 0 };
-	unsigned rank;
-
-	for (size_t i = 0; i < title.len; i++)
-		if (!strchr(" -_", title.data[i]))
-			buf_add_octet(&letters, title.data[i]);
-	rank = rank_in(buf_slice(&letters), titles[column]);
-	buf_fini(&letters);
-	return rank;
-}
-
-static size_t find_column(const struct record *header, enum user_column column)
-{
-	size_t found = ABSENT;
-	unsigned best = UINT32_MAX;
-
-	for (size_t i = 0; i < header->count; i++) {
-		unsigned rank = rank_of_title(header->fields[i], column);
-
-		if (rank > 0 && rank < best) {
-			best = rank;
-			found = i;
-		}
-	}
-	return found;
-}
-
-/* A header names the users' column, and another known one or no other. */
-static bool take_header(struct user_file *file, const struct record *header)
-{
-	unsigned known = 0;
-
-	for (unsigned i = 0; i < USER_COLUMNS; i++) {
-		file->columns[i] = find_column(header, (enum user_column)i);
-		known += file->columns[i] != ABSENT;
-	}
-	if (file->columns[USER_COLUMN_NAME] == ABSENT ||
-	    (known == 1 && header->count > 1))
-		return false;
-	file->width = header->count;
-	for (size_t i = 0; i < header->count; i++) {
-		bool used = header->fields[i].len == 0;
-
-		for (unsigned k = 0; k < USER_COLUMNS; k++)
-			used |= file->columns[k] == i;
-		if (!used)
-			buf_printf(&file->ignored, "%s%.*s",
-				   file->ignored.len ? ", " : "",
-				   SLICE_FMT(header->fields[i]));
-	}
-	return true;
 }
 
 /* The first of `choices` outside quotes, in the first lines; 0: none. */
@@ -375,21 +267,20 @@ static uint8_t first_of(struct slice text, const char *choices)
 }
 
 /* Leaves the file after its header; false: it has none, and is unchanged. */
-static bool find_header(struct user_file *file)
+static bool find_header(struct user_file *file, struct user_record *header_r)
 {
 	const struct slice start = file->rest;
-	struct record record;
 
 	for (const char *delimiter = ",;\t|"; *delimiter; delimiter++) {
 		unsigned rows = 0;
 
 		file->delimiter = (uint8_t)*delimiter;
 		while (rows < TITLE_ROWS_MAX && file->rest.len > 0) {
-			take_record(file, &record);
-			rows += record.count > 0;
+			take_record(file, header_r);
+			rows += header_r->count > 0;
 			/* Lower down, a lone "admin" or "user" is a user. */
-			if ((rows == 1 || record.count > 1) &&
-			    take_header(file, &record)) {
+			if ((rows == 1 || header_r->count > 1) &&
+			    user_columns_is_header(file, header_r)) {
 				file->dropped = rows - 1;
 				return true;
 			}
@@ -407,56 +298,16 @@ static void assume_columns(struct user_file *file)
 
 	file->delimiter = delimiter ? delimiter : ',';
 	for (unsigned i = 0; i < USER_COLUMNS; i++)
-		file->columns[i] = ABSENT;
+		file->columns[i] = USER_COLUMN_ABSENT;
 	file->columns[USER_COLUMN_NAME] = 0;
 	file->columns[USER_COLUMN_PASSWORD] = 1;
 	file->columns[USER_COLUMN_QUOTA] = 2;
-}
-
-static bool read_flag(struct slice text, bool otherwise, struct user_line *line)
-{
-	if (rank_in(text, "1 y yes t true on x"))
-		return true;
-	if (rank_in(text, "0 n no f false off"))
-		return false;
-	if (text.len > 0)
-		line->error = "enabled and disabled need yes or no";
-	return otherwise;
-}
-
-static void read_record(const struct user_file *file,
-			const struct record *record, struct user_line *line)
-{
-	const struct slice *fields = record->fields;
-
-	line->name = fields[file->columns[USER_COLUMN_NAME]];
-	line->password = fields[file->columns[USER_COLUMN_PASSWORD]];
-	line->hash = fields[file->columns[USER_COLUMN_HASH]];
-	line->quota = fields[file->columns[USER_COLUMN_QUOTA]];
-	line->disabled = !read_flag(fields[file->columns[USER_COLUMN_ENABLED]],
-				    true, line) ||
-			 read_flag(fields[file->columns[USER_COLUMN_DISABLED]],
-				   false, line);
-	if (line->password.len > 0 && line->hash.len > 0)
-		line->error = "it has both a password and a hash";
-	if (line->password.len == 0 && line->hash.len == 0 && file->width &&
-	    (file->columns[USER_COLUMN_PASSWORD] != ABSENT ||
-	     file->columns[USER_COLUMN_HASH] != ABSENT))
-		line->error = "the password is missing";
-	if (record->count > (file->width ? file->width : 3))
-		line->error = "it has too many fields; a value that contains "
-			      "the separator needs quotes";
-	if (rank_of_title(line->name, USER_COLUMN_NAME) &&
-	    (rank_of_title(line->password, USER_COLUMN_PASSWORD) ||
-	     rank_of_title(line->hash, USER_COLUMN_HASH)))
-		line->skipped = "it repeats the header";
-	if (record->error)
-		line->error = record->error;
+	file->titles[2] = SLICE_LIT("quota");
 }
 
 static bool next_csv_line(struct user_file *file, struct user_line *line)
 {
-	struct record record = { .count = 0 };
+	struct user_record record = { .count = 0 };
 
 	while (record.count == 0 && !record.error && file->rest.len > 0) {
 		line->number = file->number + 1;
@@ -464,7 +315,7 @@ static bool next_csv_line(struct user_file *file, struct user_line *line)
 	}
 	if (record.count == 0 && !record.error)
 		return false;
-	read_record(file, &record, line);
+	user_columns_read(file, &record, line);
 	return true;
 }
 
@@ -473,8 +324,11 @@ static bool next_csv_line(struct user_file *file, struct user_line *line)
 static enum user_file_format guess_format(struct slice text)
 {
 	struct slice line = SLICE_NONE;
+	uint8_t delimiter = first_of(text, ":,;\t|");
 
-	if (first_of(text, ":,;\t") != ':')
+	if (delimiter == '|')
+		return USER_FILE_PIPE;
+	if (delimiter != ':')
 		return USER_FILE_CSV;
 	while (is_blank(line) && text.len > 0)
 		line = slice_trim(slice_cut(&text, '\n'));
@@ -482,9 +336,16 @@ static enum user_file_format guess_format(struct slice text)
 }
 
 const char *user_file_open(struct user_file *file, struct slice bytes,
-			   enum user_file_format format)
+			   const struct user_file_options *options)
 {
-	*file = (struct user_file){ .format = format };
+	enum user_file_format format = options->format;
+	struct user_record header;
+
+	*file = (struct user_file){ .format = format, .options = *options };
+	if (options->quota_unit.len > 0 &&
+	    !user_field_rank(options->quota_unit,
+			     "B K M G KB MB GB KiB MiB GiB"))
+		return "--quota-unit needs B, K, M or G";
 	normalise(bytes, &file->text);
 	if (slice_find(buf_slice(&file->text), '\0') < file->text.len)
 		return "this is not a text file; save a spreadsheet as CSV";
@@ -492,10 +353,13 @@ const char *user_file_open(struct user_file *file, struct slice bytes,
 	if (slice_trim(file->rest).len == 0)
 		return "the file is empty";
 	if ((format == USER_FILE_AUTO || format == USER_FILE_CSV) &&
-	    find_header(file)) {
+	    find_header(file, &header)) {
 		file->format = USER_FILE_CSV;
-		return NULL;
+		return user_columns_assign(file, &header);
 	}
+	if (options->columns.len > 0)
+		return "--columns needs a CSV header with a column for the "
+		       "user";
 	if (format == USER_FILE_CSV) {
 		assume_columns(file);
 	} else if (format == USER_FILE_AUTO) {
@@ -515,13 +379,14 @@ bool user_file_next(struct user_file *file, uint64_t today,
 	arena_clear(&file->arena);
 	if (file->format == USER_FILE_CSV
 		    ? !next_csv_line(file, line_r)
-		    : !next_colon_line(file, today, line_r))
+		    : !next_plain_line(file, today, line_r))
 		return false;
 	if (line_r->name.len == 0 && !line_r->error)
 		line_r->error = "the name is missing";
 	if (line_r->name.len > USER_FILE_FIELD_MAX ||
 	    line_r->hash.len > USER_FILE_FIELD_MAX ||
 	    line_r->password.len > USER_FILE_FIELD_MAX ||
+	    line_r->quota_messages.len > USER_FILE_FIELD_MAX ||
 	    line_r->quota.len > USER_FILE_FIELD_MAX) {
 		line_r->error = "a field is too long";
 		line_r->name = SLICE_NONE;
@@ -533,5 +398,6 @@ void user_file_close(struct user_file *file)
 {
 	secret_fini(&file->text);
 	buf_fini(&file->ignored);
+	arena_fini(&file->header_arena);
 	arena_fini(&file->arena);
 }

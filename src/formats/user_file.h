@@ -1,6 +1,7 @@
 /*
- * Lists of users: Dovecot's passwd-file, shadow(5), and CSV (RFC 4180) as
- * spreadsheets save it. Names, hashes and quotas are passed on unjudged.
+ * Lists of users: Dovecot's passwd-file, shadow(5), lines of NAME|HASH, and CSV
+ * (RFC 4180) as spreadsheets and SQL clients save it. What has more than one
+ * meaning is refused. The syntax of names, hashes and sizes is not judged.
  */
 #ifndef FORMATS_USER_FILE_H
 #define FORMATS_USER_FILE_H
@@ -10,13 +11,22 @@
 
 #define USER_FILE_MAX (256u << 20) /* bytes */
 #define USER_FILE_FIELD_MAX 1024   /* bytes of a name, a password or a quota */
-#define USER_FILE_COLUMNS_MAX 64   /* later ones are ignored */
+#define USER_FILE_COLUMNS_MAX 256
+#define USER_FILE_IGNORED_MAX 4096 /* bytes of `ignored` */
 
 enum user_file_format {
 	USER_FILE_AUTO,
 	USER_FILE_PASSWD,
 	USER_FILE_SHADOW,
+	USER_FILE_PIPE,
 	USER_FILE_CSV,
+};
+
+/* What the administrator says about the file. The slices are borrowed. */
+struct user_file_options {
+	enum user_file_format format;
+	struct slice columns;    /* "TITLE=ROLE,..." */
+	struct slice quota_unit; /* "B", "K", "M" or "G" */
 };
 
 /* The slices are UTF-8, and borrowed until the next call. */
@@ -28,7 +38,10 @@ struct user_line {
 	struct slice hash;
 	struct slice password; /* from CSV; it may be a hash all the same */
 	struct slice quota;
+	struct slice quota_messages;
 	bool disabled;
+	bool no_login;    /* the user still gets mail */
+	bool no_password; /* the line has a mark such as NULL instead */
 };
 
 enum user_column {
@@ -38,14 +51,29 @@ enum user_column {
 	USER_COLUMN_QUOTA,
 	USER_COLUMN_ENABLED,
 	USER_COLUMN_DISABLED,
+	USER_COLUMN_DOMAIN,
+	USER_COLUMN_MESSAGES,
+	USER_COLUMN_CAN_LOGIN,
+	USER_COLUMN_NO_LOGIN,
 	USER_COLUMNS,
+};
+
+/* Why an unused column may matter all the same. */
+enum user_doubt {
+	USER_DOUBT_NONE,
+	USER_DOUBT_NAME,
+	USER_DOUBT_FULL_NAME, /* unless it has an address */
+	USER_DOUBT_DOMAIN,
+	USER_DOUBT_STATUS,
+	USER_DOUBT_RESTRICTION,
 };
 
 struct user_file {
 	enum user_file_format format; /* never AUTO */
 	struct buf text;              /* in UTF-8, with LF */
 	struct slice rest;
-	struct buf ignored; /* the titles of unused columns, with commas */
+	struct buf
+		ignored; /* the unused columns or fields so far, with commas */
 
 	unsigned dropped; /* lines with text above the header */
 
@@ -54,7 +82,11 @@ struct user_file {
 	uint8_t delimiter;
 	size_t width;                 /* of the header; 0: there is none */
 	size_t columns[USER_COLUMNS]; /* USER_FILE_COLUMNS_MAX: absent */
-	struct arena arena;
+	struct slice titles[USER_FILE_COLUMNS_MAX + 1];
+	enum user_doubt doubts[USER_FILE_COLUMNS_MAX];
+	struct user_file_options options;
+	struct arena header_arena;
+	struct arena arena; /* of one line */
 };
 
 /*
@@ -63,7 +95,7 @@ struct user_file {
  * Call user_file_close in either case.
  */
 const char *user_file_open(struct user_file *file, struct slice bytes,
-			   enum user_file_format format);
+			   const struct user_file_options *options);
 
 /*
  * False: the file has ended. Empty lines and comments are passed over. `today`

@@ -3,6 +3,7 @@
  * stored form is read as the same hash.
  */
 #include "auth/hash.h"
+#include "auth/password_doubt.h"
 #include "base/panic.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -23,6 +24,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		MUST(slice_eq(buf_slice(&again.text), stored));
 		MUST(slice_eq(buf_slice(&again.bytes), buf_slice(&hash.bytes)));
 	}
+	(void)auth_password_doubt(
+		slice_first(slice_of(data, size), AUTH_HASH_MAX));
 	auth_hash_fini(&hash);
 	auth_hash_fini(&again);
 	return 0;

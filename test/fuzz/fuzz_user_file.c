@@ -31,16 +31,19 @@ static void read_lines(struct user_file *file)
 		check_field(line.hash);
 		check_field(line.password);
 		check_field(line.quota);
+		check_field(line.quota_messages);
 	}
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	for (unsigned format = 0; format <= USER_FILE_CSV; format++) {
+		const struct user_file_options options = {
+			.format = (enum user_file_format)format,
+		};
 		struct user_file file;
 
-		if (!user_file_open(&file, slice_of(data, size),
-				    (enum user_file_format)format))
+		if (!user_file_open(&file, slice_of(data, size), &options))
 			read_lines(&file);
 		user_file_close(&file);
 	}

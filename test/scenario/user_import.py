@@ -10,13 +10,14 @@ from typing import Any
 
 import murder
 from login_client import Client, await_events, events
+from users_site import Session, add_administrator, deliver
 
 test = murder.Tests()
 
 LOGIN = ('plain_without_tls = true; delay = "0s"; remember = "0s"; '
          "failures_per_user = 0; failures_per_address = 0;")
 SECRET = "sécret"
-# Of SECRET, as doveadm pw, mkpasswd and slappasswd have printed them.
+# Of SECRET, as doveadm pw, mkpasswd, slappasswd and Passlib have printed them.
 HASHES = """
 {SHA512-CRYPT}$6$axOFhL75ZFWZ8iD2$ppw./RKiN159YAkROOZNA0ehn7BVS8fKvwlz9irkt02G9XJHARo5qrEV.AazFeeJW8oI9RmpxwMYS8i0AzP5z0
 {SHA256-CRYPT}$5$WgVDgRgmv3AuQ1r6$utoIkVltml7/rlshSRQHwlyKdqn8ATIlfflQq6kxmxB
@@ -39,7 +40,21 @@ $y$j9T$tvZL134.JPiicbEEMCrnK/$3/IcbWBGEDPzlr8dIzwiaF0tEGj7qmf9DfX2jGy8O5/
 $7$CU..../....dEu1kee3M/qj/nEzmXKsO1$0FeER8IkQpA.pm0WLdKNye5p6rE6BRHbXtE8ADGkpA4
 $gy$j9T$4/T08tuQ.Nk/Hkmrs3NRj/$AD/PvxFntTbXVGmKB/yGf5mO2gq.VreEg89K187BnHA
 {ARGON2}$argon2i$v=19$m=4096,t=3,p=1$cbCPWDmqffns6G/srUi/UA$IVlq/pN2crXINfelDeboXmtBGcHnk2IQGzsA9PWk0pY
+$bcrypt-sha256$v=2,t=2b,r=4$4tR3rxy0S3ln3iW/oUWyIO$3RFTbtMQdoV3NMWAIvF.50mCVjaEYwq
+$bcrypt-sha256$2b,5$cFwYNr1.EpfQSNG6X3TN7u$rPje78p2Gr.flOxnFJ9vZuyB.n.3Aja
+$pbkdf2$1000$W6tVKkUoRUgpJaT0vpcS4g$WRhxGzKuJ284qKaZ3fxsAwMZmtc
+$pbkdf2-sha256$1000$GIMwRojxfs8ZY4yR0loLoQ$gpcuB/Bdomcxd6VAkyGULWIay4XSQ19KUqvsla0bXwA
+{PBKDF2}1000$hhBibE0phdD6H2PM.Z8zhg$zjd1WjYMPgKMhwkfehLCkIq0BJE
+{PBKDF2-SHA512}1000$p9Q6R.gdg9DaW.s9x5iT8g$oYWEtxLIIUTuw1zGx.DBsyNk3akTB6Io.Kpxyi6X.uBP6aoYCJC0eFJ8clcCRhvX2bW0VM9MOfrVt8CP6gl4Mw
+pbkdf2_sha256$1000$VIpwEv0C3dMF$nLwaMA+0sypv4EDmp1QvYfvSHx3QwrmUloLiJFI4YAU=
 """.split()
+# Dovecot's PBKDF2, and the older one of 389 DS.
+HASHES += [
+    "{PBKDF2}$1$salt$99$"
+    + hashlib.pbkdf2_hmac("sha1", SECRET.encode(), b"salt", 99).hex(),
+    "{PBKDF2_SHA256}" + base64.b64encode(
+        (300).to_bytes(4, "big") + b"s" * 64 + hashlib.pbkdf2_hmac(
+            "sha256", SECRET.encode(), b"s" * 64, 300, 256)).decode()]
 SHA512 = next(text for text in HASHES if "$6$" in text).split("}")[1]
 DES_OF_PASSWORD = "dNQmxZbDJyHZI"
 
@@ -141,7 +156,7 @@ def bad_lines_are_named_and_the_rest_is_imported() -> None:
                                                            11]
         assert [(name, user["enabled"], user["quota"])
                 for name, user in users(node).items()] == [
-                    ("gone", False, 0), ("jane", True, 2 << 30)]
+                    ("gone", True, 0), ("jane", True, 2 << 30)]
         done = node.run_ctl("user", "import", "-", stdin=text)
         assert "-:3: john: the hash has a scheme that is not" in done.stderr
         assert done.stdout == "0 users added, 2 exist already, 7 bad lines.\n"
@@ -169,6 +184,95 @@ def shadow_and_csv_files_are_recognised() -> None:
         load(node, "joe," + hashlib.md5(b"old").hexdigest(), "--format", "csv",
              "--scheme", "plain-md5")
         assert works(node, "joe", "old")
+
+
+def table(cells: list[str]) -> str:
+    return "user\tpassword\n" + "".join(
+        f"u{number}\t{cell}\n" for number, cell in enumerate(cells))
+
+
+@test
+def marks_and_hashes_never_become_passwords() -> None:
+    digest = hashlib.sha256(b"x").digest()
+    doubtful = [
+        "x", "None", "N/A", "-", "********", "<disabled>", "0", "$S$Dabc",
+        "{NTLM}abc", "!" + SHA512, "!{SSHA}abc", DES_OF_PASSWORD,
+        digest.hex()[:16], "*" + digest.hex()[:40].upper(),
+        "sha1:salt:" + digest.hex(), base64.b64encode(digest[:16]).decode(),
+        base64.urlsafe_b64encode(digest).decode(), "$pbkdf2$9999999$AAAA$" +
+        "A" * 27]
+    marks = ["NULL", "\\N", "(null)", "*", "!!", "*LK*"]
+    plain = ["!secret", "pa$$word", "correcthorsebatterystaple", "пароль"]
+    with murder.Node(login=LOGIN) as node:
+        assert load(node, table(doubtful))["bad"] == len(doubtful)
+        assert load(node, table(["{PLAIN}NULL"]))["added"] == 1
+        assert works(node, "u0", "NULL")
+        answer = load(node, table(marks), "--update", "--scheme", "PLAIN")
+        assert (answer["without_password"], answer["no_login"]) == (3, 3)
+        for number, mark in enumerate(marks):
+            assert not works(node, f"u{number}", mark, "PLAIN"), mark
+        assert load(node, table(["x"]), "--dry-run")["bad"] == 1
+        load(node, table(["x"]), "--update", "--scheme", "PLAIN")
+        assert works(node, "u0", "x")
+        assert load(node, table(plain), "--update")["updated"] == len(plain)
+        assert load(node, table(HASHES), "--dry-run", "--update")["bad"] == 0
+
+
+@test
+def columns_and_units_have_one_meaning() -> None:
+    def limits(user: str) -> tuple[int, int]:
+        shown = node.ctl("user", "show", user)
+        return shown["limit_bytes"], shown["limit_messages"]
+
+    with murder.Node(login=LOGIN) as node:
+        for title, cell in (("email", "jo@a.test"), ("domain_id", "7"),
+                            ("domain", "NULL"), ("quota", "1024"),
+                            ("status", "suspended"), ("login", "joe")):
+            answer = load(node, f"user,password,{title}\njo,one,{cell}")
+            assert f'"{title}"' in answer["lines"][0]["error"], answer
+        assert '"pw"' in load(node, "user,pass,pw\njo,a,b")["stderr"]
+        assert '"b"' in load(node, "user\njo", "--columns", "b=hash")["stderr"]
+        assert users(node) == {}
+        load(node, "user;password;domain;Quota (MB)\n"
+                   "info;one;a.test;5\ninfo;two;b.test;NULL")
+        load(node, "user,email,secret,quota\njo,jo@a.test,one,2", "--columns",
+             "email=user,secret=password", "--quota-unit", "G")
+        load(node, f"kim@a.test|{HASHES[-1]}\r\n")
+        assert list(users(node)) == ["info@a.test", "info@b.test", "jo@a.test",
+                                     "kim@a.test"]
+        assert works(node, "info@b.test", "two") and works(node, "kim@a.test")
+        assert limits("info@a.test") == (5 << 20, None)
+        done = node.run_ctl("user", "import", "-", "--update", stdin=(
+            "jo@a.test:::::::userdb_quota_rule=*:messages=9 userdb_mail=m"))
+        assert "ignoring the fields: userdb_mail" in done.stderr
+        assert limits("jo@a.test") == (2 << 30, 9)
+        assert works(node, "jo@a.test", "one")
+
+
+@test
+def an_account_gets_mail_and_cannot_log_in() -> None:
+    def is_refused(at: murder.Node, user: str, password: str) -> bool:
+        return all(Client(at).login(user, password, mechanism).startswith("NO")
+                   for mechanism in (None, "SCRAM-SHA-256"))
+
+    with murder.Node(login=LOGIN) as node, murder.Node(login=LOGIN) as other:
+        assert load(node, "team:{PLAIN}one::::::nologin=y")["no_login"] == 1
+        assert is_refused(node, "team", "one")
+        assert deliver(node, 1, "team@example.org") == [250]
+        add_administrator(node, "boss")
+        password = murder.PASSWORD % "boss"
+        assert Session(node, "team*boss", password).count() == 1
+        node.ctl("user", "set", "boss", "--no-admin", "--proxy")
+        assert is_refused(node, "team*boss", password)
+        node.ctl("user", "set", "team", "--login")
+        session = Session(node, "team", "one")
+        node.ctl("user", "set", "team", "--no-login")
+        assert "BYE" in session.rest(30)
+        node.ctl("user", "rename", "team", "crew")
+        node.ctl("backup", node.folder + "/backup")
+        other.ctl("restore", node.folder + "/backup")
+        assert other.ctl("user", "show", "crew")["no_login"]
+        assert is_refused(other, "crew", "one")
 
 
 @test
@@ -224,6 +328,10 @@ def hashes_wait_for_the_feature_level() -> None:
         answer = load(node, "jane:%s\njohn:{PLAIN}x" % SHA512)
         assert "older release" in answer["lines"][0]["error"]
         assert list(users(node)) == ["john"]
+    with murder.Node(env={"MURDER_TUNE": "feature_level=11"}) as node:
+        answer = load(node, f"jane:{HASHES[-1]}\njohn:!{SHA512}")
+        assert "older release" in answer["lines"][0]["error"]
+        assert answer["disabled"] == 1 and not users(node)["john"]["enabled"]
 
 
 test.run()

@@ -129,6 +129,12 @@ bool directory_mailbox_find_id(struct store_txn *txn, uint64_t id,
  */
 bool directory_has_children(struct store_txn *txn, struct slice name);
 
+/*
+ * Whether a name is in a user's tree with no mailbox between it and the INBOX.
+ * False for the names that the alternate namespace shows below INBOX.
+ */
+bool directory_is_beside_inbox(struct store_txn *txn, struct slice name);
+
 /* The rights of `who` by the list, the owner's included. */
 static inline uint32_t directory_rights(const struct directory_mailbox *mailbox,
 					const struct identity *who)
@@ -155,11 +161,15 @@ struct directory_keys {
 /* This setting of the directory exists once any account has had a hash. */
 #define DIRECTORY_SETTING_HASHES "login.hashes"
 
+#define DIRECTORY_LEVEL_NO_LOGIN 12
+#define DIRECTORY_LEVEL_PBKDF2 12 /* and bcrypt-sha256 */
+
 struct directory_user {
 	struct slice name;
 	uint64_t id;    /* key of seen state and quota root of his mailboxes */
 	uint32_t group; /* home: where all his mailboxes live */
 	bool enabled;
+	bool no_login; /* gets mail, but cannot log in */
 	struct directory_keys keys;
 	uint64_t quota_octets;   /* 0: no limit */
 	uint64_t quota_messages; /* 0: no limit */
@@ -168,6 +178,11 @@ struct directory_user {
 	uint64_t special_use[DIRECTORY_USES]; /* mailbox id of bit n, or 0 */
 	uint64_t created_index;
 };
+
+static inline bool directory_user_may_log_in(const struct directory_user *user)
+{
+	return user->enabled && !user->no_login;
+}
 
 /* By name, as SASLprep left it. False: there is none. */
 bool directory_user_find(struct store_txn *txn, struct slice name,
@@ -391,6 +406,7 @@ enum directory_intent_kind {
 	DIRECTORY_INTENT_MOVE = 5,   /* of a user to another group */
 	DIRECTORY_INTENT_RESTORE =
 		6, /* ids: a deleted mailbox, its successor */
+	DIRECTORY_INTENT_SHARE_SEEN = 7, /* annotation/shared_seen.h */
 };
 
 /* Steps of a PURGE intent. */

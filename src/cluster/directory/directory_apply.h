@@ -233,6 +233,8 @@ struct directory_superiors {
 	struct slice *names; /* in the arena; point into `name` */
 	uint32_t count;
 	struct slice acl; /* the list that a new mailbox here gets */
+	bool is_private;  /* `acl` is not inherited */
+	bool are_private; /* the superiors do not get `acl` */
 };
 
 #define DIRECTORY_DEPTH_MAX (NAMES_MAILBOX_MAX / 2 + 1)
@@ -241,6 +243,11 @@ struct directory_superiors {
 must_use enum err directory_superiors_find(struct directory_apply *a,
 					   struct slice name, struct slice acl,
 					   struct directory_superiors *sup_r);
+
+/* Applies a command's `privacy` to what was found for `name`. */
+void directory_superiors_restrict(struct directory_apply *a, struct slice name,
+				  uint8_t privacy,
+				  struct directory_superiors *sup);
 
 /* Makes them, with UIDVALIDITY values that must be left. */
 void directory_superiors_make(struct directory_apply *a,

@@ -76,6 +76,18 @@ static void rights_field(struct codec *codec, uint32_t *rights)
 	 DIRECTORY_MEMBER_ADDRESSES | DIRECTORY_MEMBER_FEATURE_LEVEL | \
 	 DIRECTORY_MEMBER_KEYS)
 
+/* The last field of a command. It takes no bytes if it is 0. */
+static void privacy_field(struct codec *codec, uint8_t *privacy)
+{
+	if (codec_decodes(codec) ? codec->in.rest.len == 0 : *privacy == 0)
+		return;
+	codec_bits(codec, privacy,
+		   DIRECTORY_PRIVATE_TOP | DIRECTORY_PRIVATE_SUPERIORS |
+			   DIRECTORY_PRIVATE_ALL);
+	if (*privacy == 0)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
 static void create_fields(struct codec *codec, struct directory_create *command)
 {
 	mailbox_name(codec, &command->name);
@@ -83,6 +95,7 @@ static void create_fields(struct codec *codec, struct directory_create *command)
 	access_list(codec, &command->acl);
 	codec_var32(codec, &command->group);
 	codec_var32(codec, &command->mailboxes_max);
+	privacy_field(codec, &command->privacy);
 }
 
 static void delete_fields(struct codec *codec, struct directory_delete *command)
@@ -109,6 +122,7 @@ static void rename_fields(struct codec *codec, struct directory_rename *command)
 	any_name(codec, &command->from);
 	mailbox_name(codec, &command->to);
 	codec_var64(codec, &command->id);
+	privacy_field(codec, &command->privacy);
 }
 
 static void set_acl_fields(struct codec *codec,
@@ -144,7 +158,8 @@ static void user_add_fields(struct codec *codec,
 {
 	user_name(codec, &command->name);
 	directory_keys_fields(codec, &command->keys);
-	codec_bool(codec, &command->enabled);
+	directory_user_state_field(codec, &command->enabled,
+				   &command->no_login);
 	codec_var32(codec, &command->group);
 	codec_var64(codec, &command->quota_octets);
 	codec_var64(codec, &command->quota_messages);
@@ -157,9 +172,11 @@ static void user_set_fields(struct codec *codec,
 	user_name(codec, &command->name);
 	codec_bits(codec, &command->fields,
 		   DIRECTORY_USER_KEYS | DIRECTORY_USER_ENABLED |
-			   DIRECTORY_USER_QUOTA | DIRECTORY_USER_UPGRADE);
+			   DIRECTORY_USER_QUOTA | DIRECTORY_USER_UPGRADE |
+			   DIRECTORY_USER_NO_LOGIN);
 	directory_keys_fields(codec, &command->keys);
-	codec_bool(codec, &command->enabled);
+	directory_user_state_field(codec, &command->enabled,
+				   &command->no_login);
 	codec_var64(codec, &command->quota_octets);
 	codec_var64(codec, &command->quota_messages);
 }

@@ -162,6 +162,21 @@ const char *directory_command_name(uint16_t kind);
 
 /* ---- CREATE ---- */
 
+#define DIRECTORY_LEVEL_PRIVATE 12
+
+/*
+ * Which new mailboxes are private: they inherit no ACL, and only their owner
+ * has rights. From DIRECTORY_LEVEL_PRIVATE.
+ */
+enum directory_private {
+	DIRECTORY_PRIVATE_TOP =
+		1 << 0, /* those that would inherit beside INBOX */
+	/* Missing superiors in a user's tree, or above a renamed shared root.
+	 */
+	DIRECTORY_PRIVATE_SUPERIORS = 1 << 1,
+	DIRECTORY_PRIVATE_ALL = 1 << 2,
+};
+
 /*
  * Makes a mailbox and those superior ones that are missing (RFC 9051 6.3.4):
  * real, selectable ones. Its list is a copy of the nearest superior's; with
@@ -178,6 +193,7 @@ struct directory_create {
 	struct slice acl;       /* of a new shared root; may be empty */
 	uint32_t group;         /* of a new shared root; 0: apply chooses */
 	uint32_t mailboxes_max; /* in a user's tree; 0: no limit */
+	uint8_t privacy;        /* enum directory_private */
 };
 
 struct directory_create_result {
@@ -251,7 +267,8 @@ struct directory_purge {
 struct directory_rename {
 	struct slice from;
 	struct slice to;
-	uint64_t id; /* of `from`; 0 also where only inferiors exist */
+	uint64_t id;     /* of `from`; 0 also where only inferiors exist */
+	uint8_t privacy; /* enum directory_private */
 };
 
 struct directory_rename_result {
@@ -427,6 +444,7 @@ struct directory_user_add {
 	struct slice name;
 	struct directory_keys keys; /* their version is not looked at */
 	bool enabled;
+	bool no_login;         /* from DIRECTORY_LEVEL_NO_LOGIN */
 	uint32_t group;        /* 0: the one with the least weight */
 	uint64_t quota_octets; /* quota.h */
 	uint64_t quota_messages;
@@ -449,6 +467,7 @@ enum directory_user_field {
 	 * version, which stays, as the password is the same. Else STALE.
 	 */
 	DIRECTORY_USER_UPGRADE = 1 << 3,
+	DIRECTORY_USER_NO_LOGIN = 1 << 4,
 };
 
 /* Changes the named fields. NOTFOUND. The key version grows by one. */
@@ -457,6 +476,7 @@ struct directory_user_set {
 	uint8_t fields;             /* enum directory_user_field */
 	struct directory_keys keys; /* without iterations: taken away */
 	bool enabled;
+	bool no_login; /* from DIRECTORY_LEVEL_NO_LOGIN */
 	uint64_t quota_octets;
 	uint64_t quota_messages;
 };

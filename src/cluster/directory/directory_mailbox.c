@@ -45,6 +45,8 @@ static enum err create_look(struct directory_apply *a, struct creation *c)
 					       c->command.acl, &c->superiors);
 	if (err != ERR_NONE)
 		return err;
+	directory_superiors_restrict(a, c->command.name, c->command.privacy,
+				     &c->superiors);
 	if (!directory_uidvalidity_left(a, c->superiors.count + 1))
 		return ERR_LIMIT;
 	if (c->place.personal)
@@ -64,7 +66,8 @@ static void create_write(struct directory_apply *a, struct creation *c)
 	directory_superiors_make(a, &c->place, &c->superiors);
 	mailbox = directory_mailbox_make(a, &c->place, c->command.name,
 					 c->superiors.acl);
-	undo_denials_inherit(a, c->command.name, mailbox.id);
+	if (!c->superiors.is_private)
+		undo_denials_inherit(a, c->command.name, mailbox.id);
 	if (c->command.special_use != 0) {
 		mailbox.special_use = c->command.special_use;
 		directory_mailbox_put(a->txn, a->scratch, &mailbox);

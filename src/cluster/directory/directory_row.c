@@ -231,11 +231,27 @@ void directory_keys_fields(struct codec *codec, struct directory_keys *keys)
 		codec_fail(codec, ERR_INVALID);
 }
 
+/* Without `no_login`, this is the boolean that older releases store. */
+void directory_user_state_field(struct codec *codec, bool *enabled,
+				bool *no_login)
+{
+	enum {
+		ENABLED = 1,
+		NO_LOGIN = 2
+	};
+	uint8_t bits = (uint8_t)((*enabled ? ENABLED : 0) |
+				 (*no_login ? NO_LOGIN : 0));
+
+	codec_bits(codec, &bits, ENABLED | NO_LOGIN);
+	*enabled = (bits & ENABLED) != 0;
+	*no_login = (bits & NO_LOGIN) != 0;
+}
+
 static void user_fields(struct codec *codec, struct directory_user *user)
 {
 	codec_var64(codec, &user->id);
 	codec_var32(codec, &user->group);
-	codec_bool(codec, &user->enabled);
+	directory_user_state_field(codec, &user->enabled, &user->no_login);
 	directory_keys_fields(codec, &user->keys);
 	codec_var64(codec, &user->quota_octets);
 	codec_var64(codec, &user->quota_messages);
@@ -303,7 +319,7 @@ static void intent_fields(struct codec *codec, struct directory_intent *intent)
 	unsigned kind = intent->kind;
 
 	codec_choice(codec, &kind, DIRECTORY_INTENT_PURGE,
-		     DIRECTORY_INTENT_RESTORE);
+		     DIRECTORY_INTENT_SHARE_SEEN);
 	codec_u8(codec, &intent->step);
 	codec_var32(codec, &intent->group);
 	codec_var64(codec, &intent->root);

@@ -2,6 +2,7 @@
  * MIGRATION_SWITCH: staged mailboxes get their names, all in one entry.
  */
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/annotation/shared_seen.h"
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned/owned_row.h"
@@ -218,6 +219,8 @@ static void name_mailbox(struct switching *s,
 
 	if (!staged->reuse)
 		directory_uidvalidity_arrive(a, &mailbox);
+	if (shared_seen_is_on(a->txn, mailbox.id))
+		(void)shared_seen_schedule(a, mailbox.id);
 	if (found && old.group != 0)
 		replace_local(s, &old, &mailbox);
 	else

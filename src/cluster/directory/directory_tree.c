@@ -204,15 +204,49 @@ enum err directory_superiors_find(struct directory_apply *a, struct slice name,
 	return ERR_NONE;
 }
 
+bool directory_is_beside_inbox(struct store_txn *txn, struct slice name)
+{
+	struct directory_mailbox above;
+
+	if (!names_is_personal(name))
+		return false;
+	while (names_parent(name, &name) && !names_is_inbox_shadow(name)) {
+		if (names_is_root(name))
+			return true;
+		if (directory_mailbox_find(txn, name, &above))
+			break;
+	}
+	return false;
+}
+
+void directory_superiors_restrict(struct directory_apply *a, struct slice name,
+				  uint8_t privacy,
+				  struct directory_superiors *sup)
+{
+	sup->is_private = (privacy & DIRECTORY_PRIVATE_ALL) ||
+			  ((privacy & DIRECTORY_PRIVATE_TOP) &&
+			   directory_is_beside_inbox(a->txn, name));
+	sup->are_private =
+		sup->is_private || ((privacy & DIRECTORY_PRIVATE_SUPERIORS) &&
+				    names_is_personal(name));
+	if (sup->is_private)
+		sup->acl = first_acl(a, name, SLICE_NONE);
+}
+
 void directory_superiors_make(struct directory_apply *a,
 			      const struct directory_place *place,
 			      const struct directory_superiors *sup)
 {
 	for (uint32_t i = sup->count; i-- > 0;) {
-		struct directory_mailbox made = directory_mailbox_make(
-			a, place, sup->names[i], sup->acl);
+		struct slice name = sup->names[i];
+		struct slice acl = sup->are_private
+					   ? first_acl(a, name, SLICE_NONE)
+					   : sup->acl;
+		uint64_t id = directory_mailbox_make(a, place, name, acl).id;
 
-		undo_denials_inherit(a, sup->names[i], made.id);
+		/* Private superiors pass the denials on to the new mailbox. */
+		if (!sup->is_private)
+			undo_denials_inherit(a, name, id);
 	}
 }
 

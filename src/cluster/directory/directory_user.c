@@ -179,6 +179,7 @@ static void user_add_write(struct directory_apply *a,
 	struct directory_user user = {
 		.name = command->name,
 		.enabled = command->enabled,
+		.no_login = command->no_login,
 		.keys = command->keys,
 		.quota_octets = command->quota_octets,
 		.quota_messages = command->quota_messages,
@@ -301,6 +302,8 @@ void directory_apply_user_set(struct directory_apply *a)
 	}
 	if ((command.fields & DIRECTORY_USER_ENABLED) != 0)
 		user.enabled = command.enabled;
+	if ((command.fields & DIRECTORY_USER_NO_LOGIN) != 0)
+		user.no_login = command.no_login;
 	if ((command.fields & DIRECTORY_USER_QUOTA) != 0) {
 		user.quota_octets = command.quota_octets;
 		user.quota_messages = command.quota_messages;

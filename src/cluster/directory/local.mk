@@ -3,6 +3,8 @@
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/acl_lookup.c src/cluster/directory/acl_lookup.h \
 	src/cluster/directory/annotation/annotate.c \
+	src/cluster/directory/annotation/shared_seen.c \
+	src/cluster/directory/annotation/shared_seen.h \
 	src/cluster/directory/annotation/annotation.h \
 	src/cluster/directory/annotation/annotation_row.c \
 	src/cluster/directory/annotation/annotation_row.h \

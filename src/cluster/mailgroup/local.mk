@@ -48,6 +48,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_salvage.h \
 	src/cluster/mailgroup/mailgroup_row.c \
 	src/cluster/mailgroup/mailgroup_row.h \
+	src/cluster/mailgroup/mailgroup_shared_seen.c \
 	src/cluster/mailgroup/mailgroup_store.c \
 	src/cluster/mailgroup/mailgroup_usage.c \
 	src/cluster/mailgroup/mailgroup_usage.h \

@@ -11,7 +11,7 @@
  * \Seen is kept per user, for everybody the owner included, as bitmaps over
  * the UIDs: one rule for all, UNSEEN is a subtraction, and marking a thousand
  * messages read touches a few rows. `user` below is the user's id from the
- * directory; 0 is the state that all users of a mailbox share (sharedseen).
+ * directory; with SHARE_SEEN, one id stands for all users of a mailbox.
  * A change of \Seen counts as a change of the message (its MODSEQ grows) for
  * everybody: others are told flags that they know, which does no harm.
  *

@@ -54,6 +54,8 @@ static enum err adopting_open(struct adopting *s,
 	enum err err =
 		mailgroup_box_open(&s->box, a, target->mailbox, target->root);
 
+	if (err == ERR_NONE)
+		user = mailgroup_reader(&s->box.row, user);
 	s->keywords = arena_zalloc(a->arena, count + 1, sizeof(*s->keywords));
 	mailgroup_bits_init(&s->seen, a->txn,
 			    mailgroup_bits_seen(target->mailbox, user));

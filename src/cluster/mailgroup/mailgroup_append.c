@@ -90,8 +90,10 @@ void mailgroup_append_write(struct mailgroup_apply *a,
 	struct mailgroup_bits seen;
 	int64_t count = 0;
 
-	mailgroup_bits_init(&seen, a->txn,
-			    mailgroup_bits_seen(box->id, command->user));
+	mailgroup_bits_init(
+		&seen, a->txn,
+		mailgroup_bits_seen(
+			box->id, mailgroup_reader(&box->row, command->user)));
 	for (size_t i = 0; i < command->count; i++) {
 		append_one(box, &seen, &command->messages[i], &keywords[i],
 			   mailgroup_box_add);
@@ -99,7 +101,7 @@ void mailgroup_append_write(struct mailgroup_apply *a,
 	}
 	mailgroup_bits_flush(&seen);
 	if (count > 0)
-		mailgroup_seen_add(a, box->id, command->user, count);
+		mailgroup_seen_add(a, box->id, seen.of.user, count);
 	mailgroup_box_close(box);
 	result.modseq = box->modseq;
 	mailgroup_append_result_encode(&result, &a->result->payload);
@@ -161,8 +163,10 @@ static void stage_write(struct mailgroup_apply *a,
 	struct mailgroup_bits seen;
 	bool any = false;
 
-	mailgroup_bits_init(&seen, a->txn,
-			    mailgroup_bits_seen(box->id, command->user));
+	mailgroup_bits_init(
+		&seen, a->txn,
+		mailgroup_bits_seen(
+			box->id, mailgroup_reader(&box->row, command->user)));
 	for (size_t i = 0; i < command->count; i++) {
 		append_one(box, &seen, &command->messages[i], &keywords[i],
 			   mailgroup_box_stage);
@@ -170,7 +174,7 @@ static void stage_write(struct mailgroup_apply *a,
 	}
 	mailgroup_bits_flush(&seen);
 	if (any) /* counted by REVEAL; who has bits has a counter */
-		mailgroup_seen_add(a, box->id, command->user, 0);
+		mailgroup_seen_add(a, box->id, seen.of.user, 0);
 	result.staged = box->row.copying.staged;
 	mailgroup_box_close(box);
 	mailgroup_copy_stage_result_encode(&result, &a->result->payload);
@@ -352,6 +356,7 @@ uint32_t mailgroup_box_deliver(struct mailgroup_box *box, uint64_t user,
 	struct mailgroup_bits seen;
 	uint32_t uid;
 
+	user = mailgroup_reader(&box->row, user);
 	mailgroup_bits_init(&seen, box->apply->txn,
 			    mailgroup_bits_seen(box->id, user));
 	uid = append_one(box, &seen, message, keywords, mailgroup_box_add);

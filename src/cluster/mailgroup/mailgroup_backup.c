@@ -143,8 +143,14 @@ bool mailgroup_reader_seek(struct store_txn *txn, uint64_t mailbox,
 	struct store_key prefix = mailgroup_number_key(mailbox);
 	struct store_key from = mailgroup_seen_count_key(mailbox, *user);
 	struct store_cursor cursor;
+	struct mailgroup_mailbox row;
 	bool found;
 
+	if (mailgroup_mailbox_get(txn, mailbox, &row) && row.shared_seen.on) {
+		found = *user <= row.root;
+		*user = *user > 0 ? row.root : 0;
+		return found;
+	}
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_SEEN_COUNT);
 	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	found = store_cursor_seek(&cursor, store_key_slice(&from)) &&
@@ -162,8 +168,11 @@ void mailgroup_seen_among(struct store_txn *txn, uint64_t mailbox,
 			  uint64_t user, const struct uidset *uids,
 			  struct uidset *seen_r)
 {
+	struct mailgroup_mailbox row;
 	struct mailgroup_bits bits;
 
+	(void)mailgroup_mailbox_get(txn, mailbox, &row);
+	user = mailgroup_reader(&row, user);
 	mailgroup_bits_init(&bits, txn, mailgroup_bits_seen(mailbox, user));
 	for (size_t i = 0; i < uids->count; i++)
 		for (uint64_t uid = uids->ranges[i].first;

@@ -38,7 +38,11 @@ bool mailgroup_has_departures(struct store_txn *txn, uint64_t root,
 void mailgroup_note_departure(struct store_txn *txn, struct buf *scratch,
 			      uint64_t root);
 
-/* Raises *user to the next id with a \Seen state here; false: none is left. */
+/*
+ * Raises *user to the next id with a \Seen state here; false: none is left. A
+ * shared \Seen is given as that of 0 and of the root: a restore takes the first
+ * in a shared tree, and the second in a user's.
+ */
 bool mailgroup_reader_seek(struct store_txn *txn, uint64_t mailbox,
 			   uint64_t *user);
 

@@ -8,6 +8,7 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 
 #include "base/panic.h"
+#include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/resource/resource.h"
 #include "raft/apply/codec.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
@@ -264,12 +265,14 @@ static void left_out_field(struct codec *codec, struct mailgroup_left_out *left)
 {
 	bool decodes = codec_decodes(codec);
 
-	if (decodes ? codec->in.rest.len == 0 : !left->flags && !left->keywords)
+	if (decodes ? codec->in.rest.len == 0
+		    : !left->flags && !left->keywords && !left->names_user)
 		return;
 	codec_bits(codec, &left->flags, MAILGROUP_FLAGS_ALL);
 	codec_bool(codec, &left->keywords);
 	codec_var64(codec, &left->user);
-	if (decodes && !left->flags && !left->keywords)
+	left->names_user = !left->flags && !left->keywords;
+	if (left->names_user && left->user == 0)
 		codec_fail(codec, ERR_SYNTAX);
 }
 
@@ -326,6 +329,14 @@ static void restore_fields(struct codec *codec,
 	codec_var64(codec, &command->root);
 	if (command->source == command->target)
 		codec_fail(codec, ERR_INVALID);
+}
+
+static void share_seen_fields(struct codec *codec,
+			      struct mailgroup_share_seen *command)
+{
+	mailgroup_mailbox_field(codec, &command->mailbox);
+	codec_var64(codec, &command->root);
+	mailgroup_shared_seen_fields(codec, &command->state);
 }
 
 static void reroot_fields(struct codec *codec, struct mailgroup_reroot *command)
@@ -502,6 +513,7 @@ MAILGROUP_CODEC_DEFINE(seal)
 MAILGROUP_CODEC_DEFINE(purge)
 MAILGROUP_CODEC_DEFINE(restore)
 MAILGROUP_CODEC_DEFINE(reroot)
+MAILGROUP_CODEC_DEFINE(share_seen)
 MAILGROUP_CODEC_DEFINE(claim)
 MAILGROUP_CODEC_DEFINE(claim_end)
 MAILGROUP_CODEC_DEFINE(append_stage)
@@ -567,6 +579,7 @@ CHECK_DEFINE(seal)
 CHECK_DEFINE(purge)
 CHECK_DEFINE(restore)
 CHECK_DEFINE(reroot)
+CHECK_DEFINE(share_seen)
 CHECK_DEFINE_UIDS(claim)
 CHECK_DEFINE(claim_end)
 CHECK_DEFINE_BODIES(append_stage)

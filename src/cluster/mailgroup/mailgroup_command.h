@@ -90,7 +90,8 @@ enum mailgroup_space {
 	X(REPLACE, 158, 8, GROWS,                                            \
 	  replace, replace, mailgroup_replace_bodies)                        \
 	X(RESTORE_UIDS, 159, 11, KEEPS, restore, restore, no_bodies)         \
-	X(RESTORE_ALL, 160, 11, KEEPS, restore, restore, no_bodies)
+	X(RESTORE_ALL, 160, 11, KEEPS, restore, restore, no_bodies)          \
+	X(SHARE_SEEN, 161, 12, KEEPS, share_seen, share_seen, no_bodies)
 /* clang-format on */
 
 /* From this level a command may carry its one body inline (command.h). */
@@ -310,6 +311,11 @@ struct mailgroup_left_out {
 	uint8_t flags; /* enum mailgroup_flag */
 	bool keywords;
 	uint64_t user; /* whose \Seen it is */
+	/*
+	 * `user` is sent even if nothing is left out, for mailboxes with a
+	 * shared \Seen. From the level of SHARE_SEEN.
+	 */
+	bool names_user;
 };
 
 /*
@@ -495,6 +501,26 @@ struct mailgroup_reroot {
 	size_t count; /* at most MAILGROUP_ROWS_MAX */
 };
 
+/* ---- SHARE_SEEN ---- */
+
+/* While it is on, all users read and write the \Seen of `reader`. */
+struct mailgroup_shared_seen {
+	uint64_t version; /* a higher one replaces it; 0: it was never set */
+	bool on;
+	uint64_t reader;
+};
+
+/*
+ * Turns the shared \Seen on or off, at once. A mailbox that has it on keeps its
+ * reader. As the flags of any message may look different afterwards, each gets
+ * a new MODSEQ: repeat the command while its mailgroup_more_result says so.
+ */
+struct mailgroup_share_seen {
+	uint64_t mailbox;
+	uint64_t root;
+	struct mailgroup_shared_seen state;
+};
+
 /* ---- octets ---- */
 
 /* For each command `x`: mailgroup_x_encode and mailgroup_x_decode. */
@@ -519,6 +545,7 @@ MAILGROUP_CODEC(seal);
 MAILGROUP_CODEC(purge);
 MAILGROUP_CODEC(restore);
 MAILGROUP_CODEC(reroot);
+MAILGROUP_CODEC(share_seen);
 MAILGROUP_CODEC(claim);
 MAILGROUP_CODEC(claim_end);
 MAILGROUP_CODEC(append_stage);

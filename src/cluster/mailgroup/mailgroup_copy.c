@@ -9,6 +9,7 @@
  *
  * Failures are refusals before anything is written.
  */
+#include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
@@ -181,34 +182,56 @@ static uint32_t read_seen(struct mailgroup_apply *a, const struct copying *c,
 }
 
 /* Source and target may be one mailbox: all is read before all is written. */
+static void carry_reader(struct mailgroup_apply *a, const struct copying *c,
+			 uint64_t from, uint64_t to, uint32_t first_uid,
+			 bool staged)
+{
+	bool *seen = mem_zalloc(c->count, sizeof(*seen));
+	struct mailgroup_bits bits;
+	uint32_t count = read_seen(a, c, from, seen);
+
+	mailgroup_bits_init(&bits, a->txn,
+			    mailgroup_bits_seen(c->target.id, to));
+	for (uint32_t i = 0; i < c->count; i++)
+		if (seen[i])
+			mailgroup_bits_set(&bits, c->same_uids
+							  ? c->messages[i].uid
+							  : first_uid + i);
+	mailgroup_bits_flush(&bits);
+	if (count > 0)
+		mailgroup_seen_add(a, c->target.id, to,
+				   staged ? 0 : (int64_t)count);
+	mem_free(seen);
+}
+
+/*
+ * Each reader's \Seen goes along. Where it is shared, the user who copies finds
+ * the copies as read as the originals were.
+ */
 static void carry_seen(struct mailgroup_apply *a, const struct copying *c,
 		       uint32_t first_uid, bool staged)
 {
+	const struct mailgroup_mailbox *source = &c->source.row;
+	const struct mailgroup_mailbox *target = &c->target.row;
 	struct mailgroup_users users = mailgroup_box_users(&c->source);
-	bool *seen = arena_zalloc(a->arena, c->count, sizeof(*seen));
-	struct mailgroup_bits bits;
+	uint64_t own_from = mailgroup_reader(source, c->left_out.user);
+	uint64_t own_to = mailgroup_reader(target, c->left_out.user);
+	bool lost = (c->left_out.flags & MAILGROUP_SEEN) != 0;
+	bool shared =
+		c->left_out.user != 0
+			? source->shared_seen.on || target->shared_seen.on
+			: source->shared_seen.on && target->shared_seen.on;
 
 	for (size_t u = 0; u < users.count; u++) {
-		uint64_t user = users.ids[u];
-		uint32_t count = read_seen(a, c, user, seen);
-		bool lost = user == c->left_out.user &&
-			    (c->left_out.flags & MAILGROUP_SEEN) != 0;
+		uint64_t from = users.ids[u];
+		uint64_t to =
+			c->heir != 0 && from == source->root ? c->heir : from;
 
-		if (count == 0 || lost)
-			continue;
-		if (c->heir != 0 && user == c->source.row.root)
-			user = c->heir;
-		mailgroup_bits_init(&bits, a->txn,
-				    mailgroup_bits_seen(c->target.id, user));
-		for (uint32_t i = 0; i < c->count; i++)
-			if (seen[i])
-				mailgroup_bits_set(
-					&bits, c->same_uids ? c->messages[i].uid
-							    : first_uid + i);
-		mailgroup_bits_flush(&bits);
-		mailgroup_seen_add(a, c->target.id, user,
-				   staged ? 0 : (int64_t)count);
+		if (to != own_to || (!lost && !shared))
+			carry_reader(a, c, from, to, first_uid, staged);
 	}
+	if (shared && !lost)
+		carry_reader(a, c, own_from, own_to, first_uid, staged);
 }
 
 static void copied_uids(const struct copying *c, struct uidset *uids_r)

@@ -433,7 +433,10 @@ static bool stage_header(struct reading *r)
 	item.sealed = mailgroup_sealed_get(r->txn, r->box->id, &sealed);
 	item.sealed_ms = sealed.since_ms;
 	add(r, MAILGROUP_ITEM_KEYWORDS, &item);
-	add(r, MAILGROUP_ITEM_HEADER, &item);
+	add(r,
+	    item.row.shared_seen.version != 0 ? MAILGROUP_ITEM_HEADER_SEEN
+					      : MAILGROUP_ITEM_HEADER,
+	    &item);
 	r->box->next = (struct progress){
 		.since = at->row.highestmodseq,
 		.known = at->row.uidnext,

@@ -116,6 +116,8 @@ enum mailgroup_item_kind {
 	MAILGROUP_ITEM_DELIVERED = 8,  /* key, uid */
 	MAILGROUP_ITEM_HEADER = 9,     /* row, sealed, sealed_ms, exact */
 	MAILGROUP_ITEM_RECORD = 10,    /* record; from feature level 8 */
+	MAILGROUP_ITEM_HEADER_SEEN =
+		11, /* HEADER with row.shared_seen; level 12 */
 };
 
 /* One row for the target. `bytes` are a row's fields as the source has them. */

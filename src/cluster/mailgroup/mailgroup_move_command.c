@@ -131,7 +131,7 @@ static void item_fields(struct codec *codec, struct mailgroup_item *item)
 	unsigned kind = item->kind;
 
 	codec_choice(codec, &kind, MAILGROUP_ITEM_MESSAGE,
-		     MAILGROUP_ITEM_RECORD);
+		     MAILGROUP_ITEM_HEADER_SEEN);
 	item->kind = (enum mailgroup_item_kind)kind;
 	codec_var64(codec, &item->mailbox);
 	want(codec, item->mailbox > 0);
@@ -175,6 +175,11 @@ static void item_fields(struct codec *codec, struct mailgroup_item *item)
 		break;
 	case MAILGROUP_ITEM_HEADER:
 		header_fields(codec, item);
+		break;
+	case MAILGROUP_ITEM_HEADER_SEEN:
+		header_fields(codec, item);
+		mailgroup_shared_seen_fields(codec, &item->row.shared_seen);
+		codec_var32(codec, &item->row.untouched);
 		break;
 	}
 }

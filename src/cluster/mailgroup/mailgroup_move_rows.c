@@ -191,6 +191,7 @@ static void put_item(struct receiving *r, const struct mailgroup_item *item)
 		mailgroup_record_put(a, r->mailbox, &item->record);
 		break;
 	case MAILGROUP_ITEM_HEADER:
+	case MAILGROUP_ITEM_HEADER_SEEN:
 		put_header(r, item);
 		break;
 	}

@@ -28,7 +28,8 @@ void mailgroup_status_get(struct store_txn *txn, uint64_t mailbox,
 		return;
 	}
 	(void)mailgroup_mailbox_get(txn, mailbox, &row);
-	seen = mailgroup_seen_count_get(txn, mailbox, user);
+	seen = mailgroup_seen_count_get(txn, mailbox,
+					mailgroup_reader(&row, user));
 	row_want(txn, seen <= row.exists);
 	*status_r = (struct mailgroup_status){
 		.exists = row.exists,
@@ -59,6 +60,7 @@ void mailgroup_seen(struct store_txn *txn, uint64_t mailbox, uint64_t user,
 	struct mailgroup_mailbox row;
 
 	(void)mailgroup_mailbox_get(txn, mailbox, &row);
+	of.user = mailgroup_reader(&row, user);
 	mailgroup_bits_add_to(txn, &of, row.uidnext, uids_r);
 }
 
@@ -88,6 +90,7 @@ uint32_t mailgroup_first_unseen(struct store_txn *txn, uint64_t mailbox,
 	bool on;
 
 	(void)mailgroup_mailbox_get(txn, mailbox, &row);
+	seen.user = mailgroup_reader(&row, user);
 	store_cursor_init(&cursor, txn, MAILGROUP_TABLE_UIDS);
 	store_cursor_bound(&cursor, store_key_slice(&prefix));
 	on = store_cursor_seek(&cursor, store_key_slice(&prefix));
@@ -152,7 +155,7 @@ void mailgroup_walk_begin(struct mailgroup_walk *walk, struct store_txn *txn,
 	*walk = (struct mailgroup_walk){
 		.txn = txn,
 		.mailbox = mailbox,
-		.user = user,
+		.user = mailgroup_reader(&row, user),
 		.last = last < row.uidnext ? last : row.uidnext - 1,
 		.parts = parts,
 		.seen_chunk = UINT32_MAX,

@@ -136,18 +136,30 @@ static void copying_fields(struct codec *codec,
 	codec_bool(codec, &copying->dropping);
 }
 
+void mailgroup_shared_seen_fields(struct codec *codec,
+				  struct mailgroup_shared_seen *state)
+{
+	codec_var64(codec, &state->version);
+	codec_bool(codec, &state->on);
+	codec_var64(codec, &state->reader);
+	if (state->version == 0)
+		codec_fail(codec, ERR_SYNTAX);
+}
+
 /* The optional end of a row: fields that are zero are left out from the end. */
 static void mailbox_tail_fields(struct codec *codec,
 				struct mailgroup_mailbox *row)
 {
 	struct mailgroup_adoption *adoption = &row->adoption;
+	bool has_seen = row->shared_seen.version != 0;
+	bool has_adoption = has_seen || adoption->token != 0;
 	bool decodes = codec_decodes(codec);
 
 	if (decodes ? codec->in.rest.len == 0
-		    : row->claimed == 0 && adoption->token == 0)
+		    : row->claimed == 0 && !has_adoption)
 		return;
 	codec_var32(codec, &row->claimed);
-	if (decodes ? codec->in.rest.len == 0 : adoption->token == 0) {
+	if (decodes ? codec->in.rest.len == 0 : !has_adoption) {
 		if (row->claimed == 0)
 			codec_fail(codec, ERR_SYNTAX);
 		return;
@@ -155,8 +167,13 @@ static void mailbox_tail_fields(struct codec *codec,
 	codec_var64(codec, &adoption->token);
 	codec_var64(codec, &adoption->index);
 	codec_bool(codec, &adoption->in_use);
-	if (adoption->token == 0)
-		codec_fail(codec, ERR_SYNTAX);
+	if (decodes ? codec->in.rest.len == 0 : !has_seen) {
+		if (adoption->token == 0)
+			codec_fail(codec, ERR_SYNTAX);
+		return;
+	}
+	mailgroup_shared_seen_fields(codec, &row->shared_seen);
+	codec_var32(codec, &row->untouched);
 }
 
 static void mailbox_fields(struct codec *codec, struct mailgroup_mailbox *row)

@@ -69,7 +69,20 @@ struct mailgroup_mailbox {
 	struct mailgroup_copying copying;
 	uint32_t claimed; /* messages; each may need a MODSEQ at its end */
 	struct mailgroup_adoption adoption;
+	struct mailgroup_shared_seen shared_seen;
+	uint32_t untouched; /* lower UIDs await SHARE_SEEN's new MODSEQ */
 };
+
+/* Whose \Seen the user reads and writes in this mailbox. */
+static inline uint64_t mailgroup_reader(const struct mailgroup_mailbox *row,
+					uint64_t user)
+{
+	return row->shared_seen.on ? row->shared_seen.reader : user;
+}
+
+/* The layout that rows and commands share. */
+void mailgroup_shared_seen_fields(struct codec *codec,
+				  struct mailgroup_shared_seen *state);
 
 /* What changes of a message. */
 struct mailgroup_state {

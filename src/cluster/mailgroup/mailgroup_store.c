@@ -49,8 +49,11 @@ static enum err store_look(struct mailgroup_apply *a, struct storing *s)
 		err = ERR_INUSE;
 	if (err != ERR_NONE)
 		return err;
-	mailgroup_bits_init(&s->seen, a->txn,
-			    mailgroup_bits_seen(s->box.id, command->user));
+	mailgroup_bits_init(
+		&s->seen, a->txn,
+		mailgroup_bits_seen(
+			s->box.id,
+			mailgroup_reader(&s->box.row, command->user)));
 	if (command->mode != MAILGROUP_STORE_REMOVE)
 		return mailgroup_names_intern(a, &s->box.names, s->box.id,
 					      &command->keywords, &s->keywords);
@@ -149,7 +152,7 @@ static void store_write(struct mailgroup_apply *a, struct storing *s)
 			store_uid(s, (uint32_t)uid);
 	mailgroup_bits_flush(&s->seen);
 	if (s->newly_seen != 0)
-		mailgroup_seen_add(a, s->box.id, s->command.user,
+		mailgroup_seen_add(a, s->box.id, s->seen.of.user,
 				   s->newly_seen);
 	if (s->box.modseq != 0)
 		mailgroup_box_close(&s->box);

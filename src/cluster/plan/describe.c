@@ -350,6 +350,19 @@ static enum err reroot(struct slice body, struct arena *arena, struct buf *out)
 	return ERR_NONE;
 }
 
+static enum err share_seen(struct slice body, struct arena *arena,
+			   struct buf *out)
+{
+	struct mailgroup_share_seen command;
+	enum err err = mailgroup_share_seen_decode(body, arena, &command);
+
+	if (err)
+		return err;
+	json_number(out, "mailbox", command.mailbox);
+	json_flag(out, "on", command.state.on);
+	return ERR_NONE;
+}
+
 static enum err restore(struct slice body, struct arena *arena, struct buf *out)
 {
 	struct mailgroup_restore command;

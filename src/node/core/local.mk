@@ -11,6 +11,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/health/disk_score.c src/node/core/health/disk_score.h \
 	src/node/core/id_set.h \
 	src/node/core/identity.c src/node/core/identity.h \
+	src/node/core/inheritance.c src/node/core/inheritance.h \
 	src/node/core/keeper.c src/node/core/keeper.h \
 	src/node/core/login_settings.c src/node/core/login_settings.h \
 	src/node/core/log_end.c src/node/core/log_end.h \
@@ -28,6 +29,8 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/remotes.c src/node/core/remotes.h \
 	src/node/core/roster.c src/node/core/roster.h \
 	src/node/core/settings.c src/node/core/settings.h \
+	src/node/core/special_use.c src/node/core/special_use.h \
+	src/node/core/share_seen.h \
 	src/node/core/sieve_settings.c src/node/core/sieve_settings.h \
 	src/node/core/room.c src/node/core/room.h \
 	src/node/core/small_file.c src/node/core/small_file.h \

@@ -20,6 +20,7 @@
 #include "io/network.h"
 #include "io/tls.h"
 #include "node/core/new_folders.h"
+#include "node/core/special_use.h"
 #include "node/mesh/peers.h"
 
 #define MINUTE_MS (60u * 1000u)
@@ -142,8 +143,11 @@ void settings_fini(struct settings *settings)
 	login_settings_fini(settings);
 	sieve_settings_fini(settings);
 	mem_free(settings->default_domain);
-	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++)
+	for (unsigned i = 0; i < SETTINGS_FOLDERS; i++) {
 		mem_free(settings->default_folders[i]);
+		for (unsigned k = 0; k < settings->special_use[i].count; k++)
+			mem_free(settings->special_use[i].at[k]);
+	}
 	mem_free(settings->data);
 	mem_free(settings->admin_socket);
 	mem_free(settings->user);
@@ -445,6 +449,7 @@ void settings_check(const struct settings *settings,
 	login_settings_check(settings, fault, arg);
 	sieve_settings_check(settings, fault, arg);
 	new_folders_check(settings, fault, arg);
+	special_use_check(settings, fault, arg);
 	check_prefix(settings, others, settings->others_prefix, fault, arg);
 	check_prefix(settings, shared, settings->shared_prefix, fault, arg);
 	/* People take names that differ only in case for one. */

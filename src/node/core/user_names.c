@@ -7,6 +7,7 @@
 #include "base/printable.h"
 #include "base/unicode.h"
 #include "cluster/access/access.h"
+#include "cluster/directory/backends.h"
 #include "cluster/directory/user_lookup.h"
 
 struct slice user_names_default_domain(const struct settings *settings)
@@ -83,4 +84,19 @@ uint32_t user_names_rights(const struct settings *settings,
 				       user_names_default_domain(settings) };
 
 	return access_rights(&access, mailbox);
+}
+
+bool user_names_administers(const struct settings *settings,
+			    struct store_txn *txn, struct slice user,
+			    struct slice name)
+{
+	const struct access access = { txn, user,
+				       user_names_default_domain(settings) };
+	struct directory_account account;
+
+	if (settings->shared_by_domain || names_is_personal(name) ||
+	    names_domain(name).len > 0)
+		return access_administers(&access, name);
+	directory_account_get(txn, user, &account);
+	return account.admin;
 }

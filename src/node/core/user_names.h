@@ -52,4 +52,12 @@ uint32_t user_names_rights(const struct settings *settings,
 			   const struct directory_mailbox *mailbox,
 			   const struct identity *who);
 
+/*
+ * Does the user administer the mailbox of this internal name? Shared folders
+ * that are common to all domains need an administrator of the cluster.
+ */
+bool user_names_administers(const struct settings *settings,
+			    struct store_txn *txn, struct slice user,
+			    struct slice name);
+
 #endif

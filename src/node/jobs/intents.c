@@ -19,6 +19,7 @@
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/share_seen.h"
 #include "raft/apply/slots.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
@@ -47,6 +48,7 @@ struct intents {
 	struct buf ids;
 	struct buf identifiers; /* FORGET: those left, each ended by a 0 */
 	size_t next;            /* octet in `ids` */
+	struct mailgroup_share_seen share_seen;
 	struct proposal proposal;
 	struct read_index read;
 };
@@ -348,6 +350,52 @@ static void reroot(struct intents *intents)
 		rerooted);
 }
 
+/* ---- SHARE_SEEN ---- */
+
+/* Sets the intent's group. It stays 0 if the mailbox is gone or staged. */
+static void share_seen_find(struct intents *intents, struct store_txn *txn,
+			    struct directory_intent *intent)
+{
+	struct directory_intent rest = *intent;
+	struct directory_mailbox mailbox;
+	uint64_t id;
+
+	if (!directory_intent_next_id(&rest, &id) ||
+	    !directory_mailbox_find_id(txn, id, &mailbox))
+		return;
+	intent->group = mailbox.group;
+	intents->share_seen = share_seen_command(mailbox.name, id, mailbox.root,
+						 shared_seen_is_on(txn, id));
+	intents->share_seen.state.version = intent->id;
+}
+
+static void share_seen(struct intents *intents);
+
+static void seen_shared(struct proposal *proposal)
+{
+	struct intents *intents = proposal->owner;
+	struct mailgroup_more_result result = { 0 };
+
+	if (proposal->err ||
+	    mailgroup_more_result(buf_slice(&proposal->result), &result))
+		stand_back(intents);
+	else if (result.more)
+		share_seen(intents);
+	else
+		step_done(intents, 0, true);
+}
+
+static void share_seen(struct intents *intents)
+{
+	if (intents->intent.group == 0)
+		step_done(intents, 0, true);
+	else
+		propose(intents, intents->intent.group, MAILGROUP_SHARE_SEEN,
+			mailgroup_share_seen_encode(&intents->share_seen,
+						    body_of(intents)),
+			seen_shared);
+}
+
 /* ---- FORGET ---- */
 
 static void forget(struct intents *intents);
@@ -439,6 +487,7 @@ static bool is_due(const struct node *node,
 	case DIRECTORY_INTENT_FORGET:
 	case DIRECTORY_INTENT_FENCE:
 	case DIRECTORY_INTENT_RESTORE:
+	case DIRECTORY_INTENT_SHARE_SEEN:
 		return true;
 	case DIRECTORY_INTENT_MOVE:
 		break;
@@ -457,6 +506,8 @@ static bool find_due(struct intents *intents, struct store_txn *txn)
 
 	directory_intent_walk(&walk, txn, intents->after);
 	while (!found && directory_intent_next(&walk, &intent)) {
+		if (intent.kind == DIRECTORY_INTENT_SHARE_SEEN)
+			share_seen_find(intents, txn, &intent);
 		found = is_due(intents->node, &intent, now);
 		/* The time may be confirmed soon, as after a start. */
 		if (!found && is_due(intents->node, &intent, unconfirmed))
@@ -490,6 +541,9 @@ static void begin(struct intents *intents)
 		break;
 	case DIRECTORY_INTENT_REROOT:
 		reroot(intents);
+		break;
+	case DIRECTORY_INTENT_SHARE_SEEN:
+		share_seen(intents);
 		break;
 	case DIRECTORY_INTENT_FORGET:
 		forget(intents);

@@ -213,16 +213,27 @@ static void set_account(struct admin_call *call)
 		done(call);
 }
 
-static bool changes_state(const struct admin_call *call)
+static bool changes_enabled(const struct admin_call *call)
 {
 	return is_given(call, "disable") || is_given(call, "enable");
+}
+
+static bool changes_state(const struct admin_call *call)
+{
+	return changes_enabled(call) || is_given(call, "login");
 }
 
 static void set_enabled(struct admin_call *call)
 {
 	const struct directory_user_set command = {
 		.name = admin_text_or_none(call, "name"),
-		.fields = DIRECTORY_USER_ENABLED,
+		.fields = (uint8_t)((changes_enabled(call)
+					     ? DIRECTORY_USER_ENABLED
+					     : 0) |
+				    (is_given(call, "login")
+					     ? DIRECTORY_USER_NO_LOGIN
+					     : 0)),
+		.no_login = is_given(call, "login") && !is_yes(call, "login"),
 		.enabled = is_given(call, "enable"),
 	};
 
@@ -252,6 +263,11 @@ void admin_user_set(struct admin_call *call)
 	else if (is_given(call, "disable") && is_given(call, "enable"))
 		admin_fail(call, ERR_INVALID,
 			   "give either --disable or --enable, not both");
+	else if (is_given(call, "login") &&
+		 node_feature_level(call->node) < DIRECTORY_LEVEL_NO_LOGIN)
+		admin_fail(
+			call, ERR_UNAVAILABLE,
+			"some nodes run an older release: upgrade them first");
 	else if (admin_quota_is_given(call))
 		admin_quota_set(call, set_all_but_quota);
 	else if (changes_state(call) || changes_account(call))
@@ -259,6 +275,7 @@ void admin_user_set(struct admin_call *call)
 	else
 		admin_fail(call, ERR_INVALID,
 			   "nothing to change: give --disable, --enable, "
+			   "--login, --no-login, "
 			   "--quota, --quota-messages, --backend, --local, "
 			   "--proxy, --no-proxy, --admin or --no-admin");
 }

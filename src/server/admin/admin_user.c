@@ -200,11 +200,12 @@ static json_t *user_json(const struct directory_user *user)
 	uint64_t quota =
 		user->quota_octets <= QUOTA_MAX ? user->quota_octets : 0;
 
-	return json_pack("{s:o, s:I, s:b, s:I, s:I}", "name",
+	return json_pack("{s:o, s:I, s:b, s:I, s:I, s:o*}", "name",
 			 admin_string(user->name), "group",
 			 (json_int_t)user->group, "enabled", (int)user->enabled,
 			 "mailboxes", (json_int_t)user->mailboxes, "quota",
-			 (json_int_t)quota);
+			 (json_int_t)quota, "no_login",
+			 user->no_login ? json_true() : NULL);
 }
 
 /* These keys appear only where they are set. */

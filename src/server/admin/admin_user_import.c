@@ -8,6 +8,7 @@
  * item for each user, in order.
  */
 #include "auth/hash.h"
+#include "auth/password_doubt.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/quota.h"
@@ -24,7 +25,11 @@ struct row {
 	struct buf name;
 	struct admin_password password;
 	uint64_t quota;
+	uint64_t quota_messages;
+	bool sets_quota;
 	bool enabled;
+	bool no_login;
+	bool no_password; /* the file says that there is none */
 	bool exists;
 	bool skipped; /* it exists, or else is left to the default backend */
 	struct buf error; /* a sentence; empty: there is none */
@@ -75,7 +80,10 @@ static json_t *result_of(const struct row *row)
 				 "it lives on the default backend");
 	if (row->skipped)
 		return json_pack("{s:s}", "done", "existing");
-	return json_pack("{s:s}", "done", row->exists ? "updated" : "added");
+	return json_pack("{s:s, s:b, s:b}", "done",
+			 row->exists ? "updated" : "added", "disabled",
+			 !row->enabled, "no_login",
+			 row->enabled && row->no_login);
 }
 
 static void row_ended(struct admin_call *call)
@@ -122,6 +130,8 @@ static enum err encode_add(struct row *row)
 		.keys = admin_password_keys(&row->password),
 		.enabled = row->enabled,
 		.quota_octets = row->quota,
+		.quota_messages = row->quota_messages,
+		.no_login = row->no_login,
 		.folders = new_folders(row->call->node),
 	};
 
@@ -129,18 +139,25 @@ static enum err encode_add(struct row *row)
 	return directory_user_add_encode(&add, &row->proposal.body);
 }
 
-/* A locked line disables the account; no line enables one. */
+/* A locked line locks the account; no line unlocks one. */
 static enum err encode_update(struct row *row)
 {
-	const struct directory_user_set set = {
+	struct directory_user_set set = {
 		.name = buf_slice(&row->name),
-		.fields =
-			(uint8_t)((row->password.text.len ? DIRECTORY_USER_KEYS
-							  : 0) |
-				  (row->enabled ? 0 : DIRECTORY_USER_ENABLED)),
 		.keys = admin_password_keys(&row->password),
+		.no_login = row->no_login,
+		.quota_octets = row->quota,
+		.quota_messages = row->quota_messages,
 	};
 
+	if (row->password.text.len > 0 || row->no_password)
+		set.fields |= DIRECTORY_USER_KEYS;
+	if (!row->enabled)
+		set.fields |= DIRECTORY_USER_ENABLED;
+	if (row->no_login)
+		set.fields |= DIRECTORY_USER_NO_LOGIN;
+	if (row->sets_quota)
+		set.fields |= DIRECTORY_USER_QUOTA;
 	row->proposal.kind = DIRECTORY_USER_SET;
 	return directory_user_set_encode(&set, &row->proposal.body);
 }
@@ -198,15 +215,49 @@ static void read_password(struct row *row, const json_t *user)
 					   auth_hash_is_marked(password->text));
 }
 
-static void read_quota(struct row *row, struct slice text)
+/* Also for users who exist, so that a dry run finds earlier mistakes. */
+static void check_plain_text(struct row *row)
 {
-	if (text.len == 0)
-		return;
-	if (quota_parse_bytes(text, &row->quota))
+	const struct admin_password *password = &row->password;
+	const char *doubt = NULL;
+
+	if (!password->is_hash && password->text.len > 0)
+		doubt = auth_password_doubt(
+			slice_first(password->text, AUTH_HASH_MAX));
+	if (doubt)
+		buf_printf(&row->error,
+			   "the password may be %s; name its scheme with "
+			   "--scheme, or write {PLAIN} before it if it is "
+			   "plain text",
+			   doubt);
+}
+
+static void read_state(struct row *row, const json_t *user)
+{
+	bool locked = json_is_true(json_object_get(user, "disabled"));
+
+	/* A daemon or a cluster without `no_login` disables the account. */
+	row->no_login =
+		json_is_true(json_object_get(user, "no_login")) &&
+		node_feature_level(row->call->node) >= DIRECTORY_LEVEL_NO_LOGIN;
+	row->enabled = !locked || row->no_login;
+	row->no_password = json_is_true(json_object_get(user, "no_password"));
+}
+
+static void read_quota(struct row *row, struct slice size, struct slice count)
+{
+	row->sets_quota = size.len > 0 || count.len > 0;
+	if (size.len > 0 && quota_parse_bytes(size, &row->quota))
 		buf_printf(&row->error,
 			   "the quota \"%.*s\" is not a size like 5G",
-			   SLICE_FMT(text));
-	else if (node_feature_level(row->call->node) < DIRECTORY_LEVEL_QUOTA)
+			   SLICE_FMT(size));
+	else if (count.len > 0 &&
+		 quota_parse_messages(count, &row->quota_messages))
+		buf_printf(&row->error,
+			   "the quota \"%.*s\" is not a number of messages",
+			   SLICE_FMT(count));
+	else if (row->sets_quota &&
+		 node_feature_level(row->call->node) < DIRECTORY_LEVEL_QUOTA)
 		buf_add_str(&row->error, "a quota needs all nodes upgraded");
 }
 
@@ -233,6 +284,8 @@ static void read_name(struct row *row, struct store_txn *txn,
 	if (!row->exists)
 		return;
 	row->skipped = !has_flag(row->call, "update");
+	row->quota = user.quota_octets;
+	row->quota_messages = user.quota_messages;
 	buf_clear(&row->name);
 	buf_add_slice(&row->name, user.name);
 }
@@ -252,11 +305,14 @@ static bool read_rows(struct admin_call *call, struct store_txn *txn)
 		const json_t *user = json_array_get(users, i);
 		struct row *row = &batch->rows[i];
 
-		row->enabled = !json_is_true(json_object_get(user, "disabled"));
+		read_state(row, user);
 		read_password(row, user);
 		read_name(row, txn, text_in(user, "name"), seen);
 		if (row->error.len == 0)
-			read_quota(row, text_in(user, "quota"));
+			check_plain_text(row);
+		if (row->error.len == 0)
+			read_quota(row, text_in(user, "quota"),
+				   text_in(user, "quota_messages"));
 		row->skipped |=
 			hides && !row->exists && has_flag(call, "update");
 		adds |= is_wanted(row) && !row->exists;

@@ -13,6 +13,7 @@
 #include "base/unicode.h"
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/name_rules.h"
+#include "node/core/inheritance.h"
 #include "server/admin/admin_folder.h"
 #include "server/admin/import_uids.h"
 #include "server/admin/inventory.h"
@@ -182,10 +183,11 @@ static void subscribe(struct admin_call *call)
 		      "the mailbox cannot be subscribed", find_again);
 }
 
-static void create(struct admin_call *call)
+static void create(struct admin_call *call, uint8_t privacy)
 {
 	struct import_target *target = call->state;
-	struct directory_create command = { .name = buf_slice(&target->name) };
+	struct directory_create command = { .name = buf_slice(&target->name),
+					    .privacy = privacy };
 	enum err err = directory_create_encode(&command, admin_body(call));
 
 	target->created = true;
@@ -235,11 +237,15 @@ static void find(struct admin_call *call)
 	struct buf why = { 0 };
 	enum err err = ERR_NONE;
 	struct store_txn *txn;
+	uint8_t privacy;
 	bool found;
 
 	if (!admin_read(call, 0, &txn))
 		return;
 	found = look_up(target, txn);
+	privacy = inheritance_privacy(call->node->settings, txn,
+				      buf_slice(&target->name),
+				      INHERITANCE_SIDE_EFFECT);
 	if (!found)
 		err = name_rules_mailbox(txn, buf_slice(&target->name), &why);
 	if (!admin_read_end(call, &txn)) {
@@ -269,7 +275,7 @@ static void find(struct admin_call *call)
 	else if (target->created)
 		fail(call, ERR_NOTFOUND, "it was deleted meanwhile");
 	else
-		create(call);
+		create(call, privacy);
 	buf_fini(&why);
 }
 

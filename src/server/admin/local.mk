@@ -27,6 +27,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/upgrade/admin_upgrade.c \
 	src/server/admin/upgrade/old_daemon.h \
 	src/server/admin/metadata/admin_metadata.c \
+	src/server/admin/metadata/admin_shared_seen.c \
 	src/server/admin/admin.c src/server/admin/admin.h \
 	src/server/admin/admin_account.c \
 	src/server/admin/admin_address.c src/server/admin/admin_address.h \

@@ -120,6 +120,11 @@ enum err record_plan_mailbox(struct record_step *step)
 	struct directory_mailbox now;
 
 	if (!directory_mailbox_find(step->txn, create.name, &now)) {
+		struct directory_counters counters;
+
+		directory_counters_get(step->txn, &counters);
+		if (counters.feature_level >= DIRECTORY_LEVEL_PRIVATE)
+			create.privacy = DIRECTORY_PRIVATE_ALL;
 		step->overwrite = true;
 		return RECORD_PROPOSE(step, CREATE, create, &create);
 	}

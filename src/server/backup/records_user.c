@@ -48,6 +48,8 @@ static void add_account(struct store_txn *txn,
 
 	directory_account_get(txn, user->name, &account);
 	json_object_set_new(record, "enabled", json_boolean(user->enabled));
+	if (user->no_login)
+		json_object_set_new(record, "no_login", json_true());
 	json_object_set_new(record, "inbox",
 			    json_boolean(has_local_inbox(txn, user->name)));
 	if (user->keys.iterations > 0)
@@ -110,10 +112,15 @@ static enum err plan_user_add(struct record_step *step)
 	struct directory_user_add add = {
 		.name = record_text(step, "name"),
 		.enabled = field_flag(step->record, "enabled"),
+		.no_login = field_flag(step->record, "no_login"),
 		.quota_octets = field_number(step->record, "quota_bytes"),
 		.quota_messages = field_number(step->record, "quota_messages"),
 	};
+	struct directory_counters counters;
 
+	directory_counters_get(step->txn, &counters);
+	if (add.no_login && counters.feature_level < DIRECTORY_LEVEL_NO_LOGIN)
+		return ERR_VERSION;
 	if (!keys_were_learned(step))
 		add.keys = keys_of(step);
 	step->overwrite = true;

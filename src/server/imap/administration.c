@@ -87,9 +87,10 @@ struct access administration_access(const struct imap_link *link,
 uint32_t administration_rights(const struct imap_link *link,
 			       struct store_txn *txn, struct slice name)
 {
-	const struct access access = administration_access(link, txn);
-
-	return link->user.administers && access_administers(&access, name)
+	return link->user.administers &&
+			       user_names_administers(
+				       link->loop->node->settings, txn,
+				       link->user.identity.user, name)
 		       ? RIGHTS_ADMINISTRATOR
 		       : 0;
 }

@@ -14,6 +14,8 @@
 #include "server/imap/channel_near.h"
 #include "server/imap/imap_copy.h"
 #include "node/core/node.h"
+#include "node/core/inheritance.h"
+#include "node/core/special_use.h"
 #include "node/core/user_names.h"
 #include "server/imap/imap_reroute.h"
 
@@ -431,7 +433,8 @@ enum err imap_find_new(struct imap_link *link, struct store_txn *txn,
 	found_r->uidvalidity = mailbox.uidvalidity;
 	if (MUTANT("M24"))
 		found_r->uidvalidity += node_start_count(link->loop->node);
-	found_r->special_use = mailbox.special_use;
+	found_r->special_use = special_use_for_owner(link->loop->node->settings,
+						     txn, &mailbox);
 	found_r->acl = arena_slice(arena, mailbox.acl);
 	found_r->rights = user_names_rights(link->loop->node->settings, txn,
 					    &mailbox, &link->user.identity) |
@@ -483,6 +486,9 @@ uint32_t imap_parent_rights(struct imap_link *link, struct store_txn *txn,
 	uint32_t more = administration_rights(link, txn, name);
 	struct directory_mailbox mailbox;
 
+	if (!inheritance_reaches(link->loop->node->settings, txn, name,
+				 link->user.identity.user))
+		return more;
 	while (names_parent(name, &name))
 		if (directory_mailbox_find(txn, name, &mailbox))
 			return user_names_rights(link->loop->node->settings,

@@ -67,6 +67,8 @@ struct mailgroup_left_out copy_left_out(const struct copy_op *op)
 		.flags = MAILGROUP_FLAGS_ALL & (uint8_t)~allowed,
 		.keywords = !(rights & RIGHT_WRITE),
 		.user = op->op.link->user.id,
+		.names_user = node_feature_level(op->op.link->loop->node) >=
+			      mailgroup_command_level(MAILGROUP_SHARE_SEEN),
 	};
 }
 

@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/user_lookup.h"
+#include "node/core/special_use.h"
 #include "server/login/client_login.h"
 #include "server/imap/administration.h"
 #include "server/imap/foreign_names.h"
@@ -136,7 +137,8 @@ static bool add_mailbox(struct list_op *op, struct store_txn *txn,
 	listed->exists = true;
 	listed->foreign = mailbox->group == 0;
 	listed->rights = rights;
-	listed->special_use = mailbox->special_use;
+	listed->special_use = special_use_of(link->loop->node->settings, txn,
+					     mailbox, link->user.identity.user);
 	listed->id = mailbox->id;
 	listed->group = mailbox->group;
 	listed->uidvalidity = mailbox->uidvalidity;
@@ -404,7 +406,9 @@ static void collect_marks(struct list_op *op)
 		if (!listed)
 			continue;
 		listed->subscribed = marks[i].subscribed;
-		listed->special_use = (uint8_t)marks[i].special_use;
+		if (names_is_owner(marks[i].name,
+				   op->op.link->user.identity.user))
+			listed->special_use = (uint8_t)marks[i].special_use;
 	}
 }
 

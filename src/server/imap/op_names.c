@@ -9,6 +9,7 @@
  */
 #include "cluster/access/user_rename.h"
 #include "cluster/directory/name_rules.h"
+#include "node/core/inheritance.h"
 #include "server/imap/administration.h"
 #include "server/imap/foreign_names.h"
 #include "server/imap/imap_op.h"
@@ -147,6 +148,23 @@ static enum err find_new_name(struct names_op *op, struct store_txn *txn,
 	return err;
 }
 
+/* Is the user neither the owner of this name nor its administrator? */
+static bool is_guest(const struct imap_link *link, struct store_txn *txn,
+		     struct slice name)
+{
+	return !names_is_owner(name, link->user.identity.user) &&
+	       !administration_rights(link, txn, name);
+}
+
+static uint8_t privacy_of(const struct imap_link *link, struct store_txn *txn,
+			  struct slice name)
+{
+	return inheritance_privacy(link->loop->node->settings, txn, name,
+				   is_guest(link, txn, name)
+					   ? INHERITANCE_GUEST
+					   : INHERITANCE_REQUEST);
+}
+
 /* ---- an administrator's commands on the INBOX of a user ---- */
 
 static void user_changed(struct imap_op *base)
@@ -210,6 +228,11 @@ static void create_encode(struct imap_op *base)
 	if (!imap_op_read(base, node_directory(base->link->loop->node), &txn))
 		return;
 	err = find_new_name(op, txn, ask->name, &op->found);
+	if (!err && ask->special_use &&
+	    is_guest(base->link, txn, op->found.name))
+		err = ERR_CANNOT;
+	if (!err)
+		command.privacy = privacy_of(base->link, txn, op->found.name);
 	if ((!err && change_user(op, &txn)) || !imap_op_read_end(base, &txn))
 		return;
 	command.name = op->found.name;
@@ -343,6 +366,8 @@ static void rename_encode(struct imap_op *base)
 	op->kind = DIRECTORY_RENAME;
 	op->applied = rename_applied;
 	err = rename_check(op, txn);
+	if (!err)
+		command.privacy = privacy_of(base->link, txn, op->target.name);
 	if ((!err && change_user(op, &txn)) || !imap_op_read_end(base, &txn))
 		return;
 	command.from = op->found.name;

@@ -271,6 +271,7 @@ static void create(struct filter_op *op)
 	const struct directory_create command = {
 		.name = filing->create_name,
 		.special_use = filing->create_use,
+		.privacy = filing->create_privacy,
 	};
 	enum err err = directory_create_encode(
 		&command, directory_body(op, DIRECTORY_CREATE));

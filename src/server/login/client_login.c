@@ -51,7 +51,7 @@ static bool actor_is_valid(const struct node *node, struct store_txn *txn,
 	struct directory_user row;
 
 	return directory_user_find(txn, name, &row) &&
-	       row.id == client->actor->id && row.enabled &&
+	       row.id == client->actor->id && directory_user_may_log_in(&row) &&
 	       row.keys.version == client->actor->key_version &&
 	       login_may_act_for(node, txn, name, buf_slice(&client->user));
 }
@@ -102,6 +102,8 @@ static const char *why_invalid(const struct node *node, struct store_txn *txn,
 			       : "the user was removed";
 	if (!row.enabled)
 		return "the account was disabled";
+	if (row.no_login && !client->actor)
+		return "logins to the account were turned off";
 	if (row.keys.version != client->key_version && !client->by_backend)
 		return "the password was changed";
 	return granted ? forbidden : "the MUPDATE grant was revoked";

@@ -44,8 +44,12 @@ bool login_may_act_for(const struct node *node, struct store_txn *txn,
 		txn, actor, user_names_default_domain(node->settings)
 	};
 	struct directory_account acting;
+	struct directory_user user;
 
 	directory_account_get(txn, actor, &acting);
+	/* A proxy passes on the user's own login. */
+	if (directory_user_find(txn, target, &user) && user.no_login)
+		acting.proxy = false;
 	return (acting.proxy && !access_is_administrator(txn, target)) ||
 	       access_manages_user(&access, target);
 }

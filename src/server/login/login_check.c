@@ -466,7 +466,7 @@ static bool load_user(struct check *check)
 			.key_version = row.keys.version,
 		};
 		check->attempt.user = check->user.name;
-		check->enabled = row.enabled;
+		check->enabled = directory_user_may_log_in(&row);
 		load_rights(check, txn, names.target);
 	}
 	load_route(check, txn, names.target);

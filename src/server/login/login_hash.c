@@ -7,18 +7,19 @@
 #include <crypt.h>
 
 #include "auth/hash.h"
+#include "base/base64.h"
 #include "base/hash_digest.h"
 #include "base/mem.h"
 
-static enum err check_crypt(struct auth_hash *hash, struct slice password)
+static enum err check_crypt(struct buf *hash, struct slice password)
 {
 	struct crypt_data *data = mem_zalloc(1, sizeof(*data));
 	char *phrase = mem_dup(password.data, password.len);
-	const char *result = crypt_rn(phrase, buf_cstr(&hash->text), data,
-				      (int)sizeof(*data));
+	const char *result =
+		crypt_rn(phrase, buf_cstr(hash), data, (int)sizeof(*data));
 	enum err err = ERR_AUTH;
 
-	if (result && secret_eq(slice_str(result), buf_slice(&hash->text)))
+	if (result && secret_eq(slice_str(result), buf_slice(hash)))
 		err = ERR_NONE;
 	else if (!result && password.len < CRYPT_MAX_PASSPHRASE_SIZE)
 		err = ERR_UNAVAILABLE;
@@ -26,6 +27,25 @@ static enum err check_crypt(struct auth_hash *hash, struct slice password)
 	secret_wipe(data, sizeof(*data));
 	mem_free(phrase);
 	mem_free(data);
+	return err;
+}
+
+/* bcrypt of the password's digest in base 64, so its whole length counts. */
+static enum err check_bcrypt_sha256(struct auth_hash *hash,
+				    struct slice password)
+{
+	struct buf text = { 0 };
+	struct sha256 digest;
+	enum err err;
+
+	if (hash->hmac_key.len > 0)
+		hmac_sha256(hash->hmac_key, password, &digest);
+	else
+		sha256(password, &digest);
+	base64_encode(slice_of(digest.octets, SHA256_SIZE), &text);
+	err = check_crypt(&hash->bytes, buf_slice(&text));
+	secret_wipe(&digest, sizeof(digest));
+	secret_fini(&text);
 	return err;
 }
 
@@ -45,11 +65,14 @@ static enum err check_digest(const struct auth_hash *hash,
 			     struct slice password)
 {
 	struct slice bytes = buf_slice(&hash->bytes);
+	struct slice salt = slice_from(bytes, hash->digest_len);
 	struct buf digest = { 0 };
 	enum err err = ERR_UNAVAILABLE;
 
-	if (hash_digest(hash->algorithm, password,
-			slice_from(bytes, hash->digest_len), &digest))
+	if (hash->kind == AUTH_HASH_PBKDF2
+		    ? hash_pbkdf2(hash->algorithm, password, salt,
+				  hash->iterations, hash->digest_len, &digest)
+		    : hash_digest(hash->algorithm, password, salt, &digest))
 		err = secret_eq(buf_slice(&digest),
 				slice_first(bytes, hash->digest_len))
 			      ? ERR_NONE
@@ -64,10 +87,13 @@ static enum err check(struct auth_hash *hash, struct slice password)
 		return ERR_AUTH;
 	switch (hash->kind) {
 	case AUTH_HASH_CRYPT:
-		return check_crypt(hash, password);
+		return check_crypt(&hash->text, password);
+	case AUTH_HASH_BCRYPT_SHA256:
+		return check_bcrypt_sha256(hash, password);
 	case AUTH_HASH_ARGON2:
 		return check_argon2(hash, password);
 	case AUTH_HASH_DIGEST:
+	case AUTH_HASH_PBKDF2:
 		return check_digest(hash, password);
 	case AUTH_HASH_PLAIN:
 	case AUTH_HASH_SCRAM:

@@ -65,7 +65,7 @@ static void read_record(const struct node *node, struct store_txn *txn,
 	directory_account_get(txn, route->user, &account);
 	route->id = row.id;
 	route->group = row.group;
-	route->enabled = row.enabled;
+	route->enabled = directory_user_may_log_in(&row);
 	route->key_version = row.keys.version;
 	route->learned =
 		account.learned != 0 && account.learned == row.keys.version;

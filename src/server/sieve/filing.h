@@ -59,6 +59,7 @@ struct filing {
 	uint8_t copy_actions[MAILGROUP_OUTCOME_COPIES_MAX];
 	uint8_t send_actions[MAILGROUP_OUTCOME_SENDS_MAX];
 	struct slice create_name; /* CREATE: internal */
+	uint8_t create_privacy;   /* enum directory_private */
 	uint8_t create_use;
 
 	/* DONE */

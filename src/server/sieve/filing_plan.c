@@ -5,6 +5,7 @@
 #include "base/pack.h"
 #include "cluster/directory/quota.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/inheritance.h"
 #include "server/sieve/filing.h"
 #include "server/sieve/folders.h"
 
@@ -132,6 +133,11 @@ static void plan_create(struct planning *p, size_t action,
 	p->step = FILING_CREATE;
 	filing->create_action = (uint8_t)action;
 	filing->create_name = folder->name;
+	filing->create_privacy = inheritance_privacy(
+		p->folders.settings, p->folders.txn, folder->name,
+		names_is_owner(folder->name, filing->run.user)
+			? INHERITANCE_SIDE_EFFECT
+			: INHERITANCE_GUEST);
 	filing->create_use = names_is_owner(folder->name, filing->run.user)
 				     ? folders_use_bit(use)
 				     : 0;

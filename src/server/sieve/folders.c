@@ -5,6 +5,8 @@
 
 #include "cluster/directory/name_rules.h"
 #include "imap/utf7.h"
+#include "node/core/inheritance.h"
+#include "node/core/special_use.h"
 #include "node/core/user_names.h"
 
 #define NO_SUCH_FOLDER "does not exist"
@@ -112,14 +114,11 @@ enum err folders_find_use(const struct folders *folders, struct slice use,
 			  struct folder *folder_r)
 {
 	uint8_t bit = folders_use_bit(use);
-	struct directory_user user;
 
 	*folder_r = (struct folder){ .why = NO_SUCH_FOLDER };
 	if (bit == 0 ||
-	    !directory_user_find(folders->txn, folders->user, &user) ||
-	    !directory_mailbox_find_id(folders->txn,
-				       user.special_use[__builtin_ctz(bit)],
-				       &folder_r->mailbox))
+	    !special_use_find(folders->settings, folders->txn, folders->user,
+			      bit, &folder_r->mailbox))
 		return ERR_NOTFOUND;
 	folder_r->name = arena_slice(folders->arena, folder_r->mailbox.name);
 	return check_access(folders, folder_r);
@@ -157,6 +156,8 @@ bool folders_may_create(const struct folders *folders, struct folder *folder)
 	while (!found && names_parent(name, &name))
 		found = directory_mailbox_find(folders->txn, name, &parent);
 	if (!found || !directory_is_served(&parent) ||
+	    !inheritance_reaches(folders->settings, folders->txn, folder->name,
+				 folders->user) ||
 	    !(rights_in(folders, &parent) & RIGHT_CREATE)) {
 		folder->why = "does not exist, and the user may not create it";
 		return false;

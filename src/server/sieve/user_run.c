@@ -9,6 +9,7 @@
 #include "cluster/directory/roster.h"
 #include "io/disk.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/special_use.h"
 #include "node/core/user_names.h"
 #include "server/recipient/recipient.h"
 #include "server/sieve/folders.h"
@@ -79,8 +80,10 @@ static enum err special_use_exists(void *arg, struct slice mailbox,
 		*exists_r = !folders_find_use(&folders, use, &folder);
 	else
 		*exists_r = !folders_find(&folders, mailbox, &folder) &&
-			    (use.len == 0 || (folder.mailbox.special_use &
-					      folders_use_bit(use)) != 0);
+			    (use.len == 0 ||
+			     (special_use_of(folders.settings, folders.txn,
+					     &folder.mailbox, folders.user) &
+			      folders_use_bit(use)) != 0);
 	arena_fini(&arena);
 	return ERR_NONE;
 }

@@ -97,7 +97,9 @@ static json_t *mailbox_json(const struct question *q,
 				    ? RIGHTS_OWNER_ALWAYS
 				    : 0;
 	uint32_t as_admin =
-		mailbox->group != 0 && access_administers(access, mailbox->name)
+		mailbox->group != 0 && user_names_administers(
+					       q->settings, access->txn,
+					       access->user, mailbox->name)
 			? RIGHTS_ADMINISTRATOR
 			: 0;
 	struct buf folder = { 0 };

@@ -120,6 +120,7 @@ json_t *user_report(struct store_txn *txn, const struct directory_user *user)
 		rosters_of(txn, ROSTER_DOMAIN, user->name));
 	json_object_set_new(report, "password",
 			    json_string(password_kind(user, &account)));
+	json_object_set_new(report, "no_login", json_boolean(user->no_login));
 	add_home(report, txn, user);
 	add_history(report, txn, user->id);
 	return report;

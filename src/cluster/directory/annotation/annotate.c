@@ -3,6 +3,7 @@
  * written.
  */
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/annotation/shared_seen.h"
 #include "cluster/directory/directory_codec.h"
 #include "cluster/directory/migration.h"
 
@@ -250,6 +251,13 @@ static void write_change(struct directory_apply *a, const struct annotating *n,
 	if (differs)
 		directory_event(a, DIRECTORY_EVENT_ANNOTATION, entry.mailbox,
 				store_key_slice(&name));
+	if (entry.user == ANNOTATION_SHARED &&
+	    slice_eq(entry.name, SLICE_LIT(SHARED_SEEN_ENTRY))) {
+		uint64_t intent = shared_seen_schedule(a, entry.mailbox);
+
+		if (intent != 0)
+			pack_var(&a->result->payload, intent);
+	}
 }
 
 void directory_apply_annotate(struct directory_apply *a)

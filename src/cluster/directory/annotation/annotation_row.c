@@ -6,6 +6,7 @@
  *                writer, mailbox, user, name -> nothing
  */
 #include "cluster/directory/annotation/annotation_row.h"
+#include "cluster/directory/annotation/shared_seen.h"
 
 #include <inttypes.h>
 
@@ -277,6 +278,8 @@ static void move_entry(struct directory_apply *a, struct annotation *entry,
 void annotations_move(struct directory_apply *a, uint64_t from, uint64_t to)
 {
 	visit_mailbox(a, from, move_entry, &to);
+	if (shared_seen_is_on(a->txn, to))
+		(void)shared_seen_schedule(a, to);
 }
 
 /* `args` are the new INBOX and its owner. */
@@ -302,6 +305,10 @@ void annotations_keep_on_inbox(struct directory_apply *a, uint64_t from,
 	const uint64_t args[] = { to, owner };
 
 	visit_mailbox(a, from, keep_on_inbox, args);
+	if (shared_seen_is_on(a->txn, to)) {
+		(void)shared_seen_schedule(a, from);
+		(void)shared_seen_schedule(a, to);
+	}
 }
 
 /* The entry of the index row under the cursor. */

@@ -9,6 +9,8 @@
 #include "cluster/directory/annotation/annotation.h"
 #include "imap/metadata/metadata.h"
 #include "node/core/node.h"
+#include "node/core/share_seen.h"
+#include "node/core/special_use.h"
 #include "server/imap/administration.h"
 #include "server/imap/imap_op.h"
 
@@ -116,6 +118,12 @@ void op_get_metadata_begin(struct imap_link *link, struct imap_ask *ask)
 
 /* ---- SET_METADATA ---- */
 
+struct set_op {
+	struct imap_op op;
+	struct mailgroup_share_seen share_seen;
+	uint32_t group; /* of the mailbox whose \Seen is set; 0: none is */
+};
+
 static struct imap_ask_set_metadata *set_ask(const struct imap_op *op)
 {
 	return container_of(op->ask, struct imap_ask_set_metadata, ask);
@@ -130,13 +138,17 @@ static enum err refuse(struct imap_op *op, enum err err, const char *why)
 static enum err may_write_shared(struct imap_op *op, struct store_txn *txn,
 				 const struct imap_found *found)
 {
-	if (found->id == ANNOTATION_SERVER)
-		return access_is_administrator(txn,
-					       buf_slice(&op->link->user.name))
-			       ? ERR_NONE
-			       : refuse(op, ERR_DENIED,
-					"only an administrator sets the "
-					"server's shared entries");
+	if (found->id == ANNOTATION_SERVER) {
+		struct directory_account account;
+
+		directory_account_get(txn, op->link->user.identity.user,
+				      &account);
+		if (account.admin)
+			return ERR_NONE;
+		return refuse(op, ERR_DENIED,
+			      "only an administrator of the cluster sets the "
+			      "server's shared entries");
+	}
 	if ((found->rights & RIGHT_WRITE) ||
 	    administration_rights(op->link, txn, found->name))
 		return ERR_NONE;
@@ -153,9 +165,49 @@ static enum err may_set(struct imap_op *op, struct store_txn *txn,
 	     !names_is_owner(found->name, buf_slice(&op->link->user.name))))
 		return refuse(op, ERR_CANNOT,
 			      "only your own mailboxes have a special use");
+	if (ask->sets_use &&
+	    (special_use_by_name(op->link->loop->node->settings, txn,
+				 found->name) &
+	     ~ask->special_use))
+		return refuse(op, ERR_CANNOT,
+			      "a folder of this name has its special use until "
+			      "you give that to another folder");
 	for (size_t i = 0; i < ask->count; i++)
 		if (!imap_metadata_is_private(ask->entries[i].name))
 			return may_write_shared(op, txn, found);
+	return ERR_NONE;
+}
+
+/* It shows and changes what the owner has read, so "w" is not enough. */
+static enum err plan_shared_seen(struct imap_op *base,
+				 const struct imap_found *found)
+{
+	const struct imap_ask_set_metadata *ask = set_ask(base);
+	struct set_op *op = (struct set_op *)base;
+
+	for (size_t i = 0; found->exists && i < ask->count; i++) {
+		struct slice value = ask->entries[i].value;
+		bool on = slice_eq_nocase(value, SLICE_LIT("true"));
+
+		if (!slice_eq(ask->entries[i].name,
+			      SLICE_LIT(SHARED_SEEN_ENTRY)))
+			continue;
+		if (!(found->rights & RIGHT_ADMIN))
+			return refuse(base, ERR_DENIED,
+				      "sharedseen needs the right a");
+		if (value.data && !on &&
+		    !slice_eq_nocase(value, SLICE_LIT("false")))
+			return refuse(base, ERR_INVALID,
+				      "sharedseen is true or false");
+		if (on && node_feature_level(base->link->loop->node) <
+				  DIRECTORY_LEVEL_SHARED_SEEN)
+			return refuse(
+				base, ERR_UNAVAILABLE,
+				"some nodes run a release without sharedseen");
+		op->share_seen = share_seen_command(found->name, found->id,
+						    found->root, on);
+		op->group = found->group;
+	}
 	return ERR_NONE;
 }
 
@@ -204,11 +256,33 @@ static enum err encode(struct imap_op *op, const struct imap_found *found)
 	return err;
 }
 
+/* The entry is stored. If its group has not answered, the intent follows. */
+static void seen_shared(struct imap_op *op)
+{
+	imap_op_end(op, ERR_NONE);
+}
+
+/* False: there is nothing to send to the mail group. */
+static bool share_seen(struct imap_op *base)
+{
+	struct set_op *op = (struct set_op *)base;
+
+	op->share_seen.state.version =
+		share_seen_version(buf_slice(&base->proposal.result));
+	if (op->group == 0 || op->share_seen.state.version == 0 ||
+	    mailgroup_share_seen_encode(&op->share_seen, imap_op_body(base)))
+		return false;
+	imap_op_propose(base, op->group, MAILGROUP_SHARE_SEEN, seen_shared);
+	return true;
+}
+
 static void set_answered(struct imap_op *op)
 {
 	struct arena *arena = op->ask->arena;
 	enum err err = op->proposal.err;
 
+	if (!err && share_seen(op))
+		return;
 	if (err == ERR_LIMIT)
 		op->ask->why = arena_printf(
 			arena,
@@ -236,6 +310,8 @@ static void set_find(struct imap_op *op)
 	err = find(op, txn, set_ask(op)->name, &found);
 	if (!err)
 		err = may_set(op, txn, &found);
+	if (!err)
+		err = plan_shared_seen(op, &found);
 	if (!imap_op_read_end(op, &txn))
 		return;
 	if (!err)
@@ -248,6 +324,6 @@ static void set_find(struct imap_op *op)
 
 void op_set_metadata_begin(struct imap_link *link, struct imap_ask *ask)
 {
-	imap_op_read_index(imap_op_new(link, ask, sizeof(struct imap_op)),
+	imap_op_read_index(imap_op_new(link, ask, sizeof(struct set_op)),
 			   node_directory(link->loop->node), set_find);
 }

@@ -3,6 +3,7 @@
  * folders of others.
  */
 #include "cluster/access/access.h"
+#include "node/core/special_use.h"
 #include "node/core/user_names.h"
 #include "server/migrate/compare/differences.h"
 
@@ -100,7 +101,8 @@ void differences_report_use(struct differences *diff,
 	struct finding finding =
 		differences_finding(diff, FINDING_SPECIAL_USE, mailbox->name);
 	bool own = names_is_owner(mailbox->name, finding.user);
-	unsigned here = own ? mailbox->special_use : 0;
+	unsigned here = special_use_of(diff->settings, diff->txn, mailbox,
+				       finding.user);
 
 	if (own)
 		finding.cure = "give folders their use by name with the "

@@ -1,0 +1,46 @@
+/*
+ * Chooses which new folders are private (inheritance.h).
+ */
+#include "node/core/inheritance.h"
+
+#include "cluster/directory/directory_command.h"
+#include "node/core/new_defaults.h"
+
+static bool is_new_cluster(struct store_txn *txn)
+{
+	return new_defaults_apply(txn, DIRECTORY_LEVEL_PRIVATE);
+}
+
+static bool inherits_from_inbox(const struct settings *settings,
+				struct store_txn *txn)
+{
+	return settings_switch_is_on(settings->inherit_from_inbox,
+				     !is_new_cluster(txn));
+}
+
+uint8_t inheritance_privacy(const struct settings *settings,
+			    struct store_txn *txn, struct slice name,
+			    enum inheritance_cause cause)
+{
+	uint8_t top =
+		inherits_from_inbox(settings, txn) ? 0 : DIRECTORY_PRIVATE_TOP;
+	struct directory_counters counters;
+
+	directory_counters_get(txn, &counters);
+	if (counters.feature_level < DIRECTORY_LEVEL_PRIVATE ||
+	    (top == 0 && !is_new_cluster(txn)))
+		return 0;
+	if (cause == INHERITANCE_GUEST)
+		return top;
+	if (cause == INHERITANCE_SIDE_EFFECT && names_is_personal(name))
+		return DIRECTORY_PRIVATE_ALL;
+	return top | DIRECTORY_PRIVATE_SUPERIORS;
+}
+
+bool inheritance_reaches(const struct settings *settings, struct store_txn *txn,
+			 struct slice name, struct slice user)
+{
+	return names_is_owner(name, user) ||
+	       inherits_from_inbox(settings, txn) ||
+	       !directory_is_beside_inbox(txn, name);
+}

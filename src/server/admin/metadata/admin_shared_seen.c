@@ -1,0 +1,136 @@
+/*
+ * mailbox seen: shows or sets whether the users of a mailbox share one \Seen.
+ *
+ *   read index -> find -> ANNOTATE -> SHARE_SEEN in the mail group
+ */
+#include "base/mem.h"
+#include "base/unicode.h"
+#include "cluster/directory/annotation/annotation.h"
+#include "node/core/share_seen.h"
+#include "server/admin/admin_call.h"
+
+struct job {
+	struct buf name;
+	struct mailgroup_share_seen command;
+	uint32_t group;
+};
+
+static void job_fini(struct admin_call *call)
+{
+	struct job *job = call->state;
+
+	buf_fini(&job->name);
+	mem_free(job);
+}
+
+static bool has_mode(const struct admin_call *call, const char *mode)
+{
+	return slice_eq(admin_text_or_none(call, "mode"), slice_str(mode));
+}
+
+static void reply(struct admin_call *call, bool is_pending)
+{
+	const struct job *job = call->state;
+
+	admin_ok(call, json_pack("{s:s, s:s*}", "seen",
+				 job->command.state.on ? "shared" : "private",
+				 "warning",
+				 is_pending ? "the change takes effect when "
+					      "the mail group is available"
+					    : NULL));
+}
+
+static void group_answered(struct proposal *proposal)
+{
+	reply(proposal->owner, proposal->err != ERR_NONE);
+}
+
+static void tell_group(struct admin_call *call)
+{
+	struct job *job = call->state;
+	struct proposer *proposer = node_proposer(call->node, job->group);
+
+	job->command.state.version =
+		share_seen_version(buf_slice(&call->proposal.result));
+	if (!proposer ||
+	    mailgroup_share_seen_encode(&job->command, admin_body(call))) {
+		reply(call, true);
+		return;
+	}
+	call->proposal.kind = MAILGROUP_SHARE_SEEN;
+	call->proposal.version = MAILGROUP_COMMAND_VERSION;
+	proposer_propose(proposer, &call->proposal, group_answered);
+}
+
+static void annotate(struct admin_call *call, bool on)
+{
+	struct job *job = call->state;
+	const struct annotation_change change = {
+		.removes = !on,
+		.name = SLICE_LIT(SHARED_SEEN_ENTRY),
+		.value = SLICE_LIT("true"),
+	};
+	struct directory_annotate command = { .mailbox = job->command.mailbox };
+	struct buf changes = { 0 };
+	enum err err = annotation_change_add(&change, &changes);
+
+	job->command.state.on = on;
+	command.changes = buf_slice(&changes);
+	if (!err)
+		err = directory_annotate_encode(&command, admin_body(call));
+	buf_fini(&changes);
+	admin_propose(call, 0, DIRECTORY_ANNOTATE, err, "mailbox seen",
+		      tell_group);
+}
+
+static void find(struct admin_call *call)
+{
+	struct job *job = call->state;
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	if (directory_mailbox_find(txn, buf_slice(&job->name), &mailbox) &&
+	    directory_is_served(&mailbox)) {
+		job->group = mailbox.group;
+		job->command = share_seen_command(
+			mailbox.name, mailbox.id, mailbox.root,
+			shared_seen_is_on(txn, mailbox.id));
+	}
+	if (!admin_read_end(call, &txn))
+		return;
+	if (job->group == 0)
+		admin_fail(call, ERR_NOTFOUND,
+			   "no mailbox \"%s\" in this cluster",
+			   buf_cstr(&job->name));
+	else if (has_mode(call, ""))
+		reply(call, false);
+	else
+		annotate(call, has_mode(call, "shared"));
+}
+
+void admin_mailbox_seen(struct admin_call *call)
+{
+	struct job *job = mem_zalloc(1, sizeof(*job));
+	struct slice name;
+
+	call->state = job;
+	call->fini = job_fini;
+	if (!admin_text(call, "name", &name))
+		return;
+	if (unicode_nfc(name, &job->name) || names_check(buf_slice(&job->name)))
+		admin_fail(call, ERR_INVALID,
+			   "\"%.*s\" is not a valid mailbox name",
+			   SLICE_FMT(name));
+	else if (!has_mode(call, "") && !has_mode(call, "shared") &&
+		 !has_mode(call, "private"))
+		admin_fail(call, ERR_INVALID,
+			   "the mode must be shared or private");
+	else if (node_feature_level(call->node) < DIRECTORY_LEVEL_SHARED_SEEN)
+		admin_fail(
+			call, ERR_UNAVAILABLE,
+			"some nodes run an older release: upgrade them first");
+	else
+		admin_read_index(call, 0, find);
+}

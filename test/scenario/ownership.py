@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+"""What sharing does not give away: special use, new folders, the server."""
+
+import re
+from pathlib import Path
+
+import murder
+import sieve_site
+from users_site import Session, add_administrator, add_users, deliver
+
+test = murder.Tests()
+
+JANE = "Other Users/jane"
+
+
+def uses(session: Session) -> dict[str, str]:
+    return {name: use for use, name in re.findall(
+        r'\\(Sent|Junk|Trash)[^)]*\) "." "?([^"\n]*)',
+        session.ok('LIST "" *'))}
+
+
+def shared(session: Session) -> list[str]:
+    return [name[len(JANE) + 1:] for name in session.names(JANE + "/*")]
+
+
+def share_inbox(node: murder.Node) -> tuple[Session, Session]:
+    add_users(node, "jane", "bob")
+    jane = Session(node, "jane")
+    jane.ok("SETACL INBOX bob lrsikx")
+    return jane, Session(node, "bob")
+
+
+@test
+def special_use_belongs_to_the_owner() -> None:
+    with sieve_site.new_node(
+            'special_use = { sent = ["Sent", "Sent Messages"]; '
+            'junk = "Bulk/Spam"; };') as node:
+        jane, bob = share_inbox(node)
+        jane.ok("CREATE Bin (USE (\\Trash))")
+        for name in ("Sent", '"Sent Messages"', "Bulk/Spam", "Out"):
+            jane.ok(f"CREATE {name}")
+        for name in ("Sent", "Bin"):
+            jane.ok(f"SETACL {name} bob lrsik")
+        assert uses(jane) == {"Bin": "Trash", "Bulk/Spam": "Junk",
+                              "Sent": "Sent", "Sent Messages": "Sent"}
+        assert shared(bob) == ["Bin", "Sent"] and uses(bob) == {}
+        assert bob.ok('LIST (SPECIAL-USE) "" *') == ""
+        bob.no(f'CREATE "{JANE}/Bin/Mine" (USE (\\Drafts))', "USEATTR")
+        sieve_site.put(node, "bob", f'if specialuse_exists "{JANE}/Bin" '
+                                    '"\\\\Trash" { discard; }')
+        sieve_site.put(node, "jane", 'fileinto :specialuse "\\\\Junk" "Out";')
+        deliver(node, 1, "jane@example.org", "bob@example.org")
+        assert (jane.count("Bulk/Spam"), bob.count()) == (1, 1)
+        assert "\\Sent" in jane.ok("GETMETADATA Sent /private/specialuse")
+        jane.no("SETMETADATA Sent (/private/specialuse NIL)", "another folder")
+        jane.ok('SETMETADATA Out (/private/specialuse "\\\\Sent")')
+        assert sorted(uses(jane)) == ["Bin", "Bulk/Spam", "Out"]
+
+
+@test
+def new_folders_are_private() -> None:
+    with sieve_site.new_node() as node:
+        jane, bob = share_inbox(node)
+        for command in ("CREATE Pay/2026", "CREATE INBOX/Open", "CREATE Team",
+                        "SETACL Team bob lrk", "CREATE Team/a/b", "DELETE Pay",
+                        "CREATE Old", "RENAME Old Team/c/d"):
+            jane.ok(command)
+        node.ctl("mailbox", "create", "user.jane.Made")
+        sieve_site.put(node, "jane", 'fileinto :create "Team/Filed";')
+        deliver(node, 1, "jane@example.org")
+        assert jane.count("Team/Filed") == 1
+        mbox = Path(node.folder, "mbox")
+        mbox.write_bytes(b"From a Thu Jan  1 00:00:00 2026\nSubject: a\n\nb\n")
+        node.ctl("import", "user.jane.Team.Imported", str(mbox))
+        assert shared(bob) == ["INBOX/Open", "Team", "Team/a/b"]
+        bob.no(f'CREATE "{JANE}/Sent"')
+        bob.no(f'RENAME "{JANE}/Pay" "{JANE}/Team/Pay"')
+        bob.ok(f'CREATE "{JANE}/Team/e/f"')
+        bob.ok(f'CREATE "{JANE}/Team/e/g"')
+        node.verify()
+
+
+@test
+def the_setting_gives_the_rule_of_cyrus() -> None:
+    with murder.Node(settings="acl.inherit_from_inbox = true;") as node:
+        jane, bob = share_inbox(node)
+        jane.ok("CREATE a/b")
+        bob.ok(f'CREATE "{JANE}/c"')
+        node.ctl("backup", node.folder + "/backup")
+        jane.ok("DELETE a/b")
+        jane.ok("DELETE a")
+        node.ctl("restore", node.folder + "/backup", "--user", "jane",
+                 "--mailbox", "a/b")
+        assert shared(bob) == ["a/b", "c"]
+
+
+@test
+def an_older_site_keeps_its_rule_also_after_a_restore() -> None:
+    if not murder.has_faults():
+        return
+    with murder.Node(env={"MURDER_TUNE": "feature_level=11"}) as old, \
+            murder.Node() as new:
+        share_inbox(old)
+        old.ctl("backup", old.folder + "/backup")
+        new.ctl("restore", old.folder + "/backup")
+        for node in (old, new):
+            Session(node, "jane").ok("CREATE a/b")
+            assert shared(Session(node, "bob")) == ["a", "a/b"]
+
+
+@test
+def the_administrator_of_a_domain_writes_only_there() -> None:
+    with murder.Node() as node:
+        node.ctl("domain", "add", "a.test")
+        add_users(node, "jo@a.test", "jo@b.test", "kim")
+        add_administrator(node, "boss@a.test", "a.test")
+        add_administrator(node, "root")
+        node.ctl("mailbox", "create", "news")
+        boss = Session(node, "boss@a.test")
+        boss.ok("CREATE team")
+        boss.ok('SETMETADATA "" (/private/comment "mine")')
+        for command in (
+                'SETMETADATA "" (/private/a "b" /shared/comment "c")',
+                'SETMETADATA "" (/shared/comment NIL)',
+                'SETMETADATA user/jo@b.test (/shared/comment "c")',
+                'SETQUOTA "" (STORAGE 1)',
+                "SETQUOTA user/jo@b.test (STORAGE 1)",
+                "SETACL user/jo@b.test anyone lr", "CREATE all@", "CREATE a@b@",
+                "CREATE user/info@", "DELETE news@", "DELETE user/kim@",
+                "RENAME team team@b.test", "RENAME user/jo user/joe@b.test"):
+            boss.no(command)
+        Session(node, "root").ok('SETMETADATA "" (/shared/comment "c")')
+
+
+@test
+def folders_of_all_domains_are_not_the_default_domains() -> None:
+    with murder.Node(settings='default_domain = "a.test"; '
+                              "namespace.shared_by_domain = false;") as node:
+        node.ctl("domain", "add", "a.test")
+        add_administrator(node, "boss", "a.test")
+        node.ctl("mailbox", "create", "news")
+        boss = Session(node, "boss")
+        boss.ok("CREATE user/jo")
+        for command in ("CREATE all", "DELETE news", "SETACL news jo lrw"):
+            boss.no(command)
+
+
+test.run()
