@@ -39,6 +39,7 @@ static bool make_plan(struct plan *plan, char *const *paths, int count,
 		import_walk(plan, roots[i]);
 	for (int i = 0; mail && i < count; i++)
 		import_cyrus_subscriptions(plan, roots[i]);
+	import_drop_links(plan);
 	mem_free(roots);
 	return mail;
 }

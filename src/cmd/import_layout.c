@@ -124,6 +124,38 @@ static void draw(struct layout *layout)
 	ctl_draw_progress(layout->plan->ctl, 0, 0, text);
 }
 
+static bool has_only_mboxes(struct plan *plan, struct source_file *file)
+{
+	source_inspect(&plan->source, file);
+	SOURCE_FOREACH (file, child)
+		if (!is_named(child, ".subscriptions") &&
+		    (slice_has_prefix(child->name, SLICE_LIT(".")) ||
+		     !has_only_mboxes(plan, child)))
+			return false;
+	return file->type == SOURCE_DIRECTORY ||
+	       (file->type == SOURCE_FILE && !file->packed &&
+		(file->kind == SNIFF_MBOX || file->kind == SNIFF_EMPTY));
+}
+
+/* As `murderctl export --format mbox` writes it. */
+static bool is_mbox_export(struct plan *plan, struct source_file *directory)
+{
+	return source_child(directory, SLICE_LIT("inbox")) &&
+	       source_child(directory, SLICE_LIT(".subscriptions")) &&
+	       has_only_mboxes(plan, directory);
+}
+
+static void classify_export(struct source_file *file)
+{
+	file->exported = true;
+	if (file->type == SOURCE_DIRECTORY)
+		file->role = ROLE_TREE;
+	else if (!is_named(file, ".subscriptions"))
+		file->role = ROLE_MBOX;
+	SOURCE_FOREACH (file, child)
+		classify_export(child);
+}
+
 static void classify(struct layout *layout, struct source_file *file)
 {
 	struct plan *plan = layout->plan;
@@ -136,6 +168,10 @@ static void classify(struct layout *layout, struct source_file *file)
 	if (file->type != SOURCE_DIRECTORY || is_named(file, "stage.") ||
 	    is_named(file, "sync."))
 		return;
+	if (is_mbox_export(plan, file)) {
+		classify_export(file);
+		return;
+	}
 	if (plan->options->format != CTL_FORMAT_MBOX) {
 		if (import_is_cyrus(file))
 			file->role = ROLE_CYRUS;
@@ -255,6 +291,8 @@ static void unwrap_emlx(struct source_file *messages)
 
 static void unwrap_all(struct source_file *directory, bool in_maildir)
 {
+	if (directory->exported)
+		return;
 	in_maildir |= directory->role == ROLE_MAILDIR;
 	unwrap_archive(directory);
 	if (is_emlx_directory(directory))

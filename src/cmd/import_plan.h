@@ -211,6 +211,9 @@ void import_cyrus_spool(struct plan *plan, struct source_file *top);
 /* After all walks: reads that user's subscriptions, if they are below `top`. */
 void import_cyrus_subscriptions(struct plan *plan, struct source_file *top);
 
+/* After all walks: leaves out the folders that only link to other mail. */
+void import_drop_links(struct plan *plan);
+
 /* The arguments that name the top mailbox in a request; the caller's. */
 json_t *import_target_args(const char *mailbox,
 			   const struct ctl_import_options *options);

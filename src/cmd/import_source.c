@@ -251,8 +251,13 @@ static void scan_file(struct scan *scan, struct source_file *file)
 {
 	size_t len = scan->path.len;
 	struct stat st;
+	int failed = lstat(buf_cstr(&scan->path), &st);
 
-	if (stat(buf_cstr(&scan->path), &st) != 0) {
+	if (!failed && S_ISLNK(st.st_mode)) {
+		file->is_link = file->parent != NULL;
+		failed = stat(buf_cstr(&scan->path), &st);
+	}
+	if (failed) {
 		set_broken(scan, file, strerror(errno));
 	} else if (S_ISREG(st.st_mode)) {
 		file->size = (uint64_t)st.st_size;

@@ -46,6 +46,8 @@ struct source_file {
 	unsigned depth;
 	uint64_t size;
 	int64_t modified_s;
+	bool is_link; /* a symbolic one, below a path of the command line */
+	const struct source_file *target; /* of a link within an archive */
 	bool spooled;
 	uint64_t offset; /* in the spool */
 
@@ -60,8 +62,10 @@ struct source_file {
 
 	/* the planner's */
 	enum source_role role;
-	bool single;      /* an mbox of one message, which no server keeps */
-	bool emlx;        /* a message in Apple Mail's format */
+	bool single;   /* an mbox of one message, which no server keeps */
+	bool emlx;     /* a message in Apple Mail's format */
+	bool exported; /* in a tree of mbox files, in which no name is special
+			*/
 	bool transparent; /* it adds no level to folder names */
 	bool planned;     /* of Cyrus: placed by its name or its index record */
 };

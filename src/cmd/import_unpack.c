@@ -147,6 +147,7 @@ static bool take_member(struct unpacking *unpacking,
 	}
 	file->error = NULL;
 	file->modified_s = archive_entry_mtime(entry);
+	file->is_link = symbolic != NULL;
 	if (archive_entry_hardlink(entry) && archive_entry_size(entry) == 0)
 		take_link(unpacking, file, unpacking->top,
 			  archive_entry_hardlink(entry));
@@ -181,7 +182,12 @@ static void resolve_links(struct unpacking *unpacking)
 		if (!target || target == link.file ||
 		    link.file->type != SOURCE_BROKEN)
 			continue;
-		if (is_above(target, link.file)) {
+		if (link.file->is_link && !is_above(target, link.file))
+			link.file->target =
+				target->target ? target->target : target;
+		if (target->type == SOURCE_DIRECTORY ||
+		    target->type == SOURCE_SPECIAL ||
+		    is_above(target, link.file)) {
 			link.file->type = SOURCE_SPECIAL;
 			link.file->error = NULL;
 		} else if (target->type == SOURCE_FILE) {

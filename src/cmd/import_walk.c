@@ -64,7 +64,12 @@ static enum folder_style folder_name(const struct source_file *file,
 	bool dot = slice_has_prefix(name, SLICE_LIT("."));
 	enum folder_style style = FOLDER_PLAIN;
 
-	if (dot && cut_suffix(&name, ".directory")) { /* KMail */
+	if (file->exported) {
+		/* It marks a folder that has subfolders. */
+		if (slice_has_suffix(name, SLICE_LIT(".mbox")))
+			cut_suffix(&name, ".mbox");
+	} else if (dot && !(file->role == ROLE_MAILDIR && outer->in_maildir) &&
+		   cut_suffix(&name, ".directory")) { /* KMail */
 		name = slice_from(name, 1);
 	} else if (dot && file->type == SOURCE_DIRECTORY &&
 		   (file->role == ROLE_MAILDIR || outer->in_maildir)) {
@@ -370,13 +375,34 @@ static void walk_directory(struct plan *plan, struct source_file *directory,
 	walk_children(plan, directory, &place);
 }
 
+static void walk_export(struct plan *plan, struct source_file *directory,
+			const struct place *outer)
+{
+	struct place place = descend(plan, directory, outer);
+
+	if (directory->error)
+		plan_skip(plan, place.charged, directory, SKIP_UNREADABLE,
+			  directory->error);
+	SOURCE_FOREACH (directory, file) {
+		if (file->type == SOURCE_DIRECTORY)
+			walk_export(plan, file, &place);
+		else if (file->role == ROLE_MBOX)
+			add_mbox(plan, file, &place);
+		else
+			plan_subscribe(plan, file, FOLDER_LIST_MBOX,
+				       place.path);
+	}
+}
+
 static void walk_file(struct plan *plan, struct source_file *file,
 		      const struct place *outer)
 {
 	bool control = outer->control || sniff_is_control_file(file->name);
 
-	if (slice_eq(file->name, SLICE_LIT("stage.")) ||
-	    slice_eq(file->name, SLICE_LIT("sync."))) {
+	if (file->exported) {
+		walk_export(plan, file, outer);
+	} else if (slice_eq(file->name, SLICE_LIT("stage.")) ||
+		   slice_eq(file->name, SLICE_LIT("sync."))) {
 		outer->charged->skipped[SKIP_UNFINISHED] +=
 			file->children.count;
 	} else if (file->type == SOURCE_DIRECTORY) {
@@ -384,6 +410,14 @@ static void walk_file(struct plan *plan, struct source_file *file,
 	} else if (file->type == SOURCE_BROKEN) {
 		plan_skip(plan, outer->charged, file, SKIP_UNREADABLE,
 			  file->error);
+	} else if (file->type == SOURCE_SPECIAL && file->target) {
+		plan_warn(plan, file, false,
+			  "a second name of \"%.*s\", skipped",
+			  SLICE_FMT(file->target->name));
+	} else if (slice_eq(file->name, SLICE_LIT("dovecot-virtual")) &&
+		   file->role == ROLE_NONE) {
+		plan_warn(plan, file, false,
+			  "the rules of a virtual folder, skipped");
 	} else if (file->type == SOURCE_SPECIAL) {
 		if (!control)
 			plan_skip(plan, outer->charged, file, SKIP_NOT_MAIL,

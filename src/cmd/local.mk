@@ -55,6 +55,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/import_layout.h \
 	src/cmd/import_maildir.c \
 	src/cmd/import_mh.c \
+	src/cmd/import/links.c \
 	src/cmd/import_plan.c \
 	src/cmd/import_plan.h \
 	src/cmd/import_read.c \

@@ -147,6 +147,10 @@ void folder_subscriptions(struct slice text, enum folder_list list,
 			visit_below_inbox(&listing, line, '.', FOLDER_DOTS);
 		} else if (tabs) {
 			visit_name(&listing, line, FOLDER_TABS);
+		} else if (list == FOLDER_LIST_MBOX) {
+			if (slice_has_suffix(line, SLICE_LIT(".mbox")))
+				line.len -= strlen(".mbox");
+			visit_name(&listing, line, FOLDER_SLASHES);
 		} else {
 			visit_name(&listing, line, FOLDER_DOTS);
 			visit_name(&listing, line, FOLDER_SLASHES);

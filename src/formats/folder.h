@@ -34,6 +34,7 @@ void folder_path_finish(struct buf *path);
 
 enum folder_list {
 	FOLDER_LIST_DOVECOT, /* subscriptions, .subscriptions, .mailboxlist */
+	FOLDER_LIST_MBOX,    /* the same with names of mbox files */
 	FOLDER_LIST_COURIER, /* courierimapsubscribed */
 	FOLDER_LIST_CYRUS,   /* USER.sub, sub.db: flat files */
 };

@@ -93,6 +93,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	mh_sequences(text, check_range, NULL);
 	MUST(flags.count <= FORMAT_KEYWORDS_MAX);
 	folder_subscriptions(text, FOLDER_LIST_DOVECOT, check_path, NULL);
+	folder_subscriptions(text, FOLDER_LIST_MBOX, check_path, NULL);
 	folder_subscriptions(text, FOLDER_LIST_COURIER, check_path, NULL);
 	folder_subscriptions(text, FOLDER_LIST_CYRUS, check_path, NULL);
 	format_flags_fini(&flags);
