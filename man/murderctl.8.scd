@@ -1044,7 +1044,9 @@ are served through this cluster. These commands need feature level 6.
 
 *backend remove* _name_ [*--yes*]
 	Remove a backend. This is refused while users are assigned to it, and,
-	without *--yes*, while MUPDATE lists mailboxes there.
+	without *--yes*, while MUPDATE lists mailboxes there or a user of this
+	cluster has mail there that was not migrated. The search for such mail logs
+	in for each user. Users who cannot be checked cause a warning.
 
 ## Live migration
 
@@ -1059,13 +1061,27 @@ use. The backend needs a proxy user, and is only read.
 	every node.
 
 	After a failure or an interruption the user stays on the backend. Run the
-	command again, on any node, to resume. A user who is already in this
-	cluster is skipped. If _user_ is *-*, names are read from standard input,
-	one on each line.
+	command again, on any node, to resume. If _user_ is *-*, names are read
+	from standard input, one on each line.
+
+	A user who is already in this cluster is skipped, unless a backend has an
+	account of that name that was not migrated. If there is mail in both
+	places, *--merge* is needed, and keeps both.
+
+	*--exclude* _pattern_ leaves out the folders with this name on the old
+	server, and their subfolders. \* and % match as in LIST. It may be given 64
+	times. Views of other folders and second names of a folder are always left
+	out.
+
+	*--passwords* _file_ logs in with the users' own passwords instead of the
+	proxy user. The file is CSV with the columns _user_ and _password_; *-* is
+	standard input. *--all* then includes its users. A user who has no password
+	here, or only a learned one, gets that of the file.
 
 	*--all* takes the users who are assigned to a backend, then the users and
-	shared folders that MUPDATE lists on one. It does not know the users of a
-	default backend who have no record here.
+	shared folders that MUPDATE lists on one. With a default backend it also
+	takes the users who were added here, but it does not know those who have no
+	record here.
 
 	*--from* _backend_ names the backend of users who are unknown here, instead
 	of the default one. With *--all*, it selects one backend.
@@ -1113,6 +1129,7 @@ use. The backend needs a proxy user, and is only read.
 	_example.org!news_ or _news@example.org_. The folders are read
 	as the proxy user, or as the user _name_. *--all* takes the shared folders
 	that MUPDATE lists on a backend. *--from*, *--dry-run*, *--jobs*,
+	*--exclude*, *--passwords*,
 	*--accept-loss*, *--accept-wider-rights*, *--shared-seen* and
 	*--reuse-uidvalidity* work as above. With *namespace.shared_by_domain*, a
 	_folder_ without a domain goes into the domain of _name_.
@@ -1123,6 +1140,9 @@ use. The backend needs a proxy user, and is only read.
 	Sieve scripts. New mail and folders here are no difference. The old server
 	is _backend_, the default backend, or the only one. If _user_ is *-*, names
 	are read from standard input.
+
+	*--exclude* and *--passwords* work as above. Views and second names of
+	folders are passed over.
 
 	The exit status is 1 if anything differs, or a user is not migrated or cannot
 	be compared. *--all* takes all users whom the cluster knows; those whom the

@@ -206,4 +206,7 @@ enum ctl_status ctl_import(struct ctl *ctl, const char *mailbox,
 			   const struct ctl_import_options *options,
 			   char *const *paths, int count);
 
+/* Appends a list of users; "-" is stdin. Returns NULL, or why it cannot. */
+const char *ctl_read_user_file(const char *path, struct buf *bytes);
+
 #endif

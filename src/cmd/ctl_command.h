@@ -16,6 +16,7 @@
 
 #define CTL_KEYS_MAX 4       /* arguments that go into a request */
 #define CTL_USES_MAX 16      /* options of one command */
+#define CTL_EXCLUDES_MAX 64  /* times that --exclude may be given */
 #define CTL_LETTERS_MAX 2    /* short spellings of one option */
 #define CTL_ARGS_ANY INT_MAX /* as `max`: no limit */
 
@@ -61,6 +62,8 @@ struct ctl_invocation {
 	const struct ctl_command *command;
 	/* The value, "yes" or "no"; NULL: the option was not given. */
 	const char *options[OPT_COUNT];
+	const char *excludes[CTL_EXCLUDES_MAX]; /* each value of --exclude */
+	size_t exclude_count;
 	char *const *args; /* after the command's name */
 	int count;
 };

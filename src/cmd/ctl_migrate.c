@@ -12,6 +12,7 @@
 #include "base/units.h"
 #include "cmd/ctl_command.h"
 #include "cmd/ctl_printable.h"
+#include "cmd/migrate/passwords.h"
 #include "cmd/migrate/summary.h"
 
 #define JOBS_DEFAULT 4
@@ -31,6 +32,7 @@ struct run {
 	json_t *users; /* names in the order given, each under a unique key */
 	json_t *shared;
 	json_t *entries;
+	json_t *passwords; /* may be NULL */
 	struct job jobs[JOBS_MAX];
 	size_t job_count;
 	size_t running;
@@ -222,11 +224,28 @@ static void lose_job(struct run *run, struct job *job, const char *outcome)
 	end_job(run, job);
 }
 
+static void add_source_args(const struct run *run, const char *user,
+			    json_t *args)
+{
+	json_t *password = migrate_password_of(run->passwords, user);
+	struct buf patterns = { 0 };
+
+	if (password)
+		json_object_set(args, "password", password);
+	for (size_t i = 0; i < run->line->exclude_count; i++)
+		buf_printf(&patterns, "%s\n", run->line->excludes[i]);
+	if (patterns.len > 0)
+		json_object_set_new(args, "exclude",
+				    json_string(buf_cstr(&patterns)));
+	buf_fini(&patterns);
+}
+
 static json_t *make_args(const struct run *run, const char *name, bool shared)
 {
 	static const enum ctl_option_id sent[] = {
-		OPT_FROM,        OPT_DRY_RUN,       OPT_ACCEPT_LOSS,
-		OPT_NO_PASSWORD, OPT_MIGRATE_REUSE, OPT_ACCEPT_WIDER,
+		OPT_FROM,          OPT_DRY_RUN,       OPT_ACCEPT_LOSS,
+		OPT_NO_PASSWORD,   OPT_MIGRATE_REUSE, OPT_ACCEPT_WIDER,
+		OPT_MIGRATE_MERGE,
 	};
 	const char *const *options = run->line->options;
 	json_t *args = json_pack("{s:s}", "name", name);
@@ -241,6 +260,7 @@ static json_t *make_args(const struct run *run, const char *name, bool shared)
 	if (shared && options[OPT_USER])
 		json_object_set_new(args, "user",
 				    json_string(options[OPT_USER]));
+	add_source_args(run, shared ? options[OPT_USER] : name, args);
 	return args;
 }
 
@@ -428,6 +448,29 @@ static enum ctl_status usage(const char *text)
 	return CTL_USAGE;
 }
 
+/* With --all, the users of the file of passwords are meant too. */
+static enum ctl_status read_source_options(struct run *run, bool shared)
+{
+	const struct ctl_invocation *line = run->line;
+
+	for (size_t i = 0; i < line->exclude_count; i++) {
+		const char *pattern = line->excludes[i];
+
+		if (!*pattern || strchr(pattern, '\n') ||
+		    !utf8_valid(slice_str(pattern)))
+			return usage("--exclude takes a folder name in UTF-8");
+	}
+	if (!has(run, OPT_PASSWORDS))
+		return CTL_DONE;
+	run->passwords = migrate_passwords_read(line->options[OPT_PASSWORDS]);
+	for (void *it = json_object_iter(run->passwords);
+	     it && !shared && has(run, OPT_ALL);
+	     it = json_object_iter_next(run->passwords, it))
+		(void)add_name(run, false,
+			       ctl_text(json_object_iter_value(it), "name"));
+	return run->passwords ? CTL_DONE : CTL_USAGE;
+}
+
 static enum ctl_status plan(struct run *run, bool shared)
 {
 	const struct ctl_invocation *line = run->line;
@@ -444,6 +487,8 @@ static enum ctl_status plan(struct run *run, bool shared)
 		return usage("the value of an option is not UTF-8");
 	if (has(run, OPT_ALL) == (line->count > 0))
 		return usage("give either names or --all");
+	if (read_source_options(run, shared) != CTL_DONE)
+		return CTL_USAGE;
 	if (has(run, OPT_ALL))
 		return find_all(run, shared);
 	for (int i = 0; i < line->count; i++) {
@@ -525,6 +570,7 @@ migrate(struct ctl *ctl, const struct ctl_invocation *line, enum mode mode)
 			status = CTL_NOT_DONE;
 		print_end(&run);
 	}
+	json_decref(run.passwords);
 	json_decref(run.users);
 	json_decref(run.shared);
 	json_decref(run.entries);

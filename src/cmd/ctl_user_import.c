@@ -243,8 +243,7 @@ static void print_result(const struct import *import)
 		     "a disabled account: mail for such users bounces");
 }
 
-/* Returns NULL, or why the file cannot be read. */
-static const char *read_file(const char *path, struct buf *bytes)
+const char *ctl_read_user_file(const char *path, struct buf *bytes)
 {
 	bool is_stdin = strcmp(path, "-") == 0;
 	FILE *file = is_stdin ? stdin : fopen(path, "rb");
@@ -341,7 +340,7 @@ enum ctl_status ctl_run_user_import(struct ctl *ctl,
 
 	if (!parse_format(line->options[OPT_USER_FORMAT], &options.format))
 		return CTL_USAGE;
-	why = read_file(import.path, &bytes);
+	why = ctl_read_user_file(import.path, &bytes);
 	if (!why)
 		why = user_file_open(&import.file, buf_slice(&bytes), &options);
 	secret_fini(&bytes);

@@ -112,6 +112,13 @@ static int take_option(struct ctl_invocation *line, int id)
 			optarg, option->choices);
 		return CTL_USAGE;
 	}
+	if (id == OPT_EXCLUDE && line->exclude_count == CTL_EXCLUDES_MAX) {
+		fprintf(stderr, "murderctl: give --exclude at most %d times\n",
+			CTL_EXCLUDES_MAX);
+		return CTL_USAGE;
+	}
+	if (id == OPT_EXCLUDE)
+		line->excludes[line->exclude_count++] = optarg;
 	if (option->value)
 		line->options[id] = optarg;
 	else

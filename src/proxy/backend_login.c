@@ -18,6 +18,7 @@ enum step {
 	STEP_STARTTLS,
 	STEP_ID,
 	STEP_LOGIN,
+	STEP_VIEW,
 };
 
 bool backend_capabilities_have(struct slice capabilities, const char *word)
@@ -121,6 +122,21 @@ static void send_login(struct backend_login *login)
 	buf_clear(&login->capabilities); /* they change with the login */
 }
 
+/* Cyrus may leave the owner out of an ACL, and has no second login names. */
+static void read_view(struct backend_login *login)
+{
+	if (login->needs_namespaces && offers(login, "NAMESPACE")) {
+		login->needs_namespaces = false;
+		begin(login, STEP_VIEW, "NAMESPACE\r\n");
+	} else if (login->needs_owner && offers(login, "ACL") &&
+		   !backend_is_cyrus(buf_slice(&login->capabilities))) {
+		login->needs_owner = false;
+		begin(login, STEP_VIEW, "GETACL INBOX\r\n");
+	} else {
+		login->state = BACKEND_LOGIN_DONE;
+	}
+}
+
 static void next_step(struct backend_login *login)
 {
 	if (login->capabilities.len == 0) {
@@ -135,7 +151,7 @@ static void next_step(struct backend_login *login)
 		buf_add_slice(&login->out, buf_slice(&login->id));
 		buf_add_str(&login->out, ")\r\n");
 	} else if (login->logged_in || login->skips_login) {
-		login->state = BACKEND_LOGIN_DONE;
+		read_view(login);
 	} else {
 		login->needs_id = false;
 		send_login(login);
@@ -257,6 +273,9 @@ static void take_response(struct backend_login *login, struct slice line)
 		if (is_word(word, "CAPABILITY"))
 			set_text(&login->capabilities, slice_trim(text),
 				 SIZE_MAX);
+		else if (login->step == STEP_VIEW)
+			backend_view_take(&login->view,
+					  buf_slice(&login->target), line);
 	} else if (is_word(tag, "+")) {
 		send_part(login);
 	} else if (slice_has_prefix(tag, SLICE_LIT("L")) &&
@@ -276,7 +295,9 @@ size_t backend_login_feed(struct backend_login *login, struct slice in)
 		return line_login_feed(login, in);
 	while (in.len > 0 && login->state == BACKEND_LOGIN_BUSY) {
 		enum literal_feed event = literal_frame_feed(
-			&login->frame, &in, BACKEND_LOGIN_RESPONSE_MAX);
+			&login->frame, &in,
+			login->step == STEP_VIEW ? BACKEND_LOGIN_ACL_MAX
+						 : BACKEND_LOGIN_RESPONSE_MAX);
 
 		if (event == LITERAL_FEED_TOO_LONG)
 			give_up(login, "response is too long");
@@ -326,6 +347,8 @@ void backend_login_init(struct backend_login *login,
 		.dialect = config->dialect,
 		.needs_tls = config->starttls,
 		.needs_id = config->id_count > 0,
+		.needs_namespaces = config->reads_view,
+		.needs_owner = config->reads_view,
 		.skips_login = config->skips_login,
 		.acts_for_other = config->authzid.len > 0,
 	};
@@ -338,6 +361,8 @@ void backend_login_init(struct backend_login *login,
 	if (config->dialect != BACKEND_LOGIN_IMAP)
 		line_login_init(login, config);
 	buf_add_slice(&login->user, config->user);
+	buf_add_slice(&login->target,
+		      login->acts_for_other ? config->authzid : config->user);
 	buf_add_slice(&login->password, config->password);
 	encode_plain(config, &login->plain);
 	/* It would shift the fields of PLAIN. */
@@ -358,6 +383,8 @@ void backend_login_fini(struct backend_login *login)
 	buf_fini(&login->text);
 	buf_fini(&login->id);
 	buf_fini(&login->user);
+	buf_fini(&login->target);
+	backend_view_fini(&login->view);
 	literal_frame_fini(&login->frame);
 }
 

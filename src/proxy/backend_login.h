@@ -2,7 +2,8 @@
  * The client side of IMAP up to the login, for a connection to a foreign
  * backend. Pure; server/outbound/imap_dial.h drives it.
  *
- *   greeting -> [STARTTLS] -> [ID] -> AUTHENTICATE PLAIN or LOGIN -> done
+ *   greeting -> [STARTTLS] -> [ID] -> AUTHENTICATE PLAIN or LOGIN
+ *   -> [NAMESPACE, GETACL] -> done
  *
  * CAPABILITY is sent wherever the server has not listed its capabilities.
  */
@@ -14,8 +15,10 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/literal.h"
+#include "proxy/backend_view.h"
 
 #define BACKEND_LOGIN_RESPONSE_MAX 16384 /* bytes of one response */
+#define BACKEND_LOGIN_ACL_MAX 1048576    /* the same for the ACL of the INBOX */
 #define BACKEND_LOGIN_TEXT_MAX \
 	200 /* bytes of the server's text that are kept */
 
@@ -37,6 +40,7 @@ struct backend_login_config {
 	struct slice password;
 	bool starttls;    /* required before anything else */
 	bool skips_login; /* done after ID */
+	bool reads_view;  /* IMAP: fill `view` after the login */
 	const struct backend_login_field *id; /* sent if the server has ID */
 	size_t id_count;
 	enum backend_login_dialect dialect;
@@ -61,6 +65,7 @@ struct backend_login {
 	const char *why; /* static; set if it has failed */
 	struct buf code; /* of the server's last word, without brackets */
 	struct buf text; /* likewise; both are printable ASCII */
+	struct backend_view view;
 
 	/* private */
 	enum backend_login_dialect dialect;
@@ -68,11 +73,14 @@ struct backend_login {
 	unsigned tag;
 	bool needs_tls;
 	bool needs_id;
+	bool needs_namespaces;
+	bool needs_owner;
 	bool skips_login;
 	bool logged_in;
 	bool acts_for_other;
 	struct buf id;
 	struct buf user;
+	struct buf target; /* whose session it is */
 	struct buf password;
 	struct buf plain; /* the SASL response in base64 */
 	struct buf

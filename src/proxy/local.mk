@@ -5,6 +5,7 @@ noinst_LIBRARIES += $(LIB_PROXY)
 src_proxy_libproxy_a_SOURCES = \
 	src/proxy/backend_login.c src/proxy/backend_login.h \
 	src/proxy/backend_login_line.c src/proxy/backend_login_line.h \
+	src/proxy/backend_view.c src/proxy/backend_view.h \
 	src/proxy/channel.c src/proxy/channel.h \
 	src/proxy/channel_answer.c \
 	src/proxy/channel_ask.c \
@@ -20,5 +21,6 @@ src_proxy_libproxy_a_SOURCES = \
 	src/proxy/pass_wire.c \
 	src/proxy/relay.c src/proxy/relay.h src/proxy/relay_impl.h \
 	src/proxy/relay_backend.c src/proxy/relay_client.c \
+	src/proxy/relay_fence.c \
 	src/proxy/relay_move.c src/proxy/relay_track.c \
 	src/proxy/routes.c src/proxy/routes.h

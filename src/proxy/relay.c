@@ -81,6 +81,7 @@ void relay_free(struct relay **relayp)
 		relay_command_remove(
 			relay, LIST_ENTRY(it, struct relay_command, link));
 	relay_probe_free(relay);
+	relay_fence_reset(relay);
 	buf_fini(&relay->to_client);
 	buf_fini(&relay->to_backend);
 	buf_fini(&relay->line);
@@ -150,7 +151,7 @@ bool relay_closing(const struct relay *relay)
 
 size_t relay_memory(const struct relay *relay)
 {
-	return relay->line.len +
+	return relay->line.len + relay->fenced.len +
 	       relay->pending_count * sizeof(struct relay_command);
 }
 

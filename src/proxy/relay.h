@@ -69,6 +69,25 @@ void relay_free(struct relay **relayp);
  */
 void relay_filter_capabilities(struct slice words, struct buf *out);
 
+/* ---- writes to mailboxes that move without this session's user ---- */
+
+enum relay_verdict {
+	RELAY_GO,
+	RELAY_WAIT,  /* until relay_unblock */
+	RELAY_MOVED, /* the backend has only an old copy */
+};
+
+/*
+ * Called after `admit` for each mailbox that a command `writes`, and for the
+ * one that a SELECT opens. `mailbox` is the backend's name, in UTF-8. An old
+ * copy opens read-only, and a write to it gets NO.
+ */
+typedef enum relay_verdict relay_fence(struct relay_port *port,
+				       struct slice mailbox, bool writes);
+
+/* Without a fence, every admitted command is sent. */
+void relay_set_fence(struct relay *relay, relay_fence *fence);
+
 /* ---- bytes ---- */
 
 /* Takes a prefix of `in` and returns its length. */

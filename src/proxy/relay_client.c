@@ -122,6 +122,39 @@ static bool run_compress(struct relay *relay, struct slice tag,
 
 /* ---- other commands ---- */
 
+/* Replaces the waiting line, into which `tag` and `args` point. */
+static void rewrite_as_examine(struct relay *relay, struct slice tag,
+			       struct slice args)
+{
+	struct buf line = { 0 };
+
+	buf_add_slice(&line, tag);
+	buf_add_str(&line, " EXAMINE ");
+	buf_add_slice(&line, args);
+	buf_fini(&relay->line);
+	relay->line = line;
+	relay->current->effect = RELAY_EFFECT_EXAMINE;
+}
+
+/* False: the command has to wait. */
+static bool pass_fence(struct relay *relay, struct slice tag, struct slice verb,
+		       struct slice args)
+{
+	enum relay_verdict verdict = relay_fence_command(relay, verb, args);
+
+	if (verdict == RELAY_MOVED)
+		reject(relay, tag, IMAP_NO, RELAY_MOVED_TEXT);
+	if (verdict != RELAY_GO)
+		return verdict != RELAY_WAIT;
+	relay->bad = 0;
+	relay->current = relay_command_add(relay, tag);
+	relay_track_command(relay, relay->current, verb, args);
+	relay->logging_out = relay->current->effect == RELAY_EFFECT_LOGOUT;
+	if (relay_fence_selects_old_copy(relay, verb, args))
+		rewrite_as_examine(relay, tag, args);
+	return true;
+}
+
 /* False: the command has to wait. */
 static bool begin_command(struct relay *relay, struct slice line)
 {
@@ -132,6 +165,7 @@ static bool begin_command(struct relay *relay, struct slice line)
 	bool refuse = relay->refuse;
 
 	relay->refuse = false;
+	relay->awaits_quiet = false;
 	relay->dropping = false;
 	if (bad) {
 		reject(relay, tag, IMAP_BAD, bad);
@@ -140,14 +174,9 @@ static bool begin_command(struct relay *relay, struct slice line)
 		       "the mail server cannot be used now, try again later");
 	} else if (is_word(verb, "COMPRESS")) {
 		return run_compress(relay, tag, args);
-	} else if (is_admitted(relay, verb)) {
-		relay->bad = 0;
-		relay->current = relay_command_add(relay, tag);
-		relay_track_command(relay, relay->current, verb, args);
-		relay->logging_out =
-			relay->current->effect == RELAY_EFFECT_LOGOUT;
 	} else {
-		return false;
+		return is_admitted(relay, verb) &&
+		       pass_fence(relay, tag, verb, args);
 	}
 	return true;
 }
@@ -164,6 +193,7 @@ static void end_command(struct relay *relay)
 {
 	relay->input = RELAY_INPUT_COMMAND;
 	relay->current = NULL;
+	relay_fence_reset(relay);
 }
 
 /* Decides what follows a line of a command. */
@@ -211,6 +241,10 @@ static bool end_line(struct relay *relay)
 	(void)slice_cut_end(&line, '\r');
 	if (input == RELAY_INPUT_COMMAND && !begin_command(relay, line))
 		return false;
+	if (input == RELAY_INPUT_REST && !relay_fence_rest(relay, line))
+		return false;
+	line = buf_slice(&relay->line); /* it may have been rewritten */
+	(void)slice_cut_end(&line, '\r');
 	if (input != RELAY_INPUT_COMMAND)
 		relay->backend_ms = relay->now_ms;
 	if (!relay->dropping) {
@@ -252,6 +286,7 @@ static void take_literal(struct relay *relay, struct slice *in)
 		buf_add_slice(&relay->to_backend, bytes);
 	if (relay->current)
 		relay_track_literal(relay->current, bytes);
+	relay_fence_collect(relay, bytes);
 	begin_literal(relay);
 }
 

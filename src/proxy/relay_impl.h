@@ -10,6 +10,9 @@
 
 #define RELAY_VERB_MAX 15 /* bytes of a command's name that the log gets */
 
+#define RELAY_MOVED_TEXT \
+	"the mailbox has moved, and is read-only until this account follows"
+
 /* What the end of a command means to the relay. */
 enum relay_effect {
 	RELAY_EFFECT_NONE,
@@ -100,11 +103,15 @@ struct relay {
 	bool blocked;                  /* `line` is whole and waits */
 	bool refuse;
 	bool logging_out;
-	bool awaits_quiet; /* `line` is a COMPRESS behind other commands */
+	bool awaits_quiet; /* `line` waits for the earlier commands */
 	bool feed_ends;    /* the following bytes are compressed */
 	unsigned bad;      /* commands in a row that the relay has rejected */
 	struct list pending;
 	unsigned pending_count;
+
+	relay_fence *fence;    /* may be NULL */
+	unsigned fenced_names; /* not 0: some of them come as literals */
+	struct buf fenced;     /* the arguments so far, from the first name */
 
 	/* from the backend */
 	struct imap_framer framer;
@@ -154,6 +161,21 @@ struct slice relay_line_tag(struct slice line);
 /* The backend has sent a "+", or has ended the command that is being sent. */
 void relay_client_go_ahead(struct relay *relay);
 void relay_client_answered(struct relay *relay);
+
+/* ---- relay_fence.c ---- */
+
+/* For the first line. RELAY_WAIT sets `blocked` or `awaits_quiet`. */
+enum relay_verdict relay_fence_command(struct relay *relay, struct slice verb,
+				       struct slice args);
+bool relay_fence_selects_old_copy(struct relay *relay, struct slice verb,
+				  struct slice args);
+
+/* For a literal, and for the line after it. False: the relay has failed. */
+void relay_fence_collect(struct relay *relay, struct slice bytes);
+bool relay_fence_rest(struct relay *relay, struct slice line);
+
+/* At the end of a command. */
+void relay_fence_reset(struct relay *relay);
 
 /* ---- relay_track.c ---- */
 

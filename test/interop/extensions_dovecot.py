@@ -167,6 +167,7 @@ def a_compressed_session_and_metadata_survive_a_migration():
         before = everything()
         assert [len(one) for one in before] == [1, 6, 1], before
         node.ctl("migrate", "user", "jane")
+        node.await_log("event=session_moved")
         old.kill()
         assert everything() == before
         assert "COMPRESSIONACTIVE" in jane.no("COMPRESS DEFLATE")

@@ -46,6 +46,8 @@ def keeps_everything_and_leaves_the_old_server_unchanged():
         assert done.returncode == 1 and "migrate them first" in done.stderr
         done = node.run_ctl("migrate", "user", "jane")
         assert done.returncode == 0 and "shared with john" in done.stderr, done
+        assert b"has moved" in node.imap("john").append(
+            '"Other Users/jane/Team"', None, None, message(1))[1][0]
         node.ctl("migrate", "user", "john")
         assert "--user" in node.run_ctl("migrate", "shared", "News").stderr
         node.ctl("migrate", "shared", "News", "Lists", "--user", "jane")
@@ -87,6 +89,46 @@ def reports_a_message_that_dovecot_cannot_read():
         node.ctl("migrate", "user", "jane", "--accept-loss")
         found = account.folder(node.imap("jane"), "INBOX").messages
         assert set(found) == {1, 3, 5} and found[5].text == message(5)
+
+
+VIEWS = """
+mail_plugins = acl quota virtual
+protocol imap {
+  mail_plugins = acl quota virtual imap_acl imap_quota
+}
+namespace views {
+  separator = /
+  prefix = Views/
+  location = virtual:~/views
+}
+"""
+
+
+@test
+def leaves_out_virtual_and_linked_folders():
+    with dovecot_server.Dovecot(VIEWS) as old, murder.Node() as node:
+        old.user("jane")
+        old.register(node, "old", "--default")
+        node.user("jane")
+        node.user("new")
+        jane = old.imap("jane")
+        ok(jane.create("Sent"))
+        for number, name in enumerate(("INBOX", "Sent")):
+            ok(jane.append(name, None, None, message(number)))
+        home = old.folder / "mail/jane"
+        (home / "Maildir/.Outbox").symlink_to(".Sent")
+        view = home / "views/Unread"
+        view.mkdir(parents=True)
+        (view / "dovecot-virtual").write_text("INBOX\nSent\n  unseen\n")
+        for path in (view.parent, view):
+            os.chown(path, home.stat().st_uid, home.stat().st_gid)
+        node.ctl("migrate", "user", "new")
+        entry, = node.ctl("migrate", "user", "jane")["migrations"]
+        assert {one["folder"] for one in entry["findings"]
+                if one["kind"] == "left-out"} == {
+            "user.jane.Outbox", "user.jane.Views.Unread"}, entry
+        assert entry["messages"] == 2, entry
+        node.ctl("migrate", "verify", "jane")
 
 
 @test

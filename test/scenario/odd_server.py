@@ -4,10 +4,11 @@
         old.folder(b"INBOX").add(murder.message(1))
         old.register(node)
 
-It has one user, whatever the login. It knows only the commands that read, and
-records all others in `forbidden`.
+Every valid name logs in to the same mail. It knows only the commands that read,
+and records all others in `forbidden`.
 """
 
+import base64
 import contextlib
 import dataclasses
 import re
@@ -107,16 +108,24 @@ class Session(socketserver.StreamRequestHandler):
         run = getattr(self, "do_" + name.decode().lower(), None)
         if run is None:
             self.server.forbidden.append(name)
-        answer = run(*args) if run else b"BAD no such command"
+        answer = self.server.refusal((name, *args)) or (
+            run(*args) if run else b"BAD no such command")
         self.send(tag + b" " + (answer or b"OK done"))
 
     def do_capability(self):
         self.send(b"* CAPABILITY " + self.server.capabilities)
 
-    def do_authenticate(self, *_):
+    def do_authenticate(self, _, response):
+        fields = base64.b64decode(response).split(b"\0")
+        self.server.logins.append(fields)
+        if self.server.reads_authzid and b":" in fields[0]:
+            return b"NO [AUTHORIZATIONFAILED] invalid name"
+        return None
+
+    def do_close(self):
         pass
 
-    do_close = do_logout = do_authenticate
+    do_logout = do_close
 
     def do_namespace(self):
         self.send(b'* NAMESPACE (("%s" "%s")) NIL NIL'
@@ -175,7 +184,9 @@ class Session(socketserver.StreamRequestHandler):
             return self.send_bodies(rows)
         for start, uid, message in reversed(rows):
             size = len(message.text) if message.size is None else message.size
-            self.send(start + b"FLAGS (%s) RFC822.SIZE %d%s UID %d)" % (
+            date = (b'INTERNALDATE "%s" ' % message.date
+                    if b"INTERNALDATE" in items else b"")
+            self.send(start + date + b"FLAGS (%s) RFC822.SIZE %d%s UID %d)" % (
                 message.flags, size, b" MODSEQ (%d)" % message.modseq
                 if b"MODSEQ" in items else b"", uid))
         return None
@@ -215,6 +226,9 @@ class Server(socketserver.ThreadingTCPServer):
         self.forbidden = []
         self.sent = 0  # messages
         self.hook = lambda command, arguments: None
+        self.refusal = lambda words: None  # or the reply to a command
+        self.reads_authzid = True
+        self.logins = []  # the fields of PLAIN
         self.folder(b"INBOX")
 
     def __enter__(self):

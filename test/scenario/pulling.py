@@ -352,9 +352,6 @@ def a_user_can_go_back_and_migrate_again():
         def start_again():
             node.ctl("user", "remove", "jane")
             node.user("jane")
-            entry = migrate(node, "--from", "old")
-            assert entry["outcome"] == "local" and entry["findings"], entry
-            node.ctl("user", "set", "jane", "--backend", "old")
 
         migrate(node)
         node.ctl("user", "set", "jane", "--backend", "old", "--yes")
@@ -367,6 +364,7 @@ def a_user_can_go_back_and_migrate_again():
         found = account.folder(node.imap("jane"), "INBOX")
         assert found.uidvalidity != inbox.uidvalidity
         assert found.messages == expected(inbox).messages
+        assert migrate(node, "--from", "old")["outcome"] == "local"
 
 
 if __name__ == "__main__":

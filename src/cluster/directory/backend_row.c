@@ -156,6 +156,14 @@ void directory_backend_row_del(struct store_txn *txn, struct slice name)
 
 /* ---- accounts ---- */
 
+void directory_old_login_fields(struct codec *codec,
+				struct directory_old_login *login)
+{
+	directory_backend_name_field(codec, &login->backend);
+	text_field(codec, &login->address, DIRECTORY_ADDRESS_MAX);
+	text_field(codec, &login->user, NAMES_USER_MAX);
+}
+
 static void account_fields(struct codec *codec,
 			   struct directory_account *account)
 {
@@ -163,6 +171,9 @@ static void account_fields(struct codec *codec,
 	codec_bool(codec, &account->proxy);
 	codec_bool(codec, &account->admin);
 	codec_var32(codec, &account->learned);
+	if (codec_decodes(codec) ? codec->in.rest.len > 0
+				 : account->old_login.backend.len > 0)
+		directory_old_login_fields(codec, &account->old_login);
 }
 
 static bool account_end(struct store_txn *txn, struct codec *codec,

@@ -13,6 +13,8 @@ void directory_backend_fields(struct codec *codec,
 			      struct directory_backend *backend);
 
 /* A backend's name; it may be empty. */
+void directory_old_login_fields(struct codec *codec,
+				struct directory_old_login *login);
 void directory_backend_name_field(struct codec *codec, struct slice *name);
 
 /* The row under a cursor. */

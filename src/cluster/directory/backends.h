@@ -13,6 +13,7 @@
 
 #define DIRECTORY_LEVEL_BACKENDS 6
 #define DIRECTORY_LEVEL_BACKEND_PORTS 8
+#define DIRECTORY_LEVEL_OLD_LOGIN 12
 
 #define DIRECTORY_BACKEND_NONE "none" /* it has no such service */
 
@@ -85,6 +86,17 @@ bool directory_backend_next(struct directory_walk *walk,
 
 /* ---- accounts ---- */
 
+/*
+ * A migrated user's login at the old server. The learned password may have been
+ * reset there, so that server judges the next login. Empty: it has done so.
+ */
+struct directory_old_login {
+	struct slice backend;
+	struct slice
+		address; /* of IMAP: another server may get the name later */
+	struct slice user;
+};
+
 /* Additions to a user's record. Only users with one of them set have a row. */
 struct directory_account {
 	struct slice user;
@@ -93,6 +105,7 @@ struct directory_account {
 	bool admin;
 	/* The version of the keys that were learned from a backend, or 0. */
 	uint32_t learned;
+	struct directory_old_login old_login; /* counts only for such keys */
 };
 
 /* By the stored spelling. Without a row, all fields but `user` are empty. */

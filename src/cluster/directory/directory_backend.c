@@ -97,6 +97,17 @@ static bool has(const struct directory_account_set *command, unsigned field)
 	return (command->fields & field) != 0;
 }
 
+static void old_login_edit(struct directory_apply *a,
+			   const struct directory_account_set *command,
+			   struct directory_old_login *login)
+{
+	if (has(command, DIRECTORY_ACCOUNT_OLD_LOGIN))
+		*login = command->account.old_login;
+	login->backend = arena_slice(a->arena, login->backend);
+	login->address = arena_slice(a->arena, login->address);
+	login->user = arena_slice(a->arena, login->user);
+}
+
 /* Sets the fields that the command names, with slices in the arena. */
 static enum err account_edit(struct directory_apply *a,
 			     const struct directory_account_set *command,
@@ -112,6 +123,7 @@ static enum err account_edit(struct directory_apply *a,
 		account->backend = backend.name;
 	}
 	account->backend = arena_slice(a->arena, account->backend);
+	old_login_edit(a, command, &account->old_login);
 	if (has(command, DIRECTORY_ACCOUNT_PROXY))
 		account->proxy = command->account.proxy;
 	if (has(command, DIRECTORY_ACCOUNT_ADMIN))
@@ -219,6 +231,7 @@ static enum err learn_keys(struct directory_apply *a,
 	directory_account_get(a->txn, user->name, &account);
 	account.backend = arena_slice(a->arena, account.backend);
 	account.learned = user->keys.version;
+	old_login_edit(a, command, &account.old_login);
 	directory_account_row_put(a->txn, a->scratch, &account);
 	directory_user_put(a->txn, a->scratch, user);
 	directory_event(a, DIRECTORY_EVENT_USER, user->id, user->name);
@@ -231,6 +244,9 @@ void directory_apply_account_set(struct directory_apply *a)
 	struct directory_user user;
 	enum err err = directory_account_set_decode(a->command->body, &command);
 
+	if (!err && has(&command, DIRECTORY_ACCOUNT_OLD_LOGIN) &&
+	    a->counters.feature_level < DIRECTORY_LEVEL_OLD_LOGIN)
+		err = ERR_SYNTAX;
 	if (!err)
 		err = default_folders_check(a, &command.folders);
 	if (err)

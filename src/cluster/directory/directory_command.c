@@ -420,10 +420,13 @@ static void account_set_fields(struct codec *codec,
 	codec_bits(codec, &command->fields,
 		   DIRECTORY_ACCOUNT_BACKEND | DIRECTORY_ACCOUNT_PROXY |
 			   DIRECTORY_ACCOUNT_ADMIN | DIRECTORY_ACCOUNT_HIDE |
-			   DIRECTORY_ACCOUNT_LEARN);
+			   DIRECTORY_ACCOUNT_LEARN |
+			   DIRECTORY_ACCOUNT_OLD_LOGIN);
 	directory_backend_name_field(codec, &command->account.backend);
 	codec_bool(codec, &command->account.proxy);
 	codec_bool(codec, &command->account.admin);
+	if ((command->fields & DIRECTORY_ACCOUNT_OLD_LOGIN) != 0)
+		directory_old_login_fields(codec, &command->account.old_login);
 	if ((command->fields & DIRECTORY_ACCOUNT_LEARN) != 0)
 		directory_keys_fields(codec, &command->keys);
 	default_folders_field(codec, &command->folders);

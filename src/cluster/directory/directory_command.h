@@ -534,7 +534,8 @@ enum directory_account_field {
 	DIRECTORY_ACCOUNT_PROXY = 1 << 1,
 	DIRECTORY_ACCOUNT_ADMIN = 1 << 2,
 	DIRECTORY_ACCOUNT_HIDE = 1 << 3, /* the user may have local mailboxes */
-	DIRECTORY_ACCOUNT_LEARN = 1 << 4, /* `keys` are given */
+	DIRECTORY_ACCOUNT_LEARN = 1 << 4,     /* `keys` are given */
+	DIRECTORY_ACCOUNT_OLD_LOGIN = 1 << 5, /* DIRECTORY_LEVEL_OLD_LOGIN */
 };
 
 /*
@@ -544,8 +545,8 @@ enum directory_account_field {
  *
  * LEARN stores the keys of a password that a backend has accepted. An unknown
  * user is added with the keys and the named fields. Of an existing user only
- * the keys change, and only if the stored ones still have `keys.version`. The
- * account's `learned` becomes their new version.
+ * the keys and OLD_LOGIN change, and only if the stored ones still have
+ * `keys.version`. The account's `learned` becomes their new version.
  *
  * NOTFOUND: no such user; NONEXISTENT_PARENT: no such backend; HASCHILDREN: the
  * user has local mailboxes, and HIDE is not set; STALE: the keys have changed;

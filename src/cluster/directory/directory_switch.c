@@ -227,9 +227,10 @@ static void name_mailbox(struct switching *s,
 		s->place.user.mailboxes++;
 	s->was_foreign |= found && old.group == 0;
 	take_uses(s, &mailbox);
-	if (mailbox.uidvalidity == staged->uidvalidity)
+	if (mailbox.uidvalidity == staged->uidvalidity ||
+	    a->counters.feature_level >= DIRECTORY_LEVEL_ADOPTS_RENEWED)
 		directory_uidvalidity_adopt(a, &mailbox);
-	else
+	if (mailbox.uidvalidity != staged->uidvalidity)
 		s->result.renewed++;
 	directory_mailbox_insert(a, &mailbox); /* overwrites a foreign row */
 	uidls_follow(a, &mailbox, staged->uidvalidity);

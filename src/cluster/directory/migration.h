@@ -19,6 +19,9 @@
 
 #define DIRECTORY_LEVEL_MIGRATION 6
 
+/* From it, a UIDVALIDITY that a SWITCH has renewed counts as adopted too. */
+#define DIRECTORY_LEVEL_ADOPTS_RENEWED 12
+
 /* The longest hold that one command can ask for. */
 #define DIRECTORY_HOLD_MAX_MS (10u * 60 * 1000)
 
@@ -83,6 +86,12 @@ bool directory_user_is_held(struct store_txn *txn, struct slice user);
  * can add names to it then.
  */
 bool directory_tree_was_migrated(struct store_txn *txn, struct slice mailbox);
+
+/*
+ * Did this user's INBOX, or a mailbox of this shared tree, come with its UIDs:
+ * by a migration, an import or a restore?
+ */
+bool directory_tree_is_adopted(struct store_txn *txn, struct slice root);
 
 /* Is a migration or an import staging mail in the tree of this root? */
 bool directory_tree_is_migrating(struct store_txn *txn, struct slice root);

@@ -89,6 +89,50 @@ void directory_uidvalidity_arrive(struct directory_apply *a,
 		mailbox->uidvalidity = directory_new_uidvalidity(a);
 }
 
+/* After a rename, its row has the earlier name. */
+static bool mailbox_is_adopted(struct store_txn *txn,
+			       const struct directory_mailbox *mailbox)
+{
+	struct store_key prefix = directory_node_key(mailbox->uidvalidity);
+	struct store_cursor cursor;
+	struct codec codec;
+	uint64_t id = 0;
+
+	if (mailbox->group == 0)
+		return false;
+	if (pair_find(txn, mailbox->uidvalidity, mailbox->name, &id))
+		return id == mailbox->id;
+	store_cursor_init(&cursor, txn, DIRECTORY_TABLE_ADOPTED);
+	store_cursor_bound(&cursor, store_key_slice(&prefix));
+	for (bool more = store_cursor_seek(&cursor, store_key_slice(&prefix));
+	     more && id != mailbox->id &&
+	     store_cursor_in(&cursor, store_key_slice(&prefix)) &&
+	     row_of_value(txn, &cursor.value, &codec);
+	     more = store_cursor_next(&cursor))
+		codec_var64(&codec, &id);
+	store_cursor_fini(&cursor);
+	return id == mailbox->id;
+}
+
+bool directory_tree_is_adopted(struct store_txn *txn, struct slice root)
+{
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	struct buf prefix = { 0 };
+	bool adopted = directory_mailbox_find(txn, root, &mailbox) &&
+		       mailbox_is_adopted(txn, &mailbox);
+
+	if (adopted || names_is_personal(root))
+		return adopted;
+	buf_printf(&prefix, "%.*s.", SLICE_FMT(root));
+	directory_mailbox_walk(&walk, txn, buf_slice(&prefix), SLICE_NONE);
+	while (!adopted && directory_mailbox_next(&walk, &mailbox))
+		adopted = mailbox_is_adopted(txn, &mailbox);
+	directory_walk_end(&walk);
+	buf_fini(&prefix);
+	return adopted;
+}
+
 bool directory_tree_was_migrated(struct store_txn *txn, struct slice mailbox)
 {
 	uint64_t id = 0;

@@ -747,6 +747,9 @@ static enum err account_set(struct slice body, struct arena *arena unused_arg,
 		json_flag(out, "admin", command.account.admin);
 	if (command.fields & DIRECTORY_ACCOUNT_LEARN)
 		json_flag(out, "learned", true);
+	if (command.fields & DIRECTORY_ACCOUNT_OLD_LOGIN)
+		json_text(out, "old_backend",
+			  command.account.old_login.backend);
 	return ERR_NONE;
 }
 

@@ -127,6 +127,15 @@ void adopt_set_user(struct adopt_op *op,
 		annotated);
 }
 
+void adopt_account(struct adopt_op *op,
+		   const struct directory_account_set *command,
+		   adopt_done *done)
+{
+	propose(op, DIRECTORY_ACCOUNT_SET,
+		directory_account_set_encode(command, start(op, 0, done)),
+		annotated);
+}
+
 static void replaced_seen(struct proposal *proposal)
 {
 	struct adopt_op *op = proposal->owner;

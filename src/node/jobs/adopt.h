@@ -83,6 +83,9 @@ void adopt_abort(struct adopt_op *op,
 /* These have no result. */
 void adopt_set_user(struct adopt_op *op,
 		    const struct directory_user_set *command, adopt_done *done);
+void adopt_account(struct adopt_op *op,
+		   const struct directory_account_set *command,
+		   adopt_done *done);
 void adopt_annotate(struct adopt_op *op,
 		    const struct directory_annotate *command, adopt_done *done);
 

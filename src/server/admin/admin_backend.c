@@ -13,6 +13,7 @@
 #include "io/addr.h"
 #include "io/tls_ca.h"
 #include "server/admin/admin_call.h"
+#include "server/migrate/left_behind.h"
 
 /* ---- options ---- */
 
@@ -345,9 +346,12 @@ void admin_backend_list(struct admin_call *call)
 
 /* ---- remove ---- */
 
+#define USERS_PER_PROGRESS 20
+
 struct removal {
 	struct slice name;
 	struct usage usage;
+	struct left_behind search;
 	bool was_default;
 	enum err err;
 };
@@ -357,6 +361,7 @@ static void removal_fini(struct admin_call *call)
 	struct removal *removal = call->state;
 
 	buf_fini(&removal->usage.example);
+	left_behind_fini(&removal->search);
 	mem_free(removal);
 }
 
@@ -374,6 +379,7 @@ static void removal_count(struct admin_call *call)
 		removal->was_default = backend.is_default;
 		count_users(txn, removal->name, &removal->usage);
 		count_mailboxes(txn, removal->name, &removal->usage);
+		left_behind_load(&removal->search, txn, &backend);
 	} else {
 		removal->err = ERR_NOTFOUND;
 	}
@@ -385,19 +391,93 @@ static void removal_count(struct admin_call *call)
 static void removed(struct admin_call *call)
 {
 	const struct removal *removal = call->state;
+	const struct left_behind *search = &removal->search;
+	struct buf text = { 0 };
 
-	admin_ok(call,
-		 json_pack("{s:s*}", "warning",
-			   removal->was_default
-				   ? "this was the default backend: "
-				     "unknown users are refused from now on"
-				   : NULL));
+	if (removal->was_default)
+		buf_add_str(&text, "; this was the default backend: unknown "
+				   "users are refused from now on");
+	if (search->why.len > 0) {
+		buf_printf(&text,
+			   "; %" PRIu64 " of the users here could not be "
+			   "checked for mail there (",
+			   search->users - search->checked);
+		printable_add(buf_slice(&search->why), &text);
+		buf_add_octet(&text, ')');
+	}
+	if (search->old_logins > 0)
+		buf_printf(&text,
+			   "; for %" PRIu64
+			   " of its users, no login since the migration has "
+			   "confirmed the learned password: run `murderctl "
+			   "user passwd` for any that was reset there",
+			   search->old_logins);
+	admin_ok(call, json_pack("{s:s*}", "warning",
+				 text.len > 0 ? buf_cstr(&text) + 2 : NULL));
+	buf_fini(&text);
+}
+
+static void removal_drop(struct admin_call *call)
+{
+	const struct removal *removal = call->state;
+	const struct directory_backend_drop command = { removal->name };
+
+	admin_propose(call, 0, DIRECTORY_BACKEND_DROP,
+		      directory_backend_drop_encode(&command, admin_body(call)),
+		      "backend remove", removed);
+}
+
+static void removal_searched(struct left_behind *search)
+{
+	struct admin_call *call = search->owner;
+	const struct removal *removal = call->state;
+
+	if (search->running > 0) {
+		if (admin_is_gone(call) && !search->stopped)
+			left_behind_stop(search);
+		else if (search->checked > 0 &&
+			 search->checked % USERS_PER_PROGRESS == 0)
+			admin_progress_step(call, SLICE_LIT("looking for mail"),
+					    search->checked, search->users);
+		return;
+	}
+	call->stop = NULL;
+	if (search->stopped)
+		admin_fail(call, ERR_CANCELLED,
+			   "backend remove was interrupted");
+	else if (search->found.len > 0)
+		admin_fail(call, ERR_INUSE,
+			   "backend \"%.*s\" has mail that was not migrated, "
+			   "such as that of \"%.*s\"; run `murderctl migrate "
+			   "user`, or remove it anyway with --yes",
+			   SLICE_FMT(removal->name), SLICE_FMT(search->found));
+	else
+		removal_drop(call);
+}
+
+static void removal_stop(struct admin_call *call)
+{
+	struct removal *removal = call->state;
+
+	left_behind_stop(&removal->search);
+}
+
+static void removal_search(struct admin_call *call)
+{
+	struct removal *removal = call->state;
+
+	removal->search.owner = call;
+	call->stop = removal_stop;
+	if (call->node->stopping)
+		admin_fail(call, ERR_UNAVAILABLE, "the node is stopping");
+	else
+		left_behind_start(&removal->search, call->node,
+				  removal_searched);
 }
 
 static void removal_propose(struct admin_call *call)
 {
 	struct removal *removal = call->state;
-	const struct directory_backend_drop command = { removal->name };
 	struct usage *usage = &removal->usage;
 
 	if (removal->err)
@@ -418,11 +498,10 @@ static void removal_propose(struct admin_call *call)
 			   "and they become unreachable",
 			   SLICE_FMT(removal->name), usage->mailboxes,
 			   usage->mailboxes == 1 ? "" : "es");
+	else if (is_given(call, "yes"))
+		removal_drop(call);
 	else
-		admin_propose(call, 0, DIRECTORY_BACKEND_DROP,
-			      directory_backend_drop_encode(&command,
-							    admin_body(call)),
-			      "backend remove", removed);
+		removal_search(call);
 }
 
 static void removal_begin(struct admin_call *call)

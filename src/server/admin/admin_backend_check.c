@@ -9,6 +9,8 @@
  */
 #include "base/mem.h"
 #include "server/admin/admin_call.h"
+#include "server/conn/server.h"
+#include "server/outbound/authzid_check.h"
 #include "server/outbound/imap_dial.h"
 #include "server/outbound/lmtp_dial.h"
 
@@ -130,6 +132,7 @@ static void start_imap(struct probe *probe, struct slice user,
 		.backend = &probe->backend,
 		.login = probe->backend.user.len > 0 ? IMAP_DIAL_PROXY_USER
 						     : IMAP_DIAL_NO_LOGIN,
+		.proofs = node->server->proofs,
 		.user = user,
 		.cluster = node->identity.cluster,
 		.done = done,
@@ -396,6 +399,8 @@ static void start(struct admin_call *call)
 		for (size_t i = 0; i < check->count; i++) {
 			struct probe *probe = &check->probes[i];
 
+			authzid_forget(call->node->server->proofs,
+				       &probe->backend);
 			start_imap(probe,
 				   probe->user.len > 0 ? probe->user
 						       : SLICE_LIT(PROBE_USER),

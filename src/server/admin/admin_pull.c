@@ -16,6 +16,7 @@
 #include "server/admin/health/stalls.h"
 #include "server/conn/server.h"
 #include "server/migrate/compare/verifier.h"
+#include "server/migrate/left_behind.h"
 #include "server/migrate/migrator.h"
 
 /* The old server's texts and names may have any bytes. */
@@ -130,6 +131,9 @@ void admin_migrate_tree(struct admin_call *call)
 		.shared = has_flag(call, "shared"),
 		.from = admin_text_or_none(call, "from"),
 		.reader = admin_text_or_none(call, "user"),
+		.password = admin_text_or_none(call, "password"),
+		.exclude = admin_text_or_none(call, "exclude"),
+		.merge = has_flag(call, "merge"),
 		.dry_run = has_flag(call, "dry"),
 		.accept_loss = has_flag(call, "accept-loss"),
 		.accept_wider = has_flag(call, "accept-wider-rights"),
@@ -160,8 +164,11 @@ static size_t watch_verifier(struct admin_call *call, struct slice in)
 
 static void start_verifier(struct admin_call *call)
 {
-	struct migrator_request request = { .from = admin_text_or_none(
-						    call, "from") };
+	struct migrator_request request = {
+		.from = admin_text_or_none(call, "from"),
+		.password = admin_text_or_none(call, "password"),
+		.exclude = admin_text_or_none(call, "exclude"),
+	};
 
 	if (!admin_text(call, "name", &request.name))
 		return;
@@ -252,6 +259,25 @@ static void add_local_users(const struct admin_call *call,
 	directory_walk_end(&walk);
 }
 
+/* Users of `user add` and `user import` may have mail there too. */
+static void add_default_users(const struct admin_call *call,
+			      struct store_txn *txn, json_t *items)
+{
+	struct directory_backend backend;
+	struct directory_walk walk;
+	struct directory_user user;
+
+	if (!directory_backend_default(txn, &backend))
+		return;
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	while (directory_user_next(&walk, &user))
+		if (user.mailboxes > 0 &&
+		    left_behind_is_possible(txn, user.name))
+			add_candidate(call, items, user.name, false,
+				      backend.name);
+	directory_walk_end(&walk);
+}
+
 static void walk_candidates(struct admin_call *call, struct store_txn *txn,
 			    json_t *items)
 {
@@ -265,6 +291,7 @@ static void walk_candidates(struct admin_call *call, struct store_txn *txn,
 				      account.backend);
 	}
 	directory_walk_end(&walk);
+	add_default_users(call, txn, items);
 	add_located(call, txn, items);
 	if (has_flag(call, "local"))
 		add_local_users(call, txn, items);

@@ -62,6 +62,13 @@ static void add_account(struct store_txn *txn,
 	field_set_number(record, "quota_bytes", user->quota_octets);
 	field_set_number(record, "quota_messages", user->quota_messages);
 	field_set_text(record, "backend", account.backend);
+	if (account.old_login.backend.len > 0) {
+		field_set_text(record, "old_backend",
+			       account.old_login.backend);
+		field_set_text(record, "old_address",
+			       account.old_login.address);
+		field_set_text(record, "old_user", account.old_login.user);
+	}
 	json_object_set_new(record, "proxy", json_boolean(account.proxy));
 	json_object_set_new(record, "admin", json_boolean(account.admin));
 }
@@ -142,6 +149,7 @@ enum err record_plan_user(struct record_step *step)
 			     .proxy = field_flag(step->record, "proxy"),
 			     .admin = field_flag(step->record, "admin") },
 	};
+	struct directory_counters counters;
 	struct directory_account now;
 	struct directory_user user;
 
@@ -161,6 +169,13 @@ enum err record_plan_user(struct record_step *step)
 		return ERR_END;
 	set.fields = DIRECTORY_ACCOUNT_LEARN;
 	set.keys = keys_of(step);
+	set.account.old_login.backend = record_text(step, "old_backend");
+	set.account.old_login.address = record_text(step, "old_address");
+	set.account.old_login.user = record_text(step, "old_user");
+	directory_counters_get(step->txn, &counters);
+	if (set.account.old_login.backend.len > 0 &&
+	    counters.feature_level >= DIRECTORY_LEVEL_OLD_LOGIN)
+		set.fields |= DIRECTORY_ACCOUNT_OLD_LOGIN;
 	return RECORD_PROPOSE(step, ACCOUNT_SET, account_set, &set);
 }
 

@@ -56,6 +56,7 @@ struct server {
 	struct last_logins *last_logins;
 	struct external *external;     /* LDAP and PAM */
 	struct gate *gate;             /* in front of foreign servers */
+	struct authzid_proofs *proofs; /* of logins at foreign servers */
 	struct reconciler *reconciler; /* with the master of a murder */
 	struct troubles *troubles;     /* why nodes refuse work, for status */
 	struct outside *outside;       /* probes LDAP, the relay and others */

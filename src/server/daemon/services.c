@@ -43,6 +43,7 @@
 #include "server/login/login_guard.h"
 #include "server/monitor/frontends.h"
 #include "server/monitor/readiness.h"
+#include "server/outbound/authzid_check.h"
 #include "server/runtime/sessions.h"
 #include "server/search/search_index.h"
 #include "server/sieve/sender.h"
@@ -94,6 +95,8 @@
 	X(server, external, external_new, external_stop, \
 	  external_is_busy, external_free) \
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
+	X(server, proofs, authzid_proofs_new, no_stop, \
+	  never_busy, authzid_proofs_free) \
 	X(node, roster, roster_new, roster_stop, roster_is_busy, roster_free) \
 	X(node, reports, reports_new, reports_stop, never_busy, reports_free) \
 	X(node, disk_health, disk_health_new, disk_health_stop, \

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "imap/response.h"
 #include "node/core/node.h"
+#include "server/conn/server.h"
 #include "server/outbound/imap_dial.h"
 
 #define FOREIGN_INPUT_MAX (128 * 1024) /* bytes; then reading pauses */
@@ -159,6 +160,7 @@ static void dial(struct foreign_socket *socket,
 	struct imap_dial_options options = {
 		.backend = backend,
 		.login = IMAP_DIAL_PROXY_USER,
+		.proofs = link->loop->node->server->proofs,
 		.user = buf_slice(&link->user.name),
 		.client = client ? io_stream_peer(client) : NULL,
 		.cluster = link->loop->node->identity.cluster,

@@ -15,6 +15,7 @@
 #include "base/panic.h"
 #include "node/core/node.h"
 #include "server/conn/dialog_limits.h"
+#include "server/foreign/fence.h"
 #include "server/foreign/gate.h"
 #include "server/foreign/route.h"
 #include "server/imap/imap_cancel.h"
@@ -33,6 +34,7 @@ struct imap_relay {
 	struct io_stream *stream; /* to the backend; NULL: closed */
 	struct buf backend;       /* its name */
 	struct gate_pass pass;
+	struct fence fence;
 	bool behind_gate; /* a command waits until the pass has left */
 	bool paused;      /* the backend is not read */
 	bool above;       /* the backend's queue is long */
@@ -83,7 +85,8 @@ static bool pass_gate(struct imap_relay *relay, struct store_txn *txn,
 {
 	if (relay->pass.place == GATE_OUTSIDE)
 		return gate_enter(&relay->pass, txn, user);
-	relay->behind_gate = !gate_is_open(relay->link->loop, txn, user);
+	relay->behind_gate = !gate_is_open(relay->link->loop, txn, user) ||
+			     fence_is_full(&relay->fence);
 	return !relay->behind_gate;
 }
 
@@ -113,11 +116,35 @@ static void gate_woke(struct gate_pass *pass, enum err err)
 	dialog_settle(&relay->link->dialog);
 }
 
+static enum relay_verdict port_fence(struct relay_port *port,
+				     struct slice mailbox, bool writes)
+{
+	struct imap_relay *relay = container_of(port, struct imap_relay, port);
+	enum relay_verdict verdict;
+	struct store_txn *txn;
+
+	if (!read_begin(relay, &txn)) {
+		relay_shutdown(relay->core, "the directory cannot be read");
+		return RELAY_WAIT;
+	}
+	verdict = fence_judge(&relay->fence, txn,
+			      buf_slice(&client_of(relay)->user), mailbox,
+			      writes);
+	store_end(&txn);
+	return verdict;
+}
+
+static void fence_woke(struct fence *fence, enum err err)
+{
+	gate_woke(&container_of(fence, struct imap_relay, fence)->pass, err);
+}
+
 static void leave_gate_if_done(struct imap_relay *relay)
 {
 	if (relay->pass.place != GATE_INSIDE || relay_is_working(relay->core))
 		return;
 	gate_leave(&relay->pass);
+	fence_release(&relay->fence);
 	if (relay->behind_gate)
 		relay_unblock(relay->core, false);
 	relay->behind_gate = false;
@@ -187,6 +214,7 @@ static void core_free(void *session)
 	struct imap_relay *relay = session;
 
 	gate_leave(&relay->pass);
+	fence_fini(&relay->fence);
 	relay_free(&relay->core);
 	relay->link = NULL;
 	if (relay->stream)
@@ -421,6 +449,9 @@ void imap_relay_start(struct imap_link *link, uint64_t now_ms)
 				&relay->port, imap_session_relayed_tag(session),
 				buf_slice(&link->login.backend->capabilities),
 				now_ms);
+	fence_init(&relay->fence, link->loop, &link->login.backend->view,
+		   fence_woke);
+	relay_set_fence(relay->core, port_fence);
 	dialog_flush(&link->dialog);
 	imap_cancel_fini(link);
 	imap_session_free(&session);

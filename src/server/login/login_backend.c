@@ -9,6 +9,7 @@ static void backend_free(struct login_backend *backend)
 {
 	buf_fini(&backend->name);
 	buf_fini(&backend->capabilities);
+	backend_view_fini(&backend->view);
 	mem_free(backend);
 }
 

@@ -7,11 +7,13 @@
 
 #include "base/buf.h"
 #include "io/stream.h"
+#include "proxy/backend_view.h"
 
 struct login_backend {
 	struct io_stream *stream; /* NULL: the backend has closed it */
 	struct buf name;          /* of the backend */
 	struct buf capabilities;
+	struct backend_view view;
 	bool dropped;
 };
 

@@ -77,6 +77,7 @@ struct check {
 	struct login_foreign foreign;
 	struct buf key;  /* the throttle's name of a user without a record */
 	bool by_backend; /* the backend has accepted the password */
+	bool settled;    /* a migrated user's old server has accepted it */
 	bool keys_match; /* the password is that of the stored keys */
 
 	struct timer timer;
@@ -632,7 +633,8 @@ static void verified(struct check *check)
 	check->keys_match = check->right;
 	check->by_backend = false;
 	login_backend_drop(&check->foreign.backend);
-	if (route->way == LOGIN_WAY_LOCAL || !has_password || is_enough ||
+	if ((route->way == LOGIN_WAY_LOCAL && route->old_user.len == 0) ||
+	    check->settled || !has_password || is_enough ||
 	    check->target_name.len > 0)
 		judge(check);
 	else
@@ -640,21 +642,49 @@ static void verified(struct check *check)
 				   backend_answered);
 }
 
+static void keys_settled(struct login_request *request)
+{
+	judge(check_of(request));
+}
+
+/* A migrated user gets in by the stored keys, once they are up to date. */
+static void old_login_accepted(struct check *check)
+{
+	login_backend_drop(&check->foreign.backend);
+	check->settled = true;
+	if (check->keys_match)
+		login_foreign_settle(&check->foreign, true, keys_settled);
+	else
+		login_foreign_record(&check->foreign,
+				     check->credentials.password, verify_again);
+}
+
 /* A session by command has other mailboxes while this backend is down. */
 static void backend_answered(struct login_request *request)
 {
 	struct check *check = check_of(request);
+	const struct login_route *route = &check->foreign.route;
+	bool migrated = route->old_user.len > 0;
 	enum err err = check->foreign.err;
 
+	if (migrated && !err) {
+		old_login_accepted(check);
+		return;
+	}
 	if (err != ERR_UNAVAILABLE) {
 		check->right = !err;
 		check->by_backend = !err;
-	} else if (!check->keys_match ||
-		   check->foreign.route.way != LOGIN_WAY_BY_COMMAND) {
+	} else if (!migrated &&
+		   (!check->keys_match || route->way != LOGIN_WAY_BY_COMMAND)) {
 		login_request_end(request, err);
 		return;
 	}
-	judge(check);
+	/* A user may be barred from the other protocols alone. */
+	if (err == ERR_AUTH && check->keys_match && route->learned &&
+	    (migrated || request->login->protocol == BACKEND_IMAP))
+		login_foreign_settle(&check->foreign, false, keys_settled);
+	else
+		judge(check);
 }
 
 /* ---- JUDGE ---- */

@@ -10,10 +10,14 @@
 #include "cluster/directory/directory_command.h"
 #include "io/pool.h"
 #include "node/core/node.h"
+#include "server/conn/server.h"
 #include "server/outbound/imap_dial.h"
 
 /* How often a dial checks whether its client or the node is gone. */
 #define WATCH_MS 250
+
+/* For a migrated user. Dovecot delays a refusal by up to 17 seconds. */
+#define OLD_LOGIN_MS 20000
 
 static struct server_link *link_of(const struct login_foreign *foreign)
 {
@@ -65,6 +69,7 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 		foreign->backend = login_backend_new(
 			result->stream, foreign->route.backend.name,
 			result->capabilities);
+		backend_view_copy(&foreign->backend->view, result->view);
 	} else if (refused && foreign->own_password) {
 		foreign->err = ERR_AUTH;
 	} else {
@@ -116,13 +121,16 @@ void login_foreign_dial(struct login_foreign *foreign, struct slice password,
 	static const struct io_stream_ops until_dialed = { 0 };
 	struct server_loop *loop = foreign->request->loop;
 	const struct client *client = &link_of(foreign)->client;
-	const struct imap_dial_options options = {
+	struct imap_dial_options options = {
 		.backend = &foreign->route.backend,
 		.protocol = foreign->request->login->protocol,
 		.login = password.len ? IMAP_DIAL_PASSWORD
 				      : IMAP_DIAL_PROXY_USER,
+		.proofs = loop->node->server->proofs,
 		.user = foreign->route.user,
 		.password = password,
+		.reads_view = foreign->route.way == LOGIN_WAY_RELAY &&
+			      foreign->request->login->role == LOGIN_ROLE_USER,
 		.client = &client->addr,
 		.session_id = client->id,
 		.ttl = next_ttl(client),
@@ -133,6 +141,11 @@ void login_foreign_dial(struct login_foreign *foreign, struct slice password,
 		.owner = foreign,
 	};
 
+	if (foreign->route.old_user.len > 0) {
+		options.protocol = BACKEND_IMAP;
+		options.user = foreign->route.old_user;
+		options.timeout_ms = (uint32_t)TUNED(dial_ms, OLD_LOGIN_MS);
+	}
 	login_backend_drop(&foreign->backend);
 	foreign->request->next = next;
 	foreign->own_password = password.len > 0;
@@ -168,6 +181,7 @@ static void record_end(struct login_foreign *foreign, enum err err)
 {
 	struct log_event event;
 
+	foreign->settles = 0;
 	secret_wipe(&foreign->keys, sizeof(foreign->keys));
 	/* STALE and EXISTS: another login was faster. */
 	if (err != ERR_STALE && err != ERR_EXISTS &&
@@ -204,7 +218,9 @@ static enum err encode_learn(const struct login_foreign *foreign,
 	};
 
 	set.keys.version = route->key_version;
-	if (route->home != DIRECTORY_HOME_LOCATED) {
+	if (route->old_user.len > 0) {
+		set.fields |= DIRECTORY_ACCOUNT_OLD_LOGIN;
+	} else if (route->home != DIRECTORY_HOME_LOCATED) {
 		set.fields |= DIRECTORY_ACCOUNT_BACKEND;
 		set.account.backend = route->backend.name;
 	}
@@ -241,6 +257,26 @@ static void propose(struct task *task)
 		replica_propose(node_directory(loop->node), proposal, proposed);
 }
 
+static void propose_verdict(struct login_foreign *foreign)
+{
+	const struct directory_account_set set = {
+		.fields = foreign->settles,
+		.account.user = foreign->route.user,
+		.keys.version = foreign->route.key_version,
+	};
+	struct server_loop *loop = foreign->request->loop;
+	struct proposal *proposal = &foreign->proposal;
+
+	proposal_init(proposal, loop->executor, foreign);
+	proposal->kind = DIRECTORY_ACCOUNT_SET;
+	proposal->version = 1;
+	proposal->err = directory_account_set_encode(&set, &proposal->body);
+	if (proposal->err)
+		proposed(proposal);
+	else
+		replica_propose(node_directory(loop->node), proposal, proposed);
+}
+
 /* On a worker. SASLprep refuses some passwords that a backend accepts. */
 static void make_keys(struct task *task)
 {
@@ -261,6 +297,8 @@ static void majority_known(struct read_index *read)
 
 	if (read->err)
 		record_end(foreign, ERR_UNAVAILABLE);
+	else if (foreign->settles)
+		propose_verdict(foreign);
 	else if (foreign->password.len == 0)
 		propose(&foreign->task);
 	else
@@ -281,4 +319,12 @@ void login_foreign_record(struct login_foreign *foreign, struct slice password,
 	};
 	replica_read_index(node_directory(request->loop->node), &request->read,
 			   majority_known);
+}
+
+void login_foreign_settle(struct login_foreign *foreign, bool accepted,
+			  login_step *next)
+{
+	foreign->settles = accepted ? DIRECTORY_ACCOUNT_OLD_LOGIN
+				    : DIRECTORY_ACCOUNT_LEARN;
+	login_foreign_record(foreign, SLICE_NONE, next);
 }

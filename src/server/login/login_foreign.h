@@ -29,6 +29,7 @@ struct login_foreign {
 	struct imap_dial *dial;
 	struct list link; /* in loop->dials */
 	bool own_password;
+	uint8_t settles; /* enum directory_account_field; 0: it records */
 	struct task task;
 	struct timer timer;
 	struct slice password;
@@ -52,6 +53,13 @@ void login_foreign_dial(struct login_foreign *foreign, struct slice password,
  * The password is borrowed. A failure is only logged: read the route again.
  */
 void login_foreign_record(struct login_foreign *foreign, struct slice password,
+			  login_step *next);
+
+/*
+ * After the backend's verdict on the learned keys. If it has `accepted` their
+ * password, it need not judge a migrated user again. Otherwise they are erased.
+ */
+void login_foreign_settle(struct login_foreign *foreign, bool accepted,
 			  login_step *next);
 
 #endif

@@ -71,6 +71,25 @@ static void read_record(const struct node *node, struct store_txn *txn,
 		account.learned != 0 && account.learned == row.keys.version;
 }
 
+/* LDAP and PAM replace a learned password at the switch. */
+static void find_old_login(const struct node *node, struct store_txn *txn,
+			   struct slice user, struct login_route *route)
+{
+	struct directory_account account;
+	struct directory_user row;
+
+	directory_account_get(txn, user, &account);
+	if (account.old_login.backend.len > 0 &&
+	    !login_settings_are_external(node->settings) &&
+	    directory_user_find(txn, user, &row) &&
+	    account.learned == row.keys.version &&
+	    directory_backend_find(txn, account.old_login.backend,
+				   &route->backend) &&
+	    slice_eq(route->backend.imap, account.old_login.address))
+		route->old_user =
+			arena_slice(&route->arena, account.old_login.user);
+}
+
 void login_route_find(const struct node *node, struct store_txn *txn,
 		      struct slice typed, struct login_route *route)
 {
@@ -82,7 +101,9 @@ void login_route_find(const struct node *node, struct store_txn *txn,
 						&user, &found.backend);
 		found.way = login_way_of(found.home, &found.backend);
 	}
-	if (found.way != LOGIN_WAY_LOCAL) {
+	if (found.home == DIRECTORY_HOME_LOCAL)
+		find_old_login(node, txn, buf_slice(&user), &found);
+	if (found.way != LOGIN_WAY_LOCAL || found.old_user.len > 0) {
 		directory_backend_keep(&found.backend, &found.arena);
 		found.user = arena_slice(&found.arena, buf_slice(&user));
 		read_record(node, txn, &found);

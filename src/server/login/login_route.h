@@ -21,7 +21,9 @@ enum login_way {
 /* Zeroed: local. The slices are in `arena`. */
 struct login_route {
 	enum login_way way;
-	/* The rest is set unless the way is LOCAL. */
+	/* LOCAL: the name by which `backend` still judges the password. */
+	struct slice old_user;
+	/* The rest is set with `old_user`, or if the way is not LOCAL. */
 	enum directory_home home;
 	struct directory_backend backend;
 	struct slice user; /* as stored, or else as typed */

@@ -13,6 +13,7 @@
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "pop3/listing.h"
+#include "server/conn/server.h"
 #include "server/managesieve/script_check.h"
 #include "server/migrate/message_list.h"
 #include "server/outbound/imap_dial.h"
@@ -25,6 +26,7 @@ struct extras {
 	struct arena arena;
 	struct finding_set findings;
 	const char *failure;
+	bool unavailable;
 	bool stopped;
 	struct task task;
 
@@ -90,6 +92,11 @@ static void fail(struct extras *extras, const char *why)
 const char *extras_failure(const struct extras *extras)
 {
 	return extras->failure;
+}
+
+bool extras_were_unavailable(const struct extras *extras)
+{
+	return extras->unavailable;
 }
 
 uint64_t extras_report(const struct extras *extras, pull_finding *finding,
@@ -327,6 +334,7 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 
 	extras->dial = NULL;
 	if (result->err) {
+		extras->unavailable |= result->err == ERR_UNAVAILABLE;
 		fail(extras, result->why);
 		task_post(home_of(extras), &extras->task, connect_next);
 		return;
@@ -342,7 +350,11 @@ static bool dial(struct extras *extras, enum backend_protocol protocol)
 	const struct imap_dial_options options = {
 		.backend = extras->request.backend,
 		.protocol = protocol,
-		.login = IMAP_DIAL_PROXY_USER,
+		.login = extras->request.password.len > 0
+				 ? IMAP_DIAL_PASSWORD
+				 : IMAP_DIAL_PROXY_USER,
+		.proofs = extras->node->server->proofs,
+		.password = extras->request.password,
 		.user = extras->request.owner.name,
 		.done = dialed,
 		.ops = &stream_ops,

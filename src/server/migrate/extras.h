@@ -18,6 +18,7 @@ struct node;
 struct extras_request {
 	const struct directory_backend *backend;
 	struct script_owner owner;
+	struct slice password;   /* the owner's; empty: use the proxy user */
 	const struct pull *pull; /* between passes; NULL after the switch */
 	bool dry_run;
 	void (*done)(void *arg); /* once, from a later turn */
@@ -42,6 +43,9 @@ void extras_stop(struct extras *extras);
  * findings.
  */
 const char *extras_failure(const struct extras *extras);
+
+/* After `done`: a service was down or busy, which is no loss to accept. */
+bool extras_were_unavailable(const struct extras *extras);
 
 /* After `done`. Returns the number of losses. `finding` may be NULL. */
 uint64_t extras_report(const struct extras *extras, pull_finding *finding,

@@ -2,10 +2,15 @@
 
 src_server_libserver_a_SOURCES += $(migrate_core) \
 	src/server/migrate/extras.c src/server/migrate/extras.h \
+	src/server/migrate/left_behind.c src/server/migrate/left_behind.h \
+	src/server/migrate/old_account.c src/server/migrate/old_account.h \
 	src/server/migrate/migrator.c src/server/migrate/migrator.h \
 	src/server/migrate/migrator_directory.c \
 	src/server/migrate/migrator_impl.h \
 	src/server/migrate/migrator_link.c \
+	src/server/migrate/migrator_claim.c \
+	src/server/migrate/migrator_login.c \
+	src/server/migrate/migrator_report.c \
 	src/server/migrate/migrator_metadata.c \
 	src/server/migrate/migrator_store.c
 
@@ -18,8 +23,11 @@ migrate_core = \
 	src/server/migrate/pull_folder.c \
 	src/server/migrate/pull_impl.h \
 	src/server/migrate/pull_metadata.c \
+	src/server/migrate/pull_omit.c \
 	src/server/migrate/pull_report.c \
+	src/server/migrate/pull_sample.c \
 	src/server/migrate/pull_seen.c \
 	src/server/migrate/pull_survey.c \
+	src/server/migrate/pull_views.c \
 	src/server/migrate/source_acl.c src/server/migrate/source_acl.h \
 	src/server/migrate/source_names.c src/server/migrate/source_names.h

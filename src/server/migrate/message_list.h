@@ -33,6 +33,7 @@ struct listed_message {
 	bool dirty : 1;
 	bool lacks_keywords : 1; /* it has some that cannot be stored */
 	bool lacks_date : 1;
+	bool sample : 1; /* it is stored, and is to be fetched once more */
 	uint64_t modseq;
 	struct mailgroup_keyword_bits keywords; /* of its keyword_table */
 };

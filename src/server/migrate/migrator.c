@@ -12,7 +12,6 @@
 #include "server/migrate/migrator.h"
 
 #include "base/fault.h"
-#include "base/log_event.h"
 #include "base/mem.h"
 #include "server/foreign/gate.h"
 #include "server/migrate/migrator_impl.h"
@@ -26,6 +25,7 @@
 #define HOLDS_MAX 3
 #define LOSSES_MAX 5 /* of the connection, without progress in between */
 #define RESTARTS_MAX 5
+#define REFUSALS_MAX 8 /* by a busy server; each adds to the pause */
 #define PAUSE_MS TUNED(migrate_pause_ms, 2000) /* before each of these */
 
 /*
@@ -35,7 +35,10 @@
 #define HOLD_MIN_MS TUNED(migrate_hold_ms, 10000)
 #define HOLD_MAX_MS 45000
 
-#define HELD_READERS_MAX 10 /* more are read before the hold */
+/* More readers are timed before the hold, and read again if that is short. */
+#define HELD_READERS_MAX 10
+#define HELD_READERS_MS 15000
+
 #define PROGRESS_MS 500
 
 #define NOT_ALL_COPIED                                                   \
@@ -52,6 +55,7 @@ static void begin(struct migrator *migrator);
 static void begin_pass(struct migrator *migrator);
 static void judge_pass(struct migrator *migrator);
 static void hold(struct migrator *migrator);
+static void hold_failed(struct migrator *migrator, const char *why);
 static void next_reader(struct migrator *migrator);
 static void copy_extras(struct migrator *migrator);
 static void switch_over(struct migrator *migrator);
@@ -108,7 +112,7 @@ bool migrator_resumes(struct migrator *migrator)
 	return migrator->next == NULL;
 }
 
-static void end(struct migrator *migrator, enum migrator_outcome outcome)
+void migrator_end(struct migrator *migrator, enum migrator_outcome outcome)
 {
 	migrator->ending = true;
 	migrator->awaits_writer = false;
@@ -116,6 +120,8 @@ static void end(struct migrator *migrator, enum migrator_outcome outcome)
 	if (migrator->extras)
 		extras_stop(migrator->extras);
 	comparison_stop(migrator->comparison);
+	migrator_claim_cancel(migrator);
+	authzid_check_cancel(&migrator->login.check);
 	migrator_disconnect(migrator);
 	go(migrator, release, 0);
 }
@@ -133,7 +139,7 @@ void migrator_fail(struct migrator *migrator, enum err err, const char *format,
 	buf_vprintf(&migrator->why, format, args);
 	va_end(args);
 	migrator->result.err = err;
-	end(migrator, MIGRATOR_FAILED);
+	migrator_end(migrator, MIGRATOR_FAILED);
 }
 
 void migrator_stop(struct migrator *migrator, const char *why)
@@ -173,6 +179,29 @@ void migrator_store_failed(struct migrator *migrator, enum err err,
 	}
 }
 
+static void recopy(struct migrator *migrator)
+{
+	uint64_t mailbox = adopt_writer_progress(migrator->writer).mailbox;
+
+	pull_disconnected(migrator->pull);
+	migrator_new_writer(migrator);
+	if (pull_copy_differs(migrator->pull, mailbox))
+		connect_source(migrator);
+	else
+		migrator_fail(migrator, ERR_CANNOT,
+			      "the old server keeps changing the bytes of its "
+			      "messages");
+}
+
+void migrator_recopy(struct migrator *migrator)
+{
+	if (migrator->ending || migrator->next == restart)
+		return;
+	migrator_disconnect(migrator);
+	migrator->awaits_writer = false;
+	go(migrator, recopy, 0);
+}
+
 /* ---- locate ---- */
 
 /* After the switch, it is too late to copy scripts and UIDLs. */
@@ -190,6 +219,12 @@ static bool may_start(struct migrator *migrator)
 		      "service that it lacks",
 		      SLICE_FMT(migrator->backend.name), options);
 	return false;
+}
+
+void migrator_located(struct migrator *migrator)
+{
+	if (may_start(migrator))
+		connect_source(migrator);
 }
 
 static void directory_is_current(struct read_index *read)
@@ -214,17 +249,12 @@ static void directory_is_current(struct read_index *read)
 		buf_fini(&why);
 		return;
 	}
-	if (err == ERR_EXISTS && migrator->user.len > 0 &&
-	    migrator->request.from.len > 0)
-		migrator_note(migrator, SLICE_NONE,
-			      "nothing is copied; for a user made by `user "
-			      "add`, first run `murderctl user set --backend`");
 	if (err == ERR_EXISTS)
-		end(migrator, MIGRATOR_ALREADY_LOCAL);
+		migrator_claim(migrator);
 	else if (err)
 		migrator_fail(migrator, err, "%s", buf_cstr(&why));
-	else if (may_start(migrator))
-		connect_source(migrator);
+	else
+		migrator_located(migrator);
 	buf_fini(&why);
 }
 
@@ -395,7 +425,7 @@ static void begun(struct adopt_op *op)
 		migrator->busy = false;
 		migrator->switch_unknown = false;
 		migrator->hold = 0;
-		end(migrator, MIGRATOR_SWITCHED);
+		migrator_end(migrator, MIGRATOR_SWITCHED);
 		return;
 	}
 	if (op->err == ERR_NONE) {
@@ -421,6 +451,10 @@ static void begin(struct migrator *migrator)
 		.from = migrator->backend.name,
 	};
 
+	if (migrator->claim.assigns) {
+		migrator_assign(migrator, begin);
+		return;
+	}
 	migrator->busy = true;
 	adopt_begin(&migrator->op, &command, begun);
 }
@@ -440,11 +474,41 @@ static void begin_pass(struct migrator *migrator)
 	migrator_pump(migrator);
 }
 
+static void end_busy_hold(struct migrator *migrator)
+{
+	hold_failed(migrator, "the old server is too busy; try again later");
+}
+
+/* A temporary refusal says nothing about the mail, so it is never a loss. */
+static void wait_for_server(struct migrator *migrator, const char *why)
+{
+	uint64_t copied = pull_counts(migrator->pull)->copied;
+
+	if (copied != migrator->copied_at_refusal)
+		migrator->refusals = 0;
+	migrator->copied_at_refusal = copied;
+	if (++migrator->refusals > REFUSALS_MAX) {
+		migrator_fail(migrator, ERR_UNAVAILABLE,
+			      "%.*s: %s; try again later",
+			      SLICE_FMT(migrator->backend.name), why);
+		return;
+	}
+	migrator_disconnect(migrator);
+	adopt_writer_flush(migrator->writer);
+	migrator->awaits_writer = true;
+	if (migrator->hold != 0)
+		go(migrator, end_busy_hold, 0);
+	else
+		go(migrator, connect_source, PAUSE_MS * migrator->refusals);
+}
+
 void migrator_pass_done(struct migrator *migrator, const char *error)
 {
 	if (migrator->ending || migrator->next)
 		return;
-	if (error) {
+	if (error && pull_was_put_off(migrator->pull)) {
+		wait_for_server(migrator, error);
+	} else if (error) {
 		migrator_fail(migrator, ERR_CANNOT, "%.*s: %s",
 			      SLICE_FMT(migrator->backend.name), error);
 	} else if (migrator->reading) {
@@ -581,7 +645,7 @@ static void judge_pass(struct migrator *migrator)
 		 migrator->readers_done < migrator->reader_count)
 		next_reader(migrator);
 	else
-		hold(migrator);
+		migrator_prepare_logins(migrator, hold);
 }
 
 /* ---- HOLD ---- */
@@ -618,17 +682,26 @@ static void held(struct adopt_op *op)
 
 static void hold(struct migrator *migrator)
 {
-	uint64_t ms = (HOLD_MIN_MS + 4 * migrator->pass_ms) * ++migrator->holds;
+	bool rereads = migrator->readers_ms <= HELD_READERS_MS;
+	uint64_t ms = (HOLD_MIN_MS + 4 * migrator->pass_ms +
+		       (rereads ? 2 * migrator->readers_ms : 0)) *
+		      ++migrator->holds;
 	const struct directory_migration_hold command = {
 		.top = migrator->top,
 		.token = migrator->begun.token,
 		.ms = ms < HOLD_MAX_MS ? (uint32_t)ms : HOLD_MAX_MS,
 	};
 
-	if (migrator->reader_count <= HELD_READERS_MAX) {
-		migrator->readers_done = 0;
-		migrator->readers_failed = 0;
-	}
+	if (rereads)
+		migrator->readers = NULL; /* the last pass may find more */
+	else
+		migrator_finding(
+			migrator, FINDING_SEEN, PULL_NOTE, SLICE_NONE,
+			"its %zu readers take too long to read during the "
+			"hold; changes of their \\Seen flags in the last %llu "
+			"seconds are not copied",
+			migrator->reader_count,
+			(unsigned long long)migrator->readers_ms / 1000 + 1);
 	migrator->held_passes = 0;
 	migrator->held_since_ms = now_ms(migrator);
 	migrator->hold_ms = command.ms;
@@ -646,6 +719,9 @@ static void next_reader(struct migrator *migrator)
 	} else if (migrator->hold != 0) {
 		copy_extras(migrator);
 	} else {
+		migrator->readers_ms = now_ms(migrator) -
+				       migrator->pass_began_ms -
+				       migrator->pass_ms;
 		begin_pass(migrator);
 	}
 }
@@ -670,7 +746,7 @@ static void complete(struct migrator *migrator)
 {
 	if (migrator->request.dry_run) {
 		if (may_switch(migrator))
-			end(migrator, MIGRATOR_WOULD_SWITCH);
+			migrator_end(migrator, MIGRATOR_WOULD_SWITCH);
 	} else if (comparison_copy_quota(migrator->comparison, quota_copied)) {
 		migrator->busy = true;
 	} else {
@@ -682,11 +758,17 @@ static void complete(struct migrator *migrator)
 static void extras_copied(void *arg)
 {
 	struct migrator *migrator = arg;
+	bool unavailable = extras_were_unavailable(migrator->extras);
 
 	if (!migrator_resumes(migrator))
 		return;
-	if (migrator->request.accept_loss ||
-	    extras_report(migrator->extras, NULL, NULL) == 0)
+	if (unavailable && migrator->hold != 0)
+		hold_failed(
+			migrator,
+			"ManageSieve or POP3 is unavailable; try again later, "
+			"or run `murderctl backend set` with `none` for it");
+	else if ((migrator->request.accept_loss && !unavailable) ||
+		 extras_report(migrator->extras, NULL, NULL) == 0)
 		complete(migrator);
 	else if (extras_failure(migrator->extras) && migrator->hold != 0)
 		hold_failed(migrator, NOT_ALL_COPIED);
@@ -699,6 +781,7 @@ static void copy_extras(struct migrator *migrator)
 	const struct extras_request request = {
 		.backend = &migrator->backend,
 		.owner = { migrator->user, migrator->begun.user },
+		.password = migrator->request.password,
 		.pull = migrator->pull,
 		.dry_run = migrator->request.dry_run,
 		.done = extras_copied,
@@ -736,7 +819,7 @@ static void switched(struct adopt_op *op)
 				      "theirs was used here before; clients "
 				      "download them again",
 				      op->directory.renewed);
-		end(migrator, MIGRATOR_SWITCHED);
+		migrator_end(migrator, MIGRATOR_SWITCHED);
 	} else if (!migrator_resumes(migrator)) {
 		return;
 	} else if (op->err == ERR_EXPIRED) {
@@ -780,57 +863,13 @@ static void release(struct migrator *migrator)
 		go(migrator, finish, 0);
 }
 
-static void report(struct migrator *migrator)
-{
-	struct store_txn *txn;
-
-	migrator->result.totals = pull_report(
-		migrator->pull, migrator->events->finding, migrator->owner);
-	migrator->result.totals.losses +=
-		comparison_report(migrator->comparison,
-				  migrator->events->finding, migrator->owner);
-	if (migrator->extras)
-		migrator->result.totals.losses += extras_report(
-			migrator->extras, migrator->events->finding,
-			migrator->owner);
-	if (migrator_read(migrator, &txn)) {
-		migrator_report_directory(migrator, txn);
-		(void)migrator_read_end(migrator, &txn);
-	}
-	if (migrator->too_many_readers)
-		migrator_note(migrator, SLICE_NONE,
-			      "\\Seen flags are copied for only %d readers",
-			      MIGRATOR_READERS_MAX);
-	if (migrator->readers_failed > 0)
-		migrator_note(migrator, SLICE_NONE,
-			      "the \\Seen flags of %zu other readers are not "
-			      "copied; the first is %s",
-			      migrator->readers_failed,
-			      buf_cstr(&migrator->reader_failure));
-}
-
-static void log_switch(const struct migrator_result *result)
-{
-	struct log_event event;
-
-	log_event_begin(&event, "migrated");
-	log_event_text(&event, "name", result->name);
-	log_event_text(&event, "from", result->backend);
-	log_event_number(&event, "folders", result->totals.folders);
-	log_event_number(&event, "messages", result->totals.messages);
-	log_event_number(&event, "bytes", result->totals.bytes);
-	log_event_number(&event, "losses", result->totals.losses);
-	log_event_number(&event, "held_ms", result->held_ms);
-	log_event_write(&event, LOG_LEVEL_INFO);
-}
-
 static void finish(struct migrator *migrator)
 {
 	struct timers *timers = io_loop_timers(migrator->node->main);
 	struct migrator_result *result = &migrator->result;
 
 	if (migrator->settled)
-		report(migrator);
+		migrator_report(migrator);
 	result->totals.losses +=
 		finding_set_report(&migrator->findings,
 				   migrator->events->finding, migrator->owner);
@@ -842,7 +881,7 @@ static void finish(struct migrator *migrator)
 					      : migrator->request.name;
 	result->backend = migrator->backend.name;
 	if (result->outcome == MIGRATOR_SWITCHED)
-		log_switch(result);
+		migrator_log_switch(result);
 	timer_stop(timers, &migrator->timer);
 	timer_stop(timers, &migrator->progress_timer);
 	migrator->events->done(migrator->owner, result);
@@ -895,6 +934,8 @@ struct migrator *migrator_start(struct node *node,
 	migrator->request.name = arena_slice(arena, request->name);
 	migrator->request.from = arena_slice(arena, request->from);
 	migrator->request.reader = arena_slice(arena, request->reader);
+	migrator->request.password = arena_slice(arena, request->password);
+	migrator->request.exclude = arena_slice(arena, request->exclude);
 	adopt_op_init(&migrator->op, node, io_loop_executor(node->main),
 		      migrator);
 	timer_init(&migrator->timer, timer_fired);

@@ -13,8 +13,11 @@ struct node;
 struct migrator_request {
 	struct slice name; /* a user as typed, or the root of a shared tree */
 	bool shared;
-	struct slice from;   /* a backend; empty: wherever it lives */
-	struct slice reader; /* shared: read it as this user; may be empty */
+	struct slice from;     /* a backend; empty: wherever it lives */
+	struct slice reader;   /* shared: read it as this user; may be empty */
+	struct slice password; /* of the user or the reader; may be empty */
+	struct slice exclude;  /* as in struct pull_config */
+	bool merge;            /* mail that the user has here joins the copy */
 	bool dry_run;
 	bool accept_loss;  /* switch despite findings with PULL_LOSS */
 	bool accept_wider; /* the same, only for FINDING_WIDER */

@@ -237,20 +237,22 @@ enum err migrator_locate(struct migrator *migrator, struct store_txn *txn,
 	}
 	directory_backend_keep(&migrator->backend, &migrator->arena);
 	migrator->located = home == DIRECTORY_HOME_LOCATED;
-	if (migrator->backend.user.len > 0)
+	if (migrator->backend.user.len > 0 ||
+	    migrator->request.password.len > 0)
 		return migrator->located && migrator->request.shared
 			       ? check_reader(migrator, why)
 			       : ERR_NONE;
 	buf_printf(why,
 		   "the backend %.*s has no proxy user; give it one with "
-		   "`murderctl backend set --user`",
+		   "`murderctl backend set --user`, or give this user's "
+		   "password with --passwords",
 		   SLICE_FMT(migrator->backend.name));
 	return ERR_CANNOT;
 }
 
 /* ---- whether it may be switched ---- */
 
-/* Relayed users write to the old copy of a shared folder, past the gate. */
+/* Relayed users see only the old copy of a shared folder. */
 static enum err check_relayed(struct migrator *migrator, struct store_txn *txn,
 			      struct buf *why)
 {
@@ -324,7 +326,7 @@ enum err migrator_check_switch(struct migrator *migrator, struct store_txn *txn,
 	if (request->shared)
 		return migrator->located ? check_all_listed(migrator, txn, why)
 					 : check_relayed(migrator, txn, why);
-	if (request->no_password ||
+	if (request->no_password || request->password.len > 0 ||
 	    login_settings_are_external(migrator->node->settings) ||
 	    (directory_user_find(txn, migrator->user, &user) &&
 	     (user.keys.iterations > 0 || user.keys.hash.len > 0)))
@@ -431,11 +433,11 @@ static void report_sharing(void *arg, struct slice name, struct slice acl)
 				       &backend) == DIRECTORY_HOME_LOCAL ||
 		    slice_eq(buf_slice(&user), migrator->user))
 			continue;
-		migrator_finding(
-			migrator, FINDING_SHARING, PULL_NOTE, name,
-			"shared with %.*s; users who are still on the "
-			"old server see its old copy, so migrate them now",
-			SLICE_FMT(entry.identifier));
+		migrator_finding(migrator, FINDING_SHARING, PULL_NOTE, name,
+				 "shared with %.*s; users who are still on the "
+				 "old server can only read its old copy, so "
+				 "migrate them now",
+				 SLICE_FMT(entry.identifier));
 	}
 	buf_fini(&user);
 }
@@ -450,7 +452,8 @@ static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
 		enum source_dav dav = source_name_dav(mailbox.name);
 
 		if (mailbox.group != 0 ||
-		    pull_has_folder(migrator->pull, mailbox.name))
+		    pull_has_folder(migrator->pull, mailbox.name) ||
+		    pull_leaves_out(migrator->pull, mailbox.name))
 			continue;
 		if (dav == SOURCE_DAV_COLLECTION)
 			migrator_note(migrator, mailbox.name,

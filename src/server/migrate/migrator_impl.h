@@ -3,18 +3,23 @@
  *
  *   migrator.c            the steps, from the first look to the switch
  *   migrator_link.c       the connection to the old server
+ *   migrator_claim.c      users who live here, and have mail there
+ *   migrator_login.c      passwords, there and here
  *   migrator_store.c      the port of the pull core
  *   migrator_directory.c  questions to the directory
  */
 #ifndef SERVER_MIGRATE_MIGRATOR_IMPL_H
 #define SERVER_MIGRATE_MIGRATOR_IMPL_H
 
+#include "auth/keys.h"
 #include "cluster/directory/backends.h"
 #include "node/core/node.h"
 #include "node/jobs/adopt.h"
 #include "server/migrate/compare/comparison.h"
 #include "server/migrate/extras.h"
 #include "server/migrate/migrator.h"
+#include "server/migrate/old_account.h"
+#include "server/outbound/authzid_check.h"
 
 /* Other users whose \Seen flags are copied with one tree. */
 #define MIGRATOR_READERS_MAX 1000
@@ -49,6 +54,21 @@ struct migrator {
 	bool busy; /* with a read index, a proposal or a drain */
 	struct read_index read;
 	struct adopt_op op;
+	migrator_step *then; /* after the steps of another file */
+
+	struct {
+		struct old_account *check;
+		bool adopted; /* as of directory_tree_is_adopted */
+		bool assigns; /* the user is still recorded as local */
+	} claim;
+
+	struct {
+		struct task task;
+		struct auth_keys keys;
+		uint32_t key_version;
+		struct authzid_check *check;
+		size_t proven; /* protocols */
+	} login;
 
 	struct directory_migration_result begun; /* token 0: not yet */
 	struct pull *pull;
@@ -64,6 +84,8 @@ struct migrator {
 	unsigned open_streams;    /* also those that are closing */
 	unsigned losses;          /* of the connection, without progress */
 	uint64_t progress_at_loss;
+	unsigned refusals; /* temporary ones, without a message in between */
+	uint64_t copied_at_refusal;
 	struct pull_counts reported;
 
 	unsigned passes;
@@ -82,7 +104,8 @@ struct migrator {
 	struct migrator_reader *readers; /* NULL: not looked for yet */
 	size_t reader_count;
 	size_t readers_done;
-	bool reading; /* the connection is a reader's */
+	uint64_t readers_ms; /* that reading them has taken before the hold */
+	bool reading;        /* the connection is a reader's */
 	bool too_many_readers;
 	size_t readers_failed;
 	struct buf reader_failure; /* the first one */
@@ -102,6 +125,15 @@ struct migrator {
 /* Ends the migration in a later turn. The first failure is reported. */
 void migrator_fail(struct migrator *migrator, enum err err, const char *format,
 		   ...) printf_like(3, 4);
+
+/* Ends it in a later turn. */
+void migrator_end(struct migrator *migrator, enum migrator_outcome outcome);
+
+/* `backend` has the tree: starts to copy it. */
+void migrator_located(struct migrator *migrator);
+
+/* The writer has refused a sample: copies that folder again. */
+void migrator_recopy(struct migrator *migrator);
 
 /* A proposal or the writer has failed. It may be worth another try. */
 void migrator_store_failed(struct migrator *migrator, enum err err,
@@ -139,7 +171,35 @@ struct slice migrator_capabilities(const struct migrator *migrator);
 /* Sends the core's output, and reads on if the input was paused. */
 void migrator_pump(struct migrator *migrator);
 
+/* ---- migrator_report.c ---- */
+
+/* Sends the findings of the last pass, and sets the totals of the result. */
+void migrator_report(struct migrator *migrator);
+
+void migrator_log_switch(const struct migrator_result *result);
+
+/* ---- migrator_claim.c ---- */
+
+/* The tree lives here. Ends the migration, or calls migrator_located. */
+void migrator_claim(struct migrator *migrator);
+void migrator_claim_cancel(struct migrator *migrator);
+
+/* Assigns the user to `backend`. */
+void migrator_assign(struct migrator *migrator, migrator_step *then);
+
+/* ---- migrator_login.c ---- */
+
+/* A login for `user`. The caller adds `done`, `ops` and `owner`. */
+struct imap_dial_options migrator_dial_options(const struct migrator *migrator,
+					       struct slice user);
+
+/* Does what need not keep the user waiting during a hold. */
+void migrator_prepare_logins(struct migrator *migrator, migrator_step *then);
+
 /* ---- migrator_store.c ---- */
+
+/* Replaces a writer that has failed, or makes the first. */
+void migrator_new_writer(struct migrator *migrator);
 
 /* Makes the core and the writer. */
 void migrator_open_store(struct migrator *migrator);

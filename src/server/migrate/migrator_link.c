@@ -121,16 +121,12 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 void migrator_connect(struct migrator *migrator, struct slice user)
 {
 	struct source_link *link = mem_zalloc(1, sizeof(*link));
-	const struct imap_dial_options options = {
-		.backend = &migrator->backend,
-		.login = IMAP_DIAL_PROXY_USER,
-		.user = user,
-		.cluster = migrator->node->identity.cluster,
-		.done = dialled,
-		.ops = &stream_ops,
-		.owner = link,
-	};
+	struct imap_dial_options options =
+		migrator_dial_options(migrator, user);
 
+	options.done = dialled;
+	options.ops = &stream_ops;
+	options.owner = link;
 	migrator_disconnect(migrator);
 	if (migrator->pull)
 		pull_disconnected(migrator->pull);

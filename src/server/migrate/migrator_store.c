@@ -41,6 +41,8 @@ static void staged(struct adopt_op *op)
 {
 	struct migrator *migrator = op->owner;
 
+	if (op->err == ERR_EXISTS && migrator->request.merge)
+		op->err = ERR_NONE;
 	if (op->err != ERR_EXISTS && op->err != ERR_INVALID) {
 		stored(op);
 		return;
@@ -50,7 +52,7 @@ static void staged(struct adopt_op *op)
 		      buf_cstr(&migrator->staging),
 		      op->err == ERR_EXISTS
 			      ? "a mailbox of this name in this cluster has "
-				"messages; rename or delete it, or see "
+				"messages; keep both with --merge, or see "
 				"`murderctl user remove`"
 			      : "its name or ACL is not valid here");
 }
@@ -101,6 +103,10 @@ static void writer_moved(void *arg)
 	struct adopt_progress progress =
 		adopt_writer_progress(migrator->writer);
 
+	if (progress.err == ERR_EXISTS) {
+		migrator_recopy(migrator);
+		return;
+	}
 	if (progress.err) {
 		migrator_store_failed(migrator, progress.err,
 				      "cannot store messages");
@@ -184,6 +190,7 @@ void migrator_open_store(struct migrator *migrator)
 		.user = migrator->user,
 		.cyrus = migrator->located,
 		.all_domains = migrator->all_domains,
+		.exclude = migrator->request.exclude,
 		.dry_run = migrator->request.dry_run,
 		.accept_loss = migrator->request.accept_loss,
 		.copies_metadata =
@@ -210,6 +217,16 @@ void migrator_open_store(struct migrator *migrator)
 		.pass_done = pass_done,
 	};
 	migrator->pull = pull_new(&config, &migrator->port);
+	migrator_new_writer(migrator);
+}
+
+void migrator_new_writer(struct migrator *migrator)
+{
+	struct node *node = migrator->node;
+
+	if (migrator->writer)
+		adopt_writer_free(&migrator->writer);
+	migrator->marking = false;
 	migrator->writer =
 		adopt_writer_new(node, node->main, &node->server->uploads,
 				 writer_moved, migrator);

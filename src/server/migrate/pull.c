@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "base/unicode.h"
 #include "cluster/directory/user_lookup.h"
+#include "proxy/backend_view.h"
 #include "server/migrate/pull_impl.h"
 
 /* ---- folders ---- */
@@ -66,6 +67,8 @@ void pull_folder_forget_messages(struct pull *pull, struct folder *folder)
 	message_list_fini(&folder->messages);
 	keyword_table_fini(&folder->keywords);
 	folder->messages.tail_dirty = true;
+	folder->differs = false;
+	folder->estimated = false;
 	folder->merged = (struct folder_state){ 0 };
 	folder->compared = (struct folder_state){ 0 };
 }
@@ -82,6 +85,8 @@ void pull_folder_remove(struct pull *pull, struct folder *folder)
 	buf_fini(&folder->staged_acl);
 	buf_fini(&folder->why);
 	buf_fini(&folder->reader_raw);
+	buf_fini(&folder->same_as);
+	mem_free(folder->view.digests);
 	mem_free(folder);
 }
 
@@ -152,8 +157,8 @@ bool pull_can(const struct pull *pull, const char *capability)
 
 bool pull_is_cyrus(const struct pull *pull)
 {
-	return pull->config.cyrus || pull_can(pull, "NO_ATOMIC_RENAME") ||
-	       pull_can(pull, "DIGEST=SHA1");
+	return pull->config.cyrus ||
+	       backend_is_cyrus(buf_slice(&pull->capabilities));
 }
 
 /* Cyrus and this program write the rights in another order. */
@@ -187,17 +192,7 @@ void pull_add_string(struct pull *pull, struct slice text)
 		buf_add_slice(&pull->out, text);
 		return;
 	}
-	buf_add_octet(&pull->out, '"');
-	for (size_t i = 0; i < text.len; i++) {
-		uint8_t byte = text.data[i];
-
-		if (byte == '"' || byte == '\\')
-			buf_add_octet(&pull->out, '\\');
-		if (byte == '\r' || byte == '\n' || byte == '\0')
-			byte = '\x7f';
-		buf_add_octet(&pull->out, byte);
-	}
-	buf_add_octet(&pull->out, '"');
+	source_name_quote(text, &pull->out);
 }
 
 void pull_send(struct pull *pull, const char *last_words)
@@ -314,9 +309,45 @@ static void keep_text(struct pull *pull, const struct imap_response *response)
 	buf_add_slice(&pull->text, slice_first(response->text, PULL_TEXT_MAX));
 }
 
+/* RFC 5530. An untagged INUSE only says that the server waits for a lock. */
+static bool is_temporary(const struct imap_response *response)
+{
+	if (!response->has_status || response->status == IMAP_OK)
+		return false;
+	if (response->kind == IMAP_RESPONSE_UNTAGGED &&
+	    response->status != IMAP_BYE)
+		return imap_response_has_code(response, "UNAVAILABLE");
+	return imap_response_has_code(response, "UNAVAILABLE") ||
+	       imap_response_has_code(response, "INUSE") ||
+	       imap_response_has_code(response, "LIMIT") ||
+	       imap_response_has_code(response, "THROTTLED");
+}
+
+static void put_off(struct pull *pull, const struct imap_response *response)
+{
+	struct buf where = { 0 };
+
+	keep_text(pull, response);
+	pull_explain_loss(pull, &where);
+	pull->put_off = true;
+	pull->ever_put_off = true;
+	pull_fail(pull, "the server is temporarily unavailable%s",
+		  buf_cstr(&where));
+	buf_fini(&where);
+}
+
+bool pull_was_put_off(const struct pull *pull)
+{
+	return pull->put_off;
+}
+
 static void take_response(struct pull *pull,
 			  const struct imap_response *response)
 {
+	if (pull->pending > 0 && !pull->writing && is_temporary(response)) {
+		put_off(pull, response);
+		return;
+	}
 	if (response->kind == IMAP_RESPONSE_UNTAGGED) {
 		if (response->has_status && response->status == IMAP_BYE)
 			keep_text(pull, response);
@@ -356,6 +387,7 @@ size_t pull_feed(struct pull *pull, struct slice in)
 			break;
 		case IMAP_READ_DATA:
 			pull_literal_data(pull, pull->reader.data);
+			pull_header_data(pull, pull->reader.data);
 			break;
 		case IMAP_READ_TOO_LONG:
 			pull_fail(pull, "a response is longer than %zu bytes",
@@ -414,6 +446,8 @@ void pull_disconnected(struct pull *pull)
 	message_list_fini(&pull->rows);
 	buf_clear(&pull->out);
 	pull->pending = 0;
+	pull->broken = pull->broken && !pull->put_off;
+	pull->put_off = false;
 	pull->oversize = false;
 	pull->greeted = false;
 	pull->qresync = false;
@@ -447,6 +481,7 @@ void pull_free(struct pull **pullp)
 	buf_fini(&pull->capabilities);
 	buf_fini(&pull->collections);
 	buf_fini(&pull->entries);
+	buf_fini(&pull->header);
 	buf_fini(&pull->out);
 	buf_fini(&pull->text);
 	mem_free(pull);

@@ -29,10 +29,12 @@ struct message_list;
 struct pull_config {
 	struct slice top;  /* `user.john`, `news` */
 	struct slice user; /* as whom it is logged in; empty: the proxy user */
-	bool cyrus;        /* a backend of a Cyrus murder */
+	struct slice exclude; /* patterns of LIST in UTF-8, each ended by LF */
+	bool cyrus;           /* a backend of a Cyrus murder */
 	bool all_domains;  /* it lists other domains' folders as NAME@DOMAIN */
 	bool dry_run;      /* only the port's `pass_done` and `known_acl` run */
 	bool accept_loss;  /* unreadable folders are left out */
+	bool only_surveys; /* a pass ends when pull_leaves_out is known */
 	bool copies_metadata;
 	uint64_t message_max;
 	struct namespace_view view; /* of clients here, to report new names */
@@ -124,6 +126,18 @@ void pull_begin_seen_pass(struct pull *pull, struct slice reader,
 void pull_stored(struct pull *pull, uint64_t mailbox,
 		 const struct mailgroup_adopt_result *mail);
 
+/*
+ * The error of `pass_done` is a temporary refusal, such as NO [UNAVAILABLE]. A
+ * pass on another connection may follow.
+ */
+bool pull_was_put_off(const struct pull *pull);
+
+/*
+ * After pull_disconnected: the staged mailbox has another body under a UID, so
+ * the next pass copies it again. False: that has happened too often.
+ */
+bool pull_copy_differs(struct pull *pull, uint64_t mailbox);
+
 struct pull_counts {
 	/* Of the current or last pass. */
 	uint64_t changes; /* 0: the copy equals the source */
@@ -160,6 +174,9 @@ struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
 
 /* Whether the old server has listed a mailbox with this internal name. */
 bool pull_has_folder(const struct pull *pull, struct slice name);
+
+/* Whether it is left out on purpose: excluded, a view, or a second name. */
+bool pull_leaves_out(const struct pull *pull, struct slice name);
 
 /* The old server's list of the top folder, with its UIDVALIDITY; or NULL. */
 const struct message_list *pull_top_messages(const struct pull *pull,

@@ -19,6 +19,11 @@ static struct listed_message *message_at(const struct pull *pull, size_t at)
 	return &pull->folder->messages.items[at];
 }
 
+static bool is_wanted(const struct listed_message *message)
+{
+	return message->state == MESSAGE_MISSING || message->sample;
+}
+
 /* ---- one message ---- */
 
 static void begin_message(struct pull *pull, uint64_t size)
@@ -62,6 +67,12 @@ static void store_message(struct pull *pull, struct listed_message *message,
 	message->state = MESSAGE_STORED;
 	message->stored_size = (uint32_t)pull->written;
 	message->lacks_date = !(items->items & IMAP_FETCHED_DATE);
+	if (message->sample) {
+		message->sample = false;
+		pull->folder->estimated |=
+			message->size != message->stored_size;
+		return;
+	}
 	pull->counts.copied++;
 	pull->counts.checked++;
 	pull->counts.progress++;
@@ -76,7 +87,9 @@ static void end_message(struct pull *pull, const struct imap_fetched *items)
 		begin_message(pull, items->quoted.len);
 		add_bytes(pull, items->quoted);
 	}
-	if (message && message->state == MESSAGE_MISSING &&
+	if (message &&
+	    (pull->writing ? is_wanted(message)
+			   : message->state == MESSAGE_MISSING) &&
 	    items->body != IMAP_BODY_NIL) {
 		if (pull->writing)
 			store_message(pull, message, items);
@@ -131,12 +144,16 @@ void pull_fetch_missing(struct pull *pull)
 	for (size_t i = 0; i < list->count; i++) {
 		struct listed_message *message = &list->items[i];
 
+		/* The size may be an estimate. */
 		if (message->state == MESSAGE_MISSING &&
 		    message->size != MESSAGE_SIZE_UNKNOWN &&
-		    message->size > pull->config.message_max)
+		    message->size / 2 > pull->config.message_max)
 			message->state = MESSAGE_TOO_LARGE;
 		pull->counts.checked += message->state != MESSAGE_MISSING;
 	}
+	if (pull->folder->needs_sample)
+		pull_choose_sample(pull->folder);
+	pull->folder->needs_sample = false;
 	pull->to = 0;
 	fetch_next(pull);
 }
@@ -162,6 +179,7 @@ static void ended_early(struct pull *pull)
 	struct listed_message *first = message_at(pull, pull->from);
 
 	pull->alone = pull->asked > 1;
+	first->sample = first->sample && pull->alone;
 	if (!pull->alone && first->state == MESSAGE_MISSING)
 		blame(pull, first);
 }
@@ -173,8 +191,7 @@ static void fetch_next(struct pull *pull)
 	struct uidset uids = { 0 };
 
 	pull->from = pull->to;
-	while (pull->from < count &&
-	       message_at(pull, pull->from)->state != MESSAGE_MISSING)
+	while (pull->from < count && !is_wanted(message_at(pull, pull->from)))
 		pull->from++;
 	if (pull->from == count) {
 		pull_compare_folder(pull);
@@ -187,7 +204,7 @@ static void fetch_next(struct pull *pull)
 		const struct listed_message *message =
 			message_at(pull, pull->to);
 
-		if (message->state != MESSAGE_MISSING)
+		if (!is_wanted(message))
 			continue;
 		uidset_add(&uids, message->uid, message->uid);
 		pull->asked++;
@@ -207,6 +224,7 @@ static void fetched(struct pull *pull)
 	if (pull->alone)
 		pull->to = pull->from;
 	for (size_t i = pull->from; i < pull->to; i++) {
+		message_at(pull, i)->sample = false;
 		if (message_at(pull, i)->state == MESSAGE_MISSING)
 			blame(pull, message_at(pull, i));
 	}

@@ -112,9 +112,11 @@ static void advance(struct pull *pull)
 {
 	struct folder *folder = pull->folder;
 
-	pull->counts.checked = pull->checked_before + folder->status.exists;
+	pull->counts.checked = pull->checked_before +
+			       (folder->listed ? folder->status.exists : 0);
 	pull->folder = pull_folder_after(pull, folder);
-	if (!folder->listed && !folder->subscribed)
+	if (!folder->listed && !folder->subscribed &&
+	    folder->omitted == OMIT_NOTHING)
 		pull_folder_remove(pull, folder);
 }
 
@@ -132,7 +134,8 @@ static void continue_pass(struct pull *pull)
 static void drop_suspects(struct pull *pull)
 {
 	while ((pull->folder = pull_folder_after(pull, pull->folder))) {
-		if (pull->folder->listed && pull->folder->suspect &&
+		if (pull->folder->listed &&
+		    (pull->folder->suspect || pull->folder->differs) &&
 		    stage(pull, 0, drop_suspects))
 			return;
 	}
@@ -315,6 +318,7 @@ static void listed(struct pull *pull)
 {
 	struct folder *folder = pull->folder;
 	struct message_list *list = &folder->messages;
+	size_t changes;
 
 	if (pull->refused) {
 		message_list_fini(&pull->rows);
@@ -328,8 +332,10 @@ static void listed(struct pull *pull)
 		return;
 	}
 	pull->message_count -= list->count;
-	pull->counts.changes += message_list_merge(
-		list, &pull->rows, pull->incremental ? &pull->uids : NULL);
+	changes = message_list_merge(list, &pull->rows,
+				     pull->incremental ? &pull->uids : NULL);
+	pull->counts.changes += changes;
+	folder->needs_sample |= folder->has_twin && changes > 0;
 	pull->message_count += list->count;
 	if (count_matches(pull)) {
 		folder->miscounts = 0;
@@ -487,6 +493,9 @@ static void marked(struct pull *pull)
 	const struct mailgroup_adopt_result *ours = pull->stored;
 	struct folder *folder = pull->folder;
 	bool complete = folder->miscounts == 0;
+	/* A higher UIDNEXT here: the folder was replaced or restored there. */
+	bool replaced =
+		pull->examined.uidnext != 0 && ours->uidnext > uidnext_of(pull);
 	uint64_t count = 0;
 	uint64_t size = 0;
 
@@ -498,16 +507,19 @@ static void marked(struct pull *pull)
 		if (message->state == MESSAGE_STORED) {
 			count++;
 			size += message->stored_size;
+			replaced = replaced || message->stored_size == 0;
 		}
 	}
-	/* A higher UIDNEXT here: the folder was replaced or restored there. */
-	if (ours->exists == count && ours->size == size &&
-	    (pull->examined.uidnext == 0 ||
-	     ours->uidnext <= uidnext_of(pull))) {
+	replaced = replaced || ours->exists != count;
+	if (!replaced && (ours->size == size || folder->estimated)) {
 		folder->recopied = false;
 		if (complete)
 			folder->compared = pull->examined;
 		next_folder(pull);
+	} else if (!replaced && !folder->sizes_sampled) {
+		folder->sizes_sampled = true;
+		folder->needs_sample = true;
+		pull_fetch_missing(pull);
 	} else if (!folder->recopied) {
 		folder->recopied = true;
 		(void)stage(pull, 0, dropped_for_recopy);

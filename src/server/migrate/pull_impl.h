@@ -2,6 +2,7 @@
  * What the files of the pull core share. A pass runs through:
  *
  *   pull_survey.c   NAMESPACE, LIST, LSUB, STATUS, GETACL
+ *   pull_omit.c     second names, views (pull_views.c) and --exclude
  *   pull_folder.c   for each folder: EXAMINE, stage, list, sync
  *   pull_fetch.c    its missing messages; then back for the comparison
  *   pull_metadata.c for each folder: GETMETADATA
@@ -21,6 +22,9 @@
 /* Failures of a folder or message after which it is reported as lost. */
 #define PULL_FAILURES_MAX 2
 
+/* Copies of a folder that a sample may show to be wrong. */
+#define PULL_DIFFERENCES_MAX 3
+
 #define PULL_TEXT_MAX 200 /* bytes of a server's text that are kept */
 
 /* What STATUS and EXAMINE say about a folder; 0: not said. */
@@ -35,6 +39,34 @@ struct folder_state {
 struct metadata_outcome {
 	bool unreadable; /* the old server has refused GETMETADATA */
 	bool lost;       /* not all entries could be stored */
+};
+
+/* Why a folder of the old server is not `listed`. */
+enum omission {
+	OMIT_NOTHING,
+	OMIT_EXCLUDED,
+	OMIT_LINK,
+	OMIT_VIEW,
+};
+
+struct message_digest {
+	uint32_t uid;
+	uint64_t hash;
+};
+
+/* What pull_views.c knows about a folder. */
+struct folder_view {
+	bool probed;
+	bool is_virtual;
+	struct folder_state state; /* when `digests` were read */
+	struct message_digest *digests;
+	size_t count;
+	size_t room;
+	size_t wanted;     /* messages of the folder */
+	uint32_t last_uid; /* of `digests`, before the current command */
+	unsigned interruptions;
+	size_t unique;   /* messages that no ordinary folder has */
+	unsigned misses; /* passes in a row that have found some */
 };
 
 struct folder {
@@ -55,6 +87,19 @@ struct folder {
 	struct source_acl acl;
 	struct acl_correction correction; /* kept from pass to pass */
 	struct folder_state status;
+	char separator;
+	enum omission omitted;
+	bool needs_id;      /* only an id could tell it from another folder */
+	struct buf same_as; /* the shown name of that one */
+	uint64_t key;       /* for pull_each_alike; 0: none */
+	struct folder_view view;
+
+	/* Of pull_sample.c. */
+	bool needs_sample;
+	bool sizes_sampled; /* a sample was taken because of a wrong total */
+	bool estimated;     /* a sample's size differs from RFC822.SIZE */
+	bool differs;       /* a sample's bytes differ */
+	unsigned differences;
 
 	/* What the directory has. `inherited`: from an earlier run. */
 	bool inherited;
@@ -98,6 +143,9 @@ struct pull {
 	bool qresync;
 	bool selected;
 	bool broken;
+	bool put_off; /* `broken` by a temporary refusal */
+	bool ever_put_off;
+	bool lacks_ids; /* STATUS gives no ids of folders */
 	uint64_t tags;
 	unsigned pending; /* commands without a tagged response */
 
@@ -124,6 +172,8 @@ struct pull {
 	size_t to;
 	uint64_t checked_before; /* counts.checked before this folder */
 	uint64_t reader_id;
+	bool digests_views; /* pull_views.c: the other folders follow */
+	struct buf header;
 	struct buf entries; /* pull_metadata.c: of the current folder */
 	struct metadata_outcome server_metadata;
 	struct old_view *old_view; /* compare/old_view_read.c */
@@ -193,7 +243,45 @@ void pull_folder_forget_messages(struct pull *pull, struct folder *folder);
 struct folder *pull_folder_after(const struct pull *pull,
 				 const struct folder *folder);
 
+#define PULL_FOREACH(pull, it)                                                \
+	for (struct folder *it = pull_folder_after(pull, NULL); (it) != NULL; \
+	     (it) = pull_folder_after(pull, it))
+
+/* ---- pull_omit.c ---- */
+
+bool pull_is_top(const struct pull *pull, const struct folder *folder);
+
+/* Whether --exclude names the folder or one above it. */
+bool pull_excludes(const struct pull *pull, const struct folder *folder);
+
+/* Takes a listed folder out of this pass. */
+void pull_omit(struct pull *pull, struct folder *folder, enum omission why);
+
+/* The same for all that --exclude names. False: the pass has failed. */
+bool pull_omit_excluded(struct pull *pull);
+
+/* Visits each listed folder that has the `key` of a preferred one. */
+typedef void pull_alike_visit(struct pull *pull, struct folder *first,
+			      struct folder *other);
+void pull_each_alike(struct pull *pull, pull_alike_visit *visit);
+
+/* Fills the empty `text` if the folder is left out, or may double mail. */
+bool pull_describe_omission(const struct folder *folder, struct buf *text);
+
+/* ---- pull_sample.c ---- */
+
+/* Sets `needs_sample` for twins whose lists are equal. */
+void pull_find_lookalikes(struct pull *pull);
+
+/* Sets `sample` for some stored messages. */
+void pull_choose_sample(struct folder *folder);
+
 /* ---- the steps that other files go on at ---- */
+
+/* After STATUS, in this order. */
+void pull_omit_folders(struct pull *pull);
+void pull_omit_views(struct pull *pull);
+void pull_finish_survey(struct pull *pull);
 
 /* NAMESPACE and ENABLE, unless this connection has done them. */
 void pull_greet(struct pull *pull, struct slice user, pull_step *next);
@@ -213,5 +301,6 @@ void pull_compare_folder(struct pull *pull);
 /* IMAP_READ_LITERAL and IMAP_READ_DATA. */
 void pull_literal_begins(struct pull *pull);
 void pull_literal_data(struct pull *pull, struct slice data);
+void pull_header_data(struct pull *pull, struct slice data);
 
 #endif

@@ -250,6 +250,11 @@ struct pull_totals pull_report(const struct pull *pull, pull_finding *finding,
 
 	for (const struct folder *folder = pull_folder_after(pull, NULL);
 	     folder; folder = pull_folder_after(pull, folder)) {
+		if (pull_describe_omission(folder, &report.text))
+			emit(&report,
+			     folder->listed ? FINDING_DOUBLED
+					    : FINDING_LEFT_OUT,
+			     PULL_NOTE, folder);
 		if (folder->listed)
 			report_folder(&report, folder);
 	}

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "cluster/directory/user_lookup.h"
+#include "proxy/backend_view.h"
 #include "server/migrate/compare/dovecot_acl.h"
 #include "server/migrate/pull_impl.h"
 
@@ -28,7 +30,6 @@ static void list_folders(struct pull *pull);
 static void list_subscriptions(struct pull *pull);
 static void begin_status(struct pull *pull);
 static void ask_status(struct pull *pull);
-static void finish_survey(struct pull *pull);
 
 /* ---- once for each connection ---- */
 
@@ -142,6 +143,7 @@ void pull_begin_pass(struct pull *pull)
 	for (struct folder *folder = pull_folder_after(pull, NULL); folder;
 	     folder = pull_folder_after(pull, folder)) {
 		folder->listed = false;
+		folder->omitted = OMIT_NOTHING;
 		folder->subscribed = false;
 		folder->has_twin = false;
 		folder->has_acl = false;
@@ -247,6 +249,7 @@ static void add_listed(struct pull *pull, const struct imap_listed *listed,
 	}
 	folder->listed = true;
 	folder->altered = altered;
+	folder->separator = listed->separator;
 	folder->special_use = (uint8_t)listed->special_use;
 	(void)tree_insert(&pull->listed, &folder->by_raw);
 }
@@ -441,6 +444,11 @@ static void list_subscriptions(struct pull *pull)
 		return;
 	}
 	name_altered(pull);
+	if (pull->config.only_surveys &&
+	    !pull_has_folder(pull, pull->config.top)) {
+		pull_end_pass(pull);
+		return;
+	}
 	if (personal && !pull_has_folder(pull, pull->config.top)) {
 		pull_fail(pull, "the server lists no INBOX; the proxy user "
 				"must have the rights of the user");
@@ -492,6 +500,27 @@ bool pull_has_rfc4314_rights(const struct pull *pull)
 	return false;
 }
 
+/* A second login name must not become a second account. */
+static void check_owner(struct pull *pull, const struct imap_acl_data *acl)
+{
+	struct slice domain = pull->config.view.default_domain;
+	struct slice user = pull->config.user;
+	struct slice owner = backend_inbox_owner(acl, user);
+
+	for (size_t i = 0; i < acl->count; i++)
+		if (user_names_are_alike(acl->entries[i].identifier, user,
+					 domain))
+			return;
+	if (owner.len > 0 && !pull_is_cyrus(pull))
+		pull_fail(
+			pull,
+			"this name opens the INBOX of %.*s; migrate that user, "
+			"have the clients log in with that name (or set "
+			"default_domain), and run `murderctl user remove %.*s`",
+			SLICE_FMT(slice_first(owner, PULL_TEXT_MAX)),
+			SLICE_FMT(user));
+}
+
 static void take_acl(struct pull *pull, const struct imap_response *response)
 {
 	bool rfc4314 = pull_has_rfc4314_rights(pull);
@@ -503,6 +532,8 @@ static void take_acl(struct pull *pull, const struct imap_response *response)
 	folder = find_listed(pull, &acl.mailbox);
 	if (folder == NULL)
 		return;
+	if (pull->config.user.len > 0 && pull_is_top(pull, folder))
+		check_owner(pull, &acl);
 	folder->has_acl = true;
 	if (pull_is_dovecot(pull) ||
 	    (!pull_is_cyrus(pull) && dovecot_acl_has_marks(&acl))) {
@@ -529,6 +560,9 @@ static void begin_status(struct pull *pull)
 			  buf_cstr(&pull->text));
 		return;
 	}
+	/* An excluded folder may be the one that is unavailable. */
+	if (pull->ever_put_off && !pull_omit_excluded(pull))
+		return;
 	pull->folder = folder_of(tree_first(&pull->listed));
 	ask_status(pull);
 }
@@ -553,7 +587,8 @@ static void ask_status(struct pull *pull)
 		}
 		pull->folder = folder_of(tree_next(&pull->folder->by_raw));
 	}
-	pull_await(pull, take_state, pull->folder ? ask_status : finish_survey);
+	pull_await(pull, take_state,
+		   pull->folder ? ask_status : pull_omit_folders);
 }
 
 /* ---- the result ---- */
@@ -660,8 +695,14 @@ static void settle_special_use(struct pull *pull)
 	}
 }
 
-static void finish_survey(struct pull *pull)
+void pull_finish_survey(struct pull *pull)
 {
+	if (!pull_omit_excluded(pull))
+		return;
+	if (pull->config.only_surveys) {
+		pull_end_pass(pull);
+		return;
+	}
 	TREE_FOREACH (&pull->listed, it) {
 		complete_acl(pull, folder_of(it));
 		source_acl_apply_correction(&folder_of(it)->acl,
@@ -670,6 +711,7 @@ static void finish_survey(struct pull *pull)
 	}
 	find_twins(pull);
 	find_suspects(pull);
+	pull_find_lookalikes(pull);
 	settle_special_use(pull);
 	pull_copy_folders(pull);
 }

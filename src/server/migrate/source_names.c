@@ -266,3 +266,18 @@ enum source_dav source_name_dav(struct slice name)
 		return SOURCE_DAV_NONE;
 	return rest.len > 0 ? SOURCE_DAV_COLLECTION : SOURCE_DAV_HOME;
 }
+
+void source_name_quote(struct slice text, struct buf *out)
+{
+	buf_add_octet(out, '"');
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t byte = text.data[i];
+
+		if (byte == '"' || byte == '\\')
+			buf_add_octet(out, '\\');
+		if (byte == '\r' || byte == '\n' || byte == '\0')
+			byte = '\x7f';
+		buf_add_octet(out, byte);
+	}
+	buf_add_octet(out, '"');
+}

@@ -39,6 +39,9 @@ struct slice source_shared_domain(const struct namespace_view *here,
 void source_name_cure(const struct source_view *view, struct slice raw,
 		      const struct namespace_view *here, struct buf *out);
 
+/* Appends a quoted string. A name with a line end will not be found. */
+void source_name_quote(struct slice text, struct buf *out);
+
 /* What an internal name is to Cyrus's CalDAV and CardDAV. */
 enum source_dav {
 	SOURCE_DAV_NONE,

@@ -1,5 +1,6 @@
 /*
- * connect -> proxy/backend_login.h -> next turn: hand the stream over
+ * [authzid_check.h] -> connect -> proxy/backend_login.h -> next turn: hand the
+ * stream over
  *
  * Every failure aborts the stream and is reported from `closed`, so the owner
  * is never called from inside its own call.
@@ -10,6 +11,7 @@
 
 #include "base/mem.h"
 #include "imap/loop_id.h"
+#include "server/outbound/authzid_check.h"
 #include "server/outbound/backend_stream.h"
 
 #define ID_FIELDS_MAX 6
@@ -23,7 +25,24 @@ struct imap_dial {
 	const struct io_stream_ops *ops;
 	void *owner;
 	struct buf why; /* starts with the backend's name */
+	struct io_loop *loop;
+	enum backend_protocol protocol;
+	uint32_t timeout_ms;
+
+	/* While it waits for the check: */
+	struct authzid_check *check;
+	struct directory_backend backend;
+	struct arena arena;
 };
+
+static void dial_free(struct imap_dial *dial)
+{
+	backend_login_fini(&dial->login);
+	backend_stream_fini(&dial->link);
+	buf_fini(&dial->why);
+	arena_fini(&dial->arena);
+	mem_free(dial);
+}
 
 static void finish(struct imap_dial *dial, struct imap_dial_result *result)
 {
@@ -31,10 +50,7 @@ static void finish(struct imap_dial *dial, struct imap_dial_result *result)
 	result->why = result->err ? buf_cstr(&dial->why) : "";
 	if (dial->done)
 		dial->done(dial->owner, result);
-	backend_login_fini(&dial->login);
-	backend_stream_fini(&dial->link);
-	buf_fini(&dial->why);
-	mem_free(dial);
+	dial_free(dial);
 }
 
 static void timer_fired(struct timer *timer)
@@ -45,6 +61,7 @@ static void timer_fired(struct timer *timer)
 		.text = buf_slice(&dial->login.text),
 		.stream = dial->link.stream,
 		.capabilities = buf_slice(&dial->login.capabilities),
+		.view = &dial->login.view,
 	};
 
 	if (dial->login.state != BACKEND_LOGIN_DONE) {
@@ -171,6 +188,7 @@ static void login_init(struct backend_login *login,
 		.starttls = backend_tls(backend, options->protocol) ==
 			    DIRECTORY_BACKEND_TLS_STARTTLS,
 		.skips_login = options->login == IMAP_DIAL_NO_LOGIN,
+		.reads_view = options->reads_view,
 		.id = id.list,
 	};
 
@@ -189,6 +207,38 @@ static void login_init(struct backend_login *login,
 	}
 }
 
+static void open_stream(struct imap_dial *dial,
+			const struct directory_backend *backend)
+{
+	timer_set(dial->timers, &dial->timer, dial->timeout_ms);
+	backend_stream_open(&dial->link, dial->loop, backend, dial->protocol,
+			    &stream_ops, dial);
+	advance(dial);
+}
+
+static void checked(void *owner, const struct imap_dial_result *result)
+{
+	struct imap_dial *dial = owner;
+
+	dial->check = NULL;
+	if (!result->err) {
+		open_stream(dial, &dial->backend);
+		return;
+	}
+	dial->done(dial->owner, result);
+	dial_free(dial);
+}
+
+static void check_first(struct imap_dial *dial,
+			struct imap_dial_options options)
+{
+	dial->backend = *options.backend;
+	directory_backend_keep(&dial->backend, &dial->arena);
+	options.done = checked;
+	options.owner = dial;
+	dial->check = authzid_check_start(dial->loop, &options);
+}
+
 struct imap_dial *imap_dial_start(struct io_loop *loop,
 				  const struct imap_dial_options *options)
 {
@@ -202,12 +252,14 @@ struct imap_dial *imap_dial_start(struct io_loop *loop,
 		   "backend %.*s: ", SLICE_FMT(options->backend->name));
 	login_init(&dial->login, options);
 	timer_init(&dial->timer, timer_fired);
-	timer_set(dial->timers, &dial->timer,
-		  options->timeout_ms ? options->timeout_ms
-				      : IMAP_DIAL_TIMEOUT_MS);
-	backend_stream_open(&dial->link, loop, options->backend,
-			    options->protocol, &stream_ops, dial);
-	advance(dial);
+	dial->loop = loop;
+	dial->protocol = options->protocol;
+	dial->timeout_ms = options->timeout_ms ? options->timeout_ms
+					       : IMAP_DIAL_TIMEOUT_MS;
+	if (authzid_needs_check(loop, options))
+		check_first(dial, *options);
+	else
+		open_stream(dial, options->backend);
 	return dial;
 }
 
@@ -218,6 +270,11 @@ void imap_dial_cancel(struct imap_dial **dialp)
 	*dialp = NULL;
 	if (!dial)
 		return;
+	if (dial->check) {
+		authzid_check_cancel(&dial->check);
+		dial_free(dial);
+		return;
+	}
 	dial->done = NULL;
 	timer_stop(dial->timers, &dial->timer);
 	io_stream_abort(dial->link.stream, ERR_CANCELLED);

@@ -13,12 +13,16 @@
 
 #define IMAP_DIAL_TIMEOUT_MS 30000 /* from the start to the login */
 
+struct authzid_proofs;
 struct imap_dial;
 
 enum imap_dial_login {
 	/* `user` with `password`; for `authzid` if that is not empty. */
 	IMAP_DIAL_PASSWORD,
-	/* The backend's proxy user for `user`; as itself if `user` is empty. */
+	/*
+	 * The backend's proxy user for `user`; as itself if `user` is empty. It
+	 * fails at a server that ignores `user` (authzid_check.h).
+	 */
 	IMAP_DIAL_PROXY_USER,
 	IMAP_DIAL_NO_LOGIN,
 };
@@ -41,6 +45,7 @@ struct imap_dial_result {
 	/* On success: */
 	struct io_stream *stream;  /* now has `ops` and `owner` */
 	struct slice capabilities; /* after the login; separated by spaces */
+	const struct backend_view *view; /* empty without `reads_view` */
 };
 
 /*
@@ -57,6 +62,10 @@ struct imap_dial_options {
 	struct slice user;
 	struct slice password;
 	struct slice authzid;
+	struct authzid_proofs
+		*proofs; /* the server's; needed to act for `user` */
+	bool reads_view; /* IMAP: ask for the namespaces and the INBOX's owner
+			  */
 
 	/* Sent by ID; each is optional. */
 	const struct io_addr *client; /* x-originating-ip and -port */

@@ -1,6 +1,8 @@
 # Connections to other servers.
 
 src_server_libserver_a_SOURCES += \
+	src/server/outbound/authzid_check.c \
+	src/server/outbound/authzid_check.h \
 	src/server/outbound/backend_link.c src/server/outbound/backend_link.h \
 	src/server/outbound/backend_stream.c \
 	src/server/outbound/backend_stream.h \

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "cluster/directory/roles.h"
 #include "server/admin/health/outside_probe.h"
+#include "server/conn/server.h"
 #include "server/outbound/imap_dial.h"
 #include "server/outbound/lmtp_dial.h"
 
@@ -191,6 +192,7 @@ static void dial(struct attempt *attempt)
 		.protocol = attempt->protocol,
 		.login = attempt->logs_in ? IMAP_DIAL_PROXY_USER
 					  : IMAP_DIAL_NO_LOGIN,
+		.proofs = node->server->proofs,
 		.user = attempt->user,
 		.cluster = node->identity.cluster,
 		.done = dialled,

@@ -170,10 +170,7 @@ static void read_next(struct comparison *comparison)
 	comparison->link.view = old_view_new(user);
 	plan_view(comparison, comparison->link.view);
 	view_link_start(&comparison->link,
-			(struct imap_dial_options){
-				.backend = &comparison->migrator->backend,
-				.login = IMAP_DIAL_PROXY_USER,
-				.user = user });
+			migrator_dial_options(comparison->migrator, user));
 }
 
 void comparison_start(struct migrator *migrator, comparison_done *done)

@@ -26,6 +26,8 @@
 	X(SHARING, "sharing", "Shared folders are on the other server",     \
 	  "migrate users who share folders in one command")                 \
 	X(NAMES, "names", "Folders get new names", "")                      \
+	X(LEFT_OUT, "left-out", "Folders are left out on purpose", "")      \
+	X(DOUBLED, "doubled", "Mail may be stored twice", "use --exclude")  \
 	X(SEEN, "seen", "\\Seen flags differ", "")                          \
 	X(QUOTA, "quota", "Quotas differ", "")                              \
 	X(SPECIAL_USE, "special-use", "Special uses differ", "")            \

@@ -77,6 +77,8 @@ static void take_listed(struct pull *pull, const struct imap_response *response)
 	if (view->by_raw.count >= OLD_VIEW_FOLDERS_MAX) {
 		pull_fail(pull, "the user sees more than %d folders",
 			  OLD_VIEW_FOLDERS_MAX);
+	} else if (pull_leaves_out(pull, buf_slice(&name))) {
+		/* It is not expected here. */
 	} else if (!view->only_tree ||
 		   (name.len > 0 && is_in_tree(pull, buf_slice(&name)))) {
 		struct old_folder *folder =

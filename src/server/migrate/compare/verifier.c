@@ -27,6 +27,7 @@ struct verifier {
 	struct finding_set findings;
 
 	struct directory_backend backend;
+	struct slice password; /* the user's own, or empty */
 	uint64_t user_id;
 	bool adopted; /* the INBOX here came from another server */
 	struct view_link link;
@@ -182,11 +183,14 @@ static void begin(struct task *task)
 	if (!with_directory(verifier, find_user))
 		return;
 	show_progress(verifier);
-	view_link_start(
-		&verifier->link,
-		(struct imap_dial_options){ .backend = &verifier->backend,
-					    .login = IMAP_DIAL_PROXY_USER,
-					    .user = verifier->result.name });
+	view_link_start(&verifier->link,
+			(struct imap_dial_options){
+				.backend = &verifier->backend,
+				.login = verifier->password.len > 0
+						 ? IMAP_DIAL_PASSWORD
+						 : IMAP_DIAL_PROXY_USER,
+				.password = verifier->password,
+				.user = verifier->result.name });
 }
 
 /* ---- folders ---- */
@@ -210,7 +214,8 @@ static void view_read(struct view_link *link, enum err err, const char *why)
 {
 	struct verifier *verifier = container_of(link, struct verifier, link);
 
-	if (err == ERR_AUTH && !verifier->adopted) {
+	if (err == ERR_AUTH && !verifier->adopted &&
+	    verifier->password.len == 0) {
 		finish(verifier);
 		return;
 	}
@@ -393,6 +398,7 @@ static void read_scripts(struct verifier *verifier)
 	const struct extras_request request = {
 		.backend = &verifier->backend,
 		.owner = { verifier->result.name, verifier->user_id },
+		.password = verifier->password,
 		.dry_run = true,
 		.done = scripts_read,
 		.arg = verifier,
@@ -443,6 +449,10 @@ struct verifier *verifier_start(struct node *node,
 	verifier->result.outcome = MIGRATOR_ABSENT;
 	verifier->result.name = arena_slice(&verifier->arena, request->name);
 	verifier->result.backend = arena_slice(&verifier->arena, request->from);
+	verifier->password = arena_slice(&verifier->arena, request->password);
+	verifier->link.exclude =
+		arena_slice(&verifier->arena, request->exclude);
+	verifier->link.surveys = true;
 	verifier->link.node = node;
 	verifier->link.done = view_read;
 	verifier->query = (struct query){

@@ -10,9 +10,9 @@
 struct verifier;
 
 /*
- * Call it after a read index of the directory. It copies `name` and `from` of
- * the request, and ignores the rest. The outcome is MIGRATOR_SAME, _DIFFERS,
- * _ABSENT or _FAILED.
+ * Call it after a read index of the directory. It copies `name`, `from`,
+ * `password` and `exclude` of the request, and ignores the rest. The outcome is
+ * MIGRATOR_SAME, _DIFFERS, _ABSENT or _FAILED.
  */
 struct verifier *verifier_start(struct node *node,
 				const struct migrator_request *request,

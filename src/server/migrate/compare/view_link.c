@@ -6,6 +6,7 @@
 #include "base/fault.h"
 #include "cluster/directory/user_lookup.h"
 #include "node/core/user_names.h"
+#include "server/conn/server.h"
 
 #define SILENCE_MS TUNED(migrate_silence_ms, (uint64_t)5 * 60 * 1000)
 
@@ -57,8 +58,12 @@ static void finish_later(struct view_link *link)
 
 static void pass_done(struct pull_port *port, const char *error)
 {
-	end(container_of(port, struct view_link, port),
-	    error ? ERR_CANNOT : ERR_NONE, error ? error : "");
+	struct view_link *link = container_of(port, struct view_link, port);
+
+	if (link->surveys && !error)
+		link->surveyed = true;
+	else
+		end(link, error ? ERR_CANNOT : ERR_NONE, error ? error : "");
 }
 
 static void send_output(struct view_link *link)
@@ -77,6 +82,10 @@ static size_t take_input(struct io_stream *stream, struct slice in)
 
 	if (!link->ended) {
 		(void)pull_feed(link->pull, in);
+		if (link->surveys && link->surveyed) {
+			link->surveys = false;
+			old_view_read(link->view, link->pull);
+		}
 		send_output(link);
 	}
 	return in.len;
@@ -103,7 +112,9 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 		.top = link->top,
 		.user = link->view->source.user,
 		.cyrus = link->located,
+		.exclude = link->exclude,
 		.dry_run = true,
+		.only_surveys = true,
 		.respell = view_respell,
 		.respell_arg = link->node,
 	};
@@ -121,7 +132,10 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 	link->port.pass_done = pass_done;
 	link->pull = pull_new(&config, &link->port);
 	pull_connected(link->pull, result->capabilities);
-	old_view_read(link->view, link->pull);
+	if (link->surveys)
+		pull_begin_pass(link->pull);
+	else
+		old_view_read(link->view, link->pull);
 	send_output(link);
 }
 
@@ -134,6 +148,7 @@ void view_link_start(struct view_link *link, struct imap_dial_options login)
 	};
 
 	login.cluster = link->node->identity.cluster;
+	login.proofs = link->node->server->proofs;
 	login.done = dialed;
 	login.ops = &ops;
 	login.owner = link;

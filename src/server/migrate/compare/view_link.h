@@ -15,6 +15,8 @@ struct view_link {
 	struct slice top;
 	bool located; /* as `cyrus` of struct pull_config */
 	struct old_view *view;
+	bool surveys; /* first, to pass over what a migration leaves out */
+	struct slice exclude; /* for that survey */
 
 	/*
 	 * Runs once, from a later turn; the link may then be started again or
@@ -28,6 +30,7 @@ struct view_link {
 	struct pull *pull;
 	struct pull_port port;
 	struct task task;
+	bool surveyed;
 	bool ended;
 	enum err err;
 	struct buf why;

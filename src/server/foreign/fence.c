@@ -1,0 +1,170 @@
+/*
+ * From the backend's name of a mailbox to its tree and that tree's gate.
+ *
+ * A name without a domain may mean a tree of the user's domain, as in Cyrus, or
+ * one without a domain, as in Dovecot. The fence guards both.
+ */
+#include "server/foreign/fence.h"
+
+#include "base/mem.h"
+#include "cluster/directory/migration.h"
+#include "cluster/directory/namespace.h"
+#include "node/core/node.h"
+#include "server/conn/loop.h"
+#include "server/foreign/route.h"
+
+struct fence_pass {
+	struct gate_pass gate;
+	struct list link;
+	struct fence *fence;
+	struct buf root;
+};
+
+/* ---- passes ---- */
+
+static void pass_free(struct fence_pass *pass)
+{
+	gate_leave(&pass->gate);
+	list_remove(&pass->link);
+	pass->fence->count--;
+	buf_fini(&pass->root);
+	mem_free(pass);
+}
+
+static void gate_woke(struct gate_pass *gate, enum err err)
+{
+	struct fence_pass *pass = container_of(gate, struct fence_pass, gate);
+	struct fence *fence = pass->fence;
+
+	pass_free(pass);
+	fence->wake(fence, err);
+}
+
+/* A pass that gets inside also covers the earlier commands for its tree. */
+static bool enter(struct fence *fence, struct store_txn *txn, struct slice root)
+{
+	struct fence_pass *pass = mem_zalloc(1, sizeof(*pass));
+	bool inside;
+
+	pass->fence = fence;
+	buf_add_slice(&pass->root, root);
+	gate_pass_init(&pass->gate, fence->loop, gate_woke);
+	inside = gate_enter_tree(&pass->gate, txn, root);
+	LIST_FOREACH_SAFE (&fence->passes, it) {
+		struct fence_pass *old =
+			LIST_ENTRY(it, struct fence_pass, link);
+
+		if (inside && slice_eq(buf_slice(&old->root), root))
+			pass_free(old);
+	}
+	list_append(&fence->passes, &pass->link);
+	fence->count++;
+	return inside;
+}
+
+bool fence_is_full(const struct fence *fence)
+{
+	return fence->count >= FENCE_TREES_MAX;
+}
+
+void fence_release(struct fence *fence)
+{
+	LIST_FOREACH_SAFE (&fence->passes, it) {
+		struct fence_pass *pass =
+			LIST_ENTRY(it, struct fence_pass, link);
+
+		if (pass->gate.place == GATE_INSIDE)
+			pass_free(pass);
+	}
+}
+
+void fence_init(struct fence *fence, struct server_loop *loop,
+		const struct backend_view *view, fence_wake *wake)
+{
+	*fence = (struct fence){ .loop = loop, .wake = wake };
+	backend_view_copy(&fence->view, view);
+	list_init(&fence->passes);
+}
+
+void fence_fini(struct fence *fence)
+{
+	LIST_FOREACH_SAFE (&fence->passes, it)
+		pass_free(LIST_ENTRY(it, struct fence_pass, link));
+	backend_view_fini(&fence->view);
+}
+
+/* ---- trees ---- */
+
+/* Appends the root that `viewer` means by the first level of a namespace. */
+static bool find_root(struct slice viewer, enum imap_space_kind kind,
+		      struct slice top, struct buf *root)
+{
+	struct namespace_view view;
+	struct buf path = { 0 };
+	bool found;
+
+	namespace_init(&view, viewer);
+	view.alternate = false;
+	if (kind != IMAP_SPACE_SHARED)
+		buf_add_str(&path, "user/");
+	/* Cyrus writes '^' for a dot if that is its separator. */
+	for (size_t i = 0; i < top.len; i++)
+		buf_add_octet(&path, top.data[i] == '^' ? '.' : top.data[i]);
+	found = !namespace_to_internal(&view, buf_slice(&path), root) &&
+		!names_check(buf_slice(root));
+	buf_fini(&path);
+	return found;
+}
+
+/* Gives a user's `root` its stored spelling. False: it is on a backend. */
+static bool may_be_local(const struct fence *fence, struct store_txn *txn,
+			 struct buf *root)
+{
+	enum directory_home home = DIRECTORY_HOME_LOCAL;
+	struct directory_backend backend;
+	struct buf stored = { 0 };
+	struct buf typed = { 0 };
+
+	if (names_add_owner(buf_slice(root), &typed)) {
+		home = foreign_route_user(fence->loop->node->settings, txn,
+					  buf_slice(&typed), &stored, &backend);
+		buf_clear(root);
+		names_add_inbox(buf_slice(&stored), root);
+	}
+	buf_fini(&stored);
+	buf_fini(&typed);
+	return home == DIRECTORY_HOME_LOCAL;
+}
+
+enum relay_verdict fence_judge(struct fence *fence, struct store_txn *txn,
+			       struct slice user, struct slice mailbox,
+			       bool writes)
+{
+	const struct slice viewers[] = {
+		slice_first(user, slice_find(user, '@')),
+		user,
+	};
+	size_t count = viewers[0].len < user.len ? 2 : 1;
+	enum relay_verdict verdict = RELAY_GO;
+	struct buf root = { 0 };
+	struct slice top;
+	enum imap_space_kind kind =
+		backend_view_locate(&fence->view, mailbox, &top);
+
+	if (kind == IMAP_SPACE_PERSONAL)
+		top = buf_slice(&fence->view.owner);
+	if (top.len == 0)
+		return RELAY_GO;
+	for (size_t i = 0; verdict == RELAY_GO && i < count; i++) {
+		buf_clear(&root);
+		if (!find_root(viewers[i], kind, top, &root))
+			continue;
+		if (may_be_local(fence, txn, &root) &&
+		    directory_tree_is_adopted(txn, buf_slice(&root)))
+			verdict = RELAY_MOVED;
+		else if (writes && !enter(fence, txn, buf_slice(&root)))
+			verdict = RELAY_WAIT;
+	}
+	buf_fini(&root);
+	return verdict;
+}

@@ -1,0 +1,63 @@
+/*
+ * Before a backend is removed: searches it for mail of the users who live in
+ * this cluster (old_account.h). It stops at the first such user.
+ */
+#ifndef SERVER_MIGRATE_LEFT_BEHIND_H
+#define SERVER_MIGRATE_LEFT_BEHIND_H
+
+#include "server/migrate/old_account.h"
+
+#define LEFT_BEHIND_JOBS 8 /* logins at a time */
+
+/* Failed checks in a row after which the backend counts as unreachable. */
+#define LEFT_BEHIND_FAILURES_MAX 16
+
+struct left_behind;
+
+/* After each user. The search has ended if `running` is 0. */
+typedef void left_behind_event(struct left_behind *search);
+
+struct left_behind_job {
+	struct left_behind *search;
+	struct old_account *check; /* NULL: the job is free */
+	struct slice user;
+};
+
+/* Zeroed before left_behind_load. */
+struct left_behind {
+	void *owner;
+	uint64_t users;
+	uint64_t checked;
+	uint64_t old_logins; /* users whose password the backend still judges */
+	unsigned running;
+	struct slice found; /* a user with mail there; empty: none */
+	struct buf why;     /* of the first check that failed */
+	bool stopped;
+
+	/* private */
+	struct node *node;
+	left_behind_event *event;
+	struct arena arena;
+	struct directory_backend backend;
+	struct buf names; /* each ended by 0 */
+	struct slice rest;
+	unsigned failures;
+	struct left_behind_job jobs[LEFT_BEHIND_JOBS];
+};
+
+/* Lists the users. On a worker. */
+void left_behind_load(struct left_behind *search, struct store_txn *txn,
+		      const struct directory_backend *backend);
+
+/* On the main loop. Both call `event` before they return. */
+void left_behind_start(struct left_behind *search, struct node *node,
+		       left_behind_event *event);
+void left_behind_stop(struct left_behind *search);
+
+/* While nothing runs. */
+void left_behind_fini(struct left_behind *search);
+
+/* Whether the user lives here, with an INBOX that came from no other server. */
+bool left_behind_is_possible(struct store_txn *txn, struct slice user);
+
+#endif

@@ -1,0 +1,300 @@
+#!/usr/bin/env python3
+"""A migration loses nothing in silence, whatever the old server is like."""
+
+import contextlib
+import imaplib
+import socketserver
+import threading
+
+import account
+import murder
+import pulling
+from addresses import await_true
+from murder import message, ok
+from pulling import migrate
+from wire import Wire
+
+test = murder.Tests()
+LEARN = 'plain_without_tls = true; delay = "10ms"; learn = true;'
+TEAM = '"Other Users/jane/Team"'
+
+
+@contextlib.contextmanager
+def two_nodes(*users):
+    """The first is the default backend of the second."""
+    with murder.Node(login=LEARN) as old, murder.Node(login=LEARN) as node:
+        for user in (*users, "master"):
+            old.user(user)
+        old.ctl("user", "set", "master", "--proxy")
+        node.ctl("backend", "add", "old", "--imap",
+                 "127.0.0.1:%d" % old.imap_port, "--tls", "none", "--default",
+                 "--user", "master", stdin=murder.PASSWORD % "master")
+        yield old, node
+        node.verify()
+
+
+def texts(node, user, folder="INBOX"):
+    found = account.folder(node.imap(user), folder).messages
+    return [one.text for one in found.values()]
+
+
+def logs_in(node, user, password=None):
+    try:
+        node.imap().login(user, password or murder.PASSWORD % user)
+    except imaplib.IMAP4.error:
+        return False
+    return True
+
+
+def folders_of(entry, kind):
+    return {one["folder"] for one in entry["findings"] if one["kind"] == kind}
+
+
+@test
+def a_server_that_ignores_the_authzid_needs_own_passwords():
+    with pulling.site() as (old, node):
+        old.reads_authzid = False
+        old.folder(b"INBOX").add(message(1))
+        assert "ignore" in node.run_ctl("backend", "check").stdout
+        assert "ignore" in migrate(node, "--accept-loss", status=1)["text"]
+        assert not logs_in(node, "jane") and old.sent == 0
+
+        node.ctl("backend", "set", "old", "--user", "")
+        words = ("migrate", "user", "--all", "--from", "old", "--passwords",
+                 "-")
+        done = node.run_ctl(*words, stdin="user,password\njane,a\njohn,\n")
+        assert done.returncode == 2 and "-:3:" in done.stderr, done
+        node.ctl(*words, stdin='\ufeffuser,password\r\nJane,a\r\njohn,"b,c"')
+        assert [b"", b"john", b"b,c"] in old.logins
+        assert logs_in(node, "john", "b,c")
+        node.ctl("migrate", "verify", "jane", "--passwords", "-",
+                 stdin="user,password\njane,a\n")
+        pulling.check(old, node)
+
+
+@contextlib.contextmanager
+def agreeing_server(reply):
+    """The address of a POP3 or ManageSieve server that accepts everything."""
+    class Session(socketserver.StreamRequestHandler):
+        def handle(self):
+            with contextlib.suppress(ConnectionError):
+                self.wfile.write(reply)
+                for line in self.rfile:
+                    if line == b"AUTH PLAIN\r\n":
+                        self.wfile.write(b"+\r\n")
+                    elif not line.endswith(b"+}\r\n"):
+                        self.wfile.write(reply)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Session) as server:
+        server.daemon_threads = True
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield "127.0.0.1:%d" % server.server_address[1]
+        server.shutdown()
+
+
+@test
+def pop3_and_managesieve_need_their_own_proof():
+    with pulling.site() as (_, node), agreeing_server(b"OK\r\n") as sieve, \
+            agreeing_server(b"+OK 0 0\r\n") as pop3:
+        node.ctl("backend", "set", "old", "--sieve", sieve, "--pop3", pop3)
+        entry = migrate(node, "--accept-loss", status=1)
+        assert {one["kind"] for one in entry["findings"]
+                if "ignore" in one["text"]} == {"sieve", "pop3"}, entry
+
+
+@test
+def users_who_were_added_here_still_migrate():
+    with two_nodes("jane", "john") as (old, node):
+        for user in ("jane", "john", "new"):
+            node.user(user)
+        ok(old.imap("jane").create("Only"))
+        ok(old.imap("jane").append("Only", None, None, message(1)))
+        assert '"jane"' in node.run_ctl("backend", "remove", "old").stderr
+        ok(old.imap("john").append("INBOX", None, None, message(2)))
+        ok(node.imap("john").append("INBOX", None, None, message(3)))
+
+        assert migrate(node, "--dry-run")["messages"] == 1
+        _, answer = node.try_ctl("migrate", "user", "--all")
+        assert {one["name"]: one["outcome"] for one in answer["migrations"]} \
+            == {"jane": "switched", "john": "failed", "new": "local"}, answer
+        assert texts(node, "jane", "Only") == [message(1)]
+        node.ctl("migrate", "user", "john", "--merge")
+        await_true(lambda: texts(node, "john") == [message(2), message(3)])
+        assert migrate(node)["outcome"] == "local"
+
+        ok(old.imap("jane").append("INBOX", None, None, message(4)))
+        assert "since it was copied" in migrate(node, status=1)["text"]
+        assert node.try_ctl("backend", "remove", "old")[0] == 1
+        old.stop()
+        assert node.try_ctl("migrate", "user", "new")[0] == 1
+        assert "not be checked" in node.ctl("backend", "remove",
+                                            "old")["warning"]
+        old.start()
+
+
+@test
+def a_password_that_was_reset_does_not_come_back():
+    with two_nodes("jane", "john", "kim") as (old, node):
+        assert all(logs_in(node, user) for user in ("jane", "john", "kim"))
+        for user in ("jane", "john"):
+            old.ctl("user", "passwd", user, stdin="Second-Secret-7")
+        assert not logs_in(node, "jane")
+        assert "no password" in migrate(node, status=1)["text"]
+
+        node.ctl("migrate", "user", "john", "kim")
+        node.ctl("user", "rename", "john", "jack")
+        assert not logs_in(node, "jack", murder.PASSWORD % "john")
+        assert logs_in(node, "jack", "Second-Secret-7")
+        old.stop()
+        assert logs_in(node, "jack", "Second-Secret-7")
+        assert logs_in(node, "kim") and not logs_in(node, "kim", "wrong")
+        old.start()
+        assert logs_in(node, "kim")
+        old.ctl("user", "passwd", "kim", stdin="Second-Secret-7")
+        assert logs_in(node, "kim")
+        assert not logs_in(node, "kim", "Second-Secret-7")
+
+
+@test
+def a_sharer_cannot_change_the_old_copy():
+    with two_nodes("jane", "john") as (old, node):
+        jane = node.imap("jane")
+        ok(jane.create("Team"))
+        ok(jane.setacl("Team", "john", "lrswipkxte"))
+        john, writer = Wire(node.imap_port, "john"), node.imap("john")
+        stored = [message(0)]
+        ok(writer.append(TEAM, None, None, stored[0]))
+        john.ok("SELECT " + TEAM)
+        migration = threading.Thread(target=migrate, args=(node,))
+        migration.start()
+        while migration.is_alive():
+            text = message(len(stored))
+            if writer.append(TEAM, None, None, text)[0] != "OK":
+                break
+            stored.append(text)
+        migration.join()
+        assert texts(node, "jane", "Team") == stored
+
+        before = account.folders(old.imap("jane"))
+        for command in ("STORE 1 +FLAGS (a)", "UID MOVE 1 INBOX", "EXPUNGE",
+                        "FETCH 1 (UID BODY[])", "COPY 1  " + TEAM, "CLOSE",
+                        "RENAME %s Mine" % TEAM, "DELETE " + TEAM):
+            john.no(command)
+        john.ok("COPY 1 INBOX")
+        john.ok("SELECT " + TEAM)
+        john.ok("FETCH 1 BODY[]")
+        john.send(b"a SELECT INBOX\r\nb STORE 1 +FLAGS (a)\r\n"
+                  b"c SELECT %s\r\nd EXPUNGE\r\n" % TEAM.encode())
+        replies = b"".join(john.until(b"d "))
+        assert b"b OK" in replies and b"c OK [READ-ONLY]" in replies, replies
+        john.send(b"e APPEND {21+}\r\nOther Users/jane/Team {1+}\r\nx\r\n")
+        assert b"e NO" in b"".join(john.until(b"e "))
+        assert account.folders(old.imap("jane")) == before
+
+
+@test
+def many_readers_keep_their_last_seen_flags():
+    readers = ["r%02d" % number for number in range(11)]
+    with two_nodes("jane", *readers) as (_, node):
+        jane = node.imap("jane")
+        ok(jane.create("Team"))
+        for number in range(200):
+            ok(jane.append("Team", None, None, message(number)))
+        for reader in readers:
+            assert logs_in(node, reader)
+            ok(jane.setacl("Team", reader, "lrs"))
+        client = node.imap(readers[0])
+        ok(client.select(TEAM))
+        migration = threading.Thread(target=migrate, args=(node,))
+        migration.start()
+        # Each STORE flips one flag, so that no recent state equals the last.
+        seen, count = set(), 0
+        while migration.is_alive():
+            uid = count % 200 + 1
+            if client.store(str(uid), "-FLAGS" if uid in seen else "+FLAGS",
+                            "\\Seen")[0] != "OK":
+                break
+            seen ^= {uid}
+            count += 1
+        migration.join()
+        node.ctl("migrate", "user", readers[0])
+        found = account.folder(node.imap(readers[0]), TEAM[1:-1]).messages
+        assert {uid for uid, one in found.items() if one.flags} == seen
+
+
+@test
+def a_second_login_name_gets_no_account():
+    with pulling.site(extensions=b"ACL") as (old, node):
+        old.folder(b"INBOX").add(message(1)).acl = b"ann lrswipkxtea"
+        assert "INBOX of ann" in migrate(node, "--accept-loss",
+                                         status=1)["text"]
+        node.ctl("migrate", "user", "ann", "--from", "old", "--no-password")
+        Wire(node.imap_port, "jane").no("CREATE Lost")
+
+
+@test
+def views_and_excluded_folders_are_left_out():
+    with pulling.site() as (old, node):
+        old.folder(b"INBOX").add(message(1))
+        for name in (b"Trash", b"Trash/Old", b"Trashy", b"a/Junk"):
+            old.folder(name).add(message(2))
+        old.folder(b"All").add(message(2)).add(message(1)).attributes = b"\\All"
+        old.folder(b"Starred").add(message(3)).attributes = b"\\Flagged"
+        old.folders[b"Twin"] = old.folder(b"Trashy")
+        assert "needs this" in migrate(node, "--exclude", "*", status=1)["text"]
+        entry = migrate(node, "--exclude", "Trash", "--exclude", "%/Junk")
+        assert folders_of(entry, "left-out") == {
+            "user.jane." + name
+            for name in ("All", "Trash", "Trash.Old", "a.Junk")}, entry
+        assert folders_of(entry, "doubled") == {"user.jane.Starred",
+                                                "user.jane.Twin"}, entry
+        assert set(account.folders(node.imap("jane"))) == {
+            "INBOX", "Trashy", "Twin", "Starred"}
+        node.ctl("migrate", "verify", "jane", "--exclude", "Trash",
+                 "--exclude", "%/Junk")
+
+
+@test
+def a_busy_server_has_no_damaged_mail():
+    with pulling.site(extensions=b"ACL") as (old, node):
+        old.folder(b"Work").add(message(1))
+        busy = b"NO [UNAVAILABLE] later"
+        for word in (b"BODY.PEEK[])", b"EXAMINE", b"GETACL"):
+            old.refusal = lambda words, word=word: word in words and busy
+            entry = migrate(node, "--accept-loss", status=1)
+            assert "try again later" in entry["text"], entry
+        refusals = [busy] * 3
+        old.refusal = lambda words: (b"BODY.PEEK[])" in words and refusals
+                                     and refusals.pop())
+        migrate(node)
+        pulling.check(old, node)
+
+
+@test
+def estimated_sizes_do_not_restart_the_copy():
+    with pulling.site() as (old, node):
+        for number in range(40):
+            old.folder(b"INBOX").add(message(number), size=3000)
+        other = old.folder(b"Other").add(message(1), size=3000)
+        old.folder(b"Locked").readable = False
+        migrate(node, status=1)
+        del old.folders[b"Locked"]
+        other.messages[1].text = message(2)
+        assert migrate(node)["copied"] == 1 and old.sent < 60
+        pulling.check(old, node)
+
+
+@test
+def a_swap_of_folders_with_equal_sizes_is_noticed():
+    with pulling.site(extensions=b"CONDSTORE") as (old, node):
+        one = old.folder(b"a", 5).add(message(1))
+        two = old.folder(b"b", 5).add(message(2))
+        pulling.on_pass(
+            old, {2: lambda: old.folders.update({b"a": two, b"b": one})})
+        migrate(node)
+        assert old.folders[b"a"] is two
+        pulling.check(old, node)
+
+
+if __name__ == "__main__":
+    test.run()
