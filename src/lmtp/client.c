@@ -13,6 +13,7 @@
 enum step {
 	STEP_GREETING,
 	STEP_LHLO,
+	STEP_HELO,
 	STEP_STARTTLS,
 	STEP_XCLIENT,
 	STEP_AUTH,
@@ -33,6 +34,7 @@ enum extension {
 	HAS_8BITMIME = 1 << 2,
 	HAS_SMTPUTF8 = 1 << 3,
 	HAS_PLAIN = 1 << 4,
+	HAS_LOGIN = 1 << 5,
 };
 
 static enum lmtp_client_event fail(struct lmtp_client *client, const char *why)
@@ -65,6 +67,7 @@ static enum lmtp_client_event send_lhlo(struct lmtp_client *client)
 {
 	client->step = STEP_LHLO;
 	client->extensions = 0;
+	client->size_max = 0;
 	buf_clear(&client->offered);
 	buf_printf(&client->out, "%s %s\r\n", client->smtp ? "EHLO" : "LHLO",
 		   buf_cstr(&client->hostname));
@@ -75,7 +78,10 @@ static void take_extension(struct lmtp_client *client, struct slice text)
 {
 	static const char *const names[] = { "STARTTLS", "SIZE", "8BITMIME",
 					     "SMTPUTF8" };
-	struct slice name = slice_cut(&text, ' ');
+	/* Old servers write "AUTH=LOGIN". */
+	struct slice name = slice_cut(
+		&text,
+		slice_has_prefix_nocase(text, SLICE_LIT("AUTH=")) ? '=' : ' ');
 
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
 		if (slice_eq_nocase(name, slice_str(names[i])))
@@ -83,6 +89,12 @@ static void take_extension(struct lmtp_client *client, struct slice text)
 	if (slice_eq_nocase(name, SLICE_LIT("AUTH")) &&
 	    has_word(text, SLICE_LIT("PLAIN")))
 		client->extensions |= HAS_PLAIN;
+	if (client->smtp && slice_eq_nocase(name, SLICE_LIT("AUTH")) &&
+	    has_word(text, SLICE_LIT("LOGIN")))
+		client->extensions |= HAS_LOGIN;
+	if (slice_eq_nocase(name, SLICE_LIT("SIZE")) &&
+	    !slice_to_u64(slice_trim(text), UINT64_MAX, &client->size_max))
+		client->size_max = 0;
 	if (slice_eq_nocase(name, SLICE_LIT("XCLIENT"))) {
 		buf_clear(&client->offered);
 		buf_add_slice(&client->offered, text);
@@ -130,11 +142,44 @@ static enum lmtp_client_event after_lhlo(struct lmtp_client *client)
 		client->step = STEP_AUTH;
 		buf_printf(&client->out, "AUTH PLAIN %.*s\r\n",
 			   SLICE_FMT(buf_slice(&client->plain)));
+	} else if (client->plain.len > 0 && (client->extensions & HAS_LOGIN)) {
+		client->step = STEP_AUTH;
+		client->responses = buf_slice(&client->login);
+		buf_add_str(&client->out, "AUTH LOGIN\r\n");
 	} else if (client->plain.len > 0 && client->smtp) {
-		return fail(client, "the server does not offer AUTH PLAIN");
+		return fail(client,
+			    "the server does not offer AUTH PLAIN or LOGIN");
 	} else {
 		return ready(client);
 	}
+	return LMTP_CLIENT_MORE;
+}
+
+/* RFC 5321 section 3.2. HELO leads to neither STARTTLS nor AUTH. */
+static enum lmtp_client_event lhlo_refused(struct lmtp_client *client)
+{
+	if (!client->smtp)
+		return refused(client, "LHLO was refused");
+	if (client->code < 500 || client->needs_tls || client->plain.len > 0)
+		return refused(client, "EHLO was refused");
+	client->step = STEP_HELO;
+	client->extensions = 0;
+	client->size_max = 0;
+	buf_printf(&client->out, "HELO %s\r\n", buf_cstr(&client->hostname));
+	return LMTP_CLIENT_MORE;
+}
+
+/* Servers word the two prompts of LOGIN as they like, so only order counts. */
+static enum lmtp_client_event after_auth(struct lmtp_client *client)
+{
+	if (client->code / 100 == 2)
+		return ready(client);
+	if (client->code != 334 || client->responses.len == 0)
+		return refused(client,
+			       client->smtp ? "AUTH failed"
+					    : "AUTH as the proxy user failed");
+	buf_add_slice(&client->out, slice_cut(&client->responses, '\n'));
+	buf_add_str(&client->out, "\r\n");
 	return LMTP_CLIENT_MORE;
 }
 
@@ -188,9 +233,10 @@ static enum lmtp_client_event take_reply(struct lmtp_client *client)
 		return ok ? send_lhlo(client)
 			  : refused(client, "the server refuses to talk");
 	case STEP_LHLO:
-		return ok ? after_lhlo(client)
-			  : refused(client, client->smtp ? "EHLO was refused"
-							 : "LHLO was refused");
+		return ok ? after_lhlo(client) : lhlo_refused(client);
+	case STEP_HELO:
+		return ok ? ready(client)
+			  : refused(client, "EHLO and HELO were refused");
 	case STEP_STARTTLS:
 		if (!ok)
 			return refused(client, "STARTTLS was refused");
@@ -199,11 +245,7 @@ static enum lmtp_client_event take_reply(struct lmtp_client *client)
 	case STEP_XCLIENT:
 		return after_xclient(client);
 	case STEP_AUTH:
-		return ok ? ready(client)
-			  : refused(client,
-				    client->smtp
-					    ? "AUTH failed"
-					    : "AUTH as the proxy user failed");
+		return after_auth(client);
 	case STEP_MAIL:
 	case STEP_RCPT:
 	case STEP_DATA:
@@ -286,6 +328,23 @@ enum lmtp_client_event lmtp_client_feed(struct lmtp_client *client,
 bool lmtp_client_is_waiting(const struct lmtp_client *client)
 {
 	return client->step <= STEP_DELIVERY;
+}
+
+/* 5.0.0 is from keep_reply, for a server without enhanced codes. */
+bool lmtp_reply_is_unknown_user(const char *reply)
+{
+	return slice_has_prefix(slice_str(reply), SLICE_LIT("550 5.1.1")) ||
+	       slice_has_prefix(slice_str(reply), SLICE_LIT("550 5.0.0"));
+}
+
+struct lmtp_offers lmtp_client_offers(const struct lmtp_client *client)
+{
+	return (struct lmtp_offers){
+		.eight_bit = (client->extensions &
+			      (HAS_8BITMIME | HAS_SMTPUTF8)) != 0,
+		.smtputf8 = (client->extensions & HAS_SMTPUTF8) != 0,
+		.size_max = client->size_max,
+	};
 }
 
 /* ---- the owner's commands ---- */
@@ -415,11 +474,17 @@ void lmtp_client_init(struct lmtp_client *client,
 	buf_add_slice(&plain, config->password);
 	base64_encode(buf_slice(&plain), &client->plain);
 	secret_fini(&plain);
+	(void)buf_reserve(&client->login, 2 * client->plain.len + 2);
+	base64_encode(config->user, &client->login);
+	buf_add_octet(&client->login, '\n');
+	base64_encode(config->password, &client->login);
+	buf_add_octet(&client->login, '\n');
 }
 
 void lmtp_client_fini(struct lmtp_client *client)
 {
 	secret_fini(&client->plain);
+	secret_fini(&client->login);
 	buf_fini(&client->out);
 	buf_fini(&client->reply);
 	buf_fini(&client->why);

@@ -6,7 +6,8 @@
  *   MAIL -> RCPT ... -> DATA -> the message -> one reply for each recipient
  *
  * One command is under way at a time. With `smtp` it speaks SMTP (RFC 5321) to
- * a relay instead: EHLO, and one reply after the message.
+ * a relay instead: EHLO or HELO, also AUTH LOGIN, and one reply after the
+ * message.
  */
 #ifndef LMTP_CLIENT_H
 #define LMTP_CLIENT_H
@@ -59,6 +60,7 @@ struct lmtp_client {
 	unsigned lines;      /* of the reply so far */
 	unsigned extensions; /* of the last LHLO */
 	size_t accepted;     /* recipients without a final reply */
+	uint64_t size_max;
 	bool needs_tls;
 	bool smtp;
 	bool sent_xclient;
@@ -66,9 +68,11 @@ struct lmtp_client {
 	bool held_cr; /* ended the last piece, and is not sent yet */
 	struct buf line;
 	struct buf hostname;
-	struct buf plain;   /* the SASL response in base64 */
-	struct buf xclient; /* all attributes, separated by spaces */
-	struct buf offered; /* the names of those that the server takes */
+	struct buf plain;       /* the SASL response in base64 */
+	struct buf login;       /* those of LOGIN, a line each */
+	struct slice responses; /* the lines that are not sent yet */
+	struct buf xclient;     /* all attributes, separated by spaces */
+	struct buf offered;     /* the names of those that the server takes */
 };
 
 /* Copies `config`, and waits for the greeting. */
@@ -83,6 +87,19 @@ void lmtp_client_tls_up(struct lmtp_client *client);
 
 /* Whether the server owes a reply. */
 bool lmtp_client_is_waiting(const struct lmtp_client *client);
+
+/* Does this `reply` to RCPT say that there is no such user? */
+bool lmtp_reply_is_unknown_user(const char *reply);
+
+/* What the server has said that it takes. */
+struct lmtp_offers {
+	bool eight_bit;
+	bool smtputf8;
+	uint64_t size_max; /* bytes; 0: it names no limit */
+};
+
+/* From LMTP_CLIENT_READY on. */
+struct lmtp_offers lmtp_client_offers(const struct lmtp_client *client);
 
 /* Commands; each only while the client is not waiting. Paths have no <>. */
 void lmtp_client_mail(struct lmtp_client *client,

@@ -6,6 +6,7 @@ import re
 import socket
 import socketserver
 import threading
+import time
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -31,6 +32,9 @@ class Relay(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", self.port), Session, False)
         self.setting = f'smtp.relay = "127.0.0.1:{self.port}";'
         self.replies: dict[tuple[str, str], str | None] = {}
+        self.offers = ["8BITMIME", "SMTPUTF8"]
+        self.logins: list[bytes] = []
+        self.scan_s = 0.0  # before the reply to a message
         self.received: list[tuple[str, str, bytes]] = []
         if running:
             self.start()
@@ -70,9 +74,22 @@ class Session(socketserver.StreamRequestHandler):
                 if not self.server.replies.get(("DATA", recipient)):
                     self.server.received.extend(
                         [(sender, one, text) for one in recipients])
-            elif command != "EHLO":
+                time.sleep(self.server.scan_s)
+            elif line == "AUTH LOGIN\r\n":
+                self.read_login()
+            elif command not in ("EHLO", "HELO"):
                 return
-            reply = self.server.replies.get((command, recipient), "250 ok")
+            reply = self.server.replies.get((command, recipient),
+                                            self.usual_reply(command))
+
+    def usual_reply(self, command: str) -> str:
+        lines = ["relay", *self.server.offers] if command == "EHLO" else []
+        return "".join(f"250-{line}\r\n" for line in lines) + "250 ok"
+
+    def read_login(self) -> None:
+        for prompt in b"User Name", b"Password":
+            self.wfile.write(b"334 %s\r\n" % base64.b64encode(prompt))
+            self.server.logins.append(base64.b64decode(self.rfile.readline()))
 
     def read_message(self) -> bytes | None:
         lines = []

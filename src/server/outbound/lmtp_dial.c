@@ -16,6 +16,7 @@ struct lmtp_dial {
 	struct timer flushed;     /* the stream has tried to send its queue */
 	lmtp_dial_notify *notify; /* NULL: the owner has closed it */
 	void *owner;
+	bool patient;
 	bool failing;
 	bool shaking_hands;
 	bool above; /* the stream will call `below` */
@@ -52,9 +53,15 @@ static void deadline_passed(struct timer *timer)
 
 static void expect_reply(struct lmtp_dial *dial)
 {
-	timer_set(dial->timers, &dial->deadline,
-		  dial->ended ? TUNED(lmtp_delivery_ms, LMTP_DIAL_DELIVERY_MS)
-			      : TUNED(lmtp_command_ms, LMTP_DIAL_COMMAND_MS));
+	uint64_t ms;
+
+	if (dial->patient)
+		ms = dial->ended ? SMTP_DELIVERY_MS : SMTP_COMMAND_MS;
+	else
+		ms = dial->ended
+			     ? TUNED(lmtp_delivery_ms, LMTP_DIAL_DELIVERY_MS)
+			     : TUNED(lmtp_command_ms, LMTP_DIAL_COMMAND_MS);
+	timer_set(dial->timers, &dial->deadline, ms);
 }
 
 /* ---- back-pressure ---- */
@@ -125,6 +132,8 @@ static size_t stream_input(struct io_stream *stream, struct slice in)
 		enum lmtp_client_event event =
 			lmtp_client_feed(&dial->client, &in);
 
+		if (dial->patient && dial->client.out.len > 0)
+			expect_reply(dial);
 		backend_stream_send(&dial->link, &dial->client.out);
 		switch (event) {
 		case LMTP_CLIENT_MORE:
@@ -207,14 +216,18 @@ struct lmtp_dial *lmtp_dial_open(struct io_loop *loop,
 	dial->timers = io_loop_timers(loop);
 	dial->notify = options->notify;
 	dial->owner = options->owner;
+	dial->patient = options->patient;
 	timer_init(&dial->deadline, deadline_passed);
 	timer_init(&dial->flushed, flushed);
 	expect_reply(dial);
 	backend_stream_open(&dial->link, loop, backend,
 			    options->smtp ? BACKEND_SMTP : BACKEND_LMTP,
 			    &stream_ops, dial);
-	io_stream_set_stall(dial->link.stream,
-			    (uint32_t)TUNED(lmtp_stall_ms, LMTP_DIAL_STALL_MS));
+	io_stream_set_stall(
+		dial->link.stream,
+		dial->patient
+			? SMTP_STALL_MS
+			: (uint32_t)TUNED(lmtp_stall_ms, LMTP_DIAL_STALL_MS));
 	return dial;
 }
 
@@ -236,6 +249,11 @@ void lmtp_dial_close(struct lmtp_dial **dialp)
 	} else {
 		abort_stream(dial, ERR_CANCELLED);
 	}
+}
+
+struct lmtp_offers lmtp_dial_offers(const struct lmtp_dial *dial)
+{
+	return lmtp_client_offers(&dial->client);
 }
 
 static void send_command(struct lmtp_dial *dial)

@@ -13,6 +13,11 @@
 #define LMTP_DIAL_DELIVERY_MS 60000 /* for each reply after the message */
 #define LMTP_DIAL_STALL_MS 60000    /* the server reads nothing */
 
+/* The same for a patient client (RFC 5321 section 4.5.3.2). */
+#define SMTP_COMMAND_MS 300000 /* also for each reply of the setup */
+#define SMTP_DELIVERY_MS 600000
+#define SMTP_STALL_MS 180000
+
 struct lmtp_dial;
 
 enum lmtp_dial_event {
@@ -28,7 +33,8 @@ typedef void lmtp_dial_notify(void *owner, enum lmtp_dial_event event,
 
 struct lmtp_dial_options {
 	const struct directory_backend *backend; /* with an LMTP address */
-	bool smtp; /* that address is of the SMTP relay */
+	bool smtp;    /* that address is of the SMTP relay */
+	bool patient; /* no client waits: use the timeouts of SMTP */
 	const char *hostname;
 	const struct io_addr *client; /* may be NULL */
 	unsigned ttl;
@@ -43,6 +49,9 @@ struct lmtp_dial *lmtp_dial_open(struct io_loop *loop,
 
 /* At any time; no event follows. *dialp becomes NULL, or may be. */
 void lmtp_dial_close(struct lmtp_dial **dialp);
+
+/* From LMTP_DIAL_READY on. */
+struct lmtp_offers lmtp_dial_offers(const struct lmtp_dial *dial);
 
 /* As in lmtp/client.h. Once the connection is failing they do nothing. */
 void lmtp_dial_mail(struct lmtp_dial *dial,

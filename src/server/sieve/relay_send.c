@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "io/disk.h"
 #include "io/tls_ca.h"
+#include "lmtp/idn.h"
 #include "node/core/small_file.h"
 #include "server/outbound/lmtp_dial.h"
 
@@ -37,6 +38,8 @@ struct relay_send {
 	const struct settings *settings;
 	enum state state;
 	struct lmtp_dial *dial;
+	struct buf sender; /* the paths, as the relay takes them */
+	struct buf recipient;
 	struct task task;
 	bool away; /* a worker, a fetch or the owner has the next step */
 
@@ -79,6 +82,8 @@ static void report(struct task *task)
 	send->order.notify(send->order.owner, send->result,
 			   buf_cstr(&send->text));
 	secret_fini(&send->password);
+	buf_fini(&send->sender);
+	buf_fini(&send->recipient);
 	buf_fini(&send->ca);
 	buf_fini(&send->piece);
 	buf_fini(&send->problem);
@@ -171,6 +176,27 @@ static void continue_body(struct relay_send *send)
 	send->order.notify(send->order.owner, RELAY_ENDING, "");
 }
 
+static bool is_ascii(struct slice text)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if (text.data[i] > 0x7f)
+			return false;
+	return true;
+}
+
+/* RFC 6152 section 3. A conversion to 7 bits would break DKIM signatures. */
+static void send_piece(struct relay_send *send, struct slice piece)
+{
+	if (!lmtp_dial_offers(send->dial).eight_bit && !is_ascii(piece)) {
+		conclude(send, RELAY_REFUSED,
+			 "554 5.6.3 the message has 8-bit data, and the relay "
+			 "does not offer 8BITMIME");
+		return;
+	}
+	lmtp_dial_add(send->dial, piece);
+	continue_body(send);
+}
+
 static void fetched(struct courier_fetch *fetch)
 {
 	struct relay_send *send = fetch->owner;
@@ -206,25 +232,33 @@ static void piece_read(struct task *task)
 	    slice_has_prefix(piece, SLICE_LIT("Return-Path:")))
 		(void)slice_cut(&piece, '\n');
 	send->offset += send->piece.len;
-	lmtp_dial_add(send->dial, piece);
-	continue_body(send);
+	send_piece(send, piece);
 }
 
 /* ---- the dialogue ---- */
 
-static bool is_ascii(struct slice text)
+/* False: it needs SMTPUTF8, which the relay lacks. A domain does not. */
+static bool add_path(const struct relay_send *send, struct slice address,
+		     struct buf *path)
 {
-	for (size_t i = 0; i < text.len; i++)
-		if (text.data[i] > 0x7f)
-			return false;
-	return true;
+	size_t at = address.len;
+
+	if (is_ascii(address) || lmtp_dial_offers(send->dial).smtputf8) {
+		buf_add_slice(path, address);
+		return true;
+	}
+	while (at > 0 && address.data[at - 1] != '@')
+		at--;
+	buf_add_slice(path, slice_first(address, at));
+	return at > 0 && idn_add_other_form(slice_from(address, at), path) &&
+	       is_ascii(buf_slice(path));
 }
 
 static void send_mail(struct relay_send *send)
 {
 	const struct outbox_entry *entry = send->order.entry;
-	const struct lmtp_envelope envelope = {
-		.sender = entry->mail.sender,
+	uint64_t size_max = lmtp_dial_offers(send->dial).size_max;
+	struct lmtp_envelope envelope = {
 		.size = entry->size,
 		.eight_bit = entry->uid != 0 || !is_ascii(entry->mail.text),
 		.smtputf8 = !is_ascii(entry->mail.sender) ||
@@ -232,7 +266,19 @@ static void send_mail(struct relay_send *send)
 	};
 
 	send->state = STATE_MAIL;
-	lmtp_dial_mail(send->dial, &envelope);
+	if (size_max > 0 && entry->size > size_max) {
+		conclude(send, RELAY_REFUSED,
+			 "552 5.3.4 the message is larger than the relay's "
+			 "SIZE");
+	} else if (!add_path(send, entry->mail.sender, &send->sender) ||
+		   !add_path(send, entry->mail.recipient, &send->recipient)) {
+		conclude(send, RELAY_REFUSED,
+			 "553 5.6.7 an address is not ASCII, and the relay "
+			 "does not offer SMTPUTF8");
+	} else {
+		envelope.sender = buf_slice(&send->sender);
+		lmtp_dial_mail(send->dial, &envelope);
+	}
 }
 
 static void take_reply(struct relay_send *send, const char *reply)
@@ -240,21 +286,20 @@ static void take_reply(struct relay_send *send, const char *reply)
 	const struct outbox_mail *mail = &send->order.entry->mail;
 
 	/* "Authentication required" is about our settings, not the message. */
-	if (send->state == STATE_MAIL && strncmp(reply, "530", 3) == 0) {
+	if (send->state <= STATE_DATA && strncmp(reply, "530", 3) == 0) {
 		conclude(send, RELAY_DOWN, reply);
 	} else if (reply[0] >= '4') {
 		conclude(send, reply[0] == '5' ? RELAY_REFUSED : RELAY_DEFERRED,
 			 reply);
 	} else if (send->state == STATE_MAIL && !send->order.is_probe) {
 		send->state = STATE_RCPT;
-		lmtp_dial_rcpt(send->dial, mail->recipient);
+		lmtp_dial_rcpt(send->dial, buf_slice(&send->recipient));
 	} else if (send->state == STATE_RCPT) {
 		send->state = STATE_DATA;
 		lmtp_dial_data(send->dial);
 	} else if (send->state == STATE_DATA) {
 		send->state = STATE_BODY;
-		lmtp_dial_add(send->dial, mail->text);
-		continue_body(send);
+		send_piece(send, mail->text);
 	} else {
 		conclude(send, RELAY_SENT, reply);
 	}
@@ -298,6 +343,7 @@ static void connect_relay(struct task *task)
 	const struct lmtp_dial_options options = {
 		.backend = &relay,
 		.smtp = true,
+		.patient = !send->order.is_probe,
 		.hostname = send->settings->hostname,
 		.notify = on_dial,
 		.owner = send,
@@ -310,6 +356,8 @@ static void connect_relay(struct task *task)
 		return;
 	}
 	(void)slice_cut_end(&relay.password, '\r');
+	if (slice_has_prefix(relay.password, SLICE_LIT("\xef\xbb\xbf")))
+		relay.password = slice_from(relay.password, 3);
 	send->state = STATE_SETUP;
 	send->dial = lmtp_dial_open(send->order.node->main, &options);
 }

@@ -17,12 +17,15 @@
 #include "base/panic.h"
 #include "node/core/cluster_clock.h"
 #include "server/conn/server.h"
+#include "server/outbound/lmtp_dial.h"
 #include "server/sieve/redirect_return.h"
 #include "server/sieve/relay_send.h"
 
 #define SCAN_MS 500
-#define STOP_MS 4000             /* for the reply to a final dot */
-#define TAKEN_MS (5 * 60 * 1000) /* until its sender counts as dead */
+#define STOP_MS 4000 /* for the reply to a final dot */
+#define TAKEN_MS                                                     \
+	(SMTP_DELIVERY_MS + 60000) /* then its sender counts as dead \
+				    */
 
 /* Delays double from the first to the last. */
 #define RELAY_FIRST_MS 1000 /* the relay is down */
