@@ -24,6 +24,12 @@ PACKAGES = {"dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd",
             "postfix": ("postfix",),
             "radicale": ("python3-radicale",),
             "roundcube": ("roundcube-core", "roundcube-plugins"),
+            "samba": ("samba", "samba-ad-provision", "samba-common",
+                      "samba-common-bin", "samba-dsdb-modules", "samba-libs",
+                      "samba-vfs-modules", "python3-dnspython", "python3-ldb",
+                      "python3-samba", "python3-talloc", "python3-tdb",
+                      "libgpgme11", "libldb2", "libpopt0", "libtalloc2",
+                      "libtdb1", "libtevent0", "libwbclient0", "tdb-tools"),
             "slapd": ("slapd",)}
 START_S = 30
 STOP_S = 60

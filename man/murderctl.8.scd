@@ -506,6 +506,16 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	*mailboxes*, *messages*, *bytes*, *limit_messages*, *limit_bytes* and
 	*last_login* (seconds since 1970). What is unknown or not set is null.
 
+*user test* _name_
+	Look a name or an address up as a login and as a recipient, and show each step:
+	in the cluster, in LDAP and in PAM. No password is checked, no backend is asked
+	and no account is created. The exit status is 1 if a lookup fails, or if the name
+	can neither log in nor get mail.
+
+	JSON keys: *name*, *failed*, *login* and *mail*. The last two have *steps*,
+	*users* and *result*: _found_, _passed_on_ (to a backend or a shared folder),
+	_unknown_, _refused_ or _unavailable_. *login* also has the *groups* from LDAP.
+
 *user rename* _name_ _new-name_ [*--keep-address*]
 	Rename a user and close the user's connections. The password, mailboxes, UIDs,
 	subscriptions, rights, aliases and ACL groups stay with the user.

@@ -235,6 +235,11 @@ tokens are never logged.
 *event=account*, *event=account_failed*
 	A login or delivery has changed the account of *user*, or could not, for a
 	*reason*. *change* is _created_, _quota_, _groups_ or _hash_upgraded_.
+	*domain=not_hosted* marks a new account in an outside domain.
+
+*event=members_left_out*
+	*count* members of the LDAP *group* get none of its mail, as they are not users.
+	*murderctl user test* with the group's address names them.
 
 *event=learned*, *event=learn_failed*
 	*login.learn* has stored the password of *user* that *backend* accepted, or
@@ -253,7 +258,8 @@ tokens are never logged.
 
 	*source_unavailable* means that LDAP, PAM or the OAuth keys gave no answer
 	about a login or a recipient; *error* says why. *name_is_alias* means that one
-	of their users gets no account, because an alias has the name.
+	of their users gets no account, because an alias has the name. *ldap_members*
+	means that an LDAP address has no users, or too many.
 
 	A login on a foreign *backend* is refused with one of these reasons, and
 	*error* has the details:

@@ -338,6 +338,26 @@ same settings on all nodes.
 	_ldapi:///_. A node keeps to the last one that answered, and tries the others
 	when it fails. Default: none, which turns LDAP off.
 
+*ldap.preset*
+	Defaults for a kind of directory. A setting in the file wins. Every preset turns
+	on *ldap.addresses_first* and *ldap.nested_groups*. Default: none.
+
+	"active-directory": users are persons of the class user, found by
+	sAMAccountName, userPrincipalName or mail, and named by sAMAccountName.
+	Addresses are in mail and proxyAddresses. Groups have the class group, and are
+	listed in memberOf.
+
+	"openldap": users have the class inetOrgPerson, are found by uid or mail, and
+	named by uid. Addresses are in mail and mailAlternateAddress. Groups have the
+	class groupOfNames, groupOfUniqueNames or posixGroup.
+
+	"389ds": the same, also for the class nsPerson. *ldap.group_base* is _ou=groups_
+	below the _dc=_ part of *ldap.base*.
+
+	"freeipa": users as for "openldap". Groups have the class ipaUserGroup, and are
+	listed in memberOf. *ldap.group_base* is _cn=groups,cn=accounts_ below the _dc=_
+	part of *ldap.base*.
+
 *ldap.tls*
 	Require STARTTLS on _ldap://_ connections. If false, passwords travel in the
 	clear. Default: true.
@@ -366,7 +386,15 @@ same settings on all nodes.
 
 *ldap.alias_attributes*
 	Up to 8 attributes with full addresses at which a user gets mail, such as
-	"mail". The entry must also match *ldap.filter*, with any name. Default: none.
+	"mail". The entry must also match *ldap.filter*, with any name, or
+	*ldap.group_filter*. In "proxyAddresses", the values with _smtp:_ count.
+	Default: none.
+
+*ldap.addresses_first*
+	An address in *ldap.alias_attributes* wins over the name of another user in
+	every domain, and mail for LDAP users waits while LDAP is down. If false, the
+	name wins in *default_domain*; without that, in the first of *lmtp.domains*;
+	without those, in every domain. Default: false.
 
 *ldap.quota_attribute*
 	The attribute with the user's quota, in bytes or as a size like 5G. A user
@@ -377,6 +405,22 @@ same settings on all nodes.
 	first value counts: _cn=staff,ou=groups_ is _group:staff_. For a user of
 	a domain from *murderctl domain add*, other than the default domain, it is
 	_group:staff@domain_. Default: none.
+
+*ldap.group_filter*
+	Which entries are groups, such as "(objectClass=group)". Mail to a group's
+	address reaches the users in its member, uniqueMember and memberUid attributes.
+	Default: none; only groups that match *ldap.filter* get mail.
+
+*ldap.group_base*
+	Only groups below this entry count. With *ldap.group_filter* and without
+	*ldap.group_attribute*, a user's groups are searched here, by member,
+	uniqueMember, memberUid and gidNumber. Default: none; the addresses of groups
+	are searched in *ldap.base*.
+
+*ldap.nested_groups*
+	In ACLs, a user is also in the groups of the user's groups, and in the primary
+	group of Active Directory. A login then takes one search for each group.
+	Default: false.
 
 *ldap.timeout*
 	How long to wait for each answer of a server. Range: "100ms" to "1m". Default:
@@ -568,7 +612,8 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 	A PEM file with the CAs to trust for the relay. Default: the system's.
 
 *smtp.user*
-	The name for a login at the relay, with AUTH PLAIN. Default: no login.
+	The name for a login at the relay, with AUTH PLAIN or LOGIN. Default: no
+	login.
 
 *smtp.password_file*
 	A file whose first line is that user's password. It is read for each

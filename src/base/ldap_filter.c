@@ -65,6 +65,14 @@ void ldap_filter_escape(struct slice value, struct buf *out)
 	}
 }
 
+void ldap_filter_equal(const char *attribute, struct slice value,
+		       struct buf *out)
+{
+	buf_printf(out, "(%s=", attribute);
+	ldap_filter_escape(value, out);
+	buf_add_octet(out, ')');
+}
+
 static struct slice part_of(struct slice user, uint8_t letter)
 {
 	struct slice domain = user;
@@ -103,4 +111,74 @@ void ldap_filter_for_user(struct slice pattern, struct slice user,
 void ldap_filter_for_all(struct slice pattern, struct buf *out)
 {
 	expand(pattern, NULL, out);
+}
+
+/* The position of the next variable's letter after `from`, or the length. */
+static size_t next_variable(struct slice pattern, size_t from)
+{
+	for (size_t i = from; i + 1 < pattern.len; i++)
+		if (pattern.data[i] == '%' && pattern.data[++i] != '%')
+			return i;
+	return pattern.len;
+}
+
+void ldap_filter_for_address(struct slice pattern, struct slice address,
+			     struct buf *out)
+{
+	struct buf whole = { 0 };
+	bool has_domain = false;
+
+	buf_add_slice(&whole, pattern);
+	for (size_t i = next_variable(pattern, 0); i < pattern.len;
+	     i = next_variable(pattern, i)) {
+		if (slice_has_prefix(slice_from(pattern, i),
+				     SLICE_LIT("n@%d"))) {
+			i += strlen("@%d");
+			continue;
+		}
+		has_domain |= pattern.data[i] == 'd';
+		whole.data[i] = 'u';
+	}
+	expand(has_domain ? pattern : buf_slice(&whole), &address, out);
+	buf_fini(&whole);
+}
+
+bool ldap_filter_only_compares(struct slice pattern, struct slice attribute)
+{
+	for (size_t i = next_variable(pattern, 0); i < pattern.len;
+	     i = next_variable(pattern, i)) {
+		struct slice before = slice_first(pattern, i - 1);
+		size_t start = before.len;
+
+		while (start > 0 && before.data[start - 1] != '(')
+			start--;
+		before = slice_from(before, start);
+		if (!slice_cut_end(&before, '=') ||
+		    !slice_eq_nocase(before, attribute) ||
+		    !slice_has_prefix(slice_from(pattern, i + 1),
+				      SLICE_LIT(")")))
+			return false;
+	}
+	return true;
+}
+
+bool ldap_filter_is_constant(struct slice pattern)
+{
+	return pattern.len > 0 && is_one_filter(pattern) &&
+	       slice_find(pattern, '%') == pattern.len;
+}
+
+const char *ldap_dn_domain(const char *dn)
+{
+	bool at_start = true;
+
+	for (const char *at = dn; *at; at++) {
+		if (at_start &&
+		    slice_has_prefix_nocase(slice_str(at), SLICE_LIT("dc=")))
+			return at;
+		at_start = *at == ',' || (at_start && *at == ' ');
+		if (*at == '\\' && at[1])
+			at++;
+	}
+	return dn;
 }

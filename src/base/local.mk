@@ -35,6 +35,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/panic.c src/base/panic.h \
 	src/base/random.c src/base/random.h \
 	src/base/slice.c src/base/slice.h \
+	src/base/slice_set.c src/base/slice_set.h \
 	src/base/task.c src/base/task.h \
 	src/base/version.h \
 	src/base/timer.c src/base/timer.h \

@@ -24,6 +24,7 @@
 #include "base/units.h"
 #include "io/network.h"
 #include "io/tls.h"
+#include "node/core/ldap_preset.h"
 #include "server/outbound/master_link.h"
 #include "cmd/settings/config_listen.h"
 #include "cmd/settings/config_schema.h"
@@ -588,6 +589,14 @@ static void on_fault(void *arg, const char *key, const char *text)
 			key, text);
 }
 
+static bool is_set(void *arg, const char *key)
+{
+	const struct config_reader *reader = arg;
+	const struct config_row *row = row_find(key);
+
+	return row && reader->found[row - config_schema];
+}
+
 static enum err read_text_file(const char *path, struct buf *text,
 			       struct buf *problems)
 {
@@ -657,6 +666,7 @@ static void read_settings(struct config_reader *reader, struct slice text)
 	config_init(&file);
 	if (config_read_string(&file, buf_cstr(&rewritten))) {
 		walk(reader, config_root_setting(&file), "", 0);
+		ldap_preset_apply(&reader->settings->ldap, is_set, reader);
 		settings_check(reader->settings, is_master, on_fault, reader);
 	} else {
 		syntax_problem(reader, &file, text, &hint);

@@ -347,3 +347,35 @@ void ctl_print_explanation(const json_t *result)
 	if (mailbox)
 		print_mailbox(mailbox);
 }
+
+/* ---- user test ---- */
+
+static void print_lookup(const json_t *lookup)
+{
+	const json_t *steps = json_object_get(lookup, "steps");
+	const char *result = ctl_text(lookup, "result");
+
+	for (size_t i = 0; i < json_array_size(steps); i++)
+		printf("  %s\n", json_string_value(json_array_get(steps, i)));
+	if (json_array_size(json_object_get(lookup, "groups")) > 0) {
+		printf("  groups: ");
+		print_names(lookup, "groups");
+	}
+	printf("  result: ");
+	if (strcmp(result, "found") == 0) {
+		printf("found ");
+		print_names(lookup, "users");
+	} else {
+		printf("%s\n",
+		       strcmp(result, "passed_on") == 0 ? "passed on" : result);
+	}
+}
+
+void ctl_print_user_test(const json_t *result)
+{
+	printf("Login as %s (no password is checked):\n",
+	       ctl_text(result, "name"));
+	print_lookup(json_object_get(result, "login"));
+	printf("Mail to %s:\n", ctl_text(result, "name"));
+	print_lookup(json_object_get(result, "mail"));
+}

@@ -30,6 +30,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		MUST(count(buf_slice(&filter), special[i]) <=
 		     count(pattern, special[i]));
 	buf_clear(&filter);
+	ldap_filter_for_address(pattern, user, &filter);
+	MUST(count(buf_slice(&filter), '(') == count(pattern, '('));
+	MUST(!ldap_filter_is_constant(pattern));
+	(void)ldap_filter_only_compares(pattern, user);
+	buf_clear(&filter);
+	buf_add_slice(&filter, user);
+	MUST(strlen(ldap_dn_domain(buf_cstr(&filter))) <= user.len);
+	buf_clear(&filter);
 	ldap_filter_for_all(pattern, &filter);
 	MUST(count(buf_slice(&filter), '*') > 0);
 	buf_fini(&filter);

@@ -13,11 +13,12 @@ import dovecot_server
 import interop
 import slapd_server
 from interop import murder
-from slapd_server import Slapd
 
 import cluster  # isort: skip
+import ldap_cases  # isort: skip
 import perimeter  # isort: skip
 import scrape  # isort: skip
+from ldap_cases import DENIED, LATER, LOGIN, WRONG, login, users  # isort: skip
 from login_client import Client, await_events, events  # isort: skip
 from mta_client import Auth, Socketmap  # isort: skip
 from oauth_provider import Provider  # isort: skip
@@ -25,17 +26,13 @@ from murder import PASSWORD, message, ok  # isort: skip
 from troubles import await_trouble, await_well  # isort: skip
 
 test = murder.Tests()
+Slapd: Any = slapd_server.Slapd  # ldap_samba_logins.py replaces it
 
-LOGIN = ('plain_without_tls = true; delay = "0s"; failures_per_user = 0; '
-         "failures_per_address = 0;")
-WRONG = "NO [AUTHENTICATIONFAILED]"
-DENIED = "NO [AUTHORIZATIONFAILED]"
-LATER = "NO [UNAVAILABLE]"
 STARTTLS_OK = bytes.fromhex("300c02010178070a010004000400")
 
 
 @contextlib.contextmanager
-def site(more: str = "", **changes: Any) -> Iterator[tuple[Slapd, murder.Node]]:
+def site(more: str = "", **changes: Any) -> Iterator[tuple[Any, murder.Node]]:
     with Slapd() as ldap:
         ldap.user("jane", mail="Jane.Doe@example.org")
         with murder.Node(settings=ldap.settings(**changes) + more,
@@ -43,25 +40,11 @@ def site(more: str = "", **changes: Any) -> Iterator[tuple[Slapd, murder.Node]]:
             yield ldap, node
 
 
-def login(node: murder.Node, user: str, password: str | None = None,
-          mechanism: str | None = None, protocol: str = "imap") -> str:
-    """"OK", or NO with its code."""
-    client = Client(node, protocol)
-    reply: str = client.login(
-        user, PASSWORD % user if password is None else password, mechanism)
-    client.close()
-    return "OK" if reply.startswith("OK") else " ".join(reply.split()[:2])
-
-
 def deliver(node: murder.Node, address: str, number: int = 1) -> int:
     with node.lmtp() as lmtp:
         code: int = lmtp.deliver("a@example.net", [address],
                                  message(number))[address][0]
     return code
-
-
-def users(node: murder.Node) -> dict[str, Any]:
-    return {user["name"]: user for user in node.ctl("user", "list")["users"]}
 
 
 @test
@@ -89,7 +72,7 @@ def the_first_login_creates_the_account() -> None:
         imap = node.imap()
         assert not [name for name in imap.capabilities if "SCRAM" in name]
         assert login(node, "jane", mechanism="SCRAM-SHA-256") == WRONG
-        assert "STARTTLS" in ldap.log()
+        assert ldap.has_used_starttls()
         assert PASSWORD % "jane" not in Path(node.log).read_text()
         node.verify()
 
@@ -204,8 +187,8 @@ def names_stay_text_and_passwords_are_not_empty() -> None:
 
 @test
 def an_ambiguous_name_is_a_temporary_failure() -> None:
-    with site(filter="(|(uid=%u)(cn=%u))") as (ldap, node):
-        ldap.user("other", cn="jane")
+    with site(filter="(|(uid=%u)(displayName=%u))") as (ldap, node):
+        ldap.user("other", displayName="jane")
         assert login(node, "jane") == LATER
         assert deliver(node, "jane@example.org") == 451
         assert "more LDAP entries" in events(node, event="refused")[0]["error"]
@@ -405,7 +388,7 @@ def a_token_finds_its_account_through_ldap() -> None:
 
 @test
 def wrong_settings_never_mean_no_such_user() -> None:
-    with Slapd() as ldap, Slapd() as other:
+    with Slapd() as ldap, slapd_server.Slapd() as other:
         ldap.user("jane")
         wrong = ldap.folder / "wrong"
         wrong.write_text("not it\n")
@@ -477,8 +460,9 @@ def ldap_takes_over_when_a_user_leaves_the_backend() -> None:
             assert ok(imap.select("INBOX")) == [b"2"]
 
 
-REASON = slapd_server.missing()
-if REASON:
-    print("ok all # SKIP " + REASON)
-else:
-    test.run()
+if __name__ == "__main__":
+    if REASON := slapd_server.missing():
+        print("ok all # SKIP " + REASON)
+    else:
+        ldap_cases.add_cases(test, Slapd)
+        test.run()

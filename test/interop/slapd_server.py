@@ -9,7 +9,6 @@ A user's password is murder.PASSWORD % name. Only READER may search.
 """
 
 import base64
-import json
 import os
 import shutil
 import signal
@@ -25,9 +24,11 @@ from interop import murder
 
 sys.path.insert(0, os.path.join(murder.ROOT, "bench"))
 import peers  # noqa: E402
+from ldap_server import ldap_settings  # noqa: E402
 
 SUFFIX = "dc=example,dc=org"
 PEOPLE = "ou=people," + SUFFIX
+GROUPS = "ou=groups," + SUFFIX
 ADMIN = "cn=admin," + SUFFIX
 READER = "cn=reader," + SUFFIX
 READER_PASSWORD = "reader-Secret-42"
@@ -46,6 +47,7 @@ attributetype ( 1.3.6.1.4.1.32473.1.3 NAME 'memberOf'
 modulepath {files}/usr/lib/ldap
 moduleload back_mdb
 allow bind_anon_dn
+sizelimit unlimited
 TLSCertificateFile {folder}/cert.pem
 TLSCertificateKeyFile {folder}/key.pem
 database mdb
@@ -81,6 +83,14 @@ def dn_of(name: str) -> str:
     return "uid=%s,%s" % ("".join("\\%02x" % c for c in name.encode()), PEOPLE)
 
 
+def make_certificate(folder: Path) -> None:
+    interop.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                "ec_paramgen_curve:P-256", "-nodes", "-keyout", "key.pem",
+                "-subj", "/CN=slapd", "-addext",
+                "subjectAltName=IP:127.0.0.1", "-out", "cert.pem",
+                cwd=folder)
+
+
 class Slapd:
     """Listens on `url` (with STARTTLS) and on `tls_url`. `ca` is its
     certificate, for 127.0.0.1 only. `password_file` has READER's password."""
@@ -98,15 +108,12 @@ class Slapd:
         (self.folder / "slapd.conf").write_text(CONFIG.format(
             files=self.files, folder=self.folder, suffix=SUFFIX, admin=ADMIN,
             reader=READER))
-        interop.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                    "ec_paramgen_curve:P-256", "-nodes", "-keyout", "key.pem",
-                    "-subj", "/CN=slapd", "-addext",
-                    "subjectAltName=IP:127.0.0.1", "-out", "cert.pem",
-                    cwd=self.folder)
+        make_certificate(self.folder)
         self.start()
         self.add(SUFFIX, objectClass=["dcObject", "organization"],
                  dc="example", o="Example")
         self.add(PEOPLE, objectClass="organizationalUnit", ou="people")
+        self.add(GROUPS, objectClass="organizationalUnit", ou="groups")
         self.add(READER, objectClass="person", cn="reader", sn="reader",
                  userPassword=READER_PASSWORD)
 
@@ -127,6 +134,9 @@ class Slapd:
                  self.folder / "slapd.conf", "-h",
                  self.url + " " + self.tls_url], stdout=log, stderr=log,
                 env={"LD_LIBRARY_PATH": str(libraries)})
+        self.await_ports()
+
+    def await_ports(self) -> None:
         end = time.monotonic() + peers.START_S
         while not all(map(peers.listens, self.ports)):
             assert self.process.poll() is None, self.log()
@@ -148,9 +158,15 @@ class Slapd:
     def log(self) -> str:
         return (self.folder / "log").read_text(errors="replace")
 
-    def modify(self, dn: str, text: str) -> None:
+    def has_used_starttls(self) -> bool:
+        return "STARTTLS" in self.log()
+
+    def apply(self, records: str) -> None:
         interop.run("ldapmodify", "-x", "-H", self.url, "-D", ADMIN, "-w",
-                    "admin", input=(ldif("dn", dn) + text).encode())
+                    "admin", input=records.encode())
+
+    def modify(self, dn: str, text: str) -> None:
+        self.apply(ldif("dn", dn) + text)
 
     def add(self, dn: str, **attributes: Values) -> None:
         self.modify(dn, "changetype: add\n" + "".join(
@@ -180,6 +196,38 @@ class Slapd:
                   "alias_attributes": ["mail", "mailAlternateAddress"],
                   "quota_attribute": "mailQuota",
                   "group_attribute": "memberOf", **changes}
-        return "ldap = {\n%s};\n" % "".join(
-            "  %s = %s;\n" % (key, json.dumps(value))
-            for key, value in values.items() if value is not None)
+        return ldap_settings(values)
+
+    # ---- for ldap_cases.py ----
+
+    def person(self, name: str, *addresses: str) -> str:
+        self.user(name, mail=list(addresses[:1]),
+                  mailAlternateAddress=list(addresses[1:]))
+        return dn_of(name)
+
+    def group_record(self, name: str, *members: str, mail: str = "") -> str:
+        """A groupOfNames needs a member; the empty DN is the usual filler."""
+        return (f"dn: cn={name},{GROUPS}\nchangetype: add\ncn: {name}\n"
+                + ldif("objectClass", ["groupOfNames", "extensibleObject"])
+                + "member:\n" + ldif("member", list(members))
+                + ldif("mail", mail.split()))
+
+    def group(self, name: str, *members: str, mail: str = "") -> str:
+        self.apply(self.group_record(name, *members, mail=mail))
+        return f"cn={name},{GROUPS}"
+
+    def groups(self, names: list[str], member: str) -> None:
+        self.apply("\n".join(self.group_record(name, member) for name in names))
+
+    def join(self, group: str, member: str) -> None:
+        self.modify(group, "changetype: modify\nadd: member\n"
+                    + ldif("member", member))
+
+    def leave(self, group: str, member: str) -> None:
+        self.modify(group, "changetype: modify\ndelete: member\n"
+                    + ldif("member", member))
+
+    def preset(self, **changes: Any) -> str:
+        return self.settings(**{
+            "preset": "openldap", "group_base": GROUPS, "timeout": "1m",
+            "alias_attributes": None, "group_attribute": None, **changes})

@@ -10,6 +10,8 @@ import socketserver
 import threading
 
 import murder
+import perimeter
+from mta_client import Socketmap
 from murder import message, ok
 
 test = murder.Tests()
@@ -157,6 +159,29 @@ def a_retry_of_an_alias_skips_the_members_who_have_the_message():
         assert codes(node, "all") == [250]
         assert backend.ended.count("jane") == count(node, "john") == 1
         assert backend.ended.count("full") == 2
+
+
+@test
+def a_catch_all_gets_what_the_default_backend_does_not_know():
+    node = murder.Node()
+    port = perimeter.listen(node, "socketmap")
+    with node:
+        node.user("john")
+        node.ctl("alias", "add", "@example.org", "john")
+        backend = Backend(node, "a", "--default")
+        replies = {"none@example.org": "550 5.1.1 who?",
+                   "known@example.org": "250 ok",
+                   "locked@example.org": "550 5.2.1 disabled",
+                   "later@example.org": "451 4.3.0 later",
+                   "none@example.net": "550 5.1.1 who?"}
+        backend.script = {"RCPT " + to: text for to, text in replies.items()}
+        assert codes(node, *replies) == [250, 250, 550, 451, 550]
+        assert codes(node, "none@example.org", text=message(2)) == [250]
+        assert backend.ended == ["known@example.org"]
+        assert count(node, "john") == 2
+        assert node.await_port(port)
+        assert [Socketmap(port).ask("recipients", to)[:4] for to in replies
+                ] == ["OK j", "OK k", "NOTF", "TEMP", "NOTF"]
 
 
 @test

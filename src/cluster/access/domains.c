@@ -6,6 +6,7 @@
 #include "base/letter_case.h"
 #include "cluster/directory/backends.h"
 #include "cluster/directory/directory_row.h"
+#include "cluster/directory/guest/guest.h"
 #include "cluster/directory/spelling.h"
 
 bool domain_is_separate(struct store_txn *txn, struct slice domain)
@@ -21,31 +22,51 @@ bool domain_is_separate(struct store_txn *txn, struct slice domain)
 	return added;
 }
 
-static void note_found(void *arg, struct slice spelling unused_arg)
+struct use {
+	struct store_txn *txn;
+	bool with_guests;
+	bool found;
+};
+
+static void note_found(void *arg, struct slice spelling)
 {
-	*(bool *)arg = true;
+	struct use *use = arg;
+
+	use->found |=
+		use->with_guests || !guest_domain_is_marked(use->txn, spelling);
 }
 
-bool domain_is_in_use(struct store_txn *txn, struct slice domain)
+static bool is_in_use(struct store_txn *txn, struct slice domain,
+		      bool with_guests)
 {
+	struct use use = { txn, with_guests, false };
 	struct buf name = { 0 };
-	bool found;
 	const struct spelling_search search = {
 		.table = DIRECTORY_TABLE_MAILBOX,
 		.name = domain,
 		.end = '!',
 		.found = note_found,
-		.arg = &found,
+		.arg = &use,
 	};
 
 	if (domain.len == 0 || domain.len > ROSTER_NAME_MAX)
 		return false;
 	letter_case_fold(domain, &name);
-	found = roster_domain_has_alias(txn, buf_slice(&name));
+	use.found = roster_domain_has_alias(txn, buf_slice(&name));
 	buf_fini(&name);
-	if (!found)
+	if (!use.found)
 		(void)spelling_search(txn, &search);
-	return found;
+	return use.found;
+}
+
+bool domain_is_in_use(struct store_txn *txn, struct slice domain)
+{
+	return is_in_use(txn, domain, true);
+}
+
+bool domain_has_residents(struct store_txn *txn, struct slice domain)
+{
+	return is_in_use(txn, domain, false);
 }
 
 bool domain_is_administered_by(struct store_txn *txn, struct slice domain,

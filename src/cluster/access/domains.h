@@ -12,6 +12,9 @@ bool domain_is_separate(struct store_txn *txn, struct slice domain);
 /* Has it a mailbox, here or on another server, or an alias? */
 bool domain_is_in_use(struct store_txn *txn, struct slice domain);
 
+/* The same, but the mailboxes of guests (guest.h) do not count. */
+bool domain_has_residents(struct store_txn *txn, struct slice domain);
+
 /*
  * Does `user` administer the domain: as an administrator of the cluster, or of
  * this domain? An empty domain is the default domain.

@@ -4,5 +4,6 @@
 src_cluster_libcluster_a_SOURCES += \
 	src/cluster/access/access.c src/cluster/access/access.h \
 	src/cluster/access/domains.c src/cluster/access/domains.h \
+	src/cluster/access/group_sync.c src/cluster/access/group_sync.h \
 	src/cluster/access/roster_name.c src/cluster/access/roster_name.h \
 	src/cluster/access/user_rename.c src/cluster/access/user_rename.h

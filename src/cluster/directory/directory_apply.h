@@ -67,6 +67,7 @@ void directory_apply_migration_hold(struct directory_apply *a);
 void directory_apply_migration_switch(struct directory_apply *a);
 void directory_apply_migration_abort(struct directory_apply *a);
 void directory_apply_roster_edit(struct directory_apply *a);
+void directory_apply_groups_change(struct directory_apply *a);
 void directory_apply_roster_sync(struct directory_apply *a);
 void directory_apply_domain_set(struct directory_apply *a);
 void directory_apply_user_rename(struct directory_apply *a);

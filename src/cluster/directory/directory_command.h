@@ -138,7 +138,10 @@ enum directory_space {
 	X(UIDLS_SWAP, 119, 11, GROWS, uidls_swap,                            \
 	  describe_uidls_swap, "UIDLS_SWAP")                                 \
 	X(RIGHTS_PARK, 120, 11, FREES, rights_park,                          \
-	  describe_rights_park, "RIGHTS_PARK")
+	  describe_rights_park, "RIGHTS_PARK")                               \
+	X(GROUPS_CHANGE, 121, 12, KEEPS, groups_change,                      \
+	  describe_groups_change, "GROUPS_CHANGE")                           \
+	X(GUEST_ADD, 122, 12, GROWS, user_add, user_add, "GUEST_ADD")
 /* clang-format on */
 
 enum directory_command_kind {

@@ -1,6 +1,6 @@
 /*
- * Applies ROSTER_EDIT, ROSTER_SYNC, DOMAIN_SET and LOGINS_NOTE. Each refuses
- * before it writes anything.
+ * Applies ROSTER_EDIT, ROSTER_SYNC, GROUPS_CHANGE, DOMAIN_SET and LOGINS_NOTE.
+ * Each refuses before it writes anything.
  */
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/people_row.h"
@@ -38,10 +38,21 @@ static size_t count_rosters(struct store_txn *txn, enum roster_kind kind,
 	return count_entries(&walk);
 }
 
+size_t rosters_of_user_max(struct store_txn *txn, enum roster_kind kind)
+{
+	struct directory_counters counters;
+
+	directory_counters_get(txn, &counters);
+	return kind == ROSTER_GROUP && counters.feature_level >=
+					       DIRECTORY_LEVEL_MANY_GROUPS
+		       ? GROUPS_OF_USER_MAX
+		       : ROSTERS_OF_USER_MAX;
+}
+
 bool roster_entry_fits(struct store_txn *txn, const struct roster_entry *entry)
 {
 	return count_rosters(txn, entry->kind, entry->user) <
-		       ROSTERS_OF_USER_MAX &&
+		       rosters_of_user_max(txn, entry->kind) &&
 	       roster_has_room(txn, entry->kind, entry->name, 1);
 }
 
@@ -143,7 +154,7 @@ static enum err add_check(struct store_txn *txn,
 		if (roster_sources(txn, command->kind, command->name, name))
 			continue;
 		if (count_rosters(txn, command->kind, name) >=
-		    ROSTERS_OF_USER_MAX)
+		    rosters_of_user_max(txn, command->kind))
 			return ERR_LIMIT;
 		more++;
 	}
@@ -245,6 +256,49 @@ void directory_apply_roster_sync(struct directory_apply *a)
 		directory_refuse(a, err);
 	else
 		sync_write(a, &command);
+}
+
+/* ---- GROUPS_CHANGE ---- */
+
+static enum err change_check(struct store_txn *txn,
+			     struct directory_groups_change command)
+{
+	size_t held = count_rosters(txn, ROSTER_GROUP, command.user);
+	size_t most = GROUPS_OF_USER_MAX;
+	struct directory_user user;
+	struct slice name;
+
+	if (!directory_user_find(txn, command.user, &user))
+		return ERR_NOTFOUND;
+	while (people_list_next(&command.left, &name))
+		most += roster_sources(txn, ROSTER_GROUP, name, command.user) ==
+				ROSTER_BY_SYNC &&
+			!list_has(command.left, name);
+	while (people_list_next(&command.joined, &name))
+		held += roster_sources(txn, ROSTER_GROUP, name, command.user) ==
+			0;
+	return held <= most ? ERR_NONE : ERR_LIMIT;
+}
+
+void directory_apply_groups_change(struct directory_apply *a)
+{
+	struct directory_groups_change command;
+	enum err err =
+		directory_groups_change_decode(a->command->body, &command);
+	struct roster_entry entry;
+	struct slice name;
+
+	if (!err)
+		err = change_check(a->txn, command);
+	directory_refuse(a, err);
+	while (!err && people_list_next(&command.joined, &name)) {
+		entry = entry_get(a->txn, ROSTER_GROUP, name, command.user);
+		set_sources(a, &entry, entry.sources | ROSTER_BY_SYNC);
+	}
+	while (!err && people_list_next(&command.left, &name)) {
+		entry = entry_get(a->txn, ROSTER_GROUP, name, command.user);
+		set_sources(a, &entry, entry.sources & ROSTER_BY_HAND);
+	}
 }
 
 /* ---- DOMAIN_SET ---- */

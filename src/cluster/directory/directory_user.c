@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/guest/guest.h"
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
@@ -139,7 +140,8 @@ static void note_hash(struct directory_apply *a,
 
 static bool wants_inbox(const struct directory_apply *a)
 {
-	return a->command->kind == DIRECTORY_USER_ADD;
+	return a->command->kind == DIRECTORY_USER_ADD ||
+	       a->command->kind == DIRECTORY_GUEST_ADD;
 }
 
 static enum err user_add_look(struct directory_apply *a,
@@ -192,6 +194,7 @@ static void user_add_write(struct directory_apply *a,
 
 	user.keys.version = user.keys.iterations > 0 || user.keys.hash.len > 0;
 	note_hash(a, &user.keys);
+	guest_note_new_user(a, user.name);
 	directory_place_begin(a, place, place->root);
 	user.id = place->root;
 	user.group = place->group;

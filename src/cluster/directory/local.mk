@@ -60,6 +60,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/namespace.c src/cluster/directory/namespace.h \
 	src/cluster/directory/owned/owned_row.c \
 	src/cluster/directory/owned/owned_row.h \
+	src/cluster/directory/guest/guest.c \
+	src/cluster/directory/guest/guest.h \
 	src/cluster/directory/people.h \
 	src/cluster/directory/people_command.c \
 	src/cluster/directory/people_row.c src/cluster/directory/people_row.h \

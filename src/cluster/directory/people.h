@@ -11,6 +11,7 @@
 #include "cluster/directory/roster.h"
 
 #define DIRECTORY_LEVEL_PEOPLE 7
+#define DIRECTORY_LEVEL_MANY_GROUPS 12
 
 #define PEOPLE_LIST_MAX 500 /* names in a list */
 
@@ -70,6 +71,17 @@ bool roster_sync_is_needed(struct store_txn *txn,
 			   const struct directory_roster_sync *command);
 
 /*
+ * Gives the user ROSTER_BY_SYNC in some groups and takes it away in others. A
+ * change of any size takes several commands. NOTFOUND: no such user; LIMIT:
+ * GROUPS_OF_USER_MAX.
+ */
+struct directory_groups_change {
+	struct slice user;
+	struct slice joined; /* a list */
+	struct slice left;   /* a list */
+};
+
+/*
  * Adds a domain, or drops it with its roster of administrators. Its users and
  * aliases stay. EXISTS; NOTFOUND.
  */
@@ -107,6 +119,7 @@ struct directory_logins_note {
 /* Encoder and decoder of each command above. */
 DIRECTORY_CODEC(roster_edit);
 DIRECTORY_CODEC(roster_sync);
+DIRECTORY_CODEC(groups_change);
 DIRECTORY_CODEC(domain_set);
 DIRECTORY_CODEC(user_rename);
 DIRECTORY_CODEC(logins_note);

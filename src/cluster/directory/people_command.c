@@ -59,6 +59,14 @@ static void roster_sync_fields(struct codec *codec,
 	list_field(codec, &command->names, check_roster_name);
 }
 
+static void groups_change_fields(struct codec *codec,
+				 struct directory_groups_change *command)
+{
+	name_field(codec, &command->user, names_check_user);
+	list_field(codec, &command->joined, check_roster_name);
+	list_field(codec, &command->left, check_roster_name);
+}
+
 static void domain_set_fields(struct codec *codec,
 			      struct directory_domain_set *command)
 {
@@ -84,6 +92,7 @@ static void logins_note_fields(struct codec *codec,
 
 DIRECTORY_CODEC_DEFINE(roster_edit)
 DIRECTORY_CODEC_DEFINE(roster_sync)
+DIRECTORY_CODEC_DEFINE(groups_change)
 DIRECTORY_CODEC_DEFINE(domain_set)
 DIRECTORY_CODEC_DEFINE(user_rename)
 DIRECTORY_CODEC_DEFINE(logins_note)

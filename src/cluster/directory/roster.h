@@ -16,6 +16,7 @@
 #define ROSTER_NAME_MAX 200     /* bytes */
 #define ROSTER_MEMBERS_MAX 100  /* of an alias or a domain; not of a group */
 #define ROSTERS_OF_USER_MAX 500 /* of each kind */
+#define GROUPS_OF_USER_MAX 5000 /* instead, from feature level 12 */
 
 #define ROSTER_GROUP_PREFIX "group:"
 
@@ -45,6 +46,9 @@ const char *roster_kind_name(enum roster_kind kind);
 /* The sources of the membership; 0: the user is no member. */
 uint8_t roster_sources(struct store_txn *txn, enum roster_kind kind,
 		       struct slice name, struct slice user);
+
+/* In how many rosters of this kind a user may be, at the present level. */
+size_t rosters_of_user_max(struct store_txn *txn, enum roster_kind kind);
 
 /* Has it a member? */
 bool roster_exists(struct store_txn *txn, enum roster_kind kind,

@@ -45,6 +45,20 @@ enum err describe_roster_sync(struct slice body, struct arena *arena unused_arg,
 	return ERR_NONE;
 }
 
+enum err describe_groups_change(struct slice body,
+				struct arena *arena unused_arg, struct buf *out)
+{
+	struct directory_groups_change command;
+	enum err err = directory_groups_change_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "name", command.user);
+	put_list(out, "joined", command.joined);
+	put_list(out, "left", command.left);
+	return ERR_NONE;
+}
+
 enum err describe_domain_set(struct slice body, struct arena *arena unused_arg,
 			     struct buf *out)
 {

@@ -9,6 +9,7 @@
 /* Each appends the fields of one command. An error: the body is damaged. */
 DESCRIBE_ADOPT(roster_edit);
 DESCRIBE_ADOPT(roster_sync);
+DESCRIBE_ADOPT(groups_change);
 DESCRIBE_ADOPT(domain_set);
 DESCRIBE_ADOPT(user_rename);
 DESCRIBE_ADOPT(user_undelete);

@@ -7,6 +7,7 @@
 
 #include "base/ldap_filter.h"
 #include "base/mem.h"
+#include "node/core/ldap_preset.h"
 #include "node/core/settings.h"
 
 static char *copy(const char *text)
@@ -38,6 +39,7 @@ static void texts_fini(struct settings_texts *texts)
 void login_settings_fini(struct settings *settings)
 {
 	texts_fini(&settings->ldap.servers);
+	mem_free(settings->ldap.preset);
 	mem_free(settings->ldap.ca);
 	mem_free(settings->ldap.bind_dn);
 	mem_free(settings->ldap.bind_password_file);
@@ -47,6 +49,8 @@ void login_settings_fini(struct settings *settings)
 	texts_fini(&settings->ldap.alias_attributes);
 	mem_free(settings->ldap.quota_attribute);
 	mem_free(settings->ldap.group_attribute);
+	mem_free(settings->ldap.group_base);
+	mem_free(settings->ldap.group_filter);
 	mem_free(settings->pam.service);
 	mem_free(settings->pam.config_dir);
 	mem_free(settings->oauth.keys_file);
@@ -59,6 +63,15 @@ void login_settings_fini(struct settings *settings)
 bool login_settings_are_external(const struct settings *settings)
 {
 	return settings->ldap.servers.count > 0 || settings->pam.service;
+}
+
+bool login_settings_have_groups(const struct settings *settings)
+{
+	const struct settings_ldap *ldap = &settings->ldap;
+
+	return ldap->servers.count > 0 &&
+	       (ldap->group_attribute ||
+		(ldap->group_base && ldap->group_filter));
 }
 
 /* libldap would read a space or a comma as the start of another URL. */
@@ -112,12 +125,36 @@ static void check_ldap(const struct settings_ldap *ldap, settings_fault *fault,
 				ldap->alias_attributes.at[i], fault, arg);
 }
 
+static void check_groups(const struct settings_ldap *ldap,
+			 settings_fault *fault, void *arg)
+{
+	if (ldap->group_filter &&
+	    !ldap_filter_is_constant(slice_str(ldap->group_filter)))
+		fault(arg, "ldap.group_filter",
+		      "needs a filter without variables, such as "
+		      "\"(objectClass=group)\"");
+	if (ldap->group_base && !strchr(ldap->group_base, '='))
+		fault(arg, "ldap.group_base",
+		      "needs a DN, such as \"ou=groups,dc=example,dc=org\"");
+	if (ldap->group_attribute)
+		return;
+	if (ldap->group_base && !ldap->group_filter)
+		fault(arg, "ldap.group_base",
+		      "needs ldap.group_attribute or ldap.group_filter");
+	if (ldap->nested_groups && !ldap->group_base && !ldap->preset)
+		fault(arg, "ldap.nested_groups",
+		      "needs ldap.group_attribute or ldap.group_base");
+}
+
 void login_settings_check(const struct settings *settings,
 			  settings_fault *fault, void *arg)
 {
 	const struct settings_oauth *oauth = &settings->oauth;
 
 	check_ldap(&settings->ldap, fault, arg);
+	check_groups(&settings->ldap, fault, arg);
+	if (settings->ldap.preset && !ldap_preset_exists(settings->ldap.preset))
+		fault(arg, "ldap.preset", "needs one of " LDAP_PRESET_NAMES);
 	if (settings->pam.config_dir && !settings->pam.service)
 		fault(arg, "pam.config_dir", "needs pam.service");
 	if (settings->pam.service && strchr(settings->pam.service, '/'))

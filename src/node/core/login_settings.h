@@ -18,6 +18,7 @@ struct settings_texts {
 struct settings_ldap {
 	struct settings_texts servers; /* URLs; none: LDAP is off */
 	bool tls;                      /* STARTTLS for ldap:// */
+	char *preset;                  /* ldap_preset.h */
 	char *ca;
 	char *bind_dn; /* NULL: searches are anonymous */
 	char *bind_password_file;
@@ -25,8 +26,12 @@ struct settings_ldap {
 	char *filter; /* base/ldap_filter.h */
 	char *name_attribute;
 	struct settings_texts alias_attributes;
+	bool addresses_first; /* they win over names in every domain */
 	char *quota_attribute;
 	char *group_attribute;
+	char *group_base;
+	char *group_filter;
+	bool nested_groups;
 	uint64_t timeout_ms; /* for each answer of a server */
 };
 
@@ -54,6 +59,9 @@ void login_settings_check(const struct settings *settings,
 			  void (*fault)(void *arg, const char *key,
 					const char *text),
 			  void *arg);
+
+/* Do users get ACL groups from LDAP? */
+bool login_settings_have_groups(const struct settings *settings);
 
 /* Does LDAP or PAM check the passwords of users who have none here? */
 bool login_settings_are_external(const struct settings *settings);

@@ -1,6 +1,7 @@
 /*
  * The records of a user: the account, its MUPDATE grant and its subscriptions.
  */
+#include "cluster/directory/guest/guest.h"
 #include "server/backup/records.h"
 
 /* ---- the account ---- */
@@ -135,6 +136,9 @@ static enum err plan_user_add(struct record_step *step)
 		return plan_user_restore(step, &add, false);
 	step->kind = field_flag(step->record, "inbox") ? DIRECTORY_USER_ADD
 						       : DIRECTORY_LOGIN_ADD;
+	if (step->kind == DIRECTORY_USER_ADD &&
+	    guest_is_user(step->txn, add.name))
+		step->kind = DIRECTORY_GUEST_ADD;
 	return directory_user_add_encode(&add, step->body);
 }
 

@@ -6,12 +6,13 @@
  * The keys of "not_restored" in the answer say what could not return.
  */
 #include "base/mem.h"
+#include "cluster/directory/roster.h"
 #include "server/admin/admin_call.h"
 #include "server/backup/mail_query.h"
 #include "server/backup/records.h"
 
-/* Commands for one record; the longest ACL needs fewer. */
-#define STEPS_MAX 5000
+/* Commands for one record; the groups of a user need the most. */
+#define STEPS_MAX (2 * GROUPS_OF_USER_MAX + 1)
 
 #define WHAT_MAX (NAMES_MAILBOX_MAX + 64)
 

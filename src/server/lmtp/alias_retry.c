@@ -19,8 +19,9 @@ struct alias_retry {
 	struct sha256_state *hashing;
 	struct sha256 received;
 	struct lmtp_ask_deliver *ask;
-	size_t first; /* the deliveries of the current RCPT */
+	size_t first; /* the remaining deliveries of the current RCPT */
 	size_t end;
+	bool final;
 	bool closes; /* it gets no reply, nor do the later ones */
 	struct proposal proposal;
 };
@@ -128,22 +129,25 @@ void alias_retry_skip(struct lmtp_link *link, struct lmtp_ask_deliver *ask)
 
 /* ---- after the delivery ---- */
 
-/* Moves on to the next RCPT. False: it needs no command. */
+/* Takes the next members of one RCPT. False: they need no command. */
 static bool next_rcpt(struct lmtp_link *link,
 		      struct directory_receipts *command)
 {
 	struct alias_retry *retry = link->alias_retry;
-	enum lmtp_verdict verdict;
 
-	retry->first = retry->end;
-	verdict = lmtp_session_verdict(link->dialog.session, &retry->end);
-	retry->closes |= verdict == LMTP_UNANSWERED;
-	command->final = verdict == LMTP_FINAL && !retry->closes;
+	if (retry->first == retry->end) {
+		enum lmtp_verdict verdict =
+			lmtp_session_verdict(link->dialog.session, &retry->end);
+
+		retry->closes |= verdict == LMTP_UNANSWERED;
+		retry->final = verdict == LMTP_FINAL && !retry->closes;
+	}
+	command->final = retry->final;
 	command->stored_count = command->skipped_count = 0;
-	for (size_t i = retry->first;
-	     i < retry->end && i - retry->first < ROSTER_MEMBERS_MAX; i++) {
+	for (size_t n = 0; retry->first < retry->end && n < ROSTER_MEMBERS_MAX;
+	     n++) {
 		const struct lmtp_delivery *delivery =
-			&retry->ask->deliveries[i];
+			&retry->ask->deliveries[retry->first++];
 		const struct deliver_target *target = delivery->target;
 
 		if (target->member == 0)
@@ -173,7 +177,7 @@ static void record_next(struct lmtp_link *link)
 			node_time_ms(node) + node->settings->duplicate_window_ms
 	};
 
-	while (retry->end < ask->count) {
+	while (retry->first < ask->count) {
 		if (!next_rcpt(link, &command))
 			continue;
 		CRASH_POINT("alias_before_receipts");

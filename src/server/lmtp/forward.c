@@ -148,6 +148,7 @@ static void rcpt_replied(struct hop *hop, const char *reply)
 		/* MUPDATE says that it is there, so it may be on the move. */
 		conclude(target, temporary(hop, reply));
 	} else {
+		target->is_unknown = lmtp_reply_is_unknown_user(reply);
 		conclude(target, pass_on(hop, reply));
 	}
 }
@@ -377,7 +378,9 @@ static void answer_recipient(struct forward *forward)
 
 	if (!target->answered)
 		return;
-	if (target->reply) {
+	if (target->is_unknown && target->catch_all_count > 0) {
+		ask->member_count = target->catch_all_count;
+	} else if (target->reply) {
 		ask->ask.err = ERR_UNAVAILABLE;
 		ask->reply = target->reply;
 	} else {
@@ -426,6 +429,8 @@ void forward_recipient(struct lmtp_link *link, struct lmtp_ask_recipient *ask,
 	target->forward = forward;
 	target->address = ask->address;
 	target->path = ask->written;
+	target->catch_all_count = ask->member_count;
+	ask->member_count = 0;
 	target->route = *route;
 	target->route.backend = (struct directory_backend){ 0 };
 	list_init(&target->link);

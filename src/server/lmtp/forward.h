@@ -24,7 +24,9 @@
 
 /*
  * Takes over a RECIPIENT request and answers it later. `route` has a backend
- * and comes from `txn`, begun in this turn.
+ * and comes from `txn`, begun in this turn. If the request has members, those
+ * of a catch-all alias, they are the answer if the backend does not know the
+ * user.
  */
 void forward_recipient(struct lmtp_link *link, struct lmtp_ask_recipient *ask,
 		       struct store_txn *txn,

@@ -23,6 +23,7 @@
 #include "server/lmtp/alias_retry.h"
 #include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
+#include "server/login/login_address.h"
 #include "server/login/login_recipient.h"
 #include "server/recipient/recipient.h"
 #include "server/sieve/sieve_service.h"
@@ -214,9 +215,12 @@ static bool must_ask_outside(struct recipient_op *op, struct store_txn *txn)
 	struct recipient found;
 
 	if (!login_settings_are_external(settings) || op->asked_outside ||
-	    ask->is_member ||
-	    recipient_find(settings, txn, ask->address, &found) ||
-	    recipient_find_shared(settings, txn, ask->address, ask->ask.arena,
+	    ask->is_member)
+		return false;
+	if (recipient_find(settings, txn, ask->address, &found))
+		return login_address_needs_ldap(settings, txn, ask->address,
+						&found);
+	if (recipient_find_shared(settings, txn, ask->address, ask->ask.arena,
 				  &folder))
 		return false;
 	forward_route_find(settings, txn, ask->address, ask->ask.arena, &route);
@@ -224,21 +228,26 @@ static bool must_ask_outside(struct recipient_op *op, struct store_txn *txn)
 					 route.home == DIRECTORY_HOME_DEFAULT);
 }
 
+_Static_assert(EXTERNAL_USERS_MAX <= LMTP_RECIPIENTS_MAX,
+	       "one message can reach them all");
+
 static enum err take_members(struct recipient_op *op, struct slice users,
 			     struct slice detail)
 {
 	struct store_env *env =
 		replica_env(node_directory(op->link->loop->node));
 	struct lmtp_ask_recipient *ask = op->ask;
-	struct slice *members = arena_zalloc(ask->ask.arena, ROSTER_MEMBERS_MAX,
-					     sizeof(*members));
+	struct slice *members;
 	struct store_txn *txn;
 	struct slice user;
+	size_t count = 0;
 
 	if (!env || store_read_begin(env, &txn))
 		return ERR_UNAVAILABLE;
-	while (ask->member_count < ROSTER_MEMBERS_MAX &&
-	       people_list_next(&users, &user))
+	for (struct slice rest = users; people_list_next(&rest, &user);)
+		count++;
+	members = arena_zalloc(ask->ask.arena, count, sizeof(*members));
+	while (people_list_next(&users, &user))
 		members[ask->member_count++] =
 			member_address(op, txn, user, detail);
 	store_end(&txn);
@@ -256,6 +265,8 @@ static void outside_answered(void *owner, enum err err, struct slice users,
 		recipient_look_up(&op->read);
 		return;
 	}
+	if (err == ERR_LIMIT)
+		op->ask->reply = "550 5.5.3 the address has too many members";
 	op->ask->ask.err = err ? err : take_members(op, users, detail);
 	recipient_answer(&op->task);
 }
@@ -311,6 +322,9 @@ static bool try_forward(struct recipient_op *op, struct store_txn *txn,
 	}
 	forward_route_find(op->link->loop->node->settings, txn,
 			   op->ask->address, op->ask->ask.arena, &route);
+	if (route.home == DIRECTORY_HOME_DEFAULT && !op->ask->is_member &&
+	    recipient_find_catch_all(txn, op->ask->address, &found))
+		(void)expand(op, txn, &found); /* fails only with `txn` */
 	if (directory_home_has_backend(route.home) && !store_txn_error(txn)) {
 		forward_recipient(op->link, op->ask, txn, &route);
 		return true;
@@ -365,7 +379,10 @@ static bool accept_at_once(struct recipient_op *op)
 	    store_read_begin(env, &txn))
 		return false;
 	if (recipient_find(node->settings, txn, ask->address, &found) &&
-	    found.alias.len == 0) {
+	    found.alias.len == 0 &&
+	    (ask->is_member ||
+	     !login_address_needs_ldap(node->settings, txn, ask->address,
+				       &found))) {
 		forward_route_find(node->settings, txn, ask->address,
 				   ask->ask.arena, &route);
 		accepted = route.home == DIRECTORY_HOME_LOCAL &&

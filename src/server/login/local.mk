@@ -6,6 +6,9 @@ src_server_libserver_a_SOURCES += \
 	src/server/login/login.h \
 	src/server/login/login_account.c src/server/login/login_account.h \
 	src/server/login/login_external.c src/server/login/login_external.h \
+	src/server/login/login_groups.c src/server/login/login_groups.h \
+	src/server/login/login_address.c src/server/login/login_address.h \
+	src/server/login/login_explain.c src/server/login/login_explain.h \
 	src/server/login/login_hash.c src/server/login/login_hash.h \
 	src/server/login/login_recipient.c src/server/login/login_recipient.h \
 	src/server/login/login_actor.c src/server/login/login_actor.h \

@@ -9,8 +9,9 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
-#include "cluster/access/access.h"
+#include "cluster/access/group_sync.h"
 #include "cluster/access/roster_name.h"
+#include "cluster/directory/guest/guest.h"
 #include "cluster/directory/people.h"
 #include "cluster/directory/quota.h"
 #include "node/core/new_folders.h"
@@ -19,11 +20,15 @@
 #include "server/conn/client.h"
 #include "server/foreign/route.h"
 #include "server/login/login_request.h"
+#include "server/recipient/recipient.h"
+
+/* Enough to replace all groups, unless other logins undo it. */
+#define GROUP_COMMANDS_MAX 50
 
 enum step {
 	STEP_CREATE,
-	STEP_QUOTA,
 	STEP_GROUPS,
+	STEP_QUOTA,
 	STEP_UPGRADE,
 	STEP_COUNT
 };
@@ -36,6 +41,8 @@ struct update {
 	size_t count;
 	size_t position; /* user * STEP_COUNT + step */
 	bool refreshed;
+	const char **stale_r;
+	unsigned group_commands;
 
 	struct { /* keys.iterations is 0 if there is none */
 		struct external_user user;
@@ -79,6 +86,19 @@ static bool is_alias(const struct update *update, struct store_txn *txn,
 	return true;
 }
 
+/* A login never adds a hosted domain. */
+static bool is_guest(const struct update *update, struct store_txn *txn,
+		     struct slice name)
+{
+	struct slice local;
+	struct slice domain;
+
+	names_split_user(name, &local, &domain);
+	return domain.len > 0 &&
+	       node_feature_level(node_of(update)) >= DIRECTORY_LEVEL_GUESTS &&
+	       !recipient_domain_exists(node_of(update)->settings, txn, domain);
+}
+
 /* A user who lives on a foreign backend must not get an INBOX here. */
 static bool plan_create(struct update *update, struct store_txn *txn,
 			const struct external_user *user)
@@ -94,7 +114,9 @@ static bool plan_create(struct update *update, struct store_txn *txn,
 		node_of(update)->settings, txn, user->name, &stored, &backend);
 
 	buf_fini(&stored);
-	update->proposal.kind = DIRECTORY_USER_ADD;
+	update->proposal.kind = is_guest(update, txn, user->name)
+					? DIRECTORY_GUEST_ADD
+					: DIRECTORY_USER_ADD;
 	return home == DIRECTORY_HOME_NONE &&
 	       !is_alias(update, txn, user->name) &&
 	       !directory_user_add_encode(&add, &update->proposal.body);
@@ -126,47 +148,38 @@ static bool plan_quota(struct update *update, struct store_txn *txn,
 	return !directory_user_set_encode(&set, &update->proposal.body);
 }
 
-/* In a domain that was added, "staff" is that domain's group, as in SETACL. */
-static void add_groups(const struct access *access, struct slice groups,
-		       struct buf *list)
+bool login_account_has_ldap_groups(struct store_txn *txn,
+				   const struct directory_user *user)
 {
-	struct arena arena = { 0 };
-	struct buf why = { 0 };
-	struct slice name;
-
-	while (people_list_next(&groups, &name)) {
-		name = slice_str(arena_printf(
-			&arena, ROSTER_GROUP_PREFIX "%.*s", SLICE_FMT(name)));
-		name = access_qualify(access, SLICE_NONE, name, &arena);
-		if (!roster_name_prepare(ROSTER_GROUP, name, list, &why))
-			buf_add_octet(list, 0);
-	}
-	buf_fini(&why);
-	arena_fini(&arena);
+	return !login_has_own_password(txn, user) ||
+	       group_sync_has_any(txn, user->name);
 }
 
 static bool plan_groups(struct update *update, struct store_txn *txn,
 			const struct external_user *user)
 {
-	struct directory_roster_sync sync = { .kind = ROSTER_GROUP };
 	struct access access = { txn, SLICE_NONE, default_domain(update) };
 	struct buf groups = { 0 };
 	struct directory_user row;
-	bool needed;
+	enum err err = ERR_END;
 
-	if (!user->has_groups ||
-	    node_feature_level(node_of(update)) < DIRECTORY_LEVEL_PEOPLE ||
-	    !find_external(update, txn, user->name, &row))
+	if (!user->has_groups || !update->stale_r)
 		return false;
-	access.user = row.name;
-	add_groups(&access, user->groups, &groups);
-	sync.user = row.name;
-	sync.names = buf_slice(&groups);
-	update->proposal.kind = DIRECTORY_ROSTER_SYNC;
-	needed = roster_sync_is_needed(txn, &sync) &&
-		 !directory_roster_sync_encode(&sync, &update->proposal.body);
-	buf_fini(&groups);
-	return needed;
+	if (node_feature_level(node_of(update)) >= DIRECTORY_LEVEL_PEOPLE &&
+	    login_find_user(node_of(update), txn, user->name, &row) &&
+	    login_account_has_ldap_groups(txn, &row)) {
+		access.user = row.name;
+		group_sync_qualify(&access, user->groups, &groups);
+		err = group_sync_plan(txn, row.name, buf_slice(&groups),
+				      &update->proposal.kind,
+				      &update->proposal.body);
+		buf_fini(&groups);
+	}
+	if (err == ERR_END && !store_txn_error(txn))
+		*update->stale_r = NULL;
+	else if (err == ERR_LIMIT)
+		*update->stale_r = LOGIN_TOO_MANY_GROUPS;
+	return !err && update->group_commands++ < GROUP_COMMANDS_MAX;
 }
 
 static bool plan_upgrade(struct update *update,
@@ -204,6 +217,8 @@ static void log_step(const struct update *update, enum err err)
 		      steps[update->position % STEP_COUNT].name);
 	log_event_text(&event, "user",
 		       update->users[update->position / STEP_COUNT].name);
+	if (update->proposal.kind == DIRECTORY_GUEST_ADD)
+		log_event_str(&event, "domain", "not_hosted");
 	if (err)
 		log_event_str(&event, "reason", err_text(err));
 	log_event_write(&event, err ? LOG_LEVEL_WARN : LOG_LEVEL_INFO);
@@ -250,7 +265,8 @@ static void proposed(struct proposal *proposal)
 
 	if (proposal->err != ERR_EXISTS && proposal->err != ERR_STALE)
 		log_step(update, proposal->err);
-	update->position++;
+	if (proposal->err || update->position % STEP_COUNT != STEP_GROUPS)
+		update->position++;
 	if (proposal->recorded)
 		advance(update);
 	else
@@ -296,15 +312,36 @@ static struct update *update_new(struct server_loop *loop,
 	return update;
 }
 
+static void start(struct update *update, const struct external_user *users,
+		  size_t count, const char **stale_r)
+{
+	update->users = users;
+	update->count = count;
+	update->stale_r = stale_r;
+	if (stale_r)
+		*stale_r = users->has_groups
+				   ? "the user's groups cannot be stored now"
+				   : NULL;
+	advance(update);
+}
+
 void login_accounts_provide(struct server_loop *loop,
 			    const struct external_user *users, size_t count,
-			    login_account_done *done, void *owner)
+			    const char **stale_r, login_account_done *done,
+			    void *owner)
+{
+	start(update_new(loop, done, owner), users, count, stale_r);
+}
+
+void login_account_update(struct server_loop *loop,
+			  const struct external_user *user,
+			  const char **stale_r, login_account_done *done,
+			  void *owner)
 {
 	struct update *update = update_new(loop, done, owner);
 
-	update->users = users;
-	update->count = count;
-	advance(update);
+	update->position = STEP_GROUPS;
+	start(update, user, 1, stale_r);
 }
 
 void login_account_upgrade(struct server_loop *loop, struct slice user,

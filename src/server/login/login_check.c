@@ -11,6 +11,7 @@
  *   UPDATE  create the account of a user from elsewhere; replace a hash by keys
  *   DECIDE  before a refusal, refresh the directory; with new keys, VERIFY
  *   ROUTE   for a user of a foreign backend: record the user, log in there
+ *   GROUPS  bring the user's LDAP groups up to date, unless UPDATE has
  *   ADMIT   check the grant or the connection limit, and bind the connection
  *
  * Up to ADMIT the user is the one whose password is checked. If that is a proxy
@@ -21,6 +22,7 @@
  * same time as a wrong password.
  */
 #include "auth/remember.h"
+#include "base/letter_case.h"
 #include "base/mem.h"
 #include "base/timer.h"
 #include "cluster/access/access.h"
@@ -34,6 +36,7 @@
 #include "server/login/login_actor.h"
 #include "server/login/login_external.h"
 #include "server/login/login_foreign.h"
+#include "server/login/login_groups.h"
 #include "server/login/login_guard.h"
 #include "server/login/login_hash.h"
 #include "server/login/login_request.h"
@@ -72,8 +75,10 @@ struct check {
 	const char *why;          /* of `forbidden`, for the log */
 	struct buf target_name;   /* as stored, or as typed if unknown */
 	struct login_user target; /* id 0: the user acts for no other */
-	bool target_is_new; /* a proxy asks for a user who has no account */
+	bool target_is_new;     /* a proxy asks for a user who has no account */
+	bool target_is_unknown; /* it may be another name of the LDAP user */
 	struct login_external external_target;
+	struct login_groups groups;
 	struct login_foreign foreign;
 	struct buf key;  /* the throttle's name of a user without a record */
 	bool by_backend; /* the backend has accepted the password */
@@ -99,6 +104,7 @@ static void route(struct check *check);
 static void recorded(struct login_request *request);
 static void connect_backend(struct check *check);
 static void connected(struct login_request *request);
+static void refresh_groups(struct check *check);
 static void admit(struct check *check);
 static void grant_refreshed(struct login_request *request);
 
@@ -224,6 +230,7 @@ static void finish(struct login_request *request)
 	login_foreign_fini(&check->foreign);
 	login_external_fini(&check->external);
 	login_external_fini(&check->external_target);
+	login_groups_fini(&check->groups);
 	secret_fini(&check->hash);
 	buf_fini(&check->actor);
 	buf_fini(&check->key);
@@ -310,6 +317,12 @@ static bool find_target(struct check *check, struct store_txn *txn,
 {
 	if (login_find_user(node_of(check), txn, typed, row_r))
 		return true;
+	check->target_is_unknown = check->external.vouches;
+	if (login_find_user(node_of(check), txn, check->external_target.user,
+			    row_r))
+		return true;
+	if (check->external_target.vouches)
+		typed = check->external_target.user;
 	login_route_find(node_of(check), txn, typed, route);
 	*row_r = (struct directory_user){
 		.name = route->user,
@@ -361,7 +374,7 @@ static void load_rights(struct check *check, struct store_txn *txn,
 
 	check->forbidden = ERR_NONE;
 	check->target = (struct login_user){ 0 };
-	check->target_is_new = false;
+	check->target_is_new = check->target_is_unknown = false;
 	buf_clear(&check->target_name);
 	if (slice_eq(authzid, credentials->authcid))
 		authzid = SLICE_NONE;
@@ -518,12 +531,15 @@ static bool must_ask(const struct check *check)
 	const struct settings *settings = node_of(check)->settings;
 	const struct auth_login *credentials = &check->credentials;
 
-	if (check->external.asked || check->has_password ||
-	    credentials->wrong || credentials->proved)
+	if (check->external.asked || credentials->wrong || credentials->proved)
 		return false;
+	/* jane@example.org may be the address of another than the user jane. */
 	if (has_token(check))
-		return settings->ldap.servers.count > 0;
-	return login_settings_are_external(settings) &&
+		return settings->ldap.servers.count > 0 &&
+		       (!check->has_password ||
+			!letter_case_eq(credentials->authcid,
+					check->user.name));
+	return !check->has_password && login_settings_are_external(settings) &&
 	       credentials->password.len > 0 &&
 	       check->foreign.route.way == LOGIN_WAY_LOCAL;
 }
@@ -560,6 +576,7 @@ static void verify(struct check *check)
 
 	check->upgrades = false;
 	if (must_ask(check)) {
+		check->external.is_optional = check->has_password;
 		login_external_ask(&check->external, buf_slice(&check->actor),
 				   credentials->password, verify_again);
 		return;
@@ -718,15 +735,19 @@ static void target_answered(struct login_request *request)
 
 	if (target->unavailable)
 		fail_unavailable(check, target->why);
-	else if (target->vouches)
+	else if (target->vouches && check->target_is_new)
 		login_external_provide(target, verify_again);
+	else if (target->vouches)
+		verify_again(request);
 	else
 		update(check);
 }
 
 static bool must_ask_for_target(const struct check *check)
 {
-	return check->right && check->enabled && check->target_is_new &&
+	return check->right && check->enabled &&
+	       (check->target_is_new ||
+		(check->target_is_unknown && check->forbidden)) &&
 	       !check->external_target.asked &&
 	       login_settings_are_external(node_of(check)->settings);
 }
@@ -801,7 +822,7 @@ static void route(struct check *check)
 
 	check->user.by_backend = check->by_backend;
 	if (route->way == LOGIN_WAY_LOCAL)
-		admit(check);
+		refresh_groups(check);
 	else if (learns)
 		login_foreign_record(&check->foreign,
 				     check->credentials.password, recorded);
@@ -844,7 +865,7 @@ static void connect_backend(struct check *check)
 {
 	if (check->foreign.route.way != LOGIN_WAY_RELAY ||
 	    check->request.login->role != LOGIN_ROLE_USER)
-		admit(check);
+		refresh_groups(check);
 	else if (check->foreign.backend)
 		connected(&check->request);
 	else
@@ -862,6 +883,34 @@ static void connected(struct login_request *request)
 	request->login->backend = check->foreign.backend;
 	check->foreign.backend = NULL;
 	admit(check);
+}
+
+/* ---- GROUPS ---- */
+
+static void groups_refreshed(struct login_request *request)
+{
+	struct check *check = check_of(request);
+
+	if (check->groups.stale)
+		fail_unavailable(check, check->groups.stale);
+	else
+		admit(check);
+}
+
+static void refresh_groups(struct check *check)
+{
+	/* The record of a backend's user may be newer than UPDATE. */
+	if (check->foreign.route.way != LOGIN_WAY_LOCAL)
+		check->external.has_groups = check->external_target.has_groups =
+			false;
+	if (check->request.login->role != LOGIN_ROLE_USER)
+		admit(check);
+	else if (check->target.id != 0)
+		login_groups_refresh(&check->groups, check->target.name,
+				     &check->external_target, groups_refreshed);
+	else
+		login_groups_refresh(&check->groups, check->user.name,
+				     &check->external, groups_refreshed);
 }
 
 /* ---- ADMIT ---- */

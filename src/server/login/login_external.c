@@ -85,10 +85,13 @@ static void answered(struct task *task)
 	const struct external_answer *answer = &external->ask.answer;
 
 	external->asked = true;
-	external->vouches = answer->err == ERR_NONE;
+	external->vouches =
+		answer->err == ERR_NONE ||
+		(answer->err == ERR_NOTFOUND && external->is_optional);
 	external->unavailable = answer->err == ERR_UNAVAILABLE;
-	external->why = external->unavailable ? answer->why : NULL;
-	if (answer->err == ERR_NOTFOUND && external->ask.question.only_ldap)
+	external->why = answer->why;
+	if (answer->err == ERR_NOTFOUND && !external->vouches &&
+	    external->ask.question.only_ldap)
 		external->why = "the token's user is not in LDAP";
 	if (answer->count > 0)
 		external->user = answer->users[0].name;
@@ -104,6 +107,18 @@ static bool is_account_name(struct slice name)
 	return valid;
 }
 
+void login_external_names(const struct settings *settings, struct slice name,
+			  enum external_match match, struct buf *other,
+			  struct external_question *question)
+{
+	question->names[0] = (struct external_name){ name, match };
+	question->count = 1;
+	if (user_name_add_other_form(name, user_names_default_domain(settings),
+				     other))
+		question->names[question->count++] =
+			(struct external_name){ buf_slice(other), match };
+}
+
 void login_external_ask(struct login_external *external, struct slice name,
 			struct slice password, login_step *next)
 {
@@ -111,7 +126,10 @@ void login_external_ask(struct login_external *external, struct slice name,
 	struct node *node = request->loop->node;
 	struct external_ask *ask = &external->ask;
 	const struct io_addr *from = &request->login->link->client.addr;
+	bool has_token = external->token.len > 0;
 
+	if (has_token)
+		name = buf_slice(&external->claim);
 	request->next = next;
 	ask->home = request->loop->executor;
 	ask->done = answered;
@@ -125,17 +143,16 @@ void login_external_ask(struct login_external *external, struct slice name,
 	if (from->kind != IO_ADDR_NONE && from->kind != IO_ADDR_UNIX)
 		io_addr_host(from, external->client);
 	ask->question = (struct external_question){
-		.names[0].text = name,
-		.count = 1,
 		.password = password,
 		.client = slice_str(external->client),
-		.only_ldap = external->token.len > 0,
+		.only_ldap = has_token,
+		.enabled_at_s = external->now_s,
 	};
-	if (user_name_add_other_form(name,
-				     user_names_default_domain(node->settings),
-				     &external->text))
-		ask->question.names[ask->question.count++].text =
-			buf_slice(&external->text);
+	login_external_names(node->settings, name, EXTERNAL_NAME,
+			     &external->text, &ask->question);
+	if (has_token && strcmp(node->settings->oauth.user_claim, "email") == 0)
+		ask->question.names[ask->question.count++] =
+			(struct external_name){ name, EXTERNAL_ADDRESS };
 	external_ask(node, ask);
 }
 
@@ -159,11 +176,14 @@ struct slice login_external_actor(struct login_external *external,
 
 void login_external_provide(struct login_external *external, login_step *next)
 {
+	const struct external_answer *answer = &external->ask.answer;
+	const struct external_user *user =
+		answer->count > 0 ? answer->users : &external->token_user;
+
 	external->request->next = next;
 	external->provided = true;
+	external->has_groups = user->has_groups;
 	external->token_user.name = external->user;
-	login_accounts_provide(external->request->loop,
-			       external->asked ? external->ask.answer.users
-					       : &external->token_user,
-			       1, go_on, external);
+	login_accounts_provide(external->request->loop, user, 1,
+			       &external->stale, go_on, external);
 }

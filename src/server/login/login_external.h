@@ -5,6 +5,7 @@
 #ifndef SERVER_LOGIN_EXTERNAL_H
 #define SERVER_LOGIN_EXTERNAL_H
 
+#include "node/core/settings.h"
 #include "server/external/external.h"
 #include "server/login/login_request.h"
 
@@ -18,8 +19,12 @@ struct login_external {
 	const char *why;   /* of a failure, for the log; may be NULL */
 	struct slice user; /* the account's name; empty: none was found */
 
-	bool asked;    /* LDAP or PAM has answered */
-	bool provided; /* login_external_provide has run */
+	bool asked;        /* LDAP or PAM has answered */
+	bool provided;     /* login_external_provide has run */
+	bool has_groups;   /* it had LDAP's groups for an account */
+	const char *stale; /* why they are not the stored ones; or NULL */
+
+	bool is_optional; /* set by the caller: a token needs no LDAP entry */
 
 	/* private */
 	struct external_ask ask;
@@ -40,10 +45,16 @@ void login_external_token(struct login_external *external, struct slice token,
 
 /*
  * Asks LDAP and PAM about the password, or without one, whether the user
- * exists. After a token only LDAP is asked. Both slices are borrowed.
+ * exists. After a token only LDAP is asked, about its claim. Both slices are
+ * borrowed.
  */
 void login_external_ask(struct login_external *external, struct slice name,
 			struct slice password, login_step *next);
+
+/* Sets the names that a login name stands for. One may be kept in `other`. */
+void login_external_names(const struct settings *settings, struct slice name,
+			  enum external_match match, struct buf *other,
+			  struct external_question *question);
 
 /*
  * The name of the account to log in to: `user`, or else `typed`. The name of

@@ -1,6 +1,7 @@
 /*
- * Recipients (login_recipient.h). The first of these that applies wins: a user
- * or an alias here, a shared folder, a foreign backend, LDAP, PAM, the domain's
+ * Recipients (login_recipient.h). The first of these that applies wins: an
+ * alias here, a user here unless LDAP gives the address to others, a shared
+ * folder, a backend of a murder, LDAP, PAM, the default backend, the domain's
  * catch-all alias.
  */
 #include "server/login/login_recipient.h"
@@ -8,26 +9,25 @@
 #include "base/log_event.h"
 #include "base/mem.h"
 #include "cluster/directory/people.h"
-#include "cluster/directory/user_lookup.h"
 #include "node/core/node.h"
-#include "node/core/user_names.h"
 #include "server/conn/client.h"
-#include "server/external/external_job.h"
 #include "server/foreign/route.h"
 #include "server/login/login_account.h"
+#include "server/login/login_address.h"
 #include "server/login/login_request.h"
 #include "server/recipient/recipient.h"
 
 struct lookup {
-	struct server_loop *loop;
+	const struct node *node;
+	struct server_loop *loop;           /* NULL: the main loop */
 	login_recipient_done *done;         /* one of the two is set */
 	login_recipient_provided *provided; /* it creates accounts */
 	void *owner;
 
 	struct arena arena;
 	struct slice address;
-	struct slice detail; /* after the first separator */
-	size_t whole_names;  /* how many of the question's include the detail */
+	struct login_address names;
+	bool is_accounts; /* the address stays with names.account */
 	struct buf users;
 	enum err err;
 	struct read_index read;
@@ -36,7 +36,7 @@ struct lookup {
 
 static const struct node *node_of(const struct lookup *lookup)
 {
-	return lookup->loop->node;
+	return lookup->node;
 }
 
 static void finish(struct task *task)
@@ -44,11 +44,11 @@ static void finish(struct task *task)
 	struct lookup *lookup = container_of(task, struct lookup, ask.task);
 	struct slice users =
 		lookup->err ? SLICE_NONE : buf_slice(&lookup->users);
-	bool has_detail = lookup->ask.answer.name >= lookup->whole_names;
 
 	if (lookup->provided)
-		lookup->provided(lookup->owner, lookup->err, users,
-				 has_detail ? lookup->detail : SLICE_NONE);
+		lookup->provided(
+			lookup->owner, lookup->err, users,
+			lookup->names.details[lookup->ask.answer.name]);
 	else
 		lookup->done(lookup->owner, lookup->err, users);
 	arena_fini(&lookup->ask.answer.arena);
@@ -60,63 +60,15 @@ static void finish(struct task *task)
 static void end(struct lookup *lookup, enum err err)
 {
 	lookup->err = err;
-	task_post(lookup->loop->executor, &lookup->ask.task, finish);
+	task_post(lookup->ask.home, &lookup->ask.task, finish);
 }
 
-/* ---- the names that an address may stand for ---- */
-
-static void add_name(struct lookup *lookup, struct slice text, bool is_alias)
+static void note(struct lookup *lookup, const char *text, struct slice name)
 {
-	struct external_question *question = &lookup->ask.question;
-	struct buf prepared = { 0 };
-
-	if (is_alias || external_account_name(text, &prepared))
-		question->names[question->count++] =
-			(struct external_name){ text, is_alias };
-	buf_fini(&prepared);
-}
-
-static void add_names(struct lookup *lookup, struct store_txn *txn,
-		      struct slice local, struct slice domain)
-{
-	const struct settings *settings = node_of(lookup)->settings;
-	struct slice qualified;
-
-	if (local.len == 0 || slice_find(local, '@') < local.len)
+	if (!lookup->ask.steps)
 		return;
-	if (domain.len == 0) {
-		add_name(lookup, local, false);
-		return;
-	}
-	qualified =
-		slice_str(arena_printf(&lookup->arena, "%.*s@%.*s",
-				       SLICE_FMT(local), SLICE_FMT(domain)));
-	add_name(lookup, qualified, false);
-	if (recipient_accepts_domain(settings, txn, domain) ||
-	    user_names_are_alike(local, qualified,
-				 user_names_default_domain(settings)))
-		add_name(lookup, local, false);
-	/* Last, as a name also wins once its account exists here. */
-	add_name(lookup, qualified, true);
-}
-
-static void make_question(struct lookup *lookup, struct store_txn *txn)
-{
-	uint8_t separator =
-		(uint8_t)node_of(lookup)->settings->detail_separator;
-	struct slice local;
-	struct slice domain;
-	struct slice name;
-
-	names_split_user(lookup->address, &local, &domain);
-	if (domain.len > 1)
-		(void)slice_cut_end(&domain, '.');
-	add_names(lookup, txn, local, domain);
-	lookup->whole_names = lookup->ask.question.count;
-	lookup->detail = local;
-	name = slice_cut(&lookup->detail, separator);
-	if (name.len < local.len)
-		add_names(lookup, txn, name, domain);
+	buf_add_str(lookup->ask.steps, text);
+	people_list_add(lookup->ask.steps, name);
 }
 
 /* ---- the directory ---- */
@@ -131,6 +83,8 @@ static void add_user(struct lookup *lookup, struct store_txn *txn,
 		people_list_add(&lookup->users, name);
 	else if (row.enabled)
 		people_list_add(&lookup->users, row.name);
+	else
+		note(lookup, "cluster: this account is disabled: ", row.name);
 }
 
 static enum err take_recipient(struct lookup *lookup, struct store_txn *txn,
@@ -159,12 +113,12 @@ static bool takes_mail(const struct directory_mailbox *folder)
 	       (directory_rights(folder, &anonymous) & RIGHT_POST);
 }
 
-static bool is_on_backend(const struct lookup *lookup, struct store_txn *txn)
+static bool is_on_backend(struct lookup *lookup, struct store_txn *txn)
 {
 	const struct external_question *question = &lookup->ask.question;
 	struct directory_backend backend;
 	struct buf user = { 0 };
-	bool found = directory_backend_default(txn, &backend);
+	bool found = false;
 
 	for (size_t i = 0; !found && i < question->count; i++) {
 		buf_clear(&user);
@@ -174,21 +128,42 @@ static bool is_on_backend(const struct lookup *lookup, struct store_txn *txn)
 					   &backend) == DIRECTORY_HOME_LOCATED;
 	}
 	buf_fini(&user);
+	if (found)
+		note(lookup, "cluster: a user of the backend ", backend.name);
 	return found;
 }
 
+/* ERR_NOTFOUND: LDAP and PAM are next; the question is made. */
 static enum err find_here(struct lookup *lookup, struct store_txn *txn)
 {
 	const struct settings *settings = node_of(lookup)->settings;
 	struct directory_mailbox folder;
 	struct recipient recipient;
+	bool found = recipient_find(settings, txn, lookup->address, &recipient);
 
-	if (recipient_find(settings, txn, lookup->address, &recipient))
-		return take_recipient(lookup, txn, &recipient);
+	if (!found)
+		note(lookup, "cluster: no such account or alias", SLICE_NONE);
+	else if (recipient.alias.len > 0)
+		note(lookup, "cluster: the alias ", recipient.alias);
+	else
+		note(lookup, "cluster: the account ", recipient.user.name);
+	if (found && !login_address_needs_ldap(settings, txn, lookup->address,
+					       &recipient))
+		return lookup->provided
+			       ? ERR_NOTFOUND
+			       : take_recipient(lookup, txn, &recipient);
+	login_address_make(settings, txn, lookup->address,
+			   found ? &recipient : NULL, &lookup->arena,
+			   &lookup->names);
+	lookup->ask.question = lookup->names.question;
+	if (found || lookup->provided)
+		return ERR_NOTFOUND;
 	if (recipient_find_shared(settings, txn, lookup->address,
 				  &lookup->arena, &folder) &&
-	    takes_mail(&folder))
+	    takes_mail(&folder)) {
+		note(lookup, "cluster: the shared folder ", folder.name);
 		return ERR_NONE;
+	}
 	return is_on_backend(lookup, txn) ? ERR_NONE : ERR_NOTFOUND;
 }
 
@@ -211,63 +186,106 @@ static enum err check_accounts(const struct lookup *lookup,
 			node_of(lookup)->settings, txn, answer->users[i].name,
 			&user, &backend);
 
-		if (home == DIRECTORY_HOME_NONE)
+		if (home == DIRECTORY_HOME_NONE && lookup->provided)
 			err = ERR_UNAVAILABLE;
-		else if (home != DIRECTORY_HOME_DEFAULT)
+		else if (home != DIRECTORY_HOME_DEFAULT || answer->is_group ||
+			 lookup->names.account.len > 0)
 			err = ERR_NONE;
 		buf_fini(&user);
 	}
 	return err;
 }
 
+static enum err find_catch_all(struct lookup *lookup, struct store_txn *txn)
+{
+	struct recipient recipient;
+
+	if (!recipient_find_catch_all(txn, lookup->address, &recipient))
+		return ERR_NOTFOUND;
+	note(lookup, "cluster: the catch-all alias ", recipient.alias);
+	return take_recipient(lookup, txn, &recipient);
+}
+
 static enum err take_answer(struct lookup *lookup, struct store_txn *txn)
 {
 	const struct external_answer *answer = &lookup->ask.answer;
-	enum err err =
-		lookup->provided ? check_accounts(lookup, txn) : ERR_NONE;
-	struct recipient recipient;
+	struct directory_backend backend;
+	enum err err;
 
-	if (err)
-		return err;
-	for (size_t i = 0; i < answer->count; i++)
-		add_user(lookup, txn, answer->users[i].name);
-	if (answer->count > 0)
+	if (lookup->is_accounts) {
+		if (lookup->provided)
+			return ERR_NOTFOUND;
+		add_user(lookup, txn, lookup->names.account);
 		return lookup->users.len > 0 ? ERR_NONE : ERR_DISABLED;
-	if (recipient_find_catch_all(txn, lookup->address, &recipient))
-		return take_recipient(lookup, txn, &recipient);
-	return ERR_NOTFOUND;
+	}
+	err = check_accounts(lookup, txn);
+	if (!err) {
+		for (size_t i = 0; i < answer->count; i++)
+			add_user(lookup, txn, answer->users[i].name);
+		return lookup->users.len > 0 ? ERR_NONE : ERR_DISABLED;
+	}
+	if (err != ERR_NOTFOUND || lookup->provided)
+		return err;
+	if (!directory_backend_default(txn, &backend))
+		return find_catch_all(lookup, txn);
+	note(lookup,
+	     "cluster: the default backend decides, before any catch-all "
+	     "alias: ",
+	     backend.name);
+	return ERR_NONE;
 }
 
-static void conclude(void *owner)
+static void end_with(struct lookup *lookup,
+		     enum err (*find)(struct lookup *, struct store_txn *))
 {
-	struct lookup *lookup = owner;
 	struct store_txn *txn;
 	enum err err = ERR_UNAVAILABLE;
 
 	if (login_read_begin(node_of(lookup), &txn)) {
-		err = take_answer(lookup, txn);
+		err = find(lookup, txn);
 		if (!login_read_end(&txn))
 			err = ERR_UNAVAILABLE;
 	}
 	end(lookup, err);
 }
 
+static void conclude(void *owner)
+{
+	end_with(owner, take_answer);
+}
+
+static void log_refusal(const struct lookup *lookup)
+{
+	const struct external_answer *answer = &lookup->ask.answer;
+	struct log_event event;
+
+	if (!lookup->loop)
+		return;
+	log_event_begin(&event, "refused");
+	log_event_str(&event, "reason",
+		      answer->err == ERR_UNAVAILABLE ? "source_unavailable"
+						     : "ldap_members");
+	log_event_text(&event, "to", lookup->address);
+	log_event_str(&event, "error", answer->why);
+	client_log_refusal(lookup->loop, &event);
+}
+
 static void answered(struct task *task)
 {
 	struct lookup *lookup = container_of(task, struct lookup, ask.task);
 	const struct external_answer *answer = &lookup->ask.answer;
-	struct log_event event;
 
-	if (answer->err == ERR_UNAVAILABLE) {
-		log_event_begin(&event, "refused");
-		log_event_str(&event, "reason", "source_unavailable");
-		log_event_text(&event, "to", lookup->address);
-		log_event_str(&event, "error", answer->why);
-		client_log_refusal(lookup->loop, &event);
-		end(lookup, ERR_UNAVAILABLE);
-	} else if (lookup->provided) {
+	lookup->is_accounts = login_address_is_accounts(node_of(lookup),
+							&lookup->names, answer);
+	if (answer->why)
+		note(lookup, "", slice_str(answer->why));
+	if (!lookup->is_accounts && answer->err &&
+	    answer->err != ERR_NOTFOUND) {
+		log_refusal(lookup);
+		end(lookup, answer->err);
+	} else if (!lookup->is_accounts && lookup->provided) {
 		login_accounts_provide(lookup->loop, answer->users,
-				       answer->count, conclude, lookup);
+				       answer->count, NULL, conclude, lookup);
 	} else {
 		conclude(lookup);
 	}
@@ -285,8 +303,7 @@ static void begin(struct lookup *lookup)
 		end(lookup, ERR_UNAVAILABLE);
 		return;
 	}
-	make_question(lookup, txn);
-	err = lookup->provided ? ERR_NOTFOUND : find_here(lookup, txn);
+	err = find_here(lookup, txn);
 	if (!login_read_end(&txn))
 		end(lookup, ERR_UNAVAILABLE);
 	else if (err != ERR_NOTFOUND)
@@ -295,7 +312,7 @@ static void begin(struct lookup *lookup)
 		 login_settings_are_external(node->settings))
 		external_ask(node, &lookup->ask);
 	else
-		conclude(lookup);
+		answered(&lookup->ask.task);
 }
 
 static void refreshed(struct read_index *read)
@@ -306,23 +323,26 @@ static void refreshed(struct read_index *read)
 		begin(read->owner);
 }
 
-static struct lookup *lookup_new(struct server_loop *loop, struct slice address,
+static struct lookup *lookup_new(const struct node *node,
+				 struct server_loop *loop, struct slice address,
 				 void *owner)
 {
 	struct lookup *lookup = mem_zalloc(1, sizeof(*lookup));
 
+	lookup->node = node;
 	lookup->loop = loop;
 	lookup->owner = owner;
 	lookup->address = arena_slice(&lookup->arena, address);
-	lookup->ask.home = loop->executor;
+	lookup->ask.home = loop ? loop->executor : io_loop_executor(node->main);
 	lookup->ask.done = answered;
+	lookup->ask.answer.err = ERR_NOTFOUND; /* if nothing is asked */
 	return lookup;
 }
 
 void login_recipient_exists(struct server_loop *loop, struct slice address,
 			    login_recipient_done *done, void *owner)
 {
-	struct lookup *lookup = lookup_new(loop, address, owner);
+	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
 
 	lookup->done = done;
 	lookup->read.home = loop->executor;
@@ -331,10 +351,30 @@ void login_recipient_exists(struct server_loop *loop, struct slice address,
 			   refreshed);
 }
 
+void login_recipient_catch_all(struct server_loop *loop, struct slice address,
+			       login_recipient_done *done, void *owner)
+{
+	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
+
+	lookup->done = done;
+	end_with(lookup, find_catch_all);
+}
+
+void login_recipient_explain(const struct node *node, struct slice address,
+			     struct buf *steps, login_recipient_done *done,
+			     void *owner)
+{
+	struct lookup *lookup = lookup_new(node, NULL, address, owner);
+
+	lookup->done = done;
+	lookup->ask.steps = steps;
+	begin(lookup);
+}
+
 void login_recipient_provide(struct server_loop *loop, struct slice address,
 			     login_recipient_provided *done, void *owner)
 {
-	struct lookup *lookup = lookup_new(loop, address, owner);
+	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
 
 	lookup->provided = done;
 	begin(lookup);

@@ -11,12 +11,15 @@
 #include "base/err.h"
 #include "base/slice.h"
 
+struct buf;
+struct node;
 struct server_loop;
 
 /*
  *   ERR_NONE         yes
  *   ERR_NOTFOUND     no
- *   ERR_DISABLED     no: the account is disabled
+ *   ERR_DISABLED     no: the account is disabled, or the group has no user
+ *   ERR_LIMIT        no: it has more than EXTERNAL_USERS_MAX users
  *   ERR_UNAVAILABLE  unknown: no majority, or no answer from LDAP
  *
  * `users` is borrowed for the call: the names of those who get the mail, each
@@ -29,14 +32,27 @@ typedef void login_recipient_done(void *owner, enum err err,
 void login_recipient_exists(struct server_loop *loop, struct slice address,
 			    login_recipient_done *done, void *owner);
 
+/* Its last step, for an address that the default backend does not know. */
+void login_recipient_catch_all(struct server_loop *loop, struct slice address,
+			       login_recipient_done *done, void *owner);
+
+/*
+ * login_recipient_exists on the main loop, after a read index. It appends what
+ * it does to the list `steps`.
+ */
+void login_recipient_explain(const struct node *node, struct slice address,
+			     struct buf *steps, login_recipient_done *done,
+			     void *owner);
+
 /* `detail` is what followed the user's name and a '+'; it is borrowed too. */
 typedef void login_recipient_provided(void *owner, enum err err,
 				      struct slice users, struct slice detail);
 
 /*
- * For an address that the directory does not know: asks only LDAP and PAM, and
- * creates the accounts that are missing. ERR_NOTFOUND also means that the users
- * live on the default backend.
+ * For an address that the directory does not settle: asks only LDAP and PAM,
+ * and creates the accounts that are missing. ERR_NOTFOUND also means that the
+ * users live on the default backend, or that the address stays with its
+ * account.
  */
 void login_recipient_provide(struct server_loop *loop, struct slice address,
 			     login_recipient_provided *done, void *owner);

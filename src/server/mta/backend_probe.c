@@ -55,10 +55,11 @@ static enum err verdict_of(const char *reply)
 	if (reply[0] == '2' ||
 	    slice_has_prefix(slice_from(code, 1), SLICE_LIT(".2.2 ")))
 		return ERR_NONE;
-	if (slice_has_prefix(code, SLICE_LIT("5.1.")) ||
-	    slice_has_prefix(code, SLICE_LIT("5.2.1 ")) ||
-	    slice_has_prefix(slice_str(reply), SLICE_LIT("550 5.0.0")))
+	if (lmtp_reply_is_unknown_user(reply))
 		return ERR_NOTFOUND;
+	if (slice_has_prefix(code, SLICE_LIT("5.1.")) ||
+	    slice_has_prefix(code, SLICE_LIT("5.2.1 ")))
+		return ERR_DISABLED;
 	return ERR_UNAVAILABLE;
 }
 

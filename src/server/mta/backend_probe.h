@@ -14,8 +14,9 @@ struct backend_probe;
 struct server_loop;
 
 /*
- * ERR_NONE, ERR_NOTFOUND, or ERR_UNAVAILABLE with the reason in `why`. It runs
- * once, never inside a call of the owner, and may free the probe.
+ * ERR_NONE, ERR_NOTFOUND, ERR_DISABLED (another lasting refusal), or
+ * ERR_UNAVAILABLE with the reason in `why`. It runs once, never inside a call
+ * of the owner, and may free the probe.
  */
 typedef void backend_probe_done(struct backend_probe *probe, enum err err,
 				const char *why);

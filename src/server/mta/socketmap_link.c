@@ -65,9 +65,20 @@ static void answer_from(struct socketmap_link *link, struct store_txn **txnp,
 
 /* ---- recipients and senders ---- */
 
+static void recipient_found(void *owner, enum err err, struct slice users);
+
 static void probed(struct backend_probe *probe, enum err err, const char *why)
 {
-	answer(container_of(probe, struct socketmap_link, probe), err, why);
+	struct socketmap_link *link =
+		container_of(probe, struct socketmap_link, probe);
+
+	if (err != ERR_NOTFOUND) {
+		answer(link, err == ERR_DISABLED ? ERR_NOTFOUND : err, why);
+		return;
+	}
+	buf_clear(&link->request->value);
+	login_recipient_catch_all(link->dialog.head.loop, link->request->key,
+				  recipient_found, link);
 }
 
 /* Only the default backend knows its users. */
@@ -110,7 +121,7 @@ static void recipient_found(void *owner, enum err err, struct slice users)
 {
 	struct socketmap_link *link = owner;
 
-	if (err == ERR_NOTFOUND || err == ERR_DISABLED) {
+	if (err == ERR_NOTFOUND || err == ERR_DISABLED || err == ERR_LIMIT) {
 		answer(link, ERR_NOTFOUND, "");
 	} else if (err) {
 		answer(link, err,

@@ -65,7 +65,7 @@ static bool is_added(const struct lookup *lookup, struct slice domain)
 
 static bool is_in_use(const struct lookup *lookup, struct slice domain)
 {
-	return domain_is_in_use(lookup->txn, domain);
+	return domain_has_residents(lookup->txn, domain);
 }
 
 bool recipient_accepts_domain(const struct settings *settings,
@@ -77,6 +77,25 @@ bool recipient_accepts_domain(const struct settings *settings,
 		return in_either_form(&lookup, domain, is_listed);
 	return !in_either_form(&lookup, domain, is_added) ||
 	       in_either_form(&lookup, domain, is_default);
+}
+
+static bool is_first_listed(const struct lookup *lookup, struct slice domain)
+{
+	return letter_case_eq(domain,
+			      slice_str(lookup->settings->lmtp_domains.at[0]));
+}
+
+bool recipient_is_main_domain(const struct settings *settings,
+			      struct slice domain)
+{
+	const struct lookup lookup = { .settings = settings };
+
+	if (domain.len == 0)
+		return true;
+	if (user_names_default_domain(settings).len > 0)
+		return in_either_form(&lookup, domain, is_default);
+	return settings->lmtp_domains.count == 0 ||
+	       in_either_form(&lookup, domain, is_first_listed);
 }
 
 bool recipient_domain_exists(const struct settings *settings,

@@ -50,9 +50,14 @@ bool recipient_find_shared(const struct settings *settings,
 bool recipient_accepts_domain(const struct settings *settings,
 			      struct store_txn *txn, struct slice domain);
 
+/* default_domain; without it the first of lmtp.domains; without those, any. */
+bool recipient_is_main_domain(const struct settings *settings,
+			      struct slice domain);
+
 /*
  * Is the domain one of this cluster's? It is if it was added, is in the
- * settings, or has a mailbox or an alias. An empty lmtp.domains names none.
+ * settings, or has an alias or a mailbox that is not a guest's. An empty
+ * lmtp.domains names none.
  */
 bool recipient_domain_exists(const struct settings *settings,
 			     struct store_txn *txn, struct slice domain);

@@ -157,11 +157,12 @@ static const char *explain_refusal(enum err err)
 	return err == ERR_LIMIT
 		       ? "an alias has at most 100 users, a domain 100 "
 			 "administrators, and a user 500 aliases and "
-			 "500 groups"
+			 "5000 groups (500 below feature level 12)"
 		       : NULL;
 }
 
-_Static_assert(ROSTER_MEMBERS_MAX == 100 && ROSTERS_OF_USER_MAX == 500,
+_Static_assert(ROSTER_MEMBERS_MAX == 100 && ROSTERS_OF_USER_MAX == 500 &&
+		       GROUPS_OF_USER_MAX == 5000,
 	       "explain_refusal names the limits");
 
 static void propose_next(struct admin_call *call)

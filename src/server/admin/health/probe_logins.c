@@ -43,6 +43,12 @@ static void probe_ldap(struct outside_probe *probe)
 {
 	struct external_job job = job_for(probe);
 
+	if (probe->settings->ldap.group_base) { /* that is searched too */
+		job.question.is_mail = true;
+		job.question.names[job.question.count++] =
+			(struct external_name){ SLICE_LIT(PROBE_USER),
+						EXTERNAL_ADDRESS };
+	}
 	for (unsigned i = 0;
 	     i < probe->settings->ldap.servers.count && !probe->stopped; i++) {
 		enum err err = ldap_lookup_probe(&job, i);

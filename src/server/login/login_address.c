@@ -1,0 +1,220 @@
+/*
+ * The names that an address may stand for (login_address.h). A name may contain
+ * the detail separator, so longer ones come first.
+ */
+#include "server/login/login_address.h"
+
+#include "base/ldap_filter.h"
+#include "base/letter_case.h"
+#include "base/panic.h"
+#include "cluster/directory/user_lookup.h"
+#include "node/core/node.h"
+#include "node/core/user_names.h"
+#include "server/conn/server.h"
+#include "server/external/external_job.h"
+#include "server/login/login_request.h"
+
+/* Separators at which a name may end, from the left. */
+#define CUTS_MAX 2
+
+struct making {
+	const struct settings *settings;
+	struct store_txn *txn;
+	struct arena *arena;
+	struct slice local;
+	struct slice domain;
+	struct slice detail; /* of the names that are being added */
+	struct login_address *made;
+};
+
+static void split(struct slice address, struct slice *local_r,
+		  struct slice *domain_r)
+{
+	names_split_user(address, local_r, domain_r);
+	if (domain_r->len > 1)
+		(void)slice_cut_end(domain_r, '.');
+}
+
+static bool has_domain(struct slice name)
+{
+	return slice_find(name, '@') < name.len;
+}
+
+/* Can an entry be found by anything but the name of its account? */
+static bool has_addresses(const struct settings_ldap *ldap)
+{
+	return ldap->alias_attributes.count > 0 ||
+	       !ldap_filter_only_compares(slice_str(ldap->filter),
+					  slice_str(ldap->name_attribute));
+}
+
+static bool name_wins(const struct settings *settings, struct slice domain)
+{
+	return domain.len == 0 || (!settings->ldap.addresses_first &&
+				   recipient_is_main_domain(settings, domain));
+}
+
+bool login_address_needs_ldap(const struct settings *settings,
+			      struct store_txn *txn, struct slice address,
+			      const struct recipient *found)
+{
+	struct slice local;
+	struct slice domain;
+
+	split(address, &local, &domain);
+	if (settings->ldap.servers.count == 0 || found->alias.len > 0 ||
+	    (domain.len == 0 && found->detail.len == 0))
+		return false;
+	if (login_has_own_password(txn, &found->user))
+		return has_addresses(&settings->ldap) &&
+		       !has_domain(found->user.name) &&
+		       !name_wins(settings, domain);
+	return has_addresses(&settings->ldap) ||
+	       !user_names_are_alike(found->user.name, address,
+				     user_names_default_domain(settings));
+}
+
+/* ---- the question ---- */
+
+static void add_name(struct making *m, struct slice text,
+		     enum external_match match)
+{
+	struct external_question *question = &m->made->question;
+	struct buf prepared = { 0 };
+
+	MUST(question->count < EXTERNAL_NAMES_MAX);
+	if (match == EXTERNAL_ADDRESS ||
+	    external_account_name(text, &prepared)) {
+		m->made->details[question->count] = m->detail;
+		question->names[question->count++] =
+			(struct external_name){ text, match };
+	}
+	buf_fini(&prepared);
+}
+
+/* For the first `len` bytes of the local part. */
+static void add_names(struct making *m, size_t len, bool is_account)
+{
+	struct slice local = slice_first(m->local, len);
+	struct slice qualified;
+
+	m->detail = slice_from(m->local, len + 1);
+	if (local.len == 0 || has_domain(local))
+		return;
+	if (m->domain.len == 0) {
+		if (!is_account)
+			add_name(m, local, EXTERNAL_NAME);
+		return;
+	}
+	qualified = slice_str(arena_printf(
+		m->arena, "%.*s@%.*s", SLICE_FMT(local), SLICE_FMT(m->domain)));
+	add_name(m, qualified, EXTERNAL_LOGIN_ADDRESS);
+	if (is_account) {
+		add_name(m, m->made->account, EXTERNAL_ACCOUNT);
+	} else {
+		add_name(m, qualified, EXTERNAL_NAME);
+		if (recipient_accepts_domain(m->settings, m->txn, m->domain) ||
+		    user_names_are_alike(
+			    local, qualified,
+			    user_names_default_domain(m->settings)))
+			add_name(m, local, EXTERNAL_NAME);
+	}
+	add_name(m, qualified, EXTERNAL_ADDRESS);
+}
+
+static void add_names_longer_than(struct making *m, size_t shortest)
+{
+	size_t cuts[CUTS_MAX];
+	size_t count = 0;
+
+	for (size_t i = shortest + 1; i < m->local.len && count < CUTS_MAX; i++)
+		if (m->local.data[i] == (uint8_t)m->settings->detail_separator)
+			cuts[count++] = i;
+	if (m->local.len > shortest)
+		add_names(m, m->local.len, false);
+	while (count > 0)
+		add_names(m, cuts[--count], false);
+}
+
+/* Does the account get the mail while LDAP is down? */
+static bool can_do_without(const struct making *m,
+			   const struct directory_user *user)
+{
+	if (!has_addresses(&m->settings->ldap) ||
+	    name_wins(m->settings, m->domain))
+		return true;
+	if (has_domain(user->name))
+		return !m->settings->ldap.addresses_first;
+	return login_has_own_password(m->txn, user) &&
+	       recipient_is_main_domain(m->settings, m->domain);
+}
+
+void login_address_make(const struct settings *settings, struct store_txn *txn,
+			struct slice address, const struct recipient *found,
+			struct arena *arena, struct login_address *made_r)
+{
+	struct making m = { settings, txn, arena, .made = made_r };
+	size_t len = 0; /* of the account's name in the local part */
+
+	split(address, &m.local, &m.domain);
+	*made_r = (struct login_address){ .question.is_mail = true };
+	made_r->question.name_wins = name_wins(settings, m.domain);
+	if (found)
+		len = m.local.len - found->detail.len -
+		      (found->detail.data ? 1 : 0);
+	add_names_longer_than(&m, len);
+	if (!found)
+		return;
+	made_r->longer_names = made_r->question.count;
+	made_r->account = arena_slice(arena, found->user.name);
+	made_r->question.only_ldap = true;
+	made_r->question.is_optional = can_do_without(&m, &found->user);
+	add_names(&m, len, true);
+}
+
+/* ---- the answer ---- */
+
+static bool stays_with_account(const struct settings *settings,
+			       const struct login_address *address,
+			       const struct external_answer *answer)
+{
+	const struct external_name *name =
+		&address->question.names[answer->name];
+
+	if (answer->err)
+		return answer->err == ERR_NOTFOUND;
+	if (answer->is_group || answer->name < address->longer_names)
+		return false;
+	for (size_t i = 0; i < answer->count; i++)
+		if (user_names_are_alike(answer->users[i].name,
+					 address->account,
+					 user_names_default_domain(settings)))
+			return answer->count == 1;
+	/* An account without an entry has the same claim as one with it. */
+	return letter_case_eq(address->account, name->text) ||
+	       (name->match == EXTERNAL_ADDRESS && address->question.name_wins);
+}
+
+bool login_address_is_accounts(const struct node *node,
+			       const struct login_address *address,
+			       const struct external_answer *answer)
+{
+	const struct external_question *question = &address->question;
+	struct external *external = node->server->external;
+	bool stays = question->is_optional;
+
+	if (address->account.len == 0)
+		return false;
+	if (answer->err == ERR_UNAVAILABLE) {
+		for (size_t i = 0; stays && i < question->count; i++)
+			stays = !external_is_disputed(external,
+						      question->names[i].text);
+		return stays;
+	}
+	stays = stays_with_account(node->settings, address, answer);
+	for (size_t i = 0; i < question->count; i++)
+		if (stays || i == answer->name)
+			external_set_disputed(external, question->names[i].text,
+					      !stays);
+	return stays;
+}

@@ -1,0 +1,35 @@
+/*
+ * The question to LDAP and PAM about a mail address. Any thread.
+ *
+ * An address must mean the same before and after an account is created, so LDAP
+ * is also asked about most addresses that look like an account's name.
+ */
+#ifndef SERVER_LOGIN_ADDRESS_H
+#define SERVER_LOGIN_ADDRESS_H
+
+#include "server/external/external.h"
+#include "server/recipient/recipient.h"
+
+struct login_address {
+	struct external_question question;
+	struct slice details[EXTERNAL_NAMES_MAX]; /* that each name leaves */
+	struct slice account; /* that the address looks like; or empty */
+	size_t longer_names;  /* the first ones are longer than the account's */
+};
+
+/* May LDAP give the address to others than recipient_find has found? */
+bool login_address_needs_ldap(const struct settings *settings,
+			      struct store_txn *txn, struct slice address,
+			      const struct recipient *found);
+
+/* `found` is such a user, or NULL. It borrows `address`, and uses `arena`. */
+void login_address_make(const struct settings *settings, struct store_txn *txn,
+			struct slice address, const struct recipient *found,
+			struct arena *arena, struct login_address *made_r);
+
+/* After LDAP's answer, or its failure: does only `account` get the mail? */
+bool login_address_is_accounts(const struct node *node,
+			       const struct login_address *address,
+			       const struct external_answer *answer);
+
+#endif

@@ -1,0 +1,191 @@
+#!/usr/bin/env python3
+"""Groups, addresses and tokens with a scripted LDAP server."""
+
+import tempfile
+from pathlib import Path
+
+import backup_site
+import ldap_cases
+import ldap_server
+import murder
+import perimeter
+from ldap_cases import LATER, WRONG, can_read, login, node_for, share, users
+from ldap_server import Directory
+from login_client import Client, await_events
+from mta_client import Socketmap
+from oauth_provider import Provider
+from users_site import counts, deliver
+
+test = murder.Tests()
+ldap_cases.add_cases(test, Directory)
+
+NO_PRESET = {"preset": None, "filter": "(|(sAMAccountName=%n)(mail=%u))",
+             "name_attribute": "sAMAccountName", "group_attribute": "memberOf",
+             "alias_attributes": ["mail", "proxyAddresses"]}
+
+
+def group_count(node: murder.Node) -> int:
+    return len(node.ctl("user", "show", "ann")["acl_groups"])
+
+
+def named(count: int, prefix: str = "g") -> list[str]:
+    return [f"cn={prefix}{number},dc=org" for number in range(count)]
+
+
+@test
+def groups_are_read_in_ranges_and_never_cut_off() -> None:
+    with Directory() as ldap, node_for(ldap, nested_groups=False) as node:
+        ann = ldap.entries[ldap.person("ann")]
+        share(node, "anyone", "-group:g4999")
+        for prefix in "g", "h":
+            ann["memberof"] = named(5000, prefix)
+            assert can_read(node, "ann") == (prefix == "h")
+            assert group_count(node) == 5000
+        ann["memberof"] = named(5001)
+        assert login(node, "ann") == LATER
+        assert "more than 5000" in node.run_ctl("user", "test", "ann").stdout
+
+
+@test
+def an_older_level_refuses_what_it_cannot_store() -> None:
+    with Directory() as ldap, murder.Node(
+            settings=ldap.preset(nested_groups=False),
+            env={"MURDER_TUNE": "feature_level=11"}) as node:
+        ann = ldap.entries[ldap.person("ann")]
+        ann["memberof"] = named(500)
+        assert login(node, "ann") == "OK" and group_count(node) == 500
+        ann["memberof"] = named(501)
+        assert login(node, "ann") == LATER
+
+
+@test
+def many_groups_come_back_with_their_user() -> None:
+    with (Directory() as ldap, node_for(ldap, nested_groups=False) as node,
+          murder.Node() as new, tempfile.TemporaryDirectory() as folder):
+        ldap.entries[ldap.person("ann")]["memberof"] = named(520)
+        assert login(node, "ann") == "OK"
+        node.ctl("user", "rename", "ann", "anne")
+        node.ctl("user", "rename", "anne", "ann")
+        node.ctl("user", "remove", "ann", "--yes")
+        node.ctl("mailbox", "undelete", "user.ann")
+        backup_site.run(node, "backup", folder + "/backup")
+        backup_site.run(new, "restore", folder + "/backup")
+        assert group_count(new) == 520
+
+
+@test
+def a_large_group_gets_its_mail_once_or_refuses_it() -> None:
+    with Directory() as ldap, node_for(ldap) as node:
+        people = [ldap.person(f"u{number}") for number in range(1001)]
+        ldap.group("all", *people, mail="all@example.org")
+        ldap.group("some", *people[:120], mail="some@example.org")
+        ldap.remove("u1")
+        assert deliver(node, 1, "some@example.org") == [250]
+        await_events(node, 1, event="members_left_out")
+        assert len(users(node)) == 119
+        node.imap("u50").append("INBOX", None, None, murder.message(0, 2000))
+        node.ctl("user", "set", "u50", "--quota", "1K")
+        assert deliver(node, 2, "some@example.org") == [452]
+        node.ctl("user", "set", "u50", "--quota", "1M")
+        assert deliver(node, 2, "some@example.org") == [250]
+        assert counts(node, "u0", "u50", "u119") == [2, 3, 2]
+        ldap.person("u1")
+        assert deliver(node, 3, "all@example.org") == [550]
+
+
+@test
+def without_a_preset_a_name_wins_in_the_main_domain() -> None:
+    with Directory() as ldap, node_for(ldap, **NO_PRESET) as node:
+        ldap.person("john")
+        ldap.person("kim")
+        ldap.group("sales", ldap.person(
+            "brown", "kim@example.org", "john@example.org", "john@example.net"),
+            mail="sales@example.org")
+        for turn in 1, 2:
+            for number, address in enumerate((
+                    "john@example.org", "john@example.net", "kim@example.org",
+                    "sales@example.org"), 10 * turn):
+                assert deliver(node, number, address) == [250]
+            assert counts(node, "john", "kim", "brown") == [turn, 0, 3 * turn]
+        ldap.person("john+son")
+        assert deliver(node, 1, "john+son+x@example.org") == [250]
+        assert counts(node, "john+son") == [1]
+        ldap.bind_code = ldap_server.UNWILLING
+        assert login(node, "john") == WRONG
+        ldap.kill()
+        assert deliver(node, 2, "john@example.org", "john@example.net",
+                       "kim@example.org") == [250, 451, 451]
+
+
+@test
+def the_roles_of_freeipa_are_no_groups() -> None:
+    with Directory() as ldap, node_for(ldap, preset="freeipa") as node:
+        ldap.entries[ldap.person("ann")].update(
+            objectclass=["inetOrgPerson"], uid=["ann"],
+            memberof=["cn=staff,CN=Groups, cn=accounts," + ldap_server.BASE,
+                      "cn=helpdesk,cn=roles,cn=accounts," + ldap_server.BASE])
+        assert node.ctl("user", "test", "ann")["login"]["groups"] == ["staff"]
+        config = Path(node.config)
+        config.write_text(config.read_text().replace('"freeipa"', '"ipa"'))
+        assert "ldap.preset needs one of" in node.run_ctl("reload").stderr
+
+
+@test
+def a_login_adds_no_hosted_domain() -> None:
+    with Directory() as ldap, tempfile.TemporaryDirectory() as folder:
+        ldap.person("kim@Freemail.test")
+        old, new = node_for(ldap), node_for(ldap)
+        ports = [perimeter.listen(node, "socketmap") for node in (old, new)]
+
+        def hosted() -> list[bool]:
+            return [Socketmap(port).ask("domains", "freemail.test")[:2] == "OK"
+                    for port in ports]
+
+        with old, new:
+            assert old.await_port(ports[0]) and new.await_port(ports[1])
+            assert login(old, "kim@Freemail.test") == "OK"
+            backup_site.run(old, "backup", folder + "/backup")
+            backup_site.run(new, "restore", folder + "/backup")
+            assert hosted() == [False, False]
+            old.verify()
+            old.user("pat@freemail.test")
+            new.ctl("domain", "add", "freemail.test")
+            assert hosted() == [True, True]
+
+
+@test
+def a_token_opens_only_the_account_of_its_address() -> None:
+    with (Directory() as ldap, tempfile.TemporaryDirectory() as folder,
+          Provider(Path(folder, "jwks.json")) as provider,
+          node_for(ldap, provider.settings()) as node):
+        def accepted(claim: str, user: str = "") -> bool:
+            client = Client(node)
+            client.authenticate("XOAUTH2", "user=%s\1auth=Bearer %s\1\1" % (
+                user or claim, provider.token(claim)))
+            return bool(client.line().startswith("a OK"))
+
+        doe = ldap.entries[ldap.person("doe", "Jane.Doe@example.org")]
+        doe["userprincipalname"] = ["jd@corp.test"]
+        ldap.person("brown", "john@example.org", "kim@example.org",
+                    "boss@example.org")
+        for name in "john", "kim":
+            ldap.person(name)
+            assert login(node, name) == "OK"
+        node.user("boss")
+        node.user("local")
+        for name in "john", "kim", "boss":
+            assert not accepted(name + "@example.org"), name
+        assert accepted("local@example.org")
+        for name in "jane.doe@example.org", "DOE", "jd@corp.test":
+            assert accepted("Jane.Doe@example.org", name), name
+        assert not accepted("Jane.Doe@example.org", "brown")
+        assert "brown" not in users(node)
+        for key, value in (("useraccountcontrol", "514"),
+                           ("accountexpires", "130000000000000000"),
+                           ("nsaccountlock", "TRUE")):
+            doe[key] = [value]
+            assert not accepted("Jane.Doe@example.org"), key
+            del doe[key]
+
+
+test.run()
