@@ -23,6 +23,7 @@ src_sieve_libsieve_a_SOURCES = \
 	src/sieve/matcher.c \
 	src/sieve/mime_fields.c \
 	src/sieve/notify.c \
+	src/sieve/outline.c src/sieve/outline.h \
 	src/sieve/parser.c \
 	src/sieve/parts.c src/sieve/parts.h \
 	src/sieve/recover.c \

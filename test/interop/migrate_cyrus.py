@@ -11,6 +11,7 @@ from interop import murder
 from murder import message, ok
 
 import account  # of the scenarios
+import layouts
 
 # Else imaplib allows it only in the state of its first use.
 imaplib.Commands["GETMETADATA"] = ("AUTH", "SELECTED")
@@ -20,7 +21,7 @@ site = cyrus_site.Site()
 TOGETHER = ["t%d" % number for number in range(4)]
 stock.CONFIG += "annotation_allow_undefined: yes\n"
 stock.USERS = ("cyrus", "murder", "jane", "john", "ann", "bob", *TOGETHER,
-               *live_migration.USERS)
+               "eve", "max", *live_migration.USERS)
 
 
 def register():
@@ -136,8 +137,7 @@ def calendars_are_named_and_stay_behind():
 
     for user in ("ann", "bob"):
         done, = node.ctl("migrate", "user", user)["migrations"]
-        notes = [note for note in done["findings"]
-                 if "Sieve" not in note["text"]]
+        notes = [note for note in done["findings"] if note["kind"] != "names"]
         assert done["outcome"] == "switched", done
         assert sorted(note["folder"] for note in notes) == [
             "user.%s.%s" % (user, name) for name in names], notes
@@ -145,6 +145,30 @@ def calendars_are_named_and_stay_behind():
         assert [name for name in account.listed(ok(node.imap(user).list()))
                 if not name.startswith("Shared Folders")] == ["INBOX"]
         node.ctl("calendar", "create", user, "Work")
+
+
+@test
+def sharedseen_is_kept_and_the_quota_of_a_folder_is_reported():
+    node = site.nodes[0]
+    register()
+    eve, max_ = add_user("eve", site.first), add_user("max", site.first)
+    admin = site.first.imap("cyrus")
+    ok(eve.create("INBOX.Desk"))
+    ok(eve.setacl("INBOX.Desk", "max", "lrs"))
+    ok(admin.setquota("user.eve.Desk", "(STORAGE 100)"))
+    ok(eve.xatom("SETMETADATA", "INBOX.Desk",
+                 '(/shared/vendor/cmu/cyrus-imapd/sharedseen "true")'))
+    for number, flags in enumerate(("(\\Seen)", None, None)):
+        ok(eve.append("INBOX.Desk", flags, None, message(number)))
+    for client in (eve, max_, admin):
+        client.logout()
+    kind, = node.ctl("migrate", "user", "eve", "max")["kinds"]
+    assert kind["kind"] == "quota", kind
+    max_ = node.imap("max")
+    ok(max_.select('"Other Users/eve/Desk"'))
+    # The mail group learns of the annotation just after the switch.
+    layouts.until(lambda: ok(max_.store("2", "+FLAGS", "(\\Seen)"))
+                  and seen(node.imap("eve"), "Desk") == {1, 2}, "common flags")
 
 
 @test

@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
-"""Rights, public folders and \\Seen flags in a migration from a real Dovecot."""
+"""Rights, public folders and \\Seen flags in a migration from Dovecot."""
 
 import contextlib
 import random
+import smtplib
 import sys
 
 import dovecot_server
 from interop import murder
 from murder import message, ok
+
+import layouts  # of the scenarios
 
 test = murder.Tests()
 ANN, BOB, CAT, DAN = ("ann@example.org", "bob@example.org", "cat@example.org",
@@ -33,6 +36,8 @@ def site(dovecot="", settings=""):
             old.users[user] = (f"{user}:{{PLAIN}}{murder.PASSWORD % user}::::::"
                                f"userdb_acl_groups={','.join(groups)}\n")
         old.user()
+        (old.folder / "mail/public/dovecot-acl").write_text(
+            "authenticated lrwstipekxa\n")
         old.register(node, "old", "--default")
         for user, groups in GROUPS.items():
             node.ctl("user", "set", user, "--backend", "old")
@@ -146,6 +151,10 @@ def public_folders_stay_common_to_all_domains():
         assert unseen(node.imap(DAN), "Shared/News") == b"1 3"
         assert b"Shared/News" in b" ".join(ok(node.imap(DAN).list()))
         assert not findings(node, "verify", "--all")
+        with smtplib.LMTP("127.0.0.1", node.lmtp_port) as lmtp:
+            lmtp.ehlo()
+            lmtp.mail("stranger@example.com")
+            assert lmtp.rcpt("+News@example.org")[0] == 550
 
 
 @test
@@ -167,6 +176,27 @@ def a_group_member_keeps_seen_flags_in_a_folder_that_is_not_listed():
         mark_read(old.imap(BOB), ANNS + "Team", 2)
         assert "does not list it" in str(findings(node, "user", "--all"))
         assert unseen(node.imap(BOB), ANNS + "Team") == b"1 3"
+
+
+@test
+def a_common_seen_flag_is_reported_or_kept():
+    with site(settings=COMMON) as (old, node):
+        ok(fill(old, "Team").setacl("Team", BOB, "lrs"))
+        fill(old, "Shared/News")
+        names = {"Team": ANNS + "Team", "Shared/News": "Shared/News"}
+        for name in names.values():
+            mark_read(old.imap(BOB), name, 1)
+        assert "--shared-seen" in str(findings(node, "user", ANN, "--dry-run"))
+        findings(node, "user", "--all", "--shared-seen")
+        findings(node, "shared", "News", "--user", ANN, "--shared-seen")
+
+        def bob_reads_for_ann():
+            for name in names.values():
+                mark_read(node.imap(BOB), name, 2)
+            return all(unseen(node.imap(ANN), name) == b"3" for name in names)
+
+        # The mail group learns of the annotation just after the switch.
+        layouts.until(bob_reads_for_ann, "common flags")
 
 
 if reason := dovecot_server.missing():

@@ -123,7 +123,8 @@ def moves_unnoticed(node, old_port, imap, password):
     sieve.ok('PUTSCRIPT "notify"', FOREIGN)
 
     done, = node.ctl("migrate", "user", "jane")["migrations"]
-    finding, = done["findings"]
+    finding, folder = sorted(done["findings"], key=lambda one: one["text"])
+    assert 'files into "Big"' in folder["text"], done
     assert '"notify" is kept' in finding["text"], done
     assert sieve.reply()[1].startswith("BYE")
     assert uidls(node.pop3_port, "jane", password=password) == before
@@ -217,7 +218,8 @@ def what_cannot_be_copied_stops_the_switch():
             'include "%s";' % name for name in "abc"))
         sieve.ok('SETACTIVE "big"')
         done, = node.ctl("migrate", "user", "jane")["migrations"]
-        assert done["findings"] == [], done
+        finding, = done["findings"]  # from an included script
+        assert "sieve.create_folders" in finding["cure"], done
         assert len(node.ctl("sieve", "list", "jane")["scripts"]) == 4
 
 

@@ -137,6 +137,7 @@ void admin_migrate_tree(struct admin_call *call)
 		.dry_run = has_flag(call, "dry"),
 		.accept_loss = has_flag(call, "accept-loss"),
 		.accept_wider = has_flag(call, "accept-wider-rights"),
+		.shared_seen = has_flag(call, "shared-seen"),
 		.reuse_uidvalidity = has_flag(call, "reuse-uidvalidity"),
 		.no_password = has_flag(call, "no-password"),
 	};

@@ -15,6 +15,7 @@
 #include "pop3/listing.h"
 #include "server/conn/server.h"
 #include "server/managesieve/script_check.h"
+#include "server/migrate/compare/script_folders.h"
 #include "server/migrate/message_list.h"
 #include "server/outbound/imap_dial.h"
 
@@ -34,6 +35,7 @@ struct extras {
 	struct imap_dial *dial;
 	struct io_stream *stream;
 	struct download download;
+	struct buf folders; /* of script_folders_collect */
 	struct pop3_listing listing;
 	struct pop3_listed *inbox;
 	size_t inbox_count;
@@ -231,10 +233,17 @@ static void check_script(struct extras *extras,
 		       script->active ? ", so all mail stays in INBOX" : "",
 		       fault);
 	} else if (fault) {
-		report(extras, PULL_NOTE,
-		       "Sieve script \"%.*s\" is kept, but not all of it works "
-		       "here: %s",
-		       SLICE_FMT(script->name), fault);
+		const char *cure = strrchr(fault, ';');
+		const struct finding finding = { .kind = FINDING_SIEVE,
+						 .cure = cure && cure[1] == ' '
+								 ? cure + 2
+								 : NULL };
+
+		finding_set_add(&extras->findings, finding,
+				"Sieve script \"%.*s\" is kept, but not all of "
+				"it works "
+				"here: %s",
+				SLICE_FMT(script->name), fault);
 	}
 }
 
@@ -252,7 +261,11 @@ static void put_active_first(struct download *download)
 
 static void checked(struct task *task)
 {
-	store_next(container_of(task, struct extras, task));
+	struct extras *extras = container_of(task, struct extras, task);
+
+	script_folders_check(extras->node, &extras->request,
+			     buf_slice(&extras->folders), &extras->findings);
+	store_next(extras);
 }
 
 static void check(struct task *task)
@@ -272,6 +285,7 @@ static void check(struct task *task)
 	put_active_first(&extras->download);
 	for (size_t i = 0; i < extras->download.count; i++)
 		check_script(extras, &extras->download.scripts[i]);
+	script_folders_collect(&extras->download, &extras->folders);
 	task_post(home_of(extras), task, checked);
 }
 
@@ -449,6 +463,7 @@ void extras_free(struct extras **extrasp)
 	if (!extras)
 		return;
 	download_fini(&extras->download);
+	buf_fini(&extras->folders);
 	pop3_listing_fini(&extras->listing);
 	uidl_writer_fini(&extras->uidls);
 	finding_set_fini(&extras->findings);

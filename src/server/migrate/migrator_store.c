@@ -2,6 +2,7 @@
  * The port of the pull core: staged mailboxes, through adopt.h.
  */
 #include "base/fault.h"
+#include "cluster/directory/annotation/shared_seen.h"
 #include "node/core/user_names.h"
 #include "server/conn/server.h"
 #include "server/migrate/compare/view_link.h"
@@ -196,6 +197,9 @@ void migrator_open_store(struct migrator *migrator)
 		.copies_metadata =
 			node_feature_level(node) >= DIRECTORY_LEVEL_ANNOTATIONS,
 		.message_max = node->settings->message_max,
+		.copies_shared_seen =
+			node_feature_level(node) >= DIRECTORY_LEVEL_SHARED_SEEN,
+		.shared_seen = migrator->request.shared_seen,
 		.respell = view_respell,
 		.respell_arg = node,
 	};

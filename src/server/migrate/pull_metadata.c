@@ -5,6 +5,7 @@
  *   GETMETADATA -> the port stores what differs -> the next folder
  */
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/directory/annotation/shared_seen.h"
 #include "imap/metadata/metadata.h"
 #include "imap/scan.h"
 #include "server/migrate/pull_impl.h"
@@ -41,6 +42,11 @@ static struct metadata_outcome *outcome_of(struct pull *pull)
 	return pull->folder ? &pull->folder->metadata : &pull->server_metadata;
 }
 
+static bool has_metadata(const struct pull *pull)
+{
+	return pull->config.copies_metadata && pull_can(pull, "METADATA");
+}
+
 /* ---- the command ---- */
 
 /* Patterns for the vendors whose names continue `start`, but not by `except`.
@@ -73,7 +79,11 @@ static void request_cyrus_server_entries(struct pull *pull)
 
 static void request_entries(struct pull *pull)
 {
-	if (pull->folder) {
+	if (!has_metadata(pull)) {
+		/* Each folder takes a round trip, so the stack stays flat. */
+		pull_command(pull, "NOOP");
+		pull_send(pull, "");
+	} else if (pull->folder) {
 		pull_command(pull, "GETMETADATA (DEPTH infinity) ");
 		pull_add_string(pull, buf_slice(&pull->folder->raw));
 		pull_send(pull, copies_private(pull) ? " (/private /shared)"
@@ -101,6 +111,9 @@ static void add_entry(struct pull *pull, struct slice given, struct slice value)
 		return;
 	}
 	change.is_private = imap_metadata_is_private(change.name);
+	if (pull->folder && slice_eq(change.name, SLICE_LIT(SHARED_SEEN_ENTRY)))
+		pull->folder->shares_seen |=
+			slice_eq_nocase(value, SLICE_LIT("true"));
 	if (is_servers_own(change.name) ||
 	    (change.is_private ? !copies_private(pull) : !pull->folder))
 		return;
@@ -192,10 +205,24 @@ static void store(struct pull *pull)
 	end_folder(pull);
 }
 
+static void add_shared_seen(struct pull *pull)
+{
+	const struct annotation_change change = {
+		.name = SLICE_LIT(SHARED_SEEN_ENTRY), .value = SLICE_LIT("true")
+	};
+
+	if (pull->folder && pull->folder->shares_seen &&
+	    pull->config.copies_shared_seen &&
+	    annotation_change_add(&change, &pull->entries))
+		outcome_of(pull)->lost = true;
+}
+
 static void answered(struct pull *pull)
 {
+	add_shared_seen(pull);
 	outcome_of(pull)->unreadable = pull->refused;
-	if (pull->refused || pull->config.dry_run)
+	if (pull->config.dry_run ||
+	    (pull->refused && !(pull->folder && pull->folder->shares_seen)))
 		end_folder(pull);
 	else
 		store(pull);
@@ -212,12 +239,16 @@ static void read_next(struct pull *pull)
 	do
 		pull->folder = pull_folder_after(pull, pull->folder);
 	while (pull->folder && !is_copied(pull, pull->folder));
-	if (!pull->folder && !copies_private(pull)) {
+	if (!pull->folder && (!copies_private(pull) || !has_metadata(pull))) {
 		pull_end_pass(pull);
 		return;
 	}
 	*outcome_of(pull) = (struct metadata_outcome){ 0 };
 	buf_clear(&pull->entries);
+	if (pull->folder)
+		pull->folder->shares_seen =
+			pull->config.shared_seen &&
+			pull_folder_is_shared(pull, pull->folder);
 	request_entries(pull);
 	pull_await(pull, take_response, answered);
 }
@@ -225,7 +256,7 @@ static void read_next(struct pull *pull)
 void pull_copy_metadata(struct pull *pull)
 {
 	pull->folder = NULL;
-	if (pull->config.copies_metadata && pull_can(pull, "METADATA"))
+	if (has_metadata(pull) || pull->config.shared_seen)
 		read_next(pull);
 	else
 		pull_end_pass(pull);

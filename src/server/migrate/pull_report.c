@@ -197,6 +197,14 @@ static void report_metadata(struct report *report, const struct folder *folder)
 	const struct metadata_outcome *outcome =
 		folder ? &folder->metadata : &report->pull->server_metadata;
 
+	if (folder && folder->shares_seen &&
+	    !report->pull->config.copies_shared_seen) {
+		buf_add_str(
+			&report->text,
+			"its \\Seen flags are no longer common to all readers");
+		report->cure = "upgrade all nodes first";
+		emit(report, FINDING_SEEN, PULL_NOTE, folder);
+	}
 	if (outcome->unreadable) {
 		buf_add_str(&report->text,
 			    "the old server refuses to show its METADATA");

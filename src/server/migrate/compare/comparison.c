@@ -90,7 +90,12 @@ static void report_unread(struct comparison *comparison, enum err err,
 		finding.severity = PULL_LOSS;
 		finding.cure = "run the command again, or use --accept-loss";
 	}
-	if (is_owner(comparison) || expected || err != ERR_AUTH)
+	if (!is_owner(comparison) && expected && err == ERR_AUTH)
+		finding_set_add(&comparison->findings, finding,
+				"the ACLs apply to %.*s here, but cannot be "
+				"checked without a login as that user: %s",
+				SLICE_FMT(user->name), why);
+	else if (is_owner(comparison) || err != ERR_AUTH)
 		finding_set_add(
 			&comparison->findings, finding,
 			"cannot compare the rights and folders of %.*s: %s",
@@ -121,6 +126,10 @@ static void plan_view(struct comparison *comparison, struct old_view *view)
 {
 	struct migrator *migrator = comparison->migrator;
 	const struct pull *pull = migrator->pull;
+	const struct folder *top = pull_folder_find(pull, migrator->top);
+	/* With acl_defaults_from_inbox, which GETACL does not show. */
+	bool inherited = top && pull_is_dovecot(pull) &&
+			 pull_folder_is_shared(pull, top);
 	struct store_txn *txn;
 
 	view->spells_owners_in_full = comparison->spells_owners_in_full;
@@ -135,7 +144,7 @@ static void plan_view(struct comparison *comparison, struct old_view *view)
 		return;
 	for (const struct folder *it = comparison_next_folder(pull, NULL); it;
 	     it = comparison_next_folder(pull, it)) {
-		if (!it->has_acl || it->acl.global.len > 0 ||
+		if (inherited || !it->has_acl || it->acl.global.len > 0 ||
 		    pull_folder_is_shared(pull, it)) {
 			buf_add_slice(&view->expected, buf_slice(&it->name));
 			buf_add_octet(&view->expected, 0);

@@ -65,6 +65,27 @@ static void check_translation(struct comparison *comparison,
 				"so more users could get access");
 }
 
+/* Dovecot has no addresses for public folders. */
+static void check_posting(struct comparison *comparison,
+			  const struct folder *folder)
+{
+	const struct migrator *migrator = comparison->migrator;
+	const struct identity anonymous = { 0 };
+	const struct finding finding = { .kind = FINDING_OTHER,
+					 .folder = buf_slice(&folder->name),
+					 .cure = "to refuse such mail, add the "
+						 "ACL entry \"-anonymous p\"" };
+
+	if (migrator->request.shared && pull_is_dovecot(migrator->pull) &&
+	    acl_rights(buf_slice(&folder->acl.text), finding.folder,
+		       &anonymous) &
+		    RIGHT_POST)
+		finding_set_add(&comparison->findings, finding,
+				"anyone has the right p, so here it accepts "
+				"mail for the address +%.*s",
+				SLICE_FMT(names_local(finding.folder)));
+}
+
 static bool is_open_to_anyone(const struct folder *folder)
 {
 	struct slice acl = buf_slice(&folder->acl.text);
@@ -131,6 +152,7 @@ void comparison_check_acls(struct comparison *comparison, struct store_txn *txn)
 	     it = comparison_next_folder(pull, it)) {
 		check_groups(comparison, txn, it);
 		check_translation(comparison, it);
+		check_posting(comparison, it);
 		anyone |= is_open_to_anyone(it);
 	}
 	if (anyone)

@@ -202,6 +202,24 @@ static void add_identifier(struct source_acl *acl, const struct rules *rules,
 	source_acl_put(acl, &(struct acl_entry){ who, true, effect.denies });
 }
 
+/* Unlike "authenticated", our "anyone" includes those who post by mail. */
+static void exclude_anonymous(struct source_acl *acl, const struct rules *rules)
+{
+	struct acl_entry denial = {
+		SLICE_LIT("anonymous"), true,
+		rights_alone(rules, ANYONE, 2 * RANK_GLOBAL) & RIGHT_POST
+	};
+
+	for (size_t i = 0; i < rules->count; i++) {
+		const struct rule *rule = &rules->at[i];
+
+		if (rule->rank % RANK_GLOBAL == RANK_ANYONE &&
+		    !rule->entry.negative)
+			denial.rights &= ~rule->entry.rights;
+	}
+	source_acl_put(acl, &denial);
+}
+
 static void insert_by_rank(struct rules *rules, struct rule rule)
 {
 	size_t at = rules->count++;
@@ -238,5 +256,7 @@ void dovecot_acl_translate(struct source_acl *acl,
 		add_identifier(acl, &rules, owner);
 	for (size_t i = 0; i < rules.count; i++)
 		add_identifier(acl, &rules, rules.at[i].entry.identifier);
+	if (owner.len == 0)
+		exclude_anonymous(acl, &rules);
 	arena_fini(&arena);
 }

@@ -19,6 +19,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/migrate/compare/old_view.c \
 	src/server/migrate/compare/old_view.h \
 	src/server/migrate/compare/old_view_read.c \
+	src/server/migrate/compare/script_folders.c \
+	src/server/migrate/compare/script_folders.h \
 	src/server/migrate/compare/verifier.c \
 	src/server/migrate/compare/verifier.h \
 	src/server/migrate/compare/view_link.c \
