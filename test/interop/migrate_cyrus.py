@@ -164,6 +164,9 @@ def sharedseen_is_kept_and_the_quota_of_a_folder_is_reported():
         client.logout()
     kind, = node.ctl("migrate", "user", "eve", "max")["kinds"]
     assert kind["kind"] == "quota", kind
+    _, answer = node.try_ctl("migrate", "verify", "eve", "--from",
+                             site.second.name)
+    assert answer["migrations"][0]["outcome"] == "absent", answer
     max_ = node.imap("max")
     ok(max_.select('"Other Users/eve/Desk"'))
     # The mail group learns of the annotation just after the switch.

@@ -199,6 +199,20 @@ def a_common_seen_flag_is_reported_or_kept():
         layouts.until(bob_reads_for_ann, "common flags")
 
 
+@test
+def without_a_proxy_user_the_readers_are_reported_as_not_compared():
+    with dovecot_server.Dovecot() as old, murder.Node() as node:
+        old.user(ANN, BOB)
+        old.register(node, "old", "--default", proxy=False)
+        node.ctl("user", "set", BOB, "--backend", "old")
+        ok(fill(old, "Team").setacl("Team", BOB, "lrs"))
+        path = old.folder / "passwords"
+        path.write_text(f"{ANN}:{murder.PASSWORD % ANN}\n")
+        found = findings(node, "user", ANN, "--passwords", str(path))
+        assert [one["user"] for one in found
+                if one["kind"] == "unchecked"] == [BOB], found
+
+
 if reason := dovecot_server.missing():
     print("ok all # SKIP " + reason)
     sys.exit()

@@ -53,7 +53,8 @@ def a_site_is_compared_before_and_after_the_switch():
         report(node, "user", ANN, "--dry-run", "--accept-wider-rights")
         report(node, "user", ANN, status=1)
         assert not node.ctl("user", "show", ANN).get("limit_bytes")
-        report(node, "verify", "--all", status=1)
+        kinds = report(node, "verify", "--all", status=1)
+        assert "not migrated" in kinds["failed"]
 
         node.ctl("acl-group", "add", "staff@example.org", BOB)
         assert set(report(node, "user", "--all")) <= {"sharing"}

@@ -9,6 +9,7 @@
 #include "cmd/ctl_printable.h"
 
 #define SHOWN_NAMES_MAX 3
+#define SHOWN_CURES_MAX 20
 
 /* Another version of murderd may send a kind that is unknown here. */
 static enum finding_kind find_kind(const char *name)
@@ -32,18 +33,25 @@ static void add_key(json_t **setp, const char *key)
 void migrate_summary_add(struct migrate_summary *summary, const json_t *entry)
 {
 	const json_t *findings = json_object_get(entry, "findings");
+	struct migrate_kind *failed = &summary->kinds[FINDING_FAILED];
+	bool explained = false;
 
 	for (size_t i = 0; i < json_array_size(findings); i++) {
 		const json_t *finding = json_array_get(findings, i);
 		struct migrate_kind *kind =
 			&summary->kinds[find_kind(ctl_text(finding, "kind"))];
+		bool error = json_is_true(json_object_get(finding, "loss"));
 
-		if (json_is_true(json_object_get(finding, "loss")))
-			kind->errors++;
-		else
-			kind->warnings++;
+		kind->errors += error;
+		kind->warnings += !error;
+		explained |= error;
 		add_key(&kind->names, ctl_text(entry, "name"));
 		add_key(&kind->cures, ctl_text(finding, "cure"));
+	}
+	if (!explained && json_object_get(entry, "text")) {
+		failed->errors++;
+		add_key(&failed->names, ctl_text(entry, "name"));
+		add_key(&failed->cures, ctl_text(entry, "text"));
 	}
 }
 
@@ -116,8 +124,11 @@ void migrate_summary_print(const json_t *kinds)
 		if (count > SHOWN_NAMES_MAX)
 			(void)fprintf(stderr, " and %zu more",
 				      count - SHOWN_NAMES_MAX);
-		for (size_t n = 0; n < json_array_size(cures); n++)
+		for (size_t n = 0;
+		     n < json_array_size(cures) && n < SHOWN_CURES_MAX; n++)
 			print_item("\n    remedy: ", cures, n);
+		if (json_array_size(cures) > SHOWN_CURES_MAX)
+			(void)fputs("\n    --json lists more remedies", stderr);
 		(void)fputc('\n', stderr);
 	}
 }

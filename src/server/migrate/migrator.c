@@ -557,6 +557,8 @@ static void compared(struct migrator *migrator, bool needs_pass)
 	if (!migrator_resumes(migrator))
 		return;
 	migrator->readers = NULL;
+	/* The readers are timed from the end of the pass. */
+	migrator->pass_began_ms = now_ms(migrator) - migrator->pass_ms;
 	go(migrator, needs_pass ? begin_pass : judge_pass, 0);
 }
 

@@ -22,15 +22,16 @@ void migrator_report(struct migrator *migrator)
 		(void)migrator_read_end(migrator, &txn);
 	}
 	if (migrator->too_many_readers)
-		migrator_note(migrator, SLICE_NONE,
-			      "\\Seen flags are copied for only %d readers",
-			      MIGRATOR_READERS_MAX);
+		migrator_finding(migrator, FINDING_SEEN, PULL_NOTE, SLICE_NONE,
+				 "\\Seen flags are copied for only %d readers",
+				 MIGRATOR_READERS_MAX);
 	if (migrator->readers_failed > 0)
-		migrator_note(migrator, SLICE_NONE,
-			      "the \\Seen flags of %zu other readers are not "
-			      "copied; the first is %s",
-			      migrator->readers_failed,
-			      buf_cstr(&migrator->reader_failure));
+		migrator_finding(
+			migrator, FINDING_SEEN, PULL_NOTE, SLICE_NONE,
+			"the \\Seen flags of %zu other readers are not "
+			"copied; the first is %s",
+			migrator->readers_failed,
+			buf_cstr(&migrator->reader_failure));
 }
 
 void migrator_log_switch(const struct migrator_result *result)

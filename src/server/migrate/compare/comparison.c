@@ -86,6 +86,9 @@ static void report_unread(struct comparison *comparison, enum err err,
 	struct finding finding = { .kind = FINDING_UNCHECKED,
 				   .user = user->name };
 
+	/* With the owner's own password, there is no login for others. */
+	if (comparison->migrator->backend.user.len == 0)
+		err = ERR_AUTH;
 	if (is_owner(comparison) || (expected && err != ERR_AUTH)) {
 		finding.severity = PULL_LOSS;
 		finding.cure = "run the command again, or use --accept-loss";

@@ -20,6 +20,7 @@
 	  "change the ACL on the old server, or use --accept-wider-rights") \
 	X(MAIL_LEFT, "mail-left", "Mail stays on the old server",           \
 	  "repair it on the old server, or use --accept-loss")              \
+	X(FAILED, "failed", "Stopped for another reason", "")               \
 	X(NARROWER, "narrower-rights", "Users lose rights",                 \
 	  "grant the rights with SETACL after the switch")                  \
 	X(SIEVE, "sieve", "Sieve scripts work differently", "")             \
