@@ -81,6 +81,17 @@ def new_folders_are_private() -> None:
 
 
 @test
+def a_private_subfolder_does_not_leave_with_its_shared_parent() -> None:
+    with murder.Node(settings="mail_groups = 1;") as node:
+        jane, bob = share_inbox(node)
+        jane.ok("CREATE Team/Private")
+        jane.ok("SETACL Team bob lrx")
+        bob.no(f'RENAME "{JANE}/Team" Mine', "subfolders")
+        jane.ok("SETACL Team/Private bob lrx")
+        bob.ok(f'RENAME "{JANE}/Team" Mine')
+
+
+@test
 def the_setting_gives_the_rule_of_cyrus() -> None:
     with murder.Node(settings="acl.inherit_from_inbox = true;") as node:
         jane, bob = share_inbox(node)

@@ -326,6 +326,37 @@ void op_delete_begin(struct imap_link *link, struct imap_ask *ask)
 
 /* ---- RENAME ---- */
 
+/* The owner of the new tree could read subfolders that were not shared. */
+static enum err may_take_subfolders(struct names_op *op, struct store_txn *txn)
+{
+	const struct access access = administration_access(op->op.link, txn);
+	struct slice from = op->found.name;
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	bool allowed = true;
+
+	if (slice_eq(names_root(from), names_root(op->target.name)) ||
+	    !is_guest(op->op.link, txn, from) || is_inbox(from))
+		return ERR_NONE;
+	directory_mailbox_walk(
+		&walk, txn,
+		slice_str(arena_printf(op->op.ask->arena, "%.*s.",
+				       SLICE_FMT(from))),
+		SLICE_NONE);
+	/* RENAME itself refuses a larger tree. */
+	for (unsigned i = 0; allowed && i < DIRECTORY_TREE_MAX &&
+			     directory_mailbox_next(&walk, &mailbox);
+	     i++)
+		allowed = (access_rights(&access, &mailbox) &
+			   RIGHT_DELETE_MAILBOX) != 0;
+	directory_walk_end(&walk);
+	if (allowed)
+		return ERR_NONE;
+	op->op.ask->why = "moving a folder to another owner needs the right x "
+			  "on all its subfolders";
+	return ERR_DENIED;
+}
+
 /* RFC 4314 section 4: "x" on the old name, "k" above the new one. */
 static enum err rename_check(struct names_op *op, struct store_txn *txn)
 {
@@ -343,9 +374,9 @@ static enum err rename_check(struct names_op *op, struct store_txn *txn)
 			      : ERR_DENIED;
 	else if (!err)
 		err = imap_found_needs(&op->found, RIGHT_DELETE_MAILBOX);
-	if (err)
-		return err;
-	return find_new_name(op, txn, ask->to, &op->target);
+	if (!err)
+		err = find_new_name(op, txn, ask->to, &op->target);
+	return err ? err : may_take_subfolders(op, txn);
 }
 
 static void rename_applied(struct imap_op *base)
