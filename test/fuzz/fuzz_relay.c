@@ -10,6 +10,7 @@
 
 #include "base/panic.h"
 #include "imap/response.h"
+#include "proxy/backend_view.h"
 #include "proxy/relay.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -27,6 +28,7 @@ struct world {
 	struct relay *relay;
 	struct buf unread;
 	struct imap_framer client; /* how the client reads its input */
+	struct backend_view view;
 	bool held;
 	uint64_t now_ms;
 };
@@ -43,6 +45,18 @@ static void compress(struct relay_port *port unused_arg)
 static bool admit(struct relay_port *port)
 {
 	return !container_of(port, struct world, port)->held;
+}
+
+static enum relay_verdict fence(struct relay_port *port, struct slice mailbox,
+				bool writes)
+{
+	struct slice top;
+	enum imap_space_kind kind = backend_view_locate(
+		&container_of(port, struct world, port)->view, mailbox, &top);
+
+	if (kind == IMAP_SPACE_OTHERS)
+		return RELAY_MOVED;
+	return kind == IMAP_SPACE_SHARED && writes ? RELAY_WAIT : RELAY_GO;
 }
 
 static void finished(struct relay_port *port unused_arg,
@@ -77,6 +91,8 @@ static void act(struct world *world, uint8_t action, struct slice bytes)
 		buf_add_slice(&world->unread, bytes);
 	else if (action == 'b')
 		relay_from_backend(relay, world->now_ms, bytes);
+	else if (action == 'v')
+		backend_view_take(&world->view, SLICE_LIT("jane"), bytes);
 	else if (action == 'h')
 		world->held = !world->held;
 	else if (action == 'u')
@@ -125,6 +141,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	world.relay = relay_new(&config, &world.port, SLICE_LIT("l"),
 				SLICE_LIT("IMAP4rev1 CONDSTORE"), 0);
+	relay_set_fence(world.relay, fence);
 	while (script.len > 0) {
 		struct slice text = slice_cut(&script, 0xff);
 
@@ -132,6 +149,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			step(&world, text);
 	}
 	relay_free(&world.relay);
+	backend_view_fini(&world.view);
 	buf_fini(&world.unread);
 	return 0;
 }
