@@ -207,7 +207,7 @@ def without_a_proxy_user_the_readers_are_reported_as_not_compared():
         node.ctl("user", "set", BOB, "--backend", "old")
         ok(fill(old, "Team").setacl("Team", BOB, "lrs"))
         path = old.folder / "passwords"
-        path.write_text(f"{ANN}:{murder.PASSWORD % ANN}\n")
+        path.write_text(f"user,password\n{ANN},{murder.PASSWORD % ANN}\n")
         found = findings(node, "user", ANN, "--passwords", str(path))
         assert [one["user"] for one in found
                 if one["kind"] == "unchecked"] == [BOB], found
