@@ -118,6 +118,26 @@ def without_a_preset_a_name_wins_in_the_main_domain() -> None:
 
 
 @test
+def another_name_of_a_local_user_does_not_go_to_the_default_backend() -> None:
+    with Directory() as ldap, node_for(ldap, filter="(mail=%u)") as node:
+        ldap.group("staff", ldap.person("ann", "smith@example.org"))
+        ldap.person("ben", "brown@example.org")
+        share(node, "group:staff")
+        node.ctl("user", "add", "ann", "--external")
+        node.ctl("backend", "add", "down", "--default", "--tls", "none",
+                 "--imap", "127.0.0.1:%d" % murder.free_port())
+        assert can_read(node, "smith@example.org*web")
+        assert login(node, "smith@example.org", "wrong") == WRONG
+        for address, name, reply, result in (
+                ("smith@example.org", "ann", "OK", "found"),
+                ("brown@example.org", "ben", LATER, "passed_on")):
+            assert login(node, address, murder.PASSWORD % name) == reply
+            report = node.ctl("user", "test", address)
+            assert report["login"]["result"] == result, report
+            assert report["mail"]["result"] == result, report
+
+
+@test
 def the_roles_of_freeipa_are_no_groups() -> None:
     with Directory() as ldap, node_for(ldap, preset="freeipa") as node:
         ldap.entries[ldap.person("ann")].update(

@@ -252,12 +252,12 @@ static void look_unless_stale(struct login_request *request)
 	login_request_end(request, ERR_UNAVAILABLE);
 }
 
-static void begin(struct check *check)
+static void begin(struct login_request *request)
 {
-	if (login_guard_is_stale(guard_of(check)))
-		login_request_refresh(&check->request, look_unless_stale);
+	if (login_guard_is_stale(guard_of(check_of(request))))
+		login_request_refresh(request, look_unless_stale);
 	else
-		look(&check->request);
+		look(request);
 }
 
 /* The token says who the client is, and the client for whom it asks. */
@@ -276,7 +276,7 @@ static void token_checked(struct login_request *request)
 		credentials->authzid = credentials->authcid;
 		credentials->authcid = check->external.user;
 	}
-	begin(check);
+	begin(request);
 }
 
 void login_check(struct login *login, const struct auth_login *credentials,
@@ -299,7 +299,9 @@ void login_check(struct login *login, const struct auth_login *credentials,
 		login_external_token(&check->external, credentials->password,
 				     token_checked);
 	else
-		begin(check);
+		login_external_resolve(&check->external,
+				       &check->external_target, credentials,
+				       begin);
 }
 
 /* ---- LOOK ---- */

@@ -65,7 +65,9 @@ static enum err look_here(struct login_explanation *e, struct store_txn *txn)
 
 	e->user_id = found ? user.id : 0;
 	login_route_find(e->node, txn, buf_slice(&e->account), &route);
-	if (err == ERR_END && route.way != LOGIN_WAY_LOCAL) {
+	if (err == ERR_END && route.way != LOGIN_WAY_LOCAL &&
+	    (route.home != DIRECTORY_HOME_DEFAULT ||
+	     settings->ldap.servers.count == 0)) {
 		buf_clear(&e->account);
 		err = note(e, ERR_NONE,
 			   "cluster: the login is decided by the backend ",
@@ -105,6 +107,26 @@ static enum err check_groups(struct login_explanation *e, struct store_txn *txn,
 				: ERR_NONE;
 }
 
+/* It gets the login unless LDAP names an account that is here. */
+static bool goes_to_default(struct login_explanation *e, struct store_txn *txn)
+{
+	const struct external_answer *answer = &e->ask.answer;
+	struct directory_backend backend;
+	struct directory_backend own;
+	struct directory_user user;
+
+	if (e->user_id != 0 || !directory_backend_default(txn, &backend))
+		return false;
+	if (answer->count > 0 &&
+	    login_find_user(e->node, txn, answer->users[0].name, &user) &&
+	    directory_user_home(txn, user.name, &own) == DIRECTORY_HOME_LOCAL)
+		return false;
+	buf_clear(&e->account);
+	(void)note(e, ERR_NONE, "cluster: the login is decided by the backend ",
+		   backend.name);
+	return true;
+}
+
 static enum err take_answer(struct login_explanation *e, struct store_txn *txn)
 {
 	const struct external_answer *answer = &e->ask.answer;
@@ -116,6 +138,8 @@ static enum err take_answer(struct login_explanation *e, struct store_txn *txn)
 	struct slice name;
 	bool found;
 
+	if (err != ERR_UNAVAILABLE && goes_to_default(e, txn))
+		return ERR_NONE;
 	if (err)
 		return answer->why ? note(e, err, answer->why, SLICE_NONE)
 				   : err;

@@ -4,6 +4,7 @@
  */
 #include "server/login/login_external.h"
 
+#include "base/ldap_filter.h"
 #include "cluster/directory/user_lookup.h"
 #include "io/pool.h"
 #include "node/core/cluster_clock.h"
@@ -12,6 +13,8 @@
 #include "server/external/external_job.h"
 #include "server/external/token.h"
 #include "server/login/login_account.h"
+#include "server/login/login_actor.h"
+#include "server/login/login_route.h"
 
 static struct login_external *external_of(struct task *task)
 {
@@ -29,6 +32,7 @@ void login_external_fini(struct login_external *external)
 {
 	arena_fini(&external->ask.answer.arena);
 	buf_fini(&external->claim);
+	buf_fini(&external->account);
 	buf_fini(&external->text);
 }
 
@@ -113,6 +117,7 @@ void login_external_names(const struct settings *settings, struct slice name,
 {
 	question->names[0] = (struct external_name){ name, match };
 	question->count = 1;
+	buf_clear(other);
 	if (user_name_add_other_form(name, user_names_default_domain(settings),
 				     other))
 		question->names[question->count++] =
@@ -128,7 +133,7 @@ void login_external_ask(struct login_external *external, struct slice name,
 	const struct io_addr *from = &request->login->link->client.addr;
 	bool has_token = external->token.len > 0;
 
-	if (has_token)
+	if (external->claim.len > 0)
 		name = buf_slice(&external->claim);
 	request->next = next;
 	ask->home = request->loop->executor;
@@ -186,4 +191,77 @@ void login_external_provide(struct login_external *external, login_step *next)
 	external->token_user.name = external->user;
 	login_accounts_provide(external->request->loop, user, 1,
 			       &external->stale, go_on, external);
+}
+
+/* ---- other names of migrated users ---- */
+
+/* Without an answer from LDAP, the backend gets the login. */
+static void resolved(struct task *task)
+{
+	struct login_external *external = external_of(task);
+	const struct external_answer *answer = &external->ask.answer;
+	const struct node *node = external->request->loop->node;
+	struct directory_backend backend;
+	struct directory_user row;
+	struct store_txn *txn;
+
+	if (!answer->err && login_read_begin(node, &txn)) {
+		if (login_find_user(node, txn, answer->users[0].name, &row) &&
+		    directory_user_home(txn, row.name, &backend) ==
+			    DIRECTORY_HOME_LOCAL) {
+			buf_add_slice(&external->claim,
+				      external->ask.question.names[0].text);
+			buf_add_slice(&external->account, row.name);
+			external->user = buf_slice(&external->account);
+		}
+		store_end(&txn);
+	}
+	go_on(external);
+}
+
+void login_external_resolve(struct login_external *actor,
+			    struct login_external *target,
+			    const struct auth_login *credentials,
+			    login_step *next)
+{
+	struct login_request *request = actor->request;
+	const struct node *node = request->loop->node;
+	const struct settings_ldap *ldap = &node->settings->ldap;
+	struct login_route route = { .way = LOGIN_WAY_LOCAL };
+	struct login_external *external;
+	struct login_names names;
+	struct store_txn *txn;
+	struct slice name;
+	bool asks;
+
+	if (ldap->servers.count == 0 || credentials->wrong ||
+	    ldap_filter_only_compares(slice_str(ldap->filter),
+				      slice_str(ldap->name_attribute)) ||
+	    !login_read_begin(node, &txn)) {
+		next(request);
+		return;
+	}
+	names = login_names_split(node, txn, credentials->authcid);
+	if (names.target.len == 0 &&
+	    !slice_eq(credentials->authzid, credentials->authcid))
+		names.target = credentials->authzid;
+	external = names.target.len > 0 ? target : actor;
+	name = names.target.len > 0 ? names.target : names.actor;
+	login_route_find(node, txn, name, &route);
+	asks = route.home == DIRECTORY_HOME_DEFAULT && is_account_name(name);
+	login_route_fini(&route);
+	if (!login_read_end(&txn) || !asks) {
+		next(request);
+		return;
+	}
+	request->next = next;
+	external->ask.home = request->loop->executor;
+	external->ask.done = resolved;
+	/* Asked as for mail: the groups are not needed yet. */
+	external->ask.question = (struct external_question){
+		.only_ldap = true, .is_mail = true, .is_optional = true
+	};
+	login_external_names(node->settings, name, EXTERNAL_NAME,
+			     &external->text, &external->ask.question);
+	external_ask(node, &external->ask);
 }

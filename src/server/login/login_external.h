@@ -29,7 +29,8 @@ struct login_external {
 	/* private */
 	struct external_ask ask;
 	struct external_user token_user;
-	struct buf claim;
+	struct buf claim; /* the name to ask LDAP about, if it is fixed */
+	struct buf account;
 	struct buf text;
 	struct slice token;
 	uint64_t now_s;
@@ -38,6 +39,16 @@ struct login_external {
 
 /* No step is under way. */
 void login_external_fini(struct login_external *external);
+
+/*
+ * The first step without a token. A name that would go to the default backend
+ * may be another LDAP name of a user who has left it. Then `user` is set, in
+ * `target` if the login is for another user. `next` may run inside this call.
+ */
+void login_external_resolve(struct login_external *actor,
+			    struct login_external *target,
+			    const struct auth_login *credentials,
+			    login_step *next);
 
 /* Checks an OAuth token, which is borrowed. */
 void login_external_token(struct login_external *external, struct slice token,
