@@ -45,7 +45,7 @@ def site(dovecot="", settings=""):
             for group in groups:
                 node.ctl("acl-group", "add", group, user)
         yield old, node
-        assert "Panic" not in old.log() and "user-not-found" not in old.log()
+        assert "Panic" not in old.log() and "not-found/ann" not in old.log()
 
 
 def write_acl(old, folder, *lines):
@@ -176,6 +176,16 @@ def a_group_member_keeps_seen_flags_in_a_folder_that_is_not_listed():
         mark_read(old.imap(BOB), ANNS + "Team", 2)
         assert "does not list it" in str(findings(node, "user", "--all"))
         assert unseen(node.imap(BOB), ANNS + "Team") == b"1 3"
+
+
+@test
+def a_subscription_follows_a_name_that_begins_with_the_domain():
+    prefix = 'namespace others {\n prefix = "Other Users/%%d/%%n/"\n}'
+    with site(prefix) as (old, node):
+        ok(fill(old, "Team").setacl("Team", DAN, "lrs"))
+        ok(old.imap(DAN).subscribe('"Other Users/example.org/ann/Team"'))
+        assert "new names" in str(findings(node, "user", "--all"))
+        assert f"{ANNS}Team".encode() in ok(node.imap(DAN).lsub())[0]
 
 
 @test

@@ -225,6 +225,14 @@ void differences_report_shared(struct differences *diff)
 						  severity_of(&mailbox));
 		}
 	}
+	/* Dovecot may list another user's INBOX under two names. */
+	TREE_FOREACH (&view->by_raw, it) {
+		const struct old_folder *old = old_folder_by_raw(it);
+
+		if (old->listed && old->name.text.len > 0 &&
+		    old_view_find(view, old->name.text) != old)
+			differences_report_name(diff, old);
+	}
 	/* Users whom the ACL names were compared when the folder was migrated.
 	 */
 	for (struct slice rest = buf_slice(&view->expected); rest.len > 0;) {

@@ -143,11 +143,12 @@ static struct old_owner *get_owner(const struct guess *guess,
 	if (imap_utf7_encode(shown, &raw) == ERR_NONE) {
 		buf_add_octet(&raw, (uint8_t)guess->space->separator);
 		start = buf_slice(&raw);
-		for (node = tree_lower(&view->by_raw, &start, seek_name);
-		     node && !owner->exists &&
-		     slice_has_prefix(old_folder_by_raw(node)->raw.text, start);
-		     node = tree_next(node))
-			owner->exists = old_folder_by_raw(node)->listed;
+		node = tree_lower(&view->by_raw, &start, seek_name);
+		for (const struct old_folder *it = old_folder_by_raw(node);
+		     it && !owner->exists &&
+		     slice_has_prefix(it->raw.text, start);
+		     it = old_folder_by_raw(tree_next(&it->raw.node)))
+			owner->exists = it->listed;
 	}
 	buf_fini(&raw);
 	return owner;

@@ -18,6 +18,37 @@ bool view_read_directory(struct node *node, struct store_txn **txn_r)
 	return env && store_read_begin(env, txn_r) == ERR_NONE;
 }
 
+/* Dovecot's "Shared/example.org/jane" looks like a folder of a user
+ * example.org. */
+static void resolve_domain_first(struct store_txn *txn, struct buf *name)
+{
+	struct slice root = names_root(buf_slice(name));
+	struct slice domain = names_leaf(root);
+	struct slice rest = slice_from(buf_slice(name), root.len + 1);
+	struct directory_user user;
+	struct buf owner = { 0 };
+	struct buf other = { 0 };
+
+	if (rest.len > 0 && names_add_owner(root, &owner) &&
+	    !directory_user_find(txn, buf_slice(&owner), &user)) {
+		for (size_t i = 0; i < domain.len; i++)
+			buf_add_octet(&other, domain.data[i] == '^'
+						      ? '.'
+						      : domain.data[i]);
+		buf_printf(&other, "!user.%.*s", SLICE_FMT(rest));
+		if (names_is_inbox_shadow(buf_slice(&other)))
+			other.len = names_root(buf_slice(&other)).len;
+		buf_clear(&owner);
+		if (names_add_owner(buf_slice(&other), &owner) &&
+		    directory_user_find(txn, buf_slice(&owner), &user)) {
+			buf_clear(name);
+			buf_add_slice(name, buf_slice(&other));
+		}
+	}
+	buf_fini(&owner);
+	buf_fini(&other);
+}
+
 void view_respell(void *node, struct buf *name)
 {
 	const struct settings *settings = ((struct node *)node)->settings;
@@ -27,6 +58,7 @@ void view_respell(void *node, struct buf *name)
 		return;
 	directory_mailbox_resolve(txn, user_names_default_domain(settings),
 				  name);
+	resolve_domain_first(txn, name);
 	store_end(&txn);
 }
 
