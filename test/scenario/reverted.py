@@ -124,9 +124,9 @@ def uidnext(node):
         return int(ok(imap.status("INBOX", "(UIDNEXT)"))[0].split()[-1][:-1])
 
 
-def three(tune="", settings=""):
+def three(tune="", settings="", **options):
     return cluster.Cluster(3, "mail_groups = 1;" + settings,
-                           env={"MURDER_TUNE": tune})
+                           env={"MURDER_TUNE": tune}, **options)
 
 
 @test
@@ -171,6 +171,22 @@ def the_good_node_was_only_paused():
 
 
 @test
+def the_good_node_lost_power():
+    def cut(node):
+        node.kill()
+        node.power_cut("lose", 0)
+
+    with three(shim=True) as nodes:
+        recover(nodes, fork(nodes, 20, 5, cut))
+
+
+@test
+def three_nodes_at_level_10_keep_the_mail_of_a_higher_term():
+    with three("feature_level=10") as nodes:
+        recover(nodes, fork(nodes, 5, 20, elections=3))
+
+
+@test
 def a_cluster_at_level_10_compares_terms():
     with cluster.Cluster(2, "mail_groups = 1;",
                          env={"MURDER_TUNE": "feature_level=10"}) as nodes:
@@ -201,9 +217,14 @@ def a_revert_that_a_peer_can_see_loses_nothing():
         second.start()
         third.start()
         await_that(second, lambda: "reverted" in troubles(second))
+        for _ in range(2):  # past the number of the start that it forgot
+            third.stop()
+            third.start()
+        await_that(third, lambda: "reverted" in troubles(third))
         assert second.try_ctl("mailbox", "create", "news")[0] != 0
         await_well(first.start())
         assert contents(third, "john") == acknowledged
+        await_that(third, lambda: not glob.glob(third.data + "/*/reverted"))
 
 
 @test

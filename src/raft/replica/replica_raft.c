@@ -305,6 +305,7 @@ bool replica_raft_start(struct replica *replica)
 	wal_group_get_state(replica->io.log, &state);
 	divergence_begin(replica, &state);
 	replica_loss_begin(replica, &state);
+	revert_begin(replica);
 	why = log_check(replica, &state);
 	if (why != NULL) {
 		replica_park(replica, why);

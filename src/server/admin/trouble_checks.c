@@ -505,8 +505,8 @@ const struct trouble_check trouble_checks[] = {
 	  "start all other nodes, and check the disk; if they are lost for "
 	  "good, run `murderctl recover`" },
 	{ "reverted", check_reverted,
-	  "start all other nodes, and do not restart this one meanwhile; if "
-	  "they are lost for good, run `murderctl recover`" },
+	  "start all other nodes; if they are lost for good, run "
+	  "`murderctl recover`" },
 	{ "log_lost", check_log_lost,
 	  "check the disk, and look in the MTA's log for the last deliveries "
 	  "before this start; restarting murderd clears this report" },

@@ -28,6 +28,19 @@ enum err flag_file_set(struct disk *disk, const char *directory,
 	return err ? err : disk->sync_dir(disk, directory);
 }
 
+enum err flag_file_clear(struct disk *disk, const char *directory,
+			 const char *name)
+{
+	struct buf path = { 0 };
+	enum err err;
+
+	buf_printf(&path, "%s/%s", directory, name);
+	err = disk->unlink(disk, buf_cstr(&path));
+	buf_fini(&path);
+	return err && err != ERR_NOTFOUND ? err
+					  : disk->sync_dir(disk, directory);
+}
+
 enum err flag_file_find(struct disk *disk, const char *directory,
 			const char *name)
 {

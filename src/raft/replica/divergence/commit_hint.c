@@ -3,8 +3,8 @@
  *
  * After a crash the tables go back to their checkpoint, and Raft does not store
  * its commit index. Without this file, the entries of the last minute would
- * pass for uncommitted, and a leader could replace them unnoticed. The file is
- * not synced. One that is old, torn or missing only claims less.
+ * pass for uncommitted, and a leader could replace them unnoticed. No client
+ * waits for its sync. One that is old, torn or missing only claims less.
  */
 #include "raft/replica/replica_impl.h"
 
@@ -12,6 +12,8 @@
 #define HINT_FIELDS 32
 #define HINT_EVERY_MS 20
 #define HINT_RETRY_MS 10000
+#define HINT_SYNC_MS 1000
+#define HINT_SYNC_SHARE 20 /* a pause lasts as long as so many syncs */
 
 static enum err hint_open(const struct replica *replica, enum disk_open how,
 			  int *fd_r)
@@ -44,11 +46,73 @@ void commit_hint_read(struct replica *replica)
 	disk->close(disk, fd);
 }
 
+/* ---- syncing, in turn with the node's other groups and checkpoints ---- */
+
+static void sync_done(struct task *task)
+{
+	struct replica *replica =
+		container_of(task, struct replica, hint.sync.task);
+	struct commit_hint_sync *sync = &replica->hint.sync;
+	uint64_t now_ms = replica_now(replica);
+	uint64_t pause_ms = HINT_SYNC_SHARE * (now_ms - sync->asked_ms);
+
+	if (pause_ms > HINT_RETRY_MS)
+		pause_ms = HINT_RETRY_MS;
+	sync->due_ms = now_ms + HINT_SYNC_MS + pause_ms;
+	replica_turns_leave(replica->options.turns, &sync->turn);
+	replica_stop_step(replica);
+}
+
+/* On a worker. After a failure, the next write replaces the whole record. */
+static void sync_run(struct task *task)
+{
+	struct replica *replica =
+		container_of(task, struct replica, hint.sync.task);
+	struct commit_hint_sync *sync = &replica->hint.sync;
+	struct disk *disk = replica->options.env.disk;
+	int fd;
+
+	if (hint_open(replica, DISK_WRITE, &fd) == ERR_NONE) {
+		if (disk->sync(disk, fd) == ERR_NONE && !sync->has_name)
+			sync->has_name =
+				disk->sync_dir(disk, replica->path) == ERR_NONE;
+		disk->close(disk, fd);
+	}
+	task_post(replica->options.log_loop, task, sync_done);
+}
+
+static void sync_granted(struct replica_turn *turn)
+{
+	struct replica *replica =
+		container_of(turn, struct replica, hint.sync.turn);
+
+	task_post(replica->options.pool, &replica->hint.sync.task, sync_run);
+}
+
+/* A new term does not wait: a reverted node could use that term again. */
+static void sync_if_due(struct replica *replica)
+{
+	const struct commit_hint *hint = &replica->hint;
+	struct commit_hint_sync *sync = &replica->hint.sync;
+
+	if (hint->busy || sync->turn.asked || !replica_is_live(replica) ||
+	    hint->record.last == sync->record.last ||
+	    (hint->record.term == sync->record.term &&
+	     replica_now(replica) < sync->due_ms))
+		return;
+	sync->record = hint->record;
+	sync->asked_ms = replica_now(replica);
+	replica_turns_ask(replica->options.turns, &sync->turn, sync_granted);
+}
+
+/* ---- writing ---- */
+
 static void write_done(struct task *task)
 {
 	struct replica *replica = container_of(task, struct replica, hint.task);
 
 	replica->hint.busy = false;
+	sync_if_due(replica);
 	replica_stop_step(replica);
 }
 
@@ -81,6 +145,7 @@ void commit_hint_update(struct replica *replica)
 		history_newest(&replica->applier.history);
 	struct commit_hint *hint = &replica->hint;
 
+	sync_if_due(replica);
 	if (hint->busy || newest.last <= hint->record.last ||
 	    !replica_is_live(replica) || replica->conf.count < 2 ||
 	    replica_now(replica) < hint->due_ms)

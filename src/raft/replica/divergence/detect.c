@@ -17,6 +17,7 @@
 #define SUSPECT_LEADS 4
 #define SUSPECT_SILENT 2
 #define SUSPECT_NO_VOTE 6
+#define LEADER_SILENT 1
 
 /* So soon after the last leader, the next is admitted while it is asked. */
 #define FAILOVER_MS 5000
@@ -38,6 +39,8 @@ void divergence_begin(struct replica *replica, const struct wal_state *log)
 	replica->revert.asks =
 		replica->applier.history.count > 0 || hint->term != 0;
 	/* An entry that this log has lost cannot be saved from it. */
+	if (hint->last > log->last && hint->first <= log->last)
+		hint->last = log->last;
 	if (hint->last > 0 && hint->last >= log->first &&
 	    hint->last <= log->last)
 		wal_group_get_entry(replica->io.log, hint->last, &entry);
@@ -153,11 +156,15 @@ static bool ask(struct replica *replica, const struct divergence_leader *leader,
 {
 	struct divergence_check *check = &replica->check;
 	const struct divergence_leader *last = &check->admitted;
-	bool is_new = !is_same(last, leader);
+	/* A silent leader may have been reverted, and won its term again. */
+	bool is_new = !is_same(last, leader) ||
+		      has_passed(replica, last->heard_ms, LEADER_SILENT);
 	struct frame_history request = { .term = leader->term };
 
+	if (is_new)
+		check->newest = own_newest(replica);
 	if (is_new && check->question.term == 0)
-		check->question = own_newest(replica);
+		check->question = check->newest;
 	if (check->question.term == 0)
 		return true;
 	request.record = check->question;
@@ -224,6 +231,13 @@ static void receive_reply(struct replica *replica, uint64_t from,
 		return;
 	if (reply->verdict == HISTORY_DIVERGES) {
 		suspect(replica, &leader);
+		return;
+	}
+	/* A question left from an earlier leader does not cover its entries. */
+	if (reply->verdict == HISTORY_AGREES &&
+	    check->newest.last > check->question.last) {
+		check->question = check->newest;
+		check->ask_at_ms = 0;
 		return;
 	}
 	if (reply->verdict == HISTORY_AGREES)

@@ -12,6 +12,7 @@
 #include "raft/replica/compat.h"
 #include "raft/replica/divergence/divergence.h"
 #include "raft/replica/frame.h"
+#include "raft/replica/turns.h"
 #include "raft/wal/wal.h"
 
 /* A replica that has claimed to lead a term, and when it last did. */
@@ -27,6 +28,7 @@ struct divergence_check {
 
 	struct divergence_leader admitted; /* raft gets its messages */
 	struct history_term question; /* that no leader has confirmed yet */
+	struct history_term newest;   /* ours when the last leader appeared */
 	uint64_t ask_at_ms;
 	struct slice frame; /* that is being received */
 	struct buf held;    /* the newest frame that waits for a reply */
@@ -39,12 +41,22 @@ struct divergence_check {
 	uint64_t skipped_term;
 };
 
+struct commit_hint_sync {
+	struct history_term record; /* that the last sync covered */
+	uint64_t asked_ms;
+	uint64_t due_ms;
+	bool has_name; /* the directory was synced too */
+	struct replica_turn turn;
+	struct task task;
+};
+
 /* The file `committed`: the newest record of the history. */
 struct commit_hint {
 	struct history_term record; /* constant while `busy` */
 	uint64_t due_ms;
 	bool busy;
 	struct task task;
+	struct commit_hint_sync sync;
 };
 
 struct divergence_save {
@@ -64,7 +76,12 @@ struct revert_check {
 	bool asks; /* from the start until a leader has replied */
 	uint64_t replied[COMPAT_SERVERS_MAX]; /* raft ids */
 	unsigned replied_count;
-	atomic_bool found;
+	bool abstains; /* because of a revert */
+
+	/* The flag file; a worker changes it while `flag_busy`. */
+	atomic_bool has_flag;
+	bool flag_busy;
+	struct task flag_task;
 
 	/* A request of another replica; the applier's while `asker` is set. */
 	uint64_t asker;
@@ -73,6 +90,12 @@ struct revert_check {
 };
 
 /* ---- revert.c ---- */
+
+/* Goes on abstaining if an earlier start found a revert. Blocks. */
+void revert_open(struct replica *replica);
+
+/* Before raft starts, after divergence_begin and replica_loss_begin. */
+void revert_begin(struct replica *replica);
 
 /* FRAME_START_ASK and FRAME_START_REPLY. */
 void revert_receive(struct replica *replica, uint64_t from,
@@ -103,7 +126,7 @@ bool divergence_admits(struct replica *replica,
 /* Reads the file. Blocks. */
 void commit_hint_read(struct replica *replica);
 
-/* Writes it if the history has moved on. */
+/* Writes and syncs it if the history has moved on. */
 void commit_hint_update(struct replica *replica);
 
 /* ---- save.c ---- */

@@ -5,12 +5,85 @@
  * election, a replica asks the other voters which start of this node they know.
  * If it is a later one, or another with the same number, the disk has gone back
  * in time, and the replica abstains like one that has lost entries (loss.h).
+ * A flag file records this, because further starts raise the node's number.
  *
  * A revert within one run of the process leaves no such trace; see detect.c.
  */
 #include "raft/replica/replica_impl.h"
 
 #include "base/log.h"
+#include "store/pages/flag_file.h"
+
+#define REVERTED_FILE "reverted"
+
+/* ---- abstaining ---- */
+
+void revert_open(struct replica *replica)
+{
+	if (flag_file_find(replica->options.env.disk, replica->path,
+			   REVERTED_FILE) != ERR_NONE)
+		return;
+	atomic_store(&replica->revert.has_flag, true);
+	atomic_store(&replica->published.abstains, true);
+}
+
+static void abstain(struct replica *replica)
+{
+	const struct loss_position committed = { replica->check.term,
+						 replica->check.index };
+
+	replica->revert.asks = false;
+	replica->revert.abstains = true;
+	loss_begin(&replica->loss, committed, UINT64_MAX);
+	atomic_store(&replica->published.abstains, true);
+}
+
+void revert_begin(struct replica *replica)
+{
+	if (replica_was_reverted(replica))
+		abstain(replica);
+}
+
+static void flag_done(struct task *task)
+{
+	struct replica *replica =
+		container_of(task, struct replica, revert.flag_task);
+
+	replica->revert.flag_busy = false;
+	replica_stop_step(replica);
+}
+
+/* On a worker. */
+static void flag_toggle(struct task *task)
+{
+	struct replica *replica =
+		container_of(task, struct replica, revert.flag_task);
+	struct disk *disk = replica->options.env.disk;
+	bool wanted = !replica_was_reverted(replica);
+	enum err err =
+		wanted ? flag_file_set(disk, replica->path, REVERTED_FILE)
+		       : flag_file_clear(disk, replica->path, REVERTED_FILE);
+
+	if (err != ERR_NONE)
+		LOG_ERROR("%s/" REVERTED_FILE ": cannot %s it: %s",
+			  replica->path, wanted ? "create" : "remove",
+			  err_text(err));
+	atomic_store(&replica->revert.has_flag, wanted);
+	task_post(replica->options.log_loop, task, flag_done);
+}
+
+static void flag_update(struct replica *replica)
+{
+	struct revert_check *check = &replica->revert;
+
+	if (!replica->loss.abstains)
+		check->abstains = false;
+	if (check->flag_busy || !replica_is_live(replica) ||
+	    check->abstains == replica_was_reverted(replica))
+		return;
+	check->flag_busy = true;
+	task_post(replica->options.pool, &check->flag_task, flag_toggle);
+}
 
 /* ---- replying ---- */
 
@@ -69,8 +142,6 @@ static bool ask(struct replica *replica, uint64_t id)
 static void take_reply(struct replica *replica, uint64_t from, uint64_t start,
 		       uint64_t boot)
 {
-	const struct loss_position committed = { replica->check.term,
-						 replica->check.index };
 	struct revert_check *check = &replica->revert;
 
 	if (!check->asks || has_replied(check, from))
@@ -84,10 +155,8 @@ static void take_reply(struct replica *replica, uint64_t from, uint64_t start,
 		  "directory does not: it is an older copy; the replica does "
 		  "not vote until it has caught up",
 		  replica->options.group, proposer_node(from));
-	check->asks = false;
-	loss_begin(&replica->loss, committed, UINT64_MAX);
-	atomic_store(&check->found, true);
-	atomic_store(&replica->published.abstains, true);
+	abstain(replica);
+	flag_update(replica);
 }
 
 void revert_receive(struct replica *replica, uint64_t from,
@@ -120,6 +189,7 @@ void revert_tick(struct replica *replica)
 	uint64_t voters[COMPAT_SERVERS_MAX];
 	unsigned count;
 
+	flag_update(replica);
 	if (!replica->revert.asks || !replica_is_live(replica))
 		return;
 	if (replica->leader != 0 && ask(replica, replica->leader)) {
@@ -133,5 +203,5 @@ void revert_tick(struct replica *replica)
 
 bool replica_was_reverted(struct replica *replica)
 {
-	return atomic_load(&replica->revert.found);
+	return atomic_load(&replica->revert.has_flag);
 }

@@ -172,7 +172,8 @@ void divergence_tick(struct replica *replica)
 
 bool divergence_is_busy(const struct replica *replica)
 {
-	return replica->revert.asker != 0 || replica->hint.busy ||
+	return replica->revert.asker != 0 || replica->revert.flag_busy ||
+	       replica->hint.busy || replica->hint.sync.turn.asked ||
 	       replica->save.busy ||
 	       (atomic_load(&replica->save.state) == DIVERGENCE_SAVING &&
 		can_apply(replica) && !applier_is_idle(&replica->applier));
@@ -180,6 +181,7 @@ bool divergence_is_busy(const struct replica *replica)
 
 void divergence_fini(struct replica *replica)
 {
+	replica_turns_leave(replica->options.turns, &replica->hint.sync.turn);
 	if (replica->save.log != NULL)
 		wal_reader_close(&replica->save.log);
 	buf_fini(&replica->save.entries);
