@@ -38,7 +38,7 @@ import time
 from runner import BUILDS, LOGS, ROOT, read
 from runner.catalog import STAGES, all_jobs
 from runner.plan import Plan, changed_files, missing_packages
-from runner.processes import Runner
+from runner.processes import FULL_S, TOTAL_S, Runner
 from runner.results import Results, counts, read_skips, summary
 from runner.schedule import run_jobs, with_needs
 
@@ -91,11 +91,11 @@ def catch_signals(runner):
         signal.signal(number, end)
 
 
-def run(jobs, results):
+def run(jobs, results, limit_s):
     with tempfile.TemporaryDirectory(prefix="murder-check-",
                                      ignore_cleanup_errors=True) as temp:
         os.chmod(temp, 0o711)  # Dovecot runs as another user
-        runner = Runner(temp)
+        runner = Runner(temp, limit_s)
         catch_signals(runner)
         try:
             not_run = run_jobs(jobs, runner)
@@ -147,7 +147,8 @@ def main():
             sys.exit("another ./check runs in this tree")
         results.show("%d jobs; their logs are in build-check/log" % len(jobs))
         start = time.monotonic()
-        run(jobs, results)
+        run(jobs, results,
+            FULL_S if options.level in ("full", "rest") else TOTAL_S)
     show_times(jobs, time.monotonic() - start)
     everything = [*(job.results for job in jobs), results]
     failures = [failure for each in everything for failure in each.failures]

@@ -12,6 +12,7 @@ import time
 from . import ROOT, log_path, read
 
 TOTAL_S = 80 * 60  # CI ends after 90 minutes; this says why before it does
+FULL_S = 3 * TOTAL_S  # with the slow tests, which CI does not run
 PR_SET_CHILD_SUBREAPER = 36
 TOO_LONG = -1000  # a status that is neither an exit code nor a signal
 
@@ -25,11 +26,11 @@ LOW_PRIORITY = ["sh", "-c", "{ echo 5 >/proc/self/autogroup; } 2>/dev/null; "
 class Runner:
     """Safe from any thread, except strays()."""
 
-    def __init__(self, temp):
+    def __init__(self, temp, limit_s=TOTAL_S):
         self.env = dict(os.environ, TMPDIR=temp, LC_ALL="C.UTF-8",
                         PYTHONDONTWRITEBYTECODE="1")
         self.temp = temp
-        self.deadline = time.monotonic() + TOTAL_S
+        self.deadline = time.monotonic() + limit_s
         self.lock = threading.RLock()
         self.groups = set()
         self.stopping = False
