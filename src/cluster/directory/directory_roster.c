@@ -273,7 +273,7 @@ static enum err change_check(struct store_txn *txn,
 	while (people_list_next(&command.left, &name))
 		most += roster_sources(txn, ROSTER_GROUP, name, command.user) ==
 				ROSTER_BY_SYNC &&
-			!list_has(command.left, name);
+			!people_list_has(command.left, name);
 	while (people_list_next(&command.joined, &name))
 		held += roster_sources(txn, ROSTER_GROUP, name, command.user) ==
 			0;
