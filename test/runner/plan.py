@@ -84,6 +84,8 @@ def check_sample(number, job, *tests):
         raise ValueError("test/plan:%d: expected a scenario and its tests"
                          % number)
     source = read(os.path.join(ROOT, "test", job + ".py"))
+    for module in re.findall(r"^(\w+)\.add_cases\(", source, re.MULTILINE):
+        source += read(os.path.join(ROOT, "test/scenario", module + ".py"))
     for test in tests:
         if "\ndef %s(" % test not in source:
             raise ValueError("test/plan:%d: %s has no test %s"
