@@ -313,8 +313,9 @@ def without_cuts_only_a_move_between_passes_leaves_a_doubt():
                            % group)
         for uid, move in enumerate((None, (jane, "Work", "INBOX"),
                                     (john, "INBOX", site.JANES)), 9):
-            with site.paused(node, "backup_mailbox_read:1", "backup", path,
-                             MURDER_TUNE="backup_passes=2,backup_cuts=0") as job:
+            with site.paused(
+                    node, "backup_mailbox_read:1", "backup", path,
+                    MURDER_TUNE="backup_passes=2,backup_cuts=0") as job:
                 if move:
                     client, source, target = move
                     ok(client.select(source))
