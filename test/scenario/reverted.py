@@ -181,9 +181,14 @@ def the_good_node_lost_power():
 
 
 @test
-def three_nodes_at_level_10_keep_the_mail_of_a_higher_term():
+def three_nodes_at_level_10_keep_the_lost_mail():
     with three("feature_level=10") as nodes:
-        recover(nodes, fork(nodes, 5, 20, elections=3))
+        acknowledged = fork(nodes, 5, 20, elections=3)
+        # Without histories, a start that n3 has forgotten could fence it.
+        for _ in range(4):
+            nodes[2].stop()
+            await_leaders(nodes[1], nodes[2].start())
+        recover(nodes, acknowledged)
 
 
 @test

@@ -10,6 +10,7 @@ src_raft_libraft_murder_a_SOURCES += \
 	src/raft/replica/divergence/divergence_impl.h \
 	src/raft/replica/divergence/revert.c \
 	src/raft/replica/divergence/save.c \
+	src/raft/replica/divergence/vouch.c \
 	src/raft/replica/foreign.c src/raft/replica/foreign.h \
 	src/raft/replica/forward.c src/raft/replica/forward.h \
 	src/raft/replica/frame.c src/raft/replica/frame.h \

@@ -286,6 +286,7 @@ struct replica {
 
 	/* divergence */
 	struct divergence_check check;
+	struct vouch vouch;
 	struct revert_check revert;
 	struct commit_hint hint;
 	struct divergence_save save;

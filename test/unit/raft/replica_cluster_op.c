@@ -11,6 +11,8 @@
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/panic.h"
+#include "raft/apply/history.h"
+#include "raft/apply/slots.h"
 #include "replica_cluster_impl.h"
 
 #define TABLE_REGISTER REPLICA_TABLE_COUNT
@@ -287,6 +289,10 @@ static void op_encode(struct rc_op *op, uint16_t kind)
 	proposal_init(&op->proposal, &rc->nodes[op->node].queue.executor, op);
 	op->proposal.kind = kind;
 	op->proposal.deadline_ms = rc->deadline_ms;
+	if (kind == COMMAND_FEATURE_LEVEL) {
+		slots_feature_level_body(HISTORY_LEVEL, body);
+		return;
+	}
 	pack_u8(body, (uint8_t)op->key);
 	pack_u64(body, op->number);
 	if (kind == RC_LARGE)

@@ -63,8 +63,8 @@ static bool has_passed(struct replica *replica, uint64_t since_ms,
 	       timeouts * replica->options.pace->election_ms;
 }
 
-static void send_frame(struct replica *replica, uint64_t to,
-		       enum frame_kind kind, const struct frame_history *fields)
+void divergence_send(struct replica *replica, uint64_t to, enum frame_kind kind,
+		     const struct frame_history *fields)
 {
 	struct buf frame = { 0 };
 
@@ -107,7 +107,8 @@ static void suspect(struct replica *replica,
 	check->suspect = *leader;
 	check->admitted = (struct divergence_leader){ 0 };
 	if (own_newest(replica).term != 0)
-		send_frame(replica, leader->id, FRAME_HISTORY_ASK, &notice);
+		divergence_send(replica, leader->id, FRAME_HISTORY_ASK,
+				&notice);
 	if (has_passed(replica, check->suspect_since_ms, SUSPECT_LEADS))
 		divergence_park(replica);
 }
@@ -148,6 +149,15 @@ static bool message_contradicts(struct replica *replica,
 	return false;
 }
 
+/* A reverted node has voted twice. libraft would crash on the message. */
+static bool is_rival(struct replica *replica, uint64_t term)
+{
+	struct compat_view view;
+
+	replica_view(replica, &view);
+	return view.state == RAFT_LEADER && view.term == term;
+}
+
 /* ---- histories ---- */
 
 /* False: the message has to wait for the reply. */
@@ -170,7 +180,8 @@ static bool ask(struct replica *replica, const struct divergence_leader *leader,
 	request.record = check->question;
 	if (is_new || leader->heard_ms >= check->ask_at_ms) {
 		check->ask_at_ms = leader->heard_ms + REPLICA_REPEAT_MS;
-		send_frame(replica, leader->id, FRAME_HISTORY_ASK, &request);
+		divergence_send(replica, leader->id, FRAME_HISTORY_ASK,
+				&request);
 	}
 	return !is_new ||
 	       (!is_snapshot && last->id != 0 && leader->term > last->term &&
@@ -184,6 +195,8 @@ bool divergence_admits(struct replica *replica,
 	bool is_snapshot = message->type == RAFT_IO_INSTALL_SNAPSHOT;
 	struct divergence_leader leader = { .id = message->server_id };
 
+	if (message->type == RAFT_IO_APPEND_ENTRIES_RESULT)
+		vouch_heard(replica, message->server_id);
 	if (message->type == RAFT_IO_REQUEST_VOTE)
 		return leader.id != check->suspect.id ||
 		       has_passed(replica, check->suspect.heard_ms,
@@ -195,6 +208,8 @@ bool divergence_admits(struct replica *replica,
 	leader.term = is_snapshot ? message->install_snapshot.term
 				  : message->append_entries.term;
 	leader.heard_ms = replica_now(replica);
+	if (is_rival(replica, leader.term))
+		return false;
 	if (is_same(&check->suspect, &leader) ||
 	    message_contradicts(replica, message)) {
 		suspect(replica, &leader);
@@ -282,8 +297,6 @@ void divergence_receive(struct replica *replica, uint64_t from,
 	} else if (frame.verdict == HISTORY_DIVERGES) {
 		receive_notice(replica, from, frame.term);
 	} else {
-		frame.verdict = history_compare(&replica->applier.history,
-						&frame.record);
-		send_frame(replica, from, FRAME_HISTORY_REPLY, &frame);
+		vouch_ask(replica, from, &frame);
 	}
 }

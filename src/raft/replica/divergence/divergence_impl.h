@@ -41,6 +41,24 @@ struct divergence_check {
 	uint64_t skipped_term;
 };
 
+/* More than a group has at once; former voters are dropped when it is full. */
+#define VOUCH_VOTERS_MAX 16
+
+struct vouch_voter {
+	uint64_t id;
+	uint64_t heard; /* the round of its last acknowledgement */
+	uint64_t asked; /* the round that its request began; 0: none waits */
+	struct frame_history request;
+};
+
+/* At the leader: the other voters, and their requests. */
+struct vouch {
+	uint64_t term;
+	uint64_t round;
+	struct vouch_voter voters[VOUCH_VOTERS_MAX];
+	unsigned count;
+};
+
 struct commit_hint_sync {
 	struct history_term record; /* that the last sync covered */
 	uint64_t asked_ms;
@@ -120,6 +138,19 @@ void divergence_receive(struct replica *replica, uint64_t from,
 /* False: raft must not see this message. */
 bool divergence_admits(struct replica *replica,
 		       const struct raft_message *message);
+
+/* Sends FRAME_HISTORY_ASK or FRAME_HISTORY_REPLY. */
+void divergence_send(struct replica *replica, uint64_t to, enum frame_kind kind,
+		     const struct frame_history *fields);
+
+/* ---- vouch.c ---- */
+
+/* Replies now, or when a majority has acknowledged this leader again. */
+void vouch_ask(struct replica *replica, uint64_t from,
+	       const struct frame_history *request);
+
+/* That replica has acknowledged entries or a heartbeat. */
+void vouch_heard(struct replica *replica, uint64_t from);
 
 /* ---- commit_hint.c ---- */
 
