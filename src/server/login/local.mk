@@ -13,7 +13,9 @@ src_server_libserver_a_SOURCES += \
 	src/server/login/login_recipient.c src/server/login/login_recipient.h \
 	src/server/login/login_actor.c src/server/login/login_actor.h \
 	src/server/login/login_backend.c src/server/login/login_backend.h \
-	src/server/login/login_check.c \
+	src/server/login/login_check.c src/server/login/login_check_impl.h \
+	src/server/login/login_check_backend.c \
+	src/server/login/login_check_load.c \
 	src/server/login/login_foreign.c src/server/login/login_foreign.h \
 	src/server/login/login_route.c src/server/login/login_route.h \
 	src/server/login/login_guard.c src/server/login/login_guard.h \

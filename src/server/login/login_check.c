@@ -25,78 +25,21 @@
 #include "base/letter_case.h"
 #include "base/mem.h"
 #include "base/timer.h"
-#include "cluster/access/access.h"
 #include "io/pool.h"
-#include "node/core/node.h"
-#include "node/core/user_names.h"
 #include "server/conn/dialog.h"
 #include "server/conn/dialog_limits.h"
 #include "server/login/client_login.h"
 #include "server/login/login_account.h"
-#include "server/login/login_actor.h"
-#include "server/login/login_external.h"
-#include "server/login/login_foreign.h"
-#include "server/login/login_groups.h"
-#include "server/login/login_guard.h"
+#include "server/login/login_check_impl.h"
 #include "server/login/login_hash.h"
-#include "server/login/login_request.h"
 
 /* How often a waiting attempt checks whether its client or the node is gone. */
 #define WAIT_STEP_MS 250
-
-struct check {
-	struct login_request request;
-	struct auth_login credentials;
-	login_check_done *done;
-	void *owner;
-
-	struct login_attempt attempt; /* `user` is the stored name, if any */
-	bool refreshed;               /* it has waited for a read index */
-	bool judged;                  /* the throttle has counted it */
-	bool right;                   /* the password or the proof */
-
-	/* the user's row */
-	bool has_password; /* login_has_password */
-	bool known;        /* the user has one, or is vouched for */
-	bool privileged;
-	bool enabled;
-	struct buf name;
-	struct login_user user; /* borrows `name` */
-	struct auth_keys keys;
-	struct buf hash;   /* an imported one, in place of `keys` */
-	enum err hash_err; /* of checking it */
-	bool upgrades;     /* `keys` are to replace it */
-
-	struct login_external external;
-	struct buf actor; /* the name that LDAP or PAM is asked about */
-
-	/* what the user may do here */
-	enum err forbidden;       /* ERR_NONE: the login is allowed */
-	const char *why;          /* of `forbidden`, for the log */
-	struct buf target_name;   /* as stored, or as typed if unknown */
-	struct login_user target; /* id 0: the user acts for no other */
-	bool target_is_new;     /* a proxy asks for a user who has no account */
-	bool target_is_unknown; /* it may be another name of the LDAP user */
-	struct login_external external_target;
-	struct login_groups groups;
-	struct login_foreign foreign;
-	struct buf key;  /* the throttle's name of a user without a record */
-	bool by_backend; /* the backend has accepted the password */
-	bool settled;    /* a migrated user's old server has accepted it */
-	bool keys_match; /* the password is that of the stored keys */
-
-	struct timer timer;
-	uint64_t wait_until_ms;
-	enum err refusal;
-};
 
 static void look(struct login_request *request);
 static void verify(struct check *check);
 static void hash_run(struct task *task);
 static void hash_done(struct task *task);
-static void verified(struct check *check);
-static void backend_answered(struct login_request *request);
-static void judge(struct check *check);
 static void update(struct check *check);
 static void decide(struct check *check);
 static void decide_refreshed(struct login_request *request);
@@ -107,16 +50,6 @@ static void connected(struct login_request *request);
 static void refresh_groups(struct check *check);
 static void admit(struct check *check);
 static void grant_refreshed(struct login_request *request);
-
-static struct check *check_of(struct login_request *request)
-{
-	return container_of(request, struct check, request);
-}
-
-static struct node *node_of(const struct check *check)
-{
-	return check->request.loop->node;
-}
 
 static struct login_guard *guard_of(const struct check *check)
 {
@@ -131,12 +64,6 @@ static struct server_link *link_of(const struct check *check)
 static uint64_t now_ms(const struct check *check)
 {
 	return clock_mono_ms(io_loop_clock(check->request.loop->io));
-}
-
-static bool is_scram(const struct auth_login *credentials)
-{
-	return credentials->mechanism &
-	       (AUTH_SCRAM_SHA_256 | AUTH_SCRAM_SHA_256_PLUS);
 }
 
 static bool has_token(const struct check *check)
@@ -202,7 +129,7 @@ static void fail(struct check *check, enum err err, const char *reason)
 }
 
 /* The password was not judged, so the throttle does not count it. */
-static void fail_unavailable(struct check *check, const char *why)
+void login_check_unavailable(struct check *check, const char *why)
 {
 	client_login_unavailable(link_of(check), check->credentials.authcid,
 				 check->credentials.mechanism, why);
@@ -267,7 +194,7 @@ static void token_checked(struct login_request *request)
 	struct auth_login *credentials = &check->credentials;
 
 	if (check->external.unavailable) {
-		fail_unavailable(check, check->external.why);
+		login_check_unavailable(check, check->external.why);
 		return;
 	}
 	credentials->password = SLICE_NONE;
@@ -306,195 +233,12 @@ void login_check(struct login *login, const struct auth_login *credentials,
 
 /* ---- LOOK ---- */
 
-static void forbid(struct check *check, enum err err, const char *why)
-{
-	check->forbidden = err;
-	check->why = why;
-}
-
-/* Also a user of a foreign backend who has no record; `row_r` borrows. */
-static bool find_target(struct check *check, struct store_txn *txn,
-			struct slice typed, struct login_route *route,
-			struct directory_user *row_r)
-{
-	if (login_find_user(node_of(check), txn, typed, row_r))
-		return true;
-	check->target_is_unknown = check->external.vouches;
-	if (login_find_user(node_of(check), txn, check->external_target.user,
-			    row_r))
-		return true;
-	if (check->external_target.vouches)
-		typed = check->external_target.user;
-	login_route_find(node_of(check), txn, typed, route);
-	*row_r = (struct directory_user){
-		.name = route->user,
-		.id = route->id,
-		.enabled = true,
-	};
-	return route->way != LOGIN_WAY_LOCAL;
-}
-
-/* `typed` is the name of the user for whom the login is meant. */
-static void load_target(struct check *check, struct store_txn *txn,
-			struct slice typed)
-{
-	struct login_route route = { 0 };
-	struct directory_user row;
-	bool found = find_target(check, txn, typed, &route, &row);
-	bool self = found && row.id == check->user.id;
-
-	if (!self)
-		buf_add_slice(&check->target_name, found ? row.name : typed);
-	login_route_fini(&route);
-	if (self)
-		return;
-	check->target_is_new = !found &&
-			       check->request.login->role == LOGIN_ROLE_USER &&
-			       login_is_privileged(txn, check->user.name);
-	if (!found || check->request.login->role != LOGIN_ROLE_USER ||
-	    !login_may_act_for(node_of(check), txn, check->user.name,
-			       buf_slice(&check->target_name)))
-		forbid(check, ERR_DENIED, "authzid");
-	else if (!row.enabled)
-		forbid(check, ERR_DISABLED, "disabled");
-	else
-		check->target = (struct login_user){
-			.name = buf_slice(&check->target_name),
-			.id = row.id,
-			.group = row.group,
-			.key_version = row.keys.version,
-		};
-}
-
-/* `target`: from "target*user". Some clients repeat that name as authzid. */
-static void load_rights(struct check *check, struct store_txn *txn,
-			struct slice target)
-{
-	const struct auth_login *credentials = &check->credentials;
-	enum login_role role = check->request.login->role;
-	struct slice authzid = credentials->authzid;
-
-	check->forbidden = ERR_NONE;
-	check->target = (struct login_user){ 0 };
-	check->target_is_new = check->target_is_unknown = false;
-	buf_clear(&check->target_name);
-	if (slice_eq(authzid, credentials->authcid))
-		authzid = SLICE_NONE;
-	if (target.len > 0 && authzid.len > 0 && !slice_eq(target, authzid))
-		forbid(check, ERR_DENIED, "authzid");
-	else if (target.len > 0 || authzid.len > 0)
-		load_target(check, txn, target.len > 0 ? target : authzid);
-	if (check->forbidden || login_is_privileged(txn, check->user.name))
-		return;
-	if (role == LOGIN_ROLE_DELIVERY)
-		forbid(check, ERR_DENIED, "not_proxy");
-	else if (role == LOGIN_ROLE_USER && !check->request.login->elsewhere &&
-		 !login_node_is_open(node_of(check), txn))
-		forbid(check, ERR_CANNOT, "not_frontend");
-}
-
-static void take_foreign_user(struct check *check)
-{
-	const struct login_route *route = &check->foreign.route;
-
-	buf_clear(&check->name);
-	buf_add_slice(&check->name, route->user);
-	check->user.name = buf_slice(&check->name);
-	check->user.id = route->id;
-	check->user.group = route->group;
-	check->user.key_version = route->key_version;
-	check->enabled = route->enabled;
-}
-
-/* A user of a foreign backend may have no keys here, and no record. */
-static void load_route(struct check *check, struct store_txn *txn,
-		       struct slice target)
-{
-	enum login_role role = check->request.login->role;
-	struct login_route *route = &check->foreign.route;
-	const struct node *node = node_of(check);
-	struct slice name = check->external.user.len > 0
-				    ? check->external.user
-				    : check->credentials.authcid;
-
-	if (role == LOGIN_ROLE_SERVER || role == LOGIN_ROLE_DELIVERY)
-		return;
-	login_route_find(node, txn,
-			 check->known && check->target.id ? check->target.name
-							  : name,
-			 route);
-	/* Only IMAP can pass single commands to a backend. */
-	if (route->way == LOGIN_WAY_BY_COMMAND &&
-	    check->request.login->protocol != BACKEND_IMAP)
-		route->way = LOGIN_WAY_RELAY;
-	if (route->way == LOGIN_WAY_LOCAL || check->known)
-		return;
-	take_foreign_user(check);
-	buf_clear(&check->key);
-	user_names_add_key(node->settings, route->user, &check->key);
-	check->attempt.user =
-		route->recorded ? check->user.name : buf_slice(&check->key);
-	load_rights(check, txn, target);
-}
-
-/* False: the user has none, or its keys are damaged. */
-static bool load_password(struct check *check, struct store_txn *txn,
-			  const struct directory_user *row)
-{
-	if (!login_has_password(node_of(check), txn, row))
-		return false;
-	buf_add_slice(&check->hash, row->keys.hash);
-	return check->hash.len > 0 || login_copy_keys(row, &check->keys);
-}
-
-/* Reads the user's row. False: the directory cannot be read. */
-static bool load_user(struct check *check)
-{
-	const struct auth_login *credentials = &check->credentials;
-	const struct node *node = node_of(check);
-	struct directory_user row;
-	struct login_names names;
-	struct store_txn *txn;
-	bool found;
-
-	if (!login_read_begin(node, &txn))
-		return false;
-	names = login_names_split(node, txn, credentials->authcid);
-	names.actor = login_external_actor(&check->external, txn, names.actor);
-	found = login_find_user(node, txn, names.actor, &row);
-	buf_clear(&check->hash);
-	check->has_password = found && load_password(check, txn, &row);
-	check->known =
-		check->has_password || (found && check->external.vouches);
-	check->privileged = found && (login_is_privileged(txn, row.name) ||
-				      access_is_administrator(txn, row.name));
-	buf_clear(&check->actor);
-	buf_add_slice(&check->actor, found ? row.name : names.actor);
-	check->user = (struct login_user){ 0 };
-	check->attempt.user = names.actor;
-	if (check->known) {
-		buf_clear(&check->name);
-		buf_add_slice(&check->name, row.name);
-		check->user = (struct login_user){
-			.name = buf_slice(&check->name),
-			.id = row.id,
-			.group = row.group,
-			.key_version = row.keys.version,
-		};
-		check->attempt.user = check->user.name;
-		check->enabled = directory_user_may_log_in(&row);
-		load_rights(check, txn, names.target);
-	}
-	load_route(check, txn, names.target);
-	return login_read_end(&txn);
-}
-
 static void look(struct login_request *request)
 {
 	struct check *check = check_of(request);
 	uint64_t wait_ms;
 
-	if (!load_user(check)) {
+	if (!login_check_load(check)) {
 		login_request_end(request, ERR_UNAVAILABLE);
 		return;
 	}
@@ -558,13 +302,13 @@ static bool is_vouched_for(const struct check *check)
 }
 
 /* The user may have another name by now, or have got an account. */
-static void verify_again(struct login_request *request)
+void login_check_again(struct login_request *request)
 {
 	struct check *check = check_of(request);
 
 	if (check->external.unavailable)
-		fail_unavailable(check, check->external.why);
-	else if (!load_user(check))
+		login_check_unavailable(check, check->external.why);
+	else if (!login_check_load(check))
 		login_request_end(request, ERR_UNAVAILABLE);
 	else
 		verify(check);
@@ -580,7 +324,7 @@ static void verify(struct check *check)
 	if (must_ask(check)) {
 		check->external.is_optional = check->has_password;
 		login_external_ask(&check->external, buf_slice(&check->actor),
-				   credentials->password, verify_again);
+				   credentials->password, login_check_again);
 		return;
 	}
 	if (is_vouched_for(check))
@@ -594,7 +338,7 @@ static void verify(struct check *check)
 	else
 		check->right = is_proved(check);
 	if (check->right || !has_password) {
-		verified(check);
+		login_check_ask_backend(check);
 		return;
 	}
 	if (!check->has_password)
@@ -626,89 +370,20 @@ static void hash_done(struct task *task)
 	struct check *check = container_of(task, struct check, request.task);
 
 	if (check->hash_err == ERR_UNAVAILABLE) {
-		fail_unavailable(check, "the imported hash cannot be computed");
+		login_check_unavailable(check,
+					"the imported hash cannot be computed");
 		return;
 	}
 	if (check->right)
 		remember_add(check->request.loop->remember, now_ms(check),
 			     remember_key(check), check->user.key_version,
 			     check->credentials.password);
-	verified(check);
-}
-
-/*
- * The backend judges the password, so a change there takes effect at once. Only
- * a password that was set here, with a proxy user to log in by, is enough.
- */
-static void verified(struct check *check)
-{
-	const struct auth_login *credentials = &check->credentials;
-	const struct login_route *route = &check->foreign.route;
-	bool has_password = !credentials->proved && !credentials->wrong &&
-			    credentials->password.len > 0;
-	bool is_enough =
-		check->right && !route->learned && route->backend.user.len > 0;
-
-	check->keys_match = check->right;
-	check->by_backend = false;
-	login_backend_drop(&check->foreign.backend);
-	if ((route->way == LOGIN_WAY_LOCAL && route->old_user.len == 0) ||
-	    check->settled || !has_password || is_enough ||
-	    check->target_name.len > 0)
-		judge(check);
-	else
-		login_foreign_dial(&check->foreign, credentials->password,
-				   backend_answered);
-}
-
-static void keys_settled(struct login_request *request)
-{
-	judge(check_of(request));
-}
-
-/* A migrated user gets in by the stored keys, once they are up to date. */
-static void old_login_accepted(struct check *check)
-{
-	login_backend_drop(&check->foreign.backend);
-	check->settled = true;
-	if (check->keys_match)
-		login_foreign_settle(&check->foreign, true, keys_settled);
-	else
-		login_foreign_record(&check->foreign,
-				     check->credentials.password, verify_again);
-}
-
-/* A session by command has other mailboxes while this backend is down. */
-static void backend_answered(struct login_request *request)
-{
-	struct check *check = check_of(request);
-	const struct login_route *route = &check->foreign.route;
-	bool migrated = route->old_user.len > 0;
-	enum err err = check->foreign.err;
-
-	if (migrated && !err) {
-		old_login_accepted(check);
-		return;
-	}
-	if (err != ERR_UNAVAILABLE) {
-		check->right = !err;
-		check->by_backend = !err;
-	} else if (!migrated &&
-		   (!check->keys_match || route->way != LOGIN_WAY_BY_COMMAND)) {
-		login_request_end(request, err);
-		return;
-	}
-	/* A user may be barred from the other protocols alone. */
-	if (err == ERR_AUTH && check->keys_match && route->learned &&
-	    (migrated || request->login->protocol == BACKEND_IMAP))
-		login_foreign_settle(&check->foreign, false, keys_settled);
-	else
-		judge(check);
+	login_check_ask_backend(check);
 }
 
 /* ---- JUDGE ---- */
 
-static void judge(struct check *check)
+void login_check_judge(struct check *check)
 {
 	uint64_t wait_ms = 0;
 
@@ -736,11 +411,11 @@ static void target_answered(struct login_request *request)
 	struct login_external *target = &check->external_target;
 
 	if (target->unavailable)
-		fail_unavailable(check, target->why);
+		login_check_unavailable(check, target->why);
 	else if (target->vouches && check->target_is_new)
-		login_external_provide(target, verify_again);
+		login_external_provide(target, login_check_again);
 	else if (target->vouches)
-		verify_again(request);
+		login_check_again(request);
 	else
 		update(check);
 }
@@ -760,9 +435,10 @@ static void update(struct check *check)
 		      check->foreign.route.way == LOGIN_WAY_LOCAL;
 
 	if (check->right && is_vouched_for(check) && !check->external.provided)
-		login_external_provide(&check->external, verify_again);
+		login_external_provide(&check->external, login_check_again);
 	else if (is_new)
-		fail_unavailable(check, "the account cannot be created now");
+		login_check_unavailable(check,
+					"the account cannot be created now");
 	else if (must_ask_for_target(check))
 		login_external_ask(&check->external_target,
 				   buf_slice(&check->target_name), SLICE_NONE,
@@ -804,7 +480,7 @@ static void decide_refreshed(struct login_request *request)
 	check->refreshed = true;
 	if (request->stale)
 		fail(check, ERR_UNAVAILABLE, "no_majority");
-	else if (!load_user(check))
+	else if (!login_check_load(check))
 		login_request_end(request, ERR_UNAVAILABLE);
 	else if (check->user.id != id ||
 		 check->user.key_version != key_version ||
@@ -894,7 +570,7 @@ static void groups_refreshed(struct login_request *request)
 	struct check *check = check_of(request);
 
 	if (check->groups.stale)
-		fail_unavailable(check, check->groups.stale);
+		login_check_unavailable(check, check->groups.stale);
 	else
 		admit(check);
 }

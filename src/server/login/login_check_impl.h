@@ -1,0 +1,97 @@
+/*
+ * The state of one login attempt. login_check.c has the list of its steps.
+ */
+#ifndef SERVER_LOGIN_CHECK_IMPL_H
+#define SERVER_LOGIN_CHECK_IMPL_H
+
+#include "node/core/node.h"
+#include "server/login/login_external.h"
+#include "server/login/login_foreign.h"
+#include "server/login/login_groups.h"
+#include "server/login/login_guard.h"
+#include "server/login/login_request.h"
+
+struct check {
+	struct login_request request;
+	struct auth_login credentials;
+	login_check_done *done;
+	void *owner;
+
+	struct login_attempt attempt; /* `user` is the stored name, if any */
+	bool refreshed;               /* it has waited for a read index */
+	bool judged;                  /* the throttle has counted it */
+	bool right;                   /* the password or the proof */
+
+	/* the user's row */
+	bool has_password; /* login_has_password */
+	bool known;        /* the user has one, or is vouched for */
+	bool privileged;
+	bool enabled;
+	struct buf name;
+	struct login_user user; /* borrows `name` */
+	struct auth_keys keys;
+	struct buf hash;   /* an imported one, in place of `keys` */
+	enum err hash_err; /* of checking it */
+	bool upgrades;     /* `keys` are to replace it */
+
+	struct login_external external;
+	struct buf actor; /* the name that LDAP or PAM is asked about */
+
+	/* what the user may do here */
+	enum err forbidden;       /* ERR_NONE: the login is allowed */
+	const char *why;          /* of `forbidden`, for the log */
+	struct buf target_name;   /* as stored, or as typed if unknown */
+	struct login_user target; /* id 0: the user acts for no other */
+	bool target_is_new;     /* a proxy asks for a user who has no account */
+	bool target_is_unknown; /* it may be another name of the LDAP user */
+	struct login_external external_target;
+	struct login_groups groups;
+	struct login_foreign foreign;
+	struct buf key;  /* the throttle's name of a user without a record */
+	bool by_backend; /* the backend has accepted the password */
+	bool settled;    /* a migrated user's old server has accepted it */
+	bool keys_match; /* the password is that of the stored keys */
+
+	struct timer timer;
+	uint64_t wait_until_ms;
+	enum err refusal;
+};
+
+static inline struct check *check_of(struct login_request *request)
+{
+	return container_of(request, struct check, request);
+}
+
+static inline struct node *node_of(const struct check *check)
+{
+	return check->request.loop->node;
+}
+
+static inline bool is_scram(const struct auth_login *credentials)
+{
+	return credentials->mechanism &
+	       (AUTH_SCRAM_SHA_256 | AUTH_SCRAM_SHA_256_PLUS);
+}
+
+/* ---- login_check.c ---- */
+
+/* Reads the user again, and goes back to VERIFY. */
+void login_check_again(struct login_request *request);
+
+/* Goes on at JUDGE, with the verdict in `right`. */
+void login_check_judge(struct check *check);
+
+/* Logs `why`, and ends the attempt with a temporary failure. */
+void login_check_unavailable(struct check *check, const char *why);
+
+/* ---- login_check_load.c ---- */
+
+/* Reads the user's row, rights and route. False: the directory has failed. */
+bool login_check_load(struct check *check);
+
+/* ---- login_check_backend.c ---- */
+
+/* The end of VERIFY: a backend may overrule the stored keys. */
+void login_check_ask_backend(struct check *check);
+
+#endif

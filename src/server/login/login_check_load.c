@@ -1,0 +1,190 @@
+/*
+ * What the directory says about a login attempt: the user, the user for whom
+ * it acts, and the server that has the mail.
+ */
+#include "cluster/access/access.h"
+#include "node/core/user_names.h"
+#include "server/login/login_actor.h"
+#include "server/login/login_check_impl.h"
+
+static void forbid(struct check *check, enum err err, const char *why)
+{
+	check->forbidden = err;
+	check->why = why;
+}
+
+/* Also a user of a foreign backend who has no record; `row_r` borrows. */
+static bool find_target(struct check *check, struct store_txn *txn,
+			struct slice typed, struct login_route *route,
+			struct directory_user *row_r)
+{
+	if (login_find_user(node_of(check), txn, typed, row_r))
+		return true;
+	check->target_is_unknown = check->external.vouches;
+	if (login_find_user(node_of(check), txn, check->external_target.user,
+			    row_r))
+		return true;
+	if (check->external_target.vouches)
+		typed = check->external_target.user;
+	login_route_find(node_of(check), txn, typed, route);
+	*row_r = (struct directory_user){
+		.name = route->user,
+		.id = route->id,
+		.enabled = true,
+	};
+	return route->way != LOGIN_WAY_LOCAL;
+}
+
+/* `typed` is the name of the user for whom the login is meant. */
+static void load_target(struct check *check, struct store_txn *txn,
+			struct slice typed)
+{
+	struct login_route route = { 0 };
+	struct directory_user row;
+	bool found = find_target(check, txn, typed, &route, &row);
+	bool self = found && row.id == check->user.id;
+
+	if (!self)
+		buf_add_slice(&check->target_name, found ? row.name : typed);
+	login_route_fini(&route);
+	if (self)
+		return;
+	check->target_is_new = !found &&
+			       check->request.login->role == LOGIN_ROLE_USER &&
+			       login_is_privileged(txn, check->user.name);
+	if (!found || check->request.login->role != LOGIN_ROLE_USER ||
+	    !login_may_act_for(node_of(check), txn, check->user.name,
+			       buf_slice(&check->target_name)))
+		forbid(check, ERR_DENIED, "authzid");
+	else if (!row.enabled)
+		forbid(check, ERR_DISABLED, "disabled");
+	else
+		check->target = (struct login_user){
+			.name = buf_slice(&check->target_name),
+			.id = row.id,
+			.group = row.group,
+			.key_version = row.keys.version,
+		};
+}
+
+/* `target`: from "target*user". Some clients repeat that name as authzid. */
+static void load_rights(struct check *check, struct store_txn *txn,
+			struct slice target)
+{
+	const struct auth_login *credentials = &check->credentials;
+	enum login_role role = check->request.login->role;
+	struct slice authzid = credentials->authzid;
+
+	check->forbidden = ERR_NONE;
+	check->target = (struct login_user){ 0 };
+	check->target_is_new = check->target_is_unknown = false;
+	buf_clear(&check->target_name);
+	if (slice_eq(authzid, credentials->authcid))
+		authzid = SLICE_NONE;
+	if (target.len > 0 && authzid.len > 0 && !slice_eq(target, authzid))
+		forbid(check, ERR_DENIED, "authzid");
+	else if (target.len > 0 || authzid.len > 0)
+		load_target(check, txn, target.len > 0 ? target : authzid);
+	if (check->forbidden || login_is_privileged(txn, check->user.name))
+		return;
+	if (role == LOGIN_ROLE_DELIVERY)
+		forbid(check, ERR_DENIED, "not_proxy");
+	else if (role == LOGIN_ROLE_USER && !check->request.login->elsewhere &&
+		 !login_node_is_open(node_of(check), txn))
+		forbid(check, ERR_CANNOT, "not_frontend");
+}
+
+static void take_foreign_user(struct check *check)
+{
+	const struct login_route *route = &check->foreign.route;
+
+	buf_clear(&check->name);
+	buf_add_slice(&check->name, route->user);
+	check->user.name = buf_slice(&check->name);
+	check->user.id = route->id;
+	check->user.group = route->group;
+	check->user.key_version = route->key_version;
+	check->enabled = route->enabled;
+}
+
+/* A user of a foreign backend may have no keys here, and no record. */
+static void load_route(struct check *check, struct store_txn *txn,
+		       struct slice target)
+{
+	enum login_role role = check->request.login->role;
+	struct login_route *route = &check->foreign.route;
+	const struct node *node = node_of(check);
+	struct slice name = check->external.user.len > 0
+				    ? check->external.user
+				    : check->credentials.authcid;
+
+	if (role == LOGIN_ROLE_SERVER || role == LOGIN_ROLE_DELIVERY)
+		return;
+	login_route_find(node, txn,
+			 check->known && check->target.id ? check->target.name
+							  : name,
+			 route);
+	/* Only IMAP can pass single commands to a backend. */
+	if (route->way == LOGIN_WAY_BY_COMMAND &&
+	    check->request.login->protocol != BACKEND_IMAP)
+		route->way = LOGIN_WAY_RELAY;
+	if (route->way == LOGIN_WAY_LOCAL || check->known)
+		return;
+	take_foreign_user(check);
+	buf_clear(&check->key);
+	user_names_add_key(node->settings, route->user, &check->key);
+	check->attempt.user =
+		route->recorded ? check->user.name : buf_slice(&check->key);
+	load_rights(check, txn, target);
+}
+
+/* False: the user has none, or its keys are damaged. */
+static bool load_password(struct check *check, struct store_txn *txn,
+			  const struct directory_user *row)
+{
+	if (!login_has_password(node_of(check), txn, row))
+		return false;
+	buf_add_slice(&check->hash, row->keys.hash);
+	return check->hash.len > 0 || login_copy_keys(row, &check->keys);
+}
+
+bool login_check_load(struct check *check)
+{
+	const struct auth_login *credentials = &check->credentials;
+	const struct node *node = node_of(check);
+	struct directory_user row;
+	struct login_names names;
+	struct store_txn *txn;
+	bool found;
+
+	if (!login_read_begin(node, &txn))
+		return false;
+	names = login_names_split(node, txn, credentials->authcid);
+	names.actor = login_external_actor(&check->external, txn, names.actor);
+	found = login_find_user(node, txn, names.actor, &row);
+	buf_clear(&check->hash);
+	check->has_password = found && load_password(check, txn, &row);
+	check->known =
+		check->has_password || (found && check->external.vouches);
+	check->privileged = found && (login_is_privileged(txn, row.name) ||
+				      access_is_administrator(txn, row.name));
+	buf_clear(&check->actor);
+	buf_add_slice(&check->actor, found ? row.name : names.actor);
+	check->user = (struct login_user){ 0 };
+	check->attempt.user = names.actor;
+	if (check->known) {
+		buf_clear(&check->name);
+		buf_add_slice(&check->name, row.name);
+		check->user = (struct login_user){
+			.name = buf_slice(&check->name),
+			.id = row.id,
+			.group = row.group,
+			.key_version = row.keys.version,
+		};
+		check->attempt.user = check->user.name;
+		check->enabled = directory_user_may_log_in(&row);
+		load_rights(check, txn, names.target);
+	}
+	load_route(check, txn, names.target);
+	return login_read_end(&txn);
+}
