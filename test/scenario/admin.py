@@ -76,9 +76,8 @@ def octets_behind_a_refused_import_are_no_requests():
 def octets_behind_an_import_before_init_are_no_requests():
     with murder.Node() as node:
         node.stop()
-        for name in os.listdir(node.data):
-            if name in ("node", "clean"):
-                os.unlink(os.path.join(node.data, name))
+        os.rename(node.data, node.data + ".old")
+        os.mkdir(node.data, 0o700)
         node.start(init=False)
         admin = Admin(node)
         admin.send(refused_import(b""))

@@ -161,7 +161,7 @@ def status_answers_and_reports_while_all_workers_hang():
         node.user("john")
         fill(node, "A", [1], 100000).logout()
         node.stop()
-        node.start()
+        await_well(node.start())
         with hung_disk(node):
             for _ in range(8):
                 clients.submit(node.run_ctl, "log", "dump")

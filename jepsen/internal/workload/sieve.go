@@ -38,7 +38,11 @@ func (sieveLoad) Name() string              { return "sieve" }
 func (sieveLoad) MinOKPerSecond() float64   { return 5 }
 func (sieveLoad) Checkers() []check.Checker { return []check.Checker{check.Func(check.Sieve)} }
 func (sieveLoad) Final(key string) gen.Op   { return gen.Op{F: check.FFinal, K: key} }
-func (sieveLoad) settings() string          { return fmt.Sprintf("smtp.relay = %q;\n", relayAddress) }
+
+// The script creates top-level folders of another user, by the rights on that INBOX.
+func (sieveLoad) settings() string {
+	return fmt.Sprintf("smtp.relay = %q;\nacl.inherit_from_inbox = true;\n", relayAddress)
+}
 
 func (sieveLoad) crashPoints() []string {
 	return []string{"sieve_shared_stored", "sieve_outcome_stored", "apply_before_commit"}
