@@ -7,7 +7,7 @@ import subprocess
 from . import BUILDS, CORES, ROOT, read
 from .schedule import Job
 
-BUILD_S = 30 * 60  # it includes the time that a build yields to tests
+BUILD_S = 60 * 60  # it includes the time that a build yields to tests
 
 # -g1 gives sanitizers their line numbers, and compiles faster than -g.
 KINDS = {

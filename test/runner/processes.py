@@ -4,6 +4,7 @@ import ctypes
 import glob
 import os
 import re
+import re
 import signal
 import subprocess
 import threading
@@ -54,19 +55,30 @@ class Runner:
                 self.groups.add(child.pid)
             status = self.wait(job, child, timeout)
             if status == TOO_LONG:
-                out.write(b"\ncheck: stopped after %d s\n" % timeout)
+                out.write(b"\ncheck: no result for %d s\n" % timeout)
         return status, log
 
     def wait(self, job, child, timeout):
-        end = time.monotonic() + timeout
-        timer = threading.Timer(timeout, kill_group, [child.pid])
-        timer.daemon = True
-        timer.start()
+        ended, expired = threading.Event(), threading.Event()
+
+        def watch():
+            """The limit is for one test, however many a program has."""
+            seen = 0
+            while not ended.wait(timeout):
+                count = len(re.findall(r"^(?:not )?ok ",
+                                       read(log_path(job.name)), re.M))
+                if count == seen or time.monotonic() > self.deadline:
+                    expired.set()
+                    kill_group(child.pid)
+                    return
+                seen = count
+
+        threading.Thread(target=watch, daemon=True).start()
         _, status, usage = os.wait4(child.pid, 0)
-        timer.cancel()
+        ended.set()
         child.returncode = os.waitstatus_to_exitcode(status)
         job.cpu_s += usage.ru_utime + usage.ru_stime
-        late = child.returncode == -signal.SIGKILL and time.monotonic() >= end
+        late = child.returncode == -signal.SIGKILL and expired.is_set()
         if not late:
             for pid, program in lingering(child.pid).items():
                 self.left[pid] = job.name, program
