@@ -276,6 +276,31 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 	Allow passwords on connections without TLS. A Unix socket needs neither TLS
 	nor this setting; IMAP over loopback does need one of them. Default: false.
 
+*login.plain_networks*
+	Allow that only from these addresses or networks, such as a webmail host:
+	for example ["127.0.0.1", "192.0.2.0/24"]. Behind the PROXY protocol, NGINX or a trusted
+	HTTP proxy, the client's address counts. Default: none.
+
+*login.mechanisms*
+	The only SASL mechanisms that IMAP, POP3, ManageSieve and *listen.auth* offer
+	and accept: a list of "PLAIN", "LOGIN", "SCRAM-SHA-256", "SCRAM-SHA-256-PLUS",
+	"OAUTHBEARER" and "XOAUTH2". The last two also need *oauth.keys_file*, and
+	SCRAM may need *login.always_scram*. A list with neither PLAIN nor LOGIN also
+	disables the commands LOGIN and USER. HTTP, LMTP and MUPDATE are not affected.
+	Default: an empty list, which allows all.
+
+*login.imap_mechanisms*
+	Replaces *login.mechanisms* for IMAP.
+
+*login.pop3_mechanisms*
+	The same for POP3.
+
+*login.sieve_mechanisms*
+	The same for ManageSieve.
+
+*login.auth_mechanisms*
+	The same for *listen.auth*, and so for the MTA's SMTP AUTH.
+
 *login.timeout*
 	How long a client may take to log in. Range: "1s" to "1d". Default: "1m".
 
@@ -508,6 +533,12 @@ RSA or ECDSA and has an expiry. Clocks may differ by a minute.
 	as clients show it: _john+Lists/Debian_, _john+v1.2_. If the folder does not
 	exist, the message goes to INBOX.
 
+*lmtp.detail*
+	Where mail for _john+Lists_ goes unless a Sieve script files it. "folder":
+	into the folder Lists. "inbox": into INBOX, as by default in Dovecot. "acl":
+	into the folder if its ACL gives _anyone_ or _anonymous_ the right p, as in
+	Cyrus. Scripts see the detail in every case. Default: "folder".
+
 *lmtp.domains*
 	The domains, besides *default_domain*, in which users without a domain in
 	their name receive mail: ["example.org", "example.net"]. In other domains
@@ -637,8 +668,11 @@ than INBOX are case-sensitive. *murderctl*(8) has the rules for names.
 *namespace.altnamespace*
 	With true, personal folders appear beside INBOX (_Sent_). With false, they
 	appear below it (_INBOX/Sent_), other users' mailboxes below _user_, and shared
-	mailboxes without a prefix; the settings *namespace.others* and
-	*namespace.shared* then have no effect. Default: true.
+	mailboxes without a prefix. Default: true.
+
+*namespace.always_prefixes*
+	Use *namespace.others* and *namespace.shared* even if *namespace.altnamespace*
+	is false, as Dovecot does. Default: false.
 
 *namespace.separator*
 	The hierarchy separator that clients see: "/" or ".". Default: "/".
@@ -646,6 +680,17 @@ than INBOX are case-sensitive. *murderctl*(8) has the rules for names.
 *namespace.others*
 	The name under which other users' mailboxes appear. It must not contain the
 	separator. Default: "Other Users".
+
+*namespace.owner*
+	How the owner of another user's mailbox is written. "short": _jane_ within a
+	domain and _jane@example.org_ across domains. "address": _jane@example.org_.
+	"domain/user": _example.org/jane_. "domain/address":
+	_example.org/jane@example.org_. A user without a domain is shown with
+	*default_domain*; without that, as _jane_ or _@/jane_. Default: "short".
+
+*namespace.others_inbox*
+	With true, another user's INBOX is listed as _Other Users/jane/INBOX_, and with
+	false as _Other Users/jane_. Default: false.
 
 *namespace.shared*
 	The name under which shared mailboxes appear. It must not contain the

@@ -331,18 +331,35 @@ void conversation_keys_found(struct conversation *talk, uint64_t now_ms,
 	settle(talk);
 }
 
+/* The mechanisms that cannot be used on this connection. */
+static unsigned refused_mechanisms(const struct conversation *talk)
+{
+	unsigned refused = talk->transport.disabled_mechanisms | AUTH_EXTERNAL;
+
+	if (!talk->transport.offers_oauth)
+		refused |= AUTH_OAUTHBEARER | AUTH_XOAUTH2;
+	if (talk->exporter.len == 0)
+		refused |= AUTH_SCRAM_SHA_256_PLUS;
+	return refused;
+}
+
 void conversation_mechanisms(const struct conversation *talk, struct buf *out)
 {
+	static const enum auth_mechanism order[] = {
+		AUTH_PLAIN, AUTH_SCRAM_SHA_256_PLUS, AUTH_SCRAM_SHA_256,
+		AUTH_LOGIN, AUTH_OAUTHBEARER,        AUTH_XOAUTH2,
+	};
+	unsigned hidden = refused_mechanisms(talk);
+	size_t start = out->len;
+
 	if (!conversation_is_private(talk))
 		return;
-	buf_add_str(out, "PLAIN");
-	if (talk->transport.offers_scram && talk->exporter.len > 0)
-		buf_add_str(out, " SCRAM-SHA-256-PLUS");
-	if (talk->transport.offers_scram)
-		buf_add_str(out, " SCRAM-SHA-256");
-	buf_add_str(out, " LOGIN");
-	if (talk->transport.offers_oauth)
-		buf_add_str(out, " OAUTHBEARER XOAUTH2");
+	if (!talk->transport.offers_scram)
+		hidden |= AUTH_SCRAM_SHA_256 | AUTH_SCRAM_SHA_256_PLUS;
+	for (size_t i = 0; i < ARRAY_LEN(order); i++)
+		if (!(order[i] & hidden))
+			buf_printf(out, "%s%s", out->len > start ? " " : "",
+				   auth_mechanism_name(order[i]));
 }
 
 void conversation_authenticate(struct conversation *talk,
@@ -351,10 +368,7 @@ void conversation_authenticate(struct conversation *talk,
 {
 	enum auth_mechanism found = auth_mechanism_find(mechanism);
 
-	if (!found || found == AUTH_EXTERNAL ||
-	    (auth_mechanism_has_token(found) &&
-	     !talk->transport.offers_oauth) ||
-	    (found == AUTH_SCRAM_SHA_256_PLUS && talk->exporter.len == 0)) {
+	if (!found || (found & refused_mechanisms(talk))) {
 		talk->protocol->refuse(talk, ERR_SYNTAX, "unknown mechanism");
 		return;
 	}

@@ -38,7 +38,8 @@ struct conversation_transport {
 	bool can_starttls;
 	bool offers_scram;
 	bool offers_oauth;
-	struct slice exporter; /* channel bindings; copied */
+	unsigned disabled_mechanisms; /* enum auth_mechanism */
+	struct slice exporter;        /* channel bindings; copied */
 	struct slice unique;
 };
 

@@ -27,6 +27,12 @@ enum auth_mechanism {
 	AUTH_XOAUTH2 = 1 << 6,
 };
 
+/* Whether turning these mechanisms off leaves IMAP's LOGIN and POP3's USER. */
+static inline bool auth_takes_passwords(unsigned disabled)
+{
+	return (~disabled & (AUTH_PLAIN | AUTH_LOGIN)) != 0;
+}
+
 /*
  * With these the "password" is an OAuth token, and the name is that of the user
  * whom the client expects to be. It may be empty.

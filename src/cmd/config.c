@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "auth/server.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
@@ -375,6 +376,46 @@ static void read_octet(const struct config_reader *reader,
 		*octet = text[0];
 }
 
+static void read_choice(const struct config_reader *reader,
+			const config_setting_t *at, const char *words,
+			unsigned *choice)
+{
+	const char *text = config_setting_get_string(at);
+	struct slice rest = slice_str(words);
+
+	for (unsigned i = 0; text && rest.len > 0; i++) {
+		if (slice_eq_nocase(slice_cut(&rest, ' '), slice_str(text))) {
+			*choice = i;
+			return;
+		}
+	}
+	needs(reader, at, "one of these words in quotes: %s", words);
+}
+
+static void read_mechanisms(const struct config_reader *reader,
+			    const config_setting_t *at, unsigned *set)
+{
+	bool is_list = config_setting_is_aggregate(at);
+	int count = is_list ? config_setting_length(at) : 1;
+
+	for (int i = 0; i < count; i++) {
+		const char *name = config_setting_get_string(
+			is_list ? config_setting_get_elem(at, (unsigned)i)
+				: at);
+		enum auth_mechanism found =
+			auth_mechanism_find(slice_str(name ? name : ""));
+
+		if (!found || found == AUTH_EXTERNAL) {
+			needs(reader, at,
+			      "a list of \"PLAIN\", \"LOGIN\", "
+			      "\"SCRAM-SHA-256\", \"SCRAM-SHA-256-PLUS\", "
+			      "\"OAUTHBEARER\" or \"XOAUTH2\"");
+			return;
+		}
+		*set |= found;
+	}
+}
+
 static void read_level(const struct config_reader *reader,
 		       const config_setting_t *at, int *level)
 {
@@ -474,6 +515,12 @@ static void read_row(struct config_reader *reader, const struct config_row *row,
 		break;
 	case CONFIG_OCTET:
 		read_octet(reader, at, row->from, to);
+		break;
+	case CONFIG_CHOICE:
+		read_choice(reader, at, row->from, to);
+		break;
+	case CONFIG_MECHANISMS:
+		read_mechanisms(reader, at, to);
 		break;
 	case CONFIG_LEVEL:
 		read_level(reader, at, to);

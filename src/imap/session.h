@@ -59,11 +59,12 @@ struct imap_session;
 /* What the transport below is, told at start and after STARTTLS. */
 struct imap_transport {
 	bool tls;
-	bool local; /* Unix socket or loopback channel: counts as secure */
+	bool local; /* secure without TLS: a Unix socket, a named network */
 	bool can_starttls;
-	bool hides_scram;          /* it is accepted, but not advertised */
-	bool offers_oauth;         /* OAUTHBEARER and XOAUTH2 */
-	const char *peer;          /* for log lines */
+	bool hides_scram;             /* it is accepted, but not advertised */
+	bool offers_oauth;            /* OAUTHBEARER and XOAUTH2 */
+	unsigned disabled_mechanisms; /* enum auth_mechanism */
+	const char *peer;             /* for log lines */
 	struct slice tls_exporter; /* RFC 9266 channel binding; empty: none */
 	struct slice tls_unique;   /* RFC 5929 channel binding; empty: none */
 };

@@ -134,6 +134,11 @@ void session_run_login(struct imap_session *session)
 	struct auth_login login = { .password = args->password };
 	struct buf user = { 0 };
 
+	if (!auth_takes_passwords(session->disabled_mechanisms)) {
+		session_no(session, IMAP_CODE_CANNOT,
+			   "LOGIN is disabled; use AUTHENTICATE");
+		return;
+	}
 	if (!session_is_private(session)) {
 		session_no(session, IMAP_CODE_PRIVACYREQUIRED,
 			   "use STARTTLS first");
@@ -210,25 +215,23 @@ void session_auth_line(struct imap_session *session, struct slice line)
 		go_on(session, auth_exchange_feed(session->auth, line));
 }
 
-/* The mechanism, if it may be used on this connection. */
-static enum auth_mechanism mechanism(const struct imap_session *session)
+unsigned session_refused_mechanisms(const struct imap_session *session)
 {
-	enum auth_mechanism found =
-		auth_mechanism_find(session->command->authenticate.mechanism);
+	unsigned refused = session->disabled_mechanisms | AUTH_EXTERNAL;
 
-	if (found == AUTH_EXTERNAL ||
-	    (auth_mechanism_has_token(found) && !session->offers_oauth) ||
-	    (found == AUTH_SCRAM_SHA_256_PLUS && !session->exporter.len))
-		return (enum auth_mechanism)0;
-	return found;
+	if (!session->offers_oauth)
+		refused |= AUTH_OAUTHBEARER | AUTH_XOAUTH2;
+	if (!session->exporter.len)
+		refused |= AUTH_SCRAM_SHA_256_PLUS;
+	return refused;
 }
 
 void session_run_authenticate(struct imap_session *session)
 {
 	const struct imap_authenticate *args = &session->command->authenticate;
-	enum auth_mechanism found = mechanism(session);
+	enum auth_mechanism found = auth_mechanism_find(args->mechanism);
 
-	if (!found) {
+	if (!found || (found & session_refused_mechanisms(session))) {
 		session_no(session, IMAP_CODE_CANNOT, "unknown mechanism");
 		return;
 	}

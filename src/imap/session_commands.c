@@ -96,6 +96,31 @@ bool session_refuse_withheld(struct imap_session *session, const char *name)
 	return why != NULL;
 }
 
+static size_t list_mechanisms(const struct imap_session *session,
+			      const char **names)
+{
+	static const struct {
+		enum auth_mechanism mechanism;
+		const char *name;
+	} order[] = {
+		{ AUTH_PLAIN, "AUTH=PLAIN" },
+		{ AUTH_SCRAM_SHA_256_PLUS, "AUTH=SCRAM-SHA-256-PLUS" },
+		{ AUTH_SCRAM_SHA_256, "AUTH=SCRAM-SHA-256" },
+		{ AUTH_LOGIN, "AUTH=LOGIN" },
+		{ AUTH_OAUTHBEARER, "AUTH=OAUTHBEARER" },
+		{ AUTH_XOAUTH2, "AUTH=XOAUTH2" },
+	};
+	unsigned hidden = session_refused_mechanisms(session);
+	size_t count = 0;
+
+	if (session->hides_scram)
+		hidden |= AUTH_SCRAM_SHA_256 | AUTH_SCRAM_SHA_256_PLUS;
+	for (size_t i = 0; i < ARRAY_LEN(order); i++)
+		if (!(order[i].mechanism & hidden))
+			names[count++] = order[i].name;
+	return count;
+}
+
 size_t session_capabilities(const struct imap_session *session,
 			    const char **names)
 {
@@ -109,20 +134,11 @@ size_t session_capabilities(const struct imap_session *session,
 		names[2] = "LITERAL-";
 		if (session->can_starttls && !session->tls)
 			names[count++] = "STARTTLS";
-		if (!session_is_private(session)) {
+		if (!session_is_private(session) ||
+		    !auth_takes_passwords(session->disabled_mechanisms))
 			names[count++] = "LOGINDISABLED";
-		} else {
-			names[count++] = "AUTH=PLAIN";
-			if (session->exporter.len && !session->hides_scram)
-				names[count++] = "AUTH=SCRAM-SHA-256-PLUS";
-			if (!session->hides_scram)
-				names[count++] = "AUTH=SCRAM-SHA-256";
-			names[count++] = "AUTH=LOGIN";
-			if (session->offers_oauth) {
-				names[count++] = "AUTH=OAUTHBEARER";
-				names[count++] = "AUTH=XOAUTH2";
-			}
-		}
+		if (session_is_private(session))
+			count += list_mechanisms(session, names + count);
 		return count;
 	}
 	for (size_t i = 0; i < ARRAY_LEN(after_login); i++)

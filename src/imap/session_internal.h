@@ -118,6 +118,7 @@ struct imap_session {
 	bool can_starttls;
 	bool hides_scram;
 	bool offers_oauth;
+	unsigned disabled_mechanisms;
 	bool relayed; /* imap_session_relayed_tag */
 	char *peer;
 	struct buf exporter;
@@ -338,6 +339,9 @@ must_use bool session_refuse_withheld(struct imap_session *session,
 
 /* Passwords may be sent: TLS, a local connection, or the operator says so. */
 bool session_is_private(const struct imap_session *session);
+
+/* The SASL mechanisms that cannot be used on this connection. */
+unsigned session_refused_mechanisms(const struct imap_session *session);
 
 /* CONDSTORE was used: on from now on (RFC 7162 section 3.1). */
 void session_enable_condstore(struct imap_session *session);

@@ -236,6 +236,7 @@ static void set_transport(struct mupdate_session *session,
 			  const struct mupdate_transport *transport)
 {
 	session->tls = transport->tls;
+	session->allows_plain = transport->allows_plain;
 	session->can_starttls = transport->can_starttls;
 	buf_clear(&session->exporter);
 	buf_add_slice(&session->exporter, transport->tls_exporter);

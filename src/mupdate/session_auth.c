@@ -29,7 +29,8 @@ static bool is_offered(const struct mupdate_session *session,
 		return true;
 	case AUTH_PLAIN:
 	case AUTH_LOGIN:
-		return session->tls || session->config->plain_without_tls;
+		return session->tls || session->allows_plain ||
+		       session->config->plain_without_tls;
 	case AUTH_OAUTHBEARER:
 	case AUTH_XOAUTH2:
 		break;

@@ -41,6 +41,7 @@ struct mupdate_session {
 	const struct mupdate_config *config;
 	struct mupdate_port *port;
 	bool tls;
+	bool allows_plain;
 	bool can_starttls;
 	struct buf exporter;
 	struct buf tls_unique;

@@ -120,7 +120,9 @@ static void run_capa(struct session *session)
 	if (may_start_tls(talk))
 		buf_add_str(&talk->out, "STLS\r\n");
 	if (conversation_is_private(talk)) {
-		buf_add_str(&talk->out, "USER\r\nSASL ");
+		if (auth_takes_passwords(talk->transport.disabled_mechanisms))
+			buf_add_str(&talk->out, "USER\r\n");
+		buf_add_str(&talk->out, "SASL ");
 		conversation_mechanisms(talk, &talk->out);
 		buf_add_str(&talk->out, "\r\n");
 	}
@@ -142,6 +144,12 @@ static void run_stls(struct session *session)
 
 static void run_user(struct session *session)
 {
+	if (!auth_takes_passwords(
+		    session->talk.transport.disabled_mechanisms)) {
+		refuse(&session->talk, ERR_SYNTAX,
+		       "USER is disabled; use AUTH");
+		return;
+	}
 	if (!conversation_is_private(&session->talk)) {
 		refuse(&session->talk, ERR_LIMIT, "start TLS first");
 		return;

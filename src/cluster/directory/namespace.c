@@ -15,6 +15,14 @@
 #define CLASH SLICE_LIT("Alt Folders")
 #define INBOX SLICE_LIT("INBOX")
 #define PERSONAL SLICE_LIT("user")
+#define NO_DOMAIN SLICE_LIT("@") /* the domain level of users without one */
+
+const char *const namespace_owner_names[NAMESPACE_OWNERS] = {
+	"short",
+	"address",
+	"domain/user",
+	"domain/address",
+};
 
 void namespace_init(struct namespace_view *ns, struct slice user)
 {
@@ -62,6 +70,14 @@ static bool clashes(const struct namespace_view *ns, struct slice rest,
 		return first.len == rest.len || !slice_eq(first, INBOX);
 	return slice_eq(first, ns->others) || slice_eq(first, ns->shared) ||
 	       slice_eq(first, ns->clash);
+}
+
+/* The same for another user's folders, where `jane/INBOX` is the INBOX. */
+static bool others_clashes(const struct namespace_view *ns, struct slice rest,
+			   uint8_t sep)
+{
+	return slice_eq(rest, INBOX) ||
+	       slice_eq(slice_first(rest, slice_find(rest, sep)), ns->clash);
 }
 
 /* ---- escapes ---- */
@@ -167,29 +183,70 @@ static void add_client_domain(struct slice domain, struct buf *out)
 	buf_fini(&dotted);
 }
 
+/* Cuts the owner off `rest`. The domain is empty if none is written. */
+static enum err cut_owner(const struct namespace_view *ns, struct slice *rest,
+			  struct slice *user_r, struct slice *domain_r)
+{
+	uint8_t sep = (uint8_t)ns->separator;
+	struct slice level = namespace_has_domain_level(ns)
+				     ? slice_cut(rest, sep)
+				     : SLICE_NONE;
+	struct slice user = slice_cut(rest, sep);
+	struct slice domain = user_domain(user);
+
+	if (user.len == 0)
+		return ERR_NOTFOUND;
+	if (domain.len > 0)
+		user.len -= domain.len + 1;
+	else if (slice_find(user, '@') < user.len)
+		return ERR_INVALID;
+	if (slice_eq(level, NO_DOMAIN)) {
+		if (domain.len > 0 || user_domain(ns->user).len > 0)
+			return ERR_INVALID;
+	} else if (level.len > 0) {
+		if (slice_find(level, '@') < level.len ||
+		    (domain.len > 0 && !letter_case_eq(domain, level)))
+			return ERR_INVALID;
+		domain = level;
+	}
+	*user_r = user;
+	*domain_r = domain;
+	return user.len > 0 ? ERR_NONE : ERR_INVALID;
+}
+
+/* With `others_inbox`: leaves the path below the owner's root in `rest`. */
+static enum err cut_inbox(const struct namespace_view *ns, struct slice *rest)
+{
+	uint8_t sep = (uint8_t)ns->separator;
+
+	if (!others_clashes(ns, *rest, sep) ||
+	    slice_eq(slice_cut(rest, sep), INBOX))
+		return ERR_NONE;
+	if (rest->len == 0)
+		return ERR_NOTFOUND;
+	return others_clashes(ns, *rest, sep) ? ERR_NONE : ERR_INVALID;
+}
+
 /* `jane@example.org/Sent` behind the prefix of other users. */
 static enum err add_others(const struct namespace_view *ns, struct slice client,
 			   struct buf *out)
 {
 	struct slice rest = client;
-	struct slice user = slice_cut(&rest, (uint8_t)ns->separator);
-	struct slice domain = user_domain(user);
+	struct slice user = SLICE_NONE;
+	struct slice domain = SLICE_NONE;
+	enum err err = cut_owner(ns, &rest, &user, &domain);
 
-	if (user.len == 0)
-		return ERR_NOTFOUND;
+	if (!err && ns->layout.others_inbox)
+		err = cut_inbox(ns, &rest);
+	if (err)
+		return err;
 	if (slice_find(domain, '!') < domain.len ||
 	    (ns->separator == '/' && slice_find(domain, '^') < domain.len))
 		return ERR_INVALID;
 	if (domain.len > 0)
 		add_client_domain(domain, out);
-	else if (slice_find(user, '@') < user.len)
-		return ERR_INVALID;
 	else
 		add_domain(user_domain(ns->user), out);
-	if (domain.len > 0)
-		user = slice_first(user, user.len - domain.len - 1);
-	if (user.len == 0)
-		return ERR_INVALID;
 	buf_add_str(out, "user.");
 	add_internal(ns, user, out);
 	if (rest.len > 0) {
@@ -260,9 +317,13 @@ static enum err from_standard(const struct namespace_view *ns,
 		add_own(ns, rest, out);
 		return ERR_NONE;
 	}
-	if (slice_eq(head, PERSONAL))
+	if (slice_eq(head, ns->layout.always_prefixes ? ns->others : PERSONAL))
 		return add_others(ns, rest, out);
-	return add_shared(ns, client, shared_domain(ns), out);
+	if (!ns->layout.always_prefixes)
+		return add_shared(ns, client, shared_domain(ns), out);
+	if (slice_eq(head, ns->shared))
+		return add_shared(ns, rest, shared_domain(ns), out);
+	return ERR_INVALID;
 }
 
 /*
@@ -344,9 +405,15 @@ void namespace_explain(const struct namespace_view *ns, struct slice client,
 			"begins with \"%.*s\", which is reserved for folders "
 			"named like a namespace",
 			SLICE_FMT(head));
-	else if (ns->alternate && slice_eq(head, ns->shared))
+	else if (namespace_has_prefixes(ns) && slice_eq(head, ns->shared))
 		buf_add_str(why, "of a shared folder cannot begin with "
 				 "\"user\" or INBOX");
+	else if (!ns->admin && !ns->alternate && ns->layout.always_prefixes &&
+		 !slice_eq(head, ns->others))
+		buf_printf(why,
+			   "is in no namespace; personal folders begin with "
+			   "\"INBOX%c\"",
+			   ns->separator);
 	else
 		buf_add_str(why, "has a malformed user name or domain");
 }
@@ -404,11 +471,10 @@ static bool show_own(const struct namespace_view *ns, struct slice name,
 	return true;
 }
 
-/* '@' and the domain, as add_client_domain reads it. */
+/* The domain, as add_client_domain reads it. */
 static void show_domain(const struct namespace_view *ns, struct slice domain,
 			struct buf *out)
 {
-	buf_add_octet(out, '@');
 	for (size_t i = 0; i < domain.len; i++) {
 		bool dot = domain.data[i] == '.' && ns->separator == '.';
 
@@ -416,21 +482,44 @@ static void show_domain(const struct namespace_view *ns, struct slice domain,
 	}
 }
 
+static void show_owner(const struct namespace_view *ns, struct slice name,
+		       struct slice domain, struct buf *out)
+{
+	struct slice local = names_local(names_root(name));
+
+	if (namespace_has_domain_level(ns)) {
+		show_domain(ns, domain.len > 0 ? domain : NO_DOMAIN, out);
+		buf_add_octet(out, (uint8_t)ns->separator);
+	}
+	add_client(ns, slice_from(local, PERSONAL.len + 1), out);
+	if (domain.len == 0 ||
+	    (ns->layout.owner == NAMESPACE_OWNER_DOMAIN_USER &&
+	     slice_find(local, '@') == local.len) ||
+	    (ns->layout.owner == NAMESPACE_OWNER_SHORT &&
+	     slice_eq(names_domain(name), user_domain(ns->user))))
+		return;
+	buf_add_octet(out, '@');
+	show_domain(ns, domain, out);
+}
+
 static bool show_others(const struct namespace_view *ns, struct slice name,
 			struct buf *out)
 {
 	struct slice domain = names_domain(name);
-	struct slice local = names_local(names_root(name));
+	struct slice rest = below_root(name);
 
 	if (domain.len == 0)
 		domain = ns->default_domain;
 	if (domain.len == 0 && user_domain(ns->user).len > 0)
 		return false;
-	buf_add_slice(out, ns->alternate ? ns->others : PERSONAL);
+	buf_add_slice(out, namespace_has_prefixes(ns) ? ns->others : PERSONAL);
 	buf_add_octet(out, (uint8_t)ns->separator);
-	add_client(ns, slice_from(local, PERSONAL.len + 1), out);
-	if (!slice_eq(names_domain(name), user_domain(ns->user)))
-		show_domain(ns, domain, out);
+	show_owner(ns, name, domain, out);
+	if (ns->layout.others_inbox &&
+	    (rest.len == 0 || others_clashes(ns, rest, '.'))) {
+		buf_add_octet(out, (uint8_t)ns->separator);
+		buf_add_slice(out, rest.len == 0 ? INBOX : ns->clash);
+	}
 	add_client(ns, slice_from(name, names_root(name).len), out);
 	return true;
 }
@@ -456,7 +545,7 @@ static bool show_shared(const struct namespace_view *ns, struct slice name,
 	    !letter_case_eq(domain_or_default(ns, names_domain(name)),
 			    domain_or_default(ns, shared_domain(ns))))
 		return false;
-	add_joined(ns, ns->alternate ? ns->shared : SLICE_NONE,
+	add_joined(ns, namespace_has_prefixes(ns) ? ns->shared : SLICE_NONE,
 		   names_local(name), out);
 	return true;
 }
@@ -516,14 +605,15 @@ static struct slice prefix_of(const struct namespace_view *ns,
 			      enum namespace_kind kind)
 {
 	bool alternate = ns->alternate && !ns->admin;
+	bool prefixes = namespace_has_prefixes(ns) && !ns->admin;
 
 	switch (kind) {
 	case NAMESPACE_PERSONAL:
 		return alternate ? SLICE_NONE : INBOX;
 	case NAMESPACE_OTHERS:
-		return alternate ? ns->others : PERSONAL;
+		return prefixes ? ns->others : PERSONAL;
 	case NAMESPACE_SHARED:
-		return alternate ? ns->shared : SLICE_NONE;
+		return prefixes ? ns->shared : SLICE_NONE;
 	}
 	return SLICE_NONE;
 }

@@ -36,6 +36,26 @@
 #include "base/err.h"
 #include "base/slice.h"
 
+/* How the owner of another user's folder is written. */
+enum namespace_owner {
+	NAMESPACE_OWNER_SHORT,   /* jane; in other domains jane@example.org */
+	NAMESPACE_OWNER_ADDRESS, /* jane@example.org */
+	NAMESPACE_OWNER_DOMAIN_USER,    /* example.org/jane */
+	NAMESPACE_OWNER_DOMAIN_ADDRESS, /* example.org/jane@example.org */
+};
+
+#define NAMESPACE_OWNERS 4
+
+/* The values of the setting namespace.owner, in that order. */
+extern const char *const namespace_owner_names[NAMESPACE_OWNERS];
+
+/* Names of shared folders as Dovecot has them. Zeroed: as in Cyrus. */
+struct namespace_layout {
+	enum namespace_owner owner;
+	bool others_inbox;    /* another user's INBOX is `jane/INBOX` */
+	bool always_prefixes; /* `others` and `shared` without `alternate` */
+};
+
 struct namespace_view {
 	char separator; /* '/' or '.' */
 	bool alternate; /* personal mailboxes beside INBOX, not below */
@@ -46,10 +66,24 @@ struct namespace_view {
 	struct slice default_domain; /* of users without one; may be empty */
 	struct slice
 		admin_domain; /* `admin`: left out of names; may be empty */
-	struct slice others;  /* "Other Users": alternate only */
-	struct slice shared;  /* "Shared Folders": alternate only */
+	struct slice others;  /* "Other Users" */
+	struct slice shared;  /* "Shared Folders" */
 	struct slice clash; /* "Alt Folders": own names that look like these */
+	struct namespace_layout layout;
 };
+
+/* Whether a user's view has the prefixes `others` and `shared`. */
+static inline bool namespace_has_prefixes(const struct namespace_view *ns)
+{
+	return ns->alternate || ns->layout.always_prefixes;
+}
+
+/* Whether an owner's domain is a level of the hierarchy. */
+static inline bool namespace_has_domain_level(const struct namespace_view *ns)
+{
+	return ns->layout.owner == NAMESPACE_OWNER_DOMAIN_USER ||
+	       ns->layout.owner == NAMESPACE_OWNER_DOMAIN_ADDRESS;
+}
 
 /* The defaults above for a user; all slices are static or borrowed. */
 void namespace_init(struct namespace_view *ns, struct slice user);

@@ -105,6 +105,8 @@ static size_t difference(enum config_type type, const void *a, const void *b)
 		return plain_difference(a, b, sizeof(enum settings_switch));
 	case CONFIG_COUNT:
 	case CONFIG_LEVEL:
+	case CONFIG_CHOICE:
+	case CONFIG_MECHANISMS:
 		return plain_difference(a, b, sizeof(unsigned));
 	case CONFIG_SIZE:
 	case CONFIG_DURATION:

@@ -23,6 +23,8 @@ enum config_type {
 	CONFIG_TEXTS,    /* a string, or a list of a few */
 	CONFIG_PAIRS,    /* a list of { certificate = ...; key = ...; } */
 	CONFIG_LEVEL,
+	CONFIG_CHOICE, /* one of the words in `from` -> its unsigned index */
+	CONFIG_MECHANISMS, /* SASL names -> a set of enum auth_mechanism */
 };
 
 /* When a change of the setting takes effect. */

@@ -61,7 +61,7 @@ void settings_init(struct settings *settings)
 		.login_failures_per_user = 10,
 		.login_failures_per_address = 30,
 		.altnamespace = true,
-.shared_by_domain = true,
+		.shared_by_domain = true,
 		.separator = '/',
 		.detail_separator = '+',
 		/* MTAs retry for five days (RFC 5321 section 4.5.4.1) */
@@ -125,6 +125,7 @@ void settings_fini(struct settings *settings)
 	listen_fini(&settings->auth);
 	listen_fini(&settings->socketmap);
 	mem_free(settings->mta_networks.at);
+	mem_free(settings->plain_networks.at);
 	mem_free(settings->proxy.trusted.at);
 	mem_free(settings->proxy.id_networks.at);
 	mem_free(settings->metrics_networks.at);
@@ -286,6 +287,25 @@ bool settings_trusts(const struct settings *settings,
 	const struct settings_networks *trusted = &settings->limits.trusted;
 
 	return io_networks_contain(trusted->at, trusted->count, addr);
+}
+
+bool settings_allow_plain(const struct settings *settings,
+			  const struct io_addr *addr)
+{
+	const struct settings_networks *plain = &settings->plain_networks;
+
+	return settings->plain_without_tls ||
+	       io_networks_contain(plain->at, plain->count, addr);
+}
+
+unsigned settings_disabled_mechanisms(const struct settings *settings,
+				      enum settings_sasl protocol)
+{
+	unsigned listed = settings->mechanisms[protocol];
+
+	if (listed == 0)
+		listed = settings->mechanisms[SETTINGS_SASL_DEFAULT];
+	return listed == 0 ? 0 : ~listed;
 }
 
 /* ---- checks ---- */

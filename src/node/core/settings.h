@@ -25,6 +25,23 @@ enum settings_switch {
 	SETTINGS_ON,
 };
 
+/* Where mail for user+detail goes: the values of lmtp.detail. */
+enum settings_detail {
+	SETTINGS_DETAIL_FOLDER,
+	SETTINGS_DETAIL_INBOX,
+	SETTINGS_DETAIL_ACL, /* the folder, if anyone may post there */
+};
+
+/* The lists of SASL mechanisms. */
+enum settings_sasl {
+	SETTINGS_SASL_DEFAULT, /* for a protocol without a list */
+	SETTINGS_SASL_IMAP,
+	SETTINGS_SASL_POP3,
+	SETTINGS_SASL_SIEVE,
+	SETTINGS_SASL_AUTH,
+	SETTINGS_SASL_COUNT,
+};
+
 /* Words that may follow a listen address. */
 enum settings_listen_option {
 	SETTINGS_PROXY_PROTOCOL = 1 << 0,
@@ -150,6 +167,9 @@ struct settings {
 	bool login_learn; /* store passwords that a foreign backend accepts */
 	bool login_scram_with_backends; /* advertise SCRAM all the same */
 	bool login_always_scram; /* also with LDAP, PAM or imported hashes */
+	struct settings_networks plain_networks; /* may log in without TLS */
+	/* Sets of enum auth_mechanism; 0: not set. */
+	unsigned mechanisms[SETTINGS_SASL_COUNT];
 	struct settings_ldap ldap;
 	struct settings_pam pam;
 	struct settings_oauth oauth;
@@ -162,6 +182,12 @@ struct settings {
 	bool stale_sharing;    /* without a majority, others' mailboxes are
 				* opened by the rights that were known last */
 	char detail_separator; /* LMTP user+detail; 0: none */
+	unsigned detail;       /* enum settings_detail */
+
+	/* As in struct namespace_layout. */
+	unsigned owner_form;
+	bool others_inbox;
+	bool always_prefixes;
 
 	/* The domain of users whose names have none; NULL: none. */
 	char *default_domain;
@@ -238,6 +264,14 @@ void settings_check(const struct settings *settings,
 /* The address is in limits.trusted_networks; a Unix socket is not. */
 bool settings_trusts(const struct settings *settings,
 		     const struct io_addr *addr);
+
+/* Whether the settings let a client at `addr` log in without TLS. */
+bool settings_allow_plain(const struct settings *settings,
+			  const struct io_addr *addr);
+
+/* The SASL mechanisms that are turned off, as a set of enum auth_mechanism. */
+unsigned settings_disabled_mechanisms(const struct settings *settings,
+				      enum settings_sasl protocol);
 
 struct io_place;
 

@@ -37,6 +37,11 @@ void user_names_view(const struct settings *settings, struct slice user,
 	view_r->alternate = settings->altnamespace;
 	view_r->others = slice_str(settings->others_prefix);
 	view_r->shared = slice_str(settings->shared_prefix);
+	view_r->layout = (struct namespace_layout){
+		.owner = (enum namespace_owner)settings->owner_form,
+		.others_inbox = settings->others_inbox,
+		.always_prefixes = settings->always_prefixes,
+	};
 	view_r->shared_by_all = !settings->shared_by_domain;
 	view_r->default_domain = user_names_default_domain(settings);
 }

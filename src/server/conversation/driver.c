@@ -142,8 +142,8 @@ void driver_init(struct driver *driver, struct dialog *dialog,
 
 /* ---- the dialog ---- */
 
-bool driver_up(struct driver *driver, uint64_t now_ms,
-	       struct driver_start *start_r)
+bool driver_up(struct driver *driver, enum settings_sasl protocol,
+	       uint64_t now_ms, struct driver_start *start_r)
 {
 	const struct server_link *link = &driver->dialog->head;
 	const struct node *node = link->loop->node;
@@ -160,7 +160,8 @@ bool driver_up(struct driver *driver, uint64_t now_ms,
 		.idle_timeout_ms = (uint32_t)settings->idle_timeout_ms,
 		.login_delay_ms = (uint32_t)settings->login_delay_ms,
 		.login_failures = settings->login_failures_per_connection,
-		.plain_without_tls = settings->plain_without_tls,
+		.plain_without_tls =
+			settings_allow_plain(settings, &link->client.addr),
 	};
 	*transport = (struct conversation_transport){
 		.tls = tls || offloaded,
@@ -168,6 +169,8 @@ bool driver_up(struct driver *driver, uint64_t now_ms,
 		.can_starttls = !tls && !offloaded && node->server->tls,
 		.offers_scram = login_offers_scram(node),
 		.offers_oauth = login_offers_oauth(node),
+		.disabled_mechanisms =
+			settings_disabled_mechanisms(settings, protocol),
 	};
 	if (tls)
 		transport->unique = slice_of(info->unique, info->unique_len);

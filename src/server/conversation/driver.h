@@ -7,6 +7,7 @@
 #define SERVER_CONVERSATION_DRIVER_H
 
 #include "auth/conversation.h"
+#include "node/core/settings.h"
 #include "server/conn/dialog.h"
 #include "server/login/login.h"
 
@@ -39,8 +40,8 @@ struct driver_start {
 	struct conversation_transport transport;
 	struct io_tls_info tls; /* `transport` borrows from it */
 };
-must_use bool driver_up(struct driver *driver, uint64_t now_ms,
-			struct driver_start *start_r);
+must_use bool driver_up(struct driver *driver, enum settings_sasl protocol,
+			uint64_t now_ms, struct driver_start *start_r);
 
 /* Answers the protocol's request, late. The link may be gone after it. */
 void driver_answer(struct driver *driver);

@@ -118,6 +118,10 @@ static bool take_origin(struct dav_gate *gate, const struct http_request *http)
 		is_private |= io_addr_is_local(&addr);
 	set_address(gate, &addr);
 	gate->dialog->head.client.proxied = proxied;
+	/* An unknown proxy hides the network of its client. */
+	if (proxied.via.kind != IO_ADDR_NONE || !http_sender_is_proxy(http))
+		is_private |=
+			settings_allow_plain(node_of(gate)->settings, &addr);
 	return is_private || node_of(gate)->settings->plain_without_tls;
 }
 

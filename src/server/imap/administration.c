@@ -70,8 +70,8 @@ bool administration_view(const struct imap_link *link, struct slice client,
 	if (view_r->admin || !user->administers || !user->sees_users ||
 	    head.len == client.len || !slice_eq(head, SLICE_LIT("user")))
 		return view_r->admin;
-	/* Without the alternate namespace, all users write "user/". */
-	view_r->admin = view_r->alternate;
+	/* Without those prefixes, all users write "user/". */
+	view_r->admin = namespace_has_prefixes(view_r);
 	return true;
 }
 

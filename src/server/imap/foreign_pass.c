@@ -189,6 +189,7 @@ static void view_of(struct pass_port *port, const struct pass_space *space,
 	*view_r = foreign_of(port)->sockets.link->user.ns;
 	view_r->separator = space->separator;
 	view_r->alternate = space->alternate;
+	view_r->layout = (struct namespace_layout){ 0 };
 	if (space->others.len > 0)
 		view_r->others = buf_slice(&space->others);
 	if (space->shared.len > 0)

@@ -166,6 +166,7 @@ static void fill_transport(const struct imap_link *link,
 			   struct imap_transport *transport_r,
 			   char peer[IO_ADDR_TEXT_MAX])
 {
+	const struct settings *settings = link->loop->node->settings;
 	const struct io_stream *stream = link->dialog.head.stream;
 	const struct io_addr *addr = &link->dialog.head.client.addr;
 	bool offloaded = link->dialog.head.client.proxied.tls;
@@ -175,11 +176,14 @@ static void fill_transport(const struct imap_link *link,
 	io_addr_text(addr, peer);
 	*transport_r = (struct imap_transport){
 		.tls = tls || offloaded,
-		.local = addr->kind == IO_ADDR_UNIX,
+		.local = addr->kind == IO_ADDR_UNIX ||
+			 settings_allow_plain(settings, addr),
 		.can_starttls =
 			!tls && !offloaded && link->loop->node->server->tls,
 		.hides_scram = !login_offers_scram(link->loop->node),
 		.offers_oauth = login_offers_oauth(link->loop->node),
+		.disabled_mechanisms = settings_disabled_mechanisms(
+			settings, SETTINGS_SASL_IMAP),
 		.peer = peer,
 	};
 	if (tls)

@@ -30,14 +30,14 @@ void imap_service_open(struct server *server)
 {
 	const struct settings *settings = server->node->settings;
 	struct imap_service *imap = mem_zalloc(1, sizeof(*imap));
-	bool alternate = settings->altnamespace;
+	bool prefixes = settings->altnamespace || settings->always_prefixes;
 	char separator = settings->separator;
 
 	imap->prefixes[0] = with_separator(
-		alternate ? settings->others_prefix : "user", separator);
+		prefixes ? settings->others_prefix : "user", separator);
 	imap->prefixes[1] =
-		alternate ? with_separator(settings->shared_prefix, separator)
-			  : mem_dup("", 0);
+		prefixes ? with_separator(settings->shared_prefix, separator)
+			 : mem_dup("", 0);
 	imap->foreign_shares = foreign_shares_new(settings);
 	imap->sort_cache = sort_cache_new();
 	imap->notify = notify_service_new(server->node);

@@ -30,6 +30,13 @@ static bool may_become(const struct namespace_view *ns,
 	return may;
 }
 
+/* In such a tree, clients see the root beside the folders below it. */
+static bool has_named_inbox(const struct namespace_view *ns, struct slice name)
+{
+	return ns->layout.others_inbox && !ns->admin &&
+	       namespace_kind_of(ns, name) == NAMESPACE_OTHERS;
+}
+
 /* False if no name can begin with `prefix` as it is. */
 static bool translate(struct list_scope *scope, const struct namespace_view *ns,
 		      struct slice prefix)
@@ -44,7 +51,8 @@ static bool translate(struct list_scope *scope, const struct namespace_view *ns,
 	buf_fini(&name);
 	if (err || internal->data[internal->len - 1] != 'x')
 		return false;
-	if (names_is_root(buf_slice(internal))) {
+	if (names_is_root(buf_slice(internal)) ||
+	    has_named_inbox(ns, buf_slice(internal))) {
 		/* A walk would pass the mailboxes of the whole site. */
 		buf_clear(internal);
 		scope->shared = true;
@@ -93,7 +101,7 @@ bool list_scope_ancestor(const struct namespace_view *ns, struct slice name,
 		for (size_t i = 0; i < client.len; i++)
 			components += client.data[i] == (uint8_t)ns->separator;
 	buf_fini(&client);
-	found = components > depth;
+	found = components > depth && !has_named_inbox(ns, name);
 	for (; found && components > depth; components--)
 		found = names_parent(name, &name);
 	*ancestor_r = name;

@@ -27,8 +27,9 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 	char peer[IO_ADDR_TEXT_MAX];
 
 	io_addr_text(addr, peer);
-	link->port.private = addr->kind == IO_ADDR_UNIX ||
-			     link->loop->node->settings->plain_without_tls;
+	link->port.private =
+		addr->kind == IO_ADDR_UNIX ||
+		settings_allow_plain(link->loop->node->settings, addr);
 	if (dialog->session)
 		lmtp_session_tls_up(dialog->session, now_ms);
 	else

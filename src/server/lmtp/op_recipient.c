@@ -92,6 +92,18 @@ static bool find_shown(const struct settings *settings, struct store_txn *txn,
 	return find_folder(&view, txn, "INBOX", detail, mailbox_r);
 }
 
+/* `name` is that of any mailbox of the same owner. */
+static bool takes_detail(const struct settings *settings, struct slice name,
+			 const struct directory_mailbox *mailbox)
+{
+	const struct identity anonymous = { 0 };
+
+	if (settings->detail == SETTINGS_DETAIL_ACL)
+		return (acl_rights(mailbox->acl, name, &anonymous) &
+			RIGHT_POST) != 0;
+	return settings->detail == SETTINGS_DETAIL_FOLDER;
+}
+
 /* The folder that the detail names, in UTF-8 or modified UTF-7; else INBOX. */
 static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
 			 struct slice user, struct slice detail,
@@ -105,12 +117,11 @@ static bool find_mailbox(const struct settings *settings, struct store_txn *txn,
 	    imap_utf7_decode(detail, &name) == ERR_NONE)
 		found = find_shown(settings, txn, user, buf_slice(&name),
 				   mailbox_r);
-	if (!found) {
-		buf_clear(&name);
-		names_add_inbox(user, &name);
+	buf_clear(&name);
+	names_add_inbox(user, &name);
+	if (!found || !takes_detail(settings, buf_slice(&name), mailbox_r))
 		found = directory_mailbox_find(txn, buf_slice(&name),
 					       mailbox_r);
-	}
 	buf_fini(&name);
 	return found;
 }

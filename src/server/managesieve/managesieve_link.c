@@ -226,7 +226,7 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 	struct link *link = container_of(dialog, struct link, dialog);
 	struct driver_start with;
 
-	if (driver_up(&link->driver, now_ms, &with))
+	if (driver_up(&link->driver, SETTINGS_SASL_SIEVE, now_ms, &with))
 		dialog->session = managesieve_session_new(
 			&link->driver.port, &with.config, &with.transport,
 			&link->facts, now_ms);

@@ -183,8 +183,12 @@ static void report_name(struct report *report, const struct folder *folder)
 	    namespace_to_client(&config->view, buf_slice(&folder->name),
 				&after) &&
 	    !slice_eq(before, buf_slice(&after)) && report->renamed++ == 0) {
-		source_name_cure(&report->pull->view, buf_slice(&folder->raw),
-				 &config->view, &report->example_cure);
+		const struct source_folder names = { buf_slice(&folder->raw),
+						     before,
+						     buf_slice(&folder->name) };
+
+		source_name_cure(&report->pull->view, names, &config->view,
+				 &report->example_cure);
 		buf_printf(&report->example, "\"%.*s\" becomes \"%.*s\"",
 			   SLICE_FMT(before), SLICE_FMT(buf_slice(&after)));
 	}

@@ -70,6 +70,8 @@ void pull_greet(struct pull *pull, struct slice user, pull_step *next)
 	if (!pull->greeted) {
 		pull->view = (struct source_view){
 			.cyrus = pull->config.cyrus,
+			.domain_level =
+				namespace_has_domain_level(&pull->config.view),
 			.spaces = &only,
 			.space_count = 1,
 		};

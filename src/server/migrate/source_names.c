@@ -122,6 +122,19 @@ static bool add_personal(const struct source_view *view, struct slice path,
 	return true;
 }
 
+/* Whether the first level below the prefix of other users is a domain. */
+static bool is_domain_level(const struct source_view *view, struct slice level)
+{
+	struct slice domain;
+	struct slice local;
+
+	names_split_user(view->user, &local, &domain);
+	if (view->cyrus || level.len == 0 || slice_find(level, '@') < level.len)
+		return false;
+	return slice_eq(level, domain) ||
+	       (view->domain_level && slice_find(level, '.') < level.len);
+}
+
 /*
  * Dovecot may call another user's INBOX "shared/jane/INBOX", and may put the
  * domain first: "shared/example.org/jane".
@@ -131,19 +144,20 @@ static bool add_others(const struct source_view *view, struct slice path,
 {
 	struct slice rest = path;
 	struct slice owner = slice_cut(&rest, (uint8_t)separator);
-	struct slice domain;
-	struct slice local;
+	struct slice domain = SLICE_NONE;
+	bool altered;
 
-	names_split_user(view->user, &local, &domain);
-	if (!view->cyrus && domain.len > 0 && rest.len > 0 &&
-	    slice_eq(owner, domain)) {
-		path = rest;
+	if (rest.len > 0 && is_domain_level(view, owner)) {
+		domain = owner;
 		owner = slice_cut(&rest, (uint8_t)separator);
 	}
 	buf_add_str(out, "user");
-	if (!view->cyrus && slice_eq(rest, INBOX))
-		path = owner;
-	return add_path(path, separator, out);
+	altered = add_component(owner, separator, out);
+	if (domain.len > 0 && slice_find(owner, '@') == owner.len)
+		buf_printf(out, "@%.*s", SLICE_FMT(domain));
+	if (rest.len == 0 || (!view->cyrus && slice_eq(rest, INBOX)))
+		return altered;
+	return add_path(rest, separator, out) || altered;
 }
 
 /* False: it is only a prefix. */
@@ -228,10 +242,66 @@ struct slice source_shared_domain(const struct namespace_view *here,
 		       : domain;
 }
 
-void source_name_cure(const struct source_view *view, struct slice raw,
+/* Changes the layout to one in which another user's folder keeps its name. */
+static void find_layout(struct namespace_view *wanted,
+			struct source_folder folder)
+{
+	struct namespace_view tried = *wanted;
+	struct buf shown = { 0 };
+
+	/* The present values are tried first. */
+	for (unsigned i = 0; i < 2 * NAMESPACE_OWNERS; i++) {
+		tried.layout.owner =
+			(wanted->layout.owner + i) % NAMESPACE_OWNERS;
+		tried.layout.others_inbox =
+			wanted->layout.others_inbox != (i >= NAMESPACE_OWNERS);
+		buf_clear(&shown);
+		if (namespace_to_client(&tried, folder.name, &shown) &&
+		    slice_eq(buf_slice(&shown), folder.shown)) {
+			*wanted = tried;
+			break;
+		}
+	}
+	buf_fini(&shown);
+}
+
+static void add_changes(const struct namespace_view *here,
+			const struct namespace_view *wanted, struct buf *out)
+{
+	const struct namespace_layout *layout = &wanted->layout;
+	struct buf list = { 0 };
+
+	if (wanted->separator != here->separator)
+		buf_printf(&list, ", namespace.separator = \"%c\"",
+			   wanted->separator);
+	if (wanted->alternate != here->alternate)
+		buf_printf(&list, ", namespace.altnamespace = %s",
+			   wanted->alternate ? "true" : "false");
+	if (!slice_eq(wanted->others, here->others))
+		buf_printf(&list, ", namespace.others = \"%.*s\"",
+			   SLICE_FMT(wanted->others));
+	if (!slice_eq(wanted->shared, here->shared))
+		buf_printf(&list, ", namespace.shared = \"%.*s\"",
+			   SLICE_FMT(wanted->shared));
+	if (layout->always_prefixes != here->layout.always_prefixes)
+		buf_add_str(&list, ", namespace.always_prefixes = true");
+	if (layout->owner != here->layout.owner)
+		buf_printf(&list, ", namespace.owner = \"%s\"",
+			   namespace_owner_names[layout->owner]);
+	if (layout->others_inbox != here->layout.others_inbox)
+		buf_printf(&list, ", namespace.others_inbox = %s",
+			   layout->others_inbox ? "true" : "false");
+	if (list.len > 0)
+		buf_printf(out, "set%s", buf_cstr(&list) + 1);
+	buf_fini(&list);
+}
+
+void source_name_cure(const struct source_view *view,
+		      struct source_folder folder,
 		      const struct namespace_view *here, struct buf *out)
 {
-	const struct imap_space *space = find_space(view, raw);
+	const struct imap_space *space = find_space(view, folder.raw);
+	struct namespace_view wanted = *here;
 	struct slice prefix;
 	bool others;
 
@@ -241,18 +311,18 @@ void source_name_cure(const struct source_view *view, struct slice raw,
 	others = space->kind == IMAP_SPACE_OTHERS;
 	prefix = space->prefix.name;
 	(void)slice_cut_end(&prefix, (uint8_t)space->separator);
-	if (space->separator != here->separator)
-		buf_printf(out, "set namespace.separator = \"%c\"",
-			   space->separator);
-	else if (space->kind == IMAP_SPACE_PERSONAL &&
-		 source_space_is_below_inbox(space) == here->alternate)
-		buf_printf(out, "set namespace.altnamespace = %s",
-			   here->alternate ? "false" : "true");
-	else if (space->kind != IMAP_SPACE_PERSONAL && here->alternate &&
-		 !namespace_prefix_fault(here->separator, prefix) &&
-		 !slice_eq(prefix, others ? here->others : here->shared))
-		buf_printf(out, "set namespace.%s = \"%.*s\"",
-			   others ? "others" : "shared", SLICE_FMT(prefix));
+	wanted.separator = space->separator;
+	if (space->kind == IMAP_SPACE_PERSONAL) {
+		wanted.alternate = !source_space_is_below_inbox(space);
+	} else if (!namespace_prefix_fault(wanted.separator, prefix) &&
+		   (namespace_has_prefixes(here) ||
+		    !slice_eq(prefix, SLICE_LIT("user")))) {
+		*(others ? &wanted.others : &wanted.shared) = prefix;
+		wanted.layout.always_prefixes |= !here->alternate;
+	}
+	if (others)
+		find_layout(&wanted, folder);
+	add_changes(here, &wanted, out);
 }
 
 enum source_dav source_name_dav(struct slice name)

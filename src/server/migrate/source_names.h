@@ -11,6 +11,7 @@
 struct source_view {
 	struct slice user; /* its domain is also that of the shared folders */
 	bool cyrus;
+	bool domain_level; /* owners are expected as example.org/jane */
 	const struct imap_space *spaces;
 	size_t space_count;
 };
@@ -34,9 +35,16 @@ void source_name_make_unique(struct buf *name, struct slice raw);
 struct slice source_shared_domain(const struct namespace_view *here,
 				  struct slice user);
 
-/* Appends the setting with which the folder `raw` would keep its name, if any.
- */
-void source_name_cure(const struct source_view *view, struct slice raw,
+/* One folder's names. */
+struct source_folder {
+	struct slice raw;   /* as the old server lists it */
+	struct slice shown; /* the same in UTF-8 */
+	struct slice name;  /* internal */
+};
+
+/* Appends the settings with which the folder would keep its name, if any. */
+void source_name_cure(const struct source_view *view,
+		      struct source_folder folder,
 		      const struct namespace_view *here, struct buf *out);
 
 /* Appends a quoted string. A name with a line end will not be found. */

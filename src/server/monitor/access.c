@@ -195,7 +195,9 @@ void access_check(struct monitor_link *link, const struct http_request *request,
 	if (!needs_login(settings, &origin, resource))
 		granted(link);
 	else if (origin.proxied.tls || origin.is_local ||
-		 settings->plain_without_tls)
+		 settings->plain_without_tls ||
+		 (origin.is_known &&
+		  settings_allow_plain(settings, &origin.client)))
 		log_in(link, request, &origin,
 		       resource == ACCESS_PAGE_DATA ? data_checked : checked);
 	else

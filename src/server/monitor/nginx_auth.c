@@ -182,7 +182,7 @@ void nginx_auth(void *owner, const struct http_request *request)
 	if (fault) {
 		refuse_setup(link, 400, "request", fault);
 	} else if (!attempt->proxied.tls &&
-		   !node->settings->plain_without_tls) {
+		   !settings_allow_plain(node->settings, &attempt->client)) {
 		refuse_login(link, attempt->pop3, 200,
 			     "[PRIVACYREQUIRED] use STARTTLS first", 0);
 	} else {

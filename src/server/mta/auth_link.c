@@ -93,6 +93,8 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 		config.mechanisms |= AUTH_OAUTHBEARER | AUTH_XOAUTH2;
 	if (login_offers_scram(loop->node))
 		config.mechanisms |= AUTH_SCRAM_SHA_256;
+	config.mechanisms &=
+		~settings_disabled_mechanisms(settings, SETTINGS_SASL_AUTH);
 	dialog->session = dovecot_auth_session_new(&config, ask, link, now_ms);
 }
 

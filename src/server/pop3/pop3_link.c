@@ -380,7 +380,7 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 		&container_of(dialog, struct pop3_link, imap.dialog)->driver;
 	struct driver_start with;
 
-	if (driver_up(driver, now_ms, &with))
+	if (driver_up(driver, SETTINGS_SASL_POP3, now_ms, &with))
 		dialog->session = pop3_session_new(&driver->port, &with.config,
 						   &with.transport, now_ms);
 }

@@ -22,6 +22,7 @@ void differences_report_name(struct differences *diff,
 {
 	struct slice user = diff->view->source.user;
 	struct slice name = old->name.text;
+	const struct source_folder names = { old->raw.text, old->shown, name };
 	struct renamed_folders *renamed;
 	struct namespace_view here;
 	struct buf text = { 0 };
@@ -43,8 +44,8 @@ void differences_report_name(struct differences *diff,
 				     SLICE_FMT(old->shown), buf_cstr(&text));
 		buf_clear(&text);
 		if (!old->altered)
-			source_name_cure(&diff->view->source, old->raw.text,
-					 &here, &text);
+			source_name_cure(&diff->view->source, names, &here,
+					 &text);
 		renamed->cure =
 			arena_printf(&diff->arena, "%s", buf_cstr(&text));
 	}

@@ -521,3 +521,51 @@ Test(namespace, a_prefix_that_passes_serves)
 		buf_fini(&back);
 	}
 }
+
+Test(namespace, owners_are_written_as_the_layout_says)
+{
+	static const struct pair pairs[NAMESPACE_OWNERS][2] = {
+		{ { "Other Users/j.b/x", "a.org!user.j^b.x" },
+		  { "Other Users/kim@b.org", "b.org!user.kim" } },
+		{ { "Other Users/j.b@a.org/x", "a.org!user.j^b.x" },
+		  { "Other Users/kim@b.org", "b.org!user.kim" } },
+		{ { "Other Users/a.org/j.b/x", "a.org!user.j^b.x" },
+		  { "Other Users/b.org/kim", "b.org!user.kim" } },
+		{ { "Other Users/a.org/j.b@a.org/x", "a.org!user.j^b.x" },
+		  { "Other Users/b.org/kim@b.org", "b.org!user.kim" } },
+	};
+	static const struct pair bare = { "Other Users/@/kim", "user.kim" };
+	struct namespace_view ns = view("ann@a.org");
+
+	for (unsigned i = 0; i < NAMESPACE_OWNERS; i++) {
+		ns.layout.owner = i;
+		both_ways(&ns, pairs[i], 2);
+	}
+	refused(&ns, "Other Users/a.org", ERR_NOTFOUND);
+	refused(&ns, "Other Users/a.org/kim@b.org", ERR_INVALID);
+	refused(&ns, "Other Users/a!b/kim", ERR_INVALID);
+	refused(&ns, bare.client, ERR_INVALID);
+	ns.user = SLICE_LIT("ann");
+	both_ways(&ns, &bare, 1);
+}
+
+Test(namespace, a_named_inbox_and_prefixes_hide_no_folder)
+{
+	static const struct pair pairs[] = {
+		{ "Other Users/kim/INBOX", "user.kim" },
+		{ "Other Users/kim/INBOX/x", "user.kim.INBOX.x" },
+		{ "Other Users/kim/Alt Folders/INBOX", "user.kim.INBOX" },
+		{ "Other Users/kim/Alt Folders/Alt Folders/x",
+		  "user.kim.Alt Folders.x" },
+		{ "Shared Folders/news", "news" },
+		{ "INBOX/Other Users", "user.ann.Other Users" },
+	};
+	struct namespace_view ns = view("ann");
+
+	ns.alternate = false;
+	ns.layout.others_inbox = ns.layout.always_prefixes = true;
+	both_ways(&ns, pairs, ARRAY_LEN(pairs));
+	understood(&ns, "Other Users/kim", "user.kim");
+	refused(&ns, "Other Users/kim/Alt Folders/x", ERR_INVALID);
+	refused(&ns, "news", ERR_INVALID);
+}
