@@ -97,6 +97,11 @@ These commands need no running daemon.
 		A single node (the default), the first node of a cluster, or one that
 		joins.
 
+	*--import* _file_,...
+		Start from the configuration of Dovecot or Cyrus, as *import-config*
+		converts it, and print its report. The other options add to it. The
+		report names each imported value that they replace.
+
 	*--hostname* _name_, *--cluster-address* _host_[:_port_]
 		The node's name, and where the other nodes reach it. The defaults are
 		the machine's name and port 2005.
@@ -133,9 +138,11 @@ These commands need no running daemon.
 	*murderd.conf*(5). A _file_ is the output of *doveconf -nP*,
 	_dovecot-ldap.conf.ext_, _imapd.conf_, _cyrus.conf_ or _saslauthd.conf_; *-* is
 	standard input. Standard error lists each setting that was not mapped, with
-	its line and the reason, and what is left to do. A setting that *murderd*
-	would refuse is commented out. Passwords are never printed. With *--json*,
-	the result has the keys _config_, _not_mapped_ and _steps_.
+	its line and the reason, losses first, and then what is left to do. A setting
+	that *murderd* would refuse is commented out; of a list, only the refused items
+	are left out. Passwords are never printed. With *--json*, the result has the
+	keys _config_, _not_mapped_ and _steps_. Each entry of _not_mapped_ has an
+	_effect_: _loss_, _unknown_ or _none_.
 
 *metadata set* _entry_ _value_
 	Set an entry of the server that all users can read with IMAP GETMETADATA

@@ -74,7 +74,7 @@ src_cmd_libcmd_a_SOURCES = \
 	src/cmd/queue/ctl_queue.c
 
 src_cmd_libcmd_a_SOURCES += \
-	src/cmd/setup/ctl_import_config.c \
+	src/cmd/setup/ctl_import_config.c src/cmd/setup/ctl_import_config.h \
 	src/cmd/setup/ctl_setup.c src/cmd/setup/ctl_setup.h \
 	src/cmd/setup/ctl_setup_ask.c
 

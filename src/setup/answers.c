@@ -35,8 +35,12 @@ static void draft_clients(const struct answers *answers, struct draft *draft)
 		draft_add(draft, "listen.pop3", SLICE_LIT("*:110"));
 		draft_add(draft, "listen.pop3s", SLICE_LIT("*:995"));
 	}
-	if (answers->sieve)
+	if (answers->sieve) {
 		draft_add(draft, "listen.sieve", SLICE_LIT("*:4190"));
+		/* SnappyMail would pick SCRAM, and fail. */
+		draft_add_words(draft, "login.sieve_mechanisms",
+				SLICE_LIT("PLAIN LOGIN OAUTHBEARER XOAUTH2"));
+	}
 	if (answers->dav)
 		draft_add(draft, "listen.davs", SLICE_LIT("*:443"));
 	set_if_given(draft, "tls.certificate", answers->certificate);
@@ -144,4 +148,40 @@ void answers_draft(const struct answers *answers, struct draft *draft)
 	if (answers_have_cluster(answers))
 		draft_cluster(answers, draft);
 	draft_users(answers, draft);
+}
+
+/* Whether setup's value is only a default, which the old server's overrides. */
+static bool yields(const struct answers *answers, struct slice key,
+		   bool is_imported)
+{
+	if (slice_has_prefix(key, SLICE_LIT("default_folders.")) ||
+	    conf_is_one_of(key,
+			   "listen.imap listen.imaps login.sieve_mechanisms"))
+		return true;
+	if (answers->mtas[0] && conf_is_one_of(key, "listen.lmtp listen.auth"))
+		return false;
+	return is_imported && slice_has_prefix(key, SLICE_LIT("listen."));
+}
+
+void answers_merge(const struct answers *answers, struct draft *draft)
+{
+	struct draft own = { 0 };
+
+	answers_draft(answers, &own);
+	for (struct draft_setting *it = own.settings; it; it = it->next) {
+		struct draft_setting *old = draft_find(draft, it->key);
+		bool is_imported = old && !old->withdrawn;
+
+		if (yields(answers, slice_str(it->key), is_imported))
+			continue;
+		if (is_imported &&
+		    !slice_eq(buf_slice(&old->value), buf_slice(&it->value)))
+			draft_step(draft,
+				   "Check %s: it is %s, and the old server had "
+				   "%s.",
+				   it->key, buf_cstr(&it->value),
+				   buf_cstr(&old->value));
+		draft_copy(draft, it);
+	}
+	draft_fini(&own);
 }

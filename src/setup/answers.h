@@ -35,4 +35,10 @@ bool answers_have_cluster(const struct answers *answers);
 /* Adds the settings. Whether their values are valid is not checked. */
 void answers_draft(const struct answers *answers, struct draft *draft);
 
+/*
+ * The same for a draft from convert(). The old server's listeners for clients
+ * and its folders stay. A step names each value that an answer replaces.
+ */
+void answers_merge(const struct answers *answers, struct draft *draft);
+
 #endif

@@ -150,13 +150,30 @@ static const char *close_section(struct parser *parser)
 	return NULL;
 }
 
+/* In the lists of Dovecot 2.4, any text is a key: `::1/128 = yes`. */
+static struct slice cut_dovecot_key(struct parser *parser, struct slice *line)
+{
+	size_t len = 0;
+	struct slice key;
+
+	if (line->data[0] == '"')
+		return slice_str(cut_value(parser, line, true));
+	if (parser->depth == 0)
+		return cut_key(line);
+	while (len < line->len && !strchr(" \t={", line->data[len]))
+		len++;
+	key = slice_first(*line, len);
+	*line = slice_trim(slice_from(*line, len));
+	return key;
+}
+
 static const char *dovecot_line(struct parser *parser, struct slice line)
 {
 	struct slice key, name;
 
 	if (line.data[0] == '}')
 		return close_section(parser);
-	key = cut_key(&line);
+	key = cut_dovecot_key(parser, &line);
 	if (key.len > 0 && (cut_mark(&line, '=') || key.data[0] == '!')) {
 		(void)add(parser, key, cut_value(parser, &line, false));
 		return NULL;
@@ -315,8 +332,10 @@ struct conf_entry *conf_find(const struct conf_entry *section, const char *keys)
 		if (entry->is_section ||
 		    !conf_is_one_of(slice_str(entry->key), keys))
 			continue;
-		if (found && !found->reason)
+		if (found && !found->reason) {
 			found->reason = "a later line replaces it";
+			found->harmless = true;
+		}
 		found = entry;
 	}
 	return found;

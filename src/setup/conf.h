@@ -39,6 +39,7 @@ struct conf_entry {
 	/* What an import has made of it */
 	bool mapped;
 	const char *reason; /* why it is not mapped; NULL: not decided yet */
+	bool harmless;      /* with `reason`: nothing is lost */
 };
 
 /* Zeroed, it is empty. The entries of all files are in `top`. */
@@ -62,6 +63,12 @@ void conf_fini(struct conf *conf);
  */
 must_use enum err conf_parse(struct conf *conf, const char *file,
 			     struct slice text, struct buf *why);
+
+/*
+ * Rewrites Dovecot's entries into one form: repeated sections are merged, the
+ * boolean lists of 2.4 become values, and keys lose their section's prefix.
+ */
+void conf_normalize(struct conf *conf);
 
 /* Whether `entry` is a section with this key. */
 bool conf_is_section(const struct conf_entry *entry, const char *key);

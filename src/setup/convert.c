@@ -4,6 +4,7 @@
 #include "setup/convert.h"
 
 #include "base/printable.h"
+#include "base/units.h"
 #include "setup/convert_impl.h"
 
 static bool is_number(struct slice text)
@@ -34,44 +35,67 @@ void convert_text(const struct conf_entry *section, const char *keys,
 	convert_amount(section, keys, "", draft, to);
 }
 
-const char *convert_folder_key(struct slice use)
-{
-	static const char *const keys[] = {
-		"default_folders.sent",    "default_folders.drafts",
-		"default_folders.trash",   "default_folders.junk",
-		"default_folders.archive",
-	};
+#define USES 5
 
+static const char *find_use(const char *const keys[USES], struct slice use)
+{
 	if (slice_has_prefix(use, SLICE_LIT("\\")))
 		use = slice_from(use, 1);
-	for (size_t i = 0; i < ARRAY_LEN(keys); i++)
+	for (size_t i = 0; i < USES; i++)
 		if (slice_eq_nocase(use, slice_str(strchr(keys[i], '.') + 1)))
 			return keys[i];
 	return NULL;
 }
 
+const char *convert_folder_key(struct slice use)
+{
+	static const char *const keys[USES] = {
+		"default_folders.sent",    "default_folders.drafts",
+		"default_folders.trash",   "default_folders.junk",
+		"default_folders.archive",
+	};
+
+	return find_use(keys, use);
+}
+
+const char *convert_use_key(struct slice use)
+{
+	static const char *const keys[USES] = {
+		"special_use.sent", "special_use.drafts",  "special_use.trash",
+		"special_use.junk", "special_use.archive",
+	};
+
+	return find_use(keys, use);
+}
+
 void convert_quota(struct draft *draft, struct slice size, const char *unit)
 {
 	struct buf plain = { 0 };
+	struct slice text;
+	uint64_t bytes;
 
+	if (size.len == 0 || size.data[0] == '-' ||
+	    conf_is_one_of(size, "unlimited"))
+		return;
 	for (size_t i = 0; i < size.len; i++)
 		if (size.data[i] != ' ')
-			buf_add_octet(&plain, size.data[i]);
-	if (plain.len > 0 && plain.data[0] > '0' && plain.data[0] <= '9') {
-		if (is_number(buf_slice(&plain)))
-			buf_add_str(&plain, unit);
-		draft_step(draft,
-			   "Set the default quota: murderctl quota default %s",
-			   buf_cstr(&plain));
-	}
+			buf_add_octet(&plain, size.data[i] >= 'a'
+						      ? size.data[i] & 0xdf
+						      : size.data[i]);
+	if (is_number(buf_slice(&plain)))
+		buf_add_str(&plain, unit);
+	text = buf_slice(&plain);
+	if (slice_cut_end(&text, 'B')) /* "GB" and "GiB" are "G" */
+		(void)slice_cut_end(&text, 'I');
+	if (units_size(text, &bytes))
+		draft_step(draft, "Set the default quota by hand: the old one "
+				  "is not a plain size.");
+	else if (bytes > 0)
+		draft_step(
+			draft,
+			"Set the default quota: murderctl quota default %.*s",
+			SLICE_FMT(text));
 	buf_fini(&plain);
-}
-
-void convert_plaintext(struct draft *draft)
-{
-	draft_set_bool(draft, "login.plain_without_tls", true);
-	draft_step(draft, "Remove login.plain_without_tls unless clients need "
-			  "it: as before, passwords are accepted without TLS.");
 }
 
 /* ---- what was not mapped ---- */
@@ -96,21 +120,24 @@ struct report {
 	const struct convert_reason *reasons;
 	convert_skipped *skipped;
 	void *arg;
+	enum convert_effect effect; /* what this pass reports */
 };
 
-static const char *reason_for(const struct report *report,
-			      const struct conf_entry *entry)
+static struct convert_reason reason_for(const struct report *report,
+					const struct conf_entry *entry)
 {
 	bool by_name = conf_is_section(entry, "service protocol");
+	const struct convert_reason *it = report->reasons;
 
 	if (entry->reason)
-		return entry->reason;
-	for (const struct convert_reason *it = report->reasons; it->patterns;
-	     it++)
-		if (matches(slice_str(by_name ? entry->value : entry->key),
-			    it->patterns))
-			return it->text;
-	return "Murder has no such setting";
+		return (struct convert_reason){ entry->harmless ? CONVERT_NONE
+								: CONVERT_LOSS,
+						NULL, entry->reason };
+	while (it->patterns &&
+	       !matches(slice_str(by_name ? entry->value : entry->key),
+			it->patterns))
+		it++;
+	return *it;
 }
 
 /* Recursion is bounded by CONF_DEPTH_MAX. */
@@ -124,12 +151,18 @@ static void report_section(const struct report *report,
 
 		name->len = start;
 		if (!conf_is_section(entry, "entry"))
-			buf_printf(name, named ? "%s " : "%s", entry->key);
+			printable_add(slice_str(entry->key), name);
+		if (named && name->len > start)
+			buf_add_octet(name, ' ');
 		if (named)
 			printable_add(slice_str(entry->value), name);
 		if (entry->reason || !entry->mapped) {
-			report->skipped(report->arg, entry, buf_cstr(name),
-					reason_for(report, entry));
+			struct convert_reason why = reason_for(report, entry);
+
+			if (why.effect == report->effect)
+				report->skipped(report->arg, entry,
+						buf_cstr(name), why.text,
+						why.effect);
 		} else if (entry->is_section) {
 			buf_add_str(name, " > ");
 			report_section(report, entry, name);
@@ -140,27 +173,39 @@ static void report_section(const struct report *report,
 void convert(struct conf *conf, struct draft *draft, convert_skipped *skipped,
 	     void *arg)
 {
-	struct report report = { convert_cyrus_reasons, skipped, arg };
+	struct report report = { convert_cyrus_reasons, skipped, arg,
+				 CONVERT_LOSS };
 	struct buf name = { 0 };
 
-	draft_set(draft, "user", SLICE_LIT("murder"));
 	if (conf->server == CONF_DOVECOT) {
 		report.reasons = convert_dovecot_reasons;
+		conf_normalize(conf);
 		convert_dovecot(conf, draft);
+		convert_dovecot_folders(conf, draft);
+		convert_dovecot_sasl(conf, draft);
 		convert_dovecot_logins(conf, draft);
 		convert_dovecot_sieve(conf, draft);
 	} else {
 		convert_cyrus(conf, draft);
+		convert_cyrus_sasl(conf, draft);
 		convert_cyrus_logins(conf, draft);
 		convert_cyrus_sieve(conf, draft);
 	}
+	draft_step(draft, "Bring the mail over; see docs/migration.md or "
+			  "docs/importing.md.");
+	for (; report.effect <= CONVERT_NONE; report.effect++) {
+		buf_clear(&name);
+		report_section(&report, &conf->top, &name);
+	}
+	buf_fini(&name);
+}
+
+void convert_complete(struct draft *draft)
+{
+	draft_set(draft, "user", SLICE_LIT("murder"));
 	if (!draft_find(draft, "listen.lmtp")) {
 		draft_add(draft, "listen.lmtp", SLICE_LIT("127.0.0.1:24"));
 		draft_step(draft, "Make the MTA deliver over LMTP to "
 				  "127.0.0.1:24, or change listen.lmtp.");
 	}
-	draft_step(draft, "Bring the mail over with `murderctl migrate` or "
-			  "`murderctl import`.");
-	report_section(&report, &conf->top, &name);
-	buf_fini(&name);
 }

@@ -4,50 +4,6 @@
  */
 #include "setup/convert_impl.h"
 
-#define WHY_MURDER "see docs/topologies.md for Murder's place in a Cyrus murder"
-#define WHY_DAV "Murder has no JMAP, and DAV needs no setting but listen.davs"
-#define WHY_NEWS "Murder has no NNTP"
-
-const struct convert_reason convert_cyrus_reasons[] = {
-	{ "@include", "other files are not read; name that file as well" },
-	{ "pop* allowapop", WHY_POP3 },
-	{ "sievedir sieveusehomedir", WHY_SCRIPTS },
-	{ "autocreate_sieve* autosieve*", WHY_DEFAULT_SCRIPT },
-	{ "anysievefolder", "only `fileinto :create` creates a folder" },
-	{ "sieve*", WHY_SIEVE },
-	{ "sendmail* smtp_*", WHY_SENDMAIL },
-	{ "http* caldav* carddav* jmap* dav*", WHY_DAV },
-	{ "news* nntp* allownewnews partition-news", WHY_NEWS },
-	{ "mupdate_* proxy_authname proxy_password *_authname *_password "
-	  "*_mechs serverlist defaultserver allowusermoves",
-	  WHY_MURDER },
-	{ "sync_*", "the nodes of a cluster replicate by themselves" },
-	{ "search_* squat*", "SEARCH needs no index" },
-	{ "configdirectory *partition partition-* metapartition* archive* *_db "
-	  "*_db_path proc_path temp_path *lockpath hashimapspool fulldirhash "
-	  "umask "
-	  "singleinstancestore improved_mboxlist_sort",
-	  WHY_STORE },
-	{ "expunge_mode delete_mode deletedprefix",
-	  "see store.keep_expunged and store.keep_deleted" },
-	{ "lmtpsocket", WHY_SOCKET },
-	{ "*socket mailnotifier event_*", "Murder has no helper daemons" },
-	{ "syslog_* debug* auditlog", WHY_LOG },
-	{ "tls_client_* tls_ca_* tls_require_cert",
-	  "IMAP clients log in with passwords or tokens, not certificates" },
-	{ "tls_* tlscipher*", WHY_TLS },
-	{ "sasl_mech_list sasl_minimum_layer sasl_maximum_layer",
-	  "Murder chooses the mechanisms; it has no CRAM-MD5, DIGEST-MD5, NTLM "
-	  "or GSSAPI" },
-	{ "lmtp_downcase_rcpt username_tolower",
-	  "user names are always case-insensitive" },
-	{ "virtdomains", "user names may always have a domain" },
-	{ "allowanonymouslogin", "Murder has no anonymous login" },
-	{ "quotawarn*", "Murder sends no quota warnings" },
-	{ "prefork maxchild maxfds babysit maxforkrate", WHY_PROCESSES },
-	{ NULL, NULL },
-};
-
 /* ---- cyrus.conf ---- */
 
 /* The word after `option` in a command; empty if it is missing. */
@@ -138,6 +94,8 @@ static void convert_service(struct conf_entry *service, struct draft *draft)
 
 	(void)conf_take(service, "proto", NULL);
 	service->mapped = true;
+	service->harmless = conf_is_one_of(program_of(command),
+					   "idled ptloader sync_server");
 	if (!key)
 		return;
 	if (listen[0] != '/') {
@@ -173,15 +131,26 @@ static void set_days(struct draft *draft, const char *key, struct slice time)
 	buf_fini(&text);
 }
 
-/* Of the jobs, only cyr_expire says something: how long mail is kept. */
+/* cyr_expire says how long mail is kept, and squatter that it is indexed. */
 static void convert_job(struct conf_entry *job, struct draft *draft)
 {
 	const char *command = conf_take(job, "cmd", "");
 	struct slice expunged = option_value(command, "-X");
 	struct slice deleted = option_value(command, "-D");
 
+	if (strstr(command, "squatter"))
+		draft_set_bool(draft, "search.index", true);
+	if (strstr(command, "ipurge")) {
+		job->reason = "no setting expunges old mail";
+		return;
+	}
 	if (!strstr(command, "expire") || expunged.len + deleted.len == 0) {
-		job->reason = "Murder does its own maintenance";
+		job->harmless = conf_is_one_of(
+			program_of(command),
+			"cyrus ctl_cyrusdb ctl_deliver ctl_mboxlist cyr_expire "
+			"idled squatter sync_client tls_prune");
+		job->reason = job->harmless ? "Murder does its own maintenance"
+					    : "Murder starts no other programs";
 		return;
 	}
 	job->mapped = true;
@@ -226,8 +195,6 @@ static void convert_tls(const struct conf_entry *top, struct draft *draft)
 		draft_add_certificate(draft, certificate,
 				      key.len ? key : certificate);
 	}
-	if (conf_is_true(conf_take(top, "allowplaintext", "")))
-		convert_plaintext(draft);
 }
 
 static void convert_names(const struct conf_entry *top, struct draft *draft)
@@ -244,6 +211,9 @@ static void convert_names(const struct conf_entry *top, struct draft *draft)
 	draft_set(draft, "namespace.separator", slice_str(slash ? "/" : "."));
 	convert_text(top, "userprefix", draft, "namespace.others");
 	convert_text(top, "sharedprefix", draft, "namespace.shared");
+	if (conf_is_true(conf_take(top, "crossdomains", "")) &&
+	    !conf_is_true(conf_take(top, "crossdomains_onlyother", "")))
+		draft_set(draft, "namespace.owner", SLICE_LIT("address"));
 	if (domain && strcmp(domain->value, "internal") == 0)
 		(void)conf_take(top, "defaultdomain", NULL); /* the default */
 	else
@@ -266,7 +236,6 @@ static void convert_folders(const struct conf_entry *top, struct draft *draft)
 			    !slice_eq(name, slice_str(entry->value)))
 				continue;
 			key = convert_folder_key(slice_str(entry->key + 6));
-			entry->mapped = key != NULL;
 		}
 		list->mapped = true;
 		if (key)
@@ -280,6 +249,20 @@ static void convert_folders(const struct conf_entry *top, struct draft *draft)
 				"autocreate_subscribe_folders "
 				"autosubscribeinboxfolders",
 				NULL);
+}
+
+static void convert_uses(const struct conf_entry *top, struct draft *draft)
+{
+	CONF_FOREACH (entry, top) {
+		const char *key;
+
+		if (strncmp(entry->key, "xlist-", 6) != 0)
+			continue;
+		key = convert_use_key(slice_str(entry->key + 6));
+		entry->mapped = key != NULL;
+		if (key)
+			draft_add(draft, key, slice_str(entry->value));
+	}
 }
 
 /* In Cyrus, 0 means no limit. */
@@ -308,6 +291,8 @@ static void convert_limits(const struct conf_entry *top, struct draft *draft)
 		draft_set(draft, "lmtp.duplicate_window", SLICE_LIT("0s"));
 	if (conf_is_true(conf_take(top, "lmtp_over_quota_perm_failure", "")))
 		draft_set_bool(draft, "lmtp.bounce_over_quota", true);
+	if (!conf_is_true(conf_take(top, "lmtp_strict_quota", "")))
+		draft_step(draft, STEP_STRICT_QUOTA);
 	convert_quota(draft,
 		      slice_str(conf_take(
 			      top, "autocreate_quota autocreatequota", "")),
@@ -328,7 +313,12 @@ void convert_cyrus(struct conf *conf, struct draft *draft)
 	convert_tls(top, draft);
 	convert_names(top, draft);
 	convert_folders(top, draft);
+	convert_uses(top, draft);
 	convert_limits(top, draft);
+	draft_set_bool(draft, "acl.inherit_from_inbox", true);
+	draft_set(draft, "lmtp.detail", SLICE_LIT("acl"));
+	if (strcmp(conf_take(top, "search_engine", "none"), "none") != 0)
+		draft_set_bool(draft, "search.index", true);
 	if (conf_is_true(conf_take(top, "popuseimapflags", "")))
 		draft_set_bool(draft, "pop3.mark_seen", true);
 }

@@ -1,97 +1,107 @@
 /*
- * Dovecot 2.3 and 2.4: listeners, TLS, namespaces and quotas.
+ * Dovecot 2.3 and 2.4: listeners, TLS, plugins, delivery and quotas.
  *
  * `doveconf -n` leaves out what has its default, so Dovecot's defaults stand in
  * for missing settings.
  */
+#include "base/printable.h"
 #include "setup/convert_impl.h"
 
-const struct convert_reason convert_dovecot_reasons[] = {
-	{ "!include*", "other files are not read; use the output of "
-		       "`doveconf -nP`" },
-	{ "pop3*", WHY_POP3 },
-	{ "sieve sieve_dir", WHY_SCRIPTS },
-	{ "sieve_default* sieve_global_path", WHY_DEFAULT_SCRIPT },
-	{ "sieve_script",
-	  "only scripts of the types before, after and global are mapped" },
-	{ "imapsieve* sieve_plugins sieve_pipe* sieve_filter* sieve_execute*",
-	  "scripts run only at delivery, and start no programs" },
-	{ "sieve* managesieve* rejection_*", WHY_SIEVE },
-	{ "sendmail_path", WHY_SENDMAIL },
-	{ "submission* lda*", "this is left to the MTA" },
-	{ "fts*", "SEARCH needs no index" },
-	{ "replicat* aggregator mail_replica director* dsync* doveadm*",
-	  "the nodes of a cluster replicate and route by themselves" },
-	{ "quota_warning* quota-warning", "Murder sends no quota warnings" },
-	{ "quota_status* quota-status",
-	  "Murder checks the quota at delivery; see lmtp.bounce_over_quota" },
-	{ "quota_rule* quota_grace quota_storage_* quota_message_*",
-	  "only the default storage quota of a whole account is mapped" },
-	{ "mail_plugins mail_plugin_dir acl* zlib* mail_compress*",
-	  "Murder has no plugins; ACLs, quotas and compression are built in" },
-	{ "mail_crypt* crypt_*", "Murder does not encrypt its store; use disk "
-				 "encryption" },
-	{ "*log_path log_* *_debug auth_debug* *verbose auth_verbose* "
-	  "verbose_* "
-	  "syslog_* *log_format login_log* mail_log*",
-	  WHY_LOG },
-	{ "stats* old-stats metric",
-	  "metrics are at /metrics of listen.monitor" },
-	{ "*_uid *_gid *_group *_groups user group *_user",
-	  "all mail belongs to the one system user in the setting `user`" },
-	{ "mail_max_userip_connections",
-	  "Murder counts users and addresses separately; see limits.*" },
-	{ "mail_* maildir_* mbox_* mdbox_* mailbox_list* location mmap_* "
-	  "lock_method",
-	  WHY_STORE },
-	{ "process_* service_count client_limit vsz_limit default_*_limit "
-	  "restart_request_count executable chroot idle_kill auth-worker anvil "
-	  "dict* indexer* config log imap imap-hibernate base_dir state_dir",
-	  WHY_PROCESSES },
-	{ "ssl_ca ssl_client_ca* ssl_verify* auth_ssl_*",
-	  "IMAP clients log in with passwords or tokens, not certificates" },
-	{ "ssl_*", WHY_TLS },
-	{ "auth_mechanisms", "Murder chooses the mechanisms; it has no "
-			     "CRAM-MD5, DIGEST-MD5, NTLM or GSSAPI" },
-	{ "auth_cache*", "see login.remember" },
-	{ "auth_username_format", "names are case-insensitive; default_domain "
-				  "lets users leave out the domain" },
-	{ "pass_attrs user_attrs iterate_* user_filter fields "
-	  "default_pass_scheme "
-	  "auth_bind_userdn scope deref",
-	  "Murder searches the subtree with ldap.filter and binds as the "
-	  "user" },
-	{ "userdb", "Murder keeps its own list of users" },
-	{ NULL, NULL },
-};
-
 #define PROTOCOLS "imap lmtp pop3 sieve"
+#define BUILT_IN_PLUGINS                                                    \
+	"acl imap_acl quota imap_quota zlib imap_zlib mail_compress sieve " \
+	"notify mail_log replication stats old_stats imap_old_stats"
+#define BUILT_IN_EXTENSIONS                                                    \
+	"fileinto reject ereject envelope encoded-character vacation "         \
+	"vacation-seconds subaddress comparator-i;ascii-numeric relational "   \
+	"regex imap4flags imapflags copy include variables body enotify "      \
+	"notify environment mailbox date index ihave duplicate mime "          \
+	"foreverypart extracttext editheader spamtest spamtestplus virustest " \
+	"mboxmetadata servermetadata special-use"
 
 struct dovecot {
 	struct conf_entry *top;
 	struct draft *draft;
+	struct arena *arena;
 	bool has_tls;
 	const char *hosts;      /* the setting `listen` */
-	const char *protocols;  /* those that are on */
 	struct conf_entry none; /* stands for a section that is missing */
 };
 
-/* The last section with this key and name, marked as mapped. */
+/* The section with this key and name, or NULL. */
+static struct conf_entry *find_section(const struct conf_entry *parent,
+				       const char *key, const char *name)
+{
+	CONF_FOREACH (entry, parent)
+		if (conf_is_section(entry, key) &&
+		    strcmp(entry->value, name) == 0)
+			return entry;
+	return NULL;
+}
+
+/* The same, marked as mapped, and empty if it is missing. */
 static struct conf_entry *take_section(struct dovecot *old,
 				       const struct conf_entry *parent,
 				       const char *key, const char *name)
 {
-	struct conf_entry *found = &old->none;
+	struct conf_entry *found = find_section(parent, key, name);
 
-	CONF_FOREACH (entry, parent) {
-		if (!conf_is_section(entry, key) ||
-		    strcmp(entry->value, name) != 0)
-			continue;
-		found->reason = "it is repeated; `doveconf -nP` merges the two";
-		found = entry;
-	}
+	if (!found)
+		found = &old->none;
 	found->mapped = true;
 	return found;
+}
+
+bool convert_is_dovecot_24(const struct conf_entry *top)
+{
+	return conf_find(top, "dovecot_config_version") != NULL;
+}
+
+bool convert_dovecot_serves(const struct conf_entry *top, const char *protocol)
+{
+	const char *otherwise =
+		convert_is_dovecot_24(top) ? "imap lmtp" : "imap pop3 lmtp";
+
+	return conf_is_one_of(slice_str(protocol),
+			      conf_take(top, "protocols", otherwise));
+}
+
+/* The narrowest section wins. That of the LDA counts only without LMTP. */
+struct conf_entry *convert_delivery_find(const struct conf_entry *top,
+					 const char *keys)
+{
+	const struct conf_entry *protocol = find_section(
+		top, "protocol",
+		convert_dovecot_serves(top, "lmtp") ? "lmtp" : "lda");
+	const struct conf_entry *const sections[] = {
+		top,
+		find_section(top, "plugin", ""),
+		protocol,
+		protocol ? find_section(protocol, "plugin", "") : NULL,
+	};
+	struct conf_entry *found = NULL;
+
+	for (size_t i = 0; i < ARRAY_LEN(sections); i++) {
+		struct conf_entry *entry =
+			sections[i] ? conf_find(sections[i], keys) : NULL;
+
+		if (entry && found)
+			found->mapped = true;
+		if (entry)
+			found = entry;
+	}
+	return found;
+}
+
+const char *convert_delivery_take(const struct conf_entry *top,
+				  const char *keys)
+{
+	struct conf_entry *entry = convert_delivery_find(top, keys);
+
+	if (!entry)
+		return "";
+	entry->mapped = true;
+	return entry->value;
 }
 
 /* ---- listeners ---- */
@@ -126,9 +136,10 @@ static void add_unix(struct dovecot *old, struct conf_entry *listener,
 
 	if (listener->value[0] != '/' ||
 	    strstr(listener->value, "/run/dovecot/")) {
+		listener->harmless = strstr(listener->value, "userdb") ||
+				     strstr(listener->value, "master");
 		listener->reason =
-			strstr(listener->value, "userdb") ||
-					strstr(listener->value, "master")
+			listener->harmless
 				? "only Dovecot's own programs use it"
 				: WHY_SOCKET;
 		return;
@@ -222,36 +233,68 @@ static void convert_login(struct dovecot *old, const struct login_service *kind)
 static void convert_listeners(struct dovecot *old)
 {
 	for (size_t i = 0; i < ARRAY_LEN(login_services); i++)
-		if (conf_is_one_of(slice_str(login_services[i].plain.name),
-				   old->protocols))
+		if (convert_dovecot_serves(old->top,
+					   login_services[i].plain.name))
 			convert_login(old, &login_services[i]);
-	if (conf_is_one_of(SLICE_LIT("lmtp"), old->protocols))
+	if (convert_dovecot_serves(old->top, "lmtp"))
 		convert_service(old, "lmtp", "listen.lmtp");
 	convert_service(old, "auth", "listen.auth");
 }
 
-/* 2.3 has a list, 2.4 a section of booleans. */
-static void read_protocols(struct dovecot *old, struct arena *arena)
-{
-	struct conf_entry *section =
-		take_section(old, old->top, "protocols", "");
-	struct conf_entry *list = conf_find(old->top, "protocols");
-	struct slice rest, word;
+/* ---- protocols, plugins and extensions ---- */
 
-	old->protocols = conf_take(old->top, "protocols", "imap lmtp");
-	if (section != &old->none)
-		old->protocols = "";
-	CONF_FOREACH (entry, section) {
-		entry->mapped =
-			conf_is_one_of(slice_str(entry->key), PROTOCOLS);
-		if (conf_is_true(entry->value) && entry->mapped)
-			old->protocols = arena_printf(
-				arena, "%s %s", old->protocols, entry->key);
+/* Reports the words of a list that are not in `known`. */
+static void check_features(struct dovecot *old, struct conf_entry *list,
+			   const char *known)
+{
+	struct slice rest = slice_str(list->value), word;
+	struct buf missing = { 0 };
+
+	list->mapped = true;
+	while ((word = conf_next_word(&rest)).len > 0) {
+		word = slice_from(word, word.data[0] == '+');
+		if (slice_has_prefix(word, SLICE_LIT("fts"))) {
+			draft_set_bool(old->draft, "search.index", true);
+		} else if (slice_has_prefix(word, SLICE_LIT("-"))) {
+			list->reason = "extensions cannot be turned off";
+		} else if (!conf_is_one_of(word, known)) {
+			buf_add_str(&missing, missing.len ? ", " : "");
+			printable_add(word, &missing);
+		}
 	}
-	rest = slice_str(old->protocols);
-	while (list && (word = conf_next_word(&rest)).len > 0)
-		if (!conf_is_one_of(word, PROTOCOLS))
-			list->reason = "only these are mapped: " PROTOCOLS;
+	if (missing.len > 0)
+		list->reason =
+			arena_printf(old->arena, "Murder does not have %s",
+				     buf_cstr(&missing));
+	buf_fini(&missing);
+}
+
+/* Recursion is bounded by CONF_DEPTH_MAX. */
+static void convert_features(struct dovecot *old,
+			     const struct conf_entry *section)
+{
+	CONF_FOREACH (entry, section) {
+		struct slice key = slice_str(entry->key);
+
+		if (conf_is_section(entry, "plugin protocol")) {
+			entry->mapped = true; /* its settings are listed */
+			convert_features(old, entry);
+		} else if (conf_is_one_of(key, "protocols")) {
+			check_features(old, entry, PROTOCOLS);
+		} else if (conf_is_one_of(key, "mail_plugins")) {
+			check_features(old, entry, BUILT_IN_PLUGINS);
+		} else if (conf_is_one_of(key, "sieve_extensions "
+					       "sieve_global_extensions")) {
+			check_features(old, entry, BUILT_IN_EXTENSIONS);
+		} else if (conf_is_one_of(key, "fts") && entry->value[0]) {
+			entry->mapped = !entry->is_section;
+			draft_set_bool(old->draft, "search.index", true);
+		} else if (conf_is_one_of(key, "acl")) {
+			/* With a path, it names a file of global ACLs. */
+			entry->mapped = !entry->is_section &&
+					!strchr(entry->value, '/');
+		}
+	}
 }
 
 /* ---- TLS ---- */
@@ -300,10 +343,6 @@ static void convert_certificates(struct dovecot *old,
 static void convert_tls(struct dovecot *old)
 {
 	const struct conf_entry *top = old->top;
-	bool required = strcmp(conf_take(top, "ssl", ""), "required") == 0;
-	bool disabled =
-		conf_is_true(conf_take(top, "disable_plaintext_auth", "yes"));
-	bool allowed = conf_is_true(conf_take(top, "auth_allow_cleartext", ""));
 
 	convert_certificates(old, top);
 	CONF_FOREACH (entry, top) {
@@ -312,83 +351,20 @@ static void convert_tls(struct dovecot *old)
 			convert_certificates(old, entry);
 		}
 	}
-	if (!required && (allowed || !disabled))
-		convert_plaintext(old->draft);
-}
-
-/* ---- folders ---- */
-
-static void convert_mailbox(struct dovecot *old, struct conf_entry *mailbox)
-{
-	struct slice uses = slice_str(conf_take(mailbox, "special_use", ""));
-	const char *key = convert_folder_key(conf_next_word(&uses));
-	const char *automatic = conf_take(mailbox, "auto", "no");
-
-	mailbox->mapped = true;
-	if (!key)
-		mailbox->reason = "default_folders has only Sent, Drafts, "
-				  "Trash, Junk and Archive";
-	else if (strcmp(automatic, "no") == 0)
-		mailbox->reason = "without `auto`, Dovecot does not create it; "
-				  "default_folders would";
-	else if (draft_find(old->draft, key))
-		mailbox->reason = "another folder has this special use";
-	else
-		draft_set(old->draft, key, slice_str(mailbox->value));
-}
-
-/* Without a separator, that of the storage format counts. */
-static const char *default_separator(const struct dovecot *old)
-{
-	const struct conf_entry *place =
-		conf_find(old->top, "mail_location mail_driver");
-	const struct conf_entry *layout =
-		conf_find(old->top, "mailbox_list_layout");
-
-	return place && strncmp(place->value, "maildir", 7) == 0 &&
-			       !strstr(place->value, "LAYOUT=fs") &&
-			       !(layout && strcmp(layout->value, "fs") == 0)
-		       ? "."
-		       : "/";
-}
-
-static void convert_namespace(struct dovecot *old, struct conf_entry *space)
-{
-	const char *type = conf_take(space, "type", "private");
-	const char *given = conf_take(space, "separator", "");
-	const char *separator = given[0] ? given : default_separator(old);
-	struct slice prefix = slice_str(conf_take(space, "prefix", ""));
-	struct slice name = slice_cut(&prefix, (uint8_t)separator[0]);
-
-	space->mapped = true;
-	if (strcmp(type, "public") == 0)
-		draft_set_bool(old->draft, "namespace.shared_by_domain", false);
-	if (strcmp(type, "private") != 0) {
-		if (name.len > 0)
-			draft_set(old->draft,
-				  strcmp(type, "shared") == 0
-					  ? "namespace.others"
-					  : "namespace.shared",
-				  name);
-		return;
-	}
-	if (!conf_is_true(conf_take(space, "inbox", "")) &&
-	    strcmp(space->value, "inbox") != 0) {
-		space->reason = "Murder has one personal namespace";
-		return;
-	}
-	draft_set(old->draft, "namespace.separator", slice_str(separator));
-	if (slice_eq_nocase(name, SLICE_LIT("INBOX")))
-		draft_set_bool(old->draft, "namespace.altnamespace", false);
-	else if (name.len > 0)
-		conf_find(space, "prefix")->reason =
-			"personal folders are either beside INBOX or below it";
-	CONF_FOREACH (entry, space)
-		if (conf_is_section(entry, "mailbox"))
-			convert_mailbox(old, entry);
 }
 
 /* ---- quotas and delivery ---- */
+
+static void convert_message_quota(struct dovecot *old, struct slice text)
+{
+	uint64_t count;
+
+	if (slice_to_u64(text, UINT32_MAX, &count) && count > 0)
+		draft_step(old->draft,
+			   "Limit the number of messages: murderctl quota "
+			   "default --messages %u",
+			   (unsigned)count);
+}
 
 /* "*:storage=1G:messages=1000"; `storage` counts in KiB. */
 static void convert_quota_rule(struct dovecot *old, struct conf_entry *rule)
@@ -405,8 +381,11 @@ static void convert_quota_rule(struct dovecot *old, struct conf_entry *rule)
 		if (conf_is_one_of(name, "storage bytes"))
 			convert_quota(old->draft, size,
 				      name.data[0] == 's' ? "K" : "");
+		else if (conf_is_one_of(name, "messages"))
+			convert_message_quota(old, size);
 		else
-			rule->reason = "only its limit on storage is mapped";
+			rule->reason = "only its limits on storage and "
+				       "messages are mapped";
 	}
 }
 
@@ -417,19 +396,60 @@ static void convert_delivery(struct dovecot *old,
 	struct conf_entry *rule = conf_find(section, "quota_rule");
 	const char *size =
 		conf_take(section, "quota_storage_size storage_size", "");
-	bool has_quota = conf_take(section, "quota", NULL) || size[0];
-	bool defers =
-		conf_is_true(conf_take(old->top, "quota_full_tempfail", ""));
+	bool has_quota = conf_take(section, "quota", NULL) || size[0] ||
+			 conf_is_section(section, "quota");
+	bool defers = conf_is_true(
+		convert_delivery_take(old->top, "quota_full_tempfail"));
 
 	if (rule)
 		convert_quota_rule(old, rule);
 	convert_quota(old->draft, slice_str(size), "");
+	convert_message_quota(
+		old,
+		slice_str(conf_take(section,
+				    "quota_message_count message_count", "")));
+	if ((has_quota || rule) &&
+	    !conf_is_one_of(
+		    slice_str(convert_delivery_take(
+			    old->top, "quota_grace quota_storage_grace")),
+		    "0 0% 0%%"))
+		draft_step(old->draft, STEP_STRICT_QUOTA);
 	if ((has_quota || rule) && !defers)
 		draft_set_bool(old->draft, "lmtp.bounce_over_quota", true);
 	convert_text(section, "quota_max_mail_size quota_mail_size", old->draft,
 		     "message_max");
-	convert_text(section, "recipient_delimiter", old->draft,
-		     "lmtp.detail_separator");
+}
+
+static void convert_detail(struct dovecot *old)
+{
+	struct conf_entry *delimiter =
+		convert_delivery_find(old->top, "recipient_delimiter");
+	struct conf_entry *saves =
+		convert_delivery_find(old->top, "lmtp_save_to_detail_mailbox");
+	bool to_folder = saves && conf_is_true(saves->value);
+	const char *usable =
+		delimiter ? strpbrk(delimiter->value, "+-=#") : NULL;
+
+	draft_set(old->draft, "lmtp.detail",
+		  slice_str(to_folder ? "folder" : "inbox"));
+	if (saves)
+		saves->mapped = true;
+	if (to_folder && conf_is_true(convert_delivery_take(
+				 old->top, "lda_mailbox_autocreate")))
+		saves->reason = "a +detail does not create its folder; such "
+				"mail goes to INBOX";
+	if (!convert_dovecot_serves(old->top, "lmtp"))
+		draft_step(old->draft, "If the MTA ran dovecot-lda with -m, "
+				       "set lmtp.detail to \"folder\".");
+	if (!delimiter)
+		return;
+	delimiter->mapped = true;
+	if (usable)
+		draft_set(old->draft, "lmtp.detail_separator",
+			  slice_of(usable, 1));
+	if (!usable || strlen(delimiter->value) != 1)
+		delimiter->reason =
+			"lmtp.detail_separator is exactly one of + - = #";
 }
 
 static void convert_clients(struct dovecot *old)
@@ -458,7 +478,7 @@ static void convert_pop3(struct dovecot *old)
 	const char *key = "pop3_no_flag_updates";
 	const char *value;
 
-	if (!conf_is_one_of(SLICE_LIT("pop3"), old->protocols))
+	if (!convert_dovecot_serves(old->top, "pop3"))
 		return;
 	value = conf_take(old->top, key, "no");
 	value = conf_take(take_section(old, old->top, "protocol", "pop3"), key,
@@ -471,6 +491,7 @@ void convert_dovecot(struct conf *conf, struct draft *draft)
 	struct dovecot old = {
 		.top = &conf->top,
 		.draft = draft,
+		.arena = &conf->arena,
 		.has_tls = strcmp(conf_take(&conf->top, "ssl", ""), "no") != 0,
 		.hosts = conf_take(&conf->top, "listen", "*"),
 	};
@@ -478,22 +499,21 @@ void convert_dovecot(struct conf *conf, struct draft *draft)
 	(void)conf_take(old.top, "dovecot_config_version", NULL);
 	(void)conf_take(old.top, "dovecot_storage_version", NULL);
 	convert_text(old.top, "hostname", draft, "hostname");
-	read_protocols(&old, &conf->arena);
 	convert_listeners(&old);
 	convert_tls(&old);
 	convert_clients(&old);
 	convert_pop3(&old);
+	convert_features(&old, old.top);
+	convert_detail(&old);
+	(void)take_section(&old, old.top, "service", "imap");
 	convert_delivery(&old, old.top);
 	CONF_FOREACH (entry, old.top) {
-		if (conf_is_section(entry, "namespace")) {
-			convert_namespace(&old, entry);
-		} else if (conf_is_section(entry, "plugin quota")) {
+		if (conf_is_section(entry, "plugin quota")) {
 			entry->mapped = true;
 			convert_delivery(&old, entry);
 		} else if (conf_is_section(entry, "protocol") &&
 			   conf_is_one_of(slice_str(entry->value),
 					  "imap lmtp")) {
-			entry->mapped = true; /* its settings are listed */
 			convert_amount(entry, "imap_idle_notify_interval", "s",
 				       draft, "idle_notify");
 		}

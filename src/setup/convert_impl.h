@@ -6,24 +6,24 @@
 
 #include "setup/convert.h"
 
-/* Reasons that both servers need. */
-#define WHY_POP3 "POP3 has no such setting; see docs/pop3.md"
+/* Reasons that several files need. */
+#define WHY_MURDER "see docs/topologies.md for Murder's place in a Cyrus murder"
+#define WHY_NEWS "Murder has no NNTP"
 #define WHY_SCRIPTS                                                      \
 	"users' scripts are stored in the cluster; `murderctl migrate` " \
 	"brings them along"
-#define WHY_SIEVE "Sieve has fixed extensions and limits; see docs/sieve.md"
-#define WHY_DEFAULT_SCRIPT "there is no default script; see sieve.after"
-#define WHY_SENDMAIL "Murder sends mail only to smtp.relay"
-#define WHY_PROCESSES "Murder is one process and sizes itself; see limits.*"
-#define WHY_LOG "Murder logs to standard error; see log_level"
-#define WHY_TLS "Murder always uses TLS 1.2 or later, with modern ciphers"
-#define WHY_STORE "Murder has its own store"
 #define WHY_SOCKET                                                         \
 	"this socket is in the old server's own folder; point the MTA at " \
 	"listen.lmtp or listen.auth instead"
 
-/* Why settings are not mapped. A table ends with NULL patterns. */
+#define STEP_STRICT_QUOTA                                                    \
+	"Check the users who are near their quota: the old server accepted " \
+	"the message that crosses it, and Murder does not."
+
+/* Why settings are not mapped. The last row, without patterns, is for the rest.
+ */
 struct convert_reason {
+	enum convert_effect effect;
 	const char *patterns; /* names with spaces; one may have a "*" */
 	const char *text;
 };
@@ -33,6 +33,7 @@ extern const struct convert_reason convert_cyrus_reasons[];
 
 /* Each maps its part, and marks the entries that it has decided on. */
 void convert_dovecot(struct conf *conf, struct draft *draft);
+void convert_dovecot_folders(struct conf *conf, struct draft *draft);
 void convert_dovecot_logins(struct conf *conf, struct draft *draft);
 void convert_cyrus(struct conf *conf, struct draft *draft);
 void convert_cyrus_logins(struct conf *conf, struct draft *draft);
@@ -40,6 +41,25 @@ void convert_cyrus_logins(struct conf *conf, struct draft *draft);
 /* After the listeners and sections are mapped. */
 void convert_dovecot_sieve(struct conf *conf, struct draft *draft);
 void convert_cyrus_sieve(struct conf *conf, struct draft *draft);
+
+/* Adds the settings of logins without TLS and of SASL mechanisms. */
+void convert_dovecot_sasl(struct conf *conf, struct draft *draft);
+void convert_cyrus_sasl(struct conf *conf, struct draft *draft);
+
+/* Whether the configuration is of Dovecot 2.4 or later. */
+bool convert_is_dovecot_24(const struct conf_entry *top);
+
+/* Whether Dovecot's `protocols` has this one. */
+bool convert_dovecot_serves(const struct conf_entry *top, const char *protocol);
+
+/* The setting with one of `keys` that applies to Dovecot's deliveries, or NULL.
+ */
+struct conf_entry *convert_delivery_find(const struct conf_entry *top,
+					 const char *keys);
+
+/* Its value, or ""; marks the setting as mapped. */
+const char *convert_delivery_take(const struct conf_entry *top,
+				  const char *keys);
 
 /* Copies a value that is set and not empty to the setting `to`. */
 void convert_text(const struct conf_entry *section, const char *keys,
@@ -52,10 +72,10 @@ void convert_amount(const struct conf_entry *section, const char *keys,
 /* The setting of default_folders for "Sent" or "\\Sent"; NULL: none. */
 const char *convert_folder_key(struct slice use);
 
+/* The same for special_use. */
+const char *convert_use_key(struct slice use);
+
 /* Adds the step that sets the default quota; `unit` as in convert_amount. */
 void convert_quota(struct draft *draft, struct slice size, const char *unit);
-
-/* Sets login.plain_without_tls, with a step that warns of it. */
-void convert_plaintext(struct draft *draft);
 
 #endif

@@ -6,6 +6,11 @@
 
 #define PASSWORD_FILE "/etc/murder/ldap.password"
 #define DOVECOT_FILTER "(&(objectClass=posixAccount)(uid=%u))"
+#define WHY_FIELD \
+	"only the user's name, quota and ACL groups are read from LDAP"
+#define GROUP_FILTER                                                    \
+	"(|(objectClass=groupOfNames)(objectClass=groupOfUniqueNames)(" \
+	"objectClass=posixGroup)(objectClass=group))"
 #define ATTRIBUTE_CHARACTERS                                    \
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-" \
 	"0123456789"
@@ -34,6 +39,8 @@ static void convert_filter(struct slice filter, struct buf *out)
 		{ "%{user | username}", "%n" },
 		{ "%{user|domain}", "%d" },
 		{ "%{user | domain}", "%d" },
+		{ "%{user|username|lower}", "%n" },
+		{ "%{user | username | lower}", "%n" },
 		{ "%{username}", "%n" },
 		{ "%{domain}", "%d" },
 		{ "%Lu", "%u" },
@@ -105,6 +112,12 @@ static void convert_ldap(const struct ldap *ldap, struct draft *draft)
 		draft_step(draft,
 			   "Correct ldap.base: it cannot have variables.");
 	set_filter(draft, ldap->filter);
+	if (strstr(ldap->filter, "sAMAccountName") ||
+	    strstr(ldap->filter, "userPrincipalName"))
+		draft_step(
+			draft,
+			"To use the groups and proxyAddresses of Active "
+			"Directory, set ldap.preset = \"active-directory\".");
 	if (!conf_is_true(ldap->starttls) &&
 	    (ldap->hosts[0] || strstr(ldap->urls, "ldap://"))) {
 		draft_set_bool(draft, "ldap.tls", false);
@@ -131,31 +144,135 @@ static const char *take_either(const struct conf_entry *passdb,
 			 conf_take(passdb->parent, keys, otherwise));
 }
 
-/* "mailQuota=quota_rule=*:bytes=%$" or "=quota_rule=*:bytes=%{ldap:quota}" */
-static void convert_user_attributes(const struct conf_entry *top,
-				    struct draft *draft)
+/* The attribute in "%{ldap:name}"; empty if `text` has none. */
+static struct slice attribute_in(const char *text)
 {
-	struct conf_entry *entry = conf_find(top, "user_attrs");
-	const char *rule = entry ? strstr(entry->value, "=quota_rule=") : NULL;
-	const char *variable = rule ? strstr(rule, "%{ldap:") : NULL;
-	struct slice name;
+	const char *at = strstr(text, "%{ldap:");
 
-	if (!rule)
-		return;
-	name = attribute_before(entry->value, rule);
-	if (name.len == 0 && variable) {
-		variable += strlen("%{ldap:");
-		name = slice_of(variable,
-				strspn(variable, ATTRIBUTE_CHARACTERS));
+	at = at ? at + strlen("%{ldap:") : "";
+	return slice_of(at, strspn(at, ATTRIBUTE_CHARACTERS));
+}
+
+/* One field that Dovecot fills from LDAP. False: it is lost. */
+static bool convert_field(struct slice field, struct slice attribute,
+			  const char *template, struct draft *draft)
+{
+	bool is_plain;
+
+	if (slice_has_prefix(field, SLICE_LIT("userdb_")))
+		field = slice_from(field, strlen("userdb_"));
+	if (conf_is_one_of(field,
+			   "password home uid gid mail mail_path mail_driver"))
+		return true;
+	if (attribute.len == 0)
+		attribute = attribute_in(template);
+	if (attribute.len == 0)
+		return false;
+	is_plain = !template[0] ||
+		   strlen(template) == strlen("%{ldap:}") + attribute.len;
+	if (is_plain && conf_is_one_of(field, "user")) {
+		draft_set(draft, "ldap.name_attribute", attribute);
+	} else if (is_plain && conf_is_one_of(field, "acl_groups")) {
+		draft_set(draft, "ldap.group_attribute", attribute);
+	} else if (conf_is_one_of(field, "quota_rule quota_storage_size")) {
+		draft_set(draft, "ldap.quota_attribute", attribute);
+		if (strstr(template, "storage=") ||
+		    (template[0] &&
+		     !strchr("$}Bb", template[strlen(template) - 1])))
+			draft_step(
+				draft,
+				"Check ldap.quota_attribute: a number without "
+				"a unit counts as bytes, not KiB or MiB.");
+	} else {
+		return false;
 	}
-	if (name.len == 0)
+	return true;
+}
+
+/* 2.3: "mailQuota=quota_rule=*:bytes=%$, =user=%{ldap:mail}" */
+static void convert_attributes(struct conf_entry *entry, struct draft *draft)
+{
+	struct slice rest = slice_str(entry ? entry->value : "");
+
+	while (entry && rest.len > 0) {
+		struct slice item = slice_trim(slice_cut(&rest, ','));
+		struct slice attribute = slice_cut(&item, '=');
+		struct slice field = slice_cut(&item, '=');
+
+		entry->mapped = true;
+		if (!convert_field(
+			    field, attribute,
+			    arena_dup(&draft->arena, item.data, item.len),
+			    draft))
+			entry->reason = WHY_FIELD;
+	}
+}
+
+/* 2.4: a section `fields` in a passdb or userdb. */
+static void convert_fields(const struct conf_entry *db, struct draft *draft)
+{
+	CONF_FOREACH (fields, db) {
+		if (!conf_is_section(fields, "fields userdb_fields"))
+			continue;
+		fields->mapped = true;
+		CONF_FOREACH (entry, fields) {
+			entry->mapped = true;
+			if (!convert_field(slice_str(entry->key), SLICE_NONE,
+					   entry->value, draft))
+				entry->reason = WHY_FIELD;
+		}
+	}
+}
+
+/* The filter for recipients may find a user by further addresses. */
+static void convert_user_filter(struct conf_entry *entry,
+				const char *pass_filter, struct draft *draft)
+{
+	struct buf text = { 0 };
+	const char *filter;
+
+	if (!entry)
 		return;
-	draft_set(draft, "ldap.quota_attribute", name);
-	entry->reason = "only the attribute with the quota is mapped";
-	if (strstr(rule, "storage="))
-		draft_step(draft,
-			   "Check ldap.quota_attribute: a number without "
-			   "a unit counts as bytes, not KiB.");
+	entry->mapped = true;
+	if (strcmp(entry->value, pass_filter) == 0)
+		return;
+	entry->reason = "only its addresses are mapped: an entry that does not "
+			"match ldap.filter gets no account";
+	convert_filter(slice_str(entry->value), &text);
+	filter = buf_cstr(&text);
+	for (const char *at = filter; (at = strchr(at, '=')); at++) {
+		struct slice name = attribute_before(filter, at);
+
+		if ((strncmp(at, "=%u)", 4) == 0 &&
+		     !conf_is_one_of(name, "uid cn sAMAccountName")) ||
+		    slice_has_prefix_nocase(slice_str(at),
+					    SLICE_LIT("=smtp:%u)")))
+			draft_add(draft, "ldap.alias_attributes", name);
+	}
+	buf_fini(&text);
+}
+
+static void convert_users(const struct conf_entry *passdb,
+			  const char *pass_filter, struct draft *draft)
+{
+	const struct conf_entry *top = passdb->parent;
+
+	convert_attributes(conf_find(top, "pass_attrs"), draft);
+	convert_attributes(conf_find(top, "user_attrs"), draft);
+	convert_user_filter(conf_find(top, "user_filter userdb_ldap_filter"),
+			    pass_filter, draft);
+	convert_fields(passdb, draft);
+	CONF_FOREACH (db, top) {
+		if (!conf_is_section(db, "userdb") ||
+		    strcmp(conf_take(db, "driver", db->value), "ldap") != 0)
+			continue;
+		db->mapped = true;
+		(void)conf_take(db, "args", NULL);
+		convert_fields(db, draft);
+		convert_user_filter(
+			conf_find(db, "filter ldap_filter userdb_ldap_filter"),
+			pass_filter, draft);
+	}
 }
 
 static void convert_dovecot_ldap(struct conf_entry *passdb, struct draft *draft)
@@ -171,7 +288,8 @@ static void convert_dovecot_ldap(struct conf_entry *passdb, struct draft *draft)
 		.bind_dn = take_either(passdb, "dn ldap_auth_dn auth_dn", ""),
 		.starttls =
 			take_either(passdb, "tls ldap_starttls starttls", ""),
-		.ca = take_either(passdb, "tls_ca_cert_file", ""),
+		.ca = take_either(passdb, "tls_ca_cert_file ssl_client_ca_file",
+				  ""),
 	};
 
 	if (!ldap.urls[0] && !ldap.hosts[0]) {
@@ -181,10 +299,11 @@ static void convert_dovecot_ldap(struct conf_entry *passdb, struct draft *draft)
 	}
 	(void)take_either(
 		passdb, "dnpass ldap_auth_dn_password auth_dn_password", NULL);
-	(void)take_either(passdb, "auth_bind passdb_ldap_bind bind", NULL);
+	(void)take_either(passdb, "auth_bind passdb_ldap_bind ldap_bind bind",
+			  NULL);
 	(void)take_either(passdb, "ldap_version", NULL);
 	convert_ldap(&ldap, draft);
-	convert_user_attributes(passdb->parent, draft);
+	convert_users(passdb, ldap.filter, draft);
 }
 
 /* The last word that is not an option: a file or a PAM service. */
@@ -213,18 +332,42 @@ static const char *why_not_passdb(const struct conf_entry *passdb,
 				  struct slice driver)
 {
 	if (conf_is_true(conf_take(passdb, "master", "")))
-		return "make master users with `murderctl user set --proxy`";
+		return "make master users with `murderctl user set NAME "
+		       "--proxy`";
 	if (conf_is_true(conf_take(passdb, "deny", "")))
-		return "lock users out with `murderctl user set --disable`";
+		return "lock users out with `murderctl user set NAME "
+		       "--no-login`";
 	if (conf_is_one_of(driver, "sql"))
 		return "Murder reads no SQL; export names and hashes as CSV "
 		       "for "
-		       "`murderctl user import`";
+		       "`murderctl user import FILE`";
 	if (conf_is_one_of(driver, "oauth2"))
 		return "Murder checks tokens itself; set oauth.*";
 	if (!conf_is_one_of(driver, "ldap pam passwd-file shadow"))
 		return "Murder has LDAP, PAM, OAuth and its own passwords";
 	return NULL;
+}
+
+static void add_import_step(struct conf_entry *passdb, const char *arguments,
+			    struct slice file, struct draft *draft)
+{
+	const char *option = strstr(arguments, "scheme=");
+	struct slice rest = slice_str(
+		option ? option + strlen("scheme=")
+		       : conf_take(passdb, "default_password_scheme", ""));
+	struct slice scheme = conf_next_word(&rest);
+	bool named = scheme.len > 0 && !conf_is_one_of(scheme, "CRYPT");
+
+	if (!slice_has_prefix(file, SLICE_LIT("/")) ||
+	    strstr(arguments, "/%") || slice_find(file, '%') < file.len) {
+		passdb->reason =
+			"its path is not one file; put the users, with their "
+			"domains, into one for `murderctl user import FILE`";
+		return;
+	}
+	draft_step(draft, "Import the users: murderctl user import %s%s%s",
+		   draft_shell_word(draft, file), named ? " --scheme " : "",
+		   named ? draft_shell_word(draft, scheme) : "");
 }
 
 static void convert_passdb(struct conf_entry *passdb, struct draft *draft)
@@ -249,16 +392,27 @@ static void convert_passdb(struct conf_entry *passdb, struct draft *draft)
 	else if (is_pam)
 		use_pam(last_argument(arguments, "dovecot"), draft);
 	else
-		draft_step(draft,
-			   "Import the users: murderctl user import %.*s",
-			   SLICE_FMT(last_argument(
-				   arguments, conf_is_one_of(driver, "shadow")
+		add_import_step(passdb, arguments,
+				last_argument(arguments,
+					      conf_is_one_of(driver, "shadow")
 						      ? "/etc/shadow"
-						      : "FILE")));
+						      : ""),
+				draft);
 }
 
 void convert_dovecot_logins(struct conf *conf, struct draft *draft)
 {
+	struct conf_entry *separator =
+		conf_find(&conf->top, "auth_master_user_separator");
+	struct conf_entry *format =
+		conf_find(&conf->top, "auth_username_format");
+
+	if (separator)
+		separator->mapped = strcmp(separator->value, "*") == 0;
+	if (format)
+		format->mapped = conf_is_one_of(slice_str(format->value),
+						"%Lu %{user|lower}") ||
+				 strcmp(format->value, "%{user | lower}") == 0;
 	CONF_FOREACH (entry, &conf->top)
 		if (conf_is_section(entry, "passdb"))
 			convert_passdb(entry, draft);
@@ -266,15 +420,70 @@ void convert_dovecot_logins(struct conf *conf, struct draft *draft)
 
 /* ---- Cyrus ---- */
 
+/* Cyrus limits an administrator with another domain to that domain. */
+static void add_role(const struct conf_entry *top, struct slice name,
+		     const char *role, struct draft *draft)
+{
+	const char *word = draft_shell_word(draft, name);
+	struct slice domain = slice_from(name, slice_find(name, '@') + 1);
+	const char *quoted;
+
+	draft_step(draft,
+		   "Create this user: murderctl user add %s --no-mailbox",
+		   word);
+	if (domain.len == 0 ||
+	    conf_is_one_of(domain, conf_take(top, "defaultdomain", ""))) {
+		draft_step(draft, "Give it its role: murderctl user set %s %s",
+			   word, role);
+		return;
+	}
+	if (strcmp(role, "--proxy") == 0) {
+		draft_step(draft,
+			   "Choose the role of %s: a proxy is not limited to "
+			   "its domain; see docs/logins-for-others.md.",
+			   word);
+		return;
+	}
+	quoted = draft_shell_word(draft, domain);
+	draft_step(draft, "Add its domain: murderctl domain add %s", quoted);
+	draft_step(draft, "Give it its role: murderctl domain grant %s %s",
+		   quoted, word);
+}
+
 static void add_role_steps(const struct conf_entry *top, const char *key,
 			   const char *role, struct draft *draft)
 {
+	struct conf_entry *entry = conf_find(top, key);
 	struct slice rest = slice_str(conf_take(top, key, "")), name;
 
-	while ((name = conf_next_word(&rest)).len > 0)
-		draft_step(draft,
-			   "Create this user: murderctl user add %.*s %s",
-			   SLICE_FMT(name), role);
+	while (entry && (name = conf_next_word(&rest)).len > 0) {
+		if (name.data[0] == '-' || slice_find(name, ':') < name.len ||
+		    slice_find(name, '/') < name.len)
+			entry->reason = "only users have roles, not groups or "
+					"Kerberos instances";
+		else
+			add_role(top, name, role, draft);
+	}
+}
+
+/* The groups that ptloader reads. */
+static void convert_cyrus_groups(const struct conf_entry *top,
+				 struct draft *draft)
+{
+	struct conf_entry *mechanism = conf_find(top, "auth_mech");
+
+	if (!mechanism || strcmp(mechanism->value, "pts") != 0)
+		return;
+	if (strcmp(conf_take(top, "ldap_member_method", "attribute"),
+		   "attribute") == 0)
+		convert_text(top, "ldap_member_attribute", draft,
+			     "ldap.group_attribute");
+	else
+		convert_text(top, "ldap_member_base", draft, "ldap.group_base");
+	if (draft_find(draft, "ldap.group_base"))
+		draft_set(draft, "ldap.group_filter", SLICE_LIT(GROUP_FILTER));
+	mechanism->mapped = draft_find(draft, "ldap.group_base") ||
+			    draft_find(draft, "ldap.group_attribute");
 }
 
 void convert_cyrus_logins(struct conf *conf, struct draft *draft)
@@ -284,6 +493,7 @@ void convert_cyrus_logins(struct conf *conf, struct draft *draft)
 	const char *urls = conf_take(top, "ldap_servers", "");
 
 	add_role_steps(top, "admins", "--admin", draft);
+	add_role_steps(top, "imap_admins", "--admin", draft);
 	add_role_steps(top, "proxyservers", "--proxy", draft);
 	if (urls[0]) { /* of saslauthd.conf */
 		const struct ldap ldap = {
@@ -300,12 +510,13 @@ void convert_cyrus_logins(struct conf *conf, struct draft *draft)
 		(void)conf_take(top, "ldap_version", NULL);
 		(void)conf_take(top, "sasl_pwcheck_method", NULL);
 		convert_ldap(&ldap, draft);
+		convert_cyrus_groups(top, draft);
 	} else if (method && strstr(method->value, "saslauthd")) {
 		method->reason =
 			"if saslauthd uses LDAP, name saslauthd.conf as "
 			"well; if it uses PAM, set pam.service = \"imap\"";
 	} else if (method) {
 		method->reason = "Murder does not read sasldb; see login.learn "
-				 "and `murderctl user import`";
+				 "and `murderctl user import FILE`";
 	}
 }

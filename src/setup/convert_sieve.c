@@ -21,11 +21,12 @@ static void set_relay(struct draft *draft, struct slice host, const char *port)
 }
 
 /* The old server ran sendmail, which Murder does not. */
-static void default_relay(struct draft *draft)
+static void default_relay(struct draft *draft, bool has_sieve)
 {
 	if (draft_find(draft, "smtp.relay") ||
-	    !(draft_find(draft, "listen.sieve") ||
+	    !(has_sieve || draft_find(draft, "listen.sieve") ||
 	      draft_find(draft, "sieve.before") ||
+	      draft_find(draft, "sieve.default_script") ||
 	      draft_find(draft, "sieve.after")))
 		return;
 	draft_set(draft, "smtp.relay", SLICE_LIT(LOCAL_RELAY));
@@ -64,7 +65,8 @@ static void add_scripts(struct conf_entry *entry, struct draft *draft,
 		return;
 	}
 	entry->mapped = true;
-	if (strcmp(to, "sieve.global_directory") == 0)
+	if (conf_is_one_of(slice_str(to),
+			   "sieve.global_directory sieve.default_script"))
 		draft_set(draft, to, path);
 	else
 		draft_add(draft, to, path);
@@ -95,13 +97,19 @@ static void convert_script(struct conf_entry *script, struct draft *draft)
 	static const char *const types[][2] = {
 		{ "before", "sieve.before" },
 		{ "after", "sieve.after" },
+		{ "default", "sieve.default_script" },
 		{ "global", "sieve.global_directory" },
 	};
-	const char *type = conf_take(script, "type sieve_script_type", "");
-	struct conf_entry *path = conf_find(script, "path sieve_script_path");
+	const char *type = conf_take(script, "type", "personal");
+	struct conf_entry *path = conf_find(script, "path");
+	struct slice causes = slice_str(conf_take(script, "cause", "delivery"));
 
-	/* With a cause it is for IMAPSieve. */
-	if (!path || conf_find(script, "cause sieve_script_cause"))
+	if (strcmp(type, "personal") == 0) {
+		script->reason = WHY_SCRIPTS;
+		script->harmless = true;
+	}
+	/* Other causes are for IMAPSieve. */
+	if (!path || !conf_is_one_of(slice_trim(causes), "delivery"))
 		return;
 	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
 		if (strcmp(type, types[i][0]) == 0) {
@@ -137,17 +145,144 @@ static void convert_section(const struct conf_entry *section,
 		draft_set(draft, "smtp.tls", SLICE_LIT("implicit"));
 }
 
+/* The value is a word, "<>" or "<address>". */
+static void convert_sender(const struct conf_entry *top, const char *key,
+			   struct draft *draft, const char *to)
+{
+	struct slice value = slice_str(convert_delivery_take(top, key));
+
+	if (slice_has_prefix(value, SLICE_LIT("<")) &&
+	    slice_cut_end(&value, '>'))
+		value = value.len > 1 ? slice_from(value, 1)
+				      : SLICE_LIT("empty");
+	else if (conf_is_one_of(value, "orig_recipient"))
+		value = SLICE_LIT("recipient");
+	else if (conf_is_one_of(value, "user_email"))
+		value = SLICE_LIT("user");
+	if (value.len > 0 && !conf_is_one_of(value, "default"))
+		draft_set(draft, to, value);
+}
+
+static void convert_actions(const struct conf_entry *top, struct draft *draft)
+{
+	struct conf_entry *script =
+		convert_delivery_find(top, "sieve_default sieve_global_path");
+
+	if (script && script->value[0])
+		add_scripts(script, draft, "sieve.default_script");
+	if (conf_is_true(convert_delivery_take(top, "lda_mailbox_autocreate")))
+		draft_set_bool(draft, "sieve.create_folders", true);
+	draft_set_bool(draft, "sieve.subscribe_folders",
+		       conf_is_true(convert_delivery_take(
+			       top, "lda_mailbox_autosubscribe")));
+	convert_sender(top, "sieve_redirect_envelope_from", draft,
+		       "sieve.redirect_sender");
+	convert_sender(top, "sieve_notify_mailto_envelope_from", draft,
+		       "sieve.notify_sender");
+	if (conf_is_true(convert_delivery_take(
+		    top, "sieve_vacation_send_from_recipient")))
+		draft_set(draft, "sieve.vacation_sender",
+			  SLICE_LIT("recipient"));
+}
+
+static const struct scanner {
+	const char *prefix;
+	const char *header;
+	const char *max;
+	const char *values;
+} scanners[] = {
+	{ "sieve_spamtest_", "sieve.spam_header", "sieve.spam_max",
+	  "sieve.spam_values" },
+	{ "sieve_virustest_", "sieve.virus_header", "sieve.virus_max",
+	  "sieve.virus_values" },
+};
+
+static void add_result(struct conf_entry *entry, const char *result,
+		       struct draft *draft, const char *to)
+{
+	entry->mapped = true;
+	draft_add(draft, to,
+		  slice_str(arena_printf(&draft->arena, "%s=%s", result,
+					 entry->value)));
+}
+
+/* 2.3 has text_value1 and so on, 2.4 a section text_value. */
+static void convert_scanner(struct conf_entry *entry,
+			    const struct scanner *scanner, struct draft *draft)
+{
+	const char *name = entry->key + strlen(scanner->prefix);
+	struct slice key = slice_str(name);
+
+	entry->mapped = true;
+	if (conf_is_one_of(key, "status_header"))
+		draft_set(draft, scanner->header, slice_str(entry->value));
+	else if (conf_is_one_of(key, "max_value max_header score_max_value "
+				     "score_max_header"))
+		draft_set(draft, scanner->max, slice_str(entry->value));
+	else if (conf_is_one_of(key, "text_value"))
+		CONF_FOREACH (item, entry)
+			add_result(item, item->key, draft, scanner->values);
+	else if (slice_has_prefix(key, SLICE_LIT("text_value")))
+		add_result(entry, name + strlen("text_value"), draft,
+			   scanner->values);
+	else
+		entry->mapped = conf_is_one_of(key, "status_type");
+}
+
+static void convert_protected(struct conf_entry *entry, struct draft *draft)
+{
+	struct slice key = slice_str(entry->key);
+	bool both = conf_is_one_of(key, "sieve_editheader_protected");
+	bool no_add = conf_is_one_of(key, "sieve_editheader_forbid_add") ||
+		      conf_is_true(conf_take(entry, "forbid_add", ""));
+	bool no_delete =
+		conf_is_one_of(key, "sieve_editheader_forbid_delete") ||
+		conf_is_true(conf_take(entry, "forbid_delete", ""));
+
+	if (!both && !no_add && !no_delete)
+		return;
+	entry->mapped = true;
+	draft_add(draft, "sieve.protected_headers",
+		  slice_str(conf_take(entry, "name", entry->value)));
+	if (no_add != no_delete)
+		entry->reason = "sieve.protected_headers forbids both adding "
+				"and deleting";
+}
+
+/* With the sections in it that apply to deliveries, up to CONF_DEPTH_MAX. */
+static void convert_sections(const struct conf_entry *section,
+			     const char *protocol, struct draft *draft)
+{
+	convert_section(section, draft);
+	CONF_FOREACH (entry, section) {
+		struct slice key = slice_str(entry->key);
+
+		for (size_t i = 0; i < ARRAY_LEN(scanners); i++)
+			if (slice_has_prefix(key,
+					     slice_str(scanners[i].prefix)))
+				convert_scanner(entry, &scanners[i], draft);
+		if (slice_has_prefix(key, SLICE_LIT("sieve_editheader_")))
+			convert_protected(entry, draft);
+		else if (conf_is_section(entry, "sieve_script"))
+			convert_script(entry, draft);
+		else if (conf_is_section(entry, "plugin") ||
+			 (conf_is_section(entry, "protocol") &&
+			  strcmp(entry->value, protocol) == 0))
+			convert_sections(entry, protocol, draft);
+	}
+}
+
 void convert_dovecot_sieve(struct conf *conf, struct draft *draft)
 {
-	convert_section(&conf->top, draft);
-	CONF_FOREACH (entry, &conf->top) {
-		if (conf_is_section(entry, "sieve_script"))
-			convert_script(entry, draft);
-		else if (entry->mapped &&
-			 conf_is_section(entry, "plugin protocol"))
-			convert_section(entry, draft);
-	}
-	default_relay(draft);
+	const struct conf_entry *top = &conf->top;
+
+	convert_sections(top,
+			 convert_dovecot_serves(top, "lmtp") ? "lmtp" : "lda",
+			 draft);
+	convert_actions(top, draft);
+	default_relay(draft, conf_is_one_of(SLICE_LIT("sieve"),
+					    convert_delivery_take(
+						    top, "mail_plugins")));
 }
 
 /* ---- Cyrus ---- */
@@ -173,8 +308,19 @@ static void convert_smtp_host(const struct conf_entry *top, struct draft *draft)
 
 void convert_cyrus_sieve(struct conf *conf, struct draft *draft)
 {
+	struct conf_entry *script =
+		conf_find(&conf->top, "autocreate_sieve_script");
+
+	if (script)
+		add_scripts(script, draft, "sieve.default_script");
+	if (script && script->mapped)
+		script->reason =
+			"sieve.default_script is not copied to new users; it "
+			"runs for all who have no active script";
+	if (conf_is_true(conf_take(&conf->top, "anysievefolder", "")))
+		draft_set_bool(draft, "sieve.create_folders", true);
 	if (strcmp(conf_take(&conf->top, "smtp_backend", ""), "host") == 0)
 		convert_smtp_host(&conf->top, draft);
 	convert_postmaster(&conf->top, "postmaster", draft);
-	default_relay(draft);
+	default_relay(draft, false);
 }

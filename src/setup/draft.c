@@ -8,8 +8,10 @@
 
 void draft_fini(struct draft *draft)
 {
-	for (struct draft_setting *it = draft->settings; it; it = it->next)
+	for (struct draft_setting *it = draft->settings; it; it = it->next) {
 		buf_fini(&it->value);
+		buf_fini(&it->items);
+	}
 	arena_fini(&draft->arena);
 }
 
@@ -88,10 +90,34 @@ static void add_item(struct draft *draft, const char *key, const char *open,
 	struct draft_setting *setting = find_or_add(draft, key);
 
 	setting->open = open;
-	if (!strstr(buf_cstr(&setting->value), buf_cstr(item)))
+	if (!strstr(buf_cstr(&setting->value), buf_cstr(item))) {
+		buf_printf(&setting->items, "%s\n", buf_cstr(item));
 		buf_printf(&setting->value, "%s%s",
 			   setting->value.len ? ", " : "", buf_cstr(item));
+	}
 	buf_fini(item);
+}
+
+void draft_set_items(struct draft_setting *setting, struct slice items)
+{
+	buf_clear(&setting->value);
+	buf_clear(&setting->items);
+	buf_add_slice(&setting->items, items);
+	while (items.len > 0) {
+		buf_add_str(&setting->value, setting->value.len ? ", " : "");
+		buf_add_slice(&setting->value, slice_cut(&items, '\n'));
+	}
+}
+
+void draft_copy(struct draft *draft, const struct draft_setting *from)
+{
+	struct draft_setting *setting = find_or_add(draft, from->key);
+
+	setting->open = from->open;
+	setting->withdrawn = from->withdrawn;
+	draft_set_items(setting, buf_slice(&from->items));
+	if (!from->open)
+		buf_add_slice(&setting->value, buf_slice(&from->value));
 }
 
 void draft_add(struct draft *draft, const char *key, struct slice text)
@@ -138,6 +164,30 @@ void draft_add_certificate(struct draft *draft, struct slice certificate,
 	quote(key, &item);
 	buf_add_str(&item, "; }");
 	add_item(draft, "tls.certificates", "( ", &item);
+}
+
+void draft_add_shell_quoted(struct slice word, struct buf *out)
+{
+	buf_add_octet(out, '\'');
+	for (size_t i = 0; i < word.len; i++) {
+		if (word.data[i] == '\'')
+			buf_add_str(out, "'\\'");
+		buf_add_octet(out, word.data[i]);
+	}
+	buf_add_octet(out, '\'');
+}
+
+const char *draft_shell_word(struct draft *draft, struct slice word)
+{
+	const char *text = arena_dup(&draft->arena, word.data, word.len);
+	struct buf quoted = { 0 };
+
+	if (text[0] && !strpbrk(text, " \t!\"#$&'()*;<>?[\\]^`{|}~"))
+		return text;
+	draft_add_shell_quoted(word, &quoted);
+	text = arena_dup(&draft->arena, quoted.data, quoted.len);
+	buf_fini(&quoted);
+	return text;
 }
 
 void draft_step(struct draft *draft, const char *fmt, ...)

@@ -17,8 +17,9 @@ struct draft_setting {
 	const char *comment; /* or NULL */
 	const char *open;    /* "[ " or "( " for a list; NULL: one value */
 	struct buf value;
-	unsigned line;  /* in the last draft_write */
-	bool withdrawn; /* written as a comment */
+	struct buf items; /* of a list: the parts of `value`, a line each */
+	unsigned line;    /* in the last draft_write */
+	bool withdrawn;   /* written as a comment */
 };
 
 struct draft_step {
@@ -63,6 +64,18 @@ void draft_add_certificate(struct draft *draft, struct slice certificate,
 
 /* Adds a sentence to the steps, unless they have it. */
 void draft_step(struct draft *draft, const char *fmt, ...) printf_like(2, 3);
+
+/* Replaces the items of a list by some of those that it had. */
+void draft_set_items(struct draft_setting *setting, struct slice items);
+
+/* Adds or replaces a setting with one of another draft. */
+void draft_copy(struct draft *draft, const struct draft_setting *from);
+
+/* The word as a shell needs it; it lives as long as the draft. */
+const char *draft_shell_word(struct draft *draft, struct slice word);
+
+/* Appends the word in a shell's single quotes. */
+void draft_add_shell_quoted(struct slice word, struct buf *out);
 
 /* Appends the settings to the text in `out`, each on one line. */
 void draft_write(struct draft *draft, struct buf *out);

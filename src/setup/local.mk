@@ -5,9 +5,13 @@ noinst_LIBRARIES += $(LIB_SETUP)
 src_setup_libsetup_a_SOURCES = \
 	src/setup/answers.c src/setup/answers.h \
 	src/setup/conf.c src/setup/conf.h \
+	src/setup/conf_normalize.c \
 	src/setup/convert.c src/setup/convert.h src/setup/convert_impl.h \
 	src/setup/convert_cyrus.c \
 	src/setup/convert_dovecot.c \
+	src/setup/convert_folders.c \
 	src/setup/convert_logins.c \
+	src/setup/convert_reasons.c \
+	src/setup/convert_sasl.c \
 	src/setup/convert_sieve.c \
 	src/setup/draft.c src/setup/draft.h

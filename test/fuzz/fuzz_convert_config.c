@@ -17,10 +17,12 @@ static void check_printable(struct slice text)
 }
 
 static void on_skipped(void *arg unused_arg, const struct conf_entry *entry,
-		       const char *name, const char *reason)
+		       const char *name, const char *reason,
+		       enum convert_effect effect unused_arg)
 {
 	MUST(entry->line > 0 && reason[0]);
 	check_printable(slice_str(name));
+	check_printable(slice_str(reason));
 }
 
 static void check_result(struct conf *conf)

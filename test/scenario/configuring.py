@@ -95,7 +95,17 @@ key = "/etc/ssl/b.key"; } )
         default_folders.drafts = "Entwürfe"
         default_folders.sent = "Sent Messages"
         lmtp.bounce_over_quota = true
-        #lmtp.detail_separator = "+_"
+        lmtp.detail_separator = "+"
+        lmtp.detail = "inbox"
+        namespace.always_prefixes = true
+        namespace.owner = "address"
+        special_use.drafts = [ "Entwürfe" ]
+        special_use.sent = [ "Sent Messages" ]
+        special_use.trash = [ "Trash" ]
+        acl.inherit_from_inbox = false
+        sieve.subscribe_folders = false
+        login.plain_networks = [ "127.0.0.1", "::1" ]
+        login.mechanisms = [ "PLAIN", "LOGIN" ]
         ldap.servers = [ "ldap://ldap1.example.org", \
 "ldap://ldap2.example.org:1389" ]
         ldap.base = "ou=people,dc=example,dc=org"
@@ -106,15 +116,14 @@ key = "/etc/ssl/b.key"; } )
         ldap.quota_attribute = "mailQuota"
         """)
     assert skipped(result) == [
-        "auth_mechanisms", "doveadm_password", "mail_location",
-        "namespace inbox > mailbox Trash", "passdb", "plugin > sieve",
-        "service imap-login > process_min_avail", "user_attrs"]
-    assert result["not_mapped"][5] == {
-        "file": "1", "line": 46, "setting": "plugin > sieve",
+        "passdb", "plugin > recipient_delimiter", "doveadm_password",
+        "mail_location", "plugin > sieve",
+        "service imap-login > process_min_avail"], skipped(result)
+    assert result["not_mapped"][4] == {
+        "file": "1", "line": 46, "setting": "plugin > sieve", "effect": "none",
         "reason": "users' scripts are stored in the cluster; "
                   "`murderctl migrate` brings them along"}
-    for step in ("quota default 2G", "user import /etc/dovecot/users",
-                 "Correct lmtp.detail_separator"):
+    for step in ("quota default 2G", "user import /etc/dovecot/users"):
         assert step in "\n".join(result["steps"]), result["steps"]
 
 
@@ -135,6 +144,10 @@ def dovecot_2_4_with_a_hidden_key() -> None:
         ldap.filter = "(uid=%n)"
         ldap.name_attribute = "uid"
         pam.service = "dovecot"
+        lmtp.detail = "inbox"
+        acl.inherit_from_inbox = false
+        sieve.subscribe_folders = false
+        login.mechanisms = [ "PLAIN" ]
         """)
     for line in ("Check smtp.relay",
                  "1:25: ssl_server > key_file: ", "doveconf -nP",
@@ -162,6 +175,9 @@ def cyrus_with_cyrus_conf_and_saslauthd_conf() -> None:
         default_folders.trash = "Trash"
         message_max = "52428800"
         idle_timeout = "45m"
+        special_use.sent = [ "Gesendet" ]
+        acl.inherit_from_inbox = true
+        lmtp.detail = "acl"
         ldap.servers = [ "ldap://ldap.example.org/" ]
         ldap.base = "dc=example,dc=org"
         ldap.filter = "(uid=%n)"
@@ -171,9 +187,9 @@ def cyrus_with_cyrus_conf_and_saslauthd_conf() -> None:
         ldap.bind_password_file = "/etc/murder/ldap.password"
         """)
     assert skipped(result) == [
-        "partition-default", "mupdate_password", "SERVICES > imap > prefork",
+        "mupdate_password", "partition-default", "SERVICES > imap > prefork",
         "EVENTS > checkpoint"]
-    for step in ("quota default 1048576K", "user add cyrus --admin"):
+    for step in ("quota default 1048576K", "user set cyrus --admin"):
         assert step in "\n".join(result["steps"]), result["steps"]
 
 
@@ -200,6 +216,7 @@ def sieve_and_its_relay() -> None:
         sieve.before = [ "/etc/sieve/spam.sieve", "/etc/sieve/before.d" ]
         sieve.global_directory = "/etc/sieve/global"
         sieve.max_redirects = 8
+        sieve.subscribe_folders = false
         sieve.postmaster = "root@example.org"
         smtp.relay = "smtp.example.org:25"
         smtp.tls = "starttls"
@@ -218,6 +235,7 @@ def sieve_and_its_relay() -> None:
         }""")
     expect(sieve_settings(result), """
         sieve.after = [ "/etc/sieve/last.sieve" ]
+        sieve.subscribe_folders = false
         smtp.relay = "127.0.0.1:25"
         """)
     assert skipped(result) == ["sieve_script learn"]
@@ -232,6 +250,85 @@ def sieve_and_its_relay() -> None:
         smtp.user = "cyrus"
         smtp.password_file = "/etc/murder/smtp.password"
         """)
+
+
+def expect_among(text: str, wanted: str) -> None:
+    missing = {line.strip() + ";" for line in wanted.strip().splitlines()}
+    assert not missing - set(text.splitlines()), (
+        missing - set(text.splitlines()), text)
+
+
+def losses(result: Any) -> list[str]:
+    return [entry["setting"] for entry in result["not_mapped"]
+            if entry["effect"] == "loss"]
+
+
+@test
+def both_versions_of_dovecot_give_the_same_behaviour() -> None:
+    old, new = convert(*sample("habits-2.3")), convert(*sample("habits-2.4"))
+    assert settings_in(old["config"]) == settings_in(new["config"]), (old, new)
+    expect_among(new["config"], """
+        listen.imap = [ "*:143" ]
+        login.plain_networks = [ "127.0.0.1", "::1", "2001:db8::/32", \
+"192.0.2.80" ]
+        login.mechanisms = [ "PLAIN", "LOGIN" ]
+        namespace.owner = "domain/user"
+        namespace.others_inbox = true
+        special_use.sent = [ "Sent", "Sent Items" ]
+        search.index = true
+        sieve.create_folders = true
+        sieve.default_script = "/etc/sieve/default.sieve"
+        sieve.redirect_sender = "recipient"
+        sieve.vacation_sender = "recipient"
+        sieve.notify_sender = "empty"
+        sieve.spam_values = [ "1=No", "10=Yes" ]
+        sieve.protected_headers = [ "X-Verified" ]
+        ldap.name_attribute = "mail"
+        ldap.alias_attributes = [ "mailAlias" ]
+        ldap.group_attribute = "mailGroup"
+        ldap.quota_attribute = "mailQuota"
+        """)
+    for result in (old, new):
+        assert losses(result)[:3] == skipped(result)[:3] == [
+            "auth_mechanisms", "mail_plugins",
+            "namespace inbox > mailbox Sent > autoexpunge"], result
+        assert "10143 proxy_protocol\" is left out" in result["steps"][0]
+
+
+@test
+def the_behaviour_of_cyrus_is_kept() -> None:
+    result = convert(
+        b"anysievefolder: yes\nsearch_engine: xapian\ncrossdomains: on\n"
+        b"sieve_sasl_mech_list: PLAIN GSSAPI\nlocal_allowplaintext: yes\n"
+        b"postuser: bb\n",
+        b'SERVICES {\nlocal cmd="imapd" listen="localhost:imap"\n}')
+    expect_among(result["config"], """
+        sieve.create_folders = true
+        search.index = true
+        namespace.owner = "address"
+        login.sieve_mechanisms = [ "PLAIN" ]
+        login.plain_networks = [ "127.0.0.1", "::1" ]
+        """)
+    assert losses(result) == ["sieve_sasl_mech_list", "postuser"]
+
+
+@test
+def setup_adds_to_an_imported_configuration() -> None:
+    words = ("setup", "--dry-run", "--import", f"{SAMPLES}/habits-2.4")
+    done = ctl(*words, "--cluster", "first", "--hostname", "n1", "--ldap",
+               "ldaps://new", "--ldap-base", "dc=example")
+    expect_among(done.stdout, """
+        cluster_address = "n1:2005"
+        listen.monitor = [ "127.0.0.1:8080" ]
+        ldap.servers = [ "ldaps://new" ]
+        ldap.name_attribute = "mail"
+        lmtp.detail = "inbox"
+        """)
+    assert "default_folders" not in done.stdout
+    assert "cram-md5" in done.stderr and "Check ldap.servers" in done.stderr
+    assert losses(json.loads(ctl(*words, "--json").stdout))
+    assert ctl(*words, "--domain", "a..b").returncode == 1
+    assert ctl("setup", "--dry-run", "--import", "/no/file").returncode == 1
 
 
 @test

@@ -2,16 +2,17 @@
  * `murderctl import-config`: reads the files, and prints what setup/convert.h
  * makes of them. The result has passed murderd's own reader.
  */
+#include "cmd/setup/ctl_import_config.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/printable.h"
 #include "cmd/config.h"
-#include "cmd/ctl_command.h"
-#include "setup/convert.h"
 
 #define RESULT_NAME "murderd.conf"
+#define SIFT_MAX 16384 /* bytes of a list whose items are tried one by one */
 #define HEADER \
 	"# Written by `murderctl import-config`; see murderd.conf(5).\n\n"
 
@@ -34,14 +35,15 @@ static bool read_file(const char *path, struct buf *text)
 	return !errnum;
 }
 
-static bool add_file(struct conf *conf, const char *path)
+bool conversion_add_file(struct conversion *conversion, const char *path)
 {
 	struct buf text = { 0 }, name = { 0 }, why = { 0 };
 	bool ok = read_file(path, &text);
 
 	printable_add(slice_str(strcmp(path, "-") == 0 ? "stdin" : path),
 		      &name);
-	if (ok && conf_parse(conf, buf_cstr(&name), buf_slice(&text), &why)) {
+	if (ok && conf_parse(&conversion->conf, buf_cstr(&name),
+			     buf_slice(&text), &why)) {
 		fprintf(stderr, "murderctl: %s\n", buf_cstr(&why));
 		ok = false;
 	}
@@ -51,119 +53,221 @@ static bool add_file(struct conf *conf, const char *path)
 	return ok;
 }
 
-/* `problem` is "murderd.conf:LINE: text". False: no setting is in that line. */
-static bool withdraw(struct draft *draft, struct slice problem)
-{
-	struct draft_setting *servers = draft_find(draft, "ldap.servers");
-	uint64_t line = 0;
+/* ---- what murderd would refuse ---- */
 
-	(void)slice_cut(&problem, ':');
-	(void)slice_to_u64(slice_cut(&problem, ':'), UINT32_MAX, &line);
-	for (struct draft_setting *it = draft->settings; it; it = it->next) {
-		if (it->line != line || it->withdrawn)
+/* The first such setting, with the reason in `why`; or NULL. */
+static struct draft_setting *find_refused(struct draft *draft, struct buf *why)
+{
+	struct buf text = { 0 }, problems = { 0 };
+	struct draft_setting *found = NULL;
+	struct slice rest = SLICE_NONE;
+	struct settings settings;
+
+	draft_write(draft, &text);
+	settings_init(&settings);
+	if (config_string_read(RESULT_NAME, buf_slice(&text), &settings,
+			       &problems))
+		rest = buf_slice(&problems);
+	while (!found && rest.len > 0) {
+		struct slice problem =
+			slice_cut(&rest, '\n'); /* "file:line: text" */
+		uint64_t line = 0;
+
+		(void)slice_cut(&problem, ':');
+		(void)slice_to_u64(slice_cut(&problem, ':'), UINT32_MAX, &line);
+		found = draft->settings;
+		while (found && (found->line != line || found->withdrawn))
+			found = found->next;
+		buf_clear(why);
+		printable_add(problem, why);
+	}
+	settings_fini(&settings);
+	buf_fini(&problems);
+	buf_fini(&text);
+	return found;
+}
+
+/* Leaves the refused items out of a list. False: that would be all, or none. */
+static bool sift(struct conversion *conversion, struct draft_setting *list)
+{
+	struct draft *draft = &conversion->draft;
+	struct slice all = arena_slice(&draft->arena, buf_slice(&list->items));
+	struct buf kept = { 0 }, why = { 0 };
+	json_t *steps = json_array();
+	bool sifted;
+
+	for (struct slice rest = all; rest.len > 0;) {
+		struct slice item = slice_cut(&rest, '\n');
+
+		buf_printf(&kept, "%.*s\n", SLICE_FMT(item));
+		draft_set_items(list, buf_slice(&kept));
+		if (find_refused(draft, &why) != list)
+			continue;
+		kept.len -= item.len + 1;
+		json_array_append_new(
+			steps,
+			json_sprintf(
+				"Correct %s, from which %.*s is left out:%s.",
+				list->key, SLICE_FMT(item), buf_cstr(&why)));
+	}
+	sifted = kept.len > 0 && kept.len < all.len;
+	draft_set_items(list, sifted ? buf_slice(&kept) : all);
+	if (sifted)
+		json_array_extend(conversion->refused, steps);
+	json_decref(steps);
+	buf_fini(&kept);
+	buf_fini(&why);
+	return sifted;
+}
+
+static void withdraw_refused(struct conversion *conversion)
+{
+	struct draft *draft = &conversion->draft;
+	struct draft_setting *servers = draft_find(draft, "ldap.servers");
+	struct draft_setting *it;
+	struct buf why = { 0 };
+
+	while ((it = find_refused(draft, &why))) {
+		if (it->open && it->items.len <= SIFT_MAX &&
+		    sift(conversion, it))
 			continue;
 		it->withdrawn = true;
 		/* The default filter may admit more users. */
 		if (strcmp(it->key, "ldap.filter") == 0 && servers)
 			servers->withdrawn = true;
-		draft_step(draft, "Correct %s, which is commented out:%.*s.",
-			   it->key, SLICE_FMT(problem));
-		return true;
+		json_array_append_new(
+			conversion->refused,
+			json_sprintf("Correct %s, which is commented out:%s.",
+				     it->key, buf_cstr(&why)));
 	}
-	return false;
+	buf_fini(&why);
 }
 
-/* Comments out what murderd would refuse, one setting after the other. */
-static void write_valid(struct draft *draft, struct buf *text)
-{
-	bool again = true;
+/* ---- the result ---- */
 
-	while (again) {
-		struct buf problems = { 0 };
-		struct settings settings;
-		struct slice rest;
-
-		buf_clear(text);
-		buf_add_str(text, HEADER);
-		draft_write(draft, text);
-		settings_init(&settings);
-		again = config_string_read(RESULT_NAME, buf_slice(text),
-					   &settings, &problems) != ERR_NONE;
-		rest = buf_slice(&problems);
-		again = again && withdraw(draft, slice_cut(&rest, '\n'));
-		settings_fini(&settings);
-		buf_fini(&problems);
-	}
-}
+static const struct {
+	const char *name;
+	const char *title;
+} effects[] = {
+	[CONVERT_LOSS] = { "loss", "Not mapped, so something changes" },
+	[CONVERT_UNKNOWN] = { "unknown",
+			      "Not mapped; check whether you need it" },
+	[CONVERT_NONE] = { "none", "Not mapped, and not needed" },
+};
 
 static void on_skipped(void *arg, const struct conf_entry *entry,
-		       const char *name, const char *reason)
+		       const char *name, const char *reason,
+		       enum convert_effect effect)
 {
 	json_array_append_new(arg,
-			      json_pack("{s:s, s:i, s:s, s:s}", "file",
+			      json_pack("{s:s, s:i, s:s, s:s, s:s}", "file",
 					entry->file, "line", (int)entry->line,
-					"setting", name, "reason", reason));
+					"setting", name, "reason", reason,
+					"effect", effects[effect].name));
 }
 
-static void print_text(const json_t *result)
+bool conversion_run(struct conversion *conversion)
 {
-	const json_t *skipped = json_object_get(result, "not_mapped");
-	const json_t *steps = json_object_get(result, "steps");
+	if (conversion->conf.server == CONF_NONE) {
+		fputs("murderctl: the input has no settings\n", stderr);
+		return false;
+	}
+	conversion->skipped = json_array();
+	conversion->refused = json_array();
+	convert(&conversion->conf, &conversion->draft, on_skipped,
+		conversion->skipped);
+	withdraw_refused(conversion);
+	return true;
+}
 
-	fputs(ctl_text(result, "config"), stdout);
-	(void)fflush(stdout);
+static json_t *steps_of(const struct conversion *conversion)
+{
+	json_t *steps = json_copy(conversion->refused);
+
+	for (const struct draft_step *it = conversion->draft.steps; it;
+	     it = it->next)
+		json_array_append_new(steps, json_string(it->text));
+	return steps;
+}
+
+void conversion_report(const struct conversion *conversion, json_t *result)
+{
+	json_object_set(result, "not_mapped", conversion->skipped);
+	json_object_set_new(result, "steps", steps_of(conversion));
+}
+
+static void print_skipped(const json_t *skipped, enum convert_effect effect)
+{
+	unsigned count = 0;
+
 	for (size_t i = 0; i < json_array_size(skipped); i++) {
 		const json_t *one = json_array_get(skipped, i);
 
-		fprintf(stderr, "%s  %s:%u: %s: %s\n",
-			i == 0 ? "\nNot mapped:\n" : "", ctl_text(one, "file"),
+		if (strcmp(ctl_text(one, "effect"), effects[effect].name) != 0)
+			continue;
+		if (count++ == 0)
+			fprintf(stderr, "\n%s:\n", effects[effect].title);
+		fprintf(stderr, "  %s:%u: %s: %s\n", ctl_text(one, "file"),
 			(unsigned)ctl_number(one, "line"),
 			ctl_text(one, "setting"), ctl_text(one, "reason"));
 	}
+}
+
+void conversion_print(const struct conversion *conversion)
+{
+	json_t *steps = steps_of(conversion);
+
+	print_skipped(conversion->skipped, CONVERT_LOSS);
+	print_skipped(conversion->skipped, CONVERT_UNKNOWN);
+	print_skipped(conversion->skipped, CONVERT_NONE);
 	for (size_t i = 0; i < json_array_size(steps); i++)
 		fprintf(stderr, "%s  - %s\n", i == 0 ? "\nTo do:\n" : "",
 			json_string_value(json_array_get(steps, i)));
+	json_decref(steps);
 }
 
-static json_t *result_of(struct conf *conf)
+void conversion_fini(struct conversion *conversion)
 {
-	json_t *skipped = json_array(), *steps = json_array(), *result;
-	struct draft draft = { 0 };
+	json_decref(conversion->skipped);
+	json_decref(conversion->refused);
+	draft_fini(&conversion->draft);
+	conf_fini(&conversion->conf);
+}
+
+static void print_result(const struct ctl *ctl, struct conversion *conversion)
+{
 	struct buf text = { 0 };
 
-	convert(conf, &draft, on_skipped, skipped);
-	write_valid(&draft, &text);
-	for (const struct draft_step *it = draft.steps; it; it = it->next)
-		json_array_append_new(steps, json_string(it->text));
-	result = json_pack("{s:s, s:o, s:o}", "config", buf_cstr(&text),
-			   "not_mapped", skipped, "steps", steps);
-	draft_fini(&draft);
+	buf_add_str(&text, HEADER);
+	draft_write(&conversion->draft, &text);
+	if (ctl->json) {
+		json_t *result = json_pack("{s:s}", "config", buf_cstr(&text));
+
+		conversion_report(conversion, result);
+		ctl_print_json(result);
+		json_decref(result);
+	} else {
+		fputs(buf_cstr(&text), stdout);
+		(void)fflush(stdout);
+		conversion_print(conversion);
+	}
 	buf_fini(&text);
-	return result;
 }
 
 enum ctl_status ctl_run_import_config(struct ctl *ctl,
 				      const struct ctl_invocation *line)
 {
-	struct conf conf = { 0 };
+	struct conversion conversion = { 0 };
 	bool ok = true;
 
 	for (int i = 0; i < line->count && ok; i++)
-		ok = add_file(&conf, line->args[i]);
-	if (ok && conf.server == CONF_NONE) {
-		fputs("murderctl: the input has no settings\n", stderr);
-		ok = false;
-	}
+		ok = conversion_add_file(&conversion, line->args[i]);
+	ok = ok && conversion_run(&conversion);
 	if (ok) {
-		json_t *result = result_of(&conf);
-
-		if (ctl->json)
-			ctl_print_json(result);
-		else
-			print_text(result);
-		json_decref(result);
+		convert_complete(&conversion.draft);
+		print_result(ctl, &conversion);
 	}
-	conf_fini(&conf);
+	conversion_fini(&conversion);
 	if (ok && (fflush(stdout) != 0 || ferror(stdout))) {
 		fputs("murderctl: cannot write to standard output\n", stderr);
 		ok = false;

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "cmd/config.h"
 #include "cmd/config_probe.h"
+#include "cmd/setup/ctl_import_config.h"
 
 #define SERVICE_USER "murder"
 #define OLD_FILES_MAX 1000
@@ -26,6 +27,9 @@ struct setup {
 	const struct ctl_invocation *line;
 	const char *path;
 	bool asks;
+	bool json;
+	const char *imports; /* the files of --import; or NULL */
+	struct conversion conversion;
 	struct arena arena;
 	struct answers answers;
 	struct buf text;
@@ -172,7 +176,7 @@ static void print_next_steps(struct setup *setup)
 		puts("\nStart the node:\n    systemctl enable murderd\n"
 		     "    systemctl restart murderd");
 	} else {
-		ctl_setup_add_quoted(setup->path, &options);
+		draft_add_shell_quoted(slice_str(setup->path), &options);
 		config = arena_printf(&setup->arena, " --config %s",
 				      buf_cstr(&options));
 		buf_fini(&options);
@@ -190,19 +194,24 @@ static void print_next_steps(struct setup *setup)
 	       "    murderctl%s init %.*s\n",
 	       config, SLICE_FMT(name));
 	ctl_setup_shared_options(answers, &options);
+	if (setup->imports) {
+		buf_add_str(&options, " --import ");
+		draft_add_shell_quoted(slice_str(setup->imports), &options);
+	}
 	if (answers_have_cluster(answers))
-		printf("On each of the other machines, run:\n"
+		printf("On each of the other machines, %srun:\n"
 		       "    murderctl setup --cluster join%s\n",
+		       setup->imports ? "copy the imported files and " : "",
 		       buf_cstr(&options));
 	buf_fini(&options);
 }
 
-static void print_result(const struct ctl *ctl, struct setup *setup)
+static void print_result(struct setup *setup)
 {
 	bool written = !setup->line->options[OPT_DRY_RUN];
 	json_t *result;
 
-	if (!ctl->json) {
+	if (!setup->json) {
 		if (written)
 			print_next_steps(setup);
 		else
@@ -211,15 +220,60 @@ static void print_result(const struct ctl *ctl, struct setup *setup)
 	}
 	result = json_pack("{s:s, s:b}", "config", buf_cstr(&setup->text),
 			   "written", written);
+	if (setup->imports)
+		conversion_report(&setup->conversion, result);
 	ctl_print_json(result);
 	json_decref(result);
+}
+
+static bool import_files(struct setup *setup)
+{
+	struct slice rest = slice_str(setup->imports);
+
+	while (rest.len > 0) {
+		struct slice path = slice_cut(&rest, ',');
+
+		if (!conversion_add_file(
+			    &setup->conversion,
+			    arena_dup(&setup->arena, path.data, path.len)))
+			return false;
+	}
+	if (setup->asks)
+		fputs("An empty answer keeps the old server's certificate, "
+		      "domain or LDAP servers.\n",
+		      stderr);
+	return conversion_run(&setup->conversion);
+}
+
+/* False: the answers do not fit the imported settings. */
+static bool merge_answers(struct setup *setup)
+{
+	struct draft *draft = &setup->conversion.draft;
+	const struct draft_setting *filter = draft_find(draft, "ldap.filter");
+	struct answers answers = setup->answers;
+
+	/* A single node keeps the old server's name unless it is given one. */
+	if (!setup->asks && !setup->line->options[OPT_SETUP_HOSTNAME] &&
+	    !answers_have_cluster(&answers))
+		answers.hostname = "";
+	answers_merge(&answers, draft);
+	if (!setup->json)
+		conversion_print(&setup->conversion);
+	if (!answers.ldap[0] || !filter || !filter->withdrawn)
+		return true;
+	fputs("murderctl: the old LDAP filter cannot be converted, and the "
+	      "default may admit more users; leave out --ldap and correct the "
+	      "result\n",
+	      stderr);
+	return false;
 }
 
 static bool carry_out(struct setup *setup)
 {
 	const char *data = setup->line->options[OPT_DATA];
 	bool dry = setup->line->options[OPT_DRY_RUN] != NULL;
-	struct draft draft = { 0 };
+	struct draft *draft = &setup->conversion.draft;
+	bool ok = true;
 
 	setup->answers.data = data ? data : "";
 	setup->answers.user =
@@ -230,11 +284,13 @@ static bool carry_out(struct setup *setup)
 	setup->answers.pop3 = setup->line->options[OPT_SETUP_POP3] != NULL;
 	setup->answers.sieve = setup->line->options[OPT_SETUP_SIEVE] != NULL;
 	setup->answers.dav = setup->line->options[OPT_SETUP_DAV] != NULL;
-	answers_draft(&setup->answers, &draft);
+	if (setup->imports)
+		ok = merge_answers(setup);
+	else
+		answers_draft(&setup->answers, draft);
 	buf_add_str(&setup->text, HEADER);
-	draft_write(&draft, &setup->text);
-	draft_fini(&draft);
-	if (is_valid(buf_slice(&setup->text), !dry) &&
+	draft_write(draft, &setup->text);
+	if (ok && is_valid(buf_slice(&setup->text), !dry) &&
 	    (dry || (may_replace(setup) && install(setup))))
 		return true;
 	fputs("murderctl: nothing was changed\n", stderr);
@@ -249,14 +305,19 @@ enum ctl_status ctl_run_setup(struct ctl *ctl,
 		.line = line,
 		.path = config ? config : CTL_DEFAULT_CONFIG,
 		.asks = isatty(STDIN_FILENO) && !line->options[OPT_YES],
+		.json = ctl->json,
+		.imports = line->options[OPT_SETUP_IMPORT],
 	};
-	enum ctl_status status =
-		ctl_setup_ask(line, setup.asks, &setup.arena, &setup.answers);
+	enum ctl_status status = CTL_NOT_DONE;
 
+	if (!setup.imports || import_files(&setup))
+		status = ctl_setup_ask(line, setup.asks, &setup.arena,
+				       &setup.answers);
 	if (status == CTL_DONE && !carry_out(&setup))
 		status = CTL_NOT_DONE;
 	if (status == CTL_DONE)
-		print_result(ctl, &setup);
+		print_result(&setup);
+	conversion_fini(&setup.conversion);
 	buf_fini(&setup.text);
 	arena_fini(&setup.arena);
 	return status;

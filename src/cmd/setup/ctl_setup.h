@@ -21,7 +21,4 @@ bool ctl_setup_confirm(const char *question);
 /* Appends the options that give a joining node the same shared settings. */
 void ctl_setup_shared_options(const struct answers *answers, struct buf *out);
 
-/* Appends the word, quoted for a shell. */
-void ctl_setup_add_quoted(const char *word, struct buf *out);
-
 #endif

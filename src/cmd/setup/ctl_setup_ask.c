@@ -241,17 +241,6 @@ bool ctl_setup_confirm(const char *question)
 	return yes;
 }
 
-void ctl_setup_add_quoted(const char *word, struct buf *out)
-{
-	buf_add_octet(out, '\'');
-	for (const char *c = word; *c; c++) {
-		if (*c == '\'')
-			buf_add_str(out, "'\\'");
-		buf_add_octet(out, (uint8_t)*c);
-	}
-	buf_add_octet(out, '\'');
-}
-
 void ctl_setup_shared_options(const struct answers *answers, struct buf *out)
 {
 	for (size_t i = 0; i < ARRAY_LEN(questions); i++) {
@@ -263,7 +252,7 @@ void ctl_setup_shared_options(const struct answers *answers, struct buf *out)
 			continue;
 		buf_printf(out, " --%s ",
 			   ctl_options[questions[i].option].name);
-		ctl_setup_add_quoted(*value, out);
+		draft_add_shell_quoted(slice_str(*value), out);
 	}
 	buf_printf(out, "%s%s%s", answers->pop3 ? " --pop3" : "",
 		   answers->sieve ? " --sieve" : "",
