@@ -218,7 +218,7 @@ struct imap_select {
 	uint64_t modseq;
 	bool has_known_uids;
 	struct imap_seqset known_uids;
-	bool has_match; /* seq-match-data: same number of both, ascending */
+	bool has_match; /* seq-match-data, as it came */
 	struct imap_seqset match_seqs;
 	struct imap_seqset match_uids;
 };
@@ -373,7 +373,7 @@ struct imap_fetch {
 	const struct imap_fetch_item *items; /* ALL, FAST, FULL are expanded */
 	size_t count;
 	bool has_changedsince;
-	uint64_t changedsince;       /* RFC 7162 section 3.1.4.1; > 0 */
+	uint64_t changedsince;       /* RFC 7162 section 3.1.4.1; may be 0 */
 	bool vanished;               /* section 3.2.6; only UID FETCH */
 	struct imap_partial partial; /* only UID FETCH */
 };

@@ -36,9 +36,11 @@ bool imap_grammar_head(struct imap_scan *scan, struct imap_command *command)
 	scan->pos += command->tag.len;
 	if (!imap_scan_try(scan, ' '))
 		return imap_scan_fail(scan, "Missing command");
+	imap_scan_skip_spaces(scan);
 	command->uid = imap_scan_try_word(scan, "UID");
 	if (command->uid && !imap_scan_sp(scan))
 		return false;
+	imap_scan_skip_spaces(scan);
 	name = imap_scan_word(scan);
 	if (slice_eq_nocase(name, SLICE_LIT("LOCALAPPEND"))) {
 		name = SLICE_LIT("APPEND");
@@ -131,8 +133,9 @@ static bool id_pair(struct imap_scan *scan, struct imap_vec *pairs)
 	struct imap_id_pair pair = { 0 };
 	struct imap_id_pair *kept;
 
-	if (!imap_scan_string(scan, &pair.field) || !imap_scan_sp(scan) ||
-	    !imap_scan_nstring(scan, &pair.value))
+	if (!imap_scan_astring(scan, &pair.field) || !imap_scan_sp(scan) ||
+	    (!imap_scan_try_word(scan, "NIL") &&
+	     !imap_scan_astring(scan, &pair.value)))
 		return false;
 	pair.nil = pair.value.data == NULL;
 	if (pairs->count == IMAP_ID_PAIRS_MAX ||

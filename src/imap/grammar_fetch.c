@@ -293,7 +293,7 @@ static bool fetch_modifier(struct imap_scan *scan, struct imap_fetch *fetch,
 	if (imap_scan_try_word(scan, "CHANGEDSINCE")) {
 		fetch->has_changedsince = true;
 		return imap_scan_sp(scan) &&
-		       imap_scan_number(scan, 1, INT64_MAX,
+		       imap_scan_number(scan, 0, INT64_MAX,
 					&fetch->changedsince);
 	}
 	if (uid && imap_scan_try_word(scan, "VANISHED")) {
@@ -336,12 +336,22 @@ bool imap_grammar_fetch(struct imap_scan *scan, struct imap_command *command)
 
 static bool store_modifier(struct imap_scan *scan, struct imap_store *store)
 {
-	if (!imap_scan_try_word(scan, "UNCHANGEDSINCE"))
-		return imap_scan_fail(scan, "Unknown modifier");
-	store->has_unchangedsince = true;
-	return imap_scan_sp(scan) &&
-	       imap_scan_number(scan, 0, INT64_MAX, &store->unchangedsince) &&
-	       imap_scan_octet(scan, ')', "\")\" expected") &&
+	do {
+		uint64_t modseq;
+
+		if (!imap_scan_try_word(scan, "UNCHANGEDSINCE"))
+			return imap_scan_fail(scan, "Unknown modifier");
+		if (!imap_scan_sp(scan) ||
+		    !imap_scan_number(scan, 0, INT64_MAX, &modseq))
+			return false;
+		if (store->has_unchangedsince &&
+		    store->unchangedsince != modseq)
+			return imap_scan_fail(scan,
+					      "UNCHANGEDSINCE has two values");
+		store->has_unchangedsince = true;
+		store->unchangedsince = modseq;
+	} while (imap_scan_try(scan, ' '));
+	return imap_scan_octet(scan, ')', "\")\" expected") &&
 	       imap_scan_sp(scan);
 }
 

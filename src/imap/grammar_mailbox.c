@@ -8,17 +8,7 @@
 
 /* ---- SELECT, EXAMINE (RFC 4466 section 2.4, RFC 7162) ---- */
 
-/* The numbers of a set that is plain and ascending. */
-static uint64_t set_size(const struct imap_seqset *set)
-{
-	uint64_t size = 0;
-
-	for (size_t i = 0; i < set->count; i++)
-		size += (uint64_t)set->ranges[i].last - set->ranges[i].first +
-			1;
-	return size;
-}
-
+/* A hint that the session does not need, so its order does not matter. */
 static bool qresync_match(struct imap_scan *scan, struct imap_select *select)
 {
 	if (!imap_scan_octet(scan, '(', "List expected") ||
@@ -27,11 +17,7 @@ static bool qresync_match(struct imap_scan *scan, struct imap_select *select)
 	    !imap_scan_octet(scan, ')', "\")\" expected"))
 		return false;
 	select->has_match = true;
-	return (imap_seqset_is_ascending(&select->match_seqs) &&
-		imap_seqset_is_ascending(&select->match_uids) &&
-		set_size(&select->match_seqs) ==
-			set_size(&select->match_uids)) ||
-	       imap_scan_fail(scan, "Bad match data of QRESYNC");
+	return true;
 }
 
 /* Known UIDs and match data: each may be absent. */
@@ -43,7 +29,7 @@ static bool qresync_optional(struct imap_scan *scan, struct imap_select *select)
 		select->has_known_uids = true;
 		if (!imap_scan_set(scan, &select->known_uids))
 			return false;
-		if (!imap_seqset_is_plain(&select->known_uids))
+		if (select->known_uids.saved)
 			return imap_scan_fail(scan, "Bad UIDs of QRESYNC");
 		if (!imap_scan_try(scan, ' '))
 			return true;
@@ -55,11 +41,13 @@ static bool select_qresync(struct imap_scan *scan, struct imap_select *select)
 {
 	uint64_t uidvalidity;
 
+	/* Of two such parameters the last counts. */
+	select->has_known_uids = false;
 	if (!imap_scan_sp(scan) ||
 	    !imap_scan_octet(scan, '(', "List expected") ||
-	    !imap_scan_number(scan, 1, UINT32_MAX, &uidvalidity) ||
+	    !imap_scan_number(scan, 0, UINT32_MAX, &uidvalidity) ||
 	    !imap_scan_sp(scan) ||
-	    !imap_scan_number(scan, 1, INT64_MAX, &select->modseq) ||
+	    !imap_scan_number(scan, 0, INT64_MAX, &select->modseq) ||
 	    !qresync_optional(scan, select) ||
 	    !imap_scan_octet(scan, ')', "\")\" expected"))
 		return false;
@@ -74,7 +62,7 @@ static bool select_param(struct imap_scan *scan, struct imap_select *select)
 		select->condstore = true;
 		return true;
 	}
-	if (!select->qresync && imap_scan_try_word(scan, "QRESYNC"))
+	if (imap_scan_try_word(scan, "QRESYNC"))
 		return select_qresync(scan, select);
 	return imap_scan_fail(scan, "Unknown parameter");
 }
@@ -89,6 +77,8 @@ bool imap_grammar_select(struct imap_scan *scan, struct imap_command *command)
 		return true;
 	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
 		return false;
+	if (imap_scan_try(scan, ')'))
+		return true;
 	do {
 		if (!select_param(scan, select))
 			return false;
@@ -139,6 +129,8 @@ bool imap_grammar_create(struct imap_scan *scan, struct imap_command *command)
 		return true;
 	if (!imap_scan_sp(scan) || !imap_scan_octet(scan, '(', "List expected"))
 		return false;
+	if (imap_scan_try(scan, ')'))
+		return true;
 	if (!imap_scan_try_word(scan, "USE"))
 		return imap_scan_fail(scan, "Unknown parameter");
 	return create_uses(scan, create) &&
@@ -313,7 +305,7 @@ static bool list_pattern(struct imap_scan *scan, struct imap_vec *patterns)
 	struct imap_mailbox *pattern = (struct imap_mailbox *)imap_scan_add(
 		scan, patterns, sizeof(*pattern), IMAP_ARGS_MAX);
 
-	return pattern != NULL && imap_scan_list_mailbox(scan, pattern);
+	return pattern != NULL && imap_scan_mailbox(scan, pattern);
 }
 
 /* One pattern, or several in parentheses. */

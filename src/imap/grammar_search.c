@@ -296,8 +296,12 @@ static bool parse_keyword(struct search_parse *parse, struct search_node *node,
 {
 	node->keyword.set = set;
 	node->keyword.index = parse->search->keywords++;
-	return imap_scan_sp(parse->scan) &&
-	       imap_scan_atom(parse->scan, &node->keyword.name);
+	if (!imap_scan_sp(parse->scan) ||
+	    !imap_scan_astring(parse->scan, &node->keyword.name))
+		return false;
+	return (node->keyword.name.len > 0 &&
+		node->keyword.name.data[0] != '\\') ||
+	       imap_scan_fail(parse->scan, "Keyword expected");
 }
 
 /*

@@ -320,7 +320,8 @@ static enum imap_feed read_append(struct imap_parser *parser, struct slice args,
 {
 	struct imap_scan scan;
 
-	scan_init(parser, &scan, arena_slice(parser->arena, args));
+	scan_init(parser, &scan,
+		  imap_copy_arguments(args, marker != NULL, parser->arena));
 	switch (imap_grammar_append(&scan, parser->command, marker)) {
 	case IMAP_PIECE_ARGUMENT:
 		MUST(marker != NULL);
@@ -357,7 +358,7 @@ static enum imap_feed read_text(struct imap_parser *parser, struct slice text,
 		return read_append(parser, text, marker);
 	if (marker != NULL)
 		return announce_argument(parser, marker);
-	parser->command->text = arena_slice(parser->arena, text);
+	parser->command->text = imap_copy_arguments(text, false, parser->arena);
 	scan_init(parser, &scan, parser->command->text);
 	if (!imap_grammar_args(&scan, parser->command))
 		return refuse_line(parser, NULL, scan.error);

@@ -190,7 +190,7 @@ bool imap_response_list(const struct imap_response *response,
 	if (!scan_words(&scan, &listed_r->attr_words) || !imap_scan_sp(&scan) ||
 	    !scan_separator(&scan, &listed_r->separator) ||
 	    !imap_scan_sp(&scan) ||
-	    !imap_scan_list_mailbox(&scan, &listed_r->mailbox))
+	    !imap_scan_mailbox(&scan, &listed_r->mailbox))
 		return false;
 	for (struct slice words = listed_r->attr_words; words.len > 0;) {
 		struct slice word = slice_cut(&words, ' ');
@@ -259,7 +259,7 @@ bool imap_response_status(const struct imap_response *response,
 	struct imap_scan scan = scan_of(response->args, arena, utf8);
 
 	*values_r = (struct imap_status_line){ 0 };
-	if (!imap_scan_list_mailbox(&scan, mailbox_r) || !imap_scan_sp(&scan) ||
+	if (!imap_scan_mailbox(&scan, mailbox_r) || !imap_scan_sp(&scan) ||
 	    !imap_scan_try(&scan, '('))
 		return false;
 	values_r->name = mailbox_r->name;
@@ -403,7 +403,7 @@ bool imap_response_acl(const struct imap_response *response,
 	struct imap_vec entries = { 0 };
 
 	*acl_r = (struct imap_acl_data){ 0 };
-	if (!imap_scan_list_mailbox(&scan, &acl_r->mailbox))
+	if (!imap_scan_mailbox(&scan, &acl_r->mailbox))
 		return false;
 	for (skip_spaces(&scan); !imap_scan_at_end(&scan); skip_spaces(&scan)) {
 		struct imap_granted *entry =

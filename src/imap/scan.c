@@ -77,6 +77,12 @@ bool imap_scan_sp(struct imap_scan *scan)
 							   : "Space expected");
 }
 
+void imap_scan_skip_spaces(struct imap_scan *scan)
+{
+	while (imap_scan_peek(scan) == ' ')
+		scan->pos++;
+}
+
 bool imap_scan_end(struct imap_scan *scan)
 {
 	return imap_scan_at_end(scan) ||
@@ -175,14 +181,11 @@ static bool scan_escaped(struct imap_scan *scan, const uint8_t *begin,
 	while (scan->pos < scan->end && *scan->pos != '"') {
 		uint8_t octet = *scan->pos++;
 
-		if (octet == '\\') {
-			octet = imap_scan_peek(scan);
-			if (octet != '"' && octet != '\\')
-				return imap_scan_fail(scan, "Bad \\ in quotes");
-			scan->pos++;
-		} else if (!imap_octet_is(octet, IMAP_OCTET_QUOTED)) {
+		/* As in Dovecot and Cyrus, any character may be escaped. */
+		if (octet == '\\' && scan->pos < scan->end)
+			octet = *scan->pos++;
+		if (octet == '\0' || octet == '\r' || octet == '\n')
 			return imap_scan_fail(scan, "Bad octet in quotes");
-		}
 		copy[len++] = octet;
 	}
 	*string_r = slice_of(copy, len);
@@ -204,8 +207,8 @@ static bool scan_quoted(struct imap_scan *scan, struct slice *string_r)
 		return false;
 	if (string_r->len > IMAP_LITERAL_MAX)
 		return imap_scan_fail(scan, "Argument too long");
-	/* RFC 6855 section 3: anything but UTF-8 in quotes is a BAD. */
-	return utf8_valid(*string_r) ||
+	/* RFC 6855 section 3: once it is enabled, quotes hold only UTF-8. */
+	return !scan->utf8 || utf8_valid(*string_r) ||
 	       imap_scan_fail(scan, "Quoted string is not UTF-8");
 }
 
@@ -242,20 +245,25 @@ bool imap_scan_string(struct imap_scan *scan, struct slice *string_r)
 	}
 }
 
-/* A string, or one or more octets of a class. */
-static bool scan_string_or(struct imap_scan *scan, enum imap_octet octet_class,
-			   struct slice *string_r)
+static bool is_unquoted(uint8_t octet)
 {
-	uint8_t next = imap_scan_peek(scan);
-
-	if (next == '"' || next == '{')
-		return imap_scan_string(scan, string_r);
-	return imap_scan_run(scan, octet_class, "Missing argument", string_r);
+	return imap_octet_is(octet, IMAP_OCTET_LIST) || octet == '\\' ||
+	       octet >= 0x80;
 }
 
 bool imap_scan_astring(struct imap_scan *scan, struct slice *string_r)
 {
-	return scan_string_or(scan, IMAP_OCTET_ASTRING, string_r);
+	const uint8_t *begin = scan->pos;
+	uint8_t next = imap_scan_peek(scan);
+
+	if (next == '"' || next == '{')
+		return imap_scan_string(scan, string_r);
+	while (is_unquoted(imap_scan_peek(scan)))
+		scan->pos++;
+	*string_r = slice_of(begin, (size_t)(scan->pos - begin));
+	if (string_r->len > IMAP_LITERAL_MAX)
+		return imap_scan_fail(scan, "Argument too long");
+	return string_r->len > 0 || imap_scan_fail(scan, "Missing argument");
 }
 
 bool imap_scan_nstring(struct imap_scan *scan, struct slice *string_r)
@@ -276,6 +284,49 @@ bool imap_scan_number(struct imap_scan *scan, uint64_t min, uint64_t max,
 	if (!slice_to_u64(digits, max, number_r) || *number_r < min)
 		return imap_scan_fail(scan, "Number out of range");
 	return true;
+}
+
+/* ---- surplus spaces ---- */
+
+/* Passes a string, a run of spaces, or else one byte. */
+static void skip_token(struct imap_scan *scan)
+{
+	struct slice unused;
+
+	if (imap_scan_try(scan, '"')) {
+		scan->pos += quoted_len(scan, scan->pos);
+		(void)imap_scan_try(scan, '"');
+	} else if (*scan->pos == '{') {
+		(void)scan_literal(scan, &unused);
+	} else if (*scan->pos++ == ' ') {
+		imap_scan_skip_spaces(scan);
+	}
+}
+
+struct slice imap_copy_arguments(struct slice text, bool continues,
+				 struct arena *arena)
+{
+	uint8_t *copy = arena_alloc(arena, text.len + 1);
+	struct imap_scan scan = { .pos = text.data,
+				  .end = text.data + text.len };
+	bool opened = false;
+	size_t len = 0;
+
+	while (!imap_scan_at_end(&scan)) {
+		const uint8_t *begin = scan.pos;
+
+		skip_token(&scan);
+		if (*begin != ' ') {
+			memcpy(copy + len, begin, (size_t)(scan.pos - begin));
+			len += (size_t)(scan.pos - begin);
+		} else if (!opened && imap_scan_peek(&scan) != ')' &&
+			   (continues || !imap_scan_at_end(&scan))) {
+			copy[len++] = ' ';
+		}
+		opened = *begin == '(';
+	}
+	copy[len] = '\0';
+	return slice_of(copy, len);
 }
 
 /* ---- mailbox names ---- */
@@ -343,15 +394,6 @@ static void decode_mailbox(struct imap_scan *scan, struct imap_mailbox *mailbox)
 bool imap_scan_mailbox(struct imap_scan *scan, struct imap_mailbox *mailbox_r)
 {
 	if (!imap_scan_astring(scan, &mailbox_r->raw))
-		return false;
-	decode_mailbox(scan, mailbox_r);
-	return true;
-}
-
-bool imap_scan_list_mailbox(struct imap_scan *scan,
-			    struct imap_mailbox *mailbox_r)
-{
-	if (!scan_string_or(scan, IMAP_OCTET_LIST, &mailbox_r->raw))
 		return false;
 	decode_mailbox(scan, mailbox_r);
 	return true;
@@ -480,7 +522,7 @@ bool imap_scan_date(struct imap_scan *scan, int32_t *day_r)
 {
 	struct slice text;
 
-	if (!scan_string_or(scan, IMAP_OCTET_ATOM, &text))
+	if (!imap_scan_astring(scan, &text))
 		return false;
 	return mail_date_parse_day(text, day_r) == ERR_NONE ||
 	       imap_scan_fail(scan, "Bad date");

@@ -39,6 +39,14 @@ enum imap_octet {
 
 bool imap_octet_is(uint8_t octet, enum imap_octet octet_class);
 
+/*
+ * Copies the arguments of a command to the arena without surplus spaces, so
+ * that neither the grammar nor a backend sees them. `continues`: a literal
+ * follows.
+ */
+struct slice imap_copy_arguments(struct slice text, bool continues,
+				 struct arena *arena);
+
 /* Sets `error` if there is none yet; always false. */
 bool imap_scan_fail(struct imap_scan *scan, const char *error);
 
@@ -61,6 +69,8 @@ static inline bool imap_scan_try(struct imap_scan *scan, char octet)
 	scan->pos++;
 	return true;
 }
+
+void imap_scan_skip_spaces(struct imap_scan *scan);
 
 /* Must be next. */
 bool imap_scan_octet(struct imap_scan *scan, char octet, const char *error);
@@ -89,6 +99,9 @@ bool imap_scan_try_word(struct imap_scan *scan, const char *word);
 
 /* Quoted or literal, unescaped. */
 bool imap_scan_string(struct imap_scan *scan, struct slice *string_r);
+
+/* Also a word that should be quoted, as with "*", "%", a backslash or 8-bit
+ * bytes. */
 bool imap_scan_astring(struct imap_scan *scan, struct slice *string_r);
 
 /* data == NULL for NIL. */
@@ -97,8 +110,6 @@ bool imap_scan_nstring(struct imap_scan *scan, struct slice *string_r);
 bool imap_scan_number(struct imap_scan *scan, uint64_t min, uint64_t max,
 		      uint64_t *number_r);
 bool imap_scan_mailbox(struct imap_scan *scan, struct imap_mailbox *mailbox_r);
-bool imap_scan_list_mailbox(struct imap_scan *scan,
-			    struct imap_mailbox *mailbox_r);
 bool imap_scan_set(struct imap_scan *scan, struct imap_seqset *set_r);
 
 /* "(\Seen $Junk)" */

@@ -44,6 +44,7 @@ struct imap_search_run {
 	const struct imap_row *row;
 	struct arena arena;
 	const struct mime_part *root; /* NULL: not decoded yet */
+	bool cache_rejected;          /* `root` must come from the body */
 	struct buf header;
 	bool has_header;
 	bool has_sent_day;
@@ -174,7 +175,7 @@ static enum err load_structure(struct imap_search_run *run)
 	struct slice octets = run->row->structure;
 	enum err err;
 
-	if (octets.len > 0 &&
+	if (octets.len > 0 && !run->cache_rejected &&
 	    mail_structure_decode(octets, &run->arena, &run->root) == ERR_NONE)
 		return ERR_NONE;
 	run->root = NULL;
@@ -194,6 +195,16 @@ static const struct mime_part *structure(struct imap_search_run *run)
 	if (run->root == NULL && run->err == ERR_NONE)
 		run->err = load_structure(run);
 	return run->err == ERR_NONE ? run->root : NULL;
+}
+
+/* The same for a key that needs all parts. */
+static const struct mime_part *all_parts(struct imap_search_run *run)
+{
+	if (!run->cache_rejected && mail_structure_may_lack_parts(run->root)) {
+		run->cache_rejected = true;
+		run->root = NULL;
+	}
+	return structure(run);
 }
 
 static enum err load_header(struct imap_search_run *run)
@@ -385,6 +396,9 @@ static enum verdict match_text(struct imap_search_run *run,
 
 	if (node->key == SEARCH_SUBJECT && !run->root->envelope->subject.data)
 		return VERDICT_NO;
+	if ((node->key == SEARCH_BODY || node->key == SEARCH_TEXT) &&
+	    run->searching != node && all_parts(run) == NULL)
+		return VERDICT_UNKNOWN;
 	if (node->key == SEARCH_HEADER && !run->has_header)
 		run->err = load_header(run);
 	if (run->err == ERR_NONE && run->searching != node)
@@ -475,6 +489,7 @@ void imap_search_begin(struct imap_search_run *run, const struct imap_row *row)
 	memset(run->verdicts, VERDICT_UNKNOWN, run->search->needles);
 	run->row = row;
 	run->root = NULL;
+	run->cache_rejected = false;
 	run->has_header = false;
 	run->has_sent_day = false;
 	run->searching = NULL;

@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 
-/* A number from 1 to 2^32-1 without leading zeroes, or "*". */
+/* A number from 1 to 2^32-1, or "*". */
 static bool take_number(struct slice *text, uint32_t *number_r)
 {
 	uint64_t number = 0;
@@ -24,7 +24,7 @@ static bool take_number(struct slice *text, uint32_t *number_r)
 		*text = slice_from(*text, 1);
 		return true;
 	}
-	while (len < text->len && len < 11) {
+	while (len < text->len && number <= UINT32_MAX) {
 		unsigned digit = (unsigned)text->data[len] - '0';
 
 		if (digit > 9)
@@ -32,7 +32,7 @@ static bool take_number(struct slice *text, uint32_t *number_r)
 		number = number * 10 + digit;
 		len++;
 	}
-	if (len == 0 || text->data[0] == '0' || number > UINT32_MAX)
+	if (number == 0 || number > UINT32_MAX)
 		return false;
 	*number_r = (uint32_t)number;
 	*text = slice_from(*text, len);
@@ -103,22 +103,6 @@ bool imap_seqset_is_plain(const struct imap_seqset *set)
 		    set->ranges[i].last == IMAP_SEQ_STAR)
 			return false;
 	return !set->saved;
-}
-
-bool imap_seqset_is_ascending(const struct imap_seqset *set)
-{
-	uint32_t before = 0;
-
-	if (!imap_seqset_is_plain(set))
-		return false;
-	for (size_t i = 0; i < set->count; i++) {
-		const struct imap_seq_range *range = &set->ranges[i];
-
-		if (range->first <= before || range->last < range->first)
-			return false;
-		before = range->last;
-	}
-	return true;
 }
 
 /* The range with its symbols replaced, lower end first. */

@@ -39,11 +39,8 @@ struct imap_seqset {
 must_use enum err imap_seqset_parse(struct slice *text, struct arena *arena,
 				    struct imap_seqset *set_r);
 
-/* No "*", no "$": what QRESYNC wants of known UIDs (RFC 7162 section 7). */
+/* No "*", no "$". */
 bool imap_seqset_is_plain(const struct imap_seqset *set);
-
-/* Ranges and numbers rise strictly: QRESYNC's match data. */
-bool imap_seqset_is_ascending(const struct imap_seqset *set);
 
 /*
  * The numbers of the set, "*" being `star` (> 0). Adds to `out`, which the

@@ -112,6 +112,33 @@ static bool decode(struct imap_session *session, struct slice octets)
 						   &fetch->root) == ERR_NONE;
 }
 
+static bool needs_parts(const struct session_fetch *fetch)
+{
+	for (size_t i = 0; i < fetch->item_count; i++) {
+		const struct imap_fetch_item *item = &fetch->items[i];
+
+		if (item->kind == IMAP_FETCH_BODY ||
+		    item->kind == IMAP_FETCH_BODYSTRUCTURE ||
+		    item->kind == IMAP_FETCH_PREVIEW || item->section.depth > 0)
+			return true;
+	}
+	return false;
+}
+
+/* False: the row's structure does not serve this command. */
+static bool decode_cached(struct imap_session *session)
+{
+	struct session_fetch *fetch = session->fetch;
+
+	if (!decode(session, row_of(fetch)->structure))
+		return false;
+	if (!mail_structure_may_lack_parts(fetch->root) || !needs_parts(fetch))
+		return true;
+	fetch->root = NULL;
+	arena_clear(&fetch->root_arena);
+	return false;
+}
+
 static bool take_share(struct imap_session *session)
 {
 	struct imap_port *port = session->port;
@@ -181,7 +208,10 @@ static void structure_answered(struct imap_session *session)
 
 	if (!err && !decode(session, answer->structure))
 		err = ERR_CORRUPT;
-	if (err) {
+	if (err && decode(session, row_of(fetch)->structure)) {
+		/* A message whose body cannot be read is still listed. */
+		release_if_small(session);
+	} else if (err) {
 		failed(fetch, err);
 		fetch_next_row(session);
 	} else {
@@ -205,7 +235,7 @@ bool fetch_root_ready(struct imap_session *session)
 {
 	struct session_fetch *fetch = session->fetch;
 
-	if (fetch->root || decode(session, row_of(fetch)->structure))
+	if (fetch->root || decode_cached(session))
 		return true;
 	if (!take_share(session)) {
 		session_yield(session, IMAP_STRUCTURE_RETRY_MS, retry_share);

@@ -173,6 +173,7 @@ struct imap_session {
 	struct session_append *append;
 	struct session_multisearch *multisearch; /* in the arena */
 	struct session_select *select;
+	const struct imap_list *list_args;
 	struct imap_list_walk *list_walk;
 	struct buf list_after;           /* the last name that came */
 	struct arena slice_arena;        /* of one answer of LIST or ROWS */
@@ -180,7 +181,9 @@ struct imap_session {
 	struct list_status **list_status_end;
 	struct arena statuses_arena; /* of one STATUSES */
 	size_t statuses_taken;       /* entries of the previous one */
-	bool list_warned; /* that some data of this LIST is left out */
+	bool list_warned;    /* that some data of this LIST is left out */
+	bool list_found;     /* a mailbox for the pattern of a GETMETADATA */
+	size_t list_longest; /* of the values that its MAXSIZE has left out */
 	struct imap_pass_name *foreign_statuses;
 	bool passing;         /* the pass has the command */
 	bool passing_literal; /* and has not accepted its literal yet */
@@ -367,7 +370,11 @@ void session_run_setmetadata(struct imap_session *session);
 size_t session_write_metadata(struct imap_session *session,
 			      const struct imap_metadata *wanted);
 
+/* Ends a GETMETADATA with OK; `longest` is that size. */
+void session_end_getmetadata(struct imap_session *session, size_t longest);
+
 /* ---- session_list.c ---- */
+void session_list_metadata(struct imap_session *session);
 void session_run_list(struct imap_session *session);
 void session_run_status(struct imap_session *session);
 

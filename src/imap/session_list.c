@@ -91,7 +91,13 @@ struct list_status {
 
 static const struct imap_list *args_of(const struct imap_session *session)
 {
-	return &session->command->list;
+	return session->list_args;
+}
+
+/* A GETMETADATA with a pattern is a LIST without the LIST responses. */
+static bool is_getmetadata(const struct imap_session *session)
+{
+	return session->command->kind == IMAP_GETMETADATA;
 }
 
 static void add_foreign_status(struct imap_session *session, struct slice name)
@@ -141,6 +147,7 @@ static void told(void *arg, const struct imap_list_entry *entry,
 	const struct imap_list *args = args_of(session);
 	struct list_status listed = { .line = *line, .rights = entry->rights };
 
+	listed.written = is_getmetadata(session);
 	listed.line.xlist = session->command->kind == IMAP_XLIST;
 	if (is_selected(args, entry))
 		listed.due = args->returns & (IMAP_LIST_RETURN_MYRIGHTS |
@@ -251,9 +258,14 @@ static bool write_counts(struct imap_session *session,
 static void metadata_answered(struct imap_session *session)
 {
 	warn_if_unavailable(session);
-	if (!session->ask.head.err)
-		(void)session_write_metadata(session,
-					     &args_of(session)->metadata);
+	if (!session->ask.head.err) {
+		size_t longest = session_write_metadata(
+			session, &args_of(session)->metadata);
+
+		session->list_found = true;
+		if (longest > session->list_longest)
+			session->list_longest = longest;
+	}
 	session->list_status->due &= ~(uint32_t)IMAP_LIST_RETURN_METADATA;
 	next_status(session);
 }
@@ -266,6 +278,18 @@ static void ask_metadata(struct imap_session *session, struct slice name)
 	session->ask.get_metadata.name = name;
 	session->ask.get_metadata.listed = true;
 	session_ask(session, metadata_answered);
+}
+
+static void finish(struct imap_session *session)
+{
+	if (!is_getmetadata(session))
+		session_ok(session);
+	else if (session->list_warned)
+		session_err(session, ERR_UNAVAILABLE, false);
+	else if (!session->list_found)
+		session_err(session, ERR_NOTFOUND, false);
+	else
+		session_end_getmetadata(session, session->list_longest);
 }
 
 static void next_status(struct imap_session *session)
@@ -288,7 +312,7 @@ static void next_status(struct imap_session *session)
 	}
 	if (!session_wait_output(session, next_status) &&
 	    !session_pass_statuses(session))
-		session_ok(session);
+		finish(session);
 }
 
 static void ask_names(struct imap_session *session);
@@ -364,10 +388,11 @@ static bool has_too_many_patterns(const struct imap_list *args)
 	return args->pattern_count > 1 && bytes > LIST_PATTERN_BYTES_MAX;
 }
 
-void session_run_list(struct imap_session *session)
+static void run_list(struct imap_session *session, const struct imap_list *args)
 {
 	bool lsub = session->command->kind == IMAP_LSUB;
 
+	session->list_args = args;
 	if (asks_for_separator(session)) {
 		tell_separator(session);
 		return;
@@ -383,6 +408,8 @@ void session_run_list(struct imap_session *session)
 	session->list_status = NULL;
 	session->statuses_taken = 0;
 	session->list_warned = false;
+	session->list_found = false;
+	session->list_longest = 0;
 	session->list_status_end = &session->list_status;
 	if (args_of(session)->status & IMAP_STATUS_HIGHESTMODSEQ)
 		session_enable_condstore(session);
@@ -390,4 +417,22 @@ void session_run_list(struct imap_session *session)
 		imap_list_walk_new(args_of(session), lsub,
 				   session->config->separator, told, session);
 	ask_names(session);
+}
+
+void session_run_list(struct imap_session *session)
+{
+	run_list(session, &session->command->list);
+}
+
+void session_list_metadata(struct imap_session *session)
+{
+	struct imap_list *args = ARENA_NEW(&session->arena, struct imap_list);
+
+	args->extended = true;
+	args->returns = IMAP_LIST_RETURN_METADATA;
+	args->metadata = session->command->metadata;
+	args->reference.valid = true;
+	args->patterns = &args->metadata.mailbox;
+	args->pattern_count = 1;
+	run_list(session, args);
 }

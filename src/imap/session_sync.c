@@ -677,7 +677,7 @@ void session_run_idle(struct imap_session *session)
 void session_idle_line(struct imap_session *session, struct slice line)
 {
 	session->phase = PHASE_RUN;
-	if (!slice_eq_nocase(line, SLICE_LIT("DONE")))
+	if (!slice_eq_nocase(slice_trim(line), SLICE_LIT("DONE")))
 		session_bad(session, "expected DONE");
 	else if (session->passing)
 		session_pass_idle_end(session);

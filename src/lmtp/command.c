@@ -183,6 +183,19 @@ static enum err read_sender(struct slice *in, struct arena *arena,
 	return !err && path->written.len > SENDER_MAX ? ERR_LIMIT : err;
 }
 
+/*
+ * RFC 3461. Some senders pass these on although DSN is not offered; the reports
+ * are then theirs to send.
+ */
+static bool is_dsn_parameter(enum lmtp_verb verb, struct slice name)
+{
+	if (verb == LMTP_MAIL)
+		return slice_eq_nocase(name, SLICE_LIT("RET")) ||
+		       slice_eq_nocase(name, SLICE_LIT("ENVID"));
+	return slice_eq_nocase(name, SLICE_LIT("ORCPT")) ||
+	       slice_eq_nocase(name, SLICE_LIT("NOTIFY"));
+}
+
 static enum err read_parameter(struct slice parameter,
 			       struct lmtp_command *command)
 {
@@ -195,6 +208,8 @@ static enum err read_parameter(struct slice parameter,
 			       ? ERR_NONE
 			       : ERR_SYNTAX;
 	}
+	if (value.len > 0 && is_dsn_parameter(command->verb, name))
+		return ERR_NONE;
 	/* RFC 4954 section 5: the submitter's identity may be ignored. */
 	if (command->verb == LMTP_MAIL && value.len > 0 &&
 	    slice_eq_nocase(name, SLICE_LIT("AUTH")))

@@ -3,8 +3,8 @@
  *
  * A name is cleaned (iconv takes options behind a '/'), mapped, and looked for
  * among the kept converters; else a converter is opened. Octets go through
- * iconv; what it refuses is replaced one unit at a time, what it finds
- * incomplete waits. UTF-8 is checked here instead, without iconv.
+ * iconv; what it refuses goes to the charset's fallback or is replaced, what it
+ * finds incomplete waits. UTF-8 is checked here instead, without iconv.
  */
 #include "mail/charset.h"
 
@@ -15,11 +15,16 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/unicode.h"
+#include "mail/charset_labels.h"
+#include "mail/jis.h"
 
 #define CHARSET_REPLACEMENT "\xef\xbf\xbd" /* U+FFFD */
 
 /* Octets of an incomplete character that iconv may leave. */
 #define CHARSET_WAIT_MAX 16
+
+/* Bytes of UTF-8 that one character of any charset becomes. */
+#define CHARSET_CHAR_MAX 32
 
 /*
  * Octets of UTF-7 that iconv gets in a call, and more only if it asks for them.
@@ -31,6 +36,9 @@
 
 struct mail_converter {
 	iconv_t iconv; /* not used if utf8 */
+	const struct charset_rule *rule;
+	iconv_t fallback; /* NULL until it is needed */
+	struct jis_state jis;
 	bool utf8;
 	bool utf7;
 	bool ascii;    /* a superset of ASCII without shifts */
@@ -39,41 +47,8 @@ struct mail_converter {
 	struct buf wait;                      /* of an incomplete character */
 };
 
-/* What mail uses and glibc does not know, or knows as less than is meant. */
-static const struct {
-	const char *mail;
-	const char *iconv; /* NULL: none that anybody should use */
-} charset_aliases[] = {
-	{ "us-ascii", "UTF-8" },
-	{ "ascii", "UTF-8" },
-	{ "ansi_x3.4-1968", "UTF-8" },
-	{ "iso646-us", "UTF-8" },
-	{ "utf8", "UTF-8" },
-	{ "unicode-1-1-utf-8", "UTF-8" },
-	{ "unicode-1-1-utf-7", "UTF-7" },
-	{ "x-unicode-2-0-utf-7", "UTF-7" },
-	{ "ks_c_5601-1987", "CP949" },
-	{ "ks_c_5601-1989", "CP949" },
-	{ "ks_c_5601", "CP949" },
-	{ "ksc5601", "CP949" },
-	{ "x-windows-949", "CP949" },
-	{ "gb2312", "GBK" }, /* as it is meant */
-	{ "x-gbk", "GBK" },
-	{ "x-sjis", "SHIFT_JIS" },
-	{ "x-euc-jp", "EUC-JP" },
-	{ "x-big5", "BIG5" },
-	{ "cp-850", "CP850" },
-	{ "windows-874", "CP874" },
-	{ "iso-8859-6-i", "ISO-8859-6" },
-	{ "iso-8859-6-e", "ISO-8859-6" },
-	{ "iso-8859-8-i", "ISO-8859-8" },
-	{ "iso-8859-8-e", "ISO-8859-8" },
-	{ "x-mac-roman", "MACINTOSH" },
-	{ "x-mac-cyrillic", "MAC-CYRILLIC" },
-	{ "utf-7-imap", NULL }, /* mailbox names only, and imap/ decodes them */
-	{ "internal", NULL },   /* in memory only */
-	{ "wchar_t", NULL },
-};
+/* For a label without a rule of its own. */
+static const struct charset_rule charset_plain = { .form = CHARSET_PLAIN };
 
 /* ---- opening ---- */
 
@@ -86,20 +61,17 @@ static bool charset_is_name(uint8_t octet)
 }
 
 /* The name for iconv in capitals; false if it is none. */
-static bool charset_map(struct slice name, char *mapped)
+static bool charset_map(struct slice name, char *mapped,
+			const struct charset_rule **rule_r)
 {
-	size_t aliases = sizeof(charset_aliases) / sizeof(charset_aliases[0]);
+	const struct charset_rule *rule;
 	size_t n;
 
 	name = slice_trim(name);
-	for (size_t i = 0; i < aliases; i++) {
-		if (!slice_eq_nocase(name, slice_str(charset_aliases[i].mail)))
-			continue;
-		if (!charset_aliases[i].iconv)
-			return false;
-		name = slice_str(charset_aliases[i].iconv);
-		break;
-	}
+	rule = charset_rule_find(name);
+	*rule_r = rule ? rule : &charset_plain;
+	if (rule)
+		name = rule->iconv ? slice_str(rule->iconv) : SLICE_NONE;
 	if (name.len == 0 || name.len > MAIL_CHARSET_NAME_MAX)
 		return false;
 	for (n = 0; n < name.len; n++) {
@@ -150,10 +122,12 @@ static bool converter_is_ascii(struct mail_converter *conv)
 	return same;
 }
 
-static struct mail_converter *converter_open(const char *name)
+static struct mail_converter *converter_open(const char *name,
+					     const struct charset_rule *rule)
 {
 	struct mail_converter *conv = mem_zalloc(1, sizeof(*conv));
 
+	conv->rule = rule;
 	conv->utf8 = strcmp(name, "UTF-8") == 0;
 	conv->utf7 = strcmp(name, "UTF-7") == 0;
 	conv->unit = charset_unit(name);
@@ -164,7 +138,8 @@ static struct mail_converter *converter_open(const char *name)
 		mem_free(conv);
 		return NULL;
 	}
-	conv->ascii = conv->utf8 || converter_is_ascii(conv);
+	conv->ascii = conv->utf8 || (rule->form != CHARSET_COMPOSING &&
+				     converter_is_ascii(conv));
 	return conv;
 }
 
@@ -172,6 +147,8 @@ static void converter_close(struct mail_converter *conv)
 {
 	if (!conv->utf8)
 		MUST(iconv_close(conv->iconv) == 0);
+	if (conv->fallback && conv->fallback != (iconv_t)-1)
+		MUST(iconv_close(conv->fallback) == 0);
 	buf_fini(&conv->wait);
 	mem_free(conv);
 }
@@ -181,6 +158,7 @@ static void converter_reset(struct mail_converter *conv)
 {
 	if (!conv->utf8)
 		iconv(conv->iconv, NULL, NULL, NULL, NULL);
+	conv->jis = (struct jis_state){ .set = JIS_ASCII };
 	buf_clear(&conv->wait);
 }
 
@@ -211,17 +189,19 @@ enum err mail_charsets_take(struct mail_charsets *charsets, struct slice name,
 			    struct mail_converter **conv_r)
 {
 	char mapped[MAIL_CHARSET_NAME_MAX + 1];
+	const struct charset_rule *rule;
 
 	*conv_r = NULL;
-	if (!charset_map(name, mapped))
+	if (!charset_map(name, mapped, &rule))
 		return ERR_CHARSET;
 	for (size_t i = 0; i < MAIL_CHARSETS_KEPT && charsets->kept[i]; i++) {
-		if (strcmp(charsets->kept[i]->name, mapped) != 0)
+		if (charsets->kept[i]->rule != rule ||
+		    strcmp(charsets->kept[i]->name, mapped) != 0)
 			continue;
 		*conv_r = charsets_remove(charsets, i);
 		return ERR_NONE;
 	}
-	*conv_r = converter_open(mapped);
+	*conv_r = converter_open(mapped, rule);
 	return *conv_r ? ERR_NONE : ERR_CHARSET;
 }
 
@@ -234,6 +214,11 @@ void mail_charsets_put(struct mail_charsets *charsets,
 	*convp = NULL;
 	if (!conv)
 		return;
+	/* No reset makes glibc forget a byte order mark. */
+	if (conv->unit > 1) {
+		converter_close(conv);
+		return;
+	}
 	converter_reset(conv);
 	if (charsets->kept[last])
 		converter_close(charsets->kept[last]);
@@ -249,6 +234,49 @@ bool mail_charsets_known(struct mail_charsets *charsets, struct slice name)
 
 	mail_charsets_put(charsets, &conv);
 	return known;
+}
+
+/* ---- single characters ---- */
+
+/* Appends the letter that iconv holds back, and ends any shift. */
+static void charset_flush(iconv_t from, struct buf *out)
+{
+	size_t left = CHARSET_CHAR_MAX;
+	char *to = (char *)buf_reserve(out, left);
+
+	iconv(from, NULL, NULL, &to, &left);
+	out->len += CHARSET_CHAR_MAX - left;
+}
+
+/* False: `bytes` are no character, and nothing was appended. */
+static bool charset_add_char(iconv_t from, struct slice bytes, struct buf *out)
+{
+	char *in = (char *)(uintptr_t)bytes.data;
+	size_t left = CHARSET_CHAR_MAX;
+	char *to = (char *)buf_reserve(out, left);
+
+	if (iconv(from, &in, &bytes.len, &to, &left) == (size_t)-1)
+		return false;
+	out->len += CHARSET_CHAR_MAX - left;
+	return true;
+}
+
+static bool converter_fall_back(struct mail_converter *conv, struct slice bytes,
+				struct buf *out)
+{
+	if (!conv->rule->fallback)
+		return false;
+	if (!conv->fallback)
+		conv->fallback = iconv_open("UTF-8", conv->rule->fallback);
+	return conv->fallback != (iconv_t)-1 &&
+	       charset_add_char(conv->fallback, bytes, out);
+}
+
+static void converter_add_unknown(struct mail_converter *conv,
+				  struct slice bytes, struct buf *out)
+{
+	if (!converter_fall_back(conv, bytes, out))
+		buf_add_str(out, CHARSET_REPLACEMENT);
 }
 
 /* ---- UTF-8 ---- */
@@ -278,7 +306,8 @@ static int utf8_char(struct slice in)
 }
 
 /* Appends what is complete; returns what is left. */
-static struct slice converter_utf8(struct slice in, struct buf *out)
+static struct slice converter_utf8(struct mail_converter *conv, struct slice in,
+				   struct buf *out)
 {
 	size_t good = 0; /* octets that are only to be copied */
 
@@ -294,7 +323,7 @@ static struct slice converter_utf8(struct slice in, struct buf *out)
 		good = 0;
 		if (len < 0)
 			return in;
-		buf_add_str(out, CHARSET_REPLACEMENT);
+		converter_add_unknown(conv, slice_first(in, 1), out);
 		in = slice_from(in, 1);
 	}
 	buf_add_slice(out, in);
@@ -324,14 +353,54 @@ static int converter_step(struct mail_converter *conv, struct slice *in,
 	return err;
 }
 
-/* In place of the octets at the front, which are no character. */
+static bool converter_begins_pair(const struct mail_converter *conv,
+				  struct slice in)
+{
+	return conv->rule->form == CHARSET_DOUBLE_BYTE && in.len > 0 &&
+	       in.data[0] > 0x80 && in.data[0] < 0xff;
+}
+
+/* In place of the octets at the front, which iconv has refused. */
 static struct slice converter_replace(struct mail_converter *conv,
 				      struct slice in, struct buf *out)
 {
+	/* Else no character of UTF-7 would be one up to the end. */
+	if (conv->utf7 || conv->rule->form == CHARSET_COMPOSING)
+		charset_flush(conv->iconv, out);
+	if (!converter_begins_pair(conv, in)) {
+		converter_add_unknown(conv, slice_first(in, conv->unit), out);
+		return slice_from(in,
+				  in.len < conv->unit ? in.len : conv->unit);
+	}
+	if (converter_fall_back(conv, slice_first(in, 2), out))
+		return slice_from(in, 2);
+	/* The second byte would garble the text after it, unless it is ASCII.
+	 */
 	buf_add_str(out, CHARSET_REPLACEMENT);
-	if (conv->utf7) /* else no character would be one up to the end */
-		iconv(conv->iconv, NULL, NULL, NULL, NULL);
-	return slice_from(in, in.len < conv->unit ? in.len : conv->unit);
+	return slice_from(in, in.data[1] < 0x80 ? 1 : 2);
+}
+
+/* Appends what is complete; returns what is left. */
+static struct slice converter_jis(struct mail_converter *conv, struct slice in,
+				  struct buf *out)
+{
+	while (in.len > 0) {
+		struct jis_char next = conv->rule->form == CHARSET_EUC_JP
+					       ? jis_read_euc(in)
+					       : jis_read_2022(&conv->jis, in);
+		struct slice bytes = slice_of(next.bytes, next.len);
+
+		if (next.used == 0)
+			break;
+		if (next.spelling == JIS_AS_UTF8)
+			buf_add_slice(out, bytes);
+		else if (next.spelling == JIS_AS_EUC_JP)
+			converter_add_unknown(conv, bytes, out);
+		else if (!charset_add_char(conv->iconv, bytes, out))
+			buf_add_str(out, CHARSET_REPLACEMENT);
+		in = slice_from(in, next.used);
+	}
+	return in;
 }
 
 /* Appends what is complete; returns what is left. */
@@ -353,6 +422,8 @@ static struct slice converter_iconv(struct mail_converter *conv,
 				return in;
 			len = piece.len + 1;
 		} else if (err != 0 && err != E2BIG) {
+			if (in.len == 1 && converter_begins_pair(conv, in))
+				return in;
 			in = converter_replace(conv, in, out);
 		}
 	}
@@ -369,8 +440,13 @@ void mail_converter_feed(struct mail_converter *conv, struct slice in,
 		buf_add_slice(&conv->wait, in);
 		rest = buf_slice(&conv->wait);
 	}
-	rest = conv->utf8 ? converter_utf8(rest, out)
-			  : converter_iconv(conv, rest, out);
+	if (conv->utf8)
+		rest = converter_utf8(conv, rest, out);
+	else if (conv->rule->form == CHARSET_EUC_JP ||
+		 conv->rule->form == CHARSET_ISO_2022_JP)
+		rest = converter_jis(conv, rest, out);
+	else
+		rest = converter_iconv(conv, rest, out);
 	if (joined)
 		buf_drop(&conv->wait, conv->wait.len - rest.len);
 	else
@@ -379,8 +455,15 @@ void mail_converter_feed(struct mail_converter *conv, struct slice in,
 
 void mail_converter_finish(struct mail_converter *conv, struct buf *out)
 {
-	if (conv->wait.len > 0)
+	if (!conv->utf8)
+		charset_flush(conv->iconv, out);
+	if (conv->utf8 && conv->rule->fallback) {
+		for (size_t i = 0; i < conv->wait.len; i++)
+			converter_add_unknown(
+				conv, slice_of(conv->wait.data + i, 1), out);
+	} else if (conv->wait.len > 0) {
 		buf_add_str(out, CHARSET_REPLACEMENT);
+	}
 	converter_reset(conv);
 }
 

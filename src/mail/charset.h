@@ -36,7 +36,7 @@ void mail_charsets_fini(struct mail_charsets *charsets);
  * A converter from `name`, at its initial state, owned by the caller until it
  * is put back. Several may be out at once, of one charset too.
  *
- * ERR_CHARSET: unknown. US-ASCII is read as UTF-8, which it is part of.
+ * ERR_CHARSET: unknown. charset_labels.c has what each name is read as.
  */
 must_use enum err mail_charsets_take(struct mail_charsets *charsets,
 				     struct slice name,

@@ -196,14 +196,11 @@ void mail_content_default(struct mime_part *part, struct arena *arena)
 	content_add_charset(part, arena);
 }
 
-static struct slice content_boundary(const struct mime_part *part)
+static struct slice content_boundary(const struct mail_content *content)
 {
-	const struct mail_param *param =
-		mail_param_find(&part->params, SLICE_LIT("boundary"));
-	struct slice boundary = SLICE_NONE;
+	struct slice boundary =
+		mail_param_boundary(&content->part->params, content->arena);
 
-	if (param)
-		boundary = param->value;
 	/* RFC 2046 section 5.1.1: it cannot end in blanks, lines can. */
 	while (boundary.len > 0 &&
 	       mail_lex_is_blank(boundary.data[boundary.len - 1]))
@@ -237,7 +234,7 @@ void mail_content_finish(struct mail_content *content, bool in_digest,
 		mail_content_default(part, content->arena);
 	part->kind = mail_content_kind(part->type, part->subtype);
 	if (part->kind == MIME_MULTIPART)
-		*boundary_r = content_boundary(part);
+		*boundary_r = content_boundary(content);
 	if (part->kind == MIME_MULTIPART && !boundary_r->data)
 		mail_content_default(part, content->arena);
 	if (part->kind != MIME_LEAF && !may_open)

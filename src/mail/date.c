@@ -308,6 +308,29 @@ static bool date_parse_two(struct slice *in, unsigned *value_r)
 	return date_digits(in, 2, value_r, &count) && count == 2;
 }
 
+/* Also the names of RFC 5322, and an offset of zero with too few digits. */
+static bool date_parse_imap_zone(struct slice *in, int32_t *zone_min_r)
+{
+	struct slice name = date_letters(in);
+	struct slice rest = *in;
+	unsigned offset;
+
+	*zone_min_r = date_zone_by_name(name);
+	if (name.len > 0)
+		return *zone_min_r != 0 ||
+		       slice_eq_nocase(name, SLICE_LIT("GMT")) ||
+		       slice_eq_nocase(name, SLICE_LIT("UTC")) ||
+		       slice_eq_nocase(name, SLICE_LIT("UT")) ||
+		       slice_eq_nocase(name, SLICE_LIT("Z"));
+	if (date_zone(in, zone_min_r))
+		return true;
+	if (!date_octet(&rest, '+') && !date_octet(&rest, '-'))
+		return false;
+	(void)date_digits(&rest, 4, &offset, NULL);
+	*in = rest;
+	return offset == 0;
+}
+
 enum err mail_date_parse_internal(struct slice text, struct mail_date *date_r)
 {
 	struct date_fields date = { 0 };
@@ -318,7 +341,7 @@ enum err mail_date_parse_internal(struct slice text, struct mail_date *date_r)
 	    !date_parse_two(&in, &date.hour) || !date_octet(&in, ':') ||
 	    !date_parse_two(&in, &date.minute) || !date_octet(&in, ':') ||
 	    !date_parse_two(&in, &date.second) || !date_octet(&in, ' ') ||
-	    !date_zone(&in, &date.zone_min) || in.len > 0)
+	    !date_parse_imap_zone(&in, &date.zone_min) || in.len > 0)
 		return ERR_SYNTAX;
 	return date_finish(&date, date_r);
 }

@@ -34,6 +34,7 @@ must_use enum err mail_date_parse(struct slice value, struct mail_date *date_r);
 /*
  * The date-time of IMAP without its quotes (RFC 9051 section 9):
  * "17-Jul-1996 02:44:25 -0700", a one-digit day with SP or nothing before it.
+ * The zone may be a name such as GMT.
  */
 must_use enum err mail_date_parse_internal(struct slice text,
 					   struct mail_date *date_r);

@@ -5,12 +5,14 @@ noinst_LIBRARIES += $(LIB_MAIL)
 src_mail_libmail_a_SOURCES = \
 	src/mail/address.c src/mail/address.h \
 	src/mail/charset.c src/mail/charset.h \
+	src/mail/charset_labels.c src/mail/charset_labels.h \
 	src/mail/content.c src/mail/content.h \
 	src/mail/date.c src/mail/date.h \
 	src/mail/decode.c src/mail/decode.h \
 	src/mail/envelope.c src/mail/envelope.h \
 	src/mail/fold.c src/mail/fold.h \
 	src/mail/header.c src/mail/header.h \
+	src/mail/jis.c src/mail/jis.h \
 	src/mail/lex.c src/mail/lex.h \
 	src/mail/match.c src/mail/match.h \
 	src/mail/mime.c src/mail/mime.h \

@@ -162,12 +162,11 @@ static bool mime_wants(const struct mime_parser *p, struct slice line)
 	       (p->envelope.env && mail_envelope_wants(field.name));
 }
 
-static bool mime_boundary_too_long(const struct mime_part *part)
+static bool mime_boundary_too_long(const struct mime_part *part,
+				   struct arena *arena)
 {
-	const struct mail_param *boundary =
-		mail_param_find(&part->params, SLICE_LIT("boundary"));
-
-	return boundary && boundary->value.len > MIME_BOUNDARY_MAX;
+	return mail_param_boundary(&part->params, arena).len >
+	       MIME_BOUNDARY_MAX;
 }
 
 /*
@@ -187,7 +186,7 @@ static void mime_header_end(struct mime_parser *p, uint64_t body,
 	mime_field_end(p);
 	if (p->envelope.env)
 		top->part->envelope = mail_envelope_finish(&p->envelope);
-	p->limited |= !may_open || mime_boundary_too_long(top->part);
+	p->limited |= !may_open || mime_boundary_too_long(top->part, p->arena);
 	mail_content_finish(&p->content, in_digest, may_open, &top->boundary);
 	top->part->body_begin = body;
 	top->lines_before = lines;

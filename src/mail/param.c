@@ -352,12 +352,9 @@ static void param_unescape(struct slice text, struct buf *out)
 	}
 }
 
-/* charset'language'text (RFC 2231 section 4). */
-static void param_decode_extended(struct slice value,
-				  struct mail_charsets *charsets,
-				  struct buf *out)
+/* charset'language'text (RFC 2231 section 4). Returns the charset. */
+static struct slice param_split_extended(struct slice value, struct buf *octets)
 {
-	struct buf octets = { 0 };
 	struct slice rest = value;
 	struct slice charset = slice_cut(&rest, '\'');
 	size_t quote = slice_find(rest, '\'');
@@ -368,7 +365,17 @@ static void param_decode_extended(struct slice value,
 		rest = value; /* no charset, no language */
 		charset = SLICE_NONE;
 	}
-	param_unescape(rest, &octets);
+	param_unescape(rest, octets);
+	return charset;
+}
+
+static void param_decode_extended(struct slice value,
+				  struct mail_charsets *charsets,
+				  struct buf *out)
+{
+	struct buf octets = { 0 };
+	struct slice charset = param_split_extended(value, &octets);
+
 	if (mail_charset_decode(charsets, charset, buf_slice(&octets), out) !=
 	    ERR_NONE)
 		buf_add_slice(out, buf_slice(&octets));
@@ -395,4 +402,37 @@ bool mail_param_decode(const struct mail_params *params, struct slice name,
 	if (plain)
 		mail_word_decode(plain->value, charsets, out);
 	return plain != NULL;
+}
+
+struct mail_converter *mail_param_converter(const struct mail_params *params,
+					    struct mail_charsets *charsets)
+{
+	struct mail_converter *conv = NULL;
+	struct buf name = { 0 };
+
+	if (!mail_param_decode(params, SLICE_LIT("charset"), charsets, &name))
+		buf_add_str(&name, "us-ascii");
+	if (mail_charsets_take(charsets, buf_slice(&name), &conv))
+		conv = NULL;
+	buf_fini(&name);
+	return conv;
+}
+
+struct slice mail_param_boundary(const struct mail_params *params,
+				 struct arena *arena)
+{
+	const struct mail_param *param =
+		mail_param_find(params, SLICE_LIT("boundary"));
+	struct buf octets = { 0 };
+	struct slice boundary;
+
+	if (param)
+		return param->value;
+	param = mail_param_find(params, SLICE_LIT("boundary*"));
+	if (!param)
+		return SLICE_NONE;
+	(void)param_split_extended(param->value, &octets);
+	boundary = arena_slice(arena, buf_slice(&octets));
+	buf_fini(&octets);
+	return boundary;
 }

@@ -61,4 +61,12 @@ bool mail_disposition_parse(struct slice value, struct arena *arena,
 bool mail_param_decode(const struct mail_params *params, struct slice name,
 		       struct mail_charsets *charsets, struct buf *out);
 
+/* Takes a converter for the parameter "charset"; NULL: it is unknown. */
+struct mail_converter *mail_param_converter(const struct mail_params *params,
+					    struct mail_charsets *charsets);
+
+/* The bytes of "boundary", or else of "boundary*"; absent without either. */
+struct slice mail_param_boundary(const struct mail_params *params,
+				 struct arena *arena);
+
 #endif

@@ -290,19 +290,25 @@ static void add_html(struct line *line, struct slice text)
 static void decode(const struct mime_part *part, struct slice bytes,
 		   struct buf *text)
 {
-	const struct mail_param *charset =
-		mail_param_find(&part->params, SLICE_LIT("charset"));
 	struct mail_decoder decoder = { 0 };
 	struct mail_charsets charsets = { 0 };
+	struct mail_converter *conv =
+		mail_param_converter(&part->params, &charsets);
 	struct buf decoded = { 0 };
 
 	mail_decoder_init(&decoder, mail_encoding_of(part->encoding));
 	mail_decoder_feed(&decoder, bytes, &decoded);
 	mail_decoder_finish(&decoder, &decoded);
 	mail_decoder_fini(&decoder);
-	if (!charset || mail_charset_decode(&charsets, charset->value,
-					    buf_slice(&decoded), text))
+	if (conv) {
+		mail_converter_feed(conv, buf_slice(&decoded), text);
+		/* A character that the limit has cut is not damage. */
+		if (bytes.len >= mime_part_size(part))
+			mail_converter_finish(conv, text);
+	} else {
 		buf_add_slice(text, buf_slice(&decoded));
+	}
+	mail_charsets_put(&charsets, &conv);
 	mail_charsets_fini(&charsets);
 	buf_fini(&decoded);
 }

@@ -150,6 +150,25 @@ static const struct slice structure_words[] = {
 };
 #undef WORD
 
+/* The least that a multipart with an encoded boundary has. */
+#define MULTIPART_HEADER_MIN sizeof("Content-Type:multipart/x;boundary*=x")
+#define MULTIPART_LINES_MIN 2
+
+/*
+ * Whether a multipart without a usable boundary would look like this part. The
+ * type of such a part is written in full. Releases that ignored "boundary*"
+ * took it from the table, and they read both forms.
+ */
+static bool looks_like_default(const struct mime_part *part)
+{
+	return slice_eq(part->type, SLICE_LIT("text")) &&
+	       slice_eq(part->subtype, SLICE_LIT("plain")) &&
+	       part->params.count == 1 &&
+	       slice_eq(part->params.list[0].value, SLICE_LIT("us-ascii")) &&
+	       part->body_begin - part->header_begin >= MULTIPART_HEADER_MIN &&
+	       part->lines >= MULTIPART_LINES_MIN;
+}
+
 /* ---- encoding ---- */
 
 static void encode_string(struct slice s, struct buf *out)
@@ -266,7 +285,10 @@ static void encode_part(const struct mime_part *part, uint64_t from,
 	pack_var(out, part->body_begin - part->header_begin);
 	pack_var(out, part->body_end - part->body_begin);
 	pack_var(out, part->lines);
-	encode_word(part->type, out);
+	if (looks_like_default(part))
+		encode_string(part->type, out);
+	else
+		encode_word(part->type, out);
 	encode_word(part->subtype, out);
 	encode_params(&part->params, out);
 	if (part->encoding.data)
@@ -575,4 +597,17 @@ enum err mail_structure_decode(struct slice octets, struct arena *arena,
 		return ERR_NONE;
 	*root_r = NULL;
 	return ERR_CORRUPT;
+}
+
+bool mail_structure_may_lack_parts(const struct mime_part *root)
+{
+	const uint8_t *text_of_table = structure_words[0].data;
+	uint64_t from;
+
+	for (const struct mime_part *part = root; part;
+	     part = encode_next(part, &from))
+		if (part->type.data == text_of_table &&
+		    looks_like_default(part))
+			return true;
+	return false;
 }

@@ -42,6 +42,14 @@ must_use enum err mail_structure_decode(struct slice octets,
 					struct arena *arena,
 					const struct mime_part **root_r);
 
+/*
+ * Whether a decoded structure may lack parts: releases before feature level 12
+ * cached a multipart with an encoded boundary (RFC 2231) as plain text. Its
+ * envelope and the bounds of its header are right. For its parts, parse the
+ * body.
+ */
+bool mail_structure_may_lack_parts(const struct mime_part *root);
+
 /* Which octets of a part are meant (RFC 9051 section 6.4.5). */
 enum mail_section {
 	MAIL_SECTION_ALL,    /* "" and "1.2" */

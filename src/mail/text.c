@@ -22,6 +22,7 @@ void mail_text_fini(struct mail_text *text)
 	buf_fini(&text->read);
 	buf_fini(&text->decoded);
 	buf_fini(&text->utf8);
+	buf_fini(&text->shown);
 }
 
 /* ---- values ---- */
@@ -31,6 +32,49 @@ static void text_set_value(struct mail_text *text, struct slice utf8)
 	mail_matcher_init(&text->matcher, text->at.needle);
 	text->at.in_value = true;
 	text->at.value = utf8;
+	text->at.whole = utf8;
+}
+
+/*
+ * A value is searched as it is, and then in each form that a reader may see:
+ * with raw 8-bit text decoded, with spaces for tabs, and with single spaces. An
+ * envelope no longer says which blanks were folds. False: no form is left.
+ */
+static bool text_next_form(struct slice value, struct mail_charsets *charsets,
+			   struct buf *out)
+{
+	if (!utf8_valid(value))
+		return mail_charset_decode(charsets, SLICE_LIT("us-ascii"),
+					   value, out) == ERR_NONE;
+	if (slice_find(value, '\t') < value.len) {
+		buf_add_slice(out, value);
+		for (size_t i = 0; i < out->len; i++)
+			if (out->data[i] == '\t')
+				out->data[i] = ' ';
+		return true;
+	}
+	if (value.len == 0 || !memmem(value.data, value.len, "  ", 2))
+		return false;
+	for (size_t i = 0; i < value.len; i++)
+		if (i == 0 || value.data[i] != ' ' || value.data[i - 1] != ' ')
+			buf_add_octet(out, value.data[i]);
+	return true;
+}
+
+static void text_retry_value(struct mail_text *text)
+{
+	struct slice needle = mail_needle_folded(text->at.needle);
+	struct buf form = { 0 };
+
+	/* One word of ASCII gains nothing from another form. */
+	if (needle.len > 0 && ascii_only(needle) &&
+	    slice_find(needle, ' ') == needle.len)
+		return;
+	if (!text_next_form(text->at.whole, &text->charsets, &form))
+		return;
+	buf_fini(&text->shown);
+	text->shown = form;
+	text_set_value(text, buf_slice(&text->shown));
 }
 
 /* In pieces, too: folding is slow and can make a text many times longer. */
@@ -40,8 +84,12 @@ static bool text_step_value(struct mail_text *text)
 
 	text->at.value = slice_from(text->at.value, piece.len);
 	text->at.in_value = text->at.value.len > 0;
-	return mail_matcher_feed(&text->matcher, piece) ||
-	       (!text->at.in_value && mail_matcher_finish(&text->matcher));
+	if (mail_matcher_feed(&text->matcher, piece) ||
+	    (!text->at.in_value && mail_matcher_finish(&text->matcher)))
+		return true;
+	if (!text->at.in_value)
+		text_retry_value(text);
+	return false;
 }
 
 /* ---- headers ---- */
@@ -154,22 +202,6 @@ static bool text_is_searched(const struct mime_part *part)
 		slice_eq_nocase(part->type, SLICE_LIT("message")));
 }
 
-/* NULL: unknown, the octets are searched as they stand. */
-static struct mail_converter *text_converter(struct mail_text *text,
-					     const struct mime_part *part)
-{
-	struct mail_converter *conv = NULL;
-	struct buf name = { 0 };
-
-	if (!mail_param_decode(&part->params, SLICE_LIT("charset"),
-			       &text->charsets, &name))
-		buf_add_str(&name, "us-ascii");
-	if (mail_charsets_take(&text->charsets, buf_slice(&name), &conv))
-		conv = NULL;
-	buf_fini(&name);
-	return conv;
-}
-
 /* Octets without transfer encoding, in the charset of the part. */
 static bool text_feed_decoded(struct mail_text *text,
 			      struct mail_converter *conv, struct slice in)
@@ -242,7 +274,8 @@ static void text_step_part(struct mail_text *text)
 		text_enter(text, text_next(part));
 		return;
 	}
-	text->at.converter = text_converter(text, part);
+	text->at.converter =
+		mail_param_converter(&part->params, &text->charsets);
 	text->at.offset = part->body_begin;
 	text->at.stage = MAIL_TEXT_BODY;
 	mail_matcher_init(&text->matcher, text->at.needle);

@@ -38,6 +38,7 @@ struct mail_text_cursor {
 	const struct mail_needle *needle;
 	bool in_value;      /* `value` is matched before the stage goes on */
 	struct slice value; /* UTF-8: the rest of it */
+	struct slice whole; /* all of it */
 	const struct mail_address *address;
 	struct slice header;          /* the rest of it */
 	struct slice name;            /* of the fields, if there is no `part` */
@@ -56,6 +57,7 @@ struct mail_text {
 	struct buf read;    /* octets of the message */
 	struct buf decoded; /* without transfer encoding, or unfolded */
 	struct buf utf8;
+	struct buf shown; /* a value in a form in which mail programs show it */
 };
 
 void mail_text_fini(struct mail_text *text);

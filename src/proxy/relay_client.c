@@ -101,7 +101,7 @@ static bool run_compress(struct relay *relay, struct slice tag,
 	if (relay->blocked || relay->awaits_quiet)
 		return false;
 	relay->dropping = true;
-	if (!is_word(args, "DEFLATE")) {
+	if (!is_word(slice_trim(args), "DEFLATE")) {
 		reject(relay, tag, IMAP_BAD, "unknown compression algorithm");
 	} else if (relay->enabled.compressed) {
 		refuse_compress(relay, tag, IMAP_CODE_COMPRESSIONACTIVE,

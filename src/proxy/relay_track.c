@@ -96,6 +96,7 @@ void relay_track_command(struct relay *relay, struct relay_command *command,
 	bool uid = slice_eq_nocase(verb, SLICE_LIT("UID"));
 	enum imap_kind kind;
 
+	args = slice_trim(args);
 	if (uid)
 		verb = slice_cut(&args, ' ');
 	for (size_t i = 0; i < verb.len && i < RELAY_VERB_MAX; i++)

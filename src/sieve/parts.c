@@ -123,16 +123,14 @@ struct sieve_reader sieve_read_leaf(struct sieve_run *run,
 {
 	struct sieve_reader reader =
 		sieve_read_range(run, part->body_begin, part->body_end);
-	const struct mail_param *charset =
-		mail_param_find(&part->params, SLICE_LIT("charset"));
 
 	sieve_spend(run, LEAF_WORK);
 	reader.decodes = true;
 	mail_decoder_init(&reader.decoder, mail_encoding_of(part->encoding));
-	if (charset != NULL &&
-	    mail_charsets_take(&run->charsets, charset->value,
-			       &reader.converter) != ERR_NONE)
-		reader.converter = NULL;
+	if (mime_part_is_text(part) ||
+	    mail_param_find(&part->params, SLICE_LIT("charset")) != NULL)
+		reader.converter =
+			mail_param_converter(&part->params, &run->charsets);
 	return reader;
 }
 

@@ -55,10 +55,11 @@ static void check_charset(const char *name, struct slice in, size_t step)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const char *const names[] = {
-		"utf-8",       "iso-8859-1",  "gbk",     "big5",
-		"shift_jis",   "iso-2022-jp", "euc-kr",  "utf-16",
-		"utf-7",       "koi8-r",      "gb18030", "iso-2022-kr",
-		"iso-2022-cn",
+		"utf-8",        "iso-8859-1",  "gbk",      "big5",
+		"shift_jis",    "iso-2022-jp", "euc-kr",   "utf-16",
+		"utf-7",        "koi8-r",      "gb18030",  "iso-2022-kr",
+		"iso-2022-cn",  "euc-jp",      "us-ascii", "windows-1255",
+		"windows-1258",
 	};
 	struct buf whole = { 0 };
 	struct buf pieces = { 0 };

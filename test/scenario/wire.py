@@ -17,8 +17,8 @@ def literal(data):
 class Wire:
     """A response is one string of bytes, with its literals."""
 
-    def __init__(self, port, user=None, tls=False):
-        self.sock = socket.create_connection(("127.0.0.1", port), WAIT_S)
+    def __init__(self, port, user=None, tls=False, host="127.0.0.1"):
+        self.sock = socket.create_connection((host, port), WAIT_S)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.deflate = self.inflate = None
         self.heard = b""

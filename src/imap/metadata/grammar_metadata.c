@@ -127,6 +127,14 @@ static bool get_options(struct imap_scan *scan, struct imap_metadata *args)
 	       imap_scan_sp(scan);
 }
 
+/* Dovecot and Cyrus take an empty list after the names. */
+static bool empty_tail(struct imap_scan *scan)
+{
+	return !imap_scan_try(scan, ' ') ||
+	       (imap_scan_try(scan, '(') && imap_scan_try(scan, ')')) ||
+	       imap_scan_fail(scan, "Unexpected text after the command");
+}
+
 /* The RFC's grammar has the options before the mailbox, its examples after. */
 bool imap_grammar_getmetadata(struct imap_scan *scan,
 			      struct imap_command *command)
@@ -136,7 +144,7 @@ bool imap_grammar_getmetadata(struct imap_scan *scan,
 	return imap_scan_sp(scan) && get_options(scan, args) &&
 	       imap_scan_mailbox(scan, &args->mailbox) && imap_scan_sp(scan) &&
 	       get_options(scan, args) &&
-	       imap_grammar_metadata_names(scan, args);
+	       imap_grammar_metadata_names(scan, args) && empty_tail(scan);
 }
 
 /* ---- writing ---- */

@@ -135,20 +135,34 @@ static bool may_begin(struct imap_session *session)
 
 /* ---- GETMETADATA ---- */
 
-static void got(struct imap_session *session)
+void session_end_getmetadata(struct imap_session *session, size_t longest)
 {
-	struct buf *line;
-	size_t longest;
+	struct buf *line = session_end_begin(session, IMAP_OK);
 
-	if (session->ask.head.err) {
-		session_err(session, session->ask.head.err, false);
-		return;
-	}
-	longest = session_write_metadata(session, &session->command->metadata);
-	line = session_end_begin(session, IMAP_OK);
 	if (longest > 0)
 		imap_code_num(line, "METADATA LONGENTRIES", longest);
 	session_end_text(session, session_completed(session));
+}
+
+static bool has_wildcard(struct slice name)
+{
+	return slice_find(name, '*') < name.len ||
+	       slice_find(name, '%') < name.len;
+}
+
+/* Unless a mailbox has the name, it is a pattern, as in Dovecot and Cyrus. */
+static void got(struct imap_session *session)
+{
+	const struct imap_metadata *args = &session->command->metadata;
+	enum err err = session->ask.head.err;
+
+	if (!err)
+		session_end_getmetadata(session,
+					session_write_metadata(session, args));
+	else if (err != ERR_UNAVAILABLE && has_wildcard(args->mailbox.name))
+		session_list_metadata(session);
+	else
+		session_err(session, err, false);
 }
 
 void session_run_getmetadata(struct imap_session *session)

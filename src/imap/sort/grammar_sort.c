@@ -44,8 +44,10 @@ bool imap_grammar_sort(struct imap_scan *scan, struct imap_command *command)
 		if (!scan_criterion(scan, &args->order))
 			return false;
 	} while (imap_scan_try(scan, ' '));
-	return imap_scan_octet(scan, ')', "\")\" expected") &&
-	       imap_scan_sp(scan) && imap_grammar_keys(scan, true, args);
+	if (!imap_scan_octet(scan, ')', "\")\" expected"))
+		return false;
+	imap_scan_skip_spaces(scan);
+	return imap_grammar_keys(scan, true, args);
 }
 
 bool imap_grammar_thread(struct imap_scan *scan, struct imap_command *command)

@@ -60,7 +60,7 @@ struct sort_keys {
 };
 
 /* Raise it when the layout or the meaning of a table changes. */
-#define SORT_KEYS_VERSION 1
+#define SORT_KEYS_VERSION 2
 
 /* The buffers of a table. */
 #define SORT_KEYS_PARTS (6 + 5 * SORT_TEXT_KEYS)

@@ -143,7 +143,7 @@ static bool take_entries(struct pull *pull, struct imap_scan *scan)
 	struct slice name;
 	bool more;
 
-	if (!imap_scan_list_mailbox(scan, &mailbox) || !imap_scan_sp(scan))
+	if (!imap_scan_mailbox(scan, &mailbox) || !imap_scan_sp(scan))
 		return false;
 	/* Without a list it only announces a change. */
 	if (!is_about_folder(pull, mailbox.raw) || !imap_scan_try(scan, '('))

@@ -100,7 +100,8 @@ static enum err collect(struct build *build)
 	buf_clear(&build->head);
 	err = read_stored(build, 0, piece_at(build, 0), &build->head);
 	if (!err && (cached.len == 0 ||
-		     mail_structure_decode(cached, &build->parts, &root))) {
+		     mail_structure_decode(cached, &build->parts, &root) ||
+		     mail_structure_may_lack_parts(root))) {
 		err = parse_body(build);
 		if (!err)
 			err = mail_structure_decode(

@@ -115,7 +115,7 @@ Test(parser, answers_a_tag_that_is_too_long_without_it)
 	buf_fini(&wanted);
 }
 
-Test(parser, wants_exactly_one_space)
+Test(parser, ignores_surplus_spaces)
 {
 	expect(&user,
 	       "a  NOOP\r\n"
@@ -125,11 +125,11 @@ Test(parser, wants_exactly_one_space)
 	       "e SELECT INBOX \r\n"
 	       "f\r\n"
 	       "g \r\n",
-	       "BAD a Unknown command\n"
-	       "BAD b Unexpected text after the command\n"
+	       "DONE a NOOP\n"
+	       "DONE b NOOP\n"
 	       "BAD  Bad tag\n"
-	       "BAD d Missing argument\n"
-	       "BAD e List expected\n"
+	       "DONE d SELECT \"INBOX\"\n"
+	       "DONE e SELECT \"INBOX\"\n"
 	       "BAD f Missing command\n"
 	       "BAD g Unknown command\n");
 }
@@ -429,7 +429,7 @@ Test(parser, refuses_text_behind_a_message_and_skips_to_the_next_command)
 {
 	expect(&user,
 	       "a APPEND foo {2}\r\nhix\r\n"
-	       "b APPEND foo {2}\r\nhi \r\n"
+	       "b APPEND foo {2}\r\nhi x\r\n"
 	       "c APPEND foo {2}\r\nhi (\\Bogus) {7+}\r\nd NOOP\n\r\n"
 	       "e APPEND foo UTF8 (~{2}\r\nhi\r\n"
 	       "f NOOP\r\n",
@@ -662,13 +662,13 @@ Test(strings, lose_their_backslashes_and_nothing_else)
 	       "g LOGIN a(b x\r\n"
 	       "h LOGIN a%b x\r\n",
 	       "DONE a LOGIN \"a\"b\\5cc\" \"\"\n"
-	       "BAD b Bad \\ in quotes\n"
+	       "DONE b LOGIN \"ab\" \"x\"\n"
 	       "BAD c Unterminated quoted string\n"
 	       "DONE d LOGIN \"\\c3\\a4\" \"a]b}c\"\n"
-	       "BAD e Quoted string is not UTF-8\n"
-	       "BAD f Missing argument\n"
+	       "DONE e LOGIN \"\\c3\" \"x\"\n"
+	       "DONE f LOGIN \"\\c3\\a4\" \"x\"\n"
 	       "BAD g Space expected\n"
-	       "BAD h Space expected\n");
+	       "DONE h LOGIN \"a%b\" \"x\"\n");
 }
 
 Test(names, are_modified_utf7_before_utf8_is_enabled)

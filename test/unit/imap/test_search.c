@@ -704,7 +704,7 @@ static const struct {
 	{ "OR SEEN", "BAD a Missing argument\n" },
 	{ "FROM", "BAD a Missing argument\n" },
 	{ "HEADER x", "BAD a Missing argument\n" },
-	{ "KEYWORD \\Seen", "BAD a Atom expected\n" },
+	{ "KEYWORD \\Seen", "BAD a Keyword expected\n" },
 	{ "LARGER x", "BAD a Number expected\n" },
 	{ "YOUNGER 0", "BAD a Number out of range\n" },
 	{ "ON 30-Feb-1994", "BAD a Bad date\n" },

@@ -69,7 +69,7 @@ Test(seqset, is_kept_as_written)
 Test(seqset, refuses_what_is_none)
 {
 	static const char *const sets[] = {
-		"",           "0",   "01",   "1:",   ":1",
+		"",           "0",   "00",   "1:",   ":1",
 		"1,",         ",1",  "1:2:", "1,,2", "a",
 		"4294967296", "1:0", "-1",   "1:$",  "99999999999999999999",
 	};
@@ -121,25 +121,21 @@ Test(seqset, has_a_greatest_number_of_ranges)
 	arena_fini(&arena);
 }
 
-Test(seqset, knows_whether_it_is_plain_and_ascending)
+Test(seqset, knows_whether_it_is_plain)
 {
 	static const struct {
 		const char *text;
 		bool plain;
-		bool ascending;
 	} sets[] = {
-		{ "1:3,5", true, true },    { "5,1:3", true, false },
-		{ "3:1", true, false },     { "1,1", true, false },
-		{ "1:3,3:4", true, false }, { "1:*", false, false },
-		{ "$", false, false },      { "1:2,3", true, true },
+		{ "1:3,5", true }, { "5,1:3", true },   { "3:1", true },
+		{ "1,1", true },   { "1:3,3:4", true }, { "1:*", false },
+		{ "$", false },    { "1:2,3", true },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(sets); i++) {
 		struct set s = set_of(sets[i].text);
 
 		cr_assert_eq(imap_seqset_is_plain(&s.set), sets[i].plain);
-		cr_assert_eq(imap_seqset_is_ascending(&s.set),
-			     sets[i].ascending);
 		arena_fini(&s.arena);
 	}
 }

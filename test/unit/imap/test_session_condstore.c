@@ -267,7 +267,8 @@ Test(session_condstore, fetch_changedsince)
 	"S: * 1 FETCH (UID 2 MODSEQ (320162330))\n"
 	"S: s102 OK FETCH completed\n"
 	"C: s103 FETCH 1 (UID) (CHANGEDSINCE 0)\n"
-	"S: s103 BAD Number out of range\n");
+	"S: * 1 FETCH (UID 2 MODSEQ (320162330))\n"
+	"S: s103 OK FETCH completed\n");
 }
 
 Test(session_condstore, fetch_modseq)

@@ -134,7 +134,10 @@ Test(lmtp_command, unknown_parameters_are_told_apart)
 
 	cr_assert_eq(read_line("MAIL FROM:<a@b> BODY=BINARYMIME", &command),
 		     ERR_INVALID);
-	cr_assert_eq(read_line("RCPT TO:<a@b> NOTIFY=NEVER", &command),
+	cr_assert_eq(read_line("RCPT TO:<a@b> NOTIFY=NEVER ORCPT=rfc822;a@b",
+			       &command),
+		     ERR_NONE);
+	cr_assert_eq(read_line("RCPT TO:<a@b> RET=FULL", &command),
 		     ERR_INVALID);
 }
 

@@ -99,6 +99,50 @@ Test(charset, text_converts_in_any_split)
 	expect("ks_c_5601-1987", SLICE_LIT("\xc7\xd1"), "\xed\x95\x9c");
 }
 
+Test(charset, labels_mean_what_mail_programs_show)
+{
+	expect("iso-8859-1", SLICE_LIT("c\x9cur\x81"), "cœur\xc2\x81");
+	expect("us-ascii", SLICE_LIT("M\xfcller \xe9\x94"), "Müller é”");
+	expect("latin5", SLICE_LIT("\x80\xfe"), "€ş");
+	expect("tis-620", SLICE_LIT("\x85\xa1"), "…ก");
+	expect("gb2312", SLICE_LIT("\x80\x81\x30\x89\x38"), "€ß");
+	expect("euc-kr", SLICE_LIT("\x8c\x63"), "똠");
+	expect("big5", SLICE_LIT("\x9d\xef\xa3\xe1"), "嘅€");
+	expect("shift_jis", SLICE_LIT("\x87\x40\\~"), "①\\~");
+	expect("euc-jp", SLICE_LIT("\xad\xa1\xfc\xe2\x8e\xb1\x8f\xb0\xa1"),
+	       "①髙ｱ丂");
+	expect("iso-2022-jp", SLICE_LIT("\x1b$B-!|bF|\x1b(I1\x1b(Bz"),
+	       "①髙日ｱz");
+}
+
+Test(charset, a_letter_that_waits_for_accents_is_kept)
+{
+	expect("windows-1255", SLICE_LIT("\xf9\xfa"), "שת");
+	expect("windows-1258", SLICE_LIT("Ha\x81Noi"), "Ha" FFFD "Noi");
+}
+
+Test(charset, an_unknown_character_leaves_the_rest_readable)
+{
+	expect("iso-2022-jp", SLICE_LIT("\x1b$B/!F|"), FFFD "日");
+	expect("euc-jp", SLICE_LIT("\xaf\xa1\xc6\xfc"), FFFD "日");
+	expect("shift_jis", SLICE_LIT("\x85\x93\x93\xfa"), FFFD "日");
+	expect("euc-kr", SLICE_LIT("\xc9\xb1\xc7\xd1"), FFFD "한");
+}
+
+Test(charset, a_byte_order_ends_with_its_text)
+{
+	struct mail_charsets charsets = { { NULL } };
+	struct buf out = { 0 };
+
+	cr_assert(!mail_charset_decode(&charsets, SLICE_LIT("utf-16"),
+				       SLICE_LIT("\xfe\xff\0x"), &out));
+	cr_assert(!mail_charset_decode(&charsets, SLICE_LIT("utf-16"),
+				       SLICE_LIT("\xff\xfey\0"), &out));
+	cr_assert_str_eq(buf_cstr(&out), "xy");
+	mail_charsets_fini(&charsets);
+	buf_fini(&out);
+}
+
 Test(charset, utf8_is_made_well_formed)
 {
 	expect("utf-8", SLICE_LIT("a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80z"),
@@ -108,7 +152,7 @@ Test(charset, utf8_is_made_well_formed)
 	expect("utf-8", SLICE_LIT("\xed\xa0\x80"), FFFD FFFD FFFD);
 	expect("utf-8", SLICE_LIT("\xf4\x90\x80\x80"), FFFD FFFD FFFD FFFD);
 	expect("utf-8", SLICE_LIT("\xf0\x8f\xbf\xbf"), FFFD FFFD FFFD FFFD);
-	expect("us-ascii", SLICE_LIT("\xe2\x82\xac\xe9"), "\xe2\x82\xac" FFFD);
+	expect("us-ascii", SLICE_LIT("\xe2\x82\xac\xe9"), "€é");
 }
 
 Test(charset, what_is_no_character_is_replaced)
@@ -193,6 +237,7 @@ Test(charset, ascii_may_be_passed_where_it_means_itself)
 	cr_assert(ascii_safe("windows-1251"));
 	cr_assert(ascii_safe("gbk"));
 	cr_assert(ascii_safe("euc-jp"));
+	cr_assert(!ascii_safe("windows-1255"));
 	cr_assert(!ascii_safe("utf-7"));
 	cr_assert(!ascii_safe("utf-16"));
 	cr_assert(!ascii_safe("iso-2022-jp"));

@@ -100,7 +100,7 @@ Test(date, imap_date_time_is_strict)
 	static const char *const bad[] = {
 		"",
 		"17-Jul-1996 02:44:25",
-		"17-Jul-1996 02:44:25 GMT",
+		"17-Jul-1996 02:44:25 XYZ",
 		"17-Jul-1996 2:44:25 -0700",
 		"17-Jul-96 02:44:25 -0700",
 		"17-July-1996 02:44:25 -0700",

@@ -82,7 +82,8 @@ static enum err find_section(struct query_run *run,
 	if (request->section == MAIL_SECTION_ALL && request->depth == 0)
 		return ERR_NONE;
 	if (row->structure.len == 0 ||
-	    mail_structure_decode(row->structure, &arena, &root))
+	    mail_structure_decode(row->structure, &arena, &root) ||
+	    (request->depth > 0 && mail_structure_may_lack_parts(root)))
 		err = parse_body(run, row, &arena, &root);
 	if (!err && mail_section_find(root, request->part, request->depth,
 				      request->section, range_r, NULL))

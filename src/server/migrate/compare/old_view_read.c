@@ -203,7 +203,7 @@ static void take_rights(struct pull *pull, const struct imap_response *response)
 	struct old_folder *folder;
 	struct slice letters = SLICE_NONE;
 
-	if (!imap_scan_list_mailbox(&scan, &mailbox) ||
+	if (!imap_scan_mailbox(&scan, &mailbox) ||
 	    (imap_scan_try(&scan, ' ') && !imap_scan_at_end(&scan) &&
 	     !imap_scan_astring(&scan, &letters))) {
 		pull_malformed(pull, response);
