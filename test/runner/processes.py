@@ -4,7 +4,6 @@ import ctypes
 import glob
 import os
 import re
-import re
 import signal
 import subprocess
 import threading
