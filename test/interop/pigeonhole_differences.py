@@ -16,6 +16,9 @@ DIFFERENCES = [
     ("body_(text|non_ascii|patterns)", True, rb"^Content-Type:\s*text/html",
      "Pigeonhole loses part of the text of some HTML; how :text is extracted "
      "is left open by RFC 5173 section 5.3"),
+    ("body_non_ascii", True, rb"(?s)\A(?!.*charset=).*[\x80-\xff]",
+     "Murder reads unlabelled text that is not UTF-8 as Windows-1252, as mail "
+     "programs do"),
     ("count_addresses", False, rb"^(To|Cc):[^@\r\n]*:\s*;",
      "Pigeonhole counts an empty group as an address; RFC 5231 section 4.2 "
      "says that group names are ignored"),
