@@ -20,9 +20,10 @@ TEAM = '"Other Users/jane/Team"'
 
 
 @contextlib.contextmanager
-def two_nodes(*users):
+def two_nodes(*users, settings=""):
     """The first is the default backend of the second."""
-    with murder.Node(login=LEARN) as old, murder.Node(login=LEARN) as node:
+    with murder.Node(login=LEARN, settings=settings) as old, \
+            murder.Node(login=LEARN, settings=settings) as node:
         for user in (*users, "master"):
             old.user(user)
         old.ctl("user", "set", "master", "--proxy")
@@ -190,6 +191,21 @@ def a_sharer_cannot_change_the_old_copy():
         john.send(b"e APPEND {21+}\r\nOther Users/jane/Team {1+}\r\nx\r\n")
         assert b"e NO" in b"".join(john.until(b"e "))
         assert account.folders(old.imap("jane")) == before
+
+
+@test
+def the_old_copy_is_guarded_below_the_owners_domain():
+    jane, john = "jane@a.org", "john@a.org"
+    for form, owner in ("domain/user", "jane"), ("domain/address", jane):
+        with two_nodes(jane, john, settings='namespace = { owner = "%s"; };'
+                       % form) as (_, node):
+            ok(node.imap(jane).create("Team"))
+            ok(node.imap(jane).setacl("Team", john, "lrswi"))
+            folder = '"Other Users/a.org/%s/Team"' % owner
+            writer = node.imap(john)
+            ok(writer.append(folder, None, None, message(1)))
+            node.ctl("migrate", "user", jane)
+            assert writer.append(folder, None, None, message(2))[0] == "NO"
 
 
 @test

@@ -136,6 +136,42 @@ static bool may_be_local(const struct fence *fence, struct store_txn *txn,
 	return home == DIRECTORY_HOME_LOCAL;
 }
 
+static enum relay_verdict judge_root(struct fence *fence, struct store_txn *txn,
+				     struct buf *root, bool writes)
+{
+	if (may_be_local(fence, txn, root) &&
+	    directory_tree_is_adopted(txn, buf_slice(root)))
+		return RELAY_MOVED;
+	return !writes || enter(fence, txn, buf_slice(root)) ? RELAY_GO
+							     : RELAY_WAIT;
+}
+
+/* Dovecot may name an owner DOMAIN/USER or DOMAIN/USER@DOMAIN. */
+static bool find_root_below(struct slice viewer, struct slice mailbox,
+			    struct slice domain, struct buf *root)
+{
+	size_t end = (size_t)(domain.data - mailbox.data) + domain.len;
+	struct buf owner = { 0 };
+	struct slice level;
+	struct slice user;
+	bool found;
+
+	if (end == mailbox.len)
+		return false;
+	level = slice_from(mailbox, end + 1);
+	level = slice_first(level, slice_find(level, mailbox.data[end]));
+	user = slice_cut(&level, '@');
+	if (user.len == 0 || slice_find(domain, '@') < domain.len ||
+	    (level.len > 0 && !slice_eq_nocase(level, domain)))
+		return false;
+	buf_add_slice(&owner, user);
+	buf_add_octet(&owner, '@');
+	buf_add_slice(&owner, domain);
+	found = find_root(viewer, IMAP_SPACE_OTHERS, buf_slice(&owner), root);
+	buf_fini(&owner);
+	return found;
+}
+
 enum relay_verdict fence_judge(struct fence *fence, struct store_txn *txn,
 			       struct slice user, struct slice mailbox,
 			       bool writes)
@@ -157,14 +193,13 @@ enum relay_verdict fence_judge(struct fence *fence, struct store_txn *txn,
 		return RELAY_GO;
 	for (size_t i = 0; verdict == RELAY_GO && i < count; i++) {
 		buf_clear(&root);
-		if (!find_root(viewers[i], kind, top, &root))
-			continue;
-		if (may_be_local(fence, txn, &root) &&
-		    directory_tree_is_adopted(txn, buf_slice(&root)))
-			verdict = RELAY_MOVED;
-		else if (writes && !enter(fence, txn, buf_slice(&root)))
-			verdict = RELAY_WAIT;
+		if (find_root(viewers[i], kind, top, &root))
+			verdict = judge_root(fence, txn, &root, writes);
 	}
+	buf_clear(&root);
+	if (verdict == RELAY_GO && kind == IMAP_SPACE_OTHERS &&
+	    find_root_below(viewers[0], mailbox, top, &root))
+		verdict = judge_root(fence, txn, &root, writes);
 	buf_fini(&root);
 	return verdict;
 }
