@@ -991,7 +991,8 @@ details.
 	name. A missing folder comes back with its UIDs. A folder in use gets the
 	messages that it lacks, with new UIDs, and the bodies that are damaged.
 	A removed user gets the whole account
-	back, with the snapshot's password. What cannot return is listed.
+	back, with the snapshot's password. What cannot return is listed. The exit
+	status is then 1, unless only ACL entries of removed users were left out.
 
 	If another account has the removed user's name, the restore is refused.
 	*--into* names the account that gets the mail. If there is none of that name,

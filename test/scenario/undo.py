@@ -2,6 +2,7 @@
 """Undelete and restore bring back a whole account, to the same person."""
 
 import contextlib
+import json
 
 import backup_site as site
 import murder
@@ -86,7 +87,10 @@ def bring_back(node, path, way):
         status, done = node.try_ctl("mailbox", "undelete", ANNS)
         assert status == done["incomplete"] == bool(done["not_restored"]), done
         return done["not_restored"]
-    return run(node, "restore", path, "--user", ANN)["not_restored"]
+    job = site.start(node, "restore", path, "--user", ANN)
+    losses = json.loads(job.communicate()[0])["not_restored"]
+    assert job.returncode == bool(losses), (job.returncode, losses)
+    return losses
 
 
 @test

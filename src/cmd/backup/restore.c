@@ -501,6 +501,9 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 	if (restore->unreadable > 0)
 		return tell("the messages named above stay unreadable; try "
 			    "`murderctl repair --from` with another backup");
+	if (json_array_size(restore->losses) > restore->harmless)
+		return tell("the restore has ended without what is listed as "
+			    "\"not restored\"; set that up again if needed");
 	return !choice->damaged || tell("what is damaged was left out");
 }
 

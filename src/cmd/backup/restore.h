@@ -23,6 +23,7 @@ struct restore {
 	json_t *shares;   /* by id, for trees that do not list them */
 	json_t *rosters;  /* results of restore_check_roster */
 	json_t *losses;   /* sentences */
+	size_t harmless;  /* of those: ACL entries of removed users */
 	bool whole; /* into a new cluster: the snapshot has the last word */
 	struct progress progress;
 	uint64_t began_ms; /* the cluster's time */
@@ -56,7 +57,7 @@ must_use enum err restore_pass_refusal(struct restore *restore, enum err err);
 must_use enum err restore_setting(struct restore *restore, const char *name,
 				  const char *value);
 
-/* Reports something that cannot return. The restore goes on. */
+/* Reports something that cannot return. The restore goes on, and exits 1. */
 void restore_note_loss(struct restore *restore, const char *text);
 
 /* ---- restore_people.c ---- */

@@ -118,6 +118,8 @@ enum err restore_rename_acl(struct restore *restore, json_t *record)
 					     "user or group was removed",
 					     field_string(record, "name"),
 					     SLICE_FMT(entry.identifier)));
+		if (!err && id != 0 && !name && !entry.denied)
+			restore->harmless++;
 	}
 	field_set_text(record, "acl", buf_slice(&text));
 	buf_fini(&text);
