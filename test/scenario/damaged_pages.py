@@ -10,8 +10,8 @@ import shutil
 
 import cluster
 import murder
-from damage import (await_that, await_well, await_whole, change, expect_mail,
-                    troubles)
+from damage import (await_that, await_well, await_whole, change, contents,
+                    expect_mail, health, troubles)
 from murder import message, noise, ok
 
 test = murder.Tests()
@@ -125,6 +125,65 @@ def damaged_pages_on_two_nodes_are_rebuilt_from_the_third():
             await_whole(node)
             await_well(node)
             assert answers(node) == good
+
+
+def stop_all(nodes):
+    nodes.settle()
+    for node in nodes:
+        node.stop()
+
+
+@test
+def mail_is_salvaged_when_every_replica_has_a_damaged_page():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes, murder.Node() as new:
+        folder = fill(nodes[0])
+        good = answers(nodes[0])
+        stop_all(nodes)
+        for node, number in zip(nodes, (10, 30, 50), strict=True):
+            damage(node, folder, subject(number))
+            node.start()
+        nodes.settle()
+        for node in nodes:
+            assert answers(node).items() <= good.items()
+            assert node.try_ctl("verify")[0] == 1
+        for node in nodes:
+            await_that(node, lambda n=node: "state_damaged" in troubles(n))
+        for node in nodes:
+            node.stop()
+        new.user("john")
+        for node in nodes:
+            out = node.folder + "/salvaged"
+            new.try_ctl("salvage", node.data, out)
+            new.ctl("import", "--user", "john", out + "/users/john")
+        assert [one[0] for one in contents(new, "john")["INBOX"]] == sorted(
+            message(number, 3000) for number in range(COUNT))
+
+
+@test
+def the_last_replica_that_opens_is_recovered():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        folder = fill(nodes[0])
+        stop_all(nodes)
+        for node in nodes.nodes[1:]:
+            path = data_file(node, folder)
+            change(path, 0, bytes(path.stat().st_size))
+        for node in nodes:
+            node.start()
+        first = nodes[0]
+        await_that(first, lambda: "parked" in troubles(first))
+        assert health(first)["state"] == "stopped"
+        assert health(first)["may_fail"] == 0
+        assert len(contents(first, "john")["INBOX"]) == COUNT
+        for node in nodes.nodes[1:]:
+            node.stop()
+        await_that(first, lambda: all(
+            group["state"] == "lost"
+            for group in first.try_ctl("recover")[1]["groups"]))
+        await_that(first, lambda: first.try_ctl("recover", "--yes")[0] == 0)
+        await_well(first)
+        with first.imap("john") as imap:
+            ok(imap.append("INBOX", None, None, message(COUNT, 3000)))
+        expect_mail(first, "john", COUNT + 1)
 
 
 @test
