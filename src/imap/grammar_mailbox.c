@@ -131,10 +131,13 @@ bool imap_grammar_create(struct imap_scan *scan, struct imap_command *command)
 		return false;
 	if (imap_scan_try(scan, ')'))
 		return true;
-	if (!imap_scan_try_word(scan, "USE"))
-		return imap_scan_fail(scan, "Unknown parameter");
-	return create_uses(scan, create) &&
-	       imap_scan_octet(scan, ')', "\")\" expected");
+	do {
+		if (!imap_scan_try_word(scan, "USE"))
+			return imap_scan_fail(scan, "Unknown parameter");
+		if (!create_uses(scan, create))
+			return false;
+	} while (imap_scan_try(scan, ' '));
+	return imap_scan_octet(scan, ')', "\")\" expected");
 }
 
 /* ---- STATUS ---- */

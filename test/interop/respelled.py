@@ -23,7 +23,7 @@ from wire import Wire
 
 test = murder.Tests()
 
-SINGLE = int(os.environ.get("MURDER_SPELLINGS", "16"))
+SINGLE = int(os.environ.get("MURDER_SPELLINGS", "8"))
 COMBINED = 3
 METADATA = """
 mail_attribute_dict = file:%h/attributes

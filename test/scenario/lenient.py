@@ -9,11 +9,12 @@ test = murder.Tests()
 # Search key, text, and the only message that has it.
 ODD_MAIL = [
     ("BODY", "5 €", b"Content-Type: text/plain; charset=latin1\r\n\r\n5 \x80"),
-    ("SUBJECT", "ab cd", b"Subject: ab\r\n cd\r\n\r\nx"),
-    ("TEXT", "ef gh", b"X-Note: ef\r\n gh\r\n\r\nx"),
+    ("SUBJECT", "ab cd", b"Subject: ab\r\n\tcd\r\n\r\nx"),
+    ("TEXT", "ef gh", b"X-Note: ef \r\n    gh\r\n\r\nx"),
     ("SUBJECT", "nam", b"Subject: =?windows-1258?q?=F0nam?=\r\n\r\nx"),
+    ("SUBJECT", "müller", b"Subject: M\xfcller\r\n\r\nx"),
     ("BODY", "hidden",
-     b"Content-Type: multipart/mixed; boundary*0=a; boundary*1=b\r\n\r\n"
+     b"Content-Type: multipart/mixed; boundary*=us-ascii''%61b\r\n\r\n"
      b"--ab\r\nContent-Transfer-Encoding: base64\r\n\r\naGlkZGVu\r\n--ab--"),
 ]
 
@@ -42,7 +43,10 @@ def odd_mail_is_read_as_mail_programs_read_it():
         node.user("john")
         store_odd_mail(node)
         assert_odd_mail_is_found(node)
-        node.ctl("index", "update")
+        # A smaller mailbox is not indexed.
+        Wire(node.imap_port, "john").ok(
+            b"APPEND INBOX" + (b" " + literal(b"To: a\r\n\r\n")) * 128)
+        assert node.ctl("index", "update")["messages"] == 128 + len(ODD_MAIL)
         assert_odd_mail_is_found(node)
 
 

@@ -262,3 +262,22 @@ Test(structure, promises_are_checked)
 	cr_assert_eq(decode(SLICE_LIT("\1\0\0\0\0\0\1\2x\0\0\0\0\0\0")),
 		     ERR_NONE);
 }
+
+Test(structure, plain_text_of_an_older_release_may_lack_parts)
+{
+	/* A header of 60 bytes and 4 lines; all words are from the table. */
+	static const uint8_t old[] = { 1, 0, 0,  60, 40, 4, 1, 3,
+				       1, 7, 13, 0,  0,  0, 0, 0 };
+	const struct mime_part *root;
+	struct arena arena = { 0 };
+	struct buf again = { 0 };
+
+	cr_assert(!mail_structure_decode(slice_of(old, sizeof(old)), &arena,
+					 &root));
+	cr_assert(mail_structure_may_lack_parts(root));
+	cr_assert(!mail_structure_encode(root, MAIL_STRUCTURE_MAX, &again));
+	cr_assert(!mail_structure_decode(buf_slice(&again), &arena, &root));
+	cr_assert(!mail_structure_may_lack_parts(root));
+	buf_fini(&again);
+	arena_fini(&arena);
+}
