@@ -8,6 +8,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "auth/hash.h"
+#include "auth/password_doubt.h"
 #include "base/digest.h"
 #include "base/letter_case.h"
 #include "cmd/ctl_command.h"
@@ -30,6 +32,11 @@ struct import {
 	json_t *users;  /* of the batch, for the request */
 	size_t size;    /* at most so many bytes of JSON */
 	json_t *result; /* the counts, and "lines": the bad and skipped ones */
+
+	/* Of the CSV column with the passwords. */
+	unsigned hashes;
+	unsigned plain;
+	unsigned first_plain; /* its line */
 };
 
 static json_t *text_json(struct slice text)
@@ -144,6 +151,17 @@ static void add_field(struct import *import, json_t *object, const char *key,
 	import->size += 32 + 6 * text.len; /* a byte may become \u0001 */
 }
 
+static void count_password(struct import *import, const struct user_line *user)
+{
+	if (user->password.len == 0 || import->line->options[OPT_SCHEME])
+		return;
+	if (auth_hash_is_marked(user->password) ||
+	    auth_password_doubt(user->password))
+		import->hashes++;
+	else if (import->plain++ == 0)
+		import->first_plain = user->number;
+}
+
 static void add_line(struct import *import, const struct user_line *user)
 {
 	json_t *line = json_pack("{s:I, s:o, s:s*, s:s*}", "line",
@@ -174,6 +192,7 @@ static void add_line(struct import *import, const struct user_line *user)
 	add_field(import, fields, "quota", user->quota);
 	add_field(import, fields, "quota_messages", user->quota_messages);
 	json_array_append_new(import->users, fields);
+	count_password(import, user);
 	if (user->hash.len == 0 && user->password.len == 0 && !user->no_login)
 		count(import, "without_password");
 }
@@ -294,6 +313,22 @@ static void print_ignored(const struct import *import)
 	fputc('\n', stderr);
 }
 
+static void print_guesses(const struct import *import)
+{
+	if (import->file.small_quotas > 0)
+		fprintf(stderr,
+			"%s: warning: quotas without a unit were read as "
+			"bytes, and are below 100 MB on %u of the lines; for "
+			"another unit, use --update --quota-unit\n",
+			import->path, import->file.small_quotas);
+	if (import->plain > 0 && import->plain < import->hashes)
+		fprintf(stderr,
+			"%s:%u: warning: most passwords are hashes, but this "
+			"one is read as plain text (%u in all); check that it "
+			"is no placeholder\n",
+			import->path, import->first_plain, import->plain);
+}
+
 static enum ctl_status run(struct import *import)
 {
 	enum ctl_status status;
@@ -311,6 +346,7 @@ static enum ctl_status run(struct import *import)
 		"without_password", 0, "no_login", 0, "disabled", 0, "lines");
 	status = send_lines(import);
 	print_ignored(import);
+	print_guesses(import);
 	if (status == CTL_DONE)
 		print_result(import);
 	if (status == CTL_DONE && ctl_number(import->result, "bad") > 0)

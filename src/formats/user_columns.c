@@ -6,12 +6,16 @@
  */
 #include "formats/user_fields.h"
 
+#define NBSP "\xc2\xa0"
 #define ABSENT USER_COLUMN_ABSENT
 #define NO_ROLE USER_COLUMNS
 #define TITLE_MAX 64 /* letters that are compared */
 
-/* A smaller quota without a unit may as well count KiB or MiB. */
-#define BARE_BYTES_MIN 100000000
+/* A quota without a unit is in bytes. Some tables count KiB or MiB instead. */
+#define BARE_BYTES_MIN                                        \
+	65536 /* a smaller one holds next to no mail: refused \
+	       */
+#define BARE_BYTES_USUAL 100000000 /* a smaller one gets a warning */
 
 /* For --columns, in the order of enum user_column; then NO_ROLE. */
 #define ROLES                                                                 \
@@ -40,7 +44,8 @@ static const char *const titles[USER_COLUMNS] = {
 
 /* ---- the header ---- */
 
-/* "User name" and "Quota (MB)" become "username" and "quotamb". */
+/* "User name", "u.`active`" and "Quota (MB)": "username", "active", "quotamb".
+ */
 struct title {
 	char text[TITLE_MAX + 1];
 };
@@ -53,10 +58,15 @@ static struct title simplify(struct slice written)
 	for (size_t i = 0; i < written.len && len < TITLE_MAX; i++) {
 		uint8_t c = written.data[i];
 
-		if (!strchr(" -_()[]", c))
+		if (slice_has_prefix(slice_from(written, i), SLICE_LIT(NBSP)))
+			i++;
+		else if (c == '.' && len == 1 && i + 1 < written.len)
+			len = 0; /* the alias of an SQL table */
+		else if (!strchr(" -_()[]`?*.", c))
 			title.text[len++] =
 				(char)(c >= 'A' && c <= 'Z' ? c | 0x20 : c);
 	}
+	title.text[len] = 0;
 	return title;
 }
 
@@ -172,17 +182,29 @@ static const char *choose_column(struct user_file *file,
 
 static enum user_doubt doubt_of(struct slice written)
 {
+	struct slice locks =
+		SLICE_LIT("allownets suspended locked banned inactive deleted "
+			  "disabled deactivated accountlock");
 	struct title title = simplify(written);
 
 	if (strstr(title.text, "domain") ||
 	    rank_of_title(written, "dom realm host vhost tenant customer"))
 		return USER_DOUBT_DOMAIN;
-	if (rank_of_title(written, "status accountstatus"))
-		return USER_DOUBT_STATUS;
 	if (rank_of_title(
 		    written,
-		    "allownets suspended blocked banned inactive deleted"))
-		return USER_DOUBT_RESTRICTION;
+		    "status accountstatus mailstatus userstatus accountstate "
+		    "accountactive accountenabled activated"))
+		return USER_DOUBT_STATUS;
+	if (rank_of_title(written,
+			  "salt passwordsalt scheme passwordscheme algorithm "
+			  "hashtype passwordtype encryption"))
+		return USER_DOUBT_SCHEME;
+	while (locks.len > 0) {
+		struct slice word = slice_cut(&locks, ' ');
+
+		if (memmem(title.text, strlen(title.text), word.data, word.len))
+			return USER_DOUBT_RESTRICTION;
+	}
 	return USER_DOUBT_NONE;
 }
 
@@ -304,9 +326,16 @@ static const char *objection(enum user_doubt doubt, struct slice text,
 	case USER_DOUBT_DOMAIN:
 		return has_domain(name) ? NULL : domain;
 	case USER_DOUBT_STATUS:
-		return user_field_rank(text, "active enabled ok") ? NULL : lock;
+		return user_field_rank(text, "active enabled ok yes true")
+			       ? NULL
+			       : lock;
 	case USER_DOUBT_RESTRICTION:
 		return user_field_rank(text, NO) ? NULL : lock;
+	case USER_DOUBT_SCHEME:
+		return user_field_rank(text, "plain plaintext clear cleartext")
+			       ? NULL
+			       : "may be part of a hash; write hashes as "
+				 "{SCHEME}..., and use --columns TITLE=ignore";
 	case USER_DOUBT_NONE:
 		break;
 	}
@@ -382,6 +411,8 @@ static void read_quota(const struct row *row)
 		refuse(row, row->file->columns[USER_COLUMN_QUOTA],
 		       "has a number without a unit; use --quota-unit with B, "
 		       "K, M or G");
+	else if (whole > 0 && whole < BARE_BYTES_USUAL)
+		row->file->small_quotas++;
 }
 
 static void read_secret(const struct row *row)
@@ -416,11 +447,43 @@ static bool repeats_header(const struct row *row)
 	return titled > 1;
 }
 
+/* Files that were joined may have their columns in different orders. */
+static bool is_other_header(const struct row *row)
+{
+	const struct user_file *file = row->file;
+	bool differs = row->record->count != file->width;
+	unsigned known = 0;
+
+	for (size_t i = 0; i < row->record->count; i++)
+		differs |= !slice_eq_nocase(row->record->fields[i],
+					    file->titles[i]);
+	for (unsigned column = 0; column < USER_COLUMNS; column++) {
+		size_t at = file->columns[column];
+		bool found = false;
+
+		for (size_t i = 0; at < file->width && i < row->record->count;
+		     i++)
+			found |= slice_eq_nocase(row->record->fields[i],
+						 file->titles[at]);
+		if (!found && column == USER_COLUMN_NAME)
+			return false;
+		known += found;
+	}
+	return differs && known > 1;
+}
+
 void user_columns_read(struct user_file *file, const struct user_record *record,
 		       struct user_line *line)
 {
 	const struct row row = { file, record, line };
 
+	if (is_other_header(&row)) {
+		line->error =
+			"it is a header with other columns; the rest of the "
+			"file was not read, so import that separately";
+		file->rest = SLICE_NONE;
+		return;
+	}
 	if (!record->error && repeats_header(&row)) {
 		line->name = cell(&row, USER_COLUMN_NAME);
 		line->skipped = "it repeats the header";

@@ -58,16 +58,18 @@ static void add_utf8(struct slice bytes, struct buf *out)
 
 static void normalise(struct slice bytes, struct buf *text)
 {
+	const struct slice bom = SLICE_LIT("\xef\xbb\xbf");
 	size_t len = 0;
 
 	add_utf8(bytes, text);
-	if (slice_has_prefix(buf_slice(text), SLICE_LIT("\xef\xbb\xbf")))
-		buf_drop(text, 3);
 	for (size_t i = 0; i < text->len; i++) {
 		uint8_t c = text->data[i];
 
-		if (c != '\r' || i + 1 == text->len ||
-		    text->data[i + 1] != '\n')
+		/* Files that were joined have a byte order mark each. */
+		if (slice_has_prefix(slice_from(buf_slice(text), i), bom))
+			i += bom.len - 1;
+		else if (c != '\r' || i + 1 == text->len ||
+			 text->data[i + 1] != '\n')
 			text->data[len++] = c == '\r' ? '\n' : c;
 	}
 	text->len = len;

@@ -65,6 +65,7 @@ enum user_doubt {
 	USER_DOUBT_FULL_NAME, /* unless it has an address */
 	USER_DOUBT_DOMAIN,
 	USER_DOUBT_STATUS,
+	USER_DOUBT_SCHEME,
 	USER_DOUBT_RESTRICTION,
 };
 
@@ -75,7 +76,9 @@ struct user_file {
 	struct buf
 		ignored; /* the unused columns or fields so far, with commas */
 
-	unsigned dropped; /* lines with text above the header */
+	unsigned dropped;      /* lines with text above the header */
+	unsigned small_quotas; /* so far: read as bytes, but may have another
+				  unit */
 
 	/* private */
 	unsigned number;

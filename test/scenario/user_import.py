@@ -200,11 +200,24 @@ def marks_and_hashes_never_become_passwords() -> None:
         digest.hex()[:16], "*" + digest.hex()[:40].upper(),
         "sha1:salt:" + digest.hex(), base64.b64encode(digest[:16]).decode(),
         base64.urlsafe_b64encode(digest).decode(), "$pbkdf2$9999999$AAAA$" +
-        "A" * 27]
+        "A" * 27,
+        "*AL*", "*1", "*LK*" + DES_OF_PASSWORD, "NO PASSWORDXXXXXXXXXXXXXX",
+        "!unusable", "SSO", "#VALUE!", "1.23457E+31", "[BLOB - 60 B]", "••••••",
+        "System.Byte[]", "crypt$ab$" + DES_OF_PASSWORD, DES_OF_PASSWORD + ",M.",
+        digest.hex(":"), base64.b32encode(digest[:20]).decode().lower(),
+        "c2VjcmV0MQ==", "k3Jd-9sQ_x7LmPz0-aB4cVt8_Yw2NhRe", "a\x02\x1bz",
+        "(GDpOtD35gGlyDksQRxEU)", "{CRYPT}*", "{CRYPT}x", "{PLAIN}",
+        "{SASL}jo@EXAMPLE.ORG", "NULL\xa0"]
     marks = ["NULL", "\\N", "(null)", "*", "!!", "*LK*"]
-    plain = ["!secret", "pa$$word", "correcthorsebatterystaple", "пароль"]
+    plain = ["!secret", "pa$$word", "correcthorsebatterystaple", "пароль",
+             "Correct-Horse-Battery-Staple", "Summer2026!"]
     with murder.Node(login=LOGIN) as node:
-        assert load(node, table(doubtful))["bad"] == len(doubtful)
+        answer = load(node, table(doubtful))
+        assert not [doubtful[int(name[1:])] for name in users(node)], answer
+        assert answer["bad"] == len(doubtful)
+        assert "-:4: warning" in node.run_ctl(
+            "user", "import", "-", "--dry-run",
+            stdin=table([SHA512, SHA512, "gesperrt"])).stderr
         assert load(node, table(["{PLAIN}NULL"]))["added"] == 1
         assert works(node, "u0", "NULL")
         answer = load(node, table(marks), "--update", "--scheme", "PLAIN")
@@ -227,7 +240,9 @@ def columns_and_units_have_one_meaning() -> None:
     with murder.Node(login=LOGIN) as node:
         for title, cell in (("email", "jo@a.test"), ("domain_id", "7"),
                             ("domain", "NULL"), ("quota", "1024"),
-                            ("status", "suspended"), ("login", "joe")):
+                            ("status", "suspended"), ("login", "joe"),
+                            ("is_deleted", "1"), ("nsAccountLock", "TRUE"),
+                            ("scheme", "BASE64")):
             answer = load(node, f"user,password,{title}\njo,one,{cell}")
             assert f'"{title}"' in answer["lines"][0]["error"], answer
         assert '"pw"' in load(node, "user,pass,pw\njo,a,b")["stderr"]
@@ -247,6 +262,21 @@ def columns_and_units_have_one_meaning() -> None:
         assert "ignoring the fields: userdb_mail" in done.stderr
         assert limits("jo@a.test") == (2 << 30, 9)
         assert works(node, "jo@a.test", "one")
+        done = node.run_ctl("user", "import", "-",
+                            stdin="user,quota\nlee,5000000")
+        assert done.returncode == 0 and "read as bytes" in done.stderr
+        assert limits("lee") == (5000000, None)
+
+
+@test
+def joined_files_and_untidy_titles_open_no_account() -> None:
+    with murder.Node(login=LOGIN) as node:
+        answer = load(node, "user,password\njo,one\n\ufeffuser,password\n"
+                            "kim,two\npassword,user\nthree,lee\n")
+        assert answer["bad"] == 1 and list(users(node)) == ["jo", "kim"]
+        for title in "Active?", "u.`active`", "active\xa0":
+            answer = load(node, f"user,{title}\nann,0", "--dry-run")
+            assert answer["disabled"] == 1, title
 
 
 @test
