@@ -30,6 +30,8 @@ PACKAGES = {"dovecot": ("dovecot-core", "dovecot-imapd", "dovecot-lmtpd",
                       "python3-samba", "python3-talloc", "python3-tdb",
                       "libgpgme11", "libldb2", "libpopt0", "libtalloc2",
                       "libtdb1", "libtevent0", "libwbclient0", "tdb-tools"),
+            "389ds": ("389-ds-base", "389-ds-base-libs", "libcrack2",
+                      "libnspr4", "libnss3"),
             "slapd": ("slapd",)}
 START_S = 30
 STOP_S = 60

@@ -97,11 +97,12 @@ def alone() -> None:
     stock.raise_loopback()
 
 
-def with_packages(*command: str | Path) -> list[str | Path]:
-    """Samba's files lie over /usr for this command alone."""
+def with_packages(*command: str | Path,
+                  program: str = "samba") -> list[str | Path]:
+    """The program's files lie over /usr for this command alone."""
     return ["unshare", "--mount", "sh", "-ec",
             'mount -t overlay overlay -o "lowerdir=$0/usr:/usr" /usr; '
-            'exec "$@"', peers.unpacked("samba"), *command]
+            'exec "$@"', peers.unpacked(program), *command]
 
 
 @functools.cache
