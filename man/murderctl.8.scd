@@ -467,7 +467,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	columns are name, password and quota. An ambiguous column is refused by name.
 	*--columns* gives columns one of those roles, or _messages_ (a quota),
 	_disabled_, _canlogin_ or _ignore_. *--quota-unit* (B, K, M or G) is the unit of
-	quotas that have none; without it, 1 to 99999999 are refused.
+	quotas that have none; without it they are bytes, and 1 to 65535 are refused.
 
 	NULL means that there is no password. A password that may be a hash or a
 	placeholder is refused, unless it follows {PLAIN} or *--scheme* is given.
@@ -705,7 +705,8 @@ shared mailbox of that name exists.
 
 *mailbox seen* _name_ [*shared*|*private*]
 	Show or set whether the users of a mailbox share one \\Seen flag, which starts
-	as the owner's. The default is *private*. Needs feature level 12.
+	as the owner's. The default is *private*. Needs feature level 12. The exit
+	status is 1 if the change must wait for the mail group.
 
 *mailbox quarantine* _name_
 	Hide a mailbox from clients, from delivery and from Cyrus servers, without

@@ -222,6 +222,7 @@ tokens are never logged.
 	- *authzid*: the user may not log in for the one named in *for*, or that one
 	  does not exist
 	- *not_frontend*: the node admits only proxies and administrators
+	- *address_of_another*: LDAP gives the requested address to another user
 	- *not_proxy*: only proxies and administrators may log in to LMTP
 	- *not_admin*: only administrators may see the status page
 	- *no_grant*: the user may not use MUPDATE; see *murderctl mupdate allow*
@@ -237,8 +238,12 @@ tokens are never logged.
 	*reason*. *change* is _created_, _quota_, _groups_ or _hash_upgraded_.
 	*domain=not_hosted* marks a new account in an outside domain.
 
+*event=forward_queued*, *event=forward_failed*
+	Mail to the LDAP group *recipient* was queued for its outside member *to*, or
+	was not, for a *reason* such as a mail loop.
+
 *event=members_left_out*
-	*count* members of the LDAP *group* get none of its mail, as they are not users.
+	*count* members of the LDAP *group* get none of its mail.
 	*murderctl user test* with the group's address names them.
 
 *event=learned*, *event=learn_failed*

@@ -447,6 +447,24 @@ same settings on all nodes.
 	group of Active Directory. A login then takes one search for each group.
 	Default: false.
 
+*ldap.group_refresh*
+	How often a node reads the groups of each user who has a session there.
+	Range: "1s" to "30d". Default: "5m".
+
+*ldap.group_stale_max*
+	A session is closed if its user's groups could not be read for this long,
+	unless the user has a password in the cluster. "0s" is no limit. Default: "1h".
+
+*ldap.referral_servers*
+	Up to 8 URLs of servers that have further groups or members. A referral to the
+	same host name leads to that URL, with *ldap.bind_dn* and the same TLS settings.
+	Default: none.
+
+*ldap.ignore_referrals*
+	Leave out the groups and members behind any other referral, instead of failing
+	the lookup. ACL entries that deny rights to such groups then have no effect.
+	Default: false.
+
 *ldap.timeout*
 	How long to wait for each answer of a server. Range: "100ms" to "1m". Default:
 	"5s".

@@ -65,8 +65,7 @@ static void take_ready(struct sender *sender, json_t *progress)
 	sender->message_max = ctl_number(progress, "message_max");
 	json_object_foreach(json_object_get(progress, "keywords"), name, value)
 		admit_keyword(sender, slice_str(name));
-	if (json_is_true(json_object_get(progress, "hidden")) &&
-	    sender->folder->path.len == 0) {
+	if (json_is_true(json_object_get(progress, "hidden"))) {
 		ctl_end_progress(sender->plan->ctl);
 		fprintf(stderr,
 			"murderctl: warning: %s is a shared mailbox that no "

@@ -68,8 +68,11 @@ struct lmtp_ask_recipient {
 	const struct slice
 		*members; /* an alias has these instead of a target */
 	size_t member_count;
-	void *target;      /* the port's handle, arena-allocated */
-	const char *reply; /* for an error; NULL: the usual text */
+	void **contacts; /* the targets of further members, who are no users */
+	size_t contact_count;
+	const char *deferral; /* a 4xx for members who are left out; or NULL */
+	void *target;         /* the port's handle, arena-allocated */
+	const char *reply;    /* for an error; NULL: the usual text */
 };
 
 struct lmtp_upload; /* the port's: one message on its way to disk */

@@ -83,6 +83,19 @@ static void make_room(struct lmtp_session *session)
 	mail->recipients = larger;
 }
 
+static void add_recipient(struct lmtp_session *session, void *target)
+{
+	struct lmtp_transaction *mail = &session->mail;
+
+	make_room(session);
+	mail->recipients[mail->count] = (struct lmtp_recipient){
+		.address = mail->rcpt.address,
+		.target = target,
+		.shares_reply = mail->count > mail->rcpt.first,
+	};
+	mail->count++;
+}
+
 static void take_answer(struct lmtp_session *session)
 {
 	const struct lmtp_ask_recipient *answer = &session->ask.recipient;
@@ -98,18 +111,16 @@ static void take_answer(struct lmtp_session *session)
 			rcpt->refusal,
 			arena_printf(&session->arena, "%s", reply));
 	} else if (answer->member_count == 0) {
-		make_room(session);
-		mail->recipients[mail->count] = (struct lmtp_recipient){
-			.address = rcpt->address,
-			.target = answer->target,
-			.shares_reply = mail->count > rcpt->first,
-		};
-		mail->count++;
-	} else if (answer->member_count > LMTP_RECIPIENTS_MAX - mail->count) {
+		add_recipient(session, answer->target);
+	} else if (answer->member_count + answer->contact_count >
+		   LMTP_RECIPIENTS_MAX - mail->count) {
 		rcpt->refusal = TOO_MANY;
 	} else {
 		rcpt->members = answer->members;
 		rcpt->left = answer->member_count;
+		rcpt->refusal = answer->deferral;
+		for (size_t i = 0; i < answer->contact_count; i++)
+			add_recipient(session, answer->contacts[i]);
 	}
 }
 

@@ -147,4 +147,4 @@ def an_address_stays_with_its_entries(ldap: Any) -> None:
         assert counts(node, "john", "brown", "boss") == [1, 6, 2]
         ldap.kill()
         assert deliver(node, 7, "john@example.org", "john@example.net",
-                       "boss@example.org") == [451, 451, 250]
+                       "boss@example.org", "boss") == [451, 451, 451, 250]

@@ -135,6 +135,9 @@ def another_name_of_a_local_user_does_not_go_to_the_default_backend() -> None:
             report = node.ctl("user", "test", address)
             assert report["login"]["result"] == result, report
             assert report["mail"]["result"] == result, report
+        ldap.kill()
+        assert login(node, "smith@example.org", "any") == LATER
+        await_events(node, 1, reason="source_unavailable")
 
 
 @test

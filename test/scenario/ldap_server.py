@@ -1,7 +1,7 @@
 """A small LDAP server that answers as Active Directory does, on loopback.
 
 It has what the real servers of test/interop lack: it sends long attributes in
-ranges, and refuses a bind with any result code.
+ranges, refers to other servers, and refuses a bind with any result code.
 """
 
 import io
@@ -19,6 +19,7 @@ BIND, SEARCH, ENTRY = 0x60, 0x63, 0x64
 PRESENT, AND, OR, EQUAL = 0x87, 0xA0, 0xA1, 0xA3
 INTEGER, TEXT, ENUM, SEQUENCE, SET = 2, 4, 10, 0x30, 0x31
 NO_SUCH_OBJECT, INVALID_CREDENTIALS, UNAVAILABLE, UNWILLING = 32, 49, 52, 53
+REFERRAL, REFERENCE, REFERRAL_URLS = 10, 0x73, 0xA3
 
 Entry = dict[str, list[str]]
 
@@ -78,6 +79,8 @@ class Directory(socketserver.ThreadingTCPServer):
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", murder.free_port()), Session)
         self.entries: dict[str, Entry] = {}
+        self.url = "ldap://127.0.0.1:%d" % self.server_address[1]
+        self.referrals: dict[str, str] = {}  # the URL of a subtree's server
         self.bind_code = self.search_code = 0
         threading.Thread(target=self.serve_forever, args=(0.02,),
                          daemon=True).start()
@@ -122,7 +125,7 @@ class Directory(socketserver.ThreadingTCPServer):
 
     def preset(self, **changes: Any) -> str:
         return ldap_settings({
-            "servers": ["ldap://127.0.0.1:%d" % self.server_address[1]],
+            "servers": [self.url],
             "tls": False, "base": BASE, "timeout": "1m",
             "preset": "active-directory", **changes})
 
@@ -134,6 +137,8 @@ class Session(socketserver.StreamRequestHandler):
     def handle(self) -> None:
         for _, message in read(self.rfile):
             (_, self.number), (kind, body) = unpack(message)
+            if kind == SEARCH and self.refer(unpack(body)):
+                continue
             if kind in (BIND, SEARCH):
                 code = (self.bind if kind == BIND else self.search)(
                     unpack(body))
@@ -143,6 +148,19 @@ class Session(socketserver.StreamRequestHandler):
     def send(self, kind: int, *parts: bytes) -> None:
         self.wfile.write(pack(SEQUENCE, pack(INTEGER, self.number),
                               pack(kind, *parts)))
+
+    def refer(self, fields: list[tuple[int, bytes]]) -> bool:
+        """True if that is the whole answer."""
+        base = fields[0][1].decode()
+        for subtree, url in self.server.referrals.items():
+            if base.endswith(subtree):
+                self.send(ENTRY + 1, pack(ENUM, bytes([REFERRAL])), pack(TEXT),
+                          pack(TEXT), pack(REFERRAL_URLS, pack(
+                              TEXT, f"{url}/{base}".encode())))
+                return True
+            if any(fields[1][1]) and subtree.endswith(base):
+                self.send(REFERENCE, pack(TEXT, f"{url}/{subtree}".encode()))
+        return False
 
     def bind(self, fields: list[tuple[int, bytes]]) -> int:
         dn, password = fields[1][1].decode(), fields[2][1].decode()

@@ -81,6 +81,21 @@ def new_folders_are_private() -> None:
 
 
 @test
+def side_effects_in_a_public_tree_grant_nothing() -> None:
+    with murder.Node(settings="mail_groups = 1;") as node:
+        jane, bob = share_inbox(node)
+        jane.ok("CREATE Pay")
+        node.ctl("mailbox", "create", "news")
+        node.ctl("mailbox", "rename", "user.jane.Pay", "news.board.pay")
+        mbox = Path(node.folder, "mbox")
+        mbox.write_bytes(b"From a Thu Jan  1 00:00:00 2026\nSubject: a\n\nb\n")
+        done = node.run_ctl("import", "news.old.minutes", str(mbox))
+        assert done.returncode == 0, done
+        assert bob.names("Shared Folders/*") == ["Shared Folders/news"]
+        node.verify()
+
+
+@test
 def a_private_subfolder_does_not_leave_with_its_shared_parent() -> None:
     with murder.Node(settings="mail_groups = 1;") as node:
         jane, bob = share_inbox(node)

@@ -3,6 +3,7 @@
 
 import re
 
+import layouts
 import murder
 from cluster import Cluster
 from users_site import Session, add_users, await_true, deliver
@@ -118,6 +119,22 @@ def it_works_at_a_frontend_and_moves_with_the_user() -> None:
         assert seen(front, "bob", TEAM) == [1, 2, 3]
         assert seen(front, "ann", "INBOX") == [1, 2]
         cluster[0].verify()
+
+
+@test
+def it_is_not_acknowledged_without_the_mail_group() -> None:
+    layout = layouts.Layout("discrete", {"m1": "master", "b1": "backend",
+                                         "f1": "frontend"})
+    with layouts.Site(layout, "mail_groups = 1;") as site:
+        backend, front = site[1], site[2]
+        add_users(front, "team")
+        team = Session(front, "team")
+        backend.stop()
+        team.no(f'SETMETADATA INBOX ({ENTRY} "true")', "UNAVAILABLE")
+        assert front.ctl("mailbox", "seen", "user.team")["seen"] == "private"
+        done = front.run_ctl("mailbox", "seen", "user.team", "shared")
+        assert done.returncode == 1, done
+        backend.start()
 
 
 test.run()

@@ -36,6 +36,16 @@ static void add_group_name(const struct acl_entry *entry, struct buf *out)
 	letter_case_fold(slice_from(entry->identifier, GROUP.len), out);
 }
 
+bool access_names_groups(struct slice acl)
+{
+	struct acl_entry entry;
+
+	while (acl_next(&acl, &entry))
+		if (is_group(&entry))
+			return true;
+	return false;
+}
+
 static bool is_member(const struct access *access,
 		      const struct acl_entry *entry)
 {

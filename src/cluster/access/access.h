@@ -80,4 +80,7 @@ void access_add_group_identifiers(const struct access *access, struct buf *out);
 struct slice access_qualify(const struct access *access, struct slice acl,
 			    struct slice typed, struct arena *arena);
 
+/* Has the ACL an entry for a group? */
+bool access_names_groups(struct slice acl);
+
 #endif

@@ -174,8 +174,7 @@ const char *directory_command_name(uint16_t kind);
 enum directory_private {
 	DIRECTORY_PRIVATE_TOP =
 		1 << 0, /* those that would inherit beside INBOX */
-	/* Missing superiors in a user's tree, or above a renamed shared root.
-	 */
+	/* Missing superiors in a user's tree, or above a renamed mailbox. */
 	DIRECTORY_PRIVATE_SUPERIORS = 1 << 1,
 	DIRECTORY_PRIVATE_ALL = 1 << 2,
 };

@@ -172,9 +172,6 @@ static uint32_t renewals(struct directory_apply *a, const struct renaming *r)
 static enum err look_at_place(struct directory_apply *a, struct renaming *r,
 			      uint64_t more)
 {
-	struct slice root_acl = r->command.privacy & DIRECTORY_PRIVATE_SUPERIORS
-					? SLICE_NONE
-					: r->mailboxes[0].acl;
 	enum err err = directory_place_find(a, r->command.to, &r->place);
 
 	if (err == ERR_NONE && r->place.fresh)
@@ -182,12 +179,14 @@ static enum err look_at_place(struct directory_apply *a, struct renaming *r,
 	if (err == ERR_NONE && r->place.group != r->group)
 		err = ERR_CANNOT;
 	if (err == ERR_NONE)
-		err = directory_superiors_find(a, r->command.to, root_acl,
-					       &r->superiors);
+		err = directory_superiors_find(
+			a, r->command.to, r->mailboxes[0].acl, &r->superiors);
 	if (err != ERR_NONE)
 		return err;
 	directory_superiors_restrict(a, r->command.to, r->command.privacy,
 				     &r->superiors);
+	if (r->command.privacy & DIRECTORY_PRIVATE_SUPERIORS)
+		r->superiors.are_private = true; /* also in a shared tree */
 	if (!directory_uidvalidity_left(a, r->superiors.count + 1 +
 						   renewals(a, r)))
 		return ERR_LIMIT;

@@ -336,7 +336,9 @@ static void share_seen_fields(struct codec *codec,
 {
 	mailgroup_mailbox_field(codec, &command->mailbox);
 	codec_var64(codec, &command->root);
-	mailgroup_shared_seen_fields(codec, &command->state);
+	codec_var64(codec, &command->state.version); /* 0: only a probe */
+	codec_bool(codec, &command->state.on);
+	codec_var64(codec, &command->state.reader);
 }
 
 static void reroot_fields(struct codec *codec, struct mailgroup_reroot *command)

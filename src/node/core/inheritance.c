@@ -19,8 +19,7 @@ static bool inherits_from_inbox(const struct settings *settings,
 }
 
 uint8_t inheritance_privacy(const struct settings *settings,
-			    struct store_txn *txn, struct slice name,
-			    enum inheritance_cause cause)
+			    struct store_txn *txn, enum inheritance_cause cause)
 {
 	uint8_t top =
 		inherits_from_inbox(settings, txn) ? 0 : DIRECTORY_PRIVATE_TOP;
@@ -32,7 +31,7 @@ uint8_t inheritance_privacy(const struct settings *settings,
 		return 0;
 	if (cause == INHERITANCE_GUEST)
 		return top;
-	if (cause == INHERITANCE_SIDE_EFFECT && names_is_personal(name))
+	if (cause == INHERITANCE_SIDE_EFFECT)
 		return DIRECTORY_PRIVATE_ALL;
 	return top | DIRECTORY_PRIVATE_SUPERIORS;
 }

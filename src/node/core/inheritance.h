@@ -16,9 +16,9 @@ enum inheritance_cause {
 	INHERITANCE_SIDE_EFFECT, /* of a delivery or an import */
 };
 
-/* The field `privacy` of the CREATE of `name`, or of the RENAME to it. */
+/* The field `privacy` of a CREATE or RENAME. */
 uint8_t inheritance_privacy(const struct settings *settings,
-			    struct store_txn *txn, struct slice name,
+			    struct store_txn *txn,
 			    enum inheritance_cause cause);
 
 /*

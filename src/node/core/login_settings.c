@@ -21,6 +21,8 @@ void login_settings_init(struct settings *settings)
 		.tls = true,
 		.filter = copy("(uid=%u)"),
 		.name_attribute = copy("uid"),
+		.group_refresh_ms = UINT64_C(5) * 60 * 1000,
+		.group_stale_max_ms = UINT64_C(60) * 60 * 1000,
 		.timeout_ms = 5000,
 	};
 	/* Not every PAM module is safe in threads. */
@@ -39,6 +41,7 @@ static void texts_fini(struct settings_texts *texts)
 void login_settings_fini(struct settings *settings)
 {
 	texts_fini(&settings->ldap.servers);
+	texts_fini(&settings->ldap.referral_servers);
 	mem_free(settings->ldap.preset);
 	mem_free(settings->ldap.ca);
 	mem_free(settings->ldap.bind_dn);
@@ -87,6 +90,16 @@ static bool is_ldap_url(const char *url)
 		host[3] != '\0' && host[3] != '/');
 }
 
+static void check_urls(const char *key, const struct settings_texts *urls,
+		       settings_fault *fault, void *arg)
+{
+	for (unsigned i = 0; i < urls->count; i++)
+		if (!is_ldap_url(urls->at[i]))
+			fault(arg, key,
+			      "needs URLs like \"ldap://host\" or "
+			      "\"ldaps://host:636\", each in its own quotes");
+}
+
 static void check_attribute(const char *key, const char *name,
 			    settings_fault *fault, void *arg)
 {
@@ -99,11 +112,9 @@ static void check_ldap(const struct settings_ldap *ldap, settings_fault *fault,
 {
 	const char *filter_fault = ldap_filter_fault(slice_str(ldap->filter));
 
-	for (unsigned i = 0; i < ldap->servers.count; i++)
-		if (!is_ldap_url(ldap->servers.at[i]))
-			fault(arg, "ldap.servers",
-			      "needs URLs like \"ldap://host\" or "
-			      "\"ldaps://host:636\", each in its own quotes");
+	check_urls("ldap.servers", &ldap->servers, fault, arg);
+	check_urls("ldap.referral_servers", &ldap->referral_servers, fault,
+		   arg);
 	if (ldap->servers.count > 0 && !ldap->base)
 		fault(arg, "ldap.servers", "needs ldap.base");
 	if (ldap->servers.count == 0 && ldap->base)

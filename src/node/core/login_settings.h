@@ -32,7 +32,11 @@ struct settings_ldap {
 	char *group_base;
 	char *group_filter;
 	bool nested_groups;
-	uint64_t timeout_ms; /* for each answer of a server */
+	uint64_t group_refresh_ms;              /* for open sessions */
+	uint64_t group_stale_max_ms;            /* 0: no limit */
+	struct settings_texts referral_servers; /* URLs */
+	bool ignore_referrals; /* to other servers than those */
+	uint64_t timeout_ms;   /* for each answer of a server */
 };
 
 struct settings_pam {

@@ -55,6 +55,10 @@ struct client {
 	bool needs_proxy; /* likewise, when its proxy right is */
 	struct buf user;
 	struct client_actor *actor; /* logged in for the user; or NULL */
+
+	/* group_watch.h; monotonic */
+	uint64_t groups_tried_ms; /* the last attempt to read the LDAP groups */
+	uint64_t groups_read_ms;  /* the last success */
 };
 
 /* How many `refused` lines a loop has logged lately. */

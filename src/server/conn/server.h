@@ -54,6 +54,7 @@ struct server {
 	/* Services; NULL until the groups are open */
 	struct login_guard *login_guard;
 	struct last_logins *last_logins;
+	struct group_watch *group_watch;
 	struct external *external;     /* LDAP and PAM */
 	struct gate *gate;             /* in front of foreign servers */
 	struct authzid_proofs *proofs; /* of logins at foreign servers */

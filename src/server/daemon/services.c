@@ -39,6 +39,7 @@
 #include "server/imap/imap_service.h"
 #include "server/imap/sort_file.h"
 #include "server/login/client_login.h"
+#include "server/login/group_watch.h"
 #include "server/login/last_logins.h"
 #include "server/login/login_guard.h"
 #include "server/monitor/frontends.h"
@@ -94,6 +95,8 @@
 	  last_logins_are_busy, last_logins_free) \
 	X(server, external, external_new, external_stop, \
 	  external_is_busy, external_free) \
+	X(server, group_watch, group_watch_new, group_watch_stop, \
+	  group_watch_is_busy, group_watch_free) \
 	X(server, gate, gate_new, no_stop, gate_is_busy, gate_free) \
 	X(server, proofs, authzid_proofs_new, no_stop, \
 	  never_busy, authzid_proofs_free) \

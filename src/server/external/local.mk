@@ -7,6 +7,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/external/ldap_entry.c \
 	src/server/external/ldap_groups.c \
 	src/server/external/ldap_names.c \
+	src/server/external/ldap_referral.c \
 	src/server/external/ldap_search.c \
 	src/server/external/ldap_lookup.c src/server/external/ldap_lookup.h \
 	src/server/external/pam_lookup.c src/server/external/pam_lookup.h \

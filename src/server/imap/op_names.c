@@ -159,7 +159,7 @@ static bool is_guest(const struct imap_link *link, struct store_txn *txn,
 static uint8_t privacy_of(const struct imap_link *link, struct store_txn *txn,
 			  struct slice name)
 {
-	return inheritance_privacy(link->loop->node->settings, txn, name,
+	return inheritance_privacy(link->loop->node->settings, txn,
 				   is_guest(link, txn, name)
 					   ? INHERITANCE_GUEST
 					   : INHERITANCE_REQUEST);

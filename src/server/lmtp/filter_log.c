@@ -47,6 +47,15 @@ static void log_action(const struct logging *l, enum sieve_count action,
 	end(l, &event, LOG_LEVEL_INFO);
 }
 
+static void log_forward(const struct logging *l)
+{
+	struct log_event event;
+
+	begin(l, "forward_queued", &event);
+	log_event_text(&event, "to", l->filing->forward_to);
+	end(l, &event, LOG_LEVEL_INFO);
+}
+
 static void log_copy(const struct logging *l, size_t i)
 {
 	const struct filing *filing = l->filing;
@@ -137,6 +146,18 @@ static bool is_discarded(const struct filing *filing)
 	       filing->sent == 0;
 }
 
+void filter_log_stale_groups(const struct lmtp_link *link,
+			     const struct filing *filing, const char *why)
+{
+	struct log_event event;
+
+	client_event(&link->dialog.head.client, "refused", &event);
+	log_event_str(&event, "reason", "source_unavailable");
+	log_event_text(&event, "user", filing->run.user);
+	log_event_str(&event, "error", why);
+	client_log_refusal(link->loop, &event);
+}
+
 void filter_log(const struct lmtp_link *link,
 		const struct lmtp_ask_deliver *ask, size_t n,
 		const struct filing *filing,
@@ -154,6 +175,10 @@ void filter_log(const struct lmtp_link *link,
 		deliver_log(link, ask, n, &first);
 	if (result->verdict != MAILGROUP_OUTCOME_DONE)
 		return;
+	if (filing->forward_to.len > 0) {
+		log_forward(&l);
+		return;
+	}
 	for (size_t i = 0; i < filing->outcome.copy_count; i++)
 		log_copy(&l, i);
 	if (filing->step == FILING_SHARED)

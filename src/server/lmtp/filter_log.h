@@ -17,4 +17,8 @@ void filter_log(const struct lmtp_link *link,
 		const struct filing *filing,
 		const struct mailgroup_outcome_result *result);
 
+/* The delivery is deferred, as the user's LDAP groups are unknown. */
+void filter_log_stale_groups(const struct lmtp_link *link,
+			     const struct filing *filing, const char *why);
+
 #endif

@@ -7,6 +7,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/lmtp/body_spool.h \
 	src/server/lmtp/deliver_impl.h \
 	src/server/lmtp/deliver_log.c src/server/lmtp/deliver_log.h \
+	src/server/lmtp/contacts.c src/server/lmtp/contacts.h \
 	src/server/lmtp/edited_body.c \
 	src/server/lmtp/edited_body.h \
 	src/server/lmtp/filter_log.c src/server/lmtp/filter_log.h \

@@ -255,7 +255,7 @@ static bool has_scripts(const struct lmtp_session *session)
 	const struct deliver_target *target;
 
 	for (size_t i = 0; (target = lmtp_session_target(session, i)); i++)
-		if (target->has_scripts)
+		if (target->has_scripts || target->forward_to.len > 0)
 			return true;
 	return false;
 }
@@ -510,6 +510,8 @@ void deliver_key(const struct deliver *deliver,
 
 	pack_u64(&text, target->mailbox);
 	pack_bytes(&text, target->user);
+	if (target->forward_to.len > 0)
+		pack_bytes(&text, target->forward_to);
 	pack_bytes(&text, deliver->ask->mail_from);
 	buf_add(&text, deliver->received_hash.octets, SHA256_SIZE);
 	if (!may_be_retry(deliver)) {

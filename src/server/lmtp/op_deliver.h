@@ -34,6 +34,7 @@ struct deliver_target {
 	uint64_t member;   /* the user id for receipts; 0: it gets none */
 	uint64_t envelope; /* of struct receipt_key */
 	struct slice return_path; /* MAIL FROM as it was written */
+	struct slice forward_to;  /* as in struct filing; mostly empty */
 };
 
 /* The ask RECIPIENT, on its own (op_recipient.c). */

@@ -16,6 +16,7 @@
 #include "server/lmtp/body_spool.h"
 #include "server/lmtp/edited_body.h"
 #include "server/lmtp/filter_log.h"
+#include "server/login/login_groups.h"
 
 /* Copies, sends and records of one command; each writes a few rows. */
 #define BATCH_ACTIONS_MAX 200
@@ -23,6 +24,7 @@
 struct recipient {
 	size_t n; /* in the request */
 	struct filing filing;
+	bool has_read_groups;
 };
 
 struct filter_op {
@@ -41,6 +43,7 @@ struct filter_op {
 	struct read_index read;
 	struct body_spool *spool; /* or NULL */
 	struct edited_body edit;  /* of this step, if its header is edited */
+	struct login_groups groups;
 	struct timer moved;
 	uint64_t moved_until_ms;
 };
@@ -77,6 +80,7 @@ static struct recipient *recipient_new(struct filter_op *op, size_t n)
 			     .recipient = delivery->address },
 	};
 	filing->has_scripts = target->has_scripts;
+	filing->forward_to = target->forward_to;
 	filing->is_member = target->is_member;
 	filing->return_path = target->return_path;
 	filing->target =
@@ -441,6 +445,48 @@ static bool offer_batch(struct filter_op *op)
 	return true;
 }
 
+/* ---- LDAP groups ---- */
+
+static void groups_read(void *owner)
+{
+	struct filter_op *op = owner;
+	struct filing *filing = &op->batch[0]->filing;
+
+	filing->step = FILING_RUN;
+	if (op->groups.stale) {
+		filter_log_stale_groups(op->deliver->link, filing,
+					op->groups.stale);
+		filing_end(filing, ERR_UNAVAILABLE);
+	}
+	login_groups_fini(&op->groups);
+	advance(op);
+}
+
+/*
+ * Scripts that have relied on the stored groups run again with those in LDAP.
+ * False: none has.
+ */
+static bool read_groups(struct filter_op *op)
+{
+	if (!login_settings_have_groups(op->node->settings))
+		return false;
+	for (size_t i = 0; i < op->active_count; i++) {
+		struct recipient *recipient = op->active[i];
+		const struct user_run *run = &recipient->filing.run;
+
+		if (!run->uses_groups || recipient->has_read_groups)
+			continue;
+		recipient->has_read_groups = true;
+		op->batch[0] = recipient;
+		op->batch_count = 1;
+		op->groups = (struct login_groups){ .stale = NULL };
+		login_groups_read(&op->groups, op->deliver->link->loop,
+				  run->user, groups_read, op);
+		return true;
+	}
+	return false;
+}
+
 /* ---- PLAN ---- */
 
 static void plan(struct filter_op *op)
@@ -482,6 +528,8 @@ static bool start_step(struct filter_op *op)
 	plan(op);
 	if (select_one(op, FILING_DONE))
 		return false;
+	if (read_groups(op))
+		return true;
 	if (select_one(op, FILING_CREATE)) {
 		create(op);
 		return true;

@@ -21,6 +21,7 @@
 #include "cluster/directory/quota.h"
 #include "node/core/node.h"
 #include "server/lmtp/alias_retry.h"
+#include "server/lmtp/contacts.h"
 #include "server/lmtp/forward.h"
 #include "server/lmtp/op_deliver.h"
 #include "server/login/login_address.h"
@@ -243,7 +244,7 @@ _Static_assert(EXTERNAL_USERS_MAX <= LMTP_RECIPIENTS_MAX,
 	       "one message can reach them all");
 
 static enum err take_members(struct recipient_op *op, struct slice users,
-			     struct slice detail)
+			     struct slice contacts, struct slice detail)
 {
 	struct store_env *env =
 		replica_env(node_directory(op->link->loop->node));
@@ -255,6 +256,7 @@ static enum err take_members(struct recipient_op *op, struct slice users,
 
 	if (!env || store_read_begin(env, &txn))
 		return ERR_UNAVAILABLE;
+	contacts_add(op->link->loop->node, txn, users, contacts, ask);
 	for (struct slice rest = users; people_list_next(&rest, &user);)
 		count++;
 	members = arena_zalloc(ask->ask.arena, count, sizeof(*members));
@@ -267,7 +269,7 @@ static enum err take_members(struct recipient_op *op, struct slice users,
 }
 
 static void outside_answered(void *owner, enum err err, struct slice users,
-			     struct slice detail)
+			     struct slice contacts, struct slice detail)
 {
 	struct recipient_op *op = owner;
 
@@ -278,7 +280,8 @@ static void outside_answered(void *owner, enum err err, struct slice users,
 	}
 	if (err == ERR_LIMIT)
 		op->ask->reply = "550 5.5.3 the address has too many members";
-	op->ask->ask.err = err ? err : take_members(op, users, detail);
+	op->ask->ask.err =
+		err ? err : take_members(op, users, contacts, detail);
 	recipient_answer(&op->task);
 }
 

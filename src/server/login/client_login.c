@@ -333,6 +333,8 @@ enum err client_login_begin(const struct login *login,
 	client->user_id = user->id;
 	client->key_version = user->key_version;
 	client->by_backend = user->by_backend;
+	client->groups_read_ms = clock_mono_ms(io_loop_clock(link->loop->io));
+	client->groups_tried_ms = client->groups_read_ms;
 	client->needs_grant = login->role == LOGIN_ROLE_SERVER;
 	client->needs_proxy = login->role == LOGIN_ROLE_DELIVERY;
 	if (user->actor.id != 0)

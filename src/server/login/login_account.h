@@ -1,7 +1,7 @@
 /*
  * What a login or a delivery writes into an account: it creates one for a user
  * of LDAP, PAM or OAuth, copies the quota and the groups from LDAP, and
- * replaces an imported hash by SCRAM keys. Private to this folder.
+ * replaces an imported hash by SCRAM keys.
  *
  * A failure is only logged: read the account again to see what it is now.
  */

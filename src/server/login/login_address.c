@@ -74,6 +74,17 @@ bool login_address_needs_ldap(const struct settings *settings,
 				     user_names_default_domain(settings));
 }
 
+bool login_address_may_be_others(const struct settings *settings,
+				 struct slice address, struct slice account)
+{
+	const struct settings_ldap *ldap = &settings->ldap;
+
+	return has_domain(address) && !letter_case_eq(address, account) &&
+	       (!ldap_filter_only_compares(slice_str(ldap->filter),
+					   slice_str(ldap->name_attribute)) ||
+		(ldap->addresses_first && ldap->alias_attributes.count > 0));
+}
+
 /* ---- the question ---- */
 
 static void add_name(struct making *m, struct slice text,
@@ -143,10 +154,7 @@ static bool can_do_without(const struct making *m,
 	if (!has_addresses(&m->settings->ldap) ||
 	    name_wins(m->settings, m->domain))
 		return true;
-	if (has_domain(user->name))
-		return !m->settings->ldap.addresses_first;
-	return login_has_own_password(m->txn, user) &&
-	       recipient_is_main_domain(m->settings, m->domain);
+	return has_domain(user->name) && !m->settings->ldap.addresses_first;
 }
 
 void login_address_make(const struct settings *settings, struct store_txn *txn,

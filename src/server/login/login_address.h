@@ -22,6 +22,10 @@ bool login_address_needs_ldap(const struct settings *settings,
 			      struct store_txn *txn, struct slice address,
 			      const struct recipient *found);
 
+/* May a login name that leads to `account` be the address of another user? */
+bool login_address_may_be_others(const struct settings *settings,
+				 struct slice address, struct slice account);
+
 /* `found` is such a user, or NULL. It borrows `address`, and uses `arena`. */
 void login_address_make(const struct settings *settings, struct store_txn *txn,
 			struct slice address, const struct recipient *found,

@@ -181,7 +181,13 @@ static void look_unless_stale(struct login_request *request)
 
 static void begin(struct login_request *request)
 {
-	if (login_guard_is_stale(guard_of(check_of(request))))
+	struct check *check = check_of(request);
+
+	if (check->external.unavailable)
+		login_check_unavailable(check, check->external.why);
+	else if (check->external_target.unavailable)
+		login_check_unavailable(check, check->external_target.why);
+	else if (login_guard_is_stale(guard_of(check)))
 		login_request_refresh(request, look_unless_stale);
 	else
 		look(request);

@@ -14,6 +14,7 @@
 #include "server/external/token.h"
 #include "server/login/login_account.h"
 #include "server/login/login_actor.h"
+#include "server/login/login_address.h"
 #include "server/login/login_route.h"
 
 static struct login_external *external_of(struct task *task)
@@ -193,9 +194,59 @@ void login_external_provide(struct login_external *external, login_step *next)
 			       &external->stale, go_on, external);
 }
 
-/* ---- other names of migrated users ---- */
+/* ---- names that LDAP must explain before the login ---- */
 
-/* Without an answer from LDAP, the backend gets the login. */
+static void note_outage(struct login_external *external)
+{
+	const struct external_answer *answer = &external->ask.answer;
+
+	external->unavailable =
+		answer->err == ERR_UNAVAILABLE && !answer->is_ambiguous;
+	if (external->unavailable)
+		external->why = answer->why;
+}
+
+static void owners_found(struct task *task)
+{
+	struct login_external *external = external_of(task);
+	const struct external_answer *answer = &external->ask.answer;
+	struct slice domain = user_names_default_domain(
+		external->request->loop->node->settings);
+
+	note_outage(external);
+	external->is_others = !answer->err && !answer->is_group;
+	for (size_t i = 0; i < answer->count; i++)
+		if (user_names_are_alike(answer->users[i].name,
+					 buf_slice(&external->account), domain))
+			external->is_others = false;
+	go_on(external);
+}
+
+/* A proxy that asks for one user's address must not get a namesake's mail. */
+static bool plan_owners(struct login_external *target, struct store_txn *txn,
+			const struct login_names *names)
+{
+	const struct node *node = target->request->loop->node;
+	struct directory_user actor;
+	struct directory_user row;
+
+	if (names->target.len == 0 ||
+	    !login_find_user(node, txn, names->target, &row) ||
+	    !login_address_may_be_others(node->settings, names->target,
+					 row.name) ||
+	    (login_find_user(node, txn, names->actor, &actor) &&
+	     actor.id == row.id))
+		return false;
+	buf_add_slice(&target->account, row.name);
+	target->ask.done = owners_found;
+	target->ask.question = (struct external_question){
+		.names = { { names->target, EXTERNAL_LOGIN_ADDRESS },
+			   { names->target, EXTERNAL_ADDRESS } },
+		.count = node->settings->ldap.addresses_first ? 2 : 1,
+	};
+	return true;
+}
+
 static void resolved(struct task *task)
 {
 	struct login_external *external = external_of(task);
@@ -205,6 +256,7 @@ static void resolved(struct task *task)
 	struct directory_user row;
 	struct store_txn *txn;
 
+	note_outage(external);
 	if (!answer->err && login_read_begin(node, &txn)) {
 		if (login_find_user(node, txn, answer->users[0].name, &row) &&
 		    directory_user_home(txn, row.name, &backend) ==
@@ -219,6 +271,29 @@ static void resolved(struct task *task)
 	go_on(external);
 }
 
+/* The default backend may have the old mail of a user with this other name. */
+static bool plan_account(struct login_external *external, struct store_txn *txn,
+			 struct slice name)
+{
+	const struct node *node = external->request->loop->node;
+	const struct settings_ldap *ldap = &node->settings->ldap;
+	struct login_route route = { .way = LOGIN_WAY_LOCAL };
+	bool asks;
+
+	if (ldap_filter_only_compares(slice_str(ldap->filter),
+				      slice_str(ldap->name_attribute)))
+		return false;
+	login_route_find(node, txn, name, &route);
+	asks = route.home == DIRECTORY_HOME_DEFAULT && is_account_name(name);
+	login_route_fini(&route);
+	if (!asks)
+		return false;
+	external->ask.done = resolved;
+	login_external_names(node->settings, name, EXTERNAL_NAME,
+			     &external->text, &external->ask.question);
+	return true;
+}
+
 void login_external_resolve(struct login_external *actor,
 			    struct login_external *target,
 			    const struct auth_login *credentials,
@@ -226,17 +301,12 @@ void login_external_resolve(struct login_external *actor,
 {
 	struct login_request *request = actor->request;
 	const struct node *node = request->loop->node;
-	const struct settings_ldap *ldap = &node->settings->ldap;
-	struct login_route route = { .way = LOGIN_WAY_LOCAL };
 	struct login_external *external;
 	struct login_names names;
 	struct store_txn *txn;
-	struct slice name;
 	bool asks;
 
-	if (ldap->servers.count == 0 || credentials->wrong ||
-	    ldap_filter_only_compares(slice_str(ldap->filter),
-				      slice_str(ldap->name_attribute)) ||
+	if (node->settings->ldap.servers.count == 0 || credentials->wrong ||
 	    !login_read_begin(node, &txn)) {
 		next(request);
 		return;
@@ -246,22 +316,17 @@ void login_external_resolve(struct login_external *actor,
 	    !slice_eq(credentials->authzid, credentials->authcid))
 		names.target = credentials->authzid;
 	external = names.target.len > 0 ? target : actor;
-	name = names.target.len > 0 ? names.target : names.actor;
-	login_route_find(node, txn, name, &route);
-	asks = route.home == DIRECTORY_HOME_DEFAULT && is_account_name(name);
-	login_route_fini(&route);
+	asks = plan_owners(target, txn, &names) ||
+	       plan_account(external, txn,
+			    external == target ? names.target : names.actor);
 	if (!login_read_end(&txn) || !asks) {
 		next(request);
 		return;
 	}
 	request->next = next;
 	external->ask.home = request->loop->executor;
-	external->ask.done = resolved;
-	/* Asked as for mail: the groups are not needed yet. */
-	external->ask.question = (struct external_question){
-		.only_ldap = true, .is_mail = true, .is_optional = true
-	};
-	login_external_names(node->settings, name, EXTERNAL_NAME,
-			     &external->text, &external->ask.question);
+	external->ask.question.only_ldap = true;
+	external->ask.question.is_mail =
+		true; /* the groups are not needed yet */
 	external_ask(node, &external->ask);
 }

@@ -19,9 +19,11 @@ struct login_external {
 	const char *why;   /* of a failure, for the log; may be NULL */
 	struct slice user; /* the account's name; empty: none was found */
 
-	bool asked;        /* LDAP or PAM has answered */
-	bool provided;     /* login_external_provide has run */
-	bool has_groups;   /* it had LDAP's groups for an account */
+	bool is_others;  /* the name finds an account, but is another's address
+			  */
+	bool asked;      /* LDAP or PAM has answered */
+	bool provided;   /* login_external_provide has run */
+	bool has_groups; /* it had LDAP's groups for an account */
 	const char *stale; /* why they are not the stored ones; or NULL */
 
 	bool is_optional; /* set by the caller: a token needs no LDAP entry */
@@ -43,7 +45,8 @@ void login_external_fini(struct login_external *external);
 /*
  * The first step without a token. A name that would go to the default backend
  * may be another LDAP name of a user who has left it. Then `user` is set, in
- * `target` if the login is for another user. `next` may run inside this call.
+ * `target` if the login is for another user. It may also set `is_others` or
+ * `unavailable`. `next` may run inside this call.
  */
 void login_external_resolve(struct login_external *actor,
 			    struct login_external *target,

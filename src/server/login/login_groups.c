@@ -1,16 +1,25 @@
 /*
- * Groups for logins that have not read the user's LDAP entry (login_groups.h).
+ * Reads the groups of an existing account (login_groups.h).
  */
 #include "server/login/login_groups.h"
 
+#include "cluster/access/group_sync.h"
 #include "node/core/node.h"
-#include "server/login/login_account.h"
+#include "server/login/login_route.h"
 
 static void go_on(void *owner)
 {
-	struct login_groups *groups = owner;
+	struct login_request *request = owner;
 
-	groups->request->next(groups->request);
+	request->next(request);
+}
+
+static void finish(struct task *task)
+{
+	struct login_groups *groups =
+		container_of(task, struct login_groups, ask.task);
+
+	groups->done(groups->owner);
 }
 
 /* A user without an entry is in no LDAP group. */
@@ -22,16 +31,23 @@ static void answered(struct task *task)
 	struct slice name = groups->user.name;
 
 	if (answer->err == ERR_UNAVAILABLE) {
-		if (!groups->ask.question.is_optional)
+		if (groups->needs_ldap)
 			groups->stale = answer->why;
-		go_on(groups);
+		finish(task);
+		return;
+	}
+	groups->is_gone = answer->count == 0 && groups->for_sessions &&
+			  groups->needs_ldap && groups->had_groups;
+	if (groups->is_gone) {
+		finish(task);
 		return;
 	}
 	if (answer->count > 0)
 		groups->user = answer->users[0];
 	groups->user.name = name;
-	login_account_update(groups->request->loop, &groups->user,
-			     &groups->stale, go_on, groups);
+	groups->user.has_quota &= groups->copies_quota;
+	login_account_update(groups->loop, &groups->user, &groups->stale,
+			     groups->done, groups->owner);
 }
 
 /* False: LDAP has nothing to say about the account. */
@@ -48,8 +64,10 @@ static bool make_question(struct login_groups *groups, const struct node *node)
 	needed = directory_user_find(txn, groups->user.name, &row) &&
 		 login_account_has_ldap_groups(txn, &row);
 	/* A password in the cluster is the way in while LDAP is down. */
-	question->is_optional = !groups->user.has_groups ||
-				(needed && login_has_own_password(txn, &row));
+	groups->needs_ldap = groups->user.has_groups && needed &&
+			     !login_has_own_password(txn, &row);
+	groups->had_groups = needed && group_sync_has_any(txn, row.name);
+	question->is_optional = !groups->needs_ldap || groups->for_sessions;
 	if (!login_read_end(&txn))
 		return false;
 	groups->stale = NULL;
@@ -57,6 +75,19 @@ static bool make_question(struct login_groups *groups, const struct node *node)
 	login_external_names(node->settings, groups->user.name,
 			     EXTERNAL_ACCOUNT, &groups->other_name, question);
 	return needed;
+}
+
+static void prepare(struct login_groups *groups, struct server_loop *loop,
+		    struct slice user, login_account_done *done, void *owner)
+{
+	groups->loop = loop;
+	groups->done = done;
+	groups->owner = owner;
+	groups->user.name = user;
+	groups->user.has_groups =
+		login_settings_have_groups(loop->node->settings);
+	groups->ask.home = loop->executor;
+	groups->ask.done = answered;
 }
 
 void login_groups_refresh(struct login_groups *groups, struct slice user,
@@ -69,17 +100,25 @@ void login_groups_refresh(struct login_groups *groups, struct slice user,
 			   !known->provided;
 
 	request->next = next;
-	groups->request = request;
+	prepare(groups, request->loop, user, go_on, request);
 	groups->stale = known->stale;
-	groups->user.name = user;
-	groups->user.has_groups = login_settings_have_groups(node->settings);
-	groups->ask.home = request->loop->executor;
-	groups->ask.done = answered;
+	groups->copies_quota = true;
 	if (!known->has_groups && (groups->user.has_groups || lacks_quota) &&
 	    make_question(groups, node))
 		external_ask(node, &groups->ask);
 	else
 		next(request);
+}
+
+void login_groups_read(struct login_groups *groups, struct server_loop *loop,
+		       struct slice user, login_account_done *done, void *owner)
+{
+	prepare(groups, loop, user, done, owner);
+	if (groups->user.has_groups && !login_is_relayed(loop->node, user) &&
+	    make_question(groups, loop->node))
+		external_ask(loop->node, &groups->ask);
+	else
+		task_post(loop->executor, &groups->ask.task, finish);
 }
 
 void login_groups_fini(struct login_groups *groups)

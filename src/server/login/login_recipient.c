@@ -48,6 +48,7 @@ static void finish(struct task *task)
 	if (lookup->provided)
 		lookup->provided(
 			lookup->owner, lookup->err, users,
+			lookup->ask.answer.contacts,
 			lookup->names.details[lookup->ask.answer.name]);
 	else
 		lookup->done(lookup->owner, lookup->err, users);

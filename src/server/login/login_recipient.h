@@ -44,9 +44,13 @@ void login_recipient_explain(const struct node *node, struct slice address,
 			     struct buf *steps, login_recipient_done *done,
 			     void *owner);
 
-/* `detail` is what followed the user's name and a '+'; it is borrowed too. */
+/*
+ * `contacts` lists a group's outside addresses. `detail` is what followed the
+ * user's name and a '+'. They are borrowed too.
+ */
 typedef void login_recipient_provided(void *owner, enum err err,
-				      struct slice users, struct slice detail);
+				      struct slice users, struct slice contacts,
+				      struct slice detail);
 
 /*
  * For an address that the directory does not settle: asks only LDAP and PAM,

@@ -256,6 +256,10 @@ bool filing_take(struct filing *filing,
 		copy_failed(filing, result->failed, result->err);
 		break;
 	case MAILGROUP_OUTCOME_SEND_FAILED:
+		if (filing->forward_to.len > 0) {
+			filing_end(filing, ERR_BUSY);
+			break;
+		}
 		filing_fail(filing, filing->send_actions[result->failed],
 			    "the user has reached the limit of %d messages or "
 			    "%llu bytes in the outgoing queue",

@@ -50,6 +50,12 @@ struct filing {
 	struct sha256 key;              /* of the delivery */
 	struct slice return_path;       /* MAIL FROM as it was written */
 
+	/*
+	 * Not empty: the message is only queued for this address, in the mail
+	 * group of `target`. run.user is then the address that forwards it.
+	 */
+	struct slice forward_to;
+
 	/* the next step; valid until the next filing_plan */
 	enum filing_step step;
 	uint32_t group;                   /* CHECK, SHARED, HOME */
@@ -118,5 +124,8 @@ printf_like(3, 4) void filing_fail(struct filing *filing, size_t action,
 /* False: the action sends nothing. It has failed, or has set `refusal`. */
 bool filing_prepare_send(struct filing *filing, size_t action,
 			 struct mailgroup_send *send_r);
+
+/* The mail for `forward_to`. After a failure the filing has ended. */
+void filing_prepare_forward(struct filing *filing, struct outbox_mail *mail_r);
 
 #endif

@@ -134,7 +134,7 @@ static void plan_create(struct planning *p, size_t action,
 	filing->create_action = (uint8_t)action;
 	filing->create_name = folder->name;
 	filing->create_privacy = inheritance_privacy(
-		p->folders.settings, p->folders.txn, folder->name,
+		p->folders.settings, p->folders.txn,
 		names_is_owner(folder->name, filing->run.user)
 			? INHERITANCE_SIDE_EFFECT
 			: INHERITANCE_GUEST);
@@ -328,7 +328,8 @@ static void home_outcome(struct planning *p)
 		outcome->tracked_count = 0;
 	outcome->sends = p->sends;
 	outcome->send_count = p->send_count;
-	outcome->has_copy = filing->stored != 0;
+	/* What cannot be sent is otherwise returned to the INBOX. */
+	outcome->has_copy = filing->stored != 0 || filing->forward_to.len > 0;
 	set_copies(p, p->copies, p->copy_count);
 }
 
@@ -365,7 +366,7 @@ void filing_plan(struct filing *filing, struct store_txn *txn)
 	struct planning p = {
 		.filing = filing,
 		.folders = { filing->run.node->settings, txn, filing->run.user,
-			     &filing->step_arena },
+			     &filing->step_arena, &filing->run.uses_groups },
 		.step = FILING_HOME,
 		.header = home_header(&filing->run.result),
 	};
@@ -376,10 +377,12 @@ void filing_plan(struct filing *filing, struct store_txn *txn)
 	p.sends = arena_zalloc(&filing->step_arena,
 			       filing->run.result.action_count + 1,
 			       sizeof(*p.sends));
-	if (begin_outcome(&p))
-		plan_actions(&p);
-	else
+	if (!begin_outcome(&p))
 		filing_end(filing, ERR_BUSY);
+	else if (filing->forward_to.len > 0)
+		filing_prepare_forward(filing, &p.sends[p.send_count++].mail);
+	else
+		plan_actions(&p);
 	if (store_txn_error(txn))
 		filing_end(filing, ERR_UNAVAILABLE);
 	if (filing->step == FILING_DONE)

@@ -2,6 +2,7 @@
  * The actions that send mail: redirect, vacation, notify and reject (filing.h).
  */
 #include "base/base64.h"
+#include "base/log_event.h"
 #include "mail/header.h"
 #include "server/sieve/filing.h"
 #include "sieve/text.h"
@@ -71,10 +72,10 @@ static const char *find_loop(struct slice header, struct slice address)
 	return NULL;
 }
 
-static bool prepare_redirect(struct filing *filing, size_t action,
-			     struct outbox_mail *mail_r)
+/* Returns why it cannot be sent, or NULL. */
+static const char *make_redirect(struct filing *filing, struct slice to,
+				 struct outbox_mail *mail_r)
 {
-	struct slice to = filing->run.result.actions[action].redirect.address;
 	struct slice own = user_run_address(&filing->run, &filing->step_arena);
 	const char *why = has_relay(filing)
 				  ? find_loop(filing->run.message.header, own)
@@ -83,11 +84,8 @@ static bool prepare_redirect(struct filing *filing, size_t action,
 	if (!why && (to.len > OUTBOX_ADDRESS_MAX ||
 		     filing->return_path.len > OUTBOX_ADDRESS_MAX))
 		why = "an address is too long";
-	if (why) {
-		filing_fail(filing, action, "cannot redirect to %.*s: %s",
-			    SLICE_FMT(to), why);
-		return false;
-	}
+	if (why)
+		return why;
 	*mail_r = (struct outbox_mail){
 		.kind = OUTBOX_REDIRECT,
 		.sender = envelope_sender(
@@ -97,7 +95,34 @@ static bool prepare_redirect(struct filing *filing, size_t action,
 					       REDIRECTED_FROM ": %.*s\r\n",
 					       SLICE_FMT(own))),
 	};
-	return true;
+	return NULL;
+}
+
+static bool prepare_redirect(struct filing *filing, size_t action,
+			     struct outbox_mail *mail_r)
+{
+	struct slice to = filing->run.result.actions[action].redirect.address;
+	const char *why = make_redirect(filing, to, mail_r);
+
+	if (why)
+		filing_fail(filing, action, "cannot redirect to %.*s: %s",
+			    SLICE_FMT(to), why);
+	return !why;
+}
+
+void filing_prepare_forward(struct filing *filing, struct outbox_mail *mail_r)
+{
+	const char *why = make_redirect(filing, filing->forward_to, mail_r);
+	struct log_event event;
+
+	if (!why)
+		return;
+	log_event_begin(&event, "forward_failed");
+	log_event_text(&event, "recipient", filing->run.user);
+	log_event_text(&event, "to", filing->forward_to);
+	log_event_str(&event, "reason", why);
+	log_event_write(&event, LOG_LEVEL_WARN);
+	filing_end(filing, has_relay(filing) ? ERR_DISABLED : ERR_UNAVAILABLE);
 }
 
 /* ---- replies ---- */

@@ -3,6 +3,7 @@
  */
 #include "server/sieve/folders.h"
 
+#include "cluster/access/access.h"
 #include "cluster/directory/name_rules.h"
 #include "imap/utf7.h"
 #include "node/core/inheritance.h"
@@ -16,6 +17,9 @@ static uint32_t rights_in(const struct folders *folders,
 {
 	const struct identity who = { .user = folders->user };
 
+	if (!names_is_owner(mailbox->name, folders->user) &&
+	    access_names_groups(mailbox->acl))
+		*folders->uses_groups = true;
 	return user_names_rights(folders->settings, folders->txn, mailbox,
 				 &who);
 }

@@ -14,6 +14,7 @@ struct folders {
 	struct store_txn *txn; /* of the directory */
 	struct slice user;     /* the stored spelling */
 	struct arena *arena;   /* for names and reasons */
+	bool *uses_groups;     /* set once the user's groups decide a right */
 };
 
 struct folder {

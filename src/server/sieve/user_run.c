@@ -74,18 +74,18 @@ static enum err special_use_exists(void *arg, struct slice mailbox,
 	struct folders folders = ((const struct running *)arg)->folders;
 	struct arena arena = { 0 };
 	struct folder folder;
+	enum err err;
 
 	folders.arena = &arena;
-	if (mailbox.len == 0)
-		*exists_r = !folders_find_use(&folders, use, &folder);
-	else
-		*exists_r = !folders_find(&folders, mailbox, &folder) &&
-			    (use.len == 0 ||
+	err = mailbox.len == 0 ? folders_find_use(&folders, use, &folder)
+			       : folders_find(&folders, mailbox, &folder);
+	*exists_r = !err && (mailbox.len == 0 || use.len == 0 ||
 			     (special_use_of(folders.settings, folders.txn,
 					     &folder.mailbox, folders.user) &
 			      folders_use_bit(use)) != 0);
 	arena_fini(&arena);
-	return ERR_NONE;
+	/* A folder in quarantine comes back, so "false" would misfile mail. */
+	return err == ERR_UNAVAILABLE ? err : ERR_NONE;
 }
 
 static enum err mailbox_exists(void *arg, struct slice mailbox, bool *exists_r)
@@ -320,7 +320,8 @@ enum err user_run(struct user_run *run)
 	struct running r = {
 		.run = run,
 		.site = sieve_service_of(run->node)->site,
-		.folders = { settings, run->txn, run->user, NULL },
+		.folders = { settings, run->txn, run->user, NULL,
+			     &run->uses_groups },
 	};
 	struct sieve_env env = site_env(run->node, &r);
 	unsigned needs = 0;

@@ -33,6 +33,7 @@ struct user_run {
 	struct sieve_result result;
 	struct mailgroup_assumed *assumed; /* what "duplicate" was told */
 	size_t assumed_count;
+	bool uses_groups; /* as in struct folders */
 	/* The active script does not compile, and was left out. Or empty. */
 	struct slice broken;
 	struct sieve_error broken_error;

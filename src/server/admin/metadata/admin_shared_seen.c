@@ -32,9 +32,9 @@ static void reply(struct admin_call *call, bool is_pending)
 {
 	const struct job *job = call->state;
 
-	admin_ok(call, json_pack("{s:s, s:s*}", "seen",
+	admin_ok(call, json_pack("{s:s, s:i, s:s*}", "seen",
 				 job->command.state.on ? "shared" : "private",
-				 "warning",
+				 "pending", (int)is_pending, "warning",
 				 is_pending ? "the change takes effect when "
 					      "the mail group is available"
 					    : NULL));

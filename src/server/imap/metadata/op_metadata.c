@@ -121,6 +121,7 @@ void op_get_metadata_begin(struct imap_link *link, struct imap_ask *ask)
 struct set_op {
 	struct imap_op op;
 	struct mailgroup_share_seen share_seen;
+	bool group_answers;
 	uint32_t group; /* of the mailbox whose \Seen is set; 0: none is */
 };
 
@@ -256,10 +257,13 @@ static enum err encode(struct imap_op *op, const struct imap_found *found)
 	return err;
 }
 
-/* The entry is stored. If its group has not answered, the intent follows. */
+/*
+ * The entry is stored, and its intent will reach the mail group. If that has
+ * failed just now, neither OK nor NO is true.
+ */
 static void seen_shared(struct imap_op *op)
 {
-	imap_op_end(op, ERR_NONE);
+	imap_op_end(op, op->proposal.err ? ERR_TIMEOUT : ERR_NONE);
 }
 
 /* False: there is nothing to send to the mail group. */
@@ -299,6 +303,31 @@ static void set_answered(struct imap_op *op)
 	imap_op_end(op, err == ERR_STALE ? ERR_UNAVAILABLE : err);
 }
 
+static void set_find(struct imap_op *op);
+
+static void group_probed(struct imap_op *base)
+{
+	((struct set_op *)base)->group_answers = !base->proposal.err;
+	if (base->proposal.err)
+		imap_op_end(base, ERR_UNAVAILABLE);
+	else
+		set_find(base);
+}
+
+/* With version 0 the command changes nothing. False: no probe is needed. */
+static bool probe_group(struct imap_op *base)
+{
+	struct set_op *op = (struct set_op *)base;
+
+	if (op->group == 0 || op->group_answers ||
+	    node_feature_level(base->link->loop->node) <
+		    DIRECTORY_LEVEL_SHARED_SEEN ||
+	    mailgroup_share_seen_encode(&op->share_seen, imap_op_body(base)))
+		return false;
+	imap_op_propose(base, op->group, MAILGROUP_SHARE_SEEN, group_probed);
+	return true;
+}
+
 static void set_find(struct imap_op *op)
 {
 	struct imap_found found;
@@ -312,7 +341,7 @@ static void set_find(struct imap_op *op)
 		err = may_set(op, txn, &found);
 	if (!err)
 		err = plan_shared_seen(op, &found);
-	if (!imap_op_read_end(op, &txn))
+	if (!imap_op_read_end(op, &txn) || (!err && probe_group(op)))
 		return;
 	if (!err)
 		err = encode(op, &found);

@@ -1,0 +1,170 @@
+#!/usr/bin/env python3
+"""LDAP groups after the login, behind referrals, and with outside members."""
+
+from typing import Any
+
+import murder
+from ldap_cases import DENIED, LATER, can_read, login, node_for, share
+from ldap_server import BASE, Directory
+from login_client import await_events
+from murder import PASSWORD
+from sieve_site import Relay, drain, letter, send
+from users_site import WAIT_S, Session, await_true, counts, deliver
+
+test = murder.Tests()
+
+BOSS = '"Other Users/boss"'
+FAR = "dc=far," + BASE
+
+
+@test
+def an_open_session_follows_the_groups() -> None:
+    with Directory() as ldap, node_for(ldap, group_refresh="1s") as node:
+        ann, ben, kim = map(ldap.person, ("ann", "ben", "kim"))
+        staff, temps = ldap.group("staff", ann, ben, kim), ldap.group("temps")
+        share(node, "group:staff", "-group:temps")
+        deliver(node, 1, "boss")
+        sessions = [Session(node, name) for name in ("ann", "ben", "kim")]
+        for session in sessions:
+            session.ok("EXAMINE " + BOSS)
+        ldap.leave(staff, ann)
+        ldap.join(temps, ben)
+        ldap.remove("kim")
+        assert "no longer in LDAP" in sessions.pop().rest(WAIT_S)
+        while sessions:
+            await_true(lambda: sessions[-1].command("FETCH 1 BODY[]")[:2]
+                       != "OK")
+            sessions.pop()
+
+
+@test
+def a_session_ends_if_its_groups_stay_unknown() -> None:
+    with Directory() as ldap, node_for(ldap, group_refresh="1s",
+                                       group_stale_max="2s") as node:
+        ldap.person("ann")
+        share(node)
+        boss, ann = Session(node, "boss"), Session(node, "ann")
+        ldap.kill()
+        assert "groups cannot be read" in ann.rest(WAIT_S)
+        boss.ok("NOOP")
+
+
+@test
+def a_script_has_the_present_groups() -> None:
+    with Directory() as ldap, node_for(ldap) as node:
+        ann = ldap.person("ann")
+        staff = ldap.group("staff", ann)
+        share(node)
+        Session(node, "boss").ok("SETACL INBOX group:staff lri")
+        node.ctl("user", "add", "ann", "--external")
+        node.ctl("sieve", "put", "ann", "main", "-", "--activate", stdin=(
+            'require ["fileinto", "mailbox"]; if size :over 5K { stop; }'
+            f"if mailboxexists {BOSS} {{ fileinto {BOSS}; }}"))
+        assert deliver(node, 1, "ann") == [250]
+        ldap.leave(staff, ann)
+        assert deliver(node, 2, "ann") == [250]
+        assert counts(node, "boss", "ann") == [1, 1]
+        ldap.kill()
+        assert deliver(node, 3, "ann") == [451]
+        assert send(node, letter(4, size=9000), "ann") == ["250"]
+
+
+def check_referral(**settings: Any) -> None:
+    with Directory() as ldap, Directory() as far:
+        ann = ldap.person("ann")
+        ldap.entries[ann]["memberof"] = ["cn=team," + FAR]
+        ldap.referrals = {FAR: far.url, "DC=DomainDnsZones," + BASE: far.url}
+        far.entries = {
+            "cn=team," + FAR: {"objectclass": ["group"], "member": [ann],
+                               "memberof": ["cn=temps," + FAR]},
+            "cn=temps," + FAR: {"objectclass": ["group"],
+                                "member": ["cn=team," + FAR]}}
+        with node_for(ldap, **settings) as node:
+            assert login(node, "ann") == LATER
+            assert far.url in node.run_ctl("user", "test", "ann").stdout
+        with node_for(ldap, ignore_referrals=True, **settings) as node:
+            assert login(node, "ann") == "OK"
+        with node_for(ldap, referral_servers=[far.url], **settings) as node:
+            share(node, "anyone", "-group:temps")
+            assert not can_read(node, "ann")
+            far.referrals = {FAR: far.url}
+            assert login(node, "ann") == LATER
+            far.referrals = {}
+            far.kill()
+            assert login(node, "ann") == LATER
+
+
+@test
+def a_denial_counts_behind_a_referral() -> None:
+    check_referral()
+
+
+@test
+def a_search_for_groups_continues_on_another_server() -> None:
+    check_referral(preset=None, filter="(sAMAccountName=%u)",
+                   name_attribute="sAMAccountName", nested_groups=True,
+                   group_base=BASE, group_filter="(objectClass=group)")
+
+
+def add_sales(ldap: Directory) -> None:
+    pat = ldap.person("pat", "pat@example.org")
+    ldap.entries[pat].update(objectclass=["person", "contact"],
+                             targetaddress=["SMTP:pat@partner.test"])
+    former = ldap.person("former", "former@partner.test")
+    del ldap.entries[former]["objectcategory"]  # so ldap.filter excludes it
+    inner = ldap.group("inner", pat, former)
+    ldap.entries[inner]["mgrprfc822mailmember"] = [
+        "lee@partner.test", "pat@partner.test", "two words@partner.test"]
+    ldap.group("sales", ldap.person("ann"), inner, mail="sales@example.org")
+
+
+@test
+def contacts_get_the_mail_of_their_group_once() -> None:
+    relay = Relay()
+    with Directory() as ldap, node_for(ldap, relay.setting) as node:
+        add_sales(ldap)
+        for _ in range(2):
+            assert send(node, letter(1, size=50_000),
+                        "sales@example.org") == ["250"]
+        drain(node)
+        assert sorted(to for _, to, _ in relay.received) == [
+            "lee@partner.test", "pat@partner.test"]
+        assert send(node, relay.received[0][2], "sales@example.org") == ["250"]
+        await_events(node, 2, event="forward_failed")  # a loop
+        relay.replies["RCPT", "lee@partner.test"] = "550 unknown"
+        assert deliver(node, 2, "sales@example.org") == [250]
+        drain(node)
+        assert len(relay.received) == 3 and counts(node, "ann") == [3]
+        node.verify()
+
+
+@test
+def mail_that_a_member_cannot_get_is_not_acknowledged() -> None:
+    with Directory() as ldap, node_for(ldap) as node:
+        add_sales(ldap)
+        for _ in range(2):
+            reply, = send(node, letter(1), "sales@example.org")
+            assert reply.startswith("451") and "smtp.relay" in reply, reply
+        assert counts(node, "ann") == [1]
+        ldap.entries["cn=inner," + BASE].update(
+            member=[], memberurl=[f"ldap:///{BASE}??sub?(ou=sales)"])
+        assert deliver(node, 2, "sales@example.org") == [550]
+
+
+@test
+def a_proxy_does_not_reach_the_namesake_of_an_address() -> None:
+    with Directory() as ldap, node_for(ldap) as node:
+        def replies(*names: str) -> list[str]:
+            return [login(node, name + "*web", PASSWORD % "web")
+                    for name in names]
+
+        ldap.person("john")
+        ldap.person("brown", "john@example.org", "boss@example.org")
+        share(node)
+        assert replies("john", "brown", "brown@example.org") == ["OK"] * 3
+        assert replies("john@example.org", "boss@example.org") == [DENIED] * 2
+        ldap.kill()
+        assert replies("boss@example.org", "boss") == [LATER, "OK"]
+
+
+test.run()
