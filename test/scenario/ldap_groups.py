@@ -9,7 +9,7 @@ from ldap_server import BASE, Directory
 from login_client import await_events
 from murder import PASSWORD
 from sieve_site import Relay, drain, letter, send
-from users_site import WAIT_S, Session, await_true, counts, deliver
+from users_site import WAIT_S, Session, counts, deliver
 
 test = murder.Tests()
 
@@ -31,10 +31,8 @@ def an_open_session_follows_the_groups() -> None:
         ldap.join(temps, ben)
         ldap.remove("kim")
         assert "no longer in LDAP" in sessions.pop().rest(WAIT_S)
-        while sessions:
-            await_true(lambda: sessions[-1].command("FETCH 1 BODY[]")[:2]
-                       != "OK")
-            sessions.pop()
+        for session in sessions:
+            assert "was revoked" in session.rest(WAIT_S)
 
 
 @test

@@ -226,7 +226,12 @@ static void answer_or_relay(void *session, uint64_t now_ms, void *ask)
 static void core_review(struct dialog *dialog)
 {
 	const struct server_link *link = &dialog->head;
+	const struct watched_mailbox *selected =
+		link_of_dialog(dialog)->watcher.mailbox;
 
+	/* The user may have joined a group that is denied rights. */
+	if (selected)
+		server_loop_publish_rights(link->loop, &selected->id, 1);
 	if (!link_of_dialog(dialog)->login.backend &&
 	    login_is_relayed(link->loop->node, buf_slice(&link->client.user)))
 		dialog_end(dialog, "the mailbox has moved, connect again");
