@@ -141,7 +141,7 @@ def a_global_acl_keeps_its_effect():
 @test
 def public_folders_stay_common_to_all_domains():
     with site(PRIVATE_SEEN, COMMON) as (old, node):
-        fill(old, "Shared/News")
+        ok(fill(old, "Shared/News").setacl("Shared/News", "anyone", "lrp"))
         for number, user in enumerate((BOB, DAN), 1):
             mark_read(old.imap(user), "Shared/News", number)
             ok(old.imap(user).subscribe("Shared/News"))
@@ -210,7 +210,7 @@ def a_common_seen_flag_is_reported_or_kept():
 
 
 @test
-def without_a_proxy_user_the_readers_are_reported_as_not_compared():
+def without_a_proxy_user_the_readers_stop_the_switch():
     with dovecot_server.Dovecot() as old, murder.Node() as node:
         old.user(ANN, BOB)
         old.register(node, "old", "--default", proxy=False)
@@ -218,9 +218,18 @@ def without_a_proxy_user_the_readers_are_reported_as_not_compared():
         ok(fill(old, "Team").setacl("Team", BOB, "lrs"))
         path = old.folder / "passwords"
         path.write_text(f"user,password\n{ANN},{murder.PASSWORD % ANN}\n")
-        found = findings(node, "user", ANN, "--passwords", str(path))
+        found = findings(node, "user", ANN, "--passwords", str(path), status=1)
         assert [one["user"] for one in found
-                if one["kind"] == "unchecked"] == [BOB], found
+                if one["kind"] == "wider-rights"] == [BOB], found
+
+
+@test
+def an_acl_that_had_no_effect_without_a_namespace_stops_the_switch():
+    with site("namespace others {\n disabled = yes\n}") as (old, node):
+        ok(fill(old, "Team").setacl("Team", BOB, "lr"))
+        assert [(one["kind"], one["user"])
+                for one in findings(node, "user", ANN, status=1)
+                if one["loss"]] == [("wider-rights", BOB)]
 
 
 if reason := dovecot_server.missing():

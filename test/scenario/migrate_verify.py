@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""The report of a migration, and `migrate verify`. The old server is a node."""
+"""The report of a migration, and `migrate verify`."""
 
 import contextlib
 
 import murder
+import odd_server
 from murder import message, ok
 
 test = murder.Tests()
@@ -93,6 +94,55 @@ def a_quota_that_was_set_here_stays_and_is_reported():
         node.ctl("user", "set", ANN, "--quota", "5M")
         assert set(report(node, "user", ANN)) == {"quota"}
         assert node.ctl("user", "show", ANN)["limit_bytes"] == 5 << 20
+
+
+@test
+def a_reader_whose_login_is_refused_stops_the_switch():
+    with site() as (old, node):
+        old.ctl("user", "set", BOB, "--disable")
+        for identifier in ("anyone", BOB):
+            ok(old.imap(ANN).setacl("INBOX", identifier, "lr"))
+            kinds = report(node, "user", ANN, status=1)
+            assert "--no-login" in kinds["wider-rights"]
+        node.ctl("user", "set", BOB, "--no-login")
+        assert "unchecked" in report(node, "user", ANN)
+
+
+class SharingSession(odd_server.Session):
+    def do_namespace(self):
+        self.send(b'* NAMESPACE (("" "/")) (("Other Users/" "/")) NIL')
+
+    def do_list(self, reference, pattern):
+        for name in self.server.folders:
+            if pattern == b"*" and not name.startswith(b"Other"):
+                super().do_list(reference, name)
+
+    def do_myrights(self, name):
+        self.send(b'* MYRIGHTS "%s" lrs' % name)
+
+
+@test
+def seen_flags_and_empty_parents_are_not_dropped_in_silence():
+    shared = b"Other Users/jane"
+    with odd_server.Server(b"ACL") as old, murder.Node() as node:
+        old.RequestHandlerClass = SharingSession
+        old.folders[shared] = old.folder(b"INBOX").add(message(1))
+        old.folder(shared).acl += b" bob lrs"
+        old.refusal = lambda words: words == (b"EXAMINE", shared) and b"NO oops"
+        old.folder(b"Parent/Child")
+        for name in (b"Parent", b"Par"):
+            old.folder(name).attributes = b"\\Noselect"
+        old.register(node)
+        node.user("bob")
+        words = "user", "jane", "--from", "old", "--no-password"
+        status, answer = node.try_ctl("migrate", *words)
+        assert status == 1 and {
+            (one["kind"], one["folder"], one["user"], one["loss"])
+            for one in answer["migrations"][0]["findings"]} == {
+                ("seen", "user.jane", "bob", True),
+                ("names", "user.jane", "bob", False),
+                ("left-out", "user.jane.Par", "", False)}, answer
+        assert "seen" in report(node, *words, "--accept-loss")
 
 
 test.run()

@@ -14,6 +14,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "server/foreign/gate.h"
+#include "server/migrate/compare/read_back.h"
 #include "server/migrate/migrator_impl.h"
 
 /* A pass is small if it copied no more than this. */
@@ -338,7 +339,7 @@ void migrator_connected(struct migrator *migrator)
 	}
 	reader = &migrator->readers[migrator->readers_done];
 	pull_begin_seen_pass(migrator->pull, reader->name, reader->id);
-	comparison_name_hidden(migrator->comparison, reader->name);
+	comparison_name_readable(migrator->comparison, reader->name);
 	migrator_pump(migrator);
 }
 
@@ -502,6 +503,13 @@ static void wait_for_server(struct migrator *migrator, const char *why)
 		go(migrator, connect_source, PAUSE_MS * migrator->refusals);
 }
 
+static void check_reader(struct migrator *migrator)
+{
+	migrator_disconnect(migrator);
+	read_back_start(migrator, &migrator->readers[migrator->readers_done++],
+			next_reader);
+}
+
 void migrator_pass_done(struct migrator *migrator, const char *error)
 {
 	if (migrator->ending || migrator->next)
@@ -512,8 +520,7 @@ void migrator_pass_done(struct migrator *migrator, const char *error)
 		migrator_fail(migrator, ERR_CANNOT, "%.*s: %s",
 			      SLICE_FMT(migrator->backend.name), error);
 	} else if (migrator->reading) {
-		migrator->readers_done++;
-		go(migrator, next_reader, 0);
+		go(migrator, check_reader, 0);
 	} else {
 		migrator->settled = true;
 		migrator->passes++;
@@ -615,7 +622,7 @@ static void judge_held_pass(struct migrator *migrator)
 		if (comparison_is_due(migrator))
 			compare_views(migrator);
 		else if (may_switch(migrator))
-			next_reader(migrator);
+			read_back_start(migrator, NULL, next_reader);
 	} else if (++migrator->held_passes < HELD_PASSES_MAX) {
 		begin_pass(migrator);
 	} else {

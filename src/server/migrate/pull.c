@@ -85,6 +85,7 @@ void pull_folder_remove(struct pull *pull, struct folder *folder)
 	buf_fini(&folder->staged_acl);
 	buf_fini(&folder->why);
 	buf_fini(&folder->reader_raw);
+	uidset_fini(&folder->reader_seen);
 	buf_fini(&folder->same_as);
 	mem_free(folder->view.digests);
 	mem_free(folder);

@@ -117,8 +117,13 @@ struct folder {
 	struct buf why;     /* the server's last complaint */
 
 	struct metadata_outcome metadata;
-	bool shares_seen;      /* all readers get the same \Seen flags */
-	struct buf reader_raw; /* its name in a reader's view */
+	bool shares_seen; /* all readers get the same \Seen flags */
+
+	/* Of the last pass for a reader. */
+	struct buf reader_raw; /* its name in that view */
+	bool reader_expected;  /* the comparison has found it readable */
+	bool reader_searched;
+	struct uidset reader_seen;
 };
 
 typedef void pull_step(struct pull *pull);

@@ -16,8 +16,11 @@ void pull_begin_seen_pass(struct pull *pull, struct slice reader,
 			  uint64_t reader_id)
 {
 	for (struct folder *folder = pull_folder_after(pull, NULL); folder;
-	     folder = pull_folder_after(pull, folder))
+	     folder = pull_folder_after(pull, folder)) {
 		buf_clear(&folder->reader_raw);
+		folder->reader_expected = false;
+		folder->reader_searched = false;
+	}
 	pull->reader_id = reader_id;
 	pull->folder = NULL;
 	pull_greet(pull, reader, list_folders);
@@ -99,6 +102,8 @@ static void search_seen(struct pull *pull)
 static void searched(struct pull *pull)
 {
 	pull->to = 0;
+	pull->folder->reader_searched = !pull->refused;
+	uidset_copy(&pull->folder->reader_seen, &pull->uids);
 	if (pull->refused)
 		pull_fail(pull, "the server refused SEARCH in %s: %s",
 			  buf_cstr(&pull->folder->name), buf_cstr(&pull->text));

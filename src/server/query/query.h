@@ -30,6 +30,7 @@ enum query_kind {
 	QUERY_SIEVE = 6,
 	QUERY_COUNTS = 9,
 	QUERY_COMPARE = 12,
+	QUERY_SEEN = 13,
 };
 
 /* What a handler works with. */

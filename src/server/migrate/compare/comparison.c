@@ -76,33 +76,29 @@ static bool is_owner(const struct comparison *comparison)
 	       !comparison->migrator->request.shared;
 }
 
-/* A user whom the old server refuses has no view there. */
 static void report_unread(struct comparison *comparison, enum err err,
 			  const char *why)
 {
-	const struct compared_user *user =
-		&comparison->users[comparison->users_done];
-	bool expected = user->named && user->has_record;
-	struct finding finding = { .kind = FINDING_UNCHECKED,
-				   .user = user->name };
-
+	struct migrator *migrator = comparison->migrator;
+	const struct finding finding = {
+		.kind = FINDING_UNCHECKED,
+		.severity = PULL_LOSS,
+		.user = comparison->users[comparison->users_done].name,
+		.cure = "run the command again, or use --accept-loss",
+	};
 	/* With the owner's own password, there is no login for others. */
-	if (comparison->migrator->backend.user.len == 0)
-		err = ERR_AUTH;
-	if (is_owner(comparison) || (expected && err != ERR_AUTH)) {
-		finding.severity = PULL_LOSS;
-		finding.cure = "run the command again, or use --accept-loss";
-	}
-	if (!is_owner(comparison) && expected && err == ERR_AUTH)
-		finding_set_add(&comparison->findings, finding,
-				"the ACLs apply to %.*s here, but cannot be "
-				"checked without a login as that user: %s",
-				SLICE_FMT(user->name), why);
-	else if (is_owner(comparison) || err != ERR_AUTH)
+	bool refused = err == ERR_AUTH || migrator->backend.user.len == 0;
+	struct store_txn *txn;
+
+	if (is_owner(comparison) || !refused) {
 		finding_set_add(
 			&comparison->findings, finding,
 			"cannot compare the rights and folders of %.*s: %s",
-			SLICE_FMT(user->name), why);
+			SLICE_FMT(finding.user), why);
+	} else if (migrator_read(migrator, &txn)) {
+		comparison_check_refused(comparison, txn, why);
+		(void)migrator_read_end(migrator, &txn);
+	}
 }
 
 static void view_read(struct view_link *link, enum err err, const char *why)
@@ -235,25 +231,29 @@ struct slice comparison_readers(const struct comparison *comparison)
 	return comparison ? buf_slice(&comparison->readers) : SLICE_NONE;
 }
 
-void comparison_name_hidden(const struct comparison *comparison,
-			    struct slice reader)
+void comparison_name_readable(const struct comparison *comparison,
+			      struct slice reader)
 {
+	struct unpack in = unpack_of(SLICE_NONE);
+
 	if (!comparison)
 		return;
-	for (struct unpack in = unpack_of(buf_slice(&comparison->hidden));
-	     in.rest.len > 0;) {
-		struct slice user = unpack_bytes(&in, SIZE_MAX);
+	for (size_t i = 0; i < comparison->user_count; i++) {
+		if (slice_eq(comparison->users[i].name, reader))
+			in = unpack_of(
+				buf_slice(&comparison->users[i].readable));
+	}
+	while (in.rest.len > 0) {
 		struct slice name = unpack_bytes(&in, SIZE_MAX);
 		struct slice raw = unpack_bytes(&in, SIZE_MAX);
 		struct folder *folder =
-			slice_eq(user, reader)
-				? pull_folder_find(comparison->migrator->pull,
-						   name)
-				: NULL;
+			pull_folder_find(comparison->migrator->pull, name);
 
 		if (folder && folder->staged.id != 0 &&
-		    folder->reader_raw.len == 0)
+		    folder->messages.count > 0 && folder->reader_raw.len == 0) {
 			buf_add_slice(&folder->reader_raw, raw);
+			folder->reader_expected = true;
+		}
 	}
 }
 
@@ -274,7 +274,8 @@ void comparison_free(struct comparison **comparisonp)
 	*comparisonp = NULL;
 	finding_set_fini(&comparison->findings);
 	buf_fini(&comparison->readers);
-	buf_fini(&comparison->hidden);
+	for (size_t i = 0; i < comparison->user_count; i++)
+		buf_fini(&comparison->users[i].readable);
 	arena_fini(&comparison->arena);
 	mem_free(comparison);
 }

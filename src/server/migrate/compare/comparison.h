@@ -36,10 +36,9 @@ uint64_t comparison_wider_count(const struct comparison *comparison);
 /* The users who read folders of the tree, each ended by a 0 byte. */
 struct slice comparison_readers(const struct comparison *comparison);
 
-/* After pull_begin_seen_pass: names the folders that LIST hides from a reader.
- */
-void comparison_name_hidden(const struct comparison *comparison,
-			    struct slice reader);
+/* After pull_begin_seen_pass: names the folders that a reader can open. */
+void comparison_name_readable(const struct comparison *comparison,
+			      struct slice reader);
 
 /* Proposes the owner's old quota on migrator->op. False: there is no need. */
 bool comparison_copy_quota(struct comparison *comparison, adopt_done *done);

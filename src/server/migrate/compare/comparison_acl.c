@@ -65,25 +65,23 @@ static void check_translation(struct comparison *comparison,
 				"so more users could get access");
 }
 
-/* Dovecot has no addresses for public folders. */
-static void check_posting(struct comparison *comparison,
-			  const struct folder *folder)
+/* Public folders move last, when the cluster knows all users. */
+static void check_unknown_readers(struct comparison *comparison,
+				  const struct folder *folder)
 {
-	const struct migrator *migrator = comparison->migrator;
-	const struct identity anonymous = { 0 };
-	const struct finding finding = { .kind = FINDING_OTHER,
+	const struct identity anyone = { 0 };
+	const struct finding finding = { .kind = FINDING_SEEN,
 					 .folder = buf_slice(&folder->name),
-					 .cure = "to refuse such mail, add the "
-						 "ACL entry \"-anonymous p\"" };
+					 .cure = CURE_MAKE_READERS_KNOWN };
 
-	if (migrator->request.shared && pull_is_dovecot(migrator->pull) &&
-	    acl_rights(buf_slice(&folder->acl.text), finding.folder,
-		       &anonymous) &
-		    RIGHT_POST)
-		finding_set_add(&comparison->findings, finding,
-				"anyone has the right p, so here it accepts "
-				"mail for the address +%.*s",
-				SLICE_FMT(names_local(finding.folder)));
+	if (!comparison->migrator->request.shared && !folder->shares_seen &&
+	    folder->messages.count > 0 &&
+	    acl_rights(buf_slice(&folder->acl.text), finding.folder, &anyone) &
+		    RIGHT_READ)
+		finding_set_add(
+			&comparison->findings, finding,
+			"anyone can read it; the \\Seen flags of users "
+			"whom the cluster does not know yet are not copied");
 }
 
 static bool is_open_to_anyone(const struct folder *folder)
@@ -152,7 +150,7 @@ void comparison_check_acls(struct comparison *comparison, struct store_txn *txn)
 	     it = comparison_next_folder(pull, it)) {
 		check_groups(comparison, txn, it);
 		check_translation(comparison, it);
-		check_posting(comparison, it);
+		check_unknown_readers(comparison, it);
 		anyone |= is_open_to_anyone(it);
 	}
 	if (anyone)

@@ -17,10 +17,15 @@
 
 #define COMPARISON_USERS_MAX 1000
 
+#define CURE_MAKE_READERS_KNOWN                                          \
+	"first let each reader log in, or run `murderctl user set USER " \
+	"--backend BACKEND`"
+
 struct compared_user {
 	struct slice name;
 	bool named; /* by an ACL or one of its groups */
 	bool has_record;
+	struct buf readable; /* folders: internal and raw name, each packed */
 };
 
 struct comparison {
@@ -44,7 +49,6 @@ struct comparison {
 	bool seen_is_private;       /* users differ in their \Seen flags */
 	size_t reader_count;
 	struct buf readers;
-	struct buf hidden; /* reader, internal name, raw name; each packed */
 
 	bool knows_quota;
 	struct directory_user_set quota; /* no fields: nothing to set */
@@ -65,6 +69,10 @@ void comparison_check_acls(struct comparison *comparison,
 /* After the view of users[users_done] was read. */
 void comparison_check_view(struct comparison *comparison,
 			   struct store_txn *txn);
+
+/* Instead, if the old server has refused the login of that user. */
+void comparison_check_refused(struct comparison *comparison,
+			      struct store_txn *txn, const char *why);
 
 /* After all views. */
 void comparison_check_shared_seen(struct comparison *comparison);

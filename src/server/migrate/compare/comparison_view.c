@@ -116,6 +116,53 @@ static void check_rights(struct comparison *comparison,
 		differences_report_use(diff, old, &mailbox);
 }
 
+/*
+ * The account may be locked there with rights that GETACL does not show, or may
+ * be gone while a namesake exists here. A user who was only ever here belongs
+ * to "anyone" like every later one.
+ */
+void comparison_check_refused(struct comparison *comparison,
+			      struct store_txn *txn, const char *why)
+{
+	const struct migrator *migrator = comparison->migrator;
+	const struct compared_user *user =
+		&comparison->users[comparison->users_done];
+	struct differences diff = { .settings = migrator->node->settings,
+				    .txn = txn,
+				    .view = comparison->link.view,
+				    .findings = &comparison->findings };
+	struct finding finding = { .kind = FINDING_UNCHECKED,
+				   .user = user->name };
+	struct directory_backend home;
+	struct directory_user record;
+
+	if (directory_user_find(txn, user->name, &record) &&
+	    directory_user_may_log_in(&record) &&
+	    (user->named || directory_user_home(txn, user->name, &home) !=
+				    DIRECTORY_HOME_LOCAL)) {
+		finding.kind = FINDING_WIDER;
+		finding.severity = PULL_LOSS;
+		finding.cure = "allow that login on the old server, run "
+			       "`murderctl user set USER --no-login`, or use "
+			       "--accept-wider-rights";
+	}
+	for (struct folder *it = comparison_next_folder(migrator->pull, NULL);
+	     it; it = comparison_next_folder(migrator->pull, it)) {
+		struct directory_mailbox mailbox =
+			planned(comparison, &diff, it);
+
+		finding.folder = mailbox.name;
+		if (differences_rights_here(&diff, &mailbox) & RIGHTS_REVEALING)
+			finding_set_add(
+				diff.findings, finding,
+				"its ACL gives %.*s access here, which cannot "
+				"be "
+				"checked without a login as that user: %s",
+				SLICE_FMT(user->name), why);
+	}
+	differences_end(&diff);
+}
+
 /* ---- \Seen ---- */
 
 static uint64_t count_unseen(const struct folder *folder)
@@ -131,8 +178,7 @@ static void check_seen(struct comparison *comparison, struct differences *diff,
 		       const struct folder *folder,
 		       const struct old_folder *old)
 {
-	const struct compared_user *user =
-		&comparison->users[comparison->users_done];
+	struct compared_user *user = &comparison->users[comparison->users_done];
 	struct finding finding =
 		differences_finding(diff, FINDING_SEEN, old->name.text);
 
@@ -140,13 +186,9 @@ static void check_seen(struct comparison *comparison, struct differences *diff,
 	    old->exists == folder->messages.count)
 		comparison->seen_is_private =
 			old->unseen != count_unseen(folder);
-	if (!old->listed) {
-		pack_bytes(&comparison->hidden, user->name);
-		pack_bytes(&comparison->hidden, old->name.text);
-		pack_bytes(&comparison->hidden, old->raw.text);
-	}
-	finding.cure = "first run `murderctl user set USER --backend BACKEND` "
-		       "for each reader";
+	pack_bytes(&user->readable, old->name.text);
+	pack_bytes(&user->readable, old->raw.text);
+	finding.cure = CURE_MAKE_READERS_KNOWN;
 	if (!user->has_record && old->unseen < old->exists &&
 	    !folder->shares_seen)
 		finding_set_add(diff->findings, finding,
@@ -243,6 +285,7 @@ static void check_owner(struct differences *diff, struct slice top)
 {
 	if (diff->view->only_tree)
 		return;
+	differences_report_additions(diff, top);
 	differences_report_nameless(diff);
 	differences_report_shared(diff);
 	if (!diff->view->has_acl && old_view_has_namespace(diff->view, top))
@@ -291,6 +334,8 @@ void comparison_check_view(struct comparison *comparison, struct store_txn *txn)
 	}
 	if (owner)
 		check_owner(&diff, migrator->top);
+	if (comparison->users_done == 0)
+		differences_report_placeholders(&diff);
 	if (diff.view->with_quota)
 		check_quota(comparison, &diff);
 	differences_end(&diff);

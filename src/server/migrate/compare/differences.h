@@ -51,6 +51,10 @@ struct rights_change {
 	bool unknown; /* the old server does not tell */
 };
 
+/* What the user's sessions get. */
+uint32_t differences_rights_here(const struct differences *diff,
+				 const struct directory_mailbox *mailbox);
+
 /* `old` is NULL if the user cannot reach the mailbox on the old server. */
 struct rights_change
 differences_of_rights(const struct differences *diff,
@@ -86,6 +90,13 @@ void differences_report_use(struct differences *diff,
 
 /* Folders and subscriptions that can have no name here. */
 void differences_report_nameless(struct differences *diff);
+
+/* The \Noselect names of the tree that have no mailbox below them. */
+void differences_report_placeholders(struct differences *diff);
+
+/* Before the switch: the user's folders and subscriptions that are only here.
+ */
+void differences_report_additions(struct differences *diff, struct slice top);
 
 /* Before the view is read: expects the migrated folders shared with its user.
  */

@@ -2,6 +2,7 @@
  * A user's folder list on the old server and here: names, special uses, and the
  * folders of others.
  */
+#include "base/slice_set.h"
 #include "cluster/access/access.h"
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
@@ -91,6 +92,78 @@ void differences_report_nameless(struct differences *diff)
 						    : "subscription to",
 					SLICE_FMT(old->shown));
 	}
+}
+
+void differences_report_placeholders(struct differences *diff)
+{
+	for (struct slice rest = buf_slice(&diff->view->placeholders);
+	     rest.len > 0;) {
+		const struct finding finding = {
+			.kind = FINDING_LEFT_OUT,
+			.folder = slice_cut(&rest, 0),
+			.cure = "create it after the switch if it is needed",
+		};
+
+		if (!old_view_find(diff->view, finding.folder) &&
+		    !old_view_has_children(diff->view, finding.folder))
+			finding_set_add(
+				diff->findings, finding,
+				"is left out: it cannot hold mail (\\Noselect) "
+				"and has no subfolder that can");
+	}
+}
+
+static void report_added_subscriptions(struct differences *diff,
+				       uint64_t user_id)
+{
+	struct slice_set there = { 0 };
+	struct directory_walk walk;
+	struct slice name;
+
+	TREE_FOREACH (&diff->view->by_raw, it) {
+		if (old_folder_by_raw(it)->subscribed)
+			(void)slice_set_add(&there,
+					    old_folder_by_raw(it)->name.text);
+	}
+	directory_subscription_walk(&walk, diff->txn, user_id, SLICE_NONE);
+	while (directory_subscription_next(&walk, &name)) {
+		if (!slice_set_has(&there, name))
+			finding_set_add(
+				diff->findings,
+				differences_finding(diff, FINDING_SUBSCRIPTIONS,
+						    name),
+				"%.*s is subscribed to it only here",
+				SLICE_FMT(diff->view->source.user));
+	}
+	directory_walk_end(&walk);
+	slice_set_fini(&there);
+}
+
+/* `user add` and `user import` make and subscribe the default folders. */
+void differences_report_additions(struct differences *diff, struct slice top)
+{
+	const char *below = arena_printf(&diff->arena, "%.*s.", SLICE_FMT(top));
+	struct directory_mailbox mailbox;
+	struct directory_walk walk;
+	struct directory_user user;
+
+	if (!directory_user_find(diff->txn, diff->view->source.user, &user))
+		return;
+	report_added_subscriptions(diff, user.id);
+	directory_mailbox_walk(&walk, diff->txn, slice_str(below), SLICE_NONE);
+	while (directory_mailbox_next(&walk, &mailbox)) {
+		if (directory_is_served(&mailbox) &&
+		    source_name_dav(mailbox.name) == SOURCE_DAV_NONE &&
+		    !old_view_find(diff->view, mailbox.name))
+			finding_set_add(
+				diff->findings,
+				differences_finding(diff, FINDING_NAMES,
+						    mailbox.name),
+				"appears in the folder list of %.*s; it exists "
+				"only here",
+				SLICE_FMT(user.name));
+	}
+	directory_walk_end(&walk);
 }
 
 /* ---- special use ---- */

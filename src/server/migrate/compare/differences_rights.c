@@ -28,6 +28,16 @@ bool differences_can_name(const struct differences *diff, struct slice name)
 	return can;
 }
 
+uint32_t differences_rights_here(const struct differences *diff,
+				 const struct directory_mailbox *mailbox)
+{
+	const struct access access = access_of(diff);
+
+	return differences_can_name(diff, mailbox->name)
+		       ? access_rights(&access, mailbox)
+		       : 0;
+}
+
 struct rights_change
 differences_of_rights(const struct differences *diff,
 		      const struct old_folder *old,
@@ -35,12 +45,9 @@ differences_of_rights(const struct differences *diff,
 {
 	/* Most servers lack the right n. */
 	const uint32_t compared = RIGHTS_ALL & ~(uint32_t)RIGHT_ANNOTATE;
-	const struct access access = access_of(diff);
 	uint32_t before = old ? old->rights & compared : 0;
-	uint32_t after = 0;
+	uint32_t after = differences_rights_here(diff, mailbox) & compared;
 
-	if (differences_can_name(diff, mailbox->name))
-		after = access_rights(&access, mailbox) & compared;
 	if (!old && !(after & RIGHTS_REVEALING))
 		return (struct rights_change){ 0 };
 	if (old && !old->has_rights && after == 0)
@@ -188,6 +195,12 @@ void differences_report_rights(struct differences *diff,
 		differences_finding(diff, FINDING_UNCHECKED, mailbox->name);
 	bool owner = names_is_owner(mailbox->name, finding.user);
 
+	/* Dovecot accepts SETACL even if it has no namespace for sharing. */
+	if (change.unknown && diff->view->dovecot &&
+	    !old_view_has_namespace(diff->view, mailbox->name)) {
+		finding.kind = FINDING_WIDER;
+		finding.severity = severity;
+	}
 	if (change.unknown && !owner)
 		finding_set_add(
 			diff->findings, finding,

@@ -202,21 +202,14 @@ static void add_identifier(struct source_acl *acl, const struct rules *rules,
 	source_acl_put(acl, &(struct acl_entry){ who, true, effect.denies });
 }
 
-/* Unlike "authenticated", our "anyone" includes those who post by mail. */
+/* Dovecot has no addresses for public folders. Here "anyone p" opens one. */
 static void exclude_anonymous(struct source_acl *acl, const struct rules *rules)
 {
-	struct acl_entry denial = {
+	const struct acl_entry denial = {
 		SLICE_LIT("anonymous"), true,
 		rights_alone(rules, ANYONE, 2 * RANK_GLOBAL) & RIGHT_POST
 	};
 
-	for (size_t i = 0; i < rules->count; i++) {
-		const struct rule *rule = &rules->at[i];
-
-		if (rule->rank % RANK_GLOBAL == RANK_ANYONE &&
-		    !rule->entry.negative)
-			denial.rights &= ~rule->entry.rights;
-	}
 	source_acl_put(acl, &denial);
 }
 

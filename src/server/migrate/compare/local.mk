@@ -19,8 +19,12 @@ src_server_libserver_a_SOURCES += \
 	src/server/migrate/compare/old_view.c \
 	src/server/migrate/compare/old_view.h \
 	src/server/migrate/compare/old_view_read.c \
+	src/server/migrate/compare/read_back.c \
+	src/server/migrate/compare/read_back.h \
 	src/server/migrate/compare/script_folders.c \
 	src/server/migrate/compare/script_folders.h \
+	src/server/migrate/compare/seen_query.c \
+	src/server/migrate/compare/seen_query.h \
 	src/server/migrate/compare/verifier.c \
 	src/server/migrate/compare/verifier.h \
 	src/server/migrate/compare/view_link.c \

@@ -50,6 +50,7 @@ void old_view_free(struct old_view **viewp)
 	TREE_FOREACH (&view->by_raw, it)
 		buf_fini(&old_folder_by_raw(it)->messages);
 	buf_fini(&view->expected);
+	buf_fini(&view->placeholders);
 	arena_fini(&view->arena);
 	mem_free(view);
 }
@@ -58,6 +59,21 @@ const struct old_folder *old_view_find(const struct old_view *view,
 				       struct slice name)
 {
 	return old_folder_by_name(tree_find(&view->by_name, &name, seek_name));
+}
+
+bool old_view_has_children(const struct old_view *view, struct slice name)
+{
+	const struct old_folder *first;
+	struct buf prefix = { 0 };
+	struct slice start;
+
+	buf_add_slice(&prefix, name);
+	buf_add_octet(&prefix, '.');
+	start = buf_slice(&prefix);
+	first = old_folder_by_name(
+		tree_lower(&view->by_name, &start, seek_name));
+	buf_fini(&prefix);
+	return first && names_is_below(first->name.text, name);
 }
 
 struct old_folder *old_view_find_raw(const struct old_view *view,

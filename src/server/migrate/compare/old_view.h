@@ -72,6 +72,8 @@ struct old_view {
 	struct tree by_name; /* the mailboxes that exist for the user */
 	struct tree by_raw;  /* also subscriptions and wrong guesses */
 	struct old_quota *quotas;
+	struct buf
+		placeholders; /* \Noselect names, in the form of `expected` */
 
 	/* private */
 	struct arena arena;
@@ -80,6 +82,7 @@ struct old_view {
 	struct old_folder *next;    /* to ask about */
 	struct old_folder *current; /* of a QUOTA or FETCH response */
 	size_t message_count;
+	size_t placeholder_count;
 };
 
 /* Copies `user`. */
@@ -94,6 +97,9 @@ void old_view_read(struct old_view *view, struct pull *pull);
 /* By internal name; NULL: the user cannot reach it. */
 const struct old_folder *old_view_find(const struct old_view *view,
 				       struct slice name);
+
+/* Whether the user can reach a mailbox below this internal name. */
+bool old_view_has_children(const struct old_view *view, struct slice name);
 
 /* Whether the user has a namespace in which another's mailbox could be. */
 bool old_view_has_namespace(const struct old_view *view, struct slice name);

@@ -54,6 +54,28 @@ static void ask(struct pull *pull, const char *command,
 
 /* ---- LIST and LSUB ---- */
 
+/* Only those of the tree are kept. */
+static void take_placeholder(struct pull *pull,
+			     const struct imap_listed *listed)
+{
+	struct old_view *view = pull->old_view;
+	struct buf name = { 0 };
+	bool altered;
+
+	if (!pull_map_name(pull, listed, &name, &altered) ||
+	    names_check(buf_slice(&name)) ||
+	    !is_in_tree(pull, buf_slice(&name))) {
+		/* It belongs to another migration. */
+	} else if (++view->placeholder_count > OLD_VIEW_FOLDERS_MAX) {
+		pull_fail(pull, "the user sees more than %d folders",
+			  OLD_VIEW_FOLDERS_MAX);
+	} else {
+		buf_add_slice(&view->placeholders, buf_slice(&name));
+		buf_add_octet(&view->placeholders, 0);
+	}
+	buf_fini(&name);
+}
+
 static void take_listed(struct pull *pull, const struct imap_response *response)
 {
 	struct old_view *view = pull->old_view;
@@ -69,8 +91,11 @@ static void take_listed(struct pull *pull, const struct imap_response *response)
 		pull_malformed(pull, response);
 		return;
 	}
-	if (listed.attrs & (IMAP_ATTR_NOSELECT | IMAP_ATTR_NONEXISTENT))
+	if (listed.attrs & (IMAP_ATTR_NOSELECT | IMAP_ATTR_NONEXISTENT)) {
+		if (!subscribed)
+			take_placeholder(pull, &listed);
 		return;
+	}
 	if (!pull_map_name(pull, &listed, &name, &altered) ||
 	    names_check(buf_slice(&name)))
 		buf_clear(&name);

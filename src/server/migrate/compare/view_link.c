@@ -137,6 +137,14 @@ static void stream_closed(struct io_stream *stream, enum err err)
 	finish_later(link);
 }
 
+/* CONTACTADMIN is the answer for a disabled account (RFC 5530). */
+static bool is_refusal(const struct imap_dial_result *result)
+{
+	return result->err == ERR_DENIED ||
+	       (result->at_login &&
+		slice_eq_nocase(result->code, SLICE_LIT("CONTACTADMIN")));
+}
+
 static void dialed(void *owner, const struct imap_dial_result *result)
 {
 	struct view_link *link = owner;
@@ -153,7 +161,7 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 
 	link->dial = NULL;
 	if (result->err) {
-		end(link, result->err == ERR_DENIED ? ERR_AUTH : result->err,
+		end(link, is_refusal(result) ? ERR_AUTH : result->err,
 		    imap_dial_reason(result));
 		finish_later(link);
 		return;
