@@ -453,7 +453,7 @@ same settings on all nodes.
 
 *ldap.group_stale_max*
 	A session is closed if its user's groups could not be read for this long,
-	unless the user has a password in the cluster. "0s" is no limit. Default: "1h".
+	unless the user has a password in the cluster. "0s" is no limit. Default: "0s".
 
 *ldap.referral_servers*
 	Up to 8 URLs of servers that have further groups or members. A referral to the
