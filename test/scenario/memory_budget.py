@@ -73,9 +73,12 @@ def unread_responses_count_for_their_user():
     with new_node("4G") as node:
         john = with_event(node, "john")
         with contextlib.ExitStack() as stack:
-            socks = send_all(stack, node,
-                             [request("john", "GET", "a.ics")] * 40)
-            assert statuses(socks) == {b"200", b"503"}
+            get = [request("john", "GET", "a.ics")]
+            # Responses that pass the limit together may be cut off instead.
+            found = statuses(send_all(stack, node, get * 40))
+            for _ in range(16):
+                found |= statuses(send_all(stack, node, get))
+            assert found == {b"200", b"503"}, found
             node.await_log("reason=memory_per_user")
             await_used(node, (128 + 40) * MIB)
             john.propfind(john.calendar, "D:getetag", depth=1).expect(207)
