@@ -60,7 +60,11 @@ def keeps_everything_and_leaves_the_old_server_unchanged():
         assert account.folders(old.imap("jane")) == before
         jane = node.imap("jane")
         assert account.folders(jane) == before
-        assert {name: account.acl(jane, name) for name in before} == acls
+        for name, acl in acls.items():
+            found = account.acl(jane, name)
+            if name.startswith("Shared/"):  # no address posts there in Dovecot
+                assert set(found.pop("-anonymous", "")) == {"p"}, (name, found)
+            assert found == acl, (name, found, acl)
         assert "\\Sent" in account.listed(ok(jane.list()))["Sent"]
         assert set(account.listed(ok(jane.lsub()))) == set(before) - {"INBOX"}
         assert account.folder(node.imap("john"),
