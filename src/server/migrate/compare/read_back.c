@@ -1,4 +1,6 @@
 /*
+ * Reads \Seen and subscriptions back before the switch.
+ *
  *   subscriptions -> for each batch of folders: query -> compare -> then
  *
  * The migrator is busy meanwhile, so its folders stay as they are.
