@@ -122,7 +122,10 @@ def the_next_backup_stores_again_what_verify_found_damaged():
     with murder.Node() as node:
         node.user("ann")
         for mail in (MAIL[:1], MAIL[1:]):  # one block, then several
-            fill(node, mail)
+            # A login's time is stored late, and would make snapshots differ.
+            for text in mail:
+                with node.lmtp() as lmtp:
+                    assert lmtp.deliver("a@b", ["ann"], text)["ann"][0] == 250
             for harm in (lambda path: change(packs(path)[-1], 3000, b"xx"),
                          lambda path: change(packs(path)[0], 100, b"xx"),
                          lambda path: os.truncate(packs(path)[-1], 3000)):
