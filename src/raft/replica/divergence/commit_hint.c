@@ -56,7 +56,8 @@ static void sync_done(struct task *task)
 	uint64_t now_ms = replica_now(replica);
 	uint64_t pause_ms = HINT_SYNC_SHARE * (now_ms - sync->asked_ms);
 
-	if (pause_ms > HINT_RETRY_MS)
+	replica->hint.stale |= sync->failed;
+	if (pause_ms > HINT_RETRY_MS || sync->failed)
 		pause_ms = HINT_RETRY_MS;
 	sync->due_ms = now_ms + HINT_SYNC_MS + pause_ms;
 	replica_turns_leave(replica->options.turns, &sync->turn);
@@ -71,13 +72,16 @@ static void sync_run(struct task *task)
 	struct commit_hint_sync *sync = &replica->hint.sync;
 	struct disk *disk = replica->options.env.disk;
 	int fd;
+	enum err err = hint_open(replica, DISK_WRITE, &fd);
 
-	if (hint_open(replica, DISK_WRITE, &fd) == ERR_NONE) {
-		if (disk->sync(disk, fd) == ERR_NONE && !sync->has_name)
-			sync->has_name =
-				disk->sync_dir(disk, replica->path) == ERR_NONE;
+	if (err == ERR_NONE) {
+		err = disk->sync(disk, fd);
 		disk->close(disk, fd);
 	}
+	if (err == ERR_NONE && !sync->has_name)
+		err = disk->sync_dir(disk, replica->path);
+	sync->failed = err != ERR_NONE;
+	sync->has_name |= !sync->failed;
 	task_post(replica->options.log_loop, task, sync_done);
 }
 
@@ -95,8 +99,9 @@ static void sync_if_due(struct replica *replica)
 	const struct commit_hint *hint = &replica->hint;
 	struct commit_hint_sync *sync = &replica->hint.sync;
 
-	if (hint->busy || sync->turn.asked || !replica_is_live(replica) ||
-	    hint->record.last == sync->record.last ||
+	if (hint->busy || hint->stale || sync->turn.asked ||
+	    !replica_is_live(replica) ||
+	    (hint->record.last == sync->record.last && !sync->failed) ||
 	    (hint->record.term == sync->record.term &&
 	     replica_now(replica) < sync->due_ms))
 		return;
@@ -112,6 +117,7 @@ static void write_done(struct task *task)
 	struct replica *replica = container_of(task, struct replica, hint.task);
 
 	replica->hint.busy = false;
+	replica->hint.stale |= replica->hint.write_failed;
 	sync_if_due(replica);
 	replica_stop_step(replica);
 }
@@ -133,6 +139,7 @@ static void write_run(struct task *task)
 		err = disk->write(disk, fd, 0, &piece, 1);
 		disk->close(disk, fd);
 	}
+	replica->hint.write_failed = err != ERR_NONE;
 	if (err != ERR_NONE) /* the disk logs each failure */
 		replica->hint.due_ms += HINT_RETRY_MS;
 	buf_fini(&bytes);
@@ -146,11 +153,13 @@ void commit_hint_update(struct replica *replica)
 	struct commit_hint *hint = &replica->hint;
 
 	sync_if_due(replica);
-	if (hint->busy || newest.last <= hint->record.last ||
+	if (hint->busy || (newest.last <= hint->record.last && !hint->stale) ||
 	    !replica_is_live(replica) || replica->conf.count < 2 ||
 	    replica_now(replica) < hint->due_ms)
 		return;
-	hint->record = newest;
+	if (newest.last > hint->record.last)
+		hint->record = newest;
+	hint->stale = false;
 	hint->due_ms = replica_now(replica) + HINT_EVERY_MS;
 	hint->busy = true;
 	task_post(replica->options.applier, &hint->task, write_run);

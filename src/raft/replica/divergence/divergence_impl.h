@@ -63,6 +63,7 @@ struct commit_hint_sync {
 	struct history_term record; /* that the last sync covered */
 	uint64_t asked_ms;
 	uint64_t due_ms;
+	bool failed;
 	bool has_name; /* the directory was synced too */
 	struct replica_turn turn;
 	struct task task;
@@ -73,6 +74,8 @@ struct commit_hint {
 	struct history_term record; /* constant while `busy` */
 	uint64_t due_ms;
 	bool busy;
+	bool write_failed;
+	bool stale; /* the file may lack `record`, so it is written again */
 	struct task task;
 	struct commit_hint_sync sync;
 };
@@ -99,6 +102,9 @@ struct revert_check {
 	/* The flag file; a worker changes it while `flag_busy`. */
 	atomic_bool has_flag;
 	bool flag_busy;
+	bool flag_wanted;
+	enum err flag_err;
+	uint64_t flag_due_ms; /* after a failure */
 	struct task flag_task;
 
 	/* A request of another replica; the applier's while `asker` is set. */
@@ -110,7 +116,7 @@ struct revert_check {
 /* ---- revert.c ---- */
 
 /* Goes on abstaining if an earlier start found a revert. Blocks. */
-void revert_open(struct replica *replica);
+must_use enum err revert_open(struct replica *replica);
 
 /* Before raft starts, after divergence_begin and replica_loss_begin. */
 void revert_begin(struct replica *replica);

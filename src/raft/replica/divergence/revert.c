@@ -15,16 +15,20 @@
 #include "store/pages/flag_file.h"
 
 #define REVERTED_FILE "reverted"
+#define FLAG_RETRY_MS 2000
 
 /* ---- abstaining ---- */
 
-void revert_open(struct replica *replica)
+enum err revert_open(struct replica *replica)
 {
-	if (flag_file_find(replica->options.env.disk, replica->path,
-			   REVERTED_FILE) != ERR_NONE)
-		return;
+	enum err err = flag_file_find(replica->options.env.disk, replica->path,
+				      REVERTED_FILE);
+
+	if (err != ERR_NONE)
+		return err == ERR_NOTFOUND ? ERR_NONE : err;
 	atomic_store(&replica->revert.has_flag, true);
 	atomic_store(&replica->published.abstains, true);
+	return ERR_NONE;
 }
 
 static void abstain(struct replica *replica)
@@ -50,16 +54,19 @@ static void flag_done(struct task *task)
 		container_of(task, struct replica, revert.flag_task);
 
 	replica->revert.flag_busy = false;
+	if (replica->revert.flag_err != ERR_NONE)
+		replica->revert.flag_due_ms =
+			replica_now(replica) + FLAG_RETRY_MS;
 	replica_stop_step(replica);
 }
 
 /* On a worker. */
-static void flag_toggle(struct task *task)
+static void flag_write(struct task *task)
 {
 	struct replica *replica =
 		container_of(task, struct replica, revert.flag_task);
 	struct disk *disk = replica->options.env.disk;
-	bool wanted = !replica_was_reverted(replica);
+	bool wanted = replica->revert.flag_wanted;
 	enum err err =
 		wanted ? flag_file_set(disk, replica->path, REVERTED_FILE)
 		       : flag_file_clear(disk, replica->path, REVERTED_FILE);
@@ -68,6 +75,7 @@ static void flag_toggle(struct task *task)
 		LOG_ERROR("%s/" REVERTED_FILE ": cannot %s it: %s",
 			  replica->path, wanted ? "create" : "remove",
 			  err_text(err));
+	replica->revert.flag_err = err;
 	atomic_store(&replica->revert.has_flag, wanted);
 	task_post(replica->options.log_loop, task, flag_done);
 }
@@ -78,11 +86,15 @@ static void flag_update(struct replica *replica)
 
 	if (!replica->loss.abstains)
 		check->abstains = false;
-	if (check->flag_busy || !replica_is_live(replica) ||
-	    check->abstains == replica_was_reverted(replica))
+	if (check->flag_busy || !replica_is_live(replica))
 		return;
+	if (check->abstains == replica_was_reverted(replica) &&
+	    (check->flag_err == ERR_NONE ||
+	     replica_now(replica) < check->flag_due_ms))
+		return;
+	check->flag_wanted = check->abstains;
 	check->flag_busy = true;
-	task_post(replica->options.pool, &check->flag_task, flag_toggle);
+	task_post(replica->options.pool, &check->flag_task, flag_write);
 }
 
 /* ---- replying ---- */
