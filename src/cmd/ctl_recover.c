@@ -8,28 +8,71 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/buf.h"
 #include "cmd/ctl.h"
+#include "io/clock.h"
 
 #define ID_DIGITS 8 /* of the cluster's 32, to be typed */
+#define LOOK_PAUSE_NS 100000000
 
 /* ---- what is left ---- */
 
+/* Has each node that counts as alive reported in the last `ms`? */
+static bool all_reported(const json_t *look, uint64_t ms)
+{
+	const json_t *groups = json_object_get(look, "groups");
+
+	for (size_t g = 0; g < json_array_size(groups); g++) {
+		const json_t *replicas =
+			json_object_get(json_array_get(groups, g), "replicas");
+
+		for (size_t r = 0; r < json_array_size(replicas); r++)
+			if (ctl_number(json_array_get(replicas, r),
+				       "silent_ms") > ms)
+				return false;
+	}
+	return true;
+}
+
+/*
+ * A node that has just stopped counts as alive for three seconds. So this waits
+ * until each has reported again, or counts as unreachable.
+ */
+static enum ctl_status take_look(struct ctl *ctl, json_t **look_r)
+{
+	const struct timespec pause = { .tv_nsec = LOOK_PAUSE_NS };
+	uint64_t began_ms = clock_mono_ms(io_clock());
+
+	for (;;) {
+		uint64_t waited_ms = clock_mono_ms(io_clock()) - began_ms;
+		enum ctl_status status =
+			ctl_call(ctl, "recover.look", NULL, look_r);
+
+		if (status != CTL_DONE || all_reported(*look_r, waited_ms))
+			return status;
+		json_decref(*look_r);
+		/* tidy: allow nanosleep: nothing else happens meanwhile */
+		nanosleep(&pause, NULL);
+	}
+}
+
 /* What can be done about a group that stands still. */
-static void print_state(const json_t *group)
+static void print_state(FILE *out, const json_t *group)
 {
 	const char *state = ctl_text(group, "state");
 
 	if (strcmp(state, "lost") == 0)
-		printf("can be recovered from this node\n");
+		fprintf(out, "can be recovered from this node\n");
 	else if (strcmp(state, "elsewhere") == 0)
-		printf("%s has a newer replica: run this command there\n",
-		       ctl_text(group, "newest"));
+		fprintf(out, "%s has a newer replica: run this command there\n",
+			ctl_text(group, "newest"));
 	else if (strcmp(state, "waits") == 0)
-		printf("a majority is reachable and will elect a leader\n");
+		fprintf(out,
+			"a majority is reachable and will elect a leader\n");
 	else
-		printf("the replica on this node is parked\n");
+		fprintf(out, "the replica on this node is parked\n");
 }
 
 static void print_replica(const json_t *replica)
@@ -63,7 +106,7 @@ static void print_group(const json_t *group)
 		print_replica(replica);
 	}
 	printf(": ");
-	print_state(group);
+	print_state(stdout, group);
 }
 
 static void print_lost(const json_t *lost)
@@ -133,14 +176,45 @@ static json_t *args_of(const json_t *look)
 	return json_pack("{s:o}", "lost", lost);
 }
 
+/* Names the groups that are still down. Only another node's work may be left.
+ */
+static enum ctl_status check_groups(struct ctl *ctl, bool *all_r)
+{
+	const json_t *group;
+	size_t index;
+	json_t *look;
+	enum ctl_status status = take_look(ctl, &look);
+
+	*all_r = status == CTL_DONE;
+	json_array_foreach(json_object_get(look, "groups"), index, group)
+	{
+		const char *state = ctl_text(group, "state");
+
+		if (strcmp(state, "serves") == 0 || strcmp(state, "waits") == 0)
+			continue;
+		*all_r = false;
+		fprintf(stderr,
+			"murderctl: recover: group %" PRIu64 " is still down: ",
+			ctl_number(group, "group"));
+		print_state(stderr, group);
+		if (strcmp(state, "elsewhere") != 0)
+			status = CTL_NOT_DONE;
+	}
+	json_decref(look);
+	return status;
+}
+
 static enum ctl_status recover(struct ctl *ctl, const json_t *look)
 {
+	bool all = false;
 	json_t *result;
 	enum ctl_status status =
 		ctl_call(ctl, "recover", args_of(look), &result);
 
 	json_decref(result);
-	if (status == CTL_DONE && !ctl->json)
+	if (status == CTL_DONE)
+		status = check_groups(ctl, &all);
+	if (all && !ctl->json)
 		printf("done. Check the cluster with `murderctl status`, add "
 		       "nodes with\n"
 		       "`murderctl token create`, and look for lost message "
@@ -158,7 +232,7 @@ static enum ctl_status refuse(const char *why)
 enum ctl_status ctl_recover(struct ctl *ctl, bool yes)
 {
 	json_t *look;
-	enum ctl_status status = ctl_call(ctl, "recover.look", NULL, &look);
+	enum ctl_status status = take_look(ctl, &look);
 
 	if (status != CTL_DONE)
 		return status;

@@ -99,6 +99,23 @@ def one_of_three_goes_on_and_new_nodes_join():
 
 
 @test
+def a_recovery_right_after_the_loss_is_complete():
+    with cluster.Cluster(3) as nodes:
+        nodes.user("john")
+        nodes.settle()
+        left = nodes[2]
+        await_look(left, lambda found: "no group needs" in found["why"])
+        nodes[0].stop()
+        nodes[1].kill()
+        alive = {replica["name"] for group in look(left)["groups"]
+                 for replica in group["replicas"] if replica["alive"]}
+        assert alive == {"n3"}, alive
+        recover(left)
+        left.user("jane")
+        ok(left.imap("john").append("INBOX", None, None, message(1)))
+
+
+@test
 def a_lost_node_that_comes_back_is_refused():
     with cluster.Cluster(3) as nodes:
         nodes.user("john")

@@ -116,6 +116,13 @@ static enum err look_at_groups(const struct node *node, struct survey *survey,
 			continue;
 		if (i == 0 && !directory_allows(survey, why))
 			return ERR_STALE;
+		if (survey->steps_down) {
+			buf_printf(why,
+				   "group %u has only just lost its majority: "
+				   "run this command again in a few seconds",
+				   survey->group);
+			return ERR_BUSY;
+		}
 		plan_group(plan, survey);
 	}
 	if (plan->groups)

@@ -38,8 +38,8 @@ static void look_at_server(const struct node *node, uint32_t group,
 	to->raft_id = from->raft_id;
 	to->role = from->role;
 	take_name(to->name, from->address);
-	to->alive = reports_age_ms(node->reports, survey_node(to)) <
-		    SURVEY_ALIVE_MS;
+	to->silent_ms = reports_age_ms(node->reports, survey_node(to));
+	to->alive = to->silent_ms < SURVEY_ALIVE_MS;
 	to->votes =
 		reports_find(node->reports, group, from->raft_id, &report) &&
 		(report.flags & (REPORT_PARKED | REPORT_IMPORTING)) == 0;
@@ -115,5 +115,8 @@ bool survey_group(const struct node *node, uint32_t group,
 	survey_r->last_index = status.last_index;
 	look_at_servers(node, replica, survey_r);
 	survey_r->verdict = judge(node, survey_r);
+	survey_r->steps_down = reports_leader(node->reports, group) ==
+				       node_raft_id(node, group) &&
+			       !has_majority(survey_r);
 	return true;
 }

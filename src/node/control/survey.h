@@ -31,8 +31,9 @@ struct survey_server {
 	uint64_t raft_id;
 	enum replica_role role;
 	char name[COMPAT_ADDRESS_MAX + 1];
-	bool alive; /* its node was heard lately */
-	bool votes; /* and this replica could do it: it is not parked */
+	uint64_t silent_ms; /* since its node's last report */
+	bool alive;         /* its node was heard lately */
+	bool votes;         /* and this replica could do it: it is not parked */
 
 	/* if it votes */
 	uint64_t term;
@@ -43,6 +44,7 @@ struct survey_server {
 struct survey {
 	uint32_t group;
 	enum survey_verdict verdict;
+	bool steps_down;    /* this node leads it without a majority */
 	uint64_t last_term; /* of the copy here */
 	uint64_t last_index;
 	unsigned count;

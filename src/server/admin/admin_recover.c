@@ -34,6 +34,10 @@ static json_t *server_json(const struct survey_server *server)
 				 (int)(server->role == REPLICA_VOTER), "alive",
 				 (int)server->alive);
 
+	if (server->alive)
+		json_object_set_new(
+			item, "silent_ms",
+			json_integer((json_int_t)server->silent_ms));
 	if (server->votes) {
 		json_object_set_new(
 			item, "last_term",
