@@ -180,9 +180,12 @@ static json_t *shares_of(struct restore *restore, const json_t *user)
 			json_object_get(json_object_iter_value(it), "blob"));
 
 		if (!tree)
-			(void)tell("warning: %s is damaged in the backup; "
-				   "rights in it are not restored",
-				   root);
+			restore_note_loss(
+				restore,
+				arena_printf(&restore->archive.paths,
+					     "any rights in %s, which is "
+					     "damaged in the backup",
+					     root));
 		progress_add(&restore->progress, 0, root);
 		index_tree(restore, root, tree);
 		json_decref(tree);
