@@ -178,4 +178,57 @@ def mail_that_leaves_a_user_during_a_pass_needs_another():
             check_snapshot(path, summary["snapshot"])
 
 
+def copy_away(client, source):
+    ok(client.select(source))
+    ok(client.copy("1:*", f'"{JANES}/Team"'))
+    site.expunge(client, source, "1:*")
+
+
+def copy_from_new_folder(client):
+    ok(client.create("New"))
+    move(client, "Zoo", "New")
+    copy_away(client, "New")
+
+
+def move_through_temporary_folder(client):
+    ok(client.create("New"))
+    move(client, "Zoo", "New")
+    move(client, "New", JANES + "/Team")
+    ok(client.select("INBOX"))
+    ok(client.delete("New"))
+
+
+def copy_there_and_move_back(client):
+    copy_away(client, "Zoo")
+    move(client, JANES + "/Team", "Zoo")
+
+
+def settles(user, habit, doublings=0):
+    """Does the pass in which the user acts count as complete?"""
+    with site.directory() as path, \
+            murder.Node(settings="mail_groups = 2;") as node:
+        prepare(node, 2)
+        client = node.imap(user)
+        for _ in range(doublings):
+            ok(client.select("Zoo"))
+            ok(client.copy("1:*", "Zoo"))
+        with site.paused(node, "backup_pass_begun:2", "backup", path,
+                         MURDER_TUNE="backup_passes=2") as job:
+            habit(client)
+        settled = json.loads(job.communicate()[0])["settled"]
+        run(node, "backup", path, MURDER_TUNE="backup_passes=2")
+        node.verify()
+        return settled
+
+
+@needs_faults
+def mail_that_leaves_a_folder_unseen_needs_another_pass():
+    for user in ("john", "kim"):
+        assert settles(user, lambda client: copy_away(client, "Zoo"))
+        for habit in (copy_from_new_folder, move_through_temporary_folder,
+                      copy_there_and_move_back):
+            assert not settles(user, habit), (user, habit)
+        assert not settles(user, copy_from_new_folder, 11)  # a staged COPY
+
+
 test.run()

@@ -7,6 +7,7 @@
  */
 #include "base/clock.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "cluster/mailgroup/mailgroup_record.h"
 
@@ -121,10 +122,12 @@ void mailgroup_apply_append(struct mailgroup_apply *a)
 	}
 	keywords = arena_zalloc(a->arena, command.count, sizeof(*keywords));
 	err = append_look(a, &command, &box, keywords);
-	if (err != ERR_NONE)
+	if (err != ERR_NONE) {
 		mailgroup_refuse(a, err);
-	else
-		mailgroup_append_write(a, &command, &box, keywords);
+		return;
+	}
+	mailgroup_append_write(a, &command, &box, keywords);
+	mailgroup_note_copied(a->txn, a->scratch, command.source, box.id);
 }
 
 /* ---- APPEND_STAGE ---- */

@@ -13,8 +13,10 @@
 
 /*
  * The table TIME has the number of the group's last departure, and that of each
- * bucket of roots. Buckets bound the rows, which are never deleted.
+ * bucket of roots. Buckets bound the rows, which are never deleted. It also has
+ * a ring with the sources of the latest departures.
  */
+#define RING_KEY SLICE_LIT("R")
 #define DEPARTURES_KEY SLICE_LIT("D")
 #define DEPARTURE_BUCKETS 65521
 
@@ -125,16 +127,79 @@ bool mailgroup_has_departures(struct store_txn *txn, uint64_t root,
 	       departure_get(txn, store_key_slice(&unknown)) >= since;
 }
 
+static struct store_key ring_key(uint64_t number)
+{
+	struct store_key key;
+
+	store_key_init(&key);
+	store_key_raw(&key, RING_KEY);
+	store_key_u64(&key, number % MAILGROUP_DEPARTURES_KEPT);
+	return key;
+}
+
+static void departure_fields(struct codec *codec,
+			     struct mailgroup_departure *departure)
+{
+	codec_var64(codec, &departure->source);
+	codec_bool(codec, &departure->at_target);
+}
+
+struct mailgroup_departure mailgroup_departure_at(struct store_txn *txn,
+						  uint64_t number)
+{
+	struct store_key key = ring_key(number);
+	struct mailgroup_departure departure = { 0 };
+	struct codec codec;
+
+	if (row_find(txn, MAILGROUP_TABLE_TIME, store_key_slice(&key),
+		     &codec)) {
+		departure_fields(&codec, &departure);
+		(void)row_end(txn, &codec);
+	}
+	return departure;
+}
+
+static void departure_add(struct store_txn *txn, struct buf *scratch,
+			  struct mailgroup_departure departure)
+{
+	uint64_t number = mailgroup_departures(txn);
+	struct store_key key = ring_key(number);
+	struct codec codec;
+
+	departure_put(txn, scratch, DEPARTURES_KEY, number);
+	if (meta_feature_level(txn) < MAILGROUP_LEVEL_SOURCES)
+		return;
+	codec = row_begin(scratch);
+	departure_fields(&codec, &departure);
+	row_put(txn, MAILGROUP_TABLE_TIME, store_key_slice(&key), &codec);
+}
+
 void mailgroup_note_departure(struct store_txn *txn, struct buf *scratch,
-			      uint64_t root)
+			      uint64_t root, uint64_t source)
 {
 	struct store_key key = bucket_key(root);
 	uint64_t number = mailgroup_departures(txn);
 
 	if (number == 0)
 		return;
-	departure_put(txn, scratch, DEPARTURES_KEY, number);
+	/* Without a root it is kept mail, or a mailbox from before roots. */
+	departure_add(txn, scratch,
+		      (struct mailgroup_departure){ root ? source : 0, false });
 	departure_put(txn, scratch, store_key_slice(&key), number);
+}
+
+void mailgroup_note_copied(struct store_txn *txn, struct buf *scratch,
+			   uint64_t source, uint64_t target)
+{
+	struct mailgroup_mailbox row;
+
+	if (source == 0 || meta_feature_level(txn) < MAILGROUP_LEVEL_SOURCES ||
+	    !mailgroup_mailbox_get(txn, target, &row))
+		return;
+	mailgroup_note_moved(txn, scratch, target, row.uidnext);
+	if (mailgroup_counted_root(txn, source) != row.root)
+		departure_add(txn, scratch,
+			      (struct mailgroup_departure){ source, true });
 }
 
 bool mailgroup_reader_seek(struct store_txn *txn, uint64_t mailbox,

@@ -6,6 +6,17 @@
 
 #include "cluster/mailgroup/mailgroup.h"
 
+/* From this level on, groups know from which mailboxes mail has departed. */
+#define MAILGROUP_LEVEL_SOURCES 12
+
+/* So many of the latest departures are known one by one. */
+#define MAILGROUP_DEPARTURES_KEPT 65536
+
+struct mailgroup_departure {
+	uint64_t source; /* a mailbox; 0: none that a backup could overlook */
+	bool at_target;  /* so mailgroup_has_departures does not show it */
+};
+
 /* When the last message below `uid` was stored; 0 if there is none. */
 uint64_t mailgroup_saved_below(struct store_txn *txn, uint64_t mailbox,
 			       uint32_t uid);
@@ -34,9 +45,17 @@ uint64_t mailgroup_departures(struct store_txn *txn);
 bool mailgroup_has_departures(struct store_txn *txn, uint64_t root,
 			      uint64_t since);
 
-/* For apply: mail leaves `root`. */
+/* The departure that followed when mailgroup_departures returned `number`. */
+struct mailgroup_departure mailgroup_departure_at(struct store_txn *txn,
+						  uint64_t number);
+
+/* For apply: mail leaves the mailbox `source`, which may be 0, of `root`. */
 void mailgroup_note_departure(struct store_txn *txn, struct buf *scratch,
-			      uint64_t root);
+			      uint64_t root, uint64_t source);
+
+/* For apply: `target` has got copies from `source`, of any group; 0: none. */
+void mailgroup_note_copied(struct store_txn *txn, struct buf *scratch,
+			   uint64_t source, uint64_t target);
 
 /*
  * Raises *user to the next id with a \Seen state here; false: none is left. A

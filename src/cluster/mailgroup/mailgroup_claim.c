@@ -192,7 +192,7 @@ void mailgroup_apply_claim(struct mailgroup_apply *a)
 static void end_done(struct mailgroup_box *box, const struct uidset *uids)
 {
 	mailgroup_note_departure(box->apply->txn, box->apply->scratch,
-				 box->row.root);
+				 box->row.root, box->id);
 	mailgroup_box_expunge(box, uids);
 	mailgroup_box_close(box);
 }

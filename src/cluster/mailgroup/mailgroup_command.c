@@ -168,6 +168,19 @@ void mailgroup_append_fields(struct codec *codec,
 	messages_fields(codec, &command->messages, &command->count);
 }
 
+/* At the end of a command, and left out if it is 0. */
+static void source_field(struct codec *codec, uint64_t *source)
+{
+	if (codec_decodes(codec) ? codec->in.rest.len > 0 : *source != 0)
+		mailgroup_mailbox_field(codec, source);
+}
+
+static void append_fields(struct codec *codec, struct mailgroup_append *command)
+{
+	mailgroup_append_fields(codec, command);
+	source_field(codec, &command->source);
+}
+
 static void delivery_fields(struct codec *codec,
 			    struct mailgroup_delivery *delivery)
 {
@@ -302,6 +315,7 @@ static void copy_reveal_fields(struct codec *codec,
 	codec_op(codec, &command->copy);
 	mailgroup_target_fields(codec, &command->target);
 	codec_var32(codec, &command->staged);
+	source_field(codec, &command->source);
 }
 
 static void copy_drop_fields(struct codec *codec,
@@ -499,7 +513,6 @@ static void adopt_mark_fields(struct codec *codec,
 	codec_var(codec, &command->modseq, MAILGROUP_ADOPT_MODSEQ_MAX);
 }
 
-#define append_fields mailgroup_append_fields
 #define deliver_fields mailgroup_deliver_fields
 MAILGROUP_CODEC_DEFINE(append)
 MAILGROUP_CODEC_DEFINE(deliver)

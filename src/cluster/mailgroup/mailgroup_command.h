@@ -183,6 +183,7 @@ struct mailgroup_append {
 	struct mailgroup_holders holders;
 	const struct mailgroup_message *messages;
 	size_t count;
+	uint64_t source; /* of a COPY, from MAILGROUP_LEVEL_SOURCES; else 0 */
 };
 
 /*
@@ -396,6 +397,7 @@ struct mailgroup_copy_reveal {
 	struct op_id copy;
 	struct mailgroup_target target;
 	uint32_t staged; /* all that were staged: STALE if not */
+	uint64_t source; /* as in mailgroup_append */
 };
 
 /* Its result is a mailgroup_append_result. OVERQUOTA: then DROP it. */

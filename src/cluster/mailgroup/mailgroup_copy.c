@@ -282,8 +282,8 @@ static void copy_write(struct mailgroup_apply *a, bool move, struct copying *c,
 {
 	if (c->source.row.root != c->target.row.root &&
 	    c->target.row.root != MAILGROUP_KEPT_ROOT)
-		mailgroup_note_departure(a->txn, a->scratch,
-					 c->source.row.root);
+		mailgroup_note_departure(a->txn, a->scratch, c->source.row.root,
+					 c->source.sealed ? 0 : c->source.id);
 	result->first_uid = write_messages(a, c, false);
 	carry_seen(a, c, result->first_uid, false);
 	copied_uids(c, &result->copied);
@@ -675,10 +675,12 @@ void mailgroup_apply_copy_reveal(struct mailgroup_apply *a)
 
 	if (err == ERR_NONE)
 		err = reveal_look(a, &command, &box);
-	if (err != ERR_NONE)
+	if (err != ERR_NONE) {
 		mailgroup_refuse(a, err);
-	else
-		reveal_write(a, &box);
+		return;
+	}
+	reveal_write(a, &box);
+	mailgroup_note_copied(a->txn, a->scratch, command.source, box.id);
 }
 
 /* ---- COPY_DROP ---- */

@@ -163,7 +163,7 @@ static void reroot_one(struct mailgroup_apply *a, uint64_t mailbox,
 	mailgroup_usage_add(a, row.root, &none, &usage);
 	mailgroup_usage_add(a, root, &usage, &none);
 	if (row.exists > 0)
-		mailgroup_note_departure(a->txn, a->scratch, row.root);
+		mailgroup_note_departure(a->txn, a->scratch, row.root, mailbox);
 	row.root = root;
 	mailgroup_mailbox_put(a->txn, a->scratch, mailbox, &row);
 	mailgroup_touched(a, mailbox);

@@ -80,7 +80,7 @@ static void move_usage(struct stepping *s, uint64_t mailbox, bool arrives)
 		mailgroup_note_moved(s->txn, s->apply->scratch, mailbox,
 				     row.uidnext);
 	/* Neither group knows the departures that the other has recorded. */
-	mailgroup_note_departure(s->txn, s->apply->scratch, row.root);
+	mailgroup_note_departure(s->txn, s->apply->scratch, row.root, 0);
 	usage = (struct mailgroup_usage){ row.size, row.exists };
 	mailgroup_usage_add(s->apply, row.root, arrives ? &usage : &none,
 			    arrives ? &none : &usage);

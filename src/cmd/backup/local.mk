@@ -44,6 +44,8 @@ src_cmd_libcmd_a_SOURCES += \
 	src/cmd/backup/take.h \
 	src/cmd/backup/take_cut.c \
 	src/cmd/backup/take_cut.h \
+	src/cmd/backup/take_departures.c \
+	src/cmd/backup/take_departures.h \
 	src/cmd/backup/take_mail.c \
 	src/cmd/backup/tell.c \
 	src/cmd/backup/tell.h

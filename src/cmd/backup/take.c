@@ -16,6 +16,7 @@
 #include "cmd/backup/heal.h"
 #include "cmd/backup/moment.h"
 #include "cmd/backup/take_cut.h"
+#include "cmd/backup/take_departures.h"
 #include "cmd/ctl_command.h"
 
 #define PASSES_MAX 10
@@ -43,6 +44,7 @@ struct backup {
 	json_t *statuses;   /* by mailbox id, of one page of the directory */
 	json_t *departures; /* by group, at the start */
 	json_t *whole;      /* busy trees that were cut at the start, by name */
+	struct coverage coverage;
 	uint64_t users;
 	uint64_t mailboxes;
 	uint64_t found_again; /* mailboxes of the pass before */
@@ -315,6 +317,37 @@ static enum err read_tree(struct backup *backup, json_t *tree,
 	return err;
 }
 
+/* `before_cut` is the tree's unused_by_id, if `tree` is a cut. */
+static void cover_tree(struct backup *backup, const json_t *tree,
+		       const json_t *before_cut)
+{
+	const json_t *record;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		struct id_key id = key_of(record, "id");
+
+		coverage_add(
+			&backup->coverage, field_number(record, "id"),
+			before_cut &&
+				unused_uids(json_object_get(record, "mail")) !=
+					field_number(before_cut, id.text));
+	}
+}
+
+static json_t *unused_by_id(const json_t *tree)
+{
+	json_t *unused = json_object();
+	const json_t *record;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+		struct id_key id = key_of(record, "id");
+
+		field_set_number(unused, id.text,
+				 unused_uids(json_object_get(record, "mail")));
+	}
+	return unused;
+}
+
 static enum err take_tree(struct backup *backup, json_t *tree)
 {
 	json_t *old = stored_tree(backup,
@@ -323,13 +356,17 @@ static enum err take_tree(struct backup *backup, json_t *tree)
 				  field_string(tree, "name"));
 	uint64_t all_found = backup->found_again +
 			     json_array_size(json_object_get(old, "mailboxes"));
+	json_t *unused = unused_by_id(old);
 	json_t *whole;
 	enum err err = read_tree(backup, tree, old, &whole);
 
 	if (whole)
 		backup->found_again = all_found;
-	if (!err)
+	if (!err) {
 		store_tree(backup, whole ? whole : tree);
+		cover_tree(backup, whole ? whole : tree, whole ? unused : NULL);
+	}
+	json_decref(unused);
 	json_decref(whole);
 	json_decref(old);
 	return !err && backup->taker.blobs->failed ? ERR_IO : err;
@@ -406,6 +443,10 @@ static enum err take_pass(struct backup *backup)
 	}
 	backup->missed |= !backup->last_trees ||
 			  backup->found_again < backup->last_mailboxes;
+	if (!err && !backup->missed && may_cut(backup))
+		err = coverage_check(&backup->coverage, backup->taker.ctl,
+				     backup->departures, &backup->missed);
+	coverage_fini(&backup->coverage);
 	json_object_clear(backup->old_trees);
 	return err;
 }
@@ -526,8 +567,16 @@ static bool run(struct backup *backup, const json_t *info)
 {
 	uint64_t began_ms = dates_now_ms(info);
 	unsigned passes = 0;
+	const json_t *group;
 	enum err err;
 
+	/* Mail can also pass through a group that has no mailbox yet. */
+	FIELD_EACH (json_object_get(info, "groups"), group) {
+		struct id_key key =
+			id_key_of((uint64_t)json_integer_value(group));
+
+		field_set_number(backup->departures, key.text, 0);
+	}
 	heal_begin(&backup->archive);
 	if (!read_last(backup, info))
 		return false;

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cluster/directory/migration.h"
 #include "node/core/cluster_clock.h"
+#include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/core/user_names.h"
 #include "raft/apply/meta.h"
@@ -23,6 +24,21 @@ static void add_setting(json_t *result, const char *key, struct store_txn *txn,
 
 	if (directory_setting_find(txn, slice_str(name), &value))
 		field_set_text(result, key, value);
+}
+
+static json_t *mail_groups(struct store_txn *txn)
+{
+	json_t *numbers = json_array();
+	struct directory_group group;
+	struct directory_walk walk;
+
+	directory_group_walk(&walk, txn);
+	while (directory_group_next(&walk, &group))
+		if (group.group != 0)
+			json_array_append_new(numbers,
+					      json_integer(group.group));
+	directory_walk_end(&walk);
+	return numbers;
 }
 
 static void info_read(struct admin_call *call)
@@ -42,6 +58,8 @@ static void info_read(struct admin_call *call)
 			   node_feature_level(call->node) >= BACKUP_LEVEL,
 			   "kinds", record_kinds());
 	directory_walk_end(&walk);
+	if (node_feature_level(call->node) >= MAILGROUP_LEVEL_SOURCES)
+		json_object_set_new(result, "groups", mail_groups(txn));
 	field_set_number(result, "time_ms", node_time_ms(call->node));
 	if (node_feature_level(call->node) >= DIRECTORY_LEVEL_CLOCK)
 		field_set_number(result, "reached_ms",

@@ -12,10 +12,38 @@
 
 #define CUT_UIDS_MAX 200000 /* some 20 MB of rows */
 
-void cut_answer_departures(struct store_txn *txn, struct buf *out)
+static void add_sources(struct store_txn *txn, uint64_t since, uint64_t end,
+			struct buf *out)
 {
-	buf_printf(out, "{\"departures\":%" PRIu64 "}",
-		   mailgroup_departures(txn));
+	const char *comma = "";
+
+	if (end - since > MAILGROUP_DEPARTURES_KEPT) {
+		buf_add_str(out, ",\"forgotten\":true");
+		return;
+	}
+	buf_add_str(out, ",\"sources\":[");
+	for (uint64_t number = since; number < end; number++) {
+		struct mailgroup_departure one =
+			mailgroup_departure_at(txn, number);
+
+		if (one.source == 0)
+			continue;
+		buf_printf(out, "%s[%" PRIu64 ",%s]", comma, one.source,
+			   one.at_target ? "true" : "false");
+		comma = ",";
+	}
+	buf_add_octet(out, ']');
+}
+
+void cut_answer_departures(struct store_txn *txn, const json_t *request,
+			   struct buf *out)
+{
+	uint64_t end = mailgroup_departures(txn);
+
+	buf_printf(out, "{\"departures\":%" PRIu64, end);
+	if (json_object_get(request, "since"))
+		add_sources(txn, field_number(request, "since"), end, out);
+	buf_add_octet(out, '}');
 }
 
 static uint64_t number_at(const json_t *pair, size_t n)

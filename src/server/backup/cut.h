@@ -9,8 +9,13 @@
 
 #include "store/env.h"
 
-/* Appends {"departures":n}, the group's mailgroup_departures. */
-void cut_answer_departures(struct store_txn *txn, struct buf *out);
+/*
+ * Appends {"departures":n}, the group's mailgroup_departures. If the request
+ * has an earlier value as "since", the answer has "sources":[[mailbox,
+ * at_target]...] of the departures in between, or "forgotten":true.
+ */
+void cut_answer_departures(struct store_txn *txn, const json_t *request,
+			   struct buf *out);
 
 /*
  * The request has "root", "departures" and "mailboxes": [[id, first UID]...].

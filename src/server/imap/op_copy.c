@@ -16,6 +16,7 @@
 
 #include "base/mem.h"
 #include "server/imap/imap_op.h"
+#include "cluster/mailgroup/mailgroup_backup.h"
 #include "node/core/node.h"
 #include "server/imap/administration.h"
 #include "server/imap/imap_reroute.h"
@@ -55,6 +56,14 @@ struct mailgroup_target copy_target(const struct copy_op *op)
 	return (struct mailgroup_target){ op->found.id, op->found.root,
 					  op->quota_octets,
 					  op->quota_messages };
+}
+
+uint64_t copy_source(struct copy_op *op)
+{
+	return node_feature_level(op->op.link->loop->node) >=
+			       MAILGROUP_LEVEL_SOURCES
+		       ? copy_ask(op)->mailbox_id
+		       : 0;
 }
 
 /* What the user may not set at the target. */
@@ -181,6 +190,7 @@ void copy_reveal(struct copy_op *op)
 		.copy = op->copy,
 		.target = copy_target(op),
 		.staged = op->staged,
+		.source = copy_source(op),
 	};
 	enum err err =
 		mailgroup_copy_reveal_encode(&command, imap_op_body(&op->op));

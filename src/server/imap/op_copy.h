@@ -30,6 +30,9 @@ struct imap_ask_copy *copy_ask(struct copy_op *op);
 void copy_add_pairs(struct copy_op *op, const struct uidset *source,
 		    uint32_t first_uid);
 
+/* For mailgroup_append.source. */
+uint64_t copy_source(struct copy_op *op);
+
 /* The target with its limits, and what the user may not set there. */
 struct mailgroup_target copy_target(const struct copy_op *op);
 struct mailgroup_left_out copy_left_out(const struct copy_op *op);

@@ -102,6 +102,7 @@ static enum err encode(struct copy_across *across, struct buf *out)
 		.holders = { holders->raft_ids, holders->count },
 		.messages = across->messages,
 		.count = across->count,
+		.source = copy_source(op),
 	};
 	struct mailgroup_append_stage stage = {
 		.copy = op->copy,

@@ -148,7 +148,7 @@ static void write_source(struct writing *w)
 {
 	if (w->source.row.root != w->target.row.root)
 		mailgroup_note_departure(w->apply->txn, w->apply->scratch,
-					 w->source.row.root);
+					 w->source.row.root, w->source.id);
 	expunge(&w->source, w->resource.message, w->source_name);
 	mailgroup_box_close(&w->source);
 }
