@@ -160,6 +160,9 @@ static void count_test(struct count *count, const struct criterion_test *test,
 		count->passing++;
 		return;
 	}
+	if (WIFSIGNALED(status))
+		fprintf(stderr, "%s:%u: %s\n", test->data->file_,
+			test->data->line_, strsignal(WTERMSIG(status)));
 	fprintf(stderr, "[FAIL] %s::%s\n", test->category, test->name);
 	if (WIFSIGNALED(status))
 		count->crashing++;

@@ -508,28 +508,36 @@ Test(spread, knows_what_it_has_when_the_replica_loses_power_at_any_moment)
 	cut_in_each_state(true);
 }
 
-Test(spread, may_be_left_at_any_moment)
+static void leave_in_each_state(bool end)
 {
 	struct buf octets = body_octets(1, LARGE);
 
-	for (unsigned steps = 0; steps < 60; steps++)
-		for (unsigned end = 0; end < 2; end++) {
-			struct send *send = send_new(town_new(3), 0);
+	for (unsigned steps = 0; steps < 60; steps++) {
+		struct send *send = send_new(town_new(3), 0);
 
-			(void)upload_add(send->upload, buf_slice(&octets));
-			if (end)
-				upload_finish(send->upload);
-			for (unsigned i = 0; i < steps; i++)
-				town_step(send->town);
-			upload_free(&send->upload);
-			town_run(send->town);
-			cr_assert_eq(send->live, 0);
-			cr_assert_eq(
-				town_who_has(send->town, buf_slice(&octets)),
-				end ? 7 : 0);
-			send_free(&send);
-		}
+		(void)upload_add(send->upload, buf_slice(&octets));
+		if (end)
+			upload_finish(send->upload);
+		for (unsigned i = 0; i < steps; i++)
+			town_step(send->town);
+		upload_free(&send->upload);
+		town_run(send->town);
+		cr_assert_eq(send->live, 0);
+		cr_assert_eq(town_who_has(send->town, buf_slice(&octets)),
+			     end ? 7 : 0);
+		send_free(&send);
+	}
 	buf_fini(&octets);
+}
+
+Test(spread, may_be_left_at_any_moment)
+{
+	leave_in_each_state(false);
+}
+
+Test(spread, may_be_left_at_any_moment_after_its_end)
+{
+	leave_in_each_state(true);
 }
 
 #ifdef ENABLE_FAULTS

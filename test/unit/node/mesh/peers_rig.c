@@ -26,9 +26,10 @@ static void wake_up(struct timer *timer unused_arg)
 {
 }
 
-uint64_t rig_now_ms(struct peers_rig *rig)
+/* Not the loop's clock, which stands still while a test sets up its nodes. */
+uint64_t rig_now_ms(struct peers_rig *rig unused_arg)
 {
-	return clock_mono_ms(io_loop_clock(rig->home));
+	return clock_mono_ms(io_clock());
 }
 
 void rig_look_again(struct peers_rig *rig, uint64_t start_ms, const char *what,

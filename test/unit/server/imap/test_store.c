@@ -41,7 +41,7 @@ static bool both_have_slots(struct rig *rig)
 	struct replica_status status;
 
 	replica_get_status(node_replica(rig->node, johns_group), &status);
-	return status.slots_taken == 2;
+	return status.slots_taken >= 2; /* the node proposes too */
 }
 
 /* Two add a flag each before either has an effect; are both there? */
