@@ -1392,7 +1392,8 @@ permanently, an administrator has to declare that.
 	With *--yes*, bodies that no node has are declared lost. Their messages remain
 	without content, and *verify* lists them. Small messages that this node has,
 	but could not write to its body store, are counted as waiting and are not
-	declared lost.
+	declared lost. The exit status is 1 if a body is neither found nor declared
+	lost.
 
 ## The Raft log
 

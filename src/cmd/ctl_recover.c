@@ -71,6 +71,8 @@ static void print_state(FILE *out, const json_t *group)
 	else if (strcmp(state, "waits") == 0)
 		fprintf(out,
 			"a majority is reachable and will elect a leader\n");
+	else if (strcmp(state, "gone") == 0)
+		fprintf(out, "no reachable node has a replica of it\n");
 	else
 		fprintf(out, "the replica on this node is parked\n");
 }
@@ -105,7 +107,7 @@ static void print_group(const json_t *group)
 			printf(", ");
 		print_replica(replica);
 	}
-	printf(": ");
+	printf(json_object_get(group, "replicas") ? ": " : "none here: ");
 	print_state(stdout, group);
 }
 
@@ -142,6 +144,8 @@ static void print_look(const json_t *look)
 		else
 			print_group(group);
 	}
+	json_array_foreach(json_object_get(look, "remote"), index, group)
+		print_group(group);
 	if (well)
 		printf("  %u groups are healthy\n", well);
 	if (json_is_true(json_object_get(look, "possible")))
@@ -186,6 +190,8 @@ static enum ctl_status check_groups(struct ctl *ctl, bool *all_r)
 	enum ctl_status status = take_look(ctl, &look);
 
 	*all_r = status == CTL_DONE;
+	json_array_extend(json_object_get(look, "groups"),
+			  json_object_get(look, "remote"));
 	json_array_foreach(json_object_get(look, "groups"), index, group)
 	{
 		const char *state = ctl_text(group, "state");
@@ -292,6 +298,9 @@ enum ctl_status ctl_recover_bodies(struct ctl *ctl, bool yes)
 		ctl_print_json(result);
 	else
 		print_bodies(result);
+	if (ctl_number(result, "unasked") > 0 ||
+	    ctl_number(result, "lost") > ctl_number(result, "declared"))
+		status = CTL_NOT_DONE;
 	json_decref(result);
-	return CTL_DONE;
+	return status;
 }

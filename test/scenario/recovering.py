@@ -7,6 +7,7 @@ import time
 
 import cluster
 import murder
+from damage import await_that
 from murder import message, ok
 
 test = murder.Tests()
@@ -116,6 +117,24 @@ def a_recovery_right_after_the_loss_is_complete():
 
 
 @test
+def a_group_without_a_survivor_is_named_and_stops_no_backup():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        nodes[0].ctl("group", "set", "all", "--replicas", "1")
+        await_that(nodes[0], lambda: all(
+            len(group["replicas"]) == 1
+            for group in nodes.status()["cluster_groups"][1:]))
+        nodes.settle()
+        left = nodes.leader(nodes[0].user("ann"))
+        for node in nodes:
+            if node is not left:
+                node.kill()
+        assert await_look(left, lambda found: found["possible"])["remote"]
+        done = left.run_ctl("recover", "--yes")
+        assert done.returncode == 1 and "no reachable node" in done.stderr, done
+        left.ctl("backup", os.path.join(left.folder, "backup"))
+
+
+@test
 def a_lost_node_that_comes_back_is_refused():
     with cluster.Cluster(3) as nodes:
         nodes.user("john")
@@ -188,7 +207,8 @@ def a_text_that_nobody_has_is_given_up():
             file.write(text.replace(FULL, ROOM))
         left.start()
 
-        found = left.ctl("recover", "bodies")
+        status, found = left.try_ctl("recover", "bodies")
+        assert status == 1
         assert found["lost"] == 1 and found["declared"] == 0, found
         found = left.ctl("recover", "bodies", "--yes")
         assert found["declared"] == 1, found

@@ -3,6 +3,7 @@
  * done (recover), if the caller has seen the same.
  */
 #include "base/mem.h"
+#include "node/control/reports.h"
 #include "server/admin/admin_call.h"
 #include "node/control/recover.h"
 #include "node/control/survey.h"
@@ -99,6 +100,53 @@ static json_t *surveys_json(const struct node *node)
 	return items;
 }
 
+/* As survey_json, of a group that has no replica on this node. */
+static json_t *remote_json(const struct node *node, struct store_txn *txn,
+			   const struct directory_group *group)
+{
+	struct directory_member member;
+	struct report_group report;
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		const struct directory_replica *replica = &group->replicas[i];
+
+		if (reports_find(node->reports, group->group, replica->raft_id,
+				 &report) &&
+		    directory_member_find(txn, replica->node, &member))
+			return json_pack("{s:I, s:s, s:o}", "group",
+					 (json_int_t)group->group, "state",
+					 "elsewhere", "newest",
+					 admin_string(member.name));
+	}
+	return json_pack("{s:I, s:s}", "group", (json_int_t)group->group,
+			 "state", "gone");
+}
+
+/* The groups without a leader among those. NULL: the directory is unreadable.
+ */
+static json_t *remotes_json(const struct node *node)
+{
+	struct replica *directory = node_directory(node);
+	struct store_env *env = directory ? replica_env(directory) : NULL;
+	struct directory_group group;
+	struct directory_walk walk;
+	struct store_txn *txn;
+	json_t *items;
+
+	if (!env || store_read_begin(env, &txn))
+		return NULL;
+	items = json_array();
+	directory_group_walk(&walk, txn);
+	while (directory_group_next(&walk, &group))
+		if (!node_replica(node, group.group) &&
+		    reports_leader(node->reports, group.group) == 0)
+			json_array_append_new(items,
+					      remote_json(node, txn, &group));
+	directory_walk_end(&walk);
+	store_end(&txn);
+	return items;
+}
+
 static json_t *lost_json(const struct recover_plan *plan)
 {
 	json_t *items = json_array();
@@ -120,10 +168,11 @@ void admin_recover_look(struct admin_call *call)
 	enum err err = recover_look(node, plan, &why);
 
 	admin_ok(call,
-		 json_pack("{s:s, s:b, s:o, s:o, s:o}", "cluster",
+		 json_pack("{s:s, s:b, s:o, s:o, s:o, s:o*}", "cluster",
 			   node->identity.cluster, "possible", (int)!err, "why",
 			   admin_string(slice_str(buf_cstr(&why))), "groups",
-			   surveys_json(node), "lost", lost_json(plan)));
+			   surveys_json(node), "lost", lost_json(plan),
+			   "remote", remotes_json(node)));
 	buf_fini(&why);
 	mem_free(plan);
 }
