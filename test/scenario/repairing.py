@@ -3,6 +3,7 @@
 
 import json
 import os
+import shutil
 
 import backup_site as site
 import cluster
@@ -156,6 +157,55 @@ def a_damaged_pack_stays_while_an_older_snapshot_needs_it():
         run(node, "backup", path)
         run(node, "backup", "verify", path)
         assert not list(path.glob("packs/*.damaged"))
+
+
+@test
+def prune_keeps_the_last_snapshot_that_verify_found_intact():
+    with site.directory() as path, murder.Node() as node:
+        node.user("ann")
+        names = []
+        for size in (10000, 20000, 200000):
+            fill(node, [noise(size, size)])
+            names.append(run(node, "backup", path)["snapshot"])
+        change(packs(path)[-1], 3000, b"xx")
+        fails(node, "backup", "verify", path)
+        assert run(node, "backup", "prune", path, "--keep",
+                   "1")["dropped"] == names[:1]
+        run(node, "restore", path, "--at", names[1], "--user", "ann")
+
+
+@test
+def mail_that_the_backup_could_not_read_fails_the_restore():
+    with site.directory() as path:
+        with murder.Node() as node:
+            node.user("ann")
+            fill(node, MAIL[2:3])
+            corrupt(node)
+            fails(node, "backup", path)
+            assert run(node, "backup", "verify", path)["incomplete"]
+        with murder.Node() as node:
+            assert "user.ann: 1 message(s)" in fails(node, "restore", path)
+
+
+@test
+def rights_that_are_damaged_in_one_copy_come_back_from_another():
+    with site.directory() as path:
+        with murder.Node() as node:
+            for user in ("jane", "john"):
+                node.user(user)
+            node.ctl("mailbox", "acl", "user.jane", "john", "lr")
+            run(node, "backup", path)
+            first, = packs(path)
+            node.ctl("mailbox", "create", "--user", "john", "New")
+            run(node, "backup", path)
+        bad = shutil.copytree(path, path.parent / "bad")
+        (bad / "packs" / first.name).unlink()
+        with murder.Node() as node:
+            node.run_ctl("restore", str(path), "--user", "jane")
+            assert "stays unfinished" in fails(node, "restore", bad,
+                                               "--user", "john")
+            run(node, "restore", path, "--user", "john")
+            assert b"john lr" in ok(node.imap("jane").getacl("INBOX"))[0]
 
 
 test.run()

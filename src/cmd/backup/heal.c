@@ -36,6 +36,15 @@ static json_t *marked_packs(struct archive *archive)
 	return packs;
 }
 
+bool heal_any_marked(struct archive *archive)
+{
+	json_t *marked = marked_packs(archive);
+	bool any = json_object_size(marked) > 0;
+
+	json_decref(marked);
+	return any;
+}
+
 void heal_mark(struct archive *archive, const json_t *intact)
 {
 	json_t *files =

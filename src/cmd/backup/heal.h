@@ -13,6 +13,8 @@
 /* Marks all pack files but those that are keys of `intact`. */
 void heal_mark(struct archive *archive, const json_t *intact);
 
+bool heal_any_marked(struct archive *archive);
+
 /* Before a backup: hides damaged blobs, and then clears archive->complete. */
 void heal_begin(struct archive *archive);
 

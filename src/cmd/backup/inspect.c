@@ -113,13 +113,18 @@ static bool verify_snapshots(struct check *check, json_t *result)
 {
 	json_t *good = json_array();
 	json_t *bad = json_array();
+	json_t *incomplete = json_array();
 	json_t *name;
 
-	FIELD_EACH (check->archive->snapshots, name)
-		json_array_append(check_snapshot(check, json_string_value(name))
-					  ? good
-					  : bad,
-				  name);
+	FIELD_EACH (check->archive->snapshots, name) {
+		const char *text = json_string_value(name);
+		bool intact = check_snapshot(check, text);
+
+		json_array_append(intact ? good : bad, name);
+		if (intact && !archive_is_complete(check->archive, text))
+			json_array_append(incomplete, name);
+	}
+	json_object_set_new(result, "incomplete", incomplete);
 	json_object_set_new(result, "intact", good);
 	json_object_set_new(result, "damaged", bad);
 	return json_array_size(bad) == 0;
@@ -131,6 +136,10 @@ static void print_verdict(const json_t *result)
 	const json_t *damaged = json_object_get(result, "damaged");
 	const json_t *name;
 
+	FIELD_EACH (json_object_get(result, "incomplete"), name)
+		printf("%s  may lack messages: its backup ended with an "
+		       "error\n",
+		       json_string_value(name));
 	if (field_flag(result, "ok")) {
 		fputs("the backup is intact: ", stdout);
 		ctl_print_count(json_array_size(intact), "snapshot",

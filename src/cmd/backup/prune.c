@@ -15,6 +15,7 @@
 #include "base/units.h"
 #include "cmd/backup/check.h"
 #include "cmd/backup/dates.h"
+#include "cmd/backup/heal.h"
 #include "cmd/ctl_command.h"
 
 /* A pack is written anew if more than this share of it is unused. */
@@ -81,15 +82,38 @@ static size_t count_dropped(struct prune *prune)
 				 prune->keep_ms);
 }
 
+/* Reads all its bodies, and leaves no blob marked as used. */
+static bool is_readable(struct prune *prune, const char *name)
+{
+	const struct blobs *blobs = &prune->archive.blobs;
+	struct check check = { .archive = &prune->archive,
+			       .reads = true,
+			       .progress.ctl = prune->ctl };
+	bool readable = check_snapshot(&check, name);
+
+	for (uint32_t i = 0; i < blobs->pack_count; i++) {
+		const struct pack *pack = blobs->packs[i];
+
+		for (uint32_t n = 0; pack->marks && n < pack->count; n++)
+			pack->marks[n] &= CHECK_GOOD | CHECK_BAD;
+	}
+	return readable;
+}
+
 /* The newest complete snapshot stays: it becomes the first of those kept. */
 static void keep_complete(struct prune *prune)
 {
 	struct archive *archive = &prune->archive;
 	size_t n = json_array_size(archive->snapshots);
+	bool suspect = prune->dropped > 0 && heal_any_marked(archive);
 
-	while (n > 0 &&
-	       !archive_is_complete(archive, archive_name(archive, n - 1)))
-		n--;
+	for (; n > 0; n--) {
+		const char *name = archive_name(archive, n - 1);
+
+		if (archive_is_complete(archive, name) &&
+		    (!suspect || is_readable(prune, name)))
+			break;
+	}
 	if (n == 0 || n > prune->dropped)
 		return;
 	(void)tell(

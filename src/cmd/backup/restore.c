@@ -518,6 +518,7 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 	};
 	struct restore restore = {
 		.ctl = ctl,
+		.skips_damaged = choice.skips_damaged,
 		.into = line->options[OPT_RESTORE_INTO],
 		.everybody = !is_partial(&choice),
 		.whole = !is_partial(&choice) && !choice.merge,

@@ -25,6 +25,9 @@ struct restore {
 	json_t *losses;   /* sentences */
 	size_t harmless;  /* of those: ACL entries of removed users */
 	bool whole; /* into a new cluster: the snapshot has the last word */
+	bool skips_damaged;
+	bool shares_partial; /* `shares` lacks a damaged tree */
+	bool rights_damaged; /* of the user who is being added */
 	struct progress progress;
 	uint64_t began_ms; /* the cluster's time */
 

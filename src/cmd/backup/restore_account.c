@@ -111,6 +111,7 @@ static enum err restore_share(struct restore *restore, const json_t *user,
 			 json_object_get(entry, "blob"));
 	if (!tree) {
 		restore->refused++;
+		restore->rights_damaged = true;
 		(void)tell("%s is damaged in the backup; any rights of %s in "
 			   "it are not restored",
 			   root, field_string(user, "user"));
@@ -179,6 +180,7 @@ static json_t *shares_of(struct restore *restore, const json_t *user)
 			&restore->archive.blobs,
 			json_object_get(json_object_iter_value(it), "blob"));
 
+		restore->shares_partial |= !tree;
 		if (!tree)
 			restore_note_loss(
 				restore,
@@ -252,6 +254,7 @@ static enum err add_account(struct restore *restore, const json_t *tree)
 	struct buf mark = { 0 };
 	enum err err;
 
+	restore->rights_damaged = restore->shares_partial;
 	restore_add_mark(restore, tree, &mark);
 	err = restore_setting(restore, buf_cstr(&mark), user);
 	if (!err)
@@ -264,7 +267,11 @@ static enum err add_account(struct restore *restore, const json_t *tree)
 				restore,
 				restore_share(restore, tree,
 					      json_object_iter_key(it)));
-	if (!err)
+	if (!err && restore->rights_damaged && !restore->skips_damaged)
+		(void)tell("%s stays unfinished: repeat the command with "
+			   "another copy of the backup, or with --skip-damaged",
+			   user);
+	else if (!err)
 		err = restore_setting(restore, buf_cstr(&mark), "");
 	buf_fini(&mark);
 	if (!err &&

@@ -545,6 +545,19 @@ static enum err transfer(struct job *job)
 	return err == ERR_END ? ERR_NONE : err;
 }
 
+static void note_lost(const struct job *job)
+{
+	struct buf text = { 0 };
+
+	buf_printf(&text,
+		   "%s: %llu message(s) that the backup could not read; an "
+		   "earlier snapshot (--at) may have them",
+		   job->name,
+		   (unsigned long long)field_number(job->mail, "lost"));
+	restore_note_loss(job->restore, buf_cstr(&text));
+	buf_fini(&text);
+}
+
 enum err restore_mailbox(struct restore *restore, const json_t *tree,
 			 const json_t *record)
 {
@@ -565,6 +578,8 @@ enum err restore_mailbox(struct restore *restore, const json_t *tree,
 		err = restore_vacation(&job);
 	if (!err && !job.merges && field_flag(record, "quarantined"))
 		err = quarantine(&job);
+	if (!err && field_number(job.mail, "lost") > 0)
+		note_lost(&job);
 	if (err == ERR_GONE)
 		(void)tell("%s was deleted during the restore", job.name);
 	uidset_fini(&job.missing);
