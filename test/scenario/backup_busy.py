@@ -8,6 +8,7 @@ import threading
 
 import backup_site as site
 import cluster
+import dav_client
 import murder
 from backup_site import JANES, NEWS, append, run
 from murder import message, ok
@@ -203,6 +204,15 @@ def copy_there_and_move_back(client):
     move(client, JANES + "/Team", "Zoo")
 
 
+def copy_new_mail_and_bin_it(client):
+    ok(client.create("Bin"))
+    append(client, "INBOX", 9)
+    ok(client.select("INBOX"))
+    ok(client.copy("1:*", f'"{JANES}/Team"'))
+    move(client, "INBOX", "Bin")
+    site.expunge(client, "Bin", "1:*")
+
+
 def settles(user, habit, doublings=0):
     """Does the pass in which the user acts count as complete?"""
     with site.directory() as path, \
@@ -223,12 +233,46 @@ def settles(user, habit, doublings=0):
 
 @needs_faults
 def mail_that_leaves_a_folder_unseen_needs_another_pass():
+    assert settles("john", copy_new_mail_and_bin_it)
     for user in ("john", "kim"):
         assert settles(user, lambda client: copy_away(client, "Zoo"))
         for habit in (copy_from_new_folder, move_through_temporary_folder,
                       copy_there_and_move_back):
             assert not settles(user, habit), (user, habit)
         assert not settles(user, copy_from_new_folder, 11)  # a staged COPY
+
+
+def rename_and_back(node, user):
+    node.ctl("user", "rename", user, "ann")
+    node.ctl("user", "rename", "ann", user)
+
+
+def copy_event_from_temporary_calendar(node, user):
+    dav = dav_client.Client(node, user)
+    new = dav.calendars + "New/"
+    dav.request("MKCALENDAR", new).expect(201)
+    dav.put(new + "a.ics", dav_client.event(user)).expect(201)
+    dav.request("COPY", new + "a.ics",
+                Destination=f"/dav/calendars/user/jane/T/{user}.ics").expect(201)
+    dav.request("DELETE", new).expect(204)
+
+
+@needs_faults
+def renames_and_copied_events_need_another_pass():
+    node = dav_client.listening(murder.Node(settings="mail_groups = 2;"))
+    with site.directory() as path, node:
+        prepare(node, 2)
+        jane = dav_client.Client(node, "jane")
+        jane.request("MKCALENDAR", jane.calendars + "T/").expect(201)
+        for user in ("john", "kim"):
+            node.ctl("calendar", "share", "jane", "T", user, "write")
+            for act in (copy_event_from_temporary_calendar, rename_and_back):
+                with site.paused(node, "backup_pass_begun:2", "backup", path,
+                                 MURDER_TUNE="backup_passes=2") as job:
+                    act(node, user)
+                assert not json.loads(job.communicate()[0])["settled"], act
+        run(node, "backup", path, MURDER_TUNE="backup_passes=2")
+        node.verify()
 
 
 test.run()

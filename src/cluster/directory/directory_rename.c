@@ -11,6 +11,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/renames/tree_renames.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 struct renaming {
@@ -291,8 +292,10 @@ static void tree_write(struct directory_apply *a, struct renaming *r)
 	moves_root = r->mailboxes[0].root != r->place.root;
 	for (uint32_t i = 0; i < r->count; i++)
 		directory_mailbox_remove(a, &r->mailboxes[i]);
-	if (!same_root(r))
+	if (!same_root(r)) {
 		leave_root(a, r);
+		directory_tree_renamed(a);
+	}
 	directory_superiors_make(a, &r->place, &r->superiors);
 	for (uint32_t i = 0; i < r->count; i++)
 		put_renamed(a, r, &r->mailboxes[i]);

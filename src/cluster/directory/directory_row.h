@@ -10,7 +10,7 @@
 #include "raft/apply/fsm.h"
 
 enum directory_table {
-	/* the one row: the counters */
+	/* one row with the counters, and that of tree_renames.h */
 	DIRECTORY_TABLE_COUNTER = REPLICA_TABLE_COUNT,
 	DIRECTORY_TABLE_MEMBER,       /* node */
 	DIRECTORY_TABLE_GROUP,        /* group */

@@ -8,6 +8,7 @@
 #include "cluster/directory/migration_row.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
+#include "cluster/directory/renames/tree_renames.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/user_lookup.h"
 
@@ -511,10 +512,12 @@ void directory_apply_user_rename(struct directory_apply *a)
 	}
 	if (!err)
 		err = directory_forget_before(a, r.command.to);
-	if (err)
+	if (err) {
 		directory_refuse(a, err);
-	else
+	} else {
 		write_all(a, &r);
+		directory_tree_renamed(a);
+	}
 	buf_fini(&r.mailboxes);
 	buf_fini(&r.subscriptions);
 	buf_fini(&r.acl);

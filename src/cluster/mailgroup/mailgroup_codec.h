@@ -23,6 +23,9 @@ void mailgroup_append_fields(struct codec *codec,
 void mailgroup_deliver_fields(struct codec *codec,
 			      struct mailgroup_deliver *command);
 
+/* The source of a COPY: at the end of a command, and left out if it is 0. */
+void mailgroup_source_field(struct codec *codec, uint64_t *source);
+
 /* For the check of a command that adds bodies. */
 void mailgroup_give_holders(const struct mailgroup_holders *holders,
 			    struct command_holders *holders_r);

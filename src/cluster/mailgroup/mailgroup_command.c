@@ -168,8 +168,7 @@ void mailgroup_append_fields(struct codec *codec,
 	messages_fields(codec, &command->messages, &command->count);
 }
 
-/* At the end of a command, and left out if it is 0. */
-static void source_field(struct codec *codec, uint64_t *source)
+void mailgroup_source_field(struct codec *codec, uint64_t *source)
 {
 	if (codec_decodes(codec) ? codec->in.rest.len > 0 : *source != 0)
 		mailgroup_mailbox_field(codec, source);
@@ -178,7 +177,7 @@ static void source_field(struct codec *codec, uint64_t *source)
 static void append_fields(struct codec *codec, struct mailgroup_append *command)
 {
 	mailgroup_append_fields(codec, command);
-	source_field(codec, &command->source);
+	mailgroup_source_field(codec, &command->source);
 }
 
 static void delivery_fields(struct codec *codec,
@@ -315,7 +314,7 @@ static void copy_reveal_fields(struct codec *codec,
 	codec_op(codec, &command->copy);
 	mailgroup_target_fields(codec, &command->target);
 	codec_var32(codec, &command->staged);
-	source_field(codec, &command->source);
+	mailgroup_source_field(codec, &command->source);
 }
 
 static void copy_drop_fields(struct codec *codec,

@@ -10,6 +10,7 @@
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_move.h"
+#include "raft/apply/meta.h"
 
 /* ---- SEAL ---- */
 
@@ -164,6 +165,9 @@ static void reroot_one(struct mailgroup_apply *a, uint64_t mailbox,
 	mailgroup_usage_add(a, root, &usage, &none);
 	if (row.exists > 0)
 		mailgroup_note_departure(a->txn, a->scratch, row.root, mailbox);
+	/* Departures since the RENAME were recorded for the old root. */
+	if (meta_feature_level(a->txn) >= MAILGROUP_LEVEL_SOURCES)
+		mailgroup_note_departure(a->txn, a->scratch, root, 0);
 	row.root = root;
 	mailgroup_mailbox_put(a->txn, a->scratch, mailbox, &row);
 	mailgroup_touched(a, mailbox);

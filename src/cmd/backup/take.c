@@ -228,6 +228,7 @@ static void store_tree(struct backup *backup, const json_t *tree)
 	FIELD_EACH (mailboxes, record) {
 		const json_t *mail = json_object_get(record, "mail");
 
+		coverage_add(&backup->coverage, field_number(record, "id"));
 		messages += field_number(mail, "messages");
 		backup->lost += field_number(mail, "lost");
 		note_kinds(backup, json_object_get(record, "annotations"));
@@ -317,35 +318,29 @@ static enum err read_tree(struct backup *backup, json_t *tree,
 	return err;
 }
 
-/* `before_cut` is the tree's unused_by_id, if `tree` is a cut. */
-static void cover_tree(struct backup *backup, const json_t *tree,
-		       const json_t *before_cut)
+/* Notes the mailboxes in which a cut has passed over old mail. */
+static void note_gaps(struct backup *backup, const json_t *cut)
 {
-	const json_t *record;
+	const char *name = field_string(cut, "name");
+	json_t *old = stored_tree(backup, backup->last_trees, name);
+	json_t *by_id = take_mailboxes_by_id(old);
+	json_t *record;
 
-	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
+	FIELD_EACH (json_object_get(cut, "mailboxes"), record) {
 		struct id_key id = key_of(record, "id");
+		const json_t *was = json_object_get(
+			json_object_get(by_id, id.text), "mail");
+		uint64_t uidnext = was ? field_number(was, "uidnext") : 1;
+		uint64_t unused = was ? unused_uids(was) : 0;
 
-		coverage_add(
-			&backup->coverage, field_number(record, "id"),
-			before_cut &&
-				unused_uids(json_object_get(record, "mail")) !=
-					field_number(before_cut, id.text));
+		if (field_number(record, "moved_below") > uidnext &&
+		    unused_uids(json_object_get(record, "mail")) != unused)
+			coverage_add_gap(&backup->coverage,
+					 field_number(record, "id"), name);
+		json_object_del(record, "moved_below");
 	}
-}
-
-static json_t *unused_by_id(const json_t *tree)
-{
-	json_t *unused = json_object();
-	const json_t *record;
-
-	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
-		struct id_key id = key_of(record, "id");
-
-		field_set_number(unused, id.text,
-				 unused_uids(json_object_get(record, "mail")));
-	}
-	return unused;
+	json_decref(by_id);
+	json_decref(old);
 }
 
 static enum err take_tree(struct backup *backup, json_t *tree)
@@ -356,17 +351,15 @@ static enum err take_tree(struct backup *backup, json_t *tree)
 				  field_string(tree, "name"));
 	uint64_t all_found = backup->found_again +
 			     json_array_size(json_object_get(old, "mailboxes"));
-	json_t *unused = unused_by_id(old);
 	json_t *whole;
 	enum err err = read_tree(backup, tree, old, &whole);
 
-	if (whole)
+	if (whole) {
 		backup->found_again = all_found;
-	if (!err) {
-		store_tree(backup, whole ? whole : tree);
-		cover_tree(backup, whole ? whole : tree, whole ? unused : NULL);
+		note_gaps(backup, whole);
 	}
-	json_decref(unused);
+	if (!err)
+		store_tree(backup, whole ? whole : tree);
 	json_decref(whole);
 	json_decref(old);
 	return !err && backup->taker.blobs->failed ? ERR_IO : err;
@@ -404,9 +397,29 @@ static enum err begin_cuts(struct backup *backup)
 		if (tree)
 			json_array_append_new(trees, tree);
 	}
-	err = cut_begin_pass(&backup->taker, backup->departures, trees,
-			     backup->whole);
+	err = coverage_begin(&backup->coverage, backup->taker.ctl);
+	if (!err)
+		err = cut_begin_pass(&backup->taker, backup->departures, trees,
+				     backup->whole);
+	if (!err)
+		err = coverage_note_cuts(&backup->coverage, backup->taker.ctl,
+					 backup->departures, backup->whole);
 	json_decref(trees);
+	return err;
+}
+
+static enum err check_departures(struct backup *backup)
+{
+	json_t *busy = json_array();
+	const json_t *name;
+	bool missed;
+	enum err err = coverage_check(&backup->coverage, backup->taker.ctl,
+				      backup->departures, busy, &missed);
+
+	backup->missed |= missed;
+	FIELD_EACH (busy, name)
+		note_busy(backup->busy, json_string_value(name));
+	json_decref(busy);
 	return err;
 }
 
@@ -443,9 +456,8 @@ static enum err take_pass(struct backup *backup)
 	}
 	backup->missed |= !backup->last_trees ||
 			  backup->found_again < backup->last_mailboxes;
-	if (!err && !backup->missed && may_cut(backup))
-		err = coverage_check(&backup->coverage, backup->taker.ctl,
-				     backup->departures, &backup->missed);
+	if (!err && may_cut(backup))
+		err = check_departures(backup);
 	coverage_fini(&backup->coverage);
 	json_object_clear(backup->old_trees);
 	return err;

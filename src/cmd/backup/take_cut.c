@@ -126,6 +126,7 @@ static enum err cut_store(struct cut *cut, struct taker *taker,
 		if (err || json_is_null(parts))
 			continue;
 		err = take_parts(taker, record, parts);
+		field_set_number(record, "moved_below", taker->moved_below);
 		json_array_append(kept, record);
 	}
 	json_object_set_new(cut->tree, "mailboxes", kept);
@@ -157,8 +158,7 @@ enum err cut_tree(struct taker *taker, const json_t *departures,
 
 /* ---- the start of a pass ---- */
 
-/* Sets the values of an object whose keys are groups. */
-static enum err read_departures(struct ctl *ctl, json_t *groups)
+enum err cut_read_departures(struct ctl *ctl, json_t *groups)
 {
 	FIELD_EACH_KEY (groups, it) {
 		json_int_t group = strtoll(json_object_iter_key(it), NULL, 10);
@@ -195,7 +195,7 @@ static enum err read_busy(struct cut *cuts, struct ctl *ctl, const json_t *busy,
 			field_set_number(groups, group.text, 0);
 	}
 	if (!err)
-		err = read_departures(ctl, groups);
+		err = cut_read_departures(ctl, groups);
 	json_object_update(departures, groups);
 	json_decref(groups);
 	*again_r = false;
@@ -211,7 +211,7 @@ enum err cut_begin_pass(struct taker *taker, json_t *departures,
 			const json_t *busy, json_t *whole)
 {
 	struct cut cuts[CUT_BUSY_MAX] = { 0 };
-	enum err err = read_departures(taker->ctl, departures);
+	enum err err = cut_read_departures(taker->ctl, departures);
 	bool again = true;
 
 	for (unsigned n = 0;

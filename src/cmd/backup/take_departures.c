@@ -6,76 +6,119 @@
 
 #include <stdlib.h>
 
-struct covered {
-	uint64_t mailbox;
-	bool has_gaps;
-};
+#include "cmd/backup/take_cut.h"
 
 void coverage_fini(struct coverage *coverage)
 {
 	buf_fini(&coverage->mailboxes);
+	json_decref(coverage->gaps);
+	json_decref(coverage->after_cuts);
+	*coverage = (struct coverage){ 0 };
 }
 
-void coverage_add(struct coverage *coverage, uint64_t mailbox, bool has_gaps)
+static enum err read_renames(struct ctl *ctl, uint64_t *count_r)
 {
-	const struct covered one = { mailbox, has_gaps };
+	json_t *info;
+	enum err err = request(ctl, "backup.info", json_object(), &info);
 
-	buf_add(&coverage->mailboxes, &one, sizeof(one));
+	*count_r = field_number(info, "renames");
+	json_decref(info);
+	return err;
+}
+
+enum err coverage_begin(struct coverage *coverage, struct ctl *ctl)
+{
+	coverage->gaps = json_object();
+	return read_renames(ctl, &coverage->renames);
+}
+
+enum err coverage_note_cuts(struct coverage *coverage, struct ctl *ctl,
+			    json_t *departures, const json_t *whole)
+{
+	if (json_object_size(whole) == 0)
+		return ERR_NONE;
+	coverage->early = whole;
+	coverage->after_cuts = json_copy(departures);
+	return cut_read_departures(ctl, coverage->after_cuts);
+}
+
+void coverage_add(struct coverage *coverage, uint64_t mailbox)
+{
+	buf_add(&coverage->mailboxes, &mailbox, sizeof(mailbox));
+}
+
+void coverage_add_gap(struct coverage *coverage, uint64_t mailbox,
+		      const char *tree)
+{
+	struct id_key id = id_key_of(mailbox);
+
+	json_object_set_new(coverage->gaps, id.text, json_string(tree));
 }
 
 static size_t count_of(const struct coverage *coverage)
 {
-	return coverage->mailboxes.len / sizeof(struct covered);
+	return coverage->mailboxes.len / sizeof(uint64_t);
 }
 
-static int by_mailbox(const void *a, const void *b)
+static int by_id(const void *a, const void *b)
 {
-	const struct covered *left = a;
-	const struct covered *right = b;
+	const uint64_t *left = a;
+	const uint64_t *right = b;
 
-	return (left->mailbox > right->mailbox) -
-	       (left->mailbox < right->mailbox);
+	return (*left > *right) - (*left < *right);
 }
 
-/* A cut knows of all departures but those that only their target recorded. */
-static bool is_covered(const struct coverage *coverage, const json_t *source)
+static bool is_covered(const struct coverage *coverage, const char *group,
+		       const json_t *source, json_t *busy)
 {
-	const struct covered key = {
-		.mailbox =
-			(uint64_t)json_integer_value(json_array_get(source, 0)),
-	};
+	uint64_t mailbox =
+		(uint64_t)json_integer_value(json_array_get(source, 0));
 	bool at_target = json_is_true(json_array_get(source, 1));
-	const struct covered *found =
-		bsearch(&key, coverage->mailboxes.data, count_of(coverage),
-			sizeof(key), by_mailbox);
+	uint64_t number =
+		(uint64_t)json_integer_value(json_array_get(source, 2));
+	struct id_key id = id_key_of(mailbox);
+	json_t *tree = json_object_get(coverage->gaps, id.text);
 
-	return found && !(at_target && found->has_gaps);
+	/* A cut knows of the departures that their source has recorded. */
+	if (!tree || !at_target)
+		return bsearch(&mailbox, coverage->mailboxes.data,
+			       count_of(coverage), sizeof(mailbox),
+			       by_id) != NULL;
+	if (json_object_get(coverage->early, json_string_value(tree)) &&
+	    json_object_get(coverage->after_cuts, group) &&
+	    number >= field_number(coverage->after_cuts, group))
+		return true;
+	json_array_append(busy, tree);
+	return false;
 }
 
 enum err coverage_check(struct coverage *coverage, struct ctl *ctl,
-			json_t *departures, bool *missed_r)
+			json_t *departures, json_t *busy, bool *missed_r)
 {
-	*missed_r = false;
-	if (count_of(coverage) == 0)
-		return ERR_NONE;
-	qsort(coverage->mailboxes.data, count_of(coverage),
-	      sizeof(struct covered), by_mailbox);
+	uint64_t renames;
+	enum err err = read_renames(ctl, &renames);
+
+	*missed_r = renames != coverage->renames;
+	if (err || count_of(coverage) == 0)
+		return err;
+	qsort(coverage->mailboxes.data, count_of(coverage), sizeof(uint64_t),
+	      by_id);
 	FIELD_EACH_KEY (departures, it) {
-		json_int_t group = strtoll(json_object_iter_key(it), NULL, 10);
+		const char *group = json_object_iter_key(it);
 		const json_t *source;
 		json_t *answer;
-		enum err err = request_document(
+
+		err = request_document(
 			ctl, "backup.read",
 			json_pack("{s:s, s:I, s:O}", "what", "departures",
-				  "group", group, "since",
-				  json_object_iter_value(it)),
+				  "group", (json_int_t)strtoll(group, NULL, 10),
+				  "since", json_object_iter_value(it)),
 			&answer);
-
 		if (err)
 			return err;
 		*missed_r |= field_flag(answer, "forgotten");
 		FIELD_EACH (json_object_get(answer, "sources"), source)
-			*missed_r |= !is_covered(coverage, source);
+			*missed_r |= !is_covered(coverage, group, source, busy);
 		json_decref(answer);
 	}
 	return ERR_NONE;

@@ -7,18 +7,36 @@
 
 #include "cmd/backup/take.h"
 
-/* The mailboxes of a pass. It starts as zeros. */
+/* What one pass has read. It starts as zeros. */
 struct coverage {
-	struct buf mailboxes;
+	struct buf mailboxes; /* uint64_t */
+	json_t *gaps;         /* the names of their trees, by mailbox id */
+	uint64_t renames;     /* between trees, at the start */
+	json_t *after_cuts;   /* the groups' departures after the early cuts */
+	const json_t *early;  /* borrowed: those cuts, by the tree's name */
 };
 
 void coverage_fini(struct coverage *coverage);
 
-/* `has_gaps`: messages came and went in it, which only a cut has excused. */
-void coverage_add(struct coverage *coverage, uint64_t mailbox, bool has_gaps);
+/* Before the pass reads anything. */
+must_use enum err coverage_begin(struct coverage *coverage, struct ctl *ctl);
 
-/* `departures` has each group's count at the start of the pass. */
+/* After cut_begin_pass, with its results. */
+must_use enum err coverage_note_cuts(struct coverage *coverage, struct ctl *ctl,
+				     json_t *departures, const json_t *whole);
+
+void coverage_add(struct coverage *coverage, uint64_t mailbox);
+
+/* Old mail came and went in the mailbox, which only the tree's cut excuses. */
+void coverage_add_gap(struct coverage *coverage, uint64_t mailbox,
+		      const char *tree);
+
+/*
+ * `departures` has each group's count at the start of the pass. The array
+ * `busy` gets the names of trees that the next pass should cut early.
+ */
 must_use enum err coverage_check(struct coverage *coverage, struct ctl *ctl,
-				 json_t *departures, bool *missed_r);
+				 json_t *departures, json_t *busy,
+				 bool *missed_r);
 
 #endif

@@ -6,6 +6,8 @@
 
 #include "base/mem.h"
 #include "cluster/directory/migration.h"
+#include "cluster/directory/renames/tree_renames.h"
+#include "node/control/reports.h"
 #include "node/core/cluster_clock.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
@@ -26,7 +28,8 @@ static void add_setting(json_t *result, const char *key, struct store_txn *txn,
 		field_set_text(result, key, value);
 }
 
-static json_t *mail_groups(struct store_txn *txn)
+/* Those with a leader: an empty group that is down must not stop a backup. */
+static json_t *mail_groups(const struct node *node, struct store_txn *txn)
 {
 	json_t *numbers = json_array();
 	struct directory_group group;
@@ -34,7 +37,8 @@ static json_t *mail_groups(struct store_txn *txn)
 
 	directory_group_walk(&walk, txn);
 	while (directory_group_next(&walk, &group))
-		if (group.group != 0)
+		if (group.group != 0 &&
+		    reports_leader(node->reports, group.group) != 0)
 			json_array_append_new(numbers,
 					      json_integer(group.group));
 	directory_walk_end(&walk);
@@ -59,7 +63,9 @@ static void info_read(struct admin_call *call)
 			   "kinds", record_kinds());
 	directory_walk_end(&walk);
 	if (node_feature_level(call->node) >= MAILGROUP_LEVEL_SOURCES)
-		json_object_set_new(result, "groups", mail_groups(txn));
+		json_object_set_new(result, "groups",
+				    mail_groups(call->node, txn));
+	field_set_number(result, "renames", directory_tree_renames(txn));
 	field_set_number(result, "time_ms", node_time_ms(call->node));
 	if (node_feature_level(call->node) >= DIRECTORY_LEVEL_CLOCK)
 		field_set_number(result, "reached_ms",

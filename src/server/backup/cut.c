@@ -28,8 +28,9 @@ static void add_sources(struct store_txn *txn, uint64_t since, uint64_t end,
 
 		if (one.source == 0)
 			continue;
-		buf_printf(out, "%s[%" PRIu64 ",%s]", comma, one.source,
-			   one.at_target ? "true" : "false");
+		buf_printf(out, "%s[%" PRIu64 ",%s,%" PRIu64 "]", comma,
+			   one.source, one.at_target ? "true" : "false",
+			   number);
 		comma = ",";
 	}
 	buf_add_octet(out, ']');
@@ -74,7 +75,7 @@ static const char *refusal(struct store_txn *txn, const json_t *request)
 		if (status.sealed)
 			continue;
 		if (first == 0 || first > status.uidnext ||
-		    (status.exists > 0 &&
+		    ((status.exists > 0 || first < status.uidnext) &&
 		     mailgroup_counted_root(txn, mailbox) != root))
 			return "changed";
 		messages += status.exists;

@@ -12,7 +12,7 @@
 /*
  * Appends {"departures":n}, the group's mailgroup_departures. If the request
  * has an earlier value as "since", the answer has "sources":[[mailbox,
- * at_target]...] of the departures in between, or "forgotten":true.
+ * at_target, number]...] of the departures in between, or "forgotten":true.
  */
 void cut_answer_departures(struct store_txn *txn, const json_t *request,
 			   struct buf *out);

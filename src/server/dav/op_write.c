@@ -11,6 +11,7 @@
 #include "base/fault.h"
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
+#include "cluster/mailgroup/mailgroup_backup.h"
 #include "node/bodies/offer.h"
 #include "node/bodies/upload.h"
 #include "node/core/node_courier.h"
@@ -502,6 +503,8 @@ static enum err take_source(struct write_op *write)
 	write->put.record.name = ask->to_name;
 	write->put.hash = item.resource.hash;
 	write->put.size = item.resource.size;
+	if (node_feature_level(op->node) >= MAILGROUP_LEVEL_SOURCES)
+		write->put.source = op->found.target.mailbox;
 	return ERR_NONE;
 }
 

@@ -138,6 +138,7 @@ struct mailgroup_resource_put {
 	struct resource_record record;
 	struct sha256 hash;
 	uint64_t size;
+	uint64_t source; /* as in mailgroup_append */
 };
 
 /* RESOURCE_DELETE. ERR_CANNOT: as above. */

@@ -153,7 +153,7 @@ static void write_source(struct writing *w)
 	mailgroup_box_close(&w->source);
 }
 
-static void write_target(struct writing *w)
+static void write_target(struct writing *w, uint64_t copied_from)
 {
 	struct mailgroup_fixed fixed = {
 		.date_s = w->resource.modified_s,
@@ -174,6 +174,8 @@ static void write_target(struct writing *w)
 	(void)mailgroup_box_add(&w->target, &(struct mailgroup_state){ 0 },
 				&fixed);
 	mailgroup_box_close(&w->target);
+	mailgroup_note_copied(w->apply->txn, w->apply->scratch, copied_from,
+			      w->target.id);
 	buf_fini(&record);
 	w->result.outcome = w->replaced ? RESOURCE_REPLACED : RESOURCE_CREATED;
 }
@@ -199,7 +201,7 @@ void mailgroup_apply_resource_put(struct mailgroup_apply *a)
 	if (!err)
 		err = look_at_target(w, &command.target);
 	if (!err)
-		write_target(w);
+		write_target(w, command.source);
 	answer(w, err);
 }
 
@@ -234,7 +236,7 @@ void mailgroup_apply_resource_copy(struct mailgroup_apply *a)
 	if (!err)
 		err = look_at_target(w, &command.target);
 	if (!err)
-		write_target(w);
+		write_target(w, w->moves ? 0 : w->source.id);
 	if (!err && w->moves && !moves_within(w))
 		write_source(w);
 	answer(w, err);

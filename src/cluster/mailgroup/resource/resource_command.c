@@ -114,6 +114,7 @@ static void resource_put_fields(struct codec *codec,
 	record_fields(codec, &command->record);
 	codec_hash(codec, &command->hash);
 	codec_var(codec, &command->size, MAILGROUP_SIZE_MAX);
+	mailgroup_source_field(codec, &command->source);
 }
 
 static void resource_delete_fields(struct codec *codec,
