@@ -3,6 +3,7 @@
 
 import contextlib
 import socket
+import time
 
 import dav_client
 import murder
@@ -84,6 +85,17 @@ def unread_responses_count_for_their_user():
             john.propfind(john.calendar, "D:getetag", depth=1).expect(207)
         scrape.await_sample(node, USED, 0)
         assert john.get(john.calendar + "a.ics").expect(200).body == EVENT
+
+
+@test
+def a_slow_client_gets_all_of_its_last_response_and_delays_no_stop():
+    with contextlib.ExitStack() as stack, new_node("4G") as node:
+        with_event(node, "john")
+        slow, _ = send_all(stack, node, [request("john", "GET", "a.ics")] * 2)
+        assert statuses([slow]) == {b"200"}
+        time.sleep(6)  # longer than IO_STREAM_LINGER_MS
+        with slow.makefile("rb") as rest:
+            assert rest.read().endswith(EVENT)
 
 
 @test

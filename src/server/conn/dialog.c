@@ -127,6 +127,13 @@ static void close_stream(struct dialog *dialog)
 		io_stream_close(stream);
 }
 
+/* DAV queues megabytes at once, and a closing stream sends for 5 s only. */
+static bool has_much_to_send(const struct dialog *dialog)
+{
+	return (dialog->above || dialog->full) &&
+	       strcmp(dialog->core->protocol, "dav") == 0;
+}
+
 void dialog_settle(struct dialog *dialog)
 {
 	const struct dialog_core *core = dialog->core;
@@ -144,7 +151,7 @@ void dialog_settle(struct dialog *dialog)
 	else
 		dialog_limits_output(dialog);
 	if (core->closing(dialog->session) && !dialog->closing &&
-	    !core->output(dialog->session)->len)
+	    !core->output(dialog->session)->len && !has_much_to_send(dialog))
 		close_stream(dialog);
 	if (dialog->paused && may_read(dialog)) {
 		dialog->paused = false;
