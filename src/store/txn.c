@@ -21,6 +21,7 @@
 #include "store/compaction_impl.h"
 #include "store/env_impl.h"
 #include "store/merge.h"
+#include "store/pages/check.h"
 #include "store/pages/map_cursor.h"
 
 /* ---- begin and end ---- */
@@ -316,6 +317,22 @@ static void txn_fail_at(struct store_txn *txn, enum err err, struct slice key)
 void store_txn_fail(struct store_txn *txn, enum err err)
 {
 	txn_fail_at(txn, err, SLICE_NONE);
+}
+
+/* The write lock keeps the map as it is, so a new snapshot has the same rows.
+ */
+bool store_txn_pass_damage(struct store_txn *txn)
+{
+	struct store_env *env = txn->env;
+
+	if (txn->err != ERR_CORRUPT || !store_env_is_damaged(env))
+		return false;
+	MUST(txn->write && txn->cursors == 0);
+	store_snapshots_reset(env);
+	store_gaps_forget(env);
+	txn->err = store_env_error(env, store_counter_begin(env),
+				   "cannot continue a write transaction");
+	return txn->err == ERR_NONE;
 }
 
 bool store_txn_found(struct store_txn *txn, int rc, struct slice key)

@@ -7,7 +7,9 @@ import os
 import pathlib
 import random
 import shutil
+import time
 
+import backup_site
 import cluster
 import murder
 from damage import (await_that, await_well, await_whole, change, contents,
@@ -157,6 +159,30 @@ def mail_is_salvaged_when_every_replica_has_a_damaged_page():
             new.ctl("import", "--user", "john", out + "/users/john")
         assert [one[0] for one in contents(new, "john")["INBOX"]] == sorted(
             message(number, 3000) for number in range(COUNT))
+
+
+@test
+def replicas_that_find_damage_together_go_on_serving():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        folder = fill(nodes[0])
+        stop_all(nodes)
+        for node, number in zip(nodes, (10, 20, 40), strict=True):
+            damage(node, folder, subject(number))
+            node.start()
+        nodes.settle()
+        for job in [backup_site.start(node, "verify") for node in nodes]:
+            job.communicate()
+        for node in nodes:
+            await_that(node, lambda n=node: "state_damaged" in troubles(n))
+        time.sleep(2)  # any rebuild has begun
+        await_that(nodes[0], lambda: all(
+            group["leader"] for group in nodes.status()["cluster_groups"]))
+        nodes[0].ctl("scrub")
+        time.sleep(2)  # it has reached the damage
+        for node in nodes:
+            await_that(node, lambda n=node: COMMANDS[6] in answers(n))
+            assert "parked" not in troubles(node)
+        ok(nodes[0].imap("john").append("INBOX", None, None, message(COUNT)))
 
 
 @test

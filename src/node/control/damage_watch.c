@@ -15,6 +15,7 @@
 #include "node/control/reports.h"
 #include "node/core/node.h"
 #include "node/core/node_groups.h"
+#include "raft/replica/replica_import.h"
 #include "store/pages/check.h"
 #include "store/pages/index_rebuild.h"
 
@@ -51,9 +52,17 @@ static bool is_damaged(const struct node_group *group)
 	return env != NULL && store_env_is_damaged(env);
 }
 
+static bool is_rebuilding(const struct node_group *group)
+{
+	const struct replica *replica = atomic_load(&group->replica);
+
+	return replica != NULL && replica_is_rebuilding(replica);
+}
+
 bool damage_watch_suspects(const struct node_group *group)
 {
-	return group->damage_mark == DAMAGE_MARK_PRESENT || is_damaged(group);
+	return group->damage_mark == DAMAGE_MARK_PRESENT ||
+	       is_rebuilding(group) || is_damaged(group);
 }
 
 /* ---- rebuilding ---- */
@@ -61,17 +70,21 @@ bool damage_watch_suspects(const struct node_group *group)
 struct rebuild {
 	struct task task;
 	struct replica *replica;
+	void (*act)(struct replica *replica);
 };
 
 static void rebuild_run(struct task *task)
 {
 	struct rebuild *rebuild = container_of(task, struct rebuild, task);
 
-	replica_rebuild(rebuild->replica);
+	rebuild->act(rebuild->replica);
 	mem_free(rebuild);
 }
 
-/* A rebuild ends all local reads, so it begins only if it can succeed. */
+/*
+ * A rebuild ends all local reads, so it runs only while it can succeed. A
+ * replica that is damaged itself reports no frontier.
+ */
 static bool has_source(const struct node_group *group)
 {
 	struct node *node = group->node;
@@ -88,6 +101,7 @@ static bool has_source(const struct node_group *group)
 		found = other->raft_id != group->raft_id && other->open &&
 			!other->parked && !other->importing &&
 			other->applied_index > 0 &&
+			(other->frontier > 0 || other->missing_bodies > 0) &&
 			reports_age_ms(node->reports, other->node) <
 				SOURCE_HEARD_MS;
 	}
@@ -95,10 +109,12 @@ static bool has_source(const struct node_group *group)
 	return found;
 }
 
-static void rebuild_begin(const struct node_group *group)
+static void rebuild_post(const struct node_group *group,
+			 void (*act)(struct replica *replica))
 {
 	struct rebuild *rebuild = mem_zalloc(1, sizeof(*rebuild));
 
+	rebuild->act = act;
 	rebuild->replica = atomic_load(&group->replica);
 	task_post(io_loop_executor(group->node->log), &rebuild->task,
 		  rebuild_run);
@@ -225,7 +241,9 @@ static void tick(struct timer *timer)
 		const struct node_group *group = node_group(node, i);
 
 		if (is_damaged(group) && has_source(group))
-			rebuild_begin(group);
+			rebuild_post(group, replica_rebuild);
+		else if (is_rebuilding(group) && !has_source(group))
+			rebuild_post(group, replica_rebuild_cancel);
 	}
 	timer_set(io_loop_timers(node->main), timer, WATCH_MS);
 }

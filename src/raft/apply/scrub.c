@@ -7,7 +7,8 @@
  *
  * A damaged row makes another hash, and does not stop the replica: whether this
  * copy is to go is for the majority to say. A page that LMDB itself cannot read
- * is damage like in any other command.
+ * leaves this replica without a result, so that two damaged replicas never
+ * agree. It goes on applying: all replicas may have such a page.
  */
 #include "raft/apply/scrub.h"
 
@@ -15,6 +16,10 @@
 #include "base/fault.h"
 #include "base/pack.h"
 #include "raft/apply/meta.h"
+#include "store/pages/check.h"
+
+/* In state_hash.table: this round has met a damaged page. */
+#define TABLE_UNREADABLE UINT32_MAX
 
 /* ---- the row ---- */
 
@@ -91,7 +96,20 @@ static void end_round(struct scrub *scrub, const struct command *command,
 		.hash = xxh3(slice_of(whole, sizeof(whole))),
 		.ended_ms = command->proposed_at_ms,
 	};
+	if (scrub->state.table == TABLE_UNREADABLE)
+		scrub->last.index = 0;
 	scrub->round = 0;
+}
+
+static void hash_rows(struct scrub *scrub, struct store_txn *txn, uint32_t rows)
+{
+	if (store_txn_error(txn) != ERR_NONE)
+		return;
+	scrub->more = state_hash_step(&scrub->state, txn, rows);
+	if (store_txn_pass_damage(txn)) {
+		scrub->state.table = TABLE_UNREADABLE;
+		scrub->more = false;
+	}
 }
 
 void scrub_apply(struct store_txn *txn, const struct replica_fsm *fsm,
@@ -118,6 +136,6 @@ void scrub_apply(struct store_txn *txn, const struct replica_fsm *fsm,
 	if (ask.rows == 0)
 		end_round(&scrub, command, at);
 	else
-		scrub.more = state_hash_step(&scrub.state, txn, ask.rows);
+		hash_rows(&scrub, txn, ask.rows);
 	scrub_put(txn, &scrub);
 }

@@ -193,6 +193,7 @@ struct replica_import {
 	struct replica_want want;
 	bool at_start;     /* raft has not begun yet */
 	bool renews;       /* the state is damaged: only a copy is of use */
+	bool may_resume;   /* only readers have met that damage */
 	unsigned renewals; /* in quick succession */
 	unsigned renew_asks;
 	unsigned refused;    /* copies that were damaged themselves */
@@ -201,6 +202,7 @@ struct replica_import {
 	struct raft_message message;
 	uint64_t began; /* where the state was */
 	uint64_t asked_ms;
+	atomic_bool rebuilds;     /* `renews`, for other threads */
 	atomic_bool holds_writes; /* replica_holds_writes */
 
 	/* a copy; the worker's while `out`, or while it is written */

@@ -134,4 +134,16 @@ must_use enum err replica_export_piece(struct wal_reader *reader,
 must_use enum err replica_export_copy(struct replica *replica,
 				      struct store_copy **copy_r);
 
+/* ---- a rebuild of damaged tables (replica_rebuild) ---- */
+
+/* Its damaged tables wait for a peer's copy. Any thread. */
+bool replica_is_rebuilding(const struct replica *replica);
+
+/*
+ * On the log loop, when no peer has intact tables: the replica serves its
+ * intact rows again. Nothing happens while a copy arrives, or if apply has met
+ * damage.
+ */
+void replica_rebuild_cancel(struct replica *replica);
+
 #endif

@@ -55,6 +55,8 @@
 /* The leader does not rely on an older report. */
 #define RENEW_HEARD_MS 3000
 
+static const char found_by_reader[] = "the state is damaged";
+
 /* The first from place `at` on that may have the state; 0: nobody. */
 static uint64_t giver_from(const struct replica *replica, unsigned at)
 {
@@ -120,12 +122,14 @@ static void renew_begin(struct replica *replica, const char *why,
 	import->renewed_ms = replica_now(replica);
 	import->renew_asks = 0;
 	import->refused = 0;
+	import->may_resume = why == found_by_reader;
 	replica_import_begin(replica, &want);
 }
 
 static void rest(struct replica *replica)
 {
 	replica->import.renews = true;
+	atomic_store(&replica->import.rebuilds, true);
 	applier_hold(&replica->applier, true);
 }
 
@@ -167,7 +171,34 @@ void replica_rebuild(struct replica *replica)
 {
 	if (!has_giver(replica) || !store_env_is_damaged(replica->env))
 		return;
-	replica_condemn(replica, "the state is damaged");
+	replica_condemn(replica, found_by_reader);
+}
+
+bool replica_is_rebuilding(const struct replica *replica)
+{
+	return atomic_load(&replica->import.rebuilds);
+}
+
+void replica_rebuild_cancel(struct replica *replica)
+{
+	const struct replica_hooks *hooks = &replica->options.hooks;
+	struct replica_import *import = &replica->import;
+
+	if (!replica_is_live(replica) || !import->renews ||
+	    !import->may_resume || import->state != IMPORT_ASKED || import->out)
+		return;
+	LOG_WARN("group %u: no other replica has intact tables; serving the "
+		 "intact rows of this one",
+		 replica->options.group);
+	import->renews = false;
+	import->renewals--;
+	import->want.index = replica->applier.done; /* the import is over */
+	atomic_store(&replica->published.env, replica->env);
+	atomic_store(&import->rebuilds, false);
+	if (hooks->replaced != NULL)
+		hooks->replaced(hooks->arg, replica);
+	applier_hold(&replica->applier, false);
+	replica_import_step(replica);
 }
 
 /* The copy is beyond the log's beginning, and beyond what has killed us. */

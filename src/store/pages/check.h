@@ -5,10 +5,12 @@
 #define STORE_CHECK_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 
 #include "base/err.h"
 
 struct store_env;
+struct store_txn;
 
 /*
  * Reads all rows of one snapshot, and LMDB's own tables. Blocks. `stop` may be
@@ -22,5 +24,12 @@ must_use enum err store_env_check(struct store_env *env,
 
 /* The same, but a row with a wrong checksum is only recorded as damage. */
 must_use enum err store_env_check_structure(struct store_env *env);
+
+/*
+ * Lets a write transaction go on after a read has met a damaged page; the file
+ * stays marked as damaged. Only for a read on which no write depends, and with
+ * no cursor open. False: the transaction has another error, or none.
+ */
+bool store_txn_pass_damage(struct store_txn *txn);
 
 #endif
