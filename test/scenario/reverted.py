@@ -184,6 +184,10 @@ def the_good_node_lost_power():
 def three_nodes_at_level_10_keep_the_lost_mail():
     with three("feature_level=10") as nodes:
         acknowledged = fork(nodes, 5, 20, elections=3)
+        # Level 10 compares only terms: n1's last index must get an early one.
+        with nodes[1].imap("john") as imap:
+            for number in range(40):
+                ok(imap.create(f"Folder{number}"))
         # Without histories, a start that n3 has forgotten could fence it.
         for _ in range(4):
             nodes[2].stop()
@@ -241,6 +245,8 @@ def a_frontend_that_outlives_the_revert_makes_uids_skip():
         await_well(frontend)
         lose_two_messages(backend, frontend)
         await_well(backend)
+        await_that(frontend, lambda: all(
+            link["up"] for link in frontend.status()["links"]))
         append(frontend, [3])
         assert uidnext(backend) > 1 << 20
 

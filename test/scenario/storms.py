@@ -374,6 +374,7 @@ def a_copy_whose_maker_died_does_not_stand_in_the_way():
             node.kill()
             raw.cut(True)
             node.start()
+            node.settle_claims()  # a long replay of the log is served read-only
             imap = node.imap("john")
             imap.select("INBOX")
             end = time.monotonic() + 10
