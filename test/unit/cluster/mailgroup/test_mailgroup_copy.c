@@ -63,7 +63,7 @@ static struct mailgroup_copy copy_left_out(uint8_t flags, bool keywords)
 		.source = FROM,
 		.target = group_target(TO),
 		.uids = group_uids("1:2"),
-		.left_out = { flags, keywords, 1 },
+		.left_out = { flags, keywords, 1, false },
 	};
 }
 
