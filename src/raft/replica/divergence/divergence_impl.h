@@ -74,9 +74,9 @@ struct commit_hint {
 	struct history_term record; /* constant while `busy` */
 	uint64_t due_ms;
 	bool busy;
-	bool write_failed;
 	bool stale; /* the file may lack `record`, so it is written again */
 	struct task task;
+	bool write_failed; /* the applier's while `busy` */
 	struct commit_hint_sync sync;
 };
 
