@@ -229,8 +229,12 @@ def two_nodes_that_write_to_damaged_pages_are_rebuilt():
                    lambda at, data=data: data[at:at + 15] + b"\x72")
         with nodes[0].imap("john") as imap:
             ok(imap.append("INBOX", None, None, message(COUNT, 3000)))
+        # The second may find it earlier, while it sends a copy to the first.
+        await_that(nodes[0], lambda: any(
+            "a page that is to be written" in pathlib.Path(node.log).read_text()
+            for node in nodes))
         for node in nodes.nodes[1:]:
-            node.await_log("a page that is to be written")
+            node.await_log("rebuilding it from another replica")
             await_whole(node)
             await_well(node)
             expect_mail(node, "john", COUNT + 1)
