@@ -191,10 +191,10 @@ struct replica_import {
 	struct replica_saving saving;
 	enum import_state state;
 	struct replica_want want;
-	bool at_start;     /* raft has not begun yet */
-	bool renews;       /* the state is damaged: only a copy is of use */
-	bool may_resume;   /* only readers have met that damage */
-	unsigned renewals; /* in quick succession */
+	bool at_start;      /* raft has not begun yet */
+	atomic_bool renews; /* the state is damaged: only a copy is of use */
+	bool may_resume;    /* only readers have met that damage */
+	unsigned renewals;  /* in quick succession */
 	unsigned renew_asks;
 	unsigned refused;    /* copies that were damaged themselves */
 	uint64_t renewed_ms; /* when that was found last; 0: never */
@@ -202,7 +202,6 @@ struct replica_import {
 	struct raft_message message;
 	uint64_t began; /* where the state was */
 	uint64_t asked_ms;
-	atomic_bool rebuilds;     /* `renews`, for other threads */
 	atomic_bool holds_writes; /* replica_holds_writes */
 
 	/* a copy; the worker's while `out`, or while it is written */

@@ -419,7 +419,6 @@ static void swap_done(struct task *task)
 	}
 	import->state = IMPORT_ENTRIES;
 	import->renews = false;
-	atomic_store(&import->rebuilds, false);
 	if (replica->park_why == NULL)
 		atomic_store(&replica->published.env, replica->env);
 	if (hooks->replaced != NULL)

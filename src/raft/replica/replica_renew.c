@@ -129,7 +129,6 @@ static void renew_begin(struct replica *replica, const char *why,
 static void rest(struct replica *replica)
 {
 	replica->import.renews = true;
-	atomic_store(&replica->import.rebuilds, true);
 	applier_hold(&replica->applier, true);
 }
 
@@ -176,7 +175,7 @@ void replica_rebuild(struct replica *replica)
 
 bool replica_is_rebuilding(const struct replica *replica)
 {
-	return atomic_load(&replica->import.rebuilds);
+	return atomic_load(&replica->import.renews);
 }
 
 void replica_rebuild_cancel(struct replica *replica)
@@ -190,11 +189,10 @@ void replica_rebuild_cancel(struct replica *replica)
 	LOG_WARN("group %u: no other replica has intact tables; serving the "
 		 "intact rows of this one",
 		 replica->options.group);
-	import->renews = false;
 	import->renewals--;
 	import->want.index = replica->applier.done; /* the import is over */
 	atomic_store(&replica->published.env, replica->env);
-	atomic_store(&import->rebuilds, false);
+	import->renews = false;
 	if (hooks->replaced != NULL)
 		hooks->replaced(hooks->arg, replica);
 	applier_hold(&replica->applier, false);
