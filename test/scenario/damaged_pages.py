@@ -186,6 +186,22 @@ def replicas_that_find_damage_together_go_on_serving():
 
 
 @test
+def a_damaged_directory_remembers_that_it_was_reverted():
+    with cluster.Cluster(3, "mail_groups = 1;") as nodes:
+        nodes.settle()
+        node = nodes[2]
+        node.stop()
+        path = data_file(node, "directory")
+        change(path, 0, bytes(path.stat().st_size))
+        flag = path.with_name("reverted")
+        flag.touch()
+        node.start()
+        # Only a replica that has abstained removes it, once it has caught up.
+        await_that(node, lambda: not flag.exists())
+        await_well(node)
+
+
+@test
 def the_last_replica_that_opens_is_recovered():
     with cluster.Cluster(3, "mail_groups = 1;") as nodes:
         folder = fill(nodes[0])
