@@ -964,12 +964,13 @@ details.
 
 *backup verify* _dir_
 	Read all files and name what is damaged or missing. The exit status is 1
-	if anything is. The next backup stores that data again.
+	if anything is. The next backup stores that data again. Snapshots whose
+	backup was incomplete are named too, but do not change the exit status.
 
 *backup prune* [*--keep* _n_] [*--keep-within* _time_] [*--compact*] [*--dry-run*] _dir_
 	Delete the snapshots that are neither among the newest _n_ nor younger than
 	_time_, such as _30d_. The newest one always stays, and so does the newest
-	complete one. A file is rewritten if
+	complete one in which *backup verify* has found no damage. A file is rewritten if
 	more than a fifth of it is unused; with *--compact*, if any of it is.
 	If the newest snapshot is more than an hour old, ages count from it, so that a
 	wrong clock deletes nothing.
@@ -1376,7 +1377,7 @@ permanently, an administrator has to declare that.
 	that none of the surviving replicas has are lost.* To limit the loss, the
 	command is refused if another node has a newer replica of the directory. It
 	also skips each mail group of which another node has a newer replica; run it on
-	that node next.
+	that node next. The exit status is 1 if any other group is still down.
 
 	The cluster then serves clients again and grows as new nodes join
 	(*token create*). A removed node that comes back is refused, logs that and
