@@ -127,6 +127,20 @@ def a_backend_with_mailboxes_in_mupdate_is_in_use():
 
 
 @test
+def scripts_and_deleted_folders_do_not_keep_a_backend_in_use():
+    with murder.Node() as node:
+        node.ctl("backend", "add", "be1", *IMAP)
+        node.ctl("mupdate", "import", "--server", "be1", "-", stdin="".join(
+            name + "\t0 default u1\tlrswi\t\n"
+            for name in ("user.u1.#sieve", "DELETED.user.u1.Old.65B7B6BC",
+                         "example.org!DELETED.news.65B7B6BC")))
+        refused(node, "lists 1 mailbox there", "backend", "remove", "be1")
+        node.ctl("backend", "set", "be1", "--sieve", IMAP[1])
+        answer = node.ctl("backend", "remove", "be1")
+        assert "2 below DELETED" in answer["warning"], answer
+
+
+@test
 def it_waits_for_the_feature_level():
     if not murder.has_faults():
         return

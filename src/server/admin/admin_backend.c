@@ -14,6 +14,7 @@
 #include "io/tls_ca.h"
 #include "server/admin/admin_call.h"
 #include "server/migrate/left_behind.h"
+#include "server/migrate/source_names.h"
 
 /* ---- options ---- */
 
@@ -272,6 +273,7 @@ void admin_backend_set(struct admin_call *call)
 struct usage {
 	uint64_t users;     /* assigned to it */
 	uint64_t mailboxes; /* located there */
+	uint64_t deleted; /* those that Cyrus has deleted; not in `mailboxes` */
 	struct buf example; /* the first user */
 };
 
@@ -296,11 +298,16 @@ static void count_mailboxes(struct store_txn *txn, struct slice name,
 	struct directory_walk walk;
 
 	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
-	while (directory_mailbox_next(&walk, &mailbox))
-		if (directory_mailbox_home(txn, &mailbox, &backend) ==
-			    DIRECTORY_HOME_LOCATED &&
-		    slice_eq_nocase(backend.name, name))
+	while (directory_mailbox_next(&walk, &mailbox)) {
+		if (directory_mailbox_home(txn, &mailbox, &backend) !=
+			    DIRECTORY_HOME_LOCATED ||
+		    !slice_eq_nocase(backend.name, name))
+			continue;
+		if (source_name_is_deleted(mailbox.name))
+			usage->deleted++;
+		else if (!left_behind_moves_as_scripts(&backend, mailbox.name))
 			usage->mailboxes++;
+	}
 	directory_walk_end(&walk);
 }
 
@@ -397,6 +404,11 @@ static void removed(struct admin_call *call)
 	if (removal->was_default)
 		buf_add_str(&text, "; this was the default backend: unknown "
 				   "users are refused from now on");
+	if (removal->usage.deleted > 0)
+		buf_printf(&text,
+			   "; deleted folders that Cyrus still keeps (%" PRIu64
+			   " below DELETED) were not migrated",
+			   removal->usage.deleted);
 	if (search->why.len > 0) {
 		buf_printf(&text,
 			   "; %" PRIu64 " of the users here could not be "

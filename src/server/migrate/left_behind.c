@@ -6,6 +6,7 @@
 #include "cluster/directory/migration.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
+#include "server/migrate/source_names.h"
 
 static void advance(struct left_behind *search);
 
@@ -25,6 +26,13 @@ bool left_behind_is_possible(struct store_txn *txn, struct slice user)
 	adopted = directory_tree_is_adopted(txn, buf_slice(&inbox));
 	buf_fini(&inbox);
 	return !adopted && lives_here(txn, user);
+}
+
+bool left_behind_moves_as_scripts(const struct directory_backend *backend,
+				  struct slice name)
+{
+	return source_name_is_scripts(name) && backend->sieve.len > 0 &&
+	       !slice_eq(backend->sieve, SLICE_LIT(DIRECTORY_BACKEND_NONE));
 }
 
 /* Of several backends, each would refuse the users of all the others. */

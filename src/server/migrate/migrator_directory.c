@@ -6,6 +6,7 @@
 #include "cluster/directory/name_rules.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
+#include "server/migrate/left_behind.h"
 #include "server/migrate/migrator_impl.h"
 #include "server/migrate/source_names.h"
 
@@ -452,6 +453,8 @@ static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
 		enum source_dav dav = source_name_dav(mailbox.name);
 
 		if (mailbox.group != 0 ||
+		    left_behind_moves_as_scripts(&migrator->backend,
+						 mailbox.name) ||
 		    pull_has_folder(migrator->pull, mailbox.name) ||
 		    pull_leaves_out(migrator->pull, mailbox.name))
 			continue;

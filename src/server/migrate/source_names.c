@@ -337,6 +337,18 @@ enum source_dav source_name_dav(struct slice name)
 	return rest.len > 0 ? SOURCE_DAV_COLLECTION : SOURCE_DAV_HOME;
 }
 
+bool source_name_is_scripts(struct slice name)
+{
+	return names_is_personal(name) &&
+	       slice_eq(slice_from(name, names_root(name).len),
+			SLICE_LIT(".#sieve"));
+}
+
+bool source_name_is_deleted(struct slice name)
+{
+	return slice_has_prefix(names_local(name), SLICE_LIT("DELETED."));
+}
+
 void source_name_quote(struct slice text, struct buf *out)
 {
 	buf_add_octet(out, '"');

@@ -59,4 +59,10 @@ enum source_dav {
 
 enum source_dav source_name_dav(struct slice name);
 
+/* `user.jane.#sieve`, where Cyrus 3.6 stores a user's scripts. */
+bool source_name_is_scripts(struct slice name);
+
+/* `DELETED.*`, where Cyrus keeps deleted folders until they expire. */
+bool source_name_is_deleted(struct slice name);
+
 #endif
