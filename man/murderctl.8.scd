@@ -1094,7 +1094,8 @@ use. The backend needs a proxy user, and is only read.
 	out.
 
 	*--passwords* _file_ logs in with the users' own passwords instead of the
-	proxy user. The file is CSV with the columns _user_ and _password_; *-* is
+	proxy user. The file is CSV with the columns _user_ and _password_, or a
+	passwd-file with *{PLAIN}* passwords; *-* is
 	standard input. *--all* then includes its users. A user who has no password
 	here, or only a learned one, gets that of the file.
 

@@ -5,9 +5,11 @@ import contextlib
 import imaplib
 import socketserver
 import threading
+import time
 
 import account
 import murder
+import odd_server
 import pulling
 from addresses import await_true
 from murder import message, ok
@@ -70,6 +72,13 @@ def a_server_that_ignores_the_authzid_needs_own_passwords():
         assert logs_in(node, "john", "b,c")
         node.ctl("migrate", "verify", "jane", "--passwords", "-",
                  stdin="user,password\njane,a\n")
+        for text in ("jane:{PLAIN}a,b::::::", "jane:{plain}a,b",
+                     'user,password\njane,"{PLAIN}a,b"', 'jane,"a,b"'):
+            node.ctl("migrate", "verify", "jane", "--passwords", "-",
+                     stdin=text + "\r\n")
+            assert old.logins[-1] == [b"", b"jane", b"a,b"], text
+        done = node.run_ctl(*words, stdin="jane:{SHA}" + "A" * 27 + "=\n")
+        assert done.returncode == 2 and "-:1:" in done.stderr, done
         pulling.check(old, node)
 
 
@@ -236,6 +245,50 @@ def many_readers_keep_their_last_seen_flags():
         node.ctl("migrate", "user", readers[0])
         found = account.folder(node.imap(readers[0]), TEAM[1:-1]).messages
         assert {uid for uid, one in found.items() if one.flags} == seen
+
+
+@test
+def slow_readers_are_all_read_during_the_hold():
+    tune = {"MURDER_TUNE": "migrate_hold_ms=3000"}
+    for count, seconds in ((8, 0.6), (16, 1)):
+        with odd_server.Server(extensions=b"ACL NAMESPACE") as old, \
+                murder.Node(env=tune) as node:
+            read_slowly(old, node, count, seconds)
+
+
+def read_slowly(old, node, count, seconds):
+    readers = {b"r%d" % number for number in range(count)}
+    old.register(node)
+    for user in (b"jane", *readers):
+        node.ctl("user", "set", user.decode(), "--backend", "old")
+    old.folder(b"INBOX").add(message(1)).acl = (
+        b"jane lrswipkxtea" + b"".join(b" %s lrs" % one for one in readers))
+    visits, held = [], set()
+
+    def hook(command, _):
+        user = old.logins[-1][0] if command == b"NAMESPACE" else None
+        visits.append(user)
+        if user not in readers or visits.count(user) == 1:
+            return  # the first visit only compares the views
+        is_held = pulling.states(node) == ["held"]
+        if is_held:
+            held.add(user)
+        if visits.count(user) == 2:
+            time.sleep(seconds)
+    old.hook = hook
+    entry = migrate(node, "--no-password", "--accept-loss")
+    assert held == readers, entry
+    assert count > 10 or entry["held_ms"] >= count * seconds * 1000, entry
+
+
+@test
+def a_backend_with_disabled_accounts_can_be_removed():
+    with two_nodes("jane") as (old, node):
+        assert logs_in(node, "jane")
+        migrate(node)
+        old.ctl("user", "set", "jane", "--disable")
+        node.ctl("backend", "remove", "old")
+        assert logs_in(node, "jane")
 
 
 @test

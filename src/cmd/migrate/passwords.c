@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "auth/hash.h"
 #include "base/digest.h"
 #include "base/letter_case.h"
 #include "cmd/ctl.h"
@@ -48,9 +49,37 @@ static const char *add_line(json_t *passwords, const struct user_line *line)
 	return why;
 }
 
+/* The same for a line whose password may have a scheme, as in {PLAIN}secret. */
+static const char *add_decoded(json_t *passwords, struct user_line line)
+{
+	struct slice text = line.password.len > 0 ? line.password : line.hash;
+	struct auth_hash hash = { 0 };
+	const char *why;
+
+	if (auth_hash_is_marked(text) &&
+	    !auth_hash_parse(text, SLICE_NONE, &hash))
+		line.password = hash.kind == AUTH_HASH_PLAIN
+					? buf_slice(&hash.text)
+					: SLICE_NONE;
+	why = add_line(passwords, &line);
+	auth_hash_fini(&hash);
+	return why;
+}
+
+/* A file of no other format is CSV without a header. */
+static const char *open_file(struct user_file *file, struct slice bytes)
+{
+	struct user_file_options options = { .format = USER_FILE_AUTO };
+
+	if (!user_file_open(file, bytes, &options))
+		return NULL;
+	user_file_close(file);
+	options.format = USER_FILE_CSV;
+	return user_file_open(file, bytes, &options);
+}
+
 json_t *migrate_passwords_read(const char *path)
 {
-	const struct user_file_options csv = { .format = USER_FILE_CSV };
 	json_t *passwords = json_object();
 	struct user_file file = { 0 };
 	struct buf bytes = { 0 };
@@ -59,9 +88,9 @@ json_t *migrate_passwords_read(const char *path)
 	bool good = true;
 
 	if (!why)
-		why = user_file_open(&file, buf_slice(&bytes), &csv);
+		why = open_file(&file, buf_slice(&bytes));
 	while (!why && user_file_next(&file, 0, &line)) {
-		const char *fault = add_line(passwords, &line);
+		const char *fault = add_decoded(passwords, line);
 
 		if (fault)
 			(void)fprintf(stderr, "murderctl: %s:%u: %s\n", path,

@@ -36,9 +36,8 @@
 #define HOLD_MIN_MS TUNED(migrate_hold_ms, 10000)
 #define HOLD_MAX_MS 45000
 
-/* More readers are timed before the hold, and read again if that is short. */
+/* More readers are also read before the hold, to choose its length. */
 #define HELD_READERS_MAX 10
-#define HELD_READERS_MS 15000
 
 #define PROGRESS_MS 500
 
@@ -691,9 +690,8 @@ static void held(struct adopt_op *op)
 
 static void hold(struct migrator *migrator)
 {
-	bool rereads = migrator->readers_ms <= HELD_READERS_MS;
 	uint64_t ms = (HOLD_MIN_MS + 4 * migrator->pass_ms +
-		       (rereads ? 2 * migrator->readers_ms : 0)) *
+		       2 * migrator->readers_ms) *
 		      ++migrator->holds;
 	const struct directory_migration_hold command = {
 		.top = migrator->top,
@@ -701,16 +699,7 @@ static void hold(struct migrator *migrator)
 		.ms = ms < HOLD_MAX_MS ? (uint32_t)ms : HOLD_MAX_MS,
 	};
 
-	if (rereads)
-		migrator->readers = NULL; /* the last pass may find more */
-	else
-		migrator_finding(
-			migrator, FINDING_SEEN, PULL_NOTE, SLICE_NONE,
-			"its %zu readers take too long to read during the "
-			"hold; changes of their \\Seen flags in the last %llu "
-			"seconds are not copied",
-			migrator->reader_count,
-			(unsigned long long)migrator->readers_ms / 1000 + 1);
+	migrator->readers = NULL; /* the last pass may find more */
 	migrator->held_passes = 0;
 	migrator->held_since_ms = now_ms(migrator);
 	migrator->hold_ms = command.ms;
@@ -718,8 +707,46 @@ static void hold(struct migrator *migrator)
 	adopt_hold(&migrator->op, &command, held);
 }
 
+static void extended(struct adopt_op *op)
+{
+	struct migrator *migrator = op->owner;
+
+	if (!migrator_resumes(migrator))
+		return;
+	if (op->err == ERR_EXPIRED)
+		hold_failed(migrator, adopt_err_text(op->err));
+	else if (op->err)
+		migrator_store_failed(migrator, op->err, "cannot hold it");
+	else
+		next_reader(migrator);
+}
+
+/* Leaves the next reader at least half of the shortest hold. */
+static bool extend_hold(struct migrator *migrator)
+{
+	uint64_t used_ms = now_ms(migrator) - migrator->held_since_ms;
+	const struct directory_migration_hold command = {
+		.top = migrator->top,
+		.token = migrator->begun.token,
+		.hold = migrator->hold,
+		.ms = (uint32_t)(HOLD_MIN_MS * migrator->holds),
+	};
+
+	if (migrator->hold == 0 || migrator->readers_done == 0 ||
+	    used_ms > DIRECTORY_HOLD_MAX_MS ||
+	    used_ms + command.ms / 2 < migrator->hold_ms)
+		return false;
+	migrator_disconnect(migrator); /* the last reader is done */
+	migrator->hold_ms = (uint32_t)used_ms + command.ms;
+	migrator->busy = true;
+	adopt_hold(&migrator->op, &command, extended);
+	return true;
+}
+
 static void next_reader(struct migrator *migrator)
 {
+	if (extend_hold(migrator))
+		return;
 	if (migrator->readers_done < migrator->reader_count) {
 		migrator->reading = true;
 		migrator_connect(

@@ -181,7 +181,9 @@ static void judge(struct authzid_check *check, struct slice shows)
 		prove(check);
 	else
 		fail(check, "cannot tell whose mail the proxy user sees, as "
-			    "the server's answers change; try again");
+			    "the server's answers change; try again, or "
+			    "remove the proxy user and migrate with "
+			    "--passwords");
 }
 
 /* ---- what a session shows ---- */
