@@ -9,6 +9,8 @@ src_server_libserver_a_SOURCES += $(migrate_core) \
 	src/server/migrate/migrator_impl.h \
 	src/server/migrate/migrator_link.c \
 	src/server/migrate/migrator_claim.c \
+	src/server/migrate/migrator_copy.c \
+	src/server/migrate/migrator_switch.c \
 	src/server/migrate/migrator_login.c \
 	src/server/migrate/migrator_report.c \
 	src/server/migrate/migrator_metadata.c \

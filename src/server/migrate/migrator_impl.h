@@ -1,7 +1,9 @@
 /*
  * What the files of the migrator share.
  *
- *   migrator.c            the steps, from the first look to the switch
+ *   migrator.c            start, end, and the running of steps
+ *   migrator_copy.c       the passes
+ *   migrator_switch.c     the hold and the switch
  *   migrator_link.c       the connection to the old server
  *   migrator_claim.c      users who live here, and have mail there
  *   migrator_login.c      passwords, there and here
@@ -12,6 +14,7 @@
 #define SERVER_MIGRATE_MIGRATOR_IMPL_H
 
 #include "auth/keys.h"
+#include "base/fault.h"
 #include "cluster/directory/backends.h"
 #include "node/core/node.h"
 #include "node/jobs/adopt.h"
@@ -23,6 +26,13 @@
 
 /* Other users whose \Seen flags are copied with one tree. */
 #define MIGRATOR_READERS_MAX 1000
+
+/* Before another try. */
+#define MIGRATOR_PAUSE_MS TUNED(migrate_pause_ms, 2000)
+
+#define MIGRATOR_NOT_ALL_COPIED                                          \
+	"not everything can be copied; repair what is reported, or use " \
+	"--accept-loss"
 
 struct source_link;
 
@@ -129,9 +139,6 @@ void migrator_fail(struct migrator *migrator, enum err err, const char *format,
 /* Ends it in a later turn. */
 void migrator_end(struct migrator *migrator, enum migrator_outcome outcome);
 
-/* `backend` has the tree: starts to copy it. */
-void migrator_located(struct migrator *migrator);
-
 /* The writer has refused a sample: copies that folder again. */
 void migrator_recopy(struct migrator *migrator);
 
@@ -148,6 +155,27 @@ bool migrator_resumes(struct migrator *migrator);
 /* Runs the next step if it no longer has to wait. */
 void migrator_wake(struct migrator *migrator);
 
+/* Replaces the step that was chosen before. It runs from a later turn. */
+void migrator_go(struct migrator *migrator, migrator_step *next,
+		 uint64_t delay);
+
+/* Of the monotonic clock. */
+uint64_t migrator_now_ms(const struct migrator *migrator);
+
+/* ---- migrator_copy.c ---- */
+
+/* Its steps, in order. */
+void migrator_find_source(struct migrator *migrator);
+void migrator_connect_source(struct migrator *migrator);
+void migrator_begin(struct migrator *migrator);
+void migrator_begin_pass(struct migrator *migrator);
+
+/* Judges the findings so far. False: the migration has failed. */
+bool migrator_may_switch(struct migrator *migrator);
+
+/* `backend` has the tree: starts to copy it. */
+void migrator_located(struct migrator *migrator);
+
 /* From the link. */
 void migrator_connected(struct migrator *migrator);
 void migrator_connect_failed(struct migrator *migrator, enum err err,
@@ -156,6 +184,21 @@ void migrator_connection_lost(struct migrator *migrator, const char *why);
 
 /* From the core; it may be inside pull_feed. */
 void migrator_pass_done(struct migrator *migrator, const char *error);
+
+/* ---- migrator_switch.c ---- */
+
+/* Its steps, in order. */
+void migrator_hold(struct migrator *migrator);
+void migrator_next_reader(struct migrator *migrator);
+void migrator_copy_extras(struct migrator *migrator);
+
+/* Releases the hold and tries again; after the last try, fails with `why`. */
+void migrator_hold_failed(struct migrator *migrator, const char *why);
+
+/* True: it has called migrator_hold_failed. */
+bool migrator_hold_has_lapsed(struct migrator *migrator);
+
+void migrator_propose_release(struct migrator *migrator, adopt_done *done);
 
 /* ---- migrator_link.c ---- */
 
