@@ -132,6 +132,11 @@ static void read_view(struct backend_login *login)
 		   !backend_is_cyrus(buf_slice(&login->capabilities))) {
 		login->needs_owner = false;
 		begin(login, STEP_VIEW, "GETACL INBOX\r\n");
+	} else if (login->needs_owner && offers(login, "SNIPPET=FUZZY") &&
+		   !backend_is_cyrus(buf_slice(&login->capabilities))) {
+		login->needs_owner = false; /* a Dovecot */
+		begin(login, STEP_VIEW,
+		      "STATUS INBOX (UIDVALIDITY X-GUID)\r\n");
 	} else {
 		login->state = BACKEND_LOGIN_DONE;
 	}

@@ -4,10 +4,16 @@
  */
 #include "proxy/backend_view.h"
 
+#include "base/digest.h"
+
+/* Dovecot gives this GUID to every INBOX that it has copied over IMAP. */
+#define COMMON_GUID "c92f64f79f0d1ed01e6d5b314f04886c"
+
 void backend_view_copy(struct backend_view *to, const struct backend_view *from)
 {
 	buf_add_slice(&to->namespaces, buf_slice(&from->namespaces));
 	buf_add_slice(&to->owner, buf_slice(&from->owner));
+	to->inbox_id = from->inbox_id;
 }
 
 void backend_view_fini(struct backend_view *view)
@@ -54,6 +60,24 @@ struct slice backend_inbox_owner(const struct imap_acl_data *acl,
 	return best.identifier;
 }
 
+/* Of `INBOX (UIDVALIDITY 7 X-GUID 1f...)`; 0: it identifies nothing. */
+static uint64_t inbox_id_of(struct slice args)
+{
+	struct slice items;
+
+	(void)slice_cut(&args, '(');
+	items = slice_cut(&args, ')');
+	for (struct slice rest = items; rest.len > 0;) {
+		struct slice name = slice_cut(&rest, ' ');
+		struct slice value = slice_cut(&rest, ' ');
+
+		if (slice_eq_nocase(name, SLICE_LIT("X-GUID")) &&
+		    !slice_eq(value, SLICE_LIT(COMMON_GUID)))
+			return xxh3(items);
+	}
+	return 0;
+}
+
 void backend_view_take(struct backend_view *view, struct slice user,
 		       struct slice line)
 {
@@ -66,6 +90,8 @@ void backend_view_take(struct backend_view *view, struct slice user,
 	if (imap_response_is(&response, "NAMESPACE")) {
 		buf_clear(&view->namespaces);
 		buf_add_slice(&view->namespaces, line);
+	} else if (imap_response_is(&response, "STATUS")) {
+		view->inbox_id = inbox_id_of(response.args);
 	} else if (imap_response_is(&response, "ACL") &&
 		   imap_response_acl(&response, &arena, false, &acl)) {
 		buf_clear(&view->owner);

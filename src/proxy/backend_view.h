@@ -11,13 +11,14 @@
 struct backend_view {
 	struct buf namespaces; /* the NAMESPACE response; may be empty */
 	struct buf owner;      /* of the INBOX, if it is not the user's own */
+	uint64_t inbox_id;     /* from a Dovecot without ACLs; 0: none */
 };
 
 void backend_view_copy(struct backend_view *to,
 		       const struct backend_view *from);
 void backend_view_fini(struct backend_view *view);
 
-/* Takes an untagged reply to NAMESPACE or GETACL INBOX; ignores the others. */
+/* Takes an untagged reply to NAMESPACE, or to GETACL or STATUS of the INBOX. */
 void backend_view_take(struct backend_view *view, struct slice user,
 		       struct slice line);
 

@@ -127,12 +127,18 @@ static void run_driver(struct fake *fake)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+	struct finding_set late = { 0 };
 	struct pull_config config = {
 		.top = SLICE_LIT("user.jane"),
 		.user = SLICE_LIT("jane"),
 		.accept_loss = true,
 		/* A first line of "!" is harmless, and turns it on. */
 		.copies_metadata = size > 0 && data[0] == '!',
+		/* Likewise "!late". */
+		.late = slice_has_prefix(slice_of(data, size),
+					 SLICE_LIT("!late"))
+				? &late
+				: NULL,
 		.message_max = 100,
 	};
 	struct fake fake = {
@@ -161,6 +167,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fake.pass_done = true;
 	}
 	pull_free(&fake.pull);
+	finding_set_fini(&late);
 	uidset_fini(&fake.result.missing);
 	return 0;
 }

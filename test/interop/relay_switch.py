@@ -152,6 +152,37 @@ def no_switch_happens_while_a_member_does_not_answer():
         assert interop.messages(old, "jane", "INBOX") == [(set(), message(1))]
 
 
+@test
+def a_second_login_name_is_recognized_without_acls():
+    no_acl = "protocol imap {\n  mail_plugins = quota\n}"
+    with dovecot_server.Dovecot(no_acl) as old, \
+            murder.Node(login=LOGIN + LEARN) as node:
+        for name, user in (("web7", "jane"), ("web8", "john")):
+            old.users[name] = "%s:{PLAIN}%s::::::userdb_home=/mnt/mail/%s\n" % (
+                name, murder.PASSWORD % name, user)
+        old.user("jane", "john")
+        old.register(node, "old", "--default")
+        web7, john = Talk(node.imap_port, "web7"), Talk(node.imap_port, "john")
+        assert " ACL " not in web7.ok("CAPABILITY")[0]
+        web7.append("INBOX", message(1))
+        node.ctl("migrate", "user", "jane", "--no-password")
+        assert web7.command("CREATE Lost")[-1].split()[1] == "NO"
+        john.ok("CREATE Kept")
+        for options in ((), ("--dry-run",)):
+            done = node.run_ctl("migrate", "user", "web7", *options)
+            assert done.returncode == 1 and "INBOX of jane" in done.stderr, done
+        _, both = node.try_ctl("migrate", "user", "john", "web8",
+                               "--no-password")
+        assert sorted(one["outcome"] for one in both["migrations"]) == [
+            "failed", "switched"], both
+
+        with node.lmtp() as lmtp:
+            lmtp.deliver("pat@example.net", ["web7"], message(2))
+        done = node.run_ctl("migrate", "user", "jane")
+        assert done.returncode == 1 and "from UID 2 on" in done.stderr, done
+        node.verify()
+
+
 REASON = dovecot_server.missing()
 if REASON:
     print("ok all # SKIP " + REASON)

@@ -5,6 +5,7 @@
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration.h"
+#include "cluster/directory/old_copy/old_copy.h"
 
 /* ---- BACKEND_PUT ---- */
 
@@ -84,10 +85,12 @@ void directory_apply_backend_drop(struct directory_apply *a)
 	if (!err && (has_users(a->txn, command.name) ||
 		     has_migrations(a->txn, command.name)))
 		err = ERR_INUSE;
-	if (err)
+	if (err) {
 		directory_refuse(a, err);
-	else
-		directory_backend_row_del(a->txn, command.name);
+		return;
+	}
+	directory_backend_row_del(a->txn, command.name);
+	old_copies_retire(a, command.name);
 }
 
 /* ---- ACCOUNT_SET ---- */

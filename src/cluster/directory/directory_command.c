@@ -13,13 +13,14 @@
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/collection/collection.h"
 #include "cluster/directory/directory_codec.h"
+#include "cluster/directory/directory_move.h"
 #include "cluster/directory/directory_result.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
-#include "cluster/directory/directory_move.h"
-#include "cluster/directory/people.h"
+#include "cluster/directory/old_copy/old_copy.h"
 #include "cluster/directory/owned/uidls.h"
+#include "cluster/directory/people.h"
 #include "cluster/directory/receipt/receipt.h"
 #include "cluster/directory/undo/undo.h"
 
@@ -553,6 +554,7 @@ CHECK_DEFINE(roster_rejoin)
 CHECK_DEFINE(denial_park)
 CHECK_DEFINE(rights_park)
 CHECK_DEFINE(receipts)
+CHECK_DEFINE(old_copy_put)
 CHECK_DEFINE(collection_create)
 CHECK_DEFINE(acl_put)
 CHECK_DEFINE(logins_note)

@@ -141,7 +141,9 @@ enum directory_space {
 	  describe_rights_park, "RIGHTS_PARK")                               \
 	X(GROUPS_CHANGE, 121, 12, KEEPS, groups_change,                      \
 	  describe_groups_change, "GROUPS_CHANGE")                           \
-	X(GUEST_ADD, 122, 12, GROWS, user_add, user_add, "GUEST_ADD")
+	X(GUEST_ADD, 122, 12, GROWS, user_add, user_add, "GUEST_ADD")        \
+	X(OLD_COPY_PUT, 123, 12, GROWS, old_copy_put,                        \
+	  describe_old_copy_put, "OLD_COPY_PUT")
 /* clang-format on */
 
 enum directory_command_kind {

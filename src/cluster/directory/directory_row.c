@@ -11,12 +11,12 @@
 #include "raft/apply/row.h"
 
 const char *const directory_table_names[DIRECTORY_TABLES] = {
-	"counter",   "member",  "group",        "mailbox", "by_id",
-	"by_acl",    "user",    "subscription", "intent",  "change",
-	"setting",   "token",   "grant",        "backend", "account",
-	"migration", "staged",  "adopted",      "roster",  "by_user",
-	"domain",    "history", "script",       "uidls",   "annotation",
-	"annotated", "undo",    "receipt",
+	"counter",   "member",  "group",        "mailbox",  "by_id",
+	"by_acl",    "user",    "subscription", "intent",   "change",
+	"setting",   "token",   "grant",        "backend",  "account",
+	"migration", "staged",  "adopted",      "roster",   "by_user",
+	"domain",    "history", "script",       "uidls",    "annotation",
+	"annotated", "undo",    "receipt",      "old_copy",
 };
 
 /* ---- keys ---- */

@@ -39,6 +39,7 @@ enum directory_table {
 	DIRECTORY_TABLE_ANNOTATED,    /* writer, and the above */
 	DIRECTORY_TABLE_UNDO,         /* undo/undo_apply.h */
 	DIRECTORY_TABLE_RECEIPT,      /* receipt/receipt.c */
+	DIRECTORY_TABLE_OLD_COPY,     /* old_copy/old_copy.c */
 	DIRECTORY_TABLE_END,
 };
 

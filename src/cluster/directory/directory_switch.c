@@ -5,6 +5,7 @@
 #include "cluster/directory/annotation/shared_seen.h"
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/old_copy/old_copy.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/undo/undo_apply.h"
 
@@ -13,6 +14,7 @@ struct switching {
 	struct directory_migration migration;
 	struct directory_staged *staged;
 	struct directory_place place;
+	uint64_t first;   /* the first mailbox that got its name */
 	bool was_foreign; /* a MUPDATE backend had some of the names */
 	struct directory_migration_result result;
 };
@@ -226,6 +228,8 @@ static void name_mailbox(struct switching *s,
 	else
 		s->place.user.mailboxes++;
 	s->was_foreign |= found && old.group == 0;
+	if (s->first == 0)
+		s->first = mailbox.id;
 	take_uses(s, &mailbox);
 	if (mailbox.uidvalidity == staged->uidvalidity ||
 	    a->counters.feature_level >= DIRECTORY_LEVEL_ADOPTS_RENEWED)
@@ -285,6 +289,8 @@ static void switch_write(struct switching *s)
 		directory_user_put(a->txn, a->scratch, &s->place.user);
 	if (s->was_foreign)
 		directory_tree_mark_migrated(a, s->migration.top, true);
+	if (!is_folder(s))
+		old_copy_switch(a, &s->migration, s->first);
 	directory_migration_end(a, &s->migration, false);
 	directory_migration_answer(a, &s->migration, &s->result);
 }

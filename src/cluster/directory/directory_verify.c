@@ -15,13 +15,14 @@
 #include "cluster/directory/backend_row.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/directory_verify.h"
-#include "raft/apply/findings.h"
 #include "cluster/directory/foreign_limits.h"
 #include "cluster/directory/migration_row.h"
+#include "cluster/directory/old_copy/old_copy.h"
 #include "cluster/directory/owned/owned_row.h"
 #include "cluster/directory/people_row.h"
 #include "cluster/directory/receipt/receipt.h"
 #include "cluster/directory/undo/undo_apply.h"
+#include "raft/apply/findings.h"
 #include "raft/apply/row.h"
 
 /* Homes of a group: as its record says, and as they were counted. */
@@ -457,6 +458,7 @@ uint64_t directory_verify(struct store_txn *txn, directory_finding *finding,
 	directory_verify_owned(txn, &v.findings);
 	undo_verify(txn, &v.findings);
 	receipts_verify(txn, &v.findings);
+	old_copies_verify(txn, &v.findings);
 	check_intents(&v);
 	check_changes(&v);
 	buf_fini(&v.homes);

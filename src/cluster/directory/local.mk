@@ -60,6 +60,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/names_verify.c \
 	src/cluster/directory/names_verify.h \
 	src/cluster/directory/namespace.c src/cluster/directory/namespace.h \
+	src/cluster/directory/old_copy/old_copy.c \
+	src/cluster/directory/old_copy/old_copy.h \
 	src/cluster/directory/owned/owned_row.c \
 	src/cluster/directory/owned/owned_row.h \
 	src/cluster/directory/guest/guest.c \

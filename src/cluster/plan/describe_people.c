@@ -4,6 +4,7 @@
 #include "cluster/plan/describe_people.h"
 
 #include "base/json.h"
+#include "cluster/directory/old_copy/old_copy.h"
 #include "cluster/directory/people.h"
 #include "cluster/directory/receipt/receipt.h"
 #include "cluster/directory/undo/undo.h"
@@ -161,4 +162,18 @@ enum err describe_receipts(struct slice body, struct arena *arena unused_arg,
 	if (!err)
 		json_number(out, "stored", command.stored_count);
 	return err;
+}
+
+enum err describe_old_copy_put(struct slice body,
+			       struct arena *arena unused_arg, struct buf *out)
+{
+	struct directory_old_copy_put command;
+	enum err err = directory_old_copy_put_decode(body, &command);
+
+	if (err)
+		return err;
+	json_text(out, "top", command.copy.top);
+	json_text(out, "backend", command.copy.backend);
+	json_number(out, "part", command.part);
+	return ERR_NONE;
 }

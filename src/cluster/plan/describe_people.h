@@ -18,6 +18,7 @@ DESCRIBE_ADOPT(roster_rejoin);
 DESCRIBE_ADOPT(denial_park);
 DESCRIBE_ADOPT(rights_park);
 DESCRIBE_ADOPT(receipts);
+DESCRIBE_ADOPT(old_copy_put);
 DESCRIBE_ADOPT(logins_note);
 
 #endif

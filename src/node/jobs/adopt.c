@@ -136,6 +136,15 @@ void adopt_account(struct adopt_op *op,
 		annotated);
 }
 
+void adopt_old_copy(struct adopt_op *op,
+		    const struct directory_old_copy_put *command,
+		    adopt_done *done)
+{
+	propose(op, DIRECTORY_OLD_COPY_PUT,
+		directory_old_copy_put_encode(command, start(op, 0, done)),
+		annotated);
+}
+
 static void replaced_seen(struct proposal *proposal)
 {
 	struct adopt_op *op = proposal->owner;

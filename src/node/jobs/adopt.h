@@ -21,6 +21,7 @@
 
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/directory/migration.h"
+#include "cluster/directory/old_copy/old_copy.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
 #include "raft/replica/proposer.h"
 
@@ -86,6 +87,9 @@ void adopt_set_user(struct adopt_op *op,
 void adopt_account(struct adopt_op *op,
 		   const struct directory_account_set *command,
 		   adopt_done *done);
+void adopt_old_copy(struct adopt_op *op,
+		    const struct directory_old_copy_put *command,
+		    adopt_done *done);
 void adopt_annotate(struct adopt_op *op,
 		    const struct directory_annotate *command, adopt_done *done);
 

@@ -386,7 +386,8 @@ static void removal_count(struct admin_call *call)
 		removal->was_default = backend.is_default;
 		count_users(txn, removal->name, &removal->usage);
 		count_mailboxes(txn, removal->name, &removal->usage);
-		left_behind_load(&removal->search, txn, &backend);
+		left_behind_load(&removal->search, call->node->settings, txn,
+				 &backend);
 	} else {
 		removal->err = ERR_NOTFOUND;
 	}
@@ -417,6 +418,12 @@ static void removed(struct admin_call *call)
 		printable_add(buf_slice(&search->why), &text);
 		buf_add_octet(&text, ')');
 	}
+	if (search->refused > 0)
+		buf_printf(&text,
+			   "; it refuses the login for %" PRIu64
+			   " of the users here, such as %.*s: an account that "
+			   "is only disabled there may still have mail",
+			   search->refused, SLICE_FMT(search->first_refused));
 	if (search->old_logins > 0)
 		buf_printf(&text,
 			   "; for %" PRIu64
@@ -461,7 +468,8 @@ static void removal_searched(struct left_behind *search)
 		admin_fail(call, ERR_INUSE,
 			   "backend \"%.*s\" has mail that was not migrated, "
 			   "such as that of \"%.*s\"; run `murderctl migrate "
-			   "user`, or remove it anyway with --yes",
+			   "user` or `migrate shared` for it, or remove the "
+			   "backend anyway with --yes",
 			   SLICE_FMT(removal->name), SLICE_FMT(search->found));
 	else
 		removal_drop(call);

@@ -147,6 +147,7 @@ void records_of_cluster(struct store_txn *txn, json_t *records)
 {
 	add_settings(txn, records);
 	add_backends(txn, records);
+	records_of_shared_old_copies(txn, records);
 	records_of_domains(txn, records);
 	records_of_server_annotations(txn, NULL, records);
 }
@@ -168,6 +169,7 @@ static const struct {
 	{ "subscription", record_plan_subscription },
 	{ "script", record_plan_script },
 	{ "uidls", record_plan_uidls },
+	{ "old_copy", record_plan_old_copy },
 	{ "mailbox", record_plan_mailbox },
 	{ "collections", record_plan_collections },
 	{ "quarantine", record_plan_quarantine },

@@ -129,6 +129,15 @@ void records_of_scripts(struct store_txn *txn,
 record_plan record_plan_script;
 record_plan record_plan_uidls;
 
+/* ---- records_old_copy.c ---- */
+
+/* Of a migrated user, and of all migrated shared trees. */
+void records_of_old_copy(struct store_txn *txn,
+			 const struct directory_user *user, json_t *records);
+void records_of_shared_old_copies(struct store_txn *txn, json_t *records);
+
+record_plan record_plan_old_copy;
+
 /* ---- records_annotation.c ---- */
 
 /* The user's private entries of the server; NULL: the shared ones. */

@@ -255,4 +255,5 @@ void records_of_user(struct store_txn *txn, const struct directory_user *user,
 	add_subscriptions(txn, user, records);
 	records_of_server_annotations(txn, user, records);
 	records_of_scripts(txn, user, records);
+	records_of_old_copy(txn, user, records);
 }

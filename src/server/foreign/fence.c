@@ -9,7 +9,9 @@
 #include "base/mem.h"
 #include "cluster/directory/migration.h"
 #include "cluster/directory/namespace.h"
+#include "cluster/directory/user_lookup.h"
 #include "node/core/node.h"
+#include "node/core/user_names.h"
 #include "server/conn/loop.h"
 #include "server/foreign/route.h"
 
@@ -79,10 +81,12 @@ void fence_release(struct fence *fence)
 }
 
 void fence_init(struct fence *fence, struct server_loop *loop,
-		const struct backend_view *view, fence_wake *wake)
+		struct slice backend, const struct backend_view *view,
+		fence_wake *wake)
 {
 	*fence = (struct fence){ .loop = loop, .wake = wake };
 	backend_view_copy(&fence->view, view);
+	buf_add_slice(&fence->backend, backend);
 	list_init(&fence->passes);
 }
 
@@ -91,6 +95,7 @@ void fence_fini(struct fence *fence)
 	LIST_FOREACH_SAFE (&fence->passes, it)
 		pass_free(LIST_ENTRY(it, struct fence_pass, link));
 	backend_view_fini(&fence->view);
+	buf_fini(&fence->backend);
 }
 
 /* ---- trees ---- */
@@ -136,11 +141,58 @@ static bool may_be_local(const struct fence *fence, struct store_txn *txn,
 	return home == DIRECTORY_HOME_LOCAL;
 }
 
+/* The tree may have another name here by now. */
+static bool has_old_copy(const struct fence *fence, struct store_txn *txn,
+			 struct slice root)
+{
+	struct directory_mailbox mailbox;
+	struct directory_user user;
+	struct buf owner = { 0 };
+	struct old_copy copy;
+	bool found;
+
+	if (names_add_owner(root, &owner))
+		found = foreign_route_migrated(fence->loop->node->settings, txn,
+					       buf_slice(&fence->backend),
+					       buf_slice(&owner), &user);
+	else
+		found = old_copy_find_top(txn, buf_slice(&fence->backend), root,
+					  &copy) &&
+			directory_mailbox_find_id(txn, copy.mailbox, &mailbox);
+	buf_fini(&owner);
+	return found;
+}
+
+/* Other login names of the session's account, by the id of their INBOX. */
+static enum relay_verdict judge_inbox_id(struct fence *fence,
+					 struct store_txn *txn,
+					 struct slice user, bool writes)
+{
+	enum relay_verdict verdict = RELAY_GO;
+	struct directory_walk walk;
+	struct old_copy copy;
+
+	old_copy_walk_inbox(&walk, txn, fence->view.inbox_id);
+	while (verdict == RELAY_GO && old_copy_next(&walk, &copy)) {
+		if (user_names_are_alike(copy.login, user,
+					 user_names_default_domain(
+						 fence->loop->node->settings)))
+			continue;
+		if (old_copy_is_current(txn, &copy))
+			verdict = RELAY_MOVED;
+		else if (writes && !enter(fence, txn, copy.top))
+			verdict = RELAY_WAIT;
+	}
+	directory_walk_end(&walk);
+	return verdict;
+}
+
 static enum relay_verdict judge_root(struct fence *fence, struct store_txn *txn,
 				     struct buf *root, bool writes)
 {
-	if (may_be_local(fence, txn, root) &&
-	    directory_tree_is_adopted(txn, buf_slice(root)))
+	if (has_old_copy(fence, txn, buf_slice(root)) ||
+	    (may_be_local(fence, txn, root) &&
+	     directory_tree_is_adopted(txn, buf_slice(root))))
 		return RELAY_MOVED;
 	return !writes || enter(fence, txn, buf_slice(root)) ? RELAY_GO
 							     : RELAY_WAIT;
@@ -187,6 +239,8 @@ enum relay_verdict fence_judge(struct fence *fence, struct store_txn *txn,
 	enum imap_space_kind kind =
 		backend_view_locate(&fence->view, mailbox, &top);
 
+	if (kind == IMAP_SPACE_PERSONAL && fence->view.inbox_id != 0)
+		return judge_inbox_id(fence, txn, user, writes);
 	if (kind == IMAP_SPACE_PERSONAL)
 		top = buf_slice(&fence->view.owner);
 	if (top.len == 0)

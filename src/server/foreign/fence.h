@@ -23,6 +23,7 @@ typedef void fence_wake(struct fence *fence, enum err err);
 /* Embedded in its owner. */
 struct fence {
 	/* private */
+	struct buf backend; /* its name */
 	struct backend_view view;
 	struct server_loop *loop;
 	fence_wake *wake;
@@ -32,7 +33,8 @@ struct fence {
 
 /* Copies `view`. */
 void fence_init(struct fence *fence, struct server_loop *loop,
-		const struct backend_view *view, fence_wake *wake);
+		struct slice backend, const struct backend_view *view,
+		fence_wake *wake);
 void fence_fini(struct fence *fence);
 
 /*

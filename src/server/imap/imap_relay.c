@@ -449,8 +449,9 @@ void imap_relay_start(struct imap_link *link, uint64_t now_ms)
 				&relay->port, imap_session_relayed_tag(session),
 				buf_slice(&link->login.backend->capabilities),
 				now_ms);
-	fence_init(&relay->fence, link->loop, &link->login.backend->view,
-		   fence_woke);
+	fence_init(&relay->fence, link->loop,
+		   buf_slice(&link->login.backend->name),
+		   &link->login.backend->view, fence_woke);
 	relay_set_fence(relay->core, port_fence);
 	dialog_flush(&link->dialog);
 	imap_cancel_fini(link);

@@ -99,8 +99,21 @@ static bool try_inbox(struct lookup *lookup, size_t len, struct slice domain)
 	return found;
 }
 
+/* The old name of a renamed user must not reach the old copy. */
+static bool try_migrated(struct lookup *lookup, size_t len, struct slice domain)
+{
+	struct directory_user user;
+
+	return foreign_route_migrated(
+		lookup->settings, lookup->txn, lookup->route->backend.name,
+		join(lookup->arena, slice_first(lookup->local, len), SLICE_NONE,
+		     domain),
+		&user);
+}
+
 /* As for users with a record, the longest name wins. */
-static bool find_inbox(struct lookup *lookup)
+static bool find_name(struct lookup *lookup,
+		      bool (*try_name)(struct lookup *, size_t, struct slice))
 {
 	uint8_t separator = (uint8_t)lookup->settings->detail_separator;
 	struct slice local = lookup->local;
@@ -113,8 +126,8 @@ static bool find_inbox(struct lookup *lookup)
 	for (size_t len = slice_first(local, NAMES_USER_MAX).len; len > 0;
 	     len--)
 		if ((len == local.len || local.data[len] == separator) &&
-		    (try_inbox(lookup, len, lookup->domain) ||
-		     (bare && try_inbox(lookup, len, SLICE_NONE))))
+		    (try_name(lookup, len, lookup->domain) ||
+		     (bare && try_name(lookup, len, SLICE_NONE))))
 			return true;
 	return false;
 }
@@ -141,7 +154,8 @@ static void find_default(struct lookup *lookup)
 	struct slice name =
 		slice_cut(&local, (uint8_t)lookup->settings->detail_separator);
 
-	if (!directory_backend_default(lookup->txn, &route->backend))
+	if (!directory_backend_default(lookup->txn, &route->backend) ||
+	    find_name(lookup, try_migrated))
 		return;
 	route->home = DIRECTORY_HOME_DEFAULT;
 	route->owners[0] = arena_slice(lookup->arena, name);
@@ -162,7 +176,7 @@ void forward_route_find(const struct settings *settings, struct store_txn *txn,
 	names_split_user(address, &lookup.local, &lookup.domain);
 	if (lookup.domain.len > 1)
 		(void)slice_cut_end(&lookup.domain, '.');
-	if (!find_recorded(&lookup, address) && !find_inbox(&lookup) &&
-	    !find_shared(&lookup, address))
+	if (!find_recorded(&lookup, address) &&
+	    !find_name(&lookup, try_inbox) && !find_shared(&lookup, address))
 		find_default(&lookup);
 }

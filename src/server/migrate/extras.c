@@ -369,7 +369,9 @@ static bool dial(struct extras *extras, enum backend_protocol protocol)
 				 : IMAP_DIAL_PROXY_USER,
 		.proofs = extras->node->server->proofs,
 		.password = extras->request.password,
-		.user = extras->request.owner.name,
+		.user = extras->request.login.len > 0
+				? extras->request.login
+				: extras->request.owner.name,
 		.done = dialed,
 		.ops = &stream_ops,
 		.owner = extras,

@@ -18,6 +18,7 @@ struct node;
 struct extras_request {
 	const struct directory_backend *backend;
 	struct script_owner owner;
+	struct slice login;      /* the owner's name there, if it differs */
 	struct slice password;   /* the owner's; empty: use the proxy user */
 	const struct pull *pull; /* between passes; NULL after the switch */
 	bool dry_run;

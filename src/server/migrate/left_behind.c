@@ -6,6 +6,7 @@
 #include "cluster/directory/migration.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
+#include "server/foreign/route.h"
 #include "server/migrate/source_names.h"
 
 static void advance(struct left_behind *search);
@@ -35,16 +36,35 @@ bool left_behind_moves_as_scripts(const struct directory_backend *backend,
 	       !slice_eq(backend->sieve, SLICE_LIT(DIRECTORY_BACKEND_NONE));
 }
 
+static void load_old_copies(struct left_behind *search, struct store_txn *txn)
+{
+	struct directory_walk walk;
+	struct old_copy copy;
+
+	old_copy_walk(&walk, txn);
+	while (old_copy_next(&walk, &copy)) {
+		if (!slice_eq_nocase(copy.backend, search->backend.name) ||
+		    !old_copy_is_current(txn, &copy))
+			continue;
+		buf_add(&search->roots, &copy.root, sizeof(copy.root));
+		search->users++;
+	}
+	directory_walk_end(&walk);
+}
+
 /* Of several backends, each would refuse the users of all the others. */
-void left_behind_load(struct left_behind *search, struct store_txn *txn,
+void left_behind_load(struct left_behind *search,
+		      const struct settings *settings, struct store_txn *txn,
 		      const struct directory_backend *backend)
 {
 	struct directory_account account;
 	struct directory_walk walk;
+	struct directory_user owner;
 	struct directory_user user;
 
 	search->backend = *backend;
 	directory_backend_keep(&search->backend, &search->arena);
+	load_old_copies(search, txn);
 	directory_user_walk(&walk, txn, SLICE_NONE);
 	while (directory_user_next(&walk, &user)) {
 		if (user.mailboxes == 0 || !lives_here(txn, user.name))
@@ -56,6 +76,9 @@ void left_behind_load(struct left_behind *search, struct store_txn *txn,
 		if (!(backend->is_default && backend->user.len > 0) &&
 		    !left_behind_is_possible(txn, user.name))
 			continue;
+		if (foreign_route_migrated(settings, txn, backend->name,
+					   user.name, &owner))
+			continue;
 		buf_add_slice(&search->names, user.name);
 		buf_add_octet(&search->names, 0);
 		search->users++;
@@ -63,49 +86,123 @@ void left_behind_load(struct left_behind *search, struct store_txn *txn,
 	directory_walk_end(&walk);
 }
 
+static void skip_rest(struct left_behind *search)
+{
+	search->rest = SLICE_NONE;
+	buf_clear(&search->roots);
+}
+
+/* `why`: the check is incomplete. `answered`: the backend is reachable. */
+static void end_job(struct left_behind_job *job, bool answered, const char *why)
+{
+	struct left_behind *search = job->search;
+
+	search->running--;
+	search->failures = answered ? 0 : search->failures + 1;
+	if (!why)
+		search->checked++;
+	else if (search->why.len == 0)
+		buf_printf(&search->why, "%.*s: %s", SLICE_FMT(job->user), why);
+	if (search->found.len > 0 ||
+	    search->failures >= LEFT_BEHIND_FAILURES_MAX)
+		skip_rest(search);
+	advance(search);
+}
+
 static void checked(void *owner, const struct old_account_result *result)
 {
 	struct left_behind_job *job = owner;
 	struct left_behind *search = job->search;
+	enum old_account_state state = result->state;
 
 	job->check = NULL;
-	search->running--;
-	if (result->state != OLD_ACCOUNT_UNKNOWN) {
-		search->checked++;
-		search->failures = 0;
-	} else if (search->failures++ == 0 && search->why.len == 0) {
-		buf_printf(&search->why, "%.*s: %s", SLICE_FMT(job->user),
-			   result->why);
-	}
-	if (result->state == OLD_ACCOUNT_FULL ||
-	    result->state == OLD_ACCOUNT_GROWN)
+	if (state == OLD_ACCOUNT_FULL || state == OLD_ACCOUNT_GROWN)
 		search->found = job->user;
-	if (search->found.len > 0 ||
-	    search->failures >= LEFT_BEHIND_FAILURES_MAX)
-		search->rest = SLICE_NONE;
-	advance(search);
+	if (state == OLD_ACCOUNT_ABSENT && result->refused &&
+	    search->refused++ == 0)
+		search->first_refused = job->user;
+	if (state == OLD_ACCOUNT_UNKNOWN)
+		end_job(job, result->refused, result->why);
+	else
+		end_job(job, true,
+			state == OLD_ACCOUNT_COPIED ? OLD_ACCOUNT_ONLY_INBOX
+						    : NULL);
 }
 
-static void advance(struct left_behind *search)
+static void searched(void *owner, enum err err, const char *why)
 {
-	struct imap_dial_options login = {
+	struct left_behind_job *job = owner;
+
+	job->late = NULL;
+	if (finding_set_report(&job->findings, NULL, NULL) > 0)
+		job->search->found = job->user;
+	if (!err)
+		why = tree_empty(&job->findings.sorted)
+			      ? NULL
+			      : "a folder cannot be read";
+	finding_set_fini(&job->findings);
+	end_job(job, err != ERR_UNAVAILABLE, why);
+}
+
+static void start_check(struct left_behind *search, struct left_behind_job *job)
+{
+	const struct imap_dial_options login = {
 		.backend = &search->backend,
 		.login = IMAP_DIAL_PROXY_USER,
+		.user = slice_cut(&search->rest, 0),
 		.proofs = search->node->server->proofs,
 		.cluster = search->node->identity.cluster,
 	};
 
-	for (size_t i = 0; i < LEFT_BEHIND_JOBS && search->rest.len > 0; i++) {
+	job->user = login.user;
+	job->check = old_account_check(search->node, &login, checked, job);
+	search->running++;
+}
+
+/* The job stays free if the record cannot be read. */
+static void start_search(struct left_behind *search,
+			 struct left_behind_job *job)
+{
+	struct old_copy copy;
+	const struct late_mail_request request = {
+		.node = search->node,
+		.copy = &copy,
+		.findings = &job->findings,
+		.done = searched,
+		.owner = job,
+	};
+	struct store_txn *txn;
+	uint64_t root;
+
+	search->roots.len -= sizeof(root);
+	memcpy(&root, search->roots.data + search->roots.len, sizeof(root));
+	if (view_read_directory(search->node, &txn)) {
+		if (old_copy_find(txn, root, &copy)) {
+			job->user = arena_slice(&search->arena,
+						names_is_personal(copy.top)
+							? copy.login
+							: copy.top);
+			job->late = late_mail_start(txn, &request);
+			search->running++;
+		}
+		store_end(&txn);
+	}
+	if (!job->late && search->why.len == 0)
+		buf_add_str(
+			&search->why,
+			"a user was removed, or the directory cannot be read");
+}
+
+static void advance(struct left_behind *search)
+{
+	for (size_t i = 0; i < LEFT_BEHIND_JOBS; i++) {
 		struct left_behind_job *job = &search->jobs[i];
 
-		if (job->check)
-			continue;
-		login.user = slice_cut(&search->rest, 0);
 		job->search = search;
-		job->user = login.user;
-		job->check =
-			old_account_check(search->node, &login, checked, job);
-		search->running++;
+		while (!job->check && !job->late && search->roots.len > 0)
+			start_search(search, job);
+		if (!job->check && !job->late && search->rest.len > 0)
+			start_check(search, job);
 	}
 	search->event(search);
 }
@@ -122,10 +219,11 @@ void left_behind_start(struct left_behind *search, struct node *node,
 void left_behind_stop(struct left_behind *search)
 {
 	search->stopped = true;
-	search->rest = SLICE_NONE;
+	skip_rest(search);
 	for (size_t i = 0; i < LEFT_BEHIND_JOBS; i++) {
 		struct left_behind_job *job = &search->jobs[i];
 
+		late_mail_stop(job->late);
 		if (job->check && old_account_cancel(job->check)) {
 			job->check = NULL;
 			search->running--;
@@ -138,5 +236,6 @@ void left_behind_fini(struct left_behind *search)
 {
 	arena_fini(&search->arena);
 	buf_fini(&search->names);
+	buf_fini(&search->roots);
 	buf_fini(&search->why);
 }

@@ -1,10 +1,12 @@
 /*
  * Before a backend is removed: searches it for mail of the users who live in
- * this cluster (old_account.h). It stops at the first such user.
+ * this cluster (old_account.h), and for late mail in the old copies of migrated
+ * trees (late_mail.h). It stops at the first that has some.
  */
 #ifndef SERVER_MIGRATE_LEFT_BEHIND_H
 #define SERVER_MIGRATE_LEFT_BEHIND_H
 
+#include "server/migrate/late_mail.h"
 #include "server/migrate/old_account.h"
 
 #define LEFT_BEHIND_JOBS 8 /* logins at a time */
@@ -19,8 +21,10 @@ typedef void left_behind_event(struct left_behind *search);
 
 struct left_behind_job {
 	struct left_behind *search;
-	struct old_account *check; /* NULL: the job is free */
-	struct slice user;
+	struct old_account *check;
+	struct late_mail *late; /* both NULL: the job is free */
+	struct finding_set findings;
+	struct slice user; /* or a shared tree */
 };
 
 /* Zeroed before left_behind_load. */
@@ -32,6 +36,8 @@ struct left_behind {
 	unsigned running;
 	struct slice found; /* a user with mail there; empty: none */
 	struct buf why;     /* of the first check that failed */
+	uint64_t refused;   /* unknown or disabled there, and never migrated */
+	struct slice first_refused;
 	bool stopped;
 
 	/* private */
@@ -41,12 +47,14 @@ struct left_behind {
 	struct directory_backend backend;
 	struct buf names; /* each ended by 0 */
 	struct slice rest;
+	struct buf roots; /* uint64_t: the old copies to search */
 	unsigned failures;
 	struct left_behind_job jobs[LEFT_BEHIND_JOBS];
 };
 
 /* Lists the users. On a worker. */
-void left_behind_load(struct left_behind *search, struct store_txn *txn,
+void left_behind_load(struct left_behind *search,
+		      const struct settings *settings, struct store_txn *txn,
 		      const struct directory_backend *backend);
 
 /* On the main loop. Both call `event` before they return. */

@@ -2,6 +2,7 @@
 
 src_server_libserver_a_SOURCES += $(migrate_core) \
 	src/server/migrate/extras.c src/server/migrate/extras.h \
+	src/server/migrate/late_mail.c src/server/migrate/late_mail.h \
 	src/server/migrate/left_behind.c src/server/migrate/left_behind.h \
 	src/server/migrate/old_account.c src/server/migrate/old_account.h \
 	src/server/migrate/migrator.c src/server/migrate/migrator.h \
@@ -12,6 +13,7 @@ src_server_libserver_a_SOURCES += $(migrate_core) \
 	src/server/migrate/migrator_copy.c \
 	src/server/migrate/migrator_switch.c \
 	src/server/migrate/migrator_login.c \
+	src/server/migrate/migrator_old_copy.c \
 	src/server/migrate/migrator_report.c \
 	src/server/migrate/migrator_metadata.c \
 	src/server/migrate/migrator_store.c
@@ -24,6 +26,7 @@ migrate_core = \
 	src/server/migrate/pull_fetch.c \
 	src/server/migrate/pull_folder.c \
 	src/server/migrate/pull_impl.h \
+	src/server/migrate/pull_late.c \
 	src/server/migrate/pull_metadata.c \
 	src/server/migrate/pull_omit.c \
 	src/server/migrate/pull_report.c \

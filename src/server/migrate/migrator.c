@@ -201,6 +201,7 @@ static void finish(struct migrator *migrator)
 	finding_set_fini(&migrator->findings);
 	adopt_op_fini(&migrator->op);
 	buf_fini(&migrator->staging);
+	buf_fini(&migrator->old_copy.marks);
 	buf_fini(&migrator->reader_failure);
 	buf_fini(&migrator->why);
 	arena_fini(&migrator->arena);

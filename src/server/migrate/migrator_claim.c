@@ -3,9 +3,14 @@
  * asks the backend of --from or the default backend; without those, each
  * backend in turn. If one has the account, the user is assigned to it and
  * migrates like any other.
+ *
+ * Before that, the old copy of a migrated tree is searched for late mail.
  */
+#include "server/foreign/route.h"
 #include "server/migrate/left_behind.h"
 #include "server/migrate/migrator_impl.h"
+
+static void check_next_backend(struct migrator *migrator);
 
 /* Sets `backend` to the one after the current one. False: there is none. */
 static bool next_backend(struct migrator *migrator, struct store_txn *txn)
@@ -81,16 +86,30 @@ static void checked(void *owner, const struct old_account_result *result)
 				SLICE_FMT(name), result->why);
 		else if (state == OLD_ACCOUNT_ABSENT &&
 			 !migrator->claim.adopted)
-			migrator_note(migrator, SLICE_NONE,
-				      "nothing is copied from %.*s, where the "
-				      "account is unknown or disabled",
-				      SLICE_FMT(name));
-		migrator_claim(migrator);
+			migrator_finding(
+				migrator, FINDING_UNCHECKED, PULL_NOTE,
+				SLICE_NONE,
+				"nothing is copied from %.*s, where the "
+				"account is unknown or disabled",
+				SLICE_FMT(name));
+		else if (state == OLD_ACCOUNT_ABSENT &&
+			 migrator->claim.searched.len == 0)
+			migrator_finding(
+				migrator, FINDING_UNCHECKED, PULL_NOTE,
+				SLICE_NONE,
+				"cannot look for newer mail on %.*s, where the "
+				"account is unknown or disabled",
+				SLICE_FMT(name));
+		else if (state == OLD_ACCOUNT_COPIED)
+			migrator_finding(migrator, FINDING_UNCHECKED, PULL_NOTE,
+					 SLICE_NONE, OLD_ACCOUNT_ONLY_INBOX);
+		check_next_backend(migrator);
 	}
 }
 
-void migrator_claim(struct migrator *migrator)
+static void check_next_backend(struct migrator *migrator)
 {
+	struct directory_user owner;
 	struct imap_dial_options login;
 	struct store_txn *txn;
 	bool found;
@@ -98,7 +117,12 @@ void migrator_claim(struct migrator *migrator)
 	if (!migrator_read(migrator, &txn))
 		return;
 	migrator->claim.adopted = directory_tree_is_adopted(txn, migrator->top);
-	found = next_backend(migrator, txn);
+	/* A new user must not get the mail of a renamed namesake. */
+	do
+		found = next_backend(migrator, txn);
+	while (found && foreign_route_migrated(migrator->node->settings, txn,
+					       migrator->backend.name,
+					       migrator->user, &owner));
 	if (!migrator_read_end(migrator, &txn))
 		return;
 	if (found && migrator->request.shared && !migrator->claim.adopted) {
@@ -115,8 +139,73 @@ void migrator_claim(struct migrator *migrator)
 	}
 }
 
+static void searched(void *owner, enum err err, const char *why)
+{
+	struct migrator *migrator = owner;
+	struct slice name = migrator->claim.searched;
+
+	migrator->claim.search = NULL;
+	if (!migrator_resumes(migrator))
+		return;
+	if (err)
+		migrator_finding(migrator, FINDING_UNCHECKED, PULL_NOTE,
+				 SLICE_NONE,
+				 "cannot look for newer mail on %.*s: %s",
+				 SLICE_FMT(name), why);
+	if (finding_set_report(&migrator->findings, NULL, NULL) > 0 &&
+	    !migrator->request.accept_loss)
+		migrator_fail(
+			migrator, ERR_CANNOT,
+			"it lives here, but has received mail on %.*s since it "
+			"was copied; move that mail with an IMAP client",
+			SLICE_FMT(name));
+	else
+		check_next_backend(migrator);
+}
+
+static bool find_old_copy(const struct migrator *migrator,
+			  struct store_txn *txn, struct old_copy *copy_r)
+{
+	struct slice from = migrator->request.from;
+	struct directory_user user;
+
+	if (migrator->request.shared)
+		return old_copy_find_top(txn, from, migrator->top, copy_r);
+	return directory_user_find(txn, migrator->user, &user) &&
+	       old_copy_find(txn, user.id, copy_r) &&
+	       (from.len == 0 || slice_eq_nocase(from, copy_r->backend));
+}
+
+void migrator_claim(struct migrator *migrator)
+{
+	struct old_copy copy;
+	const struct late_mail_request request = {
+		.node = migrator->node,
+		.copy = &copy,
+		.password = migrator->request.password,
+		.findings = &migrator->findings,
+		.done = searched,
+		.owner = migrator,
+	};
+	struct store_txn *txn;
+
+	if (!migrator_read(migrator, &txn))
+		return;
+	if (find_old_copy(migrator, txn, &copy)) {
+		if (migrator->request.reader.len > 0)
+			copy.login = migrator->request.reader;
+		migrator->claim.searched =
+			arena_slice(&migrator->arena, copy.backend);
+		migrator->claim.search = late_mail_start(txn, &request);
+		migrator->busy = true;
+	}
+	if (migrator_read_end(migrator, &txn) && !migrator->claim.search)
+		check_next_backend(migrator);
+}
+
 void migrator_claim_cancel(struct migrator *migrator)
 {
+	late_mail_stop(migrator->claim.search);
 	if (migrator->claim.check &&
 	    old_account_cancel(migrator->claim.check)) {
 		migrator->claim.check = NULL;

@@ -228,6 +228,7 @@ static void resume_staged(struct migrator *migrator)
 	struct directory_walk walk;
 	struct store_txn *txn;
 
+	migrator_open_store(migrator);
 	if (!migrator_read(migrator, &txn))
 		return;
 	directory_staged_walk(&walk, txn, migrator->begun.migration);
@@ -265,8 +266,7 @@ static void begun(struct adopt_op *op)
 		migrator_store_failed(migrator, op->err, "cannot begin");
 		return;
 	}
-	migrator_open_store(migrator);
-	resume_staged(migrator);
+	migrator_record_old_copy(migrator, resume_staged);
 }
 
 void migrator_begin(struct migrator *migrator)
@@ -368,6 +368,7 @@ bool migrator_may_switch(struct migrator *migrator)
 
 	if (!migrator_read(migrator, &txn))
 		return false;
+	migrator_check_second_name(migrator, txn);
 	err = migrator_check_switch(migrator, txn, &why);
 	if (!err && migrator->readers == NULL)
 		migrator_find_readers(migrator, txn);

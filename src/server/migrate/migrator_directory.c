@@ -71,6 +71,8 @@ static enum err locate_user(struct migrator *migrator, struct store_txn *txn,
 
 	if (auth_user_prepare(typed, &prepared) == ERR_NONE)
 		typed = buf_slice(&prepared);
+	typed = foreign_route_present_name(migrator->node->settings, txn,
+					   migrator->request.from, typed);
 	*home_r = foreign_route_user(migrator->node->settings, txn, typed,
 				     &name, &migrator->backend);
 	migrator->user = arena_slice(&migrator->arena, buf_slice(&name));

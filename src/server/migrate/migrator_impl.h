@@ -7,6 +7,7 @@
  *   migrator_link.c       the connection to the old server
  *   migrator_claim.c      users who live here, and have mail there
  *   migrator_login.c      passwords, there and here
+ *   migrator_old_copy.c   the record of what stays there
  *   migrator_store.c      the port of the pull core
  *   migrator_directory.c  questions to the directory
  */
@@ -20,6 +21,7 @@
 #include "node/jobs/adopt.h"
 #include "server/migrate/compare/comparison.h"
 #include "server/migrate/extras.h"
+#include "server/migrate/late_mail.h"
 #include "server/migrate/migrator.h"
 #include "server/migrate/old_account.h"
 #include "server/outbound/authzid_check.h"
@@ -68,9 +70,18 @@ struct migrator {
 
 	struct {
 		struct old_account *check;
-		bool adopted; /* as of directory_tree_is_adopted */
-		bool assigns; /* the user is still recorded as local */
+		struct late_mail *search;
+		struct slice searched; /* its backend */
+		bool adopted;          /* as of directory_tree_is_adopted */
+		bool assigns;          /* the user is still recorded as local */
 	} claim;
+
+	struct {
+		uint64_t inbox_id; /* of backend_view.h */
+		bool guesses; /* the server shows neither that nor the owner */
+		struct buf marks;
+		uint32_t parts; /* that are written */
+	} old_copy;
 
 	struct {
 		struct task task;
@@ -229,6 +240,18 @@ void migrator_claim_cancel(struct migrator *migrator);
 
 /* Assigns the user to `backend`. */
 void migrator_assign(struct migrator *migrator, migrator_step *then);
+
+/* ---- migrator_old_copy.c ---- */
+
+/*
+ * Under the hold, records the state of the last pass. Before it, records only
+ * the INBOX's id, so that the hold stops the account's other login names too.
+ */
+void migrator_record_old_copy(struct migrator *migrator, migrator_step *then);
+
+/* Fails or warns if the account was migrated under another name. */
+void migrator_check_second_name(struct migrator *migrator,
+				struct store_txn *txn);
 
 /* ---- migrator_login.c ---- */
 

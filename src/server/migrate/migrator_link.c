@@ -16,6 +16,7 @@ struct source_link {
 	struct io_stream *stream;
 	struct buf capabilities;
 	bool paused;
+	bool identifies; /* it reads whose INBOX the login opens */
 };
 
 static bool is_current(const struct source_link *link)
@@ -114,6 +115,12 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 	}
 	link->stream = result->stream;
 	buf_add_slice(&link->capabilities, result->capabilities);
+	if (link->identifies) {
+		migrator->old_copy.inbox_id = result->view->inbox_id;
+		migrator->old_copy.guesses =
+			result->view->inbox_id == 0 &&
+			!backend_capabilities_have(result->capabilities, "ACL");
+	}
 	migrator->open_streams++;
 	migrator_connected(migrator);
 }
@@ -127,6 +134,8 @@ void migrator_connect(struct migrator *migrator, struct slice user)
 	options.done = dialled;
 	options.ops = &stream_ops;
 	options.owner = link;
+	options.reads_view = !migrator->pull && !migrator->request.shared;
+	link->identifies = options.reads_view;
 	migrator_disconnect(migrator);
 	if (migrator->pull)
 		pull_disconnected(migrator->pull);

@@ -2,7 +2,7 @@
  * The hold and the switch:
  *
  *   HOLD -> drain the gates -> (the last passes) -> the \Seen flags of other
- *   readers -> scripts and UIDLs -> quota -> SWITCH
+ *   readers -> scripts and UIDLs -> quota -> the old copy -> SWITCH
  *
  * A hold that does not lead to the switch is released, and tried again after
  * more passes.
@@ -182,7 +182,7 @@ static void quota_copied(struct adopt_op *op)
 		migrator_store_failed(migrator, op->err,
 				      "cannot set the quota");
 	else
-		switch_over(migrator);
+		migrator_record_old_copy(migrator, switch_over);
 }
 
 /* A dry run is judged last, so that its report is complete. */
@@ -194,7 +194,7 @@ static void complete(struct migrator *migrator)
 	} else if (comparison_copy_quota(migrator->comparison, quota_copied)) {
 		migrator->busy = true;
 	} else {
-		switch_over(migrator);
+		migrator_record_old_copy(migrator, switch_over);
 	}
 }
 

@@ -291,6 +291,7 @@ static void own_login_done(void *owner, const struct imap_dial_result *result)
 		conclude(account, OLD_ACCOUNT_ABSENT);
 		return;
 	}
+	account->result.refused = false;
 	buf_add_str(&account->why, "it refuses the login: the user is unknown "
 				   "there, or the proxy password is wrong");
 	finish(account);
@@ -304,6 +305,9 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 	bool refused = login.login == IMAP_DIAL_PROXY_USER &&
 		       (result->err == ERR_AUTH || result->err == ERR_DENIED);
 
+	account->result.refused =
+		refused ||
+		slice_eq_nocase(result->code, SLICE_LIT("CONTACTADMIN"));
 	account->dial = NULL;
 	if (!result->err) {
 		account->stream = result->stream;

@@ -19,9 +19,15 @@ enum old_account_state {
 	OLD_ACCOUNT_FULL,    /* not copied, and with messages */
 };
 
+/* What COPIED leaves open. */
+#define OLD_ACCOUNT_ONLY_INBOX                                           \
+	"only the INBOX was checked for newer mail; `murderctl migrate " \
+	"verify` compares all folders"
+
 struct old_account_result {
 	enum old_account_state state;
 	bool has_local_mail; /* of EMPTY and FULL */
+	bool refused;        /* the login, so the account may be disabled */
 	const char *why;     /* of UNKNOWN; borrowed for the call */
 };
 

@@ -41,6 +41,11 @@ struct pull_config {
 	bool copies_shared_seen;    /* the cluster can keep a common \Seen */
 	bool shared_seen; /* give it to all folders that others read */
 
+	/* Not NULL: a pass only reports the mail that is newer than `marks`. */
+	struct finding_set *late;
+	struct slice marks;
+	struct slice login; /* the user's name there, if it differs */
+
 	/* Gives a name of another tree its stored spelling. May be NULL. */
 	void (*respell)(void *arg, struct buf *name);
 	void *respell_arg;
@@ -181,6 +186,9 @@ bool pull_leaves_out(const struct pull *pull, struct slice name);
 /* The old server's list of the top folder, with its UIDVALIDITY; or NULL. */
 const struct message_list *pull_top_messages(const struct pull *pull,
 					     uint32_t *uidvalidity_r);
+
+/* Replaces `marks` by those of all folders, for old_copy.h. */
+void pull_make_marks(const struct pull *pull, struct buf *marks);
 
 /* Calls `visit` with the name and ACL of each copied mailbox. */
 typedef void pull_acl_visit(void *arg, struct slice name, struct slice acl);

@@ -182,6 +182,8 @@ struct pull {
 	struct buf entries; /* pull_metadata.c: of the current folder */
 	struct metadata_outcome server_metadata;
 	struct old_view *old_view; /* compare/old_view_read.c */
+	uint32_t first_late;       /* pull_late.c: a UID */
+	size_t late_count;
 
 	/* The message under way. */
 	bool writing;
@@ -282,6 +284,9 @@ void pull_find_lookalikes(struct pull *pull);
 void pull_choose_sample(struct folder *folder);
 
 /* ---- the steps that other files go on at ---- */
+
+/* After STATUS, with `late` of the configuration. It ends the pass. */
+void pull_find_late_mail(struct pull *pull);
 
 /* After STATUS, in this order. */
 void pull_omit_folders(struct pull *pull);

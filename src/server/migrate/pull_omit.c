@@ -95,6 +95,10 @@ static void want_ids(struct pull *pull unused_arg, struct folder *first,
 
 void pull_omit_folders(struct pull *pull)
 {
+	if (pull->config.late) {
+		pull_find_late_mail(pull);
+		return;
+	}
 	PULL_FOREACH (pull, folder) {
 		folder->key = status_key(folder);
 		folder->needs_id = false;

@@ -506,14 +506,15 @@ bool pull_has_rfc4314_rights(const struct pull *pull)
 static void check_owner(struct pull *pull, const struct imap_acl_data *acl)
 {
 	struct slice domain = pull->config.view.default_domain;
-	struct slice user = pull->config.user;
+	struct slice user = pull->config.login.len > 0 ? pull->config.login
+						       : pull->config.user;
 	struct slice owner = backend_inbox_owner(acl, user);
 
 	for (size_t i = 0; i < acl->count; i++)
 		if (user_names_are_alike(acl->entries[i].identifier, user,
 					 domain))
 			return;
-	if (owner.len > 0 && !pull_is_cyrus(pull))
+	if (owner.len > 0 && !pull_is_cyrus(pull) && !pull->config.late)
 		pull_fail(
 			pull,
 			"this name opens the INBOX of %.*s; migrate that user, "

@@ -7,6 +7,7 @@
 #include "cluster/directory/user_lookup.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_user_name.h"
+#include "server/foreign/route.h"
 
 static bool wants_alias(const struct admin_call *call)
 {
@@ -27,12 +28,21 @@ static const char *side_effect(const struct admin_call *call)
 	struct store_env *env = replica_env(node_directory(call->node));
 	struct slice alias = admin_text_or_none(call, "alias");
 	struct directory_backend backend;
+	struct directory_user user;
+	bool has_default;
 	const char *warning = NULL;
 	struct store_txn *txn;
 
 	if (keeps_address(call) || !env || store_read_begin(env, &txn))
 		return NULL;
-	if (directory_backend_default(txn, &backend))
+	has_default = directory_backend_default(txn, &backend);
+	if (has_default &&
+	    foreign_route_migrated(call->node->settings, txn, backend.name,
+				   admin_text_or_none(call, "name"), &user))
+		warning = "the new name hides any user of that name on the "
+			  "default backend; mail to the old name no longer "
+			  "reaches the user, unless it is an alias";
+	else if (has_default)
 		warning = "the new name hides any user of that name on the "
 			  "default backend, which now checks logins for the "
 			  "old name, and gets its mail unless it is an alias";

@@ -3,6 +3,7 @@
  *
  *   find the user -> read the view -> compare the folders
  *   -> for each folder: compare its messages -> compare the scripts
+ *   -> search the old copy for late mail
  */
 #include "server/migrate/compare/verifier.h"
 
@@ -14,6 +15,7 @@
 #include "server/migrate/compare/message_query.h"
 #include "server/migrate/compare/view_link.h"
 #include "server/migrate/extras.h"
+#include "server/migrate/late_mail.h"
 
 #define SHOWN_RANGES_MAX 20 /* of UIDs in a finding */
 
@@ -32,6 +34,7 @@ struct verifier {
 	bool adopted; /* the INBOX here came from another server */
 	struct view_link link;
 	struct extras *extras;
+	struct late_mail *search;
 
 	/* The folder whose messages are compared. */
 	const struct old_folder *folder;
@@ -45,6 +48,7 @@ struct verifier {
 static void next_folder(struct verifier *verifier);
 static void query_messages(struct verifier *verifier);
 static void read_scripts(struct verifier *verifier);
+static void search_old_copy(struct verifier *verifier);
 static void finish(struct verifier *verifier);
 
 /* The first failure is reported. The step under way then calls finish. */
@@ -124,14 +128,43 @@ static void find_backend(struct verifier *verifier, struct store_txn *txn)
 	backend->pop3 = SLICE_NONE; /* a POP3 login would lock the mailbox */
 }
 
+/* The record of the old copy knows the backend, and the user's name there. */
+static void find_login(struct verifier *verifier, struct differences *diff)
+{
+	struct slice from = verifier->result.backend;
+	struct directory_user owner;
+	struct old_copy copy;
+
+	verifier->link.login = verifier->result.name;
+	if (old_copy_find(diff->txn, verifier->user_id, &copy) &&
+	    (from.len == 0 || slice_eq_nocase(from, copy.backend))) {
+		verifier->result.backend =
+			arena_slice(&verifier->arena, copy.backend);
+		verifier->link.login =
+			arena_slice(&verifier->arena, copy.login);
+		verifier->link.located |= copy.located;
+		verifier->adopted = true;
+	}
+	find_backend(verifier, diff->txn);
+	if (!verifier->result.err &&
+	    foreign_route_migrated(diff->settings, diff->txn,
+				   verifier->backend.name, verifier->link.login,
+				   &owner) &&
+	    owner.id != verifier->user_id)
+		verifier->link.login = SLICE_NONE; /* a renamed user's */
+}
+
 static void find_user(struct verifier *verifier, struct differences *diff)
 {
 	struct directory_mailbox inbox;
 	struct directory_backend home;
 	struct directory_user user;
 	struct buf name = { 0 };
+	struct slice typed = foreign_route_present_name(
+		diff->settings, diff->txn, verifier->result.backend,
+		verifier->result.name);
 	enum directory_home where = foreign_route_user(
-		diff->settings, diff->txn, verifier->result.name, &name, &home);
+		diff->settings, diff->txn, typed, &name, &home);
 
 	if (directory_home_has_backend(where)) {
 		fail(verifier, ERR_CANNOT,
@@ -160,7 +193,7 @@ static void find_user(struct verifier *verifier, struct differences *diff)
 		verifier->link.view->with_messages = true;
 		differences_expect_shared(diff->settings, diff->txn,
 					  verifier->link.view);
-		find_backend(verifier, diff->txn);
+		find_login(verifier, diff);
 	}
 	buf_fini(&name);
 }
@@ -182,6 +215,10 @@ static void begin(struct task *task)
 
 	if (!with_directory(verifier, find_user))
 		return;
+	if (verifier->link.login.len == 0) {
+		finish(verifier);
+		return;
+	}
 	show_progress(verifier);
 	view_link_start(&verifier->link,
 			(struct imap_dial_options){
@@ -190,7 +227,7 @@ static void begin(struct task *task)
 						 ? IMAP_DIAL_PASSWORD
 						 : IMAP_DIAL_PROXY_USER,
 				.password = verifier->password,
-				.user = verifier->result.name });
+				.user = verifier->link.login });
 }
 
 /* ---- folders ---- */
@@ -390,7 +427,7 @@ static void compare_scripts(struct verifier *verifier, struct differences *diff)
 static void scripts_read(void *arg)
 {
 	if (with_directory(arg, compare_scripts))
-		finish(arg);
+		search_old_copy(arg);
 }
 
 static void read_scripts(struct verifier *verifier)
@@ -399,6 +436,7 @@ static void read_scripts(struct verifier *verifier)
 		.backend = &verifier->backend,
 		.owner = { verifier->result.name, verifier->user_id },
 		.password = verifier->password,
+		.login = verifier->link.login,
 		.dry_run = true,
 		.done = scripts_read,
 		.arg = verifier,
@@ -410,6 +448,47 @@ static void read_scripts(struct verifier *verifier)
 	}
 	verifier->result.skips_scripts = verifier->backend.sieve.len == 0;
 	verifier->extras = extras_start(verifier->node, &request);
+}
+
+/* ---- late mail ---- */
+
+static void searched(void *owner, enum err err, const char *why)
+{
+	struct verifier *verifier = owner;
+
+	verifier->search = NULL;
+	if (err)
+		fail(verifier, err,
+		     "cannot look for newer mail: ", slice_str(why));
+	finish(verifier);
+}
+
+/* Unlike the comparison, this does not depend on what has changed here. */
+static void search_old_copy(struct verifier *verifier)
+{
+	struct old_copy copy;
+	const struct late_mail_request request = {
+		.node = verifier->node,
+		.copy = &copy,
+		.password = verifier->password,
+		.findings = &verifier->findings,
+		.done = searched,
+		.owner = verifier,
+	};
+	struct store_txn *txn;
+
+	if (view_read_directory(verifier->node, &txn)) {
+		if (old_copy_find(txn, verifier->user_id, &copy) &&
+		    slice_eq_nocase(copy.backend, verifier->backend.name))
+			verifier->search = late_mail_start(txn, &request);
+		if (store_txn_error(txn))
+			fail_to_read(verifier);
+		store_end(&txn);
+	} else {
+		fail_to_read(verifier);
+	}
+	if (!verifier->search)
+		finish(verifier);
 }
 
 /* ---- life ---- */
@@ -469,6 +548,7 @@ void verifier_stop(struct verifier *verifier, const char *why)
 {
 	fail(verifier, ERR_CANCELLED, "", slice_str(why));
 	view_link_stop(&verifier->link);
+	late_mail_stop(verifier->search);
 	if (verifier->extras)
 		extras_stop(verifier->extras);
 }

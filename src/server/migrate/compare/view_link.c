@@ -98,6 +98,22 @@ static void pass_done(struct pull_port *port, const char *error)
 		end(link, error ? ERR_CANNOT : ERR_NONE, error ? error : "");
 }
 
+/* A survey needs only to know whether the mailbox exists. */
+static bool is_known(struct pull_port *port, struct slice name,
+		     struct buf *acl unused_arg)
+{
+	struct view_link *link = container_of(port, struct view_link, port);
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+	bool found;
+
+	if (!view_read_directory(link->node, &txn))
+		return true;
+	found = directory_mailbox_find(txn, name, &mailbox);
+	store_end(&txn);
+	return found;
+}
+
 static void send_output(struct view_link *link)
 {
 	if (link->ended) {
@@ -154,7 +170,11 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 		.cyrus = link->located,
 		.exclude = link->exclude,
 		.dry_run = true,
-		.only_surveys = true,
+		.only_surveys = !link->late,
+		.late = link->late,
+		.marks = link->marks,
+		.login = link->login,
+		.all_domains = link->all_domains,
 		.respell = view_respell,
 		.respell_arg = link->node,
 	};
@@ -170,9 +190,10 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 	io_stream_set_idle(link->stream, (uint32_t)SILENCE_MS);
 	user_names_view(link->node->settings, config.user, &config.view);
 	link->port.pass_done = pass_done;
+	link->port.known_acl = is_known;
 	link->pull = pull_new(&config, &link->port);
 	pull_connected(link->pull, result->capabilities);
-	if (link->surveys)
+	if (link->surveys || link->late)
 		pull_begin_pass(link->pull);
 	else
 		old_view_read(link->view, link->pull);

@@ -18,6 +18,12 @@ struct view_link {
 	bool surveys; /* first, to pass over what a migration leaves out */
 	struct slice exclude; /* for that survey */
 
+	/* As in struct pull_config. With `late`, the view stays empty. */
+	struct finding_set *late;
+	struct slice marks;
+	struct slice login;
+	bool all_domains;
+
 	/*
 	 * Runs once, from a later turn; the link may then be started again or
 	 * freed. ERR_AUTH: the server refuses the user. `why` is borrowed.

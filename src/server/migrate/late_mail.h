@@ -1,0 +1,37 @@
+/*
+ * Searches the old copy of a migrated tree for mail that has reached it after
+ * the switch. On the main loop.
+ */
+#ifndef SERVER_MIGRATE_LATE_MAIL_H
+#define SERVER_MIGRATE_LATE_MAIL_H
+
+#include "cluster/directory/old_copy/old_copy.h"
+#include "server/migrate/compare/view_link.h"
+
+struct late_mail;
+
+/*
+ * Runs once, in a later turn. With `err` the search is incomplete; ERR_AUTH:
+ * the backend refuses the login. `why` is borrowed.
+ */
+typedef void late_mail_done(void *owner, enum err err, const char *why);
+
+struct late_mail_request {
+	struct node *node;
+	const struct old_copy *copy; /* a current one */
+	struct slice password; /* of its login; empty: use the proxy user */
+
+	/* Gets an error for late mail, a warning for an unreadable folder. */
+	struct finding_set *findings;
+	late_mail_done *done;
+	void *owner;
+};
+
+/* `txn` is the read in which `copy` was found. The search frees itself. */
+struct late_mail *late_mail_start(struct store_txn *txn,
+				  const struct late_mail_request *request);
+
+/* Makes `done` come soon. `search` may be NULL. */
+void late_mail_stop(struct late_mail *search);
+
+#endif

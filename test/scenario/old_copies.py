@@ -1,0 +1,164 @@
+#!/usr/bin/env python3
+"""What a migration leaves on the old server takes no mail in silence."""
+
+import tempfile
+
+import murder
+import odd_server
+import pulling
+from murder import message, ok
+from old_servers import LEARN, TEAM, folders_of, logs_in, texts, two_nodes
+from pulling import migrate
+
+test = murder.Tests()
+
+
+def late(node, *words):
+    """The folders with late mail, by `murderctl migrate WORDS`."""
+    status, answer = node.try_ctl("migrate", *words)
+    folders = {one["folder"] for one in answer["migrations"][0]["findings"]
+               if one["loss"] and "after the switch" in one["text"]}
+    assert status == 1 if folders else status == 0, answer
+    return folders
+
+
+def refuses_removal(node, name):
+    done = node.run_ctl("backend", "remove", "old")
+    return done.returncode == 1 and f'"{name}"' in done.stderr
+
+
+@test
+def late_mail_is_found_in_every_folder():
+    with pulling.site() as (old, node):
+        for name in (b"INBOX", b"Lists", b"Again", b"Junk", b"Quiet"):
+            old.folder(name).add(message(1))
+        migrate(node, "--exclude", "Junk")
+        assert not migrate(node)["findings"]
+
+        # The UIDs that the old server gives next are used up here.
+        jane = node.imap("jane")
+        ok(jane.append("INBOX", None, None, message(2)))
+        ok(jane.select("INBOX"))
+        ok(jane.store("2", "+FLAGS", "\\Deleted"))
+        ok(jane.expunge())
+        ok(jane.delete("Lists"))
+        old.folders[b"Again"] = odd_server.Folder(7)
+        names = (b"INBOX", b"Lists", b"Again", b"New")
+        for name in (*names, b"Junk"):
+            old.folder(name).add(message(3))
+        for command in ("user", "verify"):
+            assert late(node, command, "jane") == {
+                "user.jane", "user.jane.Lists", "user.jane.Again",
+                "user.jane.New"}
+        assert refuses_removal(node, "jane")
+        migrate(node, "--accept-loss")
+
+        for name in names:
+            old.folder(name).expunge(old.folder(name).uidnext - 1)
+        old.folder(b"Quiet").readable = False
+        assert folders_of(migrate(node), "unchecked") == {"user.jane.Quiet"}
+        old.folder(b"Quiet").readable = True
+        assert not node.ctl("backend", "remove", "old").get("warning")
+
+        old.register(node)
+        old.folder(b"Quiet").add(message(4))
+        assert refuses_removal(node, "jane")
+        node.ctl("backend", "remove", "old", "--yes")
+        with odd_server.Server() as other:
+            other.folder(b"Quiet").add(message(5))
+            other.register(node)
+            assert not late(node, "user", "jane")
+
+
+@test
+def a_disabled_account_does_not_count_as_empty():
+    with pulling.site() as (old, node):
+        migrate(node)
+        node.user("john")
+        old.refusal = lambda words: (words[0] == b"AUTHENTICATE"
+                                     and b"NO [AUTHORIZATIONFAILED] disabled")
+        assert folders_of(migrate(node), "unchecked")
+        assert node.try_ctl("migrate", "verify", "jane")[0] == 1
+        warning = node.ctl("backend", "remove", "old")["warning"]
+        assert "jane: the account may be disabled" in warning, warning
+        assert "such as john" in warning, warning
+
+
+@test
+def a_rename_does_not_reopen_the_old_copy():
+    with two_nodes("jane", "john") as (old, node):
+        node.ctl("backend", "set", "old", "--lmtp",
+                 f"127.0.0.1:{old.lmtp_port}")
+        jane = node.imap("jane")
+        ok(jane.create("Team"))
+        ok(jane.append("Team", None, None, message(1)))
+        ok(jane.setacl("Team", "john", "lrswi"))
+        migrate(node)
+        node.ctl("user", "rename", "jane", "joan")
+        for name in ("jane", "JANE"):
+            assert not logs_in(node, name, murder.PASSWORD % "jane")
+        with node.lmtp() as lmtp:
+            lmtp.expect(250, "MAIL FROM:<>")
+            lmtp.expect(550, "RCPT TO:<Jane+Team@example.org>")
+            lmtp.expect(250, "RCPT TO:<john@example.org>")
+        assert node.imap("john").append(TEAM, None, None, message(2))[0] == "NO"
+        assert migrate(node)["name"] == "joan"
+        assert not late(node, "verify", "joan")
+
+        ok(old.imap("jane").append("Team", None, None, message(3)))
+        for command in ("user", "verify"):
+            assert late(node, command, "jane") and late(node, command, "joan")
+        node.user("jane")
+        assert migrate(node)["outcome"] == "local" and not texts(node, "jane")
+
+
+@test
+def the_record_survives_undelete_and_restore():
+    news = '"Shared Folders/news"'
+    with two_nodes("jane") as (old, node), \
+            tempfile.TemporaryDirectory() as path:
+        old.ctl("user", "set", "jane", "--admin")
+        jane = old.imap("jane")
+        ok(jane.create(news))
+        ok(jane.setacl(news, "jane", "lrswipkxtea"))
+        old.ctl("user", "set", "jane", "--no-admin")
+        jane = old.imap("jane")
+        for folder in ("INBOX", news):
+            ok(jane.append(folder, None, None, message(1)))
+        migrate(node, "--no-password")
+        node.ctl("migrate", "shared", "news", "--user", "jane")
+        assert not late(node, "shared", "news")
+        ok(jane.append(news, None, None, message(2)))
+        assert refuses_removal(node, "news")
+
+        node.ctl("user", "rename", "jane", "joan")
+        node.ctl("user", "remove", "joan")
+        node.ctl("mailbox", "undelete", "user.joan")
+        node.ctl("backup", path)
+        with murder.Node(login=LEARN) as new:
+            new.ctl("restore", path)
+            assert not late(new, "user", "joan") and not logs_in(new, "jane")
+            ok(jane.append("INBOX", None, None, message(3)))
+            assert late(new, "user", "joan") and late(new, "shared", "news")
+            new.verify()
+
+
+@test
+def each_of_many_folders_has_its_mark():
+    with pulling.site() as (old, node):
+        for number in range(1100):
+            old.folder(b"Junk/%d" % number).add(message(1))
+        migrate(node, "--exclude", "Junk")
+        old.folder(b"INBOX").add(message(2))
+        assert late(node, "user", "jane") == {"user.jane"}
+
+
+@test
+def an_inbox_that_looks_like_a_migrated_one_is_reported():
+    with pulling.site() as (old, node):
+        old.folder(b"INBOX").add(message(1))
+        node.ctl("migrate", "user", "ann", "--from", "old", "--no-password")
+        assert "second login name of ann" in str(migrate(node)["findings"])
+
+
+test.run()
