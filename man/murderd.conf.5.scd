@@ -331,6 +331,14 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 	that backend. The password then still works after the user's migration.
 	Default: false.
 
+*login.confirm_learned*
+	A learned password may have been reset on the backend. With "try", the
+	backend judges a migrated user's logins until it has accepted one. The learned
+	password counts if the backend is down or removed, if the whole account is
+	disabled there, and for SCRAM. With "always" it does not count in these cases,
+	neither before nor after the migration. With "never", the backend has no say
+	after the migration, and its refusals since then are ignored. Default: "try".
+
 *login.scram_with_backends*
 	If false, IMAP does not advertise SCRAM while any foreign backend is
 	recorded, because SCRAM fails for a user without stored keys. It is accepted

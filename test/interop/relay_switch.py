@@ -183,6 +183,22 @@ def a_second_login_name_is_recognized_without_acls():
         node.verify()
 
 
+@test
+def dovecot_shows_whether_an_account_or_a_password_has_gone():
+    users = ("jane", "john", "kim")
+    with site(*users, login=LEARN) as (node, old):
+        for user in users:
+            node.imap(user).logout()
+        node.ctl("migrate", "user", "--all")
+        del old.users["jane"]
+        old.users["john"] = old.users["john"].rstrip() + "nologin\n"
+        old.user("kim", password="Second-Secret-7")
+        for user in users:
+            reply = Talk(node.imap_port).command(
+                'LOGIN %s "%s"' % (user, murder.PASSWORD % user))[-1]
+            assert (reply.split()[1] == "OK") == (user != "kim"), (user, reply)
+
+
 REASON = dovecot_server.missing()
 if REASON:
     print("ok all # SKIP " + REASON)

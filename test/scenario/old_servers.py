@@ -3,11 +3,14 @@
 
 import contextlib
 import imaplib
+import pathlib
+import re
 import socketserver
 import threading
 import time
 
 import account
+import login_client
 import murder
 import odd_server
 import pulling
@@ -163,6 +166,59 @@ def a_password_that_was_reset_does_not_come_back():
         old.ctl("user", "passwd", "kim", stdin="Second-Secret-7")
         assert logs_in(node, "kim")
         assert not logs_in(node, "kim", "Second-Secret-7")
+
+
+def confirm_learned(node, mode):
+    path = pathlib.Path(node.config)
+    path.write_text(re.sub(r'learn = true;( confirm_learned = "\w+";)?',
+                           f'learn = true; confirm_learned = "{mode}";',
+                           path.read_text()))
+    node.ctl("reload")
+
+
+def reply(node, user, mechanism=None):
+    with contextlib.closing(login_client.Client(node)) as client:
+        return client.login(user, murder.PASSWORD % user, mechanism)
+
+
+@test
+def a_disabled_old_account_is_no_reset():
+    users = ("jane", "john", "kim")
+    with two_nodes(*users) as (old, node):
+        assert all(logs_in(node, user) for user in users)
+        node.ctl("migrate", "user", *users)
+        old.ctl("user", "set", "jane", "--disable")
+        old.ctl("user", "remove", "john")
+        old.ctl("user", "passwd", "kim", stdin="Second-Secret-7")
+        for user in ("jane", "john"):
+            assert not logs_in(node, user, "wrong") and logs_in(node, user)
+        assert not logs_in(node, "kim")
+        node.ctl("backend", "remove", "old", "--yes")
+        assert not logs_in(node, "kim")
+        assert reply(node, "kim", "SCRAM-SHA-256").startswith("NO")
+        confirm_learned(node, "never")
+        assert logs_in(node, "kim")
+
+
+@test
+def a_learned_password_can_be_made_to_need_the_old_server():
+    with two_nodes("jane", "john") as (old, node):
+        confirm_learned(node, "always")
+        assert logs_in(node, "jane") and logs_in(node, "john")
+        old.ctl("user", "passwd", "jane", stdin="Second-Secret-7")
+        assert reply(node, "jane", "SCRAM-SHA-256").startswith("NO")
+        node.ctl("migrate", "user", "--all")
+        assert reply(node, "jane", "SCRAM-SHA-256").startswith("NO")
+        assert logs_in(node, "john")
+        old.stop()
+        assert reply(node, "jane").startswith("NO [UNAVAILABLE]")
+        assert reply(node, "john", "SCRAM-SHA-256").startswith("OK")
+        assert "cannot log in" in node.ctl("backend", "remove",
+                                           "old")["warning"]
+        assert not logs_in(node, "jane") and logs_in(node, "john")
+        node.ctl("user", "passwd", "jane", stdin="Third-Secret-8")
+        assert logs_in(node, "jane", "Third-Secret-8")
+        old.start()
 
 
 @test

@@ -162,6 +162,7 @@ void directory_old_login_fields(struct codec *codec,
 	directory_backend_name_field(codec, &login->backend);
 	text_field(codec, &login->address, DIRECTORY_ADDRESS_MAX);
 	text_field(codec, &login->user, NAMES_USER_MAX);
+	codec_bool(codec, &login->refused);
 }
 
 static void account_fields(struct codec *codec,

@@ -95,6 +95,7 @@ struct directory_old_login {
 	struct slice
 		address; /* of IMAP: another server may get the name later */
 	struct slice user;
+	bool refused; /* it has refused the password of the stored keys */
 };
 
 /* Additions to a user's record. Only users with one of them set have a row. */

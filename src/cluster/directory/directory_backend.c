@@ -234,6 +234,7 @@ static enum err learn_keys(struct directory_apply *a,
 	directory_account_get(a->txn, user->name, &account);
 	account.backend = arena_slice(a->arena, account.backend);
 	account.learned = user->keys.version;
+	account.old_login.refused = false;
 	old_login_edit(a, command, &account.old_login);
 	directory_account_row_put(a->txn, a->scratch, &account);
 	directory_user_put(a->txn, a->scratch, user);

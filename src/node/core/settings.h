@@ -32,6 +32,13 @@ enum settings_detail {
 	SETTINGS_DETAIL_ACL, /* the folder, if anyone may post there */
 };
 
+/* Whether a backend must accept a learned password: login.confirm_learned. */
+enum settings_confirm {
+	SETTINGS_CONFIRM_TRY, /* if it can be asked */
+	SETTINGS_CONFIRM_ALWAYS,
+	SETTINGS_CONFIRM_NEVER, /* once the user is migrated */
+};
+
 /* The lists of SASL mechanisms. */
 enum settings_sasl {
 	SETTINGS_SASL_DEFAULT, /* for a protocol without a list */
@@ -164,6 +171,7 @@ struct settings {
 	unsigned login_failures_per_user;       /* auth/throttle.h */
 	unsigned login_failures_per_address;
 	uint64_t login_stale_max_ms; /* without a majority; 0: no limit */
+	unsigned login_confirm;      /* enum settings_confirm */
 	bool login_learn; /* store passwords that a foreign backend accepts */
 	bool login_scram_with_backends; /* advertise SCRAM all the same */
 	bool login_always_scram; /* also with LDAP, PAM or imported hashes */

@@ -429,8 +429,12 @@ static void removed(struct admin_call *call)
 			   "; for %" PRIu64
 			   " of its users, no login since the migration has "
 			   "confirmed the learned password: run `murderctl "
-			   "user passwd` for any that was reset there",
-			   search->old_logins);
+			   "user passwd` for %s",
+			   search->old_logins,
+			   call->node->settings->login_confirm ==
+					   SETTINGS_CONFIRM_ALWAYS
+				   ? "them, as they cannot log in"
+				   : "any that was reset there");
 	admin_ok(call, json_pack("{s:s*}", "warning",
 				 text.len > 0 ? buf_cstr(&text) + 2 : NULL));
 	buf_fini(&text);

@@ -69,6 +69,8 @@ static void add_account(struct store_txn *txn,
 		field_set_text(record, "old_address",
 			       account.old_login.address);
 		field_set_text(record, "old_user", account.old_login.user);
+		json_object_set_new(record, "old_refused",
+				    json_boolean(account.old_login.refused));
 	}
 	json_object_set_new(record, "proxy", json_boolean(account.proxy));
 	json_object_set_new(record, "admin", json_boolean(account.admin));
@@ -176,10 +178,13 @@ enum err record_plan_user(struct record_step *step)
 	set.account.old_login.backend = record_text(step, "old_backend");
 	set.account.old_login.address = record_text(step, "old_address");
 	set.account.old_login.user = record_text(step, "old_user");
+	set.account.old_login.refused = field_flag(step->record, "old_refused");
 	directory_counters_get(step->txn, &counters);
 	if (set.account.old_login.backend.len > 0 &&
 	    counters.feature_level >= DIRECTORY_LEVEL_OLD_LOGIN)
 		set.fields |= DIRECTORY_ACCOUNT_OLD_LOGIN;
+	else if (set.account.old_login.refused)
+		return ERR_END;
 	return RECORD_PROPOSE(step, ACCOUNT_SET, account_set, &set);
 }
 

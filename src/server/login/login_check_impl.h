@@ -23,8 +23,9 @@ struct check {
 	bool right;                   /* the password or the proof */
 
 	/* the user's row */
-	bool has_password; /* login_has_password */
-	bool known;        /* the user has one, or is vouched for */
+	bool has_password;  /* login_has_password */
+	bool known;         /* the user has one, or is vouched for */
+	bool needs_backend; /* its learned keys do not count by themselves */
 	bool privileged;
 	bool enabled;
 	struct buf name;

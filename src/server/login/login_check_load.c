@@ -150,6 +150,21 @@ static bool load_password(struct check *check, struct store_txn *txn,
 	return check->hash.len > 0 || login_copy_keys(row, &check->keys);
 }
 
+static bool needs_backend(const struct node *node, struct store_txn *txn,
+			  const struct directory_user *row)
+{
+	struct directory_account account;
+	struct directory_backend backend;
+
+	if (node->settings->login_confirm != SETTINGS_CONFIRM_ALWAYS)
+		return false;
+	directory_account_get(txn, row->name, &account);
+	return account.learned != 0 && account.learned == row->keys.version &&
+	       (account.old_login.backend.len > 0 ||
+		directory_user_home(txn, row->name, &backend) !=
+			DIRECTORY_HOME_LOCAL);
+}
+
 bool login_check_load(struct check *check)
 {
 	const struct auth_login *credentials = &check->credentials;
@@ -166,6 +181,8 @@ bool login_check_load(struct check *check)
 	found = login_find_user(node, txn, names.actor, &row);
 	buf_clear(&check->hash);
 	check->has_password = found && load_password(check, txn, &row);
+	check->needs_backend =
+		check->has_password && needs_backend(node, txn, &row);
 	check->known =
 		check->has_password || (found && check->external.vouches);
 	check->privileged = found && (login_is_privileged(txn, row.name) ||

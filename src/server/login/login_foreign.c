@@ -72,6 +72,9 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 		backend_view_copy(&foreign->backend->view, result->view);
 	} else if (refused && foreign->own_password) {
 		foreign->err = ERR_AUTH;
+	} else if (foreign->route.old_user.len > 0 && !foreign->own_password &&
+		   imap_dial_was_refused(result)) {
+		foreign->err = ERR_DISABLED;
 	} else {
 		log_unavailable(foreign,
 				refused ? "proxy_user" : "backend_unavailable",
@@ -259,13 +262,26 @@ static void propose(struct task *task)
 
 static void propose_verdict(struct login_foreign *foreign)
 {
-	const struct directory_account_set set = {
+	const struct login_route *route = &foreign->route;
+	struct directory_account_set set = {
 		.fields = foreign->settles,
-		.account.user = foreign->route.user,
-		.keys.version = foreign->route.key_version,
+		.account.user = route->user,
 	};
 	struct server_loop *loop = foreign->request->loop;
 	struct proposal *proposal = &foreign->proposal;
+
+	/* The keys get a new version, which ends the sessions that used them.
+	 */
+	if (foreign->keys.iterations > 0) {
+		set.keys = login_stored_keys(&foreign->keys);
+		set.account.old_login = (struct directory_old_login){
+			.backend = route->backend.name,
+			.address = route->backend.imap,
+			.user = route->old_user,
+			.refused = true,
+		};
+	}
+	set.keys.version = route->key_version;
 
 	proposal_init(proposal, loop->executor, foreign);
 	proposal->kind = DIRECTORY_ACCOUNT_SET;
@@ -321,10 +337,14 @@ void login_foreign_record(struct login_foreign *foreign, struct slice password,
 			   majority_known);
 }
 
-void login_foreign_settle(struct login_foreign *foreign, bool accepted,
-			  login_step *next)
+void login_foreign_settle(struct login_foreign *foreign,
+			  const struct auth_keys *refused, login_step *next)
 {
-	foreign->settles = accepted ? DIRECTORY_ACCOUNT_OLD_LOGIN
-				    : DIRECTORY_ACCOUNT_LEARN;
+	foreign->settles = refused ? DIRECTORY_ACCOUNT_LEARN : 0;
+	if (foreign->route.old_user.len > 0) {
+		foreign->settles |= DIRECTORY_ACCOUNT_OLD_LOGIN;
+		if (refused)
+			foreign->keys = *refused;
+	}
 	login_foreign_record(foreign, SLICE_NONE, next);
 }

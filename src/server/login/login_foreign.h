@@ -43,7 +43,8 @@ void login_foreign_fini(struct login_foreign *foreign);
 /*
  * Logs in at the route's backend with `password`, or through the proxy user if
  * that is empty. `err` becomes ERR_AUTH if the backend refuses the user's own
- * password, and ERR_UNAVAILABLE, which is logged, after any other failure.
+ * password, ERR_DISABLED if it refuses the proxy user for a migrated user,
+ * and ERR_UNAVAILABLE, which is logged, after any other failure.
  */
 void login_foreign_dial(struct login_foreign *foreign, struct slice password,
 			login_step *next);
@@ -56,10 +57,11 @@ void login_foreign_record(struct login_foreign *foreign, struct slice password,
 			  login_step *next);
 
 /*
- * After the backend's verdict on the learned keys. If it has `accepted` their
- * password, it need not judge a migrated user again. Otherwise they are erased.
+ * After the backend's verdict on the learned keys. `refused` NULL: it need not
+ * judge a migrated user again. Otherwise these keys are erased; those of a
+ * migrated user are only marked, so that the administrator can overrule it.
  */
-void login_foreign_settle(struct login_foreign *foreign, bool accepted,
-			  login_step *next);
+void login_foreign_settle(struct login_foreign *foreign,
+			  const struct auth_keys *refused, login_step *next);
 
 #endif

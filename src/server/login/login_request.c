@@ -92,10 +92,13 @@ bool login_has_password(const struct node *node, struct store_txn *txn,
 
 	if (user->keys.iterations == 0)
 		return user->keys.hash.len > 0;
-	if (!login_settings_are_external(node->settings))
-		return true;
 	directory_account_get(txn, user->name, &account);
-	return account.learned != user->keys.version ||
+	if (account.learned != user->keys.version)
+		return true;
+	if (account.old_login.refused &&
+	    node->settings->login_confirm != SETTINGS_CONFIRM_NEVER)
+		return false;
+	return !login_settings_are_external(node->settings) ||
 	       directory_user_home(txn, user->name, &backend) !=
 		       DIRECTORY_HOME_LOCAL;
 }

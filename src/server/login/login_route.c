@@ -76,16 +76,20 @@ static void find_old_login(const struct node *node, struct store_txn *txn,
 			   struct slice user, struct login_route *route)
 {
 	struct directory_account account;
+	struct old_copy copy;
 	struct directory_user row;
 
 	directory_account_get(txn, user, &account);
 	if (account.old_login.backend.len > 0 &&
+	    node->settings->login_confirm != SETTINGS_CONFIRM_NEVER &&
 	    !login_settings_are_external(node->settings) &&
 	    directory_user_find(txn, user, &row) &&
 	    account.learned == row.keys.version &&
 	    directory_backend_find(txn, account.old_login.backend,
 				   &route->backend) &&
-	    slice_eq(route->backend.imap, account.old_login.address))
+	    (slice_eq(route->backend.imap, account.old_login.address) ||
+	     (old_copy_find(txn, row.id, &copy) &&
+	      slice_eq_nocase(copy.backend, route->backend.name))))
 		route->old_user =
 			arena_slice(&route->arena, account.old_login.user);
 }

@@ -90,14 +90,15 @@ static void make_keys(struct task *task)
 	task_post(io_loop_executor(migrator->node->main), task, store_keys);
 }
 
-static void store_old_login(struct migrator *migrator)
+static void store_old_login(struct migrator *migrator, bool refused)
 {
 	const struct directory_account_set command = {
 		.fields = DIRECTORY_ACCOUNT_OLD_LOGIN,
 		.account.user = migrator->user,
 		.account.old_login = { .backend = migrator->backend.name,
 				       .address = migrator->backend.imap,
-				       .user = migrator->user },
+				       .user = migrator->user,
+				       .refused = refused },
 	};
 
 	migrator->busy = true;
@@ -134,7 +135,7 @@ void migrator_prepare_logins(struct migrator *migrator, migrator_step *then)
 		io_pool_post_login(migrator->node->pool, &migrator->login.task,
 				   make_keys);
 	} else if (needed && learned && has_old_logins(migrator)) {
-		store_old_login(migrator);
+		store_old_login(migrator, account.old_login.refused);
 	} else {
 		prove_next(migrator);
 	}

@@ -305,9 +305,7 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 	bool refused = login.login == IMAP_DIAL_PROXY_USER &&
 		       (result->err == ERR_AUTH || result->err == ERR_DENIED);
 
-	account->result.refused =
-		refused ||
-		slice_eq_nocase(result->code, SLICE_LIT("CONTACTADMIN"));
+	account->result.refused = imap_dial_was_refused(result);
 	account->dial = NULL;
 	if (!result->err) {
 		account->stream = result->stream;

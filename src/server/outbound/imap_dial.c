@@ -299,3 +299,11 @@ const char *imap_dial_reason(const struct imap_dial_result *result)
 
 	return colon ? colon + 2 : result->why;
 }
+
+/* CONTACTADMIN is the answer for a disabled account (RFC 5530). */
+bool imap_dial_was_refused(const struct imap_dial_result *result)
+{
+	return result->err == ERR_AUTH || result->err == ERR_DENIED ||
+	       (result->at_login &&
+		slice_eq_nocase(result->code, SLICE_LIT("CONTACTADMIN")));
+}

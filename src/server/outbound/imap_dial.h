@@ -89,6 +89,9 @@ void imap_dial_cancel(struct imap_dial **dialp);
 /* `why` without the backend's name before it. */
 const char *imap_dial_reason(const struct imap_dial_result *result);
 
+/* Whether the server has refused the login, or calls the account disabled. */
+bool imap_dial_was_refused(const struct imap_dial_result *result);
+
 /* For an owner that only closes the stream. */
 extern const struct io_stream_ops imap_dial_discard;
 

@@ -153,14 +153,6 @@ static void stream_closed(struct io_stream *stream, enum err err)
 	finish_later(link);
 }
 
-/* CONTACTADMIN is the answer for a disabled account (RFC 5530). */
-static bool is_refusal(const struct imap_dial_result *result)
-{
-	return result->err == ERR_DENIED ||
-	       (result->at_login &&
-		slice_eq_nocase(result->code, SLICE_LIT("CONTACTADMIN")));
-}
-
 static void dialed(void *owner, const struct imap_dial_result *result)
 {
 	struct view_link *link = owner;
@@ -181,7 +173,8 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 
 	link->dial = NULL;
 	if (result->err) {
-		end(link, is_refusal(result) ? ERR_AUTH : result->err,
+		end(link,
+		    imap_dial_was_refused(result) ? ERR_AUTH : result->err,
 		    imap_dial_reason(result));
 		finish_later(link);
 		return;
