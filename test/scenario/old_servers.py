@@ -304,6 +304,28 @@ def many_readers_keep_their_last_seen_flags():
 
 
 @test
+def a_common_seen_flag_counts_from_the_switch_on():
+    with two_nodes("jane", "john") as (_, node):
+        jane = node.imap("jane")
+        for name in (*(f"Before{number}" for number in range(30)), "Team"):
+            ok(jane.create(name))
+            ok(jane.setacl(name, "john", "lrs"))
+        ok(jane.append("Team", None, None, message(1)))
+        assert logs_in(node, "john")
+        node.ctl("migrate", "user", "john")
+        john = node.imap("john")
+        migration = threading.Thread(target=migrate,
+                                     args=(node, "--shared-seen"))
+        migration.start()
+        while migration.is_alive() and john.select(TEAM)[0] != "OK":
+            time.sleep(0.002)
+        ok(john.select(TEAM))
+        ok(john.store("1", "+FLAGS", "\\Seen"))
+        migration.join()
+        assert account.folder(node.imap("jane"), "Team").messages[1].flags
+
+
+@test
 def slow_readers_are_all_read_during_the_hold():
     tune = {"MURDER_TUNE": "migrate_hold_ms=3000"}
     for count, seconds in ((8, 0.6), (16, 1)):

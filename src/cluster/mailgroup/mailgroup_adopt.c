@@ -8,6 +8,9 @@
 
 #include "cluster/mailgroup/mailgroup_apply.h"
 
+/* The version of a shared \Seen before the switch; every intent's is higher. */
+#define STAGED_SEEN_VERSION 1
+
 struct adopting {
 	struct mailgroup_apply *apply;
 	struct mailgroup_box box;
@@ -42,6 +45,10 @@ static enum err take_token(struct adopting *s, uint64_t token)
 			.token = token,
 			.index = s->apply->at->index,
 		};
+	if (s->box.row.shared_seen.version == STAGED_SEEN_VERSION) {
+		s->box.row.shared_seen = (struct mailgroup_shared_seen){ 0 };
+		s->box.row.untouched = 0;
+	}
 	s->box.adopting = true;
 	return ERR_NONE;
 }
@@ -54,13 +61,13 @@ static enum err adopting_open(struct adopting *s,
 	enum err err =
 		mailgroup_box_open(&s->box, a, target->mailbox, target->root);
 
+	if (err == ERR_NONE && target->token != 0)
+		err = take_token(s, target->token);
 	if (err == ERR_NONE)
 		user = mailgroup_reader(&s->box.row, user);
 	s->keywords = arena_zalloc(a->arena, count + 1, sizeof(*s->keywords));
 	mailgroup_bits_init(&s->seen, a->txn,
 			    mailgroup_bits_seen(target->mailbox, user));
-	if (err == ERR_NONE && target->token != 0)
-		err = take_token(s, target->token);
 	return err != ERR_NONE ? err : mailgroup_box_may_change(&s->box);
 }
 
@@ -303,6 +310,15 @@ static enum err mark_write(struct adopting *s,
 		return ERR_INUSE;
 	if (command->uidnext > row->uidnext)
 		row->uidnext = command->uidnext;
+	if (command->shares_seen && s->box.adopting &&
+	    row->shared_seen.version == 0) {
+		row->shared_seen = (struct mailgroup_shared_seen){
+			.version = STAGED_SEEN_VERSION,
+			.on = true,
+			.reader = command->reader,
+		};
+		row->untouched = row->uidnext;
+	}
 	if (command->modseq > row->highestmodseq) {
 		row->highestmodseq = command->modseq;
 		mailgroup_box_forget_vanished(&s->box);

@@ -86,11 +86,17 @@ struct mailgroup_adopt_sync {
  * Raises UIDNEXT and HIGHESTMODSEQ to at least these values. For an older
  * MODSEQ, QRESYNC then reports every UID without a message as vanished. With
  * token, uidnext and modseq 0 it writes nothing and only reports.
+ *
+ * `shares_seen` turns the shared \Seen of a staged mailbox on, ahead of the
+ * switch. Any other command with a token takes that back, because readers'
+ * flags are copied one by one. It needs the level of SHARE_SEEN.
  */
 struct mailgroup_adopt_mark {
 	struct mailgroup_adopt_target target;
 	uint32_t uidnext;
 	uint64_t modseq;
+	bool shares_seen;
+	uint64_t reader; /* as in struct mailgroup_shared_seen */
 };
 
 /* ---- the result of all three ---- */

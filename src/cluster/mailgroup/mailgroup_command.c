@@ -510,6 +510,13 @@ static void adopt_mark_fields(struct codec *codec,
 	adopt_target_fields(codec, &command->target);
 	codec_var32(codec, &command->uidnext);
 	codec_var(codec, &command->modseq, MAILGROUP_ADOPT_MODSEQ_MAX);
+	if (codec_decodes(codec) ? codec->in.rest.len == 0
+				 : !command->shares_seen)
+		return;
+	codec_bool(codec, &command->shares_seen);
+	codec_var64(codec, &command->reader);
+	if (!command->shares_seen)
+		codec_fail(codec, ERR_SYNTAX);
 }
 
 #define deliver_fields mailgroup_deliver_fields

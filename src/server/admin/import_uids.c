@@ -108,8 +108,9 @@ static void answered(struct adopt_op *op)
 static void mark(struct import_uids *uids, uint32_t uidnext, uint64_t modseq,
 		 import_uids_step *then)
 {
-	struct mailgroup_adopt_mark command = { uids->place.target, uidnext,
-						modseq };
+	struct mailgroup_adopt_mark command = { .target = uids->place.target,
+						.uidnext = uidnext,
+						.modseq = modseq };
 
 	uids->then = then;
 	adopt_mark(&uids->op, uids->place.group, &command, answered);

@@ -115,8 +115,9 @@ static void answered(struct adopt_op *op)
 static void mark(struct mail_restore *r, uint64_t uidnext, uint64_t modseq,
 		 mail_step *then)
 {
-	struct mailgroup_adopt_mark command = { r->place.target,
-						(uint32_t)uidnext, modseq };
+	struct mailgroup_adopt_mark command = { .target = r->place.target,
+						.uidnext = (uint32_t)uidnext,
+						.modseq = modseq };
 
 	r->then = then;
 	adopt_mark(&r->op, r->place.group, &command, answered);

@@ -2,11 +2,13 @@
  * The hold and the switch:
  *
  *   HOLD -> drain the gates -> (the last passes) -> the \Seen flags of other
- *   readers -> scripts and UIDLs -> quota -> the old copy -> SWITCH
+ *   readers -> scripts and UIDLs -> quota -> shared \Seen -> the old copy ->
+ * SWITCH
  *
  * A hold that does not lead to the switch is released, and tried again after
  * more passes.
  */
+#include "cluster/directory/annotation/shared_seen.h"
 #include "server/foreign/gate.h"
 #include "server/migrate/migrator_impl.h"
 
@@ -19,6 +21,7 @@
 #define HOLD_MIN_MS TUNED(migrate_hold_ms, 10000)
 #define HOLD_MAX_MS 45000
 
+static void share_seen(struct migrator *migrator);
 static void switch_over(struct migrator *migrator);
 
 /* ---- giving a hold up ---- */
@@ -126,11 +129,11 @@ static void extended(struct adopt_op *op)
 	else if (op->err)
 		migrator_store_failed(migrator, op->err, "cannot hold it");
 	else
-		migrator_next_reader(migrator);
+		migrator->then(migrator);
 }
 
-/* Leaves the next reader at least half of the shortest hold. */
-static bool extend_hold(struct migrator *migrator)
+/* Leaves the step `then` at least half of the shortest hold. */
+static bool extend_hold(struct migrator *migrator, migrator_step *then)
 {
 	uint64_t used_ms = migrator_now_ms(migrator) - migrator->held_since_ms;
 	const struct directory_migration_hold command = {
@@ -140,11 +143,11 @@ static bool extend_hold(struct migrator *migrator)
 		.ms = (uint32_t)(HOLD_MIN_MS * migrator->holds),
 	};
 
-	if (migrator->hold == 0 || migrator->readers_done == 0 ||
-	    used_ms > DIRECTORY_HOLD_MAX_MS ||
+	if (migrator->hold == 0 || used_ms > DIRECTORY_HOLD_MAX_MS ||
 	    used_ms + command.ms / 2 < migrator->hold_ms)
 		return false;
-	migrator_disconnect(migrator); /* the last reader is done */
+	migrator_disconnect(migrator); /* its pass is done */
+	migrator->then = then;
 	migrator->hold_ms = (uint32_t)used_ms + command.ms;
 	migrator->busy = true;
 	adopt_hold(&migrator->op, &command, extended);
@@ -153,7 +156,8 @@ static bool extend_hold(struct migrator *migrator)
 
 void migrator_next_reader(struct migrator *migrator)
 {
-	if (extend_hold(migrator))
+	if (migrator->readers_done > 0 &&
+	    extend_hold(migrator, migrator_next_reader))
 		return;
 	if (migrator->readers_done < migrator->reader_count) {
 		migrator->reading = true;
@@ -182,19 +186,20 @@ static void quota_copied(struct adopt_op *op)
 		migrator_store_failed(migrator, op->err,
 				      "cannot set the quota");
 	else
-		migrator_record_old_copy(migrator, switch_over);
+		share_seen(migrator);
 }
 
 /* A dry run is judged last, so that its report is complete. */
 static void complete(struct migrator *migrator)
 {
+	buf_clear(&migrator->staging);
 	if (migrator->request.dry_run) {
 		if (migrator_may_switch(migrator))
 			migrator_end(migrator, MIGRATOR_WOULD_SWITCH);
 	} else if (comparison_copy_quota(migrator->comparison, quota_copied)) {
 		migrator->busy = true;
 	} else {
-		migrator_record_old_copy(migrator, switch_over);
+		share_seen(migrator);
 	}
 }
 
@@ -243,6 +248,45 @@ void migrator_copy_extras(struct migrator *migrator)
 	extras_free(&migrator->extras);
 	migrator->busy = true;
 	migrator->extras = extras_start(migrator->node, &request);
+}
+
+/* ---- a shared \Seen ---- */
+
+static void seen_shared(struct adopt_op *op)
+{
+	struct migrator *migrator = op->owner;
+
+	if (!migrator_resumes(migrator))
+		return;
+	if (op->err)
+		migrator_store_failed(migrator, op->err,
+				      "cannot share the \\Seen flags");
+	else if (!extend_hold(migrator, share_seen))
+		share_seen(migrator);
+}
+
+/* The commands that wait for the switch are faster than its intents. */
+static void share_seen(struct migrator *migrator)
+{
+	struct mailgroup_adopt_mark mark = {
+		.target = adopt_target_of(&migrator->begun),
+		.reader = migrator->begun.user,
+	};
+	struct store_txn *txn;
+
+	mark.target.mailbox =
+		pull_next_shared_seen(migrator->pull, &migrator->staging);
+	if (mark.target.mailbox == 0) {
+		migrator_record_old_copy(migrator, switch_over);
+		return;
+	}
+	if (!migrator_read(migrator, &txn))
+		return;
+	mark.shares_seen = shared_seen_is_on(txn, mark.target.mailbox);
+	if (!migrator_read_end(migrator, &txn))
+		return;
+	migrator->busy = true;
+	adopt_mark(&migrator->op, migrator->begun.group, &mark, seen_shared);
 }
 
 /* ---- SWITCH ---- */

@@ -187,6 +187,12 @@ bool pull_leaves_out(const struct pull *pull, struct slice name);
 const struct message_list *pull_top_messages(const struct pull *pull,
 					     uint32_t *uidvalidity_r);
 
+/*
+ * The next staged mailbox whose shared \Seen must be turned on or off before
+ * the switch; 0: none. `after` is empty at first, and keeps the position.
+ */
+uint64_t pull_next_shared_seen(struct pull *pull, struct buf *after);
+
 /* Replaces `marks` by those of all folders, for old_copy.h. */
 void pull_make_marks(const struct pull *pull, struct buf *marks);
 

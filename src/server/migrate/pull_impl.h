@@ -118,6 +118,7 @@ struct folder {
 
 	struct metadata_outcome metadata;
 	bool shares_seen; /* all readers get the same \Seen flags */
+	bool staged_seen; /* the staged mailbox may have got that already */
 
 	/* Of the last pass for a reader. */
 	struct buf reader_raw; /* its name in that view */

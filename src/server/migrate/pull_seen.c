@@ -140,3 +140,19 @@ static void sync_next(struct pull *pull)
 	pull->port->sync(pull->port, &sync);
 	arena_fini(&arena);
 }
+
+uint64_t pull_next_shared_seen(struct pull *pull, struct buf *after)
+{
+	struct folder *folder = pull_folder_find(pull, buf_slice(after));
+
+	do
+		folder = pull_folder_after(pull, folder);
+	while (folder && (folder->staged.id == 0 ||
+			  !(folder->shares_seen || folder->staged_seen)));
+	if (!folder || !pull->config.copies_shared_seen)
+		return 0;
+	folder->staged_seen = true;
+	buf_clear(after);
+	buf_add_slice(after, buf_slice(&folder->name));
+	return folder->staged.id;
+}

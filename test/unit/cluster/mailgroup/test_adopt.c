@@ -87,8 +87,9 @@ static enum err sync_all(struct group *g, uint64_t token,
 static enum err mark(struct group *g, uint64_t token, uint32_t uidnext,
 		     uint64_t modseq)
 {
-	struct mailgroup_adopt_mark command = { target(token), uidnext,
-						modseq };
+	struct mailgroup_adopt_mark command = { .target = target(token),
+						.uidnext = uidnext,
+						.modseq = modseq };
 
 	return run(g, mailgroup_adopt_mark_encode(&command, &g->m.body),
 		   MAILGROUP_ADOPT_MARK);
@@ -122,6 +123,32 @@ Test(adopt, keeps_uids_in_any_order_and_repeats_without_harm)
 	cr_expect_eq(result.highestmodseq, 120);
 	cr_expect_eq(group_append(&g, BOX, 1, 0), 9500);
 	cr_expect_eq(group_row(&g, BOX, USER, 9500).modseq, 121);
+	close_group(&g);
+}
+
+Test(adopt, shares_seen_until_the_copying_goes_on)
+{
+	const struct mailgroup_adopt_mark share = { .target = target(5),
+						    .shares_seen = true,
+						    .reader = USER };
+	const struct mailgroup_adopt_flags unread = { .uid = 1 };
+	const struct mailgroup_adopt_sync reader = { .target = target(5),
+						     .user = USER + 1,
+						     .seen_only = true,
+						     .messages = &unread,
+						     .count = 1 };
+	struct group g;
+
+	open_group(&g);
+	cr_assert_eq(add_body(&g, 5, 1, 4, group_message(1, MAILGROUP_SEEN)),
+		     ERR_NONE);
+	cr_assert_eq(run(&g, mailgroup_adopt_mark_encode(&share, &g.m.body),
+			 MAILGROUP_ADOPT_MARK),
+		     ERR_NONE);
+	cr_expect_eq(group_row(&g, BOX, USER + 1, 1).flags, MAILGROUP_SEEN);
+	cr_assert_eq(sync_with(&g, reader), ERR_NONE);
+	cr_expect_eq(group_row(&g, BOX, USER + 1, 1).flags, 0);
+	cr_expect_eq(group_row(&g, BOX, USER, 1).flags, MAILGROUP_SEEN);
 	close_group(&g);
 }
 
@@ -258,7 +285,9 @@ Test(adopt, tells_the_sweep_of_rows_below_uidnext)
 
 Test(adopt, waits_for_feature_level_6)
 {
-	struct mailgroup_adopt_mark command = { target(5), 2, 2 };
+	struct mailgroup_adopt_mark command = { .target = target(5),
+						.uidnext = 2,
+						.modseq = 2 };
 	struct group g;
 
 	group_open(&g);
