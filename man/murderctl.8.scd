@@ -1065,8 +1065,9 @@ are served through this cluster. These commands need feature level 6.
 *backend remove* _name_ [*--yes*]
 	Remove a backend. This is refused while users are assigned to it, and,
 	without *--yes*, while MUPDATE lists mailboxes there or a user of this
-	cluster has mail there that was not migrated. The search for such mail logs
-	in for each user. Users who cannot be checked cause a warning.
+	cluster has mail there that was not migrated, or mail has reached a migrated
+	user or shared folder there after the switch. The search logs in for each
+	user. Users who cannot be checked, such as disabled ones, cause a warning.
 
 ## Live migration
 
@@ -1159,8 +1160,8 @@ use. The backend needs a proxy user, and is only read.
 	Compare what each migrated user sees on the old server and here: folder
 	names, special use, subscriptions, rights, messages, \\Seen flags, quota and
 	Sieve scripts. New mail and folders here are no difference. The old server
-	is _backend_, the default backend, or the only one. If _user_ is *-*, names
-	are read from standard input.
+	is _backend_, the one that the user came from, the default backend, or the
+	only one. If _user_ is *-*, names are read from standard input.
 
 	*--exclude* and *--passwords* work as above. Views and second names of
 	folders are passed over.

@@ -146,6 +146,31 @@ def users_who_were_added_here_still_migrate():
 
 
 @test
+def what_a_user_has_set_here_is_kept_or_reported():
+    with two_nodes("jane") as (old, node):
+        sieve = "127.0.0.1:%d" % murder.free_port()
+        old.stop()
+        path = pathlib.Path(old.config)
+        path.write_text(path.read_text().replace(
+            "listen = {", f'listen = {{ sieve = [ "{sieve}" ];'))
+        old.start()
+        node.ctl("backend", "set", "old", "--sieve", sieve)
+        node.user("jane")
+        for server, name, text in ((old, "same", "keep;"), (old, "a", "keep;"),
+                                   (node, "same", "keep;"),
+                                   (node, "a", "stop;"), (node, "b", "stop;")):
+            server.ctl("sieve", "put", "jane", name, "-", "--activate",
+                       stdin=text)
+        Wire(node.imap_port, "jane").ok('SETMETADATA "" (/private/comment "x")')
+        for options in (("--dry-run",), ()):
+            assert {one["text"].split('"')[1]
+                    for one in migrate(node, *options)["findings"]
+                    if one["kind"] == "sieve"} == {"a", "b"}
+        assert '"x"' in str(Wire(node.imap_port, "jane").ok(
+            'GETMETADATA "" /private/comment'))
+
+
+@test
 def a_password_that_was_reset_does_not_come_back():
     with two_nodes("jane", "john", "kim") as (old, node):
         assert all(logs_in(node, user) for user in ("jane", "john", "kim"))

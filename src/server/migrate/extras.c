@@ -16,6 +16,7 @@
 #include "server/conn/server.h"
 #include "server/managesieve/script_check.h"
 #include "server/migrate/compare/script_folders.h"
+#include "server/migrate/compare/view_link.h"
 #include "server/migrate/message_list.h"
 #include "server/outbound/imap_dial.h"
 
@@ -259,10 +260,61 @@ static void put_active_first(struct download *download)
 		}
 }
 
+/* What the copy does to a script that the user has here; NULL: nothing. */
+static const char *effect_on(const struct download *download,
+			     const struct script *here)
+{
+	bool stays_active = false;
+
+	for (size_t i = 0; i < download->count; i++) {
+		const struct downloaded_script *there = &download->scripts[i];
+
+		if (there->refused || !slice_eq(there->name, here->name))
+			continue;
+		if (!slice_eq(there->text, here->text))
+			return "is replaced by the old server's, which differs";
+		stays_active = there->active;
+	}
+	if (!here->active || stays_active)
+		return NULL;
+	return download->count > 0
+		       ? "is deactivated: the old server does not run it"
+		       : "stays active, although the old server has none";
+}
+
+static void report_local_scripts(struct extras *extras)
+{
+	const struct extras_request *request = &extras->request;
+	struct directory_user user = { 0 };
+	struct directory_walk walk;
+	struct store_txn *txn;
+	struct script here;
+
+	if (!request->replaced || !extras->download.done ||
+	    (extras->failure && extras->download.count == 0) ||
+	    !view_read_directory(extras->node, &txn))
+		return;
+	(void)directory_user_find(txn, request->owner.name, &user);
+	script_walk(&walk, txn, user.id);
+	while (script_next(&walk, &here)) {
+		const char *effect = effect_on(&extras->download, &here);
+
+		if (effect)
+			finding_set_add(
+				request->replaced,
+				(struct finding){ .kind = FINDING_SIEVE },
+				"Sieve script \"%.*s\" of this cluster %s",
+				SLICE_FMT(here.name), effect);
+	}
+	directory_walk_end(&walk);
+	store_end(&txn);
+}
+
 static void checked(struct task *task)
 {
 	struct extras *extras = container_of(task, struct extras, task);
 
+	report_local_scripts(extras);
 	script_folders_check(extras->node, &extras->request,
 			     buf_slice(&extras->folders), &extras->findings);
 	store_next(extras);

@@ -18,6 +18,8 @@ struct node;
 struct extras_request {
 	const struct directory_backend *backend;
 	struct script_owner owner;
+	/* Gets what happens to the scripts that are here; may be NULL. */
+	struct finding_set *replaced;
 	struct slice login;      /* the owner's name there, if it differs */
 	struct slice password;   /* the owner's; empty: use the proxy user */
 	const struct pull *pull; /* between passes; NULL after the switch */

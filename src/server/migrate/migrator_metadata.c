@@ -14,6 +14,7 @@ struct difference {
 	struct slice wanted;
 	struct buf changes;
 	unsigned count;
+	bool only_adds; /* the user may have set entries here */
 };
 
 static void add_change(struct difference *difference,
@@ -59,7 +60,7 @@ static void find_difference(struct difference *difference)
 	struct annotation_change change;
 	struct slice now;
 
-	if (command->user_id != 0)
+	if (command->user_id != 0 && !difference->only_adds)
 		add_removals(difference, command->user_id);
 	if (command->mailbox != ANNOTATION_SERVER)
 		add_removals(difference, ANNOTATION_SHARED);
@@ -111,6 +112,8 @@ enum err migrator_annotate(struct pull_port *port, uint64_t mailbox,
 	if (names_add_owner(migrator->top, &owner))
 		command.user_id = migrator->begun.user;
 	command.user = buf_slice(&owner);
+	difference.only_adds =
+		mailbox == ANNOTATION_SERVER && migrator->request.merge;
 	find_difference(&difference);
 	store_end(&difference.txn);
 	command.changes = buf_slice(&difference.changes);

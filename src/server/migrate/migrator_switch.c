@@ -232,6 +232,7 @@ void migrator_copy_extras(struct migrator *migrator)
 		.owner = { migrator->user, migrator->begun.user },
 		.password = migrator->request.password,
 		.pull = migrator->pull,
+		.replaced = &migrator->findings,
 		.dry_run = migrator->request.dry_run,
 		.done = extras_copied,
 		.arg = migrator,
