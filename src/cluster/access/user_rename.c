@@ -49,26 +49,29 @@ static void add_deleted_denials(struct store_txn *txn, struct slice user,
 	directory_walk_end(&walk);
 }
 
-enum err user_rename_encode(struct store_txn *txn,
-			    const struct directory_user *user, struct slice to,
+enum err user_rename_encode(struct store_env *directory,
+			    const struct directory_user_rename *rename,
 			    struct slice default_domain, struct buf *out)
 {
-	struct directory_user_rename command = {
-		.from = user->name,
-		.to = to,
-		.id = user->id,
-	};
+	struct directory_user_rename command = *rename;
 	struct buf spellings = { 0 };
 	struct directory_user other;
-	enum err err;
+	struct store_txn *txn;
+	enum err err = ERR_EXISTS;
 
-	if (directory_user_resolve(txn, to, default_domain, &other) &&
-	    other.id != user->id)
-		return ERR_EXISTS;
-	add_spellings(txn, user->name, default_domain, &spellings);
-	add_deleted_denials(txn, user->name, default_domain, &spellings);
-	command.spellings = buf_slice(&spellings);
-	err = directory_user_rename_encode(&command, out);
+	if (!directory || store_read_begin(directory, &txn))
+		return ERR_UNAVAILABLE;
+	if (!directory_user_resolve(txn, command.to, default_domain, &other) ||
+	    other.id == command.id) {
+		add_spellings(txn, command.from, default_domain, &spellings);
+		add_deleted_denials(txn, command.from, default_domain,
+				    &spellings);
+		command.spellings = buf_slice(&spellings);
+		err = directory_user_rename_encode(&command, out);
+	}
+	if (store_txn_error(txn))
+		err = ERR_UNAVAILABLE;
+	store_end(&txn);
 	buf_fini(&spellings);
 	return err;
 }

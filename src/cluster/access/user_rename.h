@@ -6,13 +6,15 @@
 
 #include "cluster/directory/people.h"
 
+struct store_env;
+
 /*
- * Encodes the renaming of `user` to `to`, a name that passes name_rules_user.
- * ERR_EXISTS: `to` means another user.
+ * Encodes `rename`, whose `to` passes name_rules_user, with its spellings. It
+ * reads the ACLs of all deleted mailboxes, so call it on a worker. `directory`
+ * may be NULL. ERR_EXISTS: `to` means another user; ERR_UNAVAILABLE.
  */
-must_use enum err user_rename_encode(struct store_txn *txn,
-				     const struct directory_user *user,
-				     struct slice to,
+must_use enum err user_rename_encode(struct store_env *directory,
+				     const struct directory_user_rename *rename,
 				     struct slice default_domain,
 				     struct buf *out);
 

@@ -7,7 +7,6 @@
 #include "auth/keys.h"
 #include "base/log_event.h"
 #include "cluster/access/roster_name.h"
-#include "cluster/access/user_rename.h"
 #include "cluster/directory/name_rules.h"
 #include "node/core/new_folders.h"
 #include "node/core/node.h"
@@ -207,7 +206,8 @@ enum err administration_remove_user(struct administration_command *out,
 }
 
 enum err administration_rename_user(struct administration_command *out,
-				    struct slice from, struct slice to)
+				    struct slice from, struct slice to,
+				    struct directory_user_rename *rename_r)
 {
 	struct slice name = owner_of(out, to);
 	struct directory_user user;
@@ -225,10 +225,12 @@ enum err administration_rename_user(struct administration_command *out,
 	err = check_new_user(out, name);
 	if (!err)
 		err = check_name_is_free(out, name, user.name);
-	if (err)
-		return err;
-	return user_rename_encode(out->txn, &user, name,
-				  out->link->user.ns.default_domain, out->body);
+	*rename_r = (struct directory_user_rename){
+		.from = arena_slice(out->ask->arena, user.name),
+		.to = name,
+		.id = user.id,
+	};
+	return err;
 }
 
 static void log_owner(struct log_event *event, const char *key,

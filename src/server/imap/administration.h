@@ -10,6 +10,7 @@
 #define SERVER_IMAP_ADMINISTRATION_H
 
 #include "cluster/access/access.h"
+#include "cluster/directory/people.h"
 #include "server/imap/imap_link.h"
 
 /* Sets the views of link->user after a login. */
@@ -48,9 +49,12 @@ must_use enum err administration_add_user(struct administration_command *out,
 					  struct slice inbox);
 must_use enum err administration_remove_user(struct administration_command *out,
 					     struct slice inbox);
-must_use enum err administration_rename_user(struct administration_command *out,
-					     struct slice from,
-					     struct slice to);
+
+/* It leaves the encoding of `rename_r` to user_rename_encode. */
+must_use enum err
+administration_rename_user(struct administration_command *out,
+			   struct slice from, struct slice to,
+			   struct directory_user_rename *rename_r);
 
 /* Logs one of those commands after it was applied. `to` may be empty. */
 void administration_log(const struct imap_link *link, uint16_t kind,

@@ -23,6 +23,8 @@ struct names_op {
 	struct imap_op op;
 	struct imap_found found;
 	struct imap_found target; /* RENAME: the new name */
+	struct directory_user_rename user_rename;
+	enum err encode_err; /* of that command */
 	unsigned tries;
 	uint16_t kind;
 	imap_op_step *encode; /* fills the proposal, or ends the op */
@@ -187,6 +189,24 @@ static void user_changed(struct imap_op *base)
 	imap_op_end(base, ERR_NONE);
 }
 
+/* On a worker. */
+static void user_rename_work(struct imap_op *base)
+{
+	struct names_op *op = (struct names_op *)base;
+
+	op->encode_err = user_rename_encode(
+		replica_env(node_directory(base->link->loop->node)),
+		&op->user_rename, base->link->user.ns.default_domain,
+		&base->proposal.body);
+}
+
+static void user_rename_propose(struct imap_op *base)
+{
+	struct names_op *op = (struct names_op *)base;
+
+	names_propose(op, op->encode_err);
+}
+
 /* False: the command is about a mailbox. Otherwise it ends `*txnp`. */
 static bool change_user(struct names_op *op, struct store_txn **txnp)
 {
@@ -205,11 +225,16 @@ static bool change_user(struct names_op *op, struct store_txn **txnp)
 		err = administration_remove_user(&out, op->found.name);
 	else
 		err = administration_rename_user(&out, op->found.name,
-						 op->target.name);
+						 op->target.name,
+						 &op->user_rename);
 	op->kind = out.kind;
 	if (out.kind != DIRECTORY_CREATE)
 		op->applied = user_changed;
-	if (imap_op_read_end(base, txnp))
+	if (!imap_op_read_end(base, txnp))
+		return true;
+	if (!err && op->kind == DIRECTORY_USER_RENAME)
+		imap_op_on_pool(base, user_rename_work, user_rename_propose);
+	else
 		names_propose(op, err);
 	return true;
 }

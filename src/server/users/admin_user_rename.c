@@ -1,6 +1,7 @@
 /*
  * user rename. With "alias", a second command makes the old name an alias.
  */
+#include "base/mem.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/access/user_rename.h"
 #include "cluster/directory/backends.h"
@@ -8,6 +9,12 @@
 #include "node/core/user_names.h"
 #include "server/admin/admin_user_name.h"
 #include "server/foreign/route.h"
+
+struct job {
+	struct directory_user_rename command;
+	struct buf *body;
+	enum err err;
+};
 
 static bool wants_alias(const struct admin_call *call)
 {
@@ -121,22 +128,51 @@ static enum err prepare_names(struct admin_call *call, struct buf *why)
 
 static void propose(struct admin_call *call)
 {
+	const struct job *job = call->state;
+
+	call->explain = user_rename_refusal;
+	admin_propose(call, 0, DIRECTORY_USER_RENAME, job->err, "user rename",
+		      renamed);
+}
+
+/* On a worker. */
+static void encode(struct admin_call *call)
+{
+	struct job *job = call->state;
+
+	job->err = user_rename_encode(
+		replica_env(node_directory(call->node)), &job->command,
+		user_names_default_domain(call->node->settings), job->body);
+}
+
+static void job_free(struct admin_call *call)
+{
+	mem_free(call->state);
+}
+
+static void find_user(struct admin_call *call)
+{
+	struct job *job = mem_zalloc(1, sizeof(*job));
 	struct directory_user user;
 	struct store_txn *txn;
-	enum err err = ERR_NOTFOUND;
 
+	call->state = job;
+	call->fini = job_free;
+	job->command.from = admin_text_or_none(call, "name");
+	job->command.to = admin_text_or_none(call, "to");
+	job->body = admin_body(call);
 	if (!admin_read(call, 0, &txn))
 		return;
-	if (directory_user_find(txn, admin_text_or_none(call, "name"), &user))
-		err = user_rename_encode(
-			txn, &user, admin_text_or_none(call, "to"),
-			user_names_default_domain(call->node->settings),
-			admin_body(call));
+	if (directory_user_find(txn, job->command.from, &user))
+		job->command.id = user.id;
+	else
+		job->err = ERR_NOTFOUND;
 	if (!admin_read_end(call, &txn))
 		return;
-	call->explain = user_rename_refusal;
-	admin_propose(call, 0, DIRECTORY_USER_RENAME, err, "user rename",
-		      renamed);
+	if (job->err)
+		propose(call);
+	else
+		admin_on_pool(call, encode, propose);
 }
 
 static void rename_named(struct admin_call *call)
@@ -147,7 +183,7 @@ static void rename_named(struct admin_call *call)
 	if (err)
 		admin_fail(call, err, "%s", buf_cstr(&why));
 	else
-		propose(call);
+		find_user(call);
 	buf_fini(&why);
 }
 
