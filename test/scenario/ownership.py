@@ -92,6 +92,8 @@ def side_effects_in_a_public_tree_grant_nothing() -> None:
         done = node.run_ctl("import", "news.old.minutes", str(mbox))
         assert done.returncode == 0, done
         assert bob.names("Shared Folders/*") == ["Shared Folders/news"]
+        assert "parent" in node.ctl("mailbox", "create", "lists.a")["warning"]
+        assert "warning" not in node.ctl("mailbox", "create", "lists.b")
         node.verify()
 
 

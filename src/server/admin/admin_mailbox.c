@@ -97,8 +97,14 @@ static bool read_privacy(struct admin_call *call, uint8_t *privacy_r)
 
 /* ---- create, delete ---- */
 
+/* Later folders inherit from them, so they cannot have an empty ACL. */
+static const char public_parents[] =
+	"the missing parent folders were created too, with the same ACL; to "
+	"restrict this folder, also check theirs with `murderctl mailbox acl`";
+
 static void created(struct admin_call *call)
 {
+	bool is_public = !names_is_personal(buf_slice(call->state));
 	struct directory_create_result result;
 
 	if (directory_create_result(buf_slice(&call->proposal.result), &result))
@@ -106,9 +112,11 @@ static void created(struct admin_call *call)
 			   "the command's result cannot be decoded");
 	else
 		admin_ok(call,
-			 json_pack("{s:I, s:I}", "group",
+			 json_pack("{s:I, s:I, s:s*}", "group",
 				   (json_int_t)result.group, "uidvalidity",
-				   (json_int_t)result.uidvalidity));
+				   (json_int_t)result.uidvalidity, "warning",
+				   is_public && result.made > 1 ? public_parents
+								: NULL));
 }
 
 void admin_mailbox_create(struct admin_call *call)
