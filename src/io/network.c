@@ -30,6 +30,9 @@ static bool parse_address(struct slice text, struct io_network *host_r)
 {
 	char copy[INET6_ADDRSTRLEN] = "";
 
+	/* Postfix and Dovecot write an IPv6 address in brackets. */
+	if (slice_has_prefix(text, SLICE_LIT("[")) && slice_cut_end(&text, ']'))
+		text = slice_from(text, 1);
 	if (text.len == 0 || text.len >= sizeof(copy) ||
 	    slice_find(text, '\0') < text.len)
 		return false;

@@ -140,6 +140,15 @@ static struct convert_reason reason_for(const struct report *report,
 	return *it;
 }
 
+/* The users of a passdb that is not mapped still come, without its limits. */
+static bool shows_contents(const struct report *report,
+			   const struct conf_entry *entry)
+{
+	return entry->is_section && entry->mapped &&
+	       (!entry->reason || (report->effect == CONVERT_LOSS &&
+				   conf_is_section(entry, "passdb")));
+}
+
 /* Recursion is bounded by CONF_DEPTH_MAX. */
 static void report_section(const struct report *report,
 			   const struct conf_entry *section, struct buf *name)
@@ -163,7 +172,8 @@ static void report_section(const struct report *report,
 				report->skipped(report->arg, entry,
 						buf_cstr(name), why.text,
 						why.effect);
-		} else if (entry->is_section) {
+		}
+		if (shows_contents(report, entry)) {
 			buf_add_str(name, " > ");
 			report_section(report, entry, name);
 		}

@@ -8,6 +8,9 @@
 #define DOVECOT_FILTER "(&(objectClass=posixAccount)(uid=%u))"
 #define WHY_FIELD \
 	"only the user's name, quota and ACL groups are read from LDAP"
+#define WHY_RESTRICTION                                                    \
+	"this condition is not checked, so Murder may accept logins that " \
+	"Dovecot refuses"
 #define GROUP_FILTER                                                    \
 	"(|(objectClass=groupOfNames)(objectClass=groupOfUniqueNames)(" \
 	"objectClass=posixGroup)(objectClass=group))"
@@ -370,6 +373,32 @@ static void add_import_step(struct conf_entry *passdb, const char *arguments,
 		   named ? draft_shell_word(draft, scheme) : "");
 }
 
+static bool restricts_logins(const char *text)
+{
+	return strstr(text, "allow_nets") || strstr(text, "allow_real_nets") ||
+	       strstr(text, "nologin");
+}
+
+static void note_restrictions(const struct conf_entry *passdb)
+{
+	CONF_FOREACH (entry, passdb) {
+		bool restricts =
+			conf_is_one_of(slice_str(entry->key),
+				       "username_filter result_success") ||
+			(strstr(entry->key, "fields") &&
+			 restricts_logins(entry->value));
+
+		if (restricts)
+			entry->reason = WHY_RESTRICTION;
+		CONF_FOREACH (field, entry) {
+			if (!restricts_logins(field->key))
+				continue;
+			entry->mapped = true;
+			field->reason = WHY_RESTRICTION;
+		}
+	}
+}
+
 static void convert_passdb(struct conf_entry *passdb, struct draft *draft)
 {
 	struct slice driver =
@@ -380,6 +409,7 @@ static void convert_passdb(struct conf_entry *passdb, struct draft *draft)
 	bool is_ldap = conf_is_one_of(driver, "ldap");
 	bool is_pam = conf_is_one_of(driver, "pam");
 
+	note_restrictions(passdb);
 	passdb->mapped = true;
 	passdb->reason = why_not_passdb(passdb, driver);
 	if ((is_ldap && draft_find(draft, "ldap.servers")) ||

@@ -129,4 +129,17 @@ def the_commands_that_import_config_prints_work() -> None:
         assert "STORAGE 0 2097152" in quota and "MESSAGE 0 50" in quota, quota
 
 
+@test
+def import_config_loses_no_limit_on_logins_in_silence() -> None:
+    with murder.Node() as node:
+        for limit in ("default_fields = allow_nets=10.0.0.0/8",
+                      "fields {\nallow_nets = 10.0.0.0/8\n}",
+                      "result_success = continue-fail"):
+            done = node.run_ctl("import-config", "-", stdin=(
+                "login_trusted_networks = [fd00::]/8\n"
+                f"passdb {{\ndriver = sql\n{limit}\n}}\n"))
+            assert "logins that Dovecot refuses" in done.stderr, done
+            assert "fd00::" in done.stdout and "fd00::" not in done.stderr
+
+
 test.run()
