@@ -88,6 +88,10 @@ static void take_results(struct import *import, const json_t *results)
 			result = json_array_get(results, sent++);
 		if (json_object_get(result, "done")) {
 			count(import, ctl_text(result, "done"));
+			if (json_object_get(
+				    json_array_get(import->users, sent - 1),
+				    "quota_doubt"))
+				import->file.small_quotas++;
 			if (json_is_true(json_object_get(result, "disabled")))
 				count(import, "disabled");
 			if (json_is_true(json_object_get(result, "no_login")))
@@ -190,6 +194,11 @@ static void add_line(struct import *import, const struct user_line *user)
 	add_field(import, fields, "hash", user->hash);
 	add_field(import, fields, "password", user->password);
 	add_field(import, fields, "quota", user->quota);
+	if (user->doubt)
+		add_field(import, fields, "doubt", slice_str(user->doubt));
+	if (user->quota_doubt)
+		add_field(import, fields, "quota_doubt",
+			  slice_str(user->quota_doubt));
 	add_field(import, fields, "quota_messages", user->quota_messages);
 	json_array_append_new(import->users, fields);
 	count_password(import, user);

@@ -13,6 +13,7 @@ src_formats_libformats_a_SOURCES = \
 	src/formats/mbox_status.c src/formats/mbox_status.h \
 	src/formats/mh.c src/formats/mh.h \
 	src/formats/sniff.c src/formats/sniff.h \
+	src/formats/user_cell.c \
 	src/formats/user_columns.c \
 	src/formats/user_fields.c src/formats/user_fields.h \
 	src/formats/user_file.c src/formats/user_file.h

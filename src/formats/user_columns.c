@@ -12,18 +12,13 @@
 #define TITLE_MAX 64 /* letters that are compared */
 
 /* A quota without a unit is in bytes. Some tables count KiB or MiB instead. */
-#define BARE_BYTES_MIN                                        \
-	65536 /* a smaller one holds next to no mail: refused \
-	       */
+#define BARE_BYTES_MIN 65536       /* a smaller one holds next to no mail */
 #define BARE_BYTES_USUAL 100000000 /* a smaller one gets a warning */
 
 /* For --columns, in the order of enum user_column; then NO_ROLE. */
 #define ROLES                                                                 \
 	"user password hash quota enabled disabled domain messages canlogin " \
 	"nologin ignore"
-
-#define YES "1 y yes t true on x"
-#define NO "0 n no f false off"
 
 /* The titles of each column, the best first: "name" may be the full name. */
 static const char *const titles[USER_COLUMNS] = {
@@ -182,9 +177,6 @@ static const char *choose_column(struct user_file *file,
 
 static enum user_doubt doubt_of(struct slice written)
 {
-	struct slice locks =
-		SLICE_LIT("allownets suspended locked banned inactive deleted "
-			  "disabled deactivated accountlock");
 	struct title title = simplify(written);
 
 	if (strstr(title.text, "domain") ||
@@ -199,13 +191,11 @@ static enum user_doubt doubt_of(struct slice written)
 			  "salt passwordsalt scheme passwordscheme algorithm "
 			  "hashtype passwordtype encryption"))
 		return USER_DOUBT_SCHEME;
-	while (locks.len > 0) {
-		struct slice word = slice_cut(&locks, ' ');
-
-		if (memmem(title.text, strlen(title.text), word.data, word.len))
-			return USER_DOUBT_RESTRICTION;
-	}
-	return USER_DOUBT_NONE;
+	if (user_field_mentions(title.text,
+				"allownets suspended locked banned inactive "
+				"deleted disabled deactivated accountlock"))
+		return USER_DOUBT_RESTRICTION;
+	return USER_DOUBT_BY_VALUE;
 }
 
 const char *user_columns_assign(struct user_file *file,
@@ -258,11 +248,16 @@ static bool has_domain(struct slice name)
 	return slice_find(name, '@') < name.len;
 }
 
+static const char *about_column(const struct row *row, size_t position,
+				const char *text)
+{
+	return arena_printf(&row->file->arena, "the column \"%.*s\" %s",
+			    SLICE_FMT(row->file->titles[position]), text);
+}
+
 static void refuse(const struct row *row, size_t position, const char *why)
 {
-	row->line->error =
-		arena_printf(&row->file->arena, "the column \"%.*s\" %s",
-			     SLICE_FMT(row->file->titles[position]), why);
+	row->line->error = about_column(row, position, why);
 }
 
 static void read_name(const struct row *row)
@@ -330,12 +325,13 @@ static const char *objection(enum user_doubt doubt, struct slice text,
 			       ? NULL
 			       : lock;
 	case USER_DOUBT_RESTRICTION:
-		return user_field_rank(text, NO) ? NULL : lock;
+		return user_field_rank(text, USER_FIELD_NO) ? NULL : lock;
 	case USER_DOUBT_SCHEME:
 		return user_field_rank(text, "plain plaintext clear cleartext")
 			       ? NULL
 			       : "may be part of a hash; write hashes as "
 				 "{SCHEME}..., and use --columns TITLE=ignore";
+	case USER_DOUBT_BY_VALUE:
 	case USER_DOUBT_NONE:
 		break;
 	}
@@ -351,6 +347,15 @@ static void check_unused(const struct row *row)
 
 		if (why && text.len > 0)
 			refuse(row, i, why);
+		if (row->file->doubts[i] == USER_DOUBT_BY_VALUE &&
+		    text.len > 0) {
+			struct title title = simplify(row->file->titles[i]);
+
+			why = user_cell_doubt(title.text, text,
+					      row->line->name);
+			if (why)
+				row->line->doubt = about_column(row, i, why);
+		}
 	}
 }
 
@@ -359,9 +364,9 @@ static bool read_flag(const struct row *row, enum user_column column,
 {
 	struct slice text = cell(row, column);
 
-	if (user_field_rank(text, YES))
+	if (user_field_rank(text, USER_FIELD_YES))
 		return true;
-	if (user_field_rank(text, NO) ||
+	if (user_field_rank(text, USER_FIELD_NO) ||
 	    (!otherwise && user_field_is_null(text)))
 		return false;
 	if (text.len > 0)
@@ -408,9 +413,10 @@ static void read_quota(const struct row *row)
 			arena_printf(&row->file->arena, "%.*s%.*s",
 				     SLICE_FMT(text), SLICE_FMT(unit)));
 	else if ((whole > 0 || part > 0) && whole < BARE_BYTES_MIN)
-		refuse(row, row->file->columns[USER_COLUMN_QUOTA],
-		       "has a number without a unit; use --quota-unit with B, "
-		       "K, M or G");
+		line->quota_doubt = about_column(
+			row, row->file->columns[USER_COLUMN_QUOTA],
+			"has a number without a unit; use --quota-unit with B, "
+			"K, M or G");
 	else if (whole > 0 && whole < BARE_BYTES_USUAL)
 		row->file->small_quotas++;
 }
@@ -472,11 +478,31 @@ static bool is_other_header(const struct row *row)
 	return differs && known > 1;
 }
 
+/* The rules and the "(2 rows)" that mysql and psql print around a table. */
+static bool is_decoration(const struct user_record *record)
+{
+	struct slice text = record->fields[0];
+
+	if (record->error || record->count != 1)
+		return false;
+	if (slice_has_prefix(text, SLICE_LIT("(")))
+		return slice_has_suffix(text, SLICE_LIT(" rows)")) ||
+		       slice_has_suffix(text, SLICE_LIT(" row)"));
+	while (slice_cut_end(&text, '-') || slice_cut_end(&text, '+'))
+		continue;
+	return text.len == 0;
+}
+
 void user_columns_read(struct user_file *file, const struct user_record *record,
 		       struct user_line *line)
 {
 	const struct row row = { file, record, line };
 
+	if (is_decoration(record)) {
+		line->name = record->fields[0];
+		line->skipped = "it is not a row of the table";
+		return;
+	}
 	if (is_other_header(&row)) {
 		line->error =
 			"it is a header with other columns; the rest of the "

@@ -13,6 +13,17 @@ unsigned user_field_rank(struct slice text, const char *words)
 	return 0;
 }
 
+bool user_field_mentions(const char *text, const char *words)
+{
+	for (struct slice rest = slice_str(words); rest.len > 0;) {
+		struct slice word = slice_cut(&rest, ' ');
+
+		if (memmem(text, strlen(text), word.data, word.len))
+			return true;
+	}
+	return false;
+}
+
 bool user_field_is_null(struct slice text)
 {
 	return user_field_rank(text, "NULL \\N (null) <null> [null]") != 0;
@@ -106,6 +117,8 @@ void user_field_extras(struct user_file *file, struct slice text,
 		struct slice value = slice_cut(&text, ' ');
 		struct slice key = slice_cut(&value, '=');
 
+		/* As in "nologin:protected". */
+		key = slice_first(key, slice_find(key, ':'));
 		if (slice_has_prefix_nocase(key,
 					    SLICE_LIT("userdb_quota_rule")))
 			user_field_quota_rule(file, value, line);
@@ -118,6 +131,11 @@ void user_field_extras(struct user_file *file, struct slice text,
 		else if (user_field_rank(key, "allow_nets allow_real_nets"))
 			line->error = "allow_nets is not supported: remove it "
 				      "to let the user log in from anywhere";
+		else if (user_field_rank(key, "noauthenticate") &&
+			 line->hash.len > 0)
+			line->error =
+				"with noauthenticate, Dovecot does not accept "
+				"this password: remove one of the two";
 		else if (renames(key, value, line->name))
 			line->error = arena_printf(
 				&file->arena,

@@ -55,4 +55,18 @@ const char *user_columns_assign(struct user_file *file,
 void user_columns_read(struct user_file *file, const struct user_record *record,
 		       struct user_line *line);
 
+/* For user_field_rank. */
+#define USER_FIELD_YES "1 1.0 y yes t true on x"
+#define USER_FIELD_NO "0 0.0 n no f false off"
+
+/* Whether `text` contains one of `words`, which are separated by spaces. */
+bool user_field_mentions(const char *text, const char *words);
+
+/*
+ * Why a cell of an unknown column may matter for the user `name`; or NULL.
+ * `title` is in lower case, without spaces and punctuation.
+ */
+const char *user_cell_doubt(const char *title, struct slice text,
+			    struct slice name);
+
 #endif

@@ -38,7 +38,12 @@ struct user_line {
 	struct slice hash;
 	struct slice password; /* from CSV; it may be a hash all the same */
 	struct slice quota;
+	/* A sentence if `quota` has no unit and is tiny in bytes; or NULL. */
+	const char *quota_doubt;
 	struct slice quota_messages;
+	/* A sentence if an unused cell looks like a domain or a lock; or NULL.
+	 */
+	const char *doubt;
 	bool disabled;
 	bool no_login;    /* the user still gets mail */
 	bool no_password; /* the line has a mark such as NULL instead */
@@ -67,6 +72,7 @@ enum user_doubt {
 	USER_DOUBT_STATUS,
 	USER_DOUBT_SCHEME,
 	USER_DOUBT_RESTRICTION,
+	USER_DOUBT_BY_VALUE, /* the title alone says nothing */
 };
 
 struct user_file {

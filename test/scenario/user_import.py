@@ -242,6 +242,10 @@ def columns_and_units_have_one_meaning() -> None:
                             ("domain", "NULL"), ("quota", "1024"),
                             ("status", "suspended"), ("login", "joe"),
                             ("is_deleted", "1"), ("nsAccountLock", "TRUE"),
+                            ("Domäne", "a.test"), ("mailbox", "jo@a.test"),
+                            ("maildir", "a.test/jo/"), ("state", "suspended"),
+                            ("expires", "2020-01-01"), ("allow_login", "0"),
+                            ("userAccountControl", "514"),
                             ("scheme", "BASE64")):
             answer = load(node, f"user,password,{title}\njo,one,{cell}")
             assert f'"{title}"' in answer["lines"][0]["error"], answer
@@ -266,6 +270,28 @@ def columns_and_units_have_one_meaning() -> None:
                             stdin="user,quota\nlee,5000000")
         assert done.returncode == 0 and "read as bytes" in done.stderr
         assert limits("lee") == (5000000, None)
+
+
+@test
+def harmless_columns_and_the_frame_of_a_table_are_passed_over() -> None:
+    with murder.Node(login=LOGIN) as node:
+        load(node, "user,active,state,expired,last_login,home,forward,note\n"
+                   "j.doe,1.0,Ohio,9999-12-31,0,/srv/j.doe,j.doe@b.test,v1.2")
+        assert load(node, " user\n------\n kim\n(1 row)\n")["skipped"] == 2
+        assert list(users(node)) == ["j.doe", "kim"]
+        answer = load(node, "a:{PLAIN}one::::::nologin:protected=y\n"
+                            "b:{PLAIN}two::::::noauthenticate")
+        assert (answer["no_login"], answer["bad"]) == (1, 1)
+
+
+@test
+def an_older_cluster_still_reads_a_tiny_quota_as_bytes() -> None:
+    if not murder.has_faults():
+        return
+    with murder.Node(env={"MURDER_TUNE": "feature_level=11"}) as node:
+        done = node.run_ctl("user", "import", "-", stdin="user,quota\njo,1024")
+        assert done.returncode == 0 and "read as bytes" in done.stderr, done
+        assert node.ctl("user", "show", "jo")["limit_bytes"] == 1024
 
 
 @test

@@ -13,6 +13,7 @@
 #include "cluster/directory/directory_command.h"
 #include "cluster/directory/quota.h"
 #include "io/pool.h"
+#include "node/core/new_defaults.h"
 #include "node/core/new_folders.h"
 #include "node/core/user_names.h"
 #include "server/admin/admin_call.h"
@@ -232,6 +233,18 @@ static void check_plain_text(struct row *row)
 			   doubt);
 }
 
+/* Older clusters go on importing such lines, and murderctl warns. */
+static void check_doubts(struct row *row, struct store_txn *txn,
+			 const json_t *user)
+{
+	struct slice doubt = text_in(user, "doubt");
+
+	if (doubt.len == 0)
+		doubt = text_in(user, "quota_doubt");
+	if (doubt.len > 0 && new_defaults_apply(txn, NEW_DEFAULTS_LEVEL))
+		buf_add_slice(&row->error, doubt);
+}
+
 static void read_state(struct row *row, const json_t *user)
 {
 	bool locked = json_is_true(json_object_get(user, "disabled"));
@@ -310,6 +323,8 @@ static bool read_rows(struct admin_call *call, struct store_txn *txn)
 		read_name(row, txn, text_in(user, "name"), seen);
 		if (row->error.len == 0)
 			check_plain_text(row);
+		if (row->error.len == 0)
+			check_doubts(row, txn, user);
 		if (row->error.len == 0)
 			read_quota(row, text_in(user, "quota"),
 				   text_in(user, "quota_messages"));
