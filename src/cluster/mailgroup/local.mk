@@ -50,6 +50,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_row.h \
 	src/cluster/mailgroup/mailgroup_shared_seen.c \
 	src/cluster/mailgroup/mailgroup_store.c \
+	src/cluster/mailgroup/mailgroup_structures.c \
+	src/cluster/mailgroup/mailgroup_structures.h \
 	src/cluster/mailgroup/mailgroup_usage.c \
 	src/cluster/mailgroup/mailgroup_usage.h \
 	src/cluster/mailgroup/mailgroup_verify.c \

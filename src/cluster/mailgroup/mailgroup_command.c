@@ -9,6 +9,7 @@
 
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_row.h"
+#include "cluster/mailgroup/mailgroup_structures.h"
 #include "cluster/mailgroup/resource/resource.h"
 #include "raft/apply/codec.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
@@ -601,6 +602,7 @@ CHECK_DEFINE(purge)
 CHECK_DEFINE(restore)
 CHECK_DEFINE(reroot)
 CHECK_DEFINE(share_seen)
+CHECK_DEFINE(structures)
 CHECK_DEFINE_UIDS(claim)
 CHECK_DEFINE(claim_end)
 CHECK_DEFINE_BODIES(append_stage)

@@ -17,9 +17,10 @@ struct daemon {
 	struct node_stop *stop; /* NULL: not stopping */
 
 	/* Services that only events and the table in services.c reach */
-	struct intents *intents;   /* work that follows a directory change */
-	struct holds *holds;       /* frees the users of dead migrators */
-	struct copies *copies;     /* drops abandoned mailbox copies */
+	struct intents *intents; /* work that follows a directory change */
+	struct holds *holds;     /* frees the users of dead migrators */
+	struct copies *copies;   /* drops abandoned mailbox copies */
+	struct reparse *reparse;
 	struct expiry *expiry;     /* destroys kept expunged messages */
 	struct user_moves *moves;  /* moves users between groups */
 	struct replicas *replicas; /* opens replicas assigned to this node */

@@ -37,6 +37,7 @@
 #include "server/foreign/gate.h"
 #include "server/imap/foreign_capabilities.h"
 #include "server/imap/imap_service.h"
+#include "server/imap/reparse.h"
 #include "server/imap/sort_file.h"
 #include "server/login/client_login.h"
 #include "server/login/group_watch.h"
@@ -81,6 +82,8 @@
 	  copies_is_busy, copies_free) \
 	X(daemon, expiry, expiry_new, expiry_stop, \
 	  expiry_is_busy, expiry_free) \
+	X(daemon, reparse, reparse_new, reparse_stop, \
+	  reparse_is_busy, reparse_free) \
 	X(node, claims, claims_new, claims_stop, claims_is_busy, claims_free) \
 	X(daemon, moves, user_moves_new, user_moves_stop, \
 	  user_moves_are_busy, user_moves_free) \

@@ -40,6 +40,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/imap/op_rows.c \
 	src/server/imap/op_search.c \
 	src/server/imap/op_sort.c \
+	src/server/imap/reparse.c \
+	src/server/imap/reparse.h \
 	src/server/imap/sort_cache.c src/server/imap/sort_cache.h \
 	src/server/imap/sort_file.c src/server/imap/sort_file.h \
 	src/server/imap/op_status.c src/server/imap/op_status.h \

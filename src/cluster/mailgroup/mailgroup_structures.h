@@ -1,0 +1,38 @@
+/*
+ * STRUCTURES replaces cached MIME structures that an earlier release has made.
+ * Clients see no change, as readers distrust those structures anyway.
+ */
+#ifndef CLUSTER_MAILGROUP_STRUCTURES_H
+#define CLUSTER_MAILGROUP_STRUCTURES_H
+
+#include "cluster/mailgroup/mailgroup_command.h"
+
+#define MAILGROUP_STRUCTURES_MAX 100 /* of one command */
+
+struct mailgroup_structure {
+	uint64_t mailbox;
+	uint32_t uid;
+	struct sha256 hash;
+	struct slice structure; /* empty: too large to be cached */
+};
+
+/* A message that is gone or has another body is skipped. */
+struct mailgroup_structures {
+	const struct mailgroup_structure *items;
+	size_t count;
+	bool finished; /* the group has no old structure left */
+};
+
+MAILGROUP_CODEC(structures);
+
+/* Whether a command with `finished` was applied. */
+bool mailgroup_structures_are_current(struct store_txn *txn);
+
+/*
+ * Moves `item` to the group's next message; zeroed, it is before the first. The
+ * structure is borrowed from `txn`. False: there is none.
+ */
+bool mailgroup_structure_next(struct store_txn *txn,
+			      struct mailgroup_structure *item);
+
+#endif

@@ -1,0 +1,20 @@
+/*
+ * After an upgrade to feature level 12, the leader of each mail group replaces
+ * the cached structures that may lack parts (mail/structure.h). Until then,
+ * each reader of such a message parses its body.
+ */
+#ifndef SERVER_IMAP_REPARSE_H
+#define SERVER_IMAP_REPARSE_H
+
+#include <stdbool.h>
+
+struct node;
+struct reparse;
+
+/* The service, on the main loop. */
+struct reparse *reparse_new(struct node *node);
+void reparse_stop(struct reparse *reparse);
+bool reparse_is_busy(const struct reparse *reparse);
+void reparse_free(struct reparse **reparsep);
+
+#endif
