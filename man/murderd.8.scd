@@ -332,7 +332,8 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 	An attempt to send a queued message, on the leader of its group. Fields: *id*,
 	*kind*, *user*, *to*, *reason*, and *result*: _sent_, _deferred_, _refused_,
 	_expired_, or _unknown_ for a reply that may not have been sent. With
-	*stored=INBOX*, a redirect has gone back to its user.
+	*stored=INBOX*, a redirect has gone back to its user. The kind _bounce_ tells
+	a sender that an outside member of an LDAP group was not reached.
 
 *event=refused*
 	The *command* (MAIL, RCPT or DATA) was refused. *reason* is the reply.

@@ -1,5 +1,5 @@
 /*
- * Vacation replies, notifications and reject notices.
+ * Vacation replies, notifications, reject notices and bounces.
  *
  * Text reaches a header only through sieve_add_field, add_mailboxes, add_ids
  * and add_atom, which pass no control characters and bound their lines. Text
@@ -542,6 +542,17 @@ void sieve_compose_notify(const struct sieve_notify *notify, struct slice owner,
 
 /* Rejection */
 
+/* Ends a field of a report, which has only ASCII. */
+static void add_report_value(struct slice text, struct buf *out)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t c = text.data[i];
+
+		buf_add_octet(out, c >= ' ' && c <= '~' ? c : '?');
+	}
+	buf_add_str(out, "\r\n");
+}
+
 /* RFC 8098 section 3. */
 static void add_disposition(const struct sieve_message *message,
 			    const struct sieve_reply_env *env, struct buf *out)
@@ -555,12 +566,7 @@ static void add_disposition(const struct sieve_message *message,
 		    "message/disposition-notification\r\n\r\nReporting-UA: ");
 	add_atom(env->host, "localhost", out);
 	buf_add_str(out, "; Murder\r\nFinal-Recipient: rfc822; ");
-	for (size_t i = 0; i < recipient.len; i++) {
-		uint8_t c = recipient.data[i];
-
-		buf_add_octet(out, c >= ' ' && c <= '~' ? c : '?');
-	}
-	buf_add_str(out, "\r\n");
+	add_report_value(recipient, out);
 	if (message_id(message, &id))
 		buf_printf(out, "Original-Message-ID: <%.*s>\r\n",
 			   SLICE_FMT(id));
@@ -643,4 +649,59 @@ bool sieve_reject_text(const struct sieve_reject *reject, struct buf *out)
 		}
 	}
 	return exact;
+}
+
+/* Bounces */
+
+/* RFC 3464 section 2. */
+static void add_delivery_status(struct slice group, struct slice member,
+				struct slice reason,
+				const struct sieve_reply_env *env,
+				struct buf *out)
+{
+	buf_add_str(out, "Content-Type: message/delivery-status\r\n\r\n"
+			 "Reporting-MTA: dns; ");
+	add_atom(env->host, "localhost", out);
+	buf_add_str(out, "\r\n\r\nOriginal-Recipient: rfc822; ");
+	add_report_value(group, out);
+	buf_add_str(out, "Final-Recipient: rfc822; ");
+	add_report_value(member, out);
+	buf_add_str(out, "Action: failed\r\n");
+	if (slice_has_prefix(reason, SLICE_LIT("5"))) {
+		buf_add_str(out, "Status: 5.0.0\r\nDiagnostic-Code: smtp; ");
+		add_report_value(reason, out);
+	} else {
+		buf_add_str(out, "Status: 4.4.7\r\n");
+	}
+}
+
+void sieve_compose_bounce(struct slice member, struct slice reason,
+			  const struct sieve_message *message,
+			  const struct sieve_reply_env *env, struct buf *out)
+{
+	struct slice group = sieve_cut(message->recipient, SIEVE_ADDRESS_MAX);
+	struct buf text = { 0 };
+
+	member = sieve_cut(member, SIEVE_ADDRESS_MAX);
+	reason = sieve_cut(reason, REPLY_TEXT_MAX);
+	add_postmaster(env, out);
+	add_derived_subject(message, "Undelivered: ", "Undelivered mail", out);
+	add_reply_fields(message->sender, message, env, out);
+	buf_add_str(out, "Content-Type: multipart/report;\r\n"
+			 " report-type=delivery-status; boundary=\"" BOUNDARY
+			 "\"\r\n"
+			 "\r\n--" BOUNDARY "\r\n");
+	buf_add_str(&text, "Your message to <");
+	add_clean(group, &text);
+	buf_add_str(&text, "> did not reach this member:\r\n\r\n<");
+	add_clean(member, &text);
+	buf_add_str(&text, ">: ");
+	add_clean(reason, &text);
+	add_text_part(buf_slice(&text), out);
+	buf_fini(&text);
+	buf_add_str(out, "\r\n--" BOUNDARY "\r\n");
+	add_delivery_status(group, member, reason, env, out);
+	buf_add_str(out, "\r\n--" BOUNDARY "\r\n");
+	add_returned_header(message, out);
+	buf_add_str(out, "\r\n--" BOUNDARY "--\r\n");
 }

@@ -388,6 +388,15 @@ bool sieve_compose_reject(const struct sieve_reject *reject,
 			  const struct sieve_reply_env *env, struct buf *out);
 
 /*
+ * Appends a delivery status notification (RFC 3464) for message->sender: the
+ * copy for `member` of the group message->recipient was not sent. `reason` is
+ * an SMTP reply, or else says that the time is over. It is under 48 KiB.
+ */
+void sieve_compose_bounce(struct slice member, struct slice reason,
+			  const struct sieve_message *message,
+			  const struct sieve_reply_env *env, struct buf *out);
+
+/*
  * Appends the reason as one line of printable ASCII, at most 400 bytes, to
  * follow "550 5.7.1 ". False if characters had to be replaced or cut off: RFC
  * 5429 then wants a notice for "reject", but still the reply for "ereject".

@@ -85,6 +85,12 @@ static void check_result(const struct sieve_result *result,
 		if (action->kind == SIEVE_REJECT &&
 		    sieve_compose_reject(&action->reject, message, &env, &out))
 			MUST(out.len < (size_t)48 * 1024);
+		if (action->kind == SIEVE_REDIRECT) {
+			sieve_compose_bounce(action->redirect.address,
+					     message->header, message, &env,
+					     &out);
+			MUST(out.len < (size_t)48 * 1024);
+		}
 		if (out.len > 0)
 			check_reply(buf_slice(&out));
 		if (action->kind == SIEVE_NOTIFY) {

@@ -21,7 +21,8 @@
 const char *outbox_kind_name(enum outbox_kind kind)
 {
 	static const char *const names[OUTBOX_KINDS] = { "redirect", "vacation",
-							 "reject", "notify" };
+							 "reject", "notify",
+							 "bounce" };
 
 	return names[kind];
 }
@@ -73,12 +74,14 @@ static void outbox_fields(struct codec *codec, struct mailgroup_outbox *command)
 {
 	unsigned action = command->action;
 
-	codec_choice(codec, &action, OUTBOX_TAKE, OUTBOX_FLUSH);
+	codec_choice(codec, &action, OUTBOX_TAKE, OUTBOX_FAIL);
 	command->action = (enum outbox_action)action;
 	codec_var64(codec, &command->id);
 	codec_var32(codec, &command->version);
 	codec_var32(codec, &command->delay_ms);
 	codec_bytes(codec, &command->error, OUTBOX_ERROR_MAX);
+	if (action == OUTBOX_FAIL)
+		codec_bytes(codec, &command->bounce, OUTBOX_TEXT_MAX);
 }
 
 MAILGROUP_CODEC_DEFINE(outbox)
@@ -291,6 +294,24 @@ static void remove_entry(struct mailgroup_apply *a,
 	uidset_fini(&uids);
 }
 
+static void replace_by_bounce(struct mailgroup_apply *a,
+			      const struct outbox_entry *entry,
+			      struct slice text)
+{
+	const struct mailgroup_message no_body = { .size = 0 };
+	struct outbox_entry bounce = {
+		.mail = { .kind = OUTBOX_BOUNCE,
+			  .recipient =
+				  arena_slice(a->arena, entry->mail.sender),
+			  .text = text },
+		.owner = entry->owner,
+	};
+
+	bounce.owner.name = arena_slice(a->arena, entry->owner.name);
+	remove_entry(a, entry);
+	(void)outbox_add(a, &bounce, &no_body);
+}
+
 /* True: there are more. */
 static bool flush(struct mailgroup_apply *a)
 {
@@ -326,6 +347,10 @@ static enum err change_entry(struct mailgroup_apply *a,
 	}
 	if (entry.version != command->version || (take && entry.taken))
 		return ERR_STALE;
+	if (command->action == OUTBOX_FAIL) {
+		replace_by_bounce(a, &entry, command->bounce);
+		return ERR_NONE;
+	}
 	entry.version++;
 	entry.taken = take;
 	if (!take) {

@@ -34,12 +34,13 @@ enum outbox_kind {
 	OUTBOX_VACATION = 1,
 	OUTBOX_NOTICE = 2,
 	OUTBOX_NOTIFY = 3, /* from OUTBOX_NOTIFY_LEVEL on */
+	OUTBOX_BOUNCE = 4, /* made by OUTBOX_FAIL */
 };
 
-#define OUTBOX_KINDS 4
+#define OUTBOX_KINDS 5
 #define OUTBOX_NOTIFY_LEVEL 12
 
-/* "redirect", "vacation", "reject" or "notify". */
+/* "redirect", "vacation", "reject", "notify" or "bounce". */
 const char *outbox_kind_name(enum outbox_kind kind);
 
 /* Addresses have no <> and no control characters. */
@@ -51,7 +52,7 @@ struct outbox_mail {
 	struct slice text;
 };
 
-/* Whose script made an entry. */
+/* Whose script made an entry. The id 0 stands for an LDAP group. */
 struct outbox_owner {
 	uint64_t id;
 	uint64_t inbox;
@@ -99,6 +100,11 @@ enum outbox_action {
 	OUTBOX_REMOVE = 3,
 	/* Makes entries that are not taken due. Repeat while there is more. */
 	OUTBOX_FLUSH = 4,
+	/*
+	 * Replaces the entry by a bounce to its sender. Only for mail of LDAP
+	 * groups, which exists from feature level 12.
+	 */
+	OUTBOX_FAIL = 5,
 };
 
 /*
@@ -109,8 +115,9 @@ struct mailgroup_outbox {
 	enum outbox_action action;
 	uint64_t id;
 	uint32_t version;
-	uint32_t delay_ms;  /* TAKE, DEFER: until it is due again */
-	struct slice error; /* DEFER */
+	uint32_t delay_ms;   /* TAKE, DEFER: until it is due again */
+	struct slice error;  /* DEFER */
+	struct slice bounce; /* FAIL */
 };
 
 MAILGROUP_CODEC(outbox);

@@ -40,10 +40,9 @@ enum err describe_outbox(struct slice body, struct arena *arena,
 			 struct buf *out)
 {
 	static const char *const actions[] = {
-		[OUTBOX_TAKE] = "take",
-		[OUTBOX_DEFER] = "defer",
-		[OUTBOX_REMOVE] = "remove",
-		[OUTBOX_FLUSH] = "flush",
+		[OUTBOX_TAKE] = "take",     [OUTBOX_DEFER] = "defer",
+		[OUTBOX_REMOVE] = "remove", [OUTBOX_FLUSH] = "flush",
+		[OUTBOX_FAIL] = "fail",
 	};
 	struct mailgroup_outbox command;
 	enum err err = mailgroup_outbox_decode(body, arena, &command);

@@ -1,6 +1,8 @@
 # Sieve at delivery, and the outgoing queue.
 
 src_server_libserver_a_SOURCES += \
+	src/server/sieve/bounce.c \
+	src/server/sieve/bounce.h \
 	src/server/sieve/filing.c \
 	src/server/sieve/filing.h \
 	src/server/sieve/filing_plan.c \

@@ -2,7 +2,8 @@
  * The sender of outgoing mail (sender.h). A job handles one entry:
  *
  *   read index -> LOAD -> SEND -> TAKE, for a reply or notice -> final dot ->
- *   REMOVE; or DEFER; or RETURN a redirect to its INBOX -> REMOVE
+ *   REMOVE; or DEFER; or RETURN a redirect to its INBOX -> REMOVE; or FAIL,
+ *   which turns the copy for an LDAP contact into a bounce
  *
  * A job that fails in between changes nothing more, and the entry is found
  * again. A redirect may then be sent twice. A reply is not, as it is taken.
@@ -18,6 +19,7 @@
 #include "node/core/cluster_clock.h"
 #include "server/conn/server.h"
 #include "server/outbound/lmtp_dial.h"
+#include "server/sieve/bounce.h"
 #include "server/sieve/redirect_return.h"
 #include "server/sieve/relay_send.h"
 
@@ -46,7 +48,10 @@ struct job {
 	bool outdone; /* the entry is not this job's to change */
 	enum sender_count result;
 	const char *reason;
+	bool has_room; /* refused mail may stay in the queue */
+	struct buf bounce;
 
+	struct task task;
 	struct read_index read;
 	struct proposal proposal;
 	struct redirect_return back;
@@ -59,7 +64,12 @@ struct sender {
 	unsigned place; /* in node->groups, of the group that was served last */
 	struct job jobs[SENDER_JOBS_MAX];
 
-	uint64_t waiting;       /* in the groups that this node leads */
+	uint64_t waiting; /* in the groups that this node leads */
+	struct {          /* the last entry that stayed after a refusal */
+		const struct node_group *group;
+		uint64_t id;
+		bool is_queued;
+	} held;
 	struct buf relay_error; /* empty: it was reached last time */
 	uint64_t relay_delay_ms;
 	uint64_t relay_next_ms; /* monotonic */
@@ -110,6 +120,7 @@ static void job_end(struct job *job, bool progress)
 	sender->node->server->hiding -= job->ending;
 	proposal_fini(&job->proposal);
 	arena_fini(&job->arena);
+	buf_fini(&job->bounce);
 	*job = (struct job){ .sender = NULL };
 	if (progress)
 		scan(sender);
@@ -144,6 +155,7 @@ static void propose(struct job *job, enum outbox_action action,
 		.id = job->entry.id,
 		.version = job->entry.version,
 		.delay_ms = (uint32_t)delay_ms,
+		.bounce = buf_slice(&job->bounce),
 	};
 	enum err err;
 
@@ -194,10 +206,53 @@ static void returned(struct redirect_return *back)
 	propose(job, OUTBOX_REMOVE, 0, changed);
 }
 
+static void bounce_composed(struct task *task)
+{
+	struct job *job = container_of(task, struct job, task);
+
+	log_result(job, false);
+	propose(job, OUTBOX_FAIL, 0, changed);
+}
+
+/* On a worker. */
+static void compose_bounce(struct task *task)
+{
+	struct job *job = container_of(task, struct job, task);
+
+	bounce_compose(job->sender->node, &job->entry, &job->body, job->reason,
+		       &job->bounce);
+	task_post(job->read.home, task, bounce_composed);
+}
+
+/*
+ * An LDAP group has no INBOX, so the sender is told. Mail without a sender,
+ * such as that bounce, stays in the queue for the administrator to see.
+ */
+static void fail_group_mail(struct job *job)
+{
+	struct sender *sender = job->sender;
+
+	if (job->entry.mail.sender.len > 0) {
+		task_post(io_pool_executor(sender->node->pool), &job->task,
+			  compose_bounce);
+	} else if (job->result == SENDER_REFUSED && job->has_room) {
+		sender->held.group = job->group;
+		sender->held.id = job->entry.id;
+		defer(job);
+	} else {
+		log_result(job, false);
+		propose(job, OUTBOX_REMOVE, 0, changed);
+	}
+}
+
 /* There will be no further attempt. */
 static void settle(struct job *job, enum sender_count result)
 {
 	job->result = result;
+	if (result != SENDER_SENT && job->entry.owner.id == 0) {
+		fail_group_mail(job);
+		return;
+	}
 	if (result == SENDER_SENT || job->entry.uid == 0 ||
 	    job->entry.has_copy) {
 		log_result(job, false);
@@ -237,7 +292,8 @@ static void end_message(struct job *job)
 	CRASH_POINT("outgoing_before_dot");
 	job->ending = true;
 	job->sender->node->server->hiding++;
-	if (job->entry.mail.kind == OUTBOX_REDIRECT) {
+	if (job->entry.mail.kind == OUTBOX_REDIRECT ||
+	    job->entry.mail.kind == OUTBOX_BOUNCE) {
 		relay_send_end(job->send);
 		return;
 	}
@@ -301,6 +357,7 @@ static bool load(struct job *job, struct store_txn *txn)
 					&entry->mail.recipient,
 					&entry->mail.text, &entry->owner.name,
 					&entry->error };
+	struct mailgroup_usage totals = outbox_totals(txn);
 	struct mailgroup_row row;
 
 	if (!outbox_first_due(txn, entry) || !is_ready(job->sender, entry))
@@ -311,6 +368,8 @@ static bool load(struct job *job, struct store_txn *txn)
 	    mailgroup_row_find(txn, OUTBOX_MAILBOX, 0, entry->uid,
 			       MAILGROUP_FIXED, &row))
 		job->body = row.hash;
+	job->has_room = totals.messages < OUTBOX_USER_MESSAGES_MAX / 2 &&
+			totals.octets < OUTBOX_USER_BYTES_MAX / 2;
 	return !store_txn_error(txn);
 }
 
@@ -380,6 +439,9 @@ static void scan_group(struct sender *sender, struct node_group *group)
 	if (!status.leader || !env || store_read_begin(env, &txn))
 		return;
 	sender->waiting += outbox_totals(txn).messages;
+	if (group == sender->held.group)
+		sender->held.is_queued =
+			outbox_find(txn, sender->held.id, &entry);
 	ready = outbox_first_due(txn, &entry) && is_ready(sender, &entry);
 	store_end(&txn);
 	if (ready)
@@ -394,6 +456,7 @@ static void scan(struct sender *sender)
 	if (sender->stopped)
 		return;
 	sender->waiting = 0;
+	sender->held.is_queued = false;
 	sender->place++;
 	for (unsigned i = 0; i < count; i++)
 		scan_group(sender, node_group(sender->node,
@@ -479,8 +542,14 @@ void sender_describe_trouble(const struct sender *sender, struct buf *out)
 {
 	bool has_relay = sender->node->settings->smtp.relay != NULL;
 
-	if (sender->waiting == 0 || (has_relay && sender->relay_error.len == 0))
+	if (sender->waiting == 0 ||
+	    (has_relay && sender->relay_error.len == 0)) {
+		if (sender->held.is_queued)
+			buf_add_str(out, "the relay refuses mail of an LDAP "
+					 "group, and its sender cannot be "
+					 "told; see `murderctl queue list`");
 		return;
+	}
 	buf_printf(out, "outgoing mail cannot be sent (%" PRIu64 " queued): ",
 		   sender->waiting);
 	buf_add_slice(out, has_relay ? buf_slice(&sender->relay_error)

@@ -1,0 +1,42 @@
+/*
+ * Gathers what a bounce says (bounce.h).
+ */
+#include "server/sieve/bounce.h"
+
+#include <inttypes.h>
+
+#include "server/sieve/user_run.h"
+#include "store/body.h"
+
+#define HEADER_MAX 65536 /* bytes that are read */
+
+void bounce_compose(const struct node *node, const struct outbox_entry *entry,
+		    const struct sha256 *body, const char *reason,
+		    struct buf *out)
+{
+	const struct settings *settings = node->settings;
+	struct sieve_message message = {
+		.sender = entry->mail.sender,
+		.recipient = entry->owner.name,
+	};
+	struct sieve_reply_env env = {
+		.now = user_run_now(node),
+		.host = slice_str(settings->hostname),
+	};
+	struct buf header = { 0 };
+	struct buf unique = { 0 };
+
+	/* A bounce without the header is better than none. */
+	if (!body_read(node->bodies, body, 0, buf_reserve(&header, HEADER_MAX),
+		       HEADER_MAX, &header.len))
+		message.header = buf_slice(&header);
+	buf_printf(&unique, "bounce.%" PRIu64 ".%" PRIu64 ".%" PRIu64,
+		   entry->queued_ms, entry->owner.inbox, entry->id);
+	env.unique = buf_slice(&unique);
+	if (settings->sieve.postmaster)
+		env.postmaster = slice_str(settings->sieve.postmaster);
+	sieve_compose_bounce(entry->mail.recipient, slice_str(reason), &message,
+			     &env, out);
+	buf_fini(&unique);
+	buf_fini(&header);
+}
