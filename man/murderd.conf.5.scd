@@ -461,7 +461,8 @@ same settings on all nodes.
 
 *ldap.group_stale_max*
 	A session is closed if its user's groups could not be read for this long,
-	unless the user has a password in the cluster. "0s" is no limit. Default: "0s".
+	unless the user has a password in the cluster. "0s" is no limit. Default: "1h", or
+	"0s" in a cluster that was created below feature level 12.
 
 *ldap.referral_servers*
 	Up to 8 URLs of servers that have further groups or members. A referral to the

@@ -112,9 +112,28 @@ def without_a_preset_a_name_wins_in_the_main_domain() -> None:
         assert counts(node, "john+son") == [1]
         ldap.bind_code = ldap_server.UNWILLING
         assert login(node, "john") == WRONG
-        ldap.kill()
+        ldap.search_code = ldap_server.UNWILLING
+        node.stop()
+        node.start()
         assert deliver(node, 2, "john@example.org", "john@example.net",
-                       "kim@example.org") == [250, 451, 451]
+                       "Kim+x@example.org") == [250, 451, 451]
+        ldap.search_code = 0
+        ldap.remove("brown")
+        assert deliver(node, 3, "kim@example.org") == [250]
+        ldap.kill()
+        assert deliver(node, 4, "kim@example.org") == [250]
+
+
+@test
+def entries_with_one_name_share_no_account() -> None:
+    with Directory() as ldap, node_for(ldap, **NO_PRESET) as node:
+        ldap.person("info", "sales@a.test")
+        other = ldap.entries[ldap.person("other", "sales@b.test")]
+        for name, reply, code in ("Info", LATER, 451), ("info2", "OK", 250):
+            other["samaccountname"] = [name]
+            assert login(node, "sales@a.test",
+                         murder.PASSWORD % "info") == reply
+            assert deliver(node, 1, "sales@b.test") == [code]
 
 
 @test
@@ -203,8 +222,14 @@ def a_token_opens_only_the_account_of_its_address() -> None:
             assert accepted("Jane.Doe@example.org", name), name
         assert not accepted("Jane.Doe@example.org", "brown")
         assert "brown" not in users(node)
+        node.ctl("user", "set", "doe", "--proxy")
+        assert accepted("Jane.Doe@example.org", "john")
+        assert not accepted("Jane.Doe@example.org", "john@example.org")
+        doe["krbprincipalexpiration"] = ["29990101000000Z"]
+        assert accepted("Jane.Doe@example.org")
         for key, value in (("useraccountcontrol", "514"),
                            ("accountexpires", "130000000000000000"),
+                           ("krbprincipalexpiration", "20200101000000Z"),
                            ("nsaccountlock", "TRUE")):
             doe[key] = [value]
             assert not accepted("Jane.Doe@example.org"), key

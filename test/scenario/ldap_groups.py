@@ -8,8 +8,8 @@ from ldap_cases import DENIED, LATER, can_read, login, node_for, share
 from ldap_server import BASE, Directory
 from login_client import await_events
 from murder import PASSWORD
-from sieve_site import Relay, drain, letter, send
-from users_site import WAIT_S, Session, counts, deliver
+from sieve_site import SENDER, Relay, drain, letter, queue, send
+from users_site import WAIT_S, Session, await_true, counts, deliver
 
 test = murder.Tests()
 
@@ -45,6 +45,23 @@ def a_session_ends_if_its_groups_stay_unknown() -> None:
         ldap.kill()
         assert "groups cannot be read" in ann.rest(WAIT_S)
         boss.ok("NOOP")
+
+
+@test
+def only_a_new_cluster_ends_such_sessions_by_default() -> None:
+    if not murder.has_faults():
+        return
+    with Directory() as ldap:
+        ldap.person("ann")
+        old, new = (murder.Node(settings=ldap.preset(group_refresh="1s"),
+                                env={"MURDER_TUNE": tune})
+                    for tune in ("group_stale_ms=1,feature_level=11",
+                                 "group_stale_ms=3000"))
+        with old, new:
+            kept, ended = Session(old, "ann"), Session(new, "ann")
+            ldap.kill()
+            assert "groups cannot be read" in ended.rest(WAIT_S)
+            kept.ok("NOOP")
 
 
 @test
@@ -104,6 +121,20 @@ def a_search_for_groups_continues_on_another_server() -> None:
                    group_base=BASE, group_filter="(objectClass=group)")
 
 
+@test
+def groups_from_the_users_entry_need_no_referral() -> None:
+    with Directory() as ldap, Directory() as far, node_for(
+            ldap, preset=None, filter="(sAMAccountName=%u)",
+            name_attribute="sAMAccountName", group_attribute="memberOf",
+            alias_attributes=["mail"]) as node:
+        ann = ldap.person("ann", "smith@example.org")
+        ldap.entries[ann]["memberof"] = ["cn=team," + FAR]
+        ldap.referrals = {FAR: far.url}
+        share(node, "group:team")
+        assert can_read(node, "ann") and can_read(node, "ann*web")
+        assert deliver(node, 1, "smith@example.org") == [250]
+
+
 def add_sales(ldap: Directory) -> None:
     pat = ldap.person("pat", "pat@example.org")
     ldap.entries[pat].update(objectclass=["person", "contact"],
@@ -129,11 +160,37 @@ def contacts_get_the_mail_of_their_group_once() -> None:
             "lee@partner.test", "pat@partner.test"]
         assert send(node, relay.received[0][2], "sales@example.org") == ["250"]
         await_events(node, 2, event="forward_failed")  # a loop
-        relay.replies["RCPT", "lee@partner.test"] = "550 unknown"
-        assert deliver(node, 2, "sales@example.org") == [250]
+        relay.replies["RCPT", "lee@partner.test"] = "550 5.1.1 unknown"
+        assert send(node, letter(2), "sales@example.org") == ["250"]
         drain(node)
-        assert len(relay.received) == 3 and counts(node, "ann") == [3]
+        assert len(relay.received) == 4 and counts(node, "ann") == [3]
+        bounce, = relay.to(SENDER)
+        assert bounce.get_param("report-type") == "delivery-status"
+        assert bounce["In-Reply-To"].startswith("<2@")
+        assert "<lee@partner.test>: 550 5.1.1 unknown" in bounce.as_string()
+        assert [to for sender, to, _ in relay.received
+                if not sender] == [SENDER]
         node.verify()
+
+
+@test
+def a_bounce_that_is_refused_waits_for_the_administrator() -> None:
+    relay = Relay()
+    relay.replies["MAIL", ""] = "554 access denied"
+    with Directory() as ldap, node_for(ldap, relay.setting) as node:
+        def is_reported() -> bool:
+            return "cannot be told" in node.run_ctl("status").stdout
+
+        add_sales(ldap)
+        assert send(node, letter(1), "sales@example.org") == ["250"]
+        await_true(lambda: [(one["kind"], one["attempts"] > 0)
+                            for one in queue(node)] == [("bounce", True)] * 2)
+        await_true(is_reported)
+        relay.replies.clear()
+        node.ctl("queue", "flush")
+        drain(node)
+        assert len(relay.to(SENDER)) == 2
+        await_true(lambda: not is_reported())
 
 
 @test
@@ -157,8 +214,11 @@ def a_proxy_does_not_reach_the_namesake_of_an_address() -> None:
                     for name in names]
 
         ldap.person("john")
-        ldap.person("brown", "john@example.org", "boss@example.org")
+        ldap.person("brown", "john@example.org", "boss@example.org",
+                    "kim@example.org")
+        ldap.person("kim")
         share(node)
+        assert replies("kim@example.org") == [DENIED]  # has no account yet
         assert replies("john", "brown", "brown@example.org") == ["OK"] * 3
         assert replies("john@example.org", "boss@example.org") == [DENIED] * 2
         ldap.kill()

@@ -22,6 +22,7 @@ void login_settings_init(struct settings *settings)
 		.filter = copy("(uid=%u)"),
 		.name_attribute = copy("uid"),
 		.group_refresh_ms = UINT64_C(5) * 60 * 1000,
+		.group_stale_max_ms = UINT64_MAX, /* group_watch.c chooses */
 		.timeout_ms = 5000,
 	};
 	/* Not every PAM module is safe in threads. */

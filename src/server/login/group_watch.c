@@ -7,6 +7,7 @@
  */
 #include "server/login/group_watch.h"
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "base/slice_set.h"
 #include "cluster/directory/people.h"
@@ -15,6 +16,7 @@
 #include "server/login/login_groups.h"
 
 #define TICK_MS 1000
+#define STALE_MAX_MS 3600000  /* ldap.group_stale_max of a new cluster */
 #define ROUNDS_PER_REFRESH 20 /* at most, in one ldap.group_refresh */
 #define LANES (EXTERNAL_LDAP_CONNECTIONS / 2) /* logins need the others */
 
@@ -35,7 +37,8 @@ struct lane {
 struct round {
 	struct group_watch *watch;
 	struct task task;
-	unsigned loop; /* on which it is */
+	unsigned loop;         /* on which it is */
+	uint64_t stale_max_ms; /* 0: no limit */
 	struct slice_set due;
 	struct buf users;    /* the same as a list (people.h) */
 	struct slice unread; /* the rest of that list */
@@ -82,7 +85,7 @@ static void round_end(struct task *task)
 
 static void settle_link(const struct round *round, struct server_link *link)
 {
-	uint64_t max_ms = link->loop->node->settings->ldap.group_stale_max_ms;
+	uint64_t max_ms = round->stale_max_ms;
 	uint64_t began_ms = round->watch->began_ms;
 	struct client *client = &link->client;
 	struct slice user = buf_slice(&client->user);
@@ -183,6 +186,17 @@ static void collect(struct task *task)
 
 /* ---- the service ---- */
 
+static uint64_t stale_max_ms(const struct node *node)
+{
+	uint64_t configured = node->settings->ldap.group_stale_max_ms;
+
+	if (configured != UINT64_MAX)
+		return configured;
+	return login_has_new_defaults(node)
+		       ? TUNED(group_stale_ms, STALE_MAX_MS)
+		       : 0;
+}
+
 static void tick(struct timer *timer)
 {
 	struct group_watch *watch =
@@ -200,6 +214,7 @@ static void tick(struct timer *timer)
 	watch->began_ms = now_ms;
 	round = mem_zalloc(1, sizeof(*round));
 	round->watch = watch;
+	round->stale_max_ms = stale_max_ms(watch->node);
 	task_post(loop_of(round)->executor, &round->task, collect);
 }
 

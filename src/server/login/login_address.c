@@ -4,18 +4,25 @@
  */
 #include "server/login/login_address.h"
 
+#include "base/base64.h"
+#include "base/digest.h"
 #include "base/ldap_filter.h"
 #include "base/letter_case.h"
 #include "base/panic.h"
+#include "cluster/directory/directory_command.h"
 #include "cluster/directory/user_lookup.h"
+#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
-#include "server/conn/server.h"
 #include "server/external/external_job.h"
 #include "server/login/login_request.h"
 
 /* Separators at which a name may end, from the left. */
 #define CUTS_MAX 2
+
+#define MARK_HASH_BYTES                                      \
+	16 /* an address may be longer than a setting's name \
+	    */
 
 struct making {
 	const struct settings *settings;
@@ -166,6 +173,8 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 
 	split(address, &m.local, &m.domain);
 	*made_r = (struct login_address){ .question.is_mail = true };
+	made_r->question.has_new_defaults =
+		new_defaults_apply(txn, NEW_DEFAULTS_LEVEL);
 	made_r->question.name_wins = name_wins(settings, m.domain);
 	if (found)
 		len = m.local.len - found->detail.len -
@@ -203,26 +212,67 @@ static bool stays_with_account(const struct settings *settings,
 	       (name->match == EXTERNAL_ADDRESS && address->question.name_wins);
 }
 
-bool login_address_is_accounts(const struct node *node,
+/* Sets `name` to that of the address's mark, and returns whether it exists. */
+static bool find_mark(struct store_txn *txn, struct slice address,
+		      struct buf *name)
+{
+	struct sha256 hash;
+	struct slice value;
+
+	buf_clear(name);
+	letter_case_fold(address, name);
+	sha256(buf_slice(name), &hash);
+	buf_clear(name);
+	buf_add_str(name, "disputed.");
+	hex_encode(slice_of(hash.octets, MARK_HASH_BYTES), name);
+	return directory_setting_find(txn, buf_slice(name), &value);
+}
+
+bool login_address_is_accounts(const struct settings *settings,
+			       struct store_txn *txn,
 			       const struct login_address *address,
 			       const struct external_answer *answer)
 {
 	const struct external_question *question = &address->question;
-	struct external *external = node->server->external;
 	bool stays = question->is_optional;
+	struct buf mark = { 0 };
 
 	if (address->account.len == 0)
 		return false;
-	if (answer->err == ERR_UNAVAILABLE) {
-		for (size_t i = 0; stays && i < question->count; i++)
-			stays = !external_is_disputed(external,
-						      question->names[i].text);
-		return stays;
-	}
-	stays = stays_with_account(node->settings, address, answer);
-	for (size_t i = 0; i < question->count; i++)
-		if (stays || i == answer->name)
-			external_set_disputed(external, question->names[i].text,
-					      !stays);
+	if (answer->err != ERR_UNAVAILABLE)
+		return stays_with_account(settings, address, answer);
+	for (size_t i = 0; stays && i < question->count; i++)
+		stays = !find_mark(txn, question->names[i].text, &mark);
+	buf_fini(&mark);
 	return stays;
+}
+
+bool login_address_plan_mark(const struct settings *settings,
+			     struct store_txn *txn,
+			     const struct login_address *address,
+			     const struct external_answer *answer,
+			     struct buf *out)
+{
+	const struct external_question *question = &address->question;
+	struct buf mark = { 0 };
+	bool planned = false;
+	bool disputed;
+
+	if (!question->is_optional || answer->err == ERR_UNAVAILABLE)
+		return false;
+	disputed = !stays_with_account(settings, address, answer);
+	for (size_t i = 0; !planned && i < question->count; i++) {
+		struct slice text = question->names[i].text;
+		struct directory_setting_put put = {
+			.value = disputed ? text : SLICE_NONE
+		};
+
+		if ((disputed && i != answer->name) ||
+		    find_mark(txn, text, &mark) == disputed)
+			continue;
+		put.name = buf_slice(&mark);
+		planned = !directory_setting_put_encode(&put, out);
+	}
+	buf_fini(&mark);
+	return planned;
 }

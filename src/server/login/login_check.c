@@ -209,7 +209,8 @@ static void token_checked(struct login_request *request)
 		credentials->authzid = credentials->authcid;
 		credentials->authcid = check->external.user;
 	}
-	begin(request);
+	login_external_resolve(&check->external, &check->external_target,
+			       credentials, begin);
 }
 
 void login_check(struct login *login, const struct auth_login *credentials,

@@ -56,7 +56,8 @@ static void load_target(struct check *check, struct store_txn *txn,
 	    !login_may_act_for(node_of(check), txn, check->user.name,
 			       buf_slice(&check->target_name)))
 		forbid(check, ERR_DENIED, "authzid");
-	else if (check->external_target.is_others)
+	else if (login_external_is_others(&check->external_target,
+					  buf_slice(&check->target_name)))
 		forbid(check, ERR_DENIED, "address_of_another");
 	else if (!row.enabled)
 		forbid(check, ERR_DISABLED, "disabled");

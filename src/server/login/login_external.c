@@ -5,9 +5,12 @@
 #include "server/login/login_external.h"
 
 #include "base/ldap_filter.h"
+#include "base/letter_case.h"
+#include "cluster/directory/people.h"
 #include "cluster/directory/user_lookup.h"
 #include "io/pool.h"
 #include "node/core/cluster_clock.h"
+#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "node/core/user_names.h"
 #include "server/external/external_job.h"
@@ -34,6 +37,7 @@ void login_external_fini(struct login_external *external)
 	arena_fini(&external->ask.answer.arena);
 	buf_fini(&external->claim);
 	buf_fini(&external->account);
+	buf_fini(&external->owners);
 	buf_fini(&external->text);
 }
 
@@ -112,6 +116,18 @@ static bool is_account_name(struct slice name)
 	return valid;
 }
 
+bool login_has_new_defaults(const struct node *node)
+{
+	struct store_txn *txn;
+	bool is_new;
+
+	if (!login_read_begin(node, &txn))
+		return false;
+	is_new = new_defaults_apply(txn, NEW_DEFAULTS_LEVEL);
+	store_end(&txn);
+	return is_new;
+}
+
 void login_external_names(const struct settings *settings, struct slice name,
 			  enum external_match match, struct buf *other,
 			  struct external_question *question)
@@ -152,6 +168,7 @@ void login_external_ask(struct login_external *external, struct slice name,
 		.password = password,
 		.client = slice_str(external->client),
 		.only_ldap = has_token,
+		.has_new_defaults = login_has_new_defaults(node),
 		.enabled_at_s = external->now_s,
 	};
 	login_external_names(node->settings, name, EXTERNAL_NAME,
@@ -206,45 +223,15 @@ static void note_outage(struct login_external *external)
 		external->why = answer->why;
 }
 
-static void owners_found(struct task *task)
+static void ask_ldap(struct login_external *external)
 {
-	struct login_external *external = external_of(task);
-	const struct external_answer *answer = &external->ask.answer;
-	struct slice domain = user_names_default_domain(
-		external->request->loop->node->settings);
+	const struct server_loop *loop = external->request->loop;
 
-	note_outage(external);
-	external->is_others = !answer->err && !answer->is_group;
-	for (size_t i = 0; i < answer->count; i++)
-		if (user_names_are_alike(answer->users[i].name,
-					 buf_slice(&external->account), domain))
-			external->is_others = false;
-	go_on(external);
-}
-
-/* A proxy that asks for one user's address must not get a namesake's mail. */
-static bool plan_owners(struct login_external *target, struct store_txn *txn,
-			const struct login_names *names)
-{
-	const struct node *node = target->request->loop->node;
-	struct directory_user actor;
-	struct directory_user row;
-
-	if (names->target.len == 0 ||
-	    !login_find_user(node, txn, names->target, &row) ||
-	    !login_address_may_be_others(node->settings, names->target,
-					 row.name) ||
-	    (login_find_user(node, txn, names->actor, &actor) &&
-	     actor.id == row.id))
-		return false;
-	buf_add_slice(&target->account, row.name);
-	target->ask.done = owners_found;
-	target->ask.question = (struct external_question){
-		.names = { { names->target, EXTERNAL_LOGIN_ADDRESS },
-			   { names->target, EXTERNAL_ADDRESS } },
-		.count = node->settings->ldap.addresses_first ? 2 : 1,
-	};
-	return true;
+	external->ask.home = loop->executor;
+	external->ask.question.only_ldap = true;
+	/* The groups are not needed yet. */
+	external->ask.question.is_mail = true;
+	external_ask(loop->node, &external->ask);
 }
 
 static void resolved(struct task *task)
@@ -272,9 +259,9 @@ static void resolved(struct task *task)
 }
 
 /* The default backend may have the old mail of a user with this other name. */
-static bool plan_account(struct login_external *external, struct store_txn *txn,
-			 struct slice name)
+static bool plan_account(struct login_external *external, struct store_txn *txn)
 {
+	struct slice name = external->typed;
 	const struct node *node = external->request->loop->node;
 	const struct settings_ldap *ldap = &node->settings->ldap;
 	struct login_route route = { .way = LOGIN_WAY_LOCAL };
@@ -292,6 +279,81 @@ static bool plan_account(struct login_external *external, struct store_txn *txn,
 	login_external_names(node->settings, name, EXTERNAL_NAME,
 			     &external->text, &external->ask.question);
 	return true;
+}
+
+static void owners_found(struct task *task)
+{
+	struct login_external *target = external_of(task);
+	const struct external_answer *answer = &target->ask.answer;
+	size_t count = answer->err || answer->is_group ? 0 : answer->count;
+	struct store_txn *txn;
+	bool asks = false;
+
+	note_outage(target);
+	for (size_t i = 0; i < count; i++)
+		people_list_add(&target->owners, answer->users[i].name);
+	if (!target->unavailable &&
+	    login_read_begin(target->request->loop->node, &txn)) {
+		asks = plan_account(target, txn);
+		store_end(&txn);
+	}
+	if (asks)
+		ask_ldap(target);
+	else
+		go_on(target);
+}
+
+/*
+ * A proxy that asks for one user's address must not get a namesake's mail. A
+ * name without an account goes through ldap.filter anyway, so then only the
+ * other addresses matter.
+ */
+static bool may_be_others(const struct node *node, struct store_txn *txn,
+			  const struct login_names *names)
+{
+	struct directory_user actor;
+	struct directory_user row;
+
+	if (!login_find_user(node, txn, names->target, &row))
+		return node->settings->ldap.addresses_first &&
+		       is_account_name(names->target) &&
+		       login_address_may_be_others(node->settings,
+						   names->target, SLICE_NONE);
+	return login_address_may_be_others(node->settings, names->target,
+					   row.name) &&
+	       !(login_find_user(node, txn, names->actor, &actor) &&
+		 actor.id == row.id);
+}
+
+static bool plan_owners(struct login_external *target, struct store_txn *txn,
+			const struct login_names *names)
+{
+	const struct node *node = target->request->loop->node;
+
+	if (!may_be_others(node, txn, names))
+		return false;
+	target->ask.done = owners_found;
+	target->ask.question = (struct external_question){
+		.names = { { names->target, EXTERNAL_LOGIN_ADDRESS },
+			   { names->target, EXTERNAL_ADDRESS } },
+		.count = node->settings->ldap.addresses_first ? 2 : 1,
+	};
+	return true;
+}
+
+bool login_external_is_others(const struct login_external *target,
+			      struct slice account)
+{
+	struct slice domain = user_names_default_domain(
+		target->request->loop->node->settings);
+	struct slice rest = buf_slice(&target->owners);
+	struct slice owner;
+
+	while (people_list_next(&rest, &owner))
+		if (user_names_are_alike(owner, account, domain))
+			return false;
+	return target->owners.len > 0 &&
+	       !letter_case_eq(target->typed, account);
 }
 
 void login_external_resolve(struct login_external *actor,
@@ -316,17 +378,15 @@ void login_external_resolve(struct login_external *actor,
 	    !slice_eq(credentials->authzid, credentials->authcid))
 		names.target = credentials->authzid;
 	external = names.target.len > 0 ? target : actor;
-	asks = plan_owners(target, txn, &names) ||
-	       plan_account(external, txn,
-			    external == target ? names.target : names.actor);
-	if (!login_read_end(&txn) || !asks) {
-		next(request);
-		return;
-	}
+	external->typed = external == target ? names.target : names.actor;
+	if (external == target)
+		asks = plan_owners(target, txn, &names) ||
+		       plan_account(target, txn);
+	else
+		asks = actor->token.len == 0 && plan_account(actor, txn);
 	request->next = next;
-	external->ask.home = request->loop->executor;
-	external->ask.question.only_ldap = true;
-	external->ask.question.is_mail =
-		true; /* the groups are not needed yet */
-	external_ask(node, &external->ask);
+	if (login_read_end(&txn) && asks)
+		ask_ldap(external);
+	else
+		next(request);
 }

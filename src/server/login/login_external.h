@@ -19,11 +19,9 @@ struct login_external {
 	const char *why;   /* of a failure, for the log; may be NULL */
 	struct slice user; /* the account's name; empty: none was found */
 
-	bool is_others;  /* the name finds an account, but is another's address
-			  */
-	bool asked;      /* LDAP or PAM has answered */
-	bool provided;   /* login_external_provide has run */
-	bool has_groups; /* it had LDAP's groups for an account */
+	bool asked;        /* LDAP or PAM has answered */
+	bool provided;     /* login_external_provide has run */
+	bool has_groups;   /* it had LDAP's groups for an account */
 	const char *stale; /* why they are not the stored ones; or NULL */
 
 	bool is_optional; /* set by the caller: a token needs no LDAP entry */
@@ -33,6 +31,8 @@ struct login_external {
 	struct external_user token_user;
 	struct buf claim; /* the name to ask LDAP about, if it is fixed */
 	struct buf account;
+	struct slice typed; /* the name that is being resolved */
+	struct buf owners;  /* a list of the users who have it as an address */
 	struct buf text;
 	struct slice token;
 	uint64_t now_s;
@@ -43,15 +43,19 @@ struct login_external {
 void login_external_fini(struct login_external *external);
 
 /*
- * The first step without a token. A name that would go to the default backend
- * may be another LDAP name of a user who has left it. Then `user` is set, in
- * `target` if the login is for another user. It may also set `is_others` or
+ * The first step, or the next after a token. A name that would go to the
+ * default backend may be another LDAP name of a user who has left it. Then
+ * `user` is set, in `target` if the login is for another user. It may also set
  * `unavailable`. `next` may run inside this call.
  */
 void login_external_resolve(struct login_external *actor,
 			    struct login_external *target,
 			    const struct auth_login *credentials,
 			    login_step *next);
+
+/* After that: is the target's name the address of others than this account? */
+bool login_external_is_others(const struct login_external *target,
+			      struct slice account);
 
 /* Checks an OAuth token, which is borrowed. */
 void login_external_token(struct login_external *external, struct slice token,
@@ -64,6 +68,9 @@ void login_external_token(struct login_external *external, struct slice token,
  */
 void login_external_ask(struct login_external *external, struct slice name,
 			struct slice password, login_step *next);
+
+/* Whether the cluster gets the defaults of node/core/new_defaults.h. */
+bool login_has_new_defaults(const struct node *node);
 
 /* Sets the names that a login name stands for. One may be kept in `other`. */
 void login_external_names(const struct settings *settings, struct slice name,

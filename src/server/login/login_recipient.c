@@ -8,6 +8,7 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
+#include "cluster/directory/directory_command.h"
 #include "cluster/directory/people.h"
 #include "node/core/node.h"
 #include "server/conn/client.h"
@@ -32,6 +33,7 @@ struct lookup {
 	enum err err;
 	struct read_index read;
 	struct external_ask ask;
+	struct proposal mark;
 };
 
 static const struct node *node_of(const struct lookup *lookup)
@@ -55,6 +57,7 @@ static void finish(struct task *task)
 	arena_fini(&lookup->ask.answer.arena);
 	arena_fini(&lookup->arena);
 	buf_fini(&lookup->users);
+	proposal_fini(&lookup->mark);
 	mem_free(lookup);
 }
 
@@ -271,13 +274,10 @@ static void log_refusal(const struct lookup *lookup)
 	client_log_refusal(lookup->loop, &event);
 }
 
-static void answered(struct task *task)
+static void follow_answer(struct lookup *lookup)
 {
-	struct lookup *lookup = container_of(task, struct lookup, ask.task);
 	const struct external_answer *answer = &lookup->ask.answer;
 
-	lookup->is_accounts = login_address_is_accounts(node_of(lookup),
-							&lookup->names, answer);
 	if (answer->why)
 		note(lookup, "", slice_str(answer->why));
 	if (!lookup->is_accounts && answer->err &&
@@ -290,6 +290,39 @@ static void answered(struct task *task)
 	} else {
 		conclude(lookup);
 	}
+}
+
+/* After a failure, the next lookup of the address tries again. */
+static void marked(struct proposal *proposal)
+{
+	follow_answer(proposal->owner);
+}
+
+static void answered(struct task *task)
+{
+	struct lookup *lookup = container_of(task, struct lookup, ask.task);
+	const struct external_answer *answer = &lookup->ask.answer;
+	const struct node *node = node_of(lookup);
+	struct store_txn *txn;
+	bool marks;
+
+	if (!login_read_begin(node, &txn)) {
+		end(lookup, ERR_UNAVAILABLE);
+		return;
+	}
+	lookup->is_accounts = login_address_is_accounts(node->settings, txn,
+							&lookup->names, answer);
+	marks = lookup->loop &&
+		login_address_plan_mark(node->settings, txn, &lookup->names,
+					answer, &lookup->mark.body);
+	lookup->mark.kind = DIRECTORY_SETTING_PUT;
+	lookup->mark.version = DIRECTORY_COMMAND_VERSION;
+	if (!login_read_end(&txn))
+		end(lookup, ERR_UNAVAILABLE);
+	else if (marks)
+		replica_propose(node_directory(node), &lookup->mark, marked);
+	else
+		follow_answer(lookup);
 }
 
 /* ---- the start ---- */
@@ -337,6 +370,7 @@ static struct lookup *lookup_new(const struct node *node,
 	lookup->ask.home = loop ? loop->executor : io_loop_executor(node->main);
 	lookup->ask.done = answered;
 	lookup->ask.answer.err = ERR_NOTFOUND; /* if nothing is asked */
+	proposal_init(&lookup->mark, lookup->ask.home, lookup);
 	return lookup;
 }
 
