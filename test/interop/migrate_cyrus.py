@@ -11,7 +11,6 @@ from interop import murder
 from murder import message, ok
 
 import account  # of the scenarios
-import layouts
 
 # Else imaplib allows it only in the state of its first use.
 imaplib.Commands["GETMETADATA"] = ("AUTH", "SELECTED")
@@ -169,9 +168,12 @@ def sharedseen_is_kept_and_the_quota_of_a_folder_is_reported():
     assert answer["migrations"][0]["outcome"] == "absent", answer
     max_ = node.imap("max")
     ok(max_.select('"Other Users/eve/Desk"'))
-    # The mail group learns of the annotation just after the switch.
-    layouts.until(lambda: ok(max_.store("2", "+FLAGS", "(\\Seen)"))
-                  and seen(node.imap("eve"), "Desk") == {1, 2}, "common flags")
+    ok(max_.store("2", "+FLAGS", "(\\Seen)"))
+    assert seen(node.imap("eve"), "Desk") == {1, 2}
+
+    assert not node.ctl("migrate", "user", "eve")["kinds"]
+    ok(site.first.imap("eve").append("INBOX.Desk", None, None, message(4)))
+    assert "from UID 4 on" in node.run_ctl("migrate", "user", "eve").stderr
 
 
 @test
