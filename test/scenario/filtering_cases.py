@@ -22,6 +22,21 @@ def log_of(node: murder.Node) -> str:
 
 
 @test
+def an_inbox_has_dovecots_name_and_its_own_rights() -> None:
+    with new_node() as node:
+        node.user("jane")
+        node.user("john")
+        ok(node.imap("john").setacl("INBOX", "jane", "p"))
+        ok(node.imap("jane").setacl("INBOX", "-anyone", "w"))
+        put(node, "jane", """fileinto "Other Users/john/INBOX";
+                             keep :flags "work \\\\Seen";""")
+        deliver(node, 1)
+        assert numbers(node, user="john") == [1]
+        flags = fetch(node, "jane", "INBOX", "FLAGS")
+        assert "Seen" in flags and "work" not in flags, flags
+
+
+@test
 def folders_have_the_names_that_clients_see() -> None:
     with new_node('namespace = { altnamespace = false; separator = "."; };'
                   ) as node:

@@ -246,7 +246,8 @@ static void plan_actions(struct planning *p)
 			continue;
 		if (action->kind == SIEVE_STORE && action->store.keep)
 			add_flags(p, own_copy(p, p->mailbox.id, i),
-				  &action->store, RIGHTS_ALL);
+				  &action->store,
+				  folders_rights(&p->folders, &p->mailbox));
 		else if (action->kind == SIEVE_STORE)
 			plan_fileinto(p, i, &action->store);
 		else

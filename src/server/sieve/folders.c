@@ -12,8 +12,8 @@
 
 #define NO_SUCH_FOLDER "does not exist"
 
-static uint32_t rights_in(const struct folders *folders,
-			  const struct directory_mailbox *mailbox)
+uint32_t folders_rights(const struct folders *folders,
+			const struct directory_mailbox *mailbox)
 {
 	const struct identity who = { .user = folders->user };
 
@@ -43,12 +43,25 @@ static enum err check_access(const struct folders *folders,
 				      ? ERR_UNAVAILABLE
 				      : ERR_CANNOT,
 			      "is in quarantine");
-	folder->rights = rights_in(folders, mailbox);
+	folder->rights = folders_rights(folders, mailbox);
 	if (!(folder->rights & (RIGHT_INSERT | RIGHT_POST)))
 		return refuse(
 			folder, ERR_DENIED,
 			"does not give the user the right \"i\" or \"p\"");
 	return ERR_NONE;
+}
+
+enum err folders_name(const struct namespace_view *view, struct store_txn *txn,
+		      struct slice folder, struct buf *name, struct buf *why)
+{
+	enum err err = user_names_folder(view, txn, folder, name, why);
+
+	if (name->len == 0 || !names_is_inbox_shadow(buf_slice(name)) ||
+	    names_is_owner(buf_slice(name), view->user))
+		return err;
+	name->len = names_root(buf_slice(name)).len;
+	buf_clear(why);
+	return names_explain(buf_slice(name), why);
 }
 
 static enum err find_utf8(const struct folders *folders, struct slice name,
@@ -61,7 +74,7 @@ static enum err find_utf8(const struct folders *folders, struct slice name,
 
 	*folder_r = (struct folder){ .why = NO_SUCH_FOLDER };
 	user_names_view(folders->settings, folders->user, &view);
-	err = user_names_folder(&view, folders->txn, name, &internal, &why);
+	err = folders_name(&view, folders->txn, name, &internal, &why);
 	if (err)
 		folder_r->why = arena_printf(folders->arena,
 					     "cannot exist: the name %s",
@@ -162,7 +175,7 @@ bool folders_may_create(const struct folders *folders, struct folder *folder)
 	if (!found || !directory_is_served(&parent) ||
 	    !inheritance_reaches(folders->settings, folders->txn, folder->name,
 				 folders->user) ||
-	    !(rights_in(folders, &parent) & RIGHT_CREATE)) {
+	    !(folders_rights(folders, &parent) & RIGHT_CREATE)) {
 		folder->why = "does not exist, and the user may not create it";
 		return false;
 	}

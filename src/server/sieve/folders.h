@@ -7,6 +7,7 @@
 
 #include "base/arena.h"
 #include "cluster/directory/directory.h"
+#include "cluster/directory/namespace.h"
 #include "node/core/settings.h"
 
 struct folders {
@@ -23,6 +24,16 @@ struct folder {
 	uint32_t rights;
 	const char *why; /* after an error: "does not exist" */
 };
+
+/* Like user_names_folder. As in Dovecot, "shared/jane/INBOX" is jane's INBOX.
+ */
+must_use enum err folders_name(const struct namespace_view *view,
+			       struct store_txn *txn, struct slice folder,
+			       struct buf *name, struct buf *why);
+
+/* The user's rights in a mailbox. */
+uint32_t folders_rights(const struct folders *folders,
+			const struct directory_mailbox *mailbox);
 
 /*
  * Finds a folder into which the user may file: with the right "i" or "p".

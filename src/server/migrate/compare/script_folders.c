@@ -6,6 +6,7 @@
 
 #include "node/core/user_names.h"
 #include "server/migrate/compare/view_link.h"
+#include "server/sieve/folders.h"
 #include "sieve/outline.h"
 
 static void outline(const struct downloaded_script *source, struct buf *folders,
@@ -65,7 +66,7 @@ static void check_folder(const struct settings *settings, struct store_txn *txn,
 	bool own = false;
 
 	user_names_view(settings, finding.user, &view);
-	if (user_names_folder(&view, txn, folder, &name, &why) == ERR_NONE) {
+	if (folders_name(&view, txn, folder, &name, &why) == ERR_NONE) {
 		own = names_is_owner(buf_slice(&name), finding.user);
 		exists = (request->pull &&
 			  pull_has_folder(request->pull, buf_slice(&name))) ||
