@@ -147,8 +147,10 @@ static void convert_shared(struct folders *old, struct conf_entry *space,
 	struct conf_entry *list = conf_find(space, "list");
 
 	(void)conf_take(space, "separator", NULL);
-	if (list)
-		list->mapped = strcmp(list->value, "no") != 0;
+	if (list && strcmp(list->value, "no") == 0)
+		list->reason = "LIST shows the folders of all namespaces";
+	else if (list)
+		list->mapped = true;
 	if (name.len == 0 || conf_is_one_of(name, "INBOX") ||
 	    draft_find(old->draft, key)) {
 		report_prefix(space);
@@ -183,6 +185,16 @@ static bool is_by_domain(const struct conf_entry *space)
 	return false;
 }
 
+static void report_hidden(struct folders *old, struct conf_entry *space)
+{
+	if (conf_is_true(conf_take(space, "hidden", "")))
+		draft_step(old->draft,
+			   "Before a live migration, set hidden = no for "
+			   "Dovecot's namespace \"%s\", unless it only has "
+			   "other names for the users' own mail.",
+			   conf_take(space, "prefix", space->value));
+}
+
 static void convert_other(struct folders *old, struct conf_entry *space)
 {
 	const char *type = conf_take(space, "type", "private");
@@ -194,7 +206,11 @@ static void convert_other(struct folders *old, struct conf_entry *space)
 		space->harmless = true;
 	} else if (strcmp(type, "private") == 0) {
 		space->reason = "Murder has one personal namespace";
+		if (conf_find(space, "location mail_path") &&
+		    !conf_find(space, "alias_for"))
+			report_hidden(old, space);
 	} else {
+		report_hidden(old, space);
 		convert_shared(old, space, is_public);
 		if (is_public &&
 		    (is_by_domain(space) ||

@@ -1,11 +1,13 @@
 /*
  * Any bytes from an old server to the reader of a view. Each ACL response among
- * them is also translated as Dovecot's, which must give a valid ACL.
+ * them is also translated as Dovecot's or Courier's, which must give a valid
+ * ACL.
  */
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/panic.h"
+#include "server/migrate/compare/courier_acl.h"
 #include "server/migrate/compare/dovecot_acl.h"
 #include "server/migrate/compare/old_view.h"
 
@@ -33,6 +35,9 @@ static void translate(struct slice line)
 	    imap_response_acl(&response, &arena, false, &data))
 		dovecot_acl_translate(&acl, &data, SLICE_LIT("jane"),
 				      SLICE_NONE);
+	if (imap_response_split(slice_trim(line), &response) &&
+	    courier_acl_parse(&response, &arena, &data))
+		courier_acl_translate(&acl, &data);
 	MUST(acl_check(buf_slice(&acl.text)) == ERR_NONE);
 	source_acl_fini(&acl);
 	arena_fini(&arena);
@@ -54,6 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	buf_add_slice(&view->expected, SLICE_LIT("user.john.Team\0news\0"));
 	view->with_quota = true;
 	view->with_messages = true;
+	view->with_hidden = true;
 	old_view_read(view, pull);
 	while (text.len > 0 && !fake.done) {
 		struct slice line =

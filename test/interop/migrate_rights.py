@@ -18,6 +18,14 @@ ANN, BOB, CAT, DAN = ("ann@example.org", "bob@example.org", "cat@example.org",
 GROUPS = {ANN: [], BOB: ["one"], CAT: ["one", "two"], DAN: []}
 ANNS = f"Other Users/{ANN}/"
 COMMON = "namespace.shared_by_domain = false;"
+SHORT_OWNERS = """
+mail_location = sdbox:~/dbox
+mail_shared_explicit_inbox = yes
+namespace others {
+  prefix = "Other Users/%%n/"
+  location = sdbox:%%h/dbox
+}
+"""
 PRIVATE_SEEN = """
 namespace public {
   location = maildir:/mnt/mail/public:INDEXPVT=~/public
@@ -164,7 +172,8 @@ def a_public_folder_does_not_vanish_for_another_domain():
         findings(node, "user", "--all")
         error, = findings(node, "shared", "News", "--user", ANN, status=1)
         assert error["user"] == DAN and "shared_by_domain" in error["cure"]
-        findings(node, "shared", "News", "--user", ANN, "--accept-loss")
+        findings(node, "shared", "News@example.org", "--user", ANN,
+                 "--accept-loss")
         assert unseen(node.imap(ANN), "Shared/News") == b"1 2"
 
 
@@ -230,6 +239,69 @@ def an_acl_that_had_no_effect_without_a_namespace_stops_the_switch():
         assert [(one["kind"], one["user"])
                 for one in findings(node, "user", ANN, status=1)
                 if one["loss"]] == [("wider-rights", BOB)]
+
+
+@test
+def a_folder_that_only_another_reader_sees_stops_the_switch():
+    with site(settings=COMMON) as (old, node):
+        fill(old, "Shared/News")
+        fill(old, "Shared/News/Board")
+        (old.folder / "mail/public/.News.Board/dovecot-acl").write_text(
+            f"authenticated\nuser={BOB} lr\n")
+        findings(node, "user", "--all")
+        found = findings(node, "shared", "News", "--user", ANN, status=1)
+        assert [(one["kind"], one["folder"], one["user"]) for one in found
+                if one["loss"]] == [("mail-left", "News.Board", BOB)], found
+
+
+@test
+def a_listed_name_that_dovecot_cannot_open_is_reported():
+    with site(SHORT_OWNERS) as (old, node):
+        dan = old.imap(DAN)
+        ok(dan.setacl("INBOX", "anyone", "lr"))
+        assert '"Other Users/dan/INBOX" disappears' in str(
+            findings(node, "user", BOB))
+        assert "signal 11" not in old.log()
+
+
+@test
+def an_inbox_that_is_listed_without_the_right_is_reported():
+    with site() as (old, node):
+        ok(fill(old, "Team").setacl("Team", BOB, "lr"))
+        ok(old.imap(ANN).setacl("INBOX", BOB, "rs"))
+        assert f'"{ANNS[:-1]}" disappears' in str(findings(node, "user", ANN))
+
+
+def with_namespaces(lines):
+    return site("".join(f"namespace {name} {{\n{lines}\n}}\n"
+                        for name in ("others", "public")), COMMON)
+
+
+@test
+def hidden_namespaces_stop_the_switch():
+    for listed, kind in (("children", "wider-rights"), ("no", "mail-left")):
+        with with_namespaces(f"hidden = yes\nlist = {listed}") as (old, node):
+            fill(old, "Shared/News")
+            ok(fill(old, "Team").setacl("Team", BOB, "lrswipkxtea"))
+            ok(old.imap(BOB).create("Own/Sub/Folder"))
+            assert [(one["kind"], one["text"].split('"')[1])
+                    for one in findings(node, "user", BOB, status=1)
+                    if one["loss"] and "hidden = no" in one["cure"]] == [
+                        (kind, "Other Users/"), (kind, "Shared/")]
+            if listed != "no":
+                findings(node, "user", BOB, "--exclude", "Shared",
+                         "--exclude", "Other Users")
+            assert 'hidden = no for Dovecot\'s namespace "Shared/"' in " ".join(
+                node.ctl("import-config", str(old.folder / "conf"))["steps"])
+
+
+@test
+def subscriptions_in_unlisted_namespaces_are_kept():
+    with with_namespaces("list = no") as (old, node):
+        ok(fill(old, "Shared/News").subscribe("Shared/News"))
+        assert "migrate shared News" in str(findings(node, "user", "--all"))
+        findings(node, "shared", "News", "--user", ANN)
+        assert b"Shared/News" in ok(node.imap(ANN).lsub())[0]
 
 
 if reason := dovecot_server.missing():

@@ -3,6 +3,7 @@
 
 import contextlib
 
+import account
 import murder
 import odd_server
 from murder import message, ok
@@ -12,8 +13,8 @@ ANN, BOB = "ann@example.org", "bob@example.org"
 
 
 @contextlib.contextmanager
-def site(settings=""):
-    with murder.Node(settings=settings) as old, murder.Node() as node:
+def site(settings="", **options):
+    with murder.Node(settings=settings) as old, murder.Node(**options) as node:
         for user in (ANN, BOB, "mover"):
             old.ctl("user", "add", user, stdin=murder.PASSWORD % user)
         old.ctl("user", "set", "mover", "--proxy")
@@ -108,6 +109,42 @@ def a_reader_whose_login_is_refused_stops_the_switch():
         assert "unchecked" in report(node, "user", ANN)
 
 
+@test
+def a_migrated_reader_whose_login_is_refused_stops_the_switch():
+    with site() as (old, node):
+        report(node, "user", BOB)
+        old.ctl("user", "set", BOB, "--disable")
+        ok(old.imap(ANN).setacl("INBOX", "anyone", "lr"))
+        assert "wider-rights" in report(node, "user", ANN, status=1)
+
+
+@test
+def an_imported_owner_who_has_not_moved_yet_takes_no_rights_away():
+    with site() as (old, node):
+        for server in old, node:
+            server.user("cat@example.org")
+        ok(old.imap("cat@example.org").setacl("INBOX", BOB, "lr"))
+        assert set(report(node, "user", BOB)) == {"sharing"}
+
+
+@test
+def more_readers_than_are_compared_stop_the_switch():
+    if not murder.has_faults():
+        return
+    with site(env={"MURDER_TUNE": "migrate_users_max=1"}) as (old, node):
+        ann = old.imap(ANN)
+        node.ctl("acl-group", "add", "staff@example.org", BOB)
+        for identifier in ("anyone", BOB, "group:staff@example.org"):
+            ok(ann.setacl("INBOX", identifier, "lr"))
+            kinds = report(node, "user", ANN, status=1)
+            assert "verify --all" in kinds["wider-rights"]
+            report(node, "user", ANN, "--dry-run", "--accept-wider-rights")
+            ok(ann.deleteacl("INBOX", identifier))
+        node.ctl("acl-group", "add", "alone@example.org", ANN)
+        ok(ann.setacl("INBOX", "group:alone@example.org", "lr"))
+        assert "unchecked" in report(node, "user", ANN)
+
+
 class SharingSession(odd_server.Session):
     def do_namespace(self):
         self.send(b'* NAMESPACE (("" "/")) (("Other Users/" "/")) NIL')
@@ -143,6 +180,74 @@ def seen_flags_and_empty_parents_are_not_dropped_in_silence():
                 ("names", "user.jane", "bob", False),
                 ("left-out", "user.jane.Par", "", False)}, answer
         assert "seen" in report(node, *words, "--accept-loss")
+
+
+JANE = "user", "jane", "--from", "old", "--no-password"
+
+
+@test
+def a_failure_to_check_a_reader_stops_the_switch():
+    shared = b"Other Users/jane"
+
+    def hang_up(command, arguments):
+        if (command, *arguments) == (b"EXAMINE", shared):
+            raise EOFError
+
+    with odd_server.Server(b"ACL") as old, murder.Node() as node:
+        old.RequestHandlerClass = SharingSession
+        old.folders[shared] = old.folder(b"INBOX").add(message(1))
+        old.folder(shared).acl += b" bob lrs"
+        old.register(node)
+        node.user("bob")
+        old.refusal = lambda words: words[0] == b"MYRIGHTS" and b"NO oops"
+        assert "wider-rights" in report(node, *JANE, status=1)
+        old.refusal, old.hook = lambda words: None, hang_up
+        assert "again" in report(node, *JANE, status=1)["seen"]
+        assert "seen" in report(node, *JANE, "--accept-loss")
+
+
+class DialectSession(odd_server.Session):
+    def do_list(self, *words):
+        if words[0] != b"(ACL)":
+            return super().do_list(*words)
+        fields = self.server.folder(words[2]).acl.split()
+        return self.send(b'* LIST () "/" "%s" (("ACL" (%s)))' % (
+            words[2], b'("%s" "%s")' * (len(fields) // 2) % tuple(fields)))
+
+    def do_myrights(self, name):
+        self.send(b'* MYRIGHTS "%s" lrswipkxtea' % name)
+
+
+def translated(capabilities, acl):
+    """The entries that the ACL has here for others than its owner."""
+    with odd_server.Server(capabilities) as old, murder.Node() as node:
+        old.RequestHandlerClass = DialectSession
+        old.folder(b"INBOX").acl = acl
+        old.register(node)
+        report(node, *JANE, "--accept-wider-rights")
+        node.ctl("user", "passwd", "jane", stdin=murder.PASSWORD % "jane")
+        return {name: "".join(sorted(rights)) for name, rights
+                in account.acl(node.imap("jane"), "INBOX").items()
+                if name not in ("jane", "owner")}
+
+
+@test
+def dovecots_overriding_entries_become_negative_ones():
+    assert translated(
+        b"ACL RIGHTS=texk", b"jane lrswipkxtea authenticated lrw bob lr "
+        b"!$guests l group:staff lra anonymous p") == {
+            "anyone": "lrw", "bob": "lr", "-bob": "w", "group:guests": "l",
+            "-group:guests": "aeikprstwx"}
+
+
+@test
+def special_identifiers_keep_their_meaning():
+    assert translated(  # Courier
+        b"ACL ACL2=UNION", b"owner acdilrsw administrators acdilrsw "
+        b"anonymous lr -group=temps rd user=bob clr authuser lrw "
+        b"user=anyone a") == {
+            "anyone": "lr", "-group:temps": "ertx", "bob": "klr"}
+    assert not translated(b"ACL", b"owner acdilrsw administrators acdilrsw")
 
 
 test.run()

@@ -113,13 +113,15 @@ void migrator_connect_source(struct migrator *migrator)
 
 static void reader_failed(struct migrator *migrator, const char *why)
 {
+	struct slice name = migrator->readers[migrator->readers_done].name;
+
+	read_back_report_failure(migrator, name, why);
+	if (migrator->ending)
+		return;
 	if (migrator->readers_failed++ == 0) {
 		buf_clear(&migrator->reader_failure);
-		buf_printf(
-			&migrator->reader_failure, "%.*s: %s",
-			SLICE_FMT(
-				migrator->readers[migrator->readers_done].name),
-			why);
+		buf_printf(&migrator->reader_failure, "%.*s: %s",
+			   SLICE_FMT(name), why);
 	}
 	migrator->readers_done++;
 	migrator_disconnect(migrator);

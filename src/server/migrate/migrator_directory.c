@@ -130,7 +130,14 @@ static struct slice internal_name(struct migrator *migrator,
 		return typed;
 	name = slice_str(arena_printf(&migrator->arena, "%.*s!%.*s",
 				      SLICE_FMT(domain), SLICE_FMT(local)));
-	return directory_mailbox_find(txn, name, &mailbox) ? name : typed;
+	if (directory_mailbox_find(txn, name, &mailbox) ||
+	    directory_has_children(txn, name))
+		return name;
+	/* Without MUPDATE, only the reader's domain confirms this reading. */
+	return slice_has_suffix(migrator->request.reader,
+				slice_from(typed, local.len))
+		       ? name
+		       : typed;
 }
 
 static enum err locate_shared(struct migrator *migrator, struct store_txn *txn,
@@ -445,11 +452,25 @@ static void report_sharing(void *arg, struct slice name, struct slice acl)
 	buf_fini(&user);
 }
 
+static void report_unlisted(struct migrator *migrator,
+			    const struct directory_mailbox *mailbox)
+{
+	migrator_finding(migrator, FINDING_MAIL_LEFT, PULL_NOTE, mailbox->name,
+			 "not copied and still at %.*s: %.*s does not list it "
+			 "under this name",
+			 SLICE_FMT(mailbox->location),
+			 SLICE_FMT(migrator->backend.name));
+}
+
 static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
 {
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
 
+	if (directory_mailbox_find(txn, migrator->top, &mailbox) &&
+	    mailbox.group == 0 &&
+	    !pull_has_folder(migrator->pull, mailbox.name))
+		report_unlisted(migrator, &mailbox);
 	walk_tree(migrator, txn, &walk);
 	while (directory_mailbox_next(&walk, &mailbox)) {
 		enum source_dav dav = source_name_dav(mailbox.name);
@@ -464,13 +485,7 @@ static void report_left_behind(struct migrator *migrator, struct store_txn *txn)
 			migrator_note(migrator, mailbox.name,
 				      PULL_COLLECTION_NOTE);
 		else if (dav == SOURCE_DAV_NONE)
-			migrator_finding(
-				migrator, FINDING_MAIL_LEFT, PULL_NOTE,
-				mailbox.name,
-				"not copied and still at %.*s: %.*s does "
-				"not list it under this name",
-				SLICE_FMT(mailbox.location),
-				SLICE_FMT(migrator->backend.name));
+			report_unlisted(migrator, &mailbox);
 	}
 	directory_walk_end(&walk);
 }

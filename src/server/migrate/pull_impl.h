@@ -218,6 +218,9 @@ bool pull_folder_is_shared(const struct pull *pull,
 void pull_send_list(struct pull *pull, struct slice prefix, struct slice more,
 		    const char *wildcard);
 
+/* Sends LSUB for all namespaces. */
+void pull_send_lsub(struct pull *pull);
+
 /* A command is pull_command, what follows its first words, and pull_send. */
 void pull_command(struct pull *pull, const char *words);
 void pull_add_string(struct pull *pull, struct slice text);

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "cluster/directory/user_lookup.h"
 #include "proxy/backend_view.h"
+#include "server/migrate/compare/courier_acl.h"
 #include "server/migrate/compare/dovecot_acl.h"
 #include "server/migrate/pull_impl.h"
 
@@ -436,6 +437,25 @@ static void take_lsub(struct pull *pull, const struct imap_response *response)
 	buf_fini(&name);
 }
 
+/* "*" leaves out the namespaces that Dovecot has with `list = no`. */
+void pull_send_lsub(struct pull *pull)
+{
+	pull_command(pull, "LSUB \"\" \"*\"");
+	pull_send(pull, "");
+	for (size_t i = 0; pull_is_dovecot(pull) && i < pull->view.space_count;
+	     i++) {
+		struct slice prefix = pull->view.spaces[i].prefix.raw;
+
+		if (prefix.len == 0)
+			continue;
+		pull_command(pull, "LSUB \"\" ");
+		pull_add_string(pull,
+				slice_str(arena_printf(&pull->arena, "%.*s*",
+						       SLICE_FMT(prefix))));
+		pull_send(pull, "");
+	}
+}
+
 static void list_subscriptions(struct pull *pull)
 {
 	bool personal = names_is_personal(pull->config.top);
@@ -461,10 +481,8 @@ static void list_subscriptions(struct pull *pull)
 				"--user names a user who can read it");
 		return;
 	}
-	if (personal) {
-		pull_command(pull, "LSUB \"\" \"*\"");
-		pull_send(pull, "");
-	}
+	if (personal)
+		pull_send_lsub(pull);
 	pull_await(pull, take_lsub, begin_status);
 }
 
@@ -544,8 +562,28 @@ static void take_acl(struct pull *pull, const struct imap_response *response)
 				      pull->config.view.default_domain);
 		return;
 	}
-	for (size_t i = 0; i < acl.count; i++)
-		source_acl_add(&folder->acl, &acl.entries[i], rfc4314);
+	for (size_t i = 0; i < acl.count; i++) {
+		if (pull_is_cyrus(pull))
+			source_acl_add_cyrus(&folder->acl, &acl.entries[i],
+					     rfc4314);
+		else
+			source_acl_add(&folder->acl, &acl.entries[i], rfc4314);
+	}
+}
+
+static void take_courier_acl(struct pull *pull,
+			     const struct imap_response *response)
+{
+	struct imap_acl_data acl;
+	struct folder *folder;
+
+	if (!courier_acl_parse(response, &pull->reader.arena, &acl))
+		return;
+	folder = find_listed(pull, &acl.mailbox);
+	if (folder == NULL)
+		return;
+	folder->has_acl = true;
+	courier_acl_translate(&folder->acl, &acl);
 }
 
 static void take_state(struct pull *pull, const struct imap_response *response)
@@ -554,6 +592,8 @@ static void take_state(struct pull *pull, const struct imap_response *response)
 		take_status(pull, response);
 	else if (imap_response_is(response, "ACL"))
 		take_acl(pull, response);
+	else if (imap_response_is(response, "LIST"))
+		take_courier_acl(pull, response);
 }
 
 static void begin_status(struct pull *pull)
@@ -584,7 +624,10 @@ static void ask_status(struct pull *pull)
 		pull_add_string(pull, raw);
 		pull_send(pull, items);
 		if (pull_can(pull, "ACL")) {
-			pull_command(pull, "GETACL ");
+			pull_command(pull,
+				     pull_can(pull, COURIER_ACL_CAPABILITY)
+					     ? "LIST (ACL) \"\" "
+					     : "GETACL ");
 			pull_add_string(pull, raw);
 			pull_send(pull, "");
 		}

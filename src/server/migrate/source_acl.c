@@ -68,6 +68,11 @@ void source_acl_add(struct source_acl *acl, const struct imap_granted *entry,
 	struct buf identifier = { 0 };
 
 	ours.negative = cut_prefix(&name, SLICE_LIT("-"));
+	if (slice_eq(name, SLICE_LIT("administrators"))) {
+		acl->had_administrators = true;
+		acl->wider |= ours.negative;
+		return;
+	}
 	if (cut_prefix(&name, SLICE_LIT("$")) ||
 	    cut_prefix(&name, SLICE_LIT("group=")))
 		buf_add_slice(&identifier, GROUP);
@@ -77,6 +82,23 @@ void source_acl_add(struct source_acl *acl, const struct imap_granted *entry,
 	ours.identifier = buf_slice(&identifier);
 	source_acl_put(acl, &ours);
 	buf_fini(&identifier);
+}
+
+void source_acl_add_cyrus(struct source_acl *acl,
+			  const struct imap_granted *entry, bool rfc4314)
+{
+	struct acl_entry ours = {
+		.identifier = entry->identifier,
+		.rights = source_acl_rights(entry->rights, rfc4314),
+	};
+
+	ours.negative = cut_prefix(&ours.identifier, SLICE_LIT("-"));
+	source_acl_put(acl, &ours);
+}
+
+bool source_acl_is_reserved(struct slice user)
+{
+	return acl_is_word(user) || slice_has_prefix_nocase(user, GROUP);
 }
 
 void source_acl_correct(struct source_acl *acl,
@@ -114,6 +136,6 @@ void source_acl_add_mupdate(struct source_acl *acl, struct slice list)
 
 		entry.identifier = slice_cut(&list, '\t');
 		entry.rights = slice_cut(&list, '\t');
-		source_acl_add(acl, &entry, false);
+		source_acl_add_cyrus(acl, &entry, false);
 	}
 }

@@ -12,7 +12,8 @@ struct source_acl {
 	struct buf text;
 	struct buf global; /* the entries of Dovecot's global ACL file */
 	bool narrower;     /* an entry cannot be stored */
-	bool wider;     /* the same of a negative entry: it would expose mail */
+	bool wider; /* the same of a negative entry: it would expose mail */
+	bool had_administrators; /* Courier's entry, which is left out */
 	bool rewritten; /* it has negative entries that the original lacks */
 };
 
@@ -34,6 +35,13 @@ void source_acl_put(struct source_acl *acl, const struct acl_entry *entry);
  */
 void source_acl_add(struct source_acl *acl, const struct imap_granted *entry,
 		    bool rfc4314);
+
+/* The same for Cyrus, whose identifiers are ours. */
+void source_acl_add_cyrus(struct source_acl *acl,
+			  const struct imap_granted *entry, bool rfc4314);
+
+/* Whether a user of this name would be a group or a special word here. */
+bool source_acl_is_reserved(struct slice user);
 
 /* Adds the entries of a list in the form of MUPDATE. */
 void source_acl_add_mupdate(struct source_acl *acl, struct slice list);

@@ -133,6 +133,7 @@ static void plan_view(struct comparison *comparison, struct old_view *view)
 
 	view->spells_owners_in_full = comparison->spells_owners_in_full;
 	view->only_tree = !is_owner(comparison) || migrator->located;
+	view->with_hidden = !view->only_tree;
 	view->with_quota = is_owner(comparison) || (migrator->request.shared &&
 						    !comparison->knows_quota);
 	if (!view->only_tree && migrator_read(migrator, &txn)) {

@@ -52,6 +52,14 @@ static void check_translation(struct comparison *comparison,
 				"there is no global ACL here: the rights that "
 				"it gives the compared users are written into "
 				"each folder's ACL");
+	if (folder->acl.had_administrators)
+		finding_set_add(
+			&comparison->findings,
+			(struct finding){
+				.kind = FINDING_NARROWER,
+				.cure = "run `murderctl user set USER --admin` "
+					"for each administrator" },
+			"the ACL entries for \"administrators\" are left out");
 	if (folder->acl.rewritten)
 		finding_set_add(
 			&comparison->findings, finding,

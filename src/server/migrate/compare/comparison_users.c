@@ -3,7 +3,9 @@
  * in the ACLs, and those of other users if the ACLs do not name all who have
  * access.
  */
+#include "base/fault.h"
 #include "base/letter_case.h"
+#include "cluster/access/domains.h"
 #include "cluster/directory/roster.h"
 #include "cluster/directory/user_lookup.h"
 #include "node/core/user_names.h"
@@ -11,6 +13,7 @@
 
 #define GROUP SLICE_LIT(ROSTER_GROUP_PREFIX)
 
+#define USERS_MAX TUNED(migrate_users_max, COMPARISON_USERS_MAX)
 #define SAMPLE_MAX 50     /* users who are not expected to have access */
 #define WALKED_MAX 100000 /* records that are read in one turn of the loop */
 
@@ -19,9 +22,12 @@ struct choice {
 	struct store_txn *txn;
 	struct slice default_domain;
 	size_t others_max; /* users whom no ACL names */
+	bool anyone;       /* an ACL admits them */
+	bool overflows;    /* a user whom an ACL admits is left out */
 };
 
-static void add_user(struct choice *choice, struct slice name, bool named)
+/* False: there is no room. */
+static bool add_user(struct choice *choice, struct slice name, bool named)
 {
 	struct comparison *comparison = choice->comparison;
 	struct directory_user user;
@@ -32,17 +38,19 @@ static void add_user(struct choice *choice, struct slice name, bool named)
 		name = user.name;
 	for (size_t i = 0; i < comparison->user_count; i++) {
 		if (slice_eq(comparison->users[i].name, name))
-			return;
+			return true;
 	}
-	if (comparison->user_count == COMPARISON_USERS_MAX) {
+	if (comparison->user_count == USERS_MAX) {
 		comparison->incomplete = true;
-		return;
+		choice->overflows |= named;
+		return false;
 	}
 	comparison->users[comparison->user_count++] = (struct compared_user){
 		.name = arena_slice(&comparison->arena, name),
 		.named = named,
 		.has_record = has_record,
 	};
+	return true;
 }
 
 static bool is_proxy_user(const struct choice *choice, struct slice name)
@@ -88,10 +96,12 @@ static void add_identifiers(struct choice *choice, struct slice acl,
 			add_members(choice, slice_from(name, GROUP.len));
 			want_others(choice, SAMPLE_MAX);
 		} else if (slice_eq(name, SLICE_LIT("anyone"))) {
-			if (!entry.negative && entry.rights & RIGHTS_REVEALING)
-				want_others(choice,
-					    global ? SAMPLE_MAX
-						   : COMPARISON_USERS_MAX);
+			if (entry.negative ||
+			    !(entry.rights & RIGHTS_REVEALING))
+				continue;
+			choice->anyone |= !global;
+			want_others(choice,
+				    global ? SAMPLE_MAX : COMPARISON_USERS_MAX);
 		} else if (is_proxy_user(choice, name)) {
 			choice->comparison->names_proxy_user = true;
 		} else if (!acl_is_word(name) && !names_check_user(name)) {
@@ -100,7 +110,8 @@ static void add_identifiers(struct choice *choice, struct slice acl,
 	}
 }
 
-static bool is_in_domain(const struct choice *choice, struct slice user)
+/* Whether "anyone" in the ACLs of the tree would mean this user too. */
+static bool is_within_reach(const struct choice *choice, struct slice user)
 {
 	struct slice top = choice->comparison->migrator->top;
 	struct slice tree = names_domain(top);
@@ -110,39 +121,79 @@ static bool is_in_domain(const struct choice *choice, struct slice user)
 	names_split_user(user, &local, &domain);
 	if (tree.len == 0 && !names_is_personal(top))
 		return true;
-	return slice_eq_nocase(domain.len > 0 ? domain : choice->default_domain,
-			       tree.len > 0 ? tree : choice->default_domain);
+	if (tree.len == 0)
+		tree = choice->default_domain;
+	if (domain.len == 0)
+		domain = choice->default_domain;
+	return slice_eq_nocase(domain, tree) ||
+	       (choice->anyone && names_is_personal(top) &&
+		!domain_is_separate(choice->txn, tree) &&
+		!domain_is_separate(choice->txn, domain));
+}
+
+/* Accounts of servers have no mail anywhere. */
+static bool is_person(const struct choice *choice,
+		      const struct directory_user *user)
+{
+	struct directory_backend backend;
+
+	return !is_proxy_user(choice, user->name) &&
+	       (user->mailboxes > 0 ||
+		directory_user_home(choice->txn, user->name, &backend) !=
+			DIRECTORY_HOME_LOCAL);
 }
 
 static void add_others(struct choice *choice)
 {
 	struct comparison *comparison = choice->comparison;
+	/* By is_within_reach. */
 	size_t room[2] = { SAMPLE_MAX,
-			   choice->others_max }; /* by is_in_domain */
-	struct directory_backend backend;
+			   choice->anyone ? WALKED_MAX : choice->others_max };
 	struct directory_walk walk;
 	struct directory_user user;
 	size_t walked = 0;
 
 	directory_user_walk(&walk, choice->txn, SLICE_NONE);
-	while (directory_user_next(&walk, &user)) {
-		size_t *left = &room[is_in_domain(choice, user.name)];
+	while (!choice->overflows && directory_user_next(&walk, &user)) {
+		bool near = is_within_reach(choice, user.name);
 
 		if (++walked > WALKED_MAX || room[0] + room[1] == 0) {
 			comparison->incomplete = true;
+			choice->overflows = choice->anyone;
 			break;
 		}
-		comparison->incomplete |= *left == 0;
-		/* Accounts of servers have no mail anywhere. */
-		if (*left == 0 || is_proxy_user(choice, user.name) ||
-		    (user.mailboxes == 0 &&
-		     directory_user_home(choice->txn, user.name, &backend) ==
-			     DIRECTORY_HOME_LOCAL))
+		comparison->incomplete |= room[near] == 0;
+		if (room[near] == 0 || !is_person(choice, &user))
 			continue;
-		--*left;
-		add_user(choice, user.name, false);
+		room[near]--;
+		if (!add_user(choice, user.name, false))
+			choice->overflows = near && choice->anyone;
 	}
 	directory_walk_end(&walk);
+}
+
+/* A user whom no ACL admits can lose rights unnoticed, but gain none. */
+static void report_left_out(const struct choice *choice)
+{
+	struct comparison *comparison = choice->comparison;
+	struct finding finding = {
+		.kind = FINDING_UNCHECKED,
+		.cure = "run `murderctl migrate verify --all` afterwards",
+	};
+
+	if (choice->overflows) {
+		finding.kind = FINDING_WIDER;
+		finding.severity = PULL_LOSS;
+		finding.cure = "use --accept-wider-rights, and run `murderctl "
+			       "migrate verify --all` afterwards";
+	}
+	finding_set_add(
+		&comparison->findings, finding,
+		"rights and \\Seen flags are compared for %zu users; %s",
+		comparison->user_count,
+		choice->overflows ? "the ACLs admit more, who may gain rights "
+				    "and lose their \\Seen flags"
+				  : "others may have access too");
 }
 
 void comparison_choose_users(struct comparison *comparison,
@@ -182,12 +233,5 @@ void comparison_choose_users(struct comparison *comparison,
 	if (choice.others_max > 0)
 		add_others(&choice);
 	if (comparison->incomplete)
-		finding_set_add(
-			&comparison->findings,
-			(struct finding){ .kind = FINDING_UNCHECKED,
-					  .cure = "run `murderctl migrate "
-						  "verify --all` afterwards" },
-			"rights and \\Seen flags are compared for %zu users; "
-			"others may have access too",
-			comparison->user_count);
+		report_left_out(&choice);
 }

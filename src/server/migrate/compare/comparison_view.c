@@ -5,6 +5,7 @@
  */
 #include "base/pack.h"
 #include "server/migrate/compare/comparison_impl.h"
+#include "server/migrate/left_behind.h"
 
 /* The switch gives the owner all rights if the ACL is empty. */
 static struct directory_mailbox planned(const struct comparison *comparison,
@@ -90,9 +91,12 @@ static void check_rights(struct comparison *comparison,
 					.folder = mailbox.name };
 
 	if (!old && change.gained && folder->altered) {
-		finding_set_add(diff->findings,
-				differences_finding(diff, FINDING_UNCHECKED,
-						    mailbox.name),
+		struct finding renamed = others;
+
+		renamed.user = user->name;
+		renamed.cure = "rename it on the old server, or use "
+			       "--accept-wider-rights";
+		finding_set_add(diff->findings, renamed,
 				"is renamed, so the rights of %.*s are not "
 				"compared and the \\Seen flags not copied",
 				SLICE_FMT(user->name));
@@ -133,13 +137,11 @@ void comparison_check_refused(struct comparison *comparison,
 				    .findings = &comparison->findings };
 	struct finding finding = { .kind = FINDING_UNCHECKED,
 				   .user = user->name };
-	struct directory_backend home;
 	struct directory_user record;
 
 	if (directory_user_find(txn, user->name, &record) &&
 	    directory_user_may_log_in(&record) &&
-	    (user->named || directory_user_home(txn, user->name, &home) !=
-				    DIRECTORY_HOME_LOCAL)) {
+	    (user->named || !left_behind_is_possible(txn, user->name))) {
 		finding.kind = FINDING_WIDER;
 		finding.severity = PULL_LOSS;
 		finding.cure = "allow that login on the old server, run "
@@ -182,7 +184,7 @@ static void check_seen(struct comparison *comparison, struct differences *diff,
 	struct finding finding =
 		differences_finding(diff, FINDING_SEEN, old->name.text);
 
-	if (!comparison->seen_is_private &&
+	if (!comparison->seen_is_private && old->uidvalidity != 0 &&
 	    old->exists == folder->messages.count)
 		comparison->seen_is_private =
 			old->unseen != count_unseen(folder);
@@ -281,6 +283,70 @@ static const struct old_folder *find_same(const struct differences *diff,
 		       : NULL;
 }
 
+/* A name that cannot be kept may be altered differently for each user. */
+static bool was_surveyed(const struct pull *pull, const struct old_folder *old)
+{
+	if (pull_has_folder(pull, old->name.text) ||
+	    pull_leaves_out(pull, old->name.text))
+		return true;
+	PULL_FOREACH (pull, it) {
+		if (it->altered && it->status.uidvalidity == old->uidvalidity)
+			return true;
+	}
+	return false;
+}
+
+/* A reader may see folders that are not listed to the user who copies them. */
+static void check_unlisted(const struct pull *pull, struct differences *diff)
+{
+	TREE_FOREACH (&diff->view->by_name, it) {
+		const struct old_folder *old = old_folder_by_name(it);
+		struct finding finding = differences_finding(
+			diff, FINDING_MAIL_LEFT, old->name.text);
+
+		if (was_surveyed(pull, old) ||
+		    !differences_can_name(diff, finding.folder))
+			continue;
+		if (old->exists > 0 || old->uidvalidity == 0)
+			finding.severity = PULL_LOSS;
+		finding.cure = "give the owner, or the user of --user, the "
+			       "rights l, r and a in it";
+		finding_set_add(diff->findings, finding,
+				"is not copied: the old server lists it to "
+				"%.*s, but not to the user who reads the tree",
+				SLICE_FMT(finding.user));
+	}
+}
+
+/* A namespace whose folders are all views or excluded does no harm. */
+static void check_hidden(const struct pull *pull, struct differences *diff,
+			 struct slice prefix)
+{
+	struct finding finding = {
+		.severity = PULL_LOSS,
+		.cure = "set hidden = no for that namespace in Dovecot",
+	};
+	bool copied = false;
+	bool omitted = false;
+
+	PULL_FOREACH (pull, it) {
+		if (slice_has_prefix(buf_slice(&it->raw), prefix)) {
+			copied |= it->listed;
+			omitted |= it->omitted != OMIT_NOTHING;
+		}
+	}
+	finding.kind = copied ? FINDING_WIDER : FINDING_MAIL_LEFT;
+	if (copied || !omitted)
+		finding_set_add(
+			diff->findings, finding,
+			"the old server hides the namespace \"%.*s\", so %s",
+			SLICE_FMT(prefix),
+			copied ? "its folders would become this user's own, "
+				 "even if they are shared"
+			       : "its folders and subscriptions are neither "
+				 "compared nor copied");
+}
+
 static void check_owner(struct differences *diff, struct slice top)
 {
 	if (diff->view->only_tree)
@@ -322,7 +388,7 @@ void comparison_check_view(struct comparison *comparison, struct store_txn *txn)
 		 */
 		if (!migrator->located)
 			differences_report_name(&diff, old);
-		if (old->uidvalidity != 0) {
+		if (old->uidvalidity != 0 || old->rights & RIGHT_READ) {
 			check_seen(comparison, &diff, it, old);
 			reads = true;
 		}
@@ -334,6 +400,10 @@ void comparison_check_view(struct comparison *comparison, struct store_txn *txn)
 	}
 	if (owner)
 		check_owner(&diff, migrator->top);
+	else if (!migrator->located)
+		check_unlisted(migrator->pull, &diff);
+	for (struct slice rest = buf_slice(&diff.view->hidden); rest.len > 0;)
+		check_hidden(migrator->pull, &diff, slice_cut(&rest, 0));
 	if (comparison->users_done == 0)
 		differences_report_placeholders(&diff);
 	if (diff.view->with_quota)

@@ -76,10 +76,6 @@ struct slice differences_missing_group(const struct differences *diff,
 /* Whether the mailbox has a name in the user's namespaces here. */
 bool differences_can_name(const struct differences *diff, struct slice name);
 
-/* Whether an entry of the ACL has the user's name. */
-bool differences_acl_names_user(const struct differences *diff,
-				const struct directory_mailbox *mailbox);
-
 /* ---- differences_folders.c ---- */
 
 void differences_report_name(struct differences *diff,

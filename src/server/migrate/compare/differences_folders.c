@@ -4,6 +4,7 @@
  */
 #include "base/slice_set.h"
 #include "cluster/access/access.h"
+#include "cluster/directory/migration.h"
 #include "node/core/special_use.h"
 #include "node/core/user_names.h"
 #include "server/migrate/compare/differences.h"
@@ -17,6 +18,17 @@ struct finding differences_finding(const struct differences *diff,
 }
 
 /* ---- names ---- */
+
+static void report_vanished(struct differences *diff,
+			    const struct old_folder *old, const char *why)
+{
+	finding_set_add(
+		diff->findings,
+		differences_finding(diff, FINDING_NAMES, old->name.text),
+		"\"%.*s\" disappears from the folder list of %.*s; the old "
+		"server lists it %s",
+		SLICE_FMT(old->shown), SLICE_FMT(diff->view->source.user), why);
+}
 
 void differences_report_name(struct differences *diff,
 			     const struct old_folder *old)
@@ -38,6 +50,9 @@ void differences_report_name(struct differences *diff,
 				"appears in the folder list of %.*s; the old "
 				"server grants access but does not list it",
 				SLICE_FMT(user));
+	if (old->listed && old->has_rights && !(old->rights & RIGHT_LOOKUP) &&
+	    !names_is_owner(name, user))
+		report_vanished(diff, old, "without the right l");
 	if (old->listed && !slice_eq(old->shown, buf_slice(&text)) &&
 	    renamed->count++ == 0) {
 		renamed->example =
@@ -256,6 +271,16 @@ static enum pull_severity severity_of(const struct directory_mailbox *mailbox)
 								: PULL_NOTE;
 }
 
+/* `user import` makes folders, which the owner's migration replaces. */
+static bool awaits_migration(const struct differences *diff,
+			     const struct directory_mailbox *mailbox)
+{
+	return names_is_personal(mailbox->name) &&
+	       !directory_tree_is_adopted(diff->txn,
+					  names_root(mailbox->name)) &&
+	       !(differences_rights_here(diff, mailbox) & RIGHTS_REVEALING);
+}
+
 static void report_absent(struct differences *diff, struct slice name)
 {
 	struct slice root = names_root(name);
@@ -263,7 +288,8 @@ static void report_absent(struct differences *diff, struct slice name)
 		differences_finding(diff, FINDING_SHARING, root);
 	struct directory_mailbox top;
 
-	if (directory_mailbox_find(diff->txn, root, &top)) {
+	if (directory_mailbox_find(diff->txn, root, &top) &&
+	    !awaits_migration(diff, &top)) {
 		finding.folder = name;
 		finding.cure = "";
 	} else if (!names_is_personal(name)) {
@@ -291,7 +317,8 @@ void differences_report_shared(struct differences *diff)
 			continue;
 		if (!view->source.cyrus)
 			differences_report_name(diff, old);
-		if (!directory_mailbox_find(diff->txn, name, &mailbox)) {
+		if (!directory_mailbox_find(diff->txn, name, &mailbox) ||
+		    awaits_migration(diff, &mailbox)) {
 			report_absent(diff, name);
 		} else if (directory_is_served(&mailbox)) {
 			differences_report_use(diff, old, &mailbox);
@@ -303,21 +330,19 @@ void differences_report_shared(struct differences *diff)
 	TREE_FOREACH (&view->by_raw, it) {
 		const struct old_folder *old = old_folder_by_raw(it);
 
+		if (old->phantom)
+			report_vanished(diff, old,
+					"but has no such shared folder");
 		if (old->listed && old->name.text.len > 0 &&
 		    old_view_find(view, old->name.text) != old)
 			differences_report_name(diff, old);
 	}
-	/* Users whom the ACL names were compared when the folder was migrated.
-	 */
 	for (struct slice rest = buf_slice(&view->expected); rest.len > 0;) {
 		struct slice name = slice_cut(&rest, 0);
 
 		if (!old_view_find(view, name) &&
 		    directory_mailbox_find(diff->txn, name, &mailbox))
-			differences_report_rights(
-				diff, NULL, &mailbox,
-				differences_acl_names_user(diff, &mailbox)
-					? PULL_NOTE
-					: severity_of(&mailbox));
+			differences_report_rights(diff, NULL, &mailbox,
+						  severity_of(&mailbox));
 	}
 }

@@ -95,13 +95,6 @@ struct slice differences_missing_group(const struct differences *diff,
 	return slice_from(group, strlen(ROSTER_GROUP_PREFIX));
 }
 
-bool differences_acl_names_user(const struct differences *diff,
-				const struct directory_mailbox *mailbox)
-{
-	return find_entry(diff, mailbox, ACCESS_BY_NAME, false, RIGHTS_ALL)
-		       .len > 0;
-}
-
 /* "rt (read, delete messages)" */
 static const char *describe(struct differences *diff, uint32_t rights)
 {
@@ -185,6 +178,26 @@ static const char *cure_for_loss(struct differences *diff,
 	return NULL;
 }
 
+/*
+ * For rights that the old server has not shown. Dovecot and Courier accept
+ * SETACL even if they share nothing. Dovecot conceals a mailbox that the user
+ * can only write to, which exposes no mail unless the user can change its ACL.
+ */
+static bool may_be_wider(const struct differences *diff,
+			 const struct old_folder *old,
+			 const struct directory_mailbox *mailbox)
+{
+	struct directory_user user;
+
+	if (old)
+		return diff->view->has_acl;
+	if (old_view_has_namespace(diff->view, mailbox->name))
+		return (differences_rights_here(diff, mailbox) & RIGHT_ADMIN) !=
+		       0;
+	return diff->view->dovecot ||
+	       directory_user_find(diff->txn, diff->view->source.user, &user);
+}
+
 void differences_report_rights(struct differences *diff,
 			       const struct old_folder *old,
 			       const struct directory_mailbox *mailbox,
@@ -195,9 +208,7 @@ void differences_report_rights(struct differences *diff,
 		differences_finding(diff, FINDING_UNCHECKED, mailbox->name);
 	bool owner = names_is_owner(mailbox->name, finding.user);
 
-	/* Dovecot accepts SETACL even if it has no namespace for sharing. */
-	if (change.unknown && diff->view->dovecot &&
-	    !old_view_has_namespace(diff->view, mailbox->name)) {
+	if (change.unknown && may_be_wider(diff, old, mailbox)) {
 		finding.kind = FINDING_WIDER;
 		finding.severity = severity;
 	}
@@ -222,6 +233,10 @@ void differences_report_rights(struct differences *diff,
 			      "server");
 	}
 	if (change.lost) {
+		const uint32_t filing = RIGHT_INSERT | RIGHT_POST;
+		bool stops_filing =
+			change.lost & filing &&
+			!(differences_rights_here(diff, mailbox) & filing);
 		/* A new entry in the ACL would not help these. */
 		bool locked_out =
 			change.lost & RIGHT_READ &&
@@ -232,7 +247,10 @@ void differences_report_rights(struct differences *diff,
 		finding.severity = locked_out ? severity : PULL_NOTE;
 		finding.cure = cure_for_loss(diff, mailbox, change.lost);
 		finding_set_add(
-			diff->findings, finding, "%.*s loses the rights %s",
-			SLICE_FMT(finding.user), describe(diff, change.lost));
+			diff->findings, finding, "%.*s loses the rights %s%s",
+			SLICE_FMT(finding.user), describe(diff, change.lost),
+			stops_filing
+				? ", so that user's filters cannot file into it"
+				: "");
 	}
 }

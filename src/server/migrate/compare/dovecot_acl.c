@@ -240,6 +240,11 @@ void dovecot_acl_translate(struct source_acl *acl,
 
 		if (rule.entry.identifier.len == 0)
 			continue;
+		if (rule.rank % RANK_GLOBAL == RANK_USER &&
+		    source_acl_is_reserved(rule.entry.identifier)) {
+			acl->narrower = true;
+			continue;
+		}
 		insert_by_rank(&rules, rule);
 		if (rule.rank > RANK_GLOBAL &&
 		    acl_check_identifier(rule.entry.identifier) == ERR_NONE)

@@ -7,6 +7,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/migrate/compare/comparison_impl.h \
 	src/server/migrate/compare/comparison_users.c \
 	src/server/migrate/compare/comparison_view.c \
+	src/server/migrate/compare/courier_acl.c \
+	src/server/migrate/compare/courier_acl.h \
 	src/server/migrate/compare/differences.h \
 	src/server/migrate/compare/differences_account.c \
 	src/server/migrate/compare/differences_folders.c \
@@ -18,6 +20,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/migrate/compare/message_query.h \
 	src/server/migrate/compare/old_view.c \
 	src/server/migrate/compare/old_view.h \
+	src/server/migrate/compare/old_view_hidden.c \
 	src/server/migrate/compare/old_view_read.c \
 	src/server/migrate/compare/read_back.c \
 	src/server/migrate/compare/read_back.h \

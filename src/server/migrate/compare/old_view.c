@@ -51,6 +51,8 @@ void old_view_free(struct old_view **viewp)
 		buf_fini(&old_folder_by_raw(it)->messages);
 	buf_fini(&view->expected);
 	buf_fini(&view->placeholders);
+	buf_fini(&view->hidden);
+	buf_fini(&view->prefixes);
 	arena_fini(&view->arena);
 	mem_free(view);
 }

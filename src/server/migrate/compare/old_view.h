@@ -15,6 +15,8 @@
 /* A message in old_folder.messages: UID, date, size and \Seen, packed. */
 #define OLD_MESSAGE_BYTES 21
 
+#define DOVECOT_NO_MAILBOX "Mailbox doesn't exist" /* the text of a NO */
+
 /* The key of an index of folders. */
 struct old_name {
 	struct tree_node node; /* first, so that a node is its name */
@@ -35,6 +37,8 @@ struct old_folder {
 	struct old_owner *guessed; /* it is not listed, but asked for */
 	bool altered;              /* its name cannot be kept */
 	bool listed;               /* by LIST, as a mailbox */
+	bool phantom; /* LIST shows it, but no mailbox of its own has that name
+		       */
 
 	bool subscribed;
 	bool has_rights; /* the server has answered MYRIGHTS */
@@ -60,6 +64,7 @@ struct old_view {
 	bool only_tree;      /* nothing outside the `top` of the pull core */
 	bool with_quota;     /* of that tree */
 	bool with_messages;
+	bool with_hidden;
 	bool spells_owners_in_full; /* from an earlier view; also a result */
 
 	/* The result. */
@@ -74,8 +79,11 @@ struct old_view {
 	struct old_quota *quotas;
 	struct buf
 		placeholders; /* \Noselect names, in the form of `expected` */
+	struct buf hidden; /* raw prefixes that NAMESPACE omits, in that form */
 
 	/* private */
+	struct buf prefixes;  /* that may be hidden ones, in that form */
+	struct slice untried; /* the rest of them */
 	struct arena arena;
 	struct tree owners;
 	bool tries_short_owners;
@@ -116,5 +124,8 @@ struct old_folder *old_view_get_raw(struct old_view *view,
 
 /* Adds the names that the old server may have for another's mailbox. */
 void old_view_guess(struct old_view *view, struct slice name);
+
+/* The last step of the pass: sets `hidden` if `with_hidden` is set. */
+void old_view_find_hidden(struct pull *pull);
 
 #endif

@@ -1,8 +1,9 @@
 /*
  * The pass that reads a view:
  *
- *   NAMESPACE -> LIST, LSUB -> STATUS of guessed names -> MYRIGHTS, STATUS
- *   -> GETQUOTAROOT -> for each folder: EXAMINE -> UID FETCH
+ *   NAMESPACE -> LIST, LSUB -> STATUS of doubtful names -> MYRIGHTS, STATUS
+ *   -> GETQUOTAROOT -> for each folder: EXAMINE -> UID FETCH -> hidden
+ * namespaces
  */
 #include "base/pack.h"
 #include "imap/scan.h"
@@ -13,6 +14,8 @@
 #define WINDOW 100 /* folders whose commands are sent together */
 
 static void list_folders(struct pull *pull);
+static void folders_listed(struct pull *pull);
+static void try_listed(struct pull *pull);
 static void name_folders(struct pull *pull);
 static void try_guess(struct pull *pull);
 static void ask_rights(struct pull *pull);
@@ -155,8 +158,7 @@ static void list_folders(struct pull *pull)
 	keep_namespaces(view, &pull->view);
 	if (all) {
 		pull_send_list(pull, SLICE_NONE, SLICE_NONE, "*");
-		pull_command(pull, "LSUB \"\" \"*\"");
-		pull_send(pull, "");
+		pull_send_lsub(pull);
 	}
 	for (size_t i = 0; i < view->source.space_count; i++) {
 		const struct imap_space *space = &view->source.spaces[i];
@@ -166,7 +168,82 @@ static void list_folders(struct pull *pull)
 			pull_send_list(pull, space->prefix.raw, SLICE_NONE,
 				       "*");
 	}
-	pull_await(pull, take_listed, name_folders);
+	pull_await(pull, take_listed, folders_listed);
+}
+
+static void folders_listed(struct pull *pull)
+{
+	struct old_view *view = pull->old_view;
+
+	if (pull->refused) {
+		pull_fail(pull, "the server refused LIST or LSUB: %s",
+			  buf_cstr(&pull->text));
+		return;
+	}
+	if (view->dovecot)
+		view->next = old_folder_by_raw(tree_first(&view->by_raw));
+	try_listed(pull);
+}
+
+static bool may_be_phantom(const struct old_view *view,
+			   const struct old_folder *folder)
+{
+	bool has_domain =
+		slice_find(view->source.user, '@') < view->source.user.len;
+	struct slice raw = folder->raw.text;
+
+	for (size_t i = 0; i < view->source.space_count; i++) {
+		const struct imap_space *space = &view->source.spaces[i];
+		struct slice rest = slice_from(raw, space->prefix.raw.len);
+		struct slice owner =
+			slice_cut(&rest, (uint8_t)space->separator);
+
+		if (space->kind == IMAP_SPACE_OTHERS &&
+		    space->prefix.raw.len > 0 &&
+		    slice_has_prefix(raw, space->prefix.raw))
+			return names_is_root(folder->name.text) ||
+			       (has_domain &&
+				slice_find(owner, '@') == owner.len);
+	}
+	return false;
+}
+
+static void listed_tried(struct pull *pull)
+{
+	struct old_view *view = pull->old_view;
+	struct old_folder *folder = view->current;
+
+	folder->phantom =
+		names_is_owner(folder->name.text, view->source.user) ||
+		slice_has_prefix(buf_slice(&pull->text),
+				 SLICE_LIT(DOVECOT_NO_MAILBOX));
+	folder->listed = !folder->phantom;
+	try_listed(pull);
+}
+
+/*
+ * Dovecot may list an INBOX for an owner who does not exist, and then crashes
+ * on MYRIGHTS. A stale subscription causes that. So does the prefix
+ * shared/%%n/, which takes an owner of another domain for a namesake in the
+ * user's own.
+ */
+static void try_listed(struct pull *pull)
+{
+	struct old_view *view = pull->old_view;
+
+	while (view->next) {
+		struct old_folder *folder = view->next;
+
+		view->next = old_folder_by_raw(tree_next(&folder->raw.node));
+		if (folder->listed && folder->name.text.len > 0 &&
+		    may_be_phantom(view, folder)) {
+			view->current = folder;
+			ask(pull, "STATUS ", folder, " (UIDVALIDITY)");
+			pull_await(pull, NULL, listed_tried);
+			return;
+		}
+	}
+	name_folders(pull);
 }
 
 /* As the survey does. Dovecot has two names for another user's INBOX. */
@@ -202,11 +279,6 @@ static void name_folders(struct pull *pull)
 {
 	struct old_view *view = pull->old_view;
 
-	if (pull->refused) {
-		pull_fail(pull, "the server refused LIST or LSUB: %s",
-			  buf_cstr(&pull->text));
-		return;
-	}
 	index_listed(view, false);
 	index_listed(view, true);
 	for (struct slice rest = buf_slice(&view->expected); rest.len > 0;) {
@@ -539,5 +611,5 @@ static void examine_next(struct pull *pull)
 			return;
 		}
 	}
-	pull_end_pass(pull);
+	old_view_find_hidden(pull);
 }

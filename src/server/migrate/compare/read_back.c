@@ -12,6 +12,8 @@
 #include "server/migrate/compare/comparison_impl.h"
 #include "server/migrate/compare/seen_query.h"
 
+#define CURE_AGAIN "run the command again, or use --accept-loss"
+
 struct read_back {
 	struct migrator *migrator;
 	migrator_step *then;
@@ -37,7 +39,7 @@ static void report(struct read_back *check, enum finding_kind kind,
 		.severity = PULL_LOSS,
 		.folder = buf_slice(&folder->name),
 		.user = user,
-		.cure = "run the command again, or use --accept-loss",
+		.cure = CURE_AGAIN,
 	};
 
 	check->differs = true;
@@ -169,6 +171,28 @@ static void query_batch(struct read_back *check)
 	migrator->busy = true;
 	check->query.request = buf_slice(&check->request);
 	query_start(&check->query, answered);
+}
+
+void read_back_report_failure(struct migrator *migrator, struct slice reader,
+			      const char *why)
+{
+	const struct finding finding = { .kind = FINDING_SEEN,
+					 .severity = PULL_LOSS,
+					 .user = reader,
+					 .cure = CURE_AGAIN };
+	struct slice rest = comparison_readers(migrator->comparison);
+	bool reads = false;
+
+	while (!reads && rest.len > 0)
+		reads = slice_eq(slice_cut(&rest, 0), reader);
+	if (!reads)
+		return;
+	finding_set_add(&migrator->findings, finding,
+			"the \\Seen flags of %.*s are not copied: %s",
+			SLICE_FMT(reader), why);
+	if (!migrator->request.accept_loss)
+		migrator_fail(migrator, ERR_UNAVAILABLE,
+			      "\\Seen flags would be lost; " CURE_AGAIN);
 }
 
 void read_back_start(struct migrator *migrator,

@@ -14,4 +14,11 @@
 void read_back_start(struct migrator *migrator,
 		     const struct migrator_reader *reader, migrator_step *then);
 
+/*
+ * Instead, if the reader's connection has failed. Fails the migration if the
+ * comparison has found flags to copy, unless the loss is accepted.
+ */
+void read_back_report_failure(struct migrator *migrator, struct slice reader,
+			      const char *why);
+
 #endif
