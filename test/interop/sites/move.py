@@ -1,0 +1,97 @@
+"""The administrator's steps from docs/install.md and docs/migration.md. No
+--accept option is ever given."""
+
+import json
+import re
+import shlex
+from pathlib import Path
+
+import interop
+from interop import murder
+
+from . import client
+from .plan import PASSWORD
+
+# Both servers run on one machine.
+LOCAL = """data = "{node.data}";
+listen.imap = "127.0.0.1:{node.imap_port}";
+listen.lmtp = "127.0.0.1:{node.lmtp_port}";
+listen.sieve = "127.0.0.1:{node.sieve_port}";
+listen.mupdate = "127.0.0.1:3905";
+store.wal_segment = "1M";
+mail_groups = 2;
+login.learn = true;
+"""
+
+
+class Move:
+    def __init__(self, old):
+        self.old, self.plan = old, old.plan
+        self.findings = []  # of the migrations, each with its "tree"
+        self.converted = json.loads(interop.run(
+            murder.BUILD + "/murderctl", "--json", "import-config",
+            *old.configuration()))
+        self.node = node = murder.Node()
+        node.sieve_port = murder.free_port()
+        Path(node.config).write_text(LOCAL.format(node=node) + re.sub(
+            r"(?m)^(listen\.\w+|data|user|login\.learn) = .*", "",
+            self.converted["config"]))
+        self.service = client.Service(
+            "127.0.0.1", node.imap_port, node.lmtp_port, node.sieve_port,
+            tuple(dict.fromkeys((*old.service.owners, "{local}", "{user}"))),
+            old.service.by_domain)
+
+    def follow_steps(self):
+        """Half of the sites learn the passwords and import none."""
+        imports = self.plan.chance(0.5)
+        for step in self.converted["steps"]:
+            command = re.search(r": murderctl (.*)", step)
+            if command and (imports or "user import" not in step):
+                self.node.ctl(*shlex.split(command[1]), stdin=PASSWORD)
+
+    def migrate(self, *words, stdin=""):
+        status, answer = self.node.try_ctl("migrate", *words,
+                                           *self.old.options, stdin=stdin)
+        assert "migrations" in answer, answer
+        found = [{**one, "tree": tree["name"]} for tree in answer["migrations"]
+                 for one in tree["findings"]]
+        if "--dry-run" not in words:
+            assert status == 0, (words, [one for one in found if one["loss"]]
+                                 or answer)
+            self.findings += found
+        return found
+
+    def prepare(self):
+        node, plan = self.node, self.plan
+        self.follow_steps()
+        for domain in self.old.separate_domains:
+            node.ctl("domain", "add", domain)
+        self.old.go_behind(node)
+        for user in plan.users:
+            if user not in plan.absent:
+                client.Session(self.service, user).logout()
+        for group, members in plan.groups.items():
+            node.ctl("acl-group", "add", group, *members)
+        cures = {one["cure"] for one in self.migrate(
+            "user", "-", "--dry-run", stdin="\n".join(plan.users))
+            if one["loss"]}
+        for cure in sorted(cures):
+            if command := re.fullmatch(r"run `murderctl (.*)`", cure):
+                node.ctl(*shlex.split(command[1]))
+
+    def run(self):
+        plan = self.plan
+        self.prepare()
+        self.migrate("user", *(user for user in plan.users
+                               if user not in plan.absent))
+        for user in plan.absent:
+            self.migrate("user", user, "--no-password")
+            self.node.ctl("user", "passwd", user, stdin=PASSWORD)
+        for owner, top in sorted({(key.owner, key.path[0])
+                                  for key in plan.folders if key.public}):
+            self.migrate("shared", top + owner, "--user", plan.keepers[owner])
+        _, answer = self.node.try_ctl("migrate", "verify", "--all")
+        assert not any(kind["errors"] for kind in answer["kinds"]), answer
+        backend, = self.node.ctl("backend", "list")["backends"]
+        self.node.ctl("backend", "remove", backend["name"])
+        self.old.stand_alone()
