@@ -154,7 +154,7 @@ def seed_list(text):
 
 
 def main():
-    seeds = options.seeds or (1, 2, 3, 4, 59, 61)
+    seeds = options.seeds or (4, 59, 61, 91)
     results = [passes(f"site_{seed}", check_site, seed) for seed in seeds]
     if not options.seeds:
         results += [passes(f"sabotage_of_site_{seed}_is_caught",

@@ -95,7 +95,8 @@ class Session(imaplib.IMAP4):
     def key_of(self, name, owners):
         if name == "INBOX":
             return Key(self.user)
-        tops = [(self.prefixes[PERSONAL], self.user)] + [
+        tops = [(self.prefixes[PERSONAL], self.user),
+                (self.prefixes[OTHERS], "unknown")] + [
             (top, owner) for owner in owners for top in self.tops(owner)]
         top, owner = max(
             (one for one in tops if (name + self.separator).startswith(one[0])),

@@ -104,7 +104,7 @@ class Report:
             and "does not know yet" in self.texts("seen", one.what, ""))
 
     def names_delivery(self, one):
-        """Mail may be refused by a quota, or stay in INBOX."""
+        """Mail may be refused by a quota, stay in INBOX, or get no flags."""
         reply, stored, sent = one.old
         if one.what.kind == "large":
             return reply == 2 and one.new[0] != 2 and (
@@ -112,6 +112,10 @@ class Report:
         expected = {
             Key(one.user) if self.names_fallback(one.what, key) else key: flags
             for key, flags in stored}
+        for key in expected:
+            if "cannot set flags" in self.texts("narrower-rights", key,
+                                                one.user):
+                expected[key] = []
         return one.new == (reply, sorted(expected.items()), sent)
 
     def names_fallback(self, delivery, key):

@@ -178,6 +178,20 @@ static const char *cure_for_loss(struct differences *diff,
 	return NULL;
 }
 
+static const char *effect_on_filters(uint32_t lost, uint32_t kept)
+{
+	const uint32_t filing = RIGHT_INSERT | RIGHT_POST;
+	bool flags = (lost & RIGHT_WRITE) != 0;
+
+	if (kept & filing)
+		return flags ? ", so that user's filters cannot set flags" : "";
+	if (!(lost & filing))
+		return "";
+	return flags ? ", so that user's filters cannot file into it and "
+		       "cannot set flags"
+		     : ", so that user's filters cannot file into it";
+}
+
 /*
  * For rights that the old server has not shown. Dovecot and Courier accept
  * SETACL even if they share nothing. Dovecot conceals a mailbox that the user
@@ -233,10 +247,6 @@ void differences_report_rights(struct differences *diff,
 			      "server");
 	}
 	if (change.lost) {
-		const uint32_t filing = RIGHT_INSERT | RIGHT_POST;
-		bool stops_filing =
-			change.lost & filing &&
-			!(differences_rights_here(diff, mailbox) & filing);
 		/* A new entry in the ACL would not help these. */
 		bool locked_out =
 			change.lost & RIGHT_READ &&
@@ -249,8 +259,7 @@ void differences_report_rights(struct differences *diff,
 		finding_set_add(
 			diff->findings, finding, "%.*s loses the rights %s%s",
 			SLICE_FMT(finding.user), describe(diff, change.lost),
-			stops_filing
-				? ", so that user's filters cannot file into it"
-				: "");
+			effect_on_filters(change.lost, differences_rights_here(
+							       diff, mailbox)));
 	}
 }
