@@ -20,6 +20,11 @@ def missing(node):
                for replica in group["replicas"])
 
 
+def repairs(node):
+    """Rounds that found bodies missing. `status` shows only the last round."""
+    return pathlib.Path(node.log).read_bytes().count(b"repair of bodies: ")
+
+
 def filled(murders):
     murders.user("ann")
     fill(murders[0], MAIL)
@@ -60,8 +65,9 @@ def a_start_finds_lost_files_and_fetches_them():
         for harm in (delete, truncate, delete_directory):
             node.stop()
             harm(node)
+            before = repairs(node)
             node.start(init=False)
-            await_that(node, lambda: node.status()["repair"]["mended"])
+            await_that(node, lambda n=before: repairs(node) > n)
             await_that(node, lambda: health(node).get("may_fail") == 1)
             node.verify()
 
