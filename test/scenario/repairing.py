@@ -175,6 +175,21 @@ def prune_keeps_the_last_snapshot_that_verify_found_intact():
 
 
 @test
+def prune_deletes_nothing_while_every_snapshot_is_damaged():
+    with site.directory() as path, murder.Node() as node:
+        node.user("ann")
+        for size in (200000, 10000):
+            fill(node, [noise(size, size)])
+            run(node, "backup", path)
+        change(packs(path)[-1], 3000, b"xx")
+        fails(node, "backup", "verify", path)
+        prune = ("backup", "prune", path, "--keep", "1")
+        assert "every snapshot is damaged" in fails(node, *prune)
+        run(node, "backup", path)
+        assert len(run(node, *prune)["dropped"]) == 2
+
+
+@test
 def mail_that_the_backup_could_not_read_fails_the_restore():
     with site.directory() as path:
         with murder.Node() as node:

@@ -100,28 +100,43 @@ static bool is_readable(struct prune *prune, const char *name)
 	return readable;
 }
 
-/* The newest complete snapshot stays: it becomes the first of those kept. */
-static void keep_complete(struct prune *prune)
+/* The newest undamaged snapshot of that kind, counted from 1. 0: none. */
+static size_t find_intact(struct prune *prune, bool complete)
 {
 	struct archive *archive = &prune->archive;
 	size_t n = json_array_size(archive->snapshots);
-	bool suspect = prune->dropped > 0 && heal_any_marked(archive);
+	bool suspect = heal_any_marked(archive);
 
 	for (; n > 0; n--) {
 		const char *name = archive_name(archive, n - 1);
 
-		if (archive_is_complete(archive, name) &&
+		if (archive_is_complete(archive, name) == complete &&
 		    (!suspect || is_readable(prune, name)))
 			break;
 	}
-	if (n == 0 || n > prune->dropped)
-		return;
+	return n;
+}
+
+/* The best snapshot stays: it becomes the first of those kept. */
+static bool keep_best(struct prune *prune)
+{
+	struct archive *archive = &prune->archive;
+	size_t n = find_intact(prune, true);
+
+	if (n == 0)
+		n = find_intact(prune, false);
+	if (n == 0)
+		return tell("every snapshot is damaged; nothing was deleted. "
+			    "Take a new backup first");
+	if (n > prune->dropped)
+		return true;
 	(void)tell(
 		"warning: keeping %s, as all later snapshots may be incomplete",
 		archive_name(archive, n - 1));
 	json_array_insert(archive->snapshots, prune->dropped--,
 			  json_array_get(archive->snapshots, n - 1));
 	json_array_remove(archive->snapshots, n - 1);
+	return true;
 }
 
 /* A snapshot that cannot be walked would leave blobs that it needs unmarked. */
@@ -334,8 +349,8 @@ enum ctl_status ctl_run_backup_prune(struct ctl *ctl,
 			    prune.dry ? ARCHIVE_READ : ARCHIVE_PRUNE) &&
 	       archive_choose(&prune.archive, NULL);
 	prune.dropped = count_dropped(&prune);
-	if (good)
-		keep_complete(&prune);
+	if (good && prune.dropped > 0)
+		good = keep_best(&prune);
 	good = good && mark(&prune) && plan_packs(&prune) &&
 	       (prune.dry || prune_packs(&prune));
 	if (good)
