@@ -970,7 +970,8 @@ details.
 *backup prune* [*--keep* _n_] [*--keep-within* _time_] [*--compact*] [*--dry-run*] _dir_
 	Delete the snapshots that are neither among the newest _n_ nor younger than
 	_time_, such as _30d_. The newest one always stays, and so does the newest
-	complete one in which *backup verify* has found no damage. A file is rewritten if
+	complete one in which *backup verify* has found no damage. If it has found
+	damage in every snapshot, nothing is deleted. A file is rewritten if
 	more than a fifth of it is unused; with *--compact*, if any of it is.
 	If the newest snapshot is more than an hour old, ages count from it, so that a
 	wrong clock deletes nothing.
@@ -983,7 +984,8 @@ details.
 	Restore the newest snapshot into a new cluster that has no users. With
 	*--merge*, add what is missing to a cluster that has some. Nothing is
 	changed if the snapshot is damaged, unless *--skip-damaged* is given. A
-	restore never deletes mail. If it is interrupted, run it again.
+	restore never deletes mail. If it is interrupted, run it again. A snapshot
+	that may be incomplete is restored, with exit status 1.
 
 	*--at* selects the newest snapshot up to _time_: an age such as _2d_, a
 	date with an optional time of day and zone, or a snapshot's name.

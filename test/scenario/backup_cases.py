@@ -351,6 +351,8 @@ def a_snapshot_that_may_be_incomplete_does_not_count():
         assert complete in first and "may be incomplete" in last
         run(node, "backup", "verify", path)
         assert restored(path, "--at", complete) == site.everything(node)
+        assert "is restored, but" in fails(node, "restore", path, "--user",
+                                           "jane")
 
 
 @needs_faults

@@ -24,7 +24,6 @@ struct choice {
 	const char *user;
 	const char *folder;
 	bool merge;
-	bool skips_damaged;
 	json_t *trees;   /* entries of the root, by name */
 	json_t *mailbox; /* a record; NULL: all of those trees */
 	bool damaged;
@@ -154,7 +153,7 @@ static bool choose(struct restore *restore, struct choice *choice)
 	} else {
 		choice->damaged = !check_snapshot(&check, restore->snapshot);
 	}
-	return !choice->damaged || choice->skips_damaged ||
+	return !choice->damaged || restore->skips_damaged ||
 	       tell("the backup is damaged or incomplete; nothing was changed. "
 		    "Use another copy, an earlier snapshot (--at), or "
 		    "--skip-damaged");
@@ -504,6 +503,9 @@ static bool run(struct restore *restore, struct choice *choice, const char *at)
 	if (json_array_size(restore->losses) > restore->harmless)
 		return tell("the restore has ended without what is listed as "
 			    "\"not restored\"; set that up again if needed");
+	if (json_is_false(json_object_get(restore->summary, "settled")))
+		return tell("the snapshot is restored, but it may lack "
+			    "messages that were being moved during the backup");
 	return !choice->damaged || tell("what is damaged was left out");
 }
 
@@ -514,11 +516,10 @@ enum ctl_status ctl_run_restore(struct ctl *ctl,
 		.user = line->options[OPT_USER],
 		.folder = line->options[OPT_RESTORE_MAILBOX],
 		.merge = line->options[OPT_MERGE] != NULL,
-		.skips_damaged = line->options[OPT_SKIP_DAMAGED] != NULL,
 	};
 	struct restore restore = {
 		.ctl = ctl,
-		.skips_damaged = choice.skips_damaged,
+		.skips_damaged = line->options[OPT_SKIP_DAMAGED] != NULL,
 		.into = line->options[OPT_RESTORE_INTO],
 		.everybody = !is_partial(&choice),
 		.whole = !is_partial(&choice) && !choice.merge,
