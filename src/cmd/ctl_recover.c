@@ -189,6 +189,12 @@ static enum ctl_status check_groups(struct ctl *ctl, bool *all_r)
 	json_t *look;
 	enum ctl_status status = take_look(ctl, &look);
 
+	if (json_is_null(json_object_get(look, "remote"))) {
+		fprintf(stderr,
+			"murderctl: recover: the directory cannot be read, so "
+			"the groups of other nodes were not checked\n");
+		status = CTL_NOT_DONE;
+	}
 	*all_r = status == CTL_DONE;
 	json_array_extend(json_object_get(look, "groups"),
 			  json_object_get(look, "remote"));

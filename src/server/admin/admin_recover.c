@@ -143,6 +143,10 @@ static json_t *remotes_json(const struct node *node)
 			json_array_append_new(items,
 					      remote_json(node, txn, &group));
 	directory_walk_end(&walk);
+	if (store_txn_error(txn)) {
+		json_decref(items);
+		items = NULL;
+	}
 	store_end(&txn);
 	return items;
 }
@@ -168,7 +172,7 @@ void admin_recover_look(struct admin_call *call)
 	enum err err = recover_look(node, plan, &why);
 
 	admin_ok(call,
-		 json_pack("{s:s, s:b, s:o, s:o, s:o, s:o*}", "cluster",
+		 json_pack("{s:s, s:b, s:o, s:o, s:o, s:o?}", "cluster",
 			   node->identity.cluster, "possible", (int)!err, "why",
 			   admin_string(slice_str(buf_cstr(&why))), "groups",
 			   surveys_json(node), "lost", lost_json(plan),
