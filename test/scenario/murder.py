@@ -454,9 +454,14 @@ class Tests:
             try:
                 test()
                 print("ok", test.__name__, flush=True)
-            except Exception:
+            except Exception as error:
                 failed += 1
                 traceback.print_exc()
+                # ./check quotes the last line, and CI may keep no more.
+                frames = traceback.extract_tb(error.__traceback__)[1:4]
+                print(*("%s:%d:" % (os.path.basename(frame.filename),
+                                    frame.lineno) for frame in frames),
+                      repr(error)[:500], file=sys.stderr, flush=True)
                 print("not ok", test.__name__, flush=True)
         sys.exit(1 if failed else 0)
 
