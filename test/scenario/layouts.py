@@ -185,10 +185,12 @@ class Site(cluster.Cluster):
 
     def groups_apart(self):
         """Two mail groups that different backends lead."""
-        leaders = {row["leader"]: row["group"]
-                   for row in self.status()["cluster_groups"][1:]}
-        assert len(leaders) > 1, leaders
-        return list(leaders.values())[:2]
+        def pair():
+            leaders = {row["leader"]: row["group"]
+                       for row in self.status()["cluster_groups"][1:]
+                       if row["leader"]}
+            return len(leaders) > 1 and list(leaders.values())[:2]
+        return until(pair, "two backends that lead")
 
     # ---- waiting ----
 

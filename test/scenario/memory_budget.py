@@ -77,8 +77,12 @@ def unread_responses_count_for_their_user():
             get = [request("john", "GET", "a.ics")]
             # Responses that pass the limit together may be cut off instead.
             found = statuses(send_all(stack, node, get * 40))
-            for _ in range(16):
-                found |= statuses(send_all(stack, node, get))
+            # The kernel takes up to 4 MiB of each, so 33 may fit the limit.
+            for _ in range(40):
+                last = statuses(send_all(stack, node, get))
+                found |= last
+                if last == {b"503"} and b"200" in found:
+                    break
             assert found == {b"200", b"503"}, found
             node.await_log("reason=memory_per_user")
             await_used(node, (128 + 40) * MIB)

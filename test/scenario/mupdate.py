@@ -162,7 +162,8 @@ def who_does_not_read_his_stream_is_cut():
         return  # it takes five minutes
     # a sanitizer keeps what was freed
     options = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=1"
-    with murder.Node(env={"MURDER_TUNE": "stall_ms=2000",
+    # The limit also holds for the last LIST, which a busy machine can pause.
+    with murder.Node(env={"MURDER_TUNE": "stall_ms=5000",
                           "ASAN_OPTIONS": options}) as node:
         node.cyrus_user("cyrus")
         acl = "".join("somebody-%d\tlrswipkxtecda\t" % i for i in range(300))

@@ -14,8 +14,8 @@ from murder import message, ok
 test = murder.Tests()
 
 
-def append(node, numbers, folder="INBOX"):
-    with node.imap("john") as imap:
+def append(node, numbers, folder="INBOX", user="john"):
+    with node.imap(user) as imap:
         for number in numbers:
             ok(imap.append(folder, "(\\Seen label)", None, message(number)))
 
@@ -41,6 +41,7 @@ def fork(nodes, lost, added, end=murder.Node.stop, elections=0):
     Both pairs start from the same logs, so they use the same terms.
     """
     first, second, third = nodes
+    await_well(first)  # a new group keeps a history once it has its level
     nodes.user("john")
     append(first, [0])
     nodes.settle()
@@ -211,11 +212,19 @@ def a_cluster_at_level_10_compares_terms():
 def a_revert_that_a_peer_can_see_loses_nothing():
     with three() as nodes:
         first, second, third = nodes
-        nodes.user("john")
+        users = ("john", "ann", "bob")
+        assert {first.user(user) for user in users} == {1, 2, 3}
+        await_well(first)  # a new group keeps a history once it has its level
+        for user in users:
+            append(third, [0], user=user)
         third.stop()
         snapshot(third)
-        append(third.start(), [0])
-        third.user("jane")
+        third.start().user("jane")
+        # A write waits until its group has registered the node's start, and a
+        # read until the reader's node has applied that.
+        for user in users:
+            append(third, [3], user=user)
+            assert len(contents(second, user)["INBOX"]) == 2
         nodes.settle()
         second.stop()
         append(first, [1, 2])
@@ -226,6 +235,9 @@ def a_revert_that_a_peer_can_see_loses_nothing():
         second.start()
         third.start()
         await_that(second, lambda: "reverted" in troubles(second))
+        # The first group that notices causes the trouble; all of them must.
+        await_that(third, lambda: len(glob.glob(third.data + "/*/reverted"))
+                   == len(third.status()["groups"]))
         for _ in range(2):  # past the number of the start that it forgot
             third.stop()
             third.start()

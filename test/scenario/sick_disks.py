@@ -20,6 +20,10 @@ from sick_site import USERS, is_ready, selected
 test = murder.Tests()
 
 
+def leads(node):
+    return any(group["leader"] for group in node.status()["groups"])
+
+
 @test
 def reads_under_way_leave_a_hung_disk_and_the_node_returns():
     with sick_site.running() as site:
@@ -33,12 +37,13 @@ def reads_under_way_leave_a_hung_disk_and_the_node_returns():
         for read in reads:
             read.result()
         site.await_evicted(sick)
-        assert scrape.samples(sick)["murder_disk_sick"] == 1
-        assert site.status()["health"]["may_fail"] == 0
+        scrape.await_sample(sick, "murder_disk_sick", 1)
+        perimeter.wait_for("no node to spare",
+                           lambda: site.status()["health"]["may_fail"] == 0)
+        perimeter.wait_for("it to lead nothing", lambda: not leads(sick))
         sick.sick.disk()
         perimeter.wait_for("readiness", lambda: is_ready(sick))
-        perimeter.wait_for("it to lead again", lambda: sick in map(
-            site.leader, range(4)))
+        perimeter.wait_for("it to lead again", lambda: leads(sick))
         site.deliver(sick, 1000)
         site.check_all(sick)
 

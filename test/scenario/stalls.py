@@ -63,7 +63,8 @@ def stalls_beside_an_import(node):
     node.user(user)
     write_maildir(Path(node.folder, user), 1)
     node.ctl("import", "--user", user, os.path.join(node.folder, user))
-    return "migration_stalled" in str(node.status()["troubles"])
+    return any(one["kind"] == "migration_stalled" and "jane" in one["problem"]
+               for one in node.status()["troubles"])
 
 
 @test

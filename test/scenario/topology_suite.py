@@ -45,7 +45,9 @@ def add_users(site):
 
 def a_message_goes_to_jane_and_back(site):
     """One connection, two backends."""
-    assert site.replicas(site.johns)[0] is not site.replicas(site.janes)[0]
+    # After an election one node may lead both, until the planner moves one.
+    until(lambda: len({site.leader(site.johns), site.leader(site.janes)}
+                      - {None}) == 2, "different leaders")
     text = LARGE
     with site.frontends[0].imap("john") as imap:
         ok(imap.append("INBOX", r"(\Flagged $Work)",

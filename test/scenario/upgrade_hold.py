@@ -57,7 +57,7 @@ def the_hold_outlasts_restarts_and_joins():
         assert len(re.findall(r"^\d .* %s$" % version, page, re.M)) == 3, page
         assert "feature level is held at %d" % OLD_LEVEL in page, page
 
-        leader = nodes.leader(0)
+        leader = until(lambda: nodes.leader(0), "a leader")
         leader.kill()
         other = nodes.living()[0]
         until(lambda: not all(member["reachable"] for member
