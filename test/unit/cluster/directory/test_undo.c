@@ -103,10 +103,13 @@ static enum err restore_user(const char *name, uint64_t id)
 
 static void rename_user(const char *from, const char *to)
 {
-	struct directory_user user = dir_user_of(&d, from);
+	const struct directory_user_rename rename = {
+		.from = slice_str(from),
+		.to = slice_str(to),
+		.id = dir_user_of(&d, from).id,
+	};
 
-	OK(user_rename_encode(machine_ask(&d.m), &user, slice_str(to),
-			      SLICE_NONE, &d.m.body));
+	OK(user_rename_encode(d.m.env, &rename, SLICE_NONE, &d.m.body));
 	OK(machine_apply(&d.m, DIRECTORY_USER_RENAME, 1));
 }
 
