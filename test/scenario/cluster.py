@@ -136,7 +136,7 @@ class Cluster:
                 if replica.get("lag", 0) or replica["missing_bodies"]:
                     return "group %d lags: %r" % (group["group"], replica)
         for step in status["managers"]:
-            if step["step"] in ("GROUP_NEW", "TRANSFER"):
+            if step["step"] in ("GROUP_NEW", "GROUP_LEVEL", "TRANSFER"):
                 return step["why"]
         return None
 
