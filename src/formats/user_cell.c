@@ -7,6 +7,7 @@
 #include "formats/user_fields.h"
 
 #define AD_ACCOUNT_DISABLED 2 /* a bit of userAccountControl */
+#define LOCK_STATES "disabled blocked inactive deleted expired closed"
 
 static bool is_domain(struct slice text)
 {
@@ -52,6 +53,22 @@ static bool means_never(struct slice date)
 	       slice_has_prefix(date, SLICE_LIT("9999"));
 }
 
+/* "mailenabled" is about the account, and "vacationenabled" is not. */
+static bool is_about_account(const char *title, const char *words)
+{
+	struct slice prefixes = SLICE_LIT(
+		"is has can allow user account acct email mailbox mail is");
+	struct slice rest = slice_str(title);
+
+	while (prefixes.len > 0) {
+		struct slice prefix = slice_cut(&prefixes, ' ');
+
+		if (slice_has_prefix(rest, prefix))
+			rest = slice_from(rest, prefix.len);
+	}
+	return user_field_rank(rest, words) != 0;
+}
+
 static bool is_lock(const char *title, struct slice text)
 {
 	uint64_t bits;
@@ -64,10 +81,20 @@ static bool is_lock(const char *title, struct slice text)
 		return false;
 	if (user_field_mentions(title, "expir validuntil validto"))
 		return !means_never(text);
+	if (user_field_mentions(title,
+				"lockout allowedip allowednet allowip") ||
+	    is_about_account(
+		    title,
+		    "disable suspend lock block frozen closed terminated"))
+		return !user_field_rank(text, USER_FIELD_NO);
+	if (user_field_rank(text, "suspended locked banned"))
+		return true;
+	if (is_about_account(
+		    title,
+		    "enable enabled active access state status approved"))
+		return user_field_rank(text, USER_FIELD_NO " " LOCK_STATES);
 	if (user_field_mentions(title, "state status"))
-		return user_field_rank(text,
-				       "suspended disabled locked blocked "
-				       "inactive deleted expired closed");
+		return user_field_rank(text, LOCK_STATES);
 	if (user_field_mentions(title, "disablepop disablelogin deny sendonly "
 				       "gesperrt inaktiv deaktiv bloqu"))
 		return user_field_rank(text, USER_FIELD_YES " ja oui si");

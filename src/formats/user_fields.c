@@ -110,15 +110,34 @@ static bool renames(struct slice key, struct slice value, struct slice name)
 	       !slice_eq_nocase(value, domain);
 }
 
+/* Does a restriction follow a separator other than a space? */
+static bool hides_restriction(struct slice text)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		struct slice rest = slice_from(text, i + 1);
+
+		if (strchr(":|,;\t", text.data[i]) &&
+		    (slice_has_prefix_nocase(rest, SLICE_LIT("nologin")) ||
+		     slice_has_prefix_nocase(rest, SLICE_LIT("allow_"))))
+			return true;
+	}
+	return false;
+}
+
 void user_field_extras(struct user_file *file, struct slice text,
 		       struct user_line *line)
 {
+	if (hides_restriction(text))
+		line->error =
+			"nologin or allow_nets is out of place: extra fields "
+			"follow the seventh colon, with spaces between them";
 	while (text.len > 0) {
 		struct slice value = slice_cut(&text, ' ');
 		struct slice key = slice_cut(&value, '=');
 
 		/* As in "nologin:protected". */
-		key = slice_first(key, slice_find(key, ':'));
+		if (slice_find(key, ':') > 0 || value.len == 0)
+			key = slice_first(key, slice_find(key, ':'));
 		if (slice_has_prefix_nocase(key,
 					    SLICE_LIT("userdb_quota_rule")))
 			user_field_quota_rule(file, value, line);

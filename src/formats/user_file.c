@@ -99,22 +99,56 @@ static bool looks_like_shadow(struct slice line)
 	return colons == SHADOW_FIELDS - 1;
 }
 
+/* The numbers after the hash (shadow(5)), all in days. */
+enum shadow_number {
+	SHADOW_CHANGED,
+	SHADOW_MIN_AGE,
+	SHADOW_MAX_AGE,
+	SHADOW_WARNING,
+	SHADOW_GRACE,
+	SHADOW_EXPIRY,
+	SHADOW_NUMBERS
+};
+
+static void read_ageing(struct slice text, uint64_t today,
+			struct user_line *line)
+{
+	uint64_t days[SHADOW_NUMBERS];
+
+	for (unsigned i = 0; i < SHADOW_NUMBERS || text.len > 0; i++) {
+		struct slice field = slice_trim(slice_cut(&text, ':'));
+
+		if (!is_number_or_empty(field))
+			line->error = "a shadow file has only numbers after "
+				      "the hash; import other lines "
+				      "separately, with --format passwd-file";
+		if (i < SHADOW_NUMBERS &&
+		    !slice_to_u64(field, UINT32_MAX, &days[i]))
+			days[i] = UINT32_MAX; /* never */
+	}
+	if (days[SHADOW_EXPIRY] > 0 && days[SHADOW_EXPIRY] <= today)
+		line->disabled = true;
+	if (days[SHADOW_CHANGED] > 0 &&
+	    days[SHADOW_CHANGED] + days[SHADOW_MAX_AGE] + days[SHADOW_GRACE] <
+		    today)
+		line->no_login = true;
+}
+
 static void read_shadow(struct slice text, uint64_t today,
 			struct user_line *line)
 {
-	uint64_t expiry;
-
 	user_field_hash(slice_cut(&text, ':'), line);
 	line->disabled = line->no_login;
-	for (unsigned i = 0; i < 5; i++)
-		(void)slice_cut(&text, ':');
-	if (slice_to_u64(slice_cut(&text, ':'), UINT32_MAX, &expiry) &&
-	    expiry > 0 && expiry <= today)
-		line->disabled = true;
+	read_ageing(text, today, line);
 	if (is(line->name, "root"))
 		line->skipped = "root is not imported";
 	else if (line->hash.len == 0)
 		line->skipped = "it has no password";
+}
+
+static bool begins_with_digit(struct slice text)
+{
+	return text.len > 0 && text.data[0] >= '0' && text.data[0] <= '9';
 }
 
 /* user:password:uid:gid:gecos:home:shell:extra fields */
@@ -122,8 +156,12 @@ static void read_passwd(struct user_file *file, struct slice text,
 			struct user_line *line)
 {
 	user_field_hash(slice_cut(&text, ':'), line);
-	for (unsigned i = 0; i < 5; i++)
+	for (unsigned i = 0; i < 4; i++)
 		(void)slice_cut(&text, ':');
+	if (begins_with_digit(slice_cut(&text, ':')) || begins_with_digit(text))
+		line->error =
+			"it seems to have the expiry of a shadow file; import "
+			"such lines separately, with --format shadow";
 	user_field_extras(file, text, line);
 }
 

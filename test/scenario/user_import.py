@@ -273,6 +273,29 @@ def columns_and_units_have_one_meaning() -> None:
 
 
 @test
+def no_lock_is_dropped_from_an_untidy_file() -> None:
+    shadow, passwd = (f"a:{SHA512}{rest}\njo:{SHA512}"
+                      for rest in (":::::::", ""))
+    with murder.Node(login=LOGIN) as node:
+        for text in (shadow + "::::::nologin", passwd + ":::::::nologin",
+                     passwd + "::::::a=1\tallow_nets=192.0.2.1",
+                     passwd + ":19000:0:99999:7::100:",
+                     passwd + ":15000:0:90:7:30::",
+                     f"jo|{SHA512}|a=1|nologin"):
+            assert load(node, text, "--dry-run")["bad"] == 1, text
+        for title, cell, bad in (
+                ("mail_enabled", "0", 1), ("user_is_active", "N", 1),
+                ("access", "n", 1), ("state", "0", 1), ("suspend", "1", 1),
+                ("allowed_ips", "192.0.2.0/24", 1), ("note", "suspended", 1),
+                ("lockoutTime", "13", 1), ("lockoutTime", "0", 0),
+                ("mail_enabled", "1", 0), ("vacation_enabled", "0", 0)):
+            assert load(node, f"user,password,{title}\njo,one,{cell}",
+                        "--dry-run")["bad"] == bad, title
+        assert load(node, shadow + ":15000:0:90:7:30::")["no_login"] == 1
+        assert works(node, "a") and users(node)["jo"]["enabled"]
+
+
+@test
 def harmless_columns_and_the_frame_of_a_table_are_passed_over() -> None:
     with murder.Node(login=LOGIN) as node:
         load(node, "user,active,state,expired,last_login,home,forward,note\n"
