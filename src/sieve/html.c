@@ -8,7 +8,7 @@
 #include "mail/lex.h"
 #include "sieve/text.h"
 
-/* Bytes between & and ; of the longest reference that is decoded. */
+/* Bytes between & and ; of the longest name that is decoded. */
 #define REFERENCE_MAX 9
 
 /* The names of U+00A0 to U+00FF. */
@@ -43,20 +43,27 @@ static const struct {
 	{ "trade", 0x2122 },
 };
 
-/* "65" or "x41"; 0 if it is not a character. */
-static uint32_t numeric_reference(struct slice digits)
+/*
+ * Takes "#65;" or "#x41;" off the text; 0 if it is not a character. As in
+ * browsers, the number may have any length, and the ";" may be missing.
+ */
+static uint32_t take_numeric(struct slice *html)
 {
-	bool hex = slice_has_prefix_nocase(digits, SLICE_LIT("x"));
+	bool hex = slice_has_prefix_nocase(*html, SLICE_LIT("#x"));
+	size_t len = hex ? 2 : 1;
 	int base = hex ? 16 : 10;
 	uint32_t c = 0;
 
-	for (size_t i = hex; i < digits.len; i++) {
-		int digit = mail_lex_hex(digits.data[i]);
+	for (; len < html->len && c <= 0x10ffff; len++) {
+		int digit = mail_lex_hex(html->data[len]);
 
 		if (digit < 0 || digit >= base)
-			return 0;
+			break;
 		c = c * (uint32_t)base + (uint32_t)digit;
 	}
+	if (len < html->len && html->data[len] == ';')
+		len++;
+	*html = slice_from(*html, len);
 	return c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff) ? 0 : c;
 }
 
@@ -68,8 +75,6 @@ static bool is_name(struct slice text, const char *name)
 
 static uint32_t reference(struct slice name)
 {
-	if (name.data[0] == '#')
-		return numeric_reference(slice_from(name, 1));
 	for (size_t i = 0; i < ARRAY_LEN(others); i++) {
 		if (is_name(name, others[i].name))
 			return others[i].character;
@@ -86,12 +91,15 @@ static struct slice add_reference(struct slice html, struct buf *out)
 {
 	struct slice near = slice_first(html, REFERENCE_MAX + 1);
 	size_t len = slice_find(near, ';');
-	uint32_t c = len > 0 && len < near.len
-			     ? reference(slice_first(near, len))
-			     : 0;
+	struct slice rest = html;
+	uint32_t c = 0;
 
+	if (slice_has_prefix(html, SLICE_LIT("#")))
+		c = take_numeric(&rest);
+	else if (len > 0 && len < near.len)
+		c = reference(slice_cut(&rest, ';'));
 	utf8_add(c != 0 ? c : '&', out);
-	return slice_from(html, c != 0 ? len + 1 : 0);
+	return c != 0 ? rest : html;
 }
 
 /* What follows the first `end`, in any case. */

@@ -201,6 +201,13 @@ Test(tests, rfc5260)
 	HOLDS("address :index 2 :localpart ['to', 'from'] 'coyote'");
 }
 
+Test(tests, numeric_references_are_read_as_in_browsers)
+{
+	trial.text = "Content-Type: text/html\r\n\r\n"
+		     "&#0000000097;&#x62&#99 &#;&#4294967393;&#";
+	HOLDS("body 'abc &#;&#4294967393;&#'");
+}
+
 Test(tests, rfc5173)
 {
 	trial.text =
