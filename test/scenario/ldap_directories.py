@@ -112,6 +112,34 @@ def without_a_preset_a_name_wins_in_the_main_domain() -> None:
         assert counts(node, "john+son") == [1]
         ldap.bind_code = ldap_server.UNWILLING
         assert login(node, "john") == WRONG
+
+
+@test
+def an_unused_address_waits_for_ldap() -> None:
+    for pattern, code in ((NO_PRESET["filter"], 451),
+                          ("(sAMAccountName=%n)", 250)):
+        with Directory() as ldap, node_for(
+                ldap, **{**NO_PRESET, "filter": pattern}) as node:
+            ldap.person("kim")
+            ldap.person("brown", "kim@example.org", "kim+co@example.org")
+            assert login(node, "kim") == "OK"
+            ldap.kill()
+            assert deliver(node, 1, "kim@example.org", "kim+co@example.org",
+                           "kim") == [code, 451, 250]
+
+
+@test
+def an_older_cluster_defers_the_addresses_that_were_others() -> None:
+    if not murder.has_faults():
+        return
+    with Directory() as ldap, murder.Node(
+            settings=ldap.preset(**NO_PRESET) + ldap_cases.DOMAINS,
+            env={"MURDER_TUNE": "feature_level=11"}) as node:
+        ldap.person("brown", "kim@example.org")
+        for name in "john", "kim":
+            ldap.person(name)
+            assert login(node, name) == "OK"
+        assert deliver(node, 1, "kim@example.org") == [250]
         ldap.search_code = ldap_server.UNWILLING
         node.stop()
         node.start()
@@ -134,6 +162,29 @@ def entries_with_one_name_share_no_account() -> None:
             assert login(node, "sales@a.test",
                          murder.PASSWORD % "info") == reply
             assert deliver(node, 1, "sales@b.test") == [code]
+
+
+@test
+def no_route_leads_into_an_account_with_two_entries() -> None:
+    with Directory() as ldap, node_for(
+            ldap, **{**NO_PRESET, "filter": "(sAMAccountName=%u)",
+                     "group_filter": "(objectClass=group)"}) as node:
+        ann, info = ldap.person("ann"), ldap.person("info")
+        assert login(node, "info") == "OK"
+        other = ldap.person("other", "info@example.org")
+        ldap.group("all", ann, ldap.group("inner", other), mail="all@a.test")
+        posix = ldap.group("posix", ann, mail="posix@a.test")
+        ldap.entries[posix]["memberuid"] = ["info"]
+        ldap.entries[info]["uid"] = ldap.entries[other]["uid"] = ["info"]
+        for name in "INFO", "info@example.org":
+            ldap.entries[other]["samaccountname"] = [name]
+            codes = deliver(node, 1, "all@a.test", "posix@a.test",
+                            "info@example.org")
+            assert codes == [451] * 3, (name, codes)
+            assert login(node, name) == LATER
+        ldap.entries[other]["samaccountname"] = ["other"]
+        assert deliver(node, 1, "all@a.test") == [250]
+        assert counts(node, "ann", "info", "other") == [1, 0, 1]
 
 
 @test

@@ -135,6 +135,15 @@ def groups_from_the_users_entry_need_no_referral() -> None:
         assert deliver(node, 1, "smith@example.org") == [250]
 
 
+@test
+def a_unique_member_may_have_an_identifier() -> None:
+    with Directory() as ldap, node_for(ldap) as node:
+        team = ldap.group("team", ldap.person("ann"), mail="team@example.org")
+        ldap.entries[team]["uniquemember"] = [ldap.person("ben") + "#'01'B"]
+        assert deliver(node, 1, "team@example.org") == [250]
+        assert counts(node, "ann", "ben") == [1, 1]
+
+
 def add_sales(ldap: Directory) -> None:
     pat = ldap.person("pat", "pat@example.org")
     ldap.entries[pat].update(objectclass=["person", "contact"],

@@ -20,9 +20,8 @@
 /* Separators at which a name may end, from the left. */
 #define CUTS_MAX 2
 
-#define MARK_HASH_BYTES                                      \
-	16 /* an address may be longer than a setting's name \
-	    */
+/* An address may be longer than a setting's name, so a mark has its hash. */
+#define MARK_HASH_BYTES 16
 
 struct making {
 	const struct settings *settings;
@@ -154,10 +153,22 @@ static void add_names_longer_than(struct making *m, size_t shortest)
 		add_names(m, cuts[--count], false);
 }
 
+/* Could LDAP take the address away from the account that it looks like? */
+static bool may_lose(const struct making *m, struct slice address)
+{
+	return m->made->longer_names > 0 ||
+	       login_address_may_be_others(m->settings, address,
+					   m->made->account);
+}
+
 /* Does the account get the mail while LDAP is down? */
-static bool can_do_without(const struct making *m,
+static bool can_do_without(const struct making *m, struct slice address,
 			   const struct directory_user *user)
 {
+	if ((m->made->question.has_new_defaults ||
+	     m->settings->ldap.addresses_first) &&
+	    may_lose(m, address))
+		return false;
 	if (!has_addresses(&m->settings->ldap) ||
 	    name_wins(m->settings, m->domain))
 		return true;
@@ -185,7 +196,8 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 	made_r->longer_names = made_r->question.count;
 	made_r->account = arena_slice(arena, found->user.name);
 	made_r->question.only_ldap = true;
-	made_r->question.is_optional = can_do_without(&m, &found->user);
+	made_r->question.is_optional =
+		can_do_without(&m, address, &found->user);
 	add_names(&m, len, true);
 }
 
@@ -234,7 +246,7 @@ bool login_address_is_accounts(const struct settings *settings,
 			       const struct external_answer *answer)
 {
 	const struct external_question *question = &address->question;
-	bool stays = question->is_optional;
+	bool stays = question->is_optional && !answer->has_entries;
 	struct buf mark = { 0 };
 
 	if (address->account.len == 0)

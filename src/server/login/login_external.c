@@ -337,6 +337,7 @@ static bool plan_owners(struct login_external *target, struct store_txn *txn,
 		.names = { { names->target, EXTERNAL_LOGIN_ADDRESS },
 			   { names->target, EXTERNAL_ADDRESS } },
 		.count = node->settings->ldap.addresses_first ? 2 : 1,
+		.has_new_defaults = new_defaults_apply(txn, NEW_DEFAULTS_LEVEL),
 	};
 	return true;
 }
