@@ -610,8 +610,9 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 	none.
 
 *sieve.create_folders*
-	With true, *fileinto* creates a missing folder, as if it had *:create*. With
-	false, the message is kept instead. Default: false.
+	With true, *fileinto* creates a missing folder of the user, as if it had
+	*:create*. With false, and for public folders and those of other users, the
+	message is kept instead. Default: false.
 
 *sieve.subscribe_folders*
 	Subscribe the user to folders that a script creates. Default: true.

@@ -98,6 +98,35 @@ def side_effects_in_a_public_tree_grant_nothing() -> None:
 
 
 @test
+def parents_in_the_trees_of_others_stay_missing() -> None:
+    with sieve_site.new_node("sieve.create_folders = true;") as node, \
+            murder.Node() as restored:
+        jane, bob = share_inbox(node)
+        jane.ok("CREATE Team")
+        node.ctl("mailbox", "create", "news")
+        news = "Shared Folders/news"
+        for number, (name, top) in enumerate((
+                ("news", news), ("user.jane.Team", JANE + "/Team")), 1):
+            node.ctl("mailbox", "acl", name, "bob", "lrsikx")
+            for folder in "a/b", "a/c":
+                bob.ok(f'CREATE "{top}/{folder}"')
+            bob.ok(f'RENAME "{top}/a/c" "{top}/d/e"')
+            sieve_site.put(node, "bob", f'fileinto :create "{top}/f/g";'
+                                        f'fileinto "{top}/gone";')
+            assert deliver(node, number, "bob@example.org") == [250]
+            for folder in "a", "d", "f", "gone":
+                bob.no(f'SELECT "{top}/{folder}"')
+            assert bob.names(top + "/%") == [f"{top}/{x}" for x in "adf"]
+            assert (bob.count(top + "/f/g"), bob.count()) == (1, number)
+        assert "warning" not in node.ctl("mailbox", "create", "news.h.i")
+        bob.no(f'SELECT "{news}/h"')
+        node.verify()
+        node.ctl("backup", node.folder + "/backup")
+        restored.ctl("restore", node.folder + "/backup")
+        Session(restored, "bob").ok(f'CREATE "{news}/a/later"')
+
+
+@test
 def a_private_subfolder_does_not_leave_with_its_shared_parent() -> None:
     with murder.Node(settings="mail_groups = 1;") as node:
         jane, bob = share_inbox(node)

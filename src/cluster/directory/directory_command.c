@@ -84,7 +84,7 @@ static void privacy_field(struct codec *codec, uint8_t *privacy)
 		return;
 	codec_bits(codec, privacy,
 		   DIRECTORY_PRIVATE_TOP | DIRECTORY_PRIVATE_SUPERIORS |
-			   DIRECTORY_PRIVATE_ALL);
+			   DIRECTORY_PRIVATE_ALL | DIRECTORY_NO_SUPERIORS);
 	if (*privacy == 0)
 		codec_fail(codec, ERR_SYNTAX);
 }

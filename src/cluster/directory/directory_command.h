@@ -167,12 +167,12 @@ const char *directory_command_name(uint16_t kind);
 
 /* ---- CREATE ---- */
 
-#define DIRECTORY_LEVEL_PRIVATE 12
+#define DIRECTORY_LEVEL_PRIVATE 12 /* of the field `privacy` */
 
-/*
- * Which new mailboxes are private: they inherit no ACL, and only their owner
- * has rights. From DIRECTORY_LEVEL_PRIVATE.
- */
+/* A bit of `privacy`: below an existing mailbox, no superiors are created. */
+#define DIRECTORY_NO_SUPERIORS (1 << 3)
+
+/* Which new mailboxes inherit no ACL, so that only their owner has rights. */
 enum directory_private {
 	DIRECTORY_PRIVATE_TOP =
 		1 << 0, /* those that would inherit beside INBOX */

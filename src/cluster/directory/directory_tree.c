@@ -223,6 +223,9 @@ void directory_superiors_restrict(struct directory_apply *a, struct slice name,
 				  uint8_t privacy,
 				  struct directory_superiors *sup)
 {
+	if ((privacy & DIRECTORY_NO_SUPERIORS) && sup->count > 0 &&
+	    !names_is_root(sup->names[sup->count - 1]))
+		sup->count = 0;
 	sup->is_private = (privacy & DIRECTORY_PRIVATE_ALL) ||
 			  ((privacy & DIRECTORY_PRIVATE_TOP) &&
 			   directory_is_beside_inbox(a->txn, name));

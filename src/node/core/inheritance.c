@@ -19,7 +19,8 @@ static bool inherits_from_inbox(const struct settings *settings,
 }
 
 uint8_t inheritance_privacy(const struct settings *settings,
-			    struct store_txn *txn, enum inheritance_cause cause)
+			    struct store_txn *txn, struct slice name,
+			    enum inheritance_cause cause)
 {
 	uint8_t top =
 		inherits_from_inbox(settings, txn) ? 0 : DIRECTORY_PRIVATE_TOP;
@@ -29,10 +30,15 @@ uint8_t inheritance_privacy(const struct settings *settings,
 	if (counters.feature_level < DIRECTORY_LEVEL_PRIVATE ||
 	    (top == 0 && !is_new_cluster(txn)))
 		return 0;
-	if (cause == INHERITANCE_GUEST)
-		return top;
 	if (cause == INHERITANCE_SIDE_EFFECT)
 		return DIRECTORY_PRIVATE_ALL;
+	/*
+	 * A private parent would lock the creator out of later siblings. One
+	 * that stays missing grants nothing either.
+	 */
+	if (cause == INHERITANCE_GUEST || !names_is_personal(name))
+		return top | DIRECTORY_PRIVATE_SUPERIORS |
+		       DIRECTORY_NO_SUPERIORS;
 	return top | DIRECTORY_PRIVATE_SUPERIORS;
 }
 

@@ -16,9 +16,9 @@ enum inheritance_cause {
 	INHERITANCE_SIDE_EFFECT, /* of a delivery or an import */
 };
 
-/* The field `privacy` of a CREATE or RENAME. */
+/* The field `privacy` of a CREATE or RENAME that makes `name`. */
 uint8_t inheritance_privacy(const struct settings *settings,
-			    struct store_txn *txn,
+			    struct store_txn *txn, struct slice name,
 			    enum inheritance_cause cause);
 
 /*

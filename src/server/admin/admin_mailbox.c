@@ -84,13 +84,14 @@ static struct buf *name_new(struct admin_call *call)
 }
 
 /* False: the call has failed. */
-static bool read_privacy(struct admin_call *call, uint8_t *privacy_r)
+static bool read_privacy(struct admin_call *call, struct slice name,
+			 uint8_t *privacy_r)
 {
 	struct store_txn *txn;
 
 	if (!admin_read(call, 0, &txn))
 		return false;
-	*privacy_r = inheritance_privacy(call->node->settings, txn,
+	*privacy_r = inheritance_privacy(call->node->settings, txn, name,
 					 INHERITANCE_REQUEST);
 	return admin_read_end(call, &txn);
 }
@@ -133,7 +134,7 @@ void admin_mailbox_create(struct admin_call *call)
 	command.name = buf_slice(name);
 	if (names_is_personal(command.name))
 		command.acl = SLICE_NONE;
-	if (!read_privacy(call, &command.privacy))
+	if (!read_privacy(call, command.name, &command.privacy))
 		return;
 	err = directory_create_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_CREATE, err, "mailbox create",
@@ -189,7 +190,7 @@ void admin_mailbox_rename(struct admin_call *call)
 	buf_fini(&to);
 	command.from = slice_first(buf_slice(names), from_len);
 	command.to = slice_from(buf_slice(names), from_len);
-	if (!read_privacy(call, &command.privacy))
+	if (!read_privacy(call, command.to, &command.privacy))
 		return;
 	err = directory_rename_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_RENAME, err, "mailbox rename",

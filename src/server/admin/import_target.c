@@ -244,6 +244,7 @@ static void find(struct admin_call *call)
 		return;
 	found = look_up(target, txn);
 	privacy = inheritance_privacy(call->node->settings, txn,
+				      buf_slice(&target->name),
 				      INHERITANCE_SIDE_EFFECT);
 	if (!found)
 		err = name_rules_mailbox(txn, buf_slice(&target->name), &why);

@@ -125,6 +125,9 @@ enum err record_plan_mailbox(struct record_step *step)
 		directory_counters_get(step->txn, &counters);
 		if (counters.feature_level >= DIRECTORY_LEVEL_PRIVATE)
 			create.privacy = DIRECTORY_PRIVATE_ALL;
+		/* A parent with an empty ACL would hide later siblings. */
+		if (create.privacy && !names_is_personal(create.name))
+			create.privacy |= DIRECTORY_NO_SUPERIORS;
 		step->overwrite = true;
 		return RECORD_PROPOSE(step, CREATE, create, &create);
 	}

@@ -161,7 +161,7 @@ static bool is_guest(const struct imap_link *link, struct store_txn *txn,
 static uint8_t privacy_of(const struct imap_link *link, struct store_txn *txn,
 			  struct slice name)
 {
-	return inheritance_privacy(link->loop->node->settings, txn,
+	return inheritance_privacy(link->loop->node->settings, txn, name,
 				   is_guest(link, txn, name)
 					   ? INHERITANCE_GUEST
 					   : INHERITANCE_REQUEST);

@@ -134,7 +134,7 @@ static void plan_create(struct planning *p, size_t action,
 	filing->create_action = (uint8_t)action;
 	filing->create_name = folder->name;
 	filing->create_privacy = inheritance_privacy(
-		p->folders.settings, p->folders.txn,
+		p->folders.settings, p->folders.txn, folder->name,
 		names_is_owner(folder->name, filing->run.user)
 			? INHERITANCE_SIDE_EFFECT
 			: INHERITANCE_GUEST);
@@ -169,6 +169,19 @@ static void plan_copy(struct planning *p, size_t action,
 		plan_shared(p, action, folder);
 }
 
+/*
+ * A new folder outside the user's tree is as open as its parent, and may
+ * replace a restricted one. The script must therefore ask for it.
+ */
+static bool wants_create(const struct planning *p,
+			 const struct sieve_store *store,
+			 const struct folder *folder)
+{
+	return store->create ||
+	       (p->folders.settings->sieve.create_folders &&
+		names_is_owner(folder->name, p->filing->run.user));
+}
+
 static void plan_fileinto(struct planning *p, size_t action,
 			  const struct sieve_store *store)
 {
@@ -180,8 +193,7 @@ static void plan_fileinto(struct planning *p, size_t action,
 
 	if (err)
 		err = folders_find(&p->folders, store->mailbox, &folder);
-	if (err == ERR_NOTFOUND &&
-	    (store->create || p->folders.settings->sieve.create_folders) &&
+	if (err == ERR_NOTFOUND && wants_create(p, store, &folder) &&
 	    (filing->created >> action & 1) == 0 &&
 	    folders_may_create(&p->folders, &folder)) {
 		p->creates = true;
