@@ -111,6 +111,7 @@ class Site:
             self.first, self.second, self.frontend = (
                 stack.enter_context(stock.Cyrus(name, masters.NAME))
                 for name in ("be1", "be2", "fe"))
+            self.frontend.await_list()
             status = 0
             try:
                 test.run()

@@ -11,6 +11,7 @@ import cluster
 import dav_client
 import murder
 from backup_site import JANES, NEWS, append, run
+from damage import await_that
 from murder import message, ok
 
 test = murder.Tests()
@@ -121,6 +122,12 @@ def a_frontend_backs_up_busy_users():
                       (sort_mail, replace_folders, sort_mail), 3)
 
 
+def sealed_folders(node):
+    """A deleted folder's mail counts in its tree until a job has sealed it."""
+    lines = map(json.loads, node.ctl_text("--json", "log", "dump").splitlines())
+    return {line["mailbox"] for line in lines if line.get("kind") == "SEAL"}
+
+
 @needs_faults
 def changes_within_a_tree_need_no_further_pass():
     with site.directory() as path, \
@@ -141,6 +148,7 @@ def changes_within_a_tree_need_no_further_pass():
             ok(john.delete(f'"{NEWS}/old"'))
             sort_mail(doe)
             replace_folders(doe)
+            await_that(node, lambda: len(sealed_folders(node)) == 5)
         summary = site.finish(job)
         assert summary["messages"] == 5
         check_snapshot(path, summary["snapshot"])

@@ -6,6 +6,7 @@ import imaplib
 import os
 import pathlib
 import random
+import re
 import shutil
 import time
 
@@ -109,6 +110,11 @@ def a_single_node_reports_a_damaged_page_until_it_is_repaired():
         assert answers(node) == good
 
 
+def rebuilt_groups(node):
+    return set(re.findall(r"group (\d+): .*rebuilding it from another replica",
+                          pathlib.Path(node.log).read_text()))
+
+
 @test
 def damaged_pages_on_two_nodes_are_rebuilt_from_the_third():
     with cluster.Cluster(3, "mail_groups = 1;") as nodes:
@@ -122,7 +128,10 @@ def damaged_pages_on_two_nodes_are_rebuilt_from_the_third():
             node.start()
             nodes.settle()
         assert answers(nodes[0]).items() <= good.items()
-        assert nodes[1].try_ctl("verify")[0] == 1
+        # The second may have met its damage while it served the first.
+        both = {"0", folder.removeprefix("g")}
+        assert (nodes[1].try_ctl("verify")[0] == 1
+                or rebuilt_groups(nodes[1]) == both)
         for node in nodes:
             await_whole(node)
             await_well(node)

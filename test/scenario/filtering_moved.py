@@ -9,6 +9,7 @@ from pathlib import Path
 
 import layouts
 import murder
+from damage import await_whole
 from murder import ok
 from sieve_site import (
     Relay, create, deliver, drain, fetch, letter, new_node, numbers, put, send)
@@ -52,7 +53,7 @@ def a_frontend_reads_and_edits_a_large_message() -> None:
         assert stored.count("X-Tag: a") == 3
         assert with_photo(3, "end").decode() in stored
         assert with_photo(5, "end").decode() in stored
-        node.verify()
+        await_whole(node)  # if it dropped out of an upload, it fetches the body
 
 
 @test

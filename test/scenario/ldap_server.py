@@ -171,11 +171,12 @@ class Session(socketserver.StreamRequestHandler):
             0 if password == murder.PASSWORD % name else INVALID_CREDENTIALS)
 
     def search(self, fields: list[tuple[int, bytes]]) -> int:
-        entries, base = self.server.entries, fields[0][1].decode()
+        entries = self.server.entries.copy()  # a test may remove one meanwhile
+        base = fields[0][1].decode()
         is_subtree = any(fields[1][1])
         if self.server.search_code or not (is_subtree or base in entries):
             return self.server.search_code or NO_SUCH_OBJECT
-        for dn in list(entries) if is_subtree else [base]:
+        for dn in entries if is_subtree else [base]:
             if dn.endswith(base) and matches(entries[dn], *fields[6]):
                 self.send(ENTRY, pack(TEXT, dn.encode()), pack(SEQUENCE, *(
                     attribute(entries[dn], name.decode())
