@@ -167,6 +167,9 @@ static void note_leader(struct replica *replica, const struct compat_view *view)
 
 	if (leader == replica->leader && view->term == replica->leader_term)
 		return;
+	/* The last tick may be long ago, if this process was paused. */
+	if (replica->leader != 0)
+		replica->led_ms = replica_now(replica);
 	replica->leader = leader;
 	replica->leader_term = view->term;
 	atomic_store(&replica->published.leader_id, leader);

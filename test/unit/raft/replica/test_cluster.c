@@ -481,6 +481,22 @@ Test(cluster, where_nobody_leads_commands_are_soon_refused)
 	rc_free(rc);
 }
 
+/* On waking, the node learns of the leader's end before its next tick. */
+Test(cluster, a_pause_does_not_count_as_time_without_a_leader)
+{
+	struct rc *rc = cluster_of(40, 3, 3);
+	unsigned leader = leader_of(rc);
+	unsigned node = follower_of(rc);
+	uint64_t number;
+
+	rc_isolate(rc, leader);
+	rc_run(rc, 20);
+	rc->clock.mono += 2 * REPLICA_READ_MS;
+	rc_tell_gone(rc, leader);
+	cr_expect_eq(write_at(rc, node, &number), ERR_NONE);
+	rc_free(rc);
+}
+
 /* Not only when somebody looks at the clock again. */
 Test(cluster, who_leads_after_a_while_takes_commands_at_once)
 {
