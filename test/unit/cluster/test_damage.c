@@ -192,16 +192,19 @@ Test(damage, a_directorys_verify_misses_every_row)
 /* Some row of some table with one octet changed, its checksum right. */
 static void damage(struct machine *m, struct random *random)
 {
-	unsigned table =
-		REPLICA_TABLE_COUNT +
-		(unsigned)random_range(random, 0, m->fsm->table_count - 1);
-	uint64_t rows = store_count(m->write, table);
+	unsigned table;
+	uint64_t rows;
 	struct store_value value;
 	struct store_key key;
 	struct buf fields = { 0 };
 
-	if (rows == 0 ||
-	    !nth_key(m->write, table, random_range(random, 0, rows - 1), &key))
+	do {
+		table = REPLICA_TABLE_COUNT +
+			(unsigned)random_range(random, 0,
+					       m->fsm->table_count - 1);
+		rows = store_count(m->write, table);
+	} while (rows == 0);
+	if (!nth_key(m->write, table, random_range(random, 0, rows - 1), &key))
 		return;
 	cr_assert(store_get(m->write, table, store_key_slice(&key), &value));
 	buf_add_slice(&fields, value.fields);
