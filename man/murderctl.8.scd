@@ -1064,12 +1064,13 @@ are served through this cluster. These commands need feature level 6.
 	is known to live there, or else _murder-backend-check_, who need not exist.
 	POP3 and ManageSieve are tried up to the login. No mail is sent. The exit status is 1 if anything fails.
 
-*backend remove* _name_ [*--yes*]
+*backend remove* _name_ [*--yes*] [*--accept-unchecked*]
 	Remove a backend. This is refused while users are assigned to it, and,
 	without *--yes*, while MUPDATE lists mailboxes there or a user of this
 	cluster has mail there that was not migrated, or mail has reached a migrated
 	user or shared folder there after the switch. The search logs in for each
-	user. Users who cannot be checked, such as disabled ones, cause a warning.
+	user. Users who cannot be checked, such as disabled ones, also prevent the
+	removal, unless *--accept-unchecked* is given.
 
 ## Live migration
 
@@ -1121,7 +1122,8 @@ use. The backend needs a proxy user, and is only read.
 	What cannot be kept is reported as an _error_, and prevents the switch
 	unless *--accept-loss* is given. A _warning_ does not prevent it.
 	Rights that a user would gain are errors too; *--accept-wider-rights* accepts
-	only those.
+	only those. *--accept-unchecked* accepts only that the old server does not
+	show an account, a folder or a right.
 
 	*--shared-seen* gives all readers of each shared folder the same \\Seen flags,
 	as Dovecot does without a private index.
@@ -1154,7 +1156,8 @@ use. The backend needs a proxy user, and is only read.
 	as the proxy user, or as the user _name_. *--all* takes the shared folders
 	that MUPDATE lists on a backend. *--from*, *--dry-run*, *--jobs*,
 	*--exclude*, *--passwords*,
-	*--accept-loss*, *--accept-wider-rights*, *--shared-seen* and
+	*--accept-loss*, *--accept-wider-rights*, *--accept-unchecked*,
+	*--shared-seen* and
 	*--reuse-uidvalidity* work as above. With *namespace.shared_by_domain*, a
 	_folder_ without a domain goes into the domain of _name_.
 

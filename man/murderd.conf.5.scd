@@ -336,8 +336,11 @@ See LOGINS in *murderd*(8) for how failed logins are throttled.
 	backend judges a migrated user's logins until it has accepted one. The learned
 	password counts if the backend is down or removed, if the whole account is
 	disabled there, and for SCRAM. With "always" it does not count in these cases,
-	neither before nor after the migration. With "never", the backend has no say
-	after the migration, and its refusals since then are ignored. Default: "try".
+	neither before nor after the migration. "until_removed" is the same, but it
+	counts once the backend is removed. With "never", the backend has no say
+	after the migration, and its refusals since then are ignored.
+	Default: "auto", which means "until_removed", but "try" in a cluster that was
+	created below feature level 12 or if SCRAM is advertised beside backends.
 
 *login.scram_with_backends*
 	If false, IMAP does not advertise SCRAM while any foreign backend is

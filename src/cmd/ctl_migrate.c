@@ -245,7 +245,7 @@ static json_t *make_args(const struct run *run, const char *name, bool shared)
 	static const enum ctl_option_id sent[] = {
 		OPT_FROM,          OPT_DRY_RUN,       OPT_ACCEPT_LOSS,
 		OPT_NO_PASSWORD,   OPT_MIGRATE_REUSE, OPT_ACCEPT_WIDER,
-		OPT_MIGRATE_MERGE, OPT_SHARED_SEEN,
+		OPT_MIGRATE_MERGE, OPT_SHARED_SEEN,   OPT_ACCEPT_UNCHECKED,
 	};
 	const char *const *options = run->line->options;
 	json_t *args = json_pack("{s:s}", "name", name);

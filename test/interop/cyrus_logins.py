@@ -8,7 +8,8 @@ from login_client import events
 
 test = murder.Tests()
 site = cyrus_front.Site(
-    login='plain_without_tls = true; delay = "10ms"; learn = true;')
+    login='plain_without_tls = true; delay = "10ms"; learn = true;'
+          'confirm_learned = "try";')
 
 
 def login(name, password):

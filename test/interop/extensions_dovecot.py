@@ -134,7 +134,8 @@ def both_give_the_same_answers():
 @test
 def a_compressed_session_and_metadata_survive_a_migration():
     with dovecot_server.Dovecot(METADATA) as old, \
-            murder.Node(login=relay_site.LOGIN + "learn = true;") as node:
+            murder.Node(login=relay_site.LOGIN + "learn = true;"
+                        'confirm_learned = "try";') as node:
         old.user("jane")
         old.register(node, "old", "--default")
         jane = Wire(node.imaps_port, "jane", tls=True)

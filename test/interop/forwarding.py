@@ -47,7 +47,7 @@ def check(*options, password=dovecot_server.MASTER_PASSWORD, user=()):
              "localhost:%d" % dovecot.lmtp_port, "--ca", dovecot.ca, "--user",
              "master", *options, stdin=password + "\n")
     status, answer = node.try_ctl("backend", "check", "trial", *user)
-    node.ctl("backend", "remove", "trial")
+    node.ctl("backend", "remove", "trial", "--yes")
     result, = answer["backends"]
     assert status == (0 if result["ok"] else 1), answer
     return result["imap"], result["lmtp"]

@@ -5,6 +5,7 @@ import os
 import sys
 
 import dovecot_server
+import interop
 import live_migration
 from interop import murder
 from murder import message, ok
@@ -21,6 +22,36 @@ def assign(node, *users):
     for user in users:
         node.ctl("user", "set", user, "--backend", "old")
         node.ctl("user", "passwd", user, stdin=murder.PASSWORD % user)
+
+
+@test
+def the_manual_fetches_late_mail():
+    with open(murder.ROOT + "/docs/migration.md") as page:
+        script = page.read().split("### Late mail")[1].split("```sh")[1]
+    with dovecot_server.Dovecot() as old, murder.Node(settings=PREFIX) as node:
+        old.user("jane")
+        old.register(node, "old", "--default")
+        assign(node, "jane")
+        jane = old.imap("jane")
+        ok(jane.create("Lists"))
+        mail = [message(1), message(2), message(3, 300000)]
+        ok(jane.append("Lists", None, None, mail[0]))
+        node.ctl("migrate", "user", "jane")
+        for text in mail[1:]:
+            ok(jane.append("Lists", None, None, text))
+        assert "from UID 2 on" in node.run_ctl("migrate", "user", "jane").stderr
+        (old.folder / "proxy.netrc").write_text(
+            f"default login master password {dovecot_server.MASTER_PASSWORD}\n")
+        interop.run(
+            "sh", "-ec", f'murderctl() {{ "{murder.BUILD}/murderctl" '
+            f'--data "{node.data}" "$@"; }}' + script.split("```")[0].replace(
+                "=71", "=2").replace("old.example.org",
+                                     f"127.0.0.1:{old.imap_port}"),
+            cwd=old.folder, env={"CURL_CA_BUNDLE": old.ca, "no_proxy": "*"})
+        for server, kept in ((node, mail), (old, mail[:1])):
+            assert [text for _, text
+                    in interop.messages(server, "jane", "Lists")] == kept
+        node.ctl("backend", "remove", "old")
 
 
 @test
@@ -126,7 +157,7 @@ def leaves_out_virtual_and_linked_folders():
         (view / "dovecot-virtual").write_text("INBOX\nSent\n  unseen\n")
         for path in (view.parent, view):
             os.chown(path, home.stat().st_uid, home.stat().st_gid)
-        node.ctl("migrate", "user", "new")
+        node.ctl("migrate", "user", "new", "--accept-unchecked")
         entry, = node.ctl("migrate", "user", "jane")["migrations"]
         assert {one["folder"] for one in entry["findings"]
                 if one["kind"] == "left-out"} == {

@@ -37,7 +37,7 @@ namespace others {
 
 
 @contextlib.contextmanager
-def site(dovecot="", settings=""):
+def site(dovecot="", settings="", guesses_owners=False):
     with dovecot_server.Dovecot(dovecot) as old, murder.Node(
             settings='namespace.shared = "Shared";' + settings) as node:
         for user, groups in GROUPS.items():
@@ -53,7 +53,8 @@ def site(dovecot="", settings=""):
             for group in groups:
                 node.ctl("acl-group", "add", group, user)
         yield old, node
-        assert "Panic" not in old.log() and "not-found/ann" not in old.log()
+        assert "Panic" not in old.log()
+        assert guesses_owners or "not-found/ann" not in old.log()
 
 
 def write_acl(old, folder, *lines):
@@ -270,6 +271,37 @@ def an_inbox_that_is_listed_without_the_right_is_reported():
         ok(fill(old, "Team").setacl("Team", BOB, "lr"))
         ok(old.imap(ANN).setacl("INBOX", BOB, "rs"))
         assert f'"{ANNS[:-1]}" disappears' in str(findings(node, "user", ANN))
+
+
+@test
+def a_write_only_folder_that_cannot_be_checked_stops_the_switch():
+    with site(guesses_owners=True) as (old, node):
+        ok(fill(old, "Drop").setacl("Drop", BOB, "ip"))
+        assert [(one["kind"], one["user"])
+                for one in findings(node, "user", ANN, status=1)
+                if one["loss"]] == [("unchecked", BOB)]
+        findings(node, "user", ANN, "--accept-unchecked")
+
+
+@test
+def a_folder_that_is_hidden_from_its_owner_stops_the_switch():
+    with site() as (old, node):
+        ok(fill(old, "Team").subscribe("Team"))
+        write_acl(old, "Team", "owner rs")
+        assert [(one["kind"], one["folder"])
+                for one in findings(node, "user", ANN, status=1)
+                if one["loss"]] == [("mail-left", "example.org!user.ann.Team")]
+
+
+@test
+def an_empty_public_directory_is_reported():
+    with site("namespace public {\n location = sdbox:/mnt/mail/public\n}"
+              "\nplugin {\n acl =\n}\nprotocol imap {\n mail_plugins =\n}"
+              ) as (old, node):
+        ok(old.imap(ANN).create("Shared/Empty/"))
+        fill(old, "Shared/Lists/One")
+        assert [one["text"].split('"')[1] for one in findings(node, "user", ANN)
+                if one["kind"] == "left-out"] == ["Shared/Empty"]
 
 
 def with_namespaces(lines):

@@ -172,7 +172,8 @@ def scram_is_offered_only_without_backends_or_on_request():
 
 @test
 def passwords_are_learned_and_follow_a_change():
-    with site("jane", login="learn = true;") as (node, old):
+    settings = "learn = true; scram_with_backends = true;"
+    with site("jane", login=settings) as (node, old):
         assert login(node, "jane", "wrong").startswith(FAILED)
         assert node.ctl("user", "list")["users"] == []
         first = Talk(node.imap_port, "jane")

@@ -17,7 +17,7 @@ import cluster
 
 test = murder.Tests()
 
-LEARN = "learn = true;"
+LEARN = 'learn = true; confirm_learned = "try";'
 MOVED = b"* BYE [UNAVAILABLE] the mailbox has moved, connect again\r\n"
 
 

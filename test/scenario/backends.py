@@ -112,7 +112,8 @@ def users_are_assigned_and_no_mail_is_hidden_silently():
         node.ctl("user", "remove", "jane")
         node.user("jane")
         assert "admin" not in users(node)["jane"]
-        node.ctl("backend", "remove", "old")
+        refused(node, "may have mail", "backend", "remove", "old")
+        node.ctl("backend", "remove", "old", "--accept-unchecked")
         node.verify()
 
 

@@ -350,7 +350,7 @@ def a_local_shared_folder_takes_mail_if_anyone_may_post():
         node.ctl("mailbox", "acl", "news", "anyone", "lrsp")
         assert codes(node, "+news@example.org") == [250]
         assert not backend.commands
-        node.ctl("backend", "remove", "a")
+        node.ctl("backend", "remove", "a", "--accept-unchecked")
         assert codes(node, "+news", "+user.john", text=message(2)) == [250, 550]
         with node.imap("john") as imap:
             assert ok(imap.select('"Shared Folders/news"')) == [b"2"]

@@ -7,10 +7,12 @@ import murder
 import odd_server
 import pulling
 from murder import message, ok
-from old_servers import LEARN, TEAM, folders_of, logs_in, texts, two_nodes
+from old_servers import (LEARN, TEAM, confirm_learned, folders_of, logs_in,
+                         texts, two_nodes)
 from pulling import migrate
 
 test = murder.Tests()
+UNCHECKED = "--accept-unchecked"
 
 
 def late(node, *words):
@@ -51,12 +53,16 @@ def late_mail_is_found_in_every_folder():
                 "user.jane", "user.jane.Lists", "user.jane.Again",
                 "user.jane.New"}
         assert refuses_removal(node, "jane")
+        migrate(node, UNCHECKED, status=1)
+        assert node.try_ctl("backend", "remove", "old", UNCHECKED)[0] == 1
         migrate(node, "--accept-loss")
 
         for name in names:
             old.folder(name).expunge(old.folder(name).uidnext - 1)
         old.folder(b"Quiet").readable = False
-        assert folders_of(migrate(node), "unchecked") == {"user.jane.Quiet"}
+        assert folders_of(migrate(node, status=1),
+                          "unchecked") == {"user.jane.Quiet"}
+        assert node.try_ctl("backend", "remove", "old")[0] == 1
         old.folder(b"Quiet").readable = True
         assert not node.ctl("backend", "remove", "old").get("warning")
 
@@ -77,11 +83,36 @@ def a_disabled_account_does_not_count_as_empty():
         node.user("john")
         old.refusal = lambda words: (words[0] == b"AUTHENTICATE"
                                      and b"NO [AUTHORIZATIONFAILED] disabled")
-        assert folders_of(migrate(node), "unchecked")
+        for user in ("jane", "john"):
+            assert node.try_ctl("migrate", "user", user)[0] == 1
+            assert "disabled" in str(node.ctl("migrate", "user", user,
+                                              UNCHECKED))
+        assert node.try_ctl("backend", "remove", "old")[0] == 1
         assert node.try_ctl("migrate", "verify", "jane")[0] == 1
-        warning = node.ctl("backend", "remove", "old")["warning"]
+        warning = node.ctl("backend", "remove", "old", UNCHECKED)["warning"]
         assert "jane: the account may be disabled" in warning, warning
         assert "such as john" in warning, warning
+
+
+@test
+def a_wrong_proxy_password_is_no_disabled_account():
+    with two_nodes("jane", "john") as (old, node):
+        assert logs_in(node, "jane")
+        migrate(node)
+        node.user("john")
+        for user in ("jane", "master"):
+            old.ctl("user", "passwd", user, stdin="Second-Secret-7")
+        for words in ("migrate user jane", "migrate user john",
+                      "backend remove old"):
+            done = node.run_ctl(*words.split())
+            assert done.returncode == 1, done
+            assert "proxy password" in done.stderr, done
+        assert node.try_ctl("migrate", "verify", "john")[0] == 1
+        confirm_learned(node, "try")
+        assert not logs_in(node, "jane")
+        old.stop()
+        migrate(node, status=1)
+        old.start()
 
 
 @test
@@ -154,11 +185,12 @@ def each_of_many_folders_has_its_mark():
 
 
 @test
-def an_inbox_that_looks_like_a_migrated_one_is_reported():
+def an_inbox_that_looks_like_a_migrated_one_stops_the_switch():
     with pulling.site() as (old, node):
         old.folder(b"INBOX").add(message(1))
         node.ctl("migrate", "user", "ann", "--from", "old", "--no-password")
-        assert "second login name of ann" in str(migrate(node)["findings"])
+        assert "second login name of ann" in str(migrate(node, status=1))
+        assert migrate(node, UNCHECKED)["outcome"] == "switched"
 
 
 test.run()

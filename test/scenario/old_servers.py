@@ -67,7 +67,7 @@ def a_server_that_ignores_the_authzid_needs_own_passwords():
 
         node.ctl("backend", "set", "old", "--user", "")
         words = ("migrate", "user", "--all", "--from", "old", "--passwords",
-                 "-")
+                 "-", "--accept-unchecked")
         done = node.run_ctl(*words, stdin="user,password\njane,a\njohn,\n")
         assert done.returncode == 2 and "-:3:" in done.stderr, done
         node.ctl(*words, stdin='\ufeffuser,password\r\nJane,a\r\njohn,"b,c"')
@@ -127,7 +127,8 @@ def users_who_were_added_here_still_migrate():
         ok(node.imap("john").append("INBOX", None, None, message(3)))
 
         assert migrate(node, "--dry-run")["messages"] == 1
-        _, answer = node.try_ctl("migrate", "user", "--all")
+        _, answer = node.try_ctl("migrate", "user", "--all",
+                                 "--accept-unchecked")
         assert {one["name"]: one["outcome"] for one in answer["migrations"]} \
             == {"jane": "switched", "john": "failed", "new": "local"}, answer
         assert texts(node, "jane", "Only") == [message(1)]
@@ -140,8 +141,9 @@ def users_who_were_added_here_still_migrate():
         assert node.try_ctl("backend", "remove", "old")[0] == 1
         old.stop()
         assert node.try_ctl("migrate", "user", "new")[0] == 1
-        assert "not be checked" in node.ctl("backend", "remove",
-                                            "old")["warning"]
+        assert node.try_ctl("backend", "remove", "old")[0] == 1
+        assert "not be checked" in node.ctl("backend", "remove", "old",
+                                            "--accept-unchecked")["warning"]
         old.start()
 
 
@@ -158,6 +160,8 @@ def what_a_user_has_set_here_is_kept_or_reported():
         node.user("jane")
         for server, name, text in ((old, "same", "keep;"), (old, "a", "keep;"),
                                    (node, "same", "keep;"),
+                                   (old, "c", "keep;"), (node, "c", "discard;"),
+                                   (node, "c-before-migration", "stop;"),
                                    (node, "a", "stop;"), (node, "b", "stop;")):
             server.ctl("sieve", "put", "jane", name, "-", "--activate",
                        stdin=text)
@@ -165,7 +169,11 @@ def what_a_user_has_set_here_is_kept_or_reported():
         for options in (("--dry-run",), ()):
             assert {one["text"].split('"')[1]
                     for one in migrate(node, *options)["findings"]
-                    if one["kind"] == "sieve"} == {"a", "b"}
+                    if one["kind"] == "sieve"} == {"a", "b", "c"}
+        for name, text in {"a": "keep;", "a-before-migration": "stop;",
+                           "c": "keep;", "c-before-migration": "stop;",
+                           "before-migration-1": "discard;"}.items():
+            assert node.ctl_text("sieve", "get", "jane", name).strip() == text
         assert '"x"' in str(Wire(node.imap_port, "jane").ok(
             'GETMETADATA "" /private/comment'))
 
@@ -179,12 +187,16 @@ def a_password_that_was_reset_does_not_come_back():
         assert not logs_in(node, "jane")
         assert "no password" in migrate(node, status=1)["text"]
 
+        assert reply(node, "john", "SCRAM-SHA-256").startswith("NO")
         node.ctl("migrate", "user", "john", "kim")
+        assert reply(node, "john", "SCRAM-SHA-256").startswith("NO")
         node.ctl("user", "rename", "john", "jack")
         assert not logs_in(node, "jack", murder.PASSWORD % "john")
         assert logs_in(node, "jack", "Second-Secret-7")
         old.stop()
         assert logs_in(node, "jack", "Second-Secret-7")
+        assert reply(node, "kim").startswith("NO [UNAVAILABLE]")
+        confirm_learned(node, "try")
         assert logs_in(node, "kim") and not logs_in(node, "kim", "wrong")
         old.start()
         assert logs_in(node, "kim")
@@ -215,10 +227,15 @@ def a_disabled_old_account_is_no_reset():
         old.ctl("user", "set", "jane", "--disable")
         old.ctl("user", "remove", "john")
         old.ctl("user", "passwd", "kim", stdin="Second-Secret-7")
+        confirm_learned(node, "try")
         for user in ("jane", "john"):
             assert not logs_in(node, user, "wrong") and logs_in(node, user)
+        confirm_learned(node, "auto")
+        assert not logs_in(node, "jane") and not logs_in(node, "john")
         assert not logs_in(node, "kim")
         node.ctl("backend", "remove", "old", "--yes")
+        assert logs_in(node, "jane")
+        assert reply(node, "john", "SCRAM-SHA-256").startswith("OK")
         assert not logs_in(node, "kim")
         assert reply(node, "kim", "SCRAM-SHA-256").startswith("NO")
         confirm_learned(node, "never")
@@ -238,12 +255,26 @@ def a_learned_password_can_be_made_to_need_the_old_server():
         old.stop()
         assert reply(node, "jane").startswith("NO [UNAVAILABLE]")
         assert reply(node, "john", "SCRAM-SHA-256").startswith("OK")
-        assert "cannot log in" in node.ctl("backend", "remove",
-                                           "old")["warning"]
+        assert "cannot log in" in node.ctl("backend", "remove", "old",
+                                           "--yes")["warning"]
         assert not logs_in(node, "jane") and logs_in(node, "john")
         node.ctl("user", "passwd", "jane", stdin="Third-Secret-8")
         assert logs_in(node, "jane", "Third-Secret-8")
         old.start()
+
+
+@test
+def an_upgraded_cluster_does_not_need_the_old_server():
+    if not murder.has_faults():
+        return
+    with odd_server.Server() as old, murder.Node(
+            login=LEARN, env={"MURDER_TUNE": "feature_level=11"}) as node:
+        old.register(node)
+        node.ctl("user", "set", "jane", "--backend", "old")
+        assert logs_in(node, "jane")
+        assert reply(node, "jane", "SCRAM-SHA-256").startswith("OK")
+        confirm_learned(node, "until_removed")
+        assert reply(node, "jane", "SCRAM-SHA-256").startswith("NO")
 
 
 @test
@@ -390,7 +421,7 @@ def a_backend_with_disabled_accounts_can_be_removed():
         assert logs_in(node, "jane")
         migrate(node)
         old.ctl("user", "set", "jane", "--disable")
-        node.ctl("backend", "remove", "old")
+        node.ctl("backend", "remove", "old", "--accept-unchecked")
         assert logs_in(node, "jane")
 
 
@@ -402,6 +433,12 @@ def a_second_login_name_gets_no_account():
                                          status=1)["text"]
         node.ctl("migrate", "user", "ann", "--from", "old", "--no-password")
         Wire(node.imap_port, "jane").no("CREATE Lost")
+
+
+@test
+def a_failed_search_for_hidden_namespaces_is_reported():
+    with pulling.site(extensions=b"SNIPPET=FUZZY") as (_, node):
+        assert "whether it has hidden namespaces" in str(migrate(node))
 
 
 @test

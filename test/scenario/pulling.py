@@ -335,10 +335,11 @@ def chooses_users_and_refuses_what_cannot_work():
         assert old.sent == 0 and states(node) == []
 
         text = node.ctl_text("migrate", "user", "-", "--from", "old",
-                             "--no-password",
+                             "--no-password", "--accept-unchecked",
                              stdin="\ufeffJohn\r\n\n jim\njohn")
         assert text.endswith("2 of 2 are in this cluster\n"), text
-        entry, = node.ctl("migrate", "user", "--all")["migrations"]
+        entry, = node.ctl("migrate", "user", "--all",
+                          "--accept-unchecked")["migrations"]
         assert (entry["name"], entry["outcome"]) == ("jane", "switched")
         assert "nothing to" in node.ctl_text("migrate", "user", "--all")
         check(old, node)

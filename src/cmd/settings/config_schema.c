@@ -87,7 +87,7 @@ const struct config_row config_schema[] = {
 	  LIVE(login_failures_per_address), "0", "100000" },
 	{ "login.learn", CONFIG_BOOL, LIVE(login_learn), NULL, NULL },
 	{ "login.confirm_learned", CONFIG_CHOICE, LIVE(login_confirm),
-	  "try always never", NULL },
+	  "try always never until_removed auto", NULL },
 	{ "login.scram_with_backends", CONFIG_BOOL,
 	  LIVE(login_scram_with_backends), NULL, NULL },
 	{ "login.stale_max", CONFIG_DURATION, LIVE(login_stale_max_ms), "0s",

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/core/login_confirm.h"
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -54,6 +55,7 @@ void settings_init(struct settings *settings)
 		.idle_timeout_ms = 30 * MINUTE_MS,
 		/* some NAT devices forget a connection after four minutes */
 		.idle_notify_ms = 2 * MINUTE_MS,
+		.login_confirm = SETTINGS_CONFIRM_AUTO,
 		.login_delay_ms = 2000,
 		.login_remember_ms = 10 * MINUTE_MS,
 		/* some clients try one password with three mechanisms */

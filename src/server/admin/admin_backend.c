@@ -396,6 +396,25 @@ static void removal_count(struct admin_call *call)
 	store_end(&txn);
 }
 
+/* Each sentence begins with "; ". */
+static void add_unchecked(const struct left_behind *search, struct buf *text)
+{
+	if (search->why.len > 0) {
+		buf_printf(text,
+			   "; %" PRIu64 " of the users here could not be "
+			   "checked for mail there (",
+			   search->users - search->checked);
+		printable_add(buf_slice(&search->why), text);
+		buf_add_octet(text, ')');
+	}
+	if (search->refused > 0)
+		buf_printf(text,
+			   "; it refuses the login for %" PRIu64
+			   " of the users here, such as %.*s: an account that "
+			   "is only disabled there may still have mail",
+			   search->refused, SLICE_FMT(search->first_refused));
+}
+
 static void removed(struct admin_call *call)
 {
 	const struct removal *removal = call->state;
@@ -410,20 +429,7 @@ static void removed(struct admin_call *call)
 			   "; deleted folders that Cyrus still keeps (%" PRIu64
 			   " below DELETED) were not migrated",
 			   removal->usage.deleted);
-	if (search->why.len > 0) {
-		buf_printf(&text,
-			   "; %" PRIu64 " of the users here could not be "
-			   "checked for mail there (",
-			   search->users - search->checked);
-		printable_add(buf_slice(&search->why), &text);
-		buf_add_octet(&text, ')');
-	}
-	if (search->refused > 0)
-		buf_printf(&text,
-			   "; it refuses the login for %" PRIu64
-			   " of the users here, such as %.*s: an account that "
-			   "is only disabled there may still have mail",
-			   search->refused, SLICE_FMT(search->first_refused));
+	add_unchecked(search, &text);
 	if (search->old_logins > 0)
 		buf_printf(&text,
 			   "; for %" PRIu64
@@ -448,6 +454,22 @@ static void removal_drop(struct admin_call *call)
 	admin_propose(call, 0, DIRECTORY_BACKEND_DROP,
 		      directory_backend_drop_encode(&command, admin_body(call)),
 		      "backend remove", removed);
+}
+
+static void removal_drop_if_checked(struct admin_call *call)
+{
+	const struct removal *removal = call->state;
+	struct buf text = { 0 };
+
+	add_unchecked(&removal->search, &text);
+	if (text.len == 0 || is_given(call, "accept-unchecked"))
+		removal_drop(call);
+	else
+		admin_fail(call, ERR_INUSE,
+			   "backend \"%.*s\" may have mail that was not "
+			   "migrated%s; repair that, or use --accept-unchecked",
+			   SLICE_FMT(removal->name), buf_cstr(&text));
+	buf_fini(&text);
 }
 
 static void removal_searched(struct left_behind *search)
@@ -476,7 +498,7 @@ static void removal_searched(struct left_behind *search)
 			   "backend anyway with --yes",
 			   SLICE_FMT(removal->name), SLICE_FMT(search->found));
 	else
-		removal_drop(call);
+		removal_drop_if_checked(call);
 }
 
 static void removal_stop(struct admin_call *call)

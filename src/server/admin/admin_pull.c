@@ -136,6 +136,7 @@ void admin_migrate_tree(struct admin_call *call)
 		.merge = has_flag(call, "merge"),
 		.dry_run = has_flag(call, "dry"),
 		.accept_loss = has_flag(call, "accept-loss"),
+		.accept_unchecked = has_flag(call, "accept-unchecked"),
 		.accept_wider = has_flag(call, "accept-wider-rights"),
 		.shared_seen = has_flag(call, "shared-seen"),
 		.reuse_uidvalidity = has_flag(call, "reuse-uidvalidity"),

@@ -69,14 +69,17 @@ static void keys_refused(struct check *check)
 	login_foreign_settle(&check->foreign, &check->keys, keys_settled);
 }
 
+/* A disabled account confirms nothing: it may be enabled again. */
 static void account_probed(struct login_request *request)
 {
 	struct check *check = check_of(request);
 	enum err err = check->foreign.err;
 
 	login_backend_drop(&check->foreign.backend);
-	if (err == ERR_DISABLED)
-		old_login_accepted(check);
+	if (err == ERR_DISABLED && check->needs_backend)
+		judge_alone(check);
+	else if (err == ERR_DISABLED)
+		login_check_judge(check);
 	else if (err)
 		login_request_end(request, err);
 	else
@@ -89,7 +92,8 @@ static void old_server_answered(struct check *check, enum err err)
 		old_login_accepted(check);
 	else if (err == ERR_UNAVAILABLE || !check->keys_match)
 		login_check_judge(check);
-	else if (check->needs_backend ||
+	else if (node_of(check)->settings->login_confirm ==
+			 SETTINGS_CONFIRM_ALWAYS ||
 		 check->foreign.route.backend.user.len == 0)
 		keys_refused(check);
 	else

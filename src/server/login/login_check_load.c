@@ -3,6 +3,8 @@
  * it acts, and the server that has the mail.
  */
 #include "cluster/access/access.h"
+#include "node/core/login_confirm.h"
+#include "node/core/new_defaults.h"
 #include "node/core/user_names.h"
 #include "server/login/login_actor.h"
 #include "server/login/login_check_impl.h"
@@ -151,6 +153,31 @@ static bool load_password(struct check *check, struct store_txn *txn,
 	return check->hash.len > 0 || login_copy_keys(row, &check->keys);
 }
 
+/* Clients that are offered SCRAM try nothing else, so could never confirm. */
+static bool confirms_until_removed(const struct settings *settings,
+				   struct store_txn *txn)
+{
+	if (settings->login_confirm != SETTINGS_CONFIRM_AUTO)
+		return settings->login_confirm ==
+		       SETTINGS_CONFIRM_UNTIL_REMOVED;
+	return !settings->login_scram_with_backends &&
+	       !settings->login_always_scram &&
+	       new_defaults_apply(txn, NEW_DEFAULTS_LEVEL);
+}
+
+/* Whether the password was learned, and a recorded backend still judges it. */
+static bool is_judged_by_backend(const struct node *node, struct store_txn *txn,
+				 struct slice user)
+{
+	struct login_route route = { 0 };
+	bool judged;
+
+	login_route_find(node, txn, user, &route);
+	judged = route.learned;
+	login_route_fini(&route);
+	return judged;
+}
+
 static bool needs_backend(const struct node *node, struct store_txn *txn,
 			  const struct directory_user *row)
 {
@@ -158,7 +185,8 @@ static bool needs_backend(const struct node *node, struct store_txn *txn,
 	struct directory_backend backend;
 
 	if (node->settings->login_confirm != SETTINGS_CONFIRM_ALWAYS)
-		return false;
+		return confirms_until_removed(node->settings, txn) &&
+		       is_judged_by_backend(node, txn, row->name);
 	directory_account_get(txn, row->name, &account);
 	return account.learned != 0 && account.learned == row->keys.version &&
 	       (account.old_login.backend.len > 0 ||

@@ -73,7 +73,7 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 	} else if (refused && foreign->own_password) {
 		foreign->err = ERR_AUTH;
 	} else if (foreign->route.old_user.len > 0 && !foreign->own_password &&
-		   imap_dial_was_refused(result)) {
+		   result->err != ERR_AUTH && imap_dial_was_refused(result)) {
 		foreign->err = ERR_DISABLED;
 	} else {
 		log_unavailable(foreign,

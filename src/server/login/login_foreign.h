@@ -43,7 +43,7 @@ void login_foreign_fini(struct login_foreign *foreign);
 /*
  * Logs in at the route's backend with `password`, or through the proxy user if
  * that is empty. `err` becomes ERR_AUTH if the backend refuses the user's own
- * password, ERR_DISABLED if it refuses the proxy user for a migrated user,
+ * password, ERR_DISABLED if it denies the proxy user a migrated user's account,
  * and ERR_UNAVAILABLE, which is logged, after any other failure.
  */
 void login_foreign_dial(struct login_foreign *foreign, struct slice password,

@@ -2,6 +2,7 @@
  * The steps of extras.h:
  *
  *   download the scripts -> list the maildrop -> compile and match, on a worker
+ *   -> rename the scripts here that are in the way
  *   -> propose each script, the active one, and each part of the UIDLs
  */
 #include "server/migrate/extras.h"
@@ -21,6 +22,7 @@
 #include "server/outbound/imap_dial.h"
 
 #define SILENCE_MS 30000
+#define KEPT_SUFFIX "before-migration"
 
 struct extras {
 	struct node *node;
@@ -42,6 +44,8 @@ struct extras {
 	size_t inbox_count;
 	struct uidl_writer uidls;
 
+	struct directory_script_rename renames[SCRIPTS_COUNT_MAX];
+	size_t rename_count; /* that are still to be made */
 	struct proposal proposal;
 	size_t step; /* of the proposals */
 };
@@ -147,6 +151,12 @@ static enum err encode_step(struct extras *extras)
 	size_t scripts = extras->download.count;
 	struct proposal *proposal = &extras->proposal;
 
+	if (extras->rename_count > 0) {
+		proposal->kind = DIRECTORY_SCRIPT_RENAME;
+		return directory_script_rename_encode(
+			&extras->renames[extras->rename_count - 1],
+			&proposal->body);
+	}
 	if (extras->step < scripts) {
 		const struct downloaded_script *script =
 			&extras->download.scripts[extras->step];
@@ -172,25 +182,34 @@ static enum err encode_step(struct extras *extras)
 	return scripts > 0 ? encode_active(extras) : ERR_END;
 }
 
+static void store_failed(struct extras *extras, enum err err)
+{
+	extras->failure = arena_printf(
+		&extras->arena,
+		"cannot store the Sieve scripts and POP3 UIDLs: %s",
+		err_text(err));
+	report(extras, PULL_LOSS, "%s", extras->failure);
+	extras->stopped = true;
+}
+
 static void stored(struct proposal *proposal)
 {
 	struct extras *extras = proposal->owner;
 	enum err err = proposal->err;
 
 	proposal_fini(proposal);
-	if (extras->step < extras->download.count &&
+	if (extras->rename_count == 0 &&
+	    extras->step < extras->download.count &&
 	    (err == ERR_LIMIT || err == ERR_OVERQUOTA)) {
 		lose_script(extras, &extras->download.scripts[extras->step],
 			    script_refusal(err));
 	} else if (err && err != ERR_END) {
-		extras->failure = arena_printf(
-			&extras->arena,
-			"cannot store the Sieve scripts and POP3 UIDLs: %s",
-			err_text(err));
-		report(extras, PULL_LOSS, "%s", extras->failure);
-		extras->stopped = true;
+		store_failed(extras, err);
 	}
-	extras->step++;
+	if (extras->rename_count > 0)
+		extras->rename_count--;
+	else
+		extras->step++;
 	store_next(extras);
 }
 
@@ -260,10 +279,54 @@ static void put_active_first(struct download *download)
 		}
 }
 
-/* What the copy does to a script that the user has here; NULL: nothing. */
-static const char *effect_on(const struct download *download,
-			     const struct script *here)
+static bool is_taken(const struct extras *extras, struct store_txn *txn,
+		     uint64_t user_id, struct slice name)
 {
+	struct script here;
+
+	for (size_t i = 0; i < extras->download.count; i++)
+		if (slice_eq(extras->download.scripts[i].name, name))
+			return true;
+	for (size_t i = 0; i < extras->rename_count; i++)
+		if (slice_eq(extras->renames[i].to, name))
+			return true;
+	return script_find(txn, user_id, name, &here);
+}
+
+/* Chooses a free name, and returns the words for the report. */
+static const char *plan_rename(struct extras *extras, struct store_txn *txn,
+			       uint64_t user_id, const struct script *here)
+{
+	struct arena *arena = &extras->arena;
+	struct slice to = slice_str(arena_printf(arena, "%.*s-" KEPT_SUFFIX,
+						 SLICE_FMT(here->name)));
+
+	for (unsigned number = 1;
+	     script_name_check(to) || is_taken(extras, txn, user_id, to);
+	     number++)
+		to = slice_str(arena_printf(arena, KEPT_SUFFIX "-%u", number));
+	if (extras->rename_count == ARRAY_LEN(extras->renames)) {
+		store_failed(extras, ERR_LIMIT);
+		return NULL;
+	}
+	extras->renames[extras->rename_count++] =
+		(struct directory_script_rename){
+			extras->request.owner, arena_slice(arena, here->name),
+			to
+		};
+	return arena_printf(arena,
+			    "is kept as the inactive \"%.*s\": the old server "
+			    "has another of that name",
+			    SLICE_FMT(to));
+}
+
+/* Plans what the copy does to a script that is here, and describes it, if any.
+ */
+static const char *plan_local_script(struct extras *extras,
+				     struct store_txn *txn, uint64_t user_id,
+				     const struct script *here)
+{
+	const struct download *download = &extras->download;
 	bool stays_active = false;
 
 	for (size_t i = 0; i < download->count; i++) {
@@ -272,7 +335,7 @@ static const char *effect_on(const struct download *download,
 		if (there->refused || !slice_eq(there->name, here->name))
 			continue;
 		if (!slice_eq(there->text, here->text))
-			return "is replaced by the old server's, which differs";
+			return plan_rename(extras, txn, user_id, here);
 		stays_active = there->active;
 	}
 	if (!here->active || stays_active)
@@ -282,7 +345,7 @@ static const char *effect_on(const struct download *download,
 		       : "stays active, although the old server has none";
 }
 
-static void report_local_scripts(struct extras *extras)
+static void plan_local_scripts(struct extras *extras)
 {
 	const struct extras_request *request = &extras->request;
 	struct directory_user user = { 0 };
@@ -291,13 +354,17 @@ static void report_local_scripts(struct extras *extras)
 	struct script here;
 
 	if (!request->replaced || !extras->download.done ||
-	    (extras->failure && extras->download.count == 0) ||
-	    !view_read_directory(extras->node, &txn))
+	    (extras->failure && extras->download.count == 0))
 		return;
+	if (!view_read_directory(extras->node, &txn)) {
+		store_failed(extras, ERR_UNAVAILABLE);
+		return;
+	}
 	(void)directory_user_find(txn, request->owner.name, &user);
 	script_walk(&walk, txn, user.id);
 	while (script_next(&walk, &here)) {
-		const char *effect = effect_on(&extras->download, &here);
+		const char *effect =
+			plan_local_script(extras, txn, user.id, &here);
 
 		if (effect)
 			finding_set_add(
@@ -307,6 +374,8 @@ static void report_local_scripts(struct extras *extras)
 				SLICE_FMT(here.name), effect);
 	}
 	directory_walk_end(&walk);
+	if (store_txn_error(txn))
+		store_failed(extras, store_txn_error(txn));
 	store_end(&txn);
 }
 
@@ -314,7 +383,7 @@ static void checked(struct task *task)
 {
 	struct extras *extras = container_of(task, struct extras, task);
 
-	report_local_scripts(extras);
+	plan_local_scripts(extras);
 	script_folders_check(extras->node, &extras->request,
 			     buf_slice(&extras->folders), &extras->findings);
 	store_next(extras);

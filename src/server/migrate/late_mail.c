@@ -4,11 +4,13 @@
 #include "server/migrate/late_mail.h"
 
 #include "base/mem.h"
+#include "server/migrate/old_account.h"
 
 struct late_mail {
 	struct view_link link;
 	struct arena arena;
 	struct buf marks;
+	bool by_proxy_user;
 	late_mail_done *done;
 	void *owner;
 };
@@ -17,7 +19,9 @@ static void searched(struct view_link *link, enum err err, const char *why)
 {
 	struct late_mail *search = container_of(link, struct late_mail, link);
 
-	if (err == ERR_AUTH)
+	if (link->credentials_refused && search->by_proxy_user)
+		why = OLD_ACCOUNT_PROXY_REFUSED;
+	else if (err == ERR_AUTH)
 		why = arena_printf(&search->arena,
 				   "the account may be disabled there: %s",
 				   why);
@@ -46,6 +50,7 @@ struct late_mail *late_mail_start(struct store_txn *txn,
 	for (uint32_t part = 0; part < copy->parts; part++)
 		buf_add_slice(&search->marks,
 			      old_copy_part(txn, copy->root, part));
+	search->by_proxy_user = login.login == IMAP_DIAL_PROXY_USER;
 	search->done = request->done;
 	search->owner = request->owner;
 	search->link = (struct view_link){

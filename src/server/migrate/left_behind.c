@@ -134,7 +134,7 @@ static void searched(void *owner, enum err err, const char *why)
 	struct left_behind_job *job = owner;
 
 	job->late = NULL;
-	if (finding_set_report(&job->findings, NULL, NULL) > 0)
+	if (job->findings.counts[FINDING_MAIL_LEFT][PULL_LOSS] > 0)
 		job->search->found = job->user;
 	if (!err)
 		why = tree_empty(&job->findings.sorted)

@@ -19,10 +19,11 @@ struct migrator_request {
 	struct slice exclude;  /* as in struct pull_config */
 	bool merge;            /* mail that the user has here joins the copy */
 	bool dry_run;
-	bool accept_loss;  /* switch despite findings with PULL_LOSS */
-	bool accept_wider; /* the same, only for FINDING_WIDER */
-	bool shared_seen;  /* as in struct pull_config */
-	bool no_password;  /* switch a user who could not log in afterwards */
+	bool accept_loss;      /* switch despite findings with PULL_LOSS */
+	bool accept_wider;     /* the same, only for FINDING_WIDER */
+	bool accept_unchecked; /* the same, only for FINDING_UNCHECKED */
+	bool shared_seen;      /* as in struct pull_config */
+	bool no_password; /* switch a user who could not log in afterwards */
 	bool reuse_uidvalidity; /* as `reuse` of struct directory_staged */
 };
 

@@ -53,6 +53,31 @@ static void take_over(struct migrator *migrator, bool has_local_mail)
 	migrator_located(migrator);
 }
 
+static void report_unchecked(struct migrator *migrator, struct slice backend,
+			     const char *why)
+{
+	migrator_finding(migrator, FINDING_UNCHECKED, PULL_LOSS, SLICE_NONE,
+			 "cannot look for mail on %.*s: %s", SLICE_FMT(backend),
+			 why);
+}
+
+/* A refusal counts only now, as no other backend has the account. */
+static void stay_local(struct migrator *migrator)
+{
+	const struct migrator_request *request = &migrator->request;
+
+	if (migrator->claim.refuser.len > 0 &&
+	    migrator->claim.searched.len == 0)
+		report_unchecked(migrator, migrator->claim.refuser,
+				 "the account is unknown or disabled there");
+	if (migrator->findings.counts[FINDING_UNCHECKED][PULL_LOSS] > 0 &&
+	    !request->accept_unchecked && !request->accept_loss)
+		migrator_fail(migrator, ERR_CANNOT,
+			      "it lives here, but " MIGRATOR_NOT_ALL_CHECKED);
+	else
+		migrator_end(migrator, MIGRATOR_ALREADY_LOCAL);
+}
+
 static void checked(void *owner, const struct old_account_result *result)
 {
 	struct migrator *migrator = owner;
@@ -72,34 +97,23 @@ static void checked(void *owner, const struct old_account_result *result)
 			      "received mail since it was copied; bring that "
 			      "mail with `murderctl import` or an IMAP client",
 			      SLICE_FMT(name));
-	} else if (state == OLD_ACCOUNT_UNKNOWN && !migrator->claim.adopted) {
+	} else if (state == OLD_ACCOUNT_UNKNOWN && !migrator->claim.adopted &&
+		   !migrator->request.accept_unchecked) {
 		migrator_fail(migrator, ERR_UNAVAILABLE,
 			      "the user lives here, but may have mail on %.*s: "
 			      "%s",
 			      SLICE_FMT(name), result->why);
 	} else {
 		if (state == OLD_ACCOUNT_UNKNOWN)
-			migrator_finding(
-				migrator, FINDING_UNCHECKED, PULL_NOTE,
-				SLICE_NONE,
-				"cannot look for newer mail on %.*s: %s",
-				SLICE_FMT(name), result->why);
-		else if (state == OLD_ACCOUNT_ABSENT &&
-			 !migrator->claim.adopted)
-			migrator_finding(
-				migrator, FINDING_UNCHECKED, PULL_NOTE,
-				SLICE_NONE,
-				"nothing is copied from %.*s, where the "
-				"account is unknown or disabled",
-				SLICE_FMT(name));
+			report_unchecked(migrator, name, result->why);
+		else if (state == OLD_ACCOUNT_ABSENT && result->refused)
+			migrator->claim.refuser = name;
 		else if (state == OLD_ACCOUNT_ABSENT &&
 			 migrator->claim.searched.len == 0)
-			migrator_finding(
-				migrator, FINDING_UNCHECKED, PULL_NOTE,
-				SLICE_NONE,
-				"cannot look for newer mail on %.*s, where the "
-				"account is unknown or disabled",
-				SLICE_FMT(name));
+			migrator_finding(migrator, FINDING_UNCHECKED, PULL_NOTE,
+					 SLICE_NONE,
+					 "the user has no INBOX on %.*s",
+					 SLICE_FMT(name));
 		else if (state == OLD_ACCOUNT_COPIED)
 			migrator_finding(migrator, FINDING_UNCHECKED, PULL_NOTE,
 					 SLICE_NONE, OLD_ACCOUNT_ONLY_INBOX);
@@ -130,7 +144,7 @@ static void check_next_backend(struct migrator *migrator)
 			      "a shared folder of this name was created here, "
 			      "not migrated; rename or delete it first");
 	} else if (!found || migrator->request.shared) {
-		migrator_end(migrator, MIGRATOR_ALREADY_LOCAL);
+		stay_local(migrator);
 	} else {
 		login = migrator_dial_options(migrator, migrator->user);
 		migrator->busy = true;
@@ -148,16 +162,13 @@ static void searched(void *owner, enum err err, const char *why)
 	if (!migrator_resumes(migrator))
 		return;
 	if (err)
-		migrator_finding(migrator, FINDING_UNCHECKED, PULL_NOTE,
-				 SLICE_NONE,
-				 "cannot look for newer mail on %.*s: %s",
-				 SLICE_FMT(name), why);
-	if (finding_set_report(&migrator->findings, NULL, NULL) > 0 &&
+		report_unchecked(migrator, name, why);
+	if (migrator->findings.counts[FINDING_MAIL_LEFT][PULL_LOSS] > 0 &&
 	    !migrator->request.accept_loss)
 		migrator_fail(
 			migrator, ERR_CANNOT,
 			"it lives here, but has received mail on %.*s since it "
-			"was copied; move that mail with an IMAP client",
+			"was copied; see \"Late mail\" in migration.md",
 			SLICE_FMT(name));
 	else
 		check_next_backend(migrator);

@@ -363,7 +363,10 @@ void migrator_pass_done(struct migrator *migrator, const char *error)
 bool migrator_may_switch(struct migrator *migrator)
 {
 	struct pull_totals totals = pull_report(migrator->pull, NULL, NULL);
-	uint64_t wider = comparison_wider_count(migrator->comparison);
+	uint64_t wider =
+		comparison_error_count(migrator->comparison, FINDING_WIDER);
+	uint64_t unchecked =
+		comparison_error_count(migrator->comparison, FINDING_UNCHECKED);
 	struct store_txn *txn;
 	struct buf why = { 0 };
 	enum err err;
@@ -377,11 +380,15 @@ bool migrator_may_switch(struct migrator *migrator)
 	(void)migrator_read_end(migrator, &txn);
 	totals.losses += finding_set_report(&migrator->findings, NULL, NULL);
 	totals.losses += comparison_report(migrator->comparison, NULL, NULL);
-	if (totals.losses > wider && !migrator->request.accept_loss)
+	unchecked += migrator->findings.counts[FINDING_UNCHECKED][PULL_LOSS];
+	if (totals.losses > wider + unchecked && !migrator->request.accept_loss)
 		migrator_fail(migrator, ERR_CANNOT, MIGRATOR_NOT_ALL_COPIED);
 	else if (wider > 0 && !migrator->request.accept_loss &&
 		 !migrator->request.accept_wider)
 		migrator_fail(migrator, ERR_CANNOT, WIDER_RIGHTS);
+	else if (unchecked > 0 && !migrator->request.accept_loss &&
+		 !migrator->request.accept_unchecked)
+		migrator_fail(migrator, ERR_CANNOT, MIGRATOR_NOT_ALL_CHECKED);
 	else if (err)
 		migrator_fail(migrator, err, "%s", buf_cstr(&why));
 	buf_fini(&why);

@@ -36,6 +36,10 @@
 	"not everything can be copied; repair what is reported, or use " \
 	"--accept-loss"
 
+#define MIGRATOR_NOT_ALL_CHECKED                                          \
+	"not everything can be checked; repair what is reported, or use " \
+	"--accept-unchecked"
+
 struct source_link;
 
 typedef void migrator_step(struct migrator *migrator);
@@ -72,8 +76,10 @@ struct migrator {
 		struct old_account *check;
 		struct late_mail *search;
 		struct slice searched; /* its backend */
-		bool adopted;          /* as of directory_tree_is_adopted */
-		bool assigns;          /* the user is still recorded as local */
+		struct slice
+			refuser; /* the last backend that refused the user */
+		bool adopted;    /* as of directory_tree_is_adopted */
+		bool assigns;    /* the user is still recorded as local */
 	} claim;
 
 	struct {

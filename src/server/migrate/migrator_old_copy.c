@@ -29,8 +29,9 @@ static uint64_t inbox_id(const struct migrator *migrator)
 
 static bool must_be_unique(const struct migrator *migrator)
 {
-	return migrator->old_copy.inbox_id != 0 &&
-	       !migrator->request.accept_loss;
+	if (migrator->old_copy.guesses && migrator->request.accept_unchecked)
+		return false;
+	return inbox_id(migrator) != 0 && !migrator->request.accept_loss;
 }
 
 void migrator_check_second_name(struct migrator *migrator,
@@ -41,7 +42,7 @@ void migrator_check_second_name(struct migrator *migrator,
 	if (!old_copy_find_twin(txn, inbox_id(migrator), migrator->begun.root,
 				&twin))
 		return;
-	if (must_be_unique(migrator))
+	if (must_be_unique(migrator) && !migrator->old_copy.guesses)
 		migrator_fail(migrator, ERR_CANNOT,
 			      "this name opens the INBOX of %.*s, which was "
 			      "migrated first; have the clients log in with "
@@ -51,8 +52,10 @@ void migrator_check_second_name(struct migrator *migrator,
 		finding_set_add(
 			&migrator->findings,
 			(struct finding){
-				.kind = FINDING_DOUBLED,
-				.cure = "remove one of the two users" },
+				.kind = FINDING_UNCHECKED,
+				.severity = PULL_LOSS,
+				.cure = "remove the second name, or use "
+					"--accept-unchecked" },
 			"this may be a second login name of %.*s, whose INBOX "
 			"looks the same; here they are two accounts",
 			SLICE_FMT(twin.login));

@@ -10,7 +10,6 @@
 #include "node/core/node.h"
 #include "node/jobs/adopt.h"
 #include "server/migrate/source_names.h"
-#include "server/outbound/authzid_check.h"
 
 #define SILENCE_MS 60000
 #define RESPONSE_MAX 65536                          /* bytes */
@@ -292,8 +291,9 @@ static void own_login_done(void *owner, const struct imap_dial_result *result)
 		return;
 	}
 	account->result.refused = false;
-	buf_add_str(&account->why, "it refuses the login: the user is unknown "
-				   "there, or the proxy password is wrong");
+	buf_add_str(&account->why, imap_dial_was_refused(result)
+					   ? OLD_ACCOUNT_PROXY_REFUSED
+					   : imap_dial_reason(result));
 	finish(account);
 }
 
@@ -303,7 +303,7 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 	struct old_account *account = owner;
 	struct imap_dial_options login = account->login;
 	bool refused = login.login == IMAP_DIAL_PROXY_USER &&
-		       (result->err == ERR_AUTH || result->err == ERR_DENIED);
+		       imap_dial_was_refused(result);
 
 	account->result.refused = imap_dial_was_refused(result);
 	account->dial = NULL;
@@ -314,8 +314,7 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 		ask(account,
 		    "A STATUS INBOX (MESSAGES UIDNEXT UIDVALIDITY)\r\n",
 		    inbox_known);
-	} else if (refused && result->err == ERR_AUTH &&
-		   authzid_needs_check(account->node->main, &login)) {
+	} else if (refused && result->err == ERR_AUTH) {
 		login.user = SLICE_NONE;
 		login.reads_view = false;
 		login.done = own_login_done;

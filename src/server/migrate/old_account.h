@@ -24,6 +24,10 @@ enum old_account_state {
 	"only the INBOX was checked for newer mail; `murderctl migrate " \
 	"verify` compares all folders"
 
+/* For ERR_AUTH. Dovecot and Cyrus refuse an account with another code. */
+#define OLD_ACCOUNT_PROXY_REFUSED \
+	"the proxy password may be wrong; run `murderctl backend check`"
+
 struct old_account_result {
 	enum old_account_state state;
 	bool has_local_mail; /* of EMPTY and FULL */

@@ -88,13 +88,13 @@ static void report_folder(struct pull *pull)
 {
 	const struct folder *folder = pull->folder;
 	struct finding finding = { .kind = FINDING_UNCHECKED,
+				   .severity = PULL_LOSS,
 				   .folder = buf_slice(&folder->name) };
 
 	if (pull->late_count > 0) {
 		finding.kind = FINDING_MAIL_LEFT;
-		finding.severity = PULL_LOSS;
-		finding.cure = "move it here with an IMAP client, and stop "
-			       "what delivers to the old server";
+		finding.cure = "fetch it (\"Late mail\" in migration.md), and "
+			       "stop what delivers to the old server";
 		finding_set_add(pull->config.late, finding,
 				"%zu message%s reached the old server after "
 				"the switch, from UID %u on",

@@ -84,7 +84,7 @@ static void report_unread(struct comparison *comparison, enum err err,
 		.kind = FINDING_UNCHECKED,
 		.severity = PULL_LOSS,
 		.user = comparison->users[comparison->users_done].name,
-		.cure = "run the command again, or use --accept-loss",
+		.cure = "run the command again, or use --accept-unchecked",
 	};
 	/* With the owner's own password, there is no login for others. */
 	bool refused = err == ERR_AUTH || migrator->backend.user.len == 0;
@@ -220,11 +220,10 @@ uint64_t comparison_report(const struct comparison *comparison,
 		       : 0;
 }
 
-uint64_t comparison_wider_count(const struct comparison *comparison)
+uint64_t comparison_error_count(const struct comparison *comparison,
+				enum finding_kind kind)
 {
-	return comparison
-		       ? comparison->findings.counts[FINDING_WIDER][PULL_LOSS]
-		       : 0;
+	return comparison ? comparison->findings.counts[kind][PULL_LOSS] : 0;
 }
 
 struct slice comparison_readers(const struct comparison *comparison)

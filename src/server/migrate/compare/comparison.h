@@ -30,8 +30,9 @@ void comparison_stop(struct comparison *comparison);
 uint64_t comparison_report(const struct comparison *comparison,
 			   pull_finding *visit, void *arg);
 
-/* The errors among them that are about wider rights. */
-uint64_t comparison_wider_count(const struct comparison *comparison);
+/* The errors among them that are of this kind. */
+uint64_t comparison_error_count(const struct comparison *comparison,
+				enum finding_kind kind);
 
 /* The users who read folders of the tree, each ended by a 0 byte. */
 struct slice comparison_readers(const struct comparison *comparison);

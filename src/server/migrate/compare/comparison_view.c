@@ -347,6 +347,24 @@ static void check_hidden(const struct pull *pull, struct differences *diff,
 				 "compared nor copied");
 }
 
+static void check_hidden_from_owner(struct differences *diff)
+{
+	TREE_FOREACH (&diff->view->by_raw, it) {
+		const struct old_folder *old = old_folder_by_raw(it);
+		struct finding finding = differences_finding(
+			diff, FINDING_MAIL_LEFT, old->name.text);
+
+		finding.severity = PULL_LOSS;
+		finding.cure = "give the owner the rights l, r and a in it";
+		if (!old->listed && old->rights != 0 &&
+		    !(old->rights & RIGHT_LOOKUP) &&
+		    names_is_owner(finding.folder, finding.user))
+			finding_set_add(diff->findings, finding,
+					"is not copied: its ACL hides it from "
+					"its owner");
+	}
+}
+
 static void check_owner(struct differences *diff, struct slice top)
 {
 	if (diff->view->only_tree)
@@ -354,6 +372,15 @@ static void check_owner(struct differences *diff, struct slice top)
 	differences_report_additions(diff, top);
 	differences_report_nameless(diff);
 	differences_report_shared(diff);
+	check_hidden_from_owner(diff);
+	if (diff->view->hidden_unknown)
+		finding_set_add(
+			diff->findings,
+			(struct finding){ .kind = FINDING_UNCHECKED,
+					  .cure = "look for `hidden = yes` in "
+						  "`doveconf -n`" },
+			"the old server does not show whether it has hidden "
+			"namespaces");
 	if (!diff->view->has_acl && old_view_has_namespace(diff->view, top))
 		finding_set_add(
 			diff->findings,

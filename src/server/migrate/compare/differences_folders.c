@@ -50,6 +50,19 @@ void differences_report_name(struct differences *diff,
 				"appears in the folder list of %.*s; the old "
 				"server grants access but does not list it",
 				SLICE_FMT(user));
+	/* LSUB hides the name too if dovecot-acl-list lacks it. */
+	if (!old->listed && old->rights & RIGHT_LOOKUP && diff->view->dovecot &&
+	    !old->subscribed) {
+		struct finding finding =
+			differences_finding(diff, FINDING_SUBSCRIPTIONS, name);
+
+		finding.cure = "subscribe to it again after the switch";
+		finding_set_add(
+			diff->findings, finding,
+			"%.*s may lose a subscription to it, as the old "
+			"server does not list it",
+			SLICE_FMT(user));
+	}
 	if (old->listed && old->has_rights && !(old->rights & RIGHT_LOOKUP) &&
 	    !names_is_owner(name, user))
 		report_vanished(diff, old, "without the right l");
@@ -109,8 +122,29 @@ void differences_report_nameless(struct differences *diff)
 	}
 }
 
+static void report_shared_placeholders(struct differences *diff)
+{
+	const struct old_view *view = diff->view;
+
+	for (struct slice rest = buf_slice(&view->shared_placeholders);
+	     rest.len > 0;) {
+		struct slice prefix = slice_cut(&rest, 0);
+		struct slice name = slice_first(prefix, prefix.len - 1);
+
+		if (!old_view_lists_below(view, prefix))
+			finding_set_add(
+				diff->findings,
+				differences_finding(diff, FINDING_LEFT_OUT,
+						    SLICE_NONE),
+				"\"%.*s\" is left out for %.*s: it cannot hold "
+				"mail (\\Noselect) and shows no subfolder",
+				SLICE_FMT(name), SLICE_FMT(view->source.user));
+	}
+}
+
 void differences_report_placeholders(struct differences *diff)
 {
+	report_shared_placeholders(diff);
 	for (struct slice rest = buf_slice(&diff->view->placeholders);
 	     rest.len > 0;) {
 		const struct finding finding = {

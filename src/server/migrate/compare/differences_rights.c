@@ -225,6 +225,12 @@ void differences_report_rights(struct differences *diff,
 	if (change.unknown && may_be_wider(diff, old, mailbox)) {
 		finding.kind = FINDING_WIDER;
 		finding.severity = severity;
+	} else if (change.unknown && !old && diff->view->dovecot &&
+		   !diff->view->with_messages) {
+		/* A write-only mailbox, before the switch. */
+		finding.severity = severity;
+		finding.cure = "check it with `doveadm acl debug`, then use "
+			       "--accept-unchecked";
 	}
 	if (change.unknown && !owner)
 		finding_set_add(

@@ -51,6 +51,7 @@ void old_view_free(struct old_view **viewp)
 		buf_fini(&old_folder_by_raw(it)->messages);
 	buf_fini(&view->expected);
 	buf_fini(&view->placeholders);
+	buf_fini(&view->shared_placeholders);
 	buf_fini(&view->hidden);
 	buf_fini(&view->prefixes);
 	arena_fini(&view->arena);
@@ -76,6 +77,19 @@ bool old_view_has_children(const struct old_view *view, struct slice name)
 		tree_lower(&view->by_name, &start, seek_name));
 	buf_fini(&prefix);
 	return first && names_is_below(first->name.text, name);
+}
+
+bool old_view_lists_below(const struct old_view *view, struct slice prefix)
+{
+	struct tree_node *node = tree_lower(&view->by_raw, &prefix, seek_name);
+
+	for (const struct old_folder *it = old_folder_by_raw(node);
+	     it && slice_has_prefix(it->raw.text, prefix);
+	     it = old_folder_by_raw(tree_next(&it->raw.node))) {
+		if (it->listed)
+			return true;
+	}
+	return false;
 }
 
 struct old_folder *old_view_find_raw(const struct old_view *view,
@@ -150,7 +164,6 @@ static struct old_owner *get_owner(const struct guess *guess,
 	struct tree_node *node = tree_find(&view->owners, &shown, seek_name);
 	struct old_owner *owner;
 	struct buf raw = { 0 };
-	struct slice start;
 
 	if (node)
 		return TREE_ENTRY(node, struct old_owner, prefix.node);
@@ -160,13 +173,7 @@ static struct old_owner *get_owner(const struct guess *guess,
 	(void)tree_insert(&view->owners, &owner->prefix.node);
 	if (imap_utf7_encode(shown, &raw) == ERR_NONE) {
 		buf_add_octet(&raw, (uint8_t)guess->space->separator);
-		start = buf_slice(&raw);
-		node = tree_lower(&view->by_raw, &start, seek_name);
-		for (const struct old_folder *it = old_folder_by_raw(node);
-		     it && !owner->exists &&
-		     slice_has_prefix(it->raw.text, start);
-		     it = old_folder_by_raw(tree_next(&it->raw.node)))
-			owner->exists = it->listed;
+		owner->exists |= old_view_lists_below(view, buf_slice(&raw));
 	}
 	buf_fini(&raw);
 	return owner;

@@ -79,7 +79,9 @@ struct old_view {
 	struct old_quota *quotas;
 	struct buf
 		placeholders; /* \Noselect names, in the form of `expected` */
+	struct buf shared_placeholders; /* outside the tree: raw prefixes */
 	struct buf hidden; /* raw prefixes that NAMESPACE omits, in that form */
+	bool hidden_unknown; /* the replies do not show which there are */
 
 	/* private */
 	struct buf prefixes;  /* that may be hidden ones, in that form */
@@ -108,6 +110,9 @@ const struct old_folder *old_view_find(const struct old_view *view,
 
 /* Whether the user can reach a mailbox below this internal name. */
 bool old_view_has_children(const struct old_view *view, struct slice name);
+
+/* Whether LIST shows a mailbox whose raw name begins with `prefix`. */
+bool old_view_lists_below(const struct old_view *view, struct slice prefix);
 
 /* Whether the user has a namespace in which another's mailbox could be. */
 bool old_view_has_namespace(const struct old_view *view, struct slice name);

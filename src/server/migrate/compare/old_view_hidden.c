@@ -102,6 +102,8 @@ static void tried(struct pull *pull)
 	    strstr(reply, DOVECOT_NO_MAILBOX)) {
 		buf_add_slice(&view->hidden, prefix);
 		buf_add_octet(&view->hidden, 0);
+	} else if (!strstr(reply, REPLY_IN_FOLDER)) {
+		view->hidden_unknown = true;
 	}
 	try_next(pull);
 }
@@ -135,10 +137,13 @@ static void try_next(struct pull *pull)
 /* The replies mean something only if the one for a folder is as expected. */
 static void folder_tried(struct pull *pull)
 {
-	if (strstr(buf_cstr(&pull->text), REPLY_IN_FOLDER))
-		try_next(pull);
-	else
+	struct old_view *view = pull->old_view;
+
+	view->hidden_unknown = !strstr(buf_cstr(&pull->text), REPLY_IN_FOLDER);
+	if (view->hidden_unknown)
 		pull_end_pass(pull);
+	else
+		try_next(pull);
 }
 
 void old_view_find_hidden(struct pull *pull)

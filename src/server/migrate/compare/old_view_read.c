@@ -57,7 +57,6 @@ static void ask(struct pull *pull, const char *command,
 
 /* ---- LIST and LSUB ---- */
 
-/* Only those of the tree are kept. */
 static void take_placeholder(struct pull *pull,
 			     const struct imap_listed *listed)
 {
@@ -67,11 +66,16 @@ static void take_placeholder(struct pull *pull,
 
 	if (!pull_map_name(pull, listed, &name, &altered) ||
 	    names_check(buf_slice(&name)) ||
-	    !is_in_tree(pull, buf_slice(&name))) {
+	    (view->only_tree && !is_in_tree(pull, buf_slice(&name)))) {
 		/* It belongs to another migration. */
 	} else if (++view->placeholder_count > OLD_VIEW_FOLDERS_MAX) {
 		pull_fail(pull, "the user sees more than %d folders",
 			  OLD_VIEW_FOLDERS_MAX);
+	} else if (!is_in_tree(pull, buf_slice(&name))) {
+		buf_printf(&view->shared_placeholders, "%.*s%c",
+			   SLICE_FMT(listed->mailbox.raw),
+			   listed->separator ? listed->separator : '/');
+		buf_add_octet(&view->shared_placeholders, 0);
 	} else {
 		buf_add_slice(&view->placeholders, buf_slice(&name));
 		buf_add_octet(&view->placeholders, 0);
@@ -388,9 +392,16 @@ static void ask_rights(struct pull *pull)
 		bool own =
 			name.len > 0 && names_is_owner(name, view->source.user);
 
+		/* LSUB also has the folders that an ACL hides from the owner.
+		 */
+		bool may_exist =
+			folder->listed ||
+			(own && view->dovecot && !folder->phantom &&
+			 folder->subscribed && !may_be_phantom(view, folder));
+
 		if (name.len == 0 ||
 		    (folder->guessed ? view->dovecot && !folder->guessed->exists
-				     : !folder->listed))
+				     : !may_exist))
 			continue;
 		if (view->has_acl &&
 		    (!own || view->dovecot || view->with_messages))

@@ -251,8 +251,8 @@ static void view_read(struct view_link *link, enum err err, const char *why)
 {
 	struct verifier *verifier = container_of(link, struct verifier, link);
 
-	if (err == ERR_AUTH && !verifier->adopted &&
-	    verifier->password.len == 0) {
+	if (err == ERR_AUTH && !link->credentials_refused &&
+	    !verifier->adopted && verifier->password.len == 0) {
 		finish(verifier);
 		return;
 	}

@@ -172,6 +172,7 @@ static void dialed(void *owner, const struct imap_dial_result *result)
 	};
 
 	link->dial = NULL;
+	link->credentials_refused = result->err == ERR_AUTH;
 	if (result->err) {
 		end(link,
 		    imap_dial_was_refused(result) ? ERR_AUTH : result->err,

@@ -30,6 +30,8 @@ struct view_link {
 	 */
 	void (*done)(struct view_link *link, enum err err, const char *why);
 
+	bool credentials_refused; /* with ERR_AUTH: it may be the password */
+
 	/* private */
 	struct imap_dial *dial;
 	struct io_stream *stream;
