@@ -2,6 +2,7 @@
 """fetchmail and sieve-connect keep working while a user moves from Dovecot or
 Cyrus, and fetchmail downloads nothing twice."""
 
+import concurrent.futures
 import shutil
 import sys
 import tempfile
@@ -184,6 +185,46 @@ def dovecot_with_file_names():
 @test
 def dovecot_with_hashed_file_names():
     from_dovecot("%Mf", "--uidl-format", "%Mf")
+
+
+def second_login_name(settings):
+    ports = {"pop3": murder.free_port(), "sieve": murder.free_port()}
+    with dovecot_server.Dovecot(DOVECOT % {"format": "%u", **ports} + settings
+                                ) as old, learning() as node:
+        old.users["web7"] = "web7:{PLAIN}%s::::::user=jane\n" % (
+            murder.PASSWORD % "web7")
+        old.user("jane", "john", "kim")
+        old.register(node, "old", "--default",
+                     "--pop3", "127.0.0.1:%d" % ports["pop3"],
+                     "--sieve", "127.0.0.1:%d" % ports["sieve"])
+        fill(old.imap("jane"), (1, 2))
+        node.ctl("migrate", "user", "kim", "--no-password")
+        pop, sieve = (Pop3(node.pop3_port, "web7"),
+                      Sieve(node.sieve_port, "web7"))
+        pop.ok("DELE 1")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            stored = "keep;"
+            sieve.ok('PUTSCRIPT "a"', stored)
+            moved = pool.submit(node.ctl, "migrate", "user", "jane",
+                                "--no-password")
+            while True:
+                late, text = moved.done(), stored + " "
+                if not sieve.status('PUTSCRIPT "a"', text).startswith("OK"):
+                    break
+                assert not late
+                stored = text
+            moved.result()
+        assert node.ctl_text("sieve", "get", "jane", "a") == stored
+        assert pop.command("QUIT").startswith("-ERR")
+        assert len(uidls(ports["pop3"], "jane")) == 2
+        Sieve(node.sieve_port, "john").ok('PUTSCRIPT "a"', "keep;")
+        Pop3(node.pop3_port, "john").quit()
+
+
+@test
+def a_second_login_name_cannot_change_the_old_copy():
+    second_login_name("")
+    second_login_name("protocol imap {\n  mail_plugins = quota\n}")
 
 
 @test

@@ -1,13 +1,20 @@
 /*
  * Sends a conversation's commands to the backend, and passes the replies on.
  * The backend is read only while the client's queue is short.
+ *
+ * The login name may be a second name of an account that is being migrated.
+ * Only IMAP shows that, so the first write waits for an IMAP login.
  */
 #include "server/conversation/backend_relay.h"
 
 #include "auth/conversation.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "cluster/directory/migration.h"
 #include "node/core/node.h"
+#include "server/conn/server.h"
+#include "server/foreign/fence.h"
+#include "server/outbound/imap_dial.h"
 #include "server/foreign/gate.h"
 #include "server/foreign/route.h"
 #include "server/login/client_login.h"
@@ -17,6 +24,7 @@
 #define BACKEND_DEAD_MS (90 * 1000)
 
 #define BACKEND_LOST "the connection to the backend was lost"
+#define SECOND_NAME "the account has moved, and has another login name now"
 
 struct backend_relay {
 	struct dialog *dialog;    /* NULL: waits for the stream's `closed` */
@@ -26,7 +34,13 @@ struct backend_relay {
 	struct gate_pass pass;
 	struct slice command; /* that waits at the gate */
 	bool paused;
+
+	struct imap_dial *dial; /* asks whose INBOX the name opens */
+	struct fence fence;
+	bool identified; /* `fence` is set up */
 };
+
+static void identified(void *owner, const struct imap_dial_result *result);
 
 static void release(struct backend_relay *relay)
 {
@@ -58,8 +72,71 @@ static const char *fault_in(struct backend_relay *relay, struct store_txn *txn)
 	return relay->stream ? NULL : BACKEND_LOST;
 }
 
-/* If `enters` and there is no fault, the pass is then inside or waiting. */
-static const char *check(struct backend_relay *relay, bool enters)
+static bool has_migrations(struct store_txn *txn)
+{
+	struct directory_migration migration;
+	struct directory_walk walk;
+	struct old_copy copy;
+	bool found;
+
+	old_copy_walk(&walk, txn);
+	found = old_copy_next(&walk, &copy);
+	directory_walk_end(&walk);
+	directory_migration_walk(&walk, txn, SLICE_NONE);
+	found = found || directory_migration_next(&walk, &migration);
+	directory_walk_end(&walk);
+	return found;
+}
+
+/* False: there is no need or no way to ask. */
+static bool identify(struct backend_relay *relay, struct store_txn *txn)
+{
+	struct server_loop *loop = relay->dialog->head.loop;
+	struct directory_backend backend = { 0 };
+	const struct imap_dial_options options = {
+		.backend = &backend,
+		.login = IMAP_DIAL_PROXY_USER,
+		.user = buf_slice(&relay->user),
+		.proofs = loop->node->server->proofs,
+		.reads_view = true,
+		.cluster = loop->node->identity.cluster,
+		.done = identified,
+		.ops = &imap_dial_discard,
+		.owner = relay,
+	};
+
+	if (directory_user_home(txn, options.user, &backend) ==
+		    DIRECTORY_HOME_LOCATED ||
+	    backend.user.len == 0 || !has_migrations(txn))
+		return false;
+	relay->dial = imap_dial_start(loop->io, &options);
+	return true;
+}
+
+/* Enters the gates of all names of the account, or of none. */
+static enum relay_verdict enter(struct backend_relay *relay,
+				struct store_txn *txn)
+{
+	struct slice user = buf_slice(&relay->user);
+	enum relay_verdict verdict = RELAY_GO;
+
+	if (relay->identified)
+		verdict = fence_judge(&relay->fence, txn, user,
+				      SLICE_LIT("INBOX"), true);
+	else if (identify(relay, txn))
+		return RELAY_WAIT;
+	if (verdict == RELAY_GO && !gate_enter(&relay->pass, txn, user)) {
+		PROBE("relay: a POP3 or ManageSieve command waits at the gate");
+		verdict = RELAY_WAIT;
+	}
+	if (verdict != RELAY_GO && relay->identified)
+		fence_release(&relay->fence);
+	return verdict;
+}
+
+/* With `verdict_r` and no fault, it also tries to enter the gates. */
+static const char *check(struct backend_relay *relay,
+			 enum relay_verdict *verdict_r)
 {
 	struct store_env *env =
 		replica_env(node_directory(relay->dialog->head.loop->node));
@@ -69,16 +146,15 @@ static const char *check(struct backend_relay *relay, bool enters)
 	if (!env || store_read_begin(env, &txn))
 		return "the directory cannot be read";
 	why = fault_in(relay, txn);
-	if (!why && enters &&
-	    !gate_enter(&relay->pass, txn, buf_slice(&relay->user)))
-		PROBE("relay: a POP3 or ManageSieve command waits at the gate");
+	if (!why && verdict_r)
+		*verdict_r = enter(relay, txn);
 	store_end(&txn);
 	return why;
 }
 
 const char *backend_relay_fault(struct backend_relay *relay)
 {
-	return check(relay, false);
+	return check(relay, NULL);
 }
 
 static void not_relayed(struct backend_relay *relay, const char *why)
@@ -90,21 +166,22 @@ static void not_relayed(struct backend_relay *relay, const char *why)
 void backend_relay_send(struct backend_relay *relay, struct slice command,
 			bool writes)
 {
-	const char *why = check(relay, writes);
+	enum relay_verdict verdict = RELAY_GO;
+	const char *why = check(relay, writes ? &verdict : NULL);
 
+	if (verdict == RELAY_MOVED)
+		why = SECOND_NAME;
 	relay->command = command;
 	if (why) {
 		not_relayed(relay, why);
 		conversation_close(relay->dialog->session, why);
-	} else if (relay->pass.place != GATE_WAITING) {
+	} else if (verdict == RELAY_GO) {
 		io_stream_write(relay->stream, command);
 	}
 }
 
-static void gate_woke(struct gate_pass *pass, enum err err)
+static void send_again(struct backend_relay *relay, enum err err)
 {
-	struct backend_relay *relay =
-		container_of(pass, struct backend_relay, pass);
 	const struct conversation *talk = relay->dialog->session;
 
 	if (talk->closing)
@@ -116,9 +193,53 @@ static void gate_woke(struct gate_pass *pass, enum err err)
 	dialog_settle(relay->dialog);
 }
 
+static void gate_woke(struct gate_pass *pass, enum err err)
+{
+	send_again(container_of(pass, struct backend_relay, pass), err);
+}
+
+static void fence_woke(struct fence *fence, enum err err)
+{
+	send_again(container_of(fence, struct backend_relay, fence), err);
+}
+
+/* A user may be barred from IMAP alone, and must still be served. */
+static void identified(void *owner, const struct imap_dial_result *result)
+{
+	static const struct backend_view unknown = { 0 };
+	struct backend_relay *relay = owner;
+
+	relay->dial = NULL;
+	if (!result->err) {
+		io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
+		io_stream_close(result->stream);
+	} else if (!imap_dial_was_refused(result)) {
+		not_relayed(relay, "the backend's IMAP service is unavailable");
+		dialog_settle(relay->dialog);
+		return;
+	}
+	fence_init(&relay->fence, relay->dialog->head.loop,
+		   buf_slice(&relay->name),
+		   result->err ? &unknown : result->view, fence_woke);
+	relay->identified = true;
+	send_again(relay, ERR_NONE);
+}
+
 void backend_relay_finished(struct backend_relay *relay)
 {
 	gate_leave(&relay->pass);
+	if (relay->identified)
+		fence_release(&relay->fence);
+}
+
+/* Nothing wakes the relay afterwards. */
+static void give_up_command(struct backend_relay *relay)
+{
+	gate_leave(&relay->pass);
+	imap_dial_cancel(&relay->dial);
+	if (relay->identified)
+		fence_fini(&relay->fence);
+	relay->identified = false;
 }
 
 /* ---- the stream ---- */
@@ -158,7 +279,7 @@ static void stream_closed(struct io_stream *stream, enum err err unused_arg)
 		release(relay);
 		return;
 	}
-	gate_leave(&relay->pass);
+	give_up_command(relay);
 	conversation_end(relay->dialog->session, BACKEND_LOST);
 	dialog_settle(relay->dialog);
 }
@@ -197,7 +318,7 @@ void backend_relay_free(struct backend_relay **relayp)
 	*relayp = NULL;
 	if (!relay)
 		return;
-	gate_leave(&relay->pass);
+	give_up_command(relay);
 	relay->dialog = NULL;
 	if (relay->stream)
 		io_stream_abort(relay->stream, ERR_CANCELLED);
