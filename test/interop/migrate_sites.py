@@ -9,6 +9,7 @@ import collections
 import contextlib
 import sys
 import tempfile
+import time
 import traceback
 from pathlib import Path
 
@@ -39,6 +40,11 @@ def moved_site(seed):
                 print(Path(old.configuration()[0]).read_text(),
                       *move.converted.values(), plan.groups, plan.absent,
                       *plan.folders.items(), sep="\n")
+            move.prepare()
+            if seed % 2:  # a LIST can make Dovecot rebuild its ACL index
+                changed = judge.of_views(before,
+                                         client.views(old.service, plan))
+                assert not changed, ("the dry run has changed", changed)
             move.run()
             yield move, before
 
@@ -136,6 +142,26 @@ def check_the_check(seed):
                       "delivery"}, caught
 
 
+def check_shared_inbox(seed):
+    """This site has the prefix "INBOX." and a hidden namespace without one."""
+    plan = Plan(seed)
+    with dovecot.Site(plan, relay.port) as old, murder.Node() as node:
+        old.build()
+        old.go_behind(node)
+        for user in plan.users:
+            node.ctl("user", "set", user, "--backend", "old")
+        cat = plan.users[2]
+        for _ in range(3):
+            time.sleep(1.1)  # Dovecot compares the files' times in seconds
+            with client.Session(old.service, cat) as session:
+                ok(session.setacl("INBOX", "kim", "l"))
+                ok(session.deleteacl("INBOX", "kim"))
+            node.ctl("migrate", "user", cat, "--dry-run", "--no-password",
+                     "--accept-wider-rights")
+            assert "INBOX" in (
+                old.folder / f"mail/{cat}/Maildir/dovecot-acl-list").read_text()
+
+
 def passes(name, check, seed):
     try:
         check(seed)
@@ -154,11 +180,13 @@ def seed_list(text):
 
 
 def main():
-    seeds = options.seeds or (4, 59, 61, 91)
+    seeds = options.seeds or (4, 37, 47, 59, 61, 91)
     results = [passes(f"site_{seed}", check_site, seed) for seed in seeds]
     if not options.seeds:
         results += [passes(f"sabotage_of_site_{seed}_is_caught",
                            check_the_check, seed) for seed in (1, 2)]
+        results.append(passes("a_dry_run_leaves_a_shared_inbox_listed",
+                              check_shared_inbox, 37))
     if not all(results) or not options.seeds:
         return int(not all(results))
     summary = (

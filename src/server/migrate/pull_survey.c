@@ -388,6 +388,19 @@ static struct slice plain_start(struct slice name)
 	return slice_first(name, len);
 }
 
+/*
+ * Without a wildcard, Dovecot 2.3 also searches a hidden namespace with the
+ * prefix "". That can drop INBOX from dovecot-acl-list, and so from the folder
+ * lists of those who share it.
+ */
+static void list_inbox(struct pull *pull)
+{
+	bool has_prefix = pull->view.spaces[0].prefix.raw.len > 0;
+
+	pull_send_list(pull, SLICE_LIT("INBOX"), SLICE_NONE,
+		       has_prefix && pull_is_dovecot(pull) ? "%" : "");
+}
+
 /* Narrow patterns: an administrator's "*" would list every user's folders. */
 static void list_folders(struct pull *pull)
 {
@@ -395,7 +408,7 @@ static void list_folders(struct pull *pull)
 	bool personal = names_is_personal(top);
 
 	if (personal)
-		pull_send_list(pull, SLICE_LIT("INBOX"), SLICE_NONE, "");
+		list_inbox(pull);
 	for (size_t i = 0; i < pull->view.space_count; i++) {
 		const struct imap_space *space = &pull->view.spaces[i];
 

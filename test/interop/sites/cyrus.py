@@ -36,6 +36,7 @@ class Site(stock.Cyrus):
 
     default_domain = stock.DOMAIN
     options = ()
+    lockouts = ()
 
     def __init__(self, plan, relay_port):
         self.plan, self.relay_port, pick = plan, relay_port, plan.rng.choice

@@ -1,5 +1,6 @@
 """A generated site on a real Dovecot, prepared as docs/migration.md says."""
 
+import contextlib
 import os
 
 import dovecot_server
@@ -9,7 +10,7 @@ from interop import murder
 from murder import ok
 
 from . import client
-from .plan import PASSWORD, Key
+from .plan import ALL_RIGHTS, PASSWORD, Key
 
 CONFIG = """
 protocols = imap lmtp sieve
@@ -42,8 +43,6 @@ namespace public {{
 namespace subscriptions {{
   disabled = {no_prefix}
   separator = {separator}
-  # In the place of the mail, a LIST can drop INBOX from dovecot-acl-list.
-  location = maildir:~/subscriptions
   hidden = yes
   list = no
 }}
@@ -71,6 +70,8 @@ PLUGIN_LINES = ["quota_rule = *:storage=1G",
 SITE_SCRIPT = """require "imap4flags";
 if header :contains "subject" "spam" { addflag "$Junk"; }
 """
+RIGHT_NAMES = {"l": "lookup", "r": "read", "s": "write-seen", "w": "write",
+               "i": "insert", "p": "post", "t": "write-deleted", "e": "expunge"}
 OWNERS = {"%%u": "{user}", "%%n": "{local}", "%%d/%%n": "{domain}/{local}"}
 
 
@@ -81,6 +82,7 @@ class Site(dovecot_server.Dovecot):
 
     def __init__(self, plan, relay_port):
         self.plan, pick = plan, plan.rng.choice
+        self.lockouts = []  # folder, identifier, rights
         domains = pick([[""], ["example.org"], ["example.org", "example.net"]])
         separator = pick("//.")
         owner = pick(["%%u", *OWNERS]) if (
@@ -131,23 +133,51 @@ class Site(dovecot_server.Dovecot):
         default.write_text(f"user={self.plan.keepers['']} lrwstipekxa\n")
         os.chown(default, peers.MAIL_UID, peers.MAIL_UID)
 
-    def identifier(self, entry, keeper):
-        name = entry.name or self.plan.rng.choice(["anyone", "authenticated"])
+    def acl_words(self, entry, key):
+        """For SETACL. An entry that must stop the migration goes into
+        `lockouts`, and the result is the administrator's repair of it."""
+        plan, rights = self.plan, entry.rights
+        name = entry.name or plan.rng.choice(["anyone", "authenticated"])
         if entry.kind == "group":
-            overrides = (self.plan.chance(0.4)
-                         and not self.plan.matches(entry, keeper))
+            overrides = plan.chance(0.4)
+            binds = not entry.negative and plan.matches(
+                entry, plan.keepers[key.owner])
+            if binds and not key.public and "r" not in rights and any(
+                    one.kind == "anyone" and "r" in one.rights
+                    for one in plan.folders[key]):
+                rights += "r"
+                self.lockouts.append((key, "group=" + name, entry.rights))
+            if binds and overrides and rights != ALL_RIGHTS:
+                overrides = False
+                self.lockouts.append((key, "group-override=" + name,
+                                      entry.rights))
             name = "!" * overrides + "$" + name
-        return '"%s"' % ("-" * entry.negative + name)
+        return '"%s"' % ("-" * entry.negative + name), rights
 
-    def rights(self, entry, key):
-        """A migration refuses a folder in which the owner's group overrides
-        the right r of anyone, as the owner would lose it too."""
-        locks_out = (
-            entry.kind == "group" and not entry.negative
-            and self.plan.matches(entry, key.owner)
-            and any(one.kind == "anyone" and "r" in one.rights
-                    for one in self.plan.folders[key]))
-        return entry.rights + "r" * (locks_out and "r" not in entry.rights)
+    @contextlib.contextmanager
+    def with_entry(self, key, identifier, rights):
+        """Gives the folder's name. The files are restored afterwards, because
+        `doveadm acl delete` would also delete a negative entry."""
+        files = {path: (path.read_bytes(), path.stat().st_mtime_ns)
+                 for pattern in ("mail/**/dovecot-acl*", "mail/shared-*")
+                 for path in self.folder.glob(pattern)}
+        keeper = self.plan.keepers[key.owner]
+        with client.Session(self.service, keeper) as session:
+            name = client.decode(session.spellings(key)[0])
+        self.doveadm("acl", "set", "-u", keeper, name,
+                     identifier, *map(RIGHT_NAMES.get, rights))
+        yield name
+        for path, (text, modified) in files.items():
+            path.write_bytes(text)
+            os.utime(path, ns=(modified, modified))
+
+    def hidden_folders(self):
+        """The check of docs/migration-checks.md; lines of user and folder."""
+        seen, present = (
+            set(self.doveadm(*options, "mailbox", "list",
+                             "-A").decode().splitlines())
+            for options in ((), ("-o", "plugin/acl=")))
+        return present - seen
 
     def build(self):
         plan = self.plan
@@ -163,8 +193,8 @@ class Site(dovecot_server.Dovecot):
                     ok(session.create(name + session.separator))
                 for key in keys:
                     for entry in reversed(plan.folders[key]):
-                        ok(session.setacl(session.quoted(key), self.identifier(
-                            entry, keeper), self.rights(entry, key)))
+                        ok(session.setacl(session.quoted(key),
+                                          *self.acl_words(entry, key)))
         if plan.chance(0.3):
             (self.folder / "global-acl").write_text(
                 f"*{plan.rng.choice(['News', 'Board', 'ann*Team'])} "
