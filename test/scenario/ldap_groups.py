@@ -84,6 +84,28 @@ def a_script_has_the_present_groups() -> None:
         assert send(node, letter(4, size=9000), "ann") == ["250"]
 
 
+@test
+def a_group_with_an_irregular_name_denies_and_does_not_grant() -> None:
+    names = {r"\ a": " a", r"\ b": "B", r"c d\ ": "c d", "-e": "-e",
+             r"f\09g": "fg", "h" * 250: "h" * 150, "\u200ei": "i",
+             "group:j": "group:j", "k\xa0l": "k\xa0l", "m²": "m²"}
+    with Directory() as ldap, node_for(ldap) as node:
+        share(node, "group:b", "group: b")
+        for number, name in enumerate(names):
+            ldap.group(name, ldap.person(f"u{number}"))
+        assert not can_read(node, "u1")
+        Session(node, "boss").ok("SETACL INBOX anyone lr")
+        allowed = []
+        for number, typed in enumerate(names.values()):
+            assert can_read(node, f"u{number}")
+            Session(node, "boss").ok(f'SETACL INBOX "-group:{typed}" lr')
+            if can_read(node, f"u{number}"):
+                allowed.append(typed)
+        assert not allowed, allowed
+        assert "only for denials" in node.run_ctl("user", "test", "u0").stdout
+        node.verify()
+
+
 def check_referral(**settings: Any) -> None:
     with Directory() as ldap, Directory() as far:
         ann = ldap.person("ann")

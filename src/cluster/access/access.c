@@ -6,6 +6,7 @@
 
 #include "base/letter_case.h"
 #include "cluster/access/domains.h"
+#include "cluster/access/roster_name.h"
 #include "cluster/directory/acl_lookup.h"
 #include "cluster/directory/backends.h"
 #include "cluster/directory/directory_row.h"
@@ -46,17 +47,42 @@ bool access_names_groups(struct slice acl)
 	return false;
 }
 
+static bool is_in_group(const struct access *access, const struct buf *name)
+{
+	return roster_sources(access->txn, ROSTER_GROUP, buf_slice(name),
+			      access->user) != 0;
+}
+
+/* A denial holds for other Unicode forms of the name, and irregular ones. */
+static bool is_in_similar_group(const struct access *access, struct slice typed)
+{
+	struct buf name = { 0 };
+	struct buf why = { 0 };
+	bool member = !roster_name_prepare(ROSTER_GROUP, slice_trim(typed),
+					   &name, &why) &&
+		      is_in_group(access, &name);
+
+	buf_clear(&name);
+	roster_name_add_irregular(typed, &name);
+	member = member || is_in_group(access, &name);
+	buf_fini(&name);
+	buf_fini(&why);
+	return member;
+}
+
 static bool is_member(const struct access *access,
 		      const struct acl_entry *entry)
 {
+	struct slice typed = slice_from(entry->identifier, GROUP.len);
 	struct buf name = { 0 };
 	bool member;
 
 	add_group_name(entry, &name);
-	member = roster_sources(access->txn, ROSTER_GROUP, buf_slice(&name),
-				access->user) != 0;
+	member = !slice_has_prefix(typed, SLICE_LIT(" ")) &&
+		 is_in_group(access, &name);
 	buf_fini(&name);
-	return member;
+	return member ||
+	       (entry->negative && is_in_similar_group(access, typed));
 }
 
 /* Is it an "anyone" whose mailbox is across a border from the user? */

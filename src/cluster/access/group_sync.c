@@ -37,8 +37,11 @@ void group_sync_qualify(const struct access *access, struct slice names,
 		name = slice_str(arena_printf(
 			&arena, ROSTER_GROUP_PREFIX "%.*s", SLICE_FMT(name)));
 		name = access_qualify(access, SLICE_NONE, name, &arena);
-		if (!roster_name_prepare(ROSTER_GROUP, name, list, &why))
-			buf_add_octet(list, 0);
+		if (roster_name_prepare(ROSTER_GROUP, name, list, &why))
+			roster_name_add_irregular(
+				slice_from(name, strlen(ROSTER_GROUP_PREFIX)),
+				list);
+		buf_add_octet(list, 0);
 	}
 	buf_fini(&why);
 	arena_fini(&arena);

@@ -10,6 +10,7 @@
 #include "cluster/directory/user_lookup.h"
 
 #define GROUP_PREFIX_LEN (sizeof(ROSTER_GROUP_PREFIX) - 1)
+#define IRREGULAR_MAX 128 /* bytes of such a name that count */
 
 static enum err check_domain(struct slice domain, struct buf *why)
 {
@@ -83,6 +84,44 @@ enum err roster_name_prepare(enum roster_kind kind, struct slice typed,
 		out->len = start;
 	buf_fini(&normal);
 	return err;
+}
+
+/* NFKC turns all other spaces into U+0020. */
+static bool is_normal_space(uint32_t c)
+{
+	return c == ' ' || c == 0x1680 || c == 0x200b || c == 0xfeff;
+}
+
+static void add_visible(struct slice text, size_t max, struct buf *out)
+{
+	while (text.len > 0) {
+		uint32_t c = 0;
+		struct slice one = slice_first(text, utf8_decode(text, &c));
+
+		if (one.len > max)
+			return;
+		if (printable_span(one) > 0 && !is_normal_space(c)) {
+			buf_add_slice(out, one);
+			max -= one.len;
+		}
+		text = slice_from(text, one.len > 0 ? one.len : 1);
+	}
+}
+
+void roster_name_add_irregular(struct slice name, struct buf *out)
+{
+	struct buf visible = { 0 };
+	struct buf normal = { 0 };
+	struct buf folded = { 0 };
+
+	add_visible(name, name.len, &visible);
+	if (!unicode_nfkc(buf_slice(&visible), &normal))
+		letter_case_fold(buf_slice(&normal), &folded);
+	buf_add_octet(out, ' ');
+	add_visible(buf_slice(&folded), IRREGULAR_MAX, out);
+	buf_fini(&visible);
+	buf_fini(&normal);
+	buf_fini(&folded);
 }
 
 static bool alias_has_other(struct store_txn *txn, struct slice name,

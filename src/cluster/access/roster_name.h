@@ -15,6 +15,13 @@ must_use enum err roster_name_prepare(enum roster_kind kind, struct slice typed,
 				      struct buf *out, struct buf *why);
 
 /*
+ * Appends the stored form of an LDAP group that roster_name_prepare refuses: a
+ * space, then the start of its visible characters. No valid name has this form,
+ * so denials can match it while " staff" gains none of the rights of "staff".
+ */
+void roster_name_add_irregular(struct slice name, struct buf *out);
+
+/*
  * Would a user called `name` take the mail of an alias from a member other than
  * `user`? `user` and `default_domain` may be empty.
  */
