@@ -74,6 +74,7 @@ static bool is_placeholder(struct slice text)
 			       "[BLOB",
 			       "<binary",
 			       "#NAME?",
+			       "##", /* passwd.adjunct */
 			       "\xe2\x80\xa2\xe2\x80\xa2" /* bullets */ };
 	size_t word = span(slice_from(text, 1), UPPER " _-");
 

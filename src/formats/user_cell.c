@@ -104,10 +104,33 @@ static bool is_lock(const char *title, struct slice text)
 	       user_field_rank(text, USER_FIELD_NO " nein non nee");
 }
 
+static bool is_about_customer(const char *title)
+{
+	return user_field_mentions(
+		       title,
+		       "customer tenant reseller realm vhost kunde mandant") ||
+	       user_field_rank(slice_str(title),
+			       "client clientid clientno clientname custid "
+			       "custno orgid organizationid organisationid "
+			       "companyid siteid ownerid domid sysgroupid");
+}
+
 const char *user_cell_doubt(const char *title, struct slice text,
 			    struct slice name)
 {
-	if (slice_find(name, '@') == name.len && has_domain_of(text, name) &&
+	bool is_bare = slice_find(name, '@') == name.len;
+
+	if (text.len == 0)
+		return is_about_account(title,
+					"enable enabled active approved login "
+					"imap aktiv actif activo attivo actief")
+			       ? USER_FIELD_BLANK
+			       : NULL;
+	if (is_bare && is_about_customer(title))
+		return "may tell customers apart, but a user without a domain "
+		       "gets mail in every domain; add the domain, or use "
+		       "--columns TITLE=ignore";
+	if (is_bare && has_domain_of(text, name) &&
 	    !user_field_mentions(title, "forward alias alternat recovery "
 					"fullname displayname web url server"))
 		return "may have the user's domain; use --columns "

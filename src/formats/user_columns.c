@@ -347,8 +347,10 @@ static void check_unused(const struct row *row)
 
 		if (why && text.len > 0)
 			refuse(row, i, why);
-		if (row->file->doubts[i] == USER_DOUBT_BY_VALUE &&
-		    text.len > 0) {
+		else if (why && (row->file->doubts[i] == USER_DOUBT_STATUS ||
+				 row->file->doubts[i] == USER_DOUBT_DOMAIN))
+			row->line->doubt = about_column(row, i, why);
+		if (row->file->doubts[i] == USER_DOUBT_BY_VALUE) {
 			struct title title = simplify(row->file->titles[i]);
 
 			why = user_cell_doubt(title.text, text,
@@ -362,6 +364,7 @@ static void check_unused(const struct row *row)
 static bool read_flag(const struct row *row, enum user_column column,
 		      bool otherwise)
 {
+	size_t position = row->file->columns[column];
 	struct slice text = cell(row, column);
 
 	if (user_field_rank(text, USER_FIELD_YES))
@@ -370,7 +373,10 @@ static bool read_flag(const struct row *row, enum user_column column,
 	    (!otherwise && user_field_is_null(text)))
 		return false;
 	if (text.len > 0)
-		refuse(row, row->file->columns[column], "needs yes or no");
+		refuse(row, position, "needs yes or no");
+	else if (otherwise && position != ABSENT)
+		row->line->doubt =
+			about_column(row, position, USER_FIELD_BLANK);
 	return otherwise;
 }
 

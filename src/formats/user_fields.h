@@ -59,6 +59,10 @@ void user_columns_read(struct user_file *file, const struct user_record *record,
 #define USER_FIELD_YES "1 1.0 y yes t true on x"
 #define USER_FIELD_NO "0 0.0 n no f false off"
 
+#define USER_FIELD_BLANK                                             \
+	"is empty, which may mean no; fill it in, or use --columns " \
+	"TITLE=ignore"
+
 /* Whether `text` contains one of `words`, which are separated by spaces. */
 bool user_field_mentions(const char *text, const char *words);
 

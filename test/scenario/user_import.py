@@ -207,7 +207,7 @@ def marks_and_hashes_never_become_passwords() -> None:
         digest.hex(":"), base64.b32encode(digest[:20]).decode().lower(),
         "c2VjcmV0MQ==", "k3Jd-9sQ_x7LmPz0-aB4cVt8_Yw2NhRe", "a\x02\x1bz",
         "(GDpOtD35gGlyDksQRxEU)", "{CRYPT}*", "{CRYPT}x", "{PLAIN}",
-        "{SASL}jo@EXAMPLE.ORG", "NULL\xa0"]
+        "{SASL}jo@EXAMPLE.ORG", "NULL\xa0", "##jo", "{CRYPT}##jo"]
     marks = ["NULL", "\\N", "(null)", "*", "!!", "*LK*"]
     plain = ["!secret", "pa$$word", "correcthorsebatterystaple", "пароль",
              "Correct-Horse-Battery-Staple", "Summer2026!"]
@@ -246,6 +246,9 @@ def columns_and_units_have_one_meaning() -> None:
                             ("maildir", "a.test/jo/"), ("state", "suspended"),
                             ("expires", "2020-01-01"), ("allow_login", "0"),
                             ("userAccountControl", "514"),
+                            ("active", ""), ("can_login", ""), ("status", ""),
+                            ("mail_enabled", "NULL"), ("domain_id", ""),
+                            ("customer_id", "7"), ("Tenant name", "acme"),
                             ("scheme", "BASE64")):
             answer = load(node, f"user,password,{title}\njo,one,{cell}")
             assert f'"{title}"' in answer["lines"][0]["error"], answer
@@ -281,7 +284,8 @@ def no_lock_is_dropped_from_an_untidy_file() -> None:
                      passwd + "::::::a=1\tallow_nets=192.0.2.1",
                      passwd + ":19000:0:99999:7::100:",
                      passwd + ":15000:0:90:7:30::",
-                     f"jo|{SHA512}|a=1|nologin"):
+                     f"jo|{SHA512}|a=1|nologin", "jo:##jo:1:1:::",
+                     "jo:##abcdefghijk:1:1:::"):
             assert load(node, text, "--dry-run")["bad"] == 1, text
         for title, cell, bad in (
                 ("mail_enabled", "0", 1), ("user_is_active", "N", 1),
@@ -315,6 +319,8 @@ def an_older_cluster_still_reads_a_tiny_quota_as_bytes() -> None:
         done = node.run_ctl("user", "import", "-", stdin="user,quota\njo,1024")
         assert done.returncode == 0 and "read as bytes" in done.stderr, done
         assert node.ctl("user", "show", "jo")["limit_bytes"] == 1024
+        done = node.run_ctl("user", "import", "-", stdin="user,active\nkim,")
+        assert done.returncode == 0 and "-:2: warning" in done.stderr, done
 
 
 @test
