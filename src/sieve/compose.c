@@ -401,7 +401,7 @@ static void add_recoded(struct slice entity, const struct mime_part *part,
 	buf_fini(&bytes);
 }
 
-/* As add_lines for a MIME entity, but a part with a long line is encoded. */
+/* As add_lines for a MIME entity. Encodes parts that a relay may not take. */
 static void add_parts(struct slice entity, struct buf *out)
 {
 	struct arena arena = { 0 };
@@ -410,10 +410,11 @@ static void add_parts(struct slice entity, struct buf *out)
 
 	for (const struct mime_part *part = mime_parse(entity, &arena);
 	     part != NULL; part = sieve_part_next(part, NULL)) {
+		struct slice body = slice_from(
+			slice_first(entity, part->body_end), part->body_begin);
+
 		if (part->kind != MIME_LEAF ||
-		    !has_long_line(
-			    slice_from(slice_first(entity, part->body_end),
-				       part->body_begin)))
+		    (ascii_only(body) && !has_long_line(body)))
 			continue;
 		buf_add_slice(&text, slice_from(slice_first(entity,
 							    part->header_begin),
@@ -427,17 +428,40 @@ static void add_parts(struct slice entity, struct buf *out)
 	arena_fini(&arena);
 }
 
+/* Cuts the header off. People forget the empty line, so any text ends it. */
+static struct slice cut_header(struct slice *entity)
+{
+	struct slice whole = *entity;
+	struct mail_header_field field;
+
+	while (entity->len > 0) {
+		struct slice rest = *entity;
+		struct slice line = next_line(&rest);
+		bool is_last = slice_trim(line).len == 0;
+
+		if (!is_last && !mail_header_split(line, &field) &&
+		    (entity->len == whole.len ||
+		     !sieve_among(line.data[0], " \t")))
+			break;
+		*entity = rest;
+		if (is_last)
+			break;
+	}
+	return slice_first(whole, whole.len - entity->len);
+}
+
 /* The reason of :mime. Only its Content- fields are used, if they are ASCII. */
 static void add_entity(struct slice entity, struct buf *out)
 {
 	struct mail_header_field field;
 	struct slice rest = entity;
+	struct slice header = cut_header(&rest);
 	struct buf whole = { 0 };
 	size_t start = out->len;
 	bool typed = false;
 	bool encoded = false;
 
-	while (mail_header_next(&rest, &field)) {
+	while (mail_header_next(&header, &field)) {
 		if (!slice_has_prefix_nocase(field.name,
 					     SLICE_LIT("Content-")) ||
 		    !is_plain(field.whole))

@@ -5,8 +5,8 @@ import tempfile
 
 import murder
 from login_client import events
-from sieve_site import (Relay, deliver, drain, letter, new_node, numbers, put,
-                        send)
+from sieve_site import (SENDER, Relay, deliver, drain, letter, new_node,
+                        numbers, put, send)
 
 test = murder.Tests()
 
@@ -50,6 +50,27 @@ def what_the_relay_cannot_take_is_kept() -> None:
         drain(node)
         assert len(relay.to("kim@xn--bcher-kva.example")) == 2
         assert len(relay.received) == 2
+
+
+@test
+def a_whole_vacation_text_passes_a_relay_without_8bitmime() -> None:
+    text = "Grüße aus Köln\r\n\r\nJane"
+    plain = "Content-Type: text/plain; charset=utf-8\r\n"
+    reasons = [text, plain + text, f"{plain}\r\n{text}",
+               f"{plain}Content-Transfer-Encoding: 8bit\r\n\r\n{text}",
+               "Content-Type: multipart/mixed; boundary=b\r\n\r\n"
+               f"--b\r\n{plain}\r\n{text}\r\n--b--"]
+    relay = Relay()
+    relay.offers = []
+    with new_node(relay.setting) as node:
+        node.user("jane")
+        for number, reason in enumerate(reasons):
+            put(node, "jane", f'vacation :mime "{reason}";')
+            deliver(node, number)
+        drain(node)
+    texts = [list(reply.walk())[-1].get_payload(decode=True).decode().strip()
+             for reply in relay.to(SENDER)]
+    assert texts == [text] * len(reasons), texts
 
 
 test.run()
