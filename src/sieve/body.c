@@ -4,6 +4,7 @@
  */
 #include "base/mem.h"
 #include "sieve/parts.h"
+#include "sieve/salvage.h"
 
 #define CACHE_MAX (8 * 1024 * 1024) /* bytes of all values that are kept */
 #define LARGE_BYTES (2 * 1024 * 1024)
@@ -32,6 +33,8 @@ struct section {
 struct sieve_body {
 	struct section raw;
 	struct buf sections; /* empty until the message is parsed */
+	size_t regular;      /* sections before those of sieve_salvage */
+	bool salvaged;
 	size_t cached_bytes;
 };
 
@@ -109,6 +112,16 @@ static void add_sections(struct sieve_body *body, const struct mime_part *part)
 	add_sections(body, child);
 	add_section(body, SECTION_EPILOGUE, part, child->body_end,
 		    part->body_end);
+}
+
+static void add_salvaged(struct sieve_run *run, const struct mime_part *part)
+{
+	add_sections(run->body, part);
+}
+
+static size_t section_count(const struct sieve_body *body)
+{
+	return body->sections.len / sizeof(struct section);
 }
 
 static struct sieve_reader read_section(struct sieve_run *run,
@@ -202,6 +215,21 @@ static bool is_wanted(struct sieve_run *run, const struct mime_part *part,
 	return false;
 }
 
+static void feed_wanted(struct sieve_matcher *matcher,
+			struct sieve_slices types, size_t begin, size_t end)
+{
+	struct section *sections = (void *)matcher->run->body->sections.data;
+	bool as_text = !sieve_has(matcher->node, SIEVE_TAG_CONTENT);
+
+	for (size_t i = begin; i < end && sieve_matcher_open(matcher); i++) {
+		const struct mime_part *part = sections[i].part;
+
+		if (is_wanted(matcher->run, part, types))
+			feed_section(matcher, &sections[i],
+				     as_text && sieve_part_is_html(part));
+	}
+}
+
 static void feed_sections(struct sieve_matcher *matcher,
 			  struct sieve_body *body)
 {
@@ -213,20 +241,18 @@ static void feed_sections(struct sieve_matcher *matcher,
 
 	if (content != NULL)
 		types = sieve_expand_list(run, &content->list);
-	if (body->sections.len == 0 && root != NULL)
+	if (body->sections.len == 0 && root != NULL) {
 		add_sections(body, root);
-
-	struct section *sections = (void *)body->sections.data;
-	size_t count = body->sections.len / sizeof(*sections);
-
-	for (size_t i = 0; i < count && sieve_matcher_open(matcher); i++) {
-		const struct mime_part *part = sections[i].part;
-
-		if (is_wanted(run, part, types))
-			feed_section(matcher, &sections[i],
-				     content == NULL &&
-					     sieve_part_is_html(part));
+		body->regular = section_count(body);
 	}
+	feed_wanted(matcher, types, 0, body->regular);
+	if (!sieve_matcher_open(matcher) ||
+	    sieve_has(matcher->node, SIEVE_TAG_COUNT))
+		return;
+	if (!body->salvaged)
+		sieve_salvage(run, root, add_salvaged);
+	body->salvaged = true;
+	feed_wanted(matcher, types, body->regular, section_count(body));
 }
 
 bool sieve_test_body(struct sieve_run *run, const struct sieve_node *node)

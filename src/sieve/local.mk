@@ -29,6 +29,7 @@ src_sieve_libsieve_a_SOURCES = \
 	src/sieve/recover.c \
 	src/sieve/regex.c src/sieve/regex.h \
 	src/sieve/run.c src/sieve/run.h \
+	src/sieve/salvage.c src/sieve/salvage.h \
 	src/sieve/scanner.c \
 	src/sieve/script.c src/sieve/script.h \
 	src/sieve/sieve.h \

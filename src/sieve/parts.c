@@ -54,30 +54,35 @@ static struct slice bytes_at(struct sieve_run *run, uint64_t offset)
 
 /* Parts */
 
-const struct mime_part *sieve_parts(struct sieve_run *run)
+struct mime_part *sieve_parse_range(struct sieve_run *run, struct slice header,
+				    uint64_t begin, uint64_t end)
 {
-	if (run->root != NULL || !sieve_running(run))
-		return run->root;
-
 	struct mime_parser *parser = mime_parser_new(&run->arena);
 
-	for (uint64_t at = 0; at < run->message->size && sieve_running(run);) {
-		struct slice piece = bytes_at(run, at);
+	mime_parser_feed(parser, header);
+	for (uint64_t at = begin; at < end && sieve_running(run);) {
+		struct slice piece = slice_first(bytes_at(run, at), end - at);
 
 		if (sieve_spend(run, PARSE_WORK * piece.len))
 			mime_parser_feed(parser, piece);
 		at += piece.len;
 	}
 
-	const struct mime_part *root = mime_parser_finish(parser);
+	struct mime_part *root = mime_parser_finish(parser);
 
 	if (mime_parser_is_limited(parser))
 		sieve_fail(run,
 			   "the MIME parts of the message are too many, too "
 			   "deeply nested, or have too large a header");
 	mime_parser_free(&parser);
-	if (sieve_running(run))
-		run->root = root;
+	return sieve_running(run) ? root : NULL;
+}
+
+const struct mime_part *sieve_parts(struct sieve_run *run)
+{
+	if (run->root == NULL && sieve_running(run))
+		run->root = sieve_parse_range(run, SLICE_NONE, 0,
+					      run->message->size);
 	return run->root;
 }
 

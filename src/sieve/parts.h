@@ -15,6 +15,10 @@
 /* The root of the parts. NULL: the run has halted, perhaps at a MIME limit. */
 const struct mime_part *sieve_parts(struct sieve_run *run);
 
+/* The same for `header` followed by a range. Offsets count from `header`. */
+struct mime_part *sieve_parse_range(struct sieve_run *run, struct slice header,
+				    uint64_t begin, uint64_t end);
+
 /* The next part, depth first, within `top`; or anywhere if that is NULL. */
 const struct mime_part *sieve_part_next(const struct mime_part *part,
 					const struct mime_part *top);

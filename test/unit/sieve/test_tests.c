@@ -242,6 +242,29 @@ Test(tests, rfc5173)
 	FAILS("body :contains ''");
 }
 
+#define WRONG_BOUNDARY "Content-Type: multipart/mixed; boundary=wrong\r\n\r\n"
+
+Test(tests, malformed_parts_hide_no_text)
+{
+	struct buf text = { 0 };
+
+	trial.text = WRONG_BOUNDARY
+		"first\r\n--b\r\n"
+		"Content-Transfer-Encoding: \"base64\"\r\n\r\nbm9pc2U=\r\n"
+		"--b\r\nContent-Type: image/png\r\n\r\npixels\r\n--b--\r\n";
+	HOLDS("allof (body 'noise', body :contains 'first', body :count 'eq' "
+	      "'1')");
+	FAILS("body :contains 'pixels'");
+	trial.text = WRONG_BOUNDARY "only";
+	HOLDS("body 'only'");
+	for (int i = 0; i < 20; i++)
+		buf_printf(&text, WRONG_BOUNDARY "--%c\r\n", 'a' + i);
+	trial.text = buf_cstr(&text);
+	GIVES("error: the message has too many malformed MIME parts|keep",
+	      "if not body 'x' { discard; }");
+	buf_fini(&text);
+}
+
 Test(tests, the_body_is_read_once_and_only_if_needed)
 {
 	HOLDS("anyof (true, body 'a')");
