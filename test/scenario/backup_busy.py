@@ -80,9 +80,9 @@ def busy(node, habits):
             job.result()
 
 
-def check_snapshot(path, name):
+def check_snapshot(path, name, settled=True):
     with murder.Node(settings="mail_groups = 1;") as node:
-        run(node, "restore", path, "--at", name)
+        (run if settled else site.fails)(node, "restore", path, "--at", name)
         texts = {one.text for user in USERS
                  for _, messages in site.mail(node.imap(user)).values()
                  for one in messages.values()}
@@ -184,7 +184,7 @@ def mail_that_leaves_a_user_during_a_pass_needs_another():
                 ok(client.delete("Zoo"))
             summary = json.loads(job.communicate()[0])
             assert summary["settled"] == (job.returncode == 0) == (passes == 3)
-            check_snapshot(path, summary["snapshot"])
+            check_snapshot(path, summary["snapshot"], summary["settled"])
 
 
 def copy_away(client, source):
