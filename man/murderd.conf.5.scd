@@ -788,6 +788,14 @@ the owner of a folder sees its special use.
 	in either case. _false_ needs feature level 12. The default is _false_, but
 	_true_ in a cluster that was created below that level.
 
+# MIGRATION
+
+*migrate.require_search*
+	If true, *murderctl backend remove* and *murderctl migrate user* fail when a
+	user lives here and the account on the old server cannot be searched for
+	mail, unless *--accept-unchecked* is given. If false, they report it and go on.
+	Default: true, but false in a cluster that was created below feature level 12.
+
 # EXTERNAL MUPDATE MASTER
 
 A cluster can be a backend in a murder whose MUPDATE master is a Cyrus server or

@@ -118,6 +118,21 @@ def users_are_assigned_and_no_mail_is_hidden_silently():
 
 
 @test
+def an_older_cluster_chooses_whether_a_dead_backend_may_be_removed():
+    if not murder.has_faults():
+        return
+    for settings, status in (("", 0),
+                             ("migrate = { require_search = true; };", 1)):
+        with murder.Node(env={"MURDER_TUNE": "feature_level=10"},
+                         settings=settings) as node:
+            node.user("jane")
+            node.ctl("backend", "add", "old", *IMAP)
+            done = node.run_ctl("backend", "remove", "old")
+            assert done.returncode == status, done
+            assert "could not be checked" in done.stdout + done.stderr, done
+
+
+@test
 def a_backend_with_mailboxes_in_mupdate_is_in_use():
     with murder.Node() as node:
         node.ctl("backend", "add", "be1", *IMAP)

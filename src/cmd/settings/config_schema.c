@@ -172,6 +172,8 @@ const struct config_row config_schema[] = {
 	{ "special_use.junk", CONFIG_TEXTS, LIVE(special_use[3]), NULL, NULL },
 	{ "special_use.archive", CONFIG_TEXTS, LIVE(special_use[4]), NULL,
 	  NULL },
+	{ "migrate.require_search", CONFIG_SWITCH, LIVE(require_search), NULL,
+	  NULL },
 	{ "acl.inherit_from_inbox", CONFIG_SWITCH, LIVE(inherit_from_inbox),
 	  NULL, NULL },
 	{ "stale_sharing", CONFIG_BOOL, LIVE(stale_sharing), NULL, NULL },

@@ -16,7 +16,6 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/ldap_preset.c src/node/core/ldap_preset.h \
 	src/node/core/login_settings.c src/node/core/login_settings.h \
 	src/node/core/log_end.c src/node/core/log_end.h \
-	src/node/core/login_confirm.h \
 	src/node/core/new_defaults.c src/node/core/new_defaults.h \
 	src/node/core/new_folders.c \
 	src/node/core/new_folders.h \

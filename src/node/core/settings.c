@@ -9,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/core/login_confirm.h"
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/mem.h"

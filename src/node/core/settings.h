@@ -36,7 +36,9 @@ enum settings_detail {
 enum settings_confirm {
 	SETTINGS_CONFIRM_TRY, /* if it can be asked */
 	SETTINGS_CONFIRM_ALWAYS,
-	SETTINGS_CONFIRM_NEVER, /* once the user is migrated */
+	SETTINGS_CONFIRM_NEVER,         /* once the user is migrated */
+	SETTINGS_CONFIRM_UNTIL_REMOVED, /* ALWAYS while the backend exists */
+	SETTINGS_CONFIRM_AUTO, /* that in a new cluster, otherwise TRY */
 };
 
 /* The lists of SASL mechanisms. */
@@ -215,6 +217,7 @@ struct settings {
 	struct settings_texts special_use[SETTINGS_FOLDERS];
 	/* A new top-level folder gets a copy of INBOX's ACL. */
 	enum settings_switch inherit_from_inbox;
+	enum settings_switch require_search; /* server/migrate/left_behind.h */
 
 	/*
 	 * The master of the murder in which this cluster is a backend, "host"

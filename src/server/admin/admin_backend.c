@@ -462,7 +462,8 @@ static void removal_drop_if_checked(struct admin_call *call)
 	struct buf text = { 0 };
 
 	add_unchecked(&removal->search, &text);
-	if (text.len == 0 || is_given(call, "accept-unchecked"))
+	if (text.len == 0 || is_given(call, "accept-unchecked") ||
+	    !left_behind_search_is_required(call->node))
 		removal_drop(call);
 	else
 		admin_fail(call, ERR_INUSE,

@@ -3,7 +3,6 @@
  * it acts, and the server that has the mail.
  */
 #include "cluster/access/access.h"
-#include "node/core/login_confirm.h"
 #include "node/core/new_defaults.h"
 #include "node/core/user_names.h"
 #include "server/login/login_actor.h"

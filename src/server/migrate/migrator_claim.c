@@ -71,7 +71,8 @@ static void stay_local(struct migrator *migrator)
 		report_unchecked(migrator, migrator->claim.refuser,
 				 "the account is unknown or disabled there");
 	if (migrator->findings.counts[FINDING_UNCHECKED][PULL_LOSS] > 0 &&
-	    !request->accept_unchecked && !request->accept_loss)
+	    !request->accept_unchecked && !request->accept_loss &&
+	    left_behind_search_is_required(migrator->node))
 		migrator_fail(migrator, ERR_CANNOT,
 			      "it lives here, but " MIGRATOR_NOT_ALL_CHECKED);
 	else
