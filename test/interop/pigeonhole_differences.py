@@ -1,5 +1,6 @@
 """Where Sieve may differ from Pigeonhole, and why (pigeonhole.py)."""
 
+import email
 import re
 
 KNOWN_ENCODINGS = rb"(?:7bit|8bit|binary|base64|quoted-printable)\s"
@@ -16,7 +17,8 @@ DIFFERENCES = [
     ("body_(text|non_ascii|patterns)", True, rb"^Content-Type:\s*text/html",
      "Pigeonhole loses part of the text of some HTML; how :text is extracted "
      "is left open by RFC 5173 section 5.3"),
-    ("body_non_ascii", True, rb"(?s)\A(?!.*charset=).*[\x80-\xff]",
+    ("body_non_ascii", True,
+     rb"(?s)\A(?!.*^Content-Type.*charset=).*[\x80-\xff]",
      "Murder reads unlabelled text that is not UTF-8 as Windows-1252, as mail "
      "programs do"),
     ("count_addresses", False, rb"^(To|Cc):[^@\r\n]*:\s*;",
@@ -33,6 +35,14 @@ DIFFERENCES = [
 ]
 
 
+def is_malformed(text: bytes) -> bool:
+    return any(
+        (part.get_content_maintype() == "multipart" and not part.is_multipart())
+        or len(part.get_all("Content-Type", [])) > 1
+        or len(part.get_all("Content-Transfer-Encoding", [])) > 1
+        for part in email.message_from_bytes(text).walk())
+
+
 def explain(script, what, text):
     """The reason for a difference in that script; None if there is none."""
     if script == "sizes" and abs(len(text) - SMALL) < TRACE_BYTES:
@@ -43,4 +53,8 @@ def explain(script, what, text):
         if (re.match(scripts, script) and re.search(sign, text, re.I | re.M)
                 and not (finds_more and what.endswith("only in Dovecot"))):
             return why
+    if (script.startswith("body_") and not what.endswith("only in Dovecot")
+            and is_malformed(text)):
+        return ("Murder also searches behind a wrong boundary, and by both of "
+                "two Content- fields")
     return None
