@@ -129,7 +129,10 @@ def it_is_not_acknowledged_without_the_mail_group() -> None:
         backend, front = site[1], site[2]
         add_users(front, "team")
         team = Session(front, "team")
+        team.ok("STATUS INBOX (MESSAGES)")
         backend.stop()
+        # A write that leaves before the frontend notices has no known outcome.
+        team.command("STATUS INBOX (MESSAGES)")
         team.no(f'SETMETADATA INBOX ({ENTRY} "true")', "UNAVAILABLE")
         assert front.ctl("mailbox", "seen", "user.team")["seen"] == "private"
         done = front.run_ctl("mailbox", "seen", "user.team", "shared")
