@@ -1070,7 +1070,8 @@ are served through this cluster. These commands need feature level 6.
 	cluster has mail there that was not migrated, or mail has reached a migrated
 	user or shared folder there after the switch. The search logs in for each
 	user. Users who cannot be checked, such as disabled ones, also prevent the
-	removal, unless *--accept-unchecked* is given.
+	removal, unless *--accept-unchecked* is given. So do learned passwords that no
+	login has confirmed since the migration.
 
 ## Live migration
 
@@ -1172,8 +1173,9 @@ use. The backend needs a proxy user, and is only read.
 	folders are passed over.
 
 	The exit status is 1 if anything differs, or a user is not migrated or cannot
-	be compared. *--all* takes all users whom the cluster knows; those whom the
-	old server does not have are listed and are no failure. The JSON is that of
+	be compared. *--all* takes all users whom the cluster knows. With
+	*--accept-unchecked*, those who were never migrated and whom the old server
+	refuses are listed and are no failure. The JSON is that of
 	*migrate user*, with the outcomes _same_, _differs_, _absent_ and _failed_.
 
 *migrate list*

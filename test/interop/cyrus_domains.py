@@ -164,7 +164,9 @@ def the_backends_can_be_removed_when_all_have_moved():
     assert status == 1 and "MUPDATE lists" in str(answer), answer
     migrate("user", "--all", "--no-password")
     for backend in (site.first, site.second):
-        answer = site.node.ctl("backend", "remove", backend.name)
+        answer = site.node.ctl("backend", "remove", backend.name,
+                               "--accept-unchecked")  # learned passwords
+        assert "refuses the login" not in str(answer), answer
         assert "not be checked" not in str(answer), answer
         backend.kill()
     assert client.numbers("INBOX") == [1]

@@ -220,6 +220,21 @@ def second_login_name(settings):
         Sieve(node.sieve_port, "john").ok('PUTSCRIPT "a"', "keep;")
         Pop3(node.pop3_port, "john").quit()
 
+        # Without the IMAP login, the account behind a name is unknown.
+        node.ctl("backend", "set", "old", "--user", dovecot_server.MASTER,
+                 stdin="wrong")
+        pop = Pop3(node.pop3_port, "web7")
+        pop.ok("DELE 1")
+        assert pop.command("QUIT").startswith("-ERR")
+        assert len(uidls(ports["pop3"], "jane")) == 2
+        sieve = Sieve(node.sieve_port, "web7")
+        assert sieve.status('PUTSCRIPT "b"', "keep;").startswith("NO")
+        assert sieve.ok("LISTSCRIPTS") == ['"a"']
+        with open(node.config, "a") as config:
+            config.write("migrate = { require_search = false; };\n")
+        node.ctl("reload")
+        Sieve(node.sieve_port, "john").ok('PUTSCRIPT "b"', "keep;")
+
 
 @test
 def a_second_login_name_cannot_change_the_old_copy():

@@ -62,7 +62,7 @@ def a_site_is_compared_before_and_after_the_switch():
         assert set(report(node, "user", "--all")) <= {"sharing"}
         assert node.ctl("user", "show", ANN)["limit_bytes"] == 10 << 20
         node.ctl("user", "add", "new", stdin="secret")
-        assert not report(node, "verify", "--all")
+        assert not report(node, "verify", "--all", "--accept-unchecked")
         report(node, "verify", "new", status=1)
 
         ok(bob.store("2", "+FLAGS", "\\Seen"))

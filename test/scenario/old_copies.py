@@ -95,6 +95,99 @@ def a_disabled_account_does_not_count_as_empty():
 
 
 @test
+def verify_does_not_pass_over_a_refused_account():
+    with two_nodes("jane", "john") as (old, node):
+        ok(old.imap("john").append("INBOX", None, None, message(1)))
+        old.ctl("user", "set", "john", "--disable")
+        migrate(node, "--no-password")
+        node.user("john")
+        done = node.run_ctl("migrate", "verify", "--all")
+        assert done.returncode == 1, done
+        assert "john" in done.stderr and UNCHECKED in done.stderr, done
+        assert "john: not compared" in node.ctl_text("migrate", "verify",
+                                                     "--all", UNCHECKED)
+
+
+@test
+def a_disabled_account_moves_and_stays_locked():
+    with two_nodes("jane") as (_, node):
+        node.ctl("user", "set", "jane", "--backend", "old")
+        node.ctl("user", "set", "jane", "--no-login")
+        assert not logs_in(node, "jane")
+        assert migrate(node, "--no-password")["outcome"] == "switched"
+        assert not logs_in(node, "jane")
+
+
+@test
+def unconfirmed_passwords_prevent_the_removal():
+    users = ("jane", "john", "kim", "lee")
+    with two_nodes(*users) as (old, node):
+        assert all(logs_in(node, user) for user in users)
+        node.ctl("migrate", "user", *users)
+        for user in ("jane", "lee"):
+            old.ctl("user", "passwd", user, stdin="Second-Secret-7")
+        assert not logs_in(node, "lee")
+        done = node.run_ctl("backend", "remove", "old")
+        assert done.returncode == 1 and "(jane, john, kim)" in done.stderr, done
+
+        # One flag accepts both, so the refusal must show both.
+        node.user("new")
+        text = node.run_ctl("backend", "remove", "old").stderr
+        assert "such as new" in text and "user passwd" in text, text
+        node.ctl("user", "remove", "new")
+
+        node.ctl("user", "passwd", "jane", stdin="Second-Secret-7")
+        assert logs_in(node, "john")
+        assert "(kim)" in node.run_ctl("backend", "remove", "old").stderr
+        node.ctl("user", "set", "kim", "--no-login")
+        node.ctl("backend", "remove", "old")
+        assert [user for user in users if logs_in(node, user)] == ["john"]
+
+
+@test
+def unconfirmed_passwords_can_be_accepted():
+    for settings, options in (("", [UNCHECKED]),
+                              ("migrate = { require_search = false; };", [])):
+        with two_nodes("jane", settings=settings) as (_, node):
+            assert logs_in(node, "jane")
+            migrate(node)
+            assert "user passwd" in node.ctl("backend", "remove", "old",
+                                             *options)["warning"]
+            assert logs_in(node, "jane")
+
+
+@test
+def a_new_default_backend_warns_of_users_whom_it_will_not_serve():
+    with two_nodes("jane") as (old, node):
+        def warning():
+            node.ctl("backend", "set", "old", "--no-default")
+            return node.run_ctl("backend", "set", "old", "--default").stderr
+
+        ok(old.imap("jane").append("INBOX", None, None, message(1)))
+        node.user("jane")
+        assert '"jane"' in warning()
+        node.ctl("user", "set", "jane", "--backend", "old")
+        assert not warning() and texts(node, "jane") == [message(1)]
+        migrate(node)
+        assert not warning()
+
+
+@test
+def special_use_by_name_is_predicted():
+    with odd_server.Server() as old, murder.Node(
+            settings='special_use = { sent = [ "Sent", "Out" ]; };') as node:
+        old.register(node)
+        node.user("jane")
+        node.ctl("user", "set", "jane", "--backend", "old")
+        for name in (b"Sent", b"Out"):
+            old.folder(name).attributes = b"\\Sent"
+        assert not folders_of(migrate(node, "--dry-run"), "special-use")
+        old.folder(b"Other").add(message(1)).attributes = b"\\Sent"
+        assert folders_of(migrate(node), "special-use") == {"user.jane.Sent",
+                                                            "user.jane.Out"}
+
+
+@test
 def a_wrong_proxy_password_is_no_disabled_account():
     with two_nodes("jane", "john") as (old, node):
         assert logs_in(node, "jane")

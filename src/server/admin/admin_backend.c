@@ -161,6 +161,7 @@ struct edit {
 	struct directory_backend backend; /* epoch 0: there is none */
 	struct slice default_name;
 	bool adds;
+	struct slice local_user; /* one whom a default backend will not serve */
 };
 
 static void wipe(struct slice secret)
@@ -178,9 +179,53 @@ static void edit_fini(struct admin_call *call)
 	mem_free(edit);
 }
 
+static void find_local_user(struct admin_call *call)
+{
+	struct store_env *env = replica_env(node_directory(call->node));
+	struct edit *edit = call->state;
+	struct directory_walk walk;
+	struct directory_user user;
+	struct store_txn *txn;
+
+	if (!env || store_read_begin(env, &txn))
+		return;
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	while (edit->local_user.len == 0 && directory_user_next(&walk, &user))
+		if (user.mailboxes > 0 &&
+		    left_behind_is_possible(txn, user.name))
+			edit->local_user = arena_slice(&edit->arena, user.name);
+	directory_walk_end(&walk);
+	store_end(&txn);
+}
+
+static void edit_reply(struct admin_call *call)
+{
+	const struct edit *edit = call->state;
+	struct buf text = { 0 };
+
+	if (edit->local_user.len == 0) {
+		admin_ok(call, NULL);
+		return;
+	}
+	buf_printf(&text,
+		   "users who were added or imported here, such as \"%.*s\", "
+		   "do not see their mail on the backend; before clients and "
+		   "mail come here, run `murderctl user set USER --backend "
+		   "%.*s` for each user with an account there",
+		   SLICE_FMT(edit->local_user), SLICE_FMT(edit->backend.name));
+	admin_ok(call,
+		 json_pack("{s:o}", "warning", admin_string(buf_slice(&text))));
+	buf_fini(&text);
+}
+
 static void done(struct admin_call *call)
 {
-	admin_ok(call, NULL);
+	const struct edit *edit = call->state;
+
+	if (edit->backend.is_default && edit->default_name.len == 0)
+		admin_on_pool(call, find_local_user, edit_reply);
+	else
+		edit_reply(call);
 }
 
 static bool edit_load(struct admin_call *call, struct edit *edit,
@@ -456,20 +501,38 @@ static void removal_drop(struct admin_call *call)
 		      "backend remove", removed);
 }
 
+static void add_unconfirmed(const struct left_behind *search, struct buf *text)
+{
+	if (search->unconfirmed == 0)
+		return;
+	buf_printf(text,
+		   "; a learned password that was reset there would be valid "
+		   "again, as no login since the migration has confirmed it "
+		   "for %" PRIu64 " of its users (%.*s%s): have them log in "
+		   "once, or run `murderctl user passwd` for them",
+		   search->unconfirmed,
+		   SLICE_FMT(buf_slice(&search->unconfirmed_names)),
+		   search->unconfirmed > LEFT_BEHIND_NAMES_MAX ? ", ..." : "");
+}
+
 static void removal_drop_if_checked(struct admin_call *call)
 {
 	const struct removal *removal = call->state;
 	struct buf text = { 0 };
+	const char *problem;
 
 	add_unchecked(&removal->search, &text);
+	problem = text.len > 0 ? "may have mail that was not migrated"
+			       : "still checks passwords";
+	add_unconfirmed(&removal->search, &text);
 	if (text.len == 0 || is_given(call, "accept-unchecked") ||
 	    !left_behind_search_is_required(call->node))
 		removal_drop(call);
 	else
 		admin_fail(call, ERR_INUSE,
-			   "backend \"%.*s\" may have mail that was not "
-			   "migrated%s; repair that, or use --accept-unchecked",
-			   SLICE_FMT(removal->name), buf_cstr(&text));
+			   "backend \"%.*s\" %s%s; repair that, or use "
+			   "--accept-unchecked",
+			   SLICE_FMT(removal->name), problem, buf_cstr(&text));
 	buf_fini(&text);
 }
 

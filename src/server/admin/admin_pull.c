@@ -170,6 +170,7 @@ static void start_verifier(struct admin_call *call)
 		.from = admin_text_or_none(call, "from"),
 		.password = admin_text_or_none(call, "password"),
 		.exclude = admin_text_or_none(call, "exclude"),
+		.accept_unchecked = has_flag(call, "accept-unchecked"),
 	};
 
 	if (!admin_text(call, "name", &request.name))

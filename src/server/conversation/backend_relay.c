@@ -11,6 +11,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/directory/migration.h"
+#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
 #include "server/foreign/fence.h"
@@ -37,7 +38,8 @@ struct backend_relay {
 
 	struct imap_dial *dial; /* asks whose INBOX the name opens */
 	struct fence fence;
-	bool identified; /* `fence` is set up */
+	bool identified;    /* `fence` is set up */
+	bool must_identify; /* a refused IMAP login fails the write */
 };
 
 static void identified(void *owner, const struct imap_dial_result *result);
@@ -109,6 +111,9 @@ static bool identify(struct backend_relay *relay, struct store_txn *txn)
 		    DIRECTORY_HOME_LOCATED ||
 	    backend.user.len == 0 || !has_migrations(txn))
 		return false;
+	relay->must_identify = settings_switch_is_on(
+		loop->node->settings->require_search,
+		new_defaults_apply(txn, NEW_DEFAULTS_LEVEL));
 	relay->dial = imap_dial_start(loop->io, &options);
 	return true;
 }
@@ -203,7 +208,25 @@ static void fence_woke(struct fence *fence, enum err err)
 	send_again(container_of(fence, struct backend_relay, fence), err);
 }
 
-/* A user may be barred from IMAP alone, and must still be served. */
+static void not_identified(struct backend_relay *relay,
+			   const struct imap_dial_result *result)
+{
+	struct server_link *link = &relay->dialog->head;
+	const char *why = imap_dial_was_refused(result)
+				  ? "the backend refuses the proxy user's IMAP "
+				    "login for this account"
+				  : "the backend's IMAP service is unavailable";
+	struct log_event event;
+
+	client_event(&link->client, "backend_failed", &event);
+	log_event_text(&event, "backend", buf_slice(&relay->name));
+	log_event_text(&event, "user", buf_slice(&relay->user));
+	log_event_text(&event, "reason", slice_str(why));
+	client_log_refusal(link->loop, &event);
+	not_relayed(relay, why);
+	dialog_settle(relay->dialog);
+}
+
 static void identified(void *owner, const struct imap_dial_result *result)
 {
 	static const struct backend_view unknown = { 0 };
@@ -213,9 +236,8 @@ static void identified(void *owner, const struct imap_dial_result *result)
 	if (!result->err) {
 		io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
 		io_stream_close(result->stream);
-	} else if (!imap_dial_was_refused(result)) {
-		not_relayed(relay, "the backend's IMAP service is unavailable");
-		dialog_settle(relay->dialog);
+	} else if (relay->must_identify || !imap_dial_was_refused(result)) {
+		not_identified(relay, result);
 		return;
 	}
 	fence_init(&relay->fence, relay->dialog->head.loop,

@@ -3,6 +3,7 @@
  */
 #include "server/migrate/left_behind.h"
 
+#include "base/printable.h"
 #include "cluster/directory/migration.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
@@ -66,12 +67,34 @@ static void load_old_copies(struct left_behind *search, struct store_txn *txn)
 	directory_walk_end(&walk);
 }
 
+static void count_old_login(struct left_behind *search,
+			    const struct settings *settings,
+			    struct store_txn *txn,
+			    const struct directory_user *user)
+{
+	struct directory_account account;
+
+	directory_account_get(txn, user->name, &account);
+	if (account.learned != user->keys.version ||
+	    !slice_eq(account.old_login.backend, search->backend.name))
+		return;
+	search->old_logins++;
+	if (account.old_login.refused || !directory_user_may_log_in(user) ||
+	    settings->login_confirm == SETTINGS_CONFIRM_ALWAYS ||
+	    settings->login_confirm == SETTINGS_CONFIRM_NEVER)
+		return;
+	if (++search->unconfirmed > LEFT_BEHIND_NAMES_MAX)
+		return;
+	if (search->unconfirmed > 1)
+		buf_add_str(&search->unconfirmed_names, ", ");
+	printable_add(user->name, &search->unconfirmed_names);
+}
+
 /* Of several backends, each would refuse the users of all the others. */
 void left_behind_load(struct left_behind *search,
 		      const struct settings *settings, struct store_txn *txn,
 		      const struct directory_backend *backend)
 {
-	struct directory_account account;
 	struct directory_walk walk;
 	struct directory_user owner;
 	struct directory_user user;
@@ -83,10 +106,7 @@ void left_behind_load(struct left_behind *search,
 	while (directory_user_next(&walk, &user)) {
 		if (user.mailboxes == 0 || !lives_here(txn, user.name))
 			continue;
-		directory_account_get(txn, user.name, &account);
-		search->old_logins +=
-			account.learned == user.keys.version &&
-			slice_eq(account.old_login.backend, backend->name);
+		count_old_login(search, settings, txn, &user);
 		if (!(backend->is_default && backend->user.len > 0) &&
 		    !left_behind_is_possible(txn, user.name))
 			continue;
@@ -252,4 +272,5 @@ void left_behind_fini(struct left_behind *search)
 	buf_fini(&search->names);
 	buf_fini(&search->roots);
 	buf_fini(&search->why);
+	buf_fini(&search->unconfirmed_names);
 }

@@ -14,6 +14,8 @@
 /* Failed checks in a row after which the backend counts as unreachable. */
 #define LEFT_BEHIND_FAILURES_MAX 16
 
+#define LEFT_BEHIND_NAMES_MAX 100 /* in a message */
+
 struct left_behind;
 
 /* After each user. The search has ended if `running` is 0. */
@@ -33,6 +35,8 @@ struct left_behind {
 	uint64_t users;
 	uint64_t checked;
 	uint64_t old_logins; /* users whose password the backend still judges */
+	uint64_t unconfirmed;         /* of those: the removal makes it valid */
+	struct buf unconfirmed_names; /* the first ones, as printable text */
 	unsigned running;
 	struct slice found; /* a user with mail there; empty: none */
 	struct buf why;     /* of the first check that failed */

@@ -112,6 +112,8 @@ class Move:
             self.migrate("shared", top + owner, "--user", plan.keepers[owner])
         _, answer = self.node.try_ctl("migrate", "verify", "--all")
         assert not any(kind["errors"] for kind in answer["kinds"]), answer
+        for user in plan.users:  # confirms the learned password
+            client.Session(self.service, user).logout()
         backend, = self.node.ctl("backend", "list")["backends"]
         self.node.ctl("backend", "remove", backend["name"])
         self.old.stand_alone()

@@ -4,6 +4,7 @@
  * an entry for that user corrects the ACL.
  */
 #include "base/pack.h"
+#include "node/core/special_use.h"
 #include "server/migrate/compare/comparison_impl.h"
 #include "server/migrate/left_behind.h"
 
@@ -27,6 +28,27 @@ static struct directory_mailbox planned(const struct comparison *comparison,
 	}
 	buf_fini(&acl);
 	return mailbox;
+}
+
+/* A name gives no use that the switch will store for an unlisted name. */
+static uint8_t uses_by_name(const struct comparison *comparison,
+			    const struct differences *diff, struct slice name)
+{
+	uint8_t uses = special_use_by_name(diff->settings, diff->txn, name);
+
+	if (uses == 0)
+		return 0;
+	TREE_FOREACH (&comparison->migrator->pull->listed, it) {
+		const struct folder *other =
+			container_of(it, struct folder, by_raw);
+
+		if (other->special_use & uses)
+			uses &= (uint8_t)(~other->special_use |
+					  special_use_by_name(
+						  diff->settings, diff->txn,
+						  buf_slice(&other->name)));
+	}
+	return uses;
 }
 
 /* ---- rights ---- */
@@ -116,6 +138,7 @@ static void check_rights(struct comparison *comparison,
 			"name, and not all users could be compared");
 	mailbox = planned(comparison, diff, folder);
 	differences_report_rights(diff, old, &mailbox, PULL_LOSS);
+	mailbox.special_use |= uses_by_name(comparison, diff, mailbox.name);
 	if (old)
 		differences_report_use(diff, old, &mailbox);
 }

@@ -16,8 +16,14 @@
 #include "server/migrate/compare/view_link.h"
 #include "server/migrate/extras.h"
 #include "server/migrate/late_mail.h"
+#include "server/migrate/left_behind.h"
 
 #define SHOWN_RANGES_MAX 20 /* of UIDs in a finding */
+
+#define NEVER_MIGRATED                                                        \
+	"the user was never migrated, and the old server refuses the login; " \
+	"enable the account there and migrate it, or, if there is none, use " \
+	"--all --accept-unchecked"
 
 struct verifier {
 	struct node *node;
@@ -32,6 +38,7 @@ struct verifier {
 	struct slice password; /* the user's own, or empty */
 	uint64_t user_id;
 	bool adopted; /* the INBOX here came from another server */
+	bool accept_unchecked;
 	struct view_link link;
 	struct extras *extras;
 	struct late_mail *search;
@@ -253,6 +260,10 @@ static void view_read(struct view_link *link, enum err err, const char *why)
 
 	if (err == ERR_AUTH && !link->credentials_refused &&
 	    !verifier->adopted && verifier->password.len == 0) {
+		if (!verifier->accept_unchecked &&
+		    left_behind_search_is_required(verifier->node))
+			fail(verifier, ERR_CANNOT, NEVER_MIGRATED,
+			     SLICE_LIT(""));
 		finish(verifier);
 		return;
 	}
@@ -531,6 +542,7 @@ struct verifier *verifier_start(struct node *node,
 	verifier->password = arena_slice(&verifier->arena, request->password);
 	verifier->link.exclude =
 		arena_slice(&verifier->arena, request->exclude);
+	verifier->accept_unchecked = request->accept_unchecked;
 	verifier->link.surveys = true;
 	verifier->link.node = node;
 	verifier->link.done = view_read;
