@@ -180,7 +180,7 @@ def seed_list(text):
 
 
 def main():
-    seeds = options.seeds or (4, 37, 47, 59, 61, 91)
+    seeds = options.seeds or (4, 37, 47, 59, 61, 81, 91)
     results = [passes(f"site_{seed}", check_site, seed) for seed in seeds]
     if not options.seeds:
         results += [passes(f"sabotage_of_site_{seed}_is_caught",

@@ -155,6 +155,9 @@ class Session(imaplib.IMAP4):
                                  hashlib.sha256(text).hexdigest()[:16]),)
 
     def listed_folders(self, owners):
+        """Dovecot's first LIST of a session may or may not show the INBOX of
+        an owner whom it cannot find. Every later one does."""
+        self.everywhere(self.list)
         folders = {}
         listed = self.everywhere(self.list, " RETURN (SPECIAL-USE)")
         real = [name for name, marks in listed.items()

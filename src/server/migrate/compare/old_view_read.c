@@ -145,7 +145,11 @@ static void keep_namespaces(struct old_view *view,
 	view->source.space_count = source->space_count;
 }
 
-/* "*" leaves out the namespaces that Dovecot has with `list = no`. */
+/*
+ * "*" leaves out the namespaces that Dovecot has with `list = no`. Its first
+ * LIST of other users' folders may lack names that every later one shows: see
+ * try_listed.
+ */
 static void list_folders(struct pull *pull)
 {
 	struct old_view *view = pull->old_view;
@@ -167,6 +171,10 @@ static void list_folders(struct pull *pull)
 	for (size_t i = 0; i < view->source.space_count; i++) {
 		const struct imap_space *space = &view->source.spaces[i];
 
+		if (!view->only_tree && view->dovecot &&
+		    space->kind == IMAP_SPACE_OTHERS)
+			pull_send_list(pull, space->prefix.raw, SLICE_NONE,
+				       "*");
 		if (all ? space->prefix.raw.len > 0 && !view->cyrus
 			: space->kind == kind)
 			pull_send_list(pull, space->prefix.raw, SLICE_NONE,
