@@ -147,6 +147,15 @@ groups:
           summary: Over a quarter of all deliveries are deferred.
           description: The log lines with event=refused have the reasons.
 
+      - alert: MurderOutgoingMailFailed
+        expr: >-
+          sum without (result) (increase(
+            murder_outgoing_attempts_total{result=~"refused|expired"}[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} could not pass mail to the relay."
+          description: The log lines with event=outgoing have the reasons.
+
       # The time of these commands does not grow with the size of their result.
       - alert: MurderSlowCommands
         expr: >-

@@ -17,7 +17,6 @@
 
 #define LINE_WANTED 76
 #define LINE_BYTES_MAX 998 /* RFC 5322 section 2.1.1 */
-#define WORD_BYTES 39      /* in one encoded word, so that its line fits */
 #define PHRASE_MAX 900     /* bytes of a subject */
 #define DISPLAY_NAME_MAX 200
 #define ID_MAX 250 /* bytes of a message id */
@@ -44,18 +43,6 @@ static void add_clean(struct slice text, struct buf *out)
 			c = ' ';
 		utf8_add(c, out);
 		text = slice_from(text, len > 0 ? len : 1);
-	}
-}
-
-static void add_encoded_words(struct slice text, struct buf *out)
-{
-	while (text.len > 0) {
-		struct slice word = sieve_cut(text, WORD_BYTES);
-
-		buf_add_str(out, "=?utf-8?B?");
-		base64_encode(word, out);
-		text = slice_from(text, word.len);
-		buf_add_str(out, text.len > 0 ? "?=\r\n " : "?=");
 	}
 }
 
@@ -101,7 +88,7 @@ void sieve_add_field(struct slice name, struct slice text, struct buf *out)
 	if (!ascii_only(text) ||
 	    has_long_line(slice_from(buf_slice(out), start))) {
 		out->len = start + name.len + strlen(": ");
-		add_encoded_words(text, out);
+		sieve_add_encoded_words(text, out);
 	}
 	buf_add_str(out, "\r\n");
 	buf_fini(&clean);
@@ -119,7 +106,7 @@ static void add_display_name(struct slice name, struct buf *out)
 	bool encoded = slice_has_prefix(name, SLICE_LIT("=?"));
 
 	if (!ascii_only(name)) {
-		add_encoded_words(name, out);
+		sieve_add_encoded_words(name, out);
 		buf_add_str(out, "\r\n ");
 		return;
 	}

@@ -95,6 +95,7 @@ tests:
       - {series: 'murder_replica_map_limit_bytes{job="murder",instance="a"}', values: 100x70}
       - {series: 'murder_replica_damaged_rows_total{job="murder",instance="a",group="1"}', values: 0x40 1x30}
       - {series: 'murder_bodies_damaged_total{job="murder",instance="c"}', values: 0x40 1x30}
+      - {series: 'murder_outgoing_attempts_total{job="murder",instance="a",result="refused"}', values: 0x40 1x30}
       - {series: 'murder_certificate_expiry_timestamp_seconds{job="murder",instance="a"}', values: 86400x70}
       - {series: 'murder_lmtp_deliveries_total{job="murder",instance="a",result="deferred"}', values: 0+1x70}
       - {series: 'murder_lmtp_deliveries_total{job="murder",instance="a",result="delivered"}', values: 0+1x70}
@@ -114,4 +115,5 @@ tests:
           - {labels: '{alertname="MurderDamagedData"}', value: 2}
           - {labels: '{alertname="MurderCertificateExpiring"}', value: 1}
           - {labels: '{alertname="MurderDeliveriesDeferred"}', value: 1}
+          - {labels: '{alertname="MurderOutgoingMailFailed"}', value: 1}
           - {labels: '{alertname="MurderSlowCommands"}', value: 1}

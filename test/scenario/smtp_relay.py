@@ -2,6 +2,7 @@
 """The client of the SMTP relay: logins, timeouts and missing extensions."""
 
 import tempfile
+from email.header import decode_header, make_header
 
 import murder
 from login_client import events
@@ -71,6 +72,44 @@ def a_whole_vacation_text_passes_a_relay_without_8bitmime() -> None:
     texts = [list(reply.walk())[-1].get_payload(decode=True).decode().strip()
              for reply in relay.to(SENDER)]
     assert texts == [text] * len(reasons), texts
+
+
+@test
+def replies_with_utf8_addresses_pass_a_7bit_relay_or_are_logged() -> None:
+    domain, labels = "bücher.example", "xn--bcher-kva.example"
+    jane = f"jane@{domain}"
+    relay = Relay()
+    relay.offers = []
+    with new_node(relay.setting
+                  + 'sieve.vacation_sender = "recipient";') as node:
+        node.user(jane)
+        for sender, script in (
+                (f"ann@{domain}", f'vacation :from "Jäne <{jane}>" "weg";'),
+                (SENDER, 'vacation :from "jörg@example.org" "weg";'),
+                ("zoë@example.net", 'vacation "weg";'),
+                ("sam@example.net", 'require "enotify"; '
+                 'notify "mailto:kim@b%C3%BCcher.example";')):
+            put(node, jane, script)
+            with node.lmtp() as lmtp:
+                lmtp.expect(250, f"MAIL FROM:<{sender}> SMTPUTF8")
+                lmtp.expect(250, f"RCPT TO:<jane+ö@{domain}>")
+                lmtp.expect(354, "DATA")
+                lmtp.expect(250, letter(len(script), jane).decode() + ".")
+        drain(node)
+        refused = events(node, event="outgoing", result="refused")
+    assert [(event["kind"], event["reason"].split()[-1])
+            for event in refused] == [("vacation", "SMTPUTF8")], refused
+    assert all(text.isascii() for _, _, text in relay.received)
+    assert sorted(sender for sender, _, _ in relay.received) == [
+        "", "", f"jane@{labels}"]
+    for to, name, value in (
+            (f"ann@{labels}", "From", f"Jäne <jane@{labels}>"),
+            (f"ann@{labels}", "To", f"<ann@{labels}>"),
+            (SENDER, "From", "<jörg@example.org> :;"),
+            (f"kim@{labels}", "Auto-Submitted",
+             f'auto-notified; owner-email="jane@{labels}"')):
+        reply, = relay.to(to)
+        assert str(make_header(decode_header(reply[name]))) == value, str(reply)
 
 
 test.run()

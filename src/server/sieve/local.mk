@@ -3,6 +3,8 @@
 src_server_libserver_a_SOURCES += \
 	src/server/sieve/bounce.c \
 	src/server/sieve/bounce.h \
+	src/server/sieve/downgrade.c \
+	src/server/sieve/downgrade.h \
 	src/server/sieve/filing.c \
 	src/server/sieve/filing.h \
 	src/server/sieve/filing_plan.c \

@@ -15,9 +15,9 @@
 #include "base/mem.h"
 #include "io/disk.h"
 #include "io/tls_ca.h"
-#include "lmtp/idn.h"
 #include "node/core/small_file.h"
 #include "server/outbound/lmtp_dial.h"
+#include "server/sieve/downgrade.h"
 
 #define PIECE_BYTES (64 * 1024)
 #define FILE_MAX (1024 * 1024) /* bytes of smtp.ca or smtp.password_file */
@@ -40,6 +40,7 @@ struct relay_send {
 	struct lmtp_dial *dial;
 	struct buf sender; /* the paths, as the relay takes them */
 	struct buf recipient;
+	struct buf message; /* the entry's text, likewise */
 	struct task task;
 	bool away; /* a worker, a fetch or the owner has the next step */
 
@@ -84,6 +85,7 @@ static void report(struct task *task)
 	secret_fini(&send->password);
 	buf_fini(&send->sender);
 	buf_fini(&send->recipient);
+	buf_fini(&send->message);
 	buf_fini(&send->ca);
 	buf_fini(&send->piece);
 	buf_fini(&send->problem);
@@ -241,36 +243,40 @@ static void piece_read(struct task *task)
 static bool add_path(const struct relay_send *send, struct slice address,
 		     struct buf *path)
 {
-	size_t at = address.len;
-
-	if (is_ascii(address) || lmtp_dial_offers(send->dial).smtputf8) {
-		buf_add_slice(path, address);
-		return true;
-	}
-	while (at > 0 && address.data[at - 1] != '@')
-		at--;
-	buf_add_slice(path, slice_first(address, at));
-	return at > 0 && idn_add_other_form(slice_from(address, at), path) &&
-	       is_ascii(buf_slice(path));
+	if (!lmtp_dial_offers(send->dial).smtputf8)
+		return downgrade_address(address, path);
+	buf_add_slice(path, address);
+	return true;
 }
 
 static void send_mail(struct relay_send *send)
 {
 	const struct outbox_entry *entry = send->order.entry;
 	uint64_t size_max = lmtp_dial_offers(send->dial).size_max;
+	bool is_reply = entry->mail.kind != OUTBOX_REDIRECT;
+	/* A reply can do with the empty sender. */
+	bool has_sender =
+		add_path(send, entry->mail.sender, &send->sender) || is_reply;
+
+	if (is_reply && !lmtp_dial_offers(send->dial).smtputf8)
+		downgrade_reply(entry->mail.text, &send->message);
+	else
+		buf_add_slice(&send->message, entry->mail.text);
+
 	struct lmtp_envelope envelope = {
-		.size = entry->size,
-		.eight_bit = entry->uid != 0 || !is_ascii(entry->mail.text),
+		.size = send->message.len + body_size(send),
+		.eight_bit =
+			entry->uid != 0 || !is_ascii(buf_slice(&send->message)),
 		.smtputf8 = !is_ascii(entry->mail.sender) ||
 			    !is_ascii(entry->mail.recipient),
 	};
 
 	send->state = STATE_MAIL;
-	if (size_max > 0 && entry->size > size_max) {
+	if (size_max > 0 && envelope.size > size_max) {
 		conclude(send, RELAY_REFUSED,
 			 "552 5.3.4 the message is larger than the relay's "
 			 "SIZE");
-	} else if (!add_path(send, entry->mail.sender, &send->sender) ||
+	} else if (!has_sender ||
 		   !add_path(send, entry->mail.recipient, &send->recipient)) {
 		conclude(send, RELAY_REFUSED,
 			 "553 5.6.7 an address is not ASCII, and the relay "
@@ -283,8 +289,6 @@ static void send_mail(struct relay_send *send)
 
 static void take_reply(struct relay_send *send, const char *reply)
 {
-	const struct outbox_mail *mail = &send->order.entry->mail;
-
 	/* "Authentication required" is about our settings, not the message. */
 	if (send->state <= STATE_DATA && strncmp(reply, "530", 3) == 0) {
 		conclude(send, RELAY_DOWN, reply);
@@ -299,7 +303,7 @@ static void take_reply(struct relay_send *send, const char *reply)
 		lmtp_dial_data(send->dial);
 	} else if (send->state == STATE_DATA) {
 		send->state = STATE_BODY;
-		send_piece(send, mail->text);
+		send_piece(send, buf_slice(&send->message));
 	} else {
 		conclude(send, RELAY_SENT, reply);
 	}
