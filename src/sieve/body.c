@@ -16,6 +16,13 @@ enum section_kind {
 	SECTION_EPILOGUE,
 };
 
+enum form {
+	FORM_CONTENT,
+	FORM_TEXT,       /* of HTML */
+	FORM_KNOWN_TEXT, /* the same without unknown references */
+	FORMS,
+};
+
 struct value {
 	bool cached;
 	struct buf bytes;
@@ -26,14 +33,14 @@ struct section {
 	enum section_kind kind;
 	const struct mime_part *part;
 	uint64_t begin, end;
-	struct value content;
-	struct value text; /* of HTML */
+	struct value values[FORMS];
+	bool has_unknown; /* set with FORM_TEXT */
 };
 
 struct sieve_body {
 	struct section raw;
 	struct buf sections; /* empty until the message is parsed */
-	size_t regular;      /* sections before those of sieve_salvage */
+	size_t regular;      /* sections before the second readings */
 	bool salvaged;
 	size_t cached_bytes;
 };
@@ -48,11 +55,11 @@ void sieve_body_free(struct sieve_body **bodyp)
 	struct section *sections = (void *)body->sections.data;
 
 	for (size_t i = 0; i < body->sections.len / sizeof(*sections); i++) {
-		buf_fini(&sections[i].content.bytes);
-		buf_fini(&sections[i].text.bytes);
+		for (size_t form = 0; form < FORMS; form++)
+			buf_fini(&sections[i].values[form].bytes);
 	}
 	buf_fini(&body->sections);
-	buf_fini(&body->raw.content.bytes);
+	buf_fini(&body->raw.values[FORM_CONTENT].bytes);
 	mem_free(body);
 	*bodyp = NULL;
 }
@@ -114,9 +121,11 @@ static void add_sections(struct sieve_body *body, const struct mime_part *part)
 		    part->body_end);
 }
 
-static void add_salvaged(struct sieve_run *run, const struct mime_part *part)
+static void add_salvaged(struct sieve_run *run)
 {
-	add_sections(run->body, part);
+	for (const struct sieve_reading *it = sieve_salvage_readings(run);
+	     it != NULL; it = it->next)
+		add_sections(run->body, it->part);
 }
 
 static size_t section_count(const struct sieve_body *body)
@@ -156,9 +165,9 @@ static void feed_pieces(struct sieve_matcher *matcher,
 }
 
 static void feed_whole(struct sieve_matcher *matcher, struct section *section,
-		       bool html)
+		       enum form form)
 {
-	struct value *value = html ? &section->text : &section->content;
+	struct value *value = &section->values[form];
 	struct sieve_run *run = matcher->run;
 
 	if (!value->cached) {
@@ -166,8 +175,9 @@ static void feed_whole(struct sieve_matcher *matcher, struct section *section,
 
 		sieve_reader_all(&reader, &value->bytes);
 		sieve_reader_fini(&reader);
-		if (html)
-			sieve_strip_html(run, &value->bytes);
+		if (form != FORM_CONTENT)
+			section->has_unknown |= sieve_strip_html(
+				run, &value->bytes, form == FORM_KNOWN_TEXT);
 		value->cached =
 			run->body->cached_bytes + value->bytes.cap <= CACHE_MAX;
 		if (value->cached)
@@ -188,15 +198,18 @@ static void feed_whole(struct sieve_matcher *matcher, struct section *section,
 static void feed_section(struct sieve_matcher *matcher, struct section *section,
 			 bool html)
 {
-	if (sieve_has(matcher->node, SIEVE_TAG_COUNT))
+	if (sieve_has(matcher->node, SIEVE_TAG_COUNT)) {
 		sieve_matcher_feed(matcher, SLICE_NONE);
-	else if (sieve_has(matcher->node, SIEVE_TAG_CONTAINS) && !html &&
-		 (section->kind == SECTION_RAW ||
-		  section->kind == SECTION_LEAF) &&
-		 section->end - section->begin > LARGE_BYTES)
+		return;
+	}
+	if (sieve_has(matcher->node, SIEVE_TAG_CONTAINS) && !html &&
+	    (section->kind == SECTION_RAW || section->kind == SECTION_LEAF) &&
+	    section->end - section->begin > LARGE_BYTES)
 		feed_pieces(matcher, section);
 	else
-		feed_whole(matcher, section, html);
+		feed_whole(matcher, section, html ? FORM_TEXT : FORM_CONTENT);
+	if (html && section->has_unknown && sieve_matcher_open(matcher))
+		feed_whole(matcher, section, FORM_KNOWN_TEXT);
 }
 
 static bool is_wanted(struct sieve_run *run, const struct mime_part *part,
@@ -250,7 +263,7 @@ static void feed_sections(struct sieve_matcher *matcher,
 	    sieve_has(matcher->node, SIEVE_TAG_COUNT))
 		return;
 	if (!body->salvaged)
-		sieve_salvage(run, root, add_salvaged);
+		add_salvaged(run);
 	body->salvaged = true;
 	feed_wanted(matcher, types, body->regular, section_count(body));
 }

@@ -2,7 +2,7 @@
  * What the extension "mime" adds to header, address and exists (RFC 5703
  * section 4).
  */
-#include "sieve/parts.h"
+#include "sieve/salvage.h"
 
 #define FIELD_WORK 1000
 #define PARSE_WORK 40 /* for each byte */
@@ -35,7 +35,7 @@ struct sieve_scope sieve_scope_begin(struct sieve_run *run,
 		scope.part = run->part;
 	if (sieve_has(node, SIEVE_TAG_ANYCHILD)) {
 		if (scope.part == NULL)
-			scope.part = sieve_parts(run);
+			scope.part = sieve_salvage_parts(run);
 		scope.top = scope.part;
 	}
 	select_header(run, scope.part);

@@ -38,7 +38,7 @@ static struct slice first_text(struct sieve_run *run, uint64_t characters)
 		part = sieve_part_next(part, NULL);
 	if (characters == 0 || characters > SIEVE_NOTIFY_TEXT_MAX)
 		characters = SIEVE_NOTIFY_TEXT_MAX;
-	return part != NULL ? sieve_part_text(run, part, characters)
+	return part != NULL ? sieve_part_text(run, part, characters, false)
 			    : SLICE_NONE;
 }
 

@@ -186,18 +186,39 @@ void sieve_reader_all(struct sieve_reader *reader, struct buf *out)
 
 /* Text */
 
-void sieve_strip_html(struct sieve_run *run, struct buf *text)
+bool sieve_strip_html(struct sieve_run *run, struct buf *text,
+		      bool drop_unknown)
 {
+	struct sieve_html reading = { .work = &run->work,
+				      .drops_unknown = drop_unknown };
 	struct buf html = *text;
 
 	*text = (struct buf){ 0 };
 	if (sieve_spend(run, HTML_WORK * html.len))
-		sieve_html_text(buf_slice(&html), text);
+		sieve_html_text(&reading, buf_slice(&html), text);
+	if (reading.halted)
+		sieve_out_of_work(run);
 	buf_fini(&html);
+	return reading.has_unknown;
+}
+
+static void read_html(struct sieve_reader *reader, bool both, struct buf *out)
+{
+	struct buf second = { 0 };
+
+	sieve_reader_all(reader, out);
+	buf_add_slice(&second, buf_slice(out));
+	if (sieve_strip_html(reader->run, out, false) && both) {
+		sieve_strip_html(reader->run, &second, true);
+		buf_add_str(out, "\r\n");
+		buf_add_slice(out, buf_slice(&second));
+	}
+	buf_fini(&second);
 }
 
 struct slice sieve_part_text(struct sieve_run *run,
-			     const struct mime_part *part, uint64_t characters)
+			     const struct mime_part *part, uint64_t characters,
+			     bool both)
 {
 	if (part->kind != MIME_LEAF)
 		return SLICE_LIT("");
@@ -208,10 +229,8 @@ struct slice sieve_part_text(struct sieve_run *run,
 			     : SIEVE_VALUE_MAX;
 	struct buf bytes = { 0 };
 
-	if (sieve_part_is_html(part)) {
-		sieve_reader_all(&reader, &bytes);
-		sieve_strip_html(run, &bytes);
-	}
+	if (sieve_part_is_html(part))
+		read_html(&reader, both, &bytes);
 	while (bytes.len <= max && sieve_reader_next(&reader, &bytes))
 		continue;
 	sieve_reader_fini(&reader);

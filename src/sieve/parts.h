@@ -51,15 +51,18 @@ bool sieve_reader_next(struct sieve_reader *reader, struct buf *out);
 /* Appends the rest. More than SIEVE_PART_MAX fails the script. */
 void sieve_reader_all(struct sieve_reader *reader, struct buf *out);
 
-/* Replaces HTML by its text. */
-void sieve_strip_html(struct sieve_run *run, struct buf *text);
+/* Replaces HTML by its text. True: it has unknown references (html.h). */
+bool sieve_strip_html(struct sieve_run *run, struct buf *text,
+		      bool drop_unknown);
 
 /*
  * The first characters of a part's text, until the next command. Empty if it is
- * no text. More than SIEVE_VALUE_MAX bytes fail the script.
+ * no text. More than SIEVE_VALUE_MAX bytes fail the script. With `both`, HTML
+ * with unknown references is followed by its reading without them.
  */
 struct slice sieve_part_text(struct sieve_run *run,
-			     const struct mime_part *part, uint64_t characters);
+			     const struct mime_part *part, uint64_t characters,
+			     bool both);
 
 /* mime_fields.c */
 

@@ -4,7 +4,7 @@
 #include "sieve/run.h"
 
 #include "base/panic.h"
-#include "sieve/parts.h"
+#include "sieve/salvage.h"
 
 #define COMMAND_WORK 20
 #define INCLUDE_WORK 5000
@@ -172,7 +172,7 @@ static void run_loop(struct sieve_run *run, const struct sieve_node *node)
 {
 	const struct mime_part *outer = run->part;
 
-	run->part = outer != NULL ? outer->child : sieve_parts(run);
+	run->part = outer != NULL ? outer->child : sieve_salvage_parts(run);
 	while (run->part != NULL && sieve_spend(run, COMMAND_WORK)) {
 		run_block(run, node->block);
 		run->part = sieve_part_next(run->part, outer);

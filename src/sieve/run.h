@@ -92,6 +92,7 @@ struct sieve_stage {
 };
 
 struct sieve_body;
+struct sieve_salvage;
 
 struct sieve_run {
 	const struct sieve_message *message;
@@ -125,6 +126,7 @@ struct sieve_run {
 	struct buf window; /* the bytes that the host gave last */
 	uint64_t window_offset;
 	const struct mime_part *root; /* once it is parsed */
+	struct sieve_salvage *salvage;
 	struct sieve_body *body;
 	struct mail_charsets charsets;
 

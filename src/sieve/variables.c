@@ -2,7 +2,7 @@
  * Variables (RFC 5229), and the global ones of include (RFC 6609 section 3.4).
  */
 #include "base/mem.h"
-#include "sieve/parts.h"
+#include "sieve/salvage.h"
 #include "sieve/text.h"
 
 /* NULL: there are too many. */
@@ -181,8 +181,8 @@ static struct slice given_value(struct sieve_run *run,
 
 	if (node->op == SIEVE_OP_SET)
 		return sieve_expand(run, node->args[1].items);
-	return sieve_part_text(run, run->part,
-			       first != NULL ? first->number : UINT64_MAX);
+	return sieve_salvage_text(run, run->part,
+				  first != NULL ? first->number : UINT64_MAX);
 }
 
 void sieve_set(struct sieve_run *run, const struct sieve_node *node)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""In malformed messages, Sieve's `body` finds all that Pigeonhole finds."""
+"""In malformed messages, Sieve finds all the text that Pigeonhole finds."""
 
 import base64
 import os
@@ -23,9 +23,16 @@ plugin {
 """
 TRANSFORMS = {"text": ":text", "raw": ":raw", "any": ':content ""',
               "plain": ':content "text"', "multi": ':content "multipart"'}
-SCRIPT = 'require ["body", "imap4flags"];' + "".join(
-    f'if body {transform} :contains ["needle", "nädel", "α→"] '
-    f'{{ addflag "k_{name}"; }}' for name, transform in TRANSFORMS.items())
+KEYS = '["needle", "nädel", "α→", "⟨⟩"]'
+SCRIPT = """
+require ["body", "imap4flags", "foreverypart", "extracttext", "variables"];
+foreverypart {
+  extracttext "text";
+  if string :contains "${text}" %s { addflag "k_loop"; }
+}
+""" % KEYS + "".join(
+    f'if body {transform} :contains {KEYS} {{ addflag "k_{name}"; }}'
+    for name, transform in TRANSFORMS.items())
 
 TYPE, ENCODING = "Content-Type: ", "Content-Transfer-Encoding: "
 MIXED = TYPE + "multipart/mixed; boundary=a\n"
@@ -57,7 +64,10 @@ PARTS = [
           "boundary=wrong", "boundary=B", "boundary=b c", "boundary=b(c)",
           "boundary=b,", "boundary='b'", 'boundary=""',
           "boundary=c; boundary=b", "boundary=b; boundary=c", "x=y",
-          "boundary=c; boundary*0=b",
+          "boundary=c; boundary*0=b", 'boundary="b', 'boundary=b"',
+          'boundary="b"c', "boundary=b (c", 'x="y; boundary=b', "x; boundary=b",
+          "x=y z; boundary=b", "x=y boundary=b", "; boundary=b",
+          "boundary*=''b", 'boundary="b "',
           f"boundary=c\n{TYPE}multipart/mixed; boundary=b")),
     *(f"{TYPE}multipart/mixed; boundary=b\n\n{text}" for text in (
         "needle", "needle\n--b--", "--b--\nneedle", "--b\nneedle\n--b--",
@@ -65,8 +75,11 @@ PARTS = [
         f"needle\n--b\n{IMAGE}\n--b--", f"--b\n{IMAGE}\n--b--\nneedle",
         f"--b\n{IMAGE}\n--c\n\nneedle\n--b--", " --b\n\nneedle\n --b--",
         f"--b\n{IMAGE}\n--b--\n--b\n\nneedle\n--b--", f"--b\n{BASE64}",
+        "--b\n\nneedle", "--b\n\nneedle\n--b", "--b\nneedle", "--b\nx: needle",
+        f"--b\n{IMAGE}needle", "needle\n--b", "--b\n\nx\n--b--needle",
         f"--b\n{TYPE}text/plain\nneedle\n--b--")),
     f"{TYPE}multipart/mixed; boundary={'b' * 90}c\n\n--{'b' * 90}d\n{BASE64}",
+    f"{TYPE}multipart/mixed boundary=b\n\n--b\n\nneedle\n--b--",
     f"{TYPE}multipart/; boundary=b\n\n--b\n{BASE64}\n--b--",
     f"{TYPE}multipart/mixed; boundary=b\n{BASE64}",
     f"{TYPE}multipart/digest; boundary=b\n\n--b\n\nneedle\n--b--",
@@ -80,6 +93,8 @@ PARTS = [
         "<![CDATA[needle]]>", "<a b='c>needle", "<!-->needle", "<!-- needle",
         "<script/>needle", "<style>needle", "<style-x>needle", "nee<b>dle",
         "nee<!-- -->dle", "n&auml;del", "n&AUML;del", "<needle",
+        "nee&bogus;dle", "nee&NoBreak;dle", "nee&;dle", "nee&#xd800;dle",
+        "nee&#x;dle", "nee&dle", "nee&NBSP;dle", "&needle;", "&lang;&rang;",
         "&alpha;&rarr;", "<a b=\"c\\\"\">needle", "<!-- a -- >needle")),
 ]
 MESSAGES = [*PARTS, *(f"{MIXED}\n--a\n{part}\n--a--" for part in PARTS)]
@@ -107,7 +122,7 @@ def malformed_mail_hides_no_text() -> None:
         (home / "active.sieve").write_text(SCRIPT, encoding="utf-8")
         node.ctl("sieve", "import", "jane", str(home / "active.sieve"))
         ours, theirs = found(node), found(dovecot)
-    assert len(set().union(*theirs)) == len(TRANSFORMS)
+    assert len(set().union(*theirs)) == len(TRANSFORMS) + 1
     missed = [f"{sorted(there - here)} in {text!r}" for text, here, there
               in zip(MESSAGES, ours, theirs, strict=True) if there - here]
     assert not missed, "\n".join(missed)

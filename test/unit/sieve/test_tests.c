@@ -265,6 +265,68 @@ Test(tests, malformed_parts_hide_no_text)
 	buf_fini(&text);
 }
 
+Test(tests, an_unclosed_boundary_hides_no_text)
+{
+	trial.text = "Content-Type: multipart/mixed; boundary=\"b\r\n\r\n"
+		     "--b\r\n\r\nneedle\r\n--b--\r\n";
+	HOLDS("body :content 'multipart' :contains 'needle'");
+}
+
+Test(tests, unknown_references_are_read_both_ways)
+{
+	trial.text = "Content-Type: text/html\r\n\r\nR&D; nee&NoBreak;dle";
+	HOLDS("allof (body :contains 'R&D;', body :contains 'needle', body "
+	      ":count 'eq' '1')");
+}
+
+#define EACH_TEXT                                                  \
+	"require ['foreverypart', 'extracttext']; foreverypart { " \
+	"extracttext 't'; set 'a' '${a}<${t}>'; } "
+
+Test(tests, loops_reread_malformed_parts)
+{
+	trial.text = WRONG_BOUNDARY
+		"first\r\n--b\r\n"
+		"Content-Transfer-Encoding: \"base64\"\r\n\r\nbm9pc2U=\r\n"
+		"--b\r\nContent-Type: image/png\r\n\r\n\xff\r\n--b--\r\n";
+	GIVES("discard", EACH_TEXT
+	      "if string :matches '${a}' '<><first*><noise><>' { discard; }");
+	GIVES("discard", "require 'mime'; if header :mime :anychild :type "
+			 "'Content-Type' 'image' { discard; }");
+	trial.text = "Content-Transfer-Encoding: base64\r\n"
+		     "Content-Transfer-Encoding: 7bit\r\n\r\nbm9pc2U=";
+	GIVES("discard", EACH_TEXT
+	      "if string :matches '${a}' '<bm9pc2U=*noise>' { discard; }");
+}
+
+Test(tests, guessed_boundaries_do_not_multiply_the_depth)
+{
+	struct buf text = { 0 };
+
+	for (int i = 0; i < 120; i++)
+		buf_add_str(&text,
+			    i == 60 ? WRONG_BOUNDARY "--b\r\n"
+				    : "Content-Type: message/rfc822\r\n\r\n");
+	trial.text = buf_cstr(&text);
+	GIVES("error: the message has too many malformed MIME parts|keep",
+	      "if not body 'x' { discard; }");
+	buf_fini(&text);
+}
+
+Test(tests, a_repeated_type_with_too_many_parameters_keeps_the_message)
+{
+	struct buf text = { 0 };
+
+	buf_add_str(&text, "Content-Type: a/b\r\nContent-Type: text/plain");
+	for (int i = 0; i < 1000; i++)
+		buf_add_str(&text, "; a=b");
+	buf_add_str(&text, "\r\n\r\ny");
+	trial.text = buf_cstr(&text);
+	RUN("if not body 'x' { discard; }");
+	cr_expect(trial.result.failed);
+	buf_fini(&text);
+}
+
 Test(tests, the_body_is_read_once_and_only_if_needed)
 {
 	HOLDS("anyof (true, body 'a')");
