@@ -428,7 +428,7 @@ same settings on all nodes.
 
 *ldap.addresses_first*
 	An address in *ldap.alias_attributes* wins over the name of another user in
-	every domain, and mail for LDAP users waits while LDAP is down. If false, the
+	every domain. If false, the
 	name wins in *default_domain*; without that, in the first of *lmtp.domains*;
 	without those, in every domain. Default: false.
 

@@ -275,7 +275,9 @@ def an_outage_is_a_temporary_failure() -> None:
         assert login(node, "jane") == LATER
         assert login(node, "jane", "wrong") == LATER
         assert deliver(node, "john@example.org") == 451
-        assert deliver(node, "jane@example.org") == 250
+        assert deliver(node, "jane@example.org") == 451  # others may have it
+        assert deliver(node, "jane") == 250
+        assert deliver(node, "local@example.org") == 250
         assert login(node, "local") == "OK"
         assert not events(node, event="login_failed")
         ldap.start()

@@ -116,10 +116,12 @@ def without_a_preset_a_name_wins_in_the_main_domain() -> None:
 
 @test
 def an_unused_address_waits_for_ldap() -> None:
-    for pattern, code in ((NO_PRESET["filter"], 451),
-                          ("(sAMAccountName=%n)", 250)):
+    for pattern, attributes, code in ((NO_PRESET["filter"], None, 451),
+                                      ("(sAMAccountName=%n)", ["mail"], 451),
+                                      ("(sAMAccountName=%n)", None, 250)):
         with Directory() as ldap, node_for(
-                ldap, **{**NO_PRESET, "filter": pattern}) as node:
+                ldap, **{**NO_PRESET, "filter": pattern,
+                         "alias_attributes": attributes}) as node:
             ldap.person("kim")
             ldap.person("brown", "kim@example.org", "kim+co@example.org")
             assert login(node, "kim") == "OK"
@@ -129,13 +131,43 @@ def an_unused_address_waits_for_ldap() -> None:
 
 
 @test
-def an_older_cluster_defers_the_addresses_that_were_others() -> None:
+def every_holder_gets_the_mail_of_an_outage() -> None:
+    with Directory() as ldap:
+        node = node_for(ldap, **{**NO_PRESET, "filter": "(sAMAccountName=%n)"})
+        port = perimeter.listen(node, "socketmap")
+        addresses = "used@example.org", "unused@example.org"
+        with node:
+            assert node.await_port(port)
+            for name in "used", "unused", "off":
+                ldap.person(name, name + "@example.org")
+                assert login(node, name) == "OK"
+            node.ctl("user", "set", "off", "--disable")
+            node.ctl("user", "add", "app", "--external", "--no-mailbox")
+            assert deliver(node, 1, addresses[0]) == [250]
+            ldap.person("brown", *addresses)
+            ldap.search_code = ldap_server.UNWILLING
+            assert deliver(node, 2, *addresses, "off@example.org") == [451] * 3
+            for table, name, status in (
+                    ("recipients", "used", "OK"), ("senders", "used", "TEMP"),
+                    ("recipients", "off", "TEMP"),
+                    ("recipients", "app", "TEMP")):
+                reply = Socketmap(port).ask(table, name + "@example.org")
+                assert reply.startswith(status), (table, name, reply)
+            ldap.search_code = 0
+            for number, address in enumerate(addresses, 2):
+                assert deliver(node, number, address) == [250]
+            assert counts(node, "used", "unused", "brown") == [2, 1, 2]
+
+
+@test
+def an_older_cluster_keeps_mail_from_a_namesake() -> None:
     if not murder.has_faults():
         return
     with Directory() as ldap, murder.Node(
             settings=ldap.preset(**NO_PRESET) + ldap_cases.DOMAINS,
             env={"MURDER_TUNE": "feature_level=11"}) as node:
         ldap.person("brown", "kim@example.org")
+        ldap.person("smith", "john@example.org")
         for name in "john", "kim":
             ldap.person(name)
             assert login(node, name) == "OK"
@@ -144,12 +176,12 @@ def an_older_cluster_defers_the_addresses_that_were_others() -> None:
         node.stop()
         node.start()
         assert deliver(node, 2, "john@example.org", "john@example.net",
-                       "Kim+x@example.org") == [250, 451, 451]
+                       "Kim+x@example.org") == [451] * 3
         ldap.search_code = 0
         ldap.remove("brown")
-        assert deliver(node, 3, "kim@example.org") == [250]
-        ldap.kill()
-        assert deliver(node, 4, "kim@example.org") == [250]
+        assert deliver(node, 3, "kim@example.org",
+                       "john@example.org") == [250, 250]
+        assert counts(node, "john", "kim", "smith") == [0, 1, 1]
 
 
 @test

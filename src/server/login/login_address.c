@@ -4,12 +4,9 @@
  */
 #include "server/login/login_address.h"
 
-#include "base/base64.h"
-#include "base/digest.h"
 #include "base/ldap_filter.h"
 #include "base/letter_case.h"
 #include "base/panic.h"
-#include "cluster/directory/directory_command.h"
 #include "cluster/directory/user_lookup.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
@@ -19,9 +16,6 @@
 
 /* Separators at which a name may end, from the left. */
 #define CUTS_MAX 2
-
-/* An address may be longer than a setting's name, so a mark has its hash. */
-#define MARK_HASH_BYTES 16
 
 struct making {
 	const struct settings *settings;
@@ -153,28 +147,6 @@ static void add_names_longer_than(struct making *m, size_t shortest)
 		add_names(m, cuts[--count], false);
 }
 
-/* Could LDAP take the address away from the account that it looks like? */
-static bool may_lose(const struct making *m, struct slice address)
-{
-	return m->made->longer_names > 0 ||
-	       login_address_may_be_others(m->settings, address,
-					   m->made->account);
-}
-
-/* Does the account get the mail while LDAP is down? */
-static bool can_do_without(const struct making *m, struct slice address,
-			   const struct directory_user *user)
-{
-	if ((m->made->question.has_new_defaults ||
-	     m->settings->ldap.addresses_first) &&
-	    may_lose(m, address))
-		return false;
-	if (!has_addresses(&m->settings->ldap) ||
-	    name_wins(m->settings, m->domain))
-		return true;
-	return has_domain(user->name) && !m->settings->ldap.addresses_first;
-}
-
 void login_address_make(const struct settings *settings, struct store_txn *txn,
 			struct slice address, const struct recipient *found,
 			struct arena *arena, struct login_address *made_r)
@@ -196,20 +168,20 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 	made_r->longer_names = made_r->question.count;
 	made_r->account = arena_slice(arena, found->user.name);
 	made_r->question.only_ldap = true;
-	made_r->question.is_optional =
-		can_do_without(&m, address, &found->user);
 	add_names(&m, len, true);
 }
 
 /* ---- the answer ---- */
 
-static bool stays_with_account(const struct settings *settings,
+bool login_address_is_accounts(const struct settings *settings,
 			       const struct login_address *address,
 			       const struct external_answer *answer)
 {
 	const struct external_name *name =
 		&address->question.names[answer->name];
 
+	if (address->account.len == 0)
+		return false;
 	if (answer->err)
 		return answer->err == ERR_NOTFOUND;
 	if (answer->is_group || answer->name < address->longer_names)
@@ -222,69 +194,4 @@ static bool stays_with_account(const struct settings *settings,
 	/* An account without an entry has the same claim as one with it. */
 	return letter_case_eq(address->account, name->text) ||
 	       (name->match == EXTERNAL_ADDRESS && address->question.name_wins);
-}
-
-/* Sets `name` to that of the address's mark, and returns whether it exists. */
-static bool find_mark(struct store_txn *txn, struct slice address,
-		      struct buf *name)
-{
-	struct sha256 hash;
-	struct slice value;
-
-	buf_clear(name);
-	letter_case_fold(address, name);
-	sha256(buf_slice(name), &hash);
-	buf_clear(name);
-	buf_add_str(name, "disputed.");
-	hex_encode(slice_of(hash.octets, MARK_HASH_BYTES), name);
-	return directory_setting_find(txn, buf_slice(name), &value);
-}
-
-bool login_address_is_accounts(const struct settings *settings,
-			       struct store_txn *txn,
-			       const struct login_address *address,
-			       const struct external_answer *answer)
-{
-	const struct external_question *question = &address->question;
-	bool stays = question->is_optional && !answer->has_entries;
-	struct buf mark = { 0 };
-
-	if (address->account.len == 0)
-		return false;
-	if (answer->err != ERR_UNAVAILABLE)
-		return stays_with_account(settings, address, answer);
-	for (size_t i = 0; stays && i < question->count; i++)
-		stays = !find_mark(txn, question->names[i].text, &mark);
-	buf_fini(&mark);
-	return stays;
-}
-
-bool login_address_plan_mark(const struct settings *settings,
-			     struct store_txn *txn,
-			     const struct login_address *address,
-			     const struct external_answer *answer,
-			     struct buf *out)
-{
-	const struct external_question *question = &address->question;
-	struct buf mark = { 0 };
-	bool planned = false;
-	bool disputed;
-
-	if (!question->is_optional || answer->err == ERR_UNAVAILABLE)
-		return false;
-	disputed = !stays_with_account(settings, address, answer);
-	for (size_t i = 0; !planned && i < question->count; i++) {
-		struct slice text = question->names[i].text;
-		struct directory_setting_put put = {
-			.value = disputed ? text : SLICE_NONE
-		};
-
-		if ((disputed && i != answer->name) ||
-		    find_mark(txn, text, &mark) == disputed)
-			continue;
-		put.name = buf_slice(&mark);
-		planned = !directory_setting_put_encode(&put, out);
-	}
-	buf_fini(&mark);
-	return planned;
 }

@@ -31,21 +31,9 @@ void login_address_make(const struct settings *settings, struct store_txn *txn,
 			struct slice address, const struct recipient *found,
 			struct arena *arena, struct login_address *made_r);
 
-/* After LDAP's answer, or its failure: does only `account` get the mail? */
+/* Does LDAP's answer show that only `account` gets the mail? */
 bool login_address_is_accounts(const struct settings *settings,
-			       struct store_txn *txn,
 			       const struct login_address *address,
 			       const struct external_answer *answer);
-
-/*
- * For outages of LDAP, the directory marks the addresses that look like an
- * account's name but belong to others. Encodes a SETTING_PUT that brings one
- * mark in line with the answer. False: none is needed.
- */
-bool login_address_plan_mark(const struct settings *settings,
-			     struct store_txn *txn,
-			     const struct login_address *address,
-			     const struct external_answer *answer,
-			     struct buf *out);
 
 #endif

@@ -8,7 +8,6 @@
 
 #include "base/log_event.h"
 #include "base/mem.h"
-#include "cluster/directory/directory_command.h"
 #include "cluster/directory/people.h"
 #include "node/core/node.h"
 #include "server/conn/client.h"
@@ -24,6 +23,7 @@ struct lookup {
 	login_recipient_done *done;         /* one of the two is set */
 	login_recipient_provided *provided; /* it creates accounts */
 	void *owner;
+	bool needs_no_users;
 
 	struct arena arena;
 	struct slice address;
@@ -33,7 +33,6 @@ struct lookup {
 	enum err err;
 	struct read_index read;
 	struct external_ask ask;
-	struct proposal mark;
 };
 
 static const struct node *node_of(const struct lookup *lookup)
@@ -57,7 +56,6 @@ static void finish(struct task *task)
 	arena_fini(&lookup->ask.answer.arena);
 	arena_fini(&lookup->arena);
 	buf_fini(&lookup->users);
-	proposal_fini(&lookup->mark);
 	mem_free(lookup);
 }
 
@@ -160,6 +158,9 @@ static enum err find_here(struct lookup *lookup, struct store_txn *txn)
 			   found ? &recipient : NULL, &lookup->arena,
 			   &lookup->names);
 	lookup->ask.question = lookup->names.question;
+	lookup->ask.question.is_optional = lookup->needs_no_users && found &&
+					   recipient.user.enabled &&
+					   recipient.user.mailboxes > 0;
 	if (found || lookup->provided)
 		return ERR_NOTFOUND;
 	if (recipient_find_shared(settings, txn, lookup->address,
@@ -274,10 +275,17 @@ static void log_refusal(const struct lookup *lookup)
 	client_log_refusal(lookup->loop, &event);
 }
 
-static void follow_answer(struct lookup *lookup)
+static void answered(struct task *task)
 {
+	struct lookup *lookup = container_of(task, struct lookup, ask.task);
 	const struct external_answer *answer = &lookup->ask.answer;
 
+	if (answer->err == ERR_UNAVAILABLE)
+		lookup->is_accounts = lookup->ask.question.is_optional &&
+				      !answer->has_entries;
+	else
+		lookup->is_accounts = login_address_is_accounts(
+			node_of(lookup)->settings, &lookup->names, answer);
 	if (answer->why)
 		note(lookup, "", slice_str(answer->why));
 	if (!lookup->is_accounts && answer->err &&
@@ -290,39 +298,6 @@ static void follow_answer(struct lookup *lookup)
 	} else {
 		conclude(lookup);
 	}
-}
-
-/* After a failure, the next lookup of the address tries again. */
-static void marked(struct proposal *proposal)
-{
-	follow_answer(proposal->owner);
-}
-
-static void answered(struct task *task)
-{
-	struct lookup *lookup = container_of(task, struct lookup, ask.task);
-	const struct external_answer *answer = &lookup->ask.answer;
-	const struct node *node = node_of(lookup);
-	struct store_txn *txn;
-	bool marks;
-
-	if (!login_read_begin(node, &txn)) {
-		end(lookup, ERR_UNAVAILABLE);
-		return;
-	}
-	lookup->is_accounts = login_address_is_accounts(node->settings, txn,
-							&lookup->names, answer);
-	marks = lookup->loop &&
-		login_address_plan_mark(node->settings, txn, &lookup->names,
-					answer, &lookup->mark.body);
-	lookup->mark.kind = DIRECTORY_SETTING_PUT;
-	lookup->mark.version = DIRECTORY_COMMAND_VERSION;
-	if (!login_read_end(&txn))
-		end(lookup, ERR_UNAVAILABLE);
-	else if (marks)
-		replica_propose(node_directory(node), &lookup->mark, marked);
-	else
-		follow_answer(lookup);
 }
 
 /* ---- the start ---- */
@@ -370,16 +345,17 @@ static struct lookup *lookup_new(const struct node *node,
 	lookup->ask.home = loop ? loop->executor : io_loop_executor(node->main);
 	lookup->ask.done = answered;
 	lookup->ask.answer.err = ERR_NOTFOUND; /* if nothing is asked */
-	proposal_init(&lookup->mark, lookup->ask.home, lookup);
 	return lookup;
 }
 
 void login_recipient_exists(struct server_loop *loop, struct slice address,
-			    login_recipient_done *done, void *owner)
+			    bool needs_no_users, login_recipient_done *done,
+			    void *owner)
 {
 	struct lookup *lookup = lookup_new(loop->node, loop, address, owner);
 
 	lookup->done = done;
+	lookup->needs_no_users = needs_no_users;
 	lookup->read.home = loop->executor;
 	lookup->read.owner = lookup;
 	replica_read_index(node_directory(loop->node), &lookup->read,

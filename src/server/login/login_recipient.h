@@ -28,9 +28,15 @@ struct server_loop;
 typedef void login_recipient_done(void *owner, enum err err,
 				  struct slice users);
 
-/* `address` has no <> and no quotes. It creates no account. */
+/*
+ * `address` has no <> and no quotes. It creates no account.
+ *
+ * With `needs_no_users`, an address that looks like an account's name exists
+ * even while LDAP is down. `users` is then that account, which is a guess.
+ */
 void login_recipient_exists(struct server_loop *loop, struct slice address,
-			    login_recipient_done *done, void *owner);
+			    bool needs_no_users, login_recipient_done *done,
+			    void *owner);
 
 /* Its last step, for an address that the default backend does not know. */
 void login_recipient_catch_all(struct server_loop *loop, struct slice address,

@@ -136,6 +136,7 @@ static void recipient_found(void *owner, enum err err, struct slice users)
 static void find_recipient(struct socketmap_link *link)
 {
 	login_recipient_exists(link->dialog.head.loop, link->request->key,
+			       link->request->map == SOCKETMAP_RECIPIENTS,
 			       recipient_found, link);
 }
 
