@@ -636,7 +636,9 @@ shared mailbox of that name exists.
 
 *mailbox create* _name_
 	Create a mailbox. All users can read a new top-level shared mailbox
-	(_anyone lrs_); change that with *mailbox acl*.
+	(_anyone lrs_); change that with *mailbox acl*. The same holds for the first
+	mailbox of a new shared tree. Its parents are created with an empty ACL,
+	unless the cluster keeps the rule from before 0.12 (*acl.inherit_from_inbox*).
 
 *mailbox delete* _name_
 	Delete a mailbox. As with IMAP DELETE, its mail stays on disk for

@@ -92,8 +92,17 @@ def side_effects_in_a_public_tree_grant_nothing() -> None:
         done = node.run_ctl("import", "news.old.minutes", str(mbox))
         assert done.returncode == 0, done
         assert bob.names("Shared Folders/*") == ["Shared Folders/news"]
-        assert "parent" in node.ctl("mailbox", "create", "lists.a")["warning"]
-        assert "warning" not in node.ctl("mailbox", "create", "lists.b")
+        made = node.ctl("mailbox", "create", "lists.a.b")
+        assert "parent" in made["warning"]
+        for name in "lists", "lists.a":
+            assert node.ctl("mailbox", "acl", name)["acl"] == {}
+        assert "warning" not in node.ctl("mailbox", "create", "lists.a.b.c")
+        assert "empty" in node.ctl("mailbox", "create", "lists.d.e")["warning"]
+        lists = "Shared Folders/lists"
+        assert bob.names(lists + "*") == [lists + "/a/b", lists + "/a/b/c"]
+        assert lists in bob.names("Shared Folders/%")
+        bob.no(f'SELECT "{lists}"')
+        bob.ok(f'SELECT "{lists}/a/b"')
         node.verify()
 
 

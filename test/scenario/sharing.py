@@ -155,6 +155,7 @@ def negative_rights_take_away():
 def shared_folders_belong_to_nobody():
     with murder.Node() as node:
         john, jane, jim = three_users(node)
+        node.ctl("mailbox", "create", "shared")
         node.ctl("mailbox", "create", "shared.news")
         node.ctl("mailbox", "create", "shared.news.old")
         # whoever is logged in may read what is made

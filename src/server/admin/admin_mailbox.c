@@ -98,44 +98,108 @@ static bool read_privacy(struct admin_call *call, struct slice name,
 
 /* ---- create, delete ---- */
 
-/* Later folders inherit from them, so they cannot have an empty ACL. */
+/* All users can read the first folder of a public tree. */
+#define PUBLIC_ACL "anyone\tlrs\t"
+
 static const char public_parents[] =
 	"the missing parent folders were created too, with the same ACL; to "
 	"restrict this folder, also check theirs with `murderctl mailbox acl`";
+static const char private_parents[] =
+	"the missing parent folders were created too, with an empty ACL, which "
+	"later folders in them inherit; see `murderctl mailbox acl`";
+static const char no_rights[] =
+	"the folder inherits an empty ACL; grant rights with `murderctl "
+	"mailbox acl`";
+
+struct create_state {
+	struct buf name;          /* first: call->state is read as the name */
+	bool has_private_parents; /* if it begins a public tree */
+	struct directory_create_result result;
+};
+
+static void create_answer(struct admin_call *call, const char *warning)
+{
+	const struct create_state *state = call->state;
+
+	admin_ok(call, json_pack("{s:I, s:I, s:s*}", "group",
+				 (json_int_t)state->result.group, "uidvalidity",
+				 (json_int_t)state->result.uidvalidity,
+				 "warning", warning));
+}
+
+static void published(struct admin_call *call)
+{
+	create_answer(call, private_parents);
+}
+
+/* CREATE gives a folder and its parents one ACL, so this is a second step. */
+static void publish(struct admin_call *call, uint64_t id)
+{
+	struct directory_set_acl command = { .id = id, .change = ACL_REPLACE };
+	struct slice acl = SLICE_LIT(PUBLIC_ACL);
+	enum err err =
+		acl_next(&acl, &command.entry)
+			? directory_set_acl_encode(&command, admin_body(call))
+			: ERR_INVALID;
+
+	admin_propose(call, 0, DIRECTORY_SET_ACL, err,
+		      "the mailbox was created; granting `anyone lrs` on it",
+		      published);
+}
+
+/* Only for a warning, so a failed read does not fail the call. */
+static bool has_empty_acl(const struct node *node, uint64_t id)
+{
+	struct store_env *env = replica_env(node_directory(node));
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+	bool is_empty;
+
+	if (!env || store_read_begin(env, &txn))
+		return false;
+	is_empty = directory_mailbox_find_id(txn, id, &mailbox) &&
+		   mailbox.acl.len == 0;
+	store_end(&txn);
+	return is_empty;
+}
 
 static void created(struct admin_call *call)
 {
-	bool is_public = !names_is_personal(buf_slice(call->state));
-	struct directory_create_result result;
+	struct create_state *state = call->state;
+	struct directory_create_result *result = &state->result;
 
-	if (directory_create_result(buf_slice(&call->proposal.result), &result))
+	if (directory_create_result(buf_slice(&call->proposal.result), result))
 		admin_fail(call, ERR_CORRUPT,
 			   "the command's result cannot be decoded");
+	else if (names_is_personal(buf_slice(&state->name)))
+		create_answer(call, NULL);
+	else if (result->made > 1 && state->has_private_parents)
+		publish(call, result->id);
+	else if (has_empty_acl(call->node, result->id))
+		create_answer(call, no_rights);
 	else
-		admin_ok(call,
-			 json_pack("{s:I, s:I, s:s*}", "group",
-				   (json_int_t)result.group, "uidvalidity",
-				   (json_int_t)result.uidvalidity, "warning",
-				   is_public && result.made > 1 ? public_parents
-								: NULL));
+		create_answer(call, result->made > 1 ? public_parents : NULL);
 }
 
 void admin_mailbox_create(struct admin_call *call)
 {
-	/* A new shared tree is everybody's to read. */
-	struct directory_create command = {
-		.acl = SLICE_LIT("anyone\tlrs\t"),
-	};
-	struct buf *name = name_new(call);
+	struct create_state *state = mem_zalloc(1, sizeof(*state));
+	struct directory_create command = { 0 };
 	enum err err;
 
-	if (!take_checked(call, "name", true, name))
+	call->state = state;
+	call->fini = free_name;
+	if (!take_checked(call, "name", true, &state->name))
 		return;
-	command.name = buf_slice(name);
-	if (names_is_personal(command.name))
-		command.acl = SLICE_NONE;
+	command.name = buf_slice(&state->name);
 	if (!read_privacy(call, command.name, &command.privacy))
 		return;
+	/* With this bit, CREATE makes parents only if none exists. */
+	state->has_private_parents =
+		(command.privacy & DIRECTORY_NO_SUPERIORS) &&
+		!names_is_root(command.name);
+	if (!names_is_personal(command.name) && !state->has_private_parents)
+		command.acl = SLICE_LIT(PUBLIC_ACL);
 	err = directory_create_encode(&command, admin_body(call));
 	admin_propose(call, 0, DIRECTORY_CREATE, err, "mailbox create",
 		      created);
