@@ -167,6 +167,20 @@ static struct slice cut_dovecot_key(struct parser *parser, struct slice *line)
 	return key;
 }
 
+/* Dovecot 2.4 quotes each word of a list by itself. */
+static const char *dovecot_value(struct parser *parser, struct slice line)
+{
+	struct buf text = { 0 };
+	const char *value;
+
+	buf_add_str(&text, cut_value(parser, &line, false));
+	while (line.len > 0 && line.data[0] != '#')
+		buf_printf(&text, " %s", cut_value(parser, &line, false));
+	value = arena_printf(&parser->conf->arena, "%s", buf_cstr(&text));
+	buf_fini(&text);
+	return value;
+}
+
 static const char *dovecot_line(struct parser *parser, struct slice line)
 {
 	struct slice key, name;
@@ -175,7 +189,7 @@ static const char *dovecot_line(struct parser *parser, struct slice line)
 		return close_section(parser);
 	key = cut_dovecot_key(parser, &line);
 	if (key.len > 0 && (cut_mark(&line, '=') || key.data[0] == '!')) {
-		(void)add(parser, key, cut_value(parser, &line, false));
+		(void)add(parser, key, dovecot_value(parser, line));
 		return NULL;
 	}
 	if (key.len == 0 || slice_find(line, '{') == line.len)

@@ -13,6 +13,9 @@
 	"namespace mailbox service inet_listener unix_listener passdb " \
 	"ssl_server sieve_script sieve_editheader_header"
 
+/* doveconf prints ssl_client_ca_file as `ssl_client { ca_file }`. */
+#define GROUPING_SECTIONS "ssl_client passdb_ldap userdb_ldap"
+
 #define LIST_MAX 16384 /* bytes of a list that a later line may extend */
 
 static void strip_prefix(struct conf_entry *entry,
@@ -73,6 +76,8 @@ static void fold_list(struct conf *conf, struct conf_entry *entry)
 	CONF_FOREACH (item, entry)
 		if (conf_is_true(item->value))
 			buf_printf(&list, " %s", item->key);
+		else if (strcmp(entry->key, "sieve_extensions") == 0)
+			buf_printf(&list, " -%s", item->key);
 	entry->value = arena_printf(&conf->arena, "%s", buf_cstr(&list));
 	entry->is_section = false;
 	entry->first = entry->last = NULL;
@@ -105,9 +110,41 @@ static void merge_repeats(struct conf_entry *section)
 	section->parent->last = before;
 }
 
+static const char *full_key(struct conf *conf, const struct conf_entry *entry)
+{
+	const char *group = entry->parent->key;
+	struct slice key = slice_str(entry->key);
+
+	if (slice_has_prefix(key, slice_str(group)) ||
+	    (strcmp(group, "passdb_ldap") == 0 &&
+	     slice_has_prefix(key, SLICE_LIT("ldap_"))))
+		return entry->key;
+	return arena_printf(&conf->arena, "%s_%s", group, entry->key);
+}
+
+/* Replaces the GROUPING_SECTIONS in `section` with their entries. */
+static void flatten_groups(struct conf *conf, struct conf_entry *section)
+{
+	for (struct conf_entry **at = &section->first; *at; at = &(*at)->next) {
+		struct conf_entry *group = *at;
+
+		if (!group->first || !conf_is_section(group, GROUPING_SECTIONS))
+			continue;
+		CONF_FOREACH (entry, group) {
+			entry->key = full_key(conf, entry);
+			entry->parent = section;
+		}
+		*at = group->first;
+		group->last->next = group->next;
+		if (section->last == group)
+			section->last = group->last;
+	}
+}
+
 /* Recursion is bounded by CONF_DEPTH_MAX. */
 static void normalize(struct conf *conf, struct conf_entry *section)
 {
+	flatten_groups(conf, section);
 	CONF_FOREACH (entry, section) {
 		strip_prefix(entry, section);
 		if (conf_is_one_of(slice_str(entry->key), BOOLEAN_LISTS)) {

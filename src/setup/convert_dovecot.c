@@ -389,6 +389,17 @@ static void convert_quota_rule(struct dovecot *old, struct conf_entry *rule)
 	}
 }
 
+static bool has_grace(const struct dovecot *old,
+		      const struct conf_entry *section)
+{
+	const char *global = convert_delivery_take(
+		old->top, "quota_grace quota_storage_grace");
+
+	return !conf_is_one_of(
+		slice_str(conf_take(section, "storage_grace", global)),
+		"0 0% 0%%");
+}
+
 /* `section` is the top, `plugin` (2.3) or `quota` (2.4). */
 static void convert_delivery(struct dovecot *old,
 			     const struct conf_entry *section)
@@ -408,11 +419,7 @@ static void convert_delivery(struct dovecot *old,
 		old,
 		slice_str(conf_take(section,
 				    "quota_message_count message_count", "")));
-	if ((has_quota || rule) &&
-	    !conf_is_one_of(
-		    slice_str(convert_delivery_take(
-			    old->top, "quota_grace quota_storage_grace")),
-		    "0 0% 0%%"))
+	if ((has_quota || rule) && has_grace(old, section))
 		draft_step(old->draft, STEP_STRICT_QUOTA);
 	if ((has_quota || rule) && !defers)
 		draft_set_bool(old->draft, "lmtp.bounce_over_quota", true);

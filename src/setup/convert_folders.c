@@ -46,13 +46,28 @@ static void convert_mailbox(struct draft *draft, struct conf_entry *mailbox)
 
 /* ---- the personal namespace ---- */
 
-/* Without a separator, that of the storage format counts. */
-static const char *default_separator(const struct conf_entry *top)
+/* A setting of the namespace, which may be NULL, or else the global one. */
+static const struct conf_entry *find_inherited(const struct conf_entry *top,
+					       const struct conf_entry *space,
+					       const char *keys)
 {
-	const struct conf_entry *place =
-		conf_find(top, "mail_location mail_driver");
-	const struct conf_entry *layout = conf_find(top, "mailbox_list_layout");
+	const struct conf_entry *own = space ? conf_find(space, keys) : NULL;
 
+	return own && own->value[0] ? own : conf_find(top, keys);
+}
+
+/* Without a separator, that of the storage format counts. */
+static const char *default_separator(const struct conf_entry *top,
+				     const struct conf_entry *space)
+{
+	const char *global = conf_take(top, "namespace_separator", "");
+	const struct conf_entry *place = find_inherited(
+		top, space, "location mail_location mail_driver");
+	const struct conf_entry *layout =
+		find_inherited(top, space, "mailbox_list_layout");
+
+	if (global[0])
+		return global;
 	if (!place || strncmp(place->value, "maildir", 7) != 0 ||
 	    strstr(place->value, "LAYOUT=fs") ||
 	    strstr(place->value, "LAYOUT=index"))
@@ -175,13 +190,17 @@ static bool is_by_domain(const struct conf_entry *space)
 {
 	const struct conf_entry *place = conf_find(space, "location mail_path");
 	const char *path = place ? strchr(place->value, '/') : NULL;
+	bool in_braces = false; /* as in %{user | domain | lower} */
 
 	/* After a colon come the places of private indexes. */
-	for (; path && *path && *path != ':'; path++)
+	for (; path && *path && (in_braces || *path != ':'); path++) {
+		if (*path == '{' || *path == '}')
+			in_braces = *path == '{';
 		if (strncmp(path, "%d", 2) == 0 ||
 		    strncmp(path, "%Ld", 3) == 0 ||
-		    strncmp(path, "domain}", 7) == 0)
+		    (in_braces && strncmp(path, "domain", 6) == 0))
 			return true;
+	}
 	return false;
 }
 
@@ -236,9 +255,9 @@ static void convert_inheritance(const struct folders *old)
 
 void convert_dovecot_folders(struct conf *conf, struct draft *draft)
 {
+	struct conf_entry *personal = find_personal(&conf->top);
 	struct folders old = { &conf->top, draft,
-			       default_separator(&conf->top) };
-	struct conf_entry *personal = find_personal(old.top);
+			       default_separator(&conf->top, personal) };
 
 	if (personal)
 		convert_personal(&old, personal);

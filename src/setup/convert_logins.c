@@ -44,6 +44,8 @@ static void convert_filter(struct slice filter, struct buf *out)
 		{ "%{user | domain}", "%d" },
 		{ "%{user|username|lower}", "%n" },
 		{ "%{user | username | lower}", "%n" },
+		{ "%{user|domain|lower}", "%d" },
+		{ "%{user | domain | lower}", "%d" },
 		{ "%{username}", "%n" },
 		{ "%{domain}", "%d" },
 		{ "%Lu", "%u" },
@@ -409,6 +411,8 @@ static void convert_passdb(struct conf_entry *passdb, struct draft *draft)
 	bool is_ldap = conf_is_one_of(driver, "ldap");
 	bool is_pam = conf_is_one_of(driver, "pam");
 
+	if (!arguments[0] && conf_is_one_of(driver, "passwd-file"))
+		arguments = conf_take(passdb->parent, "passwd_file_path", "");
 	note_restrictions(passdb);
 	passdb->mapped = true;
 	passdb->reason = why_not_passdb(passdb, driver);

@@ -52,7 +52,8 @@ const struct convert_reason convert_dovecot_reasons[] = {
 	  "Murder always counts the size that IMAP reports" },
 	{ CONVERT_LOSS,
 	  "quota2 quota3 quota2_* quota3_* quota_rule* quota_grace "
-	  "quota_ignore quota_storage_* quota_message_*",
+	  "quota_ignore quota_storage_* quota_message_* storage_extra "
+	  "storage_percentage message_percentage",
 	  "only the default quota of a whole account is mapped" },
 	{ CONVERT_LOSS, "autoexpunge* expire*",
 	  "no setting expunges old mail" },

@@ -296,6 +296,64 @@ def both_versions_of_dovecot_give_the_same_behaviour() -> None:
 
 
 @test
+def the_forms_that_doveconf_2_4_prints() -> None:
+    result = convert(rb"""dovecot_config_version = 2.4.1
+        passwd_file_path = /etc/users
+        ldap_base = dc=org
+        ldap_uris = ldaps://ldap.example.org
+        sieve_extensions {
+          regex = no
+        }
+        quota "User quota" {
+          storage_grace = 0
+        }
+        passdb_ldap {
+          bind = yes
+          filter = (&(active=1)(mail=%{user}))
+        }
+        passdb passwd-file {
+        }
+        passdb corp {
+          driver = ldap
+          ssl_client {
+            ca_file = /etc/ca.pem
+          }
+        }
+        userdb corp {
+          driver = ldap
+          userdb_ldap {
+            filter = (mailAlias=%{user})
+          }
+        }
+        namespace inbox {
+          mail_driver = maildir
+          inbox = yes
+          mailbox Trash {
+            special_use = "\\Trash" "\\Junk"
+          }
+        }
+        namespace public {
+          mail_path = /srv/%{user | domain | lower}/public
+          prefix = "#Public."
+          type = public
+        }""")
+    expect_among(result["config"], """
+        ldap.filter = "(&(active=1)(mail=%u))"
+        ldap.ca = "/etc/ca.pem"
+        ldap.alias_attributes = [ "mailAlias" ]
+        special_use.junk = [ "Trash" ]
+        namespace.separator = "."
+        namespace.shared = "#Public"
+        namespace.shared_by_domain = true
+        """)
+    steps = " ".join(result["steps"])
+    assert "import /etc/users" in steps and "quota" not in steps, steps
+    assert "sieve_extensions" in losses(result), result
+    result = convert(b"dovecot_config_version = 2.4.1\nnamespace_separator = .")
+    expect_among(result["config"], 'namespace.separator = "."')
+
+
+@test
 def the_behaviour_of_cyrus_is_kept() -> None:
     result = convert(
         b"anysievefolder: yes\nsearch_engine: xapian\ncrossdomains: on\n"
