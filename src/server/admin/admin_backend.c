@@ -12,6 +12,7 @@
 #include "cluster/directory/directory_command.h"
 #include "io/addr.h"
 #include "io/tls_ca.h"
+#include "node/core/new_defaults.h"
 #include "server/admin/admin_call.h"
 #include "server/migrate/left_behind.h"
 #include "server/migrate/source_names.h"
@@ -526,7 +527,7 @@ static void removal_drop_if_checked(struct admin_call *call)
 			       : "still checks passwords";
 	add_unconfirmed(&removal->search, &text);
 	if (text.len == 0 || is_given(call, "accept-unchecked") ||
-	    !left_behind_search_is_required(call->node))
+	    !new_defaults_require_search(call->node))
 		removal_drop(call);
 	else
 		admin_fail(call, ERR_INUSE,

@@ -38,8 +38,7 @@ struct backend_relay {
 
 	struct imap_dial *dial; /* asks whose INBOX the name opens */
 	struct fence fence;
-	bool identified;    /* `fence` is set up */
-	bool must_identify; /* a refused IMAP login fails the write */
+	bool identified; /* `fence` is set up */
 };
 
 static void identified(void *owner, const struct imap_dial_result *result);
@@ -111,9 +110,6 @@ static bool identify(struct backend_relay *relay, struct store_txn *txn)
 		    DIRECTORY_HOME_LOCATED ||
 	    backend.user.len == 0 || !has_migrations(txn))
 		return false;
-	relay->must_identify = settings_switch_is_on(
-		loop->node->settings->require_search,
-		new_defaults_apply(txn, NEW_DEFAULTS_LEVEL));
 	relay->dial = imap_dial_start(loop->io, &options);
 	return true;
 }
@@ -236,7 +232,9 @@ static void identified(void *owner, const struct imap_dial_result *result)
 	if (!result->err) {
 		io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
 		io_stream_close(result->stream);
-	} else if (relay->must_identify || !imap_dial_was_refused(result)) {
+	} else if (new_defaults_require_search(
+			   relay->dialog->head.loop->node) ||
+		   !imap_dial_was_refused(result)) {
 		not_identified(relay, result);
 		return;
 	}

@@ -227,15 +227,9 @@ static void worked(struct task *task)
 static bool is_upgraded(const struct node *node)
 {
 	uint32_t level = mailgroup_command_level(MAILGROUP_STRUCTURES);
-	struct store_txn *txn;
-	bool is_new;
 
-	if (node_feature_level(node) < level ||
-	    !read_begin(node_directory(node), &txn))
-		return false;
-	is_new = new_defaults_apply(txn, level);
-	store_end(&txn);
-	return !is_new;
+	return node_feature_level(node) >= level &&
+	       !new_defaults_apply_to(node, level);
 }
 
 /* NULL: the round is over. */

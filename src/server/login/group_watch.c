@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/slice_set.h"
 #include "cluster/directory/people.h"
+#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "server/conn/dialog.h"
 #include "server/login/login_groups.h"
@@ -192,7 +193,7 @@ static uint64_t stale_max_ms(const struct node *node)
 
 	if (configured != UINT64_MAX)
 		return configured;
-	return login_has_new_defaults(node)
+	return new_defaults_apply_to(node, NEW_DEFAULTS_LEVEL)
 		       ? TUNED(group_stale_ms, STALE_MAX_MS)
 		       : 0;
 }

@@ -116,18 +116,6 @@ static bool is_account_name(struct slice name)
 	return valid;
 }
 
-bool login_has_new_defaults(const struct node *node)
-{
-	struct store_txn *txn;
-	bool is_new;
-
-	if (!login_read_begin(node, &txn))
-		return false;
-	is_new = new_defaults_apply(txn, NEW_DEFAULTS_LEVEL);
-	store_end(&txn);
-	return is_new;
-}
-
 void login_external_names(const struct settings *settings, struct slice name,
 			  enum external_match match, struct buf *other,
 			  struct external_question *question)
@@ -168,7 +156,8 @@ void login_external_ask(struct login_external *external, struct slice name,
 		.password = password,
 		.client = slice_str(external->client),
 		.only_ldap = has_token,
-		.has_new_defaults = login_has_new_defaults(node),
+		.has_new_defaults =
+			new_defaults_apply_to(node, NEW_DEFAULTS_LEVEL),
 		.enabled_at_s = external->now_s,
 	};
 	login_external_names(node->settings, name, EXTERNAL_NAME,

@@ -69,9 +69,6 @@ void login_external_token(struct login_external *external, struct slice token,
 void login_external_ask(struct login_external *external, struct slice name,
 			struct slice password, login_step *next);
 
-/* Whether the cluster gets the defaults of node/core/new_defaults.h. */
-bool login_has_new_defaults(const struct node *node);
-
 /* Sets the names that a login name stands for. One may be kept in `other`. */
 void login_external_names(const struct settings *settings, struct slice name,
 			  enum external_match match, struct buf *other,

@@ -5,7 +5,6 @@
 
 #include "base/printable.h"
 #include "cluster/directory/migration.h"
-#include "node/core/new_defaults.h"
 #include "node/core/node.h"
 #include "server/conn/server.h"
 #include "server/foreign/route.h"
@@ -29,19 +28,6 @@ bool left_behind_is_possible(struct store_txn *txn, struct slice user)
 	adopted = directory_tree_is_adopted(txn, buf_slice(&inbox));
 	buf_fini(&inbox);
 	return !adopted && lives_here(txn, user);
-}
-
-bool left_behind_search_is_required(struct node *node)
-{
-	struct store_txn *txn;
-	bool is_new = true;
-
-	if (view_read_directory(node, &txn)) {
-		is_new = new_defaults_apply(txn, NEW_DEFAULTS_LEVEL) ||
-			 store_txn_error(txn);
-		store_end(&txn);
-	}
-	return settings_switch_is_on(node->settings->require_search, is_new);
 }
 
 bool left_behind_moves_as_scripts(const struct directory_backend *backend,

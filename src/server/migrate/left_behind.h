@@ -72,9 +72,6 @@ void left_behind_fini(struct left_behind *search);
 /* Whether the user lives here, with an INBOX that came from no other server. */
 bool left_behind_is_possible(struct store_txn *txn, struct slice user);
 
-/* Whether an old account that cannot be searched for mail fails a command. */
-bool left_behind_search_is_required(struct node *node);
-
 /* Whether the mailbox has only scripts, which move with their owner's INBOX. */
 bool left_behind_moves_as_scripts(const struct directory_backend *backend,
 				  struct slice name);

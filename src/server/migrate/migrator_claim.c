@@ -6,6 +6,7 @@
  *
  * Before that, the old copy of a migrated tree is searched for late mail.
  */
+#include "node/core/new_defaults.h"
 #include "server/foreign/route.h"
 #include "server/migrate/left_behind.h"
 #include "server/migrate/migrator_impl.h"
@@ -72,7 +73,7 @@ static void stay_local(struct migrator *migrator)
 				 "the account is unknown or disabled there");
 	if (migrator->findings.counts[FINDING_UNCHECKED][PULL_LOSS] > 0 &&
 	    !request->accept_unchecked && !request->accept_loss &&
-	    left_behind_search_is_required(migrator->node))
+	    new_defaults_require_search(migrator->node))
 		migrator_fail(migrator, ERR_CANNOT,
 			      "it lives here, but " MIGRATOR_NOT_ALL_CHECKED);
 	else

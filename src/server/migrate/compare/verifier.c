@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/pack.h"
+#include "node/core/new_defaults.h"
 #include "node/core/user_names.h"
 #include "server/foreign/route.h"
 #include "server/migrate/compare/differences.h"
@@ -16,7 +17,6 @@
 #include "server/migrate/compare/view_link.h"
 #include "server/migrate/extras.h"
 #include "server/migrate/late_mail.h"
-#include "server/migrate/left_behind.h"
 
 #define SHOWN_RANGES_MAX 20 /* of UIDs in a finding */
 
@@ -261,7 +261,7 @@ static void view_read(struct view_link *link, enum err err, const char *why)
 	if (err == ERR_AUTH && !link->credentials_refused &&
 	    !verifier->adopted && verifier->password.len == 0) {
 		if (!verifier->accept_unchecked &&
-		    left_behind_search_is_required(verifier->node))
+		    new_defaults_require_search(verifier->node))
 			fail(verifier, ERR_CANNOT, NEVER_MIGRATED,
 			     SLICE_LIT(""));
 		finish(verifier);
