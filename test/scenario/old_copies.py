@@ -286,4 +286,15 @@ def an_inbox_that_looks_like_a_migrated_one_stops_the_switch():
         assert migrate(node, UNCHECKED)["outcome"] == "switched"
 
 
+@test
+def verify_warns_of_a_refused_account_if_the_search_is_optional():
+    with two_nodes("jane", settings="migrate = { require_search = false; };"
+                   ) as (_, node):
+        migrate(node, "--no-password")
+        node.user("john")
+        done = node.run_ctl("migrate", "verify", "--all")
+        assert done.returncode == 0, done
+        assert "john: warning: the old server refuses" in done.stderr, done
+
+
 test.run()

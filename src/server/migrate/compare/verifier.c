@@ -254,6 +254,22 @@ static void compare_folders(struct verifier *verifier, struct differences *diff)
 	differences_report_nameless(diff);
 }
 
+/* Not a member of `findings`, as it is no difference. */
+static void warn_of_refusal(const struct verifier *verifier)
+{
+	const struct finding finding = {
+		.kind = FINDING_UNCHECKED,
+		.severity = PULL_NOTE,
+		.user = verifier->result.name,
+		.text = SLICE_LIT(
+			"the old server refuses the login; an account that is "
+			"only disabled there may still have mail"),
+		.cure = "if the account exists there, enable it and migrate it",
+	};
+
+	verifier->events->finding(verifier->owner, &finding);
+}
+
 static void view_read(struct view_link *link, enum err err, const char *why)
 {
 	struct verifier *verifier = container_of(link, struct verifier, link);
@@ -264,6 +280,8 @@ static void view_read(struct view_link *link, enum err err, const char *why)
 		    new_defaults_require_search(verifier->node))
 			fail(verifier, ERR_CANNOT, NEVER_MIGRATED,
 			     SLICE_LIT(""));
+		else if (!verifier->accept_unchecked)
+			warn_of_refusal(verifier);
 		finish(verifier);
 		return;
 	}
