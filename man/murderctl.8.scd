@@ -1164,6 +1164,13 @@ use. The backend needs a proxy user, and is only read.
 	*--reuse-uidvalidity* work as above. With *namespace.shared_by_domain*, a
 	_folder_ without a domain goes into the domain of _name_.
 
+*migrate assign* _user_... | *--all* [_option_...]
+	Assign each user who was added or imported here to the backend that has the
+	account, which then serves the user until *migrate user*. Nothing is copied.
+	Migrated users stay here. A user with mail in both places is an error; use
+	*migrate user --merge*. *--from*, *--passwords*, *--jobs* and
+	*--accept-unchecked* are as for *migrate user*.
+
 *migrate verify* _user_... | *--all* [*--from* _backend_] [*--jobs* _n_]
 	Compare what each migrated user sees on the old server and here: folder
 	names, special use, subscriptions, rights, messages, \\Seen flags, quota and

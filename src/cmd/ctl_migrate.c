@@ -41,6 +41,8 @@ struct run {
 	size_t unknown;
 	size_t absent; /* verify: users whom the old server lacks */
 	bool verifies;
+	bool assigns;
+	size_t assigned;
 	struct migrate_summary summary;
 	bool told_of_scripts;
 	bool told_of_uidls;
@@ -87,6 +89,10 @@ static void print_success(const json_t *entry, const char *outcome)
 	put(ctl_text(entry, "name"), stdout);
 	if (strcmp(outcome, "local") == 0) {
 		printf(": already in this cluster\n");
+		return;
+	}
+	if (strcmp(outcome, "assigned") == 0) {
+		printf(": served by %s\n", ctl_text(entry, "from"));
 		return;
 	}
 	printf(": %s ",
@@ -148,9 +154,11 @@ static void print_entry(struct run *run, const json_t *entry)
 	(void)fputs("murderctl: ", stderr);
 	put(ctl_text(entry, "name"), stderr);
 	if (strcmp(outcome, "unknown") == 0)
-		(void)fputs(" may or may not be migrated; run the command "
-			    "again: ",
-			    stderr);
+		(void)fprintf(stderr,
+			      " may or may not be %s; run the command again: ",
+			      run->assigns ? "assigned" : "migrated");
+	else if (run->assigns)
+		(void)fputs(" is not assigned: ", stderr);
 	else if (run->verifies)
 		(void)fputs(" is not verified: ", stderr);
 	else if (has(run, OPT_DRY_RUN))
@@ -201,6 +209,7 @@ static void end_job(struct run *run, struct job *job)
 	migrate_summary_add(&run->summary, job->entry);
 	run->failed += strcmp(outcome, "failed") == 0 ||
 		       strcmp(outcome, "differs") == 0;
+	run->assigned += strcmp(outcome, "assigned") == 0;
 	run->absent += strcmp(outcome, "absent") == 0;
 	run->unknown += strcmp(outcome, "unknown") == 0;
 	run->finished++;
@@ -264,6 +273,13 @@ static json_t *make_args(const struct run *run, const char *name, bool shared)
 	return args;
 }
 
+static const char *request_name(const struct run *run)
+{
+	if (run->assigns)
+		return "migrate.claim";
+	return run->verifies ? "migrate.compare" : "migrate.tree";
+}
+
 static void start_job(struct run *run, const char *name, bool shared)
 {
 	struct job *job = run->jobs;
@@ -274,9 +290,7 @@ static void start_job(struct run *run, const char *name, bool shared)
 			       shared, "outcome", "failed", "findings");
 	run->running++;
 	if (admin_client_open(&job->client, run->ctl->socket) ||
-	    admin_client_request(&job->client,
-				 run->verifies ? "migrate.compare"
-					       : "migrate.tree",
+	    admin_client_request(&job->client, request_name(run),
 				 make_args(run, name, shared)))
 		lose_job(run, job, "failed");
 }
@@ -417,12 +431,13 @@ static bool read_names(struct run *run, bool shared)
 static enum ctl_status find_all(struct run *run, bool only_shared)
 {
 	const char *from = run->line->options[OPT_FROM];
+	bool only_users = run->verifies || run->assigns;
 	const json_t *trees;
 	json_t *result;
 	enum ctl_status status =
 		ctl_call(run->ctl, "migrate.candidates",
 			 json_pack("{s:s*, s:s*}", "from", from, "local",
-				   run->verifies ? "yes" : NULL),
+				   only_users ? "yes" : NULL),
 			 &result);
 
 	if (status != CTL_DONE)
@@ -436,7 +451,7 @@ static enum ctl_status find_all(struct run *run, bool only_shared)
 		else if (!only_shared)
 			(void)add_name(run, false, ctl_text(tree, "name"));
 	}
-	if (run->verifies)
+	if (only_users)
 		json_object_clear(run->shared);
 	json_decref(result);
 	return CTL_DONE;
@@ -507,6 +522,9 @@ static void print_total(const struct run *run)
 	if (run->verifies)
 		printf("%zu of %zu are the same as on the old server\n",
 		       run->finished - run->failed - run->absent, total);
+	else if (run->assigns)
+		printf("%zu of %zu are served by a backend\n", run->assigned,
+		       total);
 	else if (total == 0)
 		printf("nothing to migrate%s\n",
 		       has(run, OPT_ALL) ? "; --all does not know the users of "
@@ -544,6 +562,7 @@ static void print_end(struct run *run)
 enum mode {
 	MODE_USERS,
 	MODE_SHARED,
+	MODE_ASSIGN,
 	MODE_VERIFY
 };
 
@@ -554,6 +573,7 @@ migrate(struct ctl *ctl, const struct ctl_invocation *line, enum mode mode)
 		.ctl = ctl,
 		.line = line,
 		.verifies = mode == MODE_VERIFY,
+		.assigns = mode == MODE_ASSIGN,
 		.users = json_object(),
 		.shared = json_object(),
 		.entries = json_array(),
@@ -587,6 +607,12 @@ enum ctl_status ctl_run_migrate_shared(struct ctl *ctl,
 				       const struct ctl_invocation *line)
 {
 	return migrate(ctl, line, MODE_SHARED);
+}
+
+enum ctl_status ctl_run_migrate_assign(struct ctl *ctl,
+				       const struct ctl_invocation *line)
+{
+	return migrate(ctl, line, MODE_ASSIGN);
 }
 
 enum ctl_status ctl_run_migrate_verify(struct ctl *ctl,

@@ -297,4 +297,33 @@ def verify_warns_of_a_refused_account_if_the_search_is_optional():
         assert "john: warning: the old server refuses" in done.stderr, done
 
 
+@test
+def one_command_assigns_the_users_who_were_added_here():
+    users = ("jane", "john", "kim", "lee")
+    with two_nodes(*users) as (old, node):
+        for user in users[:3]:
+            ok(old.imap(user).append("INBOX", None, None, message(1)))
+        for user in (*users, "new"):
+            node.user(user)
+        migrate(node)
+        ok(node.imap("kim").append("INBOX", None, None, message(2)))
+        node.ctl("backend", "set", "old", "--no-default")
+        assert node.try_ctl("migrate", "assign", "ann", "--from", "old")[0] == 1
+        assert "`murderctl migrate assign --all`" in node.ctl(
+            "backend", "set", "old", "--default")["warning"]
+
+        status, answer = node.try_ctl("migrate", "assign", "--all")
+        outcomes = {one["name"]: one["outcome"] for one in answer["migrations"]}
+        assert status == 1 and outcomes == {
+            "jane": "local", "john": "assigned", "lee": "assigned",
+            "kim": "failed", "new": "failed"}, answer
+        assert texts(node, "john") == [message(1)] and not pulling.states(node)
+        assert texts(node, "kim") == [message(2)]
+        node.ctl("migrate", "user", "kim", "--merge")
+        assert "2 of 5 are served" in node.ctl_text("migrate", "assign",
+                                                    "--all", UNCHECKED)
+        node.ctl("migrate", "user", "john", "lee")
+        assert texts(node, "john") == [message(1)]
+
+
 test.run()

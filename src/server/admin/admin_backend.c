@@ -211,9 +211,9 @@ static void edit_reply(struct admin_call *call)
 	buf_printf(&text,
 		   "users who were added or imported here, such as \"%.*s\", "
 		   "do not see their mail on the backend; before clients and "
-		   "mail come here, run `murderctl user set USER --backend "
-		   "%.*s` for each user with an account there",
-		   SLICE_FMT(edit->local_user), SLICE_FMT(edit->backend.name));
+		   "mail come here, run `murderctl migrate assign --all%s`",
+		   SLICE_FMT(edit->local_user),
+		   edit->backend.user.len > 0 ? "" : " --passwords FILE");
 	admin_ok(call,
 		 json_pack("{s:o}", "warning", admin_string(buf_slice(&text))));
 	buf_fini(&text);

@@ -72,6 +72,7 @@ static void send_result(void *owner, const struct migrator_result *result)
 	static const char *const outcomes[] = {
 		[MIGRATOR_SWITCHED] = "switched",
 		[MIGRATOR_ALREADY_LOCAL] = "local",
+		[MIGRATOR_ASSIGNED] = "assigned",
 		[MIGRATOR_WOULD_SWITCH] = "would-switch",
 		[MIGRATOR_FAILED] = "failed",
 		[MIGRATOR_UNKNOWN] = "unknown",
@@ -125,6 +126,16 @@ static size_t watch_connection(struct admin_call *call, struct slice in)
 	return in.len;
 }
 
+static void start_migrator(struct admin_call *call,
+			   struct migrator_request *request)
+{
+	if (!admin_text(call, "name", &request->name))
+		return;
+	call->state = migrator_start(call->node, request, &events, call);
+	call->stop = node_stops;
+	admin_set_raw(call, watch_connection);
+}
+
 void admin_migrate_tree(struct admin_call *call)
 {
 	struct migrator_request request = {
@@ -143,11 +154,20 @@ void admin_migrate_tree(struct admin_call *call)
 		.no_password = has_flag(call, "no-password"),
 	};
 
-	if (!admin_text(call, "name", &request.name))
-		return;
-	call->state = migrator_start(call->node, &request, &events, call);
-	call->stop = node_stops;
-	admin_set_raw(call, watch_connection);
+	start_migrator(call, &request);
+}
+
+/* One user of `migrate assign`. */
+void admin_migrate_claim(struct admin_call *call)
+{
+	struct migrator_request request = {
+		.assign_only = true,
+		.from = admin_text_or_none(call, "from"),
+		.password = admin_text_or_none(call, "password"),
+		.accept_unchecked = has_flag(call, "accept-unchecked"),
+	};
+
+	start_migrator(call, &request);
 }
 
 /* ---- migrate.compare: one user of `migrate verify` ---- */

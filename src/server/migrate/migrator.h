@@ -18,6 +18,7 @@ struct migrator_request {
 	struct slice password; /* of the user or the reader; may be empty */
 	struct slice exclude;  /* as in struct pull_config */
 	bool merge;            /* mail that the user has here joins the copy */
+	bool assign_only; /* copy nothing: the backend is to serve the user */
 	bool dry_run;
 	bool accept_loss;      /* switch despite findings with PULL_LOSS */
 	bool accept_wider;     /* the same, only for FINDING_WIDER */
@@ -30,6 +31,7 @@ struct migrator_request {
 enum migrator_outcome {
 	MIGRATOR_SWITCHED,
 	MIGRATOR_ALREADY_LOCAL,
+	MIGRATOR_ASSIGNED,     /* of `assign_only` */
 	MIGRATOR_WOULD_SWITCH, /* of a dry run */
 	MIGRATOR_FAILED,       /* the old server still serves it */
 	MIGRATOR_UNKNOWN,      /* the switch may or may not have happened */

@@ -42,10 +42,11 @@ static bool next_backend(struct migrator *migrator, struct store_txn *txn)
 static void take_over(struct migrator *migrator, bool has_local_mail)
 {
 	if (has_local_mail && !migrator->request.merge) {
-		migrator_fail(migrator, ERR_CANNOT,
-			      "the user has mail here, and mail on %.*s that "
-			      "was never migrated; --merge keeps both",
-			      SLICE_FMT(migrator->backend.name));
+		migrator_fail(
+			migrator, ERR_CANNOT,
+			"the user has mail here, and mail on %.*s that "
+			"was never migrated; `migrate user --merge` keeps both",
+			SLICE_FMT(migrator->backend.name));
 		return;
 	}
 	/* A delivery may come before the assignment. */
@@ -232,6 +233,13 @@ static void assigned(struct adopt_op *op)
 
 	if (!migrator_resumes(migrator))
 		return;
+	if (op->err && migrator->request.assign_only) {
+		/* A restart would begin the migration. */
+		migrator->switch_unknown =
+			err_outcome(op->err) == OUTCOME_UNKNOWN;
+		migrator_fail(migrator, op->err, "%s", adopt_err_text(op->err));
+		return;
+	}
 	if (op->err) {
 		migrator_store_failed(migrator, op->err,
 				      "cannot assign the user to the backend");

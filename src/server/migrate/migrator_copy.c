@@ -46,9 +46,18 @@ static bool may_start(struct migrator *migrator)
 	return false;
 }
 
+static void end_assigned(struct migrator *migrator)
+{
+	migrator_end(migrator, MIGRATOR_ASSIGNED);
+}
+
 void migrator_located(struct migrator *migrator)
 {
-	if (may_start(migrator))
+	if (migrator->request.assign_only && migrator->claim.assigns)
+		migrator_assign(migrator, end_assigned);
+	else if (migrator->request.assign_only)
+		end_assigned(migrator);
+	else if (may_start(migrator))
 		migrator_connect_source(migrator);
 }
 

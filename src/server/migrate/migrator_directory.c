@@ -199,6 +199,13 @@ static enum err choose_backend(struct migrator *migrator, struct store_txn *txn,
 			   SLICE_FMT(migrator->backend.name), SLICE_FMT(from));
 		return ERR_INVALID;
 	}
+	if (migrator->request.assign_only &&
+	    (home == DIRECTORY_HOME_NONE ||
+	     !slice_eq(named.name, migrator->backend.name))) {
+		buf_add_str(why, "it is not known here; use `murderctl user "
+				 "set --backend`");
+		return ERR_NOTFOUND;
+	}
 	migrator->backend = named;
 	return ERR_NONE;
 }
