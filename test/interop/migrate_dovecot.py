@@ -34,16 +34,19 @@ def the_manual_fetches_late_mail():
         assign(node, "jane")
         jane = old.imap("jane")
         ok(jane.create("Lists"))
-        mail = [message(1), message(2), message(3, 300000)]
+        mail = [message(1), message(2), message(3, 300000), message(2)]
         ok(jane.append("Lists", None, None, mail[0]))
         node.ctl("migrate", "user", "jane")
-        for text in mail[1:]:
-            ok(jane.append("Lists", None, None, text))
+        for day, flags in enumerate((r"(\Seen \Answered $Forwarded work)", None,
+                                     r"(\Flagged \Draft \Deleted work)"), 1):
+            ok(jane.append("Lists", flags, f'"0{day}-Mar-2019 10:20:30 -0330"',
+                           mail[day]))
+        before = account.folder(jane, "Lists").messages
         assert "from UID 2 on" in node.run_ctl("migrate", "user", "jane").stderr
         (old.folder / "proxy.netrc").write_text(
             f"default login master password {dovecot_server.MASTER_PASSWORD}\n")
         interop.run(
-            "sh", "-ec", f'murderctl() {{ "{murder.BUILD}/murderctl" '
+            "bash", "-c", f'murderctl() {{ "{murder.BUILD}/murderctl" '
             f'--data "{node.data}" "$@"; }}' + script.split("```")[0].replace(
                 "=71", "=2").replace("old.example.org",
                                      f"127.0.0.1:{old.imap_port}"),
@@ -51,6 +54,7 @@ def the_manual_fetches_late_mail():
         for server, kept in ((node, mail), (old, mail[:1])):
             assert [text for _, text
                     in interop.messages(server, "jane", "Lists")] == kept
+        assert account.folder(node.imap("jane"), "Lists").messages == before
         node.ctl("backend", "remove", "old")
 
 
