@@ -794,8 +794,9 @@ the owner of a folder sees its special use.
 	If true, *murderctl backend remove* and *murderctl migrate user* fail when a
 	user lives here and the account on the old server cannot be searched for
 	mail, unless *--accept-unchecked* is given. If false, they report it and go on.
-	The same holds for *migrate verify --all*, and for unconfirmed learned passwords
-	at *backend remove*. If true, a relayed POP3 or ManageSieve change also fails
+	The same holds for *migrate verify --all*, for flags and folders that have changed
+	in an old copy, and for unconfirmed learned passwords at *backend remove*.
+	If true, a relayed POP3 or ManageSieve change also fails
 	once migrations have begun, if the backend refuses the proxy user's IMAP login
 	for the account.
 	Default: true, but false in a cluster that was created below feature level 12.

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What a migration leaves on the old server takes no mail in silence."""
 
+import copy
 import tempfile
 
 import murder
@@ -324,6 +325,36 @@ def one_command_assigns_the_users_who_were_added_here():
                                                     "--all", UNCHECKED)
         node.ctl("migrate", "user", "john", "lee")
         assert texts(node, "john") == [message(1)]
+
+
+@test
+def changes_are_found_if_the_server_does_not_show_second_names():
+    with pulling.site() as (old, node):
+        old.folder(b"INBOX").add(message(1), flags=b"a b").add(message(2))
+        old.folder(b"Lists").add(message(3), flags=b"\\Seen")
+        old.folder(b"Junk").add(message(4))
+        migrate(node, "--exclude", "Junk")
+        at_switch = copy.deepcopy(old.folders)
+        for change in (lambda: old.folder(b"INBOX").store(2, b"\\Flagged"),
+                       lambda: old.folder(b"INBOX").store(1, b"a c"),
+                       lambda: old.folder(b"INBOX").expunge(2),
+                       lambda: old.folder(b"Lists").expunge(1),
+                       lambda: old.folders.pop(b"Lists"),
+                       lambda: old.folder(b"New"),
+                       lambda: old.subscribed.append(b"Lists")):
+            change()
+            assert refuses_removal(node, "jane")
+            assert folders_of(migrate(node, status=1), "messages")
+            assert node.try_ctl("migrate", "verify", "jane")[0] == 1
+            old.folders, old.subscribed = copy.deepcopy(at_switch), []
+
+        ok(node.imap("jane").delete("Lists"))
+        old.folder(b"INBOX").store(1, b"b \\Recent a")
+        del old.folders[b"Junk"]
+        assert not migrate(node)["findings"]
+        old.folder(b"INBOX").expunge(1)
+        assert "were changed there" in node.ctl("backend", "remove", "old",
+                                                UNCHECKED)["warning"]
 
 
 test.run()

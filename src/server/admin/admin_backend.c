@@ -461,6 +461,17 @@ static void add_unchecked(const struct left_behind *search, struct buf *text)
 			   search->refused, SLICE_FMT(search->first_refused));
 }
 
+static void add_changed(const struct left_behind *search, struct buf *text)
+{
+	if (search->changed > 0)
+		buf_printf(text,
+			   "; flags, messages or folders of %" PRIu64
+			   " of its users, such as \"%.*s\", were changed "
+			   "there after their migration, perhaps under a "
+			   "second login name",
+			   search->changed, SLICE_FMT(search->first_changed));
+}
+
 static void removed(struct admin_call *call)
 {
 	const struct removal *removal = call->state;
@@ -476,6 +487,7 @@ static void removed(struct admin_call *call)
 			   " below DELETED) were not migrated",
 			   removal->usage.deleted);
 	add_unchecked(search, &text);
+	add_changed(search, &text);
 	if (search->old_logins > 0)
 		buf_printf(&text,
 			   "; for %" PRIu64
@@ -525,6 +537,10 @@ static void removal_drop_if_checked(struct admin_call *call)
 	add_unchecked(&removal->search, &text);
 	problem = text.len > 0 ? "may have mail that was not migrated"
 			       : "still checks passwords";
+	if (text.len == 0 && removal->search.changed > 0)
+		problem = "has changes that `murderctl migrate verify --all` "
+			  "lists";
+	add_changed(&removal->search, &text);
 	add_unconfirmed(&removal->search, &text);
 	if (text.len == 0 || is_given(call, "accept-unchecked") ||
 	    !new_defaults_require_search(call->node))

@@ -21,7 +21,10 @@ struct late_mail_request {
 	const struct old_copy *copy; /* a current one */
 	struct slice password; /* of its login; empty: use the proxy user */
 
-	/* Gets errors: MAIL_LEFT, and UNCHECKED for an unreadable folder. */
+	/*
+	 * Gets errors: MAIL_LEFT, MESSAGES for another change, and UNCHECKED
+	 * for an unreadable folder.
+	 */
 	struct finding_set *findings;
 	late_mail_done *done;
 	void *owner;

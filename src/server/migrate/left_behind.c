@@ -156,8 +156,11 @@ static void searched(void *owner, enum err err, const char *why)
 	job->late = NULL;
 	if (job->findings.counts[FINDING_MAIL_LEFT][PULL_LOSS] > 0)
 		job->search->found = job->user;
+	if (job->findings.counts[FINDING_MESSAGES][PULL_LOSS] > 0 &&
+	    job->search->changed++ == 0)
+		job->search->first_changed = job->user;
 	if (!err)
-		why = tree_empty(&job->findings.sorted)
+		why = job->findings.counts[FINDING_UNCHECKED][PULL_LOSS] == 0
 			      ? NULL
 			      : "a folder cannot be read";
 	finding_set_fini(&job->findings);

@@ -42,6 +42,8 @@ struct left_behind {
 	struct buf why;     /* of the first check that failed */
 	uint64_t refused;   /* unknown or disabled there, and never migrated */
 	struct slice first_refused;
+	uint64_t changed; /* old copies with changes other than new mail */
+	struct slice first_changed;
 	bool stopped;
 
 	/* private */

@@ -67,14 +67,21 @@ static void report_unchecked(struct migrator *migrator, struct slice backend,
 static void stay_local(struct migrator *migrator)
 {
 	const struct migrator_request *request = &migrator->request;
+	bool strict = !request->accept_unchecked && !request->accept_loss &&
+		      new_defaults_require_search(migrator->node);
 
 	if (migrator->claim.refuser.len > 0 &&
 	    migrator->claim.searched.len == 0)
 		report_unchecked(migrator, migrator->claim.refuser,
 				 "the account is unknown or disabled there");
-	if (migrator->findings.counts[FINDING_UNCHECKED][PULL_LOSS] > 0 &&
-	    !request->accept_unchecked && !request->accept_loss &&
-	    new_defaults_require_search(migrator->node))
+	if (strict &&
+	    migrator->findings.counts[FINDING_MESSAGES][PULL_LOSS] > 0)
+		migrator_fail(
+			migrator, ERR_CANNOT,
+			"it lives here, but its old copy has changed; repeat "
+			"the changes here, then use --accept-unchecked");
+	else if (strict &&
+		 migrator->findings.counts[FINDING_UNCHECKED][PULL_LOSS] > 0)
 		migrator_fail(migrator, ERR_CANNOT,
 			      "it lives here, but " MIGRATOR_NOT_ALL_CHECKED);
 	else

@@ -85,6 +85,7 @@ struct migrator {
 	struct {
 		uint64_t inbox_id; /* of backend_view.h */
 		bool guesses; /* the server shows neither that nor the owner */
+		enum pull_watch watch;
 		struct buf marks;
 		uint32_t parts; /* that are written */
 	} old_copy;

@@ -102,6 +102,22 @@ static const struct io_stream_ops stream_ops = {
 	.closed = stream_closed,
 };
 
+/*
+ * What a second login name could change without being recognized. Courier's ACL
+ * does not name the owner, and a name may be valid only for POP3.
+ */
+static enum pull_watch unfenced_folders(const struct migrator *migrator,
+					struct slice capabilities)
+{
+	if (migrator->old_copy.guesses ||
+	    backend_capabilities_have(capabilities, "ACL2=UNION"))
+		return PULL_WATCH_ALL;
+	if (backend_address(&migrator->backend, BACKEND_POP3).len > 0 &&
+	    !backend_is_cyrus(capabilities))
+		return PULL_WATCH_INBOX;
+	return PULL_WATCH_NONE;
+}
+
 static void dialled(void *owner, const struct imap_dial_result *result)
 {
 	struct source_link *link = owner;
@@ -120,6 +136,8 @@ static void dialled(void *owner, const struct imap_dial_result *result)
 		migrator->old_copy.guesses =
 			result->view->inbox_id == 0 &&
 			!backend_capabilities_have(result->capabilities, "ACL");
+		migrator->old_copy.watch =
+			unfenced_folders(migrator, result->capabilities);
 	}
 	migrator->open_streams++;
 	migrator_connected(migrator);

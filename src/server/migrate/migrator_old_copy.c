@@ -123,7 +123,8 @@ void migrator_record_old_copy(struct migrator *migrator, migrator_step *then)
 	}
 	buf_clear(&migrator->old_copy.marks);
 	if (migrator->hold != 0)
-		pull_make_marks(migrator->pull, &migrator->old_copy.marks);
+		pull_make_marks(migrator->pull, migrator->old_copy.watch,
+				&migrator->old_copy.marks);
 	migrator->old_copy.parts = 0;
 	migrator->then = then;
 	write_part(migrator);

@@ -193,8 +193,16 @@ const struct message_list *pull_top_messages(const struct pull *pull,
  */
 uint64_t pull_next_shared_seen(struct pull *pull, struct buf *after);
 
+/* In which folders of the old copy any change is found, not only new mail. */
+enum pull_watch {
+	PULL_WATCH_NONE,
+	PULL_WATCH_INBOX,
+	PULL_WATCH_ALL,
+};
+
 /* Replaces `marks` by those of all folders, for old_copy.h. */
-void pull_make_marks(const struct pull *pull, struct buf *marks);
+void pull_make_marks(const struct pull *pull, enum pull_watch watch,
+		     struct buf *marks);
 
 /* Calls `visit` with the name and ACL of each copied mailbox. */
 typedef void pull_acl_visit(void *arg, struct slice name, struct slice acl);

@@ -244,7 +244,7 @@ static void take_fetched_row(struct pull *pull,
 	message_list_add(&pull->rows, &row);
 }
 
-static void take_row(struct pull *pull, const struct imap_response *response)
+void pull_take_row(struct pull *pull, const struct imap_response *response)
 {
 	struct uidset uids = { 0 };
 	bool earlier;
@@ -287,7 +287,7 @@ static void list_messages(struct pull *pull)
 		pull_send(pull, "");
 		pull->interrupted = listing_interrupted;
 	}
-	pull_await(pull, take_row, listed);
+	pull_await(pull, pull_take_row, listed);
 }
 
 /* Whether the list has as many messages as EXAMINE announced. */

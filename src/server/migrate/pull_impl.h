@@ -303,6 +303,9 @@ void pull_greet(struct pull *pull, struct slice user, pull_step *next);
 /* After the survey. */
 void pull_copy_folders(struct pull *pull);
 
+/* Adds a FETCH response of the current folder to `rows`. */
+void pull_take_row(struct pull *pull, const struct imap_response *response);
+
 /* After all folders; it ends the pass. */
 void pull_copy_metadata(struct pull *pull);
 

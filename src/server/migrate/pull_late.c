@@ -5,6 +5,10 @@
  *
  * A mark has a hash of the folder's name on the old server, its UIDVALIDITY and
  * its UIDNEXT. Marks are sorted. UIDVALIDITY 0: the folder was left out.
+ *
+ * A watched folder is always listed, and compared with a checksum. That is
+ * stored as the UIDNEXT of a left-out mark, under the folder's name plus a NUL.
+ * If all folders are watched, the empty name has one too: their number.
  */
 #include <stdlib.h>
 
@@ -12,6 +16,11 @@
 #include "base/pack.h"
 #include "cluster/directory/old_copy/old_copy.h"
 #include "server/migrate/pull_impl.h"
+
+struct mark {
+	uint32_t uidvalidity;
+	uint32_t uidnext;
+};
 
 static void next_folder(struct pull *pull);
 
@@ -29,45 +38,147 @@ static uint32_t next_uid(const struct folder *folder)
 					     : last + 1;
 }
 
-void pull_make_marks(const struct pull *pull, struct buf *marks)
+/* Of the subscription, and the UIDs and flags below `uidnext`. */
+static uint32_t checksum(const struct folder *folder, uint32_t uidnext)
 {
+	size_t count = message_list_rank(&folder->messages, uidnext);
+	struct slice names[MAILGROUP_KEYWORDS_MAX];
+	uint64_t sum = folder->subscribed;
+	struct buf row = { 0 };
+
+	for (size_t i = 0; i < count; i++) {
+		const struct listed_message *one = &folder->messages.items[i];
+		size_t keywords =
+			keyword_table_names(&folder->keywords, one, names);
+		uint64_t flags = one->flags;
+
+		while (keywords > 0)
+			flags += xxh3(names[--keywords]);
+		buf_clear(&row);
+		pack_u32(&row, one->uid);
+		pack_u64(&row, flags);
+		sum += xxh3(buf_slice(&row));
+	}
+	buf_fini(&row);
+	return (uint32_t)sum;
+}
+
+static uint64_t folder_key(const struct folder *folder)
+{
+	return xxh3(buf_slice(&folder->raw));
+}
+
+/* With NULL, that of the whole tree. */
+static uint64_t checksum_key(const struct folder *folder)
+{
+	struct buf name = { 0 };
+	uint64_t key;
+
+	if (folder)
+		buf_add_slice(&name, buf_slice(&folder->raw));
+	buf_add_octet(&name, 0);
+	key = xxh3(buf_slice(&name));
+	buf_fini(&name);
+	return key;
+}
+
+static void add_mark(struct buf *marks, uint64_t key, uint32_t uidvalidity,
+		     uint32_t uidnext)
+{
+	pack_u64(marks, key);
+	pack_u32(marks, uidvalidity);
+	pack_u32(marks, uidnext);
+}
+
+static bool exists_there(const struct folder *folder)
+{
+	return folder->listed || folder->omitted != OMIT_NOTHING;
+}
+
+void pull_make_marks(const struct pull *pull, enum pull_watch watch,
+		     struct buf *marks)
+{
+	uint32_t watched = 0;
+
 	buf_clear(marks);
 	PULL_FOREACH (pull, folder) {
-		if (!folder->listed && folder->omitted == OMIT_NOTHING)
+		uint32_t uidvalidity =
+			folder->listed ? folder->staged.uidvalidity : 0;
+
+		if (exists_there(folder))
+			add_mark(marks, folder_key(folder), uidvalidity,
+				 next_uid(folder));
+		if (uidvalidity == 0 || watch == PULL_WATCH_NONE ||
+		    (watch == PULL_WATCH_INBOX && !pull_is_top(pull, folder)))
 			continue;
-		pack_u64(marks, xxh3(buf_slice(&folder->raw)));
-		pack_u32(marks,
-			 folder->listed ? folder->staged.uidvalidity : 0);
-		pack_u32(marks, next_uid(folder));
+		add_mark(marks, checksum_key(folder), 0,
+			 checksum(folder, next_uid(folder)));
+		watched++;
 	}
+	if (watch == PULL_WATCH_ALL)
+		add_mark(marks, checksum_key(NULL), 0, watched);
 	if (marks->len > 0)
 		qsort(marks->data, marks->len / OLD_COPY_MARK_BYTES,
 		      OLD_COPY_MARK_BYTES, order_marks);
 }
 
+static bool find_mark(const struct pull *pull, uint64_t key,
+		      struct mark *mark_r)
+{
+	struct slice marks = pull->config.marks;
+	struct buf packed = { 0 };
+	const void *found;
+	struct unpack in;
+
+	if (marks.len == 0)
+		return false;
+	pack_u64(&packed, key);
+	found = bsearch(packed.data, marks.data,
+			marks.len / OLD_COPY_MARK_BYTES, OLD_COPY_MARK_BYTES,
+			order_marks);
+	buf_fini(&packed);
+	if (!found)
+		return false;
+	in = unpack_of(slice_of(found, OLD_COPY_MARK_BYTES));
+	(void)unpack_u64(&in);
+	mark_r->uidvalidity = unpack_u32(&in);
+	mark_r->uidnext = unpack_u32(&in);
+	return true;
+}
+
+static bool is_watched(const struct pull *pull, const struct folder *folder)
+{
+	struct mark mark;
+
+	return find_mark(pull, checksum_key(folder), &mark);
+}
+
 /* The lowest UID of the current folder that is late; 0: none can be. */
 static uint32_t first_late_uid(const struct pull *pull, uint32_t uidvalidity)
 {
-	struct slice marks = pull->config.marks;
-	struct buf key = { 0 };
-	const void *mark;
-	struct unpack in;
-	uint32_t marked;
+	struct mark mark;
 
-	pack_u64(&key, xxh3(buf_slice(&pull->folder->raw)));
-	mark = marks.len == 0 ? NULL
-			      : bsearch(key.data, marks.data,
-					marks.len / OLD_COPY_MARK_BYTES,
-					OLD_COPY_MARK_BYTES, order_marks);
-	buf_fini(&key);
-	if (!mark)
+	if (!find_mark(pull, folder_key(pull->folder), &mark))
 		return 1;
-	in = unpack_of(slice_of(mark, OLD_COPY_MARK_BYTES));
-	(void)unpack_u64(&in);
-	marked = unpack_u32(&in);
-	if (marked == 0)
+	if (mark.uidvalidity == 0)
 		return 0;
-	return marked == uidvalidity ? unpack_u32(&in) : 1;
+	return mark.uidvalidity == uidvalidity ? mark.uidnext : 1;
+}
+
+static void report_change(struct pull *pull, struct slice folder,
+			  const char *what)
+{
+	const struct finding finding = {
+		.kind = FINDING_MESSAGES,
+		.severity = PULL_LOSS,
+		.folder = folder,
+		.cure = "stop the client that uses the old copy (\"Second "
+			"login names\" in migration.md), and repeat its "
+			"changes here",
+	};
+
+	finding_set_add(pull->config.late, finding,
+			"%s on the old server since the migration", what);
 }
 
 /* "N:*" also returns the last message if its UID is below N. */
@@ -110,14 +221,43 @@ static void report_folder(struct pull *pull)
 	next_folder(pull);
 }
 
+/* A folder that was created again and got mail is reported for that mail. */
+static void compare_watched(struct pull *pull)
+{
+	struct folder *folder = pull->folder;
+	struct message_list *list = &folder->messages;
+	bool refilled = pull->first_late == 1 && pull->examined.uidnext > 1;
+	struct mark sum;
+
+	(void)message_list_merge(list, &pull->rows, NULL);
+	pull->late_count =
+		list->count - message_list_rank(list, pull->first_late);
+	if (!pull->refused && !refilled &&
+	    find_mark(pull, checksum_key(folder), &sum) &&
+	    sum.uidnext != checksum(folder, pull->first_late))
+		report_change(pull, buf_slice(&folder->name),
+			      "messages were deleted, or flags or the "
+			      "subscription were changed");
+	message_list_fini(list);
+	report_folder(pull);
+}
+
 static void examined(struct pull *pull)
 {
 	pull->late_count = 0;
+	pull->first_late = first_late_uid(pull, pull->examined.uidvalidity);
+	if (!pull->refused && is_watched(pull, pull->folder)) {
+		if (pull->examined.exists > 0) {
+			pull_command(pull, "UID FETCH 1:* ");
+			pull_send(pull, "(UID FLAGS)");
+		}
+		pull_await(pull, pull_take_row, compare_watched);
+		return;
+	}
 	if (pull->refused || pull->examined.exists == 0) {
 		report_folder(pull);
 		return;
 	}
-	pull->first_late = first_late_uid(pull, pull->examined.uidvalidity);
 	pull_command(pull, "UID FETCH ");
 	buf_add_u64(&pull->out, pull->first_late);
 	pull_send(pull, ":* (UID)");
@@ -138,15 +278,38 @@ static void next_folder(struct pull *pull)
 	do
 		pull->folder = pull_folder_after(pull, pull->folder);
 	while (pull->folder &&
-	       !(pull->folder->listed && may_have_late_mail(pull)));
+	       !(pull->folder->listed &&
+		 (may_have_late_mail(pull) || is_watched(pull, pull->folder))));
 	if (pull->folder)
 		pull_examine(pull, buf_slice(&pull->folder->raw), examined);
 	else
 		pull_end_pass(pull);
 }
 
+/* A new folder that has had mail is reported for that mail. */
+static void compare_folder_list(struct pull *pull)
+{
+	uint32_t watched = 0;
+	struct mark tree;
+	struct mark mark;
+
+	if (!find_mark(pull, checksum_key(NULL), &tree))
+		return;
+	PULL_FOREACH (pull, folder) {
+		watched += exists_there(folder) && is_watched(pull, folder);
+		if (folder->listed && folder->status.uidnext == 1 &&
+		    !find_mark(pull, folder_key(folder), &mark))
+			report_change(pull, buf_slice(&folder->name),
+				      "the folder was created");
+	}
+	if (watched < tree.uidnext)
+		report_change(pull, SLICE_NONE,
+			      "folders were deleted or renamed");
+}
+
 void pull_find_late_mail(struct pull *pull)
 {
+	compare_folder_list(pull);
 	pull->folder = NULL;
 	next_folder(pull);
 }
