@@ -280,6 +280,11 @@ tokens are never logged.
 	A session's connection to a Cyrus *backend* has failed or ended. Fields:
 	*user*, *reason*. These lines count towards the limit of *event=refused*.
 
+*event=backend_unchecked*
+	A POP3 or ManageSieve session changes an account on a *backend* without the
+	check for a second login name of a migrated account. Fields: *user*, *reason*.
+	These lines count towards the limit of *event=refused*.
+
 *event=proxy_refused*
 	A connection to a listener with *proxy_protocol* was closed. Fields:
 	*listener*, *ip* and *port* of the peer, *reason* (*untrusted*, *bad_header*

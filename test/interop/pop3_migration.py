@@ -234,6 +234,35 @@ def second_login_name(settings):
             config.write("migrate = { require_search = false; };\n")
         node.ctl("reload")
         Sieve(node.sieve_port, "john").ok('PUTSCRIPT "b"', "keep;")
+        node.await_log("event=backend_unchecked")
+
+
+@test
+def an_account_without_imap_keeps_working_over_pop3():
+    ports = {"pop3": murder.free_port(), "sieve": murder.free_port()}
+    with dovecot_server.Dovecot(DOVECOT % {"format": "%u", **ports}
+                                ) as old, learning() as node:
+        no_imap = "allow_nets=%{if;%s;eq;imap;127.0.0.2;127.0.0.1}"
+        for name, fields in (("kim", no_imap),
+                             ("web7", no_imap + " user=jane")):
+            old.users[name] = "%s:{PLAIN}%s::::::%s\n" % (
+                name, murder.PASSWORD % name, fields)
+        old.user("jane")
+        old.register(node, "old", "--default", "--sieve", "none",
+                     "--pop3", "127.0.0.1:%d" % ports["pop3"])
+        fill(old.imap("jane"), (1, 2))
+        node.ctl("migrate", "user", "jane", "--no-password")
+        Pop3(node.pop3_port, "kim").quit()
+        node.await_log("event=backend_unchecked")
+        node.ctl("migrate", "user", "jane")
+
+        pop = Pop3(node.pop3_port, "web7")
+        pop.ok("DELE 1")
+        pop.quit()
+        for name in ("kim", "web7"):
+            node.ctl("user", "remove", name)
+        done = node.run_ctl("backend", "remove", "old")
+        assert done.returncode == 1 and "changed there" in done.stderr, done
 
 
 @test

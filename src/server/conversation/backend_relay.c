@@ -204,23 +204,40 @@ static void fence_woke(struct fence *fence, enum err err)
 	send_again(container_of(fence, struct backend_relay, fence), err);
 }
 
-static void not_identified(struct backend_relay *relay,
+/*
+ * An account without IMAP must be able to end its POP3 sessions. If it is a
+ * second name, `backend remove` finds its deletions (migrate/pull_late.c).
+ */
+static bool may_skip_check(const struct backend_relay *relay,
 			   const struct imap_dial_result *result)
 {
+	const struct server_link *link = &relay->dialog->head;
+	bool is_pop3 = strcmp(link->client.protocol, "pop3") == 0;
+
+	return imap_dial_was_refused(result) &&
+	       ((is_pop3 && result->err != ERR_AUTH) ||
+		!new_defaults_require_search(link->loop->node));
+}
+
+static const char *failure_text(const struct imap_dial_result *result)
+{
+	return imap_dial_was_refused(result)
+		       ? "the backend refuses the proxy user's IMAP "
+			 "login for this account"
+		       : "the backend's IMAP service is unavailable";
+}
+
+static void log_failure(struct backend_relay *relay, const char *name,
+			const struct imap_dial_result *result)
+{
 	struct server_link *link = &relay->dialog->head;
-	const char *why = imap_dial_was_refused(result)
-				  ? "the backend refuses the proxy user's IMAP "
-				    "login for this account"
-				  : "the backend's IMAP service is unavailable";
 	struct log_event event;
 
-	client_event(&link->client, "backend_failed", &event);
+	client_event(&link->client, name, &event);
 	log_event_text(&event, "backend", buf_slice(&relay->name));
 	log_event_text(&event, "user", buf_slice(&relay->user));
-	log_event_text(&event, "reason", slice_str(why));
+	log_event_text(&event, "reason", slice_str(failure_text(result)));
 	client_log_refusal(link->loop, &event);
-	not_relayed(relay, why);
-	dialog_settle(relay->dialog);
 }
 
 static void identified(void *owner, const struct imap_dial_result *result)
@@ -232,10 +249,12 @@ static void identified(void *owner, const struct imap_dial_result *result)
 	if (!result->err) {
 		io_stream_write(result->stream, SLICE_LIT("Z LOGOUT\r\n"));
 		io_stream_close(result->stream);
-	} else if (new_defaults_require_search(
-			   relay->dialog->head.loop->node) ||
-		   !imap_dial_was_refused(result)) {
-		not_identified(relay, result);
+	} else if (may_skip_check(relay, result)) {
+		log_failure(relay, "backend_unchecked", result);
+	} else {
+		log_failure(relay, "backend_failed", result);
+		not_relayed(relay, failure_text(result));
+		dialog_settle(relay->dialog);
 		return;
 	}
 	fence_init(&relay->fence, relay->dialog->head.loop,
