@@ -7,6 +7,7 @@ import tempfile
 import murder
 import odd_server
 import pulling
+from line_clients import Sieve, listening
 from murder import message, ok
 from old_servers import (LEARN, TEAM, confirm_learned, folders_of, logs_in,
                          texts, two_nodes)
@@ -355,6 +356,29 @@ def changes_are_found_if_the_server_does_not_show_second_names():
         old.folder(b"INBOX").expunge(1)
         assert "were changed there" in node.ctl("backend", "remove", "old",
                                                 UNCHECKED)["warning"]
+
+
+@test
+def a_script_that_changes_on_such_a_server_is_found():
+    with pulling.site() as (_, node), \
+            listening(murder.Node(login=LEARN)) as filters:
+        for user in ("jane", "master"):
+            filters.user(user)
+        filters.ctl("user", "set", "master", "--proxy")
+        node.ctl("backend", "set", "old", "--user", "master", "--sieve",
+                 f"127.0.0.1:{filters.sieve_port}",
+                 stdin=murder.PASSWORD % "master")
+        sieve = Sieve(filters.sieve_port, "jane")
+        sieve.ok('PUTSCRIPT "a"', "keep;")
+        migrate(node)
+        sieve.ok('PUTSCRIPT "a"', "stop;")
+        assert refuses_removal(node, "jane")
+        sieve.ok('PUTSCRIPT "a"', "keep;")
+        assert not migrate(node)["findings"]
+        sieve.ok('SETACTIVE "a"')
+        assert "scripts were changed" in str(migrate(node, status=1))
+        filters.ctl("user", "set", "master", "--no-proxy")
+        assert "scripts cannot be read" in str(migrate(node, status=1))
 
 
 test.run()

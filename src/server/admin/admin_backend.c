@@ -465,7 +465,7 @@ static void add_changed(const struct left_behind *search, struct buf *text)
 {
 	if (search->changed > 0)
 		buf_printf(text,
-			   "; flags, messages or folders of %" PRIu64
+			   "; flags, folders or scripts of %" PRIu64
 			   " of its users, such as \"%.*s\", were changed "
 			   "there after their migration, perhaps under a "
 			   "second login name",

@@ -7,6 +7,7 @@
  */
 #include "server/migrate/extras.h"
 
+#include "base/digest.h"
 #include "base/mem.h"
 #include "cluster/directory/owned/uidls.h"
 #include "io/pool.h"
@@ -576,6 +577,27 @@ void extras_stop(struct extras *extras)
 		return;
 	imap_dial_cancel(&extras->dial);
 	task_post(home_of(extras), &extras->task, connect_next);
+}
+
+uint32_t extras_script_checksum(const struct extras *extras)
+{
+	struct buf row = { 0 };
+	uint64_t sum = 0;
+
+	if (!extras || !extras->download.done || extras->download.error)
+		return 0;
+	for (size_t i = 0; i < extras->download.count; i++) {
+		const struct downloaded_script *script =
+			&extras->download.scripts[i];
+
+		buf_clear(&row);
+		buf_add_slice(&row, script->name);
+		buf_add_octet(&row, script->active);
+		buf_add_u64(&row, xxh3(script->text));
+		sum += xxh3(buf_slice(&row));
+	}
+	buf_fini(&row);
+	return (uint32_t)sum | 1;
 }
 
 void extras_free(struct extras **extrasp)

@@ -57,6 +57,9 @@ uint64_t extras_report(const struct extras *extras, pull_finding *finding,
 /* After `done`: the old server's scripts. */
 const struct download *extras_scripts(const struct extras *extras);
 
+/* After `done`: of those scripts. 0: they were not read, or it is NULL. */
+uint32_t extras_script_checksum(const struct extras *extras);
+
 /* After `done`. *extrasp may be NULL, and becomes NULL. */
 void extras_free(struct extras **extrasp);
 

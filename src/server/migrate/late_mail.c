@@ -1,19 +1,50 @@
 /*
- * Runs the pass of pull_late.c with a recorded login and marks (late_mail.h).
+ * Runs the pass of pull_late.c with a recorded login and marks (late_mail.h),
+ * and then compares the Sieve scripts if they have a mark.
  */
 #include "server/migrate/late_mail.h"
 
 #include "base/mem.h"
+#include "server/migrate/extras.h"
 #include "server/migrate/old_account.h"
 
 struct late_mail {
 	struct view_link link;
 	struct arena arena;
 	struct buf marks;
+	struct directory_backend backend;
+	struct extras_request scripts;
+	struct extras *extras;
+	bool stopped;
 	bool by_proxy_user;
 	late_mail_done *done;
 	void *owner;
 };
+
+static void finish(struct late_mail *search, enum err err, const char *why)
+{
+	search->done(search->owner, err, why);
+	extras_free(&search->extras);
+	old_view_free(&search->link.view);
+	buf_fini(&search->marks);
+	arena_fini(&search->arena);
+	mem_free(search);
+}
+
+static void scripts_read(void *arg)
+{
+	struct late_mail *search = arg;
+	uint32_t checksum = extras_script_checksum(search->extras);
+
+	if (checksum == 0) {
+		finish(search, ERR_CANNOT, "the Sieve scripts cannot be read");
+		return;
+	}
+	if (checksum != pull_marked_scripts(search->link.marks))
+		pull_report_change(search->link.late, SLICE_NONE,
+				   "Sieve scripts were changed");
+	finish(search, ERR_NONE, "");
+}
 
 static void searched(struct view_link *link, enum err err, const char *why)
 {
@@ -25,11 +56,12 @@ static void searched(struct view_link *link, enum err err, const char *why)
 		why = arena_printf(&search->arena,
 				   "the account may be disabled there: %s",
 				   why);
-	search->done(search->owner, err, why);
-	old_view_free(&link->view);
-	buf_fini(&search->marks);
-	arena_fini(&search->arena);
-	mem_free(search);
+	if (!err && search->stopped)
+		finish(search, ERR_CANCELLED, err_text(ERR_CANCELLED));
+	else if (!err && pull_marked_scripts(link->marks) != 0)
+		search->extras = extras_start(link->node, &search->scripts);
+	else
+		finish(search, err, why);
 }
 
 struct late_mail *late_mail_start(struct store_txn *txn,
@@ -37,16 +69,26 @@ struct late_mail *late_mail_start(struct store_txn *txn,
 {
 	struct late_mail *search = mem_zalloc(1, sizeof(*search));
 	const struct old_copy *copy = request->copy;
-	struct directory_backend backend = { 0 };
 	const struct imap_dial_options login = {
-		.backend = &backend,
+		.backend = &search->backend,
 		.login = request->password.len > 0 ? IMAP_DIAL_PASSWORD
 						   : IMAP_DIAL_PROXY_USER,
 		.user = copy->login,
 		.password = request->password,
 	};
 
-	(void)directory_backend_find(txn, copy->backend, &backend);
+	(void)directory_backend_find(txn, copy->backend, &search->backend);
+	directory_backend_keep(&search->backend, &search->arena);
+	search->backend.pop3 = SLICE_NONE; /* a login would lock the mailbox */
+	search->scripts = (struct extras_request){
+		.backend = &search->backend,
+		.owner = { arena_slice(&search->arena, copy->login),
+			   copy->root },
+		.password = arena_slice(&search->arena, request->password),
+		.dry_run = true,
+		.done = scripts_read,
+		.arg = search,
+	};
 	for (uint32_t part = 0; part < copy->parts; part++)
 		buf_add_slice(&search->marks,
 			      old_copy_part(txn, copy->root, part));
@@ -69,6 +111,11 @@ struct late_mail *late_mail_start(struct store_txn *txn,
 
 void late_mail_stop(struct late_mail *search)
 {
-	if (search)
+	if (!search)
+		return;
+	search->stopped = true;
+	if (search->extras)
+		extras_stop(search->extras);
+	else
 		view_link_stop(&search->link);
 }

@@ -124,6 +124,7 @@ void migrator_record_old_copy(struct migrator *migrator, migrator_step *then)
 	buf_clear(&migrator->old_copy.marks);
 	if (migrator->hold != 0)
 		pull_make_marks(migrator->pull, migrator->old_copy.watch,
+				extras_script_checksum(migrator->extras),
 				&migrator->old_copy.marks);
 	migrator->old_copy.parts = 0;
 	migrator->then = then;

@@ -202,7 +202,14 @@ enum pull_watch {
 
 /* Replaces `marks` by those of all folders, for old_copy.h. */
 void pull_make_marks(const struct pull *pull, enum pull_watch watch,
-		     struct buf *marks);
+		     uint32_t script_checksum, struct buf *marks);
+
+/* The `script_checksum` of these marks; 0: scripts are not watched. */
+uint32_t pull_marked_scripts(struct slice marks);
+
+/* Adds the error that `what` has happened in the old copy. */
+void pull_report_change(struct finding_set *findings, struct slice folder,
+			const char *what);
 
 /* Calls `visit` with the name and ACL of each copied mailbox. */
 typedef void pull_acl_visit(void *arg, struct slice name, struct slice acl);

@@ -17,6 +17,8 @@
 #include "cluster/directory/old_copy/old_copy.h"
 #include "server/migrate/pull_impl.h"
 
+#define SCRIPTS_KEY xxh3(SLICE_LIT("\0sieve"))
+
 struct mark {
 	uint32_t uidvalidity;
 	uint32_t uidnext;
@@ -96,7 +98,7 @@ static bool exists_there(const struct folder *folder)
 }
 
 void pull_make_marks(const struct pull *pull, enum pull_watch watch,
-		     struct buf *marks)
+		     uint32_t script_checksum, struct buf *marks)
 {
 	uint32_t watched = 0;
 
@@ -117,15 +119,15 @@ void pull_make_marks(const struct pull *pull, enum pull_watch watch,
 	}
 	if (watch == PULL_WATCH_ALL)
 		add_mark(marks, checksum_key(NULL), 0, watched);
+	if (watch == PULL_WATCH_ALL && script_checksum != 0)
+		add_mark(marks, SCRIPTS_KEY, 0, script_checksum);
 	if (marks->len > 0)
 		qsort(marks->data, marks->len / OLD_COPY_MARK_BYTES,
 		      OLD_COPY_MARK_BYTES, order_marks);
 }
 
-static bool find_mark(const struct pull *pull, uint64_t key,
-		      struct mark *mark_r)
+static bool find_mark(struct slice marks, uint64_t key, struct mark *mark_r)
 {
-	struct slice marks = pull->config.marks;
 	struct buf packed = { 0 };
 	const void *found;
 	struct unpack in;
@@ -146,11 +148,18 @@ static bool find_mark(const struct pull *pull, uint64_t key,
 	return true;
 }
 
+uint32_t pull_marked_scripts(struct slice marks)
+{
+	struct mark mark;
+
+	return find_mark(marks, SCRIPTS_KEY, &mark) ? mark.uidnext : 0;
+}
+
 static bool is_watched(const struct pull *pull, const struct folder *folder)
 {
 	struct mark mark;
 
-	return find_mark(pull, checksum_key(folder), &mark);
+	return find_mark(pull->config.marks, checksum_key(folder), &mark);
 }
 
 /* The lowest UID of the current folder that is late; 0: none can be. */
@@ -158,15 +167,15 @@ static uint32_t first_late_uid(const struct pull *pull, uint32_t uidvalidity)
 {
 	struct mark mark;
 
-	if (!find_mark(pull, folder_key(pull->folder), &mark))
+	if (!find_mark(pull->config.marks, folder_key(pull->folder), &mark))
 		return 1;
 	if (mark.uidvalidity == 0)
 		return 0;
 	return mark.uidvalidity == uidvalidity ? mark.uidnext : 1;
 }
 
-static void report_change(struct pull *pull, struct slice folder,
-			  const char *what)
+void pull_report_change(struct finding_set *findings, struct slice folder,
+			const char *what)
 {
 	const struct finding finding = {
 		.kind = FINDING_MESSAGES,
@@ -177,7 +186,7 @@ static void report_change(struct pull *pull, struct slice folder,
 			"changes here",
 	};
 
-	finding_set_add(pull->config.late, finding,
+	finding_set_add(findings, finding,
 			"%s on the old server since the migration", what);
 }
 
@@ -233,11 +242,11 @@ static void compare_watched(struct pull *pull)
 	pull->late_count =
 		list->count - message_list_rank(list, pull->first_late);
 	if (!pull->refused && !refilled &&
-	    find_mark(pull, checksum_key(folder), &sum) &&
+	    find_mark(pull->config.marks, checksum_key(folder), &sum) &&
 	    sum.uidnext != checksum(folder, pull->first_late))
-		report_change(pull, buf_slice(&folder->name),
-			      "messages were deleted, or flags or the "
-			      "subscription were changed");
+		pull_report_change(pull->config.late, buf_slice(&folder->name),
+				   "messages were deleted, or flags or the "
+				   "subscription were changed");
 	message_list_fini(list);
 	report_folder(pull);
 }
@@ -293,18 +302,19 @@ static void compare_folder_list(struct pull *pull)
 	struct mark tree;
 	struct mark mark;
 
-	if (!find_mark(pull, checksum_key(NULL), &tree))
+	if (!find_mark(pull->config.marks, checksum_key(NULL), &tree))
 		return;
 	PULL_FOREACH (pull, folder) {
 		watched += exists_there(folder) && is_watched(pull, folder);
 		if (folder->listed && folder->status.uidnext == 1 &&
-		    !find_mark(pull, folder_key(folder), &mark))
-			report_change(pull, buf_slice(&folder->name),
-				      "the folder was created");
+		    !find_mark(pull->config.marks, folder_key(folder), &mark))
+			pull_report_change(pull->config.late,
+					   buf_slice(&folder->name),
+					   "the folder was created");
 	}
 	if (watched < tree.uidnext)
-		report_change(pull, SLICE_NONE,
-			      "folders were deleted or renamed");
+		pull_report_change(pull->config.late, SLICE_NONE,
+				   "folders were deleted or renamed");
 }
 
 void pull_find_late_mail(struct pull *pull)
