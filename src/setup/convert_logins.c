@@ -401,6 +401,13 @@ static void note_restrictions(const struct conf_entry *passdb)
 	}
 }
 
+/* The passdb that docs/backends.md adds for the cluster's own logins. */
+static bool is_for_migration(const struct conf_entry *passdb)
+{
+	return conf_is_true(conf_take(passdb, "master", "")) &&
+	       strcmp(conf_take(passdb, "name", passdb->value), "murder") == 0;
+}
+
 static void convert_passdb(struct conf_entry *passdb, struct draft *draft)
 {
 	struct slice driver =
@@ -413,6 +420,11 @@ static void convert_passdb(struct conf_entry *passdb, struct draft *draft)
 
 	if (!arguments[0] && conf_is_one_of(driver, "passwd-file"))
 		arguments = conf_take(passdb->parent, "passwd_file_path", "");
+	if (is_for_migration(passdb)) {
+		passdb->reason = "it only lets Murder log in to Dovecot";
+		passdb->harmless = true;
+		return;
+	}
 	note_restrictions(passdb);
 	passdb->mapped = true;
 	passdb->reason = why_not_passdb(passdb, driver);

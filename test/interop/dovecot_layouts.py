@@ -88,6 +88,9 @@ def the_settings_in_the_manual_work() -> None:
         old.lmtp_port = port
         old.register(node, "old", "--default")
         node.ctl("backend", "check", "old", ANN)
+        config = old.doveadm("config", "-c", "/mnt/conf", "-n").decode()
+        assert "only lets Murder log in" in node.run_ctl(
+            "import-config", "-", stdin=config).stderr
 
 
 if reason := dovecot_server.missing():

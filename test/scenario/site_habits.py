@@ -142,4 +142,17 @@ def import_config_loses_no_limit_on_logins_in_silence() -> None:
             assert "fd00::" in done.stdout and "fd00::" not in done.stderr
 
 
+@test
+def only_the_master_passdb_of_the_manual_is_no_change() -> None:
+    page = Path(murder.ROOT, "docs/backends.md").read_text(encoding="utf-8")
+    with murder.Node() as node:
+        for version in ("2.3", "2.4"):
+            text = page.split(f"{version}:\n\n```text\n")[1].split("```")[0]
+            for name, changes in (("murder", False), ("helpdesk", True)):
+                done = node.run_ctl("import-config", "-",
+                                    stdin=text.replace("murder", name))
+                assert done.returncode == 0, done
+                assert ("something changes" in done.stderr) == changes, done
+
+
 test.run()
