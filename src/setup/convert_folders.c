@@ -253,6 +253,15 @@ static void convert_inheritance(const struct folders *old)
 				"which later changes to INBOX do not reach";
 }
 
+/* Without the plugin imap_acl, a migration cannot tell that there are ACLs. */
+static void add_hidden_folders_step(const struct folders *old)
+{
+	if (convert_delivery_find(old->top, "acl acl_driver"))
+		draft_step(old->draft,
+			   "Look for folders that an ACL hides from their "
+			   "owners; see docs/migration-checks.md.");
+}
+
 void convert_dovecot_folders(struct conf *conf, struct draft *draft)
 {
 	struct conf_entry *personal = find_personal(&conf->top);
@@ -266,4 +275,5 @@ void convert_dovecot_folders(struct conf *conf, struct draft *draft)
 		if (conf_is_section(entry, "namespace") && entry != personal)
 			convert_other(&old, entry);
 	convert_inheritance(&old);
+	add_hidden_folders_step(&old);
 }

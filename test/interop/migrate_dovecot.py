@@ -165,6 +165,7 @@ def leaves_out_virtual_and_linked_folders():
         entry, = node.ctl("migrate", "user", "jane")["migrations"]
         assert {one["folder"] for one in entry["findings"]
                 if one["kind"] == "left-out"} == {
+            "",  # the \Noselect name Views
             "user.jane.Outbox", "user.jane.Views.Unread"}, entry
         assert entry["messages"] == 2, entry
         node.ctl("migrate", "verify", "jane")

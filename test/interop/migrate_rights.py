@@ -155,7 +155,8 @@ def public_folders_stay_common_to_all_domains():
             mark_read(old.imap(user), "Shared/News", number)
             ok(old.imap(user).subscribe("Shared/News"))
         assert "migrate shared News" in str(findings(node, "user", "--all"))
-        assert not findings(node, "shared", "News", "--user", ANN)
+        warning, = findings(node, "shared", "News", "--user", ANN)
+        assert warning["kind"] == "unchecked", warning
         assert unseen(node.imap(BOB), "Shared/News") == b"2 3"
         assert unseen(node.imap(DAN), "Shared/News") == b"1 3"
         assert b"Shared/News" in b" ".join(ok(node.imap(DAN).list()))
@@ -171,7 +172,7 @@ def a_public_folder_does_not_vanish_for_another_domain():
     with site(PRIVATE_SEEN) as (old, node):
         mark_read(fill(old, "Shared/News"), "Shared/News", 3)
         findings(node, "user", "--all")
-        error, = findings(node, "shared", "News", "--user", ANN, status=1)
+        error, _ = findings(node, "shared", "News", "--user", ANN, status=1)
         assert error["user"] == DAN and "shared_by_domain" in error["cure"]
         findings(node, "shared", "News@example.org", "--user", ANN,
                  "--accept-loss")
@@ -286,11 +287,33 @@ def a_write_only_folder_that_cannot_be_checked_stops_the_switch():
 @test
 def a_folder_that_is_hidden_from_its_owner_stops_the_switch():
     with site() as (old, node):
-        ok(fill(old, "Team").subscribe("Team"))
-        write_acl(old, "Team", "owner rs")
+        for name, letters in (("Team", "rs"), ("Shut", "")):
+            ok(fill(old, name).subscribe(name))
+            write_acl(old, name, "owner " + letters)
+        for name in ("Top", "Top/Level/Sub", "Plain/Sub", "Gone"):
+            ann = fill(old, name)
+        write_acl(old, "Top", "owner")
+        ok(ann.subscribe("Gone"))
+        ok(ann.delete("Gone"))
         assert [(one["kind"], one["folder"])
                 for one in findings(node, "user", ANN, status=1)
-                if one["loss"]] == [("mail-left", "example.org!user.ann.Team")]
+                if one["loss"]] == [
+                    ("mail-left", "example.org!user.ann." + name)
+                    for name in ("Shut", "Team", "Top")]
+        findings(node, "user", ANN, "--exclude", "Shut", "--exclude", "Team",
+                 "--exclude", "Top")
+
+
+@test
+def a_hidden_folder_without_a_trace_is_reported_as_unchecked():
+    with site() as (old, node):
+        fill(old, "Team")
+        write_acl(old, "Team", "owner")
+        warning, = findings(node, "user", ANN)
+        assert warning["kind"] == "unchecked", warning
+        assert "doveadm mailbox list" in warning["cure"], warning
+        assert "an ACL hides" in str(
+            node.ctl("import-config", str(old.folder / "conf"))["steps"])
 
 
 @test
@@ -300,8 +323,10 @@ def an_empty_public_directory_is_reported():
               ) as (old, node):
         ok(old.imap(ANN).create("Shared/Empty/"))
         fill(old, "Shared/Lists/One")
-        assert [one["text"].split('"')[1] for one in findings(node, "user", ANN)
-                if one["kind"] == "left-out"] == ["Shared/Empty"]
+        empty, parents = (one["text"] for one in findings(node, "user", ANN)
+                          if one["kind"] == "left-out")
+        assert empty.startswith('"Shared/Empty" is left out'), empty
+        assert parents.endswith(': "Shared", "Shared/Lists"'), parents
 
 
 def with_namespaces(lines):

@@ -103,6 +103,12 @@ def fill(imap, numbers):
     ok(imap.close())
 
 
+def differences(migration):
+    """The findings, without the warning that any Dovecot with ACLs gets."""
+    return [one for one in migration["findings"]
+            if "doveadm mailbox list" not in one["cure"]]
+
+
 def moves_unnoticed(node, old_port, imap, password):
     """The user jane is on a backend. Returns her fetchmail."""
     client = Fetchmail("jane", password)
@@ -124,7 +130,7 @@ def moves_unnoticed(node, old_port, imap, password):
     sieve.ok('PUTSCRIPT "notify"', FOREIGN)
 
     done, = node.ctl("migrate", "user", "jane")["migrations"]
-    finding, folder = sorted(done["findings"], key=lambda one: one["text"])
+    finding, folder = sorted(differences(done), key=lambda one: one["text"])
     assert 'files into "Big"' in folder["text"], done
     assert '"notify" is kept' in finding["text"], done
     assert sieve.reply()[1].startswith("BYE")
@@ -303,7 +309,7 @@ def what_cannot_be_copied_stops_the_switch():
             'include "%s";' % name for name in "abc"))
         sieve.ok('SETACTIVE "big"')
         done, = node.ctl("migrate", "user", "jane")["migrations"]
-        finding, = done["findings"]  # from an included script
+        finding, = differences(done)  # from an included script
         assert "sieve.create_folders" in finding["cure"], done
         assert len(node.ctl("sieve", "list", "jane")["scripts"]) == 4
 

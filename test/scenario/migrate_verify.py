@@ -178,6 +178,7 @@ def seen_flags_and_empty_parents_are_not_dropped_in_silence():
             for one in answer["migrations"][0]["findings"]} == {
                 ("seen", "user.jane", "bob", True),
                 ("names", "user.jane", "bob", False),
+                ("left-out", "", "jane", False),  # Parent
                 ("left-out", "user.jane.Par", "", False)}, answer
         assert "seen" in report(node, *words, "--accept-loss")
 

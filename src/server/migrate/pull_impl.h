@@ -264,6 +264,8 @@ bool pull_is_top(const struct pull *pull, const struct folder *folder);
 
 /* Whether --exclude names the folder or one above it. */
 bool pull_excludes(const struct pull *pull, const struct folder *folder);
+bool pull_excludes_name(const struct pull *pull, struct slice name,
+			char separator);
 
 /* Takes a listed folder out of this pass. */
 void pull_omit(struct pull *pull, struct folder *folder, enum omission why);

@@ -164,27 +164,32 @@ static void ask_id(struct pull *pull)
 
 /* ---- --exclude ---- */
 
-bool pull_excludes(const struct pull *pull, const struct folder *folder)
+bool pull_excludes_name(const struct pull *pull, struct slice name,
+			char separator)
 {
 	struct slice patterns = pull->config.exclude;
-	struct slice name = buf_slice(&folder->shown);
 	struct arena arena = { 0 };
 	bool matches = false;
 
 	while (!matches && patterns.len > 0) {
-		const struct imap_pattern *pattern = imap_pattern_new(
-			&arena, SLICE_NONE, slice_cut(&patterns, '\n'),
-			folder->separator);
+		const struct imap_pattern *pattern =
+			imap_pattern_new(&arena, SLICE_NONE,
+					 slice_cut(&patterns, '\n'), separator);
 
 		for (size_t len = 1; !matches && len <= name.len; len++)
 			matches = (len == name.len ||
-				   name.data[len] ==
-					   (uint8_t)folder->separator) &&
+				   name.data[len] == (uint8_t)separator) &&
 				  imap_pattern_match(pattern,
 						     slice_first(name, len));
 	}
 	arena_fini(&arena);
 	return matches;
+}
+
+bool pull_excludes(const struct pull *pull, const struct folder *folder)
+{
+	return pull_excludes_name(pull, buf_slice(&folder->shown),
+				  folder->separator);
 }
 
 bool pull_omit_excluded(struct pull *pull)

@@ -35,6 +35,7 @@ class Service(NamedTuple):
 class Folder:
     names: frozenset = frozenset()  # in LIST, as a mailbox
     placeholder: bool = False       # \Noselect, with no mailbox below it
+    levels: frozenset = frozenset()  # all other \Noselect names in LIST
     uses: frozenset = frozenset()
     subscribed: bool = False
     rights: frozenset = frozenset()
@@ -168,12 +169,15 @@ class Session(imaplib.IMAP4):
                 folder = folders.setdefault(key, Folder())
                 folder.names |= {name}
                 folder.uses |= marks & USES
-        for name, _ in self.listing(self.list()):
+        for name in self.everywhere(self.list):
             key = self.key_of(name, owners)
             if key.owner == self.user and not any(
                     (one + self.separator).startswith(name + self.separator)
                     for one in real + list(filter(None, self.prefixes))):
                 folders.setdefault(key, Folder()).placeholder = True
+            elif name not in real:
+                folders.setdefault(key, Folder()).levels |= {
+                    name.removesuffix(self.separator)}
         for name in self.everywhere(self.lsub):
             folders.setdefault(self.key_of(name, owners),
                                Folder()).subscribed = True

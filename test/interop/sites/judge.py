@@ -26,7 +26,7 @@ def of_folder(user, key, old, new):
     lost = old.rights - new.rights
     if lost:
         yield Difference("narrower", user, key, old.rights, new.rights)
-    fields = ["placeholder", "quota"]
+    fields = ["placeholder", "levels", "quota"]
     fields += ["names", "uses", "subscribed"] * ("l" not in lost)
     fields += ["uids", "messages", "seen"] * ("r" not in lost)
     for field in fields:
@@ -137,6 +137,10 @@ class Report:
                 return self.names_new_name(one)
             case "placeholder":
                 return "\\Noselect" in self.texts("left-out", one.what)
+            case "levels":
+                return one.new < one.old and all(
+                    f'"{name}"' in self.texts("left-out", user=one.user)
+                    for name in one.old - one.new)
             case "uses":
                 return all(use in self.texts("special-use", *where)
                            for use in one.old ^ one.new)

@@ -86,7 +86,7 @@ class Move:
                 node.ctl(*shlex.split(command[1]))
 
     def repair_lockouts(self):
-        """Each is an error of the dry run, or the manual's check finds it."""
+        """Each is an error of the dry run, or found by the check it names."""
         for key, identifier, rights in self.old.lockouts:
             keeper = self.plan.keepers[key.owner]
             tree = (("shared", key.path[0], "--user", keeper) if key.public
@@ -97,7 +97,8 @@ class Move:
             reported = any(one["folder"] == judge.internal_name(key)
                            for one in found if one["loss"])
             print("#", key, identifier, rights, "stops it:", reported)
-            assert reported or hidden
+            assert reported or (hidden and any(
+                "doveadm mailbox list" in one["cure"] for one in found))
 
     def run(self):
         plan = self.plan

@@ -149,6 +149,21 @@ static void check_domain(struct comparison *comparison, struct store_txn *txn)
 			finding.cure);
 }
 
+/* A warning: as an error it would stop every Dovecot site that has ACLs. */
+static void report_unlistable(struct comparison *comparison)
+{
+	const struct finding finding = {
+		.kind = FINDING_UNCHECKED,
+		.cure = "compare `doveadm mailbox list -A` with and without "
+			"ACLs; see \"Hidden folders\" in "
+			"docs/migration-checks.md",
+	};
+
+	finding_set_add(&comparison->findings, finding,
+			"IMAP cannot show whether an ACL hides a folder from "
+			"all users; such a folder is not copied");
+}
+
 void comparison_check_acls(struct comparison *comparison, struct store_txn *txn)
 {
 	const struct pull *pull = comparison->migrator->pull;
@@ -161,6 +176,8 @@ void comparison_check_acls(struct comparison *comparison, struct store_txn *txn)
 		check_unknown_readers(comparison, it);
 		anyone |= is_open_to_anyone(it);
 	}
+	if (pull_is_dovecot(pull) && pull_can(pull, "ACL"))
+		report_unlistable(comparison);
 	if (anyone)
 		check_domain(comparison, txn);
 }

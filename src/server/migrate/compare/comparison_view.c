@@ -370,21 +370,27 @@ static void check_hidden(const struct pull *pull, struct differences *diff,
 				 "compared nor copied");
 }
 
-static void check_hidden_from_owner(struct differences *diff)
+static void check_hidden_from_owner(const struct pull *pull,
+				    struct differences *diff)
 {
 	TREE_FOREACH (&diff->view->by_raw, it) {
 		const struct old_folder *old = old_folder_by_raw(it);
 		struct finding finding = differences_finding(
-			diff, FINDING_MAIL_LEFT, old->name.text);
+			diff, FINDING_LEFT_OUT, old->name.text);
 
-		finding.severity = PULL_LOSS;
-		finding.cure = "give the owner the rights l, r and a in it";
-		if (!old->listed && old->rights != 0 &&
-		    !(old->rights & RIGHT_LOOKUP) &&
-		    names_is_owner(finding.folder, finding.user))
-			finding_set_add(diff->findings, finding,
-					"is not copied: its ACL hides it from "
-					"its owner");
+		if (!old->denied)
+			continue;
+		if (!pull_excludes_name(
+			    pull, old->shown,
+			    diff->view->source.spaces[0].separator)) {
+			finding.kind = FINDING_MAIL_LEFT;
+			finding.severity = PULL_LOSS;
+			finding.cure =
+				"give the owner the rights l, r and a in it";
+		}
+		finding_set_add(
+			diff->findings, finding,
+			"is not copied: its ACL hides it from its owner");
 	}
 }
 
@@ -395,7 +401,6 @@ static void check_owner(struct differences *diff, struct slice top)
 	differences_report_additions(diff, top);
 	differences_report_nameless(diff);
 	differences_report_shared(diff);
-	check_hidden_from_owner(diff);
 	if (diff->view->hidden_unknown)
 		finding_set_add(
 			diff->findings,
@@ -452,6 +457,7 @@ void comparison_check_view(struct comparison *comparison, struct store_txn *txn)
 		check_owner(&diff, migrator->top);
 	else if (!migrator->located)
 		check_unlisted(migrator->pull, &diff);
+	check_hidden_from_owner(migrator->pull, &diff);
 	for (struct slice rest = buf_slice(&diff.view->hidden); rest.len > 0;)
 		check_hidden(migrator->pull, &diff, slice_cut(&rest, 0));
 	if (comparison->users_done == 0)

@@ -87,7 +87,7 @@ void differences_report_use(struct differences *diff,
 /* Folders and subscriptions that can have no name here. */
 void differences_report_nameless(struct differences *diff);
 
-/* The \Noselect names of the tree that have no mailbox below them. */
+/* The \Noselect names that LIST "*" shows only on the old server. */
 void differences_report_placeholders(struct differences *diff);
 
 /* Before the switch: the user's folders and subscriptions that are only here.

@@ -9,6 +9,8 @@
 #include "node/core/user_names.h"
 #include "server/migrate/compare/differences.h"
 
+#define PARENTS_NAMED_MAX 20 /* in one finding; the rest are counted */
+
 struct finding differences_finding(const struct differences *diff,
 				   enum finding_kind kind, struct slice folder)
 {
@@ -142,8 +144,42 @@ static void report_shared_placeholders(struct differences *diff)
 	}
 }
 
+/* Such a name is listed here only if the pattern omits its subfolders. */
+static void report_parents(struct differences *diff)
+{
+	const struct old_view *view = diff->view;
+	struct finding finding =
+		differences_finding(diff, FINDING_LEFT_OUT, SLICE_NONE);
+	struct slice_set parents = { 0 };
+	struct buf names = { 0 };
+	size_t count = 0;
+
+	for (struct slice rest = buf_slice(&view->levels); rest.len > 0;) {
+		struct slice prefix = slice_cut(&rest, 0);
+		struct slice name = slice_first(prefix, prefix.len - 1);
+
+		if (old_view_lists_below(view, prefix) &&
+		    slice_set_add(&parents, name) &&
+		    ++count <= PARENTS_NAMED_MAX)
+			buf_printf(&names, "%s\"%.*s\"", count > 1 ? ", " : "",
+				   SLICE_FMT(name));
+	}
+	if (count > PARENTS_NAMED_MAX)
+		buf_printf(&names, " and %zu more", count - PARENTS_NAMED_MAX);
+	if (count > 0)
+		finding_set_add(
+			diff->findings, finding,
+			"LIST \"*\" no longer shows %.*s these parent "
+			"folders, which cannot hold mail (\\Noselect): %s",
+			SLICE_FMT(finding.user), buf_cstr(&names));
+	slice_set_fini(&parents);
+	buf_fini(&names);
+}
+
 void differences_report_placeholders(struct differences *diff)
 {
+	if (!diff->view->only_tree)
+		report_parents(diff);
 	report_shared_placeholders(diff);
 	for (struct slice rest = buf_slice(&diff->view->placeholders);
 	     rest.len > 0;) {

@@ -20,6 +20,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/migrate/compare/message_query.h \
 	src/server/migrate/compare/old_view.c \
 	src/server/migrate/compare/old_view.h \
+	src/server/migrate/compare/old_view_denied.c \
 	src/server/migrate/compare/old_view_hidden.c \
 	src/server/migrate/compare/old_view_read.c \
 	src/server/migrate/compare/read_back.c \

@@ -52,6 +52,7 @@ void old_view_free(struct old_view **viewp)
 	buf_fini(&view->expected);
 	buf_fini(&view->placeholders);
 	buf_fini(&view->shared_placeholders);
+	buf_fini(&view->levels);
 	buf_fini(&view->hidden);
 	buf_fini(&view->prefixes);
 	arena_fini(&view->arena);

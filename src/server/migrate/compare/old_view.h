@@ -41,6 +41,7 @@ struct old_folder {
 		       */
 
 	bool subscribed;
+	bool denied;     /* an ACL hides it from its owner */
 	bool has_rights; /* the server has answered MYRIGHTS */
 	bool unreadable; /* it has refused to list the messages */
 	uint8_t special_use;
@@ -80,6 +81,7 @@ struct old_view {
 	struct buf
 		placeholders; /* \Noselect names, in the form of `expected` */
 	struct buf shared_placeholders; /* outside the tree: raw prefixes */
+	struct buf levels; /* both kinds, as raw prefixes; may repeat */
 	struct buf hidden; /* raw prefixes that NAMESPACE omits, in that form */
 	bool hidden_unknown; /* the replies do not show which there are */
 
@@ -130,7 +132,19 @@ struct old_folder *old_view_get_raw(struct old_view *view,
 /* Adds the names that the old server may have for another's mailbox. */
 void old_view_guess(struct old_view *view, struct slice name);
 
-/* The last step of the pass: sets `hidden` if `with_hidden` is set. */
+/* Records a MYRIGHTS or STATUS response in its folder. */
+void old_view_take_state(struct pull *pull,
+			 const struct imap_response *response);
+
+/* Whether Dovecot may not know the owner, and so crash on MYRIGHTS. */
+bool old_view_may_be_phantom(const struct old_view *view,
+			     const struct old_folder *folder);
+
+/* Whether a raw name or prefix is in one of the `hidden` namespaces. */
+bool old_view_is_below_hidden(const struct old_view *view, struct slice prefix);
+
+/* The last two steps. With `with_hidden`, they set `hidden` and `denied`. */
 void old_view_find_hidden(struct pull *pull);
+void old_view_find_denied(struct pull *pull);
 
 #endif

@@ -108,7 +108,7 @@ static void tried(struct pull *pull)
 	try_next(pull);
 }
 
-static bool is_below_hidden(const struct old_view *view, struct slice prefix)
+bool old_view_is_below_hidden(const struct old_view *view, struct slice prefix)
 {
 	for (struct slice rest = buf_slice(&view->hidden); rest.len > 0;) {
 		if (slice_has_prefix(prefix, slice_cut(&rest, 0)))
@@ -125,13 +125,13 @@ static void try_next(struct pull *pull)
 		struct slice rest = view->untried;
 		struct slice prefix = slice_cut(&rest, 0);
 
-		if (!is_below_hidden(view, prefix)) {
+		if (!old_view_is_below_hidden(view, prefix)) {
 			probe(pull, prefix, tried);
 			return;
 		}
 		view->untried = rest;
 	}
-	pull_end_pass(pull);
+	old_view_find_denied(pull);
 }
 
 /* The replies mean something only if the one for a folder is as expected. */
@@ -141,7 +141,7 @@ static void folder_tried(struct pull *pull)
 
 	view->hidden_unknown = !strstr(buf_cstr(&pull->text), REPLY_IN_FOLDER);
 	if (view->hidden_unknown)
-		pull_end_pass(pull);
+		old_view_find_denied(pull);
 	else
 		try_next(pull);
 }
@@ -155,7 +155,7 @@ void old_view_find_hidden(struct pull *pull)
 	if (view->with_hidden && view->dovecot && personal->separator != 0)
 		choose_prefixes(view, &pull->config.view);
 	if (view->untried.len == 0) {
-		pull_end_pass(pull);
+		old_view_find_denied(pull);
 		return;
 	}
 	folder = arena_printf(&view->arena, "%.*sx%c",

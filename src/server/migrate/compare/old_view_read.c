@@ -3,7 +3,7 @@
  *
  *   NAMESPACE -> LIST, LSUB -> STATUS of doubtful names -> MYRIGHTS, STATUS
  *   -> GETQUOTAROOT -> for each folder: EXAMINE -> UID FETCH -> hidden
- * namespaces
+ *   namespaces -> hidden folders
  */
 #include "base/pack.h"
 #include "imap/scan.h"
@@ -57,28 +57,56 @@ static void ask(struct pull *pull, const char *command,
 
 /* ---- LIST and LSUB ---- */
 
+static void add_as_prefix(const struct imap_listed *listed, struct buf *out)
+{
+	uint8_t separator =
+		listed->separator ? (uint8_t)listed->separator : '/';
+	struct slice raw = listed->mailbox.raw;
+
+	(void)slice_cut_end(&raw, separator);
+	buf_printf(out, "%.*s%c", SLICE_FMT(raw), separator);
+	buf_add_octet(out, 0);
+}
+
+/* With shared/%%n/, an owner in another domain may have the user's name. */
+static bool is_of_namesake(const struct old_view *view, struct slice raw,
+			   struct slice name)
+{
+	for (size_t i = 0; i < view->source.space_count; i++) {
+		const struct imap_space *space = &view->source.spaces[i];
+
+		if (space->kind == IMAP_SPACE_OTHERS &&
+		    space->prefix.raw.len > 0 &&
+		    slice_has_prefix(raw, space->prefix.raw))
+			return names_is_owner(name, view->source.user);
+	}
+	return false;
+}
+
 static void take_placeholder(struct pull *pull,
 			     const struct imap_listed *listed)
 {
 	struct old_view *view = pull->old_view;
 	struct buf name = { 0 };
 	bool altered;
+	bool in_tree =
+		pull_map_name(pull, listed, &name, &altered) &&
+		names_check(buf_slice(&name)) == ERR_NONE &&
+		is_in_tree(pull, buf_slice(&name)) &&
+		!is_of_namesake(view, listed->mailbox.raw, buf_slice(&name));
 
-	if (!pull_map_name(pull, listed, &name, &altered) ||
-	    names_check(buf_slice(&name)) ||
-	    (view->only_tree && !is_in_tree(pull, buf_slice(&name)))) {
+	if (view->only_tree && !in_tree) {
 		/* It belongs to another migration. */
 	} else if (++view->placeholder_count > OLD_VIEW_FOLDERS_MAX) {
 		pull_fail(pull, "the user sees more than %d folders",
 			  OLD_VIEW_FOLDERS_MAX);
-	} else if (!is_in_tree(pull, buf_slice(&name))) {
-		buf_printf(&view->shared_placeholders, "%.*s%c",
-			   SLICE_FMT(listed->mailbox.raw),
-			   listed->separator ? listed->separator : '/');
-		buf_add_octet(&view->shared_placeholders, 0);
-	} else {
+	} else if (in_tree) {
+		add_as_prefix(listed, &view->levels);
 		buf_add_slice(&view->placeholders, buf_slice(&name));
 		buf_add_octet(&view->placeholders, 0);
+	} else {
+		add_as_prefix(listed, &view->levels);
+		add_as_prefix(listed, &view->shared_placeholders);
 	}
 	buf_fini(&name);
 }
@@ -197,8 +225,8 @@ static void folders_listed(struct pull *pull)
 	try_listed(pull);
 }
 
-static bool may_be_phantom(const struct old_view *view,
-			   const struct old_folder *folder)
+bool old_view_may_be_phantom(const struct old_view *view,
+			     const struct old_folder *folder)
 {
 	bool has_domain =
 		slice_find(view->source.user, '@') < view->source.user.len;
@@ -248,7 +276,7 @@ static void try_listed(struct pull *pull)
 
 		view->next = old_folder_by_raw(tree_next(&folder->raw.node));
 		if (folder->listed && folder->name.text.len > 0 &&
-		    may_be_phantom(view, folder)) {
+		    old_view_may_be_phantom(view, folder)) {
 			view->current = folder;
 			ask(pull, "STATUS ", folder, " (UIDVALIDITY)");
 			pull_await(pull, NULL, listed_tried);
@@ -326,7 +354,8 @@ static void take_rights(struct pull *pull, const struct imap_response *response)
 		source_acl_rights(letters, pull_has_rfc4314_rights(pull));
 }
 
-static void take_state(struct pull *pull, const struct imap_response *response)
+void old_view_take_state(struct pull *pull,
+			 const struct imap_response *response)
 {
 	struct imap_status_line values;
 	struct imap_mailbox mailbox;
@@ -400,16 +429,9 @@ static void ask_rights(struct pull *pull)
 		bool own =
 			name.len > 0 && names_is_owner(name, view->source.user);
 
-		/* LSUB also has the folders that an ACL hides from the owner.
-		 */
-		bool may_exist =
-			folder->listed ||
-			(own && view->dovecot && !folder->phantom &&
-			 folder->subscribed && !may_be_phantom(view, folder));
-
 		if (name.len == 0 ||
 		    (folder->guessed ? view->dovecot && !folder->guessed->exists
-				     : !may_exist))
+				     : !folder->listed))
 			continue;
 		if (view->has_acl &&
 		    (!own || view->dovecot || view->with_messages))
@@ -417,7 +439,8 @@ static void ask_rights(struct pull *pull)
 		if (folder->guessed || (!own && is_in_tree(pull, name)))
 			ask(pull, "STATUS ", folder, STATUS_ITEMS);
 	}
-	pull_await(pull, take_state, view->next ? ask_rights : name_guesses);
+	pull_await(pull, old_view_take_state,
+		   view->next ? ask_rights : name_guesses);
 }
 
 /*
