@@ -12,6 +12,7 @@ include $(srcdir)/src/server/foreign/local.mk
 include $(srcdir)/src/server/external/local.mk
 include $(srcdir)/src/server/login/local.mk
 include $(srcdir)/src/server/search/local.mk
+include $(srcdir)/src/server/mailbox/local.mk
 include $(srcdir)/src/server/imap/local.mk
 include $(srcdir)/src/server/sieve/local.mk
 include $(srcdir)/src/server/lmtp/local.mk

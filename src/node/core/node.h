@@ -181,6 +181,8 @@ struct node {
 	struct task fenced_task;
 	bool fenced; /* another process has this node's id */
 
+	_Atomic uint64_t slow_log_until_ms; /* no slow flow is logged before */
+
 	/* Life cycle */
 	struct init_op *init;    /* `init` is under way (node_init.c) */
 	struct join_op *join;    /* `join` is (node_join.c) */
@@ -188,7 +190,7 @@ struct node {
 	bool stop_asked;         /* as soon as these have ended */
 	bool start_failed;       /* it ends; nothing else may be asked of it */
 	bool serving;            /* initialised, groups are open */
-	bool stopping;
+	atomic_bool stopping;
 	bool stopped; /* regularly: what is kept may be whole */
 };
 

@@ -1,9 +1,9 @@
 /*
  * The writer of messages with given UIDs. Each batch goes through
  *
- *   RESERVE a slot, while messages come -> closed -> bodies durable -> OFFER
+ *   messages come -> closed -> its save is ready -> commit
  *
- * Batches for a mailbox in use are offered one after another, because their
+ * Batches for a mailbox in use are committed one after another, because their
  * UIDs must rise. Every callback only notes what happened and posts `step`.
  */
 #include "node/jobs/adopt_writer.h"
@@ -14,9 +14,8 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/resource/resource.h"
-#include "node/bodies/offer.h"
-#include "node/bodies/upload.h"
 #include "node/core/node.h"
+#include "node/jobs/save.h"
 
 #define ADOPT_BATCH_MESSAGES 100 /* their structures usually fit a command */
 #define ADOPT_BATCH_OCTETS (4u * 1024 * 1024)
@@ -24,15 +23,14 @@
 #define ADOPT_BATCHES_MAX 4 /* closed, and not yet committed */
 
 struct entry {
-	struct upload *upload;
+	struct save_body *body;
 	struct adopt_message message;
 };
 
 enum batch_state {
-	BATCH_RESERVING,
-	BATCH_RESERVED,
-	BATCH_OFFERED,
-	BATCH_ENDED, /* it has no slot, and no callback is due */
+	BATCH_UPLOADING,
+	BATCH_COMMITTING,
+	BATCH_ENDED,
 };
 
 struct batch {
@@ -40,10 +38,7 @@ struct batch {
 	struct adopt_writer *writer;
 	struct adopt_place place;
 	enum batch_state state;
-	struct proposer *proposer;
-	struct courier_targets targets;
-	struct proposal proposal;
-	struct offer offer;
+	struct save *save;
 	struct arena arena; /* keywords */
 	struct entry entries[ADOPT_BATCH_MESSAGES];
 	size_t count; /* of ended messages */
@@ -59,8 +54,8 @@ struct adopt_writer {
 	void *arg;
 	struct list batches; /* oldest first */
 	unsigned batch_count;
-	struct batch *open;     /* the last one, while it takes messages */
-	struct upload *current; /* of the message that was begun */
+	struct batch *open;        /* the last one, while it takes messages */
+	struct save_body *current; /* of the message that was begun */
 	struct adopt_progress progress;
 	struct task task;
 	bool posted;
@@ -76,11 +71,6 @@ static void wake(struct adopt_writer *writer)
 	task_post(io_loop_executor(writer->loop), &writer->task, step);
 }
 
-static void upload_moved(struct upload *upload unused_arg, void *arg)
-{
-	wake(arg);
-}
-
 static void fail(struct batch *batch, enum err err)
 {
 	struct adopt_writer *writer = batch->writer;
@@ -94,31 +84,15 @@ static void fail(struct batch *batch, enum err err)
 	wake(writer);
 }
 
-/* ---- RESERVE ---- */
+/* ---- batches ---- */
 
-static void set_hold(const struct batch *batch, struct upload *upload)
+static void save_changed(struct save *save, void *arg)
 {
-	struct body_hold hold =
-		upload_hold_of(batch->place.group, &batch->proposal.op);
+	struct batch *batch = arg;
 
-	upload_set_hold(upload, &hold);
-}
-
-static void reserved(struct proposal *proposal)
-{
-	struct batch *batch = proposal->owner;
-	struct adopt_writer *writer = batch->writer;
-
-	batch->state = proposal->err ? BATCH_ENDED : BATCH_RESERVED;
-	if (proposal->err)
-		fail(batch, proposal->err);
-	wake(writer);
-	if (writer->progress.err)
-		return;
-	for (size_t i = 0; i < batch->count; i++)
-		set_hold(batch, batch->entries[i].upload);
-	if (batch == writer->open && writer->current)
-		set_hold(batch, writer->current);
+	if (save_err(save))
+		fail(batch, save_err(save));
+	wake(batch->writer);
 }
 
 static void batch_open(struct adopt_writer *writer,
@@ -128,53 +102,29 @@ static void batch_open(struct adopt_writer *writer,
 
 	batch->writer = writer;
 	batch->place = *place;
-	batch->proposer = node_proposer(writer->node, place->group);
-	proposal_init(&batch->proposal, io_loop_executor(writer->loop), batch);
+	batch->save = save_new(writer->node, writer->loop, writer->live);
+	save_add_group(batch->save, place->group);
+	save_listen(batch->save, save_changed, batch);
 	list_append(&writer->batches, &batch->link);
 	writer->batch_count++;
 	writer->open = batch;
-	if (batch->proposer &&
-	    !courier_find_targets(writer->node->courier, place->group,
-				  &batch->targets)) {
-		proposer_reserve(batch->proposer, &batch->proposal, reserved);
-		return;
-	}
-	batch->state = BATCH_ENDED;
-	fail(batch, ERR_UNAVAILABLE);
 }
 
 static void batch_free(struct batch *batch)
 {
-	for (size_t i = 0; i < batch->count; i++)
-		upload_free(&batch->entries[i].upload);
-	if (batch->state == BATCH_RESERVED)
-		proposer_release(batch->proposer, &batch->proposal);
-	proposal_fini(&batch->proposal);
+	save_free(&batch->save);
 	arena_fini(&batch->arena);
 	list_remove(&batch->link);
 	batch->writer->batch_count--;
 	mem_free(batch);
 }
 
-/* ---- OFFER ---- */
-
-static struct upload_result body_at(const struct batch *batch, size_t n)
-{
-	struct upload_result body;
-
-	MUST(upload_done(batch->entries[n].upload, &body));
-	return body;
-}
-
-static void hash_at(const struct offer *offer, size_t n, struct sha256 *hash_r)
-{
-	*hash_r = body_at(offer->owner, n).hash;
-}
+/* ---- the command ---- */
 
 static struct mailgroup_adopted adopted_at(const struct batch *batch, size_t n)
 {
 	const struct adopt_message *message = &batch->entries[n].message;
-	struct upload_result body = body_at(batch, n);
+	struct mailgroup_message body = save_message(batch->entries[n].body);
 
 	return (struct mailgroup_adopted){
 		.uid = message->uid,
@@ -208,15 +158,15 @@ static bool drop_largest_structure(struct mailgroup_adopted *all, size_t count)
 	return true;
 }
 
-static enum err encode(struct offer *offer, struct buf *out)
+static enum err encode(void *arg, struct save_command *to)
 {
-	struct batch *batch = offer->owner;
+	struct batch *batch = arg;
 	struct mailgroup_adopted *all =
 		arena_zalloc(&batch->arena, batch->count, sizeof(*all));
 	struct mailgroup_adopt_add command = {
 		.target = batch->place.target,
 		.user = batch->place.user,
-		.holders = { offer->holders.raft_ids, offer->holders.count },
+		.holders = to->holders,
 		.messages = all,
 	};
 	enum err err;
@@ -226,26 +176,27 @@ static enum err encode(struct offer *offer, struct buf *out)
 		if (i == 0 ||
 		    batch->entries[i].message.uid != all[command.count - 1].uid)
 			all[command.count++] = adopted_at(batch, i);
+	to->kind = MAILGROUP_ADOPT_ADD;
 	do
-		err = mailgroup_adopt_add_encode(&command, out);
+		err = mailgroup_adopt_add_encode(&command, to->out);
 	while (err == ERR_LIMIT && drop_largest_structure(all, command.count));
 	return err;
 }
 
-static void offered(struct offer *offer)
+static void committed(void *arg, enum err err)
 {
-	struct batch *batch = offer->owner;
+	struct batch *batch = arg;
 	struct adopt_progress *progress = &batch->writer->progress;
 
 	batch->state = BATCH_ENDED;
 	wake(batch->writer);
-	if (offer->err) {
-		fail(batch, offer->err);
+	if (err) {
+		fail(batch, err);
 		return;
 	}
 	progress->messages += batch->count;
 	for (size_t i = 0; i < batch->count; i++)
-		progress->octets += body_at(batch, i).size;
+		progress->octets += save_message(batch->entries[i].body).size;
 }
 
 static int by_uid(const void *a, const void *b)
@@ -257,66 +208,28 @@ static int by_uid(const void *a, const void *b)
 	       (left->message.uid < right->message.uid);
 }
 
-static void batch_offer(struct batch *batch)
+static void batch_commit(struct batch *batch)
 {
-	struct adopt_writer *writer = batch->writer;
-
 	qsort(batch->entries, batch->count, sizeof(*batch->entries), by_uid);
-	batch->offer = (struct offer){
-		.courier = writer->node->courier,
-		.clock = io_loop_clock(writer->loop),
-		.home = io_loop_executor(writer->loop),
-		.owner = batch,
-		.proposer = batch->proposer,
-		.proposal = &batch->proposal,
-		.group = batch->place.group,
-		.source = batch->place.group,
-		.count = batch->count,
-		.kind = MAILGROUP_ADOPT_ADD,
-		.version = MAILGROUP_COMMAND_VERSION,
-		.targets = &batch->targets,
-		.hash_at = hash_at,
-		.encode = encode,
-	};
-	upload_holders(batch->entries[0].upload, &batch->offer.holders);
-	for (size_t i = 1; i < batch->count; i++) {
-		struct courier_holders one;
-
-		upload_holders(batch->entries[i].upload, &one);
-		courier_holders_keep(&batch->offer.holders, &one);
-	}
-	batch->state = BATCH_OFFERED;
-	offer_submit(&batch->offer, offered);
+	batch->state = BATCH_COMMITTING;
+	save_commit(batch->save, batch->place.group, encode, batch, committed,
+		    batch);
 }
 
 /* ---- steps ---- */
 
-static void offer_if_durable(struct batch *batch)
-{
-	struct upload_result body;
-
-	for (size_t i = 0; i < batch->count; i++) {
-		if (!upload_done(batch->entries[i].upload, &body))
-			return;
-		if (body.err) {
-			fail(batch, body.err);
-			return;
-		}
-	}
-	batch_offer(batch);
-}
-
 static void advance(struct batch *batch)
 {
 	struct adopt_writer *writer = batch->writer;
-	bool ready = batch->state == BATCH_RESERVED && batch != writer->open;
+	bool closed = batch->state == BATCH_UPLOADING && batch != writer->open;
 
 	if (batch->state == BATCH_ENDED ||
-	    (ready && (writer->progress.err || batch->count == 0)))
+	    (closed && (writer->progress.err || batch->count == 0)))
 		batch_free(batch);
-	else if (ready && (batch->place.target.token != 0 ||
-			   writer->batches.next == &batch->link))
-		offer_if_durable(batch);
+	else if (closed && save_is_ready(batch->save) &&
+		 (batch->place.target.token != 0 ||
+		  writer->batches.next == &batch->link))
+		batch_commit(batch);
 }
 
 static void step(struct task *task)
@@ -370,13 +283,9 @@ void adopt_writer_begin(struct adopt_writer *writer,
 		batch_open(writer, place);
 	if (!writer->open)
 		return;
-	writer->current = upload_new(writer->node->bodies, writer->live,
-				     io_loop_executor(writer->loop),
-				     upload_moved, writer);
-	upload_spread(writer->current, writer->node->courier,
-		      &writer->open->targets);
-	if (writer->open->state == BATCH_RESERVED)
-		set_hold(writer->open, writer->current);
+	writer->current = save_begin(writer->open->save, SAVE_UPLOAD);
+	if (save_err(writer->open->save))
+		fail(writer->open, save_err(writer->open->save));
 }
 
 void adopt_writer_add(struct adopt_writer *writer, struct slice octets)
@@ -384,7 +293,7 @@ void adopt_writer_add(struct adopt_writer *writer, struct slice octets)
 	if (!writer->current)
 		return;
 	writer->open->octets += octets.len;
-	(void)upload_add(writer->current, octets);
+	(void)save_add(writer->current, octets);
 }
 
 void adopt_writer_end(struct adopt_writer *writer,
@@ -409,7 +318,7 @@ void adopt_writer_end(struct adopt_writer *writer,
 	entry->message.resource = arena_slice(&batch->arena, message->resource);
 	batch->keyword_octets += message->resource.len;
 	writer->current = NULL;
-	upload_finish(entry->upload);
+	save_end(entry->body);
 	if (batch->count == ADOPT_BATCH_MESSAGES ||
 	    batch->octets >= ADOPT_BATCH_OCTETS ||
 	    batch->keyword_octets >= ADOPT_BATCH_KEYWORD_OCTETS)
@@ -420,7 +329,8 @@ void adopt_writer_cancel(struct adopt_writer *writer)
 {
 	if (!writer->current)
 		return;
-	upload_free(&writer->current);
+	save_drop(writer->current);
+	writer->current = NULL;
 	wake(writer); /* there may be room now */
 }
 
@@ -428,7 +338,7 @@ bool adopt_writer_has_room(const struct adopt_writer *writer)
 {
 	if (writer->progress.err)
 		return true;
-	if (writer->current && upload_is_starved(writer->current))
+	if (writer->current && !save_has_room(writer->open->save))
 		return false;
 	return writer->batch_count - (writer->open != NULL) < ADOPT_BATCHES_MAX;
 }

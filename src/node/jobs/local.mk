@@ -15,6 +15,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/jobs/body_audit.c src/node/jobs/body_audit.h \
 	src/node/jobs/group_audit.c src/node/jobs/group_audit.h \
 	src/node/jobs/marks.c src/node/jobs/marks.h \
+	src/node/jobs/save.c src/node/jobs/save.h \
 	src/node/jobs/shortage.c src/node/jobs/shortage.h \
 	src/node/jobs/unnamed.c src/node/jobs/unnamed.h \
 	src/node/jobs/quarantine_bodies.c \

@@ -22,7 +22,7 @@
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_export.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
-#include "node/bodies/offer.h"
+#include "node/jobs/save.h"
 #include "node/core/node.h"
 
 /* A freeze is given up after this time. It doubles with each such failure. */
@@ -65,7 +65,7 @@ struct user_move_run {
 	bool more; /* of a mail group's result */
 	struct proposal proposal;
 	struct read_index read;
-	struct offer offer;
+	struct save *save;
 	struct task task;
 	struct timer timer;
 	uint64_t retry_ms;
@@ -159,13 +159,14 @@ static struct buf *new_body(struct user_move_run *run,
 	return &proposal->body;
 }
 
-static void take_more(struct user_move_run *run)
+static void take_more(struct user_move_run *run,
+		      const struct proposal *proposal)
 {
 	struct mailgroup_more_result result = { 0 };
 
-	if (!run->err && run->proposal.kind >= MAILGROUP_APPEND)
+	if (!run->err && proposal->kind >= MAILGROUP_APPEND)
 		run->err = command_payload_err(mailgroup_more_result(
-			buf_slice(&run->proposal.result), &result));
+			buf_slice(&proposal->result), &result));
 	run->more = result.more;
 }
 
@@ -174,7 +175,7 @@ static void answered(struct proposal *proposal)
 	struct user_move_run *run = proposal->owner;
 
 	run->err = proposal->err;
-	take_more(run);
+	take_more(run, proposal);
 	run->next(run);
 }
 
@@ -624,71 +625,51 @@ static void batch_sent(struct user_move_run *run)
 }
 
 static enum err encode_rows(const struct user_move_run *run,
-			    const struct courier_holders *holders,
-			    struct buf *out)
+			    struct mailgroup_holders holders, struct buf *out)
 {
 	const struct mailgroup_move_rows command = {
 		.move = run->move.id,
 		.attempt = run->move.attempt,
-		.holders = { holders->raft_ids, holders->count },
+		.holders = holders,
 		.items = buf_slice(&run->batch.items),
 	};
 
 	return mailgroup_move_rows_encode(&command, out);
 }
 
-static enum err encode_offer(struct offer *offer, struct buf *out)
+static enum err encode_with_bodies(void *run, struct save_command *command)
 {
-	return encode_rows(offer->owner, &offer->holders, out);
+	command->kind = MAILGROUP_MOVE_ROWS;
+	return encode_rows(run, command->holders, command->out);
 }
 
-static void hash_at(const struct offer *offer, size_t n, struct sha256 *hash_r)
+static void saved(void *arg, enum err err)
 {
-	const struct user_move_run *run = offer->owner;
+	struct user_move_run *run = arg;
 
-	memcpy(hash_r->octets, run->batch.hashes.data + n * SHA256_SIZE,
-	       SHA256_SIZE);
-}
-
-static void offered(struct offer *offer)
-{
-	struct user_move_run *run = offer->owner;
-
-	run->err = offer->err;
-	take_more(run);
+	run->err = err;
+	take_more(run, save_proposal(run->save));
+	save_free(&run->save);
 	batch_sent(run);
 }
 
-static void reserved(struct proposal *proposal)
+static void send_with_bodies(struct user_move_run *run)
 {
-	struct user_move_run *run = proposal->owner;
+	const struct buf *hashes = &run->batch.hashes;
+	struct sha256 hash;
 
-	run->err = proposal->err;
-	if (run->err) {
-		batch_sent(run);
-		return;
+	run->save = save_new(run->node, run->node->main, NULL);
+	for (size_t at = 0; at < hashes->len; at += SHA256_SIZE) {
+		memcpy(hash.octets, hashes->data + at, SHA256_SIZE);
+		save_add_stored(run->save, run->move.source, &hash);
 	}
-	run->offer = (struct offer){
-		.courier = run->node->courier,
-		.clock = io_loop_clock(run->node->main),
-		.home = run->home,
-		.owner = run,
-		.proposer = node_proposer(run->node, run->move.target),
-		.proposal = &run->proposal,
-		.group = run->move.target,
-		.source = run->move.source,
-		.count = run->batch.hashes.len / SHA256_SIZE,
-		.kind = MAILGROUP_MOVE_ROWS,
-		.version = MAILGROUP_COMMAND_VERSION,
-		.hash_at = hash_at,
-		.encode = encode_offer,
-	};
-	offer_submit(&run->offer, offered);
+	save_commit(run->save, run->move.target, encode_with_bodies, run, saved,
+		    run);
 }
 
 static void send_batch(struct user_move_run *run)
 {
-	static const struct courier_holders none = { .count = 0 };
+	static const struct mailgroup_holders none = { .count = 0 };
 	struct buf *body = new_body(run, &run->proposal);
 
 	if (has_failed(run, read_batch))
@@ -697,10 +678,9 @@ static void send_batch(struct user_move_run *run)
 		batch_done(run);
 	else if (run->batch.hashes.len == 0)
 		propose(run, run->move.target, MAILGROUP_MOVE_ROWS,
-			encode_rows(run, &none, body), batch_sent);
-	else /* OPEN has found the target's proposer */
-		proposer_reserve(node_proposer(run->node, run->move.target),
-				 &run->proposal, reserved);
+			encode_rows(run, none, body), batch_sent);
+	else
+		send_with_bodies(run);
 }
 
 /* On a worker. False: run->err says why not. */

@@ -7,10 +7,6 @@
 
 #include <stdbool.h>
 
-/* A request that gets ERR_MOVED is repeated this often, for this long. */
-#define NODE_MOVED_AGAIN_MS 20
-#define NODE_MOVED_WAIT_MS 30000
-
 struct node;
 struct user_moves;
 

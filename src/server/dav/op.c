@@ -6,14 +6,9 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "node/jobs/user_moves.h"
 #include "server/login/client_login.h"
 
 #define DEFAULT_NAME SLICE_LIT("Default")
-#define AGAIN_MAX_MS 500 /* between tries */
-
-_Static_assert(DIRECTORY_COMMAND_VERSION == MAILGROUP_COMMAND_VERSION,
-	       "dav_op_propose serves both");
 
 static const struct dav_op_kind *const kinds[] = {
 	[DAV_ASK_HOME] = &dav_op_home,
@@ -33,74 +28,6 @@ static const struct dav_op_kind *const kinds[] = {
 	[DAV_ASK_SET_ACL] = &dav_op_set_acl,
 };
 
-static void begin(struct dav_op *op);
-
-static struct executor *home_of(const struct dav_op *op)
-{
-	return io_loop_executor(op->caller->loop);
-}
-
-static struct dav_op *op_of(struct task *task)
-{
-	return container_of(task, struct dav_op, task);
-}
-
-/* ---- the end ---- */
-
-static void answer(struct task *task)
-{
-	struct dav_op *op = op_of(task);
-	dav_op_done *done = op->done;
-	void *owner = op->owner;
-
-	if (op->kind->fini)
-		op->kind->fini(op);
-	proposal_fini(&op->proposal);
-	buf_fini(&op->query.answer);
-	buf_fini(&op->request);
-	mem_free(op);
-	done(owner);
-}
-
-static void waited(struct timer *timer)
-{
-	begin(container_of(timer, struct dav_op, timer));
-}
-
-static bool try_again(struct dav_op *op)
-{
-	struct io_loop *loop = op->caller->loop;
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(loop));
-
-	if (op->give_up_ms == 0)
-		op->give_up_ms = now_ms + NODE_MOVED_WAIT_MS;
-	if (now_ms >= op->give_up_ms || op->node->stopping)
-		return false;
-	timer_init(&op->timer, waited);
-	timer_set(io_loop_timers(loop), &op->timer, op->delay_ms);
-	if (op->delay_ms < AGAIN_MAX_MS)
-		op->delay_ms += NODE_MOVED_AGAIN_MS;
-	return true;
-}
-
-void dav_op_end(struct dav_op *op, enum err err)
-{
-	bool passing = err == ERR_MOVED || err == ERR_INUSE || err == ERR_STALE;
-
-	if (passing && try_again(op))
-		return;
-	if (passing)
-		err = dav_op_refuse(op, ERR_UNAVAILABLE, DAV_REFUSED_NONE,
-				    "The owner is being moved; try again.");
-	else if (err == ERR_GONE)
-		err = ERR_NOTFOUND;
-	else if (err == ERR_CANCELLED || err == ERR_NOT_LEADER ||
-		 err == ERR_VERSION)
-		err = ERR_UNAVAILABLE;
-	op->ask->err = err && op->partly_done ? ERR_TIMEOUT : err;
-	task_post(home_of(op), &op->task, answer);
-}
-
 enum err dav_op_refuse(struct dav_op *op, enum err err,
 		       enum dav_refusal refusal, const char *why)
 {
@@ -109,90 +36,56 @@ enum err dav_op_refuse(struct dav_op *op, enum err err,
 	return err;
 }
 
-/* ---- steps ---- */
-
-static void go_on(struct task *task)
-{
-	op_of(task)->next(op_of(task));
-}
-
-static void work_now(struct task *task)
-{
-	struct dav_op *op = op_of(task);
-
-	op->work(op);
-	task_post(home_of(op), task, go_on);
-}
-
 static uint64_t worker_share(const struct dav_op *op)
 {
 	return op->caller->admin ? op->found.owner_id : op->caller->user_id;
 }
 
-void dav_op_on_pool(struct dav_op *op, dav_step *work, dav_step *next)
+struct flow_next dav_op_on_worker(struct dav_op *op, flow_work *work,
+				  unsigned next)
 {
-	op->work = work;
-	op->next = next;
-	io_pool_post_bulk(op->node->pool, worker_share(op), &op->task,
-			  work_now);
+	return flow_on_worker(&op->flow, worker_share(op), work, next);
 }
 
-static void queried(struct query *query)
+struct flow_next dav_op_query(struct dav_op *op, uint32_t group,
+			      const struct store_request *request,
+			      unsigned next)
 {
-	struct dav_op *op = query->owner;
+	enum err err;
 
-	op->next(op);
-}
-
-void dav_op_query(struct dav_op *op, uint32_t group,
-		  const struct store_request *request, dav_step *next)
-{
-	struct query *query = &op->query;
-
+	op->query.group = group;
 	buf_clear(&op->request);
-	query->err = store_request_encode(request, &op->request);
-	op->next = next;
-	if (query->err) {
-		task_post(home_of(op), &op->task, go_on);
-		return;
-	}
-	query->group = group;
-	query->user = worker_share(op);
-	query->request = buf_slice(&op->request);
-	query_start(query, queried);
+	err = store_request_encode(request, &op->request);
+	if (err)
+		return flow_check(&op->flow, err, next);
+	op->query.user = worker_share(op);
+	op->query.request = buf_slice(&op->request);
+	return query_await(&op->flow, &op->query, next);
 }
 
-struct buf *dav_op_body(struct dav_op *op)
+/* ---- the steps of every request ---- */
+
+enum {
+	FIND,
+	RUN,
+	CREATE_DEFAULT,
+	DEFAULT_CREATED,
+	RETRY
+};
+
+static enum err check_caller(struct dav_op *op, struct store_txn *txn)
 {
-	proposal_fini(&op->proposal);
-	proposal_init(&op->proposal, home_of(op), op);
-	return &op->proposal.body;
+	const struct dav_caller *caller = op->caller;
+
+	if (node_feature_level(op->node) < RESOURCE_LEVEL)
+		return dav_op_refuse(
+			op, ERR_UNAVAILABLE, DAV_REFUSED_NONE,
+			"Calendars and address books need feature level 8: a "
+			"node still runs an older release.");
+	if (caller->link && client_login_follow(caller->link, txn))
+		return ERR_AUTH;
+	return dav_find_owner(op, txn, &op->ask->place, &op->found);
 }
-
-static void proposed(struct proposal *proposal)
-{
-	struct dav_op *op = proposal->owner;
-
-	op->next(op);
-}
-
-void dav_op_propose(struct dav_op *op, uint32_t group, uint16_t kind,
-		    dav_step *next)
-{
-	struct proposer *proposer = node_proposer(op->node, group);
-
-	op->next = next;
-	op->proposal.kind = kind;
-	op->proposal.version = MAILGROUP_COMMAND_VERSION;
-	if (proposer) {
-		proposer_propose(proposer, &op->proposal, proposed);
-	} else {
-		op->proposal.err = ERR_UNAVAILABLE;
-		task_post(home_of(op), &op->task, go_on);
-	}
-}
-
-/* ---- default collections ---- */
 
 /*
  * The home set's record is created last. It says that the default was made, so
@@ -219,91 +112,110 @@ static struct slice missing_default(struct dav_op *op, struct store_txn *txn)
 	return name;
 }
 
-/* Whatever became of this command, the request itself has not begun. */
-static void default_made(struct dav_op *op)
+static enum err look(struct flow *flow, struct store_txn *txn)
 {
-	enum err err = op->proposal.err;
-
-	CRASH_POINT("dav_default_made");
-	if (!err || err == ERR_EXISTS) {
-		op->defaults_tried++;
-		begin(op);
-	} else if (err == ERR_LIMIT || err == ERR_FULL || err == ERR_CANNOT) {
-		op->defaults_tried = 2;
-		begin(op);
-	} else {
-		dav_op_end(op, err == ERR_INUSE ? err : ERR_UNAVAILABLE);
-	}
-}
-
-static void make_default(struct dav_op *op, struct slice name)
-{
-	struct directory_collection_create command = { .name = name };
-	enum err err =
-		directory_collection_create_encode(&command, dav_op_body(op));
+	struct dav_op *op = flow->owner;
+	enum err err = check_caller(op, txn);
 
 	if (err)
-		dav_op_end(op, err);
-	else
-		dav_op_propose(op, 0, DIRECTORY_COLLECTION_CREATE,
-			       default_made);
+		return err;
+	op->missing = missing_default(op, txn);
+	return op->missing.len > 0 ? ERR_NONE : op->kind->look(op, txn);
 }
 
-/* ---- the beginning ---- */
-
-static enum err check_caller(struct dav_op *op, struct store_txn *txn)
+static struct flow_next find(struct flow *flow)
 {
-	const struct dav_caller *caller = op->caller;
-
-	if (node_feature_level(op->node) < RESOURCE_LEVEL)
-		return dav_op_refuse(
-			op, ERR_UNAVAILABLE, DAV_REFUSED_NONE,
-			"Calendars and address books need feature level 8: a "
-			"node still runs an older release.");
-	if (caller->link && client_login_follow(caller->link, txn))
-		return ERR_AUTH;
-	return dav_find_owner(op, txn, &op->ask->place, &op->found);
-}
-
-static void directory_is_current(struct read_index *read)
-{
-	struct dav_op *op = read->owner;
-	struct store_env *env = replica_env(node_directory(op->node));
-	struct slice missing = SLICE_NONE;
-	struct store_txn *txn;
-	enum err err;
-
-	if (read->err || !env || store_read_begin(env, &txn)) {
-		dav_op_end(op, ERR_UNAVAILABLE);
-		return;
-	}
-	err = check_caller(op, txn);
-	if (!err)
-		missing = missing_default(op, txn);
-	if (!err && missing.len == 0)
-		err = op->kind->look(op, txn);
-	if (store_txn_error(txn))
-		err = ERR_UNAVAILABLE;
-	store_end(&txn);
-	if (err)
-		dav_op_end(op, err);
-	else if (missing.len > 0)
-		make_default(op, missing);
-	else
-		op->kind->start(op);
-}
-
-static void begin(struct dav_op *op)
-{
-	struct replica *directory = node_directory(op->node);
+	struct dav_op *op = flow->owner;
 
 	op->ask->refusal = DAV_REFUSED_NONE;
 	op->ask->why = NULL;
-	op->read = (struct read_index){ .home = home_of(op), .owner = op };
-	if (directory)
-		replica_read_index(directory, &op->read, directory_is_current);
+	return flow_read_directory(flow, look, RUN);
+}
+
+static struct flow_next run(struct flow *flow)
+{
+	const struct dav_op *op = flow->owner;
+
+	if (flow->err)
+		return flow_check(flow, flow->err, RETRY);
+	if (op->missing.len > 0)
+		return flow_go(flow, CREATE_DEFAULT);
+	return flow_call(flow, op->kind->table, RETRY);
+}
+
+static struct flow_next create_default(struct flow *flow)
+{
+	const struct dav_op *op = flow->owner;
+	struct directory_collection_create command = { .name = op->missing };
+
+	return flow_propose(flow, 0, DIRECTORY_COLLECTION_CREATE,
+			    directory_collection_create_encode(
+				    &command, flow_command(flow)),
+			    DEFAULT_CREATED);
+}
+
+/* Whatever became of this command, the request itself has not begun. */
+static struct flow_next default_created(struct flow *flow)
+{
+	struct dav_op *op = flow->owner;
+	enum err err = flow->err;
+
+	CRASH_POINT("dav_default_made");
+	flow->unknown = ERR_NONE;
+	if (!err || err == ERR_EXISTS)
+		op->defaults_tried++;
+	else if (err == ERR_LIMIT || err == ERR_FULL || err == ERR_CANNOT)
+		op->defaults_tried = 2;
 	else
-		dav_op_end(op, ERR_UNAVAILABLE);
+		return flow_check(
+			flow, err == ERR_INUSE ? err : ERR_UNAVAILABLE, RETRY);
+	return flow_go(flow, FIND);
+}
+
+static struct flow_next retry(struct flow *flow)
+{
+	enum err err = flow->err;
+
+	if (err != ERR_MOVED && err != ERR_INUSE && err != ERR_STALE)
+		return flow_end(flow, err);
+	/* This reason stays if the time is up. */
+	(void)dav_op_refuse(flow->owner, err, DAV_REFUSED_NONE,
+			    "The owner is being moved; try again.");
+	return flow_await_move(flow, FIND);
+}
+
+static const struct flow_step steps[] = {
+	[FIND] = { "find the collection", find, THEN(RUN) },
+	[RUN] = { "run the request", run, THEN(CREATE_DEFAULT, RETRY),
+		  TAKES_ERRORS },
+	[CREATE_DEFAULT] = { "create the default collection", create_default,
+			     THEN(DEFAULT_CREATED) },
+	[DEFAULT_CREATED] = { "read the result", default_created,
+			      THEN(FIND, RETRY), TAKES_ERRORS },
+	[RETRY] = { "wait for a moving user", retry, THEN(FIND), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("a DAV request", steps);
+
+static void ended(struct flow *flow)
+{
+	struct dav_op *op = flow->owner;
+	dav_op_done *done = op->done;
+	void *owner = op->owner;
+	enum err err = flow->err;
+
+	if (err == ERR_GONE)
+		err = ERR_NOTFOUND;
+	else if (err == ERR_CANCELLED || err == ERR_NOT_LEADER ||
+		 err == ERR_VERSION)
+		err = ERR_UNAVAILABLE;
+	op->ask->err = err && op->partly_done ? ERR_TIMEOUT : err;
+	if (op->kind->fini)
+		op->kind->fini(op);
+	buf_fini(&op->query.answer);
+	buf_fini(&op->request);
+	mem_free(op);
+	done(owner);
 }
 
 void dav_op_begin(const struct dav_caller *caller, struct dav_ask *ask,
@@ -321,10 +233,7 @@ void dav_op_begin(const struct dav_caller *caller, struct dav_ask *ask,
 	op->arena = ask->arena;
 	op->done = done;
 	op->owner = owner;
-	op->query = (struct query){ .node = op->node,
-				    .home = home_of(op),
-				    .owner = op,
-				    .handler = &dav_store_query };
-	proposal_init(&op->proposal, home_of(op), op);
-	begin(op);
+	op->query.handler = &dav_store_query;
+	flow_init(&op->flow, op->node, caller->loop, op);
+	flow_start(&op->flow, &table, ended);
 }

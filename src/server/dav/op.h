@@ -1,9 +1,7 @@
 /*
  * What the storage operations share. Private to op*.c.
  *
- *   read index of the directory -> the user's default collection, on first use
- *   -> the request's own first step, with the directory open -> ...
- *
+ * op.c reads the directory and then runs the table of the request's kind.
  * An operation that meets a moving user or a changed name starts again.
  */
 #ifndef SERVER_DAV_OP_H
@@ -17,8 +15,6 @@
 #include "server/dav/store_query.h"
 
 struct dav_op;
-
-typedef void dav_step(struct dav_op *op);
 
 /* A collection or a home set. Slices are in the request's arena. */
 struct dav_found {
@@ -36,12 +32,12 @@ struct dav_found {
 struct dav_op_kind {
 	size_t size; /* of a struct that begins with struct dav_op */
 	/*
-	 * Reads the directory, on the loop. It returns an error, or `start`
+	 * Reads the directory, on the loop. It returns an error, or `table`
 	 * runs after the transaction has ended. Both may run again.
 	 */
 	enum err (*look)(struct dav_op *op, struct store_txn *txn);
-	dav_step *start;
-	dav_step *fini; /* may be NULL */
+	const struct flow_table *table;
+	void (*fini)(struct dav_op *op); /* may be NULL */
 };
 
 struct dav_op {
@@ -53,20 +49,14 @@ struct dav_op {
 	struct dav_found found; /* of `ask->place` */
 	bool partly_done; /* an error now means that the outcome is unknown */
 
+	struct flow flow; /* its owner is this op */
 	struct query query;
-	struct proposal proposal;
 
 	/* private to op.c */
 	dav_op_done *done;
 	void *owner;
-	dav_step *work;
-	dav_step *next;
-	struct task task;
-	struct timer timer;
-	struct read_index read;
 	struct buf request;
-	uint64_t give_up_ms;
-	unsigned delay_ms;
+	struct slice missing; /* a default collection that is to be created */
 	unsigned defaults_tried;
 };
 
@@ -79,26 +69,18 @@ extern const struct dav_op_kind dav_op_home, dav_op_collection, dav_op_quota,
 
 /* ---- op.c ---- */
 
-/* After ERR_MOVED, ERR_INUSE and ERR_STALE the operation starts again. */
-void dav_op_end(struct dav_op *op, enum err err);
-
 /* Sets the refusal and the reason, which may be NULL. Returns `err`. */
 enum err dav_op_refuse(struct dav_op *op, enum err err,
 		       enum dav_refusal refusal, const char *why);
 
-/* Runs `work` on a worker, and then `next` on the loop. */
-void dav_op_on_pool(struct dav_op *op, dav_step *work, dav_step *next);
+/* Waits of the op's flow, within its user's share of the workers. */
+must_use struct flow_next dav_op_on_worker(struct dav_op *op, flow_work *work,
+					   unsigned next);
 
-/* `next` finds the outcome in `op->query`. */
-void dav_op_query(struct dav_op *op, uint32_t group,
-		  const struct store_request *request, dav_step *next);
-
-/* Resets `op->proposal`, and returns its body. */
-struct buf *dav_op_body(struct dav_op *op);
-
-/* `next` finds the outcome in `op->proposal`. */
-void dav_op_propose(struct dav_op *op, uint32_t group, uint16_t kind,
-		    dav_step *next);
+/* `next` finds the answer in `op->query`. */
+must_use struct flow_next dav_op_query(struct dav_op *op, uint32_t group,
+				       const struct store_request *request,
+				       unsigned next);
 
 /* ---- op_collection.c ---- */
 

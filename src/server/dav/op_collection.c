@@ -11,8 +11,7 @@
 struct change_op {
 	struct dav_op op;
 	uint16_t command;
-	struct slice timezone; /* to validate first */
-	enum err err;
+	struct slice timezone;           /* to validate first */
 	struct directory_set_acl *edits; /* those still to propose */
 	size_t edit_count;
 };
@@ -20,25 +19,6 @@ struct change_op {
 static enum err explain(struct dav_op *op, enum err err, const char *why)
 {
 	return dav_op_refuse(op, err, DAV_REFUSED_NONE, why);
-}
-
-static void change_answered(struct dav_op *op)
-{
-	uint16_t command = ((struct change_op *)op)->command;
-	enum err err = op->proposal.err;
-
-	if (!err && command == DIRECTORY_DELETE)
-		node_run_intents(op->node);
-	if (err == ERR_LIMIT && command != DIRECTORY_RENAME)
-		op->ask->why = arena_printf(
-			op->arena,
-			"The limits are %d collections in a home set, and %d "
-			"properties of each.",
-			COLLECTIONS_MAX, ANNOTATION_SCOPE_COUNT_MAX);
-	if (err == ERR_OVERQUOTA)
-		op->ask->why = "The user's properties and annotations have "
-			       "reached their total limit.";
-	dav_op_end(op, err == ERR_NONEXISTENT_PARENT ? ERR_NOTFOUND : err);
 }
 
 enum err dav_check_timezone(struct dav_op *op, struct slice text)
@@ -51,38 +31,77 @@ enum err dav_check_timezone(struct dav_op *op, struct slice text)
 			     arena_printf(op->arena, "%s", problem.text));
 }
 
-static void validate_timezone(struct dav_op *op)
-{
-	struct change_op *change = (struct change_op *)op;
+enum {
+	VALIDATE,
+	PROPOSE,
+	REPORT
+};
 
-	change->err = dav_check_timezone(op, change->timezone);
-	change->timezone = SLICE_NONE;
+static enum err check_timezone(struct flow *flow)
+{
+	struct change_op *change = flow->owner;
+
+	return dav_check_timezone(&change->op, change->timezone);
 }
 
-static void change_start(struct dav_op *op)
+static struct flow_next validate(struct flow *flow)
 {
-	struct change_op *change = (struct change_op *)op;
+	struct change_op *change = flow->owner;
 
-	if (change->timezone.len > 0)
-		dav_op_on_pool(op, validate_timezone, change_start);
-	else if (change->err)
-		dav_op_end(op, change->err);
-	else
-		dav_op_propose(op, 0, change->command, change_answered);
+	if (change->timezone.len == 0)
+		return flow_go(flow, PROPOSE);
+	return dav_op_on_worker(&change->op, check_timezone, PROPOSE);
 }
+
+static struct flow_next propose(struct flow *flow)
+{
+	const struct change_op *change = flow->owner;
+
+	return flow_propose(flow, 0, change->command, ERR_NONE, REPORT);
+}
+
+static struct flow_next report(struct flow *flow)
+{
+	struct dav_op *op = flow->owner;
+	uint16_t command = ((struct change_op *)op)->command;
+	enum err err = flow->err;
+
+	if (!err && command == DIRECTORY_DELETE)
+		node_run_intents(op->node);
+	if (err == ERR_LIMIT && command != DIRECTORY_RENAME)
+		op->ask->why = arena_printf(
+			op->arena,
+			"The limits are %d collections in a home set, and %d "
+			"properties of each.",
+			COLLECTIONS_MAX, ANNOTATION_SCOPE_COUNT_MAX);
+	if (err == ERR_OVERQUOTA)
+		op->ask->why = "The user's properties and annotations have "
+			       "reached their total limit.";
+	return flow_end(flow,
+			err == ERR_NONEXISTENT_PARENT ? ERR_NOTFOUND : err);
+}
+
+static const struct flow_step change_steps[] = {
+	[VALIDATE] = { "check the time zone", validate, THEN(PROPOSE) },
+	[PROPOSE] = { "commit", propose, THEN(REPORT) },
+	[REPORT] = { "read the result", report, THEN_END, TAKES_ERRORS },
+};
+
+static const struct flow_table change_table =
+	FLOW_TABLE("a change of a DAV collection", change_steps);
 
 /* Returns the buffer for the command's body. */
 static struct buf *body_of(struct dav_op *op, uint16_t command)
 {
 	((struct change_op *)op)->command = command;
-	return dav_op_body(op);
+	return flow_command(&op->flow);
 }
 
 #define CHANGE_OP(name)                            \
 	const struct dav_op_kind dav_op_##name = { \
 		.size = sizeof(struct change_op),  \
 		.look = name##_look,               \
-		.start = change_start,             \
+		.table = &change_table,            \
 	}
 
 /* ---- properties ---- */
@@ -370,43 +389,6 @@ static enum err plan_edits(struct dav_op *op, struct store_txn *txn,
 				    SLICE_FMT(ace->identifier)));
 }
 
-static void propose_edit(struct dav_op *op);
-
-static void edit_answered(struct dav_op *op)
-{
-	enum err err = op->proposal.err;
-
-	if (err == ERR_LIMIT)
-		op->ask->why = "The ACL has too many entries.";
-	if (err) {
-		dav_op_end(op, err);
-		return;
-	}
-	op->partly_done = true;
-	propose_edit(op);
-}
-
-static void propose_edit(struct dav_op *op)
-{
-	struct change_op *change = (struct change_op *)op;
-	struct directory_set_acl *edit = change->edits;
-	enum err err;
-
-	if (change->edit_count == 0) {
-		dav_op_end(op, ERR_NONE);
-		return;
-	}
-	change->edits++;
-	change->edit_count--;
-	edit->id = op->found.target.mailbox;
-	edit->change = ACL_REPLACE;
-	err = directory_set_acl_encode(edit, dav_op_body(op));
-	if (err)
-		dav_op_end(op, err);
-	else
-		dav_op_propose(op, 0, DIRECTORY_SET_ACL, edit_answered);
-}
-
 static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
 {
 	struct directory_mailbox mailbox;
@@ -429,16 +411,48 @@ static enum err set_acl_look(struct dav_op *op, struct store_txn *txn)
 	return err;
 }
 
-static void set_acl_start(struct dav_op *op)
+enum {
+	EDIT,
+	EDITED
+};
+
+static struct flow_next edit_acl(struct flow *flow)
 {
-	if (DAV_ASK_OF(op, set_acl)->edits)
-		propose_edit(op);
-	else
-		change_start(op);
+	struct change_op *change = flow->owner;
+	struct directory_set_acl *edit = change->edits;
+
+	if (!DAV_ASK_OF(&change->op, set_acl)->edits)
+		return flow_call(flow, &change_table, FLOW_DONE);
+	if (change->edit_count == 0)
+		return flow_end(flow, ERR_NONE);
+	change->edits++;
+	change->edit_count--;
+	edit->id = change->op.found.target.mailbox;
+	edit->change = ACL_REPLACE;
+	return flow_propose(flow, 0, DIRECTORY_SET_ACL,
+			    directory_set_acl_encode(edit, flow_command(flow)),
+			    EDITED);
 }
+
+static struct flow_next acl_edited(struct flow *flow)
+{
+	struct dav_op *op = flow->owner;
+
+	if (flow->err == ERR_LIMIT)
+		op->ask->why = "The ACL has too many entries.";
+	op->partly_done |= !flow->err;
+	return flow_check(flow, flow->err, EDIT);
+}
+
+static const struct flow_step acl_steps[] = {
+	[EDIT] = { "commit", edit_acl, THEN(EDITED) },
+	[EDITED] = { "read the result", acl_edited, THEN(EDIT), TAKES_ERRORS },
+};
+
+static const struct flow_table acl_table = FLOW_TABLE("DAV ACL", acl_steps);
 
 const struct dav_op_kind dav_op_set_acl = {
 	.size = sizeof(struct change_op),
 	.look = set_acl_look,
-	.start = set_acl_start,
+	.table = &acl_table,
 };

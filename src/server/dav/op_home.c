@@ -16,7 +16,6 @@ struct home_op {
 	struct dav_found *found; /* of each; group 0: its token is settled */
 	size_t count;
 	size_t bytes; /* of their properties and ACLs */
-	enum err err;
 };
 
 /* ---- one collection ---- */
@@ -114,18 +113,41 @@ static bool add_collection(struct home_op *home, struct store_txn *txn,
 
 /* ---- sync tokens ---- */
 
-static void read_tokens(struct dav_op *op);
+enum {
+	QUERY,
+	TAKE
+};
+
+static struct flow_next query_tokens(struct flow *flow)
+{
+	struct home_op *home = flow->owner;
+	struct store_request request = { .what = STORE_MODSEQS };
+	struct buf ids = { 0 };
+	struct flow_next next;
+	uint32_t group = 0;
+
+	for (size_t i = 0; i < home->count; i++) {
+		if (group == 0)
+			group = home->found[i].group;
+		if (group != 0 && home->found[i].group == group)
+			pack_var(&ids, home->found[i].target.mailbox);
+	}
+	request.list = buf_slice(&ids);
+	next = group ? dav_op_query(&home->op, group, &request, TAKE)
+		     : flow_end(flow, ERR_NONE);
+	buf_fini(&ids);
+	return next;
+}
 
 /* A group that is down must not hide the collections of other groups. */
-static void tokens_read(struct dav_op *op)
+static struct flow_next take_tokens(struct flow *flow)
 {
-	struct home_op *home = (struct home_op *)op;
+	struct home_op *home = flow->owner;
+	struct dav_op *op = &home->op;
 	struct unpack in = unpack_of(buf_slice(&op->query.answer));
 
-	if (op->query.err == ERR_MOVED) {
-		dav_op_end(op, ERR_MOVED);
-		return;
-	}
+	if (flow->err == ERR_MOVED)
+		return flow_end(flow, ERR_MOVED);
 	for (size_t i = 0; i < home->count; i++) {
 		struct dav_found *found = &home->found[i];
 		struct sync_token token = { .incarnation = found->incarnation,
@@ -135,33 +157,20 @@ static void tokens_read(struct dav_op *op)
 			continue;
 		found->group = 0;
 		token.at.modseq = unpack_var(&in, INT64_MAX);
-		if (!op->query.err && unpack_ok(&in))
+		if (!flow->err && unpack_ok(&in))
 			home->collections[i].token =
 				sync_token_write(op->arena, token);
 	}
-	read_tokens(op);
+	return flow_go(flow, QUERY);
 }
 
-static void read_tokens(struct dav_op *op)
-{
-	struct home_op *home = (struct home_op *)op;
-	struct store_request request = { .what = STORE_MODSEQS };
-	struct buf ids = { 0 };
-	uint32_t group = 0;
+static const struct flow_step token_steps[] = {
+	[QUERY] = { "read sync tokens", query_tokens, THEN(TAKE) },
+	[TAKE] = { "take them", take_tokens, THEN(QUERY), TAKES_ERRORS },
+};
 
-	for (size_t i = 0; !home->err && i < home->count; i++) {
-		if (group == 0)
-			group = home->found[i].group;
-		if (group != 0 && home->found[i].group == group)
-			pack_var(&ids, home->found[i].target.mailbox);
-	}
-	request.list = buf_slice(&ids);
-	if (group == 0)
-		dav_op_end(op, home->err);
-	else
-		dav_op_query(op, group, &request, tokens_read);
-	buf_fini(&ids);
-}
+static const struct flow_table token_table =
+	FLOW_TABLE("PROPFIND", token_steps);
 
 /* ---- COLLECTION ---- */
 
@@ -190,7 +199,7 @@ static enum err collection_look(struct dav_op *op, struct store_txn *txn)
 const struct dav_op_kind dav_op_collection = {
 	.size = sizeof(struct home_op),
 	.look = collection_look,
-	.start = read_tokens,
+	.table = &token_table,
 };
 
 /* ---- HOME ---- */
@@ -296,35 +305,6 @@ struct listing_op {
 	bool started;
 };
 
-static void home_work(struct dav_op *op)
-{
-	struct listing_op *listing = (struct listing_op *)op;
-	struct store_env *env = replica_env(node_directory(op->node));
-	struct dav_ask_home *ask = DAV_ASK_OF(op, home);
-	struct home_op *home = &listing->home;
-	struct buf names = { 0 };
-	struct store_txn *txn;
-
-	home->err = ERR_UNAVAILABLE;
-	home->count = 0;
-	home->bytes = 0;
-	ask->more = false;
-	if (!env || store_read_begin(env, &txn))
-		return;
-	list_own(op, txn, &names);
-	if (op->found.is_own && !op->caller->admin)
-		list_shared(op, txn, &names);
-	if (names.len > 0)
-		add_page(home, txn, (void *)names.data,
-			 names.len / sizeof(struct slice), listing->after);
-	if (!store_txn_error(txn))
-		home->err = ERR_NONE;
-	store_end(&txn);
-	buf_fini(&names);
-	ask->collections = home->collections;
-	ask->count = home->count;
-}
-
 static enum err home_look(struct dav_op *op, struct store_txn *txn unused_arg)
 {
 	struct listing_op *listing = (struct listing_op *)op;
@@ -337,15 +317,60 @@ static enum err home_look(struct dav_op *op, struct store_txn *txn unused_arg)
 	return ERR_NONE;
 }
 
-static void home_start(struct dav_op *op)
+enum {
+	LIST,
+	TOKENS
+};
+
+static enum err read_home(struct flow *flow, struct store_txn *txn)
 {
-	dav_op_on_pool(op, home_work, read_tokens);
+	struct listing_op *listing = flow->owner;
+	struct home_op *home = &listing->home;
+	struct dav_op *op = &home->op;
+	struct dav_ask_home *ask = DAV_ASK_OF(op, home);
+	struct buf names = { 0 };
+
+	home->count = 0;
+	home->bytes = 0;
+	ask->more = false;
+	list_own(op, txn, &names);
+	if (op->found.is_own && !op->caller->admin)
+		list_shared(op, txn, &names);
+	if (names.len > 0)
+		add_page(home, txn, (void *)names.data,
+			 names.len / sizeof(struct slice), listing->after);
+	buf_fini(&names);
+	ask->collections = home->collections;
+	ask->count = home->count;
+	return ERR_NONE;
 }
+
+static enum err list_on_worker(struct flow *flow)
+{
+	return flow_read(flow, 0, read_home);
+}
+
+static struct flow_next list(struct flow *flow)
+{
+	return dav_op_on_worker(flow->owner, list_on_worker, TOKENS);
+}
+
+static struct flow_next add_tokens(struct flow *flow)
+{
+	return flow_call(flow, &token_table, FLOW_DONE);
+}
+
+static const struct flow_step home_steps[] = {
+	[LIST] = { "list the collections", list, THEN(TOKENS) },
+	[TOKENS] = { "read sync tokens", add_tokens, THEN_END },
+};
+
+static const struct flow_table home_table = FLOW_TABLE("PROPFIND", home_steps);
 
 const struct dav_op_kind dav_op_home = {
 	.size = sizeof(struct listing_op),
 	.look = home_look,
-	.start = home_start,
+	.table = &home_table,
 };
 
 /* ---- QUOTA ---- */
@@ -361,25 +386,35 @@ static enum err quota_look(struct dav_op *op, struct store_txn *txn)
 	return ERR_NONE;
 }
 
-static void usage_read(struct dav_op *op)
+static struct flow_next query_usage(struct flow *flow)
 {
-	struct unpack in = unpack_of(buf_slice(&op->query.answer));
-
-	DAV_ASK_OF(op, quota)->used = unpack_var(&in, UINT64_MAX);
-	dav_op_end(op, op->query.err);
-}
-
-static void quota_start(struct dav_op *op)
-{
+	struct dav_op *op = flow->owner;
 	struct store_request request = { .what = STORE_USAGE,
 					 .changes.mailbox =
 						 op->found.owner_id };
 
-	dav_op_query(op, op->found.group, &request, usage_read);
+	return dav_op_query(op, op->found.group, &request, TAKE);
 }
+
+static struct flow_next take_usage(struct flow *flow)
+{
+	struct dav_op *op = flow->owner;
+	struct unpack in = unpack_of(buf_slice(&op->query.answer));
+
+	DAV_ASK_OF(op, quota)->used = unpack_var(&in, UINT64_MAX);
+	return flow_end(flow, ERR_NONE);
+}
+
+static const struct flow_step quota_steps[] = {
+	[QUERY] = { "read the usage", query_usage, THEN(TAKE) },
+	[TAKE] = { "take it", take_usage, THEN_END },
+};
+
+static const struct flow_table quota_table =
+	FLOW_TABLE("PROPFIND", quota_steps);
 
 const struct dav_op_kind dav_op_quota = {
 	.size = sizeof(struct dav_op),
 	.look = quota_look,
-	.start = quota_start,
+	.table = &quota_table,
 };

@@ -1,8 +1,6 @@
 /*
  * GET, LIST, CHANGES and FREE_BUSY.
  *
- *   query a page -> take its items -> the request's own end
- *
  * Items are taken on a worker, a few milliseconds at a time, if their bodies
  * must be parsed.
  */
@@ -16,14 +14,13 @@ struct read_op {
 	struct dav_page *page; /* NULL: FREE_BUSY */
 	const struct vobject_filter *filter;
 	struct vobject_query *parser;
-	dav_step *taken; /* runs when the page is */
+	void (*finish)(struct read_op *read); /* of the page; may be NULL */
 
 	struct store_request request;
 	struct store_page stored; /* its items are those still to take */
 	struct store_item last;   /* that was taken */
 	uint64_t bytes;           /* of data in the answer */
 	struct buf scratch;
-	enum err err;
 };
 
 static void read_fini(struct dav_op *op)
@@ -114,81 +111,140 @@ static enum err take_busy_time(struct read_op *read,
 /* An expansion can fill the page before its items are used up. */
 static bool has_items(const struct read_op *read)
 {
-	return !read->err && read->stored.items.len > 0 &&
+	return read->stored.items.len > 0 &&
 	       (!read->page || (read->bytes <= DAV_PAGE_BYTES &&
 				read->page->count < read->request.max));
 }
 
-static void take_items(struct dav_op *op)
+static enum err take_items(struct flow *flow)
 {
-	struct read_op *read = (struct read_op *)op;
+	struct read_op *read = flow->owner;
 	uint64_t end_ms = clock_mono_ms(io_clock()) + SLICE_MS;
+	enum err err = ERR_NONE;
 
-	while (has_items(read)) {
-		read->err = store_item_next(&read->stored.items, &read->last);
-		if (read->err)
-			return;
-		if (read->page)
+	while (!err && has_items(read)) {
+		err = store_item_next(&read->stored.items, &read->last);
+		if (!err && read->page)
 			take_resource(read, &read->last);
-		else
-			read->err = take_busy_time(read, &read->last);
+		else if (!err)
+			err = take_busy_time(read, &read->last);
 		if (read->parser && clock_mono_ms(io_clock()) >= end_ms)
-			return;
+			break;
 	}
+	return err;
 }
 
-static void items_taken(struct dav_op *op)
-{
-	struct read_op *read = (struct read_op *)op;
+/* ---- steps ---- */
 
-	if (has_items(read)) {
-		dav_op_on_pool(op, take_items, items_taken);
-		return;
-	}
-	if (read->stored.items.len > 0) {
-		read->stored.more = true;
-		read->stored.after = read->last.resource.record.name;
-	}
-	if (read->err)
-		dav_op_end(op, read->err);
-	else
-		read->taken(op);
+enum {
+	VALIDATE,
+	QUERY,
+	DECODE,
+	TAKE,
+	FINISH
+};
+
+static enum err check_timezone(struct flow *flow)
+{
+	struct read_op *read = flow->owner;
+
+	return dav_check_timezone(&read->op, read->page->timezone);
 }
 
-static void page_read(struct dav_op *op)
+/* RFC 4791 section 7.8: a query with an invalid time zone is refused. */
+static struct flow_next validate(struct flow *flow)
 {
-	struct read_op *read = (struct read_op *)op;
+	struct read_op *read = flow->owner;
+
+	if (read->op.ask->kind == DAV_ASK_LIST &&
+	    read->page->timezone.len > 0 && read->request.after.len == 0)
+		return dav_op_on_worker(&read->op, check_timezone, QUERY);
+	return flow_go(flow, QUERY);
+}
+
+static struct flow_next query(struct flow *flow)
+{
+	struct read_op *read = flow->owner;
+	struct dav_op *op = &read->op;
+
+	read->request.changes.mailbox = op->found.target.mailbox;
+	return dav_op_query(op, op->found.group, &read->request, DECODE);
+}
+
+static struct flow_next decode(struct flow *flow)
+{
+	struct read_op *read = flow->owner;
+	struct dav_op *op = &read->op;
 	struct dav_page *page = read->page;
-	enum err err = op->query.err;
+	enum err err = flow->err;
 
 	if (!err)
 		err = store_page_decode(buf_slice(&op->query.answer),
 					&read->stored);
 	if (err == ERR_EXPIRED)
 		op->ask->refusal = DAV_REFUSED_TOKEN;
-	if (err) {
-		dav_op_end(op, err);
-		return;
-	}
-	if (page) {
-		page->count = 0;
-		if (read->stored.items.len > 0)
-			page->resources =
-				arena_zalloc(op->arena, read->request.max,
-					     sizeof(*page->resources));
-	}
-	if (page && !page->select && !read->filter)
-		take_items(op);
-	items_taken(op);
+	if (err || !page)
+		return flow_check(flow, err, TAKE);
+	page->count = 0;
+	if (read->stored.items.len > 0)
+		page->resources = arena_zalloc(op->arena, read->request.max,
+					       sizeof(*page->resources));
+	if (!page->select && !read->filter)
+		err = take_items(flow);
+	return flow_check(flow, err, TAKE);
 }
 
-static void read_start(struct dav_op *op)
+static struct flow_next take(struct flow *flow)
 {
-	struct read_op *read = (struct read_op *)op;
+	struct read_op *read = flow->owner;
 
-	read->request.changes.mailbox = op->found.target.mailbox;
-	dav_op_query(op, op->found.group, &read->request, page_read);
+	if (has_items(read))
+		return dav_op_on_worker(&read->op, take_items, TAKE);
+	if (read->stored.items.len > 0) {
+		read->stored.more = true;
+		read->stored.after = read->last.resource.record.name;
+	}
+	return flow_go(flow, FINISH);
 }
+
+static enum err write_busy_time(struct flow *flow)
+{
+	struct read_op *read = flow->owner;
+	struct dav_op *op = &read->op;
+
+	buf_clear(&read->scratch);
+	vobject_freebusy_write(parser_of(read), read->request.scope.range,
+			       (int64_t)(clock_wall_ms(io_clock()) / 1000),
+			       &read->scratch);
+	DAV_ASK_OF(op, free_busy)->data =
+		arena_slice(op->arena, buf_slice(&read->scratch));
+	return ERR_NONE;
+}
+
+/* FREE_BUSY reads all pages; the others answer with one. */
+static struct flow_next finish(struct flow *flow)
+{
+	struct read_op *read = flow->owner;
+
+	if (read->finish)
+		read->finish(read);
+	if (read->page)
+		return flow_end(flow, ERR_NONE);
+	read->request.after = read->stored.after;
+	if (read->stored.more)
+		return flow_go(flow, QUERY);
+	return dav_op_on_worker(&read->op, write_busy_time, FLOW_DONE);
+}
+
+static const struct flow_step steps[] = {
+	[VALIDATE] = { "check the time zone", validate, THEN(QUERY) },
+	[QUERY] = { "read a page", query, THEN(DECODE) },
+	[DECODE] = { "decode it", decode, THEN(TAKE), TAKES_ERRORS },
+	[TAKE] = { "take its items", take, THEN(TAKE, FINISH) },
+	[FINISH] = { "write the answer", finish, THEN(QUERY) },
+};
+
+static const struct flow_table table = FLOW_TABLE("a DAV read", steps);
 
 static struct store_request *prepare(struct dav_op *op, enum store_what what,
 				     struct dav_page *page,
@@ -211,11 +267,6 @@ static struct store_request *prepare(struct dav_op *op, enum store_what what,
 
 /* ---- GET ---- */
 
-static void get_taken(struct dav_op *op)
-{
-	dav_op_end(op, ERR_NONE);
-}
-
 static enum err get_look(struct dav_op *op, struct store_txn *txn)
 {
 	struct read_op *read = (struct read_op *)op;
@@ -231,27 +282,25 @@ static enum err get_look(struct dav_op *op, struct store_txn *txn)
 						   ? ask->names[i]
 						   : SLICE_NONE);
 	request->list = buf_slice(&read->scratch);
-	read->taken = get_taken;
 	return dav_op_find(op, txn, RIGHT_READ);
 }
 
 const struct dav_op_kind dav_op_get = {
 	.size = sizeof(struct read_op),
 	.look = get_look,
-	.start = read_start,
+	.table = &table,
 	.fini = read_fini,
 };
 
 /* ---- LIST ---- */
 
-static void list_taken(struct dav_op *op)
+static void list_taken(struct read_op *read)
 {
-	struct read_op *read = (struct read_op *)op;
+	struct dav_op *op = &read->op;
 
 	read->page->more = read->stored.more;
 	DAV_ASK_OF(op, list)->cursor =
 		arena_slice(op->arena, read->stored.after);
-	dav_op_end(op, ERR_NONE);
 }
 
 static enum err list_look(struct dav_op *op, struct store_txn *txn)
@@ -259,51 +308,23 @@ static enum err list_look(struct dav_op *op, struct store_txn *txn)
 	struct dav_ask_list *ask = DAV_ASK_OF(op, list);
 
 	prepare(op, STORE_LIST, &ask->page, ask->filter)->after = ask->cursor;
-	((struct read_op *)op)->taken = list_taken;
+	((struct read_op *)op)->finish = list_taken;
 	return dav_op_find(op, txn, RIGHT_READ);
-}
-
-static void check_timezone(struct dav_op *op)
-{
-	struct read_op *read = (struct read_op *)op;
-
-	read->err = dav_check_timezone(op, read->page->timezone);
-}
-
-static void timezone_checked(struct dav_op *op)
-{
-	enum err err = ((struct read_op *)op)->err;
-
-	if (err)
-		dav_op_end(op, err);
-	else
-		read_start(op);
-}
-
-/* RFC 4791 section 7.8: a query with an invalid time zone is refused. */
-static void list_start(struct dav_op *op)
-{
-	const struct dav_ask_list *ask = DAV_ASK_OF(op, list);
-
-	if (ask->page.timezone.len > 0 && ask->cursor.len == 0)
-		dav_op_on_pool(op, check_timezone, timezone_checked);
-	else
-		read_start(op);
 }
 
 const struct dav_op_kind dav_op_list = {
 	.size = sizeof(struct read_op),
 	.look = list_look,
-	.start = list_start,
+	.table = &table,
 	.fini = read_fini,
 };
 
 /* ---- CHANGES: the cursor is the report's last MODSEQ (u64) and a token ----
  */
 
-static void changes_taken(struct dav_op *op)
+static void changes_taken(struct read_op *read)
 {
-	struct read_op *read = (struct read_op *)op;
+	struct dav_op *op = &read->op;
 	struct dav_ask_changes *ask = DAV_ASK_OF(op, changes);
 	struct sync_token token = { op->found.incarnation,
 				    { read->stored.until, RESOURCE_ALL },
@@ -317,7 +338,6 @@ static void changes_taken(struct dav_op *op)
 	pack_u64(&read->scratch, read->stored.until);
 	buf_add_slice(&read->scratch, ask->token);
 	ask->cursor = arena_slice(op->arena, buf_slice(&read->scratch));
-	dav_op_end(op, ERR_NONE);
 }
 
 static enum err changes_look(struct dav_op *op, struct store_txn *txn)
@@ -330,7 +350,7 @@ static enum err changes_look(struct dav_op *op, struct store_txn *txn)
 	struct sync_token token;
 	enum err err = dav_op_find(op, txn, RIGHT_READ);
 
-	((struct read_op *)op)->taken = changes_taken;
+	((struct read_op *)op)->finish = changes_taken;
 	if (ask->max > 0 && ask->max < request->max)
 		request->max = (uint32_t)ask->max;
 	if (ask->cursor.len > 0) {
@@ -351,34 +371,11 @@ static enum err changes_look(struct dav_op *op, struct store_txn *txn)
 const struct dav_op_kind dav_op_changes = {
 	.size = sizeof(struct read_op),
 	.look = changes_look,
-	.start = read_start,
+	.table = &table,
 	.fini = read_fini,
 };
 
 /* ---- FREE_BUSY ---- */
-
-static void write_busy_time(struct dav_op *op)
-{
-	struct read_op *read = (struct read_op *)op;
-
-	buf_clear(&read->scratch);
-	vobject_freebusy_write(parser_of(read), read->request.scope.range,
-			       (int64_t)(clock_wall_ms(io_clock()) / 1000),
-			       &read->scratch);
-	DAV_ASK_OF(op, free_busy)->data =
-		arena_slice(op->arena, buf_slice(&read->scratch));
-}
-
-static void free_busy_taken(struct dav_op *op)
-{
-	struct read_op *read = (struct read_op *)op;
-
-	read->request.after = read->stored.after;
-	if (read->stored.more)
-		read_start(op);
-	else
-		dav_op_on_pool(op, write_busy_time, get_taken);
-}
 
 static enum err free_busy_look(struct dav_op *op, struct store_txn *txn)
 {
@@ -392,13 +389,12 @@ static enum err free_busy_look(struct dav_op *op, struct store_txn *txn)
 	if (read->parser)
 		vobject_query_free(&read->parser);
 	read->bytes = 0;
-	read->taken = free_busy_taken;
 	return dav_op_find(op, txn, RIGHT_LOOKUP | RIGHT_READ);
 }
 
 const struct dav_op_kind dav_op_free_busy = {
 	.size = sizeof(struct read_op),
 	.look = free_busy_look,
-	.start = read_start,
+	.table = &table,
 	.fini = read_fini,
 };

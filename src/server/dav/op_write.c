@@ -1,22 +1,15 @@
 /*
  * PUT, DELETE and COPY of resources.
  *
- *   PUT     validate (worker) -> reserve a slot -> upload -> RESOURCE_PUT;
- *           a small resource goes inside the command instead
- *   DELETE  RESOURCE_DELETE
- *   COPY    RESOURCE_COPY, within a group. Between groups: read the source's
- *           row -> reserve -> RESOURCE_PUT, whose replicas fetch the body ->
- *           for a move, RESOURCE_DELETE of the version that was copied
+ * A COPY between groups is a PUT of the source's row, whose replicas fetch the
+ * body. A move then deletes the version that was copied.
  */
 #include "base/fault.h"
 #include "base/panic.h"
 #include "cluster/directory/annotation/annotation.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
-#include "node/bodies/offer.h"
-#include "node/bodies/upload.h"
-#include "node/core/node_courier.h"
-#include "server/conn/server.h"
 #include "server/dav/op.h"
+#include "server/mailbox/mail_save.h"
 
 #define RIGHTS_TO_WRITE (RIGHT_INSERT | RIGHT_WRITE)
 
@@ -24,17 +17,17 @@ struct write_op {
 	struct dav_op op;
 	struct mailgroup_resource_put put;
 	uint32_t group; /* of the target */
-	struct proposer *proposer;
-	struct offer offer;
-	dav_step *reserved;
+	struct save *save;
 
 	/* PUT */
-	bool valid;
-	enum err err;
-	struct courier_targets targets;
-	struct upload *upload;
-	size_t uploaded; /* bytes */
+	struct save_body *body;
+	struct slice rest; /* of the data, still to be added */
 };
+
+static void write_fini(struct dav_op *op)
+{
+	save_free(&((struct write_op *)op)->save);
+}
 
 /* ---- commands ---- */
 
@@ -78,14 +71,16 @@ static enum err refuse_as(struct dav_op *op, enum resource_outcome outcome)
 		refusals[outcome], NULL);
 }
 
-/* What became of the command in `op->proposal`. */
-static enum err outcome_of(struct dav_op *op, enum err err, bool *created_r)
+/* What became of the command that the flow has waited for. */
+static enum err outcome_of(struct dav_op *op, struct slice payload,
+			   bool *created_r)
 {
 	struct mailgroup_resource_result result;
+	enum err err = op->flow.err;
 
 	if (err && err != ERR_CANNOT)
 		return err;
-	if (mailgroup_resource_result(buf_slice(&op->proposal.result), &result))
+	if (mailgroup_resource_result(payload, &result))
 		return err ? err : command_payload_err(ERR_SYNTAX);
 	if (created_r)
 		*created_r = result.outcome == RESOURCE_CREATED;
@@ -93,65 +88,43 @@ static enum err outcome_of(struct dav_op *op, enum err err, bool *created_r)
 	return err ? refuse_as(op, result.outcome) : ERR_NONE;
 }
 
-static void slot_reserved(struct proposal *proposal)
+static enum err encode_put(void *owner, struct save_command *command)
 {
-	struct write_op *write = proposal->owner;
+	struct write_op *write = owner;
 
-	if (proposal->err)
-		dav_op_end(&write->op, proposal->err);
-	else
-		write->reserved(&write->op);
+	write->put.holders = command->holders;
+	command->kind = MAILGROUP_RESOURCE_PUT;
+	return mailgroup_resource_put_encode(&write->put, command->out);
 }
 
-static void reserve(struct write_op *write, dav_step *next)
+/* Reads the row of a resource in the request's place. */
+static struct flow_next read_row(struct dav_op *op, struct slice name,
+				 unsigned step)
 {
-	struct dav_op *op = &write->op;
-
-	write->proposer = node_proposer(op->node, write->group);
-	write->reserved = next;
-	(void)dav_op_body(op);
-	if (write->proposer)
-		proposer_reserve(write->proposer, &op->proposal, slot_reserved);
-	else
-		dav_op_end(op, ERR_UNAVAILABLE);
-}
-
-static void hash_at(const struct offer *offer, size_t n unused_arg,
-		    struct sha256 *hash_r)
-{
-	*hash_r = ((const struct write_op *)offer->owner)->put.hash;
-}
-
-static enum err encode_put(struct offer *offer, struct buf *out)
-{
-	struct write_op *write = offer->owner;
-
-	write->put.holders =
-		(struct mailgroup_holders){ offer->holders.raft_ids,
-					    offer->holders.count };
-	return mailgroup_resource_put_encode(&write->put, out);
-}
-
-/* The body is in the group of the request's place. */
-static void prepare_offer(struct write_op *write)
-{
-	struct dav_op *op = &write->op;
-
-	write->offer = (struct offer){
-		.courier = op->node->courier,
-		.clock = io_loop_clock(op->caller->loop),
-		.home = io_loop_executor(op->caller->loop),
-		.owner = write,
-		.proposer = write->proposer,
-		.proposal = &op->proposal,
-		.group = write->group,
-		.source = op->found.group,
-		.count = 1,
-		.kind = MAILGROUP_RESOURCE_PUT,
-		.version = MAILGROUP_COMMAND_VERSION,
-		.hash_at = hash_at,
-		.encode = encode_put,
+	struct store_request request = {
+		.what = STORE_GET,
+		.changes.mailbox = op->found.target.mailbox,
+		.scope.complete = true,
+		.max = 1,
 	};
+	struct buf list = { 0 };
+	struct flow_next next;
+
+	pack_bytes(&list, name);
+	request.list = buf_slice(&list);
+	next = dav_op_query(op, op->found.group, &request, step);
+	buf_fini(&list);
+	return next;
+}
+
+static enum err decode_row(const struct dav_op *op, struct store_item *item_r)
+{
+	struct store_page page;
+
+	if (store_page_decode(buf_slice(&op->query.answer), &page) ||
+	    store_item_next(&page.items, item_r))
+		return ERR_UNAVAILABLE;
+	return ERR_NONE;
 }
 
 static enum err check_name(struct dav_op *op, struct slice name)
@@ -166,141 +139,28 @@ static enum err check_name(struct dav_op *op, struct slice name)
 
 /* ---- PUT ---- */
 
-static void put_answered(struct offer *offer)
-{
-	struct write_op *write = offer->owner;
-	struct dav_op *op = &write->op;
-	struct dav_ask_put *ask = DAV_ASK_OF(op, put);
+enum {
+	PUT_VALIDATE,
+	PUT_BEGIN,
+	PUT_UPLOAD,
+	PUT_UPLOADED,
+	PUT_COMMIT,
+	PUT_REPORT
+};
 
-	CRASH_POINT("dav_put_applied");
-	upload_free(&write->upload);
-	ask->etag = dav_etag_of(op->arena, &write->put.hash);
-	dav_op_end(op, outcome_of(op, offer->err, &ask->created));
-}
-
-static void put_offer(struct write_op *write)
-{
-	prepare_offer(write);
-	write->offer.targets = &write->targets;
-	if (upload_is_kept(write->upload))
-		write->offer.kept = write->upload;
-	write->offer.compress =
-		node_compresses_inline(write->op.node, &write->targets);
-	upload_holders(write->upload, &write->offer.holders);
-	offer_submit(&write->offer, put_answered);
-}
-
-/* Mutant M62 tests the condition on the frontend, and not in the command. */
-static void condition_read(struct dav_op *op)
+static enum err put_look(struct dav_op *op, struct store_txn *txn)
 {
 	struct write_op *write = (struct write_op *)op;
-	struct resource_condition *condition = &write->put.target.condition;
-	struct store_page page;
-	struct store_item item;
+	const struct dav_ask_put *ask = DAV_ASK_OF(op, put);
+	enum err err = dav_op_find(op, txn, RIGHTS_TO_WRITE);
 
-	if (!op->query.err &&
-	    !store_page_decode(buf_slice(&op->query.answer), &page) &&
-	    !store_item_next(&page.items, &item) &&
-	    resource_condition_holds(condition,
-				     item.missing ? NULL : &item.resource.hash))
-		*condition = (struct resource_condition){ 0 };
-	put_offer(write);
-}
-
-/* Reads the row of a resource in the request's place. */
-static void read_row(struct dav_op *op, struct slice name, dav_step *next)
-{
-	struct store_request request = {
-		.what = STORE_GET,
-		.changes.mailbox = op->found.target.mailbox,
-		.scope.complete = true,
-		.max = 1,
-	};
-	struct buf list = { 0 };
-
-	pack_bytes(&list, name);
-	request.list = buf_slice(&list);
-	dav_op_query(op, op->found.group, &request, next);
-	buf_fini(&list);
-}
-
-static void put_uploaded(struct write_op *write,
-			 const struct upload_result *body)
-{
-	struct dav_op *op = &write->op;
-
-	CRASH_POINT("dav_put_uploaded");
-	write->put.hash = body->hash;
-	write->put.size = body->size;
-	if (body->err) {
-		proposer_release(write->proposer, &op->proposal);
-		upload_free(&write->upload);
-		dav_op_end(op, err_outcome(body->err) == OUTCOME_UNKNOWN
-				       ? ERR_UNAVAILABLE
-				       : body->err);
-	} else if (MUTANT("M62")) {
-		read_row(op, write->put.record.name, condition_read);
-	} else {
-		put_offer(write);
-	}
-}
-
-static void upload_moved(struct upload *upload, void *arg)
-{
-	struct write_op *write = arg;
-	struct slice data = DAV_ASK_OF(&write->op, put)->data;
-	struct upload_result body;
-
-	if (upload_done(upload, &body)) {
-		put_uploaded(write, &body);
-		return;
-	}
-	while (write->uploaded < data.len && !upload_is_starved(upload)) {
-		struct slice piece = slice_from(data, write->uploaded);
-
-		if (piece.len > BODY_CHUNK)
-			piece.len = BODY_CHUNK;
-		write->uploaded += piece.len;
-		(void)upload_add(upload, piece);
-		if (write->uploaded == data.len)
-			upload_finish(upload);
-	}
-}
-
-static void put_upload(struct dav_op *op)
-{
-	struct write_op *write = (struct write_op *)op;
-	struct body_hold hold = upload_hold_of(write->group, &op->proposal.op);
-	struct node *node = op->node;
-
-	write->uploaded = 0;
-	write->upload = upload_new(node->bodies, &node->server->uploads,
-				   io_loop_executor(op->caller->loop),
-				   upload_moved, write);
-	upload_spread(write->upload, node->courier, &write->targets);
-	upload_set_hold(write->upload, &hold);
-	upload_moved(write->upload, write);
-}
-
-/* A small resource travels inside its command, and needs no slot before. */
-static void put_kept(struct write_op *write)
-{
-	struct dav_op *op = &write->op;
-	struct slice data = DAV_ASK_OF(op, put)->data;
-
-	write->proposer = node_proposer(op->node, write->group);
-	if (!write->proposer) {
-		dav_op_end(op, ERR_UNAVAILABLE);
-		return;
-	}
-	(void)dav_op_body(op);
-	write->upload = upload_new(op->node->bodies, &op->node->server->uploads,
-				   io_loop_executor(op->caller->loop),
-				   upload_moved, write);
-	upload_keep(write->upload, data.len);
-	(void)upload_add(write->upload, data);
-	upload_finish(write->upload);
-	upload_moved(write->upload, write);
+	if (err)
+		return err;
+	set_target(write, txn, &op->found);
+	write->put.target.condition =
+		dav_condition_of(op->arena, &ask->condition);
+	return ask->data.len > DAV_RESOURCE_MAX ? ERR_TOO_BIG
+						: check_name(op, ask->name);
 }
 
 static enum err refuse_data(struct dav_op *op,
@@ -330,21 +190,19 @@ static enum err refuse_data(struct dav_op *op,
 	return dav_op_refuse(op, ERR_INVALID, refusal, why);
 }
 
-static void put_validate(struct dav_op *op)
+static enum err check_data(struct flow *flow)
 {
-	struct write_op *write = (struct write_op *)op;
+	struct write_op *write = flow->owner;
+	struct dav_op *op = &write->op;
 	const struct dav_ask_put *ask = DAV_ASK_OF(op, put);
 	struct vobject_summary summary;
 	struct vobject_problem problem;
 
 	if (op->ask->place.kind == DAV_CALENDAR
 		    ? vobject_check_calendar(ask->data, &summary, &problem)
-		    : vobject_check_card(ask->data, &summary, &problem)) {
-		write->err = refuse_data(op, &problem);
-		return;
-	}
+		    : vobject_check_card(ask->data, &summary, &problem))
+		return refuse_data(op, &problem);
 	MUST(ask->data.len > 0);
-	write->valid = true;
 	write->put.record = (struct resource_record){
 		.name = ask->name,
 		.uid = arena_slice(op->arena,
@@ -354,211 +212,169 @@ static void put_validate(struct dav_op *op)
 		.start_s = summary.span.range.start,
 		.end_s = summary.span.range.end,
 	};
+	return ERR_NONE;
 }
 
-static void put_start(struct dav_op *op)
+/* A PUT that follows a moved user has its body already. */
+static struct flow_next put_validate(struct flow *flow)
 {
-	struct write_op *write = (struct write_op *)op;
+	struct write_op *write = flow->owner;
 
-	if (write->err)
-		dav_op_end(op, write->err);
-	else if (!write->valid)
-		dav_op_on_pool(op, put_validate, put_start);
-	else if (courier_find_targets(op->node->courier, write->group,
-				      &write->targets))
-		dav_op_end(op, ERR_UNAVAILABLE);
-	else if (DAV_ASK_OF(op, put)->data.len <=
-		 node_inline_max(op->node, &write->targets))
-		put_kept(write);
-	else
-		reserve(write, put_upload);
+	if (write->save)
+		return flow_check(flow, save_err(write->save), PUT_UPLOADED);
+	return dav_op_on_worker(&write->op, check_data, PUT_BEGIN);
 }
 
-static enum err put_look(struct dav_op *op, struct store_txn *txn)
+static struct flow_next put_begin(struct flow *flow)
 {
-	struct write_op *write = (struct write_op *)op;
-	const struct dav_ask_put *ask = DAV_ASK_OF(op, put);
-	enum err err = dav_op_find(op, txn, RIGHTS_TO_WRITE);
+	struct write_op *write = flow->owner;
 
-	if (err)
-		return err;
-	set_target(write, txn, &op->found);
-	write->put.target.condition =
-		dav_condition_of(op->arena, &ask->condition);
-	return ask->data.len > DAV_RESOURCE_MAX ? ERR_TOO_BIG
-						: check_name(op, ask->name);
+	write->rest = DAV_ASK_OF(&write->op, put)->data;
+	write->save = mail_save_new(flow->node, flow->loop);
+	save_add_group(write->save, write->group);
+	write->body = save_begin(write->save, write->rest.len);
+	return flow_go(flow, PUT_UPLOAD);
 }
+
+static struct flow_next put_upload(struct flow *flow)
+{
+	struct write_op *write = flow->owner;
+
+	save_add_some(write->body, &write->rest);
+	if (write->rest.len > 0)
+		return mail_save_await_room(flow, write->save, PUT_UPLOAD);
+	save_end(write->body);
+	return mail_save_await_ready(flow, write->save, PUT_UPLOADED);
+}
+
+static struct flow_next put_uploaded(struct flow *flow)
+{
+	struct write_op *write = flow->owner;
+	struct mailgroup_message body = save_message(write->body);
+
+	CRASH_POINT("dav_put_uploaded");
+	write->put.hash = body.hash;
+	write->put.size = body.size;
+	if (MUTANT("M62"))
+		return read_row(&write->op, write->put.record.name, PUT_COMMIT);
+	return flow_go(flow, PUT_COMMIT);
+}
+
+/* Mutant M62 tests the condition on the frontend, and not in the command. */
+static struct flow_next put_commit(struct flow *flow)
+{
+	struct write_op *write = flow->owner;
+	struct resource_condition *condition = &write->put.target.condition;
+	struct store_item item;
+
+	if (MUTANT("M62") && !decode_row(&write->op, &item) &&
+	    resource_condition_holds(condition,
+				     item.missing ? NULL : &item.resource.hash))
+		*condition = (struct resource_condition){ 0 };
+	return mail_save_commit(flow, write->save, write->group, encode_put,
+				PUT_REPORT);
+}
+
+static struct flow_next put_report(struct flow *flow)
+{
+	struct write_op *write = flow->owner;
+	struct dav_op *op = &write->op;
+	struct dav_ask_put *ask = DAV_ASK_OF(op, put);
+
+	CRASH_POINT("dav_put_applied");
+	ask->etag = dav_etag_of(op->arena, &write->put.hash);
+	return flow_end(flow, outcome_of(op, mail_save_result(write->save),
+					 &ask->created));
+}
+
+static const struct flow_step put_steps[] = {
+	[PUT_VALIDATE] = { "validate the data", put_validate,
+			   THEN(PUT_BEGIN, PUT_UPLOADED) },
+	[PUT_BEGIN] = { "begin the save", put_begin, THEN(PUT_UPLOAD) },
+	[PUT_UPLOAD] = { "store the data", put_upload,
+			 THEN(PUT_UPLOAD, PUT_UPLOADED) },
+	[PUT_UPLOADED] = { "take its hash", put_uploaded, THEN(PUT_COMMIT) },
+	[PUT_COMMIT] = { "commit", put_commit, THEN(PUT_REPORT) },
+	[PUT_REPORT] = { "read the result", put_report, THEN_END,
+			 TAKES_ERRORS },
+};
+
+static const struct flow_table put_table = FLOW_TABLE("DAV PUT", put_steps);
 
 const struct dav_op_kind dav_op_put = {
 	.size = sizeof(struct write_op),
 	.look = put_look,
-	.start = put_start,
+	.table = &put_table,
+	.fini = write_fini,
 };
 
 /* ---- DELETE ---- */
 
-static void propose_delete(struct dav_op *op, struct slice name,
-			   struct resource_condition condition, dav_step *next)
-{
-	struct mailgroup_resource_delete command = { op->found.target.mailbox,
-						     name, condition };
-
-	if (mailgroup_resource_delete_encode(&command, dav_op_body(op)))
-		dav_op_end(op, refuse_as(op, RESOURCE_MISSING));
-	else
-		dav_op_propose(op, op->found.group, MAILGROUP_RESOURCE_DELETE,
-			       next);
-}
-
-static void delete_answered(struct dav_op *op)
-{
-	dav_op_end(op, outcome_of(op, op->proposal.err, NULL));
-}
-
-static void delete_start(struct dav_op *op)
-{
-	const struct dav_ask_delete *ask = DAV_ASK_OF(op, delete);
-
-	propose_delete(op, ask->name,
-		       dav_condition_of(op->arena, &ask->condition),
-		       delete_answered);
-}
+enum {
+	DELETE_COMMIT,
+	DELETE_REPORT
+};
 
 static enum err delete_look(struct dav_op *op, struct store_txn *txn)
 {
 	return dav_op_find(op, txn, RIGHT_DELETE_MESSAGE);
 }
 
+static struct flow_next propose_delete(struct dav_op *op, struct slice name,
+				       struct resource_condition condition,
+				       unsigned next)
+{
+	struct mailgroup_resource_delete command = { op->found.target.mailbox,
+						     name, condition };
+	struct flow *flow = &op->flow;
+
+	if (mailgroup_resource_delete_encode(&command, flow_command(flow)))
+		return flow_end(flow, refuse_as(op, RESOURCE_MISSING));
+	return flow_propose(flow, op->found.group, MAILGROUP_RESOURCE_DELETE,
+			    ERR_NONE, next);
+}
+
+static struct flow_next delete_commit(struct flow *flow)
+{
+	struct dav_op *op = flow->owner;
+	const struct dav_ask_delete *ask = DAV_ASK_OF(op, delete);
+
+	return propose_delete(op, ask->name,
+			      dav_condition_of(op->arena, &ask->condition),
+			      DELETE_REPORT);
+}
+
+static struct flow_next delete_report(struct flow *flow)
+{
+	return flow_end(flow, outcome_of(flow->owner, flow_result(flow), NULL));
+}
+
+static const struct flow_step delete_steps[] = {
+	[DELETE_COMMIT] = { "commit", delete_commit, THEN(DELETE_REPORT) },
+	[DELETE_REPORT] = { "read the result", delete_report, THEN_END,
+			    TAKES_ERRORS },
+};
+
+static const struct flow_table delete_table =
+	FLOW_TABLE("DAV DELETE", delete_steps);
+
 const struct dav_op_kind dav_op_delete = {
 	.size = sizeof(struct dav_op),
 	.look = delete_look,
-	.start = delete_start,
+	.table = &delete_table,
 };
-
-/* ---- COPY between groups ---- */
-
-/* A source that has changed or gone since it was copied is left as it is. */
-static void source_deleted(struct dav_op *op)
-{
-	enum err err = op->proposal.err;
-
-	dav_op_end(op, err == ERR_CANNOT || err == ERR_GONE ? ERR_NONE : err);
-}
-
-static void delete_source(struct dav_op *op)
-{
-	const struct write_op *write = (struct write_op *)op;
-	struct resource_condition same = {
-		.match = { .given = true,
-			   .tags = slice_of(write->put.hash.octets,
-					    RESOURCE_TAG_SIZE) }
-	};
-
-	propose_delete(op, DAV_ASK_OF(op, copy)->name, same, source_deleted);
-}
-
-static void across_answered(struct offer *offer)
-{
-	struct dav_op *op = offer->owner;
-	struct dav_ask_copy *ask = DAV_ASK_OF(op, copy);
-	enum err err = outcome_of(op, offer->err, &ask->created);
-
-	if (err || !ask->move) {
-		/* The source may have been replaced, and its body dropped. */
-		dav_op_end(op, err == ERR_MISSING_BODY ? ERR_STALE : err);
-		return;
-	}
-	CRASH_POINT("dav_move_copied");
-	op->partly_done = true;
-	delete_source(op);
-}
-
-static void across_offer(struct dav_op *op)
-{
-	struct write_op *write = (struct write_op *)op;
-
-	prepare_offer(write);
-	offer_submit(&write->offer, across_answered);
-}
-
-static enum err take_source(struct write_op *write)
-{
-	struct dav_op *op = &write->op;
-	const struct dav_ask_copy *ask = DAV_ASK_OF(op, copy);
-	struct resource_condition condition =
-		dav_condition_of(op->arena, &ask->condition);
-	struct store_page page;
-	struct store_item item;
-
-	if (op->query.err)
-		return op->query.err;
-	if (store_page_decode(buf_slice(&op->query.answer), &page) ||
-	    store_item_next(&page.items, &item))
-		return ERR_UNAVAILABLE;
-	if (item.missing)
-		return refuse_as(op, RESOURCE_MISSING);
-	if (!resource_condition_holds(&condition, &item.resource.hash))
-		return refuse_as(op, RESOURCE_CONDITION_FAILED);
-	write->put.record = item.resource.record; /* borrows from the query */
-	write->put.record.name = ask->to_name;
-	write->put.hash = item.resource.hash;
-	write->put.size = item.resource.size;
-	if (node_feature_level(op->node) >= MAILGROUP_LEVEL_SOURCES)
-		write->put.source = op->found.target.mailbox;
-	return ERR_NONE;
-}
-
-static void source_read(struct dav_op *op)
-{
-	struct write_op *write = (struct write_op *)op;
-	enum err err = take_source(write);
-
-	if (err)
-		dav_op_end(op, err);
-	else
-		reserve(write, across_offer);
-}
 
 /* ---- COPY ---- */
 
-static void copy_answered(struct dav_op *op)
-{
-	dav_op_end(op, outcome_of(op, op->proposal.err,
-				  &DAV_ASK_OF(op, copy)->created));
-}
-
-static void copy_within(struct write_op *write)
-{
-	struct dav_op *op = &write->op;
-	const struct dav_ask_copy *ask = DAV_ASK_OF(op, copy);
-	struct mailgroup_resource_copy command = {
-		.source = { op->found.target.mailbox, ask->name,
-			    dav_condition_of(op->arena, &ask->condition) },
-		.target = write->put.target,
-		.name = ask->to_name,
-		.move = ask->move,
-	};
-	enum err err =
-		mailgroup_resource_copy_encode(&command, dav_op_body(op));
-
-	if (err)
-		dav_op_end(op, err);
-	else
-		dav_op_propose(op, write->group, MAILGROUP_RESOURCE_COPY,
-			       copy_answered);
-}
-
-static void copy_start(struct dav_op *op)
-{
-	struct write_op *write = (struct write_op *)op;
-
-	if (op->partly_done)
-		delete_source(op);
-	else if (write->group == op->found.group)
-		copy_within(write);
-	else
-		read_row(op, DAV_ASK_OF(op, copy)->name, source_read);
-}
+enum {
+	COPY_BEGIN,
+	COPY_WITHIN,
+	COPY_REPORT,
+	COPY_ACROSS,
+	COPY_STORED,
+	COPY_DELETE,
+	COPY_DELETED
+};
 
 static enum err copy_look(struct dav_op *op, struct store_txn *txn)
 {
@@ -585,8 +401,141 @@ static enum err copy_look(struct dav_op *op, struct store_txn *txn)
 	return err ? err : check_name(op, ask->to_name);
 }
 
+static struct flow_next copy_begin(struct flow *flow)
+{
+	struct write_op *write = flow->owner;
+	struct dav_op *op = &write->op;
+
+	if (op->partly_done)
+		return flow_go(flow, COPY_DELETE);
+	if (write->group == op->found.group)
+		return flow_go(flow, COPY_WITHIN);
+	return read_row(op, DAV_ASK_OF(op, copy)->name, COPY_ACROSS);
+}
+
+static struct flow_next copy_within(struct flow *flow)
+{
+	struct write_op *write = flow->owner;
+	struct dav_op *op = &write->op;
+	const struct dav_ask_copy *ask = DAV_ASK_OF(op, copy);
+	struct mailgroup_resource_copy command = {
+		.source = { op->found.target.mailbox, ask->name,
+			    dav_condition_of(op->arena, &ask->condition) },
+		.target = write->put.target,
+		.name = ask->to_name,
+		.move = ask->move,
+	};
+
+	return flow_propose(
+		flow, write->group, MAILGROUP_RESOURCE_COPY,
+		mailgroup_resource_copy_encode(&command, flow_command(flow)),
+		COPY_REPORT);
+}
+
+static struct flow_next copy_report(struct flow *flow)
+{
+	struct dav_op *op = flow->owner;
+
+	return flow_end(flow, outcome_of(op, flow_result(flow),
+					 &DAV_ASK_OF(op, copy)->created));
+}
+
+static enum err take_source(struct write_op *write)
+{
+	struct dav_op *op = &write->op;
+	const struct dav_ask_copy *ask = DAV_ASK_OF(op, copy);
+	struct resource_condition condition =
+		dav_condition_of(op->arena, &ask->condition);
+	struct store_item item;
+
+	if (decode_row(op, &item))
+		return ERR_UNAVAILABLE;
+	if (item.missing)
+		return refuse_as(op, RESOURCE_MISSING);
+	if (!resource_condition_holds(&condition, &item.resource.hash))
+		return refuse_as(op, RESOURCE_CONDITION_FAILED);
+	write->put.record = item.resource.record; /* borrows from the query */
+	write->put.record.name = ask->to_name;
+	write->put.hash = item.resource.hash;
+	write->put.size = item.resource.size;
+	if (node_feature_level(op->node) >= MAILGROUP_LEVEL_SOURCES)
+		write->put.source = op->found.target.mailbox;
+	return ERR_NONE;
+}
+
+static struct flow_next copy_across(struct flow *flow)
+{
+	struct write_op *write = flow->owner;
+	enum err err = take_source(write);
+
+	if (err)
+		return flow_end(flow, err);
+	save_free(&write->save);
+	write->save = mail_save_new(flow->node, flow->loop);
+	save_add_stored(write->save, write->op.found.group, &write->put.hash);
+	return mail_save_commit(flow, write->save, write->group, encode_put,
+				COPY_STORED);
+}
+
+static struct flow_next copy_stored(struct flow *flow)
+{
+	struct write_op *write = flow->owner;
+	struct dav_op *op = &write->op;
+	struct dav_ask_copy *ask = DAV_ASK_OF(op, copy);
+	enum err err =
+		outcome_of(op, mail_save_result(write->save), &ask->created);
+
+	/* The source may have been replaced, and its body dropped. */
+	if (err || !ask->move)
+		return flow_end(flow,
+				err == ERR_MISSING_BODY ? ERR_STALE : err);
+	CRASH_POINT("dav_move_copied");
+	op->partly_done = true;
+	return flow_go(flow, COPY_DELETE);
+}
+
+static struct flow_next copy_delete(struct flow *flow)
+{
+	struct write_op *write = flow->owner;
+	struct resource_condition same = {
+		.match = { .given = true,
+			   .tags = slice_of(write->put.hash.octets,
+					    RESOURCE_TAG_SIZE) }
+	};
+
+	return propose_delete(&write->op, DAV_ASK_OF(&write->op, copy)->name,
+			      same, COPY_DELETED);
+}
+
+/* A source that has changed or gone since it was copied is left as it is. */
+static struct flow_next copy_deleted(struct flow *flow)
+{
+	enum err err = flow->err;
+
+	return flow_end(flow,
+			err == ERR_CANNOT || err == ERR_GONE ? ERR_NONE : err);
+}
+
+static const struct flow_step copy_steps[] = {
+	[COPY_BEGIN] = { "read the source", copy_begin,
+			 THEN(COPY_WITHIN, COPY_ACROSS, COPY_DELETE) },
+	[COPY_WITHIN] = { "commit", copy_within, THEN(COPY_REPORT) },
+	[COPY_REPORT] = { "read the result", copy_report, THEN_END,
+			  TAKES_ERRORS },
+	[COPY_ACROSS] = { "store the copy", copy_across, THEN(COPY_STORED) },
+	[COPY_STORED] = { "read the result", copy_stored, THEN(COPY_DELETE),
+			  TAKES_ERRORS },
+	[COPY_DELETE] = { "delete the source", copy_delete,
+			  THEN(COPY_DELETED) },
+	[COPY_DELETED] = { "read the result", copy_deleted, THEN_END,
+			   TAKES_ERRORS },
+};
+
+static const struct flow_table copy_table = FLOW_TABLE("DAV COPY", copy_steps);
+
 const struct dav_op_kind dav_op_copy = {
 	.size = sizeof(struct write_op),
 	.look = copy_look,
-	.start = copy_start,
+	.table = &copy_table,
+	.fini = write_fini,
 };

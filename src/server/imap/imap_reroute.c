@@ -10,7 +10,7 @@
 #include "base/fault.h"
 #include "cluster/mailgroup/mailgroup_move.h"
 #include "node/core/node.h"
-#include "node/jobs/user_moves.h"
+#include "node/flow/flow.h"
 #include "server/imap/channel_near.h"
 #include "server/query/channel_route.h"
 

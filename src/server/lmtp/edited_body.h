@@ -9,34 +9,25 @@
 
 struct edited_body {
 	/* set by the caller; the rest is zero */
-	struct deliver *deliver; /* the original, and the owner of the offer */
-	uint32_t group;          /* one that this node knows */
-	struct slice header;     /* borrowed until `done` */
-	uint64_t offset;         /* the original follows from here on */
-	enum err (*encode)(struct offer *offer, struct buf *out);
-	offer_done *done;
+	struct deliver *deliver; /* the original */
+	uint32_t group;
+	struct slice header; /* borrowed until the wait has ended */
+	uint64_t offset;     /* the original follows from here on */
 
-	struct upload_result body; /* valid in `encode` */
+	struct save *save; /* ready for a commit after the wait */
+	struct save_body *body;
 
 	/* private */
-	struct courier_targets targets;
-	struct proposal proposal;
-	struct upload *upload;
-	struct offer offer;
-	struct task task;
+	struct flow flow;
+	struct slice text; /* of the original: in memory, and not copied yet */
 	struct deliver_piece piece;
-	enum {
-		EDITED_COPYING,
-		EDITED_READING,
-		EDITED_FINISHING,
-		EDITED_OFFERED,
-	} state;
 };
 
-/* Offers a FILTER. `done` runs once, from a later turn, as for any offer. */
-void edited_body_offer(struct edited_body *edit);
+/* A wait of the delivery's flow: uploads the body, and proposes nothing. */
+must_use struct flow_next edited_body_upload(struct edited_body *edit,
+					     unsigned next);
 
-/* In or after `done`. Leaves it zeroed; a zeroed one is allowed. */
+/* After that wait. Leaves it zeroed; a zeroed one is allowed. */
 void edited_body_fini(struct edited_body *edit);
 
 #endif

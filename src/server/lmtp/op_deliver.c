@@ -2,14 +2,8 @@
  * LMTP: one body, one command for each group that has recipients
  * (architecture.md 7).
  *
- * upload: RESERVE a slot of the first recipient's group that can give one; the
- *     body gets the hold {group, op id} while it comes
- * DELIVER: for each group in turn: RESERVE (but the first) -> OFFER (offer.h):
- *     the command, when a majority of the group's voters holds the body ->
- *     answers of its recipients
- *
- * A small message is kept in memory instead, and each group's command carries
- * it: there is no RESERVE. The upload begins when it grows too large.
+ * The message is saved while it arrives. DELIVER then commits that save in each
+ * group in turn.
  *
  * `delivered` in the group's state makes a retry harmless: its key is
  * SHA-256(owner, MAIL FROM, octets as received), so the trace header that
@@ -33,16 +27,11 @@
 #include "cluster/directory/directory.h"
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/core/cluster_clock.h"
-#include "server/conn/server.h"
 #include "server/lmtp/deliver_impl.h"
 #include "server/lmtp/deliver_log.h"
 #include "server/conn/dialog_limits.h"
 #include "node/core/node.h"
-#include "node/core/node_courier.h"
-#include "node/bodies/offer.h"
-#include "node/bodies/upload.h"
 #include "server/conn/upload_shares.h"
-#include "node/jobs/user_moves.h"
 #include "server/sieve/user_run.h"
 
 static struct deliver *deliver_of(struct lmtp_upload *upload)
@@ -55,200 +44,12 @@ static struct node *node_of(const struct deliver *deliver)
 	return deliver->link->loop->node;
 }
 
-/* ---- the message ---- */
-
-static void deliver_free(struct deliver *deliver)
-{
-	if (deliver->upload)
-		upload_free(&deliver->upload);
-	if (deliver->received)
-		sha256_free(&deliver->received);
-	if (deliver->reserved)
-		proposer_release(deliver->proposer, &deliver->proposal);
-	proposal_fini(&deliver->proposal);
-	buf_fini(&deliver->text);
-	mem_free(deliver);
-}
-
-/* Frees what nobody wants, unless something of it is still under way. */
-static void free_if_idle(struct deliver *deliver)
-{
-	if (!deliver->link && !deliver->reserving && !deliver->checking)
-		deliver_free(deliver);
-}
-
-static void abandon(struct deliver *deliver)
-{
-	dialog_limits_upload_end(&deliver->link->dialog);
-	deliver->link->deliver = NULL;
-	deliver->link = NULL;
-	free_if_idle(deliver);
-}
-
-void deliver_abandon(struct lmtp_link *link)
-{
-	if (link->deliver)
-		abandon(link->deliver);
-}
-
-/* Answers ASK_UPLOAD if what it waits for is there. */
-static void check_waiting(struct deliver *deliver)
-{
-	struct lmtp_ask_upload *ask = deliver->waiting;
-
-	if (!ask || deliver->reserving)
-		return;
-	if (deliver->reserve_err)
-		ask->ask.err = deliver->reserve_err;
-	else if (!ask->finish && upload_is_starved(deliver->upload))
-		return;
-	else if (ask->finish && !upload_done(deliver->upload, &deliver->body))
-		return;
-	else if (ask->finish)
-		ask->ask.err = deliver->body.err;
-	deliver->waiting = NULL;
-	lmtp_link_answer(deliver->link, &ask->ask);
-}
-
-static void upload_moved(struct upload *upload unused_arg, void *arg)
-{
-	check_waiting(arg);
-}
-
-static bool reserve_first(struct deliver *deliver);
-
-static void first_reserved(struct proposal *proposal)
-{
-	struct deliver *deliver = proposal->owner;
-	struct body_hold hold;
-
-	deliver->reserving = false;
-	deliver->reserve_err = proposal->err;
-	deliver->reserved = !proposal->err;
-	if (!deliver->link) {
-		free_if_idle(deliver);
-		return;
-	}
-	if (!deliver->reserved && reserve_first(deliver))
-		return;
-	if (deliver->reserved) {
-		deliver->first_op = deliver->proposal.op;
-		upload_spread(deliver->upload, node_of(deliver)->courier,
-			      &deliver->targets);
-		hold = upload_hold_of(deliver->group, &deliver->proposal.op);
-		upload_set_hold(deliver->upload, &hold);
-	}
-	check_waiting(deliver);
-}
-
-void deliver_reserve(struct deliver *deliver, uint32_t group,
-		     proposal_done *done)
-{
-	deliver->group = group;
-	deliver->proposer = node_proposer(node_of(deliver), group);
-	MUST(deliver->proposer); /* the recipient was found on this node */
-	proposal_fini(&deliver->proposal);
-	proposal_init(&deliver->proposal, deliver->link->loop->executor,
-		      deliver);
-	deliver->reserving = !deliver->kept;
-	if (deliver->kept)
-		done(&deliver->proposal);
-	else
-		proposer_reserve(deliver->proposer, &deliver->proposal, done);
-}
-
-/* The group cannot take a message now, as far as this node knows. */
-static bool is_stuck(const struct node *node, uint32_t group,
-		     const struct courier_targets *targets)
-{
-	struct proposer *proposer = node_proposer(node, group);
-	struct replica *replica = node_replica(node, group);
-
-	return !proposer || !node_reaches_majority(node, targets) ||
-	       atomic_load(&proposer->slots_taken) == COMMAND_SLOTS ||
-	       (replica && replica_is_leaderless(replica));
-}
-
-/* Recipient `n`'s group, whose replicas are `targets`, is worth asking. */
-static bool is_candidate(const struct deliver *deliver, size_t n)
-{
-	const struct lmtp_session *session = deliver->link->dialog.session;
-	const struct deliver_target *target = lmtp_session_target(session, n);
-	const struct deliver_target *other;
-	bool stuck =
-		is_stuck(node_of(deliver), target->group, &deliver->targets);
-
-	for (size_t i = 0; (other = lmtp_session_target(session, i)); i++) {
-		if (i < n && other->group == target->group)
-			return false;
-		if (i > n && stuck && other->group != target->group)
-			return false;
-	}
-	return node_proposer(node_of(deliver), target->group) != NULL;
-}
-
-/*
- * The body goes to one group while it comes. One that is in trouble must not
- * fail the recipients in other groups. False: no group is left to ask.
- */
-static bool reserve_first(struct deliver *deliver)
-{
-	const struct lmtp_session *session = deliver->link->dialog.session;
-	const struct deliver_target *target;
-
-	while ((target = lmtp_session_target(session, deliver->tried))) {
-		size_t n = deliver->tried++;
-
-		if (target->group == 0 ||
-		    courier_find_targets(node_of(deliver)->courier,
-					 target->group, &deliver->targets) ||
-		    !is_candidate(deliver, n))
-			continue;
-		deliver->first_group = target->group;
-		deliver_reserve(deliver, target->group, first_reserved);
-		return true;
-	}
-	return false;
-}
-
-/* How large a message all the recipients' groups take inline; 0: none. */
-static size_t find_keep_max(struct deliver *deliver)
-{
-	const struct lmtp_session *session = deliver->link->dialog.session;
-	struct node *node = node_of(deliver);
-	const struct deliver_target *target;
-	uint32_t checked = 0;
-	size_t max = 0;
-
-	for (size_t i = 0; (target = lmtp_session_target(session, i)); i++) {
-		if (target->group == 0 || target->group == checked)
-			continue;
-		checked = target->group;
-		if (courier_find_targets(node->courier, checked,
-					 &deliver->targets) ||
-		    is_stuck(node, checked, &deliver->targets))
-			return 0;
-		max = node_inline_max(node, &deliver->targets);
-		if (max == 0)
-			return 0;
-	}
-	return max;
-}
-
-/* The message has grown too large to be kept, or is empty. */
-static void reserve_unless_kept(struct deliver *deliver)
-{
-	if (!deliver->kept || upload_is_kept(deliver->upload))
-		return;
-	deliver->kept = false;
-	if (!reserve_first(deliver))
-		deliver->reserve_err = ERR_UNAVAILABLE;
-}
-
 static struct lmtp_link *link_of(struct lmtp_port *port)
 {
 	return container_of(port, struct lmtp_link, port);
 }
+
+/* ---- the message ---- */
 
 static bool has_scripts(const struct lmtp_session *session)
 {
@@ -260,31 +61,48 @@ static bool has_scripts(const struct lmtp_session *session)
 	return false;
 }
 
+void deliver_abandon(struct lmtp_link *link)
+{
+	struct deliver *deliver = link->deliver;
+
+	if (!deliver)
+		return;
+	MUST(!flow_is_active(&deliver->flow));
+	dialog_limits_upload_end(&link->dialog);
+	link->deliver = NULL;
+	filter_free(deliver);
+	save_free(&deliver->save);
+	if (deliver->received)
+		sha256_free(&deliver->received);
+	buf_fini(&deliver->text);
+	mem_free(deliver);
+}
+
 enum err deliver_upload_begin(struct lmtp_port *port,
 			      struct lmtp_upload **upload_r)
 {
 	struct lmtp_link *link = link_of(port);
-	struct node *node = link->loop->node;
+	const struct lmtp_session *session = link->dialog.session;
+	const struct deliver_target *target;
 	struct deliver *deliver;
-	size_t keep_max;
 
 	MUST(!link->deliver);
 	if (!dialog_limits_upload_begin(&link->dialog, UPLOAD_OWNER_LMTP))
 		return ERR_BUSY;
 	deliver = mem_zalloc(1, sizeof(*deliver));
+	link->deliver = deliver;
 	deliver->link = link;
 	deliver->handle.deliver = deliver;
-	deliver->has_scripts = has_scripts(link->dialog.session);
+	deliver->has_scripts = has_scripts(session);
 	deliver->received = sha256_new();
-	deliver->upload =
-		upload_new(node->bodies, &node->server->uploads,
-			   link->loop->executor, upload_moved, deliver);
-	link->deliver = deliver;
-	keep_max = find_keep_max(deliver);
-	upload_keep(deliver->upload, keep_max);
-	deliver->kept = keep_max > 0;
-	if (!deliver->kept && !reserve_first(deliver)) {
-		abandon(deliver);
+	flow_init(&deliver->flow, link->loop->node, link->loop->io, deliver);
+	deliver->save = mail_save_new(link->loop->node, link->loop->io);
+	for (size_t i = 0; (target = lmtp_session_target(session, i)); i++)
+		if (target->group != 0)
+			save_add_group(deliver->save, target->group);
+	deliver->upload = save_begin(deliver->save, 0);
+	if (save_err(deliver->save)) {
+		deliver_abandon(link);
 		return ERR_UNAVAILABLE;
 	}
 	*upload_r = &deliver->handle;
@@ -296,7 +114,6 @@ bool deliver_upload_add(struct lmtp_port *port unused_arg,
 			bool trace)
 {
 	struct deliver *deliver = deliver_of(upload);
-	bool room;
 
 	if (!trace)
 		sha256_add(deliver->received, octets);
@@ -304,179 +121,67 @@ bool deliver_upload_add(struct lmtp_port *port unused_arg,
 		buf_add_slice(&deliver->text,
 			      slice_first(octets, USER_RUN_TEXT_MAX -
 							  deliver->text.len));
-	room = upload_add(deliver->upload, octets);
-	reserve_unless_kept(deliver);
-	return room;
+	return save_add(deliver->upload, octets);
 }
 
 void deliver_upload_abort(struct lmtp_port *port unused_arg,
 			  struct lmtp_upload *upload)
 {
-	abandon(deliver_of(upload));
+	deliver_abandon(deliver_of(upload)->link);
 }
 
-static void upload_ask_begin(struct lmtp_ask *ask)
+void deliver_read(struct deliver *deliver, struct deliver_piece *piece,
+		  uint64_t offset, void *owner, bodies_read_done *done)
 {
-	struct lmtp_ask_upload *upload =
-		container_of(ask, struct lmtp_ask_upload, ask);
-	struct deliver *deliver = deliver_of(upload->upload);
+	uint64_t left = deliver->body.size - offset;
 
-	deliver->waiting = upload;
-	if (!upload->finish)
-		return;
+	piece->range = (struct body_piece){
+		.hash = deliver->body.hash,
+		.offset = offset,
+		.len = left < DELIVER_PIECE_BYTES ? left : DELIVER_PIECE_BYTES,
+		.out = buf_reserve(&piece->bytes, DELIVER_PIECE_BYTES),
+	};
+	piece->read = (struct bodies_read){
+		.node = node_of(deliver),
+		.home = deliver->link->loop->executor,
+		.owner = owner,
+		.group = save_source(deliver->save),
+		.pieces = &piece->range,
+		.count = 1,
+	};
+	bodies_read_start(&piece->read, done);
+}
+
+/* ---- UPLOAD: waits for room, or for the end of the message ---- */
+
+static struct flow_next store_message(struct flow *flow)
+{
+	struct deliver *deliver = flow->owner;
+
+	if (!deliver->waiting->finish)
+		return mail_save_await_room(flow, deliver->save, FLOW_DONE);
 	dialog_limits_upload_end(&deliver->link->dialog);
 	sha256_finish(&deliver->received, &deliver->received_hash);
-	upload_finish(deliver->upload);
-	reserve_unless_kept(deliver);
+	save_end(deliver->upload);
+	return mail_save_await_ready(flow, deliver->save, FLOW_DONE);
 }
 
-/* ---- DELIVER ---- */
+static const struct flow_step upload_steps[] = {
+	{ "store the message", store_message, THEN_END },
+};
 
-static struct deliver_target *target_at(const struct deliver *deliver, size_t i)
+static const struct flow_table upload_table =
+	FLOW_TABLE("a delivery", upload_steps);
+
+static void upload_ended(struct flow *flow)
 {
-	return deliver->ask->deliveries[i].target;
+	struct deliver *deliver = flow->owner;
+
+	deliver->waiting->ask.err = flow->err;
+	lmtp_link_answer(deliver->link, &deliver->waiting->ask);
 }
 
-void deliver_end(struct deliver *deliver, enum err err)
-{
-	struct lmtp_link *link = deliver->link;
-	struct lmtp_ask *ask = &deliver->ask->ask;
-
-	if (err)
-		deliver_log_unknown(link, deliver->ask, err);
-	ask->err = err;
-	abandon(deliver);
-	lmtp_link_answer(link, ask);
-}
-
-static void next_group(struct deliver *deliver);
-
-/* All recipients of the group get this answer. */
-static void group_failed(struct deliver *deliver, enum err err)
-{
-	if (err_outcome(err) == OUTCOME_UNKNOWN) {
-		deliver_end(deliver, err);
-		return;
-	}
-	for (size_t i = 0; i < deliver->ask->count; i++)
-		if (target_at(deliver, i)->group == deliver->group &&
-		    !deliver->done[i]) {
-			deliver->done[i] = true;
-			deliver->ask->deliveries[i].err = err;
-		}
-	next_group(deliver);
-}
-
-/* Points the recipients without an answer to the groups they are in now. */
-static void directory_is_current(struct read_index *read)
-{
-	struct deliver *deliver = read->owner;
-	struct store_env *env = replica_env(node_directory(node_of(deliver)));
-	struct directory_mailbox mailbox;
-	struct store_txn *txn;
-
-	if (read->err || !env || store_read_begin(env, &txn)) {
-		group_failed(deliver, ERR_UNAVAILABLE);
-		return;
-	}
-	for (size_t i = 0; i < deliver->ask->count; i++) {
-		struct deliver_target *target = target_at(deliver, i);
-
-		if (deliver->done[i] || target->group != deliver->group)
-			continue;
-		deliver->done[i] = !directory_mailbox_find_id(
-			txn, target->mailbox, &mailbox);
-		if (deliver->done[i])
-			deliver->ask->deliveries[i].err = ERR_BUSY;
-		else if (node_proposer(node_of(deliver), mailbox.group))
-			target->group = mailbox.group;
-	}
-	store_end(&txn);
-	next_group(deliver);
-}
-
-static void moved_fired(struct timer *timer)
-{
-	struct deliver *deliver = container_of(timer, struct deliver, moved);
-
-	deliver->read = (struct read_index){
-		.home = deliver->link->loop->executor,
-		.owner = deliver,
-	};
-	replica_read_index(node_directory(node_of(deliver)), &deliver->read,
-			   directory_is_current);
-}
-
-/* Some recipients were refused with ERR_MOVED: they are tried again soon. */
-static void reroute(struct deliver *deliver)
-{
-	struct server_loop *loop = deliver->link->loop;
-	uint64_t now_ms = clock_mono_ms(io_loop_clock(loop->io));
-
-	if (deliver->moved_until_ms == 0)
-		deliver->moved_until_ms = now_ms + NODE_MOVED_WAIT_MS;
-	if (now_ms >= deliver->moved_until_ms || loop->stop) {
-		group_failed(deliver, ERR_UNAVAILABLE);
-		return;
-	}
-	timer_init(&deliver->moved, moved_fired);
-	timer_set(io_loop_timers(loop->io), &deliver->moved,
-		  NODE_MOVED_AGAIN_MS);
-}
-
-static void log_delivered(const struct deliver *deliver, size_t i,
-			  const struct mailgroup_delivered *result)
-{
-	const struct deliver_copy copy = {
-		.mailbox = result->uid ? target_at(deliver, i)->mailbox : 0,
-		.uid = result->uid,
-		.size = deliver->body.size,
-		.duplicate = result->duplicate,
-	};
-
-	deliver_log(deliver->link, deliver->ask, i, &copy);
-}
-
-static void group_answered(struct offer *offer)
-{
-	struct deliver *deliver = offer->owner;
-	struct mailgroup_deliver_result result;
-	enum err err = offer->err;
-	bool moved = false;
-	size_t n = 0;
-
-	if (!err)
-		err = command_payload_err(mailgroup_deliver_result(
-			buf_slice(&offer->proposal->result), &result));
-	if (err) {
-		group_failed(deliver, err);
-		return;
-	}
-	for (size_t i = 0; i < deliver->ask->count; i++) {
-		if (target_at(deliver, i)->group != deliver->group ||
-		    deliver->done[i])
-			continue;
-		if (n == result.count)
-			break;
-		err = result.deliveries[n].err;
-		deliver->done[i] = err != ERR_MOVED;
-		moved |= err == ERR_MOVED;
-		deliver->ask->deliveries[i].stored = !err;
-		if (!err)
-			log_delivered(deliver, i, &result.deliveries[n]);
-		n++;
-		/*
-		 * The folder went after RCPT had found it. Not 550: the sender
-		 * tries again, and then it is INBOX.
-		 */
-		deliver->ask->deliveries[i].err =
-			err == ERR_GONE ? ERR_BUSY : err;
-	}
-	if (moved)
-		reroute(deliver);
-	else
-		next_group(deliver);
-}
+/* ---- recognising a retry ---- */
 
 /* Would the same bytes, sent before, mean that this is a retry? */
 static bool may_be_retry(const struct deliver *deliver)
@@ -514,15 +219,83 @@ void deliver_key(const struct deliver *deliver,
 		pack_bytes(&text, target->forward_to);
 	pack_bytes(&text, deliver->ask->mail_from);
 	buf_add(&text, deliver->received_hash.octets, SHA256_SIZE);
-	if (!may_be_retry(deliver)) {
-		pack_u64(&text, deliver->first_group);
-		pack_u64(&text, deliver->first_op.proposer);
-		pack_u64(&text, deliver->first_op.slot);
-		pack_u64(&text, deliver->first_op.turn);
+	if (!may_be_retry(deliver))
 		buf_add(&text, deliver->nonce, sizeof(deliver->nonce));
-	}
 	sha256(buf_slice(&text), key_r);
 	buf_fini(&text);
+}
+
+/* ---- DELIVER ---- */
+
+enum {
+	PREPARE,
+	CHOOSE,
+	COMMIT,
+	RESULT,
+	FOLLOW
+};
+
+static struct deliver_target *target_at(const struct deliver *deliver, size_t i)
+{
+	return deliver->ask->deliveries[i].target;
+}
+
+/* The recipient is in the current group, and has no answer yet. */
+static bool is_due(const struct deliver *deliver, size_t i)
+{
+	return !deliver->done[i] &&
+	       target_at(deliver, i)->group == deliver->group;
+}
+
+static void answer(struct deliver *deliver, size_t i, enum err err)
+{
+	deliver->done[i] = true;
+	deliver->ask->deliveries[i].err = err;
+	deliver->ask->deliveries[i].stored = !err;
+}
+
+static struct flow_next prepare(struct flow *flow)
+{
+	struct deliver *deliver = flow->owner;
+	const struct lmtp_ask_deliver *ask = deliver->ask;
+	struct random *random = flow->node->random;
+
+	deliver->body = save_message(deliver->upload);
+	if (!may_be_retry(deliver))
+		random->fill(random, deliver->nonce, sizeof(deliver->nonce));
+	if (deliver->has_scripts)
+		return flow_call(flow, &filter_table, FLOW_DONE);
+	deliver->done = arena_zalloc(ask->ask.arena, ask->count,
+				     sizeof(*deliver->done));
+	for (size_t i = 0; i < ask->count; i++)
+		deliver->done[i] = ask->deliveries[i].skipped;
+	return flow_go(flow, CHOOSE);
+}
+
+/*
+ * A failure is the answer for the last group's recipients. The group that has
+ * taken the upload goes first, because the others fetch the body from it.
+ */
+static struct flow_next choose(struct flow *flow)
+{
+	struct deliver *deliver = flow->owner;
+	uint32_t next = 0;
+
+	if (err_outcome(flow->err) == OUTCOME_UNKNOWN)
+		return flow_end(flow, flow->err);
+	for (size_t i = 0; i < deliver->ask->count; i++) {
+		uint32_t group = target_at(deliver, i)->group;
+
+		if (flow->err && is_due(deliver, i))
+			answer(deliver, i, flow->err);
+		if (deliver->done[i])
+			continue;
+		MUST(group != 0);
+		if (next == 0 || group == save_source(deliver->save))
+			next = group;
+	}
+	deliver->group = next;
+	return flow_go(flow, next ? COMMIT : FLOW_DONE);
 }
 
 /* Up to MAILGROUP_TARGETS_MAX recipients; the rest is a command of its own. */
@@ -535,7 +308,7 @@ static size_t fill_deliveries(const struct deliver *deliver,
 		const struct deliver_target *target = target_at(deliver, i);
 		struct mailgroup_delivery *to = &deliveries[count];
 
-		if (target->group != deliver->group || deliver->done[i])
+		if (!is_due(deliver, i))
 			continue;
 		if (++count > MAILGROUP_TARGETS_MAX)
 			return MAILGROUP_TARGETS_MAX;
@@ -551,221 +324,157 @@ static size_t fill_deliveries(const struct deliver *deliver,
 	return count;
 }
 
-static enum err encode_kind(const struct deliver *deliver,
-			    const struct mailgroup_deliver *command,
-			    struct buf *out)
+static enum err encode(void *owner, struct save_command *command)
 {
-	struct mailgroup_deliver_window windowed = {
+	const struct deliver *deliver = owner;
+	struct mailgroup_message body = save_message(deliver->upload);
+	struct mailgroup_delivery *deliveries =
+		arena_zalloc(deliver->ask->ask.arena, deliver->ask->count,
+			     sizeof(*deliveries));
+	const struct mailgroup_deliver_window windowed = {
 		.window_ms = deliver_window_ms(deliver),
-		.deliver = *command,
+		.deliver = { .holders = command->holders,
+			     .hash = body.hash,
+			     .size = body.size,
+			     .date_s = body.date_s,
+			     .structure = body.structure,
+			     .deliveries = deliveries,
+			     .count = fill_deliveries(deliver, deliveries) },
 		.guarded_ms = deliver_guarded_ms(deliver),
 	};
 
-	if (deliver->offer.kind == MAILGROUP_DELIVER)
-		return mailgroup_deliver_encode(command, out);
-	return mailgroup_deliver_window_encode(&windowed, out);
+	if (node_feature_level(node_of(deliver)) <
+	    mailgroup_command_level(MAILGROUP_DELIVER_WINDOW)) {
+		command->kind = MAILGROUP_DELIVER;
+		return mailgroup_deliver_encode(&windowed.deliver,
+						command->out);
+	}
+	command->kind = MAILGROUP_DELIVER_WINDOW;
+	return mailgroup_deliver_window_encode(&windowed, command->out);
 }
 
-static enum err encode(struct offer *offer, struct buf *out)
+static struct flow_next commit(struct flow *flow)
 {
-	struct deliver *deliver = offer->owner;
-	struct arena *arena = deliver->ask->ask.arena;
-	const struct node *node = deliver->link->loop->node;
-	struct mailgroup_deliver command = {
-		.holders = { offer->holders.raft_ids, offer->holders.count },
-		.hash = deliver->body.hash,
+	struct deliver *deliver = flow->owner;
+
+	return mail_save_commit(flow, deliver->save, deliver->group, encode,
+				RESULT);
+}
+
+static void log_delivered(const struct deliver *deliver, size_t i,
+			  const struct mailgroup_delivered *result)
+{
+	const struct deliver_copy copy = {
+		.mailbox = result->uid ? target_at(deliver, i)->mailbox : 0,
+		.uid = result->uid,
 		.size = deliver->body.size,
-		.date_s = (int64_t)(node_time_ms(node) / 1000),
-		.structure = deliver->body.structure,
+		.duplicate = result->duplicate,
 	};
-	struct mailgroup_delivery *deliveries =
-		arena_zalloc(arena, deliver->ask->count, sizeof(*deliveries));
-	enum err err;
 
-	command.deliveries = deliveries;
-	command.count = fill_deliveries(deliver, deliveries);
-	err = encode_kind(deliver, &command, out);
-	if (err != ERR_LIMIT)
-		return err;
-	command.structure = SLICE_NONE; /* made when asked for */
-	return encode_kind(deliver, &command, out);
+	deliver_log(deliver->link, deliver->ask, i, &copy);
 }
 
-static void hash_at(const struct offer *offer, size_t n unused_arg,
-		    struct sha256 *hash_r)
+static struct flow_next take_result(struct flow *flow)
 {
-	const struct deliver *deliver = offer->owner;
+	struct deliver *deliver = flow->owner;
+	struct mailgroup_deliver_result result;
+	enum err err = flow->err;
+	bool moved = false;
+	size_t n = 0;
 
-	*hash_r = deliver->body.hash;
-}
+	if (!err)
+		err = command_payload_err(mailgroup_deliver_result(
+			mail_save_result(deliver->save), &result));
+	if (err)
+		return flow_check(flow, err, CHOOSE);
+	for (size_t i = 0; i < deliver->ask->count && n < result.count; i++) {
+		if (!is_due(deliver, i))
+			continue;
 
-/* The first group's replicas have the body under the slot's hold already. */
-void deliver_offer(struct deliver *deliver, bool first, uint16_t kind,
-		   enum err (*encoder)(struct offer *offer, struct buf *out),
-		   offer_done *done)
-{
-	struct server_loop *loop = deliver->link->loop;
+		const struct mailgroup_delivered *one = &result.deliveries[n++];
 
-	deliver->offer = (struct offer){
-		.courier = loop->node->courier,
-		.clock = io_loop_clock(loop->io),
-		.home = loop->executor,
-		.owner = deliver,
-		.proposer = deliver->proposer,
-		.proposal = &deliver->proposal,
-		.kept = deliver->kept ? deliver->upload : NULL,
-		.compress =
-			node_compresses_inline(loop->node, &deliver->targets),
-		.group = deliver->group,
-		.source = deliver->first_group,
-		.count = 1,
-		.kind = kind,
-		.version = MAILGROUP_COMMAND_VERSION,
-		.hash_at = hash_at,
-		.encode = encoder,
-	};
-	if (first) {
-		deliver->offer.targets = &deliver->targets;
-		upload_holders(deliver->upload, &deliver->offer.holders);
+		/* A deleted folder gets no 550: the retry goes to INBOX. */
+		if (one->err == ERR_MOVED)
+			moved = true;
+		else
+			answer(deliver, i,
+			       one->err == ERR_GONE ? ERR_BUSY : one->err);
+		if (!one->err)
+			log_delivered(deliver, i, one);
 	}
-	deliver->reserved = false; /* the slot goes with the offer */
-	offer_submit(&deliver->offer, done);
+	return moved ? flow_await_move(flow, FOLLOW) : flow_go(flow, CHOOSE);
 }
 
-void deliver_read(struct deliver *deliver, struct deliver_piece *piece,
-		  uint64_t offset, void *owner, bodies_read_done *done)
+/* Points the recipients without an answer to the groups they are in now. */
+static enum err find_groups(struct flow *flow, struct store_txn *txn)
 {
-	uint64_t left = deliver->body.size - offset;
+	struct deliver *deliver = flow->owner;
+	struct directory_mailbox mailbox;
 
-	piece->range = (struct body_piece){
-		.hash = deliver->body.hash,
-		.offset = offset,
-		.len = left < DELIVER_PIECE_BYTES ? left : DELIVER_PIECE_BYTES,
-		.out = buf_reserve(&piece->bytes, DELIVER_PIECE_BYTES),
-	};
-	piece->read = (struct bodies_read){
-		.node = node_of(deliver),
-		.home = deliver->link->loop->executor,
-		.owner = owner,
-		.group = deliver->first_group,
-		.pieces = &piece->range,
-		.count = 1,
-	};
-	bodies_read_start(&piece->read, done);
-}
+	for (size_t i = 0; i < deliver->ask->count; i++) {
+		struct deliver_target *target = target_at(deliver, i);
 
-static void group_offer(struct deliver *deliver, bool first)
-{
-	bool windowed = node_feature_level(node_of(deliver)) >=
-			mailgroup_command_level(MAILGROUP_DELIVER_WINDOW);
-
-	deliver_offer(deliver, first,
-		      windowed ? MAILGROUP_DELIVER_WINDOW : MAILGROUP_DELIVER,
-		      encode, group_answered);
-}
-
-static void group_reserved(struct proposal *proposal)
-{
-	struct deliver *deliver = proposal->owner;
-
-	deliver->reserving = false;
-	deliver->reserved = !proposal->err;
-	if (proposal->err)
-		group_failed(deliver, proposal->err);
-	else
-		group_offer(deliver, false);
-}
-
-/* The group of the first recipient without an answer; none: the end. */
-static void next_group(struct deliver *deliver)
-{
-	size_t i = 0;
-
-	while (i < deliver->ask->count && deliver->done[i])
-		i++;
-	if (deliver->reserved) {
-		proposer_release(deliver->proposer, &deliver->proposal);
-		deliver->reserved = false;
+		if (!is_due(deliver, i))
+			continue;
+		if (!directory_mailbox_find_id(txn, target->mailbox, &mailbox))
+			answer(deliver, i, ERR_BUSY);
+		else if (node_proposer(flow->node, mailbox.group))
+			target->group = mailbox.group;
 	}
-	if (i == deliver->ask->count)
-		deliver_end(deliver, ERR_NONE);
-	else
-		deliver_reserve(deliver, target_at(deliver, i)->group,
-				group_reserved);
+	return ERR_NONE;
 }
 
-static bool first_group_has_work(const struct deliver *deliver)
+static struct flow_next follow(struct flow *flow)
 {
-	for (size_t i = 0; i < deliver->ask->count; i++)
-		if (!deliver->done[i] &&
-		    target_at(deliver, i)->group == deliver->first_group)
-			return true;
-	return false;
+	if (flow->err)
+		return flow_check(flow, flow->err, CHOOSE);
+	return flow_read_directory(flow, find_groups, CHOOSE);
 }
 
-/* The slot of the upload belongs to `first_group`. */
-static void first_group(struct task *task)
+static const struct flow_step steps[] = {
+	[PREPARE] = { "prepare", prepare, THEN(CHOOSE) },
+	[CHOOSE] = { "choose a group", choose, THEN(COMMIT), TAKES_ERRORS },
+	[COMMIT] = { "commit", commit, THEN(RESULT) },
+	[RESULT] = { "read the result", take_result, THEN(CHOOSE, FOLLOW),
+		     TAKES_ERRORS },
+	[FOLLOW] = { "follow moved users", follow, THEN(CHOOSE), TAKES_ERRORS },
+};
+
+static const struct flow_table table = FLOW_TABLE("a delivery", steps);
+
+/* Refusals are in the deliveries: an error here is an unknown outcome. */
+static void deliver_ended(struct flow *flow)
 {
-	struct deliver *deliver = container_of(task, struct deliver, begin);
+	struct deliver *deliver = flow->owner;
+	struct lmtp_link *link = deliver->link;
+	struct lmtp_ask_deliver *ask = deliver->ask;
 
-	if (deliver->has_scripts)
-		filter_begin(deliver);
-	else if (deliver->kept || !first_group_has_work(deliver))
-		next_group(deliver);
-	else
-		group_offer(deliver, true);
-}
-
-static void deliver_begin(struct lmtp_ask *ask)
-{
-	struct lmtp_ask_deliver *deliver_ask =
-		container_of(ask, struct lmtp_ask_deliver, ask);
-	struct deliver *deliver = deliver_of(deliver_ask->upload);
-	struct random *random = node_of(deliver)->random;
-
-	deliver->ask = deliver_ask;
-	if (deliver->kept && !may_be_retry(deliver))
-		random->fill(random, deliver->nonce, sizeof(deliver->nonce));
-	deliver->done = arena_zalloc(ask->arena, deliver_ask->count,
-				     sizeof(*deliver->done));
-	for (size_t i = 0; i < deliver_ask->count; i++)
-		deliver->done[i] = deliver_ask->deliveries[i].skipped;
-	/* It may fail at once: never answered inside the call. */
-	task_post(deliver->link->loop->executor, &deliver->begin, first_group);
+	ask->ask.err = flow->err;
+	deliver_abandon(link);
+	if (ask->ask.err)
+		deliver_log_unknown(link, ask, ask->ask.err);
+	lmtp_link_answer(link, &ask->ask);
 }
 
 /* ---- the port ---- */
 
-/* What is waited for may be there already; never answered inside the call. */
-static void check_later(struct task *task)
-{
-	struct deliver *deliver = container_of(task, struct deliver, check);
-
-	deliver->checking = false;
-	if (deliver->link)
-		check_waiting(deliver);
-	else
-		free_if_idle(deliver);
-}
-
 void deliver_ask(struct lmtp_port *port, struct lmtp_ask *ask)
 {
 	struct lmtp_link *link = link_of(port);
+	struct deliver *deliver = link->deliver;
 
 	switch (ask->kind) {
 	case LMTP_ASK_RECIPIENT:
 		deliver_recipient(link, ask);
 		break;
 	case LMTP_ASK_UPLOAD:
-		upload_ask_begin(ask);
-		if (link->deliver->checking)
-			break;
-		link->deliver->checking = true;
-		task_post(link->loop->executor, &link->deliver->check,
-			  check_later);
+		deliver->waiting =
+			container_of(ask, struct lmtp_ask_upload, ask);
+		flow_start(&deliver->flow, &upload_table, upload_ended);
 		break;
 	case LMTP_ASK_DELIVER:
-		deliver_begin(ask);
+		deliver->ask = container_of(ask, struct lmtp_ask_deliver, ask);
+		flow_start(&deliver->flow, &table, deliver_ended);
 		break;
 	}
 }

@@ -204,3 +204,18 @@ void query_start(struct query *query, query_done *done)
 	else
 		query_local_start(query, tried_here);
 }
+
+static void resume_flow(struct query *query)
+{
+	flow_resume(query->owner, query->err);
+}
+
+struct flow_next query_await(struct flow *flow, struct query *query,
+			     unsigned next)
+{
+	query->node = flow->node;
+	query->home = flow->home;
+	query->owner = flow;
+	query_start(query, resume_flow);
+	return flow_wait(next);
+}

@@ -12,6 +12,7 @@
 #define SERVER_QUERY_QUERY_H
 
 #include "node/core/node.h"
+#include "node/flow/flow.h"
 #include "peer/mux.h"
 
 #define QUERY_LEVEL 8               /* the feature level of PEER_STREAM_QUERY */
@@ -126,6 +127,10 @@ struct query {
 
 /* On the thread of `query->home`. */
 void query_start(struct query *query, query_done *done);
+
+/* The same as a wait of `flow`. It sets `node`, `home` and `owner`. */
+must_use struct flow_next query_await(struct flow *flow, struct query *query,
+				      unsigned next);
 
 /* What a node answers for other nodes. */
 struct query_service {

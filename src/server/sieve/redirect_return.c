@@ -1,69 +1,17 @@
 /*
  * Returns a redirect to its user (redirect_return.h), who may have been renamed
- * or moved to another group since it was queued:
- *
- *   read index of the directory -> find the INBOX -> reserve -> offer
+ * or moved to another group since it was queued.
  */
 #include "server/sieve/redirect_return.h"
 
 #include "base/pack.h"
 #include "cluster/directory/directory.h"
 
-static void finish(struct redirect_return *op, enum err err)
-{
-	proposal_fini(&op->proposal);
-	op->err = err;
-	op->done(op);
-}
-
-static void answered(struct offer *offer)
-{
-	struct redirect_return *op = offer->owner;
-	struct mailgroup_deliver_result result;
-	enum err err = offer->err;
-
-	if (!err)
-		err = mailgroup_deliver_result(buf_slice(&op->proposal.result),
-					       &result);
-	if (!err)
-		err = result.deliveries[0].err;
-	finish(op, err == ERR_NOTFOUND ? ERR_UNAVAILABLE : err);
-}
-
-static enum err encode(struct offer *offer, struct buf *out)
-{
-	const struct redirect_return *op = offer->owner;
-	const struct mailgroup_deliver_window command = {
-		.window_ms = MAILGROUP_DELIVERED_MS,
-		.deliver = {
-			.holders = { offer->holders.raft_ids,
-				     offer->holders.count },
-			.hash = op->body,
-			.size = op->entry->size - op->entry->mail.text.len,
-			.date_s = (int64_t)(op->entry->queued_ms / 1000),
-			.deliveries = &op->delivery,
-			.count = 1,
-		},
-	};
-
-	return mailgroup_deliver_window_encode(&command, out);
-}
-
-static void hash_at(const struct offer *offer, size_t n unused_arg,
-		    struct sha256 *hash_r)
-{
-	*hash_r = ((const struct redirect_return *)offer->owner)->body;
-}
-
-static void reserved(struct proposal *proposal)
-{
-	struct redirect_return *op = proposal->owner;
-
-	if (proposal->err)
-		finish(op, proposal->err);
-	else
-		offer_submit(&op->offer, answered);
-}
+enum {
+	FIND,
+	SAVE,
+	REPORT
+};
 
 static bool find_root(struct store_txn *txn, struct slice name, uint64_t user,
 		      struct directory_mailbox *inbox_r)
@@ -74,8 +22,9 @@ static bool find_root(struct store_txn *txn, struct slice name, uint64_t user,
 
 /* A rename of the user keeps the INBOX's id, and one of INBOX keeps its name.
  */
-static enum err find_inbox(struct redirect_return *op, struct store_txn *txn)
+static enum err find_inbox(struct flow *flow, struct store_txn *txn)
 {
+	struct redirect_return *op = flow->owner;
 	const struct outbox_owner *owner = &op->entry->owner;
 	struct directory_mailbox inbox;
 	struct buf name = { 0 };
@@ -87,35 +36,80 @@ static enum err find_inbox(struct redirect_return *op, struct store_txn *txn)
 		 find_root(txn, inbox.name, owner->id, &inbox));
 	buf_fini(&name);
 	if (!found)
-		return store_txn_error(txn) ? ERR_UNAVAILABLE : ERR_NOTFOUND;
+		return ERR_NOTFOUND;
 	op->delivery.target.mailbox = inbox.id;
 	op->delivery.target.root = inbox.root;
-	op->offer.group = inbox.group;
-	op->offer.proposer = node_proposer(op->node, inbox.group);
-	return op->offer.proposer ? ERR_NONE : ERR_UNAVAILABLE;
+	op->inbox_group = inbox.group;
+	return ERR_NONE;
 }
 
-static void directory_is_current(struct read_index *read)
+static struct flow_next find(struct flow *flow)
 {
-	struct redirect_return *op = read->owner;
-	struct store_env *env = replica_env(node_directory(op->node));
-	enum err err = ERR_UNAVAILABLE;
-	struct store_txn *txn;
+	return flow_read_directory(flow, find_inbox, SAVE);
+}
 
-	if (!read->err && env && !store_read_begin(env, &txn)) {
-		err = find_inbox(op, txn);
-		store_end(&txn);
-	}
-	if (err)
-		finish(op, err);
-	else
-		proposer_reserve(op->offer.proposer, &op->proposal, reserved);
+static enum err encode(void *owner, struct save_command *command)
+{
+	const struct redirect_return *op = owner;
+	const struct mailgroup_deliver_window deliver = {
+		.window_ms = MAILGROUP_DELIVERED_MS,
+		.deliver = {
+			.holders = command->holders,
+			.hash = op->body,
+			.size = op->entry->size - op->entry->mail.text.len,
+			.date_s = (int64_t)(op->entry->queued_ms / 1000),
+			.deliveries = &op->delivery,
+			.count = 1,
+		},
+	};
+
+	command->kind = MAILGROUP_DELIVER_WINDOW;
+	return mailgroup_deliver_window_encode(&deliver, command->out);
+}
+
+static struct flow_next save(struct flow *flow)
+{
+	struct redirect_return *op = flow->owner;
+
+	return mail_save_commit(flow, op->save, op->inbox_group, encode,
+				REPORT);
+}
+
+/* Only FIND may say that the user is gone. */
+static struct flow_next report(struct flow *flow)
+{
+	const struct redirect_return *op = flow->owner;
+	struct mailgroup_deliver_result result;
+	enum err err = flow->err;
+
+	if (!err)
+		err = mailgroup_deliver_result(mail_save_result(op->save),
+					       &result);
+	if (!err)
+		err = result.deliveries[0].err;
+	return flow_end(flow, err == ERR_NOTFOUND ? ERR_UNAVAILABLE : err);
+}
+
+static const struct flow_step steps[] = {
+	[FIND] = { "find the INBOX", find, THEN(SAVE) },
+	[SAVE] = { "store the copy", save, THEN(REPORT) },
+	[REPORT] = { "read the result", report, TAKES_ERRORS, IF_MOVED(FIND) },
+};
+
+static const struct flow_table table = FLOW_TABLE("a returned redirect", steps);
+
+static void ended(struct flow *flow)
+{
+	struct redirect_return *op = flow->owner;
+
+	save_free(&op->save);
+	op->err = flow->err;
+	op->done(op);
 }
 
 void redirect_return_start(struct redirect_return *op,
 			   redirect_return_done *done)
 {
-	struct executor *home = io_loop_executor(op->node->main);
 	struct buf key = { 0 };
 
 	op->done = done;
@@ -127,21 +121,8 @@ void redirect_return_start(struct redirect_return *op,
 	buf_add_slice(&key, sha256_slice(&op->body));
 	sha256(buf_slice(&key), &op->delivery.key);
 	buf_fini(&key);
-	proposal_init(&op->proposal, home, op);
-	op->offer = (struct offer){
-		.courier = op->node->courier,
-		.clock = io_loop_clock(op->node->main),
-		.home = home,
-		.owner = op,
-		.proposal = &op->proposal,
-		.source = op->group,
-		.count = 1,
-		.kind = MAILGROUP_DELIVER_WINDOW,
-		.version = MAILGROUP_COMMAND_VERSION,
-		.hash_at = hash_at,
-		.encode = encode,
-	};
-	op->read = (struct read_index){ .home = home, .owner = op };
-	replica_read_index(node_directory(op->node), &op->read,
-			   directory_is_current);
+	op->save = mail_save_new(op->node, op->node->main);
+	save_add_stored(op->save, op->group, &op->body);
+	flow_init(&op->flow, op->node, op->node->main, op);
+	flow_start(&op->flow, &table, ended);
 }

@@ -6,8 +6,8 @@
 #define SERVER_SIEVE_REDIRECT_RETURN_H
 
 #include "cluster/mailgroup/mailgroup_outbox.h"
-#include "node/bodies/offer.h"
 #include "node/core/node.h"
+#include "server/mailbox/mail_save.h"
 
 struct redirect_return;
 
@@ -28,9 +28,9 @@ struct redirect_return {
 	/* private */
 	redirect_return_done *done;
 	struct mailgroup_delivery delivery;
-	struct read_index read;
-	struct proposal proposal;
-	struct offer offer;
+	uint32_t inbox_group;
+	struct flow flow;
+	struct save *save;
 };
 
 /* `done` runs once, never inside this call. */

@@ -1,0 +1,89 @@
+/*
+ * How a flow reads and writes Raft groups (flow.h).
+ */
+#include "cluster/directory/directory_command.h"
+#include "cluster/mailgroup/mailgroup_command.h"
+#include "node/core/node.h"
+#include "node/flow/flow.h"
+
+_Static_assert(DIRECTORY_COMMAND_VERSION == MAILGROUP_COMMAND_VERSION,
+	       "flow_propose serves both");
+
+enum err flow_read(struct flow *flow, uint32_t group, flow_reader *reader)
+{
+	struct replica *replica = node_replica(flow->node, group);
+	struct store_env *env = replica ? replica_env(replica) : NULL;
+	struct store_txn *txn;
+	enum err err;
+
+	if (!env || store_read_begin(env, &txn))
+		return ERR_UNAVAILABLE;
+	err = reader(flow, txn);
+	if (store_txn_error(txn))
+		err = ERR_UNAVAILABLE;
+	store_end(&txn);
+	return err;
+}
+
+static void index_read(struct read_index *read)
+{
+	struct flow *flow = read->owner;
+	flow_reader *reader = flow->reader;
+
+	if (read->err)
+		flow_resume(flow, ERR_UNAVAILABLE);
+	else
+		flow_resume(flow,
+			    reader ? flow_read(flow, 0, reader) : ERR_NONE);
+}
+
+static struct flow_next read_index(struct flow *flow, uint32_t group,
+				   flow_reader *reader, unsigned next)
+{
+	struct replica *replica = node_replica(flow->node, group);
+
+	if (!replica)
+		return flow_check(flow, ERR_UNAVAILABLE, next);
+	flow->reader = reader;
+	flow->read = (struct read_index){ .home = flow->home, .owner = flow };
+	replica_read_index(replica, &flow->read, index_read);
+	return flow_wait(next);
+}
+
+struct flow_next flow_read_index(struct flow *flow, uint32_t group,
+				 unsigned next)
+{
+	return read_index(flow, group, NULL, next);
+}
+
+struct flow_next flow_read_directory(struct flow *flow, flow_reader *reader,
+				     unsigned next)
+{
+	return read_index(flow, 0, reader, next);
+}
+
+struct buf *flow_command(struct flow *flow)
+{
+	proposal_fini(&flow->proposal);
+	proposal_init(&flow->proposal, flow->home, flow);
+	return &flow->proposal.body;
+}
+
+static void proposed(struct proposal *proposal)
+{
+	flow_resume_written(proposal->owner, proposal->err);
+}
+
+struct flow_next flow_propose(struct flow *flow, uint32_t group, uint16_t kind,
+			      enum err encoded, unsigned next)
+{
+	struct proposer *proposer = node_proposer(flow->node, group);
+
+	if (encoded || !proposer)
+		return flow_check(flow, encoded ? encoded : ERR_UNAVAILABLE,
+				  next);
+	flow->proposal.kind = kind;
+	flow->proposal.version = MAILGROUP_COMMAND_VERSION;
+	proposer_propose(proposer, &flow->proposal, proposed);
+	return flow_wait(next);
+}

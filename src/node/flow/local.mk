@@ -1,0 +1,5 @@
+# Requests as tables of steps.
+
+src_node_libnode_a_SOURCES += \
+	src/node/flow/flow.c src/node/flow/flow.h \
+	src/node/flow/flow_groups.c
