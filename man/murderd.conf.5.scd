@@ -235,8 +235,8 @@ MUPDATE on "\*:3905".
 
 # TLS
 
-SIGHUP reloads these files. If one of them cannot be used, all certificates stay
-as they were.
+A reload reads the certificates and keys again. If one of them cannot be used,
+all certificates stay as they were. Setting *tls.client_ca* needs a restart.
 
 *tls.certificate*
 	Certificate chain in PEM format. Default: _tls/cert.pem_ in the data
