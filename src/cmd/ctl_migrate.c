@@ -1,6 +1,7 @@
 /*
  * murderctl migrate user and migrate shared: a list of trees, and some of them
- * under way at a time, each on its own connection (server/admin/admin_pull.c).
+ * under way at a time, each on its own connection
+ * (server/admin/backends/admin_pull.c).
  */
 #include <errno.h>
 #include <poll.h>

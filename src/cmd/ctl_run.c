@@ -63,7 +63,8 @@ static bool add_arg(json_t *args, const char *name, const char *text)
 	return true;
 }
 
-/* With --user the name is a folder's (server/admin/admin_folder.h). */
+/* With --user the name is a folder's (server/admin/mailboxes/admin_folder.h).
+ */
 static bool add_user(json_t *args, const char *user)
 {
 	json_t *name = json_object_get(args, "name");

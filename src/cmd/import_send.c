@@ -1,5 +1,6 @@
 /*
- * Sending one folder of an import to the daemon (server/admin/admin_import.c).
+ * Sending one folder of an import to the daemon
+ * (server/admin/import/admin_import.c).
  *
  * The daemon first lists the hashes of the messages that the mailbox holds.
  * Each of them stands for one message of the source, so two equal messages stay

@@ -23,8 +23,8 @@
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_call.h"
 #include "server/admin/admin_command.h"
-#include "server/admin/admin_folder.h"
-#include "server/admin/troubles.h"
+#include "server/admin/mailboxes/admin_folder.h"
+#include "server/admin/health/troubles.h"
 #include "server/conn/server.h"
 
 #define ADMIN_VERSION 1

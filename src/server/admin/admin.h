@@ -12,7 +12,7 @@
  * Long work sends {"v":1,"progress":{...}} lines before its answer. `import`
  * is followed by messages: a line {"size":n,"flags":[..],"date":..} and then n
  * octets each (admin_import.c), and `log.dump` by a line for each piece
- * that the peer has taken (server/admin/admin_log.c).
+ * that the peer has taken (server/admin/repair/admin_log.c).
  */
 #ifndef SERVER_ADMIN_H
 #define SERVER_ADMIN_H

@@ -12,7 +12,7 @@
 #include "node/core/roster.h"
 #include "node/jobs/claims.h"
 #include "node/jobs/upkeep.h"
-#include "server/admin/troubles.h"
+#include "server/admin/health/troubles.h"
 #include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/monitor/frontends.h"

@@ -23,7 +23,7 @@
 #include "node/core/node_peers.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
-#include "server/admin/troubles.h"
+#include "server/admin/health/troubles.h"
 
 #define FIRST_NODE 1u
 

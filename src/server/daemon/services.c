@@ -29,7 +29,7 @@
 #include "node/mesh/loopback.h"
 #include "server/admin/health/outside.h"
 #include "server/admin/health/stalls.h"
-#include "server/admin/troubles.h"
+#include "server/admin/health/troubles.h"
 #include "server/conn/ticket_keys.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/external/external.h"

@@ -16,7 +16,7 @@
 #include "dav/session.h"
 #include "node/core/node.h"
 #include "server/admin/health/restores.h"
-#include "server/admin/trouble_checks.h"
+#include "server/admin/health/trouble_checks.h"
 #include "server/conn/capacity.h"
 #include "server/conn/meters.h"
 #include "server/monitor/access.h"

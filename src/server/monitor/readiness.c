@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "cluster/directory/directory.h"
 #include "node/core/node.h"
-#include "server/admin/troubles.h"
+#include "server/admin/health/troubles.h"
 #include "server/conn/server.h"
 
 #define PROBE_MS 500

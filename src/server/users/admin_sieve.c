@@ -5,7 +5,7 @@
 #include "base/base64.h"
 #include "base/mem.h"
 #include "cluster/directory/owned/scripts.h"
-#include "server/admin/admin_user_name.h"
+#include "server/admin/accounts/admin_user_name.h"
 #include "server/managesieve/script_check.h"
 #include "server/sieve/user_run.h"
 

@@ -5,7 +5,7 @@
  */
 #include "base/base64.h"
 #include "cluster/directory/owned/uidls.h"
-#include "server/admin/admin_user_name.h"
+#include "server/admin/accounts/admin_user_name.h"
 
 static void stored(struct admin_call *call)
 {

@@ -7,7 +7,7 @@
 #include "cluster/directory/backends.h"
 #include "cluster/directory/user_lookup.h"
 #include "node/core/user_names.h"
-#include "server/admin/admin_user_name.h"
+#include "server/admin/accounts/admin_user_name.h"
 #include "server/foreign/route.h"
 
 struct job {

@@ -4,7 +4,7 @@
  */
 #include "base/mem.h"
 #include "node/core/usage_read.h"
-#include "server/admin/admin_user_name.h"
+#include "server/admin/accounts/admin_user_name.h"
 #include "server/users/user_report.h"
 
 struct show {

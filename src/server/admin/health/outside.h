@@ -6,7 +6,7 @@
 #ifndef SERVER_HEALTH_OUTSIDE_H
 #define SERVER_HEALTH_OUTSIDE_H
 
-#include "server/admin/trouble_checks.h"
+#include "server/admin/health/trouble_checks.h"
 
 struct outside;
 

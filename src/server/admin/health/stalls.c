@@ -19,7 +19,7 @@
 #include "node/core/node.h"
 #include "node/jobs/claims.h"
 #include "node/jobs/intents.h"
-#include "server/admin/troubles.h"
+#include "server/admin/health/troubles.h"
 #include "server/conn/server.h"
 
 #define STALL_MS TUNED(no_progress_ms, 60000)

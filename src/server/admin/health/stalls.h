@@ -5,7 +5,7 @@
 #ifndef SERVER_HEALTH_STALLS_H
 #define SERVER_HEALTH_STALLS_H
 
-#include "server/admin/trouble_checks.h"
+#include "server/admin/health/trouble_checks.h"
 
 struct intents;
 struct stalls;

@@ -3,7 +3,7 @@
  */
 #include <criterion/criterion.h>
 
-#include "server/admin/maildir_name.h"
+#include "server/admin/import/maildir_name.h"
 
 static void becomes(const char *folder, const char *want)
 {

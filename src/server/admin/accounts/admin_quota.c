@@ -1,0 +1,477 @@
+/*
+ * quota list, quota default, and the quota options of `user add` and `user
+ * set`. These work on any node, with or without mail (usage_read.h).
+ */
+#include "server/admin/accounts/admin_quota.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "base/units.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/directory/quota.h"
+#include "node/core/usage_read.h"
+#include "server/admin/accounts/admin_user_name.h"
+
+#define OVER_PERCENT_MAX 1000
+
+/* ---- options ---- */
+
+static bool has(const struct admin_call *call, const char *key)
+{
+	return admin_text_or_none(call, key).data != NULL;
+}
+
+bool admin_quota_is_given(const struct admin_call *call)
+{
+	return has(call, "quota") || has(call, "quota-messages");
+}
+
+static bool bad_limit(struct admin_call *call, const char *key, enum err err,
+		      const char *wanted)
+{
+	admin_fail(call, ERR_INVALID,
+		   "the quota \"%.*s\" is %s; give %s, \"none\" or \"default\"",
+		   SLICE_FMT(admin_text_or_none(call, key)),
+		   err == ERR_LIMIT ? "too large" : "not valid", wanted);
+	return false;
+}
+
+bool admin_quota_options(struct admin_call *call, uint64_t *bytes,
+			 uint64_t *messages)
+{
+	struct slice size = admin_text_or_none(call, "quota");
+	struct slice count = admin_text_or_none(call, "quota-messages");
+	uint64_t number;
+	enum err err;
+
+	if (!admin_quota_is_given(call))
+		return true;
+	if (node_feature_level(call->node) < DIRECTORY_LEVEL_QUOTA) {
+		admin_fail(
+			call, ERR_UNAVAILABLE,
+			"some nodes run an older release: upgrade them first");
+		return false;
+	}
+	/* Cyrus counts in KiB, so a bare number would be a thousand times off.
+	 */
+	if (slice_to_u64(size, UINT64_MAX, &number) && number > 0)
+		return bad_limit(call, "quota", ERR_SYNTAX,
+				 "a size with a unit, such as 500M or 5G");
+	err = size.data ? quota_parse_bytes(size, bytes) : ERR_NONE;
+	if (err)
+		return bad_limit(call, "quota", err,
+				 "a size such as 500M or 1.5G");
+	err = count.data ? quota_parse_messages(count, messages) : ERR_NONE;
+	if (err)
+		return bad_limit(call, "quota-messages", err,
+				 "a number of messages");
+	return true;
+}
+
+/* ---- one user's share of the limits ---- */
+
+static uint64_t percent_of(uint64_t used, uint64_t limit)
+{
+	if (limit == QUOTA_UNLIMITED)
+		return 0;
+	if (limit == 0)
+		return 100;
+	return used > UINT64_MAX / 100 ? used / limit * 100
+				       : used * 100 / limit;
+}
+
+/* Of the limit that is nearer; rounded down. */
+static uint64_t percent_used(struct mailgroup_usage usage,
+			     struct quota_limits limits)
+{
+	uint64_t bytes = percent_of(usage.octets, limits.bytes);
+	uint64_t messages = percent_of(usage.messages, limits.messages);
+
+	return bytes > messages ? bytes : messages;
+}
+
+static json_t *limit_json(uint64_t limit)
+{
+	return limit == QUOTA_UNLIMITED ? json_null()
+					: json_integer((json_int_t)limit);
+}
+
+static void free_state(struct admin_call *call)
+{
+	mem_free(call->state);
+	call->state = NULL;
+	call->fini = NULL;
+}
+
+/* ---- user set: FIND -> USER_SET -> the usage, for a warning ---- */
+
+struct setting {
+	admin_step *next;
+	uint64_t root;
+	uint32_t group;
+	struct quota_limits limits;
+	struct mailgroup_usage usage;
+	struct usage_read read;
+};
+
+static void set_usage_known(struct usage_read *read)
+{
+	struct admin_call *call = read->owner;
+	struct setting *setting = call->state;
+	admin_step *next = setting->next;
+	struct buf text = { 0 };
+
+	if (!read->err &&
+	    percent_used(setting->usage, setting->limits) >= 100) {
+		buf_add_str(&text, "the user already has ");
+		units_format_size(setting->usage.octets, &text);
+		buf_printf(
+			&text,
+			" in %llu message%s, so new mail is refused from now "
+			"on; nothing is deleted",
+			(unsigned long long)setting->usage.messages,
+			setting->usage.messages == 1 ? "" : "s");
+		json_object_set_new(call->args, "warning",
+				    json_string(buf_cstr(&text)));
+	}
+	buf_fini(&text);
+	free_state(call);
+	next(call);
+}
+
+static void set_applied(struct admin_call *call)
+{
+	struct setting *setting = call->state;
+
+	setting->read = (struct usage_read){
+		.node = call->node,
+		.home = io_loop_executor(call->node->main),
+		.owner = call,
+		.group = setting->group,
+		.roots = &setting->root,
+		.usages = &setting->usage,
+		.count = 1,
+	};
+	usage_read_start(&setting->read, set_usage_known);
+}
+
+static void set_found(struct admin_call *call)
+{
+	struct setting *setting = call->state;
+	struct directory_user_set command = {
+		.name = admin_text_or_none(call, "name"),
+		.fields = DIRECTORY_USER_QUOTA,
+	};
+	struct directory_user user = { 0 };
+	struct store_txn *txn;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	/* If the user has just been removed, the command is refused. */
+	(void)directory_user_find(txn, command.name, &user);
+	if (!admin_quota_options(call, &user.quota_octets,
+				 &user.quota_messages)) {
+		store_end(&txn);
+		return;
+	}
+	setting->limits = quota_of_user(txn, &user);
+	if (!admin_read_end(call, &txn))
+		return;
+	setting->root = user.id;
+	setting->group = user.group;
+	command.quota_octets = user.quota_octets;
+	command.quota_messages = user.quota_messages;
+	admin_propose(call, 0, DIRECTORY_USER_SET,
+		      directory_user_set_encode(&command, admin_body(call)),
+		      "user set", set_applied);
+}
+
+void admin_quota_set(struct admin_call *call, admin_step *next)
+{
+	struct setting *setting = mem_zalloc(1, sizeof(*setting));
+
+	setting->next = next;
+	call->state = setting;
+	call->fini = free_state;
+	admin_user_name_find(call, set_found);
+}
+
+/* ---- quota default: a SETTING_PUT for each limit given -> the answer ---- */
+
+static void default_show(struct admin_call *call)
+{
+	struct quota_limits limits;
+	struct store_txn *txn;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	limits = quota_defaults(txn);
+	if (!admin_read_end(call, &txn))
+		return;
+	admin_ok(call, json_pack("{s:o, s:o}", "limit_bytes",
+				 limit_json(limits.bytes), "limit_messages",
+				 limit_json(limits.messages)));
+}
+
+static void default_put(struct admin_call *call, const char *name,
+			uint64_t stored, admin_step *next)
+{
+	struct directory_setting_put command = { .name = slice_str(name) };
+	struct buf value = { 0 };
+	enum err err;
+
+	if (stored != QUOTA_DEFAULT && stored != QUOTA_UNLIMITED)
+		buf_add_u64(&value, stored);
+	command.value = buf_slice(&value);
+	err = directory_setting_put_encode(&command, admin_body(call));
+	buf_fini(&value);
+	admin_propose(call, 0, DIRECTORY_SETTING_PUT, err, "quota default",
+		      next);
+}
+
+static void default_put_messages(struct admin_call *call)
+{
+	uint64_t bytes = QUOTA_DEFAULT;
+	uint64_t messages = QUOTA_DEFAULT;
+
+	if (!has(call, "quota-messages"))
+		admin_read_index(call, 0, default_show);
+	else if (admin_quota_options(call, &bytes, &messages))
+		default_put(call, QUOTA_SETTING_MESSAGES, messages,
+			    default_show);
+}
+
+void admin_quota_default(struct admin_call *call)
+{
+	uint64_t bytes = QUOTA_DEFAULT;
+	uint64_t messages = QUOTA_DEFAULT;
+
+	if (!has(call, "quota"))
+		default_put_messages(call);
+	else if (admin_quota_options(call, &bytes, &messages))
+		default_put(call, QUOTA_SETTING_BYTES, bytes,
+			    default_put_messages);
+}
+
+/* ---- quota list: USERS (worker) -> USAGE, group by group -> the answer ----
+ */
+
+struct row {
+	struct slice name;
+	uint64_t root;
+	uint32_t group;
+	struct quota_limits limits;
+	bool by_default; /* the limit on bytes is not the user's own */
+	bool known;      /* the usage could be read */
+	struct mailgroup_usage usage;
+};
+
+struct listing {
+	uint64_t over_percent;
+	struct arena arena;
+	struct row *rows;
+	size_t count;
+	enum err err;
+	size_t at; /* the first row of the next batch */
+	uint64_t roots[MAILGROUP_USAGE_ROOTS_MAX];
+	struct mailgroup_usage usages[MAILGROUP_USAGE_ROOTS_MAX];
+	struct usage_read read;
+	json_t *result;
+};
+
+static void listing_fini(struct admin_call *call)
+{
+	struct listing *listing = call->state;
+
+	arena_fini(&listing->arena);
+	mem_free(listing->rows);
+	mem_free(listing);
+}
+
+static void add_row(struct listing *listing, struct store_txn *txn,
+		    const struct directory_user *user)
+{
+	size_t count = listing->count;
+
+	if ((count & (count - 1)) == 0) /* 0, or a power of two */
+		listing->rows = mem_realloc(
+			listing->rows, (2 * count + 1) * sizeof(struct row));
+	listing->rows[listing->count++] = (struct row){
+		.name = arena_slice(&listing->arena, user->name),
+		.root = user->id,
+		.group = user->group,
+		.limits = quota_of_user(txn, user),
+		.by_default = user->quota_octets == QUOTA_DEFAULT,
+	};
+}
+
+static int by_group(const void *a, const void *b)
+{
+	const struct row *left = a;
+	const struct row *right = b;
+
+	return (left->group > right->group) - (left->group < right->group);
+}
+
+static int by_name(const void *a, const void *b)
+{
+	const struct row *left = a;
+	const struct row *right = b;
+
+	return slice_cmp(left->name, right->name);
+}
+
+/* On a worker. Users without mailboxes here have no quota to show. */
+static void collect_users(struct admin_call *call)
+{
+	struct listing *listing = call->state;
+	struct store_env *env = replica_env(node_directory(call->node));
+	struct slice name = admin_text_or_none(call, "name");
+	struct directory_walk walk;
+	struct directory_user user;
+	struct store_txn *txn;
+
+	listing->err = env ? store_read_begin(env, &txn) : ERR_UNAVAILABLE;
+	if (listing->err)
+		return;
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	while (!name.data && directory_user_next(&walk, &user))
+		if (user.mailboxes > 0)
+			add_row(listing, txn, &user);
+	directory_walk_end(&walk);
+	if (name.data && directory_user_find(txn, name, &user))
+		add_row(listing, txn, &user);
+	listing->err = store_txn_error(txn);
+	store_end(&txn);
+	if (listing->count > 0)
+		qsort(listing->rows, listing->count, sizeof(struct row),
+		      by_group);
+}
+
+static json_t *known_json(const struct row *row, uint64_t value)
+{
+	return row->known ? json_integer((json_int_t)value) : json_null();
+}
+
+static json_t *row_json(const struct row *row, uint64_t percent)
+{
+	bool limited = row->limits.bytes != QUOTA_UNLIMITED ||
+		       row->limits.messages != QUOTA_UNLIMITED;
+
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:b, s:o}", "name",
+			 admin_string(row->name), "bytes",
+			 known_json(row, row->usage.octets), "messages",
+			 known_json(row, row->usage.messages), "limit_bytes",
+			 limit_json(row->limits.bytes), "limit_messages",
+			 limit_json(row->limits.messages), "default",
+			 (int)row->by_default, "percent",
+			 limited ? known_json(row, percent) : json_null());
+}
+
+/* On a worker. --over keeps users whose usage is unknown. */
+static void make_result(struct admin_call *call)
+{
+	struct listing *listing = call->state;
+	json_t *users = json_array();
+	json_int_t unknown = 0;
+
+	if (listing->count > 0)
+		qsort(listing->rows, listing->count, sizeof(struct row),
+		      by_name);
+	for (size_t i = 0; i < listing->count; i++) {
+		const struct row *row = &listing->rows[i];
+		uint64_t percent = percent_used(row->usage, row->limits);
+
+		unknown += !row->known;
+		if (!row->known || percent >= listing->over_percent)
+			json_array_append_new(users, row_json(row, percent));
+	}
+	listing->result = json_pack(
+		"{s:o, s:I, s:s*}", "users", users, "unknown", unknown,
+		"warning",
+		unknown ? "the usage of some users is unknown, because their "
+			  "mail group is unavailable; see `murderctl status`"
+			: NULL);
+}
+
+static void send_result(struct admin_call *call)
+{
+	const struct listing *listing = call->state;
+
+	admin_ok(call, listing->result);
+}
+
+static void read_batch(struct admin_call *call);
+
+static void batch_read(struct usage_read *read)
+{
+	struct admin_call *call = read->owner;
+	struct listing *listing = call->state;
+
+	for (size_t i = 0; !read->err && i < read->count; i++) {
+		listing->rows[listing->at].usage = listing->usages[i];
+		listing->rows[listing->at++].known = true;
+	}
+	/* A group that does not answer costs one timeout, not one a batch. */
+	while (read->err && listing->at < listing->count &&
+	       listing->rows[listing->at].group == read->group)
+		listing->at++;
+	read_batch(call);
+}
+
+static void read_batch(struct admin_call *call)
+{
+	struct listing *listing = call->state;
+	struct usage_read *read = &listing->read;
+
+	if (listing->err || call->node->stopping) {
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "cannot read the users on this node; see `murderctl "
+			   "status`");
+		return;
+	}
+	if (listing->at == listing->count) {
+		admin_on_pool(call, make_result, send_result);
+		return;
+	}
+	*read = (struct usage_read){
+		.node = call->node,
+		.home = io_loop_executor(call->node->main),
+		.owner = call,
+		.group = listing->rows[listing->at].group,
+		.roots = listing->roots,
+		.usages = listing->usages,
+	};
+	for (size_t i = listing->at;
+	     i < listing->count && listing->rows[i].group == read->group &&
+	     read->count < MAILGROUP_USAGE_ROOTS_MAX;
+	     i++)
+		listing->roots[read->count++] = listing->rows[i].root;
+	usage_read_start(read, batch_read);
+}
+
+static void list_users(struct admin_call *call)
+{
+	admin_on_pool(call, collect_users, read_batch);
+}
+
+void admin_quota_list(struct admin_call *call)
+{
+	struct listing *listing = mem_zalloc(1, sizeof(*listing));
+	struct slice over = admin_text_or_none(call, "over");
+
+	call->state = listing;
+	call->fini = listing_fini;
+	if (slice_has_suffix(over, SLICE_LIT("%")))
+		over = slice_first(over, over.len - 1);
+	if (has(call, "over") &&
+	    !slice_to_u64(over, OVER_PERCENT_MAX, &listing->over_percent))
+		admin_fail(call, ERR_INVALID,
+			   "--over takes a percentage from 0 to %d, such as 90",
+			   OVER_PERCENT_MAX);
+	else if (has(call, "name"))
+		admin_user_name_find(call, list_users);
+	else
+		admin_read_index(call, 0, list_users);
+}

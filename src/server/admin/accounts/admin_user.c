@@ -1,0 +1,244 @@
+/*
+ * user add, passwd, list, remove.
+ *
+ * A password becomes SCRAM keys on a worker, then a command of the directory;
+ * it is wiped with the request.
+ */
+#include "base/mem.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/directory/quota.h"
+#include "cluster/directory/rights.h"
+#include "node/core/new_folders.h"
+#include "server/admin/admin_call.h"
+#include "server/admin/accounts/admin_password.h"
+#include "server/admin/accounts/admin_quota.h"
+#include "server/admin/accounts/admin_user_name.h"
+
+static void user_fini(struct admin_call *call)
+{
+	admin_password_fini(call->state);
+	mem_free(call->state);
+}
+
+static void make_keys(struct admin_call *call)
+{
+	admin_password_make(call->state, call->node, false);
+}
+
+/* The password or hash of the request; false: the call has failed. */
+static bool user_begin(struct admin_call *call)
+{
+	struct admin_password *password = mem_zalloc(1, sizeof(*password));
+
+	call->state = password;
+	call->fini = user_fini;
+	if (admin_text_or_none(call, "external").len > 0)
+		return true;
+	password->is_hash = admin_text_or_none(call, "hash").len > 0;
+	password->scheme = admin_text_or_none(call, "scheme");
+	return admin_text(call, password->is_hash ? "hash" : "password",
+			  &password->text);
+}
+
+/* After make_keys; false: the call has failed. */
+static bool take_keys(struct admin_call *call, struct directory_keys *keys_r)
+{
+	struct admin_password *password = call->state;
+
+	*keys_r = admin_password_keys(password);
+	if (!password->err)
+		return true;
+	admin_fail(call, password->err, "%s", buf_cstr(&password->why));
+	return false;
+}
+
+/* ---- add ---- */
+
+static bool has_default_backend(const struct node *node)
+{
+	struct store_env *env = replica_env(node_directory(node));
+	struct directory_backend backend;
+	struct store_txn *txn;
+	bool found;
+
+	if (!env || store_read_begin(env, &txn))
+		return false;
+	found = directory_backend_default(txn, &backend);
+	store_end(&txn);
+	return found;
+}
+
+static void added(struct admin_call *call)
+{
+	struct directory_user_add_result result;
+	const char *warning = admin_user_name_warning(
+		call->node, admin_text_or_none(call, "name"));
+
+	if (has_default_backend(call->node))
+		warning = "the user lives in this cluster, and no longer sees "
+			  "any mail under this name on the default backend; to "
+			  "change that, use `user set --backend`";
+	if (acl_is_word(admin_text_or_none(call, "name")))
+		warning = "mailboxes cannot be shared with this user: in an "
+			  "access list the name means the owner of the mailbox";
+	if (directory_user_add_result(buf_slice(&call->proposal.result),
+				      &result))
+		admin_fail(call, ERR_CORRUPT,
+			   "the command's result cannot be decoded");
+	else
+		admin_ok(call, json_pack("{s:I, s:s*}", "group",
+					 (json_int_t)result.group, "warning",
+					 warning));
+}
+
+static uint16_t kind_of_add(const struct admin_call *call)
+{
+	return admin_text_or_none(call, "mailbox").len > 0 ? DIRECTORY_LOGIN_ADD
+							   : DIRECTORY_USER_ADD;
+}
+
+static void add(struct admin_call *call)
+{
+	struct directory_user_add command = {
+		.name = admin_text_or_none(call, "name"),
+		.enabled = true,
+		.folders = new_folders(call->node),
+	};
+	enum err err;
+
+	if (!take_keys(call, &command.keys))
+		return;
+	if (!admin_quota_options(call, &command.quota_octets,
+				 &command.quota_messages))
+		return;
+	err = directory_user_add_encode(&command, admin_body(call));
+	admin_propose(call, 0, kind_of_add(call), err, "user add", added);
+}
+
+static void add_named(struct admin_call *call)
+{
+	admin_on_pool(call, make_keys, add);
+}
+
+void admin_user_add(struct admin_call *call)
+{
+	if (admin_all_know(call, kind_of_add(call)) && user_begin(call))
+		admin_user_name_new(call, add_named);
+}
+
+/* ---- passwd ---- */
+
+static void done(struct admin_call *call)
+{
+	admin_ok(call, NULL);
+}
+
+static void set(struct admin_call *call)
+{
+	struct directory_user_set command = {
+		.name = admin_text_or_none(call, "name"),
+		.fields = DIRECTORY_USER_KEYS,
+	};
+	enum err err;
+
+	if (!take_keys(call, &command.keys))
+		return;
+	err = directory_user_set_encode(&command, admin_body(call));
+	admin_propose(call, 0, DIRECTORY_USER_SET, err, "user passwd", done);
+}
+
+static void set_named(struct admin_call *call)
+{
+	admin_on_pool(call, make_keys, set);
+}
+
+void admin_user_passwd(struct admin_call *call)
+{
+	if (user_begin(call))
+		admin_user_name_find(call, set_named);
+}
+
+/* ---- remove ---- */
+
+static void removed(struct admin_call *call)
+{
+	struct directory_user_remove_result result;
+
+	if (directory_user_remove_result(buf_slice(&call->proposal.result),
+					 &result))
+		admin_fail(call, ERR_CORRUPT,
+			   "the command's result cannot be decoded");
+	else
+		admin_ok(call, json_pack("{s:I}", "mailboxes",
+					 (json_int_t)result.mailboxes));
+}
+
+static void remove_named(struct admin_call *call)
+{
+	struct directory_user_remove command = {
+		.keep_ms = call->node->settings->keep_deleted_ms,
+	};
+	enum err err;
+
+	if (!admin_text(call, "name", &command.name))
+		return;
+	err = directory_user_remove_encode(&command, admin_body(call));
+	admin_propose(call, 0, DIRECTORY_USER_REMOVE, err, "user remove",
+		      removed);
+}
+
+void admin_user_remove(struct admin_call *call)
+{
+	admin_user_name_find(call, remove_named);
+}
+
+/* ---- list ---- */
+
+/* "quota" is the user's own limit; 0 if there is none. */
+static json_t *user_json(const struct directory_user *user)
+{
+	uint64_t quota =
+		user->quota_octets <= QUOTA_MAX ? user->quota_octets : 0;
+
+	return json_pack("{s:o, s:I, s:b, s:I, s:I, s:o*}", "name",
+			 admin_string(user->name), "group",
+			 (json_int_t)user->group, "enabled", (int)user->enabled,
+			 "mailboxes", (json_int_t)user->mailboxes, "quota",
+			 (json_int_t)quota, "no_login",
+			 user->no_login ? json_true() : NULL);
+}
+
+/* These keys appear only where they are set. */
+static json_t *with_account(json_t *item, struct store_txn *txn,
+			    struct slice user)
+{
+	struct directory_account account;
+
+	directory_account_get(txn, user, &account);
+	if (account.backend.len > 0)
+		json_object_set_new(item, "backend",
+				    admin_string(account.backend));
+	if (account.proxy)
+		json_object_set_new(item, "proxy", json_true());
+	if (account.admin)
+		json_object_set_new(item, "admin", json_true());
+	return item;
+}
+
+static void list(struct admin_call *call unused_arg, struct store_txn *txn,
+		 json_t *items)
+{
+	struct directory_walk walk;
+	struct directory_user user;
+
+	directory_user_walk(&walk, txn, SLICE_NONE);
+	while (directory_user_next(&walk, &user))
+		json_array_append_new(
+			items, with_account(user_json(&user), txn, user.name));
+	directory_walk_end(&walk);
+}
+
+void admin_user_list(struct admin_call *call)
+{
+	admin_list(call, "users", list);
+}

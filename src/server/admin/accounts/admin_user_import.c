@@ -1,0 +1,399 @@
+/*
+ * user.import: one batch of the users that murderctl has read from a file.
+ *
+ *   read index -> look up the names -> passwords, on workers -> propose all
+ *
+ * Each user is a command of its own, so one bad line costs no other. They are
+ * proposed at once, and share log entries and disk syncs. The result has one
+ * item for each user, in order.
+ */
+#include "auth/hash.h"
+#include "auth/password_doubt.h"
+#include "base/mem.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/directory/quota.h"
+#include "io/pool.h"
+#include "node/core/new_defaults.h"
+#include "node/core/new_folders.h"
+#include "node/core/user_names.h"
+#include "server/admin/admin_call.h"
+#include "server/admin/admin_command.h"
+#include "server/admin/accounts/admin_password.h"
+#include "server/admin/accounts/admin_user_name.h"
+
+struct row {
+	struct admin_call *call;
+	struct buf name;
+	struct admin_password password;
+	uint64_t quota;
+	uint64_t quota_messages;
+	bool sets_quota;
+	bool enabled;
+	bool no_login;
+	bool no_password; /* the file says that there is none */
+	bool exists;
+	bool skipped; /* it exists, or else is left to the default backend */
+	struct buf error; /* a sentence; empty: there is none */
+	struct task task;
+	struct proposal proposal;
+};
+
+struct batch {
+	size_t count;
+	size_t pending;
+	enum err unknown; /* of a proposal without a result */
+	bool dry_run;
+	struct row rows[];
+};
+
+static bool has_flag(const struct admin_call *call, const char *name)
+{
+	return admin_text_or_none(call, name).len > 0;
+}
+
+static bool is_wanted(const struct row *row)
+{
+	return row->error.len == 0 && !row->skipped;
+}
+
+static void batch_fini(struct admin_call *call)
+{
+	struct batch *batch = call->state;
+
+	for (size_t i = 0; i < batch->count; i++) {
+		buf_fini(&batch->rows[i].name);
+		buf_fini(&batch->rows[i].error);
+		admin_password_fini(&batch->rows[i].password);
+		proposal_fini(&batch->rows[i].proposal);
+	}
+	mem_free(batch);
+}
+
+/* ---- the result ---- */
+
+static json_t *result_of(const struct row *row)
+{
+	if (row->error.len > 0)
+		return json_pack("{s:o}", "error",
+				 admin_string(buf_slice(&row->error)));
+	if (row->skipped && !row->exists)
+		return json_pack("{s:s}", "skipped",
+				 "it lives on the default backend");
+	if (row->skipped)
+		return json_pack("{s:s}", "done", "existing");
+	return json_pack("{s:s, s:b, s:b}", "done",
+			 row->exists ? "updated" : "added", "disabled",
+			 !row->enabled, "no_login",
+			 row->enabled && row->no_login);
+}
+
+static void row_ended(struct admin_call *call)
+{
+	struct batch *batch = call->state;
+	json_t *results;
+
+	if (--batch->pending > 0)
+		return;
+	if (batch->unknown) {
+		admin_fail(call, batch->unknown,
+			   "user import: %s; run it again for the rest",
+			   err_text(batch->unknown));
+		return;
+	}
+	results = json_array();
+	for (size_t i = 0; i < batch->count; i++)
+		json_array_append_new(results, result_of(&batch->rows[i]));
+	admin_ok(call, json_pack("{s:o}", "users", results));
+}
+
+/* ---- the commands ---- */
+
+static void proposed(struct proposal *proposal)
+{
+	struct row *row = proposal->owner;
+	struct batch *batch = row->call->state;
+
+	if (proposal->err && !proposal->recorded) {
+		if (!batch->unknown ||
+		    err_outcome(proposal->err) == OUTCOME_UNKNOWN)
+			batch->unknown = proposal->err;
+	} else if (proposal->err) {
+		buf_printf(&row->error, "the user or its INBOX: %s",
+			   err_text(proposal->err));
+	}
+	row_ended(row->call);
+}
+
+static enum err encode_add(struct row *row)
+{
+	const struct directory_user_add add = {
+		.name = buf_slice(&row->name),
+		.keys = admin_password_keys(&row->password),
+		.enabled = row->enabled,
+		.quota_octets = row->quota,
+		.quota_messages = row->quota_messages,
+		.no_login = row->no_login,
+		.folders = new_folders(row->call->node),
+	};
+
+	row->proposal.kind = DIRECTORY_USER_ADD;
+	return directory_user_add_encode(&add, &row->proposal.body);
+}
+
+/* A locked line locks the account; no line unlocks one. */
+static enum err encode_update(struct row *row)
+{
+	struct directory_user_set set = {
+		.name = buf_slice(&row->name),
+		.keys = admin_password_keys(&row->password),
+		.no_login = row->no_login,
+		.quota_octets = row->quota,
+		.quota_messages = row->quota_messages,
+	};
+
+	if (row->password.text.len > 0 || row->no_password)
+		set.fields |= DIRECTORY_USER_KEYS;
+	if (!row->enabled)
+		set.fields |= DIRECTORY_USER_ENABLED;
+	if (row->no_login)
+		set.fields |= DIRECTORY_USER_NO_LOGIN;
+	if (row->sets_quota)
+		set.fields |= DIRECTORY_USER_QUOTA;
+	row->proposal.kind = DIRECTORY_USER_SET;
+	return directory_user_set_encode(&set, &row->proposal.body);
+}
+
+static void propose(struct task *task)
+{
+	struct row *row = container_of(task, struct row, task);
+	struct batch *batch = row->call->state;
+	enum err err = ERR_NONE;
+
+	buf_add_slice(&row->error, buf_slice(&row->password.why));
+	if (is_wanted(row))
+		err = row->exists ? encode_update(row) : encode_add(row);
+	if (err)
+		buf_add_str(&row->error, err_text(err));
+	row->proposal.version = DIRECTORY_COMMAND_VERSION;
+	if (is_wanted(row) && !batch->dry_run)
+		replica_propose(node_directory(row->call->node), &row->proposal,
+				proposed);
+	else
+		row_ended(row->call);
+}
+
+/* On a worker. */
+static void make_password(struct task *task)
+{
+	struct row *row = container_of(task, struct row, task);
+	const struct batch *batch = row->call->state;
+
+	admin_password_make(&row->password, row->call->node, batch->dry_run);
+	task_post(io_loop_executor(row->call->node->main), task, propose);
+}
+
+/* ---- the request ---- */
+
+static struct slice text_in(const json_t *object, const char *key)
+{
+	const json_t *value = json_object_get(object, key);
+
+	return slice_of(json_string_value(value), json_string_length(value));
+}
+
+static void read_password(struct row *row, const json_t *user)
+{
+	struct admin_password *password = &row->password;
+
+	password->scheme = admin_text_or_none(row->call, "scheme");
+	password->text = text_in(user, "hash");
+	password->is_hash = password->text.len > 0;
+	if (password->is_hash)
+		return;
+	password->text = text_in(user, "password");
+	password->is_hash =
+		password->text.len > 0 && (password->scheme.len > 0 ||
+					   auth_hash_is_marked(password->text));
+}
+
+/* Also for users who exist, so that a dry run finds earlier mistakes. */
+static void check_plain_text(struct row *row)
+{
+	const struct admin_password *password = &row->password;
+	const char *doubt = NULL;
+
+	if (!password->is_hash && password->text.len > 0)
+		doubt = auth_password_doubt(
+			slice_first(password->text, AUTH_HASH_MAX));
+	if (doubt)
+		buf_printf(&row->error,
+			   "the password may be %s; name its scheme with "
+			   "--scheme, or write {PLAIN} before it if it is "
+			   "plain text",
+			   doubt);
+}
+
+/* Older clusters go on importing such lines, and murderctl warns. */
+static void check_doubts(struct row *row, struct store_txn *txn,
+			 const json_t *user)
+{
+	struct slice doubt = text_in(user, "doubt");
+
+	if (doubt.len == 0)
+		doubt = text_in(user, "quota_doubt");
+	if (doubt.len > 0 && new_defaults_apply(txn, NEW_DEFAULTS_LEVEL))
+		buf_add_slice(&row->error, doubt);
+}
+
+static void read_state(struct row *row, const json_t *user)
+{
+	bool locked = json_is_true(json_object_get(user, "disabled"));
+
+	/* A daemon or a cluster without `no_login` disables the account. */
+	row->no_login =
+		json_is_true(json_object_get(user, "no_login")) &&
+		node_feature_level(row->call->node) >= DIRECTORY_LEVEL_NO_LOGIN;
+	row->enabled = !locked || row->no_login;
+	row->no_password = json_is_true(json_object_get(user, "no_password"));
+}
+
+static void read_quota(struct row *row, struct slice size, struct slice count)
+{
+	row->sets_quota = size.len > 0 || count.len > 0;
+	if (size.len > 0 && quota_parse_bytes(size, &row->quota))
+		buf_printf(&row->error,
+			   "the quota \"%.*s\" is not a size like 5G",
+			   SLICE_FMT(size));
+	else if (count.len > 0 &&
+		 quota_parse_messages(count, &row->quota_messages))
+		buf_printf(&row->error,
+			   "the quota \"%.*s\" is not a number of messages",
+			   SLICE_FMT(count));
+	else if (row->sets_quota &&
+		 node_feature_level(row->call->node) < DIRECTORY_LEVEL_QUOTA)
+		buf_add_str(&row->error, "a quota needs all nodes upgraded");
+}
+
+/* `seen` has the batch's names so far: jane and jane@domain are one user. */
+static void read_name(struct row *row, struct store_txn *txn,
+		      struct slice typed, json_t *seen)
+{
+	const struct settings *settings = row->call->node->settings;
+	struct directory_user user;
+	struct buf text = { 0 };
+
+	if (admin_user_name_prepare(typed, &row->name, &text)) {
+		buf_printf(&row->error, "the name %s", buf_cstr(&text));
+		buf_fini(&text);
+		return;
+	}
+	user_names_add_key(settings, buf_slice(&row->name), &text);
+	if (json_object_get(seen, buf_cstr(&text)))
+		buf_add_str(&row->error, "an earlier line has the same user");
+	json_object_set_new(seen, buf_cstr(&text), json_true());
+	buf_fini(&text);
+	row->exists =
+		user_names_resolve(settings, txn, buf_slice(&row->name), &user);
+	if (!row->exists)
+		return;
+	row->skipped = !has_flag(row->call, "update");
+	row->quota = user.quota_octets;
+	row->quota_messages = user.quota_messages;
+	buf_clear(&row->name);
+	buf_add_slice(&row->name, user.name);
+}
+
+/* False: new users would no longer reach their mail on the default backend. */
+static bool read_rows(struct admin_call *call, struct store_txn *txn)
+{
+	const json_t *users = json_object_get(call->args, "users");
+	struct batch *batch = call->state;
+	struct directory_backend backend;
+	json_t *seen = json_object();
+	bool hides = !has_flag(call, "yes") &&
+		     directory_backend_default(txn, &backend);
+	bool adds = false;
+
+	for (size_t i = 0; i < batch->count; i++) {
+		const json_t *user = json_array_get(users, i);
+		struct row *row = &batch->rows[i];
+
+		read_state(row, user);
+		read_password(row, user);
+		read_name(row, txn, text_in(user, "name"), seen);
+		if (row->error.len == 0)
+			check_plain_text(row);
+		if (row->error.len == 0)
+			check_doubts(row, txn, user);
+		if (row->error.len == 0)
+			read_quota(row, text_in(user, "quota"),
+				   text_in(user, "quota_messages"));
+		row->skipped |=
+			hides && !row->exists && has_flag(call, "update");
+		adds |= is_wanted(row) && !row->exists;
+	}
+	json_decref(seen);
+	return !adds || !hides;
+}
+
+static void look_up(struct admin_call *call)
+{
+	struct batch *batch = call->state;
+	struct store_txn *txn;
+	bool allowed;
+	enum err err;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	allowed = read_rows(call, txn);
+	err = store_txn_error(txn);
+	store_end(&txn);
+	if (err || !allowed) {
+		admin_fail(call, err ? ERR_UNAVAILABLE : ERR_CANNOT, "%s",
+			   err ? "the directory cannot be read"
+			       : "new users would no longer see their mail on "
+				 "the default backend; migrate them first and "
+				 "use --update, or use --yes");
+		return;
+	}
+	batch->pending = 1;
+	for (size_t i = 0; i < batch->count; i++) {
+		if (!is_wanted(&batch->rows[i]))
+			continue;
+		batch->pending++;
+		task_post(io_pool_executor(call->node->pool),
+			  &batch->rows[i].task, make_password);
+	}
+	row_ended(call);
+}
+
+void admin_user_import(struct admin_call *call)
+{
+	size_t count = json_array_size(json_object_get(call->args, "users"));
+	struct slice scheme = admin_text_or_none(call, "scheme");
+	struct batch *batch;
+
+	if (count > ADMIN_IMPORT_USERS_MAX) {
+		admin_fail(call, ERR_LIMIT, "more than %d users in one request",
+			   ADMIN_IMPORT_USERS_MAX);
+		return;
+	}
+	if (scheme.len > 0 && !auth_hash_is_scheme(scheme)) {
+		admin_fail(call, ERR_INVALID,
+			   "the scheme \"%.*s\" is not supported",
+			   SLICE_FMT(scheme));
+		return;
+	}
+	batch = mem_zalloc(1, sizeof(*batch) + count * sizeof(struct row));
+	batch->count = count;
+	batch->dry_run = has_flag(call, "dry");
+	for (size_t i = 0; i < count; i++) {
+		batch->rows[i].call = call;
+		proposal_init(&batch->rows[i].proposal,
+			      io_loop_executor(call->node->main),
+			      &batch->rows[i]);
+	}
+	call->state = batch;
+	call->fini = batch_fini;
+	admin_read_index(call, 0, look_up);
+}

@@ -1,0 +1,409 @@
+/*
+ * The part of `status` that concerns the whole cluster: its members, where
+ * each group's replicas are and how they stand, links, and what the managers
+ * want and why.
+ *
+ * LOOK: the directory's rows (worker) -> what is reported -> the plan -> the
+ * state of the links -> the answer
+ */
+#include <string.h>
+
+#include "base/mem.h"
+#include "cluster/plan/overview.h"
+#include "cluster/plan/plan_rules.h"
+#include "cluster/plan/sameness.h"
+#include "server/admin/admin_call.h"
+#include "server/admin/health/admin_troubles.h"
+#include "node/control/reports.h"
+
+struct cluster_state {
+	json_t *result; /* of the whole command */
+	struct admin_view view;
+	struct peers_status links;
+};
+
+static void state_fini(struct admin_call *call)
+{
+	struct cluster_state *state = call->state;
+
+	json_decref(state->result);
+	admin_view_fini(&state->view);
+	mem_free(state);
+}
+
+/* ---- LOOK ---- */
+
+static void view_load(struct admin_call *call)
+{
+	struct admin_view *view = call->view;
+	struct store_env *env = replica_env(node_directory(call->node));
+	struct store_txn *txn;
+
+	view->err = ERR_UNAVAILABLE;
+	if (!env || store_read_begin(env, &txn))
+		return;
+	view->err = plan_load(&view->cluster, txn, &view->arena);
+	store_end(&txn);
+}
+
+static void view_loaded(struct admin_call *call)
+{
+	struct reports *reports = call->node->reports;
+	struct admin_view *view = call->view;
+	uint64_t now = clock_mono_ms(io_loop_clock(call->node->main));
+
+	if (view->err)
+		view->cluster = (struct plan_cluster){ 0 };
+	reports_now(reports);
+	reports_fill(reports, &view->cluster,
+		     now - reports_listened_ms(reports), &view->arena);
+	plan_make(&view->cluster, &view->plan, &view->arena);
+	view->next(call);
+}
+
+void admin_look(struct admin_call *call, struct admin_view *view,
+		admin_step *next)
+{
+	arena_clear(&view->arena);
+	call->view = view;
+	view->next = next;
+	admin_on_status_thread(call, view_load, view_loaded);
+}
+
+void admin_view_fini(struct admin_view *view)
+{
+	arena_fini(&view->arena);
+}
+
+/* ---- members ---- */
+
+static const char *member_state_text(enum directory_member_state state)
+{
+	switch (state) {
+	case DIRECTORY_MEMBER_ACTIVE:
+		return "active";
+	case DIRECTORY_MEMBER_DRAINING:
+		return "draining";
+	case DIRECTORY_MEMBER_LEAVING:
+		return "leaving";
+	case DIRECTORY_MEMBER_REMOVED:
+		return "removed";
+	}
+	return "";
+}
+
+static json_t *member_json(const struct node *node,
+			   const struct plan_cluster *cluster,
+			   const struct plan_member *member)
+{
+	uint64_t age = reports_age_ms(node->reports, member->node);
+	json_t *item = json_pack("{s:I, s:o, s:s, s:o, s:o, s:I}", "node",
+				 (json_int_t)member->node, "name",
+				 admin_string(member->name), "state",
+				 member_state_text(member->state), "roles",
+				 admin_roles_json(member->roles), "zone",
+				 admin_string(member->zone), "weight",
+				 (json_int_t)member->weight);
+
+	json_object_set_new(item, "address", admin_string(member->address));
+	json_object_set_new(item, "reachable",
+			    json_boolean(plan_is_heard(cluster, member->node)));
+	if (member->version.len > 0)
+		json_object_set_new(item, "version",
+				    admin_string(member->version));
+	if (member->supported_level > 0)
+		json_object_set_new(item, "feature_level",
+				    json_integer(member->supported_level));
+	if (age != UINT64_MAX)
+		json_object_set_new(item, "heard_ms",
+				    json_integer((json_int_t)age));
+	return item;
+}
+
+static json_t *members_json(const struct node *node,
+			    const struct plan_cluster *cluster)
+{
+	json_t *items = json_array();
+
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *member = &cluster->members[i];
+
+		if (member->state != DIRECTORY_MEMBER_REMOVED)
+			json_array_append_new(
+				items, member_json(node, cluster, member));
+	}
+	return items;
+}
+
+/* ---- groups ---- */
+
+static const char *vote_text(enum plan_vote vote)
+{
+	switch (vote) {
+	case PLAN_VOTE_NONE:
+		return "none";
+	case PLAN_VOTE_SPARE:
+		return "spare";
+	case PLAN_VOTE_STANDBY:
+		return "standby";
+	case PLAN_VOTE_VOTER:
+		return "voter";
+	}
+	return "";
+}
+
+static json_t *replica_json(const struct plan_group *group,
+			    const struct plan_replica *replica)
+{
+	uint64_t lag = group->last_index > replica->applied_index
+			       ? group->last_index - replica->applied_index
+			       : 0;
+	json_t *item = json_pack(
+		"{s:I, s:s, s:s, s:b, s:b, s:b}", "node",
+		(json_int_t)replica->node, "wanted",
+		!replica->recorded                         ? "gone"
+		: replica->role == DIRECTORY_REPLICA_VOTER ? "voter"
+							   : "standby",
+		"is", vote_text(replica->vote), "leader",
+		(int)(replica->raft_id == group->leader), "open",
+		(int)replica->open, "parked", (int)replica->parked);
+
+	json_object_set_new(
+		item, "serving",
+		json_boolean(replica->state == DIRECTORY_REPLICA_SERVING));
+	if (replica->full)
+		json_object_set_new(item, "full", json_true());
+	if (replica->stalls)
+		json_object_set_new(item, "stalls", json_true());
+	if (!replica->open)
+		return item;
+	json_object_set_new(item, "applied_index",
+			    json_integer((json_int_t)replica->applied_index));
+	if (group->leader)
+		json_object_set_new(item, "lag", json_integer((json_int_t)lag));
+	json_object_set_new(
+		item, "state",
+		json_string(sameness_name(sameness_of(group, replica))));
+	json_object_set_new(item, "scrub_index",
+			    json_integer((json_int_t)replica->scrub_index));
+	json_object_set_new(item, "missing_bodies",
+			    json_integer((json_int_t)replica->missing_bodies));
+	if (replica->importing)
+		json_object_set_new(item, "import_permille",
+				    json_integer(replica->import_permille));
+	return item;
+}
+
+static json_t *group_json(const struct plan_group *group)
+{
+	json_t *wanted = group->wanted == DIRECTORY_WANTED_ALL
+				 ? json_string("all")
+				 : json_integer(group->wanted);
+	json_t *replicas = json_array();
+
+	for (unsigned i = 0; i < group->replica_count; i++)
+		json_array_append_new(replicas,
+				      replica_json(group, &group->replicas[i]));
+	return json_pack("{s:I, s:o, s:o, s:I, s:I, s:I, s:o}", "group",
+			 (json_int_t)group->group, "wanted", wanted, "zones",
+			 admin_string(group->zone), "weight",
+			 (json_int_t)group->weight, "leader",
+			 (json_int_t)(group->leader >> 32), "homes",
+			 (json_int_t)group->homes, "replicas", replicas);
+}
+
+static json_t *groups_json(const struct plan_cluster *cluster)
+{
+	json_t *items = json_array();
+
+	for (unsigned i = 0; i < cluster->group_count; i++)
+		json_array_append_new(items, group_json(&cluster->groups[i]));
+	return items;
+}
+
+/* ---- links ---- */
+
+static json_t *link_json(const struct peers_link_status *link)
+{
+	return json_pack(
+		"{s:I, s:s, s:b, s:b, s:I, s:I, s:I, s:I, s:o, s:o, s:o}",
+		"node", (json_int_t)link->node, "kind",
+		link->kind == PEER_LOG ? "log" : "bulk", "up", (int)link->up,
+		"dials", (int)link->dials, "feature_level",
+		(json_int_t)link->feature_level, "since_ms",
+		(json_int_t)link->since_ms, "octets_in",
+		(json_int_t)link->octets_in, "octets_out",
+		(json_int_t)link->octets_out, "address",
+		admin_string(slice_str(link->address)), "software",
+		admin_string(slice_str(link->software)), "error",
+		admin_string(slice_str(link->up ? "" : link->error)));
+}
+
+static void linked(struct peers_status *status)
+{
+	struct admin_call *call = status->owner;
+	struct cluster_state *state = call->state;
+	json_t *items = json_array();
+
+	for (unsigned i = 0; i < status->count; i++)
+		json_array_append_new(items, link_json(&status->links[i]));
+	json_object_set_new(state->result, "links", items);
+	admin_ok(call, json_incref(state->result));
+}
+
+/* ---- the managers ---- */
+
+/* What is not as it shall be, and what is being done about it. */
+static json_t *plan_json(const struct plan *plan)
+{
+	json_t *items = json_array();
+
+	for (unsigned i = 0; i < plan->count; i++) {
+		const struct plan_step *step = &plan->steps[i];
+
+		if (step->kind == PLAN_NOTHING && !step->wanting)
+			continue;
+		json_array_append_new(items,
+				      json_pack("{s:I, s:s, s:s}", "group",
+						(json_int_t)step->group, "step",
+						plan_kind_name(step->kind),
+						"why", step->why));
+	}
+	return items;
+}
+
+/* For people: overview.h. */
+static json_t *page_json(const struct admin_view *view,
+			 const struct overview_health *health,
+			 const json_t *troubles)
+{
+	struct buf page = { 0 };
+	struct buf notes = { 0 };
+	json_t *text;
+
+	overview_verdict(&view->cluster, health, &page);
+	buf_add_octet(&page, '\n');
+	admin_troubles_print(troubles, &page);
+	if (json_array_size(troubles) > 0)
+		buf_add_octet(&page, '\n');
+	overview_nodes(&view->cluster, &page);
+	buf_add_octet(&page, '\n');
+	overview_groups(&view->cluster, &view->plan, &page);
+	overview_advice(&view->cluster, health, &notes);
+	overview_states(&view->cluster, &notes);
+	overview_work(&view->cluster, &view->plan, &notes);
+	if (notes.len > 0)
+		buf_add_octet(&page, '\n');
+	buf_add_slice(&page, buf_slice(&notes));
+	text = admin_string(buf_slice(&page));
+	buf_fini(&notes);
+	buf_fini(&page);
+	return text;
+}
+
+/* Who set the master wants to know; who stopped a run himself knows. */
+static bool is_unreconciled(const struct node *node, const json_t *last)
+{
+	const char *error = json_string_value(json_object_get(last, "error"));
+
+	return node->settings->master_address && last &&
+	       ((error && strcmp(error, err_name(ERR_CANCELLED)) != 0) ||
+		json_integer_value(json_object_get(last, "left")) > 0 ||
+		json_integer_value(json_object_get(last, "refused")) > 0);
+}
+
+static json_t *health_json(const struct plan_cluster *cluster,
+			   const struct overview_health *health)
+{
+	struct buf line = { 0 };
+	struct slice verdict;
+	json_t *json;
+
+	overview_verdict(cluster, health, &line);
+	verdict = buf_slice(&line);
+	(void)slice_cut_end(&verdict, '\n');
+	json = json_pack("{s:s, s:I, s:o}", "state",
+			 overview_state_name(health->state), "may_fail",
+			 (json_int_t)health->may_fail, "verdict",
+			 admin_string(verdict));
+	buf_fini(&line);
+	return json;
+}
+
+/* After a start, a member counts as reachable until it has had time to report.
+ */
+static bool awaits_reports(const struct node *node,
+			   const struct plan_cluster *cluster)
+{
+	for (unsigned i = 0; i < cluster->member_count; i++)
+		if (cluster->members[i].state != DIRECTORY_MEMBER_REMOVED &&
+		    reports_age_ms(node->reports, cluster->members[i].node) ==
+			    UINT64_MAX)
+			return true;
+	return false;
+}
+
+static void add_health(const struct admin_call *call,
+		       const struct cluster_state *state)
+{
+	const struct admin_view *view = &state->view;
+	struct overview_health health =
+		overview_health_of(&view->cluster, &view->plan);
+	json_t *troubles = admin_troubles_json(call->node, &view->cluster);
+	struct buf summary = { 0 };
+
+	if (health.state == OVERVIEW_WELL &&
+	    awaits_reports(call->node, &view->cluster))
+		health.state = OVERVIEW_CHANGING;
+	json_object_set_new(state->result, "troubles", troubles);
+	if (json_array_size(troubles) > 0) {
+		admin_troubles_summary(troubles, &summary);
+		overview_add_trouble(&health, buf_cstr(&summary));
+	}
+	if (is_unreconciled(call->node,
+			    json_object_get(state->result, "reconcile")))
+		overview_add_unreconciled(&health);
+	json_object_set_new(state->result, "health",
+			    health_json(&view->cluster, &health));
+	if (json_is_true(json_object_get(call->args, "page")))
+		json_object_set_new(state->result, "page",
+				    page_json(view, &health, troubles));
+	buf_fini(&summary);
+}
+
+static void looked(struct admin_call *call)
+{
+	struct cluster_state *state = call->state;
+	const struct admin_view *view = &state->view;
+	struct node *node = call->node;
+
+	if (!view->err) {
+		json_object_set_new(state->result, "members",
+				    members_json(node, &view->cluster));
+		json_object_set_new(state->result, "cluster_groups",
+				    groups_json(&view->cluster));
+		json_object_set_new(
+			state->result, "feature_level",
+			json_integer((json_int_t)view->cluster.feature_level));
+		json_object_set_new(state->result, "upgrade_held",
+				    json_boolean(view->cluster.level_held));
+		json_object_set_new(state->result, "roles_enforced",
+				    json_boolean(view->cluster.roles_enforced));
+		json_object_set_new(state->result, "managers",
+				    plan_json(&view->plan));
+	}
+	add_health(call, state);
+	state->links.home = io_loop_executor(node->main);
+	state->links.owner = call;
+	peers_get_status(node->peers, &state->links, linked);
+}
+
+void admin_cluster(struct admin_call *call, json_t *result)
+{
+	struct cluster_state *state = mem_zalloc(1, sizeof(*state));
+
+	state->result = result;
+	call->state = state;
+	call->fini = state_fini;
+	admin_look(call, &state->view, looked);
+}

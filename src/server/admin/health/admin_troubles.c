@@ -1,0 +1,132 @@
+/*
+ * Troubles for `murderctl status` (admin_troubles.h).
+ */
+#include "server/admin/health/admin_troubles.h"
+
+#include <string.h>
+
+#include "server/admin/admin_call.h"
+#include "server/admin/health/restores.h"
+#include "server/admin/health/troubles.h"
+#include "server/conn/server.h"
+
+static void add(json_t *items, uint32_t node, struct slice name,
+		const struct trouble *trouble)
+{
+	json_array_append_new(
+		items, json_pack("{s:I, s:o, s:o, s:o, s:o}", "node",
+				 (json_int_t)node, "name", admin_string(name),
+				 "kind", admin_string(trouble->kind), "problem",
+				 admin_string(trouble->problem), "remedy",
+				 admin_string(trouble->remedy)));
+}
+
+/* Returns whether the node has any. */
+static bool add_reported(json_t *items, struct troubles *troubles,
+			 uint32_t node, struct slice name)
+{
+	struct trouble_list list;
+
+	troubles_get(troubles, node, &list);
+	for (size_t i = 0; i < list.count; i++)
+		add(items, node, name, &list.items[i]);
+	return list.count > 0;
+}
+
+/* Below DIRECTORY_LEVEL_TROUBLES the flags of its replicas are all we have. */
+static void add_flagged(json_t *items, const struct plan_cluster *cluster,
+			const struct plan_member *member)
+{
+	struct trouble trouble = {
+		.remedy = SLICE_LIT("check that node's disk; its log has the "
+				    "details"),
+	};
+	bool full = false;
+	bool stalls = false;
+
+	for (unsigned i = 0; i < cluster->group_count; i++) {
+		const struct plan_group *group = &cluster->groups[i];
+
+		for (unsigned j = 0; j < group->replica_count; j++) {
+			if (group->replicas[j].node != member->node)
+				continue;
+			full |= group->replicas[j].full;
+			stalls |= group->replicas[j].stalls;
+		}
+	}
+	if (full) {
+		trouble.kind = SLICE_LIT("full");
+		trouble.problem = SLICE_LIT("the disk or a map is full");
+		add(items, member->node, member->name, &trouble);
+	}
+	if (stalls) {
+		trouble.kind = SLICE_LIT("disk_stalled");
+		trouble.problem = SLICE_LIT("the disk does not respond");
+		add(items, member->node, member->name, &trouble);
+	}
+}
+
+/* Every node has the directory, so this is not reported to the others. */
+static void add_restores(json_t *items, const struct node *node)
+{
+	struct buf problem = { 0 };
+
+	restores_describe(node, &problem);
+	trouble_text_clean(&problem);
+	if (problem.len > 0)
+		add(items, node->identity.node, slice_str(node->identity.name),
+		    &(struct trouble){ SLICE_LIT(RESTORES_TROUBLE),
+				       buf_slice(&problem),
+				       SLICE_LIT(RESTORES_REMEDY) });
+	buf_fini(&problem);
+}
+
+json_t *admin_troubles_json(struct node *node,
+			    const struct plan_cluster *cluster)
+{
+	json_t *items = json_array();
+
+	add_reported(items, node->server->troubles, node->identity.node,
+		     slice_str(node->identity.name));
+	add_restores(items, node);
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *member = &cluster->members[i];
+
+		if (member->node == node->identity.node ||
+		    member->state == DIRECTORY_MEMBER_REMOVED)
+			continue;
+		if (!add_reported(items, node->server->troubles, member->node,
+				  member->name) &&
+		    cluster->feature_level < DIRECTORY_LEVEL_TROUBLES)
+			add_flagged(items, cluster, member);
+	}
+	return items;
+}
+
+static const char *text_of(const json_t *trouble, const char *key)
+{
+	return json_string_value(json_object_get(trouble, key));
+}
+
+void admin_troubles_summary(const json_t *troubles, struct buf *out)
+{
+	const json_t *first = json_array_get(troubles, 0);
+	const char *problem = text_of(first, "problem");
+	const char *details = strstr(problem, " (");
+	size_t len = details ? (size_t)(details - problem) : strlen(problem);
+
+	buf_printf(out, "%s: %.*s", text_of(first, "name"), (int)len, problem);
+	if (json_array_size(troubles) > 1)
+		buf_printf(out, " (and %zu more)",
+			   json_array_size(troubles) - 1);
+}
+
+void admin_troubles_print(const json_t *troubles, struct buf *out)
+{
+	const json_t *trouble;
+	size_t index;
+
+	json_array_foreach(troubles, index, trouble) buf_printf(
+		out, "%s: %s\n  remedy: %s\n", text_of(trouble, "name"),
+		text_of(trouble, "problem"), text_of(trouble, "remedy"));
+}

@@ -1,0 +1,588 @@
+/*
+ * One function for each kind of trouble, and the table of remedies.
+ */
+#include "server/admin/health/trouble_checks.h"
+
+#include <inttypes.h>
+
+#include "base/units.h"
+#include "io/process.h"
+#include "node/core/health/disk_health.h"
+#include "node/core/health/disk_score.h"
+#include "node/core/health/file_watch.h"
+#include "server/admin/health/admin_clock.h"
+#include "server/admin/health/outside.h"
+#include "server/admin/health/stalls.h"
+#include "server/conn/capacity.h"
+#include "node/control/damage_watch.h"
+#include "node/control/topology.h"
+#include "node/core/log_end.h"
+#include "node/core/node.h"
+#include "node/core/quarantine.h"
+#include "raft/replica/divergence/divergence.h"
+#include "raft/replica/replica_report.h"
+#include "node/core/remotes.h"
+#include "node/jobs/body_audit.h"
+#include "server/conn/server.h"
+#include "server/sieve/sender.h"
+#include "server/sieve/sieve_service.h"
+
+/* Groups that one text names; the rest is counted. */
+#define GROUPS_NAMED_MAX 8
+
+/* ---- lists of groups ---- */
+
+struct group_list {
+	uint32_t named[GROUPS_NAMED_MAX];
+	unsigned count;
+};
+
+static void group_list_add(struct group_list *list, uint32_t group)
+{
+	if (list->count < GROUPS_NAMED_MAX)
+		list->named[list->count] = group;
+	list->count++;
+}
+
+/* "the directory, group 2 and 3 more" */
+static void group_list_print(const struct group_list *list, struct buf *out)
+{
+	for (unsigned i = 0; i < list->count && i < GROUPS_NAMED_MAX; i++) {
+		if (i > 0)
+			buf_add_str(out, ", ");
+		if (list->named[i] == 0)
+			buf_add_str(out, "the directory");
+		else
+			buf_printf(out, "group %u", list->named[i]);
+	}
+	if (list->count > GROUPS_NAMED_MAX)
+		buf_printf(out, " and %u more", list->count - GROUPS_NAMED_MAX);
+}
+
+typedef bool replica_test(const struct node *node, struct replica *replica,
+			  const struct replica_status *status);
+
+static struct group_list groups_where(const struct node *node,
+				      replica_test *test)
+{
+	struct group_list list = { 0 };
+
+	for (unsigned i = 0; i < node->group_count; i++) {
+		struct replica *replica = node_group(node, i)->replica;
+		struct replica_status status;
+
+		if (!replica)
+			continue;
+		replica_get_status(replica, &status);
+		if (test(node, replica, &status))
+			group_list_add(&list, status.group);
+	}
+	return list;
+}
+
+/* ---- storage ---- */
+
+static bool map_is_full(const struct node *node, struct replica *replica,
+			const struct replica_status *status unused_arg)
+{
+	struct store_env *env = replica_env(replica);
+	uint64_t used;
+	uint64_t size;
+
+	if (!env)
+		return false;
+	store_env_fill(env, &used, &size);
+	return used > size / 100 * node->settings->fill_limit;
+}
+
+static bool lacks_disk(const struct node *node, struct replica *replica,
+		       const struct replica_status *status)
+{
+	return status->full && !map_is_full(node, replica, status);
+}
+
+bool trouble_disk_is_full(const struct node *node)
+{
+	struct body_stats stats;
+
+	body_store_get_stats(node->bodies, &stats);
+	return stats.full || groups_where(node, lacks_disk).count > 0;
+}
+
+static void check_disk_full(const struct node *node,
+			    const struct trouble_facts *facts, struct buf *out)
+{
+	if (!trouble_disk_is_full(node))
+		return;
+	buf_printf(out,
+		   "the disk is full, so this node stores no new mail (%s: ",
+		   node->settings->data);
+	if (body_store_is_denied(node->bodies)) {
+		buf_add_str(out,
+			    "no inodes are left, or a disk quota is reached)");
+		return;
+	}
+	if (facts->disk_free != UINT64_MAX) {
+		units_format_size(facts->disk_free, out);
+		buf_add_str(out, " free, ");
+	}
+	buf_add_str(out, "store.space_min is ");
+	units_format_size(node->settings->space_min, out);
+	buf_add_str(out, ")");
+}
+
+static void check_map_full(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	struct group_list list = groups_where(node, map_is_full);
+
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "the map of ");
+	group_list_print(&list, out);
+	buf_printf(out, " is full, so additions are refused (above %u%% of ",
+		   node->settings->fill_limit);
+	units_format_size(node->settings->map_size, out);
+	buf_add_str(out, ")");
+}
+
+static bool stalls(const struct node *node unused_arg,
+		   struct replica *replica unused_arg,
+		   const struct replica_status *status)
+{
+	return status->stalls;
+}
+
+static void check_disk_stalled(const struct node *node,
+			       const struct trouble_facts *facts unused_arg,
+			       struct buf *out)
+{
+	if (disk_health_is_stalled(node->disk_health))
+		buf_printf(out,
+			   "the disk does not respond (a read or write in %s "
+			   "has taken more than %u s)",
+			   node->settings->data, DISK_STALL_MS / 1000);
+	else if (groups_where(node, stalls).count > 0)
+		buf_printf(out,
+			   "the disk does not respond (a write to %s/wal has "
+			   "taken more than %u s)",
+			   node->settings->data, REPLICA_DISK_MS / 1000);
+}
+
+static void check_disk_errors(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	disk_health_describe_errors(node->disk_health, out);
+}
+
+static void check_disk_slow(const struct node *node,
+			    const struct trouble_facts *facts unused_arg,
+			    struct buf *out)
+{
+	if (!disk_health_is_stalled(node->disk_health))
+		disk_health_describe(node->disk_health, out);
+}
+
+static void check_body_index(const struct node *node,
+			     const struct trouble_facts *facts unused_arg,
+			     struct buf *out)
+{
+	struct body_stats stats;
+
+	body_store_get_stats(node->bodies, &stats);
+	if (stats.parked)
+		buf_add_str(out, "the index of message bodies is damaged, so "
+				 "this node stores no new mail");
+}
+
+static void check_bodies(const struct node *node,
+			 const struct trouble_facts *facts unused_arg,
+			 struct buf *out)
+{
+	body_audit_describe(node->audit, out);
+}
+
+static bool is_parked(const struct node *node unused_arg,
+		      struct replica *replica,
+		      const struct replica_status *status)
+{
+	return status->parked && replica_divergence(replica) == DIVERGENCE_NONE;
+}
+
+static void check_parked(const struct node *node,
+			 const struct trouble_facts *facts unused_arg,
+			 struct buf *out)
+{
+	struct group_list list = groups_where(node, is_parked);
+	struct replica_status first;
+
+	if (list.count == 0)
+		return;
+	replica_get_status(node_replica(node, list.named[0]), &first);
+	buf_add_str(out, "a replica is parked (");
+	group_list_print(&list, out);
+	buf_printf(out, ": %s)", first.parked_why);
+}
+
+static void check_measurement(const struct node *node,
+			      const struct trouble_facts *facts,
+			      struct buf *out)
+{
+	if (facts->overdue_ms == 0)
+		return;
+	buf_printf(out,
+		   "the worker threads or the disk do not respond (a check of "
+		   "%s has waited for ",
+		   node->settings->data);
+	units_format_duration(facts->overdue_ms, out);
+	buf_add_str(out, ")");
+}
+
+static bool is_damaged(const struct node *node,
+		       struct replica *replica unused_arg,
+		       const struct replica_status *status)
+{
+	return !status->parked &&
+	       damage_watch_suspects(node_group_find(node, status->group));
+}
+
+static void check_files(const struct node *node,
+			const struct trouble_facts *facts unused_arg,
+			struct buf *out)
+{
+	buf_add_slice(out,
+		      file_watch_problem(disk_health_files(node->disk_health)));
+}
+
+static void check_state_damaged(const struct node *node,
+				const struct trouble_facts *facts unused_arg,
+				struct buf *out)
+{
+	struct group_list list = groups_where(node, is_damaged);
+
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "the database file of ");
+	group_list_print(&list, out);
+	buf_add_str(out, " is damaged, so some reads on this node fail");
+}
+
+static bool holds_writes(const struct node *node unused_arg,
+			 struct replica *replica,
+			 const struct replica_status *status)
+{
+	return !status->parked && replica_holds_writes(replica);
+}
+
+static void check_writes_held(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	struct group_list list = groups_where(node, holds_writes);
+
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "writes to ");
+	group_list_print(&list, out);
+	buf_add_str(out, " wait until a damaged replica is rebuilt");
+}
+
+static void check_diverged(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	quarantine_describe(node->quarantine, out);
+}
+
+/* ---- the end of the log ---- */
+
+static bool abstains(const struct node *node unused_arg,
+		     struct replica *replica unused_arg,
+		     const struct replica_status *status)
+{
+	return status->abstains && !status->parked;
+}
+
+bool trouble_some_abstain(const struct node *node)
+{
+	return groups_where(node, abstains).count > 0;
+}
+
+static void check_log_damaged(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	struct group_list list = groups_where(node, abstains);
+
+	if (list.count == 0 ||
+	    log_end_found(node->log_end) != REPLICA_LOG_DAMAGED)
+		return;
+	buf_printf(out, "the end of the log is damaged (%s); no votes in ",
+		   log_end_place(node->log_end));
+	group_list_print(&list, out);
+	buf_add_str(out, " until it has caught up");
+}
+
+static bool is_reverted(const struct node *node, struct replica *replica,
+			const struct replica_status *status)
+{
+	return abstains(node, replica, status) && replica_was_reverted(replica);
+}
+
+static void check_reverted(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	if (groups_where(node, is_reverted).count > 0)
+		buf_printf(out,
+			   "%s is an older copy of the node's data, so the "
+			   "node does not vote until it has caught up",
+			   node->settings->data);
+}
+
+static bool lost_alone(const struct node *node unused_arg,
+		       struct replica *replica unused_arg,
+		       const struct replica_status *status)
+{
+	return status->lost_alone;
+}
+
+static void check_log_lost(const struct node *node,
+			   const struct trouble_facts *facts unused_arg,
+			   struct buf *out)
+{
+	struct group_list list = groups_where(node, lost_alone);
+
+	if (list.count == 0 ||
+	    log_end_found(node->log_end) != REPLICA_LOG_DAMAGED)
+		return;
+	buf_printf(out,
+		   "the end of the log is damaged (%s); the last "
+		   "acknowledged writes to ",
+		   log_end_place(node->log_end));
+	group_list_print(&list, out);
+	buf_add_str(out, " may be lost, as there is no other voter");
+}
+
+/* ---- clients ---- */
+
+static void check_listeners(const struct node *node,
+			    const struct trouble_facts *facts, struct buf *out)
+{
+	if (facts->listen_error.len > 0)
+		buf_printf(out,
+			   "no listener is open, so no client can connect "
+			   "(%.*s)",
+			   SLICE_FMT(buf_slice(&facts->listen_error)));
+	else if (node->server->listener_count == 0 && !node->init &&
+		 !node->join)
+		buf_add_str(out, "no listener is configured, so no client can "
+				 "connect");
+}
+
+static void check_descriptors(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	unsigned limit;
+
+	if (io_process_lacks_files())
+		buf_printf(out,
+			   "no file descriptor is free, so clients and storage "
+			   "wait (the limit of open files is %" PRIu64 ")",
+			   io_process_files());
+	else if (node->server->listener_count > 0 &&
+		 admission_is_full(capacity_of(node)->connections, &limit) &&
+		 limit < node->settings->limits.connections)
+		buf_printf(
+			out,
+			"no file descriptor is left for clients, so new ones "
+			"are refused (the limit of %" PRIu64 " open files "
+			"allows %u connections)",
+			io_process_files(), limit);
+}
+
+static void check_connections(const struct node *node,
+			      const struct trouble_facts *facts unused_arg,
+			      struct buf *out)
+{
+	unsigned limit;
+
+	if (node->server->listener_count > 0 &&
+	    admission_is_full(capacity_of(node)->connections, &limit) &&
+	    limit == node->settings->limits.connections)
+		buf_printf(out,
+			   "all connections are in use, so new clients are "
+			   "refused (limits.connections is %u)",
+			   limit);
+}
+
+static void add_if_exhausted(struct group_list *list, struct proposer *proposer)
+{
+	if (proposer && atomic_load(&proposer->slots_taken) >= COMMAND_SLOTS)
+		group_list_add(list, proposer->options.group);
+}
+
+static void check_slots(const struct node *node,
+			const struct trouble_facts *facts unused_arg,
+			struct buf *out)
+{
+	struct group_list list = { 0 };
+	struct proposer *proposer;
+
+	add_if_exhausted(&list, node_proposer(node, 0));
+	for (unsigned i = 0; (proposer = remotes_proposer_at(node->remotes, i));
+	     i++)
+		add_if_exhausted(&list, proposer);
+	if (list.count == 0)
+		return;
+	buf_add_str(out, "no proposal slots are free in ");
+	group_list_print(&list, out);
+	buf_printf(out, ", so writes are refused as too busy (%u in progress)",
+		   (unsigned)COMMAND_SLOTS);
+}
+
+/* ---- other nodes ---- */
+
+static void check_links(const struct node *node,
+			const struct trouble_facts *facts unused_arg,
+			struct buf *out)
+{
+	topology_describe_missing(node->topology, out);
+}
+
+/* ---- Sieve ---- */
+
+static void check_relay(const struct node *node,
+			const struct trouble_facts *facts, struct buf *out)
+{
+	sender_describe_trouble(node->server->sender, out);
+	if (out->len == 0)
+		outside_check_relay(node, facts, out);
+}
+
+static void check_site_scripts(const struct node *node,
+			       const struct trouble_facts *facts unused_arg,
+			       struct buf *out)
+{
+	if (sieve_site_waits(node))
+		buf_add_str(out, "sieve.before and sieve.after do not run, "
+				 "because some nodes run an older release");
+}
+
+const struct trouble_check trouble_checks[] = {
+	{ "listeners", check_listeners,
+	  "free the address or correct the listen settings, then restart "
+	  "murderd" },
+	{ "disk_full", check_disk_full,
+	  "free disk space or enlarge the disk, expunge mail, or purge deleted "
+	  "mailboxes (`murderctl mailbox deleted`, `murderctl mailbox "
+	  "purge`)" },
+	{ "map_full", check_map_full,
+	  "raise store.map_size and restart murderd, expunge mail, or purge "
+	  "deleted mailboxes (`murderctl mailbox purge`)" },
+	{ "disk_stalled", check_disk_stalled,
+	  "check the disk and the kernel log; `murderctl drain` moves the "
+	  "node's replicas away" },
+	{ "disk_errors", check_disk_errors,
+	  "check the disk, the folder's permissions, and the logs of murderd "
+	  "and the kernel; `murderctl drain` moves the node's replicas away" },
+	{ "disk_slow", check_disk_slow,
+	  "check the disk, its other users and the kernel log; the node takes "
+	  "its work back when the disk is fast again; `murderctl drain` moves "
+	  "its replicas away" },
+	{ "body_index", check_body_index,
+	  "check the disk; the index is being rebuilt from the message files; "
+	  "if the log says that this failed, restart murderd" },
+	{ "bodies_damaged", check_bodies,
+	  "check the disk; the node fetches them from other replicas. On that "
+	  "node, `murderctl verify` names the messages, `murderctl repair "
+	  "--from BACKUP` restores those that no replica has, and `murderctl "
+	  "recover bodies --yes` gives them up" },
+	{ "log_damaged", check_log_damaged,
+	  "start all other nodes, and check the disk; if they are lost for "
+	  "good, run `murderctl recover`" },
+	{ "reverted", check_reverted,
+	  "start all other nodes; if they are lost for good, run "
+	  "`murderctl recover`" },
+	{ "log_lost", check_log_lost,
+	  "check the disk, and look in the MTA's log for the last deliveries "
+	  "before this start; restarting murderd clears this report" },
+	{ "parked", check_parked,
+	  "a mail group is rebuilt from its other replicas; for the directory, "
+	  "`murderctl remove` the node and join it again with an empty data "
+	  "directory; without other replicas, restore a backup, and get newer "
+	  "mail with `murderctl salvage`" },
+	{ "diverged", check_diverged,
+	  "on that node, stop murderd, run `murderctl salvage --quarantine "
+	  "DATA DIR`, start murderd, and `murderctl import` the mail; deleting "
+	  "the replicas in quarantine/ then ends this report; see \"A node was "
+	  "reverted\" in the operations guide" },
+	{ "files_lost", check_files,
+	  "check the disk; without other replicas, run `murderctl backup` now, "
+	  "before murderd stops; see \"A running node has lost files\" in the "
+	  "operations guide" },
+	{ "state_damaged", check_state_damaged,
+	  "check the disk; the file is rebuilt as soon as another replica is "
+	  "reachable; without other replicas, restore a backup, and get newer "
+	  "mail with `murderctl salvage`" },
+	{ "writes_held", check_writes_held,
+	  "start any node that is down, or wait for the copy, whose speed "
+	  "store.import_rate limits" },
+	{ "slots", check_slots,
+	  "disconnect clients with stalled uploads, and check that the group "
+	  "has a leader; if the load is real, add nodes or mail groups" },
+	{ "descriptors", check_descriptors,
+	  "raise the limit of open files with LimitNOFILE or `ulimit -Hn` and "
+	  "restart murderd, or at once with `prlimit --nofile`; check "
+	  "fs.file-max too" },
+	{ "connections", check_connections,
+	  "raise limits.connections and restart murderd, or send clients to "
+	  "other nodes" },
+	{ "links", check_links,
+	  "check the firewall, and cluster_address and listen.cluster on both "
+	  "nodes; restart a node after you correct its settings" },
+	{ "checks_stalled", check_measurement,
+	  "check the disk, the kernel log and the load; restart murderd if it "
+	  "stays" },
+	{ "clock_skew", check_clock_skew,
+	  "set the clock, and check its synchronisation (`timedatectl`)" },
+	{ "clock_jump", check_clock_jump,
+	  "if the clock is wrong, set it; if it is right, run `murderctl clock "
+	  "accept` on that node" },
+	{ "smtp_relay", check_relay,
+	  "start the relay, or correct the smtp settings and reload; "
+	  "`murderctl queue list` shows the messages" },
+	{ "ldap", outside_check_ldap,
+	  "start the server, or correct the ldap settings and reload" },
+	{ "pam", outside_check_pam,
+	  "check the service's file in /etc/pam.d, and the system log" },
+	{ "oauth_keys", outside_check_oauth,
+	  "download the provider's keys to oauth.keys_file again" },
+	{ "backend", outside_check_backends,
+	  "start the backend, or correct it with `murderctl backend set`; "
+	  "`murderctl backend check` has details" },
+	{ "mupdate_master", outside_check_master,
+	  "start the master, or correct the master settings" },
+	{ "change_stalled", stalls_check_membership,
+	  "check the disks, links and logs of the nodes involved; add a node "
+	  "if none can take the replicas; `murderctl remove` a node that is "
+	  "lost" },
+	{ "catch_up_stalled", stalls_check_catch_up,
+	  "check the disk, the links and the log of the replica's node, and "
+	  "store.import_rate" },
+	{ "user_move_stalled", stalls_check_user_move,
+	  "check that both groups have a leader and space; to cancel, "
+	  "`murderctl user move` the user to the old group" },
+	{ "migration_stalled", stalls_check_migration,
+	  "check the old server and repeat the `murderctl migrate` or `import` "
+	  "command, or run `murderctl migrate abort`" },
+	{ "cleanup_stalled", stalls_check_cleanup,
+	  "check that the groups have a leader and space; the work then "
+	  "resumes by itself" },
+	{ "sieve_waits", check_site_scripts, "upgrade all nodes" },
+};
+
+const size_t trouble_check_count = ARRAY_LEN(trouble_checks);

@@ -1,0 +1,320 @@
+/*
+ * Finding this node's troubles, and keeping those of the others.
+ *
+ * timer -> the checks -> log, report
+ *      '-> free disk space (worker) -> reclaim
+ *
+ * The checks never wait for the worker; a worker that hangs is a trouble. A
+ * lost report comes again half a second later.
+ */
+#include "server/admin/health/troubles.h"
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/panic.h"
+#include "node/core/log_end.h"
+#include "node/core/node.h"
+#include "node/core/node_peers.h"
+#include "server/admin/health/trouble_checks.h"
+#include "node/jobs/upkeep.h"
+
+#define TROUBLES_MS 500           /* between two rounds of checks */
+#define TROUBLES_BELIEVED_MS 3000 /* age at which a report no longer counts */
+#define CHECKS_MAX 64             /* rows of trouble_checks */
+#define TROUBLES_OVERDUE_MS 15000 /* for a measurement */
+
+/* From this feature level on, every running node reports. */
+#define LEVEL_ALWAYS_REPORTS 11
+
+struct reported {
+	uint32_t node;
+	uint64_t at_ms;
+	struct buf list; /* encoded, and known to decode */
+	/* the first and last sign of life in a row since this report; 0: none
+	 */
+	uint64_t first_sign_ms;
+	uint64_t last_sign_ms;
+};
+
+struct troubles {
+	struct node *node;
+	struct timer timer;
+	struct task task;
+	struct io_pool *thread;
+	bool busy;          /* `task` is with a worker */
+	uint64_t waited_ms; /* for it, in rounds: a pause does not count */
+	bool stopped;
+	uint64_t measured; /* free bytes; the worker's while busy */
+	bool settles;      /* the worker is to settle the end of the log */
+	bool settled;
+
+	struct trouble_facts facts;
+	struct buf problems[CHECKS_MAX]; /* by check; empty: all is well */
+	bool logged[CHECKS_MAX];
+
+	struct reported others[PEERS_MAX];
+};
+
+static uint64_t now_ms(const struct troubles *troubles)
+{
+	return clock_mono_ms(io_loop_clock(troubles->node->main));
+}
+
+/* ---- this node ---- */
+
+static void run_checks(struct troubles *troubles, struct trouble_list *list_r)
+{
+	*list_r = (struct trouble_list){ 0 };
+	for (size_t i = 0; i < trouble_check_count; i++) {
+		const struct trouble_check *check = &trouble_checks[i];
+		struct buf *problem = &troubles->problems[i];
+
+		buf_clear(problem);
+		check->run(troubles->node, &troubles->facts, problem);
+		if (problem->len == 0)
+			continue;
+		trouble_text_clean(problem);
+		if (node_feature_level(troubles->node) < TROUBLE_LEVEL_UTF8)
+			trouble_text_to_ascii(problem);
+		if (list_r->count == TROUBLES_MAX) {
+			list_r->items[TROUBLES_MAX - 1] = (struct trouble){
+				SLICE_LIT("more"),
+				SLICE_LIT("there are more troubles than a "
+					  "report holds"),
+				SLICE_LIT("see that node's log"),
+			};
+			continue;
+		}
+		list_r->items[list_r->count++] = (struct trouble){
+			.kind = slice_str(check->kind),
+			.problem = buf_slice(problem),
+			.remedy = slice_str(check->remedy),
+		};
+	}
+}
+
+static void log_changes(struct troubles *troubles)
+{
+	for (size_t i = 0; i < trouble_check_count; i++) {
+		const struct trouble_check *check = &trouble_checks[i];
+		struct slice problem = buf_slice(&troubles->problems[i]);
+
+		if (problem.len > 0 && !troubles->logged[i])
+			LOG_WARN("trouble: %.*s. Remedy: %s",
+				 SLICE_FMT(problem), check->remedy);
+		else if (problem.len == 0 && troubles->logged[i])
+			LOG_INFO("trouble has ended: %s", check->kind);
+		troubles->logged[i] = problem.len > 0;
+	}
+}
+
+/* A healthy node reports too, so that silence is never taken for health. */
+static void report(struct troubles *troubles, const struct trouble_list *list)
+{
+	struct buf out = { 0 };
+
+	if (node_feature_level(troubles->node) < DIRECTORY_LEVEL_TROUBLES)
+		return;
+	MUST(trouble_list_encode(list, &out) == ERR_NONE);
+	node_peers_tell(troubles->node, 0, TOLD_TROUBLES, buf_slice(&out));
+	buf_fini(&out);
+}
+
+static void measured(struct task *task)
+{
+	struct troubles *troubles = container_of(task, struct troubles, task);
+	struct node *node = troubles->node;
+
+	troubles->busy = false;
+	troubles->facts.overdue_ms = 0;
+	if (troubles->stopped)
+		return;
+	troubles->facts.disk_free = troubles->measured;
+	if (trouble_disk_is_full(node))
+		upkeep_reclaim(node->upkeep);
+}
+
+static void measure(struct task *task)
+{
+	struct troubles *troubles = container_of(task, struct troubles, task);
+
+	if (troubles->settles)
+		log_end_settle(troubles->node->log_end);
+	troubles->measured = body_store_check_space(troubles->node->bodies);
+	wal_set_denied(troubles->node->wal,
+		       body_store_is_denied(troubles->node->bodies));
+	task_post(io_loop_executor(troubles->node->main), task, measured);
+}
+
+static void start_measuring(struct troubles *troubles)
+{
+	troubles->waited_ms = 0;
+	troubles->settles =
+		!troubles->settled && !trouble_some_abstain(troubles->node);
+	troubles->settled |= troubles->settles;
+	troubles->busy = true;
+	task_post(io_pool_executor(troubles->node->pool), &troubles->task,
+		  measure);
+}
+
+static void fired(struct timer *timer)
+{
+	struct troubles *troubles = container_of(timer, struct troubles, timer);
+	struct trouble_list list;
+
+	troubles->waited_ms += TROUBLES_MS;
+	if (!troubles->busy)
+		start_measuring(troubles);
+	else if (troubles->waited_ms >= TUNED(overdue_ms, TROUBLES_OVERDUE_MS))
+		troubles->facts.overdue_ms = troubles->waited_ms;
+	run_checks(troubles, &list);
+	log_changes(troubles);
+	report(troubles, &list);
+	timer_set(io_loop_timers(troubles->node->main), timer,
+		  TUNED(troubles_ms, TROUBLES_MS));
+}
+
+void troubles_cannot_listen(struct troubles *troubles, const char *why)
+{
+	buf_clear(&troubles->facts.listen_error);
+	buf_add_str(&troubles->facts.listen_error, why);
+}
+
+uint64_t troubles_disk_free(const struct troubles *troubles)
+{
+	return troubles->facts.disk_free;
+}
+
+/* ---- other nodes ---- */
+
+static uint64_t last_heard_ms(const struct reported *entry)
+{
+	return entry->last_sign_ms ? entry->last_sign_ms : entry->at_ms;
+}
+
+/* The node's entry, or else the one that was updated longest ago. */
+static struct reported *entry_for(struct troubles *troubles, uint32_t node)
+{
+	struct reported *oldest = &troubles->others[0];
+
+	for (size_t i = 0; i < ARRAY_LEN(troubles->others); i++) {
+		struct reported *entry = &troubles->others[i];
+
+		if (entry->node == node)
+			return entry;
+		if (last_heard_ms(entry) < last_heard_ms(oldest))
+			oldest = entry;
+	}
+	return oldest;
+}
+
+void troubles_take(struct troubles *troubles, uint32_t node, struct slice in)
+{
+	struct reported *entry = entry_for(troubles, node);
+	struct trouble_list list;
+
+	if (trouble_list_decode(in, &list)) {
+		LOG_WARN("node %u: its report of troubles is malformed", node);
+		return;
+	}
+	entry->node = node;
+	entry->at_ms = now_ms(troubles);
+	entry->first_sign_ms = entry->last_sign_ms = 0;
+	buf_clear(&entry->list);
+	buf_add_slice(&entry->list, in);
+}
+
+void troubles_note_running(struct troubles *troubles, uint32_t node)
+{
+	struct reported *entry = entry_for(troubles, node);
+	uint64_t now = now_ms(troubles);
+
+	if (node_feature_level(troubles->node) < LEVEL_ALWAYS_REPORTS)
+		return;
+	if (entry->node != node) {
+		buf_fini(&entry->list);
+		*entry = (struct reported){ .node = node };
+	}
+	if (entry->last_sign_ms == 0 ||
+	    now - entry->last_sign_ms > TROUBLES_BELIEVED_MS)
+		entry->first_sign_ms = now;
+	entry->last_sign_ms = now;
+}
+
+/* A node that sends nothing at all is shown as unreachable instead. */
+static bool withholds(const struct reported *entry, uint64_t now)
+{
+	return now - entry->last_sign_ms <= TROUBLES_BELIEVED_MS &&
+	       entry->last_sign_ms - entry->first_sign_ms >=
+		       TROUBLES_BELIEVED_MS / 2;
+}
+
+void troubles_get(struct troubles *troubles, uint32_t node,
+		  struct trouble_list *list_r)
+{
+	const struct reported *entry = entry_for(troubles, node);
+	uint64_t now = now_ms(troubles);
+
+	list_r->count = 0;
+	if (node == troubles->node->identity.node)
+		run_checks(troubles, list_r);
+	else if (entry->node != node)
+		return;
+	else if (entry->list.len > 0 &&
+		 now - entry->at_ms <= TROUBLES_BELIEVED_MS)
+		MUST(trouble_list_decode(buf_slice(&entry->list), list_r) ==
+		     ERR_NONE);
+	else if (withholds(entry, now))
+		list_r->items[list_r->count++] = (struct trouble){
+			SLICE_LIT("not_reporting"),
+			SLICE_LIT("the node runs, but has stopped reporting "
+				  "its health"),
+			SLICE_LIT("see its log, and restart murderd there"),
+		};
+}
+
+struct executor *troubles_executor(const struct troubles *troubles)
+{
+	return io_pool_executor(troubles->thread);
+}
+
+/* ---- life ---- */
+
+struct troubles *troubles_new(struct node *node)
+{
+	struct troubles *troubles = mem_zalloc(1, sizeof(*troubles));
+
+	MUST(trouble_check_count <= CHECKS_MAX);
+	troubles->node = node;
+	troubles->thread = io_pool_new("status", 1, 1);
+	troubles->facts.disk_free = UINT64_MAX;
+	timer_init(&troubles->timer, fired);
+	timer_set(io_loop_timers(node->main), &troubles->timer, 0);
+	return troubles;
+}
+
+void troubles_stop(struct troubles *troubles)
+{
+	troubles->stopped = true;
+	timer_stop(io_loop_timers(troubles->node->main), &troubles->timer);
+}
+
+bool troubles_is_busy(const struct troubles *troubles)
+{
+	return troubles->busy;
+}
+
+void troubles_free(struct troubles **troublesp)
+{
+	struct troubles *troubles = *troublesp;
+
+	*troublesp = NULL;
+	io_pool_free(&troubles->thread);
+	for (size_t i = 0; i < ARRAY_LEN(troubles->problems); i++)
+		buf_fini(&troubles->problems[i]);
+	for (size_t i = 0; i < ARRAY_LEN(troubles->others); i++)
+		buf_fini(&troubles->others[i].list);
+	buf_fini(&troubles->facts.listen_error);
+	mem_free(troubles);
+}

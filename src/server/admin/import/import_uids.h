@@ -1,0 +1,44 @@
+/*
+ * The part of an import that keeps the UIDs and the UIDVALIDITY of its source.
+ *
+ * "import.folder" asks for it with the argument
+ *
+ *   uids   {"validity":v,"next":n,"reuse":false}
+ *
+ * A mailbox that was never used is replaced by a staged one when the last
+ * message has come. One that has the UIDVALIDITY already takes the messages at
+ * or above its UIDNEXT. In both cases "ready" has "uid_min", the lowest UID
+ * that can be kept, and each message needs a "uid", in rising order. Otherwise
+ * "ready" has "uids_lost", the reason, and the import is an ordinary one.
+ */
+#ifndef SERVER_IMPORT_UIDS_H
+#define SERVER_IMPORT_UIDS_H
+
+#include "node/jobs/adopt_writer.h"
+#include "server/admin/import/import_target.h"
+
+/*
+ * Decides, and sets target->uids if UIDs are kept. Continues at `next` or ends
+ * the call. The call must not be ended by anything else in the meantime.
+ */
+void import_uids_open(struct import_target *target, admin_step *next);
+
+/* Adds the decision to the line "ready". */
+void import_uids_tell(const struct import_target *target, json_t *ready);
+
+/* One message, as in adopt_writer.h. */
+void import_uids_begin(struct import_uids *uids);
+void import_uids_add(struct import_uids *uids, struct slice octets);
+void import_uids_end(struct import_uids *uids,
+		     const struct adopt_message *message);
+
+/* False: the input must wait for admin_resume. */
+bool import_uids_has_room(struct import_uids *uids);
+
+/* After the last message: ends the call when all is stored. */
+void import_uids_finish(struct import_uids *uids, uint64_t empty);
+
+/* When the call ends, at any time. Unfinished staged mail is purged. */
+void import_uids_free(struct import_uids **uidsp);
+
+#endif

@@ -1,0 +1,566 @@
+/*
+ * Members of the cluster: token create, list; join; and the changes of one
+ * member's row (drain, leave, replace, remove, roles ..).
+ *
+ * A change reads the row, says what it shall be, and proposes it under the
+ * row's epoch; if somebody was faster, it begins anew. What then happens the
+ * managers do; those who want to wait for it go on in admin_wait.c.
+ */
+#include <string.h>
+
+#include "base/base64.h"
+#include "base/digest.h"
+#include "base/mem.h"
+#include "base/units.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/plan/welcome.h"
+#include "io/loop.h"
+#include "node/core/cluster_clock.h"
+#include "server/admin/members/admin_address.h"
+#include "server/admin/admin_call.h"
+#include "server/admin/members/token_target.h"
+
+/* A token's life, unless told otherwise. */
+#define TOKEN_LIFE_MS (3600ull * 1000)
+
+/* So often a change begins anew before it is given up. */
+#define CHANGE_TRIES 10
+
+static const struct {
+	const char *name;
+	enum directory_role role;
+} role_names[] = {
+	{ "master", DIRECTORY_ROLE_MASTER },
+	{ "frontend", DIRECTORY_ROLE_FRONTEND },
+	{ "backend", DIRECTORY_ROLE_BACKEND },
+};
+
+/* "master,backend"; false: an unknown word, or none. */
+static bool roles_of_text(struct slice text, uint8_t *roles_r)
+{
+	*roles_r = 0;
+	while (text.len) {
+		size_t len = slice_find(text, ',');
+		struct slice word = slice_trim(slice_first(text, len));
+		uint8_t role = 0;
+
+		for (size_t i = 0; i < ARRAY_LEN(role_names); i++)
+			if (slice_eq(word, slice_str(role_names[i].name)))
+				role = (uint8_t)role_names[i].role;
+		if (!role)
+			return false;
+		*roles_r |= role;
+		text = slice_from(text, len < text.len ? len + 1 : len);
+	}
+	return *roles_r != 0;
+}
+
+json_t *admin_roles_json(uint8_t roles)
+{
+	json_t *names = json_array();
+
+	for (size_t i = 0; i < ARRAY_LEN(role_names); i++)
+		if (roles & role_names[i].role)
+			json_array_append_new(names,
+					      json_string(role_names[i].name));
+	return names;
+}
+
+/* The option, or `otherwise`; false: the call has failed. */
+static bool take_roles(struct admin_call *call, uint8_t otherwise,
+		       uint8_t *roles_r)
+{
+	struct slice text = admin_text_or_none(call, "roles");
+
+	*roles_r = otherwise;
+	if (text.len == 0 || roles_of_text(text, roles_r))
+		return true;
+	admin_fail(call, ERR_INVALID,
+		   "the roles must be a comma-separated list of master, "
+		   "frontend and backend");
+	return false;
+}
+
+bool admin_weight(struct admin_call *call, uint32_t otherwise,
+		  uint32_t *weight_r)
+{
+	struct slice text = admin_text_or_none(call, "weight");
+	uint64_t number;
+
+	*weight_r = otherwise;
+	if (!text.data)
+		return true;
+	if (!slice_to_u64(text, 1000000, &number)) {
+		admin_fail(call, ERR_INVALID,
+			   "--weight needs a number up to 1000000");
+		return false;
+	}
+	*weight_r = (uint32_t)number;
+	return true;
+}
+
+static bool take_zone(struct admin_call *call, struct slice otherwise,
+		      struct slice *zone_r)
+{
+	struct slice text = admin_text_or_none(call, "zone");
+
+	*zone_r = text.data ? text : otherwise;
+	if (directory_zone_ok(*zone_r))
+		return true;
+	admin_fail(call, ERR_INVALID,
+		   "--zone needs one word without commas, of up to %d bytes",
+		   DIRECTORY_ZONE_MAX);
+	return false;
+}
+
+/* ---- token ---- */
+
+struct token_state {
+	struct welcome_token token;
+	uint64_t expires_at_ms;
+	bool name_taken;
+};
+
+static void token_fini(struct admin_call *call)
+{
+	secret_wipe(call->state, sizeof(struct token_state));
+	mem_free(call->state);
+}
+
+static void token_made(struct admin_call *call)
+{
+	struct token_state *state = call->state;
+	struct buf text = { 0 };
+
+	welcome_token_write(&state->token, &text);
+	admin_ok(call, json_pack("{s:s, s:s, s:s, s:I, s:b}", "token",
+				 buf_cstr(&text), "name", state->token.name,
+				 "address", state->token.address, "expires",
+				 (json_int_t)(state->expires_at_ms / 1000),
+				 "name_taken", (int)state->name_taken));
+	secret_wipe(text.data, text.len);
+	buf_fini(&text);
+}
+
+static bool take_life(struct admin_call *call, uint64_t *life_ms_r)
+{
+	struct slice text = admin_text_or_none(call, "life");
+
+	*life_ms_r = TOKEN_LIFE_MS;
+	if (!text.data || (units_duration(text, life_ms_r) == ERR_NONE &&
+			   *life_ms_r <= DIRECTORY_TOKEN_LIFE_MAX_MS))
+		return true;
+	admin_fail(call, ERR_INVALID,
+		   "a token's lifetime must be like \"1h\" or \"30m\", and at "
+		   "most \"7d\"");
+	return false;
+}
+
+void admin_token_create(struct admin_call *call)
+{
+	struct token_state *state = mem_zalloc(1, sizeof(*state));
+	struct node *node = call->node;
+	struct directory_token_put command = { 0 };
+	struct directory_token *token = &command.token;
+	uint64_t life_ms;
+	enum err err;
+
+	call->state = state;
+	call->fini = token_fini;
+	if (!admin_text(call, "name", &token->name) ||
+	    !take_roles(call, DIRECTORY_ROLES_ALL, &token->roles) ||
+	    !take_zone(call, SLICE_NONE, &token->zone) ||
+	    !admin_weight(call, 1, &token->weight) ||
+	    !take_life(call, &life_ms))
+		return;
+	if (!directory_node_name_ok(token->name)) {
+		admin_fail(call, ERR_INVALID,
+			   "a node name must have 1 to %d letters, digits and "
+			   "hyphens",
+			   DIRECTORY_NODE_NAME_MAX);
+		return;
+	}
+	if (node->settings->cluster.count == 0) {
+		admin_fail(call, ERR_INVALID,
+			   "this node does not listen for other nodes: set "
+			   "listen.cluster");
+		return;
+	}
+	if (!token_target_find(call, token, &state->token, &state->name_taken))
+		return;
+	node->random->fill(node->random, state->token.secret,
+			   sizeof(state->token.secret));
+	memcpy(state->token.name, token->name.data, token->name.len);
+	state->expires_at_ms = node_guarded_time_ms(node) + life_ms;
+	token->expires_at_ms = state->expires_at_ms;
+	sha256(slice_of(state->token.secret, sizeof(state->token.secret)),
+	       &token->hash);
+	err = directory_token_put_encode(&command, admin_body(call));
+	call->proposal.time_ms = state->expires_at_ms - life_ms;
+	admin_propose(call, 0, DIRECTORY_TOKEN_PUT, err, "token create",
+		      token_made);
+}
+
+static json_t *token_json(const struct directory_token *token)
+{
+	return json_pack("{s:o, s:o, s:o, s:I, s:I}", "name",
+			 admin_string(token->name), "roles",
+			 admin_roles_json(token->roles), "zone",
+			 admin_string(token->zone), "expires",
+			 (json_int_t)(token->expires_at_ms / 1000), "node",
+			 (json_int_t)token->node);
+}
+
+static void list_tokens(struct admin_call *call unused_arg,
+			struct store_txn *txn, json_t *items)
+{
+	struct directory_walk walk;
+	struct directory_token token;
+
+	directory_token_walk(&walk, txn);
+	while (directory_token_next(&walk, &token))
+		json_array_append_new(items, token_json(&token));
+	directory_walk_end(&walk);
+}
+
+void admin_token_list(struct admin_call *call)
+{
+	admin_list(call, "tokens", list_tokens);
+}
+
+/* ---- join ---- */
+
+static void join_done(void *arg, enum err err, const char *why)
+{
+	struct admin_call *call = arg;
+	const struct identity_file *identity = &call->node->identity;
+
+	if (err)
+		admin_fail(call, err, "join: %s", why[0] ? why : err_text(err));
+	else
+		admin_ok(call, json_pack("{s:I, s:s}", "node",
+					 (json_int_t)identity->node, "name",
+					 identity->name));
+}
+
+void admin_join(struct admin_call *call)
+{
+	struct slice token;
+
+	if (admin_text(call, "token", &token))
+		node_join(call->node, admin_text_or_none(call, "address"),
+			  token, join_done, call);
+}
+
+/* ---- changes of one member ---- */
+
+static void change_begin(struct admin_call *call);
+
+static void changed(struct proposal *proposal)
+{
+	struct admin_call *call = proposal->owner;
+	struct admin_change *change = &call->change;
+
+	if (proposal->err == ERR_STALE && ++change->tries < CHANGE_TRIES)
+		change_begin(call);
+	else if (proposal->err)
+		admin_fail(call, proposal->err, "%s: %s", change->what,
+			   err_text(proposal->err));
+	else
+		change->next(call);
+}
+
+static void change_propose(struct admin_call *call, enum err err)
+{
+	if (err) {
+		admin_fail(call, err, "%s: %s", call->change.what,
+			   err_text(err));
+		return;
+	}
+	call->proposal.kind = DIRECTORY_MEMBER_SET;
+	call->proposal.version = DIRECTORY_COMMAND_VERSION;
+	replica_propose(node_directory(call->node), &call->proposal, changed);
+}
+
+static void change_row(struct admin_call *call)
+{
+	const struct admin_change *change = &call->change;
+	struct directory_member_set command = { 0 };
+	struct store_txn *txn;
+	enum err err = ERR_NONE;
+	bool go;
+
+	if (!admin_read(call, 0, &txn))
+		return;
+	if (!directory_member_find_name(txn, change->name, &command.member)) {
+		store_end(&txn);
+		admin_fail(call, ERR_NOTFOUND,
+			   "%s: no member has the name %.*s", change->what,
+			   SLICE_FMT(change->name));
+		return;
+	}
+	go = change->edit(call, txn, &command);
+	if (go)
+		err = directory_member_set_encode(&command, admin_body(call));
+	store_end(&txn);
+	if (go)
+		change_propose(call, err);
+}
+
+static void change_begin(struct admin_call *call)
+{
+	admin_read_index(call, 0, change_row);
+}
+
+void admin_change_member(struct admin_call *call, const char *what,
+			 admin_edit *edit, admin_step *next)
+{
+	call->change = (struct admin_change){
+		.name = admin_text_or_none(call, "name"),
+		.what = what,
+		.edit = edit,
+		.next = next,
+	};
+	if (call->change.name.len == 0)
+		call->change.name = slice_str(call->node->identity.name);
+	change_begin(call);
+}
+
+/* ---- what ends the command ---- */
+
+static void then_done(struct admin_call *call)
+{
+	admin_ok(call, NULL);
+}
+
+/* Nothing is on the node any more that could be elsewhere. */
+static void then_empty(struct admin_call *call)
+{
+	admin_await_empty(call, call->change.name, false);
+}
+
+/* It is no member any more. */
+static void then_gone(struct admin_call *call)
+{
+	admin_await_empty(call, call->change.name, true);
+}
+
+/* ---- the changes ---- */
+
+static bool to_draining(struct admin_call *call unused_arg,
+			struct store_txn *txn unused_arg,
+			struct directory_member_set *command)
+{
+	command->fields = DIRECTORY_MEMBER_STATE;
+	command->member.state = DIRECTORY_MEMBER_DRAINING;
+	return true;
+}
+
+static bool to_active(struct admin_call *call unused_arg,
+		      struct store_txn *txn unused_arg,
+		      struct directory_member_set *command)
+{
+	command->fields = DIRECTORY_MEMBER_STATE;
+	command->member.state = DIRECTORY_MEMBER_ACTIVE;
+	command->member.successor = 0;
+	return true;
+}
+
+/* Somebody else must vote in the directory, and have the mail. */
+static bool can_lose(struct admin_call *call, struct store_txn *txn,
+		     const struct directory_member *member, uint8_t roles)
+{
+	uint8_t left = 0;
+	struct directory_member other;
+	struct directory_walk walk;
+
+	directory_member_walk(&walk, txn);
+	while (directory_member_next(&walk, &other))
+		if (other.node != member->node &&
+		    other.state == DIRECTORY_MEMBER_ACTIVE)
+			left |= other.roles;
+	directory_walk_end(&walk);
+	roles &= (uint8_t)~left;
+	if ((roles & (DIRECTORY_ROLE_MASTER | DIRECTORY_ROLE_BACKEND)) == 0)
+		return true;
+	admin_fail(call, ERR_CANNOT, "%s: %.*s is the last active %s",
+		   call->change.what, SLICE_FMT(member->name),
+		   roles & DIRECTORY_ROLE_MASTER ? "master" : "backend");
+	return false;
+}
+
+/* `changed`: one of them as it will be; or NULL. */
+static bool has_place(const struct plan_cluster *cluster, struct slice zones,
+		      const struct directory_member *changed)
+{
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		struct plan_member member = cluster->members[i];
+
+		if (changed && changed->node == member.node) {
+			member.state = changed->state;
+			member.roles = changed->roles;
+			member.zone = changed->zone;
+		}
+		if (member.state != DIRECTORY_MEMBER_LEAVING &&
+		    member.state != DIRECTORY_MEMBER_REMOVED &&
+		    (member.roles & DIRECTORY_ROLE_BACKEND) &&
+		    directory_zone_allowed(zones, member.zone))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Groups that are to be in some zones (`group set`) would lose all replicas but
+ * one if no node were there any more.
+ */
+static bool leaves_places(struct admin_call *call, struct store_txn *txn,
+			  const struct directory_member *changed)
+{
+	struct plan_cluster cluster = { .member_count = 0 };
+	struct arena arena = { 0 };
+	bool good = plan_load(&cluster, txn, &arena) == ERR_NONE;
+
+	if (!good)
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "the directory cannot be read");
+	for (unsigned i = 0; i < cluster.group_count && good; i++) {
+		const struct plan_group *group = &cluster.groups[i];
+
+		good = group->zone.len == 0 ||
+		       !has_place(&cluster, group->zone, NULL) ||
+		       has_place(&cluster, group->zone, changed);
+		if (!good)
+			admin_fail(call, ERR_CANNOT,
+				   "%s: no other node is in a zone of group %u "
+				   "(%.*s): see `murderctl group set`",
+				   call->change.what, group->group,
+				   SLICE_FMT(group->zone));
+	}
+	arena_fini(&arena);
+	return good;
+}
+
+static bool to_leaving(struct admin_call *call, struct store_txn *txn,
+		       struct directory_member_set *command)
+{
+	command->fields = DIRECTORY_MEMBER_STATE;
+	command->member.state = DIRECTORY_MEMBER_LEAVING;
+	return can_lose(call, txn, &command->member, command->member.roles) &&
+	       leaves_places(call, txn, &command->member);
+}
+
+/* As leaving, but it is said who takes over. */
+static bool to_replaced(struct admin_call *call, struct store_txn *txn,
+			struct directory_member_set *command)
+{
+	struct directory_member next;
+	struct slice by;
+
+	if (!admin_text(call, "by", &by))
+		return false;
+	if (!directory_member_find_name(txn, by, &next) ||
+	    next.state != DIRECTORY_MEMBER_ACTIVE ||
+	    next.node == command->member.node) {
+		admin_fail(call, ERR_NOTFOUND,
+			   "replace: %.*s is not another active member; join "
+			   "the new node first",
+			   SLICE_FMT(by));
+		return false;
+	}
+	command->fields = DIRECTORY_MEMBER_STATE;
+	command->member.state = DIRECTORY_MEMBER_LEAVING;
+	command->member.successor = next.node;
+	return leaves_places(call, txn, &command->member);
+}
+
+static bool set_fields(struct admin_call *call, struct store_txn *txn,
+		       struct directory_member_set *command)
+{
+	struct directory_member *member = &command->member;
+	struct slice address = admin_text_or_none(call, "address");
+	uint8_t roles = member->roles;
+
+	command->fields = DIRECTORY_MEMBER_ROLES | DIRECTORY_MEMBER_ZONE |
+			  DIRECTORY_MEMBER_WEIGHT;
+	if (address.data) {
+		command->fields |= DIRECTORY_MEMBER_ADDRESSES;
+		member->addresses[0] = address;
+		member->address_count = 1;
+	}
+	return take_roles(call, roles, &member->roles) &&
+	       take_zone(call, member->zone, &member->zone) &&
+	       admin_weight(call, member->weight, &member->weight) &&
+	       can_lose(call, txn, member, roles & (uint8_t)~member->roles) &&
+	       leaves_places(call, txn, member);
+}
+
+static bool to_master(struct admin_call *call unused_arg,
+		      struct store_txn *txn unused_arg,
+		      struct directory_member_set *command)
+{
+	command->fields = DIRECTORY_MEMBER_ROLES;
+	command->member.roles |= DIRECTORY_ROLE_MASTER;
+	return true;
+}
+
+static bool from_master(struct admin_call *call, struct store_txn *txn,
+			struct directory_member_set *command)
+{
+	command->fields = DIRECTORY_MEMBER_ROLES;
+	command->member.roles &= (uint8_t)~DIRECTORY_ROLE_MASTER;
+	if (command->member.roles)
+		return can_lose(call, txn, &command->member,
+				DIRECTORY_ROLE_MASTER);
+	admin_fail(call, ERR_CANNOT, "demote: the node has no other role");
+	return false;
+}
+
+void admin_node_drain(struct admin_call *call)
+{
+	admin_change_member(call, "drain", to_draining, then_empty);
+}
+
+void admin_node_undrain(struct admin_call *call)
+{
+	admin_change_member(call, "undrain", to_active, then_done);
+}
+
+void admin_node_leave(struct admin_call *call)
+{
+	admin_change_member(call, "leave", to_leaving, then_gone);
+}
+
+void admin_node_replace(struct admin_call *call)
+{
+	admin_change_member(call, "replace", to_replaced, then_gone);
+}
+
+static void set_member(struct admin_call *call)
+{
+	admin_change_member(call, "node set", set_fields, then_done);
+}
+
+void admin_node_set(struct admin_call *call)
+{
+	if (admin_text_or_none(call, "address").data)
+		admin_address_try(call, set_member);
+	else if (admin_text_or_none(call, "roles").data ||
+		 admin_text_or_none(call, "zone").data ||
+		 admin_text_or_none(call, "weight").data)
+		set_member(call);
+	else
+		admin_fail(call, ERR_INVALID,
+			   "nothing to set: give --roles, --zone, --weight or "
+			   "--address");
+}
+
+void admin_node_promote(struct admin_call *call)
+{
+	admin_change_member(call, "promote", to_master, then_done);
+}
+
+void admin_node_demote(struct admin_call *call)
+{
+	admin_change_member(call, "demote", from_master, then_done);
+}

@@ -1,0 +1,462 @@
+/*
+ * `murderctl remove`: a node that never comes back is cut off, if the others
+ * have what it had.
+ *
+ * LOOK, until the node is silent and the others can tell what they lack ->
+ * JUDGE each group (cluster/plan/removal.h). If nothing speaks against it:
+ * - READ, once: the directory's rows here are the newest -> LOOK
+ * - HUNT, once, if bodies may be lost (admin_hunt.h) -> COUNT their messages
+ *   -> LOOK
+ * - then remove.look: -> the answer
+ * - or remove: -> refused, unless the caller has agreed to that loss -> CHANGE:
+ *   the member's row -> DECLARE the lost bodies -> the answer
+ *
+ * Failures: before CHANGE nothing was done. After it the node is out, whatever
+ * happens; bodies that were not given up then are left to `murderctl recover
+ * bodies`.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/panic.h"
+#include "cluster/directory/directory_command.h"
+#include "cluster/plan/removal.h"
+#include "server/admin/repair/admin_loss.h"
+#include "node/control/reports.h"
+
+#define REMOVE_LOOK_MS 100
+
+/* Who says something so long after the question was asked lives. */
+#define REMOVE_LIVES_MS REPORTS_MS
+
+/* Who has said nothing for longer may have died with the node. */
+#define REMOVE_FRESH_MS (3 * REPORTS_MS)
+
+/* For elections, and for bodies that are on their way. */
+#define REMOVE_PATIENCE_MS 10000
+
+struct remove_state {
+	struct admin_call *call;
+	struct timer timer;
+	struct admin_view view;
+	struct admin_hunt hunt;
+	struct admin_loss loss;
+	enum err loss_err;
+	json_t *elsewhere; /* groups whose bodies cannot be looked at here */
+	uint64_t began_ms;
+	uint64_t patient_ms; /* since when something is waited for; 0: not */
+	uint32_t node;       /* 0: not looked yet */
+	bool only_look;
+	bool busy; /* with a step whose end will see `stopped` */
+	bool stopped;
+	bool has_read;
+	bool has_hunted;
+
+	/* by group: removal_risk_of's `end`; 0: not known yet */
+	uint64_t ends[DIRECTORY_GROUPS_MAX + 1];
+};
+
+static void remove_fini(struct admin_call *call)
+{
+	struct remove_state *state = call->state;
+
+	timer_stop(io_loop_timers(call->node->main), &state->timer);
+	admin_view_fini(&state->view);
+	admin_hunt_fini(&state->hunt);
+	admin_loss_fini(&state->loss);
+	json_decref(state->elsewhere);
+	mem_free(state);
+}
+
+static uint64_t now_ms(const struct admin_call *call)
+{
+	return clock_mono_ms(io_loop_clock(call->node->main));
+}
+
+/* ---- the answer ---- */
+
+static void answer(struct admin_call *call)
+{
+	const struct remove_state *state = call->state;
+	const struct admin_loss *loss = &state->loss;
+
+	admin_ok(call,
+		 json_pack("{s:I, s:I, s:I, s:O, s:I, s:O}", "messages",
+			   (json_int_t)loss->messages, "octets",
+			   (json_int_t)loss->octets, "mailboxes",
+			   (json_int_t)loss->mailboxes, "named", loss->named,
+			   "unasked", (json_int_t)state->hunt.unasked,
+			   "elsewhere", state->elsewhere));
+}
+
+/* ---- CHANGE ---- */
+
+/* The name may have gone to another node meanwhile. */
+static bool to_removed(struct admin_call *call,
+		       struct store_txn *txn unused_arg,
+		       struct directory_member_set *command)
+{
+	const struct remove_state *state = call->state;
+
+	if (command->member.node != state->node) {
+		admin_fail(
+			call, ERR_NOTFOUND,
+			"remove: another command has already removed the node");
+		return false;
+	}
+	command->fields = DIRECTORY_MEMBER_STATE;
+	command->member.state = DIRECTORY_MEMBER_REMOVED;
+	command->member.successor = 0;
+	return true;
+}
+
+static void removed(struct admin_call *call)
+{
+	struct remove_state *state = call->state;
+
+	admin_hunt_declare(
+		call, &state->hunt,
+		"the node is removed, but not all missing bodies were declared "
+		"lost: run `murderctl recover bodies --yes`",
+		answer);
+}
+
+/* `agreed` is what the caller was shown, by the names of the answer. */
+static bool is_agreed(const struct admin_call *call, const char *what,
+		      uint64_t found)
+{
+	const json_t *agreed = json_object_get(call->args, "agreed");
+	json_int_t most = json_integer_value(json_object_get(agreed, what));
+
+	return found <= (most > 0 ? (uint64_t)most : 0);
+}
+
+static void judged(struct admin_call *call)
+{
+	const struct remove_state *state = call->state;
+
+	if (state->only_look) {
+		answer(call);
+	} else if (is_agreed(call, "messages", state->loss.messages) &&
+		   is_agreed(call, "unasked", state->hunt.unasked) &&
+		   is_agreed(call, "elsewhere",
+			     json_array_size(state->elsewhere))) {
+		call->stop = NULL;
+		admin_change_member(call, "remove", to_removed, removed);
+	} else {
+		admin_fail(call, ERR_MISSING_BODY,
+			   "remove: more messages may lose their bodies than "
+			   "you confirmed: nothing was done");
+	}
+}
+
+/* ---- LOOK ---- */
+
+static void looked(struct admin_call *call);
+
+static void look(struct admin_call *call)
+{
+	struct remove_state *state = call->state;
+
+	state->busy = true;
+	admin_look(call, &state->view, looked);
+}
+
+static void look_again(struct timer *timer)
+{
+	look(container_of(timer, struct remove_state, timer)->call);
+}
+
+static void look_soon(struct remove_state *state)
+{
+	timer_set(io_loop_timers(state->call->node->main), &state->timer,
+		  REMOVE_LOOK_MS);
+}
+
+/* ---- HUNT and COUNT ---- */
+
+static void counted(struct admin_call *call)
+{
+	struct remove_state *state = call->state;
+
+	if (state->loss_err) {
+		admin_fail(call, state->loss_err,
+			   "remove: cannot determine what would be lost: %s",
+			   err_text(state->loss_err));
+		return;
+	}
+	state->patient_ms = 0;
+	look(call);
+}
+
+static void count(struct admin_call *call)
+{
+	struct remove_state *state = call->state;
+
+	state->loss_err =
+		admin_loss_count(&state->loss, call->node, &state->hunt);
+}
+
+static void hunted(struct admin_call *call)
+{
+	admin_on_pool(call, count, counted);
+}
+
+/* ---- JUDGE ---- */
+
+struct verdict {
+	bool hunts;
+	const struct plan_group *stops;
+	const struct plan_group *unclear;
+	unsigned alone; /* groups that nobody else has */
+	uint64_t homes; /* in them */
+};
+
+static struct slice name_of(const struct remove_state *state, uint32_t node)
+{
+	return plan_member_find(&state->view.cluster, node)->name;
+}
+
+/* Bodies are looked for where a replica knows which ones it lacks. */
+static void judge_bodies(struct remove_state *state,
+			 const struct plan_group *group,
+			 struct verdict *verdict)
+{
+	uint32_t other = 0;
+
+	for (unsigned i = 0; i < group->replica_count; i++) {
+		const struct plan_replica *replica = &group->replicas[i];
+
+		if (replica->node == state->node ||
+		    !removal_can_tell(&state->view.cluster, replica,
+				      state->ends[group->group]))
+			continue;
+		if (replica->node == state->call->node->identity.node) {
+			verdict->hunts = true;
+			return;
+		}
+		other = replica->node;
+	}
+	MUST(other); /* or the risk were another */
+	json_array_append_new(state->elsewhere,
+			      json_pack("{s:I, s:o}", "group",
+					(json_int_t)group->group, "node",
+					admin_string(name_of(state, other))));
+}
+
+static void judge_group(struct remove_state *state,
+			const struct plan_group *group, struct verdict *verdict)
+{
+	uint64_t *end = &state->ends[group->group];
+
+	if (*end == 0)
+		*end = group->last_index;
+	switch (removal_risk_of(&state->view.cluster, group, state->node,
+				*end)) {
+	case REMOVAL_NONE:
+		break;
+	case REMOVAL_UNCLEAR:
+		verdict->unclear = group;
+		break;
+	case REMOVAL_BODIES:
+		judge_bodies(state, group, verdict);
+		break;
+	case REMOVAL_STOPS:
+		if (!verdict->stops)
+			verdict->stops = group;
+		break;
+	case REMOVAL_ALL:
+		verdict->alone++;
+		verdict->homes += group->homes;
+		break;
+	}
+}
+
+static const char *group_text(const struct plan_group *group, char text[32])
+{
+	if (group->group == 0)
+		return "the directory";
+	snprintf(text, 32, "group %" PRIu32, group->group);
+	return text;
+}
+
+static void refuse(struct admin_call *call, const struct verdict *verdict)
+{
+	const struct remove_state *state = call->state;
+	struct slice name = name_of(state, state->node);
+	char text[32];
+
+	if (verdict->stops)
+		admin_fail(call, ERR_CANNOT,
+			   "remove: without %.*s, %s has no majority: start "
+			   "the other unreachable nodes; if they are lost for "
+			   "good, run `murderctl recover`",
+			   SLICE_FMT(name), group_text(verdict->stops, text));
+	else if (verdict->alone)
+		admin_fail(
+			call, ERR_CANNOT,
+			"remove: only %.*s has the mail of %u group%s, with "
+			"%" PRIu64
+			" users and shared folders: start it again, if "
+			"necessary with its data directory on another machine",
+			SLICE_FMT(name), verdict->alone,
+			verdict->alone == 1 ? "" : "s", verdict->homes);
+	else
+		admin_fail(call, ERR_UNAVAILABLE,
+			   "remove: cannot determine yet what would be lost: "
+			   "%s has no leader, or a replica is lagging; try "
+			   "again later",
+			   group_text(verdict->unclear, text));
+}
+
+/* Elections end, and bodies come, within some seconds. */
+static bool is_patient(struct remove_state *state)
+{
+	uint64_t now = now_ms(state->call);
+
+	if (state->patient_ms == 0)
+		state->patient_ms = now;
+	return now - state->patient_ms < REMOVE_PATIENCE_MS;
+}
+
+static void judge(struct admin_call *call)
+{
+	struct remove_state *state = call->state;
+	const struct plan_cluster *cluster = &state->view.cluster;
+	struct verdict verdict = { 0 };
+
+	json_array_clear(state->elsewhere);
+	for (unsigned i = 0; i < cluster->group_count; i++)
+		judge_group(state, &cluster->groups[i], &verdict);
+	if (verdict.stops || verdict.alone) {
+		refuse(call, &verdict);
+	} else if ((verdict.unclear || json_array_size(state->elsewhere)) &&
+		   is_patient(state)) {
+		look_soon(state);
+	} else if (verdict.unclear) {
+		refuse(call, &verdict);
+	} else if (!state->has_read) {
+		state->has_read = true;
+		state->busy = true;
+		admin_read_index(call, 0, look);
+	} else if (verdict.hunts && !state->has_hunted) {
+		state->has_hunted = true;
+		state->busy = true;
+		admin_hunt_begin(call, &state->hunt, state->node, hunted);
+	} else {
+		judged(call);
+	}
+}
+
+/* ---- who lives? ---- */
+
+/* One sign of life may have been on its way when it died. */
+static bool lives(const struct remove_state *state)
+{
+	const struct node *node = state->call->node;
+	uint64_t age = reports_age_ms(node->reports, state->node);
+
+	return state->node == node->identity.node ||
+	       (age != UINT64_MAX &&
+		now_ms(state->call) - age > state->began_ms + REMOVE_LIVES_MS);
+}
+
+/*
+ * The node is silent, and of each other one it is known whether it lives: nodes
+ * that die together do not vouch for each other.
+ */
+static bool is_known(const struct remove_state *state)
+{
+	const struct plan_cluster *cluster = &state->view.cluster;
+
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *member = &cluster->members[i];
+
+		if (member->state != DIRECTORY_MEMBER_REMOVED &&
+		    member->silent_ms <= cluster->limits.healthy_ms &&
+		    (member->node == state->node ||
+		     member->silent_ms > REMOVE_FRESH_MS))
+			return false;
+	}
+	return true;
+}
+
+/* Also for who has hung up. */
+static void stop(struct admin_call *call)
+{
+	struct remove_state *state = call->state;
+
+	state->stopped = true;
+	if (!state->busy)
+		admin_fail(
+			call, ERR_UNAVAILABLE,
+			"remove: this node is shutting down: nothing was done");
+}
+
+static void looked(struct admin_call *call)
+{
+	struct remove_state *state = call->state;
+	const struct plan_cluster *cluster = &state->view.cluster;
+	const struct plan_member *member = plan_member_find_name(
+		cluster, admin_text_or_none(call, "name"));
+
+	state->busy = false;
+	if (state->stopped || admin_is_gone(call)) {
+		stop(call);
+	} else if (state->view.err) {
+		admin_fail(call, state->view.err,
+			   "remove: the directory cannot be read: %s",
+			   err_text(state->view.err));
+	} else if (!member || (state->node && state->node != member->node)) {
+		admin_fail(call, ERR_NOTFOUND,
+			   "remove: no member has this name");
+	} else {
+		state->node = member->node;
+		if (lives(state))
+			admin_fail(
+				call, ERR_INUSE,
+				"remove: %.*s is still running: use `murderctl "
+				"leave %.*s` to move its mail to other nodes; "
+				"to remove it at once, stop it first",
+				SLICE_FMT(member->name),
+				SLICE_FMT(member->name));
+		else if (is_known(state))
+			judge(call);
+		else
+			look_soon(state);
+	}
+}
+
+/* ---- the commands ---- */
+
+/* Whom nobody names is not removed by mistake. */
+static void begin(struct admin_call *call, bool only_look)
+{
+	struct remove_state *state;
+	struct slice name;
+
+	if (!admin_text(call, "name", &name))
+		return;
+	state = mem_zalloc(1, sizeof(*state));
+	state->call = call;
+	state->only_look = only_look;
+	state->began_ms = now_ms(call);
+	state->elsewhere = json_array();
+	admin_loss_init(&state->loss);
+	timer_init(&state->timer, look_again);
+	call->state = state;
+	call->fini = remove_fini;
+	call->stop = stop;
+	look(call);
+}
+
+void admin_node_remove(struct admin_call *call)
+{
+	begin(call, false);
+}
+
+void admin_node_remove_look(struct admin_call *call)
+{
+	begin(call, true);
+}

@@ -1,0 +1,94 @@
+/*
+ * The member that a token names, and the check of the new name
+ * (token_target.h).
+ */
+#include "server/admin/members/token_target.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cluster/directory/roles.h"
+#include "node/control/reports.h"
+
+#define RUNNING_MS                                                \
+	(3 * REPORTS_MS) /* a member that has reported since runs \
+			  */
+
+static bool is_running(const struct node *node,
+		       const struct directory_member *member)
+{
+	return member->node == node->identity.node ||
+	       reports_age_ms(node->reports, member->node) < RUNNING_MS;
+}
+
+static bool connects_here(const struct node *node, struct store_txn *txn,
+			  uint8_t roles)
+{
+	struct directory_member own;
+
+	return !roles_are_enforced(txn) ||
+	       !directory_member_find(txn, node->identity.node, &own) ||
+	       roles_connect(roles, own.roles, false);
+}
+
+/* A master that is changing its key may present either of two. */
+static bool can_admit(const struct node *node,
+		      const struct directory_member *member)
+{
+	return member->state == DIRECTORY_MEMBER_ACTIVE &&
+	       (member->roles & DIRECTORY_ROLE_MASTER) != 0 &&
+	       member->address_count > 0 &&
+	       member->key_hash.len == SHA256_SIZE &&
+	       member->next_key_hash.len == 0 && is_running(node, member);
+}
+
+static void name_master(const struct node *node, struct store_txn *txn,
+			struct welcome_token *token)
+{
+	struct directory_member member;
+	struct directory_walk walk;
+	bool found = false;
+
+	directory_member_walk(&walk, txn);
+	while (!found && directory_member_next(&walk, &member))
+		found = can_admit(node, &member);
+	if (found) {
+		(void)snprintf(token->address, sizeof(token->address), "%.*s",
+			       SLICE_FMT(member.addresses[0]));
+		memcpy(token->key_hash.octets, member.key_hash.data,
+		       SHA256_SIZE);
+	}
+	directory_walk_end(&walk);
+}
+
+bool token_target_find(struct admin_call *call,
+		       const struct directory_token *wanted,
+		       struct welcome_token *token_r, bool *name_taken_r)
+{
+	const struct node *node = call->node;
+	struct directory_member namesake;
+	struct store_txn *txn;
+	bool in_use;
+
+	if (!admin_read(call, 0, &txn))
+		return false;
+	(void)snprintf(token_r->address, sizeof(token_r->address), "%s",
+		       node->settings->cluster_address);
+	token_r->key_hash = node->key_hash;
+	if (!connects_here(node, txn, wanted->roles))
+		name_master(node, txn, token_r);
+	*name_taken_r =
+		directory_member_find_name(txn, wanted->name, &namesake);
+	in_use = *name_taken_r && namesake.state != DIRECTORY_MEMBER_LEAVING &&
+		 is_running(node, &namesake);
+	if (!admin_read_end(call, &txn))
+		return false;
+	if (in_use)
+		admin_fail(
+			call, ERR_EXISTS,
+			"token create: %.*s is already a member; choose "
+			"another name, or take that node out with `murderctl "
+			"leave` first",
+			SLICE_FMT(wanted->name));
+	return !in_use;
+}
