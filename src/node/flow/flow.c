@@ -175,6 +175,17 @@ struct flow_next flow_wait(unsigned next)
 
 /* ---- time ---- */
 
+static void turn_came(struct task *task)
+{
+	flow_resume(container_of(task, struct flow, task), ERR_NONE);
+}
+
+struct flow_next flow_yield(struct flow *flow, unsigned next)
+{
+	task_post(flow->home, &flow->task, turn_came);
+	return flow_wait(next);
+}
+
 static void delay_ended(struct timer *timer)
 {
 	struct flow *flow = container_of(timer, struct flow, timer);
@@ -223,5 +234,20 @@ struct flow_next flow_on_worker(struct flow *flow, uint64_t user,
 {
 	flow->work = work;
 	io_pool_post_bulk(flow->node->pool, user, &flow->task, work_run);
+	return flow_wait(next);
+}
+
+struct flow_next flow_on_pool(struct flow *flow, flow_work *work, unsigned next)
+{
+	flow->work = work;
+	task_post(io_pool_executor(flow->node->pool), &flow->task, work_run);
+	return flow_wait(next);
+}
+
+struct flow_next flow_on_login_worker(struct flow *flow, flow_work *work,
+				      unsigned next)
+{
+	flow->work = work;
+	io_pool_post_login(flow->node->pool, &flow->task, work_run);
 	return flow_wait(next);
 }

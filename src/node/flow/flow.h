@@ -93,6 +93,7 @@ struct flow {
 	struct io_loop *loop;
 	struct executor *home; /* of `loop` */
 	void *owner;
+	uint32_t read_deadline_ms; /* of read indexes; 0: REPLICA_READ_MS */
 
 	enum err err; /* of the last wait; in `done`, of the flow */
 
@@ -169,6 +170,9 @@ void flow_resume(struct flow *flow, enum err err);
 /* flow_resume with the outcome of a command: see `flow->unknown`. */
 void flow_resume_written(struct flow *flow, enum err err);
 
+/* Lets the loop run its other tasks first. */
+must_use struct flow_next flow_yield(struct flow *flow, unsigned next);
+
 must_use struct flow_next flow_delay(struct flow *flow, uint64_t ms,
 				     unsigned next);
 
@@ -182,6 +186,12 @@ must_use struct flow_next flow_await_move(struct flow *flow, unsigned next);
 /* Runs `work` on a worker, within the share of the user with this id. */
 must_use struct flow_next flow_on_worker(struct flow *flow, uint64_t user,
 					 flow_work *work, unsigned next);
+
+/* The same for the node's own work, and for a password check (io/pool.h). */
+must_use struct flow_next flow_on_pool(struct flow *flow, flow_work *work,
+				       unsigned next);
+must_use struct flow_next flow_on_login_worker(struct flow *flow,
+					       flow_work *work, unsigned next);
 
 /* ---- Raft groups; the directory is group 0 ---- */
 
@@ -203,6 +213,9 @@ must_use enum err flow_read(struct flow *flow, uint32_t group,
 /* flow_read_index and then flow_read, of the directory. */
 must_use struct flow_next
 flow_read_directory(struct flow *flow, flow_reader *reader, unsigned next);
+
+/* A whole flow: it succeeds if a read index of the directory does. */
+extern const struct flow_table flow_majority_probe;
 
 /* Resets `flow->proposal`, and returns the buffer for its command. */
 struct buf *flow_command(struct flow *flow);

@@ -45,7 +45,11 @@ static struct flow_next read_index(struct flow *flow, uint32_t group,
 	if (!replica)
 		return flow_check(flow, ERR_UNAVAILABLE, next);
 	flow->reader = reader;
-	flow->read = (struct read_index){ .home = flow->home, .owner = flow };
+	flow->read = (struct read_index){
+		.home = flow->home,
+		.owner = flow,
+		.deadline_ms = flow->read_deadline_ms,
+	};
 	replica_read_index(replica, &flow->read, index_read);
 	return flow_wait(next);
 }
@@ -61,6 +65,18 @@ struct flow_next flow_read_directory(struct flow *flow, flow_reader *reader,
 {
 	return read_index(flow, 0, reader, next);
 }
+
+static struct flow_next probe(struct flow *flow)
+{
+	return flow_read_index(flow, 0, FLOW_DONE);
+}
+
+static const struct flow_step probe_steps[] = {
+	{ "reach a majority", probe, THEN_END, WAITS_LONG },
+};
+
+const struct flow_table flow_majority_probe =
+	FLOW_TABLE("a probe", probe_steps);
 
 struct buf *flow_command(struct flow *flow)
 {

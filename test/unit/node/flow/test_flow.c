@@ -33,6 +33,8 @@ static struct flow_next play(struct flow *flow, unsigned step, unsigned next)
 		return flow_end(flow, ERR_MOVED);
 	case 'w':
 		return flow_wait(next);
+	case 'y':
+		return flow_yield(flow, next);
 	case 'r':
 		flow_resume(flow, ERR_NONE);
 		return flow_wait(next);
@@ -98,6 +100,13 @@ Test(flow, steps_that_need_not_wait_run_inside_the_start)
 {
 	start("grg");
 	cr_assert_str_eq(buf_cstr(&trace), "0 1 2 ");
+	expect("0 1 2 = NONE");
+}
+
+Test(flow, a_yield_goes_on_in_a_later_turn)
+{
+	start("ygg");
+	cr_assert_str_eq(buf_cstr(&trace), "0 ");
 	expect("0 1 2 = NONE");
 }
 
