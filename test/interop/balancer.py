@@ -26,6 +26,7 @@ from interop import murder
 
 import cluster  # after interop, which sets the path
 import perimeter
+from polling import until
 
 FILES = os.path.join(murder.ROOT, "etc", "load-balancers")
 CLIENTS = ("python", "curl", "mbsync", "neomutt", "imapflow", "swaks")
@@ -120,7 +121,7 @@ class Balancer:
             self.process = subprocess.Popen(
                 self.prepare(), stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, env={"LD_LIBRARY_PATH": libraries})
-        perimeter.wait_for("the balancer", self.listens)
+        until(self.listens, "the balancer")
         return self
 
     def listens(self):
@@ -216,8 +217,8 @@ class Cluster(cluster.Cluster):
                 if new > old}
 
     def await_serving(self, *names):
-        perimeter.wait_for("clients on %s only" % " ".join(names),
-                           lambda: self.serving() == set(names))
+        until(lambda: self.serving() == set(names),
+              "clients on %s only" % " ".join(names))
 
 
 def connect():

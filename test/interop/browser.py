@@ -20,9 +20,9 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import time
 
 from interop import murder
+from polling import until
 
 WAIT_S = 90
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"  # the key of its id
@@ -164,12 +164,9 @@ class Browser:
 
     def wait_for(self, what, condition):
         """Until `condition` returns something true, which is returned."""
-        end = time.monotonic() + WAIT_S
-        while not (result := condition()):
-            assert time.monotonic() < end, "still waiting for %s: %r" % (
-                what, self.session and self.texts("body"))
-            time.sleep(0.1)
-        return result
+        return until(condition, lambda:
+                     (what, self.session and self.texts("body")), WAIT_S,
+                     interval=0.1)
 
     def errors(self):
         """The errors in the console since the last call."""

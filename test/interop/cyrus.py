@@ -8,10 +8,11 @@ import time
 
 import masters
 import stock
-from cyrus_site import (BE1, BE2, FOLLOW_S, Site, await_that, listed, places,
-                        records, subjects)
+from cyrus_site import (BE1, BE2, FOLLOW_S, Site, listed, places, records,
+                        subjects)
 from interop import murder
 from murder import ok
+from polling import until
 
 test = murder.Tests()
 site = Site()
@@ -141,7 +142,8 @@ def a_mailbox_is_there_or_not_when_the_leader_dies():
     stored = site.first.tool("ctl_mboxlist", "-d")
     assert set(re.findall(r'^"(user\.u7(?:\.[^"]*)?)"', stored,
                           re.M)) == there
-    await_that(lambda: listed(user) == made)
+    until(lambda: listed(user) == made, "the frontend does not follow",
+          FOLLOW_S)
     for name in refused:
         ok(user.create(name))
     leader.start(init=False)

@@ -14,8 +14,9 @@ import subprocess
 import sys
 import tempfile
 
-from cyrus_front import Backend, await_that, masters, stock
+from cyrus_front import Backend, masters, stock
 from interop import HERE, murder, run
+from polling import until
 
 # The tests of each program; none: all of them.
 PROGRAMS = {
@@ -51,9 +52,13 @@ class Frontend(murder.Node):
             out.write(text.replace("127.0.0.1:%d" % self.mupdate_port, "%s:%d"
                                    % (masters.ADDRESSES[0], stock.MUPDATE)))
         super().start(env, init)
-        await_that(lambda: self.try_ctl(
-            "user", "add", "--no-mailbox", "murder",
-            stdin=stock.PASSWORD + "\n")[0] == 0, "user add fails")
+
+        def user_added():
+            status, _ = self.try_ctl("user", "add", "--no-mailbox", "murder",
+                                     stdin=stock.PASSWORD + "\n")
+            return status == 0
+
+        until(user_added, "user add fails", 90)
         self.ctl("mupdate", "allow", "murder", "*")
         self.backends = [Backend("be1", False), Backend("be2", True)]
         for backend in self.backends:

@@ -2,8 +2,9 @@
 """A Cyrus murder with TLS and virtual domains, behind Murder and migrating."""
 
 from cyrus_domains_site import Site
-from cyrus_front import await_that, masters, stock
+from cyrus_front import masters, stock
 from interop import murder
+from polling import until
 
 test = murder.Tests()
 site = Site(settings="""default_domain = "murder.test";
@@ -150,10 +151,11 @@ def only_what_all_backends_can_do_is_offered():
     before = offered()
     assert {"QRESYNC", "OBJECTID"} <= before[0], before
     restart("suppress_capabilities: QRESYNC OBJECTID\n")
-    await_that(lambda: offered() == (before[0] - {"QRESYNC", "OBJECTID"},
-                                     ["ENABLED"]), "they are still offered")
+    until(
+        lambda: offered() == (before[0] - {"QRESYNC", "OBJECTID"}, ["ENABLED"]),
+        "they are still offered", 90)
     restart("")
-    await_that(lambda: offered() == before, "they do not come back")
+    until(lambda: offered() == before, "they do not come back", 90)
 
 
 @test

@@ -13,6 +13,7 @@ import ssl
 import cyrus_front
 import stock
 from interop import murder
+from polling import until
 
 SETTINGS = """virtdomains: userid
 defaultdomain: murder.test
@@ -73,10 +74,14 @@ class Backend(cyrus_front.Backend):
         client.logout()
 
     def register(self, node):
-        cyrus_front.await_that(lambda: node.try_ctl(
-            "backend", "add", self.name, "--imap", self.name + ":143",
-            "--lmtp", self.name + ":24", "--ca", CA, "--user", "murder",
-            stdin=stock.PASSWORD + "\n")[0] == 0, "backend add fails")
+        def backend_added():
+            status, _ = node.try_ctl("backend", "add", self.name, "--imap",
+                                     self.name + ":143", "--lmtp",
+                                     self.name + ":24", "--ca", CA, "--user",
+                                     "murder", stdin=stock.PASSWORD + "\n")
+            return status == 0
+
+        until(backend_added, "backend add fails", 90)
 
 
 class Site(cyrus_front.Site):

@@ -19,22 +19,14 @@ import re
 import signal
 import socket
 import sys
-import time
 
 import masters
 import stock
 from interop import murder
 from murder import ok
+from polling import until
 
 WAIT_S = 90
-
-
-def await_that(condition, why):
-    end = time.monotonic() + WAIT_S
-    while not (found := condition()):
-        assert time.monotonic() < end, why
-        time.sleep(0.05)
-    return found
 
 
 class Closed(Exception):
@@ -163,7 +155,7 @@ class Backend(stock.Cyrus):
     def kill(self):
         self.signal(signal.SIGKILL)
         self.process.wait()
-        await_that(lambda: not self.listens(), "its processes live on")
+        until(lambda: not self.listens(), "its processes live on", 90)
 
     def listens(self):
         with socket.socket() as sock:
@@ -174,10 +166,14 @@ class Backend(stock.Cyrus):
             self.__enter__()
 
     def register(self, node):
-        await_that(lambda: node.try_ctl(
-            "backend", "add", self.name, "--imap", self.address + ":143",
-            "--tls", "none", "--user", "murder",
-            stdin=stock.PASSWORD + "\n")[0] == 0, "backend add fails")
+        def backend_added():
+            status, _ = node.try_ctl("backend", "add", self.name, "--imap",
+                                     self.address + ":143", "--tls", "none",
+                                     "--user", "murder",
+                                     stdin=stock.PASSWORD + "\n")
+            return status == 0
+
+        until(backend_added, "backend add fails", 90)
 
 
 class Site:

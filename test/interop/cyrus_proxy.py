@@ -6,9 +6,10 @@ import itertools
 import re
 import subprocess
 
-from cyrus_front import Client, Site, await_that, literal, masters, stock, text
+from cyrus_front import Client, Site, literal, masters, stock, text
 from interop import murder
 from murder import ok
+from polling import until
 
 test = murder.Tests()
 site = Site()
@@ -388,7 +389,7 @@ def a_backend_connection_ends_with_its_client():
     client.send("tag FETCH 1 BODY[]\r\n")
     client.file.read(100000)
     client.close()
-    await_that(lambda: not mine & connections(), "the connection stays")
+    until(lambda: not mine & connections(), "the connection stays", 90)
 
 
 # The last test: it gives the second backend to another master.
@@ -408,7 +409,7 @@ def writes_are_read_back_while_the_cluster_follows_an_old_master():
                 follower.stdin.write(stock.PASSWORD + "\n")
                 follower.stdin.close()
                 site.second.admin("CREATE", "user.follower.first")
-                await_that(lambda: "first" in client.listed(), "no update")
+                until(lambda: "first" in client.listed(), "no update", 90)
                 client.ok("CREATE a")
                 client.append("a", 1)
                 client.ok("RENAME a b")

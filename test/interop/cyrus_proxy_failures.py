@@ -11,11 +11,12 @@ import signal
 import socket
 import threading
 
-from cyrus_front import Closed, Site, await_that, literal, stock, text
+from cyrus_front import Closed, Site, literal, stock, text
 from interop import murder
 from murder import ok
 
 import cluster  # of the scenarios
+from polling import until
 
 SILENCE_MS = 15000
 
@@ -300,7 +301,7 @@ def names_change_while_one_master_is_dead():
     client = site.login(site.user("maker", site.first), site.nodes[1])
     other = site.login("maker", site.nodes[2])
     site.nodes[0].kill()
-    await_that(lambda: client.run("CREATE a").startswith("OK"), "no CREATE")
+    until(lambda: client.run("CREATE a").startswith("OK"), "no CREATE", 90)
     client.ok("RENAME a b")
     client.ok("SETACL b anybody lr")
     other.ok("SELECT b")
@@ -326,7 +327,7 @@ def without_a_majority_mail_works_and_a_no_is_true():
     assert set(client.listed()) == {"INBOX", "a"}
     client.ok("SELECT a")
     site.nodes[1].start()
-    await_that(lambda: client.run("CREATE b").startswith("OK"), "no CREATE")
+    until(lambda: client.run("CREATE b").startswith("OK"), "no CREATE", 90)
     site.login("u1", site.nodes[1]).ok("SELECT b")
 
 

@@ -39,14 +39,6 @@ def subjects(client, mailbox="INBOX"):
             if isinstance(item, tuple)]
 
 
-def await_that(condition, why="the frontend does not follow"):
-    end = time.monotonic() + FOLLOW_S
-    while not (found := condition()):
-        assert time.monotonic() < end, why
-        time.sleep(0.1)
-    return found
-
-
 def records(master, user):
     """What the master knows of a user's mailboxes."""
     return [record for record in master.list()

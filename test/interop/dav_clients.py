@@ -18,11 +18,11 @@ from pathlib import Path
 import dav_site
 import dav_client as dav
 import interop
-import layouts
 from interop import murder
 
 sys.path.insert(0, os.path.join(murder.ROOT, "bench"))
 import peers  # noqa: E402
+from polling import until  # noqa: E402
 
 test = murder.Tests()
 VENV = Path(murder.ROOT, "build-peers", "dav-clients")
@@ -159,7 +159,7 @@ def radicale():
             cwd=peers.unpacked("radicale") / "usr/lib/python3/dist-packages",
             stdout=log, stderr=log) as process:
         try:
-            layouts.until(lambda: peers.listens(port), "Radicale listens")
+            until(lambda: peers.listens(port), "Radicale listens", 120)
             yield "http://127.0.0.1:%d/" % port
         finally:
             process.terminate()

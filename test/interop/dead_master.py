@@ -9,12 +9,13 @@ import time
 
 import masters
 import stock
-from cyrus_site import (BE1, BE2, Site, await_that, listed, places, records,
+from cyrus_site import (BE1, BE2, FOLLOW_S, Site, listed, places, records,
                         subjects)
 from interop import murder
 from murder import ok
 
 from mupdate_client import Closed, Refused, refused
+from polling import until
 
 test = murder.Tests()
 site = Site()
@@ -40,9 +41,12 @@ def work(name, other, number):
     names = {"", ".new", ".done", ".shared"}
     assert places(name) == {"user." + name + end: ("MAILBOX", "be2")
                             for end in names}
-    await_that(lambda: listed(user) == {"INBOX" + end for end in names})
+    until(lambda: listed(user) == {"INBOX" + end
+                                   for end in names},
+          "the frontend does not follow", FOLLOW_S)
     followed = time.monotonic() - began
-    await_that(lambda: "user.%s.shared" % name in listed(guest))
+    until(lambda: "user.%s.shared" % name in listed(guest),
+          "the frontend does not follow", FOLLOW_S)
     assert subjects(site.frontend.imap(name)) == [number]
     assert subjects(guest) == [number]
     print("# after the death all changes took %.1f s, and %.1f s until the "
@@ -57,7 +61,8 @@ def given(name, other):
     for mailbox in ("tmp", "work", "shared"):
         ok(user.create("INBOX." + mailbox))
     # The test before may have killed the master that the frontend followed.
-    await_that(lambda: "INBOX.shared" in listed(user))
+    until(lambda: "INBOX.shared" in listed(user),
+          "the frontend does not follow", FOLLOW_S)
 
 
 @test
@@ -73,7 +78,7 @@ def all_works_when_the_master_of_the_frontend_was_killed():
 def all_works_when_the_leader_was_killed():
     given("u3", "u4")
     # The test before may have left an election.
-    leader = await_that(lambda: site.nodes.leader(0), "nobody leads")
+    leader = until(lambda: site.nodes.leader(0), "nobody leads", FOLLOW_S)
     leader.kill()
     work("u3", "u4", 2)
     leader.start(init=False)
@@ -126,7 +131,7 @@ def follow_in_vain():
     """The same; until it has tried twice."""
     before = stock.said(AGAIN)
     follow_again()
-    await_that(lambda: stock.said(AGAIN) >= before + 2, "it has a master")
+    until(lambda: stock.said(AGAIN) >= before + 2, "it has a master", FOLLOW_S)
 
 
 @test
@@ -181,7 +186,8 @@ def a_master_with_an_empty_disk_empties_no_frontend():
     old, node.name = node.name, "new"
     joining = threading.Thread(target=site.nodes.join, args=(node,))
     joining.start()
-    await_that(lambda: says_all_or_nothing(node, names), "it does not serve")
+    until(lambda: says_all_or_nothing(node, names), "it does not serve",
+          FOLLOW_S)
     joining.join()
     site.nodes[1].ctl("replace", old, node.name)
     site.frontend.await_list()
@@ -193,7 +199,8 @@ def a_wrong_claim_takes_no_mailbox():
     """Cyrus's own master believes it; then the backend that has the mailbox
     deletes it at its next start."""
     user = site.new_user("u8", BE1)
-    await_that(lambda: "INBOX" in listed(user))
+    until(lambda: "INBOX" in listed(user), "the frontend does not follow",
+          FOLLOW_S)
     site.deliver(4, "u8")
     with stock.mupdate(masters.NAME) as master:
         assert refused(master.activate, "user.u8", BE2,

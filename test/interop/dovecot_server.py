@@ -23,6 +23,7 @@ from interop import murder
 
 sys.path.insert(0, os.path.join(murder.ROOT, "bench"))
 import peers  # noqa: E402
+from polling import until  # noqa: E402
 
 MASTER = "master"
 MASTER_PASSWORD = "master-Secret-42"
@@ -195,10 +196,8 @@ class Dovecot(peers.Server):
         if self.process.returncode is None:
             self.signal(signal.SIGKILL)
             self.process.wait()
-        end = time.monotonic() + peers.STOP_S
-        while any(map(peers.listens, self.ports.values())):
-            assert time.monotonic() < end, "Dovecot still listens"
-            time.sleep(0.02)
+        until(lambda: not any(map(peers.listens, self.ports.values())),
+              "Dovecot still listens", peers.STOP_S, interval=0.02)
         (self.folder / "run/master.pid").unlink(missing_ok=True)
 
     def user(self, *names, password=None, quota=None):

@@ -16,6 +16,7 @@ import dovecot_server
 import stock
 from interop import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -251,10 +252,8 @@ class Cyrus(stock.Cyrus):
         """Its children die later, and keep the port open until then."""
         self.signal(signal.SIGKILL)
         self.process.wait()
-        end = time.monotonic() + PATIENCE_S
-        while self.listens(self.port) or self.listens(24):
-            assert time.monotonic() < end, "the killed server still listens"
-            time.sleep(0.01)
+        until(lambda: not (self.listens(self.port) or self.listens(24)),
+              "the killed server still listens", PATIENCE_S, interval=0.01)
 
     def listens(self, port):
         with socket.socket() as probe:

@@ -4,6 +4,7 @@
 import balancer
 import perimeter
 from interop import murder
+from polling import until
 
 test = murder.Tests()
 
@@ -18,9 +19,12 @@ def drained_and_killed_nodes_are_taken_out():
         murders.user("john")
         balancer.nodes_come_and_go(murders)
         # No node is ready now, so clients go to the one that lives.
-        perimeter.wait_for("HAProxy to notice", lambda: "backend 'imaps' has "
-                           "no server" in balancer.read(
-                               murders[0].folder + "/balancer.log"))
+
+        def no_server_left():
+            return "backend 'imaps' has no server" in balancer.read(
+                murders[0].folder + "/balancer.log")
+
+        until(no_server_left, "HAProxy to notice")
         murders.await_serving("n2")
         for node in murders.nodes:
             assert "proxy_refused" not in perimeter.log_of(node)

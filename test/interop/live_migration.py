@@ -13,13 +13,13 @@ import re
 import shutil
 import subprocess
 import threading
-import time
 
 import interop
 from interop import murder
 from murder import message, ok
 
 import account  # of the scenarios
+from polling import until
 
 COUNT = 20
 USERS = ["u%d" % number for number in range(1, COUNT + 1)]
@@ -83,13 +83,6 @@ def missing():
         if not shutil.which(program):
             return program + " is not installed"
     return None
-
-
-def await_that(condition, what):
-    end = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < end, what
-        time.sleep(0.05)
 
 
 def number_of(text):
@@ -281,10 +274,13 @@ class Traffic:
 
     def await_round(self):
         rounds = [user.rounds for user in self.users]
-        await_that(lambda: self.errors or all(
-            user.rounds > before + 1
-            for user, before in zip(self.users, rounds, strict=True)),
-            "users cannot work")
+
+        def all_advanced():
+            return self.errors or all(
+                user.rounds > before + 1
+                for user, before in zip(self.users, rounds, strict=True))
+
+        until(all_advanced, "users cannot work", WAIT_S)
 
     def __enter__(self):
         for thread in self.threads:

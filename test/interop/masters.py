@@ -7,12 +7,11 @@
 All have one name: who cannot reach the first address tries the next.
 """
 
-import time
-
 import stock
 from interop import murder
 
 import cluster  # of the scenarios
+from polling import until
 
 NAME = "mupdate." + stock.DOMAIN
 COUNT = 3
@@ -38,10 +37,12 @@ class Masters(cluster.Cluster):
 
     def __enter__(self):
         super().__enter__()
-        end = time.monotonic() + murder.START_S
-        while self[0].try_ctl("user", "add", "--no-mailbox", "murder",
-                              stdin=stock.PASSWORD + "\n")[0] != 0:
-            assert time.monotonic() < end, "not all know each other's release"
-            time.sleep(0.1)
+
+        def user_added():
+            status, _ = self[0].try_ctl("user", "add", "--no-mailbox", "murder",
+                                        stdin=stock.PASSWORD + "\n")
+            return status == 0
+
+        until(user_added, "not all know each other's release", murder.START_S)
         self[0].ctl("mupdate", "allow", "murder", "*")
         return self

@@ -10,7 +10,7 @@ import dovecot_server
 from interop import murder
 from murder import message, ok
 
-import layouts  # of the scenarios
+from polling import until
 
 test = murder.Tests()
 ANN, BOB, CAT, DAN = ("ann@example.org", "bob@example.org", "cat@example.org",
@@ -217,7 +217,7 @@ def a_common_seen_flag_is_reported_or_kept():
             return all(unseen(node.imap(ANN), name) == b"3" for name in names)
 
         # The mail group learns of the annotation just after the switch.
-        layouts.until(bob_reads_for_ann, "common flags")
+        until(bob_reads_for_ann, "common flags", 120)
 
 
 @test

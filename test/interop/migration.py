@@ -19,6 +19,7 @@ import stock
 from interop import murder
 
 import ledger  # of the scenarios
+from polling import until
 
 test = murder.Tests([])  # the words are options
 
@@ -67,10 +68,9 @@ class Client(threading.Thread):
 
     def await_more(self):
         """Until it can make mailboxes again."""
-        before, end = len(self.made), time.monotonic() + AGAIN_S
-        while len(self.made) < before + len(PLACES):
-            assert time.monotonic() < end, "no mailbox can be made"
-            time.sleep(0.01)
+        wanted = len(self.made) + len(PLACES)
+        until(lambda: len(self.made) >= wanted, "no mailbox can be made",
+              AGAIN_S, interval=0.01)
 
 
 def stored():

@@ -6,6 +6,7 @@ import dovecot_server
 import perimeter
 from interop import murder
 from line_clients import Pop3, plain
+from polling import until
 
 test = murder.Tests()
 
@@ -72,8 +73,8 @@ def users_of_a_foreign_backend_pass_and_its_death_is_theirs_alone():
                 "a NO [AUTHENTICATIONFAILED]")
             assert "a OK" in client.login("john")
             assert "a OK" in client.command("SELECT INBOX")
-        perimeter.wait_for("the address in Dovecot's log",
-                           lambda: "rip=" + balancer.CLIENT in old.log())
+        until(lambda: "rip=" + balancer.CLIENT in old.log(),
+              "the address in Dovecot's log")
         old.kill()
         expect_unavailable()
         with balancer.connect() as client:

@@ -26,6 +26,7 @@ import slapd_server
 from interop import murder
 from login_client import await_events
 from mta_client import encode
+from polling import until
 
 test = murder.Tests()
 PAGE = Path(murder.ROOT, "docs/postfix.md").read_text()
@@ -97,8 +98,11 @@ def running_haproxy(postfix: postfix_server.Postfix) -> Iterator[Path]:
                        "/etc/haproxy/haproxy.cfg"),
             stdout=out, stderr=out) as process:
         try:
-            perimeter.wait_for("HAProxy", lambda: process.poll() is not None
-                               or (postfix.private / "murder-lmtp").exists())
+            def started_or_ended():
+                return (process.poll() is not None
+                        or (postfix.private / "murder-lmtp").exists())
+
+            until(started_or_ended, "HAProxy")
             assert process.poll() is None, log.read_text()
             yield log
         finally:
@@ -212,31 +216,40 @@ def a_cluster_serves_while_it_has_a_majority() -> None:
                 node.process.send_signal(signal.SIGSTOP)
             else:
                 node.kill()
-            perimeter.wait_for("HAProxy to notice", lambda node=node: (
-                f"map/{node.name} is DOWN" in log.read_text()))
-            perimeter.wait_for("an election", lambda: rcpt(
-                postfix, "nobody@example.org") == 550)
+
+            def marked_down(node=node):
+                return f"map/{node.name} is DOWN" in log.read_text()
+
+            until(marked_down, "HAProxy to notice")
+            until(lambda: rcpt(postfix, "nobody@example.org") == 550,
+                  "an election")
             send(postfix, "jane", "jane@example.org")
             if node.process:
                 node.kill()
             node.start()
             nodes.settle()
             node.await_readiness("ready")
-            perimeter.wait_for("HAProxy to notice", lambda node=node: (
-                f"map/{node.name} is UP" in log.read_text()))
+
+            def marked_up(node=node):
+                return f"map/{node.name} is UP" in log.read_text()
+
+            until(marked_up, "HAProxy to notice")
             assert node.count("jane") == number
         nodes[0].ctl("backend", "add", "down", "--default", "--tls", "none",
                      "--imap", f"127.0.0.1:{murder.free_port()}")
         with postfix.submission() as client:
             assert client.docmd("AUTH", "PLAIN " + encode("\0x\0y"))[0] == 454
-            perimeter.wait_for("HAProxy to close", lambda: not any(
-                "murder-auth" in line and " 03 " in line for line in
-                Path("/proc/net/unix").read_text().splitlines()))
+
+            def auth_closed():
+                return not any(
+                    "murder-auth" in line and " 03 " in line
+                    for line in Path("/proc/net/unix").read_text().splitlines())
+
+            until(auth_closed, "HAProxy to close")
             client.login("jane", murder.PASSWORD % "jane")
         nodes[0].kill()
         nodes[1].kill()
-        perimeter.wait_for("HAProxy to give up",
-                           lambda: "has no server" in log.read_text())
+        until(lambda: "has no server" in log.read_text(), "HAProxy to give up")
         assert rcpt(postfix, "jane@example.org") == 451
         assert rcpt(postfix, "nobody@example.org") == 451
         with contextlib.suppress(smtplib.SMTPServerDisconnected):

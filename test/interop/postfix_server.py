@@ -19,7 +19,6 @@ import ssl
 import subprocess
 import sys
 import tempfile
-import time
 from pathlib import Path
 
 import interop
@@ -27,6 +26,7 @@ from interop import murder
 
 sys.path.insert(0, os.path.join(murder.ROOT, "bench"))
 import peers  # noqa: E402
+from polling import until  # noqa: E402
 
 UID = 5025
 WAIT_S = 60
@@ -153,12 +153,13 @@ class Postfix:
                 cwd=self.files, stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, start_new_session=True,
                 env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
-        end = time.monotonic() + WAIT_S
-        while not (peers.listens(self.smtp_port)
-                   and (self.private / "lmtp").exists()):
+
+        def listens():
             assert self.process.poll() is None, "Postfix does not start"
-            assert time.monotonic() < end, "Postfix does not listen"
-            time.sleep(0.05)
+            return (peers.listens(self.smtp_port)
+                    and (self.private / "lmtp").exists())
+
+        until(listens, "Postfix does not listen", WAIT_S)
 
     def stop(self) -> None:
         if self.process and self.process.poll() is None:
@@ -170,10 +171,8 @@ class Postfix:
         return (self.queue / "log").read_text(errors="replace")
 
     def await_log(self, text: str, count: int = 1) -> None:
-        end = time.monotonic() + WAIT_S
-        while self.log().count(text) < count:
-            assert time.monotonic() < end, "Postfix does not log " + text
-            time.sleep(0.05)
+        until(lambda: self.log().count(text) >= count,
+              "Postfix does not log " + text, WAIT_S)
 
     def tool(self, *words: str, status: int | None = 0) -> str:
         """Runs postmap, postqueue or the like; its standard output."""

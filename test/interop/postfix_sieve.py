@@ -10,7 +10,7 @@ import postfix_server
 from interop import murder
 from login_client import events
 from sieve_site import drain, fetch, letter, new_node, numbers, put, queue
-from users_site import await_true
+from polling import until
 
 test = murder.Tests()
 
@@ -28,8 +28,8 @@ smtpd_recipient_restrictions =
 
 def inbox(node: murder.Node, user: str, count: int) -> list[str]:
     """The subjects, once there are so many."""
-    await_true(lambda: len(events(node, event="delivery", user=user,
-                                  mailbox="INBOX")) >= count)
+    until(lambda: len(events(node, event="delivery", user=user, mailbox="INBOX")
+                      ) >= count)
     text = fetch(node, user, "INBOX", "BODY.PEEK[HEADER.FIELDS (SUBJECT)]")
     return sorted(email.message_from_string(part)["Subject"]
                   for part in text.split("}")[1:])
@@ -50,8 +50,8 @@ def exercise(node: murder.Node, postfix: postfix_server.Postfix,
             redirect "gone@example.com";
         }} else {{ ereject "No, thanks."; }}""")
     mail(1)
-    assert "AUTH failed: 535" in await_true(
-        lambda: node.status()["troubles"])[0]["problem"]
+    assert "AUTH failed: 535" in until(lambda: node.status()["troubles"
+                                                             ])[0]["problem"]
     assert len(queue(node)) == 3
     password.write_text(murder.PASSWORD % "relay" + "\n")
     node.ctl("reload")
@@ -65,7 +65,7 @@ def exercise(node: murder.Node, postfix: postfix_server.Postfix,
     mail(2)
     assert inbox(node, JANE, 1) == ["message 2"]
     mail(3)
-    await_true(lambda: events(node, event="outgoing", stored="INBOX"))
+    until(lambda: events(node, event="outgoing", stored="INBOX"))
     assert numbers(node, user=JANE) == [2, 3]
     mail(4)
     assert inbox(node, ANN, 2) == [

@@ -13,7 +13,7 @@ import perimeter
 import scrape
 from interop import murder
 from murder import message
-from perimeter import wait_for
+from polling import until
 
 test = murder.Tests()
 
@@ -83,7 +83,7 @@ class Prometheus:
         return self.api("query?query=" + urllib.parse.quote(text))["result"]
 
     def await_result(self, text):
-        return wait_for(text, lambda: self.query(text))
+        return until(lambda: self.query(text), text)
 
 
 def use(node):
@@ -112,8 +112,8 @@ def the_metrics_are_valid_and_those_that_others_name():
         node.await_port(node.lmtp_port)
         node.user("john")
         use(node)
-        wait_for("the disk to be measured",
-                 lambda: "murder_disk_free_bytes" in scrape.families(node))
+        until(lambda: "murder_disk_free_bytes" in scrape.families(node),
+              "the disk to be measured")
         lint()
         families = scrape.families(node)
         for path in RULES, DASHBOARD:
@@ -125,7 +125,7 @@ def the_metrics_are_valid_and_those_that_others_name():
 def prometheus_scrapes_a_cluster_and_notices_a_dead_node():
     with scrape.monitored_cluster(3) as murders, \
             Prometheus(murders.nodes) as prometheus:
-        wait_for("Prometheus to start", prometheus.is_ready)
+        until(prometheus.is_ready, "Prometheus to start")
         murders.user("john")
         for count in 1, 2:  # a rate needs two samples
             use(murders[1])
@@ -153,9 +153,9 @@ def prometheus_scrapes_a_cluster_and_notices_a_dead_node():
 
         def check(code):
             return murders[0].run_ctl("status", "--check").returncode == code
-        wait_for("a warning", lambda: check(1))
+        until(lambda: check(1), "a warning")
         murders[1].kill()
-        wait_for("a critical state", lambda: check(2))
+        until(lambda: check(2), "a critical state")
         prometheus.await_result('ALERTS{alertname="MurderMailNotServed"}')
 
 

@@ -11,7 +11,8 @@ import interop
 from interop import murder
 from login_client import Client, await_events, events
 from murder import PASSWORD, message, ok
-from relay_site import Talk, site, until
+from relay_site import Talk, site
+from polling import until
 
 test = murder.Tests()
 

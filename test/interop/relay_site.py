@@ -5,7 +5,6 @@ that shows every byte.
 import contextlib
 import re
 import socket
-import time
 
 import dovecot_server
 from interop import murder
@@ -23,13 +22,6 @@ def site(*users, login="", proxy=True, default=True, tls="starttls", **options):
         old.register(node, "old", *(["--default"] if default else []),
                      tls=tls, proxy=proxy)
         yield node, old
-
-
-def until(check, what):
-    end = time.monotonic() + WAIT_S
-    while not check():
-        assert time.monotonic() < end, "timed out waiting for " + what
-        time.sleep(0.05)
 
 
 class Talk:

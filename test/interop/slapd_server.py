@@ -15,7 +15,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 from pathlib import Path
 from typing import Any
 
@@ -25,6 +24,7 @@ from interop import murder
 sys.path.insert(0, os.path.join(murder.ROOT, "bench"))
 import peers  # noqa: E402
 from ldap_server import ldap_settings  # noqa: E402
+from polling import until  # noqa: E402
 
 SUFFIX = "dc=example,dc=org"
 PEOPLE = "ou=people," + SUFFIX
@@ -137,11 +137,11 @@ class Slapd:
         self.await_ports()
 
     def await_ports(self) -> None:
-        end = time.monotonic() + peers.START_S
-        while not all(map(peers.listens, self.ports)):
+        def listens():
             assert self.process.poll() is None, self.log()
-            assert time.monotonic() < end, "slapd does not listen"
-            time.sleep(0.02)
+            return all(map(peers.listens, self.ports))
+
+        until(listens, "slapd does not listen", peers.START_S)
 
     def kill(self) -> None:
         """start() starts it again, with the same entries."""

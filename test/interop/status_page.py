@@ -5,13 +5,13 @@ $MURDER_SCREENSHOTS names a folder for pictures of what the tests see.
 """
 
 import os
-import time
 
 import browser
 import perimeter
 import scrape
 from interop import murder
 from murder import PASSWORD, message
+from polling import until
 
 test = murder.Tests()
 
@@ -67,10 +67,9 @@ def expected(status):
 def await_status(page, node, headline):
     """Until the page equals `murderctl status --json`."""
     page.await_text("h1", headline)
-    end = time.monotonic() + browser.WAIT_S
-    while (shown := page.run(SHOWN)) != (told := expected(node.ctl("status"))):
-        assert time.monotonic() < end, (shown, told)
-        time.sleep(0.2)
+    until(lambda: (page.run(SHOWN), expected(node.ctl("status"))),
+          seconds=browser.WAIT_S, accept=lambda both: both[0] == both[1],
+          interval=0.2)
 
 
 def look(page, name):

@@ -22,10 +22,10 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
 import interop  # noqa: F401  # knows where scenarios are
 from mupdate_client import Client, Closed
+from polling import until
 
 BIN = "/usr/lib/cyrus/bin"
 HOME = "/var/lib/cyrus"  # of the packages; the user cyrus can get there
@@ -245,15 +245,17 @@ class Cyrus:
                  self.home + "/cyrus.conf", "-p", self.home + "/pid", "-D"],
                 stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                 start_new_session=True)  # it signals its whole group
-        end = time.monotonic() + START_S
-        while True:
+
+        def listens():
             try:
                 socket.create_connection((self.address, self.port), 1).close()
-                return self
             except OSError:
                 assert self.process.poll() is None, log_tail()
-                assert time.monotonic() < end, log_tail()
-                time.sleep(0.05)
+                return False
+            return True
+
+        until(listens, log_tail, START_S)
+        return self
 
     def __exit__(self, *exception):
         self.process.send_signal(signal.SIGTERM)
@@ -279,14 +281,14 @@ class Cyrus:
     def await_list(self):
         """A frontend listens to MUPDATE clients when it has its master's list;
         clients of IMAP it serves before."""
-        end = time.monotonic() + START_S
-        while True:
+        def greets():
             try:
                 mupdate(self.address).close()
-                return
             except (OSError, Closed):
-                assert time.monotonic() < end, log_tail()
-                time.sleep(0.05)
+                return False
+            return True
+
+        until(greets, log_tail, START_S)
 
     def imap(self, user):
         client = imaplib.IMAP4(self.address, IMAP, timeout=START_S)

@@ -2,7 +2,8 @@
 
 import shutil
 
-from machines import Machine, Network, wait_for
+from machines import COMMAND_S, Machine, Network
+from polling import until
 
 CONFIG = "/etc/murder/murderd.conf"
 LIVE = "/etc/letsencrypt/live"
@@ -28,7 +29,8 @@ def main_pid(node: Machine) -> int:
 
 
 def await_mail(node: Machine) -> None:
-    wait_for("the message", lambda: "Keep me" in node.attempt(FETCH)[1])
+    until(lambda: "Keep me" in node.attempt(FETCH)[1], "the message", COMMAND_S,
+          interval=0.3)
 
 
 def check_files(node: Machine) -> None:
@@ -87,7 +89,8 @@ def check_service(node: Machine) -> None:
 def crash(node: Machine, signal: str) -> None:
     pid = main_pid(node)
     node.run(f"kill -{signal} {pid}")
-    wait_for("a restart", lambda: main_pid(node) not in (0, pid))
+    until(lambda: main_pid(node) not in (0, pid), "a restart", COMMAND_S,
+          interval=0.3)
     await_mail(node)
 
 

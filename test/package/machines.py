@@ -9,8 +9,8 @@ import re
 import signal
 import subprocess
 import sys
-import time
-from collections.abc import Callable
+
+from polling import until
 
 # As in docs/postfix.md
 ADDRESSES = {"mx": "10.0.0.1", "n1": "10.0.0.11", "n2": "10.0.0.12",
@@ -51,13 +51,6 @@ exec env container=murder-test setpriv --bounding-set \
 
 def shell(script: str) -> None:
     subprocess.run(["sh", "-ec", script], check=True)
-
-
-def wait_for(what: str, condition: Callable[[], object]) -> None:
-    end = time.monotonic() + COMMAND_S
-    while not condition():
-        assert time.monotonic() < end, f"waited in vain for {what}"
-        time.sleep(0.3)
 
 
 def own_cgroup() -> str | None:
@@ -125,8 +118,8 @@ class Machine:
             ["pgrep", "--parent", str(self.parent.pid)]))
         shell(f"ip link add {name} up master lan type veth peer name eth0 "
               f"netns {self.pid}")
-        wait_for(name + " to boot", lambda: self.succeeds(
-            "systemctl is-active basic.target"))
+        until(lambda: self.succeeds("systemctl is-active basic.target"),
+              name + " to boot", COMMAND_S, interval=0.3)
         self.run("ip link set eth0 up; "
                  f"ip address add {self.address}/24 dev eth0")
 

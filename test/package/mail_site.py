@@ -13,7 +13,8 @@ from pathlib import Path
 import browser
 import lifecycle
 import murder
-from machines import ADDRESSES, COMMAND_S, Machine, Network, wait_for
+from machines import ADDRESSES, COMMAND_S, Machine, Network
+from polling import until
 
 MX = ADDRESSES["mx"]
 PEOPLE = "ou=people,dc=example,dc=org"
@@ -99,7 +100,8 @@ def form_cluster(nodes: list[Machine], package: str) -> None:
         else:
             token = nodes[0].run("murderctl token create " + node.name)
             node.run(re.findall(r"murderctl join \S+$", token, re.M)[0])
-    wait_for("three replicas", lambda: status(nodes[0])["may_fail"] == 1)
+    until(lambda: status(nodes[0])["may_fail"] == 1, "three replicas",
+          COMMAND_S, interval=0.3)
 
 
 def start_postfix(mx: Machine) -> None:
@@ -124,7 +126,8 @@ def start_roundcube(mx: Machine) -> None:
             'ssl' => ['cafile' => '/etc/ssl/site.pem']];""", "a")
     mx.run(f"""systemd-run --unit=roundcube --uid=www-data \
         php -S {MX}:8000 -t /var/lib/roundcube/public_html""")
-    wait_for("Roundcube", lambda: mx.succeeds(f"curl -sSf http://{MX}:8000/"))
+    until(lambda: mx.succeeds(f"curl -sSf http://{MX}:8000/"), "Roundcube",
+          COMMAND_S, interval=0.3)
 
 
 # ---- what users do ----
@@ -180,8 +183,8 @@ def exchange_mail(mx: Machine, page: browser.Browser, sender: str,
     """Neither user has an account in the cluster yet."""
     submit(sender, recipient, "Grüße an " + recipient)
     check_recipients(sender)
-    wait_for("the delivery", lambda: mx.succeeds(
-        f"journalctl | grep 'to=<{recipient}@.*status='"))
+    until(lambda: mx.succeeds(f"journalctl | grep 'to=<{recipient}@.*status='"),
+          "the delivery", COMMAND_S, interval=0.3)
     mx.run(f"journalctl | grep 'to=<{recipient}@.*status=sent'")
     read_in_roundcube(page, sender, recipient, "Grüße an " + recipient)
 
@@ -198,8 +201,11 @@ def run(network: Network, package: str) -> None:
         exchange_mail(mx, page, "john", "jane")
 
         nodes[0].pull_plug()
-        wait_for("HAProxy to notice", lambda: mx.succeeds(
-            "journalctl -u haproxy | grep 'map/n1 is DOWN'"))
+
+        def marked_down():
+            return mx.succeeds("journalctl -u haproxy | grep 'map/n1 is DOWN'")
+
+        until(marked_down, "HAProxy to notice", COMMAND_S, interval=0.3)
         read_in_roundcube(page, "john", "jane", "Grüße an jane")
         exchange_mail(mx, page, "mike", "mary")
         page.screenshot(os.path.dirname(package) + "/roundcube.png")

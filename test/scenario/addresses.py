@@ -4,9 +4,9 @@
 import base64
 import time
 
-import cluster
 import murder
 from murder import PASSWORD, message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -30,13 +30,6 @@ def refusal(node, *words):
     status, answer = node.try_ctl(*words, stdin="secret\n")
     assert status == 1, (words, answer)
     return answer["text"]
-
-
-def await_true(condition):
-    end = time.monotonic() + cluster.SETTLE_S
-    while not condition():
-        assert time.monotonic() < end
-        time.sleep(0.1)
 
 
 @test
@@ -63,8 +56,8 @@ def names_have_no_case():
                 ok(imap.select('"Other Users/JOHN"', readonly=True))
         node.ctl("mailbox", "acl", "user.JOHN", "POSTMASTER")
         node.ctl("user", "remove", "Later")
-        await_true(lambda: list(
-            node.ctl("mailbox", "acl", "user.john")["acl"]) == ["john"])
+        until(lambda: list(node.ctl("mailbox", "acl", "user.john")["acl"]) ==
+              ["john"])
         node.verify()
 
 

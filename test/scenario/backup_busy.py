@@ -11,8 +11,8 @@ import cluster
 import dav_client
 import murder
 from backup_site import JANES, NEWS, append, run
-from damage import await_that
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 needs_faults = test if murder.has_faults() else (lambda function: function)
@@ -148,7 +148,7 @@ def changes_within_a_tree_need_no_further_pass():
             ok(john.delete(f'"{NEWS}/old"'))
             sort_mail(doe)
             replace_folders(doe)
-            await_that(node, lambda: len(sealed_folders(node)) == 5)
+            until(lambda: len(sealed_folders(node)) == 5, node.diagnosis)
         summary = site.finish(job)
         assert summary["messages"] == 5
         check_snapshot(path, summary["snapshot"])

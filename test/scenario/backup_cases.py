@@ -20,8 +20,8 @@ import backup_site as site
 import cluster
 import murder
 from backup_site import append, expunge, fails, run
-from damage import await_that
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 needs_faults = test if murder.has_faults() else (lambda function: function)
@@ -117,9 +117,12 @@ def large_mailboxes_and_messages_are_backed_up_by_their_changes():
         append_all(jane, "Sent", [message(99, 9 << 20)])
         ok(john.select('"%s"' % site.JANES))
         ok(john.uid("STORE", "2000:*", "+FLAGS.SILENT", r"(\Seen)"))
-        await_that(node, lambda: all(
-            node.ctl("user", "show", user)["last_login"]
-            for user in ("jane", "john")))
+
+        def logins_recorded():
+            return all(node.ctl("user", "show", user)["last_login"]
+                       for user in ("jane", "john"))
+
+        until(logins_recorded, node.diagnosis)
         full = run(node, "backup", path)["written"]
         assert run(node, "backup", path)["written"] == 0
         expunge(jane, "INBOX", ",".join(map(str, range(50, 4500, 300))))

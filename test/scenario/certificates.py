@@ -11,7 +11,8 @@ import subprocess
 import cluster
 import murder
 import perimeter
-from perimeter import await_event, wait_for
+from perimeter import await_event
+from polling import until
 
 test = murder.Tests()
 
@@ -112,8 +113,8 @@ def connect(node, context, session=None):
 
 def await_resumption(node, context, session):
     """The node gets the key of the ticket within seconds."""
-    wait_for("resumption on " + node.name,
-             lambda: connect(node, context, session)[0])
+    until(lambda: connect(node, context, session)[0],
+          "resumption on " + node.name)
 
 
 @test

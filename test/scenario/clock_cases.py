@@ -7,7 +7,7 @@ from unittest import mock
 import cluster
 import murder
 from clocks import DAY_S, SETTINGS, boot, discard, is_today, jump, populate
-from layouts import until
+from polling import until
 from sieve_site import (SENDER, Relay, drain, letter, new_node, numbers, put,
                         send)
 from troubles import await_trouble, await_well
@@ -32,7 +32,8 @@ def only_a_majority_of_clocks_expires_mail():
         assert (len(deleted(leader)), kept(leader)) == (2, 2)
         for node in nodes:
             jump(node, 365)
-        until(lambda: not deleted(nodes[0]) and not kept(nodes[0]), "expiry")
+        until(lambda: not deleted(nodes[0]) and not kept(nodes[0]), "expiry",
+              120)
         await_well(nodes[0])
 
 
@@ -61,7 +62,8 @@ def two_nodes_hold_a_jump_of_both():
         nodes.settle()
         assert (len(deleted(nodes[0])), kept(nodes[0])) == (1, 1)
         nodes[1].ctl("clock", "accept")
-        until(lambda: not deleted(nodes[0]) and not kept(nodes[0]), "expiry")
+        until(lambda: not deleted(nodes[0]) and not kept(nodes[0]), "expiry",
+              120)
         await_well(nodes[0])
 
 

@@ -6,8 +6,8 @@ import time
 
 import cluster
 import murder
-from layouts import until
 from murder import ok
+from polling import until
 from troubles import await_trouble, await_well
 from undelete import deleted, fill
 from unexpunge import expunge, keep, kept
@@ -35,7 +35,7 @@ def discard(node, folder):
 
 
 def populate(node):
-    until(lambda: os.path.exists(node.data + "/clock"), "the file clock")
+    until(lambda: os.path.exists(node.data + "/clock"), "the file clock", 120)
     node.user("john")
     discard(node, "A")
 
@@ -54,7 +54,8 @@ def a_wrong_clock_among_three_is_outvoted():
         assert "365 days ahead" in trouble["problem"], trouble
         discard(nodes[2], "B")
         jump(nodes[2], -365)
-        until(lambda: nodes[2].status()["clock"]["skew_ms"] < 0, "the jump")
+        until(lambda: nodes[2].status()["clock"]["skew_ms"] < 0, "the jump",
+              120)
         discard(nodes[2], "C")
         rows = deleted(nodes[2])
         assert [is_today(row["deleted_ms"]) for row in rows] == [True] * 3
@@ -78,7 +79,7 @@ def a_single_node_holds_a_jump_until_it_is_accepted():
         node.ctl("clock", "accept")
         boot(node, 365)
         assert node.status()["troubles"] == []
-        until(lambda: node.verify()["messages"] == 3, "the purge")
+        until(lambda: node.verify()["messages"] == 3, "the purge", 120)
         assert (len(deleted(node)), kept(node)) == (1, 1)
 
 

@@ -10,9 +10,9 @@ semicolons between them: the nodes take them in turn (test/slow/mixed).
 """
 
 import os
-import time
 
 import murder
+from polling import until
 
 SETTLE_S = 60
 PROGRAMS = [words.split() for words
@@ -96,14 +96,14 @@ class Cluster:
 
     def status(self):
         """Of the first that can read the directory: who starts may not yet."""
-        end = time.monotonic() + SETTLE_S
-        while time.monotonic() < end:
-            for node in self.living():
-                status = node.status()
-                if "cluster_groups" in status:
-                    return status
-            time.sleep(0.1)
-        self.living()[0].fail("nobody can read the directory")
+        def readable():
+            statuses = (node.status() for node in self.living())
+            return next((s for s in statuses if "cluster_groups" in s), None)
+
+        return until(
+            readable,
+            lambda: self.living()[0].fail("no node can read the directory"),
+            SETTLE_S, interval=0.1)
 
     def unsettled(self):
         """What is not as it shall be; None if all is well."""
@@ -142,18 +142,13 @@ class Cluster:
 
     def settle(self, seconds=SETTLE_S):
         """Until every group has its replicas, and they are level."""
-        end = time.monotonic() + seconds
-        while True:
-            why = self.unsettled()
-            if why is None:
-                return
-            if time.monotonic() > end:
-                for node in self.living()[1:]:
-                    print(open(node.log, errors="replace").read()[-3000:])
-                self.living()[0].fail(
-                    "not settled after %d s: %s; managers: %r" % (
-                        seconds, why, self.status()["managers"]))
-            time.sleep(0.1)
+        def diagnosis():
+            for node in self.living():
+                print(node.log_text()[-3000:])
+            return "not settled; managers: %r" % self.status()["managers"]
+
+        until(self.unsettled, diagnosis, seconds,
+              accept=lambda why: why is None, interval=0.1)
 
     def leader(self, group):
         """The node that leads the group; None: nobody is known to."""

@@ -2,11 +2,11 @@
 """Bodies are compressed from feature level 9 on, and older ones converted."""
 
 import pathlib
-import time
 
 import crash_pair
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -42,13 +42,11 @@ def expect_mail(node):
 
 
 def await_conversion(node):
-    end = time.monotonic() + murder.START_S
-    while True:
-        bodies = node.ctl("status")["bodies"]
-        if bodies["octets"] < TOTAL / 10 and not bodies["unconverted_bytes"]:
-            return
-        assert time.monotonic() < end, bodies
-        time.sleep(0.05)
+    def converted(bodies):
+        return bodies["octets"] < TOTAL / 10 and not bodies["unconverted_bytes"]
+
+    until(lambda: node.ctl("status")["bodies"], seconds=murder.START_S,
+          accept=converted)
 
 
 @test

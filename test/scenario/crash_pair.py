@@ -11,11 +11,11 @@ is tried again. In the end all that was acknowledged is there, once.
 import concurrent.futures
 import re
 import threading
-import time
 
 import cluster
 import ledger
 import murder
+from polling import until
 
 CRASH_STATUS = 86  # base/fault.c
 PATIENCE_S = 90  # for one step, whoever dies meanwhile
@@ -48,12 +48,6 @@ class Pair:
                     self.felt = True
                     self.mend(node)
 
-    def until(self, step, *arguments):
-        end = time.monotonic() + PATIENCE_S
-        while not step(*arguments):
-            assert time.monotonic() < end, step.__name__
-            time.sleep(0.1)
-
     # steps: whether they are done
 
     def is_member(self, node, token):
@@ -78,10 +72,11 @@ class Pair:
             return False
 
     def live(self, old, new, token):
-        self.until(self.is_member, new, token)
-        self.until(self.is_empty, old)
+        until(lambda: self.is_member(new, token), "is_member", PATIENCE_S)
+        until(lambda: self.is_empty(old), "is_empty", PATIENCE_S)
         for node in self.nodes:
-            self.until(self.has_taken_mail, node)
+            until(lambda node=node: self.has_taken_mail(node), "has_taken_mail",
+                  PATIENCE_S)
 
     def has_all(self, node):
         """Read-only is what may be out of date: it raises an error."""
@@ -140,6 +135,6 @@ def run(case, chance, settings, tune, cut_power):
             node.start(init=False)
         for node in nodes:
             node.await_port(node.imap_port)
-            pair.until(pair.has_all, node)
+            until(lambda node=node: pair.has_all(node), "has_all", PATIENCE_S)
             node.verify()
     return pair.felt

@@ -3,10 +3,10 @@
 import imaplib
 import os
 import pathlib
-import time
 
 import murder
 from murder import message, noise, ok
+from polling import until
 
 ONE_GROUP = "mail_groups = 1;"
 # In the log, in a shared segment, and in a file of its own.
@@ -107,21 +107,13 @@ def filled(node, count=10):
     return groups
 
 
-def await_that(node, condition):
-    end = time.monotonic() + 60
-    while not condition():
-        if time.monotonic() > end:
-            node.fail("still waiting:\n" + node.run_ctl("status").stdout)
-        time.sleep(0.1)
-
-
 def await_whole(node):
-    await_that(node, lambda: node.try_ctl("verify")[0] == 0)
+    until(lambda: node.try_ctl("verify")[0] == 0, node.diagnosis)
 
 
 def await_well(node):
-    await_that(node, lambda: node.status().get("health", {}).get("state")
-               == "well")
+    until(lambda: node.status().get("health", {}).get("state") == "well",
+          node.diagnosis)
 
 
 def troubles(node):

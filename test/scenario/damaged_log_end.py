@@ -9,6 +9,7 @@ import cluster
 import murder
 from damage import change, find
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -39,13 +40,6 @@ def forget_end(node):
     change(os.path.join(node.data, "log_end"), 0, bytes(24))
 
 
-def await_true(what):
-    end = time.monotonic() + 30
-    while not what():
-        assert time.monotonic() < end
-        time.sleep(0.1)
-
-
 def kinds(node):
     return [trouble["kind"] for trouble in node.ctl("status")["troubles"]]
 
@@ -72,7 +66,7 @@ def a_single_node_reports_the_loss():
             node.kill()
             damage(node, number, wipe)
             node.start()
-            await_true(lambda: kinds(node) == ["log_lost"])
+            until(lambda: kinds(node) == ["log_lost"], seconds=30)
             assert node.ctl("status")["health"]["state"] == "trouble"
             assert count(node) == 1
         node.await_log("the end of the log is damaged")
@@ -102,7 +96,7 @@ def a_damaged_replica_elects_no_leader_that_lacks_its_entry():
             assert not node.ctl("status")["groups"][1]["leader"]
 
         leader.start()
-        await_true(lambda: is_settled(damaged))
+        until(lambda: is_settled(damaged), seconds=30)
         nodes.settle()
         assert [count(node) for node in nodes] == [1, 1, 1]
         assert damaged.ctl("status")["log_end"]["found"] == "damaged"
@@ -114,7 +108,7 @@ def a_damaged_replica_elects_no_leader_that_lacks_its_entry():
         follower.stop()
         damage(follower, 2)
         follower.start()
-        await_true(lambda: is_settled(follower))
+        until(lambda: is_settled(follower), seconds=30)
         nodes.settle()
         append(follower, 3)
         assert [count(node) for node in nodes] == [2, 2, 2]
@@ -137,7 +131,7 @@ def all_nodes_at_once_recover_by_themselves():
                     forget_end(node)
             for node in nodes:
                 node.start()
-            await_true(lambda: all(is_settled(node) for node in nodes))
+            until(lambda: all(is_settled(node) for node in nodes), seconds=30)
             nodes.settle()
             for node in nodes:
                 assert node.ctl("status")["log_end"]["found"] == found

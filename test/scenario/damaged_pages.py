@@ -13,9 +13,10 @@ import time
 import backup_site
 import cluster
 import murder
-from damage import (await_that, await_well, await_whole, change, contents,
-                    expect_mail, health, troubles)
+from damage import (await_well, await_whole, change, contents, expect_mail,
+                    health, troubles)
 from murder import message, noise, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -102,7 +103,7 @@ def a_single_node_reports_a_damaged_page_until_it_is_repaired():
         assert "state_damaged" in troubles(node)
         node.stop()
         node.start()
-        await_that(node, lambda: "state_damaged" in troubles(node))
+        until(lambda: "state_damaged" in troubles(node), node.diagnosis)
         node.stop()
         data_file(node, folder).write_bytes(intact)
         node.start()
@@ -158,7 +159,7 @@ def mail_is_salvaged_when_every_replica_has_a_damaged_page():
             assert answers(node).items() <= good.items()
             assert node.try_ctl("verify")[0] == 1
         for node in nodes:
-            await_that(node, lambda n=node: "state_damaged" in troubles(n))
+            until(lambda n=node: "state_damaged" in troubles(n), node.diagnosis)
         for node in nodes:
             node.stop()
         new.user("john")
@@ -182,14 +183,18 @@ def replicas_that_find_damage_together_go_on_serving():
         for job in [backup_site.start(node, "verify") for node in nodes]:
             job.communicate()
         for node in nodes:
-            await_that(node, lambda n=node: "state_damaged" in troubles(n))
+            until(lambda n=node: "state_damaged" in troubles(n), node.diagnosis)
         time.sleep(2)  # any rebuild has begun
-        await_that(nodes[0], lambda: all(
-            group["leader"] for group in nodes.status()["cluster_groups"]))
+
+        def all_have_leaders():
+            return all(
+                group["leader"] for group in nodes.status()["cluster_groups"])
+
+        until(all_have_leaders, nodes[0].diagnosis)
         nodes[0].ctl("scrub")
         time.sleep(2)  # it has reached the damage
         for node in nodes:
-            await_that(node, lambda n=node: COMMANDS[6] in answers(n))
+            until(lambda n=node: COMMANDS[6] in answers(n), node.diagnosis)
             assert "parked" not in troubles(node)
         ok(nodes[0].imap("john").append("INBOX", None, None, message(COUNT)))
 
@@ -206,7 +211,7 @@ def a_damaged_directory_remembers_that_it_was_reverted():
         flag.touch()
         node.start()
         # Only a replica that has abstained removes it, once it has caught up.
-        await_that(node, lambda: not flag.exists())
+        until(lambda: not flag.exists(), node.diagnosis)
         await_well(node)
 
 
@@ -221,16 +226,20 @@ def the_last_replica_that_opens_is_recovered():
         for node in nodes:
             node.start()
         first = nodes[0]
-        await_that(first, lambda: "parked" in troubles(first))
+        until(lambda: "parked" in troubles(first), first.diagnosis)
         assert health(first)["state"] == "stopped"
         assert health(first)["may_fail"] == 0
         assert len(contents(first, "john")["INBOX"]) == COUNT
         for node in nodes.nodes[1:]:
             node.stop()
-        await_that(first, lambda: all(
-            group["state"] == "lost"
-            for group in first.try_ctl("recover")[1]["groups"]))
-        await_that(first, lambda: first.try_ctl("recover", "--yes")[0] == 0)
+
+        def all_lost():
+            return all(group["state"] == "lost"
+                       for group in first.try_ctl("recover")[1]["groups"])
+
+        until(all_lost, first.diagnosis)
+        until(lambda: first.try_ctl("recover", "--yes")[0] == 0,
+              first.diagnosis)
         await_well(first)
         with first.imap("john") as imap:
             ok(imap.append("INBOX", None, None, message(COUNT, 3000)))
@@ -255,9 +264,13 @@ def two_nodes_that_write_to_damaged_pages_are_rebuilt():
         with nodes[0].imap("john") as imap:
             ok(imap.append("INBOX", None, None, message(COUNT, 3000)))
         # The second may find it earlier, while it sends a copy to the first.
-        await_that(nodes[0], lambda: any(
-            "a page that is to be written" in pathlib.Path(node.log).read_text()
-            for node in nodes))
+
+        def damage_logged():
+            return any("a page that is to be written"
+                       in pathlib.Path(node.log).read_text()
+                       for node in nodes)
+
+        until(damage_logged, nodes[0].diagnosis)
         for node in nodes.nodes[1:]:
             node.await_log("rebuilding it from another replica")
             await_whole(node)
@@ -302,7 +315,7 @@ def the_body_index_is_rebuilt_while_mail_arrives():
             damage(node, "bodies/index",
                    hashlib.sha256(message(30, 3000)).digest())
             assert node.try_ctl("verify")[0] == 1
-            await_that(node, rebuilt_after_more_mail)
+            until(rebuilt_after_more_mail, node.diagnosis)
         nodes.settle()
         await_whole(node)
         await_well(node)
@@ -337,7 +350,8 @@ def lose(nodes, node, names, end):
         (shutil.rmtree if os.path.isdir(path) else os.remove)(path)
     node.start()
     answers(node)
-    await_that(node, lambda: node.try_ctl("verify")[1].get("messages") == COUNT)
+    until(lambda: node.try_ctl("verify")[1].get("messages") == COUNT,
+          node.diagnosis)
     nodes.settle()
     await_well(node)
     expect_mail(node, "john", COUNT)

@@ -8,10 +8,10 @@ import http.client
 
 import backup_site
 import dav_client
-import layouts
 import murder
 from dav_client import Client, card, element, event, prop
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 COLOUR = "<A:calendar-color>#FF0000</A:calendar-color>"
@@ -151,8 +151,8 @@ def old_versions_take_no_space():
         assert node.ctl("unexpunge", "--user", "jane")["count"] == 0
         # The last operation of a slot keeps its hold until the next one.
         jane.delete(jane.calendar + "none").expect(404)
-        layouts.until(lambda: node.sweep()
-                      and node.status()["bodies"]["bodies"] == 1, "the sweep")
+        until(lambda: node.sweep() and node.status()["bodies"]["bodies"] == 1,
+              "the sweep", 120)
         assert jane.get(path).body == event("a", "9" * 800)
 
 

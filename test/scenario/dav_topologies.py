@@ -7,7 +7,7 @@ import dav_client
 import layouts
 import murder
 from dav_client import Client, card, event
-from layouts import until
+from polling import until
 
 test = murder.Tests()
 
@@ -20,7 +20,7 @@ class Site(layouts.Site):
 def available(request):
     """503 says that nothing was done, as during an election."""
     return until(lambda: (reply := request()).status != 503 and reply,
-                 "a response other than 503")
+                 "a response other than 503", 120)
 
 
 class Shared:

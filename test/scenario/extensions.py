@@ -13,6 +13,7 @@ import cluster
 import murder
 from login_client import await_events
 from murder import message
+from polling import until
 from wire import Wire, literal
 
 test = murder.Tests()
@@ -33,13 +34,6 @@ def entries(client, mailbox):
 def uids(client):
     found = re.search(rb"\* SEARCH(.*)", client.ok("UID SEARCH ALL"))
     return [int(uid) for uid in found[1].split()]
-
-
-def wait_until(condition, what):
-    end = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < end, what
-        time.sleep(0.05)
 
 
 def multipart(parts):
@@ -179,8 +173,8 @@ def a_frontend_without_replicas_works_across_groups():
 
     with Nodes(2, settings="mail_groups = 2;") as nodes:
         assert nodes[0].user("jane") != nodes[0].user("john")
-        wait_until(lambda: nodes[1].try_ctl("user", "show", "john")[0] == 0,
-                   "the frontend lacks the directory")
+        until(lambda: nodes[1].try_ctl("user", "show", "john")[0] == 0,
+              "the frontend lacks the directory")
         assert [one["group"] for one in nodes[1].ctl("status")["groups"]] == [0]
         jane, john = connect(nodes[1], "jane"), connect(nodes[1], "john")
         large = os.urandom(400000).hex().encode()
@@ -216,7 +210,7 @@ def a_frontend_without_replicas_works_across_groups():
 
         first = saved(3)
         assert abs(first - time.time()) < 600
-        wait_until(lambda: time.time() >= first + 1, "the clock stands still")
+        until(lambda: time.time() >= first + 1, "the clock stands still")
         jane.ok("UID COPY 3 INBOX")
         jane.ok("UID MOVE 3 INBOX")
         assert first < saved(4) <= saved(5)
@@ -304,7 +298,7 @@ def unauthenticate_drops_the_user_and_compression():
         # Commands behind it in the compressed stream end the connection.
         client.compress()
         client.send(b"u UNAUTHENTICATE\r\nx STARTTLS\r\n")
-        wait_until(lambda: not users(), "the session stays")
+        until(lambda: not users(), "the session stays")
         node.verify()
 
 
@@ -326,8 +320,8 @@ def new_commands_wait_for_the_upgrade():
                                        "1").stderr
         node.stop()
         node.start(env={"MURDER_TUNE": ""})
-        wait_until(lambda: node.ctl("status").get("feature_level") >= 8,
-                   "the level stays")
+        until(lambda: node.ctl("status").get("feature_level") >= 8,
+              "the level stays")
         jane = connect(node, "jane")
         jane.ok("SELECT INBOX")
         assert b"* SEARCH 1\n" in jane.ok("SEARCH SAVEDSINCE 1-Jan-2001")

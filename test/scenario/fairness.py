@@ -15,6 +15,7 @@ import time
 import cluster
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -109,10 +110,8 @@ def cpu_s(node):
 def await_cpu(node, seconds):
     """Until the node has worked for so long."""
     goal = cpu_s(node) + seconds
-    end = time.monotonic() + PATIENCE_S
-    while cpu_s(node) < goal:
-        assert time.monotonic() < end, "the node does not work"
-        time.sleep(0.02)
+    until(lambda: cpu_s(node) >= goal, "the node does not work", PATIENCE_S,
+          interval=0.02)
 
 
 def await_rest(node, budget_s):

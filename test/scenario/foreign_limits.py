@@ -3,10 +3,10 @@
 
 import base64
 import os
-import time
 
 import murder
 from mupdate_client import Record, refused
+from polling import until
 
 test = murder.Tests()
 
@@ -94,10 +94,8 @@ def they_are_refused_while_a_node_may_be_of_an_older_release():
         assert (answer["changed"], answer["refused"]) == (1, len(WIDE))
         node.stop()
         node.start(env={"MURDER_TUNE": "feature_level=5"})
-        end = time.monotonic() + murder.START_S
-        while node.ctl("status").get("feature_level") != 5:
-            assert time.monotonic() < end, "the level is not raised"
-            time.sleep(0.1)
+        until(lambda: node.ctl("status").get("feature_level") == 5,
+              "the level is not raised", murder.START_S)
         assert load(node, as_text(WIDE))["changed"] == len(WIDE)
 
 

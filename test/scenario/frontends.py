@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
 """A node without mail of its own: its clients see no difference."""
 
-import time
-
 import cluster
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -192,10 +191,8 @@ def one_replica_that_is_left_is_read():
         line = imap.readline()
         assert line.startswith(b"x2 NO [UNAVAILABLE]"), line
         nodes[0].start()
-        end = time.monotonic() + 30
-        while "* OK [READ-WRITE]" not in said(imap, "NOOP"):
-            assert time.monotonic() < end
-            time.sleep(0.2)
+        until(lambda: "* OK [READ-WRITE]" in said(imap, "NOOP"), seconds=30,
+              interval=0.2)
         assert "Flagged" in said(imap, r"STORE 1 +FLAGS (\Flagged)")
         nodes[1].start()
 

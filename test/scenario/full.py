@@ -5,11 +5,11 @@ Needs root: the data lie on a small tmpfs.
 """
 
 import os
-import time
 
 import murder
 from murder import noise as message
 from murder import ok
+from polling import until
 from small_disk import SETTINGS, SmallDisk, need_root
 
 test = murder.Tests()
@@ -28,10 +28,11 @@ def append_until_refused(imap, numbers, size):
 
 def append_until_taken(imap, number, size):
     """How much is free is looked at from time to time."""
-    end = time.monotonic() + 20
-    while imap.append("INBOX", None, None, message(number, size))[0] != "OK":
-        assert time.monotonic() < end, "the disk stays full"
-        time.sleep(0.1)
+    def appended():
+        return (
+            imap.append("INBOX", None, None, message(number, size))[0] == "OK")
+
+    until(appended, "the disk stays full", 20, interval=0.1)
     return number
 
 
@@ -76,10 +77,8 @@ def appends_fill_the_disk():
 
 
 def await_state(node, state):
-    end = time.monotonic() + 20
-    while node.ctl("status")["health"]["state"] != state:
-        assert time.monotonic() < end, node.ctl_text("status")
-        time.sleep(0.1)
+    until(lambda: node.ctl("status")["health"]["state"] == state,
+          lambda: node.ctl_text("status"), 20, interval=0.1)
 
 
 @test
@@ -105,13 +104,7 @@ def expunged_mail_is_reclaimed_without_a_command():
 
 
 def await_log(node, text):
-    end = time.monotonic() + 20
-    while True:
-        with open(node.log, errors="replace") as log:
-            if text in log.read():
-                return
-        assert time.monotonic() < end, text
-        time.sleep(0.05)
+    until(lambda: text in node.log_text(), text, 20)
 
 
 @test
@@ -144,10 +137,8 @@ def below_the_limit_everything_new_is_refused():
         ok(imap.copy("1", "Trash"))
         with open(os.path.join(node.data, "more"), "wb") as out:
             os.posix_fallocate(out.fileno(), 0, 3 << 19)  # half of the rest
-        end = time.monotonic() + 30
-        while imap.copy("1", "Trash")[0] == "OK":
-            assert time.monotonic() < end, "COPY uses up the reserve"
-            time.sleep(0.1)
+        until(lambda: imap.copy("1", "Trash")[0] != "OK",
+              "COPY uses up the reserve", 30, interval=0.1)
         os.unlink(os.path.join(node.data, "more"))
         node.disk.make_room()
         await_log(node, "above the limit")

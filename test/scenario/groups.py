@@ -7,6 +7,7 @@ import time
 import cluster
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -61,10 +62,8 @@ def shape(nodes, number):
 
 
 def await_shape(nodes, number, wanted):
-    end = time.monotonic() + cluster.SETTLE_S
-    while shape(nodes, number) != wanted:
-        assert time.monotonic() < end, (wanted, nodes.status()["managers"])
-        time.sleep(0.2)
+    until(lambda: shape(nodes, number) == wanted, lambda:
+          (wanted, nodes.status()["managers"]), cluster.SETTLE_S, interval=0.2)
 
 
 @test
@@ -105,10 +104,8 @@ def a_new_cluster_has_as_many_replicas_as_init_was_told():
         groups = node.ctl("status")["cluster_groups"]
         assert {group["wanted"] for group in groups[1:]} == {5}, groups
         node.ctl("group", "set", "all", "--replicas", "1")
-        end = time.monotonic() + 30
-        while node.ctl("status")["managers"]:
-            assert time.monotonic() < end, "there is nothing to be done"
-            time.sleep(0.1)
+        until(lambda: not node.ctl("status")["managers"],
+              "there is nothing to be done", 30)
         assert "\n\n\n" not in node.ctl_text("status")
 
 

@@ -21,6 +21,7 @@ import traceback
 import cluster
 import ledger
 import murder
+from polling import until
 
 APPENDERS, DELIVERERS, WATCHERS, TIDIERS = 36, 14, 10, 4
 PACE_S = 2   # between two messages of a client
@@ -182,13 +183,12 @@ class Growing(cluster.Cluster):
 
     def await_spare(self):
         """Until any node may fail."""
-        end = time.monotonic() + cluster.SETTLE_S
-        while True:
-            health = self.status()["health"]
-            if health["may_fail"] > 0 and health["state"] != "trouble":
-                return
-            assert time.monotonic() < end, (health, self.status()["managers"])
-            time.sleep(0.2)
+        def has_spare(health):
+            return health["may_fail"] > 0 and health["state"] != "trouble"
+
+        until(lambda: self.status()["health"],
+              lambda: self.status()["managers"], cluster.SETTLE_S,
+              accept=has_spare, interval=0.2)
 
     def grow(self):
         node = self.new_node()

@@ -12,9 +12,9 @@ import threading
 
 import cluster
 import murder
-from addresses import await_true
 from import_sources import write
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -216,7 +216,7 @@ def mail_that_arrives_during_the_import_is_kept():
             while "progress" in (answer := json.loads(file.readline())):
                 pass
             assert answer["ok"], answer
-        await_true(lambda: shown(node) == (77, 4, {2: 7, 3: 9}))
+        until(lambda: shown(node) == (77, 4, {2: 7, 3: 9}))
         node.verify()
 
 
@@ -225,7 +225,7 @@ def an_interrupted_folder_begins_again():
     with murder.Node() as node:
         node.user("jane")
         begin_by_hand(node).close()
-        await_true(lambda: node.status()["migrations"]["imports"] == 0)
+        until(lambda: node.status()["migrations"]["imports"] == 0)
         with begin_by_hand(node):
             node.kill()
         node.start()
@@ -244,9 +244,9 @@ def an_abandoned_import_is_trouble_until_it_is_aborted():
             node.kill()
         node.start({"MURDER_TUNE": "no_progress_ms=300"})
         ok(node.imap("jane").append("INBOX", None, None, message(9)))
-        await_true(lambda: "import into user.jane" in node.ctl_text("status"))
+        until(lambda: "import into user.jane" in node.ctl_text("status"))
         node.ctl("migrate", "abort", "user.jane")
-        await_true(lambda: not node.status()["troubles"])
+        until(lambda: not node.status()["troubles"])
         assert shown(node)[2] == {1: 9}
 
 
@@ -264,7 +264,7 @@ def import_across_a_move(node, top, group):
              "--json", "import", "--user", "jane", top],
             stdout=subprocess.PIPE, stderr=into) as ctl, open(out) as errors:
         os.close(into)
-        await_true(lambda: count() > before)
+        until(lambda: count() > before)
         node.ctl("user", "move", "jane", str(group))
         warnings = errors.read().strip()
         answer = json.load(ctl.stdout)

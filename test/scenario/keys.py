@@ -2,11 +2,11 @@
 """Another key for a node's links, while the cluster works."""
 
 import os
-import time
 
 import cluster
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -18,14 +18,13 @@ def key(node):
 
 def await_links(nodes):
     """Each is linked with each, by both kinds of links."""
-    end = time.monotonic() + 30
-    while True:
-        links = [link for node in nodes.living()
-                 for link in node.ctl("status")["links"]]
-        if all(link["up"] for link in links):
-            return
-        assert time.monotonic() < end, links
-        time.sleep(0.1)
+    def down():
+        return [
+            link for node in nodes.living()
+            for link in node.ctl("status")["links"] if not link["up"]
+        ]
+
+    until(lambda: not down(), down, 30)
 
 
 @test

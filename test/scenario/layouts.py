@@ -13,10 +13,10 @@ import os
 import shutil
 import subprocess
 import sys
-import time
 
 import cluster
 import murder
+from polling import until
 
 RULES = os.path.join(murder.ROOT, "etc/topologies/discrete.nft")
 INSIDE = "MURDER_ISOLATED"
@@ -65,14 +65,6 @@ def run(*words):
 def nft(*words):
     assert is_isolated(), "these rules are not for the machine's own network"
     return run("nft", *words)
-
-
-def until(condition, what):
-    end = time.monotonic() + WAIT_S
-    while not (found := condition()):
-        assert time.monotonic() < end, "waited in vain: " + what
-        time.sleep(0.1)
-    return found
 
 
 def host_of(name):
@@ -190,7 +182,7 @@ class Site(cluster.Cluster):
                        for row in self.status()["cluster_groups"][1:]
                        if row["leader"]}
             return len(leaders) > 1 and list(leaders.values())[:2]
-        return until(pair, "two backends that lead")
+        return until(pair, "two backends that lead", 120)
 
     # ---- waiting ----
 

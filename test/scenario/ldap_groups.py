@@ -8,8 +8,9 @@ from ldap_cases import DENIED, LATER, can_read, login, node_for, share
 from ldap_server import BASE, Directory
 from login_client import await_events
 from murder import PASSWORD
+from polling import until
 from sieve_site import SENDER, Relay, drain, letter, queue, send
-from users_site import WAIT_S, Session, await_true, counts, deliver
+from users_site import WAIT_S, Session, counts, deliver
 
 test = murder.Tests()
 
@@ -214,14 +215,14 @@ def a_bounce_that_is_refused_waits_for_the_administrator() -> None:
 
         add_sales(ldap)
         assert send(node, letter(1), "sales@example.org") == ["250"]
-        await_true(lambda: [(one["kind"], one["attempts"] > 0)
-                            for one in queue(node)] == [("bounce", True)] * 2)
-        await_true(is_reported)
+        until(lambda: [(one["kind"], one["attempts"] > 0) for one in queue(node)
+                       ] == [("bounce", True)] * 2)
+        until(is_reported)
         relay.replies.clear()
         node.ctl("queue", "flush")
         drain(node)
         assert len(relay.to(SENDER)) == 2
-        await_true(lambda: not is_reported())
+        until(lambda: not is_reported())
 
 
 @test

@@ -6,7 +6,8 @@ import hashlib
 import hmac
 import re
 import socket
-import time
+
+from polling import until
 
 MECHANISMS = ("PLAIN", "LOGIN", "SCRAM-SHA-256")
 WAYS = [("imap", None)] + [(protocol, mechanism)
@@ -127,9 +128,8 @@ def events(node, **wanted):
 
 
 def await_events(node, count, **wanted):
-    end = time.monotonic() + 30
-    while len(events(node, **wanted)) < count:
-        if time.monotonic() > end:
-            node.fail("the log has no %d lines with %r" % (count, wanted))
-        time.sleep(0.05)
+    until(
+        lambda: len(events(node, **wanted)) >= count,
+        lambda: node.fail("the log has no %d lines with %r" %
+                          (count, wanted)), 30)
     return events(node, **wanted)

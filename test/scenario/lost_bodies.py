@@ -7,9 +7,10 @@ import shutil
 import backup_site as site
 import cluster
 import murder
-from damage import (MAIL, ONE_GROUP, await_repair, await_that, corrupt, delete,
-                    fill, health, mail_of, segments, truncate)
+from damage import (MAIL, ONE_GROUP, await_repair, corrupt, delete, fill,
+                    health, mail_of, segments, truncate)
 from murder import noise, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -50,7 +51,7 @@ def a_single_node_is_not_well_until_it_has_checked_its_bodies():
         node.kill()
         node.sick.disk(read_ms=murder.HUNG, below="bodies.audit")
         assert mail_of(node.start()) == MAIL
-        await_that(node, lambda: health(node)["state"] != "stopped")
+        until(lambda: health(node)["state"] != "stopped", node.diagnosis)
         found = health(node)
         node.sick.disk()
         assert found["state"] == "changing", found
@@ -67,8 +68,8 @@ def a_start_finds_lost_files_and_fetches_them():
             harm(node)
             before = repairs(node)
             node.start(init=False)
-            await_that(node, lambda n=before: repairs(node) > n)
-            await_that(node, lambda: health(node).get("may_fail") == 1)
+            until(lambda n=before: repairs(node) > n, node.diagnosis)
+            until(lambda: health(node).get("may_fail") == 1, node.diagnosis)
             node.verify()
 
 
@@ -82,7 +83,7 @@ def a_running_node_repairs_what_verify_finds():
             murders.settle()
             harm(node)
             node.try_ctl("verify")
-            await_that(node, lambda: health(first)["may_fail"] == 1)
+            until(lambda: health(first)["may_fail"] == 1, node.diagnosis)
             assert node.ctl("verify")["missing"] == 0
             node.kill()
             node.start(init=False)
@@ -96,8 +97,8 @@ def deleted_files_are_noticed_without_a_read():
         node.user("ann")
         fill(node, MAIL[1:3])
         delete(node)
-        await_that(node, lambda: missing(node) == 2)
-        await_that(node, lambda: health(node)["state"] == "trouble")
+        until(lambda: missing(node) == 2, node.diagnosis)
+        until(lambda: health(node)["state"] == "trouble", node.diagnosis)
         fill(node, MAIL[1:3])
         node.stop()
         node.start(init=False)
@@ -124,9 +125,9 @@ def an_older_copy_of_the_directory_is_noticed():
                 assert node.try_ctl("verify")[1]["missing"] == 2
                 node.stop()
             node.start(init=False)
-            await_that(node, lambda node=node: missing(node) == 2)
-            await_that(node,
-                       lambda node=node: health(node)["state"] == "trouble")
+            until(lambda node=node: missing(node) == 2, node.diagnosis)
+            until(lambda node=node: health(node)["state"] == "trouble",
+                  node.diagnosis)
 
 
 @test
@@ -151,7 +152,8 @@ def a_new_copy_that_cannot_be_read_is_no_repair():
         node.sick.disk(read_ms=murder.FAILS, below="bodies/0")
         assert node.try_ctl("verify")[0] == 1
         assert health(first)["may_fail"] == 0
-        await_that(first, lambda: "even new copies" in first.ctl_text("status"))
+        until(lambda: "even new copies" in first.ctl_text("status"),
+              first.diagnosis)
         assert mail_of(node) == MAIL
         assert node.try_ctl("repair")[0] == 1
         assert health(first)["may_fail"] == 0
@@ -169,8 +171,9 @@ def damage_that_a_read_finds_stays_on_record():
             ok(imap.select("INBOX"))
             assert imap.fetch("1", "(BODY.PEEK[])")[0] == "NO"
         for end in (node.kill, node.stop, None):
-            await_that(node, lambda: missing(node) == 1)
-            await_that(node, lambda: "repair --from" in node.ctl_text("status"))
+            until(lambda: missing(node) == 1, node.diagnosis)
+            until(lambda: "repair --from" in node.ctl_text("status"),
+                  node.diagnosis)
             if end:
                 end()
                 node.start(init=False)
@@ -180,7 +183,7 @@ def damage_that_a_read_finds_stays_on_record():
         assert 'user ann, folder "INBOX" (deleted), UID 1' in node.run_ctl(
             "verify").stdout
         node.ctl("recover", "bodies", "--yes")
-        await_that(node, lambda: health(node)["state"] == "well")
+        until(lambda: health(node)["state"] == "well", node.diagnosis)
 
 
 @test
@@ -196,10 +199,10 @@ def no_node_may_fail_or_leave_until_the_repair_has_ended():
         for node in murders.nodes:
             assert node.try_ctl("verify")[0] == 1
             assert health(second)["may_fail"] == 0
-        await_that(first, lambda: missing(first) == 3 * len(MAIL))
+        until(lambda: missing(first) == 3 * len(MAIL), first.diagnosis)
         first.ctl("leave", "n2", "--no-wait")
-        await_that(first, lambda: "have all message bodies"
-                   in first.ctl_text("status"))
+        until(lambda: "have all message bodies" in first.ctl_text("status"),
+              first.diagnosis)
         for path, content in saved.items():
             path.write_bytes(content)
         murders.await_end(second)
@@ -231,7 +234,7 @@ def a_sole_voter_reads_its_bodies_when_another_node_plans():
     with cluster.Cluster(2, ONE_GROUP) as murders:
         voter, other = filled(murders)
         voter.ctl("node", "set-roles", voter.name, "frontend,backend")
-        await_that(voter, lambda: murders.leader(0) is other)
+        until(lambda: murders.leader(0) is other, voter.diagnosis)
         assert murders.leader(1) is voter
         corrupt(voter)
         voter.ctl("group", "set", "1", "--replicas", "1")
@@ -293,12 +296,12 @@ def the_scrub_continues_after_a_restart():
         for checked in (1, 2):
             node.stop()
             node.start(env=tune, init=False)
-            await_that(node,
-                       lambda n=checked: node.status()["scrub"]["looked"] >= n)
-        await_that(node, lambda: missing(node) == 1)
+            until(lambda n=checked: node.status()["scrub"]["looked"] >= n,
+                  node.diagnosis)
+        until(lambda: missing(node) == 1, node.diagnosis)
         node.stop()
         node.start(init=False)
-        await_that(node, lambda: node.status()["scrub"]["looked"] >= 2)
+        until(lambda: node.status()["scrub"]["looked"] >= 2, node.diagnosis)
         assert not node.status()["scrub"]["running"]
 
 

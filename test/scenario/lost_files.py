@@ -8,8 +8,9 @@ import shutil
 import backup_site as site
 import cluster
 import murder
-from damage import (MAIL, ONE_GROUP, await_repair, await_that, await_well,
-                    change, fill, health, mail_of, start_fails, troubles)
+from damage import (MAIL, ONE_GROUP, await_repair, await_well, change, fill,
+                    health, mail_of, start_fails, troubles)
+from polling import until
 
 test = murder.Tests()
 
@@ -81,8 +82,8 @@ def no_node_may_fail_while_one_has_lost_its_key_or_log():
         node.ctl("key", "rotate")
         await_repair(murders.nodes)
         path_of(node, "wal/*.wal").unlink()
-        await_that(first, lambda: "files_lost" in troubles(first))
-        await_that(first, lambda: health(first)["may_fail"] == 0)
+        until(lambda: "files_lost" in troubles(first), first.diagnosis)
+        until(lambda: health(first)["may_fail"] == 0, first.diagnosis)
         node.stop()
         shutil.move(path_of(node, "wal"), node.folder)
         node.start(init=False)
@@ -99,7 +100,7 @@ def verify_finds_a_damaged_record_of_the_log():
         intact = path.read_bytes()[3 * 4096:4 * 4096]
         change(path, 3 * 4096, b"rotten")
         expect_finding(node, path.name)
-        await_that(node, lambda: "files_lost" in troubles(node))
+        until(lambda: "files_lost" in troubles(node), node.diagnosis)
         change(path, 3 * 4096, intact)
         await_well(node)
         node.kill()
@@ -133,11 +134,12 @@ def recover_says_what_to_do_about_a_majority_without_logs():
         first.kill()
         for node in murders.nodes:
             node.start(init=False)
-        await_that(first, lambda: "stop those first"
-                   in first.run_ctl("recover").stderr)
+        until(lambda: "stop those first" in first.run_ctl("recover").stderr,
+              first.diagnosis)
         for node in murders[1:]:
             node.stop()
-        await_that(first, lambda: first.try_ctl("recover", "--yes")[0] == 0)
+        until(lambda: first.try_ctl("recover", "--yes")[0] == 0,
+              first.diagnosis)
         await_well(first)
         assert mail_of(first) == MAIL
 

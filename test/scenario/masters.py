@@ -12,6 +12,7 @@ import cluster
 import murder
 from mupdate_client import Client, Closed, Record, Refused, refused
 from murder import PASSWORD
+from polling import until
 
 test = murder.Tests()
 
@@ -34,12 +35,10 @@ def depose(nodes, node, number=0):
     have to wait, no more.
     """
     witness = next(other for other in nodes.nodes if other != node)
-    end = time.monotonic() + 60
     node.process.send_signal(signal.SIGSTOP)
     try:
-        while leader(nodes, witness, number) in (node, None):
-            assert time.monotonic() < end, "nobody else leads"
-            time.sleep(0.05)
+        until(lambda: leader(nodes, witness, number) not in (node, None),
+              "no other node leads")
     finally:
         node.process.send_signal(signal.SIGCONT)
 
@@ -198,10 +197,8 @@ class Writer(threading.Thread):
                 time.sleep(0.05)  # the node is dead, or nobody leads
 
     def await_told(self, count):
-        end = time.monotonic() + 60
-        while self.told < count:
-            assert time.monotonic() < end, (self.number, self.told)
-            time.sleep(0.02)
+        until(lambda: self.told >= count, lambda: (self.number, self.told),
+              interval=0.02)
 
 
 def judge(writers, records):

@@ -9,6 +9,7 @@ import time
 import cluster
 import murder
 from murder import message, ok
+from polling import until
 
 GROUPS = "mail_groups = 1;"  # for each node
 CRASH_STATUS = 86  # base/fault.c
@@ -175,13 +176,8 @@ FULL = """store = { wal_segment = "1M"; space_min = "16T"; };"""
 
 def await_groups(node, wanted):
     """Until that is true of what `status` says of all groups."""
-    end = time.monotonic() + 60
-    while True:
-        groups = node.ctl("status")["cluster_groups"]
-        if wanted(groups):
-            return
-        assert time.monotonic() < end, groups
-        time.sleep(0.2)
+    until(lambda: node.ctl("status")["cluster_groups"], accept=wanted,
+          interval=0.2)
 
 
 def three_vote(groups):
@@ -245,14 +241,14 @@ def init_works_after_a_refused_join():
 def await_none_to_make(node):
     """A replica with this flag would create its group again if it lost its
     log. Returns the node's identity."""
-    end = time.monotonic() + cluster.SETTLE_S
-    while True:
+    def identity():
         with open(os.path.join(node.data, "node"), encoding="utf-8") as file:
-            identity = json.load(file)
-        if not any(group.get("make") for group in identity["groups"]):
-            return identity
-        assert time.monotonic() < end, identity
-        time.sleep(0.05)
+            return json.load(file)
+
+    def none_to_make(found):
+        return not any(group.get("make") for group in found["groups"])
+
+    return until(identity, seconds=cluster.SETTLE_S, accept=none_to_make)
 
 
 @test

@@ -7,8 +7,8 @@ import time
 
 import dav_client
 import murder
-import perimeter
 import scrape
+from polling import until
 
 test = murder.Tests()
 
@@ -65,8 +65,8 @@ def statuses(socks):
 
 
 def await_used(node, most):
-    perimeter.wait_for("memory within the limit",
-                       lambda: 0 < scrape.samples(node)[USED] <= most)
+    until(lambda: 0 < scrape.samples(node)[USED] <= most,
+          "memory within the limit")
 
 
 @test

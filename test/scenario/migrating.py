@@ -9,9 +9,9 @@ import re
 import socket
 import subprocess
 import threading
-import time
 
 import murder
+from polling import until
 
 test = murder.Tests()
 
@@ -151,13 +151,6 @@ def known(node):
 def migrate(node, master, *words, way="from-mupdate", password="pass"):
     return node.try_ctl("migrate", way, "127.0.0.1:%d" % master.port,
                         "murder", *words, stdin=password + "\n")
-
-
-def wait_until(condition):
-    end = time.monotonic() + 30
-    while not condition():
-        assert time.monotonic() < end, "it does not happen"
-        time.sleep(0.05)
 
 
 @test
@@ -335,11 +328,11 @@ def following(node, master, out=subprocess.DEVNULL, password="pass"):
 def a_master_is_followed():
     with murder.Node() as node, Master(names_of(10)) as master:
         with following(node, master):
-            wait_until(lambda: len(known(node)) == 10)
+            until(lambda: len(known(node)) == 10, seconds=30)
             master.set("user.u0003")
             master.set("user.new", ("be1!p", "new\tlrs\t"))
             # it asks for changes when it has heard nothing for ten seconds
-            wait_until(lambda: known(node) == master.names)
+            until(lambda: known(node) == master.names, seconds=30)
         node.ctl("status")
         status, answer = migrate(node, master)
         assert status == 0 and answer["changed"] == 0, answer
@@ -351,7 +344,7 @@ def a_master_may_die_and_return():
     with murder.Node() as node, Master(names_of(500)) as master:
         node.cyrus_user("murder")
         with following(node, master, subprocess.PIPE) as follower:
-            wait_until(lambda: len(known(node)) == 500)
+            until(lambda: len(known(node)) == 500, seconds=30)
             master.die()
             line = follower.stdout.readline()
             assert line.startswith("the master is unreachable, trying again"), line
@@ -368,10 +361,10 @@ def a_master_may_die_and_return():
             while "is unreachable" in line:  # each new reason is told
                 line = follower.stdout.readline()
             assert line == "the master is back: following\n", line
-            wait_until(lambda: known(node) == expected)
+            until(lambda: known(node) == expected, seconds=30)
             # it goes on as before
             master.set("user.new", ("be1!p", "new\tlrs\t"))
-            wait_until(lambda: "user.new" in known(node))
+            until(lambda: "user.new" in known(node), seconds=30)
             # one that has lost what it knew is not believed
             master.die()
             master.names.clear()
@@ -390,7 +383,7 @@ def a_wrong_password_is_told():
             assert follower.wait() == 1
         # it was right once: the master may have its reasons, but says so
         with following(node, master, subprocess.PIPE) as follower:
-            wait_until(lambda: len(known(node)) == 10)
+            until(lambda: len(known(node)) == 10, seconds=30)
             master.password = b"another"
             master.die()
             master.live()

@@ -8,6 +8,7 @@ import time
 import cluster
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -125,10 +126,8 @@ def the_last_node_serves_readers_and_heals():
                 assert refusal.args[1][0] // 100 == 4, refusal
 
         # a server of a Cyrus murder goes on to another node
-        end = time.monotonic() + SOON_S
-        while listens(nodes[2].mupdate_port):
-            assert time.monotonic() < end, "it lets MUPDATE clients in"
-            time.sleep(0.1)
+        until(lambda: not listens(nodes[2].mupdate_port),
+              "it lets MUPDATE clients in", SOON_S)
 
         # nor does IDLE hang
         idler.begin("IDLE")
@@ -167,10 +166,9 @@ def a_name_that_may_be_old_is_opened_read_only():
         given(nodes)
         for name in ("n2", "n3"):
             nodes[0].ctl("demote", name)
-        end = time.monotonic() + 60
-        while any(voters_of_directory(node) != [1] for node in nodes):
-            assert time.monotonic() < end, "others still vote"
-            time.sleep(0.2)
+        until(
+            lambda: not any(voters_of_directory(node) != [1] for node in nodes),
+            "others still vote", interval=0.2)
         talk = Talk(nodes[2], "john")
         nodes[0].kill()
         assert "* OK [ALERT]" in talk("SELECT INBOX", "OK [READ-ONLY]")

@@ -12,7 +12,8 @@ import murder
 import perimeter
 from murder import PASSWORD
 from perimeter import (SECRET, Client, await_event, await_readiness, get,
-                       listen, nginx_fields, wait_for)
+                       listen, nginx_fields)
+from polling import until
 
 test = murder.Tests()
 
@@ -178,7 +179,7 @@ def the_secret_is_checked_and_reloaded():
             with open(node.secret_file, "w", encoding="ascii") as out:
                 out.write(secret + "\r\n")
             node.process.send_signal(signal.SIGHUP)
-            wait_for("the new secret", lambda: auth(node, "john")[0] == 403)
+            until(lambda: auth(node, "john")[0] == 403, "the new secret")
         await_event(node, "not reloaded: .*secret: the first line must be")
         assert auth(node, "john",
                     X_Auth_Key="another secret, long enough")[1] == "OK"
@@ -222,19 +223,25 @@ def drained_and_isolated_nodes_are_not_ready():
         n1.ctl("node", "set", "n1", "--roles", "master,backend")
         await_readiness(n1.monitor_port, "wrong_role: ")
         assert get(n1.monitor_port, "/health/ready?role=backend")[0] == 200
-        wait_for("another frontend", lambda: port_for(n1, "john")
-                 in (n2.nginx_port, n3.nginx_port))
+        until(lambda: port_for(n1, "john") in (n2.nginx_port, n3.nginx_port),
+              "another frontend")
         n1.ctl("node", "set", "n1", "--roles", "master,frontend,backend")
         await_readiness(n1.monitor_port, "ready")
         n1.ctl("drain", "n1")
         await_readiness(n1.monitor_port, "draining: ")
-        wait_for("both other frontends",
-                 lambda: {port_for(n1, "john") for _ in range(4)}
-                 == {n2.nginx_port, n3.nginx_port})
+
+        def both_named():
+            return {port_for(n1, "john") for _ in range(4)} == {
+                n2.nginx_port,
+                n3.nginx_port}
+
+        until(both_named, "both other frontends")
         n3.kill()
-        wait_for("the living frontend",
-                 lambda: {port_for(n1, "john") for _ in range(4)}
-                 == {n2.nginx_port})
+
+        def only_n2_named():
+            return {port_for(n1, "john") for _ in range(4)} == {n2.nginx_port}
+
+        until(only_n2_named, "the living frontend")
         n1.kill()
         await_readiness(n2.monitor_port, "no_majority: ")
         assert get(n2.monitor_port, "/health/live")[0] == 200

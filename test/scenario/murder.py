@@ -39,6 +39,7 @@ sys.dont_write_bytecode = True
 import mupdate_client  # noqa: E402
 from powercut import PowerCut  # noqa: E402
 from sick import FAILS, HUNG, Sick  # noqa: E402, F401
+from polling import until  # noqa: E402
 
 
 def has_faults():
@@ -225,34 +226,32 @@ login = { %s };
                 [*self.program, "--config", self.config],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 env=env)
-        end = time.monotonic() + START_S
-        while True:
+
+        def ready():
+            # An init that was cut off goes on by itself.
             status = self.try_status()
-            if status and (not init or status["initialised"]):
-                break
-            if status and self.try_ctl("init", self.name)[0] == 0:
-                break
-            # or an init that was cut off goes on by itself
-            if self.process.poll() is not None:
-                return False
-            if time.monotonic() > end:
-                self.fail("murderd hangs at its start")
-            time.sleep(0.02)
-        return not init or self.await_port(self.imap_port)
+            return status and (not init or status["initialised"]
+                               or self.try_ctl("init", self.name)[0] == 0)
+
+        return self.await_or_end(ready, "murderd hangs at its start") and (
+            not init or self.await_port(self.imap_port))
+
+    def await_or_end(self, condition, failure):
+        """False if murderd ends before the condition holds."""
+        return bool(until(
+            condition, lambda: self.fail(failure), START_S, interval=0.02,
+            accept=lambda holds: holds or self.process.poll() is not None))
 
     def await_port(self, port):
         """False if murderd ends before it listens."""
-        end = time.monotonic() + START_S
-        while True:
+        def listens():
             try:
                 socket.create_connection(("127.0.0.1", port), 1).close()
-                return True
             except OSError:
-                if self.process.poll() is not None:
-                    return False
-                if time.monotonic() > end:
-                    self.fail("nobody listens on port %d" % port)
-                time.sleep(0.02)
+                return False
+            return True
+
+        return self.await_or_end(listens, "port %d stays closed" % port)
 
     def stop(self):
         """A clean stop; the exit status must be 0."""
@@ -271,15 +270,17 @@ login = { %s };
         """murderd is dead; what it has not synced is lost or torn."""
         return PowerCut(self.data, mode, seed).run()
 
+    def log_text(self):
+        with open(self.log, errors="replace") as log:
+            return log.read()
+
+    def diagnosis(self):
+        """The status and the end of the log, for a wait that has failed."""
+        return self.run_ctl("status").stdout + self.log_text()[-4000:]
+
     def await_log(self, text):
-        end = time.monotonic() + START_S
-        while True:
-            with open(self.log, errors="replace") as log:
-                if text in log.read():
-                    return
-            if time.monotonic() > end:
-                self.fail("the log does not say: " + text)
-            time.sleep(0.05)
+        until(lambda: text in self.log_text(),
+              lambda: self.fail("the log does not say: " + text), START_S)
 
     def fail(self, text):
         with open(self.log, errors="replace") as log:
@@ -366,13 +367,13 @@ login = { %s };
     def settle_claims(self):
         """Until no MOVE to another group is left open: all of the log is
         applied, and what it has begun was carried out."""
-        end = time.monotonic() + START_S
-        while any(group.get("claims") or not group["leader"]
-                  or group["applied_index"] < group["last_index"]
-                  for group in self.status()["groups"]):
-            if time.monotonic() > end:
-                self.fail("a MOVE is left open")
-            time.sleep(0.02)
+        def settled():
+            return not any(group.get("claims")
+                           or not group["leader"]
+                           or group["applied_index"] < group["last_index"]
+                           for group in self.status()["groups"])
+
+        until(settled, lambda: self.fail("a MOVE is left open"), START_S, interval=0.02)
 
     def verify(self):
         answer = self.ctl("verify")
@@ -398,17 +399,17 @@ login = { %s };
 
     def cyrus_user(self, name):
         """Speaks for all servers of a Cyrus murder; has no mailbox here."""
+        def added():  # fails until all nodes know of each other
+            return self.try_ctl("user", "add", "--no-mailbox", name,
+                                stdin=PASSWORD % name + "\n")[0] == 0
+
+        def allowed():
+            return self.try_ctl("mupdate", "allow", name, "*",
+                                "--authoritative")[0] == 0
+
         end = time.monotonic() + START_S
-        while self.try_ctl("user", "add", "--no-mailbox", name,
-                           stdin=PASSWORD % name + "\n")[0] != 0:
-            if time.monotonic() > end:  # all must know of each other first
-                self.fail("%s cannot be added" % name)
-            time.sleep(0.1)
-        while self.try_ctl("mupdate", "allow", name, "*",
-                           "--authoritative")[0] != 0:
-            if time.monotonic() > end:
-                self.fail("%s may not speak for other servers" % name)
-            time.sleep(0.1)
+        until(added, self.diagnosis, START_S)
+        until(allowed, self.diagnosis, end - time.monotonic())
 
     def try_mupdate(self):
         """None while the node refuses MUPDATE: it has no leader, or has not
@@ -420,11 +421,9 @@ login = { %s };
 
     def mupdate(self, user=None):
         """Waits until the node accepts MUPDATE; see try_mupdate."""
-        end = time.monotonic() + START_S
-        while (client := self.try_mupdate()) is None:
-            if time.monotonic() > end:
-                self.fail("MUPDATE stays refused")
-            time.sleep(0.02)
+        client = until(self.try_mupdate,
+                       lambda: self.fail("MUPDATE stays refused"), START_S,
+                       interval=0.02)
         if user:
             client.plain(user, PASSWORD % user)
         return client

@@ -6,12 +6,12 @@ import pathlib
 import signal
 import socket
 import subprocess
-import time
 
 import backup_site as site
 import murder
 from cluster import Cluster
 from murder import noise, ok
+from polling import until
 from small_disk import SETTINGS, Disk, SmallDisk, need_root
 
 test = murder.Tests()
@@ -24,16 +24,13 @@ TUNE = "wal_space_ms=200,upkeep_ms=200,checkpoint_age_ms=300"
 ROOMY = SETTINGS.replace('"4M"', '"16M"').replace('wal_keep = "2M";', "")
 
 
-def eventually(condition):
-    end = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < end, "the condition never held"
-        time.sleep(0.05)
-
-
 def await_full(node, full=True):
-    eventually(lambda: full == any(
-        one["kind"] == "disk_full" for one in node.ctl("status")["troubles"]))
+    def as_wanted():
+        return full == any(
+            one["kind"] == "disk_full"
+            for one in node.ctl("status")["troubles"])
+
+    until(as_wanted, seconds=WAIT_S)
 
 
 def store(node, texts):
@@ -106,7 +103,7 @@ def a_node_restarts_and_frees_mail_on_a_disk_that_is_kept_full():
                 node.start()
                 expect(node, mail)
             expunge(node, mail, range(1, 10))
-            eventually(lambda: size_of(node) < 2 * LARGE)
+            until(lambda: size_of(node) < 2 * LARGE, seconds=WAIT_S)
         expect_recovery(node, mail)
 
 
@@ -135,7 +132,8 @@ def a_segment_that_is_larger_than_the_reserve_is_compacted():
         await_full(node)
         node.disk.fill()
         expunge(node, mail, range(1, 451, 2))
-        eventually(lambda: expect(node, mail) or size_of(node) < before * 0.8)
+        until(lambda: expect(node, mail) or size_of(node) < before * 0.8,
+              seconds=WAIT_S)
         node.kill()
         node.start()
         expect_recovery(node, mail)
@@ -189,9 +187,10 @@ def a_quota_is_reported_and_mail_can_be_freed():
                     "write:*.tmp:1+:EDQUOT,write:*.seg:1+:EDQUOT"})
         imap = node.imap("john")
         assert imap.append("INBOX", None, None, noise(20, LARGE))[0] == "NO"
-        eventually(lambda: "quota" in str(node.ctl("status")["troubles"]))
+        until(lambda: "quota" in str(node.ctl("status")["troubles"]),
+              seconds=WAIT_S)
         expunge(node, mail, range(1, 10))
-        eventually(lambda: size_of(node) < 2 * LARGE)
+        until(lambda: size_of(node) < 2 * LARGE, seconds=WAIT_S)
         expect(node, mail)
 
 
@@ -252,7 +251,7 @@ def one_full_node_stops_no_delivery_and_destroys_no_kept_mail():
         assert kept(full) == 5
         for node in (second, full):
             node.disk.fill()
-        eventually(lambda: kept(first) == 0)
+        until(lambda: kept(first) == 0, seconds=WAIT_S)
 
 
 @test
@@ -261,8 +260,8 @@ def no_node_may_fail_while_one_is_full():
         first, _, full = cluster.nodes
         for may_fail, step in ((1, lambda: full.disk.fill(leave=3 * MIB)),
                                (0, full.disk.make_room), (1, full.verify)):
-            eventually(lambda n=may_fail:
-                       first.status()["health"]["may_fail"] == n)
+            until(lambda n=may_fail: first.status()["health"]["may_fail"] == n,
+                  seconds=WAIT_S)
             step()
 
 

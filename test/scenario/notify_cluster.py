@@ -4,6 +4,7 @@
 import layouts
 import murder
 from notify_client import Client, deliver, same
+from polling import until
 
 test = murder.Tests()
 
@@ -39,8 +40,8 @@ def a_frontend_outlives_each_replica():
         for count, victim in enumerate([None, *site.having("backend")], 1):
             if victim:
                 victim.kill()
-                layouts.until(lambda: all(
-                    site.leader(group) for group in range(3)), "new leaders")
+                until(lambda: all(site.leader(group) for group in range(3)),
+                      "new leaders", 120)
             deliver(other, "jane", count)
             john.expect(status(JANES, count))
             deliver(other, "john", count)
@@ -77,7 +78,7 @@ def a_group_that_is_down_is_reported_when_it_returns():
                          front.ctl("user", "list")["users"]
                          if user["name"] == "jane")
         site.named("m1").ctl("user", "move", "jane", str(group))
-        layouts.until(lambda: not site.status()["user_moves"], "the move")
+        until(lambda: not site.status()["user_moves"], "the move", 120)
         deliver(front, "jane", 2)
         john.expect(status(JANES, 2))
         john.quiet()

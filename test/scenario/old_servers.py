@@ -14,8 +14,8 @@ import login_client
 import murder
 import odd_server
 import pulling
-from addresses import await_true
 from murder import message, ok
+from polling import until
 from pulling import migrate
 from wire import Wire
 
@@ -133,7 +133,7 @@ def users_who_were_added_here_still_migrate():
             == {"jane": "switched", "john": "failed", "new": "local"}, answer
         assert texts(node, "jane", "Only") == [message(1)]
         node.ctl("migrate", "user", "john", "--merge")
-        await_true(lambda: texts(node, "john") == [message(2), message(3)])
+        until(lambda: texts(node, "john") == [message(2), message(3)])
         assert migrate(node)["outcome"] == "local"
 
         ok(old.imap("jane").append("INBOX", None, None, message(4)))

@@ -8,6 +8,7 @@ import time
 import cluster
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -31,13 +32,6 @@ def mail_of(nodes, name):
     number = member(nodes, name)["node"]
     return {group["group"] for group in nodes.status()["cluster_groups"][1:]
             if number in [r["node"] for r in group["replicas"]]}
-
-
-def until(look, wanted):
-    end = time.monotonic() + cluster.SETTLE_S
-    while look() != wanted:
-        assert time.monotonic() < end, (look(), wanted)
-        time.sleep(0.2)
 
 
 def pages(node, count):
@@ -89,9 +83,11 @@ def nodes_are_what_they_are_told_to_be():
         assert status == 1 and "last active master" in answer["text"], answer
         first.ctl("promote", "n2")
         first.ctl("promote", "n3")
-        until(lambda: masters(nodes), {"n1", "n2", "n3"})
+        until(lambda: masters(nodes),
+              accept=lambda found: found == {"n1", "n2", "n3"})
         first.ctl("demote", "n1")
-        until(lambda: len(masters(nodes) - {"n1"}), 1)
+        until(lambda: len(masters(nodes) - {"n1"}),
+              accept=lambda found: found == 1)
         first.ctl("promote", "n1")
         for words, why in ((("--roles", "cook"), "roles must be"),
                            (("--zone", "a b"), "--zone needs"),
@@ -164,7 +160,7 @@ def a_burnt_node_is_replaced():
         began = time.monotonic()
         nodes[0].ctl("replace", "n2", "n4", "--no-wait")
         assert time.monotonic() - began < 5
-        until(lambda: member(nodes, "n2"), None)
+        until(lambda: member(nodes, "n2"), accept=lambda found: found is None)
         nodes.settle()
         assert mail_of(nodes, "n4") >= had
         assert "any one node may fail" in "".join(pages(nodes[0], 2))

@@ -7,9 +7,10 @@ import layouts
 import murder
 import scrape
 from login_client import await_events, events
+from polling import until
 from sieve_site import (SENDER, Relay, create, deliver, drain, letter,
                         new_node, numbers, put, queue, send, with_managesieve)
-from users_site import await_true, refused
+from users_site import refused
 
 test = murder.Tests()
 
@@ -31,8 +32,7 @@ def mail_waits_for_a_relay_that_is_down() -> None:
         put(node, "jane", REDIRECT + 'vacation "Away.";')
         text = letter(1, size=3_000_000) + b".a dot\r\n"
         assert send(node, text) == ["250"]
-        assert "2 queued): cannot connect" in await_true(
-            lambda: troubles(node))[0]
+        assert "2 queued): cannot connect" in until(lambda: troubles(node))[0]
         assert "2 messages wait for the SMTP relay" in node.ctl_text("status")
         assert f"jane -> {AWAY}" in node.ctl_text("queue", "list")
         for series, value in (
@@ -50,7 +50,7 @@ def mail_waits_for_a_relay_that_is_down() -> None:
         drain(node)
         [redirect] = [mail for _, to, mail in relay.received if to == AWAY]
         assert redirect.endswith(text) and len(relay.to(SENDER)) == 1
-        await_true(lambda: not troubles(node))
+        until(lambda: not troubles(node))
         scrape.await_sample(
             node, 'murder_outgoing_attempts_total{result="sent"}', 2)
         assert node.ctl_text("queue", "list") == "the queue is empty\n"
@@ -76,7 +76,7 @@ def a_redirect_that_cannot_be_sent_comes_back() -> None:
 
         put(node, "jane", REDIRECT)
         deliver(node, 3, 4)
-        await_true(lambda: [one["attempts"] for one in queue(node)] == [1, 1])
+        until(lambda: [one["attempts"] for one in queue(node)] == [1, 1])
         assert "attempt 1: 451 4.3.0 later" in node.ctl_text("queue", "list")
         doomed = queue(node)[1]["id"]
         node.ctl("queue", "remove", doomed)
@@ -88,7 +88,7 @@ def a_redirect_that_cannot_be_sent_comes_back() -> None:
         with open(node.config, "a", encoding="utf-8") as config:
             config.write('smtp.queue_lifetime = "1s";')
         node.ctl("reload")
-        await_true(lambda: node.ctl("queue", "flush")["total"] == 0)
+        until(lambda: node.ctl("queue", "flush")["total"] == 0)
         assert events(node, event="outgoing", result="expired", stored="INBOX")
         node.ctl("user", "rename", "janet", "jane")
         assert sorted(numbers(node)) == [1, 2, 3] and not relay.received
@@ -106,7 +106,7 @@ def without_a_reply_to_the_dot_only_a_redirect_is_repeated() -> None:
         deliver(node, 1)
         put(node, "jane", 'vacation "Away.";')
         deliver(node, 2, sender="busy@example.net")
-        await_true(lambda: [one["attempts"] for one in queue(node)] == [1, 1])
+        until(lambda: [one["attempts"] for one in queue(node)] == [1, 1])
         relay.replies = {}
         node.ctl("queue", "flush")
         drain(node)
@@ -188,7 +188,7 @@ def a_frontend_filters_and_a_new_leader_sends() -> None:
             elsif duplicate :header "from" {{ fileinto :create "Again"; }}""")
         deliver(front, 1, 2, 3)
         assert len(queue(front)) == 2
-        await_true(lambda: troubles(front))
+        until(lambda: troubles(front))
         site.leader(group).kill()
         relay.start()
         drain(front)

@@ -10,7 +10,7 @@ import cluster
 import murder
 import odd_server
 import pam
-from layouts import until
+from polling import until
 from sieve_site import Relay
 from troubles import await_trouble, await_well
 
@@ -117,7 +117,8 @@ def a_pam_service_that_is_missing_or_fails():
         await_trouble(node, "pam")
         (folder / "mail").write_text("auth required pam_absent.so\n")
         assert pam.login(node, "jane") == pam.LATER
-        until(lambda: "last login" in str(node.status()["troubles"]), "PAM")
+        until(lambda: "last login" in str(node.status()["troubles"]), "PAM",
+              120)
         (folder / "mail").write_text(good)
         assert pam.login(node, "jane") == pam.WRONG
         await_well(node)

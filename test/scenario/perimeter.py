@@ -6,10 +6,10 @@ import re
 import socket
 import ssl
 import struct
-import time
 import urllib.parse
 
 import murder
+from polling import until
 
 WAIT_S = 60
 V2 = b"\r\n\r\n\0\r\nQUIT\n"
@@ -141,22 +141,13 @@ def get(port, path, fields=None, host="127.0.0.1"):
         connection.close()
 
 
-def wait_for(what, condition):
-    """Until `condition` returns something true, which is returned."""
-    end = time.monotonic() + WAIT_S
-    while not (result := condition()):
-        assert time.monotonic() < end, "still waiting for " + what
-        time.sleep(0.05)
-    return result
-
-
 def await_readiness(port, word, host="127.0.0.1"):
     """Until /health/ready says "ready", or gives this reason."""
     def says():
         status, _, text = get(port, "/health/ready", host=host)
         assert status == (200 if text == "ready\n" else 503), (status, text)
         return text.startswith(word)
-    wait_for("/health/ready to say " + word, says)
+    until(says, "/health/ready to say " + word)
 
 
 def log_of(node):
@@ -166,4 +157,4 @@ def log_of(node):
 
 def await_event(node, pattern):
     """Until a line of the log matches the regular expression."""
-    return wait_for(pattern, lambda: re.search(pattern, log_of(node)))
+    return until(lambda: re.search(pattern, log_of(node)), pattern)

@@ -3,7 +3,6 @@
 
 import http.client
 import tempfile
-import time
 from pathlib import Path
 
 import cluster
@@ -11,6 +10,7 @@ import murder
 from line_clients import (Pop3, Sieve, all_listening, listening, plain, uidls,
                           write_maildir)
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -210,15 +210,12 @@ def murderctl_tests_and_imports_scripts():
 
 def await_ready(web):
     """Only a ready node is named to NGINX."""
-    end = time.monotonic() + murder.START_S
-    while True:
+    def ask():
         web.request("GET", "/health/ready")
         answer = web.getresponse()
-        text = answer.read()
-        if answer.status == 200:
-            return
-        assert time.monotonic() < end, text
-        time.sleep(0.05)
+        return answer.status, answer.read()
+
+    until(ask, seconds=murder.START_S, accept=lambda answer: answer[0] == 200)
 
 
 @test

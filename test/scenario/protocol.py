@@ -9,6 +9,7 @@ import time
 import cluster
 import murder
 from murder import message
+from polling import until
 
 test = murder.Tests()
 
@@ -406,10 +407,9 @@ def connections_have_tcp_keepalive():
     with murder.Node() as node:
         imap = Client(node)
         ports = node.imap_port, imap.sock.getsockname()[1]
-        end = time.monotonic() + 10
-        while (seconds := keepalive_s(*ports)) is None:
-            assert time.monotonic() < end, "no keepalive timer"
-            time.sleep(0.05)  # it shows once all is acknowledged
+        # The timer shows once all is acknowledged.
+        seconds = until(lambda: keepalive_s(*ports), "no keepalive timer", 10,
+                        accept=lambda found: found is not None)
         assert seconds < 240
 
 

@@ -4,8 +4,8 @@
 import layouts
 import murder
 import odd_server
-from layouts import until
 from murder import message, ok
+from polling import until
 from quota_words import (FOLDERS, WITH_FRONTEND, deliver, fill, refused, talk,
                          usage, uses)
 
@@ -118,7 +118,8 @@ def all_of_it_waits_for_the_feature_level():
             assert status == 1 and "older release" in answer["text"], answer
         node.stop()
         node.start(env={"MURDER_TUNE": ""})
-        until(lambda: node.status().get("feature_level", 0) >= 7, "level 7")
+        until(lambda: node.status().get("feature_level", 0) >= 7, "level 7",
+              120)
         assert "QUOTASET" in talk(node.imap("john"), "CAPABILITY")[0]
 
 

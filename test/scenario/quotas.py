@@ -5,8 +5,8 @@ import re
 
 import murder
 from import_sources import write
-from layouts import until
 from murder import message, ok
+from polling import until
 from quota_words import FOLDERS, deliver, fill, refused, talk, usage, uses
 
 test = murder.Tests()
@@ -55,7 +55,7 @@ def a_full_user_can_delete(node):
     assert "[OVERQUOTA]" in refused(imap, "COPY 1 Trash")
     ok(imap.select("INBOX"))
     ok(imap.delete("Trash"))
-    until(lambda: usage(node, "john")["messages"] == 1, "the freed quota")
+    until(lambda: usage(node, "john")["messages"] == 1, "the freed quota", 120)
     assert deliver(node, ["john"], 5) == [250]
 
 

@@ -11,6 +11,7 @@ import time
 
 import cluster
 import murder
+from polling import until
 
 test = murder.Tests()
 
@@ -467,24 +468,19 @@ def a_node_looks_by_itself():
     with Murder() as all:
         all.set_master("1s")
 
-        def await_that(condition):
-            end = time.monotonic() + 30
-            while not condition():
-                assert time.monotonic() < end, all.here.ctl("status")
-                time.sleep(0.1)
-
-        await_that(lambda: all.find("ours"))
+        until(lambda: all.find("ours"), all.here.status, 30)
         all.here.user("john")
-        await_that(lambda: all.find("john"))
+        until(lambda: all.find("john"), all.here.status, 30)
         all.told.delete("user.ours")
-        await_that(lambda: all.find("ours"))
+        until(lambda: all.find("ours"), all.here.status, 30)
         last = all.here.ctl("status")["reconcile"]
         assert last["node"] == "here" and last["names"] >= 2, last
         # never more than usual
         for number in range(3):
             all.tell("gone%d" % number, "here!g1")
-        await_that(lambda: all.here.ctl("status")["reconcile"].get("error")
-                   == "LIMIT")
+        until(
+            lambda: all.here.ctl("status")["reconcile"].get("error") == "LIMIT",
+            all.here.status, 30)
         text = all.here.ctl_text("status")
         assert "the MUPDATE master is out of sync" in text
         assert "nothing was done" in text, text
@@ -507,7 +503,8 @@ def a_node_looks_by_itself():
         done = mboxlist("-m", "-p", "default")
         assert done.returncode == 2 and "unsupported option" in done.stderr, done
         assert all.here.ctl("reconcile", "--yes")["deleted"] == 3
-        await_that(lambda: all.here.ctl("status")["health"]["state"] == "well")
+        until(lambda: all.here.ctl("status")["health"]["state"] == "well",
+              all.here.status, 30)
 
 
 @test
@@ -526,16 +523,13 @@ def one_node_looks_for_all():
                 master.mupdate("murder") as told:
             for name in ("john", "jane", "jack"):
                 ours.user(name)
-            end = time.monotonic() + 30
-            while len(told.list()) < 3:
-                assert time.monotonic() < end, told.list()
-                time.sleep(0.1)
+            end = time.monotonic() + 90
+            until(lambda: len(told.list()) >= 3, told.list, 30)
             leader = ours.leader(0)
             leader.stop()
             told.delete("user.john")
-            while not told.find("user.john"):
-                assert time.monotonic() < end + 60, told.list()
-                time.sleep(0.1)
+            until(lambda: told.find("user.john"), told.list,
+                  end - time.monotonic())
             lasts = {node.ctl("status")["reconcile"]["node"]
                      for node in ours.living()}
             assert leader.name not in lasts and len(lasts) == 1, lasts

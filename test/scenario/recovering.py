@@ -3,12 +3,11 @@
 
 import os
 import shutil
-import time
 
 import cluster
 import murder
-from damage import await_that
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -37,13 +36,7 @@ def look(node):
 
 def await_look(node, wanted):
     """Nodes that have died are believed for some seconds."""
-    end = time.monotonic() + 30
-    while True:
-        found = look(node)
-        if wanted(found):
-            return found
-        assert time.monotonic() < end, found
-        time.sleep(0.2)
+    return until(lambda: look(node), seconds=30, accept=wanted, interval=0.2)
 
 
 def recover(node):
@@ -120,9 +113,12 @@ def a_recovery_right_after_the_loss_is_complete():
 def a_group_without_a_survivor_is_named_and_stops_no_backup():
     with cluster.Cluster(3, "mail_groups = 1;") as nodes:
         nodes[0].ctl("group", "set", "all", "--replicas", "1")
-        await_that(nodes[0], lambda: all(
-            len(group["replicas"]) == 1
-            for group in nodes.status()["cluster_groups"][1:]))
+
+        def one_replica_each():
+            return all(len(group["replicas"]) == 1
+                       for group in nodes.status()["cluster_groups"][1:])
+
+        until(one_replica_each, nodes[0].diagnosis)
         nodes.settle()
         left = nodes.leader(nodes[0].user("ann"))
         for node in nodes:

@@ -10,6 +10,7 @@ from pathlib import Path
 import murder
 import perimeter
 from login_client import Client, await_events
+from polling import until
 
 test = murder.Tests()
 
@@ -68,8 +69,7 @@ def live_settings_apply_and_the_others_are_named() -> None:
         edit(node, 'message_max = "2M";', "")
         node.process.send_signal(signal.SIGHUP)
         node.await_log("threads.workers keeps its old value until a restart")
-        perimeter.wait_for("the default",
-                           lambda: append_limit(node) == 64 << 20)
+        until(lambda: append_limit(node) == 64 << 20, "the default")
 
 
 @test

@@ -10,9 +10,10 @@ import cluster
 import dav_client
 import murder
 from backup_site import fails, run
-from damage import (MAIL, ONE_GROUP, await_repair, await_that, change, corrupt,
-                    delete, fill, health, mail_of)
+from damage import (MAIL, ONE_GROUP, await_repair, change, corrupt, delete,
+                    fill, health, mail_of)
 from murder import noise, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -87,8 +88,8 @@ def a_frontend_repairs_all_replicas_even_of_bodies_that_were_given_up():
             if gives_up:
                 fails(backends[0], "repair")
                 backends[0].ctl("recover", "bodies", "--yes")
-                await_that(frontend,
-                           lambda: health(frontend)["state"] == "well")
+                until(lambda: health(frontend)["state"] == "well",
+                      frontend.diagnosis)
                 assert run(frontend, "repair", "--from", path)["restored"] == 1
             else:
                 assert run(frontend, "restore", path, "--merge")["repaired"]

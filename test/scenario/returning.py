@@ -3,21 +3,13 @@
 
 import os
 import signal
-import time
 
 import cluster
 import murder
 from murder import PASSWORD, message, ok
+from polling import until
 
 test = murder.Tests()
-
-
-def await_that(condition, why):
-    end = time.monotonic() + cluster.SETTLE_S
-    while not (found := condition()):
-        assert time.monotonic() < end, why
-        time.sleep(0.05)
-    return found
 
 
 def address_of(node):
@@ -41,9 +33,11 @@ def knows(node, address):
 
 
 def await_addresses(nodes):
-    await_that(lambda: all(knows(node, address_of(other))
-                           for node in nodes for other in nodes),
-               "a node has outdated addresses")
+    def all_known():
+        return all(
+            knows(node, address_of(other)) for node in nodes for other in nodes)
+
+    until(all_known, "a node has outdated addresses")
 
 
 def expect_mail_works(node):

@@ -8,8 +8,9 @@ import signal
 
 import cluster
 import murder
-from damage import await_that, await_well, contents, troubles
+from damage import await_well, contents, troubles
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -21,8 +22,13 @@ def append(node, numbers, folder="INBOX", user="john"):
 
 
 def await_leaders(*nodes):
-    await_that(nodes[0], lambda: len(nodes[0].status()["groups"]) == sum(
-        group["leader"] for node in nodes for group in node.status()["groups"]))
+    def all_have_leaders():
+        return len(nodes[0].status()["groups"]) == sum(
+            group["leader"]
+            for node in nodes
+            for group in node.status()["groups"])
+
+    until(all_have_leaders, nodes[0].diagnosis)
 
 
 def snapshot(node):
@@ -71,8 +77,8 @@ def lose_two_messages(voter, frontend):
     """The only voter is reverted to a snapshot taken while it ran."""
     append(frontend, [0])
     # Recorded after the snapshot, the login would make the directory diverge.
-    await_that(voter,
-               lambda: frontend.ctl("user", "show", "john")["last_login"])
+    until(lambda: frontend.ctl("user", "show", "john")["last_login"],
+          voter.diagnosis)
     voter.process.send_signal(signal.SIGSTOP)
     os.waitpid(voter.process.pid, os.WUNTRACED)
     snapshot(voter)
@@ -92,14 +98,14 @@ def recover(nodes, acknowledged):
     first, second, _ = nodes
     if not first.process:
         first.start()
-    await_that(first,
-               lambda: os.path.exists(first.data + "/directory/diverged"))
-    await_that(second, lambda: "diverged" in troubles(second))
+    until(lambda: os.path.exists(first.data + "/directory/diverged"),
+          first.diagnosis)
+    until(lambda: "diverged" in troubles(second), second.diagnosis)
     first.kill()
     first.start()
-    await_that(first, lambda: any("quarantine/g1-" in path
-                                  for path in diverged(first)))
-    await_that(first, lambda: first.try_ctl("sweep")[0] == 0)
+    until(lambda: any("quarantine/g1-" in path for path in diverged(first)),
+          first.diagnosis)
+    until(lambda: first.try_ctl("sweep")[0] == 0, first.diagnosis)
     nodes.settle()
     assert "diverged" in troubles(first)
     assert second.status()["health"]["state"] != "well"
@@ -203,7 +209,7 @@ def a_cluster_at_level_10_compares_terms():
         voter, standby = nodes
         nodes.user("john")
         lose_two_messages(voter, standby)
-        await_that(standby, lambda: diverged(standby))
+        until(lambda: diverged(standby), standby.diagnosis)
         assert "diverged" in troubles(standby)
         assert not glob.glob(standby.data + "/*/committed")
 
@@ -234,18 +240,23 @@ def a_revert_that_a_peer_can_see_loses_nothing():
         revert(third)
         second.start()
         third.start()
-        await_that(second, lambda: "reverted" in troubles(second))
+        until(lambda: "reverted" in troubles(second), second.diagnosis)
         # The first group that notices causes the trouble; all of them must.
-        await_that(third, lambda: len(glob.glob(third.data + "/*/reverted"))
-                   == len(third.status()["groups"]))
+
+        def all_reverted():
+            return len(glob.glob(third.data + "/*/reverted")) == len(
+                third.status()["groups"])
+
+        until(all_reverted, third.diagnosis)
         for _ in range(2):  # past the number of the start that it forgot
             third.stop()
             third.start()
-        await_that(third, lambda: "reverted" in troubles(third))
+        until(lambda: "reverted" in troubles(third), third.diagnosis)
         assert second.try_ctl("mailbox", "create", "news")[0] != 0
         await_well(first.start())
         assert contents(third, "john") == acknowledged
-        await_that(third, lambda: not glob.glob(third.data + "/*/reverted"))
+        until(lambda: not glob.glob(third.data + "/*/reverted"),
+              third.diagnosis)
 
 
 @test
@@ -257,8 +268,8 @@ def a_frontend_that_outlives_the_revert_makes_uids_skip():
         await_well(frontend)
         lose_two_messages(backend, frontend)
         await_well(backend)
-        await_that(frontend, lambda: all(
-            link["up"] for link in frontend.status()["links"]))
+        until(lambda: all(link["up"] for link in frontend.status()["links"]),
+              frontend.diagnosis)
         append(frontend, [3])
         assert uidnext(backend) > 1 << 20
 

@@ -4,9 +4,10 @@
 import cluster
 import layouts
 import murder
-from layouts import ALL, until
+from layouts import ALL
 from login_client import Client, events
 from murder import PASSWORD, message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -40,7 +41,7 @@ def roles_change_while_clients_work():
         site.user("root")
         first.ctl("user", "set", "root", "--admin")
         ok(node.imap("john").append("INBOX", None, None, message(1)))
-        until(lambda: bodies(node) == 1, "the body")
+        until(lambda: bodies(node) == 1, "the body", 120)
         john, for_john, root = (log_in(node, *names)[0] for names in (
             ["john"], ["john", "root"], ["root"]))
         assert for_john.command("SELECT INBOX").startswith("OK")
@@ -51,8 +52,9 @@ def roles_change_while_clients_work():
         assert events(node, event="login_failed", reason="not_frontend")
 
         first.ctl("node", "set-roles", "n3", "master")
-        until(lambda: len(node.status()["groups"]) == 1, "the replicas to go")
-        until(lambda: bodies(node) == 0, "the bodies to go")
+        until(lambda: len(node.status()["groups"]) == 1, "the replicas to go",
+              120)
+        until(lambda: bodies(node) == 0, "the bodies to go", 120)
         assert root.command("NOOP").startswith("OK")
         text = message(2).decode()
         assert for_john.command("APPEND INBOX {%d+}\r\n%s" % (
@@ -62,7 +64,7 @@ def roles_change_while_clients_work():
 
         first.ctl("node", "set-roles", "n3", ALL)
         assert is_admitted(node, "john")
-        until(lambda: bodies(node) == 2, "the bodies to return")
+        until(lambda: bodies(node) == 2, "the bodies to return", 120)
 
 
 @test
@@ -74,7 +76,8 @@ def an_upgrade_locks_no_user_out():
         assert status == 1 and "older release" in answer["text"], answer
         node.stop()
         node.start(env={"MURDER_TUNE": ""})
-        until(lambda: node.status().get("feature_level", 0) >= 6, "level 6")
+        until(lambda: node.status().get("feature_level", 0) >= 6, "level 6",
+              120)
         john, reply = log_in(node, "john")
         assert reply.startswith("OK") and not node.status()["roles_enforced"]
         assert "enforce-roles" in node.ctl_text("status")
@@ -107,7 +110,7 @@ def status_names_two_nodes_that_cannot_reach_each_other():
                 'address = "127.0.0.1:%d' % murder.free_port()))
     with nodes:
         until(lambda: links_troubles(nodes[0]).keys() == {"n2", "n3"},
-              "both reports")
+              "both reports", 120)
         page = nodes[0].ctl_text("status")
         assert "n2: no link to n3, which other nodes reach (127.0.0.1:" in page
         assert page.startswith("trouble") and "cluster_address" in page, page
@@ -125,7 +128,7 @@ def commands_say_what_to_do_in_a_cluster_of_three():
         first.ctl("undrain", "n3")
         site[2].kill()
         until(lambda: "murderctl replace n3 NEW" in first.ctl_text("status"),
-              "a remedy")
+              "a remedy", 120)
         assert "remove n3" in first.ctl_text("token", "create", "n3")
 
 
@@ -155,9 +158,10 @@ def a_frontend_that_was_away_finds_a_new_leader():
         site.join(new)
         site[0].ctl("leave", "m3")
         site.await_end(site.named("m3"))
-        while (leader := until(lambda: site.leader(0), "a leader")) is not new:
+        while (leader := until(lambda: site.leader(0), "a leader",
+                               120)) is not new:
             leader.stop()
-            until(lambda: site.leader(0), "another leader")
+            until(lambda: site.leader(0), "another leader", 120)
             leader.start()
         site.user("john")
         front.start()

@@ -7,6 +7,7 @@ import re
 import cluster
 import murder
 import perimeter
+from polling import until
 
 
 def monitored(node):
@@ -38,8 +39,8 @@ def samples(node):
 
 
 def await_sample(node, series, value):
-    perimeter.wait_for("%s to be %s" % (series, value),
-                       lambda: samples(node).get(series) == value)
+    until(lambda: samples(node).get(series) == value, "%s to be %s" %
+          (series, value))
 
 
 def families(node):

@@ -8,6 +8,7 @@ import cluster
 import murder
 from damage import await_whole, change
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -35,16 +36,17 @@ def replicas(nodes, group):
 
 def await_states(nodes, group, want, after=0):
     """What is thought of each replica, by the results of a newer round."""
-    end = time.monotonic() + 60
-    while True:
-        rows = [(row.get("state"), row.get("scrub_index", 0))
+    def states():
+        return [(row.get("state"), row.get("scrub_index", 0))
                 for row in replicas(nodes, group)]
-        if (sorted(state or "" for state, _ in rows) == sorted(want)
-                and all(index > after for _, index in rows)):
-            return max(index for _, index in rows)
-        if time.monotonic() > end:
-            nodes.living()[0].fail("group %d: %r" % (group, rows))
-        time.sleep(0.2)
+
+    def as_wanted(rows):
+        return (sorted(state or "" for state, _ in rows) == sorted(want)
+                and all(index > after for _, index in rows))
+
+    rows = until(states,
+                 nodes.living()[0].diagnosis, accept=as_wanted, interval=0.2)
+    return max(index for _, index in rows)
 
 
 def await_anew(node, group, times):
@@ -53,15 +55,12 @@ def await_anew(node, group, times):
     parked = ("group %d: parked: the state differs from the other replicas"
               % group)
     anew = "group %d: added a local replica" % group
-    end = time.monotonic() + 60
-    while True:
-        with open(node.log, errors="replace") as log:
-            lives = log.read().split(parked)
-        if len(lives) > times and anew in lives[times]:
-            return
-        if time.monotonic() > end:
-            node.fail("it was not parked and made anew %d times" % times)
-        time.sleep(0.1)
+
+    def rebuilt():
+        lives = node.log_text().split(parked)
+        return len(lives) > times and anew in lives[times]
+
+    until(rebuilt, node.diagnosis)
 
 
 def filled(nodes):

@@ -7,9 +7,9 @@ import os
 import random
 import shutil
 
-import layouts
 import murder
 import search_site as site
+from polling import until
 
 test = murder.Tests()
 
@@ -43,19 +43,19 @@ def it_drops_what_has_gone(node, client, rng):
         site.check(other, rng, {3: 3, 12: 98})
     client.ok("DELETE Box")
     site.await_indexed(node, 86)
-    layouts.until(lambda: len(os.listdir(node.data + "/search")) == 1,
-                  "the folder of the deleted mailbox to go")
+    until(lambda: len(os.listdir(node.data + "/search")) == 1,
+          "the folder of the deleted mailbox to go", 120)
 
 
 def it_can_be_deleted(node, client, rng):
     shutil.rmtree(node.data + "/search")
     site.check(client, rng, {50: 50})
-    layouts.until(lambda: site.ruled_out(node, client, b"BODY absent") == 86,
-                  "the index to come back")
+    until(lambda: site.ruled_out(node, client, b"BODY absent") == 86,
+          "the index to come back", 120)
     assert "86 messages in 3 files" in node.ctl_text("index", "rebuild")
     site.reload_with(node, "index = true", "index = false")
-    layouts.until(lambda: not os.path.exists(node.data + "/search"),
-                  "the index to be deleted")
+    until(lambda: not os.path.exists(node.data + "/search"),
+          "the index to be deleted", 120)
     code, answer = node.try_ctl("index", "update")
     assert code != 0 and "search.index" in str(answer), answer
     assert node.ctl("index", "status")["state"] == "off"

@@ -13,6 +13,7 @@ import shutil
 import layouts
 import murder
 import search_site as site
+from polling import until
 
 test = murder.Tests()
 CRASH_STATUS = 86
@@ -111,8 +112,8 @@ def damaged_files_are_rebuilt():
                 file.write(data)
                 file.truncate()
             site.check(client, rng, marks(32), 3)
-            layouts.until(lambda before=before:
-                          site.status(node)["discarded"] > before, "a discard")
+            until(lambda before=before: site.status(node)["discarded"] > before,
+                  "a discard", 120)
             assert node.ctl("index", "update")["messages"] == 64
             assert site.ruled_out(node, client, b"BODY absent") == 64
 
@@ -189,8 +190,12 @@ def expunged_mail_leaves_in_time_even_on_a_full_disk():
         client = site.login(node)
         client.ok(r"STORE 3 +FLAGS (\Deleted)")
         client.ok("EXPUNGE")
-        layouts.until(lambda: site.status(node)["state"] == "no_space"
-                      and len(site.files(node)) == 1, "the segment to go")
+
+        def out_of_space():
+            return (site.status(node)["state"] == "no_space"
+                    and len(site.files(node)) == 1)
+
+        until(out_of_space, "the segment to go", 120)
         code, answer = node.try_ctl("index", "update")
         assert code != 0 and "store.space_min" in str(answer), answer
         site.check(client, rng, {2: 2, 4: 4, 60: 60})
@@ -243,8 +248,8 @@ def a_frontend_uses_the_index_of_a_backend():
         cluster.join(new)
         backend.ctl("drain")
         # Bodies may come after their rows; only an update goes back at once.
-        layouts.until(lambda: new.ctl("index", "update")["messages"] == 40,
-                      "40 indexed messages")
+        until(lambda: new.ctl("index", "update")["messages"] == 40,
+              "40 indexed messages", 120)
         site.await_indexed(backend, 0)
         site.check(client, rng, marks(40))
         assert site.ruled_out(new, client, b"BODY absent") == 40

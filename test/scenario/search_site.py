@@ -6,8 +6,8 @@ import glob
 import os
 import quopri
 
-import layouts
 import murder
+from polling import until
 from sort_client import Client
 
 ON = "search = { index = true; };"
@@ -43,9 +43,11 @@ def files(node):
 
 
 def await_indexed(node, count):
-    layouts.until(lambda: status(node)["messages"] == count
-                  and status(node)["state"] == "current",
-                  "%d indexed messages" % count)
+    def indexed():
+        return (status(node)["messages"] == count
+                and status(node)["state"] == "current")
+
+    until(indexed, "%d indexed messages" % count, 120)
 
 
 def bytes_on_disk(node):

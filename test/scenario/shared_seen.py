@@ -6,7 +6,8 @@ import re
 import layouts
 import murder
 from cluster import Cluster
-from users_site import Session, add_users, await_true, deliver
+from polling import until
+from users_site import Session, add_users, deliver
 
 test = murder.Tests()
 
@@ -72,7 +73,7 @@ def every_message_of_a_large_folder_gets_a_new_modseq() -> None:
             team.ok("NOOP")
         modseq = re.findall(r"HIGHESTMODSEQ (\d+)", ann.ok(f"SELECT {TEAM}"))
         node.ctl("mailbox", "seen", "user.team", "shared")
-        await_true(lambda: "COUNT 3072" in ann.ok(
+        until(lambda: "COUNT 3072" in ann.ok(
             f"SEARCH RETURN (COUNT) MODSEQ {int(modseq[0]) + 1}"))
         node.verify()
 
@@ -80,8 +81,8 @@ def every_message_of_a_large_folder_gets_a_new_modseq() -> None:
 @test
 def it_survives_rename_undelete_and_restore() -> None:
     def check(at: murder.Node) -> None:
-        await_true(lambda: seen(at, "bob", NEWS) == [1, 2])
-        await_true(lambda: seen(at, "bob", TEAM) == [1])
+        until(lambda: seen(at, "bob", NEWS) == [1, 2])
+        until(lambda: seen(at, "bob", TEAM) == [1])
         at.verify()
 
     with murder.Node(settings="mail_groups = 1;") as node, \

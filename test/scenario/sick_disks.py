@@ -11,10 +11,10 @@ import time
 
 import dav_client
 import murder
-import perimeter
 import scrape
 import sick_site
 from murder import HUNG, noise, ok
+from polling import until
 from sick_site import USERS, is_ready, selected
 
 test = murder.Tests()
@@ -38,12 +38,12 @@ def reads_under_way_leave_a_hung_disk_and_the_node_returns():
             read.result()
         site.await_evicted(sick)
         scrape.await_sample(sick, "murder_disk_sick", 1)
-        perimeter.wait_for("no node to spare",
-                           lambda: site.status()["health"]["may_fail"] == 0)
-        perimeter.wait_for("it to lead nothing", lambda: not leads(sick))
+        until(lambda: site.status()["health"]["may_fail"] == 0,
+              "no node to spare")
+        until(lambda: not leads(sick), "it to lead nothing")
         sick.sick.disk()
-        perimeter.wait_for("readiness", lambda: is_ready(sick))
-        perimeter.wait_for("it to lead again", lambda: leads(sick))
+        until(lambda: is_ready(sick), "readiness")
+        until(lambda: leads(sick), "it to lead again")
         site.deliver(sick, 1000)
         site.check_all(sick)
 
@@ -83,8 +83,8 @@ def a_slow_node_still_votes_when_another_dies():
         site[2].sick.disk(sync_ms=400)
         site.await_evicted(site[2])
         site[1].kill()
-        perimeter.wait_for("new leaders", lambda: all(
-            site.leader(group) is site[0] for group in range(4)))
+        until(lambda: all(site.leader(group) is site[0] for group in range(4)),
+              "new leaders")
         site.deliver(site[0], 1000)
         site.check_all(site[0], site[2], site[3])
 
@@ -94,11 +94,15 @@ def a_disk_whose_probe_fails_is_reported_and_avoided():
     with sick_site.running() as site:
         sick = site[2]
         sick.sick.disk(sync_ms=murder.FAILS, below="wal/probe")
-        perimeter.wait_for("the verdict", lambda: sick.status()["disk"]["sick"])
-        perimeter.wait_for("the trouble", lambda: not is_ready(sick)
-                           and site.troubles_of(sick) == {"disk_errors"})
+        until(lambda: sick.status()["disk"]["sick"], "the verdict")
+
+        def reported():
+            return not is_ready(sick) and site.troubles_of(sick) == {
+                "disk_errors"}
+
+        until(reported, "the trouble")
         sick.sick.disk()
-        perimeter.wait_for("readiness", lambda: is_ready(sick))
+        until(lambda: is_ready(sick), "readiness")
 
 
 @test
@@ -119,8 +123,7 @@ def a_node_short_of_space_serves_mail_that_it_cannot_store():
         full.stop()
         dav_client.configure(full, "store = {", 'store = { space_min = "16T";')
         full.start()
-        perimeter.wait_for("the trouble",
-                           lambda: "disk_full" in site.troubles_of(full))
+        until(lambda: "disk_full" in site.troubles_of(full), "the trouble")
         site.deliver(site[0], 100_000)
         site.deliver(site[0], 1000)
         site.put_events(site[0])

@@ -8,6 +8,7 @@ import line_clients
 import perimeter
 import scrape
 from murder import noise, ok
+from polling import until
 
 USERS = ("ann", "bob", "cyd")  # one in each group, so each node is read
 EVENT = dav_client.event("a")
@@ -88,11 +89,15 @@ class Site(cluster.Cluster):
                 if trouble["name"] == node.name}
 
     def await_evicted(self, node):
-        perimeter.wait_for("the trouble", lambda: self.troubles_of(node)
-                           & {"disk_slow", "disk_stalled"})
-        perimeter.wait_for("other leaders", lambda: all(
-            self.leader(group) not in (None, node) for group in range(4)))
-        perimeter.wait_for("the end of readiness", lambda: not is_ready(node))
+        until(lambda: self.troubles_of(node)
+              & {"disk_slow", "disk_stalled"}, "the trouble")
+
+        def others_lead():
+            return all(
+                self.leader(group) not in (None, node) for group in range(4))
+
+        until(others_lead, "other leaders")
+        until(lambda: not is_ready(node), "the end of readiness")
 
 
 def selected(node, user):

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import murder
 from murder import PASSWORD, ok
-from users_site import await_true
+from polling import until
 
 SENDER = "ann@example.net"
 REQUIRE = ('require ["fileinto", "copy", "mailbox", "special-use", "body", '
@@ -182,5 +182,5 @@ def queue(node: murder.Node) -> list[dict]:
 
 
 def drain(node: murder.Node) -> None:
-    await_true(lambda: node.try_ctl("queue", "list")[1].get("failed") == 0
-               and not queue(node))
+    until(lambda: node.try_ctl("queue", "list")[1].get("failed") == 0 and
+          not queue(node))

@@ -10,6 +10,7 @@ import time
 import cluster
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 LIMIT = 16384
@@ -73,11 +74,13 @@ def a_checkpoint_makes_them_durable():
                      env={"MURDER_TUNE": "checkpoint_age_ms=1"}) as node:
         node.user("john")
         ok(node.imap("john").append("INBOX", None, None, message(1)))
-        end = time.monotonic() + cluster.SETTLE_S
-        while any(group["checkpoint_index"] < group["applied_index"]
-                  for group in node.status()["groups"] if group["group"]):
-            assert time.monotonic() < end, "no checkpoint"
-            time.sleep(0.05)
+
+        def checkpointed():
+            return not any(group["checkpoint_index"] < group["applied_index"]
+                           for group in node.status()["groups"]
+                           if group["group"])
+
+        until(checkpointed, "no checkpoint", cluster.SETTLE_S)
         node.kill()
         node.power_cut("lose", 0)
         node.start()
@@ -98,10 +101,8 @@ def one_that_the_store_refuses_is_not_reported_lost():
         node.kill()
         node.env.pop("MURDER_TUNE")
         node.start()
-        end = time.monotonic() + cluster.SETTLE_S
-        while node.ctl("recover", "bodies")["waiting"]:
-            assert time.monotonic() < end, "it is not stored"
-            time.sleep(0.05)
+        until(lambda: not node.ctl("recover", "bodies")["waiting"],
+              "it is not stored", cluster.SETTLE_S)
         assert mail_of(node, "john") == [message(1)]
         node.verify()
 
@@ -125,11 +126,12 @@ def one_that_the_store_refuses_reaches_a_new_replica():
         new = nodes.new_node()
         new.env = {}
         nodes.join(new)
-        end = time.monotonic() + cluster.SETTLE_S
-        while not all(sum(r["serving"] for r in group["replicas"]) == 2
-                      for group in new.status()["cluster_groups"]):
-            assert time.monotonic() < end, "it does not catch up"
-            time.sleep(0.05)
+
+        def caught_up():
+            return all(sum(r["serving"] for r in group["replicas"]) == 2
+                       for group in new.status()["cluster_groups"])
+
+        until(caught_up, "it does not catch up", cluster.SETTLE_S)
         found = new.ctl("recover", "bodies", "--yes")
         assert (found["lost"], found["declared"]) == (0, 0), found
         assert mail_of(new, "john") == [message(1)]

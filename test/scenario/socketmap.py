@@ -10,6 +10,7 @@ import cluster
 import murder
 import perimeter
 from mta_client import Socketmap
+from polling import until
 
 test = murder.Tests()
 NOTFOUND = "NOTFOUND "
@@ -56,8 +57,13 @@ def the_maps_agree_with_lmtp() -> None:
     with node:
         for name in ("jane", "john", "gone", "ann@example.net"):
             node.user(name)
-        perimeter.wait_for("feature level 7", lambda: node.try_ctl(
-            "alias", "add", "info", "jane", "john", "gone")[0] == 0)
+
+        def alias_added():
+            status, _ = node.try_ctl("alias", "add", "info", "jane", "john",
+                                     "gone")
+            return status == 0
+
+        until(alias_added, "feature level 7")
         node.ctl("alias", "add", "@example.net", "ann@example.net")
         node.ctl("user", "set", "gone", "--disable")
         node.ctl("user", "add", "--no-mailbox", "printer", stdin="secret")

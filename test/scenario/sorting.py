@@ -9,6 +9,7 @@ import signal
 
 import layouts
 import murder
+from polling import until
 from sort_client import Client
 
 test = murder.Tests()
@@ -206,7 +207,7 @@ def saved_keys_are_only_a_cache():
             client.ok("DELETE Box")
         node.stop()
         node.start({"MURDER_TUNE": "sort_sweep_ms=100"})
-        layouts.until(lambda: not glob.glob(node.data + "/sort/*"), "the sweep")
+        until(lambda: not glob.glob(node.data + "/sort/*"), "the sweep", 120)
 
 
 # ---- updates ----

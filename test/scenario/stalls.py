@@ -10,9 +10,9 @@ from unittest import mock
 import cluster
 import murder
 import pulling
-from layouts import until
 from line_clients import write_maildir
 from murder import message, ok
+from polling import until
 from troubles import (ROOMY, await_trouble, await_well, make_full,
                       restart_with)
 from undelete import fill
@@ -74,7 +74,7 @@ def a_stuck_migration_is_trouble():
         node.start(TUNE)
         old.folder(b"INBOX").add(message(1))
         with pulling.stuck_in_hold(old, node) as (process, _):
-            until(lambda: stalls_beside_an_import(node), "the report")
+            until(lambda: stalls_beside_an_import(node), "the report", 120)
             assert "jane" in await_trouble(node, "migration_stalled")["problem"]
             process.terminate()
             node.await_log("result=CANCELLED")
@@ -126,15 +126,19 @@ def cleanup_that_keeps_failing_is_trouble():
         for name in ("n2", "n3"):
             token = first.ctl("token", "create", name, "--roles", "backend")
             nodes.new_node().start(init=False).ctl("join", token["token"])
-        until(lambda: [replica["is"] for replica in
-                       first.status()["cluster_groups"][1]["replicas"]]
-              == ["voter"] * 3, "three voters")
+
+        def three_voters():
+            return [
+                replica["is"]
+                for replica in first.status()["cluster_groups"][1]["replicas"]] == ["voter"] * 3
+
+        until(three_voters, "three voters", 120)
         await_well(first)
         for node in nodes[1:]:
             node.kill()
         first.ctl("user", "remove", "john")
         until(lambda: "cleanup_stalled" in str(first.status()["troubles"]),
-              "the report")
+              "the report", 120)
         for node in nodes[1:]:
             node.start()
         await_well(first)

@@ -16,6 +16,7 @@ import time
 
 import murder
 from murder import PASSWORD, message, ok
+from polling import until
 
 test = murder.Tests()
 SECONDS = float(os.environ.get("STORM_SECONDS", "6"))
@@ -377,10 +378,8 @@ def a_copy_whose_maker_died_does_not_stand_in_the_way():
             node.settle_claims()  # a long replay of the log is served read-only
             imap = node.imap("john")
             imap.select("INBOX")
-            end = time.monotonic() + 10
-            while (answer := imap.copy("1:*", "Target"))[0] != "OK":
-                assert time.monotonic() < end, answer
-                time.sleep(0.2)
+            until(lambda imap=imap: imap.copy("1:*", "Target"), seconds=10,
+                  accept=lambda answer: answer[0] == "OK", interval=0.2)
             with open(node.log, errors="replace") as log:
                 if "discarding an interrupted large COPY" in log.read():
                     break

@@ -8,11 +8,11 @@ import smtplib
 import socket
 import ssl
 import subprocess
-import time
 import warnings
 
 import murder
 from murder import PASSWORD, message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -53,13 +53,8 @@ def make_pair(node, cert="cert.pem", key="key.pem"):
 
 
 def await_log(node, text, count=1):
-    end = time.monotonic() + 10
-    while time.monotonic() < end:
-        with open(node.log, errors="replace") as log:
-            if log.read().count(text) >= count:
-                return
-        time.sleep(0.02)
-    node.fail("the log does not say %r" % text)
+    until(lambda: node.log_text().count(text) >= count,
+          lambda: node.fail("the log does not say %r" % text), 10)
 
 
 @test

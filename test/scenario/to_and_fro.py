@@ -13,12 +13,12 @@ import argparse
 import concurrent.futures
 import random
 import threading
-import time
 
 import cluster
 import ledger
 import murder
 from ledger import ok
+from polling import until
 
 TRIPS = 15  # there and back
 TRIPS_A_DEATH = 15  # at most
@@ -62,10 +62,8 @@ class Carrier:
         self.cut_off = 0
 
     def carry(self, source, target):
-        end = time.monotonic() + PATIENCE_S
-        while not self.has_arrived(source, target):
-            assert time.monotonic() < end, "it does not get to " + target
-            time.sleep(0.02)
+        until(lambda: self.has_arrived(source, target),
+              "it does not get to " + target, PATIENCE_S, interval=0.02)
 
     def has_arrived(self, source, target):
         """False: a MOVE is under way, or nobody leads, or the node died."""

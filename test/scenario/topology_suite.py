@@ -10,8 +10,8 @@ import re
 
 import layouts
 import murder
-from layouts import until
 from murder import message, ok
+from polling import until
 
 PAGE = os.path.join(murder.ROOT, "docs/topologies.md")
 JANE = '"Other Users/jane"'
@@ -46,8 +46,12 @@ def add_users(site):
 def a_message_goes_to_jane_and_back(site):
     """One connection, two backends."""
     # After an election one node may lead both, until the planner moves one.
-    until(lambda: len({site.leader(site.johns), site.leader(site.janes)}
-                      - {None}) == 2, "different leaders")
+
+    def leaders_differ():
+        return (len({site.leader(site.johns), site.leader(site.janes)} - {None})
+                == 2)
+
+    until(leaders_differ, "different leaders", 120)
     text = LARGE
     with site.frontends[0].imap("john") as imap:
         ok(imap.append("INBOX", r"(\Flagged $Work)",
@@ -143,8 +147,11 @@ def expect_no_alarm(site):
             alarms = [line for line in log
                       if re.search(r"link failed|trouble", line)]
         assert not alarms, (node.name, alarms)
-        until(lambda node=node: all(link["up"] for link
-                                    in node.status()["links"]), "all links")
+
+        def linked(node=node):
+            return all(link["up"] for link in node.status()["links"])
+
+        until(linked, "all links", 120)
         page = node.ctl_text("status")
         assert "remedy" not in page and "not enforced" not in page, page
 
@@ -232,7 +239,7 @@ def check_row(site, down, expected):
     for node in victims:
         node.kill()
     if not all(expected.values()):
-        until(lambda: front.status()["health"]["state"] == "stopped", down)
+        until(lambda: front.status()["health"]["state"] == "stopped", down, 120)
     found = {name: probe(front) for name, probe in PROBES.items()}
     assert found == expected, (down, found)
     for node in victims:

@@ -18,6 +18,7 @@ import cluster
 import murder
 from login_client import Client
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -25,22 +26,16 @@ ROOMY = 'store = { wal_segment = "1M"; }; mail_groups = 1;'
 
 
 def await_trouble(node, kind):
-    end = time.monotonic() + 20
-    while True:
+    def reported():
         status = node.ctl("status")
-        for trouble in status["troubles"]:
-            if trouble["kind"] == kind and (
-                    status["health"]["state"] == "trouble"):
-                return trouble
-        assert time.monotonic() < end, status
-        time.sleep(0.1)
+        found = [one for one in status["troubles"] if one["kind"] == kind]
+        return status["health"]["state"] == "trouble" and found
+
+    return until(reported, node.status, 20)[0]
 
 
 def await_well(node):
-    end = time.monotonic() + 60
-    while (status := node.ctl("status"))["health"]["state"] != "well":
-        assert time.monotonic() < end, status
-        time.sleep(0.1)
+    until(lambda: node.ctl("status")["health"]["state"] == "well", node.status)
 
 
 def log_in(stack, node, user):

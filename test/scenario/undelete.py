@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
 """Deleted mailboxes: listed, undeleted, purged, and gone after their time."""
 
-import time
-
 import cluster
 import murder
 from murder import ok
+from polling import until
 
 test = murder.Tests()
 
@@ -135,10 +134,7 @@ def the_retention_is_a_setting():
         node.user("john")
         ok(fill(node, "A", [1]).delete("A"))
         assert deleted(node) == []
-        end = time.monotonic() + 20
-        while node.verify()["messages"]:
-            assert time.monotonic() < end, "the message stays"
-            time.sleep(0.1)
+        until(lambda: not node.verify()["messages"], "the message stays", 20)
 
 
 @test
@@ -156,10 +152,8 @@ def what_was_deleted_before_the_upgrade_comes_back_after_it():
         assert "older release" in refusal(node, "purge", "--all")
         node.stop()
         node.start(env={"MURDER_TUNE": ""})
-        end = time.monotonic() + 20
-        while node.ctl("status").get("feature_level", 0) < 5:
-            assert time.monotonic() < end, "the level stays"
-            time.sleep(0.1)
+        until(lambda: node.ctl("status").get("feature_level", 0) >= 5,
+              "the level stays", 20)
         status, done = node.try_ctl("mailbox", "undelete", "user.john")
         assert status == 1 and "password" in done["not_restored"][0], done
         node.ctl("user", "passwd", "john", stdin=murder.PASSWORD % "john")

@@ -9,8 +9,8 @@ import murder
 from backup_site import fails, run
 from line_clients import listening, uidls, write_maildir
 from murder import PASSWORD
-from users_site import (Session, add_users, await_true, counts, deliver,
-                        refused)
+from polling import until
+from users_site import Session, add_users, counts, deliver, refused
 
 test = murder.Tests()
 needs_faults = test if murder.has_faults() else lambda function: function
@@ -34,7 +34,7 @@ def started(*users, **options):
 def upgrade(node):
     node.stop()
     node.start(env={"MURDER_TUNE": ""})
-    await_true(lambda: node.ctl("status").get("feature_level", 0) > 10)
+    until(lambda: node.ctl("status").get("feature_level", 0) > 10)
 
 
 def do(node, user, *commands):
@@ -183,7 +183,7 @@ def a_denial_reaches_folders_made_while_the_user_was_removed():
     with started(ANN, BOB) as (node, _):
         furnish(node)
         node.ctl("user", "remove", ANN)
-        await_true(lambda: "-" + ANN not in acl(node, BOBS + ".Open"))
+        until(lambda: "-" + ANN not in acl(node, BOBS + ".Open"))
         do(node, BOB, "CREATE Open/A/B")
         node.ctl("mailbox", "undelete", ANNS)
         for name in (".Open.A", ".Open.A.B"):

@@ -8,8 +8,8 @@ import time
 import cluster
 import layouts
 import murder
-from layouts import until
 from murder import message, ok
+from polling import until
 from quota_words import WITH_FRONTEND, fill, talk, usage
 
 test = murder.Tests()
@@ -173,7 +173,7 @@ def kept_mail_expires_and_nothing_is_kept_by_default():
             expunge(imap, "INBOX", "1")
             if not settings:
                 assert "store.keep_expunged" in unexpunge(node)["warning"]
-            until(lambda: kept(node) == 0, "the expiry")
+            until(lambda: kept(node) == 0, "the expiry", 120)
             assert node.sweep()["bodies"] == 1
             node.verify()
 

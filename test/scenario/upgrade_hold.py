@@ -10,7 +10,7 @@ import sys
 import backup_site
 import cluster
 import murder
-from layouts import until
+from polling import until
 
 test = murder.Tests()
 OLD_LEVEL = 10
@@ -50,18 +50,26 @@ def the_hold_outlasts_restarts_and_joins():
         nodes.options["env"] = NEW
         nodes.join(nodes.new_node())
         nodes.settle()
-        until(lambda: [(member.get("version"), member.get("feature_level"))
-                       for member in nodes[2].status()["members"]]
-              == [(version, level)] * 3, "all versions")
+
+        def versions_known():
+            return [
+                (member.get("version"), member.get("feature_level"))
+                for member in nodes[2].status()["members"]] == [(version, level)] * 3
+
+        until(versions_known, "all versions", 120)
         page = nodes[2].ctl_text("status")
         assert len(re.findall(r"^\d .* %s$" % version, page, re.M)) == 3, page
         assert "feature level is held at %d" % OLD_LEVEL in page, page
 
-        leader = until(lambda: nodes.leader(0), "a leader")
+        leader = until(lambda: nodes.leader(0), "a leader", 120)
         leader.kill()
         other = nodes.living()[0]
-        until(lambda: not all(member["reachable"] for member
-                              in other.status()["members"]), "its silence")
+
+        def one_unreachable():
+            return not all(
+                member["reachable"] for member in other.status()["members"])
+
+        until(one_unreachable, "its silence", 120)
         assert_finish_refused(other, leader.name + " is unreachable")
         leader.start(env=NEW)
         nodes.settle()

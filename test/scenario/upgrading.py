@@ -5,11 +5,11 @@ The earlier release is this one: it only says that it cannot all of it.
 """
 
 import sys
-import time
 
 import cluster
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 
@@ -18,10 +18,8 @@ LATER = {"MURDER_TUNE": "feature_level=4"}
 
 
 def await_level(nodes, level):
-    end = time.monotonic() + 30
-    while nodes.status()["feature_level"] != level:
-        assert time.monotonic() < end, nodes.status()["feature_level"]
-        time.sleep(0.1)
+    until(lambda: nodes.status()["feature_level"] == level,
+          lambda: nodes.status()["feature_level"], 30)
 
 
 @test

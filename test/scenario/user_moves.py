@@ -9,6 +9,7 @@ import time
 import cluster
 import murder
 from murder import message, ok
+from polling import until
 
 test = murder.Tests()
 murder.imaplib.Commands["MOVE"] = ("SELECTED",)
@@ -17,14 +18,6 @@ JOHNS = '"Other Users/john"'
 JANES = '"Other Users/jane"'
 PATIENCE_S = 120
 SMALL_BATCHES = {"MURDER_TUNE": "user_move_batch=7"}
-
-
-def wait_until(condition, what):
-    end = time.monotonic() + PATIENCE_S
-    while not (value := condition()):
-        assert time.monotonic() < end, what
-        time.sleep(0.02)
-    return value
 
 
 def group_of(node, name):
@@ -171,8 +164,11 @@ def a_move_finishes_after_a_crash_at_each_step():
             target = 2 - number % 2
             crash_in_move(node, point if ":" in point else point + ":1", target)
             assert everything(node) == before, point
-            wait_until(lambda target=target: group_of(node, "john") == target
-                       and not moves(node), point)
+
+            def moved(target=target):
+                return group_of(node, "john") == target and not moves(node)
+
+            until(moved, point, PATIENCE_S, interval=0.02)
             assert everything(node) == before, point
             assert node.verify()["messages"] == 10 + 12 + 3, point
 
@@ -200,7 +196,8 @@ class Apart(cluster.Cluster):
                       "z%d" % number)
         first.ctl("group", "set", "all", "--replicas", "1", "--zones", "z2")
         first.ctl("group", "set", "1", "--zones", "z1")
-        wait_until(self.is_apart, "the groups share a node")
+        until(self.is_apart, "the groups share a node", PATIENCE_S,
+              interval=0.02)
         self.settle()
 
     def is_apart(self):
@@ -285,10 +282,12 @@ def work_while_moving(nodes, groups):
             for group in groups:
                 seen = [(client, client.steps) for client in clients]
                 nodes[0].ctl("user", "move", "john", str(group))
-                wait_until(
-                    lambda seen=seen: any(one.done() for one in running)
-                    or all(client.steps > old for client, old in seen),
-                    "a client hangs")
+
+                def all_advanced(seen=seen):
+                    return any(one.done() for one in running) or all(
+                        client.steps > old for client, old in seen)
+
+                until(all_advanced, "a client hangs", PATIENCE_S, interval=0.02)
         finally:
             over.set()
             for one in running:
@@ -340,7 +339,8 @@ def a_move_waits_for_its_target_and_can_be_cancelled():
         assert everything(front) == before
         deliver(front, "john", 99)
         target.start()
-        wait_until(lambda: not moves(front), "the rollback does not end")
+        until(lambda: not moves(front), "the rollback does not end", PATIENCE_S,
+              interval=0.02)
         assert group_of(front, "john") == 1
 
         before = everything(front)
@@ -364,10 +364,12 @@ def a_dead_target_does_not_keep_the_source_frozen():
         target.kill()
         source.start()
         imap = source.imap("john")
-        wait_until(lambda: moves(front)[0]["attempt"] > 1, "no new runner")
+        until(lambda: moves(front)[0]["attempt"] > 1, "no new runner",
+              PATIENCE_S, interval=0.02)
         ok(imap.append("INBOX", None, None, message(1)))
         target.start()
-        wait_until(lambda: not moves(front), "the move does not end")
+        until(lambda: not moves(front), "the move does not end", PATIENCE_S,
+              interval=0.02)
         assert group_of(front, "john") == 2
         assert ok(imap.select("INBOX")) == [b"2"]
 

@@ -11,8 +11,9 @@ import cluster
 import murder
 from login_client import Client, await_events
 from murder import PASSWORD
-from users_site import (Session, add_administrator, add_users, await_true,
-                        counts, deliver, refused)
+from polling import until
+from users_site import (Session, add_administrator, add_users, counts, deliver,
+                        refused)
 
 test = murder.Tests()
 
@@ -35,11 +36,11 @@ def show_has_the_size_and_many_logins_cost_one_write():
                 shown["nodes"]) == ("jane", 1, None, ["n1"])
         size = Session(node, "jane").ok("STATUS INBOX (SIZE)")
         assert "SIZE %d)" % shown["bytes"] in size
-        await_true(lambda: last_login(node, "jane"))
+        until(lambda: last_login(node, "jane"))
         for _ in range(5):
             Session(node, "jane")
         Session(node, "bob")
-        await_true(lambda: last_login(node, "bob"))
+        until(lambda: last_login(node, "bob"))
         assert notes(node) == 2
         assert node.ctl_text("log", "dump").count('"users":["jane"]') == 1
         assert re.search(r"last login: +20\d\d-",

@@ -1,7 +1,6 @@
 """What the tests of users, aliases, ACL groups and domains share."""
 
 import re
-import time
 
 import murder
 from login_client import Client
@@ -80,11 +79,3 @@ def counts(node, *users):
 def refused(node, words, *command):
     done = node.run_ctl(*command)
     assert done.returncode == 1 and words in done.stderr, (command, done)
-
-
-def await_true(check):
-    end = time.monotonic() + WAIT_S
-    while not (result := check()):
-        assert time.monotonic() < end, "waited in vain"
-        time.sleep(0.05)
-    return result
