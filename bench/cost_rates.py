@@ -179,11 +179,16 @@ def list_status(run: Run) -> None:
             for _ in range(run.args.rounds)), strict=True))
 
 
-def idle_kib(run: Run, site: Site, conns: int) -> float:
+def idle_kib(run: Run, site: Site, conns: int,
+             hibernates: bool = False) -> float:
     run.drive(site, "select", min(conns, sides.USERS), "--count", "1")
     before = run.tools.tree(site.pids())["pss_kib"]
     with tempfile.NamedTemporaryFile("r") as file:
         measure = shlex.join([run.tools.proctree, *map(str, site.pids())])
+        if hibernates:  # a hibernated session has no imap process
+            wait = ("while pgrep -P %d -x imap >/dev/null; do sleep 1; done"
+                    % site.pids()[0])
+            measure = "timeout 120 sh -c '%s' && %s" % (wait, measure)
         run.drive(site, "idle", conns, "--tls", "--ramp", "16", "--seconds",
                   "0", "--on-up", "%s > %s" % (measure, shlex.quote(file.name)))
         return (json.load(file)["pss_kib"] - before) / conns
@@ -191,7 +196,7 @@ def idle_kib(run: Run, site: Site, conns: int) -> float:
 
 def memory(run: Run) -> None:
     """idle connections"""
-    ours, theirs = [], []
+    ours, theirs, hibernated = [], [], []
     for _ in range(run.args.rounds):
         # New servers each time: a process keeps memory that it has once used.
         with contextlib.ExitStack() as stack:
@@ -200,4 +205,9 @@ def memory(run: Run) -> None:
         with contextlib.ExitStack() as stack:
             theirs += [idle_kib(run, peer, run.scaled(IDLE_CONNS_PEER))
                        for peer in run.dovecot(stack)]
+        with contextlib.ExitStack() as stack:
+            hibernated += [
+                idle_kib(run, peer, run.scaled(IDLE_CONNS_PEER), True)
+                for peer in run.dovecot(stack, "imap_hibernate_timeout = 1s")]
     run.report("memory", ours, theirs)
+    run.report("memory/hibernated", ours, hibernated)

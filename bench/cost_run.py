@@ -31,7 +31,8 @@ class Run:
     def __init__(self, args: argparse.Namespace) -> None:
         self.args = args
         self.tools = sides.Tools()
-        self.results: list[cost_table.Result] = []
+        self.tables = sides.Report()
+        self.results: dict[str, dict[str, object]] = {}
         self.rows = {name for prefix in args.only.split(",")
                      for name in cost_table.below(prefix)} or {*cost_table.ROWS}
 
@@ -45,8 +46,10 @@ class Run:
     def report(self, name: str, ours: Sequence[float],
                theirs: Sequence[float] = ()) -> None:
         if name in self.rows:
-            self.results.append(cost_table.Result(name, ours, theirs))
-            print(self.results[-1].line(), flush=True)
+            row = cost_table.ROWS[name]
+            self.results[name] = cost_table.as_json(row, ours, theirs)
+            self.tables.row(row.title, row.unit, ours, row.peer, theirs,
+                            row.is_cost(), row.part)
 
     def murder(self, stack: contextlib.ExitStack, count: int,
                users: int) -> Murder:

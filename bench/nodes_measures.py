@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import functools
 import json
 import os
 import socket
@@ -40,7 +41,7 @@ class Place:
         self.kills = args.kills
         self.seconds = ["--seconds", str(args.seconds)]
         self.tools = tools
-        self.row = report.row
+        self.row = functools.partial(report.row, part=sides.INTERNALS)
         self.stack = contextlib.ExitStack()
         self.made = None
         self.groups = {}  # mail group -> a user whose mail it has
@@ -154,11 +155,11 @@ def log(place):
         syncs.append(place.disk_ms())
     place.row("log: commands, 200 bytes", "1/s",
               [run["answered_per_s"] for run in runs], "offered",
-              [run["offered_per_s"] for run in runs], goal=">= 0.99")
-    for key, goal in (("p50", "< 1 ms"), ("p99", "< 5 ms")):
+              [run["offered_per_s"] for run in runs])
+    for key in ("p50", "p99"):
         place.row("log: latency, %s" % key, "ms",
                   [run[key + "_us"] / 1000 for run in runs], "fdatasync",
-                  syncs, less=True, goal=goal)
+                  syncs, less=True)
 
 
 def calm(place):
@@ -179,9 +180,9 @@ def calm(place):
         leaderless.append(sum(leader[1] == victim
                               for leader in after.values()))
     place.row("%d groups, one node killed: other leaders changed" %
-              CALM_GROUPS, "", changed, goal="0")
+              CALM_GROUPS, "", changed)
     place.row("the same: groups without a leader %d s later" % WATCH_S, "",
-              leaderless, goal="0")
+              leaderless)
 
 
 def idle(place):
@@ -279,7 +280,7 @@ def followers(place):
             [latency_ms(place, node, mode, user) for node in (leader, follower)]
             for _ in range(place.rounds * TURNS)))
         place.row("%s through a follower, p50" % mode, "ms", at_follower,
-                  "leader", at_leader[mode], less=True, goal=">= 0.67")
+                  "leader", at_leader[mode], less=True)
     place.row("append 4 KiB at the leader, p50", "ms", at_leader["append"],
               "STORE", at_leader["store"], less=True)
 
@@ -350,9 +351,9 @@ def kills(place):
         values.append(outage_s(nodes, *groups[len(values) % len(groups)]))
         nodes.settle()
     name = "write outage after a leader kill, %s of %d"
-    place.row(name % ("median", len(values)), "s", values, goal="< 0.6 s")
+    place.row(name % ("median", len(values)), "s", values, part="recovery")
     place.row(name % ("longest", len(values)), "s", [max(values)],
-              goal="< 1.5 s")
+              part="recovery")
 
 
 # ---- size ----
@@ -401,7 +402,7 @@ def imports(place):
             place.row("catch-up of %d MiB, messages of %d KiB" % (
                 mib, size // 1024), "MiB/s",
                       [import_speed(nodes) for _ in range(2)],
-                      "written and synced", [write_speed(mib)])
+                      "written and synced", [write_speed(mib)], part="recovery")
 
 
 ALL = {function.__name__: function for function in (

@@ -1,6 +1,6 @@
 """What the benches share: both sides, what loads them, and the results.
 
-Each bench overwrites its own table in docs/performance.md.
+Each bench overwrites its own tables in docs/performance.md.
 """
 
 import json
@@ -12,11 +12,16 @@ import sys
 import tempfile
 import time
 
+import chart
+
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # With programs that are already built, nothing is built and nothing recorded.
 PREBUILT = os.environ.get("BENCH_BUILD")
 BUILD = os.path.abspath(PREBUILT or os.path.join(ROOT, "build-bench"))
 PAGE = os.path.join(ROOT, "docs/performance.md")
+# The part of a report that is for developers, and its page.
+INTERNALS = "internals"
+INTERNALS_PAGE = os.path.join(ROOT, "docs/design/measurements.md")
 USERS = 64
 # Above the local ports, which sysctl.conf widens to 60999.
 PORT, PORT_OTHER = 61143, 61243
@@ -139,48 +144,64 @@ def conns(number):
     return ["--conns", str(number), "--users", str(min(number, USERS))]
 
 
-def record(name, args, loaded, lines):
-    """Overwrites the table of this bench, unless the run was partial."""
+def record(name, args, loaded, report):
+    """Overwrites this bench's tables and the chart, after a full run."""
     if args.only or PREBUILT:
         return
-    caption = "Command: `%s`. Commit: @COMMIT@. Machine: @MACHINE@; load " \
-        "average %.2f at the start. Rounds: %d." % (
-            " ".join([name, *sys.argv[1:]]), loaded, args.rounds)
-    subprocess.run([os.path.join(ROOT, "tools/record"), PAGE, name],
-                   input="\n".join([caption, "", *lines]), text=True,
-                   check=True)
+    caption = "`%s` at commit @COMMIT@. Rounds: %d. Machine: @MACHINE@; load " \
+        "average %.2f at the start." % (
+            " ".join([name, *sys.argv[1:]]), args.rounds, loaded)
+    for part in report.rows:
+        subprocess.run([os.path.join(ROOT, "tools/record"),
+                        INTERNALS_PAGE if part == INTERNALS else PAGE,
+                        ("%s %s" % (name, part)).strip()],
+                       input="\n".join([*report.lines(part), "", caption]),
+                       text=True, check=True)
+    chart.draw()
 
 
 class Report:
-    """Rows with what stands beside them."""
+    """Results with what they are compared with. Each part is one table."""
 
     def __init__(self):
-        self.rows = []
+        self.rows = {}
 
-    def row(self, name, unit, ours, beside="", others=(), less=False,
-            goal=""):
+    def row(self, name, unit, ours, beside="", others=(), less=False, part=""):
         """`ours` and `others` are all values; `less` of it is better."""
-        one = statistics.median(ours)
-        other = statistics.median(others) if others else 0
-        ratio = (other / one if less else one / other) if one and other else 0
-        self.rows.append((name, unit, ours, beside, others, ratio, goal))
-        print("%-48s %10.2f %-4s %26s  %6s  %s" % (
-            name, one, unit, "%s %.2f" % (beside, other) if others else "",
-            "%.2f" % ratio if ratio else "", goal), flush=True)
+        times = ratio(ours, others, less)
+        cells = (name.replace(", 1 connections", ", 1 connection"), unit,
+                 cell(ours), "%s %s" % (beside, cell(others)) if others else "",
+                 number(times) if times else "")
+        print("%-48s %-5s %-26s %-34s %6s" % cells, flush=True)
+        mark = "**" if times and float("%.3g" % times) < 1 else ""
+        self.rows.setdefault(part, []).append(
+            "| %s |" % " | ".join([*cells[:-1], mark + cells[-1] + mark]))
 
-    def lines(self):
-        yield "| what | unit | Murder | compared with | ratio | goal |"
-        yield "|---|---|---:|---:|---:|---|"
-        for name, unit, ours, beside, others, ratio, goal in self.rows:
-            yield "| %s | %s | %s | %s | %s | %s |" % (
-                name.replace(", 1 connections", ", 1 connection"), unit,
-                cell(ours), "%s %s" % (beside, cell(others)) if others else "",
-                "%.2f" % ratio if ratio else "", goal)
+    def lines(self, *parts):
+        """One table of these parts, or of all."""
+        yield "| Measure | Unit | Murder | Compared with | Ratio |"
+        yield "|---|---|---:|---:|---:|"
+        for part in parts or self.rows:
+            yield from self.rows[part]
+
+
+def ratio(ours, others, less):
+    """Of the medians, above 1 if ours is better. None if either is missing."""
+    one = statistics.median(ours)
+    other = statistics.median(others) if others else 0
+    if not one or not other:
+        return None
+    return other / one if less else one / other
+
+
+def number(value):
+    """Three significant digits, or all digits of a larger number."""
+    return "{:,.0f}".format(value) if value >= 100 else "%.3g" % value
 
 
 def cell(values):
     """The median, then the lowest and the highest value."""
-    text = "%.2f" % statistics.median(values)
+    text = number(statistics.median(values))
     if min(values) < max(values):
-        text += " (%.2f to %.2f)" % (min(values), max(values))
+        text += " (%s to %s)" % (number(min(values)), number(max(values)))
     return text
