@@ -39,6 +39,5 @@ src_io_libio_a_SOURCES = \
 	src/io/tls_ca.c src/io/tls_ca.h \
 	src/io/tls_file.c src/io/tls_file.h \
 	src/io/tls_make.c \
-	src/io/tls_rest.c src/io/tls_rest.h \
 	src/io/tls_ticket.c \
 	src/io/user.c src/io/user.h

@@ -13,12 +13,10 @@
 #include "base/log.h"
 #include "base/panic.h"
 #include "io/sys.h"
-#include "io/tls_rest.h"
 
 void io_process_init(void)
 {
 	MUST(signal(SIGPIPE, SIG_IGN) != SIG_ERR);
-	tls_rest_init();
 }
 
 uint64_t io_process_raise_files(void)

@@ -62,7 +62,6 @@ void io_stream_move(struct io_stream *stream, struct io_loop *loop,
 	stream->idle_ms = 0;
 	timer_stop(timers, &stream->idle_timer);
 	timer_stop(timers, &stream->work_timer);
-	stream_tls_leave(stream);
 	io_hook_cancel(&stream->flush);
 	io_hook_cancel(&stream->more);
 	stream_drop_poll(stream);

@@ -24,7 +24,6 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "io/stream_uv.h"
-#include "io/tls_rest.h"
 
 #define RECORD_SIZE SSL3_RT_MAX_PLAIN_LENGTH
 
@@ -125,56 +124,7 @@ static BIO *bio_of_stream(struct io_stream *stream)
 	return bio;
 }
 
-/* ---- at rest ---- */
-
-/* After one to two such periods without use, the SSL object is packed. */
-#define REST_MS 200
-
-struct stream_rest {
-	struct timer timer;
-	struct io_stream *stream;
-	struct tls_packed *packed; /* NULL: the object can be used */
-	bool was_used;             /* since the timer was set */
-};
-
-static void rest_fire(struct timer *timer)
-{
-	struct stream_rest *rest =
-		container_of(timer, struct stream_rest, timer);
-
-	if (rest->was_used)
-		timer_set(&rest->stream->loop->timers, timer, REST_MS);
-	else
-		rest->packed = tls_rest_pack(rest->stream->ssl);
-	rest->was_used = false;
-}
-
-static void rest_begin(struct io_stream *stream)
-{
-	stream->rest = mem_zalloc(1, sizeof(*stream->rest));
-	stream->rest->stream = stream;
-	timer_init(&stream->rest->timer, rest_fire);
-}
-
-/* Precedes each use of stream->ssl after the handshake. */
-static void tls_wake(struct io_stream *stream)
-{
-	struct stream_rest *rest = stream->rest;
-
-	if (!rest)
-		return;
-	if (rest->packed)
-		tls_rest_unpack(stream->ssl, &rest->packed);
-	rest->was_used = timer_is_set(&rest->timer);
-	if (!rest->was_used && stream->state == STREAM_OPEN)
-		timer_set(&stream->loop->timers, &rest->timer, REST_MS);
-}
-
-void stream_tls_leave(struct io_stream *stream)
-{
-	if (stream->rest)
-		timer_stop(&stream->loop->timers, &stream->rest->timer);
-}
+/* ---- the handshake ---- */
 
 /*
  * OpenSSL keeps both keys of a TLS 1.3 key exchange for the life of the
@@ -204,8 +154,6 @@ static void tls_forget_client_ciphers(SSL *ssl)
 	sk_SSL_CIPHER_zero(offered);
 	(void)sk_SSL_CIPHER_reserve(offered, 1); /* shrinks it */
 }
-
-/* ---- the handshake ---- */
 
 static bool tls_is_address(const char *name)
 {
@@ -254,11 +202,8 @@ void stream_tls_start(struct io_stream *stream, struct io_tls *tls,
 		      const struct io_tls_peer *peer)
 {
 	BIO *bio = bio_of_stream(stream);
-	bool packs;
 
-	stream->ssl = tls_ssl_new(tls, &stream->tls_set, &packs);
-	if (packs)
-		rest_begin(stream);
+	stream->ssl = tls_ssl_new(tls, &stream->tls_set);
 	SSL_set_bio(stream->ssl, bio, bio);
 	stream->state = STREAM_HANDSHAKE;
 	stream->unread = false;
@@ -348,7 +293,6 @@ void io_stream_keep_buffers(struct io_stream *stream)
 {
 	if (!stream->ssl)
 		return;
-	tls_wake(stream);
 	(void)SSL_clear_mode(stream->ssl, SSL_MODE_RELEASE_BUFFERS);
 	SSL_set_default_read_buffer_len(stream->ssl, LINK_READ_SIZE);
 }
@@ -360,7 +304,6 @@ enum stream_io stream_tls_recv(struct io_stream *stream, uint8_t *out,
 	enum stream_io io;
 	int rc;
 
-	tls_wake(stream);
 	tls_clear_errors();
 	do {
 		rc = SSL_read_ex(stream->ssl, out + len, size - len, &got);
@@ -394,7 +337,6 @@ static enum stream_io tls_write_record(struct io_stream *stream)
 		stream_finish(stream, ERR_IO, "cannot read a file to send");
 		return STREAM_IO_END;
 	}
-	tls_wake(stream);
 	tls_clear_errors();
 	errno = 0;
 	stream->more_records = stream->out.queued > run.len;
@@ -465,18 +407,13 @@ void stream_tls_bye(struct io_stream *stream)
 {
 	if (!stream->ssl)
 		return;
-	tls_wake(stream);
 	(void)SSL_shutdown(stream->ssl);
 	ERR_clear_error();
 }
 
 void stream_tls_fini(struct io_stream *stream)
 {
-	tls_wake(stream);
-	stream_tls_leave(stream);
-	tls_rest_free(stream->ssl, stream->rest != NULL);
-	mem_free(stream->rest);
-	stream->rest = NULL;
+	SSL_free(stream->ssl);
 	stream->ssl = NULL;
 	tls_set_unref(&stream->tls_set);
 	buf_fini(&stream->records);
@@ -537,8 +474,7 @@ static void tls_get_client(const struct io_stream *stream, const X509 *cert,
 		info->client[0] = '\0';
 }
 
-static bool tls_get_info(const struct io_stream *stream,
-			 struct io_tls_info *info_r)
+bool io_stream_tls(const struct io_stream *stream, struct io_tls_info *info_r)
 {
 	SSL *ssl = stream->ssl;
 	X509 *cert;
@@ -562,20 +498,6 @@ static bool tls_get_info(const struct io_stream *stream,
 	tls_x509_key_hash(cert, &info_r->peer_key);
 	tls_get_client(stream, cert, info_r);
 	return true;
-}
-
-/* A listing of all sessions must not leave them all unpacked. */
-bool io_stream_tls(const struct io_stream *stream, struct io_tls_info *info_r)
-{
-	struct stream_rest *rest = stream->rest;
-	bool is_tls;
-
-	if (!rest || !rest->packed)
-		return tls_get_info(stream, info_r);
-	tls_rest_unpack(stream->ssl, &rest->packed);
-	is_tls = tls_get_info(stream, info_r);
-	rest->packed = tls_rest_pack(stream->ssl);
-	return is_tls;
 }
 
 void io_stream_starttls_client(struct io_stream *stream, struct io_tls *tls,

@@ -51,7 +51,6 @@ enum stream_io {
 
 struct stream_connect; /* stream_connect.c */
 struct stream_move;    /* stream_move.c */
-struct stream_rest;    /* stream_tls.c */
 struct stream_zip;     /* stream_zip.c */
 
 struct io_stream {
@@ -67,8 +66,7 @@ struct io_stream {
 	struct io_listener *listener;   /* counts it; or NULL */
 	struct stream_connect *connect; /* until it is connected; or NULL */
 
-	SSL *ssl;                 /* NULL: plain; may be packed (tls_rest.h) */
-	struct stream_rest *rest; /* NULL: `ssl` is never packed */
+	SSL *ssl; /* NULL: plain */
 	struct tls_set *tls_set;
 	struct tls_pins *pins;  /* of the server; or NULL */
 	struct io_tls *upgrade; /* STARTTLS asked for, not begun */
@@ -182,9 +180,6 @@ enum stream_io stream_tls_send(struct io_stream *stream);
 
 /* Tells the peer that no more comes, if that can be done at once. */
 void stream_tls_bye(struct io_stream *stream);
-
-/* Takes the TLS half's timer off the loop. */
-void stream_tls_leave(struct io_stream *stream);
 
 /* Frees the TLS half, if there is one. */
 void stream_tls_fini(struct io_stream *stream);

@@ -25,7 +25,6 @@
 #include "io/clock.h"
 #include "io/sys.h"
 #include "io/tls_file.h"
-#include "io/tls_rest.h"
 #include "io/tls_ssl.h"
 
 /*
@@ -586,7 +585,7 @@ struct io_tls *tls_client_with_store(X509_STORE *store)
 	return tls;
 }
 
-SSL *tls_ssl_new(struct io_tls *tls, struct tls_set **set_r, bool *packs_r)
+SSL *tls_ssl_new(struct io_tls *tls, struct tls_set **set_r)
 {
 	struct tls_set *set;
 	SSL *ssl;
@@ -595,7 +594,8 @@ SSL *tls_ssl_new(struct io_tls *tls, struct tls_set **set_r, bool *packs_r)
 	set = tls->set;
 	atomic_fetch_add(&set->refs, 1);
 	MUST(pthread_mutex_unlock(&tls->lock) == 0);
-	ssl = tls_rest_new(set->ctx[0], packs_r);
+	ssl = SSL_new(set->ctx[0]);
+	MUST(ssl);
 	if (tls->server)
 		SSL_set_accept_state(ssl);
 	else

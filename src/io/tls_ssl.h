@@ -15,8 +15,8 @@
  */
 struct tls_set;
 
-/* A connection of the newest set (tls_rest_new), and a reference to the set. */
-SSL *tls_ssl_new(struct io_tls *tls, struct tls_set **set_r, bool *packs_r);
+/* A connection of the newest set, and a reference to the set. */
+SSL *tls_ssl_new(struct io_tls *tls, struct tls_set **set_r);
 
 /* A client context that trusts `store`, which it takes over. Never reload it.
  */

@@ -19,6 +19,5 @@ test_unit_io_unit_io_SOURCES = \
 	test/unit/io/test_stream_zip.c \
 	test/unit/io/test_thread.c \
 	test/unit/io/test_tickets.c \
-	test/unit/io/test_tls.c \
-	test/unit/io/test_tls_rest.c
+	test/unit/io/test_tls.c
 test_unit_io_unit_io_LDADD = $(IO_STACK) $(CRITERION_LIBS)

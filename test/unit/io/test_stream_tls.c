@@ -6,8 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "io/stream.h"
-#include "io/tls_rest.h"
+#include "io/stream_uv.h"
 #include "io/tls_ssl.h"
 #include "tls_talk.h"
 
@@ -366,12 +365,11 @@ static void only_rsa(struct tls_talk *tt)
 {
 	char rsa[] = "rsa_pss_rsae_sha256"; /* not const for the macro */
 	struct tls_set *set;
-	bool packs;
-	SSL *ssl = tls_ssl_new(tt->talk.client_tls, &set, &packs);
+	SSL *ssl = tls_ssl_new(tt->talk.client_tls, &set);
 	SSL_CTX *ctx = SSL_get_SSL_CTX(ssl); /* that of all its connections */
 
 	cr_assert(SSL_CTX_set1_sigalgs_list(ctx, rsa) == 1);
-	tls_rest_free(ssl, packs);
+	SSL_free(ssl);
 	tls_set_unref(&set);
 }
 
@@ -598,4 +596,22 @@ Test(stream_tls, a_stream_goes_to_another_loop_with_what_was_not_taken)
 	buf_fini(&moved.in);
 	tt_fini(&tt);
 	io_loop_free(&second);
+}
+
+Test(stream_tls, the_keys_of_the_key_exchange_are_not_kept)
+{
+	struct place place;
+	struct talk talk;
+	struct talk *t = &talk;
+	EVP_PKEY *key = NULL;
+
+	place_init(&place);
+	talk_init(t);
+	talk_use_tls(t, &place);
+	talk_open(t);
+	(void)SSL_get_tmp_key(t->server.stream->ssl, &key);
+	cr_expect(key == NULL || EVP_PKEY_get0_provider(key) == NULL);
+	EVP_PKEY_free(key);
+	talk_fini(t);
+	place_fini(&place);
 }
