@@ -22,7 +22,6 @@
 
 struct io_pool {
 	struct executor executor;
-	unsigned backlog;
 	unsigned threads;
 	pthread_mutex_t lock;
 	pthread_cond_t more;
@@ -51,33 +50,14 @@ static void pool_added(struct io_pool *pool)
 		MUST(pthread_cond_signal(&pool->more_relief) == 0);
 }
 
-static void pool_push(struct io_pool *pool, struct task *task)
-{
-	list_append(&pool->queue, &task->link);
-	pool_added(pool);
-}
-
 static void pool_post(struct executor *executor, struct task *task)
 {
 	struct io_pool *pool = container_of(executor, struct io_pool, executor);
 
 	MUST(pthread_mutex_lock(&pool->lock) == 0);
-	pool_push(pool, task);
+	list_append(&pool->queue, &task->link);
+	pool_added(pool);
 	MUST(pthread_mutex_unlock(&pool->lock) == 0);
-}
-
-enum err io_pool_offer(struct io_pool *pool, struct task *task, task_run *run)
-{
-	enum err err = ERR_BUSY;
-
-	task->run = run;
-	MUST(pthread_mutex_lock(&pool->lock) == 0);
-	if (pool->waiting < pool->backlog) {
-		pool_push(pool, task);
-		err = ERR_NONE;
-	}
-	MUST(pthread_mutex_unlock(&pool->lock) == 0);
-	return err;
 }
 
 void io_pool_post_login(struct io_pool *pool, struct task *task, task_run *run)
@@ -216,16 +196,13 @@ static void relief_end(struct io_pool *pool)
 	MUST(pthread_cond_destroy(&pool->more_relief) == 0);
 }
 
-struct io_pool *io_pool_new(const char *name, unsigned threads,
-			    unsigned backlog)
+struct io_pool *io_pool_new(const char *name, unsigned threads)
 {
 	struct io_pool *pool = mem_zalloc(1, sizeof(*pool));
 	char thread_name[POOL_NAME_MAX];
 
 	MUST(threads >= 1 && threads <= IO_POOL_THREADS_MAX);
-	MUST(backlog <= IO_POOL_QUEUE_MAX);
 	pool->executor.post = pool_post;
-	pool->backlog = backlog;
 	pool->threads = threads;
 	MUST(pthread_mutex_init(&pool->lock, NULL) == 0);
 	MUST(pthread_cond_init(&pool->more, NULL) == 0);

@@ -1,16 +1,14 @@
 /*
  * Worker threads that share one queue: SEARCH, body reads, hashes, passwords.
  *
- * Two ways in. io_pool_offer is for new work and refuses when the queue is
- * long, so that a flood becomes ERR_BUSY instead of memory. The executor is for
- * the next step of work already admitted, which must not be refused; it has no
- * order between tasks.
+ * A pool refuses no task. A task is part of its request and waits at most once.
+ * Requests can outlive their connections, so logins stop if the queue is long.
  *
- * Those are for the node's own work. What clients cause waits apart: logins
- * take turns with the node's work, and both go ahead of bulk work, which is
- * shared evenly between users. With two threads or more, neither side takes the
- * last thread from the other: bulk work cannot stall the node, and a flood of
- * logins cannot stall bulk work.
+ * The executor, which keeps no order, is for the node's own work. What clients
+ * cause waits apart: logins take turns with the node's work, and both go ahead
+ * of bulk work, which is shared evenly between users. With two threads or more,
+ * neither side takes the last thread from the other: bulk work cannot stall the
+ * node, and a flood of logins cannot stall bulk work.
  */
 #ifndef IO_POOL_H
 #define IO_POOL_H
@@ -35,17 +33,11 @@ struct io_pool;
 /*
  *   name     the threads are called "name-0", "name-1" ...
  *   threads  1 .. IO_POOL_THREADS_MAX
- *   backlog  tasks that may wait before io_pool_offer refuses
  */
-struct io_pool *io_pool_new(const char *name, unsigned threads,
-			    unsigned backlog);
+struct io_pool *io_pool_new(const char *name, unsigned threads);
 
 /* Runs what is queued and what that posts here, then ends the threads. */
 void io_pool_free(struct io_pool **poolp);
-
-/* From any thread. ERR_BUSY: the queue is full, `task` was not taken. */
-must_use enum err io_pool_offer(struct io_pool *pool, struct task *task,
-				task_run *run);
 
 /* Valid as long as the pool. */
 struct executor *io_pool_executor(struct io_pool *pool);
@@ -67,7 +59,7 @@ void io_pool_post_bulk(struct io_pool *pool, uint64_t user, struct task *task,
  */
 void io_pool_relieve(struct io_pool *pool, bool on);
 
-/* Tasks that wait; for status. From any thread. */
+/* Tasks that wait. From any thread. */
 unsigned io_pool_waiting(struct io_pool *pool);
 
 #endif

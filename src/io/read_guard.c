@@ -140,7 +140,7 @@ struct io_read_guard *io_read_guard_new(unsigned threads)
 	guard->disk.sync_dir = guard_sync_dir;
 	guard->disk.read = guard_read;
 	guard->threads = threads;
-	guard->readers = io_pool_new("reader", threads, IO_POOL_QUEUE_MAX);
+	guard->readers = io_pool_new("reader", threads);
 	MUST(pthread_mutex_init(&guard->lock, NULL) == 0);
 	list_init(&guard->reads);
 	return guard;

@@ -14,7 +14,7 @@ struct io_thread *io_thread_new(const char *name)
 {
 	struct io_thread *thread = mem_zalloc(1, sizeof(*thread));
 
-	thread->pool = io_pool_new(name, 1, 0);
+	thread->pool = io_pool_new(name, 1);
 	return thread;
 }
 

@@ -33,7 +33,6 @@ struct crew {
 	struct posts posts;
 	struct list queue; /* of them, those that can begin */
 	unsigned waiting;  /* in both */
-	unsigned backlog;
 	unsigned count;
 	struct worker workers[];
 };
@@ -109,7 +108,7 @@ static void post(struct executor *executor, struct task *task)
 		worker_begin(worker);
 }
 
-static struct crew *crew_new(unsigned count, unsigned backlog)
+static struct crew *crew_new(unsigned count)
 {
 	struct crew *crew =
 		mem_zalloc(1, sizeof(*crew) + count * sizeof(crew->workers[0]));
@@ -117,7 +116,6 @@ static struct crew *crew_new(unsigned count, unsigned backlog)
 	MUST(sim_here());
 	crew->process = sim_here();
 	crew->executor.post = post;
-	crew->backlog = backlog;
 	crew->count = count;
 	posts_init(&crew->posts);
 	list_init(&crew->queue);
@@ -146,7 +144,7 @@ struct io_thread *io_thread_new(unused_arg const char *name)
 {
 	struct io_thread *thread = mem_zalloc(1, sizeof(*thread));
 
-	thread->crew = crew_new(1, IO_POOL_QUEUE_MAX);
+	thread->crew = crew_new(1);
 	return thread;
 }
 
@@ -168,12 +166,11 @@ struct io_pool {
 	struct crew *crew;
 };
 
-struct io_pool *io_pool_new(unused_arg const char *name, unsigned threads,
-			    unsigned backlog)
+struct io_pool *io_pool_new(unused_arg const char *name, unsigned threads)
 {
 	struct io_pool *pool = mem_zalloc(1, sizeof(*pool));
 
-	pool->crew = crew_new(threads, backlog);
+	pool->crew = crew_new(threads);
 	return pool;
 }
 
@@ -182,14 +179,6 @@ void io_pool_free(struct io_pool **poolp)
 	crew_free((*poolp)->crew);
 	mem_free(*poolp);
 	*poolp = NULL;
-}
-
-enum err io_pool_offer(struct io_pool *pool, struct task *task, task_run *run)
-{
-	if (pool->crew->waiting >= pool->crew->backlog)
-		return ERR_BUSY;
-	task_post(&pool->crew->executor, task, run);
-	return ERR_NONE;
 }
 
 /* Tasks take no time that would make their order matter: one queue will do. */

@@ -438,7 +438,7 @@ static void run(void)
 	load.late_us = mem_zalloc(SAMPLES_MAX, sizeof(*load.late_us));
 	node.log = io_loop_new("log");
 	node.writer = io_thread_new("wal-writer");
-	node.pool = io_pool_new("worker", 2, GROUPS_MAX);
+	node.pool = io_pool_new("worker", 2);
 	replica_turns_init(&node.turns);
 	replica_pace_init(&node.pace, io_loop_timers(node.log));
 	open_links();

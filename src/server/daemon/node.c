@@ -27,9 +27,6 @@
 #include "server/runtime/reloader.h"
 #include "server/sieve/sieve_service.h"
 
-/* Tasks that may wait for a worker before new work is refused. */
-#define POOL_BACKLOG 100000
-
 /* LMDB readers besides session loops and workers: appliers, other loops. */
 #define OTHER_READERS 16
 
@@ -92,7 +89,7 @@ static void make_threads(struct node *node, struct server *server)
 	io_loop_share(node->log, IO_SHARE_THREAD);
 	if (settings->threads_poll)
 		io_loop_allow_spin(node->log, SPIN_LONG);
-	node->pool = io_pool_new("worker", workers, POOL_BACKLOG);
+	node->pool = io_pool_new("worker", workers);
 	server->address_count = node_address_count(settings);
 	server_init(server, node, loops);
 	node->budget = (struct node_budget){

@@ -87,9 +87,9 @@ static void gate_open(struct gate *gate)
 	(void)pthread_mutex_unlock(&gate->lock);
 }
 
-Test(pool, work_is_refused_when_the_queue_is_full_and_the_next_step_is_not)
+Test(pool, tasks_wait_while_all_workers_are_busy)
 {
-	struct io_pool *pool = io_pool_new("work", 1, 2);
+	struct io_pool *pool = io_pool_new("work", 1);
 	struct gate gate;
 	struct job jobs[4];
 	atomic_uint count = 0;
@@ -98,25 +98,24 @@ Test(pool, work_is_refused_when_the_queue_is_full_and_the_next_step_is_not)
 	jobs_init(jobs, 4, &count);
 	task_post(io_pool_executor(pool), &gate.task, gate_run);
 	gate_await(&gate); /* the only worker is busy */
-	cr_assert(io_pool_offer(pool, &jobs[0].task, job_run) == ERR_NONE);
-	cr_assert(io_pool_offer(pool, &jobs[1].task, job_run) == ERR_NONE);
-	cr_assert(io_pool_offer(pool, &jobs[2].task, job_run) == ERR_BUSY);
+	task_post(io_pool_executor(pool), &jobs[0].task, job_run);
+	task_post(io_pool_executor(pool), &jobs[1].task, job_run);
+	task_post(io_pool_executor(pool), &jobs[2].task, job_run);
 	task_post(io_pool_executor(pool), &jobs[3].task, job_run);
-	cr_assert(io_pool_waiting(pool) == 3);
+	cr_assert(io_pool_waiting(pool) == 4);
 	gate_open(&gate);
 	io_pool_free(&pool);
-	cr_assert(count == 3);
+	cr_assert(count == 4);
 }
 
 Test(pool, workers_run_at_the_same_time)
 {
-	struct io_pool *pool = io_pool_new("work", 3, 10);
+	struct io_pool *pool = io_pool_new("work", 3);
 	struct gate gates[3];
 
 	for (unsigned i = 0; i < 3; i++) {
 		gate_init(&gates[i]);
-		cr_assert(io_pool_offer(pool, &gates[i].task, gate_run) ==
-			  ERR_NONE);
+		task_post(io_pool_executor(pool), &gates[i].task, gate_run);
 	}
 	for (unsigned i = 0; i < 3; i++)
 		gate_await(&gates[i]);
@@ -144,14 +143,13 @@ static void chain_run(struct task *task)
 
 Test(pool, stopping_waits_for_what_tasks_post)
 {
-	struct io_pool *pool = io_pool_new("work", 4, 10);
+	struct io_pool *pool = io_pool_new("work", 4);
 	struct chain chains[8];
 	struct io_pool *running = pool;
 
 	for (unsigned i = 0; i < 8; i++) {
 		chains[i] = (struct chain){ .pool = running, .left = 200 };
-		cr_assert(io_pool_offer(pool, &chains[i].task, chain_run) ==
-			  ERR_NONE);
+		task_post(io_pool_executor(pool), &chains[i].task, chain_run);
 	}
 	io_pool_free(&pool);
 	for (unsigned i = 0; i < 8; i++)
@@ -175,7 +173,7 @@ static void look_run(struct task *task)
 
 Test(pool, workers_have_names_and_no_signals)
 {
-	struct io_pool *pool = io_pool_new("work", 2, 1);
+	struct io_pool *pool = io_pool_new("work", 2);
 	struct look look = { 0 };
 
 	task_post(io_pool_executor(pool), &look.task, look_run);
@@ -187,7 +185,7 @@ Test(pool, workers_have_names_and_no_signals)
 Test(pool, users_take_turns_after_logins_and_the_work_of_the_node)
 {
 	static const unsigned order[] = { 3, 5, 7, 4, 6, 0, 2, 1 };
-	struct io_pool *pool = io_pool_new("work", 1, 0);
+	struct io_pool *pool = io_pool_new("work", 1);
 	struct gate gate;
 	struct job jobs[8];
 	atomic_uint count = 0;
@@ -210,7 +208,7 @@ Test(pool, users_take_turns_after_logins_and_the_work_of_the_node)
 /* Three tasks of one side block; a task of the other side runs all the same. */
 static void expect_a_thread_is_left(bool bulk_floods)
 {
-	struct io_pool *pool = io_pool_new("work", 2, 0);
+	struct io_pool *pool = io_pool_new("work", 2);
 	struct gate gates[4];
 
 	for (unsigned i = 0; i < 4; i++)
@@ -241,7 +239,7 @@ Test(pool, logins_leave_a_thread_for_bulk_work, .timeout = 60)
 
 Test(pool, relief_serves_clients_while_all_workers_wait, .timeout = 60)
 {
-	struct io_pool *pool = io_pool_new("worker", 1, 10);
+	struct io_pool *pool = io_pool_new("worker", 1);
 	struct gate gates[3];
 	struct job own;
 	atomic_uint count = 0;

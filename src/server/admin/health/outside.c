@@ -96,7 +96,7 @@ static void start(struct outside_probe *probe)
 		return;
 	}
 	if (!probe->thread)
-		probe->thread = io_pool_new("probe", 1, 1);
+		probe->thread = io_pool_new("probe", 1);
 	task_post(io_pool_executor(probe->thread), &probe->task, work);
 }
 

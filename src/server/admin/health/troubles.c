@@ -287,7 +287,7 @@ struct troubles *troubles_new(struct node *node)
 
 	MUST(trouble_check_count <= CHECKS_MAX);
 	troubles->node = node;
-	troubles->thread = io_pool_new("status", 1, 1);
+	troubles->thread = io_pool_new("status", 1);
 	troubles->facts.disk_free = UINT64_MAX;
 	timer_init(&troubles->timer, fired);
 	timer_set(io_loop_timers(node->main), &troubles->timer, 0);
