@@ -44,7 +44,10 @@ void fault_set_driver(const struct fault_driver *driver);
 /* Unit tests; NULL: none. Borrowed. */
 void fault_set_tune(const char *text);
 
-/* True once: at the n-th allocation from now (mem.h, mem_fail_at). */
+/*
+ * True once: at the n-th allocation from now; 0 switches it off. The
+ * environment variable MURDER_MEM_FAIL_AT sets n at start.
+ */
 bool fault_alloc_fails(void);
 void fault_set_alloc_at(uint64_t n);
 

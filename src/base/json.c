@@ -69,12 +69,6 @@ void json_number(struct buf *out, const char *name, uint64_t value)
 	buf_add_u64(out, value);
 }
 
-void json_signed(struct buf *out, const char *name, int64_t value)
-{
-	before(out, name);
-	buf_printf(out, "%" PRId64, value);
-}
-
 void json_flag(struct buf *out, const char *name, bool value)
 {
 	before(out, name);

@@ -22,7 +22,6 @@ void json_array_end(struct buf *out);
 
 /* Plain values. */
 void json_number(struct buf *out, const char *name, uint64_t value);
-void json_signed(struct buf *out, const char *name, int64_t value);
 void json_flag(struct buf *out, const char *name, bool value);
 
 /*

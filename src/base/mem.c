@@ -31,10 +31,6 @@
 #define HEAP_STEP (1024 * 1024)          /* by which it grows */
 
 #ifdef ENABLE_FAULTS
-void mem_fail_at(uint64_t n)
-{
-	fault_set_alloc_at(n);
-}
 #endif
 
 /* malloc(0) and realloc(p, 0) may give NULL, which is not a failure. */

@@ -41,13 +41,4 @@ void mem_tune(void);
  */
 void mem_trim(void);
 
-#ifdef ENABLE_FAULTS
-/*
- * Count-based faults (builds with --enable-faults): the n-th allocation from
- * now panics; 0 switches it off. The environment variable MURDER_MEM_FAIL_AT
- * sets it at start.
- */
-void mem_fail_at(uint64_t n);
-#endif
-
 #endif

@@ -183,28 +183,13 @@ struct tree_node *tree_first(const struct tree *tree)
 	return outermost(tree->root, 0);
 }
 
-struct tree_node *tree_last(const struct tree *tree)
-{
-	return outermost(tree->root, 1);
-}
-
-static struct tree_node *walk(const struct tree_node *node, int side)
+struct tree_node *tree_next(const struct tree_node *node)
 {
 	const struct tree_node *at = node;
 
-	if (node->child[side] != NULL)
-		return outermost(node->child[side], !side);
-	while (at->parent != NULL && at->parent->child[side] == at)
+	if (node->child[1] != NULL)
+		return outermost(node->child[1], 0);
+	while (at->parent != NULL && at->parent->child[1] == at)
 		at = at->parent;
 	return at->parent;
-}
-
-struct tree_node *tree_next(const struct tree_node *node)
-{
-	return walk(node, 1);
-}
-
-struct tree_node *tree_prev(const struct tree_node *node)
-{
-	return walk(node, 0);
 }

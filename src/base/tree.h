@@ -49,9 +49,7 @@ struct tree_node *tree_lower(const struct tree *tree, const void *key,
 
 /* NULL at the end; a step takes constant time on average. */
 struct tree_node *tree_first(const struct tree *tree);
-struct tree_node *tree_last(const struct tree *tree);
 struct tree_node *tree_next(const struct tree_node *node);
-struct tree_node *tree_prev(const struct tree_node *node);
 
 static inline bool tree_empty(const struct tree *tree)
 {

@@ -5,22 +5,16 @@
  */
 #include "io/outq.h"
 
-#include <errno.h>
-#include <unistd.h>
-
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/panic.h"
-#include "io/sys.h"
 
 /* The first copy of a burst: most answers are shorter. */
 #define OUTQ_FIRST_SIZE (MEM_CACHED_MAX - sizeof(struct out_piece))
 
 struct out_piece {
 	struct list link;
-	const uint8_t *data; /* NULL: a file */
-	int fd;
-	uint64_t offset;     /* first octet not sent, in the data or the file */
+	const uint8_t *data;
+	uint64_t offset;     /* first octet not sent */
 	uint64_t len;        /* octets not sent */
 	size_t cap;          /* room of `copy`; 0: not ours */
 	io_release *release; /* NULL: nothing to do */
@@ -42,7 +36,7 @@ static struct out_piece *outq_add(struct outq *q, size_t cap)
 {
 	struct out_piece *piece = mem_alloc(sizeof(*piece) + cap);
 
-	*piece = (struct out_piece){ .fd = -1, .cap = cap };
+	*piece = (struct out_piece){ .cap = cap };
 	list_init(&piece->link);
 	list_append(&q->pieces, &piece->link);
 	return piece;
@@ -145,24 +139,6 @@ void outq_prepend(struct outq *q, struct buf *buf)
 	*buf = (struct buf){ 0 };
 }
 
-void outq_file(struct outq *q, int fd, uint64_t offset, uint64_t len,
-	       io_release *release, void *arg)
-{
-	struct out_piece *piece;
-
-	if (len == 0) {
-		release(arg);
-		return;
-	}
-	piece = outq_add(q, 0);
-	piece->fd = fd;
-	piece->offset = offset;
-	piece->len = len;
-	piece->release = release;
-	piece->arg = arg;
-	q->queued += len;
-}
-
 static uint64_t outq_min(uint64_t a, uint64_t b)
 {
 	return a < b ? a : b;
@@ -176,7 +152,7 @@ size_t outq_iov(const struct outq *q, uint64_t max, struct iovec *iov,
 	LIST_FOREACH (&q->pieces, link) {
 		const struct out_piece *piece = outq_piece(link);
 
-		if (!piece->data || used == count || max == 0)
+		if (used == count || max == 0)
 			break;
 		/* sendmsg takes what it does not change as not const */
 		iov[used].iov_base =
@@ -187,44 +163,10 @@ size_t outq_iov(const struct outq *q, uint64_t max, struct iovec *iov,
 	return used;
 }
 
-bool outq_front_file(const struct outq *q, uint64_t max, int *fd_r,
-		     uint64_t *offset_r, size_t *len_r)
-{
-	const struct out_piece *piece = outq_front(q);
-
-	if (!piece || piece->data)
-		return false;
-	*fd_r = piece->fd;
-	*offset_r = piece->offset;
-	*len_r = outq_min(piece->len, max);
-	return true;
-}
-
-static enum err outq_read_file(int fd, uint64_t offset, uint8_t *out,
-			       size_t len)
-{
-	while (len > 0) {
-		ssize_t got = pread(fd, out, len, (off_t)offset);
-
-		if (got < 0 && errno == EINTR)
-			continue;
-		if (got <= 0) {
-			LOG_ERROR("cannot read a file to send: %s",
-				  got ? sys_text(errno) : "too short");
-			return ERR_IO;
-		}
-		out += got;
-		offset += (uint64_t)got;
-		len -= (size_t)got;
-	}
-	return ERR_NONE;
-}
-
-static enum err outq_gather(const struct outq *q, uint8_t *scratch, size_t max,
-			    struct slice *run_r)
+static struct slice outq_gather(const struct outq *q, uint8_t *scratch,
+				size_t max)
 {
 	size_t len = 0;
-	enum err err = ERR_NONE;
 
 	LIST_FOREACH (&q->pieces, link) {
 		const struct out_piece *piece = outq_piece(link);
@@ -232,32 +174,22 @@ static enum err outq_gather(const struct outq *q, uint8_t *scratch, size_t max,
 
 		if (part == 0)
 			break;
-		if (piece->data)
-			memcpy(scratch + len, piece->data + piece->offset,
-			       part);
-		else
-			err = outq_read_file(piece->fd, piece->offset,
-					     scratch + len, part);
-		if (err != ERR_NONE)
-			return err;
+		memcpy(scratch + len, piece->data + piece->offset, part);
 		len += part;
 	}
-	*run_r = slice_of(scratch, len);
-	return ERR_NONE;
+	return slice_of(scratch, len);
 }
 
-enum err outq_run(const struct outq *q, uint8_t *scratch, size_t max,
-		  struct slice *run_r)
+struct slice outq_run(const struct outq *q, uint8_t *scratch, size_t max)
 {
 	const struct out_piece *piece = outq_front(q);
 	bool alone = piece && piece->link.next == &q->pieces;
 
-	if (piece && piece->data && (alone || piece->len >= max)) {
-		*run_r = slice_of(piece->data + piece->offset,
-				  outq_min(piece->len, max));
-		return ERR_NONE;
+	if (piece && (alone || piece->len >= max)) {
+		return slice_of(piece->data + piece->offset,
+				outq_min(piece->len, max));
 	}
-	return outq_gather(q, scratch, max, run_r);
+	return outq_gather(q, scratch, max);
 }
 
 void outq_sent(struct outq *q, uint64_t len)

@@ -146,15 +146,7 @@ typedef void io_release(void *arg);
 void io_stream_write_held(struct io_stream *stream, struct slice data,
 			  io_release *release, void *arg);
 
-/*
- * `len` octets of a file from `offset`; `fd` is borrowed likewise. Reading it
- * happens on the loop: for ranges that are in the page cache. A file that is
- * too short cuts the connection (ERR_IO): a count was promised to the peer.
- */
-void io_stream_write_file(struct io_stream *stream, int fd, uint64_t offset,
-			  uint64_t len, io_release *release, void *arg);
-
-/* Octets queued and not yet taken by the kernel, file ranges included. */
+/* Octets queued and not yet taken by the kernel. */
 uint64_t io_stream_queued(const struct io_stream *stream);
 
 /* Cuts off a peer that takes nothing for `ms` (IO_STREAM_STALL_MS). */
@@ -192,8 +184,7 @@ bool io_stream_tls(const struct io_stream *stream, struct io_tls_info *info_r);
 
 /*
  * Raw deflate (RFC 1951) both ways, from inside `input`: behind the octets that
- * it takes, and behind what was written so far. TLS cannot begin during it,
- * nor can files be written.
+ * it takes, and behind what was written so far. TLS cannot begin during it.
  */
 void io_stream_compress(struct io_stream *stream);
 

@@ -7,10 +7,9 @@
  * in between (FLUSH_EARLY), so the queue stays short. One stream sends at most
  * FLUSH_MAX a turn: the others want their turn too.
  *
- * Failures: an error of the socket or of a file to be sent ends the stream.
+ * Failures: an error of the socket ends the stream.
  */
 #include <errno.h>
-#include <sys/sendfile.h>
 #include <sys/socket.h>
 
 #include "base/attr.h"
@@ -19,10 +18,9 @@
 #include "io/crew.h"
 #include "io/stream_uv.h"
 
-#define FLUSH_EARLY (64 * 1024)   /* octets queued: do not wait */
-#define FLUSH_MAX (1024 * 1024)   /* octets of one stream in a turn */
-#define FLUSH_PIECES 64           /* pieces of memory in one call */
-#define SENDFILE_MAX (256 * 1024) /* octets of a file in one call */
+#define FLUSH_EARLY (64 * 1024) /* octets queued: do not wait */
+#define FLUSH_MAX (1024 * 1024) /* octets of one stream in a turn */
+#define FLUSH_PIECES 64         /* pieces of memory in one call */
 
 /*
  * An owner that never looks at the marks would fill the memory. Links between
@@ -57,29 +55,10 @@ static enum stream_io stream_send_memory(struct io_stream *stream)
 	return stream_sent(stream, sendmsg(stream->fd, &msg, MSG_NOSIGNAL));
 }
 
-static enum stream_io stream_send_file(struct io_stream *stream, int fd,
-				       uint64_t offset, size_t len)
-{
-	off_t at = (off_t)offset;
-	ssize_t sent = sendfile(stream->fd, fd, &at, len);
-
-	if (sent == 0) {
-		stream_finish(stream, ERR_IO, "file to send is too short");
-		return STREAM_IO_END;
-	}
-	return stream_sent(stream, sent);
-}
-
 static enum stream_io stream_send_some(struct io_stream *stream)
 {
-	uint64_t offset;
-	size_t len;
-	int fd;
-
 	if (stream->ssl)
 		return stream_tls_send(stream);
-	if (outq_front_file(&stream->out, SENDFILE_MAX, &fd, &offset, &len))
-		return stream_send_file(stream, fd, offset, len);
 	return stream_send_memory(stream);
 }
 
@@ -231,18 +210,6 @@ void io_stream_write_held(struct io_stream *stream, struct slice data,
 	} else {
 		outq_hold(&stream->out, data, release, arg);
 	}
-	stream_queued(stream);
-}
-
-void io_stream_write_file(struct io_stream *stream, int fd, uint64_t offset,
-			  uint64_t len, io_release *release, void *arg)
-{
-	if (!stream_takes_output(stream)) {
-		release(arg);
-		return;
-	}
-	MUST(!stream->zip);
-	outq_file(&stream->out, fd, offset, len, release, arg);
 	stream_queued(stream);
 }
 

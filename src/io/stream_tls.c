@@ -328,15 +328,11 @@ static enum stream_io tls_write_record(struct io_stream *stream)
 {
 	uint8_t scratch[RECORD_SIZE];
 	size_t max = stream->record_len ? stream->record_len : RECORD_SIZE;
-	struct slice run;
+	struct slice run = outq_run(&stream->out, scratch, max);
 	enum stream_io io;
 	size_t put;
 	int rc;
 
-	if (outq_run(&stream->out, scratch, max, &run) != ERR_NONE) {
-		stream_finish(stream, ERR_IO, "cannot read a file to send");
-		return STREAM_IO_END;
-	}
 	tls_clear_errors();
 	errno = 0;
 	stream->more_records = stream->out.queued > run.len;

@@ -83,16 +83,6 @@ void io_notify(const char *state unused_arg)
 {
 }
 
-uint64_t io_notify_watchdog_ms(void)
-{
-	return 0;
-}
-
-void io_passed_take(struct io_passed *passed_r)
-{
-	*passed_r = (struct io_passed){ 0 };
-}
-
 /* ---- randomness: base/random.c asks OpenSSL, which is asked here ---- */
 
 int RAND_bytes(unsigned char *out, int len)

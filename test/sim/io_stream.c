@@ -352,12 +352,8 @@ static void send_some(struct io_stream *stream)
 		size_t max =
 			room(stream) < PACKET_MAX ? room(stream) : PACKET_MAX;
 		uint8_t scratch[PACKET_MAX];
-		struct slice run;
+		struct slice run = outq_run(&stream->out, scratch, max);
 
-		if (outq_run(&stream->out, scratch, max, &run)) {
-			finish(stream, ERR_IO, "file to send is too short");
-			return;
-		}
 		net_wire_send(wire_other(stream->end), PACKET_DATA, run);
 		outq_sent(&stream->out, run.len);
 	}
@@ -446,17 +442,6 @@ void io_stream_write_held(struct io_stream *stream, struct slice data,
 		return;
 	}
 	outq_hold(&stream->out, data, release, arg);
-	queued(stream);
-}
-
-void io_stream_write_file(struct io_stream *stream, int fd, uint64_t offset,
-			  uint64_t len, io_release *release, void *arg)
-{
-	if (!takes_output(stream)) {
-		release(arg);
-		return;
-	}
-	outq_file(&stream->out, fd, offset, len, release, arg);
 	queued(stream);
 }
 

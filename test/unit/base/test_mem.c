@@ -8,6 +8,7 @@
 
 #include <criterion/criterion.h>
 
+#include "base/fault.h"
 #include "base/mem_large.h"
 
 Test(mem, no_octets_give_a_pointer_that_may_be_freed)
@@ -57,12 +58,12 @@ Test(mem, the_nth_allocation_fails, .signal = SIGABRT)
 {
 	void *ptr;
 
-	mem_fail_at(3);
+	fault_set_alloc_at(3);
 	ptr = mem_realloc(mem_alloc(1), 2);
-	mem_fail_at(0);
+	fault_set_alloc_at(0);
 	mem_free(mem_alloc(1));
 	mem_free(ptr);
-	mem_fail_at(1);
+	fault_set_alloc_at(1);
 	mem_free(mem_zalloc(1, 1));
 	raise(SIGKILL);
 }

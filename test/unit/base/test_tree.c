@@ -55,7 +55,6 @@ static void check(const struct tree *tree)
 		int lean = lean_of(node);
 
 		cr_assert(lean >= -1 && lean <= 1);
-		cr_assert_eq(tree_prev(node), last);
 		cr_assert(last == NULL || key_of(last) < key_of(node));
 		cr_assert(node->parent != NULL
 				  ? node->parent->child[0] == node ||
@@ -64,7 +63,6 @@ static void check(const struct tree *tree)
 		last = node;
 		count++;
 	}
-	cr_assert_eq(tree_last(tree), last);
 	cr_assert_eq(tree->count, count);
 }
 
@@ -76,7 +74,6 @@ Test(tree, an_empty_tree_has_no_nodes)
 	tree_init(&tree, by_key);
 	cr_assert(tree_empty(&tree));
 	cr_assert_null(tree_first(&tree));
-	cr_assert_null(tree_last(&tree));
 	cr_assert_null(tree_find(&tree, &key, seek_key));
 	cr_assert_null(tree_lower(&tree, &key, seek_key));
 }

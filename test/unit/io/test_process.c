@@ -150,7 +150,7 @@ Test(notify, states_reach_the_manager)
 	name[0] = '@';
 	(void)setenv("NOTIFY_SOCKET", name, 1);
 	io_notify(IO_NOTIFY_READY);
-	io_notify(IO_NOTIFY_WATCHDOG);
+	io_notify("WATCHDOG=1");
 	expect_state(fd, "READY=1");
 	expect_state(fd, "WATCHDOG=1");
 	(void)close(fd);
@@ -191,57 +191,4 @@ Test(notify, without_a_manager_nothing_happens)
 	io_notify(IO_NOTIFY_READY);
 	cr_assert(lines == 1);
 	log_set_sink(NULL, NULL);
-}
-
-Test(notify, the_watchdog_is_for_this_process_only)
-{
-	char pid[16];
-
-	(void)unsetenv("WATCHDOG_PID");
-	(void)unsetenv("WATCHDOG_USEC");
-	cr_assert(io_notify_watchdog_ms() == 0);
-	(void)setenv("WATCHDOG_USEC", "30000000", 1);
-	cr_assert(io_notify_watchdog_ms() == 30000);
-	(void)snprintf(pid, sizeof(pid), "%ld", (long)getpid());
-	(void)setenv("WATCHDOG_PID", pid, 1);
-	cr_assert(io_notify_watchdog_ms() == 30000);
-	(void)setenv("WATCHDOG_PID", "1", 1);
-	cr_assert(io_notify_watchdog_ms() == 0);
-	(void)setenv("WATCHDOG_USEC", "soon", 1);
-	(void)unsetenv("WATCHDOG_PID");
-	cr_assert(io_notify_watchdog_ms() == 0);
-}
-
-/* Descriptors from 3 on are the runner's: a child puts ours there. */
-static void passed_child(void)
-{
-	struct io_passed passed;
-	char pid[16];
-
-	(void)snprintf(pid, sizeof(pid), "%ld", (long)getpid());
-	(void)setenv("LISTEN_PID", pid, 1);
-	(void)setenv("LISTEN_FDS", "2", 1);
-	(void)setenv("LISTEN_FDNAMES", "imap:imaps", 1);
-	(void)dup2(0, 3);
-	(void)dup2(0, 4);
-	io_passed_take(&passed);
-	if (passed.count != 2 || passed.fds[0] != 3 || passed.fds[1] != 4 ||
-	    !slice_eq(passed.names[0], SLICE_LIT("imap")) ||
-	    !slice_eq(passed.names[1], SLICE_LIT("imaps")) ||
-	    fcntl(4, F_GETFD) != FD_CLOEXEC)
-		_exit(1);
-	(void)setenv("LISTEN_PID", "1", 1);
-	io_passed_take(&passed);
-	_exit(passed.count == 0 ? 0 : 2);
-}
-
-Test(notify, passed_sockets_are_taken_by_the_process_they_are_for)
-{
-	int status = 0;
-	pid_t pid = fork();
-
-	if (pid == 0)
-		passed_child();
-	cr_assert(waitpid(pid, &status, 0) == pid);
-	cr_assert(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 }

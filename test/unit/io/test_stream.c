@@ -356,27 +356,14 @@ static void count_release(void *arg)
 	(*count)++;
 }
 
-static int file_of_pattern(size_t len)
-{
-	char path[] = "/tmp/murder-stream-XXXXXX";
-	struct buf data = { 0 };
-	int fd = mkstemp(path);
-
-	cr_assert(fd >= 0 && unlink(path) == 0);
-	pattern_fill(&data, 0, len);
-	cr_assert(write(fd, data.data, len) == (ssize_t)len);
-	buf_fini(&data);
-	return fd;
-}
-
-/* Copies, borrowed memory, a file: 3,000,000 octets of the pattern. */
+/* Copies and borrowed memory: 3,000,000 octets of the pattern. */
 static unsigned write_mixture(struct io_stream *stream, const struct buf *data,
-			      int fd, unsigned *released)
+			      unsigned *released)
 {
 	enum {
 		COPY = 1000,
 		HELD = 999000,
-		FILE_LEN = 1900000
+		HELD_MORE = 1900000
 	};
 	size_t at = 0;
 
@@ -385,8 +372,9 @@ static unsigned write_mixture(struct io_stream *stream, const struct buf *data,
 	io_stream_write_held(stream, slice_of(data->data + at, HELD),
 			     count_release, released);
 	at += HELD;
-	io_stream_write_file(stream, fd, at, FILE_LEN, count_release, released);
-	at += FILE_LEN;
+	io_stream_write_held(stream, slice_of(data->data + at, HELD_MORE),
+			     count_release, released);
+	at += HELD_MORE;
 	io_stream_write(stream, slice_of(data->data + at, data->len - at));
 	return 2;
 }
@@ -398,20 +386,18 @@ static void mixture_arrives(struct talk *t)
 	};
 	struct buf data = { 0 };
 	unsigned released = 0, held;
-	int fd = file_of_pattern(TOTAL);
 
 	pattern_fill(&data, 0, TOTAL);
-	held = write_mixture(t->server.stream, &data, fd, &released);
+	held = write_mixture(t->server.stream, &data, &released);
 	io_stream_close(t->server.stream);
 	TURN_UNTIL(t->loop, t->client.ended);
 	cr_assert(t->client.in.len == TOTAL, "%zu", t->client.in.len);
 	cr_assert(pattern_is(buf_slice(&t->client.in), 0));
 	cr_assert(released == held);
 	buf_fini(&data);
-	(void)close(fd);
 }
 
-Test(stream, copies_borrowed_memory_and_files_arrive_in_order)
+Test(stream, copies_and_borrowed_memory_arrive_in_order)
 {
 	struct talk t;
 
@@ -435,29 +421,6 @@ Test(stream, the_same_under_tls)
 	place_fini(&place);
 }
 
-static void short_file_is_an_error(struct talk *t)
-{
-	unsigned released = 0;
-	int fd = file_of_pattern(1000);
-
-	io_stream_write_file(t->server.stream, fd, 500, 501, count_release,
-			     &released);
-	TURN_UNTIL(t->loop, t->server.closed);
-	cr_assert(t->server.err == ERR_IO);
-	cr_assert(released == 1);
-	(void)close(fd);
-}
-
-Test(stream, a_file_that_is_too_short_cuts_the_connection)
-{
-	struct talk t;
-
-	talk_init(&t);
-	talk_open_pair(&t);
-	short_file_is_an_error(&t);
-	talk_fini(&t);
-}
-
 Test(stream, everything_is_released_when_the_stream_ends)
 {
 	static uint8_t data[1 << 20];
@@ -469,15 +432,15 @@ Test(stream, everything_is_released_when_the_stream_ends)
 	io_stream_pause(t.client.stream);
 	io_stream_write_held(t.server.stream, slice_of(data, sizeof(data)),
 			     count_release, &released);
-	io_stream_write_file(t.server.stream, 0, 0, 1000, count_release,
-			     &released);
+	io_stream_write_held(t.server.stream, slice_of(data, 1000),
+			     count_release, &released);
 	cr_assert(released == 0);
 	io_stream_abort(t.server.stream, ERR_CANCELLED);
 	cr_assert(released == 2);
 	io_stream_write_held(t.server.stream, slice_of(data, sizeof(data)),
 			     count_release, &released);
-	io_stream_write_file(t.server.stream, 0, 0, 1000, count_release,
-			     &released);
+	io_stream_write_held(t.server.stream, slice_of(data, 1000),
+			     count_release, &released);
 	cr_assert(released == 4);
 	talk_fini(&t);
 }
