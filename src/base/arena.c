@@ -24,7 +24,7 @@
 #define BLOCK_MIN 0
 #define BLOCK_MAX 0
 #else
-#define BLOCK_MIN (MEM_CACHED_MAX - sizeof(struct arena_block))
+#define BLOCK_MIN 1024        /* octets */
 #define BLOCK_MAX (64 * 1024) /* octets; also the most that clear keeps */
 #endif
 

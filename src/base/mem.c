@@ -55,16 +55,7 @@ void *mem_zalloc(size_t count, size_t size)
 
 	if (__builtin_mul_overflow(count, size, &total))
 		PANIC("size overflow: %zu times %zu bytes", count, size);
-	/*
-	 * glibc's calloc skips the thread's cache, and the compiler would turn
-	 * malloc and memset into calloc.
-	 */
-	if (total <= MEM_CACHED_MAX) {
-		ptr = mem_alloc(total);
-		explicit_bzero(ptr, total);
-		return ptr;
-	}
-	ptr = ALLOC_FAILS() ? NULL : calloc(1, total);
+	ptr = ALLOC_FAILS() ? NULL : calloc(1, at_least_one(total));
 	if (ptr == NULL)
 		PANIC("out of memory: cannot allocate %zu bytes", total);
 	return ptr;

@@ -7,9 +7,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The largest allocation that glibc serves from a thread's cache, in bytes. */
-#define MEM_CACHED_MAX 1024
-
 /* `size` octets, not cleared; size 0 gives a pointer that may be freed. */
 void *mem_alloc(size_t size) __attribute__((malloc, returns_nonnull));
 

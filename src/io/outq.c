@@ -9,7 +9,7 @@
 #include "base/panic.h"
 
 /* The first copy of a burst: most answers are shorter. */
-#define OUTQ_FIRST_SIZE (MEM_CACHED_MAX - sizeof(struct out_piece))
+#define OUTQ_FIRST_SIZE 1024
 
 struct out_piece {
 	struct list link;
