@@ -23,20 +23,6 @@ static inline uint64_t clock_wall_ms(struct clock *clock)
 	return clock->wall_ms(clock);
 }
 
-/* A clock that stands until the test moves it. */
-struct clock_manual {
-	struct clock clock;
-	uint64_t mono;
-	uint64_t wall;
-};
-
-/* Both clocks stand where they are told. */
-void clock_manual_init(struct clock_manual *clock, uint64_t mono_ms,
-		       uint64_t wall_ms);
-
-/* Moves both forward. */
-void clock_manual_advance(struct clock_manual *clock, uint64_t ms);
-
 /*
  * How far two moments are apart, whichever came first: of wall clocks of two
  * machines one may be days ahead.

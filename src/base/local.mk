@@ -18,7 +18,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/base64.c src/base/base64.h \
 	src/base/bucket.c src/base/bucket.h \
 	src/base/buf.c src/base/buf.h \
-	src/base/clock.c src/base/clock.h \
+	src/base/clock.h \
 	src/base/digest.c src/base/digest.h \
 	src/base/disk.h \
 	src/base/err.c src/base/err.h \
@@ -36,7 +36,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/random.c src/base/random.h \
 	src/base/slice.c src/base/slice.h \
 	src/base/slice_set.c src/base/slice_set.h \
-	src/base/task.c src/base/task.h \
+	src/base/task.h \
 	src/base/version.h \
 	src/base/timer.c src/base/timer.h \
 	src/base/tree.c src/base/tree.h \

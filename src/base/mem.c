@@ -30,9 +30,6 @@
 #define HEAP_KEEP_MAX (16 * 1024 * 1024) /* free at its end */
 #define HEAP_STEP (1024 * 1024)          /* by which it grows */
 
-#ifdef ENABLE_FAULTS
-#endif
-
 /* malloc(0) and realloc(p, 0) may give NULL, which is not a failure. */
 static size_t at_least_one(size_t size)
 {

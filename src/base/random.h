@@ -21,13 +21,4 @@ uint64_t random_range(struct random *random, uint64_t min, uint64_t max);
 /* Cryptographic randomness; safe from any thread. */
 struct random *random_secure(void);
 
-/* xoshiro256**: the same seed gives the same octets, for ever. */
-struct random_seeded {
-	struct random random;
-	uint64_t state[4];
-};
-
-/* Starts the stream of `seed` from its beginning. */
-void random_seeded_init(struct random_seeded *random, uint64_t seed);
-
 #endif

@@ -34,23 +34,4 @@ static inline void task_post(struct executor *executor, struct task *task,
 	executor->post(executor, task);
 }
 
-/*
- * The executor of test drivers: a queue that stands until it is stepped.
- *
- * Init with task_queue_init; its `executor` is what logic sees.
- */
-struct task_queue {
-	struct executor executor;
-	struct list tasks;
-};
-
-/* Empty; its tasks run only when it is stepped. */
-void task_queue_init(struct task_queue *queue);
-
-/* Runs the oldest task; false if there is none. */
-bool task_queue_step(struct task_queue *queue);
-
-/* Runs until none is left; returns how many ran. */
-unsigned task_queue_drain(struct task_queue *queue);
-
 #endif

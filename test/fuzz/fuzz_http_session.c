@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "http/sender.h"
 #include "http/session.h"
+#include "../support/drivers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "imap/caller.h"
+#include "../support/drivers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -13,6 +13,7 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "lmtp/session.h"
+#include "../support/drivers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "mupdate/command.h"
+#include "../support/drivers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

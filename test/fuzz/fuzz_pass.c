@@ -24,6 +24,7 @@
 #include "base/panic.h"
 #include "imap/response.h"
 #include "proxy/pass.h"
+#include "../support/drivers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -11,6 +11,7 @@
 #include "base/random.h"
 #include "peer/link.h"
 #include "peer/mux.h"
+#include "../support/drivers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

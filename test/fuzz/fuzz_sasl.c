@@ -11,6 +11,7 @@
 #include "auth/server.h"
 #include "base/panic.h"
 #include "base/random.h"
+#include "../support/drivers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

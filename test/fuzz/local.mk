@@ -163,7 +163,7 @@ test_fuzz_fuzz_password_hash_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_sasl
 test_fuzz_fuzz_sasl_SOURCES = test/fuzz/fuzz_sasl.c
-test_fuzz_fuzz_sasl_LDADD = $(AUTH_STACK)
+test_fuzz_fuzz_sasl_LDADD = $(LIB_SUPPORT) $(AUTH_STACK)
 test_fuzz_fuzz_sasl_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # imap, lmtp and mupdate
@@ -171,7 +171,7 @@ test_fuzz_fuzz_sasl_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 fuzz_programs += test/fuzz/fuzz_imap_parser
 test_fuzz_fuzz_imap_parser_SOURCES = test/fuzz/fuzz_imap_parser.c \
 	test/unit/imap/transcript.c test/unit/imap/transcript.h
-test_fuzz_fuzz_imap_parser_LDADD = $(IMAP_STACK)
+test_fuzz_fuzz_imap_parser_LDADD = $(LIB_SUPPORT) $(IMAP_STACK)
 test_fuzz_fuzz_imap_parser_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_utf7
@@ -201,7 +201,7 @@ test_fuzz_fuzz_sort_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_imap_caller
 test_fuzz_fuzz_imap_caller_SOURCES = test/fuzz/fuzz_imap_caller.c
-test_fuzz_fuzz_imap_caller_LDADD = $(IMAP_STACK)
+test_fuzz_fuzz_imap_caller_LDADD = $(LIB_SUPPORT) $(IMAP_STACK)
 test_fuzz_fuzz_imap_caller_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_imap_response
@@ -218,7 +218,7 @@ test_fuzz_fuzz_imap_session_SOURCES = test/fuzz/fuzz_imap_session.c \
 	test/unit/imap/fake_store.c test/unit/imap/fake_store.h \
 	test/unit/imap/fake_write.c \
 	test/unit/imap/scene.h test/unit/imap/scene_given.c
-test_fuzz_fuzz_imap_session_LDADD = $(IMAP_STACK)
+test_fuzz_fuzz_imap_session_LDADD = $(LIB_SUPPORT) $(IMAP_STACK)
 test_fuzz_fuzz_imap_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_list_match
@@ -233,7 +233,7 @@ test_fuzz_fuzz_idn_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_lmtp
 test_fuzz_fuzz_lmtp_SOURCES = test/fuzz/fuzz_lmtp.c
-test_fuzz_fuzz_lmtp_LDADD = $(LMTP_STACK)
+test_fuzz_fuzz_lmtp_LDADD = $(LIB_SUPPORT) $(LMTP_STACK)
 test_fuzz_fuzz_lmtp_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_lmtp_client
@@ -255,12 +255,12 @@ test_fuzz_fuzz_managesieve_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_mupdate_caller
 test_fuzz_fuzz_mupdate_caller_SOURCES = test/fuzz/fuzz_mupdate_caller.c
-test_fuzz_fuzz_mupdate_caller_LDADD = $(MUPDATE_STACK)
+test_fuzz_fuzz_mupdate_caller_LDADD = $(LIB_SUPPORT) $(MUPDATE_STACK)
 test_fuzz_fuzz_mupdate_caller_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_mupdate_command
 test_fuzz_fuzz_mupdate_command_SOURCES = test/fuzz/fuzz_mupdate_command.c
-test_fuzz_fuzz_mupdate_command_LDADD = $(MUPDATE_STACK)
+test_fuzz_fuzz_mupdate_command_LDADD = $(LIB_SUPPORT) $(MUPDATE_STACK)
 test_fuzz_fuzz_mupdate_command_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_mupdate_dump
@@ -271,7 +271,7 @@ test_fuzz_fuzz_mupdate_dump_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 fuzz_programs += test/fuzz/fuzz_mupdate_session
 test_fuzz_fuzz_mupdate_session_SOURCES = test/fuzz/fuzz_mupdate_session.c \
 	test/unit/mupdate/fake_master.c test/unit/mupdate/fake_master.h
-test_fuzz_fuzz_mupdate_session_LDADD = $(MUPDATE_STACK)
+test_fuzz_fuzz_mupdate_session_LDADD = $(LIB_SUPPORT) $(MUPDATE_STACK)
 test_fuzz_fuzz_mupdate_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_mupdate_url
@@ -283,7 +283,7 @@ test_fuzz_fuzz_mupdate_url_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_peer_frame
 test_fuzz_fuzz_peer_frame_SOURCES = test/fuzz/fuzz_peer_frame.c
-test_fuzz_fuzz_peer_frame_LDADD = $(PEER_STACK)
+test_fuzz_fuzz_peer_frame_LDADD = $(LIB_SUPPORT) $(PEER_STACK)
 test_fuzz_fuzz_peer_frame_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # cluster
@@ -351,7 +351,7 @@ test_fuzz_fuzz_pass_SOURCES = test/fuzz/fuzz_pass.c \
 	test/unit/imap/fake_port.c test/unit/imap/fake_port.h \
 	test/unit/imap/fake_store.c test/unit/imap/fake_store.h \
 	test/unit/imap/fake_write.c
-test_fuzz_fuzz_pass_LDADD = $(PROXY_STACK)
+test_fuzz_fuzz_pass_LDADD = $(LIB_SUPPORT) $(PROXY_STACK)
 test_fuzz_fuzz_pass_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_relay
@@ -392,13 +392,13 @@ test_fuzz_fuzz_proxy_header_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_http_session
 test_fuzz_fuzz_http_session_SOURCES = test/fuzz/fuzz_http_session.c
-test_fuzz_fuzz_http_session_LDADD = $(HTTP_STACK)
+test_fuzz_fuzz_http_session_LDADD = $(LIB_SUPPORT) $(HTTP_STACK)
 test_fuzz_fuzz_http_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/fuzz_dav_session
 test_fuzz_fuzz_dav_session_SOURCES = test/fuzz/fuzz_dav_session.c \
 	test/unit/dav/fake_port.c test/unit/dav/fake_port.h
-test_fuzz_fuzz_dav_session_LDADD = $(DAV_STACK)
+test_fuzz_fuzz_dav_session_LDADD = $(LIB_SUPPORT) $(DAV_STACK)
 test_fuzz_fuzz_dav_session_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 # Sieve

@@ -65,7 +65,7 @@ test_sim_murdersim_SOURCES = \
 	test/sim/talk.c test/sim/talk.h \
 	test/sim/visitor.c \
 	test/sim/world.c test/sim/world.h
-test_sim_murdersim_LDADD = $(SERVER_STACK)
+test_sim_murdersim_LDADD = $(LIB_SUPPORT) $(SERVER_STACK)
 
 # make sim SEED=7       one seed, with the log of all nodes
 # make sim SEEDS=1-1000 many, on JOBS processes; recorded in docs/testing.md

@@ -13,6 +13,7 @@
 #include "base/attr.h"
 #include "base/mem.h"
 #include "base/panic.h"
+#include "../support/drivers.h"
 
 /* Of a seed; more than there are, so that a new one changes no old one. */
 #define STREAMS 64

@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/panic.h"
+#include "../../support/drivers.h"
 
 static struct slice octets_of(const struct sha256 *hash)
 {

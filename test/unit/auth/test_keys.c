@@ -7,6 +7,7 @@
 #include "base/attr.h"
 #include "base/base64.h"
 #include "scram_client.h"
+#include "../../support/drivers.h"
 
 static enum err check(const struct auth_keys *keys, const char *password)
 {

@@ -6,6 +6,7 @@
 
 #include "auth/remember.h"
 #include "base/buf.h"
+#include "../../support/drivers.h"
 
 #define KEEP_MS (10ull * 60 * 1000)
 

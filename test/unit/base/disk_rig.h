@@ -11,6 +11,7 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "../../support/disk_sim.h"
+#include "../../support/drivers.h"
 
 #define SECTOR DISK_SIM_SECTOR
 

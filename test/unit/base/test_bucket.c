@@ -7,6 +7,7 @@
 #include <criterion/criterion.h>
 
 #include "base/attr.h"
+#include "../../support/drivers.h"
 
 #define KIB 1024ull
 #define MIB (1024 * KIB)

@@ -5,6 +5,8 @@
 
 #include <criterion/criterion.h>
 
+#include "../../support/drivers.h"
+
 Test(clock, a_manual_clock_stands_until_it_is_moved)
 {
 	struct clock_manual clock;

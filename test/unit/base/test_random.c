@@ -8,6 +8,8 @@
 
 #include <criterion/criterion.h>
 
+#include "../../support/drivers.h"
+
 /* The first numbers that the authors' programs give. */
 Test(random, a_seed_is_spread_by_splitmix64)
 {

@@ -8,6 +8,7 @@
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
+#include "../../support/drivers.h"
 
 struct job {
 	struct task task;

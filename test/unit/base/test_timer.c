@@ -10,6 +10,7 @@
 
 #include "base/attr.h"
 #include "base/random.h"
+#include "../../support/drivers.h"
 
 #define MANY 100
 

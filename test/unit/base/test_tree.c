@@ -6,6 +6,7 @@
 #include <criterion/criterion.h>
 
 #include "base/random.h"
+#include "../../support/drivers.h"
 
 #define KEYS 64
 

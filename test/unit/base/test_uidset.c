@@ -9,6 +9,7 @@
 
 #include "base/pack.h"
 #include "base/random.h"
+#include "../../support/drivers.h"
 
 #define TOP 200 /* highest number of the table */
 

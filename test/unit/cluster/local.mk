@@ -61,4 +61,4 @@ test_unit_cluster_unit_cluster_SOURCES = \
 	test/unit/cluster/test_limits.c \
 	test/unit/cluster/test_recover.c
 test_unit_cluster_unit_cluster_LDADD = \
-	$(CLUSTER_STACK) $(CRITERION_LIBS)
+	$(LIB_SUPPORT) $(CLUSTER_STACK) $(CRITERION_LIBS)

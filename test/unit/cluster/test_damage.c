@@ -11,6 +11,7 @@
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "dir_model.h"
 #include "group_model.h"
+#include "../../support/drivers.h"
 
 static void count_finding(void *arg, const char *text)
 {

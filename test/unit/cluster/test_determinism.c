@@ -8,6 +8,7 @@
 #include "raft/apply/state_hash.h"
 #include "dir_model.h"
 #include "group_model.h"
+#include "../../support/drivers.h"
 
 #define STEPS 800
 

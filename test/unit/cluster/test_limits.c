@@ -11,6 +11,7 @@
 #include "dir.h"
 #include "group.h"
 #include "store/checkpoint.h"
+#include "../../support/drivers.h"
 
 /* ---- the longest of everything ---- */
 

@@ -7,6 +7,7 @@
 #define TEST_DAV_FAKE_PORT_H
 
 #include "dav/session.h"
+#include "../../support/drivers.h"
 
 struct fake {
 	struct dav_port port;

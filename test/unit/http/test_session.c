@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "http/session.h"
+#include "../../support/drivers.h"
 
 #define GET_ECHO "GET /echo HTTP/1.1\r\nHost: a\r\n"
 

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "fake_extensions.h"
+#include "../../support/drivers.h"
 
 static struct fake_port *port_of(struct imap_port *port)
 {

@@ -1,6 +1,6 @@
 check_PROGRAMS += test/unit/imap/unit_imap
 test_unit_imap_unit_imap_SOURCES = $(unit_imap_syntax) $(unit_imap_session)
-test_unit_imap_unit_imap_LDADD = $(IMAP_STACK) $(CRITERION_LIBS)
+test_unit_imap_unit_imap_LDADD = $(LIB_SUPPORT) $(IMAP_STACK) $(CRITERION_LIBS)
 
 unit_imap_syntax = \
 	test/unit/imap/test_caller.c \

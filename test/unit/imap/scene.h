@@ -39,6 +39,7 @@
 #define TEST_IMAP_SCENE_H
 
 #include "fake_port.h"
+#include "../../support/drivers.h"
 
 typedef void scene_given(struct fake_store *store);
 

@@ -10,6 +10,7 @@
 #include "imap/sort/job.h"
 #include "imap/sort/merge.h"
 #include "mail/preview.h"
+#include "../../support/drivers.h"
 
 static void check_subject(const char *subject, const char *base, bool is_reply)
 {

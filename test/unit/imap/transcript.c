@@ -10,6 +10,7 @@
 #include "imap/search_program.h"
 #include "imap/writer.h"
 #include "mail/date.h"
+#include "../../support/drivers.h"
 
 /* ---- commands ---- */
 

@@ -4,6 +4,7 @@
 
 #include "base/random.h"
 #include "peer.h"
+#include "../../support/drivers.h"
 
 static void count_release(void *arg)
 {

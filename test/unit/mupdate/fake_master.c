@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/panic.h"
+#include "../../support/drivers.h"
 
 struct fake_record {
 	struct fake_record *next;

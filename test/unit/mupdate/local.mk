@@ -16,4 +16,5 @@ test_unit_mupdate_unit_mupdate_SOURCES = \
 	test/unit/mupdate/test_session_slave.c \
 	test/unit/mupdate/test_session_stream.c \
 	test/unit/mupdate/test_url.c
-test_unit_mupdate_unit_mupdate_LDADD = $(MUPDATE_STACK) $(CRITERION_LIBS)
+test_unit_mupdate_unit_mupdate_LDADD = \
+	$(LIB_SUPPORT) $(MUPDATE_STACK) $(CRITERION_LIBS)

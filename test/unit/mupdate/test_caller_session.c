@@ -10,6 +10,7 @@
 #include "fake_master.h"
 #include "mupdate/caller.h"
 #include "scene.h"
+#include "../../support/drivers.h"
 
 #define WRITES 300
 

@@ -13,6 +13,7 @@
 #include "base/panic.h"
 #include "base/random.h"
 #include "mupdate/reconcile.h"
+#include "../../support/drivers.h"
 
 #define SERVERS 3
 #define NAMES 6

@@ -8,6 +8,7 @@
 #include "fake_master.h"
 #include "mupdate/command.h"
 #include "scene.h"
+#include "../../support/drivers.h"
 
 struct slave {
 	struct fake_master master;

@@ -3,4 +3,4 @@ test_unit_peer_unit_peer_SOURCES = \
 	test/unit/peer/test_frame.c \
 	test/unit/peer/test_link.c \
 	test/unit/peer/test_mux.c
-test_unit_peer_unit_peer_LDADD = $(PEER_STACK) $(CRITERION_LIBS)
+test_unit_peer_unit_peer_LDADD = $(LIB_SUPPORT) $(PEER_STACK) $(CRITERION_LIBS)

@@ -5,6 +5,7 @@
 #include "base/pack.h"
 #include "base/random.h"
 #include "peer/frame.h"
+#include "../../support/drivers.h"
 
 #define ALL (~0u)
 

@@ -5,6 +5,7 @@
 #include "base/pack.h"
 #include "base/random.h"
 #include "peer/mux.h"
+#include "../../support/drivers.h"
 
 #define KIND 3
 #define LEGS 4000

@@ -16,6 +16,7 @@
 #include "base/timer.h"
 #include "raft/replica/io.h"
 #include "raft/wal/wal.h"
+#include "../../support/drivers.h"
 
 #define IO_NODES 3
 #define IO_LOG_MAX 4096

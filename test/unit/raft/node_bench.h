@@ -24,6 +24,7 @@
 #include "raft/replica/replica.h"
 #include "raft/replica/turns.h"
 #include "raft/wal/wal.h"
+#include "../../support/drivers.h"
 
 #define NODE_GROUP 3
 #define NODE_ID 7

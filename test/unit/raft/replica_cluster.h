@@ -32,6 +32,7 @@
 #include "raft/net/thrift.h"
 #include "raft/replica/turns.h"
 #include "raft/wal/wal.h"
+#include "../../support/drivers.h"
 
 #define RC_NODES_MAX 7
 #define RC_GROUPS_MAX 3

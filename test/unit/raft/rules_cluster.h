@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "base/random.h"
 #include "raft/replica/rules.h"
+#include "../../support/drivers.h"
 
 #define CLUSTER_SIZE 3
 #define CLUSTER_LOG_MAX 4096

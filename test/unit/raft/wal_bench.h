@@ -19,6 +19,7 @@
 #include "base/task.h"
 #include "base/timer.h"
 #include "raft/wal/wal.h"
+#include "../../support/drivers.h"
 
 #define BENCH_GROUPS 3
 #define BENCH_OPS_MAX 512

@@ -8,6 +8,7 @@
 #include "../../support/disk_sim.h"
 #include "base/task.h"
 #include "store/body.h"
+#include "../../support/drivers.h"
 
 struct body_world {
 	struct disk_sim *sim;

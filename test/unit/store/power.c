@@ -10,6 +10,7 @@
 #include "store/checkpoint.h"
 #include "store/flush.h"
 #include "store/env.h"
+#include "../../support/drivers.h"
 
 #define TABLES 2
 #define KEYS 60

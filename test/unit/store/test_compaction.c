@@ -20,6 +20,7 @@
 #include "store/checkpoint.h"
 #include "store/compaction.h"
 #include "store/flush.h"
+#include "../../support/drivers.h"
 
 #define TABLES 3 /* the last one stays empty */
 #define ROWS 2000

@@ -8,6 +8,7 @@
 #include "../../support/disk_sim.h"
 #include "base/random.h"
 #include "host_disk.h"
+#include "../../support/drivers.h"
 
 /* A directory on the host, as LMDB wants it, and in the simulation. */
 struct place {

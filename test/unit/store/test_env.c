@@ -13,6 +13,7 @@
 #include "store/flush.h"
 #include "store/pages/check.h"
 #include "host_disk.h"
+#include "../../support/drivers.h"
 
 #define READERS 4
 

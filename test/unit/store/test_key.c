@@ -4,6 +4,7 @@
 
 #include "base/random.h"
 #include "store/env.h"
+#include "../../support/drivers.h"
 
 Test(key, fields_come_back_in_order)
 {

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "../dir_model.h"
+#include "../../../support/drivers.h"
 
 #define STEPS 2500
 #define COMPARE_EVERY 50

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "member_model.h"
+#include "../../../support/drivers.h"
 
 #define STEPS 1200
 #define COMPARE_EVERY 20

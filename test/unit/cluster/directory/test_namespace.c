@@ -4,6 +4,7 @@
 #include "base/random.h"
 #include "cluster/directory/names.h"
 #include "cluster/directory/namespace.h"
+#include "../../../support/drivers.h"
 
 static struct namespace_view view(const char *user)
 {

@@ -7,6 +7,7 @@
 #include "base/random.h"
 #include "cluster/directory/people.h"
 #include "../dir.h"
+#include "../../../support/drivers.h"
 
 /* `words` are separated by spaces. */
 static struct slice list_of(const char *words, struct buf *out)

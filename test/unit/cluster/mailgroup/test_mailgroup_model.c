@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "../group_model.h"
+#include "../../../support/drivers.h"
 
 #define STEPS 1500
 #define COMPARE_EVERY 50

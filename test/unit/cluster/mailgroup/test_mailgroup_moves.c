@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/random.h"
 #include "../move.h"
+#include "../../../support/drivers.h"
 
 #define STEPS 8000
 #define CHECK_EVERY 200

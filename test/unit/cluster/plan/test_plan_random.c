@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "plan_world.h"
+#include "../../../support/drivers.h"
 
 #define STEPS 400
 

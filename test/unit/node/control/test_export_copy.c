@@ -9,6 +9,7 @@
 #include "raft/replica/replica_impl.h"
 #include "../../server/rig.h"
 #include "node/control/import_wire.h"
+#include "../../../support/drivers.h"
 
 #define PEER 7
 #define GROUP 1

@@ -14,6 +14,7 @@
 #include "raft/apply/meta.h"
 #include "raft/apply/slots.h"
 #include "../scratch.h"
+#include "../../../support/drivers.h"
 
 enum {
 	TABLE_EFFECT = REPLICA_TABLE_COUNT, /* command's body -> times */

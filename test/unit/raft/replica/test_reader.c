@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "raft/replica/reader.h"
+#include "../../../support/drivers.h"
 
 #define LIFE 2000 /* numbers begin at half of it */
 

@@ -5,6 +5,7 @@
 
 #include "base/attr.h"
 #include "server/conn/shared_reads.h"
+#include "../../../support/drivers.h"
 
 struct command {
 	struct shared_read wait;

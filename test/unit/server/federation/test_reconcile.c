@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/panic.h"
 #include "base/random.h"
+#include "../../../support/drivers.h"
 
 #define SERVERS 3
 #define RUNS 2 /* of a backend at once: its own, and one by hand */

@@ -14,6 +14,7 @@
 #include "node/control/manager.h"
 #include "raft/replica/replica_impl.h"
 #include "server/mupdate/moment.h"
+#include "../../../support/drivers.h"
 
 #define BE1 "be1!default"
 

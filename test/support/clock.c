@@ -1,9 +1,8 @@
 /*
  * The clock of tests: two numbers that the test moves.
  */
-#include "base/clock.h"
-
 #include "base/attr.h"
+#include "drivers.h"
 
 static uint64_t manual_mono_ms(struct clock *clock)
 {

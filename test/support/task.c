@@ -1,7 +1,7 @@
 /*
  * The executor of test drivers: tasks stand in a list until they are stepped.
  */
-#include "base/task.h"
+#include "drivers.h"
 
 static void queue_post(struct executor *executor, struct task *task)
 {
