@@ -26,6 +26,20 @@ Test(idn, each_form_converts_to_the_other)
 		{ "σοφός.gr", "xn--0xagbn4a.gr" },
 		{ "a-ü-b.例え.jp", "xn--a--b-1ra.xn--r8jz45g.jp" },
 		{ "😀.example", "xn--e28h.example" },
+		/* IDNA refuses or maps these, but they can be stored. */
+		{ "😀ß", "xn--zca1967w" },
+		{ "😀ς", "xn--3xa3126w" },
+		{ "a\u200db", "xn--ab-m1t" },
+		{ "a\u200cb", "xn--ab-j1t" },
+		{ "ü_a", "xn--_a-wka" },
+		{ "ü+", "xn--+-dha" },
+		{ "-ü", "xn----eha" },
+		{ "ü-", "xn----dha" },
+		{ "ab--ü", "xn--ab---3ra" },
+		{ "1\u05d0", "xn--1-0hc" },
+		{ "üaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa",
+		  "xn--aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+		  "-oxf" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
@@ -50,6 +64,9 @@ Test(idn, plain_and_malformed_domains_have_no_other_form)
 		"xn--example-.org",
 		"xn--bcher-kv.org",
 		"xn--bcher-k_a.org",
+		"xn--1-rgn+85.org",
+		"xn--ba-h307,.org",
+		"üaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa",
 		"xn--99999999999999999999a.org",
 		"xn--ib9b.org", /* a surrogate */
 		"b\xfc.org",
