@@ -148,10 +148,6 @@ bool body_compress(struct body_store *store, struct slice bytes,
 must_use bool body_decompress(struct body_store *store, struct slice frame,
 			      size_t length, struct buf *out);
 
-/* The same, but gives only the hash of the bytes. */
-must_use bool body_frame_hash(struct body_store *store, struct slice frame,
-			      size_t length, struct sha256 *hash_r);
-
 /*
  * These enclose the puts of a transaction and its commit. The sweep drops no
  * body that was put in between, although no row refers to it yet. Any thread.

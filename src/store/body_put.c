@@ -620,19 +620,6 @@ bool body_compress(struct body_store *store, struct slice bytes,
 	return frame.len < bytes.len;
 }
 
-bool body_frame_hash(struct body_store *store, struct slice frame,
-		     size_t length, struct sha256 *hash_r)
-{
-	struct body_codec *codec = body_codecs_take(&store->codecs);
-	uint8_t *raw = body_codec_raw_buffer(codec);
-	bool whole = length <= BODY_CHUNK &&
-		     body_frame_decode(codec, frame, raw, length);
-
-	sha256(slice_of(raw, whole ? length : 0), hash_r);
-	body_codecs_give(&store->codecs, &codec);
-	return whole;
-}
-
 bool body_decompress(struct body_store *store, struct slice frame,
 		     size_t length, struct buf *out)
 {

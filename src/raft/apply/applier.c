@@ -62,7 +62,6 @@ void applier_init(struct applier *applier, const struct meta *meta)
 {
 	timer_init(&applier->late, late_fire);
 	list_init(&applier->queue);
-	list_init(&applier->spare);
 	list_init(&applier->items);
 	list_init(&applier->answers);
 	set_meta(applier, meta);
@@ -128,36 +127,6 @@ static void items_free(struct list *items)
 	}
 }
 
-/* Keeps some for reuse: the allocator is slow with blocks of their size. */
-static void items_recycle(struct applier *applier)
-{
-	LIST_FOREACH_SAFE (&applier->items, it) {
-		struct apply_item *item =
-			LIST_ENTRY(it, struct apply_item, link);
-		size_t size = sizeof(*item) + item->octets.cap;
-
-		if (applier->spare_bytes + size > APPLIER_SPARE_MAX)
-			continue;
-		applier->spare_bytes += size;
-		list_remove(it);
-		list_prepend(&applier->spare, it);
-	}
-	items_free(&applier->items);
-}
-
-static struct apply_item *item_new(struct applier *applier)
-{
-	struct list *link = list_take(&applier->spare);
-	struct apply_item *item;
-
-	if (link == NULL)
-		return mem_zalloc(1, sizeof(*item));
-	item = LIST_ENTRY(link, struct apply_item, link);
-	applier->spare_bytes -= sizeof(*item) + item->octets.cap;
-	buf_clear(&item->octets);
-	return item;
-}
-
 static void answers_free(struct list *answers)
 {
 	for (;;) {
@@ -173,7 +142,6 @@ static void answers_free(struct list *answers)
 void applier_fini(struct applier *applier)
 {
 	timer_stop(applier->timers, &applier->late);
-	items_free(&applier->spare);
 	items_free(&applier->queue);
 	history_fini(&applier->history);
 	history_fini(&applier->changed);
@@ -482,11 +450,6 @@ static void put_back(struct applier *applier)
 
 void applier_tick(struct applier *applier)
 {
-	if (!applier->pushed) {
-		items_free(&applier->spare);
-		applier->spare_bytes = 0;
-	}
-	applier->pushed = false;
 	if (atomic_load(&applier->bodies.spilled) &&
 	    ++applier->retry_ticks % REST_TICKS == 0 &&
 	    list_empty(&applier->queue))
@@ -516,7 +479,7 @@ static void drain_done(struct task *task)
 		    item->index > applier->done)
 			applier->done = item->index;
 	}
-	items_recycle(applier);
+	items_free(&applier->items);
 	applier->drained(applier);
 	kick(applier);
 }
@@ -588,9 +551,8 @@ void applier_hurry(struct applier *applier)
 static struct apply_item *push(struct applier *applier, enum apply_kind kind,
 			       uint64_t index)
 {
-	struct apply_item *item = item_new(applier);
+	struct apply_item *item = mem_zalloc(1, sizeof(*item));
 
-	applier->pushed = true;
 	item->kind = kind;
 	item->index = index;
 	list_append(&applier->queue, &item->link);

@@ -39,9 +39,6 @@
 #define APPLIER_LATE_MS 10
 #define APPLIER_LATE_OCTETS (256u * 1024)
 
-/* Bytes of applied items that a busy group keeps for the next entries. */
-#define APPLIER_SPARE_MAX (64u * 1024)
-
 /* So long after a command or a read somebody waits. */
 #define APPLIER_HURRY_MS 1000
 
@@ -93,10 +90,7 @@ struct applier {
 	uint64_t handed;        /* index of the last entry pushed */
 	uint64_t done;          /* index of the last entry committed */
 	uint64_t import;        /* marker for the next transaction */
-	struct list spare;      /* items for reuse */
-	size_t spare_bytes;
 	struct history history; /* up to `done`; constant while `busy` */
-	bool pushed; /* since the last tick; else the spare items are freed */
 	bool busy;
 	bool held;      /* nothing is to be written */
 	unsigned rests; /* ticks until it tries again to find room */

@@ -15,13 +15,19 @@ _Static_assert(COMMAND_INLINE_MAX <= BODY_CHUNK, "body_put takes no more");
 bool inline_body_hash(struct body_store *store, const struct command *command,
 		      struct sha256 *hash_r)
 {
+	struct buf bytes = { 0 };
+	bool whole;
+
 	if (command->inline_length == 0) {
 		sha256(command->inline_body, hash_r);
 		return true;
 	}
-	return store != NULL &&
-	       body_frame_hash(store, command->inline_body,
-			       command_inline_size(command), hash_r);
+	whole = store != NULL &&
+		body_decompress(store, command->inline_body,
+				command_inline_size(command), &bytes);
+	sha256(buf_slice(&bytes), hash_r);
+	buf_fini(&bytes);
+	return whole;
 }
 
 /* ---- the leader ---- */
