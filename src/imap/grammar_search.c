@@ -333,7 +333,6 @@ static bool parse_set(struct search_parse *parse, struct search_node *node)
 {
 	if (!imap_scan_set(parse->scan, &node->set.written))
 		return false;
-	parse->search->has_saved |= node->set.written.saved;
 	parse->search->has_last_uid |= search_names_last_uid(node);
 	return true;
 }

@@ -221,10 +221,6 @@ struct imap_fetched {
 bool imap_response_fetch(const struct imap_response *response,
 			 struct arena *arena, struct imap_fetched *fetched_r);
 
-/* "(\Seen $Junk)": the `args` of FLAGS, the `code_args` of PERMANENTFLAGS. */
-bool imap_response_flags(struct slice text, struct arena *arena,
-			 struct imap_flag_list *flags_r);
-
 struct imap_granted {
 	struct slice identifier;
 	struct slice rights; /* letters as sent; servers have their own */

@@ -305,14 +305,6 @@ static bool scan_flags(struct imap_scan *scan, struct imap_flag_list *flags)
 	return true;
 }
 
-bool imap_response_flags(struct slice text, struct arena *arena,
-			 struct imap_flag_list *flags_r)
-{
-	struct imap_scan scan = scan_of(text, arena, false);
-
-	return scan_flags(&scan, flags_r);
-}
-
 static bool scan_date(struct imap_scan *scan, struct imap_fetched *fetched)
 {
 	struct mail_date date;

@@ -205,11 +205,6 @@ bool imap_search_has_modseq(const struct imap_search *search)
 	return search->has_modseq;
 }
 
-bool imap_search_has_saved(const struct imap_search *search)
-{
-	return search->has_saved;
-}
-
 static void narrow(const struct search_node *node, unsigned *sets,
 		   struct uidset *candidates)
 {

@@ -83,9 +83,6 @@ bool imap_search_reads_bodies(const struct imap_search *search);
 /* MODSEQ is among the keys: the answer carries the highest one (RFC 7162). */
 bool imap_search_has_modseq(const struct imap_search *search);
 
-/* "$" is among the keys. */
-bool imap_search_has_saved(const struct imap_search *search);
-
 /*
  * UIDs beyond which nothing can match (UID and sequence-set keys that all
  * matches must fulfil): narrows `candidates` in place. After bind.

@@ -101,7 +101,6 @@ struct imap_search {
 	size_t keywords; /* likewise */
 	uint32_t wants;  /* enum imap_rows_want */
 	bool has_modseq;
-	bool has_saved;
 	bool has_last_uid; /* these two are not sent to other nodes */
 	bool has_age;
 	bool bound;

@@ -359,21 +359,6 @@ enum imap_code imap_code_of_err(enum err err)
 	return IMAP_CODE_NONE;
 }
 
-/* Texts for people, from those for operators: a capital letter in front. */
-void imap_write_err(struct buf *out, struct slice tag, enum err err)
-{
-	const char *text = err_text(err);
-	uint8_t first = (uint8_t)text[0];
-
-	MUST(err != ERR_NONE);
-	imap_begin_tagged(out, tag, err == ERR_SYNTAX ? IMAP_BAD : IMAP_NO);
-	imap_code(out, imap_code_of_err(err));
-	if (first >= 'a' && first <= 'z')
-		first = (uint8_t)(first - 'a' + 'A');
-	buf_add_octet(out, first);
-	imap_end_text(out, text + 1);
-}
-
 static void begin_code(struct buf *out, const char *name)
 {
 	buf_add_octet(out, '[');

@@ -113,12 +113,6 @@ void imap_write_tagged(struct buf *out, struct slice tag,
 void imap_write_untagged(struct buf *out, enum imap_status_word word,
 			 enum imap_code code, const char *text);
 
-/*
- * "TAG NO [CODE] text" for an error whose outcome is NOT_DONE; a read may
- * also answer so after ERR_IO or ERR_TIMEOUT. ERR_SYNTAX makes it a BAD.
- */
-void imap_write_err(struct buf *out, struct slice tag, enum err err);
-
 /* "+ text" CRLF; text may be empty ("+ " CRLF). */
 void imap_write_continue(struct buf *out, struct slice text);
 

@@ -118,15 +118,3 @@ struct mail_envelope *mail_envelope_finish(struct mail_envelope_maker *maker)
 		env->reply_to = env->from;
 	return env;
 }
-
-struct mail_envelope *mail_envelope_parse(struct slice header,
-					  struct arena *arena)
-{
-	struct mail_envelope_maker maker;
-	struct mail_header_field field;
-
-	mail_envelope_begin(&maker, arena);
-	while (mail_header_next(&header, &field))
-		mail_envelope_add(&maker, &field);
-	return mail_envelope_finish(&maker);
-}

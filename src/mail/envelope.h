@@ -55,8 +55,4 @@ void mail_envelope_add(struct mail_envelope_maker *maker,
 /* After the last field: sender and reply_to default to from. */
 struct mail_envelope *mail_envelope_finish(struct mail_envelope_maker *maker);
 
-/* Of a whole header. */
-struct mail_envelope *mail_envelope_parse(struct slice header,
-					  struct arena *arena);
-
 #endif

@@ -216,16 +216,6 @@ body_pending_first_hold(const struct body_pending *pending,
 	return hold_of(node);
 }
 
-const struct pending_hold *
-body_pending_next_hold(const struct pending_hold *hold)
-{
-	const struct tree_node *node = tree_next(&hold->node);
-
-	if (!node || !sha256_eq(&hold_of(node)->hash, &hold->hash))
-		return NULL;
-	return hold_of(node);
-}
-
 void body_pending_index(const struct body_pending *pending,
 			struct body_index_write *write)
 {

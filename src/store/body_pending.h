@@ -73,8 +73,6 @@ const struct pending_body *body_pending_find(const struct body_pending *pending,
 const struct pending_hold *
 body_pending_first_hold(const struct body_pending *pending,
 			const struct sha256 *hash);
-const struct pending_hold *
-body_pending_next_hold(const struct pending_hold *hold);
 
 /* Writes all of it; errors stick to the transaction. */
 void body_pending_index(const struct body_pending *pending,

@@ -182,9 +182,6 @@ void store_key_str(struct store_key *key, struct slice s);
 /* As they are: only as the last field, or of fixed length. */
 void store_key_raw(struct store_key *key, struct slice octets);
 
-/* The first 16 octets of SHA-256(s): for the second of two long strings. */
-void store_key_hash(struct store_key *key, struct slice s);
-
 static inline struct slice store_key_slice(const struct store_key *key)
 {
 	return slice_of(key->octets, key->len);

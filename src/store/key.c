@@ -11,7 +11,6 @@
 #include "base/panic.h"
 
 /* Octets of a hashed string inside a key. */
-#define KEY_HASH_SIZE 16
 
 static uint8_t *key_room(struct store_key *key, size_t len)
 {
@@ -66,14 +65,6 @@ void store_key_str(struct store_key *key, struct slice s)
 	MUST(slice_find(s, 0) == s.len);
 	store_key_raw(key, s);
 	store_key_u8(key, 0);
-}
-
-void store_key_hash(struct store_key *key, struct slice s)
-{
-	struct sha256 hash;
-
-	sha256(s, &hash);
-	store_key_raw(key, slice_of(hash.octets, KEY_HASH_SIZE));
 }
 
 static bool key_take_int(struct slice *key, size_t size, uint64_t *value_r)

@@ -127,41 +127,56 @@ static void fuzz_deliver_result(struct slice body)
 		MUST(result.count <= MAILGROUP_TARGETS_MAX);
 }
 
-static void fuzz_foreign(struct slice body)
-{
-	struct slice name;
-
-	while (directory_rename_next_foreign(&body, &name))
-		MUST(name.len <= NAMES_MAILBOX_MAX);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static void (*const layouts[])(struct slice body) = {
-		fuzz_directory_create,        fuzz_directory_delete,
-		fuzz_directory_rename,        fuzz_directory_set_acl,
-		fuzz_directory_set_use,       fuzz_directory_subscribe,
-		fuzz_directory_user_add,      fuzz_directory_user_set,
-		fuzz_directory_user_remove,   fuzz_directory_user_forget,
-		fuzz_directory_member_add,    fuzz_directory_group_put,
-		fuzz_directory_setting_put,   fuzz_directory_intent_step,
-		fuzz_mailgroup_append,        fuzz_mailgroup_deliver,
-		fuzz_mailgroup_store,         fuzz_mailgroup_expunge,
-		fuzz_mailgroup_copy,          fuzz_mailgroup_copy_stage,
-		fuzz_mailgroup_copy_reveal,   fuzz_mailgroup_copy_drop,
-		fuzz_mailgroup_seal,          fuzz_mailgroup_purge,
-		fuzz_mailgroup_reroot,        fuzz_store_result,
-		fuzz_deliver_result,          fuzz_foreign,
-		fuzz_directory_member_set,    fuzz_directory_token_put,
-		fuzz_directory_token_drop,    fuzz_directory_join,
-		fuzz_directory_feature_raise, fuzz_mailgroup_claim,
-		fuzz_mailgroup_claim_end,     fuzz_claim_result,
-		fuzz_mailgroup_append_stage,  fuzz_directory_foreign_put,
-		fuzz_directory_foreign_drop,  fuzz_directory_grant_put,
-		fuzz_directory_grant_drop,    fuzz_directory_foreign_load,
-		fuzz_directory_quarantine,    fuzz_mailgroup_deliver_window,
-		fuzz_mailgroup_filter,        fuzz_mailgroup_outbox,
-		fuzz_mailgroup_records,       fuzz_directory_annotate,
+		fuzz_directory_create,
+		fuzz_directory_delete,
+		fuzz_directory_rename,
+		fuzz_directory_set_acl,
+		fuzz_directory_set_use,
+		fuzz_directory_subscribe,
+		fuzz_directory_user_add,
+		fuzz_directory_user_set,
+		fuzz_directory_user_remove,
+		fuzz_directory_user_forget,
+		fuzz_directory_member_add,
+		fuzz_directory_group_put,
+		fuzz_directory_setting_put,
+		fuzz_directory_intent_step,
+		fuzz_mailgroup_append,
+		fuzz_mailgroup_deliver,
+		fuzz_mailgroup_store,
+		fuzz_mailgroup_expunge,
+		fuzz_mailgroup_copy,
+		fuzz_mailgroup_copy_stage,
+		fuzz_mailgroup_copy_reveal,
+		fuzz_mailgroup_copy_drop,
+		fuzz_mailgroup_seal,
+		fuzz_mailgroup_purge,
+		fuzz_mailgroup_reroot,
+		fuzz_store_result,
+		fuzz_deliver_result,
+		fuzz_directory_member_set,
+		fuzz_directory_token_put,
+		fuzz_directory_token_drop,
+		fuzz_directory_join,
+		fuzz_directory_feature_raise,
+		fuzz_mailgroup_claim,
+		fuzz_mailgroup_claim_end,
+		fuzz_claim_result,
+		fuzz_mailgroup_append_stage,
+		fuzz_directory_foreign_put,
+		fuzz_directory_foreign_drop,
+		fuzz_directory_grant_put,
+		fuzz_directory_grant_drop,
+		fuzz_directory_foreign_load,
+		fuzz_directory_quarantine,
+		fuzz_mailgroup_deliver_window,
+		fuzz_mailgroup_filter,
+		fuzz_mailgroup_outbox,
+		fuzz_mailgroup_records,
+		fuzz_directory_annotate,
 		fuzz_mailgroup_replace,
 	};
 

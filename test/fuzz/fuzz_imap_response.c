@@ -29,7 +29,6 @@ static void parse_as_everything(struct imap_reader *reader)
 	(void)imap_response_list(response, arena, false, &listed);
 	(void)imap_response_status(response, arena, true, &mailbox, &values);
 	(void)imap_response_fetch(response, arena, &fetched);
-	(void)imap_response_flags(response->code_args, arena, &fetched.flags);
 	(void)imap_response_acl(response, arena, false, &acl);
 	(void)imap_response_namespace(response, arena, false, &spaces, &count);
 	(void)imap_response_vanished(response, &earlier, &set);

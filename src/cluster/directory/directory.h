@@ -261,13 +261,6 @@ bool directory_member_find(struct store_txn *txn, uint32_t node,
 bool directory_member_find_name(struct store_txn *txn, struct slice name,
 				struct directory_member *member_r);
 
-/*
- * Whose key is this? Either of a member's two keys; only of those that were
- * not removed. A link is accepted on nothing else (architecture.md S15).
- */
-bool directory_member_find_key(struct store_txn *txn, struct slice key_hash,
-			       struct directory_member *member_r);
-
 /* Letters, digits and inner hyphens: a DNS label. */
 bool directory_node_name_ok(struct slice name);
 

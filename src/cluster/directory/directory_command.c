@@ -749,14 +749,3 @@ RESULT_DEFINE(join)
 RESULT_DEFINE(group_put)
 RESULT_DEFINE(foreign_load)
 RESULT_DEFINE(migration)
-
-bool directory_rename_next_foreign(struct slice *payload, struct slice *name_r)
-{
-	struct unpack in = unpack_of(*payload);
-
-	*name_r = unpack_bytes(&in, FOREIGN_NAME_MAX);
-	if (!unpack_ok(&in))
-		return false;
-	*payload = in.rest;
-	return true;
-}

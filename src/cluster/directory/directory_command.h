@@ -283,9 +283,6 @@ struct directory_rename_result {
 
 #define DIRECTORY_FOREIGN_LIST_MAX 100
 
-/* Takes the next name off the payload of a refusal with a list. */
-bool directory_rename_next_foreign(struct slice *payload, struct slice *name_r);
-
 /* ---- SET_ACL, SET_USE ---- */
 
 /* NOTFOUND: no mailbox of ours has this id; LIMIT: the list is full. */

@@ -196,20 +196,6 @@ bool directory_member_find_name(struct store_txn *txn, struct slice name,
 	return found;
 }
 
-bool directory_member_find_key(struct store_txn *txn, struct slice key_hash,
-			       struct directory_member *member_r)
-{
-	struct directory_walk walk;
-	bool found = false;
-
-	directory_member_walk(&walk, txn);
-	while (!found && directory_member_next(&walk, member_r))
-		found = member_r->state != DIRECTORY_MEMBER_REMOVED &&
-			directory_member_has_key(member_r, key_hash);
-	directory_walk_end(&walk);
-	return found;
-}
-
 void directory_token_walk(struct directory_walk *walk, struct store_txn *txn)
 {
 	walk_begin(walk, txn, DIRECTORY_TABLE_TOKEN, SLICE_NONE, SLICE_NONE);

@@ -191,11 +191,6 @@ void mailgroup_usage_get(struct store_txn *txn, uint64_t root,
 
 /* ---- deliveries ---- */
 
-/* The UID under which `key` was delivered less than 7 days ago; 0: never. */
-uint32_t mailgroup_delivered_find(struct store_txn *txn,
-				  const struct sha256 *key,
-				  uint64_t *mailbox_r);
-
 /* ---- bodies: for the sweep (F3) ---- */
 
 /*

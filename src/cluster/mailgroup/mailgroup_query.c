@@ -342,19 +342,6 @@ bool mailgroup_vanished(struct store_txn *txn, uint64_t mailbox, uint64_t since,
 
 /* ---- deliveries ---- */
 
-uint32_t mailgroup_delivered_find(struct store_txn *txn,
-				  const struct sha256 *key, uint64_t *mailbox_r)
-{
-	struct mailgroup_delivered_row row;
-	uint64_t now_ms = mailgroup_time_get(txn);
-
-	if (!mailgroup_delivered_get(txn, key, &row) ||
-	    now_ms - row.time_ms >= MAILGROUP_DELIVERED_MS)
-		return 0;
-	*mailbox_r = row.mailbox;
-	return row.uid;
-}
-
 /* ---- bodies ---- */
 
 bool mailgroup_bodies(struct store_txn *txn,

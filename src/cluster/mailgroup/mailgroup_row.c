@@ -664,14 +664,6 @@ bool mailgroup_vanished_named_of_value(struct store_txn *txn,
 	return row_end(txn, &codec);
 }
 
-void mailgroup_vanished_put(struct store_txn *txn, struct buf *scratch,
-			    uint64_t mailbox, uint64_t modseq,
-			    const struct uidset *uids)
-{
-	mailgroup_vanished_named_put(txn, scratch, mailbox, modseq, uids,
-				     SLICE_NONE);
-}
-
 bool mailgroup_vanished_of_value(struct store_txn *txn,
 				 const struct store_value *value,
 				 struct uidset *uids_r)

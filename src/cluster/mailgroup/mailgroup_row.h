@@ -247,9 +247,6 @@ void mailgroup_time_put(struct store_txn *txn, struct buf *scratch,
 			uint64_t time_ms);
 
 /* The UIDs of one expunge; the set is the caller's, after a failure too. */
-void mailgroup_vanished_put(struct store_txn *txn, struct buf *scratch,
-			    uint64_t mailbox, uint64_t modseq,
-			    const struct uidset *uids);
 bool mailgroup_vanished_of_value(struct store_txn *txn,
 				 const struct store_value *value,
 				 struct uidset *uids_r);

@@ -264,9 +264,6 @@ struct peer_bulk *peers_bulk(struct peers *peers);
  */
 void peers_tell(struct peers *peers, uint32_t node, struct slice payload);
 
-/* Is there a log link? On the log loop. */
-bool peers_reaches(const struct peers *peers, uint32_t node);
-
 /* The n-th node with a bulk link, around and around; 0: none. On its loop. */
 uint32_t peers_linked(const struct peers *peers, unsigned n);
 

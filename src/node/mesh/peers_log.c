@@ -149,13 +149,6 @@ struct replica_net *peers_net(struct peers *peers)
 	return &peers->net;
 }
 
-bool peers_reaches(const struct peers *peers, uint32_t node)
-{
-	const struct peers_peer *peer = peers_side_find(&peers->log, node);
-
-	return peer && peer->conn && peer->conn->up;
-}
-
 void peers_tell(struct peers *peers, uint32_t node, struct slice payload)
 {
 	struct peer_frame frame = { .type = PEER_NODE };

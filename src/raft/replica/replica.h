@@ -269,15 +269,8 @@ struct proposer *replica_proposer(struct replica *replica);
  */
 void replica_carry(struct replica *replica);
 
-void replica_reserve(struct replica *replica, struct proposal *proposal,
-		     proposal_done *done);
-void replica_submit(struct replica *replica, struct proposal *proposal,
-		    proposal_done *done);
-void replica_release(struct replica *replica, struct proposal *proposal);
 void replica_propose(struct replica *replica, struct proposal *proposal,
 		     proposal_done *done);
-void replica_propose_as(struct replica *replica, struct proposal *proposal,
-			const struct op_id *op, proposal_done *done);
 
 /* ---- reading ---- */
 

@@ -548,7 +548,7 @@ void replica_send_note(struct replica *replica, uint64_t to,
 
 /* ---- replica_leader.c ---- */
 
-/* ERR_NONE: the command may go into the log. Errors as replica_submit's. */
+/* ERR_NONE: the command may go into the log. Errors as proposer_submit's. */
 must_use enum err replica_leader_check(struct replica *replica,
 				       const struct command *command);
 

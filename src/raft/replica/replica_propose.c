@@ -31,33 +31,10 @@ struct proposer *replica_proposer(struct replica *replica)
 	return replica->proposer;
 }
 
-void replica_reserve(struct replica *replica, struct proposal *proposal,
-		     proposal_done *done)
-{
-	proposer_reserve(replica->proposer, proposal, done);
-}
-
-void replica_submit(struct replica *replica, struct proposal *proposal,
-		    proposal_done *done)
-{
-	proposer_submit(replica->proposer, proposal, done);
-}
-
-void replica_release(struct replica *replica, struct proposal *proposal)
-{
-	proposer_release(replica->proposer, proposal);
-}
-
 void replica_propose(struct replica *replica, struct proposal *proposal,
 		     proposal_done *done)
 {
 	proposer_propose(replica->proposer, proposal, done);
-}
-
-void replica_propose_as(struct replica *replica, struct proposal *proposal,
-			const struct op_id *op, proposal_done *done)
-{
-	proposer_propose_as(replica->proposer, proposal, op, done);
 }
 
 /* ---- what is said to other nodes ---- */

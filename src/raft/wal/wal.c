@@ -237,19 +237,6 @@ void wal_get_stats(const struct wal *wal, struct wal_stats *stats_r)
 	stats_r->kept_bytes = wal->kept_bytes;
 }
 
-struct wal_segment *wal_find_segment(struct wal *wal, uint64_t lsn)
-{
-	LIST_FOREACH (&wal->segments, it) {
-		struct wal_segment *segment =
-			LIST_ENTRY(it, struct wal_segment, link);
-
-		if (lsn >= segment->head.start &&
-		    lsn - segment->head.start < segment->head.size)
-			return segment;
-	}
-	return NULL;
-}
-
 /* ---- operations ---- */
 
 void wal_queue_op(struct wal_group *group, struct wal_op *op, int kind,

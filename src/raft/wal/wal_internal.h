@@ -249,9 +249,6 @@ struct wal_group *wal_find_group(struct wal *wal, uint32_t id);
 void wal_queue_op(struct wal_group *group, struct wal_op *op, int kind,
 		  wal_done *done);
 
-/* The needed file that holds this lsn, or NULL. */
-struct wal_segment *wal_find_segment(struct wal *wal, uint64_t lsn);
-
 /* Runs `stopped` if it is due. */
 void wal_maybe_stopped(struct wal *wal);
 

@@ -4,8 +4,8 @@
  *
  * Every command or delivery for a foreign server enters the gate before it is
  * sent and leaves at its reply. While the directory holds the user, new ones
- * wait, and are routed anew afterwards. gate_drain waits until no member has
- * one under way.
+ * wait, and are routed anew afterwards. gate_drain_tree waits until no member
+ * has one under way.
  *
  * The gate opens only when the directory says so, never by a clock. After a
  * start it stays closed until a read index has confirmed the directory, because
@@ -97,17 +97,14 @@ bool gate_is_open(const struct server_loop *loop, struct store_txn *txn,
 typedef void gate_drained(void *owner, enum err err, const char *why);
 
 /*
- * Call it after the directory has accepted the hold of `user` (copied). Waits
- * until every member has applied the hold and has nothing of the user under
- * way. That stays true for as long as this hold stands.
+ * Call it after the directory has accepted the hold of `top` (copied), a user's
+ * INBOX or a shared root. Waits until every member has applied the hold and has
+ * nothing of the user under way. That stays true for as long as this hold
+ * stands.
  *
  * `done` runs exactly once, in a later turn. Errors: ERR_TIMEOUT after
  * `timeout_ms`; ERR_UNAVAILABLE without a majority or if the node stops.
  */
-void gate_drain(struct node *node, struct slice user, uint32_t timeout_ms,
-		gate_drained *done, void *owner);
-
-/* The same for the `top` of a migration: a user's INBOX or a shared root. */
 void gate_drain_tree(struct node *node, struct slice top, uint32_t timeout_ms,
 		     gate_drained *done, void *owner);
 

@@ -192,14 +192,15 @@ static void index_known(struct read_index *read)
 		ask(&drain->timer);
 }
 
-static struct drain *drain_start(struct node *node, uint32_t timeout_ms,
-				 gate_drained *done, void *owner)
+void gate_drain_tree(struct node *node, struct slice top, uint32_t timeout_ms,
+		     gate_drained *done, void *owner)
 {
 	struct drain *drain = mem_zalloc(1, sizeof(*drain));
 
 	drain->node = node;
 	node->random->fill(node->random, &drain->id, sizeof(drain->id));
 	drain->deadline_ms = now_ms(node) + timeout_ms;
+	drain->shared = gate_add_tree(top, &drain->user);
 	drain->done = done;
 	drain->owner = owner;
 	drain->read.home = io_loop_executor(node->main);
@@ -207,21 +208,6 @@ static struct drain *drain_start(struct node *node, uint32_t timeout_ms,
 	timer_init(&drain->timer, ask);
 	list_append(&node->server->gate->drains, &drain->link);
 	replica_read_index(node_directory(node), &drain->read, index_known);
-	return drain;
-}
-
-void gate_drain(struct node *node, struct slice user, uint32_t timeout_ms,
-		gate_drained *done, void *owner)
-{
-	buf_add_slice(&drain_start(node, timeout_ms, done, owner)->user, user);
-}
-
-void gate_drain_tree(struct node *node, struct slice top, uint32_t timeout_ms,
-		     gate_drained *done, void *owner)
-{
-	struct drain *drain = drain_start(node, timeout_ms, done, owner);
-
-	drain->shared = gate_add_tree(top, &drain->user);
 }
 
 static void note_verdict(struct drain *drain, uint32_t from, unsigned verdict)

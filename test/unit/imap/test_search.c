@@ -532,8 +532,6 @@ Test(search, says_what_rows_must_carry)
 	}
 	cr_assert(imap_search_has_modseq(parse(box, "NOT MODSEQ 3")));
 	cr_assert(!imap_search_has_modseq(parse(box, "SEEN")));
-	cr_assert(imap_search_has_saved(parse(box, "OR SEEN UID $")));
-	cr_assert(!imap_search_has_saved(parse(box, "SEEN")));
 	box_free(&box);
 }
 

@@ -188,23 +188,14 @@ Test(lines, have_tag_word_code_and_text)
 
 Test(lines, tell_of_errors_by_a_code)
 {
-	struct buf out = { 0 };
-
-	imap_write_err(&out, SLICE_LIT("a"), ERR_OVERQUOTA);
-	imap_write_err(&out, SLICE_LIT("b"), ERR_NOTFOUND);
-	imap_write_err(&out, SLICE_LIT("c"), ERR_SYNTAX);
-	imap_write_err(&out, SLICE_LIT("d"), ERR_EXPUNGED);
-	imap_write_err(&out, SLICE_LIT("e"), ERR_DENIED);
-	expect(&out, "a NO [OVERQUOTA] Quota exceeded\r\n"
-		     "b NO [NONEXISTENT] Does not exist\r\n"
-		     "c BAD Malformed input\r\n"
-		     "d NO [EXPUNGEISSUED] Message was expunged\r\n"
-		     "e NO [NOPERM] Permission denied\r\n");
+	cr_assert_eq(imap_code_of_err(ERR_OVERQUOTA), IMAP_CODE_OVERQUOTA);
+	cr_assert_eq(imap_code_of_err(ERR_NOTFOUND), IMAP_CODE_NONEXISTENT);
+	cr_assert_eq(imap_code_of_err(ERR_EXPUNGED), IMAP_CODE_EXPUNGEISSUED);
+	cr_assert_eq(imap_code_of_err(ERR_DENIED), IMAP_CODE_NOPERM);
 	cr_assert_eq(imap_code_of_err(ERR_EXISTS), IMAP_CODE_ALREADYEXISTS);
 	cr_assert_eq(imap_code_of_err(ERR_AUTH),
 		     IMAP_CODE_AUTHENTICATIONFAILED);
 	cr_assert_eq(imap_code_of_err(ERR_END), IMAP_CODE_NONE);
-	buf_fini(&out);
 }
 
 Test(codes, carry_numbers_sets_and_names)

@@ -7,12 +7,24 @@
 
 #include "show.h"
 
+static struct mail_envelope *parse_envelope(struct slice header,
+					    struct arena *arena)
+{
+	struct mail_envelope_maker maker;
+	struct mail_header_field field;
+
+	mail_envelope_begin(&maker, arena);
+	while (mail_header_next(&header, &field))
+		mail_envelope_add(&maker, &field);
+	return mail_envelope_finish(&maker);
+}
+
 static void expect(struct slice header, const char *shown)
 {
 	struct arena arena = { 0 };
 	struct buf out = { 0 };
 
-	show_envelope(mail_envelope_parse(header, &arena), &out);
+	show_envelope(parse_envelope(header, &arena), &out);
 	cr_assert_str_eq(buf_cstr(&out), shown);
 	buf_fini(&out);
 	arena_fini(&arena);
@@ -53,7 +65,7 @@ Test(envelope, of_strings_the_first_counts_addresses_are_joined)
 Test(envelope, sender_and_reply_to_default_to_from)
 {
 	struct arena arena = { 0 };
-	struct mail_envelope *env = mail_envelope_parse(
+	struct mail_envelope *env = parse_envelope(
 		SLICE_LIT("From: a@h\r\nReply-To: \r\n"), &arena);
 
 	cr_assert_not_null(env->from);

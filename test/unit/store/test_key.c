@@ -110,19 +110,6 @@ Test(key, a_short_key_is_refused_and_left_alone)
 	cr_assert_eq(rest.len, 3);
 }
 
-Test(key, a_hash_stands_for_a_long_string)
-{
-	struct store_key a;
-	struct store_key b;
-
-	store_key_init(&a);
-	store_key_hash(&a, SLICE_LIT("one"));
-	store_key_init(&b);
-	store_key_hash(&b, SLICE_LIT("two"));
-	cr_assert_eq(a.len, 16);
-	cr_assert_not(slice_eq(store_key_slice(&a), store_key_slice(&b)));
-}
-
 Test(key, the_longest_key_fits)
 {
 	uint8_t octets[STORE_KEY_MAX] = { 0 };

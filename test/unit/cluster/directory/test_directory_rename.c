@@ -1,5 +1,7 @@
 #include <criterion/criterion.h>
 
+#include "base/pack.h"
+#include "cluster/directory/foreign_limits.h"
 #include "base/mem.h"
 #include "../dir.h"
 
@@ -191,6 +193,17 @@ Test(rename, shared_trees_keep_their_root_and_parts_get_a_new_one)
 	dir_close(&d);
 }
 
+static bool next_foreign(struct slice *payload, struct slice *name_r)
+{
+	struct unpack in = unpack_of(*payload);
+
+	*name_r = unpack_bytes(&in, FOREIGN_NAME_MAX);
+	if (!unpack_ok(&in))
+		return false;
+	*payload = in.rest;
+	return true;
+}
+
 Test(rename, foreign_mailboxes_in_the_tree_are_listed)
 {
 	static const char *const names[] = { "user.john.news.a" };
@@ -204,11 +217,11 @@ Test(rename, foreign_mailboxes_in_the_tree_are_listed)
 	cr_assert_eq(dir_rename(&d, "user.john.news", "user.john.press", 0),
 		     ERR_CANNOT);
 	payload = machine_payload(&d.m);
-	cr_assert(directory_rename_next_foreign(&payload, &name));
+	cr_assert(next_foreign(&payload, &name));
 	cr_assert(slice_eq(name, SLICE_LIT("user.john.news.b")));
-	cr_assert(directory_rename_next_foreign(&payload, &name));
+	cr_assert(next_foreign(&payload, &name));
 	cr_assert(slice_eq(name, SLICE_LIT("user.john.news.c.d")));
-	cr_assert_not(directory_rename_next_foreign(&payload, &name));
+	cr_assert_not(next_foreign(&payload, &name));
 	dir_close(&d);
 }
 
@@ -231,7 +244,7 @@ Test(rename, the_list_of_foreign_ones_fits_a_result)
 	cr_assert_eq(dir_rename(&d, "user.john.news", "user.john.press", 0),
 		     ERR_CANNOT);
 	payload = machine_payload(&d.m);
-	while (directory_rename_next_foreign(&payload, &name))
+	while (next_foreign(&payload, &name))
 		count++;
 	cr_assert_eq(payload.len, 0);
 	cr_assert_gt(count, 30);

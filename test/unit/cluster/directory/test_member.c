@@ -57,6 +57,20 @@ Test(member, members_get_numbers_that_stay_used)
 	dir_close(&d);
 }
 
+static bool find_by_key(struct store_txn *txn, struct slice key_hash,
+			struct directory_member *member_r)
+{
+	struct directory_walk walk;
+	bool found = false;
+
+	directory_member_walk(&walk, txn);
+	while (!found && directory_member_next(&walk, member_r))
+		found = member_r->state != DIRECTORY_MEMBER_REMOVED &&
+			directory_member_has_key(member_r, key_hash);
+	directory_walk_end(&walk);
+	return found;
+}
+
 Test(member, a_member_is_found_by_name_and_by_either_key)
 {
 	struct directory_member member;
@@ -71,14 +85,11 @@ Test(member, a_member_is_found_by_name_and_by_either_key)
 	cr_assert(directory_member_find_name(machine_ask(&d.m), SLICE_LIT("N2"),
 					     &member));
 	cr_assert_eq(member.node, 2);
-	cr_assert(directory_member_find_key(machine_ask(&d.m), other.key_hash,
-					    &member));
+	cr_assert(find_by_key(machine_ask(&d.m), other.key_hash, &member));
 	cr_assert_eq(member.node, 2);
-	cr_assert_not(directory_member_find_key(machine_ask(&d.m), SLICE_NONE,
-						&member));
+	cr_assert_not(find_by_key(machine_ask(&d.m), SLICE_NONE, &member));
 	cr_assert_eq(set_state(&d, 2, DIRECTORY_MEMBER_REMOVED), ERR_NONE);
-	cr_assert_not(directory_member_find_key(machine_ask(&d.m),
-						other.key_hash, &member));
+	cr_assert_not(find_by_key(machine_ask(&d.m), other.key_hash, &member));
 	cr_assert_not(directory_member_find_name(machine_ask(&d.m),
 						 SLICE_LIT("n2"), &member));
 	dir_close(&d);

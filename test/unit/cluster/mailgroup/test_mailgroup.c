@@ -484,7 +484,8 @@ static void given_vanished(struct group *g)
 		struct uidset uids = { 0 };
 
 		uidset_add(&uids, i * 1000 + 1, i * 1000 + 1000);
-		mailgroup_vanished_put(g->m.write, &scratch, BOX, i + 2, &uids);
+		mailgroup_vanished_named_put(g->m.write, &scratch, BOX, i + 2,
+					     &uids, SLICE_NONE);
 		uidset_fini(&uids);
 	}
 	buf_fini(&scratch);
@@ -635,6 +636,19 @@ Test(mailgroup, each_recipient_has_his_own_answer)
 	group_close(&g);
 }
 
+static uint32_t find_delivered(struct store_txn *txn, const struct sha256 *key,
+			       uint64_t *mailbox_r)
+{
+	struct mailgroup_delivered_row row;
+	uint64_t now_ms = mailgroup_time_get(txn);
+
+	if (!mailgroup_delivered_get(txn, key, &row) ||
+	    now_ms - row.time_ms >= MAILGROUP_DELIVERED_MS)
+		return 0;
+	*mailbox_r = row.mailbox;
+	return row.uid;
+}
+
 Test(mailgroup, a_delivery_is_known_again_for_seven_days)
 {
 	static const uint64_t box = 1;
@@ -653,9 +667,7 @@ Test(mailgroup, a_delivery_is_known_again_for_seven_days)
 	cr_assert_eq(group_seal(&g, 1), ERR_NONE);
 	result = deliver(&g, &box, &key, 1);
 	cr_assert(result.deliveries[0].duplicate);
-	cr_assert_eq(
-		mailgroup_delivered_find(machine_ask(&g.m), &hash, &mailbox),
-		1);
+	cr_assert_eq(find_delivered(machine_ask(&g.m), &hash, &mailbox), 1);
 	cr_assert_eq(mailbox, 1);
 	/* Time goes by an hour a command at most. */
 	g.m.now_ms += 8ull * 24 * 3600 * 1000;
@@ -667,9 +679,7 @@ Test(mailgroup, a_delivery_is_known_again_for_seven_days)
 
 		(void)deliver(&g, &other, &n, 1);
 	}
-	cr_assert_eq(
-		mailgroup_delivered_find(machine_ask(&g.m), &hash, &mailbox),
-		0);
+	cr_assert_eq(find_delivered(machine_ask(&g.m), &hash, &mailbox), 0);
 	result = deliver(&g, &box, &key, 1);
 	cr_assert_eq(result.deliveries[0].err, ERR_GONE);
 	group_close(&g);

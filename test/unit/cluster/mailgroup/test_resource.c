@@ -342,8 +342,9 @@ static void given_deletions(uint32_t count)
 		struct uidset uids = { 0 };
 
 		uidset_add(&uids, row.uidnext, row.uidnext + some - 1);
-		mailgroup_vanished_put(g.m.write, &scratch, BOX,
-				       ++row.highestmodseq, &uids);
+		mailgroup_vanished_named_put(g.m.write, &scratch, BOX,
+					     ++row.highestmodseq, &uids,
+					     SLICE_NONE);
 		uidset_fini(&uids);
 		row.uidnext += some;
 		count -= some;

@@ -138,13 +138,15 @@ Test(replica, a_reserved_slot_tells_its_op_id_before_it_is_used)
 	struct ask ask;
 
 	ask_init(&ask, node, KIND_DO, "x");
-	replica_reserve(node->replica, &ask.proposal, ask_done);
+	proposer_reserve(replica_proposer(node->replica), &ask.proposal,
+			 ask_done);
 	node_drain(node);
 	cr_assert_eq(ask.answers, 1);
 	cr_assert_eq(ask.err, ERR_NONE);
 	op = ask.proposal.op;
 	cr_expect_eq(op.turn, 1);
-	replica_submit(node->replica, &ask.proposal, ask_done);
+	proposer_submit(replica_proposer(node->replica), &ask.proposal,
+			ask_done);
 	cr_assert_eq(store_read_begin(replica_env(node->replica), &txn),
 		     ERR_NONE);
 	cr_expect_not(replica_op_resolved(node->replica, txn, &op));
@@ -167,10 +169,11 @@ Test(replica, a_released_slot_comes_again_with_the_same_turn)
 	struct ask ask;
 
 	ask_init(&ask, node, KIND_DO, "x");
-	replica_reserve(node->replica, &ask.proposal, ask_done);
+	proposer_reserve(replica_proposer(node->replica), &ask.proposal,
+			 ask_done);
 	node_drain(node);
 	op = ask.proposal.op;
-	replica_release(node->replica, &ask.proposal);
+	proposer_release(replica_proposer(node->replica), &ask.proposal);
 	node_drain(node);
 	cr_expect_eq(status(node).slots_taken, 0);
 	ask_propose(&ask, node);
@@ -205,12 +208,13 @@ Test(replica, who_finds_all_slots_taken_waits_and_then_hears_busy)
 
 	for (unsigned i = 0; i < COMMAND_SLOTS + 2; i++) {
 		ask_init(&asks[i], node, KIND_DO, "x");
-		replica_reserve(node->replica, &asks[i].proposal, ask_done);
+		proposer_reserve(replica_proposer(node->replica),
+				 &asks[i].proposal, ask_done);
 	}
 	node_drain(node);
 	cr_expect_eq(status(node).slots_taken, COMMAND_SLOTS);
 	cr_expect_eq(asks[COMMAND_SLOTS].answers, 0);
-	replica_release(node->replica, &asks[17].proposal);
+	proposer_release(replica_proposer(node->replica), &asks[17].proposal);
 	node_drain(node);
 	cr_expect_eq(asks[COMMAND_SLOTS].err, ERR_NONE);
 	cr_expect_eq(asks[COMMAND_SLOTS].proposal.op.slot, 17);
@@ -219,7 +223,8 @@ Test(replica, who_finds_all_slots_taken_waits_and_then_hears_busy)
 	cr_expect_eq(asks[COMMAND_SLOTS + 1].err, ERR_BUSY);
 	for (unsigned i = 0; i < COMMAND_SLOTS + 2; i++) {
 		if (i != 17 && i != COMMAND_SLOTS + 1)
-			replica_release(node->replica, &asks[i].proposal);
+			proposer_release(replica_proposer(node->replica),
+					 &asks[i].proposal);
 		proposal_fini(&asks[i].proposal);
 	}
 	node_drain(node);

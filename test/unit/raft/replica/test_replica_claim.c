@@ -12,7 +12,8 @@ static const struct op_id claim = { COMMAND_CLAIM_BIT | 5ull << 32 | 1, 0, 1 };
 
 static void ask_as(struct ask *ask, struct node *node, const struct op_id *op)
 {
-	replica_propose_as(node->replica, &ask->proposal, op, ask_done);
+	proposer_propose_as(replica_proposer(node->replica), &ask->proposal, op,
+			    ask_done);
 }
 
 static uint32_t slots_taken(struct node *node)
@@ -214,7 +215,7 @@ Test(replica_claim, a_kept_slot_is_not_given_to_others_until_it_is_released)
 	ask_propose(&other, node);
 	node_drain(node);
 	cr_expect_neq(other.proposal.op.slot, op.slot);
-	replica_release(node->replica, &kept.proposal);
+	proposer_release(replica_proposer(node->replica), &kept.proposal);
 	ask_propose(&other, node);
 	node_drain(node);
 	cr_expect_eq(other.proposal.op.slot, op.slot);
@@ -237,7 +238,7 @@ Test(replica_claim, a_refusal_keeps_the_slot_too)
 	cr_expect_eq(ask.err, ERR_EXISTS);
 	cr_expect(ask.proposal.recorded);
 	cr_expect_eq(slots_taken(node), 1);
-	replica_release(node->replica, &ask.proposal);
+	proposer_release(replica_proposer(node->replica), &ask.proposal);
 	node_drain(node);
 	cr_expect_eq(slots_taken(node), 0);
 	proposal_fini(&ask.proposal);
