@@ -35,10 +35,9 @@ static void pair_put(struct directory_apply *a, uint32_t value,
 		     struct slice name, uint64_t id)
 {
 	struct store_key key = pair_key(value, name);
-	struct codec codec = row_begin(a->scratch);
 
-	codec_var64(&codec, &id);
-	row_put(a->txn, DIRECTORY_TABLE_ADOPTED, store_key_slice(&key), &codec);
+	row_put_number(a->txn, a->scratch, DIRECTORY_TABLE_ADOPTED,
+		       store_key_slice(&key), id);
 }
 
 bool directory_uidvalidity_is_adopted(struct store_txn *txn, uint32_t value)

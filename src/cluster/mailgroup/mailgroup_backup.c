@@ -89,31 +89,11 @@ static struct store_key bucket_key(uint64_t root)
 	return key;
 }
 
-static uint64_t departure_get(struct store_txn *txn, struct slice key)
-{
-	uint64_t number = 0;
-	struct codec codec;
-
-	if (!row_find(txn, MAILGROUP_TABLE_TIME, key, &codec))
-		return 0;
-	codec_var64(&codec, &number);
-	return row_end(txn, &codec) ? number : 0;
-}
-
-static void departure_put(struct store_txn *txn, struct buf *scratch,
-			  struct slice key, uint64_t number)
-{
-	struct codec codec = row_begin(scratch);
-
-	codec_var64(&codec, &number);
-	row_put(txn, MAILGROUP_TABLE_TIME, key, &codec);
-}
-
 uint64_t mailgroup_departures(struct store_txn *txn)
 {
 	if (meta_feature_level(txn) < LEVEL_DEPARTURES)
 		return 0;
-	return departure_get(txn, DEPARTURES_KEY) + 1;
+	return row_number(txn, MAILGROUP_TABLE_TIME, DEPARTURES_KEY) + 1;
 }
 
 /* A mailbox whose root is not recorded may belong to any. */
@@ -123,8 +103,10 @@ bool mailgroup_has_departures(struct store_txn *txn, uint64_t root,
 	struct store_key own = bucket_key(root);
 	struct store_key unknown = bucket_key(0);
 
-	return departure_get(txn, store_key_slice(&own)) >= since ||
-	       departure_get(txn, store_key_slice(&unknown)) >= since;
+	return row_number(txn, MAILGROUP_TABLE_TIME, store_key_slice(&own)) >=
+		       since ||
+	       row_number(txn, MAILGROUP_TABLE_TIME,
+			  store_key_slice(&unknown)) >= since;
 }
 
 static struct store_key ring_key(uint64_t number)
@@ -166,7 +148,8 @@ static void departure_add(struct store_txn *txn, struct buf *scratch,
 	struct store_key key = ring_key(number);
 	struct codec codec;
 
-	departure_put(txn, scratch, DEPARTURES_KEY, number);
+	row_put_number(txn, scratch, MAILGROUP_TABLE_TIME, DEPARTURES_KEY,
+		       number);
 	if (meta_feature_level(txn) < MAILGROUP_LEVEL_SOURCES)
 		return;
 	codec = row_begin(scratch);
@@ -185,7 +168,8 @@ void mailgroup_note_departure(struct store_txn *txn, struct buf *scratch,
 	/* Without a root it is kept mail, or a mailbox from before roots. */
 	departure_add(txn, scratch,
 		      (struct mailgroup_departure){ root ? source : 0, false });
-	departure_put(txn, scratch, store_key_slice(&key), number);
+	row_put_number(txn, scratch, MAILGROUP_TABLE_TIME,
+		       store_key_slice(&key), number);
 }
 
 void mailgroup_note_copied(struct store_txn *txn, struct buf *scratch,

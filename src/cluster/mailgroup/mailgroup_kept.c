@@ -20,22 +20,13 @@ bool mailgroup_kept_exists(struct store_txn *txn, uint64_t mailbox)
 
 uint64_t mailgroup_kept_period(struct store_txn *txn)
 {
-	struct codec codec;
-	uint64_t keep_ms = 0;
-
-	if (!row_find(txn, MAILGROUP_TABLE_TIME, PERIOD_KEY, &codec))
-		return 0;
-	codec_var64(&codec, &keep_ms);
-	return row_end(txn, &codec) ? keep_ms : 0;
+	return row_number(txn, MAILGROUP_TABLE_TIME, PERIOD_KEY);
 }
 
 void mailgroup_kept_period_put(struct mailgroup_apply *a, uint64_t keep_ms)
 {
-	struct codec codec;
-
 	if (mailgroup_kept_period(a->txn) == keep_ms)
 		return;
-	codec = row_begin(a->scratch);
-	codec_var64(&codec, &keep_ms);
-	row_put(a->txn, MAILGROUP_TABLE_TIME, PERIOD_KEY, &codec);
+	row_put_number(a->txn, a->scratch, MAILGROUP_TABLE_TIME, PERIOD_KEY,
+		       keep_ms);
 }

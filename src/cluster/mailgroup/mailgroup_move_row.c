@@ -155,21 +155,14 @@ void mailgroup_member_remove(struct store_txn *txn, uint64_t move,
 uint64_t mailgroup_move_arrivals(struct store_txn *txn)
 {
 	struct store_key key = tagged_key(0, 'A');
-	struct codec codec;
-	uint64_t count = 0;
 
-	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
-		return 0;
-	codec_var64(&codec, &count);
-	return row_end(txn, &codec) ? count : 0;
+	return row_number(txn, TABLE, store_key_slice(&key));
 }
 
 void mailgroup_move_count_arrival(struct mailgroup_apply *a)
 {
 	struct store_key key = tagged_key(0, 'A');
 	uint64_t count = mailgroup_move_arrivals(a->txn) + 1;
-	struct codec codec = row_begin(a->scratch);
 
-	codec_var64(&codec, &count);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	row_put_number(a->txn, a->scratch, TABLE, store_key_slice(&key), count);
 }

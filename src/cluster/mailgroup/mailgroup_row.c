@@ -613,22 +613,13 @@ void mailgroup_delivered_put(struct store_txn *txn, struct buf *scratch,
 
 uint64_t mailgroup_time_get(struct store_txn *txn)
 {
-	struct codec codec;
-	uint64_t time_ms = 0;
-
-	if (!row_find(txn, MAILGROUP_TABLE_TIME, time_key(), &codec))
-		return 0;
-	codec_var64(&codec, &time_ms);
-	return row_end(txn, &codec) ? time_ms : 0;
+	return row_number(txn, MAILGROUP_TABLE_TIME, time_key());
 }
 
 void mailgroup_time_put(struct store_txn *txn, struct buf *scratch,
 			uint64_t time_ms)
 {
-	struct codec codec = row_begin(scratch);
-
-	codec_var64(&codec, &time_ms);
-	row_put(txn, MAILGROUP_TABLE_TIME, time_key(), &codec);
+	row_put_number(txn, scratch, MAILGROUP_TABLE_TIME, time_key(), time_ms);
 }
 
 /* ---- vanished ---- */

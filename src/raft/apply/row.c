@@ -49,3 +49,23 @@ void row_put(struct store_txn *txn, unsigned table, struct slice key,
 	MUST(codec_end(codec) == ERR_NONE);
 	store_put(txn, table, key, ROW_VERSION, buf_slice(codec->out));
 }
+
+uint64_t row_number(struct store_txn *txn, unsigned table, struct slice key)
+{
+	uint64_t number = 0;
+	struct codec codec;
+
+	if (!row_find(txn, table, key, &codec))
+		return 0;
+	codec_var64(&codec, &number);
+	return row_end(txn, &codec) ? number : 0;
+}
+
+void row_put_number(struct store_txn *txn, struct buf *scratch, unsigned table,
+		    struct slice key, uint64_t number)
+{
+	struct codec codec = row_begin(scratch);
+
+	codec_var64(&codec, &number);
+	row_put(txn, table, key, &codec);
+}

@@ -44,4 +44,9 @@ struct codec row_begin(struct buf *scratch);
 void row_put(struct store_txn *txn, unsigned table, struct slice key,
 	     struct codec *codec);
 
+/* A row that is one number. An absent or damaged one reads as 0. */
+uint64_t row_number(struct store_txn *txn, unsigned table, struct slice key);
+void row_put_number(struct store_txn *txn, struct buf *scratch, unsigned table,
+		    struct slice key, uint64_t number);
+
 #endif

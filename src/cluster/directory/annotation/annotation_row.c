@@ -131,14 +131,9 @@ bool annotation_next(struct directory_walk *walk, struct annotation *entry_r)
 uint64_t annotation_written(struct store_txn *txn, uint64_t user)
 {
 	struct store_key key = directory_number_key(user);
-	struct codec codec;
-	uint64_t total = 0;
 
-	if (!row_find(txn, DIRECTORY_TABLE_ANNOTATED, store_key_slice(&key),
-		      &codec))
-		return 0;
-	codec_var64(&codec, &total);
-	return row_end(txn, &codec) ? total : 0;
+	return row_number(txn, DIRECTORY_TABLE_ANNOTATED,
+			  store_key_slice(&key));
 }
 
 bool annotation_of_event(struct slice event_name, uint64_t *user_r,
@@ -153,17 +148,14 @@ bool annotation_of_event(struct slice event_name, uint64_t *user_r,
 static void set_total(struct directory_apply *a, uint64_t user, uint64_t total)
 {
 	struct store_key key = directory_number_key(user);
-	struct codec codec;
 
 	if (total == 0) {
 		store_del(a->txn, DIRECTORY_TABLE_ANNOTATED,
 			  store_key_slice(&key));
 		return;
 	}
-	codec = row_begin(a->scratch);
-	codec_var64(&codec, &total);
-	row_put(a->txn, DIRECTORY_TABLE_ANNOTATED, store_key_slice(&key),
-		&codec);
+	row_put_number(a->txn, a->scratch, DIRECTORY_TABLE_ANNOTATED,
+		       store_key_slice(&key), total);
 }
 
 void annotation_row_del(struct directory_apply *a, const struct annotation *key)

@@ -62,22 +62,14 @@ static struct store_key name_key(uint8_t kind, struct slice backend,
 /* 0: there is no such row. */
 static uint64_t number_get(struct store_txn *txn, struct store_key key)
 {
-	uint64_t number = 0;
-	struct codec codec;
-
-	if (!row_find(txn, TABLE, store_key_slice(&key), &codec))
-		return 0;
-	codec_var64(&codec, &number);
-	return row_end(txn, &codec) ? number : 0;
+	return row_number(txn, TABLE, store_key_slice(&key));
 }
 
 static void number_put(struct directory_apply *a, struct store_key key,
 		       uint64_t number)
 {
-	struct codec codec = row_begin(a->scratch);
-
-	codec_var64(&codec, &number);
-	row_put(a->txn, TABLE, store_key_slice(&key), &codec);
+	row_put_number(a->txn, a->scratch, TABLE, store_key_slice(&key),
+		       number);
 }
 
 static void row_delete(struct directory_apply *a, struct store_key key)

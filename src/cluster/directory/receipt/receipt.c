@@ -50,14 +50,7 @@ static struct store_key expiry_key(uint64_t expires_ms,
 /* 0: there is no such receipt. */
 static uint64_t expiry_of(struct store_txn *txn, const struct store_key *key)
 {
-	uint64_t expires_ms = 0;
-	struct codec codec;
-
-	if (!row_find(txn, DIRECTORY_TABLE_RECEIPT, store_key_slice(key),
-		      &codec))
-		return 0;
-	codec_var64(&codec, &expires_ms);
-	return row_end(txn, &codec) ? expires_ms : 0;
+	return row_number(txn, DIRECTORY_TABLE_RECEIPT, store_key_slice(key));
 }
 
 bool receipt_exists(struct store_txn *txn, const struct receipt_key *key,

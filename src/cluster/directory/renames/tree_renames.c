@@ -11,23 +11,15 @@
 
 uint64_t directory_tree_renames(struct store_txn *txn)
 {
-	uint64_t count = 0;
-	struct codec codec;
-
-	if (!row_find(txn, DIRECTORY_TABLE_COUNTER, RENAMES_KEY, &codec))
-		return 0;
-	codec_var64(&codec, &count);
-	return row_end(txn, &codec) ? count : 0;
+	return row_number(txn, DIRECTORY_TABLE_COUNTER, RENAMES_KEY);
 }
 
 void directory_tree_renamed(struct directory_apply *a)
 {
 	uint64_t count = directory_tree_renames(a->txn) + 1;
-	struct codec codec;
 
 	if (a->counters.feature_level < LEVEL_TREE_RENAMES)
 		return;
-	codec = row_begin(a->scratch);
-	codec_var64(&codec, &count);
-	row_put(a->txn, DIRECTORY_TABLE_COUNTER, RENAMES_KEY, &codec);
+	row_put_number(a->txn, a->scratch, DIRECTORY_TABLE_COUNTER, RENAMES_KEY,
+		       count);
 }

@@ -69,23 +69,14 @@ static bool keys_of(struct store_txn *txn, uint64_t mailbox, uint32_t message,
 
 uint64_t resource_index_get(struct store_txn *txn, const struct store_key *key)
 {
-	struct codec codec;
-	uint64_t number = 0;
-
-	if (!row_find(txn, MAILGROUP_TABLE_RESOURCE, store_key_slice(key),
-		      &codec))
-		return 0;
-	codec_var64(&codec, &number);
-	return row_end(txn, &codec) ? number : 0;
+	return row_number(txn, MAILGROUP_TABLE_RESOURCE, store_key_slice(key));
 }
 
 static void index_put(struct mailgroup_apply *a, const struct store_key *key,
 		      uint64_t number)
 {
-	struct codec codec = row_begin(a->scratch);
-
-	codec_var64(&codec, &number);
-	row_put(a->txn, MAILGROUP_TABLE_RESOURCE, store_key_slice(key), &codec);
+	row_put_number(a->txn, a->scratch, MAILGROUP_TABLE_RESOURCE,
+		       store_key_slice(key), number);
 }
 
 /* Leaves a row that a later resource has taken over. */
