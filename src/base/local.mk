@@ -19,6 +19,7 @@ src_base_libbase_a_SOURCES = \
 	src/base/bucket.c src/base/bucket.h \
 	src/base/buf.c src/base/buf.h \
 	src/base/clock.h \
+	src/base/compare.h \
 	src/base/digest.c src/base/digest.h \
 	src/base/disk.h \
 	src/base/err.c src/base/err.h \

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/migration.h"
@@ -299,14 +300,6 @@ static enum err find_belongings(struct store_txn *txn,
 	return err;
 }
 
-static int by_id(const void *a, const void *b)
-{
-	const uint64_t *left = a;
-	const uint64_t *right = b;
-
-	return (*left > *right) - (*left < *right);
-}
-
 static void make_set(const struct belongings *b, struct directory_move_set *set)
 {
 	struct buf packed = { 0 };
@@ -318,7 +311,7 @@ static void make_set(const struct belongings *b, struct directory_move_set *set)
 		set->ids[set->count++] = id_at(&b->live, at);
 	for (size_t at = 0; at < b->deleted.len; at += sizeof(uint64_t))
 		set->ids[set->count++] = id_at(&b->deleted, at);
-	qsort(set->ids, set->count, sizeof(*set->ids), by_id);
+	qsort(set->ids, set->count, sizeof(*set->ids), compare_u64);
 	pack_u64(&packed, set->count);
 	for (size_t i = 0; i < set->count; i++)
 		pack_u64(&packed, set->ids[i]);

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
@@ -30,7 +31,7 @@ struct progress {
 };
 
 struct box {
-	uint64_t id;
+	uint64_t id; /* first, for compare_u64 */
 	bool needs_reset;
 	bool dropped; /* it is no longer the user's */
 	struct progress now;
@@ -482,14 +483,6 @@ static void read_mailboxes(struct reading *r)
 
 /* ---- delivery records ---- */
 
-static int by_id(const void *id, const void *box)
-{
-	uint64_t left = *(const uint64_t *)id;
-	uint64_t right = ((const struct box *)box)->id;
-
-	return (left > right) - (left < right);
-}
-
 static void add_delivery(struct reading *r)
 {
 	struct mailgroup_item item = { .key = r->at->key };
@@ -498,7 +491,7 @@ static void add_delivery(struct reading *r)
 	if (!mailgroup_delivered_get(r->txn, &item.key, &row))
 		return;
 	r->box = bsearch(&row.mailbox, r->export->boxes, r->export->count,
-			 sizeof(*r->box), by_id);
+			 sizeof(*r->box), compare_u64);
 	item.uid = row.uid;
 	if (r->box && !r->box->needs_reset)
 		add(r, MAILGROUP_ITEM_DELIVERED, &item);

@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 
@@ -26,14 +27,6 @@ void mailgroup_touched(struct mailgroup_apply *a, uint64_t mailbox)
 			return;
 	}
 	buf_add(changed, &mailbox, sizeof(mailbox));
-}
-
-static int by_id(const void *a, const void *b)
-{
-	const uint64_t *left = a;
-	const uint64_t *right = b;
-
-	return (*left > *right) - (*left < *right);
 }
 
 static void forget(struct replica_fsm *replica)
@@ -57,7 +50,7 @@ static void committed(struct replica_fsm *replica, uint64_t applied_index)
 		return;
 	ids = arena_zalloc(&fsm->arena, count, sizeof(*ids));
 	memcpy(ids, fsm->changed.data, count * sizeof(*ids));
-	qsort(ids, count, sizeof(*ids), by_id);
+	qsort(ids, count, sizeof(*ids), compare_u64);
 	for (size_t i = 0; i < count; i++)
 		if (i == 0 || ids[i] != ids[unique - 1])
 			ids[unique++] = ids[i];

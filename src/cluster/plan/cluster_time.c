@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/compare.h"
 #include "base/panic.h"
 #include "raft/apply/codec.h"
 
@@ -29,21 +30,13 @@ static uint64_t lesser(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
-static int by_time(const void *a, const void *b)
-{
-	uint64_t first_ms = *(const uint64_t *)a;
-	uint64_t second_ms = *(const uint64_t *)b;
-
-	return (first_ms > second_ms) - (first_ms < second_ms);
-}
-
 static struct agreement find_agreement(uint64_t *clocks_ms, unsigned count)
 {
 	uint64_t own_ms = clocks_ms[0];
 	struct agreement best = { 0 };
 	unsigned first = 0;
 
-	qsort(clocks_ms, count, sizeof(*clocks_ms), by_time);
+	qsort(clocks_ms, count, sizeof(*clocks_ms), compare_u64);
 	for (unsigned last = 0; last < count; last++) {
 		while (clocks_ms[last] - clocks_ms[first] > TIME_TOLERANCE_MS)
 			first++;

@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "cmd/backup/take_cut.h"
 
 void coverage_fini(struct coverage *coverage)
@@ -60,14 +61,6 @@ static size_t count_of(const struct coverage *coverage)
 	return coverage->mailboxes.len / sizeof(uint64_t);
 }
 
-static int by_id(const void *a, const void *b)
-{
-	const uint64_t *left = a;
-	const uint64_t *right = b;
-
-	return (*left > *right) - (*left < *right);
-}
-
 static bool is_covered(const struct coverage *coverage, const char *group,
 		       const json_t *source, json_t *busy)
 {
@@ -83,7 +76,7 @@ static bool is_covered(const struct coverage *coverage, const char *group,
 	if (!tree || !at_target)
 		return bsearch(&mailbox, coverage->mailboxes.data,
 			       count_of(coverage), sizeof(mailbox),
-			       by_id) != NULL;
+			       compare_u64) != NULL;
 	if (json_object_get(coverage->early, json_string_value(tree)) &&
 	    json_object_get(coverage->after_cuts, group) &&
 	    number >= field_number(coverage->after_cuts, group))
@@ -102,7 +95,7 @@ enum err coverage_check(struct coverage *coverage, struct ctl *ctl,
 	if (err || count_of(coverage) == 0)
 		return err;
 	qsort(coverage->mailboxes.data, count_of(coverage), sizeof(uint64_t),
-	      by_id);
+	      compare_u64);
 	FIELD_EACH_KEY (departures, it) {
 		const char *group = json_object_iter_key(it);
 		const json_t *source;

@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 
 void sort_order_add(struct sort_order *order, enum sort_key key, bool reverse)
@@ -102,14 +103,6 @@ void sort_result_unpack(struct unpack *in, const struct sort_order *order,
 	*result_r = unpack_ok(in) ? result : (struct sort_result){ 0 };
 }
 
-static int compare_uids(const void *a, const void *b)
-{
-	uint32_t x = *(const uint32_t *)a;
-	uint32_t y = *(const uint32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 void sort_uids_to_set(const uint32_t *uids, size_t count, struct uidset *set)
 {
 	uint32_t *rising;
@@ -118,7 +111,7 @@ void sort_uids_to_set(const uint32_t *uids, size_t count, struct uidset *set)
 		return;
 	rising = mem_alloc(count * sizeof(*rising));
 	memcpy(rising, uids, count * sizeof(*rising));
-	qsort(rising, count, sizeof(*rising), compare_uids);
+	qsort(rising, count, sizeof(*rising), compare_u32);
 	for (size_t i = 0; i < count; i++)
 		uidset_add(set, rising[i], rising[i]);
 	mem_free(rising);

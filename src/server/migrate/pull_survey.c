@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "cluster/directory/user_lookup.h"
 #include "proxy/backend_view.h"
@@ -651,14 +652,6 @@ static void ask_status(struct pull *pull)
 }
 
 /* ---- the result ---- */
-
-static int compare_u32(const void *left, const void *right)
-{
-	uint32_t a = *(const uint32_t *)left;
-	uint32_t b = *(const uint32_t *)right;
-
-	return (a > b) - (a < b);
-}
 
 /*
  * Folders with the same UIDVALIDITY can swap names without any sign in their

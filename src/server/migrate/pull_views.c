@@ -11,6 +11,7 @@
  */
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/digest.h"
 #include "base/mem.h"
 #include "imap/scan.h"
@@ -233,14 +234,6 @@ static void digest_next(struct pull *pull)
 
 /* ---- JUDGE ---- */
 
-static int order_hashes(const void *left, const void *right)
-{
-	uint64_t a = *(const uint64_t *)left;
-	uint64_t b = *(const uint64_t *)right;
-
-	return (a > b) - (a < b);
-}
-
 /* A miss may be a message that was just expunged, so the next pass decides. */
 static void judge_view(struct pull *pull, struct folder *folder,
 		       const uint64_t *hashes, size_t count)
@@ -251,7 +244,7 @@ static void judge_view(struct pull *pull, struct folder *folder,
 	view->unique = all > view->count ? all - view->count : 0;
 	for (size_t i = 0; i < view->count; i++)
 		view->unique += !bsearch(&view->digests[i].hash, hashes, count,
-					 sizeof(*hashes), order_hashes);
+					 sizeof(*hashes), compare_u64);
 	view->misses = view->unique > 0 ? view->misses + 1 : 0;
 	/* A doubt drops no earlier copy, and may have no next pass. */
 	if (view->misses > 0 &&
@@ -279,7 +272,7 @@ static void judge(struct pull *pull)
 		for (size_t i = 0; i < folder->view.count; i++)
 			hashes[count++] = folder->view.digests[i].hash;
 	}
-	qsort(hashes, count, sizeof(*hashes), order_hashes);
+	qsort(hashes, count, sizeof(*hashes), compare_u64);
 	PULL_FOREACH (pull, folder)
 		if (is_view(pull, folder))
 			judge_view(pull, folder, hashes, count);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "io/disk.h"
@@ -41,14 +42,6 @@ static uint64_t id_at(const struct buf *ids, size_t i)
 
 	memcpy(&id, ids->data + i * sizeof(id), sizeof(id));
 	return id;
-}
-
-static int compare_ids(const void *a, const void *b)
-{
-	uint64_t left = *(const uint64_t *)a;
-	uint64_t right = *(const uint64_t *)b;
-
-	return (left > right) - (left < right);
 }
 
 static void add_folder_name(void *arg, const char *name)
@@ -154,7 +147,7 @@ static void pass(struct search_index *index)
 		list_large_mailboxes(index, node_group(node, i)->number, &ids);
 	count = id_count(&ids);
 	if (count > 0)
-		qsort(ids.data, count, sizeof(uint64_t), compare_ids);
+		qsort(ids.data, count, sizeof(uint64_t), compare_u64);
 	for (size_t i = 0; i < count && !index_is_interrupted(index); i++)
 		if (i == 0 || id_at(&ids, i) != id_at(&ids, i - 1))
 			visit(index, id_at(&ids, i), &found);

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 struct undo_check {
@@ -15,14 +16,6 @@ struct undo_check {
 	uint64_t removals;   /* FORGET intents with a user id */
 	uint64_t forgetting; /* rows of the kind UNDO_FORGETTING */
 };
-
-static int by_id(const void *one, const void *other)
-{
-	const uint64_t *a = one;
-	const uint64_t *b = other;
-
-	return (*a > *b) - (*a < *b);
-}
 
 static void load_intents(struct undo_check *c)
 {
@@ -48,14 +41,14 @@ static void load_intents(struct undo_check *c)
 	directory_walk_end(&walk);
 	if (c->deleted.len > 0)
 		qsort(c->deleted.data, c->deleted.len / sizeof(id), sizeof(id),
-		      by_id);
+		      compare_u64);
 }
 
 static bool is_deleted(const struct undo_check *c, uint64_t id)
 {
 	return c->deleted.len > 0 &&
 	       bsearch(&id, c->deleted.data, c->deleted.len / sizeof(id),
-		       sizeof(id), by_id);
+		       sizeof(id), compare_u64);
 }
 
 static bool has_row(const struct undo_check *c, struct store_key key)
