@@ -46,7 +46,7 @@ enum directory_space {
  *   level     the cluster's feature level from which it may be proposed
  *   space     enum directory_space
  *   x         directory_x_decode checks it, directory_apply_x applies it
- *   describe  prints its fields as JSON (cluster/plan/describe.c)
+ *   describe  prints its fields as JSON (describe_directory.c)
  *   name      in log lines and log dumps
  *
  * QUARANTINE has level 4 because level 3 lacked its HIDDEN form.

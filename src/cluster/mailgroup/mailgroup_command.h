@@ -42,7 +42,7 @@ enum mailgroup_space {
  *   level     the cluster's feature level from which it may be proposed
  *   space     enum mailgroup_space
  *   x         x_check checks it, mailgroup_apply_x applies it
- *   describe  prints its fields as JSON (cluster/plan/describe.c)
+ *   describe  prints its fields as JSON (describe_mailgroup.c)
  *   bodies    lists the message bodies that it adds (mailgroup_command.c)
  */
 /* clang-format off */

@@ -1,6 +1,6 @@
 /*
  * The fields of the commands of migration.h and mailgroup_adopt.h as JSON, for
- * the tables of describe.c.
+ * the tables of describe_fields.h.
  */
 #ifndef CLUSTER_DESCRIBE_ADOPT_H
 #define CLUSTER_DESCRIBE_ADOPT_H

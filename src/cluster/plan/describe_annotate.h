@@ -1,5 +1,5 @@
 /*
- * The fields of ANNOTATE as JSON, for the table of describe.c.
+ * The fields of ANNOTATE as JSON, for the table of describe_fields.h.
  */
 #ifndef CLUSTER_DESCRIBE_ANNOTATE_H
 #define CLUSTER_DESCRIBE_ANNOTATE_H

@@ -1,6 +1,6 @@
 /*
  * The fields of the commands of collection.h and resource.h as JSON, for the
- * tables of describe.c.
+ * tables of describe_fields.h.
  */
 #ifndef CLUSTER_DESCRIBE_DAV_H
 #define CLUSTER_DESCRIBE_DAV_H

@@ -1,6 +1,6 @@
 /*
  * The fields of FILTER, OUTBOX and RECORDS as JSON, for the table of
- * describe.c. Addresses and texts are left out.
+ * describe_fields.h. Addresses and texts are left out.
  */
 #ifndef CLUSTER_DESCRIBE_FILTER_H
 #define CLUSTER_DESCRIBE_FILTER_H

@@ -1,5 +1,6 @@
 /*
- * The fields of the commands of people.h as JSON, for the table of describe.c.
+ * The fields of the commands of people.h as JSON, for the table of
+ * describe_fields.h.
  */
 #ifndef CLUSTER_DESCRIBE_PEOPLE_H
 #define CLUSTER_DESCRIBE_PEOPLE_H

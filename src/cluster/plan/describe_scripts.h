@@ -1,6 +1,7 @@
 /*
  * The fields of the commands of scripts.h and uidls.h as JSON, for the table of
- * describe.c. The text of a script is private, so only its size is shown.
+ * describe_fields.h. The text of a script is private, so only its size is
+ * shown.
  */
 #ifndef CLUSTER_DESCRIBE_SCRIPTS_H
 #define CLUSTER_DESCRIBE_SCRIPTS_H

@@ -4,6 +4,9 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/cluster_time.c \
 	src/cluster/plan/cluster_time.h \
 	src/cluster/plan/describe.c src/cluster/plan/describe.h \
+	src/cluster/plan/describe_directory.c \
+	src/cluster/plan/describe_fields.h \
+	src/cluster/plan/describe_mailgroup.c \
 	src/cluster/plan/describe_adopt.c src/cluster/plan/describe_adopt.h \
 	src/cluster/plan/describe_annotate.c \
 	src/cluster/plan/describe_annotate.h \
