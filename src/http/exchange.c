@@ -164,20 +164,35 @@ static void refuse(struct http_exchange *exchange, unsigned status)
 			      &(struct http_response){ .status = status });
 }
 
+/* Returns 0, or the status with which the request must be refused. */
+static unsigned begin_body(struct http_exchange *exchange)
+{
+	struct http_request *request = &exchange->request;
+	struct slice expect;
+	unsigned status;
+
+	if (!exchange->ops->data) {
+		exchange->body.state = HTTP_BODY_DONE;
+		request->keep_alive &= !request->has_body;
+		return 0;
+	}
+	status = http_body_begin(&exchange->body, request);
+	exchange->expects = !status && request->minor > 0 &&
+			    http_request_field(request, "Expect", &expect);
+	if (exchange->expects &&
+	    !slice_eq_nocase(expect, SLICE_LIT("100-continue")))
+		return 417;
+	return status;
+}
+
 static void dispatch(struct http_exchange *exchange)
 {
 	struct http_request *request = &exchange->request;
 	unsigned status =
 		http_request_parse(buf_slice(&exchange->head), request);
-	struct slice expect;
 
 	if (!status)
-		status = http_body_begin(&exchange->body, request);
-	exchange->expects = !status && request->minor > 0 &&
-			    http_request_field(request, "Expect", &expect);
-	if (exchange->expects &&
-	    !slice_eq_nocase(expect, SLICE_LIT("100-continue")))
-		status = 417;
+		status = begin_body(exchange);
 	if (status) {
 		refuse(exchange, status);
 		return;

@@ -1,7 +1,7 @@
 /*
- * The server side of an HTTP/1.1 connection whose requests have bodies and
- * whose responses may be streamed. Like session.h it does no I/O and handles
- * one request at a time.
+ * The server side of an HTTP/1.1 connection. It does no I/O: the driver feeds
+ * it input, sends its output and calls it back at its deadline. Requests are
+ * handled one at a time, so pipelined ones are answered in order.
  */
 #ifndef HTTP_EXCHANGE_H
 #define HTTP_EXCHANGE_H
@@ -21,7 +21,10 @@ struct http_exchange;
 struct http_exchange_ops {
 	/* `request` is valid until the response is complete. */
 	void (*head)(void *owner, const struct http_request *request);
-	/* After http_exchange_read: the body in pieces, then its end. */
+	/*
+	 * After http_exchange_read: the body in pieces, then its end. If `data`
+	 * is NULL, no body is read, and a request that has one is the last.
+	 */
 	void (*data)(void *owner, struct slice data);
 	void (*end)(void *owner);
 	/* Instead of `end`; the owner must respond with 400, 408 or 413. */

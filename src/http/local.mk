@@ -9,4 +9,4 @@ src_http_libhttp_a_SOURCES = \
 	src/http/request.c src/http/request.h \
 	src/http/response.c src/http/response.h \
 	src/http/sender.c src/http/sender.h \
-	src/http/session.c src/http/session.h
+	src/http/route.c src/http/route.h

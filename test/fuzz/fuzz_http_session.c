@@ -6,7 +6,7 @@
 
 #include "base/panic.h"
 #include "http/sender.h"
-#include "http/session.h"
+#include "http/route.h"
 #include "../support/drivers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -30,9 +30,9 @@ static void read_sender(const struct http_request *request)
 
 static void echo(void *owner, const struct http_request *request)
 {
-	struct http_session **session = owner;
+	struct http_exchange **session = owner;
 	struct http_field field = { .name = SLICE_LIT("Echo") };
-	struct buf *out = http_session_output(*session);
+	struct buf *out = http_exchange_output(*session);
 	size_t start = out->len;
 	struct buf said = { 0 };
 	unsigned lines = 0;
@@ -43,41 +43,50 @@ static void echo(void *owner, const struct http_request *request)
 	if (!http_percent_decode(say, &said))
 		buf_clear(&said);
 	field.value = buf_slice(&said);
-	http_session_respond(*session, &(struct http_response){
-					       .status = 200,
-					       .fields = &field,
-					       .field_count = 1,
-					       .body = SLICE_LIT("."),
-				       });
+	http_exchange_respond(*session, &(struct http_response){
+						.status = 200,
+						.fields = &field,
+						.field_count = 1,
+						.body = SLICE_LIT("."),
+					});
 	for (size_t i = start; i < out->len; i++)
 		lines += out->data[i] == '\n' || out->data[i] == '\r';
 	MUST(lines == 2 * 8);
 	buf_fini(&said);
 }
 
-static void run(struct slice in, size_t step, struct buf *out)
+static void on_head(void *owner, const struct http_request *request)
 {
 	static const struct http_route routes[] = {
 		{ "GET", "/echo", echo },
 		{ 0 },
 	};
-	struct http_session *session;
+	struct http_exchange **session = owner;
+
+	http_route(*session, routes, owner, request);
+}
+
+static const struct http_exchange_ops http_ops = { .head = on_head };
+
+static void run(struct slice in, size_t step, struct buf *out)
+{
+	struct http_exchange *session;
 	struct clock_manual clock;
 
 	clock_manual_init(&clock, 0, 0);
-	session = http_session_new(routes, &session, &clock.clock);
-	while (in.len > 0 && http_session_wants_input(session)) {
+	session = http_exchange_new(&http_ops, &session, &clock.clock);
+	while (in.len > 0 && http_exchange_wants_input(session)) {
 		size_t taken =
-			http_session_feed(session, slice_first(in, step));
+			http_exchange_feed(session, slice_first(in, step));
 
 		MUST(taken > 0);
 		in = slice_from(in, taken);
 	}
 	clock_manual_advance(&clock, HTTP_IDLE_MS);
-	MUST(http_session_tick(session) == UINT64_MAX);
-	MUST(http_session_closing(session));
-	buf_add_slice(out, buf_slice(http_session_output(session)));
-	http_session_free(&session);
+	MUST(http_exchange_tick(session) == UINT64_MAX);
+	MUST(http_exchange_closing(session));
+	buf_add_slice(out, buf_slice(http_exchange_output(session)));
+	http_exchange_free(&session);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -26,8 +26,8 @@ static uint64_t now_ms(const struct monitor_link *link)
 static void settle(struct monitor_link *link)
 {
 	struct timers *timers = io_loop_timers(loop_of(link));
-	uint64_t deadline_ms = http_session_tick(link->session);
-	struct buf *out = http_session_output(link->session);
+	uint64_t deadline_ms = http_exchange_tick(link->session);
+	struct buf *out = http_exchange_output(link->session);
 
 	if (deadline_ms == UINT64_MAX)
 		timer_stop(timers, &link->tick);
@@ -35,9 +35,9 @@ static void settle(struct monitor_link *link)
 		timer_set(timers, &link->tick, deadline_ms - now_ms(link));
 	if (out->len > 0)
 		io_stream_write_buf(link->stream, out);
-	if (http_session_closing(link->session))
+	if (http_exchange_closing(link->session))
 		io_stream_close(link->stream);
-	else if (http_session_wants_input(link->session) && !link->above)
+	else if (http_exchange_wants_input(link->session) && !link->above)
 		io_stream_resume(link->stream);
 }
 
@@ -56,7 +56,7 @@ void monitor_link_respond(struct monitor_link *link,
 			  const struct http_response *response)
 {
 	link->abandon = NULL;
-	http_session_respond(link->session, response);
+	http_exchange_respond(link->session, response);
 	admission_touch(link->monitor->connections, &link->ticket,
 			now_ms(link));
 	settle_soon(link);
@@ -71,6 +71,15 @@ void monitor_link_respond_text(struct monitor_link *link, unsigned status,
 				   });
 }
 
+static void on_head(void *owner, const struct http_request *request)
+{
+	struct monitor_link *link = owner;
+
+	http_route(link->session, monitor_routes, owner, request);
+}
+
+static const struct http_exchange_ops http_ops = { .head = on_head };
+
 static void on_up(struct io_stream *stream)
 {
 	settle(io_stream_owner(stream));
@@ -79,7 +88,7 @@ static void on_up(struct io_stream *stream)
 static size_t on_input(struct io_stream *stream, struct slice in)
 {
 	struct monitor_link *link = io_stream_owner(stream);
-	size_t taken = link->above ? 0 : http_session_feed(link->session, in);
+	size_t taken = link->above ? 0 : http_exchange_feed(link->session, in);
 
 	settle_soon(link);
 	return taken;
@@ -119,7 +128,7 @@ static void on_closed(struct io_stream *stream, enum err err unused_arg)
 	timer_stop(io_loop_timers(loop_of(link)), &link->tick);
 	admission_leave(link->monitor->connections, &link->ticket);
 	list_remove(&link->link);
-	http_session_free(&link->session);
+	http_exchange_free(&link->session);
 	mem_free(link);
 }
 
@@ -165,8 +174,7 @@ void monitor_link_accept(void *arg, struct io_loop *loop,
 	}
 	list_append(&monitor->links, &link->link);
 	timer_init(&link->tick, on_tick);
-	link->session =
-		http_session_new(monitor_routes, link, io_loop_clock(loop));
+	link->session = http_exchange_new(&http_ops, link, io_loop_clock(loop));
 	link->stream = io_stream_accept(loop, accepted, tls, &stream_ops, link);
 	io_stream_set_stall(link->stream, HTTP_HEAD_MS);
 }

@@ -5,7 +5,7 @@
 #ifndef SERVER_MONITOR_LINK_H
 #define SERVER_MONITOR_LINK_H
 
-#include "http/session.h"
+#include "http/route.h"
 #include "io/stream.h"
 #include "server/conn/admission.h"
 #include "server/monitor/monitor.h"
@@ -20,7 +20,7 @@ struct monitor_link {
 	struct list link; /* in monitor->links */
 	struct monitor *monitor;
 	struct io_stream *stream;
-	struct http_session *session;
+	struct http_exchange *session;
 	struct admission_ticket ticket;
 	struct timer tick;
 	bool above;       /* the client is behind with reading */

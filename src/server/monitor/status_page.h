@@ -4,7 +4,7 @@
 #ifndef SERVER_MONITOR_STATUS_PAGE_H
 #define SERVER_MONITOR_STATUS_PAGE_H
 
-#include "http/session.h"
+#include "http/route.h"
 
 /* The `owner` of each is a struct monitor_link. */
 http_handler status_page_html;

@@ -3,14 +3,14 @@
  */
 #include <criterion/criterion.h>
 
-#include "http/session.h"
+#include "http/route.h"
 #include "../../support/drivers.h"
 
 #define GET_ECHO "GET /echo HTTP/1.1\r\nHost: a\r\n"
 
 struct server {
 	struct clock_manual clock;
-	struct http_session *session;
+	struct http_exchange *session;
 	unsigned postponed;
 };
 
@@ -26,13 +26,13 @@ static void echo(void *owner, const struct http_request *request)
 	(void)http_request_field(request, "say", &say);
 	decoded = http_percent_decode(say, &said);
 	field.value = buf_slice(&said);
-	http_session_respond(server->session,
-			     &(struct http_response){
-				     .status = decoded ? 200 : 400,
-				     .fields = &field,
-				     .field_count = 1,
-				     .body = request->query,
-			     });
+	http_exchange_respond(server->session,
+			      &(struct http_response){
+				      .status = decoded ? 200 : 400,
+				      .fields = &field,
+				      .field_count = 1,
+				      .body = request->query,
+			      });
 	buf_fini(&said);
 }
 
@@ -49,12 +49,21 @@ static const struct http_route routes[] = {
 	{ 0 },
 };
 
+static void on_head(void *owner, const struct http_request *request)
+{
+	struct server *server = owner;
+
+	http_route(server->session, routes, owner, request);
+}
+
+static const struct http_exchange_ops http_ops = { .head = on_head };
+
 static void server_init(struct server *server)
 {
 	*server = (struct server){ 0 };
 	clock_manual_init(&server->clock, 1000, 784111777000);
 	server->session =
-		http_session_new(routes, server, &server->clock.clock);
+		http_exchange_new(&http_ops, server, &server->clock.clock);
 }
 
 /* Feeds pieces of `step` bytes; returns how many bytes were not taken. */
@@ -62,15 +71,15 @@ static size_t feed(struct server *server, const char *text, size_t step)
 {
 	struct slice in = slice_str(text);
 
-	while (in.len > 0 && http_session_wants_input(server->session))
-		in = slice_from(in, http_session_feed(server->session,
-						      slice_first(in, step)));
+	while (in.len > 0 && http_exchange_wants_input(server->session))
+		in = slice_from(in, http_exchange_feed(server->session,
+						       slice_first(in, step)));
 	return in.len;
 }
 
 static const char *output(const struct server *server)
 {
-	return buf_cstr(http_session_output(server->session));
+	return buf_cstr(http_exchange_output(server->session));
 }
 
 /* The same whether the request comes whole or byte by byte. */
@@ -85,9 +94,9 @@ static void expect(const char *request, const char *part, bool closing)
 		(void)feed(&server, request, steps[i]);
 		cr_assert(strstr(output(&server), part), "%.80s gave %s",
 			  request, output(&server));
-		cr_assert_eq(http_session_closing(server.session), closing,
+		cr_assert_eq(http_exchange_closing(server.session), closing,
 			     "%.80s", request);
-		http_session_free(&server.session);
+		http_exchange_free(&server.session);
 	}
 }
 
@@ -135,6 +144,8 @@ Test(http, a_body_is_never_read_as_a_request)
 	expect(GET_ECHO "Content-Length: 0\r\n\r\n", " 200 ", false);
 	expect(GET_ECHO "Content-Length: 9\r\n\r\nGET /echo", " 413 ", true);
 	expect(GET_ECHO "Transfer-Encoding: chunked\r\n\r\n", " 413 ", true);
+	expect(GET_ECHO "Expect: x\r\nContent-Length: 1\r\n\r\n", " 413 ",
+	       true);
 	expect("POST /echo HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx",
 	       " 405 ", true);
 }
@@ -206,13 +217,13 @@ Test(http, the_next_request_waits_for_a_late_response)
 		     strlen(GET_ECHO));
 	cr_assert_eq(server.postponed, 1);
 	clock_manual_advance(&server.clock, HTTP_IDLE_MS);
-	cr_assert_eq(http_session_tick(server.session), UINT64_MAX);
+	cr_assert_eq(http_exchange_tick(server.session), UINT64_MAX);
 	cr_assert_str_empty(output(&server));
-	http_session_respond(server.session,
-			     &(struct http_response){ .status = 503 });
+	http_exchange_respond(server.session,
+			      &(struct http_response){ .status = 503 });
 	cr_assert(strstr(output(&server), "\r\n\r\n503 Service Unavailable\n"));
-	cr_assert(http_session_wants_input(server.session));
-	http_session_free(&server.session);
+	cr_assert(http_exchange_wants_input(server.session));
+	http_exchange_free(&server.session);
 }
 
 Test(http, a_head_that_trickles_in_gains_no_time)
@@ -222,12 +233,12 @@ Test(http, a_head_that_trickles_in_gains_no_time)
 	server_init(&server);
 	clock_manual_advance(&server.clock, HTTP_HEAD_MS - 1);
 	(void)feed(&server, GET_ECHO, 1);
-	cr_assert_eq(http_session_tick(server.session), 1000 + HTTP_HEAD_MS);
+	cr_assert_eq(http_exchange_tick(server.session), 1000 + HTTP_HEAD_MS);
 	clock_manual_advance(&server.clock, 1);
-	cr_assert_eq(http_session_tick(server.session), UINT64_MAX);
+	cr_assert_eq(http_exchange_tick(server.session), UINT64_MAX);
 	cr_assert(strstr(output(&server), " 408 "));
-	cr_assert(http_session_closing(server.session));
-	http_session_free(&server.session);
+	cr_assert(http_exchange_closing(server.session));
+	http_exchange_free(&server.session);
 }
 
 Test(http, an_idle_connection_is_closed_without_a_response)
@@ -236,11 +247,11 @@ Test(http, an_idle_connection_is_closed_without_a_response)
 
 	server_init(&server);
 	(void)feed(&server, GET_ECHO "\r\n", SIZE_MAX);
-	buf_clear(http_session_output(server.session));
-	cr_assert_eq(http_session_tick(server.session), 1000 + HTTP_IDLE_MS);
+	buf_clear(http_exchange_output(server.session));
+	cr_assert_eq(http_exchange_tick(server.session), 1000 + HTTP_IDLE_MS);
 	clock_manual_advance(&server.clock, HTTP_IDLE_MS);
-	(void)http_session_tick(server.session);
-	cr_assert(http_session_closing(server.session));
+	(void)http_exchange_tick(server.session);
+	cr_assert(http_exchange_closing(server.session));
 	cr_assert_str_empty(output(&server));
-	http_session_free(&server.session);
+	http_exchange_free(&server.session);
 }
