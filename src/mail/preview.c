@@ -7,7 +7,7 @@
 
 #include "base/unicode.h"
 #include "mail/decode.h"
-#include "mail/lex.h"
+#include "mail/html.h"
 
 #define REPLACEMENT 0xfffd
 #define ENTITY_MAX 12 /* bytes between "&" and ";" */
@@ -168,21 +168,13 @@ static unsigned find_word(const char *list, struct slice word,
 	return 0;
 }
 
-static uint32_t numeric_entity(struct slice digits)
+static uint32_t numeric_entity(struct slice name)
 {
-	bool hex = slice_has_prefix_nocase(digits, SLICE_LIT("x"));
-	int base = hex ? 16 : 10;
-	uint64_t c = 0;
+	uint32_t c;
 
-	for (size_t i = hex; i < digits.len; i++) {
-		int digit = mail_lex_hex(digits.data[i]);
-
-		if (digit < 0 || digit >= base)
-			return 0;
-		c = c * (uint64_t)base + (uint64_t)digit;
-	}
-	return c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff) ? REPLACEMENT
-							    : (uint32_t)c;
+	if (!mail_html_take_number(&name, &c))
+		c = REPLACEMENT;
+	return name.len == 0 ? c : 0;
 }
 
 /* After "&". What is no entity stands for itself. */
@@ -196,7 +188,7 @@ static uint32_t cut_entity(struct slice *text)
 	if (name.len == head.len)
 		return '&';
 	if (slice_has_prefix(name, SLICE_LIT("#")))
-		c = numeric_entity(slice_from(name, 1));
+		c = numeric_entity(name);
 	for (size_t i = 0; !c && i < ARRAY_LEN(entities); i++)
 		if (slice_eq(name, slice_str(entities[i].name)))
 			c = entities[i].c;
@@ -206,28 +198,6 @@ static uint32_t cut_entity(struct slice *text)
 		return '&';
 	*text = slice_from(*text, name.len + 1);
 	return c;
-}
-
-static void skip_past(struct slice *text, struct slice end)
-{
-	while (text->len > 0 && !slice_has_prefix_nocase(*text, end))
-		*text = slice_from(*text, 1);
-	*text = slice_from(*text, text->len ? end.len : 0);
-}
-
-/* Passes the rest of a tag. A quoted attribute value may contain ">". */
-static void skip_tag(struct slice *text)
-{
-	uint8_t before = 0;
-
-	while (text->len > 0 && before != '>') {
-		uint8_t byte = text->data[0];
-
-		*text = slice_from(*text, 1);
-		if (before == '=' && (byte == '"' || byte == '\''))
-			(void)slice_cut(text, byte);
-		before = byte;
-	}
 }
 
 static bool is_letter(uint8_t byte)
@@ -250,18 +220,18 @@ static void take_tag(struct line *line, struct slice *text, unsigned *depth)
 	size_t len = 0;
 
 	if (slice_has_prefix(*text, SLICE_LIT("!--"))) {
-		skip_past(text, SLICE_LIT("-->"));
+		*text = mail_html_after(*text, "-->");
 		return;
 	}
 	while (len < name.len && is_letter(name.data[len]))
 		len++;
 	name.len = len;
-	skip_tag(text);
+	*text = mail_html_after_tag(*text, false);
 	if (!closes && find_word("style script title", name, slice_eq_nocase)) {
 		do
-			skip_past(text, SLICE_LIT("</"));
+			*text = mail_html_after(*text, "</");
 		while (text->len > 0 && !slice_has_prefix_nocase(*text, name));
-		skip_tag(text);
+		*text = mail_html_after_tag(*text, false);
 	}
 	if (slice_eq_nocase(name, SLICE_LIT("blockquote")))
 		*depth = closes ? *depth - (*depth > 0) : *depth + 1;

@@ -6,6 +6,7 @@
 #include <libxml/HTMLparser.h>
 
 #include "base/unicode.h"
+#include "mail/html.h"
 #include "mail/lex.h"
 #include "sieve/text.h"
 
@@ -15,30 +16,6 @@
 /* libxml2 searches its names in the order of their characters. */
 #define EARLY_CHARACTER_MAX 0xa0 /* quot, amp, apos, lt, gt and nbsp */
 #define LOOKUP_WORK 500          /* for any other name */
-
-/*
- * Takes "#65;" or "#x41;" off the text; 0 if it is not a character. As in
- * browsers, the number may have any length, and the ";" may be missing.
- */
-static uint32_t take_numeric(struct slice *html)
-{
-	bool hex = slice_has_prefix_nocase(*html, SLICE_LIT("#x"));
-	size_t len = hex ? 2 : 1;
-	int base = hex ? 16 : 10;
-	uint32_t c = 0;
-
-	for (; len < html->len && c <= 0x10ffff; len++) {
-		int digit = mail_lex_hex(html->data[len]);
-
-		if (digit < 0 || digit >= base)
-			break;
-		c = c * (uint32_t)base + (uint32_t)digit;
-	}
-	if (len < html->len && html->data[len] == ';')
-		len++;
-	*html = slice_from(*html, len);
-	return c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff) ? 0 : c;
-}
 
 /* The character, or 0. `name` has at most REFERENCE_MAX bytes. */
 static uint32_t look_up(struct sieve_html *reading, struct slice name,
@@ -81,7 +58,11 @@ static struct slice add_reference(struct sieve_html *reading, struct slice html,
 
 	if (slice_has_prefix(html, SLICE_LIT("#"))) {
 		rest = html;
-		c = take_numeric(&rest);
+		if (!mail_html_take_number(&rest, &c))
+			c = 0;
+		/* As in browsers, the ";" may be missing. */
+		if (slice_has_prefix(rest, SLICE_LIT(";")))
+			rest = slice_from(rest, 1);
 	} else if (len > 1) {
 		c = look_up(reading, slice_first(html, len - 1), false);
 	}
@@ -93,36 +74,6 @@ static struct slice add_reference(struct sieve_html *reading, struct slice html,
 		c = look_up(reading, slice_first(html, len - 1), true);
 	utf8_add(c != 0 ? c : '&', out);
 	return c != 0 ? rest : html;
-}
-
-/* What follows the first `end`, in any case. */
-static struct slice after(struct slice html, const char *end)
-{
-	struct slice tail = slice_str(end + 1);
-
-	while (html.len > 0) {
-		slice_cut(&html, (uint8_t)end[0]);
-		if (slice_has_prefix_nocase(html, tail))
-			return slice_from(html, tail.len);
-	}
-	return html;
-}
-
-/* What follows the > of a tag. A quoted attribute may contain one. */
-static struct slice after_tag(struct slice html)
-{
-	uint8_t previous = 0;
-
-	while (html.len > 0 && html.data[0] != '>') {
-		uint8_t c = html.data[0];
-
-		html = slice_from(html, 1);
-		if (previous == '=' && (c == '"' || c == '\''))
-			slice_cut(&html, c);
-		if (!mail_lex_is_blank(c))
-			previous = c;
-	}
-	return slice_from(html, html.len > 0);
 }
 
 /* A comment may also end with "-- >" or "--!>". */
@@ -141,7 +92,7 @@ static struct slice after_comment(struct slice html)
 /* After "<![CDATA[". Returns the rest. */
 static struct slice add_cdata(struct slice html, struct buf *out)
 {
-	struct slice rest = after(html, "]]>");
+	struct slice rest = mail_html_after(html, "]]>");
 	struct slice text = slice_first(html, html.len - rest.len);
 
 	if (slice_has_suffix(text, SLICE_LIT("]]>")))
@@ -167,12 +118,12 @@ static struct slice skip_markup(struct slice html, struct buf *out)
 	if (out->len > 0 && !mail_lex_is_blank(out->data[out->len - 1]))
 		buf_add_octet(out, ' ');
 	if (name.len < html.len && sieve_among(html.data[name.len], "/-:."))
-		return after_tag(html);
+		return mail_html_after_tag(html, true);
 	if (slice_eq_nocase(name, SLICE_LIT("script")))
-		html = after(html, "</script");
+		html = mail_html_after(html, "</script");
 	else if (slice_eq_nocase(name, SLICE_LIT("style")))
-		html = after(html, "</style");
-	return after_tag(html);
+		html = mail_html_after(html, "</style");
+	return mail_html_after_tag(html, true);
 }
 
 void sieve_html_text(struct sieve_html *reading, struct slice html,
