@@ -55,7 +55,7 @@ imap_syntax = \
 	src/imap/writer_data.c
 
 imap_session = \
-	src/imap/port.c src/imap/port.h \
+	src/imap/request/ask.h src/imap/request/port.c src/imap/port.h \
 	src/imap/session.c src/imap/session.h src/imap/session_internal.h \
 	src/imap/append/session_append.h \
 	src/imap/append/session_catenate.c \

@@ -22,7 +22,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/uidset.h"
-#include "imap/port.h"
+#include "imap/request/ask.h"
 
 /* Keys of one program; a line of 64 KiB cannot hold many more. */
 #define IMAP_SEARCH_KEYS_MAX 4096

@@ -89,7 +89,8 @@ static uint32_t permanent_flags(const struct session_mailbox *mailbox)
 	return flags;
 }
 
-/* A number without a name can be given to a new keyword (imap/port.h). */
+/* A number without a name can be given to a new keyword (imap/request/ask.h).
+ */
 static bool has_room_for_keyword(const struct session_mailbox *mailbox)
 {
 	for (size_t i = 0; i < mailbox->keyword_count; i++)

@@ -50,7 +50,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/uidset.h"
-#include "imap/port.h"
+#include "imap/request/ask.h"
 
 #define CHANNEL_USER_MAX 200 /* octets, as of a user's row */
 
@@ -186,14 +186,6 @@ struct channel_answer {
 /* Appends an ANSWER to the ask; a SYNC is answered against its own view. */
 void channel_answer_encode(struct imap_ask *ask,
 			   const struct channel_answer *with, struct buf *out);
-
-/*
- * Appends the ANSWER to a READ in advance, and points each piece's `room` into
- * it, which saves a copy. It may be sent only if it is filled afterwards.
- */
-void channel_answer_prepare(struct imap_ask_read *read,
-			    const struct channel_answer *with, struct buf *out);
-bool channel_answer_is_filled(const struct imap_ask_read *read);
 
 /*
  * Fills the ask that was encoded; what it points at is in its arena, except

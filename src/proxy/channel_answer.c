@@ -186,31 +186,6 @@ void channel_answer_encode(struct imap_ask *ask,
 	channel_frame_end(out, at);
 }
 
-void channel_answer_prepare(struct imap_ask_read *read,
-			    const struct channel_answer *with, struct buf *out)
-{
-	size_t at = channel_frame_begin(out, CHANNEL_ANSWER);
-
-	pack_head(&read->ask, ERR_NONE, with, out);
-	reserve_pieces(read, out); /* so that the buffer does not move */
-	for (size_t i = 0; i < read->count; i++) {
-		pack_u16(out, ERR_NONE);
-		pack_var(out, read->pieces[i].len);
-		read->pieces[i].room = out->data + out->len;
-		out->len += read->pieces[i].len;
-	}
-	channel_frame_end(out, at);
-}
-
-bool channel_answer_is_filled(const struct imap_ask_read *read)
-{
-	for (size_t i = 0; i < read->count; i++)
-		if (read->pieces[i].err ||
-		    read->pieces[i].octets.data != read->pieces[i].room)
-			return false;
-	return !read->ask.err;
-}
-
 /* ---- decoding ---- */
 
 static void unpack_open(struct unpack *in, struct imap_ask_open *open)

@@ -7,7 +7,7 @@
 #include "base/arena.h"
 #include "base/pack.h"
 #include "base/uidset.h"
-#include "imap/port.h"
+#include "imap/request/ask.h"
 
 /* On the wire; numbers are never used again. */
 enum channel_kind {

@@ -10,7 +10,7 @@
 
 #include "base/buf.h"
 #include "imap/command.h"
-#include "imap/port.h"
+#include "imap/request/ask.h"
 
 enum proxy_route {
 	PROXY_HERE, /* session and directory: every node has both */

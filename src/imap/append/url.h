@@ -8,7 +8,7 @@
 #ifndef IMAP_APPEND_URL_H
 #define IMAP_APPEND_URL_H
 
-#include "imap/port.h"
+#include "imap/request/ask.h"
 #include "mail/structure.h"
 
 struct imap_url {

@@ -4,7 +4,7 @@
 #ifndef IMAP_METADATA_H
 #define IMAP_METADATA_H
 
-#include "imap/port.h"
+#include "imap/request/ask.h"
 
 /* The entry that shows and sets a mailbox's special uses (RFC 6154). */
 #define IMAP_METADATA_SPECIAL_USE "/private/specialuse"

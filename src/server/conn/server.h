@@ -36,6 +36,7 @@ struct server {
 	bool listening;         /* for clients */
 
 	/* Each belongs to the folder of its protocol */
+	struct mail_service *mail;
 	struct imap_service *imap;
 	const struct lmtp_config *_Atomic lmtp;
 	struct forward_share *forwards; /* LMTP connections to backends */

@@ -22,7 +22,7 @@
 #include "server/conn/capacity.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/daemon/node_serve.h"
-#include "server/imap/channel_seat.h"
+#include "server/mailbox/channel_seat.h"
 #include "server/monitor/monitor.h"
 #include "server/runtime/reloader.h"
 #include "server/sieve/sieve_service.h"

@@ -6,8 +6,8 @@
 #include "server/conn/server.h"
 #include "server/daemon/daemon_impl.h"
 #include "server/dav/store_query.h"
-#include "server/imap/append/op_locate.h"
-#include "server/imap/imap_service.h"
+#include "server/mailbox/op_locate.h"
+#include "server/mailbox/mail_service.h"
 #include "server/imap/notify/counts.h"
 #include "server/imap/notify/feeds.h"
 #include "server/migrate/compare/message_query.h"
@@ -21,7 +21,7 @@ static const struct query_handler *const handlers[] = {
 
 static bool is_closed(const struct node *node)
 {
-	return atomic_load(&node->server->imap->channels_closed);
+	return atomic_load(&node->server->mail->channels_closed);
 }
 
 void daemon_serve_queries(struct node *node)

@@ -38,7 +38,7 @@
 #include "server/imap/foreign_capabilities.h"
 #include "server/imap/imap_service.h"
 #include "server/imap/reparse.h"
-#include "server/imap/sort_file.h"
+#include "server/mailbox/sort_file.h"
 #include "server/login/client_login.h"
 #include "server/login/group_watch.h"
 #include "server/login/last_logins.h"
@@ -49,6 +49,7 @@
 #include "server/runtime/sessions.h"
 #include "server/search/search_index.h"
 #include "server/sieve/sender.h"
+#include "server/mailbox/mail_service.h"
 
 /*
  * Services start and stop from top to bottom and are freed from bottom to top,
@@ -140,9 +141,9 @@
 	X(imap, foreign_capabilities, foreign_capabilities_new, \
 	  foreign_capabilities_stop, foreign_capabilities_is_busy, \
 	  foreign_capabilities_free) \
-	X(imap, sort_sweeper, sort_sweeper_new, sort_sweeper_stop, \
+	X(mail, sort_sweeper, sort_sweeper_new, sort_sweeper_stop, \
 	  sort_sweeper_is_busy, sort_sweeper_free) \
-	X(imap, search_index, search_index_new, search_index_stop, \
+	X(mail, search_index, search_index_new, search_index_stop, \
 	  search_index_is_busy, search_index_free) \
 	X(server, loopback, loop_back, no_stop, \
 	  never_busy, loopback_free)
@@ -192,6 +193,7 @@ struct service {
 
 #define OWNER_node(node) (node)
 #define OWNER_server(node) ((node)->server)
+#define OWNER_mail(node) ((node)->server->mail)
 #define OWNER_imap(node) ((node)->server->imap)
 #define OWNER_daemon(node) daemon_of(node)
 

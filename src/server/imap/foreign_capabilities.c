@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "imap/response.h"
 #include "node/core/node.h"
-#include "server/imap/foreign_names.h"
+#include "server/mailbox/foreign_names.h"
 #include "server/outbound/imap_dial.h"
 
 #define LOOK_MS 1000 /* at the directory's list of backends */

@@ -14,9 +14,9 @@
 #include "server/conn/dialog_limits.h"
 #include "server/foreign/gate.h"
 #include "server/imap/foreign_capabilities.h"
-#include "server/imap/foreign_names.h"
+#include "server/mailbox/foreign_names.h"
 #include "server/imap/foreign_socket.h"
-#include "server/imap/imap_op.h"
+#include "server/mailbox/imap_op.h"
 #include "server/imap/imap_service.h"
 
 /* How long a migration waits for a command that waits for its client. */
@@ -73,7 +73,7 @@ static void alarm_rings(struct timer *timer)
 	if (op)
 		imap_op_end(op, ERR_NONE);
 	else if (pass_is_idling(foreign->pass))
-		imap_link_changed(foreign->sockets.link);
+		mail_handle_changed(&foreign->sockets.link->handle);
 }
 
 static void socket_changed(struct foreign_sockets *sockets)
@@ -89,14 +89,15 @@ static void port_refresh(struct pass_port *port)
 
 static void refreshed(struct imap_op *op)
 {
-	op->link->foreign->port.freshness =
+	imap_link_of(op->access)->foreign->port.freshness =
 		op->stale ? PASS_STALE : PASS_CURRENT;
 	imap_op_end(op, ERR_NONE);
 }
 
-void op_backend_begin(struct imap_link *link, struct imap_ask *ask)
+void op_backend_begin(struct mail_handle *handle, struct imap_ask *ask)
 {
-	struct imap_op *op = imap_op_new(link, ask, sizeof(*op));
+	struct imap_link *link = imap_link_of(handle->access);
+	struct imap_op *op = imap_op_new(handle, ask, sizeof(*op));
 
 	if (link->foreign->port.freshness == PASS_REFRESHING)
 		imap_op_refresh(op, node_directory(link->loop->node),
@@ -172,8 +173,9 @@ static enum err port_locate(struct pass_port *port,
 	txn = foreign->gate_err ? NULL : read_directory(link);
 	if (!txn)
 		return ERR_UNAVAILABLE;
-	foreign_locate(link, txn, query, arena, place_r);
-	if (!client_login_owns_name(txn, &link->user) || store_txn_error(txn))
+	foreign_locate(&link->access, txn, query, arena, place_r);
+	if (!client_login_owns_name(txn, &link->access.user) ||
+	    store_txn_error(txn))
 		err = ERR_UNAVAILABLE;
 	else if (query->gate != PASS_GATE_NONE && place_r->backend.len > 0)
 		err = enter(foreign, txn, query->gate, place_r->name);
@@ -186,7 +188,7 @@ static enum err port_locate(struct pass_port *port,
 static void view_of(struct pass_port *port, const struct pass_space *space,
 		    struct namespace_view *view_r)
 {
-	*view_r = foreign_of(port)->sockets.link->user.ns;
+	*view_r = foreign_of(port)->sockets.link->access.user.ns;
 	view_r->separator = space->separator;
 	view_r->alternate = space->alternate;
 	view_r->layout = (struct namespace_layout){ 0 };
@@ -222,7 +224,7 @@ static bool port_upload_begin(struct pass_port *port)
 {
 	struct imap_link *link = foreign_of(port)->sockets.link;
 
-	return dialog_limits_upload_begin(&link->dialog, link->user.id);
+	return dialog_limits_upload_begin(&link->dialog, link->access.user.id);
 }
 
 static void port_upload_end(struct pass_port *port)
@@ -252,7 +254,7 @@ static void socket_left(struct foreign_sockets *sockets)
 	struct imap_link *link = sockets->link;
 
 	if (free_if_done(link))
-		imap_link_channels_ended(link);
+		imap_link_check_end(link);
 }
 
 void foreign_pass_end(struct imap_link *link)
@@ -332,7 +334,7 @@ static bool may_be_foreign(struct imap_link *link,
 		return false;
 	has_backends = directory_has_backends(txn);
 	if (has_backends && command->kind != IMAP_RENAME)
-		foreign_locate(link, txn,
+		foreign_locate(&link->access, txn,
 			       &(struct pass_query){ .name = subject->name },
 			       &arena, &place);
 	store_end(&txn);
@@ -401,8 +403,10 @@ bool foreign_withholds(struct imap_port *port, const char *capability)
 	return in_use;
 }
 
-size_t foreign_marks(const struct imap_link *link,
+size_t foreign_marks(struct mail_access *access,
 		     const struct pass_mark **marks_r)
 {
+	const struct imap_link *link = imap_link_of(access);
+
 	return link->foreign ? pass_marks(link->foreign->pass, marks_r) : 0;
 }

@@ -14,12 +14,12 @@ struct imap_pass *foreign_passes(struct imap_port *port,
 bool foreign_withholds(struct imap_port *port, const char *capability);
 
 /* pass_marks, also if the link has no pass. Any thread, during an ask. */
-size_t foreign_marks(const struct imap_link *link,
+size_t foreign_marks(struct mail_access *access,
 		     const struct pass_mark **marks_r);
 
 /*
  * After the session was freed: closes the connections. link->foreign becomes
- * NULL at once, or later with a call of imap_link_channels_ended.
+ * NULL at once, or later with a call of imap_link_check_end.
  */
 void foreign_pass_end(struct imap_link *link);
 

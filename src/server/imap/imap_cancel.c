@@ -7,7 +7,7 @@
  */
 #include "server/imap/imap_cancel.h"
 
-#include "server/imap/channel_near.h"
+#include "server/mailbox/channel_near.h"
 #include "server/imap/imap_link.h"
 
 /* Commands that end sooner cost no system call. */
@@ -56,7 +56,7 @@ static void check(struct timer *timer)
 		return;
 	}
 	imap_session_abandon(session);
-	channels_cancel(link);
+	channels_cancel(&link->handle);
 }
 
 void imap_cancel_init(struct imap_link *link)

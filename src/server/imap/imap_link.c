@@ -10,40 +10,27 @@
 #include "node/core/cluster_clock.h"
 #include "server/conn/capacity.h"
 #include "server/conn/meters.h"
-#include "server/imap/channel_near.h"
 #include "server/imap/foreign_pass.h"
 #include "server/imap/imap_cancel.h"
 #include "server/conn/dialog_limits.h"
 #include "server/imap/imap_id.h"
-#include "server/imap/imap_op.h"
 #include "node/core/node.h"
 #include "server/imap/imap_relay.h"
 #include "server/imap/imap_service.h"
 #include "server/imap/notify/watch.h"
-#include "server/imap/op_append.h"
-#include "server/imap/op_list.h"
-#include "node/core/user_names.h"
+#include "server/mailbox/op_append.h"
 #include "server/login/login_route.h"
-#include "server/imap/imap_reroute.h"
 
-static void link_end(struct imap_link *link)
+void imap_link_check_end(struct imap_link *link)
 {
+	if (!link->ending || link->foreign || link->watches > 0)
+		return;
+	mail_access_logout(&link->access);
 	server_link_leave(&link->dialog.head);
 	mem_free(link);
 }
 
-void imap_link_channels_ended(struct imap_link *link)
-{
-	if (link->ending && list_empty(&link->channels) && !link->foreign &&
-	    link->watches == 0)
-		link_end(link);
-}
-
-void imap_link_expects(struct imap_link *link)
-{
-	if (!link->answered)
-		dialog_expects(&link->dialog);
-}
+/* ---- the hooks of the mailbox layer ---- */
 
 static void paced_run(struct pacer_step *step)
 {
@@ -53,106 +40,94 @@ static void paced_run(struct pacer_step *step)
 }
 
 /* A session is not freed before its answer, however long that waits. */
-void imap_link_answer(struct imap_link *link, struct imap_ask *ask)
+static void on_answered(struct mail_handle *handle, struct imap_ask *ask)
 {
-	if (link->answered) {
-		link->answered(link, ask);
-	} else if (link->guest) {
-		link->guest(link, ask);
-	} else if (imap_session_only_reads(link->dialog.session)) {
+	struct imap_link *link = imap_link_of(handle->access);
+
+	if (imap_session_only_reads(link->dialog.session)) {
 		link->paced.run = paced_run;
 		link->paced_ask = ask;
-		pacer_run(&link->loop->pacer, &link->paced, link->user.id);
+		pacer_run(&link->loop->pacer, &link->paced,
+			  link->access.user.id);
 	} else {
 		dialog_answer(&link->dialog, ask);
 	}
 }
 
-void imap_link_changed(struct imap_link *link)
+static void on_behind(struct mail_handle *handle)
 {
-	imap_link_is_behind(link);
-	dialog_settle(&link->dialog);
+	struct dialog *dialog = &imap_link_of(handle->access)->dialog;
+
+	imap_session_changed(dialog->session, dialog_now_ms(dialog));
 }
 
-void imap_link_is_behind(struct imap_link *link)
+static void on_changed(struct mail_handle *handle)
 {
-	if (link->guest)
-		return;
-	imap_session_changed(link->dialog.session,
-			     dialog_now_ms(&link->dialog));
+	on_behind(handle);
+	dialog_settle(&imap_link_of(handle->access)->dialog);
 }
 
-/* A copy that the session does not read is none of its business. */
-static void mailbox_changed(struct watcher *watcher)
+static void on_rights(struct mail_handle *handle, uint32_t rights)
 {
-	struct imap_link *link =
-		container_of(watcher, struct imap_link, watcher);
+	struct dialog *dialog = &imap_link_of(handle->access)->dialog;
 
-	if (!link->far)
-		imap_link_changed(link);
+	if (!handle->gone)
+		imap_session_rights(dialog->session, dialog_now_ms(dialog),
+				    rights);
+	dialog_settle(dialog);
 }
 
-bool imap_link_is_deserted(const struct imap_link *link)
+static void on_closed(struct mail_handle *handle)
 {
-	return link->answered ? link->deserted : !link->dialog.head.stream;
+	struct imap_link *link = imap_link_of(handle->access);
+
+	link->ending = true;
+	imap_link_check_end(link);
 }
 
-void imap_link_saw(struct imap_link *link, uint32_t group, uint64_t index)
+static bool is_deserted(struct mail_access *access)
 {
-	if (link->far && group == link->mailbox_group &&
-	    (index > link->floor || link->floor == IMAP_LINK_NEWEST))
-		link->floor = index;
+	return !imap_link_of(access)->dialog.head.stream;
 }
 
-void imap_link_unwatch(struct imap_link *link)
+static void on_expects(struct mail_access *access, bool anew)
 {
-	channels_leave(link);
-	server_loop_unwatch(link->loop, &link->watcher);
-	link->mailbox_gone = false;
-	link->moved = false;
+	struct dialog *dialog = &imap_link_of(access)->dialog;
+
+	if (anew || !timer_is_set(&dialog->patience))
+		dialog_expects(dialog);
 }
 
-bool imap_link_rights(struct imap_link *link, uint32_t *rights_r)
+static bool on_upload_begin(struct mail_access *access)
 {
-	struct store_env *env = replica_env(node_directory(link->loop->node));
-	struct directory_mailbox mailbox;
-	struct store_txn *txn;
-	bool found;
-	bool ok;
-
-	if (!env || store_read_begin(env, &txn))
-		return false;
-	*rights_r = 0;
-	found = directory_mailbox_find_id(txn, link->watcher.mailbox->id,
-					  &mailbox) &&
-		directory_is_served(&mailbox);
-	if (found)
-		*rights_r = imap_rights_of(
-			user_names_rights(link->loop->node->settings, txn,
-					  &mailbox, &link->user.identity));
-	if (found)
-		imap_link_saw_mailbox(link, &mailbox);
-	ok = store_txn_error(txn) == ERR_NONE;
-	store_end(&txn);
-	link->mailbox_gone = ok && !found;
-	return ok;
+	return dialog_limits_upload_begin(&imap_link_of(access)->dialog,
+					  access->user.id);
 }
 
-static void rights_changed(struct watcher *watcher)
+static void on_upload_end(struct mail_access *access)
 {
-	struct imap_link *link =
-		container_of(watcher, struct imap_link, watcher);
-	uint32_t rights;
-
-	if (!imap_link_rights(link, &rights) || link->guest)
-		return;
-	if (link->mailbox_gone || link->moved)
-		imap_link_is_behind(link);
-	if (!link->mailbox_gone)
-		imap_session_rights(link->dialog.session,
-				    dialog_now_ms(&link->dialog), rights);
-	dialog_settle(&link->dialog);
+	dialog_limits_upload_end(&imap_link_of(access)->dialog);
 }
+
+static void log_begin(struct mail_access *access, const char *name,
+		      struct log_event *event)
+{
+	client_event(&imap_link_of(access)->dialog.head.client, name, event);
+}
+
+static const struct mail_hooks hooks = {
+	.answered = on_answered,
+	.changed = on_changed,
+	.behind = on_behind,
+	.rights = on_rights,
+	.closed = on_closed,
+	.is_deserted = is_deserted,
+	.expects = on_expects,
+	.upload_begin = on_upload_begin,
+	.upload_end = on_upload_end,
+	.log_begin = log_begin,
+	.foreign_marks = foreign_marks,
+};
 
 /* ---- the session, for the driver ---- */
 
@@ -227,7 +202,7 @@ static void core_review(struct dialog *dialog)
 {
 	const struct server_link *link = &dialog->head;
 	const struct watched_mailbox *selected =
-		link_of_dialog(dialog)->watcher.mailbox;
+		link_of_dialog(dialog)->handle.watcher.mailbox;
 
 	/* The user may have joined a group that is denied rights. */
 	if (selected)
@@ -265,20 +240,11 @@ void imap_link_ended(struct dialog *dialog)
 {
 	struct imap_link *link = link_of_dialog(dialog);
 
-	server_loop_unwatch(link->loop, &link->watcher);
 	imap_cancel_fini(link);
 	notify_port_stop(&link->port); /* one that the session never got */
-	/* The session has given its uploads back, which are the append's. */
-	if (link->append)
-		append_abandon(&link->append);
-	if (link->list)
-		list_names_free(&link->list);
 	foreign_pass_end(link);
 	login_fini(&link->login);
-	buf_fini(&link->user.name);
-	link->ending = true;
-	channels_close(link);
-	imap_link_channels_ended(link);
+	mail_handle_close(&link->handle);
 }
 
 static const struct dialog_core core = {
@@ -305,7 +271,7 @@ void imap_link_resume(struct imap_link *link, const struct login_user *user,
 {
 	struct dialog *dialog = &link->dialog;
 
-	imap_link_set_user(link, user);
+	mail_access_set_user(&link->access, user);
 	dialog->core = &core;
 	dialog->session = NULL;
 	core_up(dialog, dialog_now_ms(dialog));
@@ -321,14 +287,44 @@ static struct imap_link *link_of(struct imap_port *port)
 
 static void port_ask(struct imap_port *port, struct imap_ask *ask)
 {
-	dialog_limits_memory(&link_of(port)->dialog);
-	imap_cancel_watch(link_of(port));
-	imap_op_start(link_of(port), ask);
+	static imap_op_begin *const own[] = {
+		[IMAP_ASK_USER_KEYS] = op_user_keys_begin,
+		[IMAP_ASK_PASSWORD] = op_password_begin,
+		[IMAP_ASK_BACKEND] = op_backend_begin,
+		[IMAP_ASK_NOTIFY] = op_notify_begin,
+	};
+	struct imap_link *link = link_of(port);
+
+	dialog_limits_memory(&link->dialog);
+	imap_cancel_watch(link);
+	if (ask->kind < ARRAY_LEN(own) && own[ask->kind])
+		imap_op_start_with(&link->handle, ask, own[ask->kind]);
+	else
+		imap_op_start(&link->handle, ask);
+}
+
+static enum err port_upload_begin(struct imap_port *port, struct slice name,
+				  uint64_t size, struct imap_upload **upload_r)
+{
+	return append_upload_begin(&link_of(port)->handle, name, 0, size,
+				   upload_r);
+}
+
+static bool port_upload_add(struct imap_port *port unused_arg,
+			    struct imap_upload *upload, struct slice octets)
+{
+	return append_upload_add(upload, octets);
+}
+
+static void port_upload_abort(struct imap_port *port,
+			      struct imap_upload *upload)
+{
+	append_upload_abort(&link_of(port)->handle, upload);
 }
 
 static void port_close(struct imap_port *port, uint64_t mailbox_id unused_arg)
 {
-	imap_link_unwatch(link_of(port));
+	mail_handle_unwatch(&link_of(port)->handle);
 }
 
 static bool port_structure_enter(struct imap_port *port)
@@ -336,7 +332,8 @@ static bool port_structure_enter(struct imap_port *port)
 	struct imap_link *link = link_of(port);
 
 	return memory_shares_take_structure(link->loop->capacity->memory,
-					    &link->structure, link->user.id);
+					    &link->structure,
+					    link->access.user.id);
 }
 
 static void port_structure_leave(struct imap_port *port)
@@ -370,13 +367,10 @@ static void port_unauthenticate(struct imap_port *port)
 	struct imap_link *link = link_of(port);
 
 	dialog_uncompress(&link->dialog);
-	if (link->list)
-		list_names_free(&link->list);
 	foreign_pass_forget(link);
-	channels_close(link);
+	mail_handle_reset(&link->handle);
 	login_leave(&link->login);
-	buf_fini(&link->user.name);
-	link->user = (struct imap_user){ 0 };
+	mail_access_logout(&link->access);
 	dialog_limits_logout(&link->dialog);
 }
 
@@ -430,8 +424,8 @@ static void port_responded(struct imap_port *port, enum imap_kind kind,
 	if (link->began_us && is_timed(kind, word))
 		meter_time(&meters->command_time[kind], link->began_us);
 	link->began_us = 0;
-	link->outage.directory = false;
-	link->outage.group = 0;
+	link->access.outage.directory = false;
+	link->access.outage.group = 0;
 }
 
 /* A session whose connection is gone does not know why. */
@@ -451,9 +445,9 @@ static void port_id(struct imap_port *port, const struct imap_id *id)
 static const struct imap_port port_table = {
 	.ask = port_ask,
 	.close = port_close,
-	.upload_begin = append_upload_begin,
-	.upload_add = append_upload_add,
-	.upload_abort = append_upload_abort,
+	.upload_begin = port_upload_begin,
+	.upload_add = port_upload_add,
+	.upload_abort = port_upload_abort,
 	.structure_enter = port_structure_enter,
 	.structure_leave = port_structure_leave,
 	.now_s = port_now_s,
@@ -472,18 +466,6 @@ static const struct imap_port port_table = {
 	.id = port_id,
 };
 
-void imap_link_init(struct imap_link *link, struct server_loop *loop)
-{
-	link->port = port_table;
-	link->loop = loop;
-	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
-	link->watcher.changed = mailbox_changed;
-	link->watcher.rights = rights_changed;
-	list_init(&link->watcher.link);
-	list_init(&link->channels);
-	imap_cancel_init(link);
-}
-
 void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 		      bool implicit_tls)
 {
@@ -494,7 +476,12 @@ void imap_link_accept(struct server_loop *loop, struct io_accepted *accepted,
 		return;
 	}
 	link = mem_zalloc(1, sizeof(*link));
-	imap_link_init(link, loop);
+	link->port = port_table;
+	link->loop = loop;
+	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
+	mail_access_init(&link->access, loop, &hooks);
+	mail_handle_init(&link->handle, &link->access);
+	imap_cancel_init(link);
 	dialog_accept(&link->dialog, &core, loop, accepted,
 		      implicit_tls ? loop->node->server->tls : NULL);
 }

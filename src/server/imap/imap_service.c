@@ -7,13 +7,11 @@
 #include "base/mem.h"
 #include "node/core/node.h"
 #include "node/mesh/loopback.h"
-#include "server/imap/channel_near.h"
-#include "server/imap/channel_seat.h"
-#include "server/imap/foreign_shares.h"
+#include "server/mailbox/channel_seat.h"
 #include "server/imap/imap_link.h"
 #include "server/imap/notify/feeds.h"
 #include "server/imap/notify/hub.h"
-#include "server/imap/sort_cache.h"
+#include "server/mailbox/mail_service.h"
 
 static char *with_separator(const char *prefix, char separator)
 {
@@ -38,11 +36,9 @@ void imap_service_open(struct server *server)
 	imap->prefixes[1] =
 		prefixes ? with_separator(settings->shared_prefix, separator)
 			 : mem_dup("", 0);
-	imap->foreign_shares = foreign_shares_new(settings);
-	imap->sort_cache = sort_cache_new();
 	imap->notify = notify_service_new(server->node);
 	server->imap = imap;
-	channels_follow_health(server);
+	mail_service_open(server);
 }
 
 void imap_service_configure(struct server *server)
@@ -86,22 +82,21 @@ void imap_service_configure(struct server *server)
 
 void imap_service_stop(struct server *server)
 {
-	atomic_store(&server->imap->channels_closed, true);
+	atomic_store(&server->mail->channels_closed, true);
 	notify_feeds_stop(notify_service_feeds(server->imap->notify));
 }
 
 bool imap_service_is_busy(const struct server *server)
 {
-	return atomic_load(&server->imap->channels) > 0 ||
+	return atomic_load(&server->mail->channels) > 0 ||
 	       notify_feeds_are_busy(
 		       notify_service_feeds(server->imap->notify));
 }
 
 void imap_service_close(struct server *server)
 {
-	sort_cache_free(&server->imap->sort_cache);
+	mail_service_close(server);
 	notify_service_free(&server->imap->notify);
-	foreign_shares_free(&server->imap->foreign_shares);
 	mem_free(server->imap->prefixes[0]);
 	mem_free(server->imap->prefixes[1]);
 	mem_free(server->imap);

@@ -1,5 +1,5 @@
 /*
- * What all IMAP connections and channels of a node share: server->imap.
+ * What all IMAP connections of a node share: server->imap.
  */
 #ifndef SERVER_IMAP_SERVICE_H
 #define SERVER_IMAP_SERVICE_H
@@ -14,15 +14,7 @@
 struct imap_service {
 	const struct imap_config *_Atomic config; /* in server->configs */
 	const struct relay_config *_Atomic relay;
-	char *prefixes[2];           /* of other users' and shared mailboxes */
-	atomic_uint channels;        /* open ends of channels */
-	atomic_bool channels_closed; /* new channels are refused */
-	atomic_uint seats;           /* channels served so far */
-	unsigned moves;              /* running MOVEs between groups (atomic) */
-	struct sort_cache *sort_cache;
-	struct sort_sweeper *sort_sweeper;
-	struct search_index *search_index;
-	struct foreign_shares *foreign_shares;
+	char *prefixes[2]; /* of other users' and shared mailboxes */
 	struct notify_service *notify;
 	struct foreign_capabilities *foreign_capabilities;
 };

@@ -3,9 +3,7 @@
  * and sets up the user that it returns.
  */
 #include "node/core/node.h"
-#include "node/core/user_names.h"
-#include "server/imap/administration.h"
-#include "server/imap/imap_op.h"
+#include "server/imap/imap_link.h"
 #include "server/login/login.h"
 
 static void keys_done(void *owner, enum err err, const struct auth_keys *keys)
@@ -27,25 +25,12 @@ static void keys_done(void *owner, enum err err, const struct auth_keys *keys)
 	imap_op_end(op, err);
 }
 
-void op_user_keys_begin(struct imap_link *link, struct imap_ask *ask)
+void op_user_keys_begin(struct mail_handle *handle, struct imap_ask *ask)
 {
+	struct imap_link *link = imap_link_of(handle->access);
 	login_keys(&link->login,
 		   container_of(ask, struct imap_ask_user_keys, ask)->user,
-		   keys_done, imap_op_new(link, ask, sizeof(struct imap_op)));
-}
-
-void imap_link_set_user(struct imap_link *link, const struct login_user *from)
-{
-	struct imap_user *user = &link->user;
-
-	buf_clear(&user->name);
-	buf_add_slice(&user->name, from->name);
-	user->id = from->id;
-	user->group = from->group;
-	user->identity = (struct identity){ .user = buf_slice(&user->name) };
-	user_names_view(link->loop->node->settings, buf_slice(&user->name),
-			&user->ns);
-	administration_begin(link);
+		   keys_done, imap_op_new(handle, ask, sizeof(struct imap_op)));
 }
 
 static void password_done(void *owner, enum err err,
@@ -53,21 +38,23 @@ static void password_done(void *owner, enum err err,
 {
 	struct imap_op *op = owner;
 
-	if (user && op->link->login.backend) {
+	if (user && imap_link_of(op->access)->login.backend) {
 		container_of(op->ask, struct imap_ask_password, ask)->relayed =
 			true;
 	} else if (user) {
-		imap_link_set_user(op->link, user);
-		if (op->link->user.ns.admin)
-			imap_session_administer(op->link->dialog.session);
+		mail_access_set_user(op->access, user);
+		if (op->access->user.ns.admin)
+			imap_session_administer(
+				imap_link_of(op->access)->dialog.session);
 		container_of(op->ask, struct imap_ask_password, ask)->user =
-			buf_slice(&op->link->user.name);
+			buf_slice(&op->access->user.name);
 	}
 	imap_op_end(op, err);
 }
 
-void op_password_begin(struct imap_link *link, struct imap_ask *head)
+void op_password_begin(struct mail_handle *handle, struct imap_ask *head)
 {
+	struct imap_link *link = imap_link_of(handle->access);
 	const struct imap_ask_password *ask =
 		container_of(head, struct imap_ask_password, ask);
 	const struct auth_login credentials = {
@@ -81,5 +68,5 @@ void op_password_begin(struct imap_link *link, struct imap_ask *head)
 	};
 
 	login_check(&link->login, &credentials, password_done,
-		    imap_op_new(link, head, sizeof(struct imap_op)));
+		    imap_op_new(handle, head, sizeof(struct imap_op)));
 }

@@ -19,7 +19,7 @@
 #include "mail/structure.h"
 #include "node/core/new_defaults.h"
 #include "node/core/node.h"
-#include "server/imap/op_read.h"
+#include "server/mailbox/op_read.h"
 
 #define ROUND_MS 60000   /* between rounds over the groups */
 #define RETRY_MS 3600000 /* the same after a failure */

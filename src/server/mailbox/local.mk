@@ -3,3 +3,63 @@
 src_server_libserver_a_SOURCES += \
 	src/server/mailbox/mail_save.c \
 	src/server/mailbox/mail_save.h
+
+# Accesses, handles and their operations
+src_server_libserver_a_SOURCES += \
+	src/server/mailbox/administration.c \
+	src/server/mailbox/administration.h \
+	src/server/mailbox/channel_near.c \
+	src/server/mailbox/channel_near.h \
+	src/server/mailbox/channel_seat.c \
+	src/server/mailbox/channel_seat.h \
+	src/server/mailbox/channel_wire.c \
+	src/server/mailbox/channel_wire.h \
+	src/server/mailbox/foreign_names.c \
+	src/server/mailbox/foreign_names.h \
+	src/server/mailbox/foreign_shares.c \
+	src/server/mailbox/foreign_shares.h \
+	src/server/mailbox/imap_copy.c \
+	src/server/mailbox/imap_copy.h \
+	src/server/mailbox/imap_lookup.c \
+	src/server/mailbox/imap_lookup.h \
+	src/server/mailbox/imap_op.c \
+	src/server/mailbox/imap_op.h \
+	src/server/mailbox/imap_reroute.c \
+	src/server/mailbox/imap_reroute.h \
+	src/server/mailbox/list_scope.c \
+	src/server/mailbox/list_scope.h \
+	src/server/mailbox/mail_access.c \
+	src/server/mailbox/mail_access.h \
+	src/server/mailbox/mail_service.c \
+	src/server/mailbox/mail_service.h \
+	src/server/mailbox/mailbox_view.c \
+	src/server/mailbox/mailbox_view.h \
+	src/server/mailbox/op_acl.c \
+	src/server/mailbox/op_append.c \
+	src/server/mailbox/op_append.h \
+	src/server/mailbox/op_copy.c \
+	src/server/mailbox/op_copy.h \
+	src/server/mailbox/op_copy_across.c \
+	src/server/mailbox/op_list.c \
+	src/server/mailbox/op_list.h \
+	src/server/mailbox/op_locate.c \
+	src/server/mailbox/op_locate.h \
+	src/server/mailbox/op_metadata.c \
+	src/server/mailbox/op_move.c \
+	src/server/mailbox/op_names.c \
+	src/server/mailbox/op_open.c \
+	src/server/mailbox/op_quota.c \
+	src/server/mailbox/op_read.c \
+	src/server/mailbox/op_read.h \
+	src/server/mailbox/op_rows.c \
+	src/server/mailbox/op_search.c \
+	src/server/mailbox/op_sort.c \
+	src/server/mailbox/op_status.c \
+	src/server/mailbox/op_status.h \
+	src/server/mailbox/op_statuses.c \
+	src/server/mailbox/op_store.c \
+	src/server/mailbox/op_sync.c \
+	src/server/mailbox/sort_cache.c \
+	src/server/mailbox/sort_cache.h \
+	src/server/mailbox/sort_file.c \
+	src/server/mailbox/sort_file.h

@@ -1,5 +1,5 @@
 /*
- * Answers a POP3 session's requests with the operations of IMAP, which find a
+ * Answers a POP3 session's requests with the mailbox operations, which find a
  * replica on any node and follow a user who is moved.
  *
  *   POP3_OPEN    OPEN -> ROWS, until all are read -> UIDLS_SWAP, for new twins;
@@ -18,13 +18,16 @@
 #include "pop3/session.h"
 #include "pop3/twins.h"
 #include "server/conversation/driver.h"
-#include "server/imap/imap_op.h"
+#include "server/mailbox/imap_op.h"
 
 /* Times that one login reads INBOX, if its UIDLs keep changing meanwhile. */
 #define OPENS_MAX 8
 
 struct pop3_link {
-	struct imap_link imap; /* first: imap_link_ended frees it */
+	struct dialog dialog;
+	struct login login;
+	struct mail_access access;
+	struct mail_handle inbox;
 	struct driver driver;
 	struct pop3_request *request;
 	void (*next)(struct pop3_link *link);
@@ -50,6 +53,11 @@ struct pop3_link {
 	struct imap_read_piece piece;
 };
 
+static struct pop3_link *link_of(struct mail_access *access)
+{
+	return container_of(access, struct pop3_link, access);
+}
+
 /* ---- operations ---- */
 
 static void prepare(struct pop3_link *link, enum imap_ask_kind kind)
@@ -63,7 +71,7 @@ static void prepare(struct pop3_link *link, enum imap_ask_kind kind)
 static void start(struct pop3_link *link, void (*next)(struct pop3_link *link))
 {
 	link->next = next;
-	imap_op_start(&link->imap, &link->ask.head);
+	imap_op_start(&link->inbox, &link->ask.head);
 }
 
 static void go_on(struct pacer_step *step)
@@ -74,12 +82,14 @@ static void go_on(struct pacer_step *step)
 }
 
 /* Users take turns, however fast one of them reads. */
-static void op_answered(struct imap_link *imap, struct imap_ask *ask unused_arg)
+static void op_answered(struct mail_handle *inbox,
+			struct imap_ask *ask unused_arg)
 {
-	struct pop3_link *link = container_of(imap, struct pop3_link, imap);
+	struct pop3_link *link = link_of(inbox->access);
 
 	link->paced.run = go_on;
-	pacer_run(&imap->loop->pacer, &link->paced, imap->user.id);
+	pacer_run(&link->access.loop->pacer, &link->paced,
+		  link->access.user.id);
 }
 
 /* The link may be gone after it. */
@@ -110,12 +120,13 @@ static void open_inbox(struct pop3_link *link)
 /* The numbers that this login has chosen may belong to other messages now. */
 static void open_again(struct pop3_link *link)
 {
-	if (link->opens >= OPENS_MAX || imap_link_is_deserted(&link->imap)) {
+	if (link->opens >= OPENS_MAX ||
+	    mail_access_is_deserted(&link->access)) {
 		answer(link, ERR_UNAVAILABLE);
 		return;
 	}
 	imap_view_unref(&link->view);
-	imap_link_unwatch(&link->imap);
+	mail_handle_unwatch(&link->inbox);
 	pop3_maildrop_fini(link->request->maildrop);
 	open_inbox(link);
 }
@@ -133,7 +144,7 @@ static void twins_saved(struct proposal *proposal)
 	if (proposal->err)
 		LOG_WARN("pop3: cannot save the UIDLs of identical messages of "
 			 "%.*s: %s; the next login tries again",
-			 SLICE_FMT(buf_slice(&link->imap.user.name)),
+			 SLICE_FMT(buf_slice(&link->access.user.name)),
 			 err_text(proposal->err));
 	proposal_fini(proposal);
 	answer(link, ERR_NONE);
@@ -142,10 +153,10 @@ static void twins_saved(struct proposal *proposal)
 static void save_twins(struct pop3_link *link)
 {
 	struct proposal *proposal = &link->proposal;
-	struct node *node = link->imap.loop->node;
+	struct node *node = link->access.loop->node;
 	struct directory_uidls_swap swap = {
-		.put.owner.name = buf_slice(&link->imap.user.name),
-		.put.owner.id = link->imap.user.id,
+		.put.owner.name = buf_slice(&link->access.user.name),
+		.put.owner.id = link->access.user.id,
 		.put.number = link->twins_part,
 		.digest = link->parts_digest,
 		.inbox = link->mailbox_id,
@@ -160,7 +171,7 @@ static void save_twins(struct pop3_link *link)
 		return;
 	}
 	swap.put.part = buf_slice(&part);
-	proposal_init(proposal, link->imap.loop->executor, link);
+	proposal_init(proposal, link->access.loop->executor, link);
 	proposal->kind = DIRECTORY_UIDLS_SWAP;
 	proposal->version = DIRECTORY_COMMAND_VERSION;
 	proposal->err = directory_uidls_swap_encode(&swap, &proposal->body);
@@ -197,7 +208,7 @@ static void rows_answered(struct pop3_link *link)
 
 		pop3_maildrop_add(link->request->maildrop, &message);
 	}
-	if (rows->ask.err || imap_link_is_deserted(&link->imap))
+	if (rows->ask.err || mail_access_is_deserted(&link->access))
 		answer(link, ERR_UNAVAILABLE);
 	else if (rows->next != 0)
 		read_rows(link, rows->next);
@@ -222,7 +233,7 @@ static bool was_renewed(const struct pop3_link *link, struct store_txn *txn,
 static enum err read_carried(struct pop3_link *link, struct uidl_map *map)
 {
 	struct store_env *env =
-		replica_env(node_directory(link->imap.loop->node));
+		replica_env(node_directory(link->access.loop->node));
 	enum err err = ERR_NONE;
 	struct store_txn *txn;
 	struct slice part;
@@ -230,9 +241,9 @@ static enum err read_carried(struct pop3_link *link, struct uidl_map *map)
 	if (!env || store_read_begin(env, &txn))
 		return ERR_UNAVAILABLE;
 	link->twins_part = 0;
-	link->parts_digest = uidls_digest(txn, link->imap.user.id);
+	link->parts_digest = uidls_digest(txn, link->access.user.id);
 	for (uint32_t i = 0;
-	     !err && uidls_find(txn, link->imap.user.id, i, &part); i++) {
+	     !err && uidls_find(txn, link->access.user.id, i, &part); i++) {
 		bool twins = uidls_part_is_twins(part);
 
 		err = twins ? pop3_twins_read(link->request->maildrop, part)
@@ -297,8 +308,8 @@ static void delete_messages(struct pop3_link *link)
 	const uint32_t needed = IMAP_RIGHT_DELETE_MESSAGE | IMAP_RIGHT_EXPUNGE;
 	uint32_t rights;
 
-	if (!imap_link_rights(&link->imap, &rights) ||
-	    (!link->imap.mailbox_gone && (rights & needed) != needed)) {
+	if (!mail_handle_rights(&link->inbox, &rights) ||
+	    (!link->inbox.gone && (rights & needed) != needed)) {
 		prepare(link, IMAP_ASK_TURN);
 		start(link, denied);
 		return;
@@ -306,6 +317,7 @@ static void delete_messages(struct pop3_link *link)
 	prepare(link, IMAP_ASK_EXPUNGE);
 	link->ask.expunge.mailbox_id = link->mailbox_id;
 	link->ask.expunge.uids = link->request->uids;
+	link->ask.expunge.unflagged = true;
 	start(link, expunge_answered);
 }
 
@@ -320,8 +332,8 @@ static void mark_messages(struct pop3_link *link)
 {
 	uint32_t rights;
 
-	if (!link->imap.loop->node->settings->pop3_mark_seen ||
-	    !imap_link_rights(&link->imap, &rights) ||
+	if (!link->access.loop->node->settings->pop3_mark_seen ||
+	    !mail_handle_rights(&link->inbox, &rights) ||
 	    !(rights & IMAP_RIGHT_SEEN)) {
 		prepare(link, IMAP_ASK_TURN);
 		start(link, denied);
@@ -370,14 +382,14 @@ static void port_ask(struct conversation_port *port, void *request)
 
 static void logged_in(struct driver *driver, const struct login_user *user)
 {
-	imap_link_set_user(
-		&container_of(driver, struct pop3_link, driver)->imap, user);
+	mail_access_set_user(
+		&container_of(driver, struct pop3_link, driver)->access, user);
 }
 
 static void core_up(struct dialog *dialog, uint64_t now_ms)
 {
 	struct driver *driver =
-		&container_of(dialog, struct pop3_link, imap.dialog)->driver;
+		&container_of(dialog, struct pop3_link, dialog)->driver;
 	struct driver_start with;
 
 	if (driver_up(driver, SETTINGS_SASL_POP3, now_ms, &with))
@@ -385,10 +397,45 @@ static void core_up(struct dialog *dialog, uint64_t now_ms)
 						   &with.transport, now_ms);
 }
 
+static void core_ended(struct dialog *dialog)
+{
+	struct pop3_link *link = container_of(dialog, struct pop3_link, dialog);
+
+	login_fini(&link->login);
+	mail_handle_close(&link->inbox);
+}
+
+static void on_closed(struct mail_handle *inbox)
+{
+	struct pop3_link *link = link_of(inbox->access);
+
+	mail_access_logout(&link->access);
+	server_link_leave(&link->dialog.head);
+	mem_free(link);
+}
+
+static bool is_deserted(struct mail_access *access)
+{
+	return !link_of(access)->dialog.head.stream;
+}
+
+static void on_expects(struct mail_access *access, bool anew)
+{
+	if (anew)
+		dialog_expects(&link_of(access)->dialog);
+}
+
+static const struct mail_hooks hooks = {
+	.answered = op_answered,
+	.closed = on_closed,
+	.is_deserted = is_deserted,
+	.expects = on_expects,
+};
+
 static const struct dialog_core core = {
 	.protocol = "pop3",
 	.up = core_up,
-	.ended = imap_link_ended,
+	.ended = core_ended,
 	DRIVER_CORE,
 };
 
@@ -402,14 +449,14 @@ static void accept_client(struct server_loop *loop,
 		return;
 	}
 	link = mem_zalloc(1, sizeof(*link));
-	imap_link_init(&link->imap, loop);
-	link->imap.guest = op_answered;
-	link->imap.expunges_unmarked = true;
-	link->imap.login.protocol = BACKEND_POP3;
-	driver_init(&link->driver, &link->imap.dialog, &link->imap.login);
+	mail_access_init(&link->access, loop, &hooks);
+	mail_handle_init(&link->inbox, &link->access);
+	login_init(&link->login, &link->dialog.head, LOGIN_ROLE_USER);
+	link->login.protocol = BACKEND_POP3;
+	driver_init(&link->driver, &link->dialog, &link->login);
 	link->driver.port.ask = port_ask;
 	link->driver.logged_in = logged_in;
-	dialog_accept(&link->imap.dialog, &core, loop, accepted, tls);
+	dialog_accept(&link->dialog, &core, loop, accepted, tls);
 }
 
 void pop3_accept(void *arg, struct io_loop *loop, struct io_accepted *accepted)

@@ -316,33 +316,6 @@ Test(channel, octets_of_bodies_come_piece_by_piece)
 	converse(read_talk);
 }
 
-Test(channel, a_prepared_answer_equals_an_encoded_one_once_it_is_filled)
-{
-	struct imap_read_piece pieces[3] = { { .len = 3 },
-					     { .len = 0 },
-					     { .len = 200000 } };
-	struct imap_ask_read read = { .ask.kind = IMAP_ASK_READ,
-				      .pieces = pieces,
-				      .count = 3 };
-	const struct channel_answer with = { .applied = 300 };
-	struct buf prepared = { 0 };
-	struct buf encoded = { 0 };
-
-	channel_answer_prepare(&read, &with, &prepared);
-	for (int i = 0; i < 3; i++) {
-		cr_assert_not(channel_answer_is_filled(&read));
-		memset(pieces[i].room, 'a' + i, pieces[i].len);
-		pieces[i].octets = slice_of(pieces[i].room, pieces[i].len);
-	}
-	cr_assert(channel_answer_is_filled(&read));
-	channel_answer_encode(&read.ask, &with, &encoded);
-	cr_assert(slice_eq(buf_slice(&prepared), buf_slice(&encoded)));
-	pieces[2].err = ERR_CORRUPT;
-	cr_assert_not(channel_answer_is_filled(&read));
-	buf_fini(&prepared);
-	buf_fini(&encoded);
-}
-
 static void changes_talk(struct pair *pair)
 {
 	struct imap_ask_changes changes = { .ask.kind = IMAP_ASK_CHANGES,

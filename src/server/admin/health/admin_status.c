@@ -20,7 +20,7 @@
 #include "server/federation/reconciler.h"
 #include "node/bodies/repair.h"
 #include "node/core/user_names.h"
-#include "server/imap/imap_service.h"
+#include "server/mailbox/mail_service.h"
 #include "server/admin/accounts/admin_user_move.h"
 #include "server/admin/health/troubles.h"
 #include "server/conn/meters.h"
@@ -307,9 +307,9 @@ void admin_status(struct admin_call *call)
 		result, "channels",
 		json_pack(
 			"{s:I, s:I}", "open",
-			(json_int_t)atomic_load(&node->server->imap->channels),
+			(json_int_t)atomic_load(&node->server->mail->channels),
 			"seats",
-			(json_int_t)atomic_load(&node->server->imap->seats)));
+			(json_int_t)atomic_load(&node->server->mail->seats)));
 	json_object_set_new(
 		result, "certificate_expires_ms",
 		json_integer((json_int_t)io_tls_expires_ms(node->server->tls)));

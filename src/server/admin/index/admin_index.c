@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "server/admin/admin_call.h"
-#include "server/imap/imap_service.h"
+#include "server/mailbox/mail_service.h"
 #include "server/search/search_index.h"
 
 #define WATCH_MS 100
@@ -19,7 +19,7 @@ struct watch {
 
 static struct search_index *index_of(const struct node *node)
 {
-	return node->server->imap->search_index;
+	return node->server->mail->search_index;
 }
 
 json_t *admin_index_json(const struct node *node)

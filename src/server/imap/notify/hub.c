@@ -98,7 +98,7 @@ struct change {
 /* Whether the user sees the mailbox now, or did in the last listing. */
 static bool sees(const struct notify_watch *watch, struct change *change)
 {
-	const struct imap_user *user = &watch->lister.user;
+	const struct mail_user *user = &watch->lister.user;
 
 	if (names_is_owner(change->event->name, buf_slice(&user->name)))
 		return true;

@@ -16,7 +16,6 @@
 #include "server/imap/notify/counts.h"
 #include "server/imap/notify/hub.h"
 #include "server/imap/notify/watch_impl.h"
-#include "server/imap/op_list.h"
 
 /* The least time between two requests, unless the session waits for them. */
 #define LIST_GAP_MS 100
@@ -261,7 +260,7 @@ static void ask_names(struct notify_watch *watch)
 		.ask = { .kind = IMAP_ASK_LIST, .arena = &watch->ask_arena },
 		.after = buf_slice(&watch->after),
 	};
-	imap_op_start(&watch->lister, &watch->ask.ask);
+	imap_op_start(&watch->handle, &watch->ask.ask);
 }
 
 static void start_listing(struct notify_watch *watch)
@@ -277,8 +276,7 @@ static void end_listing(struct notify_watch *watch, enum err err)
 	bool awaited =
 		awaits_names(watch) && watch->list_began > watch->awaited;
 
-	if (watch->lister.list)
-		list_names_free(&watch->lister.list);
+	mail_handle_reset(&watch->handle);
 	arena_fini(&watch->ask_arena);
 	buf_fini(&watch->after);
 	if (err || watch->stopped || watch->tracker.overflow)
@@ -303,10 +301,10 @@ static void end_listing(struct notify_watch *watch, enum err err)
 		mark_stale(&watch->slots[i]);
 }
 
-static void listed(struct imap_link *lister, struct imap_ask *ask)
+static void listed(struct mail_handle *handle, struct imap_ask *ask)
 {
 	struct notify_watch *watch =
-		container_of(lister, struct notify_watch, lister);
+		container_of(handle, struct notify_watch, handle);
 	const struct imap_ask_list *answer = &watch->ask;
 
 	for (size_t i = 0; !ask->err && i < answer->count; i++)
@@ -321,6 +319,8 @@ static void listed(struct imap_link *lister, struct imap_ask *ask)
 	buf_add_slice(&watch->after, answer->entries[answer->count - 1].name);
 	ask_names(watch);
 }
+
+static const struct mail_hooks hooks = { .answered = listed };
 
 /* ---- the timer: whatever is due ---- */
 
@@ -338,10 +338,11 @@ static void free_if_idle(struct notify_watch *watch)
 		mem_free(group);
 	}
 	notify_tracker_fini(&watch->tracker);
-	buf_fini(&watch->lister.user.name);
+	mail_handle_close(&watch->handle);
+	mail_access_logout(&watch->lister);
 	mem_free(watch);
 	link->watches--;
-	imap_link_channels_ended(link);
+	imap_link_check_end(link);
 }
 
 /* Whether work that may start at `at_ms` is due; if not, sets the timer. */
@@ -402,9 +403,10 @@ static struct notify_watch *watch_new(struct imap_link *link,
 				      const struct imap_ask_notify *ask)
 {
 	struct notify_watch *watch = mem_zalloc(1, sizeof(*watch));
-	const struct login_user user = { .name = buf_slice(&link->user.name),
-					 .id = link->user.id,
-					 .group = link->user.group };
+	const struct login_user user = { .name = buf_slice(
+						 &link->access.user.name),
+					 .id = link->access.user.id,
+					 .group = link->access.user.group };
 
 	watch->owner = link;
 	link->watches++;
@@ -412,22 +414,22 @@ static struct notify_watch *watch_new(struct imap_link *link,
 	notify_tracker_init(&watch->tracker, ask->command, ask->utf8,
 			    link->loop->node->server->imap->config);
 	watch->reaches_others = notify_reaches_others(watch->tracker.request);
-	watch->lister.loop = link->loop;
-	watch->lister.dialog.head.loop = link->loop;
-	watch->lister.answered = listed;
-	imap_link_set_user(&watch->lister, &user);
+	mail_access_init(&watch->lister, link->loop, &hooks);
+	mail_handle_init(&watch->handle, &watch->lister);
+	mail_access_set_user(&watch->lister, &user);
 	notify_hub_enter(watch);
 	return watch;
 }
 
-void op_notify_begin(struct imap_link *link, struct imap_ask *head)
+void op_notify_begin(struct mail_handle *handle, struct imap_ask *head)
 {
+	struct imap_link *link = imap_link_of(handle->access);
 	const struct imap_ask_notify *ask =
 		container_of(head, struct imap_ask_notify, ask);
 	struct notify_watch *watch =
 		ask->command ? watch_new(link, ask) : link->notify;
 
-	watch->waiter = imap_op_new(link, head, sizeof(struct imap_op));
+	watch->waiter = imap_op_new(handle, head, sizeof(struct imap_op));
 	watch->awaits_counts = false;
 	watch->awaited = ++watch->clock;
 	notify_watch_wake(watch);

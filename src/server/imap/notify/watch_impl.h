@@ -5,7 +5,7 @@
 #define SERVER_IMAP_NOTIFY_WATCH_IMPL_H
 
 #include "imap/notify/tracker.h"
-#include "server/imap/imap_op.h"
+#include "server/imap/imap_link.h"
 #include "server/query/query.h"
 
 /* The watched mailboxes of one mail group. One query at a time reads them. */
@@ -42,8 +42,9 @@ struct notify_watch {
 	/* Counts up, to tell whether one thing began after another. */
 	uint64_t clock;
 
-	/* LIST runs on a link of its own, since the session's may be busy. */
-	struct imap_link lister;
+	/* LIST runs on an access of its own: the session's may be busy. */
+	struct mail_access lister;
+	struct mail_handle handle;
 	struct imap_ask_list ask;
 	struct arena ask_arena;
 	struct buf after;

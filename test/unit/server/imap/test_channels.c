@@ -13,7 +13,7 @@
 #include "../rig.h"
 #include "node/mesh/loopback.h"
 #include "node/mesh/streams.h"
-#include "server/imap/imap_service.h"
+#include "server/mailbox/mail_service.h"
 
 #ifdef ENABLE_FAULTS
 
@@ -70,7 +70,7 @@ static void cut_link(struct rig *rig)
 
 static bool has_seats(struct rig *rig)
 {
-	return atomic_load(&rig->node->server->imap->seats) > 1;
+	return atomic_load(&rig->node->server->mail->seats) > 1;
 }
 
 /* ---- before there are links ---- */

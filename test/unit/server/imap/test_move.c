@@ -12,7 +12,7 @@
 #include "cluster/mailgroup/mailgroup_claim.h"
 #include "raft/replica/replica_impl.h"
 #include "../rig.h"
-#include "server/imap/imap_service.h"
+#include "server/mailbox/mail_service.h"
 
 #define JANE "\"Other Users/jane\""
 
@@ -604,7 +604,7 @@ Test(move, is_refused_when_too_many_wait)
 	done(&john, "m MOVE 1 " JANE "\r\n", "m OK ", NULL);
 	talk_logout(&john);
 	rig_await(rig, rig_is_idle);
-	cr_assert_eq(rig->node->server->imap->moves, 0);
+	cr_assert_eq(rig->node->server->mail->moves, 0);
 	rig_free(&rig);
 }
 

@@ -8,7 +8,8 @@
 #include "cluster/mailgroup/mailgroup.h"
 #include "../rig.h"
 #include "server/conn/server.h"
-#include "server/imap/imap_copy.h"
+#include "server/imap/imap_link.h"
+#include "server/mailbox/imap_copy.h"
 
 static uint32_t johns_group;
 
@@ -97,8 +98,9 @@ static void ahead_run(struct task *task)
 		struct server_link *head =
 			LIST_ENTRY(it, struct server_link, link);
 
-		imap_link_wrote(
-			container_of(head, struct imap_link, dialog.head),
+		mail_access_wrote(
+			&container_of(head, struct imap_link, dialog.head)
+				 ->access,
 			johns_group, replica_applied(replica) + 1);
 	}
 	sem_post(&ahead->done);

@@ -1,0 +1,52 @@
+/*
+ * The near end of channels: how a session on this node reads mailboxes of which
+ * this node has no copy (proxy/channel.h).
+ *
+ * A session has a channel for each group that it looks at, opened when it is
+ * first needed. What is asked is asked again at another replica when a channel
+ * dies or its end cannot answer: only reads travel, so nobody sees it.
+ */
+#ifndef SERVER_CHANNEL_NEAR_H
+#define SERVER_CHANNEL_NEAR_H
+
+#include "server/mailbox/imap_op.h"
+
+/* Channels of one session: STATUS of other groups takes turns. */
+#define CHANNELS_MAX 4
+
+/* Replicas of a group that are tried for one ask. */
+#define CHANNEL_NODES_MAX 16
+
+/*
+ * Must this access ask others for mailboxes of the group? This node has no copy
+ * of it that clients should read (node_serving_replica). Under test
+ * (MURDER_TUNE="channels=1") a node that has a copy asks itself.
+ */
+bool channel_is_far(const struct mail_access *access, uint32_t group);
+
+/*
+ * Has op->ask, about a mailbox of the group, answered by a replica elsewhere;
+ * goes on at `next` when op->ask->err says how. ERR_UNAVAILABLE: nobody could.
+ */
+void imap_op_far(struct imap_op *op, uint32_t group, uint64_t mailbox,
+		 imap_op_step *next);
+
+/* An ask about the selected mailbox, from beginning to end. */
+imap_op_begin op_far_begin;
+
+/* The selected mailbox is left. */
+void channels_leave(struct mail_handle *handle);
+
+/*
+ * The client has left: the channel on which it waits is closed, which stops the
+ * other node's work, and its request ends with ERR_UNAVAILABLE, later.
+ */
+void channels_cancel(struct mail_handle *handle);
+
+/* All channels end, later: mail_handle_check_closed. */
+void channels_close(struct mail_handle *handle);
+
+/* Once, at the start: channels leave a node when it comes to be avoided. */
+void channels_follow_health(struct server *server);
+
+#endif

@@ -1,0 +1,25 @@
+/*
+ * What all mailbox operations and channels of a node share: server->mail.
+ */
+#ifndef SERVER_MAILBOX_MAIL_SERVICE_H
+#define SERVER_MAILBOX_MAIL_SERVICE_H
+
+#include <stdatomic.h>
+
+#include "server/conn/server.h"
+
+struct mail_service {
+	atomic_uint channels;        /* open ends of channels */
+	atomic_bool channels_closed; /* new channels are refused */
+	atomic_uint seats;           /* channels served so far */
+	unsigned moves;              /* running MOVEs between groups (atomic) */
+	struct sort_cache *sort_cache;
+	struct sort_sweeper *sort_sweeper;
+	struct search_index *search_index;
+	struct foreign_shares *foreign_shares;
+};
+
+void mail_service_open(struct server *server);
+void mail_service_close(struct server *server);
+
+#endif

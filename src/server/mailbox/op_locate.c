@@ -1,0 +1,281 @@
+/*
+ * LOCATE and STRETCH: the messages that CATENATE's URLs name, in any group.
+ *
+ * LOCATE:  DIRECTORY (read index) -> FIND and rights -> a query at a replica
+ * STRETCH: a read of the body at a replica
+ *
+ *   request  mailbox var, UID var, section u8, depth var, part numbers var
+ *   answer   hash, offset var, length var
+ */
+#include "server/mailbox/op_locate.h"
+
+#include "base/mem.h"
+#include "cluster/mailgroup/mailgroup_move.h"
+#include "imap/append/url.h"
+#include "proxy/channel_fields.h"
+#include "server/mailbox/imap_op.h"
+#include "server/mailbox/imap_reroute.h"
+#include "server/query/query_bodies.h"
+
+#define PARSE_CHUNK 65536 /* bytes that are read and parsed at a time */
+#define ANSWER_MAX 64
+
+/* ---- at the replica ---- */
+
+struct request {
+	uint64_t mailbox;
+	uint32_t uid;
+	enum mail_section section;
+	uint32_t part[IMAP_SECTION_DEPTH_MAX];
+	size_t depth;
+};
+
+static bool decode_request(struct slice bytes, struct request *request_r)
+{
+	struct unpack in = unpack_of(bytes);
+
+	request_r->mailbox = unpack_var(&in, UINT64_MAX);
+	request_r->uid = (uint32_t)unpack_var(&in, UINT32_MAX);
+	request_r->section =
+		(enum mail_section)unpack_var(&in, MAIL_SECTION_MIME);
+	request_r->depth = (size_t)unpack_var(&in, IMAP_SECTION_DEPTH_MAX);
+	for (size_t i = 0; i < request_r->depth; i++)
+		request_r->part[i] = (uint32_t)unpack_var(&in, UINT32_MAX);
+	return unpack_ok(&in) && in.rest.len == 0;
+}
+
+/* For a message whose structure was too large to be kept in its row. */
+static enum err parse_body(struct query_run *run,
+			   const struct mailgroup_row *row, struct arena *arena,
+			   const struct mime_part **root_r)
+{
+	struct mime_parser *parser = mime_parser_new(arena);
+	struct buf chunk = { 0 };
+	enum err err = ERR_NONE;
+
+	for (uint64_t at = 0; !err && at < row->size; at += PARSE_CHUNK) {
+		buf_clear(&chunk);
+		err = query_read_body(run, &row->hash, at,
+				      row->size - at < PARSE_CHUNK
+					      ? (size_t)(row->size - at)
+					      : PARSE_CHUNK,
+				      &chunk);
+		if (!err)
+			mime_parser_feed(parser, buf_slice(&chunk));
+	}
+	*root_r = mime_parser_finish(parser);
+	mime_parser_free(&parser);
+	buf_fini(&chunk);
+	return err;
+}
+
+static enum err find_section(struct query_run *run,
+			     const struct request *request,
+			     const struct mailgroup_row *row,
+			     struct mail_range *range_r)
+{
+	const struct mime_part *root = NULL;
+	struct arena arena = { 0 };
+	enum err err = ERR_NONE;
+
+	*range_r = (struct mail_range){ 0, row->size };
+	if (request->section == MAIL_SECTION_ALL && request->depth == 0)
+		return ERR_NONE;
+	if (row->structure.len == 0 ||
+	    mail_structure_decode(row->structure, &arena, &root) ||
+	    (request->depth > 0 && mail_structure_may_lack_parts(root)))
+		err = parse_body(run, row, &arena, &root);
+	if (!err && mail_section_find(root, request->part, request->depth,
+				      request->section, range_r, NULL))
+		err = ERR_INVALID;
+	arena_fini(&arena);
+	return err;
+}
+
+static enum err locate_run(struct query_run *run)
+{
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+	struct mail_range range;
+	struct request request;
+	enum err err = ERR_EXPUNGED;
+
+	if (!decode_request(run->request, &request))
+		return ERR_SYNTAX;
+	if (mailgroup_is_absent(run->txn, request.mailbox))
+		return ERR_MOVED;
+	mailgroup_walk_begin(&walk, run->txn, request.mailbox, 0, request.uid,
+			     request.uid, MAILGROUP_STATE | MAILGROUP_FIXED);
+	if (mailgroup_walk_next(&walk, &row))
+		err = find_section(run, &request, &row, &range);
+	mailgroup_walk_end(&walk);
+	if (err)
+		return err;
+	channel_pack_sha256(run->answer, &row.hash);
+	pack_var(run->answer, range.offset);
+	pack_var(run->answer, range.len);
+	return ERR_NONE;
+}
+
+const struct query_handler locate_query = {
+	.kind = QUERY_LOCATE,
+	.level = QUERY_LEVEL,
+	.answer_max = ANSWER_MAX,
+	.run = locate_run,
+};
+
+/* ---- LOCATE ---- */
+
+struct locate_op {
+	struct imap_op op;
+	struct query query;
+	struct buf request;
+};
+
+static struct imap_ask_locate *locate_ask(const struct imap_op *op)
+{
+	return container_of(op->ask, struct imap_ask_locate, ask);
+}
+
+static void locate_fini(struct imap_op *base)
+{
+	struct locate_op *op = (struct locate_op *)base;
+
+	buf_fini(&op->request);
+	buf_fini(&op->query.answer);
+}
+
+static void locate_answered(struct query *query)
+{
+	struct imap_op *op = query->owner;
+	struct imap_stretch *found = &locate_ask(op)->found;
+	struct unpack in = unpack_of(buf_slice(&query->answer));
+
+	if (query->err == ERR_MOVED) {
+		imap_op_reroute(op, imap_op_again);
+		return;
+	}
+	found->place = query->group;
+	channel_unpack_sha256(&in, &found->body);
+	found->range.offset = unpack_var(&in, MAILGROUP_SIZE_MAX);
+	found->range.len = unpack_var(&in, MAILGROUP_SIZE_MAX);
+	imap_op_end(op, query->err || unpack_ok(&in) ? query->err
+						     : ERR_UNAVAILABLE);
+}
+
+/* The session closes when the right to read its mailbox is revoked. */
+static enum err find_selected(const struct mail_handle *handle,
+			      struct store_txn *txn, struct imap_found *found_r)
+{
+	struct directory_mailbox mailbox;
+
+	if (!directory_mailbox_find_id(txn, handle->watcher.mailbox->id,
+				       &mailbox) ||
+	    !directory_is_served(&mailbox))
+		return ERR_NOTFOUND;
+	*found_r = (struct imap_found){ .id = mailbox.id,
+					.group = mailbox.group,
+					.uidvalidity = mailbox.uidvalidity,
+					.rights = RIGHT_READ };
+	return ERR_NONE;
+}
+
+static void locate_query_start(struct locate_op *op,
+			       const struct imap_found *found)
+{
+	const struct imap_ask_locate *ask = locate_ask(&op->op);
+	const struct mail_access *access = op->op.access;
+
+	pack_var(&op->request, found->id);
+	pack_var(&op->request, ask->uid);
+	pack_var(&op->request, ask->section);
+	pack_var(&op->request, ask->depth);
+	for (size_t i = 0; i < ask->depth; i++)
+		pack_var(&op->request, ask->part[i]);
+	op->query = (struct query){
+		.node = access->loop->node,
+		.home = access->loop->executor,
+		.owner = op,
+		.handler = &locate_query,
+		.group = found->group,
+		.user = access->user.id,
+		.request = buf_slice(&op->request),
+	};
+	query_start(&op->query, locate_answered);
+}
+
+static void locate_find(struct imap_op *op)
+{
+	const struct imap_ask_locate *ask = locate_ask(op);
+	struct imap_found found;
+	struct store_txn *txn;
+	enum err err;
+
+	if (!imap_op_read(op, node_directory(op->access->loop->node), &txn))
+		return;
+	err = ask->name.len > 0 ? imap_find(op->access, txn, ask->name,
+					    ask->ask.arena, &found)
+				: find_selected(op->handle, txn, &found);
+	if (!imap_op_read_end(op, &txn))
+		return;
+	if (!err)
+		err = imap_found_needs(&found, RIGHT_READ);
+	if (!err && ask->uidvalidity && ask->uidvalidity != found.uidvalidity)
+		err = ERR_STALE;
+	if (!err && ask->depth > IMAP_SECTION_DEPTH_MAX)
+		err = ERR_INVALID;
+	if (err)
+		imap_op_end(op, err);
+	else
+		locate_query_start((struct locate_op *)op, &found);
+}
+
+void op_locate_begin(struct mail_handle *handle, struct imap_ask *ask)
+{
+	struct locate_op *op = imap_op_new(handle, ask, sizeof(*op));
+
+	op->op.fini = locate_fini;
+	imap_op_read_index(&op->op, node_directory(handle->access->loop->node),
+			   locate_find);
+}
+
+/* ---- STRETCH ---- */
+
+struct stretch_op {
+	struct imap_op op;
+	struct bodies_read read;
+	struct body_piece piece;
+};
+
+static void stretch_read(struct bodies_read *read)
+{
+	struct stretch_op *op = read->owner;
+
+	imap_op_end(&op->op, read->err ? read->err : op->piece.err);
+}
+
+void op_stretch_begin(struct mail_handle *handle, struct imap_ask *head)
+{
+	struct imap_ask_stretch *ask =
+		container_of(head, struct imap_ask_stretch, ask);
+	struct stretch_op *op = imap_op_new(handle, head, sizeof(*op));
+	size_t len = (size_t)ask->stretch.range.len;
+
+	op->piece = (struct body_piece){
+		.hash = ask->stretch.body,
+		.offset = ask->stretch.range.offset,
+		.len = len,
+		.out = arena_alloc(head->arena, len),
+	};
+	ask->bytes = slice_of(op->piece.out, len);
+	op->read = (struct bodies_read){
+		.node = handle->access->loop->node,
+		.home = handle->access->loop->executor,
+		.owner = op,
+		.group = ask->stretch.place,
+		.user = handle->access->user.id,
+		.pieces = &op->piece,
+		.count = 1,
+	};
+	bodies_read_start(&op->read, stretch_read);
+}

@@ -1,0 +1,360 @@
+/*
+ * GET_METADATA and SET_METADATA (RFC 5464) over the directory's annotations.
+ *
+ * DIRECTORY (read index) -> FIND and rights -> (ANNOTATE) -> done
+ *
+ * An entry is stored under its whole name, so the annotations of other
+ * protocols, whose names begin otherwise, stay out of reach.
+ */
+#include "cluster/directory/annotation/annotation.h"
+#include "imap/metadata/metadata.h"
+#include "node/core/node.h"
+#include "node/core/share_seen.h"
+#include "node/core/special_use.h"
+#include "server/mailbox/administration.h"
+#include "server/mailbox/imap_op.h"
+
+_Static_assert(IMAP_METADATA_VALUE_MAX == ANNOTATION_VALUE_MAX &&
+		       IMAP_METADATA_ENTRIES_MAX <= ANNOTATION_CHANGES_MAX,
+	       "the directory takes what the session lets through");
+
+/* Beside "l", one of these is needed (RFC 5464 section 3.3). */
+#define RIGHTS_TO_ANNOTATE \
+	(RIGHT_READ | RIGHT_SEEN | RIGHT_WRITE | RIGHT_INSERT | RIGHT_POST)
+
+/* The server is found with the id ANNOTATION_SERVER. */
+static enum err find(struct imap_op *op, struct store_txn *txn,
+		     struct slice name, struct imap_found *found_r)
+{
+	enum err err;
+
+	*found_r = (struct imap_found){ .id = ANNOTATION_SERVER };
+	if (name.len == 0)
+		return ERR_NONE;
+	err = imap_find(op->access, txn, name, op->ask->arena, found_r);
+	if (!err)
+		err = imap_found_needs(found_r, RIGHT_LOOKUP);
+	if (!err && !(found_r->rights & RIGHTS_TO_ANNOTATE) &&
+	    !administration_rights(op->access, txn, found_r->name))
+		err = ERR_DENIED;
+	return err;
+}
+
+/* ---- GET_METADATA ---- */
+
+static void add_scope(struct store_txn *txn, uint64_t mailbox, uint64_t user,
+		      struct arena *arena, struct buf *entries)
+{
+	struct directory_walk walk;
+	struct annotation stored;
+
+	annotation_walk(&walk, txn, mailbox, user,
+			slice_str(user ? "/private/" : "/shared/"));
+	while (annotation_next(&walk, &stored)) {
+		const struct imap_metadata_entry entry = {
+			arena_slice(arena, stored.name),
+			stored.value.len ? arena_slice(arena, stored.value)
+					 : SLICE_LIT(""),
+		};
+
+		buf_add(entries, &entry, sizeof(entry));
+	}
+	directory_walk_end(&walk);
+}
+
+static void read_entries(struct imap_op *op, struct store_txn *txn,
+			 const struct imap_found *found)
+{
+	struct imap_ask_get_metadata *ask =
+		container_of(op->ask, struct imap_ask_get_metadata, ask);
+	struct arena *arena = ask->ask.arena;
+	struct buf entries = { 0 };
+
+	add_scope(txn, found->id, op->access->user.id, arena, &entries);
+	add_scope(txn, found->id, ANNOTATION_SHARED, arena, &entries);
+	ask->count = entries.len / sizeof(*ask->entries);
+	ask->entries =
+		arena_zalloc(arena, ask->count + 1, sizeof(*ask->entries));
+	if (ask->count > 0)
+		memcpy(ask->entries, entries.data, entries.len);
+	buf_fini(&entries);
+	if (found->exists &&
+	    names_is_owner(found->name, buf_slice(&op->access->user.name)))
+		ask->special_use = found->special_use;
+}
+
+static void get_find(struct imap_op *op)
+{
+	const struct imap_ask_get_metadata *ask =
+		container_of(op->ask, struct imap_ask_get_metadata, ask);
+	struct node *node = op->access->loop->node;
+	struct imap_found found;
+	struct store_txn *txn;
+	enum err err;
+
+	if (!imap_op_read(op, node_directory(node), &txn))
+		return;
+	err = find(op, txn, ask->name, &found);
+	if (!err && found.exists && imap_rights_are_old(op, &found) &&
+	    !node->settings->stale_sharing)
+		err = ERR_UNAVAILABLE;
+	if (!err)
+		read_entries(op, txn, &found);
+	if (imap_op_read_end(op, &txn))
+		imap_op_end(op, err);
+}
+
+void op_get_metadata_begin(struct mail_handle *handle, struct imap_ask *ask)
+{
+	struct imap_op *op = imap_op_new(handle, ask, sizeof(*op));
+
+	if (container_of(ask, struct imap_ask_get_metadata, ask)->listed) {
+		op->stale = !handle->access->listed_fresh;
+		get_find(op);
+	} else {
+		imap_op_refresh(op, node_directory(handle->access->loop->node),
+				get_find);
+	}
+}
+
+/* ---- SET_METADATA ---- */
+
+struct set_op {
+	struct imap_op op;
+	struct mailgroup_share_seen share_seen;
+	bool group_answers;
+	uint32_t group; /* of the mailbox whose \Seen is set; 0: none is */
+};
+
+static struct imap_ask_set_metadata *set_ask(const struct imap_op *op)
+{
+	return container_of(op->ask, struct imap_ask_set_metadata, ask);
+}
+
+static enum err refuse(struct imap_op *op, enum err err, const char *why)
+{
+	op->ask->why = why;
+	return err;
+}
+
+static enum err may_write_shared(struct imap_op *op, struct store_txn *txn,
+				 const struct imap_found *found)
+{
+	if (found->id == ANNOTATION_SERVER) {
+		struct directory_account account;
+
+		directory_account_get(txn, op->access->user.identity.user,
+				      &account);
+		if (account.admin)
+			return ERR_NONE;
+		return refuse(op, ERR_DENIED,
+			      "only an administrator of the cluster sets the "
+			      "server's shared entries");
+	}
+	if ((found->rights & RIGHT_WRITE) ||
+	    administration_rights(op->access, txn, found->name))
+		return ERR_NONE;
+	return refuse(op, ERR_DENIED, "shared entries need the right w");
+}
+
+static enum err may_set(struct imap_op *op, struct store_txn *txn,
+			const struct imap_found *found)
+{
+	const struct imap_ask_set_metadata *ask = set_ask(op);
+
+	if (ask->sets_use &&
+	    (!found->exists ||
+	     !names_is_owner(found->name, buf_slice(&op->access->user.name))))
+		return refuse(op, ERR_CANNOT,
+			      "only your own mailboxes have a special use");
+	if (ask->sets_use &&
+	    (special_use_by_name(op->access->loop->node->settings, txn,
+				 found->name) &
+	     ~ask->special_use))
+		return refuse(op, ERR_CANNOT,
+			      "a folder of this name has its special use until "
+			      "you give that to another folder");
+	for (size_t i = 0; i < ask->count; i++)
+		if (!imap_metadata_is_private(ask->entries[i].name))
+			return may_write_shared(op, txn, found);
+	return ERR_NONE;
+}
+
+/* It shows and changes what the owner has read, so "w" is not enough. */
+static enum err plan_shared_seen(struct imap_op *base,
+				 const struct imap_found *found)
+{
+	const struct imap_ask_set_metadata *ask = set_ask(base);
+	struct set_op *op = (struct set_op *)base;
+
+	for (size_t i = 0; found->exists && i < ask->count; i++) {
+		struct slice value = ask->entries[i].value;
+		bool on = slice_eq_nocase(value, SLICE_LIT("true"));
+
+		if (!slice_eq(ask->entries[i].name,
+			      SLICE_LIT(SHARED_SEEN_ENTRY)))
+			continue;
+		if (!(found->rights & RIGHT_ADMIN))
+			return refuse(base, ERR_DENIED,
+				      "sharedseen needs the right a");
+		if (value.data && !on &&
+		    !slice_eq_nocase(value, SLICE_LIT("false")))
+			return refuse(base, ERR_INVALID,
+				      "sharedseen is true or false");
+		if (on && node_feature_level(base->access->loop->node) <
+				  DIRECTORY_LEVEL_SHARED_SEEN)
+			return refuse(
+				base, ERR_UNAVAILABLE,
+				"some nodes run a release without sharedseen");
+		op->share_seen = share_seen_command(found->name, found->id,
+						    found->root, on);
+		op->group = found->group;
+	}
+	return ERR_NONE;
+}
+
+static enum err add_changes(struct imap_op *op, struct buf *changes)
+{
+	const struct imap_ask_set_metadata *ask = set_ask(op);
+
+	for (size_t i = 0; i < ask->count; i++) {
+		const struct imap_metadata_entry *entry = &ask->entries[i];
+		const struct annotation_change change = {
+			.is_private = imap_metadata_is_private(entry->name),
+			.removes = entry->value.data == NULL,
+			.name = entry->name,
+			.value = entry->value,
+		};
+
+		if (annotation_change_add(&change, changes))
+			return refuse(op, ERR_TOO_BIG,
+				      arena_printf(op->ask->arena,
+						   "an entry name has at most "
+						   "%d bytes",
+						   ANNOTATION_NAME_MAX));
+	}
+	return ERR_NONE;
+}
+
+static enum err encode(struct imap_op *op, const struct imap_found *found)
+{
+	struct buf changes = { 0 };
+	enum err err = add_changes(op, &changes);
+	const struct directory_annotate command = {
+		.mailbox = found->id,
+		.user = buf_slice(&op->access->user.name),
+		.user_id = op->access->user.id,
+		.changes = buf_slice(&changes),
+		.sets_use = set_ask(op)->sets_use,
+		.special_use = (uint8_t)set_ask(op)->special_use,
+	};
+
+	if (!err && directory_annotate_encode(&command, imap_op_body(op)))
+		err = refuse(op, ERR_TOO_BIG,
+			     arena_printf(op->ask->arena,
+					  "one command sets at most %d KiB",
+					  COMMAND_MAX / 1024));
+	buf_fini(&changes);
+	return err;
+}
+
+/*
+ * The entry is stored, and its intent will reach the mail group. If that has
+ * failed just now, neither OK nor NO is true.
+ */
+static void seen_shared(struct imap_op *op)
+{
+	imap_op_end(op, op->proposal.err ? ERR_TIMEOUT : ERR_NONE);
+}
+
+/* False: there is nothing to send to the mail group. */
+static bool share_seen(struct imap_op *base)
+{
+	struct set_op *op = (struct set_op *)base;
+
+	op->share_seen.state.version =
+		share_seen_version(buf_slice(&base->proposal.result));
+	if (op->group == 0 || op->share_seen.state.version == 0 ||
+	    mailgroup_share_seen_encode(&op->share_seen, imap_op_body(base)))
+		return false;
+	imap_op_propose(base, op->group, MAILGROUP_SHARE_SEEN, seen_shared);
+	return true;
+}
+
+static void set_answered(struct imap_op *op)
+{
+	struct arena *arena = op->ask->arena;
+	enum err err = op->proposal.err;
+
+	if (!err && share_seen(op))
+		return;
+	if (err == ERR_LIMIT)
+		op->ask->why = arena_printf(
+			arena,
+			"the private or the shared entries are limited to %d, "
+			"with %d KiB in all",
+			ANNOTATION_SCOPE_COUNT_MAX,
+			ANNOTATION_SCOPE_BYTES_MAX / 1024);
+	else if (err == ERR_OVERQUOTA)
+		op->ask->why = arena_printf(
+			arena, "a user can store %d MiB of metadata",
+			ANNOTATION_WRITER_BYTES_MAX / (1024 * 1024));
+	else if (err == ERR_CANNOT)
+		op->ask->why = "another mailbox has this special use";
+	imap_op_end(op, err == ERR_STALE ? ERR_UNAVAILABLE : err);
+}
+
+static void set_find(struct imap_op *op);
+
+static void group_probed(struct imap_op *base)
+{
+	((struct set_op *)base)->group_answers = !base->proposal.err;
+	if (base->proposal.err)
+		imap_op_end(base, ERR_UNAVAILABLE);
+	else
+		set_find(base);
+}
+
+/* With version 0 the command changes nothing. False: no probe is needed. */
+static bool probe_group(struct imap_op *base)
+{
+	struct set_op *op = (struct set_op *)base;
+
+	if (op->group == 0 || op->group_answers ||
+	    node_feature_level(base->access->loop->node) <
+		    DIRECTORY_LEVEL_SHARED_SEEN ||
+	    mailgroup_share_seen_encode(&op->share_seen, imap_op_body(base)))
+		return false;
+	imap_op_propose(base, op->group, MAILGROUP_SHARE_SEEN, group_probed);
+	return true;
+}
+
+static void set_find(struct imap_op *op)
+{
+	struct imap_found found;
+	struct store_txn *txn;
+	enum err err;
+
+	if (!imap_op_read(op, node_directory(op->access->loop->node), &txn))
+		return;
+	err = find(op, txn, set_ask(op)->name, &found);
+	if (!err)
+		err = may_set(op, txn, &found);
+	if (!err)
+		err = plan_shared_seen(op, &found);
+	if (!imap_op_read_end(op, &txn) || (!err && probe_group(op)))
+		return;
+	if (!err)
+		err = encode(op, &found);
+	if (err)
+		imap_op_end(op, err);
+	else
+		imap_op_propose(op, 0, DIRECTORY_ANNOTATE, set_answered);
+}
+
+void op_set_metadata_begin(struct mail_handle *handle, struct imap_ask *ask)
+{
+	imap_op_read_index(imap_op_new(handle, ask, sizeof(struct set_op)),
+			   node_directory(handle->access->loop->node),
+			   set_find);
+}

@@ -1,0 +1,460 @@
+/*
+ * SEARCH over candidates, in slices on workers.
+ *
+ * Each slice is one task with a transaction of its own of at most SLICE_ROWS
+ * rows or WORKER_SLICE_MS; between two slices other work has its turn, and the
+ * search ends if its client has left. A slice can end inside a message: the
+ * next one finishes that from a copy of its row. A body that is not here ends a
+ * slice, is fetched, and its row is judged again. A structure that must be made
+ * from its body waits for one of the user's shares (memory_shares.h), and so
+ * does a search with a great many text keys.
+ *
+ * The first slices let the search index rule out candidates (narrowing.h).
+ */
+#include "base/mem.h"
+#include "imap/search.h"
+#include "io/clock.h"
+#include "mail/structure.h"
+#include "server/conn/capacity.h"
+#include "server/mailbox/imap_copy.h"
+#include "server/mailbox/mailbox_view.h"
+#include "node/core/node.h"
+#include "server/mailbox/op_read.h"
+#include "server/mailbox/imap_reroute.h"
+#include "server/mailbox/mail_service.h"
+#include "server/search/narrowing.h"
+#include "server/conn/memory_shares.h"
+
+#define SLICE_ROWS 2048
+
+struct search_op {
+	struct imap_op op;
+	uint32_t group;
+	uint64_t mailbox; /* SEARCH_IN, with the next two */
+	struct imap_view *view;
+	struct uidset uids;
+	struct narrowing *narrowing;
+	const struct uidset *candidates; /* NULL: still being narrowed */
+	struct replica *replica;
+	struct imap_search_run *run;
+	struct imap_search_reader reader;
+	struct arena arena;  /* of one row */
+	struct imap_row row; /* being judged */
+	bool paused;         /* inside it */
+	uint64_t end_ms;     /* of the slice */
+	struct structure_maker maker;
+	struct buf structure;       /* made from a body */
+	struct memory_ticket share; /* for that */
+	bool many_keys;             /* it keeps the share to its end */
+	bool needs_share;           /* none was free */
+	uint32_t from;              /* UID to go on from; 0: the end */
+	enum err err;
+	struct courier_fetch fetch;
+	bool missing; /* fetch.hash has to be fetched */
+	bool tried;   /* it was */
+};
+
+static struct imap_ask_search *search_ask(struct imap_op *op)
+{
+	return container_of(op->ask, struct imap_ask_search, ask);
+}
+
+static enum err read_body(struct imap_search_reader *reader,
+			  const struct imap_row *row, uint64_t offset,
+			  size_t len, struct buf *out)
+{
+	struct search_op *op = container_of(reader, struct search_op, reader);
+	uint8_t *to = buf_reserve(out, len);
+	size_t got;
+	enum err err;
+
+	err = body_read(op->op.access->loop->node->bodies, &row->body, offset,
+			to, len, &got);
+	if (!err && got != len)
+		err = ERR_CORRUPT;
+	if (!err)
+		out->len += len;
+	return err;
+}
+
+static struct memory_shares *shares_of(const struct search_op *op)
+{
+	return op->op.access->loop->capacity->memory;
+}
+
+/* False: the slice must end, and is tried again later. */
+static bool take_share(struct search_op *op)
+{
+	op->needs_share = !memory_shares_take_structure(
+		shares_of(op), &op->share, op->op.access->user.id);
+	return !op->needs_share;
+}
+
+static void release_share(struct search_op *op)
+{
+	if (!op->many_keys)
+		memory_shares_drop_structure(shares_of(op), &op->share);
+}
+
+static enum err make_structure(struct imap_search_reader *reader,
+			       const struct imap_row *row,
+			       struct slice *structure_r)
+{
+	struct search_op *op = container_of(reader, struct search_op, reader);
+	enum err err;
+
+	buf_fini(&op->structure);
+	*structure_r = SLICE_NONE;
+	if (!take_share(op))
+		return ERR_NONE;
+	err = structure_maker_run(&op->maker, op->op.access->loop->node->bodies,
+				  &row->body, op->end_ms, &op->structure);
+	*structure_r = buf_slice(&op->structure);
+	if (op->structure.len > 0 &&
+	    op->structure.len <= MAIL_STRUCTURE_CACHED_MAX)
+		release_share(op);
+	return err;
+}
+
+static void add_match(struct imap_ask_search *ask, const struct imap_row *row)
+{
+	if (!ask->matches.count)
+		ask->first_modseq = row->modseq;
+	ask->last_modseq = row->modseq;
+	if (row->modseq > ask->max_modseq)
+		ask->max_modseq = row->modseq;
+	uidset_add(&ask->matches, row->uid, row->uid);
+}
+
+/* The body of a row is wanted from elsewhere, if that was not tried yet. */
+static bool is_worth_fetching(const struct search_op *op,
+			      const struct imap_row *row, enum err err)
+{
+	return courier_can_fetch(err) &&
+	       !(op->tried && sha256_eq(&op->fetch.hash, &row->body));
+}
+
+static bool is_slice_over(void *arg)
+{
+	const struct search_op *op = arg;
+
+	return clock_mono_ms(io_clock()) >= op->end_ms;
+}
+
+/*
+ * Goes on with op->row; false: the slice ends here. A body that cannot be read
+ * fails the search, because it might match.
+ */
+static bool judge(struct search_op *op)
+{
+	const struct imap_row *row = &op->row;
+	enum imap_search_result result;
+	enum err err =
+		imap_search_continue(op->run, is_slice_over, op, &result);
+
+	op->paused = result == IMAP_SEARCH_PAUSED;
+	if (op->paused)
+		return false;
+	op->missing = is_worth_fetching(op, row, err);
+	if (op->missing)
+		op->fetch.hash = row->body;
+	else
+		op->err = err;
+	if (!err && result == IMAP_SEARCH_HIT)
+		add_match(search_ask(&op->op), row);
+	op->from = op->missing ? row->uid : row->uid + 1;
+	arena_clear(&op->arena);
+	return !op->err && !op->missing && !is_slice_over(op);
+}
+
+/* Rows first..last, until the slice is used up: false. */
+static bool search_range(struct search_op *op, struct store_txn *txn,
+			 uint32_t first, uint32_t last, unsigned *left)
+{
+	struct imap_ask_search *ask = search_ask(&op->op);
+	unsigned parts = MAILGROUP_STATE | (imap_search_wants(ask->program)
+						    ? (unsigned)MAILGROUP_FIXED
+						    : 0u);
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+	bool more = true;
+
+	mailgroup_walk_begin(&walk, txn, ask->view->mailbox_id,
+			     op->op.access->user.id, first, last, parts);
+	while (more && mailgroup_walk_next(&walk, &row)) {
+		mailbox_row_copy(&row, &op->arena, &op->row);
+		imap_search_begin(op->run, &op->row);
+		buf_fini(&op->structure); /* of the row before */
+		release_share(op);
+		more = judge(op) && --*left > 0;
+	}
+	mailgroup_walk_end(&walk);
+	return more;
+}
+
+static void name_keywords(struct search_op *op, struct store_txn *txn)
+{
+	struct mailgroup_keywords keywords;
+
+	mailgroup_keywords_get(txn, search_ask(&op->op)->view->mailbox_id,
+			       &keywords);
+	imap_search_run_keywords(op->run, keywords.names, keywords.count);
+}
+
+/* False: the slice has ended first. */
+static bool narrow(struct search_op *op, struct store_txn *txn)
+{
+	const struct imap_ask_search *ask = search_ask(&op->op);
+	const struct node *node = op->op.access->loop->node;
+
+	if (!op->narrowing)
+		op->narrowing = narrowing_new(node->server->mail->search_index,
+					      ask->view->mailbox_id,
+					      ask->program, ask->uids);
+	do
+		op->candidates = op->narrowing
+					 ? narrowing_step(op->narrowing, txn)
+					 : ask->uids;
+	while (!op->candidates && !is_slice_over(op));
+	return op->candidates != NULL;
+}
+
+static void search_slice_rows(struct search_op *op, struct store_txn *txn)
+{
+	const struct uidset *uids = op->candidates;
+	unsigned left = SLICE_ROWS;
+
+	for (size_t i = 0; i < uids->count; i++) {
+		const struct uid_range *range = &uids->ranges[i];
+
+		if (range->last < op->from)
+			continue;
+		if (!search_range(op, txn,
+				  range->first > op->from ? range->first
+							  : op->from,
+				  range->last, &left))
+			return;
+	}
+	op->from = 0;
+}
+
+static void search_slice(struct imap_op *base)
+{
+	struct search_op *op = (struct search_op *)base;
+	struct store_env *env;
+	struct store_txn *txn;
+
+	if (op->many_keys && !take_share(op))
+		return;
+	if (!op->run)
+		op->run = imap_search_run_new(search_ask(base)->program,
+					      &op->reader);
+	op->end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
+	if (op->paused && (!judge(op) || op->from == 0))
+		return;
+	env = imap_op_env(base, op->replica);
+	op->err = imap_op_read_begin(base, env,
+				     search_ask(base)->view->mailbox_id, &txn);
+	if (op->err)
+		return;
+	name_keywords(op, txn);
+	if (op->candidates || narrow(op, txn))
+		search_slice_rows(op, txn);
+	if (store_txn_error(txn))
+		op->err = ERR_UNAVAILABLE;
+	store_end(&txn);
+}
+
+static void search_next(struct imap_op *base);
+
+static void search_start(struct imap_op *base)
+{
+	imap_op_on_pool(base, search_slice, search_next);
+}
+
+static void search_fetched(struct courier_fetch *fetch)
+{
+	struct search_op *op = fetch->owner;
+
+	op->missing = false;
+	op->tried = true;
+	/* If no replica has the body, its message may just have been expunged.
+	 */
+	if (fetch->err && !courier_can_fetch(fetch->err))
+		imap_op_end_unread(&op->op, fetch->err);
+	else
+		search_start(&op->op);
+}
+
+static void search_next(struct imap_op *base)
+{
+	struct search_op *op = (struct search_op *)base;
+
+	/* Nobody waits for it any more: a stop would. */
+	if (mail_access_is_deserted(base->access) ||
+	    (op->needs_share && base->access->loop->stop))
+		imap_op_end(base, ERR_UNAVAILABLE);
+	else if (op->err)
+		imap_op_end_unread(base, op->err);
+	else if (op->needs_share)
+		imap_op_wait(base, IMAP_STRUCTURE_RETRY_MS, search_start);
+	else if (op->missing)
+		imap_op_fetch_body(base, op->group, &op->fetch, search_fetched);
+	else if (op->from == 0)
+		imap_op_end(base, ERR_NONE);
+	else if (!imap_op_leaves(base, op->group))
+		search_start(base);
+}
+
+static void search_fini(struct imap_op *base)
+{
+	struct search_op *op = (struct search_op *)base;
+
+	imap_search_run_free(&op->run);
+	narrowing_free(&op->narrowing);
+	imap_view_unref(&op->view);
+	if (base->ask->err) /* another replica may answer it anew */
+		uidset_clear(&search_ask(base)->matches);
+	uidset_fini(&op->uids);
+	arena_fini(&op->arena);
+	structure_maker_reset(&op->maker);
+	buf_fini(&op->structure);
+	memory_shares_drop_structure(shares_of(op), &op->share);
+}
+
+static struct search_op *search_new(struct mail_handle *handle,
+				    struct imap_ask *ask)
+{
+	struct search_op *op = imap_op_new(handle, ask, sizeof(*op));
+
+	op->op.fini = search_fini;
+	uidset_clear(&search_ask(&op->op)->matches); /* of an earlier try */
+	op->from = 1;
+	op->reader.read = read_body;
+	op->reader.structure = make_structure;
+	return op;
+}
+
+static void search_here(struct imap_op *base)
+{
+	struct search_op *op = (struct search_op *)base;
+
+	op->many_keys = imap_search_run_size_max(search_ask(base)->program) >
+			MEMORY_ALLOWANCE;
+	op->replica = node_replica(base->access->loop->node, op->group);
+	search_start(base);
+}
+
+void op_search_begin(struct mail_handle *handle, struct imap_ask *ask)
+{
+	struct search_op *op = search_new(handle, ask);
+
+	op->group = handle->group;
+	imap_op_choose_selected(&op->op, search_ask(&op->op)->view->mailbox_id,
+				search_here);
+}
+
+/* ---- SEARCH_IN: DIRECTORY -> FIND -> COPY (imap_copy.h) -> BIND ---- */
+
+static enum err bind_text(struct search_op *op)
+{
+	struct imap_ask_search *ask = search_ask(&op->op);
+	struct imap_search_bind binding = { .view = &op->view->uids,
+					    .now_s = ask->now_s };
+	struct imap_search *program;
+	enum err err = imap_search_parse(&ask->text, ask->ask.arena, &program);
+
+	if (!err)
+		err = imap_search_bind(program, ask->ask.arena, &binding);
+	if (err)
+		return err;
+	uidset_copy(&op->uids, &op->view->uids);
+	if (ask->within)
+		uidset_intersect(&op->uids, ask->within);
+	imap_search_narrow(program, &op->uids);
+	ask->program = program;
+	ask->view = op->view;
+	ask->uids = &op->uids;
+	return ERR_NONE;
+}
+
+static void search_in_bind(struct imap_op *base)
+{
+	struct search_op *op = (struct search_op *)base;
+	struct replica *replica =
+		node_replica(base->access->loop->node, op->group);
+	struct store_txn *txn;
+	enum err err;
+
+	if (!imap_op_read_mailbox(base, replica, op->mailbox, &txn))
+		return;
+	mailgroup_uids(txn, op->mailbox, &op->uids);
+	op->view = imap_view_new(op->mailbox, 0, 0, &op->uids);
+	if (!imap_op_read_end(base, &txn))
+		return;
+	err = bind_text(op);
+	if (err)
+		imap_op_end(base, err);
+	else
+		search_here(base);
+}
+
+static void search_in_answered(struct imap_op *op)
+{
+	imap_op_end(op, op->ask->err);
+}
+
+static void search_in_choose(struct search_op *op, uint32_t group,
+			     uint64_t mailbox)
+{
+	op->group = group;
+	op->mailbox = mailbox;
+	imap_op_choose_copy(&op->op, group, mailbox, search_in_bind,
+			    search_in_answered);
+}
+
+static void search_in_find(struct imap_op *base)
+{
+	struct imap_ask_search *ask = search_ask(base);
+	struct node *node = base->access->loop->node;
+	struct imap_found found;
+	struct store_txn *txn;
+	enum err err;
+
+	base->access->outage.directory = base->stale;
+	if (!imap_op_read(base, node_directory(node), &txn))
+		return;
+	err = imap_find(base->access, txn, ask->name, ask->ask.arena, &found);
+	if (!imap_op_read_end(base, &txn))
+		return;
+	if (!err)
+		err = imap_found_needs(&found, RIGHT_READ);
+	if (!err && imap_rights_are_old(base, &found) &&
+	    !node->settings->stale_sharing)
+		err = ERR_UNAVAILABLE;
+	ask->uidvalidity = found.uidvalidity;
+	ask->excepted = !err && found.id == ask->except_id;
+	if (err || ask->excepted)
+		imap_op_end(base, err);
+	else
+		search_in_choose((struct search_op *)base, found.group,
+				 found.id);
+}
+
+void op_search_in_begin(struct mail_handle *handle, struct imap_ask *ask)
+{
+	struct imap_op *op = &search_new(handle, ask)->op;
+
+	op->stale = handle->access->outage.directory;
+	if (op->stale)
+		search_in_find(op);
+	else
+		imap_op_refresh(op, node_directory(handle->access->loop->node),
+				search_in_find);
+}
+
+void op_search_found_begin(struct mail_handle *handle, struct imap_ask *ask,
+			   uint32_t group, uint64_t mailbox)
+{
+	search_in_choose(search_new(handle, ask), group, mailbox);
+}

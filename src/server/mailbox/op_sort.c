@@ -1,0 +1,328 @@
+/*
+ * SORT and THREAD, in slices on workers.
+ *
+ * COPY (imap_copy.h) -> NAME of the table -> PREPARE: one of the user's shares,
+ * the table (sort_cache.h) -> (LOAD it, sort_file.h) -> the steps of the job,
+ * with rows for it -> (SAVE the table) -> done
+ *
+ * A body that is not here is fetched. If that fails, so does the request:
+ * the order would be a guess.
+ */
+#include "imap/sort/job.h"
+#include "io/clock.h"
+#include "node/core/node.h"
+#include "server/conn/capacity.h"
+#include "server/mailbox/imap_copy.h"
+#include "server/mailbox/imap_reroute.h"
+#include "server/mailbox/mail_service.h"
+#include "server/mailbox/op_read.h"
+#include "server/mailbox/sort_file.h"
+#include "server/conn/memory_shares.h"
+
+#define RETRY_MS 5
+
+/* After so many tries it makes a table of its own, rather than starve. */
+#define TAKE_TRIES_MAX 400
+
+/* Keys of expunged messages stay until they outnumber the rest by so many. */
+#define EXPUNGED_SLACK 1024
+
+struct sort_op {
+	struct imap_op op;
+	struct replica *replica;
+	struct sort_cache_name name;
+	struct memory_ticket share;
+	unsigned tries;
+	bool taken;     /* from the cache */
+	bool inherited; /* the table has keys of earlier commands */
+	struct sort_keys *keys;
+	struct uidset uids; /* those of the request that still exist */
+	struct sort_job *job;
+	struct sort_file *file; /* being loaded or saved */
+	bool prepared;
+	bool done;
+	enum err err;
+
+	struct mailgroup_walk walk; /* within a slice */
+	bool walking;
+	struct mailgroup_row row;
+	struct courier_fetch fetch;
+	bool missing; /* fetch.hash has to be fetched */
+	bool tried;   /* it was */
+};
+
+static struct imap_ask_sort *sort_ask(const struct sort_op *op)
+{
+	return container_of(op->op.ask, struct imap_ask_sort, ask);
+}
+
+static struct node *node_of(const struct sort_op *op)
+{
+	return op->op.access->loop->node;
+}
+
+static struct sort_cache *cache_of(const struct sort_op *op)
+{
+	return node_of(op)->server->mail->sort_cache;
+}
+
+static struct memory_shares *shares_of(const struct sort_op *op)
+{
+	return op->op.access->loop->capacity->memory;
+}
+
+/* ---- on a worker ---- */
+
+static void begin_job(struct sort_op *op, bool afresh)
+{
+	sort_job_free(&op->job);
+	if (afresh)
+		sort_keys_free(&op->keys);
+	op->inherited = op->keys != NULL;
+	if (!op->keys) {
+		struct random *random = random_secure();
+		struct sort_secret secret;
+
+		random->fill(random, &secret, sizeof(secret));
+		op->keys = sort_keys_new(&secret);
+	}
+	op->job = sort_job_new(op->keys, &sort_ask(op)->order, &op->uids);
+}
+
+/* If it is not prepared afterwards, it has to wait. */
+static void prepare(struct sort_op *op)
+{
+	if (!memory_shares_take_structure(shares_of(op), &op->share,
+					  op->op.access->user.id))
+		return;
+	op->taken = sort_cache_take(cache_of(op), op->name, &op->keys);
+	if (!op->taken && ++op->tries < TAKE_TRIES_MAX) {
+		memory_shares_drop_structure(shares_of(op), &op->share);
+		return;
+	}
+	op->prepared = true;
+	if (!op->keys)
+		op->file = sort_file_load(node_of(op), op->name);
+}
+
+static void begin(struct sort_op *op, struct store_txn *txn)
+{
+	uint64_t exists;
+
+	mailgroup_uids(txn, op->name.mailbox, &op->uids);
+	exists = uidset_size(&op->uids);
+	uidset_intersect(&op->uids, sort_ask(op)->uids);
+	begin_job(op, op->keys && op->keys->uids.count >
+					  2 * exists + EXPUNGED_SLACK);
+}
+
+static enum err read_header(void *arg, size_t len, struct buf *out)
+{
+	struct sort_op *op = arg;
+	size_t got;
+	enum err err = body_read(node_of(op)->bodies, &op->row.hash, 0,
+				 buf_reserve(out, len), len, &got);
+
+	if (!err)
+		out->len += got;
+	return err;
+}
+
+static void end_walk(struct sort_op *op)
+{
+	if (op->walking)
+		mailgroup_walk_end(&op->walk);
+	op->walking = false;
+}
+
+/* Usually it is the row after the last one. */
+static bool find_row(struct sort_op *op, struct store_txn *txn, uint32_t uid)
+{
+	if (op->walking && mailgroup_walk_next(&op->walk, &op->row) &&
+	    op->row.uid == uid)
+		return true;
+	end_walk(op);
+	mailgroup_walk_begin(&op->walk, txn, op->name.mailbox,
+			     op->op.access->user.id, uid, UINT32_MAX,
+			     MAILGROUP_FIXED);
+	op->walking = true;
+	return mailgroup_walk_next(&op->walk, &op->row) && op->row.uid == uid;
+}
+
+static void give_row(struct sort_op *op, struct store_txn *txn)
+{
+	struct sort_row row = { .read = read_header, .arg = op };
+	enum err err;
+
+	if (!find_row(op, txn, sort_job_wanted(op->job))) {
+		sort_job_skip(op->job);
+		return;
+	}
+	row.arrival_s = op->row.date_s;
+	row.size = op->row.size;
+	row.structure = op->row.structure;
+	err = sort_job_give(op->job, &row);
+	if (!courier_can_fetch(err) ||
+	    (op->tried && sha256_eq(&op->fetch.hash, &op->row.hash))) {
+		op->err = err;
+	} else {
+		op->missing = true;
+		op->fetch.hash = op->row.hash;
+	}
+}
+
+static void step_job(struct sort_op *op, struct store_txn *txn)
+{
+	switch (sort_job_step(op->job)) {
+	case SORT_WORKING:
+		break;
+	case SORT_NEEDS_ROW:
+		give_row(op, txn);
+		break;
+	case SORT_DONE:
+		sort_ask(op)->result =
+			sort_job_result(op->job, op->op.ask->arena);
+		sort_job_free(&op->job);
+		op->done = true;
+		if (op->taken && sort_file_is_due(op->keys))
+			op->file =
+				sort_file_save(node_of(op), op->name, op->keys);
+		break;
+	case SORT_TOO_LARGE:
+		if (op->inherited)
+			begin_job(op, true);
+		else
+			op->err = ERR_LIMIT;
+		break;
+	}
+}
+
+static void step(struct sort_op *op, struct store_txn *txn)
+{
+	struct sort_keys *loaded;
+
+	if (op->file && sort_file_step(op->file)) {
+		loaded = sort_file_close(&op->file);
+		op->keys = loaded ? loaded : op->keys;
+	} else if (op->job) {
+		step_job(op, txn);
+	} else if (!op->file) {
+		begin(op, txn);
+	}
+}
+
+static bool is_finished(const struct sort_op *op)
+{
+	return op->done && !op->file;
+}
+
+static void sort_slice(struct imap_op *base)
+{
+	struct sort_op *op = (struct sort_op *)base;
+	uint64_t end_ms = clock_mono_ms(io_clock()) + WORKER_SLICE_MS;
+	struct store_txn *txn;
+
+	op->err = imap_op_read_begin(base, imap_op_env(base, op->replica),
+				     op->name.mailbox, &txn);
+	if (op->err)
+		return;
+	if (!op->prepared)
+		prepare(op);
+	while (op->prepared && !is_finished(op) && !op->err && !op->missing) {
+		step(op, txn);
+		if (clock_mono_ms(io_clock()) >= end_ms)
+			break;
+	}
+	end_walk(op);
+	if (store_txn_error(txn))
+		op->err = ERR_UNAVAILABLE;
+	store_end(&txn);
+}
+
+/* ---- on the loop ---- */
+
+static void sort_next(struct imap_op *base);
+
+static void sort_continue(struct imap_op *base)
+{
+	imap_op_on_pool(base, sort_slice, sort_next);
+}
+
+static void sort_fetched(struct courier_fetch *fetch)
+{
+	struct sort_op *op = fetch->owner;
+
+	op->missing = false;
+	op->tried = true;
+	if (fetch->err && !courier_can_fetch(fetch->err))
+		imap_op_end_unread(&op->op, fetch->err);
+	else
+		sort_continue(&op->op);
+}
+
+static void sort_next(struct imap_op *base)
+{
+	struct sort_op *op = (struct sort_op *)base;
+	struct mail_handle *handle = base->handle;
+
+	if (op->err == ERR_LIMIT || (is_finished(op) && !op->err)) {
+		imap_op_end(base, op->err);
+	} else if (op->err) {
+		imap_op_end_unread(base, op->err);
+	} else if (mail_access_is_deserted(handle->access) ||
+		   (!op->prepared && handle->access->loop->stop)) {
+		imap_op_end(base, ERR_UNAVAILABLE);
+	} else if (!op->prepared) {
+		imap_op_wait(base, RETRY_MS, sort_continue);
+	} else if (op->missing) {
+		imap_op_fetch_body(base, handle->group, &op->fetch,
+				   sort_fetched);
+	} else if (op->done || !imap_op_leaves(base, handle->group)) {
+		sort_continue(base);
+	}
+}
+
+static void sort_start(struct imap_op *base)
+{
+	struct sort_op *op = (struct sort_op *)base;
+	struct directory_mailbox mailbox;
+	struct store_txn *txn;
+	bool found;
+
+	if (!imap_op_read(base, node_directory(node_of(op)), &txn))
+		return;
+	found = directory_mailbox_find_id(txn, op->name.mailbox, &mailbox);
+	if (!imap_op_read_end(base, &txn))
+		return;
+	if (!found) {
+		imap_op_end(base, ERR_GONE);
+		return;
+	}
+	op->name.uidvalidity = mailbox.uidvalidity;
+	op->replica = node_replica(node_of(op), base->handle->group);
+	sort_continue(base);
+}
+
+/* What an abandoned command has added to the table helps the next one. */
+static void sort_fini(struct imap_op *base)
+{
+	struct sort_op *op = (struct sort_op *)base;
+
+	(void)sort_file_close(&op->file); /* it has not ended */
+	sort_job_free(&op->job);
+	if (op->taken)
+		sort_cache_put(cache_of(op), op->name, op->keys);
+	else
+		sort_keys_free(&op->keys);
+	uidset_fini(&op->uids);
+	memory_shares_drop_structure(shares_of(op), &op->share);
+}
+
+void op_sort_begin(struct mail_handle *handle, struct imap_ask *ask)
+{
+	struct sort_op *op = imap_op_new(handle, ask, sizeof(*op));
+
+	op->op.fini = sort_fini;
+	op->name.mailbox = sort_ask(op)->mailbox_id;
+	imap_op_choose_selected(&op->op, op->name.mailbox, sort_start);
+}
