@@ -539,8 +539,8 @@ const struct trouble_check trouble_checks[] = {
 	  "restart murderd, or at once with `prlimit --nofile`; check "
 	  "fs.file-max too" },
 	{ "connections", check_connections,
-	  "raise limits.connections and restart murderd, or send clients to "
-	  "other nodes" },
+	  "raise limits.connections and reload, or send clients to other "
+	  "nodes" },
 	{ "links", check_links,
 	  "check the firewall, and cluster_address and listen.cluster on both "
 	  "nodes; restart a node after you correct its settings" },
